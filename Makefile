@@ -42,7 +42,7 @@ NODE_MODULES = $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/remora/node/node_modules
 DEMO = ./examples/demo ./cmd/remora ./internal/standin/cmd/standin
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-mysql check race lint vulncheck demo applications incidents chaos hostile bench measure walk sim sabotage fuzz cover clean
+.PHONY: help build test test-mysql check race lint vulncheck demo applications incidents chaos hostile bench measure observe walk sim sabotage fuzz cover web clean
 
 help: ## List these targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -116,6 +116,11 @@ measure: ## Play the long tests of docs/benchmarks.md: quiet, haproxy, kvchaos, 
 	$(ON_FLAVOR) REMORA_LAB=required REMORA_MEASURE=$(or $(WHAT),all) REMORA_N=$(N) go test -count 1 -timeout 3h -v -run '^TestMeasure' ./internal/lab/fleet
 	@scripts/which-proxysql
 
+observe: ## Check for 10 minutes of failures that an observed cluster is not changed (T=1m)
+	@scripts/deps test ./...
+	$(ON_FLAVOR) REMORA_LAB=required REMORA_OBSERVE=$(if $(filter file,$(origin T)),10m,$(T)) \
+		go test -count 1 -timeout 1h -v -run '^TestAnObserved' ./internal/lab/fleet
+
 walk: ## Kill the leader at every step of every kind of recovery, on real servers (FLAVOR=mysql for MySQL)
 	@$(MAKE) --no-print-directory measure WHAT=walk
 
@@ -137,6 +142,10 @@ cover: ## Measure coverage; bin/cover.html shows it line by line
 	REMORA_LAB=required go test $(TESTFLAGS) -coverprofile bin/cover.out $(PKG)
 	@go tool cover -html bin/cover.out -o bin/cover.html
 	@go tool cover -func bin/cover.out | tail -n 1
+
+web: ## Build the web UI from web/src into web/dist, which is committed (needs Node.js)
+	@scripts/deps web
+	cd web && npm ci --silent --no-audit --no-fund && npm run --silent format && npm run --silent build
 
 clean: ## Remove what the other targets made in this directory
 	rm -rf bin bench-report.json bench-report.svg demo-report.json chaos-report.json chaos-report.svg chaos-report-logs

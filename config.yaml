@@ -53,6 +53,10 @@ api:
   token: {env: REMORA_TOKEN} # Example: a token with the role admin, the same on all nodes. Default: none
   hosts: [] # more host names of the API, such as a load balancer. Remora rejects unknown names
 
+# Metrics for Prometheus at /metrics, see docs/monitoring.md.
+metrics:
+  instances: true # also those of each database server; false: fewer time series in a large fleet
+
 # Raft. Over slow networks, set each of the three times to at least ten round trips.
 raft:
   listen: 10.0.0.11:3031 # Example. Default: `raft` of this node in `nodes`
@@ -173,6 +177,22 @@ templates:
     haproxy_socket: /run/haproxy-master.sock # HAProxy's socket, for a faster switch. Default: none
     consul: east # name of the entry in `consul`. Default: the first
 
+# Example: where events are sent, see docs/events.md. Default: none.
+webhooks:
+  - name: oncall # Required
+    url: https://alerts.example.com/remora # Required, or url_from
+    url_from: {} # file or env, if the address is a secret, as Slack's
+    kinds: [finding_appeared, recovery_started, recovery_ended] # Default: all
+    clusters: ["orders-*"] # shell patterns. Default: all
+    priority: 1 # only findings of this priority or a more urgent one. 0: all
+    manual: false # true: only what people did
+    template: "" # file with a Go template of the body. Default: the event as JSON
+    headers: {X-Team: dba} # No secrets
+    token: {} # file or env, for `Authorization: Bearer …`
+    signing_secret: {} # file or env, for the header Remora-Signature
+    timeout: 5s
+    ca: "" # PEM file. Default: the CAs of the host
+
 # The policy of every cluster. `clusters.NAME.policy` overrides single values.
 policy:
   # Shorter times find a failure earlier, but cause false alarms on slow networks.
@@ -253,8 +273,13 @@ policy:
     on_failure: []
 
 # Required: the replication clusters by name.
+# manage, or observe: Remora monitors new clusters and changes nothing until `remora takeover`. Also
+# possible below a cluster. See docs/operations.md#observe-a-cluster.
+mode: manage
+
 clusters:
   main:
+    mode: manage # default: that of the fleet
     seeds: [10.0.1.21:3306, 10.0.1.22:3306, 10.0.1.23:3306] # Required: some servers. Remora finds the others
     # Required: hostgroups of ProxySQL, from 1. Only Remora may change them, each in one role.
     # take_over: true removes other settings that change them, see docs/proxysql.md.

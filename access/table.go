@@ -33,10 +33,24 @@ func (c *Conn) Identity() (id Identity, ok bool) {
 	return Identity{Node: c.owner}, c.member
 }
 
+func (c *Conn) isEncrypted() bool {
+	c.table.mu.Lock()
+	defer c.table.mu.Unlock()
+	return c.encrypted
+}
+
+type encryptedKey struct{}
+
+// IsEncrypted reports whether the connection of a request uses TLS.
+func IsEncrypted(ctx context.Context) bool { return ctx.Value(encryptedKey{}) != nil }
+
 // ConnContext adds the identity of a connection to its context, for [IdentityOf]. Use it in
 // http.Server.
 func ConnContext(ctx context.Context, c net.Conn) context.Context {
 	if conn, ok := c.(*Conn); ok {
+		if conn.isEncrypted() {
+			ctx = context.WithValue(ctx, encryptedKey{}, true)
+		}
 		if id, ok := conn.Identity(); ok {
 			return WithIdentity(ctx, id)
 		}
@@ -79,6 +93,12 @@ func (c *countingConn) Read(b []byte) (int, error) {
 		c.of.used.Store(time.Now().UnixNano())
 	}
 	return n, err
+}
+
+// Write implements net.Conn. A client that only receives events is not idle.
+func (c *countingConn) Write(b []byte) (int, error) {
+	c.of.used.Store(time.Now().UnixNano())
+	return c.Conn.Write(b)
 }
 
 // peeked is a connection whose first byte was read in advance.

@@ -12,14 +12,14 @@ const (
 	keptAddresses = 1024
 	// forgetAfter is how long an address must be without failures until its counter starts again.
 	forgetAfter = 5 * time.Minute
-	// The delay doubles with each failure. The longest one is shorter than the time-out of clients, so
+	// The delay doubles with each failure. The longest one is shorter than the timeout of clients, so
 	// that they receive the reason.
 	firstDelay, longestDelay = 250 * time.Millisecond, 2 * time.Second
 	// logWindow and logLines limit how many failures of all addresses are logged.
 	logWindow, logLines = 10 * time.Second, 20
 )
 
-// Failures counts failed log-ins by address. The zero value is ready.
+// Failures counts failed logins by address. The zero value is ready.
 type Failures struct {
 	mu     sync.Mutex
 	by     map[netip.Prefix]failures

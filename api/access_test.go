@@ -50,7 +50,7 @@ func TestEveryRouteNeedsTheRoleThatIsDocumented(t *testing.T) {
 		t.Fatal(err)
 	}
 	documented := map[string]access.Role{}
-	for _, m := range regexp.MustCompile("(?m)^\\| `([A-Z]+ /v1/\\S+)` \\| `?(\\w+)`? \\|$").
+	for _, m := range regexp.MustCompile("(?m)^\\| `([A-Z]+ /\\S+)` \\| `?(\\w+)`? \\|$").
 		FindAllStringSubmatch(string(page), -1) {
 		documented[m[1]] = access.Role(m[2])
 	}
@@ -131,7 +131,7 @@ func TestTheFirstTokenClosesTheAPIForUsers(t *testing.T) {
 		t.Errorf("a first token that could not create others: %v", err)
 	}
 	first, err := open.CreateToken(t.Context(), TokenRequest{Name: "first", Role: access.Admin, By: "ana"})
-	if err != nil || first.By != "ana (no token)" {
+	if err != nil || first.By != "ana (without login)" {
 		t.Fatalf("%+v, %v", first, err)
 	}
 	if _, err := open.Status(t.Context()); !errors.Is(err, ErrUnauthorized) {
@@ -186,6 +186,11 @@ func TestAFollowerForwardsTheCaller(t *testing.T) {
 		"a certificate":             {certified(t, "n3", follower, Options{}), map[string]string{}, 204, "ana (token x) (certificate of n3)"},
 		"a certificate and a token": {certified(t, "n3", follower, Options{}), bearer(oncall), 204, "ana (token x) (token oncall)"},
 		"no token":                  {plain, with(map[string]string{}), 401, ""},
+		// A proxy does not forward the headers that Connection names.
+		"a token that is not to be forwarded": {plain, map[string]string{"Authorization": "Bearer " + oncall,
+			"Connection": "Authorization"}, 204, "ana (token x) (token oncall)"},
+		"a revoked token that is not to be forwarded": {plain, map[string]string{"Authorization": "Bearer " + admin,
+			"Connection": "Authorization"}, 401, ""},
 		"a revoked token, which the follower still accepts": {plain, with(bearer(admin)), 401, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -230,7 +235,7 @@ func TestFailedLoginsAreLoggedAndDelayed(t *testing.T) {
 		t.Errorf("the answers waited for %v", waited)
 	}
 	text := log.String()
-	if strings.Count(text, "log-in failed") != 5 || !strings.Contains(text, "address=127.0.0.1:") ||
+	if strings.Count(text, "login failed") != 5 || !strings.Contains(text, "address=127.0.0.1:") ||
 		strings.Contains(text, "letmein") || strings.Contains(text, "hunter2") {
 		t.Errorf("logged was\n%s", text)
 	}

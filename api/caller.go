@@ -24,6 +24,8 @@ type caller struct {
 	name string
 	role access.Role
 	node string // the node that the certificate belongs to; empty without a certificate
+	// endTurn lets the next request of a user begin, see [server.turns].
+	endTurn func()
 }
 
 type callerKey struct{}
@@ -35,6 +37,16 @@ func withCaller(r *http.Request, c caller) *http.Request {
 func callerOf(r *http.Request) caller {
 	c, _ := r.Context().Value(callerKey{}).(caller)
 	return c
+}
+
+// CallerOf returns the name of the person who sent a request, for the event that it causes. The
+// context is that of a method of [Node].
+func CallerOf(ctx context.Context) string {
+	c, ok := ctx.Value(callerKey{}).(caller)
+	if ok && c.name == "" {
+		return "somebody (without login)"
+	}
+	return c.name
 }
 
 // maxNameLength bounds the name that a client gives, in bytes.
@@ -56,7 +68,7 @@ func (c caller) sign(name string) string {
 	case name == "":
 		return c.name
 	case c.name == "":
-		return name + " (no token)"
+		return name + " (without login)"
 	default:
 		return name + " (" + c.name + ")"
 	}

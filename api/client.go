@@ -93,6 +93,16 @@ func (c *Client) Status(ctx context.Context) (s Status, err error) {
 	return s, c.call(ctx, http.MethodGet, "/v1/status", nil, &s)
 }
 
+// Fleet returns the overview of all clusters.
+func (c *Client) Fleet(ctx context.Context) (f Fleet, err error) {
+	return f, c.call(ctx, http.MethodGet, "/v1/fleet", nil, &f)
+}
+
+// Cluster returns the status of one cluster.
+func (c *Client) Cluster(ctx context.Context, name string) (s ClusterStatus, err error) {
+	return s, c.call(ctx, http.MethodGet, "/v1/clusters/"+url.PathEscape(name), nil, &s)
+}
+
 // Topology returns the replication tree of a cluster.
 func (c *Client) Topology(ctx context.Context, cluster string) (t TopologyReply, err error) {
 	return t, c.call(ctx, http.MethodGet, clusterPath(cluster, "topology"), nil, &t)
@@ -126,6 +136,22 @@ func (c *Client) Acknowledge(ctx context.Context, cluster string, r AcknowledgeR
 // Downtime starts or ends the downtime of an instance.
 func (c *Client) Downtime(ctx context.Context, cluster string, r DowntimeRequest) error {
 	return c.call(ctx, http.MethodPost, clusterPath(cluster, "downtime"), r, nil)
+}
+
+// Pause pauses the automatic actions of a cluster. An empty name means all clusters, also later
+// ones.
+func (c *Client) Pause(ctx context.Context, cluster string, r PauseRequest) (reply PauseReply, err error) {
+	return reply, c.call(ctx, http.MethodPost, pathOrFleet(cluster, "pause"), r, &reply)
+}
+
+// Resume ends the pause of a cluster. An empty name means the pause of all clusters.
+func (c *Client) Resume(ctx context.Context, cluster string, r ResumeRequest) error {
+	return c.call(ctx, http.MethodPost, pathOrFleet(cluster, "resume"), r, nil)
+}
+
+// Takeover ends the observe mode of a cluster.
+func (c *Client) Takeover(ctx context.Context, cluster string, r TakeoverRequest) (reply TakeoverReply, err error) {
+	return reply, c.call(ctx, http.MethodPost, clusterPath(cluster, "takeover"), r, &reply)
 }
 
 // Rejoin makes an instance a replica again. It returns when the rejoin has ended, which can take
@@ -215,6 +241,14 @@ func (c *Client) RevokeToken(ctx context.Context, name string) error {
 	return c.call(ctx, http.MethodDelete, "/v1/tokens/"+url.PathEscape(name), nil, nil)
 }
 
+// pathOrFleet is the path for a cluster, or that for the fleet if the name is empty.
+func pathOrFleet(cluster, rest string) string {
+	if cluster == "" {
+		return "/v1/" + rest
+	}
+	return clusterPath(cluster, rest)
+}
+
 func clusterPath(cluster, rest string) string {
 	return "/v1/clusters/" + url.PathEscape(cluster) + "/" + rest
 }
@@ -232,12 +266,7 @@ func (c *Client) call(ctx context.Context, method, path string, in, out any) err
 		return fmt.Errorf("%s: %w", what, err)
 	}
 	if res.code/100 != 2 {
-		e := &Error{Status: res.code, node: c.name}
-		if json.Unmarshal(res.body, &e.ErrorReply) != nil || e.ErrorReply.Error == "" {
-			e.ErrorReply = ErrorReply{Error: fmt.Sprintf("%s %s: status %s, and no sentence in the answer", method,
-				path, res.status)}
-		}
-		return e
+		return c.errorOf(method, path, res)
 	}
 	if out == nil {
 		if res.code != http.StatusNoContent {
@@ -252,6 +281,16 @@ func (c *Client) call(ctx context.Context, method, path string, in, out any) err
 		return fmt.Errorf("%s: the answer is not what this version understands: %w", what, err)
 	}
 	return nil
+}
+
+// errorOf returns the error in an answer that is not 2xx.
+func (c *Client) errorOf(method, path string, res response) *Error {
+	e := &Error{Status: res.code, node: c.name}
+	if json.Unmarshal(res.body, &e.ErrorReply) != nil || e.ErrorReply.Error == "" {
+		e.ErrorReply = ErrorReply{Error: fmt.Sprintf("%s %s: status %s, and no error text in the answer", method, path,
+			res.status)}
+	}
+	return e
 }
 
 // response is a complete answer.

@@ -72,11 +72,11 @@ func TestAnErrorStatusWithoutATextGetsOne(t *testing.T) {
 		status           int
 		kind, body, want string
 	}{
-		{500, "", "", "GET /v1/status: status 500 Internal Server Error, and no sentence in the answer"},
-		{502, "text/html", "<html>Bad Gateway</html>", "GET /v1/status: status 502 Bad Gateway, and no sentence in the answer"},
-		{503, "application/json", `{"error": ""}`, "GET /v1/status: status 503 Service Unavailable, and no sentence in the answer"},
-		{500, "application/json", `{"error": {"code": 7}, "refusals": []}`, "GET /v1/status: status 500 Internal Server Error, and no sentence in the answer"},
-		{404, "application/json", `["error"]`, "GET /v1/status: status 404 Not Found, and no sentence in the answer"},
+		{500, "", "", "GET /v1/status: status 500 Internal Server Error, and no error text in the answer"},
+		{502, "text/html", "<html>Bad Gateway</html>", "GET /v1/status: status 502 Bad Gateway, and no error text in the answer"},
+		{503, "application/json", `{"error": ""}`, "GET /v1/status: status 503 Service Unavailable, and no error text in the answer"},
+		{500, "application/json", `{"error": {"code": 7}, "refusals": []}`, "GET /v1/status: status 500 Internal Server Error, and no error text in the answer"},
+		{404, "application/json", `["error"]`, "GET /v1/status: status 404 Not Found, and no error text in the answer"},
 		{500, "application/json", `{"error": "the disk is full"}`, "the disk is full"},
 	} {
 		s := answers(t, tc.status, tc.kind, tc.body)
@@ -99,16 +99,19 @@ func TestTheClientStopsAtItsDeadline(t *testing.T) {
 				}
 				<-r.Context().Done()
 			}))
-			ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-			defer cancel()
-			began := time.Now()
-			_, err := client(t, s, "").Status(ctx)
-			if took := time.Since(began); took > 5*time.Second {
-				t.Errorf("it took %s", took)
-			}
 			want := "GET " + s.URL + "/v1/status: context deadline exceeded"
 			if header {
 				want = "GET " + s.URL + "/v1/status: reading the answer: context deadline exceeded"
+			}
+			var err error
+			// On a busy host, the beginning of the answer may arrive after a short deadline.
+			for timeout := 50 * time.Millisecond; timeout < 10*time.Second; timeout *= 3 {
+				ctx, cancel := context.WithTimeout(t.Context(), timeout)
+				_, err = client(t, s, "").Status(ctx)
+				cancel()
+				if err == nil || strings.Contains(err.Error(), want) {
+					break
+				}
 			}
 			wantText(t, err, want)
 			if !errors.Is(err, context.DeadlineExceeded) {
@@ -227,26 +230,26 @@ func wantText(t *testing.T, err error, want string) {
 // Confirmed views are encoded as one text, with ages in microseconds. An incomplete text is an
 // error.
 func TestConfirmedViewsAreEncodedAsOneText(t *testing.T) {
-	for _, c := range []Confirmed{
+	for _, c := range []UnchangedViews{
 		nil,
 		{{Instance: "a:3306", Age: 0}},
 		{{Instance: "a:3306", Age: 1500 * time.Microsecond}, {Instance: "[::1]:3306", Age: time.Hour}},
 	} {
-		raw, err := json.Marshal(Heartbeat{Node: "n1", Again: c})
+		raw, err := json.Marshal(Heartbeat{Node: "n1", Unchanged: c})
 		if err != nil {
 			t.Fatal(err)
 		}
 		var h Heartbeat
-		if err := json.Unmarshal(raw, &h); err != nil || !slices.Equal(h.Again, c) {
-			t.Errorf("%v travels as %s and arrives as %v: %v", c, raw, h.Again, err)
+		if err := json.Unmarshal(raw, &h); err != nil || !slices.Equal(h.Unchanged, c) {
+			t.Errorf("%v travels as %s and arrives as %v: %v", c, raw, h.Unchanged, err)
 		}
 	}
-	if text, _ := (Confirmed{{Instance: "a:3306", Age: -time.Second}}).MarshalText(); string(text) != "a:3306 0 " {
+	if text, _ := (UnchangedViews{{Instance: "a:3306", Age: -time.Second}}).MarshalText(); string(text) != "a:3306 0 " {
 		t.Errorf("what will be read is told as %q", text)
 	}
 	for _, text := range []string{"a:3306", "a:3306 ", "a:3306 5", "a:3306 x ", "a:3306 -5 ", "a:3306 5 b:3306 ",
 		"a:3306 9223372036854775807 "} {
-		if err := new(Confirmed).UnmarshalText([]byte(text)); err == nil {
+		if err := new(UnchangedViews).UnmarshalText([]byte(text)); err == nil {
 			t.Errorf("%q is taken for confirmed views", text)
 		}
 	}

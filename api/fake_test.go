@@ -19,6 +19,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/internal/gtid"
 	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/policy"
 	"github.com/remora-ha/remora/topology"
 )
 
@@ -31,10 +32,15 @@ type fakeNode struct {
 	leads  bool
 	err    error // returned by all methods with an error result
 
+	hangs, unready error // returned by Health
+
 	heartbeat   HeartbeatReply
 	confirm     ConfirmReply
 	probe       ProbeReply
 	status      Status
+	fleet       Fleet
+	cluster     ClusterStatus
+	feed        Feed
 	snapshot    failover.Case
 	recovery    RecoveryReply
 	recoveries  []failover.Recovery
@@ -49,6 +55,9 @@ type fakeNode struct {
 	mu     sync.Mutex
 	asked  []any
 	tokens []ledger.Token
+	events *ledger.Events
+	// changed is closed when events changes.
+	changed chan struct{}
 }
 
 func (n *fakeNode) note(what ...any) error {
@@ -67,9 +76,21 @@ func (n *fakeNode) requests() []any {
 	return asked
 }
 
-func (n *fakeNode) Name() string           { return n.name }
-func (n *fakeNode) Leader() (string, bool) { return n.leader, n.leads }
-func (n *fakeNode) Status() Status         { _ = n.note("status"); return n.status }
+func (n *fakeNode) Name() string                 { return n.name }
+func (n *fakeNode) Leader() (string, bool)       { return n.leader, n.leads }
+func (n *fakeNode) Status() Status               { _ = n.note("status"); return n.status }
+func (n *fakeNode) Health() (alive, ready error) { return n.hangs, n.unready }
+func (n *fakeNode) Fleet(context.Context) Fleet {
+	_ = n.note("fleet")
+	return n.fleet
+}
+func (n *fakeNode) FollowFleet() (Feed, error) { return n.feed, n.note("follow fleet") }
+func (n *fakeNode) Cluster(name string) (ClusterStatus, error) {
+	return n.cluster, n.note("cluster", name)
+}
+func (n *fakeNode) FollowCluster(name string) (Feed, error) {
+	return n.feed, n.note("follow cluster", name)
+}
 func (n *fakeNode) Heartbeat(_ context.Context, h Heartbeat) (HeartbeatReply, error) {
 	return n.heartbeat, n.note(h)
 }
@@ -91,12 +112,25 @@ func (n *fakeNode) Topology(cluster string) (topology.Snapshot, bool, error) {
 func (n *fakeNode) Recover(_ context.Context, cluster string, r RecoveryRequest) (RecoveryReply, error) {
 	return n.recovery, n.note(cluster, r)
 }
-func (n *fakeNode) Recoveries() []failover.Recovery { _ = n.note("recoveries"); return n.recoveries }
+func (n *fakeNode) Durability(string) policy.Durability { return policy.Async }
+func (n *fakeNode) Recoveries() []failover.Recovery     { _ = n.note("recoveries"); return n.recoveries }
 func (n *fakeNode) Acknowledge(_ context.Context, cluster string, r AcknowledgeRequest) error {
 	return n.note(cluster, r)
 }
 func (n *fakeNode) Downtime(_ context.Context, cluster string, r DowntimeRequest) error {
 	return n.note(cluster, r)
+}
+
+func (n *fakeNode) Pause(_ context.Context, cluster string, r PauseRequest) (PauseReply, error) {
+	return PauseReply{Running: []string{"main-16"}}, n.note(cluster, r)
+}
+
+func (n *fakeNode) Resume(_ context.Context, cluster string, r ResumeRequest) error {
+	return n.note(cluster, r)
+}
+
+func (n *fakeNode) Takeover(_ context.Context, cluster string, r TakeoverRequest) (TakeoverReply, error) {
+	return TakeoverReply{}, n.note(cluster, r)
 }
 
 func (n *fakeNode) Rejoin(_ context.Context, cluster string, r RejoinRequest) (RejoinReply, error) {
@@ -136,6 +170,24 @@ func (n *fakeNode) KeptSessions(context.Context) ([]doctor.KeptSessions, error) 
 func (n *fakeNode) PrepareProxy(_ context.Context, r PrepareRequest) error { return n.note(r) }
 func (n *fakeNode) FixProxy(_ context.Context, fix doctor.Fix) error       { return n.note(fix) }
 
+func (n *fakeNode) TestWebhook(_ context.Context, name string) error { return n.note(name) }
+
+func (n *fakeNode) Events() (*ledger.Events, <-chan struct{}) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.events, n.changed
+}
+
+// setEvents replaces the events and notifies all streams.
+func (n *fakeNode) setEvents(log *ledger.Events) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.changed != nil {
+		close(n.changed)
+	}
+	n.events, n.changed = log, make(chan struct{})
+}
+
 func (n *fakeNode) Tokens() []ledger.Token {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -159,7 +211,8 @@ func (n *fakeNode) RevokeToken(_ context.Context, name string) error {
 // leading returns a leader. All fields of its answers have a value.
 func leading() *fakeNode {
 	n := &fakeNode{name: "n1", leader: "http://127.0.0.1:1", leads: true}
-	for _, v := range []any{&n.heartbeat, &n.confirm, &n.probe, &n.status, &n.snapshot, &n.recovery, &n.recoveries,
+	for _, v := range []any{&n.heartbeat, &n.confirm, &n.probe, &n.status, &n.fleet, &n.cluster,
+		&n.snapshot, &n.recovery, &n.recoveries,
 		&n.stored, &n.transferred, &n.rejoined, &n.report, &n.repaired, &n.examined} {
 		fill(reflect.ValueOf(v).Elem())
 	}
@@ -217,7 +270,9 @@ func fill(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Struct:
 		for i := range v.NumField() {
-			if v.Type().Field(i).Tag.Get("json") != "-" { // not part of the message
+			f := v.Type().Field(i)
+			recursive := f.Type == reflect.PointerTo(v.Type())
+			if f.Tag.Get("json") != "-" && !recursive { // "-": not part of the message
 				fill(v.Field(i))
 			}
 		}

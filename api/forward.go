@@ -60,7 +60,8 @@ func (s *server) forward(w http.ResponseWriter, r *http.Request, failed func(err
 		return
 	}
 	if by := s.forwardedBy(r); by != "" {
-		failed(fmt.Errorf("%w: %s passed this on to %s, which does not lead either (an election is going on); try again",
+		failed(fmt.Errorf("%w: %s forwarded this to %s, which is not the leader either "+
+			"(an election is in progress); try again",
 			ErrNoLeader, by, s.node.Name()))
 		return
 	}
@@ -72,6 +73,9 @@ func (s *server) forward(w http.ResponseWriter, r *http.Request, failed func(err
 	proxy := &httputil.ReverseProxy{
 		Rewrite: func(p *httputil.ProxyRequest) {
 			p.SetURL(target)
+			// A client can name this header in Connection, so that it is not forwarded. Then the leader
+			// would take the request for one of this node.
+			p.Out.Header["Authorization"] = p.In.Header["Authorization"]
 			p.Out.Header.Set(forwardedHeader, s.node.Name())
 			p.Out.Header.Set(onBehalfHeader, callerOf(r).node) // even if empty: replaces a forged header
 		},

@@ -35,8 +35,9 @@ func TestWithoutALeaderAFollowerAnswersSomeRequests(t *testing.T) {
 	dead := httptest.NewServer(http.NotFoundHandler())
 	dead.Close()
 	for name, tc := range map[string]struct{ leader, want string }{
-		"none known":       {"", "no leader is known to n2; a majority of the sidecars must reach each other"},
-		"nobody listens":   {dead.URL, "no leader: n2 did not get an answer from the leader at " + dead.URL + ": dial tcp"},
+		"none known": {"", "no leader is known to n2; a majority of the sidecars must reach each other"},
+		"nobody listens": {dead.URL, "no leader: n2 did not get an answer from the leader at " + dead.URL + ": " +
+			dead.Listener.Addr().String() + ": it refused the connection"},
 		"a bad address":    {"http://a b", `no leader: the leader's API address "http://a b"`},
 		"an empty address": {"http://", "no leader: n2 did not get an answer from the leader at http://: "},
 	} {
@@ -83,7 +84,7 @@ func TestARequestIsForwardedOnce(t *testing.T) {
 	for what, do := range onLeader {
 		passed.Store(0)
 		err := do(ctx, c)
-		want := "no leader: a passed this on to b, which does not lead either (an election is going on); try again"
+		want := "no leader: a forwarded this to b, which is not the leader either (an election is in progress); try again"
 		if !errors.Is(err, ErrNoLeader) || !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", what, err, want)
 		}

@@ -15,7 +15,7 @@ import (
 	"github.com/remora-ha/remora/access"
 )
 
-// anybody is the role for routes that need no log-in.
+// anybody is the role for routes that need no login.
 const anybody access.Role = ""
 
 // bodyAfterRefusal is how long the server waits for the rest of a refused request.
@@ -28,12 +28,14 @@ func (s *server) guard(mux *http.ServeMux) http.Handler {
 	// listening on loopback does not prevent that, because the browser runs on the same host.
 	origins := http.NewCrossOriginProtection()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		useCookie(r)
 		_, pattern := mux.Handler(r)
 		need, known := s.needs[pattern]
 		if !known {
 			need = access.Read // the answer is a redirect or an error
 		}
 		r.Body = bounded(w, r, need)
+		w = newTimedWriter(w, s.readTime)
 		if err := origins.Check(r); err != nil {
 			s.deny(w, http.StatusForbidden, "a web page of another origin must not change anything here: "+err.Error())
 			return
@@ -43,9 +45,7 @@ func (s *server) guard(mux *http.ServeMux) http.Handler {
 			return
 		}
 		if !s.isOwnHost(r.Host) {
-			s.deny(w, http.StatusMisdirectedRequest,
-				fmt.Sprintf("the host name %.100q is not one of this node's: use its address, or add the name to api.hosts",
-					r.Host))
+			s.denyHost(w, r)
 			return
 		}
 		s.authorize(w, r, need, mux)
@@ -53,8 +53,10 @@ func (s *server) guard(mux *http.ServeMux) http.Handler {
 }
 
 const (
-	// maxBody limits the body of a user's request in bytes, and maxMessage that of a sidecar's, which
-	// may contain the heartbeat of a large fleet.
+	// maxLogin limits the body of a login in bytes, because everybody can send it. maxBody is for
+	// other requests of users, and maxMessage for those of sidecars, such as the heartbeat of a large
+	// fleet.
+	maxLogin   = 4 << 10
 	maxBody    = 1 << 20
 	maxMessage = 32 << 20
 	// bodyTime is how long the server waits for a body.
@@ -69,7 +71,10 @@ func bounded(w http.ResponseWriter, r *http.Request, need access.Role) io.ReadCl
 	conn := http.NewResponseController(w)
 	_ = conn.SetReadDeadline(time.Now().Add(bodyTime)) // some connections, as in tests, do not support it
 	size := int64(maxBody)
-	if need == access.Sidecar {
+	switch need {
+	case anybody:
+		size = maxLogin
+	case access.Sidecar:
 		size = maxMessage
 	}
 	return timedBody{http.MaxBytesReader(w, r.Body, size), conn}
@@ -90,6 +95,28 @@ func (b timedBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
+// timedWriter ends the connection of a client that does not read the answer.
+type timedWriter struct {
+	http.ResponseWriter
+	conn     *http.ResponseController
+	readTime time.Duration
+}
+
+func newTimedWriter(w http.ResponseWriter, readTime time.Duration) timedWriter {
+	t := timedWriter{w, http.NewResponseController(w), readTime}
+	_ = t.conn.SetWriteDeadline(time.Time{}) // that of the last answer on this connection
+	return t
+}
+
+// Write implements io.Writer.
+func (t timedWriter) Write(b []byte) (int, error) {
+	_ = t.conn.SetWriteDeadline(time.Now().Add(t.readTime)) // some connections, as in tests, do not support it
+	return t.ResponseWriter.Write(b)
+}
+
+// Unwrap lets http.ResponseController find the connection.
+func (t timedWriter) Unwrap() http.ResponseWriter { return t.ResponseWriter }
+
 // authorize calls next if the caller has the necessary role.
 func (s *server) authorize(w http.ResponseWriter, r *http.Request, need access.Role, next http.Handler) {
 	c, err := s.authenticate(r, need)
@@ -108,7 +135,15 @@ func (s *server) authorize(w http.ResponseWriter, r *http.Request, need access.R
 		s.deny(w, http.StatusForbidden,
 			fmt.Sprintf("%s has the role %s, and %s %s needs the role %s: use a token with that role", c.name, c.role, r.Method,
 				r.URL.Path, need))
+	case need == access.Sidecar:
+		next.ServeHTTP(w, withCaller(r, c))
 	default:
+		end, ok := s.turns.Take(r.Context())
+		if !ok {
+			return
+		}
+		defer end()
+		c.endTurn = end
 		next.ServeHTTP(w, withCaller(r, c))
 	}
 }
@@ -123,7 +158,7 @@ func (s *server) retryLogin(r *http.Request, need access.Role) (caller, error) {
 	}
 	c, err := s.authenticate(r, need)
 	if err != nil && log {
-		s.log.Warn("log-in failed", "address", r.RemoteAddr, "failures", count, "method", r.Method, "path",
+		s.log.Warn("login failed", "address", r.RemoteAddr, "failures", count, "method", r.Method, "path",
 			fmt.Sprintf("%.100s", r.URL.Path), "reason", err)
 	}
 	return c, err
@@ -141,6 +176,11 @@ func wait(ctx context.Context, d time.Duration) {
 func (s *server) deny(w http.ResponseWriter, status int, sentence string) {
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(bodyAfterRefusal))
 	s.write(w, status, ErrorReply{Error: sentence})
+}
+
+func (s *server) denyHost(w http.ResponseWriter, r *http.Request) {
+	s.deny(w, http.StatusMisdirectedRequest,
+		fmt.Sprintf("the host name %.100q is not one of this node's: use its address, or add the name to api.hosts", r.Host))
 }
 
 // isOwnHost says whether a Host header names this node. A web page can let its own name resolve to

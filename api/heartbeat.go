@@ -18,8 +18,8 @@ type Heartbeat struct {
 	Node string `json:"node"`
 	// Version is the version of the sidecar. Empty: an older version sent this.
 	Version string `json:"version,omitempty"`
-	// Seq increases with every heartbeat of a process. A reply to an older heartbeat never changes the
-	// lease of a newer one.
+	// Seq increases with every heartbeat of a process. A reply to an older heartbeat never changes
+	// the lease of a newer one.
 	Seq uint64 `json:"seq"`
 	// Started is the start time of the process. With it, the leader distinguishes a restarted sidecar
 	// from a delayed heartbeat.
@@ -27,13 +27,14 @@ type Heartbeat struct {
 	// Clock is the time of day of the sidecar, with which the leader detects that its own clock is
 	// wrong. Zero: an older version sent this.
 	Clock time.Time `json:"clock,omitzero"`
-	// Since is the newest heartbeat that the leader has confirmed completely. Views, Again, Proxies
-	// and Acknowledged contain only changes since that one. 0: this one contains everything.
+	// Since is the newest heartbeat that the leader has confirmed completely. Views, Unchanged,
+	// Proxies and Acknowledged contain only changes since that one. 0: this one contains everything.
 	Since uint64     `json:"since,omitempty"`
 	Views []AgedView `json:"views,omitempty"`
-	// Again are the instances whose view has no important change, so that the leader can continue to
-	// use the one that it has. Changes of GTID sets and small changes of the lag are not important.
-	Again Confirmed `json:"confirmed,omitempty"`
+	// Unchanged are the instances whose view has no important change, so that the leader can continue
+	// to use the one that it has. Changes of GTID sets and small changes of the lag are not
+	// important.
+	Unchanged UnchangedViews `json:"confirmed,omitempty"`
 	// Proxies is the state of the sidecar's ProxySQL by cluster; nil for a witness.
 	Proxies map[string]topology.Proxy `json:"proxies,omitempty"`
 	// Acknowledged is the newest epoch of each cluster that the sidecar ever acknowledged, according
@@ -52,35 +53,35 @@ type Heartbeat struct {
 	TTL       topology.Duration `json:"ttl,omitempty"`
 	FenceTime topology.Duration `json:"fence_time,omitempty"`
 	Holds     []string          `json:"holds,omitempty"`
-	// Shares says that the sidecar monitors a part of the instances, together with those that send the
-	// same value. Empty: it monitors all.
+	// Shares says that the sidecar monitors a part of the instances, together with those that send
+	// the same value. Empty: it monitors all.
 	Shares string `json:"shares,omitempty"`
 	// Files are those that the sidecar renders, each with its state.
 	Files []topology.File `json:"files,omitempty"`
 	// Trouble lists in sentences what prevents the sidecar from leading, such as a disk that does not
 	// respond.
 	Trouble []string `json:"trouble,omitempty"`
-	// LogIns are the logins that were refused with the sidecar's passwords. Nil: not all were tested
-	// yet, or an older version sent this.
-	LogIns *topology.LogIns `json:"log_ins,omitempty"`
-	// Notices ask an operator to do something, such as to renew a certificate. They do not prevent the
-	// sidecar from leading.
+	// LoginFailures are the logins that were refused with the sidecar's passwords. Nil: not all were
+	// tested yet, or an older version sent this.
+	LoginFailures *topology.LoginFailures `json:"log_ins,omitempty"`
+	// Notices ask an operator to do something, such as to renew a certificate. They do not prevent
+	// the sidecar from leading.
 	Notices []string `json:"notices,omitempty"`
 }
 
-// Again says that the leader's view of an instance is still valid.
-type Again struct {
+// UnchangedView says that the leader's view of an instance is still valid.
+type UnchangedView struct {
 	Instance topology.Addr
 	Age      time.Duration // of the newest reading; sent in microseconds
 }
 
-// Confirmed is a list of views that are still valid. Sidecars send thousands of them each second,
-// so the list is encoded as one text: an address, its age in microseconds, the next address, and so
-// on, each followed by a space.
-type Confirmed []Again
+// UnchangedViews is a list of views that are still valid. Sidecars send thousands of them each
+// second, so the list is encoded as one text: an address, its age in microseconds, the next
+// address, and so on, each followed by a space.
+type UnchangedViews []UnchangedView
 
 // MarshalText implements [encoding.TextMarshaler].
-func (c Confirmed) MarshalText() ([]byte, error) {
+func (c UnchangedViews) MarshalText() ([]byte, error) {
 	text := make([]byte, 0, 32*len(c))
 	for _, a := range c {
 		text = append(append(text, a.Instance...), ' ')
@@ -91,8 +92,8 @@ func (c Confirmed) MarshalText() ([]byte, error) {
 
 // UnmarshalText implements [encoding.TextUnmarshaler]. It does not check the addresses, because the
 // leader ignores unknown ones.
-func (c *Confirmed) UnmarshalText(text []byte) error {
-	*c = make(Confirmed, 0, bytes.Count(text, []byte(" "))/2)
+func (c *UnchangedViews) UnmarshalText(text []byte) error {
+	*c = make(UnchangedViews, 0, bytes.Count(text, []byte(" "))/2)
 	for rest := string(text); rest != ""; {
 		instance, after, _ := strings.Cut(rest, " ")
 		age, after, ended := strings.Cut(after, " ")
@@ -100,7 +101,7 @@ func (c *Confirmed) UnmarshalText(text []byte) error {
 		if err != nil || !ended || µs < 0 || µs > int64(math.MaxInt64/time.Microsecond) {
 			return fmt.Errorf("confirmed views: %q of %q is no age in microseconds", age, instance)
 		}
-		*c, rest = append(*c, Again{topology.Addr(instance), time.Duration(µs) * time.Microsecond}), after
+		*c, rest = append(*c, UnchangedView{topology.Addr(instance), time.Duration(µs) * time.Microsecond}), after
 	}
 	return nil
 }
@@ -121,8 +122,8 @@ func Age(v topology.View, now time.Time) AgedView {
 	return a
 }
 
-// Land replaces the ages of a received view with times on the clock of this node.
-func (a AgedView) Land(now time.Time) topology.View {
+// OnClock replaces the ages of a received view with times on the clock of this node.
+func (a AgedView) OnClock(now time.Time) topology.View {
 	v := a.View
 	v.At, v.StateAt = now.Add(-a.Age.D()), time.Time{}
 	if v.State != nil {
@@ -141,15 +142,15 @@ type HeartbeatReply struct {
 	// Lease is how long the sidecar may continue to route writes, from the time before it sent the
 	// heartbeat.
 	Lease topology.Duration `json:"lease"`
-	// Held is the newest heartbeat that the leader has processed completely. The next heartbeats need
-	// only contain changes since then. 0: the next one must contain everything.
-	Held uint64 `json:"held,omitempty"`
-	// Fellows are the sidecars that divide the monitoring of the instances among themselves, including
-	// the receiver.
-	Fellows []string `json:"fellows,omitempty"`
-	// Ask are instances that the sidecar must read immediately. It repeats a [ProbeRequest], because
-	// that one does not arrive if the leader cannot connect to the sidecar.
-	Ask []topology.Addr `json:"ask,omitempty"`
+	// ProcessedSeq is the newest heartbeat that the leader has processed completely. The next
+	// heartbeats need only contain changes since then. 0: the next one must contain everything.
+	ProcessedSeq uint64 `json:"held,omitempty"`
+	// ProbeGroupMembers are the sidecars that divide the monitoring of the instances among
+	// themselves, including the receiver.
+	ProbeGroupMembers []string `json:"fellows,omitempty"`
+	// ProbeNow are instances that the sidecar must read immediately. It repeats a [ProbeRequest],
+	// because that one does not arrive if the leader cannot connect to the sidecar.
+	ProbeNow []topology.Addr `json:"ask,omitempty"`
 }
 
 // ConfirmRequest asks a node whether a sidecar that reaches no leader may extend its own lease. The
@@ -182,9 +183,9 @@ type PrepareRequest struct {
 type ProbeRequest struct {
 	Cluster   string          `json:"cluster"`
 	Instances []topology.Addr `json:"instances"`
-	// Again says that the leader suspects no failure, and only needs new readings. The sidecar then
-	// does not change how often it probes the instances.
-	Again bool `json:"again,omitempty"`
+	// RefreshOnly says that the leader suspects no failure, and only needs new readings. The sidecar
+	// then does not change how often it probes the instances.
+	RefreshOnly bool `json:"again,omitempty"`
 }
 
 // ProbeReply contains the new views.

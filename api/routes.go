@@ -28,7 +28,8 @@ type route struct {
 
 func (s *server) handler() http.Handler {
 	mux := http.NewServeMux()
-	for _, r := range slices.Concat(s.sidecarRoutes(), s.fleetRoutes(), s.clusterRoutes(), s.tokenRoutes()) {
+	for _, r := range slices.Concat(s.healthRoutes(), s.sidecarRoutes(), s.fleetRoutes(), s.clusterRoutes(),
+		s.tokenRoutes(), s.sessionRoutes(), s.pageRoutes()) {
 		s.needs[r.pattern] = r.need
 		mux.HandleFunc(r.pattern, r.answer)
 	}
@@ -84,11 +85,16 @@ func speaksFor(r *http.Request, name string) error {
 func (s *server) fleetRoutes() []route {
 	node := s.node
 	return []route{
-		{"GET /v1/health", anybody, s.health},
 		// Without a leader, the node answers with what it knows itself.
 		{"GET /v1/status", access.Read, s.orLocally(s.patience, handle(s, strict, func(*http.Request, none) (any, error) {
 			return node.Status(), nil
 		}))},
+		{"GET /v1/fleet", access.Read, s.orStream(
+			s.orLocally(s.patience, handle(s, strict, func(r *http.Request, _ none) (any, error) {
+				return node.Fleet(r.Context()), nil
+			})),
+			func(*http.Request) (Feed, error) { return node.FollowFleet() },
+			func(r *http.Request) (Message, error) { return message("fleet", node.Fleet(r.Context())) })},
 		{"GET /v1/doctor", access.Read, s.orLocally(examinePatience, handle(s, strict, func(r *http.Request, _ none) (any, error) {
 			return node.Examine(r.Context(), r.URL.Query().Get("cluster"))
 		}))},
@@ -98,6 +104,8 @@ func (s *server) fleetRoutes() []route {
 		{"POST /v1/leader/transfer", access.Operate, s.onLeader(handle(s, strict, func(r *http.Request, q LeaderRequest) (any, error) {
 			return node.TransferLeadership(r.Context(), q)
 		}))},
+		{"POST /v1/pause", access.Operate, s.pause()},
+		{"POST /v1/resume", access.Operate, s.resume()},
 		// These two need the role admin: if the proxy of the node still sends writes, a failover can lead
 		// to two writers.
 		{"DELETE /v1/nodes/{node}", access.Admin, s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
@@ -106,14 +114,19 @@ func (s *server) fleetRoutes() []route {
 		{"POST /v1/nodes/{node}/fenced", access.Admin, s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
 			return nil, node.NodeFenced(r.Context(), r.PathValue("node"))
 		}))},
-		// Every node has the history in its ledger, so a follower can answer without a leader.
-		{"GET /v1/recoveries", access.Read, s.orLocally(s.patience, handle(s, strict, func(*http.Request, none) (any, error) {
-			return node.Recoveries(), nil
+		{"GET /v1/events", access.Read, s.events},
+		{"POST /v1/webhooks/{name}/test", access.Operate, s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
+			return nil, node.TestWebhook(r.Context(), r.PathValue("name"))
 		}))},
+		// Every node has the history in its ledger, so a follower can answer without a leader.
+		{"GET /v1/recoveries", access.Read, s.orLocally(s.patience, handle(s, strict, func(r *http.Request, _ none) (any, error) {
+			return selectRecoveries(node, r.URL.Query())
+		}))},
+		{"GET /v1/recoveries/{id}/report", access.Read, s.orLocally(s.patience, s.report)},
 		{"GET /v1/recoveries/{id}", access.Read, s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
 			for _, rec := range node.Recoveries() {
 				if rec.Intent.Is(r.PathValue("id")) {
-					return rec, nil
+					return recordOf(node, &rec), nil
 				}
 			}
 			return nil, fmt.Errorf("recovery %q: %w; `remora recoveries` lists those that are kept",
@@ -126,7 +139,18 @@ func (s *server) fleetRoutes() []route {
 // for the topology.
 func (s *server) clusterRoutes() []route {
 	node := s.node
+	cluster := func(r *http.Request) (ClusterStatus, error) { return node.Cluster(r.PathValue("cluster")) }
 	return []route{
+		{"GET /v1/clusters/{cluster}", access.Read, s.orStream(
+			s.orLocally(s.patience, handle(s, strict, func(r *http.Request, _ none) (any, error) { return cluster(r) })),
+			func(r *http.Request) (Feed, error) { return node.FollowCluster(r.PathValue("cluster")) },
+			func(r *http.Request) (Message, error) {
+				c, err := cluster(r)
+				if err != nil {
+					return Message{}, err
+				}
+				return message("cluster", c)
+			})},
 		{"GET /v1/clusters/{cluster}/snapshot", access.Read, s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
 			return node.Snapshot(r.PathValue("cluster"))
 		}))},
@@ -152,6 +176,11 @@ func (s *server) clusterRoutes() []route {
 			}
 			return nil, node.Downtime(r.Context(), r.PathValue("cluster"), q)
 		}))},
+		{"POST /v1/clusters/{cluster}/pause", access.Operate, s.pause()},
+		{"POST /v1/clusters/{cluster}/resume", access.Operate, s.resume()},
+		{"POST /v1/clusters/{cluster}/takeover", access.Operate, s.onLeader(handle(s, strict, func(r *http.Request, q TakeoverRequest) (any, error) {
+			return s.node.Takeover(r.Context(), r.PathValue("cluster"), q)
+		}))},
 		{"POST /v1/clusters/{cluster}/rejoin", access.Operate, s.onLeader(handle(s, strict, func(r *http.Request, q RejoinRequest) (any, error) {
 			if q.Instance == "" {
 				return nil, fmt.Errorf("%w: a rejoin needs an instance, host:port", ErrBadInput)
@@ -174,6 +203,20 @@ func (s *server) recover(kind failover.Kind) http.HandlerFunc {
 	return s.onLeader(handle(s, strict, func(r *http.Request, q RecoveryRequest) (any, error) {
 		q.Kind = kind
 		return s.node.Recover(r.Context(), r.PathValue("cluster"), q)
+	}))
+}
+
+// pause and resume handle the routes for a cluster and for the fleet. The latter has no cluster in
+// its path.
+func (s *server) pause() http.HandlerFunc {
+	return s.onLeader(handle(s, strict, func(r *http.Request, q PauseRequest) (any, error) {
+		return s.node.Pause(r.Context(), r.PathValue("cluster"), q)
+	}))
+}
+
+func (s *server) resume() http.HandlerFunc {
+	return s.onLeader(handle(s, strict, func(r *http.Request, q ResumeRequest) (any, error) {
+		return nil, s.node.Resume(r.Context(), r.PathValue("cluster"), q)
 	}))
 }
 
@@ -232,6 +275,10 @@ func handle[In any](s *server, how bodies, do func(*http.Request, In) (any, erro
 					r.URL.Path, err))
 				return
 			}
+			if err := checkTexts(&in); err != nil {
+				s.fail(w, r, err)
+				return
+			}
 		}
 		s.record(r, &in)
 		out, err := do(r, in)
@@ -243,12 +290,27 @@ func handle[In any](s *server, how bodies, do func(*http.Request, In) (any, erro
 			w.WriteHeader(http.StatusNoContent)
 			return
 		}
-		if st, ok := out.(Status); ok {
+		st, isStatus := out.(Status)
+		switch {
+		case isStatus:
 			s.stream(w, st)
-		} else {
+		case s.needs[r.Pattern] == access.Sidecar:
 			s.write(w, http.StatusOK, out)
+		default:
+			s.writeToUser(w, out)
 		}
 	}
+}
+
+// maxText limits a text of a user in bytes. Every sidecar keeps hundreds of them in memory.
+const maxText = 1000
+
+func checkTexts(in any) error {
+	q, ok := in.(interface{ texts() []string })
+	if ok && slices.ContainsFunc(q.texts(), func(text string) bool { return len(text) > maxText }) {
+		return fmt.Errorf("%w: a reason, comment or id has more than %d bytes: shorten it", ErrBadInput, maxText)
+	}
+	return nil
 }
 
 // record writes the name of the caller into the request, and logs requests that change something.

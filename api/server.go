@@ -7,14 +7,18 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/remora-ha/remora/access"
 	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/policy"
 	"github.com/remora-ha/remora/topology"
 )
 
@@ -51,14 +55,27 @@ type Node interface {
 	Heartbeat(ctx context.Context, h Heartbeat) (HeartbeatReply, error)
 	Confirm(ctx context.Context, r ConfirmRequest) (ConfirmReply, error)
 	Probe(ctx context.Context, r ProbeRequest) (ProbeReply, error)
+	// Health says why the process does not work, and why clients should not use its ProxySQL.
+	Health() (alive, ready error)
 	// Status returns what this node knows of the fleet. Only the leader knows everything.
 	Status() Status
+	// Fleet returns the overview of all clusters. FollowFleet returns its changes, and FollowCluster
+	// those of the status of one cluster. Only the leader can do that.
+	Fleet(ctx context.Context) Fleet
+	FollowFleet() (Feed, error)
+	Cluster(name string) (ClusterStatus, error)
+	FollowCluster(name string) (Feed, error)
 	Snapshot(cluster string) (failover.Case, error)
 	// Topology returns a snapshot of the instances of a cluster. If alone is true, it contains only
 	// the observations of this node.
 	Topology(cluster string) (s topology.Snapshot, alone bool, err error)
 	Recover(ctx context.Context, cluster string, r RecoveryRequest) (RecoveryReply, error)
+	Pause(ctx context.Context, cluster string, r PauseRequest) (PauseReply, error)
+	Resume(ctx context.Context, cluster string, r ResumeRequest) error
+	Takeover(ctx context.Context, cluster string, r TakeoverRequest) (TakeoverReply, error)
 	Recoveries() []failover.Recovery
+	// Durability returns that of the policy of a cluster, or "" if the cluster is not configured.
+	Durability(cluster string) policy.Durability
 	Acknowledge(ctx context.Context, cluster string, r AcknowledgeRequest) error
 	Downtime(ctx context.Context, cluster string, r DowntimeRequest) error
 	Rejoin(ctx context.Context, cluster string, r RejoinRequest) (RejoinReply, error)
@@ -73,6 +90,10 @@ type Node interface {
 	KeptSessions(ctx context.Context) ([]doctor.KeptSessions, error)
 	PrepareProxy(ctx context.Context, r PrepareRequest) error
 	FixProxy(ctx context.Context, fix doctor.Fix) error
+	// Events returns the events in the ledger of this node, and a channel that is closed when the
+	// ledger changes. They are nil until all sidecars can read them.
+	Events() (log *ledger.Events, changed <-chan struct{})
+	TestWebhook(ctx context.Context, name string) error
 	// Tokens returns the API tokens in the ledger of this node, with the hashes of their secrets.
 	Tokens() []ledger.Token
 	CreateToken(ctx context.Context, t ledger.Token) error
@@ -91,6 +112,9 @@ type Options struct {
 	Hosts []string
 	// ToLeader sends forwarded requests. If it is nil, the server uses plain HTTP.
 	ToLeader http.RoundTripper
+	Metrics  http.Handler // answers GET /metrics; nil: not found
+	// Pages are the files of the web UI; nil: none.
+	Pages fs.FS
 }
 
 // NewHandler returns the HTTP handler for the API of a node. The lists of routes in routes.go and
@@ -98,6 +122,10 @@ type Options struct {
 func NewHandler(node Node, options Options, log *slog.Logger) http.Handler {
 	return newServer(node, options, log).handler()
 }
+
+// maxTurns is how many requests of users are processed at the same time. Each one that takes longer
+// than a moment makes room for the next.
+const maxTurns = 2
 
 type server struct {
 	Options
@@ -109,6 +137,11 @@ type server struct {
 	wait     func(context.Context, time.Duration) // delays the answer to a failed login
 	// patience is how long a request waits for the leader if this node can answer it too.
 	patience time.Duration
+	readTime time.Duration // how long a client may take to read a part of an answer
+	streams  streamCounts
+	// turns limits how many requests of users use the CPU, so that heartbeats do not wait for them.
+	turns  async.Limit
+	unsent atomic.Int64 // size of the answers to users that are being sent, in bytes
 }
 
 func newServer(node Node, options Options, log *slog.Logger) *server {
@@ -120,22 +153,59 @@ func newServer(node Node, options Options, log *slog.Logger) *server {
 	if options.Certificates == nil {
 		options.Certificates = func() bool { return false }
 	}
+	if options.Metrics == nil {
+		options.Metrics = http.NotFoundHandler()
+	}
 	return &server{Options: options, node: node, log: log, needs: map[string]access.Role{}, wait: wait,
-		patience: 2 * time.Second}
+		patience: 2 * time.Second, readTime: 30 * time.Second,
+		turns: make(async.Limit, maxTurns)}
 }
 
-// write sends an answer as JSON. It encodes the answer first, so that an encoding error gives
-// status 500 and not an incomplete answer.
+// write sends an answer as JSON.
 func (s *server) write(w http.ResponseWriter, status int, out any) {
+	status, raw := s.encode(status, out)
+	s.send(w, status, raw)
+}
+
+const (
+	// maxUnsent limits the large answers in memory, in bytes. Many clients may read them slowly.
+	maxUnsent = 64 << 20
+	// largeAnswer is the size above which an answer is refused because of others.
+	largeAnswer = 64 << 10
+)
+
+// writeToUser is like write, but refuses a large answer while other users do not read theirs.
+func (s *server) writeToUser(w http.ResponseWriter, out any) {
+	status, raw := s.encode(http.StatusOK, out)
+	size := int64(len(raw))
+	others := s.unsent.Add(size) - size
+	defer s.unsent.Add(-size)
+	if size > largeAnswer && others > maxUnsent {
+		status, raw = s.encode(http.StatusServiceUnavailable,
+			ErrorReply{Error: s.node.Name() + " has too many clients that read slowly: try again, or ask another node"})
+	}
+	s.send(w, status, raw)
+}
+
+// encode returns an answer as JSON. An encoding error gives status 500, not an incomplete answer.
+func (s *server) encode(status int, out any) (int, []byte) {
 	raw, err := json.Marshal(out)
 	if err != nil {
 		s.log.Error("answer not encoded", "error", err)
-		status, raw = http.StatusInternalServerError,
-			[]byte(`{"error":"the answer could not be spelled as JSON; this is an error of Remora, see its log"}`)
+		return http.StatusInternalServerError,
+			[]byte(`{"error":"the answer could not be encoded as JSON; this is a bug in Remora, see its log"}`)
 	}
+	return status, raw
+}
+
+func (s *server) send(w http.ResponseWriter, status int, raw []byte) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	if _, err := w.Write(append(raw, '\n')); err != nil {
+	_, err := w.Write(raw)
+	if err == nil {
+		_, err = io.WriteString(w, "\n")
+	}
+	if err != nil {
 		s.log.Debug("answer not delivered", "error", err)
 	}
 }
@@ -174,7 +244,7 @@ func (s *server) stream(w http.ResponseWriter, st Status) {
 // fail answers with the status code for an error of the [Node].
 func (s *server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	status := http.StatusInternalServerError
-	reply := ErrorReply{Error: err.Error()}
+	reply := ErrorReply{Error: topology.ErrorText(err)}
 	var refused *RefusedError
 	var tooLarge *http.MaxBytesError
 	switch {
@@ -182,7 +252,7 @@ func (s *server) fail(w http.ResponseWriter, r *http.Request, err error) {
 		status, reply.Refusals, reply.Checks = http.StatusConflict, refused.Refusals, refused.Checks
 	case errors.As(err, &tooLarge):
 		status = http.StatusRequestEntityTooLarge
-		reply.Error = fmt.Sprintf("%v: the body is longer than %d MiB", ErrBadInput, tooLarge.Limit>>20)
+		reply.Error = fmt.Sprintf("%v: the body is longer than %d KiB", ErrBadInput, tooLarge.Limit>>10)
 	case errors.Is(err, ErrBadInput):
 		status = http.StatusBadRequest
 	case errors.Is(err, ErrForbidden):
@@ -194,10 +264,4 @@ func (s *server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	}
 	s.log.Debug("request failed", "method", r.Method, "path", r.URL.Path, "status", status, "error", err)
 	s.write(w, status, reply)
-}
-
-// health answers health checks. It needs no token, so the answer contains nothing confidential.
-func (s *server) health(w http.ResponseWriter, _ *http.Request) {
-	base, local := s.node.Leader()
-	s.write(w, http.StatusOK, map[string]any{"node": s.node.Name(), "leader": local, "has_leader": base != ""})
 }

@@ -210,8 +210,11 @@ func TestTheAnswerToABadRequestContainsTheReason(t *testing.T) {
 		"bad duration":                 {"POST", switchover, `{"timeout": "soon"}`, 400, notJSON + `"soon" is not a duration such as 250ms, 10s or 5m`},
 		"bad address":                  {"POST", switchover, `{"to": "db1:x"}`, 400, notJSON + `address "db1:x": port "x" is not a number from 1 to 65535`},
 		"two values":                   {"POST", switchover, `{"id": "a"} {"id": "b"}`, 400, notJSON + "something follows it"},
-		"too long":                     {"POST", switchover, `{"reason": "` + strings.Repeat("x", maxBody) + `"}`, 413, "bad request: the body is longer than 1 MiB"},
-		"too long after the value":     {"POST", switchover, `{}` + strings.Repeat(" ", maxBody), 413, "bad request: the body is longer than 1 MiB"},
+		"too long":                     {"POST", switchover, `{"reason": "` + strings.Repeat("x", maxBody) + `"}`, 413, "bad request: the body is longer than 1024 KiB"},
+		"too long for a login":         {"POST", "/v1/session", `{"token": "` + strings.Repeat("x", maxLogin) + `"}`, 413, "bad request: the body is longer than 4 KiB"},
+		"too long after the value":     {"POST", switchover, `{}` + strings.Repeat(" ", maxBody), 413, "bad request: the body is longer than 1024 KiB"},
+		"a long reason":                {"POST", "/v1/pause", `{"reason": "` + strings.Repeat("x", 1001) + `"}`, 400, "bad request: a reason, comment or id has more than 1000 bytes: shorten it"},
+		"a long id":                    {"POST", switchover, `{"id": "` + strings.Repeat("x", 1001) + `"}`, 400, "bad request: a reason, comment or id has more than 1000 bytes: shorten it"},
 		"downtime without an instance": {"POST", "/v1/clusters/main/downtime", `{"for": "1h"}`, 400, "bad request: a downtime needs an instance, host:port"},
 		"forget a bad address":         {"DELETE", "/v1/clusters/main/instances/db1:x", "", 400, `bad request: address "db1:x": port "x" is not a number from 1 to 65535`},
 		"unknown cluster":              {"GET", "/v1/clusters/none/topology", "", 404, `cluster "none": not found; configured are main`},
@@ -254,9 +257,9 @@ func TestUnknownFieldsOfNewerSidecarsAreIgnored(t *testing.T) {
 
 func TestAnAnswerThatCannotBeEncodedIsAnError(t *testing.T) {
 	n := leading()
-	n.snapshot.Policy.Detection.Beats = math.NaN()
+	n.snapshot.Policy.Detection.MissedHeartbeats = math.NaN()
 	res := ask(t, serve(t, n, "").URL, http.MethodGet, "/v1/clusters/main/snapshot", "", nil)
-	if res.status != http.StatusInternalServerError || !strings.Contains(res.sentence, "could not be spelled") {
+	if res.status != http.StatusInternalServerError || !strings.Contains(res.sentence, "could not be encoded") {
 		t.Errorf("%d %s", res.status, res.body)
 	}
 }

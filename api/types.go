@@ -22,21 +22,27 @@ type Status struct {
 	// Members are the voting sidecars, sorted. A sidecar that was removed from the configuration
 	// remains a member until the list is rebuilt.
 	Members  []string        `json:"members,omitempty"`
+	Answer   failover.Answer `json:"answer"` // can clients write to all clusters?
 	Clusters []ClusterStatus `json:"clusters"`
 }
 
 // NodeStatus is the state of one sidecar.
 type NodeStatus struct {
-	Name    string             `json:"name"`
-	API     string             `json:"api"`
-	Raft    string             `json:"raft"`
-	Role    string             `json:"role"`              // "leader", "follower", "candidate", "silent", "unknown"
-	Version string             `json:"version,omitempty"` // of the sidecar
-	Heard   *topology.Duration `json:"heard,omitempty"`   // since its last heartbeat; nil: none in this term
-	Lease   *topology.Duration `json:"lease,omitempty"`   // time until its lease expires
-	Witness bool               `json:"witness,omitempty"` // it has no ProxySQL
-	Proxy   string             `json:"proxy,omitempty"`   // ProxySQL's version
-	Applied map[string]uint64  `json:"applied,omitempty"` // newest epoch its proxy applied, by cluster
+	Name         string             `json:"name"`
+	API          string             `json:"api"`
+	Raft         string             `json:"raft"`
+	Role         string             `json:"role"`              // "leader", "follower", "candidate", "silent", "unknown"
+	Version      string             `json:"version,omitempty"` // of the sidecar
+	HeartbeatAge *topology.Duration `json:"heard,omitempty"`   // since its last heartbeat; nil: none in this term
+	Lease        *topology.Duration `json:"lease,omitempty"`   // time until its lease expires
+	Leased       bool               `json:"leased,omitempty"`  // its lease is valid
+	Witness      bool               `json:"witness,omitempty"` // it has no ProxySQL
+	Proxy        string             `json:"proxy,omitempty"`   // ProxySQL's version
+	// ProxyState is only in [Fleet].
+	ProxyState ProxyState `json:"proxy_state,omitempty"`
+	// ProxyFault says what is wrong with the proxy: see [topology.Proxy.Fault].
+	ProxyFault string            `json:"proxy_fault,omitempty"`
+	Applied    map[string]uint64 `json:"applied,omitempty"` // newest epoch its proxy applied, by cluster
 	// Writer says what its proxy does with writes, by cluster. A cluster is missing if that is
 	// unknown.
 	Writer  map[string]topology.Mode `json:"writer,omitempty"`
@@ -54,42 +60,52 @@ type ClusterStatus struct {
 	Primary   topology.Addr      `json:"primary,omitempty"`
 	Mode      topology.Mode      `json:"mode,omitempty"`
 	Writes    failover.Writes    `json:"writes"`          // whether clients can write, and what to do if not
+	Answer    failover.Answer    `json:"answer"`          // the same for people, with what Remora does
 	Sentence  string             `json:"sentence"`        // the result of the last decision cycle
-	Doing     string             `json:"doing,omitempty"` // what Remora does now
+	Activity  string             `json:"doing,omitempty"` // what Remora does now
 	Instances []InstanceStatus   `json:"instances"`
 	Findings  []failover.Finding `json:"findings"`
 	Refusals  []failover.Refusal `json:"refusals,omitempty"`
 	Recovery  *failover.Recovery `json:"recovery,omitempty"` // the open one
 	// Failover and Durability are settings of the policy. Held are the reasons that prevent the next
 	// automatic failover.
-	Failover   policy.FailoverMode `json:"failover"`
-	Durability policy.Durability   `json:"durability"`
-	Held       []failover.Refusal  `json:"held"`
-	Last       *failover.Recovery  `json:"last,omitempty"` // the last ended recovery, without its steps
-	Downtimes  []failover.Downtime `json:"downtimes"`
+	Failover         policy.FailoverMode `json:"failover"`
+	Durability       policy.Durability   `json:"durability"`
+	FailoverBlockers []failover.Refusal  `json:"held"`
+	Last             *failover.Recovery  `json:"last,omitempty"` // the last ended recovery, without its steps
+	Downtimes        []failover.Downtime `json:"downtimes"`
+	Paused           *failover.Paused    `json:"paused,omitempty"` // nil: Remora acts on its own
+	Observed         bool                `json:"observed"`         // another tool controls the cluster
+	// Suppressed are the actions that Remora does not start because the cluster is paused or observed.
+	Suppressed []string `json:"suppressed,omitempty"`
+	// Only the answer about a single cluster contains these. Proxies say where each ProxySQL sends
+	// writes. Plan are the remaining stages of the open recovery.
+	Proxies []topology.Proxy `json:"proxies,omitempty"`
+	Plan    []failover.Stage `json:"plan,omitempty"`
 }
 
 // InstanceStatus is a summary of one instance.
 type InstanceStatus struct {
-	Addr     topology.Addr      `json:"addr"`
-	Role     string             `json:"role"` // "primary", "replica", "detached", "unknown"
-	Reach    topology.Verdict   `json:"reach"`
-	ReadOnly bool               `json:"read_only"`
-	Source   topology.Addr      `json:"source,omitempty"`
-	IO       topology.Thread    `json:"io,omitempty"`
-	SQL      topology.Thread    `json:"sql,omitempty"`
-	Lag      *topology.Duration `json:"lag,omitempty"`
-	Reads    bool               `json:"reads"` // ProxySQL sends reads to it
-	Version  string             `json:"version,omitempty"`
-	Executed string             `json:"executed,omitempty"`
-	Read     *topology.Duration `json:"read,omitempty"` // since its last complete reading; nil: never
-	Watchers []Watcher          `json:"watchers"`       // sorted by node
+	Addr       topology.Addr      `json:"addr"`
+	DataCenter string             `json:"data_center,omitempty"` // as the policy names it
+	Role       string             `json:"role"`                  // "primary", "replica", "detached", "unknown"
+	Reach      topology.Verdict   `json:"reach"`
+	ReadOnly   bool               `json:"read_only"`
+	Source     topology.Addr      `json:"source,omitempty"`
+	IO         topology.Thread    `json:"io,omitempty"`
+	SQL        topology.Thread    `json:"sql,omitempty"`
+	Lag        *topology.Duration `json:"lag,omitempty"`
+	Reads      bool               `json:"reads"` // ProxySQL sends reads to it
+	Version    string             `json:"version,omitempty"`
+	Executed   string             `json:"executed,omitempty"`
+	Read       *topology.Duration `json:"read,omitempty"` // since its last complete reading; nil: never
+	Watchers   []Watcher          `json:"watchers"`       // sorted by node
 }
 
 // Watcher is a sidecar that has recently probed an instance.
 type Watcher struct {
 	Node  string            `json:"node"`
-	Ago   topology.Duration `json:"ago"` // since its last probe
+	Age   topology.Duration `json:"ago"` // since its last probe
 	Reach topology.Reach    `json:"reach"`
 }
 
@@ -114,8 +130,8 @@ type RecoveryReply struct {
 	Decision failover.Decision  `json:"decision"`
 	Plan     []failover.Stage   `json:"plan,omitempty"`
 	Findings []failover.Finding `json:"findings,omitempty"`
-	// Only a dry run sets these. Disconnects are the idle sessions that a switchover would disconnect.
-	// Transactions are the sessions with a transaction that is at least one second old.
+	// Only a dry run sets these. Disconnects are the idle sessions that a switchover would
+	// disconnect. Transactions are the sessions with a transaction that is at least one second old.
 	Disconnects  []doctor.KeptSessions `json:"disconnects,omitempty"`
 	Transactions []string              `json:"transactions,omitempty"`
 }
@@ -148,6 +164,35 @@ type DowntimeRequest struct {
 	For      topology.Duration `json:"for,omitempty"`
 	Reason   string            `json:"reason,omitempty"`
 	By       string            `json:"by,omitempty"`
+}
+
+// PauseRequest pauses the automatic actions of a cluster or of the fleet.
+type PauseRequest struct {
+	For    topology.Duration `json:"for,omitempty"` // 0: until somebody resumes it
+	Reason string            `json:"reason,omitempty"`
+	By     string            `json:"by,omitempty"`
+}
+
+// PauseReply lists the recoveries that have already started. Remora completes them.
+type PauseReply struct {
+	Running  []string         `json:"running"`
+	Replaced *failover.Paused `json:"replaced,omitempty"` // the pause that was in force before; it has no effect any more
+}
+
+// ResumeRequest ends a pause.
+type ResumeRequest struct {
+	By string `json:"by,omitempty"`
+}
+
+// TakeoverRequest ends the observe mode of a cluster.
+type TakeoverRequest struct {
+	DryRun bool   `json:"dry_run,omitempty"`
+	By     string `json:"by,omitempty"`
+}
+
+// TakeoverReply says what the end of the observe mode changes.
+type TakeoverReply struct {
+	failover.Takeover
 }
 
 // ErrorReply is the body of every answer that is not 2xx.
@@ -224,6 +269,15 @@ func (r *RecoveryRequest) askedBy() *string    { return &r.By }
 func (r *RejoinRequest) askedBy() *string      { return &r.By }
 func (r *AcknowledgeRequest) askedBy() *string { return &r.By }
 func (r *DowntimeRequest) askedBy() *string    { return &r.By }
+func (r *PauseRequest) askedBy() *string       { return &r.By }
+func (r *ResumeRequest) askedBy() *string      { return &r.By }
+func (r *TakeoverRequest) askedBy() *string    { return &r.By }
 func (r *LeaderRequest) askedBy() *string      { return &r.By }
 func (r *FixRequest) askedBy() *string         { return &r.By }
 func (r *TokenRequest) askedBy() *string       { return &r.By }
+
+// texts returns what a user can write freely. The ledger keeps it, so its length is limited.
+func (r *RecoveryRequest) texts() []string    { return []string{r.ID, r.Reason} }
+func (r *AcknowledgeRequest) texts() []string { return []string{r.Comment} }
+func (r *DowntimeRequest) texts() []string    { return []string{r.Reason} }
+func (r *PauseRequest) texts() []string       { return []string{r.Reason} }

@@ -140,8 +140,8 @@ func (c Config) Validate() error {
 		}
 	}
 	add(voters == 0 && len(c.Peers) > 0, "no peer has a vote")
-	add(c.Lease > c.Heartbeat, "the lease of %s is longer than the heartbeat time-out of %s", c.Lease, c.Heartbeat)
-	add(c.Heartbeat > c.Election, "the heartbeat time-out of %s is longer than the election time-out of %s",
+	add(c.Lease > c.Heartbeat, "the lease of %s is longer than the heartbeat timeout of %s", c.Lease, c.Heartbeat)
+	add(c.Heartbeat > c.Election, "the heartbeat timeout of %s is longer than the election timeout of %s",
 		c.Heartbeat, c.Election)
 	if len(wrong) == 0 {
 		return nil

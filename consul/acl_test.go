@@ -3,11 +3,13 @@ package consul
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"os"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -18,14 +20,13 @@ import (
 // newToken creates a token with a policy.
 func newToken(t *testing.T, c *lab.Consul, name, rules string) string {
 	t.Helper()
-	for path, body := range map[string]any{"/v1/acl/policy": map[string]string{"Name": name, "Rules": rules}} {
-		text, err := json.Marshal(body)
-		must(t, err)
-		if status, answer, err := c.Call(within(t), http.MethodPut, path, string(text)); err != nil ||
-			status != http.StatusOK {
-			t.Fatalf("%s: %d %s, %v", path, status, answer, err)
-		}
-	}
+	policy, err := json.Marshal(map[string]string{"Name": name, "Rules": rules})
+	must(t, err)
+	// For a moment after its start, Consul says that its ACL system is in legacy mode.
+	must(t, lab.Eventually(within(t), "the policy "+name, 20*time.Millisecond, func() (bool, string) {
+		status, answer, err := c.Call(within(t), http.MethodPut, "/v1/acl/policy", string(policy))
+		return err == nil && status == http.StatusOK, fmt.Sprintf("%d %s, %v", status, answer, err)
+	}))
 	status, answer, err := c.Call(within(t), http.MethodPut, "/v1/acl/token", `{"Policies":[{"Name":"`+name+`"}]}`)
 	var made struct{ SecretID string }
 	if err != nil || status != http.StatusOK || json.Unmarshal([]byte(answer), &made) != nil || made.SecretID == "" {

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/remora-ha/remora/doctor"
+	"github.com/remora-ha/remora/topology"
 )
 
 // impossibleIndex is an index that no key has. A write that requires it always fails.
@@ -27,7 +28,7 @@ func (p *Publisher) Check(ctx context.Context, clusters []string) doctor.Store {
 		epoch, err := p.checkCluster(ctx, newKeyset(p.cfg.prefix(), cluster))
 		if err != nil {
 			err = p.explain("check the keys of "+cluster, err)
-			s.Error, s.Denied = err.Error(), errors.Is(err, ErrDenied)
+			s.Error, s.Denied = topology.ErrorText(err), errors.Is(err, ErrDenied)
 			return s
 		}
 		if epoch > 0 {

@@ -52,7 +52,7 @@ type TLS struct {
 // The errors of a Publisher's methods; test with errors.Is.
 var (
 	// ErrStale: Consul holds a newer epoch. Nothing was changed.
-	ErrStale = errors.New("consul holds a newer epoch")
+	ErrStale = errors.New("consul has a newer epoch")
 	// ErrDenied: Consul refused the ACL token, or one side refused the certificate of the other.
 	// Nothing was changed.
 	ErrDenied = errors.New("denied")
@@ -60,7 +60,7 @@ var (
 	// leader. It may have executed a running transaction.
 	ErrUnreachable = errors.New("consul did not answer")
 	// ErrRefused: Consul answered with an error, or the answer does not come from Consul.
-	ErrRefused = errors.New("no good answer")
+	ErrRefused = errors.New("invalid answer")
 	// ErrConflict: others changed the keys during each attempt. Nothing was changed.
 	ErrConflict = errors.New("others keep writing the same keys")
 )

@@ -23,29 +23,29 @@ type Remedy string
 
 // The remedies.
 const (
-	GrantPrivileges  Remedy = "grant_privileges"
-	LiftLimits       Remedy = "lift_limits"
-	SetVariables     Remedy = "set_variables"
-	ChangeSource     Remedy = "change_source"
-	RestartApplier   Remedy = "restart_applier"
-	DisableEvents    Remedy = "disable_events"
-	InstallPlugin    Remedy = "install_plugin"
-	ReloadTLS        Remedy = "reload_tls"
-	SetProxy         Remedy = "set_proxy"
-	ReleaseGroups    Remedy = "release_hostgroups"
-	KeepTransactions Remedy = "keep_transactions"
-	SaveVariables    Remedy = "save_variables"
+	GrantPrivileges   Remedy = "grant_privileges"
+	RemoveLimits      Remedy = "lift_limits"
+	SetVariables      Remedy = "set_variables"
+	ChangeSource      Remedy = "change_source"
+	RestartApplier    Remedy = "restart_applier"
+	DisableEvents     Remedy = "disable_events"
+	InstallPlugin     Remedy = "install_plugin"
+	ReloadTLS         Remedy = "reload_tls"
+	SetProxy          Remedy = "set_proxy"
+	ReleaseHostgroups Remedy = "release_hostgroups"
+	KeepTransactions  Remedy = "keep_transactions"
+	SaveVariables     Remedy = "save_variables"
 )
 
 // ServerRemedies lists every kind of statements for database servers.
 func ServerRemedies() []Remedy {
-	return []Remedy{GrantPrivileges, LiftLimits, SetVariables, ChangeSource, RestartApplier, DisableEvents,
+	return []Remedy{GrantPrivileges, RemoveLimits, SetVariables, ChangeSource, RestartApplier, DisableEvents,
 		InstallPlugin, ReloadTLS}
 }
 
 // ProxyRemedies lists every kind of statements for ProxySQL.
 func ProxyRemedies() []Remedy {
-	return []Remedy{SetProxy, ReleaseGroups, KeepTransactions, SaveVariables}
+	return []Remedy{SetProxy, ReleaseHostgroups, KeepTransactions, SaveVariables}
 }
 
 // Advice says what an operator should do about a finding.
@@ -81,10 +81,10 @@ func (h *hit) run(r Remedy, p Place, statements ...string) {
 	h.advice.On = h.where
 }
 
-// Unlogged executes statements that change tables on one server without writing them to its binary
-// log. Otherwise they would be errant transactions, which stop replication. At the end the session
-// logs again, because its next statements must reach the replicas.
-func Unlogged(s *topology.State, statements ...string) []string {
+// WithoutBinlog executes statements that change tables on one server without writing them to its
+// binary log. Otherwise they would be errant transactions, which stop replication. At the end the
+// session logs again, because its next statements must reach the replicas.
+func WithoutBinlog(s *topology.State, statements ...string) []string {
 	if s != nil && s.SuperReadOnly {
 		statements = slices.Concat([]string{"SET GLOBAL super_read_only = OFF"}, statements,
 			[]string{"SET GLOBAL super_read_only = ON"})
@@ -97,7 +97,7 @@ func Unlogged(s *topology.State, statements ...string) []string {
 func (h *hit) replicated(c *Cluster, s *Server, r Remedy, same func(*Server) bool, statements ...string) {
 	w := c.writer()
 	if w == nil || !same(w) || !c.alike() || s != w && !s.receives() {
-		h.run(r, OnServer, Unlogged(s.State, statements...)...)
+		h.run(r, OnServer, WithoutBinlog(s.State, statements...)...)
 		return
 	}
 	h.run(r, OnPrimary, statements...)

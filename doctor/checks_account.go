@@ -74,9 +74,9 @@ var accountChecks = []Check{
 		Action:  "Run the statement that the doctor prints.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if need := c.Want.Sidecars + spareConnections; s.Account.Limit > 0 && s.Account.Limit < need {
-				add(Error, "", "Remora's account may open %d connections and needs up to %d (max_user_connections)",
+				add(Error, "", "the connection limit of Remora's account is %d, and it needs up to %d (max_user_connections)",
 					s.Account.Limit, need).
-					replicated(c, s, LiftLimits, func(w *Server) bool { return w.Account.Limit == s.Account.Limit },
+					replicated(c, s, RemoveLimits, func(w *Server) bool { return w.Account.Limit == s.Account.Limit },
 						"ALTER USER "+s.Account.Name+" WITH MAX_USER_CONNECTIONS 0")
 			}
 		}),
@@ -88,11 +88,11 @@ var accountChecks = []Check{
 			"can verify.",
 		Action: "Set `mysql.tls.mode: verify`: see docs/privileges.md.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
-			if s.LogInEnds != "" {
+			if s.SessionsRefused != "" {
 				add(Error, verifyAdvice,
-					"Remora cannot log in after the next restart of this server, which asks for the password then: %s", s.LogInEnds)
+					"Remora cannot log in after the next restart of this server, which asks for the password then: %s", s.SessionsRefused)
 			}
-			if s.Untold && c.clonesItself() && !s.mariadb() {
+			if s.WithholdPasswords && c.clonesItself() && !s.mariadb() {
 				add(Warning, "Set mysql.tls.mode: verify, or add its address to seeds or discovery.allow.",
 					"this server cannot be cloned: a clone needs a password, and its certificate is not verified")
 			}

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// syncMost is the maximum time for a small synchronous write. Every raft commit waits for one on a
-	// majority of the nodes.
+	// syncMost is the maximum time for a small synchronous write. Every raft commit waits for one on
+	// a majority of the nodes.
 	syncMost = topology.Duration(100 * time.Millisecond)
 	// logMost is the maximum normal size of the Raft log in bytes. It contains only decisions.
 	logMost = 256 << 20
@@ -63,13 +63,13 @@ var nodeChecks = []Check{
 		look: nodes(func(_ *Facts, n *Node, add nodeAdder) {
 			const advice = "Correct the file that %s names on %s, and restart that sidecar. " +
 				"See docs/security.md#change-a-password."
-			if n.LogIns == nil {
+			if n.LoginFailures == nil {
 				return
 			}
-			if r := n.LogIns.Servers; r.Count > 0 {
+			if r := n.LoginFailures.Servers; r.Count > 0 {
 				add(Error, fmt.Sprintf(advice, "mysql.password", n.Name), "its mysql.password is refused by %s", r)
 			}
-			if r := n.LogIns.Replication; r.Count > 0 {
+			if r := n.LoginFailures.Replication; r.Count > 0 {
 				add(Error, fmt.Sprintf(advice, "mysql.replication_password", n.Name),
 					"its mysql.replication_password is refused by %s", r)
 			}
@@ -96,7 +96,7 @@ var nodeChecks = []Check{
 			for _, name := range configured {
 				if !slices.ContainsFunc(n.Raft.Members, func(m RaftMember) bool { return m.Name == name }) {
 					add(Error, "Follow \"Add or remove a sidecar\" in docs/operations.md.",
-						"%s is configured, but it is no member of the fleet", name)
+						"%s is configured, but it is not a member of the fleet", name)
 				}
 			}
 			for _, m := range n.Raft.Members {

@@ -49,7 +49,7 @@ var proxyChecks = []Check{
 		Action:  "Start ProxySQL, and check proxysql.admin.",
 		look: func(f *Facts) (hits []hit) {
 			for _, n := range f.Nodes {
-				if n.Proxy != nil && n.Proxy.Error != "" && n.Proxy.LogIn == "" {
+				if n.Proxy != nil && n.Proxy.Error != "" && n.Proxy.LoginError == "" {
 					hits = append(hits, hit{severity: Unknown, where: proxyOf(n), sentence: "it could not be read: " + n.Proxy.Error,
 						advice: Advice{Text: "Check that ProxySQL runs, proxysql.admin and proxysql.password."}})
 				}
@@ -65,9 +65,9 @@ var proxyChecks = []Check{
 		Action: "Correct proxysql.password, and restart the sidecar.",
 		look: func(f *Facts) (hits []hit) {
 			for _, n := range f.Nodes {
-				if n.Proxy != nil && n.Proxy.LogIn != "" {
+				if n.Proxy != nil && n.Proxy.LoginError != "" {
 					hits = append(hits, hit{severity: Error, where: proxyOf(n),
-						sentence: "Remora cannot log in anew: " + n.Proxy.LogIn,
+						sentence: "Remora cannot log in anew: " + n.Proxy.LoginError,
 						advice: Advice{
 							Text: "Correct proxysql.password and restart the sidecar. See docs/security.md#change-a-password."}})
 				}
@@ -81,13 +81,13 @@ var proxyChecks = []Check{
 		Why:     "With such a row ProxySQL itself moves servers between hostgroups, against Remora.",
 		Action:  "Run the statements that the doctor prints, or set `hostgroups.take_over: true`.",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
-			for _, claim := range p.Claims {
+			for _, claim := range p.HostgroupRules {
 				for _, c := range f.Clusters {
 					if slices.Contains(claim.Groups, c.WriterGroup) || slices.Contains(claim.Groups, c.ReaderGroup) {
 						where := fmt.Sprintf("%s WHERE writer_hostgroup = %d", claim.Table, claim.Groups[0])
 						add(Error, c.Name, "Or set hostgroups.take_over: true in Remora's configuration.",
 							"%s names Remora's hostgroups (%s)", claim.Table, numbersOf(claim.Groups)).
-							run(ReleaseGroups, OnProxy, "DELETE FROM "+where, "DELETE FROM disk."+where, "LOAD MYSQL SERVERS TO RUNTIME")
+							run(ReleaseHostgroups, OnProxy, "DELETE FROM "+where, "DELETE FROM disk."+where, "LOAD MYSQL SERVERS TO RUNTIME")
 					}
 				}
 			}
@@ -187,7 +187,7 @@ var proxyChecks = []Check{
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
 				var names []string
-				for _, s := range p.Kept {
+				for _, s := range p.KeptSessions {
 					if s.Group == c.WriterGroup && s.Why != "" {
 						names = append(names, s.String())
 					}
@@ -248,9 +248,9 @@ var proxyChecks = []Check{
 		Why:     "ProxySQL does not use a server while its monitor cannot log in or while it is shunned.",
 		Action:  "Correct the monitor's account, and set mysql-shun_recovery_time_sec = 10.",
 		look: proxies(func(_ *Facts, n *Node, p *Proxy, add proxyAdder) {
-			if p.Runtime[varMonitor] == "true" && len(p.Logins) > 0 {
+			if p.Runtime[varMonitor] == "true" && len(p.MonitorLoginErrors) > 0 {
 				add(Warning, "", "Correct mysql-monitor_username and mysql-monitor_password, or set mysql-monitor_enabled = false.",
-					"its monitor cannot log in to %s", strings.Join(p.Logins, ", "))
+					"its monitor cannot log in to %s", strings.Join(p.MonitorLoginErrors, ", "))
 			}
 			if have, ok := p.Runtime[varShunned]; ok && number(have) > shunMost {
 				add(Warning, "", "", "%s is %s", varShunned, have).

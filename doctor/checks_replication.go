@@ -11,8 +11,8 @@ import (
 const (
 	// leastRetries is the minimum number of connection attempts before a replica gives up.
 	leastRetries = 86400
-	// netTimeoutMost is the maximum time for which a disconnected replica may wait for its source: the
-	// default of the servers.
+	// netTimeoutMost is the maximum time for which a disconnected replica may wait for its source:
+	// the default of the servers.
 	netTimeoutMost = 60 * time.Second
 )
 
@@ -25,12 +25,29 @@ var replicationChecks = []Check{
 		Action:  "Run remora status, which shows the reasons.",
 		look: func(f *Facts) (hits []hit) {
 			for _, c := range f.Clusters {
-				if !c.Promotable && c.Hindrance != "" && c.Epoch > 0 {
+				if !c.Promotable && c.NoCandidateReason != "" && c.Epoch > 0 {
 					hits = append(hits, hit{severity: Error, cluster: c.Name, where: "cluster " + c.Name,
-						sentence: "no replica can be promoted: " + c.Hindrance,
+						sentence: "no replica can be promoted: " + c.NoCandidateReason,
 						advice: Advice{Text: "remora status shows what is wrong, and remora snapshot " + c.Name +
 							" | remora analyze - each replica."}})
 				}
+			}
+			return hits
+		},
+	},
+	{
+		Name:    "paused",
+		Meaning: "A cluster is paused.",
+		Why:     "If the primary fails now, nobody can write until somebody starts a failover or resumes the cluster.",
+		Action:  "When the work is done, run remora resume.",
+		look: func(f *Facts) (hits []hit) {
+			for _, c := range f.Clusters {
+				if c.Paused == nil {
+					continue
+				}
+				hits = append(hits, hit{severity: Warning, cluster: c.Name, where: "cluster " + c.Name,
+					sentence: "the cluster is " + c.Paused.String(),
+					advice:   Advice{Text: "When the work is done, run " + c.Paused.Resume(c.Name) + "."}})
 			}
 			return hits
 		},
@@ -49,7 +66,7 @@ var replicationChecks = []Check{
 						change(s, "CONNECT_RETRY", strconv.Itoa(int(max(want.D(), time.Second)/time.Second)), ch.Name)
 				}
 				if ch.Retries != nil && *ch.Retries > 0 && *ch.Retries < leastRetries {
-					add(Error, "", "%sit gives up after %d attempts to connect", of(ch.Name), *ch.Retries).
+					add(Error, "", "%sit limits its connection attempts to %d", of(ch.Name), *ch.Retries).
 						change(s, "RETRY_COUNT", strconv.Itoa(leastRetries), ch.Name)
 				}
 			}
@@ -63,7 +80,7 @@ var replicationChecks = []Check{
 		Action: "Set SOURCE_CONNECTION_AUTO_FAILOVER = 0 on the replica.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			for _, ch := range s.Channels {
-				if ch.Wanders {
+				if ch.AutoFailover {
 					add(Warning, "", "%sit changes its source by itself (SOURCE_CONNECTION_AUTO_FAILOVER)", of(ch.Name)).
 						change(s, autoFailover, "0", ch.Name)
 				}
@@ -81,7 +98,7 @@ var replicationChecks = []Check{
 			limit, _ := strconv.Atoi(text)
 			want := strconv.FormatFloat(c.Policy.Detection.Heartbeat.D().Seconds(), 'f', -1, 64)
 			schema, known := s.Variables["performance_schema"]
-			blind := !s.mariadb() && (known && off(schema) || len(s.Unread) > 0) // another check reports denied queries
+			blind := !s.mariadb() && (known && off(schema) || len(s.ReadErrors) > 0) // another check reports denied queries
 			if len(s.State.Sources) > 0 && !s.mariadb() && known && off(schema) {
 				add(Error, "Set performance_schema = ON in its option file and restart it.",
 					"performance_schema is OFF, so Remora cannot see whether heartbeats arrive")

@@ -184,9 +184,9 @@ type adder = func(severity Severity, advice, format string, args ...any) *hit
 func unreadable(f *Facts) (hits []hit) {
 	for _, c := range f.Clusters {
 		for _, s := range c.Servers {
-			if s.Denied && s.LogInEnds != "" {
+			if s.Denied && s.SessionsRefused != "" {
 				hits = append(hits, hit{severity: Error, cluster: c.Name, where: string(s.Addr),
-					sentence: "Remora cannot log in: the server asks for the password, and Remora does not tell it: " + s.LogInEnds,
+					sentence: "Remora cannot log in: the server asks for the password, and Remora does not send it: " + s.SessionsRefused,
 					why:      "Anybody can answer at the address of a server. Remora sends its passwords only to servers that it can verify.", advice: Advice{Text: verifyAdvice}})
 				continue
 			}
@@ -207,7 +207,7 @@ func unreadable(f *Facts) (hits []hit) {
 					sentence: "it could not be read: " + why,
 					advice:   Advice{Text: "Start it, or check the network and Remora's account there."}})
 			}
-			for _, u := range s.Unread {
+			for _, u := range s.ReadErrors {
 				hits = append(hits, hit{severity: Unknown, cluster: c.Name, where: string(s.Addr), sentence: u,
 					advice: Advice{Text: "docs/privileges.md lists what the account needs."}})
 			}
@@ -245,12 +245,12 @@ func reportHost(f *Facts) []hit {
 func readOnlyAtBoot(c *Cluster, s *Server, add adder) {
 	for _, name := range []string{"read_only", "super_read_only"} {
 		value, persisted := s.Persisted[name]
-		reset := Setting{How: Reset, Name: name}.Statement()
+		reset := Setting{Method: Reset, Name: name}.Statement()
 		switch {
 		case !persisted:
 		case off(value):
 			add(Error, "", "it starts writable: somebody persisted %s = OFF", name).
-				onServer(s.Addr, Setting{How: Reset, Name: name})
+				onServer(s.Addr, Setting{Method: Reset, Name: name})
 		case c.primary(s) && c.Policy.Repair.ReadOnlyPrimary == policy.ReadOnlyLeave:
 			add(Warning, "Or set repair.read_only_primary: restarted in the policy.",
 				"the primary stays read-only after a restart: somebody persisted %s = ON, and repair.read_only_primary is leave",
@@ -319,7 +319,7 @@ func eventScheduler(c *Cluster, s *Server, add adder) {
 	on := func(s *Server) bool { return strings.EqualFold(s.Variables["event_scheduler"], "ON") }
 	replica := s.State.IsReplica() && !c.primary(s)
 	if replica && on(s) && len(s.Events) > 0 {
-		add(Error, "", "%d events are enabled on this replica, and its event scheduler is ON", len(s.Events)).
+		add(Error, "", "events are enabled on this replica (%d), and its event scheduler is ON", len(s.Events)).
 			run(DisableEvents, OnServer, s.disableEvents()...)
 	}
 	w := c.writer()
@@ -348,11 +348,11 @@ func (c *Clock) off() (string, bool) {
 	if ahead < 0 {
 		ahead, word = -ahead, "behind"
 	}
-	if ahead-c.Within.D() <= clockLimit {
+	if ahead-c.Uncertainty.D() <= clockLimit {
 		return "", false
 	}
 	return fmt.Sprintf("%s %s that of the sidecar that asked (±%s)", ahead.Round(time.Millisecond), word,
-		c.Within.D().Round(time.Millisecond)), true
+		c.Uncertainty.D().Round(time.Millisecond)), true
 }
 
 // older compares versions by their three numbers.

@@ -17,7 +17,7 @@ func WhyNoClone(target, donor *Server) string {
 			return "MariaDB needs a clone.command in the policy"
 		case !s.since("8.0.17"):
 			return fmt.Sprintf("%s runs %s, and MySQL has CLONE since 8.0.17", s.Addr, s.State.Version)
-		case s.Untold:
+		case s.WithholdPasswords:
 			return fmt.Sprintf(
 				"a clone needs a password, and the certificate of %s is not verified: set mysql.tls.mode: verify, or add its address to seeds or discovery.allow",
 				s.Addr)

@@ -20,7 +20,7 @@ func TestACloneNeedsBothServers(t *testing.T) {
 		"the donor lacks a privilege":       {func(_, d *Server) { missing(UseClone, "CLONE_ADMIN")(d) }, "lacks CLONE_ADMIN on d:3306. On the primary: GRANT CLONE_ADMIN"},
 		"the target lacks a privilege":      {func(s, _ *Server) { missing(UseClone, "CLONE_ADMIN")(s) }, "on t:3306"},
 		"the donor cannot be read":          {func(_, d *Server) { d.State, d.Error = nil, "no answer" }, "d:3306 cannot be read: no answer"},
-		"the target may not get a password": {func(s, _ *Server) { s.Untold = true }, "discovery.allow"},
+		"the target may not get a password": {func(s, _ *Server) { s.WithholdPasswords = true }, "discovery.allow"},
 		"another version":                   {func(_, d *Server) { d.State.Version = "8.4.3" }, "the same version"},
 		"a version without CLONE":           {func(s, _ *Server) { s.State.Version = "8.0.11" }, "since 8.0.17"},
 		"MariaDB, which cannot do that":     {func(s, _ *Server) { s.State.Flavor = "mariadb" }, "clone.command"},

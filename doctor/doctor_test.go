@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/policy"
 	"github.com/remora-ha/remora/topology"
 )
@@ -22,18 +23,18 @@ func TestAHealthyFleetHasNoFindings(t *testing.T) {
 var sicknesses = []sick{
 	{"server_unreadable", Unknown, "b:3306", "no answer within 3s", "", main(1, func(s *Server) { s.State, s.Error = nil, "no answer within 3s" })},
 	{"server_unreadable", Error, "b:3306", "Remora cannot log in: Access denied", "", main(1, func(s *Server) { s.State, s.Error, s.Denied = nil, "Access denied", true })},
-	{"server_unreadable", Error, "b:3306", "Remora does not tell it: its key is not configured", "", main(1, func(s *Server) {
-		s.State, s.Error, s.Denied, s.LogInEnds = nil, "refused", true, "its key is not configured"
+	{"server_unreadable", Error, "b:3306", "Remora does not send it: its key is not configured", "", main(1, func(s *Server) {
+		s.State, s.Error, s.Denied, s.SessionsRefused = nil, "refused", true, "its key is not configured"
 	})},
-	{"node_login", Error, "n2", "its mysql.password is refused by a:3306 and 2 more: denied", "", logIns(topology.LogIns{Servers: topology.Refusals{Count: 3, First: "a:3306", Error: "denied"}})},
-	{"node_login", Error, "n2", "its mysql.replication_password is refused by a:3306: denied", "", logIns(topology.LogIns{Replication: topology.Refusals{Count: 1, First: "a:3306", Error: "denied"}})},
-	{"proxy_login", Error, "n2's proxy", "cannot log in anew: denied", "", func(f *Facts) { f.Nodes[1].Proxy.LogIn = "denied" }},
-	{"server_unreadable", Unknown, "b:3306", "cannot read the status", "", main(1, func(s *Server) { s.Unread = []string{"cannot read the status"} })},
+	{"node_login", Error, "n2", "its mysql.password is refused by a:3306 and 2 more: denied", "", logIns(topology.LoginFailures{Servers: topology.Refusals{Count: 3, First: "a:3306", Error: "denied"}})},
+	{"node_login", Error, "n2", "its mysql.replication_password is refused by a:3306: denied", "", logIns(topology.LoginFailures{Replication: topology.Refusals{Count: 1, First: "a:3306", Error: "denied"}})},
+	{"proxy_login", Error, "n2's proxy", "cannot log in anew: denied", "", func(f *Facts) { f.Nodes[1].Proxy.LoginError = "denied" }},
+	{"server_unreadable", Unknown, "b:3306", "cannot read the status", "", main(1, func(s *Server) { s.ReadErrors = []string{"cannot read the status"} })},
 	{"server_unreadable", Unknown, "cluster shop", "no server of it is known", "", func(f *Facts) { f.Clusters[1].Servers = nil }},
-	{"password_protection", Error, "x:3306", "after the next restart of this server, which asks for the password then: no key", "", shop(0, func(s *Server) { s.LogInEnds = "no key" })},
+	{"password_protection", Error, "x:3306", "after the next restart of this server, which asks for the password then: no key", "", shop(0, func(s *Server) { s.SessionsRefused = "no key" })},
 	{"password_protection", Warning, "y:3306", "cannot be cloned", "", all(func(f *Facts) { f.Clusters[1].Policy.Rejoin = policy.RejoinClone },
 		shop(0, func(s *Server) { s.Plugins["clone"] = true }), shop(1, func(s *Server) {
-			s.Untold, s.Plugins["clone"] = true, true
+			s.WithholdPasswords, s.Plugins["clone"] = true, true
 		}))},
 	{"discovery", Hint, "d:3306", "does not contact it", "", func(f *Facts) { f.Clusters[0].NotAllowed = []topology.Addr{"d:3306"} }},
 	{"binary_log", Error, "b:3306", "log_bin is off", "", main(1, func(s *Server) { s.State.LogBin = false })},
@@ -58,7 +59,7 @@ var sicknesses = []sick{
 		all(withPolicy(func(p *policy.Policy) { p.Durability = policy.SemiSync }),
 			shop(1, variable("innodb_flush_log_at_trx_commit", "2")))},
 	{"event_scheduler", Warning, "b:3306", "event_scheduler is OFF here and ON on the primary", "", main(0, variable("event_scheduler", "ON"))},
-	{"event_scheduler", Error, "b:3306", "1 events are enabled", "", main(1, func(s *Server) { s.Variables["event_scheduler"], s.Events = "ON", []string{"EVENT `lab`.`e`"} })},
+	{"event_scheduler", Error, "b:3306", "events are enabled on this replica (1)", "", main(1, func(s *Server) { s.Variables["event_scheduler"], s.Events = "ON", []string{"EVENT `lab`.`e`"} })},
 	{"versions", Warning, "b:3306", "it runs 10.6.20", "", main(1, func(s *Server) { s.State.Version = "10.6.20-MariaDB" })},
 	{"versions", Hint, "y:3306", "it runs 8.4.2", "", shop(1, func(s *Server) { s.State.Version = "8.4.2" })},
 	{"versions", Error, "b:3306", "it runs mysql", "", main(1, func(s *Server) {
@@ -75,11 +76,11 @@ var sicknesses = []sick{
 		}
 	}},
 	{"server_clock", Warning, "b:3306", "3s behind", "", main(1, func(s *Server) { s.Clock = &Clock{Ahead: -3 * second} })},
-	{"server_clock", Warning, "b:3306", "3s ahead", "", main(1, func(s *Server) { s.Clock = &Clock{Ahead: 3 * second, Within: second} })},
+	{"server_clock", Warning, "b:3306", "3s ahead", "", main(1, func(s *Server) { s.Clock = &Clock{Ahead: 3 * second, Uncertainty: second} })},
 
 	{"channel_retry", Warning, "b:3306", "only every 1m0s", "", main(1, func(s *Server) { s.Channels[0].ConnectRetry = 60 * second })},
-	{"channel_retry", Error, "y:3306", "after 5 attempts", "", shop(1, func(s *Server) { s.Channels[0].Retries = &number5 })},
-	{"channel_failover", Warning, "y:3306", "changes its source by itself", "", shop(1, func(s *Server) { s.Channels[0].Wanders = true })},
+	{"channel_retry", Error, "y:3306", "connection attempts to 5", "", shop(1, func(s *Server) { s.Channels[0].Retries = &number5 })},
+	{"channel_failover", Warning, "y:3306", "changes its source by itself", "", shop(1, func(s *Server) { s.Channels[0].AutoFailover = true })},
 	{"channel_heartbeat", Error, "b:3306", "no heartbeats", "", main(1, func(s *Server) { s.State.Sources[0].Heartbeat = 0 })},
 	{"channel_heartbeat", Error, "y:3306", "no heartbeats", "", shop(1, func(s *Server) { s.State.Sources[0].Heartbeat = 0 })},
 	{"channel_heartbeat", Error, "y:3306", "performance_schema is OFF", "", shop(1, func(s *Server) { s.State.Sources[0].Heartbeat, s.Variables["performance_schema"] = 0, "OFF" })},
@@ -90,7 +91,8 @@ var sicknesses = []sick{
 	{"appliers", Error, "y:3306", "OFF with 4 workers", "", shop(1, variable("replica_preserve_commit_order", "OFF"))},
 	{"relay_log", Warning, "y:3306", "relay_log_recovery is ON", "", all(withPolicy(func(p *policy.Policy) { p.Durability = policy.SemiSync }), shop(1, variable("relay_log_recovery", "ON")))},
 	{"relay_log", Warning, "y:3306", "relay_log_recovery is OFF, and it replicates without GTID", "", shop(1, func(s *Server) { s.State.Sources[0].GTID = false })},
-	{"candidate", Error, "cluster main", "no replica can be promoted: b lags", "", func(f *Facts) { f.Clusters[0].Promotable, f.Clusters[0].Hindrance = false, "b lags" }},
+	{"candidate", Error, "cluster main", "no replica can be promoted: b lags", "", func(f *Facts) { f.Clusters[0].Promotable, f.Clusters[0].NoCandidateReason = false, "b lags" }},
+	{"paused", Warning, "cluster main", "paused by ann: new disks", "", func(f *Facts) { f.Clusters[0].Paused = &failover.Paused{By: "ann", Reason: "new disks"} }},
 	{"skipped_errors", Error, "y:3306", "replica_skip_errors is 1062", "", shop(1, variable("replica_skip_errors", "1062"))},
 	{"skipped_errors", Warning, "b:3306", "IDEMPOTENT", "", main(1, variable("slave_exec_mode", "IDEMPOTENT"))},
 	{"replica_start", Warning, "y:3306", "skip_replica_start is ON", "", shop(1, variable("skip_replica_start", "ON"))},
@@ -112,7 +114,7 @@ var sicknesses = []sick{
 		s.Replication = []Account{{Name: "'repl'@'10.%'", Missing: map[Use][]string{UseReplicate: {"REPLICATION SLAVE"}},
 			Grant: map[Use][]string{UseReplicate: {"GRANT"}}}}
 	})},
-	{"account_limits", Error, "a:3306", "may open 3 connections and needs up to 7", "", main(0, func(s *Server) { s.Account.Limit = number3 })},
+	{"account_limits", Error, "a:3306", "account is 3, and it needs up to 7", "", main(0, func(s *Server) { s.Account.Limit = number3 })},
 	{"tls", Hint, "a:3306", "offers no TLS", "", func(f *Facts) {
 		f.Clusters[0].Want.TLS = "preferred"
 		for i := 1; i < 3; i++ {
@@ -134,7 +136,9 @@ var sicknesses = []sick{
 	{"tls", Warning, "a:3306", "expires on 2027-01-20", "", main(0, func(s *Server) { s.Cipher, s.CertificateUntil = "AES", noon.AddDate(0, 0, 12) })},
 
 	{"proxy_unreachable", Unknown, "n2's proxy", "connection refused", "", func(f *Facts) { f.Nodes[1].Proxy = &Proxy{Error: "connection refused"} }},
-	{"proxy_monitor_tables", Error, "n2's proxy", "mysql_galera_hostgroups names", "", func(f *Facts) { f.Nodes[1].Proxy.Claims = []Claim{{"mysql_galera_hostgroups", []int{10, 11, 12, 13}}} }},
+	{"proxy_monitor_tables", Error, "n2's proxy", "mysql_galera_hostgroups names", "", func(f *Facts) {
+		f.Nodes[1].Proxy.HostgroupRules = []HostgroupRule{{"mysql_galera_hostgroups", []int{10, 11, 12, 13}}}
+	}},
 	{"proxy_cluster_sync", Error, "n2's proxy", "proxysql_servers has 2 rows",
 		"UPDATE global_variables SET variable_value = '0' WHERE variable_name = 'admin-cluster_mysql_servers_diffs_before_sync'; LOAD ADMIN VARIABLES TO RUNTIME; " +
 			"REPLACE INTO disk.global_variables VALUES ('admin-cluster_mysql_servers_diffs_before_sync', '0')",
@@ -148,7 +152,7 @@ var sicknesses = []sick{
 		f.Nodes[0].Proxy.InsertIDs = []string{"INSERT INTO lines VALUES (LAST_INSERT_ID(),?)"}
 	})},
 	{"proxy_kept_sessions", Hint, "n1's proxy", "2 of shop@10.0.0.7 (temporary table)", "", func(f *Facts) {
-		f.Nodes[0].Proxy.Kept = []KeptSessions{{User: "shop", Client: "10.0.0.7", Group: 10, Why: "temporary table",
+		f.Nodes[0].Proxy.KeptSessions = []KeptSessions{{User: "shop", Client: "10.0.0.7", Group: 10, Why: "temporary table",
 			Count: 2}, {User: "x", Group: 10}}
 	}},
 	{"proxy_server_version", Warning, "n1's proxy", "is 8.0.11, and a:3306 tells its clients 5.5.5-10.11", "",
@@ -157,7 +161,7 @@ var sicknesses = []sick{
 		proxy(0, varVersion, "10.11.14-MariaDB")},
 	{"proxy_one_writer", Error, "n1's proxy", "of hostgroup 30 is not 1", "", func(f *Facts) { delete(f.Nodes[0].Proxy.Online, 30) }},
 	{"proxy_one_writer", Warning, "n1's proxy", "ProxySQL 2.5.5 ignores", "", func(f *Facts) { f.Nodes[0].Proxy.Version = "2.5.5" }},
-	{"proxy_monitor", Warning, "n1's proxy", "cannot log in to a:3306", "", func(f *Facts) { f.Nodes[0].Proxy.Logins = []string{"a:3306"} }},
+	{"proxy_monitor", Warning, "n1's proxy", "cannot log in to a:3306", "", func(f *Facts) { f.Nodes[0].Proxy.MonitorLoginErrors = []string{"a:3306"} }},
 	{"proxy_monitor", Warning, "n1's proxy", "is 600", repaired(varShunned, "10"), proxy(0, varShunned, "600")},
 	{"proxy_layers", Warning, "n1's proxy", "60000 in memory", "", func(f *Facts) { f.Nodes[0].Proxy.Memory[varHold] = "60000" }},
 	{"proxy_layers", Warning, "n1's proxy", "10000 on disk", "", func(f *Facts) { f.Nodes[0].Proxy.Disk[varHold] = "10000" }},
@@ -171,7 +175,7 @@ var sicknesses = []sick{
 	{"leader", Error, "fleet", "no leader is known to n1", "", func(f *Facts) { f.Leader = "" }},
 	{"leader", Warning, "n2", "for this sidecar the leader is n3, for n1 it is n1", "", func(f *Facts) { f.Nodes[1].Raft.Leader = "n3" }},
 	{"raft_members", Error, "n2", "n9 is a member of the fleet, but it is not configured", "", func(f *Facts) { f.Nodes[1].Raft.Members = append(f.Nodes[1].Raft.Members, RaftMember{Name: "n9"}) }},
-	{"raft_members", Error, "n2", "n3 is configured, but it is no member of the fleet", "", func(f *Facts) { f.Nodes[1].Raft.Members = f.Nodes[1].Raft.Members[:2] }},
+	{"raft_members", Error, "n2", "n3 is configured, but it is not a member of the fleet", "", func(f *Facts) { f.Nodes[1].Raft.Members = f.Nodes[1].Raft.Members[:2] }},
 	{"raft_members", Error, "n2", "does not follow the other sidecars", "", func(f *Facts) { f.Nodes[1].Raft.Halted = "unknown command" }},
 	{"raft_members", Hint, "n1", "2 sidecars tolerate no more failures than 1", "", func(f *Facts) {
 		f.Members, f.Nodes = f.Members[:2], f.Nodes[:2]

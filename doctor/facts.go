@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/policy"
 	"github.com/remora-ha/remora/topology"
 )
@@ -28,17 +29,18 @@ type Member struct {
 
 // Cluster contains the servers of a cluster and the expected settings.
 type Cluster struct {
-	Name        string
-	Writer      topology.Addr // of the route; empty before the first route
-	Epoch       uint64
-	WriterGroup int
-	ReaderGroup int
-	Policy      policy.Policy
-	Want        Want
-	Servers     []Server
-	Promotable  bool            // the leader knows a replica that could be promoted now
-	Hindrance   string          // why there is none; empty if this node is not the leader
-	NotAllowed  []topology.Addr // found through other servers, but excluded by discovery.allow
+	Name              string
+	Writer            topology.Addr // of the route; empty before the first route
+	Epoch             uint64
+	WriterGroup       int
+	ReaderGroup       int
+	Policy            policy.Policy
+	Want              Want
+	Servers           []Server
+	Promotable        bool             // the leader knows a replica that could be promoted now
+	NoCandidateReason string           // why there is none; empty if this node is not the leader
+	Paused            *failover.Paused // nil: Remora acts on its own
+	NotAllowed        []topology.Addr  // found through other servers, but excluded by discovery.allow
 }
 
 // Want contains the settings that Remora's configuration requires on every server of a cluster.
@@ -59,8 +61,8 @@ type Server struct {
 	Error  string // why nothing is known of it
 	Denied bool   // the error is a refused login
 	State  *topology.State
-	// Variables are global variables by their names in lower case. A missing one does not exist on the
-	// server.
+	// Variables are global variables by their names in lower case. A missing one does not exist on
+	// the server.
 	Variables map[string]string
 	// Origins are the origins of the values of variables, in the words of the server: CONFIG,
 	// COMPILED, SQL, DYNAMIC, ….
@@ -69,11 +71,11 @@ type Server struct {
 	Channels  []Channel
 	Plugins   map[string]bool // MySQL: active, by name
 	Account   Account         // the account of Remora
-	// LogInEnds is why Remora does not send its password to the server. Logins succeed only until the
-	// server asks for it, as it does after a restart.
-	LogInEnds string
-	// Untold says that Remora must not send statements with passwords to the server.
-	Untold bool
+	// SessionsRefused is why Remora does not send its password to the server. Logins succeed only
+	// until the server asks for it, as it does after a restart.
+	SessionsRefused string
+	// WithholdPasswords says that Remora must not send statements with passwords to the server.
+	WithholdPasswords bool
 	// Replication are the accounts of replication_user, one for each host; nil: not read.
 	Replication []Account
 	// ReplicationRefused is the reason why the primary refuses a login of replication_user. Empty: it
@@ -83,11 +85,11 @@ type Server struct {
 	// Nil: not read.
 	Events []string
 	Cipher string
-	// CertificateUntil is the time when the certificate of the server expires. Zero: there is none, or
-	// it could not be read.
+	// CertificateUntil is the time when the certificate of the server expires. Zero: there is none,
+	// or it could not be read.
 	CertificateUntil time.Time
 	Clock            *Clock
-	Unread           []string // sentences about settings that could not be read
+	ReadErrors       []string // sentences about settings that could not be read
 }
 
 // Channel contains the settings of a replication channel that are not in [topology.Source].
@@ -99,7 +101,7 @@ type Channel struct {
 	Files        ChannelFiles
 	Verifies     bool     // it verifies the certificate of the source
 	OtherTLS     []string // columns of further TLS options that are set
-	Wanders      bool     // MySQL changes the source automatically if it is unreachable
+	AutoFailover bool     // MySQL changes the source automatically if it is unreachable
 }
 
 // ChannelFiles are the TLS files of a replica; empty for missing ones.
@@ -143,8 +145,8 @@ const (
 // Clock is the difference between another clock and that of the sidecar which collected the facts,
 // with the maximum error of the measurement.
 type Clock struct {
-	Ahead  topology.Duration `json:"ahead"`
-	Within topology.Duration `json:"within"`
+	Ahead       topology.Duration `json:"ahead"`
+	Uncertainty topology.Duration `json:"within"`
 }
 
 // Node is what a sidecar reports about itself, its host, and its ProxySQL.
@@ -162,8 +164,8 @@ type Node struct {
 	Settings map[string]string `json:"settings,omitempty"`
 	Proxy    *Proxy            `json:"proxy,omitempty"` // nil on a witness
 	Stores   []Store           `json:"stores,omitempty"`
-	// LogIns are the refused logins with the passwords of this node; nil: not tested.
-	LogIns *topology.LogIns `json:"log_ins,omitempty"`
+	// LoginFailures are the refused logins with the passwords of this node; nil: not tested.
+	LoginFailures *topology.LoginFailures `json:"log_ins,omitempty"`
 }
 
 // Raft is the state of a node in the Raft group.
@@ -199,24 +201,24 @@ type Peer struct {
 
 // Proxy contains the settings of a ProxySQL.
 type Proxy struct {
-	Error   string `json:"error,omitempty"`  // why nothing is known of it
-	LogIn   string `json:"log_in,omitempty"` // why new logins fail; the open connection still works
-	Version string `json:"version,omitempty"`
+	Error      string `json:"error,omitempty"`  // why nothing is known of it
+	LoginError string `json:"log_in,omitempty"` // why new logins fail; the open connection still works
+	Version    string `json:"version,omitempty"`
 	// Runtime, Memory and Disk are the values of [Variables] in the three layers of ProxySQL.
-	Runtime map[string]string `json:"runtime,omitempty"`
-	Memory  map[string]string `json:"memory,omitempty"`
-	Disk    map[string]string `json:"disk,omitempty"`
-	Claims  []Claim           `json:"claims,omitempty"`
-	Peers   int               `json:"peers,omitempty"`  // rows of proxysql_servers
-	Groups  map[int]int       `json:"groups,omitempty"` // servers by hostgroup, in runtime
+	Runtime        map[string]string `json:"runtime,omitempty"`
+	Memory         map[string]string `json:"memory,omitempty"`
+	Disk           map[string]string `json:"disk,omitempty"`
+	HostgroupRules []HostgroupRule   `json:"claims,omitempty"`
+	Peers          int               `json:"peers,omitempty"`  // rows of proxysql_servers
+	Groups         map[int]int       `json:"groups,omitempty"` // servers by hostgroup, in runtime
 	// Online is max_num_online_servers by hostgroup, in runtime. Nil: this version of ProxySQL does
 	// not have it.
-	Online map[int]int    `json:"online,omitempty"`
-	Users  []User         `json:"users,omitempty"`
-	Kept   []KeptSessions `json:"kept,omitempty"`
+	Online       map[int]int    `json:"online,omitempty"`
+	Users        []User         `json:"users,omitempty"`
+	KeptSessions []KeptSessions `json:"kept,omitempty"`
 	// InsertIDs are statements, without their values, that use LAST_INSERT_ID() not only to read it.
-	InsertIDs []string `json:"insert_ids,omitempty"`
-	Logins    []string `json:"logins,omitempty"` // servers that refuse the login of the monitor, with the error
+	InsertIDs          []string `json:"insert_ids,omitempty"`
+	MonitorLoginErrors []string `json:"logins,omitempty"` // servers that refuse the login of the monitor, with the error
 }
 
 // KeptSessions are idle sessions of one account and client that keep their connection to a server
@@ -225,14 +227,14 @@ type KeptSessions struct {
 	User   string `json:"user"`
 	Client string `json:"client"` // its address
 	Group  int    `json:"group"`  // hostgroup
-	// Why is the reason. It is empty if the sessions keep their connection only for a short time: in a
-	// transaction, or after an insert with a new ID.
+	// Why is the reason. It is empty if the sessions keep their connection only for a short time: in
+	// a transaction, or after an insert with a new ID.
 	Why   string `json:"why,omitempty"`
 	Count int    `json:"count"`
 }
 
-// Claim is a row that makes ProxySQL itself move servers between hostgroups.
-type Claim struct {
+// HostgroupRule is a row that makes ProxySQL itself move servers between hostgroups.
+type HostgroupRule struct {
 	Table  string `json:"table"`
 	Groups []int  `json:"groups"`
 }

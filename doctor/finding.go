@@ -43,7 +43,9 @@ type Report struct {
 	Checks   int      `json:"checks"` // number of checks in the catalogue
 	// Ready says that each cluster has a replica that could be promoted now, as far as the leader
 	// knows.
-	Ready    bool      `json:"ready"`
+	Ready bool `json:"ready"`
+	// Paused are the clusters in which Remora starts no failover, because somebody paused them.
+	Paused   []string  `json:"paused,omitempty"`
 	Findings []Finding `json:"findings"`
 }
 
@@ -116,6 +118,9 @@ func Examine(f *Facts) Report {
 		r.Ready = r.Ready && c.Promotable
 		r.Clusters = append(r.Clusters, c.Name)
 		r.Servers += len(c.Servers)
+		if c.Paused != nil {
+			r.Paused = append(r.Paused, c.Name)
+		}
 	}
 	checks := Catalogue()
 	r.Checks = len(checks)

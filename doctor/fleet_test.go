@@ -19,7 +19,7 @@ func well() *Facts {
 		f.Members = append(f.Members, Member{Name: name, Raft: name + ":3031", Witness: name == "n3"})
 		n := Node{Name: name, Version: "1.0", Disk: &Disk{Median: second / 1000},
 			Settings: map[string]string{"lease": "a", "clusters.main.policy": "b"},
-			Clock:    &Clock{Ahead: second / 10, Within: second / 100},
+			Clock:    &Clock{Ahead: second / 10, Uncertainty: second / 100},
 			Stores:   []Store{{Name: "east", Agent: "c:8500", Epochs: map[string]uint64{"main": 7}}}}
 		n.Raft = Raft{Leader: "n1", Members: []RaftMember{{Name: "n1", Voter: true}, {Name: "n2", Voter: true},
 			{Name: "n3", Voter: true}}, Entries: 9, Bytes: 1 << 20}
@@ -139,7 +139,9 @@ func all(list ...func(*Facts)) func(*Facts) {
 	}
 }
 
-func logIns(l topology.LogIns) func(*Facts) { return func(f *Facts) { f.Nodes[1].LogIns = &l } }
+func logIns(l topology.LoginFailures) func(*Facts) {
+	return func(f *Facts) { f.Nodes[1].LoginFailures = &l }
+}
 
 var number5, number3 = 5, 3
 

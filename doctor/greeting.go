@@ -6,8 +6,9 @@ import "strings"
 // reads a variable that only MySQL 8 has, and cannot connect.
 const oldMariaDB = "5.5.5-"
 
-// Greeting returns what a server tells its clients as its version, from the result of VERSION().
-func Greeting(version string) string {
+// HandshakeVersion returns what a server tells its clients as its version, from the result of
+// VERSION().
+func HandshakeVersion(version string) string {
 	if strings.Contains(version, "MariaDB") && strings.HasPrefix(version, "10.") {
 		return oldMariaDB + version
 	}
@@ -19,7 +20,7 @@ func (s *Server) greeting() string {
 	if s.mariadb() && !strings.Contains(version, "MariaDB") {
 		version += "-MariaDB"
 	}
-	return Greeting(version)
+	return HandshakeVersion(version)
 }
 
 // sameGreeting says whether two greetings have the same meaning for drivers: only the patch level

@@ -8,26 +8,26 @@ import (
 	"github.com/remora-ha/remora/topology"
 )
 
-// How says which statement sets a variable.
-type How string
+// SetMethod says which statement sets a variable.
+type SetMethod string
 
-// The statements for servers. The variables of ProxySQL always have an empty How.
+// The statements for servers. The variables of ProxySQL always have an empty Method.
 const (
-	Global  How = "global"  // SET GLOBAL: until the next start of the server
-	Persist How = "persist" // SET PERSIST: also after the next start (MySQL)
-	Reset   How = "reset"   // RESET PERSIST: the next start uses the option file again (MySQL)
+	Global  SetMethod = "global"  // SET GLOBAL: until the next start of the server
+	Persist SetMethod = "persist" // SET PERSIST: also after the next start (MySQL)
+	Reset   SetMethod = "reset"   // RESET PERSIST: the next start uses the option file again (MySQL)
 )
 
 // Setting is a variable with its new value.
 type Setting struct {
-	How   How    `json:"how,omitempty"`
-	Name  string `json:"name"`
-	Value string `json:"value,omitempty"`
+	Method SetMethod `json:"how,omitempty"`
+	Name   string    `json:"name"`
+	Value  string    `json:"value,omitempty"`
 }
 
 // Statement returns the SQL statement for a server.
 func (s Setting) Statement() string {
-	switch s.How {
+	switch s.Method {
 	case Persist:
 		return fmt.Sprintf("SET PERSIST %s = %s", s.Name, s.Value)
 	case Reset:
@@ -90,7 +90,7 @@ func (f Fix) Same(o Fix) bool {
 
 // may says with which statements and values --fix may set a variable.
 type may struct {
-	how    string // values of How, separated by spaces; "" for a variable of ProxySQL
+	how    string // values of SetMethod, separated by spaces; "" for a variable of ProxySQL
 	values string // the values, separated by spaces; a range of numbers as 4..60; "" for none
 }
 
@@ -130,12 +130,12 @@ func (f Fix) Refused() string {
 		onProxy := strings.Contains(s.Name, "-")
 		switch {
 		case !known:
-			return s.Name + " is nothing that is set without a person"
+			return s.Name + " may only be set by an operator"
 		case onProxy != (f.Proxy != ""):
-			return s.Name + " belongs to another kind of thing"
-		case onProxy && s.How != "", !onProxy && !listed(row.how, string(s.How)):
-			return fmt.Sprintf("%s may not be set by %q", s.Name, s.How)
-		case s.How == Reset && s.Value == "":
+			return s.Name + " cannot be set on this target"
+		case onProxy && s.Method != "", !onProxy && !listed(row.how, string(s.Method)):
+			return fmt.Sprintf("%s may not be set by %q", s.Name, s.Method)
+		case s.Method == Reset && s.Value == "":
 		case !listed(row.values, s.Value):
 			return fmt.Sprintf("%s may not be set to %q", s.Name, s.Value)
 		}

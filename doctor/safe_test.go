@@ -8,7 +8,7 @@ import (
 )
 
 func TestOnlyListedSettingsAreFixed(t *testing.T) {
-	server := func(how How, name, value string) Fix {
+	server := func(how SetMethod, name, value string) Fix {
 		return Fix{Server: "a:3306", Settings: []Setting{{how, name, value}}}
 	}
 	onProxy := func(name, value string) Fix { return Fix{Proxy: "n1", Settings: []Setting{{Name: name, Value: value}}} }
@@ -57,8 +57,8 @@ func TestNoFixIsMoreThanASetting(t *testing.T) {
 			f = Fix{Proxy: "n1"}
 		}
 		f.Settings = []Setting{{
-			How:  How(rapid.SampledFrom([]string{"", "global", "persist", "reset", "persist_only"}).Draw(t, "how")),
-			Name: rapid.SampledFrom(names).Draw(t, "name"),
+			Method: SetMethod(rapid.SampledFrom([]string{"", "global", "persist", "reset", "persist_only"}).Draw(t, "how")),
+			Name:   rapid.SampledFrom(names).Draw(t, "name"),
 			Value: rapid.OneOf(rapid.SampledFrom([]string{"", "0", "1", "2", "ON", "OFF", "true", "false", "60", "30000", "1; x",
 				"1'"}), rapid.StringMatching(`[0-9]{1,6}`)).Draw(t, "value"),
 		}}

@@ -30,7 +30,7 @@ func (s *Server) disableEvents() []string {
 	for _, e := range s.Events {
 		list = append(list, "ALTER "+e+" DISABLE ON "+side)
 	}
-	return Unlogged(s.State, list...)
+	return WithoutBinlog(s.State, list...)
 }
 
 // reloadTLS returns the statement with which the server reads its certificates again. Without
@@ -116,7 +116,7 @@ func (s *Server) installSemiSync(side string) []string {
 	if !s.since("8.0.26") {
 		side = map[string]string{"source": "master", "replica": "slave"}[side]
 	}
-	return Unlogged(s.State, fmt.Sprintf("INSTALL PLUGIN rpl_semi_sync_%[1]s SONAME 'semisync_%[1]s.so'", side))
+	return WithoutBinlog(s.State, fmt.Sprintf("INSTALL PLUGIN rpl_semi_sync_%[1]s SONAME 'semisync_%[1]s.so'", side))
 }
 
 // listing joins words for a sentence: "a, b and c".

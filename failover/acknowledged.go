@@ -40,7 +40,8 @@ func (ch *choice) refuseLoss() {
 	}
 	start := fmt.Sprintf("start primary %s, or force it", ch.primary)
 	if ch.request.open {
-		start = fmt.Sprintf("start primary %s; only a server rule with ignore: true gives up what it holds", ch.primary)
+		start = fmt.Sprintf("start primary %s; only a server rule with ignore: true accepts the loss of its transactions",
+			ch.primary)
 	}
 	change := changeOf(ch.request)
 	if ch.unread == ch.primary { // a relay log is lost, and only the primary has it all
@@ -69,20 +70,20 @@ func (ch *choice) refuseUnsure(refuse func(sentence, change string), start strin
 	if len(v.unread) > 0 {
 		ch.unread = v.unread[0]
 		refuse(fmt.Sprintf("%s may hold acknowledged transactions that nobody else has and cannot be read: "+
-			"%d of %d semi-sync replicas are readable, %d are needed to be sure",
+			"%d of %d semi-sync replicas are readable, %d are necessary",
 			topology.JoinAddrs(v.unread), len(v.read), v.all(), need), changeOf(ch.request))
 	}
 	if len(v.unapplied) > 0 {
 		ch.unread = v.unapplied[0]
 		refuse(fmt.Sprintf("acknowledged transactions may be lost: without GTID positioning "+
-			"nobody knows what is in the relay log of %s until that is applied", topology.JoinAddrs(v.unapplied)),
-			"wait, start its SQL thread if that is stopped, or force it")
+			"the content of the relay log of %s is unknown until it is applied", topology.JoinAddrs(v.unapplied)),
+			"wait, start its SQL thread if it is stopped, or force it")
 	}
 	if len(v.restarted) > 0 {
 		ch.unread = ch.primary
 		refuse(fmt.Sprintf("acknowledged transactions may be lost: %s restarted after primary %s was last read (%s), "+
 			"and a restart may discard the relay log: "+
-			"%d of %d semi-sync replicas ran without a restart, %d are needed to be sure",
+			"%d of %d semi-sync replicas ran without a restart, %d are necessary",
 			topology.JoinAddrs(v.restarted), ch.primary, ch.ago(primaryReadAt(ch.facts)), len(v.read), v.all(), need), start)
 	}
 }
@@ -90,9 +91,9 @@ func (ch *choice) refuseUnsure(refuse func(sentence, change string), start strin
 // changeOf says what ends a refusal that another instance causes.
 func changeOf(q request) string {
 	if q.open {
-		return "bring it back; only a server rule with ignore: true gives up what it holds"
+		return "start it; only a server rule with ignore: true accepts the loss of its transactions"
 	}
-	return "bring the other instance back, or force it"
+	return "start the other instance, or force it"
 }
 
 // lacking says which transactions that clients may know of the best candidate lacks, by the last
@@ -106,7 +107,7 @@ func (ch *choice) lacking() string {
 	waits := ref != nil && ref.SemiSync.SourceEnabled && ref.SemiSync.SourceActive
 	if ch.positions {
 		return when(ref != nil && !waits, "semi-sync was off on primary %s when it was last read, %s, "+
-			"and without GTID nobody knows what it had executed", ch.primary, ch.ago(ch.prim.ReadAt))
+			"and without GTID it is unknown what it had executed", ch.primary, ch.ago(ch.prim.ReadAt))
 	}
 	// Two servers are never read at the same instant: a living primary continues, and
 	// sends what it executes.
@@ -115,7 +116,7 @@ func (ch *choice) lacking() string {
 	}
 	told := st.Received()
 	if waits && st.Flavor == "mariadb" || ch.prim.Fresh() {
-		told = st.Settled()
+		told = st.ReceivedEarlier()
 	}
 	known := ch.position(st, told)
 	if ch.final().covers(known) {
@@ -224,10 +225,10 @@ func (ch *choice) hasAll() bool {
 // is ignored. If the best candidate has all of the primary's last reading, one reading of the
 // instance between its start and that reading is enough.
 func mayHaveRestarted(f *facts, i *topology.Instance, complete bool) bool {
-	if quiet := i.State.Quiet.D(); quiet > 0 && i.ReadAt.Add(-quiet).After(primaryReadAt(f)) {
+	if quiet := i.State.RestartGap.D(); quiet > 0 && i.ReadAt.Add(-quiet).After(primaryReadAt(f)) {
 		return false
 	}
-	if running := i.State.Running.D(); complete && running > 0 && i.ReadAt.Add(-running).Before(primaryReadAt(f)) {
+	if running := i.State.ObservedUptime.D(); complete && running > 0 && i.ReadAt.Add(-running).Before(primaryReadAt(f)) {
 		return false
 	}
 	return !f.p.Server(f.primary).Ignore && !i.State.StartedBefore(primaryReadAt(f).Add(-settles), i.ReadAt)
@@ -264,7 +265,8 @@ func unknownReplicas(f *facts, read, known int) string {
 	if n == 0 || read >= known+n-requiredAcknowledgements(f)+1 {
 		return ""
 	}
-	return fmt.Sprintf("%s may alone hold acknowledged transactions of primary %s, and is not known in this cluster",
+	return fmt.Sprintf("%s may be the only one with some acknowledged transactions of primary %s, "+
+		"and is not known in this cluster",
 		strings.Join(list, " or "), f.primary)
 }
 
@@ -292,7 +294,7 @@ func (ch *choice) awaitMore() {
 		return
 	}
 	for _, i := range ch.members() {
-		if i.Fresh() || i.State == nil || i.State.Member != "" || ch.unfinishedClone(i.Addr) != nil ||
+		if i.Fresh() || i.State == nil || i.State.ManagedBy != "" || ch.unfinishedClone(i.Addr) != nil ||
 			i.Addr != ch.primary && !ch.related(i.Addr) || !started.After(i.ReadAt) {
 			continue
 		}
@@ -307,7 +309,8 @@ func (ch *choice) awaitMore() {
 		ch.wait = true
 		ch.refusals = append(ch.refusals, Refusal{
 			Rule: "known_loss", Subject: i.Addr, Overridable: true,
-			Sentence: fmt.Sprintf("%s has just started and lacks %s that %s had (read %s); %s is given another %s to return: %s",
+			Sentence: fmt.Sprintf("%s has just started and lacks %s that %s had (read %s); "+
+				"Remora waits for %s for another %s: %s",
 				ch.best.addr(), rest.amount(), i.Addr, ch.ago(i.ReadAt), i.Addr, span(left), rest),
 			Change: fmt.Sprintf("start %s, wait, or force it", i.Addr),
 		})

@@ -67,7 +67,7 @@ func TestARestartMayHaveLostWhatWasAcknowledged(t *testing.T) {
 			change("a", attachedTo("b")).change("a", func(st *topology.State) {
 			st.Executed, st.Recent = gtid.MustParse("0-1-101"), gtid.MustParse("0-1-101")
 		}), "restarted after"},
-		{"one restarted when it received nothing any more", three().readAgo("a", minute).restart(10*time.Second, "c").change("c", func(st *topology.State) { st.Quiet = topology.Duration(20 * time.Second) }), ""},
+		{"one restarted when it received nothing any more", three().readAgo("a", minute).restart(10*time.Second, "c").change("c", func(st *topology.State) { st.RestartGap = topology.Duration(20 * time.Second) }), ""},
 		{"the primary was never read", three().change("a", func(st *topology.State) { *st = topology.State{} }).forgotten("a"), "was last read (never)"},
 		{"nobody has what the primary had executed", three().change("b", executed("0-1-95")).change("c", executed("0-1-95")), "b:3306 lacks 5 transactions that primary a:3306 had executed"},
 		{"what nobody has was not acknowledged", three().change("b", executed("0-1-95")).change("c", executed("0-1-95")).
@@ -96,7 +96,7 @@ func TestARestartMayHaveLostWhatWasAcknowledged(t *testing.T) {
 	}
 }
 
-func running(st *topology.State) { st.Running = topology.Duration(time.Second) }
+func running(st *topology.State) { st.ObservedUptime = topology.Duration(time.Second) }
 
 func (b *build) forgotten(name string) *build {
 	b.inst(name).State, b.inst(name).ReadAt = nil, time.Time{}
@@ -183,7 +183,7 @@ func TestTransactionsOfAReplicaWithoutGTIDAreNotLost(t *testing.T) {
 		want string // the refusal or the first steps
 	}{
 		{"the target has applied everything", byFile("", "0-1-100", 900), "repoint b:3306 to c:3306"},
-		{"the content of the target's relay log is unknown", byFile("", "0-1-95", 700), "nobody knows what is in the relay log of c:3306"},
+		{"the content of the target's relay log is unknown", byFile("", "0-1-95", 700), "the content of the relay log of c:3306 is unknown"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			b := primary("a").replica("b", has("0-1-95", "0-1-95")).replica("c", tt.c).semiSync(1)

@@ -22,8 +22,8 @@ const (
 	StopReceiving Act = "stop_receiving"
 	// SetSemiSync sets semi-sync on Target as planned. A replica connects again if it needs that.
 	SetSemiSync Act = "set_semi_sync"
-	// FreeCommits releases commits on Target, the primary, that wait although replicas have them.
-	FreeCommits Act = "free_commits"
+	// ReleaseCommits releases commits on Target, the primary, that wait although replicas have them.
+	ReleaseCommits Act = "free_commits"
 	// CatchUp waits until Target has executed Until.
 	CatchUp Act = "catch_up"
 	// Drain stops the IO thread of Target, and waits until Target has applied everything.
@@ -39,7 +39,8 @@ const (
 	CommitRoute Act = "commit_route"
 	// Repoint lets Target replicate from Source.
 	Repoint Act = "repoint"
-	// SetWritable makes Target writable again: the old primary in a rollback, the primary in a repair.
+	// SetWritable makes Target writable again: the old primary in a rollback, the primary in a
+	// repair.
 	SetWritable Act = "set_writable"
 	// StartReplica starts replication on Target from Source.
 	StartReplica Act = "start_replica"
@@ -67,10 +68,10 @@ type ActInfo struct {
 	Name     string
 	Executor Executor
 	Limit    time.Duration // time limit of steps without one
-	Starts   Starts
-	// Lasting acts are repairs that take long and change nothing that a recovery needs. They continue
-	// during a recovery, and nothing waits for them.
-	Lasting bool
+	Starts   ReplicationStart
+	// LongRunning acts are repairs that take long and change nothing that a recovery needs. They
+	// continue during a recovery, and nothing waits for them.
+	LongRunning bool
 }
 
 // Executor says which part of Remora executes an act.
@@ -84,19 +85,19 @@ const (
 	ByProxies Executor = "proxies" // the sidecars do it for their proxies, and the leader only waits
 )
 
-// Starts says whether an act can start replication on its target, also if it fails or only restarts
-// what it stopped. The durability fence depends on it: a replica that may start to receive from the
-// old primary can acknowledge its writes.
-type Starts string
+// ReplicationStart says whether an act can start replication on its target, also if it fails or
+// only restarts what it stopped. The durability fence depends on it: a replica that may start to
+// receive from the old primary can acknowledge its writes.
+type ReplicationStart string
 
-// The values of Starts.
+// The values of ReplicationStart.
 const (
-	StartsNothing Starts = "nothing"
-	StartsSource  Starts = "source" // from the step's source
-	StartsAny     Starts = "any"    // from any source that the target had before
-	// StartsMoved is StartsSource. With a position in a binary log it is StartsAny: if the act fails,
-	// it restores the previous source.
-	StartsMoved Starts = "moved"
+	StartsNoReplication ReplicationStart = "nothing"
+	StartsFromSource    ReplicationStart = "source" // from the step's source
+	StartsFromAnySource ReplicationStart = "any"    // from any source that the target had before
+	// StartsAfterMove is StartsFromSource. With a position in a binary log it is StartsFromAnySource:
+	// if the act fails, it restores the previous source.
+	StartsAfterMove ReplicationStart = "moved"
 )
 
 // usual is the time limit of most acts.
@@ -109,27 +110,27 @@ func Acts() map[Act]ActInfo { return maps.Clone(acts) }
 func (a Act) Info() ActInfo { return acts[a] }
 
 var acts = map[Act]ActInfo{
-	CloseProxies:  {Name: "proxies: writer MODE", Executor: ByProxies, Limit: usual, Starts: StartsNothing},
-	Pause:         {Name: "pause TARGET", Executor: ByLedger, Limit: usual, Starts: StartsNothing},
-	SetReadOnly:   {Name: "set read only TARGET", Executor: ByServers, Limit: usual, Starts: StartsNothing},
-	StopReceiving: {Name: "stop receiving TARGET", Executor: ByServers, Limit: 2 * time.Second, Starts: StartsNothing},
-	SetSemiSync:   {Name: "set semi-sync TARGET (SETTINGS)", Executor: ByServers, Limit: usual, Starts: StartsAny},
-	FreeCommits:   {Name: "free commits TARGET", Executor: ByServers, Limit: usual, Starts: StartsNothing},
-	CatchUp:       {Name: "catch up TARGET", Executor: ByServers, Limit: usual, Starts: StartsNothing},
-	Drain:         {Name: "drain TARGET", Executor: ByServers, Limit: usual, Starts: StartsNothing},
-	Locate:        {Name: "locate TARGET", Executor: ByLeader, Limit: usual, Starts: StartsNothing},
-	Retarget:      {Name: "retarget TARGET", Executor: ByLedger, Limit: usual, Starts: StartsNothing},
-	Promote:       {Name: "promote TARGET", Executor: ByServers, Limit: usual, Starts: StartsNothing},
-	CommitRoute:   {Name: "commit route TARGET", Executor: ByLedger, Limit: usual, Starts: StartsNothing},
-	Repoint:       {Name: "repoint TARGET to SOURCE", Executor: ByServers, Limit: usual, Starts: StartsMoved},
-	SetWritable:   {Name: "set writable TARGET", Executor: ByServers, Limit: usual, Starts: StartsNothing},
-	StartReplica:  {Name: "start replica TARGET", Executor: ByServers, Limit: usual, Starts: StartsSource},
-	SaveExtra:     {Name: "save extra TARGET", Executor: ByLeader, Limit: 10 * time.Minute, Starts: StartsNothing, Lasting: true},
-	Discard:       {Name: "discard TARGET", Executor: ByLeader, Limit: 10 * time.Minute, Starts: StartsAny},
-	Clone:         {Name: "clone TARGET from SOURCE", Executor: ByLeader, Limit: usual, Starts: StartsNothing, Lasting: true},
-	DisableEvents: {Name: "disable events TARGET", Executor: ByServers, Limit: usual, Starts: StartsNothing},
-	Inject:        {Name: "inject TARGET", Executor: ByServers, Limit: usual, Starts: StartsNothing},
-	Detach:        {Name: "detach TARGET", Executor: ByServers, Limit: usual, Starts: StartsNothing},
-	RollBack:      {Name: "roll back TARGET", Executor: ByLedger, Limit: usual, Starts: StartsNothing},
-	Conclude:      {Name: "conclude", Executor: ByLedger, Limit: usual, Starts: StartsNothing},
+	CloseProxies:   {Name: "proxies: writer MODE", Executor: ByProxies, Limit: usual, Starts: StartsNoReplication},
+	Pause:          {Name: "pause TARGET", Executor: ByLedger, Limit: usual, Starts: StartsNoReplication},
+	SetReadOnly:    {Name: "set read only TARGET", Executor: ByServers, Limit: usual, Starts: StartsNoReplication},
+	StopReceiving:  {Name: "stop receiving TARGET", Executor: ByServers, Limit: 2 * time.Second, Starts: StartsNoReplication},
+	SetSemiSync:    {Name: "set semi-sync TARGET (SETTINGS)", Executor: ByServers, Limit: usual, Starts: StartsFromAnySource},
+	ReleaseCommits: {Name: "free commits TARGET", Executor: ByServers, Limit: usual, Starts: StartsNoReplication},
+	CatchUp:        {Name: "catch up TARGET", Executor: ByServers, Limit: usual, Starts: StartsNoReplication},
+	Drain:          {Name: "drain TARGET", Executor: ByServers, Limit: usual, Starts: StartsNoReplication},
+	Locate:         {Name: "locate TARGET", Executor: ByLeader, Limit: usual, Starts: StartsNoReplication},
+	Retarget:       {Name: "retarget TARGET", Executor: ByLedger, Limit: usual, Starts: StartsNoReplication},
+	Promote:        {Name: "promote TARGET", Executor: ByServers, Limit: usual, Starts: StartsNoReplication},
+	CommitRoute:    {Name: "commit route TARGET", Executor: ByLedger, Limit: usual, Starts: StartsNoReplication},
+	Repoint:        {Name: "repoint TARGET to SOURCE", Executor: ByServers, Limit: usual, Starts: StartsAfterMove},
+	SetWritable:    {Name: "set writable TARGET", Executor: ByServers, Limit: usual, Starts: StartsNoReplication},
+	StartReplica:   {Name: "start replica TARGET", Executor: ByServers, Limit: usual, Starts: StartsFromSource},
+	SaveExtra:      {Name: "save extra TARGET", Executor: ByLeader, Limit: 10 * time.Minute, Starts: StartsNoReplication, LongRunning: true},
+	Discard:        {Name: "discard TARGET", Executor: ByLeader, Limit: 10 * time.Minute, Starts: StartsFromAnySource},
+	Clone:          {Name: "clone TARGET from SOURCE", Executor: ByLeader, Limit: usual, Starts: StartsNoReplication, LongRunning: true},
+	DisableEvents:  {Name: "disable events TARGET", Executor: ByServers, Limit: usual, Starts: StartsNoReplication},
+	Inject:         {Name: "inject TARGET", Executor: ByServers, Limit: usual, Starts: StartsNoReplication},
+	Detach:         {Name: "detach TARGET", Executor: ByServers, Limit: usual, Starts: StartsNoReplication},
+	RollBack:       {Name: "roll back TARGET", Executor: ByLedger, Limit: usual, Starts: StartsNoReplication},
+	Conclude:       {Name: "conclude", Executor: ByLedger, Limit: usual, Starts: StartsNoReplication},
 }

@@ -23,10 +23,10 @@ func Adopt(c *Case) (topology.Route, *Refusal) {
 			down = append(down, i.Addr)
 		case !i.Fresh():
 			return refuse(i.Addr,
-				"make it readable for the sidecars, or take it out of the cluster: out of its seeds, or by a server rule with ignore: true, and restart them",
+				"make it readable for the sidecars; or remove it from the seeds, or add a server rule with ignore: true, and restart the sidecars",
 				"%s cannot be read (%s)", i.Addr, i.Reach)
-		case i.State.Member != "":
-			return refuse(i.Addr, "use the tools of that cluster", "%s is managed by %s", i.Addr, i.State.Member)
+		case i.State.ManagedBy != "":
+			return refuse(i.Addr, "use the tools of that cluster", "%s is managed by %s", i.Addr, i.State.ManagedBy)
 		case i.State.Writable():
 			writable = append(writable, i.Addr)
 		}
@@ -36,33 +36,33 @@ func Adopt(c *Case) (topology.Route, *Refusal) {
 		return refuse("", "name the instances", "cluster %s has no instance", f.s.Cluster)
 	case len(writable) == 0:
 		return refuse("",
-			"SET GLOBAL read_only=0 on the one that is the primary; if that is not known here, name it in the cluster's seeds and restart the sidecars",
-			"no instance of cluster %s takes writes%s", f.s.Cluster, foreignSourcesNote(f))
+			"run SET GLOBAL read_only=0 on the primary; if Remora does not know it, add it to the seeds of the cluster and restart the sidecars",
+			"no instance of cluster %s accepts writes%s", f.s.Cluster, foreignSourcesNote(f))
 	case len(writable) > 1:
 		return refuse("",
-			"SET GLOBAL read_only=1 on all but the primary; what belongs to another cluster, exclude by a server rule with ignore: true",
-			"%s all take writes", topology.JoinAddrs(writable))
+			"run SET GLOBAL read_only=1 on all instances except the primary; exclude instances of other clusters by a server rule with ignore: true",
+			"%s accept writes", topology.JoinAddrs(writable))
 	}
 	primary := writable[0]
 	if f.s.State(primary).IsReplica() && !replicatesFromOutside(f, primary) {
 		return refuse(primary,
 			"add its source to the cluster; if that is of another cluster, exclude it by a server rule with ignore: true",
-			"%s takes writes, but it replicates from %s", primary, f.s.SourceOf(primary))
+			"%s accepts writes, but it replicates from %s", primary, f.s.SourceOf(primary))
 	}
 	testimony := 0
 	for _, i := range f.members() {
 		switch {
 		case i.Addr == primary || i.Reach == topology.Down:
-		case !f.s.Under(i.Addr, primary):
-			return refuse(i.Addr, "make it replicate from the primary, or take it out of the cluster",
-				"%s takes writes, and %s does not replicate from it", primary, i.Addr)
+		case !f.s.ReplicatesFrom(i.Addr, primary):
+			return refuse(i.Addr, "make it replicate from the primary, or remove it from the cluster",
+				"%s accepts writes, and %s does not replicate from it", primary, i.Addr)
 		default:
 			testimony++
 		}
 	}
 	if len(down) > 0 && testimony == 0 {
-		return refuse(primary, "start the others, or take them out of the cluster",
-			"%s takes writes, but %s cannot be reached and no replica says that %s is the primary", primary,
+		return refuse(primary, "start the others, or remove them from the cluster",
+			"%s accepts writes, but %s cannot be reached and no replica says that %s is the primary", primary,
 			topology.JoinAddrs(down), primary)
 	}
 	return RouteTo(c, primary), nil

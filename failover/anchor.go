@@ -23,8 +23,8 @@ type Anchor struct {
 	Target topology.Addr        `json:"target"` // the new primary
 	Source topology.Coordinates `json:"source"` // in the log of the old primary: Target had executed everything before it
 	At     topology.Coordinates `json:"at"`     // in the log of Target: the old primary never had what follows
-	// Whole says that the log of From ended at Source, and that From accepted no more writes.
-	Whole bool `json:"whole,omitempty"`
+	// Complete says that the log of From ended at Source, and that From accepted no more writes.
+	Complete bool `json:"whole,omitempty"`
 }
 
 // withoutGTIDPositioning says that no replica of the cluster uses GTID positioning. For an open
@@ -78,7 +78,7 @@ func heldLog(f *facts, i *topology.Instance) topology.Coordinates {
 		return in.Anchor.Source
 	}
 	if src := channelByPosition(f, i, f.primary); src != nil && sameSource(f, src, f.primary) {
-		return src.Held()
+		return src.ReceivedPosition()
 	}
 	return topology.Coordinates{}
 }
@@ -108,7 +108,7 @@ func incomparable(s *selection, x *candidate) string {
 	}
 	if !x.st.IsReplica() {
 		return when(mayBeTarget(s.facts, x.addr()) && x.received.log.IsZero(),
-			"%s has no source any more, and its position in the binary log of %s is unknown", x.addr(), s.primary)
+			"%s no longer has a source, and its position in the binary log of %s is unknown", x.addr(), s.primary)
 	}
 	src := channelByPosition(s.facts, x.inst, s.primary)
 	switch {
@@ -119,7 +119,7 @@ func incomparable(s *selection, x *candidate) string {
 	case !sameSource(s.facts, src, s.primary):
 		return fmt.Sprintf("%s received from server %s, but primary %s is %s: without GTID its position cannot be compared",
 			x.addr(), src.SourceID, s.primary, s.prim.State.ID())
-	case src.Held().Compare(src.Held()) != gtid.Equal:
+	case src.ReceivedPosition().Compare(src.ReceivedPosition()) != gtid.Equal:
 		return fmt.Sprintf("%s does not report its position in the binary log of %s, and has no GTID", x.addr(), s.primary)
 	}
 	return ""
@@ -190,7 +190,7 @@ func joinStep(p *planner, i *topology.Instance) (Step, bool) {
 	}
 	// It was repointed already. That is not true for a From whose log may continue after the anchor:
 	// it replicated from the target before, in a ring.
-	if src := p.s.ChannelTo(i, p.target); src != nil && (!from || an.Whole) {
+	if src := p.s.ChannelTo(i, p.target); src != nil && (!from || an.Complete) {
 		step := p.repoint(i.Addr, src.Addr)
 		step.Do = StartReplica
 		return step, true
@@ -199,7 +199,7 @@ func joinStep(p *planner, i *topology.Instance) (Step, bool) {
 	case !p.covers(p.s.State(p.target), i.State):
 		return Step{}, false
 	case from:
-		return repointAt(p.facts, i.Addr, p.target, an.At, an.Source), an.Whole && !i.State.IsReplica()
+		return repointAt(p.facts, i.Addr, p.target, an.At, an.Source), an.Complete && !i.State.IsReplica()
 	case src == nil || !sameSource(p.facts, src, p.in.From):
 		return Step{}, false
 	case src.AppliedTo == an.Source:
@@ -213,7 +213,7 @@ func joinStep(p *planner, i *topology.Instance) (Step, bool) {
 // it.
 func awaitAnchor(p *planner, i *topology.Instance, src *topology.Source) (Step, bool) {
 	an := p.in.Anchor
-	receives := src.Held().Compare(an.Source) != gtid.Behind || src.IO == topology.ThreadYes && !p.takeOver
+	receives := src.ReceivedPosition().Compare(an.Source) != gtid.Behind || src.IO == topology.ThreadYes && !p.takeOver
 	comes := receives && src.AppliedTo.Compare(an.Source) == gtid.Behind && !delayed(i.State) &&
 		!p.planned(CatchUp, i.Addr)
 	return Step{
@@ -237,7 +237,7 @@ const joinWait = policy.Duration(2e9)
 // at position `stands`.
 func repointAt(f *facts, a, source topology.Addr, at, stands topology.Coordinates) Step {
 	return Step{
-		Do: Repoint, Target: a, Source: source, At: at, Stands: stands, SemiSync: replicaSemiSync(f,
+		Do: Repoint, Target: a, Source: source, At: at, CurrentPosition: stands, SemiSync: replicaSemiSync(f,
 			f.s.Instance(a)), Optional: true,
 		Why: fmt.Sprintf("%s is at the position that is %[3]s in the log of %[2]s", a, source, at),
 	}
@@ -247,7 +247,7 @@ func repointAt(f *facts, a, source topology.Addr, at, stands topology.Coordinate
 // replicas cannot follow it.
 func lossWithoutGTID(f *facts, in *Intent) []string {
 	lost := replicasLeftOut(f, in)
-	if unknown := unknownLoss(f, in); unknown != "" && (in.Anchor == nil || !in.Anchor.Whole) {
+	if unknown := unknownLoss(f, in); unknown != "" && (in.Anchor == nil || !in.Anchor.Complete) {
 		lost = append(lost, unknown)
 	}
 	return lost
@@ -265,7 +265,7 @@ func replicasLeftOut(f *facts, in *Intent) []string {
 		if src == nil || src.GTID || i.Addr == an.Target {
 			continue
 		}
-		held := src.Held()
+		held := src.ReceivedPosition()
 		switch {
 		case held.Compare(an.Source) == gtid.Ahead:
 			list = append(list, fmt.Sprintf("transactions received by %s (read %s) that %s does not have: "+
@@ -301,7 +301,7 @@ func lastAnchor(f *facts) *Intent {
 // why that is impossible. Both are empty if the instance is where it belongs. For an instance
 // without a source, the executor checks the position in the binary log.
 func joinAtAnchor(f *facts, i *topology.Instance) (step Step, why string) {
-	if f.s.Under(i.Addr, f.primary) && !leftBehind(f, i.Addr, f.s.SourceOf(i.Addr)) {
+	if f.s.ReplicatesFrom(i.Addr, f.primary) && !leftBehind(f, i.Addr, f.s.SourceOf(i.Addr)) {
 		return Step{}, ""
 	}
 	in := lastAnchor(f)
@@ -331,7 +331,7 @@ func joinAtAnchor(f *facts, i *topology.Instance) (step Step, why string) {
 // would have checked its binary log.
 func mayHaveOwnWrites(f *facts, i *topology.Instance) bool {
 	in := lastAnchor(f)
-	if in == nil || i.Addr != in.From || f.primary != in.Anchor.Target || in.Anchor.Whole {
+	if in == nil || i.Addr != in.From || f.primary != in.Anchor.Target || in.Anchor.Complete {
 		return false
 	}
 	src := channelByPosition(f, i, f.primary)

@@ -28,7 +28,7 @@ func mayBeDraining(f *facts, i *topology.Instance) bool {
 // failingFor returns for how long steps have failed on an instance that is to become the primary.
 // Old failures do not count, because the cause may be gone.
 func failingFor(f *facts, a topology.Addr) (d time.Duration) {
-	for _, t := range f.c.Attempts {
+	for _, t := range f.c.StepAttempts {
 		if t.At == a && f.s.Taken.Sub(t.Last) < f.p.Lag.Wait.D() {
 			d = max(d, f.s.Taken.Sub(t.First))
 		}
@@ -59,9 +59,9 @@ func replacement(p *planner, kept choice) *candidate {
 // describeFailure says which step keeps the open recovery from continuing, for how long and why;
 // empty if none does.
 func describeFailure(f *facts, stage Stage) string {
-	var last *Try
-	for i := range f.c.Attempts {
-		t := &f.c.Attempts[i]
+	var last *RepairAttempt
+	for i := range f.c.StepAttempts {
+		t := &f.c.StepAttempts[i]
 		if slices.ContainsFunc(stage, func(s Step) bool { return s.String() == t.Step }) {
 			last = t
 			break

@@ -29,7 +29,7 @@ var halfDone = map[Act][]func(*topology.State, Step){
 	CatchUp: {func(st *topology.State, _ Step) { st.Sources[0].SQL = topology.ThreadYes }},
 	Repoint: {stopBoth, func(st *topology.State, s Step) {
 		st.Sources = []topology.Source{{Addr: s.Source, IO: topology.ThreadNo, SQL: topology.ThreadNo, GTID: true,
-			Untried: true, Received: st.Executed}}
+			NeverConnected: true, Received: st.Executed}}
 	}},
 	Promote: {stopBoth, func(st *topology.State, _ Step) { st.Sources = nil }, func(st *topology.State, s Step) {
 		st.Sources = nil
@@ -151,10 +151,10 @@ func TestABlockedTargetIsReplaced(t *testing.T) {
 	tried := func(b *build, a string, since time.Duration) *build {
 		step := drain
 		step.Target = at(a)
-		if b.c.Attempts == nil {
+		if b.c.StepAttempts == nil {
 			b.effect(Remaining(&b.c)[0][0]) // the proxies
 		}
-		b.c.Attempts = append(b.c.Attempts, Try{Step: step.String(), At: step.Target, Count: 1,
+		b.c.StepAttempts = append(b.c.StepAttempts, RepairAttempt{Step: step.String(), At: step.Target, Count: 1,
 			First: b.c.Snapshot.Taken.Add(-since), Last: b.c.Snapshot.Taken, Error: "it waits for a lock"})
 		return b
 	}

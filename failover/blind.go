@@ -2,9 +2,9 @@ package failover
 
 import "github.com/remora-ha/remora/topology"
 
-// Blind returns for each sidecar the instances that it cannot reach although other sidecars reach
-// them. Sidecars without such instances are not in the map.
-func Blind(c *Case) map[string][]topology.Addr {
+// UnreachableBySidecar returns for each sidecar the instances that it cannot reach although other
+// sidecars reach them. Sidecars without such instances are not in the map.
+func UnreachableBySidecar(c *Case) map[string][]topology.Addr {
 	f := newFacts(c)
 	blind := map[string][]topology.Addr{}
 	for _, i := range f.members() {

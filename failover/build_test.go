@@ -100,7 +100,7 @@ func (b *build) kill(names ...string) *build {
 				if src := &st.Sources[k]; src.Addr == at(name) && src.IO == topology.ThreadYes {
 					src.IO, src.Silence, src.IOError = topology.ThreadConnecting, nil, "error connecting to source"
 					if src.Lag != nil && *src.Lag == 0 {
-						src.Lag, src.LastLag = nil, &topology.PastLag{Ago: topology.Duration(300 * time.Millisecond)}
+						src.Lag, src.LastLag = nil, &topology.PastLag{Age: topology.Duration(300 * time.Millisecond)}
 					}
 				}
 			}
@@ -150,7 +150,7 @@ func (b *build) logIns(list ...any) *build {
 	for i := 0; i < len(list); i += 2 {
 		node := list[i].(string)
 		b.c.Snapshot.Sidecars = append(b.c.Snapshot.Sidecars,
-			topology.Sidecar{Node: node, Leads: node == "s1", LogIns: list[i+1].(*topology.LogIns)})
+			topology.Sidecar{Node: node, Leads: node == "s1", LoginFailures: list[i+1].(*topology.LoginFailures)})
 	}
 	return b
 }
@@ -174,7 +174,7 @@ func (b *build) semiSync(count int) *build {
 		} else {
 			st.SemiSync = topology.SemiSync{
 				SourceEnabled: true, SourceActive: true, WaitCount: f.waitCount(&b.c.Snapshot.Instances[n]), Clients: replicas,
-				Timeout: topology.Forever, WaitPoint: afterSync, WaitsAlone: true,
+				Timeout: topology.Forever, WaitPoint: afterSync, WaitsWithoutReplicas: true,
 			}
 		}
 	}
@@ -225,7 +225,7 @@ func lag(d time.Duration) option {
 // lastLag returns a replica that reports no lag now, but reported one before.
 func lastLag(d, ago time.Duration) option {
 	return func(_ *build, i *topology.Instance) {
-		source(i).Lag, source(i).LastLag = nil, &topology.PastLag{Lag: topology.Duration(d), Ago: topology.Duration(ago)}
+		source(i).Lag, source(i).LastLag = nil, &topology.PastLag{Lag: topology.Duration(d), Age: topology.Duration(ago)}
 	}
 }
 
@@ -243,7 +243,7 @@ func threads(io, sql topology.Thread) option {
 }
 
 func untried() option {
-	return func(_ *build, i *topology.Instance) { source(i).Untried = true }
+	return func(_ *build, i *topology.Instance) { source(i).NeverConnected = true }
 }
 
 func sqlError(text string) option {

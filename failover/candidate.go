@@ -114,7 +114,7 @@ func (s *selection) candidate(i *topology.Instance) *candidate {
 	if toleratesErrant(s.facts, s.request) && !x.errant.Empty() {
 		x.counted = s.position(x.st, x.st.Received().Subtract(x.errant))
 	}
-	x.backlog = x.st.Beyond(x.st.Received(), x.st.Executed).Count()
+	x.backlog = x.st.MissingFrom(x.st.Received(), x.st.Executed).Count()
 	x.lag, x.lagKnown = applyLag(s.facts, x.st)
 	x.direct = s.s.ChannelTo(i, s.primary) != nil
 	// A place that the policy allows only as the last resort lowers the rank.
@@ -132,15 +132,15 @@ func (s *selection) candidate(i *topology.Instance) *candidate {
 // replicates from one of them, or did so from the last primary or when the intent was decided.
 func (f *facts) related(a topology.Addr) bool {
 	orphan := func(o *topology.Instance) bool { return o.Addr == a }
-	if f.s.Under(a, f.primary) || f.promoting(a) || slices.ContainsFunc(f.orphans, orphan) {
+	if f.s.ReplicatesFrom(a, f.primary) || f.promoting(a) || slices.ContainsFunc(f.orphans, orphan) {
 		return true
 	}
 	in := f.c.Intent
 	if in == nil {
 		return false
 	}
-	return f.s.Under(a, in.To) || slices.ContainsFunc(in.Replicas,
-		func(r topology.Addr) bool { return a == r || f.s.Under(a, r) })
+	return f.s.ReplicatesFrom(a, in.To) || slices.ContainsFunc(in.Replicas,
+		func(r topology.Addr) bool { return a == r || f.s.ReplicatesFrom(a, r) })
 }
 
 // mayBeTarget says that an instance without a source may be the target of the open intent, or an
@@ -179,7 +179,7 @@ func (s *selection) describe(x *candidate) Candidate {
 	case x.donor != nil:
 		c.Rank = append(c.Rank, fmt.Sprintf("fetches from %s what it has not received", x.donor.addr()))
 	case x.level == 0:
-		c.Rank = append(c.Rank, "nobody received more")
+		c.Rank = append(c.Rank, "no instance received more")
 	default:
 		c.Rank = append(c.Rank, fmt.Sprintf("%s received more", plural(x.level, "instance", "instances")))
 	}

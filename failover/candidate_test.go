@@ -84,7 +84,7 @@ func TestCandidates(t *testing.T) {
 		{"MySQL does not, but one replica with a log of statements excludes nobody", primary("a").replica("b").replica("c", logs("STATEMENT")).onMySQL(), []string{"b", "c"}},
 		{"most MySQL replicas have a log of statements", primary("a", logs("STATEMENT")).replica("b").replica("c", logs("STATEMENT")).replica("d", logs("STATEMENT")).onMySQL(), []string{"c", "d", "-b binlog_format"}},
 		{"another flavor", two(with(func(st *topology.State) { st.Flavor, st.Version = "mysql", "8.4.3" }), has(uuid("b")+":1-9", uuid("b")+":1-9")), []string{"c", "-b flavor errant"}},
-		{"Group Replication chooses for itself", two(with(func(st *topology.State) { st.Member = "group_replication" })), []string{"c", "-b member"}},
+		{"Group Replication chooses for itself", two(with(func(st *topology.State) { st.ManagedBy = "group_replication" })), []string{"c", "-b member"}},
 		{"not of this cluster", two(under("x")), []string{"c", "-b no_replica"}},
 		{"no replica at all", primary("a").replica("c").orphan("b"), []string{"c", "-b no_replica"}},
 		{"one that lags too much", two(lag(time.Minute)), []string{"c", "-b lag"}},

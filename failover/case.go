@@ -23,26 +23,33 @@ type Case struct {
 	NextID   string     `json:"next_id,omitempty"` // of the next recovery
 	Request  *Request   `json:"request,omitempty"` // the current request of an operator
 	Downtime []Downtime `json:"downtime,omitempty"`
-	// Tries, Noticed and Watch are what this leader has observed of repairs, findings and the writer.
-	Tries   []Try     `json:"tries,omitempty"`
-	Noticed []Noticed `json:"noticed,omitempty"`
-	// Attempts are the steps of the open intent that have failed, and have not succeeded after that.
-	Attempts []Try       `json:"attempts,omitempty"`
-	Watch    Watch       `json:"watch,omitzero"`
-	Rescued  []Rescued   `json:"rescued,omitempty"` // transactions that were saved as SQL, newest last
-	Rejoins  []Rejoining `json:"rejoins,omitempty"`
+	// Paused is the pause of the cluster or of the fleet; nil: none. It may have ended.
+	Paused *Paused `json:"paused,omitempty"`
+	// Observed says that another tool controls the cluster, see observed.go.
+	Observed bool `json:"observed,omitempty"`
+	// RepairAttempts, ActiveFindings and ObservedWriter are what this leader has observed of repairs,
+	// findings and the writer.
+	RepairAttempts []RepairAttempt `json:"tries,omitempty"`
+	ActiveFindings []ActiveFinding `json:"noticed,omitempty"`
+	// StepAttempts are the steps of the open intent that have failed, and have not succeeded after
+	// that.
+	StepAttempts   []RepairAttempt `json:"attempts,omitempty"`
+	ObservedWriter ObservedWriter  `json:"watch,omitzero"`
+	Rescued        []Rescued       `json:"rescued,omitempty"` // transactions that were saved as SQL, newest last
+	Rejoins        []Rejoining     `json:"rejoins,omitempty"`
 	// Clonings are the clones that have not ended, also those that an earlier leader started.
 	Clonings []Cloning `json:"clonings,omitempty"`
 	// Incomplete are the instances that may lack rows of a primary.
 	Incomplete []Incomplete `json:"incomplete,omitempty"`
-	Seen       Seen         `json:"seen,omitzero"`
-	// Tested are the results of the leader's last tests on the instances.
-	Tested []Tested `json:"tested,omitempty"`
-	// Foreign are the instances of other clusters that replicate from this one, or from which this one
-	// replicates.
+	FirstSeen  FirstSeen    `json:"seen,omitzero"`
+	// ServerTests are the results of the leader's last tests on the instances.
+	ServerTests []ServerTest `json:"tested,omitempty"`
+	// Foreign are the instances of other clusters that replicate from this one, or from which this
+	// one replicates.
 	Foreign []topology.Addr `json:"foreign,omitempty"`
-	// Unsettled are the servers on which a statement from before the open intent may still be running.
-	Unsettled []Unsettled `json:"unsettled,omitempty"`
+	// PendingStatements are the servers on which a statement from before the open intent may still be
+	// running.
+	PendingStatements []PendingStatement `json:"unsettled,omitempty"`
 }
 
 // Downtime is a period in which an instance causes no automatic failover.
@@ -93,8 +100,8 @@ type Candidate struct {
 type Decision struct {
 	// Sentence is a summary for operators.
 	Sentence string `json:"sentence"`
-	// Doing is what Remora does now, or waits for; empty: nothing.
-	Doing string `json:"doing,omitempty"`
+	// Activity is what Remora does now, or waits for; empty: nothing.
+	Activity string `json:"doing,omitempty"`
 	// Intent is the intent to commit, without its epoch; nil if no recovery starts.
 	Intent     *Intent     `json:"intent,omitempty"`
 	Candidates []Candidate `json:"candidates,omitempty"` // best first
@@ -117,12 +124,18 @@ type Check struct {
 
 // Verdict is the result of [Examine].
 type Verdict struct {
-	Cluster  string    `json:"cluster"`
-	State    State     `json:"state"`
+	Cluster string `json:"cluster"`
+	State   State  `json:"state"`
+	Writes  Writes `json:"writes"`
+	// Blockers are what would prevent an automatic failover if the primary died now.
+	Blockers []Refusal `json:"blockers,omitempty"`
 	Findings []Finding `json:"findings"`
 	Decision Decision  `json:"decision"`
 	// Plan are the remaining steps of the open intent, or of the one in Decision.
 	Plan []Stage `json:"plan,omitempty"`
 	// Repairs are the steps of [Repairs].
 	Repairs []Step `json:"repairs,omitempty"`
+	// Suppressed is what Remora does not do because the cluster is paused or observed; nil:
+	// nothing.
+	Suppressed *Suppressed `json:"suppressed,omitempty"`
 }

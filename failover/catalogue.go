@@ -54,7 +54,7 @@ func Catalogue() []Problem { return slices.Clone(catalogue) }
 
 var catalogue = slices.Concat(primaryProblems, coPrimaryProblems, replicationProblems, semiSyncProblems,
 	intermediateProblems, writerProblems, identityProblems, replicaProblems, rejoinProblems, routingProblems,
-	publicationProblems, structureProblems)
+	publicationProblems, structureProblems, pauseProblems)
 
 // Explain finds a problem of the catalogue by its code.
 func Explain(code Code) (Problem, bool) {

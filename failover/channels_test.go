@@ -96,7 +96,7 @@ func TestAReplicaThatIsNotMovedDoesNotCountForAcknowledgements(t *testing.T) {
 }
 
 func TestAServerThatWouldStartWritableIsAFinding(t *testing.T) {
-	b := primary("a").replica("b", with(func(st *topology.State) { st.PersistedOpen = []string{"read_only"} }))
+	b := primary("a").replica("b", with(func(st *topology.State) { st.PersistedWritable = []string{"read_only"} }))
 	if found := Analyze(&b.c); !slices.ContainsFunc(found, func(f Finding) bool {
 		return f.Code == "OpenAtBoot" && f.Instance == at("b") && strings.Contains(f.Sentence, "read_only=OFF")
 	}) {

@@ -214,7 +214,7 @@ func (ch *choice) refuseDivergent(sources []*candidate) {
 			if a.counted.Compare(b.counted) == gtid.Divergent {
 				ch.refusals = append(ch.refusals, Refusal{
 					Rule: "divergent", Subject: a.addr(), Overridable: true, Sentence: divergence(a, b),
-					Change: "a forced failover that names its target loses what the other one has",
+					Change: "a forced failover that names its target loses the transactions of the other one",
 				})
 			}
 		}
@@ -242,7 +242,7 @@ func (ch *choice) refuseNobody() {
 		sentence := fmt.Sprintf("%s is not an instance of cluster %s", target, ch.s.Cluster)
 		switch {
 		case target == ch.primary:
-			sentence = fmt.Sprintf("%s is the primary already", target)
+			sentence = fmt.Sprintf("%s is already the primary", target)
 		case ch.p.Server(target).Ignore:
 			sentence = fmt.Sprintf("%s is ignored by a server rule", target)
 		}
@@ -255,10 +255,10 @@ func (ch *choice) refuseNobody() {
 		change = "see the refusals of each instance"
 	}
 	if ch.wait {
-		change += "; it is decided again while they catch up"
+		change += "; Remora decides again while they catch up"
 	}
 	ch.refusals = append(ch.refusals, Refusal{
-		Rule: "no_candidate", Sentence: fmt.Sprintf("no instance of cluster %s is fit to be promoted",
+		Rule: "no_candidate", Sentence: fmt.Sprintf("no instance of cluster %s can be promoted",
 			ch.s.Cluster), Change: change,
 	})
 	for _, x := range ch.all {

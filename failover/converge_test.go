@@ -100,7 +100,7 @@ func TestTheRouteOfAFailoverKeepsTheReadersThatMove(t *testing.T) {
 		kill("a").begin()
 	r := RouteTo(&b.c, at("b"))
 	want := topology.Route{Cluster: "main", Writer: at("b"), Mode: topology.Open, At: noon,
-		Readers: []topology.Reader{{Addr: at("c"), Weight: 1}}, Known: []topology.Addr{at("a"), at("b"), at("c")}}
+		Readers: []topology.Reader{{Addr: at("c"), Weight: 1}}, Instances: []topology.Addr{at("a"), at("b"), at("c")}}
 	if diff := cmp.Diff(want, r); diff != "" {
 		t.Error(diff)
 	}
@@ -118,16 +118,16 @@ func TestAdopt(t *testing.T) {
 		{"a primary without replicas", primary("a"), at("a"), ""},
 		{"one replica is dead, and another one confirms the primary", primary("a").replica("b").replica("c").kill("c"), at("a"), ""},
 		{"no replica confirms the primary", primary("a").replica("b").kill("b"), "", "no replica says that a:3306 is the primary"},
-		{"no server takes writes", primary("a", closedPrimary).replica("b"), "", "no instance of cluster main takes writes"},
+		{"no server accepts writes", primary("a", closedPrimary).replica("b"), "", "no instance of cluster main accepts writes"},
 		{"the only server is read-only and replicates from an unknown one", primary("a", closedPrimary, with(func(st *topology.State) { st.Sources = []topology.Source{{Addr: at("x")}} })), "", "a:3306 replicates from x:3306, which Remora does not know"},
-		{"two servers take writes", primary("a").replica("b").orphan("c", writable()), "", "a:3306 and c:3306 all take writes"},
+		{"two servers accept writes", primary("a").replica("b").orphan("c", writable()), "", "a:3306 and c:3306 accept writes"},
 		{"one server does not replicate", primary("a").replica("b").orphan("c"), "", "c:3306 does not replicate from it"},
 		{"one server cannot be read", primary("a").replica("b", gone()), "", "b:3306 cannot be read"},
-		{"the writable server is a replica", primary("a", closedPrimary).replica("b", writable()), "", "b:3306 takes writes, but it replicates from a:3306"},
+		{"the writable server is a replica", primary("a", closedPrimary).replica("b", writable()), "", "b:3306 accepts writes, but it replicates from a:3306"},
 		{"the primary replicates from another cluster", primary("a", feeds("x")).replica("b").foreign("x"), at("a"), ""},
 		{"the primary replicates from a server that the policy ignores", primary("a", feeds("x")).replica("b").rule("x", policy.ServerRule{Ignore: true}), at("a"), ""},
-		{"the primary replicates from an unknown server", primary("a", feeds("x")).replica("b"), "", "a:3306 takes writes, but it replicates from x:3306"},
-		{"managed elsewhere", primary("a", with(func(st *topology.State) { st.Member = "galera" })), "", "a:3306 is managed by galera"},
+		{"the primary replicates from an unknown server", primary("a", feeds("x")).replica("b"), "", "a:3306 accepts writes, but it replicates from x:3306"},
+		{"managed elsewhere", primary("a", with(func(st *topology.State) { st.ManagedBy = "galera" })), "", "a:3306 is managed by galera"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -155,7 +155,7 @@ func TestTheDefaultPolicyIsValid(t *testing.T) {
 
 func TestValidateReportsEachInvalidKey(t *testing.T) {
 	p := policy.Default()
-	p.Failover, p.Lag.WhenAll, p.Detection.Beats, p.WaitCount = "maybe", "hope", 0.5, 0
+	p.Failover, p.Lag.WhenAll, p.Detection.MissedHeartbeats, p.WaitCount = "maybe", "hope", 0.5, 0
 	p.Detection.Fresh, p.Switchover.Drain = 1, p.Switchover.Timeout
 	p.Servers = []policy.ServerRule{{Match: "db-*"}, {Match: "[", Promotion: "love", Weight: -1}}
 	want := []string{

@@ -20,6 +20,8 @@ func Decide(c *Case, findings []Finding) Decision {
 		return decideOpen(f)
 	case f.primary == "":
 		return decideNoRoute(f)
+	case c.Observed && c.Request != nil:
+		return decideObserved(f)
 	case c.Request != nil && c.Request.Kind == KindSwitchover:
 		return decideSwitchover(f)
 	case c.Request != nil:
@@ -67,6 +69,9 @@ func failoverGuards(f *facts) []Refusal {
 			Change: "use the tools of that cluster",
 		})
 	}
+	if r := inactive(f); r != nil {
+		list = append(list, *r)
+	}
 	if f.p.Failover != policy.Automatic {
 		list = append(list, Refusal{
 			Rule: "manual", Subject: f.primary, Sentence: fmt.Sprintf("the policy of cluster %s is failover: %s", f.s.Cluster,
@@ -95,7 +100,7 @@ func failoverGuards(f *facts) []Refusal {
 // the new primary before the failover had ended.
 func antiFlap(f *facts) *Refusal {
 	last := f.c.Last
-	if last == nil || last.Intent.Kind != KindFailover || last.Acknowledged != nil || last.CutShort() {
+	if last == nil || last.Intent.Kind != KindFailover || last.Acknowledged != nil || last.NewPrimaryDied() {
 		return nil
 	}
 	ended := lastRecoveryEnd(f)
@@ -119,7 +124,7 @@ func decideRequestedFailover(f *facts) Decision {
 	d := Decision{Candidates: ch.list(), Refusals: refuseRepeated(f), Wait: ch.wait}
 	if req.Kind != KindFailover {
 		d.Refusals = append(d.Refusals, Refusal{Rule: "request", Sentence: fmt.Sprintf("a request of kind %q is unknown",
-			req.Kind), Change: "ask for failover or switchover"})
+			req.Kind), Change: "request a failover or a switchover"})
 	}
 	if m := member(f.prim); m != "" {
 		d.Refusals = append(d.Refusals, failoverGuards(f)[0])
@@ -127,7 +132,7 @@ func decideRequestedFailover(f *facts) Decision {
 	if !req.Force && !f.dead(f.primary) {
 		d.Refusals = append(d.Refusals, Refusal{
 			Rule: "alive", Subject: f.primary, Sentence: fmt.Sprintf("primary %s is not dead: %s", f.primary, signsOfLife(f)),
-			Change: "a switchover moves it without loss; a forced failover continues regardless", Overridable: true,
+			Change: "use a switchover, which loses nothing, or force the failover", Overridable: true,
 		})
 	}
 	d.Refusals = append(d.Refusals, ch.refusals...)
@@ -170,7 +175,7 @@ func newIntent(f *facts, kind Kind, ch *choice, reason string) *Intent {
 		in.Request, in.Forced, in.By, in.Chosen = req.ID, req.Force, byWhom(req), req.To != ""
 	}
 	if kind == KindFailover && f.dead(f.primary) && f.prim.State.Writable() {
-		in.Served = f.prim.ReadAt
+		in.LastWritable = f.prim.ReadAt
 	}
 	if kind == KindSwitchover {
 		in.Deadline, in.Regroup = f.s.Taken.Add(switchoverTimeout(f).D()), regroup(f, ch.best.inst)
@@ -208,7 +213,7 @@ func refuseRepeated(f *facts) []Refusal {
 	return []Refusal{{
 		Rule: "repeated", Sentence: fmt.Sprintf("request %s was carried out before: %s, %s is primary", req.ID, last.Outcome,
 			last.To),
-		Change: "ask with a new id",
+		Change: "send the request with a new id",
 	}}
 }
 
@@ -232,12 +237,13 @@ func decideOpen(f *facts) Decision {
 		next += describeFailure(f, stages[0])
 	}
 	d := Decision{Sentence: fmt.Sprintf("%s: %s %s from %s to %s is under way; %s", f.s.Cluster, in.Kind, in.ID, in.From,
-		in.To, next), Doing: next}
+		in.To, next), Activity: next}
 	if req := f.c.Request; req != nil && !in.Is(req.ID) {
 		changed, no := overrideIntent(f)
 		if no == nil {
 			d.Intent = changed
-			d.Sentence = fmt.Sprintf("%s: %s %s goes on to %s as %s asked", f.s.Cluster, in.Kind, in.ID, changed.To, changed.By)
+			d.Sentence = fmt.Sprintf("%s: %s %s continues to %s as %s asked", f.s.Cluster, in.Kind, in.ID, changed.To,
+				changed.By)
 			return d
 		}
 		d.Refusals = append(d.Refusals, *no)
@@ -269,7 +275,7 @@ func noRoute(f *facts) Refusal {
 // countReplicating counts the replicas that follow the primary, and those of them that are running.
 func countReplicating(f *facts) (under, running int) {
 	for _, i := range f.members() {
-		if i.Addr == f.primary || !i.State.IsReplica() || !f.s.Under(i.Addr, f.primary) {
+		if i.Addr == f.primary || !i.State.IsReplica() || !f.s.ReplicatesFrom(i.Addr, f.primary) {
 			continue
 		}
 		under++
@@ -303,13 +309,13 @@ func decideIdle(f *facts, findings []Finding) Decision {
 			x.Code == "UnreachableMasterWithLaggingReplicas" || x.Code == "UnreachableCoMaster")
 	})
 	if repairs := allowedRepairs(f); len(repairs) > 0 {
-		d.Doing = "repairing: " + Stage(repairs).String()
+		d.Activity = "repairing: " + Stage(repairs).String()
 	} else if d.Wait {
-		d.Doing = "waiting for more evidence"
+		d.Activity = "waiting for more evidence"
 	}
 	switch {
-	case d.Doing != "":
-		d.Sentence += "; " + d.Doing
+	case d.Activity != "":
+		d.Sentence += "; " + d.Activity
 	case w.Possible == WritesPossible:
 		d.Sentence += "; nothing to do"
 	}

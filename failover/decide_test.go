@@ -81,7 +81,7 @@ func TestAutomaticFailover(t *testing.T) {
 		{"soon after a switchover", dead().last(ended(time.Minute, KindSwitchover, false)), at("b"), nil},
 		{"diverged replicas", diverged(), "", []string{"divergent"}},
 		{"all lag and the policy fails", primary("a").replica("b", lag(time.Minute)).kill("a").change("b", func(st *topology.State) { st.Sources[0].Lag = ptr(topology.Duration(time.Minute)) }).policy(func(p *policy.Policy) { p.Lag.WhenAll = policy.WhenAllFail }), "", []string{"no_candidate", "lag"}},
-		{"Group Replication", primary("a", with(func(st *topology.State) { st.Member = "group_replication" })).replica("b").kill("a"), "", []string{"member"}},
+		{"Group Replication", primary("a", with(func(st *topology.State) { st.ManagedBy = "group_replication" })).replica("b").kill("a"), "", []string{"member"}},
 		{"semi-sync, all replicas readable", primary("a").replica("b").replica("c").semiSync(1).kill("a"), at("b"), nil},
 		{"semi-sync, the one that died may have acknowledged", primary("a").replica("b").replica("c").replica("d").semiSync(1).kill("a", "d"), "", []string{"durability"}},
 		{"semi-sync, the one that died was gone before", primary("a").replica("b").replica("c").replica("d").semiSync(1).
@@ -186,7 +186,7 @@ func TestAForcedFailoverReportsTheExpectedLoss(t *testing.T) {
 	b.inst("a").ReadAt = noon.Add(-3 * time.Second)
 	want := []string{
 		"10 transactions executed by primary a:3306 (read 3.0s ago) that b:3306 has not received: 0-1-(91..100)",
-		"what primary a:3306 wrote in its last moments cannot be known: its last reading is 3.0s old",
+		"the last writes of primary a:3306 are unknown: its last reading is 3.0s old",
 	}
 	if got := decide(b).Loss; !slices.Equal(got, want) {
 		t.Errorf("loss %q\nwant %q", got, want)
@@ -217,12 +217,18 @@ func TestSwitchoverChecks(t *testing.T) {
 		{"must_not", fine().rule("b", policy.ServerRule{Promotion: policy.MustNot}).ask(ask), []string{"promotion rule"}, false},
 		{"a forbidden region", fine().rule("a", policy.ServerRule{Region: "x"}).rule("b", policy.ServerRule{Region: "y"}).ask(ask), []string{"data centre"}, false},
 		{"a proxy behind", fine().proxy("s1", func(p *topology.Proxy) { p.Epoch = 3 }).ask(ask), []string{"proxies"}, false},
-		{"a lease over", fine().proxy("s1", func(p *topology.Proxy) { p.LeaseOver = true }).ask(ask), []string{"proxies"}, false},
+		{"a proxy hangs", fine().proxy("s1", func(p *topology.Proxy) { p.Hung = true }).ask(ask), []string{"proxies"}, false},
+		{"a lease over", fine().proxy("s1", func(p *topology.Proxy) { p.LeaseExpired = true }).ask(ask), []string{"proxies"}, false},
 		{"too few to acknowledge", primary("a").replica("b").semiSync(1).change("b", func(st *topology.State) {}).ask(ask), []string{"wait count"}, false},
 	}
-	lost := decide(fine().proxy("s1", func(p *topology.Proxy) { p.LeaseOver = true }).ask(ask)).Sentence
+	lost := decide(fine().proxy("s1", func(p *topology.Proxy) { p.LeaseExpired = true }).ask(ask)).Sentence
 	if !strings.Contains(lost, "start the sidecar of s1") || !strings.Contains(lost, "remora node forget s1") {
 		t.Errorf("what to do about a lost node is not said: %s", lost)
+	}
+	// A ProxySQL that was never reached may serve clients. A restart would disconnect them.
+	wrong := decide(fine().proxy("s1", func(p *topology.Proxy) { p.Hung, p.NeverReached = true, true }).ask(ask)).Sentence
+	if !strings.Contains(wrong, "correct proxysql.admin on s1") || strings.Contains(wrong, "restart") {
+		t.Errorf("what to do about a wrong address: %s", wrong)
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -240,6 +246,27 @@ func TestSwitchoverChecks(t *testing.T) {
 				t.Errorf("%s\nunmet %q, want %q; begun %v", d.Sentence, unmet, tt.unmet, d.Intent != nil)
 			}
 		})
+	}
+}
+
+func TestARefusedSwitchoverOfADeadPrimaryNamesTheNextCommand(t *testing.T) {
+	dead := func() *build {
+		return primary("a").replica("b").kill("a").ask(Request{ID: "r1", Kind: KindSwitchover, To: at("b")})
+	}
+	for name, tt := range map[string]struct {
+		b    *build
+		want string
+	}{
+		"the failover will start":    {dead(), "`remora status main`"},
+		"soon after a failover":      {dead().last(ended(time.Minute, KindFailover, false)), "`remora ack main`"},
+		"the policy is manual":       {dead().policy(func(p *policy.Policy) { p.Failover = policy.Manual }), "`remora failover main`"},
+		"the primary is in downtime": {dead().downtime("a"), "`remora downtime end main a:3306`"},
+		"perhaps it is not dead": {primary("a").replica("b").freeze("a", 0).ask(Request{ID: "r1", Kind: KindSwitchover}),
+			"`remora failover main`"},
+	} {
+		if d := decide(tt.b); d.Intent != nil || !strings.Contains(d.Refusals[0].Change, tt.want) {
+			t.Errorf("%s: %s\nwant %s", name, d.Sentence, tt.want)
+		}
 	}
 }
 

@@ -8,7 +8,7 @@
 //
 // Each question has its own exported function and files:
 //
-//   - What is wrong? [Analyze]: catalogue.go and problems_*.go. [Outlook]: writes.go.
+//   - What is wrong? [Analyze]: catalogue.go and problems_*.go. [AssessWrites]: writes.go.
 //   - What starts now, or why does nothing start? [Decide]: decide.go and switchover.go.
 //   - Who can become primary? [Candidates]: rules*.go, candidate.go and choice.go.
 //   - Which steps remain? [Remaining]: plan*.go, durability.go and regroup.go.

@@ -184,10 +184,10 @@ func TestTheNewPrimaryDiesBeforeTheFailoverHasEnded(t *testing.T) {
 				b.effect(Step{Do: Repoint, Target: at("c"), Source: at("b")})
 			}
 			b.pass(time.Second).kill("b")
-			if words := CutShort(&b.c); words != "b:3306 died before the failover had ended" {
+			if words := NewPrimaryDeath(&b.c); words != "b:3306 died before the failover had ended" {
 				t.Errorf("the recovery's error is %q", words)
 			}
-			b.conclude(CutShort(&b.c))
+			b.conclude(NewPrimaryDeath(&b.c))
 			d := Decide(&b.c, Analyze(&b.c))
 			if d.Intent == nil {
 				t.Fatalf("nothing is begun: %s", d.Sentence)
@@ -206,7 +206,7 @@ func TestTheNewPrimaryDiesBeforeTheFailoverHasEnded(t *testing.T) {
 // If the new primary dies after the end of the recovery, the anti-flap period applies.
 func TestTheNewPrimaryDiesAfterTheFailoverHasEnded(t *testing.T) {
 	b := primary("a").replica("b").replica("c").kill("a").begin().until(t, Repoint).pass(time.Second)
-	b.conclude(CutShort(&b.c))
+	b.conclude(NewPrimaryDeath(&b.c))
 	b.pass(time.Second).kill("b")
 	if d := Decide(&b.c, Analyze(&b.c)); d.Intent != nil || !strings.Contains(d.Sentence, "no automatic failover until") {
 		t.Errorf("the sentence is %q", d.Sentence)

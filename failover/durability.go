@@ -57,7 +57,7 @@ func stopStep(p *planner, i *topology.Instance) (Step, bool) {
 	}
 	return Step{
 		Do: StopReceiving, Target: i.Addr, Source: source, Wait: policy.Duration(acts[StopReceiving].Limit), Optional: true,
-		Why: fmt.Sprintf("%s acknowledges nothing that %s writes any more", i.Addr, p.in.From),
+		Why: fmt.Sprintf("%s no longer acknowledges writes of %s", i.Addr, p.in.From),
 	}, true
 }
 
@@ -65,7 +65,7 @@ func stopStep(p *planner, i *topology.Instance) (Step, bool) {
 // fence holds.
 func mayCommit(p *planner) string {
 	if p.p.Durability != policy.SemiSync {
-		return "its commits wait for nobody"
+		return "its commits wait for no acknowledgement"
 	}
 	ref, want := p.reference(), p.waitCount(p.prim)
 	if ref == nil {
@@ -76,12 +76,12 @@ func mayCommit(p *planner) string {
 		return "semi-sync was off when it was last read"
 	case !s.Timeout.Endless():
 		return fmt.Sprintf("it waits only %s for an acknowledgement", s.Timeout)
-	case !s.WaitsAlone:
-		return "it waits for nobody while too few replicas are attached"
+	case !s.WaitsWithoutReplicas:
+		return "it waits for no acknowledgement while too few replicas are connected"
 	case p.p.SemiSync.Manage && p.p.SemiSync.Blocked == policy.BlockedDegrade:
 		return "it may have been degraded since it was read"
 	case s.WaitCount < want:
-		return fmt.Sprintf("it waits for %d acknowledgements and not for %d", s.WaitCount, want)
+		return fmt.Sprintf("its wait count is %d and not %d", s.WaitCount, want)
 	}
 	might, unknown := mightAcknowledge(p, ref)
 	if len(might)+unknown < ref.SemiSync.WaitCount {
@@ -148,7 +148,7 @@ func proxiesToAwait(p *planner) (nodes []string, why string) {
 	case p.p.Durability != policy.SemiSync || !p.takeOver:
 		return missing, words
 	case p.p.OnLeaseLoss == policy.LeaseLossHold:
-		return missing, words + "; on_lease_loss is hold, so each of them is waited for"
+		return missing, words + "; on_lease_loss is hold, so Remora waits for each of them"
 	}
 	if why := mayCommit(p); why != "" {
 		return missing, fmt.Sprintf("%s, which could still commit them: %s", words, why)
@@ -157,7 +157,7 @@ func proxiesToAwait(p *planner) (nodes []string, why string) {
 		return nil, ""
 	}
 	for _, x := range p.s.Proxies {
-		if !x.Holds(p.in.Epoch) && !x.Silent {
+		if !x.Satisfies(p.in.Epoch) && !x.Silent {
 			nodes = append(nodes, x.Node)
 		}
 	}

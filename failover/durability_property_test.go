@@ -51,7 +51,7 @@ func TestAStaleProxyIsLeftBehindOnlyWhenTooFewMightAcknowledge(t *testing.T) {
 							might++
 						}
 					}
-					if stuck := b.proxyOf("s2"); !stuck.Holds(b.c.Intent.Epoch) {
+					if stuck := b.proxyOf("s2"); !stuck.Satisfies(b.c.Intent.Epoch) {
 						left++
 						if might >= needed {
 							t.Fatalf("%s while %d might acknowledge what a writes and it waits for %d", s, might, needed)
@@ -82,7 +82,7 @@ func TestAStaleProxyIsLeftBehindOnlyWhenTooFewMightAcknowledge(t *testing.T) {
 					b.c.Snapshot.ChannelTo(i, at("a")).IO, receives[again] = topology.ThreadYes, true
 				}
 			}
-			b.proxyOf("s2").LeaseOver = round > 12
+			b.proxyOf("s2").LeaseExpired = round > 12
 		}
 	}
 	for range 50 { // in a short run, often no proxy is left behind

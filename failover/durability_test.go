@@ -74,7 +74,7 @@ func TestTheDurabilityFenceReplacesTheWaitForASilentProxy(t *testing.T) {
 func TestReplicasThatMayHaveAcknowledgedMoreAreStoppedFirst(t *testing.T) {
 	unreached := func(stopped ...string) *build { // all proxies have applied the epoch, and isEarly is false
 		b := stale().acknowledge().stop(stopped...).pass(promptly)
-		b.proxyOf("s2").LeaseOver = true
+		b.proxyOf("s2").LeaseExpired = true
 		return b
 	}
 	rest := []string{"promote b:3306", "commit route b:3306", "conclude"}
@@ -124,10 +124,10 @@ func TestWhatPreventsTheDurabilityFence(t *testing.T) {
 		{"a repair of one has ended, and it was read since", nil, []string{"b", "c"}, func(b *build) { b.unsettled("c", b.inst("c").ReadAt.Add(-time.Millisecond)) }, ""},
 		{"it had more replicas than are known", from(func(s *topology.SemiSync) { s.Clients = 3 }), []string{"b", "c"}, nil, "1 replica that is not known here might acknowledge"},
 		{"it named a replica that is not known", func(b *build) { b.inst("a").State.Replicas = []topology.Addr{at("b"), at("x")} }, []string{"b", "c"}, nil, "1 replica that is not known here"},
-		{"its time-out ends", from(func(s *topology.SemiSync) { s.Timeout = topology.Duration(10 * time.Second) }), []string{"b", "c"}, nil, "it waits only 10s for an acknowledgement"},
-		{"it goes on without replicas", from(func(s *topology.SemiSync) { s.WaitsAlone = false }), []string{"b", "c"}, nil, "it waits for nobody while too few replicas are attached"},
+		{"its timeout ends", from(func(s *topology.SemiSync) { s.Timeout = topology.Duration(10 * time.Second) }), []string{"b", "c"}, nil, "it waits only 10s for an acknowledgement"},
+		{"it goes on without replicas", from(func(s *topology.SemiSync) { s.WaitsWithoutReplicas = false }), []string{"b", "c"}, nil, "it waits for no acknowledgement while too few replicas are connected"},
 		{"it had fallen back", from(func(s *topology.SemiSync) { s.SourceActive = false }), []string{"b", "c"}, nil, "semi-sync was off"},
-		{"it waits for fewer than the policy", func(b *build) { two(b); b.semi("a", func(s *topology.SemiSync) { s.WaitCount = 1 }) }, []string{"b", "c", "d"}, nil, "it waits for 1 acknowledgements and not for 2"},
+		{"it waits for fewer than the policy", func(b *build) { two(b); b.semi("a", func(s *topology.SemiSync) { s.WaitCount = 1 }) }, []string{"b", "c", "d"}, nil, "its wait count is 1 and not 2"},
 		{"it was read before it became primary", nil, []string{"b", "c"}, func(b *build) { b.inst("a").ReadAt = noon.Add(-2 * time.Hour) }, "it was never read as primary"},
 		{"it may be degraded", func(b *build) { b.c.Policy.SemiSync.Blocked = policy.BlockedDegrade }, []string{"b", "c"}, nil, "it may have been degraded since it was read"},
 		{"proxies hold on without a lease", func(b *build) { b.c.Policy.OnLeaseLoss = policy.LeaseLossHold }, []string{"b", "c"}, func(b *build) { b.pass(promptly) }, "on_lease_loss is hold"},
@@ -156,7 +156,7 @@ func TestWhatPreventsTheDurabilityFence(t *testing.T) {
 }
 
 func (b *build) unsettled(name string, until time.Time) {
-	b.c.Unsettled = append(b.c.Unsettled, Unsettled{Instance: at(name), Until: until})
+	b.c.PendingStatements = append(b.c.PendingStatements, PendingStatement{Instance: at(name), Until: until})
 }
 
 // A delayed statement may still start a stopped replica. So the plan stops it again.
@@ -175,7 +175,7 @@ func TestReplicasThatMayStillStartAreStopped(t *testing.T) {
 	if first := Remaining(&b.c)[0]; first.String() != "proxies: writer fenced" {
 		t.Errorf("of one that is frozen the first stage is %s", first)
 	}
-	b.proxyOf("s2").LeaseOver = true
+	b.proxyOf("s2").LeaseExpired = true
 	if first := Remaining(&b.c)[0]; first[0].Do == CloseProxies {
 		t.Errorf("it is waited for longer than the lease: %s", first[0].Why)
 	}

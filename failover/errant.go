@@ -48,8 +48,8 @@ func (f *facts) errant(i *topology.Instance) gtid.Set {
 // compared separately: on MariaDB the newest received transaction would hide an own one among the
 // executed.
 func beyond(st *topology.State, known gtid.Set) gtid.Set {
-	executed := st.Beyond(st.Executed, known)
-	return executed.Union(st.Beyond(st.Received(), known))
+	executed := st.MissingFrom(st.Executed, known)
+	return executed.Union(st.MissingFrom(st.Received(), known))
 }
 
 func keepOrigin(set gtid.Set, st *topology.State) gtid.Set {

@@ -29,13 +29,13 @@ func (f *facts) ago(t time.Time) string {
 }
 
 var reachWords = map[topology.Reach]string{
-	topology.Unknown:  "not probed",
-	topology.Answered: "answered",
-	topology.Denied:   "denied us",
-	topology.Garbled:  "answered what makes no sense",
-	topology.Refused:  "refused the connection",
-	topology.TimedOut: "timed out",
-	topology.Replaced: "has been replaced",
+	topology.Unknown:       "not probed",
+	topology.Answered:      "answered",
+	topology.Denied:        "denied access",
+	topology.InvalidAnswer: "gave an invalid answer",
+	topology.Refused:       "refused the connection",
+	topology.TimedOut:      "timed out",
+	topology.Replaced:      "has been replaced",
 }
 
 // observerEvidence lists what each sidecar saw of an instance, and when.

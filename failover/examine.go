@@ -5,8 +5,10 @@ package failover
 func Examine(c *Case) Verdict {
 	f := newFacts(c)
 	v := Verdict{Cluster: c.Snapshot.Cluster, Findings: f.analyze(), Repairs: Repairs(c)}
-	v.State = f.state(v.Findings)
+	v.Writes, v.Blockers = clientWrites(f), heldBack(f)
+	v.State = f.state(v.Findings, v.Writes.Possible)
 	v.Decision = Decide(c, v.Findings)
+	v.Suppressed = suppressed(c, &v)
 	if c.Intent != nil {
 		open := *c
 		if v.Decision.Intent != nil {

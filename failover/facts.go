@@ -46,7 +46,7 @@ func newFacts(c *Case) *facts {
 	}
 	f.prim = s.Instance(f.primary)
 	f.direct = f.replicasOf(f.primary)
-	if last := c.Last; last.CutShort() && last.To == f.primary {
+	if last := c.Last; last.NewPrimaryDied() && last.To == f.primary {
 		f.orphans = f.under(last.Intent.From)
 	}
 	for _, r := range f.direct {
@@ -89,7 +89,7 @@ func (f *facts) replicasOf(a topology.Addr) []*topology.Instance {
 func (f *facts) under(a topology.Addr) []*topology.Instance {
 	var list []*topology.Instance
 	for _, i := range f.members() {
-		if i.Addr != a && i.Addr != f.primary && i.State.IsReplica() && f.s.Under(i.Addr, a) {
+		if i.Addr != a && i.Addr != f.primary && i.State.IsReplica() && f.s.ReplicatesFrom(i.Addr, a) {
 			list = append(list, i)
 		}
 	}
@@ -100,7 +100,7 @@ func (f *facts) under(a topology.Addr) []*topology.Instance {
 // and the new one once it is promoted.
 func (f *facts) moved() []*topology.Instance {
 	in := f.c.Intent
-	if in == nil || f.routed() || f.s.Instance(in.To) == nil || f.s.Under(in.To, f.primary) {
+	if in == nil || f.routed() || f.s.Instance(in.To) == nil || f.s.ReplicatesFrom(in.To, f.primary) {
 		return nil
 	}
 	return append(f.under(in.To), f.s.Instance(in.To))
@@ -110,8 +110,8 @@ func (f *facts) moved() []*topology.Instance {
 // the replica receives or reports no heartbeats. Then silence means nothing, because an idle source
 // is silent too.
 func silenceLimit(f *facts, src *topology.Source) time.Duration {
-	limit := time.Duration(max(f.p.Detection.Beats, 1) * float64(src.Heartbeat))
-	if limit > 0 && src.Halfway {
+	limit := time.Duration(max(f.p.Detection.MissedHeartbeats, 1) * float64(src.Heartbeat))
+	if limit > 0 && src.PartialTransaction {
 		return max(limit, largeEvent)
 	}
 	return limit
@@ -137,14 +137,14 @@ func describeUnfinishedClone(f *facts, a topology.Addr) string {
 	if x == nil {
 		return ""
 	}
-	return fmt.Sprintf("the data of %s were to be replaced by those of %s %s, and that has not ended: they count as gone",
+	return fmt.Sprintf("a clone of %s from %s started %s and has not ended: its data count as lost",
 		a, x.Donor, f.ago(x.Since))
 }
 
 // leftAlone says that Remora neither moves a replica nor relies on it, because another tool manages
 // it or its data are incomplete.
 func (f *facts) leftAlone(i *topology.Instance) bool {
-	return i.State.LeftAlone() || f.unfinishedClone(i.Addr) != nil
+	return i.State.IsUnmanaged() || f.unfinishedClone(i.Addr) != nil
 }
 
 // receives says that a replica certainly still receives from `source`: its current reading shows a
@@ -208,7 +208,7 @@ func (f *facts) downtime(a topology.Addr) *Downtime {
 // reference returns the last reading of the primary since it got this role; nil if there is none.
 func (f *facts) reference() *topology.State {
 	since := f.s.Route.Began()
-	if seen := f.c.Seen.Route; !seen.IsZero() && seen.Before(since) {
+	if seen := f.c.FirstSeen.Route; !seen.IsZero() && seen.Before(since) {
 		since = seen // the clock of the earlier leader was ahead
 	}
 	if f.prim == nil || f.prim.State == nil || f.prim.ReadAt.Before(since) {

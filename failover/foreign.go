@@ -14,8 +14,9 @@ func replicatesFromOutside(f *facts, a topology.Addr) bool {
 	})
 }
 
-// LeavesAlone says that an instance is probably the primary of a cluster that Remora does not know.
-func (c *Case) LeavesAlone(a topology.Addr) bool {
+// IsForeignPrimary says that an instance is probably the primary of a cluster that Remora does not
+// know.
+func (c *Case) IsForeignPrimary(a topology.Addr) bool {
 	if i := c.Snapshot.Instance(a); i == nil || i.State == nil || !i.State.Writable() || !i.State.IsReplica() {
 		return false // a fast answer for most instances, because this is called for each one in every cycle
 	}

@@ -39,7 +39,7 @@ func stoppedByHook(f *facts) *Refusal {
 	return &Refusal{
 		Rule: "hook", Subject: f.primary, Overridable: true,
 		Sentence: fmt.Sprintf("failover %s was stopped %s: %s", last.Intent.ID, f.ago(last.Ended), last.Error),
-		Change: fmt.Sprintf("it is tried again in %s; `remora recoveries %s` has the hook's output, "+
-			"and a forced failover continues regardless", span(until.Sub(f.s.Taken)), last.Intent.ID),
+		Change: fmt.Sprintf("Remora tries again in %s; `remora recoveries %s` has the hook's output, "+
+			"and a forced failover ignores it", span(until.Sub(f.s.Taken)), last.Intent.ID),
 	}
 }

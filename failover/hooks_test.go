@@ -14,7 +14,7 @@ import (
 )
 
 // failedOver returns the values after a failover from a to b. The replica c does not follow b.
-func failedOver() Occasion {
+func failedOver() HookContext {
 	b := primary("b").replica("d").orphan("c").orphan("a").downtime("a")
 	rec := Recovery{
 		Intent: Intent{
@@ -24,7 +24,7 @@ func failedOver() Occasion {
 		},
 		Outcome: Succeeded, To: at("b"),
 	}
-	return OccasionOf(&b.c, policy.AfterFailover, &rec, "s1")
+	return HookContextOf(&b.c, policy.AfterFailover, &rec, "s1")
 }
 
 func TestExpand(t *testing.T) {
@@ -45,7 +45,7 @@ func TestExpand(t *testing.T) {
 	ring.Recovery.Intent.Code = "DeadCoMasterAndSomeReplicas"
 	for _, tt := range []struct {
 		name, command, want string
-		o                   Occasion
+		o                   HookContext
 	}{
 		{"nothing to replace", "echo up", "echo up", after},
 		{"what failed", "x {failureType} {failedHost}:{failedPort} of {failureCluster} ({failureClusterAlias})", "x DeadMaster a:3306 of a:3306 (main)", after},
@@ -116,12 +116,12 @@ func TestDetected(t *testing.T) {
 	b := primary("a").replica("b").replica("c").kill("a")
 	findings := Analyze(&b.c)
 	d := Decide(&b.c, findings)
-	rec := Detected(&b.c, findings[0])
+	rec := RecoveryForFinding(&b.c, findings[0])
 	if d.Intent == nil || rec.Intent.ID != d.Intent.ID || rec.Intent.From != d.Intent.From ||
 		!slices.Equal(rec.Intent.Replicas, d.Intent.Replicas) || len(rec.Intent.Replicas) != 2 {
 		t.Errorf("detected %+v, decided %+v", rec.Intent, d.Intent)
 	}
-	o := OccasionOf(&b.c, policy.OnDetection, &rec, "s1")
+	o := HookContextOf(&b.c, policy.OnDetection, &rec, "s1")
 	if got := o.Expand("{failureType} {failedHost} {countReplicas} [{successorHost}]"); got != "DeadMaster a 2 []" {
 		t.Error(got)
 	}
@@ -171,7 +171,7 @@ func TestAStoppedFailoverWaits(t *testing.T) {
 	}
 	d := decide(dead(stopped(3*time.Second, "main-12")))
 	want := "failover main-12 was stopped 3.0s ago: hook before_failover 1 failed on s1: it ended with exit code 3; " +
-		"it is tried again in 7.0s; `remora recoveries main-12` has the hook's output, and a forced failover continues regardless"
+		"Remora tries again in 7.0s; `remora recoveries main-12` has the hook's output, and a forced failover ignores it"
 	if d.Intent != nil || !slices.Equal(refused(d), []string{"hook"}) || d.Refusals[0].String() != want {
 		t.Errorf("%s\nrefused by %v", d.Sentence, d.Refusals)
 	}

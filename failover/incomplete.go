@@ -21,9 +21,9 @@ type Incomplete struct {
 	Cloned bool `json:"cloned,omitempty"`
 }
 
-// Incompletes lists the instances that lack rows; changed is false if the ledger already has this
-// list. It must be saved, because the next leader cannot find this out from the servers.
-func Incompletes(c *Case) (list []Incomplete, changed bool) {
+// IncompleteInstances lists the instances that lack rows; changed is false if the ledger already
+// has this list. It must be saved, because the next leader cannot find this out from the servers.
+func IncompleteInstances(c *Case) (list []Incomplete, changed bool) {
 	f := newFacts(c)
 	if c.Intent != nil || !f.prim.Fresh() {
 		return c.Incomplete, false

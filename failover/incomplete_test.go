@@ -13,7 +13,7 @@ import (
 // record saves the incomplete instances in the case, as the ledger does.
 func (b *build) record(t *testing.T, want ...string) *build {
 	t.Helper()
-	list, changed := Incompletes(&b.c)
+	list, changed := IncompleteInstances(&b.c)
 	b.c.Incomplete = list
 	var got []string
 	for _, x := range list {
@@ -24,7 +24,7 @@ func (b *build) record(t *testing.T, want ...string) *build {
 	if strings.Join(got, " ") != strings.Join(want, " ") {
 		t.Errorf("recorded are %v, want %v", got, want)
 	}
-	if _, again := Incompletes(&b.c); changed && again {
+	if _, again := IncompleteInstances(&b.c); changed && again {
 		t.Error("it is recorded again and again")
 	}
 	return b

@@ -19,7 +19,7 @@ func injectExtra(f *facts, i *topology.Instance) (Step, bool) {
 	extra := f.errant(i)
 	return Step{
 		Do: Inject, Target: f.primary, Until: extra,
-		Why: fmt.Sprintf("replica %s holds %s that primary %s did not write, and the policy's errant is inject: %s", i.Addr,
+		Why: fmt.Sprintf("replica %s has %s that primary %s did not write, and the policy's errant is inject: %s", i.Addr,
 			count(extra.Count()), f.primary, clip(extra)),
 	}, !extra.Empty()
 }
@@ -29,18 +29,18 @@ func whyNotInject(f *facts, i *topology.Instance) string {
 	extra := f.errant(i)
 	switch {
 	case i.State.Flavor == "mariadb":
-		return "MariaDB orders the transactions of a domain by their numbers, so none can be put in behind the newest: " +
-			"take them back with remora rejoin --discard, or clone it"
+		return "MariaDB orders the transactions of a domain by their numbers, so none can be added before the newest: " +
+			"revert them with remora rejoin --discard, or replace all data with --clone"
 	case !f.prim.Fresh() || !f.prim.State.Writable():
 		return fmt.Sprintf("primary %s cannot be written to", f.primary)
-	case !f.s.Under(i.Addr, f.primary):
+	case !f.s.ReplicatesFrom(i.Addr, f.primary):
 		return fmt.Sprintf("it does not follow primary %s", f.primary)
 	case f.downtime(i.Addr) != nil:
 		return describeDowntime(f, i.Addr)
 	case extra.Count() > injectLimit:
 		return fmt.Sprintf("%d are too many, at most %d are injected", extra.Count(), injectLimit)
 	case f.p.Repair.SaveExtra && !isSaved(f, i.Addr, extra):
-		return "they are to be saved first, all of them"
+		return "all of them must be saved first"
 	}
 	return ""
 }

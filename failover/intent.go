@@ -15,6 +15,12 @@ type Kind string
 const (
 	KindFailover   Kind = "failover"
 	KindSwitchover Kind = "switchover"
+	// KindOutage is an outage of the primary that ended without a failover. It exists in the history
+	// only.
+	KindOutage Kind = "outage"
+	// KindSuppressed is a failover that did not start because the cluster was paused or observed. It
+	// exists in the history only.
+	KindSuppressed Kind = "suppressed"
 )
 
 // Intent is the committed decision to change the primary of a cluster. While it is open, every
@@ -35,8 +41,8 @@ type Intent struct {
 	// Forced says that an operator overrode refusals; By names who asked.
 	Forced bool   `json:"forced,omitempty"`
 	By     string `json:"by,omitempty"`
-	// Chosen says that an operator named To. No other instance replaces it; one with more transactions
-	// becomes its donor.
+	// Chosen says that an operator named To. No other instance replaces it; one with more
+	// transactions becomes its donor.
 	Chosen bool `json:"chosen,omitempty"`
 	// Replicas are the replicas of From at the time of the decision.
 	Replicas []topology.Addr `json:"replicas,omitempty"`
@@ -44,18 +50,18 @@ type Intent struct {
 	// which they follow To. It is nil until that is known, which is before To becomes writable.
 	Positions bool    `json:"positions,omitempty"`
 	Anchor    *Anchor `json:"anchor,omitempty"`
-	// Regroup are replicas that a switchover first moves to To, while the proxies still send writes to
-	// From. It is empty once that has ended. See regroup.go.
+	// Regroup are replicas that a switchover first moves to To, while the proxies still send writes
+	// to From. It is empty once that has ended. See regroup.go.
 	Regroup []topology.Addr `json:"regroup,omitempty"`
 	// Epoch is the epoch at which the proxies block writes. The ledger sets it.
 	Epoch uint64 `json:"epoch"`
 	// At is the time of the proposal. A switchover that has not passed its point of no return by
 	// Deadline is rolled back.
 	At time.Time `json:"at"`
-	// Served is the last time when From was seen writable, if it was dead at the start of the
+	// LastWritable is the last time when From was seen writable, if it was dead at the start of the
 	// failover.
-	Served   time.Time `json:"served,omitzero"`
-	Deadline time.Time `json:"deadline,omitzero"`
+	LastWritable time.Time `json:"served,omitzero"`
+	Deadline     time.Time `json:"deadline,omitzero"`
 }
 
 // Is says whether an ID is that of the recovery or that of its request.
@@ -96,28 +102,30 @@ type Recovery struct {
 	Steps   []StepResult  `json:"steps"`
 	Routed  time.Time     `json:"routed,omitzero"` // when the new route was committed
 	Ended   time.Time     `json:"ended,omitzero"`
-	// Held is when the first proxy held writes, and Opened when the last one opened for the new
-	// primary. Zero: not known.
-	Held   time.Time `json:"held,omitzero"`
-	Opened time.Time `json:"opened,omitzero"`
-	Error  string    `json:"error,omitempty"`
+	// WritesHeldAt is when the first proxy held writes, and WritesOpenedAt when the last one opened
+	// for the new primary. Zero: not known.
+	WritesHeldAt   time.Time `json:"held,omitzero"`
+	WritesOpenedAt time.Time `json:"opened,omitzero"`
+	Error          string    `json:"error,omitempty"`
 	// Lost describes the known lost transactions, and the replicas that could not follow.
 	Lost []string `json:"lost,omitempty"`
-	// Left are those of the intent's Replicas that did not replicate from the primary when the
-	// recovery ended.
-	Left []topology.Addr `json:"left,omitempty"`
+	// LostCount is the number of transactions that are known to be lost, see [LostCount].
+	LostCount uint64 `json:"lost_count,omitempty"`
+	// MissingReplicas are those of the intent's Replicas that did not replicate from the primary when
+	// the recovery ended.
+	MissingReplicas []topology.Addr `json:"left,omitempty"`
 	// Hooks are the results of its hooks, in their order.
 	Hooks []HookResult `json:"hooks,omitempty"`
-	// Due are the hooks that still have to run: those that are missing in Hooks.
-	Due policy.HookPoint `json:"due,omitempty"`
+	// PendingHooks are the hooks that still have to run: those that are missing in Hooks.
+	PendingHooks policy.HookPoint `json:"due,omitempty"`
 	// Acknowledged is set when an operator has acknowledged the recovery. This ends the anti-flap
 	// period.
 	Acknowledged *Acknowledgement `json:"acknowledged,omitempty"`
 }
 
-// CutShort says that the new primary died before the recovery had ended. Its death is a new
+// NewPrimaryDied says that the new primary died before the recovery had ended. Its death is a new
 // failure, so the anti-flap period does not apply.
-func (r *Recovery) CutShort() bool { return r != nil && r.Outcome == Succeeded && r.Error != "" }
+func (r *Recovery) NewPrimaryDied() bool { return r != nil && r.Outcome == Succeeded && r.Error != "" }
 
 // HookResult is the result of a hook, for the history.
 type HookResult struct {

@@ -13,7 +13,8 @@ type Interruption struct {
 	From time.Time         `json:"from"`
 	To   time.Time         `json:"to"`
 	Took topology.Duration `json:"took"`
-	// AtMost says that writes may have stopped after From, AtLeast that a proxy opened after To.
+	// AtMost says that writes may have stopped after From, AtLeast that a proxy opened after To. For
+	// an outage, AtLeast says that writes may have stopped before From.
 	AtMost  bool `json:"at_most,omitempty"`
 	AtLeast bool `json:"at_least,omitempty"`
 }
@@ -21,7 +22,12 @@ type Interruption struct {
 // Interruption is nil if the recovery has not opened the writes yet, or is not known
 // to have stopped them.
 func (r *Recovery) Interruption() *Interruption {
-	w := Interruption{To: r.Opened}
+	if r.Intent.Kind == KindOutage {
+		from, _ := r.writesStopped()
+		return &Interruption{From: from, To: r.Ended, Took: topology.Duration(max(0, r.Ended.Sub(from))), AtMost: true,
+			AtLeast: r.Intent.LastWritable.IsZero()}
+	}
+	w := Interruption{To: r.WritesOpenedAt}
 	if w.To.IsZero() {
 		w.To, w.AtLeast = r.Routed, true
 		if r.Outcome == RolledBack {
@@ -40,10 +46,10 @@ func (r *Recovery) Interruption() *Interruption {
 func (r *Recovery) writesStopped() (at time.Time, early bool) {
 	closes := func(s StepResult) bool { return s.Step.Do == CloseProxies || s.Step.Do == Pause }
 	switch i := slices.IndexFunc(r.Steps, closes); {
-	case !r.Intent.Served.IsZero():
-		return r.Intent.Served, true
-	case !r.Held.IsZero():
-		return r.Held, false
+	case !r.Intent.LastWritable.IsZero():
+		return r.Intent.LastWritable, true
+	case !r.WritesHeldAt.IsZero():
+		return r.WritesHeldAt, false
 	case i >= 0:
 		return r.Steps[i].Started, true
 	case r.Outcome == RolledBack:
@@ -53,18 +59,18 @@ func (r *Recovery) writesStopped() (at time.Time, early bool) {
 	}
 }
 
-// WritesHeld is when the first proxy held writes for the open recovery, and when the last one
-// opened for the new primary. Zero: not known, or not yet.
-func WritesHeld(c *Case) (held, opened time.Time) {
+// WriteInterruption is when the first proxy held writes for the open recovery, and when the last
+// one opened for the new primary. Zero: not known, or not yet.
+func WriteInterruption(c *Case) (held, opened time.Time) {
 	in, all := c.Intent, true
 	for _, p := range c.Snapshot.Proxies {
-		if p.Held.After(in.At) && (held.IsZero() || p.Held.Before(held)) {
-			held = p.Held
+		if p.WritesHeldAt.After(in.At) && (held.IsZero() || p.WritesHeldAt.Before(held)) {
+			held = p.WritesHeldAt
 		}
-		if p.Opened.After(opened) {
-			opened = p.Opened
+		if p.WritesOpenedAt.After(opened) {
+			opened = p.WritesOpenedAt
 		}
-		all = all && p.Mode == topology.Open && p.Writer == in.To && p.Opened.After(in.At)
+		all = all && p.Mode == topology.Open && p.Writer == in.To && p.WritesOpenedAt.After(in.At)
 	}
 	if !all {
 		opened = time.Time{}
@@ -76,14 +82,16 @@ func WritesHeld(c *Case) (held, opened time.Time) {
 // complete.
 const openingTime = time.Second
 
-// AwaitsOpening says that only the end of the recovery remains, and that a proxy will open soon.
-func AwaitsOpening(c *Case, next Stage) bool {
+// AwaitsWritableProxy says that only the end of the recovery remains, and that a proxy will open
+// soon.
+func AwaitsWritableProxy(c *Case, next Stage) bool {
 	f := newFacts(c)
-	if next[0].Do != Conclude || f.dead(c.Intent.To) || c.Snapshot.Taken.Sub(c.Seen.Route) >= openingTime {
+	if next[0].Do != Conclude || f.dead(c.Intent.To) || c.Snapshot.Taken.Sub(c.FirstSeen.Route) >= openingTime {
 		return false
 	}
 	return slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
-		able := !p.Seen.IsZero() && !p.Silent && !p.LeaseOver && !p.Off() && !p.Hung && p.Conflict == "" && p.Error == ""
+		able := !p.Seen.IsZero() && !p.Silent && !p.LeaseExpired && !p.RoutesNothing() && !p.Hung && p.Conflict == "" &&
+			p.Error == ""
 		return able && (p.Mode != topology.Open || p.Writer != c.Intent.To)
 	})
 }

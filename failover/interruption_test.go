@@ -17,15 +17,15 @@ func TestInterruption(t *testing.T) {
 		// least says that the last proxy opened later
 		least bool
 	}{
-		"switchover":                          {Recovery{Held: after(10), Routed: after(90), Opened: after(110), Outcome: Succeeded}, 100, false, false},
-		"a proxy is closed":                   {Recovery{Held: after(10), Routed: after(90), Outcome: Succeeded}, 80, false, true},
-		"dead primary":                        {Recovery{Intent: Intent{Served: after(-500)}, Held: after(10), Opened: after(110), Outcome: Succeeded}, 610, true, false},
+		"switchover":                          {Recovery{WritesHeldAt: after(10), Routed: after(90), WritesOpenedAt: after(110), Outcome: Succeeded}, 100, false, false},
+		"a proxy is closed":                   {Recovery{WritesHeldAt: after(10), Routed: after(90), Outcome: Succeeded}, 80, false, true},
+		"dead primary":                        {Recovery{Intent: Intent{LastWritable: after(-500)}, WritesHeldAt: after(10), WritesOpenedAt: after(110), Outcome: Succeeded}, 610, true, false},
 		"recorded by an older version":        {Recovery{Steps: closing, Routed: after(90), Outcome: Succeeded}, 85, true, true},
 		"without steps":                       {Recovery{Routed: after(90), Outcome: Succeeded}, 90, true, true},
-		"rolled back":                         {Recovery{Held: after(10), Ended: after(60), Outcome: RolledBack}, 50, false, true},
+		"rolled back":                         {Recovery{WritesHeldAt: after(10), Ended: after(60), Outcome: RolledBack}, 50, false, true},
 		"rolled back before writes were held": {Recovery{Ended: after(60), Outcome: RolledBack}, 0, false, false},
 		"stopped before the start":            {Recovery{Ended: after(60), Outcome: Aborted}, 0, false, false},
-		"in progress":                         {Recovery{Held: after(10), Outcome: InProgress}, 0, false, false},
+		"in progress":                         {Recovery{WritesHeldAt: after(10), Outcome: InProgress}, 0, false, false},
 	} {
 		c.r.Intent.At = noon
 		w := c.r.Interruption()
@@ -42,28 +42,28 @@ func TestTheRecoveryEndsAfterTheProxiesHaveOpened(t *testing.T) {
 	b := primary("b").replica("a").replica("c")
 	b.c.Intent = &Intent{ID: "main-11", Kind: KindSwitchover, From: at("a"), To: at("b"), Epoch: 11,
 		At: noon.Add(-time.Second)}
-	b.c.Seen.Route = noon.Add(-100 * time.Millisecond)
+	b.c.FirstSeen.Route = noon.Add(-100 * time.Millisecond)
 	end := Stage{{Do: Conclude}}
 	proxies := b.c.Snapshot.Proxies
 	for i := range proxies {
-		proxies[i].Held, proxies[i].Opened = noon.Add(-time.Duration(500+i)*time.Millisecond),
+		proxies[i].WritesHeldAt, proxies[i].WritesOpenedAt = noon.Add(-time.Duration(500+i)*time.Millisecond),
 			noon.Add(-time.Duration(50+i)*time.Millisecond)
 	}
-	held, opened := WritesHeld(&b.c)
-	if !held.Equal(proxies[2].Held) || !opened.Equal(proxies[0].Opened) || AwaitsOpening(&b.c, end) {
+	held, opened := WriteInterruption(&b.c)
+	if !held.Equal(proxies[2].WritesHeldAt) || !opened.Equal(proxies[0].WritesOpenedAt) || AwaitsWritableProxy(&b.c, end) {
 		t.Errorf("all are open: held %s, opened %s", held, opened)
 	}
 	proxies[1].Mode = topology.Paused
-	if _, opened := WritesHeld(&b.c); !opened.IsZero() || !AwaitsOpening(&b.c, end) ||
-		AwaitsOpening(&b.c, Stage{{Do: Repoint}}) {
+	if _, opened := WriteInterruption(&b.c); !opened.IsZero() || !AwaitsWritableProxy(&b.c, end) ||
+		AwaitsWritableProxy(&b.c, Stage{{Do: Repoint}}) {
 		t.Errorf("one is closed: opened %s", opened)
 	}
 	proxies[1].Silent = true
-	if AwaitsOpening(&b.c, end) {
+	if AwaitsWritableProxy(&b.c, end) {
 		t.Error("a silent sidecar is waited for")
 	}
-	proxies[1].Silent, b.c.Seen.Route = false, noon.Add(-openingTime)
-	if AwaitsOpening(&b.c, end) {
+	proxies[1].Silent, b.c.FirstSeen.Route = false, noon.Add(-openingTime)
+	if AwaitsWritableProxy(&b.c, end) {
 		t.Error("it waits for too long")
 	}
 }

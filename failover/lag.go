@@ -42,7 +42,7 @@ func applyLag(f *facts, st *topology.State) (time.Duration, bool) {
 // missedTime is how long a thread of a replica was stopped while the primary was alive.
 func missedTime(f *facts, src *topology.Source) topology.Duration {
 	since, _ := primaryOutage(f)
-	return max(0, src.LastLag.Ago-topology.Duration(since))
+	return max(0, src.LastLag.Age-topology.Duration(since))
 }
 
 // replicaLag is how far a replica is behind the primary; if false, it is at least that. The lag

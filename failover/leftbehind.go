@@ -23,7 +23,7 @@ func proxiesStillWritingTo(f *facts, i *topology.Instance) (nodes []string) {
 		return nil
 	}
 	for _, x := range f.s.Proxies {
-		if !x.Holds(in.Epoch) {
+		if !x.Satisfies(in.Epoch) {
 			nodes = append(nodes, x.Node)
 		}
 	}
@@ -50,7 +50,8 @@ func keepWaitingForReplicas(f *facts, i *topology.Instance, nodes []string) (Ste
 	unmet := plan.Unmet(i.State)
 	return Step{
 		Do: SetSemiSync, Target: i.Addr, SemiSync: plan,
-		Why: fmt.Sprintf("%s, and %s would acknowledge them if somebody opened it: %s", servedWords(nodes), i.Addr, unmet),
+		Why: fmt.Sprintf("%s, and %s would acknowledge them if somebody made it writable: %s", servedWords(nodes), i.Addr,
+			unmet),
 	}, unmet != "" && f.p.SemiSync.Manage && !i.State.SemiSync.NoSource && !i.State.IsReplica()
 }
 
@@ -76,11 +77,11 @@ func servedWords(nodes []string) string {
 // closeProxiesAdvice returns what an operator can do so that these proxies no longer send writes to
 // it.
 func closeProxiesAdvice(nodes []string) string {
-	words := "wait until each of them has the new route or its lease is over; one that hangs: stop it, and where its " +
-		"sidecar is not heard say so with"
+	words := "wait until each of them has the new route or its lease has expired; if one does not answer, stop it, and " +
+		"if its sidecar is silent, run"
 	if len(nodes) == 1 {
-		words = "wait until it has the new route or its lease is over; if it hangs, stop it, and where its sidecar is " +
-			"not heard say so with"
+		words = "wait until it has the new route or its lease has expired; if it does not answer, stop it, and if its " +
+			"sidecar is silent, run"
 	}
 	for n, node := range nodes {
 		words += when(n > 0, " and") + fmt.Sprintf(" `remora node fenced %s`", node)

@@ -38,21 +38,23 @@ func TestAnOldPrimaryStaysUnchangedWhileAProxyMaySendWrites(t *testing.T) {
 		want   string // the repairs
 	}{
 		{"the lease of the proxy lasts", func(*build) {}, waits},
-		{"the proxy hangs, and its sidecar answers", s2(func(p *topology.Proxy) { p.Silent, p.Hung, p.Told = false, true, routeEpoch }), waits},
+		{"the proxy hangs, and its sidecar answers", s2(func(p *topology.Proxy) { p.Silent, p.Hung, p.LedgerEpoch = false, true, routeEpoch }), waits},
 		{"the sidecar closed the proxy, and may open it by an old ledger", s2(func(p *topology.Proxy) { p.Silent, p.Mode, p.Epoch, p.Writer = false, topology.Fenced, 0, "" }), waits},
 		{"the proxy did not report in this term", s2(func(p *topology.Proxy) { *p = topology.Proxy{Node: "s2"} }), waits},
-		{"the proxy ended, and its sidecar does not know of the failover", s2(func(p *topology.Proxy) { p.Gone = true }), waits},
+		{"the proxy ended, and its sidecar does not know of the failover", s2(func(p *topology.Proxy) { p.ProcessEnded = true }), waits},
 		{"the next primary died too, and the proxy has neither route", func(b *build) { b.c.Last.Intent.From = at("d") }, waits},
 		{"the old primary restarted without semi-sync", semi(func(s *topology.SemiSync) { *s = topology.SemiSync{} }), made},
-		{"the old primary stops waiting for acknowledgements after a time-out", semi(func(s *topology.SemiSync) { s.Timeout = topology.Duration(10 * time.Second) }), made},
-		{"the old primary does not wait if it has no replicas", semi(func(s *topology.SemiSync) { s.WaitsAlone = false }), made},
+		{"the old primary stops waiting for acknowledgements after a timeout", semi(func(s *topology.SemiSync) { s.Timeout = topology.Duration(10 * time.Second) }), made},
+		{"the old primary does not wait if it has no replicas", semi(func(s *topology.SemiSync) { s.WaitsWithoutReplicas = false }), made},
 
-		{"the lease of the proxy is over", s2(func(p *topology.Proxy) { p.LeaseOver = true }), joins},
+		{"the lease of the proxy is over", s2(func(p *topology.Proxy) { p.LeaseExpired = true }), joins},
 		{"the proxy acknowledged the failover", s2(func(p *topology.Proxy) { p.Epoch, p.Mode = routeEpoch-1, topology.Fenced }), joins},
 		{"the proxy has the new route", s2(func(p *topology.Proxy) { p.Epoch, p.Writer = routeEpoch, at("b") }), joins},
-		{"the proxy had the new route, and hangs now", s2(func(p *topology.Proxy) { p.Silent, p.Hung, p.Epoch, p.Kept, p.Writer = false, true, 0, routeEpoch, "" }), joins},
+		{"the proxy had the new route, and hangs now", s2(func(p *topology.Proxy) {
+			p.Silent, p.Hung, p.Epoch, p.LastReadEpoch, p.Writer = false, true, 0, routeEpoch, ""
+		}), joins},
 		{"the proxy lacks only the newest readers", s2(func(p *topology.Proxy) { p.Epoch, p.Writer = routeEpoch-1, at("b") }), joins},
-		{"the proxy ended, and its sidecar knows of the failover", s2(func(p *topology.Proxy) { p.Gone, p.Told = true, routeEpoch }), joins},
+		{"the proxy ended, and its sidecar knows of the failover", s2(func(p *topology.Proxy) { p.ProcessEnded, p.LedgerEpoch = true, routeEpoch }), joins},
 		{"the old primary has no semi-sync plugin", semi(func(s *topology.SemiSync) { *s = topology.SemiSync{NoSource: true} }), joins},
 		{"the policy does not manage semi-sync", func(b *build) {
 			b.semi("a", func(s *topology.SemiSync) { s.SourceEnabled = false })
@@ -106,7 +108,7 @@ func TestNoRepairEndsTheSemiSyncOfAnOldPrimary(t *testing.T) {
 			if got := Stage(Repairs(&b.c)).String(); got != "" {
 				t.Errorf("s2 may send writes to a, and yet: %s", got)
 			}
-			b.proxyOf("s2").LeaseOver = true
+			b.proxyOf("s2").LeaseExpired = true
 			if got := Stage(Repairs(&b.c)).String(); got != tt.then {
 				t.Errorf("repairs are %q, want %q", got, tt.then)
 			}
@@ -119,7 +121,7 @@ func TestAFailoverDoesNotRejoinAnOldPrimaryThatMayGetWrites(t *testing.T) {
 	back := func(left bool) *build {
 		b := stale().acknowledge().stop("b", "c")
 		if !left {
-			b.proxyOf("s2").LeaseOver = true
+			b.proxyOf("s2").LeaseExpired = true
 		}
 		a := b.inst("a")
 		a.Reach, a.State.ReadOnly = topology.Up, true

@@ -62,7 +62,7 @@ func writtenByPrimary(f *facts, set gtid.Set) position {
 func (ch *choice) expectedLoss() []string {
 	loss := slices.Clone(ch.lost)
 	if ch.prim == nil || ch.prim.State == nil {
-		return append(loss, fmt.Sprintf("what primary %s wrote cannot be known: it was never read", ch.primary))
+		return append(loss, fmt.Sprintf("the writes of primary %s are unknown: it was never read", ch.primary))
 	}
 	st := ch.prim.State
 	if rest := ch.final().Missing(ch.position(st, st.Executed)); !rest.empty() {
@@ -72,21 +72,21 @@ func (ch *choice) expectedLoss() []string {
 	switch {
 	case ch.prim.Fresh():
 		loss = append(loss,
-			fmt.Sprintf("what primary %s still writes until all proxies are closed, if %s does not receive it",
+			fmt.Sprintf("the writes of primary %s until all proxies are fenced, if %s does not receive them",
 				ch.primary, ch.best.addr()))
 	default:
 		loss = append(loss,
-			fmt.Sprintf("what primary %s wrote in its last moments cannot be known: its last reading is %s old",
+			fmt.Sprintf("the last writes of primary %s are unknown: its last reading is %s old",
 				ch.primary, span(ch.s.Taken.Sub(ch.prim.ReadAt))))
 	}
 	return loss
 }
 
-// Lost describes the transactions that the new primary lacks at the end of a recovery. Writes of
-// the old primary after its last reading are unknown. With durability: async, this is reported as a
-// possible loss. With semi_sync it is not, because no client knows these transactions to be
-// committed.
-func Lost(c *Case) []string {
+// LostTransactions describes the transactions that the new primary lacks at the end of a recovery.
+// Writes of the old primary after its last reading are unknown. With durability: async, this is
+// reported as a possible loss. With semi_sync it is not, because no client knows these transactions
+// to be committed.
+func LostTransactions(c *Case) []string {
 	f := newFacts(c)
 	if c.Intent == nil {
 		return nil
@@ -100,11 +100,11 @@ func Lost(c *Case) []string {
 	}
 	var lost []string
 	for _, i := range f.members() {
-		if i.Addr == c.Intent.To || i.State == nil || i.State.Member != "" {
+		if i.Addr == c.Intent.To || i.State == nil || i.State.ManagedBy != "" {
 			continue
 		}
 		// A replica that was read later can have newer writes of the new primary. They are not lost.
-		rest := dropOrigin(i.State.Beyond(i.State.Received(), to.State.Executed), to.State)
+		rest := dropOrigin(i.State.MissingFrom(i.State.Received(), to.State.Executed), to.State)
 		if rest.Empty() {
 			continue
 		}
@@ -122,6 +122,29 @@ func Lost(c *Case) []string {
 	return lost
 }
 
+// LostCount returns how many transactions the new primary is known to lack at the end of a
+// recovery. With durability: semi_sync it ignores those of the old primary that no replica had
+// acknowledged, because no client knows them to be committed.
+func LostCount(c *Case) uint64 {
+	f := newFacts(c)
+	if c.Intent == nil || c.Intent.Positions {
+		return 0
+	}
+	to := f.s.Instance(c.Intent.To)
+	if to == nil || to.State == nil || c.Intent.Kind == KindSwitchover && handedOver(f, to) {
+		return 0
+	}
+	var lost gtid.Set
+	for _, i := range f.members() {
+		unacknowledged := i.Addr == c.Intent.From && f.p.Durability == policy.SemiSync && !c.Intent.Forced
+		if i.Addr == c.Intent.To || i.State == nil || i.State.ManagedBy != "" || unacknowledged {
+			continue
+		}
+		lost = lost.Union(dropOrigin(i.State.MissingFrom(i.State.Received(), to.State.Executed), to.State))
+	}
+	return lost.Count()
+}
+
 // discardedTransactions names transactions that servers had received and have lost, and that
 // neither the old nor the new primary is known to have.
 func discardedTransactions(f *facts, to *topology.Instance) []string {
@@ -131,10 +154,10 @@ func discardedTransactions(f *facts, to *topology.Instance) []string {
 	}
 	var lost []string
 	for _, i := range f.members() {
-		if i.Addr == f.c.Intent.From || i.State == nil || i.State.Member != "" {
+		if i.Addr == f.c.Intent.From || i.State == nil || i.State.ManagedBy != "" {
 			continue
 		}
-		if rest := keepOrigin(i.State.Lost, from).Beyond(to.State.Executed.Union(from.Executed)); !rest.Empty() {
+		if rest := keepOrigin(i.State.Lost, from).SubtractCertain(to.State.Executed.Union(from.Executed)); !rest.Empty() {
 			lost = append(lost, fmt.Sprintf("%s that %s had received and has lost, and %s does not have: %s",
 				count(rest.Count()), i.Addr, to.Addr, clip(rest)))
 		}
@@ -142,9 +165,9 @@ func discardedTransactions(f *facts, to *topology.Instance) []string {
 	return lost
 }
 
-// Left returns the replicas of the old primary that do not replicate from the new one at the end of
-// a recovery.
-func Left(c *Case, primary topology.Addr) []topology.Addr {
+// MissingReplicas returns the replicas of the old primary that do not replicate from the new one at
+// the end of a recovery.
+func MissingReplicas(c *Case, primary topology.Addr) []topology.Addr {
 	f := newFacts(c)
 	var left []topology.Addr
 	for _, a := range c.Intent.Replicas {
@@ -163,12 +186,12 @@ func unknownLoss(f *facts, in *Intent) string {
 	case f.p.Durability == policy.SemiSync && !in.Forced:
 		return ""
 	case from == nil || from.State == nil:
-		return fmt.Sprintf("what %s wrote and nobody received cannot be known: it was never read", in.From)
+		return fmt.Sprintf("writes of %s that no replica received are unknown: it was never read", in.From)
 	case !from.Fresh():
-		return fmt.Sprintf("what %s wrote after it was read last, %s before the %s began, cannot be known",
+		return fmt.Sprintf("writes of %s after its last reading, %s before the start of the %s, are unknown",
 			in.From, span(max(0, in.At.Sub(from.ReadAt))), in.Kind)
 	case from.ReadAt.Add(-from.State.Uptime.D()).After(in.At):
-		return fmt.Sprintf("%s has restarted: what it told clients of and had not synced to its disk cannot be known",
+		return fmt.Sprintf("%s has restarted: it may have lost acknowledged transactions that it had not synced to disk",
 			in.From)
 	}
 	return ""

@@ -23,7 +23,7 @@ func TestWhatAFailoverLostIsNamed(t *testing.T) {
 		b    *build
 		want []string
 	}{
-		{"async: the known and the unknown", promoted(three()), []string{"5 transactions of a:3306", "what a:3306 wrote after it was read last"}},
+		{"async: the known and the unknown", promoted(three()), []string{"5 transactions of a:3306", "writes of a:3306 after its last reading"}},
 		{"semi-sync: nobody was told of them", promoted(three().semiSync(1).change("a", func(st *topology.State) { st.Recent = gtid.MustParse("0-1-(96..100)") })), []string{"no replica had acknowledged them"}},
 		{"never read", func() *build {
 			b := promoted(three())
@@ -37,12 +37,12 @@ func TestWhatAFailoverLostIsNamed(t *testing.T) {
 			b.c.Intent.At = a.ReadAt.Add(-a.State.Uptime.D() - time.Second)
 			return b
 		}(), []string{"had not synced"}},
-		{"a replica that was read later than the new primary", promoted(three()).change("c", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-95,0-2-140") }), []string{"5 transactions of a:3306", "cannot be known"}},
-		{"a replica that has more", promoted(three()).change("c", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-97") }), []string{"5 transactions of a:3306", "2 transactions of c:3306", "cannot be known"}},
+		{"a replica that was read later than the new primary", promoted(three()).change("c", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-95,0-2-140") }), []string{"5 transactions of a:3306", "are unknown"}},
+		{"a replica that has more", promoted(three()).change("c", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-97") }), []string{"5 transactions of a:3306", "2 transactions of c:3306", "are unknown"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			lost := Lost(&tt.b.c)
+			lost := LostTransactions(&tt.b.c)
 			if len(lost) != len(tt.want) {
 				t.Fatalf("lost is %q, want %q", lost, tt.want)
 			}
@@ -55,15 +55,15 @@ func TestWhatAFailoverLostIsNamed(t *testing.T) {
 	}
 	turned := promoted(three())
 	turned.c.Intent.Kind = KindSwitchover
-	if lost := Lost(&turned.c); len(lost) != 2 || !strings.Contains(lost[1], "cannot be known") {
+	if lost := LostTransactions(&turned.c); len(lost) != 2 || !strings.Contains(lost[1], "are unknown") {
 		t.Errorf("of a switchover whose primary died before it was closed %q is lost", lost)
 	}
 	turned.inst("a").State.ReadOnly = true
 	turned.inst("b").State.Executed = turned.inst("a").State.Executed
-	if lost := Lost(&turned.c); lost != nil {
+	if lost := LostTransactions(&turned.c); lost != nil {
 		t.Errorf("of a switchover whose primary died when it was handed over %q is lost", lost)
 	}
-	if lost := Lost(&primary("a").replica("b").ask(Request{Kind: KindSwitchover,
+	if lost := LostTransactions(&primary("a").replica("b").ask(Request{Kind: KindSwitchover,
 		ID: "x"}).pass(time.Second).c); lost != nil {
 		t.Errorf("without an intent %q is lost", lost)
 	}

@@ -18,10 +18,10 @@ func overrideIntent(f *facts) (*Intent, *Refusal) {
 		return refuse("wait until it has ended; there are never two at once", "%s %s from %s to %s is open since %s",
 			in.Kind, in.ID, in.From, in.To, began)
 	case in.Kind != KindFailover && !f.dead(in.From):
-		return refuse("wait until it has ended, which takes no longer than its time-out",
+		return refuse("wait until it has ended, which takes no longer than its timeout",
 			"%s %s from %s to %s is open since %s", in.Kind, in.ID, in.From, in.To, began)
 	case f.routed() || p.passed():
-		return refuse("wait until it has ended", "%s takes writes already", in.To)
+		return refuse("wait until it has ended", "%s already accepts writes", in.To)
 	}
 	ch := choose(f, request{kind: KindFailover, forced: true, target: req.To, open: true})
 	if !ch.ok() {

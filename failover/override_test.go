@@ -25,7 +25,7 @@ func TestAForcedFailoverChangesTheOpenOne(t *testing.T) {
 		{"the best one goes on", open(), force, "b", ""},
 		{"another one is named", open(), named, "c", ""},
 		{"a loss is accepted", waits, force, "b", ""},
-		{"not once the target takes writes", opened, named, "", "b:3306 takes writes already"},
+		{"not once the target accepts writes", opened, named, "", "b:3306 already accepts writes"},
 		{"not a planned change", primary("a").replica("b").replica("c").ask(Request{ID: "r1", Kind: KindSwitchover}).begin(), force, "", "is open since"},
 	} {
 		old := *c.b.c.Intent

@@ -11,25 +11,25 @@ import (
 	"github.com/remora-ha/remora/topology"
 )
 
-// Occasion contains the values for a hook: the state of the recovery. For [policy.OnDetection] it
-// is the recovery that the finding would start.
-type Occasion struct {
+// HookContext contains the values for a hook: the state of the recovery. For [policy.OnDetection]
+// it is the recovery that the finding would start.
+type HookContext struct {
 	Hook     policy.HookPoint
 	Node     string // the leader, which runs the hook
 	Recovery Recovery
 	// Downtimed says that the failed primary is in downtime, Automatic that the policy allows an
 	// automatic failover.
 	Downtimed, Automatic bool
-	// Lost are the replicas that do not follow the new primary.
-	Lost []topology.Addr
+	// MissingReplicas are the replicas that do not follow the new primary.
+	MissingReplicas []topology.Addr
 	// Position is the GTID set of the new primary.
 	Position string
 }
 
-// OccasionOf returns the values for a hook of a recovery.
-func OccasionOf(c *Case, p policy.HookPoint, r *Recovery, node string) Occasion {
+// HookContextOf returns the values for a hook of a recovery.
+func HookContextOf(c *Case, p policy.HookPoint, r *Recovery, node string) HookContext {
 	f := newFacts(c)
-	o := Occasion{
+	o := HookContext{
 		Hook: p, Node: node, Recovery: *r,
 		Downtimed: f.downtime(r.Intent.From) != nil, Automatic: f.p.Failover == policy.Automatic,
 	}
@@ -42,16 +42,17 @@ func OccasionOf(c *Case, p policy.HookPoint, r *Recovery, node string) Occasion 
 	}
 	if r.Outcome == Succeeded {
 		for _, a := range r.Intent.Replicas {
-			if a != to && !f.s.Under(a, to) {
-				o.Lost = append(o.Lost, a)
+			if a != to && !f.s.ReplicatesFrom(a, to) {
+				o.MissingReplicas = append(o.MissingReplicas, a)
 			}
 		}
 	}
 	return o
 }
 
-// Detected is the recovery that a finding would start, for an [Occasion] before it has started.
-func Detected(c *Case, x Finding) Recovery {
+// RecoveryForFinding is the recovery that a finding would start, for an [HookContext] before it has
+// started.
+func RecoveryForFinding(c *Case, x Finding) Recovery {
 	f := newFacts(c)
 	return Recovery{Intent: Intent{
 		ID: newID(f), Cluster: f.s.Cluster, Kind: x.Recovery, From: x.Instance, Reason: x.Sentence, Code: x.Code,
@@ -59,15 +60,15 @@ func Detected(c *Case, x Finding) Recovery {
 	}}
 }
 
-// Rehearse returns the values that a hook would get if a failover or switchover to the best
-// candidate started now.
-func Rehearse(c *Case, p policy.HookPoint, node string) Occasion {
+// ExampleHookContext returns the values that a hook would get if a failover or switchover to the
+// best candidate started now.
+func ExampleHookContext(c *Case, p policy.HookPoint, node string) HookContext {
 	kind := KindFailover
 	if p == policy.BeforeSwitchover || p == policy.AfterSwitchover {
 		kind = KindSwitchover
 	}
 	f := newFacts(c)
-	rec := Detected(c, Finding{Code: "DeadMaster", Instance: f.primary, Recovery: kind,
+	rec := RecoveryForFinding(c, Finding{Code: "DeadMaster", Instance: f.primary, Recovery: kind,
 		Sentence: "this is a rehearsal: nothing has happened"})
 	ch := choose(f, currentRequest(f))
 	if ch.best != nil {
@@ -79,8 +80,8 @@ func Rehearse(c *Case, p policy.HookPoint, node string) Occasion {
 	case policy.OnFailure:
 		rec.Outcome, rec.Error = Aborted, "this is a rehearsal: nothing has failed"
 	}
-	o := OccasionOf(c, p, &rec, node)
-	o.Lost = nil // they still follow the old primary
+	o := HookContextOf(c, p, &rec, node)
+	o.MissingReplicas = nil // they still follow the old primary
 	return o
 }
 
@@ -94,7 +95,7 @@ func replicaAddrs(f *facts, a topology.Addr) []topology.Addr {
 }
 
 // successor returns the current or planned new primary; "" if there is none.
-func (o *Occasion) successor() topology.Addr {
+func (o *HookContext) successor() topology.Addr {
 	switch {
 	case o.Hook == policy.BeforeFailover || o.Hook == policy.BeforeSwitchover:
 		return o.Recovery.Intent.To
@@ -109,27 +110,27 @@ func (o *Occasion) successor() topology.Addr {
 type placeholder struct {
 	name  string
 	own   bool // only Remora has it; the others are also placeholders of orchestrator
-	value func(o *Occasion) string
+	value func(o *HookContext) string
 }
 
 // placeholders lists them all. If orchestrator has a value that Remora does not know, it is empty.
 var placeholders = []placeholder{
-	{"failureType", false, func(o *Occasion) string {
+	{"failureType", false, func(o *HookContext) string {
 		if o.Recovery.Intent.Code == "" {
 			return "DeadMaster" // the value of orchestrator for a failover that an operator requested
 		}
 		return string(o.Recovery.Intent.Code)
 	}},
-	{"instanceType", false, func(o *Occasion) string {
+	{"instanceType", false, func(o *HookContext) string {
 		if o.coPrimary() {
 			return "co-master"
 		}
 		return "master"
 	}},
-	{"isMaster", false, func(o *Occasion) string { return strconv.FormatBool(!o.coPrimary()) }},
-	{"isCoMaster", false, func(o *Occasion) string { return strconv.FormatBool(o.coPrimary()) }},
-	{"failureDescription", false, func(o *Occasion) string { return o.Recovery.Intent.Reason }},
-	{"command", false, func(o *Occasion) string {
+	{"isMaster", false, func(o *HookContext) string { return strconv.FormatBool(!o.coPrimary()) }},
+	{"isCoMaster", false, func(o *HookContext) string { return strconv.FormatBool(o.coPrimary()) }},
+	{"failureDescription", false, func(o *HookContext) string { return o.Recovery.Intent.Reason }},
+	{"command", false, func(o *HookContext) string {
 		switch in := &o.Recovery.Intent; {
 		case in.Kind == KindSwitchover:
 			return "graceful-master-takeover"
@@ -141,51 +142,51 @@ var placeholders = []placeholder{
 			return ""
 		}
 	}},
-	{"failedHost", false, func(o *Occasion) string { return host(o.Recovery.Intent.From) }},
-	{"failedPort", false, func(o *Occasion) string { return port(o.Recovery.Intent.From) }},
-	{"failureCluster", false, func(o *Occasion) string { return string(o.Recovery.Intent.From) }},
-	{"failureClusterAlias", false, func(o *Occasion) string { return o.Recovery.Intent.Cluster }},
-	{"failureClusterDomain", false, func(*Occasion) string { return "" }},
-	{"countReplicas", false, func(o *Occasion) string { return strconv.Itoa(len(o.Recovery.Intent.Replicas)) }},
-	{"replicaHosts", false, func(o *Occasion) string { return commas(o.Recovery.Intent.Replicas) }},
-	{"isDowntimed", false, func(o *Occasion) string { return strconv.FormatBool(o.Downtimed) }},
-	{"autoMasterRecovery", false, func(o *Occasion) string { return strconv.FormatBool(o.Automatic) }},
-	{"autoIntermediateMasterRecovery", false, func(*Occasion) string { return "true" }}, // a repair, always on
-	{"orchestratorHost", false, func(o *Occasion) string { return o.Node }},
-	{"recoveryUID", false, func(o *Occasion) string { return o.Recovery.Intent.ID }},
-	{"isSuccessful", false, func(o *Occasion) string { return strconv.FormatBool(o.Recovery.Outcome == Succeeded) }},
-	{"successorHost", false, func(o *Occasion) string { return host(o.successor()) }},
-	{"successorPort", false, func(o *Occasion) string { return port(o.successor()) }},
-	{"successorAlias", false, func(o *Occasion) string { return host(o.successor()) }},
-	{"successorBinlogCoordinates", false, func(o *Occasion) string { return o.Position }},
-	{"lostReplicas", false, func(o *Occasion) string { return commas(o.Lost) }},
-	{"countLostReplicas", false, func(o *Occasion) string { return strconv.Itoa(len(o.Lost)) }},
+	{"failedHost", false, func(o *HookContext) string { return host(o.Recovery.Intent.From) }},
+	{"failedPort", false, func(o *HookContext) string { return port(o.Recovery.Intent.From) }},
+	{"failureCluster", false, func(o *HookContext) string { return string(o.Recovery.Intent.From) }},
+	{"failureClusterAlias", false, func(o *HookContext) string { return o.Recovery.Intent.Cluster }},
+	{"failureClusterDomain", false, func(*HookContext) string { return "" }},
+	{"countReplicas", false, func(o *HookContext) string { return strconv.Itoa(len(o.Recovery.Intent.Replicas)) }},
+	{"replicaHosts", false, func(o *HookContext) string { return commas(o.Recovery.Intent.Replicas) }},
+	{"isDowntimed", false, func(o *HookContext) string { return strconv.FormatBool(o.Downtimed) }},
+	{"autoMasterRecovery", false, func(o *HookContext) string { return strconv.FormatBool(o.Automatic) }},
+	{"autoIntermediateMasterRecovery", false, func(*HookContext) string { return "true" }}, // a repair, always on
+	{"orchestratorHost", false, func(o *HookContext) string { return o.Node }},
+	{"recoveryUID", false, func(o *HookContext) string { return o.Recovery.Intent.ID }},
+	{"isSuccessful", false, func(o *HookContext) string { return strconv.FormatBool(o.Recovery.Outcome == Succeeded) }},
+	{"successorHost", false, func(o *HookContext) string { return host(o.successor()) }},
+	{"successorPort", false, func(o *HookContext) string { return port(o.successor()) }},
+	{"successorAlias", false, func(o *HookContext) string { return host(o.successor()) }},
+	{"successorBinlogCoordinates", false, func(o *HookContext) string { return o.Position }},
+	{"lostReplicas", false, func(o *HookContext) string { return commas(o.MissingReplicas) }},
+	{"countLostReplicas", false, func(o *HookContext) string { return strconv.Itoa(len(o.MissingReplicas)) }},
 
-	{"hook", true, func(o *Occasion) string { return string(o.Hook) }},
-	{"kind", true, func(o *Occasion) string { return string(o.Recovery.Intent.Kind) }},
-	{"epoch", true, func(o *Occasion) string {
+	{"hook", true, func(o *HookContext) string { return string(o.Hook) }},
+	{"kind", true, func(o *HookContext) string { return string(o.Recovery.Intent.Kind) }},
+	{"epoch", true, func(o *HookContext) string {
 		if o.Recovery.Intent.Epoch == 0 {
 			return "" // nothing is committed yet
 		}
 		return strconv.FormatUint(o.Recovery.Intent.Epoch, 10)
 	}},
-	{"outcome", true, func(o *Occasion) string { return string(o.Recovery.Outcome) }},
-	{"error", true, func(o *Occasion) string { return o.Recovery.Error }},
-	{"askedBy", true, func(o *Occasion) string { return o.Recovery.Intent.By }},
+	{"outcome", true, func(o *HookContext) string { return string(o.Recovery.Outcome) }},
+	{"error", true, func(o *HookContext) string { return o.Recovery.Error }},
+	{"askedBy", true, func(o *HookContext) string { return o.Recovery.Intent.By }},
 }
 
 // olderNames are old names in orchestrator, which existing hooks still use.
 var olderNames = map[string]string{"countSlaves": "countReplicas", "slaveHosts": "replicaHosts",
 	"lostSlaves": "lostReplicas"}
 
-func (o *Occasion) coPrimary() bool {
+func (o *HookContext) coPrimary() bool {
 	return strings.HasPrefix(string(o.Recovery.Intent.Code), "DeadCoMaster")
 }
 
 // Expand replaces the placeholders of a command. Every character that a shell could interpret
 // becomes _, so only letters, digits, spaces and _ . , : / @ % + = - remain. The environment
 // contains the original values.
-func (o *Occasion) Expand(command string) string {
+func (o *HookContext) Expand(command string) string {
 	return braces.ReplaceAllStringFunc(command, func(word string) string {
 		if p := findPlaceholder(word[strings.IndexByte(word, '{')+1 : len(word)-1]); p != nil && word[0] == '{' {
 			return harmless(p.bounded(o))
@@ -195,7 +196,7 @@ func (o *Occasion) Expand(command string) string {
 }
 
 // Environment lists NAME=value: ORC_… as orchestrator does, then REMORA_…
-func (o *Occasion) Environment() []string {
+func (o *HookContext) Environment() []string {
 	var env []string
 	for _, p := range placeholders {
 		env = append(env, p.variable()+"="+strings.ReplaceAll(p.bounded(o), "\x00", "_"))
@@ -208,7 +209,7 @@ func (o *Occasion) Environment() []string {
 const valueLimit = 16 << 10
 
 // bounded shortens a value to this limit. GTID sets can be longer.
-func (p *placeholder) bounded(o *Occasion) string {
+func (p *placeholder) bounded(o *HookContext) string {
 	v := p.value(o)
 	if len(v) <= valueLimit {
 		return v
@@ -257,7 +258,7 @@ func ValidatePolicy(p *policy.Policy) error {
 		for i, hook := range p.Hooks.At(point) {
 			for _, name := range unknownPlaceholders(hook.Command) {
 				errs = append(errs, fmt.Errorf("hooks.%s[%d].command: {%s} is not allowed, want one of %s; "+
-					"braces of the shell's own are written { so } or ${so}", point, i, name, placeholderList()))
+					"write braces of the shell as { so } or ${so}", point, i, name, placeholderList()))
 			}
 		}
 	}

@@ -100,7 +100,7 @@ func (p *planner) passed() bool {
 func (p *planner) missing() []string {
 	var nodes []string
 	for _, x := range p.s.Proxies {
-		if !x.Holds(p.in.Epoch) {
+		if !x.Satisfies(p.in.Epoch) {
 			nodes = append(nodes, x.Node)
 		}
 	}
@@ -214,7 +214,7 @@ func (p *planner) commit() {
 // afterRoute is what remains after the new primary is routed: the other replicas follow it, the
 // delayed ones last. Then the recovery ends.
 func (p *planner) afterRoute() {
-	since := p.c.Seen.Route
+	since := p.c.FirstSeen.Route
 	if since.IsZero() {
 		since = p.s.Route.At
 	}
@@ -239,9 +239,9 @@ func (p *planner) afterRoute() {
 	p.add(Step{Do: Conclude, Target: p.target, Why: "the recovery has ended"})
 }
 
-// CutShort says at the end of a recovery that its new primary is already dead; empty if it is not.
-// See [Recovery.CutShort].
-func CutShort(c *Case) string {
+// NewPrimaryDeath says at the end of a recovery that its new primary is already dead; empty if it
+// is not. See [Recovery.NewPrimaryDeath].
+func NewPrimaryDeath(c *Case) string {
 	if f := newFacts(c); c.Intent != nil && f.routed() && f.dead(c.Intent.To) {
 		return cutShort(c.Intent)
 	}
@@ -296,7 +296,7 @@ func (p *planner) mayFollow(target, replica *topology.State) bool {
 // fromReturns says that the old primary becomes a replica now: always after a switchover, after a
 // failover if the policy allows it.
 func (p *planner) fromReturns(from *topology.Instance) bool {
-	return from.State.Member == "" && (p.in.Kind == KindSwitchover || p.p.Rejoin != policy.RejoinManual)
+	return from.State.ManagedBy == "" && (p.in.Kind == KindSwitchover || p.p.Rejoin != policy.RejoinManual)
 }
 
 // needsMove says that an instance must be moved to the target. These are the old primary, its
@@ -311,12 +311,12 @@ func (p *planner) needsMove(i *topology.Instance) bool {
 		return idle || plan != nil && plan.Replica && !i.State.SemiSync.ReplicaEnabled
 	}
 	if i.Addr == p.in.From {
-		return !p.s.Under(i.Addr, p.target)
+		return !p.s.ReplicatesFrom(i.Addr, p.target)
 	}
 	if p.movedTo(i) != "" {
 		return true // to an earlier target, which was replaced
 	}
-	if !i.State.IsReplica() || p.s.Under(i.Addr, p.target) && p.s.SourceOf(i.Addr) != p.in.From {
+	if !i.State.IsReplica() || p.s.ReplicatesFrom(i.Addr, p.target) && p.s.SourceOf(i.Addr) != p.in.From {
 		return false
 	}
 	source := p.s.SourceOf(i.Addr)
@@ -341,7 +341,7 @@ func (p *planner) repoint(a, source topology.Addr) Step {
 // closeFrom sets the old primary read-only if it answers.
 func (p *planner) closeFrom() Step {
 	return Step{Do: SetReadOnly, Target: p.in.From, Optional: true,
-		Why: fmt.Sprintf("%s answers and takes writes", p.in.From)}
+		Why: fmt.Sprintf("%s answers and accepts writes", p.in.From)}
 }
 
 func (p *planner) fromOpen() bool {

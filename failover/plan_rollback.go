@@ -14,7 +14,7 @@ import (
 func (p *planner) rollBack(why string) {
 	from, to := p.s.Instance(p.in.From), p.s.Instance(p.in.To)
 	if to != nil && to.Reach != topology.Down && (!to.Fresh() || to.State.Writable()) {
-		p.add(Step{Do: SetReadOnly, Target: p.in.To, Why: fmt.Sprintf("rolled back: %s; %s must not take writes", why,
+		p.add(Step{Do: SetReadOnly, Target: p.in.To, Why: fmt.Sprintf("rolled back: %s; %s must not accept writes", why,
 			p.in.To)})
 	}
 	if movedUnder(p, from, to) {
@@ -26,7 +26,7 @@ func (p *planner) rollBack(why string) {
 	untouched := p.in.Regroups() && !from.Fresh() // it was not closed
 	if !untouched && (!from.Fresh() || !from.State.Writable() || lacking) {
 		p.add(Step{Do: SetWritable, Target: p.in.From, SemiSync: plan, Events: &topology.Events{},
-			Why: fmt.Sprintf("rolled back: %s; %s takes writes again", why, p.in.From)})
+			Why: fmt.Sprintf("rolled back: %s; %s accepts writes again", why, p.in.From)})
 	}
 	again := receiveAgain(p)
 	few := p.p.Durability == policy.SemiSync && len(acknowledgers(p.facts)) < p.waitCount(from)

@@ -76,7 +76,7 @@ func giveUp(p *planner) string {
 func silentSidecars(p *planner) []string {
 	var nodes []string
 	for _, x := range p.s.Proxies {
-		if x.LeaseOver && !x.Off() && x.Epoch < p.in.Epoch {
+		if x.LeaseExpired && !x.RoutesNothing() && x.Epoch < p.in.Epoch {
 			nodes = append(nodes, x.Node)
 		}
 	}

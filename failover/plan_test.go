@@ -192,7 +192,7 @@ func TestNothingIsPromotedWhileAProxyDoesNotHold(t *testing.T) {
 	if stages[0][0].Do != CloseProxies || stages[0][0].Why != "s3 may still send writes to a:3306" {
 		t.Errorf("the first stage is %s: %s", stages[0], stages[0][0].Why)
 	}
-	b.c.Snapshot.Proxies[2].LeaseOver = true
+	b.c.Snapshot.Proxies[2].LeaseExpired = true
 	if first := Remaining(&b.c)[0]; first.String() != "promote b:3306" {
 		t.Errorf("its lease is over, and the first stage is %s", first)
 	}

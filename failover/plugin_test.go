@@ -120,7 +120,7 @@ func TestAPrimaryWithoutThePluginIsReportedAndBecomesWritableAgain(t *testing.T)
 
 func TestAForcedPromotionDoesNotWaitForReplicasThatAreNotMoved(t *testing.T) {
 	for name, other := range map[string]option{
-		"several sources": alsoFrom("x"), "a member": with(func(st *topology.State) { st.Member = "galera" }),
+		"several sources": alsoFrom("x"), "a member": with(func(st *topology.State) { st.ManagedBy = "galera" }),
 	} {
 		b := primary("a").replica("b").replica("c", other).semiSync(1).kill("a").
 			ask(Request{ID: "r", Kind: KindFailover, Force: true, To: at("b")}).begin()
@@ -142,7 +142,7 @@ func TestAForcedPromotionDoesNotWaitForReplicasThatAreNotMoved(t *testing.T) {
 
 // A server that belongs to a Galera or Group Replication cluster may replicate from the primary.
 func TestGaleraAndGroupReplicationMembersAreNotChanged(t *testing.T) {
-	member := with(func(st *topology.State) { st.Member, st.ReadOnly = "galera", false })
+	member := with(func(st *topology.State) { st.ManagedBy, st.ReadOnly = "galera", false })
 	touched := func(steps []Step) bool {
 		return slices.ContainsFunc(steps, func(s Step) bool { return s.Target == at("c") && s.Do != StopReceiving })
 	}

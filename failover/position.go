@@ -12,7 +12,7 @@ import (
 type position struct {
 	set     gtid.Set
 	decides gtid.Set // the part of set that proves that another server has all of it
-	linear  bool     // the history is certainly linear, see [gtid.Set.Since]
+	linear  bool     // the history is certainly linear, see [gtid.Set.SubtractLinear]
 
 	log   *topology.Coordinates // only without GTID; the zero value means that the position is unknown
 	from  *topology.Coordinates // for a part of the log: where it starts
@@ -52,9 +52,9 @@ func (p position) Missing(o position) position {
 	case p.log != nil:
 		return position{}
 	case o.linear:
-		return position{set: o.set.Since(p.set)}
+		return position{set: o.set.SubtractLinear(p.set)}
 	default:
-		return position{set: o.set.Beyond(p.set)}
+		return position{set: o.set.SubtractCertain(p.set)}
 	}
 }
 

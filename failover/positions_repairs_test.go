@@ -25,8 +25,8 @@ func TestRepairsByPosition(t *testing.T) {
 		t.Errorf("who stands where b took over: %s", got)
 	}
 	for _, s := range Repairs(&cluster().c) {
-		if s.At != (topology.Coordinates{File: "own.000001", Pos: 5}) || s.Stands != place(100) {
-			t.Errorf("%s at %s from %s", s, s.At, s.Stands)
+		if s.At != (topology.Coordinates{File: "own.000001", Pos: 5}) || s.CurrentPosition != place(100) {
+			t.Errorf("%s at %s from %s", s, s.At, s.CurrentPosition)
 		}
 	}
 	behind := cluster(stands(90, 90))
@@ -46,7 +46,8 @@ func TestRepairsByPosition(t *testing.T) {
 	if _, no := PlanRejoin(&behind.c, RejoinRequest{Instance: at("c")}); no == nil || no.Rule != "position" {
 		t.Errorf("a rejoin of one that is behind: %v", no)
 	}
-	if plan, no := PlanRejoin(&behind.c, RejoinRequest{Instance: at("a")}); no != nil || plan[0].Stands != place(100) {
+	if plan, no := PlanRejoin(&behind.c, RejoinRequest{Instance: at("a")}); no != nil ||
+		plan[0].CurrentPosition != place(100) {
 		t.Errorf("a rejoin of the old primary: %v, %v", plan, no)
 	}
 	if _, no := PlanRejoin(&behind.c, RejoinRequest{Instance: at("a"), Clone: true}); no == nil {
@@ -61,7 +62,7 @@ func TestAReadOnlyPrimaryWithoutGTIDIsOpenedOnlyWhenItsReplicasReceive(t *testin
 		b := primary("a").replica("b", threads(io, topology.ThreadYes)).byPosition()
 		st := b.inst("a").State
 		st.ReadOnly, st.SuperReadOnly, st.Uptime = true, true, topology.Duration(time.Second)
-		b.c.Watch = Watch{Writer: at("a"), Since: noon.Add(-time.Hour), Open: noon.Add(-time.Minute)}
+		b.c.ObservedWriter = ObservedWriter{Writer: at("a"), Since: noon.Add(-time.Hour), Open: noon.Add(-time.Minute)}
 		return b
 	}
 	if got := Stage(Repairs(&restarted(topology.ThreadYes).c)).String(); got != "set writable a:3306" {
@@ -108,7 +109,7 @@ func TestTheOldPrimaryOfARingIsNotStartedAutomatically(t *testing.T) {
 		}
 		words := toJSON(Analyze(&b.c))
 		if strings.Contains(words,
-			"it was the primary, and whether its own binary log goes on after binlog.000007:100 of it, where b:3306 took over, is not known") != (tt.want == "") {
+			"it was the primary, and its binary log may continue after binlog.000007:100, where b:3306 took over") != (tt.want == "") {
 			t.Errorf("the findings: %s", words)
 		}
 	}
@@ -121,7 +122,7 @@ func TestReplicasLeftByARecoveryWithoutGTIDAreMoved(t *testing.T) {
 		anchor := &Anchor{Target: at("b"), Source: place(100), At: topology.Coordinates{File: "own.000001", Pos: 5}}
 		return b.last(&Recovery{Intent: Intent{ID: "main-9", Kind: KindSwitchover, From: at("a"), To: at("b"),
 			Positions: true, Anchor: anchor, Replicas: []topology.Addr{at("c")}},
-			Outcome: Succeeded, To: at("b"), Ended: noon.Add(-time.Hour), Left: []topology.Addr{at("c")}})
+			Outcome: Succeeded, To: at("b"), Ended: noon.Add(-time.Hour), MissingReplicas: []topology.Addr{at("c")}})
 	}
 	if got := Stage(Repairs(&left().c)).String(); got != "repoint c:3306 to b:3306" {
 		t.Errorf("repairs: %q", got)

@@ -58,17 +58,17 @@ func (b *build) locate(i *topology.Instance, s Step) {
 	if s.Source != "" {
 		src.ReadTo = logEnd
 	}
-	src.IO, src.SQL, src.AppliedTo = topology.ThreadNo, topology.ThreadNo, src.Held()
+	src.IO, src.SQL, src.AppliedTo = topology.ThreadNo, topology.ThreadNo, src.ReceivedPosition()
 	in := *b.c.Intent
 	in.Anchor = &Anchor{Target: i.Addr, Source: src.AppliedTo, At: topology.Coordinates{File: "own.000001", Pos: 5},
-		Whole: s.Source != ""}
+		Complete: s.Source != ""}
 	b.c.Intent = &in
 }
 
 // pointAt has the effect of a repoint by position. It changes nothing if the act would refuse it.
 func (b *build) pointAt(i *topology.Instance, s Step) {
 	src := i.State.Source()
-	if src != nil && src.AppliedTo != s.Stands || src == nil && i.Addr == at("a") && s.Stands != logEnd {
+	if src != nil && src.AppliedTo != s.CurrentPosition || src == nil && i.Addr == at("a") && s.CurrentPosition != logEnd {
 		return
 	}
 	i.State.Sources = []topology.Source{{
@@ -218,8 +218,8 @@ func TestPositionsAreNeverGuessed(t *testing.T) {
 					t.Fatalf("%s before it is known where it stands", s)
 				case s.Do == Promote && semiSync && an.Source.Pos < most:
 					t.Fatalf("%s at %s, and somebody received up to %d", s, an.Source, most)
-				case s.Do == Repoint && (s.At != an.At || s.Stands != an.Source):
-					t.Fatalf("%s at %s from %s", s, s.At, s.Stands)
+				case s.Do == Repoint && (s.At != an.At || s.CurrentPosition != an.Source):
+					t.Fatalf("%s at %s from %s", s, s.At, s.CurrentPosition)
 				case s.Do == Repoint && i.State.IsReplica() && source(i).AppliedTo != an.Source:
 					t.Fatalf("%s, which stands at %s and not at %s", s, source(i).AppliedTo, an.Source)
 				case s.Do == Promote:
@@ -343,7 +343,7 @@ func TestSemiSyncThatWasOffRefusesWithoutGTID(t *testing.T) {
 	b.inst("a").State.SemiSync.SourceActive = false
 	b.kill("a")
 	d := Decide(&b.c, Analyze(&b.c))
-	if d.Intent != nil || !strings.Contains(d.Sentence, "without GTID nobody knows what it had executed") {
+	if d.Intent != nil || !strings.Contains(d.Sentence, "without GTID it is unknown what it had executed") {
 		t.Errorf("it goes on: %s", d.Sentence)
 	}
 }

@@ -33,14 +33,14 @@ var primaryProblems = []Problem{
 			"has failed. No instance can be promoted.",
 		Action: "Check the network and the data centre.",
 		match: deadPrimary(false, func(t tally) bool { return t.all > 0 && t.valid+t.stranded == 0 },
-			"nor can any of its replicas be read: there is nobody to promote"),
+			"and none of its replicas can be read, so no instance can be promoted"),
 	},
 	{
 		Code: "DeadMasterWithoutReplicas", Priority: urgent,
 		Meaning: "The primary cannot be reached and has no replica. No instance can be promoted.",
 		Action:  "Start the primary.",
 		match: deadPrimary(false, func(t tally) bool { return t.all == 0 },
-			"it has no replica: there is nobody to promote"),
+			"it has no replica that could be promoted"),
 	},
 	{
 		Code: "UnreachableMaster", Priority: serious,
@@ -270,5 +270,5 @@ func member(i *topology.Instance) string {
 	if i == nil || i.State == nil {
 		return ""
 	}
-	return i.State.Member
+	return i.State.ManagedBy
 }

@@ -34,7 +34,7 @@ var publicationProblems = []Problem{
 			if len(p.Drift) == 0 || f.s.Taken.Sub(p.DriftAt) > driftShown {
 				return ""
 			}
-			return fmt.Sprintf("store %s was changed by another hand %s: %s", p.Store, f.ago(p.DriftAt), joinNames(p.Drift))
+			return fmt.Sprintf("another tool changed store %s %s: %s", p.Store, f.ago(p.DriftAt), joinNames(p.Drift))
 		}),
 	},
 	{

@@ -18,7 +18,7 @@ var rejoinProblems = []Problem{
 			for _, r := range f.c.Rejoins {
 				if r.Error == "" {
 					found = append(found, hit{r.Instance, fmt.Sprintf("Remora is making %s a replica again: %s, for %s%s",
-						r.Instance, r.Doing, span(f.s.Taken.Sub(r.Since)), startNote(f, r.Instance)), nil})
+						r.Instance, r.Activity, span(f.s.Taken.Sub(r.Since)), startNote(f, r.Instance)), nil})
 				}
 			}
 			return found
@@ -29,11 +29,11 @@ var rejoinProblems = []Problem{
 		Meaning: "An old primary is not a replica yet, because a proxy may still send writes to it. It acknowledges " +
 			"none of them now. As a replica it could, if somebody made it writable.",
 		Action: "Wait until the lease of that proxy expires. Do not make the old primary writable. If its ProxySQL " +
-			"hangs, see docs/operations.md#a-proxysql-that-hangs.",
+			"does not answer, see docs/operations.md#a-proxysql-that-does-not-answer.",
 		match: func(f *facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				if f.c.Intent != nil || f.p.Rejoin == policy.RejoinManual || !f.prim.Fresh() || !i.Fresh() ||
-					i.State.Writable() || f.s.Under(i.Addr, f.primary) || !f.covers(f.prim.State, i.State) {
+					i.State.Writable() || f.s.ReplicatesFrom(i.Addr, f.primary) || !f.covers(f.prim.State, i.State) {
 					return "", false
 				}
 				nodes := proxiesStillWritingTo(f, i)
@@ -58,11 +58,11 @@ var rejoinProblems = []Problem{
 			for _, r := range f.c.Rejoins {
 				i := f.s.Instance(r.Instance)
 				if r.Error == "" || i == nil || f.unfinishedClone(i.Addr) != nil || f.s.Taken.Sub(r.Since) > failureReportedFor ||
-					i.Fresh() && f.s.Under(i.Addr, f.primary) {
+					i.Fresh() && f.s.ReplicatesFrom(i.Addr, f.primary) {
 					continue
 				}
 				found = append(found, hit{r.Instance, fmt.Sprintf("the rejoin of %s failed %s (%s): %s",
-					r.Instance, f.ago(r.Since), r.Doing, r.Error), nil})
+					r.Instance, f.ago(r.Since), r.Activity, r.Error), nil})
 			}
 			return found
 		},
@@ -83,7 +83,7 @@ func startNote(f *facts, a topology.Addr) string {
 func rejoinFailure(f *facts, a topology.Addr) string {
 	for _, r := range f.c.Rejoins {
 		if r.Instance == a && r.Error != "" {
-			return fmt.Sprintf("; it failed at %s: %s", r.Doing, r.Error)
+			return fmt.Sprintf("; it failed at %s: %s", r.Activity, r.Error)
 		}
 	}
 	return ""

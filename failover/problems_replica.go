@@ -48,7 +48,7 @@ var replicaProblems = []Problem{
 					return fmt.Sprintf("replica %s replicates from %s%s", i.Addr, describeFormerSource(f, source),
 						wrongSourceReason(f, i)), true
 				}
-				if f.s.Under(i.Addr, f.primary) {
+				if f.s.ReplicatesFrom(i.Addr, f.primary) {
 					return "", false
 				}
 				return fmt.Sprintf("replica %s replicates from %s, which does not lead to primary %s%s", i.Addr,
@@ -144,11 +144,11 @@ var replicaProblems = []Problem{
 		Action: "See docs/operations.md#a-diverged-server.",
 		match: func(f *facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
-				if !i.Fresh() || !i.State.IsReplica() || i.State.MultiSource() || !f.s.Under(i.Addr, f.primary) {
+				if !i.Fresh() || !i.State.IsReplica() || i.State.MultiSource() || !f.s.ReplicatesFrom(i.Addr, f.primary) {
 					return "", false
 				}
 				extra := f.errant(i)
-				words := fmt.Sprintf("replica %s holds %s that primary %s did not write: %s", i.Addr, count(extra.Count()),
+				words := fmt.Sprintf("replica %s has %s that primary %s did not write: %s", i.Addr, count(extra.Count()),
 					f.primary, clip(extra))
 				if f.prim.Fresh() && !i.State.Writable() {
 					words += "; " + describeSavedTransactions(f, i, extra)

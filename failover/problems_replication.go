@@ -63,7 +63,7 @@ var semiSyncProblems = []Problem{
 			"transactions.",
 		match: semiSync(func(s topology.SemiSync) bool { return s.Clients < s.WaitCount && s.Waiting > 0 },
 			func(a topology.Addr, s topology.SemiSync) string {
-				return fmt.Sprintf("commits wait on primary %s: %s, %d acknowledgements needed, %d semi-sync replicas connected",
+				return fmt.Sprintf("commits wait on primary %s: %s, acknowledgements needed: %d, semi-sync replicas connected: %d",
 					a, plural(s.Waiting, "session waits", "sessions wait"), s.WaitCount, s.Clients)
 			}),
 	},
@@ -73,7 +73,7 @@ var semiSyncProblems = []Problem{
 		Action:  "Start the missing replicas.",
 		match: semiSync(func(s topology.SemiSync) bool { return s.Clients < s.WaitCount && s.Waiting == 0 },
 			func(a topology.Addr, s topology.SemiSync) string {
-				return fmt.Sprintf("the next commit on primary %s will wait: %d acknowledgements needed, %d replicas connected",
+				return fmt.Sprintf("the next commit on primary %s will wait: acknowledgements needed: %d, replicas connected: %d",
 					a, s.WaitCount, s.Clients)
 			}),
 	},

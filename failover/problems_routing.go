@@ -12,7 +12,7 @@ import (
 
 // describeRefusedLogIn says which logins with the passwords of a sidecar are refused. If a server
 // refuses all sidecars, the reason is its account and not the password of a sidecar.
-func describeRefusedLogIn(f *facts, l *topology.LogIns) (words []string) {
+func describeRefusedLogIn(f *facts, l *topology.LoginFailures) (words []string) {
 	if l == nil {
 		return nil
 	}
@@ -28,21 +28,21 @@ func describeRefusedLogIn(f *facts, l *topology.LogIns) (words []string) {
 	return words
 }
 
-func ofServers(l *topology.LogIns) int     { return l.Servers.Count }
-func ofReplication(l *topology.LogIns) int { return l.Replication.Count }
+func ofServers(l *topology.LoginFailures) int     { return l.Servers.Count }
+func ofReplication(l *topology.LoginFailures) int { return l.Replication.Count }
 
 // anyLogInAccepted says that at least one sidecar has the correct password: no server refuses it.
-func anyLogInAccepted(f *facts, refusals func(*topology.LogIns) int) bool {
+func anyLogInAccepted(f *facts, refusals func(*topology.LoginFailures) int) bool {
 	return slices.ContainsFunc(f.s.Sidecars, func(s topology.Sidecar) bool {
-		return s.LogIns != nil && refusals(s.LogIns) == 0
+		return s.LoginFailures != nil && refusals(s.LoginFailures) == 0
 	})
 }
 
 // leaderIsWrong says that servers refuse the password of the leader, but not that of another
 // sidecar.
-func leaderIsWrong(f *facts, refusals func(*topology.LogIns) int) bool {
+func leaderIsWrong(f *facts, refusals func(*topology.LoginFailures) int) bool {
 	return anyLogInAccepted(f, refusals) && slices.ContainsFunc(f.s.Sidecars, func(s topology.Sidecar) bool {
-		return s.Leads && s.LogIns != nil && refusals(s.LogIns) > 0
+		return s.Leads && s.LoginFailures != nil && refusals(s.LoginFailures) > 0
 	})
 }
 
@@ -93,7 +93,7 @@ var routingProblems = []Problem{
 		match: func(f *facts) []hit {
 			var found []hit
 			for _, s := range f.s.Sidecars {
-				if words := describeRefusedLogIn(f, s.LogIns); len(words) > 0 {
+				if words := describeRefusedLogIn(f, s.LoginFailures); len(words) > 0 {
 					found = append(found, hit{sentence: fmt.Sprintf("sidecar %s cannot log in: %s",
 						s.Node, strings.Join(words, "; "))})
 				}
@@ -103,13 +103,13 @@ var routingProblems = []Problem{
 	},
 	{
 		Code: "SidecarSilent", Priority: weak,
-		Meaning: "A sidecar does not report. With fewer observers a failover is less likely to be possible.",
+		Meaning: "A sidecar is silent. With fewer observers a failover is less likely to be possible.",
 		Action:  "Check that the sidecar runs.",
 		match: func(f *facts) []hit {
 			var found []hit
 			for _, name := range f.s.Observers {
 				if !heardOf(f, name) && len(f.s.Instances) > 0 {
-					found = append(found, hit{sentence: fmt.Sprintf("sidecar %s does not report; %d of %d do",
+					found = append(found, hit{sentence: fmt.Sprintf("sidecar %s is silent; %d of %d report",
 						name, observing(f), len(f.s.Observers))})
 				}
 			}
@@ -130,35 +130,35 @@ var routingProblems = []Problem{
 	},
 	{
 		Code: "ProxyBehind", Priority: broken,
-		Meaning: "A ProxySQL does not have the newest route.",
-		Action:  "Check that ProxySQL runs, and its admin password. See docs/operations.md#a-proxysql-that-hangs.",
+		Meaning: "A ProxySQL does not have the newest route: it is behind, does not answer, does not run or was cut off, " +
+			"or its sidecar is silent.",
+		Action: "Check that ProxySQL runs, and its admin password. See docs/operations.md#a-proxysql-that-does-not-answer.",
 		match: proxies(func(f *facts, p topology.Proxy) string {
 			want := expectedEpoch(f)
 			switch {
-			case p.Conflict != "" || p.Epoch >= want && !p.Off() || isApplying(f, p):
+			case p.Conflict != "" || p.Epoch >= want && !p.RoutesNothing() || isApplying(f, p):
 				return ""
-			case p.Cut != "":
+			case p.CutoffMethod != "":
 				return fmt.Sprintf("the proxy of %s does not answer and was cut off (%s), so it routes nothing%s",
-					p.Node, p.Cut, colon(p.Error))
-			case p.Gone:
+					p.Node, p.CutoffMethod, colon(p.Error))
+			case p.ProcessEnded:
 				return fmt.Sprintf("the proxy of %s does not run: it routes nothing", p.Node)
 			case p.NeverReached:
-				return fmt.Sprintf("nobody knows what the proxy of %s routes, so it cannot be closed; %s%s",
+				return fmt.Sprintf("the proxy of %s does not answer, and it is unknown what it routes; %s%s",
 					p.Node, describeProxyWait(f), colon(p.Error))
-			case p.Hung && f.s.Taken.Sub(p.Seen) > f.p.Detection.Fresh.D() && !p.LeaseOver:
+			case p.Hung && f.s.Taken.Sub(p.Seen) > f.p.Detection.Fresh.D() && !p.LeaseExpired:
 				return fmt.Sprintf("the proxy of %s did not answer when its sidecar last reported, %s, so the end of the lease "+
 					"closes nothing: stop it, then `remora node fenced %s`; %s", p.Node, f.ago(p.Seen), p.Node, describeProxyWait(f))
 			case p.Hung:
 				return fmt.Sprintf("the proxy of %s does not answer, so it cannot be closed; %s (proxysql.when_hung stops it)%s",
 					p.Node, describeProxyWait(f), colon(p.Error))
 			case p.Seen.IsZero():
-				return fmt.Sprintf("the sidecar of %s has not reported since this leader started", p.Node)
-			case p.LeaseOver:
-				return fmt.Sprintf("the proxy of %s is at epoch %d of %d; its lease is over, so it routes no writes; its "+
-					"sidecar last reported %s",
-					p.Node, p.Epoch, want, f.ago(p.Seen))
+				return fmt.Sprintf("the sidecar of %s has been silent since this leader started", p.Node)
+			case p.LeaseExpired:
+				return fmt.Sprintf("the sidecar of %s is silent, last report %s; its lease is over, so its proxy routes no "+
+					"writes, at epoch %d of %d", p.Node, f.ago(p.Seen), p.Epoch, want)
 			}
-			return fmt.Sprintf("the proxy of %s is at epoch %d of %d; its sidecar last reported %s%s",
+			return fmt.Sprintf("the proxy of %s is behind, at epoch %d of %d; its sidecar last reported %s%s",
 				p.Node, p.Epoch, want, f.ago(p.Seen), colon(p.Error))
 		}),
 	},
@@ -169,7 +169,7 @@ var routingProblems = []Problem{
 		Action: "Run `remora doctor --fix`.",
 		match: proxies(func(f *facts, p topology.Proxy) string {
 			onMariaDB := f.prim != nil && f.prim.State != nil && f.prim.State.Flavor == "mariadb"
-			if !p.Kills || f.p.Durability != policy.SemiSync || !onMariaDB {
+			if !p.KillsOnDisconnect || f.p.Durability != policy.SemiSync || !onMariaDB {
 				return ""
 			}
 			return fmt.Sprintf("the proxy of %s kills statements of clients that disconnect, so MariaDB may acknowledge "+
@@ -181,8 +181,8 @@ var routingProblems = []Problem{
 		Code: "ProxyDrift", Priority: weak, Repaired: true,
 		Meaning: "Another tool changed rows that Remora manages in ProxySQL. Remora restored them.",
 		Action:  "Find the tool that changes them.",
-		match: proxies(func(_ *facts, p topology.Proxy) string {
-			if len(p.Drift) == 0 {
+		match: proxies(func(f *facts, p topology.Proxy) string {
+			if len(p.Drift) == 0 || f.c.Observed {
 				return ""
 			}
 			return fmt.Sprintf("another tool changed the proxy of %s, and Remora restored it: %s", p.Node, joinNames(p.Drift))
@@ -191,8 +191,11 @@ var routingProblems = []Problem{
 }
 
 // expectedEpoch is what proxies should have applied: that of the open intent while it blocks
-// writes, otherwise that of the route.
+// writes, otherwise that of the route. In an observed cluster they apply none.
 func expectedEpoch(f *facts) uint64 {
+	if f.c.Observed {
+		return 0
+	}
 	if f.c.Intent != nil && !f.c.Intent.Regroups() {
 		return max(f.c.Intent.Epoch, f.s.Route.Epoch)
 	}
@@ -204,11 +207,11 @@ const applyTime = time.Second
 
 // isApplying says that an epoch is so new that a healthy proxy may not have applied it yet.
 func isApplying(f *facts, p topology.Proxy) bool {
-	since := f.c.Seen.Route
-	if f.c.Seen.Intent.After(since) {
-		since = f.c.Seen.Intent
+	since := f.c.FirstSeen.Route
+	if f.c.FirstSeen.Intent.After(since) {
+		since = f.c.FirstSeen.Intent
 	}
-	return p.Error == "" && !p.Off() && !p.Hung && !p.LeaseOver && f.s.Taken.Sub(since) < applyTime
+	return p.Error == "" && !p.RoutesNothing() && !p.Hung && !p.LeaseExpired && f.s.Taken.Sub(since) < applyTime
 }
 
 // describeProxyWait says what a failover does about a proxy that cannot be fenced.

@@ -84,7 +84,7 @@ var structureProblems = []Problem{
 			"docs/operations.md#a-replica-with-several-sources.",
 		match: func(f *facts) []hit {
 			return each(f.members(), func(i *topology.Instance) (string, bool) {
-				if !i.Fresh() || !i.State.MultiSource() || i.State.Member != "" {
+				if !i.Fresh() || !i.State.MultiSource() || i.State.ManagedBy != "" {
 					return "", false
 				}
 				return fmt.Sprintf("%s replicates from several sources (%s)", i.Addr, channelsOf(i.State)), true
@@ -98,10 +98,10 @@ var structureProblems = []Problem{
 		Action: "Run RESET PERSIST IF EXISTS read_only, and the same for super_read_only, on the server.",
 		match: func(f *facts) []hit {
 			return each(f.members(), func(i *topology.Instance) (string, bool) {
-				if !i.Fresh() || len(i.State.PersistedOpen) == 0 {
+				if !i.Fresh() || len(i.State.PersistedWritable) == 0 {
 					return "", false
 				}
-				names := strings.Join(i.State.PersistedOpen, " and ")
+				names := strings.Join(i.State.PersistedWritable, " and ")
 				return fmt.Sprintf("%s has a persisted %s=OFF and accepts writes after its next start", i.Addr, names), true
 			})
 		},

@@ -37,7 +37,8 @@ var writerProblems = []Problem{
 		Action: "Remove the cause. For a lock, end the session that holds it, such as a backup.",
 		match: func(f *facts) []hit {
 			why := refusesWrites(f, f.prim)
-			return hits(f.c.Intent == nil && why != "" && f.prim.State.Writable() && !f.prim.State.Crowded(), func() hit {
+			return hits(f.c.Intent == nil && why != "" && f.prim.State.Writable() &&
+				!f.prim.State.HasTooManyConnections(), func() hit {
 				return hit{f.primary, fmt.Sprintf("nobody can write to primary %s: %s", f.primary, why), nil}
 			})
 		},
@@ -54,10 +55,10 @@ var writerProblems = []Problem{
 			}
 			return each(f.members(), func(i *topology.Instance) (string, bool) {
 				t := f.tested(i.Addr)
-				if t == nil || t.LogIn == "" {
+				if t == nil || t.Login == "" {
 					return "", false
 				}
-				return fmt.Sprintf("Remora cannot log in to %s, so it cannot promote or change it: %s", i.Addr, t.LogIn), true
+				return fmt.Sprintf("Remora cannot log in to %s, so it cannot promote or change it: %s", i.Addr, t.Login), true
 			})
 		},
 	},
@@ -106,11 +107,11 @@ var writerProblems = []Problem{
 		Code: "OldPrimaryDiverged", Priority: broken, Repaired: true,
 		Meaning: "An instance without a source has transactions that the primary does not have. Remora saves them as " +
 			"SQL and does not use the instance.",
-		Action: "Run `remora rejoin`: see docs/operations.md#a-diverged-server. With `rejoin: clone` Remora clones " +
-			"the instance.",
+		Action: "Revert them with `remora rejoin --discard`. If that is refused, replace all data: see " +
+			"docs/operations.md#a-diverged-server. With `rejoin: clone` Remora does that.",
 		match: func(f *facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
-				if !f.prim.Fresh() || !i.Fresh() || f.promoting(i.Addr) || f.s.Under(i.Addr, f.primary) {
+				if !f.prim.Fresh() || !i.Fresh() || f.promoting(i.Addr) || f.s.ReplicatesFrom(i.Addr, f.primary) {
 					return "", false
 				}
 				extra := f.prim.State.Extra(i.State)

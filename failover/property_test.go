@@ -155,7 +155,7 @@ func TestAPlanIsSafeAndEnds(t *testing.T) {
 		}
 		for k := range b.c.Snapshot.Proxies {
 			b.c.Snapshot.Proxies[k].Epoch = drawn(t, "proxy epoch", uint64(routeEpoch), routeEpoch+1)
-			b.c.Snapshot.Proxies[k].LeaseOver = drawn(t, "lease over", false, false, true)
+			b.c.Snapshot.Proxies[k].LeaseExpired = drawn(t, "lease over", false, false, true)
 		}
 		for round := range 60 {
 			stages := Remaining(&b.c)
@@ -191,7 +191,7 @@ func (b *build) checkFirst(t *rapid.T, s Stage) {
 			continue
 		}
 		for _, p := range b.c.Snapshot.Proxies {
-			if !p.Holds(in.Epoch) {
+			if !p.Satisfies(in.Epoch) {
 				t.Fatalf("%s while the proxy of %s does not hold", s, p.Node)
 			}
 		}

@@ -23,16 +23,16 @@ func RouteTo(c *Case, writer topology.Addr) topology.Route {
 	}
 	return topology.Route{
 		Cluster: f.s.Cluster, Writer: writer, Mode: topology.Open, Readers: eligibleReaders(f, writer),
-		Known: topology.SortAddrs(known), At: f.s.Taken,
+		Instances: topology.SortAddrs(known), At: f.s.Taken,
 	}
 }
 
-// ReadThrough names the nodes whose proxies may still send reads to an instance. A node that has
-// not reported for the duration of its lease does not count: nobody can inform it.
-func ReadThrough(s *topology.Snapshot, a topology.Addr) []string {
+// NodesStillReading names the nodes whose proxies may still send reads to an instance. A node that
+// has not reported for the duration of its lease does not count: nobody can inform it.
+func NodesStillReading(s *topology.Snapshot, a topology.Addr) []string {
 	var nodes []string
 	for _, p := range s.Proxies {
-		if !p.LeaseOver && !p.Off() && (s.Route.Reads(a) || max(p.Epoch, p.Kept) < s.Route.Epoch) {
+		if !p.LeaseExpired && !p.RoutesNothing() && (s.Route.Reads(a) || max(p.Epoch, p.LastReadEpoch) < s.Route.Epoch) {
 			nodes = append(nodes, p.Node)
 		}
 	}
@@ -88,7 +88,7 @@ func mayRead(f *facts, i *topology.Instance, writer topology.Addr) bool {
 	case i.State == nil:
 		return serves
 	}
-	if !i.State.IsReplica() || !f.s.Under(i.Addr, writer) && !f.related(i.Addr) || isForeignPrimary(f, i) {
+	if !i.State.IsReplica() || !f.s.ReplicatesFrom(i.Addr, writer) && !f.related(i.Addr) || isForeignPrimary(f, i) {
 		return false
 	}
 	src := i.State.Source()

@@ -119,7 +119,7 @@ func regroupFails(p *planner) string {
 	from, to := p.s.Instance(p.in.From), p.s.Instance(p.in.To)
 	switch why := whyNotReady(p); {
 	case to.Fresh() && to.State.Writable():
-		return fmt.Sprintf("%s takes writes, which nobody has routed to it", p.in.To)
+		return fmt.Sprintf("%s accepts writes, but no route sends writes to it", p.in.To)
 	case from.Fresh() && mayAcknowledge(p.facts) < boundAcknowledgements(p.facts):
 		return fmt.Sprintf("too few replicas are left to acknowledge what %s writes", p.in.From)
 	case regroupOver(p) && why != "":
@@ -136,7 +136,7 @@ func gatherFollowers(p *planner) {
 		Why: fmt.Sprintf("enough replicas follow %s: writes to %s are paused", p.in.To, p.in.From)}
 	if len(unmoved) > 0 && regroupOver(p) {
 		hold.Why = fmt.Sprintf(
-			"%s could not be moved to %s in time and will be beside its promotion; writes to %s are held now",
+			"%s could not be moved to %s in time, and will be moved during its promotion; writes to %s are paused now",
 			topology.JoinAddrs(unmoved), p.in.To, p.in.From)
 		unmoved = nil
 	}
@@ -170,11 +170,11 @@ func moveSteps(p *planner, a topology.Addr) (stop, wait, move []Step) {
 	case src != nil:
 		return nil, []Step{waitStep(p, fmt.Sprintf("%s does not receive from %s yet", a, p.in.To))}, nil
 	case old == nil || p.leftAlone(r) || old.SQLError != "" || old.IO == topology.ThreadNo && old.IOError != "":
-		return nil, []Step{waitStep(p, fmt.Sprintf("%s is not as it was when it was chosen", a))}, nil
+		return nil, []Step{waitStep(p, fmt.Sprintf("%s has changed since it was chosen", a))}, nil
 	case old.IO != topology.ThreadNo || isUnsettled(p.facts, r):
 		stop = []Step{{
 			Do: StopReceiving, Target: a, Source: old.Addr, Wait: policy.Duration(acts[StopReceiving].Limit), Optional: true,
-			Why: fmt.Sprintf("%s is moved to %s, and acknowledges nothing that %s writes from now on", a, p.in.To, p.in.From),
+			Why: fmt.Sprintf("%s is moved to %s, and no longer acknowledges writes of %s", a, p.in.To, p.in.From),
 		}}
 	}
 	return stop, levelReplicas(p, r, to), move

@@ -71,7 +71,7 @@ func TestWhichReplicasAreMovedFirst(t *testing.T) {
 			st.Sources = append(st.Sources, topology.Source{Channel: "other", Addr: at("x")})
 		}), []topology.Addr{at("d")}},
 		{"none can be moved", primary("a").replica("b").replica("c").semiSync(1).downtime("c"), nil},
-		{"the time-out of the switchover is short", four().semiSync(1).policy(func(p *policy.Policy) { p.Switchover.Timeout = policy.Duration(3 * time.Second) }), nil},
+		{"the timeout of the switchover is short", four().semiSync(1).policy(func(p *policy.Policy) { p.Switchover.Timeout = policy.Duration(3 * time.Second) }), nil},
 		{"async", primary("a").replica("b").replica("c"), nil},
 		{"by position", primary("a").replica("b", stands(100, 100)).replica("c", stands(100, 100)).byPosition().semiSync(1), nil},
 	}
@@ -126,7 +126,7 @@ func TestMovedReplicasFollowTheFinalTarget(t *testing.T) {
 
 	b = more()
 	b.c.Snapshot.Route.Writer, b.c.Last = at("e"),
-		&Recovery{Intent: *b.c.Intent, Outcome: Succeeded, To: at("e"), Left: []topology.Addr{at("c")}}
+		&Recovery{Intent: *b.c.Intent, Outcome: Succeeded, To: at("e"), MissingReplicas: []topology.Addr{at("c")}}
 	b.c.Last.Intent.To, b.c.Intent = at("e"), nil
 	if f := newFacts(&b.c); !leftBehind(f, at("c"), at("b")) {
 		t.Error("one that the recovery left under its first target is taken for somebody's intention")
@@ -148,7 +148,7 @@ func TestTheRegroupingCanFail(t *testing.T) {
 		{"the target stops receiving", regrouping().stages(2).change("b", func(st *topology.State) { st.Sources[0].IO = topology.ThreadNo }),
 			"too few replicas are left", []string{"repoint b:3306 to a:3306, repoint c:3306 to a:3306", "roll back a:3306"}},
 		{"somebody opens the target", regrouping().stages(1).change("b", func(st *topology.State) { st.Sources, st.ReadOnly = nil, false }),
-			"b:3306 takes writes, which nobody has routed to it", append([]string{"set read only b:3306"},
+			"b:3306 accepts writes, but no route sends writes to it", append([]string{"set read only b:3306"},
 				"repoint c:3306 to a:3306", "roll back a:3306, repoint b:3306 to a:3306")},
 		{"the target falls behind", regrouping().stages(2).change("b", func(st *topology.State) { st.Sources[0].Lag = ptr(topology.Duration(time.Hour)) }).pass(half),
 			"b:3306 lags by 1h0m0s, more than", back},
@@ -202,7 +202,7 @@ func TestTheNextLeaderContinuesTheRegrouping(t *testing.T) {
 		t.Errorf("c:3306 was moved and did not start: the next is %s", got)
 	}
 	b = regrouping().stages(1)
-	b.c.Unsettled = []Unsettled{{Instance: at("c")}}
+	b.c.PendingStatements = []PendingStatement{{Instance: at("c")}}
 	if got := b.first().String(); got != "stop receiving c:3306" {
 		t.Errorf("c:3306 may yet be started: the next is %s", got)
 	}

@@ -27,7 +27,7 @@ type RejoinRequest struct {
 // Rejoining is a rejoin that is running or has failed, as far as this leader knows.
 type Rejoining struct {
 	Instance topology.Addr `json:"instance"`
-	Doing    string        `json:"doing"` // description of the current step
+	Activity string        `json:"doing"` // description of the current step
 	Since    time.Time     `json:"since"`
 	By       string        `json:"by,omitempty"`
 	Error    string        `json:"error,omitempty"` // why it failed; empty while it is running
@@ -72,13 +72,13 @@ func PlanRejoin(c *Case, r RejoinRequest) ([]Step, *Refusal) {
 	if f.unfinishedClone(i.Addr) != nil && !r.Clone {
 		return nil, &Refusal{
 			Rule: "clone", Subject: i.Addr, Sentence: describeUnfinishedClone(f, i.Addr),
-			Change: "clone it again with --clone, or, where you have restored them by hand, say so with --restored",
+			Change: "clone it again with --clone; if you restored the data yourself, use --restored",
 		}
 	}
 	if words := describeRowDifference(f, i.Addr); words != "" && !r.Clone {
 		return nil, &Refusal{
 			Rule: "incomplete", Subject: i.Addr, Sentence: words,
-			Change: "clone it with --clone, or, where you know that nothing is missing, say so with --restored",
+			Change: "clone it with --clone; if you know that nothing is missing, use --restored",
 		}
 	}
 	if f.positions {
@@ -102,26 +102,26 @@ func PlanRejoin(c *Case, r RejoinRequest) ([]Step, *Refusal) {
 	case r.Clone:
 		if why := whyClone(f, i); why == "" {
 			return refuse("contained", "rejoin it without --clone",
-				"%s holds nothing that primary %s lacks, is not empty and replicates as it can: it need not be cloned",
+				"%s has no transactions that primary %s lacks, is not empty and can replicate: it needs no clone",
 				i.Addr, f.primary)
 		}
 		if why := whyNoClone(f, i); why != "" {
-			return refuse("clone_command", "set the policy's clone.command, or restore a backup by hand", "%s", why)
+			return refuse("clone_command", replaceAllData(f, i), "%s", why)
 		}
 		return append(steps, cloneStep(f, i)), nil
 	case extra.Empty() && !f.prim.State.Covers(i.State):
-		return refuse("divergent", "clone it", "%s holds transactions of primary %s that %s lacks itself", i.Addr,
+		return refuse("divergent", replaceAllData(f, i), "%s has transactions of primary %s that %s lacks", i.Addr,
 			f.primary, f.primary)
 	case extra.Empty():
 		return []Step{repoint}, nil
 	case !r.Discard:
-		return refuse("divergent", "take them back with --discard, or copy all data anew with --clone",
-			"%s holds %s that primary %s lacks: %s; %s",
+		return refuse("divergent", "revert them with --discard; if that is refused, "+replaceAllData(f, i),
+			"%s has %s that primary %s lacks: %s; %s",
 			i.Addr, count(extra.Count()), f.primary, clip(extra), describeSavedTransactions(f, i, extra))
 	}
 	return append(steps, Step{
 		Do: Discard, Target: i.Addr, Until: f.whole(i, extra), Wait: policy.Duration(acts[Discard].Limit),
-		Why: fmt.Sprintf("%s holds %s that primary %s lacks, and they are taken back: %s", i.Addr, count(extra.Count()),
+		Why: fmt.Sprintf("%s has %s that primary %s lacks, and Remora reverts them: %s", i.Addr, count(extra.Count()),
 			f.primary, clip(extra)),
 	}), nil
 }
@@ -153,7 +153,7 @@ func FailsAgain(c *Case, r RejoinRequest) *Refusal {
 		Rule: "sql_error", Subject: i.Addr,
 		Sentence: fmt.Sprintf("replication of %s is stopped by %s%s", i.Addr, stop, colon(src.SQLError)),
 		Change: fmt.Sprintf(
-			"copy all data anew: remora rejoin %s %s --clone. If you have corrected the cause, say so with --restored",
+			"replace all data: remora rejoin %s %s --clone. If you have corrected the cause, use --restored",
 			f.s.Cluster, i.Addr),
 	}
 }
@@ -165,7 +165,7 @@ func planRejoinByPosition(f *facts, i *topology.Instance, r RejoinRequest) ([]St
 	if r.Discard || r.Clone {
 		return nil, &Refusal{Rule: "position", Subject: i.Addr, Change: change,
 			Sentence: fmt.Sprintf(
-				"%s does not use GTID positioning: what it holds cannot be compared with primary %s, and where it would go on after a clone is not known",
+				"%s does not use GTID positioning: its data cannot be compared with primary %s, and its position after a clone would be unknown",
 				i.Addr, f.primary)}
 	}
 	step, why := joinAtAnchor(f, i)
@@ -175,7 +175,7 @@ func planRejoinByPosition(f *facts, i *topology.Instance, r RejoinRequest) ([]St
 			Sentence: fmt.Sprintf("%s cannot follow primary %s: %s", i.Addr, f.primary, why), Change: change}
 	case step.Do == "":
 		step = Step{Do: StartReplica, Target: i.Addr, Source: i.State.Source().Addr, SemiSync: replicaSemiSync(f, i),
-			Why: fmt.Sprintf("%s goes on where it stands", i.Addr)}
+			Why: fmt.Sprintf("%s continues at its current position", i.Addr)}
 	}
 	step.Optional = false
 	return []Step{step}, nil
@@ -183,17 +183,25 @@ func planRejoinByPosition(f *facts, i *topology.Instance, r RejoinRequest) ([]St
 
 // mayRejoin returns the refusals that apply to every method of a rejoin.
 func mayRejoin(f *facts, i *topology.Instance, r RejoinRequest) *Refusal {
+	if f.c.Observed {
+		no := observed(f)
+		return &no
+	}
+	return mayRejoinManaged(f, i, r)
+}
+
+func mayRejoinManaged(f *facts, i *topology.Instance, r RejoinRequest) *Refusal {
 	no := func(rule, change, format string, args ...any) *Refusal {
 		return &Refusal{Rule: rule, Subject: r.Instance, Sentence: fmt.Sprintf(format, args...), Change: change}
 	}
 	switch {
 	case r.ways() > 1:
-		return no("request", "ask for one of them", "to discard, to clone, and to trust what was restored are different ways")
+		return no("request", "use one of them", "--discard, --clone and --restored cannot be combined")
 	case f.c.Intent != nil:
 		return no("open_intent", "wait until it has ended", "%s %s from %s to %s is open", f.c.Intent.Kind, f.c.Intent.ID,
 			f.c.Intent.From, f.c.Intent.To)
 	case i == nil:
-		return no("target", "name one that `remora topology` lists", "%s is no instance of cluster %s",
+		return no("target", "name one that `remora topology` lists", "%s is not an instance of cluster %s",
 			r.Instance, f.s.Cluster)
 	case i.Addr == f.primary:
 		return no("target", "switch over first", "%s is the primary", i.Addr)
@@ -201,24 +209,24 @@ func mayRejoin(f *facts, i *topology.Instance, r RejoinRequest) *Refusal {
 		return no("primary", "wait until it can be read",
 			"primary %s cannot be read (%s), so nothing can be compared with it", f.primary, primaryReach(f))
 	case !i.Fresh() && replacedView(i) != nil:
-		return no("replaced", "let that server replicate from the primary, if it is to take the place of the instance",
+		return no("replaced", "let that server replicate from the primary, if it should replace the instance",
 			"another server answers at %s: %s", i.Addr, replacedView(i).Error)
 	case !i.Fresh():
 		return no("stale", "start it, and wait until it can be read", "%s cannot be read (%s)", i.Addr, i.Reach)
-	case i.State.Member != "":
-		return no("member", "use the tools of that cluster", "%s is managed by %s", i.Addr, i.State.Member)
+	case i.State.ManagedBy != "":
+		return no("member", "use the tools of that cluster", "%s is managed by %s", i.Addr, i.State.ManagedBy)
 	case i.State.MultiSource():
-		return no("channels", "leave it one of them, or set it up by hand",
-			"%s replicates from several sources (%s), and such a replica is left alone", i.Addr, channelsOf(i.State))
+		return no("channels", "keep only one of them, or configure it yourself",
+			"%s replicates from several sources (%s), and Remora does not change such a replica", i.Addr, channelsOf(i.State))
 	case rejoining(f, i.Addr) != nil:
-		return no("busy", "wait until that has ended", "%s: %s since %s", i.Addr, rejoining(f, i.Addr).Doing,
+		return no("busy", "wait until that has ended", "%s: %s since %s", i.Addr, rejoining(f, i.Addr).Activity,
 			f.ago(rejoining(f, i.Addr).Since))
 	case i.State.Flavor != f.prim.State.Flavor:
 		return no("version", "use a server of the same kind", "%s is %s and primary %s is %s", i.Addr, i.State.Flavor,
 			f.primary, f.prim.State.Flavor)
 	case !closed(i.State):
 		return no("writable", "SET GLOBAL read_only=1 on it, on MySQL super_read_only=1",
-			"%s takes writes, if only of some accounts", i.Addr)
+			"%s accepts writes of some accounts", i.Addr)
 	}
 	if nodes := proxiesStillWritingTo(f, i); len(nodes) > 0 {
 		return no("left_behind", closeProxiesAdvice(nodes), "%s, and as a replica %s would acknowledge them alone",
@@ -248,7 +256,7 @@ func whyClone(f *facts, i *topology.Instance) string {
 	case describeRowDifference(f, i.Addr) != "":
 		return describeRowDifference(f, i.Addr)
 	case !extra.Empty():
-		return fmt.Sprintf("%s holds %s that primary %s lacks", i.Addr, count(extra.Count()), f.primary)
+		return fmt.Sprintf("%s has %s that primary %s lacks", i.Addr, count(extra.Count()), f.primary)
 	case i.State.Executed.Empty():
 		return fmt.Sprintf("%s is empty", i.Addr)
 	case src != nil && len(stoppedBy(src)) > 0 && remedyOf(stoppedBy(src)) <= awaitIt:
@@ -263,6 +271,14 @@ func whyClone(f *facts, i *topology.Instance) string {
 func whyNoClone(f *facts, i *topology.Instance) string {
 	return when(f.p.Clone.Command == "" && i.State.Flavor == "mariadb",
 		"MariaDB cannot clone itself, and the policy of cluster %s has no clone.command", f.s.Cluster)
+}
+
+// replaceAllData says how an instance gets the data of the primary if nothing else is possible.
+func replaceAllData(f *facts, i *topology.Instance) string {
+	if whyNoClone(f, i) == "" {
+		return "replace all data with --clone"
+	}
+	return "replace all data with a backup of the primary, or set the policy's clone.command and use --clone"
 }
 
 func cloneStep(f *facts, i *topology.Instance) Step {
@@ -307,7 +323,7 @@ func rejoining(f *facts, a topology.Addr) *Rejoining {
 // left alone.
 func autoClone(f *facts, i *topology.Instance) (Step, bool) {
 	extra := extraTransactions(f, i)
-	needed := f.unfinishedClone(i.Addr) != nil || !extra.Empty() && !f.s.Under(i.Addr, f.primary)
+	needed := f.unfinishedClone(i.Addr) != nil || !extra.Empty() && !f.s.ReplicatesFrom(i.Addr, f.primary)
 	leaves := i.State.IsReplica() && f.s.Instance(f.s.SourceOf(i.Addr)) == nil
 	wanted := f.p.Rejoin == policy.RejoinClone && !f.positions && needed && !leaves && closed(i.State) &&
 		f.downtime(i.Addr) == nil && len(f.replicasOf(i.Addr)) == 0 && isSaved(f, i.Addr, extra)

@@ -23,7 +23,7 @@ func TestPlanRejoin(t *testing.T) {
 	}{
 		{"contained", primary("b").replica("c").orphan("a"), "a", plain, "repoint a:3306 to b:3306"},
 		{"contained, under any policy", primary("b").replica("c").orphan("a").policy(func(p *policy.Policy) { p.Rejoin = policy.RejoinManual }), "a", plain, "repoint a:3306 to b:3306"},
-		{"diverged", saved(), "a", plain, "refused divergent: a:3306 holds 5 transactions that primary b:3306 lacks: 0-1-(101..105); they are saved as SQL"},
+		{"diverged", saved(), "a", plain, "refused divergent: a:3306 has 5 transactions that primary b:3306 lacks: 0-1-(101..105); they are saved as SQL"},
 		{"extra transactions are discarded", saved(), "a", discard, "discard a:3306"},
 		{"extra transactions are saved before they are discarded", diverged(), "a", discard, "save extra a:3306, discard a:3306"},
 		{"extra transactions are saved even if the policy saves none", diverged().repair(func(r *policy.Repair) { r.SaveExtra = false }), "a", discard, "save extra a:3306, discard a:3306"},
@@ -38,7 +38,7 @@ func TestPlanRejoin(t *testing.T) {
 		{"a healthy replica is not cloned", primary("b").replica("c").replica("d"), "d", clone, "refused contained"},
 		{"a replica with a temporary error is not cloned", primary("b").replica("c").replica("d", failedBy(2013, 0)), "d", clone, "refused contained"},
 		{"the primary", diverged(), "b", clone, "refused target: b:3306 is the primary"},
-		{"an unknown server", diverged(), "x", clone, "refused target: x:3306 is no instance"},
+		{"an unknown server", diverged(), "x", clone, "refused target: x:3306 is not an instance"},
 		{"a writable server", saved().change("a", func(st *topology.State) { st.ReadOnly = false }), "a", discard, "refused writable"},
 		{"a server that cannot be read", saved().kill("a"), "a", discard, "refused stale"},
 		{"the primary is dead", saved().kill("b"), "a", discard, "refused primary"},
@@ -74,8 +74,23 @@ func TestMariaDBIsNotClonedWithoutACommand(t *testing.T) {
 	}
 }
 
+// No advice leads to a request that is refused.
+func TestTheAdviceForADivergedServerIsPossible(t *testing.T) {
+	b := primary("b", has("0-1-100", "0-1-100")).replica("c").orphan("a", has("0-1-105", "0-1-105"))
+	for _, r := range []RejoinRequest{{Instance: at("a")}, {Instance: at("a"), Clone: true}} {
+		if _, no := PlanRejoin(&b.c, r); no == nil || !strings.Contains(no.Change, "a backup of the primary") {
+			t.Errorf("MariaDB without clone.command: %+v", no)
+		}
+	}
+	b.c.Policy.Clone.Command = "copy"
+	if _, no := PlanRejoin(&b.c, RejoinRequest{Instance: at("a")}); no == nil ||
+		no.Change != "revert them with --discard; if that is refused, replace all data with --clone" {
+		t.Errorf("with clone.command: %+v", no)
+	}
+}
+
 func (b *build) rejoins(name, err string) *build {
-	b.c.Rejoins = append(b.c.Rejoins, Rejoining{Instance: at(name), Doing: "clone", Since: noon.Add(-1e9), Error: err})
+	b.c.Rejoins = append(b.c.Rejoins, Rejoining{Instance: at(name), Activity: "clone", Since: noon.Add(-1e9), Error: err})
 	return b
 }
 
@@ -189,8 +204,8 @@ func TestAFailedDonorIsNotUsedAgain(t *testing.T) {
 	if got := donor(); got != at("b") {
 		t.Errorf("the donor is %s", got)
 	}
-	b.c.Tries = []Try{{Step: Step{Do: Clone, Target: at("c"), Source: at("b")}.String(), At: at("c"), Count: 1,
-		First: noon, Last: noon, Error: "no plugin"}}
+	b.c.RepairAttempts = []RepairAttempt{{Step: Step{Do: Clone, Target: at("c"), Source: at("b")}.String(), At: at("c"),
+		Count: 1, First: noon, Last: noon, Error: "no plugin"}}
 	if got := donor(); got != at("a") {
 		t.Errorf("after it failed the donor is %s", got)
 	}
@@ -222,7 +237,7 @@ func TestReadsAreWithdrawnBeforeAClone(t *testing.T) {
 	b := primary("a").replica("b").serving("b")
 	through := func(want ...string) {
 		t.Helper()
-		if got := ReadThrough(&b.c.Snapshot, at("b")); !slices.Equal(got, want) {
+		if got := NodesStillReading(&b.c.Snapshot, at("b")); !slices.Equal(got, want) {
 			t.Errorf("reads go through %v, want %v", got, want)
 		}
 	}
@@ -230,7 +245,7 @@ func TestReadsAreWithdrawnBeforeAClone(t *testing.T) {
 	b.c.Snapshot.Route.Readers = nil
 	b.c.Snapshot.Route.Epoch++
 	b.c.Snapshot.Proxies[0].Epoch++
-	b.c.Snapshot.Proxies[1].LeaseOver = true
+	b.c.Snapshot.Proxies[1].LeaseExpired = true
 	through("s3")
 }
 

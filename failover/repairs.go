@@ -13,11 +13,18 @@ import (
 // while an intent is open. Repairs set every instance except the routed writer read-only, and let
 // it replicate from the writer if its transactions permit that. They never delete transactions that
 // the writer lacks, and never make another instance writable. Repairs that have failed too often
-// are missing. [Due] says whether a repair may run now.
+// are missing. In an observed cluster there are none. In a paused one, Remora only sets an instance
+// read-only that accepts writes next to the primary. [Due] says whether a repair may run now.
 func Repairs(c *Case) []Step { return allowedRepairs(newFacts(c)) }
 
 func allowedRepairs(f *facts) []Step {
-	return slices.DeleteFunc(wantedRepairs(f), func(s Step) bool { return !s.untiring() && isExhausted(f, s) })
+	if f.c.Observed {
+		return nil
+	}
+	paused := inactive(f) != nil
+	return slices.DeleteFunc(wantedRepairs(f), func(s Step) bool {
+		return !s.untiring() && isExhausted(f, s) || paused && !fences(f, s)
+	})
 }
 
 // wantedRepairs returns all repairs that the policy allows, also those that have failed too often.
@@ -33,7 +40,7 @@ func wantedRepairs(f *facts) []Step {
 	}
 	for _, i := range f.members() {
 		// The instance may be joining the replication group of the primary.
-		if !i.Fresh() || i.State.Member != "" || member(f.prim) != "" && !i.State.IsReplica() {
+		if !i.Fresh() || i.State.ManagedBy != "" || member(f.prim) != "" && !i.State.IsReplica() {
 			continue
 		}
 		switch {
@@ -78,7 +85,7 @@ func wantedRepairs(f *facts) []Step {
 // prevent this, because there must be one writer.
 func closeStranger(f *facts, i *topology.Instance) (Step, bool) {
 	return Step{Do: SetReadOnly, Target: i.Addr,
-			Why: fmt.Sprintf("%s takes writes and is not the writer, %s is", i.Addr, f.primary)},
+			Why: fmt.Sprintf("%s accepts writes, but %s is the primary", i.Addr, f.primary)},
 		!i.State.IsReplica() || f.p.Repair.WritableReplica && !isForeignPrimary(f, i)
 }
 
@@ -86,12 +93,12 @@ func closeStranger(f *facts, i *topology.Instance) (Step, bool) {
 // accounts write. This is necessary before a rejoin that discards or compares transactions: later
 // writes would be overwritten unnoticed.
 func closeFirmly(f *facts, i *topology.Instance) (Step, bool) {
-	if closed(i.State) || f.downtime(i.Addr) != nil || f.s.Under(i.Addr, f.primary) ||
+	if closed(i.State) || f.downtime(i.Addr) != nil || f.s.ReplicatesFrom(i.Addr, f.primary) ||
 		i.State.IsReplica() && extraTransactions(f, i).Empty() {
 		return Step{}, false
 	}
 	step, wanted := closeStranger(f, i)
-	step.Why = fmt.Sprintf("%s is to rejoin, and with read_only alone some accounts may write there", i.Addr)
+	step.Why = fmt.Sprintf("%s will rejoin, and with read_only alone some accounts may write there", i.Addr)
 	return step, wanted
 }
 
@@ -134,14 +141,16 @@ func sourceFor(f *facts, i *topology.Instance) (source topology.Addr, why string
 		return "", ""
 	}
 	if !i.State.IsReplica() {
-		return f.primary, when(f.p.Rejoin != policy.RejoinManual, "%s has no source, and primary %s has all that it has",
+		return f.primary, when(f.p.Rejoin != policy.RejoinManual,
+			"%s has no source, and primary %s has all of its transactions",
 			i.Addr, f.primary)
 	}
 	source = f.s.SourceOf(i.Addr)
 	known := f.s.Instance(source)
 	switch src := f.s.ChannelTo(i, f.primary); {
-	case src != nil && src.Untried && src.SQL == topology.ThreadNo && src.SQLError == "":
-		return f.primary, fmt.Sprintf("%s was pointed at primary %s and never started: a repoint was cut short",
+	case src != nil && src.NeverConnected && src.SQL == topology.ThreadNo && src.SQLError == "":
+		return f.primary, fmt.Sprintf("%s was configured to replicate from primary %s and never started: "+
+			"a repoint was interrupted",
 			i.Addr, f.primary)
 	case known == nil || source == f.primary:
 		return "", "" // an operator has configured a source outside of the cluster
@@ -157,14 +166,14 @@ func sourceFor(f *facts, i *topology.Instance) (source topology.Addr, why string
 // transactions and can apply what the primary writes.
 func canFollowPrimary(f *facts, i *topology.Instance) bool {
 	return f.covers(f.prim.State, i.State) && !refusesRows(f.prim.State, i.State) &&
-		(rowsMayDiffer(f, i.Addr, f.primary) == nil || f.s.Under(i.Addr, f.primary))
+		(rowsMayDiffer(f, i.Addr, f.primary) == nil || f.s.ReplicatesFrom(i.Addr, f.primary))
 }
 
 // wrongSource says what is wrong with the source of a replica. It is empty if the replica
 // replicates from the primary, directly or through a chain that an operator has configured.
 func wrongSource(f *facts, i, source *topology.Instance) string {
 	switch {
-	case !f.s.Under(i.Addr, f.primary) && !(source.Fresh() && source.State.IsReplica()):
+	case !f.s.ReplicatesFrom(i.Addr, f.primary) && !(source.Fresh() && source.State.IsReplica()):
 		return fmt.Sprintf("%s, which does not follow primary %s", source.Addr, f.primary)
 	case leftBehind(f, i.Addr, source.Addr):
 		return describeFormerSource(f, source.Addr)
@@ -177,7 +186,7 @@ func wrongSource(f *facts, i, source *topology.Instance) string {
 // intended.
 func leftBehind(f *facts, replica, source topology.Addr) bool {
 	last := f.c.Last
-	if last == nil || last.To != f.primary || source == f.primary || !slices.Contains(last.Left, replica) {
+	if last == nil || last.To != f.primary || source == f.primary || !slices.Contains(last.MissingReplicas, replica) {
 		return false
 	}
 	return source == last.Intent.From || source == last.Intent.To || slices.Contains(last.Intent.Replicas, source)

@@ -32,11 +32,11 @@ func wrongHeartbeat(f *facts, r *topology.Instance) string {
 	case !r.Fresh() || member(r) != "":
 	case src.Heartbeat.D() >= want.D()+time.Millisecond: // the precision of the servers
 		return fmt.Sprintf(
-			"replica %s has a heartbeat period of %s, the policy asks for %s: a frozen primary is seen that much later", r.Addr,
+			"replica %s has a heartbeat period of %s, the policy requires %s: Remora notices a frozen primary later", r.Addr,
 			src.Heartbeat, want)
 	case src.Heartbeat == 0 && r.State.Flavor == "mariadb":
 		return fmt.Sprintf(
-			"replica %s gets no heartbeats, the policy asks for one every %s: a frozen primary is not seen before its IO thread gives it up",
+			"replica %s receives no heartbeats, the policy requires one every %s: Remora notices a frozen primary only when the IO thread times out",
 			r.Addr, want)
 	}
 	return ""

@@ -15,7 +15,7 @@ func TestRepairsOfHeartbeats(t *testing.T) {
 	source := with(func(st *topology.State) {
 		st.ReadOnly = false
 		st.SemiSync = topology.SemiSync{SourceEnabled: true, SourceActive: true, Timeout: topology.Forever, WaitCount: 1,
-			WaitPoint: "AFTER_SYNC", WaitsAlone: true, Clients: 2}
+			WaitPoint: "AFTER_SYNC", WaitsWithoutReplicas: true, Clients: 2}
 	})
 	mysql := with(func(st *topology.State) { st.Flavor = "mysql" })
 	delayed := with(func(st *topology.State) { st.Sources[0].Delay = topology.Duration(time.Hour) })

@@ -15,7 +15,7 @@ func TestReplicasLeftByARecoveryAreMoved(t *testing.T) {
 	ended := func(outcome Outcome, from, to, primary string, left ...topology.Addr) *Recovery {
 		return &Recovery{Intent: Intent{ID: "main-9", Kind: KindSwitchover, From: at(from), To: at(to),
 			Replicas: []topology.Addr{at("c")}},
-			Outcome: outcome, To: at(primary), Ended: noon.Add(-time.Hour), Left: left}
+			Outcome: outcome, To: at(primary), Ended: noon.Add(-time.Hour), MissingReplicas: left}
 	}
 	tests := []struct {
 		name string
@@ -57,7 +57,7 @@ func TestLeftReplicas(t *testing.T) {
 	b := primary("b").replica("a").replica("c", under("a")).replica("d").replica("e", gone())
 	b.c.Intent = &Intent{ID: "main-9", Kind: KindFailover, From: at("a"), To: at("b"),
 		Replicas: []topology.Addr{at("b"), at("c"), at("d"), at("e")}}
-	if got := Left(&b.c, at("b")); !slices.Equal(got, []topology.Addr{at("c"), at("e")}) {
+	if got := MissingReplicas(&b.c, at("b")); !slices.Equal(got, []topology.Addr{at("c"), at("e")}) {
 		t.Errorf("left: %v", got)
 	}
 }
@@ -92,16 +92,21 @@ func (b *build) since(ago time.Duration) *build {
 
 // The replication threads of a slow server may start only after the end of the recovery.
 func TestAnOldPrimaryThatARecoveryLeftStoppedIsStarted(t *testing.T) {
+	unreachable := failedBy(2003, -1) // the old primary was dead for a while before the recovery
 	for _, tt := range []struct {
+		code    Code
+		state   option
 		stopped time.Duration // before now
 		want    string
 	}{
-		{time.Minute, "start replica a:3306"},
-		{30 * time.Second, ""}, // not stopped by the recovery
-		{time.Hour, ""},
+		{"ReplicationStopped", threads(topology.ThreadNo, topology.ThreadYes), time.Minute, "start replica a:3306"},
+		{"ReplicationStopped", threads(topology.ThreadNo, topology.ThreadYes), 30 * time.Second, ""}, // not by the recovery
+		{"ReplicationStopped", threads(topology.ThreadNo, topology.ThreadYes), time.Hour, ""},
+		{"ReplicationBroken", unreachable, time.Minute, "start replica a:3306"},
+		{"ReplicationBroken", unreachable, 30 * time.Second, ""},
 	} {
-		b := primary("b").replica("a", threads(topology.ThreadNo, topology.ThreadYes)).replica("c").
-			noticed("ReplicationStopped", "a", tt.stopped).last(&Recovery{
+		b := primary("b").replica("a", tt.state).replica("c").
+			noticed(tt.code, "a", tt.stopped).last(&Recovery{
 			Intent: Intent{ID: "main-9", Kind: KindSwitchover, From: at("a"), To: at("b"),
 				Replicas: []topology.Addr{at("b"), at("c")}, At: noon.Add(-61 * time.Second)},
 			Outcome: Succeeded, To: at("b"), Ended: noon.Add(-time.Minute),

@@ -47,23 +47,22 @@ func whyNotRestart(f *facts, i *topology.Instance, src *topology.Source) string 
 	case f.downtime(i.Addr) != nil:
 		return describeDowntime(f, i.Addr)
 	case i.State.MultiSource():
-		return "it replicates from several sources, and such a replica is left alone"
+		return "it replicates from several sources, and Remora does not change such a replica"
 	case needsRepairByHand(f, i, stops):
 		return "it would stop again, or hide that the data differ"
 	case byAHand(src) && stoppedByRecovery(f, i):
 		return whyNotFollow(f, i, source)
 	case byAHand(src) && f.p.Repair.Stopped != policy.StoppedStart:
 		return "somebody stopped it, and the policy's repair.stopped is leave"
-	case byAHand(src) && max(lastsFor(f, "ReplicationStopped", i.Addr),
-		lastsFor(f, "ReplicationBroken", i.Addr)) < f.p.Repair.Grace.D():
-		return fmt.Sprintf("somebody stopped it; it is started when that has lasted for %s", f.p.Repair.Grace)
+	case byAHand(src) && stoppedFor(f, i) < f.p.Repair.Grace.D():
+		return fmt.Sprintf("somebody stopped it; Remora starts it after %s", f.p.Repair.Grace)
 	case len(stops) > 0 && !f.p.Repair.BrokenReplication:
 		return "the policy's repair.broken_replication is off"
 	case f.positions && remedyOf(stops) == refetchIt:
-		return "without GTID it is not pointed anew"
+		return "without GTID Remora does not repoint it"
 	case mayHaveOwnWrites(f, i):
 		return fmt.Sprintf(
-			"it was the primary, and whether its own binary log goes on after %s of it, where %s took over, is not known: without GTID it is not started",
+			"it was the primary, and its binary log may continue after %s, where %s took over: without GTID Remora does not start it",
 			lastAnchor(f).Anchor.Source, f.primary)
 	case !f.positions && !src.GTID:
 		return "it does not use GTID positioning"
@@ -75,7 +74,7 @@ func whyNotRestart(f *facts, i *topology.Instance, src *topology.Source) string 
 // if it can.
 func whyNotFollow(f *facts, i, source *topology.Instance) string {
 	switch {
-	case !f.s.Under(i.Addr, f.primary):
+	case !f.s.ReplicatesFrom(i.Addr, f.primary):
 		return fmt.Sprintf("its source does not lead to primary %s", f.primary)
 	case !source.Fresh():
 		return fmt.Sprintf("its source %s cannot be read", i.State.Source().Addr)
@@ -92,8 +91,14 @@ func stoppedByRecovery(f *facts, i *topology.Instance) bool {
 	if last == nil || f.positions || last.To != f.primary || !touched(&last.Intent) {
 		return false
 	}
-	since := f.s.Taken.Add(-lastsFor(f, "ReplicationStopped", i.Addr))
+	since := f.s.Taken.Add(-stoppedFor(f, i))
 	return since.Before(f.s.Taken) && !since.Before(last.Intent.At) && !since.After(lastRecoveryEnd(f).Add(settleTime))
+}
+
+// stoppedFor returns how long replication has been stopped. If the old primary was dead for a
+// while, the receiver has an error, although the recovery stopped it.
+func stoppedFor(f *facts, i *topology.Instance) time.Duration {
+	return max(lastsFor(f, "ReplicationStopped", i.Addr), lastsFor(f, "ReplicationBroken", i.Addr))
 }
 
 // settleTime is how long the last optional steps may continue after the end of a recovery.
@@ -128,21 +133,34 @@ func openPrimary(f *facts) (Step, bool) {
 	step := Step{
 		Do: SetWritable, Target: f.primary,
 		Why: fmt.Sprintf(
-			"%s is the routed writer at epoch %d and read-only, no other takes writes, and no replica has anything that it lacks",
+			"%s is the routed writer at epoch %d and read-only, no other instance accepts writes, and no replica has transactions that it lacks",
 			f.primary, f.s.Route.Epoch),
 	}
 	if f.p.Durability == policy.SemiSync {
 		step.SemiSync = sourceSemiSync(f, f.waitCount(f.prim))
 	} else if started := f.prim.ReadAt.Add(-st.Uptime.D()); started.After(f.s.Route.Began()) {
-		step.Why += "; it has restarted: what it told clients of and had not synced to its disk, if its machine went " +
-			"down, cannot be known"
+		step.Why += "; it has restarted: if its host had failed, it may have lost acknowledged transactions that were not " +
+			"synced to disk"
 	}
 	return step, true
 }
 
-// whyNotOpen says why a read-only writer stays read-only; empty if it becomes writable. All other
-// instances must be known to be read-only, and must have nothing that the writer may have lost.
+// whyNotOpen says why a read-only writer stays read-only; empty if it becomes writable. A pause
+// comes last, because its end does not remove the other reasons.
 func whyNotOpen(f *facts) string {
+	r := inactive(f)
+	if r != nil && f.c.Observed {
+		return r.Sentence
+	}
+	if why := whyLeftReadOnly(f); why != "" || r == nil {
+		return why
+	}
+	return r.Sentence
+}
+
+// whyLeftReadOnly is whyNotOpen without a pause. All other instances must be known to be read-only,
+// and must have nothing that the writer may have lost.
+func whyLeftReadOnly(f *facts) string {
 	hand := closedByHand(f)
 	switch rules := f.p.Repair.ReadOnlyPrimary; {
 	case rules == policy.ReadOnlyLeave:
@@ -161,11 +179,12 @@ func whyNotOpen(f *facts) string {
 		switch {
 		case i.Addr == f.primary:
 		case i.Reach == topology.Down && i.State != nil:
-			// It cannot be read now. Its last reading may still show more transactions than the primary has.
+			// It cannot be read now. Its last reading may still show more transactions than the primary
+			// has.
 		case !i.Fresh():
-			return fmt.Sprintf("%s cannot be read (%s), and might take writes", i.Addr, i.Reach)
+			return fmt.Sprintf("%s cannot be read (%s), and might accept writes", i.Addr, i.Reach)
 		case i.State.Writable():
-			return fmt.Sprintf("%s takes writes", i.Addr)
+			return fmt.Sprintf("%s accepts writes", i.Addr)
 		}
 		if i.Addr == f.primary || i.State == nil {
 			continue
@@ -202,7 +221,7 @@ func wroteOn(f *facts, i *topology.Instance, extra gtid.Set) gtid.Set {
 		return gtid.Set{}
 	}
 	known := savedBetween(f, i.Addr, localTime(f, f.s.Route.Began()), lastServed(f))
-	return keepOrigin(extra, i.State).After(keepOrigin(known, i.State))
+	return keepOrigin(extra, i.State).NewerThan(keepOrigin(known, i.State))
 }
 
 // lastServed is when the writer was last known to be in service. What it lacked then it has not
@@ -213,7 +232,7 @@ func lastServed(f *facts) time.Time {
 	if r := f.c.Last; r != nil && r.To == f.primary && r.Outcome == Succeeded {
 		last = localTime(f, r.Routed)
 	}
-	if w := f.c.Watch; w.Writer == f.primary && w.Open.After(last) {
+	if w := f.c.ObservedWriter; w.Writer == f.primary && w.Open.After(last) {
 		last = w.Open
 	}
 	return last
@@ -227,7 +246,7 @@ const unwatched = 10 * time.Minute
 // closedByHand says why somebody may have set the writer read-only; empty if its configuration did
 // so at a restart, and it has not been writable since.
 func closedByHand(f *facts) string {
-	restart, w := f.prim.ReadAt.Add(-f.prim.State.Uptime.D()), f.c.Watch
+	restart, w := f.prim.ReadAt.Add(-f.prim.State.Uptime.D()), f.c.ObservedWriter
 	routed := localTime(f, f.s.Route.Began())
 	last := f.c.Last
 	if last != nil && last.Outcome == RolledBack && last.To == f.primary && localTime(f, last.Ended).After(routed) {
@@ -237,11 +256,12 @@ func closedByHand(f *facts) string {
 	case closedLate(f):
 		return ""
 	case !restart.After(routed):
-		return fmt.Sprintf("it has not restarted since it was routed %s, so somebody closed it", f.ago(routed))
+		return fmt.Sprintf("it has not restarted since it was routed %s, so somebody set it read-only", f.ago(routed))
 	case w.Writer == f.primary && w.Open.After(restart):
-		return fmt.Sprintf("it took writes after its restart %s, so somebody closed it", f.ago(restart))
+		return fmt.Sprintf("it accepted writes after its restart %s, so somebody set it read-only", f.ago(restart))
 	case restart.Before(w.Since.Add(-unwatched)):
-		return fmt.Sprintf("it restarted %s, long before this leader's term began, and somebody may have closed it since",
+		return fmt.Sprintf("it restarted %s, long before this leader's term began, "+
+			"and somebody may have set it read-only since",
 			f.ago(restart))
 	}
 	return ""
@@ -254,7 +274,7 @@ const lateFor = time.Minute
 // closedLate says that the writer became read-only just after a rollback, probably by a delayed
 // statement of that recovery. The leader may not have read it in between.
 func closedLate(f *facts) bool {
-	last, w := f.c.Last, f.c.Watch
+	last, w := f.c.Last, f.c.ObservedWriter
 	if last == nil || last.Outcome != RolledBack || last.To != f.primary {
 		return false
 	}
@@ -279,7 +299,7 @@ func breakRing(f *facts) (Step, bool) {
 	return Step{
 		Do: Detach, Target: f.primary,
 		Why: fmt.Sprintf(
-			"primary %s replicates from its own replica %s: what is written there by mistake would come to the primary",
+			"primary %s replicates from its own replica %s: the primary would receive what is written there by mistake",
 			f.primary, co.Addr),
 	}, true
 }

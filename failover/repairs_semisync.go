@@ -14,8 +14,9 @@ func semiSyncRepairs(f *facts) []Step {
 		return unblockAppliers(f)
 	}
 	if have := unacknowledged(f); len(have) > 0 {
-		return []Step{{Do: FreeCommits, Target: f.primary,
-			Why: fmt.Sprintf("commits on primary %s wait for acknowledgements, and they are on %s already", f.primary,
+		return []Step{{Do: ReleaseCommits, Target: f.primary,
+			Why: fmt.Sprintf("commits on primary %s wait for acknowledgements, and the transactions are already on %s",
+				f.primary,
 				topology.JoinAddrs(have))}}
 	}
 	if !f.p.SemiSync.Manage || !f.prim.Fresh() || !f.prim.State.Writable() || f.prim.State.IsReplica() ||
@@ -45,7 +46,7 @@ func unblockAppliers(f *facts) []Step {
 		plan := replicaSemiSync(f, r)
 		if r.Fresh() && plan.Unmet(r.State) != "" && r.State.SemiSync.Waiting > 0 && f.downtime(r.Addr) == nil {
 			return []Step{{Do: SetSemiSync, Target: r.Addr, SemiSync: plan,
-				Why: fmt.Sprintf("replica %s applies nothing, for it waits for acknowledgements as if it were the primary",
+				Why: fmt.Sprintf("replica %s applies nothing, because it waits for acknowledgements as if it were the primary",
 					r.Addr)}}
 		}
 	}
@@ -73,13 +74,13 @@ func sourceAdjustment(f *facts) (*SemiSyncPlan, string) {
 	case f.p.SemiSync.Blocked != policy.BlockedDegrade && !s.SourceEnabled && !wasForced(f):
 		return sourceSemiSync(f, want),
 			fmt.Sprintf(
-				"primary %s acknowledges alone, for semi-sync is off, and semi_sync.blocked is wait: its commits wait from now on; %s",
+				"commits on primary %s wait for no replica, because semi-sync is off; semi_sync.blocked is wait, so they wait from now on; %s",
 				f.primary, readyWords(ready))
 	case f.p.SemiSync.Blocked != policy.BlockedDegrade:
 		return nil, ""
 	case blockedCommits(f) != "" && attached < have && lastsFor(f, blockedCode, f.primary) >= f.p.SemiSync.Patience.D():
 		why := fmt.Sprintf(
-			"commits on primary %s have stood still for %s, and semi_sync.blocked is degrade: it waits for %s from now on, and what it acknowledges may be lost with it",
+			"commits on primary %s have been blocked for %s, and semi_sync.blocked is degrade: it waits for %s from now on, and acknowledged transactions may be lost if it fails",
 			f.primary, f.p.SemiSync.Patience, plural(attached, "acknowledgement", "acknowledgements"))
 		if attached == 0 {
 			return &SemiSyncPlan{}, why
@@ -87,7 +88,7 @@ func sourceAdjustment(f *facts) (*SemiSyncPlan, string) {
 		return sourceSemiSync(f, attached), why
 	case have < ready && ready < want:
 		return sourceSemiSync(f, ready),
-			fmt.Sprintf("primary %s waits for %d acknowledgements, and %s", f.primary, have, readyWords(ready))
+			fmt.Sprintf("the wait count of primary %s is %d, and %s", f.primary, have, readyWords(ready))
 	}
 	return nil, ""
 }
@@ -116,7 +117,7 @@ func hasCaughtUpOnce(f *facts, i *topology.Instance) bool {
 		return i.Reach == topology.Down // otherwise it was just discovered, and will be read soon
 	}
 	received := f.received(i)
-	lacks := received.Missing(f.position(f.prim.State, f.prim.State.Settled())).set.Count()
+	lacks := received.Missing(f.position(f.prim.State, f.prim.State.ReceivedEarlier())).set.Count()
 	return lacks == 0 || !f.receives(i, f.primary) && !received.empty() && lacks <= filledWithin
 }
 
@@ -158,15 +159,17 @@ func blockedResolution(f *facts) string {
 	switch {
 	case f.p.Durability != policy.SemiSync:
 		return "the policy's durability is async: switch semi-sync off on it as a source (" +
-			"SET GLOBAL rpl_semi_sync_source_enabled=0, on MariaDB rpl_semi_sync_master_enabled), or bring replicas back"
+			"SET GLOBAL rpl_semi_sync_source_enabled=0, on MariaDB rpl_semi_sync_master_enabled), or start replicas"
 	case !f.p.SemiSync.Manage:
-		return "Remora does not manage its semi-sync: bring replicas back"
+		return "Remora does not manage its semi-sync: start replicas"
 	case f.p.SemiSync.Blocked == policy.BlockedWait:
-		return "writes wait until replicas return, for semi_sync.blocked is wait: nothing acknowledged is lost"
+		return "writes wait until replicas return, because semi_sync.blocked is wait: no acknowledged transaction is lost"
+	case inactive(f) != nil:
+		return "writes wait until replicas return, because " + inactive(f).Sentence
 	case rest > 0:
-		return fmt.Sprintf("it goes on with fewer in %s, for semi_sync.blocked is degrade", span(rest))
+		return fmt.Sprintf("it continues with fewer in %s, because semi_sync.blocked is degrade", span(rest))
 	default:
-		return "it goes on with fewer, for semi_sync.blocked is degrade"
+		return "it continues with fewer, because semi_sync.blocked is degrade"
 	}
 }
 
@@ -179,7 +182,7 @@ func isMute(f *facts, r *topology.Instance) string {
 	plan := replicaSemiSync(f, r)
 	if unmet := plan.Unmet(r.State); unmet != "" && delayed(r.State) {
 		return fmt.Sprintf(
-			"replica %s does not match the policy: %s, and it is delayed: what it alone acknowledged could not be had from it in time",
+			"replica %s does not match the policy: %s, and it is delayed: transactions that only it acknowledged would not be available in time",
 			r.Addr, unmet)
 	} else if unmet != "" {
 		return fmt.Sprintf("replica %s does not match the policy: %s", r.Addr, unmet)

@@ -40,16 +40,16 @@ func restarted() option {
 func (b *build) repair(change func(*policy.Repair)) *build { change(&b.c.Policy.Repair); return b }
 
 func (b *build) noticed(code Code, name string, ago time.Duration) *build {
-	b.c.Noticed = append(b.c.Noticed, Noticed{Code: code, Instance: at(name), Since: noon.Add(-ago)})
+	b.c.ActiveFindings = append(b.c.ActiveFindings, ActiveFinding{Code: code, Instance: at(name), Since: noon.Add(-ago)})
 	return b
 }
 
 // watched sets the age of the leader's term, and how long ago it last saw the writer writable; 0:
 // never.
 func (b *build) watched(since, open time.Duration) *build {
-	b.c.Watch.Since = noon.Add(-since)
+	b.c.ObservedWriter.Since = noon.Add(-since)
 	if open > 0 {
-		b.c.Watch.Writer, b.c.Watch.Open = at("a"), noon.Add(-open)
+		b.c.ObservedWriter.Writer, b.c.ObservedWriter.Open = at("a"), noon.Add(-open)
 	}
 	return b
 }
@@ -63,7 +63,7 @@ func rerouted(b *build) *build {
 }
 
 func (b *build) tried(step string, count int, first, last time.Duration, err string) *build {
-	b.c.Tries = append(b.c.Tries, Try{Step: step, Count: count, First: noon.Add(-first),
+	b.c.RepairAttempts = append(b.c.RepairAttempts, RepairAttempt{Step: step, Count: count, First: noon.Add(-first),
 		Last: noon.Add(-last), Error: err})
 	return b
 }
@@ -77,7 +77,7 @@ func TestRepairsOfReplication(t *testing.T) {
 		want string
 	}{
 		{"replication is started after a deadlock", primary("a").replica("b", failedBy(0, 1213)), "start replica b:3306"},
-		{"replication is started after a lock wait time-out", primary("a").replica("b", failedBy(0, 1205)), "start replica b:3306"},
+		{"replication is started after a lock wait timeout", primary("a").replica("b", failedBy(0, 1205)), "start replica b:3306"},
 		{"replication is started after a network error", primary("a").replica("b", failedBy(1158, 0)), "start replica b:3306"},
 		{"replication is started after temporary errors of both threads", primary("a").replica("b", failedBy(2003, 1205)), "start replica b:3306"},
 		{"a damaged relay log is fetched again", primary("a").replica("b", failedBy(0, 1594)), "repoint b:3306 to a:3306"},
@@ -159,8 +159,8 @@ func TestRepairsOfTheWriter(t *testing.T) {
 		{"it was open before the restart", primary("a", restarted()).replica("b").repair(after).watched(time.Hour, 61*time.Second), "set writable a:3306"},
 		{"a new leader accepts a recent restart", primary("a", restarted()).replica("b").repair(after).watched(0, 0), "set writable a:3306"},
 		{"a new leader does not accept an old restart", primary("a", restarted(), with(func(st *topology.State) { st.Uptime = topology.Duration(11 * time.Minute) })).replica("b").repair(after).watched(0, 0), ""},
-		{"another server takes writes", primary("a", readOnly()).replica("b").orphan("c", writable()).repair(open), "set read only c:3306"},
-		{"another server may take writes", primary("a", readOnly()).replica("b").replica("c", gone()).repair(open), ""},
+		{"another server accepts writes", primary("a", readOnly()).replica("b").orphan("c", writable()).repair(open), "set read only c:3306"},
+		{"another server may accept writes", primary("a", readOnly()).replica("b").replica("c", gone()).repair(open), ""},
 		{"a dead server takes no writes", primary("a", readOnly()).replica("b").replica("c").kill("c").repair(open), "set writable a:3306"},
 		{"the primary lacks what a replica received", primary("a", readOnly()).replica("b", has("0-1-101", "0-1-100")).repair(open), ""},
 		{"the primary lacks what a dead replica had", primary("a", readOnly()).replica("b").replica("c", has("0-1-101", "0-1-101")).kill("c").repair(open), ""},
@@ -169,7 +169,7 @@ func TestRepairsOfTheWriter(t *testing.T) {
 		{"the extra transactions were saved before a restart, and it may have been closed before", own("0-2-101").rescued("b", "0-2-101", "").savedAgo(2 * time.Minute), ""},
 		{"the extra transactions were saved after the restart, so the primary may have lost them", own("0-2-101").rescued("b", "0-2-101", "").savedAgo(30 * time.Second), ""},
 		{"the extra transactions were saved about when it restarted", own("0-2-101").rescued("b", "0-2-101", "").savedAgo(time.Minute + time.Millisecond), ""},
-		{"the extra transactions were saved after the restart, and it took writes later", own("0-2-101").repair(open).rescued("b", "0-2-101", "").savedAgo(30*time.Second).watched(time.Hour, 10*time.Second), "set writable a:3306"},
+		{"the extra transactions were saved after the restart, and it accepted writes later", own("0-2-101").repair(open).rescued("b", "0-2-101", "").savedAgo(30*time.Second).watched(time.Hour, 10*time.Second), "set writable a:3306"},
 		{"the extra transactions were not saved completely", own("0-2-101").rescued("b", "0-2-101", "TRUNCATED").savedAgo(2 * time.Minute), ""},
 		{"the replica has more extra transactions than were saved", own("0-2-103").rescued("b", "0-2-101", "").savedAgo(2 * time.Minute), "save extra b:3306"},
 		{"the extra transactions of another server were saved", own("0-2-101").rescued("c", "0-2-101", "").savedAgo(2 * time.Minute), "save extra b:3306"},
@@ -280,7 +280,7 @@ func TestTheRepairOfAReadOnlyPrimaryReportsPossibleLoss(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			steps := Repairs(&tt.b.repair(open).c)
-			if len(steps) != 1 || strings.Contains(steps[0].Why, "cannot be known") != tt.want {
+			if len(steps) != 1 || strings.Contains(steps[0].Why, "may have lost acknowledged transactions") != tt.want {
 				t.Errorf("repairs: %+v", steps)
 			}
 		})

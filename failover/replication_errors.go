@@ -29,8 +29,8 @@ const (
 	adviseData = "the data differ from the source's: compare the row on both, correct it or clone the replica again; " +
 		"never skip it blindly"
 	adviseSchema = "the schema differs from the source's: compare the table on both, correct it or clone the replica again"
-	adviseLogin  = "look at the replication account, its host, its privileges and TLS on the source"
-	adviseSpace  = "free some space there if it comes back"
+	adviseLogin  = "check the replication account, its host, its privileges and TLS on the source"
+	adviseSpace  = "free some disk space there if the error returns"
 	adviseSetup  = "read the server's error log, and set its replication up again"
 	adviseTwin   = "give each server a server_id and a server_uuid (auto.cnf) of its own, then start replication"
 	adviseRoom   = "raise the limit that the error names on both servers, then start replication"
@@ -44,9 +44,9 @@ var replicationErrors = map[int]replicationError{
 	1053: {startIt, "the server was shutting down", ""},
 	1152: {startIt, "the connection was aborted", ""},
 	1158: {startIt, "a network error", ""},
-	1159: {startIt, "a network time-out", ""},
+	1159: {startIt, "a network timeout", ""},
 	1160: {startIt, "a network error", ""},
-	1161: {startIt, "a network time-out", ""},
+	1161: {startIt, "a network timeout", ""},
 	1189: {startIt, "a network error", ""},
 	1190: {startIt, "a network error", ""},
 	1203: {startIt, "the account had no connection left on the source", ""},
@@ -64,17 +64,17 @@ var replicationErrors = map[int]replicationError{
 	1037:  {startIt, "there was no memory", ""},
 	1041:  {startIt, "there was no memory", ""},
 	1114:  {startIt, "a table or disk was full", adviseSpace},
-	1205:  {startIt, "a lock was waited for too long", ""},
+	1205:  {startIt, "a lock wait timed out", ""},
 	1213:  {startIt, "a deadlock", ""},
 	1317:  {startIt, "a statement was interrupted", ""},
 	1595:  {startIt, "the relay log could not be written", adviseSpace},
-	1623:  {startIt, "the source's heartbeat made no sense", ""},
+	1623:  {startIt, "the heartbeat of the source was invalid", ""},
 	1927:  {startIt, "its connection was killed", ""},
 	1964:  {startIt, "a transaction before it failed", ""},
 	3030:  {startIt, "a parallel worker before it failed", ""},
-	13115: {startIt, "an event came damaged over the network", ""},
-	13118: {startIt, "the source's heartbeat made no sense", ""},
-	13120: {startIt, "a question to the source failed", ""},
+	13115: {startIt, "an event was damaged on the network", ""},
+	13118: {startIt, "the heartbeat of the source was invalid", ""},
+	13120: {startIt, "a query to the source failed", ""},
 	13122: {startIt, "the relay log could not be written", adviseSpace},
 
 	// The relay log is damaged, but the source still has the transactions.
@@ -124,9 +124,9 @@ var replicationErrors = map[int]replicationError{
 	1698:  {byHand, "the source denied access", adviseLogin},
 	1872:  {byHand, "replication cannot be initialised", adviseSetup},
 	2026:  {byHand, "TLS failed", adviseLogin},
-	2059:  {byHand, "a log-in plugin is missing", adviseLogin},
-	2061:  {byHand, "the log-in plugin wants TLS", adviseLogin},
-	3159:  {byHand, "the source wants TLS", adviseLogin},
+	2059:  {byHand, "a login plugin is missing", adviseLogin},
+	2061:  {byHand, "the login plugin requires TLS", adviseLogin},
+	3159:  {byHand, "the source requires TLS", adviseLogin},
 	4052:  {byHand, "another replica has its server id", adviseTwin},
 	13117: {byHand, "a fatal error", "equal server ids or UUIDs, or settings that do not fit: the message says which"},
 	13124: {byHand, "replication cannot be initialised", adviseSetup},
@@ -162,8 +162,8 @@ var unsent = []struct {
 	replicationError
 }{
 	{"memory allocation failed reading log event", replicationError{startIt, "the source had no memory", ""}},
-	{"I/O error reading", replicationError{startIt, "the source could not read its binary log", "look at the source's disk if it comes back"}},
-	{"truncated in the middle of event", replicationError{startIt, "the source's binary log ends within an event", "free some space on the source if it comes back; where it stays, switch over to another server"}},
+	{"I/O error reading", replicationError{startIt, "the source could not read its binary log", "check the source's disk if the error returns"}},
+	{"truncated in the middle of event", replicationError{startIt, "the source's binary log ends within an event", "free some space on the source if the error returns; if it stays, switch over to another server"}},
 	{"max_allowed_packet", replicationError{byHand, "an event is larger than max_allowed_packet", adviseRoom}},
 	{"same server_uuid/server_id", replicationError{byHand, "another replica has its server id or UUID", adviseTwin}},
 	{"GTID_MODE", replicationError{byHand, "the source's gtid_mode is not ON", "set gtid_mode on the source, then start replication"}},

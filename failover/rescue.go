@@ -22,14 +22,14 @@ type Rescued struct {
 	At           time.Time     `json:"at"`
 }
 
-// Whole says that the file contains all transactions of the set. So the server may lose them.
-func (r Rescued) Whole() bool { return r.Note == "" }
+// IsComplete says that the file contains all transactions of the set. So the server may lose them.
+func (r Rescued) IsComplete() bool { return r.Note == "" }
 
 // String returns a part of a sentence: "saved as SQL in FILE on NODE".
 func (r Rescued) String() string {
 	words := fmt.Sprintf("saved as SQL in %s on %s (%s, %s)", r.File, r.Node, count(uint64(r.Transactions)),
 		plural(r.Changes, "change", "changes"))
-	if !r.Whole() {
+	if !r.IsComplete() {
 		words = "not all " + words
 		words += "; " + r.Note
 	}
@@ -41,9 +41,9 @@ func (r Rescued) String() string {
 // it. Empty if unknown.
 func extraTransactions(f *facts, i *topology.Instance) gtid.Set {
 	switch {
-	case !f.prim.Fresh() || !i.Fresh() || i.Addr == f.primary || i.State.Writable() || i.State.Member != "":
+	case !f.prim.Fresh() || !i.Fresh() || i.Addr == f.primary || i.State.Writable() || i.State.ManagedBy != "":
 		return gtid.Set{}
-	case f.s.Under(i.Addr, f.primary):
+	case f.s.ReplicatesFrom(i.Addr, f.primary):
 		return f.errant(i)
 	default:
 		return f.prim.State.Extra(i.State)
@@ -65,7 +65,7 @@ func savingsOf(f *facts, a topology.Addr, set gtid.Set) savings {
 	for _, whole := range []bool{true, false} {
 		for n := len(f.c.Rescued) - 1; n >= 0; n-- {
 			r := &f.c.Rescued[n]
-			if r.Instance != a || r.Whole() != whole || s.untried.Intersect(r.Set).Empty() {
+			if r.Instance != a || r.IsComplete() != whole || s.untried.Intersect(r.Set).Empty() {
 				continue
 			}
 			s.files, s.untried = append(s.files, r), s.untried.Subtract(r.Set)
@@ -82,7 +82,7 @@ func savingsOf(f *facts, a topology.Addr, set gtid.Set) savings {
 func savedBetween(f *facts, a topology.Addr, since, then time.Time) gtid.Set {
 	var set gtid.Set
 	for i := range f.c.Rescued {
-		if r := &f.c.Rescued[i]; r.Instance == a && r.Whole() && r.At.After(since) && r.At.Before(then) {
+		if r := &f.c.Rescued[i]; r.Instance == a && r.IsComplete() && r.At.After(since) && r.At.Before(then) {
 			set = set.Union(r.Set)
 		}
 	}
@@ -148,5 +148,5 @@ func (f *facts) whole(i *topology.Instance, set gtid.Set) gtid.Set {
 	if i.State.GTIDStrict || !f.prim.Fresh() {
 		return set
 	}
-	return i.State.Received().Subtract(f.prim.State.Received()).Around(set)
+	return i.State.Received().Subtract(f.prim.State.Received()).EntriesSharedWith(set)
 }

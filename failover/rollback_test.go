@@ -42,7 +42,7 @@ func TestSwitchoverIsRolledBackBeforeThePointOfNoReturn(t *testing.T) {
 		})
 	}
 	t.Run("a sidecar fell silent before its proxy paused", func(t *testing.T) {
-		b := rollback(0).pass(-time.Minute).proxy("s2", func(p *topology.Proxy) { p.LeaseOver = true })
+		b := rollback(0).pass(-time.Minute).proxy("s2", func(p *topology.Proxy) { p.LeaseExpired = true })
 		expectPlan(t, Remaining(&b.c), "roll back a:3306")
 		b.c.Intent.Forced = true // then it counts as fenced, because the operator accepts the risk
 		if first := Remaining(&b.c)[0]; first.String() != "proxies: writer paused" ||
@@ -51,13 +51,13 @@ func TestSwitchoverIsRolledBackBeforeThePointOfNoReturn(t *testing.T) {
 		}
 	})
 	t.Run("or after it: forward", func(t *testing.T) {
-		b := rollback(1).pass(-time.Minute).proxy("s2", func(p *topology.Proxy) { p.LeaseOver = true })
+		b := rollback(1).pass(-time.Minute).proxy("s2", func(p *topology.Proxy) { p.LeaseExpired = true })
 		if first := Remaining(&b.c)[0]; first.String() != "set read only a:3306" {
 			t.Errorf("the first stage is %s", first)
 		}
 	})
 	t.Run("or when the old primary is closed: forward", func(t *testing.T) {
-		b := rollback(2).pass(-time.Minute).proxy("s2", func(p *topology.Proxy) { p.LeaseOver, p.Epoch = true, 0 })
+		b := rollback(2).pass(-time.Minute).proxy("s2", func(p *topology.Proxy) { p.LeaseExpired, p.Epoch = true, 0 })
 		if first := Remaining(&b.c)[0]; first.String() != "catch up b:3306" {
 			t.Errorf("the first stage is %s", first)
 		}

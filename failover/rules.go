@@ -112,13 +112,13 @@ var promotionChecks = []promotionCheck{
 	}},
 	{"data centre", func(s *selection, x *candidate) string {
 		if x.resort > 0 {
-			return fmt.Sprintf("%s is in another place than %s, as the last resort", x.addr(), s.primary)
+			return fmt.Sprintf("%s is in another data centre or region than %s, as the last resort", x.addr(), s.primary)
 		}
 		return fmt.Sprintf("promoting %s crosses no border that the policy forbids", x.addr())
 	}},
 	{"writes", func(s *selection, x *candidate) string {
 		if s.tested(x.addr()) == nil {
-			return fmt.Sprintf("nothing is known to prevent writes to %s; no log-in was tested", x.addr())
+			return fmt.Sprintf("nothing is known to prevent writes to %s; no login was tested", x.addr())
 		}
 		return fmt.Sprintf("Remora can log in to %s, and nothing prevents writes there", x.addr())
 	}},

@@ -76,7 +76,7 @@ func delayOf(st *topology.State) topology.Duration {
 }
 
 func hasErrant(s *selection, x *candidate) string {
-	return when(!toleratesErrant(s.facts, request{}) && !x.errant.Empty(), "%s holds %s that primary %s did not write: %s",
+	return when(!toleratesErrant(s.facts, request{}) && !x.errant.Empty(), "%s has %s that primary %s did not write: %s",
 		x.addr(), count(x.errant.Count()), s.primary, clip(x.errant))
 }
 
@@ -89,7 +89,7 @@ func mayLackRows(s *selection, x *candidate) string { return describeRowDifferen
 func receivedNothing(s *selection, x *candidate) string {
 	executed := s.prim != nil && s.prim.State != nil && !s.prim.State.Executed.Empty()
 	return when(executed && x.inst.Fresh() && x.received.empty(),
-		"%s has received nothing of what primary %s has", x.addr(), s.primary)
+		"%s has received none of the transactions of primary %s", x.addr(), s.primary)
 }
 
 func lacksPurged(s *selection, x *candidate) string {

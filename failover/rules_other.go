@@ -20,7 +20,7 @@ var otherRules = []Rule{
 	{
 		"clone_command", false,
 		"MariaDB cannot clone itself, and the policy has no clone.command.",
-		"set clone.command, or restore a backup",
+		"replace all data with a backup of the primary, or set clone.command and use --clone",
 	},
 	{
 		"contained", false,
@@ -59,9 +59,19 @@ var otherRules = []Rule{
 		"remove one of these reasons",
 	},
 	{
+		"observed", false,
+		"Another tool controls the cluster, and Remora only observes it.",
+		"stop that tool, then run `remora takeover CLUSTER`",
+	},
+	{
 		"open_intent", false,
 		"A recovery of the cluster is already open.",
 		"wait until it has ended",
+	},
+	{
+		"paused", true,
+		"An operator has paused the cluster or the fleet.",
+		"run `remora resume CLUSTER` or `remora resume --all`, or `remora failover CLUSTER`",
 	},
 	{
 		"primary", true,
@@ -70,8 +80,9 @@ var otherRules = []Rule{
 	},
 	{
 		"proxies", true,
-		"A ProxySQL does not have the current route, or its sidecar does not report. It could not pause writes.",
-		"correct what `remora status` shows for the proxy, or run `remora switchover CLUSTER --force`",
+		"A ProxySQL is behind or does not answer, or its sidecar is silent. It could not pause writes.",
+		"correct what `remora status` shows for the proxy. Only if every ProxySQL answers, " +
+			"`remora switchover CLUSTER --force` also works",
 	},
 	{
 		"repeated", false,

@@ -40,7 +40,7 @@ var promotionRules = []promotionRule{
 		Rule: Rule{
 			Name:    "no_replica",
 			Meaning: "The instance does not replicate from the primary.",
-			Action:  "make it replicate from the primary",
+			Action:  "configure it as a replica of the primary, even if the primary is dead",
 		},
 		check: "candidate replicates directly", find: notReplicating,
 	},

@@ -16,7 +16,7 @@ func unread(s *selection, x *candidate) string {
 }
 
 func managedElsewhere(_ *selection, x *candidate) string {
-	return when(x.st.Member != "", "%s is managed by %s, which elects its own primary", x.addr(), x.st.Member)
+	return when(x.st.ManagedBy != "", "%s is managed by %s, which elects its own primary", x.addr(), x.st.ManagedBy)
 }
 
 func otherFlavor(s *selection, x *candidate) string {
@@ -110,7 +110,7 @@ func tooFewAcknowledge(s *selection, x *candidate) string {
 	}
 	replicas, behind := s.acknowledging(x)
 	have, want := len(replicas), s.waitCount(x.inst)
-	return when(have < want, "%s would have %d replicas to acknowledge its writes and durability needs %d%s",
+	return when(have < want, "%s would have too few replicas to acknowledge its writes: %d, and durability needs %d%s",
 		x.addr(), have, want, colon(strings.Join(behind, "; ")))
 }
 
@@ -139,10 +139,10 @@ func withoutPlugin(s *selection, x *candidate) string {
 
 func refusesLogIn(s *selection, x *candidate) string {
 	t := s.tested(x.addr())
-	if t == nil || t.LogIn == "" {
+	if t == nil || t.Login == "" {
 		return ""
 	}
-	return fmt.Sprintf("Remora cannot log in to %s any more: %s", x.addr(), t.LogIn)
+	return fmt.Sprintf("Remora cannot log in to %s any more: %s", x.addr(), t.Login)
 }
 
 func promotionFailed(s *selection, x *candidate) string {

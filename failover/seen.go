@@ -2,10 +2,10 @@ package failover
 
 import "time"
 
-// Seen contains the times when this leader first saw the committed state, on its own clock. The
-// times in the ledger are from the clock of an earlier leader, which may be different. Zero:
+// FirstSeen contains the times when this leader first saw the committed state, on its own clock.
+// The times in the ledger are from the clock of an earlier leader, which may be different. Zero:
 // unknown.
-type Seen struct {
+type FirstSeen struct {
 	Intent time.Time `json:"intent,omitzero"` // the open intent
 	Route  time.Time `json:"route,omitzero"`  // the route at its epoch
 	// Ended is when this node saw the end of the last recovery. Zero: it was not running or not up to
@@ -28,7 +28,7 @@ func localTime(f *facts, t time.Time) time.Time {
 // lastRecoveryEnd returns the end of the last recovery; zero if the only known time is from a wrong
 // clock.
 func lastRecoveryEnd(f *facts) time.Time {
-	if seen := f.c.Seen.Ended; !seen.IsZero() {
+	if seen := f.c.FirstSeen.Ended; !seen.IsZero() {
 		return seen
 	}
 	return localTime(f, f.c.Last.Ended)
@@ -37,7 +37,7 @@ func lastRecoveryEnd(f *facts) time.Time {
 // recoveryStart is the start of the open intent or later, so that every newer reading is newer than
 // the intent.
 func (f *facts) recoveryStart() time.Time {
-	if seen := f.c.Seen.Intent; !seen.IsZero() {
+	if seen := f.c.FirstSeen.Intent; !seen.IsZero() {
 		return seen
 	}
 	return f.c.Intent.At

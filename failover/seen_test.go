@@ -14,7 +14,7 @@ func behind(b *build) *build {
 	if !b.c.Intent.Deadline.IsZero() {
 		b.c.Intent.Deadline = b.c.Intent.Deadline.Add(time.Hour)
 	}
-	b.c.Seen.Intent = b.c.Snapshot.Taken
+	b.c.FirstSeen.Intent = b.c.Snapshot.Taken
 	return b
 }
 
@@ -29,7 +29,7 @@ func TestDeadlinesUseTheClockOfTheLeader(t *testing.T) {
 	}
 	expectPlan(t, Remaining(&begun().pass(timeout).c), "roll back a:3306")
 	ahead := primary("a").replica("b").ask(Request{ID: "s", Kind: KindSwitchover, To: at("b")}).begin().pass(time.Hour)
-	ahead.c.Seen.Intent = ahead.c.Snapshot.Taken // the intent may be that old
+	ahead.c.FirstSeen.Intent = ahead.c.Snapshot.Taken // the intent may be that old
 	expectPlan(t, Remaining(&ahead.c), "roll back a:3306")
 }
 
@@ -38,7 +38,7 @@ func TestReadingsUseTheClockOfTheLeader(t *testing.T) {
 	if first := Remaining(&b.c)[0]; first[0].Do == CloseProxies {
 		t.Errorf("it waits: %s", first[0].Why)
 	}
-	b.c.Seen.Intent = b.c.Snapshot.Taken // the leader has seen the intent only now, so no reading is newer
+	b.c.FirstSeen.Intent = b.c.Snapshot.Taken // the leader has seen the intent only now, so no reading is newer
 	if first := Remaining(&b.c)[0]; first[0].Do != CloseProxies {
 		t.Errorf("it goes on: %s", first)
 	}
@@ -47,7 +47,7 @@ func TestReadingsUseTheClockOfTheLeader(t *testing.T) {
 func TestTheLastReadingOfAPrimaryUsesTheClockOfTheLeader(t *testing.T) {
 	b := primary("a").replica("b").replica("c").semiSync(1)
 	b.c.Snapshot.Route.At = noon.Add(time.Hour)
-	b.c.Seen.Route = noon.Add(-time.Minute)
+	b.c.FirstSeen.Route = noon.Add(-time.Minute)
 	b.kill("a")
 	if newFacts(&b.c).reference() == nil {
 		t.Error("the primary counts as never read")
@@ -76,7 +76,7 @@ func TestAWrongClockDoesNotChangeTheAntiFlapPeriod(t *testing.T) {
 			b := primary("a").replica("b").replica("c").kill("a").last(ended(time.Minute, KindFailover, false))
 			b.c.Last.Ended = noon.Add(-tc.ended)
 			if tc.seen != 0 {
-				b.c.Seen.Ended = noon.Add(-tc.seen)
+				b.c.FirstSeen.Ended = noon.Add(-tc.seen)
 			}
 			d := Examine(&b.c).Decision
 			if refused := d.Intent == nil; refused != tc.refused {
@@ -104,7 +104,7 @@ func TestAHookWithAWrongClockDoesNotDelayAFailover(t *testing.T) {
 func TestARouteWithAWrongClockDoesNotKeepAPrimaryReadOnly(t *testing.T) {
 	b := primary("a").replica("b").replica("c")
 	b.c.Snapshot.Route.At = noon.Add(24 * time.Hour)
-	b.c.Watch = Watch{Since: noon.Add(-time.Hour)}
+	b.c.ObservedWriter = ObservedWriter{Since: noon.Add(-time.Hour)}
 	b.inst("a").State.ReadOnly = true
 	b.inst("a").State.Uptime = topology.Duration(time.Minute)
 	if why := closedByHand(newFacts(&b.c)); why != "" {

@@ -13,7 +13,7 @@ type SemiSyncPlan struct {
 	Source    bool `json:"source"`
 	Replica   bool `json:"replica"`
 	WaitCount int  `json:"wait_count,omitempty"` // 0: unchanged
-	// Timeout of a source; 0 leaves it unchanged. With a time-out, commits also wait before other
+	// Timeout of a source; 0 leaves it unchanged. With a timeout, commits also wait before other
 	// sessions see them, and while too few replicas are attached. Otherwise it would be useless.
 	Timeout policy.Duration `json:"timeout,omitempty"`
 }
@@ -54,7 +54,7 @@ func (p *SemiSyncPlan) Unmet(st *topology.State) string {
 		return strings.Join(words, ", ")
 	}
 	if p.WaitCount > 0 && st.Flavor != "mariadb" && have.WaitCount != p.WaitCount {
-		add("it waits for %d acknowledgements and not for %d", have.WaitCount, p.WaitCount)
+		add("its wait count is %d and not %d", have.WaitCount, p.WaitCount)
 	}
 	if p.Timeout == 0 {
 		return strings.Join(words, ", ")
@@ -66,8 +66,8 @@ func (p *SemiSyncPlan) Unmet(st *topology.State) string {
 	if have.WaitPoint != afterSync {
 		add("its wait point is %s and not %s", orWord(have.WaitPoint, "unknown"), afterSync)
 	}
-	if !have.WaitsAlone {
-		add("it waits for nobody while too few replicas are attached")
+	if !have.WaitsWithoutReplicas {
+		add("it waits for no acknowledgement while too few replicas are connected")
 	}
 	return strings.Join(words, ", ")
 }

@@ -70,9 +70,9 @@ func TestSemiSyncIsSetOnServersThatKeepTheirRoles(t *testing.T) {
 		{"not while it is stopped", "", primary("a").replica("b", threads(topology.ThreadNo, topology.ThreadYes)).replica("c").semiSync(1).semi("b", deaf)},
 		{"not in a downtime", "", trio().semi("b", deaf).downtime("b")},
 		{"a primary without semi-sync", "set semi-sync a:3306 (wait for 1)", trio().semi("a", func(s *topology.SemiSync) { s.SourceEnabled = false })},
-		{"a primary whose time-out can end", "set semi-sync a:3306 (wait for 1)", trio().semi("a", func(s *topology.SemiSync) { s.Timeout = topology.Duration(10 * time.Second) })},
+		{"a primary whose timeout can end", "set semi-sync a:3306 (wait for 1)", trio().semi("a", func(s *topology.SemiSync) { s.Timeout = topology.Duration(10 * time.Second) })},
 		{"a commit that is visible before it is acknowledged", "set semi-sync a:3306 (wait for 1)", trio().semi("a", func(s *topology.SemiSync) { s.WaitPoint = "AFTER_COMMIT" })},
-		{"a primary that does not wait if it has no replicas", "set semi-sync a:3306 (wait for 1)", trio().semi("a", func(s *topology.SemiSync) { s.WaitsAlone = false })},
+		{"a primary that does not wait if it has no replicas", "set semi-sync a:3306 (wait for 1)", trio().semi("a", func(s *topology.SemiSync) { s.WaitsWithoutReplicas = false })},
 		{"a primary without semi-sync, and no replica acknowledges yet", "set semi-sync b:3306 (replica)", trio().semi("a", func(s *topology.SemiSync) { s.SourceEnabled = false }).semi("b", deaf).semi("c", deaf)},
 		{"a primary without semi-sync, and its replica is stopped", "set semi-sync a:3306 (wait for 1)", primary("a").replica("b", threads(topology.ThreadNo, topology.ThreadNo)).semiSync(1).semi("a", func(s *topology.SemiSync) { s.SourceEnabled = false })},
 		{"an operator opened a primary without semi-sync", "", forcedOpen(primary("a").replica("b", threads(topology.ThreadNo, topology.ThreadNo)).semiSync(1).semi("a", func(s *topology.SemiSync) { s.SourceEnabled = false }))},
@@ -101,7 +101,7 @@ func TestSemiSyncIsSetOnServersThatKeepTheirRoles(t *testing.T) {
 func TestSemiSyncSettingsThatDifferFromThePolicyAreFound(t *testing.T) {
 	b := primary("a").replica("b").replica("c").semiSync(1).semi("b", deaf).
 		semi("a", func(s *topology.SemiSync) {
-			s.Timeout, s.WaitPoint, s.WaitsAlone = topology.Duration(10*time.Second), "AFTER_COMMIT", false
+			s.Timeout, s.WaitPoint, s.WaitsWithoutReplicas = topology.Duration(10*time.Second), "AFTER_COMMIT", false
 		})
 	var text strings.Builder
 	for _, x := range Analyze(&b.c) {
@@ -110,7 +110,7 @@ func TestSemiSyncSettingsThatDifferFromThePolicyAreFound(t *testing.T) {
 		}
 	}
 	want := "primary a:3306 does not match the policy: it waits 10s for acknowledgements and not infinite, its wait " +
-		"point is AFTER_COMMIT and not AFTER_SYNC, it waits for nobody while too few replicas are attached\n" +
+		"point is AFTER_COMMIT and not AFTER_SYNC, it waits for no acknowledgement while too few replicas are connected\n" +
 		"replica b:3306 does not match the policy: semi-sync as a replica is off\n"
 	if text.String() != want {
 		t.Errorf("found\n%swant\n%s", text.String(), want)
@@ -124,7 +124,7 @@ func TestOnlyMySQLHasAWaitCount(t *testing.T) {
 		t.Error(got)
 	}
 	st.Flavor = "mysql"
-	if got := plan.Unmet(st); got != "it waits for 1 acknowledgements and not for 2" {
+	if got := plan.Unmet(st); got != "its wait count is 1 and not 2" {
 		t.Error(got)
 	}
 }
@@ -147,7 +147,7 @@ func TestATimeoutMayBeInfinite(t *testing.T) {
 func blockedFor(d time.Duration, blocked policy.Blocked, dead ...string) *build {
 	b := primary("a").replica("b").replica("c").semiSync(1).policy(func(p *policy.Policy) { p.SemiSync.Blocked = blocked })
 	b.kill(dead...).semi("a", func(s *topology.SemiSync) { s.Waiting, s.Clients = 3, 2-len(dead) })
-	b.c.Noticed = []Noticed{{Code: "PrimarySemiSyncBlocked", Instance: at("a"), Since: noon.Add(-d)}}
+	b.c.ActiveFindings = []ActiveFinding{{Code: "PrimarySemiSyncBlocked", Instance: at("a"), Since: noon.Add(-d)}}
 	return b
 }
 
@@ -173,9 +173,9 @@ func TestABlockedPrimaryIsResolvedAsThePolicySays(t *testing.T) {
 		b                 *build
 	}{
 		{"wait", "", "writes wait until replicas return", blockedFor(time.Hour, policy.BlockedWait, "b", "c")},
-		{"degrade waits first", "", "it goes on with fewer in 1.0s", blockedFor(patience-time.Second, policy.BlockedDegrade, "b", "c")},
-		{"degrade", "set semi-sync a:3306 (off)", "it goes on with fewer", blockedFor(patience, policy.BlockedDegrade, "b", "c")},
-		{"degrade to the number of connected replicas", "set semi-sync a:3306 (wait for 1)", "it goes on with fewer", counting(2, blockedFor(patience, policy.BlockedDegrade, "b"))},
+		{"degrade waits first", "", "it continues with fewer in 1.0s", blockedFor(patience-time.Second, policy.BlockedDegrade, "b", "c")},
+		{"degrade", "set semi-sync a:3306 (off)", "it continues with fewer", blockedFor(patience, policy.BlockedDegrade, "b", "c")},
+		{"degrade to the number of connected replicas", "set semi-sync a:3306 (wait for 1)", "it continues with fewer", counting(2, blockedFor(patience, policy.BlockedDegrade, "b"))},
 		{"the policy does not manage semi-sync", "", "does not manage", blockedFor(patience, policy.BlockedDegrade, "b", "c").policy(func(p *policy.Policy) { p.SemiSync.Manage = false })},
 		{"semi-sync is off, and no replica has returned", "", "", off(blockedFor(patience, policy.BlockedDegrade, "b", "c"))},
 		{"one replica has returned", "set semi-sync a:3306 (wait for 1)", "", off(blockedFor(patience, policy.BlockedDegrade, "c"))},
@@ -198,7 +198,7 @@ func TestABlockedPrimaryIsResolvedAsThePolicySays(t *testing.T) {
 			if !strings.Contains(sentence, tt.words) || (sentence == "") != (tt.words == "") {
 				t.Errorf("found %q, which is to say %q", sentence, tt.words)
 			}
-			frees := slices.ContainsFunc(Repairs(&tt.b.c), func(s Step) bool { return s.Do == FreeCommits })
+			frees := slices.ContainsFunc(Repairs(&tt.b.c), func(s Step) bool { return s.Do == ReleaseCommits })
 			if want := strings.Contains(tt.words, "already"); frees != want {
 				t.Errorf("the wait of the commits is ended: %v, want %v", frees, want)
 			}
@@ -316,7 +316,7 @@ func TestADelayedReplicaDoesNotCountForAcknowledgements(t *testing.T) {
 	b := primary("a").replica("b").replica("c", delay(time.Hour), lag(time.Hour)).semiSync(1).semi("c", deaf).kill("a")
 	d := Decide(&b.c, Analyze(&b.c))
 	if d.Intent != nil || !slices.ContainsFunc(d.Refusals, func(r Refusal) bool {
-		return strings.Contains(r.Sentence, "b:3306 would have 0 replicas to acknowledge its writes")
+		return strings.Contains(r.Sentence, "b:3306 would have too few replicas to acknowledge its writes: 0")
 	}) {
 		t.Errorf("the refusals are %v", d.Refusals)
 	}
@@ -336,7 +336,8 @@ func TestAnUnknownReplicaThatAcknowledgesIsAFinding(t *testing.T) {
 	b := primary("a").replica("b").replica("c").semiSync(1).attached(3, "b", "c", "x")
 	told := func() bool {
 		return slices.ContainsFunc(Analyze(&b.c), func(f Finding) bool {
-			return f.Code == "PolicyMismatch" && strings.Contains(f.Sentence, "x:3306 may alone hold acknowledged transactions")
+			return f.Code == "PolicyMismatch" && strings.Contains(f.Sentence,
+				"x:3306 may be the only one with some acknowledged transactions")
 		})
 	}
 	if !told() {

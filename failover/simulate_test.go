@@ -86,7 +86,7 @@ func (b *build) catchUp(i *topology.Instance, s Step) {
 		if source(i).IO == topology.ThreadYes && b.reaches(source(i).Addr) {
 			source(i).ReadTo = logEnd
 		}
-		if source(i).Held().Compare(s.At) != gtid.Behind {
+		if source(i).ReceivedPosition().Compare(s.At) != gtid.Behind {
 			source(i).AppliedTo = s.At
 		}
 		return
@@ -131,7 +131,7 @@ func setSemiSync(st *topology.State, plan *SemiSyncPlan) {
 		st.SemiSync = topology.SemiSync{
 			NoSource: st.SemiSync.NoSource, NoReplica: st.SemiSync.NoReplica,
 			SourceEnabled: plan.Source, SourceActive: plan.Source, ReplicaEnabled: plan.Replica, ReplicaActive: plan.Replica,
-			WaitCount: plan.WaitCount, Timeout: plan.Timeout, WaitPoint: afterSync, WaitsAlone: true,
+			WaitCount: plan.WaitCount, Timeout: plan.Timeout, WaitPoint: afterSync, WaitsWithoutReplicas: true,
 		}
 	}
 }
@@ -237,12 +237,12 @@ func (b *build) oneWriter(t interface {
 	t.Helper()
 	routed := map[topology.Addr]bool{}
 	for _, p := range b.c.Snapshot.Proxies {
-		if p.Mode == topology.Open && !p.LeaseOver && !p.Off() && b.c.Snapshot.State(p.Writer).Writable() {
+		if p.Mode == topology.Open && !p.LeaseExpired && !p.RoutesNothing() && b.c.Snapshot.State(p.Writer).Writable() {
 			routed[p.Writer] = true
 		}
 	}
 	for _, p := range b.c.Snapshot.Proxies {
-		held := b.c.Intent != nil && p.Holds(b.c.Intent.Epoch)
+		held := b.c.Intent != nil && p.Satisfies(b.c.Intent.Epoch)
 		to := topology.Addr("")
 		if b.c.Intent != nil {
 			to = b.c.Intent.To

@@ -17,10 +17,8 @@ const (
 	StateUnknown       State = "Unknown"       // it is not known whether clients can write
 )
 
-// StateOf computes the state of a cluster from a case and its findings.
-func StateOf(c *Case, findings []Finding) State { return newFacts(c).state(findings) }
-
-func (f *facts) state(findings []Finding) State {
+// state computes the state of a cluster from its findings and whether clients can write.
+func (f *facts) state(findings []Finding, possible Possible) State {
 	switch in := f.c.Intent; {
 	case in != nil && in.Kind == KindSwitchover:
 		return StateSwitchingOver
@@ -32,7 +30,7 @@ func (f *facts) state(findings []Finding) State {
 		return StateWriterDown
 	}
 	needsWork := func(x Finding) bool { return x.Priority < advice }
-	switch possible := clientWrites(f).Possible; {
+	switch {
 	case possible == WritesImpossible:
 		return StateWritesBlocked
 	case possible == WritesUnknown:

@@ -14,17 +14,18 @@ import (
 type Step struct {
 	Do     Act           `json:"do"`
 	Target topology.Addr `json:"target,omitempty"` // the instance that the step changes
-	// Repoint: the new source; StopReceiving: the old one, as Target calls it; Locate: the old primary
+	// Repoint: the new source; StopReceiving: the old one, as Target calls it; Locate: the old
+	// primary
 	Source topology.Addr `json:"source,omitempty"`
 	// CatchUp: what Target must have executed; SaveExtra, Discard, Inject: the transactions that are
 	// saved, discarded or injected
 	Until gtid.Set `json:"until,omitzero"`
 	// Without GTID. CatchUp: the position of its source's binary log that Target must have executed.
-	// Repoint: the position in the log of Source at which Target continues, if it is at Stands in the
-	// log of its present source, or without one at the end of its own log.
-	At     topology.Coordinates `json:"at,omitzero"`
-	Stands topology.Coordinates `json:"stands,omitzero"`
-	Wait   policy.Duration      `json:"wait,omitempty"` // how long the step may take; 0: the executor's default
+	// Repoint: the position in the log of Source at which Target continues, if it is at
+	// CurrentPosition in the log of its present source, or without one at the end of its own log.
+	At              topology.Coordinates `json:"at,omitzero"`
+	CurrentPosition topology.Coordinates `json:"stands,omitzero"`
+	Wait            policy.Duration      `json:"wait,omitempty"` // how long the step may take; 0: the executor's default
 	// Drain is how long open transactions may continue before SetReadOnly ends them. 0: it ends them
 	// at once.
 	Drain policy.Duration `json:"drain,omitempty"`
@@ -82,17 +83,17 @@ func (s Step) Limit() time.Duration {
 }
 
 // Starts says whether the step can start replication on its target, and from which source. An empty
-// source is the previous one of the target. See [Starts].
+// source is the previous one of the target. see [ReplicationStart].
 func (s Step) Starts() (source topology.Addr, starts bool) {
 	switch s.Do.Info().Starts {
-	case StartsSource:
+	case StartsFromSource:
 		return s.Source, true
-	case StartsMoved:
+	case StartsAfterMove:
 		if s.At.IsZero() {
 			return s.Source, true
 		}
 		return "", true
-	case StartsAny:
+	case StartsFromAnySource:
 		return "", true
 	default:
 		return "", false

@@ -65,7 +65,7 @@ func primaryChecks(f *facts) []check {
 		checks = append(checks, unmet("primary reachable", Refusal{
 			Rule: "primary", Subject: f.primary, Sentence: fmt.Sprintf("primary %s cannot be read (%s)", f.primary,
 				f.reach(f.primary)),
-			Change: "a switchover needs a living primary; for a dead one ask for a failover",
+			Change: insteadOfSwitchover(f),
 		}))
 	default:
 		checks = append(checks, met("primary reachable", "primary %s was read %s", f.primary, f.ago(f.prim.ReadAt)))
@@ -82,6 +82,19 @@ func primaryChecks(f *facts) []check {
 	return checks
 }
 
+// insteadOfSwitchover says what to do if the primary cannot be read.
+func insteadOfSwitchover(f *facts) string {
+	if !f.dead(f.primary) {
+		return fmt.Sprintf("see `remora status %s`; if the primary is lost, run `remora failover %s`", f.s.Cluster,
+			f.s.Cluster)
+	}
+	if held := heldBack(f); len(held) > 0 {
+		r := mainReason(held)
+		return fmt.Sprintf("a dead primary needs a failover, but %s: %s", r.Sentence, r.Change)
+	}
+	return fmt.Sprintf("wait for the automatic failover, which `remora status %s` shows", f.s.Cluster)
+}
+
 func (f *facts) reach(a topology.Addr) topology.Verdict {
 	if i := f.s.Instance(a); i != nil {
 		return i.Reach
@@ -92,30 +105,44 @@ func (f *facts) reach(a topology.Addr) topology.Verdict {
 // proxyChecks requires that every proxy can pause: it has the current route, and its lease is
 // valid.
 func proxyChecks(f *facts) []check {
-	var behind, lost []string
+	var behind, hung, lost, off []string
 	for _, p := range f.s.Proxies {
 		switch {
 		case p.Conflict != "":
-			behind = append(behind, fmt.Sprintf("the proxy of %s is not touched: %s", p.Node, p.Conflict))
-		case p.Off(): // it routes nothing, and its writer is fenced after a restart
-		case p.LeaseOver:
-			behind, lost = append(behind, fmt.Sprintf("the lease of %s is over, last heard of %s", p.Node,
+			behind = append(behind, fmt.Sprintf("Remora does not change the proxy of %s: %s", p.Node, p.Conflict))
+		case p.RoutesNothing(): // its writer is fenced after a restart
+			cause, _ := closedProxy(f, p)
+			off = append(off, clause(cause))
+		case p.LeaseExpired:
+			behind, lost = append(behind, fmt.Sprintf("the sidecar of %s is silent, last report %s", p.Node,
 				f.ago(p.Seen))), append(lost, p.Node)
+		case p.Hung:
+			cause, action := closedProxy(f, p)
+			behind, hung = append(behind, clause(cause)), append(hung, clause(action))
 		case p.Epoch < f.s.Route.Epoch:
-			behind = append(behind, fmt.Sprintf("the proxy of %s is at epoch %d of %d%s", p.Node, p.Epoch, f.s.Route.Epoch,
-				colon(p.Error)))
+			behind = append(behind, fmt.Sprintf("the proxy of %s is behind, at epoch %d of %d%s", p.Node, p.Epoch,
+				f.s.Route.Epoch, colon(p.Error)))
 		}
 	}
 	if len(behind) == 0 {
-		return []check{met("proxies", "%s at epoch %d", plural(len(f.s.Proxies), "proxy is", "proxies are"), f.s.Route.Epoch)}
+		sentence := plural(len(f.s.Proxies), "proxy is", "proxies are")
+		if len(off) > 0 {
+			sentence = fmt.Sprintf("%d of %s", len(f.s.Proxies)-len(off), sentence)
+		}
+		off = append([]string{fmt.Sprintf("%s at epoch %d", sentence, f.s.Route.Epoch)}, off...)
+		return []check{met("proxies", "%s", strings.Join(off, "; "))}
 	}
 	change := fmt.Sprintf("correct what `remora status` shows for the proxy, or run `remora switchover %s --force`",
 		f.s.Cluster)
+	if len(hung) > 0 {
+		change = strings.Join(hung, "; ")
+	}
 	if len(lost) > 0 {
 		change = fmt.Sprintf("start the sidecar of %s, or run `remora switchover %s --force`. If a host is lost for good, "+
 			"follow \"A sidecar that is gone for good\" in docs/operations.md, which ends with `remora node forget %s`",
 			joinNames(lost), f.s.Cluster, lost[0])
 	}
+	// A hung proxy never confirms that it has paused. So a forced switchover would be rolled back.
 	return []check{unmet("proxies", Refusal{Rule: "proxies", Sentence: strings.Join(behind, "; "), Change: change,
-		Overridable: true})}
+		Overridable: len(hung) == 0})}
 }

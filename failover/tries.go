@@ -7,25 +7,25 @@ import (
 	"github.com/remora-ha/remora/topology"
 )
 
-// Try counts the recent attempts of a repair, including successful ones: if a repair is needed
-// again, it did not help.
-type Try struct {
+// RepairAttempt counts the recent attempts of a repair, including successful ones: if a repair is
+// needed again, it did not help.
+type RepairAttempt struct {
 	Step  string        `json:"step"` // as [Step.String] says it
 	At    topology.Addr `json:"at"`   // the instance
 	Count int           `json:"count"`
 	First time.Time     `json:"first"`
 	Last  time.Time     `json:"last"`
 	Error string        `json:"error,omitempty"` // of the last one
-	// Solution is what an operator must do before the step can succeed. Why was the reason of the step
-	// at that time. Remora repeats the step only if it has another reason. Empty Solution: the next
-	// attempt may succeed.
+	// Solution is what an operator must do before the step can succeed. Why was the reason of the
+	// step at that time. Remora repeats the step only if it has another reason. Empty Solution: the
+	// next attempt may succeed.
 	Solution string `json:"solution,omitempty"`
 	Why      string `json:"why,omitempty"`
 }
 
-// Answers says that the attempt counts for a step. A final failure does not count if the step has a
-// new reason.
-func (t *Try) Answers(step Step) bool {
+// AppliesTo says that the attempt counts for a step. A final failure does not count if the step has
+// a new reason.
+func (t *RepairAttempt) AppliesTo(step Step) bool {
 	return t.Step == step.String() && (t.Solution == "" || t.Why == step.Why)
 }
 
@@ -40,35 +40,37 @@ func (e *FinalError) Error() string { return e.Err.Error() + "; " + e.Solution }
 // Unwrap returns the cause.
 func (e *FinalError) Unwrap() error { return e.Err }
 
-// Noticed is since when a finding has existed without interruption, as far as this leader knows.
-type Noticed struct {
+// ActiveFinding is since when a finding has existed without interruption, as far as this leader
+// knows.
+type ActiveFinding struct {
 	Code     Code          `json:"code"`
 	Instance topology.Addr `json:"instance,omitempty"`
-	// Gist is the sentence without numbers. It identifies a finding without an instance, because it
-	// names the sidecar or proxy.
-	Gist  string    `json:"gist,omitempty"`
-	Since time.Time `json:"since"`
+	// TextKey is the sentence without numbers. It identifies a finding without an instance, because
+	// it names the sidecar or proxy.
+	TextKey string    `json:"gist,omitempty"`
+	Since   time.Time `json:"since"`
 }
 
-// Watch is what the current leader has observed of the routed writer.
-type Watch struct {
+// ObservedWriter is what the current leader has observed of the routed writer.
+type ObservedWriter struct {
 	Since  time.Time     `json:"since"` // start of the leader's term; earlier changes are unknown
 	Writer topology.Addr `json:"writer,omitempty"`
 	Open   time.Time     `json:"open,omitzero"` // when the writer was last seen writable
+	Writes Stopped       `json:"writes,omitzero"`
 }
 
 // lastTry returns the attempts of a step within repair.window of the policy; nil if there were
 // none.
-func lastTry(f *facts, step Step) *Try {
-	for i := range f.c.Tries {
-		if t := &f.c.Tries[i]; t.Answers(step) && f.s.Taken.Sub(t.First) < f.p.Repair.Window.D() {
+func lastTry(f *facts, step Step) *RepairAttempt {
+	for i := range f.c.RepairAttempts {
+		if t := &f.c.RepairAttempts[i]; t.AppliesTo(step) && f.s.Taken.Sub(t.First) < f.p.Repair.Window.D() {
 			return t
 		}
 	}
 	return nil
 }
 
-func (t *Try) failed() bool { return t != nil && t.Error != "" }
+func (t *RepairAttempt) failed() bool { return t != nil && t.Error != "" }
 
 // isExhausted says that a step was attempted as often as the policy allows, or cannot succeed.
 func isExhausted(f *facts, step Step) bool {
@@ -102,7 +104,7 @@ func Due(c *Case, step Step) bool {
 
 // lastsFor returns how long a finding has existed; 0 if it is new.
 func lastsFor(f *facts, code Code, a topology.Addr) time.Duration {
-	for _, n := range f.c.Noticed {
+	for _, n := range f.c.ActiveFindings {
 		if n.Code == code && n.Instance == a {
 			return f.s.Taken.Sub(n.Since)
 		}
@@ -125,11 +127,12 @@ func failing(f *facts) []hit {
 				span(t.Last.Sub(t.First)), t.Error)
 		}
 		if t.Solution != "" && !step.untiring() {
-			words = fmt.Sprintf("%s cannot succeed as it is: %s; it is not tried again before the cluster has changed, or", step,
+			words = fmt.Sprintf("%s cannot succeed as it is: %s; "+
+				"Remora does not repeat it before the cluster has changed, or", step,
 				t.Error)
 			words += fmt.Sprintf(" for %s", span(t.First.Add(f.p.Repair.Window.D()).Sub(f.s.Taken)))
 		} else if !step.untiring() {
-			words += fmt.Sprintf("; it is tried again in %s", span(t.First.Add(f.p.Repair.Window.D()).Sub(f.s.Taken)))
+			words += fmt.Sprintf("; Remora tries again in %s", span(t.First.Add(f.p.Repair.Window.D()).Sub(f.s.Taken)))
 		}
 		found = append(found, hit{step.Target, words, []string{step.Why}})
 	}

@@ -8,20 +8,20 @@ import (
 	"github.com/remora-ha/remora/topology"
 )
 
-// Tested is the result of the leader's tests with new sessions of what a recovery needs. The
+// ServerTest is the result of the leader's tests with new sessions of what a recovery needs. The
 // connection for readings may be days old, and does not notice a changed password.
-type Tested struct {
+type ServerTest struct {
 	Instance topology.Addr `json:"instance"`
 	At       time.Time     `json:"at"`
-	// LogIn is the reason why the server refuses a login of Remora's account. Empty: it accepts the
+	// Login is the reason why the server refuses a login of Remora's account. Empty: it accepts the
 	// login.
-	LogIn string `json:"log_in,omitempty"`
+	Login string `json:"log_in,omitempty"`
 	// Replication is the reason why it refuses a login of the replication account.
 	Replication string `json:"replication,omitempty"`
 	// Untested is the reason why the leader could not test the replication account.
 	Untested string `json:"untested,omitempty"`
-	// Write is the reason why writes fail although the instance is not read-only. On the primary it is
-	// the result of a test write, on other instances that of a test for locks.
+	// Write is the reason why writes fail although the instance is not read-only. On the primary it
+	// is the result of a test write, on other instances that of a test for locks.
 	Write string `json:"write,omitempty"`
 }
 
@@ -29,9 +29,9 @@ type Tested struct {
 const testedFor = time.Minute
 
 // tested is the last test of an instance; nil without a recent one.
-func (f *facts) tested(a topology.Addr) *Tested {
-	for i := range f.c.Tested {
-		if t := &f.c.Tested[i]; t.Instance == a && f.s.Taken.Sub(t.At) < testedFor {
+func (f *facts) tested(a topology.Addr) *ServerTest {
+	for i := range f.c.ServerTests {
+		if t := &f.c.ServerTests[i]; t.Instance == a && f.s.Taken.Sub(t.At) < testedFor {
 			return t
 		}
 	}
@@ -56,7 +56,7 @@ func refusesWrites(f *facts, i *topology.Instance) string {
 
 // failedPromotion is the last attempt of the open intent to promote an instance, if it failed;
 // otherwise nil.
-func failedPromotion(f *facts, a topology.Addr) *Try {
+func failedPromotion(f *facts, a topology.Addr) *RepairAttempt {
 	if t := lastTry(f, Step{Do: Promote, Target: a}); t.failed() && f.c.Intent != nil && t.Last.After(f.c.Intent.At) {
 		return t
 	}
@@ -69,7 +69,7 @@ func replicationAccount(f *facts) []check {
 	const name = "replication account"
 	t := f.tested(f.primary)
 	switch {
-	case t == nil || t.LogIn != "":
+	case t == nil || t.Login != "":
 		return []check{met(name, "the replication account was not tested")}
 	case t.Untested != "":
 		return []check{met(name, "the replication account cannot be tested from the leader: %s", t.Untested)}

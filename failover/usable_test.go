@@ -10,9 +10,9 @@ import (
 )
 
 // test adds a new test result for an instance.
-func (b *build) test(name string, found Tested) *build {
+func (b *build) test(name string, found ServerTest) *build {
 	found.Instance, found.At = at(name), noon
-	b.c.Tested = append(b.c.Tested, found)
+	b.c.ServerTests = append(b.c.ServerTests, found)
 	return b
 }
 
@@ -26,8 +26,8 @@ var (
 func TestAnUnusableInstanceIsPromotedOnlyAsTheLastResort(t *testing.T) {
 	two := func(opts ...option) *build { return primary("a").replica("b", opts...).replica("c") }
 	one := func(opts ...option) *build { return primary("a").replica("b", opts...) }
-	lock, expired, noFollower := Tested{Write: "a lock"}, Tested{LogIn: "password expired"},
-		Tested{Replication: "access denied"}
+	lock, expired, noFollower := ServerTest{Write: "a lock"}, ServerTest{Login: "password expired"},
+		ServerTest{Replication: "access denied"}
 	tests := []struct {
 		name string
 		b    *build
@@ -37,13 +37,13 @@ func TestAnUnusableInstanceIsPromotedOnlyAsTheLastResort(t *testing.T) {
 		{"read-only transactions", two(txs), []string{"c", "-b writes"}},
 		{"no free connection", two(crowded), []string{"c", "-b writes"}},
 		{"a lock", two().test("b", lock), []string{"c", "-b writes"}},
-		{"a refused log-in", two().test("b", expired), []string{"c", "-b log_in"}},
+		{"a refused login", two().test("b", expired), []string{"c", "-b log_in"}},
 		{"a refused replication account", two().test("b", noFollower), []string{"c", "-b replication_account"}},
 		{"nobody else: a refused replication account", one().test("b", noFollower), []string{"b"}},
 		{"an old lock", two().test("b", lock).change("a", func(*topology.State) {}).aged(2 * time.Minute), []string{"b", "c"}},
 		{"nobody else: offline mode", one(offline), []string{"b"}},
 		{"nobody else: a lock", one().test("b", lock), []string{"b"}},
-		{"nobody else: a refused log-in", one().test("b", expired), []string{"b"}},
+		{"nobody else: a refused login", one().test("b", expired), []string{"b"}},
 		{"both are blocked: the one that received more goes first", two(offline, has("0-1-90", "0-1-90")).test("c", lock), []string{"c", "b"}},
 		{"filters of the binary log", two(excludes), []string{"c", "-b binlog_filters"}},
 		{"filters that the primary has too", primary("a", excludes).replica("b", excludes).replica("c", excludes), []string{"b", "c"}},
@@ -60,8 +60,8 @@ func TestAnUnusableInstanceIsPromotedOnlyAsTheLastResort(t *testing.T) {
 
 // aged makes all test results older.
 func (b *build) aged(d time.Duration) *build {
-	for i := range b.c.Tested {
-		b.c.Tested[i].At = noon.Add(-d)
+	for i := range b.c.ServerTests {
+		b.c.ServerTests[i].At = noon.Add(-d)
 	}
 	return b
 }
@@ -80,14 +80,14 @@ func TestASwitchoverChecksWhatItWillNeed(t *testing.T) {
 		unmet string
 		begun bool
 	}{
-		{"all is well", three().test("a", Tested{}).test("b", Tested{}).ask(ask), "", true},
+		{"all is well", three().test("a", ServerTest{}).test("b", ServerTest{}).ask(ask), "", true},
 		{"the target is offline", three(offline).ask(ask), "writes", false},
 		{"the target is offline, and force", three(offline).ask(force), "writes", true},
-		{"the target is locked", three().test("b", Tested{Write: "a lock"}).ask(ask), "writes", false},
-		{"nobody can log in to the target", three().test("b", Tested{LogIn: "password expired"}).ask(force), "writes", false},
-		{"the replication account is refused", three().test("a", Tested{Replication: "access denied"}).ask(ask), "replication account", false},
-		{"the target refuses the replication account", three().test("b", Tested{Replication: "access denied"}).ask(ask), "writes", false},
-		{"the login cannot be tested from here", three().test("a", Tested{Untested: "access denied"}).ask(ask), "", true},
+		{"the target is locked", three().test("b", ServerTest{Write: "a lock"}).ask(ask), "writes", false},
+		{"nobody can log in to the target", three().test("b", ServerTest{Login: "password expired"}).ask(force), "writes", false},
+		{"the replication account is refused", three().test("a", ServerTest{Replication: "access denied"}).ask(ask), "replication account", false},
+		{"the target refuses the replication account", three().test("b", ServerTest{Replication: "access denied"}).ask(ask), "writes", false},
+		{"the login cannot be tested from here", three().test("a", ServerTest{Untested: "access denied"}).ask(ask), "", true},
 		{"the primary replicates from an unknown server", primary("a", foreign).replica("b").ask(ask), "sources of the primary", false},
 		{"the target's log is filtered", three(excludes).ask(ask), "binary log", false},
 	}
@@ -108,8 +108,8 @@ func TestASwitchoverChecksWhatItWillNeed(t *testing.T) {
 }
 
 func TestObstaclesForWritesAndLoginsAreFound(t *testing.T) {
-	none, denied := &topology.LogIns{}, topology.Refusals{Count: 1, First: at("b"), Error: "denied"}
-	refused := &topology.LogIns{Servers: denied, Replication: denied}
+	none, denied := &topology.LoginFailures{}, topology.Refusals{Count: 1, First: at("b"), Error: "denied"}
+	refused := &topology.LoginFailures{Servers: denied, Replication: denied}
 	tests := []struct {
 		name string
 		b    *build
@@ -117,16 +117,16 @@ func TestObstaclesForWritesAndLoginsAreFound(t *testing.T) {
 	}{
 		{"offline mode", primary("a", offline).replica("b"), []string{"PrimaryBlocksWrites a"}},
 		{"read-only transactions", primary("a", txs).replica("b"), []string{"PrimaryBlocksWrites a"}},
-		{"a lock", primary("a").replica("b").test("a", Tested{Write: "a lock"}), []string{"PrimaryBlocksWrites a"}},
-		{"a lock that the promotion has ended", primary("a").replica("b").test("a", Tested{Write: "a lock"}).routedAfterTheTest(), nil},
-		{"a lock on a replica", primary("a").replica("b").test("b", Tested{Write: "a lock"}), nil},
+		{"a lock", primary("a").replica("b").test("a", ServerTest{Write: "a lock"}), []string{"PrimaryBlocksWrites a"}},
+		{"a lock that the promotion has ended", primary("a").replica("b").test("a", ServerTest{Write: "a lock"}).routedAfterTheTest(), nil},
+		{"a lock on a replica", primary("a").replica("b").test("b", ServerTest{Write: "a lock"}), nil},
 		{"no free connection", primary("a", crowded).replica("b"), []string{"PrimaryTooManyConnections a"}},
 		{"one sidecar's password is refused", primary("a").replica("b").logIns("s1", refused, "s2", none), []string{"SidecarLogInRefused"}},
-		{"the leader's", primary("a").replica("b").logIns("s2", none, "s1", refused).test("b", Tested{LogIn: "denied", Replication: "denied"}), []string{"SidecarLogInRefused"}},
-		{"everybody's", primary("a").replica("b").logIns("s2", refused, "s1", refused).test("b", Tested{LogIn: "denied"}), []string{"LogInRefused b"}},
-		{"a refused log-in", primary("a").replica("b").test("b", Tested{LogIn: "password expired"}), []string{"LogInRefused b"}},
-		{"a refused replication account", primary("a").replica("b").test("a", Tested{Replication: "access denied"}), []string{"ReplicationLogInRefused a"}},
-		{"one that a replica refuses", primary("a").replica("b").test("b", Tested{Replication: "access denied"}), []string{"ReplicationLogInRefused b"}},
+		{"the leader's", primary("a").replica("b").logIns("s2", none, "s1", refused).test("b", ServerTest{Login: "denied", Replication: "denied"}), []string{"SidecarLogInRefused"}},
+		{"everybody's", primary("a").replica("b").logIns("s2", refused, "s1", refused).test("b", ServerTest{Login: "denied"}), []string{"LogInRefused b"}},
+		{"a refused login", primary("a").replica("b").test("b", ServerTest{Login: "password expired"}), []string{"LogInRefused b"}},
+		{"a refused replication account", primary("a").replica("b").test("a", ServerTest{Replication: "access denied"}), []string{"ReplicationLogInRefused a"}},
+		{"one that a replica refuses", primary("a").replica("b").test("b", ServerTest{Replication: "access denied"}), []string{"ReplicationLogInRefused b"}},
 	}
 	for _, tt := range tests {
 		if got := codes(tt.b); !slices.Equal(got, tt.want) {
@@ -143,7 +143,7 @@ func (b *build) routedAfterTheTest() *build {
 
 func TestAnotherReplicaIsPromotedAfterAFailedPromotion(t *testing.T) {
 	failed := func(b *build) *build {
-		b.c.Tries = []Try{{Step: "promote b:3306", At: at("b"), Count: 1, First: noon.Add(time.Second),
+		b.c.RepairAttempts = []RepairAttempt{{Step: "promote b:3306", At: at("b"), Count: 1, First: noon.Add(time.Second),
 			Last: noon.Add(time.Second), Error: "a lock"}}
 		b.c.Snapshot.Taken = noon.Add(2 * time.Second)
 		return b
@@ -212,6 +212,7 @@ func (b *build) refusedPromotion() *build {
 	if b.c.Intent != nil {
 		at = b.c.Intent.At.Add(time.Millisecond)
 	}
-	b.c.Tries = []Try{{Step: "promote b:3306", At: "b:3306", Count: 1, First: at, Last: at, Error: "locked for backup"}}
+	b.c.RepairAttempts = []RepairAttempt{{Step: "promote b:3306", At: "b:3306", Count: 1, First: at, Last: at,
+		Error: "locked for backup"}}
 	return b
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/remora-ha/remora/policy"
 	"github.com/remora-ha/remora/topology"
@@ -11,9 +12,12 @@ import (
 
 // Writes says whether clients can write to a cluster, and what to do if they cannot.
 type Writes struct {
-	Possible Possible `json:"possible"`
-	Cause    string   `json:"cause,omitempty"`  // why they cannot write, or why this is unknown
-	Action   string   `json:"action,omitempty"` // what an operator has to do; empty: nothing
+	Possible Possible  `json:"possible"`
+	Affected string    `json:"affected,omitempty"` // which clients cannot write
+	Since    time.Time `json:"since,omitzero"`     // zero: not known
+	Cause    string    `json:"cause,omitempty"`    // why they cannot write, or why this is unknown
+	Action   string    `json:"action,omitempty"`   // what an operator has to do; empty: nothing
+	Command  string    `json:"command,omitempty"`  // a shell command for Action; empty: there is none
 }
 
 // Possible is the answer to whether clients can write.
@@ -26,6 +30,9 @@ const (
 	WritesImpossible Possible = "no"
 	WritesUnknown    Possible = "unknown"
 )
+
+// Possibilities are all values of Possible.
+var Possibilities = []Possible{WritesPossible, WritesPartly, WritesImpossible, WritesUnknown}
 
 // String returns the answer with its cause and the action.
 func (w Writes) String() string {
@@ -42,22 +49,38 @@ func (w Writes) String() string {
 	return strings.TrimSuffix(words, ".")
 }
 
-// Outlook says whether clients can write, and what would prevent an automatic failover if the
-// primary died now.
-func Outlook(c *Case) (Writes, []Refusal) {
-	f := newFacts(c)
-	return clientWrites(f), heldBack(f)
+// clientWrites says whether clients can write.
+func clientWrites(f *facts) Writes {
+	w := explainWrites(f)
+	switch {
+	case w.Possible == WritesPossible:
+		return w
+	case w.Affected != "":
+	case w.Possible == WritesUnknown:
+		w.Affected = "Perhaps all clients"
+	default:
+		w.Affected = "All clients"
+	}
+	w.Command = commandFor(f, w.Action)
+	w.Since = stoppedSince(f, w.Possible)
+	return w
 }
 
-func clientWrites(f *facts) Writes {
+// impossible is the answer if no client can write.
+func impossible(cause, action string) Writes {
+	return Writes{Possible: WritesImpossible, Cause: cause, Action: action}
+}
+
+// explainWrites returns the answer without its time and its command.
+func explainWrites(f *facts) Writes {
 	in := f.c.Intent
 	switch {
 	case f.primary == "":
 		r := noRoute(f)
-		return Writes{WritesImpossible, sentence(r.Sentence), sentence(r.Change)}
+		return impossible(sentence(r.Sentence), sentence(r.Change))
 	case in != nil && !in.Regroups() && !f.routed():
-		return Writes{WritesImpossible, fmt.Sprintf("The %s from %s to %s is in progress.", in.Kind, in.From, in.To),
-			cmp.Or(hungProxyAction(f), correctLogIn(f, in.To))}
+		return impossible(fmt.Sprintf("The %s from %s to %s is in progress.", in.Kind, in.From, in.To),
+			cmp.Or(hungProxyAction(f), correctLogIn(f, in.To)))
 	case f.dead(f.primary):
 		return writesToTheDead(f)
 	case !f.prim.Fresh():
@@ -65,19 +88,21 @@ func clientWrites(f *facts) Writes {
 	case !f.prim.State.Writable():
 		why := whyNotOpen(f)
 		if why == "" {
-			return Writes{WritesImpossible,
-				fmt.Sprintf("Primary %s is read-only (%s). Remora opens it.", f.primary, readOnlyWords(f.prim.State)), ""}
+			return impossible(
+				fmt.Sprintf("Primary %s is read-only (%s). Remora makes it writable.", f.primary, readOnlyWords(f.prim.State)), "")
 		}
-		return Writes{WritesImpossible, fmt.Sprintf("Primary %s is read-only (%s). Remora does not open it: %s.", f.primary,
-			readOnlyWords(f.prim.State), why), openingByHand(f)}
+		return impossible(fmt.Sprintf("Primary %s is read-only (%s). Remora does not make it writable: %s.",
+			f.primary,
+			readOnlyWords(f.prim.State), why), openingByHand(f))
 	}
-	if why := refusesWrites(f, f.prim); f.prim.State.Crowded() {
-		return Writes{WritesPartly, fmt.Sprintf("All connections of primary %s are taken: new ones are refused.", f.primary),
-			"Find the client that takes them, or raise max_connections."}
+	if why := refusesWrites(f, f.prim); f.prim.State.HasTooManyConnections() {
+		return Writes{Possible: WritesPartly, Affected: "Clients that open a new connection",
+			Cause:  fmt.Sprintf("All connections of primary %s are taken: new ones are refused.", f.primary),
+			Action: "Find the client that takes them, or raise max_connections."}
 	} else if why != "" {
-		return Writes{WritesImpossible, fmt.Sprintf("Primary %s is not read-only, and applications cannot write: %s.",
+		return impossible(fmt.Sprintf("Primary %s is not read-only, and applications cannot write: %s.",
 			f.primary, strings.TrimSuffix(why, ".")),
-			fmt.Sprintf("End that on %s. Remora changes nothing there, and a failover would not help.", f.primary)}
+			fmt.Sprintf("End that on %s. Remora changes nothing there, and a failover would not help.", f.primary))
 	}
 	if w := writesThatWait(f); w.Possible != WritesPossible {
 		return w
@@ -88,11 +113,11 @@ func clientWrites(f *facts) Writes {
 // correctLogIn is the action if the next primary refuses the leader's login, and no other sidecar
 // could take over.
 func correctLogIn(f *facts, to topology.Addr) string {
-	if t := f.tested(to); t == nil || t.LogIn == "" || leaderIsWrong(f, ofServers) {
+	if t := f.tested(to); t == nil || t.Login == "" || leaderIsWrong(f, ofServers) {
 		return ""
 	}
 	return fmt.Sprintf(
-		"Correct Remora's account on %s, or mysql.user and mysql.password on the sidecars: the server refuses the log-in.",
+		"Correct Remora's account on %s, or mysql.user and mysql.password on the sidecars: the server refuses the login.",
 		to)
 }
 
@@ -111,21 +136,31 @@ func sentence(text string) string {
 	return text + "."
 }
 
+// clause is the opposite of sentence. The text must not begin with a name.
+func clause(text string) string {
+	return strings.ToLower(text[:1]) + strings.TrimSuffix(text[1:], ".")
+}
+
 // writesToTheDead is the answer for a dead primary. It says whether an automatic failover will
 // start.
 func writesToTheDead(f *facts) Writes {
 	w := Writes{Possible: WritesImpossible, Cause: fmt.Sprintf("Primary %s is dead.", f.primary)}
 	if held := heldBack(f); len(held) > 0 {
-		first := held[0]
-		if first.Rule == "no_candidate" && len(held) > 1 {
-			first = held[1] // the reason why the first instance is not fit is more useful
-		}
+		first := mainReason(held)
 		w.Cause += " Remora does not fail over: " + first.Sentence + "."
 		w.Action = sentence(first.Change)
 		return w
 	}
 	w.Cause += " Remora fails over."
 	return w
+}
+
+// mainReason returns the most useful of several refusals.
+func mainReason(held []Refusal) Refusal {
+	if held[0].Rule == "no_candidate" && len(held) > 1 {
+		return held[1] // why the first instance is not fit
+	}
+	return held[0]
 }
 
 // writesUnread is the answer for a primary that cannot be read but is not dead.
@@ -153,35 +188,66 @@ func writesUnread(f *facts) Writes {
 // openingByHand returns what an operator has to do about a primary that Remora leaves read-only.
 func openingByHand(f *facts) string {
 	rules := f.p.Repair.ReadOnlyPrimary
-	switch {
+	opens := fmt.Sprintf("Remora then opens %s.", f.primary)
+	paused := inactive(f) != nil
+	if paused {
+		opens = fmt.Sprintf("Remora opens %s when the pause has ended.", f.primary)
+	}
+	switch st := f.prim.State; {
+	case f.c.Observed:
+		return fmt.Sprintf("Let the tool that controls the cluster make %s writable.", f.primary)
+	case paused && whyLeftReadOnly(f) == "":
+		return fmt.Sprintf("SET GLOBAL read_only=0 on %s, or run `%s`.", f.primary, f.c.Paused.Resume(f.s.Cluster))
 	case rules == policy.ReadOnlyLeave, rules == policy.ReadOnlyRestarted && closedByHand(f) != "":
 		return fmt.Sprintf("If nobody closed it on purpose: SET GLOBAL read_only=0 on %s.", f.primary)
 	case f.downtime(f.primary) != nil:
-		return fmt.Sprintf("remora downtime end %s %s", f.s.Cluster, f.primary)
+		return fmt.Sprintf("End the downtime: `remora downtime end %s %s`.", f.s.Cluster, f.primary)
+	case f.s.Route.Mode == topology.Open && st.IsReplica() && f.co == nil && !st.MultiSource():
+		return fmt.Sprintf("If it must not replicate from %s any more, run STOP REPLICA and RESET REPLICA ALL on %s. %s",
+			f.s.SourceOf(f.primary), f.primary, opens)
 	}
-	return fmt.Sprintf("Resolve that. Remora then opens %s.", f.primary)
+	return "Resolve that. " + opens
 }
 
 // writesThatWait is the answer if commits are blocked because acknowledgements are missing.
 func writesThatWait(f *facts) Writes {
 	s := f.prim.State.SemiSync
-	endless := s.SourceEnabled && s.SourceActive && s.Clients < s.WaitCount && s.Timeout.Endless() && s.WaitsAlone
+	endless := s.SourceEnabled && s.SourceActive && s.Clients < s.WaitCount && s.Timeout.Endless() &&
+		s.WaitsWithoutReplicas
 	if !endless && blockedCommits(f) == "" {
 		if words := stalledCommits(f); words != "" {
-			do := "Look at the disks and the relay logs of the replicas."
+			do := "Check the disks and the relay logs of the replicas."
 			if len(unacknowledged(f)) > 0 {
-				do = "" // Remora ends the wait
+				do = resumeToRepair(f) // otherwise Remora ends the wait
 			}
-			return Writes{WritesImpossible, sentence(words), do}
+			return impossible(sentence(words), do)
 		}
 		return Writes{Possible: WritesPossible}
 	}
 	causes, actions := whyNoAcknowledgement(f)
 	wait := "Commits wait for an acknowledgement; nothing is lost."
 	if f.p.Durability == policy.SemiSync && f.p.SemiSync.Manage && f.p.SemiSync.Blocked == policy.BlockedDegrade {
-		wait, actions = sentence("commits wait for an acknowledgement; "+blockedResolution(f)), nil
+		wait = sentence("commits wait for an acknowledgement; " + blockedResolution(f))
+		if inactive(f) == nil {
+			actions = nil
+		}
 	}
-	return Writes{WritesImpossible, strings.Join(append(causes, wait), " "), strings.Join(actions, " ")}
+	if len(actions) == 0 && resumeToRepair(f) != "" {
+		actions = []string{resumeToRepair(f)}
+	}
+	return impossible(strings.Join(append(causes, wait), " "), strings.Join(actions, " "))
+}
+
+// resumeToRepair is the action if Remora would end a problem itself, but the cluster is paused or
+// observed. It is empty otherwise.
+func resumeToRepair(f *facts) string {
+	switch {
+	case f.c.Observed:
+		return "End that with the tool that controls the cluster."
+	case inactive(f) != nil:
+		return fmt.Sprintf("Run `%s`: Remora then ends that.", f.c.Paused.Resume(f.s.Cluster))
+	}
+	return ""
 }
 
 // whyNoAcknowledgement returns the reasons why replicas do not acknowledge, and what an operator
@@ -223,12 +289,12 @@ func whyNoAcknowledgement(f *facts) (causes, actions []string) {
 
 // writesThroughProxies counts the proxies that send writes to the primary.
 func writesThroughProxies(f *facts) Writes {
-	var causes, actions []string
+	var causes, actions, nodes []string
 	silent := 0 // a silent sidecar may have left its proxy open
 	for _, p := range f.s.Proxies {
 		if cause, action := closedProxy(f, p); cause != "" {
-			causes = append(causes, cause)
-			if p.LeaseOver && !p.Gone && p.Cut == "" && !p.NeverReached && !p.Hung {
+			causes, nodes = append(causes, cause), append(nodes, p.Node)
+			if (p.LeaseExpired || p.Seen.IsZero()) && !p.ProcessEnded && p.CutoffMethod == "" && !p.NeverReached && !p.Hung {
 				silent++
 			}
 			if action != "" {
@@ -236,17 +302,17 @@ func writesThroughProxies(f *facts) Writes {
 			}
 		}
 	}
-	w := Writes{WritesPossible, strings.Join(causes, " "), strings.Join(actions, " ")}
+	w := Writes{Possible: WritesPossible, Cause: strings.Join(causes, " "), Action: strings.Join(actions, " ")}
 	switch {
 	case silent > 0 && silent == len(causes):
-		w.Possible = WritesUnknown
+		w.Possible, w.Affected = WritesUnknown, "Perhaps clients that use the proxy on "+joinNames(nodes)
 		if open := len(f.s.Proxies) - silent; open > 0 {
 			w.Cause += fmt.Sprintf(" Clients can write through the ProxySQL of %s.", others(open))
 		}
 	case len(causes) > 0 && len(causes) == len(f.s.Proxies):
 		w.Possible = WritesImpossible
 	case len(causes) > 0:
-		w.Possible = WritesPartly
+		w.Possible, w.Affected = WritesPartly, "Clients that use the proxy on "+joinNames(nodes)
 	}
 	return w
 }
@@ -261,25 +327,25 @@ func others(n int) string {
 // closedProxy returns the reason why a proxy does not send writes to the primary, and what to do.
 func closedProxy(f *facts, p topology.Proxy) (cause, action string) {
 	switch {
-	case p.Gone:
+	case p.ProcessEnded:
 		return fmt.Sprintf("The ProxySQL of %s does not run.", p.Node), fmt.Sprintf("Start ProxySQL on %s.", p.Node)
-	case p.Cut != "":
-		return fmt.Sprintf("The ProxySQL of %s did not answer and was cut off.", p.Node),
+	case p.CutoffMethod != "":
+		return fmt.Sprintf("The ProxySQL of %s does not answer and was cut off.", p.Node),
 			fmt.Sprintf("Restart ProxySQL on %s.", p.Node)
 	case p.NeverReached:
-		return fmt.Sprintf("Nobody knows what the ProxySQL of %s routes: %s.", p.Node, strings.TrimSuffix(p.Error, ".")),
+		return fmt.Sprintf("The ProxySQL of %s does not answer: %s.", p.Node, strings.TrimSuffix(p.Error, ".")),
 			fmt.Sprintf("Correct proxysql.admin on %s, or start ProxySQL there.", p.Node)
 	case p.Hung:
 		return fmt.Sprintf("The ProxySQL of %s does not answer.", p.Node), fmt.Sprintf("Restart ProxySQL on %s.", p.Node)
-	case p.LeaseOver:
-		return fmt.Sprintf("The sidecar of %s does not report.", p.Node), fmt.Sprintf("Start the sidecar on %s.", p.Node)
+	case p.LeaseExpired:
+		return fmt.Sprintf("The sidecar of %s is silent.", p.Node), fmt.Sprintf("Start the sidecar on %s.", p.Node)
 	case p.Mode == topology.Open && (p.Writer == "" || p.Writer == f.primary):
 		return "", ""
 	case p.Conflict != "":
 		return fmt.Sprintf("Something else manages the ProxySQL of %s: %s.", p.Node, p.Conflict),
 			"See docs/proxysql.md#conflicts."
 	case p.Seen.IsZero():
-		return fmt.Sprintf("The sidecar of %s has not reported since this leader started.", p.Node), ""
+		return fmt.Sprintf("The sidecar of %s has been silent since this leader started.", p.Node), ""
 	case strings.Contains(p.Error, "Access denied"):
 		return fmt.Sprintf("The ProxySQL of %s refuses Remora's login.", p.Node),
 			fmt.Sprintf("Correct proxysql.user and proxysql.password on %s.", p.Node)
@@ -291,11 +357,11 @@ func closedProxy(f *facts, p topology.Proxy) (cause, action string) {
 func hungProxyAction(f *facts) string {
 	var nodes []string
 	for _, p := range f.s.Proxies {
-		if p.NeverReached && !p.Holds(expectedEpoch(f)) {
+		if p.NeverReached && !p.Satisfies(expectedEpoch(f)) {
 			_, action := closedProxy(f, p)
 			return action
 		}
-		if p.Hung && !p.Off() && !p.LeaseOver && !p.Holds(expectedEpoch(f)) {
+		if p.Hung && !p.RoutesNothing() && !p.LeaseExpired && !p.Satisfies(expectedEpoch(f)) {
 			nodes = append(nodes, p.Node)
 		}
 	}
@@ -303,7 +369,7 @@ func hungProxyAction(f *facts) string {
 		return ""
 	}
 	return fmt.Sprintf(
-		"Stop or restart the ProxySQL of %s, which does not answer: see docs/operations.md#a-proxysql-that-hangs.",
+		"Stop or restart the ProxySQL of %s, which does not answer: see docs/operations.md#a-proxysql-that-does-not-answer.",
 		joinNames(nodes))
 }
 

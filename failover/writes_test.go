@@ -37,9 +37,9 @@ func TestWrites(t *testing.T) {
 	}{
 		"all is well":                 {three(), WritesPossible, "", "-"},
 		"a replica is dead":           {three().kill("c"), WritesPossible, "", "-"},
-		"somebody closed the primary": {primary("a", with(func(st *topology.State) { st.ReadOnly = true })).replica("b"), WritesImpossible, "somebody closed it", "SET GLOBAL read_only=0 on a:3306"},
+		"somebody closed the primary": {primary("a", with(func(st *topology.State) { st.ReadOnly = true })).replica("b"), WritesImpossible, "somebody set it read-only", "SET GLOBAL read_only=0 on a:3306"},
 		"the primary is closed after a restart": {primary("a", with(func(st *topology.State) { st.ReadOnly, st.Uptime = true, topology.Duration(time.Minute) })).replica("b"),
-			WritesImpossible, "Remora opens it", "-"},
+			WritesImpossible, "Remora makes it writable", "-"},
 		"closed and in downtime": {primary("a", with(func(st *topology.State) { st.ReadOnly, st.Uptime = true, topology.Duration(time.Minute) })).replica("b").downtime("a"),
 			WritesImpossible, "is in downtime", "remora downtime end main a:3306"},
 		"offline":                     {primary("a", with(func(st *topology.State) { st.OfflineMode = true })).replica("b"), WritesImpossible, "offline_mode is on", "End that on a:3306"},
@@ -52,23 +52,27 @@ func TestWrites(t *testing.T) {
 		"replicas stopped, semi-sync": {blocked(primary("a").replica("b", stopped).replica("c", stopped).semiSync(1)), WritesImpossible, "stopped by hand on b:3306 and c:3306", "START SLAVE on b:3306 and c:3306. Remora does not (repair.stopped: leave)"},
 		"the same on MySQL":           {blocked(primary("a").replica("b", stopped).semiSync(1).onMySQL()), WritesImpossible, "nothing is lost", "START REPLICA on b:3306"},
 		"replicas dead, semi-sync":    {blocked(three().semiSync(1).kill("b", "c")), WritesImpossible, "b:3306 and c:3306 cannot be read", "Start b:3306 and c:3306"},
-		"one replica stopped":         {primary("a").replica("b", stopped).replica("c").semiSync(1), WritesPossible, "", "-"},
-		"all proxies closed":          {closed3(three(), func(p *topology.Proxy) { *p = topology.Proxy{Node: p.Node, Seen: p.Seen, Mode: topology.Fenced} }), WritesImpossible, "s3 is closed for writes", "-"},
-		"one proxy ended":             {three().proxy("s2", func(p *topology.Proxy) { p.Gone = true }), WritesPartly, "The ProxySQL of s2 does not run", "Start ProxySQL on s2"},
+		"paused, semi-sync is off on the replica": {blocked(primary("a").replica("b", with(func(st *topology.State) { st.SemiSync.ReplicaEnabled = false })).semiSync(1).paused(0)),
+			WritesImpossible, "nothing is lost", "Run `remora resume main`"},
+		"paused, degrade": {blocked(primary("a").replica("b").semiSync(1).kill("b").paused(0).policy(func(p *policy.Policy) { p.SemiSync.Blocked = policy.BlockedDegrade })),
+			WritesImpossible, "until replicas return, because cluster main is paused by ann", "Start b:3306."},
+		"one replica stopped": {primary("a").replica("b", stopped).replica("c").semiSync(1), WritesPossible, "", "-"},
+		"all proxies closed":  {closed3(three(), func(p *topology.Proxy) { *p = topology.Proxy{Node: p.Node, Seen: p.Seen, Mode: topology.Fenced} }), WritesImpossible, "s3 is closed for writes", "-"},
+		"one proxy ended":     {three().proxy("s2", func(p *topology.Proxy) { p.ProcessEnded = true }), WritesPartly, "The ProxySQL of s2 does not run", "Start ProxySQL on s2"},
 		"a proxy was never reached": {three().proxy("s2", func(p *topology.Proxy) {
-			*p = topology.Proxy{Node: "s2", Seen: p.Seen, Hung: true, NeverReached: true, Error: "nobody listens on x:6039"}
-		}), WritesPartly, "Nobody knows what the ProxySQL of s2 routes: nobody listens on x:6039",
+			*p = topology.Proxy{Node: "s2", Seen: p.Seen, Hung: true, NeverReached: true, Error: "nothing listens on x:6039"}
+		}), WritesPartly, "The ProxySQL of s2 does not answer: nothing listens on x:6039",
 			"Correct proxysql.admin on s2"},
-		"one sidecar is gone":          {three().proxy("s3", func(p *topology.Proxy) { p.LeaseOver = true }), WritesUnknown, "The sidecar of s3 does not report. Clients can write through the ProxySQL of the other 2 nodes.", "Start the sidecar on s3"},
+		"one sidecar is gone":          {three().proxy("s3", func(p *topology.Proxy) { p.LeaseExpired = true }), WritesUnknown, "The sidecar of s3 is silent. Clients can write through the ProxySQL of the other 2 nodes.", "Start the sidecar on s3"},
 		"a proxy refuses the login":    {three().proxy("s1", func(p *topology.Proxy) { p.Mode, p.Error = "", "Access denied" }), WritesPartly, "refuses", "proxysql.password on s1"},
-		"locked out in a failover":     {three().kill("a").begin().test("b", Tested{LogIn: "Access denied"}), WritesImpossible, "in progress", "Correct Remora's account on b:3306"},
+		"locked out in a failover":     {three().kill("a").begin().test("b", ServerTest{Login: "Access denied"}), WritesImpossible, "in progress", "Correct Remora's account on b:3306"},
 		"Remora is locked out":         {denied("a")(three()), WritesUnknown, "Access denied", "Correct Remora's account on a:3306"},
 		"locked out of every database": {denied("a")(denied("b")(denied("c")(three()))), WritesUnknown, "Access denied", "Correct Remora's account on a:3306"},
 		"nobody has read the primary":  {primary("a", gone()).replica("b"), WritesUnknown, "No sidecar has a new reading", "-"},
 		"a failover is in progress":    {three().kill("a").begin(), WritesImpossible, "The failover from a:3306 to b:3306 is in progress", "-"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w, _ := Outlook(&tt.b.c)
+			w := Examine(&tt.b.c).Writes
 			if w.Possible != tt.want || !strings.Contains(w.Cause, tt.cause) || (tt.action == "-") != (w.Action == "") ||
 				tt.action != "-" && !strings.Contains(w.Action, tt.action) {
 				t.Errorf("%+v", w)
@@ -114,7 +118,7 @@ func TestWhatPreventsTheNextFailover(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var rules []string
-			_, held := Outlook(&tt.b.c)
+			held := Examine(&tt.b.c).Blockers
 			for _, r := range held {
 				rules = append(rules, r.Rule)
 			}

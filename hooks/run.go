@@ -86,7 +86,7 @@ func outcome(ctx context.Context, err, timeout error) error {
 	case errors.As(err, &exit) && exit.Exited():
 		return fmt.Errorf("it ended with exit code %d", exit.ExitCode())
 	case errors.As(err, &exit):
-		return fmt.Errorf("it was ended from outside: %w", err)
+		return fmt.Errorf("another process ended it: %w", err)
 	default:
 		return fmt.Errorf("it could not be run: %w", err)
 	}

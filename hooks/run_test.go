@@ -29,7 +29,7 @@ func TestAnExitCodeCounts(t *testing.T) {
 		"echo up; echo down >&2":           {0, "up\ndown", ""},
 		"echo why; exit 7":                 {7, "why", "it ended with exit code 7"},
 		`printf '%s' "$ORC_FAILED_HOST"`:   {0, "db 1", ""},
-		"kill -9 $$":                       {-1, "", "it was ended from outside: signal: killed"},
+		"kill -9 $$":                       {-1, "", "another process ended it: signal: killed"},
 		"read x || echo nothing to read":   {0, "nothing to read", ""},
 		"no-such-program 2>/dev/null":      {127, "", "it ended with exit code 127"},
 		`printf 'a\377b\000c\303\251\n\n'`: {0, "a?b?cé", ""},

@@ -28,7 +28,7 @@ func (s *State) execute(index uint64, cmd Command) Result {
 	if err != nil {
 		return refuse(RuleCommand, "%v", err)
 	}
-	return op.apply(s, entry{epoch: s.Base + index, at: cmd.At})
+	return op.apply(s, entry{epoch: s.Base + index, at: cmd.At, by: cmd.By})
 }
 
 // cluster returns a cluster, or a refusal if it does not exist. The refusal begins with action.

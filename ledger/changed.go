@@ -8,9 +8,9 @@ import (
 )
 
 // Changed returns the sorted names of the clusters that differ from an older state. If all is true,
-// the registered nodes or Base have changed, which concerns every cluster. Commands replace lists
-// and never change their elements. So it is enough to compare the addresses of lists, which is fast
-// for thousands of clusters.
+// the registered nodes, Base or the pause of the fleet have changed, which concerns every cluster.
+// Commands replace lists and never change their elements. So it is enough to compare the addresses
+// of lists, which is fast for thousands of clusters.
 func (s *State) Changed(old *State) (clusters []string, all bool) {
 	if s == old {
 		return nil, false
@@ -26,7 +26,7 @@ func (s *State) Changed(old *State) (clusters []string, all bool) {
 		}
 	}
 	slices.Sort(clusters)
-	return clusters, s.Base != old.Base || !maps.EqualFunc(s.Nodes, old.Nodes, sameNode)
+	return clusters, s.Base != old.Base || s.Paused != old.Paused || !maps.EqualFunc(s.Nodes, old.Nodes, sameNode)
 }
 
 func sameNode(a, b Node) bool {
@@ -39,7 +39,7 @@ func (c *Cluster) sameAs(o *Cluster) bool {
 	return sameRoute(&c.Route, &o.Route) && c.Intent == o.Intent && c.Recovery == o.Recovery &&
 		sameList(c.Known, o.Known) && sameList(c.Recoveries, o.Recoveries) && sameList(c.Downtimes, o.Downtimes) &&
 		sameList(c.Rescued, o.Rescued) && sameList(c.Clonings, o.Clonings) && sameList(c.Incomplete, o.Incomplete) &&
-		sameList(c.Servers, o.Servers)
+		sameList(c.Servers, o.Servers) && c.Paused == o.Paused && c.Observed == o.Observed
 }
 
 func sameRoute(a, b *topology.Route) bool {

@@ -43,7 +43,7 @@ func (d *EndClone) apply(s *State, _ entry) Result {
 		incomplete = c.afterClone(d.Instance)
 	}
 	if len(kept) == len(c.Clonings) && slices.Equal(incomplete, c.Incomplete) {
-		return refuse(RuleDone, "%s is refused: none of it has begun in cluster %s", action, c.Name)
+		return refuse(RuleDone, "%s is refused: no clone of it has started in cluster %s", action, c.Name)
 	}
 	c.Clonings, c.Incomplete = kept, incomplete
 	s.Clusters[c.Name] = c

@@ -17,6 +17,9 @@ type Command struct {
 	// after a refusal gets a new one.
 	ID string    `json:"id"`
 	At time.Time `json:"at"` // on the clock of the sender
+	// By is the person who requested the command, for its event. Older versions do not know this
+	// field, see [Commands].
+	By string `json:"by,omitempty"`
 
 	RegisterNode *RegisterNode `json:"register_node,omitempty"`
 	ForgetNode   *ForgetNode   `json:"forget_node,omitempty"`
@@ -43,6 +46,11 @@ type Command struct {
 	AddToken         *AddToken         `json:"add_token,omitempty"`
 	RevokeToken      *RevokeToken      `json:"revoke_token,omitempty"`
 	Identify         *Identify         `json:"identify,omitempty"`
+	DisableRecovery  *DisableRecovery  `json:"disable_recovery,omitempty"`
+	EnableRecovery   *EnableRecovery   `json:"enable_recovery,omitempty"`
+	Takeover         *Takeover         `json:"takeover,omitempty"`
+	RecordEvents     *RecordEvents     `json:"record_events,omitempty"`
+	Expire           *Expire           `json:"expire,omitempty"`
 }
 
 // RegisterNode adds a sidecar or changes its data.
@@ -62,6 +70,9 @@ type ForgetNode struct {
 type Discover struct {
 	Cluster string          `json:"cluster"`
 	Addrs   []topology.Addr `json:"addrs"`
+	// Observe creates the cluster in observe mode. It has no effect on an existing cluster. Older
+	// versions do not know it, see [Commands].
+	Observe bool `json:"observe,omitempty"`
 }
 
 // Identify records which servers answer at the addresses of a cluster. Older versions do not know
@@ -96,18 +107,21 @@ type Begin struct {
 	Expect uint64          `json:"expect"` // as in [SetRoute]
 	// Hooks are the results of the hooks that have run before the recovery.
 	Hooks []failover.HookResult `json:"hooks,omitempty"`
+	// Appeared are findings that no event has announced yet, so that their events come before that of
+	// the recovery. Older versions do not know this field, see [Commands].
+	Appeared []Finding `json:"appeared,omitempty"`
 }
 
 // Decline records that a recovery was stopped before it started, by a hook or because the situation
 // had changed. It only adds the recovery to the history.
 type Decline struct {
-	Intent failover.Intent       `json:"intent"`
-	Error  string                `json:"error"` // a sentence with the reason
-	Hooks  []failover.HookResult `json:"hooks,omitempty"`
-	Due    policy.HookPoint      `json:"due,omitempty"` // the hooks that must run now
+	Intent       failover.Intent       `json:"intent"`
+	Error        string                `json:"error"` // a sentence with the reason
+	Hooks        []failover.HookResult `json:"hooks,omitempty"`
+	PendingHooks policy.HookPoint      `json:"due,omitempty"` // the hooks that must run now
 	// Replaces is the ID of an earlier declined recovery, if this one is a new attempt. The earlier
-	// one is removed from the history. Its Due and the results of its hooks for detection and failure
-	// are copied to the new one, because these hooks run only once for all attempts.
+	// one is removed from the history. Its PendingHooks and the results of its hooks for detection
+	// and failure are copied to the new one, because these hooks run only once for all attempts.
 	Replaces string `json:"replaces,omitempty"`
 }
 
@@ -116,8 +130,8 @@ type Retarget struct {
 	Cluster  string        `json:"cluster"`
 	IntentID string        `json:"intent_id"`
 	To       topology.Addr `json:"to"`
-	// By is the operator who forced the change. It is empty if Remora decided it. Chosen says that the
-	// operator named To.
+	// By is the operator who forced the change. It is empty if Remora decided it. Chosen says that
+	// the operator named To.
 	By     string `json:"by,omitempty"`
 	Chosen bool   `json:"chosen,omitempty"`
 }
@@ -158,19 +172,20 @@ type CommitRoute struct {
 // Conclude ends the open intent. The outcome must be Succeeded after CommitRoute, and RolledBack
 // before it. RolledBack lets the proxies send writes to From again.
 type Conclude struct {
-	Cluster  string                `json:"cluster"`
-	IntentID string                `json:"intent_id"`
-	Outcome  failover.Outcome      `json:"outcome"`
-	To       topology.Addr         `json:"to,omitempty"` // the primary now, for a check; may be empty
-	Steps    []failover.StepResult `json:"steps,omitempty"`
-	Error    string                `json:"error,omitempty"`
-	Lost     []string              `json:"lost,omitempty"`
-	Left     []topology.Addr       `json:"left,omitempty"`
-	Due      policy.HookPoint      `json:"due,omitempty"` // the hooks that must run now
-	// Held and Opened are the times of [failover.Recovery]. Older versions do not know these fields,
-	// see [Commands].
-	Held   time.Time `json:"held,omitzero"`
-	Opened time.Time `json:"opened,omitzero"`
+	Cluster         string                `json:"cluster"`
+	IntentID        string                `json:"intent_id"`
+	Outcome         failover.Outcome      `json:"outcome"`
+	To              topology.Addr         `json:"to,omitempty"` // the primary now, for a check; may be empty
+	Steps           []failover.StepResult `json:"steps,omitempty"`
+	Error           string                `json:"error,omitempty"`
+	Lost            []string              `json:"lost,omitempty"`
+	MissingReplicas []topology.Addr       `json:"left,omitempty"`
+	PendingHooks    policy.HookPoint      `json:"due,omitempty"` // the hooks that must run now
+	// WritesHeldAt, WritesOpenedAt and LostCount are those of [failover.Recovery]. Older versions do
+	// not know these fields, see [Commands].
+	WritesHeldAt   time.Time `json:"held,omitzero"`
+	WritesOpenedAt time.Time `json:"opened,omitzero"`
+	LostCount      uint64    `json:"lost_count,omitempty"`
 }
 
 // Acknowledge records that an operator has seen one or all ended recoveries.
@@ -276,6 +291,7 @@ type operation interface {
 type entry struct {
 	epoch uint64 // the epoch for a route or an intent that the command sets
 	at    time.Time
+	by    string // who requested the command
 }
 
 func (c Command) operation() (operation, error) {
@@ -309,6 +325,11 @@ func (c Command) operation() (operation, error) {
 	add(c.AddToken != nil, c.AddToken)
 	add(c.RevokeToken != nil, c.RevokeToken)
 	add(c.Identify != nil, c.Identify)
+	add(c.DisableRecovery != nil, c.DisableRecovery)
+	add(c.EnableRecovery != nil, c.EnableRecovery)
+	add(c.Takeover != nil, c.Takeover)
+	add(c.RecordEvents != nil, c.RecordEvents)
+	add(c.Expire != nil, c.Expire)
 	if len(ops) != 1 {
 		return nil, fmt.Errorf("command %q holds %d operations, it must hold exactly one that this version knows",
 			c.ID, len(ops))

@@ -23,6 +23,13 @@ func (p *randomLog) command(index uint64) (cmd Command, repeated int) {
 		p.setRoute, p.begin, p.begin, p.decline, p.recordHook, p.retarget, p.anchor, p.pause, p.abort, p.commitRoute,
 		p.commitRoute, p.conclude, p.conclude, p.acknowledge,
 		func() any { return &Discover{Cluster: p.cluster(), Addrs: []topology.Addr{p.addr(), p.addr()}} },
+		func() any {
+			return &Discover{Cluster: p.pick("other", "observed"), Addrs: []topology.Addr{a, b}, Observe: true}
+		},
+		func() any {
+			cluster := p.pick("other", "observed")
+			return &Takeover{Cluster: cluster, Expect: p.expect(cluster)}
+		},
 		func() any { return &Forget{Cluster: p.cluster(), Addr: p.addr()} },
 		func() any {
 			return &RegisterNode{Node: Node{Name: p.pick("n1", "n2"), Proxy: rapid.Bool().Draw(p.t, "proxy")},
@@ -47,10 +54,28 @@ func (p *randomLog) command(index uint64) (cmd Command, repeated int) {
 		func() any {
 			return &Identify{Cluster: p.cluster(), Servers: []Server{identified(p.addr(), 1, p.addr()), identified(p.addr(), 2)}}
 		},
+		func() any {
+			return &DisableRecovery{Cluster: p.pick("", "main"), Paused: failover.Paused{By: "ann",
+				Until: epochZero.Add(time.Duration(rapid.IntRange(0, 1).Draw(p.t, "until")) * time.Hour)}}
+		},
+		func() any { return &EnableRecovery{Cluster: p.pick("", "main")} },
 		func() any { return &RevokeToken{Name: p.pick("t1", "t2", "t3")} },
+		p.recordEvents,
+		func() any { return &Expire{} },
 	}
 	op := rapid.SampledFrom(ops).Draw(p.t, "op")()
 	return command(fmt.Sprintf("c%d", index), at, op), -1
+}
+
+func (p *randomLog) recordEvents() any {
+	f := []Finding{{Cluster: p.cluster(), Code: "DeadMaster", Instance: p.addr(), Message: "It is dead.", At: epochZero}}
+	r := &RecordEvents{Delivered: map[string]uint64{p.pick("w1", "w2"): rapid.Uint64Range(0, 9).Draw(p.t, "delivered")}}
+	if rapid.Bool().Draw(p.t, "appeared") {
+		r.Appeared, r.Events = f, []Event{{Kind: LeaderChanged, Message: "n1 leads."}}
+	} else {
+		r.Cleared = f
+	}
+	return r
 }
 
 // clone ends an open clone if there is one. Otherwise few commands would be accepted, because an
@@ -124,7 +149,7 @@ func (p *randomLog) decline() any {
 	b := p.begin().(*Begin)
 	b.Intent.By = p.pick("", "ann")
 	return &Decline{Intent: b.Intent, Error: "a hook stopped it", Hooks: []failover.HookResult{p.hook()},
-		Due: policy.OnFailure, Replaces: p.pick("", "i1", "i2")}
+		PendingHooks: policy.OnFailure, Replaces: p.pick("", "i1", "i2")}
 }
 
 func (p *randomLog) recordHook() any {

@@ -39,18 +39,21 @@ func (d *Decline) apply(s *State, e entry) Result {
 		in.At = e.at
 	}
 	rec := failover.Recovery{Intent: in, Outcome: failover.Aborted, To: c.Route.Writer, Ended: latest(e.at, in.At),
-		Error: d.Error, Due: d.Due}
+		Error: d.Error, PendingHooks: d.PendingHooks}
 	history := c.Recoveries
 	i := slices.IndexFunc(history, func(x failover.Recovery) bool {
 		return d.Replaces != "" && x.Intent.ID == d.Replaces && x.Outcome == failover.Aborted
 	})
 	if i >= 0 {
-		rec.Hooks, rec.Due = keepSharedResults(history[i].Hooks), history[i].Due
+		rec.Hooks, rec.PendingHooks = keepSharedResults(history[i].Hooks), history[i].PendingHooks
 		history = slices.Concat(history[:i], history[i+1:])
 	}
 	rec.Hooks = keepHooks(rec.Hooks, d.Hooks...)
 	c.Recoveries = keepNewest(KeptRecoveries, history, rec)
 	s.Clusters[c.Name] = c
+	if i < 0 { // a repeated attempt has no further events
+		s.note(e, append(hookEvents(&in, d.Hooks), endedEvent(&rec))...)
+	}
 	return Result{}
 }
 
@@ -65,7 +68,7 @@ func keepSharedResults(list []failover.HookResult) []failover.HookResult {
 	return kept
 }
 
-func (r *RecordHook) apply(s *State, _ entry) Result {
+func (r *RecordHook) apply(s *State, e entry) Result {
 	action := "recording a hook of " + r.RecoveryID
 	c, refusal := s.cluster(r.Cluster, action)
 	if refusal.Refused != "" {
@@ -73,7 +76,9 @@ func (r *RecordHook) apply(s *State, _ entry) Result {
 	}
 	if c.Recovery != nil && c.Recovery.Intent.ID == r.RecoveryID {
 		rec := *c.Recovery
-		r.record(&rec)
+		if r.record(&rec) {
+			s.note(e, hookEvents(&rec.Intent, []failover.HookResult{*r.Result})...)
+		}
 		c.Recovery = &rec
 		s.Clusters[c.Name] = c
 		return Result{}
@@ -83,27 +88,31 @@ func (r *RecordHook) apply(s *State, _ entry) Result {
 		return refuse(RuleUnknown, "%s is refused: cluster %s has no such recovery", action, c.Name)
 	}
 	c.Recoveries = slices.Clone(c.Recoveries)
-	r.record(&c.Recoveries[i])
+	if r.record(&c.Recoveries[i]) {
+		s.note(e, hookEvents(&c.Recoveries[i].Intent, []failover.HookResult{*r.Result})...)
+	}
 	s.Clusters[c.Name] = c
 	return Result{}
 }
 
-// record adds the result to a recovery, unless it is already there. Hooks of several events can run
-// at the same time, so the results are sorted by their start.
-func (r *RecordHook) record(rec *failover.Recovery) {
+// record adds the result to a recovery and returns whether it is new. Hooks of several events can
+// run at the same time, so the results are sorted by their start.
+func (r *RecordHook) record(rec *failover.Recovery) bool {
 	if r.Done {
-		rec.Due = ""
+		rec.PendingHooks = ""
 	}
 	if r.Result == nil {
-		return
+		return false
 	}
 	same := func(x failover.HookResult) bool {
 		return x.Hook == r.Result.Hook && x.Number == r.Result.Number && x.Started.Equal(r.Result.Started)
 	}
-	if !slices.ContainsFunc(rec.Hooks, same) {
-		rec.Hooks = keepHooks(rec.Hooks, *r.Result)
-		slices.SortStableFunc(rec.Hooks, func(a, b failover.HookResult) int { return a.Started.Compare(b.Started) })
+	if slices.ContainsFunc(rec.Hooks, same) {
+		return false
 	}
+	rec.Hooks = keepHooks(rec.Hooks, *r.Result)
+	slices.SortStableFunc(rec.Hooks, func(a, b failover.HookResult) int { return a.Started.Compare(b.Started) })
+	return true
 }
 
 // keepHooks appends results to a list. It limits their number and the size of their texts.

@@ -31,8 +31,8 @@ func history(cl Cluster) []string {
 		for _, h := range r.Hooks {
 			line += fmt.Sprintf(", %s %d", h.Hook, h.Number)
 		}
-		if r.Due != "" {
-			line += "; due " + string(r.Due)
+		if r.PendingHooks != "" {
+			line += "; due " + string(r.PendingHooks)
 		}
 		list = append(list, line)
 	}
@@ -44,7 +44,7 @@ func TestDeclined(t *testing.T) {
 	bk := succeeded(t)
 	before := bk.main()
 	first := decline("main-12", "", failover.KindFailover)
-	first.Hooks, first.Due = []failover.HookResult{hook(policy.OnDetection, 1), hook(policy.BeforeFailover, 1)},
+	first.Hooks, first.PendingHooks = []failover.HookResult{hook(policy.OnDetection, 1), hook(policy.BeforeFailover, 1)},
 		policy.OnFailure
 	bk.must(first)
 	request := decline("s", "ann", failover.KindSwitchover)
@@ -108,7 +108,7 @@ func TestHooksOfARecovery(t *testing.T) {
 	late.Started = epochZero
 	record(late, false)
 	bk.must(&CommitRoute{Cluster: "main", IntentID: "f", Writer: b})
-	bk.must(&Conclude{Cluster: "main", IntentID: "f", Outcome: failover.Succeeded, Due: policy.AfterFailover})
+	bk.must(&Conclude{Cluster: "main", IntentID: "f", Outcome: failover.Succeeded, PendingHooks: policy.AfterFailover})
 	record(hook(policy.AfterFailover, 1), false)
 	record(hook(policy.AfterFailover, 1), false) // repeated, because the sender got no result
 	want := []string{"f succeeded, on_detection 1, before_failover 1, after_failover 1; due after_failover"}

@@ -8,7 +8,7 @@ import (
 
 // Commands is the version of the commands. Increase it with each command or field that older
 // versions cannot read. The leader sends new commands only if all reporting sidecars can read them.
-const Commands = 2
+const Commands = 4
 
 // Server is a server of a cluster with all its addresses.
 type Server struct {
@@ -19,7 +19,7 @@ type Server struct {
 }
 
 func (i *Identify) apply(s *State, _ entry) Result {
-	const action = "noting the identity of servers"
+	const action = "recording the identity of servers"
 	c, refusal := s.cluster(i.Cluster, action)
 	if refusal.Refused != "" {
 		return refusal

@@ -144,6 +144,9 @@ func epoch(i *failover.Intent) uint64 {
 }
 
 func (p *randomLog) checkCluster(was, now Cluster, cmd Command) {
+	if now.Observed && (now.Intent != nil || was.Name != "" && !was.Observed) {
+		p.t.Fatalf("%s is observed, although Remora changes it", now.Name)
+	}
 	if now.Intent != nil && (now.Recovery == nil || !reflect.DeepEqual(now.Recovery.Intent, *now.Intent)) ||
 		now.Intent == nil && now.Recovery != nil {
 		p.t.Fatalf("intent %+v and recovery %+v differ", now.Intent, now.Recovery)
@@ -151,7 +154,7 @@ func (p *randomLog) checkCluster(was, now Cluster, cmd Command) {
 	if was.Intent != nil && now.Intent != nil && was.Intent.ID != now.Intent.ID {
 		p.t.Fatalf("intent %s was replaced by %s", was.Intent.ID, now.Intent.ID)
 	}
-	if w := was.Route.Writer; w != "" && now.Route.Writer != w &&
+	if w := was.Route.Writer; w != "" && now.Route.Writer != w && !was.Observed &&
 		(cmd.CommitRoute == nil || was.Intent == nil || was.Intent.From != w || was.Intent.To != now.Route.Writer) {
 		p.t.Fatalf("the writer changed from %s to %s by %s while the intent was %+v", w, now.Route.Writer,
 			name(cmd), was.Intent)

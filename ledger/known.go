@@ -7,7 +7,7 @@ import (
 	"github.com/remora-ha/remora/topology"
 )
 
-func (d *Discover) apply(s *State, _ entry) Result {
+func (d *Discover) apply(s *State, e entry) Result {
 	if d.Cluster == "" {
 		return refuse(RuleCommand, "discovering %s is refused: no cluster is named", topology.JoinAddrs(d.Addrs))
 	}
@@ -15,14 +15,26 @@ func (d *Discover) apply(s *State, _ entry) Result {
 	if len(found) == 0 {
 		return refuse(RuleCommand, "discovering nothing in cluster %s is refused: no address is given", d.Cluster)
 	}
-	c := s.Clusters[d.Cluster]
+	c, exists := s.Clusters[d.Cluster]
 	c.Name = d.Cluster
-	c.Known = topology.SortAddrs(slices.Concat(c.Known, found))
+	c.Observed = c.Observed || d.Observe && !exists
+	added := slices.DeleteFunc(found, c.knows)
+	c.Known = topology.SortAddrs(slices.Concat(c.Known, added))
 	s.Clusters[d.Cluster] = c
+	if c.Observed && !exists {
+		s.note(e, observedEvent(c.Name))
+	}
+	if len(added) > 0 && c.Route.Epoch > 0 { // thousands of new clusters would displace all other events
+		x := changed(InstanceDiscovered, c.Name, "", "", "Discovered %s in %s.", topology.JoinAddrs(added), c.Name)
+		if len(added) == 1 {
+			x.Instance = added[0]
+		}
+		s.note(e, x)
+	}
 	return Result{}
 }
 
-func (f *Forget) apply(s *State, _ entry) Result {
+func (f *Forget) apply(s *State, e entry) Result {
 	c, refusal := s.cluster(f.Cluster, "forgetting "+string(f.Addr))
 	if refusal.Refused != "" {
 		return refusal
@@ -49,6 +61,7 @@ func (f *Forget) apply(s *State, _ entry) Result {
 	// Clonings stay: the instance may return with incomplete data.
 	c.Downtimes = without(c.Downtimes, f.Addr)
 	s.Clusters[c.Name] = c
+	s.note(e, changed(InstanceForgotten, c.Name, f.Addr, "", "Removed %s from %s.", f.Addr, c.Name))
 	if len(c.Known) == 0 && c.Route.Epoch == 0 {
 		delete(s.Clusters, c.Name)
 	}
@@ -69,18 +82,19 @@ func (d *SetDowntime) apply(s *State, e entry) Result {
 		return refuse(RuleCommand, "%s is refused: it would end at %s and now is %s", action,
 			formatTime(d.Downtime.Until), formatTime(e.at))
 	}
-	// Remove expired downtimes. Nothing else removes them.
-	kept := slices.DeleteFunc(without(c.Downtimes, d.Downtime.Instance), func(x failover.Downtime) bool {
-		return !x.Until.After(e.at)
-	})
-	kept = append(kept, d.Downtime)
+	kept, expired := unexpired(c.Name, c.Downtimes, e.at)
+	kept = append(without(kept, d.Downtime.Instance), d.Downtime)
 	slices.SortFunc(kept, func(a, b failover.Downtime) int { return compareAddr(a.Instance, b.Instance) })
 	c.Downtimes = kept
 	s.Clusters[c.Name] = c
+	x := changed(DowntimeStarted, c.Name, d.Downtime.Instance, d.Downtime.By, "%s is in downtime until %s.",
+		d.Downtime.Instance, formatTime(d.Downtime.Until))
+	x.Details = map[string]string{"until": formatTime(d.Downtime.Until), "reason": d.Downtime.Reason}
+	s.note(e, append(expired, x)...)
 	return Result{}
 }
 
-func (d *EndDowntime) apply(s *State, _ entry) Result {
+func (d *EndDowntime) apply(s *State, e entry) Result {
 	c, refusal := s.cluster(d.Cluster, "ending the downtime of "+string(d.Instance))
 	if refusal.Refused != "" {
 		return refusal
@@ -91,6 +105,7 @@ func (d *EndDowntime) apply(s *State, _ entry) Result {
 	}
 	c.Downtimes = kept
 	s.Clusters[c.Name] = c
+	s.note(e, changed(DowntimeEnded, c.Name, d.Instance, "", "Ended the downtime of %s.", d.Instance))
 	return Result{}
 }
 

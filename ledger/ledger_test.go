@@ -69,6 +69,12 @@ func readers(addrs ...topology.Addr) []topology.Reader {
 func command(id string, at time.Time, op any) Command {
 	cmd := Command{ID: id, At: at}
 	switch op := op.(type) {
+	case *Takeover:
+		cmd.Takeover = op
+	case *DisableRecovery:
+		cmd.DisableRecovery = op
+	case *EnableRecovery:
+		cmd.EnableRecovery = op
 	case *RegisterNode:
 		cmd.RegisterNode = op
 	case *ForgetNode:
@@ -117,6 +123,10 @@ func command(id string, at time.Time, op any) Command {
 		cmd.RevokeToken = op
 	case *Identify:
 		cmd.Identify = op
+	case *RecordEvents:
+		cmd.RecordEvents = op
+	case *Expire:
+		cmd.Expire = op
 	default:
 		panic(fmt.Sprintf("no such operation: %T", op))
 	}

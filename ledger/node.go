@@ -22,7 +22,7 @@ func (r *RegisterNode) apply(s *State, e entry) Result {
 	if known && old.Proxy && !node.Proxy {
 		if open := s.OpenIntent(); open != "" {
 			return refuse(RuleInUse,
-				"taking the proxy of %s out of account is refused: %s is open and waits for every registered proxy",
+				"excluding the proxy of %s is refused: %s is open and waits for every registered proxy",
 				node.Name, open)
 		}
 	}
@@ -34,10 +34,14 @@ func (r *RegisterNode) apply(s *State, e entry) Result {
 	if r.Epoch > e.epoch {
 		s.Base += r.Epoch - e.epoch
 	}
+	if !known {
+		s.note(e, Event{Kind: NodeRegistered, Message: "Sidecar " + node.Name + " joined the fleet.",
+			Details: map[string]string{"node": node.Name}})
+	}
 	return Result{}
 }
 
-func (f *ForgetNode) apply(s *State, _ entry) Result {
+func (f *ForgetNode) apply(s *State, e entry) Result {
 	node, ok := s.Nodes[f.Name]
 	if !ok {
 		return refuse(RuleUnknown, "forgetting node %q is refused: it is not registered; registered are %s", f.Name,
@@ -47,6 +51,8 @@ func (f *ForgetNode) apply(s *State, _ entry) Result {
 		return refuse(RuleInUse, "forgetting %s is refused: %s is open and waits for every registered proxy", f.Name, open)
 	}
 	delete(s.Nodes, f.Name)
+	s.note(e, Event{Kind: NodeForgotten, Message: "Removed the sidecar " + f.Name + " from the fleet.",
+		Details: map[string]string{"node": f.Name}})
 	return Result{}
 }
 

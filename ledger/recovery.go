@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -24,6 +25,8 @@ func (b *Begin) apply(s *State, e entry) Result {
 	case in.Kind != failover.KindFailover && in.Kind != failover.KindSwitchover:
 		return refuse(RuleCommand, "intent %s is refused: its kind is %q, it must be %s or %s", in.ID, in.Kind,
 			failover.KindFailover, failover.KindSwitchover)
+	case c.Observed:
+		return refuse(RuleObserved, "%s of cluster %s is refused: Remora only observes the cluster", action, c.Name)
 	case c.Intent != nil && c.Intent.ID == in.ID && c.Intent.Request == in.Request:
 		return Result{Epoch: c.Intent.Epoch} // an earlier command has opened this intent
 	case c.Intent != nil:
@@ -43,6 +46,8 @@ func (b *Begin) apply(s *State, e entry) Result {
 	}
 	c.setIntent(in, &failover.Recovery{Outcome: failover.InProgress, Hooks: keepHooks(nil, b.Hooks...)})
 	s.Clusters[c.Name] = c
+	s.announce(e, b.Appeared, nil)
+	s.note(e, append(hookEvents(&in, c.Recovery.Hooks), startedEvent(&in))...)
 	return Result{Epoch: e.epoch}
 }
 
@@ -76,7 +81,7 @@ func (c Cluster) checkTarget(action string, from, to topology.Addr) Result {
 	return Result{}
 }
 
-func (r *Retarget) apply(s *State, _ entry) Result {
+func (r *Retarget) apply(s *State, e entry) Result {
 	action := "retargeting " + r.IntentID
 	c, refusal := s.clusterOfIntent(r.Cluster, r.IntentID, action)
 	switch {
@@ -96,6 +101,8 @@ func (r *Retarget) apply(s *State, _ entry) Result {
 	}
 	c.setIntent(in, &rec)
 	s.Clusters[c.Name] = c
+	s.note(e, Event{Kind: RecoveryStep, Cluster: c.Name, Instance: r.To, Recovery: in.ID, By: r.By,
+		Message: fmt.Sprintf("Changed the new primary of %s to %s.", c.Name, r.To)})
 	return Result{Epoch: in.Epoch}
 }
 
@@ -186,6 +193,7 @@ func (r *CommitRoute) apply(s *State, e entry) Result {
 	c.Recovery = &rec
 	c.Route = c.newRoute(r.Writer, readers, e)
 	s.Clusters[c.Name] = c
+	s.note(e, stepEvents(c.Intent, r.Steps)...)
 	return Result{Epoch: e.epoch}
 }
 
@@ -209,8 +217,8 @@ func (d *Conclude) apply(s *State, e entry) Result {
 	rec.Outcome, rec.To = d.Outcome, c.Route.Writer
 	rec.Ended = latest(e.at, rec.Intent.At, rec.Routed)
 	rec.Steps = keepNewest(KeptSteps, rec.Steps, d.Steps...)
-	rec.Lost, rec.Left, rec.Due = d.Lost, d.Left, d.Due
-	rec.Held, rec.Opened = d.Held, d.Opened
+	rec.Lost, rec.MissingReplicas, rec.PendingHooks = d.Lost, d.MissingReplicas, d.PendingHooks
+	rec.WritesHeldAt, rec.WritesOpenedAt, rec.LostCount = d.WritesHeldAt, d.WritesOpenedAt, d.LostCount
 	rec.Intent.Regroup = nil // no more replicas will be moved
 	if d.Error != "" {
 		rec.Error = d.Error // without one, the reason of an Abort stays
@@ -218,6 +226,7 @@ func (d *Conclude) apply(s *State, e entry) Result {
 	c.Intent, c.Recovery = nil, nil
 	c.Recoveries = keepNewest(KeptRecoveries, c.Recoveries, rec)
 	s.Clusters[c.Name] = c
+	s.note(e, append(stepEvents(&rec.Intent, d.Steps), endedEvent(&rec))...)
 	return Result{Epoch: c.Route.Epoch}
 }
 
@@ -274,6 +283,11 @@ func (a *Acknowledge) apply(s *State, e entry) Result {
 	}
 	c.Recoveries = recoveries
 	s.Clusters[c.Name] = c
+	x := changed(Acknowledged, c.Name, "", ack.By, "Acknowledged %s.", cmp.Or(a.RecoveryID, "all recoveries of "+c.Name))
+	if x.Recovery = a.RecoveryID; ack.Comment != "" {
+		x.Details = map[string]string{"comment": ack.Comment}
+	}
+	s.note(e, x)
 	return Result{}
 }
 

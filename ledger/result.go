@@ -32,6 +32,7 @@ const (
 	RuleInUse        Rule = "in_use"         // the instance or node is in use
 	RuleExists       Rule = "exists"         // the name exists already
 	RuleLimit        Rule = "limit"          // a limit is reached
+	RuleObserved     Rule = "observed"       // impossible in observe mode, or only there
 	RuleDone         Rule = "done"           // there is nothing to do, or it was done before
 )
 

@@ -19,7 +19,7 @@ func (r *SetRoute) apply(s *State, e entry) Result {
 			action, c.Name, c.Intent.Kind, c.Intent.ID, c.Intent.From, c.Intent.To)
 	case r.Expect != c.Route.Epoch:
 		return refuseStale(action, c, r.Expect)
-	case c.Route.Writer != "" && r.Writer != c.Route.Writer:
+	case c.Route.Writer != "" && r.Writer != c.Route.Writer && !c.Observed:
 		return refuse(RuleOneWriter,
 			"%s of cluster %s to writer %s is refused: %s is the writer at epoch %d, and only a failover or a switchover changes it",
 			action, c.Name, orNone(r.Writer), c.Route.Writer, c.Route.Epoch)

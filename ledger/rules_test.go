@@ -144,7 +144,7 @@ func TestRefusals(t *testing.T) {
 		"clone the new primary": {failingOver, &BeginClone{Cluster: "main", Cloning: failover.Cloning{Instance: b, Donor: c}}, RuleIntentOpen,
 			"cloning b:3306 is refused: failover f from a:3306 to b:3306 is open"},
 		"end a clone that does not run": {routed, &EndClone{Cluster: "main", Instance: b}, RuleDone,
-			"ending the clone of b:3306 is refused: none of it has begun in cluster main"},
+			"ending the clone of b:3306 is refused: no clone of it has started in cluster main"},
 		"end a downtime that does not exist": {routed, &EndDowntime{Cluster: "main", Instance: b}, RuleDone,
 			"ending the downtime of b:3306 is refused: it has none in cluster main"},
 
@@ -157,7 +157,7 @@ func TestRefusals(t *testing.T) {
 		"forget a node with a proxy, an intent is open": {withProxy, &ForgetNode{Name: "n1"}, RuleInUse,
 			"forgetting n1 is refused: failover f of cluster main is open and waits for every registered proxy"},
 		"register without the proxy, an intent is open": {withProxy, &RegisterNode{Node: Node{Name: "n1"}}, RuleInUse,
-			"taking the proxy of n1 out of account is refused: failover f of cluster main is open and waits for every registered proxy"},
+			"excluding the proxy of n1 is refused: failover f of cluster main is open and waits for every registered proxy"},
 	} {
 		t.Run(name, func(t *testing.T) { tc.in(t).refuses(tc.op, tc.rule, tc.sentence) })
 	}

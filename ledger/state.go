@@ -28,12 +28,17 @@ type State struct {
 	Index   uint64 `json:"index"`   // Raft index of the last applied command
 	// Base is the difference between an epoch and its Raft index. It is 0 unless all nodes have lost
 	// their logs. Then the indexes start at 1 again, but the nodes have already acknowledged higher
-	// epochs. When such a node registers, the ledger increases Base, so that the next epoch is higher.
+	// epochs. When such a node registers, the ledger increases Base, so that the next epoch is
+	// higher.
 	Base     uint64             `json:"base,omitempty"`
 	Nodes    map[string]Node    `json:"nodes"`    // by name
 	Clusters map[string]Cluster `json:"clusters"` // by name
+	// Paused is the pause of all clusters, also later ones; nil: none. It may have ended.
+	Paused *failover.Paused `json:"paused,omitempty"`
 	// Tokens are the API tokens, sorted by name; at most [MaxTokens].
 	Tokens []Token `json:"tokens,omitempty"`
+	// Events is nil until all sidecars can read it.
+	Events *Events `json:"events,omitempty"`
 	// Recent are the results of the last commands, the newest last. With them, Apply recognises a
 	// repeated command.
 	Recent []Answer `json:"recent,omitempty"`
@@ -71,6 +76,11 @@ type Cluster struct {
 	Incomplete []failover.Incomplete `json:"incomplete,omitempty"`
 	// Servers are the servers that answered at the known addresses, sorted by address.
 	Servers []Server `json:"servers,omitempty"`
+	// Observed says that Remora only monitors the cluster. Another tool controls it, and the route
+	// follows what that tool does. [Takeover] ends this.
+	Observed bool `json:"observed,omitempty"`
+	// Paused is the pause of this cluster; nil: none. It may have ended. See [State.PauseOf].
+	Paused *failover.Paused `json:"paused,omitempty"`
 }
 
 // Answer is the result of an applied command.
@@ -99,10 +109,15 @@ func (s *State) NodeNames() []string { return slices.Sorted(maps.Keys(s.Nodes)) 
 
 // Desired returns the route that every proxy must apply now. Usually this is the committed route.
 // While an intent blocks writes, it is the same route with the epoch of the intent and the mode
-// Paused or Fenced. Epoch 0 means that there is no route yet.
+// Paused or Fenced. The mode Observed means that nothing must be applied. Epoch 0 means that there
+// is no route yet.
 func (c Cluster) Desired() topology.Route {
 	r := c.Route
-	r.Cluster, r.Known = c.Name, c.Known
+	r.Cluster, r.Instances = c.Name, c.Known
+	if c.Observed && r.Epoch > 0 {
+		r.Mode = topology.Observed
+		return r
+	}
 	if c.Intent != nil && !c.Intent.Regroups() && r.Epoch < c.Intent.Epoch {
 		r.Epoch, r.Mode, r.At = c.Intent.Epoch, c.Intent.Mode(), c.Intent.At
 	}
@@ -126,7 +141,7 @@ func (c Cluster) Last() *failover.Recovery {
 // without one.
 func (c Cluster) Stopped() *failover.Recovery {
 	for i := len(c.Recoveries) - 1; i >= 0 && c.Recoveries[i].Outcome == failover.Aborted; i-- {
-		if r := c.Recoveries[i]; r.Intent.By == "" {
+		if r := c.Recoveries[i]; r.Intent.By == "" && r.Intent.Kind == failover.KindFailover {
 			return &r
 		}
 	}

@@ -55,16 +55,21 @@ func (a *AddToken) apply(s *State, e entry) Result {
 	}
 	t.Created = e.at
 	s.Tokens = slices.Insert(slices.Clone(s.Tokens), i, t)
+	s.note(e, Event{Kind: TokenCreated, By: t.By,
+		Message: "Created the API token " + t.Name + " with the role " + t.Role + ".",
+		Details: map[string]string{"token": t.Name, "role": t.Role}})
 	return Result{}
 }
 
-func (r *RevokeToken) apply(s *State, _ entry) Result {
+func (r *RevokeToken) apply(s *State, e entry) Result {
 	i, exists := s.findToken(r.Name)
 	if !exists {
 		return refuse(RuleUnknown, "revoking token %.80q is refused: there is no such token; `remora token list` shows them",
 			r.Name)
 	}
 	s.Tokens = slices.Delete(slices.Clone(s.Tokens), i, i+1)
+	s.note(e, Event{Kind: TokenRevoked, Message: "Revoked the API token " + r.Name + ".",
+		Details: map[string]string{"token": r.Name}})
 	return Result{}
 }
 

@@ -28,7 +28,7 @@ func TestDesired(t *testing.T) {
 		"failover rolled back": {rolledBack, topology.Route{Cluster: "main", Epoch: 12, Writer: a, Mode: topology.Open, Readers: readers(b, c), At: at(12), Since: at(10)}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			tc.want.Known = []topology.Addr{a, b, c}
+			tc.want.Instances = []topology.Addr{a, b, c}
 			if diff := cmp.Diff(tc.want, tc.in(t).main().Desired()); diff != "" {
 				t.Error(diff)
 			}
@@ -47,7 +47,7 @@ func TestKnownInstancesReachTheProxies(t *testing.T) {
 	bk := routed(t)
 	bk.must(&Discover{Cluster: "main", Addrs: []topology.Addr{x, a}})
 	got := bk.main().Desired()
-	if diff := cmp.Diff([]topology.Addr{a, b, c, x}, got.Known); diff != "" || got.Epoch != 10 {
+	if diff := cmp.Diff([]topology.Addr{a, b, c, x}, got.Instances); diff != "" || got.Epoch != 10 {
 		t.Errorf("epoch %d, known %s", got.Epoch, diff)
 	}
 	bk.must(&Forget{Cluster: "main", Addr: x})
@@ -89,7 +89,8 @@ func TestHistory(t *testing.T) {
 	bk.must(&CommitRoute{Cluster: "main", IntentID: "f", Writer: c, Steps: []failover.StepResult{step("n1")}})
 	bk.must(&CommitRoute{Cluster: "main", IntentID: "f", Writer: c, Readers: readers(b)})
 	r := bk.must(&Conclude{Cluster: "main", IntentID: "f", Outcome: failover.Succeeded, To: c,
-		Steps: []failover.StepResult{step("n2")}, Error: "b is late", Lost: []string{"b"}, Left: []topology.Addr{b}})
+		Steps: []failover.StepResult{step("n2")}, Error: "b is late", Lost: []string{"b"},
+		MissingReplicas: []topology.Addr{b}})
 	if r.Epoch != 14 {
 		t.Errorf("epoch %d, want that of the last route, 14", r.Epoch)
 	}
@@ -98,7 +99,7 @@ func TestHistory(t *testing.T) {
 	in.To, in.Epoch, in.At = c, 11, at(11)
 	want := failover.Recovery{
 		Intent: in, Outcome: failover.Succeeded, To: c, Steps: []failover.StepResult{step("n1"), step("n2")},
-		Routed: at(13), Ended: at(15), Error: "b is late", Lost: []string{"b"}, Left: []topology.Addr{b},
+		Routed: at(13), Ended: at(15), Error: "b is late", Lost: []string{"b"}, MissingReplicas: []topology.Addr{b},
 	}
 	if diff := cmp.Diff(&want, bk.main().Last()); diff != "" {
 		t.Error(diff)

@@ -59,7 +59,7 @@ func (a *actor) resumeSemiSync(ctx context.Context) {
 		return other.do(ctx,
 			on)
 	}); err != nil {
-		a.log.Error("semi-sync not enabled again", "statement", on.Shown, "error", err,
+		a.log.Error("semi-sync not enabled again", "statement", on.Redacted, "error", err,
 			"effect", "a failover may lose the transactions that this server commits")
 		return
 	}

@@ -190,7 +190,7 @@ func TestDrainNamesTheErrorOfTheSQLThread(t *testing.T) {
 	})
 	err := s.Do(testContext(t), failover.Step{Do: failover.Drain, Target: addr(top.Servers[1])})
 	var failed *Error
-	if !errors.As(err, &failed) || !failed.Arrived || !strings.Contains(err.Error(), "error 1062") {
+	if !errors.As(err, &failed) || !failed.ServerAnswered || !strings.Contains(err.Error(), "error 1062") {
 		t.Errorf("%v", err)
 	}
 }
@@ -243,7 +243,7 @@ func TestAFrozenSourceDoesNotDelayActs(t *testing.T) {
 
 func TestAnActOfAnotherPackageIsRefused(t *testing.T) {
 	s := servers(t, testConfig())
-	if err := s.Do(testContext(t), failover.Step{Do: failover.CommitRoute}); !errors.Is(err, ErrNotMine) {
+	if err := s.Do(testContext(t), failover.Step{Do: failover.CommitRoute}); !errors.Is(err, ErrNotServerAct) {
 		t.Errorf("%v", err)
 	}
 }
@@ -256,7 +256,7 @@ func TestAnErrorSaysWhetherTheServerAnswered(t *testing.T) {
 	revoked := in(top.Primary(), "READ_ONLY ADMIN", "SYSTEM_VARIABLES_ADMIN")
 	must(t, top.Primary().Exec(testContext(t), "REVOKE "+revoked+" ON *.* FROM remora@'%'"))
 	err := servers(t, testConfig()).Do(testContext(t), failover.Step{Do: failover.SetReadOnly, Target: a})
-	if !errors.As(err, &failed) || !failed.Arrived || failed.Op != "set_read_only" || failed.Addr != a ||
+	if !errors.As(err, &failed) || !failed.ServerAnswered || failed.Op != "set_read_only" || failed.Addr != a ||
 		failed.Statement != in(top.Primary(), "SET GLOBAL read_only=1", "SET GLOBAL super_read_only=1") ||
 		client.ErrorNumber(err) != 1227 || !strings.Contains(err.Error(), revoked) {
 		t.Errorf("refused: %#v: %v", failed, err)
@@ -266,12 +266,12 @@ func TestAnErrorSaysWhetherTheServerAnswered(t *testing.T) {
 	start := time.Now()
 	err = servers(t, testConfig()).Do(testContext(t), failover.Step{Do: failover.SetReadOnly, Target: a,
 		Wait: topology.Duration(200 * time.Millisecond)})
-	if !errors.As(err, &failed) || failed.Arrived || time.Since(start) > 10*time.Second {
+	if !errors.As(err, &failed) || failed.ServerAnswered || time.Since(start) > 10*time.Second {
 		t.Errorf("not arrived, after %v: %#v: %v", time.Since(start), failed, err)
 	}
 	must(t, top.Primary().Kill())
 	err = servers(t, testConfig()).Do(testContext(t), failover.Step{Do: failover.SetReadOnly, Target: a})
-	if !errors.As(err, &failed) || failed.Arrived {
+	if !errors.As(err, &failed) || failed.ServerAnswered {
 		t.Errorf("nobody there: %#v: %v", failed, err)
 	}
 }
@@ -319,7 +319,7 @@ func TestAReplacedLeaderSendsNoFurtherStatement(t *testing.T) {
 		}
 		err := s.Do(testContext(t), failover.Step{Do: failover.Promote, Target: a})
 		var failed *Error
-		if !errors.As(err, &failed) || failed.Arrived || failed.Statement == "" || !errors.Is(err, deposed) {
+		if !errors.As(err, &failed) || failed.ServerAnswered || failed.Statement == "" || !errors.Is(err, deposed) {
 			t.Errorf("after %d statements: %v", may, err)
 		}
 		if look(t, top.Servers[1]).Writable() {

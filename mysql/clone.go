@@ -31,7 +31,7 @@ func (a *actor) clone(ctx context.Context, step failover.Step) error {
 	case err != nil:
 		return err
 	case r.State.Flavor != string(gtid.MySQL):
-		return a.finalError("configure clone.command in the policy", "%s has no CLONE of its own", r.State.Flavor)
+		return a.finalError("configure clone.command in the policy", "%s cannot clone itself", r.State.Flavor)
 	case !a.session.dialect.IsReadOnly(r.State):
 		return a.failed("it is not read-only")
 	case len(r.State.Replicas) > 0:
@@ -171,11 +171,11 @@ func (a *actor) hasClonedData(ctx context.Context, want gtid.Set) error {
 	case restarted && row["state"] == "Completed" && executed.Contains(want):
 		return nil
 	case restarted && row["state"] != "Completed":
-		return fmt.Errorf("%w: mysqld has restarted in the middle of it", errCloneFailed)
+		return fmt.Errorf("%w: mysqld has restarted during the clone", errCloneFailed)
 	case row["state"] == "Failed" && row["number"] != strconv.Itoa(erRestartFailed):
 		return fmt.Errorf("%w: %s", errCloneFailed, row["error"])
 	}
-	return a.failed("of its last clone it says: %s %s, at %s", row["state"], row["error"], executed)
+	return a.failed("status of its last clone: %s %s, at %s", row["state"], row["error"], executed)
 }
 
 // isCloning says whether a clone to the server is running: MySQL continues it when the client that
@@ -193,7 +193,7 @@ func (a *actor) awaitClone(ctx context.Context, want gtid.Set) error {
 	var last error
 	for {
 		if !pause(ctx, cloneLook) {
-			return a.failed("the clone was begun, and it has not come back with the data of its donor: start mysqld,"+
+			return a.failed("the clone started, but the server has not returned with the data of its donor: start mysqld,"+
 				" and look at performance_schema.clone_status: %w", errors.Join(ctx.Err(), last))
 		}
 		bounded, cancel := context.WithTimeout(ctx, 5*time.Second)

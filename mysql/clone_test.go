@@ -62,48 +62,69 @@ func cloneable(t *testing.T) (donor, target *lab.Server) {
 // After an interrupted clone, the data of the server are gone, although it still reports its GTIDs.
 // The error must say that.
 func TestAnInterruptedClone(t *testing.T) {
-	only(t, lab.MySQL, "MariaDB has no CLONE")
-	donor, target := cloneable(t)
-	write(t, donor, 1)
-	hasWritten(t, target, 1)
-	step := failover.Step{Do: failover.Clone, Target: addr(target), Source: addr(donor),
-		Wait: topology.Duration(time.Minute)}
-	for _, tt := range []struct {
-		words    string
-		breakOff func(hangUp func())
-	}{
-		{"context canceled", func(hangUp func()) { hangUp() }},
-		{"mysqld has restarted", func(func()) {
-			must(t, target.Kill())
-			must(t, target.Start(testContext(t)))
-		}},
-	} {
-		// In MiB/s, so that the clone takes some time.
-		must(t, target.Exec(testContext(t), "SET GLOBAL clone_max_data_bandwidth=1",
-			"SET GLOBAL clone_autotune_concurrency=0"))
-		ctx, hangUp := context.WithCancel(testContext(t))
-		ended := make(chan error, 1)
-		go func() { ended <- servers(t, testConfig()).Do(ctx, step) }()
-		must(t, lab.Eventually(testContext(t), "files are copied", 10*time.Millisecond, func() (bool, string) {
-			row, err := target.Row(testContext(t), "SELECT STATE AS state FROM performance_schema.clone_progress"+
-				" WHERE STAGE='FILE COPY'")
-			return row["state"] == "In Progress", fmt.Sprint(row, err)
-		}))
-		tt.breakOff(hangUp)
-		if err := <-ended; !errors.Is(err, failover.ErrDataGone) || !strings.Contains(err.Error(), tt.words) {
-			t.Errorf("it does not say %q: %v", tt.words, err)
-		}
-		hangUp()
-		if st := look(t, target); !st.SuperReadOnly || st.Source().SQL != topology.ThreadNo {
-			t.Errorf("%s: closed %v, sources %+v", tt.words, st.SuperReadOnly, st.Sources)
-		}
+	_, target, _ := interruptClone(t, "context canceled", func(_ *lab.Server, hangUp func()) { hangUp() })
+	restartCrashed(t, target)
+	if st := look(t, target); !st.SuperReadOnly || st.Source().SQL != topology.ThreadNo {
+		t.Errorf("closed %v, sources %+v", st.SuperReadOnly, st.Sources)
 	}
+}
 
+func TestACloneWhoseServerIsKilled(t *testing.T) {
+	donor, target, step := interruptClone(t, "mysqld has restarted", func(target *lab.Server, _ func()) {
+		must(t, target.Kill())
+		must(t, target.Start(testContext(t)))
+	})
+	if st := look(t, target); !st.SuperReadOnly || st.Source().SQL != topology.ThreadNo {
+		t.Errorf("closed %v, sources %+v", st.SuperReadOnly, st.Sources)
+	}
 	must(t, donor.Exec(testContext(t), "SET GLOBAL max_allowed_packet=1048576"))
 	if err := servers(t, testConfig()).Do(testContext(t), step); errors.Is(err, failover.ErrDataGone) || err == nil ||
 		!strings.Contains(err.Error(), "max_allowed_packet") {
 		t.Errorf("of a clone that is refused: %v", err)
 	}
+}
+
+// interruptClone breaks off a clone while it copies files. The error must contain words.
+func interruptClone(t *testing.T, words string, breakOff func(target *lab.Server, hangUp func())) (donor,
+	target *lab.Server, step failover.Step) {
+	t.Helper()
+	only(t, lab.MySQL, "MariaDB has no CLONE")
+	donor, target = cloneable(t)
+	write(t, donor, 1)
+	hasWritten(t, target, 1)
+	step = failover.Step{Do: failover.Clone, Target: addr(target), Source: addr(donor),
+		Wait: topology.Duration(time.Minute)}
+	// In MiB/s, so that the clone takes some time.
+	must(t, target.Exec(testContext(t), "SET GLOBAL clone_max_data_bandwidth=1",
+		"SET GLOBAL clone_autotune_concurrency=0"))
+	ctx, hangUp := context.WithCancel(testContext(t))
+	defer hangUp()
+	ended := make(chan error, 1)
+	go func() { ended <- servers(t, testConfig()).Do(ctx, step) }()
+	must(t, lab.Eventually(testContext(t), "files are copied", 10*time.Millisecond, func() (bool, string) {
+		row, err := target.Row(testContext(t), "SELECT STATE AS state FROM performance_schema.clone_progress"+
+			" WHERE STAGE='FILE COPY'")
+		return row["state"] == "In Progress", fmt.Sprint(row, err)
+	}))
+	breakOff(target, hangUp)
+	if err := <-ended; !errors.Is(err, failover.ErrDataGone) || !strings.Contains(err.Error(), words) {
+		t.Errorf("it does not say %q: %v", words, err)
+	}
+	return donor, target, step
+}
+
+// restartCrashed starts a server again that has crashed. MySQL 9.7 sometimes does so when its clone
+// is killed.
+func restartCrashed(t *testing.T, target *lab.Server) {
+	t.Helper()
+	must(t, lab.Eventually(testContext(t), "the server answers", 10*time.Millisecond, func() (bool, string) {
+		if !target.Running() {
+			t.Logf("mysqld has crashed: %s", target.LogTail(50))
+			must(t, target.Start(testContext(t)))
+		}
+		_, err := target.Row(testContext(t), "SELECT 1")
+		return err == nil, fmt.Sprint(err)
+	}))
 }
 
 // Operators create accounts on the primary. A GRANT that fails on a replica would stop its
@@ -131,7 +152,7 @@ func TestADivergedMySQLServerIsCloned(t *testing.T) {
 
 	must(t, target.SetWritable(testContext(t), true))
 	if err := sv.Do(testContext(t), step); err == nil || !strings.Contains(err.Error(), "not read-only") {
-		t.Errorf("of a server that takes writes: %v", err)
+		t.Errorf("of a server that accepts writes: %v", err)
 	}
 	must(t, target.SetWritable(testContext(t), false))
 	wrong := step

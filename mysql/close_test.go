@@ -24,7 +24,7 @@ import (
 func kept(t *testing.T, s *lab.Server) (cfg Config, unlock func()) {
 	t.Helper()
 	cfg = testConfig()
-	cfg.Keep = []string{"root"}
+	cfg.KeepSessionsOf = []string{"root"}
 	c := sessionOf(t, s, lab.User{Name: "root", Password: lab.RootUser.Password})
 	do(t, c, "LOCK TABLES lab.held WRITE")
 	return cfg, func() { do(t, c, "UNLOCK TABLES") }
@@ -224,7 +224,7 @@ func TestAnAbandonedStatementIsEndedBeforeTheNextAct(t *testing.T) {
 	if !waitingForReadOnly(t, primary) {
 		t.Fatal("the statement does not wait any more: there is nothing to end")
 	}
-	if _, ok := s.Settled(addr(primary)); ok {
+	if _, ok := s.StatementsEnded(addr(primary)); ok {
 		t.Error("it may yet be executed, and that is not told")
 	}
 	before := time.Now()
@@ -232,7 +232,7 @@ func TestAnAbandonedStatementIsEndedBeforeTheNextAct(t *testing.T) {
 	if waitingForReadOnly(t, primary) {
 		t.Error("the statement of before still waits")
 	}
-	if since, ok := s.Settled(addr(primary)); !ok || !since.After(before) {
+	if since, ok := s.StatementsEnded(addr(primary)); !ok || !since.After(before) {
 		t.Errorf("it was ended: %t, at %s", ok, since)
 	}
 	unlock()
@@ -285,7 +285,7 @@ func TestStatementsOfASecondConnectionAreEndedBeforeTheNextAct(t *testing.T) {
 			must(t, primary.Thaw())
 			plan := &failover.SemiSyncPlan{Source: true, WaitCount: 1, Timeout: topology.Forever}
 			must(t, s.Do(testContext(t), failover.Step{Do: failover.SetWritable, Target: addr(primary), SemiSync: plan}))
-			if _, ok := s.Settled(addr(primary)); !ok || !look(t, primary).SemiSync.SourceEnabled {
+			if _, ok := s.StatementsEnded(addr(primary)); !ok || !look(t, primary).SemiSync.SourceEnabled {
 				t.Errorf("settled %t, left %+v", ok, s.lost.at(addr(primary)))
 			}
 			unlock()
@@ -328,7 +328,7 @@ func TestAKilledSessionIsCheckedAtIncreasingIntervals(t *testing.T) {
 	before := asked()
 	err := s.Do(testContext(t), failover.Step{Do: failover.SetWritable, Target: addr(primary),
 		Wait: topology.Duration(2 * time.Second)})
-	if err == nil || !strings.Contains(err.Error(), "is still being executed there") {
+	if err == nil || !strings.Contains(err.Error(), "is still running in session") {
 		t.Errorf("%v", err)
 	}
 	if n := asked() - before; n < 2 || n > 60 {

@@ -49,9 +49,9 @@ type Config struct {
 	// ran on the old primary.
 	EnableEvents bool `yaml:"enable_events" json:"enable_events"`
 
-	// Keep names users whose sessions are never ended, besides User and ReplicationUser, for
-	// example of a monitor or a backup.
-	Keep []string `yaml:"keep_sessions_of" json:"keep_sessions_of"`
+	// KeepSessionsOf names users whose sessions are never ended, besides User and ReplicationUser,
+	// for example of a monitor or a backup.
+	KeepSessionsOf []string `yaml:"keep_sessions_of" json:"keep_sessions_of"`
 }
 
 // TLS defines how connections to the servers are encrypted.

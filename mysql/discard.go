@@ -78,12 +78,13 @@ func (a *actor) discard(ctx context.Context, extra gtid.Set, dry bool) (Discarde
 	begun, err := a.undo(ctx, p.undo)
 	switch {
 	case err != nil && begun:
-		return p.done, fmt.Errorf("the rows may be put back, and its position is not: clone it: %w", err)
+		return p.done, fmt.Errorf("the rows may be reverted, but its position is not: replace all data of the server: %w",
+			err)
 	case err != nil:
 		return Discarded{}, a.restartReplication(ctx, stood, err)
 	}
 	if err := a.do(ctx, a.session.dialect.ResetBinlogs(p.done.From)); err != nil {
-		return p.done, fmt.Errorf("the rows were put back, and its position was not: clone it: %w", err)
+		return p.done, fmt.Errorf("the rows were reverted, but its position was not: replace all data of the server: %w", err)
 	}
 	return p.done, nil
 }
@@ -118,7 +119,7 @@ func (a *actor) planDiscard(ctx context.Context, r *dialect.Reading, extra gtid.
 	h := newHistory(r.State)
 	size := 0
 	refuse := func(t *binlog.Transaction, why string) error {
-		return a.failed("transaction %s cannot be reverted: %s; clone the server instead", t.ID, why)
+		return a.failed("transaction %s cannot be reverted: %s; replace all data of the server instead", t.ID, why)
 	}
 	found := gtid.Set{}
 	purged, err := a.readBinlogs(ctx, r.State.Flavor, extra, binlog.Visitor{
@@ -147,20 +148,22 @@ func (a *actor) planDiscard(ctx context.Context, r *dialect.Reading, extra gtid.
 	switch {
 	case errors.Is(err, binlog.ErrTooLarge):
 		return p, a.failed("one of its transactions is more than %d MiB as SQL, too much to be reverted;"+
-			" clone the server instead", binlog.TransactionLimit>>20)
+			" replace all data of the server instead", binlog.TransactionLimit>>20)
 	case err != nil:
 		return p, err
 	case !purged.Empty():
-		return p, a.failed("%s cannot be reverted: their binary logs were purged; clone the server instead", purged)
+		return p, a.failed("%s cannot be reverted: their binary logs were purged; replace all data of the server instead",
+			purged)
 	case p.done.Transactions == 0:
 		return p, a.failed("none of %s is in its binary logs", extra)
 	}
 	if lost := missingFrom(r.State.Flavor, extra, found); !lost.Empty() {
-		return p, a.failed("%s cannot be reverted: its binary logs do not have them; clone the server instead", lost)
+		return p, a.failed("%s cannot be reverted: its binary logs do not have them; replace all data of the server instead",
+			lost)
 	}
 	p.done.From, err = h.position(r, extra)
 	if err != nil {
-		return p, a.failed("%w; clone the server instead", err)
+		return p, a.failed("%w; replace all data of the server instead", err)
 	}
 	return p, a.mayUseTags(ctx, r.State, p.done.From)
 }
@@ -214,13 +217,13 @@ func (a *actor) undo(ctx context.Context, changes []binlog.Change) (begun bool, 
 	for n := len(changes) - 1; n >= 0; n-- {
 		rows, err := a.session.ExecRows(ctx, changes[n].Revert)
 		// The message contains only the table, because the statement contains personal data.
-		shown := sqltext.Statement{SQL: changes[n].Revert, Shown: "putting back a row of " + changes[n].Table}
+		shown := sqltext.Statement{SQL: changes[n].Revert, Redacted: "reverting a row of " + changes[n].Table}
 		if err == nil && rows != 1 {
 			err = fmt.Errorf("%d rows match instead of one: the row was changed since", rows)
 		}
 		if err != nil {
 			_ = a.session.Exec(ctx, "ROLLBACK")
-			return false, fmt.Errorf("nothing was changed; clone the server instead: %w", a.fail(shown, err))
+			return false, fmt.Errorf("nothing was changed; replace all data of the server instead: %w", a.fail(shown, err))
 		}
 	}
 	return true, a.do(ctx, sqltext.Plain("COMMIT"))

@@ -89,7 +89,8 @@ func TestTransactionsInNoBinaryLogAreReported(t *testing.T) {
 	var b bytes.Buffer
 	saved, err := sv.SaveTransactions(testContext(t), addr(s.Server), extra, &b, 1<<20)
 	must(t, err)
-	if got := gtid.MustParse(lost).Ends(); saved.Transactions != 1 || saved.NotMet.Empty() || !saved.NotMet.Contains(got) {
+	if got := gtid.MustParse(lost).Ends(); saved.Transactions != 1 || saved.NotFound.Empty() ||
+		!saved.NotFound.Contains(got) {
 		t.Errorf("saved are %+v of %s", saved, extra)
 	}
 	before := s.rows()

@@ -72,7 +72,7 @@ func TestDiscardRestoresRows(t *testing.T) {
 
 	if _, err := sv.Discard(testContext(t), addr(s.Server), extra, false); err == nil ||
 		!strings.Contains(err.Error(), "it is not read-only") {
-		t.Errorf("of a server that takes writes: %v", err)
+		t.Errorf("of a server that accepts writes: %v", err)
 	}
 	s.close()
 	changed := s.rows()
@@ -94,7 +94,7 @@ func TestDiscardRestoresRows(t *testing.T) {
 		t.Errorf("it stands at %s, and stood at %s", st.Executed, s.base)
 	}
 	if st.Writable() {
-		t.Error("it takes writes")
+		t.Error("it accepts writes")
 	}
 	if _, err := sv.Discard(testContext(t), addr(s.Server), extra, false); err == nil {
 		t.Error("it was done twice")
@@ -118,11 +118,11 @@ func TestDiscardRefusesWhatItCannotRevert(t *testing.T) {
 			[]string{"REVOKE TRIGGER ON *.* FROM remora@`%`"}, "Remora's account lacks privileges",
 			[]string{"GRANT TRIGGER ON *.* TO remora@`%`"}},
 		{"a row that was changed since", []string{"INSERT INTO lab.writes VALUES (1, 2), (1, 3)"},
-			[]string{"UPDATE lab.writes SET seq=7 WHERE seq=2"}, "nothing was changed; clone the server instead: discard", nil},
+			[]string{"UPDATE lab.writes SET seq=7 WHERE seq=2"}, "replace all data of the server instead: discard", nil},
 		{"a row that is equal by collation alone", []string{"INSERT INTO lab.pairs VALUES ('abc', 1.5)"},
-			[]string{"DELETE FROM lab.pairs WHERE f=1.5"}, "nothing was changed; clone the server instead: discard", nil},
+			[]string{"DELETE FROM lab.pairs WHERE f=1.5"}, "replace all data of the server instead: discard", nil},
 		{"a row that is equal but for a float", []string{"INSERT INTO lab.pairs VALUES ('ABC', 1.5)"},
-			[]string{"DELETE FROM lab.pairs WHERE f=1.5"}, "nothing was changed; clone the server instead: discard", nil},
+			[]string{"DELETE FROM lab.pairs WHERE f=1.5"}, "replace all data of the server instead: discard", nil},
 		{"rows without full images", []string{"SET SESSION binlog_row_image=MINIMAL",
 			"UPDATE lab.kinds SET v='x' WHERE id=2", "SET SESSION binlog_row_image=FULL"}, nil, "binlog_row_image", nil},
 	}

@@ -231,7 +231,7 @@ func (a *actor) unapplied(r *dialect.Reading, what, obstacle string, err error) 
 	if obstacle != "" {
 		state += "; " + obstacle
 	}
-	return &Error{Op: a.op, Addr: a.addr, Arrived: false,
+	return &Error{Op: a.op, Addr: a.addr, ServerAnswered: false,
 		Err: fmt.Errorf("did not %s in time: it executed %s, %s: %w", what, r.State.Executed.Heads(), state, err)}
 }
 

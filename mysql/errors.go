@@ -11,16 +11,16 @@ type Error struct {
 	Op        string        // the act
 	Addr      topology.Addr // the instance
 	Statement string        // without passwords; empty if no statement failed
-	// Arrived says that the server answered: with an error, or with an unexpected state. If it is
-	// false, the server may have executed the statement or not.
-	Arrived bool
-	Err     error
+	// ServerAnswered says that the server answered: with an error, or with an unexpected state. If it
+	// is false, the server may have executed the statement or not.
+	ServerAnswered bool
+	Err            error
 }
 
 // Error implements error.
 func (e *Error) Error() string {
 	what := "did not answer"
-	if e.Arrived {
+	if e.ServerAnswered {
 		what = "refused"
 	}
 	if e.Statement == "" {

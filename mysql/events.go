@@ -59,7 +59,7 @@ func (a *actor) endEvents(ctx context.Context, _ failover.Step) error {
 		return a.fail(sqltext.Plain(runningEvents), err)
 	}
 	if len(left) > 0 {
-		return a.failed("%d events are still enabled, such as %s: grant Remora's account what `remora doctor` names,"+
+		return a.failed("events are still enabled (%d), such as %s: grant Remora's account what `remora doctor` names,"+
 			" or disable them by hand", len(left), dialect.EventName(left[0]))
 	}
 	return nil
@@ -127,10 +127,10 @@ func (a *actor) alterEvents(ctx context.Context, r *dialect.Reading, query, done
 	}
 	for _, st := range changes {
 		if err := a.do(ctx, st); err != nil {
-			a.log.Warn("event not changed", "statement", st.Shown, "error", err)
+			a.log.Warn("event not changed", "statement", st.Redacted, "error", err)
 			continue
 		}
-		a.log.Info(done, "statement", st.Shown)
+		a.log.Info(done, "statement", st.Redacted)
 	}
 	if err := a.session.Exec(ctx, "SET SESSION sql_log_bin=1"); err != nil {
 		a.log.Warn("logging of statements not restored", "error", err)

@@ -40,9 +40,9 @@ func (s *Servers) Examine(ctx context.Context, addr topology.Addr) doctor.Server
 		return e.examine(ctx)
 	})
 	if err != nil {
-		found.State, found.Error, found.Denied = nil, err.Error(), client.Reach(err) == topology.Denied
+		found.State, found.Error, found.Denied = nil, topology.ErrorText(err), client.Reach(err) == topology.Denied
 		if refusal := (*login.Refusal)(nil); errors.As(err, &refusal) {
-			found.LogInEnds = refusal.Cause
+			found.SessionsRefused = refusal.Cause
 		}
 		if errors.Is(err, context.DeadlineExceeded) {
 			found.Error = fmt.Sprintf("no answer within %v", time.Since(began).Round(100*time.Millisecond))
@@ -64,7 +64,7 @@ func (s *Servers) ApplyFix(ctx context.Context, fix doctor.Fix) error {
 				return err
 			}
 			a.log.Info("doctor fix applied", "statement", set.Statement())
-			if set.How == doctor.Reset {
+			if set.Method == doctor.Reset {
 				continue
 			}
 			query := fmt.Sprintf("SELECT @@GLOBAL.%s AS value", set.Name)
@@ -95,14 +95,14 @@ func (e *examiner) examine(ctx context.Context) error {
 	for _, c := range r.Channels {
 		e.found.Channels = append(e.found.Channels, doctor.Channel{
 			Name: c.Channel, ConnectRetry: topology.Duration(time.Duration(c.ConnectRetry) * time.Second), Retries: c.Retries,
-			Wanders: c.AutoFailover,
-			TLS:     c.TLS.On, Files: doctor.ChannelFiles{CA: c.TLS.CA, Cert: c.TLS.Cert, Key: c.TLS.Key},
+			AutoFailover: c.AutoFailover,
+			TLS:          c.TLS.On, Files: doctor.ChannelFiles{CA: c.TLS.CA, Cert: c.TLS.Cert, Key: c.TLS.Key},
 			Verifies: c.TLS.Verify,
 			OtherTLS: c.OtherTLS,
 		})
 	}
 	if missing := e.session.missing(); missing != "" {
-		e.found.Unread = append(e.found.Unread, missing)
+		e.found.ReadErrors = append(e.found.ReadErrors, missing)
 	}
 	for _, look := range []func(context.Context, *dialect.Reading) error{
 		e.variables, e.origins, e.account, e.logIn, e.replicationAccount, e.plugins, e.events, e.encryption, e.clock,
@@ -120,7 +120,7 @@ func (e *examiner) query(ctx context.Context, what, needs, query string) (res sq
 	res, err = e.session.QueryOne(ctx, query)
 	switch {
 	case client.LacksPrivilege(err):
-		e.found.Unread = append(e.found.Unread, fmt.Sprintf("cannot read the %s, grant %s: %v", what, needs, err))
+		e.found.ReadErrors = append(e.found.ReadErrors, fmt.Sprintf("cannot read the %s, grant %s: %v", what, needs, err))
 		return nil, false, nil
 	case err != nil:
 		return nil, false, e.fail(sqltext.Plain("%s", query), err)
@@ -129,7 +129,7 @@ func (e *examiner) query(ctx context.Context, what, needs, query string) (res sq
 }
 
 func (e *examiner) variables(ctx context.Context, _ *dialect.Reading) error {
-	res, _, err := e.query(ctx, "variables", "a log-in",
+	res, _, err := e.query(ctx, "variables", "a login",
 		"SHOW GLOBAL VARIABLES WHERE Variable_name IN ("+quoteAll(examined)+")")
 	e.found.Variables = res.Pairs()
 	return err
@@ -142,7 +142,7 @@ func (e *examiner) origins(ctx context.Context, r *dialect.Reading) error {
 	if !r.IsMariaDB() {
 		return e.mysqlOrigins(ctx, names)
 	}
-	res, ok, err := e.query(ctx, "origins of variables", "a log-in",
+	res, ok, err := e.query(ctx, "origins of variables", "a login",
 		"SELECT LOWER(VARIABLE_NAME) AS name, GLOBAL_VALUE_ORIGIN AS value FROM information_schema.SYSTEM_VARIABLES"+
 			" WHERE VARIABLE_NAME IN ("+names+")")
 	if ok {
@@ -152,13 +152,13 @@ func (e *examiner) origins(ctx context.Context, r *dialect.Reading) error {
 }
 
 func (e *examiner) account(ctx context.Context, r *dialect.Reading) error {
-	res, ok, err := e.query(ctx, "account", "a log-in",
+	res, ok, err := e.query(ctx, "account", "a login",
 		"SELECT CURRENT_USER() AS me, @@SESSION.max_user_connections AS most")
 	if err != nil || !ok {
 		return err
 	}
 	me, most := res.First()["me"], res.First().Integer("most")
-	grants, ok, err := e.query(ctx, "privileges of the account", "a log-in", "SHOW GRANTS")
+	grants, ok, err := e.query(ctx, "privileges of the account", "a login", "SHOW GRANTS")
 	if err != nil || !ok {
 		return err
 	}
@@ -170,17 +170,17 @@ func (e *examiner) account(ctx context.Context, r *dialect.Reading) error {
 // logIn determines what will happen when the server asks for the password, which it does not do at
 // each login.
 func (e *examiner) logIn(ctx context.Context, r *dialect.Reading) error {
-	e.found.Untold = !e.mayReceivePasswords()
+	e.found.WithholdPasswords = !e.mayReceivePasswords()
 	key := ""
 	if !r.IsMariaDB() {
-		res, _, err := e.query(ctx, "public key", "a log-in",
+		res, _, err := e.query(ctx, "public key", "a login",
 			"SHOW GLOBAL STATUS LIKE 'Caching_sha2_password_rsa_public_key'")
 		if err != nil {
 			return err
 		}
 		key = res.Pairs()["caching_sha2_password_rsa_public_key"]
 	}
-	e.found.LogInEnds = e.session.WouldRefuse(key)
+	e.found.SessionsRefused = e.session.WouldRefuse(key)
 	return nil
 }
 
@@ -218,7 +218,7 @@ func (e *examiner) plugins(ctx context.Context, r *dialect.Reading) error {
 	if r.IsMariaDB() {
 		return nil
 	}
-	res, ok, err := e.query(ctx, "plugins", "a log-in",
+	res, ok, err := e.query(ctx, "plugins", "a login",
 		"SELECT PLUGIN_NAME AS name FROM information_schema.PLUGINS WHERE PLUGIN_NAME = 'clone' AND PLUGIN_STATUS = 'ACTIVE'")
 	if ok {
 		e.found.Plugins = map[string]bool{}
@@ -231,7 +231,7 @@ func (e *examiner) plugins(ctx context.Context, r *dialect.Reading) error {
 
 // events lists the enabled events. Without the privilege the server returns no events and no error.
 func (e *examiner) events(ctx context.Context, _ *dialect.Reading) error {
-	grants, ok, err := e.query(ctx, "privileges of the account", "a log-in", "SHOW GRANTS")
+	grants, ok, err := e.query(ctx, "privileges of the account", "a login", "SHOW GRANTS")
 	if err != nil || !ok || !parseGrants(grants).has("EVENT") {
 		return err
 	}
@@ -248,7 +248,7 @@ func (e *examiner) events(ctx context.Context, _ *dialect.Reading) error {
 }
 
 func (e *examiner) encryption(ctx context.Context, _ *dialect.Reading) error {
-	res, _, err := e.query(ctx, "state of encryption", "a log-in",
+	res, _, err := e.query(ctx, "state of encryption", "a login",
 		"SHOW SESSION STATUS WHERE Variable_name IN ('Ssl_cipher','Ssl_server_not_after')")
 	status := res.Pairs()
 	e.found.Cipher = status["ssl_cipher"]
@@ -261,7 +261,7 @@ func (e *examiner) encryption(ctx context.Context, _ *dialect.Reading) error {
 // clock compares the clock of the server with the local one, halfway between request and answer.
 func (e *examiner) clock(ctx context.Context, _ *dialect.Reading) error {
 	began := time.Now()
-	res, ok, err := e.query(ctx, "clock", "a log-in", "SELECT UTC_TIMESTAMP(6) AS now")
+	res, ok, err := e.query(ctx, "clock", "a login", "SELECT UTC_TIMESTAMP(6) AS now")
 	took := time.Since(began)
 	if err != nil || !ok {
 		return err
@@ -271,7 +271,7 @@ func (e *examiner) clock(ctx context.Context, _ *dialect.Reading) error {
 		return e.failed("%w: its time is %q", sqltext.ErrMalformed, res.First()["now"])
 	}
 	e.found.Clock = &doctor.Clock{Ahead: topology.Duration(now.Sub(began.Add(took / 2))),
-		Within: topology.Duration(took / 2)}
+		Uncertainty: topology.Duration(took / 2)}
 	return nil
 }
 

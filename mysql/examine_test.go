@@ -140,7 +140,7 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 		{check: "channel_retry", replica: true, says: "only every 1m0s",
 			mariadb: []string{"STOP SLAVE", "CHANGE MASTER TO MASTER_CONNECT_RETRY=60", "START SLAVE"},
 			mysql:   []string{"STOP REPLICA", "CHANGE REPLICATION SOURCE TO SOURCE_CONNECT_RETRY=60", "START REPLICA"}},
-		{check: "channel_retry", replica: true, says: "gives up after 10 attempts",
+		{check: "channel_retry", replica: true, says: "connection attempts to 10",
 			mysql: []string{"STOP REPLICA", "CHANGE REPLICATION SOURCE TO SOURCE_CONNECT_RETRY=1, SOURCE_RETRY_COUNT=10",
 				"START REPLICA"}},
 		{check: "channel_failover", replica: true, says: "changes its source by itself",
@@ -151,7 +151,7 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 		{check: "channel_heartbeat", replica: true, says: "no heartbeats", mysql: []string{"STOP REPLICA",
 			"CHANGE REPLICATION SOURCE TO SOURCE_HEARTBEAT_PERIOD=0", "START REPLICA"},
 			mariadb: []string{"STOP SLAVE", "CHANGE MASTER TO MASTER_HEARTBEAT_PERIOD=0", "START SLAVE"}},
-		like("account_limits", false, false, "may open 3 connections and needs up to 7",
+		like("account_limits", false, false, "account is 3, and it needs up to 7",
 			"ALTER USER remora@'%' WITH MAX_USER_CONNECTIONS 3"),
 		like("privileges", false, false, "lacks PROCESS", "REVOKE PROCESS ON *.* FROM remora@'%'"),
 		like("replication_account", false, false, "lacks REPLICATION SLAVE", "REVOKE REPLICATION SLAVE ON *.* FROM repl@'%'"),
@@ -178,7 +178,8 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 		t.Run(a.check+" "+statements[len(statements)-1], func(t *testing.T) {
 			// Other statements will use the same connection.
 			must(t, on.Exec(testContext(t), append(slices.Clip(statements), "SET SESSION sql_log_bin=1")...))
-			// servers whose certificates count as expired, because the test cannot create such certificates
+			// servers whose certificates count as expired, because the test cannot create such
+			// certificates
 			var expired []string
 			if a.check == "tls" {
 				expired = []string{on.Addr}
@@ -234,10 +235,10 @@ func (w ward) onlyWhatTheTableAllows(t *testing.T) {
 	on := w.top.Primary()
 	before := w.Examine(testContext(t), addr(on)).Variables
 	for _, set := range []doctor.Setting{
-		{How: doctor.Global, Name: "sync_binlog", Value: "0"},
-		{How: doctor.Global, Name: "read_only", Value: "ON"},
-		{How: doctor.Global, Name: "innodb_flush_log_at_trx_commit", Value: "2"},
-		{How: doctor.Global, Name: "sync_binlog", Value: "1; STOP SLAVE"},
+		{Method: doctor.Global, Name: "sync_binlog", Value: "0"},
+		{Method: doctor.Global, Name: "read_only", Value: "ON"},
+		{Method: doctor.Global, Name: "innodb_flush_log_at_trx_commit", Value: "2"},
+		{Method: doctor.Global, Name: "sync_binlog", Value: "1; STOP SLAVE"},
 	} {
 		if err := w.ApplyFix(testContext(t), doctor.Fix{Server: addr(on), Settings: []doctor.Setting{set}}); err == nil ||
 			!strings.Contains(err.Error(), "nothing was sent") {
@@ -246,7 +247,8 @@ func (w ward) onlyWhatTheTableAllows(t *testing.T) {
 	}
 	must(t, on.Exec(testContext(t), "SET GLOBAL sync_binlog=7"))
 	w.Confirm = func(context.Context) error { return errors.New("another one leads") }
-	fix := doctor.Fix{Server: addr(on), Settings: []doctor.Setting{{How: doctor.Global, Name: "sync_binlog", Value: "1"}}}
+	fix := doctor.Fix{Server: addr(on), Settings: []doctor.Setting{{Method: doctor.Global, Name: "sync_binlog",
+		Value: "1"}}}
 	if err := w.ApplyFix(testContext(t), fix); err == nil || !strings.Contains(err.Error(), "another one leads") {
 		t.Errorf("without a quorum: %v", err)
 	}

@@ -69,7 +69,7 @@ func (a *actor) endAll(ctx context.Context, set sqltext.Statement) error {
 		return a.fail(ask, err)
 	}
 	if len(answers) != 1 || !answers[0].First().On("closed") {
-		return a.failed("the server took %q and is not read-only: someone else set it writable", set.Shown)
+		return a.failed("the server executed %q but is not read-only: someone else set it writable", set.Redacted)
 	}
 	limit := answersMost
 	if a.planned {
@@ -205,7 +205,7 @@ func (a *actor) end(ctx context.Context, s *session, sessions []process) (ended 
 
 // keep returns the users whose sessions Remora does not end.
 func (a *actor) keep() []string {
-	return append([]string{a.cfg.User, a.cfg.ReplicationUser}, a.cfg.Keep...)
+	return append([]string{a.cfg.User, a.cfg.ReplicationUser}, a.cfg.KeepSessionsOf...)
 }
 
 // process is a session in the process list.

@@ -39,7 +39,7 @@ func TestSetReadOnlyEndsApplicationSessionsAndNoOthers(t *testing.T) {
 	leastPrivileges(t, top)
 	primary := top.Servers[0]
 	cfg := testConfig()
-	cfg.Keep = []string{lab.MonitorUser.Name}
+	cfg.KeepSessionsOf = []string{lab.MonitorUser.Name}
 	idle, busy, monitor := sessionOf(t, primary, lab.AppUser), sessionOf(t, primary, lab.AppUser),
 		sessionOf(t, primary, lab.MonitorUser)
 	p, broke := prober(t, addr(primary), cfg)
@@ -113,7 +113,7 @@ func TestSetReadOnlyThatFailsLeavesNothingBehind(t *testing.T) {
 	top := startReplication(t, lab.Spec{Servers: 1})
 	primary := top.Primary()
 	cfg := testConfig()
-	cfg.Keep = []string{"root"}
+	cfg.KeepSessionsOf = []string{"root"}
 	locker := sessionOf(t, primary, lab.User{Name: "root", Password: lab.RootUser.Password})
 	do(t, locker, "LOCK TABLES lab.writes WRITE")
 	err := servers(t, cfg).Do(testContext(t), failover.Step{Do: failover.SetReadOnly, Target: addr(primary),

@@ -123,7 +123,7 @@ func (a *actor) grantHere(ctx context.Context, state *topology.State, privileges
 		return "`remora doctor` shows how to grant them"
 	}
 	grant := "GRANT " + privileges + " ON *.* TO " + accountOf(me.First()["me"])
-	return fmt.Sprintf("on %s itself, run: %s", a.addr, strings.Join(doctor.Unlogged(state, grant), "; "))
+	return fmt.Sprintf("on %s itself, run: %s", a.addr, strings.Join(doctor.WithoutBinlog(state, grant), "; "))
 }
 
 // accountOf writes an account, which the server names USER@HOST, for GRANT.

@@ -20,12 +20,13 @@ const killWait = 5 * time.Second
 // receiver is stopped. So stopBoth kills the thread first, which rolls the part back. Nothing is
 // lost: an incomplete transaction does not count as received.
 func (a *actor) stopBoth(ctx context.Context, r *dialect.Reading, c dialect.Channel) error {
-	if r.State.Flavor == string(gtid.MySQL) && c.SQL == topology.ThreadYes && (c.IO != topology.ThreadNo || c.Halfway) {
+	if r.State.Flavor == string(gtid.MySQL) && c.SQL == topology.ThreadYes &&
+		(c.IO != topology.ThreadNo || c.PartialTransaction) {
 		var err error
 		if r, c, err = a.withoutReceiver(ctx, c); err != nil {
 			return err
 		}
-		if c.Halfway && c.SQL == topology.ThreadYes && c.AppliedAll() {
+		if c.PartialTransaction && c.SQL == topology.ThreadYes && c.AppliedAll() {
 			a.killApplier(ctx, c)
 		}
 	}
@@ -36,7 +37,7 @@ func (a *actor) stopBoth(ctx context.Context, r *dialect.Reading, c dialect.Chan
 // transaction can be incomplete, and one statement is sufficient: clients are waiting for the new
 // primary.
 func (a *actor) stopIdle(ctx context.Context, r *dialect.Reading, c dialect.Channel) error {
-	if c.IO == topology.ThreadYes && !c.Halfway && c.AppliedAll() && r.State.HasApplied(c.Received) {
+	if c.IO == topology.ThreadYes && !c.PartialTransaction && c.AppliedAll() && r.State.HasApplied(c.Received) {
 		return a.stop(ctx, r, c, a.session.dialect.Stop(c.Channel))
 	}
 	return a.stopBoth(ctx, r, c)
@@ -56,7 +57,7 @@ func (a *actor) withoutReceiver(ctx context.Context, c dialect.Channel) (*dialec
 	if now := r.ChannelNamed(c.Channel); now != nil {
 		return r, *now, nil
 	}
-	return nil, c, a.failed("it has no source any more: someone else made it forget %s", c.Addr)
+	return nil, c, a.failed("it no longer has a source: someone else removed %s", c.Addr)
 }
 
 // killApplier kills the SQL thread if it is the only one that has applied everything, and waits for

@@ -59,7 +59,7 @@ func (h *history) position(r *dialect.Reading, extra gtid.Set) (gtid.Set, error)
 	}
 	replicates := len(r.Channels) > 0
 	if received := r.SlavePos.Intersect(extra); replicates && !received.Empty() {
-		return gtid.Set{}, fmt.Errorf("it received %s by replication, so gtid_slave_pos, from where it would go on,"+
+		return gtid.Set{}, fmt.Errorf("it received %s by replication, so gtid_slave_pos, from which it would continue,"+
 			" has them", received)
 	}
 	if h.many && !replicates {

@@ -19,7 +19,7 @@ func (a *actor) inject(ctx context.Context, step failover.Step) error {
 	case err != nil:
 		return err
 	case r.State.Flavor != string(gtid.MySQL):
-		return a.failed("%s cannot be given transactions behind its newest", r.State.Flavor)
+		return a.failed("%s cannot receive transactions before its newest", r.State.Flavor)
 	case !r.State.Writable():
 		return a.failed("it takes no writes, so it is not the primary")
 	}
@@ -38,7 +38,7 @@ func (a *actor) inject(ctx context.Context, step failover.Step) error {
 		return err
 	}
 	if !r.State.Executed.Contains(step.Until) {
-		return a.failed("it took empty transactions and lacks %s", step.Until.Subtract(r.State.Executed))
+		return a.failed("it committed empty transactions but lacks %s", step.Until.Subtract(r.State.Executed))
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func TestErrantTransactionsAreInjectedOnThePrimary(t *testing.T) {
 	step := failover.Step{Do: failover.Inject, Target: addr(primary), Until: extra}
 	sv := servers(t, testConfig())
 	if primary.Flavor() == lab.MariaDB {
-		if err := sv.Do(testContext(t), step); err == nil || !strings.Contains(err.Error(), "cannot be given transactions") {
+		if err := sv.Do(testContext(t), step); err == nil || !strings.Contains(err.Error(), "cannot receive transactions") {
 			t.Errorf("%v", err)
 		}
 		return

@@ -81,9 +81,9 @@ func TestMySQLAsksForThePasswordAfterARestart(t *testing.T) {
 		if v := probeWithin(t, p, testLimit); v.Reach != c.want {
 			t.Errorf("%s: %s: %s", c.name, v.Reach, v.Error)
 		}
-		if found := servers(t, c.cfg).Examine(testContext(t), addr(s)); found.LogInEnds != c.ends &&
-			!strings.HasSuffix(found.LogInEnds, c.ends) {
-			t.Errorf("%s: the doctor reads %q, want %q", c.name, found.LogInEnds, c.ends)
+		if found := servers(t, c.cfg).Examine(testContext(t), addr(s)); found.SessionsRefused != c.ends &&
+			!strings.HasSuffix(found.SessionsRefused, c.ends) {
+			t.Errorf("%s: the doctor reads %q, want %q", c.name, found.SessionsRefused, c.ends)
 		}
 	}
 	must(t, s.Kill())
@@ -101,7 +101,7 @@ func TestAnUnverifiedServerGetsNoPassword(t *testing.T) {
 	cfg := testConfig()
 	cfg.ReplicationPassword = "not what replicas have"
 	s := servers(t, cfg)
-	s.GetsPasswords = func(topology.Addr) bool { return false }
+	s.MayReceivePasswords = func(topology.Addr) bool { return false }
 	step := failover.Step{Do: failover.Repoint, Target: addr(top.Servers[1]), Source: addr(top.Servers[2])}
 	if err := s.Do(testContext(t), step); err != nil {
 		t.Errorf("a replica does not keep the account that it has: %v", err)

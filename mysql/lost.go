@@ -65,10 +65,10 @@ func (s *lostStatements) remove(a topology.Addr, one lostStatement) {
 	s.ended[a] = time.Now()
 }
 
-// Settled says whether the server can no longer execute any statement of an act that has ended, and
-// since when: the state that was read before may have changed. The time is zero if there was never
-// such a statement.
-func (s *Servers) Settled(a topology.Addr) (since time.Time, ok bool) {
+// StatementsEnded says whether the server can no longer execute any statement of an act that has
+// ended, and since when: the state that was read before may have changed. The time is zero if there
+// was never such a statement.
+func (s *Servers) StatementsEnded(a topology.Addr) (since time.Time, ok bool) {
 	s.lost.mu.Lock()
 	defer s.lost.mu.Unlock()
 	return s.lost.ended[a], len(s.lost.left[a]) == 0
@@ -81,7 +81,7 @@ func (a *actor) noteUnanswered(s *session, st sqltext.Statement, err error) {
 		return
 	}
 	a.hasLost = true
-	a.lost.add(a.addr, lostStatement{s.ID, st.Shown})
+	a.lost.add(a.addr, lostStatement{s.ID, st.Redacted})
 }
 
 // cleanUp ends the statements that the act has left on the server, also after its time limit. If
@@ -109,7 +109,7 @@ func (a *actor) cleanUp(ctx context.Context) {
 		err = other.do(ctx, a.restart)
 	}
 	if err != nil {
-		a.log.Warn("replication not started again", "error", err, "solution", "run "+a.restart.Shown)
+		a.log.Warn("replication not started again", "error", err, "solution", "run "+a.restart.Redacted)
 	}
 }
 
@@ -145,9 +145,9 @@ func (a *actor) endLostStatements(ctx context.Context) error {
 }
 
 func (a *actor) stillRunning(s lostStatement) error {
-	return a.failed("nothing was sent: %q of an earlier act, which was given up,"+
-		" is still being executed there by session %d, and would come after this act; it was killed,"+
-		" and this act is tried again", s.shown, s.id)
+	return a.failed("nothing was sent: %q of an earlier, cancelled act"+
+		" is still running in session %d, and could take effect after this act; Remora killed it,"+
+		" and tries this act again", s.shown, s.id)
 }
 
 // sessionExists says whether the session of a lost statement still exists. After a restart of the

@@ -132,7 +132,7 @@ func TestParallelAppliersLeaveNoGaps(t *testing.T) {
 			must(t, replica.StartApplier(testContext(t)))
 			before := look(t, replica).Executed
 			eventually(t, "a part to be applied", func() (bool, string) {
-				return look(t, replica).Executed.Beyond(before).Count() > 20, ""
+				return look(t, replica).Executed.SubtractCertain(before).Count() > 20, ""
 			})
 			must(t, replica.Kill())
 			must(t, replica.Start(testContext(t)))

@@ -43,7 +43,7 @@ func TestPersistedVariablesAreReported(t *testing.T) {
 	s := alone(t, lab.ServerOptions{})
 	persisted := func(want ...string) {
 		t.Helper()
-		if got := look(t, s).PersistedOpen; !slices.Equal(got, want) {
+		if got := look(t, s).PersistedWritable; !slices.Equal(got, want) {
 			t.Errorf("persisted open: %v, want %v", got, want)
 		}
 	}
@@ -59,8 +59,8 @@ func TestPersistedVariablesAreReported(t *testing.T) {
 
 	p, _ := prober(t, addr(s), testConfig())
 	for range 2 { // the second reading returns the result of the first one without a query
-		if st := probeWithin(t, p, testLimit).State; len(st.PersistedOpen) != 2 {
-			t.Errorf("%v", st.PersistedOpen)
+		if st := probeWithin(t, p, testLimit).State; len(st.PersistedWritable) != 2 {
+			t.Errorf("%v", st.PersistedWritable)
 		}
 	}
 	must(t, s.Kill())
@@ -149,7 +149,7 @@ func TestARepointDisablesTheAutomaticChangeOfTheSource(t *testing.T) {
 	wanders := func(want bool) {
 		t.Helper()
 		found := s.Examine(testContext(t), addr(replica))
-		if len(found.Channels) != 1 || found.Channels[0].Wanders != want {
+		if len(found.Channels) != 1 || found.Channels[0].AutoFailover != want {
 			t.Errorf("it wanders is not %v: %+v, %v", want, found.Channels, found.Error)
 		}
 	}
@@ -281,7 +281,7 @@ func TestAGroupReplicationMemberIsRecognised(t *testing.T) {
 		return err == nil && row["state"] == "ONLINE" && row["role"] == "PRIMARY", fmt.Sprint(row, err)
 	})
 	st := look(t, s)
-	if st.Member != "group_replication" || st.IsReplica() {
+	if st.ManagedBy != "group_replication" || st.IsReplica() {
 		t.Errorf("the group's primary: %+v", st)
 	}
 	err = servers(t, testConfig()).Do(testContext(t), failover.Step{Do: failover.Repoint, Target: addr(s),
@@ -291,7 +291,7 @@ func TestAGroupReplicationMemberIsRecognised(t *testing.T) {
 		t.Errorf("a repoint of it: %v; %+v", err, st)
 	}
 	must(t, s.Exec(testContext(t), "STOP GROUP_REPLICATION"))
-	if st := look(t, s); st.Member != "" || !st.SuperReadOnly {
+	if st := look(t, s); st.ManagedBy != "" || !st.SuperReadOnly {
 		t.Errorf("it has left its group, and the name alone remains: %+v", st)
 	}
 }

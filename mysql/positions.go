@@ -54,7 +54,7 @@ func (s *Servers) Locate(ctx context.Context, step failover.Step) (found failove
 		if found.Source, err = a.findPosition(ctx, rest); err != nil {
 			return err
 		}
-		found.Whole = step.Source != ""
+		found.Complete = step.Source != ""
 		if found.At, err = a.logEnd(ctx); err != nil {
 			return err
 		}
@@ -77,7 +77,7 @@ func (s *Servers) remainderOfSource(ctx context.Context, step failover.Step, at 
 		case err != nil:
 			return err
 		case !a.session.dialect.IsReadOnly(r.State):
-			return a.failed("it still takes writes, so nobody can have all of its binary log")
+			return a.failed("it still accepts writes, so no replica can have all of its binary log")
 		}
 		if missing, err = a.logAfter(ctx, at); err != nil || missing != "" {
 			return err
@@ -199,11 +199,11 @@ func (a *actor) readPosition(ctx context.Context) (*dialect.Reading, *dialect.Ch
 	}
 	switch c := r.DefaultChannel(); {
 	case c == nil:
-		return nil, nil, a.failed("it has no source, so nothing says what it has executed of anybody's binary log")
+		return nil, nil, a.failed("it has no source, so its position in a binary log is unknown")
 	case c.GTID:
-		return nil, nil, a.failed("it positions by GTID by now")
+		return nil, nil, a.failed("it uses GTID positioning now")
 	case c.AppliedTo.IsZero():
-		return nil, nil, a.failed("it does not say up to where it has executed the binary log of %s", c.Addr)
+		return nil, nil, a.failed("it does not report its position in the binary log of %s", c.Addr)
 	default:
 		return r, c, nil
 	}
@@ -254,25 +254,25 @@ func (a *actor) notAt(c *dialect.Channel, at topology.Coordinates, err error) er
 }
 
 // repointByPosition makes the server a replica of step.Source from step.At on. It must be at
-// step.Stands: a replica in the binary log of its current source, another server at the end of its
-// own log. Otherwise it changes nothing.
+// step.CurrentPosition: a replica in the binary log of its current source, another server at the
+// end of its own log. Otherwise it changes nothing.
 func (a *actor) repointByPosition(ctx context.Context, r *dialect.Reading, step failover.Step) error {
 	c := r.DefaultChannel()
 	if c == nil {
-		rest, err := a.logAfter(ctx, step.Stands)
+		rest, err := a.logAfter(ctx, step.CurrentPosition)
 		if err != nil {
 			return err
 		}
 		if rest != "" {
-			return a.failed("its binary log goes on after %s, with %s: %s has nothing of that,"+
-				" and without GTID it cannot follow", step.Stands, rest, step.Source)
+			return a.failed("its binary log continues after %s with %s: %s does not have that,"+
+				" and without GTID it cannot follow", step.CurrentPosition, rest, step.Source)
 		}
 	} else {
 		stood, err := a.stopReplication(ctx, r)
 		if err == nil {
-			if _, c, err = a.readPosition(ctx); err == nil && c.AppliedTo != step.Stands {
-				err = a.failed("it stands at %s of the binary log of %s and not at %s: without GTID it cannot follow %s",
-					c.AppliedTo, c.Addr, step.Stands, step.Source)
+			if _, c, err = a.readPosition(ctx); err == nil && c.AppliedTo != step.CurrentPosition {
+				err = a.failed("it is at %s of the binary log of %s and not at %s: without GTID it cannot follow %s",
+					c.AppliedTo, c.Addr, step.CurrentPosition, step.Source)
 			}
 		}
 		if err != nil {
@@ -297,7 +297,7 @@ func (a *actor) logEnd(ctx context.Context) (topology.Coordinates, error) {
 	}
 	at := res.First().Coordinates("File", "Position")
 	if at.IsZero() {
-		return at, a.failed("it does not say where its binary log ends (%s): is log_bin on?", query)
+		return at, a.failed("it does not report the end of its binary log (%s): is log_bin on?", query)
 	}
 	return at, nil
 }
@@ -320,9 +320,10 @@ func (a *actor) logAfter(ctx context.Context, at topology.Coordinates) (string, 
 	first := slices.IndexFunc(files, func(f sqltext.Row) bool { return f["Log_name"] == at.File })
 	switch {
 	case first < 0:
-		return "", a.failed("it has no binary log %s any more, so it cannot be known whether it ends at %s", at.File, at)
+		return "", a.failed("it no longer has binary log %s, so it is unknown whether it ends at %s", at.File, at)
 	case uint64(files[first].Integer("File_size")) < at.Pos:
-		return "", a.failed("its binary log %s is %s bytes long and ends before %s: it has lost what came there", at.File,
+		return "", a.failed("its binary log %s is %s bytes long and ends before %s: it has lost the transactions there",
+			at.File,
 			files[first]["File_size"], at)
 	}
 	for n, file := range files[first:] {

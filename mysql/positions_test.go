@@ -100,7 +100,7 @@ func TestASwitchoverByPosition(t *testing.T) {
 	for n := range 20 {
 		write(t, a, n)
 	}
-	if src := look(t, c).Source(); src.SourceID != identityOf(t, a) || src.Held().IsZero() {
+	if src := look(t, c).Source(); src.SourceID != identityOf(t, a) || src.ReceivedPosition().IsZero() {
 		t.Errorf("the source is read as %+v", src)
 	}
 	must(t, a.Exec(testContext(t), "FLUSH BINARY LOGS"))
@@ -109,19 +109,20 @@ func TestASwitchoverByPosition(t *testing.T) {
 
 	// While the old primary is writable, no server can have its complete log.
 	_, err := s.Locate(testContext(t), failover.Step{Do: failover.Locate, Target: addr(b), Source: addr(a)})
-	if err == nil || !strings.Contains(err.Error(), "it still takes writes") {
+	if err == nil || !strings.Contains(err.Error(), "it still accepts writes") {
 		t.Errorf("the old primary is open: %v", err)
 	}
 	must(t, s.Do(testContext(t), failover.Step{Do: failover.SetReadOnly, Target: addr(a)}))
 	an := locate(t, b, a)
-	if again := locate(t, b, a); again != an || !an.Whole {
+	if again := locate(t, b, a); again != an || !an.Complete {
 		t.Errorf("located at %+v, then at %+v", an, again)
 	}
 	must(t, s.Do(testContext(t), failover.Step{Do: failover.CatchUp, Target: addr(c), At: an.Source}))
 	twice(t, s, failover.Step{Do: failover.Promote, Target: addr(b)})
 	write(t, b, 100)
 	for _, replica := range []*lab.Server{c, a} {
-		twice(t, s, failover.Step{Do: failover.Repoint, Target: addr(replica), Source: addr(b), At: an.At, Stands: an.Source})
+		twice(t, s, failover.Step{Do: failover.Repoint, Target: addr(replica), Source: addr(b), At: an.At,
+			CurrentPosition: an.Source})
 		hasWritten(t, replica, 100)
 		if src := look(t, replica).Source(); src.GTID {
 			t.Errorf("%s positions by GTID now: %+v", replica.Name, src)
@@ -157,17 +158,17 @@ func TestAFailoverByPosition(t *testing.T) {
 	must(t, a.Kill())
 
 	an := locate(t, b, nil)
-	if an.Whole || an.Source != read(b) || standsAt(t, b) != an.Source {
+	if an.Complete || an.Source != read(b) || standsAt(t, b) != an.Source {
 		t.Errorf("located at %+v, it received up to %s", an, read(b))
 	}
 	s := servers(t, testConfig())
 	must(t, s.Do(testContext(t), failover.Step{Do: failover.Promote, Target: addr(b)}))
 	write(t, b, 100)
-	follow := failover.Step{Do: failover.Repoint, Target: addr(c), Source: addr(b), At: an.At, Stands: an.Source}
+	follow := failover.Step{Do: failover.Repoint, Target: addr(c), Source: addr(b), At: an.At, CurrentPosition: an.Source}
 
 	// A replica that is behind is refused with both positions, and stays unchanged.
 	follow.Target = addr(behind)
-	refused(t, follow, "it stands at "+standsAt(t, behind).String(), "and not at "+an.Source.String())
+	refused(t, follow, "it is at "+standsAt(t, behind).String(), "and not at "+an.Source.String())
 	wait := failover.Step{Do: failover.CatchUp, Target: addr(behind), At: an.Source, Wait: policy.Duration(time.Second)}
 	refused(t, wait, "executed up to "+standsAt(t, behind).String(), "not exactly up to "+an.Source.String())
 	if src := look(t, behind).Source(); src.Addr != addr(a) {
@@ -187,16 +188,16 @@ func TestAFailoverByPosition(t *testing.T) {
 	elsewhere := func(stands topology.Coordinates, words ...string) {
 		t.Helper()
 		step := follow
-		step.Stands = stands
+		step.CurrentPosition = stands
 		refused(t, step, words...)
 		if look(t, a).IsReplica() {
 			t.Error("it was pointed all the same")
 		}
 	}
 	earlier := standsAt(t, behind)
-	elsewhere(earlier, "its binary log goes on after "+earlier.String(), "without GTID it cannot follow")
-	elsewhere(topology.Coordinates{File: an.Source.File, Pos: an.Source.Pos + 1<<20}, "it has lost what came there")
-	elsewhere(topology.Coordinates{File: "binlog.000099", Pos: 4}, "it has no binary log binlog.000099 any more")
+	elsewhere(earlier, "its binary log continues after "+earlier.String(), "without GTID it cannot follow")
+	elsewhere(topology.Coordinates{File: an.Source.File, Pos: an.Source.Pos + 1<<20}, "it has lost the transactions there")
+	elsewhere(topology.Coordinates{File: "binlog.000099", Pos: 4}, "it no longer has binary log binlog.000099")
 	refused(t, failover.Step{Do: failover.CatchUp, Target: addr(a), At: an.Source}, "it has no source")
 	twice(t, s, follow)
 	hasWritten(t, a, 100)

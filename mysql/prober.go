@@ -115,7 +115,7 @@ func (p *Prober) look(ctx context.Context, light bool) topology.View {
 	case v.Reach == topology.TimedOut && errors.Is(err, context.DeadlineExceeded):
 		v.Error = fmt.Sprintf("no answer within %v", v.Took.D().Round(time.Millisecond))
 	default:
-		v.Error = err.Error()
+		v.Error = topology.ErrorText(err)
 	}
 	switch {
 	case v.Alive():

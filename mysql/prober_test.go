@@ -32,7 +32,7 @@ func TestAReadingOfAReplicationTopology(t *testing.T) {
 		ss.Timeout.D() != 10*time.Second {
 		t.Errorf("the primary's semi-sync: %+v", ss)
 	}
-	if st.MaxConnections != 200 || st.Connections < 1 || st.Member != "" || st.Executed.Empty() {
+	if st.MaxConnections != 200 || st.Connections < 1 || st.ManagedBy != "" || st.Executed.Empty() {
 		t.Errorf("the primary's figures: %+v", st)
 	}
 
@@ -216,8 +216,8 @@ func TestSilenceGrowsWhileTheSourceIsFrozen(t *testing.T) {
 	if d := silence(); d != nil {
 		t.Errorf("silence at first sight is %v", d)
 	}
-	// An idle source sends a heartbeat every 500 ms, and each one ends a silence. The first change can
-	// have another reason.
+	// An idle source sends a heartbeat every 500 ms, and each one ends a silence. The first change
+	// can have another reason.
 	last, ends := time.Duration(0), 0
 	eventually(t, "the heartbeats of an idle source", func() (bool, string) {
 		d := silence().D()

@@ -142,7 +142,7 @@ func (a *actor) makeWritable(ctx context.Context, r *dialect.Reading, plan *fail
 		return err
 	}
 	if !r.State.Writable() {
-		return a.failed("the server took %q and is not writable: someone else set it read-only", set.Shown)
+		return a.failed("the server executed %q but is not writable: someone else set it read-only", set.Redacted)
 	}
 	return a.checkSemiSync(r, plan)
 }

@@ -46,23 +46,23 @@ func TestReachDependsOnTheAnswer(t *testing.T) {
 		{"speaks HTTP", func(c net.Conn, end <-chan struct{}) {
 			_, _ = c.Write([]byte("HTTP/1.1 400 Bad Request\r\n\r\n"))
 			<-end
-		}, topology.Garbled, true, "not a MySQL or MariaDB server"},
+		}, topology.InvalidAnswer, true, "not a MySQL or MariaDB server"},
 		{"speaks SSH", func(c net.Conn, end <-chan struct{}) {
 			_, _ = c.Write([]byte("SSH-2.0-OpenSSH_9.2p1\r\n"))
 			<-end
-		}, topology.Garbled, true, ""},
+		}, topology.InvalidAnswer, true, ""},
 		{"greets with a truncated packet", func(c net.Conn, end <-chan struct{}) {
 			_, _ = c.Write(peer.Packet(0, "\x0a8.0.36\x00\x01\x02\x03\x04ab"))
 			<-end
-		}, topology.Garbled, true, ""},
+		}, topology.InvalidAnswer, true, ""},
 		{"greets with an empty packet", func(c net.Conn, end <-chan struct{}) {
 			_, _ = c.Write([]byte{0, 0, 0, 0, 10})
 			<-end
-		}, topology.Garbled, true, ""},
+		}, topology.InvalidAnswer, true, ""},
 		{"greets with an unterminated version", func(c net.Conn, end <-chan struct{}) {
 			_, _ = c.Write(peer.Packet(0, "\x0a"+strings.Repeat("8", 9000)))
 			<-end
-		}, topology.Garbled, true, ""},
+		}, topology.InvalidAnswer, true, ""},
 		{"has no free connection", func(c net.Conn, end <-chan struct{}) {
 			_, _ = c.Write(peer.Packet(0, "\xff\x10\x04#08004Too many connections"))
 			<-end
@@ -86,7 +86,7 @@ func TestReachDependsOnTheAnswer(t *testing.T) {
 			peer.AcceptLogin(c)
 			_, _ = c.Write(peer.Packet(77, "\x01\x02\x03"))
 			<-end
-		}, topology.Garbled, true, ""},
+		}, topology.InvalidAnswer, true, ""},
 		{"answers only some of the queries", func(c net.Conn, end <-chan struct{}) {
 			peer.AcceptLogin(c)
 			_, _ = c.Write(peer.Packet(1, "\x01"))
@@ -95,7 +95,7 @@ func TestReachDependsOnTheAnswer(t *testing.T) {
 			_, _ = c.Write(peer.Packet(4, "\x011"))
 			_, _ = c.Write(peer.Packet(5, "\xfe\x00\x00\x0a\x00"))
 			<-end
-		}, topology.Garbled, false, "a part of its answer"},
+		}, topology.InvalidAnswer, false, "a part of its answer"},
 		{"answers without end", func(c net.Conn, end <-chan struct{}) {
 			peer.AcceptLogin(c)
 			_, _ = c.Write(peer.Packet(1, "\x01"))
@@ -110,7 +110,7 @@ func TestReachDependsOnTheAnswer(t *testing.T) {
 					return
 				}
 			}
-		}, topology.Garbled, true, "more than"},
+		}, topology.InvalidAnswer, true, "more than"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p, _ := prober(t, peer.Serve(t, c.serve), testConfig())
@@ -125,7 +125,7 @@ func TestReachDependsOnTheAnswer(t *testing.T) {
 			if took := time.Since(start); c.soon && took > limit/2 {
 				t.Errorf("it took %v", took)
 			}
-			if alive := c.want == topology.Denied || c.want == topology.Garbled; alive != (v.Failures == 0) {
+			if alive := c.want == topology.Denied || c.want == topology.InvalidAnswer; alive != (v.Failures == 0) {
 				t.Errorf("failures: %d", v.Failures)
 			}
 		})

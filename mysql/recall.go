@@ -16,7 +16,7 @@ import (
 // has read; the executed position shows when they have finished.
 func forgotten(r *dialect.Reading) (missing gtid.Set) {
 	for _, c := range r.Channels {
-		if r.State.Flavor != "mysql" || !c.GTID || c.SQL != topology.ThreadYes || c.SQLErrno != 0 || c.Halfway ||
+		if r.State.Flavor != "mysql" || !c.GTID || c.SQL != topology.ThreadYes || c.SQLErrno != 0 || c.PartialTransaction ||
 			!c.AppliedAll() || c.AppliedPosition != c.ReadPosition {
 			return gtid.Set{}
 		}

@@ -35,7 +35,7 @@ func TestForgottenTransactions(t *testing.T) {
 		{"nothing, it has applied all", func(r *dialect.Reading) { r.State.Executed = gtid.MustParse(u + "1-9") }, ""},
 		{"everything that it received", func(*dialect.Reading) {}, u + "1-7"},
 		{"nothing, it still applies", func(r *dialect.Reading) { r.Channels[0].ApplierState = "Executing event" }, ""},
-		{"nothing, half a transaction is left", func(r *dialect.Reading) { r.Channels[0].Halfway = true }, ""},
+		{"nothing, half a transaction is left", func(r *dialect.Reading) { r.Channels[0].PartialTransaction = true }, ""},
 		{"nothing, a worker still applies", func(r *dialect.Reading) { r.Channels[0].AppliedPosition = "log.000001:600" }, ""},
 		{"nothing, its SQL thread is stopped", func(r *dialect.Reading) { r.Channels[0].SQL = topology.ThreadNo }, ""},
 	} {

@@ -57,10 +57,10 @@ func (a *actor) mayRepoint(r *dialect.Reading, source topology.Addr) error {
 	switch {
 	case r.State.MultiSource():
 		return a.finalError(fmt.Sprintf("point its channel to %s by hand", source),
-			"it replicates from several sources, and such a replica is left alone")
-	case r.State.Member != "":
+			"it replicates from several sources, and Remora does not change such a replica")
+	case r.State.ManagedBy != "":
 		return a.finalError(fmt.Sprintf("point its channel to %s with the tools of that cluster", source),
-			"it is managed by %s, and such a server is left alone", r.State.Member)
+			"it is managed by %s, and Remora does not change such a server", r.State.ManagedBy)
 	}
 	return nil
 }
@@ -79,7 +79,7 @@ func (a *actor) startReplica(ctx context.Context, step failover.Step) error {
 	}
 	c := r.ChannelFrom(step.Source)
 	if c == nil {
-		return a.failed("it is to replicate from %s and does not: someone else repoints it", step.Source)
+		return a.failed("it should replicate from %s but does not: someone else repoints it", step.Source)
 	}
 	if _, err := a.semiSync(r, step.SemiSync); err != nil {
 		return err
@@ -209,7 +209,8 @@ func (a *actor) stopForNewSource(ctx context.Context, r *dialect.Reading, c dial
 			return false, err
 		}
 	}
-	if wake, ok := d.WaitFor(c.Received, waitSlice); ok && alive && !c.Halfway && !r.State.HasApplied(c.Received) {
+	if wake, ok := d.WaitFor(c.Received, waitSlice); ok && alive && !c.PartialTransaction &&
+		!r.State.HasApplied(c.Received) {
 		if r, err = a.session.readAfter(ctx, wake); err != nil {
 			return false, a.fail(sqltext.Plain("%s", wake), err)
 		}
@@ -217,7 +218,7 @@ func (a *actor) stopForNewSource(ctx context.Context, r *dialect.Reading, c dial
 			c = *now
 		}
 	}
-	if c.SQL == topology.ThreadYes && !c.Halfway && drained(r.State, &c) && a.workersIdle(ctx, r) {
+	if c.SQL == topology.ThreadYes && !c.PartialTransaction && drained(r.State, &c) && a.workersIdle(ctx, r) {
 		return true, nil
 	}
 	return false, a.stopBoth(ctx, r, c)
@@ -243,7 +244,7 @@ func (a *actor) receives(ctx context.Context, step failover.Step) error {
 		c := r.ChannelFrom(step.Source)
 		switch {
 		case c == nil:
-			return a.failed("it took %s as its source and then has another: someone else repoints it", step.Source)
+			return a.failed("its source was set to %s, but is another one now: someone else repoints it", step.Source)
 		case c.SQLErrno != 0:
 			return a.failed("its SQL thread stopped with error %d: %s", c.SQLErrno, c.SQLError)
 		case c.IO == topology.ThreadNo && c.IOErrno != 0:

@@ -61,7 +61,7 @@ func TestAReplicaThatWasNeverStartedIsRecognised(t *testing.T) {
 	replica := top.Servers[1]
 	untried := func(want bool, after string) {
 		t.Helper()
-		if src := look(t, replica).Source(); src == nil || src.Untried != want {
+		if src := look(t, replica).Source(); src == nil || src.NeverConnected != want {
 			t.Errorf("after %s: untried is not %v: %+v", after, want, src)
 		}
 	}
@@ -164,7 +164,7 @@ func TestARepointContinuesAStoppedReplica(t *testing.T) {
 	must(t, top.Servers[1].SetWritable(testContext(t), true))
 	twice(t, s, step)
 	if st := look(t, top.Servers[1]); st.Writable() {
-		t.Error("a replica that took writes still does")
+		t.Error("a replica that accepted writes still does")
 	}
 	step.SemiSync = &failover.SemiSyncPlan{Replica: true}
 	must(t, top.Servers[0].SetSemiSync(testContext(t), true))

@@ -17,8 +17,8 @@ type Saved struct {
 	Transactions, Changes int
 	// Purged are the requested transactions whose binary logs were purged.
 	Purged gtid.Set
-	// NotMet are the other requested transactions that are in no binary log.
-	NotMet gtid.Set
+	// NotFound are the other requested transactions that are in no binary log.
+	NotFound gtid.Set
 	// Truncated says that the limit was reached: all transactions from the next one on are missing.
 	Truncated bool
 	// Comments counts the changes that are written only as comments, or not exactly. Why is the
@@ -66,7 +66,7 @@ func (s *Servers) SaveTransactions(ctx context.Context, addr topology.Addr, want
 		case saved.Transactions == 0:
 			return a.failed("none of %s is in its binary logs", want)
 		case !saved.Truncated:
-			saved.NotMet = missingFrom(r.State.Flavor, want.Subtract(purged), found)
+			saved.NotFound = missingFrom(r.State.Flavor, want.Subtract(purged), found)
 		}
 		return nil
 	})

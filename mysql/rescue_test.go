@@ -44,7 +44,7 @@ const readKinds = `SELECT GROUP_CONCAT(CONCAT_WS('|',id,IFNULL(t,'-'),IFNULL(tu,
 // since returns the transactions that a server has executed after a position.
 func since(t *testing.T, s *lab.Server, before gtid.Set) gtid.Set {
 	t.Helper()
-	return look(t, s).Executed.Beyond(before)
+	return look(t, s).Executed.SubtractCertain(before)
 }
 
 func TestSavedTransactionsMakeTheSameRows(t *testing.T) {

@@ -61,7 +61,7 @@ func TestSetSemiSyncOnServersThatKeepTheirRoles(t *testing.T) {
 	}
 	twice(t, s, failover.Step{Do: failover.SetSemiSync, Target: addr(primary), SemiSync: plan})
 	have := look(t, primary).SemiSync
-	if !have.Binds() || have.WaitPoint != "AFTER_SYNC" {
+	if !have.WaitsWithoutLimit() || have.WaitPoint != "AFTER_SYNC" {
 		t.Errorf("the primary: %+v", have)
 	}
 	eventually(t, "the primary counts its replica", func() (bool, string) {
@@ -73,8 +73,8 @@ func TestSetSemiSyncOnServersThatKeepTheirRoles(t *testing.T) {
 
 	twice(t, s, failover.Step{Do: failover.SetSemiSync, Target: addr(primary),
 		SemiSync: &failover.SemiSyncPlan{Source: true, WaitCount: 1, Timeout: topology.Duration(90 * time.Second)}})
-	if have := look(t, primary).SemiSync; have.Binds() || have.Timeout.D() != 90*time.Second {
-		t.Errorf("with a time-out: %+v", have)
+	if have := look(t, primary).SemiSync; have.WaitsWithoutLimit() || have.Timeout.D() != 90*time.Second {
+		t.Errorf("with a timeout: %+v", have)
 	}
 }
 
@@ -207,7 +207,7 @@ func TestCommitsThatReplicasHaveAreReleased(t *testing.T) {
 	})
 	must(t, s.Do(testContext(t), failover.Step{Do: failover.SetSemiSync, Target: addr(replica),
 		SemiSync: &failover.SemiSyncPlan{Replica: true}}))
-	must(t, s.Do(testContext(t), failover.Step{Do: failover.FreeCommits, Target: addr(primary)}))
+	must(t, s.Do(testContext(t), failover.Step{Do: failover.ReleaseCommits, Target: addr(primary)}))
 	failed := 0
 	for range clients {
 		if err := <-told; err != nil {

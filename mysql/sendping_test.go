@@ -86,7 +86,10 @@ func TestAPingIsAnsweredWithoutAWait(t *testing.T) {
 func TestWhenNoPingIsSent(t *testing.T) {
 	s := alone(t, lab.ServerOptions{})
 	p, _ := prober(t, addr(s), testConfig())
-	probeWithin(t, p, testLimit)
+	must(t, lab.Eventually(testContext(t), "the server answers", time.Millisecond, func() (bool, string) {
+		v := probeWithin(t, p, testLimit)
+		return v.Reach == topology.Answered, v.Error
+	}))
 	p.session.denied = map[string]error{"something": sqltext.ErrMalformed}
 	if p.SendPing() {
 		t.Error("a ping was sent although each view has to name the missing privilege")

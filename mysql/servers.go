@@ -24,13 +24,13 @@ type Servers struct {
 	// another leader may have taken over. Nil allows everything. Set it before the first Do.
 	Confirm func(ctx context.Context) error
 
-	// GetsPasswords says whether a server may receive passwords in statements although its
+	// MayReceivePasswords says whether a server may receive passwords in statements although its
 	// certificate is not verified: anybody could answer as this server and accept any login. Nil
 	// allows every server. Set it before the first Do.
-	GetsPasswords func(addr topology.Addr) bool
-	// Admits returns an error if acts may not change the server at an address, which has this ID;
-	// see [topology.Identity]. Nil allows every server. Set it before the first Do.
-	Admits func(addr topology.Addr, id string) error
+	MayReceivePasswords func(addr topology.Addr) bool
+	// CheckIdentity returns an error if acts may not change the server at an address, which has this
+	// ID; see [topology.Identity]. Nil allows every server. Set it before the first Do.
+	CheckIdentity func(addr topology.Addr, id string) error
 
 	cfg *Config
 	log *slog.Logger
@@ -59,28 +59,28 @@ func (s *Servers) Close() {
 	s.acts.Wait()
 }
 
-// ErrNotMine is returned by Do for an act that does not concern a database server.
-var ErrNotMine = errors.New("not an act on a database server")
+// ErrNotServerAct is returned by Do for an act that does not concern a database server.
+var ErrNotServerAct = errors.New("not an act on a database server")
 
 // acts are the functions for the acts on a server.
 var acts = map[failover.Act]func(*actor, context.Context, failover.Step) error{
-	failover.SetReadOnly:   (*actor).setReadOnly,
-	failover.Drain:         (*actor).drain,
-	failover.CatchUp:       (*actor).catchUp,
-	failover.StopReceiving: (*actor).stopReceiving,
-	failover.SetSemiSync:   (*actor).adjustSemiSync,
-	failover.FreeCommits:   (*actor).endCommitWaits,
-	failover.Promote:       (*actor).promote,
-	failover.Repoint:       (*actor).repoint,
-	failover.SetWritable:   (*actor).setWritable,
-	failover.StartReplica:  (*actor).startReplica,
-	failover.DisableEvents: (*actor).endEvents,
-	failover.Detach:        (*actor).detach,
-	failover.Inject:        (*actor).inject,
-	failover.Clone:         (*actor).clone,
+	failover.SetReadOnly:    (*actor).setReadOnly,
+	failover.Drain:          (*actor).drain,
+	failover.CatchUp:        (*actor).catchUp,
+	failover.StopReceiving:  (*actor).stopReceiving,
+	failover.SetSemiSync:    (*actor).adjustSemiSync,
+	failover.ReleaseCommits: (*actor).endCommitWaits,
+	failover.Promote:        (*actor).promote,
+	failover.Repoint:        (*actor).repoint,
+	failover.SetWritable:    (*actor).setWritable,
+	failover.StartReplica:   (*actor).startReplica,
+	failover.DisableEvents:  (*actor).endEvents,
+	failover.Detach:         (*actor).detach,
+	failover.Inject:         (*actor).inject,
+	failover.Clone:          (*actor).clone,
 }
 
-// Do executes an act on a server. An act without a function in acts is ErrNotMine.
+// Do executes an act on a server. An act without a function in acts is ErrNotServerAct.
 //
 // It returns nil if the server has the desired state, and changes nothing if that was so before. It
 // is limited by ctx and by [failover.Step.Limit]. A SetReadOnly that failed takes up to a second
@@ -88,7 +88,7 @@ var acts = map[failover.Act]func(*actor, context.Context, failover.Step) error{
 func (s *Servers) Do(ctx context.Context, step failover.Step) error {
 	act := acts[step.Do]
 	if act == nil {
-		return &Error{Op: string(step.Do), Addr: step.Target, Err: ErrNotMine}
+		return &Error{Op: string(step.Do), Addr: step.Target, Err: ErrNotServerAct}
 	}
 	ctx, cancel := context.WithTimeout(ctx, step.Limit())
 	defer cancel()
@@ -109,7 +109,7 @@ func (s *Servers) as(ctx context.Context, op string, addr topology.Addr,
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(s.ctx, cancel)()
-	a := &actor{op: op, addr: addr, cfg: s.cfg, confirm: s.Confirm, getsPasswords: s.GetsPasswords, lost: &s.lost,
+	a := &actor{op: op, addr: addr, cfg: s.cfg, confirm: s.Confirm, getsPasswords: s.MayReceivePasswords, lost: &s.lost,
 		settings: &s.settings, log: s.log.With("act", op, "instance", string(addr))}
 	if err := a.connect(ctx); err != nil {
 		return a.fail(sqltext.Statement{}, err)
@@ -128,7 +128,7 @@ func (s *Servers) as(ctx context.Context, op string, addr topology.Addr,
 // admit verifies the ID of the server, because its address may belong to another server since the
 // decision. Examine may read any server.
 func (s *Servers) admit(ctx context.Context, a *actor) error {
-	if s.Admits == nil || a.op == opExamine {
+	if s.CheckIdentity == nil || a.op == opExamine {
 		return nil
 	}
 	query := a.session.dialect.Texts().ServerID
@@ -136,7 +136,7 @@ func (s *Servers) admit(ctx context.Context, a *actor) error {
 	if err != nil {
 		return a.fail(sqltext.Plain("%s", query), err)
 	}
-	if err := s.Admits(a.addr, res.First()["id"]); err != nil {
+	if err := s.CheckIdentity(a.addr, res.First()["id"]); err != nil {
 		return a.failed("%w", err)
 	}
 	return nil
@@ -254,13 +254,13 @@ func (a *actor) fail(st sqltext.Statement, err error) error {
 		return nil
 	}
 	number := client.ErrorNumber(err)
-	if number != 0 && st.Shown != st.SQL && (number == client.SyntaxError || a.quotesPassword(err.Error())) {
-		err = fmt.Errorf("error %d: its text is withheld, for it may quote a password", number)
+	if number != 0 && st.Redacted != st.SQL && (number == client.SyntaxError || a.quotesPassword(err.Error())) {
+		err = fmt.Errorf("error %d: its text is omitted, because it may contain a password", number)
 	}
 	if client.LacksPrivilege(err) {
 		err = &failover.FinalError{Err: err, Solution: "grant Remora's account what `remora doctor` names"}
 	}
-	return &Error{Op: a.op, Addr: a.addr, Statement: st.Shown, Arrived: number != 0, Err: err}
+	return &Error{Op: a.op, Addr: a.addr, Statement: st.Redacted, ServerAnswered: number != 0, Err: err}
 }
 
 // quotesPassword says whether a text from the server contains a password.
@@ -281,5 +281,5 @@ func (a *actor) finalError(solution, format string, args ...any) error {
 
 // failed returns an Error about a state or an answer of the server.
 func (a *actor) failed(format string, args ...any) error {
-	return &Error{Op: a.op, Addr: a.addr, Arrived: true, Err: fmt.Errorf(format, args...)}
+	return &Error{Op: a.op, Addr: a.addr, ServerAnswered: true, Err: fmt.Errorf(format, args...)}
 }

@@ -37,7 +37,7 @@ func (s *settings) take(a topology.Addr) []sqltext.Statement {
 // ends before it can execute them.
 func (a *actor) restoreLater(statements ...sqltext.Statement) {
 	for _, st := range statements {
-		a.log.Info("setting changed temporarily", "restore", st.Shown)
+		a.log.Info("setting changed temporarily", "restore", st.Redacted)
 	}
 	a.settings.add(a.addr, statements)
 }

@@ -36,7 +36,7 @@ func (a *actor) restartReplication(ctx context.Context, stood []dialect.Channel,
 	var words []string
 	for _, c := range stood {
 		if c.IO == topology.ThreadNo || c.SQL == topology.ThreadNo {
-			words = append(words, fmt.Sprintf("replication from %s, of which one thread alone ran, was stopped for it:"+
+			words = append(words, fmt.Sprintf("replication from %s, of which only one thread was running, was stopped for this:"+
 				" start the threads that you need", c.Addr))
 			continue
 		}

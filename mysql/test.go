@@ -22,17 +22,17 @@ const lockTest = "SELECT n_rows FROM " + testTable +
 // Test checks on a server what a recovery needs, with new sessions: the login, on a primary a test
 // write, on another server whether a lock would prevent writes, and optionally the replication
 // account.
-func (s *Servers) Test(ctx context.Context, addr topology.Addr, replication bool) failover.Tested {
+func (s *Servers) Test(ctx context.Context, addr topology.Addr, replication bool) failover.ServerTest {
 	return s.test(ctx, addr, replication, true)
 }
 
-// LogIn only checks the accounts.
-func (s *Servers) LogIn(ctx context.Context, addr topology.Addr, replication bool) failover.Tested {
+// Login only checks the accounts.
+func (s *Servers) Login(ctx context.Context, addr topology.Addr, replication bool) failover.ServerTest {
 	return s.test(ctx, addr, replication, false)
 }
 
-func (s *Servers) test(ctx context.Context, addr topology.Addr, replication, writes bool) failover.Tested {
-	found := failover.Tested{Instance: addr, At: time.Now()}
+func (s *Servers) test(ctx context.Context, addr topology.Addr, replication, writes bool) failover.ServerTest {
+	found := failover.ServerTest{Instance: addr, At: time.Now()}
 	err := s.as(ctx, "test", addr, func(ctx context.Context, a *actor) error {
 		if replication {
 			found.Replication, found.Untested = a.replicationLogIn(ctx)
@@ -43,7 +43,7 @@ func (s *Servers) test(ctx context.Context, addr topology.Addr, replication, wri
 		return nil
 	})
 	if err != nil {
-		found.LogIn = refusedLogIn(err)
+		found.Login = refusedLogIn(err)
 	}
 	return found
 }

@@ -97,7 +97,7 @@ func (a *actor) removeObstacles(ctx context.Context, r *dialect.Reading) error {
 		}
 		a.log.Info("transaction_read_only disabled")
 	}
-	if r.State.Crowded() {
+	if r.State.HasTooManyConnections() {
 		ended, err := a.endSessions(ctx, a.session)
 		if err != nil {
 			return err

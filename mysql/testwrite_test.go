@@ -101,7 +101,7 @@ func TestAServerThatCannotCommitStaysAReplica(t *testing.T) {
 	_, err = backup.ExecContext(testContext(t), "FLUSH TABLES WITH READ LOCK")
 	must(t, err)
 	cfg := testConfig()
-	cfg.Keep = []string{lab.RootUser.Name}
+	cfg.KeepSessionsOf = []string{lab.RootUser.Name}
 	err = servers(t, cfg).Do(testContext(t), failover.Step{Do: failover.Promote, Target: addr(next)})
 	if err == nil || !strings.Contains(err.Error(), "did not commit") && !strings.Contains(err.Error(), "1205") {
 		t.Errorf("promoted under a lock: %v", err)
@@ -123,7 +123,7 @@ func TestATestWriteLeavesNothing(t *testing.T) {
 	for _, server := range top.Servers {
 		before := look(t, server).Executed
 		if found := s.Test(testContext(t), addr(server),
-			true); found.LogIn+found.Write+found.Replication+found.Untested != "" {
+			true); found.Login+found.Write+found.Replication+found.Untested != "" {
 			t.Errorf("%s: %+v", server.Name, found)
 		}
 		if after := look(t, server).Executed; !after.Equal(before) {
@@ -155,7 +155,7 @@ func TestResultsOfTheServerTest(t *testing.T) {
 		t.Errorf("a changed password of the replication account is not found: %+v", found)
 	}
 	must(t, top.Primary().Exec(testContext(t), "ALTER USER remora@`%` IDENTIFIED BY 'another'"))
-	if found := s.Test(testContext(t), addr(top.Primary()), false); found.LogIn == "" {
+	if found := s.Test(testContext(t), addr(top.Primary()), false); found.Login == "" {
 		t.Errorf("a changed password is not found: %+v", found)
 	}
 }
@@ -188,9 +188,9 @@ func TestAPromotionFreesConnections(t *testing.T) {
 		}
 	}
 	p, _ := prober(t, addr(next), testConfig())
-	eventually(t, "a log-in beside all connections", func() (bool, string) { // refused connections exist for a short time
+	eventually(t, "a login beside all connections", func() (bool, string) { // refused connections exist for a short time
 		v := probeWithin(t, p, testLimit)
-		return v.Reach == topology.Answered && v.State.Crowded(), v.Error
+		return v.Reach == topology.Answered && v.State.HasTooManyConnections(), v.Error
 	})
 	p.Close() // only one reserved connection exists
 	must(t, servers(t, testConfig()).Do(testContext(t), failover.Step{Do: failover.Promote, Target: addr(next)}))

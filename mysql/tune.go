@@ -38,7 +38,7 @@ func (a *actor) setTimes(ctx context.Context, name string) error {
 	case c.SQL != topology.ThreadNo:
 		err = a.emptyRelayLog(ctx, r, c)
 	case !c.GTID:
-		err = a.failed("without GTID its relay log would be thrown away")
+		err = a.failed("without GTID its relay log would be discarded")
 	}
 	if err != nil {
 		return err
@@ -60,7 +60,7 @@ func (a *actor) runApplier(ctx context.Context, c *dialect.Channel) error {
 		return err
 	}
 	if c = r.ChannelNamed(c.Channel); c == nil || c.SQL != topology.ThreadYes {
-		return a.failed("its SQL thread does not run, and without it the relay log would be thrown away")
+		return a.failed("its SQL thread does not run, and without it the relay log would be discarded")
 	}
 	return nil
 }
@@ -70,7 +70,7 @@ func (a *actor) emptyRelayLog(ctx context.Context, r *dialect.Reading, c *dialec
 	name, until := c.Channel, time.Now().Add(connectTimeout)
 	for delay := pollFirst; !drained(r.State, c) || !a.workersIdle(ctx, r); delay = min(2*delay, pollMost) {
 		if c.Delay > 0 || time.Now().After(until) || !pause(ctx, delay) {
-			return a.failed("it did not apply its relay log in time, which would be thrown away; SQL thread: %s", c.ApplierState)
+			return a.failed("it did not apply its relay log in time, which would be discarded; SQL thread: %s", c.ApplierState)
 		}
 		var err error
 		if r, err = a.read(ctx); err != nil {

@@ -73,8 +73,8 @@ func (h *Hooks) At(p HookPoint) []Hook {
 	}
 }
 
-// Bound returns the timeout of a hook.
-func (h *Hooks) Bound(hook Hook) time.Duration {
+// TimeoutOf returns the timeout of a hook.
+func (h *Hooks) TimeoutOf(hook Hook) time.Duration {
 	if hook.Timeout > 0 {
 		return hook.Timeout.D()
 	}

@@ -41,15 +41,16 @@ type Duration = topology.Duration
 type Detection struct {
 	Interval Duration `yaml:"interval" json:"interval"` // between two probes of an instance
 	Timeout  Duration `yaml:"timeout" json:"timeout"`   // of one probe
-	// Timeouts is the number of consecutive timeouts after which a sidecar considers an instance dead.
+	// Timeouts is the number of consecutive timeouts after which a sidecar considers an instance
+	// dead.
 	Timeouts int      `yaml:"timeouts" json:"timeouts"`
 	Fresh    Duration `yaml:"fresh" json:"fresh"` // older views are ignored
 	// Heartbeat is the interval at which an idle source sends replication heartbeats. Remora sets it
 	// on the replicas.
 	Heartbeat Duration `yaml:"heartbeat" json:"heartbeat"`
-	// Beats is the number of heartbeat intervals without an event after which a replica's source
-	// counts as silent.
-	Beats float64 `yaml:"beats" json:"beats"`
+	// MissedHeartbeats is the number of heartbeat intervals without an event after which a replica's
+	// source counts as silent.
+	MissedHeartbeats float64 `yaml:"beats" json:"beats"`
 }
 
 // FailoverMode is "automatic" or "manual".
@@ -244,7 +245,7 @@ func Default() Policy {
 	return Policy{
 		Detection: Detection{
 			Interval: d(250 * time.Millisecond), Timeout: d(500 * time.Millisecond), Timeouts: 2,
-			Fresh: d(time.Second), Heartbeat: d(500 * time.Millisecond), Beats: 2,
+			Fresh: d(time.Second), Heartbeat: d(500 * time.Millisecond), MissedHeartbeats: 2,
 		},
 		Failover: Automatic, AntiFlap: d(10 * time.Minute),
 		DataCenter: DataCenter{Cross: LastResort, CrossRegion: Forbid},

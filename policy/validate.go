@@ -27,8 +27,8 @@ func (p *Policy) Validate() error {
 	if det.Timeouts < 1 {
 		bad("detection.timeouts", det.Timeouts, "at least 1")
 	}
-	if det.Beats < 1 {
-		bad("detection.beats", det.Beats, "at least 1: between two heartbeats silence means nothing")
+	if det.MissedHeartbeats < 1 {
+		bad("detection.beats", det.MissedHeartbeats, "at least 1: between two heartbeats silence means nothing")
 	}
 	if least := det.Interval + det.Timeout; det.Fresh < least {
 		bad("detection.fresh", det.Fresh,

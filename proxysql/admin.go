@@ -37,7 +37,7 @@ type Admin struct {
 	// The following fields belong to the holder of the token.
 	conn          *sql.Conn    // nil: not connected
 	socket        *watchedConn // the connection below conn
-	guard         *login.Conn  // checks the log-in, between conn and socket
+	guard         *login.Conn  // checks the login, between conn and socket
 	tickets       int
 	recent        [manyChanges]time.Time // times of the last writes of routes, the newest at the end
 	version       string
@@ -46,7 +46,7 @@ type Admin struct {
 	kills         bool            // mysql-kill_backend_connection_when_disconnect is on
 	checked       time.Time       // when cluster and kills were last read
 	ruleChecked   time.Time       // when the query rule was last checked
-	easing        map[string]bool // the clusters that are being switched over, see Ease
+	easing        map[string]bool // the clusters that are being switched over, see AllowSessionMoves
 	insertIDsRead time.Time       // when insertIDs was last read
 	// insertIDs: an application uses LAST_INSERT_ID() in a later statement, or this is still unknown.
 	insertIDs bool
@@ -274,8 +274,9 @@ func (a *Admin) explain(name string, err error) error {
 		return fmt.Errorf("proxysql %s: %s: %w: %s", a.cfg.Addr, name, ErrRefused, refusal.Message)
 	}
 	a.drop()
-	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("proxysql %s: %s: %w within %s: %w", a.cfg.Addr, name, ErrUnreachable, a.cfg.Timeout, err)
+	if slow := net.Error(nil); errors.As(err, &slow) && slow.Timeout() { // also if the system reports it
+		return fmt.Errorf("proxysql %s: %s: %w within %s: %w", a.cfg.Addr, name, ErrUnreachable, a.cfg.Timeout,
+			context.DeadlineExceeded)
 	}
 	return fmt.Errorf("proxysql %s: %s: %w: %w", a.cfg.Addr, name, ErrUnreachable, err)
 }

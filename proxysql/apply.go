@@ -30,10 +30,10 @@ func (a *Admin) Apply(ctx context.Context, route topology.Route, hg Hostgroups) 
 	t.route, t.apply = route, true
 	if !a.ask(ctx, t) {
 		err := a.abandoned(ctx, t)
-		return topology.Proxy{Error: err.Error()}, err
+		return topology.Proxy{Error: topology.ErrorText(err)}, err
 	}
 	if t.err != nil {
-		t.status.Error = t.err.Error()
+		t.status.Error = topology.ErrorText(t.err)
 		return t.status, t.err
 	}
 	if t.written > 0 {
@@ -210,6 +210,6 @@ func (a *Admin) describe(s *state, route topology.Route, hg Hostgroups, drift []
 	p := s.proxy(route, hg)
 	p.Conflict = conflict(s.claims, hg, a.cluster)
 	p.Drift = drift
-	p.Version, p.Kills = a.version, a.kills
+	p.Version, p.KillsOnDisconnect = a.version, a.kills
 	return p
 }

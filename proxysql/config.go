@@ -45,10 +45,10 @@ func (h Hostgroups) Validate() error {
 // The errors of an Admin's methods; test with errors.Is.
 var (
 	// ErrStaleEpoch: ProxySQL already has a newer epoch. Nothing was changed.
-	ErrStaleEpoch = errors.New("the proxy holds a newer epoch")
+	ErrStaleEpoch = errors.New("the proxy has a newer epoch")
 	// ErrConflict: something else would move servers between the hostgroups, and Hostgroups.TakeOver
 	// is not set. Nothing was changed.
-	ErrConflict = errors.New("the hostgroups are managed by another hand")
+	ErrConflict = errors.New("another tool manages the hostgroups")
 	// ErrUnreachable: the admin interface refused or closed the connection, or did not answer in time.
 	// It may have executed a running statement.
 	ErrUnreachable = errors.New("the admin interface did not answer")

@@ -72,7 +72,8 @@ func TestRowsOfOthersAreReportedAndNotChanged(t *testing.T) {
 		}
 		wantText(t, "untouched and not loaded",
 			table(t, b.Proxy, "SELECT COUNT(*) FROM runtime_mysql_servers WHERE hostgroup_id=50"), "0")
-		for _, says := range []string{"other:3306 in hostgroup 50, not ours", "db1:3306 in hostgroup 10: weight 0"} {
+		for _, says := range []string{"other:3306 in hostgroup 50, not managed by Remora",
+			"db1:3306 in hostgroup 10: weight 0"} {
 			if n := strings.Count(logged.String(), says); n != 1 {
 				t.Errorf("%q was logged %d times in\n%s", says, n, logged.String())
 			}
@@ -86,8 +87,8 @@ func TestKillSettingIsReported(t *testing.T) {
 			sqlExec(t, b.Proxy, "UPDATE global_variables SET variable_value='"+value+
 				"' WHERE variable_name='mysql-kill_backend_connection_when_disconnect'", "LOAD MYSQL VARIABLES TO RUNTIME")
 			p, err := newBench(t, b.Proxy).admin.Status(within(t), route(5, "db1:3306", topology.Open), tens)
-			if err != nil || p.Kills != (value == "true") {
-				t.Errorf("set to %s: it kills %v, %v", value, p.Kills, err)
+			if err != nil || p.KillsOnDisconnect != (value == "true") {
+				t.Errorf("set to %s: it kills %v, %v", value, p.KillsOnDisconnect, err)
 			}
 		}
 	})

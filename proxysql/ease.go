@@ -25,7 +25,7 @@ const (
 	insertIDDigests = "FROM stats_mysql_query_digest WHERE " +
 		"(digest_text LIKE '%LAST_INSERT_ID%' OR digest_text LIKE '%@@%IDENTITY%') " +
 		"AND digest_text NOT LIKE 'SELECT LAST_INSERT_ID()%' AND digest_text NOT LIKE 'SELECT @@IDENTITY%'"
-	insertIDError = "remora: a switchover is under way, and LAST_INSERT_ID() is not known on the new primary; " +
+	insertIDError = "remora: a switchover is in progress, and LAST_INSERT_ID() is not known on the new primary; " +
 		"repeat the transaction"
 	insertIDsEvery = 10 * time.Minute // how often the statements of all applications are read
 )
@@ -44,14 +44,14 @@ func (a *Admin) findInsertIDs(ctx context.Context) error {
 	return err
 }
 
-// Ease lets sessions that insert change servers during a switchover of any cluster. It does nothing
-// if an application uses LAST_INSERT_ID() in later statements, or if somebody else has changed
-// settings without loading them, because LOAD would publish those. It returns whether sessions may
-// change servers now.
+// AllowSessionMoves lets sessions that insert change servers during a switchover of any cluster. It
+// does nothing if an application uses LAST_INSERT_ID() in later statements, or if somebody else has
+// changed settings without loading them, because LOAD would publish those. It returns whether
+// sessions may change servers now.
 //
 // The query rule exists as long as the variables may be changed, and its comment contains the old
 // values. So the next process can restore them after a crash.
-func (a *Admin) Ease(ctx context.Context, cluster string, on bool) (eased bool, err error) {
+func (a *Admin) AllowSessionMoves(ctx context.Context, cluster string, on bool) (eased bool, err error) {
 	if !a.cfg.QueryRule {
 		return false, nil
 	}
@@ -154,10 +154,11 @@ func setVariables(values map[string]string) (statements []string) {
 	return statements
 }
 
-// Staying counts the idle sessions that keep a connection to a writer only because they inserted,
-// or have an open transaction, and that have executed nothing for a time. Sessions that always keep
-// their connection do not count: those of users with fast_forward, and all without multiplexing.
-func (a *Admin) Staying(ctx context.Context, hg Hostgroups, idle time.Duration) (int, error) {
+// CountPinnedSessions counts the idle sessions that keep a connection to a writer only because they
+// inserted, or have an open transaction, and that have executed nothing for a time. Sessions that
+// always keep their connection do not count: those of users with fast_forward, and all without
+// multiplexing.
+func (a *Admin) CountPinnedSessions(ctx context.Context, hg Hostgroups, idle time.Duration) (int, error) {
 	end, err := a.begin(ctx)
 	if err != nil {
 		return 0, err

@@ -27,7 +27,7 @@ func TestEaseLetsInsertingSessionsChangeServers(t *testing.T) {
 		}
 		ease := func(cluster string, on, want bool) {
 			t.Helper()
-			eased, err := b.admin.Ease(within(t), cluster, on)
+			eased, err := b.admin.AllowSessionMoves(within(t), cluster, on)
 			must(t, err)
 			if eased != want {
 				t.Errorf("eased: %v", eased)

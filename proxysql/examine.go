@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/doctor"
+	"github.com/remora-ha/remora/topology"
 )
 
 // Examine reads the settings of the proxy. It changes nothing. Unknown values are missing in the
@@ -17,20 +18,20 @@ import (
 func (a *Admin) Examine(ctx context.Context) doctor.Proxy {
 	end, err := a.begin(ctx)
 	if err != nil {
-		return doctor.Proxy{Error: err.Error(), LogIn: denied(err)}
+		return doctor.Proxy{Error: topology.ErrorText(err), LoginError: denied(err)}
 	}
 	defer end()
-	p := doctor.Proxy{Version: a.version, LogIn: a.LogInRefused(ctx)}
+	p := doctor.Proxy{Version: a.version, LoginError: a.LoginRefused(ctx)}
 	for _, look := range []func(context.Context, *doctor.Proxy) error{a.examineVariables, a.examineTables, a.examineUsers,
 		a.examineSessions} {
 		if err := look(ctx, &p); err != nil {
-			return doctor.Proxy{Error: err.Error()}
+			return doctor.Proxy{Error: topology.ErrorText(err)}
 		}
 	}
 	return p
 }
 
-// denied is the text of an error of [Admin.begin] if ProxySQL refused the log-in.
+// denied is the text of an error of [Admin.begin] if ProxySQL refused the login.
 func denied(err error) string {
 	if errors.Is(err, ErrRefused) {
 		return err.Error()
@@ -38,8 +39,8 @@ func denied(err error) string {
 	return ""
 }
 
-// LogInRefused says why ProxySQL refuses a new session; empty: it does not, or does not answer.
-func (a *Admin) LogInRefused(ctx context.Context) string { return denied(a.logIn(ctx)) }
+// LoginRefused says why ProxySQL refuses a new session; empty: it does not, or does not answer.
+func (a *Admin) LoginRefused(ctx context.Context) string { return denied(a.logIn(ctx)) }
 
 // logIn tries the password on a connection of its own.
 func (a *Admin) logIn(ctx context.Context) error {
@@ -87,7 +88,7 @@ func (a *Admin) examineTables(ctx context.Context, p *doctor.Proxy) error {
 			return err
 		}
 		for _, r := range rows {
-			p.Claims = append(p.Claims, doctor.Claim{Table: c.table, Groups: ints(r)})
+			p.HostgroupRules = append(p.HostgroupRules, doctor.HostgroupRule{Table: c.table, Groups: ints(r)})
 		}
 	}
 	var err error
@@ -115,7 +116,7 @@ func (a *Admin) byGroup(ctx context.Context, query string) (map[int]int, error) 
 }
 
 func (a *Admin) examineSessions(ctx context.Context, p *doctor.Proxy) (err error) {
-	if p.Kept, err = a.keptSessions(ctx); err != nil {
+	if p.KeptSessions, err = a.keptSessions(ctx); err != nil {
 		return err
 	}
 	rows, err := a.query(ctx, statement{"read statements", "SELECT DISTINCT SUBSTR(digest_text, 1, 100) " +
@@ -144,7 +145,7 @@ func (a *Admin) examineUsers(ctx context.Context, p *doctor.Proxy) error {
 	}
 	for _, r := range rows {
 		if strings.Contains(r[3], "Access denied") {
-			p.Logins = append(p.Logins, fmt.Sprintf("%s:%s (%s)", r[0], r[1], r[3]))
+			p.MonitorLoginErrors = append(p.MonitorLoginErrors, fmt.Sprintf("%s:%s (%s)", r[0], r[1], r[3]))
 		}
 	}
 	return nil
@@ -175,7 +176,7 @@ func (a *Admin) ApplyFix(ctx context.Context, fix doctor.Fix) error {
 	}
 	if len(rows) > 0 {
 		return fmt.Errorf(
-			"proxysql %s: nothing was set: %s in memory differs from runtime, and LOAD would publish it; load it or put it back first",
+			"proxysql %s: nothing was set: %s in memory differs from runtime, and LOAD would publish it; load or revert it first",
 			a.cfg.Addr, rows[0][0])
 	}
 	for _, text := range fix.Statements() {

@@ -44,7 +44,7 @@ func (a *Admin) lookAll(ctx context.Context, tasks []*task) error {
 	for _, t := range tasks {
 		q.of = append(q.of, t.subject)
 		q.brief = q.brief && t.settles() && len(t.state.claims) == 0
-		asked = asked || !t.apply
+		asked = asked || !t.apply && !t.observes
 	}
 	if asked {
 		if err := a.check(ctx); err != nil {

@@ -204,8 +204,8 @@ func (q reading) claimed(states []*state, p *fields) {
 
 // unpublishedRow describes rows of other hostgroups that the next LOAD would change.
 var unpublishedRow = map[string]string{
-	kindPending: "%s in hostgroup %d, not ours: memory says %s, weight %d, and runtime differs; the next LOAD publishes it",
-	kindLost:    "%s in hostgroup %d, not ours: runtime says %s, weight %d, and memory differs; the next LOAD undoes it",
+	kindPending: "%s in hostgroup %d, not managed by Remora: memory says %s, weight %d, and runtime differs; the next LOAD publishes it",
+	kindLost:    "%s in hostgroup %d, not managed by Remora: runtime says %s, weight %d, and memory differs; the next LOAD undoes it",
 }
 
 // fields reads numbers from a row and keeps the first error.

@@ -51,7 +51,7 @@ func (a *Admin) saveAll(ctx context.Context, of []subject) error {
 		}
 	}
 	if stale, err = a.unsaved(ctx, of); err == nil && stale > 0 {
-		err = fmt.Errorf("proxysql %s: save: %w: %d rows on disk differ", a.cfg.Addr, ErrNotReadBack, stale)
+		err = fmt.Errorf("proxysql %s: save: %w: rows that differ on disk: %d", a.cfg.Addr, ErrNotReadBack, stale)
 	}
 	return err
 }

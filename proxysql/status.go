@@ -31,21 +31,39 @@ func (a *Admin) Status(ctx context.Context, route topology.Route, hg Hostgroups)
 	t.route = route
 	if !a.ask(ctx, t) {
 		err := a.abandoned(ctx, t)
-		return topology.Proxy{Error: err.Error()}, err
+		return topology.Proxy{Error: topology.ErrorText(err)}, err
 	}
 	if t.err != nil {
-		return topology.Proxy{Error: t.err.Error()}, t.err
+		return topology.Proxy{Error: topology.ErrorText(t.err)}, t.err
 	}
 	return t.status, nil
+}
+
+// Observe is like Status for a ProxySQL that another tool controls. It changes nothing at all.
+// Drift contains everything that Apply would change for the route, although it was never applied.
+func (a *Admin) Observe(ctx context.Context, route topology.Route, hg Hostgroups) (topology.Proxy, error) {
+	t := newTask(looking, "observe "+route.Cluster, subject{route.Cluster, hg})
+	t.route, t.observes = route, true
+	if !a.ask(ctx, t) {
+		return topology.Proxy{}, a.abandoned(ctx, t)
+	}
+	return t.status, t.err
 }
 
 // statusOf compares the state that was read with the route.
 func (a *Admin) statusOf(t *task) topology.Proxy {
 	s, route, hg := t.state, t.route, t.hg
+	if t.observes {
+		var drift []string
+		if route.Writer != "" {
+			drift = a.plan(s, route, hg).drift(s, hg)
+		}
+		return a.describe(s, route, hg, drift)
+	}
 	if route.Epoch == 0 || s.applied != route.Epoch || s.epoch != route.Epoch {
 		p := a.describe(s, route, hg, nil)
 		if !s.hasTable {
-			p.Error = "ProxySQL has restarted, or was never told a route"
+			p.Error = "ProxySQL has restarted, or never received a route"
 		}
 		return p
 	}

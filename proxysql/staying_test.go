@@ -8,8 +8,8 @@ import (
 	"github.com/remora-ha/remora/topology"
 )
 
-// A switchover waits for the sessions that Staying counts. Sessions that always keep their
-// connection would only delay it.
+// A switchover waits for the sessions that CountPinnedSessions counts. Sessions that always keep
+// their connection would only delay it.
 func TestOnlySessionsThatReturnTheirConnectionsAreAwaited(t *testing.T) {
 	l := lab.ForTest(t, lab.Options{})
 	s, err := l.Server(within(t), lab.ServerOptions{Name: "db", Writable: true})
@@ -24,7 +24,7 @@ func TestOnlySessionsThatReturnTheirConnectionsAreAwaited(t *testing.T) {
 		counts := func(what string, want int) {
 			t.Helper()
 			eventually(t, what, func() (bool, string) {
-				n, err := b.admin.Staying(within(t), tens, 0)
+				n, err := b.admin.CountPinnedSessions(within(t), tens, 0)
 				return err == nil && n == want, fmt.Sprint(n, " sessions, want ", want, ": ", err)
 			})
 		}

@@ -31,6 +31,7 @@ type task struct {
 	kind     kind
 	route    topology.Route
 	apply    bool // apply the route; false: only read
+	observes bool // change nothing in this ProxySQL, and report what Apply would change
 	hard     bool // hard fence
 	stage    kind // the operation that is being executed
 	alone    bool // execute separately, because ProxySQL refused a statement for several tasks
@@ -68,7 +69,8 @@ func (t *task) finish(err error) {
 
 // ask submits a task and waits for its answer, or until ctx ends. Then the present statement
 // continues if other callers wait for it, and no other one starts. It returns false without an
-// answer.
+// answer. The end of ctx also ends the statement, and which error arrives first is chance. So that
+// does not count as an answer.
 func (a *Admin) ask(ctx context.Context, t *task) bool {
 	t.ctx = ctx
 	a.mu.Lock()
@@ -84,12 +86,11 @@ func (a *Admin) ask(ctx context.Context, t *task) bool {
 	}
 	select {
 	case <-t.done:
-		return true
 	case <-ctx.Done():
 	}
 	select {
-	case <-t.done: // both happened at the same time
-		return true
+	case <-t.done: // perhaps both happened at the same time
+		return ctx.Err() == nil || !errors.Is(t.err, ErrUnreachable)
 	default:
 		return false
 	}

@@ -23,7 +23,7 @@ func TestSwitchoversUnderLoad(t *testing.T) {
 	}
 	onProxies(t, func(t *testing.T, b *bench) {
 		r := topology.Route{Cluster: "main", Epoch: 1, Writer: sides[0], Mode: topology.Open,
-			Known: slices.Sorted(slices.Values(sides))}
+			Instances: slices.Sorted(slices.Values(sides))}
 		b.apply(t, r)
 		load, err := l.Load(within(t),
 			lab.LoadOptions{Addrs: []string{b.ClientAddr}, Writers: 16, Pace: 2 * time.Millisecond})
@@ -43,7 +43,7 @@ func TestSwitchoversUnderLoad(t *testing.T) {
 			r.Epoch, r.Mode, r.Writer = r.Epoch+1, topology.Open, sides[(i+1)%2]
 			b.apply(t, r)
 			paused = append(paused, time.Since(from))
-			_, err := load.Back(within(t), time.Now())
+			_, err := load.AwaitWrites(within(t), time.Now())
 			must(t, err)
 		}
 		load.Stop()

@@ -70,7 +70,7 @@ func othersRead(route topology.Route) bool {
 
 // known returns all instances that the route names.
 func known(route topology.Route) []topology.Addr {
-	addrs := slices.Concat(route.Known, []topology.Addr{route.Writer})
+	addrs := slices.Concat(route.Instances, []topology.Addr{route.Writer})
 	for _, r := range route.Readers {
 		addrs = append(addrs, r.Addr)
 	}

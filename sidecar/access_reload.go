@@ -73,7 +73,7 @@ func (a *accessReload) wrongMembers() (list []string) {
 	members := a.ports.Consensus.Stats().Peers
 	for _, n := range a.cfg.Nodes {
 		if len(members) > 0 && !slices.ContainsFunc(members, func(p consensus.Peer) bool { return p.Name == n.Name }) {
-			list = append(list, fmt.Sprintf("%s is configured on %s, but it is no member of the fleet: follow \"Add or "+
+			list = append(list, fmt.Sprintf("%s is configured on %s, but it is not a member of the fleet: follow \"Add or "+
 				"remove a sidecar\" in docs/operations.md", n.Name, a.cfg.Node))
 		}
 	}
@@ -116,7 +116,7 @@ func (a *accessReload) updateAccess() error {
 		return err
 	}
 	if settings.Method == (access.Method{}) && a.ports.Fleet.Encrypted() {
-		return errors.New("secret and tls are missing: to go on without encryption, restart the sidecar")
+		return errors.New("secret and tls are missing: to continue without encryption, restart the sidecar")
 	}
 	return a.ports.Fleet.Update(settings)
 }

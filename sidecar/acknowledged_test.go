@@ -58,7 +58,7 @@ func TestNothingOlderThanWhatWasAcknowledgedIsRouted(t *testing.T) {
 			t.Errorf("an older epoch is routed: %v", f.proxy.Calls)
 		}
 		f.peer.Mu.Lock()
-		if told := f.peer.Beats[len(f.peer.Beats)-1].Acknowledged; told["main"] != 50 {
+		if told := f.peer.Heartbeats[len(f.peer.Heartbeats)-1].Acknowledged; told["main"] != 50 {
 			t.Errorf("the leader is told %v", told)
 		}
 		f.peer.Mu.Unlock()

@@ -189,8 +189,9 @@ func TestAProxyThatItsAngelRestartsRoutesNothingByItself(t *testing.T) {
 		}
 	}()
 	writer := topology.MustParseAddr(s.Addr)
-	f.raft.Must(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{writer, fake.B}}})
-	f.raft.Must(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: writer}})
+	f.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main",
+		Addrs: []topology.Addr{writer, fake.B}}})
+	f.raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: writer}})
 	rows := func() (n int) {
 		if err := s.DB().QueryRowContext(t.Context(), "SELECT COUNT(*) FROM lab.t").Scan(&n); err != nil {
 			t.Fatal(err)
@@ -216,7 +217,7 @@ func TestAProxyThatItsAngelRestartsRoutesNothingByItself(t *testing.T) {
 	// The epoch changes while ProxySQL is down.
 	before := rows()
 	old := d.kill(t)
-	f.raft.Must(t, ledger.Command{Begin: &ledger.Begin{
+	f.raft.MustApply(t, ledger.Command{Begin: &ledger.Begin{
 		Intent: failover.Intent{ID: "i1", Cluster: "main", Kind: failover.KindFailover, From: writer, To: fake.B,
 			Deadline: time.Now().Add(time.Hour)},
 		Expect: f.raft.State().Clusters["main"].Route.Epoch,
@@ -231,7 +232,7 @@ func TestAProxyThatItsAngelRestartsRoutesNothingByItself(t *testing.T) {
 	if d.write() == nil || rows() != before {
 		t.Errorf("%d rows became %d", before, rows())
 	}
-	f.raft.Must(t, ledger.Command{Conclude: &ledger.Conclude{Cluster: "main", IntentID: "i1",
+	f.raft.MustApply(t, ledger.Command{Conclude: &ledger.Conclude{Cluster: "main", IntentID: "i1",
 		Outcome: failover.RolledBack, To: writer}})
 	fake.Await(t, "writes after the roll-back", func() bool { return applied(topology.Open) && d.write() == nil })
 
@@ -262,7 +263,7 @@ func TestAFailoverGoesOnPastAFrozenProxy(t *testing.T) {
 	l := lab.ForTest(t, lab.Options{})
 	d := startDaemon(t, l)
 	f := newFollower()
-	ladder, err := proxy.NewCutoff([]config.Cutoff{{Rung: config.Stop, PIDFile: d.pidFile,
+	ladder, err := proxy.NewCutoff([]config.Cutoff{{Method: config.Stop, PIDFile: d.pidFile,
 		Timeout: topology.Duration(10 * time.Second)}}, d.admin, f.log)
 	if err != nil {
 		t.Fatal(err)
@@ -289,14 +290,14 @@ func TestAFailoverGoesOnPastAFrozenProxy(t *testing.T) {
 	}
 	f.begin(t, failover.KindFailover)
 	epoch := f.raft.State().Clusters["main"].Intent.Epoch
-	fake.Await(t, "the fence", func() bool { return told().Holds(epoch) })
-	if p := told(); p.Cut != "stopped" || p.Epoch >= epoch {
+	fake.Await(t, "the fence", func() bool { return told().Satisfies(epoch) })
+	if p := told(); p.CutoffMethod != "stopped" || p.Epoch >= epoch {
 		t.Errorf("the leader is told %+v", p)
 	}
 	if p, err := process.Read(child); err == nil && !p.Ended {
 		t.Errorf("it runs: %+v", p)
 	}
-	fake.Await(t, "the end to be seen", func() bool { return told().Gone && told().Holds(epoch) })
+	fake.Await(t, "the end to be seen", func() bool { return told().ProcessEnded && told().Satisfies(epoch) })
 }
 
 // A frozen ProxySQL forwards nothing, but it would continue with all its sessions as soon as it
@@ -309,7 +310,7 @@ func TestAFrozenProxyIsStoppedWithItsAngel(t *testing.T) {
 		t.Fatal(err)
 	}
 	cut, err := d.stop(t)
-	if err != nil || cut.How != "stopped" {
+	if err != nil || cut.Method != "stopped" {
 		t.Fatalf("%+v, %v", cut, err)
 	}
 	if p, err := process.Read(child); err == nil && !p.Ended {
@@ -321,12 +322,12 @@ func TestAFrozenProxyIsStoppedWithItsAngel(t *testing.T) {
 }
 
 // stop cuts the proxy off by killing its processes.
-func (d daemon) stop(t *testing.T) (proxy.Cut, error) {
+func (d daemon) stop(t *testing.T) (proxy.CutoffResult, error) {
 	t.Helper()
-	methods := []config.Cutoff{{Rung: config.Stop, PIDFile: d.pidFile, Timeout: topology.Duration(10 * time.Second)}}
+	methods := []config.Cutoff{{Method: config.Stop, PIDFile: d.pidFile, Timeout: topology.Duration(10 * time.Second)}}
 	l, err := proxy.NewCutoff(methods, "127.0.0.1:1", slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return l.Cut(context.Background(), "main", nil)
+	return l.Disconnect(context.Background(), "main", nil)
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/remora-ha/remora/topology"
 )
 
-// LogIn says whether Remora can log in to a server, now and after a restart of the server.
-type LogIn struct {
+// LoginCheck says whether Remora can log in to a server, now and after a restart of the server.
+type LoginCheck struct {
 	Cluster string        `json:"cluster"`
 	Server  topology.Addr `json:"server"`
 	// Refused is why Remora does not send its password to this server, or will not do so after a
@@ -27,11 +27,11 @@ type LogIn struct {
 	Denied bool `json:"denied,omitempty"`
 }
 
-// CheckLogIns logs in to the seeds and to all servers that replicate with them. Servers that were
+// CheckLogins logs in to the seeds and to all servers that replicate with them. Servers that were
 // not checked when ctx ends have an error.
-func CheckLogIns(ctx context.Context, cfg *config.Config) ([]LogIn, error) {
+func CheckLogins(ctx context.Context, cfg *config.Config) ([]LoginCheck, error) {
 	names := slices.Sorted(maps.Keys(cfg.Clusters))
-	found := make([][]LogIn, len(names))
+	found := make([][]LoginCheck, len(names))
 	slots := make(chan struct{}, maxExaminations)
 	var checking sync.WaitGroup
 	defer checking.Wait()
@@ -68,7 +68,7 @@ func CheckProxy(ctx context.Context, cfg *config.Config) (string, error) {
 
 // checkCluster checks the seeds, then the servers that they report, and so on.
 func checkCluster(ctx context.Context, c *config.Config, name string, servers leader.Examiner,
-	slots chan struct{}) (all []LogIn) {
+	slots chan struct{}) (all []LoginCheck) {
 	policy, known := c.Clusters[name].Policy, map[topology.Addr]bool{}
 	for next := c.Clusters[name].Seeds; len(next) > 0; {
 		found := make([]doctor.Server, len(next))
@@ -86,7 +86,8 @@ func checkCluster(ctx context.Context, c *config.Config, name string, servers le
 		asking.Wait()
 		next = nil
 		for _, s := range found {
-			all = append(all, LogIn{Cluster: name, Server: s.Addr, Refused: s.LogInEnds, Error: s.Error, Denied: s.Denied})
+			all = append(all, LoginCheck{Cluster: name, Server: s.Addr, Refused: s.SessionsRefused, Error: s.Error,
+				Denied: s.Denied})
 			for _, a := range reportedBy(s.State) {
 				if !known[a] && !slices.Contains(next, a) && c.Discovery.Allows(a) && !policy.Server(a).Ignore {
 					next = append(next, a)

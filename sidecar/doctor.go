@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/ledger"
 	"github.com/remora-ha/remora/mysql"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/leader"
@@ -29,11 +30,23 @@ const (
 	examineAll = 9 * time.Second
 	// maxExaminations is how many servers are examined at the same time.
 	maxExaminations = 32
+	// maxReports is how many users can examine the fleet at the same time, because that takes much CPU
+	// time and many connections. Others wait for startTime.
+	maxReports = 2
+	startTime  = 2 * time.Second
 )
 
 // Examine collects facts from all nodes and servers and reports configuration problems. It changes
 // nothing and works without a leader.
 func (s *Sidecar) Examine(ctx context.Context, cluster string) (doctor.Report, error) {
+	select {
+	case s.examiner.reports <- struct{}{}:
+		defer func() { <-s.examiner.reports }()
+	case <-ctx.Done():
+		return doctor.Report{}, ctx.Err()
+	case <-time.After(startTime):
+		return doctor.Report{}, &api.RefusedError{Sentence: "not examined: others are examining the fleet now; try again"}
+	}
 	facts, err := s.examiner.facts(ctx, cluster)
 	if err != nil {
 		return doctor.Report{}, err
@@ -49,6 +62,7 @@ type examiner struct {
 	leading     func() *leader.Term // returns nil on a follower
 	snapshot    func(cluster string) (failover.Case, error)
 	examineNode func(context.Context) (doctor.Node, error) // examines this node
+	reports     chan struct{}                              // has a value for each examination of a user
 }
 
 // facts asks all nodes and servers in parallel.
@@ -96,12 +110,13 @@ func (e *examiner) clusterFacts(name string) doctor.Cluster {
 			Events: e.cfg.MySQL.EnableEvents,
 		},
 	}
+	c.Paused = e.ports.Consensus.State().PauseOf(name).Current(time.Now())
 	for _, a := range e.observer.Instances(name) {
 		c.Servers = append(c.Servers, doctor.Server{Addr: a})
 	}
 	if t := e.leading(); t != nil {
-		c.NotAllowed = t.Controllers[name].KeptAway()
-		c.Promotable, c.Hindrance = e.promotable(name)
+		c.NotAllowed = t.Controllers[name].DisallowedServers()
+		c.Promotable, c.NoCandidateReason = e.promotable(name)
 	}
 	return c
 }
@@ -138,7 +153,8 @@ func (e *examiner) askServer(ctx context.Context, cluster string, addr topology.
 	case slots <- struct{}{}:
 		defer func() { <-slots }()
 	case <-ctx.Done():
-		return doctor.Server{Addr: addr, Error: fmt.Sprintf("it was not asked within %s, as others took long", examineAll)}
+		return doctor.Server{Addr: addr, Error: fmt.Sprintf("it was not asked within %s, because others answered slowly",
+			examineAll)}
 	}
 	ctx, cancel := context.WithTimeout(ctx, examineServer)
 	defer cancel()
@@ -154,20 +170,20 @@ func (e *examiner) askNode(ctx context.Context, name string) doctor.Node {
 		n, _ := e.examineNode(ctx)
 		return n
 	}
-	if e.ports.Colleague == nil {
+	if e.ports.NodeClient == nil {
 		return doctor.Node{Name: name, Error: "this sidecar cannot ask others"}
 	}
 	began := time.Now()
-	n, err := e.ports.Colleague(name).ExamineNode(ctx)
+	n, err := e.ports.NodeClient(name).ExamineNode(ctx)
 	took := time.Since(began)
 	if err != nil {
-		return doctor.Node{Name: name, Error: err.Error()}
+		return doctor.Node{Name: name, Error: topology.ErrorText(err)}
 	}
 	// The other node reads its clock at the end of its examination. So only the time that request and
 	// answer travelled is uncertain.
 	travelTime := max(0, took-n.Took.D())
 	n.Name, n.Clock = name, &doctor.Clock{Ahead: topology.Duration(n.Now.Sub(began.Add(took - travelTime/2))),
-		Within: topology.Duration(travelTime / 2)}
+		Uncertainty: topology.Duration(travelTime / 2)}
 	return n
 }
 
@@ -186,16 +202,20 @@ func (s *Sidecar) ApplyFix(ctx context.Context, r api.FixRequest) (api.FixReply,
 	allowed := doctor.Examine(facts).Fixes()
 	reply := api.FixReply{Results: []api.FixResult{}}
 	for _, fix := range r.Fixes {
-		err := errors.New("not sent: an examination of now does not find it any more, or repairs it otherwise; ask again")
+		err := errors.New("not sent: a new check no longer finds the problem, or needs another fix; run the command again")
 		if slices.ContainsFunc(allowed, fix.Same) {
 			err = t.ApplyFix(ctx, fix, facts)
 		}
 		result := api.FixResult{Fix: fix}
 		if err != nil {
-			result.Error = err.Error()
+			result.Error = topology.ErrorText(err)
 		}
 		t.Log.Info("doctor fix requested", "by", r.By, "where", fix.Where(), "statements", fix.Statements(),
 			"error", result.Error)
+		if err == nil {
+			t.Recorder.Add(ledger.Event{Kind: ledger.SettingFixed, Cluster: fix.Cluster, Instance: fix.Server, By: r.By,
+				Message: fmt.Sprintf("Corrected a setting of %s: %s", fix.Where(), strings.Join(fix.Statements(), "; "))})
+		}
 		reply.Results = append(reply.Results, result)
 	}
 	return reply, nil
@@ -207,7 +227,7 @@ func (s *Sidecar) FixProxy(ctx context.Context, fix doctor.Fix) error {
 	case why != "":
 		return fmt.Errorf("%w: %s", api.ErrBadInput, why)
 	case fix.Proxy != s.cfg.Node || s.ports.ProxyExaminer == nil:
-		return fmt.Errorf("%w: %s keeps no proxy called %q", api.ErrBadInput, s.cfg.Node, fix.Proxy)
+		return fmt.Errorf("%w: %s has no proxy named %q", api.ErrBadInput, s.cfg.Node, fix.Proxy)
 	}
 	return s.ports.ProxyExaminer.ApplyFix(ctx, fix)
 }

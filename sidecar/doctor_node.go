@@ -38,13 +38,13 @@ func (s *Sidecar) ExamineNode(ctx context.Context) (doctor.Node, error) {
 	if s.ports.ProxyExaminer != nil {
 		asking.Go(func() {
 			p := s.ports.ProxyExaminer.Examine(ctx)
-			if p.Error != "" && !s.local.Reached.Before() {
+			if p.Error != "" && !s.local.Reached.WasReached() {
 				p.Error += "; this node never reached its ProxySQL at " + s.cfg.ProxySQL.Admin + ": check proxysql.admin"
 			}
 			n.Proxy = &p
 		})
 	}
-	asking.Go(func() { n.LogIns = s.tests.Examine(ctx) })
+	asking.Go(func() { n.LoginFailures = s.tests.Examine(ctx) })
 	for _, other := range s.cfg.Nodes {
 		if other.Name != s.cfg.Node {
 			n.Peers = append(n.Peers, doctor.Peer{Name: other.Name, Addr: other.Raft})
@@ -142,7 +142,7 @@ func (e *examiner) settings() map[string]string {
 		"nodes": nodes,
 		"lease": []any{lease.Heartbeat, lease.TTL, lease.FenceTime, lease.Failsafe},
 		"raft":  []any{raft.Heartbeat, raft.Election, raft.Lease},
-		"mysql": []any{servers.User, servers.ReplicationUser, servers.TLS.Mode, servers.ReplicationTLS, servers.ReplicationFiles, servers.ConnectRetry, servers.KillAfter, servers.Keep, servers.EnableEvents},
+		"mysql": []any{servers.User, servers.ReplicationUser, servers.TLS.Mode, servers.ReplicationTLS, servers.ReplicationFiles, servers.ConnectRetry, servers.KillAfter, servers.KeepSessionsOf, servers.EnableEvents},
 	}
 	var consuls []any // without the addresses, because each node may use its own agent
 	for _, store := range e.cfg.Consul {

@@ -62,7 +62,7 @@ func (p proxyOf) Examine(context.Context) doctor.Proxy {
 		Online: map[int]int{10: 1}}
 }
 
-func (p proxyOf) LogInRefused(context.Context) string { return "" }
+func (p proxyOf) LoginRefused(context.Context) string { return "" }
 
 func (p proxyOf) ApplyFix(_ context.Context, fix doctor.Fix) error {
 	p.mu.Lock()
@@ -101,7 +101,7 @@ func leaderWithProblems(t *testing.T) (follower, *problemFleet) {
 		hold: map[string]string{"n1": "20000", "n2": "10000", "n3": "20000"}}
 	f.ports.Examiners = map[string]leader.Examiner{"main": p}
 	f.ports.ProxyExaminer = proxyOf{p, "n1"}
-	f.ports.Colleague = func(name string) leader.Colleague { return proxyOf{p, name} }
+	f.ports.NodeClient = func(name string) leader.NodeClient { return proxyOf{p, name} }
 	f.ports.Disk = &hungDisk{}
 	f.build()
 	f.raft.LeaderIs("n1")
@@ -128,13 +128,13 @@ func TestExaminingAndFixing(t *testing.T) {
 	if _, err := f.Examine(t.Context(), "none"); !errors.Is(err, api.ErrNotFound) {
 		t.Errorf("an unknown cluster: %v", err)
 	}
-	other := doctor.Fix{Cluster: "main", Server: fake.B, Settings: []doctor.Setting{{How: doctor.Global,
+	other := doctor.Fix{Cluster: "main", Server: fake.B, Settings: []doctor.Setting{{Method: doctor.Global,
 		Name: "sync_binlog", Value: "1"}}}
 	reply, err := f.ApplyFix(t.Context(), api.FixRequest{Fixes: append(r.Fixes(), other), By: "ana"})
 	if err != nil || len(reply.Results) != 3 || reply.Results[0].Error != "" || reply.Results[1].Error != "" {
 		t.Fatalf("%v: %+v", err, reply)
 	}
-	if why := reply.Results[2].Error; !strings.Contains(why, "does not find it any more") {
+	if why := reply.Results[2].Error; !strings.Contains(why, "no longer finds the problem") {
 		t.Errorf("what no examination found was repaired: %q", why)
 	}
 	if want := []string{"a:3306 sync_binlog", "n2's proxy mysql-connect_timeout_server_max"}; !slices.Equal(p.repaired,
@@ -143,6 +143,24 @@ func TestExaminingAndFixing(t *testing.T) {
 	}
 	if r, err := f.Examine(t.Context(), "main"); err != nil || len(r.Fixes()) > 0 {
 		t.Errorf("afterwards %v: %+v", err, r)
+	}
+}
+
+// Otherwise anybody with the role read could take the CPU time that leases need.
+func TestFewUsersExamineTheFleetAtTheSameTime(t *testing.T) {
+	f, _ := leaderWithProblems(t)
+	for range maxReports {
+		f.examiner.reports <- struct{}{}
+	}
+	var refused *api.RefusedError
+	if _, err := f.Examine(t.Context(), ""); !errors.As(err, &refused) {
+		t.Errorf("another examination: %v", err)
+	}
+	<-f.examiner.reports
+	for range 2 {
+		if _, err := f.Examine(t.Context(), ""); err != nil {
+			t.Error(err)
+		}
 	}
 }
 
@@ -177,9 +195,9 @@ func TestWhenAFixIsNotApplied(t *testing.T) {
 		says   string // expected error for the server
 		proxy  string // expected error for the proxy
 	}{
-		"a recovery is open": {func(f follower, _ *problemFleet) { f.begin(t, failover.KindSwitchover) }, "a recovery goes first", ""},
+		"a recovery is open": {func(f follower, _ *problemFleet) { f.begin(t, failover.KindSwitchover) }, "a recovery has priority", ""},
 		"the server refuses": {func(_ follower, p *problemFleet) { p.fails = errors.New("SUPER is needed") }, "SUPER is needed", "SUPER is needed"},
-		"it leads no more":   {func(f follower, _ *problemFleet) { f.raft.Deposed = errors.New("deposed") }, "", "may not lead any more"},
+		"it leads no more":   {func(f follower, _ *problemFleet) { f.raft.VerifyError = errors.New("deposed") }, "", "may no longer be the leader"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f, p := leaderWithProblems(t)
@@ -205,7 +223,7 @@ func TestWhenAFixIsNotApplied(t *testing.T) {
 	}
 	g, p := leaderWithProblems(t)
 	old := &doctor.Facts{Clusters: []doctor.Cluster{{Name: "main", Writer: fake.B}}}
-	fix := doctor.Fix{Cluster: "main", Server: fake.A, Settings: []doctor.Setting{{How: doctor.Global,
+	fix := doctor.Fix{Cluster: "main", Server: fake.A, Settings: []doctor.Setting{{Method: doctor.Global,
 		Name: "sync_binlog", Value: "1"}}}
 	if err := g.leading().ApplyFix(t.Context(), fix, old); err == nil ||
 		!strings.Contains(err.Error(), "the primary of main has changed") || len(p.repaired) > 0 {

@@ -76,7 +76,7 @@ func (f *failsafe) confirmAll(ctx context.Context) error {
 	state := f.ports.Consensus.State()
 	for name := range state.Nodes {
 		if _, ok := f.cfg.Member(name); !ok {
-			return fmt.Errorf("node %s is registered and not in this node's configuration, so not everybody can be asked", name)
+			return fmt.Errorf("node %s is registered and not in this node's configuration, so not all nodes can be asked", name)
 		}
 	}
 	asked := f.lease.Ask()
@@ -109,8 +109,8 @@ func (f *failsafe) confirmAll(ctx context.Context) error {
 	if err := errors.Join(failed...); err != nil {
 		return errors.New(strings.ReplaceAll(err.Error(), "\n", "; "))
 	}
-	if !f.lease.Prolong(asked, f.cfg.Lease.TTL.D()) {
-		return errors.New("the answers came when it was over")
+	if !f.lease.Extend(asked, f.cfg.Lease.TTL.D()) {
+		return errors.New("the answers arrived after its end")
 	}
 	return nil
 }

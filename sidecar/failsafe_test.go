@@ -93,7 +93,7 @@ func TestFailsafeNeedsTheConfirmationOfEveryNode(t *testing.T) {
 			others["n3"] = others["n2"]
 		},
 		"node n4 is registered and not in this node's configuration": func(t *testing.T, f follower, _ map[string]*Sidecar) {
-			f.raft.Must(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: ledger.Node{Name: "n4", Proxy: true}}})
+			f.raft.MustApply(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: ledger.Node{Name: "n4", Proxy: true}}})
 		},
 	} {
 		t.Run(want, func(t *testing.T) {
@@ -189,21 +189,21 @@ func TestProxiesThatKeepTheirRouteWithoutALease(t *testing.T) {
 				keepWithoutLease(f)
 			}
 			f.cfg.Nodes = f.cfg.Nodes[2:]
-			f.raft.Must(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: ledger.Node{Name: "n3", Proxy: true}}})
+			f.raft.MustApply(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: ledger.Node{Name: "n3", Proxy: true}}})
 			f.routed(t)
 			term := f.lead()
 			<-time.After(time.Hour)
-			if p := term.Controllers["main"].CaseOf(nil).Snapshot.Proxies; len(p) != 1 || p[0].LeaseOver == holds {
+			if p := term.Controllers["main"].CaseOf(nil).Snapshot.Proxies; len(p) != 1 || p[0].LeaseExpired == holds {
 				t.Errorf("holds %t: %+v", holds, p)
 			}
 			if err := f.NodeFenced(context.Background(), "n3"); err != nil {
 				t.Fatal(err)
 			}
-			if p := term.Controllers["main"].CaseOf(nil).Snapshot.Proxies; !p[0].LeaseOver {
+			if p := term.Controllers["main"].CaseOf(nil).Snapshot.Proxies; !p[0].LeaseExpired {
 				t.Errorf("holds %t: the node does not count as fenced", holds)
 			}
-			if file := lease.NewFile(&f.cfg, f.lease, f.observer.Instances, "b1"); (len(file.Note.Writers) == 0) != holds {
-				t.Errorf("holds %t: the watchdog is to close %v", holds, file.Note.Writers)
+			if file := lease.NewFile(&f.cfg, f.lease, f.observer.Instances, "b1"); (len(file.Record.Writers) == 0) != holds {
+				t.Errorf("holds %t: the watchdog is to close %v", holds, file.Record.Writers)
 			}
 		}
 	})

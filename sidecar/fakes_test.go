@@ -35,7 +35,7 @@ func newFollower() follower {
 	cfg.Clusters = map[string]config.Cluster{"main": {
 		Seeds: []topology.Addr{fake.A}, Hostgroups: proxysql.Hostgroups{Writer: 10, Reader: 20}, Policy: policy.Default(),
 	}}
-	f := follower{raft: fake.NewRaft("n2"), proxy: &fake.Proxy{}, peer: &fake.Peer{Grant: true},
+	f := follower{raft: fake.NewRaft("n2"), proxy: &fake.Proxy{}, peer: &fake.Peer{GrantsLease: true},
 		broke: make(chan struct{}, 1)}
 	f.peer.Index = func() uint64 { return f.raft.State().Index }
 	f.Sidecar = New(cfg, Ports{
@@ -45,7 +45,7 @@ func newFollower() follower {
 					State: &topology.State{}, StateAt: time.Now()}
 			})
 		},
-		Servers: map[string]leader.Servers{}, Proxy: f.proxy, Consensus: f.raft, ProxyBroke: f.broke,
+		Servers: map[string]leader.Servers{}, Proxy: f.proxy, Consensus: f.raft, ProxyConnectionLost: f.broke,
 		Peer: func(string) leader.Peer { return f.peer },
 	}, slog.New(slog.DiscardHandler), "test")
 	return f
@@ -54,8 +54,9 @@ func newFollower() follower {
 // routed commits the first route of the cluster: a is the primary, b is a read replica.
 func (f follower) routed(t *testing.T) {
 	t.Helper()
-	f.raft.Must(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.A, fake.B}}})
-	f.raft.Must(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A,
+	f.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main",
+		Addrs: []topology.Addr{fake.A, fake.B}}})
+	f.raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A,
 		Readers: []topology.Reader{{Addr: fake.B, Weight: 1}}}})
 }
 
@@ -100,14 +101,14 @@ func (f follower) behind(entries uint64) {
 // node has noticed it.
 func (f follower) catchesUp(t *testing.T, after func(time.Duration)) {
 	t.Helper()
-	f.raft.Must(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: ledger.Node{Name: "n9"}}})
-	after(2 * proxy.CatchUpEvery)
+	f.raft.MustApply(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: ledger.Node{Name: "n9"}}})
+	after(2 * proxy.LedgerCheckInterval)
 }
 
 // begin commits an intent to replace a by b.
 func (f follower) begin(t *testing.T, kind failover.Kind) {
 	t.Helper()
-	f.raft.Must(t, ledger.Command{Begin: &ledger.Begin{
+	f.raft.MustApply(t, ledger.Command{Begin: &ledger.Begin{
 		Intent: failover.Intent{ID: "i1", Cluster: "main", Kind: kind, From: fake.A, To: fake.B,
 			Deadline: time.Now().Add(time.Minute)},
 		Expect: f.raft.State().Clusters["main"].Route.Epoch,

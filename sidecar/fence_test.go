@@ -20,22 +20,25 @@ import (
 // fakeCutoff records its calls in the same list as the proxy.
 type fakeCutoff struct {
 	*fake.Proxy
-	cut   proxy.Cut
+	cut   proxy.CutoffResult
 	err   error
-	takes time.Duration // duration of each Cut
+	takes time.Duration // duration of each Disconnect
 }
 
-func (l *fakeCutoff) Cut(_ context.Context, cluster string, servers []topology.Addr) (proxy.Cut, error) {
+func (l *fakeCutoff) Disconnect(_ context.Context, cluster string, addrs []topology.Addr) (proxy.CutoffResult, error) {
 	<-time.After(l.takes)
-	_ = l.Call(fmt.Sprintf("cut %s from %s", cluster, topology.JoinAddrs(servers)))
+	_ = l.Call(fmt.Sprintf("cut %s from %s", cluster, topology.JoinAddrs(addrs)))
 	return l.cut, l.err
 }
 
 func (l *fakeCutoff) Release(context.Context, string) error { return l.Call("release") }
 
+// advanceTime waits in virtual time.
+type advanceTime = func(time.Duration)
+
 // frozen runs a follower in virtual time with a proxy that can freeze and a Cutoff.
-func frozen(t *testing.T, cut proxy.Cut, test func(t *testing.T, f follower, p *fake.FrozenProxy, l *fakeCutoff,
-	after func(time.Duration))) {
+func frozen(t *testing.T, cut proxy.CutoffResult,
+	test func(*testing.T, follower, *fake.FrozenProxy, *fakeCutoff, advanceTime)) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFollower()
 		p := &fake.FrozenProxy{Proxy: f.proxy}
@@ -65,9 +68,8 @@ func (f follower) made() string {
 }
 
 func TestAFrozenProxyIsCutOffForAFailover(t *testing.T) {
-	frozen(t, proxy.Cut{How: "packet filter", Lasting: true},
-		func(t *testing.T, f follower, p *fake.FrozenProxy, _ *fakeCutoff,
-			after func(time.Duration)) {
+	frozen(t, proxy.CutoffResult{Method: "packet filter", UntilReleased: true},
+		func(t *testing.T, f follower, p *fake.FrozenProxy, _ *fakeCutoff, after advanceTime) {
 			p.Freeze(true)
 			after(5 * time.Second)
 			if f.made() != "" {
@@ -80,7 +82,7 @@ func TestAFrozenProxyIsCutOffForAFailover(t *testing.T) {
 			epoch := f.raft.State().Clusters["main"].Intent.Epoch
 			after(4 * f.cfg.ProxySQL.Timeout.D())
 			told := f.local.States.All()["main"]
-			if f.made() != "cut main from a:3306 and b:3306" || !told.Holds(epoch) || told.Cut != "packet filter" ||
+			if f.made() != "cut main from a:3306 and b:3306" || !told.Satisfies(epoch) || told.CutoffMethod != "packet filter" ||
 				told.Epoch >= epoch {
 				t.Errorf("%s; the leader is told %+v", f.made(), told)
 			}
@@ -94,7 +96,7 @@ func TestAFrozenProxyIsCutOffForAFailover(t *testing.T) {
 			if f.made() != "fence hard, end sessions, release, apply" {
 				t.Errorf("when it answers: %s", f.made())
 			}
-			if told := f.local.States.All()["main"]; told.Cut != "" || told.Epoch != epoch || told.Hung {
+			if told := f.local.States.All()["main"]; told.CutoffMethod != "" || told.Epoch != epoch || told.Hung {
 				t.Errorf("the leader is told %+v", told)
 			}
 		})
@@ -103,88 +105,90 @@ func TestAFrozenProxyIsCutOffForAFailover(t *testing.T) {
 // A proxy keeps its route as long as its process runs. If its admin interface hangs, the epochs
 // that it acknowledged before still count, so the leader does not wait for it.
 func TestAHungProxyKeepsItsAcknowledgedRoute(t *testing.T) {
-	frozen(t, proxy.Cut{}, func(t *testing.T, f follower, p *fake.FrozenProxy, _ *fakeCutoff, after func(time.Duration)) {
-		epoch := f.raft.State().Clusters["main"].Route.Epoch
-		p.Freeze(true)
-		after(5 * time.Second)
-		if told := f.local.States.All()["main"]; !told.Hung || told.Epoch >= epoch || !told.Holds(epoch) ||
-			told.Holds(epoch+1) {
-			t.Errorf("of a proxy that hangs at epoch %d the leader is told %+v", epoch, told)
-		}
-		f.local.Broke.Notify()
-		after(5 * time.Second)
-		if told := f.local.States.All()["main"]; told.Holds(epoch) {
-			t.Errorf("it may have been started again, and the leader is told %+v", told)
-		}
-		p.Freeze(false)
-		after(5 * time.Second)
-		// ProxySQL ends. Then a new process hangs before the sidecar has read its state.
-		for _, err := range []error{syscall.ECONNREFUSED, nil} {
-			p.Mu.Lock()
-			p.Err = err
-			p.Mu.Unlock()
-			p.Freeze(err == nil)
+	frozen(t, proxy.CutoffResult{},
+		func(t *testing.T, f follower, p *fake.FrozenProxy, _ *fakeCutoff, after advanceTime) {
+			epoch := f.raft.State().Clusters["main"].Route.Epoch
+			p.Freeze(true)
 			after(5 * time.Second)
-		}
-		if told := f.local.States.All()["main"]; !told.Hung || told.Holds(epoch) {
-			t.Errorf("it ended and another one hangs, and the leader is told %+v", told)
-		}
-	})
+			if told := f.local.States.All()["main"]; !told.Hung || told.Epoch >= epoch || !told.Satisfies(epoch) ||
+				told.Satisfies(epoch+1) {
+				t.Errorf("of a proxy that hangs at epoch %d the leader is told %+v", epoch, told)
+			}
+			f.local.ConnectionLost.Notify()
+			after(5 * time.Second)
+			if told := f.local.States.All()["main"]; told.Satisfies(epoch) {
+				t.Errorf("it may have been started again, and the leader is told %+v", told)
+			}
+			p.Freeze(false)
+			after(5 * time.Second)
+			// ProxySQL ends. Then a new process hangs before the sidecar has read its state.
+			for _, err := range []error{syscall.ECONNREFUSED, nil} {
+				p.Mu.Lock()
+				p.Err = err
+				p.Mu.Unlock()
+				p.Freeze(err == nil)
+				after(5 * time.Second)
+			}
+			if told := f.local.States.All()["main"]; !told.Hung || told.Satisfies(epoch) {
+				t.Errorf("it ended and another one hangs, and the leader is told %+v", told)
+			}
+		})
 }
 
 func TestAStoppedProxyThatHangsAgainIsStoppedAgain(t *testing.T) {
-	frozen(t, proxy.Cut{How: "stopped", Lasting: false}, func(t *testing.T, f follower, p *fake.FrozenProxy, _ *fakeCutoff,
-		after func(time.Duration)) {
-		f.begin(t, failover.KindFailover)
-		p.Freeze(true)
-		after(20 * time.Second)
-		if n := strings.Count(f.made(), "cut main"); n < 3 {
-			t.Errorf("%d times: %s", n, f.made())
-		}
-	})
+	frozen(t, proxy.CutoffResult{Method: "stopped"},
+		func(t *testing.T, f follower, p *fake.FrozenProxy, _ *fakeCutoff, after advanceTime) {
+			f.begin(t, failover.KindFailover)
+			p.Freeze(true)
+			after(20 * time.Second)
+			if n := strings.Count(f.made(), "cut main"); n < 3 {
+				t.Errorf("%d times: %s", n, f.made())
+			}
+		})
 }
 
 func TestASwitchoverDoesNotCutOffAHungProxy(t *testing.T) {
-	frozen(t, proxy.Cut{How: "stopped", Lasting: false}, func(t *testing.T, f follower, p *fake.FrozenProxy, _ *fakeCutoff,
-		after func(time.Duration)) {
-		p.Freeze(true)
-		f.begin(t, failover.KindSwitchover)
-		after(10 * time.Second)
-		if f.made() != "" {
-			t.Errorf("a proxy that cannot pause is cut off: %s", f.made())
-		}
-	})
+	frozen(t, proxy.CutoffResult{Method: "stopped"},
+		func(t *testing.T, f follower, p *fake.FrozenProxy, _ *fakeCutoff, after advanceTime) {
+			p.Freeze(true)
+			f.begin(t, failover.KindSwitchover)
+			after(10 * time.Second)
+			if f.made() != "" {
+				t.Errorf("a proxy that cannot pause is cut off: %s", f.made())
+			}
+		})
 }
 
 func TestAFailedCutoffIsReported(t *testing.T) {
-	frozen(t, proxy.Cut{}, func(t *testing.T, f follower, p *fake.FrozenProxy, l *fakeCutoff, after func(time.Duration)) {
-		l.err = errors.New("no such file")
-		p.Freeze(true)
-		f.begin(t, failover.KindFailover)
-		after(10 * time.Second)
-		told := f.local.States.All()["main"]
-		if told.Holds(f.raft.State().Clusters["main"].Intent.Epoch) || !told.Hung ||
-			!strings.Contains(told.Error, "no such file") {
-			t.Errorf("the leader is told %+v", told)
-		}
-	})
+	frozen(t, proxy.CutoffResult{},
+		func(t *testing.T, f follower, p *fake.FrozenProxy, l *fakeCutoff, after advanceTime) {
+			l.err = errors.New("no such file")
+			p.Freeze(true)
+			f.begin(t, failover.KindFailover)
+			after(10 * time.Second)
+			told := f.local.States.All()["main"]
+			if told.Satisfies(f.raft.State().Clusters["main"].Intent.Epoch) || !told.Hung ||
+				!strings.Contains(told.Error, "no such file") {
+				t.Errorf("the leader is told %+v", told)
+			}
+		})
 }
 
 func TestAFrozenProxyIsCutOffWithinTheFenceTimeOfALostLease(t *testing.T) {
-	frozen(t, proxy.Cut{How: "stopped", Lasting: false}, func(t *testing.T, f follower, p *fake.FrozenProxy, _ *fakeCutoff,
-		after func(time.Duration)) {
-		f.peer.Set(false)
-		p.Freeze(true)
-		lease := f.cfg.Lease
-		after(lease.TTL.D() - lease.Heartbeat.D() - time.Millisecond)
-		if f.made() != "" {
-			t.Errorf("while the lease holds: %s", f.made())
-		}
-		after(lease.Heartbeat.D() + lease.FenceTime.D()*3/4)
-		if !f.proxy.Called("cut main from a:3306 and b:3306") {
-			t.Errorf("the fence time is nearly over: %s", f.made())
-		}
-	})
+	frozen(t, proxy.CutoffResult{Method: "stopped"},
+		func(t *testing.T, f follower, p *fake.FrozenProxy, _ *fakeCutoff, after advanceTime) {
+			f.peer.Set(false)
+			p.Freeze(true)
+			lease := f.cfg.Lease
+			after(lease.TTL.D() - lease.Heartbeat.D() - time.Millisecond)
+			if f.made() != "" {
+				t.Errorf("while the lease holds: %s", f.made())
+			}
+			after(lease.Heartbeat.D() + lease.FenceTime.D()*3/4)
+			if !f.proxy.Called("cut main from a:3306 and b:3306") {
+				t.Errorf("the fence time is nearly over: %s", f.made())
+			}
+		})
 }
 
 func TestALostLeaseEndsSessionsThatAreAttached(t *testing.T) {
@@ -206,7 +210,7 @@ func TestAProxyThatRestartsWithoutALeaseIsFencedAgain(t *testing.T) {
 		f.peer.Set(false)
 		after(5 * time.Second)
 		for name, open := range map[string]func(){
-			"by another hand": func() { after(proxy.LookEvery) },
+			"by another tool": func() { after(proxy.CheckInterval) },
 			"by its restart":  func() { f.broke <- struct{}{} }, // the sidecar notices the broken connection at once
 		} {
 			f.forget()
@@ -238,16 +242,15 @@ func TestWhatTheWatchdogCutOffIsReleasedByASidecarThatKeptItsLease(t *testing.T)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			frozen(t, proxy.Cut{How: "packet filter", Lasting: true},
-				func(t *testing.T, f follower, p *fake.FrozenProxy, _ *fakeCutoff,
-					after func(time.Duration)) {
+			frozen(t, proxy.CutoffResult{Method: "packet filter", UntilReleased: true},
+				func(t *testing.T, f follower, p *fake.FrozenProxy, _ *fakeCutoff, after advanceTime) {
 					happens(f, p, after)
-					after(2 * proxy.LookEvery)
+					after(2 * proxy.CheckInterval)
 					if !f.proxy.Called("release") || f.proxy.Called("fence hard") || f.proxy.Routes() != topology.Open {
 						t.Errorf("the proxy is %s: %s", f.proxy.Routes(), f.made())
 					}
 					f.forget()
-					after(10 * proxy.LookEvery)
+					after(10 * proxy.CheckInterval)
 					if f.made() != "" {
 						t.Errorf("what is in line is touched: %s", f.made())
 					}

@@ -20,15 +20,15 @@ func (s *Sidecar) ForgetNode(ctx context.Context, name string) error {
 	if _, ok := s.cfg.Member(name); ok {
 		return &api.RefusedError{Sentence: fmt.Sprintf("forgetting node %s is refused: it is one of the `nodes` in %s's "+
 			"configuration, and would be "+
-			"registered again; take it out there, on every node, and restart the sidecars", name, s.cfg.Node)}
+			"registered again; remove it there, on every node, and restart the sidecars", name, s.cfg.Node)}
 	}
 	if left := t.Evidence.Leases.Left(name, s.ports.Clock().Boot); left > 0 {
 		async.Sleep(ctx, left)
 	}
 	if left := t.Evidence.Leases.Left(name, s.ports.Clock().Boot); left > 0 || ctx.Err() != nil {
-		return fmt.Errorf("forget node %s: its lease may hold for another %s: ask again then", name, left)
+		return fmt.Errorf("forget node %s: its lease may hold for another %s: try again then", name, left)
 	}
-	res, err := t.Proposer.Commit(ctx, ledger.Command{ForgetNode: &ledger.ForgetNode{Name: name}})
+	res, err := commitFor(ctx, t, ledger.Command{ForgetNode: &ledger.ForgetNode{Name: name}})
 	if res.Refused != "" {
 		return &api.RefusedError{Sentence: res.Refused}
 	}
@@ -42,7 +42,7 @@ func (s *Sidecar) ForgetNode(ctx context.Context, name string) error {
 // NodeFenced records that the proxy of a silent node routes no writes, because an operator says so.
 // For example, the proxy was stopped or its host is switched off. This is valid until the node
 // reports again or the leader changes.
-func (s *Sidecar) NodeFenced(_ context.Context, name string) error {
+func (s *Sidecar) NodeFenced(ctx context.Context, name string) error {
 	t := s.leading()
 	if t == nil {
 		return s.errFollower("node " + name + " is fenced")
@@ -54,9 +54,12 @@ func (s *Sidecar) NodeFenced(_ context.Context, name string) error {
 	if !t.Evidence.SetFenced(name, s.ports.Clock().Boot) {
 		return &api.RefusedError{Sentence: fmt.Sprintf("%s cannot be marked as fenced: its sidecar still reports, or did "+
 			"so a moment ago; "+
-			"stop its sidecar, and ask again when its lease is over", name)}
+			"stop its sidecar, and try again when its lease is over", name)}
 	}
 	s.log.Warn("operator marked a proxy as fenced", "node", name)
+	t.Recorder.Add(ledger.Event{Kind: ledger.NodeFenced, By: api.CallerOf(ctx),
+		Message: "The proxy of " + name + " sends no writes, as confirmed by an operator.",
+		Details: map[string]string{"node": name}})
 	t.Evidence.Changed.Notify()
 	return nil
 }

@@ -39,13 +39,13 @@ func TestAFailoverWaitsForTheLeasesOfSilentNodes(t *testing.T) {
 		f := newFollower()
 		f.routed(t)
 		// n4 was removed from the configuration.
-		f.raft.Must(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: ledger.Node{Name: "n4", Proxy: true}}})
-		f.raft.Must(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: ledger.Node{Name: "n1", Proxy: true}}})
+		f.raft.MustApply(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: ledger.Node{Name: "n4", Proxy: true}}})
+		f.raft.MustApply(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: ledger.Node{Name: "n1", Proxy: true}}})
 		f.begin(t, failover.KindFailover)
 		term := f.lead()
 		waits := func() (names []string) {
 			for _, p := range term.Controllers["main"].CaseOf(nil).Snapshot.Proxies {
-				if !p.Holds(f.raft.State().Clusters["main"].Intent.Epoch) {
+				if !p.Satisfies(f.raft.State().Clusters["main"].Intent.Epoch) {
 					names = append(names, p.Node)
 				}
 			}
@@ -69,7 +69,7 @@ func TestAFailoverWaitsForTheLeasesOfSilentNodes(t *testing.T) {
 func TestANodeIsForgottenAfterItsLeaseHasEnded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFollower()
-		f.raft.Must(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: ledger.Node{Name: "n4", Proxy: true}}})
+		f.raft.MustApply(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: ledger.Node{Name: "n4", Proxy: true}}})
 		if err := f.ForgetNode(context.Background(), "n4"); !errors.Is(err, api.ErrNotLeader) {
 			t.Errorf("on a follower: %v", err)
 		}
@@ -105,7 +105,7 @@ func TestTheEndOfALeaseClosesNoProxyThatHung(t *testing.T) {
 			t.Fatal(err)
 		}
 		over := func() bool {
-			return term.Evidence.Proxies("main", []string{"n3"}, f.ports.Clock().Boot, false)[0].LeaseOver
+			return term.Evidence.Proxies("main", []string{"n3"}, f.ports.Clock().Boot, false)[0].LeaseExpired
 		}
 		var refused *api.RefusedError
 		if err := f.NodeFenced(context.Background(), "n3"); !errors.As(err, &refused) {

@@ -23,15 +23,15 @@ func TestAProxyIsClosedInTheFenceTimeWheneverItFreezes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var late []string
 			for phase := range time.Duration(phases) {
-				for before := proxy.LookEvery + step; before > -lease.FenceTime.D(); before -= step {
-					frozen(t, proxy.Cut{How: "packet filter", Lasting: true},
+				for before := proxy.CheckInterval + step; before > -lease.FenceTime.D(); before -= step {
+					frozen(t, proxy.CutoffResult{Method: "packet filter", UntilReleased: true},
 						func(t *testing.T, f follower, p *fake.FrozenProxy, l *fakeCutoff,
 							after func(time.Duration)) {
 							l.takes = lease.FenceTime.D() / 2 // the longest time that the configuration allows
-							after(phase * proxy.LookEvery / phases)
+							after(phase * proxy.CheckInterval / phases)
 							f.peer.Set(false)
 							after(lease.Heartbeat.D()) // the last answer may still renew the lease
-							until, _ := f.lease.Promise()
+							until, _ := f.lease.Expiry()
 							over := func() time.Duration { return f.lease.Clock().Boot - until }
 							after(-before - over())
 							if told {
@@ -41,7 +41,7 @@ func TestAProxyIsClosedInTheFenceTimeWheneverItFreezes(t *testing.T) {
 							after(lease.FenceTime.D() - over())
 							if made := f.made(); !strings.Contains(made, "cut main") && !strings.Contains(made, "fence hard, end sessions") {
 								late = append(late, fmt.Sprintf("frozen %s before the lease ended, looks %s later: when the fence time is "+
-									"over, only this was done: %q", before, phase*proxy.LookEvery/phases, made))
+									"over, only this was done: %q", before, phase*proxy.CheckInterval/phases, made))
 							}
 						})
 				}

@@ -70,7 +70,7 @@ func lead(t *testing.T, views map[string]topology.Reach) (*leaderFixture, func()
 func leadWith(t *testing.T, views map[string]topology.Reach, change func(*config.Config)) (*leaderFixture, func()) {
 	l := &leaderFixture{follower: newFollower(), disk: &hungDisk{}, ran: make(chan error, 1)}
 	l.seen.Store(&views)
-	l.raft.Led = "n1"
+	l.raft.LeaderName = "n1"
 	change(&l.cfg)
 	l.ports.Disk = l.disk
 	l.ports.Prober = func(_ string, addr topology.Addr, _ func()) monitor.Prober {
@@ -134,7 +134,7 @@ func TestALeaderThatCannotReachWhatOthersReachHandsOver(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				l, end := lead(t, tc.seen)
-				l.raft.Stays = errors.New("it does not answer")
+				l.raft.TransferError = errors.New("it does not answer")
 				<-time.After(placedWorse / 2)
 				if got := l.handed(); len(got) > 0 {
 					t.Errorf("it was handed over after half of the time, to %v", got)
@@ -216,7 +216,7 @@ func TestALeaderWhoseDiskHangsHandsOverOrLeaves(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				l, end := lead(t, nil)
 				defer end()
-				l.raft.Stays = stays
+				l.raft.TransferError = stays
 				<-time.After(3 * time.Second)
 				free := l.disk.hang()
 				<-time.After(diskTimeout + diskTestInterval + placedWorse + 2*betweenLooks)
@@ -233,7 +233,7 @@ func TestALeaderWhoseDiskHangsHandsOverOrLeaves(t *testing.T) {
 				free()
 				<-time.After(2 * diskTestInterval)
 				end()
-				if err := <-l.ran; errors.Is(err, ErrLeft) != (stays != nil) {
+				if err := <-l.ran; errors.Is(err, ErrLeftFleet) != (stays != nil) {
 					t.Errorf("the sidecar ended with %v", err)
 				}
 			})
@@ -276,7 +276,7 @@ func TestAnOperatorHandsTheLeadershipOver(t *testing.T) {
 		l, end := lead(t, map[string]topology.Reach{"n2": topology.Refused})
 		defer func() { end(); <-l.ran }()
 		<-time.After(time.Second)
-		l.raft.EndTerm = func() {} // n1 stays the leader, so that the test can ask again
+		l.raft.EndTerm = func() {} // n1 stays the leader, so that the test can try again
 		var refused *api.RefusedError
 		ask := func(to string) (api.LeaderReply, error) {
 			return l.TransferLeadership(context.Background(), api.LeaderRequest{To: to, By: "ana"})

@@ -10,7 +10,7 @@ import (
 // Probe reads instances now, as the leader requested.
 func (s *Sidecar) Probe(ctx context.Context, r api.ProbeRequest) (api.ProbeReply, error) {
 	reply := api.ProbeReply{Node: s.cfg.Node}
-	views := s.observer.ProbeNow(ctx, r.Instances, r.Again)
+	views := s.observer.ProbeNow(ctx, r.Instances, r.RefreshOnly)
 	now := time.Now()
 	for _, v := range views {
 		reply.Views = append(reply.Views, api.Age(v, now))

@@ -34,7 +34,7 @@ func leadingNode(t *testing.T) (follower, *leader.Term) {
 func TestAHeartbeatThatWouldDoLastingDamageIsRefused(t *testing.T) {
 	f, term := leadingNode(t)
 	for want, h := range map[string]api.Heartbeat{
-		"remove acknowledged.json": {Acknowledged: map[string]uint64{"main": heartbeat.HighestClaim + 1}},
+		"remove acknowledged.json": {Acknowledged: map[string]uint64{"main": heartbeat.MaxEpochAhead + 1}},
 		"claims to have":           {Proxies: map[string]topology.Proxy{"main": {Epoch: math.MaxUint64}}},
 		"lease.ttl":                {TTL: topology.Forever},
 		"lease.fence_time":         {FenceTime: config.LongestLease + 1},
@@ -72,7 +72,8 @@ func TestANodeWithAnEpochOfTheLedgerIsAlwaysRegistered(t *testing.T) {
 func (f follower) routedAgain(t *testing.T) {
 	t.Helper()
 	route := f.raft.State().Clusters["main"].Route
-	f.raft.Must(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Expect: route.Epoch, Writer: route.Writer,
+	f.raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Expect: route.Epoch,
+		Writer:  route.Writer,
 		Readers: route.Readers}})
 }
 
@@ -110,7 +111,7 @@ func TestWhatIsNotConfiguredIsNotKept(t *testing.T) {
 			h.Acknowledged[name], h.Proxies[name] = 1, topology.Proxy{}
 			h.Holds = append(h.Holds, name)
 			h.Views = append(h.Views, api.AgedView{View: topology.View{Instance: topology.Addr(name + ":3306")}})
-			h.Again = append(h.Again, api.Again{Instance: topology.Addr(name + ":3306")})
+			h.Unchanged = append(h.Unchanged, api.UnchangedView{Instance: topology.Addr(name + ":3306")})
 		}
 		if _, err := f.Heartbeat(t.Context(), h); err != nil {
 			t.Fatal(err)
@@ -155,7 +156,7 @@ func FuzzHeartbeat(f *testing.F) {
 			h.Node = node
 			_, _ = l.Heartbeat(t.Context(), h)
 		}
-		c := term.Controllers["main"].Remembering(term.Controllers["main"].CaseOf(nil))
+		c := term.Controllers["main"].WithLeaderState(term.Controllers["main"].CaseOf(nil))
 		v := failover.Examine(&c)
 		_ = topology.Lines(&c.Snapshot)
 		for _, out := range []any{c, v, l.Status()} {

@@ -23,7 +23,7 @@ func TestALeaseIsGrantedOnlyAfterAQuorumRound(t *testing.T) {
 	}
 	left := term.Evidence.Leases.Left("n2", f.ports.Clock().Boot)
 
-	f.raft.Deposed = consensus.ErrNotLeader
+	f.raft.VerifyError = consensus.ErrNotLeader
 	beat.Seq, beat.Proxies["main"] = 2, topology.Proxy{Node: "n2", Epoch: 4}
 	reply, err = f.Heartbeat(t.Context(), beat)
 	if !errors.Is(err, api.ErrNotLeader) || reply.Lease != 0 {

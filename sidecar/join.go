@@ -35,13 +35,13 @@ func join(ctx context.Context, cfg *config.Config, agents []publish.Agent, log *
 			if err = config.CheckNodes(cfg, nodes); err == nil {
 				return nodes, nil
 			}
-			return nil, fmt.Errorf("read %s: %w; remove the file to join anew", file, err)
+			return nil, fmt.Errorf("read %s: %w; remove the file to join again", file, err)
 		}
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
 			return nil, err
 		}
 		if err == nil {
-			return nil, fmt.Errorf("%s does not list %s with the addresses of `join`; remove the file to join anew", file,
+			return nil, fmt.Errorf("%s does not list %s with the addresses of `join`; remove the file to join again", file,
 				cfg.Node)
 		}
 	}
@@ -144,7 +144,7 @@ func readNodes(file string) (nodes []config.Node, err error) {
 		return nil, err
 	}
 	if err := json.Unmarshal(raw, &nodes); err != nil {
-		return nil, fmt.Errorf("read %s: %w; remove the file to join anew", file, err)
+		return nil, fmt.Errorf("read %s: %w; remove the file to join again", file, err)
 	}
 	return nodes, nil
 }

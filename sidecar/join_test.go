@@ -85,7 +85,7 @@ func TestJoinErrors(t *testing.T) {
 	cfg.DataDir = t.TempDir()
 	file := filepath.Join(cfg.DataDir, "nodes.json")
 	for text, want := range map[string]string{
-		"[{":                                 "remove the file to join anew",
+		"[{":                                 "remove the file to join again",
 		`[{"Name":"a","Raft":"10.9.9.9:1"}]`: "does not list a with the addresses of `join`",
 	} {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
@@ -113,7 +113,7 @@ func TestJoinIsChecked(t *testing.T) {
 		t.Errorf("with nodes: %v", err)
 	}
 	if _, err := config.Parse("r.yaml", []byte(strings.Replace(joining, "expect: 3", "expect: 3, consul: west",
-		1))); err == nil || !strings.Contains(err.Error(), `"west" is none of consul's names`) {
+		1))); err == nil || !strings.Contains(err.Error(), `"west" is not a name in consul`) {
 		t.Errorf("another Consul: %v", err)
 	}
 }

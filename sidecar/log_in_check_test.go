@@ -49,10 +49,10 @@ func TestLogInsAreCheckedBeyondTheSeeds(t *testing.T) {
 	servers := topologyOf{
 		"a:3306": {State: &topology.State{Replicas: []topology.Addr{"b:3306", "c:3306", "stranger:3306"}}},
 		"b:3306": {State: &topology.State{Sources: []topology.Source{{Addr: "a:3306"}}}},
-		"c:3306": {LogInEnds: "no key", Error: "refused"},
+		"c:3306": {SessionsRefused: "no key", Error: "refused"},
 	}
 	got := checkCluster(context.Background(), &cfg, "main", servers, make(chan struct{}, 1))
-	want := []LogIn{{Cluster: "main", Server: "b:3306"}, {Cluster: "main", Server: "a:3306"},
+	want := []LoginCheck{{Cluster: "main", Server: "b:3306"}, {Cluster: "main", Server: "a:3306"},
 		{Cluster: "main", Server: "c:3306", Refused: "no key", Error: "refused"}}
 	if !slices.Equal(got, want) {
 		t.Errorf("%+v, want %+v", got, want)

@@ -65,7 +65,7 @@ func TestAProxyThatHoldsIsCountedOnByALeaderThatDoesNot(t *testing.T) {
 			t.Fatal(err)
 		}
 		<-time.After(time.Hour)
-		if f.proxyOf("n3").LeaseOver {
+		if f.proxyOf("n3").LeaseExpired {
 			t.Error("the leader expects a fence although the proxy has on_lease_loss: hold")
 		}
 		b.h.Started, b.h.Holds = time.Now(), nil // restarted with the old configuration
@@ -73,7 +73,7 @@ func TestAProxyThatHoldsIsCountedOnByALeaderThatDoesNot(t *testing.T) {
 			t.Fatal(err)
 		}
 		<-time.After(time.Hour)
-		if !f.proxyOf("n3").LeaseOver {
+		if !f.proxyOf("n3").LeaseExpired {
 			t.Error("a proxy that needs a lease is waited for")
 		}
 	})
@@ -85,7 +85,7 @@ func TestALeaderWaitsOutTheLongestLeaseOfAnyNode(t *testing.T) {
 		f.routed(t)
 		long := ledger.Node{Name: "n2", Proxy: true, TTL: topology.Duration(10 * time.Second),
 			FenceTime: topology.Duration(time.Second)}
-		f.raft.Must(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: long}})
+		f.raft.MustApply(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: long}})
 		term := f.lead()
 		left := func() time.Duration { return term.Evidence.Leases.Left("n3", f.ports.Clock().Boot) }
 		if left() != 11*time.Second {
@@ -148,10 +148,10 @@ func TestAHeldClusterWaitsForNodesThatNeverRegistered(t *testing.T) {
 		f.routed(t)
 		f.lead()
 		<-time.After(time.Hour)
-		if p := f.proxyOf("n3"); p == nil || p.LeaseOver {
+		if p := f.proxyOf("n3"); p == nil || p.LeaseExpired {
 			t.Fatalf("a configured node that may route without a lease is taken for %+v", p)
 		}
-		if err := f.NodeFenced(context.Background(), "n3"); err != nil || !f.proxyOf("n3").LeaseOver {
+		if err := f.NodeFenced(context.Background(), "n3"); err != nil || !f.proxyOf("n3").LeaseExpired {
 			t.Errorf("an operator's word: %+v, %v", f.proxyOf("n3"), err)
 		}
 	})
@@ -184,11 +184,11 @@ func TestANodeInTroubleGetsNoLeaseWhileAnIntentIsOpen(t *testing.T) {
 					"failover i1 of cluster main waits for its proxy") {
 					t.Errorf("%v", err)
 				}
-				if p := f.proxyOf("n3"); !p.LeaseOver {
+				if p := f.proxyOf("n3"); !p.LeaseExpired {
 					t.Errorf("the failover waits for it: %+v", p)
 				}
 				b.h.Trouble, b.h.Index = nil, f.raft.State().Index
-				if !b.granted(time.Second) || f.proxyOf("n3").LeaseOver {
+				if !b.granted(time.Second) || f.proxyOf("n3").LeaseExpired {
 					t.Error("it gets no lease when it is well")
 				}
 			})
@@ -213,8 +213,9 @@ func TestANodeThatDoesNotHearOfAFailoverGetsNoLease(t *testing.T) {
 			b.h.Index = f.raft.State().Index
 			b.granted(time.Second)
 			f.begin(t, failover.KindFailover)
-			f.raft.Must(t, ledger.Command{CommitRoute: &ledger.CommitRoute{Cluster: "main", IntentID: "i1", Writer: fake.B}})
-			f.raft.Must(t, ledger.Command{Conclude: &ledger.Conclude{Cluster: "main", IntentID: "i1",
+			f.raft.MustApply(t, ledger.Command{CommitRoute: &ledger.CommitRoute{Cluster: "main", IntentID: "i1",
+				Writer: fake.B}})
+			f.raft.MustApply(t, ledger.Command{Conclude: &ledger.Conclude{Cluster: "main", IntentID: "i1",
 				Outcome: failover.Succeeded, To: fake.B}})
 			lease := f.cfg.Lease
 			b.granted(2*lease.TTL.D() + lease.FenceTime.D() + 2*lease.Heartbeat.D())
@@ -222,7 +223,7 @@ func TestANodeThatDoesNotHearOfAFailoverGetsNoLease(t *testing.T) {
 			err := b.send()
 			withheld := errors.As(err, &refused) && strings.Contains(err.Error(),
 				"primary before the failover i1, waits for its proxy, and its ledger is behind")
-			if withheld != (durability == policy.SemiSync) || withheld != f.proxyOf("n3").LeaseOver {
+			if withheld != (durability == policy.SemiSync) || withheld != f.proxyOf("n3").LeaseExpired {
 				t.Errorf("%s: %v; %+v", durability, err, f.proxyOf("n3"))
 			}
 			b.h.Proxies = map[string]topology.Proxy{"main": {Node: "n3", Epoch: f.raft.State().Clusters["main"].Route.Epoch}}
@@ -248,13 +249,13 @@ func TestAShortProblemDoesNotEndALease(t *testing.T) {
 			}
 			b.h.Index = f.raft.State().Index
 			b.granted(f.cfg.Lease.Heartbeat.D())
-			f.raft.Must(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main",
+			f.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main",
 				Addrs: []topology.Addr{topology.Addr(time.Now().Format("150405.000") + ":1")}}})
 		}
 		b.h.Trouble = []string{"its disk cannot be written"}
 		b.granted(time.Second) // the next test of the disk succeeds
 		b.h.Trouble, b.h.Index = nil, f.raft.State().Index
-		if f.proxyOf("n3").LeaseOver || !b.granted(f.cfg.Lease.Heartbeat.D()) {
+		if f.proxyOf("n3").LeaseExpired || !b.granted(f.cfg.Lease.Heartbeat.D()) {
 			t.Error("a trouble of a second ended its lease")
 		}
 	})

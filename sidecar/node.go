@@ -13,6 +13,7 @@ import (
 	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/policy"
 	"github.com/remora-ha/remora/sidecar/leader"
 	"github.com/remora-ha/remora/topology"
 )
@@ -54,7 +55,7 @@ func (s *Sidecar) Snapshot(cluster string) (failover.Case, error) {
 	if err != nil {
 		return failover.Case{}, err
 	}
-	return d.Remembering(d.CaseOf(nil)), nil
+	return d.WithLeaderState(d.CaseOf(nil)), nil
 }
 
 // Recover starts a switchover or a forced failover.
@@ -64,7 +65,8 @@ func (s *Sidecar) Recover(ctx context.Context, cluster string, r api.RecoveryReq
 		return api.RecoveryReply{}, err
 	}
 	if r.ID == "" && !r.DryRun {
-		return api.RecoveryReply{}, fmt.Errorf("%w: a %s needs an id, so that asking twice does it once", api.ErrBadInput,
+		return api.RecoveryReply{}, fmt.Errorf("%w: a %s needs an id, so that a repeated request is executed once",
+			api.ErrBadInput,
 			r.Kind)
 	}
 	return d.Recover(ctx, r)
@@ -93,6 +95,11 @@ func (s *Sidecar) Recoveries() []failover.Recovery {
 	return list
 }
 
+// Durability returns that of the policy of a cluster, or "" if the cluster is not configured.
+func (s *Sidecar) Durability(cluster string) policy.Durability {
+	return s.cfg.Clusters[cluster].Policy.Durability
+}
+
 func (s *Sidecar) openRecovery(name string, cl ledger.Cluster) *failover.Recovery {
 	if cl.Recovery == nil {
 		return nil
@@ -114,7 +121,7 @@ func (s *Sidecar) Acknowledge(ctx context.Context, cluster string, r api.Acknowl
 // Downtime starts a downtime, or ends it if r.For is not positive.
 func (s *Sidecar) Downtime(ctx context.Context, cluster string, r api.DowntimeRequest) error {
 	if r.For <= 0 {
-		return s.submit(ctx, cluster, ledger.Command{EndDowntime: &ledger.EndDowntime{Cluster: cluster,
+		return s.submit(ctx, cluster, ledger.Command{By: r.By, EndDowntime: &ledger.EndDowntime{Cluster: cluster,
 			Instance: r.Instance}})
 	}
 	now := time.Now()
@@ -144,7 +151,11 @@ func (s *Sidecar) submit(ctx context.Context, cluster string, cmd ledger.Command
 			"nothing to acknowledge, downtime or forget; %s",
 			cluster, d.LastVerdict().Decision.Sentence)}
 	}
-	res, err := d.Proposer.Commit(ctx, cmd)
+	t := s.leading()
+	if t == nil {
+		return s.errFollower("cluster " + cluster)
+	}
+	res, err := commitFor(ctx, t, cmd)
 	if res.Refused != "" {
 		return &api.RefusedError{Sentence: res.Refused}
 	}
@@ -170,7 +181,8 @@ func (s *Sidecar) KV(ctx context.Context, cluster string, submit bool) ([]topolo
 		asking.Go(func() {
 			d, ok := p.Document(cluster)
 			if !ok {
-				list[i] = topology.Stored{Store: p.Store.Name, Error: "the cluster has no route yet"}
+				list[i] = topology.Stored{Store: p.Store.Name,
+					Error: "nothing is published: the cluster has no route yet, or Remora only observes it"}
 				return
 			}
 			var err error
@@ -178,7 +190,7 @@ func (s *Sidecar) KV(ctx context.Context, cluster string, submit bool) ([]topolo
 				err = p.Publish(ctx, d)
 			}
 			if list[i] = p.Show(ctx, d); err != nil {
-				list[i].Error = err.Error()
+				list[i].Error = topology.ErrorText(err)
 			}
 		})
 	}
@@ -207,7 +219,10 @@ func (s *Sidecar) TransferLeadership(ctx context.Context, r api.LeaderRequest) (
 	s.log.Info("leadership transfer requested", "to", to, "by", r.By)
 	bounded, cancel := context.WithTimeout(ctx, leader.HandoverTime)
 	defer cancel()
-	if err := t.TransferTo(bounded, to, fmt.Sprintf("%s hands the leadership to %s, as asked", s.cfg.Node,
+	t.Recorder.Add(ledger.Event{Kind: ledger.LeaderChanged, By: r.By,
+		Message: fmt.Sprintf("Transferring the leadership from %s to %s.", s.cfg.Node, to)})
+	t.Recorder.Flush(bounded)
+	if err := t.TransferTo(bounded, to, fmt.Sprintf("%s transfers the leadership to %s, as asked", s.cfg.Node,
 		to)); err != nil {
 		return api.LeaderReply{}, fmt.Errorf("%w; `remora status` shows who leads", err)
 	}

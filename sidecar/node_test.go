@@ -32,8 +32,8 @@ func TestNothingIsAcknowledgedBeforeThereIsAPrimary(t *testing.T) {
 	}
 }
 
-// busyProxy has a session that executed its last statement just before Ease and releases its
-// connection some time later.
+// busyProxy has a session that executed its last statement just before AllowSessionMoves and
+// releases its connection some time later.
 type busyProxy struct {
 	*fake.Proxy
 	refuses bool
@@ -41,12 +41,12 @@ type busyProxy struct {
 	eased   time.Time
 }
 
-func (p *busyProxy) Ease(context.Context, string, bool) (bool, error) {
+func (p *busyProxy) AllowSessionMoves(context.Context, string, bool) (bool, error) {
 	p.eased = time.Now()
 	return !p.refuses, nil
 }
 
-func (p *busyProxy) Staying(_ context.Context, _ proxysql.Hostgroups, idle time.Duration) (int, error) {
+func (p *busyProxy) CountPinnedSessions(_ context.Context, _ proxysql.Hostgroups, idle time.Duration) (int, error) {
 	if since := time.Since(p.eased); since < p.rests && since >= idle {
 		return 1, nil
 	}
@@ -59,10 +59,10 @@ func TestAProxyIsPrepared(t *testing.T) {
 		proxy       busyProxy
 		least, most time.Duration
 	}{
-		"no session stays":     {busyProxy{}, 0, proxy.StaysPoll},
+		"no session stays":     {busyProxy{}, 0, proxy.PinnedSessionsInterval},
 		"one for 0.3 seconds":  {busyProxy{rests: 300 * time.Millisecond}, 300 * time.Millisecond, proxy.MaxSessionWait},
-		"one for four seconds": {busyProxy{rests: 4 * time.Second}, 4 * time.Second, 4*time.Second + proxy.StaysPoll},
-		"one in a transaction": {busyProxy{rests: time.Hour}, proxy.MaxSessionWait, proxy.MaxSessionWait + proxy.StaysPoll},
+		"one for four seconds": {busyProxy{rests: 4 * time.Second}, 4 * time.Second, 4*time.Second + proxy.PinnedSessionsInterval},
+		"one in a transaction": {busyProxy{rests: time.Hour}, proxy.MaxSessionWait, proxy.MaxSessionWait + proxy.PinnedSessionsInterval},
 		"it may not be set":    {busyProxy{refuses: true, rests: time.Hour}, 0, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -77,11 +77,11 @@ func TestAProxyIsPrepared(t *testing.T) {
 				if took := time.Since(began); took < c.least || took > c.most {
 					t.Errorf("it took %v", took)
 				}
-				if !f.local.Preparing.On("main") {
+				if !f.local.Preparing.IsPreparing("main") {
 					t.Error("the proxy is set back before the switchover begins")
 				}
-				async.Sleep(t.Context(), proxy.PreparedFor)
-				if f.local.Preparing.On("main") {
+				async.Sleep(t.Context(), proxy.PreparationTimeout)
+				if f.local.Preparing.IsPreparing("main") {
 					t.Error("the proxy is not set back though no switchover began")
 				}
 			})

@@ -31,11 +31,11 @@ type Ports struct {
 	Cutoff   proxy.Cutoff              // nil: Remora cannot cut off a ProxySQL that hangs
 	Rescuers map[string]leader.Rescuer // by cluster; nil: binary logs cannot be read
 	Locators map[string]leader.Locator // by cluster; nil if all servers have GTIDs
-	// Examiners (by cluster), ProxyExaminer and Colleague collect the data for `remora doctor`. If
+	// Examiners (by cluster), ProxyExaminer and NodeClient collect the data for `remora doctor`. If
 	// one is nil, the report says what could not be examined.
 	Examiners     map[string]leader.Examiner
 	ProxyExaminer leader.ProxyExaminer
-	Colleague     func(name string) leader.Colleague
+	NodeClient    func(name string) leader.NodeClient
 
 	// Fleet encrypts the connections to other sidecars; nil: they are not encrypted.
 	Fleet *access.Fleet
@@ -48,6 +48,6 @@ type Ports struct {
 	Peer      func(name string) leader.Peer
 	// Clock measures leases. If it is nil, leases use the clock of Go, for tests in virtual time.
 	Clock lease.Clock
-	// ProxyBroke receives a signal when the connection to the proxy breaks.
-	ProxyBroke <-chan struct{}
+	// ProxyConnectionLost receives a signal when the connection to the proxy breaks.
+	ProxyConnectionLost <-chan struct{}
 }

@@ -88,11 +88,11 @@ func TestALedgerThatStaysBehindClosesWhatIsOpen(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f follower, after func(time.Duration)) {
 		f.opened(t, after)
 		f.behind(1)
-		after(f.cfg.Lease.TTL.D() - proxy.LookEvery)
+		after(f.cfg.Lease.TTL.D() - proxy.CheckInterval)
 		if f.proxy.Routes() != topology.Open {
 			t.Errorf("within a lease the proxy is %s", f.proxy.Routes())
 		}
-		after(3 * proxy.LookEvery)
+		after(3 * proxy.CheckInterval)
 		if f.proxy.Routes() != topology.Fenced {
 			t.Errorf("after a lease the proxy is %s", f.proxy.Routes())
 		}
@@ -110,7 +110,7 @@ func TestALedgerThatIsNotTheNewestOpensNothing(t *testing.T) {
 		f.begin(t, failover.KindFailover)
 		f.behind(2)
 		after(f.cfg.Lease.Heartbeat.D())
-		f.raft.Must(t, ledger.Command{CommitRoute: &ledger.CommitRoute{Cluster: "main", IntentID: "i1", Writer: fake.B}})
+		f.raft.MustApply(t, ledger.Command{CommitRoute: &ledger.CommitRoute{Cluster: "main", IntentID: "i1", Writer: fake.B}})
 		after(f.cfg.Lease.TTL.D() / 2)
 		if f.proxy.Routes() != topology.Fenced {
 			t.Errorf("the proxy is %s for %s", f.proxy.Routes(), f.proxy.Now.Writer)
@@ -185,7 +185,7 @@ func TestARouteOfTheLedgerReachesTheProxyAtOnce(t *testing.T) {
 				}
 				f.peer.Mu.Lock()
 				defer f.peer.Mu.Unlock()
-				if last := f.peer.Beats[len(f.peer.Beats)-1]; last.Proxies["main"].Epoch != want.Epoch {
+				if last := f.peer.Heartbeats[len(f.peer.Heartbeats)-1]; last.Proxies["main"].Epoch != want.Epoch {
 					t.Errorf("the leader was not told at once: it knows epoch %d", last.Proxies["main"].Epoch)
 				}
 			})
@@ -200,7 +200,7 @@ func TestWhatAnotherToolDidIsRepaired(t *testing.T) {
 		f.proxy.Mu.Lock()
 		f.proxy.Now.Mode, f.proxy.Calls = topology.Fenced, nil
 		f.proxy.Mu.Unlock()
-		after(proxy.LookEvery)
+		after(proxy.CheckInterval)
 		if f.proxy.Routes() != topology.Open {
 			t.Errorf("after a look the proxy is still %s", f.proxy.Routes())
 		}
@@ -224,22 +224,22 @@ func TestTheDiskCopyIsWrittenAtOnceThenWhenARouteStandsAndEveryMinute(t *testing
 		if saves() != 1 {
 			t.Fatalf("a fresh proxy was saved %d times", saves())
 		}
-		after(proxy.SaveEvery - 2*proxy.LookEvery)
+		after(proxy.SaveInterval - 2*proxy.CheckInterval)
 		if saves() != 1 {
 			t.Errorf("a standing route was saved %d times in a minute", saves())
 		}
-		after(3 * proxy.LookEvery)
+		after(3 * proxy.CheckInterval)
 		if saves() != 2 {
 			t.Errorf("a minute after the first copy there are %d", saves())
 		}
-		f.raft.Must(t, ledger.Command{SetRoute: &ledger.SetRoute{
+		f.raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{
 			Cluster: "main", Expect: f.raft.State().Clusters["main"].Route.Epoch, Writer: fake.A,
 		}})
-		after(proxy.SaveAfter - proxy.LookEvery)
+		after(proxy.SaveDelay - proxy.CheckInterval)
 		if saves() != 2 {
 			t.Errorf("another route was saved before it stood: %d", saves())
 		}
-		after(2 * proxy.LookEvery)
+		after(2 * proxy.CheckInterval)
 		if saves() != 3 {
 			t.Errorf("another route that stands was not saved: %d", saves())
 		}
@@ -316,11 +316,12 @@ func TestARefusedConnectionIsNoEndOfAProxyThatWasNeverReached(t *testing.T) {
 				after(time.Second)
 				told := f.local.States.All()["main"]
 				epoch := f.raft.State().Clusters["main"].Intent.Epoch
-				if told.Gone != tt.gone || told.Hung == tt.gone || told.NeverReached == tt.gone || told.Holds(epoch) != tt.gone {
+				if told.ProcessEnded != tt.gone || told.Hung == tt.gone || told.NeverReached == tt.gone ||
+					told.Satisfies(epoch) != tt.gone {
 					t.Errorf("the leader is told %+v", told)
 				}
 				if named := strings.Contains(told.Error,
-					"nobody listens on x:6039, and this node never reached its ProxySQL there: check proxysql.admin"); named == tt.gone {
+					"nothing listens on x:6039, and this node never reached its ProxySQL there: check proxysql.admin"); named == tt.gone {
 					t.Errorf("the error is %q", told.Error)
 				}
 			})

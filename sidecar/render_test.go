@@ -100,20 +100,20 @@ func TestARendererIsToldEachEpochOnceAndOnlyUnderALease(t *testing.T) {
 		if a, n := r.last(); n != 2 || a.Writer != "" {
 			t.Errorf("a fenced writer: told %d times, last %v", n, a)
 		}
-		<-time.After(4 * proxy.LookEvery)
+		<-time.After(4 * proxy.CheckInterval)
 		if a, n := r.last(); n < 4 || n > 7 || a.Writer != "" {
 			t.Errorf("with a broken socket: told %d times, last %v", n, a)
 		}
 		r.set(nil)
-		<-time.After(5 * proxy.LookEvery / 2) // a moment between two attempts
+		<-time.After(5 * proxy.CheckInterval / 2) // a moment between two attempts
 		_, before := r.last()
-		<-time.After(publish.TellEvery - 3*proxy.LookEvery)
+		<-time.After(publish.ResendInterval - 3*proxy.CheckInterval)
 		if _, n := r.last(); n != before {
 			t.Errorf("with the socket repaired it was told again, %d times after %d", n, before)
 		}
 		f.peer.Mu.Lock()
 		defer f.peer.Mu.Unlock()
-		files := f.peer.Beats[len(f.peer.Beats)-1].Files
+		files := f.peer.Heartbeats[len(f.peer.Heartbeats)-1].Files
 		if len(files) != 1 || files[0].Good || files[0].Output != "line 3" || files[0].Node != "n1" {
 			t.Errorf("the leader hears of the file %+v", files)
 		}

@@ -20,7 +20,7 @@ func TestIdleClustersCommitNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &leaderFixture{follower: newFollower(), disk: &hungDisk{}}
 		l.seen.Store(&map[string]topology.Reach{})
-		l.raft.Led = "n1"
+		l.raft.LeaderName = "n1"
 		l.cfg.Nodes = l.cfg.Nodes[:1]
 		other := l.cfg.Clusters["main"]
 		other.Seeds, other.Hostgroups = []topology.Addr{"x:3306"}, proxysql.Hostgroups{Writer: 30, Reader: 40}
@@ -31,8 +31,8 @@ func TestIdleClustersCommitNothing(t *testing.T) {
 		}
 		l.build()
 		for cluster, addr := range map[string]topology.Addr{"main": fake.A, "other": "x:3306"} {
-			l.raft.Must(t, ledger.Command{Discover: &ledger.Discover{Cluster: cluster, Addrs: []topology.Addr{addr}}})
-			l.raft.Must(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: cluster, Writer: addr}})
+			l.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: cluster, Addrs: []topology.Addr{addr}}})
+			l.raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: cluster, Writer: addr}})
 		}
 		ctx, stop := context.WithCancel(context.Background())
 		ended := make(chan error, 1)

@@ -59,6 +59,17 @@ func TestARestartedSidecarLeavesItsProxyOpenWhileItsFormerLeaseLasts(t *testing.
 		}
 	})
 	synctest.Test(t, func(t *testing.T) {
+		f := newFollower()
+		f.local.Acknowledged.Note("main", 90)
+		f.proxy.Now = topology.Proxy{Epoch: 90, Writer: fake.A, Mode: topology.Open}
+		f.lease.Inherit(f.ports.Clock().Boot + time.Second)
+		after := f.start(t)
+		after(500 * time.Millisecond)
+		if f.made() != "" {
+			t.Errorf("with a lease and a new ledger without a route: %s", f.made())
+		}
+	})
+	synctest.Test(t, func(t *testing.T) {
 		f, after := restarted(t, 0)
 		after(10 * time.Millisecond)
 		if f.made() != "fence soft" {
@@ -69,22 +80,22 @@ func TestARestartedSidecarLeavesItsProxyOpenWhileItsFormerLeaseLasts(t *testing.
 
 func TestOnlyATrueLeaseIsInherited(t *testing.T) {
 	now := lease.Instant{Boot: time.Hour, Mono: time.Hour, Wall: time.Now()}
-	good := lease.Note{Node: "n1", Boot: "b1", Until: now.Boot + time.Second, TTL: 2 * time.Second,
+	good := lease.Record{Node: "n1", Boot: "b1", Until: now.Boot + time.Second, TTL: 2 * time.Second,
 		Fence: config.Default().Lease.FenceTime.D(), At: lease.Instant{Boot: now.Boot - time.Second,
 			Mono: now.Mono - time.Second, Wall: now.Wall.Add(-time.Second)}}
 	for name, tt := range map[string]struct {
-		change func(*lease.Note)
+		change func(*lease.Record)
 		want   time.Duration
 	}{
-		"as it was written":            {func(*lease.Note) {}, time.Second},
-		"over":                         {func(n *lease.Note) { n.Until = now.Boot - 1 }, 0},
-		"of another boot":              {func(n *lease.Note) { n.Boot = "b0" }, 0},
-		"of another node":              {func(n *lease.Note) { n.Node = "n2" }, 0},
-		"longer than a lease":          {func(n *lease.Note) { n.Until += time.Minute }, 0},
-		"the fence time has grown":     {func(n *lease.Note) { n.Fence-- }, 0},
-		"a clock jumped since":         {func(n *lease.Note) { n.At.Wall = n.At.Wall.Add(-time.Minute) }, 0},
-		"the host was suspended since": {func(n *lease.Note) { n.At.Mono += time.Minute }, 0},
-		"of a version without a clock": {func(n *lease.Note) { n.At = lease.Instant{} }, 0},
+		"as it was written":            {func(*lease.Record) {}, time.Second},
+		"over":                         {func(n *lease.Record) { n.Until = now.Boot - 1 }, 0},
+		"of another boot":              {func(n *lease.Record) { n.Boot = "b0" }, 0},
+		"of another node":              {func(n *lease.Record) { n.Node = "n2" }, 0},
+		"longer than a lease":          {func(n *lease.Record) { n.Until += time.Minute }, 0},
+		"the fence time has grown":     {func(n *lease.Record) { n.Fence-- }, 0},
+		"a clock jumped since":         {func(n *lease.Record) { n.At.Wall = n.At.Wall.Add(-time.Minute) }, 0},
+		"the host was suspended since": {func(n *lease.Record) { n.At.Mono += time.Minute }, 0},
+		"of a version without a clock": {func(n *lease.Record) { n.At = lease.Instant{} }, 0},
 	} {
 		note := good
 		tt.change(&note)
@@ -99,8 +110,8 @@ func TestOnlyATrueLeaseIsInherited(t *testing.T) {
 		f := newFollower()
 		f.ports.Clock = func() lease.Instant { return now }
 		f.build()
-		f.lease.Inherit(lease.Former(path, &f.cfg, f.ports.Clock, "b1"))
-		if left := max(0, f.lease.FormerLeft()); left != tt.want {
+		f.lease.Inherit(lease.PreviousLeaseLeft(path, &f.cfg, f.ports.Clock, "b1"))
+		if left := max(0, f.lease.PreviousLeaseLeft()); left != tt.want {
 			t.Errorf("%s: %s is left, want %s", name, left, tt.want)
 		}
 	}

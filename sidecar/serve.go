@@ -18,12 +18,14 @@ import (
 	"github.com/remora-ha/remora/policy"
 	"github.com/remora-ha/remora/proxysql"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/events"
 	"github.com/remora-ha/remora/sidecar/leader"
 	"github.com/remora-ha/remora/sidecar/lease"
 	"github.com/remora-ha/remora/sidecar/monitor"
 	"github.com/remora-ha/remora/sidecar/proxy"
 	"github.com/remora-ha/remora/sidecar/publish"
 	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/web"
 )
 
 // Serve runs a node until ctx ends: Raft, the HTTP API, the connections to servers and ProxySQL,
@@ -62,6 +64,10 @@ func Serve(ctx context.Context, cfg config.Config, log *slog.Logger, version str
 	if err != nil {
 		log.Warn("last ProxySQL address not read", "error", err)
 	}
+	webhooks, err := newWebhooks(&cfg, log)
+	if err != nil {
+		return err
+	}
 	fleet, err := newFleet(&cfg, log)
 	if err != nil {
 		return err
@@ -79,18 +85,29 @@ func Serve(ctx context.Context, cfg config.Config, log *slog.Logger, version str
 		c(&ports)
 	}
 	s := New(cfg, ports, log, version)
-	s.local.Acknowledged, s.local.Reached = acked, reached
+	s.local.Acknowledged, s.local.Reached, s.webhooks = acked, reached, webhooks
 	if cfg.Lease.File != "" && ports.Proxy != nil {
 		s.leaseFile = lease.NewFile(&s.cfg, s.lease, s.observer.Instances, boot)
+		s.leaseFile.Observes = s.observes
 	}
 	saveLease := s.inheritLease(boot)
 	go s.access.reloadAccess(ctx)
 	handler := api.NewHandler(s, api.Options{
 		Token: token, Certificates: fleet.Certified, Hosts: cfg.Hosts(), ToLeader: fleet.Transport(dialer.DialContext),
+		Metrics: s.metricsHandler(log),
+		Pages:   web.Files(),
 	}, log)
 	err = runWithAPI(ctx, s, fleet.Listen(listener, "api", false, maxUnknownPeers()), handler)
 	saveLease()
 	return err
+}
+
+func newWebhooks(cfg *config.Config, log *slog.Logger) (*events.Webhooks, error) {
+	receivers, err := cfg.Receivers()
+	if err != nil {
+		return nil, err
+	}
+	return events.NewWebhooks(receivers, log)
 }
 
 // lastLeaseFile is the file in data_dir in which a sidecar saves at its end how long its lease
@@ -106,8 +123,8 @@ func (s *Sidecar) inheritLease(boot string) (save func()) {
 	}
 	f := lease.NewFile(&s.cfg, s.lease, s.observer.Instances, boot)
 	f.Path = filepath.Join(s.cfg.DataDir, lastLeaseFile)
-	s.lease.Inherit(max(lease.Former(f.Path, &s.cfg, s.ports.Clock, boot),
-		lease.Former(s.cfg.Lease.File, &s.cfg, s.ports.Clock, boot)))
+	s.lease.Inherit(max(lease.PreviousLeaseLeft(f.Path, &s.cfg, s.ports.Clock, boot),
+		lease.PreviousLeaseLeft(s.cfg.Lease.File, &s.cfg, s.ports.Clock, boot)))
 	return func() {
 		if err := f.Write(); err != nil {
 			s.log.Warn("lease not saved", "error", err)
@@ -152,7 +169,7 @@ func runWithAPI(ctx context.Context, s *Sidecar, listener net.Listener, handler 
 // openPorts connects the loops with servers, ProxySQL, other sidecars and Raft.
 func openPorts(cfg config.Config, token string, ports *Ports, log *slog.Logger) (err error) {
 	// Clusters with the same detection settings share an adapter, because there may be thousands.
-	adapters, confirm := map[policy.Detection]*mysql.Config{}, Confirmed(ports)
+	adapters, confirm := map[policy.Detection]*mysql.Config{}, ConfirmLeadership(ports)
 	ports.Testers = map[string]leader.Tester{}
 	ports.Servers, ports.Rescuers, ports.Locators, ports.Examiners = map[string]leader.Servers{},
 		map[string]leader.Rescuer{}, map[string]leader.Locator{}, map[string]leader.Examiner{}
@@ -166,8 +183,10 @@ func openPorts(cfg config.Config, token string, ports *Ports, log *slog.Logger) 
 		}
 		servers := mysql.NewServers(a, log.With("cluster", name))
 		servers.Confirm = confirm
-		servers.GetsPasswords = func(a topology.Addr) bool { return getsPasswords(&cfg, name, ports.Consensus.State(), a) }
-		servers.Admits = Admits(ports, name)
+		servers.MayReceivePasswords = func(a topology.Addr) bool {
+			return getsPasswords(&cfg, name, ports.Consensus.State(), a)
+		}
+		servers.CheckIdentity = CheckIdentity(ports, name)
 		ports.Testers[name] = servers
 		ports.Servers[name], ports.Rescuers[name], ports.Locators[name], ports.Examiners[name] = servers, servers, servers,
 			servers
@@ -185,7 +204,7 @@ func openPorts(cfg config.Config, token string, ports *Ports, log *slog.Logger) 
 			return err
 		}
 		broke := make(chan struct{}, 1)
-		ports.ProxyBroke = broke
+		ports.ProxyConnectionLost = broke
 		admin := proxysql.New(proxysql.Config{
 			Addr: cfg.ProxySQL.Admin, User: cfg.ProxySQL.User, Password: password, Timeout: cfg.ProxySQL.Timeout.D(),
 			QueryRule: cfg.ProxySQL.QueryRule,
@@ -200,7 +219,7 @@ func openPorts(cfg config.Config, token string, ports *Ports, log *slog.Logger) 
 	ports.Commands = hooks.Runner{}
 	clients := peers(cfg, ports.Fleet, token)
 	ports.Peer = func(name string) leader.Peer { return clients[name] }
-	ports.Colleague = func(name string) leader.Colleague { return clients[name] }
+	ports.NodeClient = func(name string) leader.NodeClient { return clients[name] }
 	if cfg.DataDir != "" {
 		ports.Disk = newDiskFile(cfg.DataDir)
 	}
@@ -228,7 +247,7 @@ var dialer = &net.Dialer{Timeout: 5 * time.Second}
 // peers creates one client for each node. The clients keep their connections open.
 func peers(cfg config.Config, fleet *access.Fleet, token string) map[string]*api.Client {
 	transport := fleet.Transport(dialer.DialContext)
-	transport.MaxIdleConnsPerHost = leader.MaxAsking
+	transport.MaxIdleConns, transport.MaxIdleConnsPerHost = 0, leader.MaxParallelRequests
 	clients := map[string]*api.Client{}
 	for _, n := range cfg.Nodes {
 		clients[n.Name] = api.NewClient(fleet.URL(n.API), token, transport)

@@ -58,20 +58,20 @@ func TestASmallFleetIsWatchedAsAWhole(t *testing.T) {
 func TestASidecarWatchesItsShare(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := sharingFollower()
-		f.peer.Fellows = []string{"n1", "n2", "n3"}
+		f.peer.ProbeGroupMembers = []string{"n1", "n2", "n3"}
 		after := f.start(t)
 		after(time.Second)
 		all := ownOf("n1", "n2", "n3")
 		if got := f.watched(); !slices.Equal(got, all) || len(all) == 3 {
 			t.Fatalf("it watches %v, want %v", got, all)
 		}
-		f.peer.Tell("n1")
+		f.peer.SetProbeGroupMembers("n1")
 		after(time.Second)
 		if got := f.watched(); len(got) != 3 {
 			t.Errorf("alone it watches %v", got)
 		}
-		f.peer.Tell("n1", "n2", "n3")
-		after(monitor.GuestTime - time.Second)
+		f.peer.SetProbeGroupMembers("n1", "n2", "n3")
+		after(monitor.TemporaryProbeTime - time.Second)
 		if got := f.watched(); len(got) != 3 {
 			t.Errorf("just after the others came it watches %v", got)
 		}
@@ -87,7 +87,7 @@ func TestASidecarWatchesItsShare(t *testing.T) {
 func TestASidecarWatchesARequestedInstanceForAWhile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := sharingFollower()
-		f.peer.Fellows = []string{"n1", "n2", "n3"}
+		f.peer.ProbeGroupMembers = []string{"n1", "n2", "n3"}
 		after := f.start(t)
 		after(time.Second)
 		own := f.watched()
@@ -96,11 +96,11 @@ func TestASidecarWatchesARequestedInstanceForAWhile(t *testing.T) {
 		if err != nil || len(reply.Views) != 3 {
 			t.Errorf("asked for all it says %v, %v", reply.Views, err)
 		}
-		after(monitor.GuestTime / 2)
+		after(monitor.TemporaryProbeTime / 2)
 		if got := f.watched(); len(got) != 3 {
 			t.Errorf("after a question it watches %v", got)
 		}
-		after(monitor.GuestTime)
+		after(monitor.TemporaryProbeTime)
 		if got := f.watched(); !slices.Equal(got, own) {
 			t.Errorf("long after the question it watches %v, want its own share %v", got, own)
 		}
@@ -112,26 +112,26 @@ func TestASidecarWatchesARequestedInstanceForAWhile(t *testing.T) {
 func TestTheAnswerToAHeartbeatRequestsReadings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := sharingFollower()
-		f.peer.Fellows = []string{"n1", "n2", "n3"}
+		f.peer.ProbeGroupMembers = []string{"n1", "n2", "n3"}
 		after := f.start(t)
 		after(time.Second)
 		own := f.watched()
-		f.peer.Asks(fake.A, fake.B, "c:3306", "unknown:1")
+		f.peer.RequestProbes(fake.A, fake.B, "c:3306", "unknown:1")
 		after(time.Second)
 		if got := f.watched(); len(got) != 3 || len(own) == 3 {
 			t.Errorf("asked for all it watches %v, and %v before", got, own)
 		}
 		f.observer.Mu.Lock()
-		if want := 3 - len(own); f.observer.Guests != want {
-			t.Errorf("it counts %d guests, %d are", f.observer.Guests, want)
+		if want := 3 - len(own); f.observer.TemporaryTargets != want {
+			t.Errorf("it counts %d guests, %d are", f.observer.TemporaryTargets, want)
 		}
 		f.observer.Mu.Unlock()
-		f.peer.Asks()
-		after(2 * monitor.GuestTime)
+		f.peer.RequestProbes()
+		after(2 * monitor.TemporaryProbeTime)
 		f.observer.Mu.Lock()
 		defer f.observer.Mu.Unlock()
-		if f.observer.Guests != 0 {
-			t.Errorf("when all guests are gone it counts %d", f.observer.Guests)
+		if f.observer.TemporaryTargets != 0 {
+			t.Errorf("when all guests are gone it counts %d", f.observer.TemporaryTargets)
 		}
 	})
 }

@@ -19,12 +19,14 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/events"
 	"github.com/remora-ha/remora/sidecar/heartbeat"
 	"github.com/remora-ha/remora/sidecar/leader"
 	"github.com/remora-ha/remora/sidecar/lease"
@@ -55,11 +57,16 @@ type Sidecar struct {
 	nextHandover time.Time
 	// agreed notifies about each cluster whose ledger entry changed.
 	agreed  async.Signals
-	endings leader.Endings
+	endings leader.RecoveryEnds
+	// counters count what happens until this process ends.
+	counters *leader.Counters
+	alive    atomic.Pointer[time.Time] // end of the last heartbeat; nil before the first
 
+	webhooks *events.Webhooks
 	access   *accessReload
 	examiner *examiner
 	failsafe *failsafe
+	views    clusterViews
 
 	mu   sync.Mutex
 	term *leader.Term // nil on a follower
@@ -67,7 +74,8 @@ type Sidecar struct {
 
 // New returns a Sidecar. Run closes the ports.
 func New(cfg config.Config, ports Ports, log *slog.Logger, version string) *Sidecar {
-	s := &Sidecar{cfg: cfg, ports: ports, log: log, version: version, started: time.Now()}
+	s := &Sidecar{cfg: cfg, ports: ports, log: log, version: version, started: time.Now(),
+		counters: leader.NewCounters(time.Now()), webhooks: &events.Webhooks{}}
 	s.build()
 	return s
 }
@@ -86,34 +94,39 @@ func (s *Sidecar) build() {
 	s.observer = monitor.New(&s.cfg, s.ports.Consensus, s.ports.Prober, disk, &s.agreed, s.log)
 	s.examiner = &examiner{
 		cfg: &s.cfg, ports: &s.ports, observer: s.observer, leading: s.leading, snapshot: s.Snapshot,
-		examineNode: s.ExamineNode,
+		examineNode: s.ExamineNode, reports: make(chan struct{}, maxReports),
 	}
 	s.tests = &leader.Accounts{
 		Cfg: &s.cfg, Testers: s.ports.Testers, Examiner: s.ports.ProxyExaminer, Observer: s.observer,
-		Ledger: s.ports.Consensus,
-		Leads:  func() bool { return s.leading() != nil },
-		News: func(cluster string) {
+		Ledger:   s.ports.Consensus,
+		IsLeader: func() bool { return s.leading() != nil },
+		Changed: func(cluster string) {
 			if t := s.leading(); t != nil {
 				t.Evidence.Changed.Notify(cluster)
 			}
 		},
 	}
-	s.rendering = &publish.Renderers{Config: &s.cfg, Ledger: s.ports.Consensus, Lease: s.lease, Agreed: &s.agreed,
+	s.rendering = &publish.Renderers{Config: &s.cfg, Ledger: s.ports.Consensus, Lease: s.lease, LedgerChanged: &s.agreed,
 		List: s.ports.Renderers, Log: s.log}
 	s.local = &proxy.Local{Started: s.started, Dependencies: proxy.Dependencies{
 		Config: &s.cfg, Admin: s.ports.Proxy, Cutoff: s.ports.Cutoff, Ledger: s.ports.Consensus, Lease: s.lease,
-		Agreed:  &s.agreed,
-		Servers: s.observer.Instances, Log: s.log,
+		LedgerChanged: &s.agreed,
+		Servers:       s.observer.Instances, Log: s.log,
 		States: proxy.NewStates(), Acknowledged: proxy.NewAcknowledged(nil),
 		Reached: &proxy.Reached{Admin: s.cfg.ProxySQL.Admin}, Preparing: &proxy.Preparations{},
 	}}
 	s.sender = &heartbeat.Sender{
-		Config: &s.cfg, Started: s.started, Held: s.cfg.HeldClusters(), Lease: s.lease, Monitor: s.observer,
+		Config: &s.cfg, Started: s.started, Lease: s.lease,
+		Monitor: s.observer,
 		Proxies: &s.local.States.Changed,
 		Leader:  s.ports.Consensus.Leader, Describe: s.describe, Send: s.sendHeartbeat, Log: s.log,
 		// systemd restarts a sidecar whose loop hangs. An error is harmless because the next
 		// notification follows soon.
-		Alive: func() { _ = notify("WATCHDOG=1") },
+		Alive: func() {
+			now := time.Now()
+			s.alive.Store(&now)
+			_ = notify("WATCHDOG=1")
+		},
 	}
 }
 
@@ -121,31 +134,33 @@ func (s *Sidecar) build() {
 func (s *Sidecar) newTerm(number uint64) *leader.Term {
 	p := &s.ports
 	return leader.New(leader.Dependencies{
-		Config: &s.cfg, Version: s.version, Observer: s.observer, Agreed: &s.agreed, Tests: s.tests, Endings: &s.endings,
-		Troubles:     s.troubles,
+		Config: &s.cfg, Version: s.version, Observer: s.observer, LedgerChanged: &s.agreed, Tests: s.tests,
+		RecoveryEnds: &s.endings, Counters: s.counters, Webhooks: s.webhooks,
+		Problems:     s.troubles,
 		NextHandover: &s.nextHandover, Log: s.log,
 		Ports: leader.Ports{
 			Servers: p.Servers, Testers: p.Testers, Rescuers: p.Rescuers, Locators: p.Locators, Examiners: p.Examiners,
-			Colleague: s.colleague, Peer: p.Peer, Commands: p.Commands, Consensus: p.Consensus, Clock: p.Clock, Stores: p.Stores,
+			NodeClient: s.colleague, Peer: p.Peer, Commands: p.Commands, Consensus: p.Consensus, Clock: p.Clock,
+			Stores: p.Stores,
 		},
 	}, number)
 }
 
 // colleague returns the client of another sidecar, or this sidecar itself.
-func (s *Sidecar) colleague(name string) leader.Colleague {
-	if name == s.cfg.Node || s.ports.Colleague == nil {
+func (s *Sidecar) colleague(name string) leader.NodeClient {
+	if name == s.cfg.Node || s.ports.NodeClient == nil {
 		return s
 	}
-	return s.ports.Colleague(name)
+	return s.ports.NodeClient(name)
 }
 
 // describe returns what this node reports about itself in a heartbeat.
 func (s *Sidecar) describe() api.Heartbeat {
 	return api.Heartbeat{
 		Version: s.version, Proxies: s.local.States.All(), Files: s.rendering.Files(), Trouble: s.troubles(),
-		LogIns: s.tests.LogIns(), Notices: s.access.notices(),
+		LoginFailures: s.tests.LoginFailures(), Notices: append(s.access.notices(), s.webhooks.Notices()...),
 		Acknowledged: s.local.Acknowledged.All(), Index: s.ports.Consensus.State().Index, Commands: ledger.Commands,
-		Proxy: s.ports.Proxy != nil,
+		Proxy: s.ports.Proxy != nil, Holds: s.local.ClustersWithoutLease(),
 	}
 }
 
@@ -181,7 +196,7 @@ func (s *Sidecar) Run(ctx context.Context) error {
 		loops.Go(func() { s.observer.KeepReadings(ctx) })
 	}
 	if s.ports.Proxy != nil {
-		loops.Go(func() { s.local.Run(ctx, s.ports.ProxyBroke) })
+		loops.Go(func() { s.local.Run(ctx, s.ports.ProxyConnectionLost) })
 	}
 	if s.cfg.Join.Service != "" {
 		loops.Go(func() { s.announceAll(ctx, s.ports.agents(s.cfg.Join.Consul)) })
@@ -189,7 +204,7 @@ func (s *Sidecar) Run(ctx context.Context) error {
 	loops.Go(func() { s.rendering.Run(ctx) })
 	loops.Wait()
 	ended := context.Cause(ctx)
-	if !errors.Is(ended, ErrLeft) {
+	if !errors.Is(ended, ErrLeftFleet) {
 		ended = nil
 	}
 
@@ -213,12 +228,13 @@ func (s *Sidecar) Run(ctx context.Context) error {
 	return errors.Join(ended, err)
 }
 
-// ErrLeft says that this node left the fleet because its disk hung while it was the leader. The
-// disk answers again, so the process must be restarted.
-var ErrLeft = errors.New("this node left the fleet while its disk hung; the disk answers again, so start the " +
-	"sidecar anew")
+// ErrLeftFleet says that this node left the fleet because its disk hung while it was the leader.
+// The disk answers again, so the process must be restarted.
+var ErrLeftFleet = errors.New("this node left the fleet while its disk hung; the disk answers again, so start the " +
+	"sidecar again")
 
-// lead runs the terms of this node one after the other. It returns when ctx ends, or with ErrLeft.
+// lead runs the terms of this node one after the other. It returns when ctx ends, or with
+// ErrLeftFleet.
 func (s *Sidecar) lead(ctx context.Context) error {
 	for {
 		select {
@@ -251,7 +267,7 @@ func (s *Sidecar) awaitDisk(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	return ErrLeft
+	return ErrLeftFleet
 }
 
 func (s *Sidecar) setTerm(t *leader.Term) {
@@ -276,7 +292,7 @@ func (s *Sidecar) errFollower(what string) error {
 	if !ok {
 		leader = "nobody known"
 	}
-	return fmt.Errorf("%s: %w: %s does not lead, %s does", what, api.ErrNotLeader, s.cfg.Node, leader)
+	return fmt.Errorf("%s: %w: %s is not the leader, %s is", what, api.ErrNotLeader, s.cfg.Node, leader)
 }
 
 // followLedger notifies the loops of each cluster whose ledger entry changed.
@@ -290,7 +306,8 @@ func (s *Sidecar) followLedger(ctx context.Context) {
 			before := state
 			state, changed = s.ports.Consensus.Watch()
 			clusters, all := state.Changed(before)
-			if _, current := s.lease.Knows(before.Index); current && s.lease.Left() > 0 {
+			s.counters.Note(before, state, clusters)
+			if _, current := s.lease.LedgerIsCurrent(before.Index); current && s.lease.Left() > 0 {
 				s.endings.Note(before, state, clusters)
 			}
 			switch {

@@ -1,6 +1,8 @@
 package sidecar
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"maps"
 	"slices"
@@ -28,20 +30,67 @@ func (s *Sidecar) Status() api.Status {
 	}
 	slices.Sort(st.Members)
 	t := s.leading()
-	for _, n := range s.cfg.Nodes {
+	for i := range s.cfg.Nodes {
+		n := &s.cfg.Nodes[i]
 		ns := api.NodeStatus{Name: n.Name, API: n.API, Raft: n.Raft, Role: "unknown", Witness: n.Witness}
 		switch {
 		case t != nil:
-			s.describeNode(t, &ns)
+			var proxies map[string]topology.Proxy
+			ns, proxies = t.DescribeNode(n)
+			describeProxies(&ns, proxies)
 		case n.Name == s.cfg.Node:
 			s.describeSelf(&ns, stats.Leader)
 		}
 		st.Nodes = append(st.Nodes, ns)
 	}
-	for _, name := range slices.Sorted(maps.Keys(s.cfg.Clusters)) {
-		st.Clusters = append(st.Clusters, s.clusterStatus(name, state.Clusters[name], t))
+	answers := make([]*failover.Answer, len(s.cfg.Clusters))
+	for i, name := range slices.Sorted(maps.Keys(s.cfg.Clusters)) {
+		c := s.clusterStatus(name, state.Clusters[name], t)
+		st.Clusters, answers[i] = append(st.Clusters, c), &c.Answer
 	}
+	st.Answer = failover.FleetAnswer(answers)
 	return st
+}
+
+// Cluster returns the status of one cluster.
+func (s *Sidecar) Cluster(name string) (c api.ClusterStatus, err error) {
+	if _, err := s.controller(name); err != nil && !errors.Is(err, api.ErrNotLeader) {
+		return c, err
+	}
+	return s.clusterDetails(name, s.leading()), nil
+}
+
+// clusterDetails returns the status of a cluster with what is too much for the status of thousands.
+func (s *Sidecar) clusterDetails(name string, t *leader.Term) api.ClusterStatus {
+	cs := s.clusterStatus(name, s.ports.Consensus.State().Clusters[name], t)
+	if t != nil {
+		cs.Proxies = t.Controllers[name].CaseOf(nil).Snapshot.Proxies
+		if cs.Recovery != nil {
+			cs.Plan = t.Controllers[name].LastVerdict().Plan
+		}
+	}
+	return cs
+}
+
+// Fleet returns the overview of all clusters. A follower does not know whether clients can write.
+func (s *Sidecar) Fleet(ctx context.Context) api.Fleet {
+	if t := s.leading(); t != nil {
+		return t.Overview.Fleet(ctx)
+	}
+	st := s.Status()
+	f := api.Fleet{Node: st.Node, Leader: st.Leader, Term: st.Term, Taken: st.Taken, Answer: st.Answer, Nodes: st.Nodes}
+	for i := range f.Nodes {
+		f.Nodes[i].Applied, f.Nodes[i].Writer, f.Nodes[i].ProxyState = nil, nil, api.ProxyUnknown
+	}
+	for i := range st.Clusters {
+		c := &st.Clusters[i]
+		f.Clusters = append(f.Clusters, api.ClusterRow{
+			Name: c.Name, State: c.State, Primary: c.Primary, DataCenter: s.dataCenterOf(c.Name, c.Primary), Epoch: c.Epoch,
+			Last: api.Last(c.Last), Summary: "Not known",
+			Answer: api.ShortAnswer{Possible: c.Answer.Possible, Headline: c.Answer.Headline, Cause: c.Answer.Cause},
+		})
+	}
+	return f
 }
 
 // describeSelf fills the status of a follower from its own data.
@@ -52,28 +101,8 @@ func (s *Sidecar) describeSelf(ns *api.NodeStatus, leader string) {
 	}
 	ns.Trouble, ns.Notices = s.troubles(), s.access.notices()
 	left := topology.Duration(max(0, s.lease.Left()).Round(time.Millisecond))
-	ns.Lease = &left
+	ns.Lease, ns.Leased = &left, left > 0
 	describeProxies(ns, s.local.States.All())
-}
-
-// describeNode fills the status of a node from its last heartbeat.
-func (s *Sidecar) describeNode(t *leader.Term, ns *api.NodeStatus) {
-	said, ok := t.Evidence.Node(ns.Name)
-	if !ok {
-		ns.Role = "silent"
-		return
-	}
-	ns.Role = "follower"
-	if ns.Name == t.Config.Node {
-		ns.Role = "leader"
-	}
-	if ns.Heard = since(said.Heard, time.Now()); *ns.Heard > t.Config.Lease.TTL {
-		ns.Role = "silent"
-	}
-	left := topology.Duration(max(0, t.Evidence.Leases.Left(ns.Name,
-		t.Ports.Clock().Boot)-t.Config.Lease.FenceTime.D()).Round(time.Millisecond))
-	ns.Lease, ns.Trouble, ns.Notices, ns.Shares, ns.Version = &left, said.Trouble, said.Notices, said.Shares, said.Version
-	describeProxies(ns, said.Proxies)
 }
 
 func describeProxies(ns *api.NodeStatus, proxies map[string]topology.Proxy) {
@@ -83,12 +112,13 @@ func describeProxies(ns *api.NodeStatus, proxies map[string]topology.Proxy) {
 			ns.Applied, ns.Writer = map[string]uint64{}, map[string]topology.Mode{}
 		}
 		ns.Applied[cluster] = p.Epoch
-		if p.Mode != "" && !p.Hung && !p.Gone {
+		if p.Mode != "" && !p.Hung && !p.ProcessEnded {
 			ns.Writer[cluster] = p.Mode
 		}
 		if p.Version != "" {
 			ns.Proxy = p.Version
 		}
+		ns.ProxyFault = cmp.Or(ns.ProxyFault, p.Fault())
 		if p.Error != "" {
 			ns.Trouble = append(ns.Trouble, cluster+": "+p.Error)
 		}
@@ -99,8 +129,10 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 	desired, now := cl.Desired(), time.Now()
 	cs := api.ClusterStatus{
 		Name: name, Epoch: desired.Epoch, Primary: desired.Writer, Mode: desired.Mode, Recovery: s.openRecovery(name, cl),
-		Findings: []failover.Finding{}, Held: []failover.Refusal{}, Failover: s.cfg.Clusters[name].Policy.Failover,
+		Findings: []failover.Finding{}, FailoverBlockers: []failover.Refusal{},
+		Failover:   s.cfg.Clusters[name].Policy.Failover,
 		Durability: s.cfg.Clusters[name].Policy.Durability, Last: lastRecovery(cl), Downtimes: running(cl.Downtimes, now),
+		Observed: s.observes(name), Paused: s.ports.Consensus.State().PauseOf(name).Current(now),
 	}
 	var instances []topology.Instance
 	if t == nil {
@@ -110,18 +142,30 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 		cs.Sentence = name + ": " + cs.Writes.Cause
 		instances = s.seen(name, now)
 	} else {
-		v, c := t.Controllers[name].LastVerdict(), t.Controllers[name].Remembering(t.Controllers[name].CaseOf(nil))
-		cs.Sentence, cs.Refusals, cs.Doing = v.Decision.Sentence, v.Decision.Refusals, v.Decision.Doing
+		v, c := t.Controllers[name].LastVerdict(), t.Controllers[name].CaseOf(nil)
+		cs.Sentence, cs.Refusals, cs.Activity = v.Decision.Sentence, v.Decision.Refusals, v.Decision.Activity
 		cs.Findings = append(cs.Findings, v.Findings...)
-		cs.State = failover.StateOf(&c, v.Findings)
-		writes, held := failover.Outlook(&c)
-		cs.Writes, cs.Held = writes, append(cs.Held, held...)
+		cs.State, cs.Writes, cs.FailoverBlockers = v.State, v.Writes, append(cs.FailoverBlockers, v.Blockers...)
 		cs.Downtimes, instances = running(c.Downtime, now), c.Snapshot.Instances
+		cs.Paused, cs.Suppressed = c.Paused.Current(now), v.Suppressed.Actions()
 	}
+	var open *failover.Intent
+	if cs.Recovery != nil {
+		open = &cs.Recovery.Intent
+	}
+	cs.Answer = failover.AnswerOf(name, cs.Writes, cs.Activity, open)
 	for _, inst := range instances {
-		cs.Instances = append(cs.Instances, instanceStatus(inst, cl.Route, now))
+		is := instanceStatus(inst, cl.Route, now)
+		is.DataCenter = s.dataCenterOf(name, inst.Addr)
+		cs.Instances = append(cs.Instances, is)
 	}
 	return cs
+}
+
+// dataCenterOf returns the data centre that the policy of a cluster names for an instance.
+func (s *Sidecar) dataCenterOf(cluster string, a topology.Addr) string {
+	policy := s.cfg.Clusters[cluster].Policy
+	return policy.Server(a).DataCenter
 }
 
 // seen returns the instances of a cluster as this node alone sees them.
@@ -138,7 +182,7 @@ func (s *Sidecar) Topology(cluster string) (snapshot topology.Snapshot, alone bo
 	if errors.Is(err, api.ErrNotLeader) {
 		now, cl := time.Now(), s.ports.Consensus.State().Clusters[cluster]
 		route := cl.Route
-		route.Cluster, route.Known = cluster, cl.Known
+		route.Cluster, route.Instances = cluster, cl.Known
 		return topology.Snapshot{Cluster: cluster, Taken: now, Observers: []string{s.cfg.Node}, Route: route,
 			Instances: s.seen(cluster, now)}, true, nil
 	}
@@ -197,7 +241,7 @@ func watchersOf(views []topology.View, now time.Time) []api.Watcher {
 	list := []api.Watcher{}
 	for _, v := range views {
 		if v.Reach != topology.Unknown {
-			list = append(list, api.Watcher{Node: v.Observer, Ago: *since(v.At, now), Reach: v.Reach})
+			list = append(list, api.Watcher{Node: v.Observer, Age: *since(v.At, now), Reach: v.Reach})
 		}
 	}
 	return list

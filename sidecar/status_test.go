@@ -9,6 +9,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/policy"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/fake"
 	"github.com/remora-ha/remora/topology"
@@ -19,29 +20,29 @@ import (
 func TestTheStatusOfSharedInstances(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFollower()
-		f.raft.Led = "n1"
+		f.raft.LeaderName = "n1"
 		f.cfg.Nodes = []config.Node{{Name: "n1", API: "n1:1", Witness: true}, {Name: "n2", API: "n2:1", Witness: true},
 			{Name: "n3", API: "n3:1", Witness: true}}
 		f.cfg.Watch = config.Watch{ShareAbove: 1, Primaries: 2, Others: 1}
-		f.raft.Must(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main",
+		f.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main",
 			Addrs: []topology.Addr{fake.A, fake.B, fake.C}}})
-		f.raft.Must(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A,
+		f.raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A,
 			Readers: []topology.Reader{{Addr: fake.B, Weight: 1}, {Addr: fake.C, Weight: 1}}}})
 		f.observer.Sharing.Store(true)
 		evidence := f.lead().Evidence
 		for _, node := range []string{"n2", "n3"} {
 			h := api.Heartbeat{Node: node, Seq: 1, Started: f.started, Shares: "all"}
 			for _, a := range []topology.Addr{fake.A, fake.B} {
-				h.Views = append(h.Views, api.Age(fake.WellView(node, a, fake.A, time.Now()), time.Now()))
+				h.Views = append(h.Views, api.Age(fake.HealthyView(node, a, fake.A, time.Now()), time.Now()))
 			}
-			evidence.Take(h, time.Now())
+			evidence.Add(h, time.Now())
 		}
-		fake.Pass(300 * time.Millisecond)
+		fake.AdvanceTime(300 * time.Millisecond)
 		then := time.Now()
-		fake.Pass(200 * time.Millisecond)
-		evidence.Take(api.Heartbeat{
+		fake.AdvanceTime(200 * time.Millisecond)
+		evidence.Add(api.Heartbeat{
 			Node: "n3", Seq: 2, Since: 1, Started: f.started, Shares: "all",
-			Again: []api.Again{{Instance: fake.A, Age: time.Since(then)}},
+			Unchanged: []api.UnchangedView{{Instance: fake.A, Age: time.Since(then)}},
 		}, time.Now())
 
 		st := f.Status()
@@ -54,8 +55,8 @@ func TestTheStatusOfSharedInstances(t *testing.T) {
 			Watchers []api.Watcher
 		}
 		want := []seen{
-			{&half, []api.Watcher{{Node: "n2", Ago: half, Reach: topology.Answered}, {Node: "n3", Ago: tick, Reach: topology.Answered}}},
-			{&half, []api.Watcher{{Node: "n2", Ago: half, Reach: topology.Answered}, {Node: "n3", Ago: half, Reach: topology.Answered}}},
+			{&half, []api.Watcher{{Node: "n2", Age: half, Reach: topology.Answered}, {Node: "n3", Age: tick, Reach: topology.Answered}}},
+			{&half, []api.Watcher{{Node: "n2", Age: half, Reach: topology.Answered}, {Node: "n3", Age: half, Reach: topology.Answered}}},
 			{nil, []api.Watcher{}},
 		}
 		for n, i := range st.Clusters[0].Instances {
@@ -64,9 +65,27 @@ func TestTheStatusOfSharedInstances(t *testing.T) {
 			}
 		}
 
-		fake.Pass(f.cfg.Clusters["main"].Policy.Detection.Fresh.D())
+		fake.AdvanceTime(f.cfg.Clusters["main"].Policy.Detection.Fresh.D())
 		if i := f.Status().Clusters[0].Instances[0]; len(i.Watchers) > 0 || i.Read == nil {
 			t.Errorf("nobody has looked at %s for long, the status says %+v, read %v ago", i.Addr, i.Watchers, i.Read)
+		}
+	})
+}
+
+// A follower knows the data centres too, because they are in the configuration.
+func TestTheStatusNamesDataCentres(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFollower()
+		cluster := f.cfg.Clusters["main"]
+		cluster.Policy.Servers = []policy.ServerRule{{Match: string(fake.A), DataCenter: "east"}}
+		f.cfg.Clusters["main"] = cluster
+		f.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.A}}})
+		f.raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A}})
+		if got := f.Status().Clusters[0].Instances[0].DataCenter; got != "east" {
+			t.Errorf("the status names data centre %q", got)
+		}
+		if got := f.Fleet(t.Context()).Clusters[0].DataCenter; got != "east" {
+			t.Errorf("the overview names data centre %q", got)
 		}
 	})
 }

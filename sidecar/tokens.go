@@ -36,7 +36,7 @@ func (s *Sidecar) changeTokens(ctx context.Context, what string, cmd ledger.Comm
 	if t == nil {
 		return s.errFollower(what)
 	}
-	res, err := t.Proposer.Commit(ctx, cmd)
+	res, err := commitFor(ctx, t, cmd)
 	switch {
 	case res.Rule == ledger.RuleUnknown:
 		return fmt.Errorf("%w: %s", api.ErrNotFound, res.Refused)

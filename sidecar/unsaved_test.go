@@ -36,7 +36,7 @@ func TestAnUnsavedProxyConfigurationIsReported(t *testing.T) {
 		f.start(t)
 		f.routed(t)
 		told := func() topology.Proxy {
-			<-time.After(3 * proxy.LookEvery)
+			<-time.After(3 * proxy.CheckInterval)
 			synctest.Wait()
 			return f.local.States.All()["main"]
 		}

@@ -17,9 +17,9 @@ import (
 // round is older, and a new one is necessary.
 const quorumAge = 100 * time.Millisecond
 
-// Confirmed returns a function that checks before each statement whether this node is still the
-// leader. The check needs a new quorum round only if the last one is older than quorumAge.
-func Confirmed(ports *Ports) func(context.Context) error {
+// ConfirmLeadership returns a function that checks before each statement whether this node is still
+// the leader. The check needs a new quorum round only if the last one is older than quorumAge.
+func ConfirmLeadership(ports *Ports) func(context.Context) error {
 	var last atomic.Int64 // start of the last successful round
 	last.Store(int64(-quorumAge))
 	return func(ctx context.Context) error {
@@ -28,7 +28,7 @@ func Confirmed(ports *Ports) func(context.Context) error {
 			return nil
 		}
 		if err := ports.Consensus.Verify(ctx); err != nil {
-			return fmt.Errorf("this node may not lead any more: %w", err)
+			return fmt.Errorf("this node may no longer be the leader: %w", err)
 		}
 		last.Store(int64(now))
 		return nil
@@ -54,10 +54,11 @@ func getsPasswords(c *config.Config, cluster string, state *ledger.State, a topo
 	return false
 }
 
-// Admits returns a function that refuses changes of the wrong server. The server at the address may
-// not be the known one, or it may be the primary under another name. The function is called after
-// the server has reported its ID, because an address can lead to another server at any time.
-func Admits(ports *Ports, cluster string) func(a topology.Addr, id string) error {
+// CheckIdentity returns a function that refuses changes of the wrong server. The server at the
+// address may not be the known one, or it may be the primary under another name. The function is
+// called after the server has reported its ID, because an address can lead to another server at any
+// time.
+func CheckIdentity(ports *Ports, cluster string) func(a topology.Addr, id string) error {
 	return func(a topology.Addr, id string) error {
 		cl := ports.Consensus.State().Clusters[cluster]
 		server, _ := cl.Server(a)

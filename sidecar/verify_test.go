@@ -17,11 +17,11 @@ import (
 func TestAStatementIsSentOnlyOnAYoungQuorumRound(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		raft := fake.NewRaft("n1")
-		may := Confirmed(&Ports{Consensus: raft, Clock: lease.GoClock()})
+		may := ConfirmLeadership(&Ports{Consensus: raft, Clock: lease.GoClock()})
 		depose := func(err error) {
 			raft.Mu.Lock()
 			defer raft.Mu.Unlock()
-			raft.Deposed = err
+			raft.VerifyError = err
 		}
 		lost := errors.New("lost")
 		depose(lost)
@@ -47,9 +47,9 @@ func TestAStatementIsSentOnlyOnAYoungQuorumRound(t *testing.T) {
 func TestWhichServersAreAdmitted(t *testing.T) {
 	f := newFollower()
 	f.routed(t)
-	f.raft.Must(t, ledger.Command{Identify: &ledger.Identify{Cluster: "main",
+	f.raft.MustApply(t, ledger.Command{Identify: &ledger.Identify{Cluster: "main",
 		Servers: []ledger.Server{{Addr: fake.A, Identity: topology.Identity{ServerID: 1, Machine: "m"}}}}})
-	admits := Admits(&f.ports, "main")
+	admits := CheckIdentity(&f.ports, "main")
 	tests := []struct {
 		at      topology.Addr
 		id      string

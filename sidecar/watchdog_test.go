@@ -25,7 +25,7 @@ func TestTheLeaseFilePromisesNoMoreThanTheHolderHas(t *testing.T) {
 		done := make(chan struct{})
 		go func() { f.leaseFile.Keep(ctx, f.cfg.Lease.Heartbeat.D(), f.log); close(done) }()
 		synctest.Wait()
-		var last lease.Note
+		var last lease.Record
 		asked := f.lease.Ask()
 		for i := range 40 {
 			if i%5 != 4 { // otherwise the same answer arrives again
@@ -35,14 +35,14 @@ func TestTheLeaseFilePromisesNoMoreThanTheHolderHas(t *testing.T) {
 			if i%9 != 8 { // otherwise there is no new lease
 				reply := api.HeartbeatReply{Lease: f.cfg.Lease.TTL}
 				f.lease.Renew(asked, reply)
-				f.lease.Renew(lease.Asking{At: asked.At - time.Second}, reply) // an older answer arrives late
+				f.lease.Renew(lease.Request{At: asked.At - time.Second}, reply) // an older answer arrives late
 			}
 			synctest.Wait()
 			raw, err := os.ReadFile(file)
 			if err != nil {
 				t.Fatal(err)
 			}
-			n, err := lease.ParseNote(raw)
+			n, err := lease.ParseRecord(raw)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -21,7 +21,7 @@ const (
 )
 
 // command runs args with {file} replaced, for at most limit, and returns the output. After a
-// time-out it kills the whole process group. After a success, background processes continue.
+// timeout it kills the whole process group. After a success, background processes continue.
 func (r *Runner) command(ctx context.Context, args []string, file string, limit time.Duration) (string, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it took longer than %v and was killed", limit))
 	defer cancel()

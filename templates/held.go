@@ -54,7 +54,7 @@ func checkAssignments(file, inPlace []Assignment, committed map[string]Assignmen
 		floor[a.Cluster] = a
 	}
 	if len(file) == 0 && len(inPlace) > 0 {
-		return fmt.Sprintf("Consul has no cluster at all, the file has %s for %s; if that is meant, delete the file",
+		return fmt.Sprintf("Consul has no cluster at all, the file has %s for %s; if that is intended, delete the file",
 			inPlace[0], inPlace[0].Cluster), false
 	}
 	named := map[string]bool{}
@@ -66,7 +66,7 @@ func checkAssignments(file, inPlace []Assignment, committed map[string]Assignmen
 		case ok && (a.Epoch < want.Epoch || a.Epoch == want.Epoch && a.Writer != want.Writer):
 			return fmt.Sprintf("for cluster %s Consul has %s, and %s is committed", a.Cluster, a, want), false
 		case ok && a.Epoch > want.Epoch && why == "":
-			why = fmt.Sprintf("for cluster %s Consul has %s, of which Remora's ledger here knows nothing: %s is committed",
+			why = fmt.Sprintf("for cluster %s Consul has %s, which Remora's ledger here does not know: %s is committed",
 				a.Cluster, a, want)
 		case !ok && a.Epoch < has.Epoch:
 			return fmt.Sprintf(
@@ -77,7 +77,7 @@ func checkAssignments(file, inPlace []Assignment, committed map[string]Assignmen
 	for _, a := range inPlace {
 		if want, ok := committed[a.Cluster]; ok && !named[a.Cluster] {
 			return fmt.Sprintf(
-				"Consul or the template has cluster %s no more, of which %s is committed; if that is meant, delete the file",
+				"Consul or the template no longer has cluster %s, for which %s is committed; if that is intended, delete the file",
 				a.Cluster, want), false
 		}
 	}

@@ -37,8 +37,8 @@ func TestAClusterThatIsLeftOut(t *testing.T) {
 		delete(m, "mysql/master/main/remora")
 		m["mysql/master/portless/haproxy/writer_port"], m["mysql/master/portless/haproxy/reader_port"] = "7000", "7001"
 	})
-	s := b.awaits(templates.Held)
-	if !strings.Contains(s.Sentence, "cluster main no more") || !strings.Contains(b.file(), two) {
+	s := b.awaits(templates.RouteMismatch)
+	if !strings.Contains(s.Sentence, "no longer has cluster main") || !strings.Contains(b.file(), two) {
 		t.Errorf("it says %s", s.Sentence)
 	}
 }
@@ -59,7 +59,7 @@ func TestAnOlderFileAfterARestart(t *testing.T) {
 				m[test.key] = test.value
 			})
 			b.run()
-			s := b.awaits(templates.Held)
+			s := b.awaits(templates.RouteMismatch)
 			if !strings.Contains(s.Sentence, test.want) || !strings.Contains(s.Sentence, "delete the file") ||
 				!strings.Contains(b.file(), two) {
 				t.Errorf("it says %s, and the file is\n%s", s.Sentence, b.file())
@@ -82,7 +82,7 @@ func TestConsulAheadOfTheLedger(t *testing.T) {
 	b.contains(one)
 	b.switchTo(templates.Assignment{Cluster: "main", Epoch: 42, Writer: "10.0.0.1:3306"})
 	b.kv.set("mysql/master/main/remora", document("main", 44, "open", "10.0.0.3:3306"))
-	s := b.awaits(templates.Held)
+	s := b.awaits(templates.RouteMismatch)
 	if !strings.Contains(s.Sentence, "10.0.0.3:3306 at epoch 44") ||
 		!strings.Contains(s.Sentence, "10.0.0.1:3306 at epoch 42 is committed") || !strings.Contains(b.file(), one) {
 		t.Errorf("it says %s", s.Sentence)
@@ -110,7 +110,7 @@ func TestAFileAheadOfTheFirstSwitch(t *testing.T) {
 	b.contains("epoch 9999")
 	b.awaits(templates.Rendered)
 	b.switchTo(main43())
-	b.awaits(templates.Held)
+	b.awaits(templates.RouteMismatch)
 	b.kv.set("mysql/master/main/remora", second())
 	b.contains(two)
 	b.awaits(templates.Rendered)
@@ -123,7 +123,7 @@ func TestTheSocketFollowsTheLedger(t *testing.T) {
 	epoch := w.epoch
 	w.epoch = 9998
 	w.publish(w.b)
-	w.awaits(templates.Held)
+	w.awaits(templates.RouteMismatch)
 	if s := w.open(); s.server != w.a {
 		t.Errorf("a session reached %s", s.server)
 	}

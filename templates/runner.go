@@ -229,7 +229,7 @@ func (r *Runner) observe(m *manager.Runner) State {
 			r.fail(state, fmt.Errorf("the template failed: %w; the old file stays", e.Error))
 		case e.WouldRender:
 			state = Rendered
-			r.set(Status{State: state, Sentence: "the file is what Consul says", File: Assignments(e.Contents)})
+			r.set(Status{State: state, Sentence: "the file matches Consul", File: Assignments(e.Contents)})
 		case e.UnwatchedDeps.Len() == 0 && e.MissingDeps.Len() > 0:
 			state = NoData
 			r.fail(state, fmt.Errorf("no key in Consul for %s, or the token may not read it; the file stays as it is",
@@ -244,7 +244,7 @@ func (r *Runner) render(ctx context.Context, contents []byte) error {
 	r.busy.Store(true)
 	defer r.busy.Store(false)
 	if why := r.hold(ctx, Assignments(contents)); why != "" {
-		return &failure{state: Held, err: fmt.Errorf("held back: %s; the old file stays", why)}
+		return &failure{state: RouteMismatch, err: fmt.Errorf("held back: %s; the old file stays", why)}
 	}
 	if r.dry != nil {
 		return r.renderDry(ctx, contents)

@@ -244,13 +244,13 @@ func TestHoldsBackWhatIsOlder(t *testing.T) {
 	b.contains(one)
 	must(t, b.runner.Switch(b.ctx, templates.Assignment{Cluster: "main", Epoch: 43, Writer: "10.0.0.2:3306"}))
 	b.kv.set("mysql/master/main/remora", document("main", 42, "open", "10.0.0.9:3306"))
-	if s := b.awaits(templates.Held); !strings.Contains(s.Sentence, "10.0.0.2:3306 at epoch 43 is committed") {
+	if s := b.awaits(templates.RouteMismatch); !strings.Contains(s.Sentence, "10.0.0.2:3306 at epoch 43 is committed") {
 		t.Errorf("it says %s", s.Sentence)
 	}
 	b.kv.set("mysql/master/main/remora", "garbage")
 	b.until("the garbage", func() (bool, string) {
 		s := b.runner.Status()
-		return s.State == templates.Held && strings.Contains(s.Sentence, "no writer at epoch 0"), s.Sentence
+		return s.State == templates.RouteMismatch && strings.Contains(s.Sentence, "no writer at epoch 0"), s.Sentence
 	})
 	if !strings.Contains(b.file(), one) {
 		t.Errorf("the old file is gone:\n%s", b.file())
@@ -273,7 +273,7 @@ func TestHoldsBackAFileWithoutClusters(t *testing.T) {
 		clear(m)
 		m["mysql/master/other/haproxy/writer_port"] = "7000"
 	})
-	s := b.awaits(templates.Held)
+	s := b.awaits(templates.RouteMismatch)
 	if !strings.Contains(s.Sentence, "no cluster at all") || !strings.Contains(b.file(), one) {
 		t.Errorf("it says %s, and the file is\n%s", s.Sentence, b.file())
 	}

@@ -14,15 +14,15 @@ type State string
 
 // The states. Status.Good reports which of them are good.
 const (
-	Waiting     State = "waiting"      // Consul has not answered yet
-	Rendered    State = "rendered"     // the file matches Consul and was reloaded
-	NoData      State = "no_data"      // Consul has no key under the prefix
-	NoConsul    State = "no_consul"    // Consul does not answer, or returns an error
-	BadTemplate State = "bad_template" // the template cannot be read, parsed or executed
-	Held        State = "held"         // the route in Consul is not the committed one, or is older than the file
-	BadCheck    State = "check_failed" // the check command rejected the new file, or took too long
-	NotWritten  State = "not_written"  // the file could not be replaced
-	NotReloaded State = "not_reloaded" // the file was replaced, but the reload failed
+	Waiting       State = "waiting"      // Consul has not answered yet
+	Rendered      State = "rendered"     // the file matches Consul and was reloaded
+	NoData        State = "no_data"      // Consul has no key under the prefix
+	NoConsul      State = "no_consul"    // Consul does not answer, or returns an error
+	BadTemplate   State = "bad_template" // the template cannot be read, parsed or executed
+	RouteMismatch State = "held"         // the route in Consul is not the committed one, or is older than the file
+	BadCheck      State = "check_failed" // the check command rejected the new file, or took too long
+	NotWritten    State = "not_written"  // the file could not be replaced
+	NotReloaded   State = "not_reloaded" // the file was replaced, but the reload failed
 )
 
 const sentenceLimit = 500 // in characters

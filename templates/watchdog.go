@@ -52,7 +52,7 @@ func (w *watchdog) onState(s State) {
 		w.overdue.Stop()
 		w.late = false
 	}
-	if s == Held {
+	if s == RouteMismatch {
 		w.news = *w.r.checked.Load() // changes since the check must start a new session
 	}
 }
@@ -60,7 +60,7 @@ func (w *watchdog) onState(s State) {
 // onSwitch handles a Switch. It reports whether a new session must start.
 func (w *watchdog) onSwitch() bool {
 	_, w.news = w.r.known()
-	if w.state == Held || w.state == Rendered && w.r.hasUncommitted() {
+	if w.state == RouteMismatch || w.state == Rendered && w.r.hasUncommitted() {
 		return true
 	}
 	w.updateDeadline()
@@ -94,7 +94,7 @@ func (w *watchdog) onOverdue() bool {
 		w.late = false
 		return false
 	case w.state == Rendered:
-		w.r.fail(NoConsul, fmt.Errorf("%s, and Consul has said nothing newer for %v; the file stays as it is", behind,
+		w.r.fail(NoConsul, fmt.Errorf("%s, and Consul has sent nothing newer for %v; the file stays as it is", behind,
 			w.r.cfg.Retry))
 	}
 	return true
@@ -103,7 +103,7 @@ func (w *watchdog) onOverdue() bool {
 // reportNoAnswer reports in the status that Consul does not answer.
 func (r *Runner) reportNoAnswer() {
 	text := fmt.Sprintf(
-		"Consul has not answered for %v, or has not a key that the template waits for; the file stays as it is", r.answerTimeout())
+		"Consul has not answered for %v, or lacks a key that the template waits for; the file stays as it is", r.answerTimeout())
 	if behind := r.behind(); behind != "" {
 		text += "; " + behind
 	}

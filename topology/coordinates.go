@@ -49,9 +49,9 @@ func (c Coordinates) file() (name string, number uint64, ok bool) {
 	return c.File[:dot], number, err == nil
 }
 
-// Held returns the position in the source's binary log up to which a replica without GTID
-// positioning has received it. The last transaction may be incomplete.
-func (s *Source) Held() Coordinates {
+// ReceivedPosition returns the position in the source's binary log up to which a replica without
+// GTID positioning has received it. The last transaction may be incomplete.
+func (s *Source) ReceivedPosition() Coordinates {
 	if s.ReadTo.Compare(s.AppliedTo) == gtid.Ahead || s.AppliedTo.IsZero() {
 		return s.ReadTo
 	}

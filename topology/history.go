@@ -25,8 +25,9 @@ type History struct {
 // reading can contain an incomplete group.
 const settledAfter = 3
 
-// Note returns the reading with Lost, Recent, Quiet and Running, which it finds by comparison with
-// the earlier readings. If st is nil or was already noted, it returns the last result.
+// Note returns the reading with Lost, Recent, RestartGap and ObservedUptime, which it finds by
+// comparison with the earlier readings. If st is nil or was already noted, it returns the last
+// result.
 func (h *History) Note(st *State, at time.Time) *State {
 	switch {
 	case st == nil:
@@ -42,10 +43,10 @@ func (h *History) Note(st *State, at time.Time) *State {
 	}
 	before, now := h.last.Received(), st.Received()
 	complete := *st
-	complete.Running = Duration(at.Sub(h.began))
+	complete.ObservedUptime = Duration(at.Sub(h.began))
 	if h.last.IsReplica() == st.IsReplica() { // a promotion discards the rest of the relay log on purpose
 		if had := h.last.position(before.Union(h.last.Lost)); !now.Contains(had) {
-			complete.Lost = had.Beyond(now)
+			complete.Lost = had.SubtractCertain(now)
 		}
 	}
 	switch {
@@ -55,15 +56,15 @@ func (h *History) Note(st *State, at time.Time) *State {
 		h.changes = nil
 	}
 	if len(h.changes) > 0 {
-		complete.Recent = now.Beyond(h.changes[0])
+		complete.Recent = now.SubtractCertain(h.changes[0])
 	}
 	switch since := Duration(at.Sub(h.at)); {
 	case !st.StartedBefore(h.at, at):
 		if !h.last.receives() {
-			complete.Quiet = since
+			complete.RestartGap = since
 		}
-	case h.last.Quiet > 0:
-		complete.Quiet = h.last.Quiet + since
+	case h.last.RestartGap > 0:
+		complete.RestartGap = h.last.RestartGap + since
 	}
 	h.last, h.at = &complete, at
 	return h.last
@@ -80,7 +81,7 @@ func (s *State) withLost(o *State) *State {
 	if o == nil || s == o || o.Lost.Empty() || !s.SameServer(o) || s.IsReplica() != o.IsReplica() {
 		return s
 	}
-	known := s.Lost.Union(o.Lost.Beyond(s.Received()))
+	known := s.Lost.Union(o.Lost.SubtractCertain(s.Received()))
 	if known.Equal(s.Lost) {
 		return s
 	}
@@ -98,9 +99,9 @@ func (s *State) SameServer(o *State) bool {
 	return s.Flavor == o.Flavor && s.ServerUUID == o.ServerUUID && s.ServerID == o.ServerID
 }
 
-// Settled returns the transactions that the server had received some readings ago. Its clients may
-// know them to be committed, and its replicas had enough time to receive them.
-func (s *State) Settled() gtid.Set { return s.Received().Subtract(s.Recent) }
+// ReceivedEarlier returns the transactions that the server had received some readings ago. Its
+// clients may know them to be committed, and its replicas had enough time to receive them.
+func (s *State) ReceivedEarlier() gtid.Set { return s.Received().Subtract(s.Recent) }
 
 // StartedBefore says that the server has not restarted since t. The state was read at `read`.
 // Servers report their uptime in whole seconds, rounded down.

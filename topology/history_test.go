@@ -56,8 +56,8 @@ func TestHistorySetsRunning(t *testing.T) {
 		running time.Duration
 	}{{"x", 0}, {"x", time.Second}, {"x", 2 * time.Second}, {"y", 0}, {"y", time.Second}, {"", 0}, {"", 0}} {
 		at = at.Add(time.Second)
-		if st := h.Note(&State{Boot: step.boot}, at); st.Running.D() != step.running {
-			t.Errorf("reading %d: it runs for %v, want %v", n+1, st.Running, step.running)
+		if st := h.Note(&State{Boot: step.boot}, at); st.ObservedUptime.D() != step.running {
+			t.Errorf("reading %d: it runs for %v, want %v", n+1, st.ObservedUptime, step.running)
 		}
 	}
 }
@@ -85,7 +85,7 @@ func TestHistorySetsRecent(t *testing.T) {
 		at = at.Add(time.Second)
 		st := h.Note(&State{GTIDStrict: true, Executed: gtid.MustParse(step.executed),
 			SemiSync: SemiSync{Waiting: step.waiting}}, at)
-		if got := st.Settled().String(); got != step.settled {
+		if got := st.ReceivedEarlier().String(); got != step.settled {
 			t.Errorf("reading %d: %q is settled, want %q", n+1, got, step.settled)
 		}
 	}
@@ -118,7 +118,7 @@ func TestQuietIsSetOnlyIfTheReplicaWasDisconnected(t *testing.T) {
 		}
 		read(0, time.Hour, io)
 		read(10*time.Second, 3*time.Second, ThreadConnecting)
-		if got := read(2*time.Second, 5*time.Second, ThreadConnecting).Quiet.D(); got != want {
+		if got := read(2*time.Second, 5*time.Second, ThreadConnecting).RestartGap.D(); got != want {
 			t.Errorf("IO thread %s: %s, want %s", io, got, want)
 		}
 	}

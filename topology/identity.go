@@ -49,10 +49,10 @@ func (d Identity) SameIDs(o Identity) bool {
 	return d.ServerUUID == o.ServerUUID && d.ServerID == o.ServerID && d.Machine == o.Machine
 }
 
-// Fits says whether a reading can be from this server. On MariaDB, the server_id is not enough,
+// Matches says whether a reading can be from this server. On MariaDB, the server_id is not enough,
 // because many servers have the default 1. So the server must also have the recorded history, or be
 // empty and run on the same machine.
-func (d Identity) Fits(st *State) bool {
+func (d Identity) Matches(st *State) bool {
 	switch {
 	case d.IsZero():
 		return true
@@ -157,7 +157,7 @@ func otherServer(known Identity, found *State) string {
 		name, id, was = "server_uuid", cmp.Or(found.ServerUUID, "none"), cmp.Or(known.ServerUUID, "none")
 	}
 	if id == was {
-		return fmt.Sprintf("the server there has %s %s too, and other data", name, id)
+		return fmt.Sprintf("the server there has %s %s too, but other data", name, id)
 	}
 	return fmt.Sprintf("the server there has %s %s, the instance had %s", name, id, was)
 }

@@ -10,7 +10,7 @@ import (
 // to the source.
 type PastLag struct {
 	Lag Duration `json:"lag"`
-	Ago Duration `json:"ago"` // time between the report of the lag and the reading
+	Age Duration `json:"ago"` // time between the report of the lag and the reading
 }
 
 // LagMemory keeps the last lag of a replica between readings. The zero value is ready for use.
@@ -57,8 +57,8 @@ func withLastLag(st *State, readAt time.Time, views map[string]View) *State {
 		if other == nil || other.LastLag == nil || other.Addr != src.Addr || other.Channel != src.Channel {
 			continue
 		}
-		past := PastLag{other.LastLag.Lag, other.LastLag.Ago + Duration(readAt.Sub(v.StateAt))}
-		if last == nil || past.Lag+past.Ago > last.Lag+last.Ago {
+		past := PastLag{other.LastLag.Lag, other.LastLag.Age + Duration(readAt.Sub(v.StateAt))}
+		if last == nil || past.Lag+past.Age > last.Lag+last.Age {
 			last = &past
 		}
 	}

@@ -22,7 +22,7 @@ func TestTheLastLagIsRemembered(t *testing.T) {
 		t.Errorf("the lag is reported, and remembered as %v", got)
 	}
 	if got := read(&m, 2*time.Second, lost); got == nil ||
-		*got != (PastLag{Lag: Duration(15 * time.Second), Ago: Duration(2 * time.Second)}) {
+		*got != (PastLag{Lag: Duration(15 * time.Second), Age: Duration(2 * time.Second)}) {
 		t.Errorf("the last lag is %v", got)
 	}
 	if got := read(&m, 3*time.Second, Source{Addr: "b:1", IO: ThreadConnecting}); got != nil {
@@ -33,11 +33,11 @@ func TestTheLastLagIsRemembered(t *testing.T) {
 	st := func(last *PastLag) *State { return &State{Sources: []Source{{Addr: "a:1", LastLag: last}}} }
 	views := []View{
 		{Observer: "s1", Instance: "c:1", At: at, Reach: Answered, State: st(nil), StateAt: at},
-		{Observer: "s2", Instance: "c:1", At: at, Reach: Answered, State: st(&PastLag{Lag: 5, Ago: 7}), StateAt: at.Add(-3)},
+		{Observer: "s2", Instance: "c:1", At: at, Reach: Answered, State: st(&PastLag{Lag: 5, Age: 7}), StateAt: at.Add(-3)},
 	}
 	merged := Merge(at, []Addr{"c:1"}, []string{"s1", "s2"}, views,
 		MergeOptions{Fresh: Duration(time.Second), Timeouts: 2})
-	if got := merged[0].State.Source().LastLag; got == nil || *got != (PastLag{Lag: 5, Ago: 10}) ||
+	if got := merged[0].State.Source().LastLag; got == nil || *got != (PastLag{Lag: 5, Age: 10}) ||
 		views[0].State.Source().LastLag != nil {
 		t.Errorf("merged is %v", got)
 	}

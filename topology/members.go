@@ -10,8 +10,8 @@ import (
 type Members struct {
 	// Identities are the recorded identities, by each known address of a server.
 	Identities map[Addr]Identity
-	// Further are the addresses in Identities that are only additional names of a server.
-	Further []Addr
+	// Aliases are the addresses in Identities that are only additional names of a server.
+	Aliases []Addr
 	Writer  Addr // of the route
 	// Changing are the old and the new primary of the open intent. Readers are the readers of the
 	// route. These instances keep their addresses, even if they have other names.
@@ -27,7 +27,7 @@ func (m *Members) replaced(instances []Instance, views []View) []View {
 	s := Snapshot{Instances: instances}
 	for n, v := range views {
 		known := m.Identities[v.Instance]
-		if v.State == nil || known.Fits(v.State) || m.takesOver(&s, v) {
+		if v.State == nil || known.Matches(v.State) || m.takesOver(&s, v) {
 			continue
 		}
 		if marked == nil {
@@ -55,7 +55,7 @@ func (m *Members) takesOver(s *Snapshot, v View) bool {
 	for n := range v.State.Sources {
 		source := s.Instance(s.sourceOf(&v.State.Sources[n]))
 		if source != nil && source.Addr != v.Instance && (source.State == nil ||
-			m.Identities[source.Addr].Fits(source.State)) {
+			m.Identities[source.Addr].Matches(source.State)) {
 			return true
 		}
 	}
@@ -158,7 +158,7 @@ func (m *Members) rank(i *Instance, answers bool) int {
 		return 1
 	case slices.ContainsFunc(m.Readers, func(r Reader) bool { return r.Addr == i.Addr }):
 		rank = 2
-	case noted && !slices.Contains(m.Further, i.Addr):
+	case noted && !slices.Contains(m.Aliases, i.Addr):
 		rank = 3
 	}
 	if answers && i.Reach == Down {

@@ -58,7 +58,7 @@ func TestEachServerIsOneInstance(t *testing.T) {
 		{"a copied data directory with its auto.cnf", Members{}, []View{seen(a, 1, "m1", "x", "", mysqlUUID("u")), seen(b, 2, "m1", "y", "", mysqlUUID("u"))}, []string{"a:1", "b:1"}},
 		{"the routed writer keeps its name", Members{Writer: b}, []View{seen(a, 1, "m1", "x", "0-1-9"), seen(b, 1, "m1", "x", "0-1-9")}, []string{"b:1 a:1"}},
 		{"a reader keeps its name", Members{Readers: []Reader{{Addr: b, Weight: 1}}}, []View{seen(a, 1, "m1", "x", "0-1-9"), seen(b, 1, "m1", "x", "0-1-9")}, []string{"b:1 a:1"}},
-		{"the recorded name is kept", Members{Identities: map[Addr]Identity{a: noted, b: noted}, Further: []Addr{a}}, []View{seen(a, 2, "m2", "x", "0-1-99"), seen(b, 2, "m2", "x", "0-1-99")}, []string{"b:1 a:1"}},
+		{"the recorded name is kept", Members{Identities: map[Addr]Identity{a: noted, b: noted}, Aliases: []Addr{a}}, []View{seen(a, 2, "m2", "x", "0-1-99"), seen(b, 2, "m2", "x", "0-1-99")}, []string{"b:1 a:1"}},
 		{"the writer keeps its name even if it does not answer there", Members{Writer: b}, []View{seen(a, 1, "m1", "x", "0-1-9"), gone(seen(b, 1, "m1", "x", "0-1-9"))}, []string{"b:1 a:1"}},
 		{"a replica gets the name at which it answers", Members{Readers: []Reader{{Addr: b, Weight: 1}}}, []View{seen(a, 1, "m1", "x", "0-1-9"), gone(seen(b, 1, "m1", "x", "0-1-9"))}, []string{"a:1 b:1"}},
 		{"a restart between two readings", Members{}, []View{

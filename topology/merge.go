@@ -14,11 +14,11 @@ type MergeOptions struct {
 	// Timeouts is the number of consecutive timeouts after which an observer considers an instance
 	// dead. A refused connection is enough without a second attempt.
 	Timeouts int
-	// Await are the reporting sidecars if each one monitors only a part of the instances. Then an
-	// instance is down only after each of them has tried to reach it. Waited are the instances for
+	// Observers are the reporting sidecars if each one monitors only a part of the instances. Then an
+	// instance is down only after each of them has tried to reach it. TimedOut are the instances for
 	// which the leader no longer waits, because not all of these sidecars have answered in time.
-	Await  []string
-	Waited map[Addr]bool
+	Observers []string
+	TimedOut  map[Addr]bool
 	// Members says which addresses belong to which server.
 	Members Members
 }
@@ -103,7 +103,7 @@ func mergeOne(taken time.Time, addr Addr, observers []string, of map[string]View
 		inst.Reach = Up
 	case alive > 0:
 		inst.Reach = Stuck
-	case dead > len(observers)/2 && (opt.Waited[addr] || !slices.ContainsFunc(opt.Await, func(o string) bool {
+	case dead > len(observers)/2 && (opt.TimedOut[addr] || !slices.ContainsFunc(opt.Observers, func(o string) bool {
 		return !looked[o]
 	})):
 		inst.Reach = Down

@@ -39,7 +39,7 @@ func TestMergeVerdicts(t *testing.T) {
 		{"a single timeout does not count", []View{saw("s1", TimedOut, 0, 2), saw("s2", TimedOut, 0, 1)}, Partial},
 		{"only single timeouts", []View{saw("s1", TimedOut, 0, 1), saw("s2", TimedOut, 0, 1)}, Unclear},
 		{"a refused login means alive", []View{saw("s1", Denied, 0, 1), saw("s2", Refused, 0, 1), saw("s3", Refused, 0, 1)}, Stuck},
-		{"an invalid answer means alive", []View{saw("s1", Garbled, 0, 1)}, Stuck},
+		{"an invalid answer means alive", []View{saw("s1", InvalidAnswer, 0, 1)}, Stuck},
 		{"an old failure does not count", []View{saw("s1", Refused, 0, 1), saw("s2", Refused, 1001*ms, 1)}, Partial},
 		{"an old answer does not count", []View{saw("s1", Answered, 1001*ms, 0)}, Unclear},
 		{"the newest view of an observer counts", []View{saw("s1", Answered, 500*ms, 0), saw("s1", Refused, 0, 1), saw("s2", Refused, 0, 1)}, Down},
@@ -79,7 +79,7 @@ func TestMergeKeepsTheNewestReading(t *testing.T) {
 
 func drawViews(t *rapid.T) []View {
 	gen := rapid.Custom(func(t *rapid.T) View {
-		r := rapid.SampledFrom([]Reach{Unknown, Answered, Denied, Garbled, Refused, TimedOut}).Draw(t, "reach")
+		r := rapid.SampledFrom([]Reach{Unknown, Answered, Denied, InvalidAnswer, Refused, TimedOut}).Draw(t, "reach")
 		v := saw(fmt.Sprintf("s%d", rapid.IntRange(1, 5).Draw(t, "observer")), r,
 			time.Duration(rapid.IntRange(0, 2000).Draw(t, "ago"))*time.Millisecond, rapid.IntRange(0, 3).Draw(t, "failures"))
 		if rapid.Bool().Draw(t, "read") {
@@ -151,7 +151,7 @@ func TestAnInstanceIsDownOnlyAfterAllHaveTried(t *testing.T) {
 		{"it did not answer in time", dead, []string{"s1", "s2", "s3"}, map[Addr]bool{"a:1": true}, Down},
 	} {
 		got := Merge(now, []Addr{"a:1"}, []string{"s1", "s2", "s3"}, c.views, MergeOptions{
-			Fresh: Duration(time.Second), Timeouts: 2, Await: c.await, Waited: c.waited,
+			Fresh: Duration(time.Second), Timeouts: 2, Observers: c.await, TimedOut: c.waited,
 		})
 		if got[0].Reach != c.want {
 			t.Errorf("%s: %s, want %s", c.name, got[0].Reach, c.want)

@@ -127,8 +127,9 @@ func (s *Snapshot) RootOf(a Addr) Addr {
 	return a
 }
 
-// Under says whether an instance replicates from `root`, directly or through other instances.
-func (s *Snapshot) Under(a, root Addr) bool {
+// ReplicatesFrom says whether an instance replicates from `root`, directly or through other
+// instances.
+func (s *Snapshot) ReplicatesFrom(a, root Addr) bool {
 	seen := map[Addr]bool{}
 	for next := s.SourceOf(a); next != "" && !seen[next]; next = s.SourceOf(next) {
 		if next == root {

@@ -14,10 +14,10 @@ type Route struct {
 	Writer  Addr     `json:"writer,omitempty"` // empty: no instance gets writes
 	Mode    Mode     `json:"mode"`
 	Readers []Reader `json:"readers,omitempty"` // sorted by address
-	// Known lists every instance of the cluster, so that a proxy can have a row for each and change
-	// only its status.
-	Known []Addr    `json:"known,omitempty"`
-	At    time.Time `json:"at,omitzero"`
+	// Instances lists every instance of the cluster, so that a proxy can have a row for each and
+	// change only its status.
+	Instances []Addr    `json:"known,omitempty"`
+	At        time.Time `json:"at,omitzero"`
 	// Since is the time when the writer got its role. A rollback or a change of the readers does not
 	// change it. Use [Route.Began], because routes of older versions do not have it.
 	Since time.Time `json:"since,omitzero"`
@@ -39,6 +39,9 @@ const (
 	Open   Mode = "open"   // the proxy sends writes to the writer
 	Paused Mode = "paused" // in a switchover: open transactions can end, the proxy holds new statements
 	Fenced Mode = "fenced" // in a failover: the proxy sends nothing to the writer, and ends its sessions
+	// Observed means that another tool controls the proxies and the external stores. Remora changes
+	// nothing there.
+	Observed Mode = "observed"
 )
 
 // Reader is an instance that gets reads.
@@ -62,5 +65,5 @@ func (r Route) Serves(a Addr) bool {
 // SameAssignment says that two routes differ at most in their epoch and times.
 func (r Route) SameAssignment(o Route) bool {
 	return r.Cluster == o.Cluster && r.Writer == o.Writer && r.Mode == o.Mode &&
-		slices.Equal(r.Readers, o.Readers) && slices.Equal(r.Known, o.Known)
+		slices.Equal(r.Readers, o.Readers) && slices.Equal(r.Instances, o.Instances)
 }

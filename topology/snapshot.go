@@ -33,12 +33,12 @@ type Sidecar struct {
 	// Trouble lists in sentences what prevents the sidecar from leading, such as a disk that does not
 	// respond.
 	Trouble []string `json:"trouble,omitempty"`
-	// LogIns are the refused logins. Nil: the sidecar has not tested all logins yet.
-	LogIns *LogIns `json:"log_ins,omitempty"`
+	// LoginFailures are the refused logins. Nil: the sidecar has not tested all logins yet.
+	LoginFailures *LoginFailures `json:"log_ins,omitempty"`
 }
 
-// LogIns are the logins that failed with the passwords in the configuration of one sidecar.
-type LogIns struct {
+// LoginFailures are the logins that failed with the passwords in the configuration of one sidecar.
+type LoginFailures struct {
 	Servers     Refusals `json:"servers,omitzero"`     // with mysql.password
 	Replication Refusals `json:"replication,omitzero"` // with mysql.replication_password
 	Proxy       string   `json:"proxy,omitempty"`      // with proxysql.password: the error
@@ -68,8 +68,8 @@ type Instance struct {
 	Identity Identity `json:"identity,omitzero"`
 	// Reach says whether the sidecars can reach the instance.
 	Reach Verdict `json:"reach"`
-	// State is the newest reading, or nil. ReadAt is its time. For an instance that is down, it is the
-	// last reading before the failure.
+	// State is the newest reading, or nil. ReadAt is its time. For an instance that is down, it is
+	// the last reading before the failure.
 	State  *State    `json:"state,omitempty"`
 	ReadAt time.Time `json:"read_at,omitzero"`
 	Views  []View    `json:"views,omitempty"` // the newest view of each observer, without its state
@@ -93,21 +93,22 @@ type Proxy struct {
 	Seen time.Time `json:"seen,omitzero"` // time of the last report
 	// Epoch is the newest epoch that the sidecar has applied to the proxy and verified.
 	Epoch uint64 `json:"epoch"`
-	// Kept is the last known epoch of a proxy that the sidecar cannot read now. The proxy still has
-	// this epoch, or it has restarted. After a restart its writer is fenced.
-	Kept   uint64 `json:"kept,omitempty"`
-	Writer Addr   `json:"writer,omitempty"` // the current writer in the proxy
-	Mode   Mode   `json:"mode,omitempty"`
-	// Held is when the proxy stopped sending writes to a primary, and Opened is when it started again.
-	// Both are the times of the reports to the leader. Zero: not since the leader was elected.
-	Held   time.Time `json:"held,omitzero"`
-	Opened time.Time `json:"opened,omitzero"`
-	// Told is the newest epoch that the sidecar knows. The sidecar never opens the proxy for writes
-	// with an older one.
-	Told uint64 `json:"told,omitempty"`
-	// Gone says that the admin port refuses connections, although the sidecar has reached it before.
-	// So the process has ended and routes nothing. After a restart its writer is fenced.
-	Gone bool `json:"gone,omitempty"`
+	// LastReadEpoch is the last known epoch of a proxy that the sidecar cannot read now. The proxy
+	// still has this epoch, or it has restarted. After a restart its writer is fenced.
+	LastReadEpoch uint64 `json:"kept,omitempty"`
+	Writer        Addr   `json:"writer,omitempty"` // the current writer in the proxy
+	Mode          Mode   `json:"mode,omitempty"`
+	// WritesHeldAt is when the proxy stopped sending writes to a primary, and WritesOpenedAt is when
+	// it started again. Both are the times of the reports to the leader. Zero: not since the leader
+	// was elected.
+	WritesHeldAt   time.Time `json:"held,omitzero"`
+	WritesOpenedAt time.Time `json:"opened,omitzero"`
+	// LedgerEpoch is the newest epoch that the sidecar knows. The sidecar never opens the proxy for
+	// writes with an older one.
+	LedgerEpoch uint64 `json:"told,omitempty"`
+	// ProcessEnded says that the admin port refuses connections, although the sidecar has reached it
+	// before. So the process has ended and routes nothing. After a restart its writer is fenced.
+	ProcessEnded bool `json:"gone,omitempty"`
 	// Hung says that the admin interface does not answer. So it is unknown what the proxy routes, and
 	// the sidecar cannot fence the proxy through this interface.
 	Hung bool `json:"hung,omitempty"`
@@ -115,13 +116,13 @@ type Proxy struct {
 	// reached it. The configured address may be wrong, so the proxy may run and route writes. Hung is
 	// also set.
 	NeverReached bool `json:"never_reached,omitempty"`
-	// Cut says by which method the sidecar has disconnected a hung proxy from its servers. It is empty
-	// if this did not happen, or if the admin interface answers again.
-	Cut string `json:"cut,omitempty"`
-	// LeaseOver says that the sidecar has not reported for the time of its lease and the fence time.
-	// So it must have fenced its proxy. If the proxy hung at the last report, LeaseOver stays false
-	// until an operator confirms that the proxy is fenced.
-	LeaseOver bool `json:"lease_over,omitempty"`
+	// CutoffMethod says by which method the sidecar has disconnected a hung proxy from its servers.
+	// It is empty if this did not happen, or if the admin interface answers again.
+	CutoffMethod string `json:"cut,omitempty"`
+	// LeaseExpired says that the sidecar has not reported for the time of its lease and the fence
+	// time. So it must have fenced its proxy. If the proxy hung at the last report, LeaseExpired
+	// stays false until an operator confirms that the proxy is fenced.
+	LeaseExpired bool `json:"lease_over,omitempty"`
 	// Silent says that several heartbeats of the sidecar are missing. The proxy may still route
 	// writes, because the lease of the sidecar may still be valid.
 	Silent bool   `json:"silent,omitempty"`
@@ -131,21 +132,43 @@ type Proxy struct {
 	// Conflict names another tool that also changes the hostgroups of Remora. The sidecar does not
 	// change such a proxy.
 	Conflict string `json:"conflict,omitempty"`
-	// Kills says that the proxy ends a running statement with KILL if its client disconnects.
-	Kills   bool   `json:"kills,omitempty"`
-	Version string `json:"version,omitempty"`
+	// KillsOnDisconnect says that the proxy ends a running statement with KILL if its client
+	// disconnects.
+	KillsOnDisconnect bool   `json:"kills,omitempty"`
+	Version           string `json:"version,omitempty"`
 }
 
-// Holds says whether the proxy certainly does what the route with this epoch requires, or routes
-// nothing. This is so if it has applied the epoch, if its lease has expired, or if it is off and
-// its sidecar knows the epoch, so that it will not apply an older one.
-func (p Proxy) Holds(epoch uint64) bool {
-	return p.LeaseOver || max(p.Epoch, p.Kept) >= epoch || p.Off() && p.Told >= epoch
+// Satisfies says whether the proxy certainly does what the route with this epoch requires, or
+// routes nothing. This is so if it has applied the epoch, if its lease has expired, or if it is off
+// and its sidecar knows the epoch, so that it will not apply an older one.
+func (p Proxy) Satisfies(epoch uint64) bool {
+	return p.LeaseExpired || max(p.Epoch, p.LastReadEpoch) >= epoch || p.RoutesNothing() && p.LedgerEpoch >= epoch
 }
 
-// Off says that the proxy routes nothing: its process has ended, or the sidecar has disconnected
-// it.
-func (p Proxy) Off() bool { return p.Gone || p.Cut != "" }
+// SidecarSilent is the [Proxy.Fault] of a proxy whose sidecar does not report.
+const SidecarSilent = "sidecar silent"
+
+// Fault says in a few words what is wrong with the proxy, apart from an old epoch. It is empty if
+// nothing else is wrong.
+func (p Proxy) Fault() string {
+	switch {
+	case p.CutoffMethod != "":
+		return "cut off"
+	case p.ProcessEnded:
+		return "does not run"
+	case p.Hung:
+		return "does not answer"
+	case p.Silent || p.LeaseExpired:
+		return SidecarSilent
+	case p.Conflict != "":
+		return "conflict"
+	}
+	return ""
+}
+
+// RoutesNothing says that the proxy routes nothing: its process has ended, or the sidecar has
+// disconnected it.
+func (p Proxy) RoutesNothing() bool { return p.ProcessEnded || p.CutoffMethod != "" }
 
 // Instance returns the instance with an address; nil if there is none.
 func (s *Snapshot) Instance(a Addr) *Instance {

@@ -15,7 +15,8 @@ type State struct {
 	ServerID   uint32 `json:"server_id"`
 	ServerUUID string `json:"server_uuid,omitempty"` // MySQL only
 	// Machine identifies the host by a network card, together with the port of the server. Boot
-	// changes with each start of the server. If both are equal, two addresses lead to the same server.
+	// changes with each start of the server. If both are equal, two addresses lead to the same
+	// server.
 	Machine string `json:"machine,omitempty"`
 	Boot    string `json:"boot,omitempty"`
 
@@ -55,13 +56,13 @@ type State struct {
 	// with earlier readings, see [History].
 	Lost   gtid.Set `json:"lost,omitzero"`
 	Recent gtid.Set `json:"recent,omitzero"`
-	// Quiet is set if the server has restarted and did not replicate at the last reading before that.
-	// Then Lost contains everything that the restart discarded. The value is the time between that
-	// reading and this one.
-	Quiet Duration `json:"quiet,omitempty"`
-	// Running is the time between the first reading after the start of the server and this one. It is
-	// more exact than Uptime, which is in whole seconds. 0: unknown.
-	Running Duration `json:"running,omitempty"`
+	// RestartGap is set if the server has restarted and did not replicate at the last reading before
+	// that. Then Lost contains everything that the restart discarded. The value is the time between
+	// that reading and this one.
+	RestartGap Duration `json:"quiet,omitempty"`
+	// ObservedUptime is the time between the first reading after the start of the server and this
+	// one. It is more exact than Uptime, which is in whole seconds. 0: unknown.
+	ObservedUptime Duration `json:"running,omitempty"`
 
 	Sources  []Source `json:"sources,omitempty"`  // one for each replication channel; none on a primary
 	Replicas []Addr   `json:"replicas,omitempty"` // the connected replicas, by their report_host
@@ -71,16 +72,16 @@ type State struct {
 	Connections    int      `json:"connections,omitempty"`     // Threads_connected
 	MaxConnections int      `json:"max_connections,omitempty"` // 0: not read
 
-	// PersistedOpen are variables that were set with SET PERSIST (MySQL), and that make the server
-	// writable after its next start. They override the option file.
-	PersistedOpen []string `json:"persisted_open,omitempty"`
+	// PersistedWritable are variables that were set with SET PERSIST (MySQL), and that make the
+	// server writable after its next start. They override the option file.
+	PersistedWritable []string `json:"persisted_open,omitempty"`
 
 	// Events describes the scheduled events. Nil: not read.
 	Events *Events `json:"events,omitempty"`
 
-	// Member is the cluster technology that manages the server: "group_replication" or "galera".
+	// ManagedBy is the cluster technology that manages the server: "group_replication" or "galera".
 	// Empty: normal replication.
-	Member string `json:"member,omitempty"`
+	ManagedBy string `json:"member,omitempty"`
 }
 
 // Events are the scheduled events of a server.
@@ -104,9 +105,9 @@ type Source struct {
 	IOErrno  int `json:"io_errno,omitempty"`
 	SQLErrno int `json:"sql_errno,omitempty"`
 
-	// Untried says that the replica has not connected since its source was changed. So replication was
-	// not started after the change.
-	Untried bool `json:"untried,omitempty"`
+	// NeverConnected says that the replica has not connected since its source was changed. So
+	// replication was not started after the change.
+	NeverConnected bool `json:"untried,omitempty"`
 
 	// Received are the transactions that the replica has received, applied or not: Retrieved_Gtid_Set
 	// on MySQL, Gtid_IO_Pos on MariaDB.
@@ -114,8 +115,8 @@ type Source struct {
 
 	// Lag is Seconds_Behind_Source (Seconds_Behind_Master). Nil: the server does not know it.
 	Lag *Duration `json:"lag,omitempty"`
-	// LastLag is the last lag that the replica reported while both threads were running. Nil: both are
-	// running now, or it is unknown.
+	// LastLag is the last lag that the replica reported while both threads were running. Nil: both
+	// are running now, or it is unknown.
 	LastLag *PastLag `json:"last_lag,omitempty"`
 	Delay   Duration `json:"delay,omitempty"` // configured (MASTER_DELAY, SOURCE_DELAY)
 	GTID    bool     `json:"gtid"`            // GTID positioning is on
@@ -132,12 +133,12 @@ type Source struct {
 	// Heartbeat is the interval at which an idle source sends heartbeats. 0: none or unknown. Then
 	// Silence does not show that the source has failed.
 	Heartbeat Duration `json:"heartbeat,omitempty"`
-	// Silence is the time since the last event or heartbeat from the source. Nil: the sidecar does not
-	// know it yet.
+	// Silence is the time since the last event or heartbeat from the source. Nil: the sidecar does
+	// not know it yet.
 	Silence *Duration `json:"silence,omitempty"`
-	// Halfway says that the replica has received only a part of a transaction. Until the next event of
-	// this transaction, the source sends no heartbeats. MariaDB does not report this.
-	Halfway bool `json:"halfway,omitempty"`
+	// PartialTransaction says that the replica has received only a part of a transaction. Until the
+	// next event of this transaction, the source sends no heartbeats. MariaDB does not report this.
+	PartialTransaction bool `json:"halfway,omitempty"`
 }
 
 // Thread is the state of a replication thread.
@@ -155,12 +156,13 @@ type SemiSync struct {
 	SourceEnabled bool `json:"source_enabled"`
 	SourceActive  bool `json:"source_active"` // Rpl_semi_sync_*_status of the source: commits really wait
 	// Timeout is how long a commit waits before the source continues without acknowledgements.
-	Timeout    Duration `json:"timeout,omitempty"`
-	WaitCount  int      `json:"wait_count,omitempty"`  // acknowledgements that a commit needs; 1 on MariaDB
-	WaitPoint  string   `json:"wait_point,omitempty"`  // AFTER_SYNC (other sessions see no waiting commit) or AFTER_COMMIT
-	WaitsAlone bool     `json:"waits_alone,omitempty"` // commits also wait if too few replicas are connected
-	Clients    int      `json:"clients"`               // connected semi-sync replicas
-	Waiting    int      `json:"waiting,omitempty"`     // sessions that wait for an acknowledgement now
+	Timeout   Duration `json:"timeout,omitempty"`
+	WaitCount int      `json:"wait_count,omitempty"` // acknowledgements that a commit needs; 1 on MariaDB
+	// AFTER_SYNC (other sessions see no waiting commit) or AFTER_COMMIT
+	WaitPoint            string `json:"wait_point,omitempty"`
+	WaitsWithoutReplicas bool   `json:"waits_alone,omitempty"` // commits also wait if too few replicas are connected
+	Clients              int    `json:"clients"`               // connected semi-sync replicas
+	Waiting              int    `json:"waiting,omitempty"`     // sessions that wait for an acknowledgement now
 	// Stalled is the time in which sessions waited and nothing was committed, in whole seconds. See
 	// [Stall].
 	Stalled        Duration `json:"stalled,omitempty"`
@@ -172,9 +174,9 @@ type SemiSync struct {
 	NoReplica bool `json:"no_replica,omitempty"`
 }
 
-// Binds says that every commit waits for the acknowledgements without a time limit.
-func (s SemiSync) Binds() bool {
-	return s.SourceEnabled && s.SourceActive && s.WaitsAlone && s.Timeout.Endless()
+// WaitsWithoutLimit says that every commit waits for the acknowledgements without a time limit.
+func (s SemiSync) WaitsWithoutLimit() bool {
+	return s.SourceEnabled && s.SourceActive && s.WaitsWithoutReplicas && s.Timeout.Endless()
 }
 
 // IsReplica says whether a source is configured, even if replication is stopped.
@@ -183,9 +185,9 @@ func (s *State) IsReplica() bool { return s != nil && len(s.Sources) > 0 }
 // MultiSource says whether the instance has several sources, each with its own channel.
 func (s *State) MultiSource() bool { return s != nil && len(s.Sources) > 1 }
 
-// LeftAlone says that Remora must not change the replication of the instance, because it has
+// IsUnmanaged says that Remora must not change the replication of the instance, because it has
 // several sources or another cluster technology manages it.
-func (s *State) LeftAlone() bool { return s.MultiSource() || s != nil && s.Member != "" }
+func (s *State) IsUnmanaged() bool { return s.MultiSource() || s != nil && s.ManagedBy != "" }
 
 // Writable says that the server is not read-only.
 func (s *State) Writable() bool { return s != nil && !s.ReadOnly && !s.SuperReadOnly }
@@ -200,14 +202,14 @@ func (s *State) Obstacle() string {
 		return "offline_mode is on"
 	case s.TxReadOnly:
 		return "new transactions are read-only (transaction_read_only, tx_read_only)"
-	case s.Crowded():
+	case s.HasTooManyConnections():
 		return fmt.Sprintf("%d of %d connections are taken", s.Connections, s.MaxConnections)
 	}
 	return ""
 }
 
-// Crowded says that the server has reached its maximum number of connections.
-func (s *State) Crowded() bool {
+// HasTooManyConnections says that the server has reached its maximum number of connections.
+func (s *State) HasTooManyConnections() bool {
 	return s != nil && s.MaxConnections > 0 && s.Connections >= s.MaxConnections
 }
 
@@ -255,16 +257,16 @@ func (s *State) Extra(other *State) gtid.Set {
 	if s.Covers(other) {
 		return gtid.Set{}
 	}
-	return other.Beyond(other.Executed, s.Received())
+	return other.MissingFrom(other.Executed, s.Received())
 }
 
-// Beyond returns the transactions of a set that are not in `known`. The set must be from s, because
-// the comparison depends on its strict mode.
-func (s *State) Beyond(set, known gtid.Set) gtid.Set {
+// MissingFrom returns the transactions of a set that are not in `known`. The set must be from s,
+// because the comparison depends on its strict mode.
+func (s *State) MissingFrom(set, known gtid.Set) gtid.Set {
 	if s.GTIDStrict {
-		return set.Since(known)
+		return set.SubtractLinear(known)
 	}
-	return set.Beyond(known)
+	return set.SubtractCertain(known)
 }
 
 // CompareReceived says which of two instances has received more transactions.

@@ -113,13 +113,13 @@ func TestHolds(t *testing.T) {
 		want bool
 	}{
 		{Proxy{Epoch: 12}, false}, {Proxy{Epoch: 13}, true}, {Proxy{Epoch: 14}, true},
-		{Proxy{Epoch: 1, LeaseOver: true}, true}, {Proxy{Epoch: 1, Gone: true, Told: 13}, true},
-		{Proxy{Epoch: 1, Gone: true, Told: 12}, false}, {Proxy{Cut: "stopped", Told: 13}, true}, {Proxy{Cut: "stopped", Told: 12}, false},
-		{Proxy{Epoch: 1, Told: 13}, false},
+		{Proxy{Epoch: 1, LeaseExpired: true}, true}, {Proxy{Epoch: 1, ProcessEnded: true, LedgerEpoch: 13}, true},
+		{Proxy{Epoch: 1, ProcessEnded: true, LedgerEpoch: 12}, false}, {Proxy{CutoffMethod: "stopped", LedgerEpoch: 13}, true}, {Proxy{CutoffMethod: "stopped", LedgerEpoch: 12}, false},
+		{Proxy{Epoch: 1, LedgerEpoch: 13}, false},
 		{Proxy{Epoch: 12, Conflict: "x", Error: "y"}, false},
 	}
 	for _, tt := range tests {
-		if got := tt.p.Holds(13); got != tt.want {
+		if got := tt.p.Satisfies(13); got != tt.want {
 			t.Errorf("%+v holds 13: %v", tt.p, got)
 		}
 	}
@@ -127,7 +127,7 @@ func TestHolds(t *testing.T) {
 
 func TestSameAssignment(t *testing.T) {
 	r := Route{Cluster: "main", Epoch: 1, Writer: "a:1", Mode: Open, Readers: []Reader{{Addr: "b:1", Weight: 1}},
-		Known: []Addr{"a:1", "b:1"}}
+		Instances: []Addr{"a:1", "b:1"}}
 	same := r
 	same.Epoch, same.At = 9, time.Now()
 	if !r.SameAssignment(same) {

@@ -7,13 +7,13 @@ type Reach string
 
 // The results of a probe.
 const (
-	Unknown  Reach = ""          // not probed, or the view is too old
-	Answered Reach = "answered"  // the sidecar read the complete state
-	Denied   Reach = "denied"    // the server refused the login: wrong credentials, too many connections
-	Garbled  Reach = "garbled"   // the answer is invalid, for example because the server is not MySQL
-	Refused  Reach = "refused"   // the host refused or reset the connection
-	TimedOut Reach = "timed_out" // no answer within the time limit
-	Replaced Reach = "replaced"  // another server answers at the address of the instance
+	Unknown       Reach = ""          // not probed, or the view is too old
+	Answered      Reach = "answered"  // the sidecar read the complete state
+	Denied        Reach = "denied"    // the server refused the login: wrong credentials, too many connections
+	InvalidAnswer Reach = "garbled"   // the answer is invalid, for example because the server is not MySQL
+	Refused       Reach = "refused"   // the host refused or reset the connection
+	TimedOut      Reach = "timed_out" // no answer within the time limit
+	Replaced      Reach = "replaced"  // another server answers at the address of the instance
 )
 
 // View is what one sidecar last observed of one instance.
@@ -34,7 +34,9 @@ type View struct {
 }
 
 // Alive says that a server answered, even if the answer was an error.
-func (v View) Alive() bool { return v.Reach == Answered || v.Reach == Denied || v.Reach == Garbled }
+func (v View) Alive() bool {
+	return v.Reach == Answered || v.Reach == Denied || v.Reach == InvalidAnswer
+}
 
 // Dead says that this observer considers the instance dead: after one refused connection, after an
 // answer of another server, or after `timeouts` consecutive timeouts.

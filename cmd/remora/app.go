@@ -156,9 +156,10 @@ any sidecar, which forwards requests to the leader.`,
 	f.BoolVar(&a.flags.json, "json", false, "print JSON")
 	root.AddCommand(
 		a.runCommand(), a.configCommand(),
-		a.statusCommand(), a.topologyCommand(), a.recoveriesCommand(),
+		a.statusCommand(), a.topologyCommand(), a.recoveriesCommand(), a.eventsCommand(),
 		a.hooksCommand(), a.snapshotCommand(), a.analyzeCommand(),
-		a.switchoverCommand(), a.failoverCommand(), a.ackCommand(), a.downtimeCommand(), a.forgetCommand(),
+		a.switchoverCommand(), a.failoverCommand(), a.ackCommand(), a.pauseCommand(), a.resumeCommand(), a.takeoverCommand(),
+		a.downtimeCommand(), a.forgetCommand(),
 		a.rejoinCommand(), a.nodeCommand(), a.leaderCommand(), a.tokenCommand(), a.secretCommand(),
 		a.doctorCommand(), a.kvCommand(), a.renderCommand(), a.watchdogCommand(), a.versionCommand(),
 		a.explainCommand(), exitCodesTopic(),

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -139,19 +140,40 @@ func TestRequestsContainAllOptions(t *testing.T) {
 	c.run(t, "downtime", "begin", "main", "b:3306", "--for", "30m", "--reason", "disks").want(t, exitOK)
 	c.run(t, "forget", "main", "d:3307").want(t, exitOK)
 
-	want := failover.Request{ID: "S1", Kind: failover.KindSwitchover, To: "b:3306", By: "alice (no token)", Reason: "new kernel", Timeout: ms(7000)}
+	want := failover.Request{ID: "S1", Kind: failover.KindSwitchover, To: "b:3306", By: "alice (without login)", Reason: "new kernel", Timeout: ms(7000)}
 	if len(node.asked) != 1 || node.asked[0].Request != want {
 		t.Errorf("asked %+v, want %+v once", node.asked, want)
 	}
-	if got, want := node.acks[0], (api.AcknowledgeRequest{Recovery: "main-41", By: "alice (no token)", Comment: "seen"}); got != want {
+	if got, want := node.acks[0], (api.AcknowledgeRequest{Recovery: "main-41", By: "alice (without login)", Comment: "seen"}); got != want {
 		t.Errorf("acknowledged %+v, want %+v", got, want)
 	}
-	if got, want := node.downtimes[0], (api.DowntimeRequest{Instance: "b:3306", For: ms(1_800_000), Reason: "disks", By: "alice (no token)"}); got != want {
+	if got, want := node.downtimes[0], (api.DowntimeRequest{Instance: "b:3306", For: ms(1_800_000), Reason: "disks", By: "alice (without login)"}); got != want {
 		t.Errorf("downtime %+v, want %+v", got, want)
 	}
 	if node.forgotten[0] != "d:3307" {
 		t.Errorf("forgot %s", node.forgotten[0])
 	}
+}
+
+func TestPauseAndResume(t *testing.T) {
+	node := leading()
+	c := cli{env: map[string]string{"REMORA_NODES": node.serve(t)}}
+	c.run(t, "pause", "main", "--for", "2h", "--reason", "disks").want(t, exitOK, "Paused cluster main until", "main-16")
+	c.run(t, "pause", "--all", "--reason", "disks").want(t, exitOK, "remora resume --all")
+	c.run(t, "resume", "main").want(t, exitOK, "Resumed cluster main")
+	node.status.Clusters[0].Paused = &failover.Paused{By: "bob", Reason: "storage", Fleet: true}
+	c.run(t, "resume", "main").want(t, exitOK, "all clusters are paused by bob: storage. To end that: remora resume --all")
+	node.status.Clusters[0].Paused.Also = &failover.Paused{By: "ann", Reason: "disks"}
+	c.run(t, "status", "main").want(t, exitOK,
+		"all clusters, by bob: storage; by ann: disks. To end it: remora resume --all && remora resume main")
+	c.run(t, "resume", "--all").want(t, exitOK, "Resumed all clusters")
+	want := []string{"pause main for 2h0m0s: disks, alice (without login)", "pause  for 0s: disks, alice (without login)",
+		"resume main: alice (without login)", "resume main: alice (without login)", "resume : alice (without login)"}
+	if !slices.Equal(node.pauses, want) {
+		t.Errorf("requests %q, want %q", node.pauses, want)
+	}
+	c.run(t, "pause", "main").want(t, exitError, "--reason is missing")
+	c.run(t, "pause", "main", "--all", "--reason", "disks").want(t, exitError, "either main or --all")
 }
 
 func TestAFollowerForwards(t *testing.T) {
@@ -184,7 +206,7 @@ func TestARejoinIsSentOnce(t *testing.T) {
 		says  string
 	}{
 		"its answer is lost":        {nil, "rejoin d:3306 in main: no sidecar answered"},
-		"it failed after the start": {errors.New("bringing d:3306 back failed on its way"), "rejoin d:3306 in main: http://r1:3030: bringing d:3306 back failed on its way"},
+		"it failed after the start": {errors.New("the rejoin of d:3306 failed after its start"), "rejoin d:3306 in main: http://r1:3030: the rejoin of d:3306 failed after its start"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			leader := leading()
@@ -344,7 +366,10 @@ func TestConfigCommands(t *testing.T) {
 	if err := os.WriteFile(file, []byte(exampleYAML), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cli{}.run(t, "config", "check", file).want(t, exitOK, "OK", "semi_sync, a commit waits for 1 acknowledgement")
+	// The servers of the example do not exist, which says nothing about the configuration.
+	cli{}.run(t, "config", "check", file).want(t, exitOK, "Incomplete: "+file+" is valid")
+	cli{}.run(t, "config", "check", file, "--offline").want(t, exitOK, "OK",
+		"semi_sync, a commit waits for 1 acknowledgement")
 	cli{}.run(t, "config", "check", file, "--json").want(t, exitOK, `"ok": true`)
 	cli{}.run(t, "config", "show", file).want(t, exitOK, "anti_flap: 10m0s")
 	cli{}.run(t, "config", "show", file, "--json").want(t, exitOK, `"anti_flap": "10m0s"`)

@@ -31,11 +31,15 @@ func TestConfigCheckNamesServersThatGetNoPassword(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	cli{}.run(t, "config", "check", file).want(t, exitUnhealthy,
+	checked := cli{}.run(t, "config", "check", file)
+	checked.want(t, exitUnhealthy, "Failed: "+file+" is valid, but instances refuse",
 		l.Addr().String()+" refused: the connection is not encrypted", "mysql.public_keys")
-	cli{}.run(t, "config", "check", file).want(t, exitUnhealthy, "Remora cannot use the ProxySQL of this node: ",
-		"connection refused", "proxysql.admin")
-	cli{}.run(t, "config", "check", file, "--json").want(t, exitUnhealthy, `"refused"`)
+	checked.want(t, exitUnhealthy, "Remora cannot use the ProxySQL of this node: ", "it refused the connection",
+		"proxysql.admin")
+	if strings.Contains(checked.out, "OK") {
+		t.Errorf("the output has two verdicts:\n%s", checked.out)
+	}
+	cli{}.run(t, "config", "check", file, "--json").want(t, exitUnhealthy, `"refused"`, `"ok": false`)
 	cli{}.run(t, "config", "check", file, "--offline").want(t, exitOK, "OK")
 }
 
@@ -48,4 +52,11 @@ func askForPassword(c net.Conn) {
 	_, _ = c.Read(make([]byte, 4096))
 	_, _ = c.Write([]byte{2, 0, 0, 2, 1, 4})
 	_, _ = io.Copy(io.Discard, c)
+}
+
+// The service reads the secret through its group. Only the owner can change the file, so that is
+// root.
+func TestANewSecretIsForRootAndTheGroupOfRemora(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "secret")
+	cli{}.run(t, "secret", "new", file).want(t, exitOK, "chown root:remora "+file+" && chmod 640 "+file)
 }

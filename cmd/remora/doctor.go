@@ -31,7 +31,7 @@ sidecars. For each problem it shows the reason and the solution. It changes noth
 them. It restarts nothing. docs/doctor.md lists these settings.
 
 Exit codes: 0 no problems, or only hints; 2 errors or warnings; 6 no problems, but some
-checks failed.`,
+checks are incomplete.`,
 		Example: "  remora doctor main\n  remora doctor --fix",
 		Args:    takes("[CLUSTER]"),
 		RunE: func(c *cobra.Command, args []string) error {

@@ -24,13 +24,15 @@ func reportOf(severities ...doctor.Severity) doctor.Report {
 func fixableReport() doctor.Report {
 	r := reportOf(doctor.Warning)
 	r.Findings[0].Fix = &doctor.Fix{Cluster: "main", Server: "db2:3306",
-		Settings: []doctor.Setting{{How: doctor.Persist, Name: "sync_binlog", Value: "1"}}}
+		Settings: []doctor.Setting{{Method: doctor.Persist, Name: "sync_binlog", Value: "1"}}}
 	return r
 }
 
 func TestDoctor(t *testing.T) {
 	well, repaired := reportOf(), fixableReport()
 	repaired.Findings = nil
+	paused := reportOf(doctor.Warning)
+	paused.Paused = []string{"main"}
 	for name, c := range map[string]struct {
 		reports     []doctor.Report
 		args        string
@@ -42,9 +44,10 @@ func TestDoctor(t *testing.T) {
 	}{
 		"no problems":                 {reports: []doctor.Report{well}, args: "doctor main", code: exitOK, texts: []string{"No problems found. A failover would work.", "3 servers"}},
 		"a hint":                      {reports: []doctor.Report{reportOf(doctor.Hint)}, args: "doctor", code: exitOK, texts: []string{"1 hint. A failover would work.", "It is advice (db2:3306)"}},
-		"an error":                    {reports: []doctor.Report{reportOf(doctor.Error, doctor.Unknown)}, args: "doctor", code: exitUnhealthy, texts: []string{"1 error, 1 failed check. A failover may fail", "Why  Because of error.", "Do   Do error."}},
+		"an error":                    {reports: []doctor.Report{reportOf(doctor.Error, doctor.Unknown)}, args: "doctor", code: exitUnhealthy, texts: []string{"1 error, 1 incomplete check. A failover may fail", "Why  Because of error.", "Do   Do error."}},
 		"a warning":                   {reports: []doctor.Report{reportOf(doctor.Warning)}, args: "doctor --json", code: exitUnhealthy, texts: []string{`"severity": "warning"`}},
-		"a failed check":              {reports: []doctor.Report{reportOf(doctor.Unknown, doctor.Hint)}, args: "doctor", code: exitUnchecked, texts: []string{"1 failed check, 1 hint. It is not certain whether a failover would work."}},
+		"a paused cluster":            {reports: []doctor.Report{paused}, args: "doctor", code: exitUnhealthy, texts: []string{"1 warning. Paused: main. Remora starts no failover there."}},
+		"an incomplete check":         {reports: []doctor.Report{reportOf(doctor.Unknown, doctor.Hint)}, args: "doctor", code: exitUnchecked, texts: []string{"1 incomplete check, 1 hint. It is not certain whether a failover would work."}},
 		"two arguments":               {reports: []doctor.Report{well}, args: "doctor a b", code: exitError, texts: []string{"usage: remora doctor [CLUSTER]"}},
 		"fix without terminal":        {reports: []doctor.Report{fixableReport()}, args: "doctor --fix", code: exitRefused, texts: []string{"SET PERSIST sync_binlog = 1", "add --yes"}},
 		"fix is not confirmed":        {reports: []doctor.Report{fixableReport()}, args: "doctor --fix", interactive: true, in: "\n", code: exitRefused, texts: []string{"[y/N]", "nothing was changed"}},
@@ -64,8 +67,8 @@ func TestDoctor(t *testing.T) {
 				t.Errorf("it was asked to repair %d times: %v", len(n.repairs), n.repairs)
 			}
 			for _, m := range n.repairs {
-				if (m.Cluster == "main") != strings.Contains(c.args, "main") || m.By != "alice (no token)" || len(m.Fixes) != 1 ||
-					!m.Fixes[0].Same(*fixableReport().Findings[0].Fix) {
+				if (m.Cluster == "main") != strings.Contains(c.args, "main") || m.By != "alice (without login)" ||
+					len(m.Fixes) != 1 || !m.Fixes[0].Same(*fixableReport().Findings[0].Fix) {
 					t.Errorf("it was asked to repair %+v", m)
 				}
 			}

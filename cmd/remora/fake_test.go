@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -26,9 +27,10 @@ import (
 
 // fakeNode is an [api.Node] that records the requests and returns the answers of the test.
 type fakeNode struct {
-	name   string
-	leader string // base URL of another node; "" and !leads: none is known
-	leads  bool
+	api.Node // nil: the commands do not use the other methods
+	name     string
+	leader   string // base URL of another node; "" and !leads: none is known
+	leads    bool
 
 	status  api.Status
 	reply   api.RecoveryReply
@@ -42,6 +44,7 @@ type fakeNode struct {
 	asked     []api.RecoveryRequest
 	acks      []api.AcknowledgeRequest
 	downtimes []api.DowntimeRequest
+	pauses    []string
 	submits   []bool
 	stored    []topology.Stored
 	forgotten []topology.Addr
@@ -51,11 +54,22 @@ type fakeNode struct {
 	reports   []doctor.Report // the successive answers of Examine; the last one is repeated
 	repairs   []api.FixRequest
 	tokens    []ledger.Token
+	events    *ledger.Events
+	recorded  chan struct{} // closed after the next change of events; nil: they do not change
 }
 
 func (n *fakeNode) Name() string           { return n.name }
 func (n *fakeNode) Leader() (string, bool) { return n.leader, n.leads }
 func (n *fakeNode) Status() api.Status     { return n.status }
+func (n *fakeNode) Health() (_, _ error)   { return nil, nil }
+func (n *fakeNode) Cluster(name string) (api.ClusterStatus, error) {
+	for _, c := range n.status.Clusters {
+		if c.Name == name {
+			return c, nil
+		}
+	}
+	return api.ClusterStatus{}, api.ErrNotFound
+}
 func (n *fakeNode) Heartbeat(context.Context, api.Heartbeat) (api.HeartbeatReply, error) {
 	return api.HeartbeatReply{}, nil
 }
@@ -92,6 +106,8 @@ func (n *fakeNode) Recover(_ context.Context, _ string, r api.RecoveryRequest) (
 	return api.RecoveryReply{Recovery: r.ID}, n.refused
 }
 
+func (n *fakeNode) Durability(string) policy.Durability { return policy.Async }
+
 func (n *fakeNode) Recoveries() []failover.Recovery {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -118,6 +134,24 @@ func (n *fakeNode) Downtime(_ context.Context, _ string, r api.DowntimeRequest) 
 		}
 	}
 	return n.refused
+}
+
+func (n *fakeNode) Pause(_ context.Context, cluster string, r api.PauseRequest) (api.PauseReply, error) {
+	n.pauses = append(n.pauses, fmt.Sprintf("pause %s for %s: %s, %s", cluster, r.For, r.Reason, r.By))
+	return api.PauseReply{Running: []string{"main-16"}}, n.refused
+}
+
+func (n *fakeNode) Resume(_ context.Context, cluster string, r api.ResumeRequest) error {
+	n.pauses = append(n.pauses, fmt.Sprintf("resume %s: %s", cluster, r.By))
+	return n.refused
+}
+
+func (n *fakeNode) Takeover(_ context.Context, cluster string, r api.TakeoverRequest) (api.TakeoverReply, error) {
+	n.pauses = append(n.pauses, fmt.Sprintf("take over %s: %s, %v", cluster, r.By, r.DryRun))
+	return api.TakeoverReply{Takeover: failover.Takeover{
+		Changes:  []failover.TakeoverChange{{Node: "r1", What: "a:3306 in hostgroup 20: missing, want OFFLINE_HARD"}},
+		Warnings: []string{"Stop the tool that controls the cluster now."},
+	}}, n.refused
 }
 
 func (n *fakeNode) Rejoin(_ context.Context, _ string, r api.RejoinRequest) (api.RejoinReply, error) {
@@ -186,6 +220,29 @@ func (n *fakeNode) PrepareProxy(context.Context, api.PrepareRequest) error { ret
 func (n *fakeNode) FixProxy(context.Context, doctor.Fix) error             { return nil }
 
 func (n *fakeNode) Tokens() []ledger.Token { return n.tokens }
+
+func (n *fakeNode) TestWebhook(_ context.Context, name string) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.nodes = append(n.nodes, "webhook "+name)
+	return nil
+}
+
+func (n *fakeNode) Events() (*ledger.Events, <-chan struct{}) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.events, n.recorded
+}
+
+// record replaces the events.
+func (n *fakeNode) record(log *ledger.Events) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.recorded != nil {
+		close(n.recorded)
+	}
+	n.events, n.recorded = log, make(chan struct{})
+}
 
 func (n *fakeNode) CreateToken(_ context.Context, t ledger.Token) error {
 	if n.refused == nil {
@@ -263,6 +320,7 @@ type cli struct {
 	live        bool
 	transport   http.RoundTripper
 	ctx         context.Context
+	reader      io.Writer // also gets stdout while the command runs; can be nil
 }
 
 func (c cli) run(t *testing.T, args ...string) outcome {
@@ -272,6 +330,9 @@ func (c cli) run(t *testing.T, args ...string) outcome {
 		in: strings.NewReader(c.in), out: &out, err: &errs, interactive: c.interactive, live: c.live, zone: time.UTC,
 		getenv: func(key string) string { return c.env[key] }, transport: c.transport,
 		newID: func() string { return "S1" }, user: func() string { return "alice" },
+	}
+	if c.reader != nil {
+		a.out = io.MultiWriter(&out, c.reader)
 	}
 	ctx := c.ctx
 	if ctx == nil {

@@ -23,9 +23,9 @@ func healthyStatus() api.Status {
 	return api.Status{
 		Node: "r1", Version: "0.1.0", Leader: "r1", Term: 4, Index: 120, Taken: noon,
 		Nodes: []api.NodeStatus{
-			{Name: "r1", API: "r1:3030", Raft: "r1:3031", Role: "leader", Version: "0.1.0", Heard: some(ms(90)), Lease: some(ms(1900)), Proxy: "2.7.3", Applied: map[string]uint64{"main": 42}, Writer: modes(topology.Open)},
-			{Name: "r2", API: "r2:3030", Raft: "r2:3031", Role: "follower", Version: "0.1.0", Heard: some(ms(130)), Lease: some(ms(1870)), Proxy: "2.7.3", Applied: map[string]uint64{"main": 42}, Writer: modes(topology.Open)},
-			{Name: "r3", API: "r3:3030", Raft: "r3:3031", Role: "follower", Version: "0.1.0", Heard: some(ms(60)), Lease: some(ms(1940)), Witness: true},
+			{Name: "r1", API: "r1:3030", Raft: "r1:3031", Role: "leader", Version: "0.1.0", HeartbeatAge: some(ms(90)), Lease: some(ms(1900)), Proxy: "2.7.3", Applied: map[string]uint64{"main": 42}, Writer: modes(topology.Open)},
+			{Name: "r2", API: "r2:3030", Raft: "r2:3031", Role: "follower", Version: "0.1.0", HeartbeatAge: some(ms(130)), Lease: some(ms(1870)), Proxy: "2.7.3", Applied: map[string]uint64{"main": 42}, Writer: modes(topology.Open)},
+			{Name: "r3", API: "r3:3030", Raft: "r3:3031", Role: "follower", Version: "0.1.0", HeartbeatAge: some(ms(60)), Lease: some(ms(1940)), Witness: true},
 		},
 		Clusters: []api.ClusterStatus{{
 			Name: "main", State: failover.StateHealthy, Epoch: 42, Primary: "a:3306", Mode: topology.Open, Writes: failover.Writes{Possible: failover.WritesPossible},
@@ -33,7 +33,7 @@ func healthyStatus() api.Status {
 			Sentence: "main is well: a:3306 is the primary, 2 replicas replicate",
 			Instances: []api.InstanceStatus{
 				{Addr: "a:3306", Role: "primary", Reach: topology.Up, Version: "10.11.8-MariaDB", Read: some(ms(70)), Watchers: []api.Watcher{
-					{Node: "r1", Ago: ms(140), Reach: topology.Answered}, {Node: "r2", Ago: ms(70), Reach: topology.Answered}, {Node: "r3", Ago: ms(90), Reach: topology.Answered},
+					{Node: "r1", Age: ms(140), Reach: topology.Answered}, {Node: "r2", Age: ms(70), Reach: topology.Answered}, {Node: "r3", Age: ms(90), Reach: topology.Answered},
 				}},
 				{Addr: "b:3306", Role: "replica", Reach: topology.Up, ReadOnly: true, Source: "a:3306", IO: topology.ThreadYes, SQL: topology.ThreadYes, Lag: some(0), Reads: true, Version: "10.11.8-MariaDB"},
 				{Addr: "long-name-of-a-host.example:3306", Role: "replica", Reach: topology.Up, ReadOnly: true, Source: "b:3306", IO: topology.ThreadYes, SQL: topology.ThreadYes, Lag: some(ms(4000)), Version: "10.11.8-MariaDB"},
@@ -50,30 +50,30 @@ func sharedStatus() api.Status {
 		s.Nodes[n].Shares = true
 	}
 	list := s.Clusters[0].Instances
-	list[1].Read, list[1].Watchers = some(ms(4100)), []api.Watcher{{Node: "r1", Ago: ms(40), Reach: topology.TimedOut},
-		{Node: "r3", Ago: ms(610), Reach: topology.Answered}}
+	list[1].Read, list[1].Watchers = some(ms(4100)), []api.Watcher{{Node: "r1", Age: ms(40), Reach: topology.TimedOut},
+		{Node: "r3", Age: ms(610), Reach: topology.Answered}}
 	list[2].Reach, list[2].Read = topology.Unclear, some(ms(7200))
 	return s
 }
 
-// troubledStatus is a fleet during a failover. One sidecar does not report.
+// troubledStatus is a fleet during a failover. One sidecar is silent.
 func troubledStatus() api.Status {
 	s := healthyStatus()
 	s.Nodes[0].Applied = map[string]uint64{"main": 44, "other": 7}
 	s.Nodes[1].Trouble = []string{"ProxyDrift: two rows of hostgroup 10 were repaired", "the admin interface is slow"}
-	s.Nodes[2] = api.NodeStatus{Name: "r3", API: "r3:3030", Role: "silent", Heard: some(ms(12_000)), Lease: some(0),
+	s.Nodes[2] = api.NodeStatus{Name: "r3", API: "r3:3030", Role: "silent", HeartbeatAge: some(ms(12_000)), Lease: some(0),
 		Proxy: "2.7.3", Applied: map[string]uint64{"main": 41}}
 	c := &s.Clusters[0]
 	c.Sentence = "failing over from a:3306 to b:3306: waiting for r3's lease"
 	c.State, c.Mode = failover.StateFailingOver, topology.Fenced
 	c.Writes = failover.Writes{Possible: failover.WritesImpossible,
 		Cause: "The failover from a:3306 to b:3306 is in progress."}
-	c.Doing = "waiting for the lease of r3"
+	c.Activity = "waiting for the lease of r3"
 	c.Instances[0] = api.InstanceStatus{Addr: "a:3306", Role: "primary", Reach: topology.Down, Version: "10.11.8-MariaDB"}
 	c.Instances[1].IO = topology.ThreadConnecting
 	c.Instances[2] = api.InstanceStatus{Addr: "c:3306", Role: "unknown", Reach: topology.Unclear}
 	c.Findings = []failover.Finding{deadPrimary(), {Code: "ReplicaIsWritable", Instance: "d:3306", Priority: 5,
-		Sentence: "replica d:3306 takes writes"}}
+		Sentence: "replica d:3306 accepts writes"}}
 	c.Recovery = &failover.Recovery{Intent: failedOver().Intent, Outcome: failover.InProgress, To: "b:3306"}
 	c.Recovery.Intent.Epoch = 44
 	s.Clusters = append(s.Clusters, api.ClusterStatus{
@@ -93,9 +93,9 @@ func blockedStatus() api.Status {
 	c := &s.Clusters[0]
 	c.State = failover.StateWritesBlocked
 	c.Writes = failover.Writes{
-		Possible: failover.WritesImpossible,
-		Cause:    "Replication was stopped by hand on b:3306 and c:3306. Commits wait for an acknowledgement; nothing is lost.",
-		Action:   "START SLAVE on b:3306 and c:3306. Remora does not (repair.stopped: leave).",
+		Possible: failover.WritesImpossible, Affected: "All clients", Since: noon.Add(-90 * time.Second),
+		Cause:  "Replication was stopped by hand on b:3306 and c:3306. Commits wait for an acknowledgement; nothing is lost.",
+		Action: "START SLAVE on b:3306 and c:3306. Remora does not (repair.stopped: leave).",
 	}
 	c.Instances = c.Instances[:2]
 	c.Instances[1].IO, c.Instances[1].SQL, c.Instances[1].Reads = topology.ThreadNo, topology.ThreadNo, false
@@ -103,7 +103,7 @@ func blockedStatus() api.Status {
 	last.Routed = noon.Add(-2 * time.Minute)
 	c.Last = &last
 	c.Downtimes = []failover.Downtime{{Instance: "b:3306", Until: noon.Add(time.Hour), Reason: "new disks", By: "root"}}
-	c.Held = refusals()[:1]
+	c.FailoverBlockers = refusals()[:1]
 	c.Findings = []failover.Finding{{Code: "ReplicationStopped", Instance: "b:3306", Priority: 4,
 		Sentence: "replica b:3306: replication is stopped"}}
 	return s
@@ -150,12 +150,13 @@ func failedOver() failover.Recovery {
 	return failover.Recovery{
 		Intent: failover.Intent{
 			ID: "main-41", Cluster: "main", Kind: failover.KindFailover, From: "a:3306", To: "b:3306", Epoch: 44, At: noon,
-			Code: "DeadMaster", Reason: "primary a:3306 is dead", Evidence: deadPrimary().Evidence, Served: at(-700),
+			Code: "DeadMaster", Reason: "primary a:3306 is dead", Evidence: deadPrimary().Evidence, LastWritable: at(-700),
 		},
-		Outcome: failover.Succeeded, To: "b:3306", Steps: steps(), Routed: at(130), Ended: at(2620), Held: at(22),
-		Opened:       at(150),
-		Lost:         []string{"0-1-77 was executed on a:3306 only"},
-		Acknowledged: &failover.Acknowledgement{By: "alice", Comment: "disk replaced", At: at(3_600_000)},
+		Outcome: failover.Succeeded, To: "b:3306", Steps: steps(), Routed: at(130), Ended: at(2620), WritesHeldAt: at(22),
+		WritesOpenedAt: at(150),
+		Lost:           []string{"0-1-77 was executed on a:3306 only"},
+		LostCount:      1,
+		Acknowledged:   &failover.Acknowledgement{By: "alice", Comment: "disk replaced", At: at(3_600_000)},
 	}
 }
 
@@ -165,14 +166,15 @@ func switchedOver() failover.Recovery {
 			ID: "main-42", Request: "S1", Cluster: "main", Kind: failover.KindSwitchover, From: "a:3306", To: "b:3306", Epoch: 43, At: noon,
 			Reason: "asked for", By: "alice", Chosen: true,
 		},
-		Outcome: failover.Succeeded, To: "b:3306", Steps: steps()[2:3], Routed: at(120), Ended: at(200), Held: at(10),
-		Opened: at(130),
+		Outcome: failover.Succeeded, To: "b:3306", Steps: steps()[2:3], Routed: at(120), Ended: at(200), WritesHeldAt: at(10),
+		WritesOpenedAt: at(130),
 	}
 }
 
 func rolledBack() failover.Recovery {
 	r := switchedOver()
-	r.Intent.ID, r.Outcome, r.To, r.Routed, r.Opened = "main-43", failover.RolledBack, "a:3306", time.Time{}, time.Time{}
+	r.Intent.ID, r.Outcome, r.To, r.Routed, r.WritesOpenedAt = "main-43", failover.RolledBack, "a:3306", time.Time{},
+		time.Time{}
 	r.Steps = []failover.StepResult{{Step: failover.Step{Do: failover.CatchUp, Target: "b:3306"}, Started: at(40),
 		Took: ms(900), Node: "r1", Error: "timed out"}}
 	r.Error = "b:3306 did not catch up within 1s"
@@ -186,19 +188,53 @@ func hooked() failover.Recovery {
 		{Hook: policy.BeforeSwitchover, Number: 1, Command: "may-switch main a", Started: at(-500), Took: ms(400), Node: "r1", Output: "asked\n\x1b[2Jyes"},
 		{Hook: policy.AfterSwitchover, Number: 1, Command: "page 'a -> b'", Started: at(210), Took: ms(90), Node: "r1", Exit: 7, Output: "no such pager", Error: "it ended with exit code 7"},
 	}
-	r.Due = policy.AfterSwitchover
+	r.PendingHooks = policy.AfterSwitchover
 	return r
 }
 
 // stopped is a failover that a hook stopped.
 func stopped() failover.Recovery {
 	r := failedOver()
-	r.Outcome, r.To, r.Steps, r.Routed, r.Lost, r.Acknowledged = failover.Aborted, "a:3306", nil, time.Time{}, nil, nil
-	r.Held, r.Opened = time.Time{}, time.Time{}
+	r.Outcome, r.To, r.Steps, r.Routed, r.Acknowledged = failover.Aborted, "a:3306", nil, time.Time{}, nil
+	r.Lost, r.LostCount = nil, 0
+	r.WritesHeldAt, r.WritesOpenedAt = time.Time{}, time.Time{}
 	r.Intent.Epoch = 0
 	r.Error = `hook before_failover 1 failed on r1: it ended with exit code 3; it said "not now"`
 	r.Hooks = []failover.HookResult{{Hook: policy.BeforeFailover, Number: 1, Command: "may-fail-over main",
 		Started: at(10), Took: ms(400), Node: "r1", Exit: 3, Output: "not now", Error: "it ended with exit code 3"}}
+	return r
+}
+
+// outage is an outage of the primary that ended without a failover.
+func outage() failover.Recovery {
+	r := stopped()
+	r.Intent.ID, r.Intent.Kind, r.Intent.To, r.Hooks, r.Ended = "main-41.2", failover.KindOutage, "", nil, at(42_000)
+	r.Error = "the policy of cluster main is failover: manual"
+	return r
+}
+
+// pausedStatus is a paused cluster whose primary is dead.
+func pausedStatus() api.Status {
+	s := healthyStatus()
+	c, pause := &s.Clusters[0], failover.Paused{By: "ann", Reason: "new switch", At: noon.Add(-time.Hour),
+		Until: noon.Add(time.Hour)}
+	held := failover.Refusal{Rule: "paused", Sentence: "cluster main is " + pause.String(),
+		Change: "run `remora resume main`, or `remora failover main`", Overridable: true}
+	c.State, c.Paused, c.Suppressed = failover.StateWriterDown, &pause, []string{"failover from a:3306 to b:3306"}
+	c.Writes = failover.Writes{Possible: failover.WritesImpossible, Action: "Run `remora resume main`.",
+		Cause: "Primary a:3306 is dead. Remora does not fail over: " + held.Sentence + "."}
+	c.Refusals, c.FailoverBlockers = []failover.Refusal{held}, []failover.Refusal{held}
+	c.Findings = []failover.Finding{{Code: "Paused", Priority: 5, Sentence: held.Sentence}}
+	last := suppressed()
+	c.Last = &last
+	return s
+}
+
+// suppressed is a failover that a pause prevented.
+func suppressed() failover.Recovery {
+	r := stopped()
+	r.Intent.ID, r.Intent.Kind, r.Hooks = "main-41.3", failover.KindSuppressed, nil
+	r.Error = "cluster main is paused by ann: new switch"
 	return r
 }
 
@@ -227,6 +263,15 @@ func possible() api.RecoveryReply {
 		},
 		Transactions: []string{"session 42 of report from 10.0.0.9:40122 (INSERT in a transaction for 14s)"},
 	}
+}
+
+// lagging is the answer to the dry run of a forced switchover to a replica that lags.
+func lagging() api.RecoveryReply {
+	r := possible()
+	r.Disconnects, r.Transactions, r.Decision.Intent.Deadline = nil, nil, noon.Add(10*time.Second)
+	r.Decision.Refusals = []failover.Refusal{{Rule: "lag", Subject: "b:3306", Overridable: true,
+		Sentence: "b:3306 lags by 40s, more than 1.0s", Change: "wait until it has caught up, raise the limit, or force it"}}
+	return r
 }
 
 func plan() []failover.Stage {

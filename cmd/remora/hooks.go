@@ -75,10 +75,10 @@ func rehearse(c *failover.Case, points []policy.HookPoint) []rehearsal {
 	list := []rehearsal{}
 	h := &c.Policy.Hooks
 	for _, p := range points {
-		o := failover.Rehearse(c, p, "the leader")
+		o := failover.ExampleHookContext(c, p, "the leader")
 		for i, hook := range h.At(p) {
 			list = append(list, rehearsal{
-				Hook: p, Number: i + 1, Command: o.Expand(hook.Command), Timeout: topology.Duration(h.Bound(hook)),
+				Hook: p, Number: i + 1, Command: o.Expand(hook.Command), Timeout: topology.Duration(h.TimeoutOf(hook)),
 				MayFail: hook.MayFail, Environment: o.Environment(),
 			})
 		}
@@ -123,7 +123,7 @@ func hookCounts(h *policy.Hooks) string {
 
 // viewHookResults shows the results and the output of the hooks of a recovery.
 func viewHookResults(p *page, r *failover.Recovery) {
-	if len(r.Hooks) == 0 && r.Due == "" {
+	if len(r.Hooks) == 0 && r.PendingHooks == "" {
 		return
 	}
 	p.heading("Hooks")
@@ -142,7 +142,7 @@ func viewHookResults(p *page, r *failover.Recovery) {
 			p.say(4, plain, "%s", line)
 		}
 	}
-	if r.Due != "" {
-		p.say(2, warn, "The leader still has to run the hooks %s.", r.Due)
+	if r.PendingHooks != "" {
+		p.say(2, warn, "The leader still has to run the hooks %s.", r.PendingHooks)
 	}
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -92,7 +91,7 @@ func viewKV(p *page, list []api.KVReply) {
 			case s.Error != "":
 				state = cell{"no answer", bad}
 			case len(s.Changes) > 0:
-				state = cell{fmt.Sprintf("%d keys differ", len(s.Changes)), warn}
+				state = cell{"differs in " + count(len(s.Changes), "key"), warn}
 			}
 			t.add(cell{r.Cluster, plain}, cell{s.Store, plain}, cell{epoch, plain}, cell{mode, plain}, cell{writer, plain},
 				cell{readers, plain}, state)

@@ -23,7 +23,7 @@ func TestKV(t *testing.T) {
 		{Store: "east", Epoch: 7, Document: &held, Changes: []topology.Change{{Cluster: "main", Key: "mysql/master/main", Have: "x:1", Want: "db1:3306"}}},
 		{Store: "west", Error: "consul west (10.0.0.1:8500): read main: consul did not answer"},
 	}
-	c.run(t, "kv", "show", "main").want(t, exitUnhealthy, "1 keys differ",
+	c.run(t, "kv", "show", "main").want(t, exitUnhealthy, "differs in 1 key",
 		`east: mysql/master/main is "x:1", want "db1:3306"`, "consul did not answer")
 	c.run(t, "kv", "show", "main", "--json").want(t, exitUnhealthy, `"cluster": "main"`, `"error": "consul west`)
 }

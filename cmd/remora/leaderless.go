@@ -129,7 +129,9 @@ func leaderless(answers []nodeAnswer) (s api.Status, ok bool) {
 		c := &s.Clusters[i]
 		c.Writes = failover.Writes{Possible: writesWithout(c.Name, s.Nodes, lost), Cause: cause, Action: action}
 		c.Sentence = fmt.Sprintf("%s: %s", c.Name, c.Writes)
+		c.Answer = failover.AnswerOf(c.Name, c.Writes, "", nil)
 	}
+	s.Answer = answerOf(&s)
 	return s, true
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/remora-ha/remora/access"
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/topology"
 )
 
 const (
@@ -278,9 +279,9 @@ func (t attempt) why() string {
 	}
 	var op *net.OpError
 	if errors.As(t.err, &op) {
-		return op.Error()
+		return topology.ErrorText(op)
 	}
-	return t.err.Error()
+	return topology.ErrorText(t.err)
 }
 
 // final says that another sidecar would give the same answer: the request was refused.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -14,13 +15,24 @@ import (
 )
 
 func (a *app) recoveriesCommand() *cobra.Command {
-	var verbose bool
+	var (
+		verbose bool
+		format  string
+	)
 	c := &cobra.Command{
 		Use:   "recoveries [ID]",
 		Short: "Show past and present failovers and switchovers",
-		Long: `Lists failovers and switchovers, newest first. With an ID such as main-16, or the start
-of one, it shows the cause, how long writes were impossible, what was lost, and what to do now.`,
-		Args: takes("[ID]"),
+		Long: `Lists failovers and switchovers, newest first, and outages of a primary that ended without a
+failover. With an ID such as main-16, or the start of one, it shows the cause, how long writes were
+impossible, what was lost, and what to do now.`,
+		Example: `  remora recoveries main-16 --report > incident.md
+  remora recoveries main-16 --report html > incident.html`,
+		Args: func(c *cobra.Command, args []string) error {
+			if format != "" {
+				return takes("ID", "[markdown|html]")(c, args)
+			}
+			return takes("[ID]")(c, args)
+		},
 		RunE: func(c *cobra.Command, args []string) error {
 			f, err := a.fleet()
 			if err != nil {
@@ -40,6 +52,9 @@ of one, it shows the cause, how long writes were impossible, what was lost, and 
 			if err != nil {
 				return err
 			}
+			if format != "" {
+				return a.reportRecovery(c.Context(), f, r.Intent.ID, append(args[1:], format)[0])
+			}
 			var cluster *api.ClusterStatus
 			if s, err := statusOf(c.Context(), f); err == nil {
 				if s, err = only(s, r.Intent.Cluster); err == nil {
@@ -51,7 +66,21 @@ of one, it shows the cause, how long writes were impossible, what was lost, and 
 		},
 	}
 	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "with an ID: show evidence and steps")
+	c.Flags().StringVar(&format, "report", "", "with an ID: print a report for the incident review, as markdown or html")
+	c.Flags().Lookup("report").NoOptDefVal = "markdown"
 	return c
+}
+
+// reportRecovery prints the report about a recovery.
+func (a *app) reportRecovery(ctx context.Context, f *fleet, id, format string) error {
+	text, err := ask(ctx, f, "report "+id, func(ctx context.Context, c *api.Client) (string, error) {
+		return c.Report(ctx, id, format)
+	})
+	if err != nil {
+		return err
+	}
+	_, err = io.WriteString(a.out, text)
+	return err
 }
 
 // recoveryOutput is the JSON output for a recovery.

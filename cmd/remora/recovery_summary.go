@@ -18,12 +18,17 @@ type recoverySummary struct {
 	Writes *failover.Interruption `json:"writes,omitempty"`
 	Lost   string                 `json:"lost"`
 	Now    []string               `json:"now,omitempty"`
+	some   bool                   // Lost names transactions that are lost, or may be
 }
 
 // summarize returns the summary of a recovery. The status of the cluster may be nil.
 func summarize(r *failover.Recovery, c *api.ClusterStatus) recoverySummary {
-	return recoverySummary{Cause: sentenceOf(r.Intent.Reason), Writes: r.Interruption(), Lost: lostWords(r, c),
-		Now: nowWords(r, c)}
+	var d policy.Durability
+	if c != nil {
+		d = c.Durability
+	}
+	return recoverySummary{Cause: sentenceOf(r.Intent.Reason), Writes: r.Interruption(), Lost: r.DescribeLoss(d),
+		Now: nowWords(r, c), some: r.Loss(d).Some}
 }
 
 // sentenceOf adds a capital letter and a full stop. A name at the start of the text stays
@@ -33,44 +38,10 @@ func sentenceOf(text string) string {
 		return ""
 	}
 	if first, _, _ := strings.Cut(text, " "); !strings.ContainsAny(first, ":._-0123456789") &&
-		slices.Contains([]string{"primary", "a", "the", "no", "an"}, first) {
+		slices.Contains([]string{"primary", "cluster", "a", "the", "no", "an"}, first) {
 		text = strings.ToUpper(text[:1]) + text[1:]
 	}
 	return strings.TrimSuffix(text, ".") + "."
-}
-
-// onlyUnacknowledged says that no client knows the lost transactions to be committed: only the old
-// primary had them, and it was still waiting for acknowledgements. Remora saves these transactions
-// as SQL when the old primary returns.
-func onlyUnacknowledged(r *failover.Recovery, c *api.ClusterStatus) bool {
-	if c == nil || c.Durability != policy.SemiSync || r.Intent.Forced || r.Intent.Kind != failover.KindFailover ||
-		r.Outcome != failover.Succeeded {
-		return false
-	}
-	return !slices.ContainsFunc(r.Lost, func(l string) bool {
-		saved := strings.Contains(l, fmt.Sprintf(" of %s were ", r.Intent.From)) && strings.Contains(l, "saved as SQL")
-		return !saved && !strings.HasSuffix(l, "no replica had acknowledged them")
-	})
-}
-
-func lostWords(r *failover.Recovery, c *api.ClusterStatus) string {
-	switch {
-	case len(r.Lost) > 0 && onlyUnacknowledged(r, c):
-		return fmt.Sprintf("no acknowledged transaction (durability: semi_sync). Only %s had: %s", r.Intent.From,
-			strings.Join(r.Lost, "; "))
-	case len(r.Lost) > 0:
-		return strings.Join(r.Lost, "; ")
-	case r.Outcome == failover.InProgress:
-		return "not known yet"
-	case r.Outcome == failover.Aborted, r.Outcome == failover.RolledBack, r.Intent.Kind == failover.KindSwitchover:
-		return "nothing"
-	case r.Intent.Forced:
-		return "nothing is known to be lost, but the failover was forced"
-	case c != nil && c.Durability == policy.SemiSync:
-		return "no acknowledged transaction (durability: semi_sync)"
-	default:
-		return "nothing is known to be lost"
-	}
 }
 
 // nowWords say what remains to be done after the last recovery of a cluster.
@@ -83,7 +54,7 @@ func nowWords(r *failover.Recovery, c *api.ClusterStatus) (list []string) {
 		old != c.Primary {
 		list = append(list, oldPrimaryWords(&c.Instances[i], c))
 	}
-	for _, h := range c.Held {
+	for _, h := range c.FailoverBlockers {
 		if h.Rule == "anti_flap" {
 			list = append(list, sentenceOf(h.Sentence)+" To allow it now, run `remora ack "+c.Name+"`.")
 		}
@@ -136,7 +107,7 @@ func writesWords(p *page, r *failover.Recovery) string {
 			to.Format("15:04:05.0 MST"))
 	case r.Outcome == failover.InProgress:
 		return "impossible until the new primary is open"
-	case r.Outcome == failover.Aborted:
+	case r.Outcome == failover.Aborted && r.Intent.Kind != failover.KindSuppressed:
 		return "not interrupted"
 	default:
 		return ""

@@ -30,8 +30,8 @@ who can read it can redirect all writes.`,
 			if err := writeSecret(args[0]); err != nil {
 				return err
 			}
-			return a.done("Created a secret in %s. Copy the file to all nodes, run `chown remora %s` there, "+
-				"and add it to each configuration: secret: {file: %s}", args[0], args[0], args[0])
+			return a.done("Created a secret in %s. Copy the file to all nodes, run `%s` there, "+
+				"and add it to each configuration: secret: {file: %s}", args[0], config.LetRemoraRead(args[0]), args[0])
 		},
 	}
 	ca := &cobra.Command{

@@ -113,7 +113,7 @@ func (a *app) namedConfig(args []string) (string, error) {
 }
 
 func (a *app) checkConfig(ctx context.Context, file string, cfg *config.Config, offline bool) error {
-	logIns, proxy := []sidecar.LogIn{}, ""
+	logIns, proxy := []sidecar.LoginCheck{}, ""
 	if !offline {
 		ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 		defer cancel()
@@ -121,21 +121,20 @@ func (a *app) checkConfig(ctx context.Context, file string, cfg *config.Config, 
 		if proxy, err = sidecar.CheckProxy(ctx, cfg); err != nil {
 			return err
 		}
-		found, err := sidecar.CheckLogIns(ctx, cfg)
+		found, err := sidecar.CheckLogins(ctx, cfg)
 		if err != nil {
 			return err
 		}
 		logIns = append(logIns, found...)
 	}
-	err := a.give(map[string]any{"ok": true, "file": file, "log_ins": logIns, "proxysql_error": proxy,
+	refused := slices.ContainsFunc(logIns, isRefused)
+	err := a.give(map[string]any{"ok": !refused, "file": file, "log_ins": logIns, "proxysql_error": proxy,
 		"exposed_secrets": cfg.ExposedSecrets(), "warnings": append([]string{}, configWarnings(cfg)...)}, func(p *page) {
-		viewConfig(p, file, cfg)
-		if proxy != "" {
-			p.say(0, warn, "Remora cannot use the ProxySQL of this node: %s. Start ProxySQL, or correct proxysql.admin.", proxy)
-		}
+		viewVerdictOfCheck(p, file, logIns, proxy)
+		viewConfig(p, cfg)
 		viewLogIns(p, logIns)
 	})
-	if slices.ContainsFunc(logIns, func(l sidecar.LogIn) bool { return l.Refused != "" || l.Denied }) {
+	if refused {
 		err = errors.Join(err, exit(exitUnhealthy))
 	}
 	return err

@@ -66,6 +66,7 @@ func only(s api.Status, cluster string) (api.Status, error) {
 		return s, fmt.Errorf("cluster %q does not exist; use one of %s", cluster, strings.Join(clusterNames(&s), ", "))
 	}
 	s.Clusters = s.Clusters[i : i+1]
+	s.Answer = s.Clusters[0].Answer
 	return s, nil
 }
 

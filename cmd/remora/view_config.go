@@ -13,9 +13,28 @@ import (
 	"github.com/remora-ha/remora/topology"
 )
 
+// viewVerdictOfCheck shows the result of `remora config check` for a valid file.
+func viewVerdictOfCheck(p *page, file string, logIns []sidecar.LoginCheck, proxyError string) {
+	failed := func(l sidecar.LoginCheck) bool { return l.Error != "" }
+	switch {
+	case slices.ContainsFunc(logIns, isRefused):
+		p.row(0, cell{"Failed:", bad}, cell{file + " is valid, but instances refuse Remora's login. See Logins.", plain})
+	case proxyError != "", slices.ContainsFunc(logIns, failed):
+		p.row(0, cell{"Incomplete:", warn}, cell{file + " is valid, but not everything could be checked.", plain})
+	default:
+		p.row(0, cell{"OK", good}, cell{file, plain})
+	}
+	if proxyError != "" {
+		p.say(0, warn, "Remora cannot use the ProxySQL of this node: %s. Start ProxySQL, or correct proxysql.admin.",
+			proxyError)
+	}
+}
+
+// isRefused says that Remora cannot log in to an instance, or cannot after the next restart of it.
+func isRefused(l sidecar.LoginCheck) bool { return l.Refused != "" || l.Denied }
+
 // viewConfig summarizes a valid configuration.
-func viewConfig(p *page, file string, c *config.Config) {
-	p.row(0, cell{"OK", good}, cell{file, plain})
+func viewConfig(p *page, c *config.Config) {
 	exposed := c.ExposedSecrets()
 	for _, secret := range slices.Sorted(maps.Keys(exposed)) {
 		p.say(0, warn, "Other users can read the secret file %s. To change that: %s", secret, exposed[secret])
@@ -67,7 +86,7 @@ func configWarnings(c *config.Config) (list []string) {
 }
 
 // viewLogIns shows the result of the test logins.
-func viewLogIns(p *page, logIns []sidecar.LogIn) {
+func viewLogIns(p *page, logIns []sidecar.LoginCheck) {
 	if len(logIns) == 0 {
 		return
 	}
@@ -120,7 +139,8 @@ func viewClusterConfig(p *page, name string, c config.Cluster) {
 	d := &po.Detection
 	fact(p, "detection", "a probe every %s, with a timeout of %s; failed after a refused connection or %d timeouts in "+
 		"a row;", d.Interval, d.Timeout, d.Timeouts)
-	fact(p, "", "a source is silent after %g heartbeats of %s; views older than %s do not count", d.Beats, d.Heartbeat,
+	fact(p, "", "a source is silent after %g heartbeats of %s; views older than %s do not count", d.MissedHeartbeats,
+		d.Heartbeat,
 		d.Fresh)
 	fact(p, "failover", "%s; anti-flap period %s", po.Failover, po.AntiFlap)
 	fact(p, "durability", "%s", durability(po))

@@ -39,7 +39,8 @@ func summary(r doctor.Report) string {
 	for _, c := range []struct {
 		of   doctor.Severity
 		word string
-	}{{doctor.Error, "error"}, {doctor.Warning, "warning"}, {doctor.Unknown, "failed check"}, {doctor.Hint, "hint"}} {
+	}{{doctor.Error, "error"}, {doctor.Warning, "warning"}, {doctor.Unknown, "incomplete check"},
+		{doctor.Hint, "hint"}} {
 		if n := counts[c.of]; n > 0 {
 			parts = append(parts, count(n, c.word))
 		}
@@ -53,6 +54,8 @@ func summary(r doctor.Report) string {
 		text += " A failover may fail or lose transactions."
 	case counts[doctor.Unknown] > 0:
 		text += " It is not certain whether a failover would work."
+	case len(r.Paused) > 0:
+		text += " Paused: " + strings.Join(r.Paused, ", ") + ". Remora starts no failover there."
 	case r.Ready:
 		text += " A failover would work."
 	}

@@ -32,7 +32,7 @@ func viewDryRun(p *page, cluster string, r *api.RecoveryReply, q *api.RecoveryRe
 		}
 		p.row(0, cell{what + " of " + cluster + " is possible:", good}, cell{fromTo(d.Intent, d.Intent.To) + ".", bold},
 			cell{checks + "Nothing was changed.", plain})
-		p.label("Clients", plain, clientsNotice(d.Intent, r.Plan))
+		p.label("Clients", plain, clientsNotice(d, r.Plan))
 		viewClients(p, r)
 		p.label("Steps", plain, planWords(d.Intent, r.Plan))
 		if d.Intent.Kind == failover.KindSwitchover {
@@ -96,13 +96,19 @@ func viewReasons(p *page, list []failover.Refusal) {
 }
 
 // clientsNotice says what applications notice.
-func clientsNotice(in *failover.Intent, plan []failover.Stage) string {
+func clientsNotice(d *failover.Decision, plan []failover.Stage) string {
+	in := d.Intent
 	if in.Kind != failover.KindSwitchover {
 		return "Open transactions are lost. Writes fail or wait until the new primary is open."
 	}
 	words := "The proxies hold writes"
 	if !in.Deadline.IsZero() {
 		words += fmt.Sprintf(" for up to %s", span(in.Deadline.Sub(in.At)))
+	}
+	lags := func(r failover.Refusal) bool { return r.Rule == "lag" && r.Subject == in.To }
+	if slices.ContainsFunc(d.Refusals, lags) {
+		words += fmt.Sprintf(", because %s lags and must first apply all transactions. If that takes longer, the "+
+			"switchover is rolled back", in.To)
 	}
 	for _, step := range slices.Concat(plan...) {
 		if step.Drain > 0 {

@@ -25,26 +25,33 @@ func viewRecoveries(p *page, list []failover.Recovery) {
 		}
 		t.add(cell{r.Intent.ID, plain}, cell{r.Intent.Cluster, plain}, cell{kind(&r.Intent), plain},
 			cell{fromTo(&r.Intent, r.To), plain}, cell{p.instant(r.Intent.At), plain},
-			cell{string(r.Outcome), outcomeTone(r.Outcome)}, cell{impossibleFor(r), plain}, cell{ack, plain})
+			outcomeOf(r), cell{impossibleFor(r), plain}, cell{ack, plain})
 	}
 	p.table(0, t)
 }
 
 func kind(in *failover.Intent) string {
+	if in.Kind == failover.KindSuppressed {
+		return "suppressed failover"
+	}
 	if in.Forced {
 		return "forced " + string(in.Kind)
 	}
 	return string(in.Kind)
 }
 
-func outcomeTone(o failover.Outcome) tone {
-	switch o {
-	case failover.Succeeded:
-		return good
-	case failover.RolledBack, failover.Aborted:
-		return bad
+func outcomeOf(r *failover.Recovery) cell {
+	switch text := string(r.Outcome); {
+	case r.Intent.Kind == failover.KindOutage:
+		return cell{"no failover", bad}
+	case r.Intent.Kind == failover.KindSuppressed:
+		return cell{"not started", bad}
+	case r.Outcome == failover.Succeeded:
+		return cell{text, good}
+	case r.Outcome == failover.RolledBack, r.Outcome == failover.Aborted:
+		return cell{text, bad}
 	default:
-		return warn
+		return cell{text, warn}
 	}
 }
 
@@ -54,12 +61,16 @@ func viewRecovery(p *page, r *failover.Recovery, sum recoverySummary, verbose bo
 	in := &r.Intent
 	what := kind(in)
 	p.row(0, cell{strings.ToUpper(what[:1]) + what[1:] + " of " + in.Cluster + ":", bold},
-		cell{fromTo(in, r.To) + ",", bold}, cell{string(r.Outcome), outcomeTone(r.Outcome)})
+		cell{fromTo(in, r.To) + ",", bold}, outcomeOf(r))
 	p.label("Cause", plain, sum.Cause)
-	p.label("Error", bad, r.Error)
+	if in.Kind == failover.KindOutage || in.Kind == failover.KindSuppressed {
+		p.label("Reason", plain, sentenceOf(r.Error))
+	} else {
+		p.label("Error", bad, r.Error)
+	}
 	p.label("Writes", plain, writesWords(p, r))
 	lost := plain
-	if len(r.Lost) > 0 && !strings.HasPrefix(sum.Lost, "no acknowledged") {
+	if sum.some {
 		lost = bad
 	}
 	p.label("Lost", lost, sum.Lost)
@@ -162,7 +173,7 @@ func viewEnd(p *page, r *failover.Recovery) {
 	for _, l := range r.Lost {
 		p.say(2, bad, "Lost: %s", l)
 	}
-	if r.Due != "" {
-		p.say(2, plain, "The hooks %s are running. For their output, run `remora recoveries %s`.", r.Due, in.ID)
+	if r.PendingHooks != "" {
+		p.say(2, plain, "The hooks %s are running. For their output, run `remora recoveries %s`.", r.PendingHooks, in.ID)
 	}
 }

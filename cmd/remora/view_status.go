@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -24,11 +25,36 @@ func viewStatus(p *page, s *api.Status, d detail) {
 	if s.Leader == "" {
 		viewLeaderless(p, s)
 	} else {
+		viewAnswer(p, s)
 		viewFleet(p, s)
 	}
 	for i := range s.Clusters {
 		viewCluster(p, s, &s.Clusters[i], d)
 	}
+}
+
+// viewAnswer shows the answer for the fleet. Its details are in the part about the cluster.
+func viewAnswer(p *page, s *api.Status) {
+	a := answerOf(s)
+	words := a.Headline + "."
+	switch {
+	case a.More == 1:
+		words += " 1 more cluster has problems."
+	case a.More > 1:
+		words += fmt.Sprintf(" %d more clusters have problems.", a.More)
+	}
+	p.row(0, cell{words, headline(a.Possible).tone})
+}
+
+// answerOf returns the answer for the clusters in a status. Older sidecars do not send it.
+func answerOf(s *api.Status) failover.Answer {
+	list := make([]*failover.Answer, len(s.Clusters))
+	for i := range s.Clusters {
+		c := &s.Clusters[i]
+		a := failover.AnswerOf(c.Name, c.Writes, c.Activity, nil)
+		list[i] = &a
+	}
+	return failover.FleetAnswer(list)
 }
 
 func viewFleet(p *page, s *api.Status) {
@@ -39,8 +65,8 @@ func viewFleet(p *page, s *api.Status) {
 			reporting++
 		}
 		reported := "never"
-		if n.Heard != nil {
-			reported = span(n.Heard.D()) + " ago"
+		if n.HeartbeatAge != nil {
+			reported = span(n.HeartbeatAge.D()) + " ago"
 		}
 		lease := cell{spanOf(n.Lease), plain}
 		if n.Lease != nil && *n.Lease <= 0 {
@@ -111,9 +137,11 @@ func proxyWrites(n *api.NodeStatus) cell {
 	if n.Witness {
 		return cell{"witness", dim}
 	}
-	silent := n.Role == "silent" || n.Role == "unknown"
-	if silent || len(n.Writer) == 0 {
-		return cell{"not known", warn}
+	switch {
+	case n.Role == "silent":
+		return cell{topology.SidecarSilent, warn}
+	case n.Role == "unknown" || len(n.Writer) == 0:
+		return cell{cmp.Or(n.ProxyFault, "not known"), warn}
 	}
 	of := map[topology.Mode][]string{}
 	for _, cluster := range slices.Sorted(maps.Keys(n.Writer)) {
@@ -176,6 +204,11 @@ func viewCluster(p *page, s *api.Status, c *api.ClusterStatus, d detail) {
 		}
 		p.row(0, cell{"Cluster " + c.Name + ":", bold}, headline(c.Writes.Possible), cell{state, plain},
 			cell{"· primary " + orNobody(c.Primary), plain}, failovers)
+		affected := c.Writes.Affected
+		if since := c.Writes.Since; affected != "" && !since.IsZero() {
+			affected += ", since " + p.ago(since, s.Taken)
+		}
+		p.label("Affected", plain, affected)
 		p.label("Cause", plain, c.Writes.Cause)
 		p.label("Do", bold, c.Writes.Action)
 	}
@@ -183,7 +216,8 @@ func viewCluster(p *page, s *api.Status, c *api.ClusterStatus, d detail) {
 		p.label("Now", warn, fmt.Sprintf("%s %s since %s, recovery %s", r.Intent.Kind, fromTo(&r.Intent, r.To),
 			p.ago(r.Intent.At, s.Taken), r.Intent.ID))
 	}
-	p.label("Remora", plain, c.Doing)
+	viewPause(p, c, s.Taken)
+	p.label("Remora", plain, c.Activity)
 	viewHeld(p, c)
 	if r := c.Last; r != nil {
 		p.label("Last", plain, lastWords(p, r, s.Taken))
@@ -200,8 +234,33 @@ func viewCluster(p *page, s *api.Status, c *api.ClusterStatus, d detail) {
 	}
 }
 
-// saidByCause says that the line "Cause" already describes a finding.
+// viewPause shows who has paused the cluster, and what Remora would do without the pause.
+func viewPause(p *page, c *api.ClusterStatus, now time.Time) {
+	var pauses []string
+	for _, x := range c.Paused.All() {
+		words := "by " + joined(": ", x.By, x.Reason)
+		if !x.Until.IsZero() {
+			words = "until " + p.moment(x.Until, now) + " " + words
+		}
+		if x.Fleet {
+			words = "all clusters, " + words
+		}
+		pauses = append(pauses, words)
+	}
+	if len(pauses) > 0 {
+		p.label("Paused", warn, fmt.Sprintf("%s. To end it: %s", strings.Join(pauses, "; "), c.Paused.Resume(c.Name)))
+	}
+	if c.Observed {
+		p.label("Observed", warn, "another tool controls this cluster. To let Remora control it: remora takeover "+c.Name)
+	}
+	p.label("Not done", warn, strings.Join(c.Suppressed, "; "))
+}
+
+// saidByCause says that the line "Cause" or "Paused" already describes a finding.
 func saidByCause(c *api.ClusterStatus, f failover.Finding) bool {
+	if f.Code == "Paused" || f.Code == "Observed" {
+		return c.Paused != nil || c.Observed
+	}
 	return c.Writes.Action != "" && slices.Contains([]failover.Code{"NoWriteableMaster", "PrimaryBlocksWrites",
 		"LockedSemiSyncMaster", "LockedSemiSyncMasterHypothesis"}, f.Code)
 }
@@ -210,11 +269,11 @@ func saidByCause(c *api.ClusterStatus, f failover.Finding) bool {
 func viewHeld(p *page, c *api.ClusterStatus) {
 	list := c.Refusals
 	if len(list) == 0 {
-		list = c.Held
+		list = c.FailoverBlockers
 	}
 	shown := map[string]bool{}
 	for _, r := range list {
-		if shown[r.Sentence] || r.Rule == "no_candidate" && len(list) > 1 ||
+		if shown[r.Sentence] || r.Rule == "paused" || r.Rule == "observed" || r.Rule == "no_candidate" && len(list) > 1 ||
 			strings.Contains(strings.ToLower(c.Writes.Cause), strings.ToLower(r.Sentence)) {
 			continue
 		}
@@ -229,7 +288,7 @@ func lastWords(p *page, r *failover.Recovery, now time.Time) string {
 	if at.IsZero() {
 		at = r.Ended
 	}
-	words := fmt.Sprintf("%s %s, %s, %s%s, recovery %s", kind(&r.Intent), fromTo(&r.Intent, r.To), r.Outcome,
+	words := fmt.Sprintf("%s %s, %s, %s%s, recovery %s", kind(&r.Intent), fromTo(&r.Intent, r.To), outcomeOf(r).text,
 		p.ago(at, now), writesImpossible(r), r.Intent.ID)
 	if r.Acknowledged != nil {
 		words += ", acknowledged by " + r.Acknowledged.By
@@ -243,117 +302,6 @@ func parenthesis(parts ...string) string {
 		return " (" + words + ")"
 	}
 	return ""
-}
-
-func viewInstances(p *page, list []api.InstanceStatus, watchers bool) {
-	t := &table{head: []string{"INSTANCE", "ROLE", "STATE", "MODE", "REPLICATION", "LAG", "READS", "VERSION"}}
-	looks := &table{head: []string{"INSTANCE", "READ", "OBSERVED BY"}}
-	for _, i := range list {
-		reads := cell{"no", plain}
-		if i.Reads {
-			reads.text = "yes"
-		}
-		lag := spanOf(i.Lag)
-		if i.Reach != topology.Up {
-			lag = "" // an old value
-		}
-		number, _, _ := strings.Cut(i.Version, "-")
-		t.add(cell{string(i.Addr), plain}, cell{i.Role, roleTone(i.Role)}, cell{string(i.Reach), reachTone(i.Reach)},
-			writable(&i), replication(&i),
-			cell{lag, plain}, reads, cell{number, plain})
-		read := ""
-		if i.Read != nil {
-			read = span(i.Read.D()) + " ago"
-		}
-		looks.add(cell{string(i.Addr), plain}, cell{read, plain}, watchedBy(i.Watchers))
-	}
-	for _, x := range []*table{t, looks} {
-		if len(x.rows) > 0 && (x == t || watchers) {
-			p.gap()
-			p.table(2, x)
-		}
-	}
-}
-
-// replication shows the source of an instance, or why it does not replicate.
-func replication(i *api.InstanceStatus) cell {
-	switch {
-	case i.Source == "":
-		return cell{}
-	case i.Reach != topology.Up:
-		return cell{"not known", dim}
-	case i.IO == topology.ThreadNo && i.SQL == topology.ThreadNo:
-		return cell{"stopped", bad}
-	case i.IO == topology.ThreadNo:
-		return cell{"IO thread stopped", bad}
-	case i.SQL == topology.ThreadNo:
-		return cell{"SQL thread stopped", bad}
-	case i.IO == topology.ThreadConnecting:
-		return cell{"connecting to " + string(i.Source), warn}
-	default:
-		return cell{"from " + string(i.Source), plain}
-	}
-}
-
-// writable shows whether an instance is writable, with a question mark if the last reading is old.
-func writable(i *api.InstanceStatus) cell {
-	c := cell{"rw", plain}
-	if i.ReadOnly {
-		c.text = "ro"
-	} else if i.Role != "primary" {
-		c.tone = bad
-	}
-	switch {
-	case i.Reach == topology.Up:
-		return c
-	case i.Version == "":
-		return cell{}
-	default:
-		return cell{c.text + "?", dim}
-	}
-}
-
-// watchedBy lists the sidecars that probed an instance, when, and the error if that failed.
-func watchedBy(list []api.Watcher) cell {
-	c := cell{"nobody", warn}
-	var parts []string
-	for _, w := range list {
-		text := fmt.Sprintf("%s %s ago", w.Node, span(w.Ago.D()))
-		if w.Reach == topology.Answered {
-			c.tone = plain
-		} else {
-			text += fmt.Sprintf(" (%s)", w.Reach)
-		}
-		parts = append(parts, text)
-	}
-	if len(parts) > 0 {
-		c.text = strings.Join(parts, ", ")
-	}
-	return c
-}
-
-func roleTone(role string) tone {
-	switch role {
-	case "leader", "primary":
-		return good
-	case "silent", "detached":
-		return bad
-	case "unknown", "candidate":
-		return warn
-	default:
-		return plain
-	}
-}
-
-func reachTone(v topology.Verdict) tone {
-	switch v {
-	case topology.Up:
-		return good
-	case topology.Down, topology.Stuck:
-		return bad
-	default:
-		return warn
-	}
 }
 
 // unhealthy says that some clients cannot write, that this is not known, or that a finding requires

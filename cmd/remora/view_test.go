@@ -49,8 +49,9 @@ func TestViews(t *testing.T) {
 	switching, failing := api.RecoveryRequest{Request: failover.Request{Kind: failover.KindSwitchover}},
 		api.RecoveryRequest{Request: failover.Request{Kind: failover.KindFailover}}
 	possible, refusedDryRun, forced, verdict := possible(), refusedDryRun(), forced(), verdict()
-	switched, back, fail := switchedOver(), rolledBack(), failedOver()
-	hooked, stopped := hooked(), stopped()
+	switched, back, fail, lags := switchedOver(), rolledBack(), failedOver(), lagging()
+	hooked, stopped, outage := hooked(), stopped(), outage()
+	paused, prevented := pausedStatus(), suppressed()
 	nothing := failover.Verdict{Cluster: "main", Decision: failover.Decision{Sentence: "main is well"}}
 	waiting := failover.Verdict{Cluster: "main", Decision: failover.Decision{Sentence: "main: all replicas lag",
 		Wait: true}}
@@ -67,17 +68,20 @@ func TestViews(t *testing.T) {
 		"status_watchers":        func(p *page) { viewStatus(p, &healthy, detail{watchers: true}) },
 		"status_shared":          func(p *page) { viewStatus(p, &shared, detail{watchers: true}) },
 		"status_evidence":        func(p *page) { viewStatus(p, &troubled, detail{evidence: true}) },
+		"status_paused":          func(p *page) { viewStatus(p, &paused, detail{}) },
+		"recovery_suppressed":    func(p *page) { viewRecovery(p, &prevented, summarize(&prevented, nil), true) },
 		"status_blocked":         func(p *page) { viewStatus(p, &blocked, detail{}) },
 		"status_two_dead":        func(p *page) { viewStatus(p, &twoDead, detail{}) },
 		"status_cut_off":         func(p *page) { viewStatus(p, &split, detail{}) },
 		"topology":               func(p *page) { viewTopology(p, &tree) },
-		"recoveries":             func(p *page) { viewRecoveries(p, []failover.Recovery{back, switched, fail}) },
+		"recoveries":             func(p *page) { viewRecoveries(p, []failover.Recovery{back, switched, outage, fail}) },
 		"recoveries_none":        func(p *page) { viewRecoveries(p, nil) },
 		"recovery_failover":      func(p *page) { viewRecovery(p, &fail, summarize(&fail, nil), true) },
 		"recovery_switchover":    func(p *page) { viewRecovery(p, &switched, summarize(&switched, nil), true) },
 		"recovery_rolled_back":   func(p *page) { viewRecovery(p, &back, summarize(&back, nil), true) },
 		"recovery_hooks":         func(p *page) { viewRecovery(p, &hooked, summarize(&hooked, nil), true) },
 		"recovery_aborted":       func(p *page) { viewRecovery(p, &stopped, summarize(&stopped, nil), true) },
+		"recovery_outage":        func(p *page) { viewRecovery(p, &outage, summarize(&outage, nil), true) },
 		"recovery_summary":       func(p *page) { viewRecovery(p, &fail, summarize(&fail, &blocked.Clusters[0]), false) },
 		"end_hooks":              func(p *page) { viewEnd(p, &hooked) },
 		"end_aborted":            func(p *page) { viewEnd(p, &stopped) },
@@ -88,11 +92,12 @@ func TestViews(t *testing.T) {
 		"dry_run_refused":        func(p *page) { viewDryRun(p, "main", &refusedDryRun, &switching, false) },
 		"dry_run_verbose":        func(p *page) { viewDryRun(p, "main", &possible, &switching, true) },
 		"dry_run_forced":         func(p *page) { viewDryRun(p, "main", &forced, &failing, false) },
+		"dry_run_lagging":        func(p *page) { viewDryRun(p, "main", &lags, &switching, false) },
 		"verdict_failover":       func(p *page) { viewVerdict(p, &verdict) },
 		"verdict_failover_color": func(p *page) { p.color = true; viewVerdict(p, &verdict) },
 		"verdict_nothing":        func(p *page) { viewVerdict(p, &nothing) },
 		"verdict_wait":           func(p *page) { viewVerdict(p, &waiting) },
-		"config":                 func(p *page) { c := exampleConfig(t); viewConfig(p, "remora.yaml", &c) },
+		"config":                 func(p *page) { c := exampleConfig(t); viewConfig(p, &c) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := &page{zone: time.UTC}

@@ -63,6 +63,9 @@ func joined(sep string, parts ...string) string {
 
 // fromTo formats a change of the primary.
 func fromTo(in *failover.Intent, to topology.Addr) string {
+	if in.Kind == failover.KindOutage {
+		return string(in.From)
+	}
 	if to == "" || to == in.From {
 		to = in.To
 	}

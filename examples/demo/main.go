@@ -80,8 +80,10 @@ func (d *demo) run(ctx context.Context) (err error) {
 	began := time.Now()
 	d.fleet, err = fleet.Start(bounded, l, fleet.Options{
 		Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true, DropUnacked: true, Appliers: 16}}, StandIn: d.standIn,
-		Policy:  "anti_flap: 0s",
-		HAProxy: noConsul == nil,
+		Policy: "anti_flap: 0s",
+		// Browsers then need no token and show no warning about the certificate.
+		Unencrypted: true,
+		HAProxy:     noConsul == nil,
 	})
 	if err != nil {
 		return interrupted(ctx, err)
@@ -157,7 +159,7 @@ func (d *demo) play(ctx context.Context) error {
 	}
 
 	d.out.scene("2. kill -9 of the primary, %s", r.To.Name)
-	r, err = d.fleet.Blow(ctx, d.load, "kill", func(p *lab.Server) error { return p.Kill() }, nil)
+	r, err = d.fleet.ApplyFault(ctx, d.load, "kill", func(p *lab.Server) error { return p.Kill() }, nil)
 	if err != nil {
 		return err
 	}
@@ -167,11 +169,11 @@ func (d *demo) play(ctx context.Context) error {
 
 	d.out.scene("3. %s comes back", r.From.Name)
 	back := fleet.Planned("return", r.From, r.To)
-	took, err := d.fleet.Return(ctx, r.From)
+	took, err := d.fleet.ReturnServer(ctx, r.From)
 	if err != nil {
 		return err
 	}
-	if back, err = back.Through(ctx, d.load); err != nil {
+	if back, err = back.OtherClients(ctx, d.load); err != nil {
 		return err
 	}
 	d.out.say("%s replicates from %s %s after its start.", r.From.Name, r.To.Name, took.Round(time.Millisecond))
@@ -196,7 +198,7 @@ func (d *demo) add(ctx context.Context, r fleet.Result, p promise) error {
 	if d.haproxy == nil {
 		return nil
 	}
-	if r, err = r.Through(ctx, d.haproxy); err != nil {
+	if r, err = r.OtherClients(ctx, d.haproxy); err != nil {
 		return fmt.Errorf("through HAProxy: %w", err)
 	}
 	if v, err = d.haproxy.Verify(ctx, primary.DB()); err != nil {

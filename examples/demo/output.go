@@ -130,11 +130,15 @@ func (o *output) fleet(f *fleet.Fleet) {
 	}
 	t.Flush()
 	o.say("%s", strings.TrimRight(b.String(), "\n"))
+	o.say("\nWatch it in a browser: %s", o.paint("1", pageOf(f)))
 }
+
+// pageOf is the URL of the web UI.
+func pageOf(f *fleet.Fleet) string { return "http://" + f.APIs[0] + "/ui/" }
 
 func (o *output) step(s step) {
 	what := "longest pause of a client"
-	if s.result.Back > 0 {
+	if s.result.WritableAfter > 0 {
 		what = "writes were back after"
 	}
 	verdict := o.paint("32", "kept")
@@ -170,7 +174,8 @@ func (o *output) summary(steps []step, proxy string) bool {
 
 // commands says what to try while everything stays up.
 func (o *output) commands(f *fleet.Fleet) {
-	o.say("\nEverything stays up until Ctrl-C. In another terminal:\n")
+	o.say("\nEverything stays up until Ctrl-C. In a browser: %s", pageOf(f))
+	o.say("In another terminal:\n")
 	o.say("   export REMORA_CONFIG=%s", f.Sidecars[0].ConfigFile())
 	o.say("   %s status --watch", f.Binary)
 	o.say("   %s topology %s", f.Binary, fleet.Cluster)

@@ -32,8 +32,8 @@ type step struct {
 
 func newStep(path string, r fleet.Result, v lab.Verdict, p promise) step {
 	pause := r.Pause()
-	if r.Back > 0 {
-		pause = r.Back // from the blow to the first write that was sent after it
+	if r.WritableAfter > 0 {
+		pause = r.WritableAfter // from the blow to the first write that was sent after it
 	}
 	s := step{
 		Name: r.Scenario, Path: path, PauseMS: float64(pause.Microseconds()) / 1000,

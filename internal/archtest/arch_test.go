@@ -70,7 +70,7 @@ func TestBrokenRulesAreFound(t *testing.T) {
 		{
 			"a library whose name only begins alike",
 			source{"consensus", "a.go", imports("go.etcd.io/bboltx")},
-			"consensus/a.go:2:8: consensus imports go.etcd.io/bboltx; it may import ledger, internal/async, github.com/hashicorp/, go.etcd.io/bbolt",
+			"consensus/a.go:2:8: consensus imports go.etcd.io/bboltx; it may import ledger, internal/async, internal/metric, github.com/hashicorp/, go.etcd.io/bbolt",
 		},
 		{
 			"a package without a row",
@@ -139,12 +139,13 @@ func sources(t *testing.T) []source {
 func files(t *testing.T, extensions ...string) []source {
 	t.Helper()
 	root := filepath.Join("..", "..")
+	skipped := []string{"testdata", "bin", "node_modules"}
 	var list []source
 	err := filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error {
 		switch base := filepath.Base(name); {
 		case err != nil:
 			return err
-		case d.IsDir() && name != root && (base[0] == '.' || base[0] == '_' || base == "testdata" || base == "bin"):
+		case d.IsDir() && name != root && (base[0] == '.' || base[0] == '_' || slices.Contains(skipped, base)):
 			return fs.SkipDir
 		case d.IsDir() || !slices.Contains(extensions, filepath.Ext(name)):
 			return nil

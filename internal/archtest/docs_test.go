@@ -20,8 +20,8 @@ var promises = []struct {
 }{
 	{"every setting that the doctor may make is listed", []string{"doctor/safe.go"}, `(?m)^\t"([\w-]+)": +\{`, "docs/doctor.md", "`%s`"},
 	{"every field of the doctor's report is documented", []string{"doctor/finding.go", "doctor/advice.go", "doctor/safe.go"}, `json:"(\w+)`, "docs/api.md", "%s"},
-	{"every route is documented", []string{"api/routes.go", "api/tokens.go"}, `"((?:GET|POST|DELETE) /v1/[\w/{}]*\w\}?)"`, "docs/api.md", "## %s\n"},
-	{"every field of the API is documented", []string{"api/types.go", "api/heartbeat.go"}, `json:"(\w+)`, "docs/api.md", "%s"},
+	{"every route is documented", []string{"api/routes.go", "api/tokens.go", "api/session.go"}, `"((?:GET|POST|DELETE) /v1/[\w/{}]*\w\}?)"`, "docs/api.md", "## %s\n"},
+	{"every field of the API is documented", []string{"api/types.go", "api/fleet.go", "api/heartbeat.go", "failover/answer.go"}, `json:"(\w+)`, "docs/api.md", "%s"},
 	{"every field of a snapshot is documented", []string{"topology/s*.go", "topology/route.go", "topology/view.go", "failover/case.go", "failover/tries.go", "failover/usable.go", "failover/intent.go", "failover/step.go"}, `json:"(\w+)`, "docs/snapshot.md", "`%s`"},
 	{"every act is documented", []string{"failover/acts.go"}, `(?m)^\t\w+ +Act = "(\w+)"`, "docs/snapshot.md", "\n- `%s`"},
 	{"every placeholder of a hook is documented", []string{"failover/placeholders.go"}, `(?m)^\t\{"(\w+)", (?:true|false)`, "docs/hooks.md", "`{%s}`"},

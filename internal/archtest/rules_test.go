@@ -23,7 +23,7 @@ var rules = []rule{
 
 	// The adapters: each knows the core and the outside world, none knows another.
 	{
-		pkg: "consensus", imports: "ledger internal/async github.com/hashicorp/ go.etcd.io/bbolt",
+		pkg: "consensus", imports: "ledger internal/async internal/metric github.com/hashicorp/ go.etcd.io/bbolt",
 		tests: "topology failover policy internal/lab",
 	},
 	{pkg: "internal/login", tests: "internal/standin github.com/go-sql-driver/mysql"},
@@ -52,37 +52,44 @@ var rules = []rule{
 	{pkg: "templates", imports: "github.com/hashicorp/consul-template/", tests: "internal/lab"},
 	{pkg: "hooks"},
 	{pkg: "access"},
-	{pkg: "api", imports: "access topology failover policy doctor internal/gtid ledger"},
+	{pkg: "web", tests: "api doctor failover policy topology internal/lab internal/lab/fleet github.com/chromedp/"},
+	{pkg: "report", imports: "failover ledger policy", tests: "topology"},
+	{pkg: "api", imports: "report access topology failover policy doctor internal/async internal/gtid ledger"},
 
 	// The composition.
 	{pkg: "internal/async"},
 	{pkg: "internal/atomicfile"},
+	{pkg: "internal/metric", imports: "github.com/prometheus/client_golang/prometheus"},
 	{pkg: "internal/process"},
-	{pkg: "sidecar/config", imports: "access policy failover topology mysql proxysql consul templates gopkg.in/yaml.v3"},
-	{pkg: "sidecar/lease", imports: "sidecar/config api ledger topology internal/async internal/atomicfile golang.org/x/sys/unix"},
+	{pkg: "sidecar/config", imports: "sidecar/events ledger access policy failover topology mysql proxysql consul templates gopkg.in/yaml.v3"},
+	{pkg: "sidecar/lease", imports: "sidecar/config api ledger topology internal/async internal/metric internal/atomicfile golang.org/x/sys/unix"},
 	{pkg: "sidecar/monitor", imports: "sidecar/config ledger policy topology internal/async", tests: "sidecar/fake failover"},
 	{
 		pkg:     "sidecar/proxy",
-		imports: "sidecar/config sidecar/lease failover ledger topology proxysql hooks internal/async internal/atomicfile internal/process",
+		imports: "sidecar/config sidecar/lease failover ledger topology proxysql hooks internal/async internal/metric internal/atomicfile internal/process",
 		tests:   "sidecar/fake",
 	},
 	{
 		pkg:     "sidecar/publish",
-		imports: "sidecar/config sidecar/lease failover ledger topology doctor consul templates internal/async",
+		imports: "sidecar/config sidecar/lease failover ledger topology doctor consul templates internal/async internal/metric",
 		tests:   "sidecar/fake policy",
 	},
 	{pkg: "sidecar/heartbeat", imports: "sidecar/config sidecar/lease sidecar/monitor api consensus failover ledger policy topology internal/async", tests: "sidecar/fake internal/gtid"},
+	{pkg: "sidecar/overview", imports: "api failover topology", tests: "policy"},
 	{pkg: "sidecar/fake", imports: "sidecar/config api consensus failover ledger topology doctor proxysql consul internal/async internal/gtid"},
+	{pkg: "sidecar/events", imports: "failover ledger topology internal/async internal/metric", tests: "sidecar/fake"},
 	{
 		pkg: "sidecar/leader",
-		imports: "sidecar/config sidecar/heartbeat sidecar/lease sidecar/monitor sidecar/publish api consensus ledger doctor failover policy topology " +
-			"internal/gtid internal/async internal/atomicfile mysql hooks golang.org/x/sys/unix",
-		tests: "sidecar/fake proxysql",
+		imports: "sidecar/config sidecar/events sidecar/heartbeat sidecar/lease sidecar/monitor sidecar/overview sidecar/publish api consensus ledger doctor failover policy topology " +
+			"internal/gtid internal/async internal/atomicfile internal/metric mysql hooks golang.org/x/sys/unix " +
+			"github.com/prometheus/client_golang/prometheus",
+		tests: "sidecar/fake proxysql github.com/prometheus/",
 	},
 	{
 		pkg: "sidecar",
-		imports: "sidecar/config sidecar/heartbeat sidecar/leader sidecar/lease sidecar/monitor sidecar/proxy sidecar/publish access api consensus ledger doctor failover policy topology " +
-			"internal/gtid internal/async internal/atomicfile mysql proxysql consul templates hooks golang.org/x/sys/unix",
+		imports: "web sidecar/config sidecar/events sidecar/heartbeat sidecar/leader sidecar/lease sidecar/monitor sidecar/proxy sidecar/publish access api consensus ledger doctor failover policy topology " +
+			"internal/gtid internal/async internal/atomicfile internal/metric mysql proxysql consul templates hooks golang.org/x/sys/unix " +
+			"github.com/prometheus/client_golang/",
 		tests: "sidecar/fake internal/lab internal/lab/fleet internal/process internal/standin github.com/go-sql-driver/mysql",
 	},
 	{
@@ -102,7 +109,7 @@ var rules = []rule{
 	{
 		pkg:     "internal/lab/fleet",
 		imports: "doctor internal/lab access api doctor failover policy topology golang.org/x/ github.com/go-sql-driver/mysql",
-		tests:   "internal/gtid",
+		tests:   "internal/gtid ledger",
 	},
 	{pkg: "internal/lab/peer", imports: "topology"},
 	{pkg: "internal/lab/endpoints", imports: "internal/standin/wire"},
@@ -127,6 +134,7 @@ var rules = []rule{
 	{pkg: "internal/standin/wire", imports: "github.com/dolthub/vitess/", tests: "github.com/go-sql-driver/mysql"},
 	{pkg: "internal/standin/cmd/standin", imports: "internal/standin"},
 	{pkg: "examples/systemd"},
+	{pkg: "examples/prometheus"},
 	{pkg: "examples/demo", imports: "internal/lab internal/lab/fleet golang.org/x/"},
 
 	{pkg: "internal/archtest"},

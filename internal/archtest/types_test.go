@@ -27,6 +27,7 @@ var large = map[string]string{
 	"sidecar.Ports":              "one field for each interface to the outside",
 	"sidecar/config.Config":      "one field for each section of the configuration file",
 	"sidecar/leader.Controller":  "contains the components of a cluster",
+	"sidecar/lease.Holder":       "the lease, and the clocks on which it depends",
 	"sidecar/monitor.Monitor":    "starts and stops the watchers for all who need views",
 	"sidecar/monitor.watcher":    "the schedule and the last view of one instance",
 	"sidecar/heartbeat.Evidence": "answers every question about what sidecars reported",

@@ -52,8 +52,8 @@ func (j *Job) begin(why Reason) {
 	}
 }
 
-// In requests a run after a delay. Another call replaces the earlier delay.
-func (j *Job) In(d time.Duration) {
+// RunAfter requests a run after a delay. Another call replaces the earlier delay.
+func (j *Job) RunAfter(d time.Duration) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.next.Due = false

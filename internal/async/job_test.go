@@ -71,16 +71,16 @@ func TestAJobIsDoneOnceMoreForAllThatCameMeanwhile(t *testing.T) {
 func TestAJobsTimeComesOnceAndAnewWhenItIsSetAgain(t *testing.T) {
 	jobs(t, func(j *Job, done func() []Reason, running *sync.WaitGroup) {
 		j.Start(running)
-		j.In(time.Second)
+		j.RunAfter(time.Second)
 		wait(900 * time.Millisecond)
-		j.In(time.Second)
+		j.RunAfter(time.Second)
 		wait(900 * time.Millisecond)
 		if got := done(); len(got) != 0 {
 			t.Errorf("its time was put off, and it was done for %v", got)
 		}
 		wait(100*time.Millisecond + 50*time.Millisecond)
 		j.Wake()
-		j.In(time.Hour) // which comes instead of the time before, that has come meanwhile
+		j.RunAfter(time.Hour) // which comes instead of the time before, that has come meanwhile
 		wait(10 * time.Second)
 		if got := done(); !slices.Equal(got, []Reason{{Due: true}}) {
 			t.Errorf("done for %v, want once as its time came", got)
@@ -93,7 +93,7 @@ func TestAJobEndsOnce(t *testing.T) {
 	for _, busy := range []bool{false, true} {
 		jobs(t, func(j *Job, done func() []Reason, running *sync.WaitGroup) {
 			j.Start(running)
-			j.In(time.Second)
+			j.RunAfter(time.Second)
 			if busy {
 				j.Ask()
 				wait(50 * time.Millisecond)
@@ -104,7 +104,7 @@ func TestAJobEndsOnce(t *testing.T) {
 			j.End(end)
 			j.End(end)
 			j.Ask()
-			j.In(time.Second)
+			j.RunAfter(time.Second)
 			wait(time.Minute)
 			want := 0
 			if busy {

@@ -43,8 +43,8 @@ func (a Set) Intersect(b Set) Set {
 //
 // The difference of two MariaDB states is exact for each domain and server: 0-1-100 minus 0-1-90 is
 // 0-1-(91..100), see String. But if b has no entry of a server in a, the difference starts at 1,
-// although the first number of that server was probably much higher. Beyond returns a shorter
-// answer.
+// although the first number of that server was probably much higher. SubtractCertain returns a
+// shorter answer.
 func (a Set) Subtract(b Set) Set {
 	var out []stream
 	walk(a, b, func(s, t *stream) bool {
@@ -78,23 +78,24 @@ func (a Set) Contains(b Set) bool {
 	return contained
 }
 
-// Beyond returns what a has and b lacks, as far as it certainly exists. Use it for messages.
+// SubtractCertain returns what a has and b lacks, as far as it certainly exists. Use it for
+// messages.
 //
 // It equals Subtract on MySQL. On MariaDB, only the last transaction of each server is certain,
-// because servers share the numbers of a domain. Beyond omits the numbers up to the last shared
-// transaction of a domain, because a linear history then shares everything before it: for
+// because servers share the numbers of a domain. SubtractCertain omits the numbers up to the last
+// shared transaction of a domain, because a linear history then shares everything before it: for
 // 0-1-100,0-2-105 and 0-1-100 it returns 0-2-(101..105), and Subtract returns 0-2-(1..105). Of a
 // server without later transactions it returns only the last one: for 0-1-100,0-2-50 it returns
 // 0-2-(50).
 //
 // It is empty only if Subtract is empty.
-func (a Set) Beyond(b Set) Set { return a.beyond(b, false) }
+func (a Set) SubtractCertain(b Set) Set { return a.beyond(b, false) }
 
-// Since is Beyond for a history that is certainly linear (gtid_strict_mode). Then a server whose
-// last transaction is older than the last shared one wrote nothing that b lacks, even if b does not
-// know it. Since is empty if b contains the heads of a, and lacks no earlier transaction of the
-// same servers.
-func (a Set) Since(b Set) Set { return a.beyond(b, true) }
+// SubtractLinear is SubtractCertain for a history that is certainly linear (gtid_strict_mode). Then
+// a server whose last transaction is older than the last shared one wrote nothing that b lacks,
+// even if b does not know it. SubtractLinear is empty if b contains the heads of a, and lacks no
+// earlier transaction of the same servers.
+func (a Set) SubtractLinear(b Set) Set { return a.beyond(b, true) }
 
 func (a Set) beyond(b Set, linear bool) Set {
 	diff := a.Subtract(b)
@@ -135,8 +136,8 @@ func lastOf(list []stream, s *stream) (highest uint64, rest []stream) {
 	return highest, list
 }
 
-// Around gives the whole entries of a that share a transaction with b.
-func (a Set) Around(b Set) Set {
+// EntriesSharedWith gives the whole entries of a that share a transaction with b.
+func (a Set) EntriesSharedWith(b Set) Set {
 	var out []stream
 	walk(a, b, func(s, t *stream) bool {
 		if s != nil && t != nil && len(intersectSpans(s.spans, t.spans)) > 0 {
@@ -147,9 +148,9 @@ func (a Set) Around(b Set) Set {
 	return Set{streams: out}
 }
 
-// After returns what a has of each server after the last transaction that b has of it. It omits
+// NewerThan returns what a has of each server after the last transaction that b has of it. It omits
 // servers that b does not know.
-func (a Set) After(b Set) Set {
+func (a Set) NewerThan(b Set) Set {
 	var out []stream
 	walk(a, b, func(s, t *stream) bool {
 		if s != nil && t != nil && s.last() > t.last() {

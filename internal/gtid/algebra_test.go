@@ -54,7 +54,7 @@ func TestAfterIsWhatEachServerWroteLater(t *testing.T) {
 		{"0-1-100", "0-3-1", ""},
 		{"3e11fa47-71ca-11e1-9e33-c80aa9429562:1-20:30", "3e11fa47-71ca-11e1-9e33-c80aa9429562:5-10", "3e11fa47-71ca-11e1-9e33-c80aa9429562:11-20:30"},
 	} {
-		if got := gtid.MustParse(tt[0]).After(gtid.MustParse(tt[1])); !got.Equal(gtid.MustParse(tt[2])) {
+		if got := gtid.MustParse(tt[0]).NewerThan(gtid.MustParse(tt[1])); !got.Equal(gtid.MustParse(tt[2])) {
 			t.Errorf("%s after %s is %s, want %s", tt[0], tt[1], got, tt[2])
 		}
 	}
@@ -119,35 +119,41 @@ func TestPrintAndParseAreInverse(t *testing.T) {
 	})
 }
 
-func TestHeadsAndBeyondKeepTheirWord(t *testing.T) {
+func TestHeadsAndSubtractCertainAreConsistent(t *testing.T) {
 	law(t, "heads are part of the set", func(a, _, _ gtid.Set) bool {
 		return a.Contains(a.Heads()) && a.Heads().Heads().Equal(a.Heads()) && a.Heads().Empty() == a.Empty()
 	})
-	law(t, "beyond is part of the difference", func(a, b, _ gtid.Set) bool { return a.Subtract(b).Contains(a.Beyond(b)) })
-	law(t, "beyond hides no difference", func(a, b, _ gtid.Set) bool { return a.Beyond(b).Empty() == b.Contains(a) })
-	law(t, "beyond names the last of every server that differs", func(a, b, _ gtid.Set) bool {
-		rest := a.Subtract(b).Subtract(a.Beyond(b)) // what was left out must lie below what was named
-		return rest.Flavor() != gtid.MySQL && rest.Union(a.Beyond(b)).Heads().Equal(a.Subtract(b).Heads())
+	law(t, "the certain difference is part of the difference", func(a, b, _ gtid.Set) bool {
+		return a.Subtract(b).Contains(a.SubtractCertain(b))
 	})
-	law(t, "since is part of beyond", func(a, b, _ gtid.Set) bool { return a.Beyond(b).Contains(a.Since(b)) })
-	law(t, "since hides nothing but what the heads imply", func(a, b, _ gtid.Set) bool {
-		return !a.Since(b).Empty() || b.Contains(a.Heads())
+	law(t, "the certain difference is empty only without a difference", func(a, b, _ gtid.Set) bool {
+		return a.SubtractCertain(b).Empty() == b.Contains(a)
+	})
+	law(t, "the certain difference has the last transaction of each server", func(a, b, _ gtid.Set) bool {
+		rest := a.Subtract(b).Subtract(a.SubtractCertain(b)) // what was left out must lie below what was named
+		return rest.Flavor() != gtid.MySQL && rest.Union(a.SubtractCertain(b)).Heads().Equal(a.Subtract(b).Heads())
+	})
+	law(t, "the linear difference is part of the certain difference", func(a, b, _ gtid.Set) bool {
+		return a.SubtractCertain(b).Contains(a.SubtractLinear(b))
+	})
+	law(t, "the linear difference is empty only if the heads are contained", func(a, b, _ gtid.Set) bool {
+		return !a.SubtractLinear(b).Empty() || b.Contains(a.Heads())
 	})
 	law(t, "around keeps whole entries", func(a, b, _ gtid.Set) bool {
-		return a.Contains(a.Around(b)) && a.Around(b).Contains(a.Intersect(b)) &&
-			a.Around(b).Empty() == a.Intersect(b).Empty()
+		return a.Contains(a.EntriesSharedWith(b)) && a.EntriesSharedWith(b).Contains(a.Intersect(b)) &&
+			a.EntriesSharedWith(b).Empty() == a.Intersect(b).Empty()
 	})
 }
 
 func TestSinceNamesAGap(t *testing.T) {
-	if got := gtid.MustParse("0-1-3").Since(gtid.MustParse("0-1-1,0-1-(3)")).String(); got != "0-1-(2)" {
+	if got := gtid.MustParse("0-1-3").SubtractLinear(gtid.MustParse("0-1-1,0-1-(3)")).String(); got != "0-1-(2)" {
 		t.Errorf("got %q, want 0-1-(2)", got)
 	}
 }
 
 // Histories as gtid_strict_mode makes them: one primary at a time, numbers in one
-// line. There Beyond and Count are exact.
-func TestBeyondIsExactOnLinearHistories(t *testing.T) {
+// line. There SubtractCertain and Count are exact.
+func TestSubtractCertainIsExactOnLinearHistories(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		write := func(history []int, server *rapid.Generator[int], most int, label string) []int {
 			n := rapid.IntRange(0, most).Draw(t, label)
@@ -166,7 +172,7 @@ func TestBeyondIsExactOnLinearHistories(t *testing.T) {
 			}
 			return set
 		}
-		left := state(a).Beyond(state(b))
+		left := state(a).SubtractCertain(state(b))
 		if got, want := left.Count(), uint64(len(a)-len(shared)); got != want {
 			t.Fatalf("a=%v b=%v: %q names %d, want %d", state(a), state(b), left, got, want)
 		}

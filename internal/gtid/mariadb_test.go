@@ -114,7 +114,7 @@ func TestHoldingTheHeadIsHoldingTheState(t *testing.T) {
 	}
 }
 
-func TestBeyond(t *testing.T) {
+func TestSubtractCertain(t *testing.T) {
 	for _, tt := range []struct{ name, a, b, want string }{
 		{"MySQL: as Subtract", u1 + ":1-100," + u2 + ":3", u1 + ":1-90", u1 + ":91-100," + u2 + ":3"},
 		{"nothing", "0-1-100", "0-1-100,0-2-105", ""},
@@ -130,7 +130,7 @@ func TestBeyond(t *testing.T) {
 		{"both flavors", u1 + ":3,0-1-100,0-2-105", u1 + ":1,0-1-100", u1 + ":3,0-2-(101..105)"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			if got := gtid.MustParse(tt.a).Beyond(gtid.MustParse(tt.b)).String(); got != tt.want {
+			if got := gtid.MustParse(tt.a).SubtractCertain(gtid.MustParse(tt.b)).String(); got != tt.want {
 				t.Errorf("got %q, want %q", got, tt.want)
 			}
 		})
@@ -147,7 +147,7 @@ func TestSince(t *testing.T) {
 		{"domain by domain", "0-1-4,0-2-5,1-1-3", "0-1-4,1-1-2", "0-2-(5),1-1-(3)"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			if got := gtid.MustParse(tt.a).Since(gtid.MustParse(tt.b)).String(); got != tt.want {
+			if got := gtid.MustParse(tt.a).SubtractLinear(gtid.MustParse(tt.b)).String(); got != tt.want {
 				t.Errorf("got %q, want %q", got, tt.want)
 			}
 		})

@@ -90,8 +90,8 @@ func (a Set) Flavor() Flavor {
 // For MySQL it is exact. In MariaDB the servers of a domain share one sequence, so a server never
 // used most of the numbers in its entry. Count returns the number of different sequence numbers in
 // each domain. That is exact for the state of a server with a linear history (gtid_strict_mode),
-// and too low if two servers used the same number. For a difference it is exact for Beyond on
-// linear histories, and may be too high for Subtract.
+// and too low if two servers used the same number. For a difference it is exact for SubtractCertain
+// on linear histories, and may be too high for Subtract.
 func (a Set) Count() uint64 {
 	total := uint64(0)
 	for rest := a.streams; len(rest) > 0; {

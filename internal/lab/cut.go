@@ -16,8 +16,8 @@ type Cut struct {
 	Reject bool
 }
 
-// Apart cuts two groups of hosts off from each other, both ways.
-func Apart(a, b []*Host) []Cut { return []Cut{{From: a, To: b}, {From: b, To: a}} }
+// Partition cuts two groups of hosts off from each other, both ways.
+func Partition(a, b []*Host) []Cut { return []Cut{{From: a, To: b}, {From: b, To: a}} }
 
 func (c Cut) String() string {
 	verb := "lost"

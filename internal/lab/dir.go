@@ -15,7 +15,19 @@ import (
 const (
 	dirPattern = "remora-lab-*"
 	lockName   = ".lock"
+	memory     = "/dev/shm"
+	memoryRoom = 8 << 30 // bytes that the labs of a few parallel tests need at most
 )
+
+// memoryDir is a file system in memory; "" if there is none with enough room.
+func memoryDir() string {
+	var fs unix.Statfs_t
+	if err := unix.Statfs(memory, &fs); err != nil || fs.Type != unix.TMPFS_MAGIC ||
+		fs.Bavail*uint64(fs.Bsize) < memoryRoom || unix.Access(memory, unix.W_OK) != nil {
+		return ""
+	}
+	return memory
+}
 
 // makeDir creates a directory with a lock file that is locked while its owner lives. A killed lab
 // cannot remove its directory, so the next lab removes unlocked ones.

@@ -36,7 +36,8 @@ func NetworkForTest(t TB) {
 	}
 }
 
-// ForTest returns a lab that is closed at the end of a test, also after a signal. If the test has
+// ForTest returns a lab that is closed at the end of a test, also after a signal. Its directory is
+// in memory if there is room, so that tests do not depend on the speed of the disk. If the test has
 // failed, it first prints the ends of all logs. If the server of the default flavor is missing, the
 // test is skipped, or fails with REMORA_LAB=required in the environment.
 func ForTest(t TB, opts Options) *Lab {
@@ -57,6 +58,9 @@ func ForTest(t TB, opts Options) *Lab {
 	}
 	if opts.Logf == nil {
 		opts.Logf = t.Logf
+	}
+	if opts.Dir == "" && !opts.Keep && os.Getenv("REMORA_LAB_KEEP") == "" {
+		opts.Dir = memoryDir()
 	}
 	l, err := New(context.Background(), opts)
 	if err != nil {

@@ -97,7 +97,7 @@ func (l *Lab) Load(ctx context.Context, opts LoadOptions) (*Load, error) {
 	if err := l.onClose(func() error { load.Stop(); return nil }); err != nil {
 		return nil, fmt.Errorf("start a load: %w", err)
 	}
-	if _, err := load.Back(ctx, load.begin); err != nil {
+	if _, err := load.AwaitWrites(ctx, load.begin); err != nil {
 		load.Stop()
 		return nil, fmt.Errorf("start a load: %w", err)
 	}
@@ -122,15 +122,15 @@ func (ld *Load) First(ctx context.Context, since time.Time) (time.Time, error) {
 	return ld.acknowledged(ctx, since, 1)
 }
 
-// Back waits until every writer has an acknowledgement for a write that it sent after a given time,
-// and returns the time of the first of these.
-func (ld *Load) Back(ctx context.Context, since time.Time) (time.Time, error) {
+// AwaitWrites waits until every writer has an acknowledgement for a write that it sent after a
+// given time, and returns the time of the first of these.
+func (ld *Load) AwaitWrites(ctx context.Context, since time.Time) (time.Time, error) {
 	return ld.acknowledged(ctx, since, len(ld.writers))
 }
 
-// Backs are the times of each writer's first acknowledgement for a write that it sent after a given
-// time; zero without one.
-func (ld *Load) Backs(since time.Time) []time.Time {
+// AwaitWritesByClient are the times of each writer's first acknowledgement for a write that it sent
+// after a given time; zero without one.
+func (ld *Load) AwaitWritesByClient(since time.Time) []time.Time {
 	backs := make([]time.Time, len(ld.writers))
 	for i, w := range ld.writers {
 		if at, found := w.firstSentAfter(since.Sub(ld.begin)); found {

@@ -40,7 +40,7 @@ func TestLoadMeasuresAnOutage(t *testing.T) {
 	<-time.After(400 * time.Millisecond)
 	thawed := time.Now()
 	must(t, s.Thaw())
-	back, err := load.Back(within(t), thawed)
+	back, err := load.AwaitWrites(within(t), thawed)
 	must(t, err)
 	to := time.Now()
 
@@ -77,7 +77,7 @@ func TestLoadSurvivesAKill(t *testing.T) {
 	killed := time.Now()
 	must(t, s.Start(within(t)))
 	must(t, s.Exec(within(t), "SET GLOBAL read_only=0"))
-	_, err := load.Back(within(t), killed)
+	_, err := load.AwaitWrites(within(t), killed)
 	must(t, err)
 	w := load.Window(from, time.Now())
 	t.Log(w)

@@ -58,10 +58,10 @@ func TestNetworkCuts(t *testing.T) {
 		{"whole", nil, "connected", "connected"},
 		{"one way, towards the server", []lab.Cut{{From: other, To: one}}, "lost", "connected"},
 		{"one way, from the server", []lab.Cut{{From: one, To: other}}, "lost", "connected"},
-		{"both ways", lab.Apart(one, other), "lost", "connected"},
+		{"both ways", lab.Partition(one, other), "lost", "connected"},
 		{"rejected", []lab.Cut{{From: other, To: one, Reject: true}}, "refused", "connected"},
-		{"rejected and lost", append(lab.Apart(one, []*lab.Host{c}), lab.Cut{From: other, To: one, Reject: true}), "refused", "lost"},
-		{"from all others", lab.Apart(one, n.Others(a)), "lost", "lost"},
+		{"rejected and lost", append(lab.Partition(one, []*lab.Host{c}), lab.Cut{From: other, To: one, Reject: true}), "refused", "lost"},
+		{"from all others", lab.Partition(one, n.Others(a)), "lost", "lost"},
 		{"whole again", nil, "connected", "connected"},
 	} {
 		must(t, n.Cut(ctx, tc.cuts...))
@@ -113,7 +113,7 @@ func TestAFullDisk(t *testing.T) {
 	must(t, s.Disk.Free())
 	must(t, s.Kill()) // by itself it looks for room once a minute
 	must(t, s.Start(ctx))
-	_, err = load.Back(ctx, time.Now())
+	_, err = load.AwaitWrites(ctx, time.Now())
 	must(t, err)
 	load.Stop()
 	if v := verify(t, load, s); len(v.Lost) != 0 || v.Acked == 0 {

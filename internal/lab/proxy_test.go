@@ -38,7 +38,7 @@ func TestProxyServesClients(t *testing.T) {
 	must(t, p.Kill())
 	killed := time.Now()
 	must(t, p.Start(ctx)) // with what is on its disk
-	_, err = load.Back(ctx, killed)
+	_, err = load.AwaitWrites(ctx, killed)
 	must(t, err)
 	must(t, p.Freeze())
 	must(t, p.Thaw())

@@ -22,7 +22,7 @@ type ServerOptions struct {
 	ServerID int
 	// SemiSync enables semi-sync for replicas and configures it for the primary, with the wait after
 	// the sync of the binary log. Topology enables it on the primary. If it were enabled at the start,
-	// a replica without replicas would wait for the time-out before it applies its first transaction,
+	// a replica without replicas would wait for the timeout before it applies its first transaction,
 	// and so would a returning server.
 	SemiSync bool
 	// SemiSyncTimeout is how long a primary waits for a replica before it goes on without; 0 for 10 s.

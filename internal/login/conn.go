@@ -33,7 +33,7 @@ type Conn struct {
 	toLibrary byte   // the sequence number of the next packet for the library
 	toServer  byte   // the sequence number of the next packet for the server
 
-	greeted, answered, ended bool // what has come, and gone, of the log-in
+	greeted, answered, ended bool // what has come, and gone, of the login
 	encrypts                 bool // the server has TLS
 	plugin                   string
 	challenge                []byte
@@ -51,7 +51,7 @@ const (
 
 const (
 	header      = 4
-	packetLimit = 1 << 14 // of a log-in; a public key of 16384 bits has less than 3000 bytes
+	packetLimit = 1 << 14 // of a login; a public key of 16384 bits has less than 3000 bytes
 	requestSize = 32      // of the packet that asks for TLS, which is the beginning of the response
 	withTLS     = 1 << 11 // among the capabilities
 
@@ -71,10 +71,10 @@ var (
 	// ErrPlugin is returned if the account authenticates in clear text or with an unknown method.
 	ErrPlugin = errors.New("the authentication plugin of the account is not supported")
 	// ErrProtocol is returned where what answers is no server.
-	ErrProtocol = errors.New("the answer is not part of a log-in")
+	ErrProtocol = errors.New("the answer is not part of a login")
 )
 
-// New guards the log-in over a socket from which nothing was read yet.
+// New guards the login over a socket from which nothing was read yet.
 func New(socket net.Conn, opts Options) *Conn {
 	return &Conn{Conn: socket, stream: socket, opts: opts}
 }
@@ -104,7 +104,7 @@ func (c *Conn) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// Write sends what the library says. Until the log-in has ended that is one packet.
+// Write sends what the library says. Until the login has ended that is one packet.
 func (c *Conn) Write(b []byte) (int, error) {
 	if c.ended {
 		return c.stream.Write(b)
@@ -159,7 +159,7 @@ func (c *Conn) encrypt(response []byte) ([]byte, error) {
 	return response, nil
 }
 
-// giveUp notes why the log-in ends.
+// giveUp notes why the login ends.
 func (c *Conn) giveUp(err error) error {
 	if c.err == nil {
 		c.err = err

@@ -218,11 +218,11 @@ func TestWhoGetsThePassword(t *testing.T) {
 		{name: "by sha256_password with its key", asks: toSHA256, opts: Options{PublicKeys: known}, gets: true},
 		{name: "by sha256_password over unverified TLS", asks: toSHA256, opts: Options{TLS: unverified}, says: "certificate is not verified"},
 		{name: "by sha256_password over verified TLS", asks: toSHA256, opts: Options{TLS: &tls.Config{RootCAs: roots, ServerName: "db1"}}, gets: true},
-		{name: "by a greeting with sha256_password", greets: uncachedSHA, asks: "\x01\x04", opts: Options{TLS: unverified}, says: "not part of a log-in"},
+		{name: "by a greeting with sha256_password", greets: uncachedSHA, asks: "\x01\x04", opts: Options{TLS: unverified}, says: "not part of a login"},
 		{name: "by a greeting in clear text", greets: "mysql_clear_password", asks: "\xfemysql_clear_password\x00", opts: Options{TLS: unverified}, says: "not supported"},
 		{name: "in clear text over verified TLS", asks: "\xfemysql_clear_password\x00", opts: Options{TLS: &tls.Config{RootCAs: roots, ServerName: "db1"}}, says: "not supported"},
 		{name: "in the oldest way", asks: "\xfe", says: "not supported"},
-		{name: "by a key that was not asked for", asks: "\x01-----BEGIN PUBLIC KEY-----", says: "not part of a log-in"},
+		{name: "by a key that was not asked for", asks: "\x01-----BEGIN PUBLIC KEY-----", says: "not part of a login"},
 		{name: "by a challenge alone", asks: "\xfemysql_native_password\x00" + challenge + "\x00"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -242,11 +242,11 @@ func TestWhoGetsThePassword(t *testing.T) {
 				return
 			}
 			if guard.Err() == nil || !strings.Contains(guard.Err().Error(), tc.says) {
-				t.Errorf("the log-in ended with %v, want %q", guard.Err(), tc.says)
+				t.Errorf("the login ended with %v, want %q", guard.Err(), tc.says)
 			}
 			var refusal *Refusal
 			if errors.As(guard.Err(), &refusal) && !slices.Equal(r.ended, []byte{0}) {
-				t.Errorf("the log-in was broken off, which counts towards max_connect_errors; the last packet is %x", r.ended)
+				t.Errorf("the login was broken off, which counts towards max_connect_errors; the last packet is %x", r.ended)
 			}
 		})
 	}

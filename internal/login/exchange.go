@@ -11,11 +11,11 @@ import (
 	"fmt"
 )
 
-// Refusal is a log-in that ended because the server asked for the password and is not verified.
+// Refusal is a login that ended because the server asked for the password and is not verified.
 type Refusal struct{ Server, Cause, Advice string }
 
 func (r *Refusal) Error() string {
-	return fmt.Sprintf("%s asks for the password and does not get it: %s; %s", r.Server, r.Cause, r.Advice)
+	return fmt.Sprintf("%s asks for the password, but Remora does not send it: %s; %s", r.Server, r.Cause, r.Advice)
 }
 
 // advance handles the next packet of the server. It passes harmless packets to the library, and

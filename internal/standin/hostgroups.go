@@ -116,7 +116,7 @@ func (h *hostgroups) broadcast() {
 }
 
 // acquire returns a connection to some server of the group, which may have to be opened first. If
-// there is none, the channel says when to ask again.
+// there is none, the channel says when to try again.
 func (h *hostgroups) acquire(group int, p profile) (*backend, <-chan struct{}) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

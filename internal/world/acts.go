@@ -22,8 +22,8 @@ type acts struct {
 // Close implements sidecar.Servers.
 func (acts) Close() {}
 
-// Settled implements sidecar.Servers: what an act sends here takes effect before its end.
-func (acts) Settled(topology.Addr) (since time.Time, ok bool) { return since, true }
+// StatementsEnded implements sidecar.Servers: what an act sends here takes effect before its end.
+func (acts) StatementsEnded(topology.Addr) (since time.Time, ok bool) { return since, true }
 
 // Do implements sidecar.Servers.
 func (a acts) Do(ctx context.Context, step failover.Step) error {
@@ -86,18 +86,18 @@ func (a acts) act(ctx context.Context, s *server, step failover.Step) error {
 // serverActs are the functions for the acts on a server. Clone and Inject are missing, because no
 // simulated policy uses them.
 var serverActs = map[failover.Act]func(*server, context.Context, failover.Step) error{
-	failover.SetReadOnly:   (*server).setReadOnly,
-	failover.CatchUp:       (*server).catchUp,
-	failover.Drain:         (*server).drain,
-	failover.Promote:       (*server).promote,
-	failover.SetWritable:   (*server).open,
-	failover.Repoint:       (*server).repoint,
-	failover.StopReceiving: (*server).stopReceiving,
-	failover.StartReplica:  (*server).startReplica,
-	failover.SetSemiSync:   (*server).adjustSemiSync,
-	failover.DisableEvents: locked(func(s *server) { s.event = false; s.notify() }),
-	failover.FreeCommits:   locked(func(s *server) { s.append(&txn{origin: s.id, seq: s.nextSeq()}) }),
-	failover.Detach:        locked((*server).forget),
+	failover.SetReadOnly:    (*server).setReadOnly,
+	failover.CatchUp:        (*server).catchUp,
+	failover.Drain:          (*server).drain,
+	failover.Promote:        (*server).promote,
+	failover.SetWritable:    (*server).open,
+	failover.Repoint:        (*server).repoint,
+	failover.StopReceiving:  (*server).stopReceiving,
+	failover.StartReplica:   (*server).startReplica,
+	failover.SetSemiSync:    (*server).adjustSemiSync,
+	failover.DisableEvents:  locked(func(s *server) { s.event = false; s.notify() }),
+	failover.ReleaseCommits: locked(func(s *server) { s.append(&txn{origin: s.id, seq: s.nextSeq()}) }),
+	failover.Detach:         locked((*server).forget),
 }
 
 // locked makes an act of a change under the mutex.
@@ -237,7 +237,7 @@ func (s *server) openLocked(plan *failover.SemiSyncPlan) {
 	s.setSemiSync(plan)
 	s.readOnly, s.closed = false, false
 	s.notify()
-	s.w.checks.look("%s takes writes", s.addr)
+	s.w.checks.look("%s accepts writes", s.addr)
 }
 
 // setSemiSync brings semi-sync to the plan; nil leaves it as it is.

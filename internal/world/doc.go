@@ -19,9 +19,8 @@
 //
 // # What a seed replays
 //
-// The schedule, wholly. The order in which goroutines run at one instant is Go's own,
-// so a run of the same seed may differ in who comes first; a failure that a seed
-// showed once may need several tries to show again.
+// Everything. The tests play each schedule in a process of its own, with an edited Go runtime that
+// takes all random choices from the seed: see runtimeEdits.
 //
 // # What is not modelled
 //

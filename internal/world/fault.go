@@ -12,14 +12,14 @@ import (
 // Fault is one fault that starts some time after the start and lasts for a time. It is data, and
 // its effect depends only on itself and the state of the world.
 type Fault struct {
-	At, For time.Duration
-	Kind    FaultKind
-	Who     []string // hosts of servers, or nodes
-	Whom    []string // partitions: the other side
-	Traffic Traffic
-	OneWay  bool
-	Delay   time.Duration
-	Loss    float64
+	At, For   time.Duration
+	Kind      FaultKind
+	Who       []string // hosts of servers, or nodes
+	OtherSide []string // partitions: the other side
+	Traffic   Traffic
+	OneWay    bool
+	Delay     time.Duration
+	Loss      float64
 }
 
 // FaultKind says what goes wrong.
@@ -27,48 +27,48 @@ type FaultKind string
 
 // The kinds of faults. "primary" and "leader" as Who are found when it begins.
 const (
-	Crash       FaultKind = "crash"            // a server dies and is started again
-	PowerLoss   FaultKind = "power loss"       // so does its machine: what was not synced is gone
-	LoseDisk    FaultKind = "lose the disk"    // it comes back empty
-	Freeze      FaultKind = "freeze"           // SIGSTOP
-	Lag         FaultKind = "lag"              // its SQL thread stands still
-	Nonsense    FaultKind = "answer nonsense"  // what answers is no server
-	Crowded     FaultKind = "refuse log-ins"   // too many connections
-	FailActs    FaultKind = "fail acts"        // it cannot be read, and does nothing
-	Kill        FaultKind = "kill the sidecar" // SIGKILL
-	FreezeNode  FaultKind = "freeze the sidecar"
-	Suspend     FaultKind = "suspend"
-	SetClock    FaultKind = "set the clock of"
-	HangDisk    FaultKind = "hang the disk of" // of a sidecar
-	KillProxy   FaultKind = "kill the proxy"   // by its angel it is back at once, or later
-	FreezeProxy FaultKind = "freeze the proxy"
-	KillHost    FaultKind = "power off" // sidecar and proxy of a node
-	Partition   FaultKind = "cut off"
-	Slow        FaultKind = "slow down"
-	Switchover  FaultKind = "switch over"      // no fault: an operator asks for it
-	CloseServer FaultKind = "set read_only on" // an operator's hand
-	OpenServer  FaultKind = "clear read_only on"
-	StopReplica FaultKind = "stop replication of"
-	TakeLock    FaultKind = "take a backup's lock on"
-	KeepLock    FaultKind = "take a lock that nobody may end on"
+	Crash              FaultKind = "crash"            // a server dies and is started again
+	PowerLoss          FaultKind = "power loss"       // so does its machine: what was not synced is gone
+	LoseDisk           FaultKind = "lose the disk"    // it comes back empty
+	Freeze             FaultKind = "freeze"           // SIGSTOP
+	Lag                FaultKind = "lag"              // its SQL thread stands still
+	InvalidAnswers     FaultKind = "answer nonsense"  // what answers is no server
+	TooManyConnections FaultKind = "refuse logins"    // too many connections
+	FailActs           FaultKind = "fail acts"        // it cannot be read, and does nothing
+	Kill               FaultKind = "kill the sidecar" // SIGKILL
+	FreezeNode         FaultKind = "freeze the sidecar"
+	Suspend            FaultKind = "suspend"
+	SetClock           FaultKind = "set the clock of"
+	HangDisk           FaultKind = "hang the disk of" // of a sidecar
+	KillProxy          FaultKind = "kill the proxy"   // by its angel it is back at once, or later
+	FreezeProxy        FaultKind = "freeze the proxy"
+	KillHost           FaultKind = "power off" // sidecar and proxy of a node
+	Partition          FaultKind = "cut off"
+	Slow               FaultKind = "slow down"
+	Switchover         FaultKind = "switch over"      // no fault: an operator asks for it
+	CloseServer        FaultKind = "set read_only on" // an operator's hand
+	OpenServer         FaultKind = "clear read_only on"
+	StopReplica        FaultKind = "stop replication of"
+	TakeLock           FaultKind = "take a backup's lock on"
+	KeepLock           FaultKind = "take a lock that nobody may end on"
 	// TakeConnections leaves no connection for a client that writes.
 	TakeConnections FaultKind = "take all connections of"
 	Errant          FaultKind = "write an errant transaction on"
-	EditProxy       FaultKind = "edit the rows of"                 // the proxy sends writes to Whom
+	EditProxy       FaultKind = "edit the rows of"                 // the proxy sends writes to OtherSide
 	Rename          FaultKind = "restart under its second address" // a server
-	GiveAway        FaultKind = "give away the address of"         // it dies, and another application's server gets it
+	ReuseAddress    FaultKind = "give away the address of"         // it dies, and another application's server gets it
 )
 
 // String says it in a line: "3.2s: freeze a for 4s".
 func (f Fault) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%v: %s %s", f.At, f.Kind, strings.Join(f.Who, ","))
-	if len(f.Whom) > 0 {
+	if len(f.OtherSide) > 0 {
 		way := "from"
 		if f.OneWay {
 			way = "one way to"
 		}
-		fmt.Fprintf(&b, " %s %s", way, strings.Join(f.Whom, ","))
+		fmt.Fprintf(&b, " %s %s", way, strings.Join(f.OtherSide, ","))
 	}
 	if f.Traffic != AllTraffic {
 		fmt.Fprintf(&b, " (%s)", f.Traffic)
@@ -85,7 +85,7 @@ func (f Fault) String() string {
 // strike begins a fault; the returned function ends it.
 func (w *World) strike(f Fault, n int) (heal func()) {
 	w.event("fault: %s", f)
-	met := append(w.hosts(f.Who), w.hosts(f.Whom)...)
+	met := append(w.hosts(f.Who), w.hosts(f.OtherSide)...)
 	w.mu.Lock()
 	for _, host := range met {
 		w.struck[host] = true
@@ -141,16 +141,16 @@ func (w *World) strikeServer(f Fault, n int, s *server) func() {
 		s.crash(false)
 		s.rename()
 		return func() { s.restart(false) }
-	case GiveAway:
+	case ReuseAddress:
 		return w.giveAway(s)
 	case Freeze:
 		w.net.freeze(s.host, true)
 		return func() { w.net.freeze(s.host, false) }
 	case Lag:
 		s.stall(f.For)
-	case Nonsense:
+	case InvalidAnswers:
 		return set(answersNonsense)
-	case Crowded:
+	case TooManyConnections:
 		return set(refusesLogins)
 	case FailActs:
 		return set(failsActs)
@@ -229,7 +229,7 @@ func (w *World) strikeNode(f Fault, x *node) func() {
 			x.restart()
 		}
 	case EditProxy:
-		x.proxy.edit(w.serverNamed(f.Whom[0]).addr)
+		x.proxy.edit(w.serverNamed(f.OtherSide[0]).addr)
 	}
 	return func() {}
 }
@@ -299,7 +299,7 @@ func (w *World) partition(f Fault) func() {
 	type way struct{ from, to string }
 	var ways []way
 	for _, a := range w.hosts(f.Who) {
-		for _, b := range w.hosts(f.Whom) {
+		for _, b := range w.hosts(f.OtherSide) {
 			ways = append(ways, way{a, b})
 			if !f.OneWay {
 				ways = append(ways, way{b, a})
@@ -320,7 +320,7 @@ func (w *World) partition(f Fault) func() {
 func (w *World) slowDown(f Fault) func() {
 	set := func(delay time.Duration, loss float64) {
 		for _, a := range w.hosts(f.Who) {
-			for _, b := range w.hosts(f.Whom) {
+			for _, b := range w.hosts(f.OtherSide) {
 				w.net.slow(a, b, delay, loss)
 				w.net.slow(b, a, delay, loss)
 			}

@@ -13,7 +13,7 @@ type ladder struct{ admin }
 
 // ladder is nil in a world without one.
 func (w *World) ladder(p *process) proxy.Cutoff {
-	if !w.options.Ladder {
+	if !w.options.KillHungProxy {
 		return nil
 	}
 	return ladder{admin{p, p.node.proxy}}
@@ -22,17 +22,17 @@ func (w *World) ladder(p *process) proxy.Cutoff {
 // angelTime is how long the angel takes.
 const angelTime = time.Second
 
-// Cut implements sidecar.Ladder.
-func (l ladder) Cut(ctx context.Context, _ string, _ []topology.Addr) (proxy.Cut, error) {
+// Disconnect implements proxy.Cutoff.
+func (l ladder) Disconnect(ctx context.Context, _ string, _ []topology.Addr) (proxy.CutoffResult, error) {
 	if err := l.p.enter(ctx); err != nil {
-		return proxy.Cut{}, err
+		return proxy.CutoffResult{}, err
 	}
 	l.x.w.event("%s: cuts its proxy off", l.x.name)
 	l.x.crash()
 	l.x.unfreeze()
 	time.AfterFunc(angelTime, l.x.restart)
-	return proxy.Cut{How: "stopped"}, nil
+	return proxy.CutoffResult{Method: "stopped"}, nil
 }
 
-// Release implements sidecar.Ladder.
+// Release implements proxy.Cutoff.
 func (ladder) Release(context.Context, string) error { return nil }

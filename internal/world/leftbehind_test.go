@@ -11,8 +11,8 @@ import (
 func TestAnOldPrimaryThatIsOpenedByHandLosesNothing(t *testing.T) {
 	others := []string{"n2", "n3"}
 	for _, left := range []Fault{
-		{Kind: Partition, Who: []string{"n1"}, Whom: others, Traffic: RaftPort},
-		{Kind: Partition, Who: []string{"n1"}, Whom: others},
+		{Kind: Partition, Who: []string{"n1"}, OtherSide: others, Traffic: RaftPort},
+		{Kind: Partition, Who: []string{"n1"}, OtherSide: others},
 		{Kind: FreezeNode, Who: []string{"n1"}},
 		{Kind: FreezeProxy, Who: []string{"n1"}},
 	} {

@@ -92,20 +92,22 @@ func (n *node) start() error {
 	}
 	ports := sidecar.Ports{
 		Prober: p.prober,
-		Proxy:  admin{p, n.proxy}, Cutoff: n.w.ladder(p), ProxyBroke: p.broke,
+		Proxy:  admin{p, n.proxy}, Cutoff: n.w.ladder(p), ProxyConnectionLost: p.broke,
 		Consensus: raftPort{p.raft, p},
 		Clock:     p.clock,
 		Disk:      diskPort{n.disk},
 		Peer:      func(name string) leader.Peer { return peer{p, n.w.node(name)} },
 	}
-	ports.Servers = map[string]leader.Servers{Cluster: acts{p, sidecar.Confirmed(&ports), sidecar.Admits(&ports, Cluster)}}
+	ports.Servers = map[string]leader.Servers{Cluster: acts{
+		p, sidecar.ConfirmLeadership(&ports), sidecar.CheckIdentity(&ports, Cluster),
+	}}
 	p.sidecar = sidecar.New(cfg, ports, log, "world")
 	n.w.mu.Lock()
 	n.running = p
 	n.w.checks.started(n.proxy)
 	n.w.mu.Unlock()
 	n.w.running.Go(func() {
-		if err := p.sidecar.Run(p.ctx); errors.Is(err, sidecar.ErrLeft) {
+		if err := p.sidecar.Run(p.ctx); errors.Is(err, sidecar.ErrLeftFleet) {
 			n.kill()
 			n.restart() // as systemd does
 		}

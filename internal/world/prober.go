@@ -122,7 +122,7 @@ func (x *prober) read(ctx context.Context, light bool) (*topology.State, topolog
 	case !up:
 		return nil, topology.Refused, errRefused
 	case fault == answersNonsense:
-		return nil, topology.Garbled, errors.New("what answers is not a server")
+		return nil, topology.InvalidAnswer, errors.New("what answers is not a server")
 	case fault == refusesLogins:
 		return nil, topology.Denied, errors.New("1040: too many connections")
 	case st == nil: // it answers, and what it says cannot be had
@@ -131,7 +131,7 @@ func (x *prober) read(ctx context.Context, light bool) (*topology.State, topolog
 	return st, topology.Answered, nil
 }
 
-// unreached tells a time-out from a probe that was given up.
+// unreached tells a timeout from a probe that was given up.
 func unreached(err error) topology.Reach {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return topology.TimedOut

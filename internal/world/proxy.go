@@ -219,7 +219,7 @@ func (a admin) Apply(ctx context.Context, route topology.Route, _ proxysql.Hostg
 		closed[addr] = status != offlineHard && addr != route.Writer
 	}
 	have, want := a.p.raft.State().Index, a.p.needs()
-	if route.Mode == topology.Open && have < want && !a.x.w.options.Hold {
+	if route.Mode == topology.Open && have < want && !a.x.w.options.HoldRoute {
 		a.x.w.failLocked("invariant 10: the proxy of %s was opened by a ledger at index %d under a lease that needs %d",
 			a.x.name, have, want)
 	}
@@ -238,7 +238,7 @@ func (x *proxyServer) set(route topology.Route) {
 	for a := range x.rows {
 		rows[a] = offlineHard
 	}
-	for _, a := range route.Known {
+	for _, a := range route.Instances {
 		rows[a] = offlineHard
 	}
 	if route.Writer != "" {
@@ -293,7 +293,7 @@ func (x *proxyServer) read(route topology.Route) topology.Proxy {
 	return p
 }
 
-// drift names what another hand changed since the route was applied.
+// drift names what another tool changed since the route was applied.
 func (x *proxyServer) drift(route topology.Route) []string {
 	if x.applied != route.Epoch || x.epoch != route.Epoch {
 		return nil
@@ -331,6 +331,11 @@ func (a admin) Status(ctx context.Context, route topology.Route, _ proxysql.Host
 	return p, nil
 }
 
+// Observe implements sidecar.Proxy.
+func (a admin) Observe(ctx context.Context, route topology.Route, hg proxysql.Hostgroups) (topology.Proxy, error) {
+	return a.Status(ctx, route, hg)
+}
+
 // close closes the writer without a new epoch and removes the applied one; the caller holds the
 // mutex.
 func (x *proxyServer) close(hard bool) {
@@ -356,11 +361,11 @@ func (a admin) Fence(ctx context.Context, _ string, _ proxysql.Hostgroups, hard 
 	return nil
 }
 
-// Ease implements sidecar.Proxy. Sessions of the world keep no connection.
-func (a admin) Ease(context.Context, string, bool) (bool, error) { return false, nil }
+// AllowSessionMoves implements sidecar.Proxy. Sessions of the world keep no connection.
+func (a admin) AllowSessionMoves(context.Context, string, bool) (bool, error) { return false, nil }
 
-// Staying implements sidecar.Proxy.
-func (a admin) Staying(context.Context, proxysql.Hostgroups, time.Duration) (int, error) {
+// CountPinnedSessions implements sidecar.Proxy.
+func (a admin) CountPinnedSessions(context.Context, proxysql.Hostgroups, time.Duration) (int, error) {
 	return 0, nil
 }
 

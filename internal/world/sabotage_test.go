@@ -2,9 +2,8 @@ package world
 
 import (
 	"bytes"
-	"encoding/json"
+	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -26,8 +25,8 @@ type edit struct{ file, old, new string }
 var sabotages = []sabotage{
 	{
 		name: "skip the wait for leases", file: "sidecar/heartbeat/evidence.go",
-		old:    "p.Node, p.LeaseOver = name, left <= 0 && (",
-		new:    "p.Node, p.LeaseOver = name, left <= 1<<62 || left <= 0 && (",
+		old:    "p.Node, p.LeaseExpired = name, left <= 0 && (",
+		new:    "p.Node, p.LeaseExpired = name, left <= 1<<62 || left <= 0 && (",
 		breaks: "invariant 1|invariant 7",
 	},
 	{
@@ -110,7 +109,7 @@ var sabotages = []sabotage{
 		breaks: "invariant 4",
 		more: []edit{
 			{"failover/acknowledged.go", "ch.lacking(); words != \"\" &&", "ch.lacking(); words == \"-\" &&"},
-			{"topology/history.go", "			complete.Lost = had.Beyond(now)\n", "			_ = had.Beyond(now)\n"},
+			{"topology/history.go", "			complete.Lost = had.SubtractCertain(now)\n", "			_ = had.Beyond(now)\n"},
 		},
 	},
 	{
@@ -150,67 +149,52 @@ var admitAll = edit{"sidecar/verify.go", "	return func(a topology.Addr, id strin
 // 10,000 schedules. It takes minutes; SIM_SABOTAGE picks some by name, "all" all.
 func TestSabotages(t *testing.T) {
 	pick := os.Getenv("SIM_SABOTAGE")
-	root, err := filepath.Abs(filepath.Join("..", ".."))
-	if err != nil {
-		t.Fatal(err)
-	}
 	for _, s := range sabotages {
 		t.Run(s.name, func(t *testing.T) {
-			overlay := s.overlay(t, root) // the texts must be there, whether it is played or not
+			edits := append([]edit{{s.file, s.old, s.new}}, s.more...)
+			if _, err := replacements(t.TempDir(), moduleDir, edits); err != nil { // whether it is played or not
+				t.Fatal(err)
+			}
 			if pick == "" || pick != "all" && !strings.Contains(s.name, pick) {
 				t.Skip("make sabotage plays it")
 			}
-			bin := filepath.Join(t.TempDir(), "world.test")
-			build := exec.CommandContext(t.Context(), "go", "test", "-c", "-overlay", overlay, "-o", bin, "./internal/world")
-			build.Dir = root
-			if out, err := build.CombinedOutput(); err != nil {
-				t.Fatalf("build: %v\n%s", err, out)
+			r := run{bin: newSimulator(t, edits...), n: 10000, from: 1, until: strings.Split(s.breaks, "|")}
+			r.play(t)
+			if r.failed == nil {
+				t.Fatalf("not found in %d schedules", r.n)
 			}
-			sim := exec.CommandContext(t.Context(), bin, "-test.run", "^TestSchedules$", "-test.timeout", "20m")
-			sim.Dir = t.TempDir()
-			sim.Env = append(os.Environ(), envN+"=10000", envSeed+"=1", envUntil+"="+s.breaks)
-			out, _ := sim.Output()
-			i := bytes.Index(out, []byte("FOUND"))
-			if i < 0 {
-				t.Fatalf("not found in 10000 schedules\n%s", out[max(0, len(out)-2000):])
-			}
-			line, _, _ := bytes.Cut(out[i:], []byte("\n"))
-			t.Logf("%s", line)
+			t.Logf("found after %d schedules, seed %d: %s", r.next.Load(), r.failed.Seed, r.why)
 		})
 	}
 }
 
-// overlay writes the mistaken files and the list that go build takes.
-func (s sabotage) overlay(t *testing.T, root string) string {
-	t.Helper()
-	dir := t.TempDir()
+const moduleDir = "../.."
+
+// replacements writes edited copies of source files into a directory. It returns their names by the
+// absolute names of the originals, as go build -overlay expects them.
+func replacements(dir, root string, edits []edit) (map[string]string, error) {
 	replace := map[string]string{}
-	for _, e := range append([]edit{{s.file, s.old, s.new}}, s.more...) {
-		source := filepath.Join(root, e.file)
+	for _, e := range edits {
+		source, err := filepath.Abs(filepath.Join(root, e.file))
+		if err != nil {
+			return nil, err
+		}
 		from := source
 		if done := replace[source]; done != "" {
 			from = done // a further place in the same file
 		}
 		text, err := os.ReadFile(from)
 		if err != nil {
-			t.Fatal(err)
+			return nil, err
 		}
 		if n := bytes.Count(text, []byte(e.old)); n != 1 {
-			t.Fatalf("%s holds %d times what is to be replaced, want once: %q", e.file, n, e.old)
+			return nil, fmt.Errorf("%s contains %d times what is to be replaced, want once: %q", e.file, n, e.old)
 		}
 		copied := filepath.Join(dir, filepath.Base(e.file))
 		if err := os.WriteFile(copied, bytes.Replace(text, []byte(e.old), []byte(e.new), 1), 0o600); err != nil {
-			t.Fatal(err)
+			return nil, err
 		}
 		replace[source] = copied
 	}
-	list, err := json.Marshal(map[string]any{"Replace": replace})
-	if err != nil {
-		t.Fatal(err)
-	}
-	name := filepath.Join(dir, "overlay.json")
-	if err := os.WriteFile(name, list, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return name
+	return replace, nil
 }

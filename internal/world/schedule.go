@@ -11,13 +11,13 @@ import (
 
 // Schedule is a world and what goes wrong in it. The seed makes all of it.
 type Schedule struct {
-	Seed     uint64
-	Servers  int
-	SemiSync bool
-	Ladder   bool
-	Hold     bool
-	Share    int
-	Faults   []Fault
+	Seed          uint64
+	Servers       int
+	SemiSync      bool
+	KillHungProxy bool
+	HoldRoute     bool
+	Share         int
+	Faults        []Fault
 }
 
 // faultsFrom and faultsUntil bound when faults begin; all have ended at healed.
@@ -30,8 +30,8 @@ const (
 // NewSchedule draws one from a seed.
 func NewSchedule(seed uint64) Schedule {
 	r := draws(seed, 0)
-	s := Schedule{Seed: seed, Servers: pick(r, 3, 3, 3, 4, 5), SemiSync: r.IntN(2) == 0, Ladder: r.IntN(2) == 0,
-		Hold: r.IntN(6) == 0}
+	s := Schedule{Seed: seed, Servers: pick(r, 3, 3, 3, 4, 5), SemiSync: r.IntN(2) == 0, KillHungProxy: r.IntN(2) == 0,
+		HoldRoute: r.IntN(6) == 0}
 	if share := draws(seed, 2).IntN(6); share <= len(nodeNames) {
 		s.Share = share
 	}
@@ -62,7 +62,7 @@ func NewSchedule(seed uint64) Schedule {
 		s.Faults = d.blackout(first)
 	}
 	if names := draws(seed, 4); names.IntN(4) == 0 {
-		kind, at := pick(names, Rename, GiveAway), faultsFrom+time.Duration(names.Int64N(int64(faultsUntil-faultsFrom)))
+		kind, at := pick(names, Rename, ReuseAddress), faultsFrom+time.Duration(names.Int64N(int64(faultsUntil-faultsFrom)))
 		lasts := time.Second/2 + time.Duration(names.Int64N(int64(4*time.Second)))
 		s.Faults = append(s.Faults, Fault{At: at.Round(time.Millisecond), For: lasts.Round(time.Millisecond), Kind: kind,
 			Who: []string{string(rune('a' + names.IntN(s.Servers)))}})
@@ -86,7 +86,7 @@ func NewSchedule(seed uint64) Schedule {
 func (s *Schedule) mild() {
 	edited := slices.ContainsFunc(s.Faults, func(f Fault) bool { return f.Kind == EditProxy })
 	kinds := []FaultKind{Kill, FreezeNode, KillHost, HangDisk, Suspend}
-	if !s.Ladder {
+	if !s.KillHungProxy {
 		kinds = append(kinds, Partition, Slow)
 	}
 	sidecars := slices.ContainsFunc(s.Faults, func(f Fault) bool { return slices.Contains(kinds, f.Kind) })
@@ -109,7 +109,7 @@ func (d *drawer) latecomer(first time.Duration) []Fault {
 	delay := 50*time.Millisecond + time.Duration(d.r.Int64N(int64(250*time.Millisecond)))
 	return []Fault{
 		{At: at, For: 4 * time.Second, Kind: KillHost, Who: []string{nodeNames[n]}},
-		{At: at, For: 8 * time.Second, Kind: Slow, Who: []string{nodeNames[n]}, Whom: others, Delay: delay.Round(time.Millisecond)},
+		{At: at, For: 8 * time.Second, Kind: Slow, Who: []string{nodeNames[n]}, OtherSide: others, Delay: delay.Round(time.Millisecond)},
 	}
 }
 
@@ -119,7 +119,7 @@ func (d *drawer) deaf(first time.Duration) []Fault {
 	others := slices.Delete(slices.Clone(nodeNames), n, n+1)
 	first = first.Round(time.Millisecond)
 	return []Fault{
-		{At: first - time.Second/2, For: 8 * time.Second, Kind: Partition, Who: []string{nodeNames[n]}, Whom: others, Traffic: RaftPort},
+		{At: first - time.Second/2, For: 8 * time.Second, Kind: Partition, Who: []string{nodeNames[n]}, OtherSide: others, Traffic: RaftPort},
 		{At: first + 4500*time.Millisecond, For: time.Second / 2, Kind: KillProxy, Who: []string{nodeNames[n]}},
 	}
 }
@@ -128,7 +128,7 @@ func (d *drawer) deaf(first time.Duration) []Fault {
 func fork(first time.Duration) []Fault {
 	first = first.Round(time.Millisecond)
 	return []Fault{
-		{At: first, For: 7 * time.Second, Kind: Partition, Who: []string{"a"}, Whom: []string{"b"}, Traffic: SQLPort},
+		{At: first, For: 7 * time.Second, Kind: Partition, Who: []string{"a"}, OtherSide: []string{"b"}, Traffic: SQLPort},
 		{At: first + 200*time.Millisecond, Kind: Errant, Who: []string{"b"}},
 		{At: first + 4*time.Second, For: 4 * time.Second, Kind: Crash, Who: []string{"a"}},
 	}
@@ -173,8 +173,8 @@ func (d *drawer) fault(i int) Fault {
 	if i == 0 && r.IntN(4) > 0 {
 		f.Kind = pick(r, Crash, Crash, Freeze, Partition, Partition, Switchover, Switchover, PowerLoss)
 	} else {
-		f.Kind = pick(r, Crash, Freeze, Lag, Nonsense, Crowded, FailActs, Kill, Kill, FreezeNode, FreezeNode, Suspend,
-			SetClock, HangDisk, KillProxy, KillProxy,
+		f.Kind = pick(r, Crash, Freeze, Lag, InvalidAnswers, TooManyConnections, FailActs, Kill, Kill, FreezeNode,
+			FreezeNode, Suspend, SetClock, HangDisk, KillProxy, KillProxy,
 			FreezeProxy, FreezeProxy, KillHost, Partition, Partition, Partition, Slow, Switchover, CloseServer, OpenServer,
 			StopReplica, Errant,
 			EditProxy, LoseDisk, PowerLoss)
@@ -186,7 +186,7 @@ func (d *drawer) fault(i int) Fault {
 		d.loses = true
 	}
 	switch f.Kind {
-	case Crash, PowerLoss, Freeze, Nonsense, Crowded, FailActs, CloseServer:
+	case Crash, PowerLoss, Freeze, InvalidAnswers, TooManyConnections, FailActs, CloseServer:
 		f.Who = []string{d.server(true)}
 	case Lag, StopReplica, Errant, Switchover, LoseDisk, OpenServer:
 		f.Who = []string{d.server(false)}
@@ -195,11 +195,11 @@ func (d *drawer) fault(i int) Fault {
 	case KillProxy, FreezeProxy:
 		f.Who = []string{pick(r, nodeNames...)}
 	case EditProxy:
-		f.Who, f.Whom = []string{pick(r, nodeNames...)}, []string{d.server(false)}
+		f.Who, f.OtherSide = []string{pick(r, nodeNames...)}, []string{d.server(false)}
 	case Partition:
 		d.partition(&f)
 	case Slow:
-		f.Who, f.Whom = d.split()
+		f.Who, f.OtherSide = d.split()
 		f.Delay, f.Loss = time.Duration(r.Int64N(int64(300*time.Millisecond))).Round(time.Millisecond), float64(r.IntN(3))/10
 	}
 	if f.Kind == SetClock {
@@ -226,9 +226,9 @@ func (d *drawer) server(primary bool) string {
 // partition draws who is isolated from whom: mostly a side with the primary, or one pair; in both
 // directions or one; all traffic or one kind.
 func (d *drawer) partition(f *Fault) {
-	f.Who, f.Whom = d.split()
+	f.Who, f.OtherSide = d.split()
 	if d.r.IntN(3) == 0 {
-		f.Who, f.Whom = []string{pick(d.r, f.Who...)}, []string{pick(d.r, f.Whom...)}
+		f.Who, f.OtherSide = []string{pick(d.r, f.Who...)}, []string{pick(d.r, f.OtherSide...)}
 	}
 	f.OneWay = d.r.IntN(4) == 0
 	if d.r.IntN(4) == 0 {
@@ -268,10 +268,10 @@ func (s Schedule) String() string {
 	if s.SemiSync {
 		durability = "semi_sync"
 	}
-	if s.Ladder {
+	if s.KillHungProxy {
 		durability += ", with a ladder"
 	}
-	if s.Hold {
+	if s.HoldRoute {
 		durability += ", on_lease_loss: hold"
 	}
 	if s.Share > 0 {
@@ -295,7 +295,8 @@ type Outcome struct {
 
 // Run plays the schedule in a new world. Call it in a bubble of testing/synctest.
 func (s Schedule) Run(o Options) Outcome {
-	o.Seed, o.Servers, o.SemiSync, o.Ladder, o.Hold, o.Share = s.Seed, s.Servers, s.SemiSync, s.Ladder, s.Hold, s.Share
+	o.Seed, o.Servers, o.SemiSync, o.KillHungProxy, o.HoldRoute, o.Share = s.Seed, s.Servers, s.SemiSync,
+		s.KillHungProxy, s.HoldRoute, s.Share
 	w := New(o)
 	if err := w.Start(); err != nil {
 		w.fail("%v", err)

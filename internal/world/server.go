@@ -321,7 +321,7 @@ func (s *server) state() *topology.State {
 		SemiSync: topology.SemiSync{
 			SourceEnabled: s.semiSource, SourceActive: s.semiSource, WaitCount: s.semiWait, Waiting: len(s.commits),
 			ReplicaEnabled: s.semiRepl, ReplicaActive: s.acknowledges(),
-			Timeout: topology.Forever, WaitPoint: "AFTER_SYNC", WaitsAlone: true,
+			Timeout: topology.Forever, WaitPoint: "AFTER_SYNC", WaitsWithoutReplicas: true,
 		},
 	}
 	for a, semi := range s.attached {
@@ -339,7 +339,7 @@ func (s *server) state() *topology.State {
 		return st
 	}
 	src := topology.Source{
-		Addr: s.source, IO: s.io, SQL: topology.ThreadNo, Untried: s.untried, GTID: !s.byFile,
+		Addr: s.source, IO: s.io, SQL: topology.ThreadNo, NeverConnected: s.untried, GTID: !s.byFile,
 		IOError: s.ioError, IOErrno: errno(s.ioError), SQLError: s.sqlError, SQLErrno: errno(s.sqlError),
 		Heartbeat: topology.Duration(s.w.timing.Beat),
 	}

@@ -72,7 +72,7 @@ func (w *World) unsettledReplica(s, primary *server) string {
 	case !s.up:
 		return fmt.Sprintf("%s is down", s.addr)
 	case !s.readOnly:
-		return fmt.Sprintf("%s takes writes and is not the primary", s.addr)
+		return fmt.Sprintf("%s accepts writes and is not the primary", s.addr)
 	case !primary.has(s):
 		return "" // diverged: it is kept out until somebody decides
 	case s.sqlError != "":

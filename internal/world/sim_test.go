@@ -3,7 +3,7 @@ package world
 import (
 	"fmt"
 	"os"
-	"runtime/debug"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,13 +16,12 @@ import (
 
 // The environment of `make sim`.
 const (
-	envN     = "SIM_N"     // how many schedules; empty: the 500 of `make test`
-	envSeed  = "SIM_SEED"  // the first one's seed
-	envKeep  = "SIM_KEEP"  // numbers of the faults to be kept, as a shrunk schedule prints them
-	envUntil = "SIM_UNTIL" // for sabotages: go on until an invariant with one of these beginnings broke
+	envN    = "SIM_N"    // how many schedules; empty: the 500 of `make test`
+	envSeed = "SIM_SEED" // the first one's seed
+	envKeep = "SIM_KEEP" // numbers of the faults to be kept, as a shrunk schedule prints them
 )
 
-// play runs a schedule in a bubble of its own.
+// play runs a schedule in a bubble in this process, where goroutines run in any order.
 func play(t *testing.T, s Schedule, o Options) (out Outcome) {
 	t.Run("seed="+strconv.FormatUint(s.Seed, 10), func(t *testing.T) {
 		// Raft forgets to answer a request now and then when it is shut down, and the
@@ -40,38 +39,21 @@ func play(t *testing.T, s Schedule, o Options) (out Outcome) {
 // TestSchedules plays schedules; every invariant must hold in all of them. It stops
 // at the first that breaks one, shrinks it, and says how to play it again.
 func TestSchedules(t *testing.T) {
-	n, from := number(t, envN, 500), number(t, envSeed, 1)
+	n, from, bin := number(t, envN, 500), number(t, envSeed, 1), newSimulator(t)
 	if os.Getenv(envSeed) != "" && os.Getenv(envN) == "" {
-		replay(t, from)
+		replay(t, bin, from)
 		return
 	}
-	var until []string
-	if v := os.Getenv(envUntil); v != "" {
-		until = strings.Split(v, "|")
-	}
-	defer debug.SetGCPercent(debug.SetGCPercent(400)) // worlds are small and short
-	r := run{t: t, n: n, from: from, until: until, began: time.Now()}
-	stop := r.progress()
-	t.Run("all", func(t *testing.T) {
-		for range 2 {
-			t.Run("worker", func(t *testing.T) {
-				t.Parallel()
-				r.work(t)
-			})
-		}
-	})
-	stop()
-	switch {
-	case r.failed == nil:
+	r := run{bin: bin, n: n, from: from}
+	r.play(t)
+	if r.failed == nil {
 		t.Logf("%d schedules from seed %d: all invariants held, %d writes acknowledged, %v", n, from, r.acked.Load(),
 			time.Since(r.began).Round(time.Second))
-	case len(until) > 0:
-		fmt.Printf("FOUND after %d schedules, seed %d: %s\n", r.next.Load(), r.failed.Seed, r.why)
-	default:
-		short, why := shrink(t, *r.failed, r.why)
-		t.Errorf("broken after %d schedules:\n%s  => %s\n\nshortest:\n%s  => %s\n\nagain: %s", r.next.Load(), r.failed, r.why,
-			short, why, again(*r.failed, short))
+		return
 	}
+	short, why := shrink(t, bin, *r.failed, r.why)
+	t.Errorf("broken after %d schedules:\n%s  => %s\n\nshortest:\n%s  => %s\n\nagain: %s", r.next.Load(), r.failed, r.why,
+		short, why, again(*r.failed, short))
 }
 
 func number(t *testing.T, name string, otherwise uint64) uint64 {
@@ -86,11 +68,11 @@ func number(t *testing.T, name string, otherwise uint64) uint64 {
 	return n
 }
 
-// run is one call of TestSchedules.
+// run plays schedules until an invariant is violated.
 type run struct {
-	t       *testing.T
+	bin     simulator
 	n, from uint64
-	until   []string
+	until   []string // not empty: only failures with one of these beginnings count
 	began   time.Time
 	next    atomic.Uint64
 	acked   atomic.Int64
@@ -98,6 +80,16 @@ type run struct {
 	mu     sync.Mutex
 	failed *Schedule
 	why    string
+}
+
+func (r *run) play(t *testing.T) {
+	r.began = time.Now()
+	defer r.progress()()
+	var workers sync.WaitGroup
+	for range runtime.NumCPU() {
+		workers.Go(func() { r.work(t) })
+	}
+	workers.Wait()
 }
 
 func (r *run) work(t *testing.T) {
@@ -110,7 +102,7 @@ func (r *run) work(t *testing.T) {
 			return
 		}
 		s := NewSchedule(r.from + i)
-		out := play(t, s, Options{})
+		out := r.bin.play(t.Context(), s)
 		r.acked.Add(int64(out.Acked))
 		if why := wanted(out.Failures, r.until); why != "" {
 			r.mu.Lock()
@@ -153,19 +145,13 @@ func (r *run) progress() (stop func()) {
 	return func() { close(end); <-ended }
 }
 
-// replay plays one seed and shows everything. As goroutines are not replayed it
-// tries several times until it breaks.
-func replay(t *testing.T, seed uint64) {
+// replay plays one seed and shows everything.
+func replay(t *testing.T, bin simulator, seed uint64) {
 	s := NewSchedule(seed)
 	if v := os.Getenv(envKeep); v != "" {
 		s = s.keep(v)
 	}
-	var out Outcome
-	for range tries {
-		if out = play(t, s, Options{}); len(out.Failures) > 0 {
-			break
-		}
-	}
+	out := bin.play(t.Context(), s)
 	fmt.Printf("%s\n%s\n", s, strings.Join(out.Trace, "\n"))
 	for _, f := range out.Failures {
 		t.Error(f)
@@ -184,18 +170,12 @@ func (s Schedule) keep(numbers string) Schedule {
 	return s
 }
 
-// tries is how often a schedule is played to see whether it still breaks.
-const tries = 8
-
 // shrink takes away faults, one by one, as long as an invariant still breaks.
-func shrink(t *testing.T, s Schedule, why string) (Schedule, string) {
+func shrink(t *testing.T, bin simulator, s Schedule, why string) (Schedule, string) {
 	for i := 0; i < len(s.Faults); {
 		less := s
 		less.Faults = slices.Delete(slices.Clone(s.Faults), i, i+1)
-		broken := ""
-		for n := 0; n < tries && broken == ""; n++ {
-			broken = wanted(play(t, less, Options{}).Failures, []string{why[:min(len(why), len("invariant 1"))]})
-		}
+		broken := wanted(bin.play(t.Context(), less).Failures, []string{why[:min(len(why), len("invariant 1"))]})
 		if broken == "" {
 			i++
 			continue

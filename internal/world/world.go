@@ -22,11 +22,11 @@ const Cluster = "main"
 
 // Options are what a world is made with.
 type Options struct {
-	Seed     uint64
-	Servers  int // 3 to 5
-	SemiSync bool
-	Ladder   bool // a proxy that hangs is killed
-	Hold     bool // a sidecar without a lease leaves its proxy as it is
+	Seed          uint64
+	Servers       int // 3 to 5
+	SemiSync      bool
+	KillHungProxy bool // a proxy that hangs is killed
+	HoldRoute     bool // a sidecar without a lease leaves its proxy as it is
 	// Share is how many sidecars monitor the primary, as in a large fleet; each replica then has one.
 	// 0: all monitor everything.
 	Share int
@@ -41,7 +41,7 @@ type Options struct {
 // event costs real time.
 type timing struct {
 	Beat          time.Duration // of a source that logs nothing
-	Election      time.Duration // raft's heartbeat and election time-out
+	Election      time.Duration // raft's heartbeat and election timeout
 	CommitTimeout time.Duration // raft's
 	Think         time.Duration // of a client, on average
 }
@@ -172,7 +172,7 @@ func (w *World) config(name string) config.Config {
 	if w.options.SemiSync {
 		p.Durability = policy.SemiSync
 	}
-	if w.options.Hold {
+	if w.options.HoldRoute {
 		p.OnLeaseLoss = policy.LeaseLossHold
 	}
 	if w.options.Share > 0 {

@@ -86,7 +86,7 @@ func previousGTIDs(b []byte) (gtid.Set, error) {
 // dashed writes the 16 bytes of a UUID. Other bytes give a text that is not a valid UUID.
 func dashed(b []byte) string {
 	if len(b) != 16 {
-		return fmt.Sprintf("%x is no UUID", b)
+		return fmt.Sprintf("%x is not a UUID", b)
 	}
 	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 }

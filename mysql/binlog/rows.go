@@ -112,7 +112,7 @@ func newImage(t *table, values []any) image {
 	known := len(t.columns) == n
 	if !known {
 		i.replayable = false
-		if i.fixed = "the columns of " + t.name + " cannot be read, or are not what they were"; len(t.columns) == 0 {
+		if i.fixed = "the columns of " + t.name + " cannot be read, or have changed"; len(t.columns) == 0 {
 			i.fixed = "the columns of " + t.name + " cannot be read: `remora doctor` shows how to grant SELECT on this server"
 		}
 	}
@@ -131,7 +131,7 @@ func newImage(t *table, values []any) image {
 		}
 		if !ok && known {
 			i.replayable = false
-			i.fixed = fmt.Sprintf("column %s of %s is of type %s, which is not put into words", col.name, t.name, col.kind)
+			i.fixed = fmt.Sprintf("column %s of %s is of type %s, which cannot be written as SQL", col.name, t.name, col.kind)
 		}
 	}
 	return i

@@ -112,7 +112,7 @@ func run(b *bytes.Buffer, text, modes string, flavor gtid.Flavor) (why string) {
 		return ""
 	}
 	if flavor == gtid.MySQL && notPrepared.MatchString(text) {
-		return "MySQL cannot prepare this statement, so it is to be run by hand"
+		return "MySQL cannot prepare this statement, so you must run it yourself"
 	}
 	literal := sqltext.Quote(text)
 	if !printable(text) {

@@ -108,7 +108,7 @@ func Reach(err error) topology.Reach {
 	case errors.As(err, &refused):
 		return reachOfNumber(int(refused.Number))
 	case errors.Is(err, errStalled), errors.Is(err, sqltext.ErrMalformed):
-		return topology.Garbled
+		return topology.InvalidAnswer
 	case errors.Is(err, errHungUp), isErrno(err, syscall.ECONNREFUSED, syscall.ECONNRESET, syscall.EPIPE,
 		syscall.ECONNABORTED):
 		return topology.Refused
@@ -133,7 +133,7 @@ func reachOfNumber(n int) topology.Reach {
 		NotReady, PasswordExpired, PasswordExpiredLogin, offlineMode, tlsRequired, TooManyWrongPasswords:
 		return topology.Denied
 	}
-	return topology.Garbled
+	return topology.InvalidAnswer
 }
 
 // reachOfDriver classifies errors of the driver: Denied if client and server do not support the
@@ -151,7 +151,7 @@ func reachOfDriver(err error) topology.Reach {
 	if isTLS(err) {
 		return topology.Denied
 	}
-	return topology.Garbled
+	return topology.InvalidAnswer
 }
 
 func isErrno(err error, numbers ...syscall.Errno) bool {

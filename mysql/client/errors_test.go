@@ -43,11 +43,11 @@ func TestReachOfAnError(t *testing.T) {
 		{&mysqldriver.MySQLError{Number: 3032}, topology.Denied}, // offline_mode
 		{&mysqldriver.MySQLError{Number: 3159}, topology.Denied}, // require_secure_transport
 		{&mysqldriver.MySQLError{Number: 1047}, topology.Denied}, // WSREP has not yet prepared node for application use
-		{&mysqldriver.MySQLError{Number: 1064}, topology.Garbled},
+		{&mysqldriver.MySQLError{Number: 1064}, topology.InvalidAnswer},
 		{mysqldriver.ErrNoTLS, topology.Denied},
-		{mysqldriver.ErrMalformPkt, topology.Garbled},
-		{fmt.Errorf("%w: %w", errStalled, context.DeadlineExceeded), topology.Garbled},
-		{errors.New("something else"), topology.Garbled},
+		{mysqldriver.ErrMalformPkt, topology.InvalidAnswer},
+		{fmt.Errorf("%w: %w", errStalled, context.DeadlineExceeded), topology.InvalidAnswer},
+		{errors.New("something else"), topology.InvalidAnswer},
 	} {
 		if got := Reach(c.err); got != c.want {
 			t.Errorf("%v: %s, want %s", c.err, got, c.want)

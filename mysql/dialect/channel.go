@@ -103,7 +103,7 @@ func newChannel(line sqltext.Row, words columnWords) *Channel {
 	}
 	// A replica forgets the name of the source's log when it gets another source, and learns it at
 	// the first connection.
-	c.Untried = c.SourceLog == "" && c.IO == topology.ThreadNo && c.IOErrno == 0
+	c.NeverConnected = c.SourceLog == "" && c.IO == topology.ThreadNo && c.IOErrno == 0
 	if lag, ok := line.Seconds("Seconds_Behind_" + src); ok {
 		c.Lag = &lag
 	}

@@ -108,7 +108,7 @@ func isOff(v string) bool {
 	return false
 }
 
-// milliseconds reads a time-out. It returns Forever if a Duration cannot hold it.
+// milliseconds reads a timeout. It returns Forever if a Duration cannot hold it.
 func milliseconds(text string) topology.Duration {
 	n, err := strconv.ParseUint(text, 10, 64)
 	switch {

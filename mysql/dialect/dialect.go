@@ -103,10 +103,10 @@ type Part struct {
 type SemiSyncOptions struct {
 	Source, Replica bool
 	WaitCount       int
-	Timeout         string // milliseconds; empty: keep the time-out and what belongs to it
+	Timeout         string // milliseconds; empty: keep the timeout and what belongs to it
 }
 
-// EndlessTimeout is a time-out in milliseconds that never ends. Servers can add it to a time
+// EndlessTimeout is a timeout in milliseconds that never ends. Servers can add it to a time
 // without an overflow.
 const EndlessTimeout = "1000000000000000000"
 

@@ -30,10 +30,10 @@ func TestTheVersionChoosesTheDialect(t *testing.T) {
 			t.Errorf("%s: %T, %v; want %T", version, got, err, want)
 		}
 	}
-	if _, err := Of("5.7.44-log"); !errors.Is(err, errTooOld) || client.Reach(err) != topology.Garbled {
+	if _, err := Of("5.7.44-log"); !errors.Is(err, errTooOld) || client.Reach(err) != topology.InvalidAnswer {
 		t.Errorf("a version before the first that we know: %v", err)
 	}
-	if _, err := Of("nonsense"); err == nil || client.Reach(err) != topology.Garbled {
+	if _, err := Of("nonsense"); err == nil || client.Reach(err) != topology.InvalidAnswer {
 		t.Errorf("a version that is none: %v", err)
 	}
 }
@@ -96,7 +96,7 @@ func TestAReplicaOfMariaDB(t *testing.T) {
 			Filters:   "ignore_table=a.b,a.c wild_do_table=x.%",
 			Heartbeat: topology.Duration(500 * time.Millisecond),
 		}, {
-			Channel: "third", IO: topology.ThreadNo, SQL: topology.ThreadNo, Untried: true, Lag: second(7),
+			Channel: "third", IO: topology.ThreadNo, SQL: topology.ThreadNo, NeverConnected: true, Lag: second(7),
 		}},
 		Replicas: []topology.Addr{"db1:3310", "db4:3306"},
 		SemiSync: topology.SemiSync{Timeout: *second(10), WaitCount: 1, ReplicaEnabled: true, ReplicaActive: true},
@@ -148,8 +148,8 @@ func TestGaleraMembers(t *testing.T) {
 	r, err := mariadb{}.Parse(map[string]sqltext.Result{partVariables: {{}},
 		partStatus: variables("wsrep_cluster_size", "3")})
 	must(t, err)
-	if r.State.Member != "galera" {
-		t.Error(r.State.Member)
+	if r.State.ManagedBy != "galera" {
+		t.Error(r.State.ManagedBy)
 	}
 }
 
@@ -235,8 +235,8 @@ func TestAStatementWithAPasswordIsNotShown(t *testing.T) {
 		if diff := cmp.Diff(c.sql, st.SQL); diff != "" {
 			t.Error(diff)
 		}
-		if strings.Contains(st.Shown, "cret") || !strings.Contains(st.Shown, c.show) {
-			t.Errorf("shown: %s", st.Shown)
+		if strings.Contains(st.Redacted, "cret") || !strings.Contains(st.Redacted, c.show) {
+			t.Errorf("shown: %s", st.Redacted)
 		}
 	}
 	for _, d := range []Dialect{mysql80, mysql84} {

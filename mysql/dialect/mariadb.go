@@ -99,7 +99,7 @@ func (mariadb) ResetChannel(c string) sqltext.Statement {
 func (mariadb) KeepRelayLog(r *Reading, c Channel) (before, restore []sqltext.Statement, err error) {
 	if c.Received.Empty() && !r.State.GTIDStrict {
 		return nil, nil, errors.New("both its threads are stopped since the server started," +
-			" and without gtid_strict_mode nothing guards its relay log from being applied twice")
+			" and without gtid_strict_mode nothing prevents that its relay log is applied twice")
 	}
 	if r.workers > 0 {
 		const workers = "SET GLOBAL slave_parallel_threads=%d"
@@ -195,8 +195,8 @@ func (mariadb) ReplicateFromExecuted(r *Reading) ([]sqltext.Statement, error) {
 	position := r.State.Executed.Heads()
 	for domain, entries := range Domains(position) {
 		if len(entries) > 1 {
-			return nil, fmt.Errorf("its history in GTID domain %s is not linear: %s carry the same number,"+
-				" so no position names where it stands",
+			return nil, fmt.Errorf("its history in GTID domain %s is not linear: %s have the same number,"+
+				" so its position cannot be expressed",
 				domain, strings.Join(entries, " and "))
 		}
 	}

@@ -16,14 +16,14 @@ type mariadb struct{}
 func (mariadb) Parts() []Part { return mariadbParts }
 
 var mariadbParts = []Part{
-	{Name: partVariables, Essential: true, Privilege: "a log-in", SQL: "SELECT VERSION() AS version" +
+	{Name: partVariables, Essential: true, Privilege: "a login", SQL: "SELECT VERSION() AS version" +
 		selectGlobals("server_id", "read_only", "tx_read_only", "log_bin", "log_slave_updates", "binlog_format",
 			"gtid_strict_mode",
 			"gtid_binlog_state", "gtid_slave_pos", "report_host", "report_port", "max_connections", "slave_parallel_threads",
 			"rpl_semi_sync_master_enabled", "rpl_semi_sync_master_timeout", "rpl_semi_sync_master_wait_point",
 			"rpl_semi_sync_master_wait_no_slave", "rpl_semi_sync_slave_enabled", "port") + selectRun},
 	{Name: partReplication, Essential: true, Privilege: "SLAVE MONITOR ON *.*", SQL: "SHOW ALL SLAVES STATUS"},
-	{Name: partStatus, Essential: true, Privilege: "a log-in", SQL: "SHOW GLOBAL STATUS WHERE Variable_name IN (" +
+	{Name: partStatus, Essential: true, Privilege: "a login", SQL: "SHOW GLOBAL STATUS WHERE Variable_name IN (" +
 		"'Uptime','Threads_connected','Rpl_semi_sync_master_status','Rpl_semi_sync_master_clients'," +
 		"'Rpl_semi_sync_master_wait_sessions','Rpl_semi_sync_slave_status'," + galeraStatus + ")"},
 	{Name: partReplicas, Privilege: "REPLICATION MASTER ADMIN ON *.*", SQL: "SHOW SLAVE HOSTS"},
@@ -52,16 +52,17 @@ func (mariadb) Parse(results map[string]sqltext.Result) (*Reading, error) {
 		SemiSync: topology.SemiSync{
 			SourceEnabled: vars.On("rpl_semi_sync_master_enabled"), SourceActive: status.On("rpl_semi_sync_master_status"),
 			Timeout: milliseconds(vars.Get("rpl_semi_sync_master_timeout")), WaitCount: 1,
-			WaitPoint: vars["rpl_semi_sync_master_wait_point"], WaitsAlone: vars.On("rpl_semi_sync_master_wait_no_slave"),
-			Clients:        status.Integer("rpl_semi_sync_master_clients"),
-			Waiting:        status.Integer("rpl_semi_sync_master_wait_sessions"),
-			ReplicaEnabled: vars.On("rpl_semi_sync_slave_enabled"), ReplicaActive: status.On("rpl_semi_sync_slave_status"),
+			WaitPoint:            vars["rpl_semi_sync_master_wait_point"],
+			WaitsWithoutReplicas: vars.On("rpl_semi_sync_master_wait_no_slave"),
+			Clients:              status.Integer("rpl_semi_sync_master_clients"),
+			Waiting:              status.Integer("rpl_semi_sync_master_wait_sessions"),
+			ReplicaEnabled:       vars.On("rpl_semi_sync_slave_enabled"), ReplicaActive: status.On("rpl_semi_sync_slave_status"),
 		},
 	}
 	st.Machine, st.Boot = runOf(vars, vars["port"])
 	st.Uptime, _ = status.Seconds("uptime")
 	if inGalera(status) {
-		st.Member = "galera"
+		st.ManagedBy = "galera"
 	}
 	binlog, err1 := gtid.ParseMariaDB(vars["gtid_binlog_state"])
 	applied, err2 := gtid.ParseMariaDB(vars["gtid_slave_pos"])

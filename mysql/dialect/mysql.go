@@ -228,7 +228,7 @@ func (*mysql) SetSemiSync(r *Reading, o SemiSyncOptions) (sqltext.Statement, err
 	case words.replica != "":
 		add("%s_enabled=%d", words.replica, number(o.Replica))
 	case o.Replica:
-		return sqltext.Statement{}, errors.New("semi-sync as a replica is wanted, but its plugin is not installed;" +
+		return sqltext.Statement{}, errors.New("semi-sync as a replica is required, but its plugin is not installed;" +
 			" `remora doctor` has the statement")
 	}
 	switch {
@@ -244,7 +244,7 @@ func (*mysql) SetSemiSync(r *Reading, o SemiSyncOptions) (sqltext.Statement, err
 		}
 		add("%s_enabled=%d", words.source, number(o.Source))
 	case o.Source:
-		return sqltext.Statement{}, errors.New("semi-sync as a source is wanted, but its plugin is not installed;" +
+		return sqltext.Statement{}, errors.New("semi-sync as a source is required, but its plugin is not installed;" +
 			" `remora doctor` has the statement")
 	}
 	return setGlobals(set...), nil

@@ -62,10 +62,10 @@ const mysqlGroup = "SELECT @@GLOBAL.performance_schema AS told, (SELECT MAX(MEMB
 
 func mysqlParts(replication, replicas string) []Part {
 	return []Part{
-		{Name: partVariables, Essential: true, Privilege: "a log-in", SQL: mysqlVariables},
-		{Name: partSets, Essential: true, Privilege: "a log-in", SQL: mysqlSets},
+		{Name: partVariables, Essential: true, Privilege: "a login", SQL: mysqlVariables},
+		{Name: partSets, Essential: true, Privilege: "a login", SQL: mysqlSets},
 		{Name: partReplication, Essential: true, Privilege: "REPLICATION CLIENT ON *.*", SQL: replication},
-		{Name: partStatus, Essential: true, Privilege: "a log-in", SQL: mysqlStatus},
+		{Name: partStatus, Essential: true, Privilege: "a login", SQL: mysqlStatus},
 		{Name: partReplicas, Privilege: "REPLICATION SLAVE ON *.*", SQL: replicas},
 		{Name: partHeartbeats, Privilege: "SELECT ON performance_schema.replication_connection_status and ..._configuration",
 			SQL: mysqlHeartbeats},
@@ -99,23 +99,23 @@ func (m *mysql) Parse(results map[string]sqltext.Result) (*Reading, error) {
 			Timeout:       milliseconds(vars.Get("rpl_semi_sync_source_timeout", "rpl_semi_sync_master_timeout")),
 			WaitCount: vars.Integer("rpl_semi_sync_source_wait_for_replica_count",
 				"rpl_semi_sync_master_wait_for_slave_count"),
-			WaitPoint:      vars.Get("rpl_semi_sync_source_wait_point", "rpl_semi_sync_master_wait_point"),
-			WaitsAlone:     vars.On("rpl_semi_sync_source_wait_no_replica", "rpl_semi_sync_master_wait_no_slave"),
-			Clients:        status.Integer("rpl_semi_sync_source_clients", "rpl_semi_sync_master_clients"),
-			Waiting:        status.Integer("rpl_semi_sync_source_wait_sessions", "rpl_semi_sync_master_wait_sessions"),
-			ReplicaEnabled: vars.On("rpl_semi_sync_replica_enabled", "rpl_semi_sync_slave_enabled"),
-			ReplicaActive:  status.On("rpl_semi_sync_replica_status", "rpl_semi_sync_slave_status"),
+			WaitPoint:            vars.Get("rpl_semi_sync_source_wait_point", "rpl_semi_sync_master_wait_point"),
+			WaitsWithoutReplicas: vars.On("rpl_semi_sync_source_wait_no_replica", "rpl_semi_sync_master_wait_no_slave"),
+			Clients:              status.Integer("rpl_semi_sync_source_clients", "rpl_semi_sync_master_clients"),
+			Waiting:              status.Integer("rpl_semi_sync_source_wait_sessions", "rpl_semi_sync_master_wait_sessions"),
+			ReplicaEnabled:       vars.On("rpl_semi_sync_replica_enabled", "rpl_semi_sync_slave_enabled"),
+			ReplicaActive:        status.On("rpl_semi_sync_replica_status", "rpl_semi_sync_slave_status"),
 		},
 	}
 	st.Machine, st.Boot = runOf(sets, vars["port"])
 	st.Uptime, _ = status.Seconds("uptime")
 	switch {
 	case inGroup(vars, results[partGroup].First()):
-		st.Member = "group_replication"
+		st.ManagedBy = "group_replication"
 	case inGalera(status): // Percona XtraDB Cluster
-		st.Member = "galera"
+		st.ManagedBy = "galera"
 	}
-	st.PersistedOpen = persistedOpen(results[partPersisted].Pairs())
+	st.PersistedWritable = persistedOpen(results[partPersisted].Pairs())
 	r := &Reading{State: st, semiSync: mysqlSemiSync(vars)}
 	st.SemiSync.NoSource, st.SemiSync.NoReplica = r.semiSync.source == "", r.semiSync.replica == ""
 	for _, line := range results[partReplication] {
@@ -160,7 +160,7 @@ func mysqlChannel(line sqltext.Row, words columnWords, heartbeats sqltext.Result
 		if beat["channel"] == c.Channel {
 			c.Heartbeat, _ = beat.Seconds("period")
 			activity = append(activity, beat["beats"], beat["last"], beat["queued"])
-			c.Halfway = beat["queueing"] != ""
+			c.PartialTransaction = beat["queueing"] != ""
 			c.AutoFailover = beat.On("auto_failover")
 			if behind, ok := applierLag(beat); ok && c.Lag != nil {
 				lag := min(*c.Lag, behind)

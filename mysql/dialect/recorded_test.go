@@ -90,7 +90,7 @@ func TestRecordedReplicas(t *testing.T) {
 		}
 		if src.Addr != c.source || src.IO != topology.ThreadYes || src.SQL != topology.ThreadYes || !src.GTID ||
 			src.Filters != c.filters ||
-			src.Heartbeat != 0 || src.Channel != "" || (src.Lag != nil) != c.lag || src.Untried || r.State.MultiSource() {
+			src.Heartbeat != 0 || src.Channel != "" || (src.Lag != nil) != c.lag || src.NeverConnected || r.State.MultiSource() {
 			t.Errorf("%s: %+v", c.file, src)
 		}
 		if ch.ReadPosition != c.position || ch.AppliedPosition != c.position || ch.User != "repl" || ch.TLS.On != c.tls ||
@@ -107,7 +107,7 @@ func TestRecordedReplicas(t *testing.T) {
 func TestRecordedSemiSyncOfTheOldPlugins(t *testing.T) {
 	r := readRecorded(t, "mysql-8.0")
 	s := r.State.SemiSync
-	if !s.SourceEnabled || !s.SourceActive || s.Clients != 2 || s.WaitCount != 1 || !s.WaitsAlone ||
+	if !s.SourceEnabled || !s.SourceActive || s.Clients != 2 || s.WaitCount != 1 || !s.WaitsWithoutReplicas ||
 		s.WaitPoint != "AFTER_SYNC" || s.ReplicaEnabled || s.ReplicaActive {
 		t.Errorf("%+v", s)
 	}
@@ -135,7 +135,7 @@ func TestARecordedMemberOfAClusterIsKnown(t *testing.T) {
 		"pxc-8.0": "galera", "pxc-8.0-joining": "galera", "mariadb-10.11-galera-left": "galera", "pxc-8.0-no-provider": "",
 		"mariadb-10.11": "", "mysql-8.0": "",
 	} {
-		if r := readRecorded(t, file); r.State.Member != member || len(r.Channels) > 0 && member != "" {
+		if r := readRecorded(t, file); r.State.ManagedBy != member || len(r.Channels) > 0 && member != "" {
 			t.Errorf("%s: %+v", file, r.State)
 		}
 	}

@@ -257,7 +257,7 @@ func TestTheDoctorUsesOnlyWordsThatTheServerKnows(t *testing.T) {
 		ill := doctor.Server{
 			Addr: "b:3306", Events: []string{"EVENT `lab`.`e`"}, Plugins: map[string]bool{},
 			Variables: map[string]string{"event_scheduler": "ON"},
-			Channels:  []doctor.Channel{{ConnectRetry: *second(60), Retries: &retries, TLS: true, Wanders: is >= 80022}},
+			Channels:  []doctor.Channel{{ConnectRetry: *second(60), Retries: &retries, TLS: true, AutoFailover: is >= 80022}},
 			State: &topology.State{Flavor: "mysql", Version: version, LogBin: true, ReadOnly: true,
 				Sources: []topology.Source{{Addr: "a:3306"}}},
 		}

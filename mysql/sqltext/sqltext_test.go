@@ -21,7 +21,7 @@ func TestASecretIsNotShown(t *testing.T) {
 	var b Builder
 	b.Add("SET x=%d", 1)
 	b.Secret(", password=", "it's")
-	if st := b.Statement(); st.SQL != "SET x=1, password='it''s'" || st.Shown != "SET x=1, password=***" {
+	if st := b.Statement(); st.SQL != "SET x=1, password='it''s'" || st.Redacted != "SET x=1, password=***" {
 		t.Errorf("%+v", st)
 	}
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // Statement is SQL, together with the text that may be logged: without passwords.
-type Statement struct{ SQL, Shown string }
+type Statement struct{ SQL, Redacted string }
 
 // Plain formats a statement that contains no secret.
 func Plain(format string, args ...any) Statement {

@@ -45,7 +45,7 @@ func (c *Config) validateAccess(report reportFunc) {
 	case given != 1:
 		report("accept_old", "give what the fleet used before, one of: plain: true, secret, tls")
 	case old.Until.IsZero():
-		report("accept_old.until", "say when the change is to be complete, such as %s",
+		report("accept_old.until", "set the end of the change, such as %s",
 			time.Now().Add(24*time.Hour).UTC().Format(time.RFC3339))
 	case time.Until(old.Until) > longestChange:
 		report("accept_old.until", "%s is too far away; an old method is accepted for %d days at most",

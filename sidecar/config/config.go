@@ -1,6 +1,9 @@
 package config
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
 	"fmt"
 	"io"
 	"log/slog"
@@ -28,6 +31,7 @@ type Config struct {
 	TLS       access.Files `yaml:"tls"`
 	AcceptOld AcceptOld    `yaml:"accept_old,omitempty"`
 	API       API          `yaml:"api"`
+	Metrics   Metrics      `yaml:"metrics"`
 	Raft      Raft         `yaml:"raft"`
 	Lease     Lease        `yaml:"lease"`
 	MySQL     MySQL        `yaml:"mysql"`
@@ -37,9 +41,24 @@ type Config struct {
 	ProxySQL  ProxySQL  `yaml:"proxysql"`
 	Log       Log       `yaml:"log"`
 	Stores    `yaml:",inline"`
-	Policy    policy.Policy      `yaml:"policy"` // defaults for all clusters
-	Clusters  map[string]Cluster `yaml:"clusters"`
+	Webhooks  []Webhook     `yaml:"webhooks,omitempty"`
+	Policy    policy.Policy `yaml:"policy"` // defaults for all clusters
+	// Mode applies to new clusters. The ledger stores the current mode of a cluster.
+	Mode     Mode               `yaml:"mode"`
+	Clusters map[string]Cluster `yaml:"clusters"`
 }
+
+// Mode says what Remora does with a new cluster.
+type Mode string
+
+// The modes.
+const (
+	Manage  Mode = "manage"
+	Observe Mode = "observe" // monitor it and change nothing, until `remora takeover`
+)
+
+// Observes says whether a new cluster starts in observe mode.
+func (c *Config) Observes(cluster string) bool { return c.Clusters[cluster].Mode == Observe }
 
 // Node is a node of the fleet, with the addresses at which the others reach it.
 type Node struct {
@@ -56,6 +75,11 @@ type API struct {
 	Token  Secret `yaml:"token"`  // gives administrator permissions
 	// Hosts are further host names of the API, such as that of a load balancer.
 	Hosts []string `yaml:"hosts,omitempty"`
+}
+
+// Metrics configures the metrics for Prometheus.
+type Metrics struct {
+	Instances bool `yaml:"instances"` // also send metrics of each database server
 }
 
 // Raft configures the Raft protocol.
@@ -91,8 +115,8 @@ type MySQL struct {
 	ReplicationFiles mysql.ReplicationFiles `yaml:"replication_tls_files"`
 	ConnectRetry     topology.Duration      `yaml:"connect_retry"` // interval between attempts of a replica to reconnect
 	// KillAfter is how long running statements may delay read_only before Remora kills them.
-	KillAfter topology.Duration `yaml:"kill_after"`
-	Keep      []string          `yaml:"keep_sessions_of"` // users whose sessions Remora never kills
+	KillAfter      topology.Duration `yaml:"kill_after"`
+	KeepSessionsOf []string          `yaml:"keep_sessions_of"` // users whose sessions Remora never kills
 	// EnableEvents enables all scheduled events on a new primary if Remora does not know which ones
 	// ran on the old one.
 	EnableEvents bool `yaml:"enable_events"`
@@ -111,7 +135,7 @@ func (c *MySQL) Adapter(d policy.Detection) (*mysql.Config, error) {
 	cfg := mysql.Config{
 		User: c.User, Password: password, ReplicationUser: c.ReplicationUser, ReplicationPassword: replication,
 		TLS: c.TLS, PublicKeys: c.PublicKeys, ReplicationTLS: c.ReplicationTLS, ReplicationFiles: c.ReplicationFiles,
-		ConnectRetry: c.ConnectRetry, KillAfter: c.KillAfter, Keep: c.Keep, EnableEvents: c.EnableEvents,
+		ConnectRetry: c.ConnectRetry, KillAfter: c.KillAfter, KeepSessionsOf: c.KeepSessionsOf, EnableEvents: c.EnableEvents,
 		Heartbeat: d.Heartbeat, ProbeTimeout: d.Timeout,
 	}
 	return cfg.Complete(), nil
@@ -148,6 +172,7 @@ type Cluster struct {
 	Seeds      []topology.Addr     `yaml:"seeds"`
 	Hostgroups proxysql.Hostgroups `yaml:"hostgroups"`
 	Policy     policy.Policy       `yaml:"policy"`
+	Mode       Mode                `yaml:"mode"` // default: that of the fleet
 }
 
 // Default returns the values of all keys that the file does not contain.
@@ -155,8 +180,9 @@ func Default() Config {
 	ms := func(n int) topology.Duration { return topology.Duration(time.Duration(n) * time.Millisecond) }
 	servers := mysql.DefaultConfig()
 	return Config{
-		Raft:  Raft{Heartbeat: ms(300), Election: ms(300), Lease: ms(300)},
-		Lease: Lease{Heartbeat: ms(200), TTL: ms(2000), FenceTime: ms(500)},
+		Metrics: Metrics{Instances: true},
+		Raft:    Raft{Heartbeat: ms(300), Election: ms(300), Lease: ms(300)},
+		Lease:   Lease{Heartbeat: ms(200), TTL: ms(2000), FenceTime: ms(500)},
 		MySQL: MySQL{
 			User: "remora", TLS: servers.TLS, ReplicationTLS: servers.ReplicationTLS,
 			ConnectRetry: servers.ConnectRetry, KillAfter: servers.KillAfter,
@@ -164,8 +190,18 @@ func Default() Config {
 		Watch:    Watch{ShareAbove: 100, Primaries: 3, Others: 1, ReadEvery: topology.Duration(5 * time.Second)},
 		ProxySQL: ProxySQL{User: "admin", Timeout: topology.Duration(proxysql.DefaultTimeout), QueryRule: true},
 		Log:      Log{Level: "info", Format: "text"},
-		Policy:   policy.Default(),
+		Policy:   policy.Default(), Mode: Manage,
 	}
+}
+
+// Fingerprint identifies the settings of the clusters. It does not depend on the node.
+func (c *Config) Fingerprint() string {
+	text, err := json.Marshal([]any{c.Clusters, c.Policy})
+	if err != nil {
+		return ""
+	}
+	sum := sha256.Sum256(text)
+	return hex.EncodeToString(sum[:8])
 }
 
 // Self returns the entry of this node in Nodes.

@@ -89,6 +89,7 @@ func TestConfigYAMLShowsTheDefaults(t *testing.T) {
 	want.MySQL.Password, want.MySQL.ReplicationUser, want.MySQL.ReplicationPassword = have.MySQL.Password,
 		have.MySQL.ReplicationUser, have.MySQL.ReplicationPassword
 	want.Consul, want.Templates, want.Secret = have.Consul, have.Templates, have.Secret
+	want.Webhooks = have.Webhooks
 	// The file shows empty lists as [].
 	if diff := cmp.Diff(want, have, cmpopts.EquateEmpty(), cmpopts.IgnoreFields(Config{}, "File")); diff != "" {
 		t.Errorf("config.yaml shows other values than the defaults (-default +shown):\n%s", diff)
@@ -276,7 +277,7 @@ func TestAPrintedConfigurationCanBeParsed(t *testing.T) {
 		t.Fatal(err)
 	}
 	again := parse(t, string(raw))
-	cfg.MySQL.Keep, again.MySQL.Keep = nil, nil
+	cfg.MySQL.KeepSessionsOf, again.MySQL.KeepSessionsOf = nil, nil
 	cfg.Policy.Servers, again.Policy.Servers = nil, nil
 	cfg.Clusters, again.Clusters = nil, nil
 	if diff := cmp.Diff(cfg, again); diff != "" {
@@ -286,15 +287,16 @@ func TestAPrintedConfigurationCanBeParsed(t *testing.T) {
 
 func TestTheAdapterPassesAllSettings(t *testing.T) {
 	c := MySQL{User: "u", ReplicationUser: "r", ReplicationTLS: "on", ReplicationFiles: mysql.ReplicationFiles{CA: "ca"},
-		ConnectRetry: topology.Duration(time.Second), KillAfter: topology.Duration(time.Minute), Keep: []string{"m"},
-		EnableEvents: true}
+		ConnectRetry: topology.Duration(time.Second), KillAfter: topology.Duration(time.Minute),
+		KeepSessionsOf: []string{"m"},
+		EnableEvents:   true}
 	got, err := c.Adapter(policy.Detection{Heartbeat: topology.Duration(2 * time.Second)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if got.User != "u" || got.ReplicationUser != "r" || got.ReplicationTLS != "on" || got.ReplicationFiles.CA != "ca" ||
 		got.ConnectRetry != c.ConnectRetry || got.KillAfter != c.KillAfter ||
-		!slices.Equal(got.Keep, c.Keep) || !got.EnableEvents || got.Heartbeat.D() != 2*time.Second {
+		!slices.Equal(got.KeepSessionsOf, c.KeepSessionsOf) || !got.EnableEvents || got.Heartbeat.D() != 2*time.Second {
 		t.Errorf("%+v", got)
 	}
 }

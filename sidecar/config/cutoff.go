@@ -9,14 +9,14 @@ import (
 // Cutoff is a method to disconnect ProxySQL from its servers when its admin interface does not
 // answer.
 type Cutoff struct {
-	Rung    string            `yaml:"rung"`               // stop, filter or hook
+	Method  string            `yaml:"rung"`               // stop, filter or hook
 	PIDFile string            `yaml:"pid_file,omitempty"` // stop: the PID file of ProxySQL
 	Command []string          `yaml:"command,omitempty"`  // stop: instead of PIDFile; hook: required
 	User    string            `yaml:"user,omitempty"`     // filter: the user that runs ProxySQL
 	Timeout topology.Duration `yaml:"timeout"`
 }
 
-// Values of Cutoff.Rung.
+// Values of Cutoff.Method.
 const (
 	Stop   = "stop"   // kill ProxySQL
 	Filter = "filter" // reject its packets to the database servers

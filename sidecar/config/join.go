@@ -24,10 +24,10 @@ func (c *Config) validateJoin(report reportFunc) {
 		report("join", "nodes are listed too; keep one of the two")
 		return
 	case j.Expect < 1:
-		report("join.expect", "%d; say how many sidecars there are, so that none begins without the others", j.Expect)
+		report("join.expect", "%d; set the number of sidecars, so that none starts without the others", j.Expect)
 	}
 	if _, ok := c.ConsulNamed(j.Consul); !ok {
-		report("join.consul", "%q is none of consul's names", j.Consul)
+		report("join.consul", "%q is not a name in consul", j.Consul)
 	}
 	// This node is the only one until it finds the others.
 	c.Nodes = []Node{{Name: c.Node, Raft: j.Raft, API: j.API, Witness: j.Witness}}

@@ -9,11 +9,11 @@ import (
 	"github.com/remora-ha/remora/topology"
 )
 
-// HeldClusters returns the clusters, sorted, for which Holds is true.
-func (c *Config) HeldClusters() []string {
+// ClustersWithoutLease returns the clusters, sorted, for which KeepsRouteWithoutLease is true.
+func (c *Config) ClustersWithoutLease() []string {
 	var names []string
 	for _, name := range slices.Sorted(maps.Keys(c.Clusters)) {
-		if c.Holds(name) {
+		if c.KeepsRouteWithoutLease(name) {
 			names = append(names, name)
 		}
 	}
@@ -23,10 +23,10 @@ func (c *Config) HeldClusters() []string {
 // LongestLease limits lease.ttl and lease.fence_time, because a failover may wait for both.
 const LongestLease = topology.Duration(10 * time.Minute)
 
-// Holds says that the proxies of the cluster keep their route without a lease. Then a new primary
-// becomes writable only after every proxy has confirmed the change. So a sidecar can safely use the
-// route in its own ledger, even if the ledger is old.
-func (c *Config) Holds(cluster string) bool {
+// KeepsRouteWithoutLease says that the proxies of the cluster keep their route without a lease.
+// Then a new primary becomes writable only after every proxy has confirmed the change. So a sidecar
+// can safely use the route in its own ledger, even if the ledger is old.
+func (c *Config) KeepsRouteWithoutLease(cluster string) bool {
 	return c.Clusters[cluster].Policy.OnLeaseLoss == policy.LeaseLossHold
 }
 

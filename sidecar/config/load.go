@@ -84,7 +84,7 @@ func syntaxError(file string, err error) error {
 	text := err.Error()
 	if strings.HasPrefix(text, "yaml: unknown anchor") {
 		// The error of the parser contains the name, which could be a secret at the wrong place.
-		return fmt.Errorf("%s: not YAML: a value begins with * and names no anchor; put a text that begins so in quotes",
+		return fmt.Errorf("%s: not YAML: a value begins with * and names no anchor; put such a text in quotes",
 			file)
 	}
 	line := 1 // the parser omits the number of the first line
@@ -111,7 +111,7 @@ func decode(doc *yaml.Node, cfg *Config) error {
 		return err
 	}
 	for name, n := range names.Clusters {
-		c := Cluster{Policy: cfg.Policy}
+		c := Cluster{Policy: cfg.Policy, Mode: cfg.Mode}
 		c.Policy.Servers = nil
 		if err := n.Decode(&c); err != nil {
 			return err

@@ -13,11 +13,12 @@ import (
 )
 
 const (
-	topKeys = "accept_old, api, clusters, consul, data_dir, discovery, join, lease, log, mysql, node, nodes, " +
-		"policy, proxysql, raft, secret, templates, tls, watch"
+	topKeys = "accept_old, api, clusters, consul, data_dir, discovery, join, lease, log, metrics, mode, mysql, node, " +
+		"nodes, " +
+		"policy, proxysql, raft, secret, templates, tls, watch, webhooks"
 	noSecret = "so the sidecars must prove to each other who they are. Type `remora secret new /etc/remora/secret`, " +
 		"copy that file to every node, and add to each configuration: secret: {file: /etc/remora/secret}"
-	clusterKeys = "hostgroups, policy, seeds"
+	clusterKeys = "hostgroups, mode, policy, seeds"
 )
 
 // invalid contains invalid configurations, based on the minimal one. `old` is replaced by `new`. If
@@ -49,7 +50,7 @@ var invalid = map[string]struct{ old, new, want string }{
 	"bad seed":                   {"db1:3306", "db1:port", `r.yaml:10: clusters.main.seeds[0]: address "db1:port": port "port" is not a number from 1 to 65535`},
 	"not YAML":                   {"", "lease: {ttl: 2s", "r.yaml:12: not YAML: did not find expected ',' or '}'"},
 	"a tab":                      {"", "lease:\n\tttl: 2s", "r.yaml:13: not YAML: found character that cannot start any token"},
-	"unknown anchor":             {"", "data_dir: *x", "r.yaml: not YAML: a value begins with * and names no anchor; put a text that begins so in quotes"},
+	"unknown anchor":             {"", "data_dir: *x", "r.yaml: not YAML: a value begins with * and names no anchor; put such a text in quotes"},
 	"second document":            {"", "---\nnode: b", "r.yaml:12: a second document begins here (after ---); only one is read, so keep one"},
 	"broken second document":     {"", "---\n{", "r.yaml:14: not YAML: did not find expected node content"},
 	"first line broken":          {"node: a", "node: {", "r.yaml:3: not YAML: did not find expected node content"},
@@ -57,8 +58,8 @@ var invalid = map[string]struct{ old, new, want string }{
 	"duplicated node":            {"name: b", "name: a", `r.yaml:4: nodes[1].name: "a" is already the name of nodes[0]`},
 	"duplicated address":         {"127.0.0.2:3031", "127.0.0.1:3031", `r.yaml:4: nodes[1].raft: "127.0.0.1:3031" is already nodes[0].raft`},
 	"raft and API at one port":   {"127.0.0.2:3031", "127.0.0.2:3030", `r.yaml:4: nodes[1].api: "127.0.0.2:3030" is already nodes[1].raft`},
-	"node not listed":            {"node: a", "node: d", `r.yaml:1: node: "d" is none of nodes, which are: a, b, c`},
-	"no node":                    {"node: a\n", "", `r.yaml:1: node: "" is none of nodes, which are: a, b, c`},
+	"node not listed":            {"node: a", "node: d", `r.yaml:1: node: "d" is not one of the nodes: a, b, c`},
+	"no node":                    {"node: a\n", "", `r.yaml:1: node: "" is not one of the nodes: a, b, c`},
 	"node without API":           {`, api: "127.0.0.2:3030"`, "", `r.yaml:4: nodes[1].api: "" is not host:port with a port from 1 to 65535`},
 	"node at a bad port":         {"127.0.0.2:3030", "127.0.0.2:http", `r.yaml:4: nodes[1].api: "127.0.0.2:http" is not host:port with a port from 1 to 65535`},
 	"node at no host":            {"127.0.0.2:3031", ":3031", `r.yaml:4: nodes[1].raft: ":3031" names no host; give the one at which the other nodes reach it`},
@@ -73,7 +74,7 @@ var invalid = map[string]struct{ old, new, want string }{
 	"secret's variable missing":  {"", "mysql:\n  replication_password: {env: TEST_MISSING}", "r.yaml:13: mysql.replication_password: environment variable TEST_MISSING is not set"},
 	"secret's variable empty":    {"", "api: {token: {env: TEST_EMPTY}}", "r.yaml:12: api.token: environment variable TEST_EMPTY is empty"},
 	"secret in two places":       {"admin:", "password: {env: TEST_EMPTY, file: /dev/null}\n  admin:", "r.yaml:7: proxysql.password: both file and env are given; keep one"},
-	"secret in the file":         {"", "mysql:\n  password: hunter2", "r.yaml:13: mysql.password: a secret is never in this file; want {file: PATH} or {env: NAME}"},
+	"secret in the file":         {"", "mysql:\n  password: hunter2", "r.yaml:13: mysql.password: secrets are not allowed in this file; want {file: PATH} or {env: NAME}"},
 	"no MySQL user":              {"", "mysql: {user: \"\"}", "r.yaml:12: mysql.user: name the account that Remora logs in with"},
 	"bad TLS mode":               {"", "mysql:\n  tls:\n    mode: on", `r.yaml:14: mysql.tls.mode: "on"; allowed: off, preferred, required, verify`},
 	"bad TLS file":               {"", "mysql:\n  tls: {mode: verify, ca: /does/not/exist}", "r.yaml:13: mysql.tls: tls ca: open /does/not/exist: no such file or directory"},
@@ -83,10 +84,10 @@ var invalid = map[string]struct{ old, new, want string }{
 	"times without a duration":   {"", "mysql:\n  connect_retry: 0s\n  kill_after: 0s", "r.yaml:13: mysql.connect_retry: 0s; want more than 0s\nr.yaml:14: mysql.kill_after: 0s; want more than 0s"},
 	"no proxy":                   {"proxysql:\n  admin: 127.0.0.1:6032\n", "", `r.yaml:1: proxysql.admin: "" is not host:port with a port from 1 to 65535; give this node's ProxySQL admin interface, or make the node a witness`},
 	"no time for the proxy":      {"admin:", "timeout: 0s\n  admin:", "r.yaml:7: proxysql.timeout: 0s; want more than 0s"},
-	"a rung without its keys":    {"admin:", "when_hung: [{rung: stop}, {rung: hook, timeout: 10ms}, {rung: filter, timeout: 10ms}]\n  admin:", "r.yaml:7: proxysql.when_hung[0]: give the rung stop a pid_file of ProxySQL or a command that stops it, and not both\nr.yaml:7: proxysql.when_hung[1]: give the rung hook a command, a list of words\nr.yaml:7: proxysql.when_hung[2]: give the rung filter the user that ProxySQL runs as"},
-	"a rung with other keys":     {"admin:", "when_hung: [{rung: hook, command: [x], user: y, pid_file: /z}]\n  admin:", "r.yaml:7: proxysql.when_hung[0].pid_file: is for the rung stop, not for hook\nr.yaml:7: proxysql.when_hung[0].user: is for the rung filter, not for hook"},
+	"a rung without its keys":    {"admin:", "when_hung: [{rung: stop}, {rung: hook, timeout: 10ms}, {rung: filter, timeout: 10ms}]\n  admin:", "r.yaml:7: proxysql.when_hung[0]: give the method stop a pid_file of ProxySQL or a command that stops it, and not both\nr.yaml:7: proxysql.when_hung[1]: give the method hook a command, a list of words\nr.yaml:7: proxysql.when_hung[2]: give the method filter the user that ProxySQL runs as"},
+	"a rung with other keys":     {"admin:", "when_hung: [{rung: hook, command: [x], user: y, pid_file: /z}]\n  admin:", "r.yaml:7: proxysql.when_hung[0].pid_file: is for the method stop, not for hook\nr.yaml:7: proxysql.when_hung[0].user: is for the method filter, not for hook"},
 	"no such rung":               {"admin:", "when_hung: [{rung: unknown}]\n  admin:", `r.yaml:7: proxysql.when_hung[0].rung: "unknown"; allowed: stop, filter, hook`},
-	"no time for the rungs":      {"admin:", "when_hung: [{rung: stop, pid_file: p, timeout: 251ms}]\n  admin:", "r.yaml:7: proxysql.when_hung[0].pid_file: \"p\" is not an absolute path\nr.yaml:7: proxysql.when_hung: its rungs may take 251ms, and half of lease.fence_time, which is theirs, is 250ms; raise fence_time to 502ms"},
+	"no time for the rungs":      {"admin:", "when_hung: [{rung: stop, pid_file: p, timeout: 251ms}]\n  admin:", "r.yaml:7: proxysql.when_hung[0].pid_file: \"p\" is not an absolute path\nr.yaml:7: proxysql.when_hung: its methods may take 251ms, but half of lease.fence_time, the time for them, is 250ms; raise fence_time to 502ms"},
 	"bad log":                    {"", "log: {level: loud, format: xml}", "r.yaml:12: log.level: \"loud\"; allowed: debug, info, warn, error\nr.yaml:12: log.format: \"xml\"; allowed: text, json"},
 	"lease file not absolute":    {"", "lease: {file: lease}", `r.yaml:12: lease.file: "lease" is not an absolute path`},
 	"raft too short":             {"", "raft: {heartbeat: 4ms, lease: 4ms}", "r.yaml:12: raft.heartbeat: 4ms is too short; want at least 5ms\nr.yaml:12: raft.lease: 4ms is too short; want at least 5ms"},
@@ -103,6 +104,7 @@ var invalid = map[string]struct{ old, new, want string }{
 	"negative hostgroup":         {"writer: 10", "writer: -1", "r.yaml:11: clusters.main.hostgroups.writer: -1; give a ProxySQL hostgroup from 1"},
 	"bad discovery patterns":     {"", "discovery: {allow: [\"10.0.4.0/33\", \"[\"]}", "r.yaml:12: discovery.allow[0]: \"10.0.4.0/33\" is not a network; write one such as 10.0.4.0/24 or 2001:db8::/64\nr.yaml:12: discovery.allow[1]: \"[\" is not a shell pattern of host or host:port, such as db-*.example.org, and not a network, such as 10.0.4.0/24"},
 	"public keys in no file":     {"", "mysql: {public_keys: /nonexistent.pem}", "r.yaml:12: mysql.public_keys: open /nonexistent.pem: no such file or directory"},
+	"a wrong webhook":            {"", "webhooks:\n  - {name: w, url: \"ftp://SECRET\", kinds: [disaster]}", "r.yaml:13: webhooks[0].kinds: there is no event kind \"disaster\"; docs/events.md lists them\nr.yaml:13: webhooks[0].url: it is not an address such as https://alerts.example.com/remora"},
 	"overlapping hostgroups":     {"", "  other:\n    seeds: [db2]\n    hostgroups:\n      writer: 20\n      reader: 30", "r.yaml:15: clusters.other.hostgroups.writer: hostgroup 20 is already the reader of main; each belongs to one role of one cluster"},
 	"a server of two clusters":   {"", "  other:\n    seeds: [db1]\n    hostgroups: {writer: 30, reader: 40}", "r.yaml:13: clusters.other.seeds: db1:3306 is already a seed of main; a server belongs to one cluster"},
 	"bad failover":               {"", "    policy: {failover: auto}", `r.yaml:12: clusters.main.policy.failover: "auto" is not allowed, want automatic, manual`},
@@ -110,7 +112,7 @@ var invalid = map[string]struct{ old, new, want string }{
 	"two bad policies":           {"", "    policy:\n      errant: a\npolicy:\n  errant: b", "r.yaml:13: clusters.main.policy.errant: \"a\" is not allowed, want refuse, tolerate, inject\nr.yaml:15: policy.errant: \"b\" is not allowed, want refuse, tolerate, inject"},
 	"bad rule of a server":       {"", "    policy:\n      servers:\n        - {match: \"db2*\"}\n        - {match: \"db1*\", promotion: always}\npolicy:\n  servers: [{match: \"db*\"}]", `r.yaml:15: clusters.main.policy.servers[1].promotion: "always" is not allowed, want must, prefer, neutral, prefer_not, must_not`},
 	"bad common rule":            {"", "policy:\n  servers:\n    - {match: \"db*\"}\n    - {match: \"\"}", `r.yaml:15: policy.servers[1].match: "" is not allowed, want a shell pattern of host or host:port, such as db-*.example.org`},
-	"several errors, in order":   {"node: a", "node: d\napi: {listen: here}\nlog: {level: loud}", "r.yaml:1: node: \"d\" is none of nodes, which are: a, b, c\nr.yaml:2: api.listen: \"here\" is not host:port with a port from 1 to 65535\nr.yaml:3: log.level: \"loud\"; allowed: debug, info, warn, error"},
+	"several errors, in order":   {"node: a", "node: d\napi: {listen: here}\nlog: {level: loud}", "r.yaml:1: node: \"d\" is not one of the nodes: a, b, c\nr.yaml:2: api.listen: \"here\" is not host:port with a port from 1 to 65535\nr.yaml:3: log.level: \"loud\"; allowed: debug, info, warn, error"},
 }
 
 func TestErrorsNameTheLineAndTheAllowedValues(t *testing.T) {
@@ -191,8 +193,8 @@ func TestAnOldSecretIsAcceptedForALimitedTime(t *testing.T) {
 	for text, want := range map[string]string{
 		now + "accept_old: {secret: {file: /removed}, until: " + tomorrow +
 			"}\n": "r.yaml:13: accept_old.secret: open /removed: no such file",
-		now + "accept_old: {plain: true}\n": "r.yaml:13: accept_old.until: say when the " +
-			"change is to be complete",
+		now + "accept_old: {plain: true}\n": "r.yaml:13: accept_old.until: set the end " +
+			"of the change",
 		now + "accept_old: {plain: true, until: soon}\n": `r.yaml:13: accept_old.until: "soon" is not a time such as 2027-01-31T18:00:00Z`,
 		now + "accept_old: {plain: true, until: 2999-01-01T00:00:00Z}\n": "r.yaml:13: accept_old.until: " +
 			"2999-01-01T00:00:00Z is too far away",

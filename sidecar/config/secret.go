@@ -25,7 +25,7 @@ func (s Secret) Read() (string, error) {
 	case s.File != "":
 		raw, err := os.ReadFile(s.File)
 		if errors.Is(err, fs.ErrPermission) {
-			err = fmt.Errorf("%w: give the file to the user that runs Remora: chown remora %s", err, s.File)
+			err = fmt.Errorf("%w: let the user that runs Remora read the file: %s", err, LetRemoraRead(s.File))
 		}
 		if err != nil {
 			return "", err

@@ -29,6 +29,12 @@ func (c *Config) ExposedSecrets() map[string]string {
 	return exposed
 }
 
+// LetRemoraRead returns the command after which only root and Remora can read a file, and only root
+// can change it.
+func LetRemoraRead(file string) string {
+	return fmt.Sprintf("chown root:remora %s && chmod 640 %s", file, file)
+}
+
 // safeMode removes the permissions of other users. It also removes those of the group, unless root
 // owns the file: then Remora reads it through the group.
 func safeMode(mode fs.FileMode, owner int) fs.FileMode {

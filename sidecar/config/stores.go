@@ -131,7 +131,7 @@ func (c *Config) validateTemplate(i int, destinations map[string]string, report 
 	store, ok := c.ConsulNamed(t.Consul)
 	switch {
 	case !ok:
-		report(at+".consul", "%q is none of consul's names", t.Consul)
+		report(at+".consul", "%q is not a name in consul", t.Consul)
 		return
 	case len(store.Addresses) == 0:
 		return // validateStores has reported this

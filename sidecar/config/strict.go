@@ -107,7 +107,7 @@ func (c *problemList) checkSecret(n *yaml.Node, t reflect.Type, at string) {
 		ok = field != nil && n.Content[i+1].Kind == yaml.ScalarNode
 	}
 	if !ok {
-		c.add(n.Line, "%s: a secret is never in this file; want %s", at, wanted(t))
+		c.add(n.Line, "%s: secrets are not allowed in this file; want %s", at, wanted(t))
 		return
 	}
 	c.checkMapping(n, t, at)

@@ -31,6 +31,7 @@ const minRaftTime = topology.Duration(5 * time.Millisecond)
 // validate checks the values and sets the defaults that depend on other keys.
 func (c *Config) validate(report reportFunc) {
 	c.validateStores(report)
+	c.validateWebhooks(report)
 	c.validateJoin(report)
 	c.validateAccess(report)
 	c.validateNodes(report)
@@ -42,6 +43,7 @@ func (c *Config) validate(report reportFunc) {
 		report("clusters", "name at least one replication cluster")
 	}
 	validatePolicy(c.Policy, "policy", report)
+	validateMode(c.Mode, "mode", report)
 	used := usedValues{hostgroups: map[int]string{}, seeds: map[topology.Addr]string{}}
 	for _, name := range slices.Sorted(maps.Keys(c.Clusters)) {
 		c.validateCluster(name, used, report)
@@ -77,7 +79,7 @@ func (c *Config) validateNodes(report reportFunc) {
 		}
 	}
 	if !slices.Contains(c.NodeNames(), c.Node) || c.Node == "" {
-		report("node", "%q is none of nodes, which are: %s", c.Node, strings.Join(c.NodeNames(), ", "))
+		report("node", "%q is not one of the nodes: %s", c.Node, strings.Join(c.NodeNames(), ", "))
 	}
 }
 
@@ -216,7 +218,7 @@ func (c *Config) validateAdapters(report reportFunc) {
 func (c *Config) validateWatch(report reportFunc) {
 	w := c.Watch
 	if w.ShareAbove < 0 {
-		report("watch.share_above", "%d is no number of instances; 0 shares always", w.ShareAbove)
+		report("watch.share_above", "%d is not a number of instances; 0 means: always share", w.ShareAbove)
 	}
 	if w.Primaries < 1 {
 		report("watch.primaries", "%d; at least 1 sidecar is to watch each primary, 3 are better", w.Primaries)
@@ -240,13 +242,13 @@ func (c *Config) validateCutoff(report reportFunc) {
 		}
 		positive(report, at+".timeout", r.Timeout)
 		sum += r.Timeout
-		if oneOf(report, at+".rung", r.Rung, Stop, Filter, Hook) {
+		if oneOf(report, at+".rung", r.Method, Stop, Filter, Hook) {
 			r.validate(at, report)
 		}
 	}
 	if half := c.Lease.FenceTime / 2; sum > half {
 		report("proxysql.when_hung",
-			"its rungs may take %s, and half of lease.fence_time, which is theirs, is %s; raise fence_time to %s", sum, half,
+			"its methods may take %s, but half of lease.fence_time, the time for them, is %s; raise fence_time to %s", sum, half,
 			2*sum)
 	}
 }
@@ -262,19 +264,19 @@ func (r *Cutoff) validate(at string, report reportFunc) {
 		{"command", len(r.Command) > 0, []string{Stop, Hook}},
 		{"user", r.User != "", []string{Filter}},
 	} {
-		if key.given && !slices.Contains(key.rungs, r.Rung) {
-			report(at+"."+key.name, "is for the rung %s, not for %s", strings.Join(key.rungs, " or "), r.Rung)
+		if key.given && !slices.Contains(key.rungs, r.Method) {
+			report(at+"."+key.name, "is for the method %s, not for %s", strings.Join(key.rungs, " or "), r.Method)
 		}
 	}
 	switch {
-	case r.Rung == Stop && (r.PIDFile == "") == (len(r.Command) == 0):
-		report(at, "give the rung stop a pid_file of ProxySQL or a command that stops it, and not both")
+	case r.Method == Stop && (r.PIDFile == "") == (len(r.Command) == 0):
+		report(at, "give the method stop a pid_file of ProxySQL or a command that stops it, and not both")
 	case r.PIDFile != "" && !filepath.IsAbs(r.PIDFile):
 		report(at+".pid_file", "%q is not an absolute path", r.PIDFile)
-	case r.Rung == Hook && len(r.Command) == 0:
-		report(at, "give the rung hook a command, a list of words")
-	case r.Rung == Filter && r.User == "":
-		report(at, "give the rung filter the user that ProxySQL runs as")
+	case r.Method == Hook && len(r.Command) == 0:
+		report(at, "give the method hook a command, a list of words")
+	case r.Method == Filter && r.User == "":
+		report(at, "give the method filter the user that ProxySQL runs as")
 	}
 }
 
@@ -292,6 +294,9 @@ func (c *Config) validateCluster(name string, used usedValues, report reportFunc
 	}
 	cl.Seeds = topology.SortAddrs(cl.Seeds)
 	c.Clusters[name] = cl
+	if cl.Mode != c.Mode {
+		validateMode(cl.Mode, at+".mode", report)
+	}
 	if len(cl.Seeds) == 0 {
 		report(at+".seeds", "give at least one server, host:port; the others are found through it")
 	}
@@ -319,6 +324,12 @@ func (c *Config) validateCluster(name string, used usedValues, report reportFunc
 			report(path, format, args...)
 		}
 	})
+}
+
+func validateMode(m Mode, at string, report reportFunc) {
+	if m != Manage && m != Observe {
+		report(at, "%q; use %s or %s", m, Manage, Observe)
+	}
 }
 
 // own returns a cluster's policy without the common rules for servers. So the index of each rule is

@@ -14,23 +14,23 @@ import (
 // Peer is a leader that answers heartbeats. It grants leases while Grant is true, and otherwise
 // returns an error.
 type Peer struct {
-	Mu      sync.Mutex
-	Grant   bool
-	Index   func() uint64
-	Beats   []api.Heartbeat
-	Fellows []string // the sidecars that share the instances
-	ask     []topology.Addr
+	Mu                sync.Mutex
+	GrantsLease       bool
+	Index             func() uint64
+	Heartbeats        []api.Heartbeat
+	ProbeGroupMembers []string // the sidecars that share the instances
+	ask               []topology.Addr
 }
 
-// Tell sets the sidecars that share the instances.
-func (p *Peer) Tell(members ...string) {
+// SetProbeGroupMembers sets the sidecars that share the instances.
+func (p *Peer) SetProbeGroupMembers(members ...string) {
 	p.Mu.Lock()
 	defer p.Mu.Unlock()
-	p.Fellows = members
+	p.ProbeGroupMembers = members
 }
 
-// Asks sets the instances that the leader requests.
-func (p *Peer) Asks(addrs ...topology.Addr) {
+// RequestProbes sets the instances that the leader requests.
+func (p *Peer) RequestProbes(addrs ...topology.Addr) {
 	p.Mu.Lock()
 	defer p.Mu.Unlock()
 	p.ask = addrs
@@ -39,18 +39,18 @@ func (p *Peer) Asks(addrs ...topology.Addr) {
 func (p *Peer) Set(grant bool) {
 	p.Mu.Lock()
 	defer p.Mu.Unlock()
-	p.Grant = grant
+	p.GrantsLease = grant
 }
 
 func (p *Peer) Heartbeat(_ context.Context, h api.Heartbeat) (api.HeartbeatReply, error) {
 	p.Mu.Lock()
 	defer p.Mu.Unlock()
-	p.Beats = append(p.Beats, h)
-	if !p.Grant {
+	p.Heartbeats = append(p.Heartbeats, h)
+	if !p.GrantsLease {
 		return api.HeartbeatReply{}, errors.New("cut off")
 	}
-	return api.HeartbeatReply{Leader: "n2", Index: p.Index(), Lease: config.Default().Lease.TTL, Fellows: p.Fellows,
-		Ask: p.ask}, nil
+	return api.HeartbeatReply{Leader: "n2", Index: p.Index(), Lease: config.Default().Lease.TTL,
+		ProbeGroupMembers: p.ProbeGroupMembers, ProbeNow: p.ask}, nil
 }
 
 func (p *Peer) Probe(context.Context, api.ProbeRequest) (api.ProbeReply, error) {

@@ -23,14 +23,15 @@ func (ProbeFunc) PongReceived() (time.Time, bool) { return time.Time{}, false }
 
 func (ProbeFunc) Close() {}
 
-// CountingProber counts its calls. Reads are calls of Probe, Pings of Ping, and Hails of SendPing.
+// CountingProber counts its calls. Reads are calls of Probe, Pings of Ping, and SentPings of
+// SendPing.
 type CountingProber struct {
-	Reads, Pings, Hails atomic.Int32
-	Denies              atomic.Bool // the server refuses the login
-	Unhailed            atomic.Bool // SendPing returns false
-	Silent              atomic.Bool // answers to SendPing do not arrive
-	readAt, HailedAt    atomic.Pointer[time.Time]
-	Takes               atomic.Int64 // duration of the next SendPing in nanoseconds
+	Reads, Pings, SentPings atomic.Int32
+	DeniesLogin             atomic.Bool // the server refuses the login
+	SendPingFails           atomic.Bool // SendPing returns false
+	Silent                  atomic.Bool // answers to SendPing do not arrive
+	readAt, LastPingAt      atomic.Pointer[time.Time]
+	PingDuration            atomic.Int64 // duration of the next SendPing in nanoseconds
 }
 
 func (p *CountingProber) Probe(context.Context) topology.View {
@@ -47,25 +48,25 @@ func (p *CountingProber) Ping(context.Context) topology.View {
 
 func (p *CountingProber) view() topology.View {
 	v := topology.View{Reach: topology.Answered, At: time.Now(), StateAt: *p.readAt.Load()}
-	if p.Denies.Load() {
+	if p.DeniesLogin.Load() {
 		v.Reach = topology.Denied
 	}
 	return v
 }
 
 func (p *CountingProber) SendPing() bool {
-	if p.Unhailed.Load() {
+	if p.SendPingFails.Load() {
 		return false
 	}
-	p.Hails.Add(1)
+	p.SentPings.Add(1)
 	now := time.Now()
-	<-time.After(time.Duration(p.Takes.Swap(0)))
-	p.HailedAt.Store(&now)
+	<-time.After(time.Duration(p.PingDuration.Swap(0)))
+	p.LastPingAt.Store(&now)
 	return true
 }
 
 func (p *CountingProber) PongReceived() (time.Time, bool) {
-	return *p.HailedAt.Load(), !p.Silent.Load()
+	return *p.LastPingAt.Load(), !p.Silent.Load()
 }
 
 func (*CountingProber) Close() {}
@@ -74,8 +75,8 @@ func (*CountingProber) Close() {}
 func (p *CountingProber) Expect(t *testing.T, when string, reads, pings, sent int32) {
 	t.Helper()
 	synctest.Wait()
-	if p.Reads.Load() != reads || p.Pings.Load() != pings || p.Hails.Load() != sent {
+	if p.Reads.Load() != reads || p.Pings.Load() != pings || p.SentPings.Load() != sent {
 		t.Errorf("%s: %d calls of Probe, %d of Ping and %d of SendPing, want %d, %d and %d", when,
-			p.Reads.Load(), p.Pings.Load(), p.Hails.Load(), reads, pings, sent)
+			p.Reads.Load(), p.Pings.Load(), p.SentPings.Load(), reads, pings, sent)
 	}
 }

@@ -66,6 +66,13 @@ func (p *Proxy) Status(context.Context, topology.Route, proxysql.Hostgroups) (to
 	return p.Now, nil
 }
 
+func (p *Proxy) Observe(context.Context, topology.Route, proxysql.Hostgroups) (topology.Proxy, error) {
+	err := p.Call("observe")
+	p.Mu.Lock()
+	defer p.Mu.Unlock()
+	return p.Now, err
+}
+
 func (p *Proxy) Fence(_ context.Context, _ string, _ proxysql.Hostgroups, hard bool) error {
 	name := "fence soft"
 	if hard {
@@ -80,9 +87,9 @@ func (p *Proxy) Fence(_ context.Context, _ string, _ proxysql.Hostgroups, hard b
 	return nil
 }
 
-func (p *Proxy) Ease(context.Context, string, bool) (bool, error) { return true, nil }
+func (p *Proxy) AllowSessionMoves(context.Context, string, bool) (bool, error) { return true, nil }
 
-func (p *Proxy) Staying(context.Context, proxysql.Hostgroups, time.Duration) (int, error) {
+func (p *Proxy) CountPinnedSessions(context.Context, proxysql.Hostgroups, time.Duration) (int, error) {
 	return 0, nil
 }
 

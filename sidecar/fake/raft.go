@@ -12,21 +12,22 @@ import (
 
 // Raft is a ledger without a network. It applies commands immediately.
 type Raft struct {
-	Mu      sync.Mutex
-	Copy    *ledger.State
-	changed chan struct{}
-	Led     string // name of the leader, "" if there is none
-	Deposed error  // result of Verify
-	Elected chan consensus.Term
+	Mu          sync.Mutex
+	Copy        *ledger.State
+	changed     chan struct{}
+	LeaderName  string // name of the leader, "" if there is none
+	VerifyError error  // result of Verify
+	Elected     chan consensus.Term
 
-	Transfers []string // new leaders in the calls of TransferLeadership
-	Stays     error    // result of TransferLeadership
-	closed    bool
-	EndTerm   func()
+	Transfers     []string // new leaders in the calls of TransferLeadership
+	TransferError error    // result of TransferLeadership
+	closed        bool
+	EndTerm       func()
 }
 
 func NewRaft(leader string) *Raft {
-	return &Raft{Copy: ledger.NewState(), changed: make(chan struct{}), Led: leader, Elected: make(chan consensus.Term)}
+	return &Raft{Copy: ledger.NewState(), changed: make(chan struct{}), LeaderName: leader,
+		Elected: make(chan consensus.Term)}
 }
 
 func (r *Raft) State() *ledger.State {
@@ -56,11 +57,11 @@ func (r *Raft) Apply(_ context.Context, cmd ledger.Command) (ledger.Result, erro
 func (r *Raft) LeaderIs(name string) {
 	r.Mu.Lock()
 	defer r.Mu.Unlock()
-	r.Led = name
+	r.LeaderName = name
 }
 
-// Must applies a command and fails the test if the ledger refuses it.
-func (r *Raft) Must(t *testing.T, cmd ledger.Command) ledger.Result {
+// MustApply applies a command and fails the test if the ledger refuses it.
+func (r *Raft) MustApply(t *testing.T, cmd ledger.Command) ledger.Result {
 	t.Helper()
 	cmd.ID, cmd.At = t.Name()+time.Now().String()+string(rune('a'+r.State().Index)), time.Now()
 	res, _ := r.Apply(t.Context(), cmd)
@@ -75,19 +76,19 @@ func (r *Raft) Terms() <-chan consensus.Term { return r.Elected }
 func (r *Raft) Leader() (string, bool) {
 	r.Mu.Lock()
 	defer r.Mu.Unlock()
-	return r.Led, r.Led != ""
+	return r.LeaderName, r.LeaderName != ""
 }
 
 func (r *Raft) Verify(context.Context) error {
 	r.Mu.Lock()
 	defer r.Mu.Unlock()
-	return r.Deposed
+	return r.VerifyError
 }
 
 func (r *Raft) TransferLeadership(_ context.Context, to string) error {
 	r.Mu.Lock()
 	r.Transfers = append(r.Transfers, to)
-	stays, endTerm := r.Stays, r.EndTerm
+	stays, endTerm := r.TransferError, r.EndTerm
 	r.Mu.Unlock()
 	if stays == nil {
 		endTerm()
@@ -97,7 +98,7 @@ func (r *Raft) TransferLeadership(_ context.Context, to string) error {
 
 func (r *Raft) LogSize() (entries uint64, bytes int64) { return 7, 0 }
 
-func (r *Raft) Stats() consensus.Stats { return consensus.Stats{Leader: r.Led} }
+func (r *Raft) Stats() consensus.Stats { return consensus.Stats{Leader: r.LeaderName} }
 
 func (r *Raft) Left() bool {
 	r.Mu.Lock()
@@ -115,6 +116,6 @@ func (r *Raft) Close(context.Context) error {
 	if r.EndTerm != nil {
 		r.EndTerm()
 	}
-	r.closed, r.Led = true, ""
+	r.closed, r.LeaderName = true, ""
 	return nil
 }

@@ -20,6 +20,6 @@ func (s SlowServers) Do(ctx context.Context, _ failover.Step) error {
 	}
 }
 
-func (SlowServers) Settled(topology.Addr) (since time.Time, ok bool) { return since, true }
+func (SlowServers) StatementsEnded(topology.Addr) (since time.Time, ok bool) { return since, true }
 
 func (SlowServers) Close() {}

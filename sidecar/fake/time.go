@@ -12,8 +12,8 @@ import (
 	"github.com/remora-ha/remora/internal/async"
 )
 
-// Pass advances the virtual time.
-func Pass(d time.Duration) { async.Sleep(context.Background(), d); synctest.Wait() }
+// AdvanceTime advances the virtual time.
+func AdvanceTime(d time.Duration) { async.Sleep(context.Background(), d); synctest.Wait() }
 
 // Await waits until a condition is true. It fails the test after 20 seconds. Even on a slow host,
 // this is more than enough.

@@ -10,8 +10,8 @@ import (
 // serverStart is when all servers of the fleet started.
 var serverStart = time.Date(1999, 12, 31, 23, 0, 0, 0, time.UTC)
 
-// WellView returns a node's view of a healthy instance.
-func WellView(node string, a, primary topology.Addr, now time.Time) topology.View {
+// HealthyView returns a node's view of a healthy instance.
+func HealthyView(node string, a, primary topology.Addr, now time.Time) topology.View {
 	zero := topology.Duration(0)
 	st := &topology.State{
 		Flavor: "mysql", Version: "8.4.5", ServerID: uint32(a[len(a)-6]), ServerUUID: "uuid of " + string(a), LogBin: true, LogReplicaUpdates: true,

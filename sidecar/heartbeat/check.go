@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// HighestClaim is the highest epoch above that of the ledger that a node may report. An epoch is
+	// MaxEpochAhead is the highest epoch above that of the ledger that a node may report. An epoch is
 	// a log index. A log with a thousand entries per second reaches this value after 35 years.
-	HighestClaim = 1 << 40
+	MaxEpochAhead = 1 << 40
 	// maxMessages limits the number of messages of a sidecar about itself, and maxMessageLength the
 	// bytes of each.
 	maxMessages      = 8
@@ -28,19 +28,19 @@ func (r *Receiver) checkHeartbeat(h *api.Heartbeat, state *ledger.State) error {
 	r.dropUnknown(h, state)
 	known := func(a topology.Addr) bool { return r.ClusterOf(a) != "" }
 	h.Views = ownViews(h.Node, h.Views, known)
-	h.Again = slices.DeleteFunc(h.Again, func(a api.Again) bool { return !known(a.Instance) })
+	h.Unchanged = slices.DeleteFunc(h.Unchanged, func(a api.UnchangedView) bool { return !known(a.Instance) })
 	h.Files = slices.Clone(h.Files)
 	for i := range h.Files {
 		h.Files[i].Node = h.Node
 	}
 	h.Trouble, h.Notices = truncateMessages(h.Trouble), truncateMessages(h.Notices)
-	h.LogIns = truncateRefusals(h.LogIns)
+	h.LoginFailures = truncateRefusals(h.LoginFailures)
 	if h.TTL > config.LongestLease || h.FenceTime > config.LongestLease {
 		return fmt.Errorf("%w: heartbeat of %s: lease.ttl %s and lease.fence_time %s: at most %s are possible; correct "+
 			"its configuration",
 			api.ErrBadInput, h.Node, h.TTL, h.FenceTime, config.LongestLease)
 	}
-	if newest := newestEpoch(*h); newest > max(HighestClaim, state.Base+state.Index) {
+	if newest := newestEpoch(*h); newest > max(MaxEpochAhead, state.Base+state.Index) {
 		return fmt.Errorf("%w: heartbeat of %s: it claims to have acknowledged epoch %d, and the ledger is at %d: no "+
 			"ledger reaches such an epoch; "+
 			"stop that sidecar, remove %s from its data_dir, restart its ProxySQL and start the sidecar again", api.ErrBadInput, h.Node, newest, state.Base+state.Index, config.AcknowledgedFile)
@@ -58,7 +58,7 @@ func truncateMessages(list []string) []string {
 }
 
 // truncateRefusals limits the length of the texts about refused logins.
-func truncateRefusals(l *topology.LogIns) *topology.LogIns {
+func truncateRefusals(l *topology.LoginFailures) *topology.LoginFailures {
 	if l == nil {
 		return nil
 	}
@@ -89,9 +89,9 @@ func (r *Receiver) dropUnknown(h *api.Heartbeat, state *ledger.State) {
 	h.Holds = slices.Compact(slices.Sorted(slices.Values(slices.DeleteFunc(slices.Clone(h.Holds), unknown))))
 }
 
-// AnswerOf checks the answer of a node to a request. It keeps only views of the requested
+// CheckReply checks the answer of a node to a request. It keeps only views of the requested
 // instances, and sets the node as their observer.
-func AnswerOf(node string, asked []topology.Addr, reply api.ProbeReply) api.ProbeReply {
+func CheckReply(node string, asked []topology.Addr, reply api.ProbeReply) api.ProbeReply {
 	wanted := func(a topology.Addr) bool { return slices.Contains(asked, a) }
 	return api.ProbeReply{Node: node, Views: ownViews(node, reply.Views, wanted)}
 }

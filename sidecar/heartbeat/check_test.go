@@ -13,7 +13,7 @@ func TestANodeAnswersOnlyForItself(t *testing.T) {
 		return api.AgedView{View: topology.View{Observer: observer, Instance: a}}
 	}
 	reply := api.ProbeReply{Node: "n3", Views: []api.AgedView{view("n3", fake.A), view("n2", fake.B)}}
-	got := AnswerOf("n2", []topology.Addr{fake.A}, reply)
+	got := CheckReply("n2", []topology.Addr{fake.A}, reply)
 	if got.Node != "n2" || len(got.Views) != 1 || got.Views[0].Observer != "n2" || got.Views[0].Instance != fake.A {
 		t.Errorf("%+v", got)
 	}

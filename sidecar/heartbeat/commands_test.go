@@ -17,7 +17,7 @@ func TestIdentitiesWaitForSidecarsOfAnOlderVersion(t *testing.T) {
 		seq := uint64(0)
 		report := func(node string, commands int) {
 			seq++
-			e.Take(api.Heartbeat{Node: node, Seq: seq, Started: time.Now(), Commands: commands}, time.Now())
+			e.Add(api.Heartbeat{Node: node, Seq: seq, Started: time.Now(), Commands: commands}, time.Now())
 		}
 		report("n1", ledger.Commands)
 		report("n2", 0)
@@ -28,7 +28,7 @@ func TestIdentitiesWaitForSidecarsOfAnOlderVersion(t *testing.T) {
 		if e.AllRead(nodes, time.Now()) {
 			t.Error("ready, although n3 may still report")
 		}
-		fake.Pass(config.Default().Lease.TTL.D())
+		fake.AdvanceTime(config.Default().Lease.TTL.D())
 		if !e.AllRead(nodes, time.Now()) {
 			t.Error("not ready, although n3 has not reported for a TTL")
 		}

@@ -80,7 +80,7 @@ func (t *viewDelta) add(h *api.Heartbeat, r *monitor.Reading, now time.Time) {
 	case held != nil && !r.Urgent && (now.Before(held.until) || !r.StateAt.After(held.view.StateAt)) &&
 		!viewChanged(held.view, r.View):
 		t.confirmed = append(t.confirmed, r.View)
-		h.Again = append(h.Again, api.Again{Instance: r.Instance, Age: max(0, now.Sub(r.At))})
+		h.Unchanged = append(h.Unchanged, api.UnchangedView{Instance: r.Instance, Age: max(0, now.Sub(r.At))})
 	case h.Shares != "" && len(t.full) == maxFullViews:
 		t.hasMore = true
 	default:
@@ -152,7 +152,7 @@ func viewChanged(a, b topology.View) bool {
 }
 
 func sameState(x, y *topology.State) bool {
-	return sameIdentity(x, y) && sameSettings(x, y) && sameEvents(x.Events, y.Events) && x.Member == y.Member &&
+	return sameIdentity(x, y) && sameSettings(x, y) && sameEvents(x.Events, y.Events) && x.ManagedBy == y.ManagedBy &&
 		x.Lost.Empty() == y.Lost.Empty() && slices.Equal(x.Replicas, y.Replicas) && sameSemiSync(x.SemiSync, y.SemiSync) &&
 		slices.EqualFunc(x.Sources, y.Sources, func(a, b topology.Source) bool { return sameSource(&a, &b) })
 }
@@ -163,7 +163,7 @@ func sameSettings(x, y *topology.State) bool {
 		x.LogBin == y.LogBin && x.LogClosed == y.LogClosed && x.LogReplicaUpdates == y.LogReplicaUpdates &&
 		x.BinlogFormat == y.BinlogFormat &&
 		x.GTIDMode == y.GTIDMode && x.GTIDStrict == y.GTIDStrict && x.MaxConnections == y.MaxConnections &&
-		slices.Equal(x.PersistedOpen, y.PersistedOpen)
+		slices.Equal(x.PersistedWritable, y.PersistedWritable)
 }
 
 func sameIdentity(x, y *topology.State) bool {
@@ -189,7 +189,7 @@ func sameSemiSync(x, y topology.SemiSync) bool {
 func sameSource(x, y *topology.Source) bool {
 	return x.Channel == y.Channel && x.Addr == y.Addr && x.IO == y.IO && x.SQL == y.SQL && x.IOError == y.IOError &&
 		x.SQLError == y.SQLError &&
-		x.IOErrno == y.IOErrno && x.SQLErrno == y.SQLErrno && x.Untried == y.Untried && x.Delay == y.Delay &&
+		x.IOErrno == y.IOErrno && x.SQLErrno == y.SQLErrno && x.NeverConnected == y.NeverConnected && x.Delay == y.Delay &&
 		x.GTID == y.GTID &&
 		x.Filters == y.Filters && x.SourceID == y.SourceID && x.Heartbeat == y.Heartbeat && similarLags(x.Lag, y.Lag) &&
 		(x.Silence == nil) == (y.Silence == nil) &&

@@ -20,36 +20,36 @@ import (
 // ignoredFields are the fields that viewChanged ignores, each with the reason why an old value
 // affects no decision. (Before the leader acts, the sidecars read all instances again.)
 var ignoredFields = map[string]string{
-	"State.Executed":    "grows with every transaction",
-	"State.Purged":      "grows with every purge",
-	"State.Recent":      "changes with every transaction",
-	"State.Running":     "grows with time; a restart is sent",
-	"State.Quiet":       "changes with a restart, which is sent",
-	"State.Uptime":      "grows with time; a restart is sent",
-	"State.Connections": "only a change to or from the maximum is sent",
-	"Source.Received":   "grows with every transaction",
-	"Source.ReadTo":     "grows with every transaction",
-	"Source.AppliedTo":  "grows with every transaction",
-	"Source.Lag":        "a difference above one second is sent",
-	"Source.LastLag":    "grows with time; a stopped thread is sent",
-	"Source.Halfway":    "matters only while the source is silent, which is sent",
-	"Source.Silence":    "more than the heartbeat period is sent",
-	"SemiSync.Waiting":  "only a change to or from 0 is sent",
-	"View.At":           "is part of the confirmation",
-	"View.StateAt":      "belongs to the last full view",
-	"View.Took":         "is only displayed",
-	"View.Observer":     "does not change",
-	"View.Instance":     "does not change",
-	"View.State":        "is compared field by field",
-	"State.Sources":     "are compared field by field",
-	"State.SemiSync":    "is compared field by field",
+	"State.Executed":            "grows with every transaction",
+	"State.Purged":              "grows with every purge",
+	"State.Recent":              "changes with every transaction",
+	"State.ObservedUptime":      "grows with time; a restart is sent",
+	"State.RestartGap":          "changes with a restart, which is sent",
+	"State.Uptime":              "grows with time; a restart is sent",
+	"State.Connections":         "only a change to or from the maximum is sent",
+	"Source.Received":           "grows with every transaction",
+	"Source.ReadTo":             "grows with every transaction",
+	"Source.AppliedTo":          "grows with every transaction",
+	"Source.Lag":                "a difference above one second is sent",
+	"Source.LastLag":            "grows with time; a stopped thread is sent",
+	"Source.PartialTransaction": "matters only while the source is silent, which is sent",
+	"Source.Silence":            "more than the heartbeat period is sent",
+	"SemiSync.Waiting":          "only a change to or from 0 is sent",
+	"View.At":                   "is part of the confirmation",
+	"View.StateAt":              "belongs to the last full view",
+	"View.Took":                 "is only displayed",
+	"View.Observer":             "does not change",
+	"View.Instance":             "does not change",
+	"View.State":                "is compared field by field",
+	"State.Sources":             "are compared field by field",
+	"State.SemiSync":            "is compared field by field",
 }
 
 // Every new field must be compared in viewChanged, or listed in ignoredFields with a reason.
 func TestChangesThatAffectDecisionsAreSent(t *testing.T) {
 	now := time.Now()
 	base := func() topology.View {
-		v := fake.WellView("n1", "b:3306", "a:3306", now)
+		v := fake.HealthyView("n1", "b:3306", "a:3306", now)
 		return v
 	}
 	for _, part := range []struct {
@@ -99,9 +99,9 @@ func change(t *testing.T, name string, f reflect.Value) {
 
 func TestSmallChangesAreNotSent(t *testing.T) {
 	now := time.Now()
-	a := fake.WellView("n1", "b:3306", "a:3306", now)
+	a := fake.HealthyView("n1", "b:3306", "a:3306", now)
 	at := func(d time.Duration, change func(*topology.State, *topology.Source)) topology.View {
-		v := fake.WellView("n1", "b:3306", "a:3306", now.Add(d))
+		v := fake.HealthyView("n1", "b:3306", "a:3306", now.Add(d))
 		v.State.Uptime = a.State.Uptime + topology.Duration(d)
 		change(v.State, &v.State.Sources[0])
 		return v
@@ -173,7 +173,7 @@ func (k *exchange) step() {
 	addr := rapid.SampledFrom(fake.Addrs(2)).Draw(k.T, "instance")
 	switch rapid.IntRange(0, 14).Draw(k.T, "what") {
 	case 0, 1, 2: // a new reading
-		v := fake.WellView("n1", addr, "a:3306", k.now)
+		v := fake.HealthyView("n1", addr, "a:3306", k.now)
 		if rapid.Bool().Draw(k.T, "down") {
 			v.Reach, v.Failures = topology.Refused, 1
 		}
@@ -221,7 +221,7 @@ func (k *exchange) beat(requestLost, answerLost bool) {
 		k.delta.sendFailed()
 		return
 	}
-	taken := e.Take(h, k.now)
+	taken := e.Add(h, k.now)
 	if held := e.completeSeq("n1"); taken && held == h.Seq {
 		k.compare(e)
 	} else if taken && held != 0 {
@@ -278,12 +278,12 @@ func TestUnacknowledgedViewsAreSentAgain(t *testing.T) {
 		lost  bool // the answer is lost
 	}{{topology.Answered, false}, {topology.Refused, true}, {topology.Answered, false}} {
 		now = now.Add(time.Second)
-		v := fake.WellView("n1", "b:3306", "a:3306", now)
+		v := fake.HealthyView("n1", "b:3306", "a:3306", now)
 		v.State.Uptime += topology.Duration(time.Duration(n) * time.Second)
 		v.Reach = c.reach
 		h := api.Heartbeat{Node: "n1", Seq: uint64(n + 1)}
 		delta.compose(&h, "n2", []monitor.Reading{{View: v}}, now)
-		e.Take(h, now)
+		e.Add(h, now)
 		if c.lost {
 			delta.sendFailed()
 		} else {
@@ -301,7 +301,7 @@ func TestThousandsOfViewsNeedSeveralHeartbeats(t *testing.T) {
 	e := NewEvidence(config.Default().Lease, 0)
 	var seen []monitor.Reading
 	for _, a := range fake.Addrs(2*maxFullViews + 1) {
-		seen = append(seen, monitor.Reading{View: fake.WellView("n1", a, "a:3306", now)})
+		seen = append(seen, monitor.Reading{View: fake.HealthyView("n1", a, "a:3306", now)})
 	}
 	last := &seen[len(seen)-1].View
 	last.Reach = topology.Refused
@@ -311,7 +311,7 @@ func TestThousandsOfViewsNeedSeveralHeartbeats(t *testing.T) {
 		heartbeats++
 		h := api.Heartbeat{Node: "n1", Seq: uint64(heartbeats), Shares: "x"}
 		delta.compose(&h, "n2", seen, now)
-		e.Take(h, now)
+		e.Add(h, now)
 		again = delta.acknowledged(&h, e.completeSeq("n1"), now)
 		if held := e.Nodes["n1"].Views[last.Instance]; held.Reach != topology.Refused {
 			t.Errorf("after heartbeat %d the leader does not know that an instance refuses connections", heartbeats)

@@ -51,7 +51,7 @@ type report struct {
 	writeChanges map[string]writeChange // of its ProxySQL, by cluster
 	files        []topology.File
 	trouble      []string
-	logIns       *topology.LogIns
+	logIns       *topology.LoginFailures
 	notices      []string
 	commands     int               // the ledger commands that it can read, see [ledger.Commands]
 	shares       string            // the group of sidecars with which it shares the instances; "": it probes all
@@ -100,7 +100,7 @@ func (e *Evidence) Views(cluster string, reply api.ProbeReply, now time.Time) {
 	e.mu.Lock()
 	r := e.report(reply.Node)
 	for _, aged := range reply.Views {
-		v := aged.Land(now)
+		v := aged.OnClock(now)
 		if old, had := r.answers[v.Instance]; !had || !old.At.After(v.At) {
 			r.answers[v.Instance] = v
 		}
@@ -109,8 +109,8 @@ func (e *Evidence) Views(cluster string, reply api.ProbeReply, now time.Time) {
 	e.Changed.Notify(cluster)
 }
 
-// Asking records that the leader requests instances from a node.
-func (e *Evidence) Asking(node string, addrs []topology.Addr, now time.Time) {
+// NoteRequest records that the leader requests instances from a node.
+func (e *Evidence) NoteRequest(node string, addrs []topology.Addr, now time.Time) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	r := e.report(node)
@@ -119,9 +119,9 @@ func (e *Evidence) Asking(node string, addrs []topology.Addr, now time.Time) {
 	}
 }
 
-// Awaits says whether the leader requested an instance from a node after the time `then` and got no
-// answer yet.
-func (e *Evidence) Awaits(node string, a topology.Addr, then time.Time) bool {
+// AwaitsReply says whether the leader requested an instance from a node after the time `then` and
+// got no answer yet.
+func (e *Evidence) AwaitsReply(node string, a topology.Addr, then time.Time) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	r := e.Nodes[node]
@@ -151,7 +151,7 @@ func (e *Evidence) unanswered(node string, now time.Time) (list []topology.Addr)
 	defer e.mu.Unlock()
 	r := e.report(node)
 	for a, at := range r.pendingRequests {
-		if now.Sub(at) < monitor.GuestTime/2 {
+		if now.Sub(at) < monitor.TemporaryProbeTime/2 {
 			list = append(list, a)
 		}
 	}
@@ -202,20 +202,20 @@ func (e *Evidence) Proxies(cluster string, nodes []string, now time.Duration, ho
 		p, fenced := topology.Proxy{}, false
 		if r := e.Nodes[name]; r != nil {
 			p, fenced = r.Proxies[cluster], r.fenced
-			p.Seen, p.Held, p.Opened = r.heard, r.writeChanges[cluster].stopped, r.writeChanges[cluster].started
+			p.Seen, p.WritesHeldAt, p.WritesOpenedAt = r.heard, r.writeChanges[cluster].stopped, r.writeChanges[cluster].started
 		}
 		e.mu.Unlock()
 		// After the end of the lease, the sidecar fences its proxy, but not if it cannot reach it.
-		p.Node, p.LeaseOver = name, left <= 0 && (fenced || !holds && (!p.Hung || p.Cut != ""))
-		p.Silent = e.Leases.Silent(name, now)
+		p.Node, p.LeaseExpired = name, left <= 0 && (fenced || !holds && (!p.Hung || p.CutoffMethod != ""))
+		p.Silent = e.Leases.MissedHeartbeats(name, now)
 		list = append(list, p)
 	}
 	slices.SortFunc(list, func(a, b topology.Proxy) int { return strings.Compare(a.Node, b.Node) })
 	return list
 }
 
-// Newest returns the newest epoch of a cluster that any sidecar ever acknowledged.
-func (e *Evidence) Newest(cluster string) (epoch uint64) {
+// NewestEpoch returns the newest epoch of a cluster that any sidecar ever acknowledged.
+func (e *Evidence) NewestEpoch(cluster string) (epoch uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, r := range e.Nodes {
@@ -269,9 +269,9 @@ func (e *Evidence) probeGroupMembers(group string, nodes []string, now time.Time
 	return list
 }
 
-// Sharing returns the nodes that probe only a share of the instances, and whose last heartbeat is
-// not older than `fresh`.
-func (e *Evidence) Sharing(now time.Time, fresh time.Duration) []string {
+// SharingNodes returns the nodes that probe only a share of the instances, and whose last heartbeat
+// is not older than `fresh`.
+func (e *Evidence) SharingNodes(now time.Time, fresh time.Duration) []string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	var list []string
@@ -298,13 +298,13 @@ func (e *Evidence) AnyShares() bool {
 
 // Report is what a sidecar last reported about itself.
 type Report struct {
-	Heard   time.Time
-	Version string
-	Trouble []string
-	Notices []string         // requests to an operator
-	LogIns  *topology.LogIns // refused logins; nil: unknown
-	Shares  bool             // it probes only a share of the instances
-	Proxies map[string]topology.Proxy
+	LastHeartbeat time.Time
+	Version       string
+	Trouble       []string
+	Notices       []string                // requests to an operator
+	LoginFailures *topology.LoginFailures // refused logins; nil: unknown
+	Shares        bool                    // it probes only a share of the instances
+	Proxies       map[string]topology.Proxy
 }
 
 // Node returns the last report of a sidecar. ok is false if there was none in this term.
@@ -316,7 +316,8 @@ func (e *Evidence) Node(name string) (n Report, ok bool) {
 		return n, false
 	}
 	return Report{
-		Heard: r.heard, Version: r.version, Trouble: r.trouble, Notices: r.notices, LogIns: r.logIns, Shares: r.shares != "",
+		LastHeartbeat: r.heard, Version: r.version, Trouble: r.trouble, Notices: r.notices, LoginFailures: r.logIns,
+		Shares:  r.shares != "",
 		Proxies: r.Proxies,
 	}, true
 }

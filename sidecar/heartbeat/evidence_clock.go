@@ -32,6 +32,18 @@ func (e *Evidence) ClockError(now time.Time) time.Duration {
 	return low
 }
 
+// Paused converts the end of a pause like [Evidence.Downtimes]. It returns nil if it has ended.
+func (e *Evidence) Paused(p *failover.Paused, now time.Time) *failover.Paused {
+	off := e.ClockError(now)
+	local := p.Current(now.Add(-off))
+	for _, x := range local.All() {
+		if !x.Until.IsZero() {
+			x.Until = x.Until.Add(off)
+		}
+	}
+	return local
+}
+
 // Downtimes converts the ends of downtimes to this node's system time. In the ledger, they refer to
 // the system time of most sidecars.
 func (e *Evidence) Downtimes(list []failover.Downtime, now time.Time) []failover.Downtime {

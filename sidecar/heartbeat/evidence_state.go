@@ -9,9 +9,9 @@ import (
 	"github.com/remora-ha/remora/topology"
 )
 
-// Answering counts the views of nodes other than `self` in which an instance answered. It ignores
-// views older than `fresh`.
-func (e *Evidence) Answering(self string, addrs []topology.Addr, now time.Time, fresh time.Duration) (n int) {
+// CountAnswered counts the views of nodes other than `self` in which an instance answered. It
+// ignores views older than `fresh`.
+func (e *Evidence) CountAnswered(self string, addrs []topology.Addr, now time.Time, fresh time.Duration) (n int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for name, r := range e.Nodes {
@@ -48,7 +48,7 @@ func (e *Evidence) LivenessKey(now time.Time, boot time.Duration) string {
 		if now.Sub(r.heard) < e.lease.TTL.D() {
 			names = append(names, name)
 		}
-		if e.Leases.Silent(name, boot) {
+		if e.Leases.MissedHeartbeats(name, boot) {
 			names = append(names, name+" silent")
 		}
 		if e.Leases.Left(name, boot) <= 0 {

@@ -10,8 +10,8 @@ import (
 	"github.com/remora-ha/remora/topology"
 )
 
-// Take stores a heartbeat. It returns false if a newer one arrived before.
-func (e *Evidence) Take(h api.Heartbeat, now time.Time) bool {
+// Add stores a heartbeat. It returns false if a newer one arrived before.
+func (e *Evidence) Add(h api.Heartbeat, now time.Time) bool {
 	e.mu.Lock()
 	r := e.report(h.Node)
 	// A heartbeat with an earlier start comes from the previous process. But if such heartbeats still
@@ -27,10 +27,10 @@ func (e *Evidence) Take(h api.Heartbeat, now time.Time) bool {
 	// These values can cause findings in every cluster. The texts in h.Trouble change all the time,
 	// so only their number counts.
 	forAll := h.Shares == "" || h.Shares != r.shares || len(h.Trouble) != len(r.trouble) ||
-		!slices.Equal(h.Files, r.files) || !reflect.DeepEqual(h.LogIns, r.logIns)
+		!slices.Equal(h.Files, r.files) || !reflect.DeepEqual(h.LoginFailures, r.logIns)
 	r.files, r.trouble, r.notices, r.shares, r.fenced = h.Files, h.Trouble, h.Notices, h.Shares, false
-	r.commands, r.logIns = h.Commands, h.LogIns
-	e.Leases.Slowest(h.FenceTime.D())
+	r.commands, r.logIns = h.Commands, h.LoginFailures
+	e.Leases.NoteFenceTime(h.FenceTime.D())
 	var clusters []string
 	if h.Since == 0 {
 		clusters = e.replace(r, h, now)
@@ -68,7 +68,7 @@ func (e *Evidence) replace(r *report, h api.Heartbeat, now time.Time) []string {
 func (e *Evidence) changedClusters(r *report, views []api.AgedView, now time.Time) (clusters []string) {
 	for _, aged := range views {
 		old, had := r.Views[aged.Instance]
-		if cluster := e.ClusterOf(aged.Instance); cluster != "" && (!had || viewChanged(old, aged.Land(now))) {
+		if cluster := e.ClusterOf(aged.Instance); cluster != "" && (!had || viewChanged(old, aged.OnClock(now))) {
 			clusters = append(clusters, cluster)
 		}
 	}
@@ -86,7 +86,7 @@ func (e *Evidence) update(r *report, h api.Heartbeat, now time.Time) []string {
 		return clusters
 	}
 	r.completeSeq = h.Seq
-	for _, again := range h.Again {
+	for _, again := range h.Unchanged {
 		v, ok := r.Views[again.Instance]
 		if !ok {
 			r.completeSeq = 0
@@ -137,7 +137,7 @@ func (e *Evidence) completeSeq(node string) uint64 {
 // heartbeats are processed in their order, even if one of them took longer to arrive.
 func (r *report) storeViews(views []api.AgedView, now time.Time) {
 	for _, aged := range views {
-		v := aged.Land(now)
+		v := aged.OnClock(now)
 		r.Views[v.Instance] = v
 		if answer, ok := r.answers[v.Instance]; ok && !answer.At.After(v.At) {
 			delete(r.answers, v.Instance)

@@ -12,7 +12,7 @@ import (
 func TestFilesOfASilentNodeAreIgnored(t *testing.T) {
 	now := time.Now()
 	e := NewEvidence(config.Default().Lease, 0)
-	e.Take(api.Heartbeat{Node: "n2", Seq: 1, Started: now, Files: []topology.File{{Node: "n2", Destination: "/f"}}}, now)
+	e.Add(api.Heartbeat{Node: "n2", Seq: 1, Started: now, Files: []topology.File{{Node: "n2", Destination: "/f"}}}, now)
 	ttl := config.Default().Lease.TTL.D()
 	if n := len(e.Files(now.Add(ttl - 1))); n != 1 {
 		t.Errorf("while the node reports, there are %d files, want 1", n)

@@ -20,7 +20,7 @@ func TestALeaseStartsWithTheAnswerOfTheLeader(t *testing.T) {
 			t.Errorf("a lease of an earlier term may last for another %s, want TTL and fence time", left)
 		}
 		<-time.After(2 * time.Second)
-		e.Take(api.Heartbeat{Node: "n2", Seq: 1}, time.Now())
+		e.Add(api.Heartbeat{Node: "n2", Seq: 1}, time.Now())
 		if left := e.Leases.Left("n2", clock().Boot); left != 500*time.Millisecond {
 			t.Errorf("after a heartbeat without a new lease, %s are left", left)
 		}
@@ -29,7 +29,7 @@ func TestALeaseStartsWithTheAnswerOfTheLeader(t *testing.T) {
 			t.Errorf("after a grant %s are left", left)
 		}
 		<-time.After(2500 * time.Millisecond)
-		if p := e.Proxies("main", []string{"n2"}, clock().Boot, false); !p[0].LeaseOver {
+		if p := e.Proxies("main", []string{"n2"}, clock().Boot, false); !p[0].LeaseExpired {
 			t.Error("the lease and the fence time are over, but LeaseOver is false")
 		}
 	})
@@ -39,7 +39,7 @@ func TestLateHeartbeatsAreIgnored(t *testing.T) {
 	now := time.Now()
 	e := NewEvidence(config.Default().Lease, 0)
 	beat := func(seq uint64, started time.Time, epoch uint64) bool {
-		return e.Take(api.Heartbeat{Node: "n2", Seq: seq, Started: started,
+		return e.Add(api.Heartbeat{Node: "n2", Seq: seq, Started: started,
 			Proxies: map[string]topology.Proxy{"main": {Epoch: epoch}}}, now)
 	}
 	for _, c := range []struct {

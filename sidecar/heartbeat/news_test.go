@@ -25,13 +25,13 @@ func TestAHeartbeatNotifiesOnlyChangedClusters(t *testing.T) {
 	now := time.Now()
 	beat := api.Heartbeat{
 		Node: "n2", Started: now, Shares: "all", Proxies: map[string]topology.Proxy{"a": {Epoch: 1}, "x": {Epoch: 1}},
-		Views: []api.AgedView{api.Age(fake.WellView("n2", fake.A, fake.A, now), now),
-			api.Age(fake.WellView("n2", fake.B, fake.A, now), now)},
+		Views: []api.AgedView{api.Age(fake.HealthyView("n2", fake.A, fake.A, now), now),
+			api.Age(fake.HealthyView("n2", fake.B, fake.A, now), now)},
 	}
 	check := func(what string, want ...string) {
 		t.Helper()
 		beat.Seq++
-		e.Take(beat, now)
+		e.Add(beat, now)
 		var got []string
 		for _, cluster := range []string{"a", "b", "x"} {
 			select {

@@ -35,10 +35,10 @@ type Receiver struct {
 	Evidence  *Evidence
 	Clock     lease.Clock
 	ClusterOf func(topology.Addr) string
-	// Missing returns after how much time without a heartbeat the other nodes take over the share of
-	// a node.
-	Missing func() time.Duration
-	Log     *slog.Logger
+	// TakeoverDelay returns after how much time without a heartbeat the other nodes take over the
+	// share of a node.
+	TakeoverDelay func() time.Duration
+	Log           *slog.Logger
 }
 
 // Receive stores the report and grants a lease. It first registers the sidecar in the ledger,
@@ -53,11 +53,11 @@ func (r *Receiver) Receive(ctx context.Context, h api.Heartbeat) (api.HeartbeatR
 	if err := r.checkHeartbeat(&h, state); err != nil {
 		return api.HeartbeatReply{}, err
 	}
-	if !r.Evidence.Take(h, time.Now()) {
+	if !r.Evidence.Add(h, time.Now()) {
 		return api.HeartbeatReply{}, fmt.Errorf("%w: heartbeat %d of %q was overtaken by a newer one", api.ErrBadInput,
 			h.Seq, h.Node)
 	}
-	reply := api.HeartbeatReply{Leader: r.Config.Node, Term: r.Term, Held: r.Evidence.completeSeq(h.Node)}
+	reply := api.HeartbeatReply{Leader: r.Config.Node, Term: r.Term, ProcessedSeq: r.Evidence.completeSeq(h.Node)}
 	state = r.Consensus.State()
 	have := state.Nodes[h.Node]
 	want := r.registration(node, h, have)
@@ -83,9 +83,9 @@ func (r *Receiver) Receive(ctx context.Context, h api.Heartbeat) (api.HeartbeatR
 	reply.Index = r.Consensus.State().Index
 	reply.Lease = r.Config.Lease.TTL
 	if h.Shares != "" {
-		reply.Fellows = r.Evidence.probeGroupMembers(h.Shares, r.Config.NodeNames(), time.Now(), r.Missing())
+		reply.ProbeGroupMembers = r.Evidence.probeGroupMembers(h.Shares, r.Config.NodeNames(), time.Now(), r.TakeoverDelay())
 	}
-	reply.Ask = r.Evidence.unanswered(h.Node, time.Now())
+	reply.ProbeNow = r.Evidence.unanswered(h.Node, time.Now())
 	r.Evidence.Leases.Grant(h.Node, r.Clock().Boot)
 	return reply, nil
 }
@@ -109,7 +109,7 @@ func (r *Receiver) registration(node config.Node, h api.Heartbeat, have ledger.N
 		TTL: h.TTL, FenceTime: h.FenceTime, Holds: h.Holds,
 	}
 	// Before its restart, the node may have led and granted leases with its old TTL.
-	if r.Evidence.Leases.Inherits(r.Clock().Boot) {
+	if r.Evidence.Leases.MayHaveEarlierLease(r.Clock().Boot) {
 		want.TTL = max(want.TTL, have.TTL)
 	}
 	return want
@@ -127,7 +127,7 @@ func (r *Receiver) registration(node config.Node, h api.Heartbeat, have ledger.N
 // this after the end of the lease.
 func (r *Receiver) leaseRefusal(h api.Heartbeat) string {
 	state := r.Consensus.State()
-	behind := r.Evidence.Leases.Behind(h.Node, h.Index, state.Index, r.Clock().Boot)
+	behind := r.Evidence.Leases.LedgerDelay(h.Node, h.Index, state.Index, r.Clock().Boot)
 	late := behind > r.Config.Lease.TTL.D()
 	waits := state.OpenIntent()
 	if waits == "" && late && state.Nodes[h.Node].Proxy {
@@ -163,7 +163,8 @@ func (r *Receiver) waitingOldPrimary(node string, state *ledger.State) string {
 }
 
 // newestEpoch returns the highest epoch of all clusters that the node's disk or its proxy contains.
-// A new ledger must continue after it. To compare epochs of one cluster, use [Evidence.Newest].
+// A new ledger must continue after it. To compare epochs of one cluster, use
+// [Evidence.NewestEpoch].
 func newestEpoch(h api.Heartbeat) (epoch uint64) {
 	for _, e := range h.Acknowledged {
 		epoch = max(epoch, e)

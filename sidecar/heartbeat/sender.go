@@ -17,7 +17,6 @@ import (
 type Sender struct {
 	Config  *config.Config
 	Started time.Time // start of the process
-	Held    []string  // clusters whose proxy keeps its route without a lease
 	Lease   *lease.Holder
 	Monitor *monitor.Monitor
 	Proxies *async.Signal // notified when the state of this node's proxy changes
@@ -83,7 +82,7 @@ func (s *Sender) beat(ctx context.Context, seq uint64, t *viewDelta) (repeat boo
 	}
 	asked, now := s.Lease.Ask(), time.Now()
 	h := s.Describe()
-	h.Node, h.Seq, h.Started, h.Clock, h.Holds = s.Config.Node, seq, s.Started, now, s.Held
+	h.Node, h.Seq, h.Started, h.Clock = s.Config.Node, seq, s.Started, now
 	h.TTL, h.FenceTime = s.Config.Lease.TTL, s.Config.Lease.FenceTime
 	if s.Monitor.Sharing.Load() {
 		h.Shares = s.Monitor.Group
@@ -101,10 +100,10 @@ func (s *Sender) beat(ctx context.Context, seq uint64, t *viewDelta) (repeat boo
 		return false, fmt.Errorf("heartbeat to %s: %w", leader, err)
 	}
 	s.Lease.Renew(asked, reply)
-	s.Monitor.ShareWith(reply.Fellows)
-	s.Monitor.Request(reply.Ask)
+	s.Monitor.ShareWith(reply.ProbeGroupMembers)
+	s.Monitor.Request(reply.ProbeNow)
 	if leader == s.Config.Node {
 		return false, nil
 	}
-	return t.acknowledged(&h, reply.Held, time.Now()), nil
+	return t.acknowledged(&h, reply.ProcessedSeq, time.Now()), nil
 }

@@ -33,7 +33,7 @@ func (t *Accounts) Run(ctx context.Context) {
 		began := time.Now()
 		t.forget(func(a topology.Addr) bool { return t.Observer.ClusterOf(a) == "" })
 		t.tryProxy(ctx)
-		if !t.Leads() {
+		if !t.IsLeader() {
 			t.tryServers(ctx, false)
 		}
 		async.Sleep(ctx, max(testSpacing, logInEvery-time.Since(began)))
@@ -57,7 +57,7 @@ func (t *Accounts) tryServers(ctx context.Context, asked bool) {
 			}
 			running.Go(func() { t.tryServer(ctx, name, a, asked) })
 			if !asked {
-				async.Sleep(ctx, testSpacing)
+				async.Sleep(ctx, t.spacing())
 			}
 		}
 	}
@@ -68,11 +68,11 @@ func (t *Accounts) tryServers(ctx context.Context, asked bool) {
 }
 
 // Examine tests the passwords now. In a large fleet it returns the last results instead.
-func (t *Accounts) Examine(ctx context.Context) *topology.LogIns {
+func (t *Accounts) Examine(ctx context.Context) *topology.LoginFailures {
 	if !t.Observer.Sharing.Load() {
 		t.tryServers(ctx, true)
 	}
-	return t.LogIns()
+	return t.LoginFailures()
 }
 
 func (t *Accounts) tryServer(ctx context.Context, cluster string, a topology.Addr, asked bool) {
@@ -82,11 +82,11 @@ func (t *Accounts) tryServer(ctx context.Context, cluster string, a topology.Add
 	ctx, cancel := context.WithTimeout(ctx, testLimit)
 	defer cancel()
 	account := asked || t.accountDue(a, time.Now())
-	found := t.Testers[cluster].LogIn(ctx, a, account)
+	found := t.Testers[cluster].Login(ctx, a, account)
 	if ctx.Err() != nil || !t.keep(found, account, false) {
 		return
 	}
-	t.News(cluster)
+	t.Changed(cluster)
 }
 
 func (t *Accounts) tryProxy(ctx context.Context) {
@@ -95,7 +95,7 @@ func (t *Accounts) tryProxy(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, testLimit)
 	defer cancel()
-	if refused := t.Examiner.LogInRefused(ctx); ctx.Err() == nil {
+	if refused := t.Examiner.LoginRefused(ctx); ctx.Err() == nil {
 		t.keepProxy(refused)
 	}
 }
@@ -135,8 +135,8 @@ func (t *Accounts) forget(gone func(topology.Addr) bool) {
 	}
 }
 
-// LogIns returns the refused logins; nil if not all servers have been tested yet.
-func (t *Accounts) LogIns() *topology.LogIns {
+// LoginFailures returns the refused logins; nil if not all servers have been tested yet.
+func (t *Accounts) LoginFailures() *topology.LoginFailures {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.complete {
@@ -148,7 +148,7 @@ func (t *Accounts) LogIns() *topology.LogIns {
 
 // refusedLong returns the refused logins that count against this node as the leader. These are the
 // ones that every sidecar has tested since the first refusal.
-func (t *Accounts) refusedLong(now time.Time, eachTries func(topology.Addr) bool) topology.LogIns {
+func (t *Accounts) refusedLong(now time.Time, eachTries func(topology.Addr) bool) topology.LoginFailures {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	longer := func(than time.Duration) func(topology.Addr, refusal) bool {
@@ -159,9 +159,9 @@ func (t *Accounts) refusedLong(now time.Time, eachTries func(topology.Addr) bool
 
 // refusals summarizes the refused logins for which the functions return true. The caller holds
 // t.mu.
-func (t *Accounts) refusals(servers, replication func(topology.Addr, refusal) bool) topology.LogIns {
+func (t *Accounts) refusals(servers, replication func(topology.Addr, refusal) bool) topology.LoginFailures {
 	sum := func(refused map[topology.Addr]refusal, counts func(topology.Addr, refusal) bool,
-		why func(failover.Tested) string) (r topology.Refusals) {
+		why func(failover.ServerTest) string) (r topology.Refusals) {
 		for _, a := range slices.Sorted(maps.Keys(refused)) {
 			if !counts(a, refused[a]) {
 				continue
@@ -172,9 +172,9 @@ func (t *Accounts) refusals(servers, replication func(topology.Addr, refusal) bo
 		}
 		return r
 	}
-	return topology.LogIns{
-		Servers:     sum(t.refused, servers, func(f failover.Tested) string { return f.LogIn }),
-		Replication: sum(t.refusedReplication, replication, func(f failover.Tested) string { return f.Replication }),
+	return topology.LoginFailures{
+		Servers:     sum(t.refused, servers, func(f failover.ServerTest) string { return f.Login }),
+		Replication: sum(t.refusedReplication, replication, func(f failover.ServerTest) string { return f.Replication }),
 		Proxy:       t.proxy,
 	}
 }

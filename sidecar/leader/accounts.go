@@ -15,10 +15,12 @@ import (
 const (
 	// testEvery is how often each server is tested, and testSpacing is the minimum time between two
 	// tests. So in a large fleet each server is tested less often. A result is valid for a minute, so
-	// the leader tests servers with problems every testAgain.
-	testEvery   = 5 * time.Second
-	testSpacing = 50 * time.Millisecond
-	testAgain   = 30 * time.Second
+	// the leader tests servers with problems every testAgain. If sidecars share the instances, the
+	// minimum is sharedSpacing, because logins would cost more than the probes.
+	testEvery     = 5 * time.Second
+	testSpacing   = 50 * time.Millisecond
+	sharedSpacing = 500 * time.Millisecond
+	testAgain     = 30 * time.Second
 	// testLimit limits one test, and askedLimit a test for which somebody waits.
 	testLimit  = 3 * time.Second
 	askedLimit = time.Second
@@ -38,11 +40,11 @@ type Accounts struct {
 	Examiner ProxyExaminer     // nil on a witness
 	Observer *monitor.Monitor
 	Ledger   Consensus
-	Leads    func() bool          // says whether this node is the leader
-	News     func(cluster string) // called when a result differs from the one before
+	IsLeader func() bool          // says whether this node is the leader
+	Changed  func(cluster string) // called when a result differs from the one before
 
 	mu       sync.Mutex
-	last     map[topology.Addr]failover.Tested
+	last     map[topology.Addr]failover.ServerTest
 	accounts map[topology.Addr]time.Time // when the replication account was tested last
 	refused  map[topology.Addr]refusal   // refusals of Remora's account
 	// refusedReplication are the refusals of the replication account.
@@ -79,7 +81,7 @@ func (t *Accounts) postponed(a topology.Addr, now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	found := t.last[a]
-	if found.LogIn == "" || t.refused[a].retry(now) {
+	if found.Login == "" || t.refused[a].retry(now) {
 		return false
 	}
 	found.At = now
@@ -88,10 +90,10 @@ func (t *Accounts) postponed(a topology.Addr, now time.Time) bool {
 }
 
 // of returns the results for a cluster's instances.
-func (t *Accounts) of(s *topology.Snapshot) []failover.Tested {
+func (t *Accounts) of(s *topology.Snapshot) []failover.ServerTest {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	var list []failover.Tested
+	var list []failover.ServerTest
 	for _, i := range s.Instances {
 		if one, ok := t.last[i.Addr]; ok {
 			list = append(list, one)
@@ -116,7 +118,7 @@ func (t *Accounts) failed() (list []topology.Addr) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for a, found := range t.last {
-		if found != (failover.Tested{Instance: a, At: found.At}) {
+		if found != (failover.ServerTest{Instance: a, At: found.At}) {
 			list = append(list, a)
 		}
 	}
@@ -126,19 +128,19 @@ func (t *Accounts) failed() (list []topology.Addr) {
 // keep stores a result. It returns whether the result differs from the one before, or is the first
 // and has a problem. If the test did not include the replication account (account) or writes, the
 // earlier result of that part stays valid.
-func (t *Accounts) keep(now failover.Tested, account, writes bool) (changed bool) {
+func (t *Accounts) keep(now failover.ServerTest, account, writes bool) (changed bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.last == nil {
-		t.last, t.accounts = map[topology.Addr]failover.Tested{}, map[topology.Addr]time.Time{}
+		t.last, t.accounts = map[topology.Addr]failover.ServerTest{}, map[topology.Addr]time.Time{}
 		t.refused, t.refusedReplication = map[topology.Addr]refusal{}, map[topology.Addr]refusal{}
 	}
-	note(t.refused, now.Instance, now.LogIn, now.At)
+	note(t.refused, now.Instance, now.Login, now.At)
 	before := t.last[now.Instance]
 	if !writes {
 		now.Write = before.Write
 	}
-	if account && now.LogIn == "" {
+	if account && now.Login == "" {
 		t.accounts[now.Instance] = now.At
 		note(t.refusedReplication, now.Instance, now.Replication, now.At)
 	} else {
@@ -147,6 +149,14 @@ func (t *Accounts) keep(now failover.Tested, account, writes bool) (changed bool
 	t.last[now.Instance] = now
 	before.Instance, before.At = now.Instance, now.At
 	return before != now
+}
+
+// spacing returns the minimum time between two tests.
+func (t *Accounts) spacing() time.Duration {
+	if t.Observer.Sharing.Load() {
+		return sharedSpacing
+	}
+	return testSpacing
 }
 
 // testServers tests all servers one after the other until the term ends.
@@ -162,7 +172,7 @@ func (t *Accounts) testServers(ctx context.Context) {
 		for name := range t.Cfg.Clusters {
 			for _, a := range t.Observer.Instances(name) {
 				running.Go(func() { t.test(ctx, name, a, false) })
-				async.Sleep(ctx, testSpacing)
+				async.Sleep(ctx, t.spacing())
 			}
 		}
 		async.Sleep(ctx, max(testSpacing, testEvery-time.Since(began))) // longer than a test takes
@@ -207,8 +217,11 @@ func (t *Accounts) test(ctx context.Context, cluster string, a topology.Addr, as
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	account := asked || t.accountDue(a, time.Now())
-	found := t.Testers[cluster].Test(ctx, a, account)
-	if ctx.Err() == nil && t.keep(found, account, true) {
-		t.News(cluster)
+	test, writes := t.Testers[cluster].Test, true
+	if t.Ledger.State().Observes(cluster, t.Cfg.Observes(cluster)) {
+		test, writes = t.Testers[cluster].Login, false
+	}
+	if found := test(ctx, a, account); ctx.Err() == nil && t.keep(found, account, writes) {
+		t.Changed(cluster)
 	}
 }

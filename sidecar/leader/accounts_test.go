@@ -23,17 +23,17 @@ func TestARefusedAccountIsTriedSeldom(t *testing.T) {
 	} {
 		var found Accounts
 		for _, at := range []time.Time{now, now.Add(c.refused)} {
-			found.keep(failover.Tested{Instance: fake.A, At: at, LogIn: "access denied"}, true, true)
-			found.keep(failover.Tested{Instance: fake.B, At: at, Replication: "access denied"}, true, true)
+			found.keep(failover.ServerTest{Instance: fake.A, At: at, Login: "access denied"}, true, true)
+			found.keep(failover.ServerTest{Instance: fake.B, At: at, Replication: "access denied"}, true, true)
 		}
 		at := now.Add(c.refused + c.after)
 		if got := !found.postponed(fake.A, at); got != c.again {
-			t.Errorf("refused for %v, %v later: the log-in is tried: %t", c.refused, c.after, got)
+			t.Errorf("refused for %v, %v later: the login is tried: %t", c.refused, c.after, got)
 		}
 		if got := found.accountDue(fake.B, at); got != c.again {
 			t.Errorf("refused for %v, %v later: the replication account is tried: %t", c.refused, c.after, got)
 		}
-		if last := found.last[fake.A]; last.LogIn == "" || !c.again && last.At != at {
+		if last := found.last[fake.A]; last.Login == "" || !c.again && last.At != at {
 			t.Errorf("what was found does not count any more: %+v", last)
 		}
 	}
@@ -43,16 +43,16 @@ func TestARefusedAccountIsTriedSeldom(t *testing.T) {
 func TestAServerWhereSomethingWasFoundIsTestedAgain(t *testing.T) {
 	var found Accounts
 	now := time.Now()
-	if found.keep(failover.Tested{Instance: fake.A, At: now}, true, true) {
+	if found.keep(failover.ServerTest{Instance: fake.A, At: now}, true, true) {
 		t.Error("a first test without a result counts as a change")
 	}
-	if !found.keep(failover.Tested{Instance: fake.B, At: now, Write: "locked"}, false, true) {
+	if !found.keep(failover.ServerTest{Instance: fake.B, At: now, Write: "locked"}, false, true) {
 		t.Error("a first test that found something counts as no change")
 	}
 	if got := found.failed(); !slices.Equal(got, []topology.Addr{fake.B}) {
 		t.Errorf("tested again: %v", got)
 	}
-	if !found.keep(failover.Tested{Instance: fake.B, At: now}, false, true) || len(found.failed()) > 0 {
+	if !found.keep(failover.ServerTest{Instance: fake.B, At: now}, false, true) || len(found.failed()) > 0 {
 		t.Error("a test that finds nothing any more does not end it")
 	}
 }
@@ -60,31 +60,31 @@ func TestAServerWhereSomethingWasFoundIsTestedAgain(t *testing.T) {
 func TestANodeSaysWhichOfItsPasswordsAreRefused(t *testing.T) {
 	var found Accounts
 	every := func(topology.Addr) bool { return true }
-	if found.completed(); found.LogIns() != nil {
-		t.Error("log-ins that were not tried count as tried")
+	if found.completed(); found.LoginFailures() != nil {
+		t.Error("logins that were not tried count as tried")
 	}
 	now := time.Now()
-	found.keep(failover.Tested{Instance: fake.A, At: now, Replication: "wrong password"}, true, false)
-	found.keep(failover.Tested{Instance: fake.B, At: now, LogIn: "access denied"}, true, false)
-	found.keep(failover.Tested{Instance: fake.C, At: now, LogIn: "access denied"}, true, false)
+	found.keep(failover.ServerTest{Instance: fake.A, At: now, Replication: "wrong password"}, true, false)
+	found.keep(failover.ServerTest{Instance: fake.B, At: now, Login: "access denied"}, true, false)
+	found.keep(failover.ServerTest{Instance: fake.C, At: now, Login: "access denied"}, true, false)
 	found.completed()
-	want := topology.LogIns{
+	want := topology.LoginFailures{
 		Servers:     topology.Refusals{Count: 2, First: fake.B, Error: "access denied"},
 		Replication: topology.Refusals{Count: 1, First: fake.A, Error: "wrong password"},
 	}
-	if got := found.LogIns(); got == nil || *got != want {
+	if got := found.LoginFailures(); got == nil || *got != want {
 		t.Errorf("refused: %+v, want %+v", got, want)
 	}
-	if got := found.refusedLong(now.Add(5*time.Second), every); got != (topology.LogIns{}) {
+	if got := found.refusedLong(now.Add(5*time.Second), every); got != (topology.LoginFailures{}) {
 		t.Errorf("counted against this node before the others have tested their passwords: %+v", got)
 	}
 	if got := found.refusedLong(now.Add(2*time.Minute), every); got != want {
 		t.Errorf("not counted against this node: %+v", got)
 	}
 	found.forget(func(a topology.Addr) bool { return a == fake.C })
-	found.keep(failover.Tested{Instance: fake.B, At: now}, false, false)
-	found.keep(failover.Tested{Instance: fake.A, At: now}, true, false)
-	if got := found.LogIns(); got == nil || *got != (topology.LogIns{}) {
+	found.keep(failover.ServerTest{Instance: fake.B, At: now}, false, false)
+	found.keep(failover.ServerTest{Instance: fake.A, At: now}, true, false)
+	if got := found.LoginFailures(); got == nil || *got != (topology.LoginFailures{}) {
 		t.Errorf("after the repair: %+v", got)
 	}
 }

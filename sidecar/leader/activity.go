@@ -13,9 +13,9 @@ const (
 	// maxExamining limits how many clusters of a large fleet the leader examines at the same time,
 	// because each examination keeps one CPU core busy.
 	maxExamining = 4
-	// maxAdopting limits how many clusters without a route are read at the same time. The leader must
-	// examine each and commit its route before the readings are too old.
-	maxAdopting = 32
+	// maxAdopting limits how many clusters without a route are read and examined at the same time.
+	// With more, requests to read them wait so long for their turn that they time out.
+	maxAdopting = 48
 )
 
 // activity measures how much is happening in the fleet while this node is the leader. It also
@@ -27,7 +27,7 @@ type activity struct {
 	active    atomic.Int32
 	inquiries inquiries
 	examining async.Limit   // examinations of clusters in a large fleet
-	adopting  chan struct{} // semaphore for reading clusters without a route
+	adopting  chan struct{} // semaphore for cycles of clusters without a route
 }
 
 func newActivity() *activity {

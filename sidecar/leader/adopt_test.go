@@ -42,7 +42,7 @@ func TestASidecarThatRefusesRequestsIsNotAskedAgainAtOnce(t *testing.T) {
 		beat(2)
 		end := begin()
 		const d = 900 * time.Millisecond
-		fake.Pass(d)
+		fake.AdvanceTime(d)
 		if n := asked.Load(); n == 0 || n > int64(len(f.Config.Nodes))*int64(d/askEvery) {
 			t.Errorf("in %s %d questions were asked", d, n)
 		}
@@ -60,7 +60,7 @@ func confirming(t *testing.T, f *Term) (begin func() (end func()), beat func(seq
 		c.Policy.Detection.Fresh = policy.Default().Detection.Fresh
 		f.Config.Clusters[name] = c
 	}
-	fake.Pass(5 * time.Second)
+	fake.AdvanceTime(5 * time.Second)
 	begin = func() func() {
 		ctx, stop := context.WithCancel(context.Background())
 		var running sync.WaitGroup
@@ -80,9 +80,9 @@ func confirming(t *testing.T, f *Term) (begin func() (end func()), beat func(seq
 		for _, node := range f.Config.Nodes[1:] {
 			h := api.Heartbeat{Node: node.Name, Seq: seq, Since: seq - 1, Started: time.Unix(1, 0), Shares: "x"}
 			for a := range f.Evidence.Nodes[node.Name].Views {
-				h.Again = append(h.Again, api.Again{Instance: a})
+				h.Unchanged = append(h.Unchanged, api.UnchangedView{Instance: a})
 			}
-			if !f.Evidence.Take(h, time.Now()) {
+			if !f.Evidence.Add(h, time.Now()) {
 				t.Fatal("a heartbeat was not taken")
 			}
 		}
@@ -105,16 +105,16 @@ func TestAHeartbeatAfterAnAnswer(t *testing.T) {
 						node = name
 					}
 				}
-				fake.Pass(5 * time.Second)
-				answer := fake.WellView(node, a, cl.Route.Writer, time.Now())
+				fake.AdvanceTime(5 * time.Second)
+				answer := fake.HealthyView(node, a, cl.Route.Writer, time.Now())
 				if blip {
 					answer.State.Sources[0].IO = topology.ThreadConnecting
 				}
 				f.Evidence.Views("c0000", api.ProbeReply{Node: node, Views: []api.AgedView{api.Age(answer, time.Now())}},
 					time.Now())
-				fake.Pass(100 * time.Millisecond)
-				f.Evidence.Take(api.Heartbeat{Node: node, Seq: 2, Since: 1, Started: time.Unix(1, 0), Shares: "x",
-					Again: []api.Again{{Instance: a}}}, time.Now())
+				fake.AdvanceTime(100 * time.Millisecond)
+				f.Evidence.Add(api.Heartbeat{Node: node, Seq: 2, Since: 1, Started: time.Unix(1, 0), Shares: "x",
+					Unchanged: []api.UnchangedView{{Instance: a}}}, time.Now())
 				c := f.Controllers["c0000"].refresher.caseOf(nil)
 				i, want := c.Snapshot.Instance(a), answer.At
 				if blip {
@@ -162,7 +162,7 @@ func (p busyPeers) Probe(ctx context.Context, r api.ProbeRequest) (api.ProbeRepl
 	reply := api.ProbeReply{Node: p.node}
 	for _, a := range r.Instances {
 		primary := a[:len(a)-len("1:3306")] + "1:3306"
-		reply.Views = append(reply.Views, api.Age(fake.WellView(p.node, a, primary, time.Now()), time.Now()))
+		reply.Views = append(reply.Views, api.Age(fake.HealthyView(p.node, a, primary, time.Now()), time.Now()))
 	}
 	return reply, nil
 }
@@ -189,7 +189,7 @@ func TestManyClustersAreAdoptedInTurn(t *testing.T) {
 		}
 		began := time.Now()
 		for seq := uint64(3); adopted() < clusters && time.Since(began) < 10*time.Second; seq++ {
-			fake.Pass(100 * time.Millisecond)
+			fake.AdvanceTime(100 * time.Millisecond)
 			beat(seq)
 		}
 		if n := adopted(); n < clusters {
@@ -231,14 +231,22 @@ func TestARequestedReadingStartsACycle(t *testing.T) {
 				f.job.Do = func(async.Reason) { looked = true }
 				f.job.Start(&running)
 				f.beat(fake.A, fake.B, fake.C)
-				fake.Pass(2 * time.Second)
+				fake.AdvanceTime(2 * time.Second)
 				f.seq++
-				f.Evidence.Take(api.Heartbeat{Node: "n3", Seq: f.seq, Since: f.seq - 1, Started: time.Unix(1, 0), Shares: "all",
-					Again: []api.Again{{Instance: fake.A}, {Instance: fake.B}, {Instance: fake.C}}}, time.Now())
-				if c := f.refresher.caseOf(nil); f.refresher.isCurrent(context.Background(), &c) {
+				f.Evidence.Add(api.Heartbeat{Node: "n3", Seq: f.seq, Since: f.seq - 1, Started: time.Unix(1, 0), Shares: "all",
+					Unchanged: []api.UnchangedView{{Instance: fake.A}, {Instance: fake.B}, {Instance: fake.C}}}, time.Now())
+				c := f.refresher.caseOf(nil)
+				if f.refresher.isCurrent(context.Background(), &c) {
 					t.Error("readings of 2 s ago are current")
 				}
-				fake.Pass(time.Second)
+				if !routed {
+					looked = f.refresher.readAgain(context.Background(), &c)
+					fake.AdvanceTime(time.Second)
+					if f.refresher.readAgain(context.Background(), &c) {
+						t.Error("it was read twice in one turn: an instance that cannot be read would hold up other clusters")
+					}
+				}
+				fake.AdvanceTime(time.Second)
 				running.Wait()
 				if !looked || !f.wasAsked(fake.A) {
 					t.Errorf("asked for: %t, looked at afterwards: %t", f.wasAsked(fake.A), looked)
@@ -283,9 +291,9 @@ func seeds(t *testing.T, other bool, primary topology.Addr, known ...topology.Ad
 		c.Seeds = []topology.Addr{alias, fake.B}
 		s.cfg.Clusters["main"] = c
 		s.raft.Copy = ledger.NewState()
-		s.raft.Must(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.A}}})
+		s.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.A}}})
 		s.lead(1)
-		fake.Pass(5 * time.Second)
+		fake.AdvanceTime(5 * time.Second)
 		if got := s.main(); got.Route.Writer != primary || !slices.Equal(got.Known, known) {
 			t.Errorf("the primary is %q, known are %q", got.Route.Writer, got.Known)
 		}

@@ -10,12 +10,12 @@ import (
 	"github.com/remora-ha/remora/topology"
 )
 
-// Remembering adds to a case what only the leader remembers, such as earlier attempts.
-func (ctl *Controller) Remembering(c failover.Case) failover.Case {
+// WithLeaderState adds to a case what only the leader remembers, such as earlier attempts.
+func (ctl *Controller) WithLeaderState(c failover.Case) failover.Case {
 	ctl.memory.remember(&c, time.Now())
-	c.Seen.Ended = ctl.Endings.At(ctl.cluster, c.Last)
-	c.Unsettled = ctl.unsettled(&c)
-	c.Tested = ctl.Tests.of(&c.Snapshot)
+	c.FirstSeen.Ended = ctl.RecoveryEnds.At(ctl.cluster, c.Last)
+	c.PendingStatements = ctl.unsettled(&c)
+	c.ServerTests = ctl.Tests.of(&c.Snapshot)
 	c.Foreign = ctl.discovery.foreignFound()
 	return c
 }
@@ -28,8 +28,8 @@ func (ctl *Controller) PendingSteps(id string) []failover.StepResult {
 	return ctl.recovery.pendingSteps(id)
 }
 
-// KeptAway returns the discovered servers that discovery.allow does not allow.
-func (ctl *Controller) KeptAway() []topology.Addr { return ctl.discovery.keptAway() }
+// DisallowedServers returns the discovered servers that discovery.allow does not allow.
+func (ctl *Controller) DisallowedServers() []topology.Addr { return ctl.discovery.keptAway() }
 
 // Rejoin makes an instance a replica again, as an operator requested.
 func (ctl *Controller) Rejoin(ctx context.Context, r api.RejoinRequest) (api.RejoinReply, error) {
@@ -46,7 +46,7 @@ func (ctl *Controller) readAll(ctx context.Context, r *failover.Request) (c fail
 	timer := time.NewTimer(bound)
 	defer timer.Stop()
 	for {
-		c = ctl.Remembering(ctl.refresher.caseOf(r))
+		c = ctl.WithLeaderState(ctl.refresher.caseOf(r))
 		if unread = ctl.refresher.unread(&c); unread == "" {
 			return c, ""
 		}
@@ -63,8 +63,8 @@ func (ctl *Controller) readAll(ctx context.Context, r *failover.Request) (c fail
 // notRead is the refusal to decide before an instance was read.
 func notRead(a topology.Addr) failover.Refusal {
 	return failover.Refusal{
-		Rule: "unread", Subject: a, Sentence: fmt.Sprintf("%s has not been read yet: who watches it is gone or cannot reach it, and not every other sidecar has answered", a),
-		Change: "ask again in a few seconds: by then it has been read, or is passed over",
+		Rule: "unread", Subject: a, Sentence: fmt.Sprintf("%s has not been read yet: the sidecar that monitors it has stopped or cannot reach it, and not all others have answered", a),
+		Change: "try again in a few seconds",
 	}
 }
 
@@ -72,7 +72,7 @@ func notRead(a topology.Addr) failover.Refusal {
 // done so until a moment ago. The cause is a cancelled repair, a step of an earlier recovery or a
 // cancelled statement. Call it after the views of the servers were collected. Otherwise a step
 // could end between the two, and nobody would notice its effect.
-func (ctl *Controller) unsettled(c *failover.Case) (list []failover.Unsettled) {
+func (ctl *Controller) unsettled(c *failover.Case) (list []failover.PendingStatement) {
 	if c.Intent == nil {
 		return nil
 	}
@@ -80,7 +80,7 @@ func (ctl *Controller) unsettled(c *failover.Case) (list []failover.Unsettled) {
 		of := func(s start) bool {
 			return s.at == i.Addr && (s.source == "" || c.Snapshot.Resolve(s.source) == c.Intent.From)
 		}
-		until, over := ctl.Ports.Servers[ctl.cluster].Settled(i.Addr)
+		until, over := ctl.Ports.Servers[ctl.cluster].StatementsEnded(i.Addr)
 		for _, step := range append(ctl.repairs.stepsAt(i.Addr), ctl.recovery.optionalAt(i.Addr)...) {
 			if s, ok := startOf(step); ok && of(s) {
 				over = false
@@ -92,10 +92,18 @@ func (ctl *Controller) unsettled(c *failover.Case) (list []failover.Unsettled) {
 		}
 		switch {
 		case !over:
-			list = append(list, failover.Unsettled{Instance: i.Addr})
-		case until.After(c.Seen.Intent): // earlier readings are ignored anyway
-			list = append(list, failover.Unsettled{Instance: i.Addr, Until: until})
+			list = append(list, failover.PendingStatement{Instance: i.Addr})
+		case until.After(c.FirstSeen.Intent): // earlier readings are ignored anyway
+			list = append(list, failover.PendingStatement{Instance: i.Addr, Until: until})
 		}
 	}
 	return list
+}
+
+// AwaitCycle returns when the current cycle and the request of an operator have ended, or when ctx
+// ends. Later decisions use the current ledger.
+func (ctl *Controller) AwaitCycle(ctx context.Context) {
+	if ctl.turn.take(ctx) {
+		ctl.turn.end()
+	}
 }

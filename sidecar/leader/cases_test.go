@@ -32,9 +32,9 @@ func TestCancelledRepairsAreUnsettled(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := withDetachedReplica(t)
 				d := s.newTerm(1).Controllers["main"]
-				told := func() []failover.Unsettled {
-					c := d.Remembering(d.refresher.caseOf(nil))
-					return c.Unsettled
+				told := func() []failover.PendingStatement {
+					c := d.WithLeaderState(d.refresher.caseOf(nil))
+					return c.PendingStatements
 				}
 				wait := make(chan struct{})
 				ctx, m := d.repairs.begin(context.Background(), tt.step)
@@ -43,13 +43,13 @@ func TestCancelledRepairsAreUnsettled(t *testing.T) {
 					d.repairs.finish(m)
 					close(wait)
 				}()
-				fake.Pass(time.Second)
+				fake.AdvanceTime(time.Second)
 				if list := told(); len(list) > 0 {
 					t.Errorf("without a recovery: %+v", list)
 				}
 				s.begin(t, failover.KindFailover)
 				d.repairs.cancelAll()
-				want := []failover.Unsettled{{Instance: fake.C}}
+				want := []failover.PendingStatement{{Instance: fake.C}}
 				if !tt.told {
 					want = nil
 				}
@@ -77,7 +77,7 @@ type withStatement struct {
 	since time.Time
 }
 
-func (s *withStatement) Settled(a topology.Addr) (time.Time, bool) {
+func (s *withStatement) StatementsEnded(a topology.Addr) (time.Time, bool) {
 	return s.since, a != fake.C || !s.since.IsZero()
 }
 
@@ -87,14 +87,14 @@ func TestCancelledStatementsAreUnsettled(t *testing.T) {
 		s.ports.Servers = map[string]Servers{"main": s}
 		d := s.newTerm(1).Controllers["main"]
 		s.begin(t, failover.KindFailover)
-		c := d.Remembering(d.refresher.caseOf(nil))
-		if !slices.Equal(c.Unsettled, []failover.Unsettled{{Instance: fake.C}}) {
-			t.Errorf("while it waits: %+v", c.Unsettled)
+		c := d.WithLeaderState(d.refresher.caseOf(nil))
+		if !slices.Equal(c.PendingStatements, []failover.PendingStatement{{Instance: fake.C}}) {
+			t.Errorf("while it waits: %+v", c.PendingStatements)
 		}
-		fake.Pass(time.Second)
+		fake.AdvanceTime(time.Second)
 		s.since = time.Now()
-		c = d.Remembering(d.refresher.caseOf(nil))
-		if u := c.Unsettled; len(u) == 0 || !u[len(u)-1].Until.Equal(s.since) {
+		c = d.WithLeaderState(d.refresher.caseOf(nil))
+		if u := c.PendingStatements; len(u) == 0 || !u[len(u)-1].Until.Equal(s.since) {
 			t.Errorf("when it was ended: %+v", u)
 		}
 	})

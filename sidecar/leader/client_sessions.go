@@ -36,7 +36,7 @@ func (p *preparer) clientsOf(ctx context.Context, primary topology.Addr) (discon
 		}
 		asking.Go(func() {
 			var err error
-			if lists[i], err = p.Ports.Colleague(n.Name).KeptSessions(ctx); err != nil {
+			if lists[i], err = p.Ports.NodeClient(n.Name).KeptSessions(ctx); err != nil {
 				p.Log.Warn("proxy sessions not read", "node", n.Name, "error", err)
 			}
 		})

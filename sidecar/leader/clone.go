@@ -17,7 +17,7 @@ import (
 
 // dataCloner replaces all data of an instance.
 type dataCloner struct {
-	scope
+	*scope
 	refresher *refresher
 }
 
@@ -28,7 +28,7 @@ func (d *dataCloner) clone(ctx context.Context, step failover.Step) error {
 	brokenOff := d.cloneBegun(step.Target)
 	if _, err := d.Proposer.Commit(ctx, ledger.Command{BeginClone: &ledger.BeginClone{Cluster: d.cluster,
 		Cloning: failover.Cloning{Instance: step.Target, Donor: step.Source}}}); err != nil {
-		return fmt.Errorf("%s: that it begins could not be committed, so nothing was touched: %w", step, err)
+		return fmt.Errorf("%s: its start could not be committed, so nothing was changed: %w", step, err)
 	}
 	err := d.withdrawReads(ctx, step.Target)
 	if err == nil {
@@ -51,7 +51,7 @@ func (d *dataCloner) endClone(ctx context.Context, a topology.Addr, unchanged bo
 			return err
 		}
 		if async.Sleep(ctx, cloneCommit); ctx.Err() != nil {
-			return fmt.Errorf("%s has its data, and that could not be committed, so they count as gone until `remora rejoin "+
+			return fmt.Errorf("%s has its data, but that could not be committed, so they count as lost until `remora rejoin "+
 				"--restored`: %w", a, err)
 		}
 	}
@@ -65,19 +65,19 @@ func (d *dataCloner) withdrawReads(ctx context.Context, a topology.Addr) error {
 	defer cancel()
 	for {
 		c := d.refresher.caseOf(nil)
-		nodes := failover.ReadThrough(&c.Snapshot, a)
+		nodes := failover.NodesStillReading(&c.Snapshot, a)
 		switch {
 		case c.Intent != nil:
-			return fmt.Errorf("%s %s goes first, so nothing was touched; ask again when it has ended", c.Intent.Kind,
+			return fmt.Errorf("%s %s has priority, so nothing was changed; try again when it has ended", c.Intent.Kind,
 				c.Intent.ID)
 		case !c.Snapshot.Instance(c.Snapshot.Route.Writer).Fresh():
-			return fmt.Errorf("primary %s cannot be read any more, so nothing was touched", c.Snapshot.Route.Writer)
+			return fmt.Errorf("primary %s cannot be read any more, so nothing was changed", c.Snapshot.Route.Writer)
 		case len(nodes) == 0:
 			return nil
 		}
 		if async.Sleep(ctx, IdleCycle); ctx.Err() != nil {
-			return fmt.Errorf("the proxies of %s may still send reads to %s, so nothing was touched; where a sidecar is "+
-				"gone, start it, or stop its ProxySQL and type `remora node fenced`",
+			return fmt.Errorf("the proxies of %s may still send reads to %s, so nothing was changed; if a sidecar has "+
+				"stopped, start it, or stop its ProxySQL and run `remora node fenced`",
 				strings.Join(nodes, ", "), a)
 		}
 	}

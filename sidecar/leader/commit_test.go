@@ -37,9 +37,9 @@ func TestAClusterWithUnrecordedInstancesIsNotAdopted(t *testing.T) {
 		f.ports.Consensus = raft
 		f.build()
 		d := f.newTerm(1).Controllers["main"]
-		v := fake.WellView("n2", fake.A, fake.A, time.Now())
+		v := fake.HealthyView("n2", fake.A, fake.A, time.Now())
 		v.State.Sources, v.State.ReadOnly = nil, false
-		d.Evidence.Take(api.Heartbeat{Node: "n2", Seq: 1, Started: time.Unix(1, 0),
+		d.Evidence.Add(api.Heartbeat{Node: "n2", Seq: 1, Started: time.Unix(1, 0),
 			Views: []api.AgedView{api.Age(v, time.Now())}}, time.Now())
 		if d.cycle(context.Background()) || raft.routes > 0 {
 			t.Errorf("%d routes were committed to a ledger that knows no instance", raft.routes)

@@ -3,8 +3,6 @@ package leader
 import (
 	"context"
 	"fmt"
-	"log/slog"
-	"regexp"
 	"slices"
 	"sync"
 	"time"
@@ -14,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/ledger"
 	"github.com/remora-ha/remora/policy"
+	"github.com/remora-ha/remora/sidecar/overview"
 	"github.com/remora-ha/remora/topology"
 )
 
@@ -31,11 +30,12 @@ const (
 // Controller makes the decisions for one cluster while this node is the leader, and its components
 // execute them.
 type Controller struct {
-	scope
+	*scope
 	job async.Job
 
-	mu      sync.Mutex
-	verdict failover.Verdict // of the last cycle, for the status
+	mu       sync.Mutex
+	verdict  failover.Verdict // of the last cycle, for the status
+	Examined async.Signal     // notifies after each cycle
 
 	sentence       string            // describes the last decision
 	loggedSentence string            // the last logged sentence, without durations
@@ -47,23 +47,24 @@ type Controller struct {
 	repairs   *repairs
 	recovery  *recovery
 	hooks     *hookRunner
+	outages   *outages
 	discovery *discovery
 	preparer  *preparer
 	rejoiner  *rejoiner
 }
 
 func newController(deps Dependencies, t termState, cluster string) *Controller {
-	ctl := &Controller{}
-	s := scope{
+	ctl := &Controller{verdict: overview.Unexamined}
+	s := &scope{
 		Dependencies: deps, termState: t, cluster: cluster, turn: make(turn, 1), wake: ctl.job.Ask,
 		background: &sync.WaitGroup{},
-		memory:     &memory{watch: failover.Watch{Since: time.Now()}},
+		memory:     &memory{watch: failover.ObservedWriter{Since: time.Now()}},
 	}
 	ctl.scope = s
 	ctl.refresher = newRefresher(s)
 	ctl.preparer = &preparer{scope: s, refresher: ctl.refresher}
 	ctl.discovery = &discovery{scope: s}
-	ctl.hooks = newHookRunner(s)
+	ctl.hooks, ctl.outages = newHookRunner(s), &outages{scope: s}
 	cloner, extra := &dataCloner{scope: s, refresher: ctl.refresher}, &extraTransactions{s}
 	ctl.executor = newExecutor(s, map[failover.Act]leaderAct{failover.SaveExtra: extra.rescue,
 		failover.Discard: extra.discard, failover.Clone: cloner.clone})
@@ -81,7 +82,7 @@ func (ctl *Controller) start(ctx context.Context, running *sync.WaitGroup) (end 
 	ctl.job.Start(running)
 	stops := []func(){
 		ctl.Observer.Changed.Listen(ctl.cluster, ctl.job.Ask), ctl.Evidence.Changed.Listen(ctl.cluster, ctl.job.Ask),
-		ctl.Agreed.Listen(ctl.cluster, ctl.job.Ask),
+		ctl.LedgerChanged.Listen(ctl.cluster, ctl.job.Ask),
 	}
 	ctl.wake()
 	return func() {
@@ -95,14 +96,15 @@ func (ctl *Controller) start(ctx context.Context, running *sync.WaitGroup) (end 
 // work repeats the cycle until there is nothing more to do, and schedules the next one.
 func (ctl *Controller) work(ctx context.Context, why async.Reason) {
 	if !why.Asked && ctl.refresher.isUnchanged(time.Now()) {
-		ctl.job.In(ctl.refresher.nextCycle())
+		ctl.job.RunAfter(ctl.refresher.nextCycle())
 		return
 	}
 	async.Sleep(ctx, ctl.refresher.collectTime())
+	defer ctl.refresher.takeTurn(ctx)()
 	for ctx.Err() == nil && ctl.cycle(ctx) {
 		continue
 	}
-	ctl.job.In(ctl.refresher.nextCycle())
+	ctl.job.RunAfter(ctl.refresher.nextCycle())
 }
 
 // cycle collects the data, decides what to do, and does it. It returns whether the next cycle must
@@ -125,6 +127,7 @@ func (ctl *Controller) cycle(ctx context.Context) bool {
 		v.Decision.Sentence += "; " + transfer
 	}
 	ctl.publish(v, &c)
+	ctl.outages.note(ctx, &c, &v)
 	ctl.hooks.detect(ctx, &c, v.Findings)
 	ctl.hooks.attachHookResults(ctx)
 	ctl.hooks.startDue(ctx, &c)
@@ -132,7 +135,8 @@ func (ctl *Controller) cycle(ctx context.Context) bool {
 	switch {
 	case willChange(&c, &v) && !ctl.refresher.isCurrent(ctx, &c):
 		ctl.refresher.expectAnswer()
-		return false // the answers start the next cycle
+		// Otherwise the answers start the next cycle.
+		return ctl.refresher.readAgain(ctx, &c)
 	case c.Intent != nil:
 		return ctl.recovery.advance(ctx, &c)
 	case c.Snapshot.Route.Epoch == 0 && found:
@@ -140,7 +144,7 @@ func (ctl *Controller) cycle(ctx context.Context) bool {
 		return false
 	case c.Snapshot.Route.Epoch == 0:
 		return ctl.adopt(ctx, &c)
-	case ctl.recordIncomplete(ctx, &c):
+	case ctl.recordIncomplete(ctx, &c), ctl.follow(ctx, &c):
 		return true
 	case v.Decision.Intent != nil && transfer != "":
 		return false // the next leader starts the recovery
@@ -158,10 +162,11 @@ func (ctl *Controller) cycle(ctx context.Context) bool {
 }
 
 // examine collects the case and examines it; ok is false if ctx ended first. In a large fleet only
-// a few clusters are examined at the same time.
+// a few clusters are examined at the same time. Those without a route have their own limit, see
+// [refresher.takeTurn].
 func (ctl *Controller) examine(ctx context.Context) (c failover.Case, v failover.Verdict, ok bool) {
 	var limit async.Limit
-	if ctl.survey.shared() {
+	if ctl.survey.shared() && ctl.hasRoute() {
 		limit = ctl.activity.examining
 	}
 	end, ok := limit.Take(ctx)
@@ -169,7 +174,7 @@ func (ctl *Controller) examine(ctx context.Context) (c failover.Case, v failover
 		return c, v, false
 	}
 	defer end()
-	c = ctl.Remembering(ctl.refresher.caseOf(nil))
+	c = ctl.WithLeaderState(ctl.refresher.caseOf(nil))
 	return c, failover.Examine(&c), true
 }
 
@@ -178,65 +183,15 @@ func willChange(c *failover.Case, v *failover.Verdict) bool {
 	return c.Intent != nil || c.Snapshot.Route.Epoch == 0 || v.Decision.Intent != nil || len(v.Repairs) > 0
 }
 
-// publish stores the verdict for the status and logs what has changed.
-func (ctl *Controller) publish(v failover.Verdict, c *failover.Case) {
-	ctl.unreachable.note(ctl.cluster, failover.Blind(c))
-	ctl.mu.Lock()
-	before := ctl.verdict.State
-	ctl.verdict = v
-	ctl.mu.Unlock()
-	ctl.memory.noteWriter(&c.Snapshot)
-	appeared, gone := ctl.memory.updateFindings(v.Findings, c.Snapshot.Taken)
-	if v.State != before {
-		ctl.Log.Log(context.Background(), levelOf(v.State), "cluster state changed", "cluster", ctl.cluster,
-			"state", v.State, "before", before)
-	}
-	ctl.logSentence(v.Decision.Sentence)
-	for _, f := range appeared {
-		level := slog.LevelInfo
-		if f.Recovery != "" {
-			level = slog.LevelWarn
-		}
-		ctl.Log.Log(context.Background(), level, "finding appeared", "cluster", ctl.cluster, "finding", f.Code,
-			"instance", f.Instance, "message", f.Sentence)
-	}
-	for _, n := range gone {
-		ctl.Log.Info("finding cleared", "cluster", ctl.cluster, "finding", n.Code, "instance", n.Instance)
-	}
-}
-
-func levelOf(s failover.State) slog.Level {
-	switch s {
-	case failover.StateWriterDown, failover.StateWritesBlocked, failover.StateUnknown:
-		return slog.LevelWarn
-	default:
-		return slog.LevelInfo
-	}
-}
-
-// numbers matches durations. They change in each cycle, even if nothing else does.
-var numbers = regexp.MustCompile(`[0-9]+(\.[0-9]+)?(ms|s)\b`)
-
-// withoutNumbers removes the durations from a sentence, so that two sentences can be compared.
-func withoutNumbers(sentence string) string { return numbers.ReplaceAllString(sentence, "") }
-
-// logSentence logs the sentence of a decision if more than its durations has changed.
-func (ctl *Controller) logSentence(sentence string) {
-	if sentence == ctl.sentence {
-		return
-	}
-	ctl.sentence = sentence
-	if g := withoutNumbers(sentence); g != ctl.loggedSentence {
-		ctl.loggedSentence = g
-		ctl.Log.Info("decision changed", "cluster", ctl.cluster, "decision", sentence)
-	}
-}
-
 // adopt commits the first route of a cluster.
 func (ctl *Controller) adopt(ctx context.Context, c *failover.Case) bool {
 	route, refusal := failover.Adopt(c)
 	if refusal != nil {
 		return false // the sentence of the decision explains it
+	}
+	if ctl.awaitsRegistrations() {
+		ctl.refresher.expectAnswer()
+		return false
 	}
 	res, err := ctl.Proposer.Commit(ctx, ledger.Command{SetRoute: &ledger.SetRoute{
 		Cluster: ctl.cluster, Writer: route.Writer, Readers: route.Readers,
@@ -251,7 +206,7 @@ func (ctl *Controller) adopt(ctx context.Context, c *failover.Case) bool {
 
 // recordIncomplete commits which instances may lack rows, if that has changed.
 func (ctl *Controller) recordIncomplete(ctx context.Context, c *failover.Case) bool {
-	list, changed := failover.Incompletes(c)
+	list, changed := failover.IncompleteInstances(c)
 	if !changed {
 		return false
 	}
@@ -271,14 +226,15 @@ func (ctl *Controller) begin(ctx context.Context, c *failover.Case, dec failover
 		ctl.preparer.awaitShortTransactions(ctx, dec.Intent)
 	}
 	if err := ctl.Ports.Consensus.Verify(ctx); err != nil {
-		return fmt.Errorf("%s: %s was decided, but this node may not lead any more: %w", ctl.cluster, dec.Intent.Kind, err)
+		return fmt.Errorf("%s: %s was decided, but this node may no longer be the leader: %w", ctl.cluster,
+			dec.Intent.Kind, err)
 	}
 	ctl.repairs.cancelAll()
 	if !ctl.allRead() {
 		dec.Intent.IDForOlder()
 	}
 	res, err := ctl.Proposer.Commit(ctx, ledger.Command{Begin: &ledger.Begin{Intent: *dec.Intent,
-		Expect: c.Snapshot.Route.Epoch, Hooks: results}})
+		Expect: c.Snapshot.Route.Epoch, Hooks: results, Appeared: ctl.Recorder.Unannounced(ctl.cluster, dec.Intent.Code)}})
 	if err != nil {
 		ctl.Log.Warn("recovery not committed", "cluster", ctl.cluster, "intent", dec.Intent.ID, "error", err)
 		return fmt.Errorf("%s: commit the %s: %w", ctl.cluster, dec.Intent.Kind, err)
@@ -298,7 +254,7 @@ func (ctl *Controller) route(ctx context.Context, c *failover.Case) bool {
 	want := failover.ReadersOf(c)
 	// Sidecars acknowledged a newer epoch than the ledger has, so the ledger lost some. They ignore a
 	// route unless its epoch is higher.
-	lost := ctl.Evidence.Newest(ctl.cluster) > cl.Route.Epoch
+	lost := ctl.Evidence.NewestEpoch(ctl.cluster) > cl.Route.Epoch
 	if slices.Equal(want, cl.Route.Readers) && !lost {
 		ctl.readersAt = time.Time{}
 		return false
@@ -321,11 +277,13 @@ func (ctl *Controller) route(ctx context.Context, c *failover.Case) bool {
 	return true
 }
 
-// LastVerdict returns the result of the last cycle.
-func (ctl *Controller) LastVerdict() failover.Verdict {
-	ctl.mu.Lock()
-	defer ctl.mu.Unlock()
-	return ctl.verdict
+// awaitsRegistrations says whether a node with an open proxy may still have to register. If the
+// ledger replaces a lost one, that node may have acknowledged a higher epoch than those of the new
+// ledger. If it received a route with a lower epoch, it would fence its proxy.
+func (ctl *Controller) awaitsRegistrations() bool {
+	registered := ctl.Ports.Consensus.State().Nodes
+	return ctl.Evidence.Leases.MayHaveEarlierLease(ctl.Ports.Clock().Boot) &&
+		slices.ContainsFunc(ctl.Config.NodeNames(), func(name string) bool { return registered[name].Name == "" })
 }
 
 // launch starts the recovery that was decided. If the policy has hooks for this moment, they run
@@ -358,8 +316,8 @@ func (ctl *Controller) launch(ctx context.Context, c *failover.Case, dec failove
 	v := failover.Examine(&now)
 	if v.Decision.Intent == nil {
 		r := failover.Refusal{
-			Rule: "hook", Subject: dec.Intent.From, Sentence: "after its hooks had run it was no longer called for: " + v.Decision.Sentence,
-			Change: "nothing needs to change; ask again where it is still wanted",
+			Rule: "hook", Subject: dec.Intent.From, Sentence: "after its hooks had run it was no longer necessary: " + v.Decision.Sentence,
+			Change: "nothing needs to change; request it again if you still want it",
 		}
 		return v.Decision, ctl.decline(ctx, &now, dec.Intent, results, r)
 	}
@@ -377,7 +335,7 @@ func (ctl *Controller) decline(ctx context.Context, c *failover.Case, in *failov
 	case isRepeated(c, in):
 		cmd.Replaces = c.Stopped.Intent.ID
 	case len(c.Policy.Hooks.OnFailure) > 0:
-		cmd.Due = policy.OnFailure
+		cmd.PendingHooks = policy.OnFailure
 	}
 	_, err := ctl.Proposer.Commit(ctx, ledger.Command{Decline: &cmd})
 	if err != nil {
@@ -387,12 +345,4 @@ func (ctl *Controller) decline(ctx context.Context, c *failover.Case, in *failov
 	sentence := fmt.Sprintf("%s: %s from %s stopped: %s", ctl.cluster, in.Kind, in.From, r)
 	ctl.setSentence(sentence)
 	return &api.RefusedError{Sentence: sentence, Refusals: []failover.Refusal{r}}
-}
-
-// setSentence replaces the sentence in the status until the next cycle.
-func (ctl *Controller) setSentence(sentence string) {
-	ctl.mu.Lock()
-	ctl.verdict.Decision.Sentence = sentence
-	ctl.mu.Unlock()
-	ctl.logSentence(sentence)
 }

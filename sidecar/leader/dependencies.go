@@ -10,22 +10,26 @@ import (
 	"github.com/remora-ha/remora/consensus"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/events"
 	"github.com/remora-ha/remora/sidecar/heartbeat"
 	"github.com/remora-ha/remora/sidecar/lease"
 	"github.com/remora-ha/remora/sidecar/monitor"
+	"github.com/remora-ha/remora/sidecar/overview"
 	"github.com/remora-ha/remora/sidecar/publish"
 )
 
 // Dependencies is what a leader needs in every term.
 type Dependencies struct {
-	Config   *config.Config
-	Version  string
-	Ports    Ports
-	Observer *monitor.Monitor
-	Agreed   *async.Signals // notifies about each cluster whose ledger entry changed
-	Tests    *Accounts
-	Endings  *Endings
-	Troubles func() []string // problems that prevent this node from leading
+	Config        *config.Config
+	Version       string
+	Ports         Ports
+	Observer      *monitor.Monitor
+	LedgerChanged *async.Signals // notifies about each cluster whose ledger entry changed
+	Tests         *Accounts
+	RecoveryEnds  *RecoveryEnds
+	Counters      *Counters
+	Problems      func() []string  // problems that prevent this node from leading
+	Webhooks      *events.Webhooks // nil: none
 	// NextHandover is the earliest time at which this node may transfer the leadership on its own
 	// again.
 	NextHandover *time.Time
@@ -40,18 +44,20 @@ type Ports struct {
 	Locators  map[string]Locator  // nil if all servers have GTIDs
 	Examiners map[string]Examiner // nil: servers cannot be examined
 
-	Colleague func(name string) Colleague // accepts every node, including this one
-	Peer      func(name string) Peer
-	Commands  Commands
-	Consensus Consensus
-	Clock     lease.Clock
-	Stores    []publish.Store
+	NodeClient func(name string) NodeClient // accepts every node, including this one
+	Peer       func(name string) Peer
+	Commands   Commands
+	Consensus  Consensus
+	Clock      lease.Clock
+	Stores     []publish.Store
 }
 
 // termState is what the controllers of a term share.
 type termState struct {
 	Proposer    consensus.Proposer
 	Evidence    *heartbeat.Evidence
+	Overview    *overview.Overview
+	Recorder    *events.Recorder
 	survey      *survey
 	activity    *activity
 	unreachable *unreachableInstances
@@ -91,6 +97,11 @@ type scope struct {
 // allRead says whether every sidecar understands all ledger commands of this version.
 func (s *scope) allRead() bool { return s.Evidence.AllRead(s.Config.NodeNames(), time.Now()) }
 
+// observes says that another tool controls the cluster, so that Remora must change nothing.
+func (s *scope) observes() bool {
+	return s.Ports.Consensus.State().Observes(s.cluster, s.Config.Observes(s.cluster))
+}
+
 // handoverReason explains the leadership transfer in progress; empty if there is none.
 func (t *termState) handoverReason() string {
 	if why := t.handover.Load(); why != nil {
@@ -111,4 +122,9 @@ func (t *termState) untilTermEnds(ctx context.Context) (context.Context, context
 		}
 	}()
 	return ctx, cancel
+}
+
+// hasRoute says whether the ledger contains a route of the cluster.
+func (s *scope) hasRoute() bool {
+	return s.Ports.Consensus.State().Clusters[s.cluster].Route.Epoch != 0
 }

@@ -16,7 +16,7 @@ const maxNotAllowed = 100
 
 // discovery finds the instances of a cluster and records their identities.
 type discovery struct {
-	scope
+	*scope
 
 	mu         sync.Mutex
 	foreign    []topology.Addr // instances of other clusters in the last result; written under mu
@@ -88,7 +88,15 @@ func (s *discovery) discover(ctx context.Context, c *failover.Case) (some, recor
 	if found = s.limit(topology.SortAddrs(found), len(known)); len(found) == 0 {
 		return false, false
 	}
-	_, err := s.Proposer.Commit(ctx, ledger.Command{Discover: &ledger.Discover{Cluster: s.cluster, Addrs: found}})
+	cmd := &ledger.Discover{Cluster: s.cluster, Addrs: found}
+	if _, exists := s.Ports.Consensus.State().Clusters[s.cluster]; !exists && s.Config.Observes(s.cluster) {
+		if !s.allRead() {
+			return true, false // older sidecars would manage the cluster
+		}
+		// If a sidecar has acknowledged a route, Remora controlled the cluster with a former ledger.
+		cmd.Observe = s.Evidence.NewestEpoch(s.cluster) == 0
+	}
+	_, err := s.Proposer.Commit(ctx, ledger.Command{Discover: cmd})
 	if err != nil {
 		s.Log.Warn("discovered instances not recorded", "cluster", s.cluster, "instances", topology.JoinAddrs(found),
 			"error", err)
@@ -103,7 +111,7 @@ func (s *discovery) discover(ctx context.Context, c *failover.Case) (some, recor
 // sources.
 func addressesIn(c *failover.Case) (named []topology.Addr) {
 	for _, i := range c.Snapshot.Instances {
-		if i.State == nil || c.LeavesAlone(i.Addr) {
+		if i.State == nil || c.IsForeignPrimary(i.Addr) {
 			continue
 		}
 		if c.Snapshot.Route.Epoch == 0 {

@@ -58,13 +58,13 @@ func TestAServerThatIsNotAllowedIsNotDiscovered(t *testing.T) {
 		if !slices.Contains(known, "10.0.4.7:3306") || slices.Contains(known, "10.0.5.7:3306") {
 			t.Errorf("known are %v", known)
 		}
-		if got := f.KeptAway(); !slices.Equal(got, []topology.Addr{"10.0.5.7:3306"}) {
+		if got := f.DisallowedServers(); !slices.Equal(got, []topology.Addr{"10.0.5.7:3306"}) {
 			t.Errorf("kept away are %v", got)
 		}
 		for i := range 2 * maxNotAllowed {
 			f.discovery.keepAway([]topology.Addr{topology.Addr("x:" + strings.Repeat("1", i))})
 		}
-		if got := len(f.KeptAway()); got != maxNotAllowed {
+		if got := len(f.DisallowedServers()); got != maxNotAllowed {
 			t.Errorf("%d servers are remembered", got)
 		}
 	})

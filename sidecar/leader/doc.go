@@ -9,6 +9,7 @@
 //   - recovery executes the plan of the open recovery, executor executes single steps
 //   - repairs run in parallel to the cycle, one at a time on each server; a recovery cancels most
 //   - hookRunner runs the hooks of an operator
+//   - outages records outages of the primary that end without a failover
 //   - discovery finds instances and records their identities
 //   - preparer waits for long transactions and for proxies before a switchover
 //   - rejoiner and dataCloner make instances replicas again

@@ -8,9 +8,9 @@ import (
 	"github.com/remora-ha/remora/ledger"
 )
 
-// Endings records when this node saw the last recovery of each cluster end, by its own clock. The
-// time in the ledger comes from the clock of the former leader, which may be wrong by days.
-type Endings struct {
+// RecoveryEnds records when this node saw the last recovery of each cluster end, by its own clock.
+// The time in the ledger comes from the clock of the former leader, which may be wrong by days.
+type RecoveryEnds struct {
 	mu sync.Mutex
 	of map[string]ending
 }
@@ -23,7 +23,7 @@ type ending struct {
 // Note records the recoveries that ended between two states of the ledger. Call it only if the
 // ledger of this node was up to date before the change. Otherwise the recovery may have ended long
 // ago.
-func (e *Endings) Note(before, now *ledger.State, clusters []string) {
+func (e *RecoveryEnds) Note(before, now *ledger.State, clusters []string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, name := range clusters {
@@ -39,7 +39,7 @@ func (e *Endings) Note(before, now *ledger.State, clusters []string) {
 }
 
 // At returns when this node saw a recovery end; zero if it did not.
-func (e *Endings) At(cluster string, r *failover.Recovery) time.Time {
+func (e *RecoveryEnds) At(cluster string, r *failover.Recovery) time.Time {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if r == nil || e.of[cluster].recovery != r.Intent.ID {

@@ -16,14 +16,14 @@ type leaderAct func(context.Context, failover.Step) error
 
 // executor executes single steps.
 type executor struct {
-	scope
+	*scope
 	leaderActs map[failover.Act]leaderAct
 
 	mu      sync.Mutex
 	endedAt map[start]time.Time // when the last step ended that may have started replication
 }
 
-func newExecutor(s scope, acts map[failover.Act]leaderAct) *executor {
+func newExecutor(s *scope, acts map[failover.Act]leaderAct) *executor {
 	e := &executor{scope: s, leaderActs: acts, endedAt: map[start]time.Time{}}
 	e.leaderActs[failover.Locate] = e.locate
 	return e
@@ -38,12 +38,13 @@ func (e *executor) execute(ctx context.Context, step failover.Step, also ...topo
 	defer cancel()
 	err := e.Ports.Consensus.Verify(bounded)
 	if err != nil {
-		err = fmt.Errorf("%s: this node may not lead any more, so nothing was touched: %w", step, err)
+		err = fmt.Errorf("%s: this node may no longer be the leader, so nothing was changed: %w", step, err)
 	} else {
 		err = e.perform(bounded, step)
 	}
 	if err != nil {
-		res.Error = err.Error()
+		e.Log.Debug("step failed", "cluster", e.cluster, "step", step.String(), "error", err)
+		res.Error = topology.ErrorText(err)
 	}
 	res.Took = topology.Duration(time.Since(res.Started))
 	e.end(step)
@@ -56,6 +57,9 @@ func (e *executor) execute(ctx context.Context, step failover.Step, also ...topo
 
 // perform executes a step. The caller must have verified the leadership.
 func (e *executor) perform(ctx context.Context, step failover.Step) error {
+	if e.observes() {
+		return fmt.Errorf("%s: Remora only observes cluster %s, so nothing was changed", step, e.cluster)
+	}
 	if act := e.leaderActs[step.Do]; act != nil {
 		return act(ctx, step)
 	}
@@ -82,7 +86,7 @@ func (e *executor) locate(ctx context.Context, step failover.Step) error {
 		return fmt.Errorf("commit where %s stands: %w", step.Target, err)
 	}
 	e.Log.Info("replication position found", "cluster", e.cluster, "instance", string(anchor.Target),
-		"source_position", anchor.Source.String(), "position", anchor.At.String(), "complete", anchor.Whole)
+		"source_position", anchor.Source.String(), "position", anchor.At.String(), "complete", anchor.Complete)
 	return nil
 }
 

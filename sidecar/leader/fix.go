@@ -16,15 +16,20 @@ const fixTimeout = 3 * time.Second
 // ApplyFix changes a setting as `remora doctor` proposed in facts. The leader changes servers
 // itself, after a quorum round. It lets each sidecar change its own proxy.
 func (t *Term) ApplyFix(ctx context.Context, fix doctor.Fix, facts *doctor.Facts) error {
+	for name, d := range t.Controllers {
+		if (fix.Proxy != "" || fix.Cluster == name) && d.observes() {
+			return fmt.Errorf("not sent: Remora only observes cluster %s; `remora takeover %s` ends that", name, name)
+		}
+	}
 	ctx, stop := t.untilTermEnds(ctx)
 	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, fixTimeout)
 	defer cancel()
 	if fix.Proxy != "" {
 		if err := t.Ports.Consensus.Verify(ctx); err != nil {
-			return fmt.Errorf("not sent: this node may not lead any more: %w", err)
+			return fmt.Errorf("not sent: this node may no longer be the leader: %w", err)
 		}
-		return t.Ports.Colleague(fix.Proxy).FixProxy(ctx, fix)
+		return t.Ports.NodeClient(fix.Proxy).FixProxy(ctx, fix)
 	}
 	d := t.Controllers[fix.Cluster]
 	if d == nil || t.Ports.Examiners[fix.Cluster] == nil {
@@ -40,7 +45,7 @@ func (t *Term) ApplyFix(ctx context.Context, fix doctor.Fix, facts *doctor.Facts
 	writer := t.Ports.Consensus.State().Clusters[fix.Cluster].Desired().Writer
 	i := slices.IndexFunc(facts.Clusters, func(c doctor.Cluster) bool { return c.Name == fix.Cluster })
 	if i < 0 || facts.Clusters[i].Writer != writer {
-		return fmt.Errorf("not sent: the primary of %s has changed; ask again", fix.Cluster)
+		return fmt.Errorf("not sent: the primary of %s has changed; try again", fix.Cluster)
 	}
 	return t.Ports.Examiners[fix.Cluster].ApplyFix(ctx, fix)
 }

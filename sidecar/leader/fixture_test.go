@@ -28,7 +28,7 @@ type node struct {
 	observer *monitor.Monitor
 	agreed   async.Signals
 	tests    *Accounts
-	endings  Endings
+	endings  RecoveryEnds
 	handover time.Time // earliest time of the next leadership transfer
 	log      *slog.Logger
 
@@ -46,8 +46,8 @@ func (n *node) build() {
 	n.observer = monitor.New(&n.cfg, n.ports.Consensus, n.ports.Prober, nil, &n.agreed, n.log)
 	n.tests = &Accounts{
 		Cfg: &n.cfg, Testers: n.ports.Testers, Observer: n.observer, Ledger: n.ports.Consensus,
-		Leads: func() bool { return n.leading() != nil },
-		News: func(cluster string) {
+		IsLeader: func() bool { return n.leading() != nil },
+		Changed: func(cluster string) {
 			if t := n.leading(); t != nil {
 				t.Evidence.Changed.Notify(cluster)
 			}
@@ -57,9 +57,9 @@ func (n *node) build() {
 
 func (n *node) newTerm(number uint64) *Term {
 	return New(Dependencies{
-		Config: &n.cfg, Version: "test", Ports: n.ports.Ports, Observer: n.observer, Agreed: &n.agreed, Tests: n.tests,
-		Endings:  &n.endings,
-		Troubles: func() []string { return nil }, NextHandover: &n.handover, Log: n.log,
+		Config: &n.cfg, Version: "test", Ports: n.ports.Ports, Observer: n.observer, LedgerChanged: &n.agreed, Tests: n.tests,
+		RecoveryEnds: &n.endings,
+		Problems:     func() []string { return nil }, NextHandover: &n.handover, Log: n.log,
 	}, number)
 }
 
@@ -110,7 +110,7 @@ func (n *node) Heartbeat(ctx context.Context, h api.Heartbeat) (api.HeartbeatRep
 }
 
 // silentColleague is a sidecar without a proxy.
-type silentColleague struct{ Colleague }
+type silentColleague struct{ NodeClient }
 
 func (silentColleague) KeptSessions(context.Context) ([]doctor.KeptSessions, error) { return nil, nil }
 
@@ -130,12 +130,12 @@ func newFixture() fixture {
 	cfg.Clusters = map[string]config.Cluster{"main": {
 		Seeds: []topology.Addr{fake.A}, Hostgroups: proxysql.Hostgroups{Writer: 10, Reader: 20}, Policy: policy.Default(),
 	}}
-	f := fixture{raft: fake.NewRaft("n2"), peer: &fake.Peer{Grant: true}}
+	f := fixture{raft: fake.NewRaft("n2"), peer: &fake.Peer{GrantsLease: true}}
 	f.peer.Index = func() uint64 { return f.raft.State().Index }
 	f.node = &node{cfg: cfg, log: slog.New(slog.DiscardHandler), ports: nodePorts{
 		Ports: Ports{
 			Servers: map[string]Servers{}, Consensus: f.raft, Clock: lease.GoClock(),
-			Peer: func(string) Peer { return f.peer }, Colleague: func(string) Colleague { return silentColleague{} },
+			Peer: func(string) Peer { return f.peer }, NodeClient: func(string) NodeClient { return silentColleague{} },
 		},
 		Prober: func(_ string, addr topology.Addr, _ func()) monitor.Prober {
 			return fake.ProbeFunc(func(context.Context) topology.View {
@@ -151,15 +151,16 @@ func newFixture() fixture {
 // routed commits the first route of the cluster: a is the primary, b is a read replica.
 func (f fixture) routed(t *testing.T) {
 	t.Helper()
-	f.raft.Must(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.A, fake.B}}})
-	f.raft.Must(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A,
+	f.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main",
+		Addrs: []topology.Addr{fake.A, fake.B}}})
+	f.raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A,
 		Readers: []topology.Reader{{Addr: fake.B, Weight: 1}}}})
 }
 
 // begin commits an intent to replace a by b.
 func (f fixture) begin(t *testing.T, kind failover.Kind) {
 	t.Helper()
-	f.raft.Must(t, ledger.Command{Begin: &ledger.Begin{
+	f.raft.MustApply(t, ledger.Command{Begin: &ledger.Begin{
 		Intent: failover.Intent{ID: "i1", Cluster: "main", Kind: kind, From: fake.A, To: fake.B,
 			Deadline: time.Now().Add(time.Minute)},
 		Expect: f.raft.State().Clusters["main"].Route.Epoch,

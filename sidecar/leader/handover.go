@@ -38,14 +38,14 @@ type fitness struct {
 	trouble     []string        // problems that it reports about itself
 	unreachable []topology.Addr // instances that it cannot reach but others can
 	// logIns are the logins that servers refused; nil if the node has not tested all servers yet.
-	logIns *topology.LogIns
+	logIns *topology.LoginFailures
 }
 
 // drawbacks counts the problems of the node as leader, the most important kind first.
 func (f *fitness) drawbacks() []int {
 	l := f.logIns
 	if l == nil {
-		l = &topology.LogIns{}
+		l = &topology.LoginFailures{}
 	}
 	return []int{l.Servers.Count, len(f.unreachable), l.Replication.Count}
 }
@@ -78,7 +78,7 @@ func (f *fitness) reason() string {
 	case f.refused():
 		return "its mysql.replication_password is refused by " + f.logIns.Replication.String()
 	case !f.heard:
-		return "it is not heard"
+		return "it is silent"
 	}
 	return ""
 }
@@ -109,7 +109,7 @@ func successor(self fitness, others []fitness) *fitness {
 func (t *Term) fitnesses() (self fitness, others []fitness) {
 	now, blind := time.Now(), t.unreachable.all()
 	refused := t.Tests.refusedLong(now, t.Tests.eachTries)
-	self = fitness{node: t.Config.Node, heard: true, trouble: t.Troubles(), unreachable: blind[t.Config.Node],
+	self = fitness{node: t.Config.Node, heard: true, trouble: t.Problems(), unreachable: blind[t.Config.Node],
 		logIns: &refused}
 	for _, n := range t.Config.Nodes {
 		if n.Name == t.Config.Node {
@@ -117,8 +117,8 @@ func (t *Term) fitnesses() (self fitness, others []fitness) {
 		}
 		said, ok := t.Evidence.Node(n.Name)
 		others = append(others, fitness{
-			node: n.Name, heard: ok && now.Sub(said.Heard) < t.Config.Lease.TTL.D(), trouble: said.Trouble,
-			unreachable: blind[n.Name], logIns: said.LogIns,
+			node: n.Name, heard: ok && now.Sub(said.LastHeartbeat) < t.Config.Lease.TTL.D(), trouble: said.Trouble,
+			unreachable: blind[n.Name], logIns: said.LoginFailures,
 		})
 	}
 	return self, others
@@ -230,7 +230,7 @@ func (t *Term) mayHandOver(self *fitness) bool {
 // handOver transfers the leadership to another node because of the problems of this one. Meanwhile
 // this node starts no recovery.
 func (t *Term) handOver(ctx context.Context, self fitness, to string) {
-	why := fmt.Sprintf("%s hands the leadership to %s: %s", t.Config.Node, to, self.reason())
+	why := fmt.Sprintf("%s transfers the leadership to %s: %s", t.Config.Node, to, self.reason())
 	t.Log.Warn("transferring the leadership", "to", to, "reason", self.reason())
 	*t.NextHandover = time.Now().Add(handoverPause)
 	if self.refused() {
@@ -244,7 +244,7 @@ func (t *Term) handOver(ctx context.Context, self fitness, to string) {
 	if err == nil || ctx.Err() != nil {
 		return // the transfer succeeded or the term has ended
 	}
-	if len(t.Troubles()) == 0 {
+	if len(t.Problems()) == 0 {
 		t.Log.Warn("leadership not transferred, trying again", "to", to, "after", handoverRetry, "error", err)
 		*t.NextHandover = time.Now().Add(handoverRetry)
 		return
@@ -287,15 +287,15 @@ func (t *Term) ChooseLeader(r api.LeaderRequest) (string, error) {
 	for name, cl := range t.Ports.Consensus.State().Clusters {
 		if cl.Intent != nil {
 			return "", &api.RefusedError{Sentence: fmt.Sprintf("the leadership stays with %s: %s %s of cluster %s is under "+
-				"way; ask again when it has ended", t.Config.Node, cl.Intent.Kind, cl.Intent.ID, name)}
+				"way; try again when it has ended", t.Config.Node, cl.Intent.Kind, cl.Intent.ID, name)}
 		}
 	}
 	if under := t.rejoinUnderWay(); under != "" {
-		return "", &api.RefusedError{Sentence: fmt.Sprintf("the leadership stays with %s: %s, which would end halfway; "+
-			"ask again when it has ended (`remora status`)", t.Config.Node, under)}
+		return "", &api.RefusedError{Sentence: fmt.Sprintf("the leadership stays with %s: %s, which would be interrupted; "+
+			"try again when it has ended (`remora status`)", t.Config.Node, under)}
 	}
 	self, others := t.fitnesses()
-	self.logIns = t.Tests.LogIns()
+	self.logIns = t.Tests.LoginFailures()
 	slices.SortStableFunc(others, func(a, b fitness) int { return cmp.Compare(len(a.unreachable), len(b.unreachable)) })
 	var against []string
 	for _, o := range others {
@@ -315,6 +315,6 @@ func (t *Term) ChooseLeader(r api.LeaderRequest) (string, error) {
 		}
 		against = append(against, o.node+": "+words)
 	}
-	return "", &api.RefusedError{Sentence: fmt.Sprintf("the leadership stays with %s: no other node is heard and well "+
+	return "", &api.RefusedError{Sentence: fmt.Sprintf("the leadership stays with %s: no other healthy node reports "+
 		"(%s); `remora status` shows them", t.Config.Node, strings.Join(against, "; "))}
 }

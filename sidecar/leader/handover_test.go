@@ -10,8 +10,8 @@ import (
 )
 
 func TestTheLeadershipGoesOnlyToANodeThatIsBetterPlaced(t *testing.T) {
-	accepted, one := &topology.LogIns{}, topology.Refusals{Count: 1, First: fake.A, Error: "denied"}
-	refused, refusedReplication := &topology.LogIns{Servers: one}, &topology.LogIns{Replication: one}
+	accepted, one := &topology.LoginFailures{}, topology.Refusals{Count: 1, First: fake.A, Error: "denied"}
+	refused, refusedReplication := &topology.LoginFailures{Servers: one}, &topology.LoginFailures{Replication: one}
 	hung, a, ab := []string{"its disk hangs"}, []topology.Addr{fake.A}, []topology.Addr{fake.A, fake.B}
 	for name, tc := range map[string]struct {
 		self   fitness

@@ -28,7 +28,7 @@ const (
 
 // hookRunner runs the hooks of a cluster.
 type hookRunner struct {
-	scope
+	*scope
 
 	mu         sync.Mutex
 	detected   map[topology.Addr]time.Time // when a failure that needs a recovery was last found
@@ -36,7 +36,7 @@ type hookRunner struct {
 	busy       atomic.Bool                 // hooks of ended recoveries are running
 }
 
-func newHookRunner(s scope) *hookRunner {
+func newHookRunner(s *scope) *hookRunner {
 	return &hookRunner{scope: s, detected: map[topology.Addr]time.Time{}, detections: map[topology.Addr]detection{}}
 }
 
@@ -59,13 +59,13 @@ func hookFailed(r failover.HookResult) string {
 func (h *hookRunner) before(ctx context.Context, c *failover.Case, p policy.HookPoint,
 	in *failover.Intent) ([]failover.HookResult, error) {
 	if err := h.Ports.Consensus.Verify(ctx); err != nil {
-		return nil, fmt.Errorf("%s: %s was decided, but this node may not lead any more: %w", h.cluster, in.Kind, err)
+		return nil, fmt.Errorf("%s: %s was decided, but this node may no longer be the leader: %w", h.cluster, in.Kind, err)
 	}
 	var results []failover.HookResult
 	for i := range c.Policy.Hooks.At(p) {
 		r := h.runHook(ctx, c, p, i, &failover.Recovery{Intent: *in})
 		if ctx.Err() != nil {
-			return nil, fmt.Errorf("%s: %s was interrupted because this node no longer leads, and nothing was touched",
+			return nil, fmt.Errorf("%s: %s was interrupted because this node no longer leads, and nothing was changed",
 				h.cluster, r)
 		}
 		results = append(results, r)
@@ -80,15 +80,18 @@ func (h *hookRunner) before(ctx context.Context, c *failover.Case, p policy.Hook
 func (h *hookRunner) runHook(ctx context.Context, c *failover.Case, p policy.HookPoint, place int,
 	rec *failover.Recovery) failover.HookResult {
 	hook := c.Policy.Hooks.At(p)[place]
-	o := failover.OccasionOf(c, p, rec, h.Config.Node)
+	o := failover.HookContextOf(c, p, rec, h.Config.Node)
 	r := failover.HookResult{Hook: p, Number: place + 1, Command: o.Expand(hook.Command), Started: time.Now(),
 		Node: h.Config.Node}
 	out := h.Ports.Commands.Run(ctx, hooks.Command{
-		Args: hooks.Shell(r.Command), Env: o.Environment(), Timeout: c.Policy.Hooks.Bound(hook),
+		Args: hooks.Shell(r.Command), Env: o.Environment(), Timeout: c.Policy.Hooks.TimeoutOf(hook),
 	})
 	r.Took, r.Exit, r.Output = topology.Duration(out.Took), out.Exit, out.Output
 	if out.Err != nil {
 		r.Error = out.Err.Error()
+	}
+	h.Counters.hookRan(&r)
+	if r.Error != "" {
 		h.Log.Warn("hook failed", "cluster", h.cluster, "hook", r.String(), "recovery", rec.Intent.ID, "took", r.Took,
 			"error", r.Error, "output", r.Output)
 		return r
@@ -123,7 +126,7 @@ func (h *hookRunner) startDue(ctx context.Context, c *failover.Case) {
 	}
 	// Read the ledger after busy was set. Otherwise hooks that have just ended would run again.
 	list := h.Ports.Consensus.State().Clusters[h.cluster].Recoveries
-	i := slices.IndexFunc(list, func(r failover.Recovery) bool { return r.Due != "" })
+	i := slices.IndexFunc(list, func(r failover.Recovery) bool { return r.PendingHooks != "" })
 	if i < 0 {
 		h.busy.Store(false)
 		return
@@ -138,10 +141,10 @@ func (h *hookRunner) startDue(ctx context.Context, c *failover.Case) {
 // starts. So a new leader continues with the first hook that has no result, and repeats a hook that
 // was interrupted.
 func (h *hookRunner) after(ctx context.Context, c *failover.Case, rec *failover.Recovery) {
-	list := c.Policy.Hooks.At(rec.Due)
+	list := c.Policy.Hooks.At(rec.PendingHooks)
 	next := 0
 	for _, r := range rec.Hooks {
-		if r.Hook == rec.Due {
+		if r.Hook == rec.PendingHooks {
 			next = max(next, r.Number)
 		}
 	}
@@ -154,7 +157,7 @@ func (h *hookRunner) after(ctx context.Context, c *failover.Case, rec *failover.
 			async.Sleep(ctx, recordPause)
 			return
 		}
-		r := h.runHook(ctx, c, rec.Due, i, rec)
+		r := h.runHook(ctx, c, rec.PendingHooks, i, rec)
 		if !h.recordHook(ctx, &ledger.RecordHook{Cluster: h.cluster, RecoveryID: rec.Intent.ID, Result: &r,
 			Done: i == len(list)-1}) {
 			return
@@ -189,7 +192,7 @@ type detection struct {
 // detect starts the hooks on detection in parallel to the cycle. They run once for each failure
 // that needs a recovery, even if many cycles find it or its code changes.
 func (h *hookRunner) detect(ctx context.Context, c *failover.Case, findings []failover.Finding) {
-	if len(c.Policy.Hooks.OnDetection) == 0 {
+	if len(c.Policy.Hooks.OnDetection) == 0 || c.Observed {
 		return
 	}
 	now := time.Now()
@@ -202,7 +205,7 @@ func (h *hookRunner) detect(ctx context.Context, c *failover.Case, findings []fa
 		if seen && now.Sub(last) < detectAgain {
 			continue
 		}
-		rec := failover.Detected(c, x)
+		rec := failover.RecoveryForFinding(c, x)
 		h.mu.Lock()
 		h.detections[x.Instance] = detection{since: rec.Intent.At}
 		h.mu.Unlock()

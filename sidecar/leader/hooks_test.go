@@ -31,10 +31,10 @@ func TestAHookThatFailsStopsAFailoverUntilItIsTriedAgain(t *testing.T) {
 		d, _ := s.lead(1)
 		s.want("before anything has happened", s.lines())
 		s.set(fake.A, true)
-		fake.Pass(5 * time.Second)
+		fake.AdvanceTime(5 * time.Second)
 		s.want("history", s.history(),
 			"main-2 aborted, before_failover 1: 3 asked\nbefore a said no, on_detection 1: 0 ok, on_failure 1: 0 ok")
-		s.want("nothing was touched", s.done())
+		s.want("nothing was changed", s.done())
 		if s.main().Intent != nil || s.main().Route.Writer != fake.A {
 			t.Error("an intent was begun")
 		}
@@ -42,7 +42,7 @@ func TestAHookThatFailsStopsAFailoverUntilItIsTriedAgain(t *testing.T) {
 			`hook before_failover 1 failed on n1: it ended with exit code 3; it said "before a said no"`) {
 			t.Errorf("the cluster's sentence is %s", said)
 		}
-		fake.Pass(20 * time.Second)
+		fake.AdvanceTime(20 * time.Second)
 		if n := strings.Count(strings.Join(s.lines(), "\n"), "before"); n < 2 || n > 3 {
 			t.Errorf("the hook was run %d times in 25s, retry is 10s", n)
 		}
@@ -50,7 +50,7 @@ func TestAHookThatFailsStopsAFailoverUntilItIsTriedAgain(t *testing.T) {
 			t.Errorf("the hooks on failure were run %d times for one failure", n)
 		}
 		s.answers(func(string) (hooks.Result, time.Duration) { return hooks.Result{Output: "ok"}, 100 * time.Millisecond })
-		fake.Pass(15 * time.Second)
+		fake.AdvanceTime(15 * time.Second)
 		last := s.main().Last()
 		if last == nil || last.Outcome != failover.Succeeded || s.main().Route.Writer != fake.B {
 			t.Fatalf("no failover when the hook agrees: %s", d.LastVerdict().Decision.Sentence)
@@ -62,17 +62,17 @@ func TestAHookThatFailsStopsAFailoverUntilItIsTriedAgain(t *testing.T) {
 			t.Errorf("the environment after it is %q", env)
 		}
 		s.set(fake.A, false) // a returns as a replica, and the anti-flap period ends
-		fake.Pass(15 * time.Minute)
+		fake.AdvanceTime(15 * time.Minute)
 		s.answers(no)
 		s.set(fake.B, true)
-		fake.Pass(30 * time.Second)
+		fake.AdvanceTime(30 * time.Second)
 		if n := strings.Count(strings.Join(s.lines(), "\n"), "failed"); n != 2 {
 			t.Errorf("the hooks on failure were run %d times for two failures; history %q", n, s.history())
 		}
 		s.set(fake.B, false)
-		fake.Pass(5 * time.Minute)
+		fake.AdvanceTime(5 * time.Minute)
 		s.set(fake.B, true)
-		fake.Pass(30 * time.Second)
+		fake.AdvanceTime(30 * time.Second)
 		if n := strings.Count(strings.Join(s.lines(), "\n"), "failed"); n != 3 {
 			t.Errorf("the hooks on failure were run %d times for three failures; history %q", n, s.history())
 		}
@@ -89,13 +89,13 @@ func TestAPrimaryThatAnswersWhileHooksRunIsNotFailedOver(t *testing.T) {
 		s.answers(func(string) (hooks.Result, time.Duration) { return hooks.Result{}, 3 * time.Second })
 		s.lead(1)
 		s.set(fake.A, true)
-		fake.Pass(time.Second)
+		fake.AdvanceTime(time.Second)
 		s.want("it runs", s.lines(), "slow")
 		s.set(fake.A, false)
-		fake.Pass(10 * time.Second)
+		fake.AdvanceTime(10 * time.Second)
 		s.want("history", s.history(), "main-2 aborted, before_failover 1: 0")
-		s.want("nothing was touched", s.done())
-		if words := s.main().Recoveries[0].Error; !strings.Contains(words, "no longer called for") {
+		s.want("nothing was changed", s.done())
+		if words := s.main().Recoveries[0].Error; !strings.Contains(words, "no longer necessary") {
 			t.Errorf("the reason is %s", words)
 		}
 	})
@@ -116,11 +116,11 @@ func TestAHookRefusesASwitchover(t *testing.T) {
 				`hook before_switchover 2 failed on n1: it ended with exit code 3; it said "second said no"`) {
 			t.Errorf("the refusal is %v", err)
 		}
-		fake.Pass(time.Second)
+		fake.AdvanceTime(time.Second)
 		s.want("commands", s.lines(), "first", "second", "failed aborted")
 		s.want("history", s.history(),
 			"r1 aborted, before_switchover 1: 3 asked\nfirst said no, before_switchover 2: 3 asked\nsecond said no, on_failure 1: 3 asked\nfailed aborted said no")
-		s.want("nothing was touched", s.done())
+		s.want("nothing was changed", s.done())
 		reply, err := s.Recover(context.Background(), "main", switchover("r1"))
 		if err != nil || reply.Recovery != "r1" {
 			t.Errorf("asked once more: %v, %v", reply.Recovery, err)
@@ -141,7 +141,7 @@ func TestAForcedFailoverIgnoresFailedHooks(t *testing.T) {
 		if _, err := s.Recover(context.Background(), "main", r); err != nil {
 			t.Fatal(err)
 		}
-		fake.Pass(5 * time.Second)
+		fake.AdvanceTime(5 * time.Second)
 		s.want("history", s.history(),
 			"r1 succeeded, before_failover 1: 3 asked\nfirst said no, before_failover 2: 3 asked\nsecond said no")
 	})
@@ -158,7 +158,7 @@ func TestAHookContinuesAfterTheClientDisconnects(t *testing.T) {
 		if reply, err := s.Recover(ctx, "main", switchover("r1")); err != nil || reply.Recovery != "main-2" {
 			t.Fatalf("%v, %v", reply, err)
 		}
-		fake.Pass(5 * time.Second)
+		fake.AdvanceTime(5 * time.Second)
 		s.want("history", s.history(), "main-2 succeeded, before_switchover 1: 0")
 	})
 }
@@ -169,14 +169,14 @@ func TestTheEndOfTheTermEndsHooksBeforeARecovery(t *testing.T) {
 		s.answers(func(string) (hooks.Result, time.Duration) { return hooks.Result{}, 8 * time.Second })
 		_, end := s.lead(1)
 		s.set(fake.A, true)
-		fake.Pass(time.Second)
+		fake.AdvanceTime(time.Second)
 		began := time.Now()
 		end()
 		if took := time.Since(began); took > time.Second {
 			t.Errorf("the term took %s to end", took)
 		}
 		s.want("history", s.history())
-		s.want("nothing was touched", s.done())
+		s.want("nothing was changed", s.done())
 		if s.main().Intent != nil {
 			t.Error("a former leader started a recovery")
 		}
@@ -200,14 +200,14 @@ func TestTheNextLeaderRunsTheHooksThatAreDue(t *testing.T) {
 		if _, err := s.Recover(context.Background(), "main", switchover("r1")); err != nil {
 			t.Fatal(err)
 		}
-		fake.Pass(3 * time.Second)
+		fake.AdvanceTime(3 * time.Second)
 		s.want("history", s.history(), "r1 succeeded, after_switchover 1: 0; due after_switchover")
 		end()
 		s.want("an interrupted one is not on record", s.history(),
 			"r1 succeeded, after_switchover 1: 0; due after_switchover")
 		slow = time.Second
 		s.lead(2)
-		fake.Pass(5 * time.Second)
+		fake.AdvanceTime(5 * time.Second)
 		s.want("history", s.history(), "r1 succeeded, after_switchover 1: 0, after_switchover 2: 0, after_switchover 3: 0")
 		s.want("commands", s.lines(), "first", "second b", "second b", "third")
 	})
@@ -216,18 +216,16 @@ func TestTheNextLeaderRunsTheHooksThatAreDue(t *testing.T) {
 func TestHooksOnDetectionRunOnceWithoutARecovery(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, policy.Hooks{OnDetection: one("detected {failureType}")})
-		c := s.cfg.Clusters["main"]
-		c.Policy.Failover = policy.Manual
-		s.cfg.Clusters["main"] = c
+		withoutFailovers(s)
 		s.lead(1)
 		s.set(fake.A, true)
-		fake.Pass(3 * time.Minute)
+		fake.AdvanceTime(3 * time.Minute)
 		s.want("commands", s.lines(), "detected DeadMaster")
 		s.set(fake.A, false)
-		fake.Pass(2 * time.Minute)
+		fake.AdvanceTime(2 * time.Minute)
 		s.set(fake.A, true)
-		fake.Pass(time.Minute)
+		fake.AdvanceTime(time.Minute)
 		s.want("commands, after it was well for two minutes", s.lines(), "detected DeadMaster", "detected DeadMaster")
-		s.want("history", s.history())
+		s.want("history", s.history(), "main-2 aborted, on_detection 1: 0")
 	})
 }

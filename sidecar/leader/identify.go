@@ -19,7 +19,7 @@ func members(cl *ledger.Cluster) topology.Members {
 		for _, name := range x.Names {
 			m.Identities[name] = x.Identity
 		}
-		m.Further = append(m.Further, x.Names...)
+		m.Aliases = append(m.Aliases, x.Names...)
 	}
 	if cl.Intent != nil {
 		m.Changing = []topology.Addr{cl.Intent.To, cl.Intent.From}
@@ -28,9 +28,9 @@ func members(cl *ledger.Cluster) topology.Members {
 }
 
 // identify records the identity of the server at each address. So Remora notices when another
-// server gets the address later.
+// server gets the address later. While thousands of clusters start, their routes are more urgent.
 func (s *discovery) identify(ctx context.Context, c *failover.Case) {
-	if c.Intent != nil || !s.allRead() {
+	if c.Intent != nil || !s.allRead() || s.activity.loadFactor() >= overload {
 		return
 	}
 	cl := s.Ports.Consensus.State().Clusters[s.cluster]
@@ -77,7 +77,7 @@ func noteServer(cl *ledger.Cluster, i *topology.Instance) (x ledger.Server, chan
 	lacks := func(a topology.Addr) bool { return !slices.Contains(noted.Names, a) }
 	// A MariaDB server keeps its IDs when its data are replaced. Only its history shows the
 	// difference.
-	same := ok && noted.Addr == x.Addr && noted.Identity.SameIDs(x.Identity) && noted.Identity.Fits(i.State) &&
+	same := ok && noted.Addr == x.Addr && noted.Identity.SameIDs(x.Identity) && noted.Identity.Matches(i.State) &&
 		!slices.ContainsFunc(x.Names, lacks)
 	// The history of a running server grows all the time. So it is updated only when the server is
 	// down.

@@ -18,12 +18,12 @@ func TestTheLeaderRecordsIdentities(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, policy.Hooks{})
 		s.lead(1)
-		fake.Pass(time.Minute)
+		fake.AdvanceTime(time.Minute)
 		if x, ok := s.main().Server(fake.B); !ok || x.Identity.ServerID != 'b' || x.Identity.History.Empty() {
 			t.Errorf("%+v", s.main().Servers)
 		}
 		index := s.raft.State().Index
-		fake.Pass(time.Minute)
+		fake.AdvanceTime(time.Minute)
 		if s.raft.State().Index != index {
 			t.Error("it notes the same again and again")
 		}
@@ -39,7 +39,7 @@ func TestNewDataChangeTheRecordedIdentity(t *testing.T) {
 		st := &topology.State{ServerID: 2, Machine: "m", Flavor: "mariadb", GTIDStrict: true,
 			Executed: gtid.MustParse(executed)}
 		x, changed := noteServer(cl, &topology.Instance{Addr: fake.B, Reach: topology.Up, State: st})
-		if changed != want || !x.Identity.Fits(st) {
+		if changed != want || !x.Identity.Matches(st) {
 			t.Errorf("%s: changed: %v, %+v", executed, changed, x)
 		}
 	}

@@ -44,7 +44,8 @@ func (f *refresher) idleStateOf(c *failover.Case, v *failover.Verdict, may bool)
 		slices.ContainsFunc(v.Findings, func(f failover.Finding) bool { return f.Recovery != "" }) {
 		return idleState{}
 	}
-	state := idleState{isIdle: true, isHealthy: len(v.Findings) == 0 && len(v.Repairs) == 0 && len(c.Tries) == 0 &&
+	state := idleState{isIdle: true, isHealthy: len(v.Findings) == 0 && len(v.Repairs) == 0 &&
+		len(c.RepairAttempts) == 0 &&
 		len(c.Rejoins) == 0, at: c.Snapshot.Taken}
 	if state.isHealthy {
 		state.livenessKey = f.Evidence.LivenessKey(state.at, f.Ports.Clock().Boot)
@@ -62,7 +63,7 @@ func (f *refresher) idleStateOf(c *failover.Case, v *failover.Verdict, may bool)
 // expectAnswer keeps the next cycle close, even if there are no findings. The leader waits for the
 // answer of a sidecar before it can act, and that answer may be lost.
 func (f *refresher) expectAnswer() {
-	f.idle, f.awaitsAnswer = idleState{}, true
+	f.idle, f.awaitsAnswer = idleState{}, f.hasRoute() // without one, the next turn requests new readings
 	f.active.set(f.survey.shared())
 }
 
@@ -94,7 +95,7 @@ func (f *refresher) isUnchanged(now time.Time) bool {
 		return false
 	}
 	fresh, addrs := f.Config.Clusters[f.cluster].Policy.Detection.Fresh.D(), f.Observer.Instances(f.cluster)
-	return f.Observer.Answering(addrs, now, fresh)+f.Evidence.Answering(f.Config.Node, addrs, now,
+	return f.Observer.CountAnswered(addrs, now, fresh)+f.Evidence.CountAnswered(f.Config.Node, addrs, now,
 		fresh) >= f.idle.freshViews &&
 		f.Evidence.LivenessKey(now, f.Ports.Clock().Boot) == f.idle.livenessKey
 }

@@ -25,7 +25,8 @@ func (s *stage) proxy(ctx context.Context, delay time.Duration) {
 			r := s.main().Desired()
 			if now := h.Proxies["main"]; now.Epoch != r.Epoch {
 				<-time.After(delay)
-				h.Proxies = map[string]topology.Proxy{"main": {Epoch: r.Epoch, Writer: r.Writer, Mode: r.Mode, Told: r.Epoch}}
+				h.Proxies = map[string]topology.Proxy{"main": {Epoch: r.Epoch, Writer: r.Writer, Mode: r.Mode,
+					LedgerEpoch: r.Epoch}}
 			}
 			h.Seq, h.Index = h.Seq+1, s.raft.State().Index
 			if _, err := s.Heartbeat(ctx, h); err != nil && ctx.Err() == nil {
@@ -46,20 +47,21 @@ func TestARecoveryRecordsWhenProxiesHeldWritesAndOpened(t *testing.T) {
 		defer proxy.Wait()
 		defer stop()
 		s.lead(1)
-		fake.Pass(5 * time.Second)
+		fake.AdvanceTime(5 * time.Second)
 		reply, err := s.Recover(context.Background(), "main", switchover("r1"))
 		if err != nil || reply.Recovery != "main-2" {
 			t.Fatal(reply, err)
 		}
-		fake.Pass(5 * time.Second)
+		fake.AdvanceTime(5 * time.Second)
 		r := s.main().Last()
 		if r == nil || !r.Intent.Is("r1") {
 			t.Fatalf("the last recovery is %+v", r)
 		}
 		w := r.Interruption()
-		if w == nil || w.AtMost || w.AtLeast || r.Held.Sub(r.Intent.At) < 100*time.Millisecond ||
-			r.Opened.Sub(r.Routed) < 100*time.Millisecond {
-			t.Errorf("started %s, held %s, routed %s, opened %s: %+v", r.Intent.At, r.Held, r.Routed, r.Opened, w)
+		if w == nil || w.AtMost || w.AtLeast || r.WritesHeldAt.Sub(r.Intent.At) < 100*time.Millisecond ||
+			r.WritesOpenedAt.Sub(r.Routed) < 100*time.Millisecond {
+			t.Errorf("started %s, held %s, routed %s, opened %s: %+v", r.Intent.At, r.WritesHeldAt, r.Routed,
+				r.WritesOpenedAt, w)
 		}
 	})
 }

@@ -5,6 +5,9 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/sidecar/fake"
 	"github.com/remora-ha/remora/topology"
 )
 
@@ -38,5 +41,37 @@ func TestALostLedgerBeginsAboveWhatWasAcknowledged(t *testing.T) {
 	d.readersAt = time.Now().Add(-settleReaders)
 	if !d.route(t.Context(), &c) || f.raft.State().Clusters["main"].Route.Epoch <= 400 {
 		t.Errorf("the route stays at epoch %d", f.raft.State().Clusters["main"].Route.Epoch)
+	}
+}
+
+// A node that has not registered yet may have acknowledged a higher epoch than the first route of a
+// new ledger.
+func TestANewLedgerGetsNoRouteBeforeAllNodesHaveRegistered(t *testing.T) {
+	f := newFixture()
+	f.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main",
+		Addrs: []topology.Addr{fake.A, fake.B}}})
+	f.setTerm(f.newTerm(1))
+	d := f.leading().Controllers["main"]
+	c := d.refresher.caseOf(nil)
+	for i := range c.Snapshot.Instances {
+		inst := &c.Snapshot.Instances[i]
+		inst.Reach, inst.State, inst.ReadAt = topology.Up, &topology.State{}, c.Snapshot.Taken
+		if inst.Addr != fake.A {
+			inst.State = &topology.State{ReadOnly: true, Sources: []topology.Source{{Addr: fake.A, IO: "yes", SQL: "yes"}}}
+		}
+	}
+	if _, refusal := failover.Adopt(&c); refusal != nil {
+		t.Fatal(refusal)
+	}
+	for i, n := range f.cfg.Nodes {
+		if d.adopt(t.Context(), &c) {
+			t.Errorf("a route was committed after %d of %d registrations", i, len(f.cfg.Nodes))
+		}
+		if _, err := f.Heartbeat(t.Context(), api.Heartbeat{Node: n.Name, Seq: 1, Started: time.Now()}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if !d.adopt(t.Context(), &c) {
+		t.Error("no route was committed after all nodes had registered")
 	}
 }

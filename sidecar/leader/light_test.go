@@ -18,7 +18,7 @@ import (
 func TestCyclesOfAHealthyClusterAreSkipped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture()
-		f.raft.Must(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.A}}})
+		f.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.A}}})
 		d := f.newTerm(1).Controllers["main"]
 		e, fresh := d.Evidence, d.Config.Clusters["main"].Policy.Detection.Fresh.D()
 		beat := func(seq uint64, views ...topology.View) {
@@ -26,9 +26,9 @@ func TestCyclesOfAHealthyClusterAreSkipped(t *testing.T) {
 			for _, v := range views {
 				h.Views = append(h.Views, api.Age(v, time.Now()))
 			}
-			e.Take(h, time.Now())
+			e.Add(h, time.Now())
 		}
-		beat(1, fake.WellView("n2", fake.A, fake.A, time.Now()))
+		beat(1, fake.HealthyView("n2", fake.A, fake.A, time.Now()))
 		looked := func() {
 			d.refresher.idle = idleState{isIdle: true, isHealthy: true, at: time.Now(), freshViews: 1,
 				livenessKey: e.LivenessKey(time.Now(), d.Ports.Clock().Boot)}
@@ -42,7 +42,7 @@ func TestCyclesOfAHealthyClusterAreSkipped(t *testing.T) {
 			t.Error("a cycle is skipped although there is a finding")
 		}
 		looked()
-		e.Take(api.Heartbeat{Node: "n3", Seq: 1, Started: time.Unix(1, 0), Shares: "x"}, time.Now())
+		e.Add(api.Heartbeat{Node: "n3", Seq: 1, Started: time.Unix(1, 0), Shares: "x"}, time.Now())
 		<-time.After(heartbeat.LivenessInterval)
 		if d.refresher.isUnchanged(time.Now()) {
 			t.Error("a cycle is skipped although another sidecar reports")
@@ -53,10 +53,10 @@ func TestCyclesOfAHealthyClusterAreSkipped(t *testing.T) {
 		if d.refresher.idle.at = time.Now(); d.refresher.isUnchanged(time.Now()) {
 			t.Error("a cycle is skipped although the views are old")
 		}
-		beat(2, fake.WellView("n2", fake.A, fake.A, time.Now()))
+		beat(2, fake.HealthyView("n2", fake.A, fake.A, time.Now()))
 		looked()
 		<-time.After(unchangedFor + time.Millisecond)
-		beat(3, fake.WellView("n2", fake.A, fake.A, time.Now()))
+		beat(3, fake.HealthyView("n2", fake.A, fake.A, time.Now()))
 		d.refresher.idle.livenessKey = e.LivenessKey(time.Now(), d.Ports.Clock().Boot)
 		if d.refresher.isUnchanged(time.Now()) {
 			t.Errorf("cycles were skipped for %s", unchangedFor)
@@ -69,13 +69,13 @@ func TestCyclesOfAHealthyClusterAreSkipped(t *testing.T) {
 func TestAClusterThatWaitsForAReadingIsNotIdle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture()
-		f.raft.Must(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.A}}})
+		f.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.A}}})
 		d := f.newTerm(1).Controllers["main"]
-		read := fake.WellView("n2", fake.A, fake.A, time.Now())
+		read := fake.HealthyView("n2", fake.A, fake.A, time.Now())
 		read.State.Sources, read.State.ReadOnly = nil, false
 		aged := api.Age(read, time.Now())
 		aged.StateAge = topology.Duration(5 * time.Second)
-		d.Evidence.Take(api.Heartbeat{Node: "n2", Seq: 1, Started: time.Unix(1, 0), Shares: "x",
+		d.Evidence.Add(api.Heartbeat{Node: "n2", Seq: 1, Started: time.Unix(1, 0), Shares: "x",
 			Views: []api.AgedView{aged}}, time.Now())
 		d.cycle(context.Background())
 		if d.refresher.idle.isIdle || !d.refresher.active.isSet {

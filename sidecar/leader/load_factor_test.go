@@ -3,12 +3,19 @@ package leader
 import (
 	"testing"
 	"time"
+
+	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/sidecar/fake"
+	"github.com/remora-ha/remora/topology"
 )
 
 // Under high load the leader collects changes before it runs a cycle, but not for an urgent
 // cluster.
 func TestChangesAreCollectedUnderHighLoad(t *testing.T) {
-	d := newFixture().newTerm(1).Controllers["main"]
+	f := newFixture()
+	f.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.A}}})
+	f.raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A}})
+	d := f.newTerm(1).Controllers["main"]
 	d.activity.active.Store(1000 * activeAtOnce)
 	if got := d.refresher.collectTime(); got != 0 {
 		t.Errorf("the first look of a term waits for %s", got)

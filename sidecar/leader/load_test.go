@@ -18,7 +18,7 @@ func TestAnUnansweredRequestIsRepeatedWithTheHeartbeat(t *testing.T) {
 		f := newSharedFixture(t, unchanged)
 		f.cutOff = "n3"
 		f.survey.ask(context.Background(), "main", []topology.Addr{fake.A, fake.C}, time.Second)
-		fake.Pass(time.Second)
+		fake.AdvanceTime(time.Second)
 		for _, x := range []struct {
 			node string
 			want []topology.Addr
@@ -26,16 +26,16 @@ func TestAnUnansweredRequestIsRepeatedWithTheHeartbeat(t *testing.T) {
 			f.seq++
 			reply, err := f.Heartbeat(context.Background(), api.Heartbeat{Node: x.node, Seq: f.seq, Started: time.Unix(1, 0),
 				Shares: "all"})
-			if err != nil || !slices.Equal(reply.Ask, x.want) {
-				t.Errorf("%s is asked for %v, %v; want %v", x.node, reply.Ask, err, x.want)
+			if err != nil || !slices.Equal(reply.ProbeNow, x.want) {
+				t.Errorf("%s is asked for %v, %v; want %v", x.node, reply.ProbeNow, err, x.want)
 			}
 		}
 		f.survey.ask(context.Background(), "main", []topology.Addr{fake.A}, time.Second)
-		fake.Pass(askAgain)
+		fake.AdvanceTime(askAgain)
 		f.seq++
 		if reply, err := f.Heartbeat(context.Background(), api.Heartbeat{Node: "n3", Seq: f.seq, Started: time.Unix(1, 0),
-			Shares: "all"}); err != nil || len(reply.Ask) > 0 {
-			t.Errorf("long after the question it is asked for %v, %v", reply.Ask, err)
+			Shares: "all"}); err != nil || len(reply.ProbeNow) > 0 {
+			t.Errorf("long after the question it is asked for %v, %v", reply.ProbeNow, err)
 		}
 	})
 }

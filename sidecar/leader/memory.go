@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/ledger"
 	"github.com/remora-ha/remora/policy"
 	"github.com/remora-ha/remora/topology"
 )
@@ -16,15 +17,15 @@ import (
 // the lists, so a list is replaced and never changed.
 type memory struct {
 	mu       sync.Mutex
-	findings []failover.Noticed
-	tries    []failover.Try
+	findings []failover.ActiveFinding
+	tries    []failover.RepairAttempt
 	// attempts are the failed attempts at steps of the open intent, without steps that succeeded
 	// later.
-	attempts []failover.Try
+	attempts []failover.RepairAttempt
 	recovery string // the intent that attempts belong to
 	rejoins  []failover.Rejoining
-	watch    failover.Watch
-	seen     failover.Seen
+	watch    failover.ObservedWriter
+	seen     failover.FirstSeen
 	intent   uint64 // epoch of the intent in seen
 	route    uint64 // epoch of the route in seen
 }
@@ -33,9 +34,9 @@ type memory struct {
 func (m *memory) remember(c *failover.Case, now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	c.Noticed, c.Tries, c.Rejoins, c.Watch = m.findings, m.tries, m.rejoins, m.watch
+	c.ActiveFindings, c.RepairAttempts, c.Rejoins, c.ObservedWriter = m.findings, m.tries, m.rejoins, m.watch
 	if c.Intent != nil && c.Intent.ID == m.recovery {
-		c.Attempts = m.attempts
+		c.StepAttempts = m.attempts
 	}
 	m.noteSeen(c, now)
 }
@@ -50,7 +51,7 @@ func (m *memory) newRecovery(id string) {
 }
 
 // triedRepairs returns the attempts at repairs.
-func (m *memory) triedRepairs() []failover.Try {
+func (m *memory) triedRepairs() []failover.RepairAttempt {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.tries
@@ -65,14 +66,14 @@ func (m *memory) noteSeen(c *failover.Case, now time.Time) {
 			m.intent, m.seen.Intent = in.Epoch, now
 		}
 		if in.Epoch == m.intent {
-			c.Seen.Intent = m.seen.Intent
+			c.FirstSeen.Intent = m.seen.Intent
 		}
 	}
 	if epoch := c.Snapshot.Route.Epoch; epoch > m.route {
 		m.route, m.seen.Route = epoch, now
 	}
 	if c.Snapshot.Route.Epoch == m.route {
-		c.Seen.Route = m.seen.Route
+		c.FirstSeen.Route = m.seen.Route
 	}
 }
 
@@ -81,7 +82,7 @@ func (m *memory) noteSeen(c *failover.Case, now time.Time) {
 func (m *memory) noteWriter(s *topology.Snapshot) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.tries = slices.DeleteFunc(slices.Clone(m.tries), func(t failover.Try) bool {
+	m.tries = slices.DeleteFunc(slices.Clone(m.tries), func(t failover.RepairAttempt) bool {
 		i := s.Instance(t.At)
 		// Servers report their uptime in whole seconds.
 		return i.Fresh() && i.ReadAt.Add(-i.State.Uptime.D()).Add(-time.Second).After(t.Last)
@@ -91,17 +92,22 @@ func (m *memory) noteWriter(s *topology.Snapshot) {
 	}
 }
 
-// updateFindings stores the findings of a cycle and returns which ones are new and which have gone.
-func (m *memory) updateFindings(found []failover.Finding, taken time.Time) (appeared []failover.Finding,
-	gone []failover.Noticed) {
+// noteWrites records since when clients cannot write.
+func (m *memory) noteWrites(possible failover.Possible, now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	now := make([]failover.Noticed, 0, len(found))
+	m.watch.Writes = m.watch.Writes.Next(possible, now)
+}
+
+// updateFindings stores the findings of a cycle and returns which ones are new and which have gone.
+func (m *memory) updateFindings(found []failover.Finding, taken time.Time) (appeared []failover.Finding,
+	gone []failover.ActiveFinding) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	now := make([]failover.ActiveFinding, 0, len(found))
 	for _, f := range found {
-		n := failover.Noticed{Code: f.Code, Instance: f.Instance, Since: taken}
-		if f.Instance == "" {
-			n.Gist = withoutNumbers(f.Sentence)
-		}
+		n := activeFinding(&f)
+		n.Since = taken
 		if findNoticed(now, n) != nil {
 			continue
 		}
@@ -121,9 +127,33 @@ func (m *memory) updateFindings(found []failover.Finding, taken time.Time) (appe
 	return appeared, gone
 }
 
-func findNoticed(list []failover.Noticed, n failover.Noticed) *failover.Noticed {
+// recordable returns the current findings with the time when each appeared, for their events.
+func (m *memory) recordable(cluster string, found []failover.Finding) []ledger.Finding {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	list := make([]ledger.Finding, 0, len(found))
+	for i := range found {
+		f := &found[i]
+		if n := findNoticed(m.findings, activeFinding(f)); n != nil {
+			list = append(list, ledger.Finding{Cluster: cluster, Code: f.Code, Instance: f.Instance, TextKey: n.TextKey,
+				Priority: f.Priority, At: n.Since, Message: f.Sentence})
+		}
+	}
+	return list
+}
+
+// activeFinding returns what identifies a finding.
+func activeFinding(f *failover.Finding) failover.ActiveFinding {
+	n := failover.ActiveFinding{Code: f.Code, Instance: f.Instance}
+	if f.Instance == "" {
+		n.TextKey = withoutNumbers(f.Sentence)
+	}
+	return n
+}
+
+func findNoticed(list []failover.ActiveFinding, n failover.ActiveFinding) *failover.ActiveFinding {
 	for i := range list {
-		if list[i].Code == n.Code && list[i].Instance == n.Instance && list[i].Gist == n.Gist {
+		if list[i].Code == n.Code && list[i].Instance == n.Instance && list[i].TextKey == n.TextKey {
 			return &list[i]
 		}
 	}
@@ -137,12 +167,12 @@ func (m *memory) countAttempt(res failover.StepResult, err error, policy policy.
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	step := res.Step
-	t := failover.Try{Step: step.String(), At: step.Target, First: res.Started}
-	var kept []failover.Try
+	t := failover.RepairAttempt{Step: step.String(), At: step.Target, First: res.Started}
+	var kept []failover.RepairAttempt
 	for _, old := range m.tries {
 		switch {
 		case res.Started.Sub(old.First) >= policy.Window.D():
-		case old.Answers(step):
+		case old.AppliesTo(step):
 			t = old
 		case old.Step == t.Step: // the old attempt had another reason, so start to count again
 		default:
@@ -164,8 +194,8 @@ func (m *memory) countAttempt(res failover.StepResult, err error, policy policy.
 func (m *memory) noteAttempt(res failover.StepResult) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	t := failover.Try{Step: res.Step.String(), At: res.Step.Target, First: res.Started}
-	kept := make([]failover.Try, 0, len(m.attempts)+1)
+	t := failover.RepairAttempt{Step: res.Step.String(), At: res.Step.Target, First: res.Started}
+	kept := make([]failover.RepairAttempt, 0, len(m.attempts)+1)
 	for _, old := range m.attempts {
 		if old.Step == t.Step {
 			t = old

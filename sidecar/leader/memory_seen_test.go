@@ -21,17 +21,17 @@ func TestALeaderRemembersWhenItFirstSawAnIntentAndARoute(t *testing.T) {
 	var m memory
 	for n, step := range []struct {
 		c    *failover.Case
-		want failover.Seen
+		want failover.FirstSeen
 	}{
-		{of(0, 5), failover.Seen{Route: at(0)}},
-		{of(6, 5), failover.Seen{Intent: at(1), Route: at(0)}},
-		{of(6, 7), failover.Seen{Intent: at(1), Route: at(2)}},
-		{of(0, 5), failover.Seen{}}, // older than the previous case
-		{of(6, 7), failover.Seen{Intent: at(1), Route: at(2)}},
-		{of(9, 7), failover.Seen{Intent: at(5), Route: at(2)}},
+		{of(0, 5), failover.FirstSeen{Route: at(0)}},
+		{of(6, 5), failover.FirstSeen{Intent: at(1), Route: at(0)}},
+		{of(6, 7), failover.FirstSeen{Intent: at(1), Route: at(2)}},
+		{of(0, 5), failover.FirstSeen{}}, // older than the previous case
+		{of(6, 7), failover.FirstSeen{Intent: at(1), Route: at(2)}},
+		{of(9, 7), failover.FirstSeen{Intent: at(5), Route: at(2)}},
 	} {
-		if m.noteSeen(step.c, at(n)); step.c.Seen != step.want {
-			t.Errorf("case %d has %+v, want %+v", n, step.c.Seen, step.want)
+		if m.noteSeen(step.c, at(n)); step.c.FirstSeen != step.want {
+			t.Errorf("case %d has %+v, want %+v", n, step.c.FirstSeen, step.want)
 		}
 	}
 }

@@ -69,18 +69,18 @@ func TestMemoryOfTheWriter(t *testing.T) {
 func TestAPrimaryIsOpenedOnceAfterARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, policy.Hooks{})
-		fake.Pass(time.Minute)
+		fake.AdvanceTime(time.Minute)
 		s.born, s.open[fake.A] = time.Now(), false
 		d, _ := s.lead(1)
-		fake.Pass(5 * time.Second)
+		fake.AdvanceTime(5 * time.Second)
 		s.want("acts", s.done(), "set writable a:3306")
 		s.mu.Lock()
 		s.open[fake.A] = false
 		s.mu.Unlock()
-		fake.Pass(time.Minute)
+		fake.AdvanceTime(time.Minute)
 		s.want("acts", s.done(), "set writable a:3306")
 		if f := d.LastVerdict().Findings; !slices.ContainsFunc(f, func(f failover.Finding) bool {
-			return f.Code == "NoWriteableMaster" && strings.Contains(f.Sentence, "it took writes after its restart")
+			return f.Code == "NoWriteableMaster" && strings.Contains(f.Sentence, "it accepted writes after its restart")
 		}) {
 			t.Errorf("found %v", f)
 		}
@@ -104,7 +104,7 @@ func TestMemoryOfRepairs(t *testing.T) {
 	if n := try("c:3306", time.Minute, ""); n != 1 {
 		t.Errorf("the first at another is number %d", n)
 	}
-	want := failover.Try{Step: "start replica b:3306", At: "b:3306", Count: 2, First: noon,
+	want := failover.RepairAttempt{Step: "start replica b:3306", At: "b:3306", Count: 2, First: noon,
 		Last: noon.Add(time.Minute + time.Second)}
 	if m.tries[0] != want {
 		t.Errorf("remembered as %+v", m.tries[0])

@@ -12,19 +12,17 @@ import (
 
 // Recover decides on an operator's request. It starts the recovery unless the request is a dry run.
 func (ctl *Controller) Recover(ctx context.Context, r api.RecoveryRequest) (reply api.RecoveryReply, err error) {
-	if !r.DryRun {
-		ctl.preparer.prepare(ctx, &r.Request)
-	}
+	prepared := !r.DryRun && r.Kind == failover.KindSwitchover && ctl.preparer.prepare(ctx, &r.Request)
 	if !ctl.turn.take(ctx) {
 		return reply, fmt.Errorf("%s of %s: another recovery, or the hooks before it, took longer than this request "+
-			"waits; ask again with the same id: %w", r.Kind, ctl.cluster, ctx.Err())
+			"waits; send the request again with the same id: %w", r.Kind, ctl.cluster, ctx.Err())
 	}
 	defer ctl.turn.end()
 	cl := ctl.Ports.Consensus.State().Clusters[ctl.cluster]
 	if known := findRecovery(cl, r.ID); known != nil {
 		return api.RecoveryReply{Recovery: known.Intent.ID}, nil // the client repeated its request
 	}
-	if !r.DryRun && r.Kind == failover.KindSwitchover {
+	if prepared {
 		ctl.preparer.awaitReady(ctx, &r.Request) // the read replicas may have changed since prepare
 	}
 	// Read everything again, because the views may be one probe interval old.
@@ -49,7 +47,7 @@ func (ctl *Controller) Recover(ctx context.Context, r api.RecoveryRequest) (repl
 			Refusals: []failover.Refusal{why}, Checks: v.Decision.Checks}
 	}
 	if transfer := ctl.handoverReason(); transfer != "" {
-		return reply, fmt.Errorf("%w: %s; ask again", api.ErrNotLeader, transfer)
+		return reply, fmt.Errorf("%w: %s; try again", api.ErrNotLeader, transfer)
 	}
 	if c.Intent != nil {
 		err = ctl.override(ctx, v.Decision.Intent)
@@ -71,7 +69,8 @@ func (ctl *Controller) Recover(ctx context.Context, r api.RecoveryRequest) (repl
 // override changes the open recovery because an operator forces another target.
 func (ctl *Controller) override(ctx context.Context, in *failover.Intent) error {
 	if err := ctl.Ports.Consensus.Verify(ctx); err != nil {
-		return fmt.Errorf("%s: the %s could not be changed, for this node may not lead any more: %w", ctl.cluster, in.Kind,
+		return fmt.Errorf("%s: the %s could not be changed, because this node may no longer be the leader: %w",
+			ctl.cluster, in.Kind,
 			err)
 	}
 	_, err := ctl.Proposer.Commit(ctx, ledger.Command{Retarget: &ledger.Retarget{Cluster: ctl.cluster, IntentID: in.ID,

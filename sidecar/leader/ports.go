@@ -20,9 +20,10 @@ import (
 type Servers interface {
 	// Do executes a step that changes a server. Repeating a step is harmless.
 	Do(ctx context.Context, step failover.Step) error
-	// Settled says whether a server can still execute a statement of a cancelled step. If it cannot,
-	// ok is true and since is the time from which that is certain; zero if no step was cancelled.
-	Settled(addr topology.Addr) (since time.Time, ok bool)
+	// StatementsEnded says whether a server can still execute a statement of a cancelled step. If it
+	// cannot, ok is true and since is the time from which that is certain; zero if no step was
+	// cancelled.
+	StatementsEnded(addr topology.Addr) (since time.Time, ok bool)
 	Close()
 }
 
@@ -30,9 +31,9 @@ type Servers interface {
 type Tester interface {
 	// Test opens new sessions and makes no lasting changes. It tests the replication account only if
 	// replication is true.
-	Test(ctx context.Context, addr topology.Addr, replication bool) failover.Tested
-	// LogIn tests only the accounts.
-	LogIn(ctx context.Context, addr topology.Addr, replication bool) failover.Tested
+	Test(ctx context.Context, addr topology.Addr, replication bool) failover.ServerTest
+	// Login tests only the accounts.
+	Login(ctx context.Context, addr topology.Addr, replication bool) failover.ServerTest
 	// LongTransactions describes the application sessions whose transaction has been open for a
 	// second or more.
 	LongTransactions(ctx context.Context, addr topology.Addr) ([]string, error)
@@ -71,15 +72,15 @@ type Examiner interface {
 // ProxyExaminer reads and changes settings of this node's ProxySQL for `remora doctor`.
 type ProxyExaminer interface {
 	Examine(ctx context.Context) doctor.Proxy
-	// LogInRefused returns why ProxySQL refuses a new session. The result is empty if ProxySQL
+	// LoginRefused returns why ProxySQL refuses a new session. The result is empty if ProxySQL
 	// accepts it or does not answer.
-	LogInRefused(ctx context.Context) string
+	LoginRefused(ctx context.Context) string
 	KeptSessions(ctx context.Context) ([]doctor.KeptSessions, error)
 	ApplyFix(ctx context.Context, fix doctor.Fix) error
 }
 
-// Colleague is a sidecar that the leader asks about its proxy and its host.
-type Colleague interface {
+// NodeClient is a sidecar that the leader asks about its proxy and its host.
+type NodeClient interface {
 	// ExamineNode returns what the sidecar knows about itself, its host and its proxy.
 	ExamineNode(ctx context.Context) (doctor.Node, error)
 	// KeptSessions returns the sessions of its proxy that cannot change servers.

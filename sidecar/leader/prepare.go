@@ -18,27 +18,26 @@ const (
 	// sessions that have just inserted rows.
 	prepareTimeout = 16500 * time.Millisecond
 	// maxBehind is how long a switchover waits for proxies and replicas that are behind before it is
-	// refused, and behindPoll is how often the leader checks them.
+	// refused, and behindPoll is how often the leader checks them. It does not wait for a replica
+	// whose lag exceeds the limit by more than maxBehind.
 	maxBehind  = 5 * time.Second
 	behindPoll = 50 * time.Millisecond
 )
 
 // preparer waits for conditions that would otherwise delay or prevent a switchover.
 type preparer struct {
-	scope
+	*scope
 	refresher *refresher
 }
 
-// prepare tells all proxies to let sessions change servers, if the switchover is possible. It does
-// not take the cluster's lock (turn), so a failover can start meanwhile.
-func (p *preparer) prepare(ctx context.Context, r *failover.Request) {
-	if r.Kind != failover.KindSwitchover {
-		return
-	}
+// prepare tells all proxies to let sessions change servers. If the switchover is not possible, it
+// returns false without doing that. It does not take the cluster's lock (turn), so a failover can
+// start meanwhile.
+func (p *preparer) prepare(ctx context.Context, r *failover.Request) bool {
 	c := p.awaitReady(ctx, r)
 	cl := p.Ports.Consensus.State().Clusters[p.cluster]
 	if cl.Intent != nil || findRecovery(cl, r.ID) != nil || failover.Examine(&c).Decision.Intent == nil {
-		return
+		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
 	defer cancel()
@@ -48,10 +47,11 @@ func (p *preparer) prepare(ctx context.Context, r *failover.Request) {
 		if uses, err := tester.RemembersInsertIDs(bounded, c.Snapshot.Route.Writer); uses || err != nil {
 			p.Log.Info("sessions that inserted keep their connection", "cluster", p.cluster,
 				"uses_last_insert_id", uses, "error", err)
-			return
+			return true
 		}
 	}
 	p.askProxies(ctx, api.PrepareRequest{Cluster: p.cluster})
+	return true
 }
 
 // askProxies sends a request to all sidecars that have a proxy, and waits for their answers.
@@ -62,7 +62,7 @@ func (p *preparer) askProxies(ctx context.Context, r api.PrepareRequest) {
 			continue
 		}
 		asking.Go(func() {
-			if err := p.Ports.Colleague(n.Name).PrepareProxy(ctx, r); err != nil {
+			if err := p.Ports.NodeClient(n.Name).PrepareProxy(ctx, r); err != nil {
 				p.Log.Warn("proxy not prepared for a switchover", "node", n.Name, "error", err)
 			}
 		})
@@ -94,12 +94,24 @@ func (p *preparer) awaitReady(ctx context.Context, r *failover.Request) failover
 	for began := time.Now(); ; async.Sleep(ctx, behindPoll) {
 		c := p.refresher.caseOf(r)
 		refusals := failover.Examine(&c).Decision.Refusals
-		lasting := func(f failover.Refusal) bool { return f.Rule != "proxies" && f.Rule != "lag" }
+		lasting := func(f failover.Refusal) bool {
+			return f.Rule != "proxies" && (f.Rule != "lag" || !mayCatchUp(&c, f.Subject))
+		}
 		if len(refusals) == 0 || slices.ContainsFunc(refusals, lasting) || time.Since(began) > maxBehind ||
 			ctx.Err() != nil {
 			return c
 		}
 	}
+}
+
+// mayCatchUp says that the lag of a replica may be short enough after maxBehind.
+func mayCatchUp(c *failover.Case, a topology.Addr) bool {
+	i := c.Snapshot.Instance(a)
+	if i == nil {
+		return false
+	}
+	src := i.State.Source()
+	return src != nil && src.Lag != nil && src.Lag.D() <= c.Policy.Switchover.MaxLag.D()+maxBehind
 }
 
 // awaitShortTransactions waits for the end of long transactions on the primary before writes are

@@ -2,6 +2,7 @@ package leader
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -58,6 +59,31 @@ func TestASwitchoverWaitsForProxiesThatFollowTheLastOne(t *testing.T) {
 	}
 }
 
+// A switchover waits for a replica that may soon have caught up. It refuses one that lags by more
+// at once, before it waits for sessions.
+func TestASwitchoverToAReplicaThatLagsIsRefusedAtOnce(t *testing.T) {
+	for name, c := range map[string]struct{ lag, least, most time.Duration }{
+		"by a minute":      {time.Minute, 0, time.Second},
+		"by three seconds": {3 * time.Second, maxBehind, maxBehind + time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newStage(t, policy.Hooks{})
+				s.lag = topology.Duration(c.lag)
+				d, _ := s.lead(1)
+				asked := time.Now()
+				_, err := d.Recover(t.Context(), switchover("one"))
+				if refused := (*api.RefusedError)(nil); !errors.As(err, &refused) || refused.Refusals[0].Rule != "lag" {
+					t.Errorf("it was not refused because of the lag: %v", err)
+				}
+				if took := time.Since(asked); took < c.least || took > c.most {
+					t.Errorf("it took %v", took)
+				}
+			})
+		})
+	}
+}
+
 // busyPrimary has a long transaction that ends some time after the first question.
 type busyPrimary struct {
 	Tester
@@ -65,8 +91,8 @@ type busyPrimary struct {
 	quiet time.Time
 }
 
-func (b *busyPrimary) Test(_ context.Context, addr topology.Addr, _ bool) failover.Tested {
-	return failover.Tested{Instance: addr, At: time.Now()}
+func (b *busyPrimary) Test(_ context.Context, addr topology.Addr, _ bool) failover.ServerTest {
+	return failover.ServerTest{Instance: addr, At: time.Now()}
 }
 
 func (*busyPrimary) RemembersInsertIDs(context.Context, topology.Addr) (bool, error) {
@@ -92,7 +118,7 @@ func TestWritesAreNotPausedDuringALongTransaction(t *testing.T) {
 				if _, err := d.Recover(t.Context(), switchover("one")); err != nil {
 					t.Fatal(err)
 				}
-				fake.Pass(10 * time.Second)
+				fake.AdvanceTime(10 * time.Second)
 				s.want("the history", s.history(), "one succeeded")
 				drain := s.cfg.Clusters["main"].Policy.Switchover.Drain.D()
 				if waited := primary.quiet.Sub(asked); waited < min(long, drain) || waited > drain+time.Second {

@@ -24,7 +24,7 @@ const (
 
 // recovery executes the plan of the open recovery.
 type recovery struct {
-	scope
+	*scope
 	executor *executor
 	repairs  *repairs
 	preparer *preparer
@@ -46,7 +46,7 @@ func (r *recovery) advance(ctx context.Context, c *failover.Case) bool {
 	// begin has done this already. But if its commit seemed to fail, new repairs may have started.
 	r.repairs.cancelAll()
 	stages := failover.Remaining(c)
-	if len(stages) == 0 || failover.AwaitsOpening(c, stages[0]) {
+	if len(stages) == 0 || failover.AwaitsWritableProxy(c, stages[0]) {
 		return false
 	}
 	if reopensOldPrimary(stages[0]) && r.stepsInFlight() > 0 {
@@ -177,17 +177,20 @@ func (r *recovery) commandOf(c *failover.Case, step failover.Step, steps []failo
 	case failover.RollBack:
 		cmd.Conclude = &ledger.Conclude{
 			Cluster: r.cluster, IntentID: id, Outcome: failover.RolledBack, To: step.Target, Steps: steps,
-			Error: r.failureReason(step),
-			Left:  failover.Left(c, step.Target), Due: dueHooks(c, failover.RolledBack),
+			Error:           r.failureReason(step),
+			MissingReplicas: failover.MissingReplicas(c, step.Target), PendingHooks: dueHooks(c, failover.RolledBack),
 		}
 	case failover.Conclude:
 		cmd.Conclude = &ledger.Conclude{
-			Cluster: r.cluster, IntentID: id, Outcome: failover.Succeeded, To: c.Intent.To, Steps: steps, Lost: failover.Lost(c),
-			Left: failover.Left(c, c.Intent.To), Due: dueHooks(c, failover.Succeeded), Error: failover.CutShort(c),
+			Cluster: r.cluster, IntentID: id, Outcome: failover.Succeeded, To: c.Intent.To, Steps: steps,
+			Lost:            failover.LostTransactions(c),
+			MissingReplicas: failover.MissingReplicas(c, c.Intent.To), PendingHooks: dueHooks(c, failover.Succeeded),
+			Error: failover.NewPrimaryDeath(c),
 		}
 	}
 	if cmd.Conclude != nil && r.allRead() {
-		cmd.Conclude.Held, cmd.Conclude.Opened = failover.WritesHeld(c)
+		cmd.Conclude.WritesHeldAt, cmd.Conclude.WritesOpenedAt = failover.WriteInterruption(c)
+		cmd.Conclude.LostCount = failover.LostCount(c)
 	}
 	return cmd
 }

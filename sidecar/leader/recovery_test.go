@@ -73,7 +73,7 @@ func TestASwitchoverDoesNotWaitForACompleteTarget(t *testing.T) {
 		if _, err := s.Recover(context.Background(), "main", switchover("r1")); err != nil {
 			t.Fatal(err)
 		}
-		fake.Pass(time.Second)
+		fake.AdvanceTime(time.Second)
 		s.want("acts", s.done(), "set read only "+string(fake.A), "promote "+string(fake.B),
 			"repoint "+string(fake.A)+" to "+string(fake.B))
 	})
@@ -99,7 +99,7 @@ func TestEachActHasItsExecutor(t *testing.T) {
 		s := withDetachedReplica(t)
 		d := s.newTerm(1).Controllers["main"]
 		s.begin(t, failover.KindFailover)
-		c := d.Remembering(d.refresher.caseOf(nil))
+		c := d.WithLeaderState(d.refresher.caseOf(nil))
 		for act, info := range failover.Acts() {
 			if byLeader := d.executor.leaderActs[act] != nil; byLeader != (info.Executor == failover.ByLeader) {
 				t.Errorf("%s: its executor is %s, and the leader has a function for it: %t", act, info.Executor, byLeader)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
@@ -16,8 +15,8 @@ import (
 
 const (
 	// askAgain is the interval between two requests to all sidecars to read an instance in doubt. It
-	// is shorter than GuestTime, so the sidecars watch the instance all the time.
-	askAgain = monitor.GuestTime / 2
+	// is shorter than TemporaryProbeTime, so the sidecars watch the instance all the time.
+	askAgain = monitor.TemporaryProbeTime / 2
 	// unreadFor is how long an instance may have no reading before all sidecars must read it, because
 	// the sidecars that watch it may have just started. Under high load the time is longer, up to
 	// maxUnreadFor.
@@ -43,23 +42,23 @@ type doubt struct {
 // refresher requests new readings of a cluster as often as decisions need them, and schedules the
 // next cycle.
 type refresher struct {
-	scope
+	*scope
 
 	mu     sync.Mutex
 	doubts map[topology.Addr]doubt // only if sidecars share the instances
 
-	asked        time.Time   // when other sidecars were last asked to read the cluster
-	looked       time.Time   // when this node last started to watch the whole cluster itself
-	reread       bool        // new readings were requested and are not complete yet
-	queued       atomic.Bool // askInTurn is waiting or running
-	isUrgent     bool        // the last cycle found the primary in doubt or being changed
-	awaitsAnswer bool        // the last cycle must wait for a reading before it can act
+	asked        time.Time // when other sidecars were last asked to read the cluster
+	looked       time.Time // when this node last started to watch the whole cluster itself
+	reread       bool      // new readings were requested and are not complete yet
+	readInTurn   bool      // readAgain was called since the last takeTurn
+	isUrgent     bool      // the last cycle found the primary in doubt or being changed
+	awaitsAnswer bool      // the last cycle must wait for a reading before it can act
 	suspected    countedFlag
 	active       countedFlag
 	idle         idleState // as of the last cycle
 }
 
-func newRefresher(s scope) *refresher {
+func newRefresher(s *scope) *refresher {
 	return &refresher{
 		scope: s, suspected: countedFlag{counter: &s.activity.suspected}, active: countedFlag{counter: &s.activity.active},
 		isUrgent: true, // until the first cycle
@@ -87,7 +86,7 @@ func (f *refresher) checkDoubts(ctx context.Context, c *failover.Case, v *failov
 		// leader.
 		f.Observer.Request(f.Observer.Instances(f.cluster))
 	}
-	f.isUrgent = inDoubt || c.Intent != nil || v.Decision.Intent != nil || v.Decision.Wait
+	f.isUrgent = c.Snapshot.Route.Epoch != 0 && (inDoubt || c.Intent != nil || v.Decision.Intent != nil || v.Decision.Wait)
 	f.awaitsAnswer = false
 	f.suspected.set(shared && inDoubt)
 	f.idle = f.idleStateOf(c, v, shared && !inDoubt && !otherReaders)
@@ -177,19 +176,16 @@ func (f *refresher) waited(now time.Time, p *policy.Detection) map[topology.Addr
 }
 
 // isCurrent says whether all instances that can be read have just been read. If not, it requests
-// new readings. The usual readers of an instance are enough if somebody can read it. A cluster
-// without a route is not urgent, because its observers will read it soon.
+// new readings, except for a cluster without a route, see [refresher.readAgain]. The usual readers
+// of an instance are enough if somebody can read it.
 func (f *refresher) isCurrent(ctx context.Context, c *failover.Case) bool {
 	switch a := f.unread(c); {
 	case a == "":
 		f.reread = false
 		return true
-	case a == f.unseen(c):
-		if c.Snapshot.Route.Epoch != 0 {
-			f.askAll(ctx, c)
-		}
 	case c.Snapshot.Route.Epoch == 0:
-		f.askInTurn(ctx)
+	case a == f.unseen(c):
+		f.askAll(ctx, c)
 	default:
 		f.askReaders(ctx, c)
 	}
@@ -212,29 +208,37 @@ func (f *refresher) askReaders(ctx context.Context, c *failover.Case) {
 	})
 }
 
-// askInTurn does the same as askReaders for a cluster without a route. Only maxAdopting clusters
-// are read at the same time. A reading is valid only for a moment. If thousands of clusters were
-// read at once, the readings would be too old before the leader could examine them.
-func (f *refresher) askInTurn(ctx context.Context) {
-	if time.Since(f.asked) < f.activity.askInterval() || !f.queued.CompareAndSwap(false, true) {
-		return
+// takeTurn waits until a cluster of a large fleet that has no route may be adopted. Only
+// maxAdopting clusters are read and examined at the same time. A reading is valid only for a
+// moment. If thousands of clusters were read at once, the readings would be too old before the
+// leader could examine them. The caller calls end.
+func (f *refresher) takeTurn(ctx context.Context) (end func()) {
+	f.readInTurn = false
+	if !f.survey.shared() || f.hasRoute() {
+		return func() {}
 	}
-	f.asked = time.Now()
-	everybody := f.reread
+	select {
+	case f.activity.adopting <- struct{}{}:
+		return func() { <-f.activity.adopting }
+	case <-ctx.Done():
+		return func() {}
+	}
+}
+
+// readAgain makes the sidecars read a cluster without a route, and waits for the answers. It
+// returns false if it did not: the cluster has a route, some sidecars have not tried yet to read an
+// instance, or everything was read a moment ago or in this turn. Otherwise an instance that nobody
+// can read again would keep other clusters waiting.
+func (f *refresher) readAgain(ctx context.Context, c *failover.Case) bool {
+	if c.Snapshot.Route.Epoch != 0 || f.readInTurn || f.unseen(c) != "" || time.Since(f.asked) < f.activity.askInterval() {
+		return false
+	}
+	f.readInTurn = true
+	of := readersOf(c, f.reread)
 	f.reread = true
-	f.background.Go(func() {
-		defer f.wake()
-		defer f.queued.Store(false)
-		select {
-		case f.activity.adopting <- struct{}{}:
-			defer func() { <-f.activity.adopting }()
-		case <-ctx.Done():
-			return
-		}
-		if c := f.caseOf(nil); c.Snapshot.Route.Epoch == 0 && f.unread(&c) != "" { // still necessary
-			f.survey.askEach(ctx, f.cluster, readersOf(&c, everybody), true, c.Policy.Detection.Timeout.D())()
-		}
-	})
+	f.survey.askEach(ctx, f.cluster, of, true, c.Policy.Detection.Timeout.D())()
+	f.asked = time.Now()
+	return true
 }
 
 // observersToAsk returns which instances each sidecar must read when the primary is in doubt.
@@ -253,7 +257,7 @@ func (f *refresher) observersToAsk(c *failover.Case) map[string][]topology.Addr 
 			looked := slices.ContainsFunc(i.Views, func(v topology.View) bool {
 				return v.Observer == node.Name && (v.Reach == topology.Answered || now.Sub(v.At) < p.Interval.D())
 			})
-			if !looked && !f.Evidence.Awaits(node.Name, i.Addr, now.Add(-p.Timeout.D())) {
+			if !looked && !f.Evidence.AwaitsReply(node.Name, i.Addr, now.Add(-p.Timeout.D())) {
 				of[node.Name] = append(of[node.Name], i.Addr)
 			}
 		}
@@ -306,7 +310,7 @@ func (f *refresher) unread(c *failover.Case) topology.Addr {
 // "" if there is none.
 func (f *refresher) unseen(c *failover.Case) topology.Addr {
 	now := c.Snapshot.Taken
-	await, waited := f.Evidence.Sharing(now, c.Policy.Detection.Fresh.D()), f.waited(now, &c.Policy.Detection)
+	await, waited := f.Evidence.SharingNodes(now, c.Policy.Detection.Fresh.D()), f.waited(now, &c.Policy.Detection)
 	for n := range c.Snapshot.Instances {
 		i := &c.Snapshot.Instances[n]
 		if (i.Reach == topology.Unclear || i.Reach == topology.Partial) && !waited[i.Addr] && !seenByAll(i, await) {

@@ -43,7 +43,7 @@ type sharedFixture struct {
 func newSharedFixture(t *testing.T, change func(*policy.Policy)) *sharedFixture {
 	t.Helper()
 	f := &sharedFixture{fixture: newFixture(), t: t, answer: map[topology.Addr]bool{}}
-	f.raft.Led = "n1"
+	f.raft.LeaderName = "n1"
 	f.cfg.Nodes = []config.Node{{Name: "n1", API: "n1:1", Witness: true}, {Name: "n2", API: "n2:1", Witness: true},
 		{Name: "n3", API: "n3:1", Witness: true}}
 	f.cfg.Watch = config.Watch{ShareAbove: 1, Primaries: 2, Others: 1}
@@ -54,9 +54,9 @@ func newSharedFixture(t *testing.T, change func(*policy.Policy)) *sharedFixture 
 	f.ports.Commands = sharedHooks{f}
 	f.ports.Servers = map[string]Servers{"main": &stage{idle: map[topology.Addr]bool{},
 		source: map[topology.Addr]topology.Addr{}, open: map[topology.Addr]bool{}}}
-	f.raft.Must(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main",
+	f.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main",
 		Addrs: []topology.Addr{fake.A, fake.B, fake.C}}})
-	f.raft.Must(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A,
+	f.raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A,
 		Readers: []topology.Reader{{Addr: fake.B, Weight: 1}, {Addr: fake.C, Weight: 1}}}})
 	f.observer.Sharing.Store(true)
 	term := f.newTerm(1)
@@ -67,7 +67,7 @@ func newSharedFixture(t *testing.T, change func(*policy.Policy)) *sharedFixture 
 
 // view returns the view of a node. Only c has a transaction that b does not have.
 func (f *sharedFixture) view(node string, a topology.Addr) topology.View {
-	v := fake.WellView(node, a, fake.A, time.Now())
+	v := fake.HealthyView(node, a, fake.A, time.Now())
 	switch {
 	case f.dead && a == fake.A:
 		return topology.View{Observer: node, Instance: a, At: v.At, Reach: topology.Refused, Failures: 3}
@@ -92,7 +92,7 @@ func (f *sharedFixture) beat(seen ...topology.Addr) {
 		for _, a := range seen {
 			h.Views = append(h.Views, api.Age(f.view(node, a), time.Now()))
 		}
-		if !f.Evidence.Take(h, time.Now()) {
+		if !f.Evidence.Add(h, time.Now()) {
 			f.t.Fatal("a heartbeat was not taken")
 		}
 	}
@@ -106,7 +106,7 @@ func (f *sharedFixture) dies() {
 
 // cycles runs cycles and sends heartbeats for a time, or until there is an intent.
 func (f *sharedFixture) cycles(d time.Duration, seen ...topology.Addr) *failover.Intent {
-	for end := time.Now().Add(d); time.Now().Before(end); fake.Pass(IdleCycle) {
+	for end := time.Now().Add(d); time.Now().Before(end); fake.AdvanceTime(IdleCycle) {
 		f.beat(seen...)
 		f.cycle(context.Background())
 		if in := f.raft.State().Clusters["main"].Intent; in != nil {
@@ -148,7 +148,7 @@ func (p sharedPeer) Probe(_ context.Context, r api.ProbeRequest) (api.ProbeReply
 type sharedHooks struct{ f *sharedFixture }
 
 func (h sharedHooks) Run(context.Context, hooks.Command) hooks.Result {
-	fake.Pass(3 * time.Second)
+	fake.AdvanceTime(3 * time.Second)
 	h.f.beat(fake.A, fake.B)
 	return hooks.Result{}
 }
@@ -190,7 +190,7 @@ func TestWhoIsAskedWhenAPrimaryIsInDoubt(t *testing.T) {
 			}
 		}
 		check("n2 saw it die", map[string][]topology.Addr{"n1": {fake.A}, "n2": {fake.B}, "n3": {fake.C, fake.A}})
-		f.Evidence.Asking("n3", []topology.Addr{fake.A}, now)
+		f.Evidence.NoteRequest("n3", []topology.Addr{fake.A}, now)
 		check("n3 is being asked", map[string][]topology.Addr{"n1": {fake.A}, "n2": {fake.B}, "n3": {fake.C}})
 		c.Snapshot.Taken = now.Add(c.Policy.Detection.Timeout.D())
 		check("neither has said anything since", map[string][]topology.Addr{"n1": {fake.A}, "n2": {fake.B, fake.A},
@@ -269,7 +269,7 @@ func TestARejoinUsesTheReadingsOfOtherSidecars(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newSharedFixture(t, unchanged)
 		f.beat(fake.A, fake.B, fake.C)
-		fake.Pass(2 * time.Second)
+		fake.AdvanceTime(2 * time.Second)
 		answers := func(addrs ...topology.Addr) {
 			f.mu.Lock()
 			defer f.mu.Unlock()
@@ -298,11 +298,11 @@ func TestARejoinUsesTheReadingsOfOtherSidecars(t *testing.T) {
 		}
 
 		answers()
-		fake.Pass(2 * time.Second)
+		fake.AdvanceTime(2 * time.Second)
 		f.seq++
-		again := []api.Again{{Instance: fake.A}, {Instance: fake.B}, {Instance: fake.C}}
-		f.Evidence.Take(api.Heartbeat{Node: "n3", Seq: f.seq, Since: f.seq - 1, Started: time.Unix(1, 0), Shares: "all",
-			Again: again}, time.Now())
+		again := []api.UnchangedView{{Instance: fake.A}, {Instance: fake.B}, {Instance: fake.C}}
+		f.Evidence.Add(api.Heartbeat{Node: "n3", Seq: f.seq, Since: f.seq - 1, Started: time.Unix(1, 0), Shares: "all",
+			Unchanged: again}, time.Now())
 		refused("unread")
 	})
 }
@@ -316,9 +316,9 @@ func TestTimeoutsUnderHighLoad(t *testing.T) {
 		reach  topology.Reach
 		at, by time.Duration // the request must be sent after at and until by
 	}{
-		"a time-out on a calm day": {0, topology.TimedOut, 0, IdleCycle},
-		"a time-out in a storm":    {overload * activeAtOnce, topology.TimedOut, overload * unreadFor, overload*unreadFor + 2*IdleCycle},
-		"a refusal in a storm":     {overload * activeAtOnce, topology.Refused, 0, IdleCycle},
+		"a timeout on a calm day": {0, topology.TimedOut, 0, IdleCycle},
+		"a timeout in a storm":    {overload * activeAtOnce, topology.TimedOut, overload * unreadFor, overload*unreadFor + 2*IdleCycle},
+		"a refusal in a storm":    {overload * activeAtOnce, topology.Refused, 0, IdleCycle},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -333,7 +333,7 @@ func TestTimeoutsUnderHighLoad(t *testing.T) {
 					i.Reach, i.Views = topology.Partial, []topology.View{{Observer: "n2", Instance: fake.C, At: time.Now(),
 						Reach: tc.reach, Failures: 2}}
 					f.refresher.askAboutDoubts(context.Background(), &c)
-					fake.Pass(IdleCycle)
+					fake.AdvanceTime(IdleCycle)
 				}
 				if took := time.Since(began); !f.wasAsked(fake.C) || took <= tc.at {
 					t.Errorf("asked about: %t, after %s, want after %s to %s", f.wasAsked(fake.C), took, tc.at, tc.by)
@@ -350,9 +350,9 @@ func TestAReadingIsRequestedIfNobodyReadsAnInstance(t *testing.T) {
 		tell := func(h api.Heartbeat) (asked bool) {
 			f.seq++
 			h.Node, h.Seq, h.Since, h.Started, h.Shares = "n2", f.seq, f.seq-1, time.Unix(1, 0), "all"
-			f.Evidence.Take(h, time.Now())
+			f.Evidence.Add(h, time.Now())
 			h.Node = "n3"
-			f.Evidence.Take(h, time.Now())
+			f.Evidence.Add(h, time.Now())
 			f.cycle(context.Background())
 			synctest.Wait()
 			return f.wasAsked(fake.A)
@@ -364,16 +364,16 @@ func TestAReadingIsRequestedIfNobodyReadsAnInstance(t *testing.T) {
 			if a != fake.A {
 				v.State.Sources[0].Received = gtid.Set{}
 			}
-			whole.Views, confirmed.Again = append(whole.Views, api.Age(v, time.Now())),
-				append(confirmed.Again, api.Again{Instance: a})
+			whole.Views, confirmed.Unchanged = append(whole.Views, api.Age(v, time.Now())),
+				append(confirmed.Unchanged, api.UnchangedView{Instance: a})
 		}
 		asked := tell(whole)
-		for read := time.Now(); time.Since(read) < f.refresher.maxReadingAge() && !asked; fake.Pass(time.Second) {
+		for read := time.Now(); time.Since(read) < f.refresher.maxReadingAge() && !asked; fake.AdvanceTime(time.Second) {
 			if asked = tell(confirmed); asked {
 				t.Errorf("it was asked for after %s: %s", time.Since(read), f.LastVerdict().Decision.Sentence)
 			}
 		}
-		fake.Pass(time.Second)
+		fake.AdvanceTime(time.Second)
 		if !tell(confirmed) {
 			t.Errorf("in %s nobody was asked for it", f.refresher.maxReadingAge())
 		}

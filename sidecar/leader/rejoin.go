@@ -31,7 +31,7 @@ const (
 
 // rejoiner makes instances replicas again when an operator requests it.
 type rejoiner struct {
-	scope
+	*scope
 	executor *executor
 	repairs  *repairs
 	cloner   *dataCloner
@@ -62,14 +62,14 @@ func (j *rejoiner) rejoin(ctx context.Context, r api.RejoinRequest) (api.RejoinR
 	case refusal != nil:
 		j.turn.end()
 		return api.RejoinReply{}, &api.RefusedError{
-			Sentence: fmt.Sprintf("%s: %s%s is not brought back: %s", j.cluster, trusted, r.Instance, refusal),
+			Sentence: fmt.Sprintf("%s: %s%s is not rejoined: %s", j.cluster, trusted, r.Instance, refusal),
 			Refusals: []failover.Refusal{*refusal},
 		}
 	case r.DryRun:
 		j.turn.end()
 		return j.previewRejoin(ctx, steps)
 	}
-	j.memory.noteRejoin(failover.Rejoining{Instance: r.Instance, Doing: steps[0].String(), Since: time.Now(), By: r.By})
+	j.memory.noteRejoin(failover.Rejoining{Instance: r.Instance, Activity: steps[0].String(), Since: time.Now(), By: r.By})
 	j.turn.end()
 
 	done := make(chan api.RejoinReply, 1)
@@ -85,10 +85,10 @@ func (j *rejoiner) rejoin(ctx context.Context, r api.RejoinRequest) (api.RejoinR
 			return reply, nil
 		case slices.ContainsFunc(reply.Steps,
 			func(res failover.StepResult) bool { return res.Step.Do != failover.SaveExtra }):
-			return reply, fmt.Errorf("%s: bringing %s back failed on its way, and it may have been changed: %s", j.cluster,
+			return reply, fmt.Errorf("%s: the rejoin of %s failed after its start, and may have changed it: %s", j.cluster,
 				r.Instance, reply.Error)
 		default: // the server was not changed
-			return reply, &api.RefusedError{Sentence: fmt.Sprintf("%s: %s could not be brought back: %s", j.cluster, r.Instance,
+			return reply, &api.RefusedError{Sentence: fmt.Sprintf("%s: %s could not be rejoined: %s", j.cluster, r.Instance,
 				reply.Error)}
 		}
 	case <-ctx.Done():
@@ -107,11 +107,11 @@ func (j *rejoiner) acceptRestored(ctx context.Context, r api.RejoinRequest, refu
 	}
 	if _, err := j.Proposer.Commit(ctx, ledger.Command{EndClone: &ledger.EndClone{Cluster: j.cluster,
 		Instance: r.Instance}}); err != nil {
-		return "", fmt.Errorf("%s: that the data of %s are whole could not be committed: %w", j.cluster, r.Instance, err)
+		return "", fmt.Errorf("%s: that the data of %s are complete could not be committed: %w", j.cluster, r.Instance, err)
 	}
 	j.Log.Warn("operator confirmed the restored data", "cluster", j.cluster, "instance", r.Instance,
 		"by", r.By)
-	return fmt.Sprintf("the data of %s count again; ", r.Instance), nil
+	return fmt.Sprintf("the data of %s count as complete again; ", r.Instance), nil
 }
 
 // previewRejoin returns the plan, and checks whether the extra transactions could be reverted.
@@ -127,7 +127,7 @@ func (j *rejoiner) previewRejoin(ctx context.Context, steps []failover.Step) (ap
 		}
 		found, err := j.Ports.Rescuers[j.cluster].Discard(ctx, step.Target, step.Until, true)
 		if err != nil {
-			return reply, &api.RefusedError{Sentence: fmt.Sprintf("%s: %s is not brought back: %v", j.cluster, step.Target, err)}
+			return reply, &api.RefusedError{Sentence: fmt.Sprintf("%s: %s is not rejoined: %v", j.cluster, step.Target, err)}
 		}
 		reply.Rows = found.Rows
 	}
@@ -139,7 +139,7 @@ func (j *rejoiner) previewRejoin(ctx context.Context, steps []failover.Step) (ap
 func (j *rejoiner) runRejoin(ctx context.Context, r api.RejoinRequest, steps []failover.Step) api.RejoinReply {
 	var reply api.RejoinReply
 	do := func(step failover.Step) error {
-		j.memory.noteRejoin(failover.Rejoining{Instance: r.Instance, Doing: step.String(), Since: time.Now(), By: r.By})
+		j.memory.noteRejoin(failover.Rejoining{Instance: r.Instance, Activity: step.String(), Since: time.Now(), By: r.By})
 		res := j.runStep(ctx, step)
 		reply.Steps = append(reply.Steps, res)
 		if res.Error != "" {
@@ -159,9 +159,15 @@ func (j *rejoiner) runRejoin(ctx context.Context, r api.RejoinRequest, steps []f
 		err = j.rejoinSteps(ctx, r, steps, do)
 	}
 	if err != nil {
-		reply.Error = err.Error()
+		reply.Error = topology.ErrorText(err)
 	}
 	j.memory.endRejoin(r.Instance, reply.Error, time.Now())
+	x := ledger.Event{Kind: ledger.Rejoin, Cluster: j.cluster, Instance: r.Instance, By: r.By,
+		Message: string(r.Instance) + " is a replica again."}
+	if err != nil {
+		x.Message = fmt.Sprintf("The rejoin of %s failed: %s", r.Instance, reply.Error)
+	}
+	j.Recorder.Add(x)
 	j.Evidence.Changed.Notify(j.cluster)
 	return reply
 }
@@ -192,7 +198,7 @@ func (j *rejoiner) rejoinSteps(ctx context.Context, r api.RejoinRequest, steps [
 			refusal = &why
 		}
 		if !slices.Contains([]string{"stale", "primary", "divergent", "unread"}, refusal.Rule) || ctx.Err() != nil {
-			return fmt.Errorf("its data are in place, and it cannot follow: %s", refusal)
+			return fmt.Errorf("its data are complete, but it cannot replicate: %s", refusal)
 		}
 		async.Sleep(ctx, IdleCycle)
 	}
@@ -208,7 +214,7 @@ func (j *rejoiner) runStep(ctx context.Context, step failover.Step) failover.Ste
 	res := failover.StepResult{Step: step, Started: time.Now(), Node: j.Config.Node}
 	ctx, m, err := j.repairs.beginExclusive(ctx, step)
 	if err != nil {
-		res.Error = err.Error()
+		res.Error = topology.ErrorText(err)
 		return res
 	}
 	defer j.repairs.finish(m)
@@ -252,7 +258,7 @@ func (j *rejoiner) readyClone(ctx context.Context, steps []failover.Step) ([]fai
 func (t *Term) rejoinUnderWay() string {
 	for _, name := range slices.Sorted(maps.Keys(t.Controllers)) {
 		if r, ok := t.Controllers[name].memory.rejoinUnderWay(); ok {
-			return fmt.Sprintf("%s of cluster %s is being brought back: %s", r.Instance, name, r.Doing)
+			return fmt.Sprintf("%s of cluster %s is being rejoined: %s", r.Instance, name, r.Activity)
 		}
 	}
 	return ""

@@ -74,7 +74,7 @@ func TestExtraTransactionsAreSavedOnce(t *testing.T) {
 		s := diverged(t, func(*policy.Policy) {})
 		s.purged = true
 		d, end := s.lead(1)
-		fake.Pass(5 * time.Second)
+		fake.AdvanceTime(5 * time.Second)
 		s.want("acts", s.done(), "read 0-1-(101..105) of b:3306")
 		files, err := filepath.Glob(filepath.Join(s.cfg.DataDir, "rescued", "*"))
 		if err != nil || len(files) != 1 || !strings.HasPrefix(filepath.Base(files[0]), "main-b_3306-") ||
@@ -100,7 +100,7 @@ func TestExtraTransactionsAreSavedOnce(t *testing.T) {
 		}
 		end()
 		s.lead(2) // the next leader reads it from the ledger
-		fake.Pass(5 * time.Second)
+		fake.AdvanceTime(5 * time.Second)
 		s.want("acts", s.done(), "read 0-1-(101..105) of b:3306")
 	})
 }
@@ -121,7 +121,7 @@ func TestRoomForSavedTransactions(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			room, err := spaceFor("dir", tt.used, tt.free)
 			if room != tt.want || (err == nil) != (tt.want > 0) || err != nil &&
-				!strings.Contains(err.Error(), "move files away") {
+				!strings.Contains(err.Error(), "move away the files") {
 				t.Errorf("%d bytes, %v", room, err)
 			}
 		})
@@ -141,7 +141,7 @@ func TestAFullDirectoryOfSavedTransactions(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.lead(1)
-		fake.Pass(5 * time.Second)
+		fake.AdvanceTime(5 * time.Second)
 		s.want("acts", s.done())
 	})
 }
@@ -150,7 +150,7 @@ func TestARejoinByDiscard(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := diverged(t, func(p *policy.Policy) { p.Rejoin = policy.RejoinManual })
 		d, _ := s.lead(1)
-		fake.Pass(5 * time.Second)
+		fake.AdvanceTime(5 * time.Second)
 		_, err := d.rejoiner.rejoin(context.Background(), rejoin(false, false, false))
 		var refused *api.RefusedError
 		if !errors.As(err, &refused) || refused.Refusals[0].Rule != "divergent" {
@@ -165,7 +165,7 @@ func TestARejoinByDiscard(t *testing.T) {
 			t.Errorf("%+v, %v", reply, err)
 		}
 		s.want("acts", s.done(), "read 0-1-(101..105) of b:3306", "discard 0-1-(101..105)", "repoint b:3306 to a:3306")
-		fake.Pass(time.Second)
+		fake.AdvanceTime(time.Second)
 		if f := d.LastVerdict().Findings; len(f) > 0 {
 			t.Errorf("found afterwards: %v", f)
 		}
@@ -178,7 +178,7 @@ func TestARejoinWithIncompletelySavedTransactions(t *testing.T) {
 		s := diverged(t, func(p *policy.Policy) { p.Rejoin = policy.RejoinManual })
 		s.purged = true
 		d, _ := s.lead(1)
-		fake.Pass(5 * time.Second)
+		fake.AdvanceTime(5 * time.Second)
 		_, err := d.rejoiner.rejoin(context.Background(), rejoin(true, false, false))
 		if err == nil || !strings.Contains(err.Error(), "not all saved as SQL") ||
 			!strings.Contains(err.Error(), "0-1-(101) are missing") {
@@ -213,10 +213,10 @@ func TestACloneByCommand(t *testing.T) {
 			return hooks.Result{}, 10 * time.Minute
 		})
 		d, _ := s.lead(1)
-		fake.Pass(5 * time.Second)
+		fake.AdvanceTime(5 * time.Second)
 		found := func(want string) {
 			t.Helper()
-			fake.Pass(time.Second)
+			fake.AdvanceTime(time.Second)
 			var said []string
 			for _, f := range d.LastVerdict().Findings {
 				said = append(said, string(f.Code)+": "+f.Sentence)
@@ -237,7 +237,7 @@ func TestACloneByCommand(t *testing.T) {
 			t.Errorf("a second one: %v", err)
 		}
 		if under := s.leading().rejoinUnderWay(); !strings.Contains(under,
-			"b:3306 of cluster main is being brought back: clone b:3306 from a:3306") {
+			"b:3306 of cluster main is being rejoined: clone b:3306 from a:3306") {
 			t.Errorf("under way is %q", under)
 		}
 		_, err := s.leading().ChooseLeader(api.LeaderRequest{})
@@ -249,16 +249,16 @@ func TestACloneByCommand(t *testing.T) {
 			!s.leading().mayHandOver(&fitness{trouble: []string{"the disk hangs"}}) {
 			t.Error("the transfer interrupts a clone, or a hung disk does not cause a transfer")
 		}
-		fake.Pass(10 * time.Minute)
+		fake.AdvanceTime(10 * time.Minute)
 		if under := s.leading().rejoinUnderWay(); under != "" || !s.leading().mayHandOver(&fitness{}) {
 			t.Errorf("afterwards %q is under way", under)
 		}
-		found("RejoinFailed: the data of b:3306 were to be replaced by those of a:3306")
+		found("RejoinFailed: a clone of b:3306 from a:3306")
 		found("no space")
 
 		_, err = d.rejoiner.rejoin(context.Background(), rejoin(false, true, false))
 		if refused := (*api.RefusedError)(nil); err == nil || errors.As(err, &refused) ||
-			!strings.Contains(err.Error(), "failed on its way") {
+			!strings.Contains(err.Error(), "failed after its start") {
 			t.Errorf("a clone that failed halfway: %v", err)
 		}
 		fails = false
@@ -267,7 +267,7 @@ func TestACloneByCommand(t *testing.T) {
 		}
 		s.want("commands", s.lines(), "copy a:3306 b:3306", "copy a:3306 b:3306", "copy a:3306 b:3306")
 		s.want("acts", s.done(), "read 0-1-(101..105) of b:3306", "repoint b:3306 to a:3306")
-		fake.Pass(time.Second)
+		fake.AdvanceTime(time.Second)
 		if f := d.LastVerdict().Findings; len(f) > 0 {
 			t.Errorf("found afterwards: %v", f)
 		}
@@ -284,7 +284,7 @@ func TestACloneByPolicy(t *testing.T) {
 			return hooks.Result{}, time.Minute
 		})
 		s.lead(1)
-		fake.Pass(2 * time.Minute)
+		fake.AdvanceTime(2 * time.Minute)
 		s.want("commands", s.lines(), "copy a:3306 b:3306")
 		s.want("acts", s.done(), "read 0-1-(101..105) of b:3306", "repoint b:3306 to a:3306")
 	})
@@ -322,7 +322,7 @@ func TestAClone(t *testing.T) {
 					return err
 				}
 				d, end := s.lead(1)
-				fake.Pass(5 * time.Second)
+				fake.AdvanceTime(5 * time.Second)
 				for _, err = range tc.attempts {
 					if _, failure := d.rejoiner.rejoin(context.Background(),
 						rejoin(false, true, false)); (failure == nil) != (err == nil) {
@@ -331,7 +331,7 @@ func TestAClone(t *testing.T) {
 				}
 				end()
 				d, _ = s.lead(2)
-				fake.Pass(5 * time.Second)
+				fake.AdvanceTime(5 * time.Second)
 				told := slices.ContainsFunc(d.LastVerdict().Findings,
 					func(f failover.Finding) bool { return f.Code == "RejoinFailed" })
 				if whole := len(s.main().Clonings) == 0; whole != tc.whole || told == tc.whole {
@@ -350,18 +350,18 @@ func TestAnOperatorConfirmsRestoredData(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := diverged(t, func(p *policy.Policy) { p.Rejoin = policy.RejoinManual })
 				delete(s.has, fake.B)
-				s.raft.Must(t, ledger.Command{BeginClone: &ledger.BeginClone{Cluster: "main",
+				s.raft.MustApply(t, ledger.Command{BeginClone: &ledger.BeginClone{Cluster: "main",
 					Cloning: failover.Cloning{Instance: fake.B, Donor: fake.A}}})
 				s.set(fake.A, dead)
 				d, _ := s.lead(1)
-				fake.Pass(5 * time.Second)
+				fake.AdvanceTime(5 * time.Second)
 				r := rejoin(false, false, false)
 				if _, err := d.rejoiner.rejoin(context.Background(), r); err == nil || len(s.main().Clonings) != 1 {
 					t.Errorf("without a word: %v, recorded are %+v", err, s.main().Clonings)
 				}
 				r.Restored = true
 				_, err := d.rejoiner.rejoin(context.Background(), r)
-				if (err != nil) != dead || dead && !strings.Contains(err.Error(), "the data of b:3306 count again") ||
+				if (err != nil) != dead || dead && !strings.Contains(err.Error(), "the data of b:3306 count as complete again") ||
 					len(s.main().Clonings) != 0 {
 					t.Errorf("%v, recorded are %+v", err, s.main().Clonings)
 				}
@@ -380,12 +380,12 @@ func TestNoCloneStartsWithoutAPrimary(t *testing.T) {
 			return nil
 		}
 		d, _ := s.lead(1)
-		fake.Pass(5 * time.Second)
+		fake.AdvanceTime(5 * time.Second)
 		s.set(fake.A, true)
-		fake.Pass(2 * time.Second)
+		fake.AdvanceTime(2 * time.Second)
 		err := d.rejoiner.cloner.clone(context.Background(), failover.Step{Do: failover.Clone, Target: fake.B,
 			Source: fake.A})
-		if err == nil || !strings.Contains(err.Error(), "nothing was touched") || len(s.main().Clonings) != 0 {
+		if err == nil || !strings.Contains(err.Error(), "nothing was changed") || len(s.main().Clonings) != 0 {
 			t.Errorf("%v, recorded are %+v", err, s.main().Clonings)
 		}
 	})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/ledger"
 	"github.com/remora-ha/remora/policy"
 	"github.com/remora-ha/remora/topology"
 )
@@ -23,7 +24,7 @@ type repair struct {
 
 // repairs are the running repairs of a cluster.
 type repairs struct {
-	scope
+	*scope
 	executor *executor
 
 	mu      sync.Mutex
@@ -37,7 +38,7 @@ func (m *repair) conflictsWith(step failover.Step) bool {
 	switch {
 	case m.step.String() == step.String():
 		return true
-	case m.step.Do.Info().Lasting || step.Do.Info().Lasting:
+	case m.step.Do.Info().LongRunning || step.Do.Info().LongRunning:
 		return false
 	}
 	return m.step.Target == step.Target || m.step.Do == failover.SetSemiSync && step.Do == failover.SetSemiSync
@@ -56,7 +57,7 @@ func (r *repairs) startAll(ctx context.Context, c *failover.Case, steps []failov
 // because the case may be older than the end of the last one.
 func (r *repairs) isPostponed(c *failover.Case, step failover.Step) bool {
 	now := *c
-	now.Tries = r.memory.triedRepairs()
+	now.RepairAttempts = r.memory.triedRepairs()
 	return !failover.Due(&now, step)
 }
 
@@ -69,7 +70,7 @@ func (r *repairs) start(ctx context.Context, policy policy.Repair, step failover
 	}
 	if step.Do == failover.Clone {
 		r.memory.noteRejoin(failover.Rejoining{
-			Instance: step.Target, Doing: step.String(), Since: time.Now(), By: "the policy",
+			Instance: step.Target, Activity: step.String(), Since: time.Now(), By: "the policy",
 		})
 	}
 	r.background.Go(func() {
@@ -77,8 +78,24 @@ func (r *repairs) start(ctx context.Context, policy policy.Repair, step failover
 		if step.Do == failover.Clone {
 			r.memory.endRejoin(step.Target, failure, time.Now())
 		}
+		r.recordRejoin(step, failure)
 		r.finish(m)
 	})
+}
+
+// recordRejoin adds an event if a repair gave an instance a new source, or could not replace its
+// data. Other failures are findings.
+func (r *repairs) recordRejoin(step failover.Step, failure string) {
+	x := ledger.Event{Kind: ledger.Rejoin, Cluster: r.cluster, Instance: step.Target}
+	switch {
+	case step.Do == failover.Repoint && failure == "":
+		x.Message = fmt.Sprintf("%s replicates from %s now, because %s.", step.Target, step.Source, step.Why)
+	case step.Do == failover.Clone && failure != "":
+		x.Message = fmt.Sprintf("The rejoin of %s failed: %s", step.Target, failure)
+	default:
+		return
+	}
+	r.Recorder.Add(x)
 }
 
 // run returns why a repair failed; empty if it succeeded. A cancelled repair does not count as an
@@ -135,7 +152,7 @@ func (r *repairs) cancelAll() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, m := range r.running {
-		if !m.step.Do.Info().Lasting {
+		if !m.step.Do.Info().LongRunning {
 			m.isCancelled = true
 			m.cancel()
 		}
@@ -156,7 +173,7 @@ func (r *repairs) awaitEndAt(ctx context.Context, a topology.Addr) error {
 func (r *repairs) awaitEnd(ctx context.Context, a topology.Addr) error {
 	r.mu.Lock()
 	under := slices.DeleteFunc(slices.Clone(r.running), func(m *repair) bool {
-		return m.step.Do.Info().Lasting ||
+		return m.step.Do.Info().LongRunning ||
 			a != "" && m.step.Target != a
 	})
 	r.mu.Unlock()
@@ -164,7 +181,7 @@ func (r *repairs) awaitEnd(ctx context.Context, a topology.Addr) error {
 		select {
 		case <-m.ended:
 		case <-ctx.Done():
-			return fmt.Errorf("the repair %q was broken off and has not ended; look whether the server answers: %w", m.step,
+			return fmt.Errorf("the repair %q was cancelled and has not ended; check whether the server answers: %w", m.step,
 				ctx.Err())
 		}
 	}
@@ -194,11 +211,11 @@ func (r *repairs) beginExclusive(ctx context.Context, step failover.Step) (conte
 	}
 	defer r.turn.end()
 	if r.Ports.Consensus.State().Clusters[r.cluster].Intent != nil {
-		return ctx, nil, fmt.Errorf("%s: a recovery goes first; ask again when it has ended", step)
+		return ctx, nil, fmt.Errorf("%s: a recovery has priority; try again when it has ended", step)
 	}
 	ctx, m := r.begin(ctx, step)
 	if m == nil {
-		return ctx, nil, fmt.Errorf("%s: another repair has just begun there; ask again", step)
+		return ctx, nil, fmt.Errorf("%s: another repair has just begun there; try again", step)
 	}
 	return ctx, m, nil
 }

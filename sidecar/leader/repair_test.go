@@ -74,7 +74,7 @@ func withDetachedReplica(t *testing.T) *slowStage {
 	t.Helper()
 	s := &slowStage{stage: newStage(t, policy.Hooks{}), under: map[topology.Addr]int{}, hung: fake.C}
 	s.ports.Servers = map[string]Servers{"main": s}
-	s.raft.Must(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.C}}})
+	s.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.C}}})
 	return s
 }
 
@@ -96,21 +96,21 @@ func TestAFailoverDoesNotWaitForARepair(t *testing.T) {
 			}
 		}}
 		d, _ = s.lead(1)
-		fake.Pass(time.Second)
+		fake.AdvanceTime(time.Second)
 		if len(d.repairs.running) != 1 || d.repairs.running[0].step.Target != fake.C {
 			t.Fatalf("under way are %v", d.repairs.running)
 		}
 		s.set(fake.A, true)
 		began := time.Now()
 		for s.main().Route.Writer != fake.B {
-			if fake.Pass(10 * time.Millisecond); time.Since(began) > 2*time.Second {
+			if fake.AdvanceTime(10 * time.Millisecond); time.Since(began) > 2*time.Second {
 				t.Fatalf("no failover after %s: %s", time.Since(began), d.LastVerdict().Decision.Sentence)
 			}
 		}
 		s.answer()
-		fake.Pass(15 * time.Second)
+		fake.AdvanceTime(15 * time.Second)
 		tries := d.memory.triedRepairs()
-		if slices.ContainsFunc(tries, func(t failover.Try) bool { return t.Step == "repoint c:3306 to a:3306" }) {
+		if slices.ContainsFunc(tries, func(t failover.RepairAttempt) bool { return t.Step == "repoint c:3306 to a:3306" }) {
 			t.Errorf("cancelled repairs count as attempts: %+v", tries)
 		}
 		if s.overlap {
@@ -126,13 +126,13 @@ func TestASwitchoverDoesNotWaitForARepair(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := withDetachedReplica(t)
 		d, _ := s.lead(1)
-		fake.Pass(time.Second)
+		fake.AdvanceTime(time.Second)
 		began := time.Now()
 		if _, err := d.Recover(context.Background(), switchover("s1")); err != nil {
 			t.Fatal(err)
 		}
 		for s.main().Route.Writer != fake.B {
-			if fake.Pass(10 * time.Millisecond); time.Since(began) > 2*time.Second {
+			if fake.AdvanceTime(10 * time.Millisecond); time.Since(began) > 2*time.Second {
 				t.Fatalf("no switchover after %s: %s", time.Since(began), d.LastVerdict().Decision.Sentence)
 			}
 		}
@@ -149,7 +149,7 @@ func TestARecoveryStepWaitsForTheRepairOfItsServer(t *testing.T) {
 		d.repairs.cancelAll()
 		res := d.recovery.act(context.Background(), failover.Step{Do: failover.SetReadOnly, Target: fake.C,
 			Wait: policy.Duration(time.Second)})
-		if !strings.Contains(res.Error, `the repair "repoint c:3306 to a:3306" was broken off and has not ended`) ||
+		if !strings.Contains(res.Error, `the repair "repoint c:3306 to a:3306" was cancelled and has not ended`) ||
 			res.Took.D() != time.Second {
 			t.Errorf("%+v", res)
 		}
@@ -202,7 +202,7 @@ func TestALeadershipTransferWaitsForRepairs(t *testing.T) {
 		var ended time.Time
 		go func() {
 			<-ctx.Done()
-			fake.Pass(100 * time.Millisecond)
+			fake.AdvanceTime(100 * time.Millisecond)
 			ended = time.Now()
 			d.repairs.finish(m)
 		}()
@@ -241,7 +241,7 @@ func TestARepairThatHasJustEndedIsNotRepeated(t *testing.T) {
 		d := s.newTerm(1).Controllers["main"]
 		ended, stop := d.Evidence.Changed.Watch("main")
 		defer stop()
-		c := d.Remembering(d.refresher.caseOf(nil))
+		c := d.WithLeaderState(d.refresher.caseOf(nil))
 		step := failover.Step{Do: failover.Repoint, Target: fake.C, Source: fake.A}
 		for range 2 {
 			d.repairs.startAll(context.Background(), &c, []failover.Step{step})
@@ -267,7 +267,7 @@ func TestARecoveryCancelsTheRepointOfARejoin(t *testing.T) {
 			t.Errorf("after %s: %+v", time.Since(began), res)
 		}
 		s.begin(t, failover.KindFailover)
-		if res := d.rejoiner.runStep(context.Background(), step); !strings.Contains(res.Error, "a recovery goes first") {
+		if res := d.rejoiner.runStep(context.Background(), step); !strings.Contains(res.Error, "a recovery has priority") {
 			t.Errorf("in a recovery: %+v", res)
 		}
 	})

@@ -29,14 +29,14 @@ const (
 
 // extraTransactions saves or reverts the transactions that a server has and its primary does not
 // have.
-type extraTransactions struct{ scope }
+type extraTransactions struct{ *scope }
 
 // rescue saves the transactions of a step as SQL and commits where the file is. Each attempt writes
 // a new file, because a later attempt may find fewer transactions. An incomplete file is committed
 // too, but rescue returns an error.
 func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) error {
 	if e.Config.DataDir == "" {
-		return errors.New("there is no place for it: data_dir is not configured on " + e.Config.Node)
+		return errors.New("it cannot be saved: data_dir is not configured on " + e.Config.Node)
 	}
 	rescuer := e.Ports.Rescuers[e.cluster]
 	if rescuer == nil {
@@ -47,7 +47,7 @@ func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) erro
 		return err
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("make the place for saved transactions: %w", err)
+		return fmt.Errorf("create the directory for saved transactions: %w", err)
 	}
 	limit, err := rescueSpace(dir)
 	if err != nil {
@@ -77,8 +77,8 @@ func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) erro
 		if !saved.Purged.Empty() {
 			notes = append(notes, fmt.Sprintf("%s are missing: their binary logs were purged", saved.Purged))
 		}
-		if !saved.NotMet.Empty() {
-			notes = append(notes, fmt.Sprintf("%s are missing: no binary log of the server has them", saved.NotMet))
+		if !saved.NotFound.Empty() {
+			notes = append(notes, fmt.Sprintf("%s are missing: no binary log of the server has them", saved.NotFound))
 		}
 		if saved.Comments > 0 {
 			notes = append(notes, fmt.Sprintf("%d of the changes are comments only or inexact, for %s", saved.Comments,
@@ -97,7 +97,7 @@ func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) erro
 	}
 	e.Log.Warn("extra transactions saved", "cluster", e.cluster, "instance", step.Target, "set", step.Until.String(),
 		"file", r.File, "note", r.Note)
-	if !r.Whole() {
+	if !r.IsComplete() {
 		return fmt.Errorf("they are %s", r)
 	}
 	return nil
@@ -139,7 +139,7 @@ func spaceFor(dir string, used, free int64) (int, error) {
 	room := min(rescueLimit, rescuedLimit-used, free-rescueReserve)
 	if room < 1<<20 {
 		return 0, fmt.Errorf("there is no room for more: %s has %d MiB of at most %d MiB, and its disk has %d MiB free, "+
-			"of which %d MiB are kept for raft; move files away that you have looked through",
+			"of which %d MiB are kept for raft; move away the files that you have checked",
 			dir, used>>20, int64(rescuedLimit>>20), free>>20, int64(rescueReserve>>20))
 	}
 	return int(room), nil

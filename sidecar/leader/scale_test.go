@@ -20,7 +20,7 @@ import (
 func fleetOf(tb testing.TB, clusters int) *Term {
 	tb.Helper()
 	f := newFixture()
-	f.raft.Led = "n1"
+	f.raft.LeaderName = "n1"
 	f.cfg.Nodes = nil
 	for i := range 5 {
 		f.cfg.Nodes = append(f.cfg.Nodes, config.Node{Name: fmt.Sprintf("n%d", i+1), API: fmt.Sprintf("n%d:1", i+1),
@@ -59,19 +59,19 @@ func (t *Term) beats(tb testing.TB, now time.Time) {
 	for _, node := range t.Config.Nodes[1:] {
 		h := api.Heartbeat{Node: node.Name, Seq: 1, Started: time.Unix(1, 0), Shares: "x"}
 		own := monitor.Share{Node: node.Name}
-		own.Among([]string{"n2", "n3", "n4", "n5"})
+		own.SetNodes([]string{"n2", "n3", "n4", "n5"})
 		for _, cl := range t.Ports.Consensus.State().Clusters {
 			for _, a := range cl.Known {
 				n := 1
 				if a == cl.Route.Writer {
 					n = 3
 				}
-				if _, ok := own.Place(a, n); ok {
-					h.Views = append(h.Views, api.Age(fake.WellView(node.Name, a, cl.Route.Writer, now), now))
+				if _, ok := own.Position(a, n); ok {
+					h.Views = append(h.Views, api.Age(fake.HealthyView(node.Name, a, cl.Route.Writer, now), now))
 				}
 			}
 		}
-		if !t.Evidence.Take(h, now) {
+		if !t.Evidence.Add(h, now) {
 			tb.Fatal("a heartbeat was not taken")
 		}
 	}

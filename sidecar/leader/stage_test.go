@@ -36,6 +36,7 @@ type stage struct {
 	idle   map[topology.Addr]bool                          // replicas whose receiver thread is stopped
 	source map[topology.Addr]topology.Addr                 // source of each replica
 	open   map[topology.Addr]bool                          // writable servers
+	lag    topology.Duration                               // of all replicas
 	has    map[topology.Addr]string                        // GTID set of servers that differ from the others
 	born   time.Time                                       // when all servers started; zero: just now
 	mysql  bool                                            // MySQL, which has a clone function, instead of MariaDB
@@ -79,7 +80,7 @@ func (s *stage) probe(a topology.Addr) topology.View {
 		v.Reach, v.Failures, v.Error = topology.Refused, 1, "connection refused"
 		return v
 	}
-	zero := topology.Duration(0)
+	zero, lag := topology.Duration(0), s.lag
 	st := &topology.State{
 		Flavor: "mariadb", Version: "10.11.6-MariaDB", ServerID: uint32(a[0]), Machine: string(a), Boot: "1", ReadOnly: !s.open[a], LogBin: true, LogReplicaUpdates: true,
 		BinlogFormat: "ROW", GTIDMode: "ON", GTIDStrict: true, Executed: gtid.MustParse("0-1-100"),
@@ -95,7 +96,7 @@ func (s *stage) probe(a topology.Addr) topology.View {
 	}
 	if src := s.source[a]; src != "" {
 		one := topology.Source{Addr: src, IO: topology.ThreadYes, SQL: topology.ThreadYes, GTID: true, Received: st.Executed,
-			Heartbeat: topology.Duration(500 * time.Millisecond), Lag: &zero, Silence: &zero}
+			Heartbeat: topology.Duration(500 * time.Millisecond), Lag: &lag, Silence: &zero}
 		switch {
 		case s.idle[a]:
 			one.IO, one.Silence = topology.ThreadNo, nil
@@ -134,8 +135,8 @@ func (s *stage) Do(ctx context.Context, step failover.Step) error {
 	return nil
 }
 
-// Settled always reports that no statement is left.
-func (*stage) Settled(topology.Addr) (since time.Time, ok bool) { return since, true }
+// StatementsEnded always reports that no statement is left.
+func (*stage) StatementsEnded(topology.Addr) (since time.Time, ok bool) { return since, true }
 
 func (*stage) Close() {}
 
@@ -190,7 +191,7 @@ func (s *stage) lead(number uint64) (*Controller, func()) {
 	loops.Go(func() { s.observer.Run(ctx) })
 	loops.Go(func() { s.followLedger(ctx) })
 	loops.Go(func() { t.Run(ctx) })
-	fake.Pass(time.Second)
+	fake.AdvanceTime(time.Second)
 	end := func() { cancel(); loops.Wait() }
 	s.t.Cleanup(end)
 	return t.Controllers["main"], end
@@ -206,8 +207,8 @@ func (s *stage) history() []string {
 		for _, h := range r.Hooks {
 			line += strings.TrimSpace(fmt.Sprintf(", %s %d: %d %s", h.Hook, h.Number, h.Exit, h.Output))
 		}
-		if r.Due != "" {
-			line += "; due " + string(r.Due)
+		if r.PendingHooks != "" {
+			line += "; due " + string(r.PendingHooks)
 		}
 		list = append(list, line)
 	}

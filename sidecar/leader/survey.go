@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	// MaxAsking limits the simultaneous requests to other nodes.
-	MaxAsking = 32
+	// MaxParallelRequests limits the simultaneous requests to other nodes.
+	MaxParallelRequests = 32
 )
 
 // survey combines what all sidecars reported about the clusters.
@@ -53,7 +53,7 @@ func (s *survey) caseOf(cluster string, request *failover.Request, rejoining []t
 	slices.Sort(observers)
 
 	route := cl.Route
-	route.Cluster, route.Known = cluster, cl.Known
+	route.Cluster, route.Instances = cluster, cl.Known
 	c := failover.Case{
 		Version: failover.CaseVersion,
 		Snapshot: topology.Snapshot{
@@ -66,7 +66,8 @@ func (s *survey) caseOf(cluster string, request *failover.Request, rejoining []t
 		},
 		Policy: policy, Intent: cl.Intent, Last: cl.Last(), Stopped: cl.Stopped(), NextID: cl.NextID(),
 		Downtime: s.evidence.Downtimes(cl.Downtimes, now), Rescued: cl.Rescued, Clonings: cl.Clonings,
-		Incomplete: cl.Incomplete, Request: request,
+		Incomplete: cl.Incomplete, Request: request, Paused: s.evidence.Paused(state.PauseOf(cluster), now),
+		Observed: state.Observes(cluster, s.cfg.Observes(cluster)),
 	}
 	resolveNames(&c)
 	return c
@@ -84,7 +85,7 @@ func (s *survey) instances(cluster string, observers []string, now time.Time, re
 	}
 	return topology.Merge(now, known, observers, views, topology.MergeOptions{
 		Fresh: detection.Fresh, Timeouts: detection.Timeouts, Members: members,
-		Await: s.evidence.Sharing(now, detection.Fresh.D()), Waited: waited,
+		Observers: s.evidence.SharingNodes(now, detection.Fresh.D()), TimedOut: waited,
 	})
 }
 
@@ -95,11 +96,11 @@ func (s *survey) sidecars(now time.Time) []topology.Sidecar {
 		leads := name == s.cfg.Node
 		said, ok := s.evidence.Node(name)
 		if leads {
-			said.Trouble, said.LogIns = s.troubles(), s.tests.LogIns()
+			said.Trouble, said.LoginFailures = s.troubles(), s.tests.LoginFailures()
 		}
-		if leads || ok && now.Sub(said.Heard) < s.cfg.Lease.TTL.D() {
+		if leads || ok && now.Sub(said.LastHeartbeat) < s.cfg.Lease.TTL.D() {
 			list = append(list, topology.Sidecar{Node: name, Leads: leads, Shares: said.Shares, Trouble: said.Trouble,
-				LogIns: said.LogIns})
+				LoginFailures: said.LoginFailures})
 		}
 	}
 	slices.SortFunc(list, func(a, b topology.Sidecar) int { return strings.Compare(a.Node, b.Node) })
@@ -107,10 +108,14 @@ func (s *survey) sidecars(now time.Time) []topology.Sidecar {
 }
 
 // held says whether proxies continue to route the writes of the cluster when their lease ends. It
-// is enough that one node was started with this setting.
+// is enough that one node does so: because it was started with this setting, or because it has not
+// confirmed yet that Remora has taken over the cluster.
 func (s *survey) held(cluster string, state *ledger.State) bool {
-	if s.cfg.Holds(cluster) {
+	switch {
+	case s.cfg.KeepsRouteWithoutLease(cluster):
 		return true
+	case state.Observes(cluster, s.cfg.Observes(cluster)):
+		return false // nothing waits for these proxies, and a takeover must know which sidecars are silent
 	}
 	for _, n := range state.Nodes {
 		if slices.Contains(n.Holds, cluster) {
@@ -168,7 +173,7 @@ func (s *survey) askEach(ctx context.Context, cluster string, of map[string][]to
 		}
 		asked := time.Now()
 		if !again {
-			s.evidence.Asking(n.Name, addrs, asked)
+			s.evidence.NoteRequest(n.Name, addrs, asked)
 		}
 		others.Go(func() {
 			bounded, cancel := context.WithTimeout(ctx, bound)
@@ -178,13 +183,13 @@ func (s *survey) askEach(ctx context.Context, cluster string, of map[string][]to
 				return // a later cycle repeats the request
 			}
 			defer end()
-			reply, err := s.peer(n.Name).Probe(bounded, api.ProbeRequest{Cluster: cluster, Instances: addrs, Again: again})
+			reply, err := s.peer(n.Name).Probe(bounded, api.ProbeRequest{Cluster: cluster, Instances: addrs, RefreshOnly: again})
 			if err != nil {
 				s.log.Debug("sidecar did not answer", "node", n.Name, "error", err)
 				return
 			}
 			s.evidence.Answered(n.Name, addrs, asked)
-			s.evidence.Views(cluster, heartbeat.AnswerOf(n.Name, addrs, reply), time.Now())
+			s.evidence.Views(cluster, heartbeat.CheckReply(n.Name, addrs, reply), time.Now())
 		})
 	}
 	bounded, cancel := context.WithTimeout(ctx, bound)

@@ -2,6 +2,9 @@ package leader
 
 import (
 	"context"
+	"maps"
+	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -9,7 +12,10 @@ import (
 	"github.com/remora-ha/remora/consensus"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/sidecar/events"
 	"github.com/remora-ha/remora/sidecar/heartbeat"
+	"github.com/remora-ha/remora/sidecar/overview"
 	"github.com/remora-ha/remora/sidecar/publish"
 	"github.com/remora-ha/remora/topology"
 )
@@ -35,23 +41,26 @@ func New(deps Dependencies, number uint64) *Term {
 		ended: make(chan struct{}),
 	}
 	t.Evidence.ClusterOf = deps.Observer.ClusterOf
+	t.Overview = overview.New(slices.Sorted(maps.Keys(deps.Config.Clusters)), t.describeFleet, t.ended)
+	t.Recorder = events.NewRecorder(deps.Ports.Consensus, t.Proposer.Commit, t.AllRead, deps.Log)
 	t.survey = &survey{
 		cfg: deps.Config, ledger: deps.Ports.Consensus, observer: deps.Observer, evidence: t.Evidence,
 		clock: deps.Ports.Clock, peer: deps.Ports.Peer, tests: deps.Tests,
-		troubles: deps.Troubles, publications: t.publications, asking: make(async.Limit, MaxAsking), log: deps.Log,
+		troubles: deps.Problems, publications: t.publications, asking: make(async.Limit, MaxParallelRequests), log: deps.Log,
 	}
 	t.Receiver = &heartbeat.Receiver{
 		Config: deps.Config, Term: number, Consensus: deps.Ports.Consensus, Proposer: t.Proposer, Evidence: t.Evidence,
 		Clock:     deps.Ports.Clock,
 		ClusterOf: deps.Observer.ClusterOf, Log: deps.Log,
-		Missing: func() time.Duration { return t.activity.missing(deps.Config.Lease.Heartbeat.D()) },
+		TakeoverDelay: func() time.Duration { return t.activity.missing(deps.Config.Lease.Heartbeat.D()) },
 	}
 	for name := range deps.Config.Clusters {
 		t.Controllers[name] = newController(deps, t.termState, name)
 	}
 	for _, store := range deps.Ports.Stores {
 		caseOf := func(cluster string) failover.Case { return t.Controllers[cluster].refresher.caseOf(nil) }
-		t.Stores = append(t.Stores, publish.New(deps.Config, deps.Ports.Consensus, deps.Agreed, caseOf, store, deps.Log))
+		t.Stores = append(t.Stores, publish.New(deps.Config, deps.Ports.Consensus, deps.LedgerChanged, caseOf, store,
+			deps.Log))
 	}
 	return t
 }
@@ -62,6 +71,24 @@ func (t *Term) publications(cluster string) (list []topology.Publication) {
 		list = append(list, p.State(cluster))
 	}
 	return list
+}
+
+// AllRead says whether every sidecar understands all ledger commands of this version.
+func (t *Term) AllRead() bool { return t.Evidence.AllRead(t.Config.NodeNames(), time.Now()) }
+
+// recordEvents records the start of the term and all events until ctx ends.
+func (t *Term) recordEvents(ctx context.Context) {
+	t.Recorder.Add(ledger.Event{Kind: ledger.LeaderChanged, Message: t.Config.Node + " became the leader.",
+		Details: map[string]string{"node": t.Config.Node, "term": strconv.FormatUint(t.number, 10)}})
+	if state := t.Ports.Consensus.State(); state.Events != nil {
+		for name := range state.Events.Findings {
+			if t.Controllers[name] == nil { // the configuration no longer contains this cluster
+				t.Recorder.Observe(name, nil, time.Now())
+			}
+		}
+	}
+	t.Recorder.SetConfig(t.Config.Fingerprint())
+	t.Recorder.Run(ctx)
 }
 
 // Run controls every cluster and publishes to every store until ctx, and with it the term, ends.
@@ -76,6 +103,11 @@ func (t *Term) Run(ctx context.Context) {
 		loops.Go(func() { p.Run(ctx) })
 	}
 	loops.Go(func() { t.watchPlacement(ctx) })
+	loops.Go(func() { t.recordEvents(ctx) })
+	loops.Go(func() { t.expire(ctx) })
+	if t.Webhooks != nil {
+		loops.Go(func() { t.Webhooks.Run(ctx, t.Ports.Consensus, t.Recorder.Delivered) })
+	}
 	loops.Go(func() { t.Tests.testServers(ctx) })
 	<-ctx.Done()
 	for _, end := range ends {
@@ -83,3 +115,6 @@ func (t *Term) Run(ctx context.Context) {
 	}
 	loops.Wait()
 }
+
+// Ended is closed at the end of the term.
+func (t *Term) Ended() <-chan struct{} { return t.ended }

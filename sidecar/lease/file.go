@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
 	"strings"
 	"time"
@@ -15,9 +16,9 @@ import (
 	"github.com/remora-ha/remora/topology"
 )
 
-// Note is the content of the lease file: how long this node may route writes, and what the watchdog
-// must fence afterwards. It contains no secrets.
-type Note struct {
+// Record is the content of the lease file: how long this node may route writes, and what the
+// watchdog must fence afterwards. It contains no secrets.
+type Record struct {
 	Node    string         `json:"node"`
 	Writers map[string]int `json:"writer_hostgroups"` // by cluster
 	// Servers are the instances of each cluster. If ProxySQL hangs, the watchdog blocks its
@@ -42,34 +43,34 @@ func BootID() (string, error) {
 
 // Errors of lease files; use errors.Is.
 var (
-	ErrOver    = errors.New("the lease has run out")
-	ErrUnknown = errors.New("the lease file tells nothing")
+	ErrExpired = errors.New("the lease has expired")
+	ErrUnknown = errors.New("the lease file contains no valid lease")
 )
 
-// ParseNote parses the text of a lease file. The text can be damaged.
-func ParseNote(raw []byte) (Note, error) {
-	var n Note
+// ParseRecord parses the text of a lease file. The text can be damaged.
+func ParseRecord(raw []byte) (Record, error) {
+	var n Record
 	if err := json.Unmarshal(raw, &n); err != nil {
-		return Note{}, fmt.Errorf("%w: %w", ErrUnknown, err)
+		return Record{}, fmt.Errorf("%w: %w", ErrUnknown, err)
 	}
 	for cluster, hg := range n.Writers {
 		if hg < 0 {
-			return Note{}, fmt.Errorf("%w: hostgroup %d of %s", ErrUnknown, hg, cluster)
+			return Record{}, fmt.Errorf("%w: hostgroup %d of %s", ErrUnknown, hg, cluster)
 		}
 	}
 	return n, nil
 }
 
-// Check returns nil if the lease is valid at the boot time `now`. It returns ErrOver after the end.
-// It returns ErrUnknown if the file is from another boot or contains an impossible end.
-func (n *Note) Check(boot string, now time.Duration) error {
+// Check returns nil if the lease is valid at the boot time `now`. It returns ErrExpired after the
+// end. It returns ErrUnknown if the file is from another boot or contains an impossible end.
+func (n *Record) Check(boot string, now time.Duration) error {
 	switch {
 	case n.Boot == "" || n.Boot != boot:
 		return fmt.Errorf("%w: it was written before the machine started", ErrUnknown)
 	case n.Until > now && n.Until-now > min(n.TTL, config.LongestLease.D()):
-		return fmt.Errorf("%w: it names an instant that lies further away than a lease lasts", ErrUnknown)
+		return fmt.Errorf("%w: its end is later than a lease can last", ErrUnknown)
 	case n.Until <= now:
-		return ErrOver
+		return ErrExpired
 	}
 	return nil
 }
@@ -80,17 +81,20 @@ type File struct {
 	Path    string
 	Lease   *Holder
 	Servers func(cluster string) []topology.Addr
-	Note    Note // without Until, TTL and Servers
+	Record  Record // without Until, TTL and Servers
+	// Observes says that another tool controls a cluster, so that the watchdog must not fence it. It
+	// may be nil.
+	Observes func(cluster string) bool
 }
 
 // NewFile returns the lease file of a node. `servers` returns the instances of a cluster. `boot` is
 // the ID of the running kernel.
 func NewFile(cfg *config.Config, l *Holder, servers func(cluster string) []topology.Addr, boot string) *File {
 	f := &File{Path: cfg.Lease.File, Lease: l, Servers: servers,
-		Note: Note{Node: cfg.Node, Fence: cfg.Lease.FenceTime.D(), Boot: boot, Writers: map[string]int{}}}
+		Record: Record{Node: cfg.Node, Fence: cfg.Lease.FenceTime.D(), Boot: boot, Writers: map[string]int{}}}
 	for name, c := range cfg.Clusters {
-		if !cfg.Holds(name) { // such a cluster continues without a lease, so the watchdog must not fence it
-			f.Note.Writers[name] = c.Hostgroups.Writer
+		if !cfg.KeepsRouteWithoutLease(name) { // such a cluster continues without a lease, so the watchdog must not fence it
+			f.Record.Writers[name] = c.Hostgroups.Writer
 		}
 	}
 	return f
@@ -129,10 +133,14 @@ func (f *File) Keep(ctx context.Context, heartbeat time.Duration, log *slog.Logg
 
 // Write replaces the file atomically.
 func (f *File) Write() error {
-	note := f.Note
-	note.Until, note.TTL = f.Lease.Promise()
+	note := f.Record
+	note.Until, note.TTL = f.Lease.Expiry()
 	note.At = f.Lease.Clock()
 	note.Servers = map[string][]topology.Addr{}
+	if f.Observes != nil {
+		note.Writers = maps.Clone(note.Writers)
+		maps.DeleteFunc(note.Writers, func(cluster string, _ int) bool { return f.Observes(cluster) })
+	}
 	for cluster := range note.Writers {
 		note.Servers[cluster] = f.Servers(cluster)
 	}
@@ -140,14 +148,14 @@ func (f *File) Write() error {
 	return atomicfile.WriteVolatileJSON(f.Path, 0o644, note)
 }
 
-// Former returns the end of the previous process's lease, according to the file that it left. It
-// returns 0 if the end is unknown or the lease is over.
-func Former(path string, cfg *config.Config, clock Clock, boot string) time.Duration {
+// PreviousLeaseLeft returns the end of the previous process's lease, according to the file that it
+// left. It returns 0 if the end is unknown or the lease is over.
+func PreviousLeaseLeft(path string, cfg *config.Config, clock Clock, boot string) time.Duration {
 	raw, err := os.ReadFile(path)
 	if err != nil {
 		return 0
 	}
-	note, err := ParseNote(raw)
+	note, err := ParseRecord(raw)
 	now := clock()
 	if err != nil || note.Node != cfg.Node || note.Check(boot, now.Boot) != nil || note.At.Wall.IsZero() ||
 		jumped(note.At, now) != "" {

@@ -9,9 +9,9 @@ import (
 
 func TestOnlyACurrentLeaseFileIsValid(t *testing.T) {
 	const now = time.Hour
-	note := Note{Node: "n1", Boot: "b1", Until: now + time.Second, TTL: 2 * time.Second,
+	note := Record{Node: "n1", Boot: "b1", Until: now + time.Second, TTL: 2 * time.Second,
 		Writers: map[string]int{"main": 10}}
-	text := func(change func(*Note)) string {
+	text := func(change func(*Record)) string {
 		n := note
 		change(&n)
 		raw, err := json.Marshal(n)
@@ -24,20 +24,20 @@ func TestOnlyACurrentLeaseFileIsValid(t *testing.T) {
 		name, text string
 		want       error
 	}{
-		{"a valid lease", text(func(*Note) {}), nil},
-		{"a full lease", text(func(n *Note) { n.Until = now + n.TTL }), nil},
-		{"expired now", text(func(n *Note) { n.Until = now }), ErrOver},
-		{"expired long ago", text(func(n *Note) { n.Until = 1 }), ErrOver},
-		{"of another boot", text(func(n *Note) { n.Boot = "b0" }), ErrUnknown},
-		{"without a boot ID", text(func(n *Note) { n.Boot = "" }), ErrUnknown},
-		{"longer than a lease", text(func(n *Note) { n.Until = now + n.TTL + 1 }), ErrUnknown},
-		{"an impossible hostgroup", text(func(n *Note) { n.Writers = map[string]int{"main": -1} }), ErrUnknown},
+		{"a valid lease", text(func(*Record) {}), nil},
+		{"a full lease", text(func(n *Record) { n.Until = now + n.TTL }), nil},
+		{"expired now", text(func(n *Record) { n.Until = now }), ErrExpired},
+		{"expired long ago", text(func(n *Record) { n.Until = 1 }), ErrExpired},
+		{"of another boot", text(func(n *Record) { n.Boot = "b0" }), ErrUnknown},
+		{"without a boot ID", text(func(n *Record) { n.Boot = "" }), ErrUnknown},
+		{"longer than a lease", text(func(n *Record) { n.Until = now + n.TTL + 1 }), ErrUnknown},
+		{"an impossible hostgroup", text(func(n *Record) { n.Writers = map[string]int{"main": -1} }), ErrUnknown},
 		{"an empty file", "", ErrUnknown},
 		{"null", "null", ErrUnknown},
-		{"a truncated file", text(func(*Note) {})[:40], ErrUnknown},
+		{"a truncated file", text(func(*Record) {})[:40], ErrUnknown},
 		{"garbage", "\x00\xff", ErrUnknown},
 	} {
-		n, err := ParseNote([]byte(tc.text))
+		n, err := ParseRecord([]byte(tc.text))
 		if err == nil {
 			err = n.Check("b1", now)
 		}

@@ -50,8 +50,8 @@ func (g *Grantor) Begin(now time.Duration, nodes map[string]ledger.Node) {
 	g.termStart, g.earlierUntil = now, now+ttl.D()
 }
 
-// Slowest reports the fence time of a node. The Grantor uses the longest.
-func (g *Grantor) Slowest(fence time.Duration) {
+// NoteFenceTime reports the fence time of a node. The Grantor uses the longest.
+func (g *Grantor) NoteFenceTime(fence time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.fence = max(g.fence, fence)
@@ -82,23 +82,23 @@ func (g *Grantor) Left(name string, now time.Duration) time.Duration {
 	return max(g.earlierUntil, g.node(name).until) + g.fence - now
 }
 
-// Inherits says whether a lease of an earlier leader may still be valid.
-func (g *Grantor) Inherits(now time.Duration) bool {
+// MayHaveEarlierLease says whether a lease of an earlier leader may still be valid.
+func (g *Grantor) MayHaveEarlierLease(now time.Duration) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return now < g.earlierUntil+g.fence
 }
 
-// Silent says whether a node has missed several heartbeats.
-func (g *Grantor) Silent(name string, now time.Duration) bool {
+// MissedHeartbeats says whether a node has missed several heartbeats.
+func (g *Grantor) MissedHeartbeats(name string, now time.Duration) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return now-max(g.termStart, g.node(name).lastGrant) > maxMissedHeartbeats*g.lease.Heartbeat.D()
 }
 
-// Behind returns for how long the node's ledger has lacked entries of the leader's. `has` is the
-// node's ledger index, and `index` is the leader's.
-func (g *Grantor) Behind(name string, has, index uint64, now time.Duration) time.Duration {
+// LedgerDelay returns for how long the node's ledger has lacked entries of the leader's. `has` is
+// the node's ledger index, and `index` is the leader's.
+func (g *Grantor) LedgerDelay(name string, has, index uint64, now time.Duration) time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	n := g.node(name)

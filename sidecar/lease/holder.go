@@ -37,6 +37,7 @@ type Holder struct {
 	// previousUntil is the end of the lease that the previous process of this sidecar had. 0:
 	// unknown.
 	previousUntil time.Duration
+	losses        int // leases that ended before they were renewed, without the current one
 }
 
 // NewHolder returns a Holder with an expired lease, because a sidecar starts fenced.
@@ -53,31 +54,31 @@ func (l *Holder) Inherit(until time.Duration) {
 	l.previousUntil = until
 }
 
-// FormerLeft returns the remaining time of the previous process's lease. It is negative after the
-// end.
-func (l *Holder) FormerLeft() time.Duration {
+// PreviousLeaseLeft returns the remaining time of the previous process's lease. It is negative
+// after the end.
+func (l *Holder) PreviousLeaseLeft() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := l.readClocks()
 	return l.previousUntil - now
 }
 
-// Asking identifies a request for a lease.
-type Asking struct {
+// Request identifies a request for a lease.
+type Request struct {
 	At    time.Duration
 	jumps int
 }
 
 // Ask must be called before the request is sent.
-func (l *Holder) Ask() Asking {
+func (l *Holder) Ask() Request {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return Asking{l.readClocks(), l.jumps}
+	return Request{l.readClocks(), l.jumps}
 }
 
 // Renew processes the leader's answer to a request. It ignores the answer if a clock jumped after
 // the request.
-func (l *Holder) Renew(asked Asking, reply api.HeartbeatReply) {
+func (l *Holder) Renew(asked Request, reply api.HeartbeatReply) {
 	ttl := min(reply.Lease, config.LongestLease).D()
 	if ttl <= 0 {
 		return
@@ -93,6 +94,9 @@ func (l *Holder) Renew(asked Asking, reply api.HeartbeatReply) {
 		// The leader may have made decisions after the end of the last lease without waiting for this
 		// node. This node's ledger must contain them first.
 		l.index = max(l.index, reply.Index)
+		if l.TTL > 0 {
+			l.losses++
+		}
 	}
 	l.newest = max(l.newest, reply.Index)
 	if until := asked.At + ttl; until > l.Until {
@@ -106,10 +110,10 @@ func (l *Holder) Renew(asked Asking, reply api.HeartbeatReply) {
 	}
 }
 
-// Prolong extends a valid lease without a leader, after all nodes confirmed that none of them
-// leads. The lease then ends ttl after the request. Prolong returns false if the lease is over,
+// Extend extends a valid lease without a leader, after all nodes confirmed that none of them
+// leads. The lease then ends ttl after the request. Extend returns false if the lease is over,
 // because a leader may already have relied on its end.
-func (l *Holder) Prolong(asked Asking, ttl time.Duration) bool {
+func (l *Holder) Extend(asked Request, ttl time.Duration) bool {
 	l.mu.Lock()
 	now := l.readClocks()
 	ok := asked.jumps == l.jumps && l.Until > now
@@ -130,14 +134,14 @@ func (l *Holder) Left() time.Duration {
 	return l.Until - l.readClocks()
 }
 
-// Knows says whether a ledger at index `has` is current.
+// LedgerIsCurrent says whether a ledger at index `has` is current.
 //
 // newest: it has reached the latest known index of the leader. This is required to start routing.
 //
 // enough: it is sufficient to continue routing. The ledger contains all decisions from before the
 // lease, and is not behind for longer than one TTL. Decisions during the lease normally wait for
 // this node. But they do not if the old primary can no longer commit.
-func (l *Holder) Knows(has uint64) (newest, enough bool) {
+func (l *Holder) LedgerIsCurrent(has uint64) (newest, enough bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := l.readClocks()
@@ -147,9 +151,9 @@ func (l *Holder) Knows(has uint64) (newest, enough bool) {
 	return has >= l.newest, has >= l.index && (has >= l.goal || now-l.goalAt <= l.TTL)
 }
 
-// Unbroken says that the leader granted a lease after the last jump of a clock. Then a node that
-// keeps its route without a lease knows the decisions from before.
-func (l *Holder) Unbroken() bool {
+// RenewedSinceClockJump says that the leader granted a lease after the last jump of a clock. Then a
+// node that keeps its route without a lease knows the decisions from before.
+func (l *Holder) RenewedSinceClockJump() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.readClocks()
@@ -199,8 +203,8 @@ func (l *Holder) takeJump() string {
 	return what
 }
 
-// Promise returns the end of the lease in Boot time, and the duration of leases.
-func (l *Holder) Promise() (until, ttl time.Duration) {
+// Expiry returns the end of the lease in Boot time, and the duration of leases.
+func (l *Holder) Expiry() (until, ttl time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.Until, l.TTL

@@ -108,14 +108,14 @@ func TestTheLedgerMustReachTheStartOfTheLease(t *testing.T) {
 				t.Errorf("%s: the ledger must have reached %d, want %d", step.name, l.index, step.want)
 			}
 		}
-		current := func(has uint64) bool { _, enough := l.Knows(has); return enough }
+		current := func(has uint64) bool { _, enough := l.LedgerIsCurrent(has); return enough }
 		for current(12) { // at each heartbeat the leader's ledger grows, but this node's does not
 			<-time.After(100 * time.Millisecond)
 			if l.index != 12 {
 				t.Fatalf("a renewed lease requires index %d, want 12", l.index)
 			}
 			grant(30)
-			if newest, _ := l.Knows(12); newest {
+			if newest, _ := l.LedgerIsCurrent(12); newest {
 				t.Fatal("an old ledger counts as the newest")
 			}
 		}
@@ -186,4 +186,27 @@ func TestALeaseNeverEndsEarlierAtTheGrantor(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestEachLostLeaseIsCountedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := NewHolder(GoClock())
+		renew := func() { l.Renew(l.Ask(), api.HeartbeatReply{Lease: topology.Duration(time.Second)}) }
+		want := func(n int) {
+			t.Helper()
+			if l.Left(); l.lost() != n {
+				t.Errorf("%d lost leases, want %d", l.lost(), n)
+			}
+		}
+		want(0)
+		renew()
+		want(0)
+		<-time.After(2 * time.Second)
+		want(1)
+		want(1)
+		renew()
+		want(1)
+		renew()
+		want(1)
+	})
 }

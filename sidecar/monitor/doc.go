@@ -7,6 +7,6 @@
 // while.
 //
 // Probes of thousands of instances start at common ticks (schedule.go). Late ticks show that this
-// process gets too little CPU time. The monitor then extends the time-outs. Otherwise it would
+// process gets too little CPU time. The monitor then extends the timeouts. Otherwise it would
 // report healthy servers as dead because of its own delay.
 package monitor

@@ -30,9 +30,9 @@ func (o *Monitor) removeExpired(now time.Time) {
 func (o *Monitor) setExpiry(w *watchedInstance, until time.Time) {
 	if w.expires.IsZero() != until.IsZero() {
 		if until.IsZero() {
-			o.Guests--
+			o.TemporaryTargets--
 		} else {
-			o.Guests++
+			o.TemporaryTargets++
 		}
 	}
 	w.expires = until
@@ -58,7 +58,7 @@ func (o *Monitor) ask(addr topology.Addr, now time.Time, once bool) *watchedInst
 	w.requestedAt = now
 	w.maxReadingAge.Store(int64(o.readingAgeLimit(w, addr, now)))
 	if !w.expires.IsZero() {
-		o.setExpiry(w, now.Add(GuestTime))
+		o.setExpiry(w, now.Add(TemporaryProbeTime))
 	}
 	return w
 }
@@ -77,7 +77,7 @@ func (o *Monitor) Request(addrs []topology.Addr) {
 
 // makeRoom stops the guest that expires first if there are too many. The caller holds o.Mu.
 func (o *Monitor) makeRoom() {
-	if o.Guests < maxGuests {
+	if o.TemporaryTargets < maxGuests {
 		return
 	}
 	var first topology.Addr

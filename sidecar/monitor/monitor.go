@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	// GuestTime is how long this sidecar probes a guest: an instance outside of its share that the
-	// leader requested, or that another sidecar has just taken over.
-	GuestTime = 10 * time.Second
+	// TemporaryProbeTime is how long this sidecar probes a guest: an instance outside of its share
+	// that the leader requested, or that another sidecar has just taken over.
+	TemporaryProbeTime = 10 * time.Second
 	// maxGuests limits the number of guests. The guest that expires first is removed first.
 	maxGuests = 2000
 	// maxLogins limits the concurrent probes of instances that did not answer last time or were never
@@ -39,15 +39,15 @@ type Monitor struct {
 	// Changed is notified when a view of the cluster differs from the previous one.
 	Changed async.Signals
 
-	Mu         sync.Mutex
-	ctx        context.Context // of the watchers
-	Targets    map[topology.Addr]Target
-	watchers   map[topology.Addr]*watchedInstance
-	Guests     int // number of watchers that are guests
-	wg         sync.WaitGroup
-	loginLimit async.Limit
-	probeLimit async.Limit
-	schedule   *probeSchedule
+	Mu               sync.Mutex
+	ctx              context.Context // of the watchers
+	Targets          map[topology.Addr]Target
+	watchers         map[topology.Addr]*watchedInstance
+	TemporaryTargets int // number of watchers that are guests
+	wg               sync.WaitGroup
+	loginLimit       async.Limit
+	probeLimit       async.Limit
+	schedule         *probeSchedule
 	// Sharing says that the sidecars share the instances. Sidecars with the same Group share them.
 	// The leader sends the names of these sidecars (probeGroupMembers, nil before that). groupChanged
 	// is notified when the names change.
@@ -106,7 +106,7 @@ func (o *Monitor) Watch(ctx context.Context, want map[topology.Addr]Target) {
 		case t.isOwn:
 			o.setExpiry(w, time.Time{})
 		case w.expires.IsZero():
-			o.setExpiry(w, now.Add(GuestTime))
+			o.setExpiry(w, now.Add(TemporaryProbeTime))
 		}
 	}
 	for addr, t := range want {
@@ -152,10 +152,10 @@ func (o *Monitor) stopWatcher(addr topology.Addr) {
 }
 
 // readingAgeLimit returns the current maxReadingAge of an instance. After a request of the leader,
-// sidecars that normally only ping the instance read it for GuestTime. The sidecar that normally
-// reads it does not change its interval. The caller holds o.Mu.
+// sidecars that normally only ping the instance read it for TemporaryProbeTime. The sidecar that
+// normally reads it does not change its interval. The caller holds o.Mu.
 func (o *Monitor) readingAgeLimit(w *watchedInstance, addr topology.Addr, now time.Time) time.Duration {
-	if t := o.Targets[addr]; t.maxReadingAge != forever || now.Sub(w.requestedAt) >= GuestTime {
+	if t := o.Targets[addr]; t.maxReadingAge != forever || now.Sub(w.requestedAt) >= TemporaryProbeTime {
 		return t.maxReadingAge
 	}
 	return 0

@@ -33,7 +33,7 @@ func TestAHealthyInstanceIsOnlyPinged(t *testing.T) {
 		p.Expect(t, "while it answers", 1, 3, 0)
 		w.probeSoon()
 		p.Expect(t, "after a request", 2, 3, 0)
-		p.Denies.Store(true)
+		p.DeniesLogin.Store(true)
 		<-time.After(time.Second)
 		p.Expect(t, "at the first refused login", 2, 4, 0)
 		<-time.After(2 * time.Second)
@@ -45,10 +45,10 @@ func TestAHealthyInstanceIsOnlyPinged(t *testing.T) {
 func TestAHealthyInstanceIsReadAtLongerIntervals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, w, p := startWatcher(t, 5*time.Second)
-		fake.Pass(20500 * time.Millisecond)
+		fake.AdvanceTime(20500 * time.Millisecond)
 		p.Expect(t, "in 20 s, with a reading every 5 s", 5, 16, 0)
 		w.maxReadingAge.Store(0)
-		fake.Pass(3 * time.Second)
+		fake.AdvanceTime(3 * time.Second)
 		p.Expect(t, "in another 3 s, when each probe reads", 8, 16, 0)
 	})
 }
@@ -57,7 +57,7 @@ func TestAHealthyInstanceIsReadAtLongerIntervals(t *testing.T) {
 func TestProbeNowWaitsForAReading(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, w, p := startWatcher(t, forever)
-		fake.Pass(5500 * time.Millisecond)
+		fake.AdvanceTime(5500 * time.Millisecond)
 		bounded, cancel := context.WithTimeout(ctx, 10*time.Second)
 		defer cancel()
 		if w.probeNow(bounded); p.Reads.Load() != 2 || bounded.Err() != nil {
@@ -67,7 +67,7 @@ func TestProbeNowWaitsForAReading(t *testing.T) {
 }
 
 // After a request of the leader, a sidecar that normally only pings an instance reads it for
-// GuestTime.
+// TemporaryProbeTime.
 func TestARequestedInstanceIsReadForGuestTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &fake.CountingProber{}
@@ -81,14 +81,14 @@ func TestARequestedInstanceIsReadForGuestTime(t *testing.T) {
 		running.Go(func() { o.schedule.run(ctx) })
 		defer func() { stop(); o.Close(); running.Wait() }()
 		countFor := func(d time.Duration) (reads, pings int32) {
-			reads, pings = p.Reads.Load(), p.Hails.Load()
-			fake.Pass(d)
-			return p.Reads.Load() - reads, p.Hails.Load() - pings
+			reads, pings = p.Reads.Load(), p.SentPings.Load()
+			fake.AdvanceTime(d)
+			return p.Reads.Load() - reads, p.SentPings.Load() - pings
 		}
 		o.Watch(ctx, want)
-		fake.Pass(5 * time.Second)
+		fake.AdvanceTime(5 * time.Second)
 		// The first reading can start immediately.
-		if reads, pings := p.Reads.Load(), p.Hails.Load(); reads != 1 || pings < 4 {
+		if reads, pings := p.Reads.Load(), p.SentPings.Load(); reads != 1 || pings < 4 {
 			t.Errorf("before the request: %d readings and %d pings in 5 s", reads, pings)
 		}
 		o.Request([]topology.Addr{fake.A})
@@ -96,13 +96,13 @@ func TestARequestedInstanceIsReadForGuestTime(t *testing.T) {
 			t.Errorf("after the request: %d readings and %d pings in 5 s", reads, pings)
 		}
 		o.Watch(ctx, want)
-		if reads, pings := countFor(GuestTime - 6*time.Second); reads < 3 || pings > 0 {
-			t.Errorf("before the end of GuestTime: %d readings and %d pings in 4 s", reads, pings)
+		if reads, pings := countFor(TemporaryProbeTime - 6*time.Second); reads < 3 || pings > 0 {
+			t.Errorf("before the end of TemporaryProbeTime: %d readings and %d pings in 4 s", reads, pings)
 		}
-		fake.Pass(2 * time.Second)
+		fake.AdvanceTime(2 * time.Second)
 		o.Watch(ctx, want)
 		if reads, pings := countFor(5 * time.Second); reads > 0 || pings < 4 {
-			t.Errorf("after GuestTime: %d readings and %d pings in 5 s", reads, pings)
+			t.Errorf("after TemporaryProbeTime: %d readings and %d pings in 5 s", reads, pings)
 		}
 	})
 }

@@ -34,14 +34,14 @@ func TestAReadingThatWasNotSavedIsSavedSoon(t *testing.T) {
 		o, raft := newTestMonitor(t)
 		disk := &fullDisk{}
 		o.disk, o.log = disk, slog.New(slog.DiscardHandler)
-		raft.Must(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.A}}})
-		raft.Must(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A}})
+		raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.A}}})
+		raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A}})
 		view := topology.View{Instance: fake.A, Reach: topology.Answered, State: &topology.State{}, StateAt: time.Now()}
 		o.watchers = map[topology.Addr]*watchedInstance{fake.A: {watcher: &watcher{view: view}}}
 		go o.KeepReadings(t.Context())
-		fake.Pass(2500 * time.Millisecond)
+		fake.AdvanceTime(2500 * time.Millisecond)
 		disk.hasRoom = true
-		fake.Pass(1500 * time.Millisecond)
+		fake.AdvanceTime(1500 * time.Millisecond)
 		if len(disk.saved) != 1 {
 			t.Errorf("saved %d times within 1.5 s", len(disk.saved))
 		}

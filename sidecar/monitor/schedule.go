@@ -21,7 +21,7 @@ const (
 
 // probeSchedule starts the probes of thousands of instances at common ticks, and collects the
 // answers to pings. It measures the delay of its ticks. If this process gets too little CPU time,
-// time-outs are longer, because an answer can wait here unread. It is safe for concurrent use.
+// timeouts are longer, because an answer can wait here unread. It is safe for concurrent use.
 type probeSchedule struct {
 	// first is the time of tick 0. It is random, because other sidecars can run on the same host.
 	first time.Time
@@ -161,7 +161,7 @@ func (b *probeSchedule) noteDelay(late time.Duration) {
 // maxGrace limits the result of grace.
 const maxGrace = 5 * time.Second
 
-// grace returns the additional time for a time-out. A late process reads answers late too: it can
+// grace returns the additional time for a timeout. A late process reads answers late too: it can
 // delay both the request and the answer. So the result is twice the delay.
 func (b *probeSchedule) grace() time.Duration {
 	late := time.Duration(b.delay.Load())

@@ -36,17 +36,17 @@ func TestProbesOfThousandsStartAtCommonTicks(t *testing.T) {
 				w.start(ctx, &running)
 				probers, watchers = append(probers, p), append(watchers, w)
 			}
-			fake.Pass(10*interval + tickInterval)
+			fake.AdvanceTime(10*interval + tickInterval)
 			ticks := map[int64]bool{}
 			for i, p := range probers {
-				if sent := p.Hails.Load(); sent < 10 || sent > 11 {
+				if sent := p.SentPings.Load(); sent < 10 || sent > 11 {
 					t.Errorf("interval %s: %d pings in ten intervals", interval, sent)
 				}
-				p.Expect(t, "besides pings of the schedule", 1, 0, p.Hails.Load())
+				p.Expect(t, "besides pings of the schedule", 1, 0, p.SentPings.Load())
 				if age := time.Since(watchers[i].last().At); age > interval+pongWait {
 					t.Errorf("interval %s: the view is %s old", interval, age)
 				}
-				ticks[p.HailedAt.Load().UnixNano()] = true
+				ticks[p.LastPingAt.Load().UnixNano()] = true
 			}
 			if most := int(interval/tickInterval) + 1; len(ticks) > most || len(ticks) < min(most, n)/4 {
 				t.Errorf("interval %s: the last pings were sent at %d times, want some and %d at most", interval,
@@ -60,7 +60,7 @@ func TestProbesOfThousandsStartAtCommonTicks(t *testing.T) {
 			for range int64(3 * interval / tickInterval) {
 				b.runDue(b.lastTick+1, time.Now())
 			}
-			if probers[0].Hails.Load() > 11 {
+			if probers[0].SentPings.Load() > 11 {
 				t.Errorf("interval %s: a ping was sent after its watcher ended", interval)
 			}
 		})
@@ -77,26 +77,26 @@ func TestAnInstanceWithoutAnAnswerIsProbed(t *testing.T) {
 		running.Go(func() { b.run(ctx) })
 		w.start(ctx, &running)
 		defer func() { stop(); w.stop(); running.Wait() }()
-		fake.Pass(2*time.Second + tickInterval)
-		sent := p.Hails.Load() // the first ping is sent within a second
+		fake.AdvanceTime(2*time.Second + tickInterval)
+		sent := p.SentPings.Load() // the first ping is sent within a second
 		p.Expect(t, "while it answers", 1, 0, sent)
 		p.Silent.Store(true)
 		before := w.last().At
-		fake.Pass(time.Second + pongWait)
+		fake.AdvanceTime(time.Second + pongWait)
 		if p.Pings.Load() == 0 || !w.last().At.After(before) {
 			t.Errorf("nobody waits for the late answer to a ping: %d probes", p.Pings.Load())
 		}
 		p.Silent.Store(false)
-		p.Unhailed.Store(true)
-		fake.Pass(time.Second)
-		sent, pings := p.Hails.Load(), p.Pings.Load()
-		fake.Pass(time.Second)
+		p.SendPingFails.Store(true)
+		fake.AdvanceTime(time.Second)
+		sent, pings := p.SentPings.Load(), p.Pings.Load()
+		fake.AdvanceTime(time.Second)
 		p.Expect(t, "when the schedule cannot send pings", 1, pings+1, sent)
-		p.Unhailed.Store(false)
-		p.Denies.Store(true)
+		p.SendPingFails.Store(false)
+		p.DeniesLogin.Store(true)
 		w.probeSoon()
 		p.Expect(t, "after a request", 2, pings+1, sent)
-		fake.Pass(time.Second)
+		fake.AdvanceTime(time.Second)
 		p.Expect(t, "while it refuses logins", 3, pings+1, sent)
 	})
 }
@@ -111,17 +111,17 @@ func TestALongTickDelaysTheNextOne(t *testing.T) {
 		running.Go(func() { b.run(ctx) })
 		w.start(ctx, &running)
 		defer func() { stop(); w.stop(); running.Wait() }()
-		fake.Pass(2 * time.Second)
+		fake.AdvanceTime(2 * time.Second)
 		if g := b.grace(); g != 0 {
-			t.Errorf("time-outs are extended by %s, although ticks are in time", g)
+			t.Errorf("timeouts are extended by %s, although ticks are in time", g)
 		}
-		p.Takes.Store(int64(200 * time.Millisecond)) // no other ping is sent in this time
-		for p.Takes.Load() != 0 {
-			fake.Pass(tickInterval)
+		p.PingDuration.Store(int64(200 * time.Millisecond)) // no other ping is sent in this time
+		for p.PingDuration.Load() != 0 {
+			fake.AdvanceTime(tickInterval)
 		}
-		fake.Pass(200 * time.Millisecond)
+		fake.AdvanceTime(200 * time.Millisecond)
 		if g := b.grace(); g < 300*time.Millisecond || g > 400*time.Millisecond {
-			t.Errorf("after a tick of 200 ms time-outs are extended by %s", g)
+			t.Errorf("after a tick of 200 ms timeouts are extended by %s", g)
 		}
 	})
 }
@@ -155,10 +155,10 @@ func TestAPongConfirmsOnlyAnOlderAnswer(t *testing.T) {
 	}{
 		"an older answer": {topology.View{Reach: topology.Answered, At: sentAt.Add(-time.Second)}, sentAt},
 		"a newer answer":  {topology.View{Reach: topology.Answered, At: sentAt.Add(time.Second)}, sentAt.Add(time.Second)},
-		"a time-out":      {topology.View{Reach: topology.TimedOut, At: sentAt.Add(-time.Second)}, sentAt.Add(-time.Second)},
+		"a timeout":       {topology.View{Reach: topology.TimedOut, At: sentAt.Add(-time.Second)}, sentAt.Add(-time.Second)},
 	} {
 		w, p := scheduledWatcher(newProbeSchedule(), time.Second)
-		p.HailedAt.Store(&sentAt)
+		p.LastPingAt.Store(&sentAt)
 		w.view = tc.view
 		if !w.pongReceived() || !w.last().At.Equal(tc.want) || w.last().Reach != tc.view.Reach {
 			t.Errorf("%s: the view is now %+v", name, w.last())
@@ -170,20 +170,20 @@ func TestLateTicksExtendTimeOuts(t *testing.T) {
 	b := newProbeSchedule()
 	b.noteDelay(time.Millisecond)
 	if g := b.grace(); g != 0 {
-		t.Errorf("a delay of 1 ms extends time-outs by %s", g)
+		t.Errorf("a delay of 1 ms extends timeouts by %s", g)
 	}
 	b.noteDelay(300 * time.Millisecond)
 	if g := b.grace(); g != 600*time.Millisecond {
-		t.Errorf("a delay of 300 ms extends time-outs by %s", g)
+		t.Errorf("a delay of 300 ms extends timeouts by %s", g)
 	}
 	b.noteDelay(time.Minute)
 	if g := b.grace(); g != maxGrace {
-		t.Errorf("a delay of one minute extends time-outs by %s", g)
+		t.Errorf("a delay of one minute extends timeouts by %s", g)
 	}
 	for range 5000 {
 		b.noteDelay(0)
 	}
 	if g := b.grace(); g != 0 {
-		t.Errorf("long after the delay, time-outs are extended by %s", g)
+		t.Errorf("long after the delay, timeouts are extended by %s", g)
 	}
 }

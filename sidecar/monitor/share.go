@@ -55,16 +55,16 @@ type Share struct {
 	ranks map[topology.Addr]int
 }
 
-// Among sets the nodes that share the instances.
-func (s *Share) Among(nodes []string) {
+// SetNodes sets the nodes that share the instances.
+func (s *Share) SetNodes(nodes []string) {
 	if !slices.Equal(nodes, s.nodes) || s.ranks == nil {
 		s.nodes, s.ranks = slices.Clone(nodes), map[topology.Addr]int{}
 	}
 }
 
-// Place returns the position of this sidecar among the n sidecars that probe an instance. ok is
+// Position returns the position of this sidecar among the n sidecars that probe an instance. ok is
 // false if it is not one of them. The first one reads the instance, the others only ping it.
-func (s *Share) Place(a topology.Addr, n int) (place int, ok bool) {
+func (s *Share) Position(a topology.Addr, n int) (place int, ok bool) {
 	place, known := s.ranks[a]
 	if !known {
 		place = Rank(s.Node, s.nodes, a)
@@ -89,7 +89,7 @@ func probeGroup(c *config.Config) string {
 // small fleet these are all. During a recovery, all sidecars that probe an instance of the cluster
 // read it at each interval.
 func (o *Monitor) assign(own *Share) map[topology.Addr]Target {
-	want := map[topology.Addr]Target{}
+	want := make(map[topology.Addr]Target, len(own.ranks))
 	// If two clusters contain an instance, it belongs to the first one in alphabetical order. So all
 	// nodes agree.
 	for _, name := range slices.Sorted(maps.Keys(o.cfg.Clusters)) {
@@ -108,7 +108,7 @@ func (o *Monitor) assign(own *Share) map[topology.Addr]Target {
 	if members := o.probeGroupMembers.Load(); members != nil {
 		nodes = *members
 	}
-	own.Among(nodes)
+	own.SetNodes(nodes)
 	clusters := o.ledger.State().Clusters
 	for a, t := range want {
 		cl, n := clusters[t.Cluster], o.cfg.Watch.Others
@@ -116,7 +116,7 @@ func (o *Monitor) assign(own *Share) map[topology.Addr]Target {
 			n = o.cfg.Watch.Primaries
 		}
 		t.primaryChanging, t.isSpread = cl.Intent != nil, true
-		place, isOwn := own.Place(a, n)
+		place, isOwn := own.Position(a, n)
 		t.isOwn = isOwn
 		switch {
 		case t.primaryChanging || !isOwn:

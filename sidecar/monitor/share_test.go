@@ -23,8 +23,8 @@ func TestOneSidecarReadsAnInstance(t *testing.T) {
 			var readers []string
 			for _, node := range nodes {
 				s := Share{Node: node}
-				s.Among(nodes)
-				if place, ok := s.Place(a, n); ok && place == 0 {
+				s.SetNodes(nodes)
+				if place, ok := s.Position(a, n); ok && place == 0 {
 					readers = append(readers, node)
 				}
 			}
@@ -71,9 +71,9 @@ func TestSharesAreBalanced(t *testing.T) {
 		fair := len(addrs) / len(nodes)
 		for _, node := range nodes {
 			s, own := Share{Node: node}, 0
-			s.Among(nodes)
+			s.SetNodes(nodes)
 			for _, a := range addrs {
-				if _, ok := s.Place(a, 1); ok {
+				if _, ok := s.Position(a, 1); ok {
 					own++
 				}
 			}
@@ -88,8 +88,8 @@ func TestSharesAreBalanced(t *testing.T) {
 func watchers(nodes []string, a topology.Addr, n int) (list []string) {
 	for _, node := range nodes {
 		s := Share{Node: node}
-		s.Among(nodes)
-		if _, ok := s.Place(a, n); ok {
+		s.SetNodes(nodes)
+		if _, ok := s.Position(a, n); ok {
 			list = append(list, node)
 		}
 	}
@@ -123,8 +123,8 @@ func TestAnInstanceBelongsToOneCluster(t *testing.T) {
 func TestAllSidecarsReadDuringARecovery(t *testing.T) {
 	o, raft := newTestMonitor(t)
 	o.cfg.Watch = config.Watch{ShareAbove: 1, Primaries: 3, Others: 2, ReadEvery: topology.Duration(5 * time.Second)}
-	raft.Must(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.A, fake.B}}})
-	raft.Must(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A,
+	raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.A, fake.B}}})
+	raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A,
 		Readers: []topology.Reader{{Addr: fake.B, Weight: 1}}}})
 	// check compares how many nodes probe the instance, read it, and read it at each interval.
 	check := func(what string, a topology.Addr, wantWatched, wantReads, wantAlways int) {
@@ -148,7 +148,7 @@ func TestAllSidecarsReadDuringARecovery(t *testing.T) {
 	}
 	check("at rest", fake.A, 3, 1, 0)
 	check("at rest", fake.B, 2, 1, 0)
-	raft.Must(t, ledger.Command{Begin: &ledger.Begin{
+	raft.MustApply(t, ledger.Command{Begin: &ledger.Begin{
 		Intent: failover.Intent{ID: "main-2", Cluster: "main", Kind: failover.KindFailover, From: fake.A, To: fake.B},
 		Expect: raft.State().Clusters["main"].Route.Epoch,
 	}})

@@ -58,7 +58,7 @@ func (o *Monitor) All(list []Reading) []Reading {
 	now := time.Now()
 	for addr, w := range o.watchers {
 		if v := w.last(); v.Reach != topology.Unknown {
-			list = append(list, Reading{v, o.Targets[addr].primaryChanging || now.Sub(w.requestedAt) < GuestTime})
+			list = append(list, Reading{v, o.Targets[addr].primaryChanging || now.Sub(w.requestedAt) < TemporaryProbeTime})
 		}
 	}
 	return list
@@ -72,8 +72,8 @@ func (o *Monitor) Reaches(a topology.Addr) bool {
 	return w == nil || w.last().Alive()
 }
 
-// Answering counts the instances that answered in a view that is not older than `fresh`.
-func (o *Monitor) Answering(addrs []topology.Addr, now time.Time, fresh time.Duration) (n int) {
+// CountAnswered counts the instances that answered in a view that is not older than `fresh`.
+func (o *Monitor) CountAnswered(addrs []topology.Addr, now time.Time, fresh time.Duration) (n int) {
 	o.Mu.Lock()
 	defer o.Mu.Unlock()
 	for _, a := range addrs {

@@ -11,7 +11,7 @@ import (
 )
 
 // watcher probes one instance at each interval. It also probes immediately when the connection
-// breaks, when somebody requests it, and after a first time-out, to confirm it soon.
+// breaks, when somebody requests it, and after a first timeout, to confirm it soon.
 type watcher struct {
 	addr       topology.Addr
 	prober     Prober
@@ -63,7 +63,7 @@ func (w *watcher) probeSoon() { w.job.Ask() }
 // work probes once. After the first probe, it schedules the next ones.
 func (w *watcher) work(why async.Reason) {
 	if why.Due && w.schedule == nil {
-		w.job.In(w.interval)
+		w.job.RunAfter(w.interval)
 	}
 	w.probe(w.run, !why.Asked)
 	if w.scheduled {
@@ -73,7 +73,7 @@ func (w *watcher) work(why async.Reason) {
 	if w.schedule != nil {
 		w.schedule.add(w)
 	} else {
-		w.job.In(w.interval)
+		w.job.RunAfter(w.interval)
 	}
 }
 
@@ -102,7 +102,7 @@ func (w *watcher) pongReceived() bool {
 
 // needsLoginSlot says whether thousands of probes could log in at the same time as this one. That
 // happens after the start, and when this process gets too little CPU time to read answers before
-// the time-out. Otherwise failed instances are probed without a limit, because their views expire
+// the timeout. Otherwise failed instances are probed without a limit, because their views expire
 // soon.
 func (w *watcher) needsLoginSlot(last topology.View) bool {
 	return w.loginLimit != nil && (last.Reach == topology.Unknown || !last.Alive() && w.schedule.grace() > 0)

@@ -66,7 +66,7 @@ func TestATimeOutCausesAnImmediateProbe(t *testing.T) {
 		<-time.After(1100 * time.Millisecond)
 		synctest.Wait()
 		if second != time.Second {
-			t.Errorf("the second time-out was known after %s, want twice the time-out", second)
+			t.Errorf("the second timeout was known after %s, want twice the timeout", second)
 		}
 	})
 }

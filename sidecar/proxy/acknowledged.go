@@ -51,7 +51,7 @@ func OpenAcknowledged(dir string) (*Acknowledged, error) {
 		err = a.parse(raw)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the epochs that were acknowledged: %s: %w; remove it if this node's ledger is whole",
+		return nil, fmt.Errorf("read the epochs that were acknowledged: %s: %w; remove it if this node's ledger is complete",
 			path, err)
 	}
 	return a, nil

@@ -16,20 +16,20 @@ import (
 	"github.com/remora-ha/remora/topology"
 )
 
-// Cut describes how ProxySQL was cut off from its servers.
-type Cut struct {
-	How string // short name for people; "": it was not cut off
-	// Lasting means that the cutoff continues until it is released. Otherwise it ends when ProxySQL
-	// is started again.
-	Lasting bool
+// CutoffResult describes how ProxySQL was cut off from its servers.
+type CutoffResult struct {
+	Method string // short name for people; "": it was not cut off
+	// UntilReleased means that the cutoff continues until it is released. Otherwise it ends when
+	// ProxySQL is started again.
+	UntilReleased bool
 }
 
 // Cutoff separates this node's ProxySQL from its servers when the admin interface cannot fence the
 // writer.
 type Cutoff interface {
-	// Cut tries the configured methods until one succeeds. Each method has its own timeout.
-	Cut(ctx context.Context, cluster string, servers []topology.Addr) (Cut, error)
-	// Release reverts what Cut did to a cluster. Calling it without a cutoff is harmless.
+	// Disconnect tries the configured methods until one succeeds. Each method has its own timeout.
+	Disconnect(ctx context.Context, cluster string, servers []topology.Addr) (CutoffResult, error)
+	// Release reverts what Disconnect did to a cluster. Calling it without a cutoff is harmless.
 	Release(ctx context.Context, cluster string) error
 }
 
@@ -37,7 +37,7 @@ type Cutoff interface {
 type cutoffMethod interface {
 	cut(ctx context.Context, cluster string, servers []topology.Addr) error
 	release(ctx context.Context, cluster string) error
-	how() Cut
+	how() CutoffResult
 }
 
 // cutoff contains the configured methods in the order in which they are tried.
@@ -59,11 +59,11 @@ func NewCutoff(methods []config.Cutoff, admin string, log *slog.Logger) (Cutoff,
 		}
 		l.timeouts = append(l.timeouts, c.Timeout.D())
 		switch {
-		case c.Rung == config.Stop && c.PIDFile != "":
+		case c.Method == config.Stop && c.PIDFile != "":
 			l.methods = append(l.methods, stopMethod{c.PIDFile})
-		case c.Rung == config.Stop:
+		case c.Method == config.Stop:
 			l.methods = append(l.methods, stopCommandMethod{command{c.Command, c.Timeout.D()}, admin})
-		case c.Rung == config.Filter:
+		case c.Method == config.Filter:
 			uid, err := lookUpUser(c.User)
 			if err != nil {
 				return nil, fmt.Errorf("proxysql.when_hung: filter: %w; name the user that ProxySQL runs as", err)
@@ -73,8 +73,8 @@ func NewCutoff(methods []config.Cutoff, admin string, log *slog.Logger) (Cutoff,
 					"let ProxySQL run as another one", c.User)
 			}
 			l.methods = append(l.methods, filterMethod{uid, c.Timeout.D()})
-		case c.Rung != config.Hook:
-			return nil, fmt.Errorf("proxysql.when_hung: %q is no rung; there are stop, filter and hook", c.Rung)
+		case c.Method != config.Hook:
+			return nil, fmt.Errorf("proxysql.when_hung: %q is not a method; use stop, filter or hook", c.Method)
 		default:
 			l.methods = append(l.methods, hookMethod{command{c.Command, c.Timeout.D()}})
 		}
@@ -82,19 +82,19 @@ func NewCutoff(methods []config.Cutoff, admin string, log *slog.Logger) (Cutoff,
 	return l, nil
 }
 
-func (l *cutoff) Cut(ctx context.Context, cluster string, servers []topology.Addr) (Cut, error) {
+func (l *cutoff) Disconnect(ctx context.Context, cluster string, servers []topology.Addr) (CutoffResult, error) {
 	var failed []error
 	for i, r := range l.methods {
 		bounded, cancel := context.WithTimeout(ctx, l.timeouts[i])
 		err := r.cut(bounded, cluster, servers)
 		cancel()
 		if err == nil {
-			l.log.Warn("proxy cut off", "cluster", cluster, "how", r.how().How)
+			l.log.Warn("proxy cut off", "cluster", cluster, "how", r.how().Method)
 			return r.how(), nil
 		}
 		failed = append(failed, err)
 	}
-	return Cut{}, errors.Join(failed...)
+	return CutoffResult{}, errors.Join(failed...)
 }
 
 func (l *cutoff) Release(ctx context.Context, cluster string) error {
@@ -134,7 +134,7 @@ func (c command) run(ctx context.Context, do, cluster string, servers []topology
 // its exit code.
 type hookMethod struct{ command }
 
-func (h hookMethod) how() Cut { return Cut{"hook", true} }
+func (h hookMethod) how() CutoffResult { return CutoffResult{"hook", true} }
 
 func (h hookMethod) cut(ctx context.Context, cluster string, servers []topology.Addr) error {
 	return h.run(ctx, "fence", cluster, servers)

@@ -21,7 +21,7 @@ type filterMethod struct {
 	timeout time.Duration
 }
 
-func (filterMethod) how() Cut { return Cut{"packet filter", true} }
+func (filterMethod) how() CutoffResult { return CutoffResult{"packet filter", true} }
 
 func (r filterMethod) cut(ctx context.Context, cluster string, servers []topology.Addr) error {
 	rules, err := r.rules(ctx, cluster, servers)

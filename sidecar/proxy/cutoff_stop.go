@@ -22,7 +22,7 @@ import (
 // first, so that it restarts nothing, and then kills its children and the parent.
 type stopMethod struct{ pidFile string }
 
-func (stopMethod) how() Cut { return Cut{"stopped", false} }
+func (stopMethod) how() CutoffResult { return CutoffResult{"stopped", false} }
 
 func (stopMethod) release(context.Context, string) error { return nil }
 
@@ -66,7 +66,7 @@ type stopCommandMethod struct {
 	admin string
 }
 
-func (stopCommandMethod) how() Cut { return Cut{"stopped", false} }
+func (stopCommandMethod) how() CutoffResult { return CutoffResult{"stopped", false} }
 
 func (stopCommandMethod) release(context.Context, string) error { return nil }
 
@@ -88,7 +88,8 @@ func (r stopCommandMethod) cut(ctx context.Context, cluster string, servers []to
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return fmt.Errorf("stop ProxySQL: %s succeeded, and somebody listens on %s yet", strings.Join(r.args, " "), r.admin)
+			return fmt.Errorf("stop ProxySQL: %s succeeded, but somebody still listens on %s", strings.Join(r.args, " "),
+				r.admin)
 		}
 	}
 }

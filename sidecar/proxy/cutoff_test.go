@@ -55,7 +55,7 @@ func startParent(t *testing.T, name string) (pidFile string) {
 	return pidFile
 }
 
-func runCutoff(t *testing.T, methods ...config.Cutoff) (Cut, error) {
+func runCutoff(t *testing.T, methods ...config.Cutoff) (CutoffResult, error) {
 	t.Helper()
 	for i := range methods {
 		if methods[i].Timeout == 0 {
@@ -66,7 +66,7 @@ func runCutoff(t *testing.T, methods ...config.Cutoff) (Cut, error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return l.Cut(context.Background(), "main", []topology.Addr{fake.A, fake.B})
+	return l.Disconnect(context.Background(), "main", []topology.Addr{fake.A, fake.B})
 }
 
 func TestStopEndsParentAndChildren(t *testing.T) {
@@ -79,8 +79,8 @@ func TestStopEndsParentAndChildren(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		cut, err := runCutoff(t, config.Cutoff{Rung: config.Stop, PIDFile: file})
-		if err != nil || cut != (Cut{"stopped", false}) {
+		cut, err := runCutoff(t, config.Cutoff{Method: config.Stop, PIDFile: file})
+		if err != nil || cut != (CutoffResult{"stopped", false}) {
 			t.Fatalf("frozen %t: %+v, %v", frozen, cut, err)
 		}
 		for _, p := range []int{pid, child} {
@@ -93,8 +93,8 @@ func TestStopEndsParentAndChildren(t *testing.T) {
 
 func TestAForeignProcessIsNotStopped(t *testing.T) {
 	file := startParent(t, "postgres")
-	cut, err := runCutoff(t, config.Cutoff{Rung: config.Stop, PIDFile: file})
-	if err == nil || cut.How != "" || !strings.Contains(err.Error(), `is "postgres", and nothing was done to it`) {
+	cut, err := runCutoff(t, config.Cutoff{Method: config.Stop, PIDFile: file})
+	if err == nil || cut.Method != "" || !strings.Contains(err.Error(), `is "postgres", and nothing was done to it`) {
 		t.Errorf("%+v, %v", cut, err)
 	}
 	if p, err := process.Read(fake.ReadPID(t, file)); err != nil || p.Ended {
@@ -110,25 +110,25 @@ func TestInvalidPIDFileStopsNothing(t *testing.T) {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := runCutoff(t, config.Cutoff{Rung: config.Stop, PIDFile: file}); err == nil ||
+		if _, err := runCutoff(t, config.Cutoff{Method: config.Stop, PIDFile: file}); err == nil ||
 			!strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %s", text, err, want)
 		}
 	}
-	if _, err := runCutoff(t, config.Cutoff{Rung: config.Stop, PIDFile: filepath.Join(dir, "none")}); err == nil {
+	if _, err := runCutoff(t, config.Cutoff{Method: config.Stop, PIDFile: filepath.Join(dir, "none")}); err == nil {
 		t.Error("without a file")
 	}
 }
 
 func TestCutoffStopsAfterTheFirstSuccess(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "said")
-	say := config.Cutoff{Rung: config.Hook, Command: []string{"sh", "-c",
+	say := config.Cutoff{Method: config.Hook, Command: []string{"sh", "-c",
 		`echo "$REMORA_DO $REMORA_CLUSTER $REMORA_SERVERS" >>` + file}}
-	fail := config.Cutoff{Rung: config.Hook, Command: []string{"sh", "-c", "echo out of order; exit 3"}}
-	hang := config.Cutoff{Rung: config.Hook, Command: []string{"sleep", "1000"},
+	fail := config.Cutoff{Method: config.Hook, Command: []string{"sh", "-c", "echo out of order; exit 3"}}
+	hang := config.Cutoff{Method: config.Hook, Command: []string{"sleep", "1000"},
 		Timeout: topology.Duration(50 * time.Millisecond)}
-	none := config.Cutoff{Rung: config.Stop, PIDFile: filepath.Join(t.TempDir(), "none")}
-	if cut, err := runCutoff(t, none, fail, hang, say, say); err != nil || cut != (Cut{"hook", true}) {
+	none := config.Cutoff{Method: config.Stop, PIDFile: filepath.Join(t.TempDir(), "none")}
+	if cut, err := runCutoff(t, none, fail, hang, say, say); err != nil || cut != (CutoffResult{"hook", true}) {
 		t.Errorf("%+v, %v", cut, err)
 	}
 	raw, err := os.ReadFile(file)
@@ -136,7 +136,7 @@ func TestCutoffStopsAfterTheFirstSuccess(t *testing.T) {
 		t.Errorf("%q, %v", raw, err)
 	}
 	cut, err := runCutoff(t, none, fail, hang)
-	if cut != (Cut{}) || err == nil || !strings.Contains(err.Error(), "exit code 3: out of order") ||
+	if cut != (CutoffResult{}) || err == nil || !strings.Contains(err.Error(), "exit code 3: out of order") ||
 		!strings.Contains(err.Error(), "sleep 1000: it was killed") {
 		t.Errorf("%+v, %v", cut, err)
 	}
@@ -147,25 +147,26 @@ func TestStopCommandIsVerified(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	methods := []config.Cutoff{{Rung: config.Stop, Command: []string{"true"}, Timeout: topology.Duration(time.Second)}}
+	methods := []config.Cutoff{{Method: config.Stop, Command: []string{"true"}, Timeout: topology.Duration(time.Second)}}
 	l, err := NewCutoff(methods, listener.Addr().String(), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if cut, err := l.Cut(t.Context(), "main", nil); err == nil || !strings.Contains(err.Error(), "somebody listens") {
+	if cut, err := l.Disconnect(t.Context(), "main", nil); err == nil ||
+		!strings.Contains(err.Error(), "somebody still listens") {
 		t.Errorf("%+v, %v", cut, err)
 	}
 	_ = listener.Close()
-	if cut, err := l.Cut(t.Context(), "main", nil); err != nil || cut.How != "stopped" {
+	if cut, err := l.Disconnect(t.Context(), "main", nil); err != nil || cut.Method != "stopped" {
 		t.Errorf("%+v, %v", cut, err)
 	}
 }
 
 func TestInvalidCutoffsAreRefused(t *testing.T) {
 	for want, method := range map[string]config.Cutoff{
-		"no rung":            {Rung: "pray"},
-		"unknown user":       {Rung: config.Filter, User: "no-such-user"},
-		"the sidecar's user": {Rung: config.Filter, User: "root"},
+		"no rung":            {Method: "pray"},
+		"unknown user":       {Method: config.Filter, User: "no-such-user"},
+		"the sidecar's user": {Method: config.Filter, User: "root"},
 	} {
 		if want == "the sidecar's user" && os.Getuid() != 0 {
 			continue
@@ -238,7 +239,7 @@ func TestAPacketFilterCutsOneUserOff(t *testing.T) {
 	}()
 	server := topology.MustParseAddr(listener.Addr().String())
 	cluster := fmt.Sprintf("test-%d", server.Port())
-	l, err := NewCutoff([]config.Cutoff{{Rung: config.Filter, User: "nobody",
+	l, err := NewCutoff([]config.Cutoff{{Method: config.Filter, User: "nobody",
 		Timeout: topology.Duration(10 * time.Second)}}, "", slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
@@ -254,8 +255,8 @@ func TestAPacketFilterCutsOneUserOff(t *testing.T) {
 		}
 	}
 	for range 2 { // a repeated cutoff is harmless
-		if cut, err := l.Cut(t.Context(), cluster, []topology.Addr{server, "127.0.0.9:1"}); err != nil ||
-			cut != (Cut{"packet filter", true}) {
+		if cut, err := l.Disconnect(t.Context(), cluster, []topology.Addr{server, "127.0.0.9:1"}); err != nil ||
+			cut != (CutoffResult{"packet filter", true}) {
 			t.Fatalf("%+v, %v", cut, err)
 		}
 	}

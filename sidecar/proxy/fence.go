@@ -24,6 +24,9 @@ const (
 // cutoff is configured, which needs the second half. `over` is how long ago the permission ended.
 // `why` is the reason for the log.
 func (k *reconciler) fence(ctx context.Context, over time.Duration, why string) time.Duration {
+	if k.applied {
+		k.States.fencings.Add(1)
+	}
 	k.applied = false
 	hardAfter, bound := k.Config.Lease.FenceTime.D()/2, k.Config.ProxySQL.Timeout.D()
 	if k.Cutoff != nil {
@@ -40,7 +43,7 @@ func (k *reconciler) fence(ctx context.Context, over time.Duration, why string) 
 	ctx, cancel := context.WithTimeout(ctx, bound)
 	defer cancel()
 	if k.fenced >= want {
-		return k.stayFenced(ctx, max(time.Millisecond, min(LookEvery, hardAfter-over)))
+		return k.stayFenced(ctx, max(time.Millisecond, min(CheckInterval, hardAfter-over)))
 	}
 	k.watchdogCutoffReleased = false
 	if err := k.fenceWriter(ctx, want == hardFenced); err != nil {
@@ -92,54 +95,56 @@ func (k *reconciler) cutOff(cause error) error {
 	needed := errors.Is(cause, proxysql.ErrUnreachable) || errors.Is(cause, proxysql.ErrRefused) ||
 		errors.Is(cause, proxysql.ErrNotReadBack)
 	switch {
-	case isRefused(cause) || k.cut.Lasting:
+	case isRefused(cause) || k.cut.UntilReleased:
 		return cause
 	case k.Cutoff == nil || !needed:
-		k.cut = Cut{}
+		k.cut = CutoffResult{}
 		return cause
 	}
 	// Each cutoff method has its own timeout. The rest of ctx could be too short for it.
-	cut, err := k.Cutoff.Cut(context.Background(), k.cluster, k.Servers(k.cluster))
+	cut, err := k.Cutoff.Disconnect(context.Background(), k.cluster, k.Servers(k.cluster))
 	if k.cut = cut; err != nil {
-		return fmt.Errorf("%w; nor could it be cut off: %w", cause, err)
+		return fmt.Errorf("%w; and the cutoff failed: %w", cause, err)
 	}
-	return fmt.Errorf("%w; it is cut off: %s", cause, cut.How)
+	return fmt.Errorf("%w; it is cut off: %s", cause, cut.Method)
 }
 
 // release reverts all cutoffs after the admin interface has answered again and fenced the writer.
 // They can come from this process, from an earlier one or from the watchdog.
 func (k *reconciler) release(ctx context.Context) error {
-	if k.Cutoff == nil || k.watchdogCutoffReleased && k.cut.How == "" {
+	if k.Cutoff == nil || k.watchdogCutoffReleased && k.cut.Method == "" {
 		return nil
 	}
-	if k.cut.How != "" || !k.startupCutoffReleased {
+	if k.cut.Method != "" || !k.startupCutoffReleased {
 		if err := k.fenceWriter(ctx, true); err != nil {
 			return err
 		}
 	}
 	if err := k.Cutoff.Release(ctx, k.cluster); err != nil {
-		return fmt.Errorf("release what cut the proxy off: %w", err)
+		return fmt.Errorf("release the cutoff: %w", err)
 	}
-	k.cut, k.startupCutoffReleased, k.watchdogCutoffReleased = Cut{}, true, true
+	k.cut, k.startupCutoffReleased, k.watchdogCutoffReleased = CutoffResult{}, true, true
 	return nil
 }
 
 // notPermitted handles the cases in which this node may not apply the route: without a lease, or
-// with a ledger that is older than the lease requires. done is false if it may apply the route.
-func (k *reconciler) notPermitted(ctx context.Context, left time.Duration, index uint64,
-	opens bool) (wait time.Duration, done bool) {
-	former := k.Lease.FormerLeft()
-	switch newest, enough := k.Lease.Knows(index); {
+// with a ledger that is older than the lease requires, or that has no route yet because it replaces
+// a lost one. done is false if it may apply the route.
+func (k *reconciler) notPermitted(ctx context.Context, left time.Duration, index uint64, want topology.Route,
+	changes bool) (wait time.Duration, done bool) {
+	former := k.Lease.PreviousLeaseLeft()
+	opens := changes && want.Mode == topology.Open
+	switch newest, enough := k.Lease.LedgerIsCurrent(index); {
 	case k.staysOpenWithoutLease():
-	case former > 0 && !k.leased && (left <= 0 || !newest || !enough):
-		return min(CatchUpEvery, former), true // the lease of the former process is still valid, so keep its route
+	case former > 0 && !k.leased && (left <= 0 || !newest || !enough || want.Epoch == 0):
+		return min(LedgerCheckInterval, former), true // the lease of the former process is still valid, so keep its route
 	case left <= 0:
 		return k.fence(ctx, min(-left, -former), "no lease"), true
 	case !enough, !newest && !k.applied:
 		// No signal announces entries of other clusters, so check the ledger again soon.
-		return min(CatchUpEvery, k.fence(ctx, 0, "the ledger is older than the lease")), true
+		return min(LedgerCheckInterval, k.fence(ctx, 0, "the ledger is older than the lease")), true
 	case !newest && opens:
-		return CatchUpEvery, true // an outdated ledger must not open a writer
+		return LedgerCheckInterval, true // an outdated ledger must not open a writer
 	}
 	return 0, false
 }

@@ -15,15 +15,17 @@ type Admin interface {
 	Apply(ctx context.Context, route topology.Route, hg proxysql.Hostgroups) (topology.Proxy, error)
 	// Status reads the current state of ProxySQL and compares it with the route.
 	Status(ctx context.Context, route topology.Route, hg proxysql.Hostgroups) (topology.Proxy, error)
+	// Observe reads what ProxySQL does, and what Apply would change. It changes nothing.
+	Observe(ctx context.Context, route topology.Route, hg proxysql.Hostgroups) (topology.Proxy, error)
 	// Fence prevents writes to the cluster without a new epoch. A hard fence ends the sessions. A
 	// soft fence lets their transactions finish.
 	Fence(ctx context.Context, cluster string, hg proxysql.Hostgroups, hard bool) error
-	// Ease lets sessions that have inserted rows change servers during a switchover. It returns false
-	// if they cannot.
-	Ease(ctx context.Context, cluster string, on bool) (eased bool, err error)
-	// Staying counts the sessions that keep a connection to the writer although they have executed
-	// nothing for the given time.
-	Staying(ctx context.Context, hg proxysql.Hostgroups, idle time.Duration) (int, error)
+	// AllowSessionMoves lets sessions that have inserted rows change servers during a switchover. It
+	// returns false if they cannot.
+	AllowSessionMoves(ctx context.Context, cluster string, on bool) (eased bool, err error)
+	// CountPinnedSessions counts the sessions that keep a connection to the writer although they have
+	// executed nothing for the given time.
+	CountPinnedSessions(ctx context.Context, hg proxysql.Hostgroups, idle time.Duration) (int, error)
 	// EndSessions ends the client sessions that hold a connection to the writer.
 	EndSessions(ctx context.Context, hg proxysql.Hostgroups, writer topology.Addr) (int, error)
 	// Save writes the managed rows to ProxySQL's disk in their fenced form.

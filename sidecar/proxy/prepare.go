@@ -16,15 +16,15 @@ const (
 	// transaction are usually shorter.
 	minPause = 50 * time.Millisecond
 	// returnTime is how long a session can keep its connection after a statement that it executed
-	// since Ease. Later Prepare counts only sessions that have been idle for longer. The others have
-	// a long transaction, and waiting does not help.
+	// since AllowSessionMoves. Later Prepare counts only sessions that have been idle for longer. The
+	// others have a long transaction, and waiting does not help.
 	returnTime = 1200 * time.Millisecond
-	// StaysPoll is the interval at which Prepare counts the sessions after returnTime.
-	StaysPoll = 200 * time.Millisecond
+	// PinnedSessionsInterval is the interval at which Prepare counts the sessions after returnTime.
+	PinnedSessionsInterval = 200 * time.Millisecond
 	// transactionPoll is the interval at which open transactions are counted while writes are paused.
 	transactionPoll = 5 * time.Millisecond
-	// PreparedFor is how long ProxySQL stays prepared for a switchover that has not started.
-	PreparedFor = 5 * time.Second
+	// PreparationTimeout is how long ProxySQL stays prepared for a switchover that has not started.
+	PreparationTimeout = 5 * time.Second
 )
 
 // Preparations contains the clusters whose switchover is about to start. It is safe for concurrent
@@ -59,8 +59,8 @@ func (p *Preparations) extend(cluster string, by time.Duration) {
 	p.until[cluster] = time.Now().Add(by)
 }
 
-// On reports whether the switchover of a cluster is about to start.
-func (p *Preparations) On(cluster string) bool {
+// IsPreparing reports whether the switchover of a cluster is about to start.
+func (p *Preparations) IsPreparing(cluster string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return time.Now().Before(p.until[cluster])
@@ -70,9 +70,9 @@ func (p *Preparations) On(cluster string) bool {
 // It returns when they can, or when more waiting does not help. Writes continue meanwhile. If no
 // switchover starts, the reconciler soon reverts the preparation.
 func (p *Local) Prepare(ctx context.Context, cluster string) error {
-	p.Preparing.extend(cluster, MaxSessionWait+PreparedFor)
-	defer p.Preparing.extend(cluster, PreparedFor)
-	eased, err := p.Admin.Ease(ctx, cluster, true)
+	p.Preparing.extend(cluster, MaxSessionWait+PreparationTimeout)
+	defer p.Preparing.extend(cluster, PreparationTimeout)
+	eased, err := p.Admin.AllowSessionMoves(ctx, cluster, true)
 	p.Preparing.setEased(cluster, eased)
 	if err != nil || !eased {
 		return err
@@ -80,13 +80,14 @@ func (p *Local) Prepare(ctx context.Context, cluster string) error {
 	for began := time.Now(); time.Since(began) <= MaxSessionWait; {
 		least, wait := minPause, minPause
 		if time.Since(began) >= returnTime {
-			least, wait = returnTime, StaysPoll
+			least, wait = returnTime, PinnedSessionsInterval
 		}
-		// Wait first, so that Staying finds all sessions that have executed nothing since Ease.
+		// Wait first, so that CountPinnedSessions finds all sessions that have executed nothing since
+		// AllowSessionMoves.
 		if async.Sleep(ctx, wait); ctx.Err() != nil {
 			return nil
 		}
-		stay, err := p.Admin.Staying(ctx, p.Config.Clusters[cluster].Hostgroups, least)
+		stay, err := p.Admin.CountPinnedSessions(ctx, p.Config.Clusters[cluster].Hostgroups, least)
 		if err != nil || stay == 0 {
 			return err
 		}
@@ -103,7 +104,7 @@ func (p *Local) AwaitTransactions(ctx context.Context, cluster string, limit tim
 		return nil
 	}
 	for began := time.Now(); time.Since(began) < limit && ctx.Err() == nil; async.Sleep(ctx, transactionPoll) {
-		open, err := p.Admin.Staying(ctx, p.Config.Clusters[cluster].Hostgroups, 0)
+		open, err := p.Admin.CountPinnedSessions(ctx, p.Config.Clusters[cluster].Hostgroups, 0)
 		if err != nil || open == 0 {
 			return err
 		}

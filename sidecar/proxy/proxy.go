@@ -14,12 +14,12 @@ import (
 
 // Dependencies contains what the components of this package share.
 type Dependencies struct {
-	Config *config.Config
-	Admin  Admin
-	Cutoff Cutoff // nil: a ProxySQL that hangs is not cut off
-	Ledger Ledger
-	Lease  *lease.Holder
-	Agreed *async.Signals // notified when the ledger changes, by cluster
+	Config        *config.Config
+	Admin         Admin
+	Cutoff        Cutoff // nil: a ProxySQL that hangs is not cut off
+	Ledger        Ledger
+	Lease         *lease.Holder
+	LedgerChanged *async.Signals // notified when the ledger changes, by cluster
 	// Servers returns the instances of a cluster.
 	Servers func(cluster string) []topology.Addr
 	Log     *slog.Logger
@@ -35,8 +35,8 @@ type Dependencies struct {
 type Local struct {
 	Dependencies
 	Started time.Time
-	// Broke is notified when the connection to the proxy breaks.
-	Broke async.Signal
+	// ConnectionLost is notified when the connection to the proxy breaks.
+	ConnectionLost async.Signal
 }
 
 // Run manages all clusters until ctx ends. The caller sends a signal on broke when the connection
@@ -52,7 +52,7 @@ func (p *Local) Run(ctx context.Context, broke <-chan struct{}) {
 		case <-ctx.Done():
 			return
 		case <-broke:
-			p.Broke.Notify()
+			p.ConnectionLost.Notify()
 		}
 	}
 }

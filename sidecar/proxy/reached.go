@@ -74,8 +74,8 @@ func (r *Reached) Note() {
 	}()
 }
 
-// Before reports whether ProxySQL was ever reached, also by an earlier process.
-func (r *Reached) Before() bool {
+// WasReached reports whether ProxySQL was ever reached, also by an earlier process.
+func (r *Reached) WasReached() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.reached
@@ -83,6 +83,6 @@ func (r *Reached) Before() bool {
 
 // errNeverReached explains a refused connection if ProxySQL was never reached.
 func (r *Reached) errNeverReached(err error) error {
-	return fmt.Errorf("nobody listens on %s, and this node never reached its ProxySQL there: check proxysql.admin: %w",
+	return fmt.Errorf("nothing listens on %s, and this node never reached its ProxySQL there: check proxysql.admin: %w",
 		r.Admin, err)
 }

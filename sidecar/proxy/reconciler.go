@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -16,19 +17,20 @@ import (
 )
 
 const (
-	// LookEvery is the interval at which Remora checks ProxySQL for changes by other tools. All
+	// CheckInterval is the interval at which Remora checks ProxySQL for changes by other tools. All
 	// clusters are checked at the same time, so that one read serves them all.
-	LookEvery = time.Second
-	// CatchUpEvery is the interval at which Remora checks whether an outdated ledger has caught up.
-	CatchUpEvery = 20 * time.Millisecond
+	CheckInterval = time.Second
+	// LedgerCheckInterval is the interval at which Remora checks whether an outdated ledger has
+	// caught up.
+	LedgerCheckInterval = 20 * time.Millisecond
 	// retryProxy is the delay before Remora repeats a failed request to ProxySQL.
 	retryProxy = 100 * time.Millisecond
-	// SaveAfter is how long a route must be unchanged before Remora saves it to ProxySQL's disk,
+	// SaveDelay is how long a route must be unchanged before Remora saves it to ProxySQL's disk,
 	// because saving must not delay a failover. Only the first copy is saved at once: it prevents a
 	// restarted ProxySQL from sending writes.
-	SaveAfter = 3 * time.Second
-	// SaveEvery is the longest time between two saves, because other tools can write there too.
-	SaveEvery = time.Minute
+	SaveDelay = 3 * time.Second
+	// SaveInterval is the longest time between two saves, because other tools can write there too.
+	SaveInterval = time.Minute
 )
 
 // States contains the last known state of this node's ProxySQL for each cluster.
@@ -37,6 +39,8 @@ type States struct {
 
 	mu sync.Mutex
 	of map[string]topology.Proxy
+
+	fencings atomic.Uint64 // of clusters that this process had opened
 }
 
 // NewStates returns a States without entries.
@@ -47,8 +51,8 @@ func (p *States) set(cluster string, now topology.Proxy) {
 	before := p.of[cluster]
 	p.of[cluster] = now
 	p.mu.Unlock()
-	if before.Epoch != now.Epoch || before.Told != now.Told || before.Mode != now.Mode ||
-		before.Off() != now.Off() || before.Hung != now.Hung || before.Error != now.Error {
+	if before.Epoch != now.Epoch || before.LedgerEpoch != now.LedgerEpoch || before.Mode != now.Mode ||
+		before.RoutesNothing() != now.RoutesNothing() || before.Hung != now.Hung || before.Error != now.Error {
 		p.Changed.Notify()
 	}
 }
@@ -69,19 +73,20 @@ type reconciler struct {
 
 	route                  topology.Route // last applied
 	applied                bool
-	ledgerEpoch            uint64    // epoch of the ledger, which only increases
-	verifiedEpoch          uint64    // epoch at the last check of this ProxySQL process; 0: unknown
-	fenced                 fence     // how the writer was fenced without a lease
-	cut                    Cut       // how ProxySQL was cut off because its admin interface failed
-	startupCutoffReleased  bool      // cutoffs by an earlier sidecar process are released
-	leased                 bool      // this process has had a lease and applied a route
-	watchdogCutoffReleased bool      // cutoffs by the watchdog are released
-	lastCheckFailed        bool      // the last check of ProxySQL failed
-	saved                  uint64    // epoch of the copy on ProxySQL's disk
-	savedAt                time.Time // zero before the first copy
-	since                  time.Time // when route was applied
-	prepared               *bool     // whether ProxySQL is prepared for a switchover; nil: unknown
-	unsaved                string    // why the copy on disk could not be written; "": it could
+	ledgerEpoch            uint64       // epoch of the ledger, which only increases
+	verifiedEpoch          uint64       // epoch at the last check of this ProxySQL process; 0: unknown
+	fenced                 fence        // how the writer was fenced without a lease
+	cut                    CutoffResult // how ProxySQL was cut off because its admin interface failed
+	startupCutoffReleased  bool         // cutoffs by an earlier sidecar process are released
+	leased                 bool         // this process has had a lease and applied a route
+	watchdogCutoffReleased bool         // cutoffs by the watchdog are released
+	lastCheckFailed        bool         // the last check of ProxySQL failed
+	hung                   bool         // ProxySQL did not answer in time, and has not answered since
+	saved                  uint64       // epoch of the copy on ProxySQL's disk
+	savedAt                time.Time    // zero before the first copy
+	since                  time.Time    // when route was applied
+	prepared               *bool        // whether ProxySQL is prepared for a switchover; nil: unknown
+	unsaved                string       // why the copy on disk could not be written; "": it could
 	logged                 string
 }
 
@@ -90,11 +95,11 @@ type reconciler struct {
 func (p *Local) reconcile(ctx context.Context, cluster string) {
 	k := &reconciler{Dependencies: p.Dependencies, cluster: cluster, phase: p.Started}
 	k.Log = p.Log.With("cluster", cluster)
-	agreed, stopAgreed := p.Agreed.Watch(cluster)
+	agreed, stopAgreed := p.LedgerChanged.Watch(cluster)
 	defer stopAgreed()
 	leased, stopLeased := p.Lease.Changed.Watch()
 	defer stopLeased()
-	broke, stopBroke := p.Broke.Watch()
+	broke, stopBroke := p.ConnectionLost.Watch()
 	defer stopBroke()
 	for {
 		wait := k.step(ctx)
@@ -119,8 +124,11 @@ func (k *reconciler) step(ctx context.Context) time.Duration {
 	state := k.Ledger.State()
 	want := state.Clusters[k.cluster].Desired()
 	k.ledgerEpoch = want.Epoch
+	if k.observes(state, left) {
+		return k.observe(ctx, want)
+	}
 	changes := !k.applied || want.Epoch != k.route.Epoch || !want.SameAssignment(k.route)
-	if wait, done := k.notPermitted(ctx, left, state.Index, changes && want.Mode == topology.Open); done {
+	if wait, done := k.notPermitted(ctx, left, state.Index, want, changes); done {
 		return wait
 	}
 	if acked := k.Acknowledged.epoch(k.cluster); want.Epoch < acked {
@@ -129,7 +137,7 @@ func (k *reconciler) step(ctx context.Context) time.Duration {
 	}
 	k.fenced = notFenced
 	bounded, cancel := k.whileLeased(ctx)
-	wait := LookEvery
+	wait := CheckInterval
 	switch {
 	case want.Epoch == 0: // no route was agreed yet, so ProxySQL is not changed
 	case changes:
@@ -148,12 +156,13 @@ func (k *reconciler) step(ctx context.Context) time.Duration {
 // prepare prepares ProxySQL for a switchover and reverts this afterwards, see [Local.Prepare]. If
 // that fails, the switchover disconnects more sessions, but it is still safe.
 func (k *reconciler) prepare(ctx context.Context, in *failover.Intent) {
-	on := k.Preparing.On(k.cluster) || in != nil && in.Kind == failover.KindSwitchover && k.prepared != nil && *k.prepared
+	on := k.Preparing.IsPreparing(k.cluster) || in != nil && in.Kind == failover.KindSwitchover && k.prepared != nil &&
+		*k.prepared
 	// Do not send this request to a ProxySQL that does not answer.
 	if k.prepared != nil && *k.prepared == on || ctx.Err() != nil || !k.applied || k.lastCheckFailed {
 		return
 	}
-	if _, err := k.Admin.Ease(ctx, k.cluster, on); err != nil {
+	if _, err := k.Admin.AllowSessionMoves(ctx, k.cluster, on); err != nil {
 		k.Log.Warn("proxy not prepared for a switchover", "error", err)
 		return
 	}
@@ -162,7 +171,7 @@ func (k *reconciler) prepare(ctx context.Context, in *failover.Intent) {
 
 // staysOpenWithoutLease reports whether the policy lets writes continue after the end of the lease.
 func (k *reconciler) staysOpenWithoutLease() bool {
-	return k.leased && k.Lease.Unbroken() && k.Config.Holds(k.cluster)
+	return k.leased && k.Lease.RenewedSinceClockJump() && k.Config.KeepsRouteWithoutLease(k.cluster)
 }
 
 // errLeaseEnds is the cause when the end of the lease cancels a request to ProxySQL.
@@ -193,10 +202,10 @@ func (k *reconciler) apply(ctx context.Context, want topology.Route) time.Durati
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, 2*k.Config.ProxySQL.Timeout.D())
 	defer cancel()
+	k.Acknowledged.Note(k.cluster, want.Epoch) // written while ProxySQL applies the route
 	if err := k.release(ctx); err != nil {
 		return k.notApplied(ctx, topology.Proxy{}, want, err)
 	}
-	k.Acknowledged.Note(k.cluster, want.Epoch) // written while ProxySQL applies the route
 	p, err := k.Admin.Apply(ctx, want, hg)
 	if err != nil {
 		return k.notApplied(ctx, p, want, err)
@@ -274,12 +283,13 @@ func (k *reconciler) look(ctx context.Context) time.Duration {
 // report publishes the state of a ProxySQL that has answered.
 func (k *reconciler) report(p topology.Proxy) {
 	k.Reached.Note()
+	k.hung = false
 	k.setState(p)
 }
 
 // setState publishes the state of ProxySQL, which the sidecar then reports to the leader.
 func (k *reconciler) setState(p topology.Proxy) {
-	p.Node, p.Told, p.Cut = k.Config.Node, k.ledgerEpoch, k.cut.How
+	p.Node, p.LedgerEpoch, p.CutoffMethod = k.Config.Node, k.ledgerEpoch, k.cut.Method
 	if p.Error == "" {
 		p.Error = k.unsaved
 	}
@@ -290,12 +300,15 @@ func (k *reconciler) setState(p topology.Proxy) {
 func (k *reconciler) failed(p topology.Proxy, err error) {
 	if isRefused(err) {
 		k.verifiedEpoch = 0
-		if p.Gone = k.Reached.Before(); !p.Gone {
+		if p.ProcessEnded = k.Reached.WasReached(); !p.ProcessEnded {
 			err = k.Reached.errNeverReached(err)
 		}
 	}
-	p.Error, p.Kept, p.NeverReached = err.Error(), k.verifiedEpoch, isRefused(err) && !p.Gone
-	p.Hung = p.NeverReached || errors.Is(err, proxysql.ErrUnreachable) && errors.Is(err, context.DeadlineExceeded)
+	p.Error, p.LastReadEpoch, p.NeverReached = topology.ErrorText(err), k.verifiedEpoch, isRefused(err) && !p.ProcessEnded
+	// A connection that breaks later does not prove that a hung ProxySQL answers again.
+	k.hung = !isRefused(err) && errors.Is(err, proxysql.ErrUnreachable) &&
+		(k.hung || errors.Is(err, context.DeadlineExceeded))
+	p.Hung = p.NeverReached || k.hung
 	k.setState(p)
 }
 
@@ -304,13 +317,15 @@ func (k *reconciler) failed(p topology.Proxy, err error) {
 func isRefused(err error) bool { return errors.Is(err, syscall.ECONNREFUSED) }
 
 // untilLook returns the time until the next check, which is the same for all clusters.
-func (k *reconciler) untilLook() time.Duration { return LookEvery - time.Since(k.phase)%LookEvery }
+func (k *reconciler) untilLook() time.Duration {
+	return CheckInterval - time.Since(k.phase)%CheckInterval
+}
 
 // save writes the copy on ProxySQL's disk if that is due.
 func (k *reconciler) save(ctx context.Context) {
 	now := time.Now()
-	changed := k.saved != k.route.Epoch && now.Sub(k.since) >= SaveAfter
-	if k.route.Mode != topology.Open || !changed && now.Sub(k.savedAt) < SaveEvery {
+	changed := k.saved != k.route.Epoch && now.Sub(k.since) >= SaveDelay
+	if k.route.Mode != topology.Open || !changed && now.Sub(k.savedAt) < SaveInterval {
 		return
 	}
 	if err := k.Admin.Save(ctx, k.hostgroups()); err != nil {

@@ -81,7 +81,7 @@ func Watchdog(ctx context.Context, cfg WatchdogConfig, log *slog.Logger) error {
 	if cfg.Once {
 		return w.look(ctx)
 	}
-	go watchLogIn(ctx, proxy.LogInRefused, log)
+	go watchLogIn(ctx, proxy.LoginRefused, log)
 	log.Info("watchdog started", "file", cfg.LeaseFile, "grace", cfg.Grace, "proxysql", cfg.Admin)
 	tick := time.NewTicker(cfg.Interval)
 	defer tick.Stop()
@@ -127,11 +127,11 @@ type watchdog struct {
 	reading chan fileText  // the result of a read that has not ended; nil: none
 	writers map[string]int // last known writer hostgroups, by cluster
 	servers map[string][]topology.Addr
-	cut     map[string]Cut // by cluster, since the lease ended
-	until   time.Duration  // end of the lease in the file
-	since   time.Duration  // when the lease ended or the file became unreadable; 0: neither
-	tried   time.Duration  // when the writers were last checked; 0: not since the lease ended
-	failed  bool           // the last attempt failed
+	cut     map[string]CutoffResult // by cluster, since the lease ended
+	until   time.Duration           // end of the lease in the file
+	since   time.Duration           // when the lease ended or the file became unreadable; 0: neither
+	tried   time.Duration           // when the writers were last checked; 0: not since the lease ended
+	failed  bool                    // the last attempt failed
 	logged  string
 }
 
@@ -142,7 +142,7 @@ type fileText struct {
 
 func newWatchdog(cfg WatchdogConfig, proxy Admin, clock lease.Clock, boot string, log *slog.Logger) *watchdog {
 	w := &watchdog{cfg: cfg, proxy: proxy, clock: clock, boot: boot, log: log, writers: map[string]int{},
-		cut: map[string]Cut{}}
+		cut: map[string]CutoffResult{}}
 	for _, hg := range cfg.Hostgroups {
 		w.writers[placeholder(hg)] = hg
 	}
@@ -168,7 +168,7 @@ func (w *watchdog) look(ctx context.Context) error {
 		clear(w.cut) // the sidecar releases the cutoff
 		return nil
 	}
-	if now-w.since <= w.cfg.Grace && !(w.cfg.Once && !errors.Is(stale, lease.ErrOver)) {
+	if now-w.since <= w.cfg.Grace && !(w.cfg.Once && !errors.Is(stale, lease.ErrExpired)) {
 		return nil
 	}
 	if w.tried != 0 && now-w.tried < watchdogRetry {
@@ -200,9 +200,9 @@ func (w *watchdog) look(ctx context.Context) error {
 // or to now if the file became unreadable.
 func (w *watchdog) check() error {
 	raw, err := w.read()
-	var note lease.Note
+	var note lease.Record
 	if err == nil {
-		note, err = lease.ParseNote(raw)
+		note, err = lease.ParseRecord(raw)
 	} else {
 		err = fmt.Errorf("%w: %w", lease.ErrUnknown, err)
 	}
@@ -217,7 +217,7 @@ func (w *watchdog) check() error {
 	}
 	switch {
 	case err == nil:
-	case errors.Is(err, lease.ErrOver):
+	case errors.Is(err, lease.ErrExpired):
 		w.since = max(note.Until, 1)
 	case w.since == 0:
 		w.since = now
@@ -318,16 +318,16 @@ func (w *watchdog) renewed(until time.Duration) bool {
 // if it was cut off before. The error explains why the writer is not fenced.
 func (w *watchdog) cutOff(ctx context.Context, cluster string, cause error) (how string, err error) {
 	switch last := w.cut[cluster]; {
-	case last.Lasting, last.How != "" && isRefused(cause):
+	case last.UntilReleased, last.Method != "" && isRefused(cause):
 		return "", nil
 	case w.cutoff == nil || ctx.Err() != nil || isRefused(cause):
 		return "", cause
 	}
-	cut, err := w.cutoff.Cut(context.Background(), cluster, w.servers[cluster])
+	cut, err := w.cutoff.Disconnect(context.Background(), cluster, w.servers[cluster])
 	if w.cut[cluster] = cut; err != nil {
-		return "", fmt.Errorf("%w; nor could it be cut off: %w", cause, err)
+		return "", fmt.Errorf("%w; and the cutoff failed: %w", cause, err)
 	}
-	return cut.How, nil
+	return cut.Method, nil
 }
 
 // logOnce logs a message unless it equals the last one.

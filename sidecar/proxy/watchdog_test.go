@@ -42,7 +42,7 @@ func (g watchdogTest) writeLease(t *testing.T, left time.Duration) {
 	t.Helper()
 	f := lease.File{Path: g.file, Lease: lease.NewHolder(g.clock),
 		Servers: func(string) []topology.Addr { return []topology.Addr{fake.A, fake.B} },
-		Note:    lease.Note{Boot: "b1", Writers: map[string]int{"main": 10}}}
+		Record:  lease.Record{Boot: "b1", Writers: map[string]int{"main": 10}}}
 	f.Lease.Until, f.Lease.TTL = g.clock().Boot+left, max(left, 0)
 	if err := f.Write(); err != nil {
 		t.Fatal(err)
@@ -79,7 +79,7 @@ func TestWatchdogFencesOncePerLostLease(t *testing.T) {
 		}
 		g.fake.Now.Mode = topology.Open // by another tool
 		if err := g.after(t, 1250*time.Millisecond); err != nil || g.fences() != 2 {
-			t.Errorf("opened by another hand: %v, %v", g.fake.Calls, err)
+			t.Errorf("opened by another tool: %v, %v", g.fake.Calls, err)
 		}
 		g.writeLease(t, 2*time.Second)
 		g.fake.Now.Mode = topology.Open // by the sidecar
@@ -194,7 +194,7 @@ func TestWatchdogFencesAtOnceAfterASidecarFailure(t *testing.T) {
 func TestWatchdogCutsOffAHungProxy(t *testing.T) {
 	testWatchdog(t, func(t *testing.T, g watchdogTest) {
 		frozen := &fake.FrozenProxy{Proxy: g.fake, Frozen: true}
-		cutoff := &recordingCutoff{Proxy: g.fake, cut: Cut{"packet filter", true}}
+		cutoff := &recordingCutoff{Proxy: g.fake, cut: CutoffResult{"packet filter", true}}
 		g.proxy, g.cutoff = frozen, cutoff
 		g.writeLease(t, 0)
 		began := time.Now()
@@ -215,7 +215,7 @@ func TestWatchdogCutsOffAHungProxy(t *testing.T) {
 		_ = g.look(t.Context())
 		g.fake.Calls = nil
 		g.writeLease(t, 0)
-		cutoff.cut, cutoff.err = Cut{}, errors.New("no nft")
+		cutoff.cut, cutoff.err = CutoffResult{}, errors.New("no nft")
 		if _ = g.after(t, 2*time.Second); !strings.Contains(g.log.String(), "no nft") {
 			t.Errorf("%v\n%s", g.fake.Calls, g.log)
 		}
@@ -232,7 +232,7 @@ func (unfenceable) Fence(ctx context.Context, _ string, _ proxysql.Hostgroups, _
 
 func TestWatchdogDoesNotCutOffAfterARenewal(t *testing.T) {
 	testWatchdog(t, func(t *testing.T, g watchdogTest) {
-		cutoff := &recordingCutoff{Proxy: g.fake, cut: Cut{"packet filter", true}}
+		cutoff := &recordingCutoff{Proxy: g.fake, cut: CutoffResult{"packet filter", true}}
 		g.proxy, g.cutoff = unfenceable{g.fake}, cutoff
 		g.writeLease(t, 0)
 		<-time.After(time.Second)
@@ -278,11 +278,11 @@ func virtual() lease.Clock {
 // recordingCutoff records its calls together with those of ProxySQL.
 type recordingCutoff struct {
 	*fake.Proxy
-	cut Cut
+	cut CutoffResult
 	err error
 }
 
-func (l *recordingCutoff) Cut(_ context.Context, cluster string, servers []topology.Addr) (Cut, error) {
+func (l *recordingCutoff) Disconnect(_ context.Context, cluster string, servers []topology.Addr) (CutoffResult, error) {
 	_ = l.Call(fmt.Sprintf("cut %s from %s", cluster, topology.JoinAddrs(servers)))
 	return l.cut, l.err
 }

@@ -108,10 +108,10 @@ func (p *Publisher) keep(ctx context.Context, cluster string) {
 }
 
 // Document returns the document that the store should contain. It returns false if the cluster has
-// no route yet.
+// no route yet, or if another tool controls it.
 func (p *Publisher) Document(cluster string) (topology.Document, bool) {
 	route := p.ledger.State().Clusters[cluster].Desired()
-	if route.Epoch == 0 {
+	if route.Epoch == 0 || route.Mode == topology.Observed {
 		return topology.Document{}, false
 	}
 	route.Cluster = cluster
@@ -188,7 +188,7 @@ func (p *Publisher) Publish(ctx context.Context, d topology.Document) error {
 		if k.Error == "" {
 			p.log.Warn("route not published", "cluster", d.Cluster, "epoch", d.Epoch, "store", p.Store.Name, "error", err)
 		}
-		k.Error = err.Error()
+		k.Error = topology.ErrorText(err)
 		return err
 	}
 	k.held, k.Epoch, k.Error = d, d.Epoch, ""
@@ -299,6 +299,9 @@ func (p *Publisher) keepRegistered(ctx context.Context, cluster string) {
 }
 
 func (p *Publisher) register(ctx context.Context, cluster string) {
+	if p.ledger.State().Observes(cluster, p.cfg.Observes(cluster)) {
+		return
+	}
 	c := p.caseOf(cluster)
 	var services []consul.Service
 	for _, i := range c.Snapshot.Instances {

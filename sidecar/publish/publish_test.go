@@ -23,14 +23,14 @@ type testLedger struct{ *fake.Raft }
 
 func (l testLedger) routed(t *testing.T) {
 	t.Helper()
-	l.Must(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.A, fake.B}}})
-	l.Must(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A,
+	l.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.A, fake.B}}})
+	l.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A,
 		Readers: []topology.Reader{{Addr: fake.B, Weight: 1}}}})
 }
 
 func (l testLedger) begin(t *testing.T, kind failover.Kind) {
 	t.Helper()
-	l.Must(t, ledger.Command{Begin: &ledger.Begin{
+	l.MustApply(t, ledger.Command{Begin: &ledger.Begin{
 		Intent: failover.Intent{ID: "i1", Cluster: "main", Kind: kind, From: fake.A, To: fake.B},
 		Expect: l.State().Clusters["main"].Route.Epoch,
 	}})

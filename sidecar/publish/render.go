@@ -13,21 +13,21 @@ import (
 	"github.com/remora-ha/remora/topology"
 )
 
-// TellEvery is the interval at which a Renderer gets the route again, because the program may have
-// restarted with an old file.
-const TellEvery = 5 * time.Second
+// ResendInterval is the interval at which a Renderer gets the route again, because the program may
+// have restarted with an old file.
+const ResendInterval = 5 * time.Second
 
 // retryEvery is the interval at which a failed switch is repeated.
 const retryEvery = time.Second
 
 // Renderers updates this node's configuration files while the sidecar has a lease.
 type Renderers struct {
-	Config *config.Config
-	Ledger Ledger
-	Lease  *lease.Holder
-	Agreed *async.Signals // notified when the ledger changes, by cluster
-	List   []Renderer
-	Log    *slog.Logger
+	Config        *config.Config
+	Ledger        Ledger
+	Lease         *lease.Holder
+	LedgerChanged *async.Signals // notified when the ledger changes, by cluster
+	List          []Renderer
+	Log           *slog.Logger
 }
 
 // Run renders all files until ctx ends.
@@ -42,9 +42,13 @@ func (p *Renderers) Run(ctx context.Context) {
 // render updates one file. It also sends each new route directly to the running program.
 func (p *Renderers) render(ctx context.Context, r Renderer) {
 	var running sync.WaitGroup
-	running.Go(func() { r.Run(ctx) })
+	running.Go(func() {
+		if p.awaitControl(ctx) {
+			r.Run(ctx)
+		}
+	})
 	defer running.Wait()
-	agreed, stopAgreed := p.Agreed.Watch("")
+	agreed, stopAgreed := p.LedgerChanged.Watch("")
 	defer stopAgreed()
 	leased, stopLeased := p.Lease.Changed.Watch()
 	defer stopLeased()
@@ -59,6 +63,26 @@ func (p *Renderers) render(ctx context.Context, r Renderer) {
 		case <-agreed:
 		case <-leased:
 		case <-retry.C:
+		}
+	}
+}
+
+// awaitControl waits until Remora controls a cluster. While it only observes all of them, the files
+// belong to another tool. It returns false if ctx ended first.
+func (p *Renderers) awaitControl(ctx context.Context) bool {
+	changed, stop := p.LedgerChanged.Watch("")
+	defer stop()
+	for {
+		state := p.Ledger.State()
+		for name := range p.Config.Clusters {
+			if !state.Observes(name, p.Config.Observes(name)) {
+				return true
+			}
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return false
 		}
 	}
 }
@@ -82,15 +106,19 @@ func (p *Renderers) update(ctx context.Context, r Renderer, told map[string]last
 		// seconds.
 		left := p.Lease.Left()
 		state := p.Ledger.State()
-		if _, enough := p.Lease.Knows(state.Index); left <= 0 || !enough {
-			if last := told[name]; last.epoch == 0 || !(p.Lease.Unbroken() && p.Config.Holds(name)) {
+		if state.Observes(name, p.Config.Observes(name)) {
+			continue
+		}
+		if _, enough := p.Lease.LedgerIsCurrent(state.Index); left <= 0 || !enough {
+			if last := told[name]; last.epoch == 0 || !p.Lease.RenewedSinceClockJump() ||
+				!p.Config.KeepsRouteWithoutLease(name) {
 				p.fenceRuntime(ctx, r, name, -left, told)
 			}
 			continue
 		}
 		route := state.Clusters[name].Desired()
 		last := told[name]
-		if since := time.Since(last.at); route.Epoch == last.epoch && since < TellEvery &&
+		if since := time.Since(last.at); route.Epoch == last.epoch && since < ResendInterval &&
 			!(last.failed && since >= retryEvery) {
 			continue
 		}

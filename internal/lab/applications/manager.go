@@ -50,10 +50,11 @@ func (r Remora) Switchover(ctx context.Context) error {
 // Kill ends the primary, and starts it again.
 func (r Remora) Kill(ctx context.Context, load *lab.Load) error {
 	var struck *lab.Server
-	if _, err := r.Blow(ctx, load, "kill", func(s *lab.Server) error { struck = s; return s.Kill() }, nil); err != nil {
+	kill := func(s *lab.Server) error { struck = s; return s.Kill() }
+	if _, err := r.ApplyFault(ctx, load, "kill", kill, nil); err != nil {
 		return err
 	}
-	if _, err := r.Return(ctx, struck); err != nil {
+	if _, err := r.ReturnServer(ctx, struck); err != nil {
 		return err
 	}
 	// A server that was set up anew applies everything from the beginning. This

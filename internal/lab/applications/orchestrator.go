@@ -130,7 +130,7 @@ func (o *Orchestrator) ask(ctx context.Context, path string) error {
 // Proxies are those that the hooks set.
 func (o *Orchestrator) Proxies() []*lab.Proxy { return o.list }
 
-// Primary is the only server that takes writes.
+// Primary is the only server that accepts writes.
 func (o *Orchestrator) Primary(ctx context.Context) (*lab.Server, error) {
 	for _, s := range o.db.Servers {
 		if !s.Running() {
@@ -140,7 +140,7 @@ func (o *Orchestrator) Primary(ctx context.Context) (*lab.Server, error) {
 			return s, nil
 		}
 	}
-	return nil, errors.New("no server takes writes")
+	return nil, errors.New("no server accepts writes")
 }
 
 // CaughtUp waits for the other servers.

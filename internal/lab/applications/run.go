@@ -195,7 +195,7 @@ func change(ctx context.Context, m Manager, load *lab.Load, what string) (time.D
 	}
 	bounded, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	if _, err := load.Back(bounded, time.Now()); err != nil {
+	if _, err := load.AwaitWrites(bounded, time.Now()); err != nil {
 		return 0, err
 	}
 	return load.Window(began, time.Now()).Longest.Duration(), nil

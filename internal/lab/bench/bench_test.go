@@ -21,7 +21,7 @@ func play(t *testing.T, ctx context.Context, n int, what ...Measurement) (report
 	t.Helper()
 	var out bytes.Buffer
 	name := filepath.Join(t.TempDir(), "report")
-	played, err := Play(ctx, Options{What: what, N: n, Out: &out, Name: name})
+	played, err := RunAll(ctx, Options{What: what, N: n, Out: &out, Name: name})
 	if err != nil && ctx.Err() == nil {
 		t.Fatal(err)
 	}
@@ -52,8 +52,8 @@ func play(t *testing.T, ctx context.Context, n int, what ...Measurement) (report
 
 func TestAReportJudgesAndAFailureKeepsWhatWasMeasured(t *testing.T) {
 	slow := Measurement{Name: "slow", Times: 3, NoServers: true, Run: func(_ context.Context, r *Run) error {
-		r.Promise("time", 10, 25)
-		r.Promise("size", 5, 0)
+		r.SetLimit("time", 10, 25)
+		r.SetLimit("size", 5, 0)
 		for i := range r.N {
 			r.AddTime("time", time.Duration(i+1)*10*time.Millisecond)
 		}
@@ -66,7 +66,7 @@ func TestAReportJudgesAndAFailureKeepsWhatWasMeasured(t *testing.T) {
 		return errors.New("the disk is full")
 	}}
 	report, printed := play(t, t.Context(), 0, failing, slow)
-	if report.Kept() || len(report.Results) != 2 {
+	if report.Passed() || len(report.Results) != 2 {
 		t.Fatalf("the report has %d results, want 2, and promises that were not kept", len(report.Results))
 	}
 	if r := report.Results[0]; r.Error != "the disk is full" || len(r.Figures) != 1 || r.Figures[0].Values[0] != 7 {

@@ -94,12 +94,12 @@ func cutHost(ctx context.Context, f *fleet.Fleet, p *lab.Server, round int) (fun
 		cut = (cut + 1) % len(f.Sidecars)
 	}
 	node := f.Nodes[cut]
-	err = errors.Join(f.Network.Cut(ctx, lab.Apart([]*lab.Host{node}, f.Network.Others(node))...), p.Kill())
+	err = errors.Join(f.Network.Cut(ctx, lab.Partition([]*lab.Host{node}, f.Network.Others(node))...), p.Kill())
 	return func() error { return f.Network.Cut(ctx) }, err
 }
 
 func (b blow) run(ctx context.Context, r *Run) error {
-	r.Promise(writesBack, b.median, b.worst)
+	r.SetLimit(writesBack, b.median, b.worst)
 	opts := measured()
 	if b.fleet != nil {
 		b.fleet(&opts)
@@ -114,7 +114,7 @@ func (b blow) round(ctx context.Context, s *stage, i int) error {
 	}
 	defer load.Stop()
 	repair := nothing
-	r, err := s.f.Blow(ctx, load, s.Name, func(p *lab.Server) (err error) {
+	r, err := s.f.ApplyFault(ctx, load, s.Name, func(p *lab.Server) (err error) {
 		repair, err = b.strike(ctx, s.f, p, i)
 		return err
 	}, func() error { return repair() })
@@ -122,13 +122,13 @@ func (b blow) round(ctx context.Context, s *stage, i int) error {
 		return err
 	}
 	load.Stop()
-	s.AddTime(writesBack, r.Back)
+	s.AddTime(writesBack, r.WritableAfter)
 	s.AddTime(longestPause, r.Pause())
-	s.AddTime("the blow itself", r.Landed.Sub(r.Struck))
-	s.addPhases(r.Recovery, lab.Interval{From: r.Struck, To: r.Struck.Add(r.Back)})
+	s.AddTime("the blow itself", r.FaultComplete.Sub(r.FaultStart))
+	s.addPhases(r.Recovery, lab.Interval{From: r.FaultStart, To: r.FaultStart.Add(r.WritableAfter)})
 	s.note(r, i)
 	began := time.Now()
-	if _, err = s.f.Return(ctx, r.From); err != nil {
+	if _, err = s.f.ReturnServer(ctx, r.From); err != nil {
 		return err
 	}
 	s.AddTime("old primary back", time.Since(began))

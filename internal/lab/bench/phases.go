@@ -26,7 +26,7 @@ type phase struct {
 //     there is one
 //   - drain: until the target has applied all that it is to have, and has the replicas that it
 //     needs
-//   - promote: until it takes writes
+//   - promote: until it accepts writes
 //   - route: until the new route is committed
 //   - first write: until a client was acknowledged one
 func phasesOf(rec failover.Recovery, seen lab.Interval) []phase {

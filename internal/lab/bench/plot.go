@@ -80,8 +80,8 @@ func newPanel(res *Result, y float64) panel {
 	scale := plotWidth / max(s.Max, f.Limit, 1e-9) * 0.98
 	pl := panel{
 		Y: y, H: barPitch * float64(len(f.Values)), Median: plotLeft + scale*s.Median,
-		Title: fmt.Sprintf("%s%s: %s, n=%d, median %.0f %s, max %.0f %s", res.Name, res.On(), f.Name, len(f.Values), s.Median,
-			f.Unit, s.Max, f.Unit),
+		Title: fmt.Sprintf("%s%s: %s, n=%d, median %.0f %s, max %.0f %s", res.Name, res.Environment(), f.Name,
+			len(f.Values), s.Median, f.Unit, s.Max, f.Unit),
 	}
 	if f.Limit > 0 {
 		pl.Limit = plotLeft + scale*f.Limit

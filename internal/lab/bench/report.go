@@ -18,8 +18,8 @@ type Report struct {
 	Results []*Result `json:"results"`
 }
 
-// Kept says that everything was measured and every promise kept.
-func (r *Report) Kept() bool {
+// Passed says that everything was measured and every promise kept.
+func (r *Report) Passed() bool {
 	for _, res := range r.Results {
 		if len(res.Broken) > 0 || res.Error != "" {
 			return false

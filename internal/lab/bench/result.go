@@ -22,7 +22,8 @@ type Result struct {
 	Load string `json:"load_before"`
 	// Figures were taken once a round; the first is what the measurement is for.
 	Figures []*Figure `json:"figures"`
-	// Phases are what the first figure is made up of, in their order: they add up to it in each round.
+	// Phases are what the first figure is made up of, in their order: they add up to it in each
+	// round.
 	Phases []*Figure `json:"phases,omitempty"`
 	// Recoveries are the records that the phases come from, one a round.
 	Recoveries []failover.Recovery `json:"recoveries,omitempty"`
@@ -94,14 +95,14 @@ func (r *Result) Count(name string, n int) {
 	r.Counts[i].N += n
 }
 
-// Promise bounds a figure's median and its worst value, in its unit; 0 for no bound.
+// SetLimit bounds a figure's median and its worst value, in its unit; 0 for no bound.
 // It is judged at the end.
-func (r *Result) Promise(figure string, median, worst float64) {
+func (r *Result) SetLimit(figure string, median, worst float64) {
 	r.promises = append(r.promises, promise{figure, median, worst})
 }
 
-// Break notes that a promise was not kept.
-func (r *Result) Break(format string, args ...any) {
+// AddViolation notes that a promise was not kept.
+func (r *Result) AddViolation(format string, args ...any) {
 	r.Broken = append(r.Broken, fmt.Sprintf(format, args...))
 }
 
@@ -134,16 +135,17 @@ func (r *Result) end() {
 	for _, p := range r.promises {
 		i := slices.IndexFunc(r.Figures, func(f *Figure) bool { return f.Name == p.figure })
 		if i < 0 {
-			r.Break("%s was never measured", p.figure)
+			r.AddViolation("%s was never measured", p.figure)
 			continue
 		}
 		f := r.Figures[i]
 		f.Limit = p.median
 		if p.median > 0 && f.Summary.Median > p.median {
-			r.Break("%s: the median is %.0f %s; the promise is %.0f %s", f.Name, f.Summary.Median, f.Unit, p.median, f.Unit)
+			r.AddViolation("%s: the median is %.0f %s; the promise is %.0f %s", f.Name, f.Summary.Median, f.Unit, p.median,
+				f.Unit)
 		}
 		if p.worst > 0 && f.Summary.Max > p.worst {
-			r.Break("%s: the worst is %.0f %s; the promise is %.0f %s", f.Name, f.Summary.Max, f.Unit, p.worst, f.Unit)
+			r.AddViolation("%s: the worst is %.0f %s; the promise is %.0f %s", f.Name, f.Summary.Max, f.Unit, p.worst, f.Unit)
 		}
 	}
 	if r.Broken == nil {
@@ -151,9 +153,9 @@ func (r *Result) end() {
 	}
 }
 
-// On names what it was measured on: ", MariaDB 10.11.19, ProxySQL 2.7.1"; empty for
+// Environment names what it was measured on: ", MariaDB 10.11.19, ProxySQL 2.7.1"; empty for
 // nothing of that.
-func (r *Result) On() string {
+func (r *Result) Environment() string {
 	var on string
 	for _, part := range []string{r.Servers, proxyName(r.Proxies)} {
 		if part != "" {
@@ -173,7 +175,7 @@ func proxyName(kind string) string {
 // String is the result for people.
 func (r *Result) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "\n%s%s: %s\n", r.Name, r.On(), r.About)
+	fmt.Fprintf(&b, "\n%s%s: %s\n", r.Name, r.Environment(), r.About)
 	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(t, "\tn\tmin\tmedian\tp90\tmax\t")
 	for _, f := range r.Figures {

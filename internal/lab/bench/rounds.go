@@ -14,8 +14,8 @@ const (
 	roundLimit = 4 * time.Minute
 	// warm is how long clients write before anything happens to them.
 	warm = time.Second
-	// pace is the time between two writes of a client. Sixteen clients send 400 writes a second, which
-	// two cores can handle.
+	// pace is the time between two writes of a client. Sixteen clients send 400 writes a second,
+	// which two cores can handle.
 	pace = 40 * time.Millisecond
 )
 
@@ -30,7 +30,7 @@ type stage struct {
 // one gets a new fleet. After many failures the measurement ends.
 func (r *Run) rounds(ctx context.Context, opts fleet.Options,
 	play func(ctx context.Context, s *stage, i int) error) error {
-	opts.StandIn, opts.Plain = r.StandIn, r.Plain
+	opts.StandIn, opts.Unencrypted = r.StandIn, r.Unencrypted
 	opts.Topology.Server.Flavor = r.Flavor
 	failed := 0
 	for next := 0; next < r.N; {
@@ -56,8 +56,8 @@ func (r *Run) rounds(ctx context.Context, opts fleet.Options,
 			return fmt.Errorf("%d rounds failed, the last one: %w", failed+1, err)
 		}
 		failed++
-		r.Break("a round failed: %v", err)
-		r.Say("a round failed: %v", err)
+		r.AddViolation("a round failed: %v", err)
+		r.Progress("a round failed: %v", err)
 	}
 	return nil
 }
@@ -74,7 +74,7 @@ func (r *Run) start(ctx context.Context, l *lab.Lab, opts fleet.Options) (*stage
 		return nil, err
 	}
 	r.Servers, r.Proxies = f.DB.Primary().Flavor().String()+" "+version["v"], f.ProxyKind()
-	r.Say("started: %s, proxies: %s", r.Servers, r.Proxies)
+	r.Progress("started: %s, proxies: %s", r.Servers, r.Proxies)
 	return &stage{Run: r, f: f}, nil
 }
 
@@ -102,7 +102,7 @@ func (s *stage) clients(ctx context.Context, writers int) (*lab.Load, error) {
 func (s *stage) note(r fleet.Result, i int) {
 	s.Count("writes acknowledged", r.Acked)
 	s.Count("client errors", len(r.Failures))
-	s.Say("%d of %d: %s", i+1, s.N, r)
+	s.Progress("%d of %d: %s", i+1, s.N, r)
 }
 
 // verify compares all that clients were ever told with what the primary has.
@@ -118,7 +118,7 @@ func (s *stage) verify(ctx context.Context) error {
 			return err
 		}
 		if lost += len(v.Lost); len(v.Lost) > 0 || v.Doubled > 0 {
-			s.Break("acknowledged writes were lost, or written twice: %s", v)
+			s.AddViolation("acknowledged writes were lost, or written twice: %s", v)
 		}
 	}
 	s.Count("acknowledged writes lost", lost)

@@ -25,23 +25,23 @@ type Options struct {
 // Run is one measurement that is being played.
 type Run struct {
 	*Result
-	N       int
-	Flavor  lab.Flavor
-	StandIn bool
-	Plain   bool // the sidecars speak without encryption
+	N           int
+	Flavor      lab.Flavor
+	StandIn     bool
+	Unencrypted bool // the sidecars speak without encryption
 
 	opts Options
 }
 
-// Say tells of the progress.
-func (r *Run) Say(format string, args ...any) {
+// Progress tells of the progress.
+func (r *Run) Progress(format string, args ...any) {
 	fmt.Fprintf(r.opts.Out, time.Now().Format("15:04:05")+" "+r.Name+": "+format+"\n", args...)
 }
 
-// Play plays measurements one after the other, and writes the report after each. A failed
+// RunAll plays measurements one after the other, and writes the report after each. A failed
 // measurement does not prevent the next. An error says that ctx has ended, or that no report could
 // be written.
-func Play(ctx context.Context, opts Options) (*Report, error) {
+func RunAll(ctx context.Context, opts Options) (*Report, error) {
 	report := &Report{Machine: machine(), Began: time.Now()}
 	if len(opts.Flavors) == 0 {
 		opts.Flavors = []lab.Flavor{lab.DefaultFlavor()}
@@ -70,7 +70,7 @@ func Play(ctx context.Context, opts Options) (*Report, error) {
 func playOne(ctx context.Context, opts Options, m Measurement, flavor lab.Flavor, plain bool) *Result {
 	run := &Run{
 		Result: &Result{Name: m.Name, About: m.About, Began: time.Now(), Load: loadAverage()},
-		N:      m.Times, Flavor: flavor, StandIn: opts.StandIn, Plain: plain, opts: opts,
+		N:      m.Times, Flavor: flavor, StandIn: opts.StandIn, Unencrypted: plain, opts: opts,
 	}
 	if plain {
 		run.Name += " without TLS"

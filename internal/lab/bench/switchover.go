@@ -14,7 +14,7 @@ func switchovers() []Measurement {
 }
 
 func switchover(ctx context.Context, r *Run) error {
-	r.Promise(longestPause, 300, 0)
+	r.SetLimit(longestPause, 300, 0)
 	return r.rounds(ctx, measured(), func(ctx context.Context, s *stage, i int) error {
 		load, err := s.clients(ctx, switchoverWriters)
 		if err != nil {
@@ -30,7 +30,7 @@ func switchover(ctx context.Context, r *Run) error {
 		s.addPhases(res.Recovery, res.Paused)
 		s.note(res, i)
 		for _, e := range res.Failures {
-			s.Break("a client got an error: %s", e)
+			s.AddViolation("a client got an error: %s", e)
 		}
 		return nil
 	})

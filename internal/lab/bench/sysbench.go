@@ -148,7 +148,7 @@ func sysbenchSwitchover(ctx context.Context, r *Run) error {
 	if _, err := exec.LookPath("sysbench"); err != nil {
 		return fmt.Errorf("it needs the Debian package sysbench: %w", err)
 	}
-	r.Promise(stall, 150, 0)
+	r.SetLimit(stall, 150, 0)
 	var on *stage // whose database is prepared
 	var bench *sysbench
 	return r.rounds(ctx, measured(), func(ctx context.Context, s *stage, i int) (err error) {
@@ -201,7 +201,7 @@ func (b *sysbench) round(ctx context.Context, s *stage, i int) error {
 	ran := <-ended
 	if ran.err != nil {
 		s.Count("sysbench runs ended by an error", 1)
-		s.Break("sysbench ended with an error: %s", lastLines(ran.out))
+		s.AddViolation("sysbench ended with an error: %s", lastLines(ran.out))
 	}
 	if err != nil {
 		return err
@@ -220,7 +220,7 @@ func (b *sysbench) round(ctx context.Context, s *stage, i int) error {
 	s.Count("sysbench runs ended by an error", 0)
 	s.Count("transactions of sysbench", len(all))
 	for _, e := range res.Failures {
-		s.Break("a client got an error: %s", e)
+		s.AddViolation("a client got an error: %s", e)
 	}
 	return s.counts(ran.out)
 }
@@ -247,7 +247,7 @@ func (s *stage) counts(printed string) error {
 			return err
 		}
 		if s.Count(strings.Replace(m[1], "ignored errors", "deadlocks", 1), n); m[1] == "reconnects" && n > 0 {
-			s.Break("sysbench had to connect %d times again", n)
+			s.AddViolation("sysbench had to connect %d times again", n)
 		}
 	}
 	return nil

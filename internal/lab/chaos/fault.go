@@ -26,8 +26,8 @@ type blow struct {
 	cuts   []lab.Cut
 	strike func() error
 	heal   func(ctx context.Context) error
-	// away are the nodes whose clients the fault separates from the servers. They do not count for the
-	// outage of the others.
+	// away are the nodes whose clients the fault separates from the servers. They do not count for
+	// the outage of the others.
 	away []int
 }
 
@@ -109,7 +109,7 @@ func cut(cuts ...lab.Cut) blow {
 
 // apart cuts both ways.
 func apart(a, b []*lab.Host) blow {
-	return blow{detail: fmt.Sprintf("%s cut from %s", lab.HostNames(a), lab.HostNames(b)), cuts: lab.Apart(a, b)}
+	return blow{detail: fmt.Sprintf("%s cut from %s", lab.HostNames(a), lab.HostNames(b)), cuts: lab.Partition(a, b)}
 }
 
 // isolated cuts hosts off from all others.

@@ -139,7 +139,7 @@ func kinds(rounds []Round) []Kind {
 		k := Kind{Fault: name, Rounds: len(rounds)}
 		var backs, pauses, converged []float64
 		for _, r := range rounds {
-			backs, pauses = append(backs, r.Backs...), append(pauses, r.Pauses...)
+			backs, pauses = append(backs, r.WritableAfter...), append(pauses, r.Pauses...)
 			if r.State == "" {
 				converged = append(converged, ms(r.Converged()))
 			}

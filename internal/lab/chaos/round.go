@@ -18,33 +18,33 @@ import (
 type Round struct {
 	Fault      string    `json:"fault"`
 	Detail     string    `json:"detail"`
-	Struck     time.Time `json:"struck"`
-	Healed     time.Time `json:"healed"`
-	Well       time.Time `json:"well"`
+	FaultStart time.Time `json:"struck"`
+	FaultEnd   time.Time `json:"healed"`
+	HealthyAt  time.Time `json:"well"`
 	From       string    `json:"primary_before"`
 	To         string    `json:"primary_after"`
 	Switchover string    `json:"switchover,omitempty"` // how the one that was under way ended
-	// Backs are, for each client that the fault did not take away, the milliseconds from the blow to
-	// its first acknowledged write that was sent after it; Pauses are the longest that it waited
-	// between two acknowledgements.
-	Backs  []float64 `json:"back_ms"`
-	Pauses []float64 `json:"pause_ms"`
+	// WritableAfter are, for each client that the fault did not take away, the milliseconds from the
+	// blow to its first acknowledged write that was sent after it; Pauses are the longest that it
+	// waited between two acknowledgements.
+	WritableAfter []float64 `json:"back_ms"`
+	Pauses        []float64 `json:"pause_ms"`
 	// Operator is what had to be done by hand besides starting what the fault had killed.
 	Operator []string `json:"operator,omitempty"`
 	State    string   `json:"state,omitempty"` // what was not well in the end
 }
 
 // Converged is the time from the healing until all was well.
-func (r Round) Converged() time.Duration { return r.Well.Sub(r.Healed) }
+func (r Round) Converged() time.Duration { return r.HealthyAt.Sub(r.FaultEnd) }
 
 func (r Round) String() string {
-	s := r.Struck.Format(time.TimeOnly) + "  " + r.Fault
+	s := r.FaultStart.Format(time.TimeOnly) + "  " + r.Fault
 	if r.Detail != "" {
 		s += ": " + r.Detail
 	}
-	s += "; held " + r.Healed.Sub(r.Struck).Round(100*time.Millisecond).String()
-	if len(r.Backs) > 0 {
-		s += "; writes back after " + spread(r.Backs) + ", longest pause " + spread(r.Pauses)
+	s += "; held " + r.FaultEnd.Sub(r.FaultStart).Round(100*time.Millisecond).String()
+	if len(r.WritableAfter) > 0 {
+		s += "; writes back after " + spread(r.WritableAfter) + ", longest pause " + spread(r.Pauses)
 	}
 	if r.State != "" {
 		return s + "; NOT WELL: " + r.State
@@ -81,7 +81,7 @@ func (c *run) round(ctx context.Context, h hand) (Round, error) {
 			return r, err
 		}
 	}
-	r.Struck = time.Now()
+	r.FaultStart = time.Now()
 	if err := c.f.Network.Cut(ctx, b.cuts...); err != nil {
 		return r, err
 	}
@@ -95,10 +95,10 @@ func (c *run) round(ctx context.Context, h hand) (Round, error) {
 	if err := c.heal(ctx, b); err != nil {
 		r.Operator = append(r.Operator, err.Error())
 	}
-	r.Healed = time.Now()
+	r.FaultEnd = time.Now()
 	operator, err := c.settle(ctx)
 	r.Operator = append(r.Operator, operator...)
-	r.Well = time.Now()
+	r.HealthyAt = time.Now()
 	if switched != nil {
 		r.Switchover = <-switched
 	}
@@ -175,12 +175,12 @@ func (c *run) switchover(ctx context.Context, s *scene) <-chan string {
 
 // measure takes what each client saw that the fault left its way.
 func (c *run) measure(r *Round, landed time.Time, away []int) {
-	w := c.load.Window(r.Struck.Add(-300*time.Millisecond), r.Well)
-	for i, back := range c.load.Backs(landed) {
+	w := c.load.Window(r.FaultStart.Add(-300*time.Millisecond), r.HealthyAt)
+	for i, back := range c.load.AwaitWritesByClient(landed) {
 		if slices.Contains(away, i%len(c.f.Nodes)) || back.IsZero() {
 			continue
 		}
-		r.Backs = append(r.Backs, ms(back.Sub(r.Struck)))
+		r.WritableAfter = append(r.WritableAfter, ms(back.Sub(r.FaultStart)))
 		r.Pauses = append(r.Pauses, ms(w.Gaps[i]))
 	}
 }

@@ -72,8 +72,8 @@ func exampleReport() (Report, []lab.Write, []reign, *fleet.Fleet) {
 	r := Report{
 		Seed: 7, Servers: "MariaDB", Proxies: lab.StandIn, Began: began, Ended: at(60), Rebuilt: 1,
 		Rounds: []Round{
-			{Fault: "primary killed", Detail: "db0 killed <&>", Struck: at(10), Healed: at(20), Well: at(25), From: "db0", To: "db1", Backs: []float64{1200, 1300, 900}, Pauses: []float64{1250, 1350, 950}},
-			{Fault: "leader killed", Detail: "node2 killed", Struck: at(30), Healed: at(40), Well: at(41), From: "db1", To: "db1"},
+			{Fault: "primary killed", Detail: "db0 killed <&>", FaultStart: at(10), FaultEnd: at(20), HealthyAt: at(25), From: "db0", To: "db1", WritableAfter: []float64{1200, 1300, 900}, Pauses: []float64{1250, 1350, 950}},
+			{Fault: "leader killed", Detail: "node2 killed", FaultStart: at(30), FaultEnd: at(40), HealthyAt: at(41), From: "db1", To: "db1"},
 		},
 		Verdict: Verdict{Acked: 4},
 	}

@@ -52,7 +52,7 @@ func (c *run) unwell(ctx context.Context, since time.Time) string {
 			return state
 		}
 	}
-	for i, back := range c.load.Backs(since) {
+	for i, back := range c.load.AwaitWritesByClient(since) {
 		if back.IsZero() {
 			return fmt.Sprintf("client %d, on node%d, does not write yet", i+1, i%len(c.f.Nodes)+1)
 		}
@@ -68,7 +68,7 @@ func (c *run) unwell(ctx context.Context, since time.Time) string {
 // answer is how long a server may take to answer a question.
 const answer = 2 * time.Second
 
-// writer is the one server that takes writes, with its position.
+// writer is the one server that accepts writes, with its position.
 func (c *run) writer(ctx context.Context) (writer *lab.Server, position string, err error) {
 	for _, s := range c.f.DB.Servers {
 		closed, err := bounded(ctx, s.Closed)
@@ -77,13 +77,13 @@ func (c *run) writer(ctx context.Context) (writer *lab.Server, position string, 
 			return nil, "", err
 		case closed:
 		case writer != nil:
-			return nil, "", fmt.Errorf("%s and %s both take writes", writer.Name, s.Name)
+			return nil, "", fmt.Errorf("%s and %s both accept writes", writer.Name, s.Name)
 		default:
 			writer = s
 		}
 	}
 	if writer == nil {
-		return nil, "", fmt.Errorf("no server takes writes")
+		return nil, "", fmt.Errorf("no server accepts writes")
 	}
 	position, err = bounded(ctx, writer.Position)
 	return writer, position, err

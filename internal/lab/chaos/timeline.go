@@ -80,7 +80,7 @@ func newTimeline(r *Report, acked []lab.Write, reigns []reign, f *fleet.Fleet) t
 		t.Ticks = append(t.Ticks, tick{X: x(r.Began.Add(at)), Text: at.String()})
 	}
 	for i, round := range r.Rounds {
-		from, to, well := x(round.Struck), x(round.Healed), x(round.Well)
+		from, to, well := x(round.FaultStart), x(round.FaultEnd), x(round.HealthyAt)
 		t.Faults = append(t.Faults, band{X: from, W: to - from, Settle: well - to, Text: round.String(), Number: i + 1})
 	}
 	t.rate(r.Began, total, acked)

@@ -31,7 +31,7 @@ type Counts struct {
 	Readings int64 // answers that held the state of replication
 	Pings    int64
 	Logins   int64
-	In, Out  int64 // bytes of commands received and of answers sent, without the log-in and what TCP adds
+	In, Out  int64 // bytes of commands received and of answers sent, without the login and what TCP adds
 }
 
 // Cluster is one replication topology.

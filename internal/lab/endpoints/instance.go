@@ -22,7 +22,7 @@ type Instance struct {
 	down  bool
 	born  time.Time // since when it is up
 
-	open   bool // it takes writes
+	open   bool // it accepts writes
 	super  bool // closed for SUPER as well; without meaning while it is open
 	gtids  gtids
 	source *source // nil for none
@@ -170,7 +170,7 @@ func (in *Instance) Revive() {
 	in.cluster.replicate()
 }
 
-// Writable says whether it is up and takes writes.
+// Writable says whether it is up and accepts writes.
 func (in *Instance) Writable() bool {
 	in.fleet.mu.RLock()
 	defer in.fleet.mu.RUnlock()

@@ -13,8 +13,8 @@ import (
 
 // startAccess generates the secret of the fleet, unless it is to have none.
 func (f *Fleet) startAccess(opts *Options) error {
-	opts.Plain = opts.Plain || os.Getenv("REMORA_LAB_PLAIN") != ""
-	if opts.Plain {
+	opts.Unencrypted = opts.Unencrypted || os.Getenv("REMORA_LAB_PLAIN") != ""
+	if opts.Unencrypted {
 		return nil
 	}
 	secret := access.NewSecret()

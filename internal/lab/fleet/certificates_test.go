@@ -178,7 +178,7 @@ func TestTheAuthorityIsReplacedUnderLoad(t *testing.T) {
 			return false, err.Error()
 		}
 		missed := slices.ContainsFunc(s.Nodes, func(n api.NodeStatus) bool {
-			return n.Name == "node3" && (n.Heard == nil || n.Heard.D() > 2*time.Second)
+			return n.Name == "node3" && (n.HeartbeatAge == nil || n.HeartbeatAge.D() > 2*time.Second)
 		})
 		return missed, fmt.Sprintf("%+v", s.Nodes)
 	})

@@ -118,10 +118,15 @@ func TestADivergedPrimaryIsClonedAnew(t *testing.T) {
 	must(t, err)
 	must(t, primary.Exec(ctx, "GRANT CLONE_ADMIN, BACKUP_ADMIN, INSERT ON *.* TO remora@`%`",
 		"GRANT SELECT ON performance_schema.* TO remora@`%`"))
+	// 32 MB at 1 MiB/s take longer than the death of the leader.
+	must(t, primary.Exec(ctx, "CREATE TABLE lab.large (id INT AUTO_INCREMENT PRIMARY KEY, v TEXT) CHARACTER SET ascii",
+		"INSERT INTO lab.large (v) VALUES (REPEAT('large', 1600))"))
+	for range 12 {
+		must(t, primary.Exec(ctx, "INSERT INTO lab.large (v) SELECT v FROM lab.large"))
+	}
 	must(t, f.Converged(ctx))
 	old := diverge(t, ctx, f, "INSERT INTO lab.writes VALUES (900, 1)")
 	found(t, ctx, f, "OldPrimaryDiverged", old.Addr)
-	// in MiB/s: it takes a while
 	must(t, old.Exec(ctx, "SET GLOBAL clone_max_data_bandwidth=1", "SET GLOBAL clone_autotune_concurrency=0"))
 
 	leader, err := f.Leader(ctx)
@@ -138,7 +143,7 @@ func TestADivergedPrimaryIsClonedAnew(t *testing.T) {
 	must(t, leader.Kill())
 	<-cut
 	found(t, ctx, f, "RejoinFailed", old.Addr)
-	remora(t, ctx, f, "", "rejoin", fleet.Cluster, old.Addr).want(t, 3, "count as gone", "--restored")
+	remora(t, ctx, f, "", "rejoin", fleet.Cluster, old.Addr).want(t, 3, "count as lost", "--restored")
 	must(t, leader.Start(ctx))
 
 	// MySQL goes on with the clone; the second one waits for its end.

@@ -27,20 +27,20 @@ func promotion(t *testing.T, r failover.Recovery) failover.Step {
 
 // TestASidecarThatIsNotHeardDoesNotHoldUpAFailover: it freezes beside its living proxy, and the
 // primary dies. Under the durability fence nobody waits for its lease; where the primary's
-// time-out may end, everybody does.
+// timeout may end, everybody does.
 func TestASidecarThatIsNotHeardDoesNotHoldUpAFailover(t *testing.T) {
 	for _, c := range []struct {
 		name, policy string
 		left         bool // the proxy was left behind
 	}{
 		{"with the durability fence", "anti_flap: 0s", true},
-		{"without it, for the time-out may end", "anti_flap: 0s\nsemi_sync: {timeout: 1h}", false},
+		{"without it, for the timeout may end", "anti_flap: 0s\nsemi_sync: {timeout: 1h}", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			ctx, f, load := start(t, fleet.Options{Topology: measured.Topology, Policy: c.policy},
 				lab.LoadOptions{Writers: 6, Pace: 10 * time.Millisecond})
 			node := f.Sidecars[follower(t, ctx, f)]
-			r, err := f.Blow(ctx, load, "kill beside a frozen sidecar", func(p *lab.Server) error {
+			r, err := f.ApplyFault(ctx, load, "kill beside a frozen sidecar", func(p *lab.Server) error {
 				if err := node.Freeze(); err != nil {
 					return err
 				}
@@ -52,7 +52,7 @@ func TestASidecarThatIsNotHeardDoesNotHoldUpAFailover(t *testing.T) {
 			if left := strings.Contains(why, node.Name+" did not acknowledge"); left != c.left {
 				t.Errorf("it was left behind: %t, want %t: %s", left, c.left, why)
 			}
-			_, err = f.Return(ctx, r.From)
+			_, err = f.ReturnServer(ctx, r.From)
 			must(t, err)
 			nothingLost(t, ctx, f, load)
 		})
@@ -73,7 +73,7 @@ func TestAProxyThatWasLeftBehindCommitsNothing(t *testing.T) {
 	behind, err := f.Lab.Load(ctx, clients)
 	must(t, err)
 
-	r, err := f.Blow(ctx, load, "freeze with a sidecar", func(p *lab.Server) error {
+	r, err := f.ApplyFault(ctx, load, "freeze with a sidecar", func(p *lab.Server) error {
 		if err := node.Freeze(); err != nil {
 			return err
 		}
@@ -88,16 +88,17 @@ func TestAProxyThatWasLeftBehindCommitsNothing(t *testing.T) {
 		row, err := r.From.Row(ctx, "SELECT @@read_only AS closed")
 		return err == nil && row["closed"] == "1", fmt.Sprint(err)
 	})
-	// What a replica had acknowledged before the freeze may be told only now: that was written before.
+	// What a replica had acknowledged before the freeze may be told only now: that was written
+	// before.
 	closed := time.Now()
-	for _, back := range behind.Backs(promoted) {
+	for _, back := range behind.AwaitWritesByClient(promoted) {
 		if !back.IsZero() && back.Before(closed) {
 			t.Errorf("a client of %s was told of a commit that it asked for after another primary was opened", proxy.Name)
 		}
 	}
 	must(t, node.Thaw())
 	opens(t, ctx, proxy, r.To.Addr)
-	_, err = behind.Back(ctx, time.Now())
+	_, err = behind.AwaitWrites(ctx, time.Now())
 	must(t, err)
 	found(t, ctx, f, "OldPrimaryDiverged", r.From.Addr) // what its clients sent it and were never told of
 	nothingLost(t, ctx, f, behind)
@@ -131,7 +132,7 @@ func TestABlockedPrimaryIsLetGoAndHeldAgain(t *testing.T) {
 	must(t, each(ctx, others, (*lab.Server).StopReceiver))
 	found(t, ctx, f, "PrimarySemiSyncBlocked", primary.Addr)
 	semiSync("0")
-	back, err := load.Back(ctx, time.Now())
+	back, err := load.AwaitWrites(ctx, time.Now())
 	must(t, err)
 	t.Logf("writes go on %s after the replicas stopped", back.Sub(began).Round(time.Millisecond))
 	found(t, ctx, f, "PolicyMismatch", primary.Addr)
@@ -149,10 +150,10 @@ func TestWhoDisconnectsAcknowledgesNothing(t *testing.T) {
 	load.Stop()
 	primary, err := f.Primary(ctx)
 	must(t, err)
-	eventually(t, ctx, "the time-out to be infinite", func() (bool, string) {
+	eventually(t, ctx, "the timeout to be infinite", func() (bool, string) {
 		c := snapshot(t, ctx, f)
 		have := c.Snapshot.State(topology.Addr(primary.Addr)).SemiSync
-		return have.Binds(), fmt.Sprintf("%+v", have)
+		return have.WaitsWithoutLimit(), fmt.Sprintf("%+v", have)
 	})
 	others, err := replicas(ctx, f)
 	must(t, err)

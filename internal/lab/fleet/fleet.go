@@ -35,12 +35,17 @@ type Options struct {
 	// Policy is YAML that is put under the cluster's `policy:`, such as
 	// "anti_flap: 0s". Semi-sync topologies get durability: semi_sync by itself.
 	Policy string
+	// Config is YAML that is added to each sidecar's configuration, such as webhooks.
+	Config string
 	// Variables are set in every ProxySQL, by their full name.
 	Variables map[string]string
 	// Binary is the remora program; built when empty.
 	Binary string
 	// Env is added to the sidecars' environment.
 	Env []string
+	// Observe has the sidecars only observe the cluster. The proxies then route it from the start, as
+	// another tool would. With HAProxy there is a Consul, and no HAProxy.
+	Observe bool
 	// HAProxy adds a Consul and, on each node, an HAProxy whose configuration the
 	// sidecar renders from it.
 	HAProxy bool
@@ -49,8 +54,8 @@ type Options struct {
 	Hosts bool
 	// Disk is the size in bytes of the disk that each sidecar has its data on; 0 for none of its own.
 	Disk int64
-	// Plain has the sidecars speak without encryption. REMORA_LAB_PLAIN does so for all fleets.
-	Plain bool
+	// Unencrypted has the sidecars speak without encryption. REMORA_LAB_PLAIN does so for all fleets.
+	Unencrypted bool
 	// Join has the sidecars find each other through that Consul, in place of a list.
 	Join bool
 	// Second is a second cluster, whose primary replicates from that of the first; nil for none.
@@ -113,20 +118,8 @@ func Start(ctx context.Context, l *lab.Lab, opts Options) (*Fleet, error) {
 	if err := f.startSecond(ctx, opts); err != nil {
 		return nil, err
 	}
-	variables, err := Greeting(ctx, f.DB.Primary())
-	if err != nil {
+	if err := f.startProxies(ctx, &opts); err != nil {
 		return nil, err
-	}
-	maps.Copy(variables, opts.Variables)
-	for i := range opts.Nodes {
-		p, err := l.Proxy(ctx, lab.ProxyOptions{
-			Name: fmt.Sprintf("proxy%d", i+1), WriterHostgroup: WriterHostgroup, StandIn: opts.StandIn, Host: f.Nodes[i],
-			Variables: variables,
-		})
-		if err != nil {
-			return nil, fmt.Errorf("start proxy %d: %w", i+1, err)
-		}
-		f.Proxies = append(f.Proxies, p)
 	}
 	if opts.HAProxy {
 		if err := f.startConsul(ctx); err != nil {
@@ -136,12 +129,66 @@ func Start(ctx context.Context, l *lab.Lab, opts Options) (*Fleet, error) {
 	if err := f.startSidecars(ctx, opts); err != nil {
 		return nil, err
 	}
+	if opts.Observe {
+		return f, f.observed(ctx)
+	}
 	if opts.HAProxy {
 		if err := f.startHAProxys(ctx); err != nil {
 			return nil, err
 		}
 	}
 	return f, f.Converged(ctx)
+}
+
+func (f *Fleet) startProxies(ctx context.Context, opts *Options) error {
+	variables, err := Greeting(ctx, f.DB.Primary())
+	if err != nil {
+		return err
+	}
+	maps.Copy(variables, opts.Variables)
+	var routed []lab.ProxyServer
+	if opts.Observe {
+		routed = Routed(f.DB.Primary(), f.DB.Servers)
+	}
+	for i := range opts.Nodes {
+		p, err := f.Lab.Proxy(ctx, lab.ProxyOptions{
+			Servers: routed,
+			Name:    fmt.Sprintf("proxy%d", i+1), WriterHostgroup: WriterHostgroup, StandIn: opts.StandIn, Host: f.Nodes[i],
+			Variables: variables,
+		})
+		if err != nil {
+			return fmt.Errorf("start proxy %d: %w", i+1, err)
+		}
+		f.Proxies = append(f.Proxies, p)
+	}
+	return nil
+}
+
+// Routed are the rows of a proxy that another tool than Remora manages.
+func Routed(primary *lab.Server, servers []*lab.Server) []lab.ProxyServer {
+	rows := []lab.ProxyServer{{Hostgroup: WriterHostgroup, Addr: primary.Addr}}
+	for _, s := range servers {
+		if s != primary {
+			rows = append(rows, lab.ProxyServer{Hostgroup: ReaderHostgroup, Addr: s.Addr})
+		}
+	}
+	return rows
+}
+
+// observed waits until the sidecars know the primary of a cluster that they only observe, and
+// report their proxies.
+func (f *Fleet) observed(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	return lab.Eventually(ctx, "the cluster is observed", 20*time.Millisecond, func() (bool, string) {
+		s, err := f.Status(ctx)
+		if err != nil {
+			return false, err.Error()
+		}
+		c := cluster(s)
+		return c.Observed && c.Primary != "" && c.Writes.Possible == "yes" && len(c.Instances) == len(f.DB.Servers),
+			fmt.Sprintf("%s; %s", c.Sentence, c.Writes)
+	})
 }
 
 func (f *Fleet) startSidecars(ctx context.Context, opts Options) (err error) {
@@ -200,6 +247,10 @@ func (f *Fleet) config(i int, nodes, dataDir string, opts Options) string {
 	if policy == "" {
 		policy = "{}"
 	}
+	mode := ""
+	if opts.Observe {
+		mode = "mode: observe\n"
+	}
 	return fmt.Sprintf(`node: node%d
 data_dir: %q
 %smysql:
@@ -215,14 +266,14 @@ proxysql:
   password: {env: REMORA_PROXYSQL_PASSWORD}
 lease: {file: %q}
 log: {level: %s}
-%s%sclusters:
+%s%s%sclusters:
   %s:
     seeds: [%q]
     hostgroups: {writer: %d, reader: %d}
     policy:
       %s
 %s`, i+1, dataDir, members, lab.RemoraUser.Name, lab.ReplUser.Name, f.keys, f.Proxies[i].AdminAddr, lab.AdminUser.Name, f.LeaseFile(i), logLevel(), f.outside(i),
-		f.access(), Cluster, f.DB.Servers[0].Addr, WriterHostgroup, ReaderHostgroup, policy, f.second())
+		f.access(), opts.Config+mode, Cluster, f.DB.Servers[0].Addr, WriterHostgroup, ReaderHostgroup, policy, f.second())
 }
 
 // DataDir is where sidecar i, from 0, keeps its log.
@@ -255,7 +306,7 @@ func Greeting(ctx context.Context, s *lab.Server) (variables map[string]string, 
 	if err := s.DB().QueryRowContext(ctx, "SELECT VERSION()").Scan(&version); err != nil {
 		return nil, fmt.Errorf("read the servers' version: %w", err)
 	}
-	return map[string]string{"mysql-server_version": doctor.Greeting(version)}, nil
+	return map[string]string{"mysql-server_version": doctor.HandshakeVersion(version)}, nil
 }
 
 // Status asks the sidecars in turn until one that knows a leader answers.
@@ -312,76 +363,4 @@ func cluster(s api.Status) api.ClusterStatus {
 		}
 	}
 	return api.ClusterStatus{}
-}
-
-// patience is how long a fleet may take to be well, also on a busy machine.
-const patience = 2 * time.Minute
-
-// recently is how long ago a running sidecar was heard at most: a few heartbeats.
-const recently = time.Second
-
-// Converged waits until the fleet is healthy: a leader, an open writer, every running server a
-// replica of it with both threads, no open recovery, and every proxy of a running sidecar at the
-// newest epoch.
-func (f *Fleet) Converged(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	err := lab.Eventually(ctx, "the fleet is well", 20*time.Millisecond, func() (bool, string) {
-		s, err := f.Status(ctx)
-		if err != nil {
-			return false, err.Error()
-		}
-		state := f.unwell(s)
-		return state == "", state
-	})
-	if err != nil {
-		var logs strings.Builder
-		for _, p := range f.Sidecars {
-			logs.WriteString("\n" + p.LogTail(15))
-		}
-		return fmt.Errorf("%w%s", err, logs.String())
-	}
-	return nil
-}
-
-// unwell says what is not as it should be; empty when all is.
-func (f *Fleet) unwell(s api.Status) string {
-	c := cluster(s)
-	if c.Epoch == 0 || c.Mode != "open" || c.Recovery != nil {
-		return fmt.Sprintf("%s at epoch %d is %q; %s", c.Name, c.Epoch, c.Mode, c.Sentence)
-	}
-	if state := f.unwellServer(c); state != "" {
-		return state
-	}
-	if len(c.Instances) < len(f.DB.Servers) {
-		return fmt.Sprintf("%d of %d servers are known", len(c.Instances), len(f.DB.Servers))
-	}
-	for i, n := range s.Nodes {
-		// What the leader was told by a process that has ended since proves nothing.
-		if f.Sidecars[i].Running() && !f.Sidecars[i].Frozen() && (n.Heard == nil || n.Heard.D() > recently) {
-			return n.Name + " is not heard"
-		}
-		if f.Sidecars[i].Running() && !f.Sidecars[i].Frozen() && f.Proxies[i].Running() && n.Applied[Cluster] < c.Epoch {
-			return fmt.Sprintf("%s's proxy applied epoch %d of %d: %s", n.Name, n.Applied[Cluster], c.Epoch,
-				strings.Join(n.Trouble, "; "))
-		}
-	}
-	return ""
-}
-
-// unwellServer is unwell for the database servers that run.
-func (f *Fleet) unwellServer(c api.ClusterStatus) string {
-	for _, inst := range c.Instances {
-		srv := f.DB.ByAddr(string(inst.Addr))
-		if srv == nil || !srv.Running() || srv.Frozen() {
-			continue
-		}
-		healthy := inst.Reach == "up" && (inst.Addr == c.Primary && !inst.ReadOnly ||
-			inst.Addr != c.Primary && inst.ReadOnly && inst.IO == "yes" && inst.SQL == "yes")
-		if !healthy {
-			return fmt.Sprintf("%s is %s and %s, IO %q, SQL %q; %s", inst.Addr, inst.Role, inst.Reach, inst.IO,
-				inst.SQL, c.Sentence)
-		}
-	}
-	return ""
 }

@@ -67,7 +67,7 @@ func TestSwitchoverThenKillThenReturn(t *testing.T) {
 		t.Errorf("a client saw the switchover: %s", e)
 	}
 
-	r, err = f.Blow(ctx, load, "kill", func(p *lab.Server) error { return p.Kill() }, nil)
+	r, err = f.ApplyFault(ctx, load, "kill", func(p *lab.Server) error { return p.Kill() }, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,7 +76,7 @@ func TestSwitchoverThenKillThenReturn(t *testing.T) {
 		t.Errorf("%s was killed and is still the primary", r.From.Name)
 	}
 
-	took, err := f.Return(ctx, r.From)
+	took, err := f.ReturnServer(ctx, r.From)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -71,7 +71,7 @@ func deposed(t *testing.T, ctx context.Context, f *fleet.Fleet, watch *kvWatch, 
 		stepped, _ := resigned()
 		return stepped && s.Leader != "" && s.Leader != old.Name, "the leader is " + s.Leader
 	})
-	_, err = f.Return(ctx, primary)
+	_, err = f.ReturnServer(ctx, primary)
 	must(t, err)
 	inLine(t, ctx, f, epoch)
 	watch.neverBack(t)

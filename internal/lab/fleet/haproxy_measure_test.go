@@ -24,13 +24,13 @@ func TestMeasureHAProxy(t *testing.T) {
 	kills, switchovers := series{name: "kill through HAProxy"}, series{name: "switchover through HAProxy"}
 	var published figures
 	for range n {
-		r, err := f.Blow(ctx, load, "kill", func(p *lab.Server) error { return p.Kill() }, nil)
+		r, err := f.ApplyFault(ctx, load, "kill", func(p *lab.Server) error { return p.Kill() }, nil)
 		must(t, err)
 		kills.add(t, r)
 		took, err := watch.published(ctx, r.Recovery)
 		must(t, err)
 		published = append(published, took)
-		_, err = f.Return(ctx, r.From)
+		_, err = f.ReturnServer(ctx, r.From)
 		must(t, err)
 	}
 	kills.report(t, f, verify(t, ctx, f, load))

@@ -18,7 +18,7 @@ func TestHAProxyFollowsAFailover(t *testing.T) {
 	}, lab.LoadOptions{Writers: 1, Pace: 20 * time.Millisecond})
 	load, err := f.Lab.Load(ctx, lab.LoadOptions{Addrs: f.HAProxyAddrs(), Writers: 6, Pace: 10 * time.Millisecond})
 	must(t, err)
-	r, err := f.Blow(ctx, load, "kill", func(p *lab.Server) error { return p.Kill() }, nil)
+	r, err := f.ApplyFault(ctx, load, "kill", func(p *lab.Server) error { return p.Kill() }, nil)
 	must(t, err)
 	t.Log(r)
 	d, err := f.Published(ctx)
@@ -26,7 +26,7 @@ func TestHAProxyFollowsAFailover(t *testing.T) {
 	if d.Writer == nil || string(d.Writer.Address) != r.To.Addr {
 		t.Errorf("Consul has writer %+v, the primary is %s", d.Writer, r.To.Addr)
 	}
-	_, err = f.Return(ctx, r.From)
+	_, err = f.ReturnServer(ctx, r.From)
 	must(t, err)
 	nothingLost(t, ctx, f, load)
 }

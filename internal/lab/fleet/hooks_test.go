@@ -73,7 +73,7 @@ hooks:
 	}
 	must(t, f.Converged(ctx))
 
-	r, err := f.Blow(ctx, load, "kill", func(p *lab.Server) error { return p.Kill() }, nil)
+	r, err := f.ApplyFault(ctx, load, "kill", func(p *lab.Server) error { return p.Kill() }, nil)
 	must(t, err)
 	done = hooksDone(t, ctx, f, 4)
 	told(t, file("failover"), &done, "ORC_FAILURE_TYPE="+string(r.Recovery.Intent.Code), "ORC_COMMAND=",
@@ -115,8 +115,8 @@ func hooksDone(t *testing.T, ctx context.Context, f *fleet.Fleet, n int) (rec fa
 	t.Helper()
 	eventually(t, ctx, fmt.Sprintf("%d hooks on record", n), func() (bool, string) {
 		rec = newest(t, ctx, f)
-		return len(rec.Hooks) == n && rec.Due == "",
-			fmt.Sprintf("%s %s: %+v, due %q", rec.Intent.ID, rec.Outcome, rec.Hooks, rec.Due)
+		return len(rec.Hooks) == n && rec.PendingHooks == "",
+			fmt.Sprintf("%s %s: %+v, due %q", rec.Intent.ID, rec.Outcome, rec.Hooks, rec.PendingHooks)
 	})
 	return rec
 }

@@ -78,7 +78,7 @@ func TestTheLeadershipMoves(t *testing.T) {
 	if now, err := f.Leader(ctx); err != nil || now != second {
 		t.Errorf("the leadership has moved on from %s: %v, %v", second.Name, now, err)
 	}
-	_, err = load.Back(ctx, time.Now())
+	_, err = load.AwaitWrites(ctx, time.Now())
 	must(t, err)
 	nothingLost(t, ctx, f, load)
 	for _, e := range load.Window(began, time.Now()).Failures {

@@ -51,7 +51,7 @@ type series struct {
 
 func (s *series) add(t *testing.T, r fleet.Result) {
 	t.Log(r)
-	s.pause, s.back = append(s.pause, r.Pause()), append(s.back, r.Back)
+	s.pause, s.back = append(s.pause, r.Pause()), append(s.back, r.WritableAfter)
 	s.errors += len(r.Failures)
 	for _, e := range r.Failures[:min(3, len(r.Failures))] {
 		s.samples = append(s.samples, e.String())

@@ -28,7 +28,7 @@ func TestThePrimarysHostIsCut(t *testing.T) {
 	must(t, err)
 	host := []*lab.Host{f.Nodes[0], f.Network.Hosts[len(f.Nodes)]}
 	began := time.Now()
-	must(t, f.Network.Cut(ctx, lab.Apart(host, f.Network.Others(host...))...))
+	must(t, f.Network.Cut(ctx, lab.Partition(host, f.Network.Others(host...))...))
 	cut := time.Now()
 	back, err := load.First(ctx, cut) // the clients on the host that is cut are acknowledged nothing
 	must(t, err)

@@ -27,7 +27,7 @@ func TestWithoutGTID(t *testing.T) {
 	}
 	must(t, f.Converged(ctx))
 	rec := newest(t, ctx, f)
-	if an := rec.Intent.Anchor; !rec.Intent.Positions || an == nil || !an.Whole || len(rec.Lost) > 0 {
+	if an := rec.Intent.Anchor; !rec.Intent.Positions || an == nil || !an.Complete || len(rec.Lost) > 0 {
 		t.Errorf("the recovery was by position: %v; anchor %+v, lost %q", rec.Intent.Positions, an, rec.Lost)
 	}
 
@@ -41,7 +41,7 @@ func TestWithoutGTID(t *testing.T) {
 		return err == nil && now != old, fmt.Sprint(err)
 	})
 	nothingLost(t, ctx, f, load)
-	took, err := f.Return(ctx, old)
+	took, err := f.ReturnServer(ctx, old)
 	must(t, err)
 	t.Logf("%s replicates again %s after its start", old.Name, took.Round(time.Millisecond))
 

@@ -70,7 +70,7 @@ func lockWait(t *testing.T, ctx context.Context, f *fleet.Fleet, primary, replic
 	must(t, err)
 	must(t, primary.Exec(ctx, "UPDATE lab.repaired SET who='again' WHERE id=0"))
 	broken := found(t, ctx, f, "ReplicationBroken", replica.Addr)
-	if !strings.Contains(broken.Sentence, "1205 (a lock was waited for too long)") {
+	if !strings.Contains(broken.Sentence, "1205 (a lock wait timed out)") {
 		t.Errorf("the finding says %q", broken.Sentence)
 	}
 	must(t, lock.Rollback())

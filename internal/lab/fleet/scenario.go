@@ -19,18 +19,18 @@ type Result struct {
 	Scenario string
 	// Paused is the longest time that one client waited between two of its acknowledged writes.
 	Paused lab.Interval
-	// Struck is when the blow began; zero for a planned change.
-	Struck time.Time
-	// Landed is when the fault was complete, such as the end of a killed process; zero for a planned
-	// change.
-	Landed time.Time
-	// Back is the time from the fault to the first acknowledged write that was sent after it; 0 for a
+	// FaultStart is when the blow began; zero for a planned change.
+	FaultStart time.Time
+	// FaultComplete is when the fault was complete, such as the end of a killed process; zero for a
 	// planned change.
-	Back     time.Duration
-	Failures []lab.Failure // errors that clients saw
-	Acked    int           // writes acknowledged during the scenario
-	From, To *lab.Server
-	Recovery failover.Recovery
+	FaultComplete time.Time
+	// WritableAfter is the time from the fault to the first acknowledged write that was sent after
+	// it; 0 for a planned change.
+	WritableAfter time.Duration
+	Failures      []lab.Failure // errors that clients saw
+	Acked         int           // writes acknowledged during the scenario
+	From, To      *lab.Server
+	Recovery      failover.Recovery
 
 	began time.Time // of the window that was looked at
 }
@@ -38,19 +38,19 @@ type Result struct {
 // Pause is how long Paused was.
 func (r Result) Pause() time.Duration { return r.Paused.Duration() }
 
-// Through is the same scenario as other clients saw it, such as those of
+// OtherClients is the same scenario as other clients saw it, such as those of
 // HAProxy, once each of them writes again.
-func (r Result) Through(ctx context.Context, other *lab.Load) (Result, error) {
+func (r Result) OtherClients(ctx context.Context, other *lab.Load) (Result, error) {
 	bounded, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	if !r.Struck.IsZero() {
-		back, err := other.First(bounded, r.Landed)
+	if !r.FaultStart.IsZero() {
+		back, err := other.First(bounded, r.FaultComplete)
 		if err != nil {
 			return r, err
 		}
-		r.Back = back.Sub(r.Struck)
+		r.WritableAfter = back.Sub(r.FaultStart)
 	}
-	if _, err := other.Back(bounded, time.Now()); err != nil {
+	if _, err := other.AwaitWrites(bounded, time.Now()); err != nil {
 		return r, err
 	}
 	w := other.Window(r.began, time.Now())
@@ -60,7 +60,7 @@ func (r Result) Through(ctx context.Context, other *lab.Load) (Result, error) {
 
 func (r Result) String() string {
 	return fmt.Sprintf("%s %s → %s: longest pause %s, back after %s, %d client errors, %d writes acknowledged",
-		r.Scenario, r.From.Name, r.To.Name, r.Pause().Round(time.Millisecond), r.Back.Round(time.Millisecond),
+		r.Scenario, r.From.Name, r.To.Name, r.Pause().Round(time.Millisecond), r.WritableAfter.Round(time.Millisecond),
 		len(r.Failures), r.Acked)
 }
 
@@ -145,10 +145,10 @@ func refusals(err error) error {
 	return err
 }
 
-// Blow applies a fault to the primary (and whatever else strike does) and waits until writes are
-// possible again, without any help. Then it waits until the fleet is healthy and every client
+// ApplyFault applies a fault to the primary (and whatever else strike does) and waits until writes
+// are possible again, without any help. Then it waits until the fleet is healthy and every client
 // writes, with the help of repair unless that is nil. The failed server stays as it is.
-func (f *Fleet) Blow(ctx context.Context, load *lab.Load, name string, strike func(primary *lab.Server) error,
+func (f *Fleet) ApplyFault(ctx context.Context, load *lab.Load, name string, strike func(primary *lab.Server) error,
 	repair func() error) (Result, error) {
 	from, err := f.Primary(ctx)
 	if err != nil {
@@ -166,7 +166,7 @@ func (f *Fleet) Blow(ctx context.Context, load *lab.Load, name string, strike fu
 	if err != nil {
 		return r, fmt.Errorf("%s of %s: %w\n%s", name, from.Name, err, f.logs())
 	}
-	r.Back, r.Struck, r.Landed = back.Sub(struck), struck, landed
+	r.WritableAfter, r.FaultStart, r.FaultComplete = back.Sub(struck), struck, landed
 	if repair != nil {
 		if err := repair(); err != nil {
 			return r, fmt.Errorf("repair after %s: %w", name, err)
@@ -185,7 +185,7 @@ func (f *Fleet) finish(ctx context.Context, load *lab.Load, r Result, began time
 	}
 	bounded, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	if _, err := load.Back(bounded, time.Now()); err != nil { // every writer wrote on the new primary
+	if _, err := load.AwaitWrites(bounded, time.Now()); err != nil { // every writer wrote on the new primary
 		return r, err
 	}
 	r.began = began
@@ -201,10 +201,10 @@ func (f *Fleet) finish(ctx context.Context, load *lab.Load, r Result, began time
 	return r, nil
 }
 
-// Return starts a killed server or continues a frozen one, and waits until it replicates. MySQL
-// keeps transactions that no replica acknowledged, also after a crash. Remora then does not accept
-// the server, and Return rebuilds it, as its operator would.
-func (f *Fleet) Return(ctx context.Context, s *lab.Server) (time.Duration, error) {
+// ReturnServer starts a killed server or continues a frozen one, and waits until it replicates.
+// MySQL keeps transactions that no replica acknowledged, also after a crash. Remora then does not
+// accept the server, and ReturnServer rebuilds it, as its operator would.
+func (f *Fleet) ReturnServer(ctx context.Context, s *lab.Server) (time.Duration, error) {
 	began := time.Now()
 	if s.Frozen() {
 		if err := s.Thaw(); err != nil {

@@ -15,12 +15,12 @@ func (f *Fleet) startSecond(ctx context.Context, opts Options) (err error) {
 	if opts.Second == nil {
 		return nil
 	}
-	f.Second, err = f.Feed(ctx, *opts.Second)
+	f.Second, err = f.StartDownstreamCluster(ctx, *opts.Second)
 	return err
 }
 
-// Feed starts another cluster, whose primary replicates from this one's.
-func (f *Fleet) Feed(ctx context.Context, spec lab.Spec) (*lab.Topology, error) {
+// StartDownstreamCluster starts another cluster, whose primary replicates from this one's.
+func (f *Fleet) StartDownstreamCluster(ctx context.Context, spec lab.Spec) (*lab.Topology, error) {
 	spec.Name = SecondCluster
 	if lab.DefaultFlavor() == lab.MariaDB { // the transactions of each cluster are numbered by themselves
 		spec.Server.ExtraArgs = append([]string{"--gtid-domain-id=2"}, spec.Server.ExtraArgs...)

@@ -30,7 +30,7 @@ func TestTheFleetChangesItsSecretUnderLoad(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	t.Cleanup(cancel)
 	l := lab.ForTest(t, lab.Options{Logf: t.Logf})
-	f, err := fleet.Start(ctx, l, fleet.Options{Plain: true})
+	f, err := fleet.Start(ctx, l, fleet.Options{Unencrypted: true})
 	if err != nil {
 		t.Fatal(err)
 	}

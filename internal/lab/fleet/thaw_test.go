@@ -34,14 +34,14 @@ func TestAThawedPrimaryIsKeptOut(t *testing.T) {
 		load, err = f.Lab.Load(ctx, clients)
 		must(t, err)
 		stop := neverRouted(t, ctx, f, p.Addr)
-		took, err := f.Return(ctx, p)
+		took, err := f.ReturnServer(ctx, p)
 		must(t, err)
 		stop()
 		t.Logf("%s replicates %s after it was thawed", p.Name, took.Round(time.Millisecond))
 	})
 	t.Run("with transactions of its own", func(t *testing.T) {
 		var alone gtid.Set
-		r, err := f.Blow(ctx, load, "freeze", func(p *lab.Server) error {
+		r, err := f.ApplyFault(ctx, load, "freeze", func(p *lab.Server) error {
 			alone = freezeUnsent(t, ctx, f, p)
 			return nil
 		}, nil)

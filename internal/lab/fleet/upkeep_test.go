@@ -26,7 +26,7 @@ func TestAFleetThroughItsTroubles(t *testing.T) {
 		play func(*testing.T, context.Context, *fleet.Fleet, *lab.Load)
 	}{
 		{"a switchover that cannot finish puts everything back", switchoverFails},
-		{"a writer changed by another hand is put back", anotherHand},
+		{"a writer changed by another tool is put back", anotherHand},
 		{"a restarted proxy comes back closed, and is opened", proxyRestarts},
 		{"a leader killed in the middle of a failover", leaderDiesAtWork},
 		{"an operator at the command line", operator},
@@ -53,7 +53,7 @@ func switchoverFails(t *testing.T, ctx context.Context, f *fleet.Fleet, load *la
 	out := remora(t, ctx, f, "", "switchover", fleet.Cluster, "--to", target.Addr, "--timeout", "1500ms")
 	out.want(t, 4, "rolled back", target.Addr)
 	routed(t, ctx, f, primary.Addr)
-	_, err = load.Back(ctx, time.Now())
+	_, err = load.AwaitWrites(ctx, time.Now())
 	must(t, err)
 	_, err = lock.ExecContext(ctx, "UNLOCK TABLES")
 	must(t, err)
@@ -135,7 +135,7 @@ func proxyRestarts(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.
 	must(t, err)
 	opens(t, ctx, p, primary.Addr)
 	must(t, f.Converged(ctx))
-	_, err = load.Back(ctx, time.Now()) // also through this one
+	_, err = load.AwaitWrites(ctx, time.Now()) // also through this one
 	must(t, err)
 	nothingLost(t, ctx, f, others)
 	for _, e := range others.Window(began, time.Now()).Failures {
@@ -163,7 +163,7 @@ func leaderDiesAtWork(t *testing.T, ctx context.Context, f *fleet.Fleet, load *l
 	frozen := f.Sidecars[follower(t, ctx, f)]
 	leader, err := f.Leader(ctx)
 	must(t, err)
-	r, err := f.Blow(ctx, load, "leader at work", func(p *lab.Server) error {
+	r, err := f.ApplyFault(ctx, load, "leader at work", func(p *lab.Server) error {
 		if err := frozen.Freeze(); err != nil {
 			return err
 		}
@@ -197,7 +197,7 @@ func leaderDiesAtWork(t *testing.T, ctx context.Context, f *fleet.Fleet, load *l
 		t.Errorf("%d recoveries were begun, the last one %s: the next leader was to finish the one", len(list)-before,
 			list[0].Outcome)
 	}
-	_, err = f.Return(ctx, r.From)
+	_, err = f.ReturnServer(ctx, r.From)
 	must(t, err)
 }
 

@@ -71,7 +71,7 @@ func (w *walker) clients(t *testing.T, ctx context.Context, o *one, began time.T
 	t.Helper()
 	if w.semiSync || o.kind != dying {
 		for _, l := range []*lab.Load{o.load, o.beside} {
-			_, err := l.Back(ctx, time.Now())
+			_, err := l.AwaitWrites(ctx, time.Now())
 			must(t, err)
 		}
 	}

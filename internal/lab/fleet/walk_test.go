@@ -104,7 +104,7 @@ func TestTheNewPrimaryDiesWithTheLeader(t *testing.T) {
 	second := w.DB.ByAddr(strings.TrimPrefix(promoted, "promote "))
 	must(t, second.Kill())
 	must(t, killed.Start(ctx))
-	_, err = load.Back(ctx, time.Now())
+	_, err = load.AwaitWrites(ctx, time.Now())
 	must(t, err)
 	must(t, w.Converged(ctx))
 	third, err := w.Primary(ctx)
@@ -119,7 +119,7 @@ func TestTheNewPrimaryDiesWithTheLeader(t *testing.T) {
 		t.Errorf("on record are %d recoveries: %+v", len(list), list)
 	}
 	for _, s := range []*lab.Server{first, second} {
-		_, err = w.Return(ctx, s)
+		_, err = w.ReturnServer(ctx, s)
 		must(t, err)
 	}
 	nothingLost(t, ctx, w.Fleet, load)
@@ -309,8 +309,10 @@ func (w *walker) ask(t *testing.T, ctx context.Context, o *one, leader int, to s
 		defer cancel()
 		_, err := w.AskSwitchover(bounded, leader, to, within)
 		var refused *api.RefusedError
-		// else the next leader says that one is under way, or over
-		if _, begun := os.Stat(w.order + ".steps"); errors.As(err, &refused) && begun != nil {
+		_, notBegun := os.Stat(w.order + ".steps")
+		// Ask again after a refusal, or if the request took too long on a busy host. Otherwise the next
+		// leader says that a switchover is under way, or over.
+		if notBegun != nil && (errors.As(err, &refused) || err != nil && w.Sidecars[leader].Running()) {
 			return false, err.Error()
 		}
 		if err != nil {

@@ -24,11 +24,11 @@ type strike func(primary *lab.Server) error
 // replicate again, if need be after repair, and no acknowledged write is lost.
 func recovers(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.Load, fail strike, repair func()) {
 	t.Helper()
-	r, err := f.Blow(ctx, load, "the failure", fail, func() error { repair(); return nil })
+	r, err := f.ApplyFault(ctx, load, "the failure", fail, func() error { repair(); return nil })
 	must(t, err)
 	t.Log(r)
-	if r.Back > outageLimit {
-		t.Errorf("clients could not write for %s", r.Back)
+	if r.WritableAfter > outageLimit {
+		t.Errorf("clients could not write for %s", r.WritableAfter)
 	}
 	nothingLost(t, ctx, load, r.To)
 }
@@ -86,11 +86,11 @@ func TestTheReplicaThatAcknowledgedIsNotPassedOver(t *testing.T) {
 	must(t, err)
 	_, err = reader.ExecContext(ctx, "LOCK TABLES lab.writes READ")
 	must(t, err)
-	_, err = load.Back(ctx, time.Now())
+	_, err = load.AwaitWrites(ctx, time.Now())
 	must(t, err)
 	hosts := f.Network.Hosts[len(f.Nodes):]
-	must(t, f.Network.Cut(ctx, lab.Apart(hosts[:1], hosts[2:])...))
-	_, err = load.Back(ctx, time.Now())
+	must(t, f.Network.Cut(ctx, lab.Partition(hosts[:1], hosts[2:])...))
+	_, err = load.AwaitWrites(ctx, time.Now())
 	must(t, err)
 	if r, err := cut.Replica(ctx); err != nil || r.IO != "Yes" {
 		t.Fatalf("%s has noticed: %+v, %v", cut.Name, r, err)
@@ -201,7 +201,7 @@ func TestASingleServerGrowsToThreeWhileClientsWrite(t *testing.T) {
 		return n == 2 && row["Value"] == "ON", fmt.Sprint(n, row, err)
 	})
 	must(t, f.Converged(ctx))
-	_, err = load.Back(ctx, time.Now())
+	_, err = load.AwaitWrites(ctx, time.Now())
 	must(t, err)
 	if w := load.Window(began, time.Now()); w.Outage.Duration() > 5*time.Second {
 		t.Errorf("clients could not write for %s", w.Outage.Duration())

@@ -27,7 +27,7 @@ func TestAWrongAdminAddressIsNoEndedProxySQL(t *testing.T) {
 			c.Writes.String()
 	})
 	if out, code := remora(t, ctx, f, "switchover", fleet.Cluster, "--dry-run"); code == 0 ||
-		!strings.Contains(out, "nobody listens on 127.0.0.1:9") {
+		!strings.Contains(out, "nothing listens on 127.0.0.1:9") {
 		t.Errorf("exit code %d: %s", code, out)
 	}
 	if out, _ := remora(t, ctx, f, "doctor"); !strings.Contains(out, "check proxysql.admin") {

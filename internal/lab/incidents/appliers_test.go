@@ -30,7 +30,7 @@ func received(t *testing.T, ctx context.Context, f *fleet.Fleet, r *lab.Server) 
 	})
 }
 
-// takesOver waits until another server is the primary and takes writes.
+// takesOver waits until another server is the primary and accepts writes.
 func takesOver(t *testing.T, ctx context.Context, f *fleet.Fleet, dead *lab.Server) *lab.Server {
 	t.Helper()
 	var now *lab.Server

@@ -25,7 +25,7 @@ func TestWritesGoOnAfterBothReplicasRestarted(t *testing.T) {
 		must(t, s.Start(ctx))
 	}
 	started := time.Now()
-	_, err = load.Back(ctx, started)
+	_, err = load.AwaitWrites(ctx, started)
 	must(t, err)
 	t.Logf("all clients write again %s after the replicas started", time.Since(started).Round(time.Millisecond))
 	if w := load.Window(started, time.Now()); len(w.Failures) > 1 {

@@ -75,7 +75,7 @@ func TestReplicasFindTheirPositionOnEveryNewPrimary(t *testing.T) {
 	must(t, dead.Kill())
 	clientsWrite(t, ctx, f)
 	t.Logf("writes were back %v after the failure", time.Since(start))
-	_, err := f.Return(ctx, dead)
+	_, err := f.ReturnServer(ctx, dead)
 	must(t, err)
 	keptEverywhere(t, ctx, f, load)
 }
@@ -109,7 +109,7 @@ func TestADemotedPrimaryWithAPositionOfAnOlderRole(t *testing.T) {
 				})
 				must(t, old.Kill())
 				clientsWrite(t, ctx, f)
-				_, err := f.Return(ctx, old)
+				_, err := f.ReturnServer(ctx, old)
 				must(t, err)
 			} else {
 				switchTo(t, ctx, f, next)
@@ -144,7 +144,7 @@ func TestTheOnlyReplicaWasPrimaryOnce(t *testing.T) {
 			}
 			clientsWrite(t, ctx, f)
 			t.Logf("writes were back %v after the failure", time.Since(start))
-			_, err := f.Return(ctx, second)
+			_, err := f.ReturnServer(ctx, second)
 			must(t, err)
 			keptEverywhere(t, ctx, f, load)
 		})

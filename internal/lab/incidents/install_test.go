@@ -91,7 +91,11 @@ func TestTheInstallationPage(t *testing.T) {
 		if !b.concerns() {
 			return
 		}
-		text := strings.ReplaceAll(withPasswords(t, b.text), "10.11.14-MariaDB", version["version"])
+		text := withPasswords(t, b.text)
+		if first.Flavor() == lab.MySQL {
+			text = strings.ReplaceAll(text, "5.5.5-", "") // as the comment on the page says
+		}
+		text = strings.ReplaceAll(text, "10.11.14-MariaDB", version["version"])
 		text = strings.ReplaceAll(text, "'10.0.1.21', MASTER_PORT = 3306",
 			fmt.Sprintf("'%s', MASTER_PORT = %d", first.Host, first.Port))
 		text = strings.ReplaceAll(text, "'10.0.1.21', SOURCE_PORT = 3306",

@@ -69,7 +69,7 @@ func well(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.Load) {
 		}
 		return false, err.Error()
 	})
-	_, err := load.Back(ctx, time.Now())
+	_, err := load.AwaitWrites(ctx, time.Now())
 	must(t, err)
 }
 
@@ -144,7 +144,7 @@ func TestAZoneWithThePrimaryAndTheLeaderIsLost(t *testing.T) {
 				})
 				must(t, f.Network.Unplug(ctx, zone[1]))
 			} else {
-				must(t, f.Network.Cut(ctx, lab.Apart(zone, f.Network.Others(zone...))...))
+				must(t, f.Network.Cut(ctx, lab.Partition(zone, f.Network.Others(zone...))...))
 			}
 			back, err := load.First(ctx, time.Now())
 			must(t, err)
@@ -195,7 +195,7 @@ func TestAnOutageBetweenSidecarsAndServers(t *testing.T) {
 	must(t, err)
 	began := time.Now()
 	servers := f.Network.Hosts[len(f.Nodes):]
-	must(t, f.Network.Cut(ctx, lab.Apart(f.Nodes, servers)...))
+	must(t, f.Network.Cut(ctx, lab.Partition(f.Nodes, servers)...))
 	eventually(t, ctx, "the sidecars to reach no server", func() (bool, string) {
 		c, err := status(ctx, f)
 		return err == nil && !slices.ContainsFunc(c.Instances, func(i api.InstanceStatus) bool {
@@ -204,7 +204,7 @@ func TestAnOutageBetweenSidecarsAndServers(t *testing.T) {
 	})
 	must(t, f.Sidecars[0].Restart(ctx)) // it knows nothing of before
 	hold(ctx, 15*time.Second)           // longer than any lease
-	must(t, f.Network.Cut(ctx, lab.Apart(f.Nodes, servers[:1])...))
+	must(t, f.Network.Cut(ctx, lab.Partition(f.Nodes, servers[:1])...))
 	hold(ctx, 5*time.Second) // the replicas can be read, the primary cannot
 	must(t, f.Network.Cut(ctx))
 	well(t, ctx, f, load)

@@ -17,11 +17,12 @@ import (
 // it stops at error 1236.
 func purge(t *testing.T, ctx context.Context, primary, replica *lab.Server) {
 	t.Helper()
-	must(t, replica.StopReplication(ctx))
-	must(t, primary.Exec(ctx, "INSERT INTO lab.writes VALUES (1000, 1)"))
-	// The old connection may hold a log for a moment.
+	// The old connection may hold a log for a moment. Then the replica receives everything, and the
+	// next attempt needs a new transaction.
 	eventually(t, ctx, "error 1236 of "+replica.Name, func() (bool, string) {
-		must(t, primary.Exec(ctx, "FLUSH BINARY LOGS", "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 HOUR"))
+		must(t, replica.StopReplication(ctx))
+		must(t, primary.Exec(ctx, "REPLACE INTO lab.writes VALUES (1000, 1)",
+			"FLUSH BINARY LOGS", "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 HOUR"))
 		must(t, replica.StartReplication(ctx))
 		r, err := replica.Replica(ctx)
 		return err == nil && r.IO == "No" && r.IOError != "", fmt.Sprintf("%+v, %v", r, err)
@@ -58,7 +59,7 @@ func TestAReplicaThatStoppedLongAgoIsNotPromoted(t *testing.T) {
 				}), fmt.Sprint(c.Sentence, c.Refusals, err)
 			})
 			must(t, primary.Start(ctx))
-			_, err = load.Back(ctx, time.Now())
+			_, err = load.AwaitWrites(ctx, time.Now())
 			must(t, err)
 			nothingLost(t, ctx, load, primary)
 		})

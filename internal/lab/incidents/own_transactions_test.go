@@ -56,7 +56,7 @@ func TestATransactionOfAReplicaIsTakenBackWhenThePrimaryHasWrittenOn(t *testing.
 	write()
 	eventually(t, ctx, "the transaction to be saved", func() (bool, string) {
 		found := finds(t, ctx, f, "ErrantGTIDStructureWarning", replica.Addr).Sentence
-		return strings.Contains(found, "holds 1 transaction") && strings.Contains(found, "they are saved as SQL"), found
+		return strings.Contains(found, "has 1 transaction") && strings.Contains(found, "they are saved as SQL"), found
 	})
 	must(t, f.Discard(ctx, replica))
 	follows(t, ctx, f, replica)

@@ -34,7 +34,7 @@ func TestAReplicaWithoutGTIDDoesNotBlockAFailover(t *testing.T) {
 			finds(t, ctx, f, "NoFailoverSupportStructureWarning", byFile.Addr)
 			if c.alone {
 				must(t, byGTID.StopReceiver(ctx))
-				_, err = load.Back(ctx, time.Now())
+				_, err = load.AwaitWrites(ctx, time.Now())
 				must(t, err)
 			}
 			recovers(t, ctx, f, load, (*lab.Server).Kill, nothing)

@@ -68,7 +68,7 @@ func TestAReplicaThatWasDownDoesNotPreventAFailover(t *testing.T) {
 				must(t, s.Restart(ctx))
 			}
 			must(t, f.Converged(ctx))
-			_, err = load.Back(ctx, time.Now())
+			_, err = load.AwaitWrites(ctx, time.Now())
 			must(t, err)
 			must(t, dead.Kill())
 			began := time.Now()

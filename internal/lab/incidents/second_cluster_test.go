@@ -39,7 +39,7 @@ func TestThePrimaryOfAnotherClusterIsLeftAlone(t *testing.T) {
 				})
 			} else {
 				var err error
-				other, err = f.Feed(ctx, spec)
+				other, err = f.StartDownstreamCluster(ctx, spec)
 				must(t, err)
 				finds(t, ctx, f, "ReplicaIsWritable", other.Primary().Addr)
 			}

@@ -15,6 +15,6 @@ func TestAReplicaOfADeadReplicaTakesOver(t *testing.T) {
 	must(t, f.DB.Primary().Kill())
 	must(t, f.DB.Servers[1].Kill())
 	clientsWrite(t, ctx, f)
-	_, err := f.Return(ctx, f.DB.Servers[1])
+	_, err := f.ReturnServer(ctx, f.DB.Servers[1])
 	must(t, err)
 }

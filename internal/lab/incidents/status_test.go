@@ -34,7 +34,8 @@ func TestStatusIsHonest(t *testing.T) {
 	well()
 
 	must(t, primary.SetWritable(ctx, false))
-	says(t, ctx, f, "status", 2, "NOBODY CAN WRITE", "somebody closed it", "SET GLOBAL read_only=0 on "+primary.Addr)
+	says(t, ctx, f, "status", 2, "NOBODY CAN WRITE", "somebody set it read-only",
+		"SET GLOBAL read_only=0 on "+primary.Addr)
 	must(t, primary.SetWritable(ctx, true))
 	well()
 

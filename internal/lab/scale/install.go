@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -30,6 +31,8 @@ type install struct {
 	apis     []string
 	rafts    []string
 	clients  []*api.Client
+	urls     []string // of the APIs
+	http     *http.Client
 
 	stopWrites func()
 	routedIn   time.Duration // from the first sidecar's start until all clusters were routed
@@ -151,7 +154,9 @@ func (in *install) connect(secret string) error {
 		return err
 	}
 	transport := members.Transport((&net.Dialer{}).DialContext)
+	in.http = &http.Client{Transport: transport}
 	for _, addr := range in.apis {
+		in.urls = append(in.urls, members.URL(addr))
 		in.clients = append(in.clients, api.NewClient(members.URL(addr), "", transport))
 	}
 	return nil
@@ -197,25 +202,27 @@ func (in *install) dataDir(i int) string {
 func (in *install) awaitRoutes(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	// A status of thousands of clusters keeps the leader from what it is waited for.
+	// Even the overview of thousands of clusters keeps the leader from its work.
 	pause := max(time.Second, time.Duration(in.opts.Clusters)*2*time.Millisecond)
 	before, then := in.db.Counts(), time.Now()
 	err := lab.Eventually(ctx, "every cluster is routed", pause, func() (bool, string) {
-		s, _, err := in.status(ctx)
+		bounded, cancel := context.WithTimeout(ctx, 20*time.Second)
+		defer cancel()
+		f, err := in.clients[0].Fleet(bounded)
 		if err != nil {
 			return false, err.Error()
 		}
 		routed := 0
 		state := ""
-		for _, c := range s.Clusters {
-			if c.Epoch > 0 && in.applied(s, c) && len(c.Findings) == 0 {
+		for _, c := range f.Clusters {
+			if c.Epoch > 0 && c.Findings.Count == 0 && c.Proxies.Current == len(in.proxies) {
 				routed++
 			} else {
-				state = c.Name + ": " + c.Sentence
+				state = c.Name + ": " + c.Summary
 			}
 		}
 		now, span := in.db.Counts(), time.Since(then).Seconds()
-		in.opts.say("%d of %d clusters are routed; %.0f log-ins, %.0f readings and %.0f pings a second", routed,
+		in.opts.say("%d of %d clusters are routed; %.0f logins, %.0f readings and %.0f pings a second", routed,
 			in.opts.Clusters,
 			float64(now.Logins-before.Logins)/span, float64(now.Readings-before.Readings)/span,
 			float64(now.Pings-before.Pings)/span)
@@ -226,19 +233,6 @@ func (in *install) awaitRoutes(ctx context.Context) error {
 		return fmt.Errorf("%w\n%s", err, in.sidecars[0].LogTail(20))
 	}
 	return nil
-}
-
-// applied says whether every proxy applied the cluster's epoch.
-func (in *install) applied(s api.Status, c api.ClusterStatus) bool {
-	if in.proxies == nil {
-		return true
-	}
-	for _, n := range s.Nodes {
-		if n.Applied[c.Name] < c.Epoch {
-			return false
-		}
-	}
-	return true
 }
 
 // status asks until a sidecar knows a leader; it says which sidecar, from 0, leads.

@@ -19,9 +19,9 @@ import (
 // with 600 rows, on the machine that runs the measured processes.
 const lookEvery = 200 * time.Millisecond
 
-// Rack kills the primaries of all clusters at once and measures the time until every proxy routes
-// each cluster's writes to a writable server.
-func Rack(ctx context.Context, l *lab.Lab, opts Options) (r *Report, err error) {
+// KillPrimaries kills the primaries of all clusters at once and measures the time until every proxy
+// routes each cluster's writes to a writable server.
+func KillPrimaries(ctx context.Context, l *lab.Lab, opts Options) (r *Report, err error) {
 	opts = opts.withDefaults(100, 0)
 	in, err := start(ctx, l, opts, true)
 	if err != nil {
@@ -64,7 +64,7 @@ func Rack(ctx context.Context, l *lab.Lab, opts Options) (r *Report, err error) 
 	}
 	r.add("rack", "CPU of all sidecars per failover", cpu.Seconds()*1000/float64(opts.Clusters), "ms")
 	r.add("rack", "raft entries per failover", float64(after.index-before.index)/float64(opts.Clusters), "")
-	r.add("rack", "log-ins per failover", float64(after.counts.Logins-before.counts.Logins)/float64(opts.Clusters), "")
+	r.add("rack", "logins per failover", float64(after.counts.Logins-before.counts.Logins)/float64(opts.Clusters), "")
 	r.add("rack", "readings per failover",
 		float64(after.counts.Readings-before.counts.Readings)/float64(opts.Clusters), "")
 	r.Unknown = in.db.Unknown()

@@ -33,9 +33,9 @@ type Figure struct {
 	Value float64 `json:"value"`
 	Unit  string  `json:"unit,omitempty"`
 	Times *Spread `json:"times,omitempty"`
-	// Promise is what it is to be at most, in its unit, each of several times too; 0:
+	// Limit is what it is to be at most, in its unit, each of several times too; 0:
 	// nothing is promised.
-	Promise float64 `json:"promise,omitempty"`
+	Limit float64 `json:"promise,omitempty"`
 	// Missing says that it was promised and not measured.
 	Missing bool `json:"missing,omitempty"`
 }
@@ -68,10 +68,10 @@ func newReport(name string, o Options) *Report {
 // promise bounds a figure that was to be added before.
 func (r *Report) promise(name string, most float64) {
 	if f := r.figure(name); f != nil {
-		f.Promise = most
+		f.Limit = most
 		return
 	}
-	r.Figures = append(r.Figures, Figure{Part: "missing", Name: name, Promise: most, Missing: true})
+	r.Figures = append(r.Figures, Figure{Part: "missing", Name: name, Limit: most, Missing: true})
 }
 
 func (r *Report) figure(name string) *Figure {
@@ -104,11 +104,11 @@ func spreadOf(values []float64) *Spread {
 	return &Spread{N: len(all), Min: all[0], Median: at(0.5), P90: at(0.9), Max: all[len(all)-1], All: all}
 }
 
-// Judge holds all runs of a measurement to what is promised: a line for each figure,
+// CheckLimits holds all runs of a measurement to what is promised: a line for each figure,
 // and those that were not kept.
-func Judge(runs []*Report) (lines, broken []string) {
+func CheckLimits(runs []*Report) (lines, broken []string) {
 	for _, f := range runs[0].Figures {
-		if f.Promise == 0 {
+		if f.Limit == 0 {
 			continue
 		}
 		var worst []float64
@@ -119,14 +119,14 @@ func Judge(runs []*Report) (lines, broken []string) {
 		}
 		if len(worst) < len(runs) {
 			line := fmt.Sprintf("%s: measured in %d of %d runs, %s at most are promised", f.Name, len(worst), len(runs),
-				number(f.Promise))
+				number(f.Limit))
 			lines, broken = append(lines, line), append(broken, line)
 			continue
 		}
 		s := spreadOf(worst)
 		line := fmt.Sprintf("%s: %s / %s / %s %s in %d runs (min, median, max), %s %s at most are promised",
-			f.Name, number(s.Min), number(s.Median), number(s.Max), f.Unit, s.N, number(f.Promise), f.Unit)
-		if lines = append(lines, line); s.Max > f.Promise {
+			f.Name, number(s.Min), number(s.Median), number(s.Max), f.Unit, s.N, number(f.Limit), f.Unit)
+		if lines = append(lines, line); s.Max > f.Limit {
 			broken = append(broken, line)
 		}
 	}

@@ -27,15 +27,15 @@ func TestRunsAreHeldToWhatIsPromised(t *testing.T) {
 		r.promise("a death", 2000)
 		return r
 	}
-	lines, broken := Judge([]*Report{run(0.8, time.Second), run(0.9, 100*time.Millisecond, 2*time.Second)})
+	lines, broken := CheckLimits([]*Report{run(0.8, time.Second), run(0.9, 100*time.Millisecond, 2*time.Second)})
 	want := "CPU: 0.8000 / 0.9000 / 0.9000 cores in 2 runs (min, median, max), 1 cores at most are promised"
 	if len(lines) != 2 || lines[0] != want || broken != nil {
 		t.Errorf("kept: %q, broken: %q", lines, broken)
 	}
-	if _, broken := Judge([]*Report{run(0.8, time.Second), run(1.1, 2001*time.Millisecond)}); len(broken) != 2 {
+	if _, broken := CheckLimits([]*Report{run(0.8, time.Second), run(1.1, 2001*time.Millisecond)}); len(broken) != 2 {
 		t.Errorf("one run that breaks them is no matter: %q", broken)
 	}
-	if _, broken := Judge([]*Report{run(0.8, time.Second), run(0.9)}); len(broken) != 1 ||
+	if _, broken := CheckLimits([]*Report{run(0.8, time.Second), run(0.9)}); len(broken) != 1 ||
 		!strings.Contains(broken[0], "measured in 1 of 2 runs") {
 		t.Errorf("what was not measured is kept: %q", broken)
 	}

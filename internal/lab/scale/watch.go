@@ -17,8 +17,8 @@ import (
 // settling is waited after the start, which costs more than the rest.
 const settling = 10 * time.Second
 
-// Watch measures what a fleet costs at rest and how long a death takes to be found.
-func Watch(ctx context.Context, l *lab.Lab, opts Options) (r *Report, err error) {
+// MeasureIdle measures what a fleet costs at rest and how long a death takes to be found.
+func MeasureIdle(ctx context.Context, l *lab.Lab, opts Options) (r *Report, err error) {
 	opts = opts.withDefaults(3000, 10_000)
 	in, err := start(ctx, l, opts, false)
 	if err != nil {
@@ -31,6 +31,9 @@ func Watch(ctx context.Context, l *lab.Lab, opts Options) (r *Report, err error)
 		return nil, err
 	}
 	if err := in.rest(ctx, r); err != nil {
+		return nil, err
+	}
+	if err := in.scrape(ctx, r); err != nil {
 		return nil, err
 	}
 	if err := in.deaths(ctx, r); err != nil {
@@ -114,7 +117,7 @@ func (in *install) rest(ctx context.Context, r *Report) error {
 	r.add("rest", "memory per 1,000 instances, all sidecars", megabytes(resident)/float64(in.opts.Instances)*1000, "MB")
 	r.add("rest", "bytes on the wire per reading, with pings",
 		float64(after.counts.In-before.counts.In+after.counts.Out-before.counts.Out)/max(readings, 1), "B")
-	r.add("rest", "log-ins", float64(after.counts.Logins-before.counts.Logins), "")
+	r.add("rest", "logins", float64(after.counts.Logins-before.counts.Logins), "")
 	r.add("rest", "raft entries per day", float64(after.index-before.index)/span*86400, "")
 	// a snapshot is due soon after the start
 	r.add("rest", "raft data of the leader, more than before it", megabytes(after.disk-before.disk), "MB")

@@ -52,7 +52,7 @@ func run() int {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
-	report, err := bench.Play(ctx, opts)
+	report, err := bench.RunAll(ctx, opts)
 	fmt.Printf("Report: %s.json, %s.svg\n", *out, *out)
 	switch {
 	case ctx.Err() != nil:
@@ -61,7 +61,7 @@ func run() int {
 	case err != nil:
 		fmt.Fprintf(os.Stderr, "bench: %v\n", err)
 		return 1
-	case !report.Kept():
+	case !report.Passed():
 		return 1
 	default:
 		return 0

@@ -63,7 +63,7 @@ func run() error {
 				return err
 			}
 		}
-		kept, not := scale.Judge(runs)
+		kept, not := scale.CheckLimits(runs)
 		lines, broken = append(lines, kept...), append(broken, not...)
 	}
 	fmt.Printf("%s\nReport: %s.json\n", strings.Join(lines, "\n"), *out)
@@ -74,8 +74,9 @@ func run() error {
 }
 
 func play(ctx context.Context, name string, opts scale.Options, verbose bool) (r *scale.Report, err error) {
-	measure, ok := map[string]func(context.Context, *lab.Lab, scale.Options) (*scale.Report, error){"watch": scale.Watch,
-		"rack": scale.Rack}[name]
+	measure, ok := map[string]func(context.Context, *lab.Lab, scale.Options) (*scale.Report, error){
+		"watch": scale.MeasureIdle, "rack": scale.KillPrimaries,
+	}[name]
 	if !ok {
 		return nil, errors.New("no such measurement; it can be watch or rack")
 	}

@@ -1,0 +1,89 @@
+# Alerts for Remora. Each one needs a person, and its runbook says what to do. The job in Prometheus
+# must have the name remora. Severities: critical: clients are affected now; warning: act today.
+groups:
+  - name: remora
+    rules:
+      - alert: RemoraWritesBlocked
+        expr: max by (job, cluster) (remora_cluster_writes{possible=~"no|unknown"}) == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Nobody can write to {{ $labels.cluster }}"
+          description: "`remora status {{ $labels.cluster }}` shows the cause, and whether you have to act."
+          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operations.md#at-3-am
+
+      - alert: RemoraWritesPartlyBlocked
+        expr: max by (job, cluster) (remora_cluster_writes{possible="partly"}) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Some clients cannot write to {{ $labels.cluster }}"
+          description: "`remora status {{ $labels.cluster }}` shows which ProxySQL does not send writes, and why."
+          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operations.md#at-3-am
+
+      # A sidecar that cannot be scraped counts as one that does not lead.
+      - alert: RemoraNoLeader
+        expr: max by (job) (remora_raft_is_leader or up{job="remora"} * 0) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: No sidecar leads
+          description: "Without a leader there is no failover, and each ProxySQL stops writes when its lease ends."
+          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operations.md#no-leader
+
+      # Only the leader sends this. Without last_over_time, each change of the leader can end the alert
+      # and send it again.
+      - alert: RemoraTransactionsLost
+        expr: max by (job, cluster) (last_over_time(remora_cluster_lost_transactions[5m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} transactions of {{ $labels.cluster }} were lost in a failover"
+          description: >-
+            `remora recoveries` shows which ones. Remora saves them as SQL when the old primary returns.
+            `remora ack {{ $labels.cluster }}` ends this alert.
+          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operations.md#after-a-failover
+
+      # A pause without an end is easily forgotten. With last_over_time, the four hours do not begin
+      # again when the leader changes.
+      - alert: RemoraPaused
+        expr: max by (job, cluster) (last_over_time(remora_cluster_paused[5m])) == 1
+        for: 4h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.cluster }} has been paused for hours"
+          description: >-
+            Remora does not replace a dead primary. `remora status {{ $labels.cluster }}` shows who paused it and why.
+            `remora resume {{ $labels.cluster }}` ends the pause.
+          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operations.md#pause-remora
+
+      # The policy `failover: manual` and a pause are decisions, and the time after a failover passes.
+      - alert: RemoraFailoverBlocked
+        expr: max by (job, cluster, rule) (remora_cluster_failover_blocked{rule!~"manual|paused|observed|anti_flap"}) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Remora could not replace the primary of {{ $labels.cluster }} if it died now"
+          description: "`remora status {{ $labels.cluster }}` explains the rule {{ $labels.rule }} and how to change that."
+          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operations.md#refusals
+
+      # Priority 5 is advice, see `remora help findings`.
+      - alert: RemoraFinding
+        expr: sum by (job, cluster, code) (remora_cluster_findings{priority!="5"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.code }} in {{ $labels.cluster }}"
+          description: "`remora explain {{ $labels.code }}` says what it means and what to do."
+          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operations.md#findings
+
+      # An event that was refused does not wait, so the counter must be compared too.
+      - alert: RemoraWebhookFails
+        expr: >-
+          max by (job, webhook) (remora_webhook_events_waiting) > 0
+          or sum by (job, webhook) (increase(remora_webhook_events_dropped_total[1h])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Webhook {{ $labels.webhook }} does not get all events"
+          description: "`remora events test {{ $labels.webhook }}` shows the error of the receiver."
+          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operations.md#a-webhook-that-fails

@@ -1,0 +1,193 @@
+# Unit tests of the alert rules: promtool test rules alerts_test.yml
+rule_files: [alerts.yml]
+evaluation_interval: 10s
+tests:
+  - name: nobody can write, and then it is not known
+    interval: 10s
+    input_series:
+      - series: remora_cluster_writes{job="remora", instance="n1", cluster="main", possible="yes"}
+        values: 1 0x20
+      - series: remora_cluster_writes{job="remora", instance="n1", cluster="main", possible="no"}
+        values: 0 1x2 0x18
+      - series: remora_cluster_writes{job="remora", instance="n1", cluster="main", possible="unknown"}
+        values: 0x2 1x18
+    alert_rule_test:
+      - {eval_time: 30s, alertname: RemoraWritesBlocked} # a failover takes less
+      - eval_time: 50s
+        alertname: RemoraWritesBlocked
+        exp_alerts:
+          - exp_labels: {severity: critical, job: remora, cluster: main}
+            exp_annotations:
+              summary: Nobody can write to main
+              description: "`remora status main` shows the cause, and whether you have to act."
+              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operations.md#at-3-am
+
+  - name: some clients cannot write
+    interval: 10s
+    input_series:
+      - series: remora_cluster_writes{job="remora", instance="n1", cluster="main", possible="partly"}
+        values: 0 1x20
+    alert_rule_test:
+      - {eval_time: 1m, alertname: RemoraWritesPartlyBlocked}
+      - eval_time: 80s
+        alertname: RemoraWritesPartlyBlocked
+        exp_alerts:
+          - exp_labels: {severity: critical, job: remora, cluster: main}
+            exp_annotations:
+              summary: Some clients cannot write to main
+              description: "`remora status main` shows which ProxySQL does not send writes, and why."
+              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operations.md#at-3-am
+
+  - name: the leader dies and another one leads
+    interval: 10s
+    input_series:
+      - {series: 'up{job="remora", instance="n1"}', values: 1 0x20}
+      - {series: 'up{job="remora", instance="n2"}', values: 1x20}
+      - {series: 'remora_raft_is_leader{job="remora", instance="n1"}', values: 1 stale}
+      - {series: 'remora_raft_is_leader{job="remora", instance="n2"}', values: 0 0 1x18}
+    alert_rule_test:
+      - {eval_time: 10s, alertname: RemoraNoLeader}
+      - {eval_time: 2m, alertname: RemoraNoLeader}
+
+  - name: two of three sidecars die
+    interval: 10s
+    input_series:
+      - {series: 'up{job="remora", instance="n1"}', values: 1 0x20}
+      - {series: 'up{job="remora", instance="n2"}', values: 1 0x20}
+      - {series: 'up{job="remora", instance="n3"}', values: 1x20}
+      - {series: 'remora_raft_is_leader{job="remora", instance="n1"}', values: 1 stale}
+      - {series: 'remora_raft_is_leader{job="remora", instance="n2"}', values: 0 stale}
+      - {series: 'remora_raft_is_leader{job="remora", instance="n3"}', values: 0x20}
+    alert_rule_test:
+      - {eval_time: 30s, alertname: RemoraNoLeader}
+      - &noLeader
+        eval_time: 50s
+        alertname: RemoraNoLeader
+        exp_alerts:
+          - exp_labels: {severity: critical, job: remora}
+            exp_annotations:
+              summary: No sidecar leads
+              description: Without a leader there is no failover, and each ProxySQL stops writes when its lease ends.
+              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operations.md#no-leader
+
+  - name: all sidecars die
+    interval: 10s
+    input_series:
+      - {series: 'up{job="remora", instance="n1"}', values: 1 0x20}
+      - {series: 'remora_raft_is_leader{job="remora", instance="n1"}', values: 1 stale}
+    alert_rule_test: [*noLeader]
+
+  - name: a failover lost transactions, and somebody acknowledged it
+    interval: 10s
+    input_series:
+      - series: remora_cluster_lost_transactions{job="remora", instance="n1", cluster="main"}
+        values: 0 3 3 0x20
+    alert_rule_test:
+      - &lost
+        eval_time: 10s
+        alertname: RemoraTransactionsLost
+        exp_alerts:
+          - exp_labels: {severity: warning, job: remora, cluster: main}
+            exp_annotations:
+              summary: 3 transactions of main were lost in a failover
+              description: >-
+                `remora recoveries` shows which ones. Remora saves them as SQL when the old primary returns.
+                `remora ack main` ends this alert.
+              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operations.md#after-a-failover
+      - {eval_time: 40s, alertname: RemoraTransactionsLost}
+
+  # https://github.com/prometheus/prometheus/issues/14085: the series is missing for a moment, and the
+  # alert ends and comes again.
+  - name: the leader changes after a failover that lost transactions
+    interval: 10s
+    input_series:
+      - {series: 'remora_cluster_lost_transactions{job="remora", instance="n1", cluster="main"}', values: 3 stale}
+      - {series: 'remora_cluster_lost_transactions{job="remora", instance="n2", cluster="main"}', values: _ _ 3x20}
+    alert_rule_test: [*lost]
+
+  - name: a pause that lasts too long
+    interval: 4m
+    input_series:
+      - {series: 'remora_cluster_paused{job="remora", instance="n1", cluster="main"}', values: 1x100}
+    alert_rule_test:
+      - {eval_time: 3h, alertname: RemoraPaused}
+      - &paused
+        eval_time: 5h
+        alertname: RemoraPaused
+        exp_alerts:
+          - exp_labels: {severity: warning, job: remora, cluster: main}
+            exp_annotations:
+              summary: main has been paused for hours
+              description: >-
+                Remora does not replace a dead primary. `remora status main` shows who paused it and why.
+                `remora resume main` ends the pause.
+              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operations.md#pause-remora
+
+  # https://github.com/cloudflare/pint/issues/966: the series is missing for a moment, and the time
+  # after which the alert fires begins again.
+  - name: a pause that lasts too long, and a change of the leader
+    interval: 1m
+    input_series:
+      - {series: 'remora_cluster_paused{job="remora", instance="n1", cluster="main"}', values: 1x120 stale}
+      - {series: 'remora_cluster_paused{job="remora", instance="n2", cluster="main"}', values: _x123 1x200}
+    alert_rule_test: [*paused]
+
+  - name: a failover is not possible, but not because of the policy
+    interval: 1m
+    input_series:
+      - {series: 'remora_cluster_failover_blocked{job="remora", instance="n1", cluster="main", rule="no_candidate"}', values: 1x20}
+      - {series: 'remora_cluster_failover_blocked{job="remora", instance="n1", cluster="other", rule="manual"}', values: 1x20}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: RemoraFailoverBlocked}
+      - eval_time: 11m
+        alertname: RemoraFailoverBlocked
+        exp_alerts:
+          - exp_labels: {severity: warning, job: remora, cluster: main, rule: no_candidate}
+            exp_annotations:
+              summary: Remora could not replace the primary of main if it died now
+              description: "`remora status main` explains the rule no_candidate and how to change that."
+              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operations.md#refusals
+
+  - name: a finding that is more than advice
+    interval: 1m
+    input_series:
+      - {series: 'remora_cluster_findings{job="remora", instance="n1", cluster="main", code="ReplicaDead", priority="4"}', values: 1x20}
+      - {series: 'remora_cluster_findings{job="remora", instance="n1", cluster="main", code="RingOfPrimaries", priority="5"}', values: 1x20}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: RemoraFinding}
+      - eval_time: 11m
+        alertname: RemoraFinding
+        exp_alerts:
+          - exp_labels: {severity: warning, job: remora, cluster: main, code: ReplicaDead}
+            exp_annotations:
+              summary: ReplicaDead in main
+              description: "`remora explain ReplicaDead` says what it means and what to do."
+              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operations.md#findings
+
+  - name: one webhook does not answer, one refuses an event, and one is only slow
+    interval: 1m
+    input_series:
+      - {series: 'remora_webhook_events_waiting{job="remora", instance="n1", webhook="pager"}', values: 0 1x20}
+      - {series: 'remora_webhook_events_waiting{job="remora", instance="n2", webhook="pager"}', values: 0x21}
+      - {series: 'remora_webhook_events_waiting{job="remora", instance="n1", webhook="slow"}', values: 0 5 2 0x18}
+      - {series: 'remora_webhook_events_dropped_total{job="remora", instance="n1", webhook="chat"}', values: 0x8 1x12}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RemoraWebhookFails}
+      - eval_time: 7m
+        alertname: RemoraWebhookFails
+        exp_alerts:
+          - &pager
+            exp_labels: {severity: warning, job: remora, webhook: pager}
+            exp_annotations:
+              summary: Webhook pager does not get all events
+              description: "`remora events test pager` shows the error of the receiver."
+              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operations.md#a-webhook-that-fails
+      - eval_time: 16m
+        alertname: RemoraWebhookFails
+        exp_alerts:
+          - *pager
+          - exp_labels: {severity: warning, job: remora, webhook: chat}
+            exp_annotations:
+              summary: Webhook chat does not get all events
+              description: "`remora events test chat` shows the error of the receiver."
+              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operations.md#a-webhook-that-fails

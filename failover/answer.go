@@ -1,0 +1,115 @@
+package failover
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+)
+
+// Answer answers the question "Can clients write?" for one cluster or for the whole fleet.
+type Answer struct {
+	Possible Possible `json:"possible"`
+	Headline string   `json:"headline"`
+	// Cluster is the cluster that the answer is about. For the fleet, that is the worst one; it is
+	// empty if clients can write to all. More is how many other clusters have a problem.
+	Cluster  string    `json:"cluster,omitempty"`
+	More     int       `json:"more,omitempty"`
+	Affected string    `json:"affected,omitempty"` // which clients cannot write
+	Since    time.Time `json:"since,omitzero"`     // zero: not known
+	Cause    string    `json:"cause,omitempty"`
+	Action   string    `json:"action,omitempty"`   // what an operator has to do; empty: nothing
+	Activity string    `json:"doing,omitempty"`    // what Remora does now
+	Command  string    `json:"command,omitempty"`  // a shell command for Action
+	Recovery string    `json:"recovery,omitempty"` // the ID of the open recovery
+}
+
+// AnswerOf returns the answer for one cluster. `activity` is what Remora does now, and `open` is
+// the open recovery, or nil.
+func AnswerOf(cluster string, w Writes, activity string, open *Intent) Answer {
+	a := Answer{
+		Possible: w.Possible, Cluster: cluster, Affected: w.Affected, Since: w.Since, Cause: w.Cause, Action: w.Action,
+		Command: w.Command, Activity: activity, Headline: map[Possible]string{
+			WritesPossible: "Clients of %s can write", WritesPartly: "Some clients of %s cannot write",
+			WritesImpossible: "No client of %s can write",
+		}[w.Possible],
+	}
+	a.Headline = fmt.Sprintf(cmp.Or(a.Headline, "Not known whether clients of %s can write"), cluster)
+	if open != nil {
+		a.Recovery = open.ID
+	}
+	return a
+}
+
+// FleetAnswer returns the answer for a fleet from those of its clusters.
+func FleetAnswer(clusters []*Answer) Answer {
+	if len(clusters) == 0 {
+		return Answer{Possible: WritesUnknown, Headline: "Not known whether clients can write",
+			Cause: "No cluster is configured."}
+	}
+	worst, affected := clusters[0], 0
+	for _, a := range clusters {
+		if a.Possible != WritesPossible {
+			affected++
+		}
+		if compareAnswers(a, worst) < 0 {
+			worst = a
+		}
+	}
+	switch {
+	case affected > 0:
+		a := *worst
+		a.More = affected - 1
+		return a
+	case len(clusters) == 1:
+		return Answer{Possible: WritesPossible, Headline: "Clients can write"}
+	default:
+		return Answer{Possible: WritesPossible, Headline: fmt.Sprintf("Clients can write in all %d clusters", len(clusters))}
+	}
+}
+
+// Severity orders the answers: the worst has the highest number.
+func (p Possible) Severity() int {
+	switch p {
+	case WritesPossible:
+		return 0
+	case WritesPartly:
+		return 2
+	case WritesImpossible:
+		return 3
+	default:
+		return 1
+	}
+}
+
+// compareAnswers returns a negative number if a is more urgent than b: more clients cannot write,
+// or an operator has to act, or it lasts longer.
+func compareAnswers(a, b *Answer) int {
+	waits := func(x *Answer) int {
+		if x.Action != "" {
+			return 0
+		}
+		return 1
+	}
+	return cmp.Or(cmp.Compare(b.Possible.Severity(), a.Possible.Severity()), cmp.Compare(waits(a), waits(b)),
+		a.Since.Compare(b.Since), strings.Compare(a.Cluster, b.Cluster))
+}
+
+// Summary describes the situation of a cluster in a few words: why clients cannot write, or else
+// the most urgent finding that needs work.
+func Summary(state State, w Writes, findings []Finding, open *Intent) string {
+	switch {
+	case open != nil && open.Kind == KindSwitchover:
+		return fmt.Sprintf("Switching over from %s to %s", open.From, open.To)
+	case open != nil:
+		return fmt.Sprintf("Failing over from %s to %s", open.From, open.To)
+	case w.Possible != WritesPossible && w.Cause != "":
+		first, _, _ := strings.Cut(w.Cause, ". ")
+		return strings.TrimSuffix(first, ".")
+	case len(findings) > 0 && findings[0].Priority < advice:
+		first, _, _ := strings.Cut(findings[0].Sentence, "; ")
+		return strings.TrimSuffix(sentence(first), ".")
+	default:
+		return string(state)
+	}
+}

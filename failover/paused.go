@@ -1,0 +1,200 @@
+package failover
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Paused is a pause of all automatic actions of a cluster: failovers, rejoins and repairs.
+type Paused struct {
+	By     string    `json:"by"`
+	Reason string    `json:"reason"`
+	At     time.Time `json:"at"`
+	Until  time.Time `json:"until,omitzero"` // zero: until somebody resumes the cluster
+	Fleet  bool      `json:"fleet"`          // all clusters are paused together
+	// Also is the pause that ends earlier if both the cluster and the fleet are paused. Automatic
+	// actions start when both have ended. The ledger does not store this field.
+	Also *Paused `json:"also,omitempty"`
+}
+
+// Lasts says that a pause has not ended at a time. It is false without a pause.
+func (p *Paused) Lasts(now time.Time) bool {
+	return p != nil && (p.Until.IsZero() || p.Until.After(now))
+}
+
+// Current returns the pauses that have not ended at a time; nil: none.
+func (p *Paused) Current(now time.Time) *Paused {
+	if !p.Lasts(now) {
+		return nil
+	}
+	current := *p
+	current.Also = p.Also.Current(now)
+	return &current
+}
+
+// All returns the pause and the one in Also.
+func (p *Paused) All() (list []*Paused) {
+	for ; p != nil; p = p.Also {
+		list = append(list, p)
+	}
+	return list
+}
+
+// String describes the pause: "paused by ann until 2027-01-08 05:00:00 UTC: new switch".
+func (p *Paused) String() string {
+	words := "paused by " + p.By
+	if !p.Until.IsZero() {
+		words += " until " + p.Until.UTC().Format(time.DateTime) + " UTC"
+	}
+	words += colon(p.Reason)
+	switch {
+	case p.Also == nil:
+		return words
+	case p.Also.Fleet:
+		return words + "; the fleet is also " + p.Also.String()
+	}
+	return words + "; the cluster itself is also " + p.Also.String()
+}
+
+// record describes the pause for the history, where it is read after its end.
+func (p *Paused) record(cluster string) string {
+	words := fmt.Sprintf("%s was paused by %s from %s", p.subject(cluster), p.By, p.At.UTC().Format(time.DateTime))
+	if !p.Until.IsZero() {
+		words += " until " + p.Until.UTC().Format(time.DateTime)
+	}
+	words += " UTC" + colon(p.Reason)
+	if p.Also != nil {
+		words += "; " + p.Also.record(cluster)
+	}
+	return words
+}
+
+func (p *Paused) subject(cluster string) string {
+	if p.Fleet {
+		return "the fleet"
+	}
+	return "cluster " + cluster
+}
+
+// Resume returns the command after which the cluster is no longer paused.
+func (p *Paused) Resume(cluster string) string {
+	var commands []string
+	for _, x := range p.All() {
+		target := cluster
+		if x.Fleet {
+			target = "--all"
+		}
+		commands = append(commands, "remora resume "+target)
+	}
+	return strings.Join(commands, " && ")
+}
+
+// inactive says why Remora does nothing on its own in this cluster; nil if it may. A recovery that
+// has started is always completed.
+func inactive(f *facts) *Refusal {
+	p := f.c.Paused
+	if f.c.Observed {
+		r := observed(f)
+		return &r
+	}
+	if f.c.Intent != nil || !p.Lasts(f.s.Taken) {
+		return nil
+	}
+	change := fmt.Sprintf("run `%s`, or `remora failover %s`", p.Resume(f.s.Cluster), f.s.Cluster)
+	if slices.ContainsFunc(p.All(), func(p *Paused) bool { return p.Fleet }) {
+		change = fmt.Sprintf("run `remora failover %s`. `%s` would also resume all other clusters", f.s.Cluster,
+			p.Resume(f.s.Cluster))
+	}
+	return &Refusal{
+		Rule: "paused", Subject: f.primary, Sentence: fmt.Sprintf("%s is %s", p.subject(f.s.Cluster), p),
+		Overridable: true, Change: change,
+	}
+}
+
+// fences says that a repair sets an instance read-only that accepts writes next to the primary. A
+// pause does not prevent that, because there must be one writer.
+func fences(f *facts, s Step) bool {
+	i := f.s.Instance(s.Target)
+	return s.Do == SetReadOnly && i.State.Writable() && !i.State.IsReplica()
+}
+
+// Suppressed is what Remora would do now if the cluster were neither paused nor observed.
+type Suppressed struct {
+	Recovery *Intent `json:"recovery,omitempty"`
+	Repairs  []Step  `json:"repairs,omitempty"`
+}
+
+// Actions describes each suppressed action: "failover from db1:3306 to db2:3306".
+func (s *Suppressed) Actions() (list []string) {
+	if s == nil {
+		return nil
+	}
+	if in := s.Recovery; in != nil {
+		list = append(list, fmt.Sprintf("%s from %s to %s", in.Kind, in.From, in.To))
+	}
+	for _, step := range s.Repairs {
+		list = append(list, step.String())
+	}
+	return list
+}
+
+// suppressed decides again as if nothing prevented automatic actions. It is nil if that makes no
+// difference.
+func suppressed(c *Case, v *Verdict) *Suppressed {
+	if inactive(newFacts(c)) == nil {
+		return nil
+	}
+	active := *c
+	active.Paused, active.Observed, active.Request = nil, false, nil
+	s := Suppressed{Recovery: Decide(&active, v.Findings).Intent}
+	if s.Recovery == nil {
+		s.Repairs = slices.DeleteFunc(Repairs(&active), func(step Step) bool {
+			return slices.ContainsFunc(v.Repairs, func(x Step) bool { return x.String() == step.String() })
+		})
+	}
+	if s.Recovery == nil && len(s.Repairs) == 0 {
+		return nil
+	}
+	return &s
+}
+
+// SuppressedIn describes a suppressed failover for the history. `why` is the reason. It is nil if
+// Remora would start none.
+func SuppressedIn(c *Case, v *Verdict) (in *Intent, why string) {
+	if v.Suppressed == nil || v.Suppressed.Recovery == nil {
+		return nil, ""
+	}
+	would := *v.Suppressed.Recovery
+	would.Kind = KindSuppressed
+	return &would, recordOf(c, *inactive(newFacts(c)))
+}
+
+// recordOf returns the sentence of a refusal for the history.
+func recordOf(c *Case, r Refusal) string {
+	if r.Rule == "paused" {
+		return c.Paused.record(c.Snapshot.Cluster)
+	}
+	return r.Sentence
+}
+
+// pauseProblems concern clusters in which Remora does nothing on its own.
+var pauseProblems = []Problem{{
+	Code: "Paused", Priority: advice,
+	Meaning: "An operator has paused the cluster. Remora starts no failover, no rejoin and no repair. Routing, fencing " +
+		"and switchovers work.",
+	Action: "When the work is done, run `remora resume`.",
+	match: func(f *facts) []hit {
+		r := inactive(f)
+		return hits(r != nil && !f.c.Observed, func() hit { return hit{"", r.Sentence, nil} })
+	},
+}, {
+	Code: "Observed", Priority: advice,
+	Meaning: "Another tool controls the cluster. Remora monitors it and says what it would do, but changes nothing on " +
+		"servers, proxies and external stores.",
+	Action: "To let Remora control it, run `remora takeover`.",
+	match: func(f *facts) []hit {
+		return hits(f.c.Observed, func() hit { return hit{"", observed(f).Sentence, nil} })
+	},
+}}

@@ -1,0 +1,82 @@
+package scale
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"regexp"
+	"strconv"
+	"time"
+)
+
+// scrapes is how often the metrics of the leader are read, one time after the other.
+const scrapes = 10
+
+var leaseLeft = regexp.MustCompile(`(?m)^remora_lease_left_seconds (\S+)$`)
+
+// scrape measures how long the leader takes to answer Prometheus, and whether that delays the
+// heartbeats: then the lease of a follower is renewed later.
+func (in *install) scrape(ctx context.Context, r *Report) error {
+	_, leader, err := in.settledStatus(ctx)
+	if err != nil {
+		return err
+	}
+	follower := (leader + 1) % len(in.sidecars)
+	least, stop := time.Duration(1<<62), make(chan struct{})
+	watched := make(chan error, 1)
+	go func() {
+		for {
+			select {
+			case <-stop:
+				watched <- nil
+				return
+			default:
+			}
+			text, err := in.metrics(ctx, follower)
+			if err != nil {
+				watched <- err
+				return
+			}
+			if m := leaseLeft.FindSubmatch(text); m != nil {
+				left, _ := strconv.ParseFloat(string(m[1]), 64)
+				least = min(least, time.Duration(left*float64(time.Second)))
+			}
+		}
+	}()
+	var times []time.Duration
+	size := 0
+	for range scrapes {
+		began := time.Now()
+		text, err := in.metrics(ctx, leader)
+		if err != nil {
+			return err
+		}
+		times, size = append(times, time.Since(began)), len(text)
+	}
+	close(stop)
+	if err := <-watched; err != nil {
+		return err
+	}
+	r.addTimes("scrape", "metrics of the leader", times)
+	r.add("scrape", "size of the answer", megabytes(int64(size)), "MB")
+	r.add("scrape", "least time left of a follower's lease meanwhile", least.Seconds(), "s")
+	return nil
+}
+
+// metrics reads the metrics of a sidecar.
+func (in *install) metrics(ctx context.Context, i int) ([]byte, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, in.urls[i]+"/metrics", nil)
+	if err != nil {
+		return nil, err
+	}
+	res, err := in.http.Do(req)
+	if err != nil {
+		return nil, err
+	}
+	defer res.Body.Close()
+	if res.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("%s: %s", req.URL, res.Status)
+	}
+	return io.ReadAll(res.Body)
+}

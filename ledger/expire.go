@@ -1,0 +1,69 @@
+package ledger
+
+import (
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+)
+
+// Expire removes the pauses and downtimes that have ended at the time of the command, and adds
+// their events. They have no effect after their end, so this command can come late. Older versions
+// do not know it, see [Commands].
+type Expire struct{}
+
+func (*Expire) apply(s *State, e entry) Result {
+	var events []Event
+	if hasExpired(s.Paused, e.at) {
+		events, s.Paused = append(events, expiredPause("", s.Paused)), nil
+	}
+	for _, name := range s.ClusterNames() {
+		c := s.Clusters[name]
+		kept, expired := unexpired(name, c.Downtimes, e.at)
+		if hasExpired(c.Paused, e.at) {
+			expired, c.Paused = append(expired, expiredPause(name, c.Paused)), nil
+		}
+		if len(expired) > 0 {
+			c.Downtimes = kept
+			s.Clusters[name] = c
+			events = append(events, expired...)
+		}
+	}
+	s.note(e, events...)
+	return Result{}
+}
+
+// HasExpired says whether [Expire] would remove something.
+func (s *State) HasExpired(now time.Time) bool {
+	if hasExpired(s.Paused, now) {
+		return true
+	}
+	for _, c := range s.Clusters {
+		if hasExpired(c.Paused, now) || slices.ContainsFunc(c.Downtimes, func(d failover.Downtime) bool {
+			return !d.Until.After(now)
+		}) {
+			return true
+		}
+	}
+	return false
+}
+
+func hasExpired(p *failover.Paused, now time.Time) bool { return p != nil && !p.Lasts(now) }
+
+func expiredPause(cluster string, p *failover.Paused) Event {
+	return Event{At: p.Until, Kind: Resumed, Cluster: cluster, Message: "The pause of " + orAll(cluster) + " expired."}
+}
+
+// unexpired returns a copy of the list without the downtimes that have ended, and their events.
+func unexpired(cluster string, list []failover.Downtime, now time.Time) (kept []failover.Downtime, expired []Event) {
+	for _, d := range list {
+		if d.Until.After(now) {
+			kept = append(kept, d)
+			continue
+		}
+		x := changed(DowntimeEnded, cluster, d.Instance, "", "The downtime of %s expired.", d.Instance)
+		x.At = d.Until
+		expired = append(expired, x)
+	}
+	return kept, expired
+}

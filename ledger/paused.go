@@ -1,0 +1,109 @@
+package ledger
+
+import (
+	"github.com/remora-ha/remora/failover"
+)
+
+// DisableRecovery pauses all automatic actions of a cluster, or of the fleet. It does not pause
+// writes: [Pause] does that. Older versions do not know this command, see [Commands].
+type DisableRecovery struct {
+	Cluster string          `json:"cluster,omitempty"` // empty: all clusters, also later ones
+	Paused  failover.Paused `json:"paused"`            // zero At: the time of the command
+}
+
+// EnableRecovery ends a pause of [DisableRecovery]. That of the fleet and those of clusters are
+// independent.
+type EnableRecovery struct {
+	Cluster string `json:"cluster,omitempty"` // empty: the pause of the fleet
+}
+
+func (d *DisableRecovery) apply(s *State, e entry) Result {
+	p := d.Paused
+	if p.Fleet = d.Cluster == ""; p.At.IsZero() {
+		p.At = e.at
+	}
+	action := "pausing " + orAll(d.Cluster)
+	switch {
+	case p.By == "":
+		return refuse(RuleCommand, "%s is refused: nobody is named who asks for it", action)
+	case !p.Lasts(e.at):
+		return refuse(RuleCommand, "%s is refused: the pause would end at %s and now is %s", action,
+			formatTime(p.Until), formatTime(e.at))
+	case p.Fleet:
+		s.Paused = &p
+		s.note(e, pausedEvent(d.Cluster, &p))
+		return Result{}
+	}
+	c, refusal := s.cluster(d.Cluster, action)
+	if refusal.Refused != "" {
+		return refusal
+	}
+	c.Paused = &p
+	s.Clusters[c.Name] = c
+	s.note(e, pausedEvent(d.Cluster, &p))
+	return Result{}
+}
+
+func (r *EnableRecovery) apply(s *State, e entry) Result {
+	action := "resuming " + orAll(r.Cluster)
+	if r.Cluster == "" {
+		if !s.Paused.Lasts(e.at) {
+			return refuse(RuleDone, "%s is refused: the fleet is not paused; paused clusters: %s", action,
+				list(s.pausedClusters(e)))
+		}
+		s.Paused = nil
+		s.note(e, Event{Kind: Resumed, Message: "Resumed all clusters."})
+		return Result{}
+	}
+	c, refusal := s.cluster(r.Cluster, action)
+	if refusal.Refused != "" {
+		return refusal
+	}
+	switch {
+	case c.Paused.Lasts(e.at):
+	case s.Paused.Lasts(e.at):
+		return refuse(RuleDone, "%s is refused: the fleet is %s; `remora resume --all` resumes all clusters", action,
+			s.Paused)
+	default:
+		return refuse(RuleDone, "%s is refused: it is not paused", action)
+	}
+	c.Paused = nil
+	s.Clusters[c.Name] = c
+	s.note(e, Event{Kind: Resumed, Cluster: c.Name, Message: "Resumed " + c.Name + "."})
+	return Result{}
+}
+
+func (s *State) pausedClusters(e entry) (names []string) {
+	for _, name := range s.ClusterNames() {
+		if s.Clusters[name].Paused.Lasts(e.at) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// PauseOf returns the pause that applies to a cluster: its own or that of the fleet. If there are
+// both, it is the one that ends later, with the other in Also. It is nil if there is none. Both may
+// have ended.
+func (s *State) PauseOf(cluster string) *failover.Paused {
+	own, fleet := s.Clusters[cluster].Paused, s.Paused
+	switch {
+	case own == nil:
+		return fleet
+	case fleet == nil:
+		return own
+	}
+	longer, other := *fleet, own
+	if own.Until.IsZero() || !fleet.Until.IsZero() && own.Until.After(fleet.Until) {
+		longer, other = *own, fleet
+	}
+	longer.Also = other
+	return &longer
+}
+
+func orAll(cluster string) string {
+	if cluster == "" {
+		return "all clusters"
+	}
+	return "cluster " + cluster
+}

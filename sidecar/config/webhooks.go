@@ -1,0 +1,125 @@
+package config
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"os"
+	"path"
+	"slices"
+
+	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/sidecar/events"
+	"github.com/remora-ha/remora/topology"
+)
+
+// Webhook is a URL that receives events.
+type Webhook struct {
+	Name string `yaml:"name"`
+	URL  string `yaml:"url"`
+	// URLFrom replaces URL if the address itself is a secret, as that of Slack.
+	URLFrom  Secret             `yaml:"url_from"`
+	Kinds    []ledger.EventKind `yaml:"kinds,omitempty"`    // empty: all
+	Clusters []string           `yaml:"clusters,omitempty"` // shell patterns; empty: all
+	Priority int                `yaml:"priority"`           // findings of this or a higher priority; 0: all
+	Manual   bool               `yaml:"manual"`             // only what people did
+	// Template is a file with a Go template of the request body. Empty: the event as JSON.
+	Template string            `yaml:"template"`
+	Headers  map[string]string `yaml:"headers,omitempty"`
+	Token    Secret            `yaml:"token"`          // for the header Authorization
+	Signing  Secret            `yaml:"signing_secret"` // signs the requests
+	Timeout  topology.Duration `yaml:"timeout"`
+	CA       string            `yaml:"ca"` // PEM file
+}
+
+// Adapter returns the webhook with its secrets and its template.
+func (w *Webhook) Adapter() (events.Webhook, error) {
+	a := events.Webhook{
+		Name: w.Name, URL: w.URL, Headers: w.Headers, Timeout: w.Timeout.D(), CA: w.CA,
+		Filter: ledger.EventFilter{Kinds: w.Kinds, Clusters: w.Clusters, Priority: w.Priority, Manual: w.Manual},
+	}
+	var err error
+	if w.URLFrom != (Secret{}) {
+		if a.URL, err = w.URLFrom.Read(); err != nil {
+			return a, fmt.Errorf("url_from: %w", err)
+		}
+	}
+	if a.Token, err = w.Token.Read(); err != nil {
+		return a, fmt.Errorf("token: %w", err)
+	}
+	if a.Secret, err = w.Signing.Read(); err != nil {
+		return a, fmt.Errorf("signing_secret: %w", err)
+	}
+	if w.Template != "" {
+		text, err := os.ReadFile(w.Template)
+		if err != nil {
+			return a, fmt.Errorf("template: %w", err)
+		}
+		if a.Body, err = events.ParseBody(string(text)); err != nil {
+			return a, fmt.Errorf("template: %w", err)
+		}
+	}
+	return a, nil
+}
+
+// Receivers returns all webhooks.
+func (c *Config) Receivers() (list []events.Webhook, err error) {
+	for i := range c.Webhooks {
+		w, err := c.Webhooks[i].Adapter()
+		if err != nil {
+			return nil, fmt.Errorf("webhook %s: %w", w.Name, err)
+		}
+		list = append(list, w)
+	}
+	return list, nil
+}
+
+func (c *Config) validateWebhooks(report reportFunc) {
+	names := map[string]string{}
+	for i := range c.Webhooks {
+		at, w := fmt.Sprintf("webhooks[%d]", i), &c.Webhooks[i]
+		if !namePattern.MatchString(w.Name) {
+			report(at+".name", "%q is not a name; use letters, digits, - and _", w.Name)
+		} else if first, twice := names[w.Name]; twice {
+			report(at+".name", "%q is already the name of %s", w.Name, first)
+		}
+		names[w.Name] = at
+		orDefault(&w.Timeout, events.DefaultTimeout)
+		positive(report, at+".timeout", w.Timeout)
+		for _, k := range w.Kinds {
+			if !slices.Contains(ledger.EventKinds, k) {
+				report(at+".kinds", "there is no event kind %q; docs/events.md lists them", k)
+			}
+		}
+		for _, pattern := range w.Clusters {
+			if _, err := path.Match(pattern, ""); err != nil {
+				report(at+".clusters", "%q: %v", pattern, err)
+			}
+		}
+		if w.Priority < 0 {
+			report(at+".priority", "%d is negative; 1 is the most urgent priority, and 0 means all", w.Priority)
+		}
+		for _, name := range slices.Sorted(maps.Keys(w.Headers)) {
+			if http.CanonicalHeaderKey(name) == "Authorization" {
+				report(at+".headers", "secrets are not allowed in this file; use token for the header Authorization")
+			}
+		}
+		if (w.URL == "") == (w.URLFrom == Secret{}) {
+			report(at+".url", "give either url or url_from")
+			continue
+		}
+		a, err := w.Adapter()
+		if err != nil {
+			report(at, "%v", err)
+			continue
+		}
+		// The error must not contain the URL, which can be a secret.
+		if u, err := url.Parse(a.URL); err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" {
+			report(at+".url", "it is not an address such as https://alerts.example.com/remora")
+		}
+		if _, err := events.NewWebhooks([]events.Webhook{a}, nil); err != nil {
+			report(at+".ca", "%v", err)
+		}
+	}
+}

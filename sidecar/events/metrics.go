@@ -1,0 +1,29 @@
+package events
+
+import "github.com/remora-ha/remora/internal/metric"
+
+var (
+	sent = metric.Counter("webhook_events_sent_total", "Events that the receiver of the webhook accepted.", "webhook")
+	lost = metric.Counter("webhook_events_dropped_total",
+		"Events that the webhook did not get: its receiver refused them, or failed for too long. Consecutive ones can "+
+			"count as one.", "webhook")
+	failed = metric.Counter("webhook_requests_failed_total", "Failed requests to the webhook. They are repeated.",
+		"webhook")
+	waiting = metric.Gauge("webhook_events_waiting", "Events that the leader has not sent to the webhook yet.", "webhook")
+)
+
+// Metrics returns the metrics of all webhooks. Only the leader sends events, so the counters of the
+// other nodes do not change.
+func (all *Webhooks) Metrics() metric.Collector {
+	return metric.Collector{
+		Metrics: []*metric.Metric{sent, lost, failed, waiting},
+		Values: func(send metric.Send) {
+			for _, t := range all.Totals() {
+				send(sent, float64(t.Delivered), t.Webhook)
+				send(lost, float64(t.Dropped), t.Webhook)
+				send(failed, float64(t.Failed), t.Webhook)
+				send(waiting, float64(t.Waiting), t.Webhook)
+			}
+		},
+	}
+}

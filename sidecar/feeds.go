@@ -1,0 +1,170 @@
+package sidecar
+
+import (
+	"context"
+	"encoding/json"
+	"reflect"
+	"regexp"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/sidecar/leader"
+)
+
+// clusterInterval is the minimum interval between two events about the same cluster.
+const clusterInterval = 200 * time.Millisecond
+
+// agesInterval is the interval between two events if only ages and positions have changed.
+const agesInterval = 2 * time.Second
+
+// FollowFleet returns the changes of the overview.
+func (s *Sidecar) FollowFleet() (api.Feed, error) {
+	t := s.leading()
+	if t == nil {
+		return nil, s.errFollower("overview")
+	}
+	return t.Overview.Follow(), nil
+}
+
+// FollowCluster returns the changes of the status of a cluster.
+func (s *Sidecar) FollowCluster(cluster string) (api.Feed, error) {
+	ctl, err := s.controller(cluster)
+	if err != nil {
+		return nil, err
+	}
+	t := s.leading()
+	if t == nil {
+		return nil, s.errFollower("cluster " + cluster)
+	}
+	examined, stop := ctl.Examined.Watch()
+	return &clusterFeed{view: s.views.of(t, cluster, func() api.ClusterStatus {
+		return s.clusterDetails(cluster, t)
+	}), examined: examined, stop: stop, ended: t.Ended(), recent: true}, nil
+}
+
+// clusterViews contains the last event about each cluster that somebody follows, so that all
+// streams use the same one.
+type clusterViews struct {
+	mu   sync.Mutex
+	term *leader.Term
+	all  map[string]*clusterView
+}
+
+func (v *clusterViews) of(t *leader.Term, cluster string, status func() api.ClusterStatus) *clusterView {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.term != t {
+		v.term, v.all = t, map[string]*clusterView{}
+	}
+	if v.all[cluster] == nil {
+		v.all[cluster] = &clusterView{status: status}
+	}
+	return v.all[cluster]
+}
+
+// clusterView is the last event about a cluster.
+type clusterView struct {
+	status func() api.ClusterStatus
+
+	mu      sync.Mutex
+	at      time.Time // when the status was last read
+	changed time.Time // when the message was last changed
+	stable  api.ClusterStatus
+	message api.Message
+}
+
+// refresh returns the last event. It first reads the status if that was long enough ago.
+func (v *clusterView) refresh() (api.Message, error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if time.Since(v.at) < clusterInterval {
+		return v.message, nil
+	}
+	now := v.status()
+	v.at = time.Now()
+	stable := withoutAges(now)
+	if v.at.Sub(v.changed) < agesInterval && reflect.DeepEqual(stable, v.stable) {
+		return v.message, nil
+	}
+	raw, err := json.Marshal(now)
+	v.changed = v.at
+	v.stable, v.message = stable, api.Message{Event: "cluster", Data: raw, Version: v.message.Version + 1}
+	return v.message, err
+}
+
+// next is when the status may be read again.
+func (v *clusterView) next() time.Duration {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return clusterInterval - time.Since(v.at)
+}
+
+// clusterFeed is the stream of one client.
+type clusterFeed struct {
+	view     *clusterView
+	examined <-chan struct{}
+	stop     func()
+	ended    <-chan struct{}
+	// recent says that the first event may be older than the last change.
+	recent bool
+}
+
+// Next implements [api.Feed].
+func (f *clusterFeed) Next(ctx context.Context, after uint64) (api.Message, error) {
+	for {
+		m, err := f.view.refresh()
+		if err != nil || m.Version > after {
+			return m, err
+		}
+		if !f.recent {
+			select {
+			case <-f.examined:
+			case <-f.ended:
+				return api.Message{}, api.ErrNotLeader
+			case <-ctx.Done():
+				return api.Message{}, ctx.Err()
+			}
+		}
+		f.recent = false
+		async.Sleep(ctx, f.view.next())
+	}
+}
+
+// Close implements [api.Feed].
+func (f *clusterFeed) Close() { f.stop() }
+
+var durations = regexp.MustCompile(`[0-9]+(\.[0-9]+)?(µs|ms|s|m|h)\b`)
+
+// withoutAges returns a status without the values that change all the time.
+func withoutAges(c api.ClusterStatus) api.ClusterStatus {
+	text := func(t string) string { return durations.ReplaceAllString(t, "") }
+	c.Sentence, c.Activity, c.Writes.Cause, c.Writes.Action = text(c.Sentence), text(c.Activity), "", ""
+	c.Answer.Cause, c.Answer.Action, c.Answer.Activity = text(c.Answer.Cause), text(c.Answer.Action), ""
+	c.Instances, c.Findings, c.Proxies = slices.Clone(c.Instances), slices.Clone(c.Findings), slices.Clone(c.Proxies)
+	for n := range c.Proxies {
+		c.Proxies[n].Seen, c.Proxies[n].Error = time.Time{}, text(c.Proxies[n].Error)
+	}
+	for n := range c.Instances {
+		i := &c.Instances[n]
+		i.Read, i.Executed, i.Watchers = nil, "", slices.Clone(i.Watchers)
+		for w := range i.Watchers {
+			i.Watchers[w].Age = 0
+		}
+	}
+	for n := range c.Findings {
+		c.Findings[n].Sentence, c.Findings[n].Evidence = text(c.Findings[n].Sentence), nil
+	}
+	refusals := func(list []failover.Refusal) []failover.Refusal {
+		list = slices.Clone(list)
+		for n := range list {
+			list[n].Sentence, list[n].Change = text(list[n].Sentence), text(list[n].Change)
+		}
+		return list
+	}
+	c.Refusals, c.FailoverBlockers = refusals(c.Refusals), refusals(c.FailoverBlockers)
+	return c
+}

@@ -1,0 +1,85 @@
+package leader
+
+import (
+	"context"
+	"log/slog"
+	"regexp"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/sidecar/overview"
+)
+
+// publish stores the verdict for the status and logs what has changed.
+func (ctl *Controller) publish(v failover.Verdict, c *failover.Case) {
+	ctl.unreachable.note(ctl.cluster, failover.UnreachableBySidecar(c))
+	ctl.mu.Lock()
+	before, isFirst := ctl.verdict.State, ctl.verdict.Cluster == ""
+	ctl.verdict = v
+	ctl.mu.Unlock()
+	ctl.memory.noteWriter(&c.Snapshot)
+	ctl.memory.noteWrites(v.Writes.Possible, c.Snapshot.Taken)
+	ctl.Overview.Set(overview.Of(c, &v))
+	ctl.Examined.Notify()
+	appeared, gone := ctl.memory.updateFindings(v.Findings, c.Snapshot.Taken)
+	if isFirst || len(appeared)+len(gone) > 0 {
+		ctl.Recorder.Observe(ctl.cluster, ctl.memory.recordable(ctl.cluster, v.Findings), c.Snapshot.Taken)
+	}
+	if v.State != before {
+		ctl.Log.Log(context.Background(), levelOf(v.State), "cluster state changed", "cluster", ctl.cluster,
+			"state", v.State, "before", before)
+	}
+	ctl.logSentence(v.Decision.Sentence)
+	for _, f := range appeared {
+		level := slog.LevelInfo
+		if f.Recovery != "" {
+			level = slog.LevelWarn
+		}
+		ctl.Log.Log(context.Background(), level, "finding appeared", "cluster", ctl.cluster, "finding", f.Code,
+			"instance", f.Instance, "message", f.Sentence)
+	}
+	for _, n := range gone {
+		ctl.Log.Info("finding cleared", "cluster", ctl.cluster, "finding", n.Code, "instance", n.Instance)
+	}
+}
+
+func levelOf(s failover.State) slog.Level {
+	switch s {
+	case failover.StateWriterDown, failover.StateWritesBlocked, failover.StateUnknown:
+		return slog.LevelWarn
+	default:
+		return slog.LevelInfo
+	}
+}
+
+// numbers matches durations. They change in each cycle, even if nothing else does.
+var numbers = regexp.MustCompile(`[0-9]+(\.[0-9]+)?(ms|s)\b`)
+
+// withoutNumbers removes the durations from a sentence, so that two sentences can be compared.
+func withoutNumbers(sentence string) string { return numbers.ReplaceAllString(sentence, "") }
+
+// logSentence logs the sentence of a decision if more than its durations has changed.
+func (ctl *Controller) logSentence(sentence string) {
+	if sentence == ctl.sentence {
+		return
+	}
+	ctl.sentence = sentence
+	if g := withoutNumbers(sentence); g != ctl.loggedSentence {
+		ctl.loggedSentence = g
+		ctl.Log.Info("decision changed", "cluster", ctl.cluster, "decision", sentence)
+	}
+}
+
+// setSentence replaces the sentence in the status until the next cycle.
+func (ctl *Controller) setSentence(sentence string) {
+	ctl.mu.Lock()
+	ctl.verdict.Decision.Sentence = sentence
+	ctl.mu.Unlock()
+	ctl.logSentence(sentence)
+}
+
+// LastVerdict returns the result of the last cycle.
+func (ctl *Controller) LastVerdict() failover.Verdict {
+	ctl.mu.Lock()
+	defer ctl.mu.Unlock()
+	return ctl.verdict
+}

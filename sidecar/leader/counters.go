@@ -1,0 +1,126 @@
+package leader
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/policy"
+)
+
+// Counters count recoveries and hooks since the start of the process. Every node counts the
+// recoveries in its copy of the ledger, so that none is missing after a change of the leader. It
+// implements [prometheus.Collector].
+type Counters struct {
+	started    time.Time
+	recoveries *prometheus.CounterVec
+	phases     *prometheus.HistogramVec
+	outages    *prometheus.HistogramVec
+	hooks      *prometheus.CounterVec
+}
+
+// durations are the bounds of the histograms in seconds.
+var durations = []float64{.1, .25, .5, 1, 2.5, 5, 10, 30, 60, 300}
+
+// The phases of a recovery.
+const (
+	detecting  = "detection"  // from the last write of a dead primary to the decision
+	promoting  = "promotion"  // from the decision to the new route
+	completing = "completion" // from the new route to the end: the replicas follow the new primary
+)
+
+// NewCounters returns counters that ignore the recoveries before started.
+func NewCounters(started time.Time) *Counters {
+	c := &Counters{
+		started: started,
+		recoveries: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "remora_recoveries_total",
+			Help: "Ended recoveries. Every node counts all of them: use max, not sum."}, []string{"kind", "outcome"}),
+		phases: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "remora_recovery_phase_seconds", Buckets: durations,
+			Help: "Duration of the phases of successful recoveries: detection, promotion and completion."},
+			[]string{"kind", "phase"}),
+		outages: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "remora_recovery_writes_stopped_seconds",
+			Buckets: durations, Help: "How long clients could not write because of a recovery or an outage."}, []string{"kind"}),
+		hooks: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "remora_hook_runs_total",
+			Help: "Hooks that this node ran, by the time at which they run and by result (ok or failed)."},
+			[]string{"hook", "result"}),
+	}
+	// Prometheus can only notice the first increase of a counter that it has seen before.
+	for _, kind := range []failover.Kind{failover.KindFailover, failover.KindSwitchover} {
+		for _, outcome := range []failover.Outcome{failover.Succeeded, failover.RolledBack, failover.Aborted} {
+			if kind == failover.KindSwitchover || outcome != failover.RolledBack {
+				c.recoveries.WithLabelValues(string(kind), label(outcome))
+			}
+		}
+	}
+	c.recoveries.WithLabelValues(string(failover.KindOutage), label(failover.Aborted))
+	for _, point := range policy.HookPoints {
+		c.hooks.WithLabelValues(string(point), "ok")
+		c.hooks.WithLabelValues(string(point), "failed")
+	}
+	return c
+}
+
+func label(o failover.Outcome) string { return strings.ReplaceAll(string(o), " ", "_") }
+
+// Describe implements [prometheus.Collector].
+func (c *Counters) Describe(out chan<- *prometheus.Desc) {
+	for _, x := range []prometheus.Collector{c.recoveries, c.phases, c.outages, c.hooks} {
+		x.Describe(out)
+	}
+}
+
+// Collect implements [prometheus.Collector].
+func (c *Counters) Collect(out chan<- prometheus.Metric) {
+	for _, x := range []prometheus.Collector{c.recoveries, c.phases, c.outages, c.hooks} {
+		x.Collect(out)
+	}
+}
+
+// Note counts the recoveries that ended between two states of the ledger.
+func (c *Counters) Note(before, now *ledger.State, clusters []string) {
+	for _, name := range clusters {
+		old, list := before.Clusters[name].Recoveries, now.Clusters[name].Recoveries
+		for i := len(list) - 1; i >= 0 && list[i].Ended.After(c.started); i-- {
+			r := &list[i]
+			if slices.ContainsFunc(old, func(x failover.Recovery) bool { return x.Intent.ID == r.Intent.ID }) {
+				break
+			}
+			c.count(r)
+		}
+	}
+}
+
+func (c *Counters) count(r *failover.Recovery) {
+	kind := string(r.Intent.Kind)
+	c.recoveries.WithLabelValues(kind, label(r.Outcome)).Inc()
+	if w := r.Interruption(); w != nil {
+		c.outages.WithLabelValues(kind).Observe(w.Took.D().Seconds())
+	}
+	if r.Outcome != failover.Succeeded {
+		return
+	}
+	phase := func(name string, from, to time.Time) {
+		if !from.IsZero() && !to.IsZero() {
+			c.phases.WithLabelValues(kind, name).Observe(max(0, to.Sub(from)).Seconds())
+		}
+	}
+	phase(detecting, r.Intent.LastWritable, r.Intent.At)
+	phase(promoting, r.Intent.At, r.Routed)
+	phase(completing, r.Routed, r.Ended)
+}
+
+// hookRan counts a hook.
+func (c *Counters) hookRan(r *failover.HookResult) {
+	if c == nil { // in tests
+		return
+	}
+	result := "ok"
+	if r.Error != "" {
+		result = "failed"
+	}
+	c.hooks.WithLabelValues(string(r.Hook), result).Inc()
+}

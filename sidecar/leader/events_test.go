@@ -1,0 +1,75 @@
+package leader
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/policy"
+	"github.com/remora-ha/remora/sidecar/fake"
+)
+
+// events lists the events of some kinds.
+func (s *stage) events(kinds ...ledger.EventKind) (lines []string) {
+	list, _ := s.raft.State().Events.After(0)
+	for _, x := range list {
+		if slices.Contains(kinds, x.Kind) {
+			lines = append(lines, fmt.Sprintf("%s %s %s", x.Kind, x.By, x.Message))
+		}
+	}
+	return lines
+}
+
+func TestAnAutomaticRejoinIsAnEvent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, policy.Hooks{})
+		s.lead(1)
+		fake.AdvanceTime(10 * time.Second)
+		s.mu.Lock()
+		s.source[fake.B] = "" // as after its return from a failure
+		s.mu.Unlock()
+		fake.AdvanceTime(10 * time.Second)
+		s.want("events", s.events(ledger.Rejoin), fmt.Sprintf("rejoin  %s replicates from %s now, because %s has no source, "+
+			"and primary %s has all of its transactions.", fake.B, fake.A, fake.B, fake.A))
+	})
+}
+
+func TestTheLeaderRecordsTheEndOfAPauseAndOfADowntime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, policy.Hooks{})
+		s.lead(1)
+		fake.AdvanceTime(10 * time.Second)
+		until := time.Now().Add(time.Hour)
+		s.raft.MustApply(t, ledger.Command{DisableRecovery: &ledger.DisableRecovery{Cluster: "main",
+			Paused: failover.Paused{By: "ann", Until: until}}})
+		s.raft.MustApply(t, ledger.Command{SetDowntime: &ledger.SetDowntime{Cluster: "main",
+			Downtime: failover.Downtime{Instance: fake.B, Until: until.Add(time.Minute)}}})
+		fake.AdvanceTime(time.Hour - time.Second)
+		s.want("events before the end", s.events(ledger.Resumed, ledger.DowntimeEnded))
+		fake.AdvanceTime(5 * time.Second)
+		s.want("events after the pause", s.events(ledger.Resumed, ledger.DowntimeEnded),
+			"resumed  The pause of cluster main expired.")
+		fake.AdvanceTime(time.Minute)
+		s.want("events after the downtime", s.events(ledger.DowntimeEnded),
+			"downtime_ended  The downtime of "+string(fake.B)+" expired.")
+	})
+}
+
+func TestATakeoverIsAnEventWithItsAuthor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newObservingStage(t)
+		ctl, _ := s.lead(1)
+		fake.AdvanceTime(10 * time.Second)
+		if _, err := ctl.Takeover(t.Context(), api.TakeoverRequest{By: "ann"}); err != nil {
+			t.Fatal(err)
+		}
+		s.want("events", s.events(ledger.Observed, ledger.TakenOver),
+			"observed  Remora observes main. It changes nothing there until `remora takeover main`.",
+			"taken_over ann Remora controls main now. The primary is "+string(fake.A)+".")
+	})
+}

@@ -1,0 +1,28 @@
+package leader
+
+import (
+	"context"
+	"time"
+
+	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/ledger"
+)
+
+// expireInterval is how often the leader looks for pauses and downtimes that have ended.
+const expireInterval = time.Second
+
+// expire removes pauses and downtimes from the ledger when they have ended, which also adds their
+// events. Their times refer to the system time of most sidecars.
+func (t *Term) expire(ctx context.Context) {
+	for ; ctx.Err() == nil; async.Sleep(ctx, expireInterval) {
+		now := time.Now()
+		now = now.Add(-t.Evidence.ClockError(now))
+		if !t.Ports.Consensus.State().HasExpired(now) || !t.AllRead() {
+			continue
+		}
+		_, err := t.Proposer.Commit(ctx, ledger.Command{At: now, Expire: &ledger.Expire{}})
+		if err != nil && ctx.Err() == nil {
+			t.Log.Warn("expired pauses and downtimes not removed", "error", err)
+		}
+	}
+}

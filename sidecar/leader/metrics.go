@@ -1,0 +1,139 @@
+package leader
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/internal/metric"
+	"github.com/remora-ha/remora/sidecar/publish"
+	"github.com/remora-ha/remora/topology"
+)
+
+var (
+	clusterWrites = metric.Gauge("cluster_writes",
+		"Whether clients can write to the cluster: 1 for the current answer (yes, partly, no or unknown), 0 for the others.",
+		"cluster", "possible")
+	clusterState = metric.Gauge("cluster_state",
+		"Always 1. The label is the current state of the cluster.", "cluster", "state")
+	clusterPaused = metric.Gauge("cluster_paused",
+		"1 while `remora pause` stops automatic failovers, rejoins and repairs of the cluster, otherwise 0.", "cluster")
+	clusterObserved = metric.Gauge("cluster_observed",
+		"1 while another tool controls the cluster and Remora only observes it, otherwise 0.", "cluster")
+	clusterFindings = metric.Gauge("cluster_findings",
+		"Findings of the cluster by code and priority (1 is the most urgent). `remora explain CODE` explains them.",
+		"cluster", "code", "priority")
+	failoverBlocked = metric.Gauge("cluster_failover_blocked",
+		"1 if Remora would not replace the primary if it died now. `remora help refusals` explains the rules.",
+		"cluster", "rule")
+	lastRecovery = metric.Gauge("cluster_last_recovery_timestamp_seconds",
+		"Time at which the last recovery of each kind (failover, switchover or outage) ended.", "cluster", "kind")
+	lostTransactions = metric.Gauge("cluster_lost_transactions",
+		"Transactions that are known to be lost in recoveries that nobody has acknowledged with `remora ack`.", "cluster")
+
+	instanceUp = metric.Gauge("instance_up",
+		"1 if the sidecars can read the database server, otherwise 0.", "cluster", "address")
+	instancePrimary = metric.Gauge("instance_primary", "1 for the primary of the cluster.", "cluster", "address")
+	instanceLag     = metric.Gauge("instance_lag_seconds",
+		"Replication lag. Missing if it is not known.", "cluster", "address")
+	instanceProbe = metric.Gauge("instance_probe_seconds",
+		"Duration of the last successful probe, as the slowest sidecar measured it.", "cluster", "address")
+)
+
+// Metrics returns the metrics that only the leader has. current returns its term, and nil on a
+// follower.
+func Metrics(current func() *Term) metric.Collector {
+	return metric.Collector{
+		Metrics: append([]*metric.Metric{clusterWrites, clusterState, clusterPaused, clusterObserved, clusterFindings,
+			failoverBlocked, lastRecovery, lostTransactions, instanceUp, instancePrimary, instanceLag, instanceProbe},
+			publish.StoreMetrics...),
+		Values: func(send metric.Send) {
+			t := current()
+			if t == nil {
+				return
+			}
+			ledger := t.Ports.Consensus.State()
+			for _, name := range slices.Sorted(maps.Keys(t.Controllers)) { // the answer is sorted, which is faster so
+				t.Controllers[name].sendMetrics(send)
+				sendRecoveries(send, name, ledger.Clusters[name].Recoveries)
+			}
+			for _, store := range t.Stores {
+				store.SendMetrics(send)
+			}
+		},
+	}
+}
+
+// sendMetrics sends the state of a cluster. The answers are those of the last cycle, as in the
+// status.
+func (ctl *Controller) sendMetrics(send metric.Send) {
+	v, c := ctl.LastVerdict(), ctl.CaseOf(nil)
+	for _, p := range failover.Possibilities {
+		send(clusterWrites, metric.Bool(p == v.Writes.Possible), ctl.cluster, string(p))
+	}
+	send(clusterState, 1, ctl.cluster, string(v.State))
+	send(clusterPaused, metric.Bool(c.Paused.Lasts(c.Snapshot.Taken)), ctl.cluster)
+	send(clusterObserved, metric.Bool(c.Observed), ctl.cluster)
+	if len(v.Blockers) > 0 {
+		send(failoverBlocked, 1, ctl.cluster, v.Blockers[0].Rule)
+	}
+	type kind struct {
+		code     failover.Code
+		priority int
+	}
+	count := map[kind]int{}
+	for _, f := range v.Findings {
+		count[kind{f.Code, f.Priority}]++
+	}
+	for k, n := range count {
+		send(clusterFindings, float64(n), ctl.cluster, string(k.code), strconv.Itoa(k.priority))
+	}
+	if ctl.Config.Metrics.Instances {
+		for n := range c.Snapshot.Instances {
+			sendInstance(send, &c.Snapshot, &c.Snapshot.Instances[n])
+		}
+	}
+}
+
+func sendInstance(send metric.Send, s *topology.Snapshot, i *topology.Instance) {
+	cluster, addr := s.Cluster, string(i.Addr)
+	send(instanceUp, metric.Bool(i.Fresh()), cluster, addr)
+	if i.Addr == s.Route.Writer {
+		send(instancePrimary, 1, cluster, addr)
+	}
+	if !i.Fresh() {
+		return
+	}
+	if src := i.State.Source(); src != nil && src.Lag != nil {
+		send(instanceLag, src.Lag.D().Seconds(), cluster, addr)
+	}
+	slowest := time.Duration(0)
+	for _, v := range i.Views {
+		if v.Reach == topology.Answered {
+			slowest = max(slowest, v.Took.D())
+		}
+	}
+	if slowest > 0 {
+		send(instanceProbe, slowest.Seconds(), cluster, addr)
+	}
+}
+
+// sendRecoveries sends what the history of a cluster contains.
+func sendRecoveries(send metric.Send, cluster string, history []failover.Recovery) {
+	last, lost := map[failover.Kind]time.Time{}, uint64(0)
+	for n := range history {
+		r := &history[n]
+		if r.Outcome != failover.Aborted || r.Intent.Kind == failover.KindOutage {
+			last[r.Intent.Kind] = r.Ended
+		}
+		if r.Acknowledged == nil {
+			lost += r.LostCount
+		}
+	}
+	for kind, at := range last {
+		send(lastRecovery, float64(at.UnixMilli())/1000, cluster, string(kind))
+	}
+	send(lostTransactions, float64(lost), cluster)
+}

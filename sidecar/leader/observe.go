@@ -1,0 +1,101 @@
+package leader
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/topology"
+)
+
+// follow changes the route of an observed cluster when another tool has promoted an instance.
+func (ctl *Controller) follow(ctx context.Context, c *failover.Case) bool {
+	if !c.Observed {
+		return false
+	}
+	writer := failover.NewPrimary(c)
+	if writer == "" {
+		return false
+	}
+	_, err := ctl.Proposer.Commit(ctx, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: ctl.cluster,
+		Expect: c.Snapshot.Route.Epoch, Writer: writer, Readers: failover.RouteTo(c, writer).Readers}})
+	if err != nil {
+		ctl.Log.Warn("new primary not recorded", "cluster", ctl.cluster, "primary", writer, "error", err)
+		return false
+	}
+	ctl.Log.Info("another tool changed the primary", "cluster", ctl.cluster, "from", c.Snapshot.Route.Writer, "to", writer)
+	return true
+}
+
+// Takeover ends the observe mode, or only says what that would change.
+func (ctl *Controller) Takeover(ctx context.Context, r api.TakeoverRequest) (reply api.TakeoverReply, err error) {
+	ctl.awaitReaders(ctx)
+	if !ctl.turn.take(ctx) {
+		return reply, fmt.Errorf("taking over %s: %w", ctl.cluster, ctx.Err())
+	}
+	defer ctl.turn.end()
+	c, unread := ctl.readAll(ctx, nil)
+	reply.Takeover = failover.PlanTakeover(&c)
+	if unread != "" {
+		reply.Refusals = append(reply.Refusals, notRead(unread))
+	}
+	switch {
+	case r.DryRun:
+		return reply, nil
+	case len(reply.Refusals) > 0:
+		return reply, &api.RefusedError{Refusals: reply.Refusals,
+			Sentence: fmt.Sprintf("%s is not taken over: %s", ctl.cluster, reply.Refusals[0])}
+	}
+	res, err := ctl.Proposer.Commit(ctx, ledger.Command{By: r.By, Takeover: &ledger.Takeover{Cluster: ctl.cluster,
+		Expect: c.Snapshot.Route.Epoch}})
+	if res.Refused != "" {
+		return reply, &api.RefusedError{Sentence: res.Refused}
+	}
+	if err != nil {
+		return reply, fmt.Errorf("taking over %s: %w", ctl.cluster, err)
+	}
+	ctl.Log.Warn("cluster taken over", "cluster", ctl.cluster, "by", r.By, "epoch", res.Epoch)
+	if behind := ctl.awaitProxies(ctx, res.Epoch); len(behind) > 0 {
+		return reply, fmt.Errorf("%s is taken over, but the proxies of %s have not confirmed it after %s; "+
+			"a failover waits for them: see `remora status`", ctl.cluster, strings.Join(behind, ", "), takeoverTime)
+	}
+	return reply, nil
+}
+
+// awaitReaders waits until the route has the current read replicas, and the proxies are compared
+// with it. Otherwise a takeover soon after a failover would withdraw reads from working replicas.
+func (ctl *Controller) awaitReaders(ctx context.Context) {
+	for began := time.Now(); ctx.Err() == nil && time.Since(began) < takeoverTime; async.Sleep(ctx, IdleCycle) {
+		c := ctl.CaseOf(nil)
+		behind := slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
+			return p.LedgerEpoch < c.Snapshot.Route.Epoch
+		})
+		if !behind && slices.Equal(failover.ReadersOf(&c), c.Snapshot.Route.Readers) {
+			return
+		}
+	}
+}
+
+// takeoverTime is how long a takeover waits for the read replicas, and then for the proxies.
+const takeoverTime = 10 * time.Second
+
+// awaitProxies waits until all proxies have applied an epoch. It returns the nodes of the others.
+func (ctl *Controller) awaitProxies(ctx context.Context, epoch uint64) (behind []string) {
+	for began := time.Now(); ; async.Sleep(ctx, IdleCycle) {
+		behind = nil
+		for _, p := range ctl.CaseOf(nil).Snapshot.Proxies {
+			if p.Epoch < epoch && !p.RoutesNothing() {
+				behind = append(behind, p.Node)
+			}
+		}
+		if len(behind) == 0 || ctx.Err() != nil || time.Since(began) > takeoverTime {
+			return behind
+		}
+	}
+}

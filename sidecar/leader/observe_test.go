@@ -1,0 +1,109 @@
+package leader
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/policy"
+	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/fake"
+	"github.com/remora-ha/remora/topology"
+)
+
+// newObservingStage is a stage whose cluster is only observed, and not in the ledger yet.
+func newObservingStage(t *testing.T) *stage {
+	s := newStage(t, policy.Hooks{OnDetection: one("page")})
+	c := s.cfg.Clusters["main"]
+	c.Mode, c.Seeds = config.Observe, []topology.Addr{fake.A, fake.B}
+	s.cfg.Clusters["main"] = c
+	s.raft.Copy = ledger.NewState()
+	return s
+}
+
+func TestAnObservedClusterIsFollowedAndNotChanged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newObservingStage(t)
+		ctl, _ := s.lead(1)
+		fake.AdvanceTime(10 * time.Second)
+		if c := s.main(); !c.Observed || c.Route.Writer != fake.A {
+			t.Fatalf("the ledger has %+v", c)
+		}
+		s.set(fake.A, true)
+		fake.AdvanceTime(10 * time.Second)
+		if got := ctl.LastVerdict().Suppressed.Actions(); len(got) != 1 || !strings.HasPrefix(got[0], "failover from a") {
+			t.Errorf("suppressed: %q", got)
+		}
+		s.mu.Lock() // another tool promotes b
+		s.open[fake.B], s.source[fake.B] = true, ""
+		s.mu.Unlock()
+		fake.AdvanceTime(10 * time.Second)
+		if w := s.main().Route.Writer; w != fake.B {
+			t.Errorf("the primary is %s", w)
+		}
+		s.set(fake.A, false) // and the old primary returns without a source, and accepts writes
+		fake.AdvanceTime(10 * time.Second)
+		if w := s.main().Route.Writer; w != fake.B {
+			t.Errorf("with two writable instances the primary is %s", w)
+		}
+		s.want("steps on servers", s.done())
+		s.want("hooks", s.lines())
+		var refused *api.RefusedError
+		if _, err := ctl.Recover(t.Context(), switchover("s")); !errors.As(err, &refused) ||
+			refused.Refusals[0].Rule != "observed" {
+			t.Errorf("a switchover: %v", err)
+		}
+		if list := s.main().Recoveries; len(list) != 1 || list[0].Intent.Kind != failover.KindSuppressed {
+			t.Errorf("the history: %+v", list)
+		}
+	})
+}
+
+func TestATakeoverIsRefusedOnceAndThenRemoraRepairs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newObservingStage(t)
+		ctl, _ := s.lead(1)
+		fake.AdvanceTime(10 * time.Second)
+		s.mu.Lock()
+		s.open[fake.B] = true
+		s.mu.Unlock()
+		fake.AdvanceTime(5 * time.Second)
+		s.want("steps before the takeover", s.done())
+		reply, err := ctl.Takeover(t.Context(), api.TakeoverRequest{DryRun: true})
+		if err != nil || len(reply.Refusals) > 0 || len(reply.Changes) == 0 || !s.main().Observed {
+			t.Fatalf("dry run: %+v, %v", reply, err)
+		}
+		if _, err := ctl.Takeover(t.Context(), api.TakeoverRequest{By: "ann"}); err != nil || s.main().Observed {
+			t.Fatal(err)
+		}
+		fake.AdvanceTime(5 * time.Second)
+		if len(s.done()) == 0 {
+			t.Error("nothing was repaired after the takeover")
+		}
+		var refused *api.RefusedError
+		if _, err := ctl.Takeover(t.Context(), api.TakeoverRequest{By: "ann"}); !errors.As(err, &refused) {
+			t.Errorf("a second takeover: %v", err)
+		}
+	})
+}
+
+// The configuration still says `observe` after a takeover.
+func TestAClusterThatWasTakenOverIsNotObservedAgainWithANewLedger(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newObservingStage(t)
+		s.lead(1)
+		if _, err := s.Heartbeat(t.Context(), api.Heartbeat{Node: "n1", Seq: 1, Started: time.Now(),
+			Commands: ledger.Commands, Acknowledged: map[string]uint64{"main": 9}}); err != nil {
+			t.Fatal(err)
+		}
+		fake.AdvanceTime(10 * time.Second)
+		if c := s.main(); c.Observed || len(c.Known) == 0 {
+			t.Errorf("the ledger has %+v", c)
+		}
+	})
+}

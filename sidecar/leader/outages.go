@@ -1,0 +1,86 @@
+package leader
+
+import (
+	"context"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/ledger"
+)
+
+// outages records in the history when the primary was dead and no failover replaced it.
+type outages struct {
+	*scope
+	open *ledger.Decline // the current outage; nil if the primary is not dead
+	// suppressed says that the history has the failover that a pause suppresses now.
+	suppressed bool
+}
+
+// note follows the state of the primary. It commits an outage when clients can write again.
+func (o *outages) note(ctx context.Context, c *failover.Case, v *failover.Verdict) {
+	o.noteSuppressed(ctx, c, v)
+	in, why := failover.OutageOf(c, v)
+	switch {
+	case c.Intent != nil, o.open != nil && o.open.Intent.From != c.Snapshot.Route.Writer:
+		o.open = nil // the history will contain the recovery
+	case in != nil && o.open == nil:
+		o.open = &ledger.Decline{Intent: *in, Error: why}
+	case in != nil: // the first finding of a new leader may be incomplete
+		in.At, in.LastWritable = o.open.Intent.At, o.open.Intent.LastWritable
+		o.open = &ledger.Decline{Intent: *in, Error: why}
+	case o.open != nil && v.State.EndsOutage():
+		if !isRepeated(c, &o.open.Intent) { // otherwise the history has the failover that a hook stopped
+			o.record(ctx, c, o.open)
+		}
+		o.open = nil
+	}
+}
+
+// record commits an outage. If the last one ended shortly before, both become one entry. Otherwise
+// a server that crashes again and again would remove older recoveries from the history.
+func (o *outages) record(ctx context.Context, c *failover.Case, cmd *ledger.Decline) {
+	if last := o.lastOf(&cmd.Intent); last != nil && cmd.Intent.At.Sub(last.Ended) < detectAgain {
+		cmd.Replaces, cmd.Intent.At, cmd.Intent.LastWritable = last.Intent.ID, last.Intent.At, last.Intent.LastWritable
+	}
+	cmd.Intent.ID = c.NextID
+	if _, err := o.Proposer.Commit(ctx, ledger.Command{Decline: cmd}); err != nil {
+		o.Log.Warn("outage not recorded", "cluster", o.cluster, "primary", cmd.Intent.From, "error", err)
+	}
+}
+
+// lastOf returns the newest record of the same kind and primary. It ignores the other records of
+// outages, and returns nil if there was a recovery since.
+func (o *outages) lastOf(in *failover.Intent) *failover.Recovery {
+	list := o.Ports.Consensus.State().Clusters[o.cluster].Recoveries
+	for i := len(list) - 1; i >= 0; i-- {
+		switch r := &list[i]; {
+		case r.Intent.Kind == in.Kind && r.Intent.From == in.From:
+			return r
+		case r.Intent.Kind != failover.KindOutage && r.Intent.Kind != failover.KindSuppressed:
+			return nil
+		}
+	}
+	return nil
+}
+
+// noteSuppressed records once for each outage which failover Remora would have started.
+func (o *outages) noteSuppressed(ctx context.Context, c *failover.Case, v *failover.Verdict) {
+	in, why := failover.SuppressedIn(c, v)
+	if in == nil {
+		o.suppressed = o.suppressed && v.State == failover.StateWriterDown
+		return
+	}
+	if o.suppressed {
+		return
+	}
+	cmd := &ledger.Decline{Intent: *in, Error: why}
+	cmd.Intent.ID = c.NextID
+	if last := o.lastOf(in); last != nil && in.At.Sub(last.Ended) < detectAgain {
+		cmd.Replaces = last.Intent.ID // the same outage under another leader, or a server that crashes again and again
+	}
+	_, err := o.Proposer.Commit(ctx, ledger.Command{Decline: cmd})
+	if o.suppressed = err == nil; err != nil {
+		o.Log.Warn("suppressed failover not recorded", "cluster", o.cluster, "primary", in.From, "error", err)
+		return
+	}
+	o.Log.Warn("failover suppressed", "cluster", o.cluster, "from", in.From, "to", in.To, "reason", why)
+}

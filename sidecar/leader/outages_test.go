@@ -1,0 +1,128 @@
+package leader
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/policy"
+	"github.com/remora-ha/remora/sidecar/fake"
+)
+
+func withoutFailovers(s *stage) {
+	c := s.cfg.Clusters["main"]
+	c.Policy.Failover = policy.Manual
+	s.cfg.Clusters["main"] = c
+}
+
+func TestTheHistoryContainsAnOutageWithoutAFailover(t *testing.T) {
+	for name, restarted := range map[string]bool{"one leader": false, "the leader restarts meanwhile": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newStage(t, policy.Hooks{})
+				withoutFailovers(s)
+				_, end := s.lead(1)
+				failed := time.Now()
+				s.set(fake.A, true)
+				fake.AdvanceTime(20 * time.Second)
+				if restarted {
+					end()
+					s.lead(2)
+				}
+				fake.AdvanceTime(20 * time.Second)
+				s.want("the history during the outage", s.history())
+				took := time.Since(failed)
+				if restarted { // then nobody knows when the primary was last writable
+					took -= 20 * time.Second
+				}
+				s.set(fake.A, false)
+				fake.AdvanceTime(time.Minute)
+				s.want("the history", s.history(), "main-2 aborted")
+				r := s.main().Recoveries[0]
+				if r.Intent.Kind != failover.KindOutage || r.Intent.From != fake.A || r.Intent.Code != "DeadMaster" ||
+					!strings.Contains(r.Error, "failover: manual") {
+					t.Errorf("%+v", r)
+				}
+				if w := r.Interruption(); (w.Took.D()-took).Abs() > 3*time.Second || !w.AtMost || w.AtLeast != restarted {
+					t.Errorf("writes were impossible for %s, the history says %+v", took, w)
+				}
+			})
+		})
+	}
+}
+
+// Otherwise the history would soon contain nothing else, and the anti-flap period would be lost.
+func TestAPrimaryThatCrashesAgainAndAgainIsOneOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, policy.Hooks{})
+		withoutFailovers(s)
+		s.lead(1)
+		began := time.Now()
+		for range 5 {
+			s.set(fake.A, true)
+			fake.AdvanceTime(10 * time.Second)
+			s.set(fake.A, false)
+			fake.AdvanceTime(10 * time.Second)
+		}
+		if list := s.main().Recoveries; len(list) != 1 || list[0].Intent.At.Sub(began) > 2*time.Second ||
+			list[0].Ended.Sub(began) < 80*time.Second {
+			t.Errorf("the history is %+v", list)
+		}
+	})
+}
+
+func TestAnOutageWithAFailoverIsNotRecordedTwice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, policy.Hooks{})
+		s.lead(1)
+		s.set(fake.A, true)
+		fake.AdvanceTime(10 * time.Second)
+		s.set(fake.A, false)
+		fake.AdvanceTime(time.Minute)
+		s.want("the history", s.history(), "main-2 succeeded")
+	})
+}
+
+func (s *stage) pause(t *testing.T, until time.Time) {
+	t.Helper()
+	res, err := s.raft.Apply(t.Context(), ledger.Command{ID: "pause " + until.String(), At: time.Now(),
+		DisableRecovery: &ledger.DisableRecovery{Paused: failover.Paused{By: "ann", Reason: "disks", Until: until}}})
+	if err != nil || res.Refused != "" {
+		t.Fatal(res, err)
+	}
+}
+
+func TestAPauseSuppressesAFailoverUntilItEnds(t *testing.T) {
+	for name, restarted := range map[string]bool{"one leader": false, "the leader changes meanwhile": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newStage(t, policy.Hooks{})
+				_, end := s.lead(1)
+				s.pause(t, time.Now().Add(time.Minute))
+				s.set(fake.A, true)
+				fake.AdvanceTime(30 * time.Second)
+				if restarted {
+					end()
+					s.lead(2)
+				}
+				fake.AdvanceTime(20 * time.Second)
+				list := s.main().Recoveries
+				if len(list) != 1 || list[0].Intent.Kind != failover.KindSuppressed || list[0].Intent.To != fake.B ||
+					!strings.Contains(list[0].Error, "paused by ann") {
+					t.Fatalf("the history during the pause: %+v", list)
+				}
+				s.want("steps during the pause", s.done())
+				fake.AdvanceTime(20 * time.Second)
+				if s.main().Route.Writer != fake.B {
+					t.Errorf("no failover after the pause: %+v", s.main().Route)
+				}
+				if list := s.main().Recoveries; len(list) != 2 || list[1].Intent.Kind != failover.KindFailover {
+					t.Errorf("the history after the pause: %+v", list)
+				}
+			})
+		})
+	}
+}

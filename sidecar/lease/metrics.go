@@ -1,0 +1,31 @@
+package lease
+
+import "github.com/remora-ha/remora/internal/metric"
+
+var (
+	leaseLeft = metric.Gauge("lease_left_seconds",
+		"Remaining time of this node's lease. 0: its ProxySQL may not send writes.")
+	leaseLosses = metric.Counter("lease_losses_total", "Leases that ended because they were not renewed in time.")
+)
+
+// Metrics returns the metrics of the lease.
+func (l *Holder) Metrics() metric.Collector {
+	return metric.Collector{
+		Metrics: []*metric.Metric{leaseLeft, leaseLosses},
+		Values: func(send metric.Send) {
+			left, losses := l.Left(), l.lost()
+			send(leaseLeft, max(0, left).Seconds())
+			send(leaseLosses, float64(losses))
+		},
+	}
+}
+
+// lost counts the leases that ended before they were renewed, with the current one.
+func (l *Holder) lost() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.TTL > 0 && l.Until <= l.last.Boot {
+		return l.losses + 1
+	}
+	return l.losses
+}

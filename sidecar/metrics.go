@@ -1,0 +1,57 @@
+package sidecar
+
+import (
+	"log/slog"
+	"net/http"
+	"regexp"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/remora-ha/remora/consensus"
+	"github.com/remora-ha/remora/internal/metric"
+	"github.com/remora-ha/remora/sidecar/leader"
+)
+
+var (
+	buildInfo = metric.Gauge("build_info", "Always 1. The label is the version of Remora.", "version")
+	nodeReady = metric.Gauge("node_ready", "1 if /health/ready answers with 200, otherwise 0.")
+	nodeAble  = metric.Gauge("node_can_lead",
+		"0 if this node cannot lead or vote because its disk or its ledger fails, otherwise 1.")
+)
+
+// collectors returns all metrics of this node.
+func (s *Sidecar) collectors() []prometheus.Collector {
+	own := metric.Collector{
+		Metrics: []*metric.Metric{buildInfo, nodeReady, nodeAble},
+		Values: func(send metric.Send) {
+			_, ready := s.Health()
+			send(buildInfo, 1, s.version)
+			send(nodeReady, metric.Bool(ready == nil))
+			send(nodeAble, metric.Bool(len(s.troubles()) == 0))
+		},
+	}
+	list := []prometheus.Collector{own, consensus.Metrics(s.ports.Consensus.Stats), s.lease.Metrics(), s.counters,
+		leader.Metrics(s.leading), s.rendering.Metrics(), s.webhooks.Metrics()}
+	if s.ports.Proxy != nil {
+		list = append(list, s.local.Metrics())
+	}
+	return list
+}
+
+// scrapesAtOnce limits the simultaneous answers, which are large in a large fleet.
+const scrapesAtOnce = 3
+
+// metricsHandler answers requests of Prometheus.
+func (s *Sidecar) metricsHandler(log *slog.Logger) http.Handler {
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(s.collectors()...)
+	registry.MustRegister(collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+		// The name of this one breaks the naming rules.
+		collectors.NewGoCollector(collectors.WithoutGoCollectorRuntimeMetrics(regexp.MustCompile("^/gc/gogc:percent$"))))
+	return promhttp.HandlerFor(registry, promhttp.HandlerOpts{
+		MaxRequestsInFlight: scrapesAtOnce, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn),
+		ErrorHandling: promhttp.ContinueOnError,
+	})
+}

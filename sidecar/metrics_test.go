@@ -1,0 +1,113 @@
+package sidecar
+
+import (
+	"flag"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/sidecar/events"
+	"github.com/remora-ha/remora/sidecar/fake"
+)
+
+var update = flag.Bool("update", false, "rewrite the table of metrics")
+
+// metricsTable returns the lines of the table in docs/monitoring.md.
+func metricsTable(s *Sidecar) string {
+	var lines []string
+	described := regexp.MustCompile(`fqName: "(\w+)", help: (".*"), constLabels: \{\}, variableLabels: \{([^}]*)\}`)
+	for _, c := range s.collectors() {
+		list := make(chan *prometheus.Desc, 100)
+		c.Describe(list)
+		close(list)
+		for d := range list {
+			m := described.FindStringSubmatch(d.String())
+			labels := ""
+			if m[3] != "" {
+				labels = "`" + strings.ReplaceAll(m[3], ",", "`, `") + "`"
+			}
+			var help string
+			_, _ = fmt.Sscanf(m[2], "%q", &help)
+			lines = append(lines, fmt.Sprintf("| `%s` | %s | %s |\n", m[1], labels, help))
+		}
+	}
+	slices.Sort(lines)
+	return "| metric | labels | meaning |\n|---|---|---|\n" + strings.Join(lines, "")
+}
+
+func TestEveryMetricIsDocumented(t *testing.T) {
+	const file = "../docs/monitoring.md"
+	page, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, want := string(page), metricsTable(newFollower().Sidecar)
+	if strings.HasSuffix(text, want) {
+		return
+	}
+	if !*update {
+		t.Fatalf("the table of metrics in docs/monitoring.md is not current: run go test ./sidecar -run %s -update", t.Name())
+	}
+	text, _, _ = strings.Cut(text, "| metric |")
+	if err := os.WriteFile(file, []byte(text+want), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// A leader sends all metrics, and their names follow the rules of Prometheus.
+func TestPromtoolAcceptsTheMetrics(t *testing.T) {
+	f := newFollower()
+	f.raft.LeaderIs("n1")
+	f.routed(t)
+	f.begin(t, failover.KindSwitchover)
+	before := f.raft.State()
+	f.raft.MustApply(t, ledger.Command{Conclude: &ledger.Conclude{Cluster: "main", IntentID: "i1",
+		Outcome: failover.RolledBack}})
+	f.counters.Note(before, f.raft.State(), []string{"main"})
+	webhooks, err := events.NewWebhooks([]events.Webhook{{Name: "pager", URL: "http://pager.example.com"}}, f.log)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.webhooks = webhooks
+	f.setTerm(f.newTerm(1))
+	answer := httptest.NewRecorder()
+	f.metricsHandler(slog.New(slog.DiscardHandler)).ServeHTTP(answer,
+		httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	text := answer.Body.String()
+	for _, want := range []string{
+		`remora_cluster_writes{cluster="main",possible="yes"} 0`,
+		`remora_cluster_last_recovery_timestamp_seconds{cluster="main",kind="switchover"} `,
+		`remora_recoveries_total{kind="switchover",outcome="rolled_back"} 1`,
+		`remora_instance_up{address="` + string(fake.A) + `",cluster="main"} 0`,
+		`remora_lease_left_seconds 0`,
+		`remora_cluster_observed{cluster="main"} 0`,
+		`remora_webhook_events_sent_total{webhook="pager"} 0`,
+	} {
+		if !strings.Contains(text, want) {
+			t.Errorf("%s is missing in\n%s", want, text)
+		}
+	}
+	promtool, err := exec.LookPath("promtool")
+	if err != nil {
+		if os.Getenv("REMORA_LAB") == "required" {
+			t.Fatal("NOT RUN: it needs the Debian package prometheus")
+		}
+		t.Skip("NOT RUN: it needs the Debian package prometheus")
+	}
+	check := exec.CommandContext(t.Context(), promtool, "check", "metrics")
+	check.Stdin = strings.NewReader(text)
+	if out, err := check.CombinedOutput(); err != nil || len(out) > 0 {
+		t.Errorf("promtool check metrics: %v\n%s", err, out)
+	}
+}

@@ -1,0 +1,130 @@
+package overview
+
+import (
+	"reflect"
+	"regexp"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/topology"
+)
+
+// Cluster is the overview of one cluster.
+type Cluster struct {
+	Row    api.ClusterRow
+	Answer failover.Answer
+	// Faulty contains the nodes whose proxies do not have the current route, or have a fault.
+	Faulty map[string]Proxy
+}
+
+// Proxy is what is wrong with a proxy.
+type Proxy struct {
+	State api.ProxyState
+	Fault string // see [topology.Proxy.Fault]
+}
+
+// Of returns the overview of a cluster after an examination.
+func Of(c *failover.Case, v *failover.Verdict) Cluster {
+	s := &c.Snapshot
+	x := Cluster{Answer: failover.AnswerOf(s.Cluster, v.Writes, v.Decision.Activity, c.Intent)}
+	x.Row = api.ClusterRow{
+		Name: s.Cluster, State: v.State, Summary: failover.Summary(v.State, v.Writes, v.Findings, c.Intent),
+		Answer:  api.ShortAnswer{Possible: x.Answer.Possible, Headline: x.Answer.Headline, Cause: x.Answer.Cause},
+		Primary: s.Route.Writer, DataCenter: c.Policy.Server(s.Route.Writer).DataCenter,
+		Epoch: s.Route.Epoch, Activity: v.Decision.Activity, Last: api.Last(c.Last),
+		Observed: c.Observed,
+	}
+	if c.Paused.Lasts(s.Taken) {
+		x.Row.Paused = c.Paused
+	}
+	if c.Intent != nil {
+		x.Row.Epoch = max(x.Row.Epoch, c.Intent.Epoch)
+	}
+	if n := len(v.Findings); n > 0 {
+		x.Row.Findings = api.FindingCount{Priority: v.Findings[0].Priority, Count: n}
+	}
+	for i := range s.Instances {
+		in := &s.Instances[i]
+		if in.Addr == s.Route.Writer || c.Policy.Server(in.Addr).Ignore {
+			continue
+		}
+		x.Row.Replicas.Total++
+		if src := in.State.Source(); in.Reach == topology.Up && src != nil && src.IO == topology.ThreadYes &&
+			src.SQL == topology.ThreadYes {
+			x.Row.Replicas.Running++
+		}
+	}
+	for i := range s.Proxies {
+		p := &s.Proxies[i]
+		x.Row.Proxies.Total++
+		epoch := x.Row.Epoch
+		if c.Observed {
+			epoch = 0 // Remora applies no routes
+		}
+		state, fault := stateOf(p, epoch), faultOf(p)
+		if state == api.ProxyCurrent {
+			x.Row.Proxies.Current++
+		}
+		if state == api.ProxyCurrent && fault == "" {
+			continue
+		}
+		if x.Faulty == nil {
+			x.Faulty = map[string]Proxy{}
+		}
+		x.Faulty[p.Node] = Proxy{state, fault}
+	}
+	return x
+}
+
+func faultOf(p *topology.Proxy) string {
+	if p.Seen.IsZero() {
+		return topology.SidecarSilent
+	}
+	return p.Fault()
+}
+
+func stateOf(p *topology.Proxy, epoch uint64) api.ProxyState {
+	switch {
+	case p.Seen.IsZero() || p.Silent || p.LeaseExpired || p.Hung || p.ProcessEnded || p.CutoffMethod != "":
+		return api.ProxyUnknown
+	case p.Epoch < epoch:
+		return api.ProxyBehind
+	default:
+		return api.ProxyCurrent
+	}
+}
+
+// Unexamined is what a leader knows about a cluster before its first examination.
+var Unexamined = failover.Verdict{State: failover.StateUnknown, Writes: failover.Writes{
+	Possible: failover.WritesUnknown, Cause: "The leader was elected a moment ago and has not examined the cluster yet."}}
+
+// unexamined is the overview of a cluster before the first examination of a term.
+func unexamined(name string) Cluster {
+	w := Unexamined.Writes
+	x := Cluster{Answer: failover.AnswerOf(name, w, "", nil)}
+	x.Row = api.ClusterRow{Name: name, State: failover.StateUnknown, Summary: "Not examined yet",
+		Answer: api.ShortAnswer{Possible: w.Possible, Headline: x.Answer.Headline, Cause: w.Cause}}
+	return x
+}
+
+// durations matches durations in texts. They change in each cycle, even if nothing else does.
+var durations = regexp.MustCompile(`[0-9]+(\.[0-9]+)?(µs|ms|s|m|h)\b`)
+
+// textAge is how old a text may be of which only the durations have changed.
+const textAge = 10 * time.Second
+
+// isSame says that there is no reason to send a newer overview.
+func (e *entry) isSame(x *Cluster, now time.Time) bool {
+	return reflect.DeepEqual(&e.Cluster, x) ||
+		now.Sub(e.at) < textAge && reflect.DeepEqual(withoutDurations(&e.Cluster), withoutDurations(x))
+}
+
+func withoutDurations(x *Cluster) Cluster {
+	c := *x
+	for _, text := range []*string{&c.Answer.Cause, &c.Answer.Action, &c.Answer.Activity, &c.Row.Answer.Cause,
+		&c.Row.Summary, &c.Row.Activity} {
+		*text = durations.ReplaceAllString(*text, "")
+	}
+	return c
+}

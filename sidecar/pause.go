@@ -1,0 +1,125 @@
+package sidecar
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/sidecar/leader"
+)
+
+// settlePause is how long a pause waits for decisions that were made before it. A recovery that
+// starts because of one is reported.
+const settlePause = 2 * time.Second
+
+// reportsPoll is how often a new leader checks whether all sidecars have reported.
+const reportsPoll = 50 * time.Millisecond
+
+// Pause pauses the automatic actions of a cluster, or of all clusters if the name is empty. It
+// returns the recoveries that are running, which Remora completes.
+func (s *Sidecar) Pause(ctx context.Context, cluster string, r api.PauseRequest) (reply api.PauseReply, err error) {
+	now := time.Now()
+	if t := s.leading(); t != nil {
+		now = now.Add(-t.Evidence.ClockError(now))
+	}
+	p := failover.Paused{By: r.By, Reason: r.Reason, At: now}
+	switch {
+	case r.For < 0:
+		return reply, fmt.Errorf("%w: a pause of %s is not possible", api.ErrBadInput, r.For)
+	case r.By == "":
+		return reply, fmt.Errorf("%w: a pause needs `by`, the name of the person who wants it", api.ErrBadInput)
+	case r.For > 0:
+		p.Until = now.Add(r.For.D())
+	}
+	state := s.ports.Consensus.State()
+	before := state.Paused
+	if cluster != "" {
+		before = state.Clusters[cluster].Paused
+	}
+	reply.Replaced = before.Current(now)
+	controllers, err := s.changePause(ctx, cluster, ledger.Command{At: now,
+		DisableRecovery: &ledger.DisableRecovery{Cluster: cluster, Paused: p}})
+	if err != nil {
+		return reply, err
+	}
+	s.log.Warn("automatic actions paused", "cluster", cluster, "by", r.By, "until", p.Until, "reason", r.Reason)
+	bounded, cancel := context.WithTimeout(ctx, settlePause)
+	defer cancel()
+	reply.Running = []string{}
+	for _, name := range slices.Sorted(maps.Keys(controllers)) {
+		controllers[name].AwaitCycle(bounded)
+		if in := s.ports.Consensus.State().Clusters[name].Intent; in != nil {
+			reply.Running = append(reply.Running, in.ID)
+		}
+	}
+	return reply, nil
+}
+
+// Resume ends the pause of a cluster, or that of the fleet if the name is empty.
+func (s *Sidecar) Resume(ctx context.Context, cluster string, r api.ResumeRequest) error {
+	if _, err := s.changePause(ctx, cluster, ledger.Command{By: r.By, EnableRecovery: &ledger.EnableRecovery{
+		Cluster: cluster}}); err != nil {
+		return err
+	}
+	s.log.Info("automatic actions resumed", "cluster", cluster, "by", r.By)
+	return nil
+}
+
+// Takeover ends the observe mode of a cluster.
+func (s *Sidecar) Takeover(ctx context.Context, cluster string, r api.TakeoverRequest) (api.TakeoverReply, error) {
+	d, err := s.controller(cluster)
+	if err != nil {
+		return api.TakeoverReply{}, err
+	}
+	return d.Takeover(ctx, r)
+}
+
+// observes says that another tool controls a cluster.
+func (s *Sidecar) observes(cluster string) bool {
+	return s.ports.Consensus.State().Observes(cluster, s.cfg.Observes(cluster))
+}
+
+// awaitReports waits until a new leader knows the versions of the sidecars. Otherwise a pause would
+// be refused just after the leader has died. It returns false if a sidecar cannot read the command.
+func (s *Sidecar) awaitReports(ctx context.Context, t *leader.Term) bool {
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.Lease.TTL.D()+reportsPoll)
+	defer cancel()
+	for ; !t.AllRead(); async.Sleep(ctx, reportsPoll) {
+		if ctx.Err() != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// changePause commits a command about a cluster or the fleet. It returns the controllers of the
+// clusters that are concerned.
+func (s *Sidecar) changePause(ctx context.Context, cluster string, cmd ledger.Command) (map[string]*leader.Controller,
+	error) {
+	t := s.leading()
+	if t == nil {
+		return nil, s.errFollower("pause or resume")
+	}
+	if !s.awaitReports(ctx, t) {
+		return nil, &api.RefusedError{Sentence: "nothing was changed: a sidecar has an older version, which does not know " +
+			"pauses, or has not reported yet; `remora status` shows the versions"}
+	}
+	if cluster != "" {
+		d, err := s.controller(cluster)
+		if err != nil {
+			return nil, err
+		}
+		return map[string]*leader.Controller{cluster: d}, s.submit(ctx, cluster, cmd)
+	}
+	res, err := commitFor(ctx, t, cmd)
+	if res.Refused != "" {
+		return nil, &api.RefusedError{Sentence: res.Refused}
+	}
+	return t.Controllers, err
+}

@@ -1,0 +1,57 @@
+package proxy
+
+import (
+	"github.com/remora-ha/remora/internal/metric"
+	"github.com/remora-ha/remora/topology"
+)
+
+var (
+	proxyUp = metric.Gauge("proxy_up", "1 if this node's ProxySQL answers Remora, otherwise 0.")
+	routed  = metric.Gauge("proxy_clusters",
+		"Clusters by what this node's ProxySQL does with their writes: open (sends them to the primary), paused, fenced "+
+			"(refuses them) or unknown.", "writes")
+	behind = metric.Gauge("proxy_clusters_behind",
+		"Clusters whose newest route this node's ProxySQL has not applied.")
+	fencings = metric.Counter("proxy_fencings_total",
+		"Times that this node fenced a cluster in its ProxySQL because it had no lease or an old ledger.")
+)
+
+// writesUnknown is the label for a cluster whose writes may go anywhere.
+const writesUnknown topology.Mode = "unknown"
+
+// Metrics returns the metrics of this node's ProxySQL.
+func (p *Local) Metrics() metric.Collector {
+	return metric.Collector{
+		Metrics: []*metric.Metric{proxyUp, routed, behind, fencings},
+		Values: func(send metric.Send) {
+			states, clusters := p.States.All(), p.Ledger.State().Clusters
+			up, late := len(states) > 0, 0
+			modes := map[topology.Mode]int{topology.Open: 0, topology.Paused: 0, topology.Fenced: 0, writesUnknown: 0}
+			for name := range p.Config.Clusters {
+				s, cl := states[name], clusters[name]
+				up = up && !s.Hung && !s.ProcessEnded
+				if s.Epoch < cl.Desired().Epoch {
+					late++
+				}
+				modes[writesOf(s)]++
+			}
+			send(proxyUp, metric.Bool(up))
+			for mode, n := range modes {
+				send(routed, float64(n), string(mode))
+			}
+			send(behind, float64(late))
+			send(fencings, float64(p.States.fencings.Load()))
+		},
+	}
+}
+
+// writesOf says what a proxy does with the writes of a cluster.
+func writesOf(s topology.Proxy) topology.Mode {
+	switch {
+	case s.ProcessEnded, s.CutoffMethod != "":
+		return topology.Fenced
+	case s.Hung, s.Mode == "":
+		return writesUnknown
+	}
+	return s.Mode
+}

@@ -1,0 +1,36 @@
+package publish
+
+import "github.com/remora-ha/remora/internal/metric"
+
+var (
+	unpublished = metric.Gauge("store_clusters_failed",
+		"Clusters whose newest route the leader could not write to a KV store.", "store")
+	fileGood = metric.Gauge("rendered_file_good",
+		"1 if a file that this node renders is current and its program accepted it, otherwise 0.", "file")
+)
+
+// StoreMetrics describes the metrics of [Publisher.SendMetrics].
+var StoreMetrics = []*metric.Metric{unpublished}
+
+// SendMetrics sends the state of the store.
+func (p *Publisher) SendMetrics(send metric.Send) {
+	failed := 0
+	for name := range p.known {
+		if p.State(name).Error != "" {
+			failed++
+		}
+	}
+	send(unpublished, float64(failed), p.Store.Name)
+}
+
+// Metrics returns the metrics of the rendered files.
+func (p *Renderers) Metrics() metric.Collector {
+	return metric.Collector{
+		Metrics: []*metric.Metric{fileGood},
+		Values: func(send metric.Send) {
+			for _, f := range p.Files() {
+				send(fileGood, metric.Bool(f.Good), f.Destination)
+			}
+		},
+	}
+}

@@ -1,0 +1,91 @@
+package web_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/remora-ha/remora/failover"
+)
+
+func TestAPauseOfTheFleetEndsForAllClusters(t *testing.T) {
+	s := calm()
+	c := s.clusters["analytics"]
+	c.Paused.Fleet = true
+	m := serve(t, s)
+	p := open(t, m, "/ui/clusters/analytics", desktop)
+	p.click("Resume all clusters")
+	p.sees("remora resume --all")
+	p.click("Resume failover of all clusters")
+	p.until("!document.querySelector('dialog')")
+	if done := m.requests(); !strings.HasPrefix(done, "POST /v1/resume ") {
+		t.Errorf("the page sent %s", done)
+	}
+}
+
+func TestAClusterWithTwoPausesShowsBoth(t *testing.T) {
+	s := calm()
+	c := s.clusters["analytics"]
+	c.State, c.Paused.Also = failover.StateWriterDown, &failover.Paused{By: "ann", Reason: "new switch", Fleet: true}
+	s.clusters["analytics"] = c
+	m := serve(t, s)
+	p := open(t, m, "/ui/clusters/analytics", desktop)
+	p.sees("Paused by ben", "All clusters are paused by ann")
+	p.click("Resume failover")
+	p.sees("analytics stays paused, because all clusters are paused.")
+	if text := p.text(); strings.Contains(text, "can start at once") {
+		t.Errorf("the page announces a failover of a paused cluster:\n%s", text)
+	}
+	p = open(t, m, "/ui/clusters/analytics", desktop)
+	p.click("Resume all clusters")
+	p.sees("analytics stays paused, because it has its own pause.")
+	open(t, m, "/ui/", desktop).sees("Resume all…")
+}
+
+func TestForceOverridesTheRefusalsThatPermitIt(t *testing.T) {
+	s := partly()
+	s.refusals = []failover.Refusal{{Rule: "proxies", Sentence: "the proxy of node3 is behind, at epoch 117 of 119",
+		Change: "run `remora status`", Overridable: true}}
+	m := serve(t, s)
+	p := open(t, m, "/ui/clusters/orders", desktop)
+	p.click("Switch over")
+	p.sees("this switchover is not possible", "The proxy of node3 is behind, at epoch 117 of 119. You: Run remora status.")
+	p.click("Force: switch over in spite of this refusal")
+	p.sees("Dry run: this switchover is possible, but only by force", "remora switchover orders --to db3:3306 --force")
+	p.click("Force: promote db3:3306 in orders")
+	p.sees("Writes stopped for at most 0.9 s.")
+	if done := m.requests(); !strings.Contains(done, `"force":true`) {
+		t.Errorf("the page sent %s", done)
+	}
+}
+
+func TestARejoinDoesNotChooseWhatHappensToTransactions(t *testing.T) {
+	for _, code := range []failover.Code{"OldPrimaryDiverged", "ErrantGTIDStructureWarning"} {
+		s := partly()
+		c := s.clusters["orders"]
+		c.Instances[0].Reach = "up"
+		c.Findings = []failover.Finding{{Code: code, Instance: "db1:3306", Priority: 3,
+			Sentence: "db1:3306 has 3 transactions that primary db2:3306 does not have: 0-1-105"}}
+		s.clusters["orders"] = c
+		p := open(t, serve(t, s), "/ui/clusters/orders", desktop)
+		p.click("Rejoin db1:3306")
+		p.sees("Choose what happens to these transactions.")
+		if !eval[bool](p, "document.querySelector('dialog .main').disabled && !document.querySelector('dialog :checked')") {
+			t.Errorf("%s: the dialog has chosen for the user", code)
+		}
+		p.click("Revert them")
+		p.sees("Dry run: this is possible", "remora rejoin orders db1:3306 --discard")
+	}
+}
+
+func TestWhatIsMissingIsNamed(t *testing.T) {
+	s := calm()
+	s.kv, s.events = nil, nil
+	m := serve(t, s)
+	open(t, m, "/ui/stores", desktop).sees("No KV store is configured.")
+	open(t, m, "/ui/", desktop).sees("Events are not available.")
+	p := open(t, m, "/ui/clusters/nothing", desktop)
+	p.sees("This cluster does not exist")
+	if text := p.text(); strings.Contains(text, "Who acts") {
+		t.Errorf("nobody can act for an unknown cluster:\n%s", text)
+	}
+}

@@ -1,0 +1,250 @@
+package web_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/topology"
+)
+
+var phone = look{390, 844, true}
+
+func TestOnlyTheFirstClauseOfAFindingIsBold(t *testing.T) {
+	s := partly()
+	c := s.clusters["orders"]
+	c.Findings = []failover.Finding{{Code: "OldPrimaryDiverged", Instance: "db1:3306", Priority: 3,
+		Sentence: "db1:3306 has 2 transactions of its own: 0-1-88411, 0-1-88412; run `remora rejoin: x`"}}
+	s.clusters["orders"] = c
+	p := open(t, serve(t, s), "/ui/clusters/orders", desktop)
+	p.sees("db1:3306 has 2 transactions of its own: 0-1-88411")
+	const weight = `getComputedStyle(document.querySelector('.findings h3 .rest')).fontWeight`
+	if got := eval[string](p, weight); got != "400" {
+		t.Errorf("the details have font weight %s", got)
+	}
+}
+
+func TestTheDialogNamesTheProxiesThatDelayASwitchover(t *testing.T) {
+	p := open(t, serve(t, partly()), "/ui/clusters/orders", desktop)
+	p.click("Switch over")
+	p.sees("This proxy can delay or prevent the switchover", "node3: Does not answer")
+}
+
+// The list of nodes, the map of the cluster and the CLI use the same words.
+func TestAFaultOfAProxyHasOneName(t *testing.T) {
+	for fault, p := range map[string]topology.Proxy{
+		"Cut off":         {Hung: true, CutoffMethod: "stop"},
+		"Does not run":    {ProcessEnded: true},
+		"Does not answer": {Hung: true},
+		"Sidecar silent":  {Silent: true},
+		"Conflict":        {Conflict: "a scheduler"},
+	} {
+		s := partly()
+		p.Node, p.Epoch, p.Seen = "node3", 117, ago(0)
+		s.clusters["orders"].Proxies[2], s.fleet.Nodes[2].ProxyFault = p, p.Fault()
+		m := serve(t, s)
+		for path, element := range map[string]string{"/ui/": ".nodes tr:last-child .st.bad",
+			"/ui/clusters/orders": ".proxies li:last-child .st"} {
+			tab := open(t, m, path, desktop)
+			tab.until(fmt.Sprintf("document.querySelector(%q)?.innerText === %q", element, fault))
+		}
+	}
+}
+
+func TestTheDataCentreOfThePrimaryIsDisplayed(t *testing.T) {
+	s := partly()
+	s.fleet.Clusters[0].DataCenter = "frankfurt"
+	s.clusters["orders"].Instances[1].DataCenter = "paris"
+	m := serve(t, s)
+	open(t, m, "/ui/", desktop).sees("frankfurt")
+	p := open(t, m, "/ui/clusters/orders", desktop)
+	p.sees("Current route: db2:3306, data centre paris, epoch 119")
+	p.click("Switch over")
+	p.sees("Now: db2:3306, data centre paris")
+}
+
+func TestASwitchoverGroupsTheServersByDataCentre(t *testing.T) {
+	s := partly()
+	c := s.clusters["orders"]
+	for i, name := range []string{"frankfurt", "paris", "paris", "frankfurt", ""} {
+		c.Instances[i].DataCenter = name
+	}
+	p := open(t, serve(t, s), "/ui/clusters/orders", desktop)
+	p.click("Switch over")
+	p.sees("checks passed")
+	const groups = `[...document.querySelectorAll('dialog .centre')].map(group => group.querySelector('legend').innerText +
+		' = ' + [...group.querySelectorAll('label b')].map(server => server.innerText).join('; '))`
+	want := []string{"Same data centre: paris = db3:3306, paris",
+		"Other data centre: frankfurt = db1:3306, frankfurt; db4:3306, frankfurt", "Data centre not known = db5:3306"}
+	if got := eval[[]string](p, groups); !slices.Equal(got, want) {
+		t.Errorf("the dialog shows %q", got)
+	}
+}
+
+func TestTheHistoryFindsPeople(t *testing.T) {
+	s := partly()
+	s.recoveries[0].Acknowledged = &failover.Acknowledgement{By: "Eva (token ops)", Comment: "power failure"}
+	m := serve(t, s)
+	for name, found := range map[string]string{"eva": "Failover to db2:3306", "Ana": "Switchover to db1:3306"} {
+		p := open(t, m, "/ui/history?q="+name, desktop)
+		p.sees(found)
+		if rows := eval[int](p, "document.querySelectorAll('.history tbody tr').length"); rows != 1 {
+			t.Errorf("%s: %d recoveries instead of 1", name, rows)
+		}
+	}
+}
+
+func TestTheDetailsOfAServerAreVisibleOnAPhone(t *testing.T) {
+	p := open(t, serve(t, partly()), "/ui/clusters/orders", phone)
+	p.sees("Where writes go")
+	p.click("db1:3306") // the last one
+	p.until("document.querySelector('.card:popover-open .buttons')?.getBoundingClientRect().bottom <= innerHeight")
+}
+
+// The browser's own radio buttons have almost the colour of a dark background.
+func TestRadioButtonsAreVisibleInDarkMode(t *testing.T) {
+	p := open(t, serve(t, partly()), "/ui/clusters/orders", phone)
+	p.click("Switch over")
+	p.sees("checks passed")
+	const colour = `getComputedStyle(document.querySelector('dialog input[type=radio]:not(:checked, :disabled)')).border`
+	if got := eval[string](p, colour); !strings.Contains(got, "rgb(162, 171, 181)") {
+		t.Errorf("a radio button has the border %s", got)
+	}
+}
+
+func TestTheTableOfRecoveriesFitsBesideTheFindings(t *testing.T) {
+	s := partly()
+	s.recoveries[0].Lost, s.recoveries[0].LostCount = []string{"3 transactions"}, 3
+	for _, width := range []int64{1024, 1280} {
+		p := open(t, serve(t, s), "/ui/clusters/orders", look{width, 800, false})
+		p.sees("Writes stopped")
+		if wide := eval[int](p, "document.documentElement.scrollWidth"); wide > int(width) {
+			t.Errorf("the page has %d pixels in a window of %d", wide, width)
+		}
+		if lost := eval[float64](p, "document.querySelector('td.lost').clientWidth"); lost < 90 {
+			t.Errorf("at %d pixels, the column Lost has only %v", width, lost)
+		}
+	}
+}
+
+func TestTheFirstNumberOfLostTransactionsIsMarkedAsAnEstimate(t *testing.T) {
+	s := partly()
+	r := &s.recoveries[0]
+	r.LostCount = 3
+	r.Lost = []string{"3 transactions of db1:3306 (read 90ms ago) that db2:3306 does not have: 0-1-(101..103)"}
+	m := serve(t, s)
+	const estimate = "at least 3 transactions (estimate)"
+	open(t, m, "/ui/history", desktop).sees(estimate)
+	open(t, m, "/ui/clusters/orders", phone).sees(estimate)
+	p := open(t, m, "/ui/recoveries/orders-16", desktop)
+	p.sees("Lost: "+estimate, "read 90ms ago")
+	m.set(func(s *state) {
+		r.Lost = append(r.Lost,
+			"0-1-(101..105) of db1:3306 were saved as SQL in /r/x.sql on node1 (5 transactions, 7 changes)")
+		s.clusters["orders"].Last.Lost = r.Lost
+	})
+	p.sees("Lost: 5 transactions.", "saved as SQL")
+	if text := p.text(); strings.Contains(text, "read 90ms ago") {
+		t.Errorf("the estimate is still there:\n%s", text)
+	}
+}
+
+func TestASuppressedFailoverHasNoLoss(t *testing.T) {
+	s := partly()
+	s.recoveries[0].Intent.Kind, s.recoveries[0].Outcome = failover.KindSuppressed, failover.Aborted
+	m := serve(t, s)
+	for _, path := range []string{"/ui/history", "/ui/clusters/orders"} {
+		p := open(t, m, path, desktop)
+		p.sees("Suppressed failover")
+		if lost := eval[string](p, "document.querySelector('td.lost').innerText"); lost != "–" {
+			t.Errorf("%s: lost %q", path, lost)
+		}
+	}
+}
+
+// The keyboard opens the full text.
+func TestALongEventIsShownOnOneLine(t *testing.T) {
+	m := serve(t, partly())
+	for _, path := range []string{"/ui/", "/ui/audit?all=1"} {
+		p := open(t, m, path, desktop)
+		p.sees("The failover of orders succeeded: db2:3306 is the primary…")
+		if strings.Contains(p.text(), "after its last reading") {
+			t.Errorf("%s shows the full text at once", path)
+		}
+		eval[bool](p, "document.querySelector('.event summary').focus() ?? true")
+		p.do(chromedp.KeyEvent(kb.Enter))
+		p.sees("90ms before the start of the failover, are unknown.")
+	}
+}
+
+// The title counts what the page lists, as the CLI does.
+func TestTheDoctorCountsEachProblemOnce(t *testing.T) {
+	s := calm()
+	for _, server := range []topology.Addr{"cat2:3306", "cat3:3306"} { // sync_binlog is 0 there too
+		f := s.report.Findings[1]
+		f.Where, f.Advice.On = string(server), string(server)
+		s.report.Findings = append(s.report.Findings, f)
+	}
+	p := open(t, serve(t, s), "/ui/doctor", desktop)
+	p.sees("2 warnings, 1 incomplete check, 1 hint",
+		"On each of cat1:3306, cat2:3306, cat3:3306, in one session:", "Remora can correct 1 of the 4 entries below.", "The same problem in several places counts once.")
+	if rows := eval[int](p, "document.querySelectorAll('.doctor > li').length"); rows != 4 {
+		t.Errorf("the page lists %d problems", rows)
+	}
+}
+
+func TestTheDoctorNamesPausedClusters(t *testing.T) {
+	s := calm()
+	s.report.Paused = []string{"analytics"}
+	open(t, serve(t, s), "/ui/doctor", desktop).sees("1 cluster is paused. Remora starts no failover there.")
+}
+
+func TestTheLastReadingOfAServerBecomesOlder(t *testing.T) {
+	p := open(t, serve(t, calm()), "/ui/clusters/catalog", desktop)
+	p.click("cat3:3306")
+	p.sees("Last read")
+	eval[bool](p, `(() => {
+		const later = Date.now() + 20_000;
+		Date.now = () => later;
+		return document.dispatchEvent(new Event('visibilitychange')); // draws ages again
+	})()`)
+	p.sees("20 s ago")
+}
+
+func TestAProxyNamesADeadPrimary(t *testing.T) {
+	for _, proxies := range []int{3, 12} { // many share a box
+		s := calm()
+		c := s.clusters["catalog"]
+		c.Instances[1].Reach = topology.Down
+		for n := len(c.Proxies); n < proxies; n++ {
+			x := c.Proxies[0]
+			x.Node = fmt.Sprintf("node%d", n+1)
+			c.Proxies = append(c.Proxies, x)
+		}
+		s.clusters["catalog"] = c
+		open(t, serve(t, s), "/ui/clusters/catalog", desktop).sees("writes to cat2:3306, which is down, epoch 119")
+	}
+}
+
+func TestTheDetailsOfAServerDoNotHideTheOthers(t *testing.T) {
+	for _, width := range []int64{765, 1440} {
+		p := open(t, serve(t, calm()), "/ui/clusters/catalog", look{width, 1200, false})
+		for _, server := range []string{"cat2:3306", "cat4:3306"} {
+			p.click(server)
+			p.until("document.querySelector('.card:popover-open .facts')")
+			hidden := eval[string](p, `[...document.querySelectorAll('button.server')].filter((name) => {
+				const {left, top, width, height} = name.getBoundingClientRect();
+				return !name.contains(document.elementFromPoint(left + width / 2, top + height / 2));
+			}).map((name) => name.innerText).join(', ')`)
+			if hidden != "" {
+				t.Errorf("at %d pixels, the details of %s hide %s", width, server, hidden)
+			}
+			eval[bool](p, "document.querySelector('.card:popover-open').hidePopover() ?? true")
+		}
+	}
+}

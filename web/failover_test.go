@@ -1,0 +1,47 @@
+package web_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/internal/lab"
+	"github.com/remora-ha/remora/internal/lab/fleet"
+)
+
+// The page of a real fleet shows that the primary was killed, and then the record of the failover.
+func TestAFailoverInTheBrowser(t *testing.T) {
+	needs(t, "chromium", "chromium")
+	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
+	t.Cleanup(cancel)
+	f, err := fleet.Start(ctx, lab.ForTest(t, lab.Options{Logf: t.Logf}), fleet.Options{Unencrypted: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := f.Converged(ctx); err != nil {
+		t.Fatal(err)
+	}
+	p := visit(t, "http://"+f.APIs[0]+"/ui/clusters/"+fleet.Cluster, desktop)
+	p.sees("Clients of main can write", "Where writes go")
+	// The page notes when its first line changes, because the failover may take less than a second.
+	eval[bool](p, `(() => {
+		window.answers = [];
+		new MutationObserver(() => answers.push([Date.now(), document.querySelector('h1').innerText]))
+			.observe(document.querySelector('main'), {subtree: true, childList: true, characterData: true});
+		return true;
+	})()`)
+	primary, err := f.Primary(ctx)
+	if err != nil {
+		t.Fatal(err)
+	}
+	killed := time.Now()
+	if err := primary.Kill(); err != nil {
+		t.Fatal(err)
+	}
+	p.until("answers.some(([, text]) => text === 'No client of main can write')")
+	shown := eval[int64](p, "answers.find(([, text]) => text === 'No client of main can write')[0]")
+	t.Logf("the page showed the killed primary after %s", time.UnixMilli(shown).Sub(killed))
+	p.sees("Clients of main can write", "Failover to ")
+	p.click("Failover to ")
+	p.sees("Writes stopped for", "Clients can write again", "DeadMaster")
+}

@@ -1,0 +1,148 @@
+package web_test
+
+import (
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/doctor"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/policy"
+	"github.com/remora-ha/remora/topology"
+)
+
+// records returns the recoveries as the API does.
+func (s *state) records() []api.RecoveryRecord {
+	list := slices.Clone(s.recoveries)
+	for i := range list {
+		list[i].Loss = list[i].Recovery.Loss(policy.Async)
+	}
+	return list
+}
+
+func pastFailover() api.RecoveryRecord {
+	begin := time.Now().UTC().Add(-6 * time.Minute)
+	at := func(ms int) time.Time { return begin.Add(time.Duration(ms) * time.Millisecond) }
+	step := func(ms, took int, s failover.Step) failover.StepResult {
+		return failover.StepResult{
+			Step:    s,
+			Started: at(ms),
+			Took:    policy.Duration(time.Duration(took) * time.Millisecond),
+			Node:    "node1",
+		}
+	}
+	r := failover.Recovery{
+		Intent: failover.Intent{
+			ID:      "orders-16",
+			Cluster: "orders",
+			Kind:    failover.KindFailover,
+			From:    "db1:3306",
+			To:      "db2:3306",
+			Reason:  "primary db1:3306 is dead: 3 of 3 sidecars cannot connect, no replica receives from it",
+			Code:    "DeadMaster",
+			Evidence: []string{
+				"node1, node2, node3: connection refused, 3 times each",
+				"db2:3306, db3:3306, db4:3306 receive nothing from db1:3306",
+			},
+			Epoch:        118,
+			At:           at(438),
+			LastWritable: at(0),
+		},
+		Outcome:        failover.Succeeded,
+		To:             "db2:3306",
+		Routed:         at(781),
+		Ended:          at(1074),
+		WritesHeldAt:   at(460),
+		WritesOpenedAt: at(900),
+		Steps: []failover.StepResult{
+			step(
+				460,
+				18,
+				failover.Step{
+					Do:   failover.CloseProxies,
+					Mode: topology.Fenced,
+					Why:  "a proxy may still send writes to db1:3306",
+				},
+			),
+			step(
+				460,
+				31,
+				failover.Step{
+					Do:     failover.StopReceiving,
+					Target: "db2:3306",
+					Source: "db1:3306",
+					Why:    "it acknowledges nothing more",
+				},
+			),
+			step(
+				491,
+				164,
+				failover.Step{Do: failover.Drain, Target: "db2:3306", Why: "db2:3306 applies all that it received"},
+			),
+			step(655, 31, failover.Step{Do: failover.Promote, Target: "db2:3306", Why: "db2:3306 becomes the primary"}),
+			step(760, 21, failover.Step{Do: failover.CommitRoute, Target: "db2:3306", Why: "proxies send writes to it"}),
+			step(
+				900,
+				174,
+				failover.Step{Do: failover.Repoint, Target: "db4:3306", Source: "db2:3306", Why: "it follows the new primary"},
+			),
+		},
+		Hooks: []failover.HookResult{{Hook: "after_failover", Number: 1, Command: "notify.sh", Started: at(1100),
+			Took: policy.Duration(310 * time.Millisecond), Node: "node1", Output: "Sent message to channel database-alerts"}},
+	}
+	return api.RecoveryRecord{Recovery: r, Writes: r.Interruption()}
+}
+
+func pastSwitchover() api.RecoveryRecord {
+	r := pastFailover().Recovery
+	r.Intent = failover.Intent{ID: "orders-15", Cluster: "orders", Kind: failover.KindSwitchover, From: "db3:3306",
+		To: "db1:3306", By: "ana (token ops)", Reason: "ana asked for it: new disks", At: r.Intent.At}
+	r.To, r.Hooks = "db1:3306", nil
+	for _, t := range []*time.Time{&r.Intent.At, &r.Routed, &r.Ended, &r.WritesHeldAt, &r.WritesOpenedAt} {
+		*t = t.AddDate(0, 0, -18)
+	}
+	for i := range r.Steps {
+		r.Steps[i].Started = r.Steps[i].Started.AddDate(0, 0, -18)
+	}
+	return api.RecoveryRecord{Recovery: r, Writes: r.Interruption()}
+}
+
+func report() doctor.Report {
+	grant := "GRANT REPLICATION SLAVE, BINLOG MONITOR, SELECT ON *.* TO 'remora'@'10.0.%'"
+	return doctor.Report{Node: "node1", Clusters: []string{"catalog"}, Servers: 20, Sidecars: 3, Checks: 50, Ready: true,
+		Findings: []doctor.Finding{
+			{Check: "privileges", Severity: doctor.Warning, Cluster: "catalog", Where: "cat2:3306",
+				Sentence: "Remora's account lacks REPLICATION SLAVE, BINLOG MONITOR and SELECT",
+				Why:      "Remora could not save transactions that only a failed primary has",
+				Advice:   doctor.Advice{Place: doctor.OnPrimary, On: "cat2:3306", Statements: []string{grant}}},
+			{
+				Check:    "durability",
+				Severity: doctor.Warning,
+				Cluster:  "catalog",
+				Where:    "cat1:3306",
+				Sentence: "sync_binlog is 0",
+				Why:      "after a power failure, the server can lack transactions that clients know to be committed",
+				Advice: doctor.Advice{
+					Place:      doctor.OnServer,
+					On:         "cat1:3306",
+					Statements: []string{"SET GLOBAL sync_binlog = 1"},
+				},
+				Fix: &doctor.Fix{},
+			},
+			{
+				Check:    "clock",
+				Severity: doctor.Unknown,
+				Where:    "node3",
+				Sentence: "the clock could not be read",
+				Why:      "times in the history may differ",
+			},
+			{
+				Check:    "nodes",
+				Severity: doctor.Hint,
+				Where:    "node1",
+				Sentence: "all sidecars are in one data centre",
+				Why:      "without this data centre there is no failover",
+				Advice:   doctor.Advice{Text: "run a witness in another data centre"},
+			},
+		}}
+}

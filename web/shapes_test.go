@@ -1,0 +1,18 @@
+package web_test
+
+import (
+	"time"
+
+	"github.com/remora-ha/remora/topology"
+)
+
+type event struct {
+	ID       uint64        `json:"id"`
+	At       time.Time     `json:"at"`
+	Kind     string        `json:"kind"`
+	Cluster  string        `json:"cluster,omitempty"`
+	Instance topology.Addr `json:"instance,omitempty"`
+	Recovery string        `json:"recovery,omitempty"`
+	By       string        `json:"by,omitempty"`
+	Message  string        `json:"message"`
+}

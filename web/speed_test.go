@@ -1,0 +1,73 @@
+package web_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/chromedp/cdproto/performance"
+	"github.com/chromedp/chromedp"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+)
+
+// The limits are CPU time of the page, so that they also hold on a busy machine.
+func TestAThousandClusters(t *testing.T) {
+	m := serve(t, large(1000))
+	p := open(t, m, "/ui/login", desktop)
+	p.sees("Log in")
+	spent := p.measure()
+	p.click("Remora")
+	p.sees("shop-0000", "Recent events")
+	first := spent()
+	if rows := eval[int](p, "document.querySelectorAll('tr[data-row]').length"); rows > 100 {
+		t.Errorf("%d rows are in the document", rows)
+	}
+	eval[bool](p, "(scrollTo(0, document.body.scrollHeight), true)")
+	p.sees("shop-0999")
+	eval[bool](p, "(scrollTo(0, 0), true)")
+	p.sees("shop-0000")
+
+	spent = p.measure()
+	began := time.Now()
+	m.set(func(s *state) {
+		c := &s.fleet.Clusters[500]
+		s.fleet.Answer = failover.Answer{Possible: failover.WritesImpossible, Headline: "No client of shop-0500 can write"}
+		c.Answer = api.ShortAnswer{Possible: s.fleet.Answer.Possible, Headline: s.fleet.Answer.Headline}
+	})
+	p.sees("No client of shop-0500 can write")
+	waited, update := time.Since(began), spent()
+
+	<-time.After(time.Second) // the events are read again after a change
+	spent = p.measure()
+	<-time.After(3 * time.Second)
+	idle := spent()
+	t.Logf("CPU time: first rows %s, update %s (visible after %s), 3 s without changes %s", first, update, waited, idle)
+	if first > time.Second || update > time.Second || idle > 30*time.Millisecond {
+		t.Error("want at most 1 s, 1 s and 30 ms")
+	}
+}
+
+// measure returns a function that tells how much CPU time the page has used since.
+func (p *tab) measure() func() time.Duration {
+	p.t.Helper()
+	used := func() time.Duration {
+		reply, err := chromedp.Call(p.Context, performance.GetMetrics, struct{}{})
+		if err != nil {
+			p.t.Fatal(err)
+		}
+		for _, metric := range reply.Metrics {
+			if metric.Name == "TaskDuration" {
+				return time.Duration(metric.Value * float64(time.Second))
+			}
+		}
+		p.t.Fatal("the browser does not tell the CPU time")
+		return 0
+	}
+	domain := performance.EnableParams{TimeDomain: performance.EnableTimeDomainThreadTicks}
+	if _, err := chromedp.Call(p.Context, performance.Enable, domain); err != nil {
+		p.t.Fatal(err)
+	}
+	before := used()
+	return func() time.Duration { return used() - before }
+}

@@ -1,0 +1,204 @@
+// The first line of every page: can clients write?
+import type { ComponentChildren, JSX } from 'preact';
+import { useEffect } from 'preact/hooks';
+import { capital, duration, isTime, sentence, time } from './format';
+import { now } from './api';
+import type { Live } from './live';
+import { clusterLink, recoveryLink } from './router';
+import type { Answer } from './types';
+import { Command, Facts, Name, Since, Status, type Tone, marked, prose } from './ui';
+
+const tones: Record<string, Tone> = { yes: 'ok', partly: 'bad', no: 'bad', unknown: 'unknown' };
+
+export const toneOf = (answer: Answer): Tone => tones[answer.possible] ?? 'unknown';
+
+interface Props {
+  answer: Answer | undefined;
+  live: Live<unknown>;
+  path?: ComponentChildren; // where this page is
+  calm?: ComponentChildren; // stands below the headline when all is well
+  cluster?: string; // the cluster of this page
+  nodes?: { name: string; api: string }[];
+  brief?: boolean; // the page is about something else: only say who has to act
+}
+
+export function AnswerBand({ answer, live, path, calm, cluster, nodes, brief = false }: Props): JSX.Element {
+  const headline = live.lost ? 'Not known whether clients can write' : answer?.headline;
+  useEffect(() => {
+    document.title = `${headline ?? 'Loading'} – Remora`;
+  }, [headline]);
+  const where = path && <p class="path">{path}</p>;
+  if (live.lost) return <Lost where={where} live={live} nodes={nodes} />;
+  if (!answer) {
+    return (
+      <div class="answer">
+        <div class="page">
+          {where}
+          <h1 class="muted" role="status">
+            Loading…
+          </h1>
+        </div>
+      </div>
+    );
+  }
+  const tone = toneOf(answer);
+  const waits = answer.possible === 'no' && !!answer.action; // nobody can write until a person acts
+  const look = { ok: '', bad: waits ? 'is-bad is-all' : 'is-bad' }[tone as string] ?? 'is-unknown';
+  return (
+    <div class={`answer ${look} ${brief ? 'is-brief' : ''}`}>
+      <div class="page">
+        {where}
+        <div role="status">
+          <h1 class={`st ${tone}`}>{answer.headline}</h1>
+        </div>
+        {tone === 'ok' && !answer.action && !answer.cause ? (
+          <p class="muted">{calm ?? 'Nothing to do.'}</p>
+        ) : (
+          <Details answer={answer} cluster={cluster} brief={brief} />
+        )}
+      </div>
+    </div>
+  );
+}
+
+/** Who has to act. The first sentence is the most important one. */
+function WhoActs({ answer }: { answer: Answer }): JSX.Element | null {
+  const { doing, action, possible } = answer;
+  if (!doing && !action) return possible === 'yes' ? <span>Nobody has to act.</span> : null;
+  const [, first, rest] = /^(.*?[.!?])\s+(.*)$/s.exec(sentence(action ?? '')) ?? ['', sentence(action ?? ''), ''];
+  return (
+    <>
+      {doing && <span class="act">Remora: {prose(doing)} </span>}
+      {action && (
+        <>
+          <span class="act">You: {marked(first!)}</span> {marked(rest!)}
+        </>
+      )}
+    </>
+  );
+}
+
+interface DetailsProps {
+  answer: Answer;
+  cluster: string | undefined;
+  brief: boolean;
+}
+
+function Details({ answer, cluster, brief }: DetailsProps): JSX.Element {
+  const { affected, since, command, more = 0 } = answer;
+  const other = answer.cluster && (brief || answer.cluster !== cluster);
+  const open = other && (
+    <a href={clusterLink(answer.cluster!)}>
+      Open <Name>{answer.cluster}</Name>
+    </a>
+  );
+  if (brief) {
+    return (
+      <p>
+        <WhoActs answer={answer} /> {open}
+      </p>
+    );
+  }
+  const known =
+    answer.possible === 'yes' || answer.doing || answer.action || command || answer.recovery || open || more > 0;
+  const here = answer.recovery && location.pathname === recoveryLink(answer.recovery);
+  return (
+    <Facts
+      of={[
+        [
+          'Affected',
+          (affected || isTime(since)) && (
+            <>
+              {capital((affected || 'Clients').replace(/\.$/, ''))}
+              {isTime(since) && (
+                <>
+                  , since <Since at={since} />
+                </>
+              )}
+              .
+            </>
+          ),
+        ],
+        ['Cause', answer.cause && prose(answer.cause)],
+        [
+          'Who acts',
+          known && (
+            <>
+              <WhoActs answer={answer} />
+              <div class="do">
+                {command && <Command>{command}</Command>}
+                {answer.recovery && !here && <a href={recoveryLink(answer.recovery)}>Follow the recovery</a>}
+                {open}
+                {more > 0 && (
+                  <a href="/ui/?state=problem">
+                    {more} more {more === 1 ? 'cluster' : 'clusters'}
+                  </a>
+                )}
+              </div>
+            </>
+          ),
+        ],
+      ]}
+    />
+  );
+}
+
+function Lost({
+  where,
+  live,
+  nodes = [],
+}: {
+  where: ComponentChildren;
+  live: Live<unknown>;
+  nodes: Props['nodes'];
+}): JSX.Element {
+  const { since, error } = live.lost!;
+  const others = nodes.filter((node) => node.api && node.api !== location.host);
+  return (
+    <div class="answer is-unknown">
+      <div class="page">
+        {where}
+        <div role="status">
+          <h1 class="st unknown">Not known whether clients can write</h1>
+        </div>
+        <Facts
+          of={[
+            [
+              'Cause',
+              <>
+                {prose(error.message)} Last answer: <Since at={since} />. This page tries again every second.
+              </>,
+            ],
+            ['Data below', live.at !== undefined && <>From {time(since)}&nbsp;UTC.</>],
+            [
+              'Who acts',
+              <>
+                <span class="act">You: check your network, open another node, or run this command on a node.</span>
+                <div class="do">
+                  <Command>remora status</Command>
+                  {others.slice(0, 4).map((node) => (
+                    <a key={node.name} href={`${location.protocol}//${node.api}/ui/`} target="_self">
+                      <Name>{node.name}</Name>
+                    </a>
+                  ))}
+                </div>
+              </>,
+            ],
+          ]}
+        />
+      </div>
+    </div>
+  );
+}
+
+export function Connection({ live }: { live: Live<unknown> }): JSX.Element {
+  if (live.connected) return <span class="live">Live</span>;
+  if (!live.lost) return <span class="live">Connecting…</span>;
+  const age = duration(Math.max(0, (now() - live.lost.since) / 1000));
+  return (
+    <span class="live">
+      <Status tone="unknown">Not live</Status>
+      <span class="sr"> for {age}</span>
+    </span>
+  );
+}

@@ -1,0 +1,104 @@
+// Who changed what: the events with a name.
+import type { JSX } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import { get } from './api';
+import { EventText } from './fleet';
+import { time } from './format';
+import { FleetPage } from './page';
+import { navigate, useLocation, withQuery } from './router';
+import { openStream } from './stream';
+import type { RemoraEvent } from './types';
+import { Missing, Name, Section, useLoad } from './ui';
+
+const limit = 1000;
+
+/** The last events, and new ones while the page is open. */
+function useEvents(last: number | undefined): RemoraEvent[] {
+  const [events, setEvents] = useState<RemoraEvent[]>([]);
+  useEffect(() => {
+    if (last === undefined) return;
+    let after = last;
+    const stream = openStream(() => `/v1/events?after=${after}`, {
+      event({ data }) {
+        const event = JSON.parse(data) as RemoraEvent;
+        after = event.id;
+        setEvents((old) => [event, ...old].slice(0, limit));
+      },
+      lost() {}, // the frame of the page reports it
+    });
+    return stream.stop;
+  }, [last]);
+  return events;
+}
+
+export function AuditPage(): JSX.Element {
+  const { query } = useLocation();
+  const search = query.get('q') ?? '';
+  const everything = query.get('all') === '1';
+  const list = useLoad(
+    (signal) => get<{ events: RemoraEvent[] | null; last: number }>(`/v1/events?limit=${limit}`, signal),
+    [],
+  );
+  const fresh = useEvents(list.data?.last);
+  const words = search.toLowerCase().split(/\s+/).filter(Boolean);
+  const shown = [...fresh, ...[...(list.data?.events ?? [])].reverse()].filter((event) => {
+    const text = `${event.cluster ?? ''} ${event.by ?? ''} ${event.message} ${event.kind}`.toLowerCase();
+    return (everything || event.by) && words.every((word) => text.includes(word));
+  });
+  return (
+    <FleetPage nav="/ui/audit" title="Audit log">
+      <Section
+        id="audit"
+        title={everything ? 'Events' : 'What people changed'}
+        head={
+          <>
+            <div class="filter" role="group" aria-label="Filter">
+              <a href={withQuery({ all: '' })} aria-current={everything ? undefined : 'true'}>
+                By people
+              </a>
+              <a href={withQuery({ all: '1' })} aria-current={everything ? 'true' : undefined}>
+                All events
+              </a>
+            </div>
+            <input
+              class="right"
+              type="search"
+              value={search}
+              placeholder="Cluster, person or text"
+              aria-label="Search the events"
+              onInput={(event) => navigate(withQuery({ q: event.currentTarget.value }), true)}
+            />
+          </>
+        }>
+        <Missing from={list} what="The audit log" />
+        {shown.length > 0 && (
+          <table class="audit">
+            <thead>
+              <tr>
+                <th>When (UTC)</th>
+                <th>Who</th>
+                <th>What</th>
+              </tr>
+            </thead>
+            <tbody>
+              {shown.slice(0, 300).map((event) => (
+                <tr key={event.id}>
+                  <td class="when">{time(event.at)}</td>
+                  <td class="who">{event.by ? <Name>{event.by}</Name> : <span class="muted">Remora</span>}</td>
+                  <td class="what">
+                    <EventText event={event} />
+                  </td>
+                </tr>
+              ))}
+            </tbody>
+          </table>
+        )}
+        {list.data && shown.length === 0 && (
+          <p class="empty" role="status">
+            {words.length ? 'Nothing matches.' : 'Nobody has changed anything in the events that Remora keeps.'}
+          </p>
+        )}
+      </Section>
+    </FleetPage>
+  );
+}

@@ -1,0 +1,187 @@
+// The page of a cluster: where writes go, what is wrong, and the recent changes of the primary.
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import { PauseDialog, ResumeDialog } from './actions_pause';
+import { AcknowledgeDialog, DowntimeDialog, ForgetDialog, RejoinDialog, TakeoverDialog } from './actions_server';
+import { clusterPath, get } from './api';
+import { Findings } from './findings';
+import { RecoveryTable } from './history';
+import { noCluster, useCluster } from './live';
+import { ClusterMap } from './map';
+import { Notices, pausesOf } from './notices';
+import { Page } from './page';
+import type { Act, Action } from './server';
+import { ChangePrimaryDialog } from './switchover';
+import type { Cluster, Proxy, Recovery } from './types';
+import { Missing, Name, Section, useLoad } from './ui';
+
+/** Older nodes send no proxies with the state of the cluster. */
+function useProxies(cluster: Cluster | undefined): Cluster | undefined {
+  const missing = cluster && !cluster.proxies;
+  const snapshot = useLoad(
+    async (signal) => (missing ? await get<{ proxies?: Proxy[] }>(clusterPath(cluster.name, 'snapshot'), signal) : {}),
+    [missing && cluster.epoch],
+  );
+  return missing ? { ...cluster, proxies: snapshot.data?.proxies ?? [] } : cluster;
+}
+
+export function ClusterPage({ name }: { name: string }): JSX.Element {
+  const live = useCluster(name);
+  const cluster = useProxies(live.data);
+  const [dialog, setDialog] = useState<{ action: Action; server: string }>();
+  const act: Act = (action, server = '') => setDialog({ action, server });
+  const error = live.lost?.error.status === 404;
+  return (
+    <Page
+      nav="/ui/"
+      live={error ? { connected: true } : live}
+      cluster={name}
+      answer={error ? noCluster : cluster?.answer}
+      path={
+        <>
+          <a href="/ui/">Clusters</a> /{' '}
+          <b>
+            <Name>{name}</Name>
+          </b>
+        </>
+      }
+      calm={cluster?.paused ? 'Nothing to do. Automatic failover is paused.' : 'Nothing to do.'}>
+      {cluster && !error && <Content cluster={cluster} act={act} />}
+      {cluster && dialog && <ActionDialog cluster={cluster} {...dialog} close={() => setDialog(undefined)} />}
+    </Page>
+  );
+}
+
+function Content({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element {
+  const { paused, observed, name } = cluster;
+  const failover = ['no', 'unknown'].includes(cluster.answer?.possible ?? '') && !cluster.recovery;
+  const holds = { paused: ', writes wait', fenced: ', writes are stopped' }[cluster.mode ?? ''] ?? '';
+  const centre = cluster.instances?.find(({ addr }) => addr === cluster.primary)?.data_center;
+  return (
+    <>
+      <Section
+        id="map"
+        title="Where writes go"
+        head={
+          <>
+            <span class="muted">
+              {cluster.primary ? (
+                <>
+                  Current route: <Name>{cluster.primary}</Name>
+                  {centre && (
+                    <>
+                      , data centre <Name>{centre}</Name>
+                    </>
+                  )}
+                  , epoch {cluster.epoch}
+                  {holds}
+                </>
+              ) : (
+                'There is no route yet'
+              )}
+            </span>
+            <div class="buttons right">
+              {!cluster.recovery && (
+                <button type="button" onClick={() => act('switchover')}>
+                  Switch over…
+                </button>
+              )}
+              {failover && (
+                <button type="button" onClick={() => act('failover')}>
+                  Fail over…
+                </button>
+              )}
+              {observed && (
+                <button type="button" onClick={() => act('takeover')}>
+                  Take over…
+                </button>
+              )}
+              {pausesOf(paused).map(({ fleet }) => (
+                <button key={String(fleet)} type="button" onClick={() => act(fleet ? 'resume all' : 'resume')}>
+                  {fleet ? 'Resume all clusters…' : 'Resume failover…'}
+                </button>
+              ))}
+              {!paused && (
+                <button type="button" onClick={() => act('pause')}>
+                  Pause failover…
+                </button>
+              )}
+            </div>
+          </>
+        }>
+        <Notices cluster={cluster} />
+        <ClusterMap cluster={cluster} act={act} />
+      </Section>
+      <div class="two">
+        <Findings cluster={cluster} act={act} />
+        <Changes name={name} key={`${cluster.last?.intent.id} ${cluster.last?.lost?.length}`} />
+      </div>
+    </>
+  );
+}
+
+function Changes({ name }: { name: string }): JSX.Element {
+  const list = useLoad(
+    (signal) => get<Recovery[] | null>(`/v1/recoveries?cluster=${encodeURIComponent(name)}&limit=6`, signal),
+    [],
+  );
+  const recoveries = (list.data ?? []).filter((recovery) => recovery.intent.cluster === name).slice(0, 6);
+  return (
+    <Section
+      id="history"
+      title="Recent changes of the primary"
+      head={
+        <a class="right" href={`/ui/history?q=${encodeURIComponent(name)}`}>
+          All
+        </a>
+      }>
+      <Missing from={list} what="The history" />
+      {list.data !== undefined &&
+        (recoveries.length > 0 ? (
+          <RecoveryTable list={recoveries} />
+        ) : (
+          <p class="muted">The primary has not changed since Remora has managed this cluster.</p>
+        ))}
+    </Section>
+  );
+}
+
+function ActionDialog({
+  action,
+  server,
+  ...props
+}: {
+  action: Action;
+  server: string;
+  cluster: Cluster;
+  close(): void;
+}): JSX.Element {
+  const name = props.cluster.name;
+  switch (action) {
+    case 'switchover':
+    case 'failover':
+      return <ChangePrimaryDialog {...props} kind={action} to={server === props.cluster.primary ? '' : server} />;
+    case 'pause':
+      return <PauseDialog cluster={name} close={props.close} />;
+    case 'resume':
+    case 'resume all':
+      return (
+        <ResumeDialog
+          {...(action === 'resume' && { cluster: name })}
+          close={props.close}
+          paused={props.cluster.paused?.also && name}
+          dead={props.cluster.state === 'WriterDown'}
+        />
+      );
+    case 'acknowledge':
+      return <AcknowledgeDialog {...props} />;
+    case 'takeover':
+      return <TakeoverDialog {...props} />;
+    case 'downtime':
+      return <DowntimeDialog {...props} server={server} />;
+    case 'rejoin':
+      return <RejoinDialog {...props} server={server} />;
+    case 'forget':
+      return <ForgetDialog {...props} server={server} />;
+  }
+}

@@ -1,0 +1,188 @@
+// Problems of the set-up that would affect a failover.
+import type { JSX } from 'preact';
+import { get } from './api';
+import { plural } from './format';
+import { FleetPage } from './page';
+import { clusterLink } from './router';
+import { Command, Missing, Name, Section, Status, Title, type Tone, prose, useLoad } from './ui';
+
+interface Finding {
+  check: string;
+  severity: 'error' | 'warning' | 'unknown' | 'advice';
+  cluster?: string;
+  where: string;
+  sentence: string;
+  why: string;
+  advice?: { statements?: string[]; place?: string; on?: string; text?: string };
+  fix?: object | null;
+}
+interface Report {
+  node: string;
+  clusters: string[] | null;
+  servers: number;
+  sidecars: number;
+  checks: number;
+  ready: boolean;
+  paused?: string[]; // clusters
+  findings: Finding[] | null;
+}
+
+const severities: [Finding['severity'], Tone, string][] = [
+  ['error', 'bad', 'Error'],
+  ['warning', 'warn', 'Warning'],
+  ['unknown', 'unknown', 'Incomplete check'],
+  ['advice', 'info', 'Hint'],
+];
+
+/** Puts equal elements into one group. Their order stays. */
+function group<T>(list: T[], keyOf: (element: T) => unknown): T[][] {
+  const groups = new Map<string, T[]>();
+  for (const element of list) {
+    const key = JSON.stringify(keyOf(element));
+    groups.set(key, [...(groups.get(key) ?? []), element]);
+  }
+  return [...groups.values()];
+}
+
+/** The same problem in several places is one problem, as in `remora doctor`. */
+const problemsOf = (findings: Finding[]): Finding[][] =>
+  group(findings, ({ check, severity, cluster, sentence }) => [check, severity, cluster, sentence]);
+
+export function DoctorPage(): JSX.Element {
+  const report = useLoad((signal) => get<Report>('/v1/doctor', signal), []);
+  const { data } = report;
+  const problems = problemsOf(data?.findings ?? []);
+  const paused = data?.paused ?? [];
+  const fixable = problems.filter((list) => list.some((finding) => finding.fix)).length;
+  const count = (severity: Finding['severity']): number =>
+    problems.filter(([first]) => first!.severity === severity).length;
+  const counts = severities
+    .filter(([severity]) => count(severity) > 0)
+    .map(([severity, , word]) => plural(count(severity), word.toLowerCase()));
+  return (
+    <FleetPage nav="/ui/doctor" title="Doctor">
+      <Section
+        id="doctor"
+        title={data ? counts.join(', ') || 'No problems found' : 'Checking the configuration'}
+        head={
+          <div class="buttons right">
+            <button type="button" disabled={report.loading} onClick={report.reload}>
+              {report.loading ? 'Checking…' : 'Check again'}
+            </button>
+          </div>
+        }>
+        {!data && !report.error ? (
+          <p class="muted" role="status">
+            Remora reads all servers and proxies. This takes up to 9&nbsp;s.
+          </p>
+        ) : (
+          <Missing from={report} what="The report" />
+        )}
+        {data && (
+          <>
+            <p>
+              {count('error') > 0 ? (
+                <Status tone="bad">A failover may fail or lose transactions.</Status>
+              ) : count('unknown') > 0 || !data.ready ? (
+                <Status tone="unknown">It is not certain whether a failover would work.</Status>
+              ) : (
+                <Status tone="ok">A failover would work in each cluster.</Status>
+              )}{' '}
+              {paused.length > 0 && (
+                <Status tone="paused">
+                  {plural(paused.length, 'cluster is', 'clusters are')} paused. Remora starts no failover there.
+                </Status>
+              )}
+            </p>
+            <p class="muted">
+              <Name>{data.node}</Name> made {plural(data.checks, 'different check')} on {plural(data.servers, 'server')}{' '}
+              and {plural(data.sidecars, 'sidecar')}. The same problem in several places counts once.
+            </p>
+          </>
+        )}
+        {fixable > 0 && (
+          <>
+            <p>
+              Remora can correct {fixable} of the {problems.length} entries below. The command asks before it changes
+              anything:
+            </p>
+            <Command>remora doctor --fix</Command>
+          </>
+        )}
+        <ul class="findings doctor">
+          {severities.flatMap(([severity, tone, word]) =>
+            problems
+              .filter(([first]) => first!.severity === severity)
+              .map((list, i) => <DoctorItem key={severity + i} list={list} tone={tone} word={word} />),
+          )}
+        </ul>
+      </Section>
+    </FleetPage>
+  );
+}
+
+/** Where to run statements. In another place they can stop replication. */
+function whereToRun(list: Finding[]): string {
+  const places = [...new Set(list.map(({ advice, where }) => advice?.on ?? where))];
+  const names = places.join(', ');
+  switch (list[0]!.advice?.place) {
+    case 'primary':
+      return `Once on the primary ${names}, never on a replica`;
+    case 'proxy':
+      return `On the admin interface of ${names}`;
+  }
+  return `On ${places.length > 1 ? 'each of ' : ''}${names}, in one session`;
+}
+
+function DoctorItem({ list, tone, word }: { list: Finding[]; tone: Tone; word: string }): JSX.Element {
+  const first = list[0]!;
+  const fixed = list.filter((finding) => finding.fix).map((finding) => finding.where);
+  const solutions = group(list, ({ advice }) => [advice?.place, advice?.text, advice?.statements]);
+  return (
+    <li>
+      <span class="code">{first.check}</span>
+      <h3 class={`st ${tone}`}>
+        {word}: <Title>{first.sentence}</Title>
+      </h3>
+      <p class="muted">
+        {first.cluster && (
+          <>
+            <a href={clusterLink(first.cluster)}>
+              <Name>{first.cluster}</Name>
+            </a>
+            :{' '}
+          </>
+        )}
+        <Name>{[...new Set(list.map(({ where }) => where))].join(', ')}</Name>
+      </p>
+      <p>{prose(first.why)}</p>
+      {fixed.length > 0 && (
+        <p class="act">
+          Remora can correct this{fixed.length < list.length && ` on ${fixed.join(', ')}`}. To do it yourself:
+        </p>
+      )}
+      {solutions.map((same, i) => (
+        <Solution key={i} list={same} />
+      ))}
+    </li>
+  );
+}
+
+function Solution({ list }: { list: Finding[] }): JSX.Element {
+  const { text, statements } = list[0]!.advice ?? {};
+  return (
+    <>
+      {text && (
+        <p>
+          <span class="act">You:</span> {prose(text)}
+        </p>
+      )}
+      {!!statements?.length && (
+        <>
+          <p class="act">{whereToRun(list)}:</p>
+          <Command>{statements.map((statement) => `${statement};`).join('\n')}</Command>
+        </>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,181 @@
+// The table of clusters. Of a long list, only the visible rows are in the document.
+import type { JSX } from 'preact';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { toneOf } from './answer';
+import { capital, time } from './format';
+import { clusterLink, recoveryLink } from './router';
+import type { Count, Row } from './types';
+import { Ago, Name, Status } from './ui';
+
+const long = 100; // from this number of rows on, all rows have the same height
+const margin = 10; // rows above and below the visible part
+
+interface Part {
+  from: number;
+  to: number;
+  height: number;
+}
+
+/** Which rows are visible, and how high one is. */
+function useVisible(count: number): [Part, { current: HTMLTableSectionElement | null }] {
+  const body = useRef<HTMLTableSectionElement>(null);
+  const [part, setPart] = useState<Part>({ from: 0, to: 60, height: 37 });
+  const update = (): void => {
+    if (!body.current || count < long) return;
+    const row = body.current.querySelector('tr[data-row]');
+    const height = row?.getBoundingClientRect().height || part.height;
+    const top = -body.current.getBoundingClientRect().top;
+    const from = Math.max(0, Math.min(count - 1, Math.floor(top / height)) - margin);
+    const to = Math.min(count, Math.ceil((top + window.innerHeight) / height) + margin);
+    setPart((old) => (old.from === from && old.to === to && old.height === height ? old : { from, to, height }));
+  };
+  useLayoutEffect(update, [count]);
+  useEffect(() => {
+    if (count < long) return;
+    const options = { passive: true };
+    window.addEventListener('scroll', update, options);
+    window.addEventListener('resize', update, options);
+    return () => {
+      window.removeEventListener('scroll', update);
+      window.removeEventListener('resize', update);
+    };
+  }, [count]);
+  return [count < long ? { from: 0, to: count, height: 0 } : part, body];
+}
+
+const Space = ({ rows, height }: { rows: number; height: number }): JSX.Element | null =>
+  rows > 0 && height > 0 ? (
+    <tr class="space" aria-hidden="true">
+      <td colSpan={7} style={{ height: `${rows * height}px` }} />
+    </tr>
+  ) : null;
+
+export function ClusterTable({ rows }: { rows: Row[] }): JSX.Element {
+  const [{ from, to, height }, body] = useVisible(rows.length);
+  return (
+    <table class={`clusters ${rows.length < long ? '' : 'is-long'}`} aria-rowcount={rows.length + 1}>
+      <thead>
+        <tr>
+          <th>Cluster</th>
+          <th>Can clients write?</th>
+          <th>State</th>
+          <th>Primary</th>
+          <th class="num">Replicas</th>
+          <th class="num">Proxies</th>
+          <th>Primary changed</th>
+        </tr>
+      </thead>
+      <tbody ref={body}>
+        <Space rows={from} height={height} />
+        {rows.slice(from, to).map((row, i) => (
+          <ClusterRow key={row.name} row={row} index={from + i + 2} />
+        ))}
+        <Space rows={rows.length - to} height={height} />
+      </tbody>
+    </table>
+  );
+}
+
+const words = { yes: 'Yes', partly: 'Not all', no: 'No', unknown: 'Not known' };
+
+function ClusterRow({ row, index }: { row: Row; index: number }): JSX.Element {
+  const tone = toneOf(row.answer);
+  const calm = row.state === 'Healthy' && !row.paused && !row.observed && !row.doing;
+  return (
+    <tr data-row aria-rowindex={index}>
+      <td class="name">
+        <a href={clusterLink(row.name)}>
+          <Name>{row.name}</Name>
+        </a>
+      </td>
+      <td class="writes">
+        <Status tone={tone}>{words[row.answer.possible] ?? 'Not known'}</Status>
+      </td>
+      <td class={`state ${calm ? 'muted' : ''}`}>
+        <div>
+          <State row={row} />
+        </div>
+      </td>
+      <td class="primary">
+        <div>
+          {row.primary ? <Name>{row.primary}</Name> : <span class="muted">none</span>}
+          {row.data_center && <small class="muted">{row.data_center}</small>}
+        </div>
+      </td>
+      <td class="num reps">
+        <Of count={row.replicas} />
+      </td>
+      <td class="num prox">
+        <Of count={row.proxies} />
+      </td>
+      <td class="last">
+        <Last row={row} />
+      </td>
+    </tr>
+  );
+}
+
+function Of({ count }: { count: Count | undefined }): JSX.Element {
+  if (!count) return <span class="muted">–</span>;
+  const good = count.running ?? count.current ?? 0;
+  const text = `${good} of ${count.total}`;
+  return good < count.total ? <b>{text}</b> : <>{text}</>;
+}
+
+const states: Record<string, string> = {
+  Healthy: 'Healthy',
+  Degraded: 'Degraded',
+  SwitchingOver: 'Switching over',
+  FailingOver: 'Failing over',
+  WriterDown: 'The primary is down',
+  WritesBlocked: 'Writes are blocked',
+  Unadopted: 'Remora has not found the primary yet',
+  Unknown: 'Not known',
+};
+
+function State({ row }: { row: Row }): JSX.Element {
+  const text = row.doing || row.summary || row.answer.cause || states[row.state] || row.state;
+  const { paused } = row;
+  return (
+    <>
+      {paused && (
+        <>
+          <Status tone="paused">Paused</Status>
+          {paused.by && (
+            <>
+              {' '}
+              by <Name>{paused.by}</Name>
+            </>
+          )}
+          {paused.until && <> until {time(paused.until)}&nbsp;UTC</>}
+          {paused.reason && (
+            <>
+              : <Name>{paused.reason}</Name>
+            </>
+          )}{' '}
+        </>
+      )}
+      {row.observed && !paused && (
+        <>
+          <Status tone="paused">Observed only</Status>{' '}
+        </>
+      )}
+      {((!paused && !row.observed) || row.state !== 'Healthy') && (
+        <>
+          {paused && '· '}
+          {capital(text.replace(/\.$/, ''))}
+        </>
+      )}
+    </>
+  );
+}
+
+function Last({ row }: { row: Row }): JSX.Element {
+  if (!row.last) return <span class="muted">no change yet</span>;
+  const kind = capital(row.last.kind);
+  return (
+    <a class="quiet" href={recoveryLink(row.last.id)}>
+      {kind}, <Ago at={row.last.at} />
+    </a>
+  );
+}

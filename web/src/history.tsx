@@ -1,0 +1,126 @@
+// All failovers, switchovers and outages.
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import { get } from './api';
+import { time } from './format';
+import { FleetPage } from './page';
+import { kindOf, lostWords, outcomeOf, stopped } from './recovery';
+import { clusterLink, navigate, recoveryLink, useLocation, withQuery } from './router';
+import type { Recovery } from './types';
+import { Missing, Name, Section, Status, useLoad } from './ui';
+
+export function RecoveryTable({ list, clusters = false }: { list: Recovery[]; clusters?: boolean }): JSX.Element {
+  return (
+    <table class={`history ${clusters ? 'with-cluster' : ''}`}>
+      <thead>
+        <tr>
+          <th>When (UTC)</th>
+          <th>What</th>
+          {clusters && <th>Cluster</th>}
+          <th>Result</th>
+          <th class="num">Writes stopped</th>
+          <th>Lost</th>
+        </tr>
+      </thead>
+      <tbody>
+        {list.map((recovery) => {
+          const { intent } = recovery;
+          const [tone, outcome] = outcomeOf(recovery);
+          return (
+            <tr key={intent.id}>
+              <td class="when">{time(intent.at)}</td>
+              <td class="what">
+                <a href={recoveryLink(intent.id)}>
+                  {kindOf(recovery)}
+                  {intent.kind === 'outage' ? (
+                    <>
+                      {' '}
+                      of <Name>{intent.from}</Name>
+                    </>
+                  ) : (
+                    <>
+                      {' '}
+                      to <Name>{intent.to}</Name>
+                    </>
+                  )}
+                </a>
+                {intent.by && (
+                  <span class="muted">
+                    {' '}
+                    by <Name>{intent.by}</Name>
+                  </span>
+                )}
+              </td>
+              {clusters && (
+                <td class="of">
+                  <a class="quiet" href={clusterLink(intent.cluster)}>
+                    <Name>{intent.cluster}</Name>
+                  </a>
+                </td>
+              )}
+              <td class="result">
+                <Status tone={tone}>{outcome}</Status>
+              </td>
+              <td class="num stopped">{stopped(recovery) || '–'}</td>
+              <td class="lost">{recovery.loss?.some ? <b>{lostWords(recovery)}</b> : lostWords(recovery)}</td>
+            </tr>
+          );
+        })}
+      </tbody>
+    </table>
+  );
+}
+
+const page = 100;
+
+export function HistoryPage(): JSX.Element {
+  const { query } = useLocation();
+  const search = query.get('q') ?? '';
+  const [count, setCount] = useState(page);
+  const list = useLoad((signal) => get<Recovery[] | null>('/v1/recoveries?limit=2000', signal), []);
+  const words = search.toLowerCase().split(/\s+/).filter(Boolean);
+  const found = (list.data ?? []).filter(({ intent, acknowledged, error }) => {
+    const { cluster, kind, from, to, by, reason, id } = intent;
+    // The error of a suppressed failover names who paused the cluster.
+    const text = [cluster, kind, from, to, by, reason, id, acknowledged?.by, error].join(' ').toLowerCase();
+    return words.every((word) => text.includes(word));
+  });
+  return (
+    <FleetPage nav="/ui/history" title="History">
+      <Section
+        id="history"
+        title="Failovers and switchovers"
+        head={
+          <input
+            class="right"
+            type="search"
+            value={search}
+            placeholder="Cluster, server or person"
+            aria-label="Search the history"
+            onInput={(event) => navigate(withQuery({ q: event.currentTarget.value }), true)}
+          />
+        }>
+        <Missing from={list} what="The history" />
+        {found.length > 0 && <RecoveryTable list={found.slice(0, count)} clusters />}
+        {list.data !== undefined && found.length === 0 && (
+          <p class="empty" role="status">
+            {words.length ? (
+              <>
+                Nothing matches. <a href="/ui/history">Show all</a>
+              </>
+            ) : (
+              'There has been no failover and no switchover.'
+            )}
+          </p>
+        )}
+        {found.length > count && (
+          <p>
+            <button type="button" onClick={() => setCount(count + page)}>
+              Show {Math.min(page, found.length - count)} more
+            </button>
+          </p>
+        )}
+      </Section>
+    </FleetPage>
+  );
+}

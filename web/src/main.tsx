@@ -1,0 +1,51 @@
+import type { JSX } from 'preact';
+import { render } from 'preact';
+import './style/base.css';
+import './style/frame.css';
+import './style/tables.css';
+import './style/cluster.css';
+import './style/recovery.css';
+import './style/dialog.css';
+import { AuditPage } from './audit';
+import { ClusterPage } from './cluster';
+import { DoctorPage } from './doctor';
+import { FleetPage } from './fleet';
+import { HistoryPage } from './history';
+import { LoginPage } from './login';
+import { RecoveryPage } from './recovery';
+import { followLinks, useLocation } from './router';
+import { StoresPage } from './stores';
+
+function App(): JSX.Element {
+  const [, , page, ...rest] = useLocation().path.split('/');
+  const name = decode(rest.join('/'));
+  switch (page) {
+    case 'clusters':
+      return <ClusterPage key={name} name={name} />;
+    case 'recoveries':
+      return <RecoveryPage key={name} id={name} />;
+    case 'history':
+      return <HistoryPage />;
+    case 'audit':
+      return <AuditPage />;
+    case 'stores':
+      return <StoresPage />;
+    case 'doctor':
+      return <DoctorPage />;
+    case 'login':
+      return <LoginPage />;
+    default:
+      return <FleetPage />;
+  }
+}
+
+function decode(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
+}
+
+followLinks();
+render(<App />, document.getElementById('app')!);

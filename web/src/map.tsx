@@ -1,0 +1,162 @@
+// The map of a cluster: each proxy with the server to which it sends writes, and the replication tree.
+import type { JSX } from 'preact';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { drawLines, type Line, place } from './map_layout';
+import { plural } from './format';
+import { type Act, serverState, ServerCard, versionOf } from './server';
+import type { Cluster, Instance, Proxy } from './types';
+import { Name, Status, type Tone } from './ui';
+
+export function ClusterMap({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element {
+  const map = useRef<HTMLDivElement>(null);
+  const [lines, setLines] = useState<Line[]>([]);
+  const draw = (): void => {
+    const next = drawLines(map.current!);
+    setLines((old) => (JSON.stringify(old) === JSON.stringify(next) ? old : next));
+  };
+  useLayoutEffect(draw);
+  useEffect(() => {
+    const observer = new ResizeObserver(draw);
+    observer.observe(map.current!);
+    return () => observer.disconnect();
+  }, []);
+  const places = place(cluster.instances ?? [], cluster.primary);
+  const columns = Math.max(3, ...places.map(({ column }) => column));
+  return (
+    <div class="map" ref={map} style={{ '--columns': columns }}>
+      <svg class="lines" aria-hidden="true">
+        {lines.map(({ path, arrow, bad }, i) => (
+          <g key={i} class={bad ? 'is-bad' : ''}>
+            <path d={path} />
+            <path class="arrow" d={arrow} />
+          </g>
+        ))}
+      </svg>
+      <div class="proxies">
+        <h3 id="h-proxies">Proxies</h3>
+        <Proxies cluster={cluster} />
+      </div>
+      <div class="servers">
+        <h3 id="h-servers">Servers</h3>
+        <ul aria-labelledby="h-servers">
+          {places.map(({ instance, column, row }) => (
+            <Server key={instance.addr} instance={instance} cluster={cluster} act={act} column={column} row={row} />
+          ))}
+        </ul>
+      </div>
+    </div>
+  );
+}
+
+const current = 'Up to date';
+
+/**
+ * What a proxy does with writes. A value that is not current is marked as the last known one. The
+ * words for faults are those of the API, see Fault in topology/snapshot.go.
+ */
+export function proxyState(proxy: Proxy, cluster: Cluster): [Tone, string, string] {
+  const epoch = Math.max(proxy.epoch, proxy.kept ?? 0);
+  const writer = proxy.writer || 'no server';
+  const last = `last known: ${proxy.writer ? `${writer}, ` : ''}epoch ${epoch}`;
+  if (proxy.cut) return ['bad', 'Cut off', 'it does not answer, and its sidecar disconnected it from the servers'];
+  if (proxy.gone) return ['bad', 'Does not run', 'sends no writes'];
+  if (proxy.hung) return ['bad', 'Does not answer', last];
+  if (proxy.lease_over || proxy.silent || !proxy.seen) return ['bad', 'Sidecar silent', last];
+  if (proxy.conflict) return ['bad', 'Conflict', `${proxy.conflict} also changes it`];
+  if (epoch < cluster.epoch) return ['bad', 'Behind', `${writer}, epoch ${epoch} instead of ${cluster.epoch}`];
+  if (proxy.mode === 'paused') return ['warn', 'Holds writes', `for ${writer}, epoch ${epoch}`];
+  if (proxy.mode === 'fenced' || !proxy.writer) return ['warn', 'Sends no writes', `epoch ${epoch}`];
+  const down = cluster.instances?.some(({ addr, reach }) => addr === writer && reach === 'down');
+  return [down ? 'warn' : 'ok', current, `writes to ${writer}${down ? ', which is down' : ''}, epoch ${epoch}`];
+}
+
+const many = 8; // with more proxies, those that are up to date share one box
+
+function Proxies({ cluster }: { cluster: Cluster }): JSX.Element {
+  const states = (cluster.proxies ?? []).map((proxy) => ({ proxy, state: proxyState(proxy, cluster) }));
+  const good = states.filter(({ state }) => state[1] === current);
+  const grouped = states.length > many && good.length > 1;
+  const shown = grouped ? states.filter(({ state }) => state[1] !== current) : states;
+  return (
+    <ul aria-labelledby="h-proxies">
+      {grouped && (
+        <li class="box" data-writer={cluster.primary}>
+          <b>{plural(good.length, 'proxy', 'proxies')}</b> <Status tone={good[0]!.state[0]}>{current}</Status>
+          <small>each {good[0]!.state[2]}</small>
+          <details>
+            <summary>Names</summary>
+            {good.map(({ proxy }) => proxy.node).join(', ')}
+          </details>
+        </li>
+      )}
+      {shown.map(({ proxy, state: [tone, word, text] }) => (
+        <li
+          key={proxy.node}
+          class={`box ${tone === 'bad' ? 'is-bad' : ''}`}
+          data-writer={proxy.gone || proxy.cut || proxy.mode === 'fenced' ? '' : (proxy.writer ?? '')}
+          data-bad={tone === 'bad'}>
+          <b>
+            <Name>{proxy.node}</Name>
+          </b>{' '}
+          <Status tone={tone}>{word}</Status>
+          <small>{text}</small>
+          {tone !== 'ok' && proxy.error && <small>{proxy.error}</small>}
+        </li>
+      ))}
+      {states.length === 0 && <li class="muted">No proxy has reported.</li>}
+    </ul>
+  );
+}
+
+function Server({
+  instance,
+  cluster,
+  act,
+  column,
+  row,
+}: {
+  instance: Instance;
+  cluster: Cluster;
+  act: Act;
+  column: number;
+  row: number;
+}): JSX.Element {
+  const [over, setOver] = useState(false);
+  const { addr } = instance;
+  const { tone, word, text } = serverState(instance, cluster);
+  const primary = addr === cluster.primary;
+  const dropped = (event: DragEvent): void => {
+    event.preventDefault();
+    setOver(false);
+    const other = event.dataTransfer?.getData('text/plain');
+    if (cluster.instances?.some((server) => server.addr === other) && other !== addr) act('switchover', other!);
+  };
+  const drop = primary && {
+    onDragOver: (event: DragEvent) => {
+      event.preventDefault();
+      setOver(true);
+    },
+    onDragLeave: () => setOver(false),
+    onDrop: dropped,
+  };
+  const drag = !primary &&
+    instance.role === 'replica' && {
+      draggable: true,
+      onDragStart: (event: DragEvent) => event.dataTransfer?.setData('text/plain', addr),
+    };
+  const look = `${primary ? 'primary' : ''} ${tone === 'bad' ? 'is-bad' : ''} ${over ? 'drop' : ''}`;
+  return (
+    <li
+      class={`box ${look}`}
+      data-server={addr}
+      data-source={primary ? '' : (instance.source ?? '')}
+      data-bad={tone === 'bad' || instance.io === 'no'}
+      style={{ '--column': column, '--row': row }}
+      {...drop}
+      {...drag}>
+      <ServerCard instance={instance} cluster={cluster} act={act} />
+      <Status tone={tone}>{word}</Status>
+      <small>{[text, instance.data_center, versionOf(instance)].filter(Boolean).join(' · ')}</small>
+    </li>
+  );
+}

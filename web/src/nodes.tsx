@@ -1,0 +1,89 @@
+// The nodes: each has a sidecar, a lease and a ProxySQL.
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import { capital } from './format';
+import type { Node } from './types';
+import { Name, Section, Status, type Tone, prose } from './ui';
+
+const sidecars: Record<string, [Tone, string]> = {
+  leader: ['ok', 'Leader'],
+  follower: ['ok', 'Follower'],
+  candidate: ['warn', 'Candidate'],
+  silent: ['bad', 'Silent'],
+};
+const proxies: Record<string, [Tone, string]> = {
+  current: ['ok', 'Up to date'],
+  behind: ['bad', 'Behind'],
+  none: ['ok', 'No proxy'],
+};
+const unknown: [Tone, string] = ['unknown', 'Not known'];
+const sidecarOf = (node: Node): [Tone, string] => sidecars[node.role] ?? unknown;
+const proxyOf = (node: Node): [Tone, string] =>
+  node.proxy_fault
+    ? ['bad', capital(node.proxy_fault)]
+    : (proxies[node.witness ? 'none' : (node.proxy_state ?? '')] ?? unknown);
+const troubled = (node: Node): boolean =>
+  sidecarOf(node)[0] !== 'ok' || proxyOf(node)[0] !== 'ok' || !!node.trouble?.length;
+
+export function Nodes({ nodes }: { nodes: Node[] }): JSX.Element {
+  const [all, setAll] = useState(false);
+  const sorted = nodes.length > 12 ? [...nodes].sort((a, b) => Number(troubled(b)) - Number(troubled(a))) : nodes;
+  const shown = all ? sorted : sorted.slice(0, 12);
+  return (
+    <Section id="nodes" title="Nodes">
+      <table class="nodes">
+        <thead>
+          <tr>
+            <th>Node</th>
+            <th>Sidecar</th>
+            <th>ProxySQL</th>
+            <th>Lease</th>
+          </tr>
+        </thead>
+        <tbody>
+          {shown.map((node) => (
+            <NodeRow key={node.name} node={node} />
+          ))}
+        </tbody>
+      </table>
+      {nodes.length > 12 && (
+        <p>
+          <button type="button" class="plain" onClick={() => setAll(!all)}>
+            {all ? 'Show fewer' : `Show all ${nodes.length} nodes`}
+          </button>
+        </p>
+      )}
+    </Section>
+  );
+}
+
+function NodeRow({ node }: { node: Node }): JSX.Element {
+  const [sidecar, role] = sidecarOf(node);
+  const [tone, proxy] = proxyOf(node);
+  const notes = [...(node.trouble ?? []), ...(node.notices ?? [])];
+  return (
+    <>
+      <tr class={notes.length ? 'has-notes' : ''}>
+        <td class="name">
+          <Name>{node.name}</Name>
+        </td>
+        <td>
+          <Status tone={sidecar}>{role}</Status>
+        </td>
+        <td>
+          <Status tone={tone}>{proxy}</Status>
+        </td>
+        <td>{node.witness ? <span class="muted">–</span> : node.leased ? 'Valid' : <b>None</b>}</td>
+      </tr>
+      {notes.length > 0 && (
+        <tr>
+          <td colSpan={4} class="notes">
+            {notes.map((note) => (
+              <p key={note}>{prose(note)}</p>
+            ))}
+          </td>
+        </tr>
+      )}
+    </>
+  );
+}

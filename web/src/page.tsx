@@ -1,0 +1,105 @@
+// The frame of every page: navigation, answer, content.
+import type { ComponentChildren, JSX } from 'preact';
+import { remove } from './api';
+import { AnswerBand, Connection } from './answer';
+import { type Live, useFleet } from './live';
+import { navigate } from './router';
+import type { Answer, Session } from './types';
+import { plural } from './format';
+import { useSession } from './session';
+
+const links: [string, string][] = [
+  ['/ui/', 'Clusters'],
+  ['/ui/history', 'History'],
+  ['/ui/audit', 'Audit log'],
+  ['/ui/stores', 'Stores'],
+  ['/ui/doctor', 'Doctor'],
+];
+
+interface Props {
+  nav: string; // the link of the navigation to which this page belongs
+  live: Live<unknown>;
+  answer: Answer | undefined;
+  path?: ComponentChildren;
+  calm?: ComponentChildren;
+  cluster?: string;
+  nodes?: { name: string; api: string }[];
+  brief?: boolean;
+  children: ComponentChildren;
+}
+
+export function Page({ nav, live, children, ...answer }: Props): JSX.Element {
+  const session = useSession();
+  return (
+    <>
+      <a class="skip" href="#main">
+        Go to the content
+      </a>
+      <header class="top">
+        <div class="page">
+          <a class="brand" href="/ui/">
+            Remora
+          </a>
+          <nav aria-label="Main">
+            {links.map(([href, name]) => (
+              <a
+                key={href}
+                href={href}
+                aria-current={href !== nav ? undefined : location.pathname === nav ? 'page' : 'true'}>
+                {name}
+              </a>
+            ))}
+          </nav>
+          <Connection live={live} />
+          {session?.needed && session.name && <Logout session={session} />}
+        </div>
+      </header>
+      <main id="main" tabIndex={-1}>
+        <AnswerBand live={live} {...answer} />
+        <div class={`page ${live.lost ? 'is-old' : ''}`}>{children}</div>
+      </main>
+    </>
+  );
+}
+
+function Logout({ session }: { session: Session }): JSX.Element {
+  const run = async (): Promise<void> => {
+    await remove('/v1/session');
+    navigate('/ui/login');
+  };
+  return (
+    <button type="button" class="plain" onClick={run}>
+      Log out <bdi>{session.name}</bdi>
+    </button>
+  );
+}
+
+/** A page about the whole fleet, except for the list of clusters. */
+export function FleetPage({
+  nav,
+  title,
+  children,
+}: {
+  nav: string;
+  title: string;
+  children: ComponentChildren;
+}): JSX.Element {
+  const live = useFleet();
+  const paused = live.data?.clusters.filter((row) => row.paused).length ?? 0;
+  return (
+    <Page
+      brief
+      nav={nav}
+      live={live}
+      answer={live.data?.answer}
+      nodes={live.data?.nodes ?? []}
+      path={
+        <>
+          <a href="/ui/">Clusters</a> / <b>{title}</b>
+        </>
+      }
+      calm={`Nothing to do.${paused ? ` ${plural(paused, 'cluster is', 'clusters are')} paused.` : ''}`}>
+      {children}
+    </Page>
+  );
+}

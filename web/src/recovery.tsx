@@ -1,0 +1,229 @@
+// A failover or switchover: live while it runs, and the permanent record after it.
+import type { JSX } from 'preact';
+import { get } from './api';
+import { capital, exact, minute } from './format';
+import { noCluster, useCluster } from './live';
+import { Page } from './page';
+import { clusterLink } from './router';
+import { Timeline } from './timeline';
+import type { Cluster, Hook, Recovery } from './types';
+import { duration, seconds } from './format';
+import { Command, Facts, Missing, Name, Section, Status, type Tone, prose, useLoad } from './ui';
+
+export const kindOf = (recovery: Recovery): string =>
+  ({ failover: 'Failover', switchover: 'Switchover', outage: 'Outage', suppressed: 'Suppressed failover' })[
+    recovery.intent.kind
+  ] ?? recovery.intent.kind;
+
+export function outcomeOf({ intent, outcome }: Recovery): [Tone, string] {
+  if (intent.kind === 'outage') return ['bad', 'No failover'];
+  if (intent.kind === 'suppressed') return ['paused', 'Not started'];
+  if (outcome === 'succeeded') return ['ok', 'Succeeded'];
+  if (outcome === 'in progress') return ['warn', 'In progress'];
+  return ['bad', capital(outcome)];
+}
+
+/** How long writes were impossible: "0.9 s", "at most 1.2 s". */
+export function stopped({ writes }: Recovery): string {
+  if (!writes) return '';
+  const bound =
+    writes.at_most && writes.at_least ? 'about ' : writes.at_most ? 'at most ' : writes.at_least ? 'at least ' : '';
+  return bound + duration(seconds(writes.took) ?? 0);
+}
+
+/** "nothing", "at least 3 transactions (estimate)", or "–" if it never ran. */
+export const lostWords = ({ loss }: Recovery): string => (loss ? loss.words || '–' : 'not known yet');
+
+export function RecoveryPage({ id }: { id: string }): JSX.Element {
+  const name = /^(.+)-\d+$/.exec(id)?.[1] ?? '';
+  const live = useCluster(name);
+  const cluster = live.data;
+  const missing = live.lost?.error.status === 404;
+  const open = cluster?.recovery?.intent.id === id ? cluster.recovery : undefined;
+  const last = cluster?.last?.intent.id === id ? cluster.last : undefined;
+  // The record is read again when the recovery or its hooks end, or when more losses are known.
+  const record = useLoad(
+    (signal) => get<Recovery>(`/v1/recoveries/${encodeURIComponent(id)}`, signal),
+    [id, !!open, JSON.stringify(last)],
+  );
+  const recovery = open ?? record.data;
+  return (
+    <Page
+      nav="/ui/history"
+      live={missing ? { connected: true } : live}
+      answer={missing ? noCluster : cluster?.answer}
+      cluster={name}
+      brief={!open}
+      path={
+        <>
+          <a href="/ui/">Clusters</a> /{' '}
+          <a href={clusterLink(name)}>
+            <Name>{name}</Name>
+          </a>{' '}
+          /{' '}
+          <b>
+            {recovery ? (
+              <>
+                {kindOf(recovery)}, {minute(recovery.intent.at)}&nbsp;UTC
+              </>
+            ) : (
+              <Name>{id}</Name>
+            )}
+          </b>
+        </>
+      }>
+      {recovery ? (
+        <Record recovery={recovery} cluster={cluster} running={!!open} />
+      ) : (
+        <Section id="record" title="Recovery">
+          <Missing from={record} what={`Recovery ${id}`} />
+        </Section>
+      )}
+    </Page>
+  );
+}
+
+function headline(recovery: Recovery): string {
+  const { intent, outcome } = recovery;
+  const time = stopped(recovery);
+  if (outcome === 'in progress')
+    return `${intent.kind === 'switchover' ? 'Switching' : 'Failing'} over to ${intent.to}`;
+  if (intent.kind === 'suppressed') return 'No failover, because the cluster was paused';
+  if (outcome === 'aborted') return 'Stopped before it changed anything';
+  const writes = time ? `Writes stopped for ${time}.` : `${kindOf(recovery)} ${outcome}.`;
+  return `${writes} Lost: ${lostWords(recovery)}.`;
+}
+
+function Record({
+  recovery,
+  cluster,
+  running,
+}: {
+  recovery: Recovery;
+  cluster: Cluster | undefined;
+  running: boolean;
+}): JSX.Element {
+  const { intent, writes, loss, error, acknowledged } = recovery;
+  const [tone, outcome] = outcomeOf(recovery);
+  const to = recovery.to || intent.to;
+  const last = cluster?.last?.intent.id === intent.id;
+  return (
+    <>
+      <section class="record" aria-labelledby="h-record">
+        <h2 id="h-record">{headline(recovery)}</h2>
+        <Facts
+          of={[
+            [
+              'Result',
+              <>
+                <Status tone={tone}>{outcome}.</Status>{' '}
+                {outcome === 'Succeeded' && (
+                  <>
+                    <Name>{to}</Name> is the new primary.
+                  </>
+                )}
+              </>,
+            ],
+            [
+              'Writes',
+              writes && (
+                <>
+                  Stopped from {exact(writes.from)} to {exact(writes.to)}&nbsp;UTC.
+                </>
+              ),
+            ],
+            ['Cause', prose(intent.reason)],
+            [
+              'Lost',
+              <>
+                {loss?.some ? <b>{prose(lostWords(recovery))}</b> : prose(lostWords(recovery))}
+                {loss?.details?.map((text) => (
+                  <p key={text}>{prose(text)}</p>
+                ))}
+              </>,
+            ],
+            [['outage', 'suppressed'].includes(intent.kind) ? 'Reason' : 'Error', error && prose(error)],
+            ['Asked by', intent.by && <Name>{intent.by}</Name>],
+            [
+              'Next failover',
+              last &&
+                cluster.held?.some(({ rule }) => rule === 'anti_flap') &&
+                prose(cluster.held.find(({ rule }) => rule === 'anti_flap')!.sentence),
+            ],
+            [
+              'Seen by',
+              acknowledged && (
+                <>
+                  <Name>{acknowledged.by}</Name>
+                  {acknowledged.comment && (
+                    <>
+                      : <Name>{acknowledged.comment}</Name>
+                    </>
+                  )}
+                </>
+              ),
+            ],
+          ]}
+        />
+      </section>
+      <Timeline
+        recovery={recovery}
+        next={running ? (cluster?.plan ?? []) : []}
+        doing={running ? cluster?.doing : undefined}
+      />
+      <div class="two">
+        <Evidence recovery={recovery} />
+        <Hooks hooks={recovery.hooks ?? []} />
+      </div>
+    </>
+  );
+}
+
+const Evidence = ({ recovery }: { recovery: Recovery }): JSX.Element => (
+  <Section
+    id="evidence"
+    title="Evidence"
+    head={recovery.intent.code && <span class="code">{recovery.intent.code}</span>}>
+    {recovery.intent.evidence?.length ? (
+      <ul class="plain-list">
+        {recovery.intent.evidence.map((text) => (
+          <li key={text}>{prose(text)}</li>
+        ))}
+      </ul>
+    ) : (
+      <p class="muted">{recovery.intent.by ? 'None: an operator asked for it.' : 'None was recorded.'}</p>
+    )}
+    <h3 class="report">Report for the incident review</h3>
+    <Command>{`remora recoveries ${recovery.intent.id} --report`}</Command>
+    <p>
+      <a
+        href={`/v1/recoveries/${encodeURIComponent(recovery.intent.id)}/report?format=html`}
+        target="_blank"
+        rel="noreferrer">
+        Open the report
+      </a>
+    </p>
+  </Section>
+);
+
+const Hooks = ({ hooks }: { hooks: Hook[] }): JSX.Element => (
+  <Section id="hooks" title="Hooks">
+    {hooks.length === 0 && <p class="muted">None has run.</p>}
+    {hooks.map((hook) => (
+      <details key={hook.hook + hook.number} open={!!hook.error}>
+        <summary>
+          <Status tone={hook.error ? 'bad' : 'ok'}>{hook.error ? 'Failed' : 'Done'}</Status>{' '}
+          <b>
+            {hook.hook.replaceAll('_', ' ')} {hook.number}
+          </b>
+          , {duration(seconds(hook.took) ?? 0)}, exit code {hook.exit}, on <Name>{hook.node}</Name>
+        </summary>
+        <p>
+          <code>{hook.command}</code>
+        </p>
+        {hook.error && <p>{prose(hook.error)}</p>}
+        <pre tabIndex={0}>{hook.output || 'No output'}</pre>
+      </details>
+    ))}
+  </Section>
+);

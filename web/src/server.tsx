@@ -1,0 +1,178 @@
+// The state of a server in words, and its details with the actions on it.
+import type { JSX } from 'preact';
+import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { now } from './api';
+import { duration, plural, seconds, time } from './format';
+import type { Cluster, Instance } from './types';
+import { Ago, Facts, Name, type Tone } from './ui';
+
+export type Action =
+  | 'switchover'
+  | 'failover'
+  | 'pause'
+  | 'resume'
+  | 'resume all'
+  | 'acknowledge'
+  | 'downtime'
+  | 'rejoin'
+  | 'forget'
+  | 'takeover';
+export type Act = (action: Action, server?: string) => void;
+
+export const versionOf = (instance: Instance): string => (instance.version ?? '').replace(/-.*/, '');
+
+const lagOf = (instance: Instance): string => {
+  const lag = seconds(instance.lag);
+  return lag === undefined ? 'lag not known' : lag === 0 ? 'lag 0\u00a0s' : `lag ${duration(lag)}`;
+};
+
+function threads({ io, sql }: Instance): string {
+  if (io === 'yes' && sql === 'yes') return 'IO and SQL run';
+  const words: Record<string, string> = { yes: 'runs', no: 'stopped', connecting: 'connects' };
+  return `IO ${words[io ?? ''] ?? 'not known'}, SQL ${words[sql ?? ''] ?? 'not known'}`;
+}
+
+export function serverState(instance: Instance, cluster: Cluster): { tone: Tone; word: string; text: string } {
+  const { reach, role } = instance;
+  const isPrimary = instance.addr === cluster.primary;
+  const was = isPrimary ? 'primary' : '';
+  if (reach === 'down') return { tone: 'bad', word: 'Down', text: was };
+  if (reach === 'stuck') return { tone: 'bad', word: 'Answers with errors', text: was };
+  if (reach !== 'up' && reach !== 'partial') return { tone: 'unknown', word: 'Not known', text: was };
+  const partly = reach === 'partial' ? 'some sidecars cannot reach it' : '';
+  const downtime = cluster.downtimes?.find((entry) => entry.instance === instance.addr);
+  if (isPrimary) {
+    const text = partly || (instance.read_only ? 'read-only' : 'accepts writes');
+    return { tone: partly || instance.read_only ? 'warn' : 'ok', word: 'Primary', text };
+  }
+  const text =
+    role === 'replica'
+      ? `${lagOf(instance)} · ${threads(instance)}`
+      : instance.read_only
+        ? 'read-only'
+        : 'accepts writes';
+  if (downtime) return { tone: 'paused', word: 'Downtime', text: `until ${time(downtime.until)}\u00a0UTC · ${text}` };
+  if (role !== 'replica') return { tone: 'warn', word: 'Does not replicate', text };
+  if (partly) return { tone: 'warn', word: 'Replica', text: partly };
+  const runs = instance.io === 'yes' && instance.sql === 'yes';
+  return { tone: runs ? 'ok' : 'warn', word: runs ? 'Replica' : 'Replication stopped', text };
+}
+
+/** Moves the details below the box of the server, to where they hide the fewest names. */
+function placeCard(card: HTMLElement, server: Element): void {
+  const box = server.getBoundingClientRect();
+  const { width, height } = card.getBoundingClientRect();
+  const names = [...document.querySelectorAll('button.server')].map((name) => name.getBoundingClientRect());
+  const top = box.bottom + 4;
+  const places = [box.left, box.right - width, box.right + 4].map((x) => {
+    const left = Math.max(8, Math.min(x, document.documentElement.clientWidth - width - 8));
+    const hides = (name: DOMRect): boolean =>
+      name.left < left + width && name.right > left && name.top < top + height && name.bottom > top;
+    return { left, hidden: names.filter(hides).length };
+  });
+  const { left } = places.reduce((best, place) => (place.hidden < best.hidden ? place : best));
+  Object.assign(card.style, { left: `${left + scrollX}px`, top: `${top + scrollY}px` });
+}
+
+/** The name of a server. It opens the details. */
+export function ServerCard({
+  instance,
+  cluster,
+  act,
+}: {
+  instance: Instance;
+  cluster: Cluster;
+  act: Act;
+}): JSX.Element {
+  const id = useId();
+  const button = useRef<HTMLButtonElement>(null);
+  const card = useRef<HTMLDivElement>(null);
+  const [open, setOpen] = useState(false);
+  const toggle = (event: ToggleEvent): void => {
+    setOpen(event.newState === 'open');
+  };
+  useLayoutEffect(() => {
+    if (!open) return;
+    placeCard(card.current!, button.current!.closest('.box')!);
+    card.current!.scrollIntoView({ block: 'nearest' });
+  }, [open]);
+  return (
+    <>
+      <button type="button" class="server" ref={button} popovertarget={id}>
+        <Name>{instance.addr}</Name>
+      </button>
+      <div
+        popover="auto"
+        id={id}
+        ref={card}
+        class="card"
+        role="dialog"
+        aria-label={`Details of ${instance.addr}`}
+        onBeforeToggle={toggle}>
+        {open && (
+          <Details
+            instance={instance}
+            cluster={cluster}
+            act={(action) => {
+              card.current?.hidePopover();
+              act(action, instance.addr);
+            }}
+          />
+        )}
+      </div>
+    </>
+  );
+}
+
+function Details({ instance, cluster, act }: { instance: Instance; cluster: Cluster; act: Act }): JSX.Element {
+  const { addr, watchers, read } = instance;
+  const seen = (watchers ?? []).filter((watcher) => watcher.reach === 'answered');
+  const isPrimary = addr === cluster.primary;
+  const replicates = instance.role === 'replica';
+  const inDowntime = cluster.downtimes?.some((entry) => entry.instance === addr);
+  const age = seconds(read); // when the page received it
+  const received = cluster.received ?? now();
+  return (
+    <>
+      <h3>
+        <Name>{addr}</Name>
+      </h3>
+      <Facts
+        of={[
+          ['Seen by', `${seen.length} of ${plural(watchers?.length ?? 0, 'sidecar')}`],
+          ['Last read', age === undefined ? 'never' : <Ago at={new Date(received - age * 1000).toISOString()} />],
+          ['Source', replicates && <Name>{instance.source}</Name>],
+          ['Position', instance.executed ? <Name>{instance.executed}</Name> : 'not known'],
+          ['Reads', instance.reads ? 'Yes, ProxySQL sends reads to it' : 'No'],
+          ['Version', instance.version ?? 'not known'],
+          ['Data centre', instance.data_center && <Name>{instance.data_center}</Name>],
+        ]}
+      />
+      <div class="buttons">
+        {isPrimary && (
+          <button type="button" onClick={() => act('switchover')}>
+            Switch over…
+          </button>
+        )}
+        {replicates && !isPrimary && (
+          <button type="button" onClick={() => act('switchover')}>
+            Promote…
+          </button>
+        )}
+        {!isPrimary && (
+          <button type="button" onClick={() => act('rejoin')}>
+            Rejoin…
+          </button>
+        )}
+        <button type="button" onClick={() => act('downtime')}>
+          {inDowntime ? 'Change downtime…' : 'Start downtime…'}
+        </button>
+        {!isPrimary && instance.reach !== 'up' && (
+          <button type="button" onClick={() => act('forget')}>
+            Forget…
+          </button>
+        )}
+      </div>
+    </>
+  );
+}

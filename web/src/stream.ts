@@ -1,0 +1,89 @@
+// Server-sent events over fetch. EventSource hides the comment lines that show that the connection
+// still works, and the reason why it failed.
+import { ApiError, fail, readClock } from './api';
+
+export interface StreamEvent {
+  event: string;
+  data: string;
+  id: string;
+}
+
+/** Splits text into events. Returns the rest, which is not complete yet. */
+export function parseEvents(text: string, emit: (event: StreamEvent) => void): string {
+  const blocks = text.replaceAll('\r\n', '\n').split('\n\n');
+  const rest = blocks.pop() ?? '';
+  for (const block of blocks) {
+    const event = { event: 'message', data: '', id: '' };
+    const data: string[] = [];
+    for (const line of block.split('\n')) {
+      const colon = line.indexOf(':');
+      if (colon <= 0) continue; // a comment
+      const value = line.slice(colon + 1).replace(/^ /, '');
+      const name = line.slice(0, colon);
+      if (name === 'data') data.push(value);
+      else if (name === 'event' || name === 'id') event[name] = value;
+    }
+    event.data = data.join('\n');
+    if (event.data) emit(event);
+  }
+  return rest;
+}
+
+const silence = 20_000; // the server sends a comment every 15 s
+const retry = 1000;
+
+interface Handlers {
+  event(event: StreamEvent): void;
+  lost(error: ApiError): void;
+}
+
+/** Reads a stream until stop() is called, and connects again after each failure. */
+export function openStream(path: () => string, on: Handlers): { stop(): void } {
+  let control = new AbortController();
+  let stopped = false;
+  let timer = 0;
+
+  async function read(): Promise<void> {
+    control = new AbortController();
+    const watch = (): void => {
+      clearTimeout(timer);
+      timer = window.setTimeout(() => control.abort(), silence);
+    };
+    watch();
+    const response = await fetch(path(), { headers: { Accept: 'text/event-stream' }, signal: control.signal });
+    readClock(response);
+    if (!response.ok || !response.body) await fail(response);
+    const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
+    for (let rest = ''; ; ) {
+      const { done, value } = await reader.read();
+      if (done) throw new ApiError(0, `${location.host} closed the connection`);
+      watch();
+      rest = parseEvents(rest + value, on.event);
+    }
+  }
+
+  async function run(): Promise<void> {
+    while (!stopped) {
+      try {
+        await read();
+      } catch (error) {
+        clearTimeout(timer);
+        if (stopped) return;
+        on.lost(error instanceof ApiError ? error : new ApiError(0, `No connection to ${location.host}`));
+        await new Promise((resolve) => setTimeout(resolve, retry));
+      }
+    }
+  }
+
+  const abort = (): void => control.abort(); // the browser knows that it has no network
+  window.addEventListener('offline', abort);
+  void run();
+  return {
+    stop() {
+      stopped = true;
+      clearTimeout(timer);
+      window.removeEventListener('offline', abort);
+      control.abort();
+    },
+  };
+}

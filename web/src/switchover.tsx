@@ -1,0 +1,219 @@
+// The dialog that changes the primary: a switchover, or a failover that can lose transactions.
+import type { JSX } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import { clusterPath, newID, post } from './api';
+import { Candidates } from './candidates';
+import { Dialog, Failure, Field, Refusals } from './dialog';
+import { command, duration, plural } from './format';
+import { proxyState } from './map';
+import { navigate, recoveryLink } from './router';
+import { stepName } from './timeline';
+import type { Cluster, RecoveryReply, Refusal } from './types';
+import { Facts, Name, Status, prose, useLoad } from './ui';
+
+interface Props {
+  cluster: Cluster;
+  kind: 'switchover' | 'failover';
+  to?: string; // the chosen server
+  close(): void;
+}
+
+export function ChangePrimaryDialog({ cluster, kind, to: wish = '', close }: Props): JSX.Element {
+  const [to, setTo] = useState(wish);
+  const [reason, setReason] = useState('');
+  const [id] = useState(newID); // a repeated request starts nothing new
+  const path = clusterPath(cluster.name, kind);
+  const failover = kind === 'failover';
+  const [force, setForce] = useState(failover);
+  const [overridable, setOverridable] = useState<Refusal[]>([]); // what force overrides
+  const dry = useLoad(
+    (signal) => post<RecoveryReply>(path, { to: to || undefined, force, dry_run: true, by: 'web UI' }, signal),
+    [to, force],
+  );
+  useEffect(() => {
+    if (force || !dry.data) return;
+    const refusals = dry.data.decision.refusals ?? [];
+    setOverridable(refusals.every((refusal) => refusal.overridable) ? refusals : []);
+  }, [dry.data]);
+  const choose = (server: string): void => {
+    setTo(server);
+    setForce(failover); // the refusals of another server can be different
+  };
+  const decision = dry.data?.decision;
+  const chosen = to || decision?.intent?.to || '';
+  const possible = !dry.loading && !dry.error && !!decision?.intent;
+  const words = [
+    'remora',
+    kind,
+    cluster.name,
+    ...(chosen ? ['--to', chosen] : []),
+    ...(force && !failover ? ['--force'] : []),
+    ...(reason ? ['--reason', reason] : []),
+  ];
+  const run = async (): Promise<void> => {
+    const reply = await post<RecoveryReply>(path, { id, to: chosen, force, reason, by: 'web UI' });
+    if (!reply.recovery) throw new Error(decision?.sentence ?? 'Nothing was started');
+    navigate(recoveryLink(reply.recovery));
+  };
+  return (
+    <Dialog
+      title={
+        <>
+          {failover ? 'Fail over' : 'Switch over'} <Name>{cluster.name}</Name>
+        </>
+      }
+      close={close}
+      ready={possible}
+      run={run}
+      command={command(...words)}
+      label={
+        <>
+          {force && !failover ? 'Force: promote' : 'Promote'} <Name>{chosen || 'a replica'}</Name> in{' '}
+          <Name>{cluster.name}</Name>
+        </>
+      }>
+      {failover && (
+        <div>
+          <p class="st warn">A failover can lose transactions. If the primary works, use a switchover.</p>
+        </div>
+      )}
+      <Candidates cluster={cluster} candidates={decision?.candidates ?? []} chosen={chosen} choose={choose} />
+      <div aria-live="polite">
+        {dry.error ? (
+          <Failure error={dry.error} />
+        ) : !decision ? (
+          <p class="muted">Checking…</p>
+        ) : decision.intent ? (
+          <Plan reply={dry.data!} cluster={cluster} kind={kind} chosen={chosen} forced={force && !failover} />
+        ) : (
+          <>
+            <h3 class="st bad">Dry run: this {kind} is not possible</h3>
+            {decision.refusals?.length ? <Refusals list={decision.refusals} /> : <p>{prose(decision.sentence)}</p>}
+          </>
+        )}
+      </div>
+      {overridable.length > 0 && (
+        <div class="choices">
+          <label>
+            <input type="checkbox" checked={force} onChange={(event) => setForce(event.currentTarget.checked)} />
+            <span>Force: switch over in spite of {overridable.length > 1 ? 'these refusals' : 'this refusal'}</span>
+          </label>
+          {force && (
+            <ul>
+              {overridable.map((refusal, i) => (
+                <li key={i}>{prose(refusal.sentence)}</li>
+              ))}
+            </ul>
+          )}
+        </div>
+      )}
+      <BadProxies cluster={cluster} kind={kind} />
+      <div>
+        <Field label="Reason" hint="for the history" value={reason} set={setReason} />
+      </div>
+    </Dialog>
+  );
+}
+
+/** The proxies that cannot follow a change of the primary at once. */
+function BadProxies({ cluster, kind }: { cluster: Cluster; kind: string }): JSX.Element | null {
+  const bad = (cluster.proxies ?? []).flatMap((proxy) => {
+    const [tone, word, text] = proxyState(proxy, cluster);
+    return tone === 'bad' && !proxy.gone && !proxy.cut ? [{ node: proxy.node, word, text }] : [];
+  });
+  if (bad.length === 0) return null;
+  return (
+    <div>
+      <h3 class="st warn">
+        {bad.length > 1 ? 'These proxies' : 'This proxy'} can delay or prevent the {kind}
+      </h3>
+      <ul class="refusals">
+        {bad.map(({ node, word, text }) => (
+          <li key={node}>
+            <Name>{node}</Name>: <Status tone="bad">{word}</Status>, {text}
+          </li>
+        ))}
+      </ul>
+    </div>
+  );
+}
+
+function Plan({
+  reply,
+  cluster,
+  kind,
+  chosen,
+  forced,
+}: {
+  reply: RecoveryReply;
+  cluster: Cluster;
+  kind: string;
+  chosen: string;
+  forced: boolean;
+}): JSX.Element {
+  const { decision, plan = [], disconnects = [], transactions = [] } = reply;
+  const checks = decision.checks ?? [];
+  const passed = checks.filter((check) => check.ok).length;
+  const last =
+    cluster.last?.intent.kind === kind && cluster.last.held && cluster.last.opened
+      ? (Date.parse(cluster.last.opened) - Date.parse(cluster.last.held)) / 1000
+      : 0;
+  const ended = disconnects.reduce((sum, session) => sum + session.count, 0);
+  return (
+    <>
+      <h3 class={`st ${forced ? 'warn' : 'ok'}`}>
+        Dry run: this {kind} is possible{forced && ', but only by force'}
+      </h3>
+      <Facts
+        of={[
+          [
+            'Clients',
+            <>
+              {kind === 'switchover' ? 'Writes wait in the proxies.' : 'Writes fail until the new primary is open.'}
+              {last > 0 && (
+                <>
+                  {' '}
+                  The last {kind} took {duration(last)}.
+                </>
+              )}
+              {ended > 0 && <> Remora ends {plural(ended, 'idle session')}.</>}
+              {transactions.length > 0 && <> Open transactions: {transactions.join('; ')}.</>}
+            </>,
+          ],
+          ['Expected loss', decision.loss?.map((text) => <p key={text}>{prose(text)}</p>)],
+          [
+            'Steps',
+            <ol class="plan">
+              {plan.flat().map((step, i) => (
+                <li key={i}>{stepName(step)} </li>
+              ))}
+            </ol>,
+          ],
+          [
+            'If a step fails',
+            kind === 'switchover' && (
+              <>
+                Before the promotion of <Name>{chosen}</Name>, writes continue on <Name>{cluster.primary}</Name>.
+              </>
+            ),
+          ],
+        ]}
+      />
+      {checks.length > 0 && (
+        <details class="checks">
+          <summary>
+            {passed} of {checks.length} checks passed
+          </summary>
+          <ul>
+            {checks.map((check) => (
+              <li key={check.name}>
+                {check.ok ? '' : 'Failed: '}
+                {prose(check.sentence)}
+              </li>
+            ))}
+          </ul>
+        </details>
+      )}
+    </>
+  );
+}

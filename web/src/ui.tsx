@@ -1,0 +1,184 @@
+// Small components that all pages use.
+import type { ComponentChildren, JSX } from 'preact';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { ago, duration, isTime, sentence, time } from './format';
+import { now } from './api';
+
+export type Tone = 'ok' | 'warn' | 'bad' | 'paused' | 'unknown' | 'info';
+
+/** A status has a shape, a word and a colour. */
+export const Status = ({ tone, children }: { tone: Tone; children: ComponentChildren }): JSX.Element => (
+  <span class={`st ${tone}`}>{children}</span>
+);
+
+/** A name from outside. Its direction of writing does not affect the text around it. */
+export const Name = ({ children }: { children: ComponentChildren }): JSX.Element => <bdi>{children}</bdi>;
+
+/** Text of the API, in which `commands` stand between backticks. */
+export const marked = (text: string): ComponentChildren =>
+  text.includes('`') ? text.split('`').map((part, i) => (i % 2 ? <code key={i}>{part}</code> : part)) : text;
+
+/** A sentence of the API. */
+export const prose = (text: string): ComponentChildren => marked(sentence(text));
+
+/** A sentence of the API as a title: only the first clause is bold. `Commands` are not divided. */
+export function Title({ children }: { children: string }): JSX.Element {
+  const text = sentence(children);
+  const [, clause, rest] = /^((?:`[^`]*`|[^`])*?[.:;!?])\s+(.+)$/s.exec(text) ?? ['', text, ''];
+  return (
+    <>
+      {marked(clause!)}
+      {rest && <span class="rest"> {marked(rest)}</span>}
+    </>
+  );
+}
+
+const ticks = new Set<() => void>();
+let ticker = 0;
+function runTicker(): void {
+  const needed = ticks.size > 0 && !document.hidden;
+  if (needed && !ticker) {
+    ticker = window.setInterval(() => ticks.forEach((tick) => tick()), 10_000);
+  } else if (!needed) {
+    clearInterval(ticker);
+    ticker = 0;
+  }
+}
+document.addEventListener('visibilitychange', () => {
+  if (!document.hidden) ticks.forEach((tick) => tick());
+  runTicker();
+});
+
+/** Draws a component again every 10 s while the page is visible. */
+function useTicks(): void {
+  const [, setCount] = useState(0);
+  useEffect(() => {
+    const tick = (): void => setCount((n) => n + 1);
+    ticks.add(tick);
+    runTicker();
+    return () => {
+      ticks.delete(tick);
+      runTicker();
+    };
+  }, []);
+}
+
+export function Ago({ at }: { at: string }): JSX.Element {
+  useTicks();
+  return (
+    <time dateTime={at} title={`${time(at)} UTC`}>
+      {ago(at)}
+    </time>
+  );
+}
+
+/** "03:08:15 UTC (6 min)" */
+export function Since({ at }: { at: string | number }): JSX.Element {
+  useTicks();
+  return (
+    <span>
+      {time(at)}&nbsp;UTC ({duration(Math.max(0, (now() - new Date(at).getTime()) / 1000))})
+    </span>
+  );
+}
+
+export const Time = ({ at }: { at: string | undefined }): JSX.Element =>
+  isTime(at) ? <time dateTime={at}>{time(at)}</time> : <span class="muted">not known</span>;
+
+/** Copies text also where the page has no secure connection. */
+async function copy(element: HTMLElement): Promise<void> {
+  if (navigator.clipboard) return navigator.clipboard.writeText(element.textContent ?? '');
+  getSelection()?.selectAllChildren(element);
+  document.execCommand('copy');
+}
+
+export function Command({ children }: { children: string }): JSX.Element {
+  const code = useRef<HTMLElement>(null);
+  const [copied, setCopied] = useState(false);
+  const run = async (): Promise<void> => {
+    await copy(code.current!);
+    setCopied(true);
+    setTimeout(() => setCopied(false), 1500);
+  };
+  return (
+    <div class="cmd">
+      <code ref={code}>
+        {children.split(/(--[a-z-]+)/).map((part, i) => (i % 2 ? <span key={i}>{part}</span> : part))}
+      </code>
+      <button type="button" onClick={run} aria-label={`Copy the command ${children}`}>
+        <span role="status">{copied ? 'Copied' : 'Copy'}</span>
+      </button>
+    </div>
+  );
+}
+
+export const Section = ({
+  id,
+  title,
+  head,
+  children,
+}: {
+  id: string;
+  title: ComponentChildren;
+  head?: ComponentChildren;
+  children?: ComponentChildren;
+}): JSX.Element => (
+  <section aria-labelledby={`h-${id}`}>
+    <div class="head">
+      <h2 id={`h-${id}`}>{title}</h2>
+      {head}
+    </div>
+    {children}
+  </section>
+);
+
+/** Label and value pairs. Pairs without a value are left out. */
+export const Facts = ({ of }: { of: [string, ComponentChildren][] }): JSX.Element => (
+  <dl class="facts">
+    {of
+      .filter(([, value]) => value !== undefined && value !== '' && value !== null && value !== false)
+      .map(([label, value]) => [<dt key={label}>{label}</dt>, <dd key={`${label}=`}>{value}</dd>])}
+  </dl>
+);
+
+export interface Loaded<T> {
+  data?: T;
+  error?: Error;
+  loading: boolean;
+  reload(): void;
+}
+
+/** Loads data when the page opens and when a key changes. Old data stay until new ones arrive. */
+export function useLoad<T>(load: (signal: AbortSignal) => Promise<T>, keys: unknown[]): Loaded<T> {
+  const [state, setState] = useState<{ data?: T; error?: Error; loading: boolean }>({ loading: true });
+  const [count, setCount] = useState(0);
+  useEffect(() => {
+    const control = new AbortController();
+    setState((old) => ({ ...old, loading: true }));
+    load(control.signal).then(
+      (data) => !control.signal.aborted && setState({ data, loading: false }),
+      (error: Error) => !control.signal.aborted && setState((old) => ({ ...old, error, loading: false })),
+    );
+    return () => control.abort();
+  }, [...keys, count]);
+  return { ...state, reload: () => setCount((n) => n + 1) };
+}
+
+/** What stands in the place of data that are not there. */
+export const Missing = ({ from, what }: { from: Loaded<unknown>; what: string }): JSX.Element | null => {
+  if (from.error) {
+    return (
+      <p role="alert">
+        <Status tone="unknown">{what} could not be loaded.</Status> {prose(from.error.message)}{' '}
+        <button type="button" onClick={from.reload}>
+          Try again
+        </button>
+      </p>
+    );
+  }
+  return from.data === undefined ? (
+    <p class="muted" role="status">
+      Loading…
+    </p>
+  ) : null;
+};

@@ -1,0 +1,310 @@
+package web_test
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/doctor"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/policy"
+	"github.com/remora-ha/remora/topology"
+)
+
+// state is everything that the mock server answers.
+type state struct {
+	fleet      api.Fleet
+	clusters   map[string]api.ClusterStatus
+	recoveries []api.RecoveryRecord
+	events     []event
+	report     doctor.Report
+	kv         []topology.Stored
+	files      []topology.File
+	refusals   []failover.Refusal // of a switchover without force
+}
+
+func ago(d time.Duration) time.Time { return time.Now().UTC().Add(-d) }
+
+func lasting(d time.Duration) *topology.Duration {
+	t := topology.Duration(d)
+	return &t
+}
+
+// healthy returns a cluster with three replicas, of which one replicates from another.
+func healthy(name, host string) api.ClusterStatus {
+	addr := func(n int) topology.Addr { return topology.Addr(fmt.Sprintf("%s%d:3306", host, n)) }
+	c := api.ClusterStatus{
+		Name: name, State: failover.StateHealthy, Epoch: 119, Primary: addr(2), Mode: topology.Open,
+		Sentence: name + ": nothing to do", Findings: []failover.Finding{}, FailoverBlockers: []failover.Refusal{},
+		Failover: policy.Automatic, Durability: policy.SemiSync, Downtimes: []failover.Downtime{},
+		Answer: failover.AnswerOf(name, failover.Writes{Possible: failover.WritesPossible}, "", nil),
+	}
+	for n, source := range []int{2, 0, 2, 2, 4} {
+		i := api.InstanceStatus{Addr: addr(n + 1), Role: "primary", Reach: topology.Up, Reads: true,
+			Version: "10.11.14-MariaDB-log", Executed: fmt.Sprintf("0-2-%d", 88412), Read: lasting(61 * time.Millisecond)}
+		if source > 0 {
+			i.Role, i.Source, i.ReadOnly, i.IO, i.SQL, i.Lag = "replica", addr(source), true, topology.ThreadYes,
+				topology.ThreadYes, lasting(0)
+		}
+		for _, observer := range []string{"node1", "node2", "node3"} {
+			i.Watchers = append(
+				i.Watchers,
+				api.Watcher{Node: observer, Age: *lasting(84 * time.Millisecond), Reach: topology.Answered},
+			)
+		}
+		c.Instances = append(c.Instances, i)
+	}
+	for _, n := range []string{"node1", "node2", "node3"} {
+		c.Proxies = append(
+			c.Proxies,
+			topology.Proxy{Node: n, Seen: ago(0), Epoch: 119, Writer: addr(2), Mode: topology.Open},
+		)
+	}
+	return c
+}
+
+func (s *state) add(c api.ClusterStatus, summary string, last *api.LastRecovery) {
+	r := api.ClusterRow{
+		Name: c.Name, State: c.State, Summary: summary, Primary: c.Primary, Epoch: c.Epoch, Activity: c.Activity,
+		Last: last, Paused: c.Paused,
+		Answer: api.ShortAnswer{Possible: c.Answer.Possible, Headline: c.Answer.Headline, Cause: c.Answer.Cause},
+	}
+	for _, i := range c.Instances {
+		if i.Addr != c.Primary {
+			r.Replicas.Total++
+			if i.IO == topology.ThreadYes && i.SQL == topology.ThreadYes {
+				r.Replicas.Running++
+			}
+		}
+	}
+	for _, p := range c.Proxies {
+		r.Proxies.Total++
+		if p.Epoch == c.Epoch && !p.Hung {
+			r.Proxies.Current++
+		}
+	}
+	if len(c.Findings) > 0 {
+		r.Findings = api.FindingCount{Priority: c.Findings[0].Priority, Count: len(c.Findings)}
+	}
+	s.clusters[c.Name] = c
+	s.fleet.Clusters = append(s.fleet.Clusters, r)
+	if c.Answer.Possible != failover.WritesPossible {
+		s.fleet.Answer = c.Answer
+	}
+}
+
+// calm is a fleet in which all clients can write.
+func calm() *state {
+	s := &state{clusters: map[string]api.ClusterStatus{}}
+	s.fleet = api.Fleet{Node: "node1", Leader: "node1", Term: 4, Taken: ago(0)}
+	for n, role := range []string{"leader", "follower", "follower"} {
+		s.fleet.Nodes = append(s.fleet.Nodes, api.NodeStatus{ProxyState: api.ProxyCurrent,
+			Name: fmt.Sprintf("node%d", n+1), API: fmt.Sprintf("10.0.0.1%d:3030", n+1), Role: role, Version: "0.1.0",
+			HeartbeatAge: lasting(84 * time.Millisecond), Leased: true, Proxy: "2.7.2"})
+	}
+	s.fleet.Answer = failover.Answer{Possible: failover.WritesPossible, Headline: "Clients can write in all 5 clusters"}
+	last := func(kind failover.Kind, age time.Duration) *api.LastRecovery {
+		return &api.LastRecovery{ID: "catalog-7", Kind: kind, At: ago(age), To: "cat2:3306", Outcome: "succeeded"}
+	}
+	paused := healthy("analytics", "dw")
+	paused.Paused = &failover.Paused{
+		By:     "ben (token ops)",
+		Reason: "MariaDB upgrade",
+		At:     ago(2 * time.Hour),
+		Until:  ago(-time.Hour),
+	}
+	s.add(paused, "Healthy", last(failover.KindSwitchover, 2*time.Hour))
+	s.add(healthy("catalog", "cat"), "Healthy", last(failover.KindSwitchover, 17*24*time.Hour))
+	s.add(healthy("payments", "pay"), "Healthy", last(failover.KindFailover, 60*24*time.Hour))
+	s.add(healthy("sessions", "ses"), "Healthy", last(failover.KindSwitchover, 17*24*time.Hour))
+	s.add(healthy("users", "usr"), "Healthy", nil)
+	s.recoveries = []api.RecoveryRecord{pastFailover(), pastSwitchover()}
+	s.events = []event{
+		{ID: 1, At: ago(2 * time.Hour), Kind: "paused", Cluster: "analytics", By: "ben (token ops)",
+			Message: "Paused for 3h: MariaDB upgrade"},
+		{ID: 2, At: ago(6 * time.Minute), Kind: "finding_appeared", Cluster: "orders", Message: "db1:3306 is down"},
+		{ID: 3, At: ago(6 * time.Minute), Kind: "recovery_ended", Cluster: "orders", Recovery: "orders-16",
+			Message: "The failover of orders succeeded: db2:3306 is the primary. Writes were impossible for 900ms. Lost: " +
+				"writes of db1:3306 after its last reading, 90ms before the start of the failover, are unknown."},
+	}
+	s.report = report()
+	s.kv = []topology.Stored{
+		{Store: "east", Epoch: 119, Document: &topology.Document{}},
+		{Store: "west", Epoch: 117, Changes: []topology.Change{
+			{Cluster: "analytics", Key: "mysql/master/analytics", Have: "dw1:3306", Want: "dw2:3306"}}},
+		{Store: "north", Error: "connection refused"},
+	}
+	s.files = []topology.File{
+		{Node: "node1", Destination: "/etc/haproxy/haproxy.cfg", Good: true, Sentence: "rendered"},
+		{
+			Node:        "node2",
+			Destination: "/etc/haproxy/haproxy.cfg",
+			Sentence:    "the command haproxy -c failed with exit code 1",
+		},
+	}
+	return s
+}
+
+// partly is a fleet in which some clients cannot write, because a proxy does not answer.
+func partly() *state {
+	s := calm()
+	c := healthy("orders", "db")
+	c.State = failover.StateDegraded
+	c.Answer = failover.Answer{
+		Possible: failover.WritesPartly,
+		Headline: "Some clients of orders cannot write",
+		Cluster:  "orders",
+		Affected: "Clients that use the proxy on node3",
+		Since:    ago(6 * time.Minute),
+		Cause:    "The ProxySQL of node3 does not answer. Its last known route is db1:3306, which is down.",
+		Action:   "Restart ProxySQL on node3. This disconnects all clients of node3 for up to 3 s.",
+		Command:  "ssh node3 systemctl restart proxysql",
+	}
+	c.Proxies[2] = topology.Proxy{
+		Node:   "node3",
+		Seen:   ago(0),
+		Epoch:  117,
+		Writer: "db1:3306",
+		Mode:   topology.Open,
+		Hung:   true,
+		Error:  "no answer from 127.0.0.1:6032 since 03:08:14 UTC",
+	}
+	for i := range c.Instances {
+		c.Instances[i].DataCenter = []string{"west", "east"}[i%2]
+	}
+	old := &c.Instances[0]
+	*old = api.InstanceStatus{Addr: old.Addr, Role: "detached", Reach: topology.Down, Version: old.Version}
+	c.Findings = []failover.Finding{
+		{Code: "ProxyBehind", Priority: 2, Sentence: "the proxy of node3 does not answer, so it cannot be closed",
+			Evidence: []string{"node3: no answer from 127.0.0.1:6032, 1460 attempts"}, Action: "restart ProxySQL on node3"},
+		{
+			Code:     "ReplicaDead",
+			Instance: "db1:3306",
+			Priority: 4,
+			Sentence: "db1:3306 is down: 3 of 3 sidecars get connection refused",
+			Action:   "start the server; Remora then makes it a replica",
+		},
+	}
+	c.FailoverBlockers = []failover.Refusal{
+		{Rule: "anti_flap", Sentence: "no automatic failover for 10m after the last one, until 03:18:16 UTC",
+			Change: "acknowledge the last recovery"},
+	}
+	last := pastFailover().Recovery
+	c.Last = &last
+	s.add(c, "The ProxySQL of node3 does not answer", &api.LastRecovery{ID: "orders-16", Kind: failover.KindFailover,
+		At: ago(6 * time.Minute), To: "db2:3306", Outcome: "succeeded"})
+	s.fleet.Nodes[2].ProxyState, s.fleet.Nodes[2].ProxyFault = api.ProxyUnknown, c.Proxies[2].Fault()
+	return s
+}
+
+// nobody is a fleet in which nobody can write to a cluster until an operator acts.
+func nobody() *state {
+	s := calm()
+	c := healthy("orders", "db")
+	c.State = failover.StateWritesBlocked
+	for n := range c.Instances {
+		if c.Instances[n].Role == "replica" {
+			c.Instances[n].IO, c.Instances[n].SQL, c.Instances[n].Lag = topology.ThreadNo, topology.ThreadNo, nil
+		}
+	}
+	c.Answer = failover.Answer{
+		Possible: failover.WritesImpossible,
+		Headline: "No client of orders can write",
+		Cluster:  "orders",
+		More:     2,
+		Affected: "All clients",
+		Since:    ago(6 * time.Minute),
+		Cause:    "Somebody stopped replication on all 4 replicas. Commits wait until a replica acknowledges them.",
+		Action:   "Run START REPLICA on each replica. Remora does not start what somebody stopped.",
+	}
+	c.Findings = []failover.Finding{{Code: "SemiSyncBlocked", Priority: 1, Instance: c.Primary,
+		Sentence: "commits on db2:3306 wait for acknowledgements", Action: "start replication on the replicas"}}
+	s.add(c, "Commits wait: no replica acknowledges them", nil)
+	return s
+}
+
+// acting is a fleet in which a failover is in progress.
+func acting() *state {
+	s := calm()
+	c := healthy("orders", "db")
+	c.State, c.Mode, c.Epoch, c.Activity = failover.StateFailingOver, topology.Fenced, 120, "promoting db3:3306"
+	c.Instances[1].Reach = topology.Down
+	open := pastFailover().Recovery
+	open.Intent.ID, open.Intent.From, open.Intent.To = "orders-17", "db2:3306", "db3:3306"
+	open.Intent.At = ago(500 * time.Millisecond)
+	open.Intent.LastWritable = ago(900 * time.Millisecond)
+	open.Outcome, open.Steps, open.Hooks = failover.InProgress, open.Steps[:2], nil
+	open.Routed, open.Ended, open.WritesOpenedAt = time.Time{}, time.Time{}, time.Time{}
+	for i := range open.Steps {
+		open.Steps[i].Started = ago(time.Duration(400-100*i) * time.Millisecond)
+	}
+	c.Recovery = &open
+	c.Plan = []failover.Stage{{{Do: failover.Promote, Target: "db3:3306", Why: "db3:3306 becomes the primary"}},
+		{{Do: failover.CommitRoute, Target: "db3:3306", Why: "proxies send writes to it"}},
+		{{Do: failover.Repoint, Target: "db4:3306", Source: "db3:3306", Why: "it follows the new primary"}}}
+	c.Answer = failover.Answer{
+		Possible: failover.WritesImpossible,
+		Headline: "No client of orders can write",
+		Cluster:  "orders",
+		Affected: "All clients",
+		Since:    ago(900 * time.Millisecond),
+		Cause:    "db2:3306 is down.",
+		Activity: c.Activity,
+		Recovery: "orders-17",
+	}
+	for i := range c.Proxies {
+		c.Proxies[i].Epoch, c.Proxies[i].Mode = 120, topology.Fenced
+	}
+	s.add(c, "Failing over from db2:3306 to db3:3306", nil)
+	return s
+}
+
+var hostileNames = []string{
+	"<script>alert(1)</script>", strings.Repeat("long", 75), "\u202eright-to-left", "שלום עולם", "a/b?c#d%",
+}
+
+// hostile is a fleet with names that could break a page.
+func hostile() *state {
+	s := calm()
+	for _, name := range hostileNames {
+		c := healthy(name, strings.Repeat("very-long-host-name-", 5))
+		c.Paused = &failover.Paused{By: name, Reason: name, At: ago(time.Hour)}
+		c.Findings = []failover.Finding{
+			{Code: "ReplicaDead", Priority: 4, Sentence: name + " <img src=x onerror=alert(2)> is down", Action: name},
+		}
+		c.Proxies[0].Node, c.Proxies[0].Error, c.Proxies[0].Epoch = name, name, 1
+		s.add(c, name, nil)
+	}
+	s.fleet.Nodes[1].Name = strings.Repeat("node", 60)
+	s.fleet.Nodes[2].ProxyFault = "does not answer"
+	return s
+}
+
+// withFinding is a fleet with one finding of the catalogue.
+func withFinding(p failover.Problem) *state {
+	s := calm()
+	c := healthy("orders", "db")
+	c.State = failover.StateDegraded
+	c.Findings = []failover.Finding{
+		{Code: p.Code, Instance: "db3:3306", Priority: p.Priority, Sentence: p.Meaning, Action: p.Action,
+			Evidence: []string{"node1: evidence"}, Recovery: p.Recovery},
+	}
+	if p.Priority == 1 {
+		c.Answer = failover.AnswerOf("orders", failover.Writes{Possible: failover.WritesImpossible,
+			Affected: "All clients", Since: ago(time.Minute), Cause: p.Meaning, Action: p.Action}, "", nil)
+	}
+	s.add(c, p.Meaning, nil)
+	return s
+}
+
+// large is a fleet with many clusters, as a Remora of a hosting company has.
+func large(n int) *state {
+	s := calm()
+	s.fleet.Clusters = nil
+	s.fleet.Answer.Headline = fmt.Sprintf("Clients can write in all %d clusters", n)
+	for i := range n {
+		s.add(healthy(fmt.Sprintf("shop-%04d", i), fmt.Sprintf("s%04d-db", i)), "Healthy", nil)
+	}
+	return s
+}
