@@ -13,9 +13,10 @@ import (
 // Decide says which recovery starts now, or why none starts. `findings` are the results of Analyze
 // for the same case. While an intent is open, no second recovery starts. The request of an operator
 // has priority over an automatic failover.
-func Decide(c *Case, findings []Finding) Decision {
-	f := newFacts(c)
-	switch {
+func Decide(c *Case, findings []Finding) Decision { return decisionOf(newFacts(c), findings) }
+
+func decisionOf(f *facts, findings []Finding) Decision {
+	switch c := f.c; {
 	case c.Intent != nil:
 		return decideOpen(f)
 	case f.primary == "":

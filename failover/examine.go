@@ -4,10 +4,10 @@ package failover
 // intent, and repairs.
 func Examine(c *Case) Verdict {
 	f := newFacts(c)
-	v := Verdict{Cluster: c.Snapshot.Cluster, Findings: f.analyze(), Repairs: Repairs(c)}
+	v := Verdict{Cluster: c.Snapshot.Cluster, Findings: f.analyze(), Repairs: allowedRepairs(f)}
 	v.Writes, v.Blockers = clientWrites(f), heldBack(f)
 	v.State = f.state(v.Findings, v.Writes.Possible)
-	v.Decision = Decide(c, v.Findings)
+	v.Decision = decisionOf(f, v.Findings)
 	v.Suppressed = suppressed(c, &v)
 	if c.Intent != nil {
 		open := *c

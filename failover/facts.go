@@ -76,8 +76,8 @@ func (f *facts) members() []*topology.Instance {
 // reading.
 func (f *facts) replicasOf(a topology.Addr) []*topology.Instance {
 	var list []*topology.Instance
-	for _, i := range f.members() {
-		if i.Addr != a && f.s.ChannelTo(i, a) != nil {
+	for n := range f.s.Instances {
+		if i := &f.s.Instances[n]; i.Addr != a && f.s.ChannelTo(i, a) != nil {
 			list = append(list, i)
 		}
 	}

@@ -131,7 +131,10 @@ func whyUnsaved(f *facts, i *topology.Instance) string {
 // once.
 func saveExtra(f *facts, i *topology.Instance) (Step, bool) {
 	set := savingsOf(f, i.Addr, extraTransactions(f, i)).untried
-	return saveStep(f, i, set), f.p.Repair.SaveExtra && !set.Empty()
+	if !f.p.Repair.SaveExtra || set.Empty() {
+		return Step{}, false
+	}
+	return saveStep(f, i, set), true
 }
 
 func saveStep(f *facts, i *topology.Instance, set gtid.Set) Step {

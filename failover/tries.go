@@ -114,6 +114,9 @@ func lastsFor(f *facts, code Code, a topology.Addr) time.Duration {
 
 // failing finds repairs that have failed as often as the policy allows.
 func failing(f *facts) []hit {
+	if len(f.c.RepairAttempts) == 0 {
+		return nil
+	}
 	var found []hit
 	for _, step := range wantedRepairs(f) {
 		t := lastTry(f, step)

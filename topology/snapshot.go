@@ -2,7 +2,7 @@ package topology
 
 import (
 	"fmt"
-	"slices"
+	"sort"
 	"time"
 )
 
@@ -172,16 +172,9 @@ func (p Proxy) RoutesNothing() bool { return p.ProcessEnded || p.CutoffMethod !=
 
 // Instance returns the instance with an address; nil if there is none.
 func (s *Snapshot) Instance(a Addr) *Instance {
-	i, ok := slices.BinarySearchFunc(s.Instances, a, func(x Instance, a Addr) int {
-		switch {
-		case x.Addr < a:
-			return -1
-		case x.Addr > a:
-			return 1
-		}
-		return 0
-	})
-	if !ok {
+	// slices.BinarySearchFunc would copy each instance that it compares.
+	i := sort.Search(len(s.Instances), func(i int) bool { return s.Instances[i].Addr >= a })
+	if i == len(s.Instances) || s.Instances[i].Addr != a {
 		return nil
 	}
 	return &s.Instances[i]

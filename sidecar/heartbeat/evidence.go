@@ -174,7 +174,7 @@ func (e *Evidence) report(node string) *report {
 func (e *Evidence) All(self string, addrs []topology.Addr) []topology.View {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	var views []topology.View
+	views := make([]topology.View, 0, 2*len(addrs))
 	for name, r := range e.Nodes {
 		if name == self {
 			continue

@@ -90,7 +90,7 @@ func BenchmarkCycle(b *testing.B) {
 		all[i%len(all)].cycle(context.Background())
 		i++
 	}
-	if v := all[0].LastVerdict(); len(v.Findings) > 1 { // one finding is normal: n1 sends no heartbeats
+	if v := all[0].LastVerdict(); v.Decision.Intent != nil || len(v.Repairs) > 0 {
 		b.Error(v.Decision.Sentence, v.Findings)
 	}
 }

@@ -77,7 +77,7 @@ func (s *survey) caseOf(cluster string, request *failover.Request, rejoining []t
 func (s *survey) instances(cluster string, observers []string, now time.Time, rejoining []topology.Addr,
 	waited map[topology.Addr]bool) []topology.Instance {
 	known, detection := s.observer.Instances(cluster), s.cfg.Clusters[cluster].Policy.Detection
-	views := append(s.observer.Views(known), s.evidence.All(s.cfg.Node, known)...)
+	views := append(s.evidence.All(s.cfg.Node, known), s.observer.Views(known)...)
 	cl := s.ledger.State().Clusters[cluster]
 	members := members(&cl)
 	for _, a := range rejoining {
@@ -91,7 +91,7 @@ func (s *survey) instances(cluster string, observers []string, now time.Time, re
 
 // sidecars returns this sidecar and the ones that sent a heartbeat within lease.ttl.
 func (s *survey) sidecars(now time.Time) []topology.Sidecar {
-	var list []topology.Sidecar
+	list := make([]topology.Sidecar, 0, len(s.cfg.Nodes))
 	for _, name := range s.cfg.NodeNames() {
 		leads := name == s.cfg.Node
 		said, ok := s.evidence.Node(name)
