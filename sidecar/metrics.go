@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+	dto "github.com/prometheus/client_model/go"
 
 	"github.com/remora-ha/remora/consensus"
 	"github.com/remora-ha/remora/internal/metric"
@@ -21,8 +22,8 @@ var (
 		"0 if this node cannot lead or vote because its disk or its ledger fails, otherwise 1.")
 )
 
-// collectors returns all metrics of this node.
-func (s *Sidecar) collectors() []prometheus.Collector {
+// collectors returns the metrics of all components, except those in s.counters.
+func (s *Sidecar) collectors() []metric.Collector {
 	own := metric.Collector{
 		Metrics: []*metric.Metric{buildInfo, nodeReady, nodeAble},
 		Values: func(send metric.Send) {
@@ -32,7 +33,7 @@ func (s *Sidecar) collectors() []prometheus.Collector {
 			send(nodeAble, metric.Bool(len(s.troubles()) == 0))
 		},
 	}
-	list := []prometheus.Collector{own, consensus.Metrics(s.ports.Consensus.Stats), s.lease.Metrics(), s.counters,
+	list := []metric.Collector{own, consensus.Metrics(s.ports.Consensus.Stats), s.lease.Metrics(),
 		leader.Metrics(s.leading), s.rendering.Metrics(), s.webhooks.Metrics()}
 	if s.ports.Proxy != nil {
 		list = append(list, s.local.Metrics())
@@ -43,14 +44,24 @@ func (s *Sidecar) collectors() []prometheus.Collector {
 // scrapesAtOnce limits the simultaneous answers, which are large in a large fleet.
 const scrapesAtOnce = 3
 
-// metricsHandler answers requests of Prometheus.
-func (s *Sidecar) metricsHandler(log *slog.Logger) http.Handler {
-	registry := prometheus.NewRegistry()
-	registry.MustRegister(s.collectors()...)
-	registry.MustRegister(collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+// gatherer returns all metrics of this node.
+func (s *Sidecar) gatherer() prometheus.GathererFunc {
+	registry, components := prometheus.NewRegistry(), s.collectors()
+	registry.MustRegister(s.counters, collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		// The name of this one breaks the naming rules.
 		collectors.NewGoCollector(collectors.WithoutGoCollectorRuntimeMetrics(regexp.MustCompile("^/gc/gogc:percent$"))))
-	return promhttp.HandlerFor(registry, promhttp.HandlerOpts{
+	return func() ([]*dto.MetricFamily, error) {
+		families, err := registry.Gather()
+		for _, c := range components {
+			families = append(families, c.Gather()...)
+		}
+		return families, err
+	}
+}
+
+// metricsHandler answers requests of Prometheus.
+func (s *Sidecar) metricsHandler(log *slog.Logger) http.Handler {
+	return promhttp.HandlerFor(s.gatherer(), promhttp.HandlerOpts{
 		MaxRequestsInFlight: scrapesAtOnce, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn),
 		ErrorHandling: promhttp.ContinueOnError,
 	})

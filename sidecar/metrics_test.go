@@ -26,21 +26,27 @@ var update = flag.Bool("update", false, "rewrite the table of metrics")
 // metricsTable returns the lines of the table in docs/monitoring.md.
 func metricsTable(s *Sidecar) string {
 	var lines []string
-	described := regexp.MustCompile(`fqName: "(\w+)", help: (".*"), constLabels: \{\}, variableLabels: \{([^}]*)\}`)
-	for _, c := range s.collectors() {
-		list := make(chan *prometheus.Desc, 100)
-		c.Describe(list)
-		close(list)
-		for d := range list {
-			m := described.FindStringSubmatch(d.String())
-			labels := ""
-			if m[3] != "" {
-				labels = "`" + strings.ReplaceAll(m[3], ",", "`, `") + "`"
-			}
-			var help string
-			_, _ = fmt.Sscanf(m[2], "%q", &help)
-			lines = append(lines, fmt.Sprintf("| `%s` | %s | %s |\n", m[1], labels, help))
+	add := func(name, help string, labels []string) {
+		list := ""
+		if len(labels) > 0 {
+			list = "`" + strings.Join(labels, "`, `") + "`"
 		}
+		lines = append(lines, fmt.Sprintf("| `%s` | %s | %s |\n", name, list, help))
+	}
+	for _, c := range s.collectors() {
+		for _, m := range c.Metrics {
+			add(m.Name, m.Help, m.Labels)
+		}
+	}
+	described := regexp.MustCompile(`fqName: "(\w+)", help: (".*"), constLabels: \{\}, variableLabels: \{([^}]+)\}`)
+	counters := make(chan *prometheus.Desc, 100)
+	s.counters.Describe(counters)
+	close(counters)
+	for d := range counters {
+		m := described.FindStringSubmatch(d.String())
+		var help string
+		_, _ = fmt.Sscanf(m[2], "%q", &help)
+		add(m[1], help, strings.Split(m[3], ","))
 	}
 	slices.Sort(lines)
 	return "| metric | labels | meaning |\n|---|---|---|\n" + strings.Join(lines, "")
@@ -81,6 +87,9 @@ func TestPromtoolAcceptsTheMetrics(t *testing.T) {
 	}
 	f.webhooks = webhooks
 	f.setTerm(f.newTerm(1))
+	if _, err := (prometheus.Gatherers{f.gatherer()}).Gather(); err != nil { // it finds duplicate series
+		t.Error(err)
+	}
 	answer := httptest.NewRecorder()
 	f.metricsHandler(slog.New(slog.DiscardHandler)).ServeHTTP(answer,
 		httptest.NewRequest(http.MethodGet, "/metrics", nil))

@@ -59,7 +59,7 @@ var rules = []rule{
 	// The composition.
 	{pkg: "internal/async"},
 	{pkg: "internal/atomicfile"},
-	{pkg: "internal/metric", imports: "github.com/prometheus/client_golang/prometheus"},
+	{pkg: "internal/metric", imports: "github.com/prometheus/client_model/go", tests: "github.com/prometheus/common/expfmt"},
 	{pkg: "internal/process"},
 	{pkg: "sidecar/config", imports: "sidecar/events ledger access policy failover topology mysql proxysql consul templates gopkg.in/yaml.v3"},
 	{pkg: "sidecar/lease", imports: "sidecar/config api ledger topology internal/async internal/metric internal/atomicfile golang.org/x/sys/unix"},
@@ -89,7 +89,7 @@ var rules = []rule{
 		pkg: "sidecar",
 		imports: "web sidecar/config sidecar/events sidecar/heartbeat sidecar/leader sidecar/lease sidecar/monitor sidecar/proxy sidecar/publish access api consensus ledger doctor failover policy topology " +
 			"internal/gtid internal/async internal/atomicfile internal/metric mysql proxysql consul templates hooks golang.org/x/sys/unix " +
-			"github.com/prometheus/client_golang/",
+			"github.com/prometheus/client_golang/ github.com/prometheus/client_model/go",
 		tests: "sidecar/fake internal/lab internal/lab/fleet internal/process internal/standin github.com/go-sql-driver/mysql",
 	},
 	{

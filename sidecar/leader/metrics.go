@@ -55,7 +55,7 @@ func Metrics(current func() *Term) metric.Collector {
 				return
 			}
 			ledger := t.Ports.Consensus.State()
-			for _, name := range slices.Sorted(maps.Keys(t.Controllers)) { // the answer is sorted, which is faster so
+			for _, name := range slices.Sorted(maps.Keys(t.Controllers)) {
 				t.Controllers[name].sendMetrics(send)
 				sendRecoveries(send, name, ledger.Clusters[name].Recoveries)
 			}

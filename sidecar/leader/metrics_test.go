@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/common/expfmt"
 )
 
@@ -15,17 +14,12 @@ import (
 func BenchmarkScrape(b *testing.B) {
 	t := fleetOf(b, 3000)
 	t.Config.Metrics.Instances = true
-	registry := prometheus.NewRegistry()
-	registry.MustRegister(Metrics(func() *Term { return t }))
+	metrics := Metrics(func() *Term { return t })
 	b.ReportAllocs()
 	began, series := cpuTime(b), 0
 	for b.Loop() {
-		families, err := registry.Gather()
-		if err != nil {
-			b.Fatal(err)
-		}
 		series = 0
-		for _, f := range families {
+		for _, f := range metrics.Gather() {
 			series += len(f.GetMetric())
 			if _, err := expfmt.MetricFamilyToText(io.Discard, f); err != nil {
 				b.Fatal(err)

@@ -13,6 +13,10 @@ import (
 // scrapes is how often the metrics of the leader are read, one time after the other.
 const scrapes = 10
 
+// leaseInterval is how often the lease of a follower is read meanwhile. Without a pause, that would
+// take one of two cores from the leader.
+const leaseInterval = 100 * time.Millisecond
+
 var leaseLeft = regexp.MustCompile(`(?m)^remora_lease_left_seconds (\S+)$`)
 
 // scrape measures how long the leader takes to answer Prometheus, and whether that delays the
@@ -31,7 +35,7 @@ func (in *install) scrape(ctx context.Context, r *Report) error {
 			case <-stop:
 				watched <- nil
 				return
-			default:
+			case <-time.After(leaseInterval):
 			}
 			text, err := in.metrics(ctx, follower)
 			if err != nil {
