@@ -105,7 +105,7 @@ func (ch *choice) lacking() string {
 	}
 	st, ref := ch.prim.State, ch.reference()
 	waits := ref != nil && ref.SemiSync.SourceEnabled && ref.SemiSync.SourceActive
-	if ch.positions {
+	if ch.positioning == (byCoordinates{}) {
 		return when(ref != nil && !waits, "semi-sync was off on primary %s when it was last read, %s, "+
 			"and without GTID it is unknown what it had executed", ch.primary, ch.ago(ch.prim.ReadAt))
 	}
@@ -145,9 +145,9 @@ func (v semiSyncReplicas) all() int {
 
 // unapplied says that a replica has received transactions that no GTID set names. MariaDB reports
 // the content of a relay log only with GTID positioning.
-func unapplied(st *topology.State) bool {
+func unapplied(f *facts, st *topology.State) bool {
 	return st.Flavor == "mariadb" && slices.ContainsFunc(st.Sources, func(src topology.Source) bool {
-		return !src.GTID && src.ReadTo != src.AppliedTo
+		return f.positioning.lacksGTID(&src) && src.ReadTo != src.AppliedTo
 	})
 }
 
@@ -172,7 +172,7 @@ func (ch *choice) mayHaveAcknowledged() semiSyncReplicas {
 		case ch.unfinishedClone(x.addr()) != nil: // what it acknowledged before is gone with its data
 			v.unread = append(v.unread, x.addr())
 			accounted = accounted && ch.prim.ReadAt.After(ch.unfinishedClone(x.addr()).Since)
-		case !ch.positions && x != ch.best && unapplied(x.st):
+		case x != ch.best && unapplied(ch.facts, x.st):
 			v.unapplied, accounted = append(v.unapplied, x.addr()), false
 		case x.inst.Fresh() || hasLeft(ch.facts, x.inst):
 			v.read = append(v.read, x.addr())

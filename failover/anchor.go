@@ -62,7 +62,7 @@ func mayBeDrained(f *facts, i *topology.Instance, src *topology.Source) bool {
 // channelByPosition is the channel by which an instance replicates directly from another one
 // without GTID; nil without one.
 func channelByPosition(f *facts, i *topology.Instance, source topology.Addr) *topology.Source {
-	if src := f.s.ChannelTo(i, source); f.positions && src != nil && !src.GTID {
+	if src := f.s.ChannelTo(i, source); src != nil && !src.GTID && !f.positioning.lacksGTID(src) {
 		return src
 	}
 	return nil
@@ -103,7 +103,7 @@ func sameSource(f *facts, src *topology.Source, source topology.Addr) bool {
 // incomparable says why the binary log position of an instance cannot be compared; empty if it can,
 // or if that does not matter any more.
 func incomparable(s *selection, x *candidate) string {
-	if !s.positions || !x.inst.Fresh() {
+	if s.positioning == (byGTID{}) || !x.inst.Fresh() {
 		return ""
 	}
 	if !x.st.IsReplica() {
@@ -344,7 +344,7 @@ func wrongSourceReason(f *facts, i *topology.Instance) string {
 		return fmt.Sprintf(": it logs statements and cannot replicate the rows of primary %s: set binlog_format=ROW on it",
 			f.primary)
 	}
-	if !f.positions {
+	if f.positioning.canMoveReplicas() {
 		return ""
 	}
 	_, why := joinAtAnchor(f, i)

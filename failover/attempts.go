@@ -41,7 +41,7 @@ func failingFor(f *facts, a topology.Addr) (d time.Duration) {
 // short wait.
 func replacement(p *planner, kept choice) *candidate {
 	stuck := failingFor(p.facts, p.in.To)
-	if !kept.ok() || kept.request.target != "" || stuck == 0 || p.positions {
+	if !kept.ok() || kept.request.target != "" || stuck == 0 || !p.positioning.canMoveReplicas() {
 		return nil
 	}
 	for _, x := range kept.all {

@@ -169,8 +169,8 @@ func signsOfLife(f *facts) string {
 func newIntent(f *facts, kind Kind, ch *choice, reason string) *Intent {
 	in := &Intent{
 		ID: newID(f), Cluster: f.s.Cluster, Kind: kind,
-		From: f.primary, To: ch.best.addr(), Reason: reason, Replicas: replicaAddrs(f,
-			f.primary), At: f.s.Taken, Positions: f.positions,
+		From: f.primary, To: ch.best.addr(), Reason: reason, Replicas: replicaAddrs(f, f.primary),
+		At: f.s.Taken, Positions: f.positioning == byCoordinates{},
 	}
 	if req := f.c.Request; req != nil {
 		in.Request, in.Forced, in.By, in.Chosen = req.ID, req.Force, byWhom(req), req.To != ""

@@ -14,5 +14,7 @@
 //   - Which steps remain? [Remaining]: plan*.go, durability.go and regroup.go.
 //   - What can be repaired without a recovery? [Repairs]: repairs*.go and rejoin.go.
 //
+// What differs between clusters with and without GTID is in positioning.go.
+//
 // All functions use the type facts: a case together with the values that several of them need.
 package failover

@@ -25,8 +25,8 @@ type facts struct {
 	orphans []*topology.Instance
 	// co is the other primary of a ring; nil without a ring.
 	co *topology.Instance
-	// positions says that the cluster replicates without GTID, see anchor.go.
-	positions bool
+	// positioning contains what differs between clusters with and without GTID.
+	positioning positioning
 }
 
 func newFacts(c *Case) *facts {
@@ -54,7 +54,7 @@ func newFacts(c *Case) *facts {
 			f.co = r
 		}
 	}
-	f.positions = withoutGTIDPositioning(f)
+	f.positioning = positioningOf(f)
 	return f
 }
 

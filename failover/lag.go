@@ -81,9 +81,4 @@ func staleness(f *facts, i *topology.Instance) (time.Duration, bool) {
 }
 
 // hasAppliedAll says that a replica has applied all that it received.
-func hasAppliedAll(f *facts, st *topology.State) bool {
-	if src := st.Source(); f.positions && src != nil {
-		return src.AppliedTo == src.ReadTo
-	}
-	return st != nil && st.HasApplied(st.Received())
-}
+func hasAppliedAll(f *facts, st *topology.State) bool { return f.positioning.hasAppliedAll(st) }

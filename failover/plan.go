@@ -51,8 +51,8 @@ func remaining(f *facts) []Stage {
 // return with its last transactions.
 func (p *planner) continuesWithout() bool {
 	from, to := p.s.Instance(p.in.From), p.s.Instance(p.in.To)
-	handedOver := !p.positions && closed(from.State) && from.ReadAt.After(p.recoveryStart()) && to.Fresh() &&
-		to.State.HasApplied(from.State.Executed)
+	handedOver := p.positioning.canMoveReplicas() && closed(from.State) && from.ReadAt.After(p.recoveryStart()) &&
+		to.Fresh() && to.State.HasApplied(from.State.Executed)
 	if p.p.Durability == policy.SemiSync || p.in.Forced || p.passed() || handedOver {
 		return true
 	}
@@ -129,7 +129,8 @@ func (p *planner) promote() {
 // semi_sync. They acknowledge its first commit, and writes are held until both steps are done. A
 // rollback moves them back, see [receiveAgain].
 func (p *planner) followBeside(to *topology.Instance) []Step {
-	if p.in.Kind != KindSwitchover || p.p.Durability != policy.SemiSync || p.positions || !to.Fresh() {
+	if p.in.Kind != KindSwitchover || p.p.Durability != policy.SemiSync || !p.positioning.canMoveReplicas() ||
+		!to.Fresh() {
 		return nil
 	}
 	var steps []Step
@@ -267,20 +268,12 @@ func (p *planner) repoints(late bool) []Step {
 		case i.Addr == p.in.From && !closed(i.State) && !p.planned(SetReadOnly, i.Addr):
 			steps = append(steps, p.closeFrom())
 		case returns && p.needsMove(i) && !p.planned(Repoint, i.Addr):
-			if step, may := p.follows(to.State, i); may {
+			if step, may := p.positioning.follow(p, to.State, i); may {
 				steps = append(steps, step)
 			}
 		}
 	}
 	return steps
-}
-
-// follows returns the step that makes an instance follow the target; false if that is impossible.
-func (p *planner) follows(target *topology.State, i *topology.Instance) (Step, bool) {
-	if p.positions {
-		return joinStep(p, i)
-	}
-	return p.repoint(i.Addr, p.target), p.mayFollow(target, i.State)
 }
 
 // mayFollow says that a replica can follow the target without losing anything. In the forecast of a

@@ -25,11 +25,7 @@ func (p *planner) failover() {
 		return
 	}
 	if !p.passed() {
-		if p.positions {
-			p.locate("", attemptWait)
-		} else {
-			gatherTransactions(p, &ch)
-		}
+		p.positioning.completeTarget(p, &ch)
 		if !attachReplicas(p) {
 			return
 		}
@@ -210,7 +206,7 @@ func isDrained(p *planner, x *candidate) bool {
 // target may be opened.
 func attachReplicas(p *planner) bool {
 	impatient := !p.s.Taken.Before(p.recoveryStart().Add(patience))
-	if p.p.Durability != policy.SemiSync || impatient && (!p.positions || p.in.Forced) {
+	if p.p.Durability != policy.SemiSync || impatient && (p.positioning.canMoveReplicas() || p.in.Forced) {
 		return true
 	}
 	attached, acking := countAttached(p)
@@ -240,7 +236,7 @@ func attachReplicas(p *planner) bool {
 			step.Target, p.in.From, p.target)
 		steps = append(steps, step)
 	}
-	if p.positions && attached+counted < p.waitCount(p.s.Instance(p.target)) && !p.in.Forced {
+	if !p.positioning.canMoveReplicas() && attached+counted < p.waitCount(p.s.Instance(p.target)) && !p.in.Forced {
 		awaitFollowers(p)
 		return false
 	}

@@ -54,12 +54,9 @@ func followAgain(p *planner, from, to *topology.Instance) []Step {
 		!p.covers(from.State, to.State) {
 		return nil
 	}
-	back := p.repoint(p.in.To, p.in.From)
-	if p.positions {
-		if p.in.Anchor == nil || p.in.Anchor.Target != p.in.To || to.State.IsReplica() {
-			return nil
-		}
-		back = repointAt(p.facts, p.in.To, p.in.From, p.in.Anchor.Source, p.in.Anchor.At)
+	back, ok := p.positioning.returnTarget(p, to)
+	if !ok {
+		return nil
 	}
 	back.Why = fmt.Sprintf("%s follows %s again", p.in.To, p.in.From)
 	return []Step{back}
@@ -91,7 +88,7 @@ func receiveAgain(p *planner) []Step {
 	for _, i := range p.members() {
 		src := p.s.ChannelTo(i, p.in.From)
 		stopped := src != nil && src.IO == topology.ThreadNo && src.SQLError == ""
-		moved := !p.positions && i.Addr != p.in.To && p.movedTo(i) != ""
+		moved := p.positioning.canMoveReplicas() && i.Addr != p.in.To && p.movedTo(i) != ""
 		if i.Addr == p.in.From || !i.Fresh() || !stopped && !moved {
 			continue
 		}
@@ -99,7 +96,7 @@ func receiveAgain(p *planner) []Step {
 			continue
 		}
 		step := p.repoint(i.Addr, p.in.From)
-		if stopped && (p.positions || p.leftAlone(i)) {
+		if stopped && (!p.positioning.canMoveReplicas() || p.leftAlone(i)) {
 			step.Do, step.Source = StartReplica, src.Addr // only this channel, from its current position
 		}
 		step.Why = fmt.Sprintf("%s receives from %s again", i.Addr, p.in.From)

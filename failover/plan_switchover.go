@@ -99,25 +99,29 @@ func closePrimary(p *planner, wait policy.Duration) Step {
 		Why: fmt.Sprintf("%s takes no more writes", p.in.From)}
 }
 
-// handOver closes the old primary and lets the target receive its last transaction. That
-// transaction is known only after the old primary is closed. Until then, the forecast contains a
-// CatchUp without a GTID set.
+// handOver closes the old primary and lets the target receive its last transaction.
 func handOver(p *planner) {
 	from, to := p.s.Instance(p.in.From), p.s.Instance(p.in.To)
 	left := policy.Duration(0)
 	if d := switchoverDeadline(p.facts).Sub(p.s.Taken); !p.in.Deadline.IsZero() && d > 0 {
 		left = policy.Duration(d)
 	}
-	if p.positions {
-		if !p.anchored() {
-			startReceiver(p, to, left)
-		}
-		if !from.Fresh() || !closed(from.State) {
-			p.add(closePrimary(p, left))
-		}
-		p.locate(p.in.From, left)
-		return
+	p.positioning.handOver(p, from, to, left)
+}
+
+func (byCoordinates) handOver(p *planner, from, to *topology.Instance, left policy.Duration) {
+	if !p.anchored() {
+		startReceiver(p, to, left)
 	}
+	if !from.Fresh() || !closed(from.State) {
+		p.add(closePrimary(p, left))
+	}
+	p.locate(p.in.From, left)
+}
+
+// The last transaction is known only after the old primary is closed. Until then, the forecast
+// contains a CatchUp without a GTID set.
+func (byGTID) handOver(p *planner, from, to *topology.Instance, left policy.Duration) {
 	until := gtid.Set{}
 	shut := from.Fresh() && closed(from.State)
 	if shut {

@@ -19,16 +19,9 @@ type position struct {
 	owner topology.Addr         // whose log it is
 }
 
-// position returns the position of a server with a GTID set. Without GTID positioning it is
-// unknown, because the set does not show the position in the log of the primary.
+// position returns the position of a server with a GTID set.
 func (f *facts) position(st *topology.State, set gtid.Set) position {
-	switch {
-	case f.positions:
-		return position{log: &topology.Coordinates{}, owner: f.primary}
-	case st == nil:
-		return position{}
-	}
-	return position{set: set, decides: decidingPart(f, st, set), linear: st.GTIDStrict}
+	return f.positioning.position(f, st, set)
 }
 
 // covers says that p contains all of another position.

@@ -143,12 +143,12 @@ func TestADrainedReplicaDoesNotDisableGTIDForTheCluster(t *testing.T) {
 		source(i).GTID, source(i).ReadTo, source(i).AppliedTo = false, logEnd, logEnd
 	})
 	b.c.Policy.Repair.Stopped, b.c.Policy.Repair.Grace = policy.StoppedStart, 0
-	if !newFacts(&b.c).positions {
+	if !withoutGTIDPositioning(newFacts(&b.c)) {
 		t.Fatal("without a recovery it is one without GTID")
 	}
 	b.last(&Recovery{Intent: Intent{ID: "main-9", Kind: KindFailover, From: at("a"), To: at("b")}, Outcome: RolledBack,
 		To: at("a"), Ended: noon.Add(-time.Minute)})
-	if newFacts(&b.c).positions {
+	if withoutGTIDPositioning(newFacts(&b.c)) {
 		t.Error("it is taken for one without GTID")
 	}
 	if got := Stage(Repairs(&b.c)).String(); strings.Contains(got, "start replica") {

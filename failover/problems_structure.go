@@ -67,7 +67,7 @@ var structureProblems = []Problem{
 		Action:  "Use MASTER_USE_GTID=slave_pos or SOURCE_AUTO_POSITION=1. See docs/operations.md#without-gtid.",
 		match: func(f *facts) []hit {
 			words := "it is not promoted"
-			if f.positions {
+			if !f.positioning.canMoveReplicas() {
 				words = "it follows a new primary only from the same position, and must be cloned otherwise"
 			}
 			return each(f.direct, func(r *topology.Instance) (string, bool) {

@@ -28,8 +28,8 @@ func (i *Intent) Regroups() bool { return i != nil && len(i.Regroup) > 0 }
 // target will wait for, or none if not so many are dispensable.
 func regroup(f *facts, to *topology.Instance) []topology.Addr {
 	req, half := f.c.Request, switchoverTimeout(f).D()/2
-	if f.p.Durability != policy.SemiSync || f.positions || f.co != nil || half < acts[StopReceiving].Limit ||
-		req != nil && req.Force || !to.Fresh() || !f.prim.Fresh() {
+	if f.p.Durability != policy.SemiSync || !f.positioning.canMoveReplicas() || f.co != nil ||
+		half < acts[StopReceiving].Limit || req != nil && req.Force || !to.Fresh() || !f.prim.Fresh() {
 		return nil
 	}
 	need := f.waitCount(to)

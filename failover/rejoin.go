@@ -81,9 +81,10 @@ func PlanRejoin(c *Case, r RejoinRequest) ([]Step, *Refusal) {
 			Change: "clone it with --clone; if you know that nothing is missing, use --restored",
 		}
 	}
-	if f.positions {
-		return planRejoinByPosition(f, i, r)
-	}
+	return f.positioning.rejoin(f, i, r)
+}
+
+func (byGTID) rejoin(f *facts, i *topology.Instance, r RejoinRequest) ([]Step, *Refusal) {
 	repoint := Step{
 		Do: Repoint, Target: i.Addr, Source: f.primary, SemiSync: replicaSemiSync(f, i),
 		Why: fmt.Sprintf("%s follows primary %s again", i.Addr, f.primary),
@@ -158,9 +159,9 @@ func FailsAgain(c *Case, r RejoinRequest) *Refusal {
 	}
 }
 
-// planRejoinByPosition handles clusters without GTID. Only an instance at the anchor of the last
-// recovery can return, because other positions of two binary logs cannot be compared.
-func planRejoinByPosition(f *facts, i *topology.Instance, r RejoinRequest) ([]Step, *Refusal) {
+// Only an instance at the anchor of the last recovery can return, because other positions of two
+// binary logs cannot be compared.
+func (byCoordinates) rejoin(f *facts, i *topology.Instance, r RejoinRequest) ([]Step, *Refusal) {
 	const change = "copy all data of the primary to it by hand, and point it to the position that the copy names"
 	if r.Discard || r.Clone {
 		return nil, &Refusal{Rule: "position", Subject: i.Addr, Change: change,
@@ -325,8 +326,8 @@ func autoClone(f *facts, i *topology.Instance) (Step, bool) {
 	extra := extraTransactions(f, i)
 	needed := f.unfinishedClone(i.Addr) != nil || !extra.Empty() && !f.s.ReplicatesFrom(i.Addr, f.primary)
 	leaves := i.State.IsReplica() && f.s.Instance(f.s.SourceOf(i.Addr)) == nil
-	wanted := f.p.Rejoin == policy.RejoinClone && !f.positions && needed && !leaves && closed(i.State) &&
-		f.downtime(i.Addr) == nil && len(f.replicasOf(i.Addr)) == 0 && isSaved(f, i.Addr, extra)
+	wanted := f.p.Rejoin == policy.RejoinClone && f.positioning.canMoveReplicas() && needed && !leaves &&
+		closed(i.State) && f.downtime(i.Addr) == nil && len(f.replicasOf(i.Addr)) == 0 && isSaved(f, i.Addr, extra)
 	if !wanted {
 		return Step{}, false
 	}

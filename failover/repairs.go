@@ -68,7 +68,7 @@ func wantedRepairs(f *facts) []Step {
 			}
 			add(autoClone(f, i))
 			add(injectExtra(f, i))
-			if step, yes := repointStranger(f, i); yes {
+			if step, yes := f.positioning.repoint(f, i); yes {
 				add(step, true)
 				continue
 			}
@@ -111,18 +111,12 @@ func disableEvents(f *facts, i *topology.Instance) (Step, bool) {
 		closed(st) && !st.IsReplica() && st.Events != nil && st.Events.Enabled && f.downtime(i.Addr) == nil
 }
 
-// repointStranger makes a read-only instance a replica of the primary, or of the instance that
-// replaces its dead source.
-func repointStranger(f *facts, i *topology.Instance) (Step, bool) {
-	if f.positions {
-		return repointByPosition(f, i)
-	}
+func (byGTID) repoint(f *facts, i *topology.Instance) (Step, bool) {
 	source, why := sourceFor(f, i)
 	return Step{Do: Repoint, Target: i.Addr, Source: source, SemiSync: replicaSemiSync(f, i), Why: why}, why != ""
 }
 
-// repointByPosition is repointStranger for clusters without GTID.
-func repointByPosition(f *facts, i *topology.Instance) (Step, bool) {
+func (byCoordinates) repoint(f *facts, i *topology.Instance) (Step, bool) {
 	wanted := f.p.Rejoin != policy.RejoinManual
 	if i.State.IsReplica() {
 		wanted = f.p.Repair.WrongSource

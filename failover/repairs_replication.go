@@ -27,7 +27,7 @@ func restartStep(f *facts, i *topology.Instance) (Step, bool) {
 	default:
 		step.Why = fmt.Sprintf("replication of %s was stopped by %s, which may have passed", i.Addr, stops[0])
 	}
-	if !f.positions && !src.GTID {
+	if f.positioning.lacksGTID(src) {
 		step.Do, step.Source = Repoint, f.s.SourceOf(i.Addr) // GTID was disabled to apply the relay log
 	}
 	if remedyOf(stops) == refetchIt {
@@ -58,13 +58,13 @@ func whyNotRestart(f *facts, i *topology.Instance, src *topology.Source) string 
 		return fmt.Sprintf("somebody stopped it; Remora starts it after %s", f.p.Repair.Grace)
 	case len(stops) > 0 && !f.p.Repair.BrokenReplication:
 		return "the policy's repair.broken_replication is off"
-	case f.positions && remedyOf(stops) == refetchIt:
+	case !f.positioning.canMoveReplicas() && remedyOf(stops) == refetchIt:
 		return "without GTID Remora does not repoint it"
 	case mayHaveOwnWrites(f, i):
 		return fmt.Sprintf(
 			"it was the primary, and its binary log may continue after %s, where %s took over: without GTID Remora does not start it",
 			lastAnchor(f).Anchor.Source, f.primary)
-	case !f.positions && !src.GTID:
+	case f.positioning.lacksGTID(src):
 		return "it does not use GTID positioning"
 	}
 	return whyNotFollow(f, i, source)
@@ -88,7 +88,7 @@ func whyNotFollow(f *facts, i, source *topology.Instance) string {
 func stoppedByRecovery(f *facts, i *topology.Instance) bool {
 	last := f.c.Last
 	touched := func(in *Intent) bool { return in.From == i.Addr || slices.Contains(in.Replicas, i.Addr) }
-	if last == nil || f.positions || last.To != f.primary || !touched(&last.Intent) {
+	if last == nil || !f.positioning.canMoveReplicas() || last.To != f.primary || !touched(&last.Intent) {
 		return false
 	}
 	since := f.s.Taken.Add(-stoppedFor(f, i))
@@ -292,8 +292,8 @@ func extraBeyond(st, other *topology.State) gtid.Set { return beyond(other, st.E
 // has nothing that the primary lacks.
 func breakRing(f *facts) (Step, bool) {
 	co := f.co
-	if f.positions || f.prim.State.MultiSource() || f.p.Repair.Ring != policy.RingBreak || !co.Fresh() ||
-		!closed(co.State) || f.downtime(f.primary) != nil || !f.covers(f.prim.State, co.State) {
+	if !f.positioning.canMoveReplicas() || f.prim.State.MultiSource() || f.p.Repair.Ring != policy.RingBreak ||
+		!co.Fresh() || !closed(co.State) || f.downtime(f.primary) != nil || !f.covers(f.prim.State, co.State) {
 		return Step{}, false
 	}
 	return Step{

@@ -23,10 +23,8 @@ func notReplicating(s *selection, x *candidate) string {
 }
 
 func withoutGTID(s *selection, x *candidate) string {
-	src := x.st.Source()
-	return when(!s.positions && src != nil && !src.GTID && !mayBeDraining(s.facts, x.inst),
-		"%s does not use GTID positioning",
-		x.addr())
+	return when(s.positioning.lacksGTID(x.st.Source()) && !mayBeDraining(s.facts, x.inst),
+		"%s does not use GTID positioning", x.addr())
 }
 
 func severalSources(_ *selection, x *candidate) string {

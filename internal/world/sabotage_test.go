@@ -76,7 +76,7 @@ var sabotages = []sabotage{
 	},
 	{
 		name: "promote before the relay log is applied", file: "failover/plan_failover.go",
-		old:    "		gatherTransactions(p, &ch)\n",
+		old:    "		p.positioning.completeTarget(p, &ch)\n",
 		new:    "",
 		breaks: "invariant 4",
 	},
