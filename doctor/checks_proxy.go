@@ -67,7 +67,7 @@ var proxyChecks = []Check{
 			for _, n := range f.Nodes {
 				if n.Proxy != nil && n.Proxy.LoginError != "" {
 					hits = append(hits, hit{severity: Error, where: proxyOf(n),
-						sentence: "Remora cannot log in anew: " + n.Proxy.LoginError,
+						sentence: "Remora cannot log in again: " + n.Proxy.LoginError,
 						advice: Advice{
 							Text: "Correct proxysql.password and restart the sidecar. See docs/security.md#change-a-password."}})
 				}

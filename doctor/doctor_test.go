@@ -28,7 +28,7 @@ var sicknesses = []sick{
 	})},
 	{"node_login", Error, "n2", "its mysql.password is refused by a:3306 and 2 more: denied", "", logIns(topology.LoginFailures{Servers: topology.Refusals{Count: 3, First: "a:3306", Error: "denied"}})},
 	{"node_login", Error, "n2", "its mysql.replication_password is refused by a:3306: denied", "", logIns(topology.LoginFailures{Replication: topology.Refusals{Count: 1, First: "a:3306", Error: "denied"}})},
-	{"proxy_login", Error, "n2's proxy", "cannot log in anew: denied", "", func(f *Facts) { f.Nodes[1].Proxy.LoginError = "denied" }},
+	{"proxy_login", Error, "n2's proxy", "cannot log in again: denied", "", func(f *Facts) { f.Nodes[1].Proxy.LoginError = "denied" }},
 	{"server_unreadable", Unknown, "b:3306", "cannot read the status", "", main(1, func(s *Server) { s.ReadErrors = []string{"cannot read the status"} })},
 	{"server_unreadable", Unknown, "cluster shop", "no server of it is known", "", func(f *Facts) { f.Clusters[1].Servers = nil }},
 	{"password_protection", Error, "x:3306", "after the next restart of this server, which asks for the password then: no key", "", shop(0, func(s *Server) { s.SessionsRefused = "no key" })},

@@ -228,7 +228,7 @@ func TestAnIncompleteTransactionDoesNotCountAsExecuted(t *testing.T) {
 		t.Errorf("located at %+v, it received up to %s", an, read)
 	}
 	if got := begun() - before; got != 1 {
-		t.Errorf("its SQL thread was begun anew %d times", got)
+		t.Errorf("its SQL thread was restarted %d times", got)
 	}
 	if again := locate(t, b, nil); again != an {
 		t.Errorf("located at %+v, then at %+v", an, again)

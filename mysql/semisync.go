@@ -91,16 +91,16 @@ func (a *actor) adjustSemiSync(ctx context.Context, step failover.Step) error {
 	}
 	c := r.DefaultChannel()
 	have := r.State.SemiSync
-	anew := step.SemiSync.Replica && c != nil && c.IO == topology.ThreadYes && c.SQL == topology.ThreadYes &&
+	restarts := step.SemiSync.Replica && c != nil && c.IO == topology.ThreadYes && c.SQL == topology.ThreadYes &&
 		(!have.ReplicaEnabled || !have.ReplicaActive)
-	if anew {
+	if restarts {
 		a.restart = a.session.dialect.Start(c.Channel)
 		if err := a.stop(ctx, r, *c, a.session.dialect.StopReceiver(c.Channel)); err != nil {
 			return err
 		}
 	}
 	err = a.setSemiSync(ctx, r, step.SemiSync)
-	if anew {
+	if restarts {
 		// Also after an error, because nobody else starts it again.
 		started := a.do(ctx, a.restart)
 		if started == nil {

@@ -263,12 +263,12 @@ func TestAFailoverGoesOnPastAFrozenProxy(t *testing.T) {
 	l := lab.ForTest(t, lab.Options{})
 	d := startDaemon(t, l)
 	f := newFollower()
-	ladder, err := proxy.NewCutoff([]config.Cutoff{{Method: config.Stop, PIDFile: d.pidFile,
+	cutoff, err := proxy.NewCutoff([]config.Cutoff{{Method: config.Stop, PIDFile: d.pidFile,
 		Timeout: topology.Duration(10 * time.Second)}}, d.admin, f.log)
 	if err != nil {
 		t.Fatal(err)
 	}
-	f.ports.Cutoff = ladder
+	f.ports.Cutoff = cutoff
 	f.ports.Proxy = proxysql.New(proxysql.Config{Addr: d.admin, User: lab.AdminUser.Name,
 		Password: lab.AdminUser.Password}, nil, nil)
 	f.build()

@@ -98,7 +98,7 @@ func TestALeaderWaitsOutTheLongestLeaseOfAnyNode(t *testing.T) {
 		if left() != 11*time.Second {
 			t.Errorf("a shorter lease of this leader makes it %s", left())
 		}
-		b.h.Node, b.h.Seq, b.h.TTL = "n2", 0, f.cfg.Lease.TTL // started anew: what it granted lasts
+		b.h.Node, b.h.Seq, b.h.TTL = "n2", 0, f.cfg.Lease.TTL // restarted: its earlier leases are still valid
 		ttl := func() time.Duration { return f.raft.State().Nodes["n2"].TTL.D() }
 		if b.granted(10 * time.Second); ttl() != 10*time.Second {
 			t.Errorf("while a lease of before may hold, n2 is registered with %s", ttl())

@@ -140,14 +140,14 @@ func (s *Sidecar) newTerm(number uint64) *leader.Term {
 		NextHandover: &s.nextHandover, Log: s.log,
 		Ports: leader.Ports{
 			Servers: p.Servers, Testers: p.Testers, Rescuers: p.Rescuers, Locators: p.Locators, Examiners: p.Examiners,
-			NodeClient: s.colleague, Peer: p.Peer, Commands: p.Commands, Consensus: p.Consensus, Clock: p.Clock,
+			NodeClient: s.nodeClient, Peer: p.Peer, Commands: p.Commands, Consensus: p.Consensus, Clock: p.Clock,
 			Stores: p.Stores,
 		},
 	}, number)
 }
 
-// colleague returns the client of another sidecar, or this sidecar itself.
-func (s *Sidecar) colleague(name string) leader.NodeClient {
+// nodeClient returns the client of another sidecar, or this sidecar itself.
+func (s *Sidecar) nodeClient(name string) leader.NodeClient {
 	if name == s.cfg.Node || s.ports.NodeClient == nil {
 		return s
 	}

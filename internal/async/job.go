@@ -12,31 +12,31 @@ type Job struct {
 	Do func(why Reason)
 
 	mu      sync.Mutex
-	running *sync.WaitGroup // its goroutine is among them; nil before start
-	timer   *time.Timer     // until its time comes
+	running *sync.WaitGroup // counts its goroutine; nil before Start
+	timer   *time.Timer     // of RunAfter
 	next    Reason
 	busy    bool
 	over    bool
-	after   func() // to be done when all is done
+	after   func() // the argument of End
 }
 
-// Reason are why work is done.
+// Reason says why a job runs.
 type Reason struct {
-	Asked bool // somebody asked, or something happened
-	Due   bool // its time has come
+	Asked bool // Ask was called
+	Due   bool // Wake was called, or the delay of RunAfter has passed
 }
 
-// Start lets there be work; what runs for it is among running.
+// Start enables the job. running counts its goroutines.
 func (j *Job) Start(running *sync.WaitGroup) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.running = running
 }
 
-// Ask has the work done at once, or once more after the run that is under way.
+// Ask runs the job at once, or once more after the current run.
 func (j *Job) Ask() { j.begin(Reason{Asked: true}) }
 
-// Wake has the work done, likewise, because its time has come.
+// Wake is like Ask, but for a scheduled run.
 func (j *Job) Wake() { j.begin(Reason{Due: true}) }
 
 func (j *Job) begin(why Reason) {
@@ -82,21 +82,21 @@ func (j *Job) End(after func()) {
 	}
 }
 
-// Ended says that there is no more work.
+// Ended says whether End was called.
 func (j *Job) Ended() bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.over
 }
 
-// run works as long as there is a reason to.
+// run runs the job until no request remains.
 func (j *Job) run() {
 	for why, more := j.take(); more; why, more = j.take() {
 		j.Do(why)
 	}
 }
 
-// take takes why to work, where there is more to do.
+// take returns the reason for the next run, and whether there is one.
 func (j *Job) take() (why Reason, more bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()

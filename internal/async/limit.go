@@ -5,16 +5,15 @@ import (
 	"time"
 )
 
-// Limit bounds how many of thousands do something at once. Who waits for a turn is not in the
-// runtime's own queue: what must be quick, as the consensus and the heartbeats, is then not behind
-// thousands. Nil bounds nothing.
+// Limit limits how many goroutines work at the same time. The others wait outside of the queue of
+// the Go scheduler, so that they do not delay Raft and the heartbeats. A nil Limit has no limit.
 type Limit chan struct{}
 
 // turnTime is the longest duration of a turn. Longer work waits for a server that does not answer,
 // which needs no CPU time here.
 const turnTime = 50 * time.Millisecond
 
-// Take waits for a turn, which end ends; ok is false when ctx ended first.
+// Take waits for a turn. The caller calls end after its work. ok is false if ctx ended first.
 func (t Limit) Take(ctx context.Context) (end func(), ok bool) {
 	if t == nil {
 		return func() {}, true

@@ -7,15 +7,15 @@ import (
 	"time"
 )
 
-// Signal wakes all that watch it; wake-ups that nobody has taken yet merge.
+// Signal notifies its listeners. Several notifications that a watcher has not read count as one.
 type Signal struct {
 	mu        sync.Mutex
-	listeners []*listener // one or two, of thousands of signals
+	listeners []*listener // a slice, because there are thousands of signals with few listeners
 }
 
 type listener struct{ wake func() }
 
-// Watch returns a channel that gets a value after each notify, and its end.
+// Watch returns a channel that gets a value after each Notify, and a function that ends this.
 func (s *Signal) Watch() (<-chan struct{}, func()) {
 	ch := make(chan struct{}, 1)
 	return ch, s.listen(func() {
@@ -26,7 +26,7 @@ func (s *Signal) Watch() (<-chan struct{}, func()) {
 	})
 }
 
-// listen calls a function at each notify until the returned function is called. The function must
+// listen calls a function at each Notify until the returned function is called. The function must
 // not block.
 func (s *Signal) listen(wake func()) (end func()) {
 	l := &listener{wake}
@@ -49,17 +49,16 @@ func (s *Signal) Notify() {
 	}
 }
 
-// Signals are signals by cluster: of thousands only those are woken that something
-// happened to.
+// Signals has one Signal for each cluster, so that a change does not wake thousands of listeners.
 type Signals struct {
 	mu sync.Mutex
-	of map[string]*Signal // "": of those who watch every cluster
+	of map[string]*Signal // by cluster; "": all clusters
 }
 
-// Watch is woken by what happens to a cluster; to any cluster where it is "".
+// Watch is [Signal.Watch] for a cluster, or for all clusters if the name is "".
 func (n *Signals) Watch(cluster string) (<-chan struct{}, func()) { return n.signal(cluster).Watch() }
 
-// Listen has a function called likewise, see [signal.listen].
+// Listen calls a function after each change of a cluster, until end is called. It must not block.
 func (n *Signals) Listen(cluster string, wake func()) (end func()) {
 	return n.signal(cluster).listen(wake)
 }
@@ -76,7 +75,7 @@ func (n *Signals) signal(cluster string) *Signal {
 	return n.of[cluster]
 }
 
-// Notify wakes who watches one of the clusters; without any, everybody.
+// Notify notifies the listeners of some clusters. Without arguments it notifies all listeners.
 func (n *Signals) Notify(clusters ...string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -93,7 +92,7 @@ func (n *Signals) Notify(clusters ...string) {
 	}
 }
 
-// Sleep waits, or less when ctx ends.
+// Sleep waits for the duration, or until ctx ends.
 func Sleep(ctx context.Context, d time.Duration) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

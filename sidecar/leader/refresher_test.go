@@ -316,9 +316,9 @@ func TestTimeoutsUnderHighLoad(t *testing.T) {
 		reach  topology.Reach
 		at, by time.Duration // the request must be sent after at and until by
 	}{
-		"a timeout on a calm day": {0, topology.TimedOut, 0, IdleCycle},
-		"a timeout in a storm":    {overload * activeAtOnce, topology.TimedOut, overload * unreadFor, overload*unreadFor + 2*IdleCycle},
-		"a refusal in a storm":    {overload * activeAtOnce, topology.Refused, 0, IdleCycle},
+		"a timeout on a calm day":  {0, topology.TimedOut, 0, IdleCycle},
+		"a timeout under overload": {overload * activeAtOnce, topology.TimedOut, overload * unreadFor, overload*unreadFor + 2*IdleCycle},
+		"a refusal under overload": {overload * activeAtOnce, topology.Refused, 0, IdleCycle},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

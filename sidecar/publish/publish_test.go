@@ -219,14 +219,14 @@ func TestNewLeaderWaitsForLags(t *testing.T) {
 		f.routed(t)
 		after(0)
 		d, writes := before.Document()
-		anew := func() {
+		restart := func() {
 			k := p.known["main"]
 			k.mu.Lock()
 			defer k.mu.Unlock()
 			k.dirty, k.begun = true, false
 		}
 		p.began = time.Now() // the term begins now
-		anew()
+		restart()
 		p.wake.Notify()
 		after(lagsWait - time.Millisecond)
 		if _, n := before.Document(); n != writes {
@@ -238,7 +238,7 @@ func TestNewLeaderWaitsForLags(t *testing.T) {
 			t.Errorf("what was decided since is not published: epoch %d", now.Epoch)
 		}
 		_, writes = before.Document()
-		anew()
+		restart()
 		after(2 * publishEvery)
 		if _, n := before.Document(); n == writes {
 			t.Error("of readers that nobody can read nothing is ever published")
