@@ -15,7 +15,7 @@ import (
 // package mysql: each reads the state, changes what differs and verifies it, so it can be repeated.
 type acts struct {
 	p       *process
-	confirm func(context.Context) error // asked before a server is changed
+	confirm func(context.Context) error // called before a server is changed
 	admits  func(a topology.Addr, id string) error
 }
 
@@ -29,7 +29,7 @@ func (acts) StatementsEnded(topology.Addr) (since time.Time, ok bool) { return s
 func (a acts) Do(ctx context.Context, step failover.Step) error {
 	w, host := a.p.node.w, a.p.node.host
 	w.mu.Lock()
-	s := w.server(step.Target) // a connection leads to this one to its end
+	s := w.server(step.Target) // the connection stays with this server
 	w.mu.Unlock()
 	if s == nil {
 		return fmt.Errorf("%s: no such server", step)
@@ -100,7 +100,7 @@ var serverActs = map[failover.Act]func(*server, context.Context, failover.Step) 
 	failover.Detach:         locked((*server).forget),
 }
 
-// locked makes an act of a change under the mutex.
+// locked turns a change into an act that runs under the mutex.
 func locked(change func(*server)) func(*server, context.Context, failover.Step) error {
 	return func(s *server, _ context.Context, _ failover.Step) error {
 		s.w.mu.Lock()
@@ -119,7 +119,7 @@ func (s *server) catchUp(ctx context.Context, step failover.Step) error {
 	})
 }
 
-// await waits until done, which is asked under the mutex.
+// await waits until done returns true. It calls done under the mutex.
 func (s *server) await(ctx context.Context, done func() (bool, error)) error {
 	for {
 		s.w.mu.Lock()
@@ -320,17 +320,18 @@ func (s *server) startReplica(ctx context.Context, step failover.Step) error {
 // adjustSemiSync changes semi-sync on a server that keeps its role. A running replica reconnects.
 func (s *server) adjustSemiSync(ctx context.Context, step failover.Step) error {
 	s.w.mu.Lock()
-	anew := step.SemiSync.Replica && s.io == topology.ThreadYes && s.sql && !s.state().SemiSync.ReplicaActive
-	if anew {
+	reconnect := step.SemiSync.Replica && s.io == topology.ThreadYes && s.sql &&
+		!s.state().SemiSync.ReplicaActive
+	if reconnect {
 		s.stopIO()
 	}
 	s.setSemiSync(step.SemiSync)
-	if anew {
+	if reconnect {
 		s.startIO()
 	}
 	s.notify()
 	s.w.mu.Unlock()
-	if anew {
+	if reconnect {
 		return s.receives(ctx)
 	}
 	return nil

@@ -13,7 +13,7 @@ type lock struct {
 	keeps bool // its session may not be ended
 }
 
-// errCrowded is what a client gets where readers have taken all connections.
+// errCrowded is the error for a client when readers use all connections.
 var errCrowded = errors.New("1040: too many connections")
 
 // errLocked is why a server is not promoted.
@@ -45,7 +45,7 @@ func (s *server) freeConnections() {
 	s.notify()
 }
 
-// unlock ends the lock, and what waited for it goes on; the caller holds the mutex.
+// unlock releases the lock and wakes its waiters; the caller holds the mutex.
 func (s *server) unlock() {
 	s.lock = nil
 	s.apply()

@@ -25,7 +25,7 @@ func newChecks(w *World) *checks {
 	return &checks{w: w, opened: map[topology.Addr]time.Time{}, must: map[*proxyServer]uint64{}}
 }
 
-// known is how old a fact must be before a sidecar is held to know it.
+// known is the time after which a sidecar is expected to know a fact.
 const known = 3 * time.Second
 
 // follow watches what a process's ledger says.
@@ -45,7 +45,7 @@ func (c *checks) follow(p *process) {
 	}
 }
 
-// agreed looks at a newer ledger.
+// agreed checks a newer ledger.
 func (c *checks) agreed(state *ledger.State) {
 	before, last, in := c.w.firstAddress(c.now.Route.Writer), c.now.Last(), c.now.Intent
 	c.index, c.now = state.Index, state.Clusters[Cluster]
@@ -62,7 +62,7 @@ func (c *checks) agreed(state *ledger.State) {
 	if before == "" || writer == before {
 		return
 	}
-	// A route opens only what was promoted. (Who died since is another matter.)
+	// A route may open only a promoted server, even if that server has died since.
 	if _, ok := c.opened[writer]; !ok {
 		c.w.failLocked("invariant 8: the route to %s was committed at epoch %d and nobody had promoted it", writer,
 			c.now.Route.Epoch)
@@ -89,7 +89,7 @@ func (c *checks) look(format string, args ...any) {
 	}
 }
 
-// canCommit says whether a server could tell a client that a write is done.
+// canCommit reports whether a server could acknowledge a write to a client.
 func (c *checks) canCommit(s *server) bool {
 	acking := 0
 	for _, r := range c.w.servers {
@@ -100,7 +100,7 @@ func (c *checks) canCommit(s *server) bool {
 	return !s.semiSource || acking >= s.semiWait
 }
 
-// routed says whether a proxy sends writes to a server by Remora's hand.
+// routed reports whether a proxy sends writes to a server because Remora routed it.
 func (c *checks) routed(s *server) bool {
 	return slices.ContainsFunc(c.w.nodes, func(n *node) bool {
 		return n.proxy.up && !n.proxy.foreign && n.proxy.rows[s.addr] == online
@@ -132,7 +132,7 @@ func (c *checks) restarted(x *proxyServer) {
 	}
 }
 
-// leads says that a server is or is to be the primary.
+// leads reports whether a server is the primary or is about to become it.
 func (c *checks) leads(s *server) bool {
 	c.w.mu.Lock()
 	defer c.w.mu.Unlock()
@@ -140,7 +140,7 @@ func (c *checks) leads(s *server) bool {
 	return c.now.Route.Writer == s.addr || !s.readOnly || in != nil && in.To == s.addr
 }
 
-// actBegins holds invariant 3: every act follows a quorum round of its own.
+// actBegins checks invariant 3: every act follows its own quorum round.
 func (c *checks) actBegins(ctx context.Context, p *process, step failover.Step) {
 	p.mu.Lock()
 	ok, dead := p.verified[ctx], p.dead
@@ -166,7 +166,7 @@ func (c *checks) actOn(p *process, s *server, step failover.Step) {
 	}
 }
 
-// verified holds what a quorum round means: when it began nobody led a newer term.
+// verified checks a quorum round: there was no leader in a newer term when it began.
 func (c *checks) verified(p *process, before map[string]uint64) {
 	term := p.raft.Stats().Term
 	for name, other := range before {

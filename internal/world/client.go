@@ -31,7 +31,7 @@ type attempt struct {
 	rejected bool // certainly not written
 }
 
-// patience of a client for one write, and for a proxy that holds it.
+// patience is how long a client waits for one write, including the time that a proxy holds it.
 const clientPatience = 3 * time.Second
 
 func (c *client) run(ctx context.Context) {
@@ -41,7 +41,7 @@ func (c *client) run(ctx context.Context) {
 	}
 }
 
-// errHeld is ProxySQL's answer when no writer came within its patience.
+// errHeld is ProxySQL's error when no writer becomes available in time.
 var errHeld = errors.New("9001: max connect timeout reached while reaching the hostgroup")
 
 // errElsewhere: an operator routed the write to an address that now belongs to a server of another
@@ -83,7 +83,7 @@ func (x *proxyServer) execute(ctx context.Context, id int) (before int, by topol
 		err    error
 	}
 	answers := make(chan answer, 1)
-	// The server goes on with it when nobody waits any more.
+	// The server continues the statement even if the client no longer waits.
 	x.w.running.Go(func() {
 		if x.w.net.pass(x.w.ctx, x.host, s.host, SQLPort) != nil {
 			return
@@ -181,7 +181,7 @@ func (h *history) reject(a *attempt) {
 	a.rejected = true
 }
 
-// acknowledged says how many writes were.
+// acknowledged returns the number of acknowledged writes.
 func (h *history) acknowledged() int {
 	h.w.mu.Lock()
 	defer h.w.mu.Unlock()
@@ -221,7 +221,7 @@ func (h *history) linearizable(happened func(id int) bool) bool {
 			if a.rejected || !happened(a.id) {
 				continue
 			}
-			// A client has one operation at a time; what hangs is a client's of its own.
+			// A client has one operation at a time, so each unfinished operation gets its own client.
 			op.ClientId, op.Output, op.Return = 1000+a.id, unknown, end.UnixNano()
 		}
 		ops = append(ops, op)

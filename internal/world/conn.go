@@ -89,7 +89,7 @@ func (e *exchange) kill(host string) {
 	l := e.listeners[raftAddr(host)]
 	e.mu.Unlock()
 	if l != nil {
-		_ = l.Close() // first: what is dialled from now on ends itself
+		_ = l.Close() // first, so that new connections close themselves
 	}
 	var mine []*conn
 	e.mu.Lock()
@@ -268,7 +268,7 @@ func (s *stream) read(b []byte) (int, error) {
 	}
 }
 
-// await waits for news of the stream or of the network, or for a time; -1: for ever.
+// await waits for a change of the stream or the network, or for a timeout; -1 for no timeout.
 func (s *stream) await(wait time.Duration, changed <-chan struct{}) {
 	if wait < 0 {
 		select {

@@ -1,30 +1,28 @@
-// Package world simulates everything around the sidecars: database servers,
-// ProxySQLs, the network, disks, clients and whatever goes wrong with them. The
-// sidecars are the real ones, with the real raft, ledger and decisions; they live in
-// a bubble of testing/synctest, where a minute takes a twentieth of a second.
+// Package world simulates everything around the sidecars: database servers, ProxySQLs, the network,
+// disks, clients and their faults. The sidecars are real, with the real Raft, ledger and decisions.
+// They run in a testing/synctest bubble, where a simulated minute takes about 50 ms.
 //
-// A [Schedule] is drawn from a seed and is data: a list of [Fault]s. [Schedule.Run]
-// plays it while clients write, and holds the invariants of docs/architecture.md to
-// every event; when all faults have ended the cluster must converge, and every
-// acknowledged write must be in the new primary's history.
+// A [Schedule] is a list of [Fault]s that is generated from a seed. [Schedule.Run] injects the
+// faults while clients write, and checks the invariants of docs/architecture.md after every event.
+// When all faults have ended, the cluster must converge, and every acknowledged write must be in
+// the history of the new primary.
 //
 // # What is modelled
 //
-// A server is a MariaDB in GTID strict mode: a binary log, a relay log, two
-// replication threads, semi-sync, read_only; it crashes, freezes, loses what was not
-// synced, or its disk, and comes back read-only. A proxy holds the rows of one writer
-// hostgroup, an epoch that guards them, and the sessions of its clients; it hangs, and
-// it restarts from its disk. Packets that cannot pass wait, as TCP would send them
-// again. A sidecar's process is killed, frozen, or its disk hangs.
+// A server is a MariaDB in GTID strict mode, with a binary log, a relay log, two replication
+// threads, semi-sync and read_only. It can crash, freeze, and lose unsynced data or its disk. It
+// restarts read-only. A proxy has the rows of one writer hostgroup, an epoch that guards them, and
+// client sessions. It can hang, and it restarts from its disk. Blocked packets wait, because TCP
+// would send them again. A sidecar can be killed or frozen, and its disk can hang.
 //
-// # What a seed replays
+// # Reproducibility
 //
-// Everything. The tests play each schedule in a process of its own, with an edited Go runtime that
-// takes all random choices from the seed: see runtimeEdits.
+// A seed reproduces the whole run. The tests run each schedule in a separate process, with a
+// patched Go runtime that takes all random choices from the seed: see runtimeEdits.
 //
 // # What is not modelled
 //
-// SQL, privileges, MySQL's flavor, Consul and HAProxy, hooks: the tests against real
-// processes are for those. A frozen sidecar is one whose network, adapters and disk do
-// not answer: its goroutines cannot be stopped.
+// SQL, privileges, MySQL, Consul, HAProxy and hooks are tested with real processes instead. The
+// goroutines of a sidecar cannot be stopped, so a freeze only blocks its network, adapters and
+// disk.
 package world

@@ -25,14 +25,14 @@ type Fault struct {
 // FaultKind says what goes wrong.
 type FaultKind string
 
-// The kinds of faults. "primary" and "leader" as Who are found when it begins.
+// The kinds of faults. "primary" and "leader" in Who are resolved when the fault begins.
 const (
 	Crash              FaultKind = "crash"            // a server dies and is started again
-	PowerLoss          FaultKind = "power loss"       // so does its machine: what was not synced is gone
+	PowerLoss          FaultKind = "power loss"       // its host fails too: unsynced data is lost
 	LoseDisk           FaultKind = "lose the disk"    // it comes back empty
 	Freeze             FaultKind = "freeze"           // SIGSTOP
-	Lag                FaultKind = "lag"              // its SQL thread stands still
-	InvalidAnswers     FaultKind = "answer nonsense"  // what answers is no server
+	Lag                FaultKind = "lag"              // its SQL thread stalls
+	InvalidAnswers     FaultKind = "answer nonsense"  // its answers are invalid
 	TooManyConnections FaultKind = "refuse logins"    // too many connections
 	FailActs           FaultKind = "fail acts"        // it cannot be read, and does nothing
 	Kill               FaultKind = "kill the sidecar" // SIGKILL
@@ -40,13 +40,13 @@ const (
 	Suspend            FaultKind = "suspend"
 	SetClock           FaultKind = "set the clock of"
 	HangDisk           FaultKind = "hang the disk of" // of a sidecar
-	KillProxy          FaultKind = "kill the proxy"   // by its angel it is back at once, or later
+	KillProxy          FaultKind = "kill the proxy"   // its angel restarts it, at once or later
 	FreezeProxy        FaultKind = "freeze the proxy"
 	KillHost           FaultKind = "power off" // sidecar and proxy of a node
 	Partition          FaultKind = "cut off"
 	Slow               FaultKind = "slow down"
-	Switchover         FaultKind = "switch over"      // no fault: an operator asks for it
-	CloseServer        FaultKind = "set read_only on" // an operator's hand
+	Switchover         FaultKind = "switch over"      // not a fault: an operator requests it
+	CloseServer        FaultKind = "set read_only on" // a manual change
 	OpenServer         FaultKind = "clear read_only on"
 	StopReplica        FaultKind = "stop replication of"
 	TakeLock           FaultKind = "take a backup's lock on"
@@ -59,7 +59,7 @@ const (
 	ReuseAddress    FaultKind = "give away the address of"         // it dies, and another application's server gets it
 )
 
-// String says it in a line: "3.2s: freeze a for 4s".
+// String describes the fault in one line: "3.2s: freeze a for 4s".
 func (f Fault) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%v: %s %s", f.At, f.Kind, strings.Join(f.Who, ","))
@@ -133,7 +133,7 @@ func (w *World) strikeServer(f Fault, n int, s *server) func() {
 	}
 	switch f.Kind {
 	case Crash, PowerLoss, LoseDisk:
-		// A primary that came back empty would be two faults: nobody promises its data.
+		// A primary that returns empty would be two faults, and its data is not guaranteed.
 		empty := f.Kind == LoseDisk && !w.checks.leads(s)
 		s.crash(f.Kind == PowerLoss)
 		return func() { s.restart(empty) }
@@ -168,7 +168,7 @@ func (w *World) strikeServer(f Fault, n int, s *server) func() {
 	return func() {}
 }
 
-// touch is what an operator does by hand on a server.
+// touch simulates a manual change of an operator on a server.
 func (s *server) touch(kind FaultKind) {
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
@@ -201,7 +201,7 @@ func (w *World) strikeNode(f Fault, x *node) func() {
 	case FreezeNode:
 		x.freeze()
 		return x.unfreeze
-	case Suspend: // as FreezeNode, but the clocks tell it
+	case Suspend: // like FreezeNode, but visible in the clocks
 		x.freeze()
 		w.mu.Lock()
 		x.slept += f.For
@@ -234,7 +234,7 @@ func (w *World) strikeNode(f Fault, x *node) func() {
 	return func() {}
 }
 
-// restart starts the sidecar again, unless somebody has.
+// restart starts the sidecar again, unless it is already running.
 func (n *node) restart() {
 	n.life <- struct{}{}
 	defer func() { <-n.life }()
@@ -263,7 +263,7 @@ func (x *proxyServer) edit(to topology.Addr) {
 	x.notify()
 }
 
-// hosts are where the named ones live: a server's, or all of a node's.
+// hosts returns the hosts of the given servers and nodes. A node has several.
 func (w *World) hosts(names []string) []string {
 	var list []string
 	for _, name := range names {
@@ -316,7 +316,7 @@ func (w *World) partition(f Fault) func() {
 	}
 }
 
-// slowDown makes all ways between two sides slow and lossy.
+// slowDown adds delay and packet loss to all links between two sides.
 func (w *World) slowDown(f Fault) func() {
 	set := func(delay time.Duration, loss float64) {
 		for _, a := range w.hosts(f.Who) {

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// A node does not hear of a failover, or its proxy hangs, and goes on sending writes to the old
-// primary, which is back and which an operator opens: before the node is known to have closed
-// it, about then, and long after.
+// A node misses a failover, or its proxy hangs, and it keeps sending writes to the old primary.
+// That server returns, and an operator makes it writable: before the node is known to have fenced
+// it, at about that time, and long after.
 func TestAnOldPrimaryThatIsOpenedByHandLosesNothing(t *testing.T) {
 	others := []string{"n2", "n3"}
 	for _, left := range []Fault{

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Both replicas receive a transaction, their acknowledgements get lost, and they connect anew:
+// Both replicas receive a transaction, their acknowledgements get lost, and they reconnect:
 // nothing is acknowledged until Remora has another transaction written.
 func TestACommitWhoseAcknowledgementsWereLostIsFoundAndFreed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -38,7 +38,7 @@ func (w *World) giveAway(s *server) func() {
 	}
 }
 
-// own has an address lead to a server; nil: to the one that it belongs to.
+// own assigns an address to a server; nil restores its original server.
 func (w *World) own(a topology.Addr, s *server) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -80,7 +80,7 @@ func (n *network) freeze(host string, frozen bool) {
 	n.change(func() { n.frozen[host] = frozen })
 }
 
-// stands says whether a host's process is stopped.
+// stands reports whether a host's process is stopped.
 func (n *network) stands(host string) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -92,7 +92,7 @@ func (n *node) start() error {
 	}
 	ports := sidecar.Ports{
 		Prober: p.prober,
-		Proxy:  admin{p, n.proxy}, Cutoff: n.w.ladder(p), ProxyConnectionLost: p.broke,
+		Proxy:  admin{p, n.proxy}, Cutoff: n.w.cutoff(p), ProxyConnectionLost: p.broke,
 		Consensus: raftPort{p.raft, p},
 		Clock:     p.clock,
 		Disk:      diskPort{n.disk},
@@ -187,7 +187,7 @@ func (n *node) unfreeze() {
 	n.w.net.freeze(n.host, false)
 }
 
-// enter is how a call of a sidecar gets out into the world.
+// enter is called at the start of each call from a sidecar to the world.
 func (p *process) enter(ctx context.Context) error {
 	err := p.node.w.net.thawed(ctx, p.node.host, p.ctx.Done())
 	p.mu.Lock()

@@ -75,7 +75,7 @@ func (r raftPort) TransferLeadership(ctx context.Context, to string) error {
 	return r.Node.TransferLeadership(ctx, to)
 }
 
-// diskPort is the disk as the sidecar tries it.
+// diskPort is the disk interface that the sidecar uses.
 type diskPort struct{ *disk }
 
 // Try implements sidecar.Disk.

@@ -19,8 +19,8 @@ func started(t *testing.T) *World {
 	return w
 }
 
-// A process that was killed and has not ended yet is in nobody's fleet: with its
-// successor it would have two votes.
+// A killed process that has not ended yet must not take part in the fleet. Together with its
+// successor, it would have two votes.
 func TestAKilledProcessConnectsToNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := started(t)
@@ -48,7 +48,7 @@ func TestAKilledProcessConnectsToNobody(t *testing.T) {
 	})
 }
 
-// Nor does anybody reach it who dialled before it was killed.
+// Connections that were started before the kill do not reach it either.
 func TestNobodyConnectsToAKilledProcess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := started(t)
@@ -69,8 +69,7 @@ func TestNobodyConnectsToAKilledProcess(t *testing.T) {
 	})
 }
 
-// A leader that stands still in the middle of an answer holds up nobody for longer
-// than they care to wait.
+// A leader that freezes during an answer does not block callers beyond their time limit.
 func TestACallOfAFrozenProcessEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := started(t)

@@ -52,7 +52,7 @@ func call[T any](ctx context.Context, c peer, answer func(*process) (T, error)) 
 		return none, err
 	}
 	c.from.mu.Lock()
-	c.from.asked = began // what it answered may be a lease, or the word to hold on to one
+	c.from.asked = began // the answer may grant a lease, or extend one
 	c.from.mu.Unlock()
 	return reply, nil
 }

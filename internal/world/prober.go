@@ -43,7 +43,7 @@ func (x *prober) Probe(ctx context.Context) topology.View { return x.look(ctx, f
 // Ping implements sidecar.Prober.
 func (x *prober) Ping(ctx context.Context) topology.View { return x.look(ctx, true) }
 
-// SendPing implements sidecar.Prober: somebody waits for each sign of life.
+// SendPing implements sidecar.Prober. The simulation always waits for the answer to a ping.
 func (x *prober) SendPing() bool { return false }
 
 // PongReceived implements sidecar.Prober.
@@ -90,7 +90,7 @@ func (x *prober) find() {
 	}
 }
 
-// read has no state where a sign of life did.
+// read gets no state if the probe was only a ping.
 func (x *prober) read(ctx context.Context, light bool) (*topology.State, topology.Reach, error) {
 	w, s, host := x.p.node.w, x.server, x.p.node.host
 	if err := x.p.enter(ctx); err != nil {
@@ -125,13 +125,13 @@ func (x *prober) read(ctx context.Context, light bool) (*topology.State, topolog
 		return nil, topology.InvalidAnswer, errors.New("what answers is not a server")
 	case fault == refusesLogins:
 		return nil, topology.Denied, errors.New("1040: too many connections")
-	case st == nil: // it answers, and what it says cannot be had
+	case st == nil: // it answers, but its state cannot be read
 		return nil, topology.Denied, fmt.Errorf("the server %s", fault)
 	}
 	return st, topology.Answered, nil
 }
 
-// unreached tells a timeout from a probe that was given up.
+// unreached distinguishes a timeout from a canceled probe.
 func unreached(err error) topology.Reach {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return topology.TimedOut
@@ -139,7 +139,7 @@ func unreached(err error) topology.Reach {
 	return topology.Unknown
 }
 
-// listen fills the silence of the source.
+// listen sets how long the source has been silent.
 func (x *prober) listen(st *topology.State) {
 	if len(st.Sources) == 0 {
 		x.source = ""
@@ -156,7 +156,7 @@ func (x *prober) listen(st *topology.State) {
 	}
 }
 
-// broke tells that the kept connection ended; the caller holds the mutex.
+// broke reports that the persistent connection ended; the caller holds the mutex.
 func (x *prober) broke() {
 	w := x.p.node.w
 	w.running.Go(func() {

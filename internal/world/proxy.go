@@ -22,7 +22,7 @@ type proxyServer struct {
 	up      bool
 	born    int
 	rows    map[topology.Addr]rowStatus // of the writer hostgroup, in runtime
-	foreign bool                        // an operator's hand opened a row
+	foreign bool                        // an operator opened a row
 	epoch   uint64                      // remora_epoch, in memory
 	applied uint64                      // 0: voided by a fence
 	newest  uint64                      // highest epoch ever held, for the checks
@@ -45,7 +45,7 @@ const (
 // statement is a client's, on its way to a server.
 type statement struct {
 	server  *server
-	foreign bool          // an operator's hand routed it
+	foreign bool          // an operator routed it
 	ended   chan struct{} // closed when the proxy ends the session
 }
 
@@ -142,7 +142,7 @@ type admin struct {
 // Close implements sidecar.Proxy.
 func (admin) Close() {}
 
-// adminLatency is what an operation takes.
+// adminLatency is the duration of an operation.
 const adminLatency = time.Millisecond
 
 // begin waits for the admin interface. If the caller gives up while the proxy hangs, `late` may
@@ -232,7 +232,7 @@ func (a admin) Apply(ctx context.Context, route topology.Route, _ proxysql.Hostg
 	return p, nil
 }
 
-// set makes runtime as the route wants it; the caller holds the mutex.
+// set applies the route to the runtime; the caller holds the mutex.
 func (x *proxyServer) set(route topology.Route) {
 	rows := map[topology.Addr]rowStatus{}
 	for a := range x.rows {
@@ -279,7 +279,7 @@ func (x *proxyServer) abandon() {
 	})
 }
 
-// read is what the proxy does now; the caller holds the mutex.
+// read returns the current state of the proxy; the caller holds the mutex.
 func (x *proxyServer) read(route topology.Route) topology.Proxy {
 	p := topology.Proxy{Epoch: x.applied, Mode: topology.Fenced, Version: "2.7.1"}
 	for _, a := range slices.Sorted(maps.Keys(x.rows)) {

@@ -59,7 +59,7 @@ func (s *server) receive(ctx context.Context, src *server) {
 	}
 }
 
-// attach connects to the source and asks for what comes after what it has.
+// attach connects to the source and requests the transactions after the replica's position.
 func (s *server) attach(ctx context.Context, src *server) (at, born int, ok bool) {
 	bounded, cancel := context.WithTimeout(ctx, connectLimit)
 	defer cancel()

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Schedule is a world and what goes wrong in it. The seed makes all of it.
+// Schedule describes a world and its faults. The seed determines all of it.
 type Schedule struct {
 	Seed          uint64
 	Servers       int
@@ -27,7 +27,7 @@ const (
 	healed      = 14 * time.Second
 )
 
-// NewSchedule draws one from a seed.
+// NewSchedule generates a schedule from a seed.
 func NewSchedule(seed uint64) Schedule {
 	r := draws(seed, 0)
 	s := Schedule{Seed: seed, Servers: pick(r, 3, 3, 3, 4, 5), SemiSync: r.IntN(2) == 0, KillHungProxy: r.IntN(2) == 0,
@@ -41,7 +41,7 @@ func NewSchedule(seed uint64) Schedule {
 		at := first
 		switch {
 		case i == 0:
-		case r.IntN(3) > 0: // in the middle of what the first one began
+		case r.IntN(3) > 0: // during the reaction to the first fault
 			at += time.Duration(r.Int64N(int64(3 * time.Second)))
 		default:
 			at = faultsFrom + time.Duration(r.Int64N(int64(faultsUntil-faultsFrom)))
@@ -124,7 +124,7 @@ func (d *drawer) deaf(first time.Duration) []Fault {
 	}
 }
 
-// fork is a replica that goes a way of its own, and then the death of the primary.
+// fork is a replica that diverges, followed by the death of the primary.
 func fork(first time.Duration) []Fault {
 	first = first.Round(time.Millisecond)
 	return []Fault{
@@ -152,9 +152,9 @@ func (d *drawer) blackout(first time.Duration) (faults []Fault) {
 	return faults
 }
 
-// draws are what a seed gives, in several streams.
+// draws returns one of several random streams of a seed.
 func draws(seed, stream uint64) *rand.Rand {
-	return rand.New(rand.NewPCG(seed, stream)) //nolint:gosec // a schedule is to be drawn again
+	return rand.New(rand.NewPCG(seed, stream)) //nolint:gosec // schedules must be reproducible
 }
 
 func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }
@@ -166,7 +166,7 @@ type drawer struct {
 	loses bool // a disk or what was not synced: no second such fault beside it
 }
 
-// fault draws one; the first is mostly one that calls for a recovery.
+// fault generates a random fault. The first one usually requires a recovery.
 func (d *drawer) fault(i int) Fault {
 	r := d.r
 	f := Fault{For: time.Second/2 + time.Duration(r.Int64N(int64(7*time.Second)))}
@@ -215,7 +215,7 @@ func (d *drawer) fault(i int) Fault {
 	return f
 }
 
-// server draws one; the primary as often as all others together, where it may be.
+// server chooses a random server. If the primary is allowed, it is chosen half of the time.
 func (d *drawer) server(primary bool) string {
 	if primary && d.r.IntN(2) == 0 {
 		return "primary"
@@ -261,7 +261,7 @@ func (d *drawer) split() (one, other []string) {
 	return one, other
 }
 
-// String is the schedule in lines.
+// String formats the schedule as lines of text.
 func (s Schedule) String() string {
 	var b strings.Builder
 	durability := "async"
@@ -269,7 +269,7 @@ func (s Schedule) String() string {
 		durability = "semi_sync"
 	}
 	if s.KillHungProxy {
-		durability += ", with a ladder"
+		durability += ", with a cutoff method"
 	}
 	if s.HoldRoute {
 		durability += ", on_lease_loss: hold"
@@ -286,7 +286,7 @@ func (s Schedule) String() string {
 
 // Outcome is how a schedule ended.
 type Outcome struct {
-	Failures []string // invariants that broke, in sentences
+	Failures []string // descriptions of violated invariants
 	Trace    []string // what happened, a line each
 	Writes   int
 	Acked    int
@@ -310,7 +310,7 @@ func (s Schedule) Run(o Options) Outcome {
 	return out
 }
 
-// play lets all faults happen and waits until the last has ended.
+// play injects all faults and waits until the last one has ended.
 func (w *World) play(faults []Fault) {
 	var all sync.WaitGroup
 	for n, f := range faults {

@@ -35,11 +35,12 @@ type server struct {
 	name topology.Addr // what it reports itself as: addr, or its second address
 	host string
 	id   uint32
-	// foreign says that it is of another application: it got the address of a server that is gone.
+	// foreign means that the server belongs to another application and reuses the address of a removed
+	// server.
 	foreign bool
 
 	up       bool
-	born     int // counts starts: connections to an earlier life are broken
+	born     int // counts starts: connections from before a restart are broken
 	started  time.Time
 	readOnly bool
 	closed   bool   // by Remora, and nothing happened to it since
@@ -128,14 +129,14 @@ func (s *server) append(t *txn) {
 	s.notify()
 }
 
-// note keeps when a transaction came here first.
+// note records when the server first got a transaction.
 func (s *server) note(t *txn) {
 	if _, ok := s.got[t]; !ok {
 		s.got[t] = time.Now()
 	}
 }
 
-// nextSeq is what a new transaction gets: the domain's numbers go on.
+// nextSeq returns the next sequence number of the domain.
 func (s *server) nextSeq() uint64 {
 	if h := s.head(); h != nil {
 		return h.seq + 1

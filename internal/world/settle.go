@@ -74,9 +74,9 @@ func (w *World) unsettledReplica(s, primary *server) string {
 	case !s.readOnly:
 		return fmt.Sprintf("%s accepts writes and is not the primary", s.addr)
 	case !primary.has(s):
-		return "" // diverged: it is kept out until somebody decides
+		return "" // diverged: excluded until an operator decides
 	case s.sqlError != "":
-		return "" // broken, and a finding; somebody has to look at it
+		return "" // broken and reported as a finding: an operator must act
 	case !w.follows(s, primary):
 		return fmt.Sprintf("%s replicates from %q and not from %s", s.addr, s.source, primary.addr)
 	case s.io != topology.ThreadYes || !s.sql:
@@ -168,7 +168,7 @@ func (s *server) become(o *server) {
 	s.startIO()
 }
 
-// sentence is what the leader says of its last cycle.
+// sentence returns the leader's description of its last cycle.
 func (w *World) sentence() string {
 	n := w.leading()
 	if n == nil || n.running == nil {

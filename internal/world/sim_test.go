@@ -36,8 +36,8 @@ func play(t *testing.T, s Schedule, o Options) (out Outcome) {
 	return out
 }
 
-// TestSchedules plays schedules; every invariant must hold in all of them. It stops
-// at the first that breaks one, shrinks it, and says how to play it again.
+// TestSchedules runs schedules and checks all invariants. It stops at the first violation, shrinks
+// the schedule, and prints how to reproduce it.
 func TestSchedules(t *testing.T) {
 	n, from, bin := number(t, envN, 500), number(t, envSeed, 1), newSimulator(t)
 	if os.Getenv(envSeed) != "" && os.Getenv(envN) == "" {
@@ -124,7 +124,7 @@ func wanted(failures, until []string) string {
 	return ""
 }
 
-// progress says now and then how far it is.
+// progress prints the progress periodically.
 func (r *run) progress() (stop func()) {
 	end, ended := make(chan struct{}), make(chan struct{})
 	go func() {
@@ -170,7 +170,7 @@ func (s Schedule) keep(numbers string) Schedule {
 	return s
 }
 
-// shrink takes away faults, one by one, as long as an invariant still breaks.
+// shrink removes faults one by one, as long as an invariant is still violated.
 func shrink(t *testing.T, bin simulator, s Schedule, why string) (Schedule, string) {
 	for i := 0; i < len(s.Faults); {
 		less := s
@@ -185,7 +185,7 @@ func shrink(t *testing.T, bin simulator, s Schedule, why string) (Schedule, stri
 	return s, why
 }
 
-// again is the line that plays a shrunk schedule.
+// again returns the command that reproduces a shrunk schedule.
 func again(whole, short Schedule) string {
 	var kept []string
 	for i, f := range whole.Faults {

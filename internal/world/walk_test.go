@@ -7,9 +7,8 @@ import (
 	"time"
 )
 
-// TestWalk kills the leader after each single step of a failover and of a
-// switchover: the next one finishes, or puts everything back. It walks until a
-// recovery has fewer steps.
+// TestWalk kills the leader after each step of a failover and of a switchover. The next leader must
+// finish or roll back. The walk ends when a recovery has no further step.
 func TestWalk(t *testing.T) {
 	kinds := []struct {
 		name  string

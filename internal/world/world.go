@@ -20,7 +20,7 @@ import (
 // Cluster is the name of the one cluster of a world.
 const Cluster = "main"
 
-// Options are what a world is made with.
+// Options configure a world.
 type Options struct {
 	Seed          uint64
 	Servers       int // 3 to 5
@@ -30,7 +30,7 @@ type Options struct {
 	// Share is how many sidecars monitor the primary, as in a large fleet; each replica then has one.
 	// 0: all monitor everything.
 	Share int
-	// Log gets what the sidecars log, nil for nothing.
+	// Log receives the logs of the sidecars; nil discards them.
 	Log *slog.Logger
 	// AfterStep is called after each step of a recovery with its number, from 1, and the node that
 	// executed it.
@@ -71,7 +71,7 @@ type World struct {
 	failures []string
 	steps    int                            // of recoveries
 	vouchers map[int]map[topology.Addr]bool // who acknowledged a client's write and has not lost its disk since
-	struck   map[string]bool                // hosts that any fault has met
+	struck   map[string]bool                // hosts affected by any fault
 	opened   bool                           // an operator chose to lose what the routed primary lacked
 }
 
@@ -142,7 +142,7 @@ func (w *World) Close() {
 // Wait lets virtual time pass.
 func (w *World) Wait(d time.Duration) { time.Sleep(d) }
 
-// await looks every 100 ms until done, for at most `limit`.
+// await checks every 100 ms until done, for at most `limit`.
 func (w *World) await(limit time.Duration, done func() bool) bool {
 	for began := time.Now(); time.Since(began) < limit; {
 		if done() {
@@ -153,7 +153,7 @@ func (w *World) await(limit time.Duration, done func() bool) bool {
 	return done()
 }
 
-// config is a sidecar's.
+// config returns the configuration of a sidecar.
 func (w *World) config(name string) config.Config {
 	d := func(d time.Duration) topology.Duration { return topology.Duration(d) }
 	cfg := config.Default()
@@ -196,7 +196,7 @@ func (w *World) peers() []consensus.Peer {
 	return list
 }
 
-// server finds the one that an address or a host leads to, nil when there is none.
+// server returns the server at an address or host, or nil if there is none.
 func (w *World) server(a topology.Addr) *server {
 	if s := w.usurpers[a]; s != nil {
 		return s
@@ -209,7 +209,7 @@ func (w *World) server(a topology.Addr) *server {
 	return nil
 }
 
-// firstAddress is the one that a server has in this package, whichever it is known by.
+// firstAddress returns the original address of a server, given either of its addresses.
 func (w *World) firstAddress(a topology.Addr) topology.Addr {
 	if s := w.server(a); s != nil {
 		return s.addr
@@ -217,7 +217,7 @@ func (w *World) firstAddress(a topology.Addr) topology.Addr {
 	return a
 }
 
-// secondAddress is another way to a server.
+// secondAddress returns the alternative address of a server.
 func secondAddress(host string) topology.Addr { return topology.Addr(host + ".lan:3306") }
 
 func (w *World) node(name string) *node {
@@ -240,7 +240,7 @@ func (w *World) breakProxy(name string) {
 	}
 }
 
-// event writes something down, with the time since the world began.
+// event adds a line to the trace, with the time since the start of the world.
 func (w *World) event(format string, args ...any) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -251,7 +251,7 @@ func (w *World) eventLocked(format string, args ...any) {
 	w.trace = append(w.trace, fmt.Sprintf("%8.3fs ", time.Since(w.began).Seconds())+fmt.Sprintf(format, args...))
 }
 
-// fail notes that an invariant broke; the world goes on.
+// fail records a violated invariant. The simulation continues.
 func (w *World) fail(format string, args ...any) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -305,7 +305,7 @@ func (w *World) committed(p *process, cmd ledger.Command, res ledger.Result) {
 	}
 }
 
-// Switchover asks the leader for a planned change; it says what came of it.
+// Switchover requests a switchover from the leader and returns the result.
 func (w *World) Switchover(id string, to topology.Addr) error {
 	n := w.leading()
 	if n == nil {

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// The smallest whole: the primary dies, another one takes its place.
+// The smallest complete scenario: the primary dies, and a replica replaces it.
 func TestAPrimaryDies(t *testing.T) {
 	for _, semi := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
