@@ -24,7 +24,7 @@ func (a Set) Union(b Set) Set {
 	return Set{streams: out}
 }
 
-// Intersect gives the transactions that are in both sets.
+// Intersect returns the transactions that are in both sets.
 func (a Set) Intersect(b Set) Set {
 	var out []stream
 	walk(a, b, func(s, t *stream) bool {
@@ -136,7 +136,7 @@ func lastOf(list []stream, s *stream) (highest uint64, rest []stream) {
 	return highest, list
 }
 
-// EntriesSharedWith gives the whole entries of a that share a transaction with b.
+// EntriesSharedWith returns the whole entries of a that share a transaction with b.
 func (a Set) EntriesSharedWith(b Set) Set {
 	var out []stream
 	walk(a, b, func(s, t *stream) bool {
@@ -161,8 +161,8 @@ func (a Set) NewerThan(b Set) Set {
 	return Set{streams: out}
 }
 
-// walk visits the origins of both sets in order, each once, with what either set has of it or nil,
-// until visit returns false.
+// walk calls visit once for each origin of the two sets, in order, until visit returns false. It
+// passes the spans of each set for that origin, or nil.
 func walk(a, b Set, visit func(s, t *stream) bool) {
 	i, j := 0, 0
 	for i < len(a.streams) || j < len(b.streams) {

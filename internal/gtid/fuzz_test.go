@@ -7,7 +7,7 @@ import (
 	"github.com/remora-ha/remora/internal/gtid"
 )
 
-// Whatever is read, prints canonically, and the canonical text is read back.
+// Every parsed set prints in canonical form, and that text parses again.
 func fuzzParser(f *testing.F, flavor gtid.Flavor, parse func(string) (gtid.Set, error), seeds ...string) {
 	for _, s := range seeds {
 		f.Add(s)

@@ -93,8 +93,8 @@ func TestHeads(t *testing.T) {
 	}
 }
 
-// The rule of the package comment: under gtid_strict_mode, whoever holds the head
-// of a state holds all of it.
+// The rule of the package comment: with gtid_strict_mode, a server that has the head of a state has
+// the whole state.
 func TestHoldingTheHeadIsHoldingTheState(t *testing.T) {
 	for _, tt := range []struct {
 		name, a, b string

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// maxMySQLNumber is the highest number that MySQL gives or reads.
+	// maxMySQLNumber is the highest transaction number that MySQL assigns or accepts.
 	maxMySQLNumber = math.MaxInt64 - 1
 	maxTagLength   = 32
 )
@@ -50,7 +50,7 @@ func (b *builder) addMySQL(entry string) error {
 	return nil
 }
 
-// cutInterval reads n or n-m, and gives what follows.
+// cutInterval reads n or n-m, and returns the rest of the text.
 func cutInterval(s string) (span, string, error) {
 	first, rest, err := cutNumber(s, maxMySQLNumber)
 	if err != nil {
@@ -75,7 +75,7 @@ func cutInterval(s string) (span, string, error) {
 
 var errUUID = errors.New("does not start with a server uuid (xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx)")
 
-// cutUUID reads a uuid in its usual writing, and gives what follows.
+// cutUUID reads a uuid in the standard format, and returns the rest of the text.
 func cutUUID(s string) (origin, string, error) {
 	const length = 36
 	if len(s) < length {
@@ -111,7 +111,7 @@ func hexDigit(c byte) (uint64, bool) {
 	return 0, false
 }
 
-// tagLength gives the length of the tag that s starts with, or 0.
+// tagLength returns the length of the tag that s starts with, or 0.
 func tagLength(s string) int {
 	n := 0
 	for n < len(s) {

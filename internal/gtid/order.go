@@ -2,10 +2,10 @@ package gtid
 
 import "strconv"
 
-// Order is how one set stands to another by inclusion.
+// Order is the relation of two sets by inclusion.
 type Order int
 
-// The four ways in which two sets can stand to each other.
+// The four possible relations of two sets.
 const (
 	Equal     Order = iota // the same transactions
 	Ahead                  // all of the other's, and more
@@ -13,7 +13,7 @@ const (
 	Divergent              // each has transactions that the other lacks
 )
 
-// String gives the word in lower case: equal, ahead, behind, divergent.
+// String returns the name in lower case: equal, ahead, behind, divergent.
 func (o Order) String() string {
 	switch o {
 	case Equal:

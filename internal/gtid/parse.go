@@ -11,7 +11,7 @@ import (
 // and the output of String. The error names the invalid entry and the reason.
 func Parse(s string) (Set, error) {
 	return parse(s, func(b *builder, entry string) error {
-		// A lone uuid is told from a position, that the error may be apt.
+		// Distinguish a single uuid from a position, so that the error message is accurate.
 		if strings.IndexByte(entry, ':') >= 0 || strings.Count(entry, "-") == 4 {
 			return b.addMySQL(entry)
 		}
@@ -85,7 +85,7 @@ func parse(s string, add func(b *builder, entry string) error) (Set, error) {
 	return b.set(), nil
 }
 
-// clip shortens what an error quotes of absurd input.
+// clip shortens long input for an error message.
 func clip(s string) string {
 	const limit = 100
 	if len(s) <= limit {

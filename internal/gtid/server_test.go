@@ -19,13 +19,13 @@ import (
 	"github.com/remora-ha/remora/internal/lab"
 )
 
-// The table of answers. `scripts/test-mysql` asks a living server whether they still hold; with
-// -record they are written anew from it:
+// The table of answers. `scripts/test-mysql` checks them against a running server; with
+// -record they are recorded again:
 //
 //	REMORA_FLAVOR=mysql go test -run TestLiveMySQL ./internal/gtid -record
 const answersFile = "testdata/mysql-9.7-gtid-functions.json"
 
-var record = flag.Bool("record", false, "write "+answersFile+" anew from a living server")
+var record = flag.Bool("record", false, "record "+answersFile+" again from a running server")
 
 // answers are what a real server said.
 type answers struct {
@@ -163,8 +163,7 @@ func generateQuestions() answers {
 	return out
 }
 
-// randomMySQL writes a text of few uuids, tags and numbers, that pairs may
-// overlap, in no order.
+// randomMySQL returns an unsorted text with few uuids, tags and numbers, so that pairs can overlap.
 func randomMySQL(r *rand.Rand) string {
 	var text strings.Builder
 	for i := range r.IntN(4) {

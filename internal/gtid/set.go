@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Flavor tells whose transactions a set names.
+// Flavor is the server product to which the transactions of a set belong.
 type Flavor string
 
 // The flavors. The empty set has none, and fits either.
@@ -27,14 +27,14 @@ type Set struct {
 	streams []stream // strictly ascending by origin; none without spans
 }
 
-// stream is what a set has of one origin.
+// stream contains the transactions of one origin in a set.
 type stream struct {
 	origin
 	spans []span // as spans.go demands
 }
 
-// origin is what numbers transactions independently: in MySQL a server UUID with a tag, in MariaDB
-// a server within a domain.
+// origin has its own sequence of transaction numbers. In MySQL it is a server UUID with a tag, in
+// MariaDB a server within a domain.
 type origin struct {
 	form   form
 	hi, lo uint64 // MySQL: the halves of the uuid; MariaDB: domain, server
@@ -61,20 +61,20 @@ func (o *origin) compare(p *origin) int {
 	return cmp.Compare(o.tag, p.tag)
 }
 
-// sameDomain tells whether both are origins in the same MariaDB domain.
+// sameDomain reports whether both origins are in the same MariaDB domain.
 func (o *origin) sameDomain(p *origin) bool {
 	return o.form == formMariaDB && p.form == formMariaDB && o.hi == p.hi
 }
 
-// Empty tells whether the set has no transactions.
+// Empty reports whether the set has no transactions.
 func (a Set) Empty() bool { return len(a.streams) == 0 }
 
-// Flavor tells whose transactions these are; "" for the empty set.
+// Flavor returns the flavor of the transactions, or "" for the empty set.
 func (a Set) Flavor() Flavor {
 	if a.Empty() {
 		return ""
 	}
-	// Sorted by form first, so the two ends tell.
+	// The streams are sorted by form first, so it is enough to check the first and the last.
 	switch first, last := a.streams[0].form, a.streams[len(a.streams)-1].form; {
 	case first != last:
 		return Mixed
@@ -171,7 +171,7 @@ func (a Set) Ends() Set {
 
 func (s *stream) last() uint64 { return s.spans[len(s.spans)-1].last }
 
-// Equal tells whether both sets have the same transactions.
+// Equal reports whether both sets have the same transactions.
 func (a Set) Equal(b Set) bool {
 	return slices.EqualFunc(a.streams, b.streams, func(s, t stream) bool {
 		return s.origin == t.origin && slices.Equal(s.spans, t.spans)

@@ -125,7 +125,7 @@ func intersectSpans(a, b []span) []span {
 	return out
 }
 
-// aboveSpans gives the numbers of the list that are greater than floor.
+// aboveSpans returns the numbers of the list that are greater than floor.
 func aboveSpans(list []span, floor uint64) []span {
 	i, _ := slices.BinarySearchFunc(list, floor, func(s span, floor uint64) int {
 		if s.last <= floor {

@@ -7,21 +7,21 @@ import (
 	"slices"
 )
 
-// String prints the set in canonical form: equal sets print alike, and Parse
-// reads it back. The empty set prints as "".
+// String prints the set in canonical form: equal sets have the same text, and Parse accepts it. The
+// empty set prints as "".
 //
-// A MySQL set prints as the server prints it, save for the line breaks after
-// commas: uuids in ascending order and lower case, the intervals without a tag
-// first, then the tags in ascending order, as in uuid:1-3:5:tag:1-2.
+// A MySQL set has the format of the server, without the line breaks after commas. The uuids are in
+// ascending order and lower case. Intervals without a tag come first, then the tags in ascending
+// order, as in uuid:1-3:5:tag:1-2.
 //
-// A MariaDB set prints as domain-server-sequence, ascending by domain and then server, as
-// the server prints a position; a state it prints with the servers of a domain in no order,
-// the last writer last. What only a difference can be, numbers that do not start at 1,
-// prints as a range: 0-1-(91..100) for ten transactions, 0-1-(100) for one alone,
-// 0-1-5,0-1-(91..100) for a part and another.
+// A MariaDB set prints as domain-server-sequence, sorted by domain and then by server, as the
+// server prints a position. (In a state, the server prints the last writer of a domain last, and
+// the others in any order.) Numbers that do not start at 1 occur only in a difference, and print as
+// a range: 0-1-(91..100) for ten transactions, 0-1-(100) for one, and 0-1-5,0-1-(91..100) for two
+// parts.
 func (a Set) String() string { return string(a.append(nil)) }
 
-// MarshalText gives what String prints; it never fails.
+// MarshalText returns the same text as String. It never fails.
 func (a Set) MarshalText() ([]byte, error) { return a.append([]byte{}), nil }
 
 func (a Set) append(text []byte) []byte {
@@ -48,7 +48,7 @@ func appendComma(text []byte) []byte {
 
 var errZero = errors.New("number 0: transactions are numbered from 1")
 
-// cutNumber reads a decimal number of at most limit, and gives what follows.
+// cutNumber reads a decimal number of at most limit, and returns the rest of the text.
 func cutNumber(s string, limit uint64) (uint64, string, error) {
 	n, i := uint64(0), 0
 	for ; i < len(s) && '0' <= s[i] && s[i] <= '9'; i++ {
@@ -75,7 +75,7 @@ func digitsLength(s string) int {
 	return i
 }
 
-// isSpace knows the white space that the server skips.
+// isSpace reports whether the server skips the character as white space.
 func isSpace(c byte) bool { return c == ' ' || '\t' <= c && c <= '\r' }
 
 func trimSpaceLeft(s string) string {

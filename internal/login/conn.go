@@ -33,7 +33,7 @@ type Conn struct {
 	toLibrary byte   // the sequence number of the next packet for the library
 	toServer  byte   // the sequence number of the next packet for the server
 
-	greeted, answered, ended bool // what has come, and gone, of the login
+	greeted, answered, ended bool // progress of the login
 	encrypts                 bool // the server has TLS
 	plugin                   string
 	challenge                []byte
@@ -65,16 +65,16 @@ const (
 )
 
 var (
-	// ErrNoTLS is returned where TLS is required.
+	// ErrNoTLS is returned if TLS is required and the server does not offer it.
 	ErrNoTLS = errors.New("the server has no TLS, and mysql.tls.mode requires it")
 
 	// ErrPlugin is returned if the account authenticates in clear text or with an unknown method.
 	ErrPlugin = errors.New("the authentication plugin of the account is not supported")
-	// ErrProtocol is returned where what answers is no server.
+	// ErrProtocol is returned if the peer does not speak the MySQL protocol.
 	ErrProtocol = errors.New("the answer is not part of a login")
 )
 
-// New guards the login over a socket from which nothing was read yet.
+// New protects the login on a socket. Nothing must have been read from the socket yet.
 func New(socket net.Conn, opts Options) *Conn {
 	return &Conn{Conn: socket, stream: socket, opts: opts}
 }
@@ -83,13 +83,13 @@ func New(socket net.Conn, opts Options) *Conn {
 // return it.
 func (c *Conn) Err() error { return c.err }
 
-// Verified says that the server has proved by its certificate who it is.
+// Verified reports whether the server has proved its identity with its certificate.
 func (c *Conn) Verified() bool { return c.verified }
 
-// Encrypted says that TLS is used.
+// Encrypted reports whether TLS is used.
 func (c *Conn) Encrypted() bool { return c.stream != c.Conn }
 
-// Read gives the library what it may see.
+// Read returns the data that is safe to pass to the library.
 func (c *Conn) Read(b []byte) (int, error) {
 	if len(c.in) == 0 {
 		if c.ended {
@@ -104,7 +104,7 @@ func (c *Conn) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// Write sends what the library says. Until the login has ended that is one packet.
+// Write sends the data of the library. During the login, each call must contain one packet.
 func (c *Conn) Write(b []byte) (int, error) {
 	if c.ended {
 		return c.stream.Write(b)
@@ -159,7 +159,7 @@ func (c *Conn) encrypt(response []byte) ([]byte, error) {
 	return response, nil
 }
 
-// giveUp notes why the login ends.
+// giveUp records why the login is aborted.
 func (c *Conn) giveUp(err error) error {
 	if c.err == nil {
 		c.err = err

@@ -29,17 +29,16 @@ const (
 	challenge = "abcdefghijklmnopqrst"
 )
 
-// rogue is a server that wants to know the password. It asks for it in one of the
-// ways that the protocol has.
+// rogue is a server that tries to obtain the password, in one of the ways that the protocol allows.
 type rogue struct {
 	greets  string // the plugin of its greeting
 	asks    string // what it answers to the response
 	tls     bool
 	key     *rsa.PrivateKey
-	accepts bool // it lets everybody in
+	accepts bool // it accepts every login
 
 	mu    sync.Mutex
-	heard []byte // all that it was told, decrypted
+	heard []byte // everything that it received, decrypted
 	ended []byte // the last packet that it got
 }
 
@@ -113,7 +112,7 @@ func selfSigned(key *rsa.PrivateKey) tls.Certificate {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}
 }
 
-// logIn logs in with the driver, and gives what came of it.
+// logIn logs in with the driver and returns the result.
 func logIn(t *testing.T, r *rogue, opts Options) (*Conn, error) {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")

@@ -84,7 +84,7 @@ func (c *Conn) greet(p []byte) error {
 	return nil
 }
 
-// switchTo lets the library answer with a plugin that does not tell the password.
+// switchTo lets the library answer with a plugin that does not reveal the password.
 func (c *Conn) switchTo(p []byte) error {
 	name, challenge, _ := bytes.Cut(p, []byte{0})
 	c.plugin, c.challenge = string(name), bytes.Clone(bytes.TrimSuffix(challenge, []byte{0}))
@@ -157,7 +157,7 @@ func (c *Conn) knownKey(ask byte) (*rsa.PublicKey, error) {
 	return known, nil
 }
 
-// keys are those by which the server may prove who it is, or why it cannot.
+// keys returns the keys that can identify the server, or the reason why there are none.
 func (c *Conn) keys() (keys Keys, cause string) {
 	keys, err := ReadKeys(c.opts.PublicKeys)
 	switch {

@@ -16,7 +16,8 @@ import (
 // (server-cert.pem).
 type Keys map[string]bool
 
-// ReadKeys reads a PEM file with any number of public keys and certificates. No file holds no keys.
+// ReadKeys reads a PEM file with any number of public keys and certificates. Without a file name,
+// it returns no keys.
 func ReadKeys(file string) (Keys, error) {
 	if file == "" {
 		return nil, nil
@@ -67,7 +68,7 @@ func publicKey(block *pem.Block) (crypto.PublicKey, error) {
 	return nil, fmt.Errorf("it holds a %s; only public keys and certificates are allowed", block.Type)
 }
 
-// Has says whether a key is among them.
+// Has reports whether the list contains a key.
 func (k Keys) Has(key crypto.PublicKey) bool { return k[encoded(key)] }
 
 // encoded is empty for a key of an unknown kind, which no file holds.
@@ -79,7 +80,7 @@ func encoded(key crypto.PublicKey) string {
 	return string(der)
 }
 
-// fingerprint names a key in a sentence.
+// fingerprint identifies a key in messages.
 func fingerprint(key crypto.PublicKey) string {
 	sum := sha256.Sum256([]byte(encoded(key)))
 	return "SHA256:" + base64.RawStdEncoding.EncodeToString(sum[:])

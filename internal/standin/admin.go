@@ -30,7 +30,7 @@ type admin struct {
 	nextID uint32
 	wg     sync.WaitGroup
 	tick   scheduler
-	// defaults tell the kind of each variable.
+	// defaults determine the type of each variable.
 	defaults map[string]variable
 	version  string
 }
@@ -41,7 +41,7 @@ type adminSession struct {
 	conn  *wire.Conn
 	user  string
 	host  string
-	// stats is set for those who may only read.
+	// stats is set for read-only users.
 	stats bool
 }
 
@@ -207,7 +207,8 @@ func (s *adminSession) ok(info string, affected uint64) error {
 	return s.conn.WriteOK(wire.OK{Status: wire.StatusAutocommit, Info: info, AffectedRows: affected})
 }
 
-// adminError tells an SQL error as the admin interface does: with the number of a failed login.
+// adminError converts an SQL error as the admin interface does: it uses the error number of a
+// failed login.
 func adminError(err error) *wire.Error {
 	message := sqliteMessage(err)
 	if message == "database is locked" {
@@ -216,7 +217,7 @@ func adminError(err error) *wire.Error {
 	return &wire.Error{Code: 1045, State: "28000", Message: "ProxySQL Admin Error: " + message}
 }
 
-// sqliteMessage takes off what the driver puts around SQLite's own words.
+// sqliteMessage removes the text that the driver adds to SQLite's message.
 func sqliteMessage(err error) string {
 	text := err.Error()
 	if i := strings.Index(text, ": "); i >= 0 && strings.HasPrefix(text, "SQL logic error") ||

@@ -9,7 +9,7 @@ import (
 	"github.com/remora-ha/remora/internal/standin/wire"
 )
 
-// result is an answer, or an OK that may carry words.
+// result is a result set, or an OK with an optional message.
 type result struct {
 	answer
 	info string
@@ -99,12 +99,13 @@ func (a *admin) control(command string) (*result, error) {
 		a.server.finish()
 	case "FLUSH LOGS":
 	default:
-		return nil, nil // SQLite will say what it thinks of it
+		return nil, nil // SQLite will report the error
 	}
 	return okResult, nil
 }
 
-// assignment turns SET into an update of the memory layer; an unknown variable is told in an OK.
+// assignment turns SET into an update of the memory layer. It reports an unknown variable in an OK
+// packet.
 func (a *admin) assignment(ctx context.Context, text string) (string, *result) {
 	name, value, _ := strings.Cut(text, "=")
 	name = strings.TrimSpace(name)

@@ -8,7 +8,7 @@ import (
 	"github.com/remora-ha/remora/internal/standin/wire"
 )
 
-// conform brings a connection to the state that the session believes in.
+// conform sets a connection to the state that the session expects.
 func (s *session) conform(b *backend) error {
 	if b.variables != s.variablesKey {
 		if b.variables != "" && b.shareable() {

@@ -14,8 +14,9 @@ import (
 	"github.com/remora-ha/remora/internal/lab"
 )
 
-// TestConformance holds the stand-in, and ProxySQL where there is one, to the same specification.
-// Every case begins with a proxy that has no servers, no rules and the lab's variables.
+// TestConformance tests the stand-in, and ProxySQL if it is installed, against the same
+// specification. Every case begins with a proxy that has no servers, no rules and the lab's
+// variables.
 func TestConformance(t *testing.T) {
 	l := lab.ForTest(t, lab.Options{Logf: func(string, ...any) {}})
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
@@ -29,8 +30,7 @@ func TestConformance(t *testing.T) {
 		t.Logf("CONFORMANCE: held to it are the stand-in and ProxySQL %s", version)
 		kinds = append(kinds, "proxysql "+version)
 	}
-	// The kinds run side by side, so that they wait side by side; the group keeps the
-	// lab open until both have ended.
+	// The kinds run in parallel to save time. The group keeps the lab open until both have ended.
 	t.Run("kind", func(t *testing.T) {
 		for i, kind := range kinds {
 			t.Run(kind, func(t *testing.T) {
@@ -51,7 +51,7 @@ func TestConformance(t *testing.T) {
 	})
 }
 
-// known starts a server that tells a name in lab.who.
+// known starts a server that has a name in lab.who.
 func known(t *testing.T, ctx context.Context, l *lab.Lab, name string, i int) *lab.Server {
 	t.Helper()
 	s, err := l.Server(ctx, lab.ServerOptions{Name: fmt.Sprintf("%s%d", name, i), Writable: true})
@@ -79,7 +79,7 @@ func cases() []spec {
 	return all
 }
 
-// fixture is a proxy before two servers that do not replicate: each has its name in lab.who.
+// fixture is a proxy in front of two servers that do not replicate. Each has its name in lab.who.
 type fixture struct {
 	*testing.T
 	ctx   context.Context
@@ -215,7 +215,7 @@ func (f *fixture) eventually(what string, fn func() (bool, string)) {
 	check(f.T, lab.Eventually(ctx, what, 20*time.Millisecond, fn))
 }
 
-// client is one session, and knows how to expect things of it.
+// client is one session, with methods for assertions.
 type client struct {
 	*sql.Conn
 	f *fixture
@@ -230,8 +230,8 @@ func (c *client) exec(statements ...string) {
 	}
 }
 
-// who is the name of the server that answers. It reads a table, for a variable would
-// bind the session to its server.
+// who returns the name of the server that answers. It reads a table, because a variable would bind
+// the session to its server.
 func (c *client) who() string {
 	c.f.Helper()
 	name, err := c.tryWho()
@@ -252,7 +252,7 @@ func (c *client) expect(server string) {
 	}
 }
 
-// later runs a statement beside the test, until it has reached a server.
+// later runs a statement in the background, and waits until it has reached a server.
 func (c *client) later(statement string) <-chan error {
 	c.f.Helper()
 	done := make(chan error, 1)

@@ -1,16 +1,17 @@
-// Package standin stands in for ProxySQL 2.7 where none is installed: its admin interface, and
-// the routing of client connections to hostgroups.
+// Package standin replaces ProxySQL 2.7 if that is not installed. It implements the admin interface
+// and the routing of client connections to hostgroups.
 //
-// It promises what a program that drives ProxySQL depends on, the traps above all. On the admin
-// interface: the schema and the layers (memory, runtime, disk), transactions that do nothing,
-// only the first of several statements run, errors as 1045, tables of one's own in memory,
-// runtime tables refreshed only when they are named in lower case. For clients: statements held
-// while a hostgroup has no server, error 9001 when that lasts too long, sessions dropped by
-// OFFLINE_HARD, transactions that outlive OFFLINE_SOFT, replies that are thrown away when their
-// server has gone offline meanwhile, silent retries, multiplexing and what switches it off.
+// It reproduces the behavior on which a program that controls ProxySQL depends, especially the
+// pitfalls. The admin interface has the schema and the layers (memory, runtime, disk). Transactions
+// have no effect, only the first of several statements runs, and errors have the number 1045. Users
+// can create tables in memory. Runtime tables are refreshed only if they are named in lower case.
 //
-// It does not promise ProxySQL's monitor (its tables are there and empty), its cluster, its
-// query cache, mirroring, TLS, compression or LOAD DATA LOCAL; of the query rules only
-// matching, destination, retries and multiplex count. Its conformance suite runs against the
-// real one too, wherever that is found.
+// For clients, it holds statements while a hostgroup has no server, and returns error 9001 after
+// the time limit. OFFLINE_HARD drops sessions, while transactions survive OFFLINE_SOFT. It discards
+// a reply if the server has gone offline meanwhile. It also implements silent retries, multiplexing
+// and the conditions that disable it.
+//
+// It does not implement ProxySQL's monitor (the tables are empty), cluster, query cache, mirroring,
+// TLS, compression or LOAD DATA LOCAL. Query rules support only matching, destination, retries and
+// multiplex. The conformance tests also run against the real ProxySQL if it is installed.
 package standin

@@ -8,7 +8,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 )
 
-// failureCases are about servers that die. They come late: they start the servers anew.
+// failureCases are about servers that die. They come late: they restart the servers.
 var failureCases = []spec{
 	{"a server that dies takes the statement's session along", func(f *fixture) {
 		f.serve(online(f.a))
@@ -41,7 +41,7 @@ var failureCases = []spec{
 		wantLost(f.T, err)
 	}},
 	{"a server that refuses connections is shunned, and statements wait", func(f *fixture) {
-		// Shorter than the second after which a session in need tries a shunned server again.
+		// Shorter than the second after which a session retries a shunned server if there is no other.
 		f.set("connect_timeout_server_max", "900")
 		f.serve(online(f.a))
 		defer f.revive()

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// hostgroups is the runtime of mysql_servers: the servers, their connections and who may have them.
+// hostgroups is the runtime state of mysql_servers: the servers and their connections.
 type hostgroups struct {
 	settings func() *settings
 	now      func() time.Time
@@ -89,7 +89,7 @@ func (h *hostgroups) group(id int) *hostgroup {
 	return g
 }
 
-// refresh says anew whose replies count; to be called when a status has changed.
+// refresh recomputes which servers' replies are accepted. Call it after a status change.
 func (g *hostgroup) refresh() {
 	tooMany := g.online() > g.maxOnline
 	for _, s := range g.servers {
@@ -207,7 +207,7 @@ func (h *hostgroups) release(b *backend) {
 	h.broadcast()
 }
 
-// discard closes a connection that is of no more use.
+// discard closes a connection that cannot be reused.
 func (h *hostgroups) discard(b *backend) {
 	b.close()
 	h.mu.Lock()

@@ -2,7 +2,7 @@ package standin_test
 
 import "fmt"
 
-// layerCases are about memory, runtime and disk. They come last, for they start the proxy anew.
+// layerCases are about memory, runtime and disk. They run last: they restart the proxy.
 var layerCases = []spec{
 	{"memory, runtime and disk are three layers", func(f *fixture) {
 		count := func(table string) string { return f.value("SELECT COUNT(*) FROM " + table) }

@@ -94,7 +94,8 @@ func (a *admin) publish(ctx context.Context, mod *module) error {
 	return mod.apply(a, ctx)
 }
 
-// retrieve brings the runtime back into memory. What was SHUNNED by errors is meant to be ONLINE.
+// retrieve copies the runtime back into memory. A server that is SHUNNED after errors is saved as
+// ONLINE.
 func (a *admin) retrieve(ctx context.Context, mod *module) error {
 	if err := a.refreshRuntime(ctx); err != nil {
 		return err
@@ -114,7 +115,7 @@ func (a *admin) retrieve(ctx context.Context, mod *module) error {
 	return nil
 }
 
-// restore is what happens at a start: the disk is believed, however old it is.
+// restore loads the disk layer at the start, regardless of its age.
 func (a *admin) restore(ctx context.Context) error {
 	for i := range modules {
 		mod := &modules[i]
@@ -135,7 +136,7 @@ func (a *admin) restore(ctx context.Context) error {
 
 var checksumPattern = regexp.MustCompile(`(?i)^CHECKSUM (?:(DISK|MEMORY|MEM) )?(.+)$`)
 
-// checksum is comparable with itself alone, like ProxySQL's.
+// checksum can only be compared with other checksums of the stand-in.
 func (a *admin) checksum(ctx context.Context, command string) (*result, error) {
 	m := checksumPattern.FindStringSubmatch(command)
 	if m == nil {

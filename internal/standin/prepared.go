@@ -7,8 +7,8 @@ import (
 	"github.com/remora-ha/remora/internal/standin/wire"
 )
 
-// prepared is a statement that a client prepared. The session numbers it; each connection that runs
-// it has a number of its own, and prepares it when it meets it first.
+// prepared is a statement that a client prepared. The session assigns its number. Each connection
+// prepares it on first use and has its own number for it.
 type prepared struct {
 	id     uint32
 	text   string
@@ -108,7 +108,7 @@ func (st *prepared) commands(p []byte, id uint32) [][]byte {
 	return append(list, append(q, values...))
 }
 
-// ensure prepares a statement on a connection that has not met it.
+// ensure prepares a statement on a connection, unless it is already prepared there.
 func (b *backend) ensure(text string) (uint32, error) {
 	if id, ok := b.statements[text]; ok {
 		return id, nil

@@ -49,7 +49,7 @@ func (a *admin) refresh(ctx context.Context, command string, admin bool) error {
 	return a.refreshRuntime(ctx)
 }
 
-// refreshRuntime writes what runs into the tables that show it.
+// refreshRuntime writes the runtime state into the runtime tables.
 func (a *admin) refreshRuntime(ctx context.Context) error {
 	for _, t := range a.store.config {
 		if err := a.store.exec(ctx, "DELETE FROM main.runtime_"+t.name); err != nil {

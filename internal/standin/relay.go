@@ -16,7 +16,7 @@ type outcome struct {
 	insertID uint64
 	warnings uint16
 	status   uint16
-	known    bool // status was told
+	known    bool // the answer contained a status
 	// started says that the client has seen a part of the answer.
 	started bool
 	// failure is the server's error, passed on or not.

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// rewrites are statements that clients send of their own accord; SQLite does not know them.
+// rewrites are statements that clients send automatically and that SQLite does not support.
 var rewrites = []struct {
 	pattern *regexp.Regexp
 	sql     string
@@ -52,7 +52,7 @@ var rewrites = []struct {
 
 func fold(pattern string) *regexp.Regexp { return regexp.MustCompile("(?i)" + pattern) }
 
-// rewrite gives a text that SQLite understands.
+// rewrite returns a text that SQLite understands.
 func (s *adminSession) rewrite(command, text string) string {
 	for _, r := range rewrites {
 		m := r.pattern.FindStringSubmatchIndex(command)

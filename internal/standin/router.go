@@ -93,7 +93,7 @@ func (r *router) leave(s *session) {
 	delete(r.sessions, s.id)
 }
 
-// login reads who the client is. What is wrong is told to the client here.
+// login authenticates the client, and sends it the error if that fails.
 func (s *session) login() error {
 	set := s.router.settings()
 	deadline := time.Now().Add(10 * time.Second)

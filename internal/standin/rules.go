@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// rule is a row of mysql_query_rules as far as the stand-in regards it.
+// rule contains the columns of mysql_query_rules that the stand-in supports.
 type rule struct {
 	username    string
 	schemaname  string
@@ -27,7 +27,7 @@ type rules struct {
 	needDigest bool
 }
 
-// match finds where a statement goes: the user's hostgroup, unless a rule knows better.
+// match returns the target of a statement: the user's hostgroup, unless a rule overrides it.
 func (r *rules) match(s *session, text []byte) target {
 	t := target{group: s.user.hostgroup, retries: -1, multiplex: -1}
 	if len(r.list) == 0 {

@@ -25,7 +25,7 @@ type request struct {
 type target struct {
 	group   int
 	retries int // -1: as the settings say
-	// multiplex is 0 to keep the connection from now on, -1 if no rule speaks of it.
+	// multiplex is 0 to keep the connection from now on, -1 if no rule sets it.
 	multiplex int
 }
 
@@ -72,7 +72,7 @@ func (s *session) run(r request) (outcome, error) {
 	}
 }
 
-// once tries one connection. A *wire.Error is what the server says of the preparations.
+// once tries one connection. A *wire.Error means that the server rejected a preparatory command.
 func (s *session) once(b *backend, r request) (outcome, error) {
 	if b.server.offline.Load() {
 		return outcome{}, fmt.Errorf("%w: offline", errBackend)

@@ -38,8 +38,8 @@ func tables(file string) ([]table, error) {
 	return list, nil
 }
 
-// variable is a row of global_variables as a fresh ProxySQL has it. A number has bounds;
-// numbers without are not judged.
+// variable is a row of global_variables with ProxySQL's default. Numbers are validated only if they
+// have bounds.
 type variable struct {
 	value    string
 	bounded  bool

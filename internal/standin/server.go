@@ -29,7 +29,7 @@ func parseStatus(text string) status {
 			return status(i)
 		}
 	}
-	return offlineHard // ProxySQL, too, takes what it does not know for the safest
+	return offlineHard // like ProxySQL, use the safest status for an unknown one
 }
 
 // serverID is the primary key of mysql_servers. It never changes, so that it may be
@@ -61,8 +61,8 @@ type serverRow struct {
 	attributes
 }
 
-// server is a server in a hostgroup with its connections; but for its id and what is atomic, its
-// fields belong to the lock of the hostgroups.
+// server is a server in a hostgroup with its connections. The lock of the hostgroups guards its
+// fields, except the ID and the atomic ones.
 type server struct {
 	serverRow
 
@@ -83,7 +83,8 @@ type server struct {
 	queries, sent, received        atomic.Uint64
 }
 
-// profile says which sessions may share a connection: what was settled when it was opened.
+// profile contains the settings that are fixed when a connection is opened. Only sessions with the
+// same profile can share it.
 type profile struct {
 	user         string
 	collation    byte

@@ -29,7 +29,7 @@ type session struct {
 	statements    map[uint32]*prepared
 	lastStatement uint32
 
-	// mu guards what others look at: the maintenance, KILL and the process list.
+	// mu guards the fields that the maintenance, KILL and the process list read.
 	mu       sync.Mutex
 	attached []*backend
 	watched  map[*backend]chan struct{} // closed when nobody reads of the connection any more
@@ -43,7 +43,7 @@ type session struct {
 	group    int
 }
 
-// errDrop ends a session without a word, as ProxySQL does when it has nothing left to say.
+// errDrop ends a session without an error packet, as ProxySQL sometimes does.
 var errDrop = errors.New("session dropped")
 
 func (s *session) serve() {

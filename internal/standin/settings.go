@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// settings are the runtime variables that the stand-in heeds, read once at LOAD.
+// settings are the runtime variables that the stand-in supports. They are read at LOAD.
 type settings struct {
 	raw map[string]string
 
@@ -77,7 +77,7 @@ func (s *settings) accept(prefix string, memory map[string]string, defaults map[
 	return newSettings(raw), refused
 }
 
-// accept judges a value by the kind of the variable.
+// accept validates a value according to the type of the variable.
 func (v variable) accept(value string) (string, bool) {
 	switch {
 	case v.value == "true" || v.value == "false":

@@ -3,12 +3,12 @@ package standin
 // A server that fails too often within one second is SHUNNED. It returns when a session requests it
 // after a while. There is no timer for that, as in ProxySQL without its monitor.
 
-// unshunAfter is how many seconds a server rests while others can serve.
+// unshunAfter is how many seconds a server stays shunned while others are available.
 func (s *settings) unshunAfter() int64 {
 	return max(1, min(s.shunRecovery, s.connectTimeoutMax.Milliseconds()/1000-1))
 }
 
-// unshunInNeed is how many seconds a server rests when no other can serve.
+// unshunInNeed is how many seconds a server stays shunned if no other one is available.
 func (s *settings) unshunInNeed() int64 {
 	if s.shunRecovery*1000 >= s.connectTimeoutMax.Milliseconds() {
 		return max(1, s.connectTimeoutMax.Milliseconds()/10000-1)
@@ -61,7 +61,7 @@ func (h *hostgroups) failed(s *server, code uint16) {
 	h.groups[s.hostgroup].refresh()
 }
 
-// isClientsFault tells the errors that say nothing of the server.
+// isClientsFault reports whether an error is unrelated to the health of the server.
 func isClientsFault(code uint16) bool {
 	switch code {
 	case 1007, 1008, 1044, 1045, 1120, 1136, 1203, 1226, 3118:

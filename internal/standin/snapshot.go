@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// serverView is what the statistics tell of a server.
+// serverView contains the statistics of a server.
 type serverView struct {
 	serverRow
 	connUsed, connFree             int

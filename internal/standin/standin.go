@@ -18,7 +18,8 @@ type Config struct {
 	Listen string
 	// Data is a folder, made if it is missing.
 	Data string
-	// AdminCredentials is "user:password;…"; admin:admin by default. Saved credentials go first.
+	// AdminCredentials is "user:password;…"; admin:admin by default. Saved credentials take
+	// precedence.
 	AdminCredentials string
 	// NoStart leaves the client side closed until PROXYSQL START.
 	NoStart bool
@@ -45,10 +46,10 @@ type Server struct {
 	address  net.Addr
 }
 
-// Version is the ProxySQL that is stood in for.
+// Version is the ProxySQL version that the stand-in imitates.
 const Version = "2.7.1"
 
-// maintenance is how often ProxySQL's threads look after their sessions.
+// maintenance is how often ProxySQL's threads check their sessions.
 const maintenance = time.Second
 
 // Start serves until Close.

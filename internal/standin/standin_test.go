@@ -45,7 +45,7 @@ func open(t testing.TB, user, password, addr string) *sql.DB {
 	return db
 }
 
-// serving is a stand-in before a real server.
+// serving is a stand-in in front of a real server.
 func serving(t testing.TB, l *lab.Lab) (*standin.Server, *sql.DB) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

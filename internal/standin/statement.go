@@ -17,7 +17,7 @@ const (
 	endTransaction
 )
 
-// statement is a text with what the router makes of it.
+// statement is a text with its classification for the router.
 type statement struct {
 	kind kind
 	text []byte
@@ -44,7 +44,7 @@ var repeatable = map[string]bool{
 	"max_statement_time": true, "wsrep_sync_wait": true, "sql_auto_is_null": true, "tx_read_only": true,
 }
 
-// parse looks at a statement just as far as routing demands.
+// parse analyzes a statement only as far as routing requires.
 func parse(text []byte) statement {
 	body := skipBlank(text)
 	s := statement{kind: plain, text: text}

@@ -13,9 +13,9 @@ import (
 	_ "modernc.org/sqlite" // the SQL dialect of the admin interface
 )
 
-// store holds the memory layer with the disk layer attached (and, as running, what was loaded to
-// the runtime last), as one SQLite handle that all admin sessions share. Its caller serialises: the
-// real one holds a mutex for a statement, and this one relies on it.
+// store is one SQLite handle that all admin sessions share. It holds the memory layer, the attached
+// disk layer and, as "running", the configuration last loaded to the runtime. The caller must
+// serialize access, as ProxySQL does with a mutex for each statement.
 type store struct {
 	db   *sql.DB
 	conn *sql.Conn
@@ -103,7 +103,7 @@ func (s *store) create(ctx context.Context) error {
 	return nil
 }
 
-// exec runs a statement of the stand-in's own.
+// exec runs an internal statement of the stand-in.
 func (s *store) exec(ctx context.Context, statement string) error {
 	if _, err := s.conn.ExecContext(ctx, statement); err != nil {
 		return fmt.Errorf("%s: %w", statement, err)

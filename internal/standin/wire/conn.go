@@ -1,9 +1,9 @@
-// Package wire speaks as much of the MySQL client/server protocol as a proxy needs: frames, the
-// two sides of the handshake, and the packets that a server writes of its own accord.
+// Package wire implements the parts of the MySQL client/server protocol that a proxy needs: frames,
+// both sides of the handshake, and the packets that a server generates itself.
 //
-// It promises that what it relays arrives byte for byte. It does not offer TLS, compression,
-// LOCAL INFILE or CLIENT_DEPRECATE_EOF: both sides of the proxy negotiate them away, so that a
-// result can be passed on unparsed.
+// Relayed data arrives unchanged. TLS, compression, LOCAL INFILE and CLIENT_DEPRECATE_EOF are not
+// supported. Both sides of the proxy disable them in the handshake, so that a result can be
+// forwarded without parsing.
 package wire
 
 import (
@@ -25,7 +25,7 @@ const (
 // ErrPacketTooLarge is returned for a command beyond the allowed size.
 var ErrPacketTooLarge = errors.New("packet too large")
 
-// Conn frames packets over a network connection. It is not safe for concurrent use, save for Close.
+// Conn frames packets over a network connection. Only Close is safe for concurrent use.
 type Conn struct {
 	net.Conn
 	// Seq is the number of the next frame to be written.
@@ -43,13 +43,13 @@ type Conn struct {
 // NewConn wraps a connection.
 func NewConn(c net.Conn) *Conn { return NewConnSize(c, bufferSize) }
 
-// NewConnSize wraps a connection with buffers of a size, for whoever has thousands of them.
+// NewConnSize is NewConn with a given buffer size, for callers with thousands of connections.
 func NewConnSize(c net.Conn, size int) *Conn {
 	return &Conn{Conn: c, size: size, r: bufio.NewReaderSize(c, size), w: bufio.NewWriterSize(c, size)}
 }
 
-// Ended waits until the other side ends the connection, or says so; it is false when the read
-// deadline comes first. Nothing else may be expected from the other side.
+// Ended waits until the peer closes the connection or announces that. It returns false if the read
+// deadline comes first. Call it only if no other data is expected.
 func (c *Conn) Ended() bool {
 	if c.peeked > 0 {
 		if _, err := c.r.Discard(c.peeked); err != nil {

@@ -47,7 +47,7 @@ type Error struct {
 
 func (e *Error) Error() string { return fmt.Sprintf("%d (%s): %s", e.Code, e.State, e.Message) }
 
-// OK is what an OK packet says.
+// OK contains the fields of an OK packet.
 type OK struct {
 	AffectedRows uint64
 	LastInsertID uint64

@@ -36,8 +36,8 @@ func NewSecret(stored string) Secret {
 	return Secret{clear: stored, stage1: stage1[:], stage2: stage2[:]}
 }
 
-// Check compares a login with the stored secret. The answer holds what the client proved to know,
-// which is what a back end can be convinced with even if only the digest is stored.
+// Check compares a login with the stored secret. The result contains what the client proved to
+// know. That is enough to log in to a back end, even if only the digest is stored.
 func (l *Login) Check(stored Secret) (Secret, bool) {
 	if stored.stage2 == nil {
 		return stored, len(l.token) == 0
