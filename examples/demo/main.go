@@ -1,9 +1,9 @@
-// Command demo shows Remora's main job on real servers: three sidecars keep a
-// MariaDB or MySQL cluster writable through three proxies, first in a planned switchover,
-// then when the primary is killed, then when it comes back. It measures what the
-// clients see, writes demo-report.json, and fails when a promise was broken.
+// Command demo shows Remora's main job on real servers. Three sidecars keep a MariaDB or MySQL
+// cluster writable through three proxies: during a switchover, after the primary is killed, and
+// when it returns. The demo measures what the clients see, writes demo-report.json, and fails if a
+// guarantee was violated.
 //
-// With a terminal it then stays up for you to try things, until Ctrl-C.
+// In a terminal, it then keeps running for your own experiments until you press Ctrl-C.
 package main
 
 import (
@@ -26,7 +26,7 @@ import (
 func main() {
 	report := flag.String("report", "demo-report.json", "where the measurements are written")
 	writers := flag.Int("writers", 9, "writing clients, spread over the proxies")
-	standIn := flag.Bool("stand-in", false, "use the stand-in even where a ProxySQL is found")
+	standIn := flag.Bool("stand-in", false, "use the stand-in even if ProxySQL is installed")
 	stay := flag.Bool("stay", term.IsTerminal(int(os.Stdin.Fd())) &&
 		term.IsTerminal(int(os.Stdout.Fd())), "stay up at the end, until Ctrl-C")
 	flag.Parse()
@@ -37,7 +37,7 @@ func main() {
 	stop()
 	switch {
 	case errors.Is(err, context.Canceled):
-		fmt.Fprintln(os.Stderr, "demo: interrupted; everything it started has ended")
+		fmt.Fprintln(os.Stderr, "demo: interrupted; all started processes were stopped")
 		os.Exit(130)
 	case err != nil:
 		fmt.Fprintf(os.Stderr, "demo: %v\n", err)
@@ -92,7 +92,7 @@ func (d *demo) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	d.out.say("All is up after %s: %s; proxies: %s.", time.Since(began).Round(time.Millisecond), flavor,
+	d.out.say("Started in %s: %s; proxies: %s.", time.Since(began).Round(time.Millisecond), flavor,
 		describe(d.fleet.ProxyKind()))
 	d.out.fleet(d.fleet)
 
@@ -136,12 +136,12 @@ func interrupted(ctx context.Context, err error) error {
 	return err
 }
 
-// warm is how many writes go before the first scene.
+// warm is the number of writes before the first scene.
 const warm = 2000
 
 // play runs the three scenes.
 func (d *demo) play(ctx context.Context) error {
-	// Servers that have just started answer many times slower than those that a fleet has.
+	// Servers that have just started answer much more slowly than servers in production.
 	err := lab.Eventually(ctx, "the servers are warm", 100*time.Millisecond, func() (bool, string) {
 		acked := d.load.Snapshot().Acked
 		return acked >= warm, fmt.Sprintf("%d of %d writes", acked, warm)
@@ -179,12 +179,13 @@ func (d *demo) play(ctx context.Context) error {
 	d.out.say("%s replicates from %s %s after its start.", r.From.Name, r.To.Name, took.Round(time.Millisecond))
 	if r.From.Flavor() == lab.MySQL {
 		d.out.say(
-			"MySQL keeps what it had written when it was killed, also what no replica got and no client was told of. Where there was such, the server was kept out, and then set up anew.")
+			"After a crash, MySQL keeps unacknowledged transactions that no replica received. " +
+				"If the server had any, Remora did not rejoin it, and the demo rebuilt it.")
 	}
 	return d.add(ctx, back, promise{pause: 2 * time.Second, noErrors: true})
 }
 
-// add judges a scene: what was acknowledged until now must be on the primary.
+// add checks a scene: all writes acknowledged so far must be on the primary.
 func (d *demo) add(ctx context.Context, r fleet.Result, p promise) error {
 	primary, err := d.fleet.Primary(ctx)
 	if err != nil {
@@ -204,7 +205,7 @@ func (d *demo) add(ctx context.Context, r fleet.Result, p promise) error {
 	if v, err = d.haproxy.Verify(ctx, primary.DB()); err != nil {
 		return err
 	}
-	// HAProxy holds no statement back: who writes during a switchover gets an error.
+	// HAProxy does not hold statements, so a client that writes during a switchover gets an error.
 	p.noErrors, p.pause = false, p.pause+time.Second
 	d.judge(newStep("haproxy", r, v, p))
 	return nil

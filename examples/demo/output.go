@@ -16,8 +16,8 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// output prints for people: a live line below the text on a terminal, a line
-// every few seconds elsewhere.
+// output prints the progress. On a terminal it shows a live line below the text. Otherwise it
+// prints a line every few seconds.
 type output struct {
 	mu       sync.Mutex
 	w        io.Writer
@@ -98,7 +98,7 @@ func (o *output) show(s lab.Snapshot) {
 	fmt.Fprint(o.w, line)
 }
 
-// endLive takes the live line away.
+// endLive removes the live line.
 func (o *output) endLive() {
 	if o.stop != nil {
 		o.stop()
@@ -152,7 +152,7 @@ func (o *output) step(s step) {
 	}
 }
 
-// summary prints the table and says whether every promise was kept.
+// summary prints the table and reports whether all guarantees were met.
 func (o *output) summary(steps []step, proxy string) bool {
 	ok := true
 	var b strings.Builder

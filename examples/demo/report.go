@@ -11,7 +11,7 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// promise is what a scene may cost at most. No acknowledged write is ever to be lost.
+// promise contains the limits for a scene. An acknowledged write must never be lost.
 type promise struct {
 	pause    time.Duration
 	noErrors bool
@@ -33,7 +33,7 @@ type step struct {
 func newStep(path string, r fleet.Result, v lab.Verdict, p promise) step {
 	pause := r.Pause()
 	if r.WritableAfter > 0 {
-		pause = r.WritableAfter // from the blow to the first write that was sent after it
+		pause = r.WritableAfter // from the fault to the first write sent after it
 	}
 	s := step{
 		Name: r.Scenario, Path: path, PauseMS: float64(pause.Microseconds()) / 1000,

@@ -24,7 +24,7 @@ import (
 type ConsulOptions struct {
 	// Name is unique in the lab.
 	Name string
-	// Binary is the program, as ConsulBinary gives it.
+	// Binary is the path of the program, as returned by ConsulBinary.
 	Binary string
 	// Datacenter is dc1 when empty.
 	Datacenter string
@@ -39,13 +39,13 @@ type Consul struct {
 	*Process
 	// Addr is the "127.0.0.1:port" of the HTTP API.
 	Addr string
-	// Token is that of the management, empty without ACL.
+	// Token is the management token, empty without ACL.
 	Token string
 	// Release is its version: 1008 for 1.8.
 	Release int
 }
 
-// ErrNoConsul tells that there is no Consul, and that none could be fetched or built.
+// ErrNoConsul means that Consul is not installed and could not be downloaded or built.
 var ErrNoConsul = errors.New("no Consul")
 
 // ConsulBinary returns the path of a Consul, which scripts/consul finds, downloads or builds; w
@@ -188,7 +188,7 @@ func (l *Lab) newConsul(opts ConsulOptions, release int) (*Consul, error) {
 	return c, err
 }
 
-// ready tries a write that changes nothing: there is a leader, and the token counts.
+// ready tries a write that changes nothing, to check that there is a leader and the token is valid.
 func (c *Consul) ready(ctx context.Context) (bool, string) {
 	status, text, err := c.Call(ctx, http.MethodDelete, "/v1/kv/lab/ready", "")
 	if err != nil {

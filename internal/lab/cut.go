@@ -36,7 +36,7 @@ func HostNames(hosts []*Host) string {
 	return strings.Join(names, "+")
 }
 
-// Others are the hosts that are not among some.
+// Others returns all hosts except the given ones.
 func (n *Network) Others(hosts ...*Host) []*Host {
 	return slices.DeleteFunc(slices.Clone(n.Hosts), func(h *Host) bool { return slices.Contains(hosts, h) })
 }
@@ -76,7 +76,7 @@ func rules(h *Host, cuts []Cut) string {
 	return b.String()
 }
 
-// others are the addresses of hosts but for one.
+// others returns the addresses of the hosts, except one.
 func others(hosts []*Host, but *Host) string {
 	var ips []string
 	for _, h := range hosts {
@@ -87,10 +87,10 @@ func others(hosts []*Host, but *Host) string {
 	return strings.Join(ips, ", ")
 }
 
-// Unplug takes a host's cable out; Plug puts it back.
+// Unplug disconnects a host from the network. Plug reconnects it.
 func (n *Network) Unplug(ctx context.Context, h *Host) error { return n.cable(ctx, h, "down") }
 
-// Plug puts a host's cable back.
+// Plug reconnects a host to the network.
 func (n *Network) Plug(ctx context.Context, h *Host) error { return n.cable(ctx, h, "up") }
 
 func (n *Network) cable(ctx context.Context, h *Host, state string) error {

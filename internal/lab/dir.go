@@ -50,16 +50,16 @@ func makeDir(parent string) (string, *os.File, error) {
 		}
 		lock, err := lockDir(dir, os.O_CREATE)
 		if err == nil {
-			// The account that the servers run as has to pass through, to the folders that are its own.
+			// The account of the servers needs access to its own subdirectories.
 			return dir, lock, os.Chmod(dir, 0o711)
 		}
-		// Another lab's sweep came before the lock.
+		// Another lab removed the directory before it was locked.
 		_ = os.RemoveAll(dir)
 	}
 	return "", nil, fmt.Errorf("make the lab's directory under %s: its lock was taken a hundred times", parent)
 }
 
-// sweep removes what labs that were killed left under parent.
+// sweep removes the directories of killed labs under parent.
 func sweep(parent string) {
 	dirs, err := filepath.Glob(filepath.Join(parent, dirPattern))
 	if err != nil {
@@ -78,7 +78,7 @@ func sweep(parent string) {
 			_ = removeDir(dir)
 			_ = lock.Close()
 		case errors.Is(err, os.ErrNotExist):
-			// Cut short at its beginning or at its end, and empty then; one that was kept is not.
+			// An interrupted creation or removal leaves an empty directory. A kept one is not empty.
 			_ = os.Remove(dir)
 		}
 	}
@@ -133,7 +133,7 @@ func inPlace(f *os.File, path string) error {
 	return err
 }
 
-// account is whom the database servers run as; nil for the caller.
+// account is the system user of the database servers; nil for the caller.
 type account struct {
 	name     string
 	uid, gid uint32
@@ -155,7 +155,7 @@ func lookupAccount(name string) (*account, error) {
 	return &account{name: name, uid: uint32(uid), gid: uint32(gid)}, nil
 }
 
-// own gives a path, with all below it, to the account.
+// own makes the account the owner of a path, recursively.
 func (a *account) own(path string) error {
 	if a == nil {
 		return nil

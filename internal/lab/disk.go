@@ -31,14 +31,14 @@ func (s *spawner) private() error {
 		return fmt.Errorf("make a mount namespace: %w", err)
 	}
 	s.mounts = true
-	// What is mounted from now on is seen by nobody else.
+	// Later mounts are not visible outside the namespace.
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
 		return fmt.Errorf("make the mounts private: %w", err)
 	}
 	return nil
 }
 
-// disk mounts one of some bytes at a directory, which belongs to the account that servers run as.
+// disk mounts a disk of the given size at a directory that belongs to the account of the servers.
 func (l *Lab) disk(dir string, size int64) (d *Disk, err error) {
 	if os.Geteuid() != 0 {
 		return nil, fmt.Errorf("mount a disk at %s: it needs root", dir)
@@ -68,7 +68,7 @@ func (l *Lab) disk(dir string, size int64) (d *Disk, err error) {
 	return d, l.onClose(func() error { _ = d.Free(); return d.root.Close() })
 }
 
-// Fill takes all that is free.
+// Fill uses up all free space.
 func (d *Disk) Fill() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -92,7 +92,7 @@ func (d *Disk) Fill() error {
 	return nil
 }
 
-// Free gives back what Fill took.
+// Free releases the space that Fill used.
 func (d *Disk) Free() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -107,7 +107,7 @@ func (d *Disk) Free() error {
 	return nil
 }
 
-// clear removes all that is on it.
+// clear removes all files from the disk.
 func (d *Disk) clear() error {
 	entries, err := fs.ReadDir(d.root.FS(), ".")
 	for _, e := range entries {

@@ -11,20 +11,20 @@ import (
 	"github.com/go-sql-driver/mysql"
 )
 
-// Class tells the errors of a client apart.
+// Class is the kind of a client error.
 type Class string
 
 const (
 	// ConnectFailed: no connection could be made.
 	ConnectFailed Class = "connect failed"
-	// ConnectionLost: the connection broke while a write was under way.
+	// ConnectionLost: the connection broke during a write.
 	ConnectionLost Class = "connection lost"
-	// ServerError: an error came as the answer; the connection goes on.
+	// ServerError: the answer was an error. The connection stays open.
 	ServerError Class = "SQL error"
 	// TimedOut: no answer came in time.
 	TimedOut Class = "timeout"
-	// Doubled: the row was there already, so the one statement that wrote it was executed twice. That
-	// is a ServerError by nature, kept apart as it means that the write happened.
+	// Doubled: the row already existed, so its statement was executed twice. This is a server error,
+	// but it has its own class because the write succeeded.
 	Doubled Class = "executed twice"
 )
 
@@ -45,7 +45,7 @@ func (f Failure) String() string {
 	return fmt.Sprintf("writer %d, row %d, %s: %v", f.Writer, f.Seq, f.Class, f.Err)
 }
 
-// duplicateKey is the server's number for a row that is there already.
+// duplicateKey is the server's error number for a duplicate row.
 const duplicateKey = 1062
 
 func classify(err error) Class {

@@ -8,7 +8,7 @@ import (
 	"strconv"
 )
 
-// Flavor is whose database server it is.
+// Flavor is the database product: MariaDB or MySQL.
 type Flavor string
 
 // The flavors.
@@ -17,7 +17,7 @@ const (
 	MySQL   Flavor = "mysql"
 )
 
-// String is the name as its makers write it.
+// String returns the official spelling of the name.
 func (f Flavor) String() string {
 	switch f {
 	case MariaDB:
@@ -28,7 +28,7 @@ func (f Flavor) String() string {
 	return string(f)
 }
 
-// DefaultFlavor is the one that REMORA_FLAVOR in the environment names, else MariaDB.
+// DefaultFlavor returns the flavor in the environment variable REMORA_FLAVOR, otherwise MariaDB.
 func DefaultFlavor() Flavor {
 	if named := os.Getenv("REMORA_FLAVOR"); named != "" {
 		return Flavor(named)
@@ -36,7 +36,7 @@ func DefaultFlavor() Flavor {
 	return MariaDB
 }
 
-// engine is how a flavor's servers are made and spoken to.
+// engine contains the flavor-specific code to create and control servers.
 type engine interface {
 	flavor() Flavor
 	// program is the path of the server.
@@ -48,8 +48,8 @@ type engine interface {
 	// args start a server; --no-defaults comes first.
 	args(s *Server, data string) []string
 	words() words
-	// follow makes a stopped replica of a source, from its own position on; where the source is
-	// without GTIDs, from the beginning of its binary log.
+	// follow configures the source of a stopped replica, from the replica's own position. Without
+	// GTIDs, it starts at the beginning of the source's binary log.
 	follow(source *Server, delay int) string
 }
 
@@ -75,8 +75,8 @@ type words struct {
 	logEnd   string // columns File, Position: where the own binary log ends
 	awaitLog string // the function that waits for a place in the source's binary log
 	semiSync string // the variable of the primary's side
-	clients  string // the status variable that counts who acknowledges
-	waiting  string // the one that counts sessions which wait for that
+	clients  string // status variable: replicas that acknowledge
+	waiting  string // status variable: sessions that wait for an acknowledgement
 	closed   string // column closed: 1 where applications may not write
 }
 

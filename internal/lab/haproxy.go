@@ -15,7 +15,7 @@ import (
 type HAProxyOptions struct {
 	// Name is unique in the lab.
 	Name string
-	// File is its configuration, which has to be there at the start; the caller writes it.
+	// File is the configuration file. The caller writes it before the start.
 	File string
 }
 
@@ -25,7 +25,7 @@ type HAProxy struct {
 	*Process
 	// File is the configuration.
 	File string
-	// Socket is the master's: commands for a worker begin with @1.
+	// Socket is the master socket. Commands for a worker begin with @1.
 	Socket string
 	// PIDFile holds the master's id.
 	PIDFile string
@@ -67,7 +67,7 @@ func (h *HAProxy) ready(ctx context.Context) (bool, string) {
 	return workerLine.MatchString(answer), answer
 }
 
-// Ask sends one command to the master's socket. It bounds itself.
+// Ask sends one command to the master socket. It has its own time limit.
 func (h *HAProxy) Ask(ctx context.Context, command string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
@@ -91,8 +91,8 @@ func (h *HAProxy) Ask(ctx context.Context, command string) (string, error) {
 	return string(answer), err
 }
 
-// Reload makes the master read its configuration again, and waits for the new worker. A
-// configuration that it refuses ends the wait with ctx.
+// Reload makes the master read its configuration again, and waits for the new worker. If the master
+// rejects the configuration, Reload waits until ctx ends.
 func (h *HAProxy) Reload(ctx context.Context) error {
 	before, err := h.Ask(ctx, "show proc")
 	if err != nil {
@@ -112,8 +112,8 @@ func (h *HAProxy) Reload(ctx context.Context) error {
 	})
 }
 
-// ReloadCommand is what makes the master reload, for a program that runs commands; it
-// does not wait for the new worker.
+// ReloadCommand returns a command that makes the master reload. The command does not wait for the
+// new worker.
 func (h *HAProxy) ReloadCommand() []string {
 	return []string{"/bin/sh", "-c", "kill -USR2 $(cat " + h.PIDFile + ")"}
 }

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 )
 
-// Options say where a lab lives and how much it tells.
+// Options configure the directory and the logging of a lab.
 type Options struct {
 	// Dir is the parent directory for the lab's own; empty for the system's directory of temporary
 	// files.
@@ -51,7 +51,7 @@ type Lab struct {
 	closeErr error
 }
 
-// ErrClosed is returned by whatever is asked of a lab after its Close.
+// ErrClosed is returned by operations on a closed lab.
 var ErrClosed = errors.New("the lab is closed")
 
 // New returns an empty lab. It closes itself when ctx ends. Call Close nevertheless, which waits
@@ -108,7 +108,7 @@ func (l *Lab) Close() error {
 		if !l.opts.Keep && os.Getenv("REMORA_LAB_KEEP") == "" {
 			errs = append(errs, removeDir(l.dir))
 		} else {
-			// Without its lock the directory is no longer a lab's that the next one may sweep away.
+			// Remove the lock file, so that the next lab does not delete the directory.
 			errs = append(errs, os.Remove(filepath.Join(l.dir, lockName)))
 			l.opts.Logf("lab: kept %s", l.dir)
 		}
@@ -136,7 +136,7 @@ func (l *Lab) enter(ctx context.Context) (inner context.Context, leave func(), e
 	}, nil
 }
 
-// onClose registers what Close has to undo. When the lab is closed already it is undone at once.
+// onClose registers a cleanup function for Close. If the lab is already closed, it runs at once.
 func (l *Lab) onClose(f func() error) error {
 	l.mu.Lock()
 	if !l.closed {

@@ -13,21 +13,20 @@ import (
 
 // LoadOptions describe a load.
 type LoadOptions struct {
-	// Addrs are what the writers connect to, in turn: proxies' ClientAddr, or a server's Addr.
+	// Addrs are assigned to the writers in turn: the ClientAddr of proxies, or the Addr of a server.
 	Addrs []string
 	// Hosts are where the writers run, in turn, as many as Addrs; none for the machine itself.
 	Hosts []*Host
-	// Writers is how many there are, each with a connection of its own; 0 for 4.
+	// Writers is the number of writers, each with its own connection; 0 for 4.
 	Writers int
-	// Pace is the time from the start of a writer's write to that of its next one; 0
-	// for as fast as they go.
+	// Pace is the time between the starts of two writes of a writer; 0 for no pause.
 	Pace time.Duration
 	// Timeout is how long a writer waits for an answer before it closes the connection; 0 for 15 s,
 	// which is longer than a proxy holds a query.
 	Timeout time.Duration
-	// Timeouts, where given, are in its place for one writer each, in turn.
+	// Timeouts, if set, replace Timeout. They are assigned to the writers in turn.
 	Timeouts []time.Duration
-	// User is whom the writers connect as; the zero value for AppUser.
+	// User is the account of the writers; the zero value for AppUser.
 	User User
 }
 
@@ -50,7 +49,7 @@ type Load struct {
 
 const (
 	retryPause = 20 * time.Millisecond // between attempts to connect
-	stopGrace  = time.Second           // for the writes under way at Stop
+	stopGrace  = time.Second           // for writes in progress at Stop
 )
 
 // Load starts a load and waits until each writer has had one acknowledgement. Its writers have
@@ -87,7 +86,7 @@ func (l *Lab) Load(ctx context.Context, opts LoadOptions) (*Load, error) {
 	load.cancel = cancel
 	for i, w := range load.writers {
 		load.done.Add(1)
-		// Spread over one pace, so that an outage is not measured with all writers' clocks in step.
+		// Spread the starts over one pace, so that the writers do not all write at the same time.
 		offset := opts.Pace * time.Duration(i) / time.Duration(opts.Writers)
 		go func() {
 			defer load.done.Done()
@@ -140,7 +139,7 @@ func (ld *Load) AwaitWritesByClient(since time.Time) []time.Time {
 	return backs
 }
 
-// Acked are all writes that were acknowledged, those of a writer together and in their order.
+// Acked returns all acknowledged writes, grouped by writer and in order.
 func (ld *Load) Acked() []Write {
 	var all []Write
 	for _, w := range ld.writers {
@@ -180,7 +179,7 @@ type Snapshot struct {
 	Idle time.Duration
 }
 
-// Snapshot says how the load does now.
+// Snapshot returns the current state of the load.
 func (ld *Load) Snapshot() Snapshot {
 	now := time.Since(ld.begin)
 	s := Snapshot{At: ld.begin.Add(now), Idle: now}

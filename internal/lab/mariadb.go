@@ -13,8 +13,8 @@ import (
 // mariadbEngine is MariaDB 10.5 and later.
 type mariadbEngine struct{}
 
-// redoLogSize is that of the template and of every boot: a server that finds another
-// one would resize it first.
+// redoLogSize applies to the template and to every start. With a different size, a server would
+// first resize the log.
 const redoLogSize = "--innodb-log-file-size=4M"
 
 func (mariadbEngine) flavor() Flavor { return MariaDB }

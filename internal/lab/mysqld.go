@@ -13,11 +13,11 @@ import (
 	"time"
 )
 
-// mysqlEngine is Oracle's MySQL, or Percona Server, 8.0.26 and later: from then on options and
-// plugins have the names below.
+// mysqlEngine is Oracle's MySQL or Percona Server, 8.0.26 and later. Older versions have other
+// names for options and plugins.
 type mysqlEngine struct{}
 
-// redoLogCapacity is that of the template and of every boot; it came with 8.0.30.
+// redoLogCapacity applies to the template and to every start. The option exists since 8.0.30.
 const redoLogCapacity = "--loose-innodb-redo-log-capacity=8M"
 
 func (mysqlEngine) flavor() Flavor { return MySQL }
@@ -74,8 +74,8 @@ func (mysqlEngine) args(s *Server, data string) []string {
 	return append(args, strings.Fields(os.Getenv("REMORA_MYSQLD_OPTIONS"))...)
 }
 
-// logStatus says where the binary log ends in words of all releases; SHOW has them by one name
-// before 8.2 and by another from 8.4 on.
+// logStatus reads the end of the binary log in all releases. The SHOW statement has one name before
+// 8.2 and another since 8.4.
 const logStatus = "SELECT LOCAL->>'$.binary_log_file' AS File, LOCAL->>'$.binary_log_position' AS Position FROM " +
 	"performance_schema.log_status"
 

@@ -9,11 +9,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// namespace is a network namespace without a name: it lives as long as somebody holds its file or
-// runs in it, so that nothing of it outlives its lab, however that ends.
+// namespace is an unnamed network namespace. It exists as long as a process holds its file or runs
+// in it, so it never outlives its lab.
 type namespace struct{ file *os.File }
 
-// newNamespace makes one, in which even the loopback interface is down.
+// newNamespace creates a namespace in which all interfaces are down, including loopback.
 func newNamespace() (ns *namespace, err error) {
 	onNewThread(func() {
 		if err = unix.Unshare(unix.CLONE_NEWNET); err != nil {
@@ -42,8 +42,7 @@ func (ns *namespace) enter() error {
 	return nil
 }
 
-// do runs f inside. What f dials stays inside when f has returned: a socket belongs
-// to where it was made.
+// do runs f in the namespace. Sockets that f opens stay in the namespace after f returns.
 func (ns *namespace) do(f func() error) (err error) {
 	onNewThread(func() {
 		if err = ns.enter(); err == nil {
@@ -53,8 +52,8 @@ func (ns *namespace) do(f func() error) (err error) {
 	return err
 }
 
-// visit runs f inside and returns outside again. The caller has locked its thread, which is of no
-// more use when the way back fails.
+// visit runs f in the namespace and then leaves it. The caller must lock its thread. If leaving
+// fails, the thread must not be used again.
 func (ns *namespace) visit(f func() error) error {
 	home, err := os.Open("/proc/thread-self/ns/net")
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// ErrNoNetwork tells that the caller may not make network namespaces.
+// ErrNoNetwork means that the caller is not allowed to create network namespaces.
 var ErrNoNetwork = errors.New("making network namespaces needs root, with CAP_SYS_ADMIN")
 
 // Host is a machine on a Network: a network namespace with an address and a loopback interface of
@@ -28,9 +28,8 @@ type Host struct {
 	link string // the other end of its cable, at the bridge
 }
 
-// Network joins hosts by a bridge in a namespace of its own. Nothing on it reaches the
-// machine's network, and nothing there is touched. It goes with the lab, and when the lab's
-// process is killed, with that.
+// Network connects hosts through a bridge in a separate namespace. It is isolated from the real
+// network and does not change it. It is removed when the lab closes or its process is killed.
 type Network struct {
 	Hosts []*Host
 
@@ -39,7 +38,8 @@ type Network struct {
 	mu  sync.Mutex // one change of the rules at a time
 }
 
-// Network makes hosts that reach each other. It needs root and the packages of MissingForNetwork.
+// Network creates hosts that can reach each other. It needs root and the packages of
+// MissingForNetwork.
 func (l *Lab) Network(ctx context.Context, names ...string) (*Network, error) {
 	if os.Geteuid() != 0 {
 		return nil, fmt.Errorf("make a network of %d hosts: %w", len(names), ErrNoNetwork)
@@ -81,7 +81,7 @@ func (n *Network) build(ctx context.Context, names []string) (err error) {
 	return nil
 }
 
-// close lets go of the namespaces; they end with the last process in them.
+// close releases the namespaces. They disappear when their last process ends.
 func (n *Network) close() {
 	for _, h := range n.Hosts {
 		_ = h.ns.file.Close()

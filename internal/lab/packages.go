@@ -25,7 +25,7 @@ var (
 // servers and HAProxy can be started.
 func Missing() []string { return missingOf(slices.Concat(serverNeeds, proxyNeeds)) }
 
-// MissingForNetwork names those that a Network and its cuts need besides.
+// MissingForNetwork returns the missing packages that a Network and its cuts need in addition.
 func MissingForNetwork() []string { return missingOf(networkNeeds) }
 
 func missingOf(needs []need) []string {

@@ -51,7 +51,7 @@ func (p *ports) release() {
 	p.claims = nil
 }
 
-// free tells whether nothing listens on the port, on loopback or on all addresses.
+// free reports whether nothing listens on the port, on loopback or on all addresses.
 func free(port int) bool {
 	for _, host := range []string{"127.0.0.1", "0.0.0.0"} {
 		l, err := net.Listen("tcp4", net.JoinHostPort(host, strconv.Itoa(port)))

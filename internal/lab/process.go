@@ -15,7 +15,7 @@ import (
 type ProcessOptions struct {
 	// Name is unique in the lab: it names the process's folder and its log.
 	Name string
-	// Path and Args are what is run.
+	// Path and Args are the program and its arguments.
 	Path string
 	Args []string
 	// Env is added to the caller's environment.
@@ -37,7 +37,7 @@ type ProcessOptions struct {
 // arguments, folder and ports. Its methods may be called concurrently; they are executed one after
 // the other.
 type Process struct {
-	// Name is the one given to it, unique in its lab.
+	// Name is unique in the lab.
 	Name string
 
 	lab  *Lab
@@ -51,7 +51,7 @@ type Process struct {
 	starts int
 }
 
-// run is one life of a process.
+// run is one execution of a process, from its start to its exit.
 type run struct {
 	cmd    *exec.Cmd
 	ended  chan struct{} // closed once it is reaped
@@ -121,7 +121,7 @@ func (p *Process) Start(ctx context.Context) error {
 	if p.opts.Ready == nil {
 		return nil
 	}
-	// A process that ends instead of serving ends the wait.
+	// Stop waiting if the process exits before it is ready.
 	wait, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	go func() {
@@ -187,7 +187,7 @@ func (p *Process) launch() (*run, error) {
 
 func (r *run) reap() {
 	err := r.cmd.Wait()
-	// What it started itself is in its group, and ends with it.
+	// Its children are in its process group and end with it.
 	_ = syscall.Kill(-r.cmd.Process.Pid, syscall.SIGKILL)
 	if err == nil {
 		err = errors.New("exit status 0")
@@ -199,7 +199,7 @@ func (r *run) reap() {
 // Kill ends the process with SIGKILL and waits for its end. It is no error if the process has
 // already ended.
 func (p *Process) Kill() error {
-	// Not behind a Start that waits: its end has to be able to interrupt it.
+	// Do not queue behind a waiting Start: Kill must be able to interrupt it.
 	return p.end(p.current(), syscall.SIGKILL)
 }
 
@@ -272,7 +272,7 @@ func (p *Process) Freeze() error {
 	return nil
 }
 
-// Thaw lets a frozen process go on. Thawing one that is not frozen is no error.
+// Thaw resumes a frozen process. It is not an error if the process is not frozen.
 func (p *Process) Thaw() error {
 	r := p.current()
 	if !r.running() {
@@ -294,16 +294,16 @@ func (p *Process) setFrozen(r *run, frozen bool) (was bool) {
 	return was
 }
 
-// Running tells whether the process exists; a frozen one does.
+// Running reports whether the process exists. A frozen process counts as running.
 func (p *Process) Running() bool { return p.current().running() }
 
-// Stopped tells whether the kernel has stopped the process, whoever asked for that.
+// Stopped reports whether the kernel has stopped the process, for any reason.
 func (p *Process) Stopped() bool {
 	r := p.current()
 	return r.running() && kernelState(r.cmd.Process.Pid) == "T"
 }
 
-// Frozen tells whether the process was frozen and not thawed since.
+// Frozen reports whether the process was frozen and not thawed since.
 func (p *Process) Frozen() bool {
 	r := p.current()
 	p.mu.Lock()
@@ -311,7 +311,7 @@ func (p *Process) Frozen() bool {
 	return r.running() && r.frozen
 }
 
-// PID is that of the last start, or 0 before the first.
+// PID returns the process ID of the last start, or 0 before the first start.
 func (p *Process) PID() int {
 	if r := p.current(); r != nil {
 		return r.cmd.Process.Pid

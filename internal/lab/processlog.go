@@ -10,10 +10,10 @@ import (
 // Dir is the process's folder.
 func (p *Process) Dir() string { return p.dir }
 
-// LogFile holds all that the process ever printed, over all its starts.
+// LogFile returns the file with the output of all runs of the process.
 func (p *Process) LogFile() string { return filepath.Join(p.dir, "log") }
 
-// LogTail gives the last lines of the log, each indented, under a heading that names the process.
+// LogTail returns the last lines of the log, indented, under a heading with the process name.
 func (p *Process) LogTail(lines int) string {
 	b, err := os.ReadFile(p.LogFile())
 	if err != nil {
@@ -33,8 +33,8 @@ func kernelState(pid int) string {
 	if err != nil {
 		return ""
 	}
-	// The name of the command stands in parentheses and may hold spaces: the state
-	// follows the last of them.
+	// The command name is in parentheses and may contain spaces. The state follows the last
+	// parenthesis.
 	_, rest, _ := strings.Cut(string(b[strings.LastIndexByte(string(b), ')'):]), " ")
 	state, _, _ := strings.Cut(rest, " ")
 	return state

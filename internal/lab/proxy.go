@@ -19,7 +19,7 @@ const StandIn = "stand-in"
 // standInPackage is built where no ProxySQL is found.
 const standInPackage = "github.com/remora-ha/remora/internal/standin/cmd/standin"
 
-// AdminUser is whom the admin interface of every proxy lets in.
+// AdminUser is the account for the admin interface of every proxy.
 var AdminUser = User{Name: "admin", Password: "admin"}
 
 // ProxyOptions describe a proxy. With only a name it has AppUser and no servers.
@@ -28,7 +28,7 @@ type ProxyOptions struct {
 	Name string
 	// WriterHostgroup is where AppUser's statements go; 0 for 10.
 	WriterHostgroup int
-	// Users replace AppUser as the ones whom the proxy lets in.
+	// Users replace AppUser as the client accounts of the proxy.
 	Users []ProxyUser
 	// Servers are in mysql_servers from the start; none by default, as a sidecar puts them there.
 	Servers []ProxyServer
@@ -38,7 +38,7 @@ type ProxyOptions struct {
 	Host *Host
 	// Variables are set last, by their full name, such as "mysql-connect_timeout_server_max".
 	Variables map[string]string
-	// StandIn takes the stand-in also where a ProxySQL is found.
+	// StandIn uses the stand-in even if ProxySQL is installed.
 	StandIn bool
 }
 
@@ -148,7 +148,7 @@ func (l *Lab) newProxy(ctx context.Context, opts ProxyOptions) (*Proxy, error) {
 		return nil, err
 	}
 	p.admin.SetMaxOpenConns(1)
-	// as of a server's: it may have been ended
+	// Ignore the error, as for a server: the connection may have been killed.
 	if err := l.onClose(func() error { _ = p.admin.Close(); return nil }); err != nil {
 		return nil, err
 	}

@@ -16,7 +16,7 @@ import (
 type ServerOptions struct {
 	// Name is unique in the lab.
 	Name string
-	// Flavor is whose server it is; empty for DefaultFlavor.
+	// Flavor is the database product; empty for DefaultFlavor.
 	Flavor Flavor
 	// ServerID is the replication id; 0 for the next free one.
 	ServerID int
@@ -39,19 +39,19 @@ type ServerOptions struct {
 	// NoGTID makes the server replicate by file and position. MySQL then writes no GTIDs; MariaDB
 	// does, and does not use them.
 	NoGTID bool
-	// Resumes lets a server that is started again replicate again. By default it waits to be told.
+	// Resumes starts replication automatically after a restart. By default it stays stopped.
 	Resumes bool
 	// Writable starts the server with read_only off. By default it starts read-only, so that a
 	// returning one accepts no writes.
 	Writable bool
-	// MaxConnections bounds the clients; 0 for 200.
+	// MaxConnections limits the number of clients; 0 for 200.
 	MaxConnections int
 	// Host is where it runs; nil for the machine itself.
 	Host *Host
 	// Disk is the size in bytes of a separate disk for its data, which can be filled; 0 for none. It
 	// needs root.
 	Disk int64
-	// ExtraArgs are added last, so they win over all others.
+	// ExtraArgs are added last, so they override all other arguments.
 	ExtraArgs []string
 }
 
@@ -176,7 +176,7 @@ func (s *Server) args(l *Lab, data string) []string {
 	return append(args, s.opts.ExtraArgs...)
 }
 
-// Flavor is whose server it is.
+// Flavor returns the database product of the server.
 func (s *Server) Flavor() Flavor { return s.engine.flavor() }
 
 func (s *Server) ready(ctx context.Context) (bool, string) {
@@ -208,7 +208,7 @@ func dsn(addr string, u User, database string) *mysql.Config {
 	cfg := mysql.NewConfig()
 	cfg.Net, cfg.Addr, cfg.User, cfg.Passwd, cfg.DBName = "tcp", addr, u.Name, u.Password, database
 	cfg.Timeout = 5 * time.Second
-	cfg.Logger = &mysql.NopLogger{} // servers that die are what a lab is for
+	cfg.Logger = &mysql.NopLogger{} // dead servers are normal in a lab
 	return cfg
 }
 
@@ -221,7 +221,7 @@ func openDB(cfg *mysql.Config) (*sql.DB, error) {
 	return sql.OpenDB(connector), nil
 }
 
-// The following act as root, in the words of the server's flavor.
+// The following methods run as root and use the SQL syntax of the server's flavor.
 
 // SetWritable lets applications write, or forbids it.
 func (s *Server) SetWritable(ctx context.Context, on bool) error {
@@ -231,7 +231,7 @@ func (s *Server) SetWritable(ctx context.Context, on bool) error {
 	return s.Exec(ctx, s.engine.words().close)
 }
 
-// Closed tells whether applications may not write.
+// Closed reports whether the server is read-only for applications.
 func (s *Server) Closed(ctx context.Context) (bool, error) {
 	row, err := s.Row(ctx, s.engine.words().closed)
 	return row["closed"] == "1", err
@@ -242,7 +242,7 @@ func (s *Server) StartReplication(ctx context.Context) error {
 	return s.Exec(ctx, s.engine.words().start)
 }
 
-// StopReplication stops both.
+// StopReplication stops both threads of a replica.
 func (s *Server) StopReplication(ctx context.Context) error {
 	return s.Exec(ctx, s.engine.words().stop)
 }
@@ -252,17 +252,17 @@ func (s *Server) StartReceiver(ctx context.Context) error {
 	return s.Exec(ctx, s.engine.words().startReceiver)
 }
 
-// StopReceiver stops it.
+// StopReceiver stops the thread that receives from the source.
 func (s *Server) StopReceiver(ctx context.Context) error {
 	return s.Exec(ctx, s.engine.words().stopReceiver)
 }
 
-// StartApplier starts the thread that applies what was received.
+// StartApplier starts the thread that applies received transactions.
 func (s *Server) StartApplier(ctx context.Context) error {
 	return s.Exec(ctx, s.engine.words().startApplier)
 }
 
-// StopApplier stops it.
+// StopApplier stops the thread that applies received transactions.
 func (s *Server) StopApplier(ctx context.Context) error {
 	return s.Exec(ctx, s.engine.words().stopApplier)
 }
@@ -306,12 +306,12 @@ func (s *Server) Position(ctx context.Context) (string, error) {
 	return row["pos"], err
 }
 
-// Replica is what a replica says of its replication.
+// Replica is the replication status of a replica.
 type Replica struct {
 	IO, SQL           string // "Yes", "No", "Connecting", …
 	IOError, SQLError string
 	SourcePort        int
-	Received          string // the GTIDs, as its flavor tells of them
+	Received          string // GTIDs in the format of the flavor
 	Delay             int    // seconds
 }
 

@@ -11,7 +11,7 @@ import (
 type SidecarOptions struct {
 	// Name is unique in the lab.
 	Name string
-	// Binary is the program; BuildTool makes one.
+	// Binary is the path of the program. BuildTool builds one.
 	Binary string
 	// Config is the text of its configuration file. It is written into the sidecar's
 	// folder, and ConfigFile finds it.
@@ -25,7 +25,7 @@ type SidecarOptions struct {
 	// Disk is the size in bytes of a disk of its own, mounted as the folder "data" in the sidecar's
 	// folder, which can be filled; 0 for none. It needs root.
 	Disk int64
-	// Ready tells whether a started sidecar serves; nil for as soon as it is started.
+	// Ready reports whether a started sidecar is ready; nil: ready as soon as it is started.
 	Ready func(ctx context.Context) (done bool, state string)
 }
 
@@ -60,9 +60,9 @@ func (l *Lab) Sidecar(ctx context.Context, opts SidecarOptions) (*Process, error
 	return l.Process(ctx, p)
 }
 
-// Disk is the one that a sidecar was given; nil without.
+// Disk returns the disk of a sidecar, or nil if it has none.
 func (p *Process) Disk() *Disk { return p.opts.disk }
 
-// ConfigFile is where Lab.Sidecar wrote the configuration of a sidecar; what is changed
-// there counts at its next start.
+// ConfigFile returns the path of the configuration that Lab.Sidecar wrote. Changes take effect at
+// the next start of the sidecar.
 func (p *Process) ConfigFile() string { return filepath.Join(p.dir, configFile) }

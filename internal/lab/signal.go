@@ -57,7 +57,7 @@ func (l *Lab) OnSignal(signals ...os.Signal) (stop func()) {
 	}
 }
 
-// unwatch ends one watch, and with the last one the process, when a signal came.
+// unwatch ends one watch. After a signal, the last call also ends the process.
 func unwatch() {
 	interruption.Lock()
 	defer interruption.Unlock()

@@ -15,7 +15,7 @@ func newSpawner() *spawner {
 	s := &spawner{jobs: make(chan func()), done: make(chan struct{})}
 	go func() {
 		defer close(s.done)
-		runtime.LockOSThread() // for good: nobody else gets a thread that may have namespaces of its own
+		runtime.LockOSThread() // never unlocked: the thread may have its own namespaces
 		for job := range s.jobs {
 			job()
 		}

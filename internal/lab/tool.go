@@ -15,10 +15,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ErrNoGo tells that a tool cannot be built, as there is no Go toolchain.
+// ErrNoGo means that a tool cannot be built because there is no Go toolchain.
 var ErrNoGo = errors.New("no go command on PATH")
 
-// unusedAge is how long what no one asked for stays in the cache.
+// unusedAge is how long unused files stay in the cache.
 const unusedAge = 24 * time.Hour
 
 // tools are the programs built by this process, shared by its labs: linking takes seconds.
@@ -143,7 +143,7 @@ func lastBuild(ctx context.Context, dir, pkg string, flags []string) (file strin
 	return file, func() { _ = lock.Close() }, nil
 }
 
-// install puts a program in place at once, or marks the one that is there already as used.
+// install moves a program into place atomically, or marks the existing one as used.
 func install(program []byte, file, dir string) error {
 	now := time.Now()
 	if os.Chtimes(file, now, now) == nil {

@@ -21,7 +21,7 @@ type Spec struct {
 	Chain map[int]int
 	// Delayed makes a replica apply what it receives only after so many seconds.
 	Delayed map[int]int
-	// Server holds for all servers; names and ids are given to each.
+	// Server applies to all servers. Each one gets its own name and ID.
 	Server ServerOptions
 	// ServerArgs are added to one server's Server.ExtraArgs.
 	ServerArgs map[int][]string
@@ -35,10 +35,10 @@ type Topology struct {
 	spec    Spec
 }
 
-// Primary is the server that was started as the primary; what became of it since is not tracked.
+// Primary returns the server that was started as the primary. Later changes are not tracked.
 func (t *Topology) Primary() *Server { return t.Servers[0] }
 
-// Replicas are the others.
+// Replicas returns all servers except the initial primary.
 func (t *Topology) Replicas() []*Server { return t.Servers[1:] }
 
 // ByAddr finds a server by its "host:port"; nil when there is none.
@@ -148,7 +148,7 @@ func (t *Topology) CaughtUp(ctx context.Context) error {
 	return wait.Wait()
 }
 
-// delayed tells whether a server, or one that it replicates through, is.
+// delayed reports whether a server or one of its sources is delayed.
 func (t *Topology) delayed(i int) bool {
 	for ; i != 0; i = t.spec.Chain[i] {
 		if t.spec.Delayed[i] > 0 {

@@ -66,7 +66,7 @@ func TestTopologyOfThree(t *testing.T) {
 		must(t, replica.Kill()) // once more is no error
 		must(t, replica.Start(ctx))
 		if !replica.Running() || replica.PID() == pid {
-			t.Error("it does not run anew")
+			t.Error("it was not restarted")
 		}
 		must(t, replica.StartReplication(ctx))
 		must(t, replica.Replicating(ctx))
@@ -125,8 +125,8 @@ func accounts(t *testing.T, top *lab.Topology) {
 	}
 }
 
-// What a primary had in its binary log when it was killed, and no replica had
-// acknowledged, no client was told of.
+// No client got a confirmation for transactions that the killed primary had logged but no replica
+// had acknowledged.
 func TestKilledPrimaryDropsTheUnacknowledged(t *testing.T) {
 	t.Parallel()
 	for _, drop := range []bool{false, true} {
@@ -160,7 +160,7 @@ func TestKilledPrimaryDropsTheUnacknowledged(t *testing.T) {
 	}
 }
 
-// A server that is set up anew gets all from the beginning, also what it had written itself.
+// A rebuilt server receives all transactions from the beginning, including its own.
 func TestARenewedServerReplicatesItsOwnWrites(t *testing.T) {
 	t.Parallel()
 	ctx := within(t)

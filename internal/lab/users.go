@@ -36,24 +36,24 @@ var RemoraPrivileges = []string{
 
 // The accounts of a lab. The passwords are fixed: the servers listen on loopback and hold nothing.
 var (
-	// RootUser may do everything; Server.DB uses it.
+	// RootUser has all privileges. Server.DB uses it.
 	RootUser = User{Name: "root", Password: "root-secret", Grants: []string{"ALL PRIVILEGES ON *.*"}}
-	// RemoraUser probes and acts.
+	// RemoraUser is the account with which Remora probes and changes servers.
 	RemoraUser = User{Name: "remora", Password: "remora-secret",
 		Grants: []string{strings.Join(RemoraPrivileges, ", ") + " ON *.*"}}
-	// ReplUser is whom replicas connect as.
+	// ReplUser is the account with which replicas connect.
 	ReplUser = User{Name: "repl", Password: "repl-secret", Grants: []string{"REPLICATION SLAVE ON *.*"}}
 	// AppUser owns the database lab and nothing else; proxies know it.
 	AppUser = User{Name: "app", Password: "app-secret", Grants: []string{"ALL PRIVILEGES ON lab.*"}}
-	// MonitorUser is whom ProxySQL's monitor connects as.
+	// MonitorUser is the account of ProxySQL's monitor.
 	MonitorUser = User{Name: "monitor", Password: "monitor-secret", Grants: []string{"SLAVE MONITOR ON *.*"}}
 )
 
 // Users are all accounts that a server gets.
 func Users() []User { return []User{RootUser, RemoraUser, ReplUser, AppUser, MonitorUser} }
 
-// createUsers are the statements that make the accounts, one a line as the server's
-// bootstrap mode wants them.
+// createUsers returns the statements that create the accounts, one per line, as the bootstrap mode
+// of the server requires.
 func createUsers(users []User) []string {
 	lines := []string{"FLUSH PRIVILEGES;"}
 	for _, u := range users {
@@ -67,13 +67,13 @@ func createUsers(users []User) []string {
 			lines = append(lines, line+";")
 		}
 	}
-	// The other accounts of root have no password and would shadow this one on loopback; their right
-	// to stand in for others has a host name in it, which a server that resolves none complains of.
+	// The other root accounts have no password and would shadow this one on loopback. Their PROXY
+	// grants contain a host name, which causes a warning if name resolution is off.
 	return append(lines, "DELETE FROM mysql.proxies_priv;",
 		"DELETE FROM mysql.global_priv WHERE User='root' AND Host<>'%';", "FLUSH PRIVILEGES;")
 }
 
-// mysqlGrants are an account's grants on MySQL, in the place of MariaDB's.
+// mysqlGrants are the grants of an account on MySQL. They replace those for MariaDB.
 func mysqlGrants(u User) []string {
 	switch u.Name {
 	case RemoraUser.Name:

@@ -19,9 +19,9 @@ func (w Write) String() string {
 	return fmt.Sprintf("row %d of writer %d, acknowledged at %s", w.Seq, w.Writer, w.At.Format("15:04:05.000"))
 }
 
-// Verdict compares what clients were told with what is there.
+// Verdict compares the results that clients received with the rows on the server.
 type Verdict struct {
-	// Acked counts the writes that were acknowledged, Lost are those of them that are not there.
+	// Acked counts the acknowledged writes. Lost lists the acknowledged writes that are missing.
 	Acked int
 	Lost  []Write
 	// Unknown counts the writes that ended with an error, and Present those of them whose row exists.

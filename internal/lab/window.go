@@ -8,18 +8,18 @@ import (
 	"time"
 )
 
-// Window is what the clients of a load saw from one instant to another.
+// Window contains what the clients of a load observed between two times.
 type Window struct {
 	From, To time.Time
-	// Acked counts the acknowledged writes, First and Last are the times of the
-	// outermost; zero when there was none.
+	// Acked counts the acknowledged writes. First and Last are the times of the first and the last
+	// one; zero without any.
 	Acked       int
 	First, Last time.Time
 	// Gaps are the longest times of each writer between two acknowledgements, including the pace.
 	Gaps []time.Duration
-	// Longest is when the writer waited who waited longest.
+	// Longest is the longest gap of any writer.
 	Longest Interval
-	// Outage is the longest time in which no writer at all was acknowledged.
+	// Outage is the longest time in which no write was acknowledged.
 	Outage Interval
 	// Failures are the errors that clients saw.
 	Failures []Failure
@@ -82,7 +82,7 @@ func longestGap(instants []time.Duration, begin, end time.Duration) (from, to ti
 	return from, to
 }
 
-// LongestGap is that of the writer who waited longest.
+// LongestGap returns the duration of the longest gap of any writer.
 func (w Window) LongestGap() time.Duration { return w.Longest.Duration() }
 
 // MedianGap is the median over the writers of their longest gaps.
@@ -135,7 +135,7 @@ func (w Window) String() string {
 	return s
 }
 
-// Median is the middle one of some durations, the lower of two; 0 for none.
+// Median returns the median of the durations (the lower one of two), or 0 for none.
 func Median(d []time.Duration) time.Duration {
 	if len(d) == 0 {
 		return 0

@@ -15,14 +15,14 @@ type writer struct {
 	load      *Load
 	id        int
 	connector driver.Connector
-	patience  time.Duration // with one answer
+	patience  time.Duration // time limit for one answer
 
 	mu      sync.Mutex
 	acked   []ack
 	unknown []int64
 }
 
-// ack is an acknowledged write; instants are since the load's begin.
+// ack is an acknowledged write. Times are relative to the start of the load.
 type ack struct {
 	seq      int64
 	sent, at time.Duration
@@ -60,7 +60,7 @@ func (w *writer) run(ctx context.Context, offset time.Duration) {
 	}
 }
 
-// wait is true when an instant has come and the load goes on.
+// wait sleeps until the given time and reports whether the load is still running.
 func (w *writer) wait(ctx context.Context, until time.Time) bool {
 	timer := time.NewTimer(time.Until(until))
 	defer timer.Stop()
@@ -96,7 +96,7 @@ func (w *writer) write(ctx context.Context, conn driver.Conn, seq int64) error {
 	return err
 }
 
-// failed remembers an error, unless it comes from the load's own end.
+// failed records an error, unless the end of the load caused it.
 func (w *writer) failed(ctx context.Context, seq int64, class Class, err error) {
 	if seq > 0 {
 		w.mu.Lock()

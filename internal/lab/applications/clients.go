@@ -30,7 +30,7 @@ type client struct {
 	name string
 	// state is what the session holds that no proxy can move; empty: none, and it should see no error.
 	state string
-	// run writes until ctx ends, and tells each write.
+	// run writes until ctx ends, and reports each write.
 	run func(ctx context.Context, at target, tell func(write)) error
 }
 
@@ -40,7 +40,7 @@ type target struct {
 	options           string // of the data source name
 }
 
-// write is what a client was told of one write.
+// write is the result of one write, as the client received it.
 type write struct {
 	worker, seq int
 	took        time.Duration
@@ -87,7 +87,7 @@ func (t target) host() (host, port string) {
 }
 
 func (t target) dsn() string {
-	_ = mysql.SetLogger(&mysql.NopLogger{}) // connections that break are what is played
+	_ = mysql.SetLogger(&mysql.NopLogger{}) // broken connections are expected
 	return fmt.Sprintf("%s:%s@tcp(%s)/lab%s", lab.AppUser.Name, lab.AppUser.Password, t.addr, t.options)
 }
 
@@ -106,7 +106,7 @@ func java(scheme, driver string) func(context.Context, target, func(write)) erro
 	}
 }
 
-// missingError is why a client was left out.
+// missingError is the reason why a client was skipped.
 type missingError struct{ what string }
 
 func (e *missingError) Error() string { return e.what + " is not installed" }
@@ -252,7 +252,7 @@ func transaction(ctx context.Context, db *sql.DB, args ...any) error {
 	return lasting(5*time.Millisecond, 50*time.Millisecond)(ctx, db, args...)
 }
 
-// lasting is a transaction that reads first and takes its time.
+// lasting is a slow transaction that reads before it writes.
 func lasting(least, most time.Duration) func(ctx context.Context, db *sql.DB, args ...any) error {
 	return func(ctx context.Context, db *sql.DB, args ...any) error {
 		tx, err := db.BeginTx(ctx, nil)
@@ -272,7 +272,7 @@ func lasting(least, most time.Duration) func(ctx context.Context, db *sql.DB, ar
 	}
 }
 
-// prepared keeps its statement for life.
+// prepared reuses one prepared statement for the whole run.
 func prepared(ctx context.Context, at target, tell func(write)) error {
 	db, err := sql.Open("mysql", at.dsn())
 	if err != nil {

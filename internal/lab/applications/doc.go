@@ -1,3 +1,3 @@
-// Package applications runs real client libraries through planned switchovers and failures of the
-// primary, and compares what they were told with what the servers hold.
+// Package applications runs real client libraries through switchovers and failures of the primary.
+// It compares the results that the clients received with the data on the servers.
 package applications

@@ -57,7 +57,7 @@ func (r Remora) Kill(ctx context.Context, load *lab.Load) error {
 	if _, err := r.ReturnServer(ctx, struck); err != nil {
 		return err
 	}
-	// A server that was set up anew applies everything from the beginning. This
-	// survives killed processes too.
+	// A rebuilt server applies all transactions from the beginning. This also survives killed
+	// processes.
 	return struck.Exec(ctx, "SET GLOBAL innodb_flush_log_at_trx_commit = 2", "SET GLOBAL sync_binlog = 0")
 }

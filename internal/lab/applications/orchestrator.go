@@ -102,7 +102,7 @@ func (o *Orchestrator) config(dir string) map[string]any {
 	}
 }
 
-// ask sends a request, and returns what orchestrator says against it.
+// ask sends a request, and returns an error if orchestrator rejects it.
 func (o *Orchestrator) ask(ctx context.Context, path string) error {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+o.api+"/api/"+path, nil)
 	if err != nil {
@@ -179,7 +179,7 @@ func (o *Orchestrator) Switchover(ctx context.Context) error {
 	})
 }
 
-// Kill ends the primary, and sets it up anew.
+// Kill kills the primary and then rebuilds it.
 func (o *Orchestrator) Kill(ctx context.Context, load *lab.Load) error {
 	from, err := o.Primary(ctx)
 	if err != nil {

@@ -14,11 +14,11 @@ import (
 	"github.com/remora-ha/remora/internal/lab"
 )
 
-// Defaults are ProxySQL's own settings in the place of those that the lab makes.
+// Defaults are ProxySQL's default settings, which replace those of the lab.
 var Defaults = map[string]string{"mysql-query_retries_on_failure": "1",
 	"mysql-kill_backend_connection_when_disconnect": "true"}
 
-// Options say what is played.
+// Options configure a run.
 type Options struct {
 	Switchovers int // planned, one after the other
 	Kills       int // of the primary, after them
@@ -87,7 +87,7 @@ var splitRule = []string{
 const createTable = "CREATE TABLE lab.app (id BIGINT AUTO_INCREMENT PRIMARY KEY, client VARCHAR(60) NOT NULL, " +
 	"worker INT NOT NULL, seq INT NOT NULL, UNIQUE (client, worker, seq))"
 
-// Run plays the changes under the load of all clients, and gives a report for each kind of change.
+// Run performs the changes while all clients write, and returns a report for each kind of change.
 func Run(ctx context.Context, l *lab.Lab, m Manager, opts Options) (reports []Report, err error) {
 	p, err := m.Primary(ctx)
 	if err != nil {
@@ -104,7 +104,7 @@ func Run(ctx context.Context, l *lab.Lab, m Manager, opts Options) (reports []Re
 		}
 	}
 	all := chosen(opts)
-	if opts.Kills > 0 { // first: a server of MySQL may have to be set up anew, and then applies everything
+	if opts.Kills > 0 { // first: a MySQL server may need a rebuild, and then applies everything
 		r := Report{What: fmt.Sprintf("killed primaries, with %d connections of each client", workers), N: opts.Kills}
 		for group := range slices.Chunk(all, together) {
 			rows, err := play(ctx, l, m, group, "killed", opts.Kills)
@@ -129,7 +129,7 @@ func Run(ctx context.Context, l *lab.Lab, m Manager, opts Options) (reports []Re
 	return reports, nil
 }
 
-// play has clients write through n changes: planned ones, or killed primaries.
+// play runs clients during n switchovers or kills of the primary.
 func play(ctx context.Context, l *lab.Lab, m Manager, clients []client, what string, n int) ([]Row, error) {
 	proxies := m.Proxies()
 	var addrs []string
@@ -178,7 +178,7 @@ func play(ctx context.Context, l *lab.Lab, m Manager, clients []client, what str
 	return rows, nil
 }
 
-// change plays one, and returns the longest time that one of the load's writers had to wait.
+// change performs one change, and returns the longest wait of any writer of the load.
 func change(ctx context.Context, m Manager, load *lab.Load, what string) (time.Duration, error) {
 	if err := m.CaughtUp(ctx); err != nil {
 		return 0, err
@@ -201,7 +201,7 @@ func change(ctx context.Context, m Manager, load *lab.Load, what string) (time.D
 	return load.Window(began, time.Now()).Longest.Duration(), nil
 }
 
-// allWrite waits until clients of each kind were acknowledged some writes, or have ended.
+// allWrite waits until the clients of each kind have some acknowledged writes, or have ended.
 func allWrite(ctx context.Context, tallies []*tally) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -227,7 +227,7 @@ func chosen(opts Options) []client {
 	})
 }
 
-// tally is what the clients of one kind were told.
+// tally contains the results of the clients of one kind.
 type tally struct {
 	client client
 	name   string // in the table
@@ -249,7 +249,7 @@ func (t *tally) started() bool {
 	return len(t.writes) > 2*workers || t.ended != nil
 }
 
-// judge compares what the clients were told with what the primary holds.
+// judge compares the results of the clients with the rows on the primary.
 func (t *tally) judge(ctx context.Context, m Manager) (Row, error) {
 	row := Row{Client: t.client.name, State: t.client.state, Writes: len(t.writes)}
 	var missing *missingError

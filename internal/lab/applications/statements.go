@@ -13,13 +13,13 @@ import (
 	"github.com/remora-ha/remora/internal/lab"
 )
 
-// errWrongData is a statement that succeeded and gave what belongs to another session.
+// errWrongData means that a statement succeeded but returned data of another session.
 var errWrongData = errors.New("wrong data")
 
 // readMark is the comment of statements that the proxies send to the readers' hostgroup.
 const readMark = "/* reader */"
 
-// onOneSession runs work on a connection that it has for itself meanwhile.
+// onOneSession runs work on a dedicated connection.
 func onOneSession(work func(ctx context.Context, c *sql.Conn, args ...any) error) func(context.Context, *sql.DB,
 	...any) error {
 	return func(ctx context.Context, db *sql.DB, args ...any) error {
@@ -44,7 +44,7 @@ func insertID(ctx context.Context, c *sql.Conn, args ...any) error {
 	if err == nil && !own {
 		return errWrongData
 	}
-	return nil // an error of the second statement is none of the write
+	return nil // an error of the second statement does not affect the write
 }
 
 // sessionVariable sets one that the proxy has to set on each connection that the session gets.
@@ -120,7 +120,7 @@ func alter(ctx context.Context, db *sql.DB, args ...any) error {
 	return insert(ctx, db, args...)
 }
 
-// sysbench tells one write for each second: its tables are its own.
+// sysbench reports one write for each second, because it uses its own tables.
 func sysbench(ctx context.Context, at target, tell func(write)) error {
 	if _, err := exec.LookPath("sysbench"); err != nil {
 		return &missingError{"sysbench"}

@@ -14,13 +14,13 @@ const (
 	longestPause = "longest pause of a client"
 )
 
-// blow is a failure of the primary, and what may go with it.
+// blow is a failure of the primary, possibly with additional faults.
 type blow struct {
-	// median and worst are what is promised of the time until writes are back, in milliseconds.
+	// median and worst are the limits for the time until writes succeed again, in milliseconds.
 	median, worst float64
 	writers       int
 	fleet         func(*fleet.Options) // what is special about its fleet; nil for nothing
-	// strike is the blow; what it returns is done when writes are back.
+	// strike injects the fault. The function that it returns runs when writes succeed again.
 	strike func(ctx context.Context, f *fleet.Fleet, primary *lab.Server, round int) (repair func() error, err error)
 }
 

@@ -13,9 +13,9 @@ type phase struct {
 	end  time.Time
 }
 
-// phasesOf divides what clients saw, an outage or a pause, by the recovery's own record. All is on
-// one machine, so it is one clock. Phases follow each other: where the record has two at the same
-// time the later one counts only from the end of the one before.
+// phasesOf divides an outage or a pause into phases, using the record of the recovery. All
+// processes run on one host and share its clock. Phases do not overlap: if the record has two at
+// the same time, the later one starts at the end of the earlier one.
 //
 //   - detect: until the decision is made
 //   - commit: until the intent is committed and the first step begins, after the regrouping of a

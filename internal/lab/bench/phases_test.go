@@ -32,7 +32,7 @@ func TestPhasesAddUpToTheOutage(t *testing.T) {
 	cases := []struct {
 		name string
 		rec  failover.Recovery
-		from int // what the client saw
+		from int // as observed by the client
 		to   int
 		want []int
 	}{

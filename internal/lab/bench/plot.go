@@ -8,8 +8,8 @@ import (
 	"text/template"
 )
 
-// plot shows, for each result, every round as a bar: the phases of an outage, or the first figure
-// alone. The shortest is on top; a dark line is the median, a red one what is promised of it.
+// plot shows every round of a result as a bar: the phases of an outage, or only the first figure.
+// The shortest bar is on top. A dark line marks the median, a red line its limit.
 type plot struct {
 	Width, Height float64
 	Title         string
@@ -36,7 +36,7 @@ type part struct {
 	Text, Colour string
 }
 
-// Where things are, in pixels.
+// The layout, in pixels.
 const (
 	plotLeft   = 20.0
 	plotWidth  = 1000.0
@@ -121,10 +121,10 @@ func (p panel) Bottom() float64 { return p.Y + p.H }
 // TextY is the base line of a panel's title.
 func (p panel) TextY() float64 { return p.Y - 6 }
 
-// TickY is where its scale stands.
+// TickY is the vertical position of the scale.
 func (p panel) TickY() float64 { return p.Y + p.H + 14 }
 
-// TextX is where a name stands beside its colour.
+// TextX is the horizontal position of a name in the legend.
 func (p part) TextX() float64 { return p.X + 14 }
 
 func (p plot) draw(w io.Writer) error { return picture.Execute(w, p) }

@@ -12,15 +12,15 @@ type Measurement struct {
 	Name string
 	// About says in a sentence what happens.
 	About string
-	// Times is how often it is played by default.
+	// Times is the default number of repetitions.
 	Times int
-	// NoServers says that it runs on simulated endpoints, and so once, not once a flavor.
+	// NoServers means that it uses simulated endpoints, so it runs once and not for each flavor.
 	NoServers bool
-	// Run plays it and notes its figures in the run. What it noted before an error is reported.
+	// Run performs the measurement and records its figures. Figures from before an error are reported.
 	Run func(context.Context, *Run) error
 }
 
-// Measurements are all there are, in the order in which they are played.
+// Measurements lists all measurements in the order in which they run.
 func Measurements() []Measurement {
 	return slices.Concat(blows(), cuts(), switchovers())
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Report is all that was measured, one result after the other.
+// Report contains the results of all measurements, in order.
 type Report struct {
 	Machine string    `json:"machine"`
 	Began   time.Time `json:"began"`
@@ -18,7 +18,7 @@ type Report struct {
 	Results []*Result `json:"results"`
 }
 
-// Passed says that everything was measured and every promise kept.
+// Passed reports whether all measurements completed and met their limits.
 func (r *Report) Passed() bool {
 	for _, res := range r.Results {
 		if len(res.Broken) > 0 || res.Error != "" {

@@ -10,7 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 )
 
-// Result is what one measurement found.
+// Result contains the values of one measurement.
 type Result struct {
 	Name    string    `json:"name"`
 	About   string    `json:"about"`
@@ -20,19 +20,17 @@ type Result struct {
 	Ended   time.Time `json:"ended"`
 	// Load is the machine's load average before it began.
 	Load string `json:"load_before"`
-	// Figures were taken once a round; the first is what the measurement is for.
+	// Figures have one value per round. The first figure is the main result.
 	Figures []*Figure `json:"figures"`
-	// Phases are what the first figure is made up of, in their order: they add up to it in each
-	// round.
+	// Phases are the parts of the first figure, in order. They add up to it in each round.
 	Phases []*Figure `json:"phases,omitempty"`
 	// Recoveries are the records that the phases come from, one a round.
 	Recoveries []failover.Recovery `json:"recoveries,omitempty"`
 	// Counts are sums over all rounds, such as client errors.
 	Counts []Count `json:"counts,omitempty"`
-	// Notes are what happened beside the figures, such as a client's error or a round
-	// that had to be repeated.
+	// Notes describe other events, such as a client error or a repeated round.
 	Notes []string `json:"notes,omitempty"`
-	// Broken is a sentence for each promise that was not kept.
+	// Broken contains a sentence for each violated limit or guarantee.
 	Broken []string `json:"broken"`
 	// Error says why it ended early.
 	Error string `json:"error,omitempty"`
@@ -46,7 +44,7 @@ type Figure struct {
 	Unit    string    `json:"unit"`
 	Values  []float64 `json:"values"`
 	Summary Summary   `json:"summary"`
-	// Limit is what the median is promised to be at most; 0 for no promise.
+	// Limit is the maximum allowed median; 0 for no limit.
 	Limit float64 `json:"limit,omitempty"`
 }
 
@@ -74,7 +72,7 @@ func summarise(values []float64) Summary {
 	return Summary{Min: s[0], Median: s[(len(s)-1)/2], P90: p90, Max: s[len(s)-1]}
 }
 
-// promise is a bound on a figure: of its median, and of its worst value; 0 for none.
+// promise contains the limits for the median and the worst value of a figure; 0 for none.
 type promise struct {
 	figure        string
 	median, worst float64
@@ -95,13 +93,13 @@ func (r *Result) Count(name string, n int) {
 	r.Counts[i].N += n
 }
 
-// SetLimit bounds a figure's median and its worst value, in its unit; 0 for no bound.
-// It is judged at the end.
+// SetLimit sets the limits for the median and the worst value of a figure, in its unit; 0 for no
+// limit. They are checked at the end.
 func (r *Result) SetLimit(figure string, median, worst float64) {
 	r.promises = append(r.promises, promise{figure, median, worst})
 }
 
-// AddViolation notes that a promise was not kept.
+// AddViolation records a violated limit or guarantee.
 func (r *Result) AddViolation(format string, args ...any) {
 	r.Broken = append(r.Broken, fmt.Sprintf(format, args...))
 }
@@ -109,7 +107,7 @@ func (r *Result) AddViolation(format string, args ...any) {
 // maxNotes is how many notes a result keeps.
 const maxNotes = 30
 
-// Note keeps what happened beside the figures.
+// Note records an event that is not a figure.
 func (r *Result) Note(format string, args ...any) {
 	if len(r.Notes) < maxNotes {
 		r.Notes = append(r.Notes, fmt.Sprintf(format, args...))
@@ -126,7 +124,7 @@ func add(to *[]*Figure, name, unit string, value float64) {
 
 func ms(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
-// end sums up and judges.
+// end computes the summaries and checks the limits.
 func (r *Result) end() {
 	r.Ended = time.Now()
 	for _, f := range slices.Concat(r.Figures, r.Phases) {
@@ -153,8 +151,8 @@ func (r *Result) end() {
 	}
 }
 
-// Environment names what it was measured on: ", MariaDB 10.11.19, ProxySQL 2.7.1"; empty for
-// nothing of that.
+// Environment returns the measured software, such as ", MariaDB 10.11.19, ProxySQL 2.7.1"; empty if
+// there is none.
 func (r *Result) Environment() string {
 	var on string
 	for _, part := range []string{r.Servers, proxyName(r.Proxies)} {
@@ -172,7 +170,7 @@ func proxyName(kind string) string {
 	return "ProxySQL " + kind
 }
 
-// String is the result for people.
+// String formats the result as readable text.
 func (r *Result) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "\n%s%s: %s\n", r.Name, r.Environment(), r.About)

@@ -12,7 +12,7 @@ import (
 const (
 	// roundLimit bounds one round with all that it waits for.
 	roundLimit = 4 * time.Minute
-	// warm is how long clients write before anything happens to them.
+	// warm is how long clients write before the first fault.
 	warm = time.Second
 	// pace is the time between two writes of a client. Sixteen clients send 400 writes a second,
 	// which two cores can handle.
@@ -105,7 +105,7 @@ func (s *stage) note(r fleet.Result, i int) {
 	s.Progress("%d of %d: %s", i+1, s.N, r)
 }
 
-// verify compares all that clients were ever told with what the primary has.
+// verify compares all acknowledged writes with the rows on the primary.
 func (s *stage) verify(ctx context.Context) error {
 	primary, err := s.f.Primary(ctx)
 	if err != nil {

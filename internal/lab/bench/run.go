@@ -10,19 +10,19 @@ import (
 	"github.com/remora-ha/remora/internal/lab"
 )
 
-// Options say what is measured.
+// Options configure the measurements.
 type Options struct {
 	What    []Measurement
-	N       int          // how often each is played; 0 for its own number
+	N       int          // repetitions; 0 for the default of each measurement
 	Flavors []lab.Flavor // of the database servers; none for the default one
-	StandIn bool         // take the stand-in also where a ProxySQL is found
+	StandIn bool         // use the stand-in even if ProxySQL is installed
 	Compare bool         // play each measurement with and without encryption between the sidecars
-	Out     io.Writer    // where progress is told
+	Out     io.Writer    // receives progress messages
 	Name    string       // of the files that the report is written to, without .json and .svg
 	Logf    func(format string, args ...any)
 }
 
-// Run is one measurement that is being played.
+// Run is a measurement in progress.
 type Run struct {
 	*Result
 	N           int
@@ -33,7 +33,7 @@ type Run struct {
 	opts Options
 }
 
-// Progress tells of the progress.
+// Progress prints a progress message.
 func (r *Run) Progress(format string, args ...any) {
 	fmt.Fprintf(r.opts.Out, time.Now().Format("15:04:05")+" "+r.Name+": "+format+"\n", args...)
 }

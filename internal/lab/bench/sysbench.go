@@ -29,10 +29,10 @@ const (
 	sysbenchTables, sysbenchRows = 4, 5000
 	// sysbenchTime is how long one run lasts; the switchover is in its middle.
 	sysbenchTime = 8 * time.Second
-	// sysbenchWarm is when the switchover is asked for.
+	// sysbenchWarm is the time at which the switchover is requested.
 	sysbenchWarm = 2500 * time.Millisecond
 
-	// sysbenchAsk is for how long a switchover that is refused is asked for again.
+	// sysbenchAsk is how long a refused switchover is retried.
 	sysbenchAsk = 2 * time.Second
 
 	stall = "longest stall"
@@ -70,7 +70,7 @@ func prepareSysbench(ctx context.Context, s *stage) (*sysbench, error) {
 		"--tables=" + strconv.Itoa(sysbenchTables), "--table-size=" + strconv.Itoa(sysbenchRows), "--rand-type=uniform",
 		// Without prepared statements, which multiplexing proxies handle each in its own way.
 		"--db-ps-mode=disable",
-		// A deadlock among its own threads is no error of anybody else's; all other errors end it.
+		// Deadlocks between its own threads are ignored. All other errors end sysbench.
 		"--mysql-ignore-errors=1213", "--verbosity=3",
 	}}
 	if out, err := b.run(ctx, sysbenchTest, "--mysql-port="+ports[0], "prepare"); err != nil {
@@ -89,7 +89,7 @@ func (b *sysbench) run(ctx context.Context, script string, more ...string) (stri
 	return string(out), err
 }
 
-// transaction is one that a thread of sysbench was acknowledged.
+// transaction is an acknowledged transaction of a sysbench thread.
 type transaction struct{ began, ended time.Time }
 
 // transactions reads what the script wrote, in the order of their ends.
@@ -117,7 +117,7 @@ func (b *sysbench) transactions() ([]transaction, error) {
 	return all, nil
 }
 
-// longestStall is the longest time in which no thread was acknowledged a transaction.
+// longestStall returns the longest time in which no transaction was acknowledged.
 func longestStall(all []transaction) (longest lab.Interval) {
 	for i := 1; i < len(all); i++ {
 		if gap := (lab.Interval{From: all[i-1].ended, To: all[i].ended}); gap.Duration() > longest.Duration() {
@@ -189,7 +189,7 @@ func (b *sysbench) round(ctx context.Context, s *stage, i int) error {
 	res, err := s.f.Switchover(ctx, load, i%len(s.f.Sidecars), "")
 	// refused, such as for lag: that costs nothing
 	for err != nil && res.Recovery.Intent.ID == "" && time.Since(began) < sysbenchAsk {
-		s.Note("round %d: asked again: %v", i+1, err)
+		s.Note("round %d: retried: %v", i+1, err)
 		if err := wait(ctx, sysbenchWarm/10); err != nil {
 			return err
 		}
@@ -225,8 +225,8 @@ func (b *sysbench) round(ctx context.Context, s *stage, i int) error {
 	return s.counts(ran.out)
 }
 
-// stalls notes what the threads saw of a switchover, and of the time just before it;
-// it gives the longest stall.
+// stalls records the stalls of the threads during a switchover and just before it. It returns the
+// longest stall.
 func (s *stage) stalls(all []transaction, asked, done time.Time) lab.Interval {
 	before, during := around(all, asked.Add(-sysbenchWarm/2), asked), around(all, asked.Add(-300*time.Millisecond), done)
 	gap := longestStall(during)
@@ -247,7 +247,7 @@ func (s *stage) counts(printed string) error {
 			return err
 		}
 		if s.Count(strings.Replace(m[1], "ignored errors", "deadlocks", 1), n); m[1] == "reconnects" && n > 0 {
-			s.AddViolation("sysbench had to connect %d times again", n)
+			s.AddViolation("sysbench had to reconnect %d times", n)
 		}
 	}
 	return nil

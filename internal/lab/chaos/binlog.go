@@ -29,7 +29,7 @@ type commit struct {
 	at     int64 // when the server executed it, by that server's clock, in microseconds
 }
 
-// logs are what the binary logs of all servers say, of all their lives.
+// logs contains the data from the binary logs of all servers, including rebuilt ones.
 type logs struct {
 	commits map[row][]commit            // more than one of a row only where it was written twice
 	numbers map[uint64]map[int]struct{} // who used each number; more than one is a fork
@@ -53,7 +53,7 @@ func (l *logs) forks() (n int) {
 	return n
 }
 
-// read adds all that a server has, which runs or not.
+// read adds all binary logs of a server. The server need not be running.
 func (l *logs) read(ctx context.Context, s *lab.Server) error {
 	if s.Flavor() == lab.MySQL && s.Running() {
 		if err := l.purged(ctx, s); err != nil {

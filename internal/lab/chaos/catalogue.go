@@ -2,7 +2,7 @@ package chaos
 
 import "github.com/remora-ha/remora/internal/lab"
 
-// catalogue are all kinds of faults.
+// catalogue lists all kinds of faults.
 var catalogue = []fault{
 	// Processes.
 	{name: "primary killed", means: "kill -9 of the primary", make: func(s *scene) blow {
@@ -76,7 +76,7 @@ var catalogue = []fault{
 	{name: "primary's host cut", means: "with its sidecar, proxy and clients, from all others", make: func(s *scene) blow {
 		return s.isolated(s.host(s.primary)...).without(s.primary)
 	}},
-	{name: "primary's host cut, with resets", means: "the same, and both sides are told", make: func(s *scene) blow {
+	{name: "primary's host cut, with resets", means: "the same, and both sides get TCP resets", make: func(s *scene) blow {
 		return s.isolated(s.host(s.primary)...).rejected().without(s.primary)
 	}},
 	{name: "leader's host cut", means: "with its server, from all others", make: func(s *scene) blow {
@@ -149,7 +149,7 @@ var catalogue = []fault{
 	}},
 }
 
-// without are hosts but for one.
+// without returns the hosts except one.
 func without(hosts []*lab.Host, but *lab.Host) []*lab.Host {
 	var rest []*lab.Host
 	for _, h := range hosts {

@@ -13,8 +13,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// TestAShortRun plays a few faults that leave an old primary behind, on a network; `make chaos`
-// plays all of them for half an hour. Without root it is skipped, and says so.
+// TestAShortRun injects a few faults that leave an old primary behind, on a network. `make chaos`
+// runs all faults for half an hour. The test is skipped without root.
 func TestAShortRun(t *testing.T) {
 	lab.NetworkForTest(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
@@ -36,9 +36,9 @@ func TestAShortRun(t *testing.T) {
 	}
 }
 
-// TestTheJudgeFindsLostWritesAndTwoWriters plays without semi-sync what nothing else guards
-// against: a primary cut off from all but a proxy whose sidecar is dead. Its clients go on there,
-// and are told so, while the others write on the next primary.
+// TestTheJudgeFindsLostWritesAndTwoWriters runs without semi-sync. The primary is cut off from
+// everything except a proxy whose sidecar is dead. The clients of that proxy still get
+// acknowledgements, while the others write to the next primary.
 func TestTheJudgeFindsLostWritesAndTwoWriters(t *testing.T) {
 	lab.NetworkForTest(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)

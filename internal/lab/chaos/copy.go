@@ -85,7 +85,7 @@ func copyRows(ctx context.Context, from, to *lab.Server) (position string, err e
 	return position, execAll(ctx, target, originTrigger)
 }
 
-// discard closes a connection whose session nobody else is to get.
+// discard closes a connection, so that its session is not reused.
 func discard(conn *sql.Conn) {
 	_ = conn.Raw(func(any) error { return driver.ErrBadConn })
 	_ = conn.Close()

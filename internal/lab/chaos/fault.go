@@ -35,7 +35,7 @@ type blow struct {
 type fault struct {
 	name  string
 	means string
-	// alone says that it is drawn for no round of two faults, as it takes all writes away by itself.
+	// alone excludes the fault from rounds with two faults, because it stops all writes by itself.
 	alone bool
 	make  func(s *scene) blow
 }
@@ -52,7 +52,7 @@ func (s *scene) host(i int) []*lab.Host {
 
 func (s *scene) dbs() []*lab.Host { return s.f.Network.Hosts[len(s.f.Nodes):] }
 
-// replica, follower and any are drawn.
+// replica, follower and any are chosen at random.
 func (s *scene) replica() int {
 	return s.draw(len(s.f.DB.Servers), func(i int) bool { return i != s.primary })
 }
@@ -73,7 +73,7 @@ func (s *scene) draw(n int, fit func(int) bool) int {
 	return all[s.random.IntN(len(all))]
 }
 
-// killed, frozen and full are what is done to one process or disk.
+// killed, frozen and full are the faults of one process or disk.
 func killed(p *lab.Process) blow {
 	return blow{detail: p.Name + " killed", strike: p.Kill, heal: func(ctx context.Context) error {
 		if p.Running() { // as another fault of the round killed it too
@@ -127,7 +127,7 @@ func (s *scene) leftTo(node int) blow {
 	return b
 }
 
-// unplugged takes a host's cable out.
+// unplugged disconnects a host from the network.
 func (s *scene) unplugged(h *lab.Host) blow {
 	return blow{
 		detail: h.Name + " unplugged",
@@ -136,7 +136,7 @@ func (s *scene) unplugged(h *lab.Host) blow {
 	}
 }
 
-// rejected answers what is cut with resets.
+// rejected answers blocked packets with TCP resets.
 func (b blow) rejected() blow {
 	b.cuts = slices.Clone(b.cuts)
 	for i := range b.cuts {
@@ -151,7 +151,7 @@ func (b blow) without(nodes ...int) blow {
 	return b
 }
 
-// together are several at once, in order.
+// together combines several faults, in order.
 func together(blows ...blow) blow {
 	var all blow
 	var details []string

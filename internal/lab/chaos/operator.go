@@ -34,9 +34,9 @@ func (c *run) operate(ctx context.Context) (did []string) {
 	if err != nil {
 		return did
 	}
-	astray := c.astray(ctx)
+	diverged := c.divergedServers(ctx)
 	for _, s := range c.f.DB.Servers {
-		why := astray[s.Addr]
+		why := diverged[s.Addr]
 		if why == "" {
 			why = broken(ctx, s)
 		}
@@ -52,17 +52,17 @@ func (c *run) operate(ctx context.Context) (did []string) {
 		}
 		delete(c.since, s)
 		if err := c.rebuild(ctx, s, primary); err != nil {
-			c.say("          making %s anew: %v", s.Name, err)
+			c.say("          rebuild %s: %v", s.Name, err)
 			continue
 		}
 		c.report.Rebuilt++
-		did = append(did, fmt.Sprintf("made %s anew (%s)", s.Name, why))
+		did = append(did, fmt.Sprintf("rebuilt %s (%s)", s.Name, why))
 	}
 	return did
 }
 
-// astray are the servers that Remora keeps out, by address.
-func (c *run) astray(ctx context.Context) map[string]string {
+// divergedServers returns the code of the finding for each diverged server, by address.
+func (c *run) divergedServers(ctx context.Context) map[string]string {
 	for i := range c.f.Sidecars {
 		s, err := c.status(ctx, i)
 		if err != nil || s.Mode != "open" {
@@ -79,21 +79,22 @@ func (c *run) astray(ctx context.Context) map[string]string {
 	return nil
 }
 
-// broken says which error stopped a server's replication for good; empty for none.
+// broken returns the error that stopped a server's replication permanently; empty for none.
 func broken(ctx context.Context, s *lab.Server) string {
 	r, err := bounded(ctx, s.Replica)
 	switch {
 	case err != nil || r == nil:
 		return ""
 	case strings.Contains(r.IOError, "fatal error 1236"):
-		// the source does not have what it asks for, or has something else in its place
+		// The source lacks the requested transactions, or has different ones.
 		return "its source cannot serve it: " + r.IOError
 	default:
 		return r.SQLError
 	}
 }
 
-// rebuild makes a server anew as a replica of the primary. Its binary logs are read before they go.
+// rebuild recreates a server as a replica of the primary. It reads the binary logs before they are
+// deleted.
 func (c *run) rebuild(ctx context.Context, s, primary *lab.Server) error {
 	ctx, cancel := context.WithTimeout(ctx, 90*time.Second)
 	defer cancel()

@@ -19,10 +19,10 @@ type Report struct {
 	Began   time.Time `json:"began"`
 	Ended   time.Time `json:"ended"`
 	Rounds  []Round   `json:"rounds"`
-	Rebuilt int       `json:"rebuilt"` // servers that the operator made anew
+	Rebuilt int       `json:"rebuilt"` // servers that the operator rebuilt
 	Verdict Verdict   `json:"verdict"`
 	Kinds   []Kind    `json:"kinds"`
-	Broken  []string  `json:"broken"` // a sentence for each promise that was not kept
+	Broken  []string  `json:"broken"` // a sentence for each violated guarantee
 
 	timeline timeline
 }
@@ -107,7 +107,7 @@ func (c *run) judge(ctx context.Context) error {
 	return nil
 }
 
-// broken are the promises that a verdict denies, and what makes it no verdict.
+// broken returns the violated guarantees, and the problems that make the verdict invalid.
 func (v Verdict) broken(foreign int) (all []string) {
 	say := func(n int, format string) {
 		if n > 0 {
@@ -120,9 +120,9 @@ func (v Verdict) broken(foreign int) (all []string) {
 			"two writers: %d acknowledged writes were executed after the first one of the next primary, up to %s after",
 			v.Late, v.Overlap))
 	}
-	say(v.Unseen, "the measurement is not whole: %d rows of the final primary are in no binary log")
+	say(v.Unseen, "the measurement is incomplete: %d rows of the final primary are in no binary log")
 	say(foreign,
-		"the measurement is not whole: %d rows name another server than their GTID, or have not the same place in all logs")
+		"the measurement is incomplete: %d rows name another server than their GTID, or have different positions in the logs")
 	if v.Acked == 0 {
 		all = append(all, "nothing was ever acknowledged")
 	}
@@ -151,7 +151,7 @@ func kinds(rounds []Round) []Kind {
 	return all
 }
 
-// String is the report for people.
+// String formats the report as readable text.
 func (r Report) String() string {
 	var b strings.Builder
 	t := tabwriter.NewWriter(&b, 0, 0, 3, ' ', 0)
@@ -178,10 +178,10 @@ func (r Report) String() string {
 		{v.Lost, "of them lost"},
 		{v.Late, "of them executed after the next primary's first: two writers"},
 		{v.Errors, "writes that ended in an error"},
-		{v.Present, "of them there all the same"},
-		{v.Extra, "transactions that nobody was told of, thrown away with old primaries"},
+		{v.Present, "of them committed anyway"},
+		{v.Extra, "unacknowledged transactions discarded with old primaries"},
 		{v.Forks, "sequence numbers that two servers used"},
-		{r.Rebuilt, "servers made anew by the operator"},
+		{r.Rebuilt, "servers rebuilt by the operator"},
 	} {
 		fmt.Fprintf(t, "%d\t  %s\n", line.n, line.what)
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// Round is one fault, or two at once, from the blow until all was well again.
+// Round is one fault, or two at once, from the injection until the cluster is healthy again.
 type Round struct {
 	Fault      string    `json:"fault"`
 	Detail     string    `json:"detail"`
@@ -24,17 +24,17 @@ type Round struct {
 	From       string    `json:"primary_before"`
 	To         string    `json:"primary_after"`
 	Switchover string    `json:"switchover,omitempty"` // how the one that was under way ended
-	// WritableAfter are, for each client that the fault did not take away, the milliseconds from the
-	// blow to its first acknowledged write that was sent after it; Pauses are the longest that it
-	// waited between two acknowledgements.
+	// WritableAfter contains, for each client that the fault did not disconnect, the milliseconds from
+	// the fault to the first acknowledged write sent after it. Pauses contains each client's longest
+	// wait between two acknowledgements.
 	WritableAfter []float64 `json:"back_ms"`
 	Pauses        []float64 `json:"pause_ms"`
-	// Operator is what had to be done by hand besides starting what the fault had killed.
+	// Operator lists the manual actions, except restarts of processes that the fault killed.
 	Operator []string `json:"operator,omitempty"`
-	State    string   `json:"state,omitempty"` // what was not well in the end
+	State    string   `json:"state,omitempty"` // remaining problem at the end
 }
 
-// Converged is the time from the healing until all was well.
+// Converged is the time from the end of the fault until the cluster was healthy.
 func (r Round) Converged() time.Duration { return r.HealthyAt.Sub(r.FaultEnd) }
 
 func (r Round) String() string {
@@ -62,7 +62,7 @@ func (r Round) String() string {
 	return s
 }
 
-// round plays one hand.
+// round runs the faults of one round.
 func (c *run) round(ctx context.Context, h hand) (Round, error) {
 	s, err := c.scene(ctx)
 	if err != nil {
@@ -88,7 +88,7 @@ func (c *run) round(ctx context.Context, h hand) (Round, error) {
 	if err := b.strike(); err != nil {
 		return r, fmt.Errorf("%s: %w", r.Detail, err)
 	}
-	landed := time.Now() // what was sent before may have been faster than the blow
+	landed := time.Now() // earlier writes may have completed before the fault
 	if err := hold(ctx, c.between(c.opts.HoldFrom, c.opts.HoldTo)); err != nil {
 		return r, err
 	}
@@ -106,7 +106,7 @@ func (c *run) round(ctx context.Context, h hand) (Round, error) {
 	if err != nil {
 		r.State = err.Error()
 		c.report.Broken = append(c.report.Broken,
-			fmt.Sprintf("after %q (%s) not all was well again within %s: %v", r.Fault, r.Detail, bound, err))
+			fmt.Sprintf("after %q (%s) the cluster was not healthy within %s: %v", r.Fault, r.Detail, bound, err))
 		return r, ctx.Err()
 	}
 	if primary, _, err := c.writer(ctx); err == nil {
@@ -115,7 +115,7 @@ func (c *run) round(ctx context.Context, h hand) (Round, error) {
 	return r, nil
 }
 
-// heal ends a fault: the network first, so that what is started finds the others.
+// heal ends a fault. It restores the network first, so that restarted processes can connect.
 func (c *run) heal(ctx context.Context, b blow) error {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
@@ -125,7 +125,7 @@ func (c *run) heal(ctx context.Context, b blow) error {
 	return b.heal(ctx)
 }
 
-// scene looks who is who.
+// scene determines the current roles.
 func (c *run) scene(ctx context.Context) (*scene, error) {
 	s := &scene{f: c.f, random: c.random}
 	primary, _, err := c.writer(ctx)
@@ -142,7 +142,7 @@ func (c *run) scene(ctx context.Context) (*scene, error) {
 	})
 }
 
-// switchover asks for one, of any node, and tells how it ended.
+// switchover requests a switchover from any node, and returns its result.
 func (c *run) switchover(ctx context.Context, s *scene) <-chan string {
 	ended := make(chan string, 1)
 	id := rand.Text()
@@ -173,7 +173,7 @@ func (c *run) switchover(ctx context.Context, s *scene) <-chan string {
 	return ended
 }
 
-// measure takes what each client saw that the fault left its way.
+// measure records the results of each client that the fault did not disconnect.
 func (c *run) measure(r *Round, landed time.Time, away []int) {
 	w := c.load.Window(r.FaultStart.Add(-300*time.Millisecond), r.HealthyAt)
 	for i, back := range c.load.AwaitWritesByClient(landed) {

@@ -14,10 +14,10 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// Options describe a run. The zero value is half an hour of everything.
+// Options describe a run. The zero value runs all faults for 30 minutes.
 type Options struct {
 	T    time.Duration // how long faults are begun; 0 for 30 minutes
-	Seed uint64        // of the order of the faults; what the machine does meanwhile it cannot repeat
+	Seed uint64        // determines the order of the faults, but not the timing of the host
 	// Only names the faults to draw from; none for all.
 	Only    []string
 	Writers int // clients, spread over the nodes; 0 for 9
@@ -25,7 +25,7 @@ type Options struct {
 	// Async replicates without semi-sync. Then acknowledged writes can be lost, and a proxy that was
 	// not waited for causes two writers. The verdict must find both.
 	Async bool
-	// Rounds ends the run after as many, also before T; 0 for no such end.
+	// Rounds ends the run after this number of rounds, even before T; 0 for no limit.
 	Rounds int
 	// HoldFrom and HoldTo bound how long a fault lasts; 0 for 5 s and 12 s.
 	HoldFrom, HoldTo time.Duration
@@ -47,7 +47,7 @@ const (
 	sidecarDisk = 384 << 20
 )
 
-// Faults names all kinds of faults, each with what it means.
+// Faults lists all kinds of faults with their descriptions.
 func Faults() (all [][2]string) {
 	for _, f := range catalogue {
 		all = append(all, [2]string{f.name, f.means})
@@ -55,7 +55,7 @@ func Faults() (all [][2]string) {
 	return all
 }
 
-// run is a run under way.
+// run is a run in progress.
 type run struct {
 	opts   Options
 	lab    *lab.Lab
@@ -76,7 +76,7 @@ func Run(ctx context.Context, l *lab.Lab, opts Options) (Report, error) {
 	if err != nil {
 		return Report{}, err
 	}
-	// of its own, so that the order is the same whatever else is drawn
+	// A separate generator, so that other random choices do not change the order.
 	d, err := newDeck(rand.New(rand.NewPCG(c.opts.Seed, 1)), c.opts.Only)
 	if err != nil {
 		return Report{}, err
@@ -183,7 +183,7 @@ func hold(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// hand is what one round plays.
+// hand contains the faults of one round.
 type hand struct {
 	faults     []fault
 	switchover bool // the faults come in the middle of one

@@ -11,7 +11,8 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// settle waits until all is well, with an operator at hand, and tells what that one did.
+// settle waits until the cluster is healthy, with the help of the simulated operator. It returns
+// the actions of the operator.
 func (c *run) settle(ctx context.Context) (operator []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, bound)
 	defer cancel()
@@ -20,7 +21,7 @@ func (c *run) settle(ctx context.Context) (operator []string, err error) {
 	next, last := began, ""
 	return operator, lab.Eventually(ctx, "all to be well", 50*time.Millisecond, func() (bool, string) {
 		state := c.unwell(ctx, began)
-		if ctx.Err() != nil { // what is asked at the end fails for that alone
+		if ctx.Err() != nil { // requests fail anyway after the deadline
 			return false, last
 		}
 		last = state
@@ -89,7 +90,7 @@ func (c *run) writer(ctx context.Context) (writer *lab.Server, position string, 
 	return writer, position, err
 }
 
-// bounded asks a server something.
+// bounded queries a server with a time limit.
 func bounded[T any](ctx context.Context, question func(context.Context) (T, error)) (T, error) {
 	ctx, cancel := context.WithTimeout(ctx, answer)
 	defer cancel()
@@ -146,7 +147,8 @@ func routes(ctx context.Context, p *lab.Proxy, primary *lab.Server) string {
 	return ""
 }
 
-// admits says what a sidecar finds wrong; empty when it is content with the same primary.
+// admits returns the problem that a sidecar reports; empty if it has none and agrees on the
+// primary.
 func (c *run) admits(ctx context.Context, i int, primary *lab.Server) string {
 	s, err := c.status(ctx, i)
 	switch {

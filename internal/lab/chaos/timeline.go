@@ -12,9 +12,9 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// timeline is a plot: faults as bands, from the blow to the end and on to when all was well, the
-// acknowledged writes per second, who wrote, for each client when it was acknowledged nothing for a
-// second or more, and a list of the faults.
+// timeline is a plot. It shows faults as bands (from the injection to their end, and on to the
+// recovery), the acknowledged writes per second, the writing server, each client's gaps of a second
+// or more, and a list of the faults.
 type timeline struct {
 	Title         string
 	Width, Height float64
@@ -48,7 +48,7 @@ type strip struct {
 	Gaps []band
 }
 
-// Where things are, in pixels.
+// The layout, in pixels.
 const (
 	plotLeft    = 70.0
 	plotWidth   = 1500.0
@@ -57,7 +57,7 @@ const (
 	rateTop     = 60.0
 	rateHeight  = 150.0
 	listColumns = 4
-	// gapLeast is the shortest silence of a client that is drawn.
+	// gapLeast is the shortest gap of a client that is drawn.
 	gapLeast = time.Second
 )
 
@@ -129,7 +129,7 @@ func (t *timeline) rate(began time.Time, total time.Duration, acked []lab.Write)
 	t.Rate = points.String()
 }
 
-// clients draws the silences of each client.
+// clients draws the gaps of each client.
 func (t *timeline) clients(r *Report, acked []lab.Write, nodes int, x func(time.Time) float64) {
 	byWriter := map[int][]time.Time{}
 	for _, w := range acked {
@@ -157,7 +157,7 @@ func (t *timeline) clients(r *Report, acked []lab.Write, nodes int, x func(time.
 
 func (t timeline) draw(w io.Writer) error { return plot.Execute(w, t) }
 
-// The texts are ours but for errors in the rounds' sentences.
+// All texts come from this package, except error messages in the descriptions of rounds.
 var plot = template.Must(template.New("timeline").Funcs(template.FuncMap{"text": template.HTMLEscapeString}).Parse(
 	`<svg xmlns="http://www.w3.org/2000/svg" width="{{.Width}}" height="{{.Height}}" viewBox="0 0 {{.Width}} {{.Height}}" font-family="sans-serif" font-size="10">
 <rect width="100%" height="100%" fill="white"/>
@@ -187,13 +187,13 @@ func (t timeline) Bands() float64 { return t.PlotHeight - 64 }
 // AxisY is where the lines of the ticks end.
 func (t timeline) AxisY() float64 { return t.PlotHeight - 16 }
 
-// TickY is where the times stand.
+// TickY is the vertical position of the time labels.
 func (t timeline) TickY() float64 { return t.PlotHeight - 5 }
 
 // After is where a fault has ended.
 func (b band) After() float64 { return b.X + b.W }
 
-// LegendX is where a name stands beside its colour.
+// LegendX is the horizontal position of a name in the legend.
 func (b band) LegendX() float64 { return b.X + 14 }
 
 // TextY is the base line of a client's name.

@@ -8,7 +8,7 @@ import (
 	"github.com/remora-ha/remora/internal/lab"
 )
 
-// Verdict is what the clients were told, against what the servers have.
+// Verdict compares the results that clients received with the data on the servers.
 type Verdict struct {
 	Acked int `json:"acknowledged"`
 	Lost  int `json:"lost"`
@@ -17,20 +17,20 @@ type Verdict struct {
 	Late int `json:"written_after_successor"`
 	// Overlap is the longest time by which one of them was late.
 	Overlap time.Duration `json:"overlap_ns"`
-	// Errors are the client's; Present are the writes among them that are there all the same.
+	// Errors counts the failed writes. Present counts those whose row exists anyway.
 	Errors  int `json:"client_errors"`
 	Present int `json:"client_errors_present"`
 	// Extra are unacknowledged transactions that only rebuilt servers had. Forks are sequence numbers
 	// that two servers used. Neither violates a guarantee, because an isolated primary may have them.
 	Extra int `json:"extra_unacknowledged"`
 	Forks int `json:"forks"`
-	// Unseen are rows of the final primary that no binary log has: the measurement is not whole.
+	// Unseen are rows of the final primary that are in no binary log: the measurement is incomplete.
 	Unseen int `json:"unseen"`
 
 	Samples []string `json:"samples,omitempty"` // of what was lost or late
 }
 
-// reign is a time in which one server wrote, as the history that survived has it.
+// reign is a period in which one server wrote, according to the final history.
 type reign struct {
 	server      int
 	low, high   uint64 // sequence numbers
@@ -82,7 +82,7 @@ func (v *Verdict) sample(nth int, format string, args ...any) {
 	}
 }
 
-// reigns cuts the history that survived where the server changes.
+// reigns splits the final history at each change of the server.
 func reigns(survived, told map[row]struct{}, l *logs) []reign {
 	type entry struct {
 		commit

@@ -7,7 +7,8 @@ import (
 	"github.com/remora-ha/remora/internal/standin/wire"
 )
 
-// setReadOnly: super_read_only brings read_only with it, and read_only off takes it away.
+// setReadOnly follows MySQL: enabling super_read_only enables read_only, and disabling read_only
+// disables both.
 func setReadOnly(super, on bool) command {
 	return change(func(in *Instance) *wire.Error {
 		switch {

@@ -8,16 +8,16 @@ import (
 	"github.com/remora-ha/remora/internal/standin/wire"
 )
 
-// command is one statement as it is understood. It writes a whole answer, or gives an error.
+// command is a parsed statement. It writes a complete answer or returns an error.
 type command struct {
-	// changes says that the fleet's lock is to be held for writing.
+	// changes means that the command needs the write lock of the fleet.
 	changes bool
 	// reads says that it is what makes a command a reading.
 	reads bool
 	run   func(in *Instance, a *wire.Answer, more bool) *wire.Error
 }
 
-// commands keeps what texts mean: the same few are sent again and again.
+// commands caches parsed texts, because sidecars repeat a few statements.
 type commands struct {
 	known   sync.Map // text → []command
 	mu      sync.Mutex
@@ -25,7 +25,7 @@ type commands struct {
 	unknown strangers
 }
 
-// keptTexts bounds what is kept of texts that do not come again.
+// keptTexts limits the cache, because some texts are never repeated.
 const keptTexts = 1000
 
 // strangers are statements that were not understood.
@@ -141,7 +141,7 @@ func change(do func(in *Instance) *wire.Error) command {
 	}}
 }
 
-// nothing is a statement that is accepted and means nothing here.
+// nothing is a statement that is accepted and has no effect.
 var nothing = command{run: func(_ *Instance, a *wire.Answer, more bool) *wire.Error {
 	a.OK(more)
 	return nil

@@ -12,7 +12,7 @@ import (
 
 // Fleet is all instances of all clusters. Its methods are safe for concurrent use.
 type Fleet struct {
-	listener net.Listener // of all: each could have its own, but files are few
+	listener net.Listener // shared by all instances, to save file descriptors
 	port     int
 
 	mu        sync.RWMutex // guards the model
@@ -82,7 +82,7 @@ func (f *Fleet) build(sizes []int) {
 	}
 }
 
-// add makes an instance, which is closed for writes.
+// add creates a read-only instance.
 func (f *Fleet) add(c *Cluster, number int) *Instance {
 	host := fmt.Sprintf("127.64.%d.%d", number>>8, number&0xff)
 	in := &Instance{
@@ -98,7 +98,7 @@ const maxInstances = 60_000 // what the third and fourth number of an address te
 // Clusters are all clusters, in the order of their names.
 func (f *Fleet) Clusters() []*Cluster { return f.clusters }
 
-// Counts are what was served so far.
+// Counts returns the current totals.
 func (f *Fleet) Counts() Counts {
 	return Counts{Readings: f.count.readings.Load(), Pings: f.count.pings.Load(), Logins: f.count.logins.Load(),
 		In: f.count.in.Load(), Out: f.count.out.Load()}
@@ -121,7 +121,7 @@ func (f *Fleet) Write(n int64) {
 	}
 }
 
-// Close ends all instances and waits until everything of theirs has ended.
+// Close stops all instances and waits for their goroutines.
 func (f *Fleet) Close() error {
 	f.mu.Lock()
 	for _, in := range f.instances {
@@ -151,5 +151,5 @@ func RaiseFileLimit(n uint64) error {
 	return nil
 }
 
-// beat is how often a source that is idle says that it lives.
+// beat is the heartbeat interval of an idle source.
 const beat = 500 * time.Millisecond

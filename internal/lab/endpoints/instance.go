@@ -149,8 +149,8 @@ func (in *Instance) receive() bool {
 	return before != in.gtids.text || had != s.received.text
 }
 
-// Kill ends the instance as SIGKILL would: its connections break, new ones are
-// reset, what it wrote stays.
+// Kill stops the instance like SIGKILL. Its connections break and new ones are reset. Its
+// transactions remain.
 func (in *Instance) Kill() {
 	in.fleet.mu.Lock()
 	defer in.fleet.mu.Unlock()
@@ -158,7 +158,7 @@ func (in *Instance) Kill() {
 	in.cluster.replicate()
 }
 
-// Revive starts it again, closed for writes, with the source that it had.
+// Revive restarts the instance read-only, with its previous source.
 func (in *Instance) Revive() {
 	in.fleet.mu.Lock()
 	defer in.fleet.mu.Unlock()

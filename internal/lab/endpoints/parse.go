@@ -9,7 +9,7 @@ import (
 	"github.com/remora-ha/remora/internal/standin/wire"
 )
 
-// patterns tell statements apart, the first that fits.
+// patterns identify statements. The first match wins.
 var patterns = []struct {
 	pattern *regexp.Regexp
 	make    func(match []string) (command, bool)
@@ -43,8 +43,7 @@ var patterns = []struct {
 
 func re(pattern string) *regexp.Regexp { return regexp.MustCompile(`(?is)^` + pattern + `$`) }
 
-// parse understands one statement; one that is not understood is refused as a server
-// would, and noted.
+// parse parses one statement. It records an unknown statement and rejects it, as a server would.
 func (c *commands) parse(statement string) command {
 	for _, p := range patterns {
 		if m := p.pattern.FindStringSubmatch(statement); m != nil {

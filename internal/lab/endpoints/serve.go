@@ -10,13 +10,13 @@ import (
 	"github.com/remora-ha/remora/internal/standin/wire"
 )
 
-// version is what the endpoints call themselves.
+// version is the server version that the endpoints report.
 const version = "8.4.6"
 
 // bufferSize holds the statements of a reading in one piece.
 const bufferSize = 4 << 10
 
-// listen takes connections to any address of the loopback interface, and from there alone.
+// listen accepts connections to any loopback address, and only from loopback.
 func listen() (net.Listener, error) {
 	config := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
 		var failure error
@@ -68,7 +68,7 @@ func (in *Instance) leave(conn net.Conn) {
 	delete(in.conns, conn)
 }
 
-// serve answers one client until it leaves. Whoever logs in is let in.
+// serve answers one client until it disconnects. It accepts every login.
 func (in *Instance) serve(conn net.Conn) {
 	c := wire.NewConnSize(conn, bufferSize)
 	if _, err := c.Accept(version, in.fleet.nextID()); err != nil {

@@ -43,8 +43,8 @@ func (f *Fleet) settings(node string) (access.Settings, error) {
 
 func nodeName(i int) string { return fmt.Sprintf("node%d", i+1) }
 
-// connect makes a client for each node, with the rights of that node. It speaks from the
-// node's own host, which no cut concerns.
+// connect creates a client for each node, with the rights of that node. The client connects from
+// the node's own host, so cuts do not affect it.
 func (f *Fleet) connect() error {
 	f.clients = nil
 	for i, addr := range f.APIs {
@@ -94,11 +94,10 @@ func (f *Fleet) User(i int, token string) (*api.Client, error) {
 	return f.client(s, i, f.APIs[i], token)
 }
 
-// Client speaks to a node from its own host, which no cut concerns.
+// Client connects to a node from the node's own host, so cuts do not affect it.
 func (f *Fleet) Client(i int) *api.Client { return f.clients[i] }
 
-// access is the section of a sidecar's configuration that says how the fleet proves
-// who belongs to it.
+// access returns the section of a sidecar's configuration for authentication within the fleet.
 func (f *Fleet) access() string {
 	if f.SecretFile == "" {
 		return ""

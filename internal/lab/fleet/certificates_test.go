@@ -89,8 +89,8 @@ func filesIn(dir, name string) access.Files {
 		Key: filepath.Join(dir, name+".key")}
 }
 
-// speaks waits until a node accepts, or no longer accepts, who has the certificate
-// of node1 in the files.
+// speaks waits until a node accepts, or no longer accepts, a client with the current certificate of
+// node1.
 func speaks(t *testing.T, ctx context.Context, f *fleet.Fleet, i int, files access.Files, want bool) {
 	t.Helper()
 	s := access.Settings{Node: "node1", Method: access.Method{Files: files}}
@@ -110,9 +110,9 @@ func speaks(t *testing.T, ctx context.Context, f *fleet.Fleet, i int, files acce
 	})
 }
 
-// A fleet goes from its secret to certificates, and from their authority to another one, as
-// docs/operations.md says, and its clients notice nothing. A node whose authority is replaced alone
-// is cut off, until its files are put right.
+// A fleet changes from a secret to certificates, and then to another authority, as in
+// docs/operations.md. Its clients notice nothing. If only one node gets a new authority, that node
+// is cut off until its files are corrected.
 func TestTheAuthorityIsReplacedUnderLoad(t *testing.T) {
 	ctx, f, load := start(t, measured, lab.LoadOptions{Writers: 6, Pace: 10 * time.Millisecond})
 	old, current := newAuthority(t, "old"), newAuthority(t, "current")

@@ -10,10 +10,10 @@ import (
 	"github.com/remora-ha/remora/internal/lab"
 )
 
-// patience is how long a fleet may take to be well, also on a busy machine.
+// patience is the time limit for a fleet to become healthy, even on a busy host.
 const patience = 2 * time.Minute
 
-// recently is how long ago a running sidecar was heard at most: a few heartbeats.
+// recently is the maximum age of the last heartbeat of a running sidecar.
 const recently = time.Second
 
 // Converged waits until the fleet is healthy: a leader, an open writer, every running server a
@@ -40,7 +40,7 @@ func (f *Fleet) Converged(ctx context.Context) error {
 	return nil
 }
 
-// unwell says what is not as it should be; empty when all is.
+// unwell describes what is still wrong; empty if the fleet is healthy.
 func (f *Fleet) unwell(s api.Status) string {
 	c := cluster(s)
 	if c.Epoch == 0 || c.Mode != "open" || c.Recovery != nil {
@@ -53,7 +53,7 @@ func (f *Fleet) unwell(s api.Status) string {
 		return fmt.Sprintf("%d of %d servers are known", len(c.Instances), len(f.DB.Servers))
 	}
 	for i, n := range s.Nodes[:min(len(s.Nodes), len(f.Sidecars))] { // a node may be configured before it exists
-		// What the leader was told by a process that has ended since proves nothing.
+		// A report from a process that has ended since proves nothing.
 		if f.Sidecars[i].Running() && !f.Sidecars[i].Frozen() && (n.HeartbeatAge == nil || n.HeartbeatAge.D() > recently) {
 			return n.Name + " is not heard"
 		}

@@ -15,8 +15,8 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// diverge makes the primary write what no replica receives, lets it die and be replaced, and brings
-// it back. It gives the old primary.
+// diverge makes the primary write transactions that no replica receives, kills it, waits for the
+// failover and restarts it. It returns the old primary.
 func diverge(t *testing.T, ctx context.Context, f *fleet.Fleet, writes ...string) *lab.Server {
 	t.Helper()
 	old, err := f.Primary(ctx)
@@ -76,7 +76,8 @@ func TestADivergedPrimaryIsSavedAndTakenBack(t *testing.T) {
 	rejoinByDiscard(t, ctx, f, old)
 }
 
-// rejoinByDiscard is the way back: refused without a word how, said first, then exact.
+// rejoinByDiscard rejoins a diverged server. The command is refused without a method, then shows a
+// preview, then reverts exactly the extra transactions.
 func rejoinByDiscard(t *testing.T, ctx context.Context, f *fleet.Fleet, old *lab.Server) {
 	t.Helper()
 	remora(t, ctx, f, "", "rejoin", fleet.Cluster, old.Addr).
@@ -104,8 +105,8 @@ func rejoinByDiscard(t *testing.T, ctx context.Context, f *fleet.Fleet, old *lab
 	})
 }
 
-// TestADivergedPrimaryIsClonedAnew, though the leader dies in the middle of it: the next one knows
-// that the server has no data, and it is cloned again.
+// TestADivergedPrimaryIsClonedAnew kills the leader during the clone. The next leader knows that
+// the server has no data, and it is cloned again.
 func TestADivergedPrimaryIsClonedAnew(t *testing.T) {
 	if lab.DefaultFlavor() != lab.MySQL {
 		t.Skip("MariaDB has no CLONE")

@@ -14,13 +14,12 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// labSettings are what the doctor says of every fleet in a lab, and is right in: servers
-// there start small, do not replicate by themselves, and its accounts and proxies are the
-// tests' own.
+// labSettings are the expected warnings of the doctor for every lab fleet. The servers are small
+// and do not start replication automatically, and the accounts and proxies are set up for tests.
 var labSettings = []string{"replica_start", "proxy_hold_time"}
 
-// TestAFleetIsWell has the doctor look at a whole fleet, which is well but for what a lab
-// is set to; then at one where a server and a proxy are set badly, which --fix repairs.
+// TestAFleetIsWell runs the doctor on a fleet that is healthy except for the lab's settings. Then
+// it misconfigures a server and a proxy, which --fix repairs.
 func TestAFleetIsWell(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	t.Cleanup(cancel)
@@ -62,7 +61,7 @@ func TestAFleetIsWell(t *testing.T) {
 		t.Errorf("after --fix sync_binlog is %s", row["n"])
 	}
 
-	// One that hangs is a line, in time; the rest is told all the same.
+	// A process that hangs is reported in time, in one line. The rest of the report is complete.
 	must(t, replica.Freeze())
 	began := time.Now()
 	r, _ = examined(t, ctx, f)

@@ -25,9 +25,9 @@ func promotion(t *testing.T, r failover.Recovery) failover.Step {
 	return r.Steps[i].Step
 }
 
-// TestASidecarThatIsNotHeardDoesNotHoldUpAFailover: it freezes beside its living proxy, and the
-// primary dies. Under the durability fence nobody waits for its lease; where the primary's
-// timeout may end, everybody does.
+// TestASidecarThatIsNotHeardDoesNotHoldUpAFailover: a sidecar freezes while its proxy runs, and the
+// primary dies. With the durability fence, the failover does not wait for the lease. It does wait
+// if the primary's semi-sync timeout can expire.
 func TestASidecarThatIsNotHeardDoesNotHoldUpAFailover(t *testing.T) {
 	for _, c := range []struct {
 		name, policy string
@@ -88,8 +88,7 @@ func TestAProxyThatWasLeftBehindCommitsNothing(t *testing.T) {
 		row, err := r.From.Row(ctx, "SELECT @@read_only AS closed")
 		return err == nil && row["closed"] == "1", fmt.Sprint(err)
 	})
-	// What a replica had acknowledged before the freeze may be told only now: that was written
-	// before.
+	// A write that a replica acknowledged before the freeze may be confirmed only now.
 	closed := time.Now()
 	for _, back := range behind.AwaitWritesByClient(promoted) {
 		if !back.IsZero() && back.Before(closed) {
@@ -100,14 +99,13 @@ func TestAProxyThatWasLeftBehindCommitsNothing(t *testing.T) {
 	opens(t, ctx, proxy, r.To.Addr)
 	_, err = behind.AwaitWrites(ctx, time.Now())
 	must(t, err)
-	found(t, ctx, f, "OldPrimaryDiverged", r.From.Addr) // what its clients sent it and were never told of
+	found(t, ctx, f, "OldPrimaryDiverged", r.From.Addr) // unacknowledged writes of its clients
 	nothingLost(t, ctx, f, behind)
 	nothingLost(t, ctx, f, load)
 }
 
-// TestABlockedPrimaryIsLetGoAndHeldAgain: its replicas stop receiving, so its commits
-// stand still; the policy lets them go after a second, and holds them to an
-// acknowledgement again when a replica is back.
+// TestABlockedPrimaryIsLetGoAndHeldAgain: the replicas stop receiving, so commits block. The policy
+// releases them after a second, and requires acknowledgements again when a replica returns.
 func TestABlockedPrimaryIsLetGoAndHeldAgain(t *testing.T) {
 	ctx, f, load := start(t, fleet.Options{Topology: measured.Topology,
 		Policy: "semi_sync: {blocked: degrade, patience: 1s}"},

@@ -36,8 +36,9 @@ var fiveServers = fleet.Options{
 	Policy: "anti_flap: 0s",
 }
 
-// TestFiveServers: a primary with a replica, a chain and a delayed replica dies with a write that
-// only the delayed one received. That one has the most, and is no candidate all the same.
+// TestFiveServers: a primary has a replica, a chain and a delayed replica. It dies with a write
+// that only the delayed replica received. That replica has the most transactions, but is not a
+// candidate.
 func TestFiveServers(t *testing.T) {
 	ctx, f, load := start(t, fiveServers, lab.LoadOptions{Writers: 3, Pace: 10 * time.Millisecond})
 	nothingLost(t, ctx, f, load)

@@ -31,7 +31,7 @@ const (
 type Options struct {
 	Topology lab.Spec
 	Nodes    int  // sidecars, each with a proxy; 0 for 3
-	StandIn  bool // take the stand-in also where a ProxySQL is found
+	StandIn  bool // use the stand-in even if ProxySQL is installed
 	// Policy is YAML that is put under the cluster's `policy:`, such as
 	// "anti_flap: 0s". Semi-sync topologies get durability: semi_sync by itself.
 	Policy string
@@ -54,9 +54,9 @@ type Options struct {
 	Hosts bool
 	// Disk is the size in bytes of the disk that each sidecar has its data on; 0 for none of its own.
 	Disk int64
-	// Unencrypted has the sidecars speak without encryption. REMORA_LAB_PLAIN does so for all fleets.
+	// Unencrypted disables encryption between the sidecars. REMORA_LAB_PLAIN does so for all fleets.
 	Unencrypted bool
-	// Join has the sidecars find each other through that Consul, in place of a list.
+	// Join makes the sidecars discover each other through Consul instead of a list.
 	Join bool
 	// Second is a second cluster, whose primary replicates from that of the first; nil for none.
 	Second *lab.Spec
@@ -80,7 +80,7 @@ type Fleet struct {
 	Network    *lab.Network   // nil without hosts
 	Nodes      []*lab.Host    // of the sidecars, nil where they run on the machine itself
 
-	// RenewDiverged has Return set up any server anew that has diverged, and not only MySQL's.
+	// RenewDiverged makes ReturnServer rebuild diverged servers of any flavor, not only MySQL.
 	RenewDiverged bool
 
 	clients []*api.Client
@@ -89,8 +89,8 @@ type Fleet struct {
 	keys    string   // the file with the servers' public keys
 }
 
-// Start starts everything and waits until the cluster is routed by every proxy.
-// What it started is ended with the lab.
+// Start starts all processes and waits until every proxy routes the cluster. The processes end with
+// the lab.
 func Start(ctx context.Context, l *lab.Lab, opts Options) (*Fleet, error) {
 	if opts.Nodes == 0 {
 		opts.Nodes = 3
@@ -330,7 +330,7 @@ func (f *Fleet) Status(ctx context.Context) (api.Status, error) {
 	return api.Status{}, err
 }
 
-// Leader is the sidecar that leads.
+// Leader returns the current leader.
 func (f *Fleet) Leader(ctx context.Context) (*lab.Process, error) {
 	s, err := f.Status(ctx)
 	if err != nil {
@@ -338,7 +338,7 @@ func (f *Fleet) Leader(ctx context.Context) (*lab.Process, error) {
 	}
 	i := slices.IndexFunc(f.Sidecars, func(p *lab.Process) bool { return p.Name == s.Leader })
 	if i < 0 {
-		return nil, fmt.Errorf("the leader is %q, which is not of this fleet", s.Leader)
+		return nil, fmt.Errorf("the leader is %q, which is not in this fleet", s.Leader)
 	}
 	return f.Sidecars[i], nil
 }
@@ -351,7 +351,7 @@ func (f *Fleet) Primary(ctx context.Context) (*lab.Server, error) {
 	}
 	p := f.DB.ByAddr(string(cluster(s).Primary))
 	if p == nil {
-		return nil, fmt.Errorf("the primary is %q, which is not of this fleet", cluster(s).Primary)
+		return nil, fmt.Errorf("the primary is %q, which is not in this fleet", cluster(s).Primary)
 	}
 	return p, nil
 }

@@ -50,9 +50,8 @@ func nothingLost(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.Lo
 	}
 }
 
-// TestSwitchoverThenKillThenReturn is the main job, on real servers: a planned
-// change without an error, a killed primary without a lost write, and the old
-// primary back as a replica.
+// TestSwitchoverThenKillThenReturn is the main job on real servers: a switchover without an error,
+// a killed primary without a lost write, and the rejoin of the old primary.
 func TestSwitchoverThenKillThenReturn(t *testing.T) {
 	ctx, f, load := start(t, fleet.Options{
 		Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true, DropUnacked: true}}, Policy: "anti_flap: 0s"},

@@ -93,8 +93,8 @@ func (f *Fleet) startHAProxys(ctx context.Context) error {
 	return nil
 }
 
-// Rendered is what the configuration of a node's HAProxy says that it was made
-// from: the epoch, and the writer or "none".
+// Rendered returns the epoch and the writer (or "none") from which the HAProxy configuration of a
+// node was generated.
 func (f *Fleet) Rendered(i int) (writer, epoch string, err error) {
 	raw, err := os.ReadFile(f.nodes[i].file)
 	if err != nil {

@@ -12,9 +12,8 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// TestADeposedLeaderCannotOverwrite freezes the leader when it has just begun a
-// failover, and lets it go on when its successor has published the outcome: what it
-// still meant to write comes too late.
+// TestADeposedLeaderCannotOverwrite freezes the leader just after it has begun a failover, and
+// resumes it after its successor has published the result. Its pending writes must have no effect.
 func TestADeposedLeaderCannotOverwrite(t *testing.T) {
 	lab.ConsulForTest(t)
 	opts := measured
@@ -80,7 +79,8 @@ func deposed(t *testing.T, ctx context.Context, f *fleet.Fleet, watch *kvWatch, 
 	}
 }
 
-// inLine waits until Consul holds the route that is committed now, not an older one than given.
+// inLine waits until Consul has the current committed route, which must not be older than the given
+// one.
 func inLine(t *testing.T, ctx context.Context, f *fleet.Fleet, atLeast uint64) {
 	t.Helper()
 	eventually(t, ctx, "Consul to hold the route", func() (bool, string) {

@@ -13,7 +13,7 @@ import (
 // settled is how long a route is committed when every file that is newly rendered has to show it.
 const settled = 2 * time.Second
 
-// routeSeen is the newest route that the sidecars tell of.
+// routeSeen is the newest route that the sidecars report.
 type routeSeen struct {
 	mu     sync.Mutex
 	epoch  uint64
@@ -36,9 +36,9 @@ func (r *routeSeen) settled() (epoch uint64, writer string, ok bool) {
 	return r.epoch, r.writer, r.writer != "" && time.Since(r.since) > settled
 }
 
-// watchFiles looks at every node's file again and again until the test ends. The test fails when
-// one goes back in epoch, is without its cluster, or is rendered with nobody or an old writer
-// though a route was committed long before. What it returns counts the contents that were seen.
+// watchFiles polls every node's file until the test ends. The test fails if a file has a lower
+// epoch or lacks its cluster. It also fails if a file has no writer or an old one long after a
+// route was committed. The returned function counts the contents that were seen.
 func watchFiles(t *testing.T, f *fleet.Fleet) (count func() int) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())

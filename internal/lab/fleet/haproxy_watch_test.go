@@ -50,7 +50,7 @@ func (w *kvWatch) follow(ctx context.Context, consul string) {
 		v, next, err := query(ctx, client,
 			fmt.Sprintf("http://%s/v1/kv/mysql/master/%s/remora?wait=2s&index=%d", consul, fleet.Cluster, index))
 		if err != nil {
-			hold(ctx, 20*time.Millisecond) // Consul may be frozen or away
+			hold(ctx, 20*time.Millisecond) // Consul may be frozen or down
 			index = 0
 			continue
 		}

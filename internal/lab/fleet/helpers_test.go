@@ -59,7 +59,8 @@ func ledState(t *testing.T, ctx context.Context, f *fleet.Fleet) (c api.ClusterS
 	return c
 }
 
-// found waits until a finding is in the status, of the instance where that is not empty.
+// found waits until a finding is in the status. If the instance is not empty, the finding must be
+// about it.
 func found(t *testing.T, ctx context.Context, f *fleet.Fleet, code failover.Code,
 	instance string) (finding failover.Finding) {
 	t.Helper()
@@ -128,8 +129,8 @@ func opens(t *testing.T, ctx context.Context, p *lab.Proxy, addr string) {
 	})
 }
 
-// neverRouted looks at every proxy again and again until the function that it returns is called;
-// the test fails when one sends writes to the address.
+// neverRouted polls every proxy until the returned function is called. The test fails if a proxy
+// sends writes to the address.
 func neverRouted(t *testing.T, ctx context.Context, f *fleet.Fleet, addr string) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	looks := make([]int, len(f.Proxies))

@@ -14,8 +14,8 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// TestHooksOnRealProcesses: a hook says no and clients see nothing of it; it says
-// yes, and hooks around a switchover and a failover are told what happened.
+// TestHooksOnRealProcesses: a hook refuses a change, and clients notice nothing. Then it agrees,
+// and the hooks of a switchover and a failover receive the details.
 func TestHooksOnRealProcesses(t *testing.T) {
 	dir := t.TempDir()
 	file := func(name string) string { return filepath.Join(dir, name) }

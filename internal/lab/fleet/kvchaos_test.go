@@ -22,8 +22,8 @@ import (
 const chaosTime = 35 * time.Minute
 
 // TestMeasureKVChaos kills, freezes and empties Consul, edits and deletes its keys, kills and
-// reloads HAProxys and switches over, in a random order that REMORA_SEED repeats, and waits every
-// few actions until all is in line again.
+// reloads HAProxys, and runs switchovers. The order is random, and REMORA_SEED repeats it. Every
+// few actions, it waits until everything is consistent again.
 func TestMeasureKVChaos(t *testing.T) {
 	n := wanted(t, "kvchaos", 1000)
 	lab.ConsulForTest(t)
@@ -72,8 +72,8 @@ type chaos struct {
 	load   *lab.Load // through the ProxySQLs, which Consul does not concern
 	random *rand.Rand
 	done   map[string]int // actions by name
-	last   []string       // actions since all was in line
-	times  figures        // until all was in line again
+	last   []string       // actions since the last convergence
+	times  figures        // until convergence
 }
 
 // actions are how often each is drawn beside the others, where it is possible at the moment.
@@ -148,8 +148,8 @@ func (c *chaos) reload() error {
 	})
 }
 
-// switchover may fail or be refused, as when the leader changes on a busy machine; then
-// all comes in line where it was.
+// switchover may fail or be refused, for example if the leader changes on a busy host. Then
+// everything converges to the old route.
 func (c *chaos) switchover() error {
 	if _, err := c.f.Switchover(c.ctx, c.load, c.random.IntN(len(c.f.Sidecars)), ""); err != nil {
 		c.t.Logf("%v", err)
@@ -221,7 +221,7 @@ func (c *chaos) editDocument() error {
 	return c.call(http.MethodPut, kvRoot+fleet.Cluster+"/remora", values[c.random.IntN(len(values))])
 }
 
-// converge gives Consul and most HAProxys back and waits until all is in line.
+// converge restores Consul and most HAProxys, and waits until they are consistent with the route.
 func (c *chaos) converge() {
 	must(c.t, c.f.Consul.Thaw())
 	if !c.f.Consul.Running() {
@@ -244,7 +244,7 @@ func (c *chaos) converge() {
 	c.times, c.last = append(c.times, time.Since(began)), nil
 }
 
-// wrong says what is not in line; empty when all is.
+// wrong describes what is inconsistent; empty if nothing is.
 func (c *chaos) wrong(ctx context.Context) string {
 	s, err := state(ctx, c.f)
 	if err != nil || s.Mode != "open" || s.Recovery != nil {

@@ -30,8 +30,8 @@ func leads(t *testing.T, ctx context.Context, f *fleet.Fleet, not *lab.Process) 
 	return leader
 }
 
-// TestTheLeadershipMoves: at an operator's word, and by itself from a sidecar whose
-// disk hangs. Clients notice neither.
+// TestTheLeadershipMoves: on an operator's request, and automatically if the leader's disk hangs.
+// Clients notice neither.
 func TestTheLeadershipMoves(t *testing.T) {
 	ctx, f, load := start(t, measured, lab.LoadOptions{Writers: 3, Pace: 10 * time.Millisecond})
 	began := time.Now()

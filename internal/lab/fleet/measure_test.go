@@ -15,9 +15,9 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// The long checks behind docs/benchmarks.md that are tests. They run only when REMORA_MEASURE
-// names them ("quiet,haproxy,kvchaos,walk" or "all"), N times each where REMORA_N says so; `make
-// measure` calls them. What is a figure alone `make bench` measures.
+// The long tests behind docs/benchmarks.md. They run only if REMORA_MEASURE names them
+// ("quiet,haproxy,kvchaos,walk" or "all"). REMORA_N sets the repetitions. `make measure` runs them.
+// Pure measurements are in `make bench`.
 
 func wanted(t *testing.T, name string, times int) int {
 	t.Helper()
@@ -41,7 +41,7 @@ func (f figures) String() string {
 		at(0.9), at(1))
 }
 
-// series runs a scenario again and again on one fleet and judges the promises.
+// series runs a scenario repeatedly on one fleet and checks the limits.
 type series struct {
 	name        string
 	pause, back figures

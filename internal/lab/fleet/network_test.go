@@ -30,7 +30,7 @@ func TestThePrimarysHostIsCut(t *testing.T) {
 	began := time.Now()
 	must(t, f.Network.Cut(ctx, lab.Partition(host, f.Network.Others(host...))...))
 	cut := time.Now()
-	back, err := load.First(ctx, cut) // the clients on the host that is cut are acknowledged nothing
+	back, err := load.First(ctx, cut) // clients on the isolated host get no acknowledgements
 	must(t, err)
 	t.Logf("writes are back %s after the cut", back.Sub(began).Round(time.Millisecond))
 	old := f.DB.Servers[0]

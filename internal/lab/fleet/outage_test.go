@@ -9,8 +9,8 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// The policy forbids the failover, and the primary returns by itself. Whoever looks at the history
-// in the morning must find that.
+// The policy forbids the failover, and the primary returns by itself. The history must show that
+// outage.
 func TestAnOutageWithoutAFailoverIsInTheHistory(t *testing.T) {
 	ctx, f, load := start(t, fleet.Options{Topology: lab.Spec{Servers: 2}, Policy: "failover: manual"},
 		lab.LoadOptions{Writers: 1, Pace: 10 * time.Millisecond})

@@ -14,7 +14,7 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// disturbance is something that goes wrong beside a healthy primary, and is put right again.
+// disturbance is a temporary fault that does not affect the primary.
 type disturbance struct {
 	name string
 	play func(context.Context, *fleet.Fleet) error

@@ -12,8 +12,8 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// TestAFleetMendsItself breaks replication and the writer in ways that pass, and in
-// one that does not.
+// TestAFleetMendsItself breaks replication and the writer in several temporary ways and in one
+// permanent way.
 func TestAFleetMendsItself(t *testing.T) {
 	opts := measured
 	opts.Policy += "\nrepair: {stopped: start, grace: 300ms, read_only_primary: open, ring: break, backoff: 200ms}"
@@ -102,7 +102,7 @@ func seldomHeartbeat(t *testing.T, ctx context.Context, _ *fleet.Fleet, _, repli
 
 func primaryClosed(t *testing.T, ctx context.Context, f *fleet.Fleet, primary, _ *lab.Server) {
 	before := latestRecovery(ctx, f)
-	must(t, primary.SetWritable(ctx, false)) // that it is found may be over before anybody asks
+	must(t, primary.SetWritable(ctx, false)) // the finding may be cleared before the test sees it
 	eventually(t, ctx, "the writer to be opened", func() (bool, string) {
 		closed, err := primary.Closed(ctx)
 		return err == nil && !closed, fmt.Sprint(err)
@@ -130,8 +130,8 @@ func ringOfTwo(t *testing.T, ctx context.Context, f *fleet.Fleet, primary, repli
 	})
 }
 
-// duplicateKey: a row that was deleted on the primary behind everybody's back, so that it
-// cannot come again on a replica.
+// duplicateKey: a row is deleted only on the primary, so that inserting it again fails on a
+// replica.
 func duplicateKey(t *testing.T, ctx context.Context, f *fleet.Fleet, primary, replica *lab.Server) {
 	must(t, primary.Exec(ctx, "SET sql_log_bin=0", "DELETE FROM lab.repaired WHERE id=0", "SET sql_log_bin=1",
 		"INSERT INTO lab.repaired VALUES (0, 'anew')"))

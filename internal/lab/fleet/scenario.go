@@ -14,12 +14,12 @@ import (
 	"github.com/remora-ha/remora/topology"
 )
 
-// Result is what one scenario cost, as its clients saw it.
+// Result contains the effects of one scenario on its clients.
 type Result struct {
 	Scenario string
 	// Paused is the longest time that one client waited between two of its acknowledged writes.
 	Paused lab.Interval
-	// FaultStart is when the blow began; zero for a planned change.
+	// FaultStart is when the fault began; zero for a planned change.
 	FaultStart time.Time
 	// FaultComplete is when the fault was complete, such as the end of a killed process; zero for a
 	// planned change.
@@ -32,10 +32,10 @@ type Result struct {
 	From, To      *lab.Server
 	Recovery      failover.Recovery
 
-	began time.Time // of the window that was looked at
+	began time.Time // start of the measured window
 }
 
-// Pause is how long Paused was.
+// Pause returns the duration of Paused.
 func (r Result) Pause() time.Duration { return r.Paused.Duration() }
 
 // OtherClients is the same scenario as other clients saw it, such as those of
@@ -64,7 +64,7 @@ func (r Result) String() string {
 		len(r.Failures), r.Acked)
 }
 
-// Planned begins a scenario in which nothing is struck; Through ends it.
+// Planned begins a scenario without a fault. OtherClients completes its result.
 func Planned(name string, from, to *lab.Server) Result {
 	return Result{Scenario: name, From: from, To: to, began: time.Now()}
 }
@@ -107,7 +107,7 @@ func (f *Fleet) AskSwitchover(ctx context.Context, i int, to string, within time
 	return id, nil
 }
 
-// Discard takes back what a server alone has, and makes it a replica again.
+// Discard reverts the transactions that exist only on a server, and makes it a replica again.
 func (f *Fleet) Discard(ctx context.Context, s *lab.Server) error {
 	return f.rejoin(ctx, failover.RejoinRequest{Instance: topology.Addr(s.Addr), Discard: true})
 }
@@ -159,7 +159,7 @@ func (f *Fleet) ApplyFault(ctx context.Context, load *lab.Load, name string, str
 	if err := strike(from); err != nil {
 		return r, fmt.Errorf("%s: %w", name, err)
 	}
-	landed := time.Now() // what was sent before may have been faster than the blow
+	landed := time.Now() // earlier writes may have completed before the fault
 	bounded, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	back, err := load.First(bounded, landed)
@@ -279,7 +279,7 @@ func (f *Fleet) renewDiverged(ctx context.Context, s *lab.Server) error {
 	return s.Replicate(ctx, primary, 0) // it is another server now, and is left alone until it replicates
 }
 
-// Recoveries are those on record, newest first.
+// Recoveries returns the recorded recoveries, newest first.
 func (f *Fleet) Recoveries(ctx context.Context) (list []failover.Recovery, err error) {
 	for i, c := range f.clients {
 		if f.Sidecars[i].Running() && !f.Sidecars[i].Frozen() {

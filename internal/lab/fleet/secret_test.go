@@ -58,7 +58,7 @@ func TestTheFleetChangesItsSecretUnderLoad(t *testing.T) {
 		reconfigure(t, ctx, f, func(node int) string {
 			return fmt.Sprintf("%s\naccept_old: {%s, until: %s}\n", methods[i](node), methods[i-1](node), until)
 		})
-		// Who still uses the old method is told, until nobody does.
+		// Nodes that still use the old method are reported until none is left.
 		if err := lab.Eventually(ctx, "the end of the change", 100*time.Millisecond, func() (bool, string) {
 			out := remora(t, ctx, f, "", "status").stdout
 			return strings.Count(out, "nobody uses them now") == len(f.Sidecars), out
@@ -79,7 +79,7 @@ func TestTheFleetChangesItsSecretUnderLoad(t *testing.T) {
 	}
 }
 
-// watchLeases counts the leases that end, until ctx does.
+// watchLeases counts the expired leases until ctx ends.
 func watchLeases(ctx context.Context, f *fleet.Fleet) *atomic.Int32 {
 	var lost atomic.Int32
 	go func() {
@@ -102,7 +102,7 @@ func watchLeases(ctx context.Context, f *fleet.Fleet) *atomic.Int32 {
 
 var methodKeys = regexp.MustCompile(`(?m)^(secret|tls|accept_old): .*\n`)
 
-// reconfigure gives one node after the other a new method, and has it read that.
+// reconfigure gives each node in turn a new method and makes it reload.
 func reconfigure(t *testing.T, ctx context.Context, f *fleet.Fleet, method func(node int) string) {
 	t.Helper()
 	for i, p := range f.Sidecars {
@@ -148,7 +148,7 @@ func changeTokens(t *testing.T, ctx context.Context, f *fleet.Fleet) {
 	}
 }
 
-// certify makes certificates for n nodes, and gives each node's tls section.
+// certify creates certificates for n nodes, and returns the tls section of each.
 func certify(t *testing.T, dir string, n int) []string {
 	t.Helper()
 	write := func(name, kind string, der []byte, err error) string {

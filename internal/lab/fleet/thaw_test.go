@@ -14,15 +14,15 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// TestAThawedPrimaryIsKeptOut: a primary that froze believes that it still is one when it
-// goes on. It is closed before a proxy could send it anything, and follows the new primary
-// only if that has all that it has.
+// TestAThawedPrimaryIsKeptOut: a frozen primary still acts as the primary when it resumes. It is
+// fenced before a proxy can send it anything. It rejoins only if the new primary has all its
+// transactions.
 func TestAThawedPrimaryIsKeptOut(t *testing.T) {
 	clients := lab.LoadOptions{Writers: 6, Pace: 10 * time.Millisecond}
 	ctx, f, load := start(t, measured, clients)
 
 	t.Run("contained", func(t *testing.T) {
-		nothingLost(t, ctx, f, load) // which ends the load: what clients sent to a frozen server, it does when it is thawed
+		nothingLost(t, ctx, f, load) // ends the load: a thawed server executes what clients had sent
 		p, err := f.Primary(ctx)
 		must(t, err)
 		must(t, p.Freeze())
@@ -56,8 +56,8 @@ func TestAThawedPrimaryIsKeptOut(t *testing.T) {
 	})
 }
 
-// freezeUnsent freezes a primary while a client waits for the acknowledgement of what its replicas
-// never got, and gives the first transaction of that.
+// freezeUnsent freezes a primary while a client waits for the acknowledgement of transactions that
+// no replica received. It returns the first of these transactions.
 func freezeUnsent(t *testing.T, ctx context.Context, f *fleet.Fleet, p *lab.Server) (alone gtid.Set) {
 	t.Helper()
 	others, err := replicas(ctx, f)
@@ -67,9 +67,8 @@ func freezeUnsent(t *testing.T, ctx context.Context, f *fleet.Fleet, p *lab.Serv
 	if p.Flavor() == lab.MySQL {
 		beyond = 1 // what waits for an acknowledgement does not count as executed there
 	}
-	// A client may also wait for the acknowledgement of what was received just before the receivers
-	// stopped. They go on for a moment then, for otherwise nobody would ever acknowledge it, and
-	// what comes after it waits behind.
+	// A client may also wait for a transaction that was received just before the receivers stopped.
+	// Restart them briefly. Otherwise it is never acknowledged and blocks all later ones.
 	running := false
 	eventually(t, ctx, "a client to wait for the acknowledgement of what no replica received", func() (bool, string) {
 		if running {
@@ -99,8 +98,8 @@ func freezeUnsent(t *testing.T, ctx context.Context, f *fleet.Fleet, p *lab.Serv
 	return alone
 }
 
-// keptOut checks that an old primary is closed, that nobody makes it a replica, and that a
-// transaction which it alone has is listed.
+// keptOut checks that an old primary is read-only, that it is not rejoined, and that its extra
+// transaction is listed.
 func keptOut(t *testing.T, ctx context.Context, f *fleet.Fleet, old *lab.Server, alone gtid.Set) {
 	t.Helper()
 	sentence := found(t, ctx, f, "OldPrimaryDiverged", old.Addr).Sentence
@@ -114,7 +113,7 @@ func keptOut(t *testing.T, ctx context.Context, f *fleet.Fleet, old *lab.Server,
 		closed, err := old.Closed(ctx)
 		return closed, fmt.Sprint(err)
 	})
-	// Nothing is left to be done to it, and what was done before did not make it a replica.
+	// No step is left for it, and the earlier steps did not make it a replica.
 	c := snapshot(t, ctx, f)
 	for _, step := range failover.Repairs(&c) {
 		if step.Do != failover.SetReadOnly && step.Do != failover.SaveExtra { // the snapshot may be older than that

@@ -13,8 +13,7 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// A token that one node creates works on all others, and none accepts it
-// when it is revoked.
+// A token created on one node works on all nodes. After its revocation, no node accepts it.
 func TestTokensCountOnEveryNode(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	t.Cleanup(cancel)

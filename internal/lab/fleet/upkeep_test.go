@@ -17,8 +17,8 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// TestAFleetThroughItsTroubles plays, on one fleet and under load, what happens to an installation
-// over the years. Each part leaves the fleet well.
+// TestAFleetThroughItsTroubles runs the typical incidents of several years on one fleet under load.
+// Each part leaves the fleet healthy.
 func TestAFleetThroughItsTroubles(t *testing.T) {
 	ctx, f, load := start(t, measured, lab.LoadOptions{Writers: 6, Pace: 10 * time.Millisecond})
 	for _, trouble := range []struct {
@@ -75,8 +75,8 @@ func switchoverFails(t *testing.T, ctx context.Context, f *fleet.Fleet, load *la
 	}
 }
 
-// anotherHand changes the writer of one proxy: once it closes it, once it sends
-// writes to a replica.
+// anotherHand changes the writer of one proxy, as another tool would. It first disables the writer,
+// then sends writes to a replica.
 func anotherHand(t *testing.T, ctx context.Context, f *fleet.Fleet, _ *lab.Load) {
 	primary, err := f.Primary(ctx)
 	must(t, err)
@@ -106,8 +106,8 @@ func anotherHand(t *testing.T, ctx context.Context, f *fleet.Fleet, _ *lab.Load)
 	}
 }
 
-// proxyRestarts: a ProxySQL serves its disk the moment it starts. Its sidecar is frozen meanwhile,
-// so that what is seen is the proxy's own doing.
+// proxyRestarts: ProxySQL uses the configuration on its disk as soon as it starts. Its sidecar is
+// frozen meanwhile, so that the test sees only the behavior of the proxy.
 func proxyRestarts(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.Load) {
 	i := follower(t, ctx, f)
 	p, sidecar := f.Proxies[i], f.Sidecars[i]
@@ -154,8 +154,8 @@ func follower(t *testing.T, ctx context.Context, f *fleet.Fleet) int {
 	return 0
 }
 
-// leaderDiesAtWork: with a sidecar frozen the failover has to wait for a lease, so it is surely not
-// done when its leader is killed.
+// leaderDiesAtWork: a frozen sidecar makes the failover wait for a lease, so it is still running
+// when the leader is killed.
 func leaderDiesAtWork(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.Load) {
 	list, err := f.Recoveries(ctx)
 	must(t, err)
@@ -201,7 +201,7 @@ func leaderDiesAtWork(t *testing.T, ctx context.Context, f *fleet.Fleet, load *l
 	must(t, err)
 }
 
-// operator looks around, and then forces a failover of a primary that lives.
+// operator inspects the cluster, and then forces a failover of a live primary.
 func operator(t *testing.T, ctx context.Context, f *fleet.Fleet, _ *lab.Load) {
 	primary, err := f.Primary(ctx)
 	must(t, err)

@@ -13,8 +13,8 @@ import (
 	"github.com/remora-ha/remora/internal/lab"
 )
 
-// done waits until there is a leader for whom no recovery is open and a primary is
-// routed: of a failover another one.
+// done waits until a leader has no open recovery and a primary is routed. After a failover, it must
+// be a new primary.
 func (w *walker) done(t *testing.T, ctx context.Context, o *one) {
 	t.Helper()
 	eventually(t, ctx, "the others to be done", func() (bool, string) {
@@ -28,7 +28,7 @@ func (w *walker) done(t *testing.T, ctx context.Context, o *one) {
 	})
 }
 
-// judge looks at what is there when all is well again.
+// judge checks the state after the fleet is healthy again.
 func (w *walker) judge(t *testing.T, ctx context.Context, o *one, took time.Duration) {
 	t.Helper()
 	now, err := w.Primary(ctx)
@@ -66,7 +66,7 @@ func (w *walker) judge(t *testing.T, ctx context.Context, o *one, took time.Dura
 	t.Logf("%s, interrupted %s, %q: %s after %s", o.kind, o.order, steps[len(steps)-1], end, took.Round(time.Millisecond))
 }
 
-// clients asks what they saw and what is left of what they wrote.
+// clients checks the results of the clients and the rows that they wrote.
 func (w *walker) clients(t *testing.T, ctx context.Context, o *one, began time.Time, patient bool) {
 	t.Helper()
 	if w.semiSync || o.kind != dying {
@@ -93,7 +93,7 @@ func (w *walker) steps() []string {
 	return strings.Split(strings.TrimSpace(string(raw)), "\n")
 }
 
-// caughtUp waits until every replica has what the primary has.
+// caughtUp waits until every replica has all transactions of the primary.
 func (w *walker) caughtUp(ctx context.Context) error {
 	return lab.Eventually(ctx, "the replicas to catch up", 5*time.Millisecond, func() (bool, string) {
 		var sets []string

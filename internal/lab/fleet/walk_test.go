@@ -18,12 +18,11 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// The interruption walk: for every step of a failover, of a switchover and of one
-// that has to be rolled back, the leader's process is killed right after it, and
-// once more while it is under way; and once it is stopped right before it, and goes
-// on when the others are done. After each the others finish or roll back
-// without help: one writable primary, routed by every proxy, the others its
-// replicas, nothing acknowledged lost.
+// The interruption walk covers every step of a failover, a switchover and a rollback. The leader is
+// killed once right after the step, and once during it. It is also stopped right before the step,
+// and resumed when the others are done. Each time, the others must finish or roll back without
+// help. Then there is one writable primary, every proxy routes to it, all other servers are its
+// replicas, and no acknowledged write is lost.
 
 // The kinds of recovery that are walked.
 const (
@@ -157,7 +156,7 @@ func startWalk(t *testing.T, opts fleet.Options) (context.Context, *walker) {
 	return ctx, w
 }
 
-// orders has the leader of the next recovery end itself.
+// orders makes the leader of the next recovery kill itself.
 func (w *walker) orders(t *testing.T, order string) {
 	t.Helper()
 	must(t, os.WriteFile(w.order, []byte(order+"\n"), 0o600))
@@ -177,8 +176,8 @@ type one struct {
 	struck       *lab.Process // who was killed or stopped; nil: the recovery had no such step
 }
 
-// interrupt begins a recovery whose leader dies as ordered, and waits until all is
-// well again; false says that the recovery had no such step.
+// interrupt begins a recovery whose leader dies as ordered, and waits until the fleet is healthy
+// again. It returns false if the recovery had no such step.
 func (w *walker) interrupt(t *testing.T, ctx context.Context, kind, order string) bool {
 	t.Helper()
 	must(t, w.Converged(ctx))
@@ -191,9 +190,8 @@ func (w *walker) interrupt(t *testing.T, ctx context.Context, kind, order string
 	leader, err := w.Leader(ctx)
 	must(t, err)
 	w.leads = leader
-	// One that dies after a step stays dead until the others are done; one that dies
-	// during a step is started again at once, as systemd does.
-	// One that was stopped is woken when the others are done.
+	// A leader that dies after a step stays dead until the others are done. One that dies during a
+	// step is restarted at once, as by systemd. A stopped one is resumed when the others are done.
 	patient := !strings.HasPrefix(order, "during")
 	addrs, own := w.ClientAddrs(), slices.Index(w.Sidecars, leader)
 	o.beside, err = w.Lab.Load(ctx, lab.LoadOptions{Addrs: addrs[own : own+1], Writers: 1, Pace: 10 * time.Millisecond})
@@ -226,8 +224,8 @@ func (w *walker) interrupt(t *testing.T, ctx context.Context, kind, order string
 	return o.struck != nil
 }
 
-// giveUpUnsent takes back what an old primary has that no replica acknowledged. MariaDB cuts that
-// off when it recovers from a crash (see ServerOptions.DropUnacked), MySQL has it for good.
+// giveUpUnsent reverts the unacknowledged transactions of an old primary. MariaDB removes them
+// during crash recovery (see ServerOptions.DropUnacked). MySQL keeps them.
 func (w *walker) giveUpUnsent(t *testing.T, ctx context.Context, from *lab.Server) {
 	t.Helper()
 	if from.Flavor() != lab.MySQL || !w.semiSync {
@@ -250,8 +248,8 @@ func (w *walker) giveUpUnsent(t *testing.T, ctx context.Context, from *lab.Serve
 	}
 }
 
-// back starts a sidecar that was killed, or wakes one that was stopped and waits
-// until it has come to the end of the step that it was about to take.
+// back restarts a killed sidecar. It resumes a stopped one and waits until it has finished its
+// pending step.
 func (w *walker) back(t *testing.T, ctx context.Context, p *lab.Process) {
 	t.Helper()
 	if !p.Running() {
@@ -269,14 +267,14 @@ func (w *walker) back(t *testing.T, ctx context.Context, p *lab.Process) {
 	t.Logf("%q", steps[slices.Index(steps, "stopped"):])
 }
 
-// begin begins the recovery. What makes it impossible is lifted by unlock.
+// begin starts the recovery. unlock removes what prevents it from succeeding.
 func (w *walker) begin(t *testing.T, ctx context.Context, o *one, leader int) (unlock func()) {
 	t.Helper()
 	unlock = func() {}
 	to, within := "", time.Duration(0)
 	switch o.kind {
 	case dying:
-		if !w.semiSync { // what async promises is bounded, not nothing
+		if !w.semiSync { // async limits the loss, but does not prevent it
 			o.load.Stop()
 			o.beside.Stop()
 			must(t, w.caughtUp(ctx))
@@ -300,8 +298,8 @@ func (w *walker) begin(t *testing.T, ctx context.Context, o *one, leader int) (u
 	return unlock
 }
 
-// ask asks for a switchover until it is not refused: where the fleet became well a moment ago the
-// route may just be committed with other readers, and every proxy has to know of that first.
+// ask requests a switchover until it is accepted. Just after the fleet became healthy, a new route
+// with other readers may not have reached every proxy yet.
 func (w *walker) ask(t *testing.T, ctx context.Context, o *one, leader int, to string, within time.Duration) {
 	t.Helper()
 	eventually(t, ctx, "the switchover to be taken", func() (bool, string) {

@@ -33,7 +33,7 @@ func TestAWatchdogClosesTheProxyOfADeadSidecar(t *testing.T) {
 	args, dog := watchdog(t, ctx, f, 0)
 	proxy, node := f.Proxies[0], f.Sidecars[0]
 
-	// While the sidecar lives nothing is closed: longer than a lease, its grace and a second.
+	// Nothing is fenced while the sidecar runs. Wait longer than a lease, its grace and a second.
 	hold(ctx, 5*time.Second)
 	opens(t, ctx, proxy, primary.Addr)
 	if log := grep(t, dog, "no lease"); len(log) > 0 {
@@ -68,7 +68,7 @@ func TestAWatchdogClosesTheProxyOfADeadSidecar(t *testing.T) {
 	}
 }
 
-// watchdog runs one for a node, from 0, and gives the arguments it has.
+// watchdog runs the watchdog of a node, numbered from 0, and returns its arguments.
 func watchdog(t *testing.T, ctx context.Context, f *fleet.Fleet, node int) (args []string, dog *lab.Process) {
 	t.Helper()
 	password := filepath.Join(t.TempDir(), "password")
@@ -83,7 +83,7 @@ func watchdog(t *testing.T, ctx context.Context, f *fleet.Fleet, node int) (args
 	return args, dog
 }
 
-// systemd takes what started sidecars tell it.
+// systemd receives the notifications of started sidecars.
 func systemd(t *testing.T) *sync.Map {
 	t.Helper()
 	var told sync.Map
@@ -122,7 +122,7 @@ func bare(t *testing.T, ctx context.Context, f *fleet.Fleet, args ...string) out
 	return output{code: cmd.ProcessState.ExitCode(), stderr: stderr.String()}
 }
 
-// closes waits until a proxy sends writes nowhere, which must be so by an instant.
+// closes waits until a proxy routes no writes, which must happen before a deadline.
 func closes(t *testing.T, ctx context.Context, p *lab.Proxy, by time.Time) {
 	t.Helper()
 	ctx, cancel := context.WithDeadline(ctx, by)

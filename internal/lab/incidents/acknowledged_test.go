@@ -11,17 +11,18 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// What clients were told is committed, and commits that wait for an acknowledgement
-// when a recovery begins.
+// Tests of acknowledged writes, and of commits that wait for an acknowledgement when a recovery
+// begins.
 
 // outageLimit is how long clients may be without a primary on a busy machine.
 const outageLimit = 20 * time.Second
 
-// strike is what happens to a primary.
+// strike is a fault of a primary.
 type strike func(primary *lab.Server) error
 
-// recovers strikes the primary while clients write. Writes return in time, all servers that run
-// replicate again, if need be after repair, and no acknowledged write is lost.
+// recovers injects a fault into the primary while clients write. Writes must resume in time, all
+// running servers must replicate again (after a repair if necessary), and no acknowledged write may
+// be lost.
 func recovers(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.Load, fail strike, repair func()) {
 	t.Helper()
 	r, err := f.ApplyFault(ctx, load, "the failure", fail, func() error { repair(); return nil })
@@ -35,7 +36,7 @@ func recovers(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.Load,
 
 func nothing() {}
 
-// nothingLost ends a load and compares what it was told with the rows of the primary.
+// nothingLost ends a load and compares its acknowledged writes with the rows of the primary.
 func nothingLost(t *testing.T, ctx context.Context, load *lab.Load, primary *lab.Server) {
 	t.Helper()
 	load.Stop()
@@ -47,8 +48,8 @@ func nothingLost(t *testing.T, ctx context.Context, load *lab.Load, primary *lab
 	}
 }
 
-// rejoins waits until an old primary is a replica again. What only it has is
-// reverted, as the finding says.
+// rejoins waits until an old primary is a replica again. It reverts the extra transactions, as the
+// finding recommends.
 func rejoins(t *testing.T, ctx context.Context, f *fleet.Fleet, old *lab.Server) {
 	t.Helper()
 	diverged := false
@@ -98,8 +99,7 @@ func TestTheReplicaThatAcknowledgedIsNotPassedOver(t *testing.T) {
 	recovers(t, ctx, f, load, (*lab.Server).Kill, nothing)
 }
 
-// commitsWait stops the replicas' receivers, so that clients wait for the
-// acknowledgement of what no replica has.
+// commitsWait stops the receivers of the replicas, so that commits wait for an acknowledgement.
 func commitsWait(t *testing.T, ctx context.Context, f *fleet.Fleet) {
 	t.Helper()
 	for _, s := range f.DB.Replicas() {

@@ -8,8 +8,8 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// A wrong port in proxysql.admin, where nobody listens, is no ProxySQL that has ended: its clients
-// go on writing to the old primary.
+// A wrong port in proxysql.admin, where nothing listens, does not mean that ProxySQL has stopped.
+// Its clients still write to the old primary.
 func TestAWrongAdminAddressIsNoEndedProxySQL(t *testing.T) {
 	ctx, f := replay(t, complete, fleet.Options{Nodes: 3})
 	must(t, f.Converged(ctx))

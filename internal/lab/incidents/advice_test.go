@@ -18,7 +18,7 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// patient is a fleet on which advice is followed.
+// patient is a fleet on which advice is tested.
 type patient struct {
 	*fleet.Fleet
 	t   *testing.T
@@ -33,8 +33,9 @@ type trial struct {
 	in     string // the test that runs it, in place of this one
 }
 
-// trials are by the first statement of an advice. SQL blocks of the pages need none: they are run
-// where they say. Statements within sentences, of the pages and of Remora's messages, need one.
+// trials are indexed by the first statement of an advice. SQL blocks in the documentation need no
+// trial, because they say where to run them. Statements within sentences of the documentation or of
+// Remora's messages need one.
 var trials = map[string]trial{
 	// Statements within sentences.
 	"SET GLOBAL read_only=0":                                    {on: "the primary", before: on("the primary", "SET GLOBAL read_only=1")},
@@ -51,7 +52,7 @@ var trials = map[string]trial{
 	"RESET MASTER":                                              {in: "TestTheInstallationPage"},
 	"RESET BINARY LOGS AND GTIDS":                               {in: "TestTheInstallationPage"},
 
-	// Blocks that need more than a fleet that is well.
+	// Blocks that need more than a healthy fleet.
 	"SET GLOBAL read_only = OFF":               {in: "TestTheInstallationPage"},
 	"CREATE DATABASE shop":                     {in: "TestTheInstallationPage"},
 	"CREATE USER remora@'%' IDENTIFIED BY '…'": {in: "TestTheInstallationPage"},
@@ -130,8 +131,7 @@ func (p patient) run(place string, statements ...string) {
 	}
 }
 
-// isWell writes, and waits until all servers replicate. No replica may have a
-// transaction of its own then.
+// isWell writes, and waits until all servers replicate. No replica may have an errant transaction.
 func (p patient) isWell() {
 	p.t.Helper()
 	clientsWrite(p.t, p.ctx, p.Fleet)
@@ -157,8 +157,7 @@ func (p patient) isWell() {
 	})
 }
 
-// Whoever does what the documentation or a message of Remora says, where it says so,
-// has a fleet that is well.
+// Following the advice in the documentation or in a message of Remora must leave the fleet healthy.
 func TestAdviceKeepsTheFleetWell(t *testing.T) {
 	ctx, f := replay(t, complete, fleet.Options{Topology: lab.Spec{Servers: 3}, StandIn: true})
 	follow := func(name, place string, statements func(values []string) []string, how trial) {
@@ -187,7 +186,7 @@ func TestAdviceKeepsTheFleetWell(t *testing.T) {
 	}
 }
 
-// New advice is tried out, or this test fails. It needs no server.
+// This test fails if new advice has no trial. It needs no server.
 func TestAllAdviceIsTried(t *testing.T) {
 	known := map[string]bool{}
 	for page, text := range pages(t) {
@@ -209,13 +208,12 @@ func TestAllAdviceIsTried(t *testing.T) {
 	}
 }
 
-// imperative matches a whole statement that a reader is told to run.
+// imperative matches a complete statement that the reader should run.
 var imperative = regexp.MustCompile(
 	`\b(SET GLOBAL \w+ ?= ?\w+|SET mysql-[\w-]+ ?= ?'?\w+'?|RESET PERSIST IF EXISTS \w+|RESET (?:MASTER|BINARY LOGS AND GTIDS)|FLUSH (?:LOCAL )?(?:STATUS|HOSTS|SSL)|` +
 		`TRUNCATE TABLE [\w.]+|(?:START|STOP) (?:SLAVE|REPLICA)(?:; RESET (?:SLAVE|REPLICA) ALL)?|INSTALL PLUGIN \w+|GRANT [A-Z]+ ON|DROP TABLE \w+|UPDATE scheduler SET active = 0)`)
 
-// sentences are the statements within sentences: of the pages' tables and texts, and
-// of what Remora says.
+// sentences returns the statements within sentences of the documentation and of Remora's messages.
 func sentences(t *testing.T) (list []string) {
 	add := func(text string) {
 		for _, st := range imperative.FindAllString(text, -1) {

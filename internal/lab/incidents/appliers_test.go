@@ -11,7 +11,7 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// What the applier of a replica waits for must not keep a failover from its end.
+// A blocked applier on a replica must not prevent a failover from finishing.
 
 // received waits until a replica has received all that the primary has written.
 func received(t *testing.T, ctx context.Context, f *fleet.Fleet, r *lab.Server) {

@@ -10,7 +10,7 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// blocker keeps applications from writing to a server that is not read-only.
+// blocker prevents applications from writing to a server that is not read-only.
 type blocker struct {
 	name   string
 	flavor lab.Flavor // that has it; empty: both
@@ -25,7 +25,7 @@ var blockers = []blocker{
 	{name: "offline mode", flavor: lab.MySQL, begin: []string{"SET GLOBAL offline_mode=1"}},
 }
 
-// holdUp begins a blocker on a server.
+// holdUp starts a blocker on a server.
 func (b *blocker) holdUp(t *testing.T, ctx context.Context, s *lab.Server) *sql.Conn {
 	t.Helper()
 	conn, err := s.DB().Conn(ctx)
@@ -76,7 +76,7 @@ func TestApplicationsWriteWhateverBlocksTheReplica(t *testing.T) {
 	}
 }
 
-// With another replica at hand nothing is ended.
+// If another replica is available, no session is killed.
 func TestAFailoverLeavesABackupAlone(t *testing.T) {
 	ctx, f := replay(t, complete, fleet.Options{Topology: lab.Spec{Servers: 3}})
 	backup := blockers[0].holdUp(t, ctx, f.DB.Servers[1])

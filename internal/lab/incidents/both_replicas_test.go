@@ -8,9 +8,8 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// Both replicas restart while clients write. They begin to receive before semi-sync
-// is on for them again, so nobody acknowledges what they have received, and every
-// commit waited for that without end.
+// Both replicas restart while clients write. They start receiving before semi-sync is enabled
+// again, so they do not acknowledge those transactions. Every commit used to wait for that forever.
 func TestWritesGoOnAfterBothReplicasRestarted(t *testing.T) {
 	ctx, f := replay(t, always, fleet.Options{Topology: lab.Spec{Servers: 3, Server: lab.ServerOptions{
 		SemiSync: true, Resumes: true, SemiSyncTimeout: time.Hour,

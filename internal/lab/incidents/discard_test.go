@@ -7,8 +7,7 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// A replica's own transaction is taken back, and the replica becomes the primary
-// before anything else is written.
+// An errant transaction is reverted, and the replica becomes the primary before the next write.
 func TestAPromotionAfterADiscard(t *testing.T) {
 	ctx, f := replay(t, always, fleet.Options{})
 	old, next := f.DB.Servers[0], f.DB.Servers[1]

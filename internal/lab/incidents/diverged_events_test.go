@@ -10,9 +10,9 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// An old primary that was killed comes back read-only, and its events go on under an account
-// that may write all the same. They end, and what they wrote does not keep the new primary
-// closed after its own restart.
+// A killed primary returns read-only, and its events still run under an account that ignores
+// read_only. They are stopped. Their writes must not keep the new primary read-only after its
+// restart.
 func TestTheEventsOfAnOldPrimaryEndWhenItReturns(t *testing.T) {
 	ctx, f := replay(t, complete, fleet.Options{Policy: "anti_flap: 1h", Topology: lab.Spec{
 		Servers: 3, Server: lab.ServerOptions{SemiSync: true, ExtraArgs: []string{"--event-scheduler=ON"}},

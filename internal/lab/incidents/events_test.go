@@ -11,8 +11,7 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// tick is an event that writes each second, under an account that MariaDB's
-// read_only does not hold.
+// tick is an event that writes each second, under an account that ignores MariaDB's read_only.
 var tick = []string{
 	"CREATE TABLE lab.ticks (id INT AUTO_INCREMENT PRIMARY KEY, server INT)",
 	"CREATE EVENT lab.tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO lab.ticks (server) VALUES (@@server_id)",
@@ -21,7 +20,7 @@ var tick = []string{
 // many is how many other events there are.
 const many = 300
 
-// newest is which server's event wrote last, and how often.
+// newest returns which server's event wrote last, and how often.
 func newest(ctx context.Context, s *lab.Server) (server, rows string) {
 	row, err := s.Row(ctx, "SELECT server, (SELECT COUNT(*) FROM lab.ticks) AS n FROM lab.ticks ORDER BY id DESC LIMIT 1")
 	if err != nil {
@@ -30,8 +29,7 @@ func newest(ctx context.Context, s *lab.Server) (server, rows string) {
 	return row["server"], row["n"]
 }
 
-// A scheduled event goes on, on the new primary alone, and the old one gets no
-// transactions of its own.
+// A scheduled event continues only on the new primary, and the old one gets no errant transactions.
 func TestAScheduledEventFollowsThePrimary(t *testing.T) {
 	ctx, f := replay(t, complete,
 		fleet.Options{Topology: lab.Spec{Server: lab.ServerOptions{ExtraArgs: []string{"--event-scheduler=ON"}}}})

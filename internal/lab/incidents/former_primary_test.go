@@ -12,8 +12,8 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// A server that was primary before has a history of its own: it has to find its place
-// behind the next primary, and back.
+// A former primary has its own history. It must be able to replicate from the next primary, and to
+// become the primary again.
 
 // writing starts a load through the proxies.
 func writing(t *testing.T, ctx context.Context, f *fleet.Fleet) *lab.Load {
@@ -151,8 +151,8 @@ func TestTheOnlyReplicaWasPrimaryOnce(t *testing.T) {
 	}
 }
 
-// mariadb-operator/mariadb-operator#1669: after a switchover the old primary logs a transaction of
-// its own, and cannot become primary again. It can as soon as that is taken back.
+// mariadb-operator/mariadb-operator#1669: after a switchover the old primary logs an errant
+// transaction, and cannot become the primary again until that is reverted.
 func TestASwitchoverBackToAServerWithATransactionOfItsOwn(t *testing.T) {
 	ctx, f := replay(t, complete, fleet.Options{})
 	first, second := f.DB.Servers[0], f.DB.Servers[1]

@@ -22,8 +22,8 @@ func calledLocalhost(t *testing.T, ctx context.Context, s *lab.Server) {
 	must(t, s.Replicating(ctx))
 }
 
-// instances waits until the cluster has as many instances, all of which can be read,
-// and nothing is found.
+// instances waits until the cluster has the given number of instances, all readable, and no
+// findings.
 func instances(t *testing.T, ctx context.Context, f *fleet.Fleet, want int) {
 	t.Helper()
 	eventually(t, ctx, fmt.Sprintf("%d instances and no finding", want), func() (bool, string) {
@@ -42,7 +42,7 @@ func instances(t *testing.T, ctx context.Context, f *fleet.Fleet, want int) {
 	})
 }
 
-// Remora took the new name for another server, and closed its own new primary.
+// Remora mistook the new name for another server, and fenced its own new primary.
 func TestAReplicaWithAnotherNameBecomesPrimary(t *testing.T) {
 	ctx, f := replay(t, always, fleet.Options{})
 	calledLocalhost(t, ctx, f.DB.Servers[1])
@@ -57,7 +57,7 @@ func TestAReplicaWithAnotherNameBecomesPrimary(t *testing.T) {
 	}
 }
 
-// The primary itself has another name now, and it is neither closed nor left.
+// The primary itself has a new name. It is neither fenced nor replaced.
 func TestAPrimaryWithAnotherNameStaysPrimary(t *testing.T) {
 	ctx, f := replay(t, complete, fleet.Options{Policy: "repair: {read_only_primary: restarted}\nfailover: manual"})
 	s := f.DB.Servers[0]

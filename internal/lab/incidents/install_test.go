@@ -17,7 +17,7 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// passwords are what a reader puts in for … in a line that names the account.
+// passwords are the values that a reader enters for … in a line that names the account.
 var passwords = []struct{ account, password string }{
 	{"remora@", lab.RemoraUser.Password}, {"repl@", lab.ReplUser.Password}, {"'repl'", lab.ReplUser.Password},
 	{"app@", lab.AppUser.Password}, {"'app'", lab.AppUser.Password}, {"'admin:", lab.AdminUser.Password},
@@ -63,8 +63,8 @@ func options(page string) (args []string) {
 	return args
 }
 
-// Whoever follows docs/install.md from empty servers on writes through ProxySQL at its end,
-// and the doctor finds nothing.
+// A reader who follows docs/install.md from empty servers can finally write through ProxySQL, and
+// the doctor finds nothing.
 func TestTheInstallationPage(t *testing.T) {
 	if os.Getenv("REMORA_INCIDENTS") == "" {
 		t.Skip("`make incidents` plays it")
@@ -147,7 +147,7 @@ func TestTheInstallationPage(t *testing.T) {
 	}
 }
 
-// emptied takes the accounts away that a lab's servers are made with.
+// emptied removes the default accounts of a lab's servers.
 func emptied(t *testing.T, ctx context.Context, s *lab.Server) {
 	t.Helper()
 	statements := []string{"SET SESSION sql_log_bin=0"}

@@ -13,8 +13,8 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// A fourth sidecar is added as docs/operations.md says, while clients write. Whoever
-// only adds it to the list is told.
+// A fourth sidecar is added as in docs/operations.md, while clients write. Only adding it to the
+// list is reported as a problem.
 func TestASidecarIsAddedAsTheRunbookSays(t *testing.T) {
 	ctx, f := replay(t, complete, fleet.Options{Nodes: 3})
 	load, err := f.Lab.Load(ctx, lab.LoadOptions{Addrs: f.ClientAddrs(), Writers: 3, Pace: 20 * time.Millisecond})
@@ -34,7 +34,7 @@ func TestASidecarIsAddedAsTheRunbookSays(t *testing.T) {
 		edit(t, s.ConfigFile(), func(text string) string { return listed.ReplaceAllString(text, "${0}"+member) })
 	}
 
-	// Tried by everybody: a restart with the new list. The status says what is wrong.
+	// A common mistake: a restart with the new list. The status says what is wrong.
 	must(t, f.Sidecars[0].Restart(ctx))
 	eventually(t, ctx, "the notice about node4", func() (bool, string) {
 		out, _ := remora(t, ctx, f, "status")

@@ -14,7 +14,7 @@ import (
 
 // Each sidecar and each server has a host of its own here, on a network that can be cut.
 
-// durable has every commit wait for the acknowledgement of a replica, however long that takes.
+// durable makes every commit wait for the acknowledgement of a replica, without a time limit.
 var durable = lab.Spec{Servers: 3,
 	Server: lab.ServerOptions{SemiSync: true, SemiSyncTimeout: 60 * 24 * time.Hour, Appliers: 4}}
 
@@ -50,8 +50,8 @@ func hold(ctx context.Context, d time.Duration) {
 	}
 }
 
-// well waits until every server replicates and every client writes. An old primary gives up what no
-// replica has acknowledged, as its operator would have it.
+// well waits until every server replicates and every client writes. It reverts the unacknowledged
+// transactions of an old primary, as an operator would.
 func well(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.Load) {
 	t.Helper()
 	eventually(t, ctx, "all to be well", func() (bool, string) {
@@ -221,9 +221,8 @@ func TestAnOutageBetweenSidecarsAndServers(t *testing.T) {
 	nothingLost(t, ctx, load, primaryOf(t, ctx, f))
 }
 
-// cybozu-go/moco#419: a short interruption of the network. The replicas were read a
-// moment later than the primary, were taken for servers with transactions of their own,
-// and did not replicate any more.
+// cybozu-go/moco#419: a short network interruption. The replicas were read a moment after the
+// primary, so they seemed to have errant transactions, and stopped replicating.
 func TestAShortInterruptionOfTheNetwork(t *testing.T) {
 	ctx, f, load := onNetwork(t, fleet.Options{Topology: durable, Policy: "anti_flap: 0s"})
 	watch, stop := context.WithCancel(ctx)

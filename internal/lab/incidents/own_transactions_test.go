@@ -9,7 +9,7 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// follows waits until a replica replicates and nothing is found about it any more.
+// follows waits until a replica replicates and has no findings.
 func follows(t *testing.T, ctx context.Context, f *fleet.Fleet, s *lab.Server) {
 	t.Helper()
 	eventually(t, ctx, s.Name+" to follow the primary", func() (bool, string) {
@@ -41,8 +41,8 @@ func TestAnAnalyzeOnAReplicaIsTakenBack(t *testing.T) {
 	follows(t, ctx, f, replica)
 }
 
-// Without gtid_strict_mode, MariaDB's default, replication goes on behind a transaction of a
-// replica's own, and its number says no more how many there are.
+// Without gtid_strict_mode (MariaDB's default), replication continues after an errant transaction.
+// Its sequence number then no longer shows how many there are.
 func TestATransactionOfAReplicaIsTakenBackWhenThePrimaryHasWrittenOn(t *testing.T) {
 	ctx, f := replay(t, complete, fleet.Options{
 		Topology: lab.Spec{Server: lab.ServerOptions{Flavor: lab.MariaDB, ExtraArgs: []string{"--gtid-strict-mode=0"}}}})

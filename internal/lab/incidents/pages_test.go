@@ -55,10 +55,10 @@ func blocks(t *testing.T, page, text string) (list []block) {
 	return list
 }
 
-// concerns says that the block is for the servers of this run.
+// concerns reports whether the block applies to the servers of this run.
 func (b block) concerns() bool { return b.flavor == "" || b.flavor == lab.DefaultFlavor() }
 
-// statements are those of the block, with what a reader puts in.
+// statements returns the statements of the block, with the placeholders filled in.
 func (b block) statements(values ...string) []string {
 	return split(strings.NewReplacer(values...).Replace(b.text))
 }

@@ -22,7 +22,7 @@ func TestPasswordsAreChangedAsThePageSays(t *testing.T) {
 	restart(t, ctx, f)
 
 	page := blocks(t, "security.md", pages(t)["security.md"])
-	// step runs the block that begins so, for an account.
+	// step runs the block with the given beginning, for an account.
 	step := func(begins, account, from, to string) {
 		t.Helper()
 		for _, b := range page {
@@ -65,7 +65,7 @@ func TestPasswordsAreChangedAsThePageSays(t *testing.T) {
 	step(only, lab.ReplUser.Name, lab.ReplUser.Password, "new-repl")
 	for _, s := range f.DB.Servers {
 		if s != primary {
-			must(t, s.Restart(ctx)) // it logs in to its source anew
+			must(t, s.Restart(ctx)) // it logs in to its source again
 		}
 	}
 	must(t, f.Converged(ctx))

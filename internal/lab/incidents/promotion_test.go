@@ -9,7 +9,7 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// The main job, so that every other test of this package stands on something that works.
+// The main job. All other tests of this package depend on it.
 func TestAKilledPrimaryIsReplaced(t *testing.T) {
 	ctx, f := replay(t, always, fleet.Options{})
 	primary, err := f.Primary(ctx)

@@ -12,8 +12,8 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// Remora's account is refused, and its open sessions go on. That is known before
-// somebody needs the account.
+// Remora's account is refused, but its open sessions continue. That is detected before the account
+// is needed.
 func TestAnAccountThatIsRefusedIsFoundBeforeItIsNeeded(t *testing.T) {
 	ctx, f := replay(t, complete, fleet.Options{Topology: lab.Spec{Servers: 3}})
 	must(t, f.DB.Primary().Exec(ctx, "ALTER USER remora@`%` IDENTIFIED BY 'another'"))

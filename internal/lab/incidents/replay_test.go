@@ -20,7 +20,7 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// scope says when an incident is played.
+// scope says when an incident is run.
 type scope int
 
 const (
@@ -81,7 +81,7 @@ func statusOf(ctx context.Context, f *fleet.Fleet, cluster string) (api.ClusterS
 	return api.ClusterStatus{}, fmt.Errorf("the status has no cluster %s", cluster)
 }
 
-// finds waits for a finding, of the instance where that is not empty.
+// finds waits for a finding. If the instance is not empty, the finding must be about it.
 func finds(t *testing.T, ctx context.Context, f *fleet.Fleet, code failover.Code,
 	instance string) (found failover.Finding) {
 	t.Helper()
@@ -102,7 +102,7 @@ func finds(t *testing.T, ctx context.Context, f *fleet.Fleet, code failover.Code
 	return found
 }
 
-// remora runs a command line and gives its whole output and exit code.
+// remora runs a command line and returns its whole output and exit code.
 func remora(t *testing.T, ctx context.Context, f *fleet.Fleet, args ...string) (out string, code int) {
 	t.Helper()
 	var both bytes.Buffer
@@ -133,7 +133,7 @@ func clientsWrite(t *testing.T, ctx context.Context, f *fleet.Fleet) {
 	})
 }
 
-// keptEverywhere ends a load, and looks on every server for what was acknowledged to it.
+// keptEverywhere ends a load, and checks that every server has its acknowledged writes.
 func keptEverywhere(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.Load) {
 	t.Helper()
 	load.Stop()

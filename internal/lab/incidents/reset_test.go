@@ -9,7 +9,7 @@ import (
 )
 
 // Somebody frees disk space on a replica by RESET MASTER, and it becomes the primary. MariaDB would
-// start its transaction numbers anew and stop all replicas; MySQL would not count what it has as
+// restart its transaction numbers and stop all replicas; MySQL would not count what it has as
 // executed, and the recovery would not end.
 func TestAReplicaWhoseBinaryLogWasResetBecomesPrimary(t *testing.T) {
 	for _, killed := range []bool{false, true} {

@@ -20,8 +20,8 @@ func fences(t *testing.T, f *fleet.Fleet) (n int) {
 	return n
 }
 
-// A sidecar that is restarted has a new lease before that of the process before is over, so
-// no client loses its connection.
+// A restarted sidecar gets a new lease before the previous one expires, so no client loses its
+// connection.
 func TestClientsDoNotNoticeTheRestartOfASidecar(t *testing.T) {
 	ctx, f := replay(t, complete, fleet.Options{Nodes: 3})
 	must(t, f.Converged(ctx))

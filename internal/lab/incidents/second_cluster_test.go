@@ -9,8 +9,8 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// undisturbed fails when the primary of the second cluster takes no writes, or replicates
-// from somebody else than before.
+// undisturbed fails if the primary of the second cluster accepts no writes or has a different
+// source.
 func undisturbed(t *testing.T, ctx context.Context, f *fleet.Fleet, s *lab.Server) {
 	t.Helper()
 	if closed, err := s.Closed(ctx); err != nil || closed {

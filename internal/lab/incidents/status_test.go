@@ -11,7 +11,7 @@ import (
 	"github.com/remora-ha/remora/internal/lab/fleet"
 )
 
-// says waits until a command says all of the words, with an exit code.
+// says waits until a command prints all of the words and has the given exit code.
 func says(t *testing.T, ctx context.Context, f *fleet.Fleet, command string, want int, words ...string) {
 	t.Helper()
 	last := ""
@@ -24,7 +24,8 @@ func says(t *testing.T, ctx context.Context, f *fleet.Fleet, command string, wan
 	t.Logf("remora %s\n%s", command, last)
 }
 
-// Whenever clients cannot write, the status says so, its exit code too, and who has to act.
+// Whenever clients cannot write, the status and its exit code show that. The status also says who
+// must act.
 func TestStatusIsHonest(t *testing.T) {
 	ctx, f := replay(t, complete, fleet.Options{Nodes: 3,
 		Topology: lab.Spec{Servers: 3, Server: lab.ServerOptions{SemiSync: true}}})

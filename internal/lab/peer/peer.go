@@ -1,4 +1,4 @@
-// Package peer plays database servers that send given packets, also malformed ones.
+// Package peer simulates database servers that send given packets, including malformed ones.
 package peer
 
 import (

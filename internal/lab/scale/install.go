@@ -44,8 +44,8 @@ func start(ctx context.Context, l *lab.Lab, opts Options, proxies bool) (*instal
 	if err != nil {
 		return nil, err
 	}
-	// Every instance is watched by one sidecar and each primary by three; some more are
-	// asked at times.
+	// One sidecar monitors each instance, and three monitor each primary. Others probe it
+	// occasionally.
 	if err := endpoints.RaiseFileLimit(uint64(opts.Instances + 2*opts.Clusters + 2_000)); err != nil {
 		return nil, err
 	}
@@ -64,7 +64,7 @@ func (in *install) begin(ctx context.Context, sizes []int, proxies bool) error {
 			return err
 		}
 	}
-	in.opts.say("%d instances in %d clusters begin to listen", in.opts.Instances, in.opts.Clusters)
+	in.opts.say("starting %d instances in %d clusters", in.opts.Instances, in.opts.Clusters)
 	if in.db, err = endpoints.Start(sizes); err != nil {
 		return err
 	}
@@ -126,7 +126,7 @@ func (in *install) startSidecars(ctx context.Context) error {
 	if err := in.connect(secret); err != nil {
 		return err
 	}
-	in.opts.say("%d sidecars start, encryption between them: %t", in.opts.Sidecars, secret != "")
+	in.opts.say("starting %d sidecars, encryption between them: %t", in.opts.Sidecars, secret != "")
 	for i := range in.opts.Sidecars {
 		name := fmt.Sprintf("node%d", i+1)
 		p, err := in.lab.Sidecar(ctx, lab.SidecarOptions{
@@ -174,8 +174,8 @@ func (in *install) config(i int, encrypted bool, nodes, clusters string) string 
 		proxy += fmt.Sprintf("proxysql: {admin: %q, user: %s, password: {env: REMORA_PROXYSQL_PASSWORD}}\n",
 			in.proxies[i].AdminAddr, lab.AdminUser.Name)
 	}
-	// What is measured does not depend on them, and an election on a machine that is shared by so
-	// many would fall into the figures.
+	// These do not affect the measured values. An election on the overloaded host would distort the
+	// figures.
 	const raft = "raft: {heartbeat: 2s, election: 2s, lease: 1s}\nlease: {heartbeat: 500ms, ttl: 10s}\n"
 	policy := strings.ReplaceAll(strings.TrimSpace(in.opts.Policy), "\n", "\n  ")
 	return fmt.Sprintf(`node: node%d
@@ -202,7 +202,7 @@ func (in *install) dataDir(i int) string {
 func (in *install) awaitRoutes(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	// Even the overview of thousands of clusters keeps the leader from its work.
+	// With thousands of clusters, even the overview slows the leader down.
 	pause := max(time.Second, time.Duration(in.opts.Clusters)*2*time.Millisecond)
 	before, then := in.db.Counts(), time.Now()
 	err := lab.Eventually(ctx, "every cluster is routed", pause, func() (bool, string) {
@@ -280,7 +280,7 @@ func (in *install) close() error {
 	return in.db.Close()
 }
 
-// every does something again and again until it is stopped, which waits for its end.
+// every calls a function periodically until it is stopped. Stopping waits for the current call.
 func every(d time.Duration, do func()) (stop func()) {
 	quit, done := make(chan struct{}), make(chan struct{})
 	go func() {

@@ -14,14 +14,14 @@ type Options struct {
 	Sidecars  int           // 5
 	Interval  time.Duration // detection.interval, 1 s
 	Timeout   time.Duration // detection.timeout, 500 ms
-	For       time.Duration // how long the cost at rest is measured, 30 s
+	For       time.Duration // how long the idle cost is measured, 30 s
 	Kills     int           // deaths that are timed, one after the other, 20
-	Idle      bool          // no cluster writes: GTIDs stand still
+	Idle      bool          // no cluster writes, so GTIDs do not change
 	Policy    string        // YAML put under the top level's `policy:`
-	StandIn   bool          // take the stand-in also where a ProxySQL is found
+	StandIn   bool          // use the stand-in even if ProxySQL is installed
 	Binary    string        // the remora program; built when empty
 	Env       []string      // added to the sidecars'
-	Out       io.Writer     // what is being done
+	Out       io.Writer     // receives progress messages
 }
 
 func (o Options) withDefaults(clusters, instances int) Options {

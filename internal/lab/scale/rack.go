@@ -37,7 +37,7 @@ func KillPrimaries(ctx context.Context, l *lab.Lab, opts Options) (r *Report, er
 	if err != nil {
 		return nil, err
 	}
-	in.opts.say("the primaries of all %d clusters are killed", opts.Clusters)
+	in.opts.say("killing the primaries of all %d clusters", opts.Clusters)
 	struck := time.Now()
 	var kills sync.WaitGroup
 	for _, c := range in.db.Clusters() {
@@ -71,7 +71,7 @@ func KillPrimaries(ctx context.Context, l *lab.Lab, opts Options) (r *Report, er
 	return r, nil
 }
 
-// phases reports how far the recoveries had come after which time, by their own records.
+// phases reports when the recoveries reached each phase, according to their records.
 func (in *install) phases(ctx context.Context, r *Report, struck time.Time) error {
 	_, leader, err := in.settledStatus(ctx)
 	if err != nil {
@@ -121,7 +121,7 @@ func (in *install) routedAgain(ctx context.Context, struck time.Time) ([]time.Du
 	return last, errors.Join(errs...)
 }
 
-// look asks one proxy until it has told of each cluster once that its writer is alive.
+// look polls one proxy until it has shown a live writer for each cluster.
 func (in *install) look(ctx context.Context, p *lab.Proxy, routed func(cluster int)) error {
 	done := make([]bool, in.opts.Clusters)
 	left := len(done)

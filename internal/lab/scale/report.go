@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Report is what was measured.
+// Report contains the results of a measurement.
 type Report struct {
 	Name      string    `json:"name"`
 	Taken     time.Time `json:"taken"`
@@ -33,14 +33,14 @@ type Figure struct {
 	Value float64 `json:"value"`
 	Unit  string  `json:"unit,omitempty"`
 	Times *Spread `json:"times,omitempty"`
-	// Limit is what it is to be at most, in its unit, each of several times too; 0:
-	// nothing is promised.
+	// Limit is the maximum allowed value, in the figure's unit. It applies to each sample; 0 for no
+	// limit.
 	Limit float64 `json:"promise,omitempty"`
-	// Missing says that it was promised and not measured.
+	// Missing means that the figure has a limit but was not measured.
 	Missing bool `json:"missing,omitempty"`
 }
 
-// worst is what is held to the promise.
+// worst returns the value that is compared with the limit.
 func (f *Figure) worst() float64 {
 	if f.Times != nil {
 		return f.Times.Max
@@ -65,7 +65,7 @@ func newReport(name string, o Options) *Report {
 	}
 }
 
-// promise bounds a figure that was to be added before.
+// promise sets the limit of a figure that should already have been added.
 func (r *Report) promise(name string, most float64) {
 	if f := r.figure(name); f != nil {
 		f.Limit = most
@@ -104,8 +104,8 @@ func spreadOf(values []float64) *Spread {
 	return &Spread{N: len(all), Min: all[0], Median: at(0.5), P90: at(0.9), Max: all[len(all)-1], All: all}
 }
 
-// CheckLimits holds all runs of a measurement to what is promised: a line for each figure,
-// and those that were not kept.
+// CheckLimits compares all runs of a measurement with the limits. It returns a line for each
+// figure, and the violated limits.
 func CheckLimits(runs []*Report) (lines, broken []string) {
 	for _, f := range runs[0].Figures {
 		if f.Limit == 0 {
@@ -133,7 +133,7 @@ func CheckLimits(runs []*Report) (lines, broken []string) {
 	return lines, broken
 }
 
-// String is the report for people.
+// String formats the report as readable text.
 func (r *Report) String() string {
 	var b strings.Builder
 	proxies := "no proxies"

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// usage is what a process has used, or uses.
+// usage is the resource usage of a process.
 type usage struct {
 	cpu      time.Duration // in all since its start
 	resident int64         // bytes
@@ -25,7 +25,7 @@ func usageOf(pid int) (usage, error) {
 	dir := fmt.Sprintf("/proc/%d", pid)
 	stat, err := os.ReadFile(dir + "/stat")
 	if err != nil {
-		return usage{}, fmt.Errorf("what process %d uses: %w", pid, err)
+		return usage{}, fmt.Errorf("read the usage of process %d: %w", pid, err)
 	}
 	var u usage
 	// The name, in parentheses, may hold spaces; user and system time are the 12th and
@@ -34,13 +34,13 @@ func usageOf(pid int) (usage, error) {
 	for _, field := range fields[11:13] {
 		n, err := strconv.ParseInt(field, 10, 64)
 		if err != nil {
-			return usage{}, fmt.Errorf("what process %d uses: %w", pid, err)
+			return usage{}, fmt.Errorf("read the usage of process %d: %w", pid, err)
 		}
 		u.cpu += time.Duration(n) * tick
 	}
 	status, err := os.ReadFile(dir + "/status")
 	if err != nil {
-		return usage{}, fmt.Errorf("what process %d uses: %w", pid, err)
+		return usage{}, fmt.Errorf("read the usage of process %d: %w", pid, err)
 	}
 	for line := range strings.Lines(string(status)) {
 		name, rest, _ := strings.Cut(line, ":")

@@ -14,10 +14,10 @@ import (
 	"github.com/remora-ha/remora/topology"
 )
 
-// settling is waited after the start, which costs more than the rest.
+// settling is the wait after the start, because the start costs more than normal operation.
 const settling = 10 * time.Second
 
-// MeasureIdle measures what a fleet costs at rest and how long a death takes to be found.
+// MeasureIdle measures the cost of an idle fleet and the time to detect a dead instance.
 func MeasureIdle(ctx context.Context, l *lab.Lab, opts Options) (r *Report, err error) {
 	opts = opts.withDefaults(3000, 10_000)
 	in, err := start(ctx, l, opts, false)
@@ -68,7 +68,7 @@ func (in *install) mark(ctx context.Context) (m mark, err error) {
 		}
 		m.each = append(m.each, u)
 	}
-	// Last, for the answer takes the leader megabytes that it gives back in its own time.
+	// Do this last: the leader allocates megabytes for the answer and frees them only later.
 	s, leader, err := in.settledStatus(ctx)
 	if err != nil {
 		return m, err
@@ -77,9 +77,9 @@ func (in *install) mark(ctx context.Context) (m mark, err error) {
 	return m, nil
 }
 
-// rest measures while nothing happens.
+// rest measures the idle fleet.
 func (in *install) rest(ctx context.Context, r *Report) error {
-	in.opts.say("at rest for %s", in.opts.For)
+	in.opts.say("measuring the idle fleet for %s", in.opts.For)
 	before, err := in.mark(ctx)
 	if err != nil {
 		return err
@@ -127,14 +127,14 @@ func (in *install) rest(ctx context.Context, r *Report) error {
 
 func megabytes(n int64) float64 { return float64(n) / 1e6 }
 
-// deaths kills one instance after the other, primaries and replicas, and waits each time until the
-// leader's own snapshot says so; each returns before the next.
+// deaths kills primaries and replicas one at a time, and waits until the leader's snapshot shows
+// each failure. Each instance is restarted before the next one is killed.
 func (in *install) deaths(ctx context.Context, r *Report) error {
 	_, leader, err := in.settledStatus(ctx)
 	if err != nil {
 		return err
 	}
-	in.opts.say("%d deaths, one after the other", in.opts.Kills)
+	in.opts.say("killing %d instances, one at a time", in.opts.Kills)
 	var replicas, primaries []time.Duration
 	for i := range in.opts.Kills {
 		c := in.db.Clusters()[rand.IntN(in.opts.Clusters)]
@@ -194,8 +194,8 @@ func found(c *failover.Case, dead topology.Addr) bool {
 	return c.Last != nil && c.Last.Intent.From == dead
 }
 
-// restart ends a sidecar that does not lead and times its return: until it answers, and
-// until it has all of the ledger.
+// restart restarts a follower and measures the time until it answers and until it has the whole
+// ledger.
 func (in *install) restart(ctx context.Context, r *Report) error {
 	s, leader, err := in.settledStatus(ctx)
 	if err != nil {
@@ -203,7 +203,7 @@ func (in *install) restart(ctx context.Context, r *Report) error {
 	}
 	i := (leader + 1) % len(in.sidecars)
 	p := in.sidecars[i]
-	in.opts.say("%s is killed and started again", p.Name)
+	in.opts.say("killing and restarting %s", p.Name)
 	if err := p.Kill(); err != nil {
 		return err
 	}

@@ -17,8 +17,8 @@ import (
 	"github.com/remora-ha/remora/sidecar/leader"
 )
 
-// How far into a step the process ends itself where it is to end "during" one: an
-// act on a server takes some round trips, a commit about a millisecond.
+// The delays after which the process kills itself "during" a step. A step on a server takes some
+// round trips, a commit about a millisecond.
 const (
 	intoAct    = 3 * time.Millisecond
 	intoCommit = 500 * time.Microsecond
@@ -39,7 +39,7 @@ type walk struct {
 	moment string // "after", "during" or "before"
 }
 
-// watch puts itself between the sidecar and what it changes.
+// watch wraps the dependencies through which the sidecar makes changes.
 func (w *walk) watch(p *sidecar.Ports) {
 	p.Consensus = commits{p.Consensus, w}
 	for name, s := range p.Servers {
@@ -94,7 +94,7 @@ func (c commits) Apply(ctx context.Context, cmd ledger.Command) (res ledger.Resu
 	return res, err
 }
 
-// begin takes the order, if there is one.
+// begin reads the order, if there is one.
 func (w *walk) begin() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -115,7 +115,7 @@ func (w *walk) begin() {
 	w.armed, w.struck, w.steps = true, false, 0
 }
 
-// step does one step, and ends the process where that was ordered.
+// step executes one step, and ends the process if the order says so.
 func (w *walk) step(what string, into time.Duration, do func() error) error {
 	w.mu.Lock()
 	last, moment := false, w.moment
@@ -146,7 +146,7 @@ func (w *walk) step(what string, into time.Duration, do func() error) error {
 		_ = do()
 	}
 	_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
-	select {} // nobody learns what came of it
+	select {} // the result is never reported
 }
 
 // end notes that the recovery is over, and had no such step.
@@ -159,7 +159,7 @@ func (w *walk) end() {
 	}
 }
 
-// note writes a line; what is written survives the process.
+// note writes a line that survives the end of the process.
 func (w *walk) note(line string) {
 	f, err := os.OpenFile(w.order+".steps", os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err == nil {

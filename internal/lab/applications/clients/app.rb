@@ -1,4 +1,5 @@
-# A connection for each worker, connected anew after an error. Usage: app.rb HOST PORT USER PASSWORD DATABASE CLIENT WORKERS
+# A connection for each worker, reconnected after an error.
+# Usage: app.rb HOST PORT USER PASSWORD DATABASE CLIENT WORKERS
 require 'mysql2'
 host, port, user, password, database, client, workers = ARGV
 $stdout.sync = true

@@ -22,7 +22,7 @@ func main() {
 	flag.IntVar(&opts.Switchovers, "n", 20, "planned switchovers")
 	flag.IntVar(&opts.Kills, "kills", 5, "killed primaries")
 	wait := flag.Duration("wait", 0, "how long a switchover waits for long transactions before it begins")
-	other := flag.String("orchestrator", "", "a program of orchestrator, with which the same is played afterwards")
+	other := flag.String("orchestrator", "", "orchestrator binary for a comparison run afterwards")
 	only := flag.String("only", "", "clients whose names contain one of these words, separated by commas")
 	flag.Parse()
 	if *only != "" {

@@ -21,14 +21,14 @@ func main() {
 
 func run() int {
 	what := flag.String("what", "", "names of measurements, separated by commas; all by default")
-	n := flag.Int("n", 0, "how often each is played; 0 for its own number")
+	n := flag.Int("n", 0, "repetitions of each measurement; 0 for its default")
 	flavors := flag.String("flavor", "",
 		"mariadb, mysql or both, separated by commas; what REMORA_FLAVOR names by default, else mariadb")
 	out := flag.String("out", "bench-report", "where the report is written, as .json and .svg")
-	standIn := flag.Bool("stand-in", false, "use the stand-in even where a ProxySQL is found")
-	compare := flag.Bool("compare-tls", false, "play each measurement with and without encryption between the sidecars")
+	standIn := flag.Bool("stand-in", false, "use the stand-in even if ProxySQL is installed")
+	compare := flag.Bool("compare-tls", false, "run each measurement with and without encryption between the sidecars")
 	list := flag.Bool("list", false, "list the measurements")
-	verbose := flag.Bool("v", false, "tell of every process")
+	verbose := flag.Bool("v", false, "log the start and the end of every process")
 	flag.Parse()
 	if *list {
 		for _, m := range bench.Measurements() {
@@ -56,7 +56,7 @@ func run() int {
 	fmt.Printf("Report: %s.json, %s.svg\n", *out, *out)
 	switch {
 	case ctx.Err() != nil:
-		fmt.Fprintln(os.Stderr, "bench: interrupted; everything it started has ended")
+		fmt.Fprintln(os.Stderr, "bench: interrupted; all started processes were stopped")
 		return 130
 	case err != nil:
 		fmt.Fprintf(os.Stderr, "bench: %v\n", err)

@@ -1,5 +1,5 @@
-// Command chaos plays faults against a whole installation and judges what was
-// promised; `make chaos` runs it.
+// Command chaos injects faults into a whole installation and verifies the guarantees. `make chaos`
+// runs it.
 package main
 
 import (
@@ -22,15 +22,15 @@ func main() {
 }
 
 func run() int {
-	t := flag.Duration("t", 30*time.Minute, "how long faults are begun")
-	seed := flag.Uint64("seed", uint64(time.Now().UnixNano()%1e9), "of the order of the faults")
+	t := flag.Duration("t", 30*time.Minute, "how long to inject faults")
+	seed := flag.Uint64("seed", uint64(time.Now().UnixNano()%1e9), "seed for the order of the faults")
 	only := flag.String("only", "", "names of faults to draw from, separated by commas; all by default")
 	list := flag.Bool("list", false, "list the faults")
 	writers := flag.Int("writers", 9, "writing clients, spread over the nodes")
-	standIn := flag.Bool("stand-in", false, "use the stand-in even where a ProxySQL is found")
-	async := flag.Bool("async", false, "replicate without semi-sync: what the promises are worth without it")
+	standIn := flag.Bool("stand-in", false, "use the stand-in even if ProxySQL is installed")
+	async := flag.Bool("async", false, "replicate without semi-sync, to show which guarantees depend on it")
 	report := flag.String("report", "chaos-report", "where the report is written, as .json and .svg")
-	verbose := flag.Bool("v", false, "tell of every process")
+	verbose := flag.Bool("v", false, "log the start and the end of every process")
 	flag.Parse()
 	if *list {
 		for _, f := range chaos.Faults() {
@@ -49,7 +49,7 @@ func run() int {
 	broken, err := play(ctx, opts, *report, *verbose)
 	switch {
 	case ctx.Err() != nil:
-		fmt.Fprintln(os.Stderr, "chaos: interrupted; everything it started has ended")
+		fmt.Fprintln(os.Stderr, "chaos: interrupted; all started processes were stopped")
 		return 130
 	case err != nil:
 		fmt.Fprintf(os.Stderr, "chaos: %v\n", err)
@@ -90,7 +90,7 @@ func play(ctx context.Context, opts chaos.Options, name string, verbose bool) (b
 	return len(report.Broken) > 0, err
 }
 
-// keepLogs copies what the processes printed, as the lab's directory goes with it.
+// keepLogs copies the logs of the processes, because the lab deletes its directory.
 func keepLogs(l *lab.Lab, dir string) (string, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err
