@@ -99,7 +99,6 @@ func (ctl *Controller) work(ctx context.Context, why async.Reason) {
 		ctl.job.RunAfter(ctl.refresher.nextCycle())
 		return
 	}
-	async.Sleep(ctx, ctl.refresher.collectTime())
 	defer ctl.refresher.takeTurn(ctx)()
 	for ctx.Err() == nil && ctl.cycle(ctx) {
 		continue

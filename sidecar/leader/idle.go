@@ -16,10 +16,6 @@ const (
 	// unchangedFor is how long the leader may skip the cycles of an unchanged cluster without
 	// findings. Then it runs one anyway, because the GTID sets have changed.
 	unchangedFor = 20 * time.Second
-	// collectPerLoad times the load factor is how long the leader collects changes of a cluster
-	// before it runs a cycle, but at most maxCollect.
-	collectPerLoad = 30 * time.Millisecond
-	maxCollect     = 2 * time.Second
 	// activeAtOnce is how many active clusters of a large fleet get a cycle every IdleCycle. If more
 	// are active, as at the start of a term, each gets fewer cycles.
 	activeAtOnce = 50
@@ -63,7 +59,7 @@ func (f *refresher) idleStateOf(c *failover.Case, v *failover.Verdict, may bool)
 // expectAnswer keeps the next cycle close, even if there are no findings. The leader waits for the
 // answer of a sidecar before it can act, and that answer may be lost.
 func (f *refresher) expectAnswer() {
-	f.idle, f.awaitsAnswer = idleState{}, f.hasRoute() // without one, the next turn requests new readings
+	f.idle = idleState{}
 	f.active.set(f.survey.shared())
 }
 
@@ -74,17 +70,6 @@ func (f *refresher) nextCycle() time.Duration {
 		return fleetIdleCycle - rand.N(fleetIdleCycle/4) //nolint:gosec // it only spreads the load
 	}
 	return min(fleetIdleCycle, IdleCycle*time.Duration(f.activity.loadFactor()))
-}
-
-// collectTime returns how long to collect more changes before the next cycle, so that one cycle
-// handles all of them. It is zero if the cluster is urgent, if the leader waits for readings (they
-// are valid only for a moment), or if the fleet is not busy.
-func (f *refresher) collectTime() time.Duration {
-	load := f.activity.loadFactor()
-	if f.isUrgent || f.awaitsAnswer || load < overload {
-		return 0
-	}
-	return min(maxCollect, time.Duration(load)*collectPerLoad)
 }
 
 // isUnchanged says whether the next cycle can be skipped: the cluster had no findings, nothing was

@@ -47,21 +47,18 @@ type refresher struct {
 	mu     sync.Mutex
 	doubts map[topology.Addr]doubt // only if sidecars share the instances
 
-	asked        time.Time // when other sidecars were last asked to read the cluster
-	looked       time.Time // when this node last started to watch the whole cluster itself
-	reread       bool      // new readings were requested and are not complete yet
-	readInTurn   bool      // readAgain was called since the last takeTurn
-	isUrgent     bool      // the last cycle found the primary in doubt or being changed
-	awaitsAnswer bool      // the last cycle must wait for a reading before it can act
-	suspected    countedFlag
-	active       countedFlag
-	idle         idleState // as of the last cycle
+	asked      time.Time // when other sidecars were last asked to read the cluster
+	looked     time.Time // when this node last started to watch the whole cluster itself
+	reread     bool      // new readings were requested and are not complete yet
+	readInTurn bool      // readAgain was called since the last takeTurn
+	suspected  countedFlag
+	active     countedFlag
+	idle       idleState // as of the last cycle
 }
 
 func newRefresher(s *scope) *refresher {
 	return &refresher{
 		scope: s, suspected: countedFlag{counter: &s.activity.suspected}, active: countedFlag{counter: &s.activity.active},
-		isUrgent: true, // until the first cycle
 	}
 }
 
@@ -86,8 +83,6 @@ func (f *refresher) checkDoubts(ctx context.Context, c *failover.Case, v *failov
 		// leader.
 		f.Observer.Request(f.Observer.Instances(f.cluster))
 	}
-	f.isUrgent = c.Snapshot.Route.Epoch != 0 && (inDoubt || c.Intent != nil || v.Decision.Intent != nil || v.Decision.Wait)
-	f.awaitsAnswer = false
 	f.suspected.set(shared && inDoubt)
 	f.idle = f.idleStateOf(c, v, shared && !inDoubt && !otherReaders)
 	f.active.set(shared && !f.idle.isIdle)

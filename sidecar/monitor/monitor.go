@@ -24,8 +24,6 @@ const (
 	// probed. These probes log in, which costs much more than a reading. If thousands of logins
 	// started together on a slow host, all would time out, and start again.
 	maxLogins = 8
-	// maxProbes limits the other concurrent probes that start on schedule.
-	maxProbes = 64
 )
 
 // Monitor has a watcher for each instance in the share of this sidecar, and for each guest.
@@ -46,7 +44,6 @@ type Monitor struct {
 	TemporaryTargets int // number of watchers that are guests
 	wg               sync.WaitGroup
 	loginLimit       async.Limit
-	probeLimit       async.Limit
 	schedule         *probeSchedule
 	// Sharing says that the sidecars share the instances. Sidecars with the same Group share them.
 	// The leader sends the names of these sidecars (probeGroupMembers, nil before that). groupChanged
@@ -74,7 +71,7 @@ func New(
 	return &Monitor{
 		cfg: cfg, ledger: ledger, Prober: prober, disk: disk, log: log, ledgerChanged: ledgerChanged, Group: probeGroup(cfg),
 		watchers: map[topology.Addr]*watchedInstance{}, loginLimit: make(async.Limit, maxLogins),
-		probeLimit: make(async.Limit, maxProbes), schedule: newProbeSchedule(),
+		schedule: newProbeSchedule(),
 	}
 }
 
@@ -84,7 +81,7 @@ type Target struct {
 	policy.Detection
 	isOwn           bool // in this sidecar's share
 	primaryChanging bool // a recovery of its cluster is in progress
-	isSpread        bool // in a large fleet: probes start at common ticks, and their number is limited
+	isSpread        bool // in a large fleet: probes start at common ticks, and logins are limited
 	// maxReadingAge: if the last reading is younger than this, a ping is sufficient. 0: each probe
 	// reads the instance.
 	maxReadingAge time.Duration
@@ -131,7 +128,7 @@ func (o *Monitor) startWatcher(addr topology.Addr, t Target) *watchedInstance {
 		o.viewChanged(t.Cluster, before, after)
 	})
 	if t.isSpread {
-		w.schedule, w.loginLimit, w.probeLimit = o.schedule, o.loginLimit, o.probeLimit
+		w.schedule, w.loginLimit = o.schedule, o.loginLimit
 	}
 	w.maxReadingAge.Store(int64(t.maxReadingAge))
 	w.prober = o.Prober(t.Cluster, addr, w.probeSoon)

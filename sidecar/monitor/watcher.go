@@ -18,7 +18,6 @@ type watcher struct {
 	interval   time.Duration
 	timeout    time.Duration
 	loginLimit async.Limit    // for probes that have to log in
-	probeLimit async.Limit    // for other scheduled probes
 	schedule   *probeSchedule // only in a large fleet; nil: the watcher has its own timer
 	// maxReadingAge is in nanoseconds. If the last reading is younger, a ping is sufficient.
 	maxReadingAge atomic.Int64
@@ -108,19 +107,6 @@ func (w *watcher) needsLoginSlot(last topology.View) bool {
 	return w.loginLimit != nil && (last.Reach == topology.Unknown || !last.Alive() && w.schedule.grace() > 0)
 }
 
-// takeSlot waits until the limits for concurrent probes allow this one. Requested probes do not
-// wait, unless they log in. ok is false if ctx ended first.
-func (w *watcher) takeSlot(ctx context.Context, due bool) (end func(), ok bool) {
-	switch {
-	case w.needsLoginSlot(w.last()):
-		return w.loginLimit.Take(ctx)
-	case due:
-		return w.probeLimit.Take(ctx)
-	default:
-		return func() {}, true
-	}
-}
-
 // pingSuffices says whether the last reading is young enough, so that a ping is sufficient. It
 // allows a deviation of half an interval, because probes do not start at exact times.
 func (w *watcher) pingSuffices(read, now time.Time) bool {
@@ -130,11 +116,13 @@ func (w *watcher) pingSuffices(read, now time.Time) bool {
 
 // probe probes the instance and stores the view. `due` is false if somebody requested the probe.
 func (w *watcher) probe(ctx context.Context, due bool) {
-	end, ok := w.takeSlot(ctx, due)
-	if !ok {
-		return
+	if w.needsLoginSlot(w.last()) {
+		end, ok := w.loginLimit.Take(ctx)
+		if !ok {
+			return
+		}
+		defer end()
 	}
-	defer end()
 	w.mu.Lock()
 	before := w.view
 	pingOnly := due && before.Reach == topology.Answered && w.pingSuffices(before.StateAt, time.Now())
