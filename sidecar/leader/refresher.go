@@ -335,12 +335,14 @@ func (f *refresher) inDoubt(c *failover.Case) bool {
 	switch {
 	case primary.Reach == topology.Unclear && f.survey.shared():
 		return false // normal for all clusters when a term begins; askAboutDoubts handles it
-	case primary.Reach != topology.Up:
+	case primary.Reach != topology.Up, refused(primary):
 		return true
+	case f.activity.loadFactor() >= overload:
+		// A sidecar reads the primary. The timeouts of others are probably caused by the load, and
+		// requests to all sidecars would cause more of them. askAboutDoubts limits its requests.
+		return false
 	}
-	return slices.ContainsFunc(primary.Views, func(v topology.View) bool {
-		return v.Reach == topology.Refused || v.Reach == topology.TimedOut
-	})
+	return slices.ContainsFunc(primary.Views, func(v topology.View) bool { return v.Reach == topology.TimedOut })
 }
 
 // askAll asks all sidecars to read the cluster now. If they share the instances, it asks only those

@@ -316,7 +316,7 @@ func TestTimeoutsUnderHighLoad(t *testing.T) {
 		reach  topology.Reach
 		at, by time.Duration // the request must be sent after at and until by
 	}{
-		"a timeout on a calm day":  {0, topology.TimedOut, 0, IdleCycle},
+		"a timeout at normal load": {0, topology.TimedOut, 0, IdleCycle},
 		"a timeout under overload": {overload * activeAtOnce, topology.TimedOut, overload * unreadFor, overload*unreadFor + 2*IdleCycle},
 		"a refusal under overload": {overload * activeAtOnce, topology.Refused, 0, IdleCycle},
 	} {
@@ -337,6 +337,35 @@ func TestTimeoutsUnderHighLoad(t *testing.T) {
 				}
 				if took := time.Since(began); !f.wasAsked(fake.C) || took <= tc.at {
 					t.Errorf("asked about: %t, after %s, want after %s to %s", f.wasAsked(fake.C), took, tc.at, tc.by)
+				}
+			})
+		})
+	}
+}
+
+// After a short network failure, hundreds of primaries have an observer with a timeout. Requests to
+// all sidecars would keep the fleet overloaded. A primary that nobody can read is always in doubt.
+func TestAPrimaryThatAnswersIsNotInDoubtUnderOverload(t *testing.T) {
+	for name, tc := range map[string]struct {
+		active  int32
+		primary topology.Verdict
+		other   topology.Reach // the view of one observer
+		want    bool
+	}{
+		"a timeout at normal load":     {0, topology.Up, topology.TimedOut, true},
+		"a timeout under overload":     {overload * activeAtOnce, topology.Up, topology.TimedOut, false},
+		"a refusal under overload":     {overload * activeAtOnce, topology.Up, topology.Refused, true},
+		"only timeouts under overload": {overload * activeAtOnce, topology.Partial, topology.TimedOut, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newSharedFixture(t, unchanged)
+				f.term.activity.active.Store(tc.active)
+				c := f.refresher.caseOf(nil)
+				i := c.Snapshot.Instance(fake.A)
+				i.Reach, i.Views = tc.primary, []topology.View{{Observer: "n2", Instance: fake.A, Reach: tc.other}}
+				if got := f.refresher.inDoubt(&c); got != tc.want {
+					t.Errorf("in doubt: %t, want %t", got, tc.want)
 				}
 			})
 		})
