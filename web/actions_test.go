@@ -8,7 +8,7 @@ import (
 )
 
 func TestAPauseOfTheFleetEndsForAllClusters(t *testing.T) {
-	s := calm()
+	s := healthy()
 	c := s.clusters["analytics"]
 	c.Paused.Fleet = true
 	m := serve(t, s)
@@ -23,7 +23,7 @@ func TestAPauseOfTheFleetEndsForAllClusters(t *testing.T) {
 }
 
 func TestAClusterWithTwoPausesShowsBoth(t *testing.T) {
-	s := calm()
+	s := healthy()
 	c := s.clusters["analytics"]
 	c.State, c.Paused.Also = failover.StateWriterDown, &failover.Paused{By: "ann", Reason: "new switch", Fleet: true}
 	s.clusters["analytics"] = c
@@ -78,7 +78,7 @@ func TestARejoinDoesNotChooseWhatHappensToTransactions(t *testing.T) {
 }
 
 func TestWhatIsMissingIsNamed(t *testing.T) {
-	s := calm()
+	s := healthy()
 	s.kv, s.events = nil, nil
 	m := serve(t, s)
 	open(t, m, "/ui/stores", desktop).sees("No KV store is configured.")
@@ -88,4 +88,20 @@ func TestWhatIsMissingIsNamed(t *testing.T) {
 	if text := p.text(); strings.Contains(text, "Who acts") {
 		t.Errorf("nobody can act for an unknown cluster:\n%s", text)
 	}
+}
+
+func TestADialogStaysOpenIfItFollowsAnotherOneAtOnce(t *testing.T) {
+	p := open(t, serve(t, partly()), "/ui/clusters/orders", desktop)
+	p.click("Switch over")
+	p.until("document.querySelector('dialog[open]')")
+	eval[bool](p, `(async () => {
+		const button = text => [...document.querySelectorAll('button')].find(b => b.innerText.startsWith(text));
+		const closed = new Promise(done => document.querySelector('dialog').addEventListener('close', done));
+		button('Cancel').click();
+		while (document.querySelector('dialog')) await Promise.resolve();
+		button('Pause').click();
+		await closed;
+		return true;
+	})()`)
+	p.sees("remora pause orders")
 }

@@ -184,7 +184,7 @@ func TestALongEventIsShownOnOneLine(t *testing.T) {
 
 // The title counts what the page lists, as the CLI does.
 func TestTheDoctorCountsEachProblemOnce(t *testing.T) {
-	s := calm()
+	s := healthy()
 	for _, server := range []topology.Addr{"cat2:3306", "cat3:3306"} { // sync_binlog is 0 there too
 		f := s.report.Findings[1]
 		f.Where, f.Advice.On = string(server), string(server)
@@ -199,13 +199,13 @@ func TestTheDoctorCountsEachProblemOnce(t *testing.T) {
 }
 
 func TestTheDoctorNamesPausedClusters(t *testing.T) {
-	s := calm()
+	s := healthy()
 	s.report.Paused = []string{"analytics"}
 	open(t, serve(t, s), "/ui/doctor", desktop).sees("1 cluster is paused. Remora starts no failover there.")
 }
 
 func TestTheLastReadingOfAServerBecomesOlder(t *testing.T) {
-	p := open(t, serve(t, calm()), "/ui/clusters/catalog", desktop)
+	p := open(t, serve(t, healthy()), "/ui/clusters/catalog", desktop)
 	p.click("cat3:3306")
 	p.sees("Last read")
 	eval[bool](p, `(() => {
@@ -218,7 +218,7 @@ func TestTheLastReadingOfAServerBecomesOlder(t *testing.T) {
 
 func TestAProxyNamesADeadPrimary(t *testing.T) {
 	for _, proxies := range []int{3, 12} { // many share a box
-		s := calm()
+		s := healthy()
 		c := s.clusters["catalog"]
 		c.Instances[1].Reach = topology.Down
 		for n := len(c.Proxies); n < proxies; n++ {
@@ -233,7 +233,7 @@ func TestAProxyNamesADeadPrimary(t *testing.T) {
 
 func TestTheDetailsOfAServerDoNotHideTheOthers(t *testing.T) {
 	for _, width := range []int64{765, 1440} {
-		p := open(t, serve(t, calm()), "/ui/clusters/catalog", look{width, 1200, false})
+		p := open(t, serve(t, healthy()), "/ui/clusters/catalog", look{width, 1200, false})
 		for _, server := range []string{"cat2:3306", "cat4:3306"} {
 			p.click(server)
 			p.until("document.querySelector('.card:popover-open .facts')")

@@ -16,13 +16,13 @@ interface Props {
   answer: Answer | undefined;
   live: Live<unknown>;
   path?: ComponentChildren; // where this page is
-  calm?: ComponentChildren; // stands below the headline when all is well
+  advice?: ComponentChildren; // stands below the headline when all is well
   cluster?: string; // the cluster of this page
   nodes?: { name: string; api: string }[];
   brief?: boolean; // the page is about something else: only say who has to act
 }
 
-export function AnswerBand({ answer, live, path, calm, cluster, nodes, brief = false }: Props): JSX.Element {
+export function AnswerBand({ answer, live, path, advice, cluster, nodes, brief = false }: Props): JSX.Element {
   const headline = live.lost ? 'Not known whether clients can write' : answer?.headline;
   useEffect(() => {
     document.title = `${headline ?? 'Loading'} – Remora`;
@@ -52,7 +52,7 @@ export function AnswerBand({ answer, live, path, calm, cluster, nodes, brief = f
           <h1 class={`st ${tone}`}>{answer.headline}</h1>
         </div>
         {tone === 'ok' && !answer.action && !answer.cause ? (
-          <p class="muted">{calm ?? 'Nothing to do.'}</p>
+          <p class="muted">{advice ?? 'Nothing to do.'}</p>
         ) : (
           <Details answer={answer} cluster={cluster} brief={brief} />
         )}

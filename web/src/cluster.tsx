@@ -45,7 +45,7 @@ export function ClusterPage({ name }: { name: string }): JSX.Element {
           </b>
         </>
       }
-      calm={cluster?.paused ? 'Nothing to do. Automatic failover is paused.' : 'Nothing to do.'}>
+      advice={cluster?.paused ? 'Nothing to do. Automatic failover is paused.' : 'Nothing to do.'}>
       {cluster && !error && <Content cluster={cluster} act={act} />}
       {cluster && dialog && <ActionDialog cluster={cluster} {...dialog} close={() => setDialog(undefined)} />}
     </Page>

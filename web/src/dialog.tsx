@@ -39,8 +39,12 @@ export function Dialog({ title, close, command, label, ready = true, run, childr
       setState({ error });
     }
   };
+  // The browser sends "close" later. By then this dialog may be gone, and close() would end the next one.
+  const closed = (event: Event): void => {
+    if ((event.target as Element).isConnected) close();
+  };
   return (
-    <dialog ref={element} aria-labelledby="h-dialog" onClose={close}>
+    <dialog ref={element} aria-labelledby="h-dialog" onCancel={close} onClose={closed}>
       <form method="dialog" onSubmit={submit}>
         <h2 id="h-dialog">{title}</h2>
         {state.done ? <div role="status">{state.done}</div> : children}

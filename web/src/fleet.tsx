@@ -45,7 +45,7 @@ export function FleetPage(): JSX.Element {
       live={live}
       answer={live.data?.answer}
       nodes={live.data?.nodes ?? []}
-      calm={`Nothing to do.${paused ? ` ${plural(paused, 'cluster is', 'clusters are')} paused.` : ''}`}>
+      advice={`Nothing to do.${paused ? ` ${plural(paused, 'cluster is', 'clusters are')} paused.` : ''}`}>
       <div class="fleet">
         <Section
           id="clusters"
@@ -107,7 +107,7 @@ const Empty = ({ total }: { total: number }): JSX.Element => (
 /** The last events. They are read again when the fleet has changed, which needs no second stream. */
 function Events({ change }: { change: string | undefined }): JSX.Element {
   const [events, setEvents] = useState<RemoraEvent[]>();
-  const [error, setError] = useState(''); // instead of events: an empty list would look calm
+  const [error, setError] = useState(''); // instead of events: an empty list would look good
   useEffect(() => {
     if (!change) return;
     const timer = setTimeout(

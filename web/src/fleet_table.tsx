@@ -80,7 +80,7 @@ const words = { yes: 'Yes', partly: 'Not all', no: 'No', unknown: 'Not known' };
 
 function ClusterRow({ row, index }: { row: Row; index: number }): JSX.Element {
   const tone = toneOf(row.answer);
-  const calm = row.state === 'Healthy' && !row.paused && !row.observed && !row.doing;
+  const quiet = row.state === 'Healthy' && !row.paused && !row.observed && !row.doing;
   return (
     <tr data-row aria-rowindex={index}>
       <td class="name">
@@ -91,7 +91,7 @@ function ClusterRow({ row, index }: { row: Row; index: number }): JSX.Element {
       <td class="writes">
         <Status tone={tone}>{words[row.answer.possible] ?? 'Not known'}</Status>
       </td>
-      <td class={`state ${calm ? 'muted' : ''}`}>
+      <td class={`state ${quiet ? 'muted' : ''}`}>
         <div>
           <State row={row} />
         </div>

@@ -21,7 +21,7 @@ interface Props {
   live: Live<unknown>;
   answer: Answer | undefined;
   path?: ComponentChildren;
-  calm?: ComponentChildren;
+  advice?: ComponentChildren;
   cluster?: string;
   nodes?: { name: string; api: string }[];
   brief?: boolean;
@@ -98,7 +98,7 @@ export function FleetPage({
           <a href="/ui/">Clusters</a> / <b>{title}</b>
         </>
       }
-      calm={`Nothing to do.${paused ? ` ${plural(paused, 'cluster is', 'clusters are')} paused.` : ''}`}>
+      advice={`Nothing to do.${paused ? ` ${plural(paused, 'cluster is', 'clusters are')} paused.` : ''}`}>
       {children}
     </Page>
   );
