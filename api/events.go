@@ -84,6 +84,10 @@ func readEventQuery(r *http.Request) (q EventQuery, err error) {
 		q.Kinds = append(q.Kinds, ledger.EventKind(k))
 	}
 	q.Clusters = splitAll(v["cluster"])
+	if len(q.Clusters) > maxPatterns || len(strings.Join(q.Clusters, "")) > maxPatternBytes {
+		return q, fmt.Errorf("%w: cluster: at most %d patterns and %d bytes are allowed: use * in a pattern", ErrBadInput,
+			maxPatterns, maxPatternBytes)
+	}
 	for _, pattern := range q.Clusters {
 		if _, err := path.Match(pattern, ""); err != nil {
 			return q, fmt.Errorf("%w: cluster=%.50s: %w", ErrBadInput, pattern, err)
@@ -91,6 +95,12 @@ func readEventQuery(r *http.Request) (q EventQuery, err error) {
 	}
 	return q, err
 }
+
+// These limit the clusters of a query, because each pattern is compared with each event.
+const (
+	maxPatterns     = 32
+	maxPatternBytes = 1024
+)
 
 // splitAll splits lists with commas.
 func splitAll(lists []string) (all []string) {

@@ -1,9 +1,11 @@
 package api
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -11,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/remora-ha/remora/access"
 	"github.com/remora-ha/remora/ledger"
 )
 
@@ -61,6 +64,12 @@ func TestEvents(t *testing.T) {
 	_, err := c.Events(t.Context(), EventQuery{EventFilter: ledger.EventFilter{Kinds: []ledger.EventKind{"disaster"}}})
 	if !errors.Is(err, ErrBadInput) || !strings.Contains(err.Error(), `there is no event kind "disaster"`) {
 		t.Error(err)
+	}
+	for _, patterns := range [][]string{slices.Repeat([]string{"*x"}, 33), {strings.Repeat("*x", 600)}} {
+		_, err := c.Events(t.Context(), EventQuery{EventFilter: ledger.EventFilter{Clusters: patterns}})
+		if !errors.Is(err, ErrBadInput) {
+			t.Errorf("%d patterns of %d bytes: %v", len(patterns), len(patterns[0]), err)
+		}
 	}
 }
 
@@ -127,4 +136,30 @@ func TestAStreamWaitsForANodeThatIsBehind(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestAStreamEndsWhenItsTokenIsRevoked(t *testing.T) {
+	node := &fakeNode{name: "n1", tokens: []ledger.Token{{Name: "r", Role: "read", Hash: access.HashToken("r")}}}
+	node.setEvents(eventsUntil(4))
+	s := serve(t, node, "admin")
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL+"/v1/events?after=4", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Header.Set("Authorization", "Bearer r")
+	r.Header.Set("Accept", "text/event-stream")
+	res, err := s.Client().Do(r)
+	if err != nil || res.StatusCode != http.StatusOK {
+		t.Fatal(res, err)
+	}
+	defer res.Body.Close()
+	node.mu.Lock()
+	node.tokens = nil
+	node.mu.Unlock()
+	node.setEvents(eventsUntil(5))
+	for lines := bufio.NewScanner(res.Body); lines.Scan(); {
+		if strings.HasPrefix(lines.Text(), "data") {
+			t.Fatal("sent after the token was revoked:", lines.Text())
+		}
+	}
 }

@@ -18,22 +18,26 @@ func (s *server) healthRoutes() []route {
 			s.write(w, http.StatusOK, map[string]string{"node": s.node.Name()})
 		}
 	}
+	live := answer(func() error {
+		alive, _ := s.node.Health()
+		return alive
+	})
+	ready := answer(func() error {
+		_, ready := s.node.Health()
+		return ready
+	})
+	leader := answer(func() error {
+		if _, local := s.node.Leader(); !local {
+			return ErrNotLeader
+		}
+		return nil
+	})
 	return []route{
 		{"GET /v1/health", anybody, s.health},
-		{"GET /health/live", anybody, answer(func() error {
-			alive, _ := s.node.Health()
-			return alive
-		})},
-		{"GET /health/ready", anybody, answer(func() error {
-			_, ready := s.node.Health()
-			return ready
-		})},
-		{"GET /health/leader", anybody, answer(func() error {
-			if _, local := s.node.Leader(); !local {
-				return ErrNotLeader
-			}
-			return nil
-		})},
+		// OPTIONS is the default method of HAProxy's `option httpchk`.
+		{"GET /health/live", anybody, live}, {"OPTIONS /health/live", anybody, live},
+		{"GET /health/ready", anybody, ready}, {"OPTIONS /health/ready", anybody, ready},
+		{"GET /health/leader", anybody, leader}, {"OPTIONS /health/leader", anybody, leader},
 		{"GET /metrics", access.Read, s.Metrics.ServeHTTP},
 	}
 }

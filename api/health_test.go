@@ -24,7 +24,7 @@ func TestHealthChecksAnswerWithAStatusCode(t *testing.T) {
 	} {
 		base := serve(t, tc.node, "secret").URL
 		for path, want := range map[string]int{"live": tc.live, "ready": tc.ready, "leader": tc.leader} {
-			for _, method := range []string{http.MethodGet, http.MethodHead} {
+			for _, method := range []string{http.MethodGet, http.MethodHead, http.MethodOptions} {
 				if got := ask(t, base, method, "/health/"+path, "", nil); got.status != want {
 					t.Errorf("%s: %s /health/%s: %d, want %d", name, method, path, got.status, want)
 				}

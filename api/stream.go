@@ -121,17 +121,13 @@ func (s *server) admitStream(w http.ResponseWriter, r *http.Request) bool {
 func (s *server) follow(w http.ResponseWriter, r *http.Request, feed Feed) {
 	out := startStream(w)
 	var version uint64
-	checked := time.Now()
 	for {
-		if time.Since(checked) >= keepAlive { // the token may have expired
-			if _, err := s.authenticate(r, access.Read); err != nil {
-				return
-			}
-			checked = time.Now()
-		}
 		ctx, cancel := context.WithTimeout(r.Context(), keepAlive)
 		m, err := feed.Next(ctx, version)
 		cancel()
+		if _, denied := s.authenticate(r, access.Read); denied != nil {
+			return // the token was revoked or has expired
+		}
 		switch {
 		case err == nil:
 			version = m.Version
