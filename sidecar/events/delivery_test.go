@@ -66,7 +66,8 @@ func record(t *testing.T, l *fake.Raft, messages ...string) {
 // deliver runs a webhook until the returned function is called.
 func deliver(t *testing.T, l *fake.Raft, w events.Webhook) (all *events.Webhooks, end func()) {
 	t.Helper()
-	body, err := events.ParseBody("{{.Message}}")
+	// The template fails for the message "short".
+	body, err := events.ParseBody(`{{if eq .Message "short"}}{{slice .Message 0 9}}{{end}}{{.Message}}`)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -121,10 +122,12 @@ func TestAnEventThatIsRefusedDoesNotBlockTheNext(t *testing.T) {
 	record(t, l, "old")
 	all, _ := deliver(t, l, events.Webhook{URL: r.URL})
 	fake.Await(t, "the start", func() bool { return l.State().Events.Delivered["w"] > 0 })
-	record(t, l, "bad", "good")
-	r.want(t, "good")
-	if got := all.Totals()[0]; got.Dropped != 1 {
-		t.Errorf("%+v", got)
+	for i, refused := range []string{"bad", "short"} {
+		record(t, l, refused, "good")
+		r.want(t, slices.Repeat([]string{"good"}, i+1)...)
+		if got := all.Totals()[0]; int(got.Dropped) != i+1 {
+			t.Errorf("%s: %+v", refused, got)
+		}
 	}
 }
 
@@ -193,6 +196,9 @@ func TestAnErrorContainsNoSecretThatTheReceiverRepeats(t *testing.T) {
 	for _, tc := range []struct{ answer, want string }{
 		{"HTTP/1.1 404 SECRET-PATH", `it answered 404 Not Found "Cannot POST /hooks/…?key=… with Bearer …"`},
 		{"HTTP/1.1 404 " + strings.Repeat("x", 1<<20), "server response headers exceeded"},
+		{"POST /hooks/SECRET-PATH HTTP/1.1", `malformed HTTP status code "/hooks/…"`},
+		{"HTTP/1.1 308 x\r\nLocation: https://host:port/SECRET-PATH", `Location header "https://host:port/…"`},
+		{"HTTP/1.1 403 x\r\n\r\nwrong key SECRET/KEY", `wrong key …`},
 	} {
 		answer = tc.answer
 		_, err := all.Test(t.Context(), "w")

@@ -8,6 +8,7 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -16,6 +17,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"text/template"
@@ -83,7 +85,7 @@ func (w *Webhook) body(x *ledger.Event) ([]byte, error) {
 	}
 	var b bytes.Buffer
 	if err := w.Body.Execute(&b, x); err != nil {
-		return nil, fmt.Errorf("execute the template: %w", err)
+		return nil, fmt.Errorf("%w: %w", errTemplate, err)
 	}
 	return bytes.TrimSpace(b.Bytes()), nil
 }
@@ -126,11 +128,13 @@ type statusError struct {
 
 func (e *statusError) Error() string { return e.text }
 
-// refused says that the receiver will never accept this request.
+var errTemplate = errors.New("execute the template")
+
+// refused says that this event can never be delivered: the receiver or the template fails for it.
 func refused(err error) bool {
 	var e *statusError
-	return errors.As(err, &e) && (e.status == http.StatusBadRequest || e.status == http.StatusRequestEntityTooLarge ||
-		e.status == http.StatusUnsupportedMediaType || e.status == http.StatusUnprocessableEntity)
+	return errors.Is(err, errTemplate) || errors.As(err, &e) && slices.Contains([]int{http.StatusBadRequest,
+		http.StatusRequestEntityTooLarge, http.StatusUnsupportedMediaType, http.StatusUnprocessableEntity}, e.status)
 }
 
 // send sends one event. Errors contain neither the URL nor a secret.
@@ -162,7 +166,7 @@ func (w *Webhook) send(ctx context.Context, client *http.Client, x *ledger.Event
 		if errors.As(err, &u) {
 			err = u.Err
 		}
-		return err
+		return fmt.Errorf("%.*s", maxError, w.withoutSecrets(r.URL, err.Error())) // it may quote an invalid answer
 	}
 	defer answer.Body.Close()
 	text, _ := io.ReadAll(io.LimitReader(answer.Body, maxAnswer)) // so that the connection can be used again
@@ -175,11 +179,21 @@ func (w *Webhook) send(ctx context.Context, client *http.Client, x *ledger.Event
 			strings.TrimSpace(w.withoutSecrets(r.URL, string(text))))}
 }
 
-// withoutSecrets removes the token and the parts of the URL from an answer, because many servers
-// repeat the path in an error.
+// maxError limits the text of an error in characters.
+const maxError = 250
+
+// withoutSecrets removes the token and the parts of the URL from a text, because many servers
+// repeat the request in an error.
 func (w *Webhook) withoutSecrets(u *url.URL, answer string) string {
+	secrets := []string{w.Token, w.Secret}
+	if password, ok := u.User.Password(); ok {
+		secrets = append(secrets, password, base64.StdEncoding.EncodeToString([]byte(u.User.Username()+":"+password)))
+	}
+	for _, values := range u.Query() {
+		secrets = append(secrets, values...)
+	}
 	parts := strings.FieldsFunc(u.RequestURI()+"/"+u.Path, func(c rune) bool { return strings.ContainsRune("/?&=", c) })
-	for _, secret := range append(parts, w.Token, w.Secret) {
+	for _, secret := range append(secrets, parts...) {
 		if len(secret) >= minSecret {
 			answer = strings.ReplaceAll(answer, secret, "…")
 		}
