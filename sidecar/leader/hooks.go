@@ -69,11 +69,21 @@ func (h *hookRunner) before(ctx context.Context, c *failover.Case, p policy.Hook
 				h.cluster, r)
 		}
 		results = append(results, r)
-		if stopsRecovery(c, r) && !in.Forced {
+		if stopsRecovery(c, r) && !in.Forced || h.pauseOf(c) != nil {
 			break
 		}
 	}
 	return results, nil
+}
+
+// pauseOf returns a pause that prevents the recovery of a case; nil if there is none. It may have
+// begun while a hook ran. The next hook must not start then, because it may fence a host.
+func (h *hookRunner) pauseOf(c *failover.Case) *failover.Paused {
+	if c.Request != nil {
+		return nil
+	}
+	now := time.Now()
+	return h.Evidence.Paused(h.Ports.Consensus.State().PauseOf(h.cluster), now).Current(now)
 }
 
 // runHook runs one hook; place is its index among the hooks of point p.

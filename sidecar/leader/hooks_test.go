@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/hooks"
+	"github.com/remora-ha/remora/ledger"
 	"github.com/remora-ha/remora/policy"
 	"github.com/remora-ha/remora/sidecar/fake"
 )
@@ -96,6 +97,24 @@ func TestAPrimaryThatAnswersWhileHooksRunIsNotFailedOver(t *testing.T) {
 		s.want("history", s.history(), "main-2 aborted, before_failover 1: 0")
 		s.want("nothing was changed", s.done())
 		if words := s.main().Recoveries[0].Error; !strings.Contains(words, "no longer necessary") {
+			t.Errorf("the reason is %s", words)
+		}
+	})
+}
+
+func TestNoHookOfAFailoverStartsAfterAPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, policy.Hooks{BeforeFailover: []policy.Hook{{Command: "slow"}, {Command: "fence"}}})
+		s.answers(func(string) (hooks.Result, time.Duration) { return hooks.Result{}, 3 * time.Second })
+		s.lead(1)
+		s.set(fake.A, true)
+		fake.AdvanceTime(time.Second)
+		s.raft.MustApply(t, ledger.Command{DisableRecovery: &ledger.DisableRecovery{Cluster: "main",
+			Paused: failover.Paused{By: "ann", Reason: "new switch", At: time.Now()}}})
+		fake.AdvanceTime(time.Minute)
+		s.want("hooks", s.lines(), "slow")
+		s.want("nothing was changed", s.done())
+		if words := s.main().Recoveries[0].Error; !strings.Contains(words, "paused while its hooks ran") {
 			t.Errorf("the reason is %s", words)
 		}
 	})
