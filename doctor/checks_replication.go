@@ -147,7 +147,8 @@ var replicationChecks = []Check{
 				also = "Also set it in its option file."
 			}
 			if ok && workers < 2 {
-				add(Hint, also, "it applies one transaction at a time (%s is %d)", name, workers).restartApplier(s, name, "4")
+				add(Hint, also, "replication applies one transaction at a time (%s is %d)", name, workers).
+					restartApplier(s, name, "4")
 			}
 			order, value, ok := s.either("replica_preserve_commit_order", "slave_preserve_commit_order")
 			if ok && !s.mariadb() && workers > 1 && off(value) {

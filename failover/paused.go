@@ -102,10 +102,17 @@ func inactive(f *facts) *Refusal {
 	if f.c.Intent != nil || !p.Lasts(f.s.Taken) {
 		return nil
 	}
-	change := fmt.Sprintf("run `%s`, or `remora failover %s`", p.Resume(f.s.Cluster), f.s.Cluster)
-	if slices.ContainsFunc(p.All(), func(p *Paused) bool { return p.Fleet }) {
-		change = fmt.Sprintf("run `remora failover %s`. `%s` would also resume all other clusters", f.s.Cluster,
-			p.Resume(f.s.Cluster))
+	resume := p.Resume(f.s.Cluster)
+	ofFleet := slices.ContainsFunc(p.All(), func(p *Paused) bool { return p.Fleet })
+	var change string
+	switch {
+	case !f.dead(f.primary): // `remora failover` would replace a primary that works
+		change = fmt.Sprintf("when the work is done, run `%s`", resume)
+	case ofFleet:
+		change = fmt.Sprintf("run `remora failover %s`. Or run `%s`, which also resumes all other clusters", f.s.Cluster,
+			resume)
+	default:
+		change = fmt.Sprintf("run `%s`, or `remora failover %s`", resume, f.s.Cluster)
 	}
 	return &Refusal{
 		Rule: "paused", Subject: f.primary, Sentence: fmt.Sprintf("%s is %s", p.subject(f.s.Cluster), p),
@@ -184,7 +191,7 @@ var pauseProblems = []Problem{{
 	Code: "Paused", Priority: advice,
 	Meaning: "An operator has paused the cluster. Remora starts no failover, no rejoin and no repair. Routing, fencing " +
 		"and switchovers work.",
-	Action: "When the work is done, run `remora resume`.",
+	Action: "When the work is done, run `remora resume CLUSTER`, or `remora resume --all` for a pause of all clusters.",
 	match: func(f *facts) []hit {
 		r := inactive(f)
 		return hits(r != nil && !f.c.Observed, func() hit { return hit{"", r.Sentence, nil} })

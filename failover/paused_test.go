@@ -73,6 +73,14 @@ func TestAPauseOfTheClusterAndOfTheFleetAreBothNamed(t *testing.T) {
 	}
 }
 
+func TestAPauseAdvisesNoFailoverOfAPrimaryThatWorks(t *testing.T) {
+	b := primary("a").replica("b").paused(0)
+	b.c.Paused.Fleet = true
+	if got, want := Examine(&b.c).Blockers[0].Change, "when the work is done, run `remora resume --all`"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestAReadOnlyPrimaryNamesThePauseOnlyIfNothingElseKeepsItClosed(t *testing.T) {
 	restarted := with(func(st *topology.State) { st.ReadOnly, st.Uptime = true, topology.Duration(time.Minute) })
 	for name, x := range map[string]struct {

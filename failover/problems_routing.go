@@ -132,7 +132,8 @@ var routingProblems = []Problem{
 		Code: "ProxyBehind", Priority: broken,
 		Meaning: "A ProxySQL does not have the newest route: it is behind, does not answer, does not run or was cut off, " +
 			"or its sidecar is silent.",
-		Action: "Check that ProxySQL runs, and its admin password. See docs/operations.md#a-proxysql-that-does-not-answer.",
+		Action: "Restart ProxySQL if it hangs. Otherwise check its admin address and password. " +
+			"See docs/operations.md#a-proxysql-that-does-not-answer.",
 		match: proxies(func(f *facts, p topology.Proxy) string {
 			want := expectedEpoch(f)
 			switch {

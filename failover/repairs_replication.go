@@ -54,6 +54,8 @@ func whyNotRestart(f *facts, i *topology.Instance, src *topology.Source) string 
 		return whyNotFollow(f, i, source)
 	case byAHand(src) && f.p.Repair.Stopped != policy.StoppedStart:
 		return "somebody stopped it, and the policy's repair.stopped is leave"
+	case byAHand(src) && stoppedFor(f, i) < f.p.Repair.Grace.D() && inactive(f) != nil:
+		return "somebody stopped it, and " + inactive(f).Sentence
 	case byAHand(src) && stoppedFor(f, i) < f.p.Repair.Grace.D():
 		return fmt.Sprintf("somebody stopped it; Remora starts it after %s", f.p.Repair.Grace)
 	case len(stops) > 0 && !f.p.Repair.BrokenReplication:

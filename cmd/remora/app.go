@@ -10,8 +10,10 @@ import (
 	"net/http"
 	"os"
 	"os/user"
+	"regexp"
 	"strings"
 	"time"
+	"unicode/utf16"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -238,11 +240,24 @@ func (a *app) show(view func(*page)) error {
 func (a *app) printJSON(v any) error { return a.encodeJSON(v, "  ") }
 
 func (a *app) encodeJSON(v any, indent string) error {
-	enc := json.NewEncoder(a.out)
+	var text strings.Builder
+	enc := json.NewEncoder(&text)
 	enc.SetEscapeHTML(false)
 	enc.SetIndent("", indent)
-	return enc.Encode(v)
+	if err := enc.Encode(v); err != nil {
+		return err
+	}
+	_, err := io.WriteString(a.out, invisible.ReplaceAllStringFunc(text.String(), func(c string) (escaped string) {
+		for _, unit := range utf16.Encode([]rune(c)) {
+			escaped += fmt.Sprintf(`\u%04x`, unit)
+		}
+		return escaped
+	}))
+	return err
 }
+
+// invisible matches the characters that can control a terminal, and that JSON does not escape.
+var invisible = regexp.MustCompile(`[\x7f-\x{9f}\p{Cf}]`)
 
 // give prints v: with --json as JSON, otherwise with the view function.
 func (a *app) give(v any, view func(*page)) error {

@@ -23,3 +23,13 @@ func TestEventsAreListed(t *testing.T) {
 	c.run(t, "events", "--kind", "disaster").want(t, 1, `there is no event kind "disaster"`)
 	c.run(t, "events", "--json").want(t, 0, `"last": 7`)
 }
+
+func TestJSONContainsNoCharactersThatControlATerminal(t *testing.T) {
+	var out strings.Builder
+	if err := (&app{out: &out}).printJSON("\u009b2J \u202e ä \U000e0041"); err != nil {
+		t.Fatal(err)
+	}
+	if want := `"\u009b2J \u202e ä \udb40\udc41"` + "\n"; out.String() != want {
+		t.Errorf("got %q, want %q", out.String(), want)
+	}
+}

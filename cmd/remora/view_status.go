@@ -192,7 +192,12 @@ func headline(w failover.Possible) cell {
 func viewCluster(p *page, s *api.Status, c *api.ClusterStatus, d detail) {
 	p.gap()
 	failovers := cell{"· failover: " + string(c.Failover), plain}
-	if c.Failover != policy.Automatic {
+	switch {
+	case c.Observed:
+		failovers = cell{"· failover: by another tool", warn}
+	case c.Paused != nil:
+		failovers = cell{"· failover: paused", warn}
+	case c.Failover != policy.Automatic:
 		failovers.tone = warn
 	}
 	if s.Leader == "" {
