@@ -8,7 +8,7 @@ import (
 )
 
 func TestAPauseOfTheFleetEndsForAllClusters(t *testing.T) {
-	s := healthy()
+	s := allHealthy()
 	c := s.clusters["analytics"]
 	c.Paused.Fleet = true
 	m := serve(t, s)
@@ -23,7 +23,7 @@ func TestAPauseOfTheFleetEndsForAllClusters(t *testing.T) {
 }
 
 func TestAClusterWithTwoPausesShowsBoth(t *testing.T) {
-	s := healthy()
+	s := allHealthy()
 	c := s.clusters["analytics"]
 	c.State, c.Paused.Also = failover.StateWriterDown, &failover.Paused{By: "ann", Reason: "new switch", Fleet: true}
 	s.clusters["analytics"] = c
@@ -78,7 +78,7 @@ func TestARejoinDoesNotChooseWhatHappensToTransactions(t *testing.T) {
 }
 
 func TestWhatIsMissingIsNamed(t *testing.T) {
-	s := healthy()
+	s := allHealthy()
 	s.kv, s.events = nil, nil
 	m := serve(t, s)
 	open(t, m, "/ui/stores", desktop).sees("No KV store is configured.")

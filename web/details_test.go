@@ -184,7 +184,7 @@ func TestALongEventIsShownOnOneLine(t *testing.T) {
 
 // The title counts what the page lists, as the CLI does.
 func TestTheDoctorCountsEachProblemOnce(t *testing.T) {
-	s := healthy()
+	s := allHealthy()
 	for _, server := range []topology.Addr{"cat2:3306", "cat3:3306"} { // sync_binlog is 0 there too
 		f := s.report.Findings[1]
 		f.Where, f.Advice.On = string(server), string(server)
@@ -199,13 +199,13 @@ func TestTheDoctorCountsEachProblemOnce(t *testing.T) {
 }
 
 func TestTheDoctorNamesPausedClusters(t *testing.T) {
-	s := healthy()
+	s := allHealthy()
 	s.report.Paused = []string{"analytics"}
 	open(t, serve(t, s), "/ui/doctor", desktop).sees("1 cluster is paused. Remora starts no failover there.")
 }
 
 func TestTheLastReadingOfAServerBecomesOlder(t *testing.T) {
-	p := open(t, serve(t, healthy()), "/ui/clusters/catalog", desktop)
+	p := open(t, serve(t, allHealthy()), "/ui/clusters/catalog", desktop)
 	p.click("cat3:3306")
 	p.sees("Last read")
 	eval[bool](p, `(() => {
@@ -218,7 +218,7 @@ func TestTheLastReadingOfAServerBecomesOlder(t *testing.T) {
 
 func TestAProxyNamesADeadPrimary(t *testing.T) {
 	for _, proxies := range []int{3, 12} { // many share a box
-		s := healthy()
+		s := allHealthy()
 		c := s.clusters["catalog"]
 		c.Instances[1].Reach = topology.Down
 		for n := len(c.Proxies); n < proxies; n++ {
@@ -227,13 +227,13 @@ func TestAProxyNamesADeadPrimary(t *testing.T) {
 			c.Proxies = append(c.Proxies, x)
 		}
 		s.clusters["catalog"] = c
-		open(t, serve(t, s), "/ui/clusters/catalog", desktop).sees("writes to cat2:3306, which is down, epoch 119")
+		open(t, serve(t, s), "/ui/clusters/catalog", desktop).sees("Its writer is down")
 	}
 }
 
 func TestTheDetailsOfAServerDoNotHideTheOthers(t *testing.T) {
 	for _, width := range []int64{765, 1440} {
-		p := open(t, serve(t, healthy()), "/ui/clusters/catalog", look{width, 1200, false})
+		p := open(t, serve(t, allHealthy()), "/ui/clusters/catalog", look{width, 1200, false})
 		for _, server := range []string{"cat2:3306", "cat4:3306"} {
 			p.click(server)
 			p.until("document.querySelector('.card:popover-open .facts')")
@@ -247,4 +247,23 @@ func TestTheDetailsOfAServerDoNotHideTheOthers(t *testing.T) {
 			eval[bool](p, "document.querySelector('.card:popover-open').hidePopover() ?? true")
 		}
 	}
+}
+
+// A recovery gets such an ID after an outage or a suppressed failover with the same route.
+func TestTheRecordOfARecoveryFindsItsCluster(t *testing.T) {
+	s := partly()
+	s.recoveries[0].Intent.ID, s.recoveries[0].Intent.Request = "orders-16.2", "new-disks"
+	m := serve(t, s)
+	for _, id := range []string{"orders-16.2", "new-disks"} {
+		open(t, m, "/ui/recoveries/"+id, desktop).sees(s.clusters["orders"].Answer.Headline, "Writes stopped for")
+	}
+}
+
+func TestARefusedFailoverIsNotAnnounced(t *testing.T) {
+	s := partly()
+	c := s.clusters["orders"]
+	c.Findings = []failover.Finding{{Code: "DeadMaster", Priority: 1, Sentence: "dead", Recovery: failover.KindFailover}}
+	c.Refusals = []failover.Refusal{{Rule: "anti_flap", Sentence: "too soon", Change: "run `remora ack orders`"}}
+	s.clusters["orders"] = c
+	open(t, serve(t, s), "/ui/clusters/orders", desktop).sees("Remora starts no failover now.")
 }

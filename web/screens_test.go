@@ -17,11 +17,11 @@ var views = []struct {
 	act        func(*tab)
 }{
 	{"fleet-partly", "/ui/", partly, "orders", nil},
-	{"fleet-healthy", "/ui/", healthy, "catalog", nil},
+	{"fleet-healthy", "/ui/", allHealthy, "catalog", nil},
 	{"fleet-nobody", "/ui/", nobody, "orders", nil},
 	{"cluster-partly", "/ui/clusters/orders", partly, "Where writes go", nil},
 	{"cluster-acting", "/ui/clusters/orders", acting, "Where writes go", nil},
-	{"cluster-paused", "/ui/clusters/analytics", healthy, "Where writes go", nil},
+	{"cluster-paused", "/ui/clusters/analytics", allHealthy, "Where writes go", nil},
 	{"server", "/ui/clusters/orders", partly, "db3:3306", func(p *tab) { p.click("db3:3306"); p.sees("Seen by") }},
 	{
 		"switchover",
@@ -33,7 +33,7 @@ var views = []struct {
 	{
 		"pause",
 		"/ui/clusters/catalog",
-		healthy,
+		allHealthy,
 		"Where writes go",
 		func(p *tab) { p.click("Pause failover"); p.sees("What changes") },
 	},
@@ -43,7 +43,7 @@ var views = []struct {
 	{"audit", "/ui/audit", partly, "ben (token ops)", nil},
 	{"stores", "/ui/stores", partly, "haproxy.cfg", nil},
 	{"doctor", "/ui/doctor", partly, "sync_binlog", nil},
-	{"login", "/ui/login", healthy, "Token", nil},
+	{"login", "/ui/login", allHealthy, "Token", nil},
 	{"hostile-fleet", "/ui/", hostile, "right-to-left", nil},
 	{"hostile-cluster", "/ui/clusters/%3Cscript%3Ealert(1)%3C%2Fscript%3E", hostile, "Where writes go", nil},
 }

@@ -14,7 +14,7 @@ func TestServe(t *testing.T) {
 		t.Skip("REMORA_SERVE names no address")
 	}
 	m := &mock{state: partly(), changed: make(chan struct{})}
-	states := map[string]func() *state{"partly": partly, "healthy": healthy, "nobody": nobody, "acting": acting,
+	states := map[string]func() *state{"partly": partly, "healthy": allHealthy, "nobody": nobody, "acting": acting,
 		"hostile": hostile, "large": func() *state { return large(3000) }}
 	mux := http.NewServeMux()
 	mux.Handle("/", m.routes())

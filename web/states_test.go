@@ -94,8 +94,8 @@ func (s *state) add(c api.ClusterStatus, summary string, last *api.LastRecovery)
 	}
 }
 
-// healthy is a fleet in which all clients can write.
-func healthy() *state {
+// allHealthy is a fleet in which all clients can write.
+func allHealthy() *state {
 	s := &state{clusters: map[string]api.ClusterStatus{}}
 	s.fleet = api.Fleet{Node: "node1", Leader: "node1", Term: 4, Taken: ago(0)}
 	for n, role := range []string{"leader", "follower", "follower"} {
@@ -148,7 +148,7 @@ func healthy() *state {
 
 // partly is a fleet in which some clients cannot write, because a proxy does not answer.
 func partly() *state {
-	s := healthy()
+	s := allHealthy()
 	c := healthy("orders", "db")
 	c.State = failover.StateDegraded
 	c.Answer = failover.Answer{
@@ -200,7 +200,7 @@ func partly() *state {
 
 // nobody is a fleet in which nobody can write to a cluster until an operator acts.
 func nobody() *state {
-	s := healthy()
+	s := allHealthy()
 	c := healthy("orders", "db")
 	c.State = failover.StateWritesBlocked
 	for n := range c.Instances {
@@ -226,7 +226,7 @@ func nobody() *state {
 
 // acting is a fleet in which a failover is in progress.
 func acting() *state {
-	s := healthy()
+	s := allHealthy()
 	c := healthy("orders", "db")
 	c.State, c.Mode, c.Epoch, c.Activity = failover.StateFailingOver, topology.Fenced, 120, "promoting db3:3306"
 	c.Instances[1].Reach = topology.Down
@@ -266,7 +266,7 @@ var hostileNames = []string{
 
 // hostile is a fleet with names that could break a page.
 func hostile() *state {
-	s := healthy()
+	s := allHealthy()
 	for _, name := range hostileNames {
 		c := healthy(name, strings.Repeat("very-long-host-name-", 5))
 		c.Paused = &failover.Paused{By: name, Reason: name, At: ago(time.Hour)}
@@ -283,7 +283,7 @@ func hostile() *state {
 
 // withFinding is a fleet with one finding of the catalogue.
 func withFinding(p failover.Problem) *state {
-	s := healthy()
+	s := allHealthy()
 	c := healthy("orders", "db")
 	c.State = failover.StateDegraded
 	c.Findings = []failover.Finding{
@@ -300,7 +300,7 @@ func withFinding(p failover.Problem) *state {
 
 // large is a fleet with many clusters, as a Remora of a hosting company has.
 func large(n int) *state {
-	s := healthy()
+	s := allHealthy()
 	s.fleet.Clusters = nil
 	s.fleet.Answer.Headline = fmt.Sprintf("Clients can write in all %d clusters", n)
 	for i := range n {

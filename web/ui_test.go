@@ -86,7 +86,7 @@ func TestTheKeyboardOpensAndClosesTheSwitchover(t *testing.T) {
 }
 
 func TestPauseAllShowsWhatChanges(t *testing.T) {
-	m := serve(t, healthy())
+	m := serve(t, allHealthy())
 	p := open(t, m, "/ui/", desktop)
 	p.click("Pause all")
 	p.sees("Automatic failovers, rejoins and repairs of all clusters", "remora pause --all --for 1h --reason maintenance")
@@ -98,7 +98,7 @@ func TestPauseAllShowsWhatChanges(t *testing.T) {
 }
 
 func TestWithoutAConnectionNothingLooksGood(t *testing.T) {
-	m := serve(t, healthy())
+	m := serve(t, allHealthy())
 	p := open(t, m, "/ui/", desktop)
 	p.sees("Clients can write in all 5 clusters")
 	m.CloseClientConnections()
@@ -112,7 +112,7 @@ func TestWithoutAConnectionNothingLooksGood(t *testing.T) {
 }
 
 func TestLogin(t *testing.T) {
-	m := serve(t, healthy())
+	m := serve(t, allHealthy())
 	m.needed = true
 	p := open(t, m, "/ui/history", desktop)
 	p.sees("Log in to see whether clients can write")

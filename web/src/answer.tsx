@@ -5,12 +5,19 @@ import { capital, duration, isTime, sentence, time } from './format';
 import { now } from './api';
 import type { Live } from './live';
 import { clusterLink, recoveryLink } from './router';
-import type { Answer } from './types';
+import type { Answer, Cluster } from './types';
 import { Command, Facts, Name, Since, Status, type Tone, marked, prose } from './ui';
 
 const tones: Record<string, Tone> = { yes: 'ok', partly: 'bad', no: 'bad', unknown: 'unknown' };
 
 export const toneOf = (answer: Answer): Tone => tones[answer.possible] ?? 'unknown';
+
+/** What to say below the headline while the clients of a cluster can write. */
+export function adviceFor({ paused, observed, held }: Cluster): string {
+  if (observed) return 'Another tool controls this cluster.';
+  if (paused) return 'Automatic failover is paused.';
+  return held?.length ? 'If the primary fails now, Remora starts no failover.' : 'Nothing to do now.';
+}
 
 interface Props {
   answer: Answer | undefined;

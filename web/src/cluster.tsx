@@ -11,6 +11,7 @@ import { ClusterMap } from './map';
 import { Notices, pausesOf } from './notices';
 import { Page } from './page';
 import type { Act, Action } from './server';
+import { adviceFor } from './answer';
 import { ChangePrimaryDialog } from './switchover';
 import type { Cluster, Proxy, Recovery } from './types';
 import { Missing, Name, Section, useLoad } from './ui';
@@ -45,7 +46,7 @@ export function ClusterPage({ name }: { name: string }): JSX.Element {
           </b>
         </>
       }
-      advice={cluster?.paused ? 'Nothing to do. Automatic failover is paused.' : 'Nothing to do.'}>
+      advice={cluster && adviceFor(cluster)}>
       {cluster && !error && <Content cluster={cluster} act={act} />}
       {cluster && dialog && <ActionDialog cluster={cluster} {...dialog} close={() => setDialog(undefined)} />}
     </Page>
@@ -84,6 +85,11 @@ function Content({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element 
               {!cluster.recovery && (
                 <button type="button" onClick={() => act('switchover')}>
                   Switch over…
+                </button>
+              )}
+              {failover && cluster.refusals?.some(({ rule }) => rule === 'anti_flap') && (
+                <button type="button" onClick={() => act('acknowledge')}>
+                  Allow failover now…
                 </button>
               )}
               {failover && (

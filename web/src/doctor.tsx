@@ -86,7 +86,7 @@ export function DoctorPage(): JSX.Element {
               ) : count('unknown') > 0 || !data.ready ? (
                 <Status tone="unknown">It is not certain whether a failover would work.</Status>
               ) : (
-                <Status tone="ok">A failover would work in each cluster.</Status>
+                <Status tone="ok">Each cluster is set up for a failover.</Status>
               )}{' '}
               {paused.length > 0 && (
                 <Status tone="paused">

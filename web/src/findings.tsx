@@ -83,7 +83,9 @@ function FindingItem({ finding, cluster, act }: { finding: Finding; cluster: Clu
         <p class="act">
           {cluster.paused || cluster.observed
             ? `Remora starts no ${finding.recovery}, because the cluster is ${cluster.paused ? 'paused' : 'observed'}.`
-            : `Remora starts a ${finding.recovery}.`}
+            : cluster.refusals?.length && !cluster.recovery
+              ? `Remora starts no ${finding.recovery} now. The reason is below.`
+              : `Remora starts a ${finding.recovery}.`}
         </p>
       ) : (
         finding.action && (

@@ -143,11 +143,14 @@ function Events({ change }: { change: string | undefined }): JSX.Element {
       }>
       {!events?.length && <p class="muted">{error || (events ? 'No events yet.' : 'Loading…')}</p>}
       <ol class="events">
-        {[...(events ?? [])].reverse().map((event) => (
-          <li key={event.id}>
-            <time dateTime={event.at}>{time(event.at)}</time> <EventText event={event} />
-          </li>
-        ))}
+        {[...(events ?? [])]
+          .reverse()
+          .sort((a, b) => Date.parse(b.at) - Date.parse(a.at))
+          .map((event) => (
+            <li key={event.id}>
+              <time dateTime={event.at}>{time(event.at)}</time> <EventText event={event} />
+            </li>
+          ))}
       </ol>
     </Section>
   );

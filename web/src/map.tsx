@@ -49,6 +49,8 @@ export function ClusterMap({ cluster, act }: { cluster: Cluster; act: Act }): JS
 }
 
 const current = 'Up to date';
+const writerDown = 'Its writer is down';
+const hasRoute = (word: string): boolean => word === current || word === writerDown;
 
 /**
  * What a proxy does with writes. A value that is not current is marked as the last known one. The
@@ -67,21 +69,21 @@ export function proxyState(proxy: Proxy, cluster: Cluster): [Tone, string, strin
   if (proxy.mode === 'paused') return ['warn', 'Holds writes', `for ${writer}, epoch ${epoch}`];
   if (proxy.mode === 'fenced' || !proxy.writer) return ['warn', 'Sends no writes', `epoch ${epoch}`];
   const down = cluster.instances?.some(({ addr, reach }) => addr === writer && reach === 'down');
-  return [down ? 'warn' : 'ok', current, `writes to ${writer}${down ? ', which is down' : ''}, epoch ${epoch}`];
+  return [down ? 'warn' : 'ok', down ? writerDown : current, `writes to ${writer}, epoch ${epoch}`];
 }
 
 const many = 8; // with more proxies, those that are up to date share one box
 
 function Proxies({ cluster }: { cluster: Cluster }): JSX.Element {
   const states = (cluster.proxies ?? []).map((proxy) => ({ proxy, state: proxyState(proxy, cluster) }));
-  const good = states.filter(({ state }) => state[1] === current);
+  const good = states.filter(({ state }) => hasRoute(state[1]));
   const grouped = states.length > many && good.length > 1;
-  const shown = grouped ? states.filter(({ state }) => state[1] !== current) : states;
+  const shown = grouped ? states.filter(({ state }) => !hasRoute(state[1])) : states;
   return (
     <ul aria-labelledby="h-proxies">
       {grouped && (
         <li class="box" data-writer={cluster.primary}>
-          <b>{plural(good.length, 'proxy', 'proxies')}</b> <Status tone={good[0]!.state[0]}>{current}</Status>
+          <b>{plural(good.length, 'proxy', 'proxies')}</b> <Status tone={good[0]!.state[0]}>{good[0]!.state[1]}</Status>
           <small>each {good[0]!.state[2]}</small>
           <details>
             <summary>Names</summary>

@@ -98,7 +98,7 @@ export function FleetPage({
           <a href="/ui/">Clusters</a> / <b>{title}</b>
         </>
       }
-      advice={`Nothing to do.${paused ? ` ${plural(paused, 'cluster is', 'clusters are')} paused.` : ''}`}>
+      advice={paused ? `${plural(paused, 'cluster is', 'clusters are')} paused.` : 'No cluster has an outage.'}>
       {children}
     </Page>
   );

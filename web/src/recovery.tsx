@@ -1,5 +1,7 @@
 // A failover or switchover: live while it runs, and the permanent record after it.
 import type { JSX } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import { adviceFor } from './answer';
 import { get } from './api';
 import { capital, exact, minute } from './format';
 import { noCluster, useCluster } from './live';
@@ -35,7 +37,9 @@ export function stopped({ writes }: Recovery): string {
 export const lostWords = ({ loss }: Recovery): string => (loss ? loss.words || '–' : 'not known yet');
 
 export function RecoveryPage({ id }: { id: string }): JSX.Element {
-  const name = /^(.+)-\d+$/.exec(id)?.[1] ?? '';
+  // The ID of a request does not contain the name of the cluster. Then only the record has it.
+  const [recorded, setRecorded] = useState<string>();
+  const name = recorded ?? /^(.+)-\d+(\.\d+)?$/.exec(id)?.[1] ?? '';
   const live = useCluster(name);
   const cluster = live.data;
   const missing = live.lost?.error.status === 404;
@@ -46,6 +50,7 @@ export function RecoveryPage({ id }: { id: string }): JSX.Element {
     (signal) => get<Recovery>(`/v1/recoveries/${encodeURIComponent(id)}`, signal),
     [id, !!open, JSON.stringify(last)],
   );
+  useEffect(() => setRecorded(record.data?.intent.cluster), [record.data?.intent.cluster]);
   const recovery = open ?? record.data;
   return (
     <Page
@@ -54,6 +59,7 @@ export function RecoveryPage({ id }: { id: string }): JSX.Element {
       answer={missing ? noCluster : cluster?.answer}
       cluster={name}
       brief={!open}
+      advice={cluster && adviceFor(cluster)}
       path={
         <>
           <a href="/ui/">Clusters</a> /{' '}
@@ -89,6 +95,7 @@ function headline(recovery: Recovery): string {
   if (outcome === 'in progress')
     return `${intent.kind === 'switchover' ? 'Switching' : 'Failing'} over to ${intent.to}`;
   if (intent.kind === 'suppressed') return 'No failover, because the cluster was paused';
+  if (intent.kind === 'outage') return `Writes stopped${time && ` for ${time}`}, without a failover.`;
   if (outcome === 'aborted') return 'Stopped before it changed anything';
   const writes = time ? `Writes stopped for ${time}.` : `${kindOf(recovery)} ${outcome}.`;
   return `${writes} Lost: ${lostWords(recovery)}.`;

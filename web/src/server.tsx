@@ -54,6 +54,7 @@ export function serverState(instance: Instance, cluster: Cluster): { tone: Tone;
   if (downtime) return { tone: 'paused', word: 'Downtime', text: `until ${time(downtime.until)}\u00a0UTC · ${text}` };
   if (role !== 'replica') return { tone: 'warn', word: 'Does not replicate', text };
   if (partly) return { tone: 'warn', word: 'Replica', text: partly };
+  if (instance.io === 'connecting' && instance.sql === 'yes') return { tone: 'warn', word: 'Not connected', text };
   const runs = instance.io === 'yes' && instance.sql === 'yes';
   return { tone: runs ? 'ok' : 'warn', word: runs ? 'Replica' : 'Replication stopped', text };
 }
