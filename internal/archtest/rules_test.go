@@ -115,7 +115,7 @@ var rules = []rule{
 	{pkg: "internal/lab/endpoints", imports: "internal/standin/wire"},
 	{pkg: "internal/lab/scale", imports: "internal/lab internal/lab/endpoints access api failover policy topology"},
 	{pkg: "internal/lab/scale/cmd/scale", imports: "internal/lab internal/lab/scale"},
-	{pkg: "internal/lab/incidents", tests: "internal/lab internal/lab/fleet access api failover policy github.com/go-sql-driver/mysql"},
+	{pkg: "internal/lab/incidents", tests: "internal/lab internal/lab/fleet access api ledger failover policy github.com/go-sql-driver/mysql"},
 	{pkg: "internal/lab/walker", imports: "sidecar sidecar/config sidecar/leader failover policy ledger"},
 	{pkg: "internal/lab/chaos", imports: "internal/lab internal/lab/fleet api failover policy internal/gtid github.com/go-mysql-org/go-mysql/"},
 	{pkg: "internal/lab/incidents", tests: "internal/lab internal/lab/fleet access api failover policy topology github.com/go-sql-driver/mysql"},
