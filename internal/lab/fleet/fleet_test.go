@@ -25,6 +25,11 @@ func start(t *testing.T, opts fleet.Options, load lab.LoadOptions) (context.Cont
 	}
 	t.Logf("proxies: %s", f.ProxyKind())
 	load.Addrs = f.ClientAddrs()
+	if f.DB.Servers[0].Flavor() == lab.MySQL {
+		// On a busy host, a MySQL replica applies only about 150 transactions per second. With more than
+		// 100 writes per second, its lag would grow until every switchover is rolled back.
+		load.Pace = max(load.Pace, time.Duration(load.Writers)*10*time.Millisecond)
+	}
 	ld, err := l.Load(ctx, load)
 	if err != nil {
 		t.Fatal(err)
