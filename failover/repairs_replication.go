@@ -54,10 +54,8 @@ func whyNotRestart(f *facts, i *topology.Instance, src *topology.Source) string 
 		return whyNotFollow(f, i, source)
 	case byAHand(src) && f.p.Repair.Stopped != policy.StoppedStart:
 		return "somebody stopped it, and the policy's repair.stopped is leave"
-	case byAHand(src) && stoppedFor(f, i) < f.p.Repair.Grace.D() && inactive(f) != nil:
-		return "somebody stopped it, and " + inactive(f).Sentence
 	case byAHand(src) && stoppedFor(f, i) < f.p.Repair.Grace.D():
-		return fmt.Sprintf("somebody stopped it; Remora starts it after %s", f.p.Repair.Grace)
+		return describeGrace(f)
 	case len(stops) > 0 && !f.p.Repair.BrokenReplication:
 		return "the policy's repair.broken_replication is off"
 	case !f.positioning.canMoveReplicas() && remedyOf(stops) == refetchIt:
@@ -70,6 +68,14 @@ func whyNotRestart(f *facts, i *topology.Instance, src *topology.Source) string 
 		return "it does not use GTID positioning"
 	}
 	return whyNotFollow(f, i, source)
+}
+
+// describeGrace says when Remora starts replication that somebody stopped a moment ago.
+func describeGrace(f *facts) string {
+	if r := inactive(f); r != nil {
+		return "somebody stopped it, and " + r.Sentence
+	}
+	return fmt.Sprintf("somebody stopped it; Remora starts it after %s", f.p.Repair.Grace)
 }
 
 // whyNotFollow returns the reason why a replica cannot continue to replicate from its source; empty
