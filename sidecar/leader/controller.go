@@ -311,9 +311,10 @@ func (ctl *Controller) launch(ctx context.Context, c *failover.Case, dec failove
 		}
 		return dec, ctl.decline(ctx, c, dec.Intent, results, r)
 	}
-	if len(results) < len(c.Policy.Hooks.At(point)) || ctl.hooks.pauseOf(c) != nil {
-		r := failover.Refusal{Rule: "paused", Subject: dec.Intent.From, Change: "run `remora resume`",
-			Sentence: "the cluster was paused while its hooks ran"}
+	if ctl.hooks.pauseOf(c) != nil || len(results) < len(c.Policy.Hooks.At(point)) {
+		r := failover.Refusal{Rule: "paused", Subject: dec.Intent.From,
+			Sentence: "the cluster was paused while its hooks ran",
+			Change:   "when the work is done, end the pause as `remora status` says"}
 		return dec, ctl.decline(ctx, c, dec.Intent, results, r)
 	}
 	now, unread := ctl.readAll(ctx, c.Request)
