@@ -2,6 +2,7 @@ package fleet_test
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
@@ -24,6 +25,9 @@ func start(t *testing.T, opts fleet.Options, load lab.LoadOptions) (context.Cont
 		t.Fatal(err)
 	}
 	t.Logf("proxies: %s", f.ProxyKind())
+	if opts.Topology.Server.SemiSync {
+		awaitUptime(t, ctx, f)
+	}
 	load.Addrs = f.ClientAddrs()
 	if f.DB.Servers[0].Flavor() == lab.MySQL {
 		// On a busy host, a MySQL replica applies only about 150 transactions per second. With more than
@@ -35,6 +39,21 @@ func start(t *testing.T, opts fleet.Options, load lab.LoadOptions) (context.Cont
 		t.Fatal(err)
 	}
 	return ctx, f, ld
+}
+
+// awaitUptime waits until all servers have run for 3 s. They report their uptime in whole seconds.
+// If the primary dies earlier, Remora cannot exclude that a replica restarted after its last
+// reading, and refuses the failover.
+func awaitUptime(t *testing.T, ctx context.Context, f *fleet.Fleet) {
+	t.Helper()
+	for _, s := range f.DB.Servers {
+		eventually(t, ctx, s.Name+" has run for 3 s", func() (bool, string) {
+			var name string
+			var seconds int
+			err := s.DB().QueryRowContext(ctx, "SHOW GLOBAL STATUS LIKE 'Uptime'").Scan(&name, &seconds)
+			return err == nil && seconds >= 3, fmt.Sprint(seconds, err)
+		})
+	}
 }
 
 // nothingLost checks every acknowledged write against the primary.
