@@ -41,17 +41,17 @@ func start(t *testing.T, opts fleet.Options, load lab.LoadOptions) (context.Cont
 	return ctx, f, ld
 }
 
-// awaitUptime waits until all servers have run for 3 s. They report their uptime in whole seconds.
+// awaitUptime waits until all servers have run for 5 s. They report their uptime in whole seconds.
 // If the primary dies earlier, Remora cannot exclude that a replica restarted after its last
 // reading, and refuses the failover.
 func awaitUptime(t *testing.T, ctx context.Context, f *fleet.Fleet) {
 	t.Helper()
 	for _, s := range f.DB.Servers {
-		eventually(t, ctx, s.Name+" has run for 3 s", func() (bool, string) {
+		eventually(t, ctx, s.Name+" has run for 5 s", func() (bool, string) {
 			var name string
 			var seconds int
 			err := s.DB().QueryRowContext(ctx, "SHOW GLOBAL STATUS LIKE 'Uptime'").Scan(&name, &seconds)
-			return err == nil && seconds >= 3, fmt.Sprint(seconds, err)
+			return err == nil && seconds >= 5, fmt.Sprint(seconds, err)
 		})
 	}
 }
