@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -97,6 +98,7 @@ func TestMovedNode(t *testing.T) {
 	for _, p := range c.peers {
 		c.stop(p.Name)
 	}
+	c.peers = slices.Clone(c.peers) // the stopped nodes have the old list
 	for i := range c.peers {
 		c.peers[i].Addr = freeAddr(t)
 	}

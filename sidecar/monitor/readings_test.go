@@ -3,6 +3,7 @@ package monitor
 import (
 	"errors"
 	"log/slog"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,17 +15,17 @@ import (
 
 // fullDisk rejects documents until it has room.
 type fullDisk struct {
-	hasRoom bool
-	saved   []time.Time
+	hasRoom atomic.Bool
+	saved   atomic.Int32
 }
 
 func (d *fullDisk) Load(string, any) error { return nil }
 
 func (d *fullDisk) Save(string, any) error {
-	if !d.hasRoom {
+	if !d.hasRoom.Load() {
 		return errors.New("no space left on device")
 	}
-	d.saved = append(d.saved, time.Now())
+	d.saved.Add(1)
 	return nil
 }
 
@@ -40,10 +41,10 @@ func TestAReadingThatWasNotSavedIsSavedSoon(t *testing.T) {
 		o.watchers = map[topology.Addr]*watchedInstance{fake.A: {watcher: &watcher{view: view}}}
 		go o.KeepReadings(t.Context())
 		fake.AdvanceTime(2500 * time.Millisecond)
-		disk.hasRoom = true
+		disk.hasRoom.Store(true)
 		fake.AdvanceTime(1500 * time.Millisecond)
-		if len(disk.saved) != 1 {
-			t.Errorf("saved %d times within 1.5 s", len(disk.saved))
+		if n := disk.saved.Load(); n != 1 {
+			t.Errorf("saved %d times within 1.5 s", n)
 		}
 	})
 }

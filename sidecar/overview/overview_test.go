@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -36,6 +37,7 @@ func examined(name, cause string) Cluster {
 // fleet is an Overview of a term that ends with the test.
 type fleet struct {
 	*Overview
+	mu    sync.Mutex // for nodes
 	nodes []api.NodeStatus
 	ended chan struct{}
 }
@@ -44,6 +46,8 @@ func newFleet(clusters ...string) *fleet {
 	f := &fleet{nodes: []api.NodeStatus{{Name: "n1", Role: "leader"}, {Name: "n2", Role: "follower"}},
 		ended: make(chan struct{})}
 	f.Overview = New(clusters, func() api.Fleet {
+		f.mu.Lock()
+		defer f.mu.Unlock()
 		return api.Fleet{Node: "n1", Leader: "n1", Term: 3, Taken: time.Now(), Nodes: slices.Clone(f.nodes)}
 	}, f.ended)
 	return f
@@ -124,7 +128,9 @@ func TestAStreamGetsEverythingAndThenOnlyChanges(t *testing.T) {
 			t.Errorf("a slow stream gets %s", m.Data)
 		}
 
+		o.mu.Lock()
 		o.nodes[1].Role = "silent"
+		o.mu.Unlock()
 		if change, m := next[api.FleetChange](t, fast, third.Version, time.Second); len(change.Clusters) != 0 ||
 			len(change.Nodes) != 2 || change.Nodes[1].ProxyFault != topology.SidecarSilent {
 			t.Errorf("a node is silent: %s", m.Data)
