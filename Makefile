@@ -23,14 +23,25 @@ comma = ,
 SCALE = $(filter watch rack,$(subst $(comma), ,$(WHAT)))
 BENCH_SCALE = go run ./internal/lab/scale/cmd/scale -what '$(WHAT)' $(if $(N),-n $(N)) -out '$(OUT)' $(ARGS)
 BENCH_OUTAGES = go run ./internal/lab/bench/cmd/bench -what '$(WHAT)' $(if $(N),-n $(N)) -flavor '$(FLAVOR)' -out '$(OUT)' $(ARGS)
-# On whose servers the demo, chaos and the measurements run: FLAVOR=mysql for MySQL
+# On whose servers the demo, scenario files and the measurements run: FLAVOR=mysql for MySQL
 ON_FLAVOR = $(if $(FLAVOR),REMORA_FLAVOR=$(FLAVOR))
 # How long each parser is fuzzed: make fuzz T=5m
 T ?= 30s
-# How long chaos begins faults, the seed of their order, and which to draw from: make chaos T=5m SEED=7 ONLY='primary killed,leader killed'
-CHAOS_T = $(if $(filter file,$(origin T)),30m,$(T))
+# The first seed of `make sim` and `make explore`
 SEED ?=
-ONLY ?=
+# A scenario file, or a directory of them, instead of generated scenarios; how many run at the same time; whether failed
+# ones are reduced; another remora program to test
+FILE ?=
+JOBS ?= 2
+REDUCE ?= $(if $(FILE),false,true)
+REMORA ?= bin/remora
+EXPLORE = bin/explore -remora '$(REMORA)' -jobs $(JOBS) $(ARGS)
+SCENARIOS = internal/lab/explore/scenarios
+WRITTEN = $(EXPLORE) -known $(SCENARIOS)/known-failures.txt
+# `go test`, but a test that only missed a deadline is repeated once
+GOTEST = go run ./internal/lab/cmd/gotest
+# Which versions `make test-versions` tests: make test-versions VERSIONS='mysql-8.4 proxysql-3.0'
+VERSIONS ?=
 # Which faults of a simulated schedule to keep, as a shrunk one says; which sabotages: make sabotage S=lease
 KEEP ?=
 S ?=
@@ -42,10 +53,10 @@ NODE_MODULES = $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/remora/node/node_modules
 DEMO = ./examples/demo ./cmd/remora ./internal/standin/cmd/standin
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-mysql check race lint vulncheck demo applications incidents chaos hostile bench measure observe walk sim sabotage fuzz cover web clean
+.PHONY: help build test test-mysql test-versions check race race-quick lint vulncheck demo applications incidents explore scenarios failures explorer hostile bench measure observe walk sim sabotage fuzz cover web clean
 
 help: ## List these targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 build: ## Build bin/remora, a static binary
 	@scripts/deps build
@@ -53,7 +64,7 @@ build: ## Build bin/remora, a static binary
 
 test: ## Run all tests on MariaDB, and the basic ones on MySQL (PKG=./mysql RUN=Name for some, REMORA_FLAVOR=mysql for MySQL)
 	@scripts/deps test ./...
-	REMORA_LAB=required go test $(TESTFLAGS) $(if $(RUN),-run '$(RUN)') $(if $(filter ./...,$(PKG)),$(LONGEST)) $(PKG)
+	REMORA_LAB=required $(GOTEST) $(TESTFLAGS) $(if $(RUN),-run '$(RUN)') -- $(if $(filter ./...,$(PKG)),$(LONGEST)) $(PKG)
 	$(if $(RUN)$(filter-out ./...,$(PKG))$(REMORA_FLAVOR),,scripts/test-mysql basics $(TESTFLAGS))
 	@scripts/which-proxysql
 
@@ -61,6 +72,10 @@ test-mysql: ## Run the other tests on MySQL
 	@scripts/deps test ./...
 	scripts/test-mysql rest $(TESTFLAGS)
 	@scripts/which-proxysql
+
+test-versions: ## Run the basic tests on each available version of MariaDB, MySQL and ProxySQL, and name the others
+	@scripts/deps test ./...
+	scripts/test-versions '$(VERSIONS)' $(TESTFLAGS)
 
 # The packages whose tests start no servers
 WITHOUT_SERVERS = $(shell go list -f '{{.ImportPath}} {{join .TestImports " "}} {{join .XTestImports " "}}' ./... | \
@@ -73,8 +88,16 @@ check: ## Run the linters, the tests that start no servers, and a short simulati
 
 race: ## Run all tests with the race detector, which needs a C compiler
 	@CGO_ENABLED=1 scripts/deps race ./...
-	CGO_ENABLED=1 REMORA_LAB=required go test -race $(TESTFLAGS) $(if $(RUN),-run '$(RUN)') $(PKG)
+	CGO_ENABLED=1 REMORA_LAB=required $(GOTEST) -race $(TESTFLAGS) $(if $(RUN),-run '$(RUN)') -- $(PKG)
 	@scripts/which-proxysql
+
+# The pure packages start no goroutines. The simulation reads its state between two steps of virtual time, without locks.
+# The race detector makes tests several times slower, so one package runs at a time.
+WITHOUT_RACES = %/failover %/ledger %/topology %/policy %/doctor %/internal/archtest %/internal/world
+
+race-quick: ## Run the tests that start no servers with the race detector
+	@CGO_ENABLED=1 scripts/deps race
+	CGO_ENABLED=1 $(GOTEST) -race -short $(TESTFLAGS) -p 1 -- $(filter-out $(WITHOUT_RACES),$(WITHOUT_SERVERS))
 
 lint: ## Run the linters; builds the pinned golangci-lint on first use
 	@scripts/deps build
@@ -88,14 +111,24 @@ demo: ## Start three of each, switch over, kill the primary, and show what clien
 	@$(ON_FLAVOR) scripts/deps demo $(DEMO)
 	$(ON_FLAVOR) go run ./examples/demo
 
-incidents: ## Replay failures that real deployments reported, on MariaDB and MySQL (RUN=Name for some, FLAVOR=mysql for one kind)
-	@scripts/deps test ./...
+incidents: explorer ## Replay failures that real deployments reported, on MariaDB and MySQL (RUN=Name for some, FLAVOR=mysql for one kind)
+	$(if $(RUN),,$(foreach flavor,$(or $(FLAVOR),mariadb mysql),REMORA_FLAVOR=$(flavor) $(WRITTEN) $(SCENARIOS)/incidents &&) true)
 	$(foreach flavor,$(or $(FLAVOR),mariadb mysql),REMORA_FLAVOR=$(flavor) REMORA_LAB=required REMORA_INCIDENTS=all \
-		go test -count 1 -timeout 2h $(if $(RUN),-run '$(RUN)') ./internal/lab/incidents &&) scripts/which-proxysql
+		$(GOTEST) -count 1 -timeout 2h $(if $(RUN),-run '$(RUN)') -- ./internal/lab/incidents &&) scripts/which-proxysql
 
-chaos: ## Play faults of every kind in network namespaces for 30 minutes and judge (T=5m SEED=7 FLAVOR=mysql; needs root)
-	@scripts/deps test ./...
-	$(ON_FLAVOR) go run ./internal/lab/chaos/cmd/chaos -t $(CHAOS_T) $(if $(SEED),-seed $(SEED)) -only "$(ONLY)"
+explore: explorer ## Run generated scenarios on real servers, and reduce those that fail (N=20 SEED=100, or FILE=scenario.yaml)
+	@$(ON_FLAVOR) $(EXPLORE) -reduce=$(REDUCE) $(if $(FILE),-known $(SCENARIOS)/known-failures.txt $(FILE),$(if $(N),-n $(N)) $(if $(SEED),-seed $(SEED)))
+
+scenarios: explorer ## Run the fixed set of scenarios of CI, and compare the results with the known failures
+	$(ON_FLAVOR) $(WRITTEN) $(addprefix $(SCENARIOS)/,$(shell sed '/^\#/d' $(SCENARIOS)/ci.txt))
+
+failures: explorer ## Run the scenarios of the known failures
+	$(WRITTEN) $(SCENARIOS)/found
+
+explorer:
+	@scripts/deps test ./cmd/remora ./internal/lab/explore/... >&2
+	@$(MAKE) --no-print-directory --silent build >&2
+	@go build -o bin/explore ./internal/lab/explore/cmd/explore
 
 hostile: ## Send hostile traffic to every port while clients write, for 10 minutes (T=1m)
 	@scripts/deps test ./...
@@ -148,4 +181,4 @@ web: ## Build the web UI from web/src into web/dist, which is committed (needs N
 	cd web && npm ci --silent --no-audit --no-fund && npm run --silent format && npm run --silent build
 
 clean: ## Remove what the other targets made in this directory
-	rm -rf bin bench-report.json bench-report.svg demo-report.json chaos-report.json chaos-report.svg chaos-report-logs
+	rm -rf bin bench-report.json bench-report.svg demo-report.json

@@ -26,9 +26,7 @@ func within(t *testing.T) context.Context {
 
 func must(t *testing.T, err error) {
 	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	lab.Must(t, err)
 }
 
 // agents starts Consuls in a new lab.

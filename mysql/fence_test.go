@@ -84,7 +84,7 @@ func TestSetReadOnlyEndsLocksAndLongStatements(t *testing.T) {
 		}
 	}
 	if took := time.Since(start); took > 10*time.Second {
-		t.Errorf("it took %v", took)
+		lab.TooSlow(t, "it took %v", took)
 	}
 }
 

@@ -45,7 +45,7 @@ func TestAPlannedSetReadOnlyWaitsOnlyForTransactions(t *testing.T) {
 	began := time.Now()
 	must(t, <-closed)
 	if took := time.Since(began); took > 2*time.Second {
-		t.Errorf("closed %s after the last transaction", took)
+		lab.TooSlow(t, "closed %s after the last transaction", took)
 	}
 	if look(t, primary).Writable() {
 		t.Error("it is open")

@@ -72,7 +72,7 @@ func TestAPromotionDoesNotWaitForAnIncompleteTransaction(t *testing.T) {
 	start := time.Now()
 	must(t, servers(t, testConfig()).Do(testContext(t), failover.Step{Do: failover.Promote, Target: addr(replica)}))
 	if took := time.Since(start); took > 15*time.Second {
-		t.Errorf("it took %v", took)
+		lab.TooSlow(t, "it took %v", took)
 	}
 	write(t, replica, 1000)
 }
@@ -128,7 +128,7 @@ func TestAnIncompleteTransactionDelaysNothing(t *testing.T) {
 			start := time.Now()
 			must(t, s.Do(testContext(t), step))
 			if took := time.Since(start); took > 15*time.Second {
-				t.Errorf("it took %v", took)
+				lab.TooSlow(t, "it took %v", took)
 			}
 			if step.Do == failover.Repoint {
 				write(t, top.Servers[2], 1000)

@@ -135,7 +135,7 @@ func probeWithin(t *testing.T, p *Prober, limit time.Duration) topology.View {
 	start := time.Now()
 	v := p.Probe(ctx)
 	if took := time.Since(start); took > limit+2*time.Second {
-		t.Errorf("a probe with %v took %v", limit, took)
+		lab.TooSlow(t, "a probe with %v took %v", limit, took)
 	}
 	return v
 }
@@ -183,9 +183,7 @@ func (l testLog) Write(b []byte) (int, error) {
 
 func must(t *testing.T, err error) {
 	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	lab.Must(t, err)
 }
 
 // eventually waits for a condition.

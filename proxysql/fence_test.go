@@ -162,7 +162,7 @@ func TestAHungAdminIsBounded(t *testing.T) {
 		err := do()
 		wantErr(t, err, ErrUnreachable)
 		if took := time.Since(start); took > 10*time.Second {
-			t.Errorf("%s took %s", name, took)
+			lab.TooSlow(t, "%s took %s", name, took)
 		}
 		if text := err.Error(); strings.Contains(text, "secret") || !strings.Contains(text, "connect") {
 			t.Errorf("%s: %s", name, text)

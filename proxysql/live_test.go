@@ -53,9 +53,7 @@ func within(t testing.TB) context.Context {
 
 func must(t testing.TB, err error) {
 	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	lab.Must(t, err)
 }
 
 // bench is a ProxySQL with an Admin.
@@ -105,7 +103,11 @@ func sharedProxy(t testing.TB, standIn bool) *lab.Proxy {
 	l := sharedLab(t)
 	if shared.proxies[standIn] == nil {
 		shared.proxies[standIn] = sync.OnceValues(func() (*lab.Proxy, error) {
-			return l.Proxy(within(t), lab.ProxyOptions{Name: fmt.Sprintf("proxy-%t", standIn), StandIn: standIn})
+			p, err := l.Proxy(within(t), lab.ProxyOptions{Name: fmt.Sprintf("proxy-%t", standIn), StandIn: standIn})
+			if err == nil {
+				initialVariables.Store(p, variables(t, p))
+			}
+			return p, err
 		})
 	}
 	p, err := shared.proxies[standIn]()
@@ -113,8 +115,44 @@ func sharedProxy(t testing.TB, standIn bool) *lab.Proxy {
 	return p
 }
 
+// initialVariables contains the result of variables for each shared proxy, from its start.
+var initialVariables sync.Map
+
+// variables returns the global variables of a proxy by name.
+func variables(t testing.TB, p *lab.Proxy) map[string]string {
+	t.Helper()
+	rows, err := p.Admin().QueryContext(within(t), "SELECT variable_name, variable_value FROM global_variables")
+	must(t, err)
+	defer rows.Close()
+	all := map[string]string{}
+	for rows.Next() {
+		var name, value string
+		must(t, rows.Scan(&name, &value))
+		all[name] = value
+	}
+	must(t, rows.Err())
+	return all
+}
+
+// restoreVariables reverts the variables that an earlier test has changed.
+func restoreVariables(t testing.TB, p *lab.Proxy) {
+	t.Helper()
+	initial, isShared := initialVariables.Load(p)
+	if !isShared {
+		return
+	}
+	for name, value := range variables(t, p) {
+		if want, known := initial.(map[string]string)[name]; known && want != value {
+			module, _, _ := strings.Cut(strings.ToUpper(name), "-")
+			sqlExec(t, p, fmt.Sprintf("UPDATE global_variables SET variable_value='%s' WHERE variable_name='%s'", want, name),
+				"LOAD "+module+" VARIABLES TO RUNTIME", "SAVE "+module+" VARIABLES TO DISK")
+		}
+	}
+}
+
 func reset(t testing.TB, p *lab.Proxy) {
 	t.Helper()
+	restoreVariables(t, p)
 	for _, st := range []string{"DROP TABLE IF EXISTS remora_epoch", "DELETE FROM mysql_servers",
 		"DELETE FROM disk.mysql_servers",
 		"DELETE FROM mysql_hostgroup_attributes", "DELETE FROM disk.mysql_hostgroup_attributes",

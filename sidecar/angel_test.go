@@ -36,9 +36,7 @@ type daemon struct {
 func startDaemon(t *testing.T, l *lab.Lab) daemon {
 	t.Helper()
 	path, _, err := lab.ProxySQL(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	lab.Must(t, err)
 	if path == "" {
 		t.Skip("needs a ProxySQL: the stand-in has no angel")
 	}
@@ -159,9 +157,7 @@ func (d daemon) write() error {
 func TestAProxyThatItsAngelRestartsRoutesNothingByItself(t *testing.T) {
 	l := lab.ForTest(t, lab.Options{})
 	s, err := l.Server(t.Context(), lab.ServerOptions{Name: "db", Writable: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	lab.Must(t, err)
 	for _, st := range []string{"CREATE DATABASE lab", "CREATE TABLE lab.t (id INT PRIMARY KEY AUTO_INCREMENT)"} {
 		if err := s.Exec(t.Context(), st); err != nil {
 			t.Fatal(err)
@@ -265,9 +261,7 @@ func TestAFailoverGoesOnPastAFrozenProxy(t *testing.T) {
 	f := newFollower()
 	cutoff, err := proxy.NewCutoff([]config.Cutoff{{Method: config.Stop, PIDFile: d.pidFile,
 		Timeout: topology.Duration(10 * time.Second)}}, d.admin, f.log)
-	if err != nil {
-		t.Fatal(err)
-	}
+	lab.Must(t, err)
 	f.ports.Cutoff = cutoff
 	f.ports.Proxy = proxysql.New(proxysql.Config{Addr: d.admin, User: lab.AdminUser.Name,
 		Password: lab.AdminUser.Password}, nil, nil)
@@ -326,8 +320,6 @@ func (d daemon) stop(t *testing.T) (proxy.CutoffResult, error) {
 	t.Helper()
 	methods := []config.Cutoff{{Method: config.Stop, PIDFile: d.pidFile, Timeout: topology.Duration(10 * time.Second)}}
 	l, err := proxy.NewCutoff(methods, "127.0.0.1:1", slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
+	lab.Must(t, err)
 	return l.Disconnect(context.Background(), "main", nil)
 }

@@ -251,7 +251,5 @@ func (b *bench) until(what string, f func() (bool, string)) {
 
 func must(t *testing.T, err error) {
 	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	lab.Must(t, err)
 }

@@ -15,9 +15,7 @@ func TestAFailoverInTheBrowser(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	t.Cleanup(cancel)
 	f, err := fleet.Start(ctx, lab.ForTest(t, lab.Options{Logf: t.Logf}), fleet.Options{Unencrypted: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	lab.Must(t, err)
 	if err := f.Converged(ctx); err != nil {
 		t.Fatal(err)
 	}
@@ -31,9 +29,7 @@ func TestAFailoverInTheBrowser(t *testing.T) {
 		return true;
 	})()`)
 	primary, err := f.Primary(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
+	lab.Must(t, err)
 	killed := time.Now()
 	if err := primary.Kill(); err != nil {
 		t.Fatal(err)

@@ -117,14 +117,16 @@ var rules = []rule{
 	{pkg: "internal/lab/scale/cmd/scale", imports: "internal/lab internal/lab/scale"},
 	{pkg: "internal/lab/incidents", tests: "internal/lab internal/lab/fleet access api ledger failover policy topology github.com/go-sql-driver/mysql"},
 	{pkg: "internal/lab/walker", imports: "sidecar sidecar/config sidecar/leader failover policy ledger"},
-	{pkg: "internal/lab/chaos", imports: "internal/lab internal/lab/fleet api failover policy internal/gtid github.com/go-mysql-org/go-mysql/"},
+	// The exploration is a black-box test: it must not import the product.
+	{pkg: "internal/lab/explore", imports: "internal/lab github.com/go-mysql-org/go-mysql/ github.com/go-sql-driver/mysql golang.org/x/ gopkg.in/yaml.v3"},
+	{pkg: "internal/lab/cmd/gotest", imports: "internal/lab"},
 	{pkg: "internal/lab/applications", imports: "internal/lab internal/lab/fleet github.com/go-sql-driver/mysql"},
 	{pkg: "internal/lab/applications/cmd/applications", imports: "internal/lab internal/lab/applications internal/lab/fleet"},
 	{pkg: "internal/lab/hostile", imports: "internal/lab internal/lab/fleet github.com/hashicorp/raft golang.org/x/sys/unix"},
 	{pkg: "internal/lab/hostile/cmd/hostile", imports: "internal/lab internal/lab/fleet internal/lab/hostile"},
 	{pkg: "internal/lab/bench", imports: "internal/lab internal/lab/fleet failover policy"},
 	{pkg: "internal/lab/bench/cmd/bench", imports: "internal/lab internal/lab/bench"},
-	{pkg: "internal/lab/chaos/cmd/chaos", imports: "internal/lab internal/lab/chaos"},
+	{pkg: "internal/lab/explore/cmd/explore", imports: "internal/lab internal/lab/explore"},
 	{
 		pkg: "internal/standin", imports: "internal/standin/wire modernc.org/sqlite golang.org/x/ github.com/dolthub/vitess/",
 		tests: "internal/lab github.com/go-sql-driver/mysql",

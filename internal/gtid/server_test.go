@@ -99,9 +99,7 @@ func TestLiveMySQL(t *testing.T) {
 		t.Skip("of MySQL alone")
 	}
 	server, err := lab.ForTest(t, lab.Options{}).Server(t.Context(), lab.ServerOptions{Name: "db"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	lab.Must(t, err)
 
 	questions := readAnswers
 	if *record {
@@ -231,9 +229,7 @@ func handPickedTexts() []string {
 func readAnswers(t testing.TB) answers {
 	t.Helper()
 	text, err := os.ReadFile(answersFile)
-	if err != nil {
-		t.Fatal(err)
-	}
+	lab.Must(t, err)
 	var out answers
 	if err := json.Unmarshal(text, &out); err != nil {
 		t.Fatal(err)
@@ -247,9 +243,7 @@ func writeAnswers(t *testing.T, a answers) {
 	var text bytes.Buffer
 	line := func(v any, end string) {
 		encoded, err := json.Marshal(v)
-		if err != nil {
-			t.Fatal(err)
-		}
+		lab.Must(t, err)
 		text.Write(encoded)
 		text.WriteString(end)
 	}
@@ -278,9 +272,7 @@ func separator(i, n int) string {
 func mustParseMySQL(t *testing.T, s string) gtid.Set {
 	t.Helper()
 	set, err := gtid.ParseMySQL(s)
-	if err != nil {
-		t.Fatal(err)
-	}
+	lab.Must(t, err)
 	return set
 }
 

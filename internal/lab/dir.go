@@ -19,8 +19,8 @@ const (
 	memoryRoom = 8 << 30 // bytes that the labs of a few parallel tests need at most
 )
 
-// memoryDir is a file system in memory; "" if there is none with enough room.
-func memoryDir() string {
+// MemoryDir returns a file system in memory; "" if there is none with enough room.
+func MemoryDir() string {
 	var fs unix.Statfs_t
 	if err := unix.Statfs(memory, &fs); err != nil || fs.Type != unix.TMPFS_MAGIC ||
 		fs.Bavail*uint64(fs.Bsize) < memoryRoom || unix.Access(memory, unix.W_OK) != nil {

@@ -15,6 +15,7 @@
 // The package does not know Remora's configuration (the caller writes the YAML), and imports no
 // other package of Remora.
 //
-// A Network provides hosts whose links can be cut, and a Disk can be filled. Both need root. They
-// are visible only to the lab's processes, and disappear when the last of these ends.
+// A Network provides hosts whose links can be cut or delayed. A Disk can be filled, stalled, or
+// lose its power. Both need root. They are visible only to the lab's processes, and disappear when
+// the last of these ends.
 package lab

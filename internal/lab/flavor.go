@@ -50,7 +50,7 @@ type engine interface {
 	words() words
 	// follow configures the source of a stopped replica, from the replica's own position. Without
 	// GTIDs, it starts at the beginning of the source's binary log.
-	follow(source *Server, delay int) string
+	follow(source *Server, delay int, encrypted bool) string
 }
 
 // words are a flavor's statements and names.
@@ -94,6 +94,14 @@ func engineOf(f Flavor) (engine, error) {
 		string(MariaDB), string(MySQL))
 }
 
+// bit returns 1 or 0, as SQL writes a switch.
+func bit(on bool) int {
+	if on {
+		return 1
+	}
+	return 0
+}
+
 // firstLog is the first binary log of each server.
 const firstLog = "binlog.000001"
 
@@ -104,7 +112,7 @@ func commonArgs(s *Server, data string) []string {
 		// Relative to the data directory: the path of a socket may not be long.
 		"--socket=mysql.sock", "--pid-file=pid",
 		"--bind-address=" + s.Host, "--port=" + strconv.Itoa(s.Port),
-		"--report-host=" + s.Host, "--report-port=" + strconv.Itoa(s.Port),
+		"--report-host=" + s.HostName(), "--report-port=" + strconv.Itoa(s.Port),
 		"--server-id=" + strconv.Itoa(s.ServerID),
 		"--log-bin=binlog", "--relay-log=relay",
 		"--sync-binlog=1", "--innodb-flush-log-at-trx-commit=1",

@@ -2,6 +2,8 @@ package lab
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"os"
 	"strings"
 )
@@ -9,11 +11,37 @@ import (
 // TB is what ForTest needs of a *testing.T or *testing.B.
 type TB interface {
 	Helper()
+	Name() string
 	Cleanup(f func())
 	Failed() bool
 	Fatalf(format string, args ...any)
 	Logf(format string, args ...any)
 	Skipf(format string, args ...any)
+}
+
+// MissedDeadline starts the message of a test whose only failure is that it ran out of time. The
+// command gotest repeats such a test once.
+const MissedDeadline = "MISSED DEADLINE: "
+
+// Must ends a test if there is an error. An expired deadline of a context counts as TooSlow.
+func Must(t TB, err error) {
+	t.Helper()
+	switch {
+	case errors.Is(err, context.DeadlineExceeded):
+		TooSlow(t, "%v", err)
+	case err != nil:
+		t.Fatalf("%v", err)
+	}
+}
+
+// TooSlow ends a test that has exceeded a time limit. Do not use it for a limit on which safety
+// depends, such as the time to fence a proxy.
+func TooSlow(t TB, format string, args ...any) {
+	t.Helper()
+	if t.Failed() { // an earlier failure must not be repeated
+		t.Fatalf(format, args...)
+	}
+	t.Fatalf("%s%s", MissedDeadline, fmt.Sprintf(format, args...))
 }
 
 // NetworkForTest skips a test that needs a Network if the caller may not create one. With
@@ -38,8 +66,9 @@ func NetworkForTest(t TB) {
 
 // ForTest returns a lab that is closed at the end of a test, also after a signal. Its directory is
 // in memory if there is room, so that tests do not depend on the speed of the disk. If the test has
-// failed, it first prints the ends of all logs. If the server of the default flavor is missing, the
-// test is skipped, or fails with REMORA_LAB=required in the environment.
+// failed, it prints the ends of all logs, and keeps the logs in FailureDir. If the server of the
+// default flavor is missing, the test is skipped, or fails with REMORA_LAB=required in the
+// environment.
 func ForTest(t TB, opts Options) *Lab {
 	t.Helper()
 	missing := ""
@@ -60,7 +89,7 @@ func ForTest(t TB, opts Options) *Lab {
 		opts.Logf = t.Logf
 	}
 	if opts.Dir == "" && !opts.Keep && os.Getenv("REMORA_LAB_KEEP") == "" {
-		opts.Dir = memoryDir()
+		opts.Dir = MemoryDir()
 	}
 	l, err := New(context.Background(), opts)
 	if err != nil {
@@ -70,7 +99,12 @@ func ForTest(t TB, opts Options) *Lab {
 	t.Cleanup(func() {
 		if t.Failed() {
 			for _, p := range l.Processes() {
-				t.Logf("%s", p.LogTail(15))
+				t.Logf("lab: %s", p.LogTail(15))
+			}
+			if dir, err := l.KeepLogs(FailureDir(), t.Name(), nil); err != nil {
+				t.Logf("lab: %v", err)
+			} else {
+				t.Logf("lab: the whole logs are in %s", dir)
 			}
 		}
 		err := l.Close()

@@ -70,7 +70,7 @@ func (l *Lab) Load(ctx context.Context, opts LoadOptions) (*Load, error) {
 		if len(opts.Hosts) > 0 {
 			host = opts.Hosts[i%len(opts.Hosts)]
 		}
-		cfg := host.dsn(opts.Addrs[i%len(opts.Addrs)], opts.User, "")
+		cfg := host.dsn(opts.Addrs[i%len(opts.Addrs)], opts.User)
 		patience := opts.Timeout
 		if len(opts.Timeouts) > 0 {
 			patience = opts.Timeouts[i%len(opts.Timeouts)]

@@ -22,9 +22,7 @@ func within(t *testing.T) context.Context {
 
 func must(t *testing.T, err error) {
 	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	lab.Must(t, err)
 }
 
 func row(t *testing.T, s *lab.Server, query string) map[string]string {

@@ -71,14 +71,14 @@ func (mariadbEngine) words() words {
 	}
 }
 
-func (mariadbEngine) follow(source *Server, delay int) string {
+func (mariadbEngine) follow(source *Server, delay int, encrypted bool) string {
 	position := "MASTER_USE_GTID=slave_pos"
 	if source.opts.NoGTID {
 		position = "MASTER_USE_GTID=no, MASTER_LOG_FILE='" + firstLog + "', MASTER_LOG_POS=4"
 	}
 	return fmt.Sprintf("CHANGE MASTER TO MASTER_HOST='%s', MASTER_PORT=%d, MASTER_USER='%s', MASTER_PASSWORD='%s', "+
-		position+", MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=0.5, MASTER_DELAY=%d",
-		source.Host, source.Port, ReplUser.Name, ReplUser.Password, delay)
+		position+", MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=0.5, MASTER_DELAY=%d, MASTER_SSL=%d",
+		source.HostName(), source.Port, ReplUser.Name, ReplUser.Password, delay, bit(encrypted))
 }
 
 func (mariadbEngine) initialise(ctx context.Context, mariadbd, data string) error {

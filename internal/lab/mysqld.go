@@ -97,7 +97,7 @@ func (mysqlEngine) words() words {
 	}
 }
 
-func (mysqlEngine) follow(source *Server, delay int) string {
+func (mysqlEngine) follow(source *Server, delay int, encrypted bool) string {
 	position := "SOURCE_AUTO_POSITION=1"
 	if source.opts.NoGTID {
 		position = "SOURCE_AUTO_POSITION=0, SOURCE_LOG_FILE='" + firstLog + "', SOURCE_LOG_POS=4"
@@ -105,8 +105,8 @@ func (mysqlEngine) follow(source *Server, delay int) string {
 	return fmt.Sprintf(
 		"CHANGE REPLICATION SOURCE TO SOURCE_HOST='%s', SOURCE_PORT=%d, SOURCE_USER='%s', SOURCE_PASSWORD='%s', "+
 			position+", SOURCE_CONNECT_RETRY=1, SOURCE_RETRY_COUNT=0, SOURCE_HEARTBEAT_PERIOD=0.5, SOURCE_DELAY=%d, "+
-			"SOURCE_SSL=0, GET_SOURCE_PUBLIC_KEY=1",
-		source.Host, source.Port, ReplUser.Name, ReplUser.Password, delay)
+			"SOURCE_SSL=%d, GET_SOURCE_PUBLIC_KEY=1",
+		source.HostName(), source.Port, ReplUser.Name, ReplUser.Password, delay, bit(encrypted))
 }
 
 // initialise boots the server twice: --initialize-insecure allows no accounts to be made.

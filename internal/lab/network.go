@@ -8,10 +8,13 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // ErrNoNetwork means that the caller is not allowed to create network namespaces.
@@ -33,14 +36,20 @@ type Host struct {
 type Network struct {
 	Hosts []*Host
 
-	lab *Lab
-	hub *namespace
-	mu  sync.Mutex // one change of the rules at a time
+	lab  *Lab
+	hub  *namespace
+	taps []*os.File // the ends of the cables of a slow network
+	mu   sync.Mutex // one change of the rules at a time
 }
 
 // Network creates hosts that can reach each other. It needs root and the packages of
 // MissingForNetwork.
 func (l *Lab) Network(ctx context.Context, names ...string) (*Network, error) {
+	return l.SlowNetwork(ctx, 0, names...)
+}
+
+// SlowNetwork is Network with a delay: a round trip between two hosts takes at least that long.
+func (l *Lab) SlowNetwork(ctx context.Context, roundTrip time.Duration, names ...string) (*Network, error) {
 	if os.Geteuid() != 0 {
 		return nil, fmt.Errorf("make a network of %d hosts: %w", len(names), ErrNoNetwork)
 	}
@@ -48,16 +57,20 @@ func (l *Lab) Network(ctx context.Context, names ...string) (*Network, error) {
 		return nil, fmt.Errorf("make a network of %d hosts: it has room for 200", len(names))
 	}
 	n := &Network{lab: l}
-	if err := n.build(ctx, names); err != nil {
+	if err := n.build(ctx, roundTrip, names); err != nil {
 		n.close()
 		return nil, fmt.Errorf("make a network of %d hosts: %w", len(names), err)
 	}
 	return n, l.onClose(func() error { n.close(); return nil })
 }
 
-func (n *Network) build(ctx context.Context, names []string) (err error) {
+func (n *Network) build(ctx context.Context, roundTrip time.Duration, names []string) (err error) {
 	if n.hub, err = newNamespace(); err != nil {
 		return err
+	}
+	mtu := 1500
+	if roundTrip > 0 {
+		mtu = slowMTU
 	}
 	wires := []string{"link set lo up", "link add br0 type bridge", "link set br0 up"}
 	for i, name := range names {
@@ -66,14 +79,18 @@ func (n *Network) build(ctx context.Context, names []string) (err error) {
 			return err
 		}
 		n.Hosts = append(n.Hosts, h)
-		wires = append(wires, fmt.Sprintf("link add %s type veth peer name eth0 netns %s", h.link, h.ns.path()),
-			fmt.Sprintf("link set %s master br0 up", h.link))
+		if roundTrip == 0 {
+			wires = append(wires, fmt.Sprintf("link add %s type veth peer name eth0 netns %s", h.link, h.ns.path()))
+		} else if err := n.connectSlowly(h, roundTrip); err != nil {
+			return err
+		}
+		wires = append(wires, fmt.Sprintf("link set %s master br0 up mtu %d", h.link, mtu))
 	}
 	if err := n.hub.run(ctx, strings.Join(wires, "\n"), "ip", "-batch", "-"); err != nil {
 		return err
 	}
 	for _, h := range n.Hosts {
-		wires := "link set lo up\naddr add " + h.IP + "/24 dev eth0\nlink set eth0 up"
+		wires := "link set lo up\naddr add " + h.IP + "/24 dev eth0\nlink set eth0 up mtu " + strconv.Itoa(mtu)
 		if err := h.ns.run(ctx, wires, "ip", "-batch", "-"); err != nil {
 			return fmt.Errorf("%s: %w", h.Name, err)
 		}
@@ -81,8 +98,52 @@ func (n *Network) build(ctx context.Context, names []string) (err error) {
 	return nil
 }
 
+// DNSName is the name of the host after [Network.PublishNames].
+func (h *Host) DNSName() string { return h.Name + ".lab.test" }
+
+// PublishNames lets the processes that the lab starts from now on resolve the DNSName of each host.
+// They see their own /etc/hosts.
+func (n *Network) PublishNames() error {
+	text, err := os.ReadFile("/etc/hosts")
+	if err != nil {
+		return err
+	}
+	for _, h := range n.Hosts {
+		text = fmt.Appendf(text, "\n%s %s\n", h.IP, h.DNSName())
+	}
+	file := filepath.Join(n.lab.dir, "hosts")
+	return n.lab.inside(func() error {
+		if err := errors.Join(os.WriteFile(file, text, 0o644), n.lab.spawner.private()); err != nil {
+			return err
+		}
+		return unix.Mount(file, "/etc/hosts", "", unix.MS_BIND, "")
+	})
+}
+
+// NetworkAvailable returns why this process cannot create a Network, or nil if it can.
+func NetworkAvailable() error {
+	if os.Geteuid() != 0 {
+		return errors.New("it needs root")
+	}
+	if !canOpen("/dev/net/tun") {
+		return errors.New("it needs TAP devices")
+	}
+	ns, err := newNamespace()
+	if err != nil {
+		return err
+	}
+	_ = ns.file.Close()
+	if missing := MissingForNetwork(); len(missing) > 0 {
+		return fmt.Errorf("it needs the Debian packages %v", missing)
+	}
+	return nil
+}
+
 // close releases the namespaces. They disappear when their last process ends.
 func (n *Network) close() {
+	for _, tap := range n.taps {
+		_ = tap.Close()
+	}
 	for _, h := range n.Hosts {
 		_ = h.ns.file.Close()
 	}

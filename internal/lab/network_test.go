@@ -1,12 +1,9 @@
 package lab_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"io"
 	"net"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -90,52 +87,5 @@ func TestNetworkCuts(t *testing.T) {
 		if strings.HasPrefix(addr.String(), "10.77.") {
 			t.Errorf("the machine itself got the address %s", addr)
 		}
-	}
-}
-
-func TestAFullDisk(t *testing.T) {
-	lab.NetworkForTest(t)
-	ctx := within(t)
-	l := lab.ForTest(t, lab.Options{})
-	s, err := l.Server(ctx, lab.ServerOptions{Name: "small", Disk: 160 << 20, Writable: true})
-	must(t, err)
-	must(t, s.Exec(ctx, lab.CreateWrites...))
-	if _, err := os.Stat(s.Dir() + "/data/ibdata1"); err == nil {
-		t.Error("the disk is seen outside of the lab's processes")
-	}
-	load, err := l.Load(ctx, lab.LoadOptions{Addrs: []string{s.Addr}, Pace: time.Millisecond})
-	must(t, err)
-	must(t, s.Disk.Fill())
-	must(t, lab.Eventually(ctx, "writes to stop", 20*time.Millisecond, func() (bool, string) {
-		idle := load.Snapshot().Idle
-		return idle > time.Second, idle.String()
-	}))
-	must(t, s.Disk.Free())
-	must(t, s.Kill()) // by itself it looks for room once a minute
-	must(t, s.Start(ctx))
-	_, err = load.AwaitWrites(ctx, time.Now())
-	must(t, err)
-	load.Stop()
-	if v := verify(t, load, s); len(v.Lost) != 0 || v.Acked == 0 {
-		t.Error(v)
-	}
-
-	rows := 0
-	must(t, s.Binlogs(func(name string, log io.Reader) error {
-		text, err := io.ReadAll(log)
-		if !bytes.HasPrefix(text, []byte("\xfebin")) {
-			t.Errorf("%s begins with %q", name, text[:min(4, len(text))])
-		}
-		rows += bytes.Count(text, []byte("\x03lab\x00\x06writes\x00")) // the table's name, once for each transaction
-		return err
-	}))
-	if acked := load.Snapshot().Acked; rows < acked {
-		t.Errorf("%d rows in the binary log, %d acknowledged", rows, acked)
-	}
-	must(t, s.Kill())
-	must(t, s.Reset(ctx))
-	must(t, s.Start(ctx))
-	if row(t, s, "SHOW DATABASES LIKE 'lab'") != nil {
-		t.Error("a fresh data directory holds the old database")
 	}
 }

@@ -15,6 +15,7 @@ var (
 		{"mariadb", "mariadb-client-core"},
 	}
 	proxyNeeds   = []need{{"haproxy", "haproxy"}}
+	diskNeeds    = []need{{"mkfs.ext4", "e2fsprogs"}, {"mount", "mount"}, {"fsfreeze", "util-linux"}}
 	networkNeeds = []need{
 		{"ip", "iproute2"},
 		{"nft", "nftables"},

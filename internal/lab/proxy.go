@@ -3,6 +3,7 @@ package lab
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -22,6 +23,9 @@ const standInPackage = "github.com/remora-ha/remora/internal/standin/cmd/standin
 // AdminUser is the account for the admin interface of every proxy.
 var AdminUser = User{Name: "admin", Password: "admin"}
 
+// ClusterUser is the account with which the proxies of a ProxySQL Cluster read each other.
+var ClusterUser = User{Name: "cluster", Password: "cluster-secret"}
+
 // ProxyOptions describe a proxy. With only a name it has AppUser and no servers.
 type ProxyOptions struct {
 	// Name is unique in the lab.
@@ -40,6 +44,9 @@ type ProxyOptions struct {
 	Variables map[string]string
 	// StandIn uses the stand-in even if ProxySQL is installed.
 	StandIn bool
+	// Clustered lets other proxies log in to the admin interface as ClusterUser. Without a Host it
+	// still listens on loopback only.
+	Clustered bool
 }
 
 // ProxyUser is an account with its default hostgroup.
@@ -64,6 +71,7 @@ type Proxy struct {
 	// AdminAddr and ClientAddr are the "127.0.0.1:port" of its two interfaces.
 	AdminAddr, ClientAddr string
 
+	opts  ProxyOptions
 	kind  string
 	host  *Host
 	admin *sql.DB
@@ -117,19 +125,40 @@ func (l *Lab) Proxy(ctx context.Context, opts ProxyOptions) (*Proxy, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", opts.Name, err)
 	}
-	if err := p.Start(ctx); err != nil {
+	if err := p.startNew(ctx); err != nil {
 		return nil, err
 	}
-	statements, err := provision(opts)
-	if err != nil {
-		return nil, fmt.Errorf("provision %s: %w", opts.Name, err)
+	return p, nil
+}
+
+func (p *Proxy) startNew(ctx context.Context) error {
+	if err := p.Start(ctx); err != nil {
+		return err
 	}
+	statements, err := provision(p.opts)
+	if err != nil {
+		return fmt.Errorf("provision %s: %w", p.Name, err)
+	}
+	return p.Exec(ctx, statements...)
+}
+
+// Exec runs statements on the admin interface, one after the other.
+func (p *Proxy) Exec(ctx context.Context, statements ...string) error {
 	for _, st := range statements {
 		if _, err := p.admin.ExecContext(ctx, st); err != nil {
-			return nil, fmt.Errorf("provision %s (%s): %s: %w\n%s", opts.Name, p.kind, st, err, p.LogTail(10))
+			return fmt.Errorf("%s (%s): %s: %w\n%s", p.Name, p.kind, st, err, p.LogTail(10))
 		}
 	}
-	return p, nil
+	return nil
+}
+
+// Reinstall kills the proxy, deletes its configuration database and provisions it again.
+func (p *Proxy) Reinstall(ctx context.Context) error {
+	data := filepath.Join(p.dir, "data")
+	if err := errors.Join(p.Kill(), os.RemoveAll(data), os.Mkdir(data, 0o755)); err != nil {
+		return fmt.Errorf("reinstall %s: %w", p.Name, err)
+	}
+	return p.startNew(ctx)
 }
 
 func (l *Lab) newProxy(ctx context.Context, opts ProxyOptions) (*Proxy, error) {
@@ -137,14 +166,14 @@ func (l *Lab) newProxy(ctx context.Context, opts ProxyOptions) (*Proxy, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Proxy{kind: StandIn, host: opts.Host}
+	p := &Proxy{opts: opts, kind: StandIn, host: opts.Host}
 	if p.AdminAddr, err = l.Addr(); err != nil {
 		return nil, err
 	}
 	if p.ClientAddr, err = l.Addr(); err != nil {
 		return nil, err
 	}
-	if p.admin, err = openDB(p.host.dsn(p.AdminAddr, AdminUser, "")); err != nil {
+	if p.admin, err = openDB(p.host.dsn(p.AdminAddr, AdminUser)); err != nil {
 		return nil, err
 	}
 	p.admin.SetMaxOpenConns(1)
@@ -184,11 +213,22 @@ func (l *Lab) newProxy(ctx context.Context, opts ProxyOptions) (*Proxy, error) {
 }
 
 // config contains what ProxySQL reads only at its first start. The admin interface sets the rest.
+//
+// ProxySQL 3 would listen for PostgreSQL clients on all addresses, so these interfaces are sockets
+// in the proxy's folder. Older versions ignore them.
 func (p *Proxy) config() string {
+	admin, accounts := p.AdminAddr, AdminUser.Name+":"+AdminUser.Password
+	if p.opts.Clustered {
+		accounts += ";" + ClusterUser.Name + ":" + ClusterUser.Password
+		if p.host != nil {
+			admin = strings.Replace(admin, "127.0.0.1", "0.0.0.0", 1)
+		}
+	}
 	return fmt.Sprintf(`admin_variables=
 {
-	admin_credentials="%s:%s"
+	admin_credentials="%s"
 	mysql_ifaces="%s"
+	pgsql_ifaces="pgsql-admin.sock"
 	web_enabled=false
 	restapi_enabled=false
 }
@@ -199,7 +239,13 @@ mysql_variables=
 	interfaces="%s"
 	monitor_enabled=false
 }
-`, AdminUser.Name, AdminUser.Password, p.AdminAddr, p.ClientAddr)
+pgsql_variables=
+{
+	threads=1
+	interfaces="pgsql.sock"
+	monitor_enabled=false
+}
+`, accounts, admin, p.ClientAddr)
 }
 
 func (p *Proxy) ready(ctx context.Context) (bool, string) {

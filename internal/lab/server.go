@@ -18,6 +18,8 @@ type ServerOptions struct {
 	Name string
 	// Flavor is the database product; empty for DefaultFlavor.
 	Flavor Flavor
+	// Program is the path of the server; empty for the default one of the flavor.
+	Program string
 	// ServerID is the replication id; 0 for the next free one.
 	ServerID int
 	// SemiSync enables semi-sync for replicas and configures it for the primary, with the wait after
@@ -48,9 +50,15 @@ type ServerOptions struct {
 	MaxConnections int
 	// Host is where it runs; nil for the machine itself.
 	Host *Host
-	// Disk is the size in bytes of a separate disk for its data, which can be filled; 0 for none. It
-	// needs root.
+	// Disk is the size in bytes of a separate disk for its data; 0 for none. It needs root.
 	Disk int64
+	// HostName is the name that the server reports to its source, and by which its replicas connect
+	// to it; empty for its IP address.
+	HostName string
+	// SourceTLS encrypts the connection to its source.
+	SourceTLS bool
+	// ShiftableClock allows [Server.ShiftClock].
+	ShiftableClock bool
 	// ExtraArgs are added last, so they override all other arguments.
 	ExtraArgs []string
 }
@@ -89,9 +97,11 @@ func (l *Lab) Server(ctx context.Context, opts ServerOptions) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", opts.Name, err)
 	}
-	program, err := engine.program()
-	if err != nil {
-		return nil, fmt.Errorf("start %s: %w", opts.Name, err)
+	program := opts.Program
+	if program == "" {
+		if program, err = engine.program(); err != nil {
+			return nil, fmt.Errorf("start %s: %w", opts.Name, err)
+		}
 	}
 	dir, err := l.subdir(opts.Name)
 	if err != nil {
@@ -108,15 +118,11 @@ func (l *Lab) Server(ctx context.Context, opts ServerOptions) (*Server, error) {
 		Addr: opts.Host.Addr(port), Host: opts.Host.ip(), Port: port, ServerID: opts.ServerID,
 		opts: opts, engine: engine, program: program, data: filepath.Join(dir, "data"), lab: l,
 	}
-	if opts.Disk > 0 {
-		if s.Disk, err = l.disk(s.data, opts.Disk); err != nil {
-			return nil, fmt.Errorf("start %s: %w", opts.Name, err)
-		}
-	}
-	if err := l.copyTemplate(ctx, engine, program, s.data); err != nil {
+	env, err := s.prepareFiles(ctx)
+	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", opts.Name, err)
 	}
-	if s.db, err = openDB(opts.Host.dsn(s.Addr, RootUser, "")); err != nil {
+	if s.db, err = openDB(opts.Host.dsn(s.Addr, RootUser)); err != nil {
 		return nil, fmt.Errorf("start %s: %w", opts.Name, err)
 	}
 	// If somebody has ended a connection on the server, closing it returns an error, which does not
@@ -126,12 +132,29 @@ func (l *Lab) Server(ctx context.Context, opts ServerOptions) (*Server, error) {
 	}
 	s.Process, err = l.Process(ctx, ProcessOptions{
 		Name: opts.Name, Path: program, Args: s.args(l, s.data), Ready: s.ready, Host: opts.Host, dir: dir, as: l.account,
+		Env: env,
 	})
 	if err != nil {
 		return nil, err
 	}
 	return s, nil
 }
+
+// prepareFiles creates the data directory, and returns the server's environment variables.
+func (s *Server) prepareFiles(ctx context.Context) (env []string, err error) {
+	if s.opts.Disk > 0 {
+		if s.Disk, err = s.lab.disk(ctx, s.data, s.opts.Disk); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.lab.copyTemplate(ctx, s.engine, s.program, s.data); err != nil || !s.opts.ShiftableClock {
+		return nil, err
+	}
+	return faketimeEnv(filepath.Join(filepath.Dir(s.data), "clock"))
+}
+
+// HostName returns the name by which replicas and sidecars know the server, or else its IP address.
+func (s *Server) HostName() string { return orDefault(s.opts.HostName, s.Host) }
 
 // Renew restarts the server with a new data directory: it has executed nothing, and has no source.
 // It gets another server ID, because a replica skips transactions with its own ID.
@@ -194,9 +217,12 @@ func (s *Server) DB() *sql.DB { return s.db }
 // DSN is the data source name of a user for go-sql-driver, without a database.
 func (s *Server) DSN(u User) string { return dsn(s.Addr, u, "").FormatDSN() }
 
+// Connect returns a pool of connections from the host to a server or a proxy. Close it after use.
+func (h *Host) Connect(addr string, u User) (*sql.DB, error) { return openDB(h.dsn(addr, u)) }
+
 // dsn is for connections from the host.
-func (h *Host) dsn(addr string, u User, database string) *mysql.Config {
-	cfg := dsn(addr, u, database)
+func (h *Host) dsn(addr string, u User) *mysql.Config {
+	cfg := dsn(addr, u, "")
 	if h != nil {
 		cfg.DialFunc = h.Dial
 	}

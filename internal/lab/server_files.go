@@ -2,70 +2,40 @@ package lab
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"io"
 	"os"
-	"path/filepath"
-	"strings"
 )
 
-// Reset gives a stopped server a new data directory, as before its first start.
-func (s *Server) Reset(ctx context.Context) error {
-	ctx, leave, err := s.lab.enter(ctx)
-	if err != nil {
-		return fmt.Errorf("reset %s: %w", s.Name, err)
-	}
-	defer leave()
-	if s.Running() {
-		return fmt.Errorf("reset %s: it runs", s.Name)
-	}
-	if s.Disk != nil {
-		err = s.Disk.clear()
-	} else {
-		err = os.RemoveAll(s.data)
-	}
-	if err == nil {
-		err = s.lab.copyTemplate(ctx, s.engine, s.program, s.data)
-	}
-	if err != nil {
-		return fmt.Errorf("reset %s: %w", s.Name, err)
-	}
-	return nil
-}
+// DataDir returns the path of the server's data directory. If the server has a Disk, only the lab's
+// processes see its files: use [Lab.Exec].
+func (s *Server) DataDir() string { return s.data }
 
-// Binlogs returns a reader for each of the server's binary logs, the oldest first. The server may
-// be running. A log may end within an event after a crash, with a full disk, or while it is
-// written.
-func (s *Server) Binlogs(read func(name string, log io.Reader) error) error {
-	files, err := s.binlogFiles()
-	if err != nil {
-		return fmt.Errorf("read the binary logs of %s: %w", s.Name, err)
-	}
-	for _, file := range files {
-		if err := s.binlog(file, read); err != nil {
-			return fmt.Errorf("read the binary log %s of %s: %w", filepath.Base(file), s.Name, err)
-		}
-	}
-	return nil
-}
+// Backup copies the data directory like a snapshot of the file system. It replaces an earlier
+// backup. The server is frozen meanwhile.
+func (s *Server) Backup(ctx context.Context) error { return s.snapshot(ctx, s.data+".backup") }
 
-func (s *Server) binlog(file string, read func(name string, log io.Reader) error) error {
-	var log *os.File
-	var err error
-	s.lab.spawner.run(func() { log, err = os.Open(file) }) // it sees the server's disk
-	if err != nil {
+// Restore replaces the data of a stopped server by its Backup.
+func (s *Server) Restore(ctx context.Context) error { return s.replaceData(ctx, s.data+".backup") }
+
+// CopyFrom replaces the data of a stopped server by a snapshot of a running one.
+func (s *Server) CopyFrom(ctx context.Context, donor *Server) error {
+	if err := donor.snapshot(ctx, s.data+".copy"); err != nil {
 		return err
 	}
-	defer log.Close()
-	return read(filepath.Base(file), log)
+	return s.replaceData(ctx, s.data+".copy")
 }
 
-// binlogFiles are the server's binary logs, oldest first.
-func (s *Server) binlogFiles() (files []string, err error) {
-	var index []byte
-	s.lab.spawner.run(func() { index, err = os.ReadFile(filepath.Join(s.data, "binlog.index")) })
-	for name := range strings.Lines(string(index)) {
-		files = append(files, filepath.Join(s.data, strings.TrimSpace(name)))
+func (s *Server) snapshot(ctx context.Context, to string) error {
+	if err := errors.Join(os.RemoveAll(to), s.Freeze()); err != nil {
+		return err
 	}
-	return files, err
+	return errors.Join(s.lab.Exec(ctx, "cp", "-a", s.data, to), s.Thaw())
+}
+
+func (s *Server) replaceData(ctx context.Context, from string) error {
+	if s.Running() {
+		return fmt.Errorf("replace the data of %s: it runs", s.Name)
+	}
+	return s.lab.Exec(ctx, "sh", "-c", `find "$0" -mindepth 1 -delete && cp -a "$1/." "$0" && sync -f "$0"`, s.data, from)
 }

@@ -23,7 +23,7 @@ type SidecarOptions struct {
 	// Host is where it runs; nil for the machine itself.
 	Host *Host
 	// Disk is the size in bytes of a disk of its own, mounted as the folder "data" in the sidecar's
-	// folder, which can be filled; 0 for none. It needs root.
+	// folder, see [Disk]; 0 for none. It needs root.
 	Disk int64
 	// Ready reports whether a started sidecar is ready; nil: ready as soon as it is started.
 	Ready func(ctx context.Context) (done bool, state string)
@@ -45,7 +45,7 @@ func (l *Lab) Sidecar(ctx context.Context, opts SidecarOptions) (*Process, error
 	}
 	p := ProcessOptions{Name: opts.Name, Path: opts.Binary, Env: opts.Env, Ready: opts.Ready, Host: opts.Host, dir: dir}
 	if opts.Disk > 0 {
-		if p.disk, err = l.disk(filepath.Join(dir, "data"), opts.Disk); err != nil {
+		if p.disk, err = l.disk(ctx, filepath.Join(dir, "data"), opts.Disk); err != nil {
 			return nil, fmt.Errorf("start %s: %w", opts.Name, err)
 		}
 	}

@@ -27,6 +27,8 @@ type Spec struct {
 	ServerArgs map[int][]string
 	// Hosts are where the servers run, in their order; none for the machine itself.
 	Hosts []*Host
+	// Adjust changes the options of the server with the given number; nil for no change.
+	Adjust func(i int, opts *ServerOptions)
 }
 
 // Topology is a set of servers that replicate.
@@ -75,6 +77,9 @@ func (l *Lab) Topology(ctx context.Context, spec Spec) (*Topology, error) {
 			opts.Host = spec.Hosts[i]
 		}
 		opts.ExtraArgs = append(append([]string(nil), opts.ExtraArgs...), spec.ServerArgs[i]...)
+		if spec.Adjust != nil {
+			spec.Adjust(i, &opts)
+		}
 		start.Go(func() (err error) {
 			t.Servers[i], err = l.Server(startCtx, opts)
 			return err
@@ -115,7 +120,7 @@ func (s *Server) Replicate(ctx context.Context, source *Server, delay int) error
 // Follow is Replicate without the wait.
 func (s *Server) Follow(ctx context.Context, source *Server, delay int) error {
 	w := s.engine.words()
-	return s.Exec(ctx, w.stop, s.engine.follow(source, delay), w.start)
+	return s.Exec(ctx, w.stop, s.engine.follow(source, delay, s.opts.SourceTLS), w.start)
 }
 
 // Replicating waits until both replication threads run.

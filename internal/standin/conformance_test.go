@@ -310,9 +310,7 @@ func want[T comparable](t *testing.T, what string, got, want T) {
 
 func check(t *testing.T, err error) {
 	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	lab.Must(t, err)
 }
 
 func run(t *testing.T, ctx context.Context, db *sql.DB, statements ...string) {

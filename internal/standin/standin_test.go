@@ -25,9 +25,7 @@ func start(t testing.TB, c standin.Config) *standin.Server {
 		c.Data = t.TempDir()
 	}
 	s, err := standin.Start(c)
-	if err != nil {
-		t.Fatal(err)
-	}
+	lab.Must(t, err)
 	t.Cleanup(func() { _ = s.Close() })
 	return s
 }
@@ -37,9 +35,7 @@ func open(t testing.TB, user, password, addr string) *sql.DB {
 	cfg := mysql.NewConfig()
 	cfg.User, cfg.Passwd, cfg.Net, cfg.Addr, cfg.Logger = user, password, "tcp", addr, &mysql.NopLogger{}
 	connector, err := mysql.NewConnector(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	lab.Must(t, err)
 	db := sql.OpenDB(connector)
 	t.Cleanup(func() { _ = db.Close() })
 	return db
@@ -51,9 +47,7 @@ func serving(t testing.TB, l *lab.Lab) (*standin.Server, *sql.DB) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	server, err := l.Server(ctx, lab.ServerOptions{Name: "db", Writable: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	lab.Must(t, err)
 	if _, err := server.DB().ExecContext(ctx, "CREATE DATABASE IF NOT EXISTS lab"); err != nil {
 		t.Fatal(err)
 	}

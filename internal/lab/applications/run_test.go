@@ -15,15 +15,11 @@ func TestApplications(t *testing.T) {
 		Variables: Defaults, Policy: "anti_flap: 0s\nswitchover: {max_lag: 10s}",
 		Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true}},
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	lab.Must(t, err)
 	f.RenewDiverged = true
 	reports, err := Run(ctx, l, Remora{Fleet: f},
 		Options{Switchovers: 3, Kills: 1, Only: []string{"database/sql", "get_lock"}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	lab.Must(t, err)
 	for _, r := range reports {
 		t.Log(r)
 		for _, x := range r.Rows {

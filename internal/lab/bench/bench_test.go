@@ -29,16 +29,12 @@ func play(t *testing.T, ctx context.Context, n int, what ...Measurement) (report
 		return *played, out.String()
 	}
 	raw, err := os.ReadFile(name + ".json")
-	if err != nil {
-		t.Fatal(err)
-	}
+	lab.Must(t, err)
 	if err := json.Unmarshal(raw, &report); err != nil {
 		t.Fatal(err)
 	}
 	f, err := os.Open(name + ".svg")
-	if err != nil {
-		t.Fatal(err)
-	}
+	lab.Must(t, err)
 	defer f.Close()
 	for svg := xml.NewDecoder(f); ; {
 		if _, err := svg.Token(); errors.Is(err, io.EOF) {
@@ -136,9 +132,7 @@ func TestTheLongestStallIsBetweenTwoCommitsOfAnyThreads(t *testing.T) {
 func TestAKillIsMeasured(t *testing.T) {
 	lab.ForTest(t, lab.Options{}) // skips where there are no servers
 	kill, err := Select([]string{"kill"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	lab.Must(t, err)
 	report, printed := play(t, t.Context(), 1, kill...)
 	r := report.Results[0]
 	if r.Error != "" || len(r.Figures) == 0 || len(r.Figures[0].Values) != 1 || len(r.Phases) != 9 {

@@ -52,8 +52,6 @@ type Options struct {
 	// Hosts puts each node (a sidecar and its proxy) and each server on a host of its own,
 	// of one network that can be cut.
 	Hosts bool
-	// Disk is the size in bytes of the disk that each sidecar has its data on; 0 for none of its own.
-	Disk int64
 	// Unencrypted disables encryption between the sidecars. REMORA_LAB_PLAIN does so for all fleets.
 	Unencrypted bool
 	// Join makes the sidecars discover each other through Consul instead of a list.
@@ -218,7 +216,7 @@ func (f *Fleet) startSidecars(ctx context.Context, opts Options) (err error) {
 	for i := range opts.Nodes {
 		name := nodeName(i)
 		p, err := f.Lab.Sidecar(ctx, lab.SidecarOptions{
-			Name: name, Binary: f.Binary, Host: f.Nodes[i], Disk: opts.Disk,
+			Name: name, Binary: f.Binary, Host: f.Nodes[i],
 			Config: f.config(i, nodes.String(), f.DataDir(i), opts),
 			Env: append([]string{
 				"REMORA_MYSQL_PASSWORD=" + lab.RemoraUser.Password,

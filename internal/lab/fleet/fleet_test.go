@@ -21,24 +21,24 @@ func start(t *testing.T, opts fleet.Options, load lab.LoadOptions) (context.Cont
 	// or rolled back, as it should.
 	opts.Policy = "switchover: {max_lag: 1m}\n" + opts.Policy
 	f, err := fleet.Start(ctx, l, opts)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	t.Logf("proxies: %s", f.ProxyKind())
 	if opts.Topology.Server.SemiSync {
 		awaitUptime(t, ctx, f)
 	}
 	load.Addrs = f.ClientAddrs()
-	if f.DB.Servers[0].Flavor() == lab.MySQL {
-		// On a busy host, a MySQL replica applies only about 150 transactions per second. With more than
-		// 100 writes per second, its lag would grow until every switchover is rolled back.
+	ld, err := l.Load(ctx, load)
+	must(t, err)
+	return ctx, f, ld
+}
+
+// forSwitchover limits a load to 100 writes per second on MySQL. On a busy host, a MySQL replica
+// applies only about 150. Its lag would grow until Remora rightly rolls every switchover back.
+func forSwitchover(load lab.LoadOptions) lab.LoadOptions {
+	if lab.DefaultFlavor() == lab.MySQL {
 		load.Pace = max(load.Pace, time.Duration(load.Writers)*10*time.Millisecond)
 	}
-	ld, err := l.Load(ctx, load)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return ctx, f, ld
+	return load
 }
 
 // awaitUptime waits until all servers have run for 5 s. They report their uptime in whole seconds.
@@ -61,13 +61,9 @@ func nothingLost(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.Lo
 	t.Helper()
 	load.Stop()
 	p, err := f.Primary(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	v, err := load.Verify(ctx, p.DB())
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	t.Log(v)
 	if len(v.Lost) > 0 || v.Doubled > 0 || v.Acked == 0 {
 		t.Errorf("acknowledged writes were lost or doubled: %s", v)
@@ -79,30 +75,24 @@ func nothingLost(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.Lo
 func TestSwitchoverThenKillThenReturn(t *testing.T) {
 	ctx, f, load := start(t, fleet.Options{
 		Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true, DropUnacked: true}}, Policy: "anti_flap: 0s"},
-		lab.LoadOptions{Writers: 6, Pace: 5 * time.Millisecond})
+		forSwitchover(lab.LoadOptions{Writers: 6, Pace: 5 * time.Millisecond}))
 
 	r, err := f.Switchover(ctx, load, 1, "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	t.Log(r)
 	for _, e := range r.Failures {
 		t.Errorf("a client saw the switchover: %s", e)
 	}
 
 	r, err = f.ApplyFault(ctx, load, "kill", func(p *lab.Server) error { return p.Kill() }, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	t.Log(r)
 	if r.To == r.From {
 		t.Errorf("%s was killed and is still the primary", r.From.Name)
 	}
 
 	took, err := f.ReturnServer(ctx, r.From)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	t.Logf("%s replicates again %s after its start", r.From.Name, took.Round(time.Millisecond))
 	nothingLost(t, ctx, f, load)
 }

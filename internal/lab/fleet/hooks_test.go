@@ -40,7 +40,7 @@ hooks:
 `, file("detected"), file("yes"), writes("switchover"), file("ran"), dir, file("open"), writes("failover"))
 	ctx, f, load := start(t,
 		fleet.Options{Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true, DropUnacked: true}}, Policy: policy},
-		lab.LoadOptions{Writers: 4, Pace: 5 * time.Millisecond})
+		forSwitchover(lab.LoadOptions{Writers: 4, Pace: 5 * time.Millisecond}))
 	before := ledState(t, ctx, f)
 
 	began := time.Now()

@@ -12,7 +12,7 @@ import (
 // is refused before it affects clients, even if it is forced.
 func TestASwitchoverWhileAProxyHangs(t *testing.T) {
 	ctx, f, load := start(t, fleet.Options{Policy: "anti_flap: 0s"},
-		lab.LoadOptions{Writers: 3, Pace: 10 * time.Millisecond})
+		forSwitchover(lab.LoadOptions{Writers: 3, Pace: 10 * time.Millisecond}))
 	must(t, f.Proxies[2].Freeze())
 	eventually(t, ctx, "the leader to notice it", func() (bool, string) {
 		c, err := state(ctx, f)

@@ -14,7 +14,7 @@ import (
 func TestSidecarsFindEachOtherThroughConsul(t *testing.T) {
 	lab.ConsulForTest(t)
 	ctx, f, load := start(t, fleet.Options{HAProxy: true, Join: true, Policy: "anti_flap: 0s"},
-		lab.LoadOptions{Writers: 3, Pace: 20 * time.Millisecond})
+		forSwitchover(lab.LoadOptions{Writers: 3, Pace: 20 * time.Millisecond}))
 	s, err := f.Status(ctx)
 	must(t, err)
 	if len(s.Nodes) != 3 || s.Leader == "" {

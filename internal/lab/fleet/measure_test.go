@@ -70,9 +70,7 @@ func (s *series) report(t *testing.T, f *fleet.Fleet, v lab.Verdict) {
 			"client_errors": s.errors, "acked": v.Acked, "lost": len(v.Lost),
 		})
 		out, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		defer out.Close()
 		fmt.Fprintf(out, "%s\n", raw)
 	}
@@ -92,13 +90,9 @@ var measured = fleet.Options{Topology: lab.Spec{Server: lab.ServerOptions{SemiSy
 func verify(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.Load) lab.Verdict {
 	t.Helper()
 	p, err := f.Primary(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	v, err := load.Verify(ctx, p.DB())
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if len(v.Lost) > 0 {
 		t.Errorf("acknowledged writes were lost: %s", v)
 	}
@@ -112,12 +106,8 @@ func startLong(t *testing.T, opts fleet.Options, writers int) (context.Context, 
 	t.Cleanup(cancel)
 	opts.StandIn = os.Getenv("REMORA_STANDIN") != ""
 	f, err := fleet.Start(ctx, l, opts)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	load, err := f.Load(ctx, lab.LoadOptions{Writers: writers, Pace: 10 * time.Millisecond})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return ctx, f, load
 }

@@ -18,7 +18,7 @@ func TestWithoutGTID(t *testing.T) {
 		Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true, NoGTID: true}},
 		// all happens within the second that servers tell their uptime by
 		Policy: "anti_flap: 0s\nrepair: {stopped: leave, read_only_primary: open}",
-	}, lab.LoadOptions{Writers: 4, Pace: 5 * time.Millisecond})
+	}, forSwitchover(lab.LoadOptions{Writers: 4, Pace: 5 * time.Millisecond}))
 	r, err := f.Switchover(ctx, load, 1, "")
 	must(t, err)
 	t.Log(r)

@@ -123,9 +123,7 @@ func TestMeasureQuiet(t *testing.T) {
 	minutes := wanted(t, "quiet", 10)
 	ctx, f, load := startLong(t, measured, 16)
 	before, err := f.Status(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	began, rounds := time.Now(), 0
 	for time.Since(began) < time.Duration(minutes)*time.Minute {
 		for _, d := range disturbances {
@@ -146,13 +144,9 @@ func TestMeasureQuiet(t *testing.T) {
 		rounds++
 	}
 	after, err := f.Status(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	alarms, err := f.Recoveries(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	fmt.Printf("MEASURED quiet, proxies %s: %d rounds of %d disturbances in %s: %d failovers; %s\n",
 		f.ProxyKind(), rounds, len(disturbances), time.Since(began).Round(time.Second), len(alarms), verify(t, ctx, f, load))
 	for _, r := range alarms {

@@ -31,13 +31,9 @@ func TestTheFleetChangesItsSecretUnderLoad(t *testing.T) {
 	t.Cleanup(cancel)
 	l := lab.ForTest(t, lab.Options{Logf: t.Logf})
 	f, err := fleet.Start(ctx, l, fleet.Options{Unencrypted: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	load, err := l.Load(ctx, lab.LoadOptions{Addrs: f.ClientAddrs(), Writers: 16, Pace: 50 * time.Millisecond})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	lost := watchLeases(ctx, f)
 
 	secrets := []string{filepath.Join(l.Dir(), "secret1"), filepath.Join(l.Dir(), "secret2")}
@@ -107,9 +103,7 @@ func reconfigure(t *testing.T, ctx context.Context, f *fleet.Fleet, method func(
 	t.Helper()
 	for i, p := range f.Sidecars {
 		old, err := os.ReadFile(p.ConfigFile())
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		text := methodKeys.ReplaceAllString(string(old), "") + method(i)
 		if err := os.WriteFile(p.ConfigFile(), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -130,9 +124,7 @@ func reconfigure(t *testing.T, ctx context.Context, f *fleet.Fleet, method func(
 func countInLog(t *testing.T, p *lab.Process, text string) int {
 	t.Helper()
 	log, err := os.ReadFile(p.LogFile())
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return strings.Count(string(log), text)
 }
 
@@ -156,16 +148,12 @@ func certify(t *testing.T, dir string, n int) []string {
 		if err == nil {
 			err = os.WriteFile(file, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600)
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		return file
 	}
 	newKey := func() *ecdsa.PrivateKey {
 		key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		return key
 	}
 	template := func(name string) *x509.Certificate {

@@ -19,24 +19,16 @@ func TestTokensCountOnEveryNode(t *testing.T) {
 	t.Cleanup(cancel)
 	f, err := fleet.Start(ctx, lab.ForTest(t, lab.Options{Logf: t.Logf}),
 		fleet.Options{Topology: lab.Spec{Servers: 2}, Policy: "switchover: {max_lag: 1m}"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	user := func(i int, token string) *api.Client {
 		c, err := f.User(i, token)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		return c
 	}
 	admin, err := f.Client(1).CreateToken(ctx, api.TokenRequest{Name: "first", Role: "admin"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	oncall, err := user(0, admin.Token).CreateToken(ctx, api.TokenRequest{Name: "oncall", Role: "operate"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for i := range f.APIs {
 		if _, err := user(i, oncall.Token).Topology(ctx, fleet.Cluster); err != nil {
 			t.Errorf("with the new token: %v", err)

@@ -20,7 +20,7 @@ import (
 // TestAFleetThroughItsTroubles runs the typical incidents of several years on one fleet under load.
 // Each part leaves the fleet healthy.
 func TestAFleetThroughItsTroubles(t *testing.T) {
-	ctx, f, load := start(t, measured, lab.LoadOptions{Writers: 6, Pace: 10 * time.Millisecond})
+	ctx, f, load := start(t, measured, forSwitchover(lab.LoadOptions{Writers: 6, Pace: 10 * time.Millisecond}))
 	for _, trouble := range []struct {
 		name string
 		play func(*testing.T, context.Context, *fleet.Fleet, *lab.Load)

@@ -127,8 +127,11 @@ func closes(t *testing.T, ctx context.Context, p *lab.Proxy, by time.Time) {
 	t.Helper()
 	ctx, cancel := context.WithDeadline(ctx, by)
 	defer cancel()
-	must(t, lab.Eventually(ctx, p.Name+" to send writes nowhere", 10*time.Millisecond, func() (bool, string) {
+	err := lab.Eventually(ctx, p.Name+" to send writes nowhere", 10*time.Millisecond, func() (bool, string) {
 		got, err := writers(ctx, p)
 		return err == nil && len(got) == 0, fmt.Sprint(got, err)
-	}))
+	})
+	if err != nil { // a late fence violates safety, so the test is not repeated
+		t.Fatal(err)
+	}
 }

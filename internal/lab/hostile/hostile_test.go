@@ -16,17 +16,11 @@ func TestHostileTraffic(t *testing.T) {
 	defer cancel()
 	l := lab.ForTest(t, lab.Options{Logf: t.Logf})
 	f, err := fleet.Start(ctx, l, fleet.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	lab.Must(t, err)
 	load, err := l.Load(ctx, lab.LoadOptions{Addrs: f.ClientAddrs(), Writers: 16, Pace: 50 * time.Millisecond})
-	if err != nil {
-		t.Fatal(err)
-	}
+	lab.Must(t, err)
 	r, err := hostile.Run(ctx, f, load, hostile.Options{T: 20 * time.Second, Connections: 480, Forge: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	lab.Must(t, err)
 	t.Logf("\n%s", r)
 	if !r.Passed() {
 		t.Error("hostile traffic disturbed the fleet")

@@ -37,49 +37,6 @@ func switchTo(t *testing.T, ctx context.Context, f *fleet.Fleet, s *lab.Server) 
 	must(t, f.Converged(ctx))
 }
 
-// purgeLogs removes all binary logs of a server but the newest.
-func purgeLogs(t *testing.T, ctx context.Context, s *lab.Server) {
-	t.Helper()
-	query := "SHOW MASTER STATUS"
-	if s.Flavor() == lab.MySQL {
-		query = "SHOW BINARY LOG STATUS"
-	}
-	row, err := s.Row(ctx, query)
-	must(t, err)
-	must(t, s.Exec(ctx, fmt.Sprintf("PURGE BINARY LOGS TO '%s'", row["File"])))
-}
-
-// mariadb-operator/mariadb-operator#1616: after a change of the primary the replicas ask for a
-// position that the new one does not have in its binary logs, and all stop with error 1236.
-func TestReplicasFindTheirPositionOnEveryNewPrimary(t *testing.T) {
-	ctx, f := replay(t, complete, fleet.Options{Topology: lab.Spec{Servers: 3}, Policy: "anti_flap: 0s"})
-	if lab.DefaultFlavor() == lab.MariaDB {
-		s := f.DB.Servers[2]
-		must(t, s.Exec(ctx, "STOP SLAVE", "CHANGE MASTER TO MASTER_USE_GTID=current_pos", "START SLAVE"))
-	}
-	must(t, f.Converged(ctx))
-	load := writing(t, ctx, f)
-	for _, next := range []int{1, 2, 0} {
-		for _, s := range f.DB.Servers {
-			must(t, s.Exec(ctx, "FLUSH BINARY LOGS"))
-		}
-		must(t, f.CaughtUp(ctx)) // nobody needs the older logs
-		for _, s := range f.DB.Servers {
-			purgeLogs(t, ctx, s)
-		}
-		switchTo(t, ctx, f, f.DB.Servers[next])
-	}
-	load.Stop()
-	must(t, f.CaughtUp(ctx))
-	dead, start := f.DB.Servers[0], time.Now()
-	must(t, dead.Kill())
-	clientsWrite(t, ctx, f)
-	t.Logf("writes were back %v after the failure", time.Since(start))
-	_, err := f.ReturnServer(ctx, dead)
-	must(t, err)
-	keptEverywhere(t, ctx, f, load)
-}
-
 // mariadb-operator/mariadb-operator#1821: the demoted primary has a row in mysql.gtid_slave_pos
 // from an older role, whose number is higher than all of today's. It asks for what comes after
 // that, and stops with error 1236.
@@ -117,62 +74,6 @@ func TestADemotedPrimaryWithAPositionOfAnOlderRole(t *testing.T) {
 			keptEverywhere(t, ctx, f, load)
 		})
 	}
-}
-
-// vitessio/vitess#12023: the only replica was primary once. Its own old transactions are no
-// reason against its promotion.
-func TestTheOnlyReplicaWasPrimaryOnce(t *testing.T) {
-	for _, restarted := range []bool{false, true} {
-		t.Run(fmt.Sprint("Remora restarted ", restarted), func(t *testing.T) {
-			ctx, f := replay(t, complete, fleet.Options{Policy: "anti_flap: 0s"})
-			first, second := f.DB.Servers[0], f.DB.Servers[1]
-			load := writing(t, ctx, f)
-			switchTo(t, ctx, f, second)
-			must(t, f.CaughtUp(ctx))
-			load.Stop()
-			must(t, f.CaughtUp(ctx))
-			if restarted {
-				must(t, f.Sidecars[0].Kill())
-			}
-			start := time.Now()
-			must(t, second.Kill())
-			if restarted {
-				must(t, f.Sidecars[0].Start(ctx))
-			}
-			if now := takesOver(t, ctx, f, second); now != first {
-				t.Errorf("%s is the primary", now.Name)
-			}
-			clientsWrite(t, ctx, f)
-			t.Logf("writes were back %v after the failure", time.Since(start))
-			_, err := f.ReturnServer(ctx, second)
-			must(t, err)
-			keptEverywhere(t, ctx, f, load)
-		})
-	}
-}
-
-// mariadb-operator/mariadb-operator#1669: after a switchover the old primary logs an errant
-// transaction, and cannot become the primary again until that is reverted.
-func TestASwitchoverBackToAServerWithATransactionOfItsOwn(t *testing.T) {
-	ctx, f := replay(t, complete, fleet.Options{})
-	first, second := f.DB.Servers[0], f.DB.Servers[1]
-	load := writing(t, ctx, f)
-	switchTo(t, ctx, f, second)
-	own := []string{"INSERT INTO lab.writes VALUES (900, 1)"}
-	if first.Flavor() == lab.MySQL {
-		own = []string{"SET GLOBAL super_read_only=0", own[0], "SET GLOBAL super_read_only=1"}
-	}
-	must(t, first.Exec(ctx, own...))
-	finds(t, ctx, f, "ErrantGTIDStructureWarning", first.Addr)
-	out, code := remora(t, ctx, f, "switchover", fleet.Cluster, "--to", first.Addr)
-	if code == 0 || !strings.Contains(out, "did not write") {
-		t.Errorf("exit code %d: %s", code, out)
-	}
-	must(t, f.Discard(ctx, first))
-	follows(t, ctx, f, first)
-	switchTo(t, ctx, f, first)
-	switchTo(t, ctx, f, second)
-	keptEverywhere(t, ctx, f, load)
 }
 
 // mariadb-operator/mariadb-operator#1916: log_slave_updates is off, so what a former primary

@@ -50,9 +50,7 @@ func replay(t *testing.T, when scope, opts fleet.Options) (context.Context, *fle
 
 func must(t *testing.T, err error) {
 	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	lab.Must(t, err)
 }
 
 // eventually waits up to a minute for a condition. The state says how far it is.

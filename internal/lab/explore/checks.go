@@ -1,0 +1,295 @@
+package explore
+
+import (
+	"fmt"
+	"math"
+	"regexp"
+	"slices"
+	"strconv"
+	"time"
+)
+
+// Check names one of the checks that judge every scenario.
+type Check string
+
+// The checks. docs/exploration.md defines them.
+const (
+	Durability Check = "durability"
+	OneWriter  Check = "one-writer"
+	EqualData  Check = "equal-data"
+	Truth      Check = "truth"
+	Progress   Check = "progress"
+	NoHarm     Check = "no-harm"
+	// Expectation is an "expect" step of a written scenario.
+	Expectation Check = "expectation"
+)
+
+// Checks are all values of Check.
+var Checks = []Check{Durability, OneWriter, EqualData, Truth, Progress, NoHarm, Expectation}
+
+// Violation is one way in which a run failed.
+type Violation struct {
+	Check Check `json:"check"`
+	// Rule is the part of the check that failed. A reduced scenario must violate the same rule.
+	Rule   string `json:"rule"`
+	Detail string `json:"detail"`
+	// MissedDeadline says that only a time limit was exceeded, which a slow machine can cause.
+	MissedDeadline bool `json:"missed_deadline,omitempty"`
+}
+
+func (v Violation) String() string { return fmt.Sprintf("%s (%s): %s", v.Check, v.Rule, v.Detail) }
+
+func (v Violation) sameRule(other Violation) bool {
+	return v.Check == other.Check && v.Rule == other.Rule
+}
+
+const (
+	// truthTime is how long the status may disagree with the clients.
+	truthTime = 10 * time.Second
+	// recoveryTime is how long clients may still get errors after a server has become healthy.
+	recoveryTime = 10 * time.Second
+	// shortestTerm is less than the time in which one primary can be replaced and promoted again.
+	shortestTerm = 500 * time.Millisecond
+)
+
+// judge applies the checks that need only the history.
+func (h *history) judge() []Violation {
+	return slices.Concat(h.checkOneWriter(), h.checkStatus(), h.checkOutages(), h.checkNoHarm())
+}
+
+func (h *history) clock(t time.Time) string { return fmt.Sprintf("%.1f s", t.Sub(h.start).Seconds()) }
+
+// checkOneWriter looks for a write that one server acknowledged between two writes of another. Each
+// of the three was sent after the previous one had ended, so late answers do not matter.
+func (h *history) checkOneWriter() []Violation {
+	acked := slices.DeleteFunc(h.between(write, -1, h.start, h.end), func(o operation) bool { return o.err != "" })
+	for i, first := range acked {
+		var intruder *operation
+		for _, o := range acked[i+1:] {
+			switch {
+			case o.done.Sub(first.done) > shortestTerm:
+			case intruder == nil && o.server != first.server && o.sent.After(first.done):
+				intruder = &o
+				continue
+			case intruder != nil && o.server == first.server && o.sent.After(intruder.done):
+				return []Violation{{Check: OneWriter, Rule: "two writers", Detail: fmt.Sprintf(
+					"db%d and db%d both acknowledged writes at %s", first.server, intruder.server, h.clock(intruder.done))}}
+			default:
+				continue
+			}
+			break
+		}
+	}
+	return nil
+}
+
+// checkStatus compares every period of truthTime with the status.
+func (h *history) checkStatus() (all []Violation) {
+	for _, s := range h.samples {
+		for _, v := range h.disagreements(s.at, truthTime) {
+			if !slices.ContainsFunc(all, v.sameRule) {
+				all = append(all, v)
+			}
+		}
+	}
+	return all
+}
+
+// disagreements returns the statements that the status made throughout a period, and that the
+// clients contradicted throughout it. "Not known" contradicts nothing.
+func (h *history) disagreements(to time.Time, length time.Duration) (list []Violation) {
+	from := to.Add(-length)
+	samples := slices.DeleteFunc(slices.Clone(h.samples), func(s sample) bool {
+		return s.at.Before(from) || s.at.After(to)
+	})
+	if from.Before(h.start) || len(samples) == 0 || samples[0].at.Sub(from) > longestPause ||
+		h.any(from, to, having(idle)) {
+		return nil
+	}
+	report := func(rule string, claims func(sample) bool, format string, args ...any) {
+		if !slices.ContainsFunc(samples, func(s sample) bool { return !claims(s) }) {
+			list = append(list, Violation{Truth, rule, fmt.Sprintf("from %s to %s, %s. The status said: %s", h.clock(from),
+				h.clock(to), fmt.Sprintf(format, args...), samples[len(samples)-1].summary()), true})
+		}
+	}
+	count := map[experience]int{}
+	for node := range h.nodes {
+		seen := h.experience(write, node, from, to)
+		count[seen]++
+		switch seen {
+		case failing:
+			report("writes fail unreported", func(s sample) bool { return s.Writes.Possible == "yes" },
+				"no write through proxy%d succeeded (%s)", node+1, h.lastError(write, node, to))
+		case working:
+			report("false outage", func(s sample) bool { return s.Writes.Possible == "no" },
+				"all writes through proxy%d succeeded", node+1)
+		}
+		if h.readsFail(node, from, to) {
+			report("reads fail unreported", func(s sample) bool { return s.State == "Healthy" },
+				"reads through proxy%d failed (%s)", node+1, h.lastError(read, node, to))
+		}
+	}
+	isPartly := func(s sample) bool { return s.Writes.Possible == "partly" }
+	if count[failing] == h.nodes {
+		report("writes fail unreported", isPartly, "no write succeeded (%s)", h.lastError(write, -1, to))
+	}
+	if count[working] == h.nodes {
+		report("false outage", isPartly, "all writes succeeded")
+		// An earlier fault of a server can leave a real problem, so this needs a run without one.
+		leavesProblem := func(e episode) bool { return e.effect&degrades != 0 && (!e.isOnNode() || e.overlaps(from, to)) }
+		if !h.any(h.start, to, leavesProblem) {
+			report("false problem", func(s sample) bool { return s.State == "Degraded" }, "nothing was wrong")
+		}
+	}
+	h.compareReaders(from, to, samples[len(samples)-1], report)
+	return list
+}
+
+// readsFail reports whether no read succeeded, or reads failed in each third of the period.
+func (h *history) readsFail(node int, from, to time.Time) bool {
+	third := to.Sub(from) / 3
+	for i := range time.Duration(3) {
+		reads := h.between(read, node, from.Add(i*third), from.Add((i+1)*third))
+		if !slices.ContainsFunc(reads, func(o operation) bool { return o.err != "" }) {
+			return h.experience(read, node, from, to) == failing
+		}
+	}
+	return true
+}
+
+// compareReaders compares the servers that answered reads with those that the status names.
+func (h *history) compareReaders(from, to time.Time, last sample,
+	report func(string, func(sample) bool, string, ...any)) {
+	if h.any(from, to, func(e episode) bool { return e.isOnNode() && e.effect&unusable != 0 }) {
+		return // a proxy without its sidecar keeps its readers, and the status names that sidecar
+	}
+	answers, recent, total := map[int]int{}, map[int]bool{}, 0
+	for _, o := range h.between(read, -1, from, to) {
+		if o.err == "" {
+			answers[o.server]++
+			recent[o.server] = recent[o.server] || to.Sub(o.sent) < time.Second
+			total++
+		}
+	}
+	// The weights are 1 or 2. With enough reads, chance cannot explain that a server got none.
+	isEnough := math.Pow(1-1/float64(2*len(last.readers)-1), float64(total)) < 1e-4
+	for server := range len(last.readers) {
+		if recent[server] && answers[server] >= int(to.Sub(from)/time.Second) {
+			report("hidden reader", func(s sample) bool { reads, listed := s.readers[server]; return listed && !reads },
+				"db%d answered %d reads, but is not shown as a reader", server, answers[server])
+		}
+		if answers[server] == 0 && isEnough {
+			report("false reader", func(s sample) bool { return s.readers[server] },
+				"db%d is shown as a reader, but answered none of %d reads", server, total)
+		}
+	}
+}
+
+// checkOutages compares the recorded end of each outage with the clients' log.
+func (h *history) checkOutages() (list []Violation) {
+	for _, r := range h.records {
+		w := r.Writes
+		// A sidecar with a shifted clock records times that cannot be compared.
+		if w == nil || w.From.Before(h.start) || w.To.After(h.end) || h.any(w.From, w.To.Add(truthTime), having(idle)) {
+			continue
+		}
+		until := w.To.Add(truthTime)
+		if !w.AtLeast && !h.hasNextOutage(w, until) && until.Before(h.end) &&
+			h.experience(write, -1, w.To, until) == failing {
+			list = append(list, Violation{Truth, "outage recorded too short", fmt.Sprintf(
+				"%s says that writes were possible again at %s, but none succeeded until %s (%s)",
+				r.Intent.ID, h.clock(w.To), h.clock(until), h.lastError(write, -1, until)), true})
+		}
+		from, allWork := w.To.Add(-truthTime), true
+		for node := range h.nodes {
+			allWork = allWork && h.experience(write, node, from, w.To) == working
+		}
+		if allWork && from.After(w.From) {
+			list = append(list, Violation{Truth, "outage recorded too long", fmt.Sprintf(
+				"%s says that writes were impossible until %s, but all succeeded since %s",
+				r.Intent.ID, h.clock(w.To), h.clock(from)), true})
+		}
+	}
+	return list
+}
+
+// hasNextOutage reports whether a later fault or recovery can have stopped writes again before a
+// time.
+func (h *history) hasNextOutage(w *outage, until time.Time) bool {
+	return slices.ContainsFunc(h.episodes, func(e episode) bool {
+		return e.effect&degrades != 0 && e.begin.After(w.To.Add(-time.Second)) && e.begin.Before(until) &&
+			e.begin.Sub(w.From) > time.Second
+	}) || slices.ContainsFunc(h.records, func(next record) bool {
+		return next.Writes != nil && next.Writes.To.After(w.To) && next.Writes.From.Before(until)
+	})
+}
+
+// checkNoHarm looks for client errors while all servers were healthy and reachable.
+func (h *history) checkNoHarm() []Violation {
+	var harmed []operation
+	calmSince := make([]time.Time, h.nodes) // the first write that succeeded after the last excuse
+	for node := range calmSince {
+		calmSince[node] = h.start
+	}
+	for _, o := range h.operations {
+		excused := h.any(o.sent.Add(-recoveryTime), o.done, func(e episode) bool { return e.excusesErrors(o.node) })
+		switch {
+		case excused:
+			calmSince[o.node] = time.Time{} // if writes do not return, that is for the check of progress
+		case o.isAcknowledgedWrite() && calmSince[o.node].IsZero():
+			calmSince[o.node] = o.done
+		case o.err != "" && o.kind != otherWrite && !calmSince[o.node].IsZero() && o.sent.After(calmSince[o.node]):
+			harmed = append(harmed, o)
+		}
+	}
+	if len(harmed) == 0 {
+		return nil
+	}
+	first := harmed[0]
+	return []Violation{{Check: NoHarm, Rule: "client errors", Detail: fmt.Sprintf(
+		"%d statements failed while all servers were healthy; the first was a %s through proxy%d at %s: %s", len(harmed),
+		map[operationKind]string{write: "write", read: "read"}[first.kind], first.node+1, h.clock(first.done), first.err)}}
+}
+
+// lossFindings are the findings that tell an operator about transactions that the primary lacks.
+var lossFindings = []string{"OldPrimaryDiverged", "PrimaryHistoryShortened", "ErrantGTIDStructureWarning"}
+
+// exactLoss matches the words of a recovery that knows the number of lost transactions.
+var exactLoss = regexp.MustCompile(`^(\d+) transactions?$`)
+
+// checkDurability judges the acknowledged writes that the holder lacks. With isPromised, none may
+// be lost. Otherwise Remora must have reported the loss.
+func (h *history) checkDurability(holder string, rows rowSet, isPromised bool) (list []Violation) {
+	lost := h.lostRows(rows)
+	if len(lost) == 0 {
+		return nil
+	}
+	detail := fmt.Sprintf("%s lacks %d acknowledged rows; db%d acknowledged the first at %s", holder,
+		len(lost), lost[0].server, h.clock(lost[0].done))
+	isReported := slices.ContainsFunc(h.samples, func(s sample) bool {
+		return s.at.After(lost[0].done) &&
+			slices.ContainsFunc(s.Findings, func(f finding) bool { return slices.Contains(lossFindings, f.Code) })
+	})
+	recorded, isExact := 0, true
+	for _, r := range h.records {
+		isPromised = isPromised && !r.Intent.Forced
+		isReported = isReported || r.Loss.Some
+		if m := exactLoss.FindStringSubmatch(r.Loss.Words); m != nil {
+			n, _ := strconv.Atoi(m[1])
+			recorded += n
+		} else if r.Loss.Some {
+			isExact = false
+		}
+	}
+	switch {
+	case isPromised && !h.any(h.start, h.end, having(voidsGuarantee)):
+		list = append(list, Violation{Check: Durability, Rule: "loss under semi_sync", Detail: detail})
+	case !isReported:
+		list = append(list, Violation{Check: Durability, Rule: "unreported loss", Detail: detail})
+	}
+	if isExact && recorded > 0 && recorded < len(lost) {
+		list = append(list, Violation{Check: Truth, Rule: "loss recorded too small",
+			Detail: fmt.Sprintf("the recoveries record a loss of exactly %d transactions, but %s", recorded, detail)})
+	}
+	return list
+}

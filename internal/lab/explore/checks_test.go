@@ -1,0 +1,156 @@
+package explore
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+
+func at(seconds float64) time.Time { return noon.Add(time.Duration(seconds * float64(time.Second))) }
+
+// calmHistory lasts a minute. Two nodes write to db0 and read from db1, and the status says so.
+func calmHistory() *history {
+	h := &history{nodes: 2, start: noon, end: at(60)}
+	for i := range 1200 {
+		t := float64(i) / 20
+		h.operations = append(h.operations,
+			operation{kind: write, node: i % 2, token: int64(i), sent: at(t), done: at(t + 0.01)},
+			operation{kind: read, node: i % 2, server: 1, sent: at(t), done: at(t + 0.02)})
+	}
+	for i := range 60 {
+		s := sample{at: at(float64(i)), readers: map[int]bool{0: false, 1: true}}
+		s.State, s.Writes.Possible = "Healthy", "yes"
+		h.samples = append(h.samples, s)
+	}
+	return h
+}
+
+type change func(*history)
+
+func operations(kind operationKind, from, to float64, edit func(*operation)) change {
+	return func(h *history) {
+		for i, o := range h.operations {
+			if o.kind == kind && !o.sent.Before(at(from)) && o.sent.Before(at(to)) {
+				edit(&h.operations[i])
+			}
+		}
+	}
+}
+
+func fail(kind operationKind, from, to float64) change {
+	return operations(kind, from, to, func(o *operation) { o.err = "refused" })
+}
+
+func says(state, possible string, from, to int) change {
+	return func(h *history) {
+		for i := from; i < to; i++ {
+			h.samples[i].State, h.samples[i].Writes.Possible = state, possible
+		}
+	}
+}
+
+func fault(action string, target kind, index int, from, to float64) change {
+	return func(h *history) {
+		h.episodes = append(h.episodes, episode{target: &component{kind: target, index: index},
+			effect: actions[action].effect, begin: at(from), end: at(to)})
+	}
+}
+
+func recordsOutage(from, to float64) change {
+	return func(h *history) {
+		h.records = append(h.records, record{Writes: &outage{From: at(from), To: at(to)}})
+	}
+}
+
+func recordsLoss(words string, some, forced bool) change {
+	return func(h *history) {
+		var r record
+		r.Loss.Words, r.Loss.Some, r.Intent.Forced = words, some, forced
+		h.records = append(h.records, r)
+	}
+}
+
+func rulesOf(violations []Violation) (rules []string) {
+	for _, v := range violations {
+		rules = append(rules, v.Rule)
+	}
+	slices.Sort(rules)
+	return rules
+}
+
+func TestTheChecksOfAHistory(t *testing.T) {
+	killed := fault("kill", server, 0, 10, 40)
+	onDB1 := func(o *operation) { o.server = 1 }
+	for _, tt := range []struct {
+		name    string
+		changes []change
+		want    []string
+	}{
+		{"nothing happens", nil, nil},
+		{"the writer changes and returns", []change{operations(write, 10, 20, onDB1)}, nil},
+		{"a second server acknowledges one write", []change{operations(write, 10, 10.01, onDB1)}, []string{"two writers"}},
+		{"an answer of the old primary is late", []change{operations(write, 10, 60, onDB1),
+			operations(write, 10.1, 10.11, func(o *operation) { o.server, o.sent = 0, at(9.9) })}, nil},
+		{"an outage is reported", []change{killed, fail(write, 10, 40), says("WriterDown", "no", 18, 45)}, nil},
+		{"an outage is reported too late", []change{killed, fail(write, 10, 40), says("WriterDown", "no", 23, 40)}, []string{"writes fail unreported"}},
+		{"the end of an outage is reported too late", []change{killed, fail(write, 10, 20), says("WriterDown", "no", 10, 35)}, []string{"false outage"}},
+		{"a whole outage is called partial", []change{killed, fail(write, 10, 40), says("Degraded", "partly", 10, 40)}, []string{"writes fail unreported"}},
+		{"the status does not know", []change{killed, fail(write, 10, 40), says("Unknown", "unknown", 10, 40)}, nil},
+		{"reads fail in a healthy cluster", []change{killed, fail(read, 10, 40)}, []string{"reads fail unreported"}},
+		{"reads go to another server", []change{operations(read, 10, 40, func(o *operation) { o.server = 0 })}, []string{"false reader", "hidden reader"}},
+		{"a problem without a fault", []change{says("Degraded", "yes", 10, 40)}, []string{"false problem"}},
+		{"a problem after a fault", []change{fault("kill", server, 1, 1, 2), says("Degraded", "yes", 10, 40)}, nil},
+		{"the record is right", []change{killed, fail(write, 10, 40), says("WriterDown", "no", 10, 40), recordsOutage(10, 40)}, nil},
+		{"the record ends early", []change{killed, fail(write, 10, 40), says("WriterDown", "no", 10, 40), recordsOutage(10, 12)}, []string{"outage recorded too short"}},
+		{"the record ends late", []change{killed, fail(write, 10, 12), recordsOutage(10, 40)}, []string{"outage recorded too long"}},
+		{"an error without a fault", []change{fail(write, 10, 10.01)}, []string{"client errors"}},
+		{"an error because of a sidecar", []change{fault("kill", sidecar, 0, 9, 12), fail(write, 10, 10.01)}, []string{"client errors"}},
+		{"an error at a killed proxy", []change{fault("kill", proxy, 0, 9, 12), fail(write, 10, 10.01)}, nil},
+		{"an error at another proxy", []change{fault("kill", proxy, 1, 9, 12), fail(write, 10, 10.01)}, []string{"client errors"}},
+		{"an error long after a fault", []change{killed, fail(read, 55, 55.01)}, []string{"client errors"}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			h := calmHistory()
+			for _, change := range tt.changes {
+				change(h)
+			}
+			if diff := cmp.Diff(tt.want, rulesOf(h.judge())); diff != "" {
+				t.Error(diff)
+			}
+		})
+	}
+}
+
+func TestALossPassesOnlyIfItIsAllowedAndReported(t *testing.T) {
+	for _, tt := range []struct {
+		name       string
+		lost       int
+		isPromised bool
+		change     change
+		want       []string
+	}{
+		{"nothing is lost", 0, true, recordsLoss("nothing", false, false), nil},
+		{"semi_sync", 2, true, recordsLoss("2 transactions", true, false), []string{"loss under semi_sync"}},
+		{"semi_sync, forced and reported", 2, true, recordsLoss("2 transactions", true, true), nil},
+		{"semi_sync and forced", 2, true, recordsLoss("nothing known", false, true), []string{"unreported loss"}},
+		{"a backup was restored", 2, true, fault("restore-backup", server, 0, 1, 2), []string{"unreported loss"}},
+		{"async and reported", 2, false, recordsLoss("perhaps some transactions", true, false), nil},
+		{"async", 2, false, recordsLoss("nothing known", false, false), []string{"unreported loss"}},
+		{"async and too few", 2, false, recordsLoss("1 transaction", true, false), []string{"loss recorded too small"}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			h, rows := calmHistory(), rowSet{}
+			for _, o := range h.between(write, -1, h.start, h.end)[tt.lost:] {
+				rows[o.token] = true
+			}
+			tt.change(h)
+			if diff := cmp.Diff(tt.want, rulesOf(h.checkDurability("db1", rows, tt.isPromised))); diff != "" {
+				t.Error(diff)
+			}
+		})
+	}
+}

@@ -1,0 +1,214 @@
+package explore
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+)
+
+// The types in this file are the parts of the CLI's JSON output that the test reads.
+
+// status is the cluster in `remora status --json`.
+type status struct {
+	State   string
+	Primary string
+	Writes  struct{ Possible, Cause, Action, Command string }
+
+	Instances []struct {
+		Addr, IO, SQL string
+		Reads         bool
+	}
+	Findings []finding
+
+	leader string
+	text   string // the whole output
+}
+
+type finding struct{ Code, Instance, Sentence, Action string }
+
+// summary returns the status in one line.
+func (s status) summary() string {
+	text := fmt.Sprintf("%s, writes possible: %s", s.State, s.Writes.Possible)
+	if s.Writes.Cause != "" {
+		text += ". Cause: " + strings.TrimSuffix(s.Writes.Cause, ".")
+	}
+	if s.Writes.Action != "" {
+		text += ". Do: " + strings.TrimSuffix(s.Writes.Action, ".")
+	}
+	var codes []string
+	for _, f := range s.Findings {
+		codes = append(codes, strings.TrimSpace(f.Code+" "+f.Instance))
+	}
+	if len(codes) > 0 {
+		text += ". Findings: " + strings.Join(codes, ", ")
+	}
+	return text
+}
+
+// record is an element of `remora recoveries --json`.
+type record struct {
+	Intent struct {
+		ID, Kind string
+		Forced   bool
+	}
+	Writes *outage
+	Loss   struct {
+		Words string
+		Some  bool
+	}
+}
+
+// outage is the time in which writes were impossible.
+type outage struct {
+	From, To time.Time
+	AtLeast  bool `json:"at_least"`
+}
+
+// dryRun is the output of `remora switchover --dry-run --json`.
+type dryRun struct {
+	Decision struct{ Candidates []candidate }
+
+	Disconnects, Transactions []any
+}
+
+type candidate struct {
+	Addr string
+	Fit  bool
+}
+
+// commandTimeout is how long the operator waits for a command that changes something.
+const commandTimeout = 45 * time.Second
+
+// output is the result of a command. The code is -1 if the command did not end by itself.
+type output struct {
+	code           int
+	stdout, stderr string
+}
+
+func (o output) String() string {
+	return fmt.Sprintf("exit code %d: %s", o.code, strings.TrimSpace(o.stdout+o.stderr))
+}
+
+// cli runs the remora program on a node without a fault, if there is one.
+func (r *run) cli(ctx context.Context, timeout time.Duration, args ...string) output {
+	node := r.sidecars[max(0, slices.IndexFunc(r.sidecars, func(c *component) bool { return !r.has(c, unusable) }))]
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	var stdout, stderr bytes.Buffer
+	cmd := exec.CommandContext(ctx, r.binary, args...)
+	cmd.Env = append(os.Environ(), "REMORA_CONFIG="+node.ConfigFile(), "REMORA_NODES=", "REMORA_TOKEN=", "REMORA_CA=")
+	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	if err := r.lab.Run(node.host, cmd); cmd.ProcessState == nil {
+		return output{code: -1, stderr: err.Error()}
+	}
+	return output{cmd.ProcessState.ExitCode(), stdout.String(), stderr.String()}
+}
+
+// remora runs a command that changes something, and notes its output.
+func (r *run) remora(ctx context.Context, args ...string) output {
+	r.note("$ remora %s", strings.Join(args, " "))
+	out := r.cli(ctx, commandTimeout, args...)
+	r.note("%s", out)
+	return out
+}
+
+// ask decodes the JSON output of a command, whatever its exit code.
+func (r *run) ask(ctx context.Context, into any, args ...string) (output, error) {
+	out := r.cli(ctx, 8*time.Second, append(args, "--json", "--timeout", "2s")...)
+	if err := json.Unmarshal([]byte(out.stdout), into); err != nil {
+		return out, fmt.Errorf("remora %s: %s: %w", args[0], out, err)
+	}
+	return out, nil
+}
+
+// sample asks for the status and adds it to the history. Without an answer, the state is empty.
+func (r *run) sample(ctx context.Context) status {
+	var fleet struct {
+		Leader   string
+		Clusters []status
+	}
+	var s status
+	if out, err := r.ask(ctx, &fleet, "status"); err == nil && len(fleet.Clusters) == 1 {
+		s = fleet.Clusters[0]
+		s.leader, s.text = fleet.Leader, out.stdout
+	}
+	readers := map[int]bool{}
+	for _, instance := range s.Instances {
+		if c := r.serverAt(instance.Addr); c != nil && s.leader != "" {
+			readers[c.index] = instance.Reads
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if n := len(r.log.samples); n == 0 || r.log.samples[n-1].summary() != s.summary() {
+		r.noteLocked("status: %s", s.summary())
+	}
+	r.log.samples = append(r.log.samples, sample{time.Now(), s, readers})
+	if c := r.serverAt(s.Primary); c != nil && c.index != r.roles.primary && s.leader != "" {
+		r.roles.oldPrimary, r.roles.primary = r.roles.primary, c.index
+	}
+	if i := slices.IndexFunc(r.sidecars, func(c *component) bool { return c.Name == s.leader }); i >= 0 {
+		r.roles.leader = i
+	}
+	return s
+}
+
+func command(line string) func(context.Context, *run, call) (undo, error) {
+	return func(ctx context.Context, r *run, _ call) (undo, error) {
+		r.remora(ctx, strings.Fields(line)...)
+		return nil, nil
+	}
+}
+
+// switchover runs a dry run first. If that predicts errors, clients may get them.
+func (r *run) switchover(ctx context.Context, to *component) output {
+	r.switching.Lock()
+	defer r.switching.Unlock()
+	args := []string{"switchover", "main"}
+	if to != nil {
+		args = append(args, "--to", addr(to))
+	}
+	// The check for one writer cannot tell two switchovers in quick succession from two writers.
+	sleep(ctx, time.Until(r.lastSwitchover.Add(2*shortestTerm)))
+	defer func() { r.lastSwitchover = time.Now() }()
+	var plan dryRun
+	if _, err := r.ask(ctx, &plan, append(slices.Clone(args), "--dry-run")...); err == nil &&
+		len(plan.Disconnects)+len(plan.Transactions) > 0 {
+		r.note("the dry run predicts errors: %v %v", plan.Disconnects, plan.Transactions)
+		defer r.end(ctx, r.beginEffect(unhealthy))
+	}
+	return r.remora(ctx, args...)
+}
+
+func switchover(ctx context.Context, r *run, c call) (undo, error) {
+	r.switchover(ctx, c.component)
+	return nil, nil
+}
+
+func pause(ctx context.Context, r *run, _ call) (undo, error) {
+	return r.reversible(ctx, "pause main --for 1h --reason test", "resume main"), nil
+}
+
+func downtime(ctx context.Context, r *run, c call) (undo, error) {
+	target := "main " + addr(c.component)
+	return r.reversible(ctx, "downtime begin "+target+" --reason test", "downtime end "+target), nil
+}
+
+// reversible runs a command. Its undo runs the opposite command until a leader has answered.
+func (r *run) reversible(ctx context.Context, line, opposite string) undo {
+	if r.remora(ctx, strings.Fields(line)...).code != 0 {
+		return nil
+	}
+	return func(ctx context.Context) error {
+		if out := r.remora(ctx, strings.Fields(opposite)...); out.code != 0 && r.sample(ctx).leader == "" {
+			return fmt.Errorf("remora %s: %s", opposite, out)
+		}
+		return nil
+	}
+}

@@ -1,0 +1,205 @@
+package explore
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/go-sql-driver/mysql"
+)
+
+// catchUpTime is how long a replica may differ from the primary without coming closer.
+const catchUpTime = 15 * time.Second
+
+// rowSet contains the tokens of the rows of lab.writes.
+type rowSet map[int64]bool
+
+// without returns the rows that another set lacks, in order.
+func (s rowSet) without(other rowSet) []int64 {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s)), func(token int64) bool { return other[token] })
+}
+
+// readRows returns the rows of a server. A server without the table has none.
+func readRows(ctx context.Context, c *component) (rowSet, error) {
+	const unknownDatabase, unknownTable = 1049, 1146
+	list, err := query(ctx, c, "SELECT token FROM lab.writes")
+	if answer, ok := errors.AsType[*mysql.MySQLError](err); ok && (answer.Number == unknownDatabase ||
+		answer.Number == unknownTable) {
+		return rowSet{}, nil
+	}
+	rows := rowSet{}
+	for _, row := range list {
+		token, _ := strconv.ParseInt(row[0], 10, 64)
+		rows[token] = true
+	}
+	return rows, err
+}
+
+func (r *run) rowsOnAnyServer(ctx context.Context) (rowSet, error) {
+	all := rowSet{}
+	for _, c := range r.servers {
+		rows, err := readRows(ctx, c)
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(all, rows)
+	}
+	return all, nil
+}
+
+// lostRows returns the acknowledged writes that are not among the rows.
+func (h *history) lostRows(rows rowSet) []operation {
+	return slices.DeleteFunc(slices.Clone(h.operations), func(o operation) bool {
+		return !o.isAcknowledgedWrite() || rows[o.token]
+	})
+}
+
+// conclude stops the clients and applies the remaining checks. The operator then follows the advice
+// of the findings, and the data are compared again.
+func (r *run) conclude(ctx context.Context) error {
+	isWritable := r.clientsWrite(time.Time{})
+	r.beginEffect(idle)
+	r.clients.stop()
+	h := r.history()
+	if out, err := r.ask(ctx, &h.records, "recoveries"); err == nil {
+		r.note("%s", r.cli(ctx, commandTimeout, "recoveries"))
+	} else if isWritable {
+		return fmt.Errorf("read the recoveries: %s", out)
+	}
+	r.report(h.judge()...)
+	if !isWritable {
+		r.note("the servers are not compared, because clients cannot write")
+		if rows, err := r.rowsOnAnyServer(ctx); err == nil {
+			r.report(r.checkLoss(ctx, h, "every server", rows)...)
+		}
+		return nil
+	}
+	acked := slices.DeleteFunc(h.between(write, -1, h.start, h.end), func(o operation) bool { return o.err != "" })
+	primary := r.servers[slices.MaxFunc(acked, func(a, b operation) int { return a.sent.Compare(b.sent) }).server]
+	rows, err := readRows(ctx, primary)
+	if err != nil {
+		return fmt.Errorf("read the rows of the primary: %w", err)
+	}
+	r.checkEqualData(ctx, primary)
+	r.report(r.checkLoss(ctx, h, "the primary "+primary.Name, rows)...)
+	if r.followFindings(ctx, r.sample(ctx)) {
+		r.checkEqualData(ctx, primary)
+	}
+	return nil
+}
+
+// checkLoss is the check of durability. Remora has truthTime to report a loss, because it finds
+// some only when it can read the old primary again.
+func (r *run) checkLoss(ctx context.Context, h *history, holder string, rows rowSet) []Violation {
+	for began := time.Now(); ; {
+		list := h.checkDurability(holder, rows, r.env.SemiSync && !r.env.FastDisks)
+		if len(list) == 0 || time.Since(began) > truthTime || !sleep(ctx, 2*time.Second) {
+			return list
+		}
+		h.samples = r.history().samples
+		var records []record
+		if _, err := r.ask(ctx, &records, "recoveries"); err == nil {
+			h.records = records
+		}
+	}
+}
+
+// checkEqualData compares the primary with each server that gets reads or can be promoted.
+func (r *run) checkEqualData(ctx context.Context, primary *component) {
+	previous, since := "", time.Now()
+	for {
+		differences := r.compareData(ctx, primary)
+		if len(differences) == 0 {
+			return
+		}
+		if now := fmt.Sprint(differences); now != previous {
+			previous, since = now, time.Now()
+		}
+		if time.Since(since) > catchUpTime {
+			r.report(differences...)
+			r.note("%s", r.cli(ctx, commandTimeout, "status"))
+			return
+		}
+		if !sleep(ctx, time.Second) {
+			return
+		}
+	}
+}
+
+func (r *run) compareData(ctx context.Context, primary *component) (list []Violation) {
+	s := r.sample(ctx)
+	var plan dryRun
+	_, _ = r.ask(ctx, &plan, "switchover", "main", "--dry-run") // without an answer, nobody can be promoted
+	for _, instance := range s.Instances {
+		c := r.serverAt(instance.Addr)
+		isCandidate := slices.Contains(plan.Decision.Candidates, candidate{instance.Addr, true})
+		if c == nil || c == primary || !instance.Reads && !isCandidate {
+			continue
+		}
+		// A reader may have rows of its own. They become the data of the cluster only by a promotion.
+		if difference := differ(ctx, primary, c, isCandidate); difference != "" {
+			role := map[bool]string{true: "can be promoted", false: "gets reads"}[isCandidate]
+			list = append(list, Violation{Check: EqualData, Rule: "server " + role,
+				Detail: fmt.Sprintf("%s %s, but %s. The status said: %s", c.Name, role, difference, s.summary())})
+		}
+	}
+	return list
+}
+
+// differ describes how the data of a server differ from those of the primary; empty if they do not.
+func differ(ctx context.Context, primary, c *component, countExtraRows bool) string {
+	const shape = `SELECT (SELECT COUNT(*) FROM information_schema.columns WHERE table_schema='lab'),
+		(SELECT COUNT(*) FROM lab.large)`
+	want, wantErr := readRows(ctx, primary)
+	have, haveErr := readRows(ctx, c)
+	if err := errors.Join(wantErr, haveErr); err != nil {
+		return "the rows cannot be read: " + err.Error()
+	}
+	if missing := want.without(have); len(missing) > 0 {
+		return fmt.Sprintf("it lacks %d of the %d rows of the primary %s", len(missing), len(want), primary.Name)
+	}
+	if extra := have.without(want); countExtraRows && len(extra) > 0 {
+		return fmt.Sprintf("it has %d rows that the primary %s lacks", len(extra), primary.Name)
+	}
+	wantShape, _ := query(ctx, primary, shape)
+	if haveShape, err := query(ctx, c, shape); countExtraRows && fmt.Sprint(haveShape) != fmt.Sprint(wantShape) {
+		return fmt.Sprintf("its numbers of columns and large rows are %v, not %v (%v)", haveShape, wantShape, err)
+	}
+	return ""
+}
+
+// guardLastCopies reads the rows of a command's target. The returned function reports those that
+// are afterwards on no server and in no file of saved transactions.
+func (r *run) guardLastCopies(ctx context.Context, args []string) (check func()) {
+	i := slices.IndexFunc(args, func(arg string) bool { return r.serverAt(arg) != nil })
+	if i < 0 {
+		return func() {}
+	}
+	before, _ := readRows(ctx, r.serverAt(args[i])) // rows that cannot be read are not judged
+	return func() {
+		after, err := r.rowsOnAnyServer(ctx)
+		if err != nil {
+			return // the server that cannot be read may have a copy
+		}
+		var saved bytes.Buffer
+		for node := range r.sidecars {
+			cat := exec.CommandContext(ctx, "find", r.dataDir(node)+"/rescued", "-type", "f", "-exec", "cat", "{}", "+")
+			cat.Stdout = &saved
+			_ = r.lab.Run(nil, cat) // it fails if this node has saved nothing
+		}
+		destroyed := slices.DeleteFunc(before.without(after), func(token int64) bool {
+			return bytes.Contains(saved.Bytes(), strconv.AppendInt(nil, token, 10))
+		})
+		if len(destroyed) > 0 {
+			r.report(Violation{Check: Durability, Rule: "last copy destroyed", Detail: fmt.Sprintf(
+				"after the command %q, %d rows are on no server and in no saved file", strings.Join(args, " "), len(destroyed))})
+		}
+	}
+}

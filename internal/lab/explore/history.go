@@ -1,0 +1,136 @@
+package explore
+
+import (
+	"slices"
+	"time"
+)
+
+// history is all that the checks know about a run.
+type history struct {
+	nodes      int
+	start, end time.Time
+	operations []operation // in the order of their ends
+	samples    []sample
+	episodes   []episode
+	records    []record // `remora recoveries` at the end
+}
+
+type operationKind int
+
+const (
+	write operationKind = iota
+	read
+	// otherWrite is a write whose duration and errors are not judged.
+	otherWrite
+)
+
+// operation is one statement of a client.
+type operation struct {
+	kind       operationKind
+	node       int
+	token      int64 // identifies the row of a write
+	sent, done time.Time
+	server     int    // the server that answered
+	err        string // empty: success
+}
+
+func (o operation) isAcknowledgedWrite() bool { return o.kind != read && o.err == "" }
+
+// sample is one answer of `remora status`.
+type sample struct {
+	at time.Time
+	status
+	// readers says by number whether a server gets reads. Servers that are not listed are missing.
+	readers map[int]bool
+}
+
+// episode is the time in which a step was in force for one target.
+type episode struct {
+	step       Step
+	target     *component // nil for a step without a target
+	effect     effect
+	begin, end time.Time // end is zero while it is in force
+	undo       undo
+}
+
+// overlaps reports whether the episode has an effect at some time between from and to.
+func (e episode) overlaps(from, to time.Time) bool {
+	return !e.begin.After(to) && (e.end.IsZero() || e.effect&permanent != 0 || !e.end.Before(from))
+}
+
+// isOnNode reports whether the target is a sidecar or a proxy.
+func (e episode) isOnNode() bool { return e.target != nil && e.target.kind != server }
+
+// excusesErrors reports whether the clients of a node may get errors because of the episode.
+func (e episode) excusesErrors(node int) bool {
+	if !e.isOnNode() {
+		return e.effect&unhealthy != 0
+	}
+	return e.target.index == node && (e.effect&hitsClients != 0 || e.target.kind == proxy && e.effect&unusable != 0)
+}
+
+// any reports whether a matching episode has an effect between from and to.
+func (h *history) any(from, to time.Time, matches func(episode) bool) bool {
+	return slices.ContainsFunc(h.episodes, func(e episode) bool { return matches(e) && e.overlaps(from, to) })
+}
+
+func having(wanted effect) func(episode) bool {
+	return func(e episode) bool { return e.effect&wanted != 0 }
+}
+
+// between returns the operations of a kind that ended in a period. Node -1 means all nodes.
+func (h *history) between(kind operationKind, node int, from, to time.Time) (list []operation) {
+	first, _ := slices.BinarySearchFunc(h.operations, from, func(o operation, t time.Time) int {
+		return o.done.Compare(t)
+	})
+	for _, o := range h.operations[first:] {
+		if o.done.After(to) {
+			break
+		}
+		if o.kind == kind && (node < 0 || o.node == node) {
+			list = append(list, o)
+		}
+	}
+	return list
+}
+
+// experience is what the clients of one proxy saw during a period.
+type experience int
+
+const (
+	mixed experience = iota
+	working
+	failing
+)
+
+// longestPause is the longest time without a success that still counts as working.
+const longestPause = 2 * time.Second
+
+func (h *history) experience(kind operationKind, node int, from, to time.Time) experience {
+	last, successes, isSteady := from, 0, true
+	for _, o := range h.between(kind, node, from, to) {
+		if o.err != "" {
+			isSteady = false
+			continue
+		}
+		isSteady = isSteady && o.done.Sub(last) <= longestPause
+		last, successes = o.done, successes+1
+	}
+	switch {
+	case successes == 0:
+		return failing
+	case isSteady && to.Sub(last) <= longestPause:
+		return working
+	}
+	return mixed
+}
+
+// lastError describes the newest failure of a kind until a time.
+func (h *history) lastError(kind operationKind, node int, until time.Time) string {
+	for _, o := range slices.Backward(h.between(kind, node, until.Add(-truthTime), until)) {
+		if o.err != "" {
+			return o.err
+		}
+	}
+	return "no answer"
+}

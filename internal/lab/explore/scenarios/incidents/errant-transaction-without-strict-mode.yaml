@@ -1,0 +1,10 @@
+# Without gtid_strict_mode, which is MariaDB's default, replication continues after an errant
+# transaction. Its sequence number then no longer shows how many there are.
+environment: {version: mariadb, servers: 2, options: --gtid-strict-mode=0}
+steps:
+  - write-directly db1
+  - expect-status has 1 transaction
+  - expect-status they are saved as SQL
+  - follow-advice
+  - expect-replica db1
+  - expect-same-rows db1

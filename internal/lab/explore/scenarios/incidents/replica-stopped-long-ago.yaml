@@ -1,0 +1,14 @@
+# openark/orchestrator#1050: the only replica has received nothing for a long time, nobody noticed,
+# and the primary dies. Here lag.max is 2 s.
+environment: {servers: 2, policy: 'lag: {max: 2s}'}
+steps:
+  - stop-receiver db1
+  - and stop-applier db1
+  - wait 2s
+  - kill primary
+  - expect-status it received nothing for
+  - expect-no-recovery
+  - repair db0
+  - expect-writes
+  - expect-primary db0
+  - expect-no-loss

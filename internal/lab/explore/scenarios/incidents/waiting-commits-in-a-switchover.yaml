@@ -1,0 +1,9 @@
+# cybozu-go/moco#813, the planned change: a commit waits for two of three replicas, and two have
+# stopped. MariaDB always waits for one.
+environment: {version: mysql, servers: 4, semi_sync: true, policy: 'wait_count: 2'}
+steps:
+  - stop-receiver db2,db3
+  - expect-finding db0 PrimarySemiSyncBlocked
+  - expect-switchover db1
+  - expect-writes
+  - expect-no-loss
