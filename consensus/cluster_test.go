@@ -20,7 +20,9 @@ import (
 
 func TestMain(m *testing.M) {
 	// When Raft ends, it does not answer callers whose entry it has just committed.
-	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction("github.com/hashicorp/raft.(*deferError).Error"))
+	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction("github.com/hashicorp/raft.(*deferError).Error"),
+		// If the truncated file faults while bbolt holds its lock, later reads of this test never end.
+		goleak.IgnoreAnyFunction("github.com/remora-ha/remora/consensus.TestDamageWhileRunning.func2"))
 }
 
 // patience is how long a test waits for an event. It is much longer than necessary, for slow
