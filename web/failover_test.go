@@ -30,6 +30,8 @@ func TestAFailoverInTheBrowser(t *testing.T) {
 	})()`)
 	primary, err := f.Primary(ctx)
 	lab.Must(t, err)
+	// A failover can end between two updates of the page. It waits for a proxy that does not answer.
+	lab.Must(t, f.Proxies[0].Freeze())
 	killed := time.Now()
 	if err := primary.Kill(); err != nil {
 		t.Fatal(err)
@@ -37,6 +39,7 @@ func TestAFailoverInTheBrowser(t *testing.T) {
 	p.until("answers.some(([, text]) => text === 'No client of main can write')")
 	shown := eval[int64](p, "answers.find(([, text]) => text === 'No client of main can write')[0]")
 	t.Logf("the page showed the killed primary after %s", time.UnixMilli(shown).Sub(killed))
+	lab.Must(t, f.Proxies[0].Thaw())
 	p.sees("Clients of main can write", "Failover to ")
 	p.click("Failover to ")
 	p.sees("Writes stopped for", "Clients can write again", "DeadMaster")
