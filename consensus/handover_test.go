@@ -41,6 +41,9 @@ func TestIdleLeaderWithAHungDiskTransfersLeadership(t *testing.T) {
 	c, disks := withStuckDisks(t)
 	leader, term := c.leader()
 	c.apply(discover(1))
+	for _, follower := range c.followers(leader) { // the leader is idle when it has announced the commit
+		knows(t, follower, host(1))
+	}
 	free := disks[leader.cfg.Name].hang()
 	defer free()
 	to := "n1"
