@@ -106,13 +106,19 @@ func GetsReads(c *Case, a topology.Addr) bool {
 // instance; empty if there are none, or if the accounts were not read. The primary itself is
 // compared with the previous one.
 func describeRefusedUsers(f *facts, a topology.Addr) string {
-	here := f.tested(a)
 	model := f.primary
 	if in := f.c.Intent; a == model && in != nil {
 		model = in.From
 	} else if a == model && f.c.Last != nil {
 		model = f.c.Last.Intent.From
 	}
+	return compareAccounts(f, a, model)
+}
+
+// compareAccounts names the users of the proxies that can log in to the model but not to an
+// instance.
+func compareAccounts(f *facts, a, model topology.Addr) string {
+	here := f.tested(a)
 	i := slices.IndexFunc(f.c.ServerTests, func(t ServerTest) bool { return t.Instance == model })
 	if here == nil || len(here.Accounts) == 0 || i < 0 {
 		return ""

@@ -353,3 +353,13 @@ func TestARestartWithoutSyncedCommitsIsRecordedAsAPossibleLoss(t *testing.T) {
 		}
 	}
 }
+
+func TestTheFirstRouteOmitsAReaderThatRefusesApplications(t *testing.T) {
+	b := three()
+	b.c.Snapshot.Route, b.c.Snapshot.Proxies[0].Users = topology.Route{}, []string{"app"}
+	b.c.ServerTests = []ServerTest{{Instance: at("a"), At: noon, Accounts: []string{"app", "remora"}},
+		{Instance: at("b"), At: noon, Accounts: []string{"remora"}}}
+	if route, refusal := Adopt(&b.c); refusal != nil || route.Reads(at("b")) || !route.Reads(at("c")) {
+		t.Errorf("%+v, %v", route, refusal)
+	}
+}

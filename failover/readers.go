@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -95,7 +96,7 @@ func eligibleReaders(f *facts, writer topology.Addr) []topology.Reader {
 func mayRead(f *facts, i *topology.Instance, writer topology.Addr) bool {
 	serves := f.s.Route.Reads(i.Addr)
 	switch {
-	case i.Reach == topology.Down, wouldFailReads(f, i):
+	case i.Reach == topology.Down, wouldFailReads(f, i, writer):
 		return false
 	case f.c.Intent != nil && serves:
 		return i.Addr != f.c.Intent.From || f.c.Intent.Kind == KindSwitchover
@@ -116,10 +117,10 @@ func mayRead(f *facts, i *topology.Instance, writer topology.Addr) bool {
 }
 
 // wouldFailReads says that an instance lacks data or refuses applications.
-func wouldFailReads(f *facts, i *topology.Instance) bool {
+func wouldFailReads(f *facts, i *topology.Instance, writer topology.Addr) bool {
 	return f.unfinishedClone(i.Addr) != nil || i.State != nil && i.State.OfflineMode ||
 		describeMissingData(f, i.Addr)+describeOwnFilters(f, i) != "" ||
-		i != f.prim && describeRefusedUsers(f, i.Addr) != ""
+		i != f.prim && compareAccounts(f, i.Addr, cmp.Or(f.primary, writer)) != ""
 }
 
 // describeOwnFilters says that a replica has filters although another one has none. If all have

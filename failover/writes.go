@@ -108,11 +108,16 @@ func writesToWritable(f *facts) Writes {
 			f.primary, strings.TrimSuffix(why, ".")),
 			fmt.Sprintf("End that on %s. Remora changes nothing there, and a failover would not help.", f.primary))
 	}
-	if w := writesThatWait(f); w.Possible != WritesPossible {
-		return w
+	w := writesThatWait(f)
+	if s := stallOf(f); s != nil && w.Possible == WritesPossible {
+		w = writesThatStall(f, s)
 	}
-	if s := stallOf(f); s != nil {
-		return writesThatStall(f, s)
+	if st := f.prim.State; w.Possible != WritesPossible {
+		if st.BinlogFilters != "" && st.SemiSync.Waiting == 1 { // that may be the heartbeat
+			w.Possible, w.Affected = WritesUnknown, "Clients whose writes go to the binary log"
+			w.Cause += " Writes that the primary's binary log filter excludes do not wait."
+		}
+		return w
 	}
 	if isFull {
 		return Writes{Possible: WritesPartly, Affected: "Clients that open a new connection",
@@ -298,7 +303,30 @@ func openingByHand(f *facts) string {
 	if action := openingDespiteOthers(f); action != "" && !paused {
 		return action
 	}
-	return "Resolve that. " + opens
+	return removeObstacle(f, opens)
+}
+
+// removeObstacle is the action if another instance keeps the primary read-only. It is empty if
+// Remora removes the obstacle itself.
+func removeObstacle(f *facts, opens string) string {
+	for _, i := range otherInstances(f) {
+		switch {
+		case i.Reach == topology.Down && i.State != nil && hasMore(f, i) != "":
+			return fmt.Sprintf("Start %s. If its transactions may be lost, SET GLOBAL read_only=0 on %s.", i.Addr, f.primary)
+		case i.Reach == topology.Down:
+		case !i.Fresh():
+			return fmt.Sprintf("Make %s readable for the sidecars, or stop it. %s", i.Addr, opens)
+		case i.State.Writable() && i.State.IsReplica() && !f.p.Repair.WritableReplica:
+			return fmt.Sprintf("SET GLOBAL read_only=1 on %s. %s", i.Addr, opens)
+		case i.State.Writable():
+			return ""
+		}
+	}
+	if f.s.Route.Mode != topology.Open {
+		return ""
+	}
+	return cmp.Or(forcedFailoverAdvice(f, "To continue with the data of another server"),
+		fmt.Sprintf("If the primary has all transactions that you need, SET GLOBAL read_only=0 on %s.", f.primary))
 }
 
 // openingDespiteOthers is the action if only an operator can know that the other instances do not

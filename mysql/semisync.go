@@ -2,6 +2,8 @@ package mysql
 
 import (
 	"context"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -82,6 +84,12 @@ func (a *actor) endCommitWaits(ctx context.Context, _ failover.Step) error {
 // when its IO thread connects, so a running one is restarted. If that deletes the relay log, the
 // replica receives it again from its source.
 func (a *actor) adjustSemiSync(ctx context.Context, step failover.Step) error {
+	// A receiver that is being stopped still counts as running, but no longer uses semi-sync. The
+	// process list is read first, so a STOP that it does not show is visible in the reading.
+	list, err := a.processes(ctx, a.session)
+	if err != nil {
+		return err
+	}
 	r, err := a.read(ctx)
 	if err != nil {
 		return err
@@ -93,6 +101,9 @@ func (a *actor) adjustSemiSync(ctx context.Context, step failover.Step) error {
 	have := r.State.SemiSync
 	restarts := step.SemiSync.Replica && c != nil && c.IO == topology.ThreadYes && c.SQL == topology.ThreadYes &&
 		(!have.ReplicaEnabled || !have.ReplicaActive)
+	if restarts && slices.ContainsFunc(list, stopsReplication) {
+		return a.failed("another session is stopping its replication")
+	}
 	if restarts {
 		a.restart = a.session.dialect.Start(c.Channel)
 		if err := a.stop(ctx, r, *c, a.session.dialect.StopReceiver(c.Channel)); err != nil {
@@ -122,3 +133,8 @@ func (a *actor) adjustSemiSync(ctx context.Context, step failover.Step) error {
 	}
 	return a.checkSemiSync(r, step.SemiSync)
 }
+
+var stopStatement = regexp.MustCompile(`(?i)\bSTOP\s+(ALL\s+)?(SLAVE|REPLICA)S?\b`)
+
+// stopsReplication says that a row of the process list executes STOP REPLICA.
+func stopsReplication(line sqltext.Row) bool { return stopStatement.MatchString(line["Info"]) }

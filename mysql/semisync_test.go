@@ -219,3 +219,31 @@ func TestCommitsThatReplicasHaveAreReleased(t *testing.T) {
 		t.Errorf("%d of %d clients got an error", failed, clients)
 	}
 }
+
+// A semi-sync receiver contacts its source before it ends. Meanwhile it looks like a running
+// receiver that does not acknowledge.
+func TestAReceiverThatAnOperatorIsStoppingIsNotRestarted(t *testing.T) {
+	top := bare(t, 2)
+	s := servers(t, testConfig())
+	replica := top.Servers[1]
+	step := failover.Step{Do: failover.SetSemiSync, Target: addr(replica), SemiSync: &failover.SemiSyncPlan{Replica: true}}
+	for range 20 {
+		twice(t, s, step)
+		stopped := make(chan error, 1)
+		go func() { stopped <- replica.StopReceiver(testContext(t)) }()
+		for len(stopped) == 0 {
+			if st := look(t, replica); !st.SemiSync.ReplicaActive {
+				_ = s.Do(testContext(t), step) // it may refuse
+				break
+			}
+		}
+		must(t, <-stopped)
+		if src := look(t, replica).Source(); src.IO != topology.ThreadNo {
+			t.Fatalf("the receiver runs again: %+v", src)
+		}
+		must(t, replica.StartReceiver(testContext(t)))
+		eventually(t, "the receiver", func() (bool, string) {
+			return look(t, replica).Source().IO == topology.ThreadYes, "it does not run"
+		})
+	}
+}

@@ -210,6 +210,23 @@ func (t *Accounts) testNow(ctx context.Context, cluster string) {
 	running.Wait()
 }
 
+// testUntested tests those of the servers that have no result yet. In a large fleet it tests none,
+// because the logins would delay its start.
+func (t *Accounts) testUntested(ctx context.Context, cluster string, servers []topology.Addr) {
+	if t.Testers[cluster] == nil || t.Observer.Sharing.Load() {
+		return
+	}
+	var running sync.WaitGroup
+	t.mu.Lock()
+	for _, a := range servers {
+		if _, isTested := t.last[a]; !isTested {
+			running.Go(func() { t.test(ctx, cluster, a, true) })
+		}
+	}
+	t.mu.Unlock()
+	running.Wait()
+}
+
 func (t *Accounts) test(ctx context.Context, cluster string, a topology.Addr, asked bool) {
 	if !asked && t.postponed(a, time.Now()) {
 		return

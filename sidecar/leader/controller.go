@@ -199,8 +199,9 @@ func (ctl *Controller) adopt(ctx context.Context, c *failover.Case) bool {
 		ctl.refresher.expectAnswer()
 		return false
 	}
+	ctl.testReaders(ctx, c, route)
 	res, err := ctl.Proposer.Commit(ctx, ledger.Command{SetRoute: &ledger.SetRoute{
-		Cluster: ctl.cluster, Writer: route.Writer, Readers: route.Readers,
+		Cluster: ctl.cluster, Writer: route.Writer, Readers: failover.RouteTo(c, route.Writer).Readers,
 	}})
 	if err != nil {
 		ctl.Log.Warn("primary not adopted", "cluster", ctl.cluster, "primary", route.Writer, "error", err)
@@ -208,6 +209,21 @@ func (ctl *Controller) adopt(ctx context.Context, c *failover.Case) bool {
 	}
 	ctl.Log.Info("primary adopted", "cluster", ctl.cluster, "primary", route.Writer, "epoch", res.Epoch)
 	return true
+}
+
+// testReaders adds missing tests of a route's servers to the case. So no server gets its first read
+// before the leader knows which accounts can log in there.
+func (ctl *Controller) testReaders(ctx context.Context, c *failover.Case, route topology.Route) {
+	servers := []topology.Addr{route.Writer}
+	for _, r := range route.Readers {
+		if r.Addr != route.Writer && !c.Snapshot.Route.Reads(r.Addr) {
+			servers = append(servers, r.Addr)
+		}
+	}
+	if len(servers) > 1 {
+		ctl.Tests.testUntested(ctx, ctl.cluster, servers)
+		c.ServerTests = ctl.Tests.of(&c.Snapshot)
+	}
 }
 
 // recordIncomplete commits which instances may lack rows, if that has changed.
@@ -275,6 +291,10 @@ func (ctl *Controller) route(ctx context.Context, c *failover.Case) bool {
 		return false
 	}
 	ctl.readersAt = time.Time{}
+	ctl.testReaders(ctx, c, topology.Route{Writer: cl.Route.Writer, Readers: want})
+	if !slices.Equal(want, failover.ReadersOf(c)) {
+		return true
+	}
 	_, err := ctl.Proposer.Commit(ctx, ledger.Command{SetRoute: &ledger.SetRoute{
 		Cluster: ctl.cluster, Expect: cl.Route.Epoch, Writer: cl.Route.Writer, Readers: want,
 	}})
