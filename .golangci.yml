@@ -95,16 +95,16 @@ linters:
       - path: _test\.go
         linters: [revive]
         text: unused-parameter
-      - path: ^internal/lab/failure\.go # each says when, as a sentence of its own
+      - path: ^test/lab/failure\.go # each says when, as a sentence of its own
         linters: [revive]
         text: exported const
-      - path: ^sidecar/fake/ # test doubles; the interfaces describe their methods
+      - path: ^test/fake/ # test doubles; the interfaces describe their methods
         linters: [revive]
         text: exported
       - path: _test\.go
         linters: [bodyclose, cyclop, errcheck, funlen, gosec, unparam]
       # They start programs and speak old protocols, and are no part of the product.
-      - path: ^(internal/(lab|standin)|examples)/
+      - path: ^test/
         linters: [gosec]
 
 formatters:

@@ -11,7 +11,7 @@ TESTFLAGS ?= -p 3 -timeout 25m
 PKG ?= ./...
 RUN ?=
 # The package whose tests take longest begins first.
-LONGEST = ./internal/lab/fleet
+LONGEST = ./test/fleet
 # Which measurements, how often, on which servers, and where the report goes: make bench WHAT=kill,freeze N=5 FLAVOR=mariadb,mysql OUT=file
 # (each has its own N otherwise); ARGS=-compare-tls plays each with and without encryption between the sidecars; make measure WHAT=quiet,haproxy,kvchaos,walk likewise, of one flavor at a time
 WHAT ?=
@@ -21,8 +21,8 @@ OUT ?= bench-report
 ARGS ?=
 comma = ,
 SCALE = $(filter watch rack,$(subst $(comma), ,$(WHAT)))
-BENCH_SCALE = go run ./internal/lab/scale/cmd/scale -what '$(WHAT)' $(if $(N),-n $(N)) -out '$(OUT)' $(ARGS)
-BENCH_OUTAGES = go run ./internal/lab/bench/cmd/bench -what '$(WHAT)' $(if $(N),-n $(N)) -flavor '$(FLAVOR)' -out '$(OUT)' $(ARGS)
+BENCH_SCALE = go run ./test/scale/cmd/scale -what '$(WHAT)' $(if $(N),-n $(N)) -out '$(OUT)' $(ARGS)
+BENCH_OUTAGES = go run ./test/bench/cmd/bench -what '$(WHAT)' $(if $(N),-n $(N)) -flavor '$(FLAVOR)' -out '$(OUT)' $(ARGS)
 # On whose servers the demo, scenario files and the measurements run: FLAVOR=mysql for MySQL
 ON_FLAVOR = $(if $(FLAVOR),REMORA_FLAVOR=$(FLAVOR))
 # How long each parser is fuzzed: make fuzz T=5m
@@ -36,10 +36,10 @@ JOBS ?= 2
 REDUCE ?= $(if $(FILE),false,true)
 REMORA ?= bin/remora
 EXPLORE = bin/explore -remora '$(REMORA)' -jobs $(JOBS) $(ARGS)
-SCENARIOS = internal/lab/explore/scenarios
+SCENARIOS = test/explore/scenarios
 WRITTEN = $(EXPLORE) -known $(SCENARIOS)/known-failures.txt
 # `go test`, but a test that only missed a deadline is repeated once
-GOTEST = go run ./internal/lab/cmd/gotest
+GOTEST = go run ./test/cmd/gotest
 # Which versions `make test-versions` tests: make test-versions VERSIONS='mysql-8.4 proxysql-3.0'
 VERSIONS ?=
 # Which faults of a simulated schedule to keep, as a shrunk one says; which sabotages: make sabotage S=lease
@@ -50,7 +50,7 @@ S ?=
 NODE_MODULES = $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/remora/node/node_modules
 
 # The programs that the demo starts
-DEMO = ./examples/demo ./cmd/remora ./internal/standin/cmd/standin
+DEMO = ./test/demo ./cmd/remora ./test/standin/cmd/standin
 
 .DEFAULT_GOAL := help
 .PHONY: help build test test-mysql test-versions check race race-quick lint vulncheck demo applications incidents explore scenarios failures explorer hostile bench measure observe walk sim sabotage fuzz cover web clean
@@ -62,7 +62,7 @@ build: ## Build bin/remora, a static binary
 	@scripts/deps build
 	CGO_ENABLED=0 go build -trimpath -ldflags '-s -w -X main.version=$(VERSION)' -o bin/remora ./cmd/remora
 
-test: ## Run all tests on MariaDB, and the basic ones on MySQL (PKG=./mysql RUN=Name for some, REMORA_FLAVOR=mysql for MySQL)
+test: ## Run all tests on MariaDB, and the basic ones on MySQL (PKG=./internal/mysql RUN=Name for some, REMORA_FLAVOR=mysql for MySQL)
 	@scripts/deps test ./...
 	REMORA_LAB=required $(GOTEST) $(TESTFLAGS) $(if $(RUN),-run '$(RUN)') -- $(if $(filter ./...,$(PKG)),$(LONGEST)) $(PKG)
 	$(if $(RUN)$(filter-out ./...,$(PKG))$(REMORA_FLAVOR),,scripts/test-mysql basics $(TESTFLAGS))
@@ -79,7 +79,7 @@ test-versions: ## Run the basic tests on each available version of MariaDB, MySQ
 
 # The packages whose tests start no servers
 WITHOUT_SERVERS = $(shell go list -f '{{.ImportPath}} {{join .TestImports " "}} {{join .XTestImports " "}}' ./... | \
-	grep -v /internal/lab | cut -d ' ' -f 1)
+	grep -Ev '/test/(lab|fleet|peer|endpoints|explore|incidents|bench|scale|hostile|applications|walker|cmd)' | cut -d ' ' -f 1)
 
 check: ## Run the linters, the tests that start no servers, and a short simulation
 	@scripts/deps build
@@ -93,7 +93,7 @@ race: ## Run all tests with the race detector, which needs a C compiler
 
 # The pure packages start no goroutines. The simulation reads its state between two steps of virtual time, without locks.
 # The race detector makes tests several times slower, so one package runs at a time.
-WITHOUT_RACES = %/failover %/ledger %/topology %/policy %/doctor %/internal/archtest %/internal/world
+WITHOUT_RACES = %/failover %/ledger %/topology %/policy %/doctor %/test/archtest %/test/world
 
 race-quick: ## Run the tests that start no servers with the race detector
 	@CGO_ENABLED=1 scripts/deps race
@@ -109,12 +109,12 @@ vulncheck: ## Report known vulnerabilities in the code that Remora calls
 
 demo: ## Start three of each, switch over, kill the primary, and show what clients saw (FLAVOR=mysql for MySQL)
 	@$(ON_FLAVOR) scripts/deps demo $(DEMO)
-	$(ON_FLAVOR) go run ./examples/demo
+	$(ON_FLAVOR) go run ./test/demo
 
 incidents: explorer ## Replay failures that real deployments reported, on MariaDB and MySQL (RUN=Name for some, FLAVOR=mysql for one kind)
 	$(if $(RUN),,$(foreach flavor,$(or $(FLAVOR),mariadb mysql),REMORA_FLAVOR=$(flavor) $(WRITTEN) $(SCENARIOS)/incidents &&) true)
 	$(foreach flavor,$(or $(FLAVOR),mariadb mysql),REMORA_FLAVOR=$(flavor) REMORA_LAB=required REMORA_INCIDENTS=all \
-		$(GOTEST) -count 1 -timeout 2h $(if $(RUN),-run '$(RUN)') -- ./internal/lab/incidents &&) scripts/which-proxysql
+		$(GOTEST) -count 1 -timeout 2h $(if $(RUN),-run '$(RUN)') -- ./test/incidents &&) scripts/which-proxysql
 
 explore: explorer ## Run generated scenarios on real servers, and reduce those that fail (N=20 SEED=100, or FILE=scenario.yaml)
 	@$(ON_FLAVOR) $(EXPLORE) -reduce=$(REDUCE) $(if $(FILE),-known $(SCENARIOS)/known-failures.txt $(FILE),$(if $(N),-n $(N)) $(if $(SEED),-seed $(SEED)))
@@ -126,18 +126,18 @@ failures: explorer ## Run the scenarios of the known failures
 	$(WRITTEN) $(SCENARIOS)/found
 
 explorer:
-	@scripts/deps test ./cmd/remora ./internal/lab/explore/... >&2
+	@scripts/deps test ./cmd/remora ./test/explore/... >&2
 	@$(MAKE) --no-print-directory --silent build >&2
-	@go build -o bin/explore ./internal/lab/explore/cmd/explore
+	@go build -o bin/explore ./test/explore/cmd/explore
 
 hostile: ## Send hostile traffic to every port while clients write, for 10 minutes (T=1m)
 	@scripts/deps test ./...
-	go run ./internal/lab/hostile/cmd/hostile -t $(if $(filter file,$(origin T)),10m,$(T))
+	go run ./test/hostile/cmd/hostile -t $(if $(filter file,$(origin T)),10m,$(T))
 
 applications: ## Run client libraries of six languages through switchovers and killed primaries (N=20 FLAVOR=mysql ARGS='-kills 5 -only java,php')
 	@scripts/deps applications ./...
 	@test -e $(NODE_MODULES)/mysql2 || npm install --silent --no-save --prefix $(dir $(NODE_MODULES)) mysql2@3.11.5
-	$(ON_FLAVOR) NODE_PATH=$(NODE_MODULES) go run ./internal/lab/applications/cmd/applications $(if $(N),-n $(N)) $(ARGS)
+	$(ON_FLAVOR) NODE_PATH=$(NODE_MODULES) go run ./test/applications/cmd/applications $(if $(N),-n $(N)) $(ARGS)
 
 bench: ## Measure outages as clients see them (WHAT=kill,freeze N=5 FLAVOR=mariadb,mysql OUT=file; all and both are many minutes)
 	@scripts/deps $(if $(SCALE),build,bench) ./...
@@ -146,24 +146,24 @@ bench: ## Measure outages as clients see them (WHAT=kill,freeze N=5 FLAVOR=maria
 
 measure: ## Play the long tests of docs/benchmarks.md: quiet, haproxy, kvchaos, walk (WHAT=quiet N=10 for some, FLAVOR=mysql for MySQL)
 	@scripts/deps test ./...
-	$(ON_FLAVOR) REMORA_LAB=required REMORA_MEASURE=$(or $(WHAT),all) REMORA_N=$(N) go test -count 1 -timeout 3h -v -run '^TestMeasure' ./internal/lab/fleet
+	$(ON_FLAVOR) REMORA_LAB=required REMORA_MEASURE=$(or $(WHAT),all) REMORA_N=$(N) go test -count 1 -timeout 3h -v -run '^TestMeasure' ./test/fleet
 	@scripts/which-proxysql
 
 observe: ## Check for 10 minutes of failures that an observed cluster is not changed (T=1m)
 	@scripts/deps test ./...
 	$(ON_FLAVOR) REMORA_LAB=required REMORA_OBSERVE=$(if $(filter file,$(origin T)),10m,$(T)) \
-		go test -count 1 -timeout 1h -v -run '^TestAnObserved' ./internal/lab/fleet
+		go test -count 1 -timeout 1h -v -run '^TestAnObserved' ./test/fleet
 
 walk: ## Kill the leader at every step of every kind of recovery, on real servers (FLAVOR=mysql for MySQL)
 	@$(MAKE) --no-print-directory measure WHAT=walk
 
 sim: ## Play schedules of faults in the simulated world (N=20000 SEED=1); SEED=7 alone plays one and shows it
 	@scripts/deps build
-	SIM_N=$(N) SIM_SEED=$(SEED) SIM_KEEP=$(KEEP) go test -count 1 -timeout 6h -run '^TestSchedules$$' $(if $(N),,-v) ./internal/world
+	SIM_N=$(N) SIM_SEED=$(SEED) SIM_KEEP=$(KEEP) go test -count 1 -timeout 6h -run '^TestSchedules$$' $(if $(N),,-v) ./test/world
 
 sabotage: ## Prove that the simulation finds mistakes: each within 10,000 schedules (S=lease for some)
 	@scripts/deps build
-	SIM_SABOTAGE='$(or $(S),all)' go test -count 1 -timeout 2h -v -run '^TestSabotages$$' ./internal/world
+	SIM_SABOTAGE='$(or $(S),all)' go test -count 1 -timeout 2h -v -run '^TestSabotages$$' ./test/world
 
 fuzz: ## Fuzz every parser for a while (T=30s each)
 	@scripts/deps build

@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/access"
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/internal/access"
+	"github.com/remora-ha/remora/internal/ledger"
 )
 
 // withToken adds a token to the ledger of a node and returns its secret.

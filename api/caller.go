@@ -9,7 +9,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/remora-ha/remora/access"
+	"github.com/remora-ha/remora/internal/access"
 )
 
 // onBehalfHeader names the node whose certificate a follower has verified before it forwarded the

@@ -11,8 +11,8 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/internal/doctor"
 )
 
 // maxReply is the maximum size of an answer in bytes.

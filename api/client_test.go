@@ -15,7 +15,7 @@ import (
 	"unsafe"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // answers starts a server that gives the same answer to all requests.

@@ -11,7 +11,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/internal/ledger"
 )
 
 // catchUpTime is how long a stream waits for events that its client already has. After a lost

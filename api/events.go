@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/internal/ledger"
 )
 
 // eventsInReply is the default number of events in one answer.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/remora-ha/remora/access"
-	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/internal/access"
+	"github.com/remora-ha/remora/internal/ledger"
 )
 
 func eventsUntil(last uint64) *ledger.Events {

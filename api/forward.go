@@ -9,7 +9,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/remora-ha/remora/access"
+	"github.com/remora-ha/remora/internal/access"
 )
 
 // forwardedHeader marks a forwarded request. Without it, two nodes that each consider the other one

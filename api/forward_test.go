@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/internal/doctor"
 )
 
 // onLeader contains requests that only a leader can answer.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/access"
+	"github.com/remora-ha/remora/internal/access"
 )
 
 // anybody is the role for routes that need no login.

@@ -3,7 +3,7 @@ package api
 import (
 	"net/http"
 
-	"github.com/remora-ha/remora/access"
+	"github.com/remora-ha/remora/internal/access"
 )
 
 // healthRoutes are for load balancers and for the probes of Kubernetes. They need no token, so the

@@ -9,7 +9,7 @@ import (
 	"time"
 	"unique"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // Heartbeat is what a sidecar reports to the leader several times a second, and immediately after a

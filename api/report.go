@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/report"
+	"github.com/remora-ha/remora/internal/report"
 )
 
 // report answers GET /v1/recoveries/{id}/report.

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/access"
-	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/access"
+	"github.com/remora-ha/remora/internal/doctor"
 )
 
 // examinePatience is how long a follower waits for the leader's answer to GET /v1/doctor.

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/access"
+	"github.com/remora-ha/remora/internal/access"
 )
 
 // sessionTime is how long a browser stays logged in.

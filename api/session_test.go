@@ -11,7 +11,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/remora-ha/remora/access"
+	"github.com/remora-ha/remora/internal/access"
 )
 
 // browse sends a request with a cookie and other headers.

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/remora-ha/remora/access"
+	"github.com/remora-ha/remora/internal/access"
 )
 
 const (

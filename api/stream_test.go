@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/access"
+	"github.com/remora-ha/remora/internal/access"
 )
 
 // fakeFeed sends what is put into it.

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/remora-ha/remora/access"
-	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/internal/access"
+	"github.com/remora-ha/remora/internal/ledger"
 )
 
 // tokenRoutes are the requests about the API tokens in the ledger.

@@ -3,11 +3,11 @@ package api
 import (
 	"time"
 
-	"github.com/remora-ha/remora/access"
-	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/access"
+	"github.com/remora-ha/remora/internal/doctor"
 )
 
 // Status is the state of the fleet and its clusters, as the answering node knows it.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // refuseLoss guarantees durability: semi_sync, which means that no acknowledged transaction is

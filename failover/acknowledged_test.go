@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/internal/gtid"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // restart simulates that servers restarted d ago. They keep only executed transactions, and their

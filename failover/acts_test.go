@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // An act without a complete description would have no time limit, and the durability fence would

@@ -3,7 +3,7 @@ package failover
 import (
 	"fmt"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // Adopt finds the first route of a cluster that has none: exactly one instance accepts writes and

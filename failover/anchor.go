@@ -3,9 +3,9 @@ package failover
 import (
 	"fmt"
 
-	"github.com/remora-ha/remora/internal/gtid"
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // Without GTID positioning, a replica reports its position in the binary log of its source only.

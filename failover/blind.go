@@ -1,6 +1,6 @@
 package failover
 
-import "github.com/remora-ha/remora/topology"
+import "github.com/remora-ha/remora/failover/topology"
 
 // UnreachableBySidecar returns for each sidecar the instances that it cannot reach although other
 // sidecars reach them. Sidecars without such instances are not in the map.

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // order lists the candidates, the best first: "b", or "-b log_bin" for a refused one.

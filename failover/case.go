@@ -3,8 +3,8 @@ package failover
 import (
 	"time"
 
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // CaseVersion is the version of the JSON format of a [Case].

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // Problem is a row of the catalogue. The status, the API and `remora explain` show its texts.

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/remora-ha/remora/internal/gtid"
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // alsoFrom adds a second source outside of the cluster.

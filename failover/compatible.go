@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // These functions say whether a server can replicate from another one. They do not compare the GTID

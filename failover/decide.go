@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // Decide says which recovery starts now, or why none starts. `findings` are the results of Analyze

@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/remora-ha/remora/internal/gtid"
+	"github.com/remora-ha/remora/failover/gtid"
 )
 
 // fetchRate is how many transactions per second a replica fetches from a donor and applies. It is a

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // until executes the plan stage by stage until an act is done.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // The durability fence: with semi-sync, a commit is reported to its client only after enough

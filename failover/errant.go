@@ -4,8 +4,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/remora-ha/remora/internal/gtid"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // errant names the transactions that exist only on a replica: written on it or on its replicas, and

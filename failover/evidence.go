@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/internal/gtid"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // span formats a duration: 0.3s, 12s, 4m10s.

@@ -3,7 +3,7 @@ package failover
 import (
 	"slices"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // replicatesFromOutside says that an instance replicates only from sources that the configuration

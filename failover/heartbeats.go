@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // Heartbeats is what the leader has measured with the heartbeat table. The zero value means that

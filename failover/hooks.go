@@ -3,7 +3,7 @@ package failover
 import (
 	"fmt"
 
-	"github.com/remora-ha/remora/policy"
+	"github.com/remora-ha/remora/failover/policy"
 )
 
 // HooksBefore returns the hook point before recoveries of a kind.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // replaced simulates that all sidecars find another server at the address of an instance.

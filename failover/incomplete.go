@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // Incomplete says that an instance may lack rows of a primary, which its GTIDs do not show. Either

@@ -3,8 +3,8 @@ package failover
 import (
 	"fmt"
 
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // injectLimit bounds the empty transactions of one injection.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // Interruption is how long writes were impossible because of a recovery: from the first proxy that

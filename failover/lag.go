@@ -3,7 +3,7 @@ package failover
 import (
 	"time"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // primaryOutage is how long the primary has been unreadable. No instance has newer transactions

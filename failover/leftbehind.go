@@ -3,8 +3,8 @@ package failover
 import (
 	"fmt"
 
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // With the durability fence, a failover does not wait for every proxy. Such a proxy sends writes to

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/remora-ha/remora/policy"
+	"github.com/remora-ha/remora/failover/policy"
 )
 
 // Loss says which transactions a recovery has lost, as far as it is known.

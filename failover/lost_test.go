@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/remora-ha/remora/policy"
+	"github.com/remora-ha/remora/failover/policy"
 )
 
 // Users must not take the first number, which comes from the last readings, for the final one.

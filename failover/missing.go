@@ -3,8 +3,8 @@ package failover
 import (
 	"fmt"
 
-	"github.com/remora-ha/remora/internal/gtid"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // A GTID set is a claim. These functions find servers whose data contradict it.

@@ -3,7 +3,7 @@ package failover
 import (
 	"fmt"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // In observe mode another tool controls the cluster. Remora monitors it, follows the changes of its

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // HookContext contains the values for a hook: the state of the recovery. For [policy.OnDetection]

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // patience is how long the optional steps of a recovery are tried. Then the recovery continues and

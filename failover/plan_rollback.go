@@ -3,8 +3,8 @@ package failover
 import (
 	"fmt"
 
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // rollBack restores the state before the recovery. It closes the target first, unless that is down,

@@ -1,9 +1,9 @@
 package failover
 
 import (
-	"github.com/remora-ha/remora/internal/gtid"
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // positioning is how the replicas of a cluster find their position in the binary log of a source.

@@ -9,9 +9,9 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/remora-ha/remora/internal/gtid"
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // logEnd is the end of the binary log of a. The logs of all other servers end at 5.

@@ -3,7 +3,7 @@ package failover
 import (
 	"fmt"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // identityProblems concern servers that answer at the address of another one.

@@ -3,7 +3,7 @@ package failover
 import (
 	"fmt"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // intermediateProblems concern replicas that have replicas themselves. They start no recovery:

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // driftShown is how long Remora reports a change by another tool after it was reverted. Reverting

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // replicaProblems concern single replicas.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // describeRefusedLogIn says which logins with the passwords of a sidecar are refused. If a server

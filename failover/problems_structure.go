@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // structureProblems are problems of the configuration that would prevent or delay a failover.

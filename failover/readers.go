@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // ReadersOf returns the instances that should get reads now, sorted by address.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // With semi-sync, a switchover first regroups: it moves some replicas from the old primary to the

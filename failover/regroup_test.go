@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/internal/gtid"
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 var toB = Request{ID: "r", Kind: KindSwitchover, To: at("b")}

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // Repairs returns the corrections that the `repair` section of the policy allows. There are none

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // heartbeatRepair repoints a replica to its present source, which sets the heartbeat period of the

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // Remora moves a replica that a recovery has left in a chain. Other chains are intended.

@@ -3,8 +3,8 @@ package failover
 import (
 	"fmt"
 
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // semiSyncRepairs configure semi-sync as the policy wants. Replicas come first, one at a time

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // remedy says what Remora does about a replication thread that stopped with an error.

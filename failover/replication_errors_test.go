@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // unsentBy returns a replica whose source sends nothing more, with the error text of the source.

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/internal/gtid"
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // Rescued describes a file in which a sidecar has saved errant transactions as SQL.

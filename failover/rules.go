@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/remora-ha/remora/policy"
+	"github.com/remora-ha/remora/failover/policy"
 )
 
 // Rule is a reason why Remora refuses something. A [Refusal] names its rule.

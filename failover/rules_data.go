@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // These promotion rules are about replication and the data of an instance.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // These promotion rules are about the server itself, its settings, and the policy.

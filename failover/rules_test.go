@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/internal/gtid"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 func TestEachPromotionRuleBelongsToACheck(t *testing.T) {

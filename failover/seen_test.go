@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // behind simulates a new leader whose clock is one hour behind that of the earlier leader.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // SemiSyncPlan contains the semi-sync settings for an instance.

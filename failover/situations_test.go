@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // In these situations other tools promoted the wrong replica, waited, or lost transactions. Each

@@ -3,8 +3,8 @@ package failover
 import (
 	"testing"
 
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 func TestEachClusterHasOneState(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // Stopped is since when clients cannot write, as far as the current leader has observed it. A time

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 func switchoverTimeout(f *facts) policy.Duration {

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 func TestASwitchoverNamesAProxyThatDoesNotRun(t *testing.T) {

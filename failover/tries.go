@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // RepairAttempt counts the recent attempts of a repair, including successful ones: if a repair is

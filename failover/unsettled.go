@@ -3,7 +3,7 @@ package failover
 import (
 	"time"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // PendingStatement is a server that may still execute a statement of an interrupted repair or an

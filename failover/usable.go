@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // ServerTest is the result of the leader's tests with new sessions of what a recovery needs. The

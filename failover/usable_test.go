@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // test adds a new test result for an instance.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/remora-ha/remora/policy"
+	"github.com/remora-ha/remora/failover/policy"
 )
 
 // warnings returns what belongs on the first screen even if clients can write: losses that nobody

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // Writes says whether clients can write to a cluster, and what to do if they cannot.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // attempts limits how often an operation is repeated because somebody else wrote between its

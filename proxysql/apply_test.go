@@ -6,7 +6,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 const (

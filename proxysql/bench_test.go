@@ -3,7 +3,7 @@ package proxysql
 import (
 	"testing"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // BenchmarkDiff computes a plan for a ProxySQL that already has the wanted rows.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
-	"github.com/remora-ha/remora/internal/lab"
+	"github.com/remora-ha/remora/test/lab"
 )
 
 // client is a session of an application.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/remora-ha/remora/doctor"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/doctor"
 )
 
 func TestDriftIsReportedAndRepaired(t *testing.T) {

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/remora-ha/remora/internal/lab"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/test/lab"
 )
 
 // ProxySQL lists a session under the hostgroup of its last statement. So Remora does not see the

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/doctor"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/doctor"
 )
 
 // Examine reads the settings of the proxy. It changes nothing. Unknown values are missing in the

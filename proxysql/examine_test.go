@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/remora-ha/remora/doctor"
-	"github.com/remora-ha/remora/internal/lab"
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/doctor"
+	"github.com/remora-ha/remora/test/lab"
 )
 
 func (b *bench) examine(t testing.TB) doctor.Report {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/internal/lab"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/test/lab"
 )
 
 func TestAFenceClosesTheWriter(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/remora-ha/remora/doctor"
+	"github.com/remora-ha/remora/internal/doctor"
 )
 
 // maxKeptGroups limits the number of listed groups of sessions.

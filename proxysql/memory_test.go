@@ -29,7 +29,7 @@ func newMemoryAdmin(t *testing.T) *memoryAdmin {
 	t.Cleanup(func() { _ = db.Close() })
 	db.SetMaxOpenConns(1)
 	m := &memoryAdmin{db: db, tick: func(string) {}}
-	text, err := os.ReadFile("../internal/standin/schema/config.sql")
+	text, err := os.ReadFile("../test/standin/schema/config.sql")
 	if err != nil {
 		t.Fatal(err)
 	}

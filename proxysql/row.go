@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // status of a row in mysql_servers.

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/remora-ha/remora/internal/lab"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/test/lab"
 )
 
 // ProxySQL crashes if a pattern repeats a group without a limit and the statement is long. These

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // state is the state of one cluster, read from the admin interface in one statement, so that its

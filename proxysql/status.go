@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // checkClustering is how often Status checks whether ProxySQL Cluster has been configured.

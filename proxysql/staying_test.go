@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/remora-ha/remora/internal/lab"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/test/lab"
 )
 
 // A switchover waits for the sessions that CountPinnedSessions counts. Sessions that always keep

@@ -15,8 +15,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/remora-ha/remora/internal/lab"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/test/lab"
 )
 
 // nth returns a route and the hostgroups of cluster i.

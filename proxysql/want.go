@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // checkRoute returns why a route cannot be applied.

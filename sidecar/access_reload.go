@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"github.com/remora-ha/remora/access"
-	"github.com/remora-ha/remora/consensus"
+	"github.com/remora-ha/remora/internal/access"
+	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/sidecar/proxy"
-	"github.com/remora-ha/remora/topology"
 )
 
 func TestAnEpochIsAcknowledgedOnlyWhenItIsOnDisk(t *testing.T) {

@@ -16,14 +16,14 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/internal/lab"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/process"
-	"github.com/remora-ha/remora/ledger"
 	"github.com/remora-ha/remora/proxysql"
 	"github.com/remora-ha/remora/sidecar/config"
-	"github.com/remora-ha/remora/sidecar/fake"
 	"github.com/remora-ha/remora/sidecar/proxy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/test/fake"
+	"github.com/remora-ha/remora/test/lab"
 )
 
 // daemon is a ProxySQL as its packages run it: a parent process ("angel") starts ProxySQL and

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/remora-ha/remora/doctor"
-	"github.com/remora-ha/remora/mysql"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/doctor"
+	"github.com/remora-ha/remora/internal/mysql"
 	"github.com/remora-ha/remora/proxysql"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/leader"
-	"github.com/remora-ha/remora/topology"
 )
 
 // LoginCheck says whether Remora can log in to a server, now and after a restart of the server.

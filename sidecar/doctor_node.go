@@ -13,9 +13,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/doctor"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/doctor"
 	"github.com/remora-ha/remora/sidecar/config"
-	"github.com/remora-ha/remora/topology"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/sidecar/leader"
 )
 

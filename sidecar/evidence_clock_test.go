@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/sidecar/fake"
+	"github.com/remora-ha/remora/test/fake"
 )
 
 // If the leader's clock is ahead, this must neither extend a new downtime nor end existing ones

@@ -8,8 +8,8 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/sidecar/config"
-	"github.com/remora-ha/remora/sidecar/fake"
 	"github.com/remora-ha/remora/sidecar/proxy"
+	"github.com/remora-ha/remora/test/fake"
 )
 
 // A sidecar loses contact to the leader, and the admin interface of its proxy freezes shortly

@@ -12,15 +12,15 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/consensus"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/policy"
+	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/sidecar/config"
-	"github.com/remora-ha/remora/sidecar/fake"
 	"github.com/remora-ha/remora/sidecar/leader"
 	"github.com/remora-ha/remora/sidecar/monitor"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/test/fake"
 )
 
 // These are at least the times that package leader uses for a transfer of the leadership.

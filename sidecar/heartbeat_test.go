@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/consensus"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/consensus"
 )
 
 func TestALeaseIsGrantedOnlyAfterAQuorumRound(t *testing.T) {

@@ -12,11 +12,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/consul"
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/atomicfile"
+	"github.com/remora-ha/remora/internal/kv/consul"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/publish"
-	"github.com/remora-ha/remora/topology"
 )
 
 const (

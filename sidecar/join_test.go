@@ -10,11 +10,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/consul"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/kv/consul"
 	"github.com/remora-ha/remora/sidecar/config"
-	"github.com/remora-ha/remora/sidecar/fake"
 	"github.com/remora-ha/remora/sidecar/publish"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/test/fake"
 )
 
 const joining = `node: a

@@ -5,8 +5,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/sidecar/lease"
-	"github.com/remora-ha/remora/topology"
 )
 
 // jumpingClock is a clock in virtual time. A suspend of the host stops only Mono, all other times

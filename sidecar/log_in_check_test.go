@@ -5,11 +5,11 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/doctor"
+	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
-	"github.com/remora-ha/remora/topology"
 )
 
 func TestWhoIsSentPasswords(t *testing.T) {

@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/ledger"
-	"github.com/remora-ha/remora/policy"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/doctor"
+	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/sidecar/leader"
-	"github.com/remora-ha/remora/topology"
 )
 
 var _ api.Node = (*Sidecar)(nil)

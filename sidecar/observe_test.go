@@ -6,10 +6,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
-	"github.com/remora-ha/remora/sidecar/fake"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/test/fake"
 )
 
 // newObserver is a follower whose configuration says that new clusters are only observed.

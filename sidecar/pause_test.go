@@ -9,7 +9,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/internal/ledger"
 )
 
 func TestAPauseNamesTheRecoveriesThatAreCompleted(t *testing.T) {

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/sidecar/fake"
 	"github.com/remora-ha/remora/sidecar/proxy"
 	"github.com/remora-ha/remora/sidecar/publish"
 	"github.com/remora-ha/remora/templates"
+	"github.com/remora-ha/remora/test/fake"
 )
 
 // fakeRenderer records its calls.

@@ -10,13 +10,14 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/remora-ha/remora/access"
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/consensus"
-	"github.com/remora-ha/remora/hooks"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/access"
+	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/dial"
-	"github.com/remora-ha/remora/mysql"
-	"github.com/remora-ha/remora/policy"
+	"github.com/remora-ha/remora/internal/hooks"
+	"github.com/remora-ha/remora/internal/mysql"
 	"github.com/remora-ha/remora/proxysql"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/events"
@@ -25,7 +26,6 @@ import (
 	"github.com/remora-ha/remora/sidecar/monitor"
 	"github.com/remora-ha/remora/sidecar/proxy"
 	"github.com/remora-ha/remora/sidecar/publish"
-	"github.com/remora-ha/remora/topology"
 	"github.com/remora-ha/remora/web"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/sidecar/leader"
-	"github.com/remora-ha/remora/topology"
 )
 
 // Status returns what this node knows. The leader knows everything that was reported. A follower

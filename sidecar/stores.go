@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 
-	"github.com/remora-ha/remora/consul"
+	"github.com/remora-ha/remora/internal/kv/consul"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/publish"
 	"github.com/remora-ha/remora/templates"

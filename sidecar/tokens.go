@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/internal/ledger"
 )
 
 // Tokens returns the API tokens in this node's ledger.

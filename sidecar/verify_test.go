@@ -8,10 +8,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/ledger"
-	"github.com/remora-ha/remora/sidecar/fake"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/sidecar/lease"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/test/fake"
 )
 
 func TestAStatementIsSentOnlyOnAYoungQuorumRound(t *testing.T) {

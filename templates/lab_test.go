@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/internal/lab"
 	"github.com/remora-ha/remora/templates"
+	"github.com/remora-ha/remora/test/lab"
 )
 
 // server starts a server that answers each connection with its address and keeps it open.

@@ -17,8 +17,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/internal/lab"
 	"github.com/remora-ha/remora/templates"
+	"github.com/remora-ha/remora/test/lab"
 )
 
 const token = "a0b1c2d3-secret-of-the-test"

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/internal/lab"
-	"github.com/remora-ha/remora/internal/lab/fleet"
+	"github.com/remora-ha/remora/test/fleet"
+	"github.com/remora-ha/remora/test/lab"
 )
 
 // The page of a real fleet shows that the primary was killed, and then the record of the failover.

@@ -7,10 +7,15 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+
+	"github.com/remora-ha/remora/internal/cli"
 )
+
+// version is the version of a release. The build sets it with -ldflags "-X main.version=1.2.3".
+var version string
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second signal ends the process immediately
-	os.Exit(newApp().run(ctx, os.Args[1:]))
+	os.Exit(cli.Run(ctx, version, os.Args[1:]))
 }

@@ -9,11 +9,11 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/remora-ha/remora/access"
-	"github.com/remora-ha/remora/mysql"
-	"github.com/remora-ha/remora/policy"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/access"
+	"github.com/remora-ha/remora/internal/mysql"
 	"github.com/remora-ha/remora/proxysql"
-	"github.com/remora-ha/remora/topology"
 )
 
 // Config is the configuration of a sidecar. The file is the same on every node, except for `node`

@@ -16,10 +16,10 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"gopkg.in/yaml.v3"
 
-	"github.com/remora-ha/remora/access"
-	"github.com/remora-ha/remora/mysql"
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/access"
+	"github.com/remora-ha/remora/internal/mysql"
 )
 
 // setExampleSecrets sets the environment variables that the example configurations use.

@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/remora-ha/remora/consul"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/kv/consul"
 	"github.com/remora-ha/remora/templates"
-	"github.com/remora-ha/remora/topology"
 )
 
 // Stores configures where Remora publishes routes, and the files that it renders from them.

@@ -1,6 +1,6 @@
 package config
 
-import "github.com/remora-ha/remora/topology"
+import "github.com/remora-ha/remora/failover/topology"
 
 // Watch configures how the sidecars of a large fleet share the instances.
 type Watch struct {

@@ -9,9 +9,9 @@ import (
 	"path"
 	"slices"
 
-	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/sidecar/events"
-	"github.com/remora-ha/remora/topology"
 )
 
 // Webhook is a URL that receives events.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/internal/ledger"
 )
 
 const (

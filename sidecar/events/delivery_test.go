@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/sidecar/events"
-	"github.com/remora-ha/remora/sidecar/fake"
+	"github.com/remora-ha/remora/test/fake"
 )
 
 // receiver records the messages of the events that it accepted.

@@ -23,7 +23,7 @@ import (
 	"text/template"
 	"time"
 
-	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/internal/ledger"
 )
 
 // DefaultTimeout limits one request to a webhook.

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/sidecar/fake"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/test/fake"
 )
 
 func TestANodeAnswersOnlyForItself(t *testing.T) {

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
-	"github.com/remora-ha/remora/sidecar/fake"
+	"github.com/remora-ha/remora/test/fake"
 )
 
 func TestIdentitiesWaitForSidecarsOfAnOlderVersion(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/sidecar/monitor"
-	"github.com/remora-ha/remora/topology"
 )
 
 // FullViewInterval is how long a heartbeat may only confirm a view before it sends the full view

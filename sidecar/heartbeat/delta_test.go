@@ -10,11 +10,11 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/internal/gtid"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/sidecar/config"
-	"github.com/remora-ha/remora/sidecar/fake"
 	"github.com/remora-ha/remora/sidecar/monitor"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/test/fake"
 )
 
 // ignoredFields are the fields that viewChanged ignores, each with the reason why an old value

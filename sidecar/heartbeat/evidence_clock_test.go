@@ -7,7 +7,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/sidecar/config"
-	"github.com/remora-ha/remora/sidecar/fake"
+	"github.com/remora-ha/remora/test/fake"
 )
 
 func TestALeaderWithAWrongClockUsesTheTimeOfTheOthers(t *testing.T) {

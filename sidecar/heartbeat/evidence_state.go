@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/ledger"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/ledger"
 )
 
 // CountAnswered counts the views of nodes other than `self` in which an instance answered. It

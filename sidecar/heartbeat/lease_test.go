@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/lease"
-	"github.com/remora-ha/remora/topology"
 )
 
 func TestALeaseStartsWithTheAnswerOfTheLeader(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/sidecar/config"
-	"github.com/remora-ha/remora/sidecar/fake"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/test/fake"
 )
 
 // In a large fleet, a heartbeat notifies only the clusters in which something changed.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/sidecar/fake"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/test/fake"
 )
 
 // A cancelled repair may still start replication until it has ended. The durability fence must know

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/doctor"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/doctor"
 )
 
 // askClients limits the time for questions about client sessions.

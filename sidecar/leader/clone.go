@@ -8,11 +8,11 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/hooks"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/ledger"
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/internal/hooks"
+	"github.com/remora-ha/remora/internal/ledger"
 )
 
 // dataCloner replaces all data of an instance.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/ledger"
-	"github.com/remora-ha/remora/sidecar/fake"
+	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/test/fake"
 )
 
 // fullRaft refuses to commit discovered instances.

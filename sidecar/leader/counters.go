@@ -8,8 +8,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/ledger"
-	"github.com/remora-ha/remora/policy"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/internal/ledger"
 )
 
 // Counters count recoveries and hooks since the start of the process. Every node counts the

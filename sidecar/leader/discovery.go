@@ -6,8 +6,8 @@ import (
 	"sync"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/ledger"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/ledger"
 )
 
 // maxNotAllowed limits how many servers that discovery.allow rejects are remembered and logged. A

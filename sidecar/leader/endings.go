@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/internal/ledger"
 )
 
 // RecoveryEnds records when this node saw the last recovery of each cluster end, by its own clock.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/ledger"
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/sidecar/fake"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/test/fake"
 )
 
 // events lists the events of some kinds.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/internal/doctor"
 )
 
 // fixTimeout limits a fix. A recovery cancels it earlier.

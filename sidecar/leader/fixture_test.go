@@ -8,17 +8,17 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/ledger"
-	"github.com/remora-ha/remora/policy"
+	"github.com/remora-ha/remora/internal/doctor"
+	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/proxysql"
 	"github.com/remora-ha/remora/sidecar/config"
-	"github.com/remora-ha/remora/sidecar/fake"
 	"github.com/remora-ha/remora/sidecar/lease"
 	"github.com/remora-ha/remora/sidecar/monitor"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/test/fake"
 )
 
 // node stands in for the sidecar of a leader.

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/gtid"
-	"github.com/remora-ha/remora/mysql"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/internal/mysql"
 )
 
 const (

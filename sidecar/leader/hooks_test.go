@@ -11,10 +11,10 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/hooks"
-	"github.com/remora-ha/remora/ledger"
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/sidecar/fake"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/internal/hooks"
+	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/test/fake"
 )
 
 func TestAHookThatFailsStopsAFailoverUntilItIsTriedAgain(t *testing.T) {

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/ledger"
-	"github.com/remora-ha/remora/policy"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/ledger"
 )
 
 // members returns what the ledger knows about the instances of a cluster.

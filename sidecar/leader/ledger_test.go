@@ -6,9 +6,9 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/ledger"
-	"github.com/remora-ha/remora/sidecar/fake"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/test/fake"
 )
 
 // After the loss of its ledger, a leader must choose epochs above all that sidecars have

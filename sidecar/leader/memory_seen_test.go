@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 func TestALeaderRemembersWhenItFirstSawAnIntentAndARoute(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/metric"
 	"github.com/remora-ha/remora/sidecar/publish"
-	"github.com/remora-ha/remora/topology"
 )
 
 var (

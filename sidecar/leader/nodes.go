@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/sidecar/config"
-	"github.com/remora-ha/remora/topology"
 )
 
 // DescribeNode returns the status of a node and the states of its proxy from its last heartbeat.

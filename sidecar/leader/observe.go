@@ -9,9 +9,9 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/ledger"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/internal/ledger"
 )
 
 // follow changes the route of an observed cluster when another tool has promoted an instance.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/internal/ledger"
 )
 
 // Recover decides on an operator's request. It starts the recovery unless the request is a dry run.

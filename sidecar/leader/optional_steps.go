@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // start runs an optional step in parallel to everything else. Only one step runs on each server at

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/internal/ledger"
 )
 
 // outages records in the history when the primary was dead or did not commit, and no failover

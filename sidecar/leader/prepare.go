@@ -8,10 +8,10 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/gtid"
-	"github.com/remora-ha/remora/ledger"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/internal/ledger"
 )
 
 const (

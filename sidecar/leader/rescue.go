@@ -15,7 +15,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/internal/atomicfile"
-	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/internal/ledger"
 )
 
 // RescuedDir is the directory in data_dir that contains the saved transactions.

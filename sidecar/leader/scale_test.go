@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/proxysql"
 	"github.com/remora-ha/remora/sidecar/config"
-	"github.com/remora-ha/remora/sidecar/fake"
 	"github.com/remora-ha/remora/sidecar/monitor"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/test/fake"
 )
 
 // fleetOf returns a term of leader n1 in a fleet of five nodes. Each cluster has a primary and two

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/atomicfile"
 	"github.com/remora-ha/remora/sidecar/config"
-	"github.com/remora-ha/remora/topology"
 )
 
 // Record is the content of the lease file: how long this node may route writes, and what the

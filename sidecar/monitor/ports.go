@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/remora-ha/remora/ledger"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/ledger"
 )
 
 // Prober reads one instance.

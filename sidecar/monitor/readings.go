@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/topology"
 )
 
 const (

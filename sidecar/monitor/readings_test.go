@@ -8,9 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/ledger"
-	"github.com/remora-ha/remora/sidecar/fake"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/test/fake"
 )
 
 // fullDisk rejects documents until it has room.

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/sidecar/config"
-	"github.com/remora-ha/remora/topology"
 )
 
 const (

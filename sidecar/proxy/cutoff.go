@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/hooks"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/hooks"
 	"github.com/remora-ha/remora/sidecar/config"
-	"github.com/remora-ha/remora/topology"
 )
 
 // CutoffResult describes how ProxySQL was cut off from its servers.

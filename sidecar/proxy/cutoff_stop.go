@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/process"
-	"github.com/remora-ha/remora/topology"
 )
 
 // stopMethod ends ProxySQL with SIGKILL, which also ends a frozen process.

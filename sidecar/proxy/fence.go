@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/proxysql"
-	"github.com/remora-ha/remora/topology"
 )
 
 // fence is how the reconciler has fenced the writer because it may not route writes.

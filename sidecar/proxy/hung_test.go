@@ -6,9 +6,9 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/proxysql"
 	"github.com/remora-ha/remora/sidecar/config"
-	"github.com/remora-ha/remora/topology"
 )
 
 func TestAHungProxyStaysHungUntilItAnswersOrEnds(t *testing.T) {

@@ -1,8 +1,8 @@
 package proxy
 
 import (
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/metric"
-	"github.com/remora-ha/remora/topology"
 )
 
 var (

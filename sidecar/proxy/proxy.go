@@ -6,10 +6,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/lease"
-	"github.com/remora-ha/remora/topology"
 )
 
 // Dependencies contains what the components of this package share.

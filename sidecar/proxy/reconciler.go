@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/proxysql"
-	"github.com/remora-ha/remora/topology"
 )
 
 const (

@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/consul"
-	"github.com/remora-ha/remora/sidecar/fake"
-	"github.com/remora-ha/remora/topology"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/kv/consul"
+	"github.com/remora-ha/remora/test/fake"
 )
 
 func TestLagNearTheLimitRarelyChangesTheDocument(t *testing.T) {

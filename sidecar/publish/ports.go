@@ -3,11 +3,11 @@ package publish
 import (
 	"context"
 
-	"github.com/remora-ha/remora/consul"
-	"github.com/remora-ha/remora/doctor"
-	"github.com/remora-ha/remora/ledger"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/doctor"
+	"github.com/remora-ha/remora/internal/kv/consul"
+	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/templates"
-	"github.com/remora-ha/remora/topology"
 )
 
 // Agent publishes routes through one agent of a KV store, such as Consul.

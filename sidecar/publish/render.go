@@ -6,11 +6,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/lease"
 	"github.com/remora-ha/remora/templates"
-	"github.com/remora-ha/remora/topology"
 )
 
 // ResendInterval is the interval at which a Renderer gets the route again, because the program may

@@ -1,0 +1,69 @@
+package policy
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// ClonePolicy says how Remora replaces all data of an instance.
+type ClonePolicy struct {
+	// Command is a command line for /bin/sh. If it is empty, Remora uses the CLONE statement of MySQL.
+	// MariaDB has no such statement.
+	Command string   `yaml:"command" json:"command,omitempty"`
+	Timeout Duration `yaml:"timeout" json:"timeout"`
+}
+
+// CloneOrder contains the values for a clone command.
+type CloneOrder struct {
+	Cluster                  string
+	Instance, Donor, Primary topology.Addr
+}
+
+// values returns the placeholders of a clone command with their values. They need no quoting,
+// because addresses contain no special characters of the shell.
+func (o CloneOrder) values() map[string]string {
+	v := map[string]string{"cluster": o.Cluster}
+	for name, a := range map[string]topology.Addr{"instance": o.Instance, "donor": o.Donor, "primary": o.Primary} {
+		v[name], v[name+"Host"], v[name+"Port"] = string(a), a.Host(), strconv.Itoa(a.Port())
+	}
+	return v
+}
+
+// Expand replaces the placeholders of a clone command.
+func (o CloneOrder) Expand(command string) string {
+	for name, value := range o.values() {
+		command = strings.ReplaceAll(command, "{"+name+"}", value)
+	}
+	return command
+}
+
+// Environment returns the same values as environment variables, such as REMORA_INSTANCE_HOST.
+func (o CloneOrder) Environment() []string {
+	var env []string
+	for name, value := range o.values() {
+		upper := regexp.MustCompile(`[A-Z]`).ReplaceAllString(name, "_$0")
+		env = append(env, "REMORA_"+strings.ToUpper(upper)+"="+value)
+	}
+	slices.Sort(env)
+	return env
+}
+
+var clonePlaceholder = regexp.MustCompile(`(^|[^$])\{([A-Za-z]+)\}`)
+
+func (c *ClonePolicy) validate(bad func(key string, value any, allowed string)) {
+	if c.Timeout <= 0 {
+		bad("clone.timeout", c.Timeout, "more than 0s")
+	}
+	known := CloneOrder{}.values()
+	for _, m := range clonePlaceholder.FindAllStringSubmatch(c.Command, -1) {
+		if _, ok := known[m[2]]; !ok {
+			bad("clone.command", fmt.Sprintf("{%s}", m[2]),
+				"one of {cluster} {instance} {instanceHost} {instancePort}, and the same of {donor} and {primary}")
+		}
+	}
+}

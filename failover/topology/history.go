@@ -1,0 +1,134 @@
+package topology
+
+import (
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover/gtid"
+)
+
+// History compares each reading of a server with the earlier ones, to find lost transactions. For
+// example, MariaDB discards the relay log when it restarts, and so does MySQL with
+// relay_log_recovery. A server does not report such a loss. The zero value is ready for use. A
+// sidecar needs one History for each server.
+type History struct {
+	last  *State
+	at    time.Time // of last
+	began time.Time // the first reading after the last start of the server
+	// changes are the last sets of received transactions before the current one, the oldest first.
+	changes []gtid.Set
+}
+
+// settledAfter is the number of changes of the received transactions after which a transaction is
+// no longer in Recent. MariaDB can write a second group of transactions to the binary log while the
+// first one waits for its acknowledgement, but no third one. One more is necessary, because a
+// reading can contain an incomplete group.
+const settledAfter = 3
+
+// Note returns the reading with Lost, Recent, RestartGap and ObservedUptime, which it finds by
+// comparison with the earlier readings. If st is nil or was already noted, it returns the last
+// result.
+func (h *History) Note(st *State, at time.Time) *State {
+	switch {
+	case st == nil:
+		return h.last
+	case h.last != nil && at.Equal(h.at):
+		return h.last
+	case h.last == nil || !h.last.SameServer(st):
+		h.last, h.at, h.began, h.changes = st, at, at, nil
+		return st
+	}
+	if st.Boot == "" || st.Boot != h.last.Boot {
+		h.began = at
+	}
+	before, now := h.last.Received(), st.Received()
+	complete := *st
+	complete.ObservedUptime = Duration(at.Sub(h.began))
+	if h.last.IsReplica() == st.IsReplica() { // a promotion discards the rest of the relay log on purpose
+		complete.Lost = st.Lost.Union(st.lostSince(h.last))
+	}
+	switch {
+	case !before.Equal(now):
+		h.changes = append(h.changes[max(0, len(h.changes)+1-settledAfter):], before)
+	case st.SemiSync.Waiting == 0:
+		h.changes = nil
+	}
+	if len(h.changes) > 0 {
+		complete.Recent = now.SubtractCertain(h.changes[0])
+	}
+	switch since := Duration(at.Sub(h.at)); {
+	case !st.StartedBefore(h.at, at):
+		if !h.last.receives() {
+			complete.RestartGap = since
+		}
+	case h.last.RestartGap > 0:
+		complete.RestartGap = h.last.RestartGap + since
+	}
+	complete.noteGuarded(h.last, at.Sub(h.at))
+	h.last, h.at = &complete, at
+	return h.last
+}
+
+// lostSince returns the transactions that an earlier reading had, or had lost, and this one lacks.
+func (s *State) lostSince(before *State) (lost gtid.Set) {
+	if had, now := before.position(before.Received().Union(before.Lost)), s.Received(); !now.Contains(had) {
+		lost = had.SubtractCertain(now)
+	}
+	// Without a source it cannot get them back. If it has their GTIDs again, a privileged session has
+	// written other transactions.
+	if !s.IsReplica() && !s.Writable() && s.Boot == before.Boot {
+		return lost.Union(before.Lost)
+	}
+	return lost
+}
+
+// noteGuarded sets Unguarded and GuardedFor from the reading before, which is `age` older. Only
+// MariaDB needs them, because it counts a transaction as executed before the acknowledgement.
+func (s *State) noteGuarded(before *State, age time.Duration) {
+	const longestGap = 5 * time.Second // semi-sync may have been off in a longer one
+	if s.Flavor != "mariadb" || !s.SemiSync.WaitsWithoutLimit() || !before.SemiSync.WaitsWithoutLimit() ||
+		s.Boot != before.Boot || s.SemiSync.Clients != before.SemiSync.Clients || age > longestGap {
+		return
+	}
+	s.Unguarded, s.GuardedFor = before.Unguarded, before.GuardedFor+Duration(age)
+	if before.GuardedFor == 0 {
+		s.Unguarded = before.Received()
+	}
+}
+
+// receives says that the replica was connected to a source.
+func (s *State) receives() bool {
+	return slices.ContainsFunc(s.Sources, func(src Source) bool { return src.IO == ThreadYes })
+}
+
+// withLost adds the lost transactions that another sidecar has found. A sidecar that has just
+// started has no earlier reading, and so finds none.
+func (s *State) withLost(o *State) *State {
+	if o == nil || s == o || o.Lost.Empty() || !s.SameServer(o) || s.IsReplica() != o.IsReplica() {
+		return s
+	}
+	known := s.Lost.Union(o.Lost.SubtractCertain(s.Received()))
+	if known.Equal(s.Lost) {
+		return s
+	}
+	complete := *s
+	complete.Lost = known
+	return &complete
+}
+
+// Last returns the newest reading and its time; nil if there is none.
+func (h *History) Last() (*State, time.Time) { return h.last, h.at }
+
+// SameServer says that two readings are from the same server. An address can move to another
+// server.
+func (s *State) SameServer(o *State) bool {
+	return s.Flavor == o.Flavor && s.ServerUUID == o.ServerUUID && s.ServerID == o.ServerID
+}
+
+// ReceivedEarlier returns the transactions that the server had received some readings ago. Its
+// clients may know them to be committed, and its replicas had enough time to receive them.
+func (s *State) ReceivedEarlier() gtid.Set { return s.Received().Subtract(s.Recent) }
+
+// StartedBefore says that the server has not restarted since t. The state was read at `read`.
+// Servers report their uptime in whole seconds, rounded down.
+func (s *State) StartedBefore(t, read time.Time) bool { return read.Add(-s.Uptime.D()).Before(t) }

@@ -1,0 +1,137 @@
+package topology
+
+import (
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/failover/gtid"
+)
+
+func TestHistoryFindsLostTransactions(t *testing.T) {
+	const uuid = "3e11fa47-71ca-11e1-9e33-c80aa9429562"
+	replica := func(executed, received string) *State {
+		return &State{GTIDStrict: true, Executed: gtid.MustParse(executed),
+			Sources: []Source{{Addr: "a:3306", Received: gtid.MustParse(received)}}}
+	}
+	alone := func(executed string) *State { return &State{GTIDStrict: true, Executed: gtid.MustParse(executed)} }
+	other := func(st *State) *State { st.ServerID = 9; return st }
+	for _, tt := range []struct {
+		name     string
+		readings []*State
+		lost     string
+	}{
+		{"nothing is lost", []*State{replica("0-1-5", "0-1-9"), replica("0-1-7", "0-1-9")}, ""},
+		{"a relay log", []*State{replica("0-1-5", "0-1-9"), replica("0-1-5", "0-1-5")}, "0-1-(6..9)"},
+		{"a relay log, some readings ago", []*State{replica("0-1-5", "0-1-9"), replica("0-1-5", "0-1-5"), replica("0-1-6", "0-1-6")}, "0-1-(7..9)"},
+		{"a relay log that it has received again", []*State{replica("0-1-5", "0-1-9"), replica("0-1-5", "0-1-5"), replica("0-1-6", "0-1-9")}, ""},
+		{"MySQL's relay log", []*State{replica(uuid+":1-5", uuid+":1-9"), replica(uuid+":1-5", "")}, uuid + ":6-9"},
+		{"a primary's history", []*State{alone("0-1-7"), alone("")}, "0-1-7"},
+		{"an old entry of a server that was restored from a backup", []*State{replica("0-3-5,0-1-7", "0-1-7"), replica("0-1-8", "0-1-8")}, ""},
+		{"the unapplied relay log does not count at a promotion", []*State{replica("0-1-5", "0-1-9"), alone("0-1-5")}, ""},
+		{"another server at the same address", []*State{replica("0-1-5", "0-1-9"), other(replica("0-1-5", "0-1-5"))}, ""},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			var h History
+			var st *State
+			at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+			for _, reading := range tt.readings {
+				at = at.Add(time.Second)
+				st = h.Note(reading, at)
+				if h.Note(reading, at) != st || h.Note(nil, time.Time{}) != st {
+					t.Error("a view without a new reading has another state")
+				}
+			}
+			if got := st.Lost.String(); got != tt.lost {
+				t.Errorf("it has lost %q, want %q", got, tt.lost)
+			}
+		})
+	}
+}
+
+func TestHistorySetsRunning(t *testing.T) {
+	var h History
+	at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+	for n, step := range []struct {
+		boot    string
+		running time.Duration
+	}{{"x", 0}, {"x", time.Second}, {"x", 2 * time.Second}, {"y", 0}, {"y", time.Second}, {"", 0}, {"", 0}} {
+		at = at.Add(time.Second)
+		if st := h.Note(&State{Boot: step.boot}, at); st.ObservedUptime.D() != step.running {
+			t.Errorf("reading %d: it runs for %v, want %v", n+1, st.ObservedUptime, step.running)
+		}
+	}
+}
+
+// New transactions of a primary may still wait for an acknowledgement. So they do not count as
+// settled immediately.
+func TestHistorySetsRecent(t *testing.T) {
+	var h History
+	at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+	for n, step := range []struct {
+		executed string
+		waiting  int
+		settled  string
+	}{
+		{"0-1-10", 0, "0-1-10"},
+		{"0-1-20", 1, "0-1-10"},
+		{"0-1-30", 1, "0-1-10"},
+		{"0-1-40", 1, "0-1-10"},
+		{"0-1-50", 1, "0-1-20"},
+		{"0-1-50", 1, "0-1-20"}, // no change
+		{"0-1-50", 0, "0-1-50"},
+		{"0-1-60", 0, "0-1-50"},
+		{"0-1-60", 0, "0-1-60"},
+	} {
+		at = at.Add(time.Second)
+		st := h.Note(&State{GTIDStrict: true, Executed: gtid.MustParse(step.executed),
+			SemiSync: SemiSync{Waiting: step.waiting}}, at)
+		if got := st.ReceivedEarlier().String(); got != step.settled {
+			t.Errorf("reading %d: %q is settled, want %q", n+1, got, step.settled)
+		}
+	}
+}
+
+// The newest reading is from a sidecar that has just started, and so knows no lost transactions.
+// Merge must use those that the other sidecar knows.
+func TestMergeCombinesLostTransactions(t *testing.T) {
+	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+	view := func(observer string, at time.Time, executed, lost string) View {
+		return View{Observer: observer, Instance: "a:3306", At: at, Reach: Answered, StateAt: at,
+			State: &State{Executed: gtid.MustParse(executed), Lost: gtid.MustParse(lost)}}
+	}
+	views := []View{view("s1", now.Add(-time.Second), "0-1-2", "0-1-(3..9)"), view("s2", now, "0-1-4", "")}
+	merged := Merge(now, []Addr{"a:3306"}, []string{"s1", "s2"}, views,
+		MergeOptions{Fresh: Duration(time.Minute), Timeouts: 1})
+	if lost := merged[0].State.Lost.String(); lost != "0-1-(5..9)" || !views[1].State.Lost.Empty() {
+		t.Errorf("lost is %q", lost)
+	}
+}
+
+func TestQuietIsSetOnlyIfTheReplicaWasDisconnected(t *testing.T) {
+	for io, want := range map[Thread]time.Duration{ThreadYes: 0, ThreadConnecting: 12 * time.Second,
+		ThreadNo: 12 * time.Second} {
+		var h History
+		at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+		read := func(after, uptime time.Duration, io Thread) *State {
+			at = at.Add(after)
+			return h.Note(&State{Uptime: Duration(uptime), Sources: []Source{{IO: io}}}, at)
+		}
+		read(0, time.Hour, io)
+		read(10*time.Second, 3*time.Second, ThreadConnecting)
+		if got := read(2*time.Second, 5*time.Second, ThreadConnecting).RestartGap.D(); got != want {
+			t.Errorf("IO thread %s: %s, want %s", io, got, want)
+		}
+	}
+}
+
+func TestAReadOnlyServerDoesNotRegainLostTransactionsByWritingOthers(t *testing.T) {
+	var h History
+	var last *State
+	for n, reading := range []struct{ boot, executed string }{{"1", "0-1-45"}, {"2", "0-1-8"}, {"2", "0-1-50"}} {
+		last = h.Note(&State{Flavor: "mariadb", ServerID: 1, Boot: reading.boot, ReadOnly: true,
+			Executed: gtid.MustParse(reading.executed)}, time.Unix(int64(n), 0))
+	}
+	if last.Lost.Intersect(last.Executed).Empty() {
+		t.Errorf("it has lost %q", last.Lost)
+	}
+}

@@ -1,0 +1,308 @@
+package topology
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/remora-ha/remora/failover/gtid"
+)
+
+// State is one complete reading of an instance.
+type State struct {
+	Flavor     string `json:"flavor"`  // "mariadb" or "mysql"
+	Version    string `json:"version"` // as the server prints it
+	ServerID   uint32 `json:"server_id"`
+	ServerUUID string `json:"server_uuid,omitempty"` // MySQL only
+	// Machine identifies the host by a network card, together with the port of the server. Boot
+	// changes with each start of the server. If both are equal, two addresses lead to the same
+	// server.
+	Machine string `json:"machine,omitempty"`
+	Boot    string `json:"boot,omitempty"`
+
+	// ReportedAs is the address that the instance reports to its source (report_host, report_port).
+	// Empty: not configured.
+	ReportedAs Addr `json:"reported_as,omitempty"`
+
+	ReadOnly      bool `json:"read_only"`
+	SuperReadOnly bool `json:"super_read_only"` // MySQL only
+
+	// TxReadOnly says that new sessions start with read-only transactions (transaction_read_only,
+	// tx_read_only). OfflineMode says that applications cannot log in (MySQL's offline_mode).
+	TxReadOnly  bool `json:"tx_read_only,omitempty"`
+	OfflineMode bool `json:"offline_mode,omitempty"`
+
+	LogBin bool `json:"log_bin"`
+	// LogClosed says that the server has closed its binary log after an error, and continues without
+	// it.
+	LogClosed         bool   `json:"log_closed,omitempty"`
+	LogReplicaUpdates bool   `json:"log_replica_updates"`
+	BinlogFormat      string `json:"binlog_format,omitempty"` // ROW, MIXED or STATEMENT
+	// BinlogFilters are binlog_do_db and binlog_ignore_db as one text. Replicas never receive what
+	// they exclude.
+	BinlogFilters string `json:"binlog_filters,omitempty"`
+	// MayLoseCommits says that commits are not synced to disk: sync_binlog or
+	// innodb_flush_log_at_trx_commit is not 1.
+	MayLoseCommits bool `json:"may_lose_commits,omitempty"`
+	// GTIDMode is gtid_mode of MySQL. It is "ON" on MariaDB, which always writes GTIDs.
+	GTIDMode   string `json:"gtid_mode,omitempty"`
+	GTIDStrict bool   `json:"gtid_strict,omitempty"` // MariaDB's gtid_strict_mode; always true on MySQL
+
+	// Executed are all transactions that the server has executed: gtid_executed on MySQL;
+	// gtid_binlog_state and gtid_slave_pos on MariaDB.
+	Executed gtid.Set `json:"executed"`
+	// Purged is the part of Executed that the binary logs do not contain any more (MySQL's
+	// gtid_purged). Empty on MariaDB.
+	Purged gtid.Set `json:"purged"`
+	// Lost are transactions that the server had at an earlier reading and does not have now. Recent
+	// are transactions that it did not have some readings ago. The sidecar finds both by comparison
+	// with earlier readings, see [History].
+	Lost   gtid.Set `json:"lost,omitzero"`
+	Recent gtid.Set `json:"recent,omitzero"`
+	// Unguarded are the transactions that the server had GuardedFor ago. Since then each commit has
+	// waited for acknowledgements, from the same replicas. GuardedFor is 0 if commits do not wait.
+	Unguarded  gtid.Set `json:"unguarded,omitzero"`
+	GuardedFor Duration `json:"guarded_for,omitempty"`
+	// RestartGap is set if the server has restarted and did not replicate at the last reading before
+	// that. Then Lost contains everything that the restart discarded. The value is the time between
+	// that reading and this one.
+	RestartGap Duration `json:"quiet,omitempty"`
+	// ObservedUptime is the time between the first reading after the start of the server and this
+	// one. It is more exact than Uptime, which is in whole seconds. 0: unknown.
+	ObservedUptime Duration `json:"running,omitempty"`
+
+	Sources  []Source `json:"sources,omitempty"`  // one for each replication channel; none on a primary
+	Replicas []Addr   `json:"replicas,omitempty"` // the connected replicas, by their report_host
+	SemiSync SemiSync `json:"semi_sync"`
+
+	Uptime         Duration `json:"uptime"`
+	Connections    int      `json:"connections,omitempty"`     // Threads_connected
+	MaxConnections int      `json:"max_connections,omitempty"` // 0: not read
+
+	// PersistedWritable are variables that were set with SET PERSIST (MySQL), and that make the
+	// server writable after its next start. They override the option file.
+	PersistedWritable []string `json:"persisted_open,omitempty"`
+
+	// Events describes the scheduled events. Nil: not read.
+	Events *Events `json:"events,omitempty"`
+
+	// ManagedBy is the cluster technology that manages the server: "group_replication" or "galera".
+	// Empty: normal replication.
+	ManagedBy string `json:"member,omitempty"`
+}
+
+// Events are the scheduled events of a server.
+type Events struct {
+	// Idle are the events that do not run although the server is the primary, as "database.event".
+	Idle []string `json:"idle,omitempty"`
+	// Enabled says that the server has enabled events.
+	Enabled bool `json:"enabled,omitempty"`
+}
+
+// Source is one replication channel of a replica.
+type Source struct {
+	Channel string `json:"channel,omitempty"` // empty: the default channel
+	Addr    Addr   `json:"addr"`
+	IO      Thread `json:"io"`  // receives from the source
+	SQL     Thread `json:"sql"` // applies the relay log
+
+	IOError  string `json:"io_error,omitempty"`
+	SQLError string `json:"sql_error,omitempty"`
+	// IOErrno and SQLErrno are the error numbers of the server; 0: no error.
+	IOErrno  int `json:"io_errno,omitempty"`
+	SQLErrno int `json:"sql_errno,omitempty"`
+
+	// NeverConnected says that the replica has not connected since its source was changed. So
+	// replication was not started after the change.
+	NeverConnected bool `json:"untried,omitempty"`
+
+	// Received are the transactions that the replica has received, applied or not: Retrieved_Gtid_Set
+	// on MySQL, Gtid_IO_Pos on MariaDB.
+	Received gtid.Set `json:"received"`
+
+	// Forgotten says that the replica has applied its whole relay log, but does not count all of it as
+	// executed (MySQL).
+	Forgotten bool `json:"forgotten,omitempty"`
+
+	// Lag is Seconds_Behind_Source (Seconds_Behind_Master). Nil: the server does not know it.
+	Lag *Duration `json:"lag,omitempty"`
+	// LastLag is the last lag that the replica reported while both threads were running. Nil: both
+	// are running now, or it is unknown.
+	LastLag *PastLag `json:"last_lag,omitempty"`
+	Delay   Duration `json:"delay,omitempty"` // configured (MASTER_DELAY, SOURCE_DELAY)
+	GTID    bool     `json:"gtid"`            // GTID positioning is on
+	Filters string   `json:"filters,omitempty"`
+
+	// ReadTo and AppliedTo are the positions in the binary log of the source up to which the replica
+	// has received and applied it. Only set without GTID positioning.
+	ReadTo    Coordinates `json:"read_to,omitzero"`
+	AppliedTo Coordinates `json:"applied_to,omitzero"`
+	// SourceID identifies the server to which the replica was last connected: its server_uuid, or its
+	// server_id on MariaDB. Empty before the first connection.
+	SourceID string `json:"source_id,omitempty"`
+
+	// Heartbeat is the interval at which an idle source sends heartbeats. 0: none or unknown. Then
+	// Silence does not show that the source has failed.
+	Heartbeat Duration `json:"heartbeat,omitempty"`
+	// Silence is the time since the last event or heartbeat from the source. Nil: the sidecar does
+	// not know it yet.
+	Silence *Duration `json:"silence,omitempty"`
+	// PartialTransaction says that the replica has received only a part of a transaction. Until the
+	// next event of this transaction, the source sends no heartbeats. MariaDB does not report this.
+	PartialTransaction bool `json:"halfway,omitempty"`
+}
+
+// Thread is the state of a replication thread.
+type Thread string
+
+// The states of a replication thread. A zero Thread is unknown.
+const (
+	ThreadYes        Thread = "yes"
+	ThreadNo         Thread = "no"
+	ThreadConnecting Thread = "connecting" // the IO thread has no connection and tries again
+)
+
+// SemiSync is the state of semi-synchronous replication, for the roles source and replica.
+type SemiSync struct {
+	SourceEnabled bool `json:"source_enabled"`
+	SourceActive  bool `json:"source_active"` // Rpl_semi_sync_*_status of the source: commits really wait
+	// Timeout is how long a commit waits before the source continues without acknowledgements.
+	Timeout   Duration `json:"timeout,omitempty"`
+	WaitCount int      `json:"wait_count,omitempty"` // acknowledgements that a commit needs; 1 on MariaDB
+	// AFTER_SYNC (other sessions see no waiting commit) or AFTER_COMMIT
+	WaitPoint            string `json:"wait_point,omitempty"`
+	WaitsWithoutReplicas bool   `json:"waits_alone,omitempty"` // commits also wait if too few replicas are connected
+	Clients              int    `json:"clients"`               // connected semi-sync replicas
+	Waiting              int    `json:"waiting,omitempty"`     // sessions that wait for an acknowledgement now
+	// Unlisted is how many of Clients have not registered as replicas, such as binary log consumers.
+	Unlisted int `json:"unlisted,omitempty"`
+	// Stalled is the time in which sessions waited and nothing was committed, in whole seconds. See
+	// [Stall].
+	Stalled        Duration `json:"stalled,omitempty"`
+	ReplicaEnabled bool     `json:"replica_enabled"`
+	ReplicaActive  bool     `json:"replica_active"`
+
+	// NoSource and NoReplica say that MySQL does not have the semi-sync plugin for this role.
+	NoSource  bool `json:"no_source,omitempty"`
+	NoReplica bool `json:"no_replica,omitempty"`
+}
+
+// WaitsWithoutLimit says that every commit waits for the acknowledgements without a time limit.
+func (s SemiSync) WaitsWithoutLimit() bool {
+	return s.SourceEnabled && s.SourceActive && s.WaitsWithoutReplicas && s.Timeout.Endless()
+}
+
+// IsReplica says whether a source is configured, even if replication is stopped.
+func (s *State) IsReplica() bool { return s != nil && len(s.Sources) > 0 }
+
+// MultiSource says whether the instance has several sources, each with its own channel.
+func (s *State) MultiSource() bool { return s != nil && len(s.Sources) > 1 }
+
+// IsUnmanaged says that Remora must not change the replication of the instance, because it has
+// several sources or another cluster technology manages it.
+func (s *State) IsUnmanaged() bool { return s.MultiSource() || s != nil && s.ManagedBy != "" }
+
+// Writable says that the server is not read-only.
+func (s *State) Writable() bool { return s != nil && !s.ReadOnly && !s.SuperReadOnly }
+
+// Obstacle returns the reason why applications cannot write although the server is not read-only.
+// It is empty if no such reason is known.
+func (s *State) Obstacle() string {
+	switch {
+	case s == nil:
+		return ""
+	case s.OfflineMode:
+		return "offline_mode is on"
+	case s.TxReadOnly:
+		return "new transactions are read-only (transaction_read_only, tx_read_only)"
+	case s.HasTooManyConnections():
+		return fmt.Sprintf("%d of %d connections are taken", s.Connections, s.MaxConnections)
+	}
+	return ""
+}
+
+// HasTooManyConnections says that the server has reached its maximum number of connections.
+func (s *State) HasTooManyConnections() bool {
+	return s != nil && s.MaxConnections > 0 && s.Connections >= s.MaxConnections
+}
+
+// Source returns the source of the default channel, or else of the first one; nil if there is none.
+func (s *State) Source() *Source {
+	if s == nil || len(s.Sources) == 0 {
+		return nil
+	}
+	for i := range s.Sources {
+		if s.Sources[i].Channel == "" {
+			return &s.Sources[i]
+		}
+	}
+	return &s.Sources[0]
+}
+
+// Received returns all transactions that the instance has received, also those that are only in
+// relay logs. The choice of a new primary uses it, because an instance can apply its relay logs
+// without its source.
+func (s *State) Received() gtid.Set {
+	if s == nil {
+		return gtid.Set{}
+	}
+	set := s.Executed
+	for _, src := range s.Sources {
+		set = set.Union(src.Received)
+	}
+	return set
+}
+
+// Covers says whether s has received everything that `other` has executed. In strict mode, the last
+// position includes everything before it. So s can lack old entries, for example because it was
+// restored from a backup.
+func (s *State) Covers(other *State) bool {
+	return s.Received().Contains(other.position(other.Executed))
+}
+
+// HasApplied says whether s has executed all transactions of a set that s or another replica has
+// received.
+func (s *State) HasApplied(set gtid.Set) bool { return s.Executed.Contains(set.Heads()) }
+
+// Extra returns the transactions that `other` has executed and s has never received. If s is the
+// primary, these are the errant transactions of `other`.
+func (s *State) Extra(other *State) gtid.Set {
+	if s.Covers(other) {
+		return gtid.Set{}
+	}
+	return other.MissingFrom(other.Executed, s.Received())
+}
+
+// MissingFrom returns the transactions of a set that are not in `known`. The set must be from s,
+// because the comparison depends on its strict mode.
+func (s *State) MissingFrom(set, known gtid.Set) gtid.Set {
+	if s.GTIDStrict {
+		return set.SubtractLinear(known)
+	}
+	return set.SubtractCertain(known)
+}
+
+// CompareReceived says which of two instances has received more transactions.
+func CompareReceived(a, b *State) gtid.Order {
+	more := a.Received().Contains(b.position(b.Received()))
+	less := b.Received().Contains(a.position(a.Received()))
+	return gtid.OrderOf(more, less)
+}
+
+func (s *State) position(set gtid.Set) gtid.Set {
+	if s.GTIDStrict {
+		return set.Heads()
+	}
+	return set
+}
+
+// MajorVersion returns the first two numbers of the version, such as 10 and 11, or 8 and 4.
+func (s *State) MajorVersion() (major, minor int) {
+	parts := strings.SplitN(s.Version, ".", 3)
+	if len(parts) < 2 {
+		return 0, 0
+	}
+	major, _ = strconv.Atoi(parts[0])
+	minor, _ = strconv.Atoi(parts[1])
+	return major, minor
+}

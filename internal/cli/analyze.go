@@ -1,0 +1,49 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remora-ha/remora/failover"
+)
+
+func (a *app) analyzeCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "analyze FILE|-",
+		Short: "Show findings and decisions for a snapshot",
+		Long: `Reads a snapshot, and shows the findings, the decision with its reasons, the candidates,
+the plan and the repairs. The command uses no network. The same snapshot always gives the
+same result.`,
+		Example: `  remora snapshot main > main.json
+  remora analyze main.json`,
+		Args: takes("FILE|-"),
+		RunE: func(_ *cobra.Command, args []string) error {
+			name, raw, err := a.document(args[0])
+			if err != nil {
+				return err
+			}
+			c, err := readCase(name, raw)
+			if err != nil {
+				return err
+			}
+			v := failover.Examine(c)
+			return a.give(v, func(p *page) { viewVerdict(p, &v) })
+		},
+	}
+}
+
+func (a *app) document(file string) (name string, raw []byte, err error) {
+	if file != "-" {
+		raw, err = os.ReadFile(file)
+	} else {
+		file = "standard input"
+		raw, err = io.ReadAll(a.in)
+	}
+	if err != nil {
+		return file, nil, fmt.Errorf("read the snapshot: %w", err)
+	}
+	return file, raw, nil
+}

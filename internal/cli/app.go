@@ -1,0 +1,276 @@
+package cli
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/user"
+	"regexp"
+	"strings"
+	"time"
+	"unicode/utf16"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"github.com/remora-ha/remora/api"
+)
+
+// app is one run of the command line. Its fields contain everything that depends on the host, so
+// that tests can replace it.
+type app struct {
+	in          io.Reader
+	out, err    io.Writer
+	getenv      func(string) string
+	color       bool // stdout is a terminal that shows colors
+	live        bool // stdout is a terminal: --watch redraws
+	interactive bool // stdin and stderr are terminals: it can ask questions
+	zone        *time.Location
+	newID       func() string     // for requests that must be executed only once
+	transport   http.RoundTripper // nil: what the configuration says
+	user        func() string
+	// defaultConfig is the default configuration file. It may be missing.
+	defaultConfig string
+	version       string // of a release; otherwise empty
+
+	flags flags
+	// secretsError is the error of reading the secrets file; nil if the file was read or does not
+	// exist.
+	secretsError error
+}
+
+// flags are the options of every command.
+type flags struct {
+	nodes     []string
+	config    string
+	tokenFile string
+	timeout   time.Duration
+	json      bool
+}
+
+// Run executes a command line and returns its exit code. The version is that of a release, or empty.
+func Run(ctx context.Context, version string, args []string) int {
+	a := newApp()
+	a.version = version
+	return a.run(ctx, args)
+}
+
+func newApp() *app {
+	live := term.IsTerminal(int(os.Stdout.Fd()))
+	return &app{
+		in: os.Stdin, out: os.Stdout, err: os.Stderr, getenv: os.Getenv,
+		live:        live,
+		color:       live && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb",
+		interactive: term.IsTerminal(int(os.Stdin.Fd())) && term.IsTerminal(int(os.Stderr.Fd())),
+		zone:        time.Local, newID: rand.Text, user: osUser,
+		defaultConfig: "/etc/remora/config.yaml",
+	}
+}
+
+// osUser returns the name of the current user. With sudo, it also contains the original user.
+func osUser() string {
+	name := os.Getenv("USER")
+	if u, err := user.Current(); err == nil {
+		name = u.Username
+	}
+	if by := os.Getenv("SUDO_USER"); by != "" && by != name {
+		name += " (sudo by " + by + ")"
+	}
+	if name == "" {
+		return "unknown"
+	}
+	return name
+}
+
+// run executes the command line and returns its exit code.
+func (a *app) run(ctx context.Context, args []string) int {
+	root := a.root()
+	root.SetArgs(args)
+	root.SetIn(a.in)
+	root.SetOut(a.out)
+	root.SetErr(a.err)
+	err := root.ExecuteContext(ctx)
+	a.report(err)
+	return codeOf(err)
+}
+
+// report prints an error to stderr; with --json it also prints a refusal to stdout.
+func (a *app) report(err error) {
+	if err == nil {
+		return
+	}
+	p := a.page()
+	p.color = p.color && a.interactive // stderr must be a terminal too
+	viewError(p, err)
+	_, _ = io.WriteString(a.err, p.b.String())
+	if refused := isRefusal(err); refused != nil && a.flags.json {
+		_ = a.printJSON(refused.ErrorReply) // stderr already has the error
+	}
+}
+
+// viewError shows an error, and the reasons of a refusal.
+func viewError(p *page, err error) {
+	text := err.Error()
+	if text == "" {
+		return
+	}
+	head, rest, _ := strings.Cut(text, "\n")
+	p.row(0, cell{"remora:", bad}, cell{head, plain})
+	for line := range strings.SplitSeq(rest, "\n") {
+		if line != "" {
+			p.say(2, plain, "%s", line)
+		}
+	}
+	if refused := isRefusal(err); refused != nil {
+		viewChecks(p, refused.Checks)
+		viewRefusals(p, 2, refused.Refusals)
+	}
+}
+
+// isRefusal finds the refusal in an error; nil if there is none.
+func isRefusal(err error) *api.Error {
+	var e *api.Error
+	if errors.As(err, &e) && e.Status == http.StatusConflict {
+		return e
+	}
+	return nil
+}
+
+func (a *app) root() *cobra.Command {
+	root := &cobra.Command{
+		Use:   "remora",
+		Short: "High availability for MySQL and MariaDB behind ProxySQL",
+		Long: `Remora keeps MySQL and MariaDB clusters behind ProxySQL writable.
+
+A sidecar (remora run) runs next to each ProxySQL. The other commands connect to
+any sidecar, which forwards requests to the leader.`,
+		SilenceUsage: true, SilenceErrors: true,
+		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
+	}
+	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
+		return fmt.Errorf("%w\nrun `%s --help`", err, c.CommandPath())
+	})
+	f := root.PersistentFlags()
+	f.StringArrayVar(&a.flags.nodes, "node", nil, "API address of a sidecar, `HOST:PORT`; repeat it for several "+
+		"(default: $REMORA_NODES, separated by commas; then the nodes in the configuration; then "+defaultNode+")")
+	f.StringVar(&a.flags.config, "config", "", "configuration `FILE` (default: $REMORA_CONFIG; then "+
+		"/etc/remora/config.yaml)")
+	f.StringVar(&a.flags.tokenFile, "token-file", "", "`FILE` with the API token (default: $REMORA_TOKEN; then "+
+		"api.token in the configuration)")
+	f.DurationVar(&a.flags.timeout, "timeout", defaultTimeout, "how long to wait for the answer of one sidecar")
+	f.BoolVar(&a.flags.json, "json", false, "print JSON")
+	root.AddCommand(
+		a.runCommand(), a.configCommand(),
+		a.statusCommand(), a.topologyCommand(), a.recoveriesCommand(), a.eventsCommand(),
+		a.hooksCommand(), a.snapshotCommand(), a.analyzeCommand(),
+		a.switchoverCommand(), a.failoverCommand(), a.ackCommand(), a.pauseCommand(), a.resumeCommand(), a.takeoverCommand(),
+		a.downtimeCommand(), a.forgetCommand(),
+		a.rejoinCommand(), a.rescuedCommand(), a.nodeCommand(), a.leaderCommand(), a.tokenCommand(), a.secretCommand(),
+		a.doctorCommand(), a.kvCommand(), a.renderCommand(), a.watchdogCommand(), a.versionCommand(),
+		a.explainCommand(), exitCodesTopic(),
+	)
+	root.AddCommand(a.catalogueTopics()...)
+	return root
+}
+
+// takes checks the number of arguments. Names in brackets are optional.
+func takes(names ...string) cobra.PositionalArgs {
+	least := 0
+	for _, n := range names {
+		if !strings.HasPrefix(n, "[") {
+			least++
+		}
+	}
+	return func(c *cobra.Command, args []string) error {
+		if len(args) >= least && len(args) <= len(names) {
+			return nil
+		}
+		want := strings.Join(names, " ")
+		if want == "" {
+			want = "no arguments"
+		}
+		return fmt.Errorf("%s takes %s, but got %d\nusage: %s", c.CommandPath(), want, len(args), c.UseLine())
+	}
+}
+
+// group is a command with subcommands. Without a subcommand it runs defaultCommand.
+func group(use, short string, defaultCommand *cobra.Command, members ...*cobra.Command) *cobra.Command {
+	var names []string
+	for _, m := range members {
+		names = append(names, m.Name())
+	}
+	c := &cobra.Command{
+		Use: use, Short: short,
+		RunE: func(c *cobra.Command, args []string) error {
+			switch {
+			case len(args) > 0:
+				return fmt.Errorf("unknown command %q for %q; use one of %s", args[0], c.CommandPath(), strings.Join(names, ", "))
+			case defaultCommand == nil:
+				return c.Help()
+			}
+			defaultCommand.SetContext(c.Context())
+			return defaultCommand.RunE(defaultCommand, nil)
+		},
+	}
+	c.AddCommand(members...)
+	return c
+}
+
+// pause waits for a duration. It returns false if ctx has ended before.
+func pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		// If both end at once, there is no time for another attempt.
+		deadline, bounded := ctx.Deadline()
+		return !bounded || time.Now().Before(deadline)
+	}
+}
+
+func hasEnded(ctx context.Context) bool { return ctx.Err() != nil }
+
+func (a *app) page() *page { return &page{color: a.color, zone: a.zone} }
+
+// show prints the output of a view function to stdout.
+func (a *app) show(view func(*page)) error {
+	p := a.page()
+	view(p)
+	_, err := io.WriteString(a.out, p.b.String())
+	return err
+}
+
+func (a *app) printJSON(v any) error { return a.encodeJSON(v, "  ") }
+
+func (a *app) encodeJSON(v any, indent string) error {
+	var text strings.Builder
+	enc := json.NewEncoder(&text)
+	enc.SetEscapeHTML(false)
+	enc.SetIndent("", indent)
+	if err := enc.Encode(v); err != nil {
+		return err
+	}
+	_, err := io.WriteString(a.out, invisible.ReplaceAllStringFunc(text.String(), func(c string) (escaped string) {
+		for _, unit := range utf16.Encode([]rune(c)) {
+			escaped += fmt.Sprintf(`\u%04x`, unit)
+		}
+		return escaped
+	}))
+	return err
+}
+
+// invisible matches the characters that can control a terminal, and that JSON does not escape.
+var invisible = regexp.MustCompile(`[\x7f-\x{9f}\p{Cf}]`)
+
+// give prints v: with --json as JSON, otherwise with the view function.
+func (a *app) give(v any, view func(*page)) error {
+	if a.flags.json {
+		return a.printJSON(v)
+	}
+	return a.show(view)
+}

@@ -1,0 +1,161 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/internal/doctor"
+)
+
+// entry explains the code of a finding, a check or a refusal.
+type entry struct {
+	Code     string        `json:"code"`
+	Priority int           `json:"priority,omitempty"` // of a finding; 1 is the most urgent
+	Meaning  string        `json:"meaning"`
+	Why      string        `json:"why,omitempty"` // why a check matters
+	Action   string        `json:"action"`        // what the operator has to do
+	Recovery failover.Kind `json:"recovery,omitempty"`
+	Repaired bool          `json:"repaired,omitempty"` // Remora corrects it, if the policy allows that
+	Fixable  bool          `json:"fixable,omitempty"`  // remora doctor --fix can correct it
+	Forced   bool          `json:"forced,omitempty"`   // a forced request overrides this refusal
+
+	group string // the heading of its group
+}
+
+// findingEntries explain the findings, the most urgent first.
+func findingEntries() (list []entry) {
+	for _, p := range failover.Catalogue() {
+		list = append(list, entry{
+			Code: string(p.Code), Priority: p.Priority, Meaning: p.Meaning, Action: p.Action,
+			Recovery: p.Recovery, Repaired: p.Repaired,
+			group: fmt.Sprintf("Priority %d: %s", p.Priority, failover.PriorityMeaning(p.Priority)),
+		})
+	}
+	slices.SortStableFunc(list, func(a, b entry) int { return cmp.Compare(a.Priority, b.Priority) })
+	return list
+}
+
+// checkEntries explain the checks of the doctor.
+func checkEntries() (list []entry) {
+	for _, c := range doctor.Catalogue() {
+		list = append(list, entry{Code: c.Name, Meaning: c.Meaning, Why: c.Why, Action: c.Action, Fixable: c.Fixable,
+			group: c.Area})
+	}
+	return list
+}
+
+// refusalEntries explain the rules of refusals.
+func refusalEntries() (list []entry) {
+	for _, r := range failover.Rules() {
+		list = append(list, entry{Code: r.Name, Meaning: r.Meaning, Action: r.Action, Forced: r.Overridable})
+	}
+	return list
+}
+
+// catalogueTopics are the help topics that list entries.
+func (a *app) catalogueTopics() []*cobra.Command {
+	return []*cobra.Command{
+		a.catalogueTopic("findings", "What each finding means, and what to do", findingEntries),
+		a.catalogueTopic("checks", "What each check of remora doctor finds, and what to do", checkEntries),
+		a.catalogueTopic("refusals", "Why Remora refuses something, and what to do", refusalEntries),
+	}
+}
+
+func (a *app) catalogueTopic(name, short string, entries func() []entry) *cobra.Command {
+	c := &cobra.Command{Use: name, Short: short}
+	c.SetHelpFunc(func(c *cobra.Command, _ []string) {
+		if err := a.giveEntries(entries()); err != nil {
+			c.PrintErrln(err)
+		}
+	})
+	return c
+}
+
+func (a *app) explainCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:     "explain CODE",
+		Short:   "Explain the code of a finding, a check or a refusal",
+		Example: "  remora explain DeadMaster\n  remora explain proxy_login",
+		Args:    takes("CODE"),
+		RunE: func(_ *cobra.Command, args []string) error {
+			list := slices.DeleteFunc(slices.Concat(findingEntries(), checkEntries(), refusalEntries()),
+				func(e entry) bool { return !strings.EqualFold(e.Code, args[0]) })
+			if len(list) == 0 {
+				return fmt.Errorf("no finding, check or refusal has the code %q\n`remora help findings`, `remora help checks` "+
+					"and `remora help refusals` list them", args[0])
+			}
+			return a.giveEntries(list)
+		},
+	}
+}
+
+func (a *app) giveEntries(list []entry) error {
+	return a.give(list, func(p *page) { viewEntries(p, list, a.columns()) })
+}
+
+// columns returns the width of the terminal; 100 if stdout is no terminal.
+func (a *app) columns() int {
+	if f, isFile := a.out.(*os.File); isFile {
+		if width, _, err := term.GetSize(int(f.Fd())); err == nil && width > 0 {
+			return width
+		}
+	}
+	return 100
+}
+
+// viewEntries lists entries below the headings of their groups.
+func viewEntries(p *page, list []entry, columns int) {
+	group := ""
+	for _, e := range list {
+		if e.group != group {
+			group = e.group
+			p.heading("%s", group)
+		}
+		p.row(2, cell{e.Code, warn}, cell{e.remora(), dim})
+		for _, x := range []struct{ label, text string }{{"", e.Meaning}, {"Why", e.Why}, {"Do", e.Action}} {
+			p.wrapped(4, x.label, x.text, columns)
+		}
+	}
+}
+
+// remora says what Remora can do about a problem or a refusal.
+func (e *entry) remora() string {
+	switch {
+	case e.Recovery != "":
+		return fmt.Sprintf("(Remora starts a %s)", e.Recovery)
+	case e.Repaired:
+		return "(Remora repairs it, if the policy allows that)"
+	case e.Fixable:
+		return "(remora doctor --fix)"
+	case e.Forced:
+		return "(--force overrides it)"
+	}
+	return ""
+}
+
+// wrapped writes a text in several lines that are at most `columns` wide, with a label before the
+// first one.
+func (p *page) wrapped(in int, label, text string, columns int) {
+	if text == "" {
+		return
+	}
+	if label != "" {
+		label = fmt.Sprintf("%-5s", label)
+	}
+	room, line := columns-in-len(label), ""
+	for _, word := range strings.Fields(text) {
+		if line != "" && len(line)+1+len(word) > room {
+			p.say(in, plain, "%s%s", label, line)
+			label, line = strings.Repeat(" ", len(label)), ""
+		}
+		line = joined(" ", line, word)
+	}
+	p.say(in, plain, "%s%s", label, line)
+}

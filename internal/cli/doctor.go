@@ -1,0 +1,190 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/internal/doctor"
+)
+
+// doctorTimeout is the time limit of the checks. It is long enough for a follower that first waits
+// for the leader and then runs the checks itself.
+const doctorTimeout = 25 * time.Second
+
+func (a *app) doctorCommand() *cobra.Command {
+	var fix, yes bool
+	c := &cobra.Command{
+		Use:   "doctor [CLUSTER]",
+		Short: "Check the configuration for problems that would affect a failover",
+		Long: `Checks the settings and accounts of the instances, ProxySQL, Consul, the clocks and the
+sidecars. For each problem it shows the reason and the solution. It changes nothing.
+
+--fix shows the settings that Remora can correct, asks for confirmation, and corrects
+them. It restarts nothing. docs/doctor.md lists these settings.
+
+Exit codes: 0 no problems, or only hints; 2 errors or warnings; 6 no problems, but some
+checks are incomplete.`,
+		Example: "  remora doctor main\n  remora doctor --fix",
+		Args:    takes("[CLUSTER]"),
+		RunE: func(c *cobra.Command, args []string) error {
+			f, err := a.fleet()
+			if err != nil {
+				return err
+			}
+			f.timeout = max(f.timeout, doctorTimeout)
+			return a.doctor(c.Context(), f, strings.Join(args, ""), fix, yes)
+		},
+	}
+	c.Flags().BoolVar(&fix, "fix", false, "correct settings, after a confirmation")
+	c.Flags().BoolVar(&yes, "yes", false, "with --fix: do not ask for confirmation")
+	return c
+}
+
+func (a *app) doctor(ctx context.Context, f *fleet, cluster string, fix, yes bool) error {
+	r, err := a.examine(ctx, f, cluster)
+	if err != nil {
+		return err
+	}
+	if !fix {
+		return errors.Join(a.give(r, func(p *page) { viewReport(p, r) }), doctorCode(r))
+	}
+	if !a.flags.json {
+		if err := a.show(func(p *page) { viewReport(p, r) }); err != nil {
+			return err
+		}
+	}
+	fixes := r.Fixes()
+	if len(fixes) == 0 {
+		if a.flags.json {
+			err = a.printJSON(fixOutput{Report: r, Results: []api.FixResult{}})
+		} else {
+			err = a.show(func(p *page) { p.say(0, plain, "Remora cannot correct any of these problems.") })
+		}
+		return errors.Join(err, doctorCode(r))
+	}
+	if err := a.confirmFixes(fixes, yes); err != nil {
+		return err
+	}
+	reply, inDoubt, err := askOnce(ctx, f, "correct settings",
+		func(ctx context.Context, c *api.Client) (api.FixReply, error) {
+			return c.ApplyFix(ctx, api.FixRequest{Cluster: cluster, Fixes: fixes, By: a.user()})
+		})
+	switch {
+	case inDoubt:
+		return exitWith(exitUnknown, fmt.Errorf("%w\nsome settings may have changed: run the command again", err))
+	case err != nil:
+		return err
+	}
+	if r, err = a.examine(ctx, f, cluster); err != nil {
+		return err
+	}
+	return errors.Join(a.give(fixOutput{r, reply.Results}, func(p *page) { viewFixResults(p, reply, r) }), doctorCode(r))
+}
+
+// fixOutput is the JSON output of --fix: the results, and a new report with the remaining problems.
+type fixOutput struct {
+	doctor.Report
+	Results []api.FixResult `json:"results"`
+}
+
+// examine runs the checks. On a terminal, it shows the elapsed time.
+func (a *app) examine(ctx context.Context, f *fleet, cluster string) (doctor.Report, error) {
+	done := a.working(ctx, "checking servers, proxies and sidecars", f.timeout)
+	defer done()
+	return ask(ctx, f, "doctor", func(ctx context.Context, c *api.Client) (doctor.Report, error) {
+		return c.Examine(ctx, cluster)
+	})
+}
+
+// working shows on a terminal what is running and the elapsed time, until done is called.
+func (a *app) working(ctx context.Context, what string, limit time.Duration) (done func()) {
+	if !a.live || !a.interactive {
+		return func() {}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		for began := time.Now(); ; {
+			_, _ = fmt.Fprintf(a.err, "\r%s … %d s of at most %d s ", what, int(time.Since(began).Seconds()),
+				int(limit.Seconds()))
+			if !pause(ctx, time.Second) {
+				break
+			}
+		}
+		_, _ = io.WriteString(a.err, "\r\x1b[K")
+	}()
+	return func() {
+		cancel()
+		<-ended
+	}
+}
+
+// confirmFixes shows all statements and asks for confirmation.
+func (a *app) confirmFixes(fixes []doctor.Fix, yes bool) error {
+	p := a.page()
+	p.color = p.color && a.interactive
+	p.heading("Remora will run:")
+	viewFixes(p, fixes)
+	if _, err := io.WriteString(a.err, p.b.String()); err != nil {
+		return err
+	}
+	if yes {
+		return nil
+	}
+	if !a.interactive {
+		return exitWith(exitRefused, errors.New("not confirmed, nothing was changed\nthere is no terminal: add --yes to "+
+			"run the statements above"))
+	}
+	typed, err := a.confirm("Run them? [y/N] ")
+	switch {
+	case err != nil:
+		return exitWith(exitRefused, fmt.Errorf("not confirmed, nothing was changed: %w", err))
+	case !slices.Contains([]string{"y", "yes"}, strings.ToLower(typed)):
+		return exitWith(exitRefused, errors.New("not confirmed, nothing was changed"))
+	}
+	return nil
+}
+
+// doctorCode is the exit code for a report.
+func doctorCode(r doctor.Report) error {
+	switch r.Worst() {
+	case doctor.Error, doctor.Warning:
+		return exit(exitUnhealthy)
+	case doctor.Unknown:
+		return exit(exitUnchecked)
+	}
+	return nil
+}
+
+func viewFixes(p *page, fixes []doctor.Fix) {
+	for _, f := range fixes {
+		for _, st := range f.Statements() {
+			p.row(2, cell{f.Where() + ":", dim}, cell{st, plain})
+		}
+	}
+}
+
+func viewFixResults(p *page, reply api.FixReply, r doctor.Report) {
+	p.heading("Result:")
+	for _, res := range reply.Results {
+		mark := cell{"✓", good}
+		if res.Error != "" {
+			mark = cell{"✗", bad}
+		}
+		p.row(2, mark, cell{res.Fix.Where() + ":", dim}, cell{res.Fix.String(), plain})
+		if res.Error != "" {
+			p.say(4, bad, "%s", res.Error)
+		}
+	}
+	p.gap()
+	viewReport(p, r)
+}

@@ -1,0 +1,165 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/internal/ledger"
+)
+
+func (a *app) eventsCommand() *cobra.Command {
+	var (
+		follow bool
+		kinds  []string
+		q      api.EventQuery
+	)
+	c := &cobra.Command{
+		Use:   "events",
+		Short: "Show what changed: findings, recoveries, and what people did",
+		Long: `Lists the newest events, oldest first: findings that appeared or cleared, recoveries with their
+steps, and changes by people. --manual shows only the latter: it is the audit log.`,
+		Example: `  remora events --follow
+  remora events --cluster 'orders*' --kind recovery_started,recovery_ended
+  remora events --manual --limit 500`,
+		Args: takes(),
+		RunE: func(c *cobra.Command, _ []string) error {
+			for _, k := range kinds {
+				q.Kinds = append(q.Kinds, ledger.EventKind(k))
+			}
+			f, err := a.fleet()
+			if err != nil {
+				return err
+			}
+			reply, err := ask(c.Context(), f, "events", func(ctx context.Context, c *api.Client) (api.EventsReply, error) {
+				return c.Events(ctx, q)
+			})
+			if err != nil {
+				return err
+			}
+			if !follow {
+				return a.give(reply, func(p *page) { viewEvents(p, reply.Events) })
+			}
+			for i := range reply.Events {
+				if err := a.showEvent(&reply.Events[i]); err != nil {
+					return err
+				}
+			}
+			return a.followEvents(c.Context(), f, q, reply.Last)
+		},
+	}
+	c.AddCommand(&cobra.Command{
+		Use:   "test WEBHOOK",
+		Short: "Send a test event to a webhook",
+		Args:  takes("WEBHOOK"),
+		RunE: func(c *cobra.Command, args []string) error {
+			f, err := a.fleet()
+			if err != nil {
+				return err
+			}
+			if err := tell(c.Context(), f, "test webhook "+args[0], func(ctx context.Context, c *api.Client) error {
+				return c.TestWebhook(ctx, args[0])
+			}); err != nil {
+				return err
+			}
+			return a.done("Webhook %s accepted the test event", args[0])
+		},
+	})
+	c.Flags().BoolVarP(&follow, "follow", "f", false, "continue with new events; with --json, one line for each")
+	c.Flags().StringSliceVar(&q.Clusters, "cluster", nil, "only these clusters; `PATTERN` can contain * and ?")
+	c.Flags().StringSliceVar(&kinds, "kind", nil, "only events of these `KIND`s, such as recovery_ended")
+	c.Flags().IntVar(&q.Limit, "limit", 50, "the maximum number of past events")
+	c.Flags().BoolVar(&q.Manual, "manual", false, "only changes by people: the audit log")
+	return c
+}
+
+// followEvents shows new events until ctx ends. If a sidecar stops, it continues with the next one.
+func (a *app) followEvents(ctx context.Context, f *fleet, q api.EventQuery, last uint64) error {
+	for said := ""; !hasEnded(ctx); {
+		unanswered := &unansweredError{what: "events", advice: f.advice}
+		for _, node := range f.nodes {
+			address := node
+			if !strings.Contains(node, "://") {
+				address = f.scheme + node
+			}
+			q.After = &last
+			var lost error // stdout is closed
+			err := api.NewClient(address, f.token, f.transport).FollowEvents(ctx, q, func(x ledger.Event, missed bool) error {
+				if missed {
+					lost = a.show(func(p *page) { p.say(0, warn, "Some events are missing here: they no longer exist.") })
+					return lost
+				}
+				last, lost = x.ID, a.showEvent(&x)
+				return lost
+			})
+			switch {
+			case hasEnded(ctx):
+				return nil
+			case lost != nil:
+				return lost
+			case final(err):
+				return f.refused("events", err)
+			}
+			unanswered.note(node, err)
+		}
+		if !pause(ctx, time.Second) {
+			return nil
+		}
+		connected := slices.ContainsFunc(unanswered.attempts, func(t attempt) bool {
+			return errors.Is(t.err, api.ErrConnectionClosed)
+		})
+		if now := unanswered.Error(); connected {
+			said = ""
+		} else if now != said {
+			a.report(unanswered)
+			said = now
+		}
+	}
+	return nil
+}
+
+func (a *app) showEvent(x *ledger.Event) error {
+	if a.flags.json {
+		return a.encodeJSON(x, "")
+	}
+	return a.show(func(p *page) { viewEvent(p, x) })
+}
+
+func viewEvents(p *page, list []ledger.Event) {
+	if len(list) == 0 {
+		p.say(0, plain, "No events.")
+	}
+	for i := range list {
+		viewEvent(p, &list[i])
+	}
+}
+
+// viewEvent shows an event in one line. The columns have a fixed width, because later events are
+// not known yet.
+func viewEvent(p *page, x *ledger.Event) {
+	message := x.Message
+	if x.By != "" {
+		message += " By " + x.By + "."
+	}
+	p.row(0, cell{p.instant(x.At), dim}, cell{fmt.Sprintf("%-12s", orText(x.Cluster, "-")), plain},
+		cell{fmt.Sprintf("%-18s", x.Kind), toneOf(x)}, cell{message, plain})
+}
+
+func toneOf(x *ledger.Event) tone {
+	switch {
+	case x.Kind == ledger.FindingAppeared && x.Details["priority"] == "1", x.Details["error"] != "":
+		return bad
+	case x.Kind == ledger.FindingAppeared, x.Kind == ledger.RecoveryStarted, x.Kind == ledger.Suppressed:
+		return warn
+	case x.Kind == ledger.FindingCleared, x.Kind == ledger.RecoveryEnded && x.Details["outcome"] == "succeeded":
+		return good
+	default:
+		return plain
+	}
+}

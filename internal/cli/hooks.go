@@ -1,0 +1,148 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// rehearsal is a hook with the values that it would get if a recovery started now.
+type rehearsal struct {
+	Hook        policy.HookPoint  `json:"hook"`
+	Number      int               `json:"number"`
+	Command     string            `json:"command"`
+	Timeout     topology.Duration `json:"timeout"`
+	MayFail     bool              `json:"may_fail,omitempty"`
+	Environment []string          `json:"environment"`
+}
+
+func (a *app) hooksCommand() *cobra.Command {
+	var env bool
+	c := &cobra.Command{
+		Use:   "hooks CLUSTER [HOOK]",
+		Short: "Show the hooks of a cluster, without running them",
+		Long: `Shows the commands that Remora would run in a failover or switchover now, with the
+current values. It runs none of them.
+
+To test a hook, run its command with the variables that --env shows. Exit code 0
+within the time limit is a success.`,
+		Example: `  remora hooks main
+  remora hooks main after_failover --env`,
+		Args: takes("CLUSTER", "[HOOK]"),
+		RunE: func(c *cobra.Command, args []string) error {
+			points := policy.HookPoints
+			if len(args) > 1 {
+				points = []policy.HookPoint{policy.HookPoint(args[1])}
+				if !slices.Contains(policy.HookPoints, points[0]) {
+					return fmt.Errorf("hooks of %s: %q is not a hook: use one of %s", args[0], args[1], pointList())
+				}
+			}
+			f, err := a.fleet()
+			if err != nil {
+				return err
+			}
+			cs, err := ask(c.Context(), f, "hooks of "+args[0], func(ctx context.Context, c *api.Client) (failover.Case, error) {
+				return c.Snapshot(ctx, args[0])
+			})
+			if err != nil {
+				return err
+			}
+			list := rehearse(&cs, points)
+			return a.give(list, func(p *page) { viewRehearsals(p, args[0], list, env) })
+		},
+	}
+	c.Flags().BoolVar(&env, "env", false, "show the environment variables")
+	return c
+}
+
+func pointList() string {
+	words := make([]string, len(policy.HookPoints))
+	for i, p := range policy.HookPoints {
+		words[i] = string(p)
+	}
+	return strings.Join(words, ", ")
+}
+
+func rehearse(c *failover.Case, points []policy.HookPoint) []rehearsal {
+	list := []rehearsal{}
+	h := &c.Policy.Hooks
+	for _, p := range points {
+		o := failover.ExampleHookContext(c, p, "the leader")
+		for i, hook := range h.At(p) {
+			list = append(list, rehearsal{
+				Hook: p, Number: i + 1, Command: o.Expand(hook.Command), Timeout: topology.Duration(h.TimeoutOf(hook)),
+				MayFail: hook.MayFail, Environment: o.Environment(),
+			})
+		}
+	}
+	return list
+}
+
+func viewRehearsals(p *page, cluster string, list []rehearsal, env bool) {
+	if len(list) == 0 {
+		p.say(0, plain, "No hooks. The policy of cluster %s contains none here.", cluster)
+		return
+	}
+	for i := range list {
+		r := &list[i]
+		may := ""
+		if r.MayFail {
+			may = ", may fail"
+		}
+		p.row(0, cell{fmt.Sprintf("%s %d", r.Hook, r.Number), bold}, cell{fmt.Sprintf("(up to %s%s):", r.Timeout, may), dim})
+		p.say(2, plain, "%s", r.Command)
+		if env {
+			for _, e := range r.Environment {
+				p.say(4, dim, "%s", e)
+			}
+		}
+	}
+}
+
+// hookCounts summarizes the hooks of a policy.
+func hookCounts(h *policy.Hooks) string {
+	var words []string
+	for _, p := range policy.HookPoints {
+		if n := len(h.At(p)); n > 0 {
+			words = append(words, fmt.Sprintf("%d %s", n, p))
+		}
+	}
+	if len(words) == 0 {
+		return "none"
+	}
+	return fmt.Sprintf("%s; a failover that a hook stopped is tried again after %s", strings.Join(words, ", "), h.Retry)
+}
+
+// viewHookResults shows the results and the output of the hooks of a recovery.
+func viewHookResults(p *page, r *failover.Recovery) {
+	if len(r.Hooks) == 0 && r.PendingHooks == "" {
+		return
+	}
+	p.heading("Hooks")
+	for _, h := range r.Hooks {
+		result := cell{"succeeded", good}
+		if h.Error != "" {
+			result = cell{"failed: " + h.Error, bad}
+		}
+		p.row(2, cell{fmt.Sprintf("%s %d:", h.Hook, h.Number), plain}, result,
+			cell{fmt.Sprintf("(%s on %s, at %s)", span(h.Took.D()), h.Node, p.instant(h.Started)), dim})
+		p.say(4, dim, "$ %s", h.Command)
+		if h.Output == "" {
+			continue
+		}
+		for line := range strings.SplitSeq(h.Output, "\n") {
+			p.say(4, plain, "%s", line)
+		}
+	}
+	if r.PendingHooks != "" {
+		p.say(2, warn, "The leader still has to run the hooks %s.", r.PendingHooks)
+	}
+}

@@ -1,0 +1,111 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remora-ha/remora/api"
+)
+
+func (a *app) kvCommand() *cobra.Command {
+	show := &cobra.Command{
+		Use:   "show [CLUSTER]",
+		Short: "Compare the routes in Consul with the current ones",
+		Long: `Reads the routes of a cluster, or of all clusters, from each Consul, and lists the keys
+that differ. Exit code 2: a key differs, or a Consul does not answer.`,
+		Args: takes("[CLUSTER]"),
+		RunE: func(c *cobra.Command, args []string) error { return a.kv(c.Context(), args, false) },
+	}
+	submit := &cobra.Command{
+		Use:   "submit [CLUSTER]",
+		Short: "Write the current routes to Consul",
+		Long: `Writes the route of a cluster, or of all clusters, to each Consul, and shows the result.
+The leader does this all the time. Use the command after the repair of a Consul. It never
+overwrites a newer epoch.`,
+		Args: takes("[CLUSTER]"),
+		RunE: func(c *cobra.Command, args []string) error { return a.kv(c.Context(), args, true) },
+	}
+	return group("kv", "Show the routes in Consul, or write them", show, show, submit)
+}
+
+// kv shows the routes in all stores. If submit is true, the leader first writes them again.
+func (a *app) kv(ctx context.Context, args []string, submit bool) error {
+	f, err := a.fleet()
+	if err != nil {
+		return err
+	}
+	clusters := args
+	if len(clusters) == 0 {
+		s, err := ask(ctx, f, "status", func(ctx context.Context, c *api.Client) (api.Status, error) { return c.Status(ctx) })
+		if err != nil {
+			return err
+		}
+		for _, c := range s.Clusters {
+			clusters = append(clusters, c.Name)
+		}
+	}
+	list := []api.KVReply{}
+	for _, cluster := range clusters {
+		r, err := ask(ctx, f, "routes of "+cluster+" in Consul",
+			func(ctx context.Context, c *api.Client) (api.KVReply, error) {
+				return c.KV(ctx, cluster, submit)
+			})
+		if err != nil {
+			return err
+		}
+		list = append(list, r)
+	}
+	return errors.Join(a.give(list, func(p *page) { viewKV(p, list) }), kvCode(list))
+}
+
+// kvCode returns exitUnhealthy if a store differs or does not answer.
+func kvCode(list []api.KVReply) error {
+	for _, r := range list {
+		for _, s := range r.Stores {
+			if s.Error != "" || len(s.Changes) > 0 {
+				return exit(exitUnhealthy)
+			}
+		}
+	}
+	return nil
+}
+
+func viewKV(p *page, list []api.KVReply) {
+	t := &table{head: []string{"CLUSTER", "STORE", "EPOCH", "MODE", "WRITER", "READERS", "STATE"}}
+	for _, r := range list {
+		for _, s := range r.Stores {
+			state, epoch, mode, writer, readers := cell{"OK", good}, "", "", "", ""
+			if s.Epoch > 0 {
+				epoch = strconv.FormatUint(s.Epoch, 10)
+			}
+			if d := s.Document; d != nil {
+				mode, readers = string(d.Mode), strconv.Itoa(len(d.Readers))
+				if d.Writer != nil {
+					writer = string(d.Writer.Address)
+				}
+			}
+			switch {
+			case s.Error != "":
+				state = cell{"no answer", bad}
+			case len(s.Changes) > 0:
+				state = cell{"differs in " + count(len(s.Changes), "key"), warn}
+			}
+			t.add(cell{r.Cluster, plain}, cell{s.Store, plain}, cell{epoch, plain}, cell{mode, plain}, cell{writer, plain},
+				cell{readers, plain}, state)
+		}
+	}
+	p.table(0, t)
+	for _, r := range list {
+		for _, s := range r.Stores {
+			if s.Error != "" {
+				p.say(0, bad, "%s: %s", s.Store, s.Error)
+			}
+			for _, c := range s.Changes {
+				p.say(0, warn, "%s: %s", s.Store, c)
+			}
+		}
+	}
+}

@@ -1,0 +1,66 @@
+package cli
+
+import (
+	"context"
+	"errors"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remora-ha/remora/api"
+)
+
+func (a *app) leaderCommand() *cobra.Command {
+	transfer := &cobra.Command{
+		Use:   "transfer [NODE]",
+		Short: "Make another sidecar the leader",
+		Long: `Makes the named sidecar the leader, or the most suitable one. Use it before work on the
+leader's host. Clients notice nothing.
+
+Remora refuses this during a recovery, and if the other sidecar does not report, has a
+disk that does not respond, or cannot reach an instance that others reach. A leader with
+such a problem transfers the leadership without this command.`,
+		Args: takes("[NODE]"),
+		RunE: func(c *cobra.Command, args []string) error {
+			f, err := a.fleet()
+			if err != nil {
+				return err
+			}
+			q := api.LeaderRequest{By: a.user()}
+			if len(args) > 0 {
+				q.To = args[0]
+			}
+			r, err := ask(c.Context(), f, "transferring the leadership",
+				func(ctx context.Context, c *api.Client) (api.LeaderReply, error) {
+					return c.TransferLeadership(ctx, q)
+				})
+			switch {
+			case err != nil:
+				return err
+			case r.From == r.To:
+				return a.done("%s is already the leader", r.To)
+			default:
+				return a.done("%s is now the leader instead of %s", r.To, r.From)
+			}
+		},
+	}
+	show := &cobra.Command{
+		Use:   "show",
+		Short: "Show the leader",
+		Args:  takes(),
+		RunE: func(c *cobra.Command, _ []string) error {
+			f, err := a.fleet()
+			if err != nil {
+				return err
+			}
+			s, err := statusOf(c.Context(), f)
+			if err != nil {
+				return err
+			}
+			if s.Leader == "" {
+				return exitWith(exitUnhealthy, errors.New("no leader answers\nrun `remora status` for the cause and the solution"))
+			}
+			return a.give(map[string]any{"leader": s.Leader, "term": s.Term}, func(p *page) { p.say(0, plain, "%s", s.Leader) })
+		},
+	}
+	return group("leader", "Show the leader, or make another sidecar the leader", show, show, transfer)
+}

@@ -1,0 +1,272 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// askNext is how long to wait for the answer of one sidecar before asking the next one too.
+const askNext = 500 * time.Millisecond
+
+// nodeAnswer is the answer of one sidecar to a request for its status.
+type nodeAnswer struct {
+	node   string // its address
+	status api.Status
+	err    error
+}
+
+// isFromLeader says that the answer is from the leader, directly or through this sidecar.
+func (a *nodeAnswer) isFromLeader() bool {
+	return a.err == nil && a.status.Leader != "" && a.status.Node == a.status.Leader
+}
+
+// statusOf returns the status from the leader. If no leader answers, it asks all sidecars, and
+// combines what each one knows of itself.
+func statusOf(ctx context.Context, f *fleet) (api.Status, error) {
+	answers := askStatus(ctx, f, f.nodes)
+	if n := len(answers); n > 0 && answers[n-1].isFromLeader() {
+		return answers[n-1].status, nil
+	}
+	// The answers can contain sidecars that are not in f.nodes.
+	var others []string
+	for _, a := range answers {
+		for _, n := range a.status.Nodes {
+			known := slices.ContainsFunc(answers, func(b nodeAnswer) bool { return b.node == n.API || b.status.Node == n.Name })
+			if !known && !slices.Contains(others, n.API) {
+				others = append(others, n.API)
+			}
+		}
+	}
+	answers = append(answers, askStatus(ctx, f, others)...)
+	if n := len(answers); n > 0 && answers[n-1].isFromLeader() {
+		return answers[n-1].status, nil
+	}
+	if s, ok := leaderless(answers); ok {
+		return s, nil
+	}
+	unanswered := &unansweredError{what: "status", advice: f.advice}
+	for _, a := range answers {
+		if final(a.err) {
+			return api.Status{}, f.refused("status", a.err)
+		}
+		unanswered.note(a.node, a.err)
+	}
+	return api.Status{}, unanswered
+}
+
+// askStatus asks the sidecars one after the other until the leader has answered. If a sidecar is
+// slow, it asks the next one at the same time.
+func askStatus(ctx context.Context, f *fleet, nodes []string) (list []nodeAnswer) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	answers, waiting := make(chan nodeAnswer, len(nodes)), 0
+	for next := 0; next < len(nodes) || waiting > 0; {
+		var patience <-chan time.Time
+		if next < len(nodes) {
+			node := nodes[next]
+			go func() {
+				s, err := askOne(ctx, f, node, func(ctx context.Context, c *api.Client) (api.Status, error) {
+					return c.Status(ctx)
+				})
+				answers <- nodeAnswer{node, s, err}
+			}()
+			next, waiting, patience = next+1, waiting+1, time.After(askNext)
+		}
+		select {
+		case a := <-answers:
+			waiting--
+			list = append(list, a)
+			if a.isFromLeader() {
+				return list
+			}
+		case <-patience:
+		}
+	}
+	return list
+}
+
+// leaderless combines the answers of sidecars without a leader. ok is false if no sidecar has
+// answered. The status of the clusters is from the sidecar with the newest ledger.
+func leaderless(answers []nodeAnswer) (s api.Status, ok bool) {
+	for _, a := range answers {
+		if a.err == nil && (!ok || a.status.Index > s.Index) {
+			s, ok = a.status, true
+		}
+	}
+	if !ok {
+		return s, false
+	}
+	s.Leader, s.Nodes = "", slices.Clone(s.Nodes)
+	for i := range s.Nodes {
+		n := &s.Nodes[i]
+		if n.Name != s.Node {
+			*n = api.NodeStatus{Name: n.Name, API: n.API, Raft: n.Raft, Witness: n.Witness, Role: "unknown"}
+		}
+		for _, a := range answers {
+			switch {
+			case a.err == nil && a.status.Node == n.Name:
+				own := slices.IndexFunc(a.status.Nodes, func(x api.NodeStatus) bool { return x.Name == n.Name })
+				if own >= 0 {
+					*n = a.status.Nodes[own]
+				}
+			case a.err != nil && a.node == n.API:
+				n.Error = shortError(a.err)
+			}
+		}
+	}
+	cause, action, lost := whyLeaderless(s.Nodes, s.Members)
+	for i := range s.Clusters {
+		c := &s.Clusters[i]
+		c.Writes = failover.Writes{Possible: writesWithout(c.Name, s.Nodes, lost), Cause: cause, Action: action}
+		c.Sentence = fmt.Sprintf("%s: %s", c.Name, c.Writes)
+		c.Answer = failover.AnswerOf(c.Name, c.Writes, "", nil)
+	}
+	s.Answer = answerOf(&s)
+	return s, true
+}
+
+// shortError says in a few words why a sidecar did not answer.
+func shortError(err error) string {
+	var answer *api.Error
+	var dns *net.DNSError
+	switch {
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return notRunning
+	case errors.Is(err, context.DeadlineExceeded):
+		return "timed out"
+	case errors.As(err, &dns):
+		return "unknown host"
+	case errors.As(err, &answer):
+		return answer.ErrorReply.Error
+	}
+	text := err.Error()
+	return text[strings.LastIndex(text, ": ")+1:]
+}
+
+const notRunning = "connection refused"
+
+// whyLeaderless returns the reason why there is no leader, and what to do. lost is true if too few
+// sidecars are running for a majority. Former nodes that are still members count for the majority.
+func whyLeaderless(nodes []api.NodeStatus, members []string) (cause, action string, lost bool) {
+	var runs, stopped, silent []string
+	former := formerMembers(nodes, members)
+	for _, n := range nodes {
+		switch {
+		case len(members) > 0 && !slices.Contains(members, n.Name): // this node has no vote
+		case n.Role != "unknown":
+			runs = append(runs, n.Name)
+		case n.Error == notRunning:
+			stopped = append(stopped, n.Name)
+		default:
+			silent = append(silent, n.Name)
+		}
+	}
+	total := len(runs) + len(stopped) + len(silent) + len(former)
+	need := total/2 + 1
+	switch {
+	case len(runs) >= need:
+		return fmt.Sprintf("%d of %d sidecars run, but they have no leader.", len(runs), total),
+			"Try again in a few seconds. If there is still no leader, check the logs of the sidecars and the network between " +
+				"their Raft ports.", false
+	case len(runs)+len(silent) < need:
+		verb := "run"
+		if len(runs) == 1 {
+			verb = "runs"
+		}
+		cause = fmt.Sprintf("%d of %d sidecars %s, but %d are necessary.", len(runs), total, verb, need)
+		if len(former) > 0 {
+			cause += fmt.Sprintf(" %s still a member, but no longer configured.", isAre(former))
+		}
+		if need-len(runs) > len(stopped)+len(silent) {
+			return cause, "Follow \"Add or remove a sidecar\" in docs/operations.md.", true
+		}
+		return cause, "Start the sidecar on " + choice(need-len(runs), slices.Concat(stopped, silent)) + ".", true
+	default:
+		return fmt.Sprintf("%s found no leader, and %s did not answer this command.", strings.Join(runs, " and "),
+				strings.Join(slices.Concat(silent, stopped), " and ")),
+			"Run this command on " + choice(1, silent) + ", and check the network between the sidecars.", false
+	}
+}
+
+// choice formats the nodes of which a number is needed: "b or c", "b and c", "2 of b, c and d".
+func choice(need int, names []string) string {
+	switch n := len(names); {
+	case n < 2:
+		return strings.Join(names, "")
+	case need >= n:
+		return strings.Join(names[:n-1], ", ") + " and " + names[n-1]
+	case need == 1:
+		return strings.Join(names[:n-1], ", ") + " or " + names[n-1]
+	default:
+		return fmt.Sprintf("%d of %s and %s", need, strings.Join(names[:n-1], ", "), names[n-1])
+	}
+}
+
+// writesWithout says whether clients can write without a leader. The state of a ProxySQL is not
+// known if its sidecar does not answer.
+func writesWithout(cluster string, nodes []api.NodeStatus, lost bool) failover.Possible {
+	open, closed, unknown := 0, 0, 0
+	for _, n := range nodes {
+		mode, known := n.Writer[cluster]
+		switch {
+		case n.Witness:
+		case !known:
+			unknown++
+		case mode == topology.Open:
+			open++
+		default:
+			closed++
+		}
+	}
+	switch {
+	case closed == 0 && unknown == 0 && open > 0:
+		return failover.WritesPossible
+	case closed > 0 && open == 0 && unknown == 0:
+		return failover.WritesImpossible
+	case closed > 0 && (open > 0 || lost):
+		return failover.WritesPartly
+	default:
+		return failover.WritesUnknown
+	}
+}
+
+// viewLeaderless shows what each sidecar knows of itself.
+func viewLeaderless(p *page, s *api.Status) {
+	worst := failover.Writes{Possible: failover.WritesPossible}
+	rank := []failover.Possible{failover.WritesPossible, failover.WritesUnknown, failover.WritesPartly,
+		failover.WritesImpossible}
+	for _, c := range s.Clusters {
+		if slices.Index(rank, c.Writes.Possible) >= slices.Index(rank, worst.Possible) {
+			worst = c.Writes
+		}
+	}
+	head := headline(worst.Possible)
+	if worst.Possible == failover.WritesPossible {
+		head = cell{"NO FAILOVER IS POSSIBLE", bad}
+	}
+	p.row(0, cell{head.text + ":", bad}, cell{joined(" ", orText(worst.Cause, "No leader answers."), worst.Action), plain})
+	t := &table{head: []string{"NODE", "SIDECAR", "VERSION", "PROXYSQL"}}
+	for _, n := range s.Nodes {
+		role := cell{"running, no leader", warn}
+		if n.Role == "unknown" {
+			role = cell{"no answer: " + orText(n.Error, "not asked"), bad}
+		}
+		proxy := proxyWrites(&n)
+		if len(n.Writer) > 0 && !n.Witness {
+			proxy.text = "writes " + proxy.text + ", reads open"
+		}
+		t.add(cell{n.Name, plain}, role, cell{n.Version, plain}, proxy)
+	}
+	p.table(2, t)
+	viewTroubles(p, s.Nodes)
+}

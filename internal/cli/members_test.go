@@ -1,0 +1,42 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/remora-ha/remora/api"
+)
+
+// A sidecar that was only removed from the configuration is still a member. So with three
+// configured sidecars and one removed sidecar, three of four must run.
+func TestMembersThatAreNotConfiguredCount(t *testing.T) {
+	node := func(name string, runs bool) api.NodeStatus {
+		if runs {
+			return api.NodeStatus{Name: name, Role: "follower"}
+		}
+		return api.NodeStatus{Name: name, Role: "unknown", Error: notRunning}
+	}
+	three := []api.NodeStatus{node("n1", true), node("n2", true), node("n3", false)}
+	for name, c := range map[string]struct {
+		members       []string
+		cause, action string
+		noMajority    bool
+		status        string // text in the status with a leader; empty: no text
+	}{
+		"as configured":                             {[]string{"n1", "n2", "n3"}, "2 of 3 sidecars run, but they have no leader.", "network", false, ""},
+		"an older version":                          {nil, "2 of 3 sidecars run, but they have no leader.", "network", false, ""},
+		"one was removed from the configuration":    {[]string{"n1", "n2", "n3", "n4"}, "2 of 4 sidecars run, but 3 are necessary. n4 is still a member", "Start the sidecar on n3.", true, "n4 is still a member, but not configured. 3 of 4 members must run."},
+		"three were removed from the configuration": {[]string{"n1", "n2", "n4", "n5", "n6"}, "2 of 5 sidecars run, but 3 are necessary. n4, n5, n6 are still", "Add or remove a sidecar", true, "n3 is configured, but not a member"},
+		"one was only added to the configuration":   {[]string{"n1", "n2"}, "2 of 2 sidecars run", "network", false, "n3 is configured, but not a member. 2 of 2 members must run."},
+		"one replaced another":                      {[]string{"n1", "n2", "n4"}, "2 of 3 sidecars run, but they have no leader.", "network", false, "n4 is still a member, but not configured; n3 is configured, but not a member."},
+	} {
+		cause, action, noMajority := whyLeaderless(three, c.members)
+		if !strings.HasPrefix(cause, c.cause) || !strings.Contains(action, c.action) || noMajority != c.noMajority {
+			t.Errorf("%s: %q %q %t", name, cause, action, noMajority)
+		}
+		if got := membersWords(&api.Status{Nodes: three, Members: c.members}); !strings.Contains(got, c.status) ||
+			(got == "") != (c.status == "") {
+			t.Errorf("%s: the status says %q", name, got)
+		}
+	}
+}

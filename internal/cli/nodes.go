@@ -1,0 +1,373 @@
+package cli
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"gopkg.in/yaml.v3"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/access"
+	"github.com/remora-ha/remora/sidecar/config"
+)
+
+const (
+	defaultPort = "3030"
+	defaultNode = "127.0.0.1:" + defaultPort
+	// defaultTimeout is how long to wait for the answer of one sidecar.
+	defaultTimeout = 5 * time.Second
+)
+
+// fleet contains the sidecars to which a command can send its request, in the order in which it
+// tries them.
+type fleet struct {
+	nodes     []string
+	token     string
+	transport http.RoundTripper
+	scheme    string        // for addresses without one
+	timeout   time.Duration // for the answer of one sidecar
+	advice    string        // what to do if no sidecar answers; empty: it depends on the errors
+}
+
+// fleet finds the sidecars and the token in the options, the environment, the configuration and the
+// defaults, in this order.
+func (a *app) fleet() (*fleet, error) {
+	f := &fleet{transport: a.transport, timeout: a.flags.timeout}
+	if f.timeout <= 0 {
+		return nil, fmt.Errorf("--timeout %s: use a time such as 5s", f.timeout)
+	}
+	file := a.configFile()
+	var cfg clientConfig
+	if file != "" {
+		var err error
+		if cfg, err = a.readClientConfig(file); err != nil {
+			return nil, err
+		}
+	}
+	f.nodes = a.flags.nodes
+	if len(f.nodes) == 0 {
+		f.nodes = strings.Split(a.getenv("REMORA_NODES"), ",")
+	}
+	f.nodes = addresses(f.nodes)
+	if len(f.nodes) == 0 {
+		f.nodes = addresses(cfg.addresses())
+	}
+	if len(f.nodes) == 0 {
+		f.nodes = []string{defaultNode}
+		if file == "" {
+			f.advice = a.unreadableConfig()
+		}
+	}
+	if err := a.secure(f, cfg); err != nil {
+		return nil, err
+	}
+	var err error
+	if f.token, err = a.token(cfg); err != nil &&
+		(!cfg.authenticatesItself() || a.getenv("REMORA_CA") != "" || a.flags.tokenFile != "") {
+		return nil, err
+	}
+	return f, nil
+}
+
+// secure sets up HTTPS, if the fleet uses it. With the secret or the certificates in the
+// configuration, the command verifies the sidecars, and they authenticate the command. Users who
+// cannot read these files need REMORA_CA and a token.
+func (a *app) secure(f *fleet, cfg clientConfig) error {
+	place, advice := "with "+a.configFile(), "run the command as a user who can read the secret and the certificates, "+
+		"or set REMORA_CA to a file with the output of `remora secret ca`, and REMORA_TOKEN to a token"
+	s, err := (&config.Config{Node: cfg.Node, Nodes: cfg.Nodes, Secret: cfg.Secret, TLS: cfg.TLS,
+		AcceptOld: cfg.AcceptOld}).Access()
+	if ca := a.getenv("REMORA_CA"); ca != "" {
+		s, err = access.Settings{Members: s.Members, Method: access.Method{Files: access.Files{CA: ca}}}, nil
+		place, advice = "with REMORA_CA", "set it to a file with the output of `remora secret ca`"
+	}
+	var members *access.Fleet
+	if err == nil {
+		members, err = access.New(s, slog.New(slog.NewTextHandler(a.err, nil)))
+	}
+	if err != nil {
+		return fmt.Errorf("connect securely %s: %w\n%s", place, secretError(err), advice)
+	}
+	if members.Encrypted() {
+		f.scheme = "https://"
+	}
+	if a.transport == nil {
+		f.transport = members.Transport((&net.Dialer{}).DialContext)
+	}
+	return nil
+}
+
+func (a *app) configFile() string {
+	if a.flags.config != "" {
+		return a.flags.config
+	}
+	if file := a.getenv("REMORA_CONFIG"); file != "" {
+		return file
+	}
+	if f, err := os.Open(a.defaultConfig); err == nil {
+		_ = f.Close()
+		return a.defaultConfig
+	}
+	return ""
+}
+
+// token reads the API token. Errors never contain it.
+func (a *app) token(cfg clientConfig) (string, error) {
+	if a.flags.tokenFile != "" {
+		token, err := config.Secret{File: a.flags.tokenFile}.Read()
+		if err != nil {
+			return "", fmt.Errorf("read the API token of --token-file: %w", err)
+		}
+		return token, nil
+	}
+	if token := a.getenv("REMORA_TOKEN"); token != "" {
+		return token, nil
+	}
+	token, err := cfg.API.Token.Read()
+	if err != nil {
+		err = fmt.Errorf("read api.token of %s: %w\nuse --token-file or REMORA_TOKEN instead", a.configFile(),
+			secretError(err))
+		return "", withAdvice(err, a.configFile(), a.secretsError)
+	}
+	return token, nil
+}
+
+// clientConfig is the part of a sidecar's configuration that the other commands need. Loading it
+// does not read the files with the passwords, so that users without access to them can run these
+// commands.
+type clientConfig struct {
+	Node   string        `yaml:"node"`
+	Nodes  []config.Node `yaml:"nodes"`
+	Join   config.Join   `yaml:"join"`
+	Secret config.Secret `yaml:"secret"`
+	TLS    access.Files  `yaml:"tls"`
+	API    config.API    `yaml:"api"`
+
+	AcceptOld config.AcceptOld `yaml:"accept_old"`
+	// Only the watchdog needs ProxySQL, Lease and Clusters.
+	ProxySQL config.ProxySQL `yaml:"proxysql"`
+	Lease    struct {
+		File string `yaml:"file"`
+	} `yaml:"lease"`
+	Clusters map[string]struct {
+		Hostgroups struct {
+			Writer int `yaml:"writer"`
+		} `yaml:"hostgroups"`
+	} `yaml:"clusters"`
+}
+
+func (a *app) readClientConfig(file string) (cfg clientConfig, err error) {
+	a.secretsError = loadSecrets(file)
+	raw, err := os.ReadFile(file)
+	if err != nil {
+		return cfg, fmt.Errorf("read the nodes from the configuration: %w\nuse --node HOST:PORT or REMORA_NODES instead", err)
+	}
+	if err := yaml.Unmarshal(raw, &cfg); err != nil {
+		return cfg, fmt.Errorf("read the nodes from %s: %w\nrun `remora config check %s`", file, err, file)
+	}
+	return cfg, nil
+}
+
+// addresses lists the API addresses of the nodes, the local one first.
+func (c clientConfig) addresses() []string {
+	list := []string{}
+	if len(c.Nodes) == 0 {
+		return append(list, c.Join.API) // this sidecar forwards requests to the leader
+	}
+	for _, n := range c.Nodes {
+		if n.Name == c.Node {
+			list = slices.Insert(list, 0, n.API)
+			continue
+		}
+		list = append(list, n.API)
+	}
+	return list
+}
+
+// addresses adds the default port to hosts without one.
+func addresses(list []string) []string {
+	var out []string
+	for _, n := range list {
+		n = strings.TrimSpace(n)
+		if n == "" {
+			continue
+		}
+		if _, _, err := net.SplitHostPort(n); err != nil && !strings.Contains(n, "://") {
+			n = net.JoinHostPort(strings.Trim(n, "[]"), defaultPort)
+		}
+		out = append(out, n)
+	}
+	return out
+}
+
+// attempt is a failed request to one sidecar.
+type attempt struct {
+	node string
+	err  error
+}
+
+// unansweredError says that no sidecar gave a final answer.
+type unansweredError struct {
+	what     string
+	attempts []attempt
+	advice   string // what to do; empty: it depends on the attempts
+}
+
+// next returns the advice for the operator.
+func (e *unansweredError) next() string {
+	if e.advice != "" {
+		return e.advice
+	}
+	for _, t := range e.attempts {
+		var (
+			answer  *api.Error
+			unknown x509.UnknownAuthorityError
+		)
+		if errors.As(t.err, &unknown) {
+			return "the sidecar belongs to another fleet, or its secret has changed: run `remora secret ca` on that node, " +
+				"and set REMORA_CA to a file with its output"
+		}
+		if errors.As(t.err, &answer) {
+			return "the sidecars may be electing a leader: try again, or run `remora status`"
+		}
+	}
+	return "start a sidecar there, or use another one with --node HOST:PORT or REMORA_NODES"
+}
+
+func (e *unansweredError) Error() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s: no sidecar answered:", e.what)
+	for _, t := range e.attempts {
+		fmt.Fprintf(&b, "\n- %s: %s", t.node, t.why())
+	}
+	b.WriteString("\n" + e.next())
+	return b.String()
+}
+
+// note saves the last error of a sidecar. doubt is true if the sidecar may have received the
+// request.
+func (e *unansweredError) note(node string, err error) (doubt bool) {
+	var op *net.OpError
+	doubt = !errors.As(err, &op) || op.Op != "dial"
+	for i := range e.attempts {
+		if e.attempts[i].node == node {
+			e.attempts[i].err = err
+			return doubt
+		}
+	}
+	e.attempts = append(e.attempts, attempt{node, err})
+	return doubt
+}
+
+func (t attempt) why() string {
+	var answer *api.Error
+	if errors.As(t.err, &answer) {
+		return answer.ErrorReply.Error
+	}
+	if errors.Is(t.err, context.DeadlineExceeded) {
+		return "no answer in time"
+	}
+	var op *net.OpError
+	if errors.As(t.err, &op) {
+		return topology.ErrorText(op)
+	}
+	return topology.ErrorText(t.err)
+}
+
+// final says that another sidecar would give the same answer: the request was refused.
+func final(err error) bool {
+	var answer *api.Error
+	return errors.As(err, &answer) && answer.Status < 500
+}
+
+// failed says that the leader started the request and could not complete it.
+func failed(err error) bool {
+	var answer *api.Error
+	return errors.As(err, &answer) && answer.Status == http.StatusInternalServerError
+}
+
+// request sends a request to one sidecar.
+type request[T any] func(context.Context, *api.Client) (T, error)
+
+// ask tries the sidecars in order until one gives a final answer.
+func ask[T any](ctx context.Context, f *fleet, what string, do request[T]) (T, error) {
+	var none T
+	unanswered := &unansweredError{what: what, advice: f.advice}
+	for _, node := range slices.Clone(f.nodes) {
+		v, err := askOne(ctx, f, node, do)
+		switch {
+		case err == nil:
+			f.prefer(node)
+			return v, nil
+		case final(err):
+			return none, f.refused(what, err)
+		case ctx.Err() != nil:
+			return none, fmt.Errorf("%s: %w", what, ctx.Err())
+		}
+		unanswered.note(node, err)
+	}
+	return none, unanswered
+}
+
+// refused wraps the error of a final answer, and adds advice if there is some.
+func (f *fleet) refused(what string, err error) error {
+	if f.advice != "" && (errors.Is(err, api.ErrUnauthorized) || errors.Is(err, api.ErrBadInput)) {
+		return fmt.Errorf("%s: %w\n%s", what, err, f.advice)
+	}
+	return fmt.Errorf("%s: %w", what, err)
+}
+
+// askOnce is like ask, for a request that must not be executed twice. It tries another sidecar only
+// if the previous one has certainly not received the request. inDoubt is true if a sidecar may have
+// received it, but the result is unknown.
+func askOnce[T any](ctx context.Context, f *fleet, what string, do request[T]) (v T, inDoubt bool, err error) {
+	unanswered := &unansweredError{what: what}
+	for _, node := range slices.Clone(f.nodes) {
+		v, err = askOne(ctx, f, node, do)
+		switch {
+		case err == nil:
+			return v, false, nil
+		case final(err):
+			return v, false, fmt.Errorf("%s: %w", what, err)
+		case failed(err):
+			return v, true, fmt.Errorf("%s: %w", what, err)
+		case unanswered.note(node, err):
+			return v, true, unanswered
+		}
+	}
+	return v, false, unanswered
+}
+
+// prefer moves a sidecar that has answered to the start of the list.
+func (f *fleet) prefer(node string) {
+	if i := slices.Index(f.nodes, node); i > 0 {
+		f.nodes = slices.Insert(slices.Delete(slices.Clone(f.nodes), i, i+1), 0, node)
+	}
+}
+
+func askOne[T any](ctx context.Context, f *fleet, node string, do request[T]) (T, error) {
+	bounded, cancel := context.WithTimeout(ctx, f.timeout)
+	defer cancel()
+	if !strings.Contains(node, "://") {
+		node = f.scheme + node
+	}
+	return do(bounded, api.NewClient(node, f.token, f.transport))
+}
+
+// tell is like ask, for a request without a result.
+func tell(ctx context.Context, f *fleet, what string, do func(context.Context, *api.Client) error) error {
+	_, err := ask(ctx, f, what, func(ctx context.Context, c *api.Client) (struct{}, error) {
+		return struct{}{}, do(ctx, c)
+	})
+	return err
+}

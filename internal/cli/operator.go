@@ -1,0 +1,294 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// confirm asks a question on the terminal and reads the answer.
+func (a *app) confirm(question string) (string, error) {
+	if _, err := io.WriteString(a.err, question); err != nil {
+		return "", err
+	}
+	line, err := bufio.NewReader(a.in).ReadString('\n')
+	if err != nil && line == "" {
+		return "", fmt.Errorf("reading the answer: %w", err)
+	}
+	return strings.TrimSpace(line), nil
+}
+
+// done prints what was done, with --json as {"done": …}.
+func (a *app) done(format string, args ...any) error {
+	sentence := fmt.Sprintf(format, args...)
+	return a.give(map[string]string{"done": sentence}, func(p *page) { p.say(0, plain, "%s", sentence) })
+}
+
+func (a *app) ackCommand() *cobra.Command {
+	var comment string
+	c := &cobra.Command{
+		Use:   "ack CLUSTER [ID]",
+		Short: "Allow the next automatic failover at once",
+		Long: `Acknowledges the past recoveries of a cluster, or one of them. This ends the anti-flap
+period, in which Remora starts no automatic failover. If the primary is dead, a failover
+starts at once. It also removes the warning about lost transactions from the status.`,
+		Args: takes("CLUSTER", "[ID]"),
+		RunE: func(c *cobra.Command, args []string) error {
+			f, err := a.fleet()
+			if err != nil {
+				return err
+			}
+			r, which := api.AcknowledgeRequest{By: a.user(), Comment: comment}, "all recoveries"
+			if len(args) == 2 {
+				list, err := ask(c.Context(), f, "recoveries",
+					func(ctx context.Context, c *api.Client) ([]failover.Recovery, error) { return c.Recoveries(ctx) })
+				if err != nil {
+					return err
+				}
+				rec, err := findRecovery(list, args[1])
+				if err != nil {
+					return err
+				}
+				r.Recovery, which = rec.Intent.ID, "recovery "+rec.Intent.ID
+			}
+			err = tell(c.Context(), f, "acknowledging "+which+" of "+args[0], func(ctx context.Context, c *api.Client) error {
+				return c.Acknowledge(ctx, args[0], r)
+			})
+			if err != nil {
+				return err
+			}
+			return a.done("%s: %s acknowledged by %s", args[0], which, r.By)
+		},
+	}
+	c.Flags().StringVar(&comment, "comment", "", "the cause that you found, for the history")
+	return c
+}
+
+func (a *app) downtimeCommand() *cobra.Command {
+	var period time.Duration
+	var reason string
+	begin := &cobra.Command{
+		Use:     "begin CLUSTER HOST:PORT",
+		Short:   "Start a downtime, or change its end",
+		Example: "  remora downtime begin main db2:3306 --for 2h --reason 'new disks'",
+		Args:    takes("CLUSTER", "HOST:PORT"),
+		RunE: func(c *cobra.Command, args []string) error {
+			if period <= 0 {
+				return fmt.Errorf("--for %s: use a time such as 30m or 2h", period)
+			}
+			return a.setDowntime(c.Context(), args, topology.Duration(period), reason)
+		},
+	}
+	begin.Flags().DurationVar(&period, "for", time.Hour, "how long the downtime lasts")
+	begin.Flags().StringVar(&reason, "reason", "", "the reason")
+	end := &cobra.Command{
+		Use:   "end CLUSTER HOST:PORT",
+		Short: "End a downtime early",
+		Args:  takes("CLUSTER", "HOST:PORT"),
+		RunE: func(c *cobra.Command, args []string) error {
+			return a.setDowntime(c.Context(), args, 0, "")
+		},
+	}
+	list := &cobra.Command{
+		Use:   "list [CLUSTER]",
+		Short: "List the downtimes",
+		Args:  takes("[CLUSTER]"),
+		RunE:  func(c *cobra.Command, args []string) error { return a.listDowntimes(c.Context(), args) },
+	}
+	return group("downtime", "Exclude an instance from recoveries and reads for a time", list, list, begin, end)
+}
+
+// clusterDowntime is a downtime with its cluster.
+type clusterDowntime struct {
+	Cluster string `json:"cluster"`
+	failover.Downtime
+}
+
+func (a *app) listDowntimes(ctx context.Context, args []string) error {
+	f, err := a.fleet()
+	if err != nil {
+		return err
+	}
+	s, err := statusOf(ctx, f)
+	if err == nil && len(args) > 0 {
+		s, err = only(s, args[0])
+	}
+	if err != nil {
+		return err
+	}
+	list := []clusterDowntime{}
+	for _, c := range s.Clusters {
+		for _, d := range c.Downtimes {
+			list = append(list, clusterDowntime{c.Name, d})
+		}
+	}
+	return a.give(list, func(p *page) {
+		if len(list) == 0 {
+			p.say(0, plain, "No instance is in downtime.")
+		}
+		t := &table{head: []string{"CLUSTER", "INSTANCE", "UNTIL", "BY", "REASON"}}
+		for _, d := range list {
+			t.add(cell{d.Cluster, plain}, cell{string(d.Instance), plain}, cell{p.moment(d.Until, s.Taken), plain},
+				cell{d.By, plain}, cell{d.Reason, plain})
+		}
+		p.table(0, t)
+	})
+}
+
+// setDowntime starts a downtime, or ends it if period is 0.
+func (a *app) setDowntime(ctx context.Context, args []string, period topology.Duration, reason string) error {
+	instance, err := topology.ParseAddr(args[1])
+	if err != nil {
+		return err
+	}
+	f, err := a.fleet()
+	if err != nil {
+		return err
+	}
+	r := api.DowntimeRequest{Instance: instance, For: period, Reason: reason, By: a.user()}
+	err = tell(ctx, f, fmt.Sprintf("downtime of %s in %s", instance, args[0]),
+		func(ctx context.Context, c *api.Client) error {
+			return c.Downtime(ctx, args[0], r)
+		})
+	switch {
+	case err != nil:
+		return err
+	case period == 0:
+		return a.done("%s: the downtime of %s has ended", args[0], instance)
+	}
+	reads := "no new reads"
+	if !awaitNoReads(ctx, f, args[0], instance) {
+		reads = "some proxies may still send reads"
+	}
+	return a.done("%s: %s is in downtime until %s: no promotion, no repair, %s", args[0], instance,
+		a.page().instant(time.Now().Add(period.D())), reads)
+}
+
+// withdrawTime is how long to wait until the proxies send no new reads to an instance in downtime.
+const withdrawTime = 10 * time.Second
+
+// awaitNoReads waits until no reporting proxy sends new reads to an instance. It returns false if
+// this takes too long.
+func awaitNoReads(ctx context.Context, f *fleet, cluster string, instance topology.Addr) bool {
+	ctx, cancel := context.WithTimeout(ctx, withdrawTime)
+	defer cancel()
+	for {
+		s, err := statusOf(ctx, f)
+		if err == nil {
+			s, err = only(s, cluster)
+		}
+		if err == nil && !readThrough(&s, instance) {
+			return true
+		}
+		if !pause(ctx, retryEvery) {
+			return false
+		}
+	}
+}
+
+func readThrough(s *api.Status, instance topology.Addr) bool {
+	c := &s.Clusters[0]
+	return slices.ContainsFunc(c.Instances, func(i api.InstanceStatus) bool {
+		return i.Addr == instance && i.Reads && i.Addr != c.Primary
+	}) ||
+		slices.ContainsFunc(s.Nodes, func(n api.NodeStatus) bool {
+			return !n.Witness && n.Role != "silent" && len(n.Applied) > 0 && n.Applied[c.Name] < c.Epoch
+		})
+}
+
+func (a *app) nodeCommand() *cobra.Command {
+	one := func(use, short, long, what, done string, do func(context.Context, *api.Client, string) error) *cobra.Command {
+		return &cobra.Command{
+			Use: use + " NODE", Short: short, Long: long, Args: takes("NODE"),
+			RunE: func(c *cobra.Command, args []string) error {
+				f, err := a.fleet()
+				if err != nil {
+					return err
+				}
+				err = tell(c.Context(), f, fmt.Sprintf(what, args[0]),
+					func(ctx context.Context, c *api.Client) error { return do(ctx, c, args[0]) })
+				if err != nil {
+					return err
+				}
+				return a.done(done, args[0])
+			},
+		}
+	}
+	list := &cobra.Command{
+		Use:   "list",
+		Short: "List the sidecars",
+		Args:  takes(),
+		RunE: func(c *cobra.Command, _ []string) error {
+			f, err := a.fleet()
+			if err != nil {
+				return err
+			}
+			s, err := statusOf(c.Context(), f)
+			if err != nil {
+				return err
+			}
+			return a.give(s.Nodes, func(p *page) {
+				if s.Leader == "" {
+					viewLeaderless(p, &s)
+				} else {
+					viewFleet(p, &s)
+				}
+			})
+		},
+	}
+	return group("node", "List the sidecars, or remove one that is gone", list, list,
+		one("fenced", "Confirm that the ProxySQL of a silent sidecar is stopped",
+			`Stop the ProxySQL of the node, or switch off its host, before you run this command.
+If ProxySQL still runs, clients can write to two primaries.
+
+A failover waits for a ProxySQL that did not answer when its sidecar last reported.
+This command ends that wait. It is valid until the sidecar reports again or the leader
+changes.`,
+			"marking %s as fenced", "%s is marked as fenced until it reports again",
+			func(ctx context.Context, c *api.Client, name string) error { return c.NodeFenced(ctx, name) }),
+		one("forget", "Remove a sidecar that is no longer configured",
+			`Before you run this command, stop the ProxySQL of the node, and remove the node from the
+configuration of all sidecars.
+
+Failovers wait for a removed node only until its last lease has expired.`,
+			"removing node %s", "Removed node %s",
+			func(ctx context.Context, c *api.Client, name string) error { return c.ForgetNode(ctx, name) }))
+}
+
+func (a *app) forgetCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "forget CLUSTER HOST:PORT",
+		Short: "Remove an instance that no longer exists",
+		Long: `Removes an instance from a cluster. Remora finds it again if it still replicates. To
+exclude such an instance, add a rule with ignore: true to policy.servers.`,
+		Args: takes("CLUSTER", "HOST:PORT"),
+		RunE: func(c *cobra.Command, args []string) error {
+			instance, err := topology.ParseAddr(args[1])
+			if err != nil {
+				return err
+			}
+			f, err := a.fleet()
+			if err != nil {
+				return err
+			}
+			err = tell(c.Context(), f, fmt.Sprintf("removing %s from %s", instance, args[0]),
+				func(ctx context.Context, c *api.Client) error {
+					return c.Forget(ctx, args[0], string(instance))
+				})
+			if err != nil {
+				return err
+			}
+			return a.done("%s: removed %s", args[0], instance)
+		},
+	}
+}

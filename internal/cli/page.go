@@ -1,0 +1,176 @@
+package cli
+
+import (
+	"fmt"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+)
+
+// page collects the output of a view. It is printed at once, so that --watch does not flicker.
+type page struct {
+	b     strings.Builder
+	color bool
+	zone  *time.Location // of all times
+}
+
+// tone is the color of a text.
+type tone string
+
+// The tones, as ANSI attributes.
+const (
+	plain tone = ""
+	bold  tone = "1"
+	dim   tone = "2"
+	good  tone = "32"
+	warn  tone = "33"
+	bad   tone = "31"
+)
+
+// cell is a piece of text with its tone.
+type cell struct {
+	text string
+	tone tone
+}
+
+func (p *page) paint(t tone, text string) string {
+	if !p.color || t == plain || text == "" {
+		return text
+	}
+	return "\x1b[" + string(t) + "m" + text + "\x1b[0m"
+}
+
+// say writes one line, indented by `in` spaces.
+func (p *page) say(in int, t tone, format string, args ...any) {
+	p.b.WriteString(strings.Repeat(" ", in))
+	p.b.WriteString(p.paint(t, clean(fmt.Sprintf(format, args...))))
+	p.b.WriteByte('\n')
+}
+
+// row writes pieces with a space between them.
+func (p *page) row(in int, cells ...cell) {
+	p.b.WriteString(strings.Repeat(" ", in))
+	first := true
+	for _, c := range cells {
+		if c.text == "" {
+			continue
+		}
+		if !first {
+			p.b.WriteByte(' ')
+		}
+		first = false
+		p.b.WriteString(p.paint(c.tone, clean(c.text)))
+	}
+	p.b.WriteByte('\n')
+}
+
+func (p *page) gap() { p.b.WriteByte('\n') }
+
+// heading starts a section.
+func (p *page) heading(format string, args ...any) {
+	if p.b.Len() > 0 {
+		p.gap()
+	}
+	p.say(0, bold, format, args...)
+}
+
+// label writes a line with a label in its own column; nothing if the text is empty.
+func (p *page) label(name string, t tone, text string) {
+	if text != "" {
+		p.row(2, cell{fmt.Sprintf("%-9s", name), dim}, cell{text, t})
+	}
+}
+
+// clock formats a time of day. It adds the date if that is not today.
+func (p *page) clock(t, now time.Time) string {
+	t, now = t.In(p.zone), now.In(p.zone)
+	if t.Year() == now.Year() && t.YearDay() == now.YearDay() {
+		return t.Format("15:04:05 MST")
+	}
+	return t.Format("2006-01-02 15:04:05 MST")
+}
+
+// ago formats a past time with its age.
+func (p *page) ago(t, now time.Time) string {
+	if t.IsZero() {
+		return "at an unknown time"
+	}
+	return fmt.Sprintf("%s (%s ago)", p.clock(t, now), long(now.Sub(t)))
+}
+
+// moment formats a future time with the remaining time.
+func (p *page) moment(t, now time.Time) string {
+	return fmt.Sprintf("%s (in %s)", p.clock(t, now), long(t.Sub(now)))
+}
+
+// long formats a duration in its largest unit.
+func long(d time.Duration) string {
+	if d < time.Minute {
+		return fmt.Sprintf("%d s", max(0, d/time.Second))
+	}
+	return days(d)
+}
+
+func (p *page) instant(t time.Time) string {
+	if t.IsZero() {
+		return "-"
+	}
+	return t.In(p.zone).Format("2006-01-02 15:04:05 MST")
+}
+
+// table aligns its columns. An empty cell shows as "-". A table without rows is not printed.
+type table struct {
+	head []string
+	rows [][]cell
+}
+
+func (t *table) add(cells ...cell) { t.rows = append(t.rows, cells) }
+
+func (p *page) table(in int, t *table) {
+	if len(t.rows) == 0 {
+		return
+	}
+	width := make([]int, len(t.head))
+	for n, h := range t.head {
+		width[n] = utf8.RuneCountInString(h)
+	}
+	for _, r := range t.rows {
+		for n := range r {
+			r[n].text = clean(r[n].text)
+			width[n] = max(width[n], utf8.RuneCountInString(r[n].text))
+		}
+	}
+	head := make([]cell, len(t.head))
+	for n, h := range t.head {
+		head[n] = cell{h, dim}
+	}
+	p.tableRow(in, head, width)
+	for _, r := range t.rows {
+		p.tableRow(in, r, width)
+	}
+}
+
+func (p *page) tableRow(in int, cells []cell, width []int) {
+	p.b.WriteString(strings.Repeat(" ", in))
+	pad := 0
+	for n, c := range cells {
+		if c.text == "" {
+			c = cell{"-", dim}
+		}
+		p.b.WriteString(strings.Repeat(" ", pad))
+		p.b.WriteString(p.paint(c.tone, c.text))
+		pad = width[n] - utf8.RuneCountInString(c.text) + 2
+	}
+	p.b.WriteByte('\n')
+}
+
+// clean removes control characters, because an error from a server must not move the cursor.
+func clean(s string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) || unicode.Is(unicode.Cf, r) { // Cf: what changes the direction of a text, or cannot be seen
+			return ' '
+		}
+		return r
+	}, s)
+}

@@ -1,0 +1,124 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+func (a *app) pauseCommand() *cobra.Command {
+	var all bool
+	var period time.Duration
+	r := api.PauseRequest{}
+	c := &cobra.Command{
+		Use:   "pause [CLUSTER]",
+		Short: "Let Remora start nothing on its own for a time",
+		Long: `While a cluster is paused, Remora starts no automatic failover, no rejoin and no repair. It
+records what it would have done. Routing, fencing, switchovers and forced failovers work. A
+recovery that has already started is completed.`,
+		Example: `  remora pause main --for 2h --reason 'new switch'
+  remora pause --all --reason 'storage maintenance'`,
+		Args: takes("[CLUSTER]"),
+		RunE: func(c *cobra.Command, args []string) error {
+			if r.Reason == "" {
+				return errors.New("--reason is missing: `remora status` shows it to your colleagues")
+			}
+			if period < 0 {
+				return fmt.Errorf("--for %s: use a time such as 30m or 2h", period)
+			}
+			f, cluster, err := a.pausable(c.Context(), args, all)
+			if err != nil {
+				return err
+			}
+			r.For, r.By = topology.Duration(period), a.user()
+			reply, err := ask(c.Context(), f, "pausing "+allOr(cluster),
+				func(ctx context.Context, c *api.Client) (api.PauseReply, error) { return c.Pause(ctx, cluster, r) })
+			if err != nil {
+				return err
+			}
+			return a.give(reply, func(p *page) { viewPaused(p, cluster, period, &reply) })
+		},
+	}
+	c.Flags().BoolVar(&all, "all", false, "pause all clusters, also those that are added later")
+	c.Flags().DurationVar(&period, "for", 0, "when the pause ends by itself; 0: only `remora resume` ends it")
+	c.Flags().StringVar(&r.Reason, "reason", "", "the reason, which remora status shows")
+	return c
+}
+
+func viewPaused(p *page, cluster string, period time.Duration, reply *api.PauseReply) {
+	until := "until you run `remora resume " + cmp.Or(cluster, "--all") + "`"
+	if now := time.Now(); period > 0 {
+		until = "until " + p.moment(now.Add(period), now)
+	}
+	p.say(0, plain, "Paused %s %s. Remora starts no failover, no rejoin and no repair.", allOr(cluster), until)
+	if reply.Replaced != nil {
+		p.say(0, warn, "This replaces the earlier pause: %s.", reply.Replaced)
+	}
+	if len(reply.Running) > 0 {
+		p.say(0, warn, "Already started, and will be completed: %s.", strings.Join(reply.Running, ", "))
+	}
+}
+
+func (a *app) resumeCommand() *cobra.Command {
+	var all bool
+	c := &cobra.Command{
+		Use:   "resume [CLUSTER]",
+		Short: "End a pause",
+		Long: `Ends the pause of a cluster, or with --all that of all clusters. A cluster that was paused by
+itself remains paused after --all. If a primary is dead, a failover starts at once.`,
+		Args: takes("[CLUSTER]"),
+		RunE: func(c *cobra.Command, args []string) error {
+			f, cluster, err := a.pausable(c.Context(), args, all)
+			if err != nil {
+				return err
+			}
+			err = tell(c.Context(), f, "resuming "+allOr(cluster), func(ctx context.Context, c *api.Client) error {
+				return c.Resume(ctx, cluster, api.ResumeRequest{By: a.user()})
+			})
+			if err != nil {
+				return err
+			}
+			if cluster != "" {
+				s, err := ask(c.Context(), f, "reading its status", func(ctx context.Context, c *api.Client) (api.ClusterStatus,
+					error) {
+					return c.Cluster(ctx, cluster)
+				})
+				if err == nil && s.Paused != nil {
+					return a.done("Ended the pause of cluster %s, but all clusters are %s. To end that: %s", cluster, s.Paused,
+						s.Paused.Resume(cluster))
+				}
+			}
+			return a.done("Resumed %s", allOr(cluster))
+		},
+	}
+	c.Flags().BoolVar(&all, "all", false, "end the pause of all clusters")
+	return c
+}
+
+// pausable returns the cluster to pause or to resume; empty: all clusters. Without arguments it is
+// the only cluster of the fleet.
+func (a *app) pausable(ctx context.Context, args []string, all bool) (f *fleet, cluster string, err error) {
+	if all && len(args) > 0 {
+		return nil, "", fmt.Errorf("use either %s or --all", args[0])
+	}
+	if f, err = a.fleet(); err != nil || all {
+		return f, "", err
+	}
+	cluster, err = clusterOf(ctx, f, args)
+	return f, cluster, err
+}
+
+func allOr(cluster string) string {
+	if cluster == "" {
+		return "all clusters"
+	}
+	return "cluster " + cluster
+}

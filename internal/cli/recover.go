@@ -1,0 +1,206 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+const (
+	retryEvery  = 250 * time.Millisecond // pause after all sidecars were tried
+	followEvery = 100 * time.Millisecond // pause between two requests for the steps of a recovery
+)
+
+// recoveryOptions contains the options of a switchover or failover.
+type recoveryOptions struct {
+	to      string
+	reason  string
+	timeout time.Duration // of the recovery itself
+	wait    time.Duration // for the start and the end of the recovery
+}
+
+func (o *recoveryOptions) flags(c *cobra.Command, timeout string) {
+	f := c.Flags()
+	f.StringVar(&o.to, "to", "", "the new primary, `HOST:PORT` (default: the best candidate)")
+	f.StringVar(&o.reason, "reason", "", "the reason, for the history")
+	f.DurationVar(&o.timeout, "timeout", 0, timeout)
+	f.DurationVar(&o.wait, "wait", time.Minute, "how long to wait for the result")
+}
+
+// request creates a request with a new ID.
+func (a *app) request(o *recoveryOptions, kind failover.Kind) (r api.RecoveryRequest, err error) {
+	r.ID, r.Kind, r.By, r.Reason = a.newID(), kind, a.user(), o.reason
+	if o.timeout < 0 {
+		return r, fmt.Errorf("--timeout %s is negative: use a time such as 10s", o.timeout)
+	}
+	r.Timeout = topology.Duration(o.timeout)
+	if o.to != "" {
+		if r.To, err = topology.ParseAddr(o.to); err != nil {
+			return r, fmt.Errorf("--to: %w", err)
+		}
+	}
+	return r, nil
+}
+
+// dryRun asks what a recovery would do, without changes. If a forced recovery is possible, the
+// refusals in the reply are those that it overrides.
+func dryRun(ctx context.Context, f *fleet, cluster string, r api.RecoveryRequest) (api.RecoveryReply, error) {
+	r.DryRun = true
+	reply, err := askDryRun(ctx, f, cluster, r)
+	if err != nil || !r.Force || reply.Decision.Intent == nil {
+		return reply, err
+	}
+	r.Force = false
+	unforced, err := askDryRun(ctx, f, cluster, r)
+	reply.Decision.Refusals = unforced.Decision.Refusals
+	return reply, err
+}
+
+func askDryRun(ctx context.Context, f *fleet, cluster string, r api.RecoveryRequest) (api.RecoveryReply, error) {
+	return ask(ctx, f, "dry run of a "+string(r.Kind)+" of "+cluster,
+		func(ctx context.Context, c *api.Client) (api.RecoveryReply, error) {
+			return c.Recover(ctx, cluster, r)
+		})
+}
+
+// recover starts a recovery, and shows its steps and its result.
+func (a *app) recover(ctx context.Context, f *fleet, cluster string, r api.RecoveryRequest, wait time.Duration) error {
+	bounded, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	id, err := a.begin(bounded, f, cluster, r)
+	if err != nil {
+		return err
+	}
+	rec, err := a.follow(bounded, f, id)
+	if err != nil {
+		return exitWith(exitUnknown, fmt.Errorf("%s of %s: the result is not known, because %w\nthe recovery continues: "+
+			"run `remora recoveries %s`", r.Kind, cluster, err, cmp.Or(rec.Intent.ID, id)))
+	}
+	if err := a.give(rec, func(p *page) { viewEnd(p, &rec) }); err != nil {
+		return err
+	}
+	switch rec.Outcome {
+	case failover.RolledBack:
+		return exit(exitRolledBack)
+	case failover.Aborted:
+		return exit(exitRefused)
+	default:
+		return nil
+	}
+}
+
+// preparation is how long the leader may prepare the proxies before a switchover.
+const preparation = 17 * time.Second
+
+// begin sends the request to one sidecar after the other until one accepts it, and returns the ID
+// of the recovery. All attempts have the same request ID, so that the request is executed only
+// once.
+func (a *app) begin(ctx context.Context, f *fleet, cluster string, r api.RecoveryRequest) (id string, err error) {
+	unanswered := &unansweredError{what: fmt.Sprintf("%s of %s", r.Kind, cluster)}
+	doubt := false // a sidecar may have accepted the request, but the answer was lost
+	patient := *f
+	if r.Kind == failover.KindSwitchover {
+		patient.timeout += preparation
+		if !a.flags.json {
+			defer time.AfterFunc(transactionsEvery, func() {
+				_ = a.show(func(p *page) {
+					p.say(0, plain, "Writes continue. Waiting up to 12 s for sessions that inserted a row to release their "+
+						"connection to the server.")
+				})
+			}).Stop()
+		}
+	}
+	for {
+		for _, node := range slices.Clone(f.nodes) {
+			if hasEnded(ctx) {
+				break
+			}
+			reply, err := askOne(ctx, &patient, node, func(ctx context.Context, c *api.Client) (api.RecoveryReply, error) {
+				return c.Recover(ctx, cluster, r)
+			})
+			if err != nil && doubt && isRefusal(err) != nil {
+				// The reason for the refusal may be that the attempt without an answer has started the
+				// recovery.
+				if rec, unknown := recovery(ctx, f, r.ID); unknown == nil {
+					reply.Recovery, err = rec.Intent.ID, nil
+				}
+			}
+			if err == nil {
+				f.prefer(node)
+				return cmp.Or(reply.Recovery, r.ID), nil
+			}
+			if final(err) {
+				return "", fmt.Errorf("%s: %w", unanswered.what, err)
+			}
+			doubt = unanswered.note(node, err) || doubt
+		}
+		if pause(ctx, retryEvery) {
+			continue
+		}
+		if doubt {
+			return "", exitWith(exitUnknown, fmt.Errorf("%w\nit may have started all the same: run `remora recoveries` "+
+				"before you try again", unanswered))
+		}
+		return "", unanswered
+	}
+}
+
+// errNotSeen says that the recovery did not end within --wait.
+var errNotSeen = errors.New("it took longer than --wait")
+
+// follow shows the steps of a recovery until it has ended.
+func (a *app) follow(ctx context.Context, f *fleet, id string) (failover.Recovery, error) {
+	shown := map[string]bool{} // by start and name, not by number: a new leader may not know all steps
+	last := errNotSeen
+	for {
+		rec, err := recovery(ctx, f, id)
+		switch {
+		case err != nil && !hasEnded(ctx): // the reason is not --wait
+			last = err // an election is running, or the sidecar does not know the recovery yet
+		case err == nil:
+			last = errNotSeen
+			if err := a.progress(&rec, shown); err != nil {
+				return rec, err
+			}
+			if rec.Outcome != failover.InProgress {
+				return rec, nil
+			}
+		}
+		switch {
+		case pause(ctx, followEvery):
+		case errors.Is(ctx.Err(), context.Canceled):
+			return rec, errors.New("the command was interrupted")
+		default:
+			return rec, last
+		}
+	}
+}
+
+// progress shows the new steps of a recovery.
+func (a *app) progress(rec *failover.Recovery, shown map[string]bool) error {
+	if a.flags.json {
+		return nil
+	}
+	return a.show(func(p *page) {
+		if len(shown) == 0 {
+			p.row(0, cell{rec.Intent.Cluster + ":", bold},
+				cell{kind(&rec.Intent) + " " + fromTo(&rec.Intent, rec.Intent.To) + ", recovery " + rec.Intent.ID, plain})
+			shown[""] = true
+		}
+		for _, s := range rec.Steps {
+			if key := s.Started.String() + " " + s.Step.String(); !shown[key] {
+				shown[key] = true
+				viewProgress(p, rec.Intent.At, s)
+			}
+		}
+	})
+}

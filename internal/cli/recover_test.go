@@ -1,0 +1,66 @@
+package cli
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+)
+
+func TestWaitIsATimeLimit(t *testing.T) {
+	open := switchedOver()
+	open.Outcome = failover.InProgress
+	running := leading()
+	running.history = [][]failover.Recovery{{open}}
+	headless := &fakeNode{name: "r1"}
+	for name, c := range map[string]struct {
+		net  wire
+		code int
+		text string
+	}{
+		"nobody listens":   {wire{}, exitError, "start a sidecar there"},
+		"no leader":        {wire{"r1:3030": headless.handler()}, exitUnknown, "no leader is known to r1"},
+		"all answers lost": {wire{"r1:3030": loseAnswers(1000, leading().handler())}, exitUnknown, "run `remora recoveries` before you try again"},
+		"it never ends":    {wire{"r1:3030": running.handler()}, exitUnknown, "run `remora recoveries main-42`"},
+		"unknown recovery": {wire{"r1:3030": leading().handler()}, exitUnknown, "not found"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				began := time.Now()
+				cli{transport: c.net}.run(t, "switchover", "main", "--wait", "30s", "--node", "r1", "--node", "r2").want(t, c.code,
+					c.text)
+				if took := time.Since(began); took < 30*time.Second || took > 31*time.Second {
+					t.Errorf("it took %s, want 30s", took)
+				}
+			})
+		})
+	}
+}
+
+func TestAForcedFailoverNeedsConfirmation(t *testing.T) {
+	for _, c := range []struct {
+		typed string
+		code  int
+		text  string
+		times int
+	}{
+		{"main\n", exitOK, "writes impossible for at most 850 ms", 3},
+		{"yes\n", exitRefused, "not confirmed, nothing was changed", 2},
+		{"", exitRefused, "not confirmed, nothing was changed", 2},
+	} {
+		t.Run(c.typed, func(t *testing.T) {
+			node := leading()
+			node.reply = forced()
+			done := failedOver()
+			done.Intent.Request = "S1"
+			node.history = [][]failover.Recovery{{done}}
+			env := map[string]string{"REMORA_NODES": node.serve(t)}
+			o := cli{in: c.typed, interactive: true, env: env}.run(t, "failover", "main")
+			o.want(t, c.code, c.text, "Expected loss", "12 transactions", "type the name of the cluster (main)")
+			if len(node.asked) != c.times {
+				t.Errorf("the node was asked %d times, want %d", len(node.asked), c.times)
+			}
+		})
+	}
+}

@@ -1,0 +1,122 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+)
+
+func (a *app) recoveriesCommand() *cobra.Command {
+	var (
+		verbose bool
+		format  string
+	)
+	c := &cobra.Command{
+		Use:   "recoveries [ID]",
+		Short: "Show past and present failovers and switchovers",
+		Long: `Lists failovers and switchovers, newest first, and outages of a primary that ended without a
+failover. With an ID such as main-16, or the start of one, it shows the cause, how long writes were
+impossible, what was lost, and what to do now.`,
+		Example: `  remora recoveries main-16 --report > incident.md
+  remora recoveries main-16 --report html > incident.html`,
+		Args: func(c *cobra.Command, args []string) error {
+			if format != "" {
+				return takes("ID", "[markdown|html]")(c, args)
+			}
+			return takes("[ID]")(c, args)
+		},
+		RunE: func(c *cobra.Command, args []string) error {
+			f, err := a.fleet()
+			if err != nil {
+				return err
+			}
+			list, err := ask(c.Context(), f, "recoveries",
+				func(ctx context.Context, c *api.Client) ([]failover.Recovery, error) {
+					return c.Recoveries(ctx)
+				})
+			if err != nil {
+				return err
+			}
+			if len(args) == 0 {
+				return a.give(append([]failover.Recovery{}, list...), func(p *page) { viewRecoveries(p, list) })
+			}
+			r, err := findRecovery(list, args[0])
+			if err != nil {
+				return err
+			}
+			if format != "" {
+				return a.reportRecovery(c.Context(), f, r.Intent.ID, append(args[1:], format)[0])
+			}
+			var cluster *api.ClusterStatus
+			if s, err := statusOf(c.Context(), f); err == nil {
+				if s, err = only(s, r.Intent.Cluster); err == nil {
+					cluster = &s.Clusters[0]
+				}
+			}
+			sum := summarize(&r, cluster)
+			return a.give(recoveryOutput{r, sum}, func(p *page) { viewRecovery(p, &r, sum, verbose) })
+		},
+	}
+	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "with an ID: show evidence and steps")
+	c.Flags().StringVar(&format, "report", "", "with an ID: print a report for the incident review, as markdown or html")
+	c.Flags().Lookup("report").NoOptDefVal = "markdown"
+	return c
+}
+
+// reportRecovery prints the report about a recovery.
+func (a *app) reportRecovery(ctx context.Context, f *fleet, id, format string) error {
+	text, err := ask(ctx, f, "report "+id, func(ctx context.Context, c *api.Client) (string, error) {
+		return c.Report(ctx, id, format)
+	})
+	if err != nil {
+		return err
+	}
+	_, err = io.WriteString(a.out, text)
+	return err
+}
+
+// recoveryOutput is the JSON output for a recovery.
+type recoveryOutput struct {
+	failover.Recovery
+	Summary recoverySummary `json:"summary"`
+}
+
+// findRecovery returns the recovery with an ID. It accepts the ID of the recovery, the start of
+// this ID if it is unique, or the ID of the request.
+func findRecovery(list []failover.Recovery, id string) (failover.Recovery, error) {
+	var found []failover.Recovery
+	for _, r := range list {
+		if r.Intent.Is(id) {
+			return r, nil
+		}
+		if strings.HasPrefix(strings.ToLower(r.Intent.ID), strings.ToLower(id)) {
+			found = append(found, r)
+		}
+	}
+	switch len(found) {
+	case 1:
+		return found[0], nil
+	case 0:
+		return failover.Recovery{}, fmt.Errorf("recovery %q does not exist\n`remora recoveries` lists all", id)
+	}
+	var ids []string
+	for _, r := range found[:min(len(found), 10)] {
+		ids = append(ids, r.Intent.ID)
+	}
+	slices.Sort(ids)
+	return failover.Recovery{}, errors.New("several recoveries start with " + id + ": " + strings.Join(ids, ", "))
+}
+
+func recovery(ctx context.Context, f *fleet, id string) (failover.Recovery, error) {
+	return ask(ctx, f, "recovery "+id, func(ctx context.Context, c *api.Client) (failover.Recovery, error) {
+		return c.Recovery(ctx, id)
+	})
+}

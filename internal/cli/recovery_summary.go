@@ -1,0 +1,115 @@
+package cli
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// recoverySummary answers the usual questions about a recovery: why it started, how long writes
+// were impossible, what was lost, and what to do now.
+type recoverySummary struct {
+	Cause  string                 `json:"cause"`
+	Writes *failover.Interruption `json:"writes,omitempty"`
+	Lost   string                 `json:"lost"`
+	Now    []string               `json:"now,omitempty"`
+	some   bool                   // Lost names transactions that are lost, or may be
+}
+
+// summarize returns the summary of a recovery. The status of the cluster may be nil.
+func summarize(r *failover.Recovery, c *api.ClusterStatus) recoverySummary {
+	var d policy.Durability
+	if c != nil {
+		d = c.Durability
+	}
+	return recoverySummary{Cause: sentenceOf(r.Intent.Reason), Writes: r.Interruption(), Lost: r.DescribeLoss(d),
+		Now: nowWords(r, c), some: r.Loss(d).Some}
+}
+
+// sentenceOf adds a capital letter and a full stop. A name at the start of the text stays
+// unchanged.
+func sentenceOf(text string) string {
+	if text == "" {
+		return ""
+	}
+	if first, _, _ := strings.Cut(text, " "); !strings.ContainsAny(first, ":._-0123456789") &&
+		slices.Contains([]string{"primary", "cluster", "a", "the", "no", "an"}, first) {
+		text = strings.ToUpper(text[:1]) + text[1:]
+	}
+	return strings.TrimSuffix(text, ".") + "."
+}
+
+// nowWords say what remains to be done after the last recovery of a cluster.
+func nowWords(r *failover.Recovery, c *api.ClusterStatus) (list []string) {
+	if c == nil || c.Last == nil || c.Last.Intent.ID != r.Intent.ID || r.To == r.Intent.From {
+		return nil
+	}
+	old := r.Intent.From
+	if i := slices.IndexFunc(c.Instances, func(i api.InstanceStatus) bool { return i.Addr == old }); i >= 0 &&
+		old != c.Primary {
+		list = append(list, oldPrimaryWords(&c.Instances[i], c))
+	}
+	for _, h := range c.FailoverBlockers {
+		if h.Rule == "anti_flap" {
+			list = append(list, sentenceOf(h.Sentence)+" To allow it now, run `remora ack "+c.Name+"`.")
+		}
+	}
+	return list
+}
+
+func oldPrimaryWords(i *api.InstanceStatus, c *api.ClusterStatus) string {
+	for _, f := range c.Findings {
+		if f.Instance == i.Addr && slices.Contains([]failover.Code{"OldPrimaryDiverged", "RejoinFailed", "RejoinWaits",
+			"RejoinUnderWay"}, f.Code) {
+			return sentenceOf(f.Sentence)
+		}
+	}
+	switch {
+	case i.Reach == topology.Down:
+		return fmt.Sprintf("%s is down. Start it. Remora makes it a replica, unless it has errant transactions.", i.Addr)
+	case i.Reach == topology.Up && i.Source != "":
+		return fmt.Sprintf("%s is a replica of %s.", i.Addr, i.Source)
+	default:
+		return fmt.Sprintf("%s is not a replica yet.", i.Addr)
+	}
+}
+
+// impossibleFor says how long writes were impossible; empty if that is not known.
+func impossibleFor(r *failover.Recovery) string {
+	w := r.Interruption()
+	if w == nil {
+		return ""
+	}
+	bound := map[[2]bool]string{{true, false}: "at most ", {false, true}: "at least ", {true, true}: "about "}
+	return bound[[2]bool{w.AtMost, w.AtLeast}] + span(w.Took.D())
+}
+
+// writesImpossible continues a sentence about a recovery: ", writes impossible for 120 ms".
+func writesImpossible(r *failover.Recovery) string {
+	if took := impossibleFor(r); took != "" {
+		return ", writes impossible for " + took
+	}
+	return ""
+}
+
+// writesWords say whether a recovery made writes impossible, for how long, and when.
+func writesWords(p *page, r *failover.Recovery) string {
+	w := r.Interruption()
+	switch {
+	case w != nil:
+		from, to := w.From.In(p.zone), w.To.In(p.zone)
+		return fmt.Sprintf("impossible for %s, %s to %s", impossibleFor(r), from.Format("15:04:05.0"),
+			to.Format("15:04:05.0 MST"))
+	case r.Outcome == failover.InProgress:
+		return "impossible until the new primary is open"
+	case r.Outcome == failover.Aborted && r.Intent.Kind != failover.KindSuppressed:
+		return "not interrupted"
+	default:
+		return ""
+	}
+}

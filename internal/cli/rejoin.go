@@ -1,0 +1,133 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+func (a *app) rejoinCommand() *cobra.Command {
+	var r api.RejoinRequest
+	var yes bool
+	var wait time.Duration
+	c := &cobra.Command{
+		Use:   "rejoin CLUSTER HOST:PORT",
+		Short: "Make an instance a replica of the primary again",
+		Long: `Makes an instance a replica of the primary. If it has transactions that the primary does
+not have, choose what to do with them:
+
+--discard reverts them with the row images in its binary log, in one transaction. Then it
+deletes the binary logs. This is refused for statements such as DDL, incomplete row images,
+tables with triggers, and rows that have changed since.
+
+--clone replaces all data of the instance with those of another one. It uses clone.command
+of the policy, or CLONE of MySQL. Add --restored if Remora thinks that data are missing,
+and you have restored or verified them yourself.
+
+Remora first saves these transactions as SQL: remora rescued list shows the file. With
+--unsaved it continues if that fails. The command shows the steps and asks for
+confirmation. Without a terminal, add --yes.
+
+Exit codes: 0 done (dry run: possible), 3 refused, 5 failed after the start, or result not
+known. See remora help exit-codes.`,
+		Example: "  remora rejoin main db1:3306 --discard --dry-run",
+		Args:    takes("CLUSTER", "HOST:PORT"),
+		RunE: func(c *cobra.Command, args []string) (err error) {
+			if r.Instance, err = topology.ParseAddr(args[1]); err != nil {
+				return err
+			}
+			r.By = a.user()
+			f, err := a.fleet()
+			if err != nil {
+				return err
+			}
+			f.timeout = max(f.timeout, time.Minute) // the dry run may have to read binary logs
+			return a.rejoin(c.Context(), f, args[0], r, yes, wait)
+		},
+	}
+	flags := c.Flags()
+	flags.BoolVar(&r.Discard, "discard", false, "revert the transactions that the primary does not have")
+	flags.BoolVar(&r.Clone, "clone", false, "replace all data of the instance")
+	flags.BoolVar(&r.Unsaved, "unsaved", false, "continue if these transactions cannot be saved")
+	flags.BoolVar(&r.Restored, "restored", false, "the data are complete: you have restored them after an interrupted "+
+		"clone")
+	flags.BoolVar(&r.DryRun, "dry-run", false, "show the steps without changes")
+	flags.BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	flags.DurationVar(&wait, "wait", 2*time.Hour, "how long to wait for the result; the rejoin continues afterwards")
+	c.MarkFlagsMutuallyExclusive("discard", "clone", "restored")
+	return c
+}
+
+func (a *app) rejoin(ctx context.Context, f *fleet, cluster string, r api.RejoinRequest, yes bool,
+	wait time.Duration) error {
+	what := fmt.Sprintf("rejoin %s in %s", r.Instance, cluster)
+	send := func(r api.RejoinRequest) func(context.Context, *api.Client) (api.RejoinReply, error) {
+		return func(ctx context.Context, c *api.Client) (api.RejoinReply, error) { return c.Rejoin(ctx, cluster, r) }
+	}
+	dry := r
+	dry.DryRun = true
+	plan, err := ask(ctx, f, what, send(dry))
+	if err != nil {
+		return err
+	}
+	if r.DryRun || !a.flags.json {
+		if err := a.give(plan, func(p *page) { viewRejoin(p, cluster, r, plan) }); err != nil || r.DryRun {
+			return err
+		}
+	}
+	if (r.Discard || r.Clone || r.Restored) && !yes {
+		if err := a.confirmRejoin(what, r); err != nil {
+			return err
+		}
+	}
+	f.timeout = wait
+	reply, inDoubt, err := askOnce(ctx, f, what, send(r))
+	switch {
+	case inDoubt:
+		return exitWith(exitUnknown, fmt.Errorf("%w\nit may still run, or have failed: before you try again, "+
+			"run `remora status` and look for RejoinUnderWay or RejoinFailed", err))
+	case err != nil:
+		return err
+	case a.flags.json:
+		return a.printJSON(reply)
+	}
+	return a.done("%s: %s is a replica of the primary again", cluster, r.Instance)
+}
+
+func (a *app) confirmRejoin(what string, r api.RejoinRequest) error {
+	if !a.interactive {
+		return exitWith(exitRefused, fmt.Errorf("%s: not confirmed, nothing was changed\nthere is no terminal: "+
+			"add --yes to continue", what))
+	}
+	typed, err := a.confirm(fmt.Sprintf("To continue, type the name of the instance (%s): ", r.Instance))
+	switch {
+	case err != nil:
+		return exitWith(exitRefused, fmt.Errorf("%s: not confirmed, nothing was changed: %w", what, err))
+	case typed != string(r.Instance):
+		return exitWith(exitRefused, errors.New(what+": not confirmed, nothing was changed"))
+	}
+	return nil
+}
+
+// viewRejoin shows the steps of a rejoin and their effect on the data.
+func viewRejoin(p *page, cluster string, r api.RejoinRequest, plan api.RejoinReply) {
+	p.row(0, cell{cluster + ":", bold}, cell{fmt.Sprintf("steps to make %s a replica", r.Instance), plain})
+	stages := make([]failover.Stage, len(plan.Plan))
+	for n, step := range plan.Plan {
+		stages[n] = failover.Stage{step}
+		switch step.Do {
+		case failover.Discard:
+			p.say(2, warn, "Remora will revert %s, and delete the binary logs of the instance.", count(plan.Rows, "row change"))
+		case failover.Clone:
+			p.say(2, warn, "Remora will delete all data of %s, and replace them with those of %s.", step.Target, step.Source)
+		}
+	}
+	viewPlan(p, stages)
+}

@@ -1,0 +1,111 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remora-ha/remora/templates"
+)
+
+// renderFlags are the options of `remora render`.
+type renderFlags struct {
+	cfg           templates.Config
+	permissions   string
+	check, reload string
+	once, dryRun  bool
+	wait          time.Duration
+}
+
+func (a *app) renderCommand() *cobra.Command {
+	var f renderFlags
+	c := &cobra.Command{
+		Use:   "render --template SOURCE --destination FILE",
+		Short: "Render a file with data from Consul",
+		Long: `Renders a file with the routes in Consul, and updates it until SIGINT or SIGTERM. It
+checks a new file before it replaces the old one. After an error the old file stays, and
+the command tries again.
+
+Included templates: ` + templates.HAProxy + ` and
+` + templates.ProxySQL + `. The Consul token is in --consul-token-file or CONSUL_HTTP_TOKEN.
+/bin/sh runs the commands, with the path of the file in $REMORA_FILE.`,
+		Example: `  remora render --template embedded:haproxy.cfg.ctmpl --destination /etc/haproxy/haproxy.cfg \
+    --check 'haproxy -c -f "$REMORA_FILE"' --reload 'systemctl reload haproxy' \
+    --haproxy-socket /run/haproxy-master.sock
+  remora render --template my.ctmpl --destination my.cfg --dry-run`,
+		DisableFlagsInUseLine: true,
+		Args:                  takes(),
+		RunE:                  func(c *cobra.Command, _ []string) error { return a.render(c, &f) },
+	}
+	fl := c.Flags()
+	fl.StringVar(&f.cfg.Source, "template", "", "template `FILE`, or an included template")
+	fl.StringVar(&f.cfg.Destination, "destination", "", "`FILE` to write")
+	fl.StringVar(&f.permissions, "permissions", "", "permissions of the file, in octal `DIGITS` (default: unchanged, "+
+		"0600 for a new file)")
+	fl.StringVar(&f.check, "check", "", "`COMMAND` that checks the new file $REMORA_FILE")
+	fl.StringVar(&f.reload, "reload", "", "`COMMAND` to run after the file was replaced")
+	fl.DurationVar(&f.cfg.CheckTimeout, "check-timeout", templates.DefaultCommandTimeout, "time limit of the check")
+	fl.DurationVar(&f.cfg.ReloadTimeout, "reload-timeout", templates.DefaultCommandTimeout, "time limit of the reload")
+	fl.StringVar(&f.cfg.Prefix, "prefix", templates.DefaultPrefix, "`KEY` in Consul that contains the clusters")
+	fl.StringToStringVar(&f.cfg.Env, "env", nil, "environment variable for the template, `NAME=VALUE`; repeat it for "+
+		"several")
+	fl.StringVar(&f.cfg.Socket, "haproxy-socket", "", "`PATH` of the master socket or the stats socket of HAProxy, for "+
+		"a faster change of the primary")
+	fl.StringVar(&f.cfg.Consul.Address, "consul", "", "address of Consul, `HOST:PORT` (default: $CONSUL_HTTP_ADDR; "+
+		"then 127.0.0.1:8500)")
+	fl.StringVar(&f.cfg.Consul.TokenFile, "consul-token-file", "", "`FILE` with the Consul token")
+	fl.BoolVar(&f.cfg.Consul.TLS.Enabled, "consul-tls", false, "use TLS for Consul")
+	fl.StringVar(&f.cfg.Consul.TLS.CAFile, "consul-ca", "", "`FILE` with the CA certificates for Consul")
+	fl.StringVar(&f.cfg.Consul.TLS.CertFile, "consul-cert", "", "`FILE` with the client certificate")
+	fl.StringVar(&f.cfg.Consul.TLS.KeyFile, "consul-key", "", "`FILE` with the key of the client certificate")
+	fl.BoolVar(&f.once, "once", false, "render the file once")
+	fl.BoolVar(&f.dryRun, "dry-run", false, "print the file to stdout and check it, without changes")
+	fl.DurationVar(&f.wait, "wait", 10*time.Second, "with --once or --dry-run: how long to wait for Consul")
+	return c
+}
+
+func (a *app) render(c *cobra.Command, f *renderFlags) error {
+	if f.permissions != "" {
+		mode, err := strconv.ParseUint(f.permissions, 8, 32)
+		if err != nil {
+			return fmt.Errorf("--permissions %q: use octal digits such as 0640", f.permissions)
+		}
+		f.cfg.Permissions = fs.FileMode(mode)
+	}
+	f.cfg.Check, f.cfg.Reload = shell(f.check), shell(f.reload)
+	t := &f.cfg.Consul.TLS
+	t.Enabled = t.Enabled || t.CAFile != "" || t.CertFile != ""
+	f.cfg.Consul.Address = cmp.Or(f.cfg.Consul.Address, os.Getenv("CONSUL_HTTP_ADDR"))
+	if f.cfg.Consul.TokenFile == "" {
+		f.cfg.Consul.Token = os.Getenv("CONSUL_HTTP_TOKEN")
+	}
+	if f.once || f.dryRun {
+		return a.renderOnce(c, f)
+	}
+	f.cfg.Log = slog.New(slog.NewTextHandler(a.err, nil))
+	return templates.Render(c.Context(), f.cfg, false, false, nil)
+}
+
+func (a *app) renderOnce(c *cobra.Command, f *renderFlags) error {
+	ctx, cancel := context.WithTimeout(c.Context(), f.wait)
+	defer cancel()
+	if err := templates.Render(ctx, f.cfg, true, f.dryRun, a.out); err != nil {
+		return fmt.Errorf("rendering %w", err)
+	}
+	return nil
+}
+
+// shell returns the arguments to run a command line with /bin/sh; nil if it is empty.
+func shell(command string) []string {
+	if command == "" {
+		return nil
+	}
+	return []string{"/bin/sh", "-c", command}
+}

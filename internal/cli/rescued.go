@@ -1,0 +1,70 @@
+package cli
+
+import (
+	"context"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remora-ha/remora/api"
+)
+
+func (a *app) rescuedCommand() *cobra.Command {
+	list := &cobra.Command{
+		Use:   "list",
+		Short: "List the files of saved transactions, newest first",
+		Args:  takes(),
+		RunE: func(c *cobra.Command, _ []string) error {
+			f, err := a.fleet()
+			if err != nil {
+				return err
+			}
+			files, err := ask(c.Context(), f, "saved transactions",
+				func(ctx context.Context, c *api.Client) ([]api.RescuedFile, error) { return c.RescuedFiles(ctx) })
+			if err != nil {
+				return err
+			}
+			return a.give(files, func(p *page) { viewRescued(p, files) })
+		},
+	}
+	show := &cobra.Command{
+		Use:     "show ID",
+		Short:   "Print saved transactions as SQL",
+		Long:    "Prints a file of saved transactions, from whichever node has it. This needs the role operate.",
+		Example: "  remora rescued show ID > lost.sql",
+		Args:    takes("ID"),
+		RunE: func(c *cobra.Command, args []string) error {
+			f, err := a.fleet()
+			if err != nil {
+				return err
+			}
+			f.timeout = max(f.timeout, time.Minute) // a file can have 256 MiB
+			text, err := ask(c.Context(), f, "saved transactions",
+				func(ctx context.Context, c *api.Client) ([]byte, error) { return c.Rescued(ctx, args[0]) })
+			switch {
+			case err != nil:
+				return err
+			case a.flags.json:
+				return a.printJSON(map[string]string{"id": args[0], "sql": string(text)})
+			}
+			_, err = a.out.Write(text)
+			return err
+		},
+	}
+	return group("rescued", "Get the transactions that only one server had", list, list, show)
+}
+
+func viewRescued(p *page, files []api.RescuedFile) {
+	if len(files) == 0 {
+		p.say(0, plain, "No transactions were saved.")
+		return
+	}
+	for _, f := range files {
+		p.row(0, cell{f.ID, bold})
+		p.say(2, plain, "%s of %s in %s, saved by %s at %s", count(f.Transactions, "transaction"), f.Instance, f.Cluster,
+			f.Node, p.instant(f.At))
+		if !f.IsComplete() {
+			p.say(2, warn, "Incomplete: %s", f.Note)
+		}
+	}
+}

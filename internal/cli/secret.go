@@ -1,0 +1,104 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remora-ha/remora/internal/access"
+	"github.com/remora-ha/remora/sidecar/config"
+)
+
+func (a *app) secretCommand() *cobra.Command {
+	create := &cobra.Command{
+		Use:   "new [FILE]",
+		Short: "Create a secret for the fleet",
+		Long: `Creates the secret with which the sidecars of a fleet authenticate each other, and writes
+it to a new file or to stdout. All nodes need the same secret. Protect the file: anybody
+who can read it can redirect all writes.`,
+		Example: "  remora secret new /etc/remora/secret",
+		Args:    takes("[FILE]"),
+		RunE: func(_ *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				_, err := fmt.Fprintln(a.out, access.NewSecret())
+				return err
+			}
+			if err := writeSecret(args[0]); err != nil {
+				return err
+			}
+			return a.done("Created a secret in %s. Copy the file to all nodes, run `%s` there, "+
+				"and add it to each configuration: secret: {file: %s}", args[0], config.LetRemoraRead(args[0]), args[0])
+		},
+	}
+	ca := &cobra.Command{
+		Use:   "ca --config FILE",
+		Short: "Print the certificate with which clients verify the API",
+		Long: `Prints the CA certificate of the fleet as PEM. Clients without the secret of the fleet need
+it to verify the API: a monitoring system, a browser, or remora on another host (REMORA_CA).
+The certificate is not secret.`,
+		Example: `  remora secret ca --config /etc/remora/config.yaml > remora-ca.pem
+  curl --cacert remora-ca.pem -H "Authorization: Bearer $TOKEN" https://node1:3030/v1/status`,
+		DisableFlagsInUseLine: true,
+		Args:                  takes(),
+		RunE: func(*cobra.Command, []string) error {
+			file := a.configFile()
+			if file == "" {
+				return errors.New("secret ca: there is no configuration\nuse --config FILE or REMORA_CONFIG")
+			}
+			cfg, err := a.readClientConfig(file)
+			if err != nil {
+				return err
+			}
+			text, err := authorities(cfg)
+			if err != nil {
+				return fmt.Errorf("secret ca: %w", err)
+			}
+			_, err = a.out.Write(text)
+			return err
+		},
+	}
+	return group("secret", "Create the secret of the fleet, or print its CA certificate", nil, create, ca)
+}
+
+func authorities(cfg clientConfig) ([]byte, error) {
+	switch {
+	case cfg.TLS.CA != "":
+		return os.ReadFile(cfg.TLS.CA)
+	case cfg.Secret == config.Secret{}:
+		return nil, errors.New("the API does not use HTTPS, because the configuration has no secret and no certificates")
+	}
+	secret, err := cfg.Secret.Read()
+	if err != nil {
+		return nil, err
+	}
+	var hosts []string
+	for _, n := range cfg.Nodes {
+		apiHost, _, _ := net.SplitHostPort(n.API)
+		raftHost, _, _ := net.SplitHostPort(n.Raft)
+		hosts = append(append(hosts, n.Name, apiHost, raftHost), cfg.API.Hosts...)
+	}
+	return access.AuthorityPEM(secret, hosts...)
+}
+
+// writeSecret writes a new secret to a new file. It never replaces a file, because a fleet may use
+// it.
+func writeSecret(file string) error {
+	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if errors.Is(err, fs.ErrExist) {
+		return fmt.Errorf("write a secret to %s: the file exists, and a fleet may use it: use another name. To replace a "+
+			"secret, see docs/security.md", file)
+	}
+	if err != nil {
+		return fmt.Errorf("write a secret: %w", err)
+	}
+	_, err = io.WriteString(f, access.NewSecret()+"\n")
+	if err := errors.Join(err, f.Close()); err != nil {
+		return fmt.Errorf("write a secret to %s: %w", file, err)
+	}
+	return nil
+}

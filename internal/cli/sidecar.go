@@ -1,0 +1,161 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"runtime/debug"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+	"gopkg.in/yaml.v3"
+
+	"github.com/remora-ha/remora/sidecar"
+	"github.com/remora-ha/remora/sidecar/config"
+)
+
+func (a *app) runCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:                   "run --config FILE",
+		Short:                 "Run the sidecar",
+		Long:                  `Runs the sidecar in the foreground until SIGINT or SIGTERM. It logs to stderr.`,
+		DisableFlagsInUseLine: true,
+		Args:                  takes(),
+		RunE: func(c *cobra.Command, _ []string) error {
+			file := a.configFile()
+			if file == "" {
+				return errors.New("run: there is no configuration\nuse --config FILE or REMORA_CONFIG; for an example, see " +
+					"config.yaml in the documentation")
+			}
+			cfg, err := loadConfig(file)
+			if err != nil {
+				return err
+			}
+			collectGarbage(len(cfg.Clusters))
+			return sidecar.Serve(c.Context(), cfg, cfg.Log.Logger(a.err), a.thisBuild().String())
+		},
+	}
+}
+
+// collectGarbage sets how much the heap can grow between two garbage collections. The environment
+// variable GOGC has priority.
+func collectGarbage(clusters int) {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(heapGrowth(clusters))
+	}
+}
+
+// heapGrowth returns this growth in percent. With a hundred clusters, the heap has only a few
+// megabytes, and with a small growth the collector would run all the time during failovers. With
+// thousands of clusters, a small growth saves a third of the memory, and costs 1% of a CPU core.
+func heapGrowth(clusters int) int { return min(400, max(40, 40_000/max(1, clusters))) }
+
+// checkTimeout is how long `remora config check` waits for ProxySQL and the instances.
+const checkTimeout = 10 * time.Second
+
+func (a *app) configCommand() *cobra.Command {
+	var offline bool
+	check := &cobra.Command{
+		Use:   "check [FILE]",
+		Short: "Check a configuration file and show a summary",
+		Long: `Checks the keys, values and secrets of a configuration file, and reports all errors with
+line and key. Then it logs in to the instances.
+
+Exit code 2: Remora cannot log in to an instance, or cannot after the next restart of it.`,
+		Args: takes("[FILE]"),
+		RunE: func(c *cobra.Command, args []string) error {
+			file, err := a.namedConfig(args)
+			if err != nil {
+				return err
+			}
+			cfg, err := loadConfig(file)
+			if err != nil {
+				return err
+			}
+			return a.checkConfig(c.Context(), file, &cfg, offline)
+		},
+	}
+	check.Flags().BoolVar(&offline, "offline", false, "do not connect to the instances")
+	show := &cobra.Command{
+		Use:   "show [FILE]",
+		Short: "Print all values, including defaults",
+		Long: `Prints all values of a configuration, including defaults, as YAML or with --json as JSON.
+It shows the location of secrets, not their values.`,
+		Args: takes("[FILE]"),
+		RunE: func(_ *cobra.Command, args []string) error {
+			file, err := a.namedConfig(args)
+			if err != nil {
+				return err
+			}
+			cfg, err := loadConfig(file)
+			if err != nil {
+				return err
+			}
+			return a.showConfig(&cfg)
+		},
+	}
+	return group("config", "Check and show configuration files", nil, check, show)
+}
+
+// namedConfig returns the file in the arguments, or else the one that the other commands use.
+func (a *app) namedConfig(args []string) (string, error) {
+	if len(args) > 0 {
+		return args[0], nil
+	}
+	file := a.configFile()
+	if file == "" {
+		return "", errors.New("config: there is no configuration\nadd the file as an argument, or use REMORA_CONFIG")
+	}
+	return file, nil
+}
+
+func (a *app) checkConfig(ctx context.Context, file string, cfg *config.Config, offline bool) error {
+	logIns, proxy := []sidecar.LoginCheck{}, ""
+	if !offline {
+		ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+		defer cancel()
+		var err error
+		if proxy, err = sidecar.CheckProxy(ctx, cfg); err != nil {
+			return err
+		}
+		found, err := sidecar.CheckLogins(ctx, cfg)
+		if err != nil {
+			return err
+		}
+		logIns = append(logIns, found...)
+	}
+	refused := slices.ContainsFunc(logIns, isRefused)
+	err := a.give(map[string]any{"ok": !refused, "file": file, "log_ins": logIns, "proxysql_error": proxy,
+		"exposed_secrets": cfg.ExposedSecrets(), "warnings": append([]string{}, configWarnings(cfg)...)}, func(p *page) {
+		viewVerdictOfCheck(p, file, logIns, proxy)
+		viewConfig(p, cfg)
+		viewLogIns(p, logIns)
+	})
+	if refused {
+		err = errors.Join(err, exit(exitUnhealthy))
+	}
+	return err
+}
+
+// showConfig prints the configuration with its YAML keys.
+func (a *app) showConfig(cfg *config.Config) error {
+	raw, err := yaml.Marshal(cfg)
+	if err != nil {
+		return fmt.Errorf("print the configuration: %w", err)
+	}
+	if !a.flags.json {
+		_, err := a.out.Write(raw)
+		return err
+	}
+	var doc map[string]any
+	if err := yaml.Unmarshal(raw, &doc); err != nil {
+		return fmt.Errorf("print the configuration: %w", err)
+	}
+	if _, err := json.Marshal(doc); err != nil {
+		return fmt.Errorf("print the configuration: %w", err)
+	}
+	return a.printJSON(doc)
+}

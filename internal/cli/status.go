@@ -1,0 +1,158 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+)
+
+func (a *app) statusCommand() *cobra.Command {
+	var watching bool
+	var d detail
+	c := &cobra.Command{
+		Use:   "status [CLUSTER]",
+		Short: "Show whether clients can write, and what you have to do",
+		Long: `Shows for each cluster whether clients can write and, if not, what you have to do. It also
+shows the sidecars, the instances, what prevents the next failover, the last recovery,
+downtimes and findings.
+
+Exit code 2: some clients cannot write, or that is not known; no leader answers; or a
+finding requires a recovery. With --watch the exit code is 0 after Ctrl-C.`,
+		Args: takes("[CLUSTER]"),
+		RunE: func(c *cobra.Command, args []string) error {
+			f, err := a.fleet()
+			if err != nil {
+				return err
+			}
+			get := func(ctx context.Context) (api.Status, error) {
+				s, err := statusOf(ctx, f)
+				if err != nil || len(args) == 0 {
+					return s, err
+				}
+				return only(s, args[0])
+			}
+			if watching {
+				return watch(c.Context(), a, get, func(p *page, s api.Status) { viewStatus(p, &s, d) })
+			}
+			s, err := get(c.Context())
+			if err != nil {
+				return err
+			}
+			if err := a.give(s, func(p *page) { viewStatus(p, &s, d) }); err != nil {
+				return err
+			}
+			if unhealthy(&s) {
+				return exit(exitUnhealthy)
+			}
+			return nil
+		},
+	}
+	c.Flags().BoolVar(&watching, "watch", false, "update every second until Ctrl-C")
+	c.Flags().BoolVar(&d.watchers, "watchers", false, "show which sidecars observe each instance")
+	c.Flags().BoolVarP(&d.evidence, "verbose", "v", false, "show the evidence of each finding")
+	return c
+}
+
+// only returns the status with only one cluster.
+func only(s api.Status, cluster string) (api.Status, error) {
+	i := slices.IndexFunc(s.Clusters, func(c api.ClusterStatus) bool { return c.Name == cluster })
+	if i < 0 {
+		return s, fmt.Errorf("cluster %q does not exist; use one of %s", cluster, strings.Join(clusterNames(&s), ", "))
+	}
+	s.Clusters = s.Clusters[i : i+1]
+	s.Answer = s.Clusters[0].Answer
+	return s, nil
+}
+
+func clusterNames(s *api.Status) []string {
+	names := make([]string, len(s.Clusters))
+	for i := range s.Clusters {
+		names[i] = s.Clusters[i].Name
+	}
+	return names
+}
+
+// clusterOf returns the cluster in the arguments, or else the only cluster of the fleet.
+func clusterOf(ctx context.Context, f *fleet, args []string) (string, error) {
+	if len(args) > 0 {
+		return args[0], nil
+	}
+	s, err := statusOf(ctx, f)
+	if err != nil {
+		return "", err
+	}
+	if names := clusterNames(&s); len(names) != 1 {
+		return "", fmt.Errorf("there are %d clusters: add one of %s", len(names), strings.Join(names, ", "))
+	}
+	return s.Clusters[0].Name, nil
+}
+
+func (a *app) topologyCommand() *cobra.Command {
+	var watching bool
+	c := &cobra.Command{
+		Use:   "topology [CLUSTER]",
+		Short: "Show a cluster's replication tree",
+		Args:  takes("[CLUSTER]"),
+		RunE: func(c *cobra.Command, args []string) error {
+			f, err := a.fleet()
+			if err != nil {
+				return err
+			}
+			cluster, err := clusterOf(c.Context(), f, args)
+			if err != nil {
+				return err
+			}
+			get := func(ctx context.Context) (api.TopologyReply, error) {
+				return ask(ctx, f, "topology of "+cluster, func(ctx context.Context, c *api.Client) (api.TopologyReply, error) {
+					return c.Topology(ctx, cluster)
+				})
+			}
+			if watching {
+				return watch(c.Context(), a, get, func(p *page, t api.TopologyReply) { viewTopology(p, &t) })
+			}
+			t, err := get(c.Context())
+			if err != nil {
+				return err
+			}
+			return a.give(t, func(p *page) { viewTopology(p, &t) })
+		},
+	}
+	c.Flags().BoolVar(&watching, "watch", false, "update every second until Ctrl-C")
+	return c
+}
+
+func (a *app) snapshotCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "snapshot [CLUSTER]",
+		Short: "Print the data for the decisions about a cluster, as JSON",
+		Long: `Prints all data on which Remora bases its decisions about a cluster, as JSON. Attach it
+to a bug report: remora analyze shows the decision for it on any host. It contains no
+passwords.`,
+		Example: "  remora snapshot main | remora analyze -",
+		Args:    takes("[CLUSTER]"),
+		RunE: func(c *cobra.Command, args []string) error {
+			f, err := a.fleet()
+			if err != nil {
+				return err
+			}
+			cluster, err := clusterOf(c.Context(), f, args)
+			if err != nil {
+				return err
+			}
+			s, err := ask(c.Context(), f, "snapshot of "+cluster,
+				func(ctx context.Context, c *api.Client) (failover.Case, error) {
+					return c.Snapshot(ctx, cluster)
+				})
+			if err != nil {
+				return err
+			}
+			return a.printJSON(s)
+		},
+	}
+}

@@ -1,0 +1,161 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+)
+
+func (a *app) switchoverCommand() *cobra.Command {
+	var o recoveryOptions
+	var dry, force, yes, verbose bool
+	var transactions time.Duration
+	c := &cobra.Command{
+		Use:   "switchover CLUSTER",
+		Short: "Make another instance the primary without losing transactions",
+		Long: `Makes another instance the primary. The proxies hold writes until the new primary
+is open. If a step before the promotion fails, the old primary stays the primary.
+
+With --json, the command prints the recovery, the answer of the dry run, or the refusal.
+
+Exit codes: 0 done (dry run: possible), 3 refused, 4 rolled back, 5 result not
+known. See remora help exit-codes.`,
+		Example: `  remora switchover main --dry-run
+  remora switchover main --to db2:3306
+  remora switchover main --wait-for-transactions 5m`,
+		Args: takes("CLUSTER"),
+		RunE: func(c *cobra.Command, args []string) error {
+			r, err := a.request(&o, failover.KindSwitchover)
+			if err != nil {
+				return err
+			}
+			r.Force = force
+			f, err := a.fleet()
+			if err != nil {
+				return err
+			}
+			if !dry {
+				if force {
+					reply, err := dryRun(c.Context(), f, args[0], r)
+					if err == nil {
+						err = a.confirmForced(args[0], &reply, &r, yes, verbose)
+					}
+					if err != nil {
+						return err
+					}
+				}
+				if transactions > 0 {
+					if err := a.awaitTransactions(c.Context(), f, args[0], r, transactions); err != nil {
+						return err
+					}
+				}
+				return a.recover(c.Context(), f, args[0], r, o.wait)
+			}
+			reply, err := dryRun(c.Context(), f, args[0], r)
+			if err != nil {
+				return err
+			}
+			r.DryRun = true
+			if err := a.give(reply, func(p *page) { viewDryRun(p, args[0], &reply, &r, verbose) }); err != nil {
+				return err
+			}
+			if reply.Decision.Intent == nil {
+				return exit(exitRefused)
+			}
+			return nil
+		},
+	}
+	o.flags(c, "roll back if writes are held for longer (default: switchover.timeout of the policy)")
+	c.Flags().DurationVar(&transactions, "wait-for-transactions", 0,
+		"wait up to `TIME` for transactions that are open for a second or more, before writes are held")
+	c.Flags().BoolVar(&force, "force", false, "override the refusals that permit it, see remora help refusals; asks first")
+	c.Flags().BoolVar(&yes, "yes", false, "with --force: do not ask for confirmation")
+	c.Flags().BoolVar(&dry, "dry-run", false, "show the steps and the reasons against them, without changes")
+	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "with --dry-run: show all checks, candidates and steps")
+	return c
+}
+
+func (a *app) failoverCommand() *cobra.Command {
+	var o recoveryOptions
+	var yes, verbose bool
+	c := &cobra.Command{
+		Use:   "failover CLUSTER",
+		Short: "Force a failover, which can lose transactions",
+		Long: `Fences the primary and promotes another instance, even if it is alive. If the
+primary works, use remora switchover instead: it loses no transactions.
+
+The command first shows the expected loss and the refusals that it overrides.
+Then it asks for the name of the cluster. Without a terminal, add --yes.
+
+With --json --yes, the command prints the recovery. With --json alone, it is a dry run.
+
+Exit codes: 0 done, 3 refused or not confirmed, 4 rolled back, 5 result not
+known. See remora help exit-codes.`,
+		Args: takes("CLUSTER"),
+		RunE: func(c *cobra.Command, args []string) error {
+			cluster := args[0]
+			r, err := a.request(&o, failover.KindFailover)
+			if err != nil {
+				return err
+			}
+			f, err := a.fleet()
+			if err != nil {
+				return err
+			}
+			r.Force = true
+			reply, err := dryRun(c.Context(), f, cluster, r)
+			if err != nil {
+				return err
+			}
+			if err := a.confirmForced(cluster, &reply, &r, yes, verbose); err != nil {
+				return err
+			}
+			return a.recover(c.Context(), f, cluster, r, o.wait)
+		},
+	}
+	o.flags(c, "time limit of the failover (default: that of the policy)")
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "show all candidates and steps")
+	return c
+}
+
+// confirmForced shows what a forced recovery would override and lose, and asks for confirmation.
+func (a *app) confirmForced(cluster string, reply *api.RecoveryReply, q *api.RecoveryRequest, yes, verbose bool) error {
+	would := reply.Decision.Intent != nil
+	// With --json, stdout is for the result.
+	if !a.flags.json || !would || !yes {
+		err := a.give(reply, func(p *page) {
+			viewDryRun(p, cluster, reply, q, verbose)
+			if would && len(reply.Decision.Loss) == 0 && q.Kind == failover.KindFailover {
+				p.heading("Expected loss")
+				p.say(2, plain, "None is known, but a forced failover can lose transactions.")
+			}
+			p.gap()
+		})
+		if err != nil {
+			return err
+		}
+	}
+	unconfirmed := fmt.Sprintf("%s of %s: not confirmed, nothing was changed", q.Kind, cluster)
+	switch {
+	case !would:
+		return exit(exitRefused)
+	case yes:
+		return nil
+	case !a.interactive || a.flags.json:
+		return exitWith(exitRefused, errors.New(unconfirmed+"\nthere is no terminal: add --yes to continue"))
+	}
+	typed, err := a.confirm(fmt.Sprintf("To start the %s, type the name of the cluster (%s): ", q.Kind, cluster))
+	switch {
+	case err != nil:
+		return exitWith(exitRefused, fmt.Errorf("%s: %w", unconfirmed, err))
+	case typed != cluster:
+		return exitWith(exitRefused, errors.New(unconfirmed))
+	}
+	return nil
+}

@@ -1,0 +1,77 @@
+package cli
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remora-ha/remora/api"
+)
+
+func (a *app) takeoverCommand() *cobra.Command {
+	r := api.TakeoverRequest{}
+	c := &cobra.Command{
+		Use:   "takeover CLUSTER",
+		Short: "Let Remora control a cluster that it only observes",
+		Long: `Ends the observe mode of a cluster. Clients notice nothing, because every proxy must already
+send writes to the primary. First stop the tool that controls the cluster now.
+
+With --dry-run, shows what Remora will change in each proxy and on each instance.`,
+		Example: `  remora takeover main --dry-run
+  remora takeover main`,
+		Args: takes("CLUSTER"),
+		RunE: func(c *cobra.Command, args []string) error {
+			f, err := a.fleet()
+			if err != nil {
+				return err
+			}
+			r.By = a.user()
+			reply, err := ask(c.Context(), f, "taking over "+args[0],
+				func(ctx context.Context, c *api.Client) (api.TakeoverReply, error) {
+					return c.Takeover(ctx, args[0], r)
+				})
+			if err != nil {
+				return err
+			}
+			if err := a.give(reply, func(p *page) { viewTakeover(p, args[0], r.DryRun, &reply) }); err != nil {
+				return err
+			}
+			if len(reply.Refusals) > 0 {
+				return exit(exitRefused)
+			}
+			return nil
+		},
+	}
+	c.Flags().BoolVar(&r.DryRun, "dry-run", false, "only show what would change")
+	return c
+}
+
+func viewTakeover(p *page, cluster string, dryRun bool, reply *api.TakeoverReply) {
+	switch {
+	case !dryRun:
+		p.say(0, good, "Remora controls cluster %s.", cluster)
+	case len(reply.Refusals) > 0:
+		p.say(0, bad, "Takeover of %s is not possible. Nothing was changed.", cluster)
+		viewRefusals(p, 2, reply.Refusals)
+	default:
+		p.say(0, good, "Takeover of %s is possible. Nothing was changed.", cluster)
+	}
+	t := &table{head: []string{"WHERE", "CHANGE"}}
+	for _, x := range reply.Changes {
+		t.add(cell{x.Node, plain}, cell{x.What, plain})
+	}
+	if len(t.rows) > 0 {
+		p.gap()
+		p.table(2, t)
+	}
+	if !dryRun {
+		return
+	}
+	p.gap()
+	for _, w := range reply.Warnings {
+		p.say(2, warn, "%s", w)
+	}
+	if len(reply.Refusals) == 0 {
+		p.say(0, plain, "To do it: remora takeover %s", cluster)
+	}
+}

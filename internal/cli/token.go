@@ -1,0 +1,192 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/internal/access"
+)
+
+func (a *app) tokenCommand() *cobra.Command {
+	list := &cobra.Command{
+		Use:   "list",
+		Short: "List the API tokens",
+		Args:  takes(),
+		RunE:  func(c *cobra.Command, _ []string) error { return a.listTokens(c.Context()) },
+	}
+	revoke := &cobra.Command{
+		Use:   "revoke NAME",
+		Short: "Revoke an API token on all nodes",
+		Args:  takes("NAME"),
+		RunE: func(c *cobra.Command, args []string) error {
+			f, err := a.fleet()
+			if err != nil {
+				return err
+			}
+			err = tell(c.Context(), f, "revoke token "+args[0], func(ctx context.Context, c *api.Client) error {
+				return c.RevokeToken(ctx, args[0])
+			})
+			if err != nil {
+				return err
+			}
+			return a.done("Revoked token %s", args[0])
+		},
+	}
+	return group("token", "Manage the tokens of API users", list, a.createTokenCommand(), list, revoke)
+}
+
+func (a *app) createTokenCommand() *cobra.Command {
+	var role, expires string
+	c := &cobra.Command{
+		Use:   "create NAME --role ROLE",
+		Short: "Create an API token and print it",
+		Long: `Creates a token for the HTTP API and prints it to stdout. Save it: Remora keeps only its
+hash. Use it with --token-file or REMORA_TOKEN. The roles are:
+
+  read      show the state of all clusters
+  operate   also start switchovers, failovers, rejoins and downtimes
+  admin     also manage tokens and nodes
+
+Create the first token with the role admin, on the host of a sidecar. A user who can read
+the configuration there needs no token.`,
+		Example: `  remora token create oncall --role operate --expires 30d > token
+  remora token create grafana --role read --expires 2027-12-31`,
+		DisableFlagsInUseLine: true,
+		Args:                  takes("NAME"),
+		RunE: func(c *cobra.Command, args []string) error {
+			parsed, err := access.ParseTokenRole(role)
+			if err != nil {
+				return fmt.Errorf("--role: %w", err)
+			}
+			until, err := parseExpiry(expires, time.Now(), a.zone)
+			if err != nil {
+				return fmt.Errorf("--expires: %w", err)
+			}
+			return a.createToken(c.Context(), api.TokenRequest{Name: args[0], Role: parsed, Expires: until, By: a.user()})
+		},
+	}
+	c.Flags().StringVar(&role, "role", "", "the role: read, operate or admin")
+	c.Flags().StringVar(&expires, "expires", "", "when it expires: after a `TIME` such as 30d or 12h, "+
+		"or at the start of a day such as 2027-12-31 (default: never)")
+	return c
+}
+
+func (a *app) createToken(ctx context.Context, q api.TokenRequest) error {
+	f, err := a.fleet()
+	if err != nil {
+		return err
+	}
+	what := "create token " + q.Name
+	r, inDoubt, err := askOnce(ctx, f, what, func(ctx context.Context, c *api.Client) (api.TokenReply, error) {
+		return c.CreateToken(ctx, q)
+	})
+	switch {
+	case inDoubt:
+		return exitWith(exitUnknown, fmt.Errorf("%w\nthe token may exist, but it cannot be shown again: "+
+			"run `remora token list`, and revoke it if it is there", err))
+	case err != nil:
+		return err
+	}
+	if a.flags.json {
+		err = a.printJSON(r)
+	} else {
+		_, err = fmt.Fprintln(a.out, r.Token)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: the token was created, but not written: %w\nrun `remora token revoke %s`, and create it "+
+			"again", what, err, q.Name)
+	}
+	p := a.page()
+	p.color = false // stderr may be no terminal
+	until := "It does not expire."
+	if !r.Expires.IsZero() {
+		until = "It expires at " + p.instant(r.Expires) + "."
+	}
+	p.say(0, plain, "Created token %s with the role %s. %s It cannot be shown again.", r.Name, r.Role, until)
+	_, err = io.WriteString(a.err, p.b.String())
+	return err
+}
+
+func (a *app) listTokens(ctx context.Context) error {
+	f, err := a.fleet()
+	if err != nil {
+		return err
+	}
+	list, err := ask(ctx, f, "tokens", func(ctx context.Context, c *api.Client) ([]api.TokenStatus, error) {
+		return c.Tokens(ctx)
+	})
+	if err != nil {
+		return err
+	}
+	return a.give(list, func(p *page) { viewTokens(p, list, time.Now()) })
+}
+
+func viewTokens(p *page, list []api.TokenStatus, now time.Time) {
+	if len(list) == 0 {
+		p.say(0, plain, "No tokens. To create one, run `remora token create NAME --role ROLE`.")
+		return
+	}
+	t := &table{head: []string{"NAME", "ROLE", "CREATED", "BY", "EXPIRES"}}
+	for _, token := range list {
+		expires := cell{"never", plain}
+		if left := token.Expires.Sub(now); !token.Expires.IsZero() && left > 0 {
+			expires = cell{fmt.Sprintf("%s (in %s)", p.instant(token.Expires), days(left)), plain}
+		} else if !token.Expires.IsZero() {
+			expires = cell{fmt.Sprintf("%s (expired)", p.instant(token.Expires)), warn}
+		}
+		t.add(cell{token.Name, plain}, cell{string(token.Role), plain},
+			cell{fmt.Sprintf("%s (%s ago)", p.instant(token.Created), days(now.Sub(token.Created))), plain},
+			cell{token.By, plain}, expires)
+	}
+	p.table(0, t)
+}
+
+const day = 24 * time.Hour
+
+// days formats a duration in its largest unit, from minutes to days.
+func days(d time.Duration) string {
+	switch {
+	case d >= 2*day:
+		return fmt.Sprintf("%d days", d.Round(day)/day)
+	case d >= 2*time.Hour:
+		return fmt.Sprintf("%d h", d/time.Hour)
+	default:
+		return fmt.Sprintf("%d min", max(0, d/time.Minute))
+	}
+}
+
+// parseExpiry reads a duration from now, a date or a time; the zero time means never.
+func parseExpiry(text string, now time.Time, zone *time.Location) (time.Time, error) {
+	if text == "" {
+		return time.Time{}, nil
+	}
+	at, err := time.ParseInLocation(time.DateOnly, text, zone)
+	if err != nil {
+		at, err = time.Parse(time.RFC3339, text)
+	}
+	if number, isDays := strings.CutSuffix(text, "d"); err != nil && isDays {
+		var n int
+		if n, err = strconv.Atoi(number); err == nil {
+			at = now.AddDate(0, 0, min(n, 36500))
+		}
+	} else if err != nil {
+		var d time.Duration
+		d, err = time.ParseDuration(text)
+		at = now.Add(d)
+	}
+	switch {
+	case err != nil:
+		return time.Time{}, fmt.Errorf("%q: use a time such as 30d or 12h, or a date such as 2027-12-31", text)
+	case !at.After(now):
+		return time.Time{}, errors.New(text + " is not in the future")
+	}
+	return at.UTC().Truncate(time.Second), nil
+}

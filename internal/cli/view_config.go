@@ -1,0 +1,219 @@
+package cli
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/sidecar"
+	"github.com/remora-ha/remora/sidecar/config"
+)
+
+// viewVerdictOfCheck shows the result of `remora config check` for a valid file.
+func viewVerdictOfCheck(p *page, file string, logIns []sidecar.LoginCheck, proxyError string) {
+	failed := func(l sidecar.LoginCheck) bool { return l.Error != "" }
+	switch {
+	case slices.ContainsFunc(logIns, isRefused):
+		p.row(0, cell{"Failed:", bad}, cell{file + " is valid, but instances refuse Remora's login. See Logins.", plain})
+	case proxyError != "", slices.ContainsFunc(logIns, failed):
+		p.row(0, cell{"Incomplete:", warn}, cell{file + " is valid, but not everything could be checked.", plain})
+	default:
+		p.row(0, cell{"OK", good}, cell{file, plain})
+	}
+	if proxyError != "" {
+		p.say(0, warn, "Remora cannot use the ProxySQL of this node: %s. Start ProxySQL, or correct proxysql.admin.",
+			proxyError)
+	}
+}
+
+// isRefused says that Remora cannot log in to an instance, or cannot after the next restart of it.
+func isRefused(l sidecar.LoginCheck) bool { return l.Refused != "" || l.Denied }
+
+// viewConfig summarizes a valid configuration.
+func viewConfig(p *page, c *config.Config) {
+	exposed := c.ExposedSecrets()
+	for _, secret := range slices.Sorted(maps.Keys(exposed)) {
+		p.say(0, warn, "Other users can read the secret file %s. To change that: %s", secret, exposed[secret])
+	}
+	if until := c.AcceptOld.Until; !until.IsZero() && time.Now().After(until) {
+		p.say(0, warn, "accept_old ended at %s. Remove it.", p.instant(until))
+	}
+	for _, warning := range configWarnings(c) {
+		p.say(0, warn, "%s", warning)
+	}
+	p.heading("Node %s, one of %d", c.Node, len(c.Nodes))
+	t := &table{head: []string{"NODE", "RAFT", "API", "PROXYSQL"}}
+	for _, n := range c.Nodes {
+		proxy := "yes"
+		if n.Witness {
+			proxy = "no (witness)"
+		}
+		t.add(cell{n.Name, plain}, cell{n.Raft, plain}, cell{n.API, plain}, cell{proxy, plain})
+	}
+	p.table(2, t)
+	fact(p, "sidecars", "%s", authentication(c))
+	fact(p, "API", "listens on %s, %s", c.API.Listen, secretPlace(c.API.Token, "api.token", "no api.token"))
+	fact(p, "raft", "listens on %s, data in %s", c.Raft.Listen, orText(c.DataDir, "memory only"))
+	fact(p, "lease", "%s, renewed every %s; a sidecar without a lease has fenced its proxy after %s", c.Lease.TTL,
+		c.Lease.Heartbeat, c.Lease.TTL+c.Lease.FenceTime)
+	fact(p, "MySQL", "logs in as %s, %s, TLS %s, %s", c.MySQL.User,
+		secretPlace(c.MySQL.Password, "password", "without a password"), c.MySQL.TLS.Mode, publicKeys(&c.MySQL))
+	fact(p, "discovery", "%s", orText(strings.Join(c.Discovery.Allow, ", "),
+		"all instances that replicate with a known one"))
+	fact(p, "replication", "as %s, %s", orText(c.MySQL.ReplicationUser, "nobody"),
+		secretPlace(c.MySQL.ReplicationPassword, "password", "without a password"))
+	fact(p, "ProxySQL", "admin at %s as %s, %s", orText(c.ProxySQL.Admin, "none"), c.ProxySQL.User,
+		secretPlace(c.ProxySQL.Password, "password", "without a password"))
+	for _, name := range slices.Sorted(maps.Keys(c.Clusters)) {
+		viewClusterConfig(p, name, c.Clusters[name])
+	}
+}
+
+// configWarnings returns warnings about settings that are valid, but probably mistakes.
+func configWarnings(c *config.Config) (list []string) {
+	if n := len(c.Nodes); n > 0 && n%2 == 0 {
+		list = append(list, fmt.Sprintf("%d sidecars tolerate the loss of %d, like %d sidecars. Add a witness on another "+
+			"host.", n, n/2-1, n-1))
+	}
+	if c.MySQL.ReplicationUser == "" {
+		list = append(list, "mysql.replication_user is not set: Remora cannot make an old primary a replica.")
+	}
+	return list
+}
+
+// viewLogIns shows the result of the test logins.
+func viewLogIns(p *page, logIns []sidecar.LoginCheck) {
+	if len(logIns) == 0 {
+		return
+	}
+	p.heading("Logins")
+	refused := false
+	for _, l := range logIns {
+		state := cell{"OK", good}
+		switch {
+		case l.Refused != "" && l.Error == "":
+			state = cell{"will be refused after the next restart of the instance: " + l.Refused, bad}
+		case l.Refused != "":
+			state = cell{"refused: " + l.Refused, bad}
+		case l.Denied:
+			state = cell{"refused: " + l.Error, bad}
+		case l.Error != "":
+			state = cell{"failed: " + l.Error, warn}
+		}
+		refused = refused || l.Refused != ""
+		p.row(2, cell{l.Cluster, dim}, cell{string(l.Server), plain}, state)
+	}
+	if refused {
+		p.gap()
+		p.say(2, plain, "Remora sends its password only to verified instances. Before you upgrade or restart them,")
+		p.say(2, plain, "set mysql.tls.mode: verify and mysql.tls.ca, or add their keys to mysql.public_keys.")
+		p.say(2, plain, "See docs/privileges.md.")
+	}
+}
+
+// authentication says how the sidecars authenticate each other.
+func authentication(c *config.Config) string {
+	switch {
+	case c.TLS.CA != "":
+		return "authenticate with the certificate " + c.TLS.Cert
+	case c.Secret != config.Secret{}:
+		return "authenticate with the " + secretPlace(c.Secret, "secret", "")
+	default:
+		return "accept all requests from this host, because there is no secret"
+	}
+}
+
+func viewClusterConfig(p *page, name string, c config.Cluster) {
+	po := &c.Policy
+	p.heading("Cluster %s", name)
+	fact(p, "seeds", "%s", topology.JoinAddrs(c.Seeds))
+	takeOver := ""
+	if c.Hostgroups.TakeOver {
+		takeOver = "; Remora replaces other settings for them"
+	}
+	fact(p, "hostgroups", "writer %d, reader %d%s", c.Hostgroups.Writer, c.Hostgroups.Reader, takeOver)
+	d := &po.Detection
+	fact(p, "detection", "a probe every %s, with a timeout of %s; failed after a refused connection or %d timeouts in "+
+		"a row;", d.Interval, d.Timeout, d.Timeouts)
+	fact(p, "", "a source is silent after %g heartbeats of %s; views older than %s do not count", d.MissedHeartbeats,
+		d.Heartbeat,
+		d.Fresh)
+	fact(p, "failover", "%s; anti-flap period %s", po.Failover, po.AntiFlap)
+	fact(p, "durability", "%s", durability(po))
+	fact(p, "candidates", "lag up to %s, if all lag: %s%s; errant transactions: %s", po.Lag.Max, po.Lag.WhenAll,
+		lagWait(po), po.Errant)
+	fact(p, "crossing", "data centre: %s, region: %s", po.DataCenter.Cross, po.DataCenter.CrossRegion)
+	fact(p, "rejoin", "%s", po.Rejoin)
+	fact(p, "lease lost", "%s", po.OnLeaseLoss)
+	fact(p, "switchover", "holds writes for up to %s; lag of the candidate up to %s; ends open transactions after %s",
+		po.Switchover.Timeout, po.Switchover.MaxLag, po.Switchover.Drain)
+	fact(p, "readers", "lag up to %s; reads on the primary: %s", po.Readers.MaxLag, po.Readers.Writer)
+	fact(p, "hooks", "%s", hookCounts(&po.Hooks))
+	if len(po.Servers) > 0 {
+		t := &table{head: []string{"SERVERS", "PROMOTION", "DATA CENTRE", "REGION", "WEIGHT", "IGNORED"}}
+		for _, r := range po.Servers {
+			weight, ignored := "", ""
+			if r.Weight > 0 {
+				weight = fmt.Sprint(r.Weight)
+			}
+			if r.Ignore {
+				ignored = "yes"
+			}
+			t.add(cell{r.Match, plain}, cell{string(r.Promotion), plain}, cell{r.DataCenter, plain}, cell{r.Region, plain},
+				cell{weight, plain}, cell{ignored, warn})
+		}
+		p.table(2, t)
+	}
+}
+
+func fact(p *page, name, format string, args ...any) {
+	p.say(2, plain, "%-12s %s", name, fmt.Sprintf(format, args...))
+}
+
+func durability(po *policy.Policy) string {
+	if po.Durability == policy.SemiSync {
+		return fmt.Sprintf("semi_sync, a commit waits for %s", count(po.WaitCount, "acknowledgement"))
+	}
+	return string(po.Durability) + "; a failover can lose transactions that no replica has received"
+}
+
+func lagWait(po *policy.Policy) string {
+	if po.Lag.WhenAll == policy.WhenAllWait {
+		return " for " + po.Lag.Wait.String()
+	}
+	return ""
+}
+
+// secretPlace says where Remora reads a secret. It never shows the secret.
+func secretPlace(s config.Secret, what, without string) string {
+	switch {
+	case s.File != "":
+		return what + " from file " + s.File
+	case s.Env != "":
+		return what + " from $" + s.Env
+	default:
+		return without
+	}
+}
+
+// publicKeys says to which instances Remora sends its password.
+func publicKeys(c *config.MySQL) string {
+	switch {
+	case c.PublicKeys != "":
+		return "sends the password to instances with a key in " + c.PublicKeys
+	case c.TLS.Mode == "verify":
+		return "sends the password to instances with a valid certificate"
+	}
+	return "never sends the password"
+}
+
+func orText(s, without string) string {
+	if s == "" {
+		return without
+	}
+	return s
+}

@@ -1,0 +1,158 @@
+package cli
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/remora-ha/remora/internal/doctor"
+)
+
+var (
+	severityTones = map[doctor.Severity]tone{doctor.Error: bad, doctor.Warning: warn, doctor.Unknown: warn,
+		doctor.Hint: dim}
+	severityLabels = map[doctor.Severity]string{doctor.Error: "ERROR  ", doctor.Warning: "WARNING",
+		doctor.Unknown: "UNKNOWN", doctor.Hint: "HINT   "}
+)
+
+// viewReport shows each problem once, with the places where it exists.
+func viewReport(p *page, r doctor.Report) {
+	p.say(0, bold, "%s", summary(r))
+	for _, same := range problems(r) {
+		first := same[0]
+		p.row(0, cell{severityLabels[first.Severity], severityTones[first.Severity]}, cell{upperFirst(first.Sentence), plain},
+			cell{"(" + places(r, same) + ")", dim})
+		if first.Why != "" {
+			p.say(2, plain, "Why  %s", first.Why)
+		}
+		viewAdvice(p, same)
+	}
+}
+
+// summary returns the number of problems, and says whether a failover would work.
+func summary(r doctor.Report) string {
+	counts := map[doctor.Severity]int{}
+	for _, same := range problems(r) {
+		counts[same[0].Severity]++
+	}
+	var parts []string
+	for _, c := range []struct {
+		of   doctor.Severity
+		word string
+	}{{doctor.Error, "error"}, {doctor.Warning, "warning"}, {doctor.Unknown, "incomplete check"},
+		{doctor.Hint, "hint"}} {
+		if n := counts[c.of]; n > 0 {
+			parts = append(parts, count(n, c.word))
+		}
+	}
+	text := strings.Join(parts, ", ") + "."
+	if len(parts) == 0 {
+		text = "No problems found."
+	}
+	switch {
+	case counts[doctor.Error] > 0:
+		text += " A failover may fail or lose transactions."
+	case counts[doctor.Unknown] > 0:
+		text += " It is not certain whether a failover would work."
+	case len(r.Paused) > 0:
+		text += " Paused: " + strings.Join(r.Paused, ", ") + ". Remora starts no failover there."
+	case r.Ready:
+		text += " A failover would work."
+	}
+	if len(parts) == 0 {
+		text += fmt.Sprintf(" Checked: %s, %s, %s.", count(len(r.Clusters), "cluster"), count(r.Servers, "server"),
+			count(r.Sidecars, "sidecar"))
+	}
+	return text
+}
+
+// problems groups findings that differ only in their place.
+func problems(r doctor.Report) (list [][]doctor.Finding) {
+	for _, f := range r.Findings {
+		i := slices.IndexFunc(list, func(same []doctor.Finding) bool {
+			return same[0].Check == f.Check && same[0].Severity == f.Severity && same[0].Cluster == f.Cluster &&
+				same[0].Sentence == f.Sentence
+		})
+		if i < 0 {
+			list = append(list, []doctor.Finding{f})
+		} else {
+			list[i] = append(list[i], f)
+		}
+	}
+	return list
+}
+
+// places lists where a problem exists.
+func places(r doctor.Report, same []doctor.Finding) string {
+	var names []string
+	for _, f := range same {
+		names = append(names, f.Where)
+	}
+	text := strings.Join(names, ", ")
+	switch cluster := same[0].Cluster; {
+	case len(r.Clusters) == 1 && len(same) > 1 && len(same) == r.Servers:
+		return fmt.Sprintf("all %d servers", len(same))
+	case len(r.Clusters) > 1 && cluster != "" && !strings.Contains(text, cluster):
+		return text + ", cluster " + cluster
+	}
+	return text
+}
+
+// viewAdvice shows what to do. If several places need the same statements, it shows them once, with
+// a list of the places.
+func viewAdvice(p *page, same []doctor.Finding) {
+	mark := "Do   "
+	say := func(format string, args ...any) {
+		p.say(2, plain, mark+format, args...)
+		mark = "     "
+	}
+	if fixes := slices.IndexFunc(same, func(f doctor.Finding) bool { return f.Fix == nil }); fixes < 0 {
+		say("Run remora doctor --fix.")
+		if text := same[0].Advice.Text; text != "" {
+			say("%s", text)
+		}
+		return
+	}
+	for rest := slices.Clone(same); len(rest) > 0; {
+		a, on := rest[0].Advice, []string{}
+		rest = slices.DeleteFunc(rest, func(f doctor.Finding) bool {
+			equal := f.Advice.Place == a.Place && f.Advice.Text == a.Text && slices.Equal(f.Advice.Statements, a.Statements)
+			if equal && !slices.Contains(on, f.Advice.On) {
+				on = append(on, f.Advice.On)
+			}
+			return equal
+		})
+		if len(a.Statements) > 0 {
+			say("%s", whereToRun(a.Place, on))
+			for _, st := range a.Statements {
+				say("%s;", st)
+			}
+		}
+		if a.Text != "" {
+			say("%s", a.Text)
+		}
+	}
+}
+
+// whereToRun says where to run statements. In another place they can stop replication.
+func whereToRun(place doctor.Place, on []string) string {
+	names := strings.Join(on, ", ")
+	switch {
+	case place == doctor.OnPrimary:
+		return "Once on the primary " + names + ", never on a replica:"
+	case place == doctor.OnProxy:
+		return "On the admin interface of " + names + ":"
+	case len(on) > 1:
+		return "On each of " + names + ", in one session:"
+	}
+	return "On " + names + ", in one session:"
+}
+
+func upperFirst(s string) string {
+	// Names of settings and programs stay as they are.
+	word, _, _ := strings.Cut(s, " ")
+	if strings.ContainsAny(word, "_-.:`0123456789") || word == "" {
+		return s
+	}
+	return strings.ToUpper(s[:1]) + s[1:]
+}

@@ -1,0 +1,160 @@
+package cli
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// viewDryRun shows whether a recovery is possible, its effect on clients and its steps, or the
+// reasons against it. With verbose it shows all checks, candidates and steps.
+func viewDryRun(p *page, cluster string, r *api.RecoveryReply, q *api.RecoveryRequest, verbose bool) {
+	d := &r.Decision
+	passed := len(slices.DeleteFunc(slices.Clone(d.Checks), func(c failover.Check) bool { return !c.OK }))
+	what := strings.ToUpper(string(q.Kind)[:1]) + string(q.Kind)[1:]
+	if d.Intent == nil {
+		p.row(0, cell{what + " of " + cluster + " is refused.", bad}, cell{"Nothing was changed.", plain})
+		viewReasons(p, d.Refusals)
+		if len(d.Refusals) == 0 {
+			p.say(2, plain, "%s", orText(strings.TrimPrefix(d.Sentence, cluster+": "), "No reason was given."))
+		}
+		if d.Wait {
+			p.say(2, warn, "This can change without your help. Try again later.")
+		}
+	} else {
+		checks := ""
+		if passed > 0 {
+			checks = count(passed, "check") + " passed. "
+		}
+		p.row(0, cell{what + " of " + cluster + " is possible:", good}, cell{fromTo(d.Intent, d.Intent.To) + ".", bold},
+			cell{checks + "Nothing was changed.", plain})
+		p.label("Clients", plain, clientsNotice(d, r.Plan))
+		viewClients(p, r)
+		for _, c := range d.Checks {
+			if c.Name == failover.DirectSessionsCheck && c.OK {
+				p.say(2, warn, "Direct sessions: %s.", c.Sentence)
+			}
+		}
+		p.label("Steps", plain, planWords(d.Intent, r.Plan))
+		if d.Intent.Kind == failover.KindSwitchover {
+			p.say(2, plain, "If a step before the promotion fails, writes continue on %s.", d.Intent.From)
+		}
+		if len(d.Refusals) > 0 {
+			p.heading("Overridden")
+			viewReasons(p, d.Refusals)
+		}
+	}
+	viewLoss(p, d.Loss)
+	if verbose {
+		viewChecks(p, d.Checks)
+		viewCandidates(p, d.Candidates)
+		viewPlan(p, r.Plan)
+	}
+	if d.Intent != nil && d.Intent.Kind == failover.KindSwitchover && (q.DryRun || !q.Force) {
+		force := map[bool]string{true: " --force"}[q.Force]
+		p.say(0, plain, "To start it, run `remora switchover %s --to %s%s`.", cluster, d.Intent.To, force)
+	}
+}
+
+// sessionsShown is the maximum number of session groups and transactions that a dry run lists.
+const sessionsShown = 5
+
+// viewClients lists the sessions that a switchover would disconnect, and long transactions.
+func viewClients(p *page, r *api.RecoveryReply) {
+	if n := 0; len(r.Disconnects) > 0 {
+		var names []string
+		for i, s := range r.Disconnects {
+			n += s.Count
+			if i < sessionsShown {
+				names = append(names, s.String())
+			}
+		}
+		if more := len(r.Disconnects) - sessionsShown; more > 0 {
+			names = append(names, fmt.Sprintf("%d more", more))
+		}
+		p.say(2, warn, "%s will be disconnected: %s.", count(n, "session"), strings.Join(names, ", "))
+	}
+	if len(r.Transactions) > 0 {
+		p.say(2, warn, "%s open for a second or more: %s. To wait for their end, add --wait-for-transactions 1m.",
+			transactions(len(r.Transactions)),
+			strings.Join(r.Transactions[:min(len(r.Transactions), sessionsShown)], ", "))
+	}
+}
+
+// viewReasons lists the refusals without duplicates, each with its solution.
+func viewReasons(p *page, list []failover.Refusal) {
+	shown := map[string]bool{}
+	for _, r := range list {
+		if shown[r.Sentence] {
+			continue
+		}
+		shown[r.Sentence] = true
+		p.say(2, plain, "- %s", r.Sentence)
+		if r.Change != "" {
+			p.say(4, dim, "To change that: %s", r.Change)
+		}
+	}
+}
+
+// clientsNotice says what applications notice.
+func clientsNotice(d *failover.Decision, plan []failover.Stage) string {
+	in := d.Intent
+	if in.Kind != failover.KindSwitchover {
+		return "Open transactions are lost. Writes fail or wait until the new primary is open."
+	}
+	words := "The proxies hold writes"
+	if !in.Deadline.IsZero() {
+		words += fmt.Sprintf(" for up to %s", span(in.Deadline.Sub(in.At)))
+	}
+	lags := func(r failover.Refusal) bool { return r.Rule == "lag" && r.Subject == in.To }
+	if slices.ContainsFunc(d.Refusals, lags) {
+		words += fmt.Sprintf(", because %s lags and must first apply all transactions. If that takes longer, the "+
+			"switchover is rolled back", in.To)
+	}
+	for _, step := range slices.Concat(plan...) {
+		if step.Drain > 0 {
+			return words + fmt.Sprintf(". Remora ends transactions that are open after %s. It also ends sessions that "+
+				"connect directly to %s.", span(step.Drain.D()), in.From)
+		}
+	}
+	return words + "."
+}
+
+// planWords summarizes the steps of a plan. It lists equal steps on several servers only once.
+func planWords(in *failover.Intent, plan []failover.Stage) string {
+	var words []string
+	for _, s := range slices.Concat(plan...) {
+		text := s.String()
+		switch s.Do {
+		case failover.CloseProxies:
+			text = map[topology.Mode]string{topology.Paused: "hold writes"}[s.Mode]
+			if text == "" {
+				text = "close the proxies for writes"
+			}
+		case failover.Pause:
+			text = "hold writes"
+		case failover.SetReadOnly:
+			text = fmt.Sprintf("set %s read-only", s.Target)
+		case failover.StopReceiving:
+			text = "stop replication from " + string(in.From)
+		case failover.CatchUp, failover.Drain:
+			text = fmt.Sprintf("wait until %s has all transactions", s.Target)
+		case failover.CommitRoute:
+			text = "open the proxies for writes"
+		case failover.Repoint:
+			text = "move the replicas"
+		case failover.SetSemiSync:
+			text = "set semi-sync"
+		case failover.Conclude:
+			continue
+		}
+		if !slices.Contains(words, text) {
+			words = append(words, text)
+		}
+	}
+	return strings.Join(words, ", ")
+}

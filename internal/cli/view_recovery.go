@@ -1,0 +1,179 @@
+package cli
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+)
+
+// viewRecoveries lists the history, newest first.
+func viewRecoveries(p *page, list []failover.Recovery) {
+	if len(list) == 0 {
+		p.say(0, plain, "No recoveries. There has been no failover and no switchover.")
+		return
+	}
+	t := &table{head: []string{"ID", "CLUSTER", "KIND", "FROM → TO", "STARTED", "OUTCOME", "WRITES IMPOSSIBLE FOR",
+		"ACKNOWLEDGED"}}
+	for i := range list {
+		r := &list[i]
+		ack := ""
+		if r.Acknowledged != nil {
+			ack = "by " + r.Acknowledged.By
+		}
+		t.add(cell{r.Intent.ID, plain}, cell{r.Intent.Cluster, plain}, cell{kind(&r.Intent), plain},
+			cell{fromTo(&r.Intent, r.To), plain}, cell{p.instant(r.Intent.At), plain},
+			outcomeOf(r), cell{impossibleFor(r), plain}, cell{ack, plain})
+	}
+	p.table(0, t)
+}
+
+func kind(in *failover.Intent) string {
+	if in.Kind == failover.KindSuppressed {
+		return "suppressed failover"
+	}
+	if in.Forced {
+		return "forced " + string(in.Kind)
+	}
+	return string(in.Kind)
+}
+
+func outcomeOf(r *failover.Recovery) cell {
+	switch text := string(r.Outcome); {
+	case r.Intent.Kind == failover.KindOutage:
+		return cell{"no failover", bad}
+	case r.Intent.Kind == failover.KindSuppressed:
+		return cell{"not started", bad}
+	case r.Outcome == failover.Succeeded:
+		return cell{text, good}
+	case r.Outcome == failover.RolledBack, r.Outcome == failover.Aborted:
+		return cell{text, bad}
+	default:
+		return cell{text, warn}
+	}
+}
+
+// viewRecovery shows the summary of a recovery. With verbose, it also shows times, evidence and
+// steps.
+func viewRecovery(p *page, r *failover.Recovery, sum recoverySummary, verbose bool) {
+	in := &r.Intent
+	what := kind(in)
+	p.row(0, cell{strings.ToUpper(what[:1]) + what[1:] + " of " + in.Cluster + ":", bold},
+		cell{fromTo(in, r.To) + ",", bold}, outcomeOf(r))
+	p.label("Cause", plain, sum.Cause)
+	if in.Kind == failover.KindOutage || in.Kind == failover.KindSuppressed {
+		p.label("Reason", plain, sentenceOf(r.Error))
+	} else {
+		p.label("Error", bad, r.Error)
+	}
+	p.label("Writes", plain, writesWords(p, r))
+	lost := plain
+	if sum.some {
+		lost = bad
+	}
+	p.label("Lost", lost, sum.Lost)
+	for n, line := range sum.Now {
+		p.label(map[bool]string{true: "Now"}[n == 0], plain, line)
+	}
+	if a := r.Acknowledged; a != nil {
+		p.label("Seen by", plain, joined(": ", fmt.Sprintf("%s at %s", a.By, p.instant(a.At)), a.Comment))
+	}
+	if !verbose {
+		viewHookResults(p, r)
+		p.say(0, dim, "For steps and evidence, add --verbose.")
+		return
+	}
+	viewRecord(p, r)
+	viewHookResults(p, r)
+}
+
+// viewRecord shows times, evidence and steps.
+func viewRecord(p *page, r *failover.Recovery) {
+	in := &r.Intent
+	p.heading("Record")
+	fact := func(name, value string) {
+		if value != "" {
+			p.say(2, plain, "%-10s %s", name, value)
+		}
+	}
+	fact("recovery", in.ID)
+	fact("finding", string(in.Code))
+	fact("by", in.By)
+	if in.Epoch > 0 { // 0: stopped before it started
+		fact("epoch", fmt.Sprint(in.Epoch))
+	}
+	fact("started", p.instant(in.At))
+	fact("routed", after(in.At, r.Routed))
+	fact("ended", after(in.At, r.Ended))
+	if len(in.Evidence) > 0 {
+		p.heading("Evidence")
+		for _, e := range in.Evidence {
+			p.say(2, plain, "- %s", e)
+		}
+	}
+	if len(r.Steps) > 0 {
+		p.heading("Steps")
+		steps := slices.Clone(r.Steps)
+		slices.SortStableFunc(steps, func(a, b failover.StepResult) int { return a.Started.Compare(b.Started) })
+		p.table(2, stepTable(in.At, steps))
+	}
+}
+
+// after formats a time relative to the start of the recovery.
+func after(started, t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return span(t.Sub(started)) + " later"
+}
+
+func stepTable(started time.Time, steps []failover.StepResult) *table {
+	t := &table{head: []string{"AT", "TOOK", "STEP", "NODE", "RESULT"}}
+	for _, s := range steps {
+		t.add(cell{"+" + span(s.Started.Sub(started)), plain}, cell{span(s.Took.D()), plain}, cell{s.Step.String(), plain},
+			cell{s.Node, plain}, stepOutcome(s))
+	}
+	return t
+}
+
+func stepOutcome(s failover.StepResult) cell {
+	switch {
+	case s.Error == "":
+		return cell{"done", good}
+	case s.Step.Optional:
+		return cell{"failed, a repair will do it: " + s.Error, warn}
+	default:
+		return cell{"failed: " + s.Error, bad}
+	}
+}
+
+// viewProgress shows one step of a running recovery.
+func viewProgress(p *page, started time.Time, s failover.StepResult) {
+	p.row(2, cell{fmt.Sprintf("%8s", "+"+span(s.Started.Sub(started))), dim}, cell{s.Step.String() + ":", plain},
+		stepOutcome(s),
+		cell{fmt.Sprintf("(%s on %s)", span(s.Took.D()), s.Node), dim})
+}
+
+// viewEnd shows the result of a recovery in one sentence, and what was lost.
+func viewEnd(p *page, r *failover.Recovery) {
+	in, text, t := &r.Intent, fromTo(&r.Intent, r.To), good
+	switch r.Outcome {
+	case failover.Aborted:
+		text, t = fmt.Sprintf("%s stopped before it started, %s is still the primary", in.Kind, orNobody(in.From)), bad
+	case failover.RolledBack:
+		text, t = fmt.Sprintf("%s to %s rolled back, %s is still the primary", in.Kind, orNobody(in.To),
+			orNobody(in.From)), bad
+	}
+	p.row(0, cell{in.Cluster + ":", bold}, cell{text + writesImpossible(r) + ", recovery " + in.ID, t})
+	if t == bad {
+		p.say(2, plain, "Cause: %s", orText(r.Error, "not recorded"))
+	}
+	for _, l := range r.Lost {
+		p.say(2, bad, "Lost: %s", l)
+	}
+	if r.PendingHooks != "" {
+		p.say(2, plain, "The hooks %s are running. For their output, run `remora recoveries %s`.", r.PendingHooks, in.ID)
+	}
+}

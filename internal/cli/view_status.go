@@ -1,0 +1,323 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// detail selects additional parts of a status.
+type detail struct {
+	watchers bool // the sidecars that observe each instance
+	evidence bool // the evidence of each finding
+}
+
+// viewStatus shows the sidecars and the clusters.
+func viewStatus(p *page, s *api.Status, d detail) {
+	if s.Leader == "" {
+		viewLeaderless(p, s)
+	} else {
+		viewAnswer(p, s)
+		viewFleet(p, s)
+	}
+	for i := range s.Clusters {
+		viewCluster(p, s, &s.Clusters[i], d)
+	}
+}
+
+// viewAnswer shows the answer for the fleet. Its details are in the part about the cluster.
+func viewAnswer(p *page, s *api.Status) {
+	a := answerOf(s)
+	words := a.Headline + "."
+	switch {
+	case a.More == 1:
+		words += " 1 more cluster has problems."
+	case a.More > 1:
+		words += fmt.Sprintf(" %d more clusters have problems.", a.More)
+	}
+	p.row(0, cell{words, headline(a.Possible).tone})
+	for _, warning := range a.Warnings {
+		p.say(2, warn, "! %s", warning)
+	}
+}
+
+// answerOf returns the answer for the clusters in a status. Older sidecars do not send it.
+func answerOf(s *api.Status) failover.Answer {
+	list := make([]*failover.Answer, len(s.Clusters))
+	for i := range s.Clusters {
+		c := &s.Clusters[i]
+		a := failover.AnswerOf(c.Name, c.Writes, c.Activity, nil)
+		a.Warnings = c.Answer.Warnings
+		list[i] = &a
+	}
+	return failover.FleetAnswer(list)
+}
+
+func viewFleet(p *page, s *api.Status) {
+	reporting := 0
+	t := &table{head: []string{"NODE", "SIDECAR", "VERSION", "REPORTED", "LEASE", "PROXYSQL", "WRITES"}}
+	for _, n := range s.Nodes {
+		if n.Role == "leader" || n.Role == "follower" {
+			reporting++
+		}
+		reported := "never"
+		if n.HeartbeatAge != nil {
+			reported = span(n.HeartbeatAge.D()) + " ago"
+		}
+		lease := cell{spanOf(n.Lease), plain}
+		if n.Lease != nil && *n.Lease <= 0 {
+			lease = cell{"expired", bad}
+		}
+		t.add(cell{n.Name, plain}, cell{n.Role, roleTone(n.Role)}, cell{n.Version, plain}, cell{reported, plain}, lease,
+			cell{n.Proxy, plain}, proxyWrites(&n))
+	}
+	p.row(0, cell{"Fleet:", bold}, cell{"leader " + s.Leader, good},
+		cell{fmt.Sprintf("· %d of %d sidecars report · %s", reporting, len(s.Nodes), p.instant(s.Taken)), plain})
+	p.table(2, t)
+	viewTroubles(p, s.Nodes)
+	if words := membersWords(s); words != "" {
+		p.row(2, cell{"members:", warn}, cell{words, warn})
+	}
+}
+
+// membersWords describes the differences between the voting sidecars and the configured ones.
+func membersWords(s *api.Status) string {
+	if len(s.Members) == 0 {
+		return "" // an older version answered
+	}
+	gone, newNodes := formerMembers(s.Nodes, s.Members), slices.DeleteFunc(nodeNames(s.Nodes),
+		func(n string) bool { return slices.Contains(s.Members, n) })
+	var parts []string
+	if len(gone) > 0 {
+		parts = append(parts, fmt.Sprintf("%s still a member, but not configured", isAre(gone)))
+	}
+	if len(newNodes) > 0 {
+		parts = append(parts, fmt.Sprintf("%s configured, but not a member", isAre(newNodes)))
+	}
+	if len(parts) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s. %d of %d members must run. Follow \"Add or remove a sidecar\" in docs/operations.md.",
+		strings.Join(parts, "; "), len(s.Members)/2+1, len(s.Members))
+}
+
+func nodeNames(nodes []api.NodeStatus) (names []string) {
+	for _, n := range nodes {
+		names = append(names, n.Name)
+	}
+	return names
+}
+
+// formerMembers are members that are no longer configured.
+func formerMembers(nodes []api.NodeStatus, members []string) []string {
+	return slices.DeleteFunc(slices.Clone(members), func(m string) bool { return slices.Contains(nodeNames(nodes), m) })
+}
+
+func isAre(names []string) string {
+	if len(names) == 1 {
+		return names[0] + " is"
+	}
+	return strings.Join(names, ", ") + " are"
+}
+
+func viewTroubles(p *page, nodes []api.NodeStatus) {
+	for _, n := range nodes {
+		for _, trouble := range slices.Concat(n.Trouble, n.Notices) {
+			p.row(2, cell{n.Name + ":", warn}, cell{trouble, warn})
+		}
+	}
+}
+
+// proxyWrites says what the ProxySQL of a node does with writes.
+func proxyWrites(n *api.NodeStatus) cell {
+	if n.Witness {
+		return cell{"witness", dim}
+	}
+	switch {
+	case n.Role == "silent":
+		return cell{topology.SidecarSilent, warn}
+	case n.Role == "unknown" || len(n.Writer) == 0:
+		return cell{cmp.Or(n.ProxyFault, "not known"), warn}
+	}
+	of := map[topology.Mode][]string{}
+	for _, cluster := range slices.Sorted(maps.Keys(n.Writer)) {
+		of[n.Writer[cluster]] = append(of[n.Writer[cluster]], cluster)
+	}
+	if len(of) == 1 {
+		for mode := range of {
+			return modeCell(mode)
+		}
+	}
+	var parts []string
+	for _, mode := range slices.Sorted(maps.Keys(of)) {
+		names := strings.Join(of[mode], ", ")
+		if len(of[mode]) > 2 {
+			names = count(len(of[mode]), "cluster")
+		}
+		parts = append(parts, fmt.Sprintf("%s: %s", modeCell(mode).text, names))
+	}
+	return cell{strings.Join(parts, "; "), warn}
+}
+
+// modeCell describes what a proxy does with writes.
+func modeCell(m topology.Mode) cell {
+	switch m {
+	case topology.Open:
+		return cell{"open", good}
+	case topology.Paused:
+		return cell{"paused", warn}
+	default:
+		return cell{"closed", bad}
+	}
+}
+
+// headline says in a few words whether clients can write.
+func headline(w failover.Possible) cell {
+	switch w {
+	case failover.WritesPossible:
+		return cell{"clients can write", good}
+	case failover.WritesPartly:
+		return cell{"SOME CLIENTS CANNOT WRITE", bad}
+	case failover.WritesImpossible:
+		return cell{"NOBODY CAN WRITE", bad}
+	default:
+		return cell{"NOT KNOWN WHETHER CLIENTS CAN WRITE", bad}
+	}
+}
+
+func viewCluster(p *page, s *api.Status, c *api.ClusterStatus, d detail) {
+	p.gap()
+	failovers := cell{"· failover: " + string(c.Failover), plain}
+	switch {
+	case c.Observed:
+		failovers = cell{"· failover: by another tool", warn}
+	case c.Paused != nil:
+		failovers = cell{"· failover: paused", warn}
+	case c.Failover != policy.Automatic:
+		failovers.tone = warn
+	}
+	if s.Leader == "" {
+		p.row(0, cell{"Cluster " + c.Name + ":", bold}, cell{"last known primary " + orNobody(c.Primary), plain}, failovers)
+	} else {
+		state := ""
+		if c.State != "" { // older sidecars send none
+			state = "· " + string(c.State)
+		}
+		p.row(0, cell{"Cluster " + c.Name + ":", bold}, headline(c.Writes.Possible), cell{state, plain},
+			cell{"· primary " + orNobody(c.Primary), plain}, failovers)
+		affected := c.Writes.Affected
+		if since := c.Writes.Since; affected != "" && !since.IsZero() {
+			affected += ", since " + p.ago(since, s.Taken)
+		}
+		p.label("Affected", plain, affected)
+		p.label("Cause", plain, c.Writes.Cause)
+		p.label("Do", bold, c.Writes.Action)
+	}
+	if r := c.Recovery; r != nil {
+		p.label("Now", warn, fmt.Sprintf("%s %s since %s, recovery %s", r.Intent.Kind, fromTo(&r.Intent, r.To),
+			p.ago(r.Intent.At, s.Taken), r.Intent.ID))
+	}
+	viewPause(p, c, s.Taken)
+	p.label("Remora", plain, c.Activity)
+	viewHeld(p, c)
+	if r := c.Last; r != nil {
+		p.label("Last", plain, lastWords(p, r, s.Taken))
+	}
+	for _, x := range c.Downtimes {
+		p.label("Downtime", warn, fmt.Sprintf("%s until %s%s", x.Instance, p.moment(x.Until, s.Taken),
+			parenthesis(x.By, x.Reason)))
+	}
+	viewInstances(p, c.Instances, d.watchers)
+	if list := slices.DeleteFunc(slices.Clone(c.Findings),
+		func(f failover.Finding) bool { return saidByCause(c, f) }); len(list) > 0 {
+		p.gap()
+		viewFindings(p, 2, list, c.Downtimes, d.evidence)
+	}
+}
+
+// viewPause shows who has paused the cluster, and what Remora would do without the pause.
+func viewPause(p *page, c *api.ClusterStatus, now time.Time) {
+	var pauses []string
+	for _, x := range c.Paused.All() {
+		words := "by " + joined(": ", x.By, x.Reason)
+		if !x.Until.IsZero() {
+			words = "until " + p.moment(x.Until, now) + " " + words
+		}
+		if x.Fleet {
+			words = "all clusters, " + words
+		}
+		pauses = append(pauses, words)
+	}
+	if len(pauses) > 0 {
+		p.label("Paused", warn, fmt.Sprintf("%s. To end it: %s", strings.Join(pauses, "; "), c.Paused.Resume(c.Name)))
+	}
+	if c.Observed {
+		p.label("Observed", warn, "another tool controls this cluster. To let Remora control it: remora takeover "+c.Name)
+	}
+	p.label("Not done", warn, strings.Join(c.Suppressed, "; "))
+}
+
+// saidByCause says that the line "Cause" or "Paused" already describes a finding.
+func saidByCause(c *api.ClusterStatus, f failover.Finding) bool {
+	if f.Code == "Paused" || f.Code == "Observed" {
+		return c.Paused != nil || c.Observed
+	}
+	return c.Writes.Action != "" && slices.Contains([]failover.Code{"NoWriteableMaster", "PrimaryBlocksWrites",
+		"LockedSemiSyncMaster", "LockedSemiSyncMasterHypothesis"}, f.Code)
+}
+
+// viewHeld shows what prevents a failover, unless the line "Cause" already describes it.
+func viewHeld(p *page, c *api.ClusterStatus) {
+	list := c.Refusals
+	if len(list) == 0 {
+		list = c.FailoverBlockers
+	}
+	shown := map[string]bool{}
+	for _, r := range list {
+		if shown[r.Sentence] || r.Rule == "paused" || r.Rule == "observed" || r.Rule == "no_candidate" && len(list) > 1 ||
+			strings.Contains(strings.ToLower(c.Writes.Cause), strings.ToLower(r.Sentence)) {
+			continue
+		}
+		shown[r.Sentence] = true
+		p.label("Blocked", warn, joined(". To change that: ", r.Sentence, r.Change))
+	}
+}
+
+// lastWords summarizes the last recovery.
+func lastWords(p *page, r *failover.Recovery, now time.Time) string {
+	at := r.Routed
+	if at.IsZero() {
+		at = r.Ended
+	}
+	words := fmt.Sprintf("%s %s, %s, %s%s, recovery %s", kind(&r.Intent), fromTo(&r.Intent, r.To), outcomeOf(r).text,
+		p.ago(at, now), writesImpossible(r), r.Intent.ID)
+	if r.Acknowledged != nil {
+		words += ", acknowledged by " + r.Acknowledged.By
+	}
+	return words
+}
+
+// parenthesis puts texts in parentheses: " (root: new disks)".
+func parenthesis(parts ...string) string {
+	if words := joined(": ", parts...); words != "" {
+		return " (" + words + ")"
+	}
+	return ""
+}
+
+// unhealthy says that some clients cannot write, that this is not known, or that a finding requires
+// a recovery.
+func unhealthy(s *api.Status) bool {
+	return s.Leader == "" || slices.ContainsFunc(s.Clusters, func(c api.ClusterStatus) bool {
+		return c.Primary == "" || c.Writes.Possible != failover.WritesPossible ||
+			slices.ContainsFunc(c.Findings, func(f failover.Finding) bool { return f.Recovery != "" })
+	})
+}

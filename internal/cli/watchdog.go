@@ -1,0 +1,83 @@
+package cli
+
+import (
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remora-ha/remora/sidecar/proxy"
+)
+
+// completeWatchdog takes the values for which there is no option from the configuration of the
+// sidecar.
+func (c clientConfig) completeWatchdog(cfg *proxy.WatchdogConfig, given func(option string) bool) {
+	cfg.WhenHung, cfg.TLS = c.ProxySQL.WhenHung, c.ProxySQL.TLS
+	if !given("admin") && c.ProxySQL.Admin != "" {
+		cfg.Admin = c.ProxySQL.Admin
+	}
+	if !given("user") && c.ProxySQL.User != "" {
+		cfg.User = c.ProxySQL.User
+	}
+	if !given("password-file") {
+		cfg.Password = c.ProxySQL.Password
+	}
+	if !given("lease-file") {
+		cfg.LeaseFile = c.Lease.File
+	}
+	if !given("hostgroup") {
+		for _, cluster := range c.Clusters {
+			cfg.Hostgroups = append(cfg.Hostgroups, cluster.Hostgroups.Writer)
+		}
+		slices.Sort(cfg.Hostgroups)
+	}
+}
+
+func (a *app) watchdogCommand() *cobra.Command {
+	var cfg proxy.WatchdogConfig
+	c := &cobra.Command{
+		Use:   "watchdog --lease-file FILE --password-file FILE",
+		Short: "Fence a ProxySQL if its sidecar does not run",
+		Long: `Reads the lease file of the sidecar (lease.file in its configuration). If the lease has
+expired for longer than --grace, the watchdog closes the writer hostgroups in ProxySQL.
+It never opens them: the sidecar does that when it has a lease again.
+
+With --config, the watchdog reads all values without an option from the configuration of
+the sidecar. If ProxySQL does not respond, it then uses the methods in proxysql.when_hung.
+
+The watchdog runs until SIGINT or SIGTERM. With --once it checks the lease one time, for
+example from the scheduler of ProxySQL. Exit code 1: it could not close the hostgroups.`,
+		Example: `  remora watchdog --lease-file /run/remora/lease --password-file /etc/remora/proxysql
+  remora watchdog --once --lease-file=/run/remora/lease --password-file=/etc/remora/proxysql --hostgroup=10`,
+		DisableFlagsInUseLine: true,
+		Args:                  takes(),
+		RunE: func(c *cobra.Command, _ []string) error {
+			log := slog.New(slog.NewTextHandler(a.err, nil))
+			if c.Flags().Changed("config") { // ignore REMORA_CONFIG: the watchdog must not depend on the environment
+				file, err := a.readClientConfig(a.flags.config)
+				switch {
+				case err == nil:
+					file.completeWatchdog(&cfg, c.Flags().Changed)
+				case cfg.LeaseFile == "" || cfg.Password.File == "":
+					return err
+				default: // an error in the file must not prevent the watchdog from fencing the writers
+					log.Error("configuration not read", "error", err)
+				}
+			}
+			return proxy.Watchdog(c.Context(), cfg, log)
+		},
+	}
+	fl := c.Flags()
+	fl.StringVar(&cfg.LeaseFile, "lease-file", "", "lease `FILE` of the sidecar")
+	fl.StringVar(&cfg.Admin, "admin", "127.0.0.1:6032", "admin address of ProxySQL, `HOST:PORT`")
+	fl.StringVar(&cfg.User, "user", "admin", "admin user of ProxySQL, `NAME`")
+	fl.StringVar(&cfg.Password.File, "password-file", "", "`FILE` with the password of the admin user")
+	fl.DurationVar(&cfg.Grace, "grace", 100*time.Millisecond, "how long to wait after the lease has expired")
+	fl.DurationVar(&cfg.Interval, "interval", 100*time.Millisecond, "time between two checks")
+	fl.IntSliceVar(&cfg.Hostgroups, "hostgroup", nil, "writer hostgroup `N`, also closed if the lease file cannot be "+
+		"read; repeat it for several")
+	fl.BoolVar(&cfg.Now, "now", false, "close the writers once, even with a valid lease")
+	fl.BoolVar(&cfg.Once, "once", false, "check the lease once")
+	return c
+}

@@ -1,0 +1,50 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/proxy"
+)
+
+// The systemd unit of the watchdog uses the configuration of the sidecar, so that operators need
+// not repeat these values.
+func TestTheWatchdogReadsTheConfigurationOfTheSidecar(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "config.yaml")
+	text := `proxysql: {admin: "10.0.0.11:7032", user: remora, password: {file: /etc/remora/admin}}
+lease: {file: /run/other/lease}
+clusters:
+  main: {hostgroups: {writer: 30, reader: 40}}
+  shop: {hostgroups: {writer: 10, reader: 20}}
+`
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	read, err := (&app{}).readClientConfig(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for given, want := range map[string]string{
+		"":                         "10.0.0.11:7032 remora /etc/remora/admin /run/other/lease [10 30]",
+		"admin user":               "127.0.0.1:6032 admin /etc/remora/admin /run/other/lease [10 30]",
+		"password-file lease-file": "10.0.0.11:7032 remora password lease [10 30]",
+		"hostgroup":                "10.0.0.11:7032 remora /etc/remora/admin /run/other/lease [7]",
+	} {
+		cfg := proxy.WatchdogConfig{Admin: "127.0.0.1:6032", User: "admin", Password: config.Secret{File: "password"},
+			LeaseFile: "lease"}
+		options := strings.Fields(given)
+		if slices.Contains(options, "hostgroup") {
+			cfg.Hostgroups = []int{7}
+		}
+		read.completeWatchdog(&cfg, func(option string) bool { return slices.Contains(options, option) })
+		got := fmt.Sprintln(cfg.Admin, cfg.User, cfg.Password.File, cfg.LeaseFile, cfg.Hostgroups)
+		if got != want+"\n" {
+			t.Errorf("given %q: %s, want %s", given, got, want)
+		}
+	}
+}

@@ -1,0 +1,157 @@
+package consensus
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/remora-ha/remora/internal/ledger"
+)
+
+// snapshotRetry is the pause before a snapshot that could not be made is tried again.
+const snapshotRetry = time.Second
+
+// Node is a running Raft node with its ledger.
+type Node struct {
+	cfg     Config
+	raft    *raft.Raft
+	machine *machine
+	stream  *stream
+	trans   *transport
+	stores  *openedStores
+	terms   chan Term
+	// asking limits the number of requests that wait for Raft, see [Node.ask].
+	asking        chan struct{}
+	announcements atomic.Int64 // requested announcements that are not sent yet, see [Node.announceCommits]
+	takeoverUntil atomic.Int64 // until when another node may take over at the request of this one, in Unix nanoseconds
+	// lagging is the reason why this node cannot follow the leader; nil: it can.
+	lagging atomic.Pointer[string]
+
+	stop     func()        // ends the node's own goroutines
+	own      chan struct{} // closed when these goroutines have ended
+	closing  sync.Once
+	closed   chan struct{} // closed when everything has ended, after closeErr is set
+	closeErr error
+}
+
+// Start runs a node. A new one creates the cluster of its peers, others continue where they
+// stopped. After an error nothing keeps running or locked.
+func Start(cfg Config) (n *Node, err error) {
+	cfg = cfg.Defaults()
+	if err := cfg.Validate(); err != nil {
+		return nil, err
+	}
+	n = &Node{
+		cfg: cfg, machine: newMachine(cfg.decode), terms: make(chan Term), asking: make(chan struct{}, maxAsking),
+		own: make(chan struct{}), closed: make(chan struct{}),
+	}
+	if n.stores, err = openStores(cfg); err != nil {
+		return nil, err
+	}
+	if n.stream, err = listen(cfg); err != nil {
+		return nil, errors.Join(err, n.stores.close())
+	}
+	n.trans = newTransport(cfg, n.stream)
+	n.trans.stuck = n.stuck
+	notify := make(chan bool, 8)
+	if err := n.startRaft(notify); err != nil {
+		return nil, errors.Join(err, n.trans.Close(), n.stores.close())
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	n.stop = cancel
+	go n.followLeadership(ctx, notify)
+	n.stores.run(func() { n.closing.Do(func() { go n.shutdown() }) }, n.replaceSnapshot)
+	go n.trans.run(n)
+	return n, nil
+}
+
+func (n *Node) startRaft(notify chan<- bool) error {
+	conf, s := n.cfg.raft(notify), n.stores
+	err := guard(func() error {
+		// All nodes use the same list, so they agree on the first entry, whichever node starts first.
+		err := raft.BootstrapCluster(conf, s.Logs, s.Stable, s.Snapshots, n.trans, n.cfg.servers())
+		if err != nil && !errors.Is(err, raft.ErrCantBootstrap) {
+			return fmt.Errorf("bootstrap the cluster: %w", err)
+		}
+		n.raft, err = raft.NewRaft(conf, n.machine, s.Logs, s.Stable, s.Snapshots, n.trans)
+		return err
+	})
+	switch trouble := s.trouble(); {
+	case err == nil:
+		return nil
+	case trouble != nil:
+		return fmt.Errorf("start raft: %w", trouble)
+	case errors.Is(err, ErrDamagedDir): // Raft panics if an entry between snapshot and log is missing
+		return fmt.Errorf("start raft: %w", &FileError{Path: n.cfg.Dir, Err: err})
+	default:
+		// Raft reports only that it could read no snapshot. The machine knows the reason.
+		return fmt.Errorf("start raft: %w", errors.Join(err, n.machine.halted()))
+	}
+}
+
+// replaceSnapshot creates a new snapshot because the old one cannot be read.
+func (n *Node) replaceSnapshot() {
+	n.send(func() {
+		for n.raft.Snapshot().Error() != nil {
+			select {
+			case <-time.After(snapshotRetry):
+			case <-n.own:
+				return
+			}
+		}
+	})
+}
+
+// State is the newest state of this node, which may be behind the leader's. It never changes; call
+// State again for a newer one.
+func (n *Node) State() *ledger.State { return n.machine.current.Load().state }
+
+// Watch returns the newest state and a channel that is closed when there is a newer one. Any number
+// of callers may watch; intermediate states are not queued.
+func (n *Node) Watch() (*ledger.State, <-chan struct{}) {
+	v := n.machine.current.Load()
+	return v.state, v.superseded
+}
+
+// Halted returns an [ErrHalted] if the node has received something that it cannot read, otherwise
+// nil.
+func (n *Node) Halted() error { return n.machine.halted() }
+
+// Leader returns the leader that this node knows.
+func (n *Node) Leader() (name string, ok bool) {
+	_, id := n.raft.LeaderWithID()
+	return string(id), id != ""
+}
+
+// IsLeader reports whether this node considers itself the leader. That may be wrong, see
+// [Node.Verify].
+func (n *Node) IsLeader() bool { return n.raft.State() == raft.Leader }
+
+// Close stops the node and waits for its end or for ctx. In either case the node is disconnected
+// from the others and no longer leads. To continue waiting, call Close again.
+func (n *Node) Close(ctx context.Context) error {
+	n.closing.Do(func() { go n.shutdown() })
+	select {
+	case <-n.closed:
+		return n.closeErr
+	case <-ctx.Done():
+		return fmt.Errorf("close node %s: raft has not ended: %w", n.cfg.Name, ctx.Err())
+	}
+}
+
+func (n *Node) shutdown() {
+	defer close(n.closed)
+	n.stop()
+	n.stores.release()
+	future := n.raft.Shutdown()
+	// This also ends messages that Raft waits for.
+	cut := n.stream.Close()
+	err := future.Error()
+	<-n.own
+	n.closeErr = errors.Join(cut, err, n.stores.close())
+}

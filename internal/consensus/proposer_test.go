@@ -1,0 +1,33 @@
+package consensus
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/remora-ha/remora/internal/ledger"
+)
+
+// closingRaft simulates a node that is being closed: it immediately returns ErrAmbiguous.
+type closingRaft struct{ asked int }
+
+func (r *closingRaft) Apply(context.Context, ledger.Command) (ledger.Result, error) {
+	if r.asked++; r.asked > 10000 {
+		panic("a commit spins")
+	}
+	return ledger.Result{}, ErrAmbiguous
+}
+
+func TestRepeatedCommitsHaveAPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		raft := &closingRaft{}
+		began := time.Now()
+		d := Proposer{Raft: raft}
+		_, err := d.Commit(context.Background(), ledger.Command{})
+		if !errors.Is(err, ErrAmbiguous) || time.Since(began) < commitTimeout {
+			t.Errorf("after %s, asked %d times: %v", time.Since(began), raft.asked, err)
+		}
+	})
+}

@@ -1,0 +1,225 @@
+package doctor
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/failover/policy"
+)
+
+// spareConnections is the number of connections that Remora needs on a server in addition to one
+// for each sidecar: for the steps of recoveries and for the doctor.
+const spareConnections = 4
+
+// verifyAdvice is the advice for a server to which Remora does not send its password.
+const verifyAdvice = "Set mysql.tls.mode: verify with mysql.tls.ca, or add the server's key to mysql.public_keys " +
+	"on every node, as docs/privileges.md shows."
+
+// accountChecks are the checks of logins, privileges and encryption.
+var accountChecks = []Check{
+	{
+		Name:    "privileges",
+		Meaning: "Remora's account lacks a privilege.",
+		Why:     "Failovers and repairs fail where the account lacks a privilege.",
+		Action:  "Run the GRANT that the doctor prints, and only where it says.",
+		look: servers(func(c *Cluster, s *Server, add adder) {
+			for _, need := range c.needs(s) {
+				if list := s.Account.Missing[need.use]; len(list) > 0 {
+					h := add(need.severity, "", "Remora's account lacks %s", listing(list))
+					h.why = need.why
+					h.grant(c, s, need.use)
+				}
+			}
+		}),
+	},
+	{
+		Name:    "replication_account",
+		Meaning: "The replication account is not configured, has another password, or cannot replicate.",
+		Why:     "After a failover, servers replicate from the new primary with this account.",
+		Action:  "Correct the account, or mysql.replication_user and mysql.replication_password.",
+		look: servers(func(c *Cluster, s *Server, add adder) {
+			if c.Want.ReplicationUser == "" && s.Addr == c.Writer {
+				add(Error, "Set mysql.replication_user and mysql.replication_password in Remora's configuration.",
+					"Remora has no replication account, so it cannot make this server a replica after a failover")
+			}
+			if s.ReplicationRefused != "" {
+				add(Error,
+					"Correct mysql.replication_password in Remora's configuration, or the account on the primary. See docs/security.md#change-a-password.",
+					"the primary refuses the replication account, so no replica could follow a new primary: %s", s.ReplicationRefused)
+			}
+			if s.Replication == nil {
+				return
+			}
+			if len(s.Replication) == 0 {
+				add(Error, "Create it on the primary, as docs/privileges.md shows.",
+					"the account %s (mysql.replication_user) does not exist", c.Want.ReplicationUser)
+			}
+			for _, a := range s.Replication {
+				if list := a.Missing[UseReplicate]; len(list) > 0 {
+					h := add(Error, "", "the replication account %s lacks %s", a.Name, listing(list))
+					h.replicated(c, s, GrantPrivileges, func(w *Server) bool {
+						return slices.ContainsFunc(w.Replication, func(o Account) bool {
+							return o.Name == a.Name && len(o.Missing[UseReplicate]) > 0
+						})
+					}, a.Grant[UseReplicate]...)
+				}
+			}
+		}),
+	},
+	{
+		Name:    "account_limits",
+		Meaning: "max_user_connections of Remora's account is too low.",
+		Why:     "Each sidecar keeps one connection to each server, and a failover needs some more.",
+		Action:  "Run the statement that the doctor prints.",
+		look: servers(func(c *Cluster, s *Server, add adder) {
+			if need := c.Want.Sidecars + spareConnections; s.Account.Limit > 0 && s.Account.Limit < need {
+				add(Error, "", "the connection limit of Remora's account is %d, and it needs up to %d (max_user_connections)",
+					s.Account.Limit, need).
+					replicated(c, s, RemoveLimits, func(w *Server) bool { return w.Account.Limit == s.Account.Limit },
+						"ALTER USER "+s.Account.Name+" WITH MAX_USER_CONNECTIONS 0")
+			}
+		}),
+	},
+	{
+		Name:    "password_protection",
+		Meaning: "Remora does not send its password to a server, because it cannot verify it.",
+		Why: "Anybody can answer at the address of a server. Remora sends its passwords only to servers that it " +
+			"can verify.",
+		Action: "Set `mysql.tls.mode: verify`: see docs/privileges.md.",
+		look: servers(func(c *Cluster, s *Server, add adder) {
+			if s.SessionsRefused != "" {
+				add(Error, verifyAdvice,
+					"Remora cannot log in after the next restart of this server, which asks for the password then: %s", s.SessionsRefused)
+			}
+			if s.WithholdPasswords && c.clonesItself() && !s.mariadb() {
+				add(Warning, "Set mysql.tls.mode: verify, or add its address to seeds or discovery.allow.",
+					"this server cannot be cloned: a clone needs a password, and its certificate is not verified")
+			}
+		}),
+	},
+	{
+		Name:    "discovery",
+		Meaning: "discovery.allow does not match the address of a server.",
+		Why: "Whoever may register as a replica can name any address. Remora contacts only what discovery.allow " +
+			"matches.",
+		Action: "Add the address to discovery.allow, or stop the server from registering as a replica.",
+		look: func(f *Facts) []hit {
+			var hits []hit
+			for i := range f.Clusters {
+				for _, a := range f.Clusters[i].NotAllowed {
+					hits = append(hits, hit{
+						severity: Hint, cluster: f.Clusters[i].Name, where: string(a),
+						sentence: "a server of the cluster names this address, and Remora does not contact it",
+						advice:   Advice{Text: "Add it to discovery.allow, or stop it from registering as a replica."},
+					})
+				}
+			}
+			return hits
+		},
+	},
+	{
+		Name: "tls",
+		Meaning: "A connection has no TLS, a certificate expires within 30 days, or a failover would change TLS " +
+			"options.",
+		Why:    "Passwords and data are sent unencrypted, or replication stops everywhere when a certificate expires.",
+		Action: "Replace the certificate, or correct mysql.replication_tls.",
+		look: func(f *Facts) []hit {
+			return servers(func(c *Cluster, s *Server, add adder) {
+				if c.Want.TLS == "preferred" && s.Cipher == "" {
+					add(Hint, "Set ssl_cert and ssl_key in its option file.",
+						"Remora's connection is not encrypted, because the server offers no TLS")
+				}
+				for _, ch := range s.Channels {
+					replicationTLS(c, s, ch, add)
+				}
+				if end := s.CertificateUntil; !end.IsZero() && s.Cipher != "" && end.Sub(f.Taken) < certificateSoon {
+					add(Warning, "Replace the certificate files first.", "its certificate expires on %s",
+						end.UTC().Format(time.DateOnly)).run(ReloadTLS, OnServer, s.reloadTLS())
+				}
+			})(f)
+		},
+	},
+}
+
+// need says why a use of privileges matters, and how severe a missing privilege is.
+type need struct {
+	use      Use
+	severity Severity
+	why      string // empty: the reason of the check
+}
+
+// needs returns the uses of the account that the policy of the cluster requires.
+func (c *Cluster) needs(s *Server) []need {
+	list := []need{{UseAlways, Error, ""}}
+	if c.Policy.Heartbeat.Interval > 0 {
+		list = append(list, need{UseHeartbeat, Warning,
+			"Remora would not notice a full disk, or a replica that skips transactions."})
+	}
+	if c.Policy.Repair.SaveExtra {
+		list = append(list, need{UseRescue, Warning, "Remora could not save transactions that only a failed primary has."})
+	}
+	list = append(list, need{UseDiscard, Hint,
+		"`remora rejoin --discard` could not revert transactions that exist only on one server. Then it is too late to grant this."})
+	if c.Want.Events || strings.EqualFold(s.Variables["event_scheduler"], "ON") {
+		list = append(list, need{UseEvents, Warning,
+			"After a failover scheduled events would not run, or would run on a replica."})
+	}
+	switch {
+	case s.mariadb() || c.Policy.Clone.Command != "" || !s.since("8.0.17"):
+	case c.clonesItself():
+		list = append(list, need{UseClone, Warning, "Remora could not clone a server (rejoin: clone)."})
+	default:
+		list = append(list, need{UseClone, Hint, "`remora rejoin --clone` could not replace the data of a server."})
+	}
+	return list
+}
+
+// clonesItself says that Remora clones diverged servers with the CLONE statement of MySQL.
+func (c *Cluster) clonesItself() bool {
+	return c.Policy.Rejoin == policy.RejoinClone && c.Policy.Clone.Command == ""
+}
+
+// grant adds the statements that grant the missing privileges for a use.
+func (h *hit) grant(c *Cluster, s *Server, use Use) {
+	h.replicated(c, s, GrantPrivileges, func(w *Server) bool {
+		return slices.Equal(w.Account.Grant[use], s.Account.Grant[use])
+	}, s.Account.Grant[use]...)
+}
+
+// replicationTLS compares the encryption of a channel with that of a returning old primary, because
+// a promotion removes these settings.
+func replicationTLS(c *Cluster, s *Server, ch Channel, add adder) {
+	want, advice := c.Want, "Set mysql.replication_tls: on in Remora's configuration"
+	if ch.Files.CA != "" && ch.Verifies {
+		advice = "Set mysql.replication_tls: verify in Remora's configuration"
+	}
+	if ch.Files != (ChannelFiles{}) {
+		advice += ", with mysql.replication_tls_files: " + ch.Files.String()
+	}
+	advice += "."
+	switch {
+	case want.ReplicationTLS && !ch.TLS:
+		add(Warning, "", "%sit replicates without TLS, and mysql.replication_tls is on", of(ch.Name)).
+			change(s, "SSL", "1", ch.Name)
+		return
+	case !want.ReplicationTLS && ch.TLS:
+		add(Warning, advice, "%sit replicates with TLS. An old primary returns without, because mysql.replication_tls is off",
+			of(ch.Name))
+	case ch.TLS && ch.Files != want.Files:
+		add(Warning, advice,
+			"%sit replicates with the files %s. An old primary returns with %s (mysql.replication_tls_files)", of(ch.Name),
+			ch.Files, want.Files)
+	case ch.TLS && want.Verify && !ch.Verifies:
+		add(Warning, "", "%sit does not verify its source's certificate, and mysql.replication_tls is verify", of(ch.Name)).
+			change(s, "SSL_VERIFY_SERVER_CERT", "1", ch.Name)
+	case ch.TLS && !want.Verify && ch.Verifies && !s.mariadb(): // MariaDB may do that by itself
+		add(Warning, advice,
+			"%sit verifies its source's certificate. An old primary returns without that, because mysql.replication_tls is on",
+			of(ch.Name))
+	}
+	if len(ch.OtherTLS) > 0 {
+		add(Hint, "Set them by hand after a failover.", "%sit has %s. An old primary returns without", of(ch.Name),
+			strings.Join(ch.OtherTLS, ", "))
+	}
+}

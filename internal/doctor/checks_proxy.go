@@ -1,0 +1,419 @@
+package doctor
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/failover/policy"
+)
+
+// Variables returns the names of the ProxySQL variables that the checks need.
+func Variables() []string {
+	return []string{
+		varHold, varConnectRetries, varQueryRetries, varInsertDelay, varVersion, varKills, varSync, varMonitor,
+		varShunned, varAdmin, varAdminPgSQL,
+	}
+}
+
+const (
+	varHold           = "mysql-connect_timeout_server_max"
+	varConnectRetries = "mysql-connect_retries_on_failure"
+	varQueryRetries   = "mysql-query_retries_on_failure"
+	varInsertDelay    = "mysql-auto_increment_delay_multiplex"
+	varVersion        = "mysql-server_version"
+	varKills          = "mysql-kill_backend_connection_when_disconnect"
+	varSync           = "admin-cluster_mysql_servers_diffs_before_sync"
+	varMonitor        = "mysql-monitor_enabled"
+	varShunned        = "mysql-shun_recovery_time_sec"
+	varAdmin          = "admin-mysql_ifaces"
+	varAdminPgSQL     = "admin-pgsql_ifaces" // since ProxySQL 3.0
+)
+
+const (
+	// holdLeast is the minimum time for which ProxySQL must hold statements while no writer is
+	// available.
+	holdLeast = 20 * time.Second
+	// shunMost is the maximum number of seconds for which ProxySQL may shun a server.
+	shunMost = 10
+)
+
+// proxyChecks are the checks of the ProxySQL of each node.
+var proxyChecks = []Check{
+	{
+		Name:    "proxy_unreachable",
+		Meaning: "A ProxySQL does not answer.",
+		Why:     "A failover may have to wait for a proxy that does not answer.",
+		Action:  "Start ProxySQL, and check proxysql.admin.",
+		look: func(f *Facts) (hits []hit) {
+			for _, n := range f.Nodes {
+				if n.Proxy != nil && n.Proxy.Error != "" && n.Proxy.LoginError == "" {
+					hits = append(hits, hit{severity: Unknown, where: proxyOf(n), sentence: "it could not be read: " + n.Proxy.Error,
+						advice: Advice{Text: "Check that ProxySQL runs, proxysql.admin and proxysql.password."}})
+				}
+			}
+			return hits
+		},
+	},
+	{
+		Name:    "proxy_login",
+		Meaning: "A ProxySQL refuses Remora's password for new connections.",
+		Why: "The open connection keeps working with an old password. After a restart nobody could write through " +
+			"this proxy.",
+		Action: "Correct proxysql.password, and restart the sidecar.",
+		look: func(f *Facts) (hits []hit) {
+			for _, n := range f.Nodes {
+				if n.Proxy != nil && n.Proxy.LoginError != "" {
+					hits = append(hits, hit{severity: Error, where: proxyOf(n),
+						sentence: "Remora cannot log in again: " + n.Proxy.LoginError,
+						advice: Advice{
+							Text: "Correct proxysql.password and restart the sidecar. See docs/security.md#change-a-password."}})
+				}
+			}
+			return hits
+		},
+	},
+	{
+		Name:    "proxy_monitor_tables",
+		Meaning: "ProxySQL itself moves servers between Remora's hostgroups.",
+		Why:     "With such a row ProxySQL itself moves servers between hostgroups, against Remora.",
+		Action:  "Run the statements that the doctor prints, or set `hostgroups.take_over: true`.",
+		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
+			for _, claim := range p.HostgroupRules {
+				for _, c := range f.Clusters {
+					if slices.Contains(claim.Groups, c.WriterGroup) || slices.Contains(claim.Groups, c.ReaderGroup) {
+						where := fmt.Sprintf("%s WHERE writer_hostgroup = %d", claim.Table, claim.Groups[0])
+						add(Error, c.Name, "Or set hostgroups.take_over: true in Remora's configuration.",
+							"%s names Remora's hostgroups (%s)", claim.Table, numbersOf(claim.Groups)).
+							run(ReleaseHostgroups, OnProxy, "DELETE FROM "+where, "DELETE FROM disk."+where, "LOAD MYSQL SERVERS TO RUNTIME")
+					}
+				}
+			}
+		}),
+	},
+	{
+		Name: "proxy_cluster_sync", Fixable: true,
+		Meaning: "ProxySQL Cluster overwrites Remora's routes.",
+		Why:     "ProxySQL Cluster would overwrite Remora's routes with those of another node.",
+		Action:  "Set admin-cluster_mysql_servers_diffs_before_sync = 0.",
+		look: proxies(func(_ *Facts, n *Node, p *Proxy, add proxyAdder) {
+			if p.Peers > 0 && number(p.Runtime[varSync]) > 0 {
+				add(Error, "", "", "proxysql_servers has %d rows, and %s is %s", p.Peers, varSync, p.Runtime[varSync]).
+					onProxy(n.Name, Setting{Name: varSync, Value: "0"})
+			}
+		}),
+	},
+	{
+		Name: "proxy_kills", Fixable: true,
+		Meaning: "With semi_sync on MariaDB, ProxySQL kills the statement of a client that disconnects.",
+		Why: "On MariaDB, killing a session that waits for an acknowledgement also ends the wait of others. Their " +
+			"commits may be on no replica.",
+		Action: "Set mysql-kill_backend_connection_when_disconnect = false.",
+		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
+			for _, c := range f.Clusters {
+				if w := c.writer(); c.Policy.Durability == policy.SemiSync && (w == nil || w.mariadb()) &&
+					p.Runtime[varKills] == "true" {
+					add(Error, c.Name, "", "it kills a statement when its client disconnects").
+						onProxy(n.Name, Setting{Name: varKills, Value: "false"})
+					return
+				}
+			}
+		}),
+	},
+	{
+		Name: "proxy_hold_time", Fixable: true,
+		Meaning: "mysql-connect_timeout_server_max is below 20 s, or below switchover.timeout plus 5 s.",
+		Why:     "While nobody can write, ProxySQL holds statements for this time. Then clients get an error.",
+		Action:  "Raise it.",
+		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
+			least := holdLeast
+			for _, c := range f.Clusters {
+				least = max(least, c.Policy.Switchover.Timeout.D()+5*time.Second)
+			}
+			if have, ok := p.Runtime[varHold]; ok && time.Duration(number(have))*time.Millisecond < least {
+				add(Warning, "", "", "%s is %s ms", varHold, have).
+					onProxy(n.Name, Setting{Name: varHold, Value: strconv.FormatInt(least.Milliseconds(), 10)})
+			}
+		}),
+	},
+	{
+		Name: "proxy_connect_retries", Fixable: true,
+		Meaning: "mysql-connect_retries_on_failure is below 10.",
+		Why:     "With fewer retries clients get an error when a server has just died.",
+		Action:  "Set it to 10.",
+		look: proxies(func(_ *Facts, n *Node, p *Proxy, add proxyAdder) {
+			if have, ok := p.Runtime[varConnectRetries]; ok && number(have) < 10 {
+				add(Warning, "", "", "%s is %s", varConnectRetries, have).
+					onProxy(n.Name, Setting{Name: varConnectRetries, Value: "10"})
+			}
+		}),
+	},
+	{
+		Name:    "proxy_query_retries",
+		Meaning: "mysql-query_retries_on_failure is above 0.",
+		Why:     "A write whose connection broke may be committed already. ProxySQL would run it again.",
+		Action:  "Set it to 0, and set retries in the query rules for reads.",
+		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
+			if have, ok := p.Runtime[varQueryRetries]; ok && number(have) > 0 {
+				add(Warning,
+					"",
+					"Reads are not repeated either then: set retries in the query rules for reads. Or set retries = 0 in those for writes.",
+					"%s is %s", varQueryRetries, have).
+					setProxy(varQueryRetries, "0")
+			}
+		}),
+	},
+	{
+		Name: "proxy_insert_ids",
+		Meaning: "Statements use LAST_INSERT_ID(), and mysql-auto_increment_delay_multiplex is 0: applications store " +
+			"the IDs of other clients.",
+		Why: "With mysql-auto_increment_delay_multiplex = 0 the next statement may use another connection. " +
+			"LAST_INSERT_ID() is then the ID of another client's row.",
+		Action: "Set mysql-auto_increment_delay_multiplex = 5.",
+		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
+			if have, ok := p.Runtime[varInsertDelay]; ok && number(have) == 0 && len(p.InsertIDs) > 0 {
+				add(Error, "", "Or use LAST_INSERT_ID() only in the transaction of the insert.", "applications store wrong IDs: %s",
+					strings.Join(p.InsertIDs, "; ")).setProxy(varInsertDelay, "5")
+			}
+		}),
+	},
+	{
+		Name:    "proxy_kept_sessions",
+		Meaning: "A switchover would disconnect sessions.",
+		Why:     "These sessions cannot change servers. A switchover disconnects them, also while they are idle.",
+		Action:  "See docs/applications.md.",
+		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
+			for _, c := range f.Clusters {
+				var names []string
+				for _, s := range p.KeptSessions {
+					if s.Group == c.WriterGroup && s.Why != "" {
+						names = append(names, s.String())
+					}
+				}
+				if len(names) > 0 {
+					add(Hint, c.Name, "See docs/applications.md.", "sessions keep their connection to the primary: %s",
+						strings.Join(names[:min(len(names), 5)], ", "))
+				}
+			}
+		}),
+	},
+	{
+		Name:    "proxy_server_version",
+		Meaning: "mysql-server_version is not the version that the servers tell their clients.",
+		Why:     "Drivers use the version that ProxySQL tells them. Some cannot connect if it is the wrong one.",
+		Action:  "Set it to the version of the primary; for MariaDB 10 with 5.5.5- before it.",
+		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
+			have, ok := p.Runtime[varVersion]
+			var primary *Server
+			for _, c := range f.Clusters {
+				w := c.writer()
+				if !ok || w != nil && w.State != nil && sameGreeting(have, w.greeting()) {
+					return // one value is for all clusters
+				}
+				if primary == nil && w != nil && w.State != nil {
+					primary = w
+				}
+			}
+			if primary == nil {
+				return
+			}
+			version := primary.greeting()
+			add(Warning, "", "Clients that are connected keep the old one.", "%s is %s, and %s tells its clients %s", varVersion,
+				have, primary.Addr, version).setProxy(varVersion, version)
+		}),
+	},
+	{
+		Name:    "proxy_one_writer",
+		Meaning: "max_num_online_servers is not 1, or ProxySQL is too old for it.",
+		Why:     "With max_num_online_servers = 1 ProxySQL never sends writes to two servers.",
+		Action:  "Install ProxySQL 3.0.11 or newer. Remora sets the value.",
+		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
+			for _, c := range f.Clusters {
+				switch {
+				case c.Epoch == 0:
+				case p.Online == nil || older(p.Version, "2.6.3"):
+					add(Warning, c.Name, "Install ProxySQL 3.0.11 or newer.", "ProxySQL %s ignores max_num_online_servers", p.Version)
+				case p.Online[c.WriterGroup] != 1:
+					add(Error, c.Name, "Remora sets it with the next route. If it stays, read the sidecar's log.",
+						"max_num_online_servers of hostgroup %d is not 1 in runtime", c.WriterGroup)
+				}
+			}
+		}),
+	},
+	{
+		Name: "proxy_monitor", Fixable: true,
+		Meaning: "The monitor of ProxySQL cannot log in, or mysql-shun_recovery_time_sec is above 10.",
+		Why:     "ProxySQL does not use a server while its monitor cannot log in or while it is shunned.",
+		Action:  "Correct the monitor's account, and set mysql-shun_recovery_time_sec = 10.",
+		look: proxies(func(_ *Facts, n *Node, p *Proxy, add proxyAdder) {
+			if p.Runtime[varMonitor] == "true" && len(p.MonitorLoginErrors) > 0 {
+				add(Warning, "", "Correct mysql-monitor_username and mysql-monitor_password, or set mysql-monitor_enabled = false.",
+					"its monitor cannot log in to %s", strings.Join(p.MonitorLoginErrors, ", "))
+			}
+			if have, ok := p.Runtime[varShunned]; ok && number(have) > shunMost {
+				add(Warning, "", "", "%s is %s", varShunned, have).
+					onProxy(n.Name, Setting{Name: varShunned, Value: strconv.Itoa(shunMost)})
+			}
+		}),
+	},
+	{
+		Name:    "proxy_layers",
+		Meaning: "A variable of ProxySQL differs between runtime, memory and disk.",
+		Why:     "The value changes with the next LOAD or the next restart.",
+		Action:  "Run the statement that the doctor prints.",
+		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
+			for _, name := range slices.Sorted(maps.Keys(p.Runtime)) {
+				have, class := p.Runtime[name], Fix{Settings: []Setting{{Name: name}}}.Class()
+				switch {
+				case name == varInsertDelay && number(have) == 0: // for the time of a switchover; it must not be saved
+				case p.Memory[name] != have:
+					add(Warning, "", "This keeps the value in runtime. LOAD "+class+" VARIABLES TO RUNTIME takes the one in memory.",
+						"%s is %s in runtime and %s in memory", name, have, orWord(p.Memory[name])).
+						run(SaveVariables, OnProxy, "SAVE "+class+" VARIABLES FROM RUNTIME")
+				case p.Disk != nil && p.Disk[name] != have:
+					add(Warning, "", "", "%s is %s in runtime and %s on disk", name, have, orWord(p.Disk[name])).
+						run(SaveVariables, OnProxy, "SAVE "+class+" VARIABLES TO DISK")
+				}
+			}
+		}),
+	},
+	{
+		Name:    "proxy_hostgroups",
+		Meaning: "A writer hostgroup has no servers.",
+		Why:     "Clients of an empty hostgroup get errors.",
+		Action:  "Wait for the next route. If the finding stays, read the log of the sidecar.",
+		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
+			for _, c := range f.Clusters {
+				if c.Epoch > 0 && p.Groups[c.WriterGroup] == 0 {
+					add(Error, c.Name, "Remora adds them with the next route. If it stays, read the sidecar's log.",
+						"hostgroup %d has no servers", c.WriterGroup)
+				}
+			}
+		}),
+	},
+	{
+		Name:    "proxy_users",
+		Meaning: "A user of ProxySQL does not write to the primary, or has transaction_persistent = 0.",
+		Why:     "The statements of an application must reach the primary, and a transaction must stay on one server.",
+		Action:  "Correct default_hostgroup and transaction_persistent of the user.",
+		look:    proxies(proxyUsers),
+	},
+	{
+		Name:    "proxy_admin",
+		Meaning: "Other hosts can reach the admin interface of ProxySQL.",
+		Why:     "Whoever can log in to the admin interface can send writes to any server.",
+		Action:  "Set admin-mysql_ifaces = '127.0.0.1:6032', and in ProxySQL 3 admin-pgsql_ifaces = '127.0.0.1:6132'.",
+		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
+			for _, v := range []Setting{{Name: varAdmin, Value: "127.0.0.1:6032"}, {Name: varAdminPgSQL,
+				Value: "127.0.0.1:6132"}} {
+				for listen := range strings.SplitSeq(p.Runtime[v.Name], ";") {
+					listen = strings.TrimSpace(listen)
+					if listen != "" && !strings.HasPrefix(listen, "127.") && !strings.HasPrefix(listen, "localhost:") &&
+						!strings.HasPrefix(listen, "[::1]") && !strings.HasPrefix(listen, "/") {
+						add(Warning, "", fmt.Sprintf("Set %s = '%s'.", v.Name, v.Value), "its admin interface listens on %s", listen)
+					}
+				}
+			}
+		}),
+	},
+	{
+		Name:    "proxy_vulnerable",
+		Meaning: "The version of ProxySQL has known vulnerabilities.",
+		Why:     "Up to 3.0.8, a client can corrupt the memory of ProxySQL before it logs in (CVE-2026-48773).",
+		Action:  "Install ProxySQL 3.0.11 or newer.",
+		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
+			if !older(p.Version, "2.6.3") && older(p.Version, "3.0.10") { // proxy_one_writer reports older ones
+				add(Hint, "", "Install ProxySQL 3.0.11 or newer.", "ProxySQL %s has known vulnerabilities", p.Version)
+			}
+		}),
+	},
+	{
+		Name:    "proxy_other_hostgroup",
+		Meaning: "A hostgroup that Remora does not manage contains the primary.",
+		Why:     "After a failover or switchover, its clients still use the old primary.",
+		Action:  "Send these clients to the writer hostgroup, or change the hostgroup in a hook.",
+		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
+			for _, c := range f.Clusters {
+				if w := c.writer(); w != nil {
+					for _, group := range p.Servers[w.Addr] {
+						if group != c.WriterGroup && group != c.ReaderGroup {
+							add(Warning, c.Name, fmt.Sprintf("Send its clients to hostgroup %d.", c.WriterGroup),
+								"hostgroup %d contains primary %s, and would keep it after a failover", group, w.Addr)
+						}
+					}
+				}
+			}
+		}),
+	},
+}
+
+type proxyAdder = func(severity Severity, cluster, advice, format string, args ...any) *hit
+
+// proxies returns a check that calls look for every readable proxy.
+func proxies(look func(*Facts, *Node, *Proxy, proxyAdder)) func(*Facts) []hit {
+	return func(f *Facts) []hit {
+		var hits []*hit
+		for i := range f.Nodes {
+			n := &f.Nodes[i]
+			if n.Error != "" || n.Proxy == nil || n.Proxy.Error != "" {
+				continue
+			}
+			look(f, n, n.Proxy, func(severity Severity, cluster, advice, format string, args ...any) *hit {
+				h := &hit{severity: severity, cluster: cluster, where: proxyOf(*n), sentence: fmt.Sprintf(format, args...),
+					advice: Advice{Text: advice}}
+				hits = append(hits, h)
+				return h
+			})
+		}
+		return values(hits)
+	}
+}
+
+func proxyUsers(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
+	for _, c := range f.Clusters {
+		for _, u := range p.Users {
+			switch {
+			case u.Group == c.ReaderGroup:
+				add(Warning, c.Name, fmt.Sprintf("Set its default_hostgroup = %d, and add query rules for its reads.",
+					c.WriterGroup), "user %s uses the readers (hostgroup %d) by default", u.Name, u.Group)
+			case u.Group == c.WriterGroup && !u.Persistent:
+				add(Warning, c.Name, "", "user %s has transaction_persistent = 0", u.Name).
+					run(KeepTransactions, OnProxy, "UPDATE mysql_users SET transaction_persistent = 1 WHERE username = '"+
+						strings.ReplaceAll(u.Name, "'", "''")+"'",
+						"LOAD MYSQL USERS TO RUNTIME", "SAVE MYSQL USERS TO DISK")
+			}
+		}
+	}
+	for _, u := range p.Users {
+		known := slices.ContainsFunc(f.Clusters, func(c Cluster) bool {
+			return u.Group == c.WriterGroup || u.Group == c.ReaderGroup
+		})
+		if !known && p.Groups[u.Group] == 0 {
+			add(Warning, "", "Set its default_hostgroup to the writer hostgroup of a cluster.",
+				"user %s uses hostgroup %d, which has no servers", u.Name, u.Group)
+		}
+	}
+}
+
+// setProxy adds the statements for a variable that --fix does not set.
+func (h *hit) setProxy(name, value string) {
+	h.run(SetProxy, OnProxy, Fix{Proxy: "-", Settings: []Setting{{Name: name, Value: value}}}.Statements()...)
+}
+
+func proxyOf(n Node) string { return n.Name + "'s proxy" }
+
+func number(text string) int {
+	n, _ := strconv.Atoi(text)
+	return n
+}
+
+func numbersOf(list []int) string {
+	words := make([]string, len(list))
+	for i, n := range list {
+		words[i] = strconv.Itoa(n)
+	}
+	return strings.Join(words, ", ")
+}

@@ -1,0 +1,55 @@
+package consul
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+var clusterPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`)
+
+// check returns why a document must not be published.
+func check(d topology.Document) error {
+	switch {
+	case d.Cluster == "":
+		return errors.New("the document names no cluster")
+	case !clusterPattern.MatchString(d.Cluster):
+		return fmt.Errorf("cluster %q cannot be part of a key", d.Cluster)
+	case d.Epoch == 0:
+		return fmt.Errorf("the document of %s has no epoch", d.Cluster)
+	case d.Writer != nil && d.Mode != topology.Open:
+		return fmt.Errorf("the document of %s has a writer while it is %s", d.Cluster, d.Mode)
+	case d.Writer != nil && (d.Primary == nil || d.Writer.Address != d.Primary.Address):
+		return fmt.Errorf("the document of %s has writer %s, which is not its primary", d.Cluster, d.Writer.Address)
+	}
+	return nil
+}
+
+// encode returns the document as it is stored.
+func encode(d topology.Document) string {
+	if d.Readers == nil {
+		d.Readers = []topology.Endpoint{} // templates iterate over it
+	}
+	d.Time = topology.WritableTime(d.Time)
+	text, _ := json.Marshal(d) // only an invalid time causes an error
+	return string(text)
+}
+
+// decode reads a stored document. ok is false if the value is not a document.
+func decode(value string) (d topology.Document, ok bool) {
+	if err := json.Unmarshal([]byte(value), &d); err != nil || d.Version == 0 {
+		return topology.Document{}, false
+	}
+	d.Time = topology.WritableTime(d.Time)
+	return d, true
+}
+
+// equalExceptTime reports whether a stored value equals d in everything except the time.
+func equalExceptTime(d topology.Document, value string) bool {
+	stored, ok := decode(value)
+	d.Time = stored.Time
+	return ok && encode(d) == value
+}

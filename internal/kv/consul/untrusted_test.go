@@ -1,0 +1,70 @@
+package consul
+
+import (
+	"encoding/json"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/hashicorp/consul/api"
+
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// foreignDocuments contain a time that JSON can read but not write.
+var foreignDocuments = []string{
+	`{"version":1,"cluster":"main","epoch":4,"mode":"open","time":"2026-01-02T03:04:05+24:00"}`,
+	`{"version":1,"cluster":"main","epoch":4,"mode":"open","time":"2026-01-02T03:04:05-23:60"}`,
+	`{"version":1,"cluster":"main","epoch":4,"mode":"open","time":"9999-12-31T23:59:59-01:00"}`,
+	`{"version":1,"cluster":"main","epoch":4,"mode":"open","time":"0000-01-01T00:00:00+01:00"}`,
+}
+
+func TestAForeignTimeInTheStoreIsReplaced(t *testing.T) {
+	d := topology.Document{Version: 1, Cluster: "main", Epoch: 4, Mode: topology.Open}
+	k := newKeyset("mysql/master", "main")
+	for _, value := range foreignDocuments {
+		have := map[string]entry{k.document(): {value: value, index: 1}}
+		if got := want(k, d, ips{}, have)[k.document()]; got != encode(d) {
+			t.Errorf("%s stays: %s", value, got)
+		}
+		stored, ok := decode(value)
+		if _, err := json.Marshal(stored); err != nil || !ok {
+			t.Errorf("%s cannot be shown: %v", value, err)
+		}
+	}
+}
+
+func TestMembersSkipsInvalidEntries(t *testing.T) {
+	var found []*api.ServiceEntry
+	answer := `[null, {}, {"Service": {"Port": 3030}}, {"Service": {"Address": "a b", "Port": 1}}, {"Service": {"Address": "n2", "Port": -1}},
+		{"Node": {"Address": "n1"}, "Service": {"Port": 3030}, "Checks": [null, {"Status": "critical"}]}]`
+	if err := json.Unmarshal([]byte(answer), &found); err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff([]Member{{Addr: "n1:3030", Health: Critical}}, membersOf(found)); diff != "" {
+		t.Error(diff)
+	}
+}
+
+// FuzzStore tests arbitrary documents, flags and keys that somebody else may have written to the
+// store.
+func FuzzStore(f *testing.F) {
+	d := topology.NewDocument(topology.Route{Cluster: "main", Epoch: 5, Writer: "db1:3306", Mode: topology.Open}, nil)
+	k := newKeyset("mysql/master", "main")
+	f.Fuzz(func(t *testing.T, document, hostname string, flags uint64) {
+		have := map[string]entry{k.document(): {document, flags, 1}, k.hostname(): {hostname, flags, 2}}
+		w := want(k, d, ips{}, have)
+		if again, ok := decode(w[k.document()]); !ok || !again.Same(d) {
+			t.Fatalf("publishes %s", w[k.document()])
+		}
+		for _, c := range compare(k, w, have) {
+			_ = c.String()
+		}
+		_ = diff(k, d.Epoch, w, have)
+		_ = storedEpoch(k, have)
+		if stored, ok := decode(document); ok {
+			if _, err := json.Marshal(stored); err != nil {
+				t.Fatalf("cannot be shown: %v", err)
+			}
+		}
+	})
+}

@@ -1,0 +1,53 @@
+package ledger
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// Changed returns the sorted names of the clusters that differ from an older state. If all is true,
+// the registered nodes, Base or the pause of the fleet have changed, which concerns every cluster.
+// Commands replace lists and never change their elements. So it is enough to compare the addresses
+// of lists, which is fast for thousands of clusters.
+func (s *State) Changed(old *State) (clusters []string, all bool) {
+	if s == old {
+		return nil, false
+	}
+	for name, c := range s.Clusters {
+		if was, ok := old.Clusters[name]; !ok || !c.sameAs(&was) {
+			clusters = append(clusters, name)
+		}
+	}
+	for name := range old.Clusters {
+		if _, ok := s.Clusters[name]; !ok {
+			clusters = append(clusters, name)
+		}
+	}
+	slices.Sort(clusters)
+	return clusters, s.Base != old.Base || s.Paused != old.Paused || !maps.EqualFunc(s.Nodes, old.Nodes, sameNode)
+}
+
+func sameNode(a, b Node) bool {
+	return a.Name == b.Name && a.Raft == b.Raft && a.API == b.API && a.Proxy == b.Proxy && a.Since.Equal(b.Since) &&
+		a.TTL == b.TTL && a.FenceTime == b.FenceTime && slices.Equal(a.Holds, b.Holds)
+}
+
+// sameAs says that a cluster has not changed between two states.
+func (c *Cluster) sameAs(o *Cluster) bool {
+	return sameRoute(&c.Route, &o.Route) && c.Intent == o.Intent && c.Recovery == o.Recovery &&
+		sameList(c.Known, o.Known) && sameList(c.Recoveries, o.Recoveries) && sameList(c.Downtimes, o.Downtimes) &&
+		sameList(c.Rescued, o.Rescued) && sameList(c.Clonings, o.Clonings) && sameList(c.Incomplete, o.Incomplete) &&
+		sameList(c.Servers, o.Servers) && c.Paused == o.Paused && c.Observed == o.Observed
+}
+
+func sameRoute(a, b *topology.Route) bool {
+	return a.Epoch == b.Epoch && a.Writer == b.Writer && a.Mode == b.Mode && a.At.Equal(b.At) &&
+		sameList(a.Readers, b.Readers)
+}
+
+// sameList says that two lists are the same one in memory.
+func sameList[T any](a, b []T) bool {
+	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0])
+}

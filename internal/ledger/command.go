@@ -1,0 +1,347 @@
+package ledger
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// Command is one entry of the log: an ID, a time, and exactly one operation.
+type Command struct {
+	// ID is unique. A command that is sent again after an unknown outcome keeps its ID; a new attempt
+	// after a refusal gets a new one.
+	ID string    `json:"id"`
+	At time.Time `json:"at"` // on the clock of the sender
+	// By is the person who requested the command, for its event. Older versions do not know this
+	// field, see [Commands].
+	By string `json:"by,omitempty"`
+
+	RegisterNode *RegisterNode `json:"register_node,omitempty"`
+	ForgetNode   *ForgetNode   `json:"forget_node,omitempty"`
+	Discover     *Discover     `json:"discover,omitempty"`
+	Forget       *Forget       `json:"forget,omitempty"`
+	SetRoute     *SetRoute     `json:"set_route,omitempty"`
+	Begin        *Begin        `json:"begin,omitempty"`
+	Retarget     *Retarget     `json:"retarget,omitempty"`
+	Anchor       *Anchor       `json:"anchor,omitempty"`
+	Pause        *Pause        `json:"pause,omitempty"`
+	Decline      *Decline      `json:"decline,omitempty"`
+	Abort        *Abort        `json:"abort,omitempty"`
+	CommitRoute  *CommitRoute  `json:"commit_route,omitempty"`
+	Conclude     *Conclude     `json:"conclude,omitempty"`
+	Acknowledge  *Acknowledge  `json:"acknowledge,omitempty"`
+	SetDowntime  *SetDowntime  `json:"set_downtime,omitempty"`
+	EndDowntime  *EndDowntime  `json:"end_downtime,omitempty"`
+	BeginClone   *BeginClone   `json:"begin_clone,omitempty"`
+	EndClone     *EndClone     `json:"end_clone,omitempty"`
+	// Older versions do not know RecordIncomplete. So the leader sends it only if the list changes.
+	RecordIncomplete *RecordIncomplete `json:"record_incomplete,omitempty"`
+	Rescue           *Rescue           `json:"rescue,omitempty"`
+	ExpireRescues    *ExpireRescues    `json:"expire_rescues,omitempty"`
+	RecordHook       *RecordHook       `json:"record_hook,omitempty"`
+	AddToken         *AddToken         `json:"add_token,omitempty"`
+	RevokeToken      *RevokeToken      `json:"revoke_token,omitempty"`
+	Identify         *Identify         `json:"identify,omitempty"`
+	DisableRecovery  *DisableRecovery  `json:"disable_recovery,omitempty"`
+	EnableRecovery   *EnableRecovery   `json:"enable_recovery,omitempty"`
+	Takeover         *Takeover         `json:"takeover,omitempty"`
+	RecordEvents     *RecordEvents     `json:"record_events,omitempty"`
+	Expire           *Expire           `json:"expire,omitempty"`
+}
+
+// RegisterNode adds a sidecar or changes its data.
+type RegisterNode struct {
+	Node Node `json:"node"` // the ledger sets Since
+	// Epoch is the highest epoch that the sidecar has ever acknowledged, according to its own disk.
+	// Later commands set only higher epochs. 0: the sidecar has acknowledged none.
+	Epoch uint64 `json:"epoch,omitempty"`
+}
+
+// ForgetNode removes a sidecar.
+type ForgetNode struct {
+	Name string `json:"name"`
+}
+
+// Discover adds instances to a cluster. It creates the cluster if necessary.
+type Discover struct {
+	Cluster string          `json:"cluster"`
+	Addrs   []topology.Addr `json:"addrs"`
+	// Observe creates the cluster in observe mode. It has no effect on an existing cluster. Older
+	// versions do not know it, see [Commands].
+	Observe bool `json:"observe,omitempty"`
+}
+
+// Identify records which servers answer at the addresses of a cluster. Older versions do not know
+// this command, see [Commands].
+type Identify struct {
+	Cluster string   `json:"cluster"`
+	Servers []Server `json:"servers"`
+}
+
+// Forget removes an instance from a cluster. The ledger refuses this if the instance is in the
+// route or in the open intent. A cluster without a route is removed with its last instance.
+type Forget struct {
+	Cluster string        `json:"cluster"`
+	Addr    topology.Addr `json:"addr"`
+}
+
+// SetRoute commits the first route of a cluster, or changes the readers. It never replaces a
+// writer: only an intent can do that.
+type SetRoute struct {
+	Cluster string `json:"cluster"`
+	// Expect is the epoch of the route on which the decision was based. If the current route has
+	// another epoch, the ledger refuses the command.
+	Expect  uint64            `json:"expect"`
+	Writer  topology.Addr     `json:"writer,omitempty"`
+	Readers []topology.Reader `json:"readers,omitempty"`
+}
+
+// Begin opens an intent. The ledger sets its Epoch. From then on [Cluster.Desired] blocks writes,
+// unless the intent first moves replicas (see [failover.Intent.Regroups]).
+type Begin struct {
+	Intent failover.Intent `json:"intent"`
+	Expect uint64          `json:"expect"` // as in [SetRoute]
+	// Hooks are the results of the hooks that have run before the recovery.
+	Hooks []failover.HookResult `json:"hooks,omitempty"`
+	// Appeared are findings that no event has announced yet, so that their events come before that of
+	// the recovery. Older versions do not know this field, see [Commands].
+	Appeared []Finding `json:"appeared,omitempty"`
+}
+
+// Decline records that a recovery was stopped before it started, by a hook or because the situation
+// had changed. It only adds the recovery to the history.
+type Decline struct {
+	Intent       failover.Intent       `json:"intent"`
+	Error        string                `json:"error"` // a sentence with the reason
+	Hooks        []failover.HookResult `json:"hooks,omitempty"`
+	PendingHooks policy.HookPoint      `json:"due,omitempty"` // the hooks that must run now
+	// Replaces is the ID of an earlier declined recovery, if this one is a new attempt. The earlier
+	// one is removed from the history. Its PendingHooks and the results of its hooks for detection
+	// and failure are copied to the new one, because these hooks run only once for all attempts.
+	Replaces string `json:"replaces,omitempty"`
+}
+
+// Retarget changes the new primary of the open intent. It is possible until the route is committed.
+type Retarget struct {
+	Cluster  string        `json:"cluster"`
+	IntentID string        `json:"intent_id"`
+	To       topology.Addr `json:"to"`
+	// By is the operator who forced the change. It is empty if Remora decided it. Chosen says that
+	// the operator named To.
+	By     string `json:"by,omitempty"`
+	Chosen bool   `json:"chosen,omitempty"`
+}
+
+// Pause says that the open intent has moved its replicas (see [failover.Intent.Regroup]). From now
+// on all proxies must pause writes. The intent gets a new epoch for that.
+type Pause struct {
+	Cluster  string `json:"cluster"`
+	IntentID string `json:"intent_id"`
+}
+
+// Anchor records the binary log position of To from which the other replicas continue. The leader
+// records it before To accepts writes, because without GTID nobody can find the position later.
+type Anchor struct {
+	Cluster  string          `json:"cluster"`
+	IntentID string          `json:"intent_id"`
+	Anchor   failover.Anchor `json:"anchor"`
+}
+
+// Abort sets the deadline of the open switchover to now, because a step has failed. So the leader
+// rolls the switchover back immediately. After the point of no return this is refused.
+type Abort struct {
+	Cluster  string `json:"cluster"`
+	IntentID string `json:"intent_id"`
+	Reason   string `json:"reason"` // a sentence that says what failed
+}
+
+// CommitRoute sets the route to the new primary of the intent, so that all proxies send writes to
+// it. It is the point of no return. The leader can repeat it with other readers until Conclude.
+type CommitRoute struct {
+	Cluster  string                `json:"cluster"`
+	IntentID string                `json:"intent_id"`
+	Writer   topology.Addr         `json:"writer"`
+	Readers  []topology.Reader     `json:"readers,omitempty"`
+	Steps    []failover.StepResult `json:"steps,omitempty"` // executed steps that are not recorded yet
+}
+
+// Conclude ends the open intent. The outcome must be Succeeded after CommitRoute, and RolledBack
+// before it. RolledBack lets the proxies send writes to From again.
+type Conclude struct {
+	Cluster         string                `json:"cluster"`
+	IntentID        string                `json:"intent_id"`
+	Outcome         failover.Outcome      `json:"outcome"`
+	To              topology.Addr         `json:"to,omitempty"` // the primary now, for a check; may be empty
+	Steps           []failover.StepResult `json:"steps,omitempty"`
+	Error           string                `json:"error,omitempty"`
+	Lost            []string              `json:"lost,omitempty"`
+	MissingReplicas []topology.Addr       `json:"left,omitempty"`
+	PendingHooks    policy.HookPoint      `json:"due,omitempty"` // the hooks that must run now
+	// WritesHeldAt, WritesOpenedAt and LostCount are those of [failover.Recovery]. Older versions do
+	// not know these fields, see [Commands].
+	WritesHeldAt   time.Time `json:"held,omitzero"`
+	WritesOpenedAt time.Time `json:"opened,omitzero"`
+	LostCount      uint64    `json:"lost_count,omitempty"`
+}
+
+// Acknowledge records that an operator has seen one or all ended recoveries.
+type Acknowledge struct {
+	Cluster    string                   `json:"cluster"`
+	RecoveryID string                   `json:"recovery_id,omitempty"` // empty: all that are not acknowledged
+	Ack        failover.Acknowledgement `json:"ack"`                   // zero At: the time of the command
+}
+
+// SetDowntime starts the downtime of an instance, or changes its end.
+type SetDowntime struct {
+	Cluster  string            `json:"cluster"`
+	Downtime failover.Downtime `json:"downtime"`
+}
+
+// EndDowntime ends the downtime of an instance early.
+type EndDowntime struct {
+	Cluster  string        `json:"cluster"`
+	Instance topology.Addr `json:"instance"`
+}
+
+// BeginClone records that Remora is going to replace the data of an instance. The instance cannot
+// become the primary until EndClone. After an interrupted clone, another BeginClone is possible.
+type BeginClone struct {
+	Cluster string           `json:"cluster"`
+	Cloning failover.Cloning `json:"cloning"` // zero Since: the time of the command
+}
+
+// EndClone records that the data of an instance are complete again.
+type EndClone struct {
+	Cluster  string        `json:"cluster"`
+	Instance topology.Addr `json:"instance"`
+	// Unchanged says that the clone has not changed the data. Older versions do not know this field.
+	// So the leader sets it only if it has an effect: if an instance is recorded as incomplete.
+	Unchanged bool `json:"unchanged,omitempty"`
+}
+
+// RecordIncomplete replaces the list of instances that may lack rows, see [failover.Incomplete].
+type RecordIncomplete struct {
+	Cluster    string                `json:"cluster"`
+	Incomplete []failover.Incomplete `json:"incomplete,omitempty"`
+}
+
+// RecordHook adds the result of a hook to an open or ended recovery. Done says that all due hooks
+// have run. With Done, Result may be nil.
+type RecordHook struct {
+	Cluster    string               `json:"cluster"`
+	RecoveryID string               `json:"recovery_id"`
+	Result     *failover.HookResult `json:"result,omitempty"`
+	Done       bool                 `json:"done,omitempty"`
+}
+
+// Rescue records that a sidecar has saved the errant transactions of an instance as SQL.
+type Rescue struct {
+	Cluster string           `json:"cluster"`
+	Rescued failover.Rescued `json:"rescued"` // zero At: the time of the command
+}
+
+// ExpireRescues records that instances no longer have the transactions in some files. Older
+// versions do not know it, see [Commands].
+type ExpireRescues struct {
+	Cluster string   `json:"cluster"`
+	Files   []string `json:"files"`
+}
+
+// maxCommand is the maximum size of a log entry in bytes. Every node keeps all entries in memory
+// and on disk.
+const maxCommand = 4 << 20
+
+// Encode returns the log entry for a command. It returns an error if the entry is larger than 4
+// MiB, or if nodes could not decode it, for example because of an invalid address. Such an entry
+// would stop every node.
+func (c Command) Encode() ([]byte, error) {
+	data, err := json.Marshal(c)
+	if err != nil {
+		return nil, fmt.Errorf("encode command %s: %w", c.ID, err)
+	}
+	if len(data) > maxCommand {
+		return nil, fmt.Errorf("encode command %s: it has %d bytes, at most %d are possible: shorten its texts", c.ID,
+			len(data), maxCommand)
+	}
+	if _, err := DecodeCommand(data); err != nil {
+		return nil, err
+	}
+	return data, nil
+}
+
+// DecodeCommand decodes a log entry. An unknown field is an error, because a node that ignores it
+// would get another state than the other nodes.
+func DecodeCommand(data []byte) (Command, error) {
+	var c Command
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.DisallowUnknownFields()
+	if err := d.Decode(&c); err != nil {
+		return Command{}, fmt.Errorf("decode command %s: %w", c.ID, err)
+	}
+	if _, err := c.operation(); err != nil {
+		return Command{}, err
+	}
+	topology.MakeTimesWritable(&c) // the state keeps these times, and snapshots must contain them
+	return c, nil
+}
+
+// operation changes the state. If it refuses, the state stays unchanged.
+type operation interface {
+	apply(s *State, e entry) Result
+}
+
+// entry is the position and the time of a command.
+type entry struct {
+	epoch uint64 // the epoch for a route or an intent that the command sets
+	at    time.Time
+	by    string // who requested the command
+}
+
+func (c Command) operation() (operation, error) {
+	var ops []operation
+	add := func(set bool, op operation) {
+		if set {
+			ops = append(ops, op)
+		}
+	}
+	add(c.RegisterNode != nil, c.RegisterNode)
+	add(c.ForgetNode != nil, c.ForgetNode)
+	add(c.Discover != nil, c.Discover)
+	add(c.Forget != nil, c.Forget)
+	add(c.SetRoute != nil, c.SetRoute)
+	add(c.Begin != nil, c.Begin)
+	add(c.Retarget != nil, c.Retarget)
+	add(c.Anchor != nil, c.Anchor)
+	add(c.Pause != nil, c.Pause)
+	add(c.Decline != nil, c.Decline)
+	add(c.Abort != nil, c.Abort)
+	add(c.CommitRoute != nil, c.CommitRoute)
+	add(c.Conclude != nil, c.Conclude)
+	add(c.Acknowledge != nil, c.Acknowledge)
+	add(c.SetDowntime != nil, c.SetDowntime)
+	add(c.EndDowntime != nil, c.EndDowntime)
+	add(c.BeginClone != nil, c.BeginClone)
+	add(c.EndClone != nil, c.EndClone)
+	add(c.RecordIncomplete != nil, c.RecordIncomplete)
+	add(c.Rescue != nil, c.Rescue)
+	add(c.ExpireRescues != nil, c.ExpireRescues)
+	add(c.RecordHook != nil, c.RecordHook)
+	add(c.AddToken != nil, c.AddToken)
+	add(c.RevokeToken != nil, c.RevokeToken)
+	add(c.Identify != nil, c.Identify)
+	add(c.DisableRecovery != nil, c.DisableRecovery)
+	add(c.EnableRecovery != nil, c.EnableRecovery)
+	add(c.Takeover != nil, c.Takeover)
+	add(c.RecordEvents != nil, c.RecordEvents)
+	add(c.Expire != nil, c.Expire)
+	if len(ops) != 1 {
+		return nil, fmt.Errorf("command %q holds %d operations, it must hold exactly one that this version knows",
+			c.ID, len(ops))
+	}
+	return ops[0], nil
+}

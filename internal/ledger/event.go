@@ -1,0 +1,257 @@
+package ledger
+
+import (
+	"maps"
+	"slices"
+	"sort"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// Limits of the event log.
+const (
+	KeptEvents   = 1000
+	KeptManual   = 500  // older events that have By
+	KeptFindings = 5000 // announced findings of all clusters
+)
+
+// Event is a change in the fleet, for operators and webhooks.
+type Event struct {
+	// ID increases with each event. The numbers between two events can be missing.
+	ID       uint64        `json:"id"`
+	At       time.Time     `json:"at"` // when it happened; events are ordered by ID
+	Kind     EventKind     `json:"kind"`
+	Cluster  string        `json:"cluster,omitempty"` // empty: the event concerns the fleet
+	Instance topology.Addr `json:"instance,omitempty"`
+	Code     failover.Code `json:"code,omitempty"`     // of the finding
+	Recovery string        `json:"recovery,omitempty"` // ID of the recovery
+	// By is the person who requested the change, and how the API authenticated them. It is empty if
+	// Remora decided it.
+	By      string            `json:"by,omitempty"`
+	Message string            `json:"message"` // a sentence
+	Details map[string]string `json:"details,omitempty"`
+}
+
+// EventKind says what happened.
+type EventKind string
+
+// The kinds.
+const (
+	FindingAppeared    EventKind = "finding_appeared"
+	FindingCleared     EventKind = "finding_cleared"
+	RecoveryStarted    EventKind = "recovery_started"
+	RecoveryStep       EventKind = "recovery_step"
+	RecoveryEnded      EventKind = "recovery_ended"
+	Suppressed         EventKind = "suppressed" // what a paused or observed cluster would have started
+	Paused             EventKind = "paused"
+	Resumed            EventKind = "resumed" // by an operator, or the pause expired
+	Observed           EventKind = "observed"
+	TakenOver          EventKind = "taken_over"
+	Acknowledged       EventKind = "acknowledged"
+	DowntimeStarted    EventKind = "downtime_started"
+	DowntimeEnded      EventKind = "downtime_ended" // by an operator, or expired
+	InstanceDiscovered EventKind = "instance_discovered"
+	InstanceForgotten  EventKind = "instance_forgotten"
+	Rejoin             EventKind = "rejoin"
+	NodeRegistered     EventKind = "node_registered"
+	NodeForgotten      EventKind = "node_forgotten"
+	NodeFenced         EventKind = "node_fenced"
+	LeaderChanged      EventKind = "leader_changed"
+	TokenCreated       EventKind = "token_created"
+	TokenRevoked       EventKind = "token_revoked"
+	SettingFixed       EventKind = "setting_fixed"
+	ConfigChanged      EventKind = "config_changed"
+)
+
+// EventKinds are all kinds, in the order of the documentation.
+var EventKinds = []EventKind{
+	FindingAppeared, FindingCleared, RecoveryStarted, RecoveryStep, RecoveryEnded, Suppressed, Paused, Resumed, Observed,
+	TakenOver, Acknowledged, DowntimeStarted, DowntimeEnded, InstanceDiscovered, InstanceForgotten, Rejoin, NodeRegistered,
+	NodeForgotten, NodeFenced, LeaderChanged, TokenCreated, TokenRevoked, SettingFixed, ConfigChanged,
+}
+
+// Events are the events of the fleet. Commands that change something add events, so all nodes have
+// the same ones. [RecordEvents] adds those that only the leader notices.
+type Events struct {
+	Last    uint64  `json:"last"`              // ID of the newest event
+	Dropped uint64  `json:"dropped,omitempty"` // ID of the newest event that is no longer in List
+	List    []Event `json:"list,omitempty"`    // oldest first; at most [KeptEvents]
+	Manual  []Event `json:"manual,omitempty"`  // events with By that List no longer contains, oldest first
+	// Findings are the announced findings that have not cleared yet, by cluster.
+	Findings map[string][]Finding `json:"findings,omitempty"`
+	// Delivered is the ID of the last event that each webhook has processed.
+	Delivered map[string]uint64 `json:"delivered,omitempty"`
+	// Config identifies the configuration of the clusters that the last leader used.
+	Config string `json:"config,omitempty"`
+}
+
+// After returns the events after an ID, oldest first. With 0 it returns all events. If missed is
+// true, some events after the ID no longer exist.
+func (l *Events) After(id uint64) (list []Event, missed bool) {
+	if l == nil {
+		return nil, id > 0
+	}
+	if id > l.Last { // the fleet has lost its ledger since
+		id, missed = 0, true
+	}
+	after := func(list []Event) []Event {
+		return list[sort.Search(len(list), func(i int) bool { return list[i].ID > id }):]
+	}
+	if id >= l.Dropped {
+		return after(l.List), missed
+	}
+	return slices.Concat(after(l.Manual), l.List), missed || id > 0
+}
+
+// note adds events to the log. It does nothing until the leader has started the log with
+// [RecordEvents], because older versions cannot read a snapshot with events.
+func (s *State) note(e entry, events ...Event) {
+	if s.Events == nil || len(events) == 0 {
+		return
+	}
+	l := *s.Events
+	for i := range events {
+		x := &events[i]
+		// If the fleet loses its ledger, epochs continue at higher numbers, and so do events.
+		l.Last = max(l.Last+1, e.epoch)
+		x.ID = l.Last
+		if x.At.IsZero() {
+			x.At = e.at
+		}
+		if x.By == "" {
+			x.By = e.by
+		}
+		x.At, x.By, x.Message = x.At.UTC(), clip(x.By, keptCommand), clip(x.Message, keptMessage)
+	}
+	if n := len(l.List) + len(events) - KeptEvents; n > 0 {
+		old := slices.Concat(l.List[:min(n, len(l.List))], events[:max(0, n-len(l.List))])
+		l.Dropped = old[n-1].ID
+		manual := slices.DeleteFunc(old, func(x Event) bool { return x.By == "" })
+		l.Manual = trimManual(slices.Concat(l.Manual, manual))
+	}
+	l.List = keepNewest(KeptEvents, l.List, events...)
+	s.Events = &l
+}
+
+// trimManual removes events until KeptManual remain. It removes the oldest event of the most
+// frequent kind and token, so that a flood of requests displaces only similar ones.
+func trimManual(list []Event) []Event {
+	groupOf := func(x *Event) [2]string { // a caller chooses the name before the parenthesis
+		return [2]string{string(x.Kind), x.By[strings.LastIndex(x.By, "(")+1:]}
+	}
+	for len(list) > KeptManual {
+		count, most := map[[2]string]int{}, 0
+		for n := range list {
+			count[groupOf(&list[n])]++
+			most = max(most, count[groupOf(&list[n])])
+		}
+		n := slices.IndexFunc(list, func(x Event) bool { return count[groupOf(&x)] == most })
+		list = slices.Delete(list, n, n+1)
+	}
+	return list
+}
+
+// keptMessage limits the message of an event, in bytes.
+const keptMessage = 2 << 10
+
+// Finding is a finding that events have announced.
+type Finding struct {
+	Cluster  string        `json:"cluster"`
+	Code     failover.Code `json:"code"`
+	Instance topology.Addr `json:"instance,omitempty"`
+	TextKey  string        `json:"text_key,omitempty"` // see [failover.ActiveFinding]
+	Priority int           `json:"priority"`
+	At       time.Time     `json:"at"` // when it appeared; in [RecordEvents.Cleared]: when it cleared
+	// Message is its sentence. The ledger does not keep it.
+	Message string `json:"message,omitempty"`
+}
+
+// Is says whether two values describe the same finding.
+func (f *Finding) Is(o *Finding) bool {
+	return f.Cluster == o.Cluster && f.Code == o.Code && f.Instance == o.Instance && f.TextKey == o.TextKey
+}
+
+// RecordEvents adds events that only the leader notices. The first one starts the event log. Older
+// versions do not know this command, see [Commands].
+type RecordEvents struct {
+	Events   []Event   `json:"events,omitempty"` // the ledger sets their IDs
+	Appeared []Finding `json:"appeared,omitempty"`
+	Cleared  []Finding `json:"cleared,omitempty"`
+	// Delivered are new values of [Events.Delivered]. 0 removes a webhook.
+	Delivered map[string]uint64 `json:"delivered,omitempty"`
+	Config    string            `json:"config,omitempty"` // new value of [Events.Config]
+}
+
+func (r *RecordEvents) apply(s *State, e entry) Result {
+	first, l := s.Events == nil, Events{}
+	if !first {
+		l = *s.Events
+	}
+	if len(r.Delivered) > 0 {
+		l.Delivered = maps.Clone(l.Delivered)
+		for name, id := range r.Delivered {
+			if l.Delivered == nil {
+				l.Delivered = map[string]uint64{}
+			}
+			if l.Delivered[name] = id; id == 0 {
+				delete(l.Delivered, name)
+			}
+		}
+	}
+	if r.Config != "" {
+		l.Config = r.Config
+	}
+	s.Events = &l
+	if first {
+		s.noteObserved(e)
+	}
+	s.note(e, slices.Clone(r.Events)...)
+	s.announce(e, r.Appeared, r.Cleared)
+	return Result{}
+}
+
+// announce updates the announced findings and adds an event for each change.
+func (s *State) announce(e entry, appeared, cleared []Finding) {
+	if s.Events == nil || len(appeared)+len(cleared) == 0 {
+		return
+	}
+	l := *s.Events
+	l.Findings = maps.Clone(l.Findings)
+	if l.Findings == nil {
+		l.Findings = map[string][]Finding{}
+	}
+	count := 0
+	for _, list := range l.Findings {
+		count += len(list)
+	}
+	var gone, found []Finding
+	for _, f := range cleared {
+		old := l.Findings[f.Cluster]
+		i := slices.IndexFunc(old, func(x Finding) bool { return x.Is(&f) })
+		if i < 0 {
+			continue
+		}
+		f.Message = clearedMessage(&old[i], f.At)
+		gone, count = append(gone, f), count-1
+		if l.Findings[f.Cluster] = slices.Concat(old[:i], old[i+1:]); len(old) == 1 {
+			delete(l.Findings, f.Cluster)
+		}
+	}
+	for _, f := range appeared {
+		old := l.Findings[f.Cluster]
+		if count >= KeptFindings || slices.ContainsFunc(old, func(x Finding) bool { return x.Is(&f) }) {
+			continue
+		}
+		found, count = append(found, f), count+1
+		f.Message = ""
+		l.Findings[f.Cluster] = slices.Concat(old, []Finding{f})
+	}
+	if len(l.Findings) == 0 {
+		l.Findings = nil
+	}
+	s.Events = &l
+	s.note(e, append(findingEvents(FindingCleared, gone), findingEvents(FindingAppeared, found)...)...)
+}

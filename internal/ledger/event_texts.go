@@ -1,0 +1,169 @@
+package ledger
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// combineAbove is the number of clusters above which one event describes the same finding of all of
+// them. Otherwise a dead sidecar of a large fleet would fill the whole log.
+const combineAbove = 50
+
+// findingEvents returns the events for findings that appeared or cleared at the same time.
+func findingEvents(kind EventKind, findings []Finding) (events []Event) {
+	clusters := map[failover.Code][]string{}
+	for _, f := range findings {
+		if names := clusters[f.Code]; len(names) == 0 || names[len(names)-1] != f.Cluster {
+			clusters[f.Code] = append(names, f.Cluster)
+		}
+	}
+	combined := map[failover.Code]bool{}
+	for _, f := range findings {
+		x := Event{At: f.At, Kind: kind, Cluster: f.Cluster, Instance: f.Instance, Code: f.Code, Message: f.Message,
+			Details: map[string]string{"priority": strconv.Itoa(f.Priority)}}
+		if names := clusters[f.Code]; len(names) > combineAbove {
+			if combined[f.Code] {
+				continue
+			}
+			combined[f.Code] = true
+			verb := map[EventKind]string{FindingAppeared: "appeared in", FindingCleared: "cleared in"}[kind]
+			x.Cluster, x.Instance = "", ""
+			x.Message = fmt.Sprintf("%s %s %d clusters: %s", f.Code, verb, len(names), list(names))
+			x.Details["clusters"] = strconv.Itoa(len(names))
+		}
+		events = append(events, x)
+	}
+	return events
+}
+
+func clearedMessage(f *Finding, at time.Time) string {
+	what := string(f.Code)
+	if f.Instance != "" {
+		what += " of " + string(f.Instance)
+	}
+	return fmt.Sprintf("%s cleared after %s.", what, formatSpan(at.Sub(f.At)))
+}
+
+// startedEvent describes the start of a recovery.
+func startedEvent(in *failover.Intent) Event {
+	what := string(in.Kind)
+	if in.Forced {
+		what = "forced " + what
+	}
+	return Event{
+		At: in.At, Kind: RecoveryStarted, Cluster: in.Cluster, Instance: in.From, Code: in.Code, Recovery: in.ID, By: in.By,
+		Message: fmt.Sprintf("Started the %s of %s from %s to %s: %s.", what, in.Cluster, orNone(in.From), orNone(in.To),
+			strings.TrimSuffix(in.Reason, ".")),
+		Details: map[string]string{"kind": string(in.Kind), "from": string(in.From), "to": string(in.To)},
+	}
+}
+
+// stepEvents describe executed steps in the order in which they ended.
+func stepEvents(in *failover.Intent, steps []failover.StepResult) (events []Event) {
+	for _, r := range steps {
+		took := formatSpan(r.Took.D())
+		x := Event{
+			At: r.Started.Add(r.Took.D()), Kind: RecoveryStep, Cluster: in.Cluster, Instance: r.Step.Target, Recovery: in.ID,
+			Message: fmt.Sprintf("Step done in %s: %s.", took, r.Step), Details: map[string]string{"took": took, "node": r.Node},
+		}
+		if r.Error != "" {
+			x.Message, x.Details["error"] = fmt.Sprintf("Step failed after %s: %s: %s", took, r.Step, r.Error), r.Error
+		}
+		events = append(events, x)
+	}
+	slices.SortStableFunc(events, func(a, b Event) int { return a.At.Compare(b.At) })
+	return events
+}
+
+// hookEvents describe hooks that have run.
+func hookEvents(in *failover.Intent, hooks []failover.HookResult) (events []Event) {
+	for _, r := range hooks {
+		took := formatSpan(r.Took.D())
+		x := Event{
+			At: r.Started.Add(r.Took.D()), Kind: RecoveryStep, Cluster: in.Cluster, Recovery: in.ID,
+			Message: fmt.Sprintf("Step done in %s: %s.", took, r), Details: map[string]string{"took": took, "node": r.Node},
+		}
+		if r.Error != "" {
+			x.Message, x.Details["error"] = fmt.Sprintf("Step failed after %s: %s: %s", took, r, r.Error), r.Error
+		}
+		events = append(events, x)
+	}
+	return events
+}
+
+// endedEvent describes the end of a recovery.
+func endedEvent(r *failover.Recovery) Event {
+	in := &r.Intent
+	x := Event{
+		At: r.Ended, Kind: RecoveryEnded, Cluster: in.Cluster, Instance: r.To, Code: in.Code, Recovery: in.ID,
+		Details: map[string]string{"kind": string(in.Kind), "outcome": string(r.Outcome), "from": string(in.From),
+			"to": string(r.To)},
+	}
+	switch {
+	case in.Kind == failover.KindSuppressed:
+		x.Kind = Suppressed
+		x.Message = fmt.Sprintf("Remora did not start the failover of %s from %s to %s: %s.", in.Cluster, in.From, in.To,
+			strings.TrimSuffix(r.Error, "."))
+		return x
+	case in.Kind == failover.KindOutage:
+		x.Message = fmt.Sprintf("Primary %s of %s works again. There was no failover: %s.", in.From, in.Cluster,
+			strings.TrimSuffix(r.Error, "."))
+	case r.Outcome == failover.Succeeded:
+		x.Message = fmt.Sprintf("The %s of %s succeeded: %s is the primary.", in.Kind, in.Cluster, r.To)
+	case r.Outcome == failover.RolledBack:
+		x.Message = fmt.Sprintf("The %s of %s was rolled back, %s is still the primary: %s.", in.Kind, in.Cluster, r.To,
+			strings.TrimSuffix(cmp.Or(r.Error, "no reason is recorded"), "."))
+	default:
+		x.Message = fmt.Sprintf("The %s of %s was stopped before it started: %s.", in.Kind, in.Cluster,
+			strings.TrimSuffix(r.Error, "."))
+	}
+	if w := r.Interruption(); w != nil {
+		took := formatSpan(w.Took.D())
+		x.Details["writes_impossible"] = took
+		x.Message += " Writes were impossible for " + took + "."
+	}
+	if len(r.Lost) > 0 {
+		x.Details["lost"] = clip(strings.Join(r.Lost, "; "), keptMessage)
+		x.Message += " Lost: " + x.Details["lost"] + "."
+	}
+	return x
+}
+
+// pausedEvent describes a pause of a cluster, or of all clusters.
+func pausedEvent(cluster string, p *failover.Paused) Event {
+	x := Event{At: p.At, Kind: Paused, Cluster: cluster, By: p.By, Details: map[string]string{"reason": p.Reason}}
+	x.Message = "Paused " + orAll(cluster)
+	if !p.Until.IsZero() {
+		x.Details["until"] = formatTime(p.Until)
+		x.Message += " until " + x.Details["until"]
+	}
+	if p.Reason != "" {
+		x.Message += ": " + p.Reason
+	}
+	x.Message += "."
+	return x
+}
+
+// changed describes a change of a cluster's instance by an operator.
+func changed(kind EventKind, cluster string, a topology.Addr, by, format string, args ...any) Event {
+	return Event{Kind: kind, Cluster: cluster, Instance: a, By: by, Message: fmt.Sprintf(format, args...)}
+}
+
+// formatSpan formats a duration with at most three digits.
+func formatSpan(d time.Duration) string {
+	switch d = max(0, d); {
+	case d < time.Second:
+		return d.Round(time.Millisecond).String()
+	case d < time.Minute:
+		return d.Round(100 * time.Millisecond).String()
+	default:
+		return d.Round(time.Second).String()
+	}
+}

@@ -1,0 +1,63 @@
+package ledger
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+func identified(addr topology.Addr, id uint32, names ...topology.Addr) Server {
+	return Server{Addr: addr, Names: names, Identity: topology.Identity{ServerID: id, History: gtid.MustParse("0-1-5")}}
+}
+
+func (bk *testLedger) servers() (list []string) {
+	for _, x := range bk.main().Servers {
+		list = append(list, string(topology.Addr(x.Identity.ID())+" "+x.Addr)+" "+topology.JoinAddrs(x.Names))
+	}
+	return list
+}
+
+func TestAnAddressBelongsToOneServer(t *testing.T) {
+	bk := routed(t)
+	steps := []struct {
+		op   any
+		want []string
+	}{
+		{&Identify{Cluster: "main", Servers: []Server{identified(b, 2), identified(a, 1)}}, []string{"1 a:3306 none", "2 b:3306 none"}},
+		{&Identify{Cluster: "main", Servers: []Server{identified(b, 2, c, b)}}, []string{"1 a:3306 none", "2 b:3306 c:3306"}},
+		{&Identify{Cluster: "main", Servers: []Server{identified(c, 3)}}, []string{"1 a:3306 none", "2 b:3306 none", "3 c:3306 none"}},
+		{&Identify{Cluster: "main", Servers: []Server{identified(c, 2, b)}}, []string{"1 a:3306 none", "2 c:3306 b:3306"}},
+		{&BeginClone{Cluster: "main", Cloning: failover.Cloning{Instance: c, Donor: a}}, []string{"1 a:3306 none"}},
+	}
+	for _, s := range steps {
+		bk.must(s.op)
+		if got := bk.servers(); !slices.Equal(got, s.want) {
+			t.Errorf("%+v: %q, want %q", s.op, got, s.want)
+		}
+	}
+}
+
+// An operator confirms that a server was replaced by forgetting its address. Then Remora discovers
+// the new server.
+func TestAForgottenServerHasNoIdentity(t *testing.T) {
+	bk := &testLedger{t: t, s: NewState()}
+	bk.must(&Discover{Cluster: "main", Addrs: []topology.Addr{a, b}})
+	bk.must(&Identify{Cluster: "main", Servers: []Server{identified(a, 1), identified(b, 2)}})
+	bk.must(&Forget{Cluster: "main", Addr: b})
+	bk.must(&Discover{Cluster: "main", Addrs: []topology.Addr{b}})
+	if _, noted := bk.main().Server(b); noted {
+		t.Error("the identity of a forgotten server is still recorded")
+	}
+}
+
+func TestIdentitiesThatAreRefused(t *testing.T) {
+	bk := routed(t)
+	bk.refuses(&Identify{Cluster: "main", Servers: []Server{identified(x, 1)}}, RuleUnknown,
+		"recording the identity of servers is refused: cluster main does not know x:3306; known are a:3306, b:3306 and c:3306")
+	bk.refuses(&Identify{Cluster: "main", Servers: []Server{{Addr: a}}}, RuleCommand,
+		"recording the identity of servers is refused: that of a:3306 is empty")
+	bk.refuses(&Identify{Cluster: "main"}, RuleCommand, "recording the identity of servers is refused: none is given")
+}

@@ -1,0 +1,82 @@
+package ledger
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// Version is the version of the snapshot format that this package writes, and the newest that it
+// can read.
+const Version = 1
+
+// ErrNewerVersion says that a newer version of Remora wrote the snapshot. The file stays unchanged,
+// so that the newer version can still read it.
+var ErrNewerVersion = errors.New("written by a newer version of Remora")
+
+// Encode writes the state as one JSON document. Equal states give equal bytes.
+func (s *State) Encode(w io.Writer) error {
+	if err := json.NewEncoder(w).Encode(s); err != nil {
+		return fmt.Errorf("encode the state: %w", err)
+	}
+	return nil
+}
+
+// Decode reads a state that [State.Encode] has written. The error for a newer format is
+// [ErrNewerVersion]. Unknown fields and inconsistent data are errors too.
+func Decode(r io.Reader) (*State, error) {
+	data, err := io.ReadAll(r)
+	if err != nil {
+		return nil, fmt.Errorf("read the state: %w", err)
+	}
+	var head struct {
+		Version int `json:"version"`
+	}
+	if err := json.Unmarshal(data, &head); err != nil {
+		return nil, fmt.Errorf("decode the state: %w", err)
+	}
+	switch {
+	case head.Version > Version:
+		return nil, fmt.Errorf("state of format version %d, this Remora reads up to %d: %w", head.Version, Version,
+			ErrNewerVersion)
+	case head.Version < 1:
+		return nil, fmt.Errorf("decode the state: version is %d, the first was 1", head.Version)
+	}
+	s := NewState()
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.DisallowUnknownFields()
+	if err := d.Decode(s); err != nil {
+		return nil, fmt.Errorf("decode the state: %w", err)
+	}
+	if s.Nodes == nil || s.Clusters == nil {
+		return nil, errors.New("decode the state: nodes or clusters are null")
+	}
+	for name, c := range s.Clusters {
+		if err := c.check(name); err != nil {
+			return nil, fmt.Errorf("decode the state: cluster %q: %w", name, err)
+		}
+	}
+	topology.MakeTimesWritable(s)
+	return s, nil
+}
+
+// check returns an error if a cluster in a snapshot breaks a condition on which [State.Apply]
+// relies.
+func (c Cluster) check(name string) error {
+	switch {
+	case c.Name != name:
+		return fmt.Errorf("its name is %q", c.Name)
+	case (c.Intent == nil) != (c.Recovery == nil):
+		return errors.New("it has an open intent without its recovery, or a recovery without its intent")
+	case !slices.IsSorted(c.Known):
+		return errors.New("its instances are not sorted")
+	case !slices.IsSortedFunc(c.Servers, func(a, b Server) int { return compareAddr(a.Addr, b.Addr) }):
+		return errors.New("its servers are not sorted")
+	}
+	return nil
+}

@@ -1,0 +1,170 @@
+package client
+
+import (
+	"context"
+	"database/sql/driver"
+	"errors"
+	"io"
+	"net"
+	"strings"
+	"syscall"
+
+	gomysql "github.com/go-mysql-org/go-mysql/mysql"
+	mysqldriver "github.com/go-sql-driver/mysql"
+
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/login"
+	"github.com/remora-ha/remora/internal/mysql/sqltext"
+)
+
+// ErrorNumber returns the number of the server error in err, 0 if err is not from a server.
+func ErrorNumber(err error) int {
+	var refused *mysqldriver.MySQLError
+	var replication *gomysql.MyError
+	switch {
+	case errors.As(err, &refused):
+		return int(refused.Number)
+	case errors.As(err, &replication):
+		return int(replication.Code)
+	}
+	return 0
+}
+
+// Error numbers of the servers.
+const (
+	TooManyConnections     = 1040
+	databaseDenied         = 1044
+	AccessDenied           = 1045
+	NotReady               = 1047 // a Galera node that is not part of its cluster
+	NoSuchDatabase         = 1049
+	ShuttingDown           = 1053
+	NoSuchColumn           = 1054
+	SyntaxError            = 1064
+	NoSuchThread           = 1094
+	KillDenied             = 1095
+	hostBlocked            = 1129
+	hostDenied             = 1130
+	WrongValueCount        = 1136
+	tableDenied            = 1142
+	columnDenied           = 1143
+	NoSuchTable            = 1146
+	TooManyUserConnections = 1203
+	LockWaitTimeout        = 1205
+	ReplicaNotInitialized  = 1201
+	RelayLogNotInitialized = 1872
+	userLimitReached       = 1226
+	privilegeMissing       = 1227
+	ServerReadOnly         = 1290
+	AccessDeniedNoPassword = 1698
+	PasswordExpired        = 1820
+	PasswordExpiredLogin   = 1862
+	offlineMode            = 3032
+	AccountLocked          = 3118
+	tlsRequired            = 3159
+	LockedForBackup        = 3857
+	TooManyWrongPasswords  = 3955
+)
+
+// LacksPrivilege says whether the server rejected a statement because the account lacks a
+// privilege.
+func LacksPrivilege(err error) bool {
+	switch ErrorNumber(err) {
+	case privilegeMissing, tableDenied, columnDenied, databaseDenied:
+		return true
+	}
+	return false
+}
+
+// vague says whether an error of the driver only means that the connection cannot be used. Other
+// errors, such as those of certificates, are more useful than the reason why the connection ended.
+func vague(err error) bool {
+	for _, known := range []error{
+		driver.ErrBadConn, mysqldriver.ErrInvalidConn, net.ErrClosed, io.EOF, io.ErrUnexpectedEOF, io.ErrClosedPipe,
+		context.Canceled, context.DeadlineExceeded,
+	} {
+		if errors.Is(err, known) {
+			return true
+		}
+	}
+	var operation *net.OpError
+	return errors.As(err, &operation) && !isTLS(err)
+}
+
+func isTLS(err error) bool {
+	return strings.Contains(err.Error(), "tls: ") || strings.Contains(err.Error(), "x509: ")
+}
+
+// Reach classifies the error of an attempt to read a server. It returns Unknown for errors that say
+// nothing about the server: missing files, no free descriptors, a context that was cancelled.
+func Reach(err error) topology.Reach {
+	var (
+		refused *mysqldriver.MySQLError
+		ours    *ConfigError
+		unknown *login.Refusal
+		dns     *net.DNSError
+		timeout net.Error
+	)
+	switch {
+	case err == nil:
+		return topology.Answered
+	case errors.As(err, &ours):
+		return topology.Unknown
+	case errors.As(err, &unknown): // the client refused the login, so the server answers
+		return topology.Denied
+	case errors.As(err, &refused):
+		return reachOfNumber(int(refused.Number))
+	case errors.Is(err, errStalled), errors.Is(err, sqltext.ErrMalformed):
+		return topology.InvalidAnswer
+	case errors.Is(err, errHungUp), isErrno(err, syscall.ECONNREFUSED, syscall.ECONNRESET, syscall.EPIPE,
+		syscall.ECONNABORTED):
+		return topology.Refused
+	case isErrno(err, syscall.EHOSTUNREACH, syscall.ENETUNREACH, syscall.EHOSTDOWN, syscall.ENETDOWN):
+		return topology.TimedOut // a router answered, or there is no route
+	case isErrno(err, syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, syscall.ENOBUFS, syscall.ENOSPC,
+		syscall.EADDRNOTAVAIL, syscall.EACCES, syscall.EPERM):
+		return topology.Unknown
+	case errors.Is(err, context.Canceled):
+		return topology.Unknown
+	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &dns), errors.As(err, &timeout) && timeout.Timeout():
+		return topology.TimedOut
+	default:
+		return reachOfDriver(err)
+	}
+}
+
+func reachOfNumber(n int) topology.Reach {
+	switch n {
+	case TooManyConnections, AccessDenied, AccessDeniedNoPassword, databaseDenied, hostBlocked, hostDenied,
+		TooManyUserConnections, userLimitReached, privilegeMissing, tableDenied, columnDenied, AccountLocked, ShuttingDown,
+		NotReady, PasswordExpired, PasswordExpiredLogin, offlineMode, tlsRequired, TooManyWrongPasswords:
+		return topology.Denied
+	}
+	return topology.InvalidAnswer
+}
+
+// reachOfDriver classifies errors of the driver: Denied if client and server do not support the
+// same login.
+func reachOfDriver(err error) topology.Reach {
+	for _, disagreement := range []error{
+		login.ErrNoTLS, login.ErrPlugin, mysqldriver.ErrNoTLS, mysqldriver.ErrCleartextPassword,
+		mysqldriver.ErrNativePassword,
+		mysqldriver.ErrOldPassword, mysqldriver.ErrUnknownPlugin,
+	} {
+		if errors.Is(err, disagreement) {
+			return topology.Denied
+		}
+	}
+	if isTLS(err) {
+		return topology.Denied
+	}
+	return topology.InvalidAnswer
+}
+
+func isErrno(err error, numbers ...syscall.Errno) bool {
+	for _, n := range numbers {
+		if errors.Is(err, n) {
+			return true
+		}
+	}
+	return false
+}

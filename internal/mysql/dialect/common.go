@@ -1,0 +1,121 @@
+package dialect
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/mysql/sqltext"
+)
+
+// The names of the parts, which also appear in messages.
+const (
+	partVariables   = "variables"
+	partSets        = "GTID sets"
+	partReplication = "state of replication"
+	partStatus      = "status"
+	partReplicas    = "attached replicas"
+	partHeartbeats  = "replication heartbeats"
+	partPersisted   = "persisted variables"
+	partGroup       = "state in the replication group"
+	partEvents      = "scheduled events"
+)
+
+// selectRun reads values that differ between any two running servers. UUID() ends with a random
+// number of each start and the address of a network card. The upper half of UUID_SHORT() is the
+// start time.
+const selectRun = ", UUID() AS uuid, UUID_SHORT() AS uuid_short"
+
+// runOf returns the machine of a server and an ID of its current run; empty if they are not known.
+func runOf(r sqltext.Row, port string) (machine, boot string) {
+	parts := strings.Split(r["uuid"], "-")
+	short, err := strconv.ParseUint(r["uuid_short"], 10, 64)
+	if len(parts) != 5 || err != nil || port == "" {
+		return "", ""
+	}
+	return parts[4] + ":" + port, parts[3] + "-" + strconv.FormatUint(short>>24, 16)
+}
+
+// galeraStatus names the status variables of a Galera node. A server without a provider may have
+// them too, empty and 0.
+const galeraStatus = "'wsrep_cluster_size','wsrep_provider_name'"
+
+// inGalera says whether Galera manages the server. A node that has not joined its cluster, or has
+// left it, has the size 0 and can replace its data by those of the cluster at any time.
+func inGalera(status sqltext.Row) bool {
+	name := status["wsrep_provider_name"]
+	return status.Integer("wsrep_cluster_size") > 0 || name != "" && name != "none" // Percona's name for no provider
+}
+
+// eventsLimit bounds the events of a reading. If there are more, the reading has none.
+const eventsLimit = 1000
+
+// eventsOff lists the events that do not run although the server may be the primary: those that
+// somebody disabled, and those that are off since the server was a replica. One that Remora
+// disabled when it set the server read-only has the server as its originator, and ran until then.
+// While the server is writable, somebody else disabled such an event. A row without names means
+// that events are enabled.
+const eventsOff = "(SELECT EVENT_SCHEMA AS db, EVENT_NAME AS name FROM information_schema.EVENTS" +
+	" WHERE STATUS = 'DISABLED' OR STATUS <> 'ENABLED' AND (ORIGINATOR <> @@GLOBAL.server_id" +
+	" OR @@GLOBAL.read_only IN ('0', 'OFF')) LIMIT 1001)" +
+	" UNION ALL (SELECT '', '' FROM information_schema.EVENTS WHERE STATUS = 'ENABLED' LIMIT 1)"
+
+// addEvents adds the scheduled events if they were read.
+func (r *Reading) addEvents(results map[string]sqltext.Result) {
+	events, read := results[partEvents]
+	if !read || r.State.IsReplica() {
+		return
+	}
+	idle := slices.DeleteFunc(slices.Clone(events), func(e sqltext.Row) bool { return e["name"] == "" })
+	if len(idle) <= eventsLimit {
+		r.State.Events = &topology.Events{Idle: EventNames(idle), Enabled: len(idle) < len(events)}
+	}
+}
+
+// EventName returns the name of an event with its schema.
+func EventName(e sqltext.Row) string { return fmt.Sprintf("%s.%s", e["db"], e["name"]) }
+
+// EventNames returns sorted names.
+func EventNames(events sqltext.Result) []string {
+	names := make([]string, 0, len(events))
+	for _, e := range events {
+		names = append(names, EventName(e))
+	}
+	slices.Sort(names)
+	return names
+}
+
+// attached reads SHOW SLAVE HOSTS or SHOW REPLICAS. It omits replicas that do not report their
+// host.
+func attached(lines sqltext.Result) []topology.Addr {
+	var addrs []topology.Addr
+	for _, line := range lines {
+		addrs = append(addrs, line.Addr("Host", "Port"))
+	}
+	return topology.SortAddrs(addrs)
+}
+
+func isOff(v string) bool {
+	switch strings.ToUpper(v) {
+	case "", "0", "OFF", "NO", "FALSE":
+		return true
+	}
+	return false
+}
+
+// milliseconds reads a timeout. It returns Forever if a Duration cannot hold it.
+func milliseconds(text string) topology.Duration {
+	n, err := strconv.ParseUint(text, 10, 64)
+	switch {
+	case errors.Is(err, strconv.ErrRange), err == nil && n > uint64(math.MaxInt64/time.Millisecond):
+		return topology.Forever
+	case err != nil:
+		return 0
+	}
+	return topology.Duration(n) * topology.Duration(time.Millisecond)
+}

@@ -1,0 +1,219 @@
+package dialect
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/mysql/sqltext"
+)
+
+var mariadbTexts = Texts{
+	ReadOnly:  "SELECT @@GLOBAL.read_only AS closed",
+	ServerID:  "SELECT @@GLOBAL.server_id AS id",
+	BinlogEnd: "SHOW MASTER STATUS",
+	Sessions: "SELECT ID AS Id, USER AS User, HOST AS Host, COMMAND AS Command, TIME AS Time, STATE AS State," +
+		" INFO AS Info, TIME_MS AS Since" +
+		" FROM information_schema.PROCESSLIST",
+	UsableAccounts: "SELECT DISTINCT User AS name FROM (SELECT User, JSON_VALUE(Priv, '$.account_locked') AS locked," +
+		" IFNULL(JSON_VALUE(Priv, '$.plugin'), '') AS plugin FROM mysql.global_priv) a" +
+		" WHERE IFNULL(locked, '0') IN ('0', 'false') AND " + hasActivePlugin,
+	PrivilegedUsers: "SELECT GRANTEE AS grantee FROM information_schema.USER_PRIVILEGES WHERE @@GLOBAL.read_only = 0" +
+		" AND (PRIVILEGE_TYPE = 'READ_ONLY ADMIN' OR PRIVILEGE_TYPE = 'SUPER' AND VERSION() REGEXP '^10[.]([5-9]|10)[.]')",
+	DisableEvent: "DISABLE ON SLAVE",
+}
+
+func (mariadb) Texts() *Texts { return &mariadbTexts }
+
+func (mariadb) IsReadOnly(st *topology.State) bool { return st.ReadOnly }
+
+func (mariadb) SetReadOnly(on bool) sqltext.Statement {
+	return sqltext.Plain("SET GLOBAL read_only=%d", number(on))
+}
+
+func (mariadb) Kill(id uint64) sqltext.Statement { return sqltext.Plain("KILL HARD CONNECTION %d", id) }
+
+// OpenTransactions reads the InnoDB monitor.
+func (mariadb) OpenTransactions() (query string, sessions func(sqltext.Result) map[uint64]bool) {
+	return "SHOW ENGINE INNODB STATUS", func(res sqltext.Result) map[uint64]bool {
+		return monitored(res.First()["Status"])
+	}
+}
+
+// monitored returns the sessions with an open transaction in the text of the InnoDB monitor.
+func monitored(text string) map[uint64]bool {
+	open, active := map[uint64]bool{}, false
+	for line := range strings.Lines(text) {
+		if strings.HasPrefix(line, "---TRANSACTION ") {
+			active = strings.Contains(line, ", ACTIVE")
+			continue
+		}
+		if _, rest, ok := strings.Cut(line, "MariaDB thread id "); ok && active {
+			number, _, _ := strings.Cut(rest, ",")
+			if id, err := strconv.ParseUint(number, 10, 64); err == nil {
+				open[id] = true
+			}
+		}
+	}
+	return open
+}
+
+// connectionName returns the name of a channel for a statement, empty for the default channel.
+func connectionName(channel string) string {
+	if channel == "" {
+		return ""
+	}
+	return " " + sqltext.Quote(channel)
+}
+
+func (mariadb) Stop(c string) sqltext.Statement {
+	return sqltext.Plain("STOP SLAVE%s", connectionName(c))
+}
+
+func (mariadb) StopReceiver(c string) sqltext.Statement {
+	return sqltext.Plain("STOP SLAVE%s IO_THREAD", connectionName(c))
+}
+
+func (mariadb) Start(c string) sqltext.Statement {
+	return sqltext.Plain("START SLAVE%s", connectionName(c))
+}
+
+// StartApplier starts only the SQL thread. Call KeepRelayLog first.
+func (mariadb) StartApplier(c string) sqltext.Statement {
+	return sqltext.Plain("START SLAVE%s SQL_THREAD", connectionName(c))
+}
+
+func (mariadb) ResetChannel(c string) sqltext.Statement {
+	return sqltext.Plain("RESET SLAVE%s ALL", connectionName(c))
+}
+
+func (mariadb) ResetRelayLog(c string) sqltext.Statement {
+	return sqltext.Plain("RESET SLAVE%s", connectionName(c))
+}
+
+// KeepRelayLog: with GTID, the first thread that starts while both are stopped deletes the relay
+// log, because the server expects to read it again. Without GTID the SQL thread applies the log
+// from its last position, and gtid_slave_pos is updated as usual. UseGTID enables GTID again.
+//
+// The position is not crash-safe: after a restart it may be older than what was executed. In strict
+// mode the SQL thread then stops at the first transaction that was executed before. Without strict
+// mode it would execute it again.
+//
+// Parallel workers have to be disabled: with them the server (10.11.19) crashes, because they miss
+// the name of the source's log at the beginning of the relay log.
+func (mariadb) KeepRelayLog(r *Reading, c Channel) (before, restore []sqltext.Statement, err error) {
+	if c.Received.Empty() && !r.State.GTIDStrict {
+		return nil, nil, errors.New("both its threads are stopped since the server started," +
+			" and without gtid_strict_mode nothing prevents that its relay log is applied twice")
+	}
+	if r.workers > 0 {
+		const workers = "SET GLOBAL slave_parallel_threads=%d"
+		before = append(before, sqltext.Plain(workers, 0))
+		restore = append(restore, sqltext.Plain(workers, r.workers))
+	}
+	if (c.GTID || c.Delay > 0) && !c.relayLog.IsZero() {
+		before = append(before, sqltext.Plain("CHANGE MASTER%s TO MASTER_USE_GTID=no, MASTER_DELAY=0, RELAY_LOG_FILE=%s,"+
+			" RELAY_LOG_POS=%d",
+			connectionName(c.Channel), sqltext.Quote(c.relayLog.File), c.relayLog.Pos))
+	}
+	return before, restore, nil
+}
+
+func (d mariadb) UseGTID(c Channel) []sqltext.Statement {
+	if c.GTID {
+		return nil
+	}
+	return []sqltext.Statement{d.Stop(c.Channel), sqltext.Plain("CHANGE MASTER%s TO MASTER_USE_GTID=slave_pos",
+		connectionName(c.Channel))}
+}
+
+// RemoveDelay: the server changes no option of a running channel, and KeepRelayLog removes the
+// delay.
+func (d mariadb) RemoveDelay(c Channel) []sqltext.Statement {
+	return []sqltext.Statement{d.Stop(c.Channel)}
+}
+
+// WaitFor waits for gtid_slave_pos. The server compares only the sequence numbers within a domain,
+// so its answer is no proof that the set is executed.
+func (mariadb) WaitFor(set gtid.Set, limit time.Duration) (string, bool) {
+	position := set.Heads().String()
+	if position == "" || strings.Contains(position, "(") {
+		return "", false
+	}
+	return fmt.Sprintf("SELECT MASTER_GTID_WAIT(%s, %.3f)", sqltext.Quote(position), limit.Seconds()), true
+}
+
+func (mariadb) IsBusyWorker(line sqltext.Row) bool {
+	return line["Command"] == "Slave_worker" && !strings.HasPrefix(line["State"], "Waiting for work")
+}
+
+func (mariadb) FirstWorkerError(Channel) (string, bool) { return "", false }
+
+// KillReceiverFirst: before the IO thread of a semi-sync replica ends, it opens a new connection to
+// its source to end the old one. If the source does not answer, that takes
+// rpl_semi_sync_slave_kill_conn_timeout, or two seconds until the server sends it a second signal.
+func (mariadb) KillReceiverFirst(r *Reading) bool { return r.State.SemiSync.ReplicaActive }
+
+// SetSource does not change TLS options, a delay and filters unless the options say so. The number
+// of retries is an option of the server.
+func (mariadb) SetSource(o SourceOptions) sqltext.Statement {
+	var b sqltext.Builder
+	b.Add("CHANGE MASTER%s TO ", connectionName(o.Channel))
+	if o.Source != "" {
+		b.Add("MASTER_HOST=%s, MASTER_PORT=%d, ", sqltext.Quote(o.Source.Host()), o.Source.Port())
+		if o.User != "" {
+			b.Add("MASTER_USER=%s, ", sqltext.Quote(o.User))
+			b.Secret("MASTER_PASSWORD=", o.Password)
+			b.Add(", ")
+		}
+		if o.At.IsZero() {
+			b.Add("MASTER_USE_GTID=slave_pos, ")
+		} else {
+			b.Add("MASTER_USE_GTID=no, MASTER_LOG_FILE=%s, MASTER_LOG_POS=%d, ", sqltext.Quote(o.At.File), o.At.Pos)
+		}
+	}
+	if o.NoDelay {
+		b.Add("MASTER_DELAY=0, ")
+	}
+	b.Add("MASTER_CONNECT_RETRY=%d, MASTER_HEARTBEAT_PERIOD=%.3f", sqltext.WholeSeconds(o.Retry), o.Heartbeat.Seconds())
+	if o.TLS != nil {
+		b.Add("%s", o.TLS.clause("MASTER"))
+	}
+	return b.Statement()
+}
+
+// SetSemiSync: MariaDB always waits for one acknowledgement.
+func (mariadb) SetSemiSync(_ *Reading, o SemiSyncOptions) (sqltext.Statement, error) {
+	set := []string{fmt.Sprintf("rpl_semi_sync_slave_enabled=%d", number(o.Replica))}
+	if o.Source && o.Timeout != "" {
+		set = append(set, "rpl_semi_sync_master_timeout="+o.Timeout, "rpl_semi_sync_master_wait_point='AFTER_SYNC'",
+			"rpl_semi_sync_master_wait_no_slave=1")
+	}
+	return setGlobals(append(set, fmt.Sprintf("rpl_semi_sync_master_enabled=%d", number(o.Source)))...), nil
+}
+
+func (mariadb) SwitchAckWait(*Reading) (off, on sqltext.Statement, ok bool) { return off, on, false }
+
+// ReplicateFromExecuted: a replica requests the transactions after gtid_slave_pos, which does not
+// include the server's own writes.
+func (mariadb) ReplicateFromExecuted(r *Reading) ([]sqltext.Statement, error) {
+	position := r.State.Executed.Heads()
+	for domain, entries := range Domains(position) {
+		if len(entries) > 1 {
+			return nil, fmt.Errorf("its history in GTID domain %s is not linear: %s have the same number,"+
+				" so its position cannot be expressed",
+				domain, strings.Join(entries, " and "))
+		}
+	}
+	return []sqltext.Statement{sqltext.Plain("SET GLOBAL gtid_slave_pos=%s", sqltext.Quote(position.String()))}, nil
+}
+
+func (mariadb) RevertSession() (before, after []sqltext.Statement) { return revertSettings, nil }
+
+func (mariadb) ResetBinlogs(position gtid.Set) sqltext.Statement {
+	return sqltext.Plain("RESET MASTER; SET GLOBAL gtid_slave_pos=%s", sqltext.Quote(position.String()))
+}

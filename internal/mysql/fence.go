@@ -1,0 +1,284 @@
+package mysql
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/internal/mysql/client"
+	"github.com/remora-ha/remora/internal/mysql/sqltext"
+)
+
+func (a *actor) setReadOnly(ctx context.Context, step failover.Step) error {
+	if a.planned = step.Drain > 0; a.planned {
+		if err := a.finish(ctx, step.Drain.D()); err != nil {
+			a.log.Warn("transactions not awaited", "error", err)
+		}
+	}
+	return a.makeReadOnly(ctx)
+}
+
+// makeReadOnly sets the server read-only, then ends the sessions of applications.
+//
+// The server executes SET read_only when the running statements have ended, and blocks new ones
+// meanwhile. makeReadOnly ends sessions that delay this for longer than KillAfter. Afterwards it
+// ends all others, because connection pools would continue to use a server that is no longer the
+// primary.
+//
+// If it fails, nothing remains that could change the server later; see noteUnanswered.
+func (a *actor) makeReadOnly(ctx context.Context) error {
+	if err := a.endWrites(ctx); err != nil {
+		return err
+	}
+	a.disableEvents(ctx)
+	return nil
+}
+
+func (a *actor) endWrites(ctx context.Context) error {
+	set := a.session.dialect.SetReadOnly(true)
+	// In whole seconds, at least one; ctx ends the wait earlier.
+	limit := sqltext.Plain("SET SESSION lock_wait_timeout=%d", sqltext.WholeSeconds(timeLeft(ctx)))
+	if err := a.do(ctx, limit); err != nil {
+		return err
+	}
+	if err := a.allowed(ctx); err != nil {
+		return a.fail(set, err)
+	}
+	done := make(chan error, 1)
+	go func() { done <- a.session.Exec(ctx, set.SQL) }()
+	if err := a.awaitReadOnly(ctx, done); err != nil {
+		a.resumeSemiSync(ctx) // first: nobody commits while read_only waits
+		a.noteUnanswered(a.session, set, err)
+		return a.fail(set, err)
+	}
+	if err := a.endAll(ctx, set); err != nil {
+		a.resumeSemiSync(ctx)
+		return err
+	}
+	return nil
+}
+
+// endAll verifies that the server is read-only and ends the sessions of applications.
+func (a *actor) endAll(ctx context.Context, set sqltext.Statement) error {
+	ask := sqltext.Plain("%s", a.session.dialect.Texts().ReadOnly)
+	answers, err := a.session.Query(ctx, ask.SQL)
+	if err != nil {
+		return a.fail(ask, err)
+	}
+	if len(answers) != 1 || !answers[0].First().On("closed") {
+		return a.failed("the server executed %q but is not read-only: someone else set it writable", set.Redacted)
+	}
+	limit := answersMost
+	if a.planned {
+		limit = plannedAnswersMost
+	}
+	for closed := time.Now(); time.Since(closed) < limit; {
+		awaited, err := a.endUnanswered(ctx, time.Since(closed))
+		if err != nil || awaited == 0 {
+			return err
+		}
+		if !pause(ctx, finishPoll) {
+			break
+		}
+	}
+	// Twice: new sessions may have connected meanwhile.
+	for range 2 {
+		if n, err := a.endSessionsExcept(ctx, a.session, a.mayFinish); err != nil || n == 0 {
+			return err
+		}
+	}
+	return nil
+}
+
+// How long the answers to statements may take that ended before the server became read-only: they
+// may tell of a commit. A loaded server needs longer, and in a planned change an error has to mean
+// that the write was not executed.
+const (
+	answersMost        = 50 * time.Millisecond
+	plannedAnswersMost = 500 * time.Millisecond
+)
+
+// endUnanswered ends the sessions of applications, except for those whose statement started before
+// the server became read-only, and returns how many of these are left. Later statements fail.
+func (a *actor) endUnanswered(ctx context.Context, readOnlyFor time.Duration) (awaited int, err error) {
+	list, err := a.sessions(ctx)
+	if err != nil {
+		return 0, err
+	}
+	var due []process
+	for _, p := range list {
+		switch {
+		case a.mayFinish(p):
+		case p.command != "Sleep" && !p.waits && p.since+time.Millisecond >= readOnlyFor:
+			awaited++
+		default:
+			due = append(due, p)
+		}
+	}
+	_, err = a.end(ctx, a.session, due)
+	return awaited, err
+}
+
+// mayFinish says whether a session may finish its statement: only reads, in a planned change.
+// ProxySQL sends no further statements.
+func (a *actor) mayFinish(p process) bool {
+	return a.planned && p.command != "Sleep" && p.statement == "SELECT"
+}
+
+// awaitReadOnly waits for the statement and ends the sessions that delay it.
+func (a *actor) awaitReadOnly(ctx context.Context, done <-chan error) error {
+	tick := time.NewTicker(a.cfg.KillAfter.D())
+	defer tick.Stop()
+	var helper *session
+	defer func() { helper.Close() }()
+	for looks := 0; ; looks++ {
+		select {
+		case err := <-done:
+			return err
+		case <-tick.C:
+		}
+		if helper == nil {
+			var err error
+			if helper, err = a.open(ctx); err != nil {
+				a.log.Warn("sessions that delay read_only not ended", "error", err)
+				return <-done
+			}
+		}
+		ended, err := a.endSessionsExcept(ctx, helper, func(p process) bool {
+			return a.planned && p.commits && looks < commitLooks
+		})
+		// Ignore clients that have connected again: while read_only waits, nobody starts a commit.
+		if err == nil && (ended == 0 || looks > 0) {
+			err = a.endAckWait(ctx, helper)
+		}
+		if err != nil {
+			a.log.Warn("sessions that delay read_only not ended", "error", err)
+			return <-done
+		}
+	}
+}
+
+// commitLooks is how often awaitReadOnly spares a commit in a planned change: the client of a
+// killed session would not know that the commit succeeded.
+const commitLooks = 10
+
+// endSessions ends all sessions of applications and returns their number.
+func (a *actor) endSessions(ctx context.Context, s *session) (int, error) {
+	return a.endSessionsExcept(ctx, s, func(process) bool { return false })
+}
+
+// endSessionsExcept is endSessions with exceptions.
+func (a *actor) endSessionsExcept(ctx context.Context, s *session, spared func(process) bool) (int, error) {
+	list, err := a.processes(ctx, s)
+	if err != nil {
+		return 0, err
+	}
+	return a.end(ctx, s, slices.DeleteFunc(applicationSessions(list, a.keep()), spared))
+}
+
+// end ends sessions and returns how many.
+func (a *actor) end(ctx context.Context, s *session, sessions []process) (ended int, err error) {
+	for _, p := range sessions {
+		kill := s.dialect.Kill(p.id)
+		if err := a.allowed(ctx); err != nil {
+			return ended, a.fail(kill, err)
+		}
+		switch err := s.Exec(ctx, kill.SQL); {
+		case client.ErrorNumber(err) == client.NoSuchThread:
+			continue
+		case client.ErrorNumber(err) == client.KillDenied:
+			// MySQL protects the sessions of accounts with SYSTEM_USER. The server is read-only
+			// nevertheless.
+			a.log.Warn("session not ended", "id", p.id, "user", p.user, "from", p.host, "error", err)
+			continue
+		case err != nil:
+			return ended, a.fail(kill, err)
+		}
+		ended++
+		a.log.Info("session ended", "id", p.id, "user", p.user, "from", p.host, "command", p.command, "for", p.age)
+	}
+	return ended, nil
+}
+
+// keep returns the users whose sessions Remora does not end.
+func (a *actor) keep() []string {
+	return append([]string{a.cfg.User, a.cfg.ReplicationUser}, a.cfg.KeepSessionsOf...)
+}
+
+// process is a session in the process list.
+type process struct {
+	id                  uint64
+	user, host, command string
+	age                 time.Duration // in this command
+	waitsForAck         bool          // for itself and a group of commits
+	statement           string        // the first word of its statement, such as ALTER; empty without one
+	open                bool          // it has an open transaction, if that was read
+	waits               bool          // it waits, for example for a lock
+	since               time.Duration // since its last statement ended or this one started, if that was read
+	commits             bool          // it commits, or waits for a commit
+}
+
+// applicationSessions returns the sessions of applications: not those of the server, of
+// replication, of users to keep, and not those that are logging in or ending.
+//
+// Sessions that wait for a semi-sync acknowledgement come last. Sessions commit in groups, and one
+// of them waits for all: when it is killed, the others confirm commits that no replica has. So
+// their clients have to be disconnected before.
+func applicationSessions(list sqltext.Result, keep []string) []process {
+	var sessions []process
+	for _, line := range list {
+		user, command := line["User"], line["Command"]
+		switch {
+		// A heartbeat that waits would delay read_only like any other write.
+		case slices.Contains(keep, user) && user != "" && !strings.HasPrefix(line["Info"], heartbeatMark),
+			user == "system user", user == "event_scheduler", user == "unauthenticated user", user == "",
+			command == "Daemon", command == "Killed", command == "Connect", command == "Register Slave",
+			command == "Register Replica",
+			strings.HasPrefix(command, "Binlog Dump"), strings.HasPrefix(command, "Slave_"):
+			continue
+		}
+		age, _ := line.Seconds("Time")
+		forAll := strings.Contains(line["State"], "semi-sync ACK")
+		sessions = append(sessions, process{
+			id: uint64(line.Integer("Id")), user: user, host: line["Host"], command: command, age: age.D(),
+			since:       elapsed(line["Since"]),
+			waitsForAck: forAll, commits: forAll || strings.Contains(strings.ToLower(line["State"]), "commit"),
+			waits: strings.HasPrefix(line["State"], "Waiting for"), statement: statementKind(line["Info"]),
+		})
+	}
+	slices.SortStableFunc(sessions, func(a, b process) int { return falseFirst(a.waitsForAck, b.waitsForAck) })
+	return sessions
+}
+
+// elapsed reads milliseconds. If they are not known, the session counts as idle for a long time.
+func elapsed(text string) time.Duration {
+	ms, err := strconv.ParseFloat(text, 64)
+	if err != nil {
+		return time.Hour
+	}
+	return time.Duration(ms * float64(time.Millisecond))
+}
+
+// timeLeft returns the time until the deadline of ctx.
+func timeLeft(ctx context.Context) time.Duration {
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		return time.Minute
+	}
+	return time.Until(deadline)
+}
+
+// falseFirst compares two values for sorting.
+func falseFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case b:
+		return -1
+	default:
+		return 1
+	}
+}

@@ -1,0 +1,137 @@
+package mysql
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/mysql/client"
+	"github.com/remora-ha/remora/internal/mysql/sqltext"
+)
+
+const (
+	// finishPoll is the time between two readings of the sessions.
+	finishPoll = 5 * time.Millisecond
+	// idleLeast is the time without a statement after which a session is idle.
+	idleLeast = 30 * time.Millisecond
+	// idleMost limits the wait for that. Sessions that ProxySQL does not move, and those without a
+	// proxy, continue to work.
+	idleMost = 150 * time.Millisecond
+	// readsMost limits the wait for a statement that only reads: read_only does not affect it.
+	readsMost = time.Second
+)
+
+// finish waits, at most for `patience`, until the transactions on a primary have ended, before a
+// planned change sets it read-only. The proxies send no new ones.
+func (a *actor) finish(ctx context.Context, patience time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	looker, err := a.open(ctx) // the end of ctx ends its connection
+	if err != nil {
+		return a.fail(sqltext.Statement{}, err)
+	}
+	defer func() { looker.Close() }()
+	other := *a
+	other.session = looker
+	var working []uint64 // sessions that have worked without a pause since the start
+	for began, first := time.Now(), true; ; first = false {
+		sessions, err := other.working(ctx)
+		if err != nil {
+			if ctx.Err() != nil {
+				return nil // the time limit
+			}
+			return err
+		}
+		moving := false
+		var still []uint64
+		for _, p := range sessions {
+			works := p.isWorking()
+			if works && (first || slices.Contains(working, p.id)) {
+				still = append(still, p.id)
+			}
+			moving = moving || works || p.since < idleLeast
+		}
+		if working = still; len(working) == 0 && (!moving || time.Since(began) > idleMost) {
+			return nil
+		}
+		if !pause(ctx, finishPoll) {
+			return nil
+		}
+	}
+}
+
+const (
+	// shortMost is the age of a transaction that others can wait for.
+	shortMost = 100 * time.Millisecond
+	shortPoll = 20 * time.Millisecond
+)
+
+// AwaitShortTransactions returns when all transactions and statements of applications on a server
+// are younger than 0.1 s, so that a switchover can pause writes until they end.
+func (s *Servers) AwaitShortTransactions(ctx context.Context, addr topology.Addr) error {
+	return s.as(ctx, "wait for transactions", addr, func(ctx context.Context, a *actor) error {
+		began := map[uint64]time.Time{} // zero: not known, because it was open at the start
+		for first := true; ; first = false {
+			sessions, err := a.working(ctx)
+			if err != nil {
+				return err
+			}
+			now, short := map[uint64]time.Time{}, true
+			for _, p := range sessions {
+				if !p.isWorking() {
+					continue
+				}
+				since, known := began[p.id]
+				if !known && !first {
+					since = time.Now()
+				}
+				now[p.id] = since
+				short = short && time.Since(since) < shortMost
+			}
+			if short {
+				return nil
+			}
+			if began = now; !pause(ctx, shortPoll) {
+				return ctx.Err()
+			}
+		}
+	})
+}
+
+// isWorking says whether a session has a transaction or executes a statement, except a read that
+// takes long.
+func (p process) isWorking() bool {
+	if p.command == "Sleep" {
+		return p.open
+	}
+	return p.statement != "SELECT" || p.since < readsMost
+}
+
+// working lists the sessions of applications with their transactions.
+func (a *actor) working(ctx context.Context) ([]process, error) {
+	d := a.session.dialect
+	query, withTransaction := d.OpenTransactions()
+	res, err := a.ask(ctx, query)
+	if err != nil {
+		return nil, err
+	}
+	open := withTransaction(res)
+	sessions, err := a.sessions(ctx)
+	for i := range sessions {
+		sessions[i].open = open[sessions[i].id]
+	}
+	return sessions, err
+}
+
+// sessions lists the sessions of applications, with the time since their last statement.
+func (a *actor) sessions(ctx context.Context) ([]process, error) {
+	list, err := a.ask(ctx, a.session.dialect.Texts().Sessions)
+	if err == nil && len(list) == 0 || client.LacksPrivilege(err) { // MySQL may keep these times off or private
+		list, err = a.processes(ctx, a.session)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return applicationSessions(list, a.keep()), nil
+}

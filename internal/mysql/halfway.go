@@ -1,0 +1,94 @@
+package mysql
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/mysql/dialect"
+)
+
+// killWait limits the wait for the end of a killed SQL thread, which rolls back.
+const killWait = 5 * time.Second
+
+// stopBoth stops both threads of c.
+//
+// If the SQL thread of MySQL has received only a part of a transaction, STOP waits a minute for the
+// rest and blocks all other statements for the channel. The rest does not arrive, because the
+// receiver is stopped. So stopBoth kills the thread first, which rolls the part back. Nothing is
+// lost: an incomplete transaction does not count as received.
+func (a *actor) stopBoth(ctx context.Context, r *dialect.Reading, c dialect.Channel) error {
+	if r.State.Flavor == string(gtid.MySQL) && c.SQL == topology.ThreadYes &&
+		(c.IO != topology.ThreadNo || c.PartialTransaction) {
+		var err error
+		if r, c, err = a.withoutReceiver(ctx, c); err != nil {
+			return err
+		}
+		if c.PartialTransaction && c.SQL == topology.ThreadYes && c.AppliedAll() {
+			a.killApplier(ctx, c)
+		}
+	}
+	return a.stop(ctx, r, c, a.session.dialect.Stop(c.Channel))
+}
+
+// stopIdle stops both threads of c, whose source is read-only. If everything is applied, no
+// transaction can be incomplete, and one statement is sufficient: clients are waiting for the new
+// primary.
+func (a *actor) stopIdle(ctx context.Context, r *dialect.Reading, c dialect.Channel) error {
+	if c.IO == topology.ThreadYes && !c.PartialTransaction && c.AppliedAll() && r.State.HasApplied(c.Received) {
+		return a.stop(ctx, r, c, a.session.dialect.Stop(c.Channel))
+	}
+	return a.stopBoth(ctx, r, c)
+}
+
+// withoutReceiver stops the IO thread of c if it runs, and returns the new state of c.
+func (a *actor) withoutReceiver(ctx context.Context, c dialect.Channel) (*dialect.Reading, dialect.Channel, error) {
+	if c.IO != topology.ThreadNo {
+		if err := a.do(ctx, a.session.dialect.StopReceiver(c.Channel)); err != nil {
+			return nil, c, err
+		}
+	}
+	r, err := a.read(ctx)
+	if err != nil {
+		return nil, c, err
+	}
+	if now := r.ChannelNamed(c.Channel); now != nil {
+		return r, *now, nil
+	}
+	return nil, c, a.failed("it no longer has a source: someone else removed %s", c.Addr)
+}
+
+// killApplier kills the SQL thread if it is the only one that has applied everything, and waits for
+// its end. It ignores errors, because STOP will return them.
+func (a *actor) killApplier(ctx context.Context, c dialect.Channel) {
+	list, err := a.processes(ctx, a.session)
+	if err != nil {
+		return
+	}
+	var appliers []int
+	for _, line := range list {
+		if line["User"] == "system user" && strings.Contains(line["State"], "has read all relay log") {
+			appliers = append(appliers, line.Integer("Id"))
+		}
+	}
+	if len(appliers) != 1 {
+		return
+	}
+	if err := a.do(ctx, a.session.dialect.Kill(uint64(appliers[0]))); err != nil {
+		a.log.Warn("SQL thread not killed", "error", err,
+			"effect", "it waits up to a minute for the rest of a transaction", "solution", "grant SYSTEM_USER")
+		return
+	}
+	a.log.Info("SQL thread killed in incomplete transaction", "channel", c.Channel)
+	for deadline := time.Now().Add(killWait); time.Now().Before(deadline); {
+		r, err := a.read(ctx)
+		if err != nil || !pause(ctx, pollFirst) {
+			return
+		}
+		if now := r.ChannelNamed(c.Channel); now != nil && now.SQL != topology.ThreadYes {
+			return
+		}
+	}
+}

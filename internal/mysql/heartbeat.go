@@ -1,0 +1,349 @@
+package mysql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/mysql/client"
+	"github.com/remora-ha/remora/internal/mysql/sqltext"
+)
+
+const (
+	heartbeatTable = "`remora`.`heartbeat`"
+	// heartbeatMark begins each statement of a heartbeat, so that the process list shows it.
+	heartbeatMark = "/* remora heartbeat */ "
+	// keptHeartbeats is how many rows a cluster keeps. They are deleted in groups of prunedHeartbeats.
+	keptHeartbeats, prunedHeartbeats = 600, 60
+	// whileWritable is evaluated under the lock that SET read_only waits for. So a late statement
+	// writes nothing on a read-only server, although Remora's account could.
+	whileWritable = "CONCAT(@@GLOBAL.read_only) IN ('0', 'OFF')"
+	// noRowLockWait ends a heartbeat whose row somebody has locked. That is no stall of the server.
+	noRowLockWait = "innodb_lock_wait_timeout=1"
+	// earlierHeartbeatPoll is the time between two checks whether an earlier heartbeat has ended.
+	earlierHeartbeatPoll = 500 * time.Millisecond
+)
+
+// createHeartbeatTable uses a default database, because filters judge statements by it. The epoch
+// is part of the key, because an old primary may have another row with the same sequence number.
+var createHeartbeatTable = []string{
+	"CREATE DATABASE IF NOT EXISTS `remora`", "USE `remora`",
+	"CREATE TABLE IF NOT EXISTS " + heartbeatTable + " (cluster VARBINARY(255) NOT NULL," +
+		" epoch BIGINT UNSIGNED NOT NULL, sequence BIGINT UNSIGNED NOT NULL, written DATETIME(6) NOT NULL," +
+		" PRIMARY KEY (cluster, sequence, epoch)) ENGINE=InnoDB",
+}
+
+// ErrCannotCommit is the error of a heartbeat that failed because of the server's storage.
+var ErrCannotCommit = errors.New("the server cannot commit")
+
+// ErrReadOnly is the error of a heartbeat on a server that has become read-only.
+var ErrReadOnly = errors.New("the server is read-only")
+
+// ErrNoHeartbeatTable is the error of a heartbeat if privileges are missing, or the table is not
+// Remora's.
+var ErrNoHeartbeatTable = errors.New("the table remora.heartbeat cannot be used")
+
+// storageErrors are the numbers with which a write fails on a full or broken disk.
+var storageErrors = []int{3, 1021, 1026, 1030, 1114, 1180, 1598}
+
+// keptSessions are the idle sessions for heartbeats, one for each server.
+type keptSessions struct {
+	mu sync.Mutex
+	of map[topology.Addr]*session
+}
+
+func (k *keptSessions) take(a topology.Addr) *session {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	s := k.of[a]
+	delete(k.of, a)
+	if s != nil && s.Broken() {
+		s.Abandon()
+		return nil
+	}
+	return s
+}
+
+func (k *keptSessions) put(a topology.Addr, s *session) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.of == nil {
+		k.of = map[topology.Addr]*session{}
+	}
+	k.of[a].Close()
+	k.of[a] = s
+}
+
+// CloseHeartbeatSessions closes the idle sessions for heartbeats, except those of some servers.
+func (s *Servers) CloseHeartbeatSessions(except ...topology.Addr) {
+	s.kept.mu.Lock()
+	defer s.kept.mu.Unlock()
+	for a, idle := range s.kept.of {
+		if !slices.Contains(except, a) {
+			idle.Close()
+			delete(s.kept.of, a)
+		}
+	}
+}
+
+// withKeptSession calls act with the kept session of a server, or with a new one. A new session
+// first waits for the end of earlier heartbeats, so that sessions never pile up on a server.
+func (s *Servers) withKeptSession(ctx context.Context, addr topology.Addr, act func(*actor) error) (err error) {
+	a := &actor{op: "heartbeat", addr: addr, cfg: s.cfg, confirm: s.Confirm, lost: &lostStatements{}, log: s.log,
+		session: s.kept.take(addr)}
+	if a.session == nil {
+		if err := s.openKept(ctx, a); err != nil {
+			a.session.Abandon()
+			return err
+		}
+	}
+	if err = act(a); a.session.Broken() || ctx.Err() != nil {
+		a.session.Abandon()
+	} else {
+		s.kept.put(addr, a.session)
+	}
+	return err
+}
+
+func (s *Servers) openKept(ctx context.Context, a *actor) error {
+	connecting, cancel := context.WithTimeout(ctx, a.cfg.ActTimeout.D())
+	defer cancel()
+	var err error
+	if a.session, err = dial(connecting, a.addr, a.cfg); err == nil {
+		err = a.session.Exec(connecting, actSession)
+	}
+	if err != nil {
+		return a.fail(sqltext.Statement{}, err)
+	}
+	if err := s.admit(connecting, a); err != nil {
+		return err
+	}
+	for {
+		list, err := a.processes(ctx, a.session)
+		if err != nil || !slices.ContainsFunc(list, a.isHeartbeat) {
+			return err
+		}
+		if !pause(ctx, earlierHeartbeatPoll) {
+			return ctx.Err()
+		}
+	}
+}
+
+// isHeartbeat says that a row of the process list executes a heartbeat of Remora's account.
+func (a *actor) isHeartbeat(line sqltext.Row) bool {
+	return line["User"] == a.cfg.User && strings.HasPrefix(line["Info"], heartbeatMark)
+}
+
+// WriteHeartbeat appends a row to the heartbeat table of a primary, creates the table if necessary,
+// and returns the rows after the commit. It waits for the commit until ctx ends.
+//
+// Errors: [ErrReadOnly], [ErrCannotCommit], [ErrNoHeartbeatTable], and others of type [*Error].
+func (s *Servers) WriteHeartbeat(ctx context.Context, addr topology.Addr, cluster string,
+	epoch uint64) (rows failover.HeartbeatRows, err error) {
+	err = s.withKeptSession(ctx, addr, func(a *actor) error {
+		rows, err = a.writeHeartbeat(ctx, cluster, epoch)
+		return err
+	})
+	return rows, classifyHeartbeatError(err)
+}
+
+func (a *actor) writeHeartbeat(ctx context.Context, cluster string, epoch uint64) (failover.HeartbeatRows, error) {
+	// As a statement, the condition would be evaluated on the replicas. A revert needs the whole row.
+	if err := a.doHeartbeat(ctx, "SET SESSION binlog_format='ROW', binlog_row_image='FULL', sql_log_bin=1, "+
+		noRowLockWait); err != nil {
+		return failover.HeartbeatRows{}, err
+	}
+	rows, err := a.readHeartbeats(ctx, cluster)
+	if isMissingTable(err) {
+		err = a.createHeartbeats(ctx)
+	}
+	if err != nil {
+		return rows, err
+	}
+	rows.Newest++
+	insert := sqltext.Plain("INSERT INTO %s SELECT %s, %d, %d, UTC_TIMESTAMP(6) FROM DUAL WHERE %s", heartbeatTable,
+		sqltext.Quote(cluster), epoch, rows.Newest, whileWritable)
+	if err := a.allowed(ctx); err != nil {
+		return rows, a.fail(insert, err)
+	}
+	switch n, err := a.session.ExecRows(ctx, heartbeatMark+insert.SQL); {
+	case err != nil:
+		return rows, a.fail(sqltext.Plain("INSERT INTO %s", heartbeatTable), err)
+	case n == 0:
+		return rows, ErrReadOnly
+	case rows.Newest <= keptHeartbeats || rows.Newest%prunedHeartbeats != 0:
+		return rows, nil
+	}
+	return rows, a.doHeartbeat(ctx, fmt.Sprintf("DELETE FROM %s WHERE cluster = %s AND sequence <= %d AND %s",
+		heartbeatTable, sqltext.Quote(cluster), rows.Newest-keptHeartbeats, whileWritable))
+}
+
+func (a *actor) createHeartbeats(ctx context.Context) error {
+	for _, text := range createHeartbeatTable {
+		answer, err := a.ask(ctx, "SELECT "+whileWritable+" AS writable")
+		if err != nil {
+			return err
+		}
+		if !answer.First().On("writable") {
+			return ErrReadOnly
+		}
+		if err := a.doHeartbeat(ctx, text); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a *actor) doHeartbeat(ctx context.Context, text string) error {
+	return a.do(ctx, sqltext.Statement{SQL: heartbeatMark + text, Redacted: text})
+}
+
+// TestCommit commits a write on a primary that is not replicated. Otherwise it is like
+// [Servers.WriteHeartbeat].
+func (s *Servers) TestCommit(ctx context.Context, addr topology.Addr) error {
+	return classifyHeartbeatError(s.withKeptSession(ctx, addr, func(a *actor) error {
+		for _, text := range []string{"SET SESSION sql_log_bin=0, " + noRowLockWait, testInsert, testDelete} {
+			if err := a.doHeartbeat(ctx, text); err != nil {
+				return err
+			}
+		}
+		return nil
+	}))
+}
+
+func classifyHeartbeatError(err error) error {
+	switch n := client.ErrorNumber(err); {
+	case n == client.ServerReadOnly:
+		return ErrReadOnly
+	case slices.Contains(storageErrors, n):
+		return fmt.Errorf("%w: error %d", ErrCannotCommit, n)
+	case client.LacksPrivilege(err):
+		return fmt.Errorf("%w: a privilege is missing (error %d)", ErrNoHeartbeatTable, n)
+	case n == client.NoSuchColumn, n == client.WrongValueCount:
+		return fmt.Errorf("%w: it has other columns", ErrNoHeartbeatTable)
+	}
+	return err
+}
+
+func isMissingTable(err error) bool {
+	n := client.ErrorNumber(err)
+	return n == client.NoSuchDatabase || n == client.NoSuchTable
+}
+
+// ReadHeartbeats returns the heartbeats of a cluster on a server. A missing table has none.
+func (s *Servers) ReadHeartbeats(ctx context.Context, addr topology.Addr, cluster string) (rows failover.HeartbeatRows,
+	err error) {
+	err = s.withKeptSession(ctx, addr, func(a *actor) error {
+		if rows, err = a.readHeartbeats(ctx, cluster); isMissingTable(err) {
+			return nil
+		}
+		return err
+	})
+	return rows, err
+}
+
+func (a *actor) readHeartbeats(ctx context.Context, cluster string) (failover.HeartbeatRows, error) {
+	res, err := a.session.QueryOne(ctx, fmt.Sprintf("%sSELECT MAX(sequence) AS newest,"+
+		" MAX(sequence) - MIN(sequence) + 1 - COUNT(DISTINCT sequence) AS gaps FROM %s WHERE cluster = %s",
+		heartbeatMark, heartbeatTable, sqltext.Quote(cluster)))
+	newest, _ := strconv.ParseUint(res.First()["newest"], 10, 64) // NULL without rows
+	gaps, _ := strconv.ParseUint(res.First()["gaps"], 10, 64)
+	return failover.HeartbeatRows{Newest: newest, Gaps: gaps}, a.fail(sqltext.Plain("read %s", heartbeatTable), err)
+}
+
+// QueryLag runs a query in a read-only transaction. It must return one value: the lag in seconds.
+func (s *Servers) QueryLag(ctx context.Context, addr topology.Addr, query string) (lag time.Duration, err error) {
+	err = s.withKeptSession(ctx, addr, func(a *actor) error {
+		shown := sqltext.Plain("heartbeat.lag_query")
+		if err := a.session.Exec(ctx, "START TRANSACTION READ ONLY"); err != nil {
+			return a.fail(shown, err)
+		}
+		res, err := a.session.QueryOne(ctx, heartbeatMark+query)
+		if err := errors.Join(err, a.session.Exec(ctx, "ROLLBACK")); err != nil {
+			return a.fail(shown, err)
+		}
+		const year = 365 * 24 * 3600
+		for _, text := range res.First() {
+			if n, err := strconv.ParseFloat(text, 64); err == nil && n < year && len(res) == 1 && len(res[0]) == 1 {
+				lag = time.Duration(max(0, n) * float64(time.Second))
+				return nil
+			}
+		}
+		return a.failed("heartbeat.lag_query must return one row with one number of seconds")
+	})
+	return lag, err
+}
+
+// StalledServer is what a server shows while a heartbeat does not commit.
+type StalledServer struct {
+	// IsWaiting says that the server is executing a heartbeat. Otherwise the network may have lost it,
+	// or it waits for a lock on its own table, which stops no application.
+	IsWaiting bool
+	Cause     failover.StallCause
+	Executed  gtid.Set
+}
+
+// largeTransactions finds transactions whose commit can block the binary log for long. A
+// transaction takes longer to write its rows than to log them, so it has many rows or began well
+// before the stall.
+const largeTransactions = "SELECT trx_mysql_thread_id AS id FROM information_schema.INNODB_TRX WHERE" +
+	" trx_rows_modified >= 100000 OR trx_rows_modified > 0 AND trx_started < NOW() - INTERVAL %d SECOND"
+
+// ExplainStall reads why a heartbeat has not committed for some time. It changes nothing.
+func (s *Servers) ExplainStall(ctx context.Context, addr topology.Addr, lasts time.Duration) (found StalledServer,
+	err error) {
+	const wellBefore = 5 * time.Second
+	err = s.as(ctx, "explain a stall", addr, func(ctx context.Context, a *actor) error {
+		r, err := a.read(ctx)
+		if err != nil {
+			return err
+		}
+		list, err := a.processes(ctx, a.session)
+		if err != nil {
+			return err
+		}
+		found = StalledServer{Executed: r.State.Executed, IsWaiting: slices.ContainsFunc(list, func(line sqltext.Row) bool {
+			return a.isHeartbeat(line) && !waitsForTableLock(line)
+		})}
+		switch {
+		case r.State.SemiSync.Waiting > 0:
+			found.Cause = failover.StalledByAcknowledgement
+		case slices.ContainsFunc(list, func(line sqltext.Row) bool { return a.isHeartbeat(line) && waitsForLock(line) }):
+			found.Cause = failover.StalledByLock
+		default:
+			large, err := a.ask(ctx, fmt.Sprintf(largeTransactions, sqltext.WholeSeconds(lasts+wellBefore)))
+			if err != nil {
+				return err
+			}
+			found.Cause = failover.StalledByStorage
+			if slices.ContainsFunc(list, func(line sqltext.Row) bool {
+				return line["Command"] != "Sleep" && slices.ContainsFunc(large, func(t sqltext.Row) bool {
+					return t["id"] == line["Id"]
+				})
+			}) {
+				found.Cause = failover.StalledByTransaction
+			}
+		}
+		return nil
+	})
+	return found, err
+}
+
+func waitsForTableLock(line sqltext.Row) bool {
+	return waitsForLock(line) && strings.Contains(line["State"], " table ") && strings.HasSuffix(line["State"], " lock")
+}
+
+// waitsForLock says that a row of the process list waits for a lock on a table or on the server.
+func waitsForLock(line sqltext.Row) bool {
+	state := strings.ToLower(line["State"])
+	return strings.HasPrefix(state, "waiting for ") &&
+		(strings.HasSuffix(state, " lock") || strings.HasSuffix(state, "table flush"))
+}

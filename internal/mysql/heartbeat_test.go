@@ -1,0 +1,220 @@
+package mysql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/mysql/dialect"
+	"github.com/remora-ha/remora/test/lab"
+)
+
+func TestHeartbeatsAreReplicatedAndShowGaps(t *testing.T) {
+	top := startReplication(t, lab.Spec{Servers: 2})
+	leastPrivileges(t, top)
+	primary, replica, s := top.Servers[0], top.Servers[1], servers(t, testConfig())
+	before := look(t, primary).Executed
+	for n := range uint64(3) {
+		rows, err := s.WriteHeartbeat(testContext(t), addr(primary), "main", 7)
+		if err != nil || rows != (failover.HeartbeatRows{Newest: n + 1}) {
+			t.Fatalf("%+v, %v", rows, err)
+		}
+	}
+	has := func(want failover.HeartbeatRows) {
+		t.Helper()
+		eventually(t, "the heartbeats on the replica", func() (bool, string) {
+			rows, err := s.ReadHeartbeats(testContext(t), addr(replica), "main")
+			return err == nil && rows == want, fmt.Sprint(rows, err)
+		})
+	}
+	has(failover.HeartbeatRows{Newest: 3})
+	unlogged(t, replica, "DELETE FROM remora.heartbeat WHERE sequence = 2")
+	has(failover.HeartbeatRows{Newest: 3, Gaps: 1})
+
+	// Only heartbeats: such an old primary has lost nothing.
+	unlogged(t, primary, "GRANT REPLICATION SLAVE, SELECT ON *.* TO remora@`%`")
+	written := look(t, primary).Executed.Subtract(before)
+	saved, err := s.SaveTransactions(testContext(t), addr(primary), written, io.Discard, 1<<20)
+	if err != nil || saved.Transactions != 0 || saved.Heartbeats != 3 || saved.Idle != 2 {
+		t.Errorf("%+v, %v", saved, err)
+	}
+}
+
+// Remora's account on MariaDB could write in spite of read_only.
+func TestNoHeartbeatReachesAReadOnlyServer(t *testing.T) {
+	top := startReplication(t, lab.Spec{Servers: 1})
+	p, s := top.Primary(), servers(t, testConfig())
+	for _, state := range []string{"without the table", "with the table"} {
+		must(t, p.SetWritable(testContext(t), false))
+		before := look(t, p).Executed
+		if _, err := s.WriteHeartbeat(testContext(t), addr(p), "main", 1); !errors.Is(err, ErrReadOnly) ||
+			!look(t, p).Executed.Equal(before) {
+			t.Errorf("%s: %v", state, err)
+		}
+		must(t, p.SetWritable(testContext(t), true))
+		_, err := s.WriteHeartbeat(testContext(t), addr(p), "main", 1)
+		must(t, err)
+	}
+}
+
+func TestALockExplainsAStallAndHeartbeatsDoNotPileUp(t *testing.T) {
+	top := startReplication(t, lab.Spec{Servers: 1})
+	p, s := top.Primary(), servers(t, testConfig())
+	_, err := s.WriteHeartbeat(testContext(t), addr(p), "main", 1)
+	must(t, err)
+	backup, err := p.DB().Conn(testContext(t))
+	must(t, err)
+	defer backup.Close()
+	_, err = backup.ExecContext(testContext(t), "FLUSH TABLES WITH READ LOCK")
+	must(t, err)
+
+	ctx, cancel := context.WithCancel(testContext(t))
+	done := make(chan error, 3)
+	beat := func() { _, err := s.WriteHeartbeat(ctx, addr(p), "main", 1); done <- err }
+	go beat()
+	eventually(t, "the lock to explain the stall", func() (bool, string) {
+		found, err := s.ExplainStall(testContext(t), addr(p), time.Second)
+		return err == nil && found.IsWaiting && found.Cause == failover.StalledByLock, fmt.Sprint(found, err)
+	})
+	later, stop := context.WithTimeout(ctx, time.Second) // such as the heartbeat of the next leader
+	defer stop()
+	go func() { _, err := s.WriteHeartbeat(later, addr(p), "main", 1); done <- err }()
+	most := "0"
+	eventually(t, "the later heartbeat to give up", func() (bool, string) {
+		row, err := p.Row(testContext(t), "SELECT COUNT(*) AS n FROM information_schema.PROCESSLIST"+
+			" WHERE INFO LIKE '/* remora heartbeat */ INSERT%'")
+		most = max(most, row["n"])
+		return later.Err() != nil, fmt.Sprint(err)
+	})
+	cancel()
+	<-done
+	<-done
+	if most != "1" {
+		t.Errorf("%s heartbeats waited at the same time", most)
+	}
+	_, err = backup.ExecContext(testContext(t), "UNLOCK TABLES")
+	must(t, err)
+}
+
+func TestALagQueryReturnsSecondsAndCannotWrite(t *testing.T) {
+	top := startReplication(t, lab.Spec{Servers: 1})
+	p, s := top.Primary(), servers(t, testConfig())
+	if lag, err := s.QueryLag(testContext(t), addr(p), "SELECT 2.5"); err != nil || lag != 2500*time.Millisecond {
+		t.Errorf("%s, %v", lag, err)
+	}
+	for _, query := range []string{"SELECT NULL", "SELECT 1, 2", "INSERT INTO lab.writes VALUES (1, 1)"} {
+		if _, err := s.QueryLag(testContext(t), addr(p), query); err == nil {
+			t.Errorf("%s was accepted", query)
+		}
+	}
+	if row, err := p.Row(testContext(t), "SELECT COUNT(*) AS n FROM lab.writes"); err != nil || row["n"] != "0" {
+		t.Errorf("%v, %v", row, err)
+	}
+}
+
+func TestOnlyAccountsThatCanLogInAreUsable(t *testing.T) {
+	top := startReplication(t, lab.Spec{Servers: 1})
+	p := top.Primary()
+	must(t, p.Exec(testContext(t), "CREATE USER works@`%`", "CREATE USER locked@`%` ACCOUNT LOCK"))
+	accounts := servers(t, testConfig()).Test(testContext(t), addr(p), false).Accounts
+	if !slices.Contains(accounts, "works") || slices.Contains(accounts, "locked") {
+		t.Errorf("%q", accounts)
+	}
+}
+
+func TestOneChannelIsMovedAndTheOtherContinues(t *testing.T) {
+	top := startReplication(t, lab.Spec{Servers: 3})
+	old, next, replica := top.Servers[0], top.Servers[1], top.Servers[2]
+	d, s := dialectFor(t, replica), servers(t, testConfig())
+	const outside = topology.Addr("127.0.0.1:1")
+	must(t, replica.Exec(testContext(t), d.SetSource(dialect.SourceOptions{Channel: "billing", Source: outside,
+		User: lab.ReplUser.Name, Password: lab.ReplUser.Password, Heartbeat: time.Second, Retry: time.Second}).SQL,
+		d.Start("billing").SQL))
+	twice(t, s, failover.Step{Do: failover.Repoint, Target: addr(replica), Source: addr(next), Replaces: addr(old)})
+	write(t, old, 1)
+	hasWritten(t, replica, 1)
+	got := map[string]topology.Addr{}
+	for _, src := range look(t, replica).Sources {
+		if src.IO != topology.ThreadNo && src.SQL == topology.ThreadYes {
+			got[src.Channel] = src.Addr
+		}
+	}
+	if len(got) != 2 || got[""] != addr(next) || got["billing"] != outside {
+		t.Errorf("running channels: %v", got)
+	}
+}
+
+func TestAnEventOfARoleKeepsItsDefiner(t *testing.T) {
+	only(t, lab.MariaDB, "only there can a role be a definer")
+	top := startReplication(t, lab.Spec{Servers: 1})
+	p := top.Primary()
+	must(t, p.Exec(testContext(t), "CREATE ROLE cleaner",
+		"CREATE DEFINER=cleaner EVENT lab.runs ON SCHEDULE EVERY 1 HOUR DO DELETE FROM lab.writes", "SET GLOBAL read_only=1"))
+	twice(t, servers(t, testConfig()), failover.Step{Do: failover.DisableEvents, Target: addr(p)})
+	row, err := p.Row(testContext(t), "SELECT DEFINER AS d, STATUS AS s FROM information_schema.EVENTS")
+	if err != nil || row["d"] != "cleaner@" || row["s"] == "ENABLED" {
+		t.Errorf("%v, %v", row, err)
+	}
+}
+
+func TestALockOnTheHeartbeatTableIsNoStall(t *testing.T) {
+	top := startReplication(t, lab.Spec{Servers: 1})
+	p, s := top.Primary(), servers(t, testConfig())
+	_, err := s.WriteHeartbeat(testContext(t), addr(p), "main", 1)
+	must(t, err)
+	reader, err := p.DB().Conn(testContext(t))
+	must(t, err)
+	defer reader.Close()
+	run := func(statements ...string) {
+		for _, text := range statements {
+			_, err := reader.ExecContext(testContext(t), text)
+			must(t, err)
+		}
+	}
+	run("BEGIN", "SELECT * FROM remora.heartbeat LOCK IN SHARE MODE")
+	ctx, cancel := context.WithTimeout(testContext(t), 20*time.Second)
+	defer cancel()
+	if _, err := s.WriteHeartbeat(ctx, addr(p), "main", 1); err == nil || errors.Is(err, ErrCannotCommit) ||
+		ctx.Err() != nil {
+		t.Errorf("with locked rows: %v", err)
+	}
+	run("COMMIT", "LOCK TABLES remora.heartbeat READ")
+	done := make(chan error, 1)
+	go func() { _, err := s.WriteHeartbeat(testContext(t), addr(p), "main", 1); done <- err }()
+	eventually(t, "the heartbeat to wait", func() (bool, string) {
+		row, err := p.Row(testContext(t), "SELECT COUNT(*) AS n FROM information_schema.PROCESSLIST"+
+			" WHERE INFO LIKE '/* remora heartbeat%' AND STATE LIKE 'Waiting%'")
+		return row["n"] == "1", fmt.Sprint(err)
+	})
+	if found, err := s.ExplainStall(testContext(t), addr(p), time.Second); err != nil || found.IsWaiting {
+		t.Errorf("with a locked table: %+v, %v", found, err)
+	}
+	run("UNLOCK TABLES")
+	<-done
+}
+
+func TestWritesThatWaitForALockedTableAreReported(t *testing.T) {
+	top := startReplication(t, lab.Spec{Servers: 1})
+	p, s := top.Primary(), servers(t, testConfig())
+	dump, err := p.DB().Conn(testContext(t))
+	must(t, err)
+	defer dump.Close()
+	_, err = dump.ExecContext(testContext(t), "LOCK TABLES lab.writes READ")
+	must(t, err)
+	if why := s.Test(testContext(t), addr(p), false).Write; why != "" {
+		t.Errorf("while nobody writes: %s", why)
+	}
+	done := make(chan error)
+	go func() { done <- p.Exec(testContext(t), "INSERT INTO lab.writes VALUES (1, 1)") }()
+	must(t, lab.Eventually(testContext(t), "the report", 200*time.Millisecond, func() (bool, string) {
+		return s.Test(testContext(t), addr(p), false).Write != "", "none"
+	}))
+	_, err = dump.ExecContext(testContext(t), "UNLOCK TABLES")
+	must(t, errors.Join(err, <-done))
+}

@@ -1,0 +1,88 @@
+package mysql
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/mysql/dialect"
+)
+
+// domainLimit limits the GTID domains that a history contains.
+const domainLimit = 10_000
+
+// history reads a binary log to find the position before the reverted transactions, for each
+// domain.
+type history struct {
+	heads  map[string]string // by domain: the last transaction before the reverted ones
+	cut    map[string]bool   // domains with a reverted transaction
+	mixed  string            // a transaction after a reverted one
+	many   bool              // there are more domains than the limit
+	linear bool              // MariaDB, where a position is one transaction of each domain
+}
+
+func newHistory(st *topology.State) *history {
+	return &history{heads: map[string]string{}, cut: map[string]bool{}, linear: st.Flavor == string(gtid.MariaDB)}
+}
+
+func domainOf(id string) string { domain, _, _ := strings.Cut(id, "-"); return domain }
+
+func (h *history) before(set gtid.Set) {
+	for domain, entries := range dialect.Domains(set.Heads()) {
+		h.heads[domain] = entries[0]
+	}
+}
+
+func (h *history) wanted(id gtid.Set) { h.cut[domainOf(id.String())] = true }
+
+func (h *history) unwanted(id gtid.Set) {
+	if !h.linear {
+		return
+	}
+	text := strings.NewReplacer("(", "", ")", "").Replace(id.String())
+	switch domain := domainOf(text); {
+	case h.cut[domain]:
+		h.mixed = text
+	case h.heads[domain] == "" && len(h.heads) == domainLimit:
+		h.many = true
+	default:
+		h.heads[domain] = text
+	}
+}
+
+// position returns the GTID position without the extra transactions.
+func (h *history) position(r *dialect.Reading, extra gtid.Set) (gtid.Set, error) {
+	if !h.linear {
+		return r.State.Executed.Subtract(extra), nil
+	}
+	replicates := len(r.Channels) > 0
+	if received := r.SlavePos.Intersect(extra); replicates && !received.Empty() {
+		return gtid.Set{}, fmt.Errorf("it received %s by replication, so gtid_slave_pos, from which it would continue,"+
+			" has them", received)
+	}
+	if h.many && !replicates {
+		return gtid.Set{}, fmt.Errorf("its binary logs have more than %d GTID domains", domainLimit)
+	}
+	if h.mixed != "" && !replicates {
+		return gtid.Set{}, fmt.Errorf("%s comes after transactions of its domain that would be reverted,"+
+			" so no position is without them", h.mixed)
+	}
+	// Transactions that are in no binary log were received before them. A replica continues after
+	// the last one that it received.
+	for domain, received := range dialect.Domains(r.SlavePos.Heads()) {
+		if own := h.heads[domain]; own == "" || replicates && dialect.Sequence(received[0]) >= dialect.Sequence(own) {
+			h.heads[domain] = received[0]
+		}
+	}
+	var entries []string
+	for _, head := range h.heads {
+		entries = append(entries, head)
+	}
+	position, err := gtid.ParseMariaDB(strings.Join(entries, ","))
+	if err == nil && (position.Empty() && !replicates || !position.Intersect(extra.Ends()).Empty()) {
+		err = errors.New("its binary logs have nothing before them, so no position is without them")
+	}
+	return position, err
+}

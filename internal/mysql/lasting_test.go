@@ -1,0 +1,60 @@
+package mysql
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/mysql/dialect"
+	"github.com/remora-ha/remora/test/lab"
+)
+
+func TestADrainDoesNotInventAHistory(t *testing.T) {
+	only(t, lab.MySQL, "a replica whose executed transactions are reset")
+	top := startReplication(t, lab.Spec{Servers: 2})
+	leastPrivileges(t, top)
+	next := top.Servers[1]
+	write(t, top.Primary(), 1)
+	hasWritten(t, next, 1)
+	must(t, next.Exec(testContext(t), "RESET BINARY LOGS AND GTIDS"))
+	p, _ := prober(t, addr(next), testConfig())
+	eventually(t, "the probe to notice it", func() (bool, string) {
+		v := probeWithin(t, p, time.Second)
+		return v.State.Source() != nil && v.State.Source().Forgotten, fmt.Sprintf("%+v", v.State.Source())
+	})
+	err := servers(t, testConfig()).Do(testContext(t), failover.Step{Do: failover.Drain, Target: addr(next),
+		Wait: topology.Duration(2 * time.Second)})
+	if after := look(t, next).Executed; err == nil || !after.Empty() {
+		t.Errorf("it counts %q as executed; the drain returned %v", after, err)
+	}
+}
+
+func TestForgottenTransactions(t *testing.T) {
+	const u = "00000000-0000-0000-0000-00000000000a:"
+	for _, tt := range []struct {
+		name   string
+		change func(*dialect.Reading)
+		want   string
+	}{
+		{"nothing, it has applied all", func(r *dialect.Reading) { r.State.Executed = gtid.MustParse(u + "1-9") }, ""},
+		{"everything that it received", func(*dialect.Reading) {}, u + "1-7"},
+		{"nothing, it still applies", func(r *dialect.Reading) { r.Channels[0].ApplierState = "Executing event" }, ""},
+		{"nothing, half a transaction is left", func(r *dialect.Reading) { r.Channels[0].PartialTransaction = true }, ""},
+		{"nothing, a worker still applies", func(r *dialect.Reading) { r.Channels[0].AppliedPosition = "log.000001:600" }, ""},
+		{"nothing, its SQL thread is stopped", func(r *dialect.Reading) { r.Channels[0].SQL = topology.ThreadNo }, ""},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			c := dialect.Channel{ApplierState: "Replica has read all relay log; waiting for more updates"}
+			c.ReadPosition, c.AppliedPosition = "log.000001:900", "log.000001:900"
+			c.GTID, c.SQL, c.Received = true, topology.ThreadYes, gtid.MustParse(u+"1-7")
+			r := &dialect.Reading{State: &topology.State{Flavor: "mysql"}, Channels: []dialect.Channel{c}}
+			tt.change(r)
+			if got := forgotten(r).String(); got != tt.want {
+				t.Errorf("%q, want %q", got, tt.want)
+			}
+		})
+	}
+}

@@ -1,0 +1,253 @@
+package mysql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/mysql/client"
+	"github.com/remora-ha/remora/internal/mysql/dialect"
+	"github.com/remora-ha/remora/internal/mysql/sqltext"
+)
+
+// Prober reads one server over one connection, which it keeps. Its methods may be called
+// concurrently; one probe waits for the other.
+type Prober struct {
+	addr     topology.Addr
+	observer string
+	cfg      *Config
+	onBreak  func()
+	now      func() time.Time
+
+	mu     sync.Mutex
+	closed bool
+	end    context.CancelFunc // of the running probe; nil if there is none
+
+	turn chan struct{} // a lock for the fields below
+
+	session  *session
+	failures int
+	state    *topology.State
+	stateAt  time.Time
+	silences silences
+	stall    topology.Stall
+	log      logCheck
+	lasting  lasting
+	lastLag  topology.LagMemory
+	pingSent time.Time
+}
+
+// deniedRetry is when a connection that may not read everything is replaced: the account may have
+// more privileges then.
+const deniedRetry = time.Minute
+
+// errClosed is returned by probes after Close.
+var errClosed = fmt.Errorf("the prober is closed: %w", context.Canceled)
+
+// NewProber returns a prober for the sidecar named observer. The configuration must be complete.
+// The prober connects at the first probe.
+//
+// onBreak is called when the kept connection ends without Close, for example because the server
+// died or ended it. It is called within microseconds, also between probes, by the goroutine that
+// reads all connections, so it must not block. It may be nil. It only says when to probe again. A
+// server that ends each connection causes a call after each probe, so limit the rate of probes.
+func NewProber(addr topology.Addr, cfg *Config, observer string, onBreak func()) *Prober {
+	if onBreak == nil {
+		onBreak = func() {}
+	}
+	p := &Prober{
+		addr: addr, observer: observer, cfg: cfg, onBreak: onBreak, now: time.Now,
+		turn: make(chan struct{}, 1), silences: silences{},
+	}
+	p.turn <- struct{}{}
+	return p
+}
+
+// Probe reads the state of the server. It returns before the deadline of ctx, or without one within
+// Config.ProbeTimeout. If the kept connection is broken, it opens another one in the same call.
+//
+// If the state cannot be read, the view contains the last one. Reach is Unknown if nothing was
+// learned about the server: ctx was cancelled, or there is a local problem, such as no free file
+// descriptors. Failures counts the probes without an answer since the last one.
+func (p *Prober) Probe(ctx context.Context) topology.View { return p.look(ctx, false) }
+
+// Ping checks whether the server answers over the kept connection. The view contains the last
+// state, and StateAt says how old that is. Without a connection, or after an unexpected answer,
+// Ping is a Probe.
+func (p *Prober) Ping(ctx context.Context) topology.View { return p.look(ctx, true) }
+
+// look is Ping if `light` is true, otherwise Probe.
+func (p *Prober) look(ctx context.Context, light bool) topology.View {
+	start := p.now()
+	var cancel context.CancelFunc
+	if _, bounded := ctx.Deadline(); bounded {
+		ctx, cancel = context.WithCancel(ctx)
+	} else {
+		ctx, cancel = context.WithTimeout(ctx, p.cfg.ProbeTimeout.D())
+	}
+	defer cancel()
+	select {
+	case <-p.turn:
+		defer p.done()
+	case <-ctx.Done():
+		at := p.now()
+		return topology.View{Observer: p.observer, Instance: p.addr, At: at,
+			Took: topology.Duration(at.Sub(start)), Error: "another probe of the instance has not ended"}
+	}
+	p.begin(cancel)
+	defer p.begin(nil)
+	r, err := p.read(ctx, light)
+	v := topology.View{Observer: p.observer, Instance: p.addr, At: p.now(), Reach: client.Reach(err)}
+	v.Took = topology.Duration(v.At.Sub(start))
+	switch {
+	case err == nil:
+		if r != nil {
+			p.session.showFirstWorkerError(ctx, r)
+			p.log.note(ctx, p.session, v.At, r.State)
+			p.silences.note(v.At, r)
+			p.lasting.note(v.At, r)
+			p.stall.Note(v.At, r.State)
+			p.lastLag.Note(v.At, r.State)
+			p.state, p.stateAt = r.State, v.At
+		}
+		v.Error = p.session.missing()
+	case v.Reach == topology.TimedOut && errors.Is(err, context.DeadlineExceeded):
+		v.Error = fmt.Sprintf("no answer within %v", v.Took.D().Round(time.Millisecond))
+	default:
+		v.Error = topology.ErrorText(err)
+	}
+	switch {
+	case v.Alive():
+		p.failures = 0
+	case v.Reach != topology.Unknown:
+		p.failures++
+	}
+	v.Failures, v.State, v.StateAt = p.failures, p.state, p.stateAt
+	return v
+}
+
+// read uses the kept connection, or a new one if there is none or it is broken. It returns nil for
+// a successful ping.
+func (p *Prober) read(ctx context.Context, light bool) (r *dialect.Reading, err error) {
+	if p.over() {
+		return nil, errClosed
+	}
+	if s := p.session; s != nil && (s.Broken() || len(s.denied) > 0 && p.now().Sub(s.opened) > deniedRetry) {
+		p.drop()
+	}
+	if s := p.session; s != nil {
+		if light {
+			err = s.Ping(ctx)
+		} else {
+			r, err = s.read(ctx)
+		}
+		if err == nil {
+			return r, nil
+		}
+		p.drop()
+		if ctx.Err() != nil {
+			return nil, err
+		}
+		// The connection is broken, or the server is shutting down or killed the session. A new
+		// connection shows the reason.
+	}
+	s, err := dial(ctx, p.addr, p.cfg)
+	if err != nil {
+		return nil, err
+	}
+	s.ReleaseDriver()
+	s.opened, s.rare = p.now(), map[string]sqltext.Result{}
+	p.session = s
+	s.OnEnd(p.onBreak)
+	if r, err = s.read(ctx); err != nil {
+		p.drop()
+		return nil, err
+	}
+	return r, nil
+}
+
+// drop closes the kept connection without telling the server.
+func (p *Prober) drop() {
+	p.session.Abandon()
+	p.session = nil
+}
+
+// Close ends the connection. A running probe ends immediately, and learns nothing; neither do later
+// ones.
+func (p *Prober) Close() {
+	p.mu.Lock()
+	p.closed = true
+	if p.end != nil {
+		p.end()
+	}
+	p.mu.Unlock()
+	<-p.turn
+	p.session.Close()
+	p.session = nil
+	p.done()
+}
+
+// begin stores the function that ends the running probe, nil if there is none.
+func (p *Prober) begin(end context.CancelFunc) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.end = end
+}
+
+// over says whether the prober is closed.
+func (p *Prober) over() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.closed
+}
+
+// SendPing sends a ping over the kept connection and does not wait for the answer; see
+// PongReceived. With thousands of instances that needs a fraction of the CPU time of a goroutine
+// that waits for each. It returns false if it is not possible: there is no connection or it is
+// encrypted, another probe is running, the last ping was not answered, or the account may not read
+// everything. Then call Ping.
+func (p *Prober) SendPing() bool {
+	if !p.try() {
+		return false
+	}
+	defer p.done()
+	if p.over() || p.session == nil || len(p.session.denied) > 0 {
+		return false
+	}
+	now := p.now()
+	if !p.session.SendPing() {
+		return false // the next probe finds the reason
+	}
+	p.pingSent = now
+	return true
+}
+
+// PongReceived says whether the answer to SendPing was received, and when the ping was sent. If
+// not, the next probe waits for the answer.
+func (p *Prober) PongReceived() (sent time.Time, ok bool) {
+	if !p.try() {
+		return time.Time{}, false
+	}
+	defer p.done()
+	if p.session == nil || !p.session.PongReceived() {
+		return time.Time{}, false
+	}
+	p.failures = 0
+	return p.pingSent, true
+}
+
+// try starts a probe unless another one is running.
+func (p *Prober) try() bool {
+	select {
+	case <-p.turn:
+		return true
+	default:
+		return false
+	}
+}
+
+// done ends a probe.
+func (p *Prober) done() { p.turn <- struct{}{} }

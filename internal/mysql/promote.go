@@ -1,0 +1,148 @@
+package mysql
+
+import (
+	"context"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/mysql/client"
+	"github.com/remora-ha/remora/internal/mysql/dialect"
+)
+
+// promote makes a replica the primary. A test write verifies that it can commit, then promote
+// removes its source, sets semi-sync, and finally makes it writable. What remains in the relay log
+// is lost, so Drain comes before. If the server cannot commit, it remains a replica.
+func (a *actor) promote(ctx context.Context, step failover.Step) error {
+	r, err := a.read(ctx)
+	if err != nil {
+		return err
+	}
+	if _, err := a.semiSync(r, step.SemiSync); err != nil {
+		return err
+	}
+	err = a.testCommit(ctx, r)
+	if err == nil {
+		err = a.removeSources(ctx, r, a.stopIdle)
+	}
+	if client.ErrorNumber(err) == client.LockedForBackup && a.becomesPrimary {
+		err = a.endBackup(ctx, err)
+	}
+	if err == nil {
+		err = a.continueNumbers(ctx, r)
+	}
+	if err != nil {
+		a.enableSuperReadOnly(ctx, r)
+		return err
+	}
+	if err := a.restoreSettings(ctx); err != nil {
+		a.log.Warn("setting not restored", "error", err)
+	}
+	a.startEvents(ctx, r, step.Events)
+	return a.makeWritable(ctx, r, step.SemiSync)
+}
+
+// continueNumbers makes the next transaction of a server without a source continue after its last
+// one: setting gtid_slave_pos updates the counter.
+func (a *actor) continueNumbers(ctx context.Context, r *dialect.Reading) error {
+	if !r.NumbersRestarted() {
+		return nil
+	}
+	r, err := a.read(ctx) // replication has stopped since
+	if err != nil || !r.NumbersRestarted() {
+		return err
+	}
+	set, err := a.session.dialect.ReplicateFromExecuted(r)
+	if err != nil {
+		return a.failed("cannot go on from its last transaction: %w", err)
+	}
+	for _, st := range set {
+		if err := a.do(ctx, st); err != nil {
+			return err
+		}
+	}
+	a.log.Info("transaction numbers continued after RESET MASTER", "from", r.State.Executed.Heads().String())
+	return nil
+}
+
+// endBackup ends the session of a backup that prevents MySQL from stopping replication, and then
+// removes the sources. The server does not report which session has LOCK INSTANCE FOR BACKUP.
+func (a *actor) endBackup(ctx context.Context, locked error) error {
+	list, err := a.processes(ctx, a.session)
+	if err != nil {
+		return err
+	}
+	for _, group := range lockSuspects(applicationSessions(list, a.keep())) {
+		if _, err := a.end(ctx, a.session, group); err != nil {
+			return err
+		}
+		pause(ctx, killPause)
+		r, err := a.read(ctx)
+		if err != nil {
+			return err
+		}
+		if locked = a.removeSources(ctx, r, a.stopIdle); client.ErrorNumber(locked) != client.LockedForBackup {
+			return locked
+		}
+	}
+	return locked
+}
+
+// detach removes the source of a writable server and changes nothing else.
+func (a *actor) detach(ctx context.Context, _ failover.Step) error {
+	r, err := a.read(ctx)
+	if err != nil {
+		return err
+	}
+	return a.removeSources(ctx, r, a.stopBoth)
+}
+
+// removeSources stops replication and removes all sources.
+func (a *actor) removeSources(ctx context.Context, r *dialect.Reading,
+	stop func(context.Context, *dialect.Reading, dialect.Channel) error) error {
+	for _, c := range r.Channels {
+		if !r.State.HasApplied(c.Received) {
+			a.log.Warn("source removed before relay log applied", "received", c.Received.String(), "executed",
+				r.State.Executed.String())
+		}
+		if c.IO != topology.ThreadNo || c.SQL != topology.ThreadNo {
+			if err := stop(ctx, r, c); err != nil {
+				return err
+			}
+		}
+		if err := a.do(ctx, a.session.dialect.ResetChannel(c.Channel)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a *actor) setWritable(ctx context.Context, step failover.Step) error {
+	r, err := a.read(ctx)
+	if err != nil {
+		return err
+	}
+	if step.Events != nil {
+		a.resumeEvents(ctx, r)
+	}
+	return a.makeWritable(ctx, r, step.SemiSync)
+}
+
+// makeWritable sets semi-sync, then makes the server writable. In this order no write is confirmed
+// with less durability than configured.
+func (a *actor) makeWritable(ctx context.Context, r *dialect.Reading, plan *failover.SemiSyncPlan) error {
+	if err := a.setSemiSync(ctx, r, plan); err != nil {
+		return err
+	}
+	set := a.session.dialect.SetReadOnly(false)
+	if err := a.do(ctx, set); err != nil {
+		return err
+	}
+	r, err := a.read(ctx)
+	if err != nil {
+		return err
+	}
+	if !r.State.Writable() {
+		return a.failed("the server executed %q but is not writable: someone else set it read-only", set.Redacted)
+	}
+	return a.checkSemiSync(r, plan)
+}

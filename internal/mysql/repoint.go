@@ -1,0 +1,351 @@
+package mysql
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/mysql/client"
+	"github.com/remora-ha/remora/internal/mysql/dialect"
+	"github.com/remora-ha/remora/internal/mysql/sqltext"
+)
+
+// connectTimeout limits the wait for an IO thread that connects without an error.
+const connectTimeout = 2 * time.Second
+
+// repoint makes the server a read-only replica of step.Source, with GTID or by the position in the
+// step, and verifies that it receives.
+func (a *actor) repoint(ctx context.Context, step failover.Step) error {
+	if step.Replaces != "" {
+		return a.moveChannel(ctx, step)
+	}
+	if step.TakeOver {
+		defer a.endLockHolders(ctx)()
+	}
+	err := a.follow(ctx, step)
+	switch n := client.ErrorNumber(err); {
+	case (n == client.ReplicaNotInitialized || n == client.RelayLogNotInitialized) && step.At.IsZero():
+		return a.fetchRelayLogAgain(ctx, step)
+	case err != nil && step.Undo != "" && ctx.Err() == nil:
+		step.Source, step.Undo = step.Undo, ""
+		if undoErr := a.follow(ctx, step); undoErr != nil {
+			return fmt.Errorf("%w; it could not return to %s either: %w", err, step.Source, undoErr)
+		}
+		return fmt.Errorf("%w; it replicates from %s again", err, step.Source)
+	}
+	return err
+}
+
+// moveChannel changes the source of one channel. The other channels continue.
+func (a *actor) moveChannel(ctx context.Context, step failover.Step) error {
+	r, err := a.read(ctx)
+	if err != nil {
+		return err
+	}
+	if c := r.ChannelFrom(step.Replaces); c != nil {
+		r.Channels = []dialect.Channel{*c}
+		if err := a.setSource(ctx, r, step); err != nil {
+			return err
+		}
+	}
+	return a.receives(ctx, step)
+}
+
+// fetchRelayLogAgain repoints a replica that cannot open its relay log, so that nothing in it can
+// be applied any more. The GTID position is not changed.
+func (a *actor) fetchRelayLogAgain(ctx context.Context, step failover.Step) error {
+	r, err := a.read(ctx)
+	if err != nil {
+		return err
+	}
+	c := r.DefaultChannel()
+	if c == nil {
+		c = &dialect.Channel{}
+	}
+	if c.Delay > 0 {
+		return a.finalError("run RESET REPLICA, set its delay again, and start it",
+			"it cannot open its relay log, and a reset would remove its delay of %s", c.Delay)
+	}
+	if err := a.do(ctx, a.session.dialect.ResetRelayLog(c.Channel)); err != nil {
+		return err
+	}
+	a.log.Warn("unusable relay log deleted")
+	if err := a.setSource(ctx, r, step); err != nil {
+		return err
+	}
+	return a.receives(ctx, step)
+}
+
+// follow is repoint without the handling of its failures.
+func (a *actor) follow(ctx context.Context, step failover.Step) error {
+	r, err := a.read(ctx)
+	if err != nil {
+		return err
+	}
+	if err := a.mayRepoint(r, step.Source); err != nil {
+		return err
+	}
+	if !a.session.dialect.IsReadOnly(r.State) {
+		if err := a.makeReadOnly(ctx); err != nil {
+			return err
+		}
+		if r, err = a.read(ctx); err != nil {
+			return err
+		}
+	} else if !r.State.IsReplica() {
+		a.disableEvents(ctx)
+	}
+	if _, err := a.semiSync(r, step.SemiSync); err != nil {
+		return err
+	}
+	c := r.DefaultChannel()
+	byPosition := !step.At.IsZero()
+	if c != nil && c.Addr == step.Source && (c.GTID || byPosition) && !c.AutoFailover && !a.removesDelay(c) &&
+		c.IOErrno == 0 && c.SQLErrno == 0 {
+		return a.resume(ctx, r, c, step)
+	}
+	if byPosition {
+		return a.repointByPosition(ctx, r, step)
+	}
+	if err := a.setSource(ctx, r, step); err != nil {
+		return err
+	}
+	return a.receives(ctx, step)
+}
+
+// mayRepoint returns an error if Remora must not change the source of the server.
+func (a *actor) mayRepoint(r *dialect.Reading, source topology.Addr) error {
+	switch {
+	case r.State.MultiSource():
+		return a.finalError(fmt.Sprintf("point its channel to %s by hand", source),
+			"it replicates from several sources, and Remora does not change such a replica")
+	case r.State.ManagedBy != "":
+		return a.finalError(fmt.Sprintf("point its channel to %s with the tools of that cluster", source),
+			"it is managed by %s, and Remora does not change such a server", r.State.ManagedBy)
+	}
+	return nil
+}
+
+// removesDelay says whether the act removes the delay of a channel, because the server will become
+// the primary.
+func (a *actor) removesDelay(c *dialect.Channel) bool {
+	return a.becomesPrimary && c != nil && c.Delay > 0
+}
+
+// startReplica starts the stopped threads of the replication from step.Source.
+func (a *actor) startReplica(ctx context.Context, step failover.Step) error {
+	r, err := a.read(ctx)
+	if err != nil {
+		return err
+	}
+	c := r.ChannelFrom(step.Source)
+	if c == nil {
+		return a.failed("it should replicate from %s but does not: someone else repoints it", step.Source)
+	}
+	if _, err := a.semiSync(r, step.SemiSync); err != nil {
+		return err
+	}
+	return a.resume(ctx, r, c, step)
+}
+
+// resume is for a server that has the right source. It changes only what differs, so a replica
+// without differences continues undisturbed.
+func (a *actor) resume(ctx context.Context, r *dialect.Reading, c *dialect.Channel, step failover.Step) error {
+	semiSync, untuned := a.checkSemiSync(r, step.SemiSync) != nil, a.hasOtherTimes(r, c)
+	running := c.IO != topology.ThreadNo && c.SQL != topology.ThreadNo
+	if running && !semiSync && !untuned {
+		return a.receives(ctx, step)
+	}
+	start := a.session.dialect.Start(c.Channel)
+	if (semiSync || untuned) && c.IO != topology.ThreadNo {
+		if c.SQL == topology.ThreadYes { // otherwise MariaDB would delete its relay log at the start
+			a.restart = start
+		}
+		// The IO thread uses new settings after a restart.
+		if err := a.stop(ctx, r, *c, a.session.dialect.StopReceiver(c.Channel)); err != nil {
+			return err
+		}
+	}
+	if semiSync {
+		if err := a.setSemiSync(ctx, r, step.SemiSync); err != nil {
+			return err
+		}
+	}
+	if untuned {
+		if err := a.setTimes(ctx, c.Channel); err != nil {
+			// It can replicate without these settings, and has to be started again.
+			a.log.Warn("heartbeat and retries not changed", "channel", c.Channel, "error", err, "solution",
+				"`remora doctor` shows the statements")
+		}
+	}
+	if err := a.do(ctx, start); err != nil {
+		return err
+	}
+	a.restart = sqltext.Statement{}
+	return a.receives(ctx, step)
+}
+
+// setSource stops the necessary threads, sets the source to step.Source and starts replication.
+func (a *actor) setSource(ctx context.Context, r *dialect.Reading, step failover.Step) error {
+	d := a.session.dialect
+	c := r.DefaultChannel()
+	p := dialect.SourceOptions{Source: step.Source, At: step.At, Heartbeat: a.cfg.Heartbeat.D(),
+		Retry: a.cfg.ConnectRetry.D(), NoDelay: a.removesDelay(c)}
+	var err error
+	if p.User, p.Password, err = a.sourceAccount(c); err != nil {
+		return err
+	}
+	var before []sqltext.Statement
+	switch {
+	case c == nil:
+		p.TLS = a.cfg.channelTLS()
+		p.RequestKey, p.Checks = !p.TLS.On, a.checksOf(ctx, step.Model)
+		if !p.At.IsZero() {
+			break // no GTID position is needed
+		}
+		adopt, err := d.ReplicateFromExecuted(r)
+		if err != nil {
+			return a.finalError("clone it", "cannot make it a replica: %w", err)
+		}
+		before = adopt
+	case c.IO != topology.ThreadNo || c.SQL != topology.ThreadNo:
+		p.Channel, p.RequestKey = c.Channel, !c.TLS.On && c.PublicKeyFile == ""
+		if p.Running, err = a.stopForNewSource(ctx, r, *c, p.At); err != nil {
+			return err
+		}
+	default:
+		p.Channel, p.RequestKey = c.Channel, !c.TLS.On && c.PublicKeyFile == ""
+	}
+	for _, st := range before {
+		if err := a.do(ctx, st); err != nil {
+			return err
+		}
+	}
+	if err := a.restoreSettings(ctx); err != nil {
+		return err
+	}
+	if err := a.setSemiSync(ctx, r, step.SemiSync); err != nil {
+		return err
+	}
+	for _, st := range []sqltext.Statement{d.SetSource(p), d.Start(p.Channel)} {
+		if err := a.do(ctx, st); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checksOf reads which checks the applier of another replica makes. If that fails, the server
+// replicates without them, because writes may be waiting for it.
+func (a *actor) checksOf(ctx context.Context, model topology.Addr) (checks dialect.ApplierChecks) {
+	if model == "" {
+		return checks
+	}
+	const limit = 500 * time.Millisecond
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	other, err := dial(ctx, model, a.cfg)
+	if err == nil {
+		defer other.Close()
+		var rows sqltext.Result
+		if rows, err = other.QueryOne(ctx, dialect.ReadApplierChecks); err == nil {
+			return dialect.ParseApplierChecks(rows.First())
+		}
+	}
+	a.log.Warn("channel options not copied", "from", model, "error", err)
+	return checks
+}
+
+// sourceAccount returns the account for the source. An empty user means that the server keeps its
+// account.
+func (a *actor) sourceAccount(c *dialect.Channel) (user, password string, err error) {
+	keeps := c != nil && c.User != ""
+	switch {
+	case a.cfg.ReplicationUser == "" && !keeps:
+		return "", "", a.finalError("set mysql.replication_user",
+			"it has no replication account to keep, and replication_user is not configured")
+	case a.mayReceivePasswords():
+		return a.cfg.ReplicationUser, a.cfg.ReplicationPassword, nil
+	case !keeps:
+		return "", "", a.failed("it has no replication account to keep: %w", errPasswordNeeded)
+	}
+	return "", "", nil
+}
+
+// stopForNewSource stops the threads of c for a change of the source, and says whether the SQL
+// thread still runs.
+//
+// It does if the server can change the source while it runs, and if everything is applied. Then the
+// relay log is kept, and the SQL thread cannot apply transactions that the new source may not have.
+// If the old source was available until now, stopForNewSource waits shortly for the last
+// transactions, because stopping many parallel workers takes longer.
+func (a *actor) stopForNewSource(ctx context.Context, r *dialect.Reading, c dialect.Channel,
+	at topology.Coordinates) (running bool, err error) {
+	if !a.applierCanContinue(&c, at) {
+		return false, a.stopBoth(ctx, r, c)
+	}
+	d := a.session.dialect
+	alive := c.IO == topology.ThreadYes
+	if !drained(r.State, &c) {
+		if r, c, err = a.withoutReceiver(ctx, c); err != nil {
+			return false, err
+		}
+	}
+	if wake, ok := d.WaitFor(c.Received, waitSlice); ok && alive && !c.PartialTransaction &&
+		!r.State.HasApplied(c.Received) {
+		if r, err = a.session.readAfter(ctx, wake); err != nil {
+			return false, a.fail(sqltext.Plain("%s", wake), err)
+		}
+		if now := r.ChannelNamed(c.Channel); now != nil {
+			c = *now
+		}
+	}
+	if c.SQL == topology.ThreadYes && !c.PartialTransaction && drained(r.State, &c) && a.workersIdle(ctx, r) {
+		return true, nil
+	}
+	return false, a.stopBoth(ctx, r, c)
+}
+
+// applierCanContinue says whether the SQL thread can run while its source is changed.
+func (a *actor) applierCanContinue(c *dialect.Channel, at topology.Coordinates) bool {
+	return a.session.dialect.Texts().ChangesRunning && c.GTID && !c.AutoFailover && !a.removesDelay(c) && at.IsZero() &&
+		c.SQL == topology.ThreadYes
+}
+
+// receives waits until the server has received something from the source. If the IO thread is still
+// connecting after that time, this is an error only if it has reported one.
+func (a *actor) receives(ctx context.Context, step failover.Step) error {
+	bounded, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	delay := pollFirst
+	for {
+		r, err := a.read(ctx)
+		if err != nil {
+			return err
+		}
+		c := r.ChannelFrom(step.Source)
+		switch {
+		case c == nil:
+			return a.failed("its source was set to %s, but is another one now: someone else repoints it", step.Source)
+		case c.SQLErrno != 0:
+			return a.failed("its SQL thread stopped with error %d: %s", c.SQLErrno, c.SQLError)
+		case c.IO == topology.ThreadNo && c.IOErrno != 0:
+			return a.failed("its IO thread stopped with error %d: %s", c.IOErrno, c.IOError)
+		case c.IO == topology.ThreadYes && c.SQL == topology.ThreadYes && c.SourceLog != "":
+			return a.checkSemiSync(r, step.SemiSync)
+		}
+		if pause(bounded, delay) {
+			delay = min(2*delay, pollMost)
+			continue
+		}
+		switch {
+		case c.IO == topology.ThreadNo || c.SQL == topology.ThreadNo:
+			return a.failed("its threads do not run: IO %s, SQL %s", c.IO, c.SQL)
+		case c.IOErrno != 0:
+			return a.failed("its IO thread cannot connect, error %d: %s", c.IOErrno, c.IOError)
+		}
+		return a.checkSemiSync(r, step.SemiSync)
+	}
+}

@@ -1,0 +1,140 @@
+package mysql
+
+import (
+	"context"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/mysql/client"
+	"github.com/remora-ha/remora/internal/mysql/dialect"
+	"github.com/remora-ha/remora/internal/mysql/sqltext"
+)
+
+// setSemiSync applies the plan, nil for no change.
+func (a *actor) setSemiSync(ctx context.Context, r *dialect.Reading, plan *failover.SemiSyncPlan) error {
+	st, err := a.semiSync(r, plan)
+	if err != nil || st.SQL == "" {
+		return err
+	}
+	if plan.WaitCount > 1 && r.State.Flavor == string(gtid.MariaDB) {
+		a.log.Warn("MariaDB waits for one acknowledgement", "wanted", plan.WaitCount)
+	}
+	return a.do(ctx, st)
+}
+
+// semiSync returns the statement that applies the plan, empty if there is nothing to change. It
+// returns an error if the server does not support the plan, so that the caller knows before it
+// changes anything.
+func (a *actor) semiSync(r *dialect.Reading, plan *failover.SemiSyncPlan) (sqltext.Statement, error) {
+	if plan.Unmet(r.State) == "" {
+		return sqltext.Statement{}, nil
+	}
+	wanted := dialect.SemiSyncOptions{Source: plan.Source, Replica: plan.Replica, WaitCount: plan.WaitCount}
+	switch {
+	case plan.Timeout.Endless():
+		wanted.Timeout = dialect.EndlessTimeout
+	case plan.Timeout > 0:
+		wanted.Timeout = strconv.FormatInt(max(1, plan.Timeout.D().Milliseconds()), 10)
+	}
+	st, err := a.session.dialect.SetSemiSync(r, wanted)
+	if err != nil {
+		return sqltext.Statement{}, a.finalError("install it", "%w", err)
+	}
+	return st, nil
+}
+
+// checkSemiSync compares the state of a server with the plan.
+func (a *actor) checkSemiSync(r *dialect.Reading, plan *failover.SemiSyncPlan) error {
+	if unmet := plan.Unmet(r.State); unmet != "" {
+		return a.failed("semi-sync is not as planned: %s", unmet)
+	}
+	return nil
+}
+
+// endCommitWaits ends the wait of commits for acknowledgements of transactions that the replicas
+// have. On MySQL another transaction does this, even if it contains no data. MariaDB writes none
+// before the first wait is over, so endCommitWaits kills the query of the session, which then
+// succeeds.
+func (a *actor) endCommitWaits(ctx context.Context, _ failover.Step) error {
+	if text := a.session.dialect.Texts().NoChange; text != "" {
+		return a.do(ctx, sqltext.Plain("%s", text))
+	}
+	list, err := a.processes(ctx, a.session)
+	if err != nil {
+		return err
+	}
+	for _, line := range list {
+		if !strings.HasPrefix(line["State"], "Waiting for semi-sync ACK") {
+			continue
+		}
+		if err := a.do(ctx, sqltext.Plain("KILL QUERY %d", line.Integer("Id"))); err != nil &&
+			client.ErrorNumber(err) != client.NoSuchThread {
+			return err
+		}
+	}
+	return nil
+}
+
+// adjustSemiSync changes semi-sync on a server that keeps its role. A replica uses the new setting
+// when its IO thread connects, so a running one is restarted. If that deletes the relay log, the
+// replica receives it again from its source.
+func (a *actor) adjustSemiSync(ctx context.Context, step failover.Step) error {
+	// A receiver that is being stopped still counts as running, but no longer uses semi-sync. The
+	// process list is read first, so a STOP that it does not show is visible in the reading.
+	list, err := a.processes(ctx, a.session)
+	if err != nil {
+		return err
+	}
+	r, err := a.read(ctx)
+	if err != nil {
+		return err
+	}
+	if _, err := a.semiSync(r, step.SemiSync); err != nil {
+		return err
+	}
+	c := r.DefaultChannel()
+	have := r.State.SemiSync
+	restarts := step.SemiSync.Replica && c != nil && c.IO == topology.ThreadYes && c.SQL == topology.ThreadYes &&
+		(!have.ReplicaEnabled || !have.ReplicaActive)
+	if restarts && slices.ContainsFunc(list, stopsReplication) {
+		return a.failed("another session is stopping its replication")
+	}
+	if restarts {
+		a.restart = a.session.dialect.Start(c.Channel)
+		if err := a.stop(ctx, r, *c, a.session.dialect.StopReceiver(c.Channel)); err != nil {
+			return err
+		}
+	}
+	err = a.setSemiSync(ctx, r, step.SemiSync)
+	if restarts {
+		// Also after an error, because nobody else starts it again.
+		started := a.do(ctx, a.restart)
+		if started == nil {
+			a.restart = sqltext.Statement{}
+		}
+		if err == nil {
+			err = started
+		}
+		if err == nil {
+			step.Source = c.Addr
+			return a.receives(ctx, step)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	if r, err = a.read(ctx); err != nil {
+		return err
+	}
+	return a.checkSemiSync(r, step.SemiSync)
+}
+
+var stopStatement = regexp.MustCompile(`(?i)\bSTOP\s+(ALL\s+)?(SLAVE|REPLICA)S?\b`)
+
+// stopsReplication says that a row of the process list executes STOP REPLICA.
+func stopsReplication(line sqltext.Row) bool { return stopStatement.MatchString(line["Info"]) }

@@ -1,0 +1,287 @@
+package mysql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/mysql/client"
+	"github.com/remora-ha/remora/internal/mysql/dialect"
+	"github.com/remora-ha/remora/internal/mysql/sqltext"
+)
+
+// Servers executes the steps that change database servers. It is safe for concurrent use, also for
+// the same server.
+type Servers struct {
+	// Confirm is called before each statement that changes a server. If it returns an error, the
+	// statement is not sent: this process may pause between two statements for any time, and
+	// another leader may have taken over. Nil allows everything. Set it before the first Do.
+	Confirm func(ctx context.Context) error
+
+	// MayReceivePasswords says whether a server may receive passwords in statements although its
+	// certificate is not verified: anybody could answer as this server and accept any login. Nil
+	// allows every server. Set it before the first Do.
+	MayReceivePasswords func(addr topology.Addr) bool
+	// CheckIdentity returns an error if acts may not change the server at an address, which has this
+	// ID; see [topology.Identity]. Nil allows every server. Set it before the first Do.
+	CheckIdentity func(addr topology.Addr, id string) error
+
+	cfg *Config
+	log *slog.Logger
+
+	ctx      context.Context // ends with Close
+	cancel   context.CancelFunc
+	acts     sync.WaitGroup
+	lost     lostStatements
+	settings settings
+	kept     keptSessions
+}
+
+// NewServers returns an executor. The configuration must be complete. Each act opens a new
+// connection. The log contains details, such as ended sessions and changed events; nil disables it.
+func NewServers(cfg *Config, log *slog.Logger) *Servers {
+	if log == nil {
+		log = slog.New(slog.DiscardHandler)
+	}
+	s := &Servers{cfg: cfg, log: log}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	return s
+}
+
+// Close ends running acts, which then fail, and waits for them.
+func (s *Servers) Close() {
+	s.cancel()
+	s.acts.Wait()
+	s.CloseHeartbeatSessions()
+}
+
+// ErrNotServerAct is returned by Do for an act that does not concern a database server.
+var ErrNotServerAct = errors.New("not an act on a database server")
+
+// acts are the functions for the acts on a server.
+var acts = map[failover.Act]func(*actor, context.Context, failover.Step) error{
+	failover.SetReadOnly:    (*actor).setReadOnly,
+	failover.Drain:          (*actor).drain,
+	failover.CatchUp:        (*actor).catchUp,
+	failover.StopReceiving:  (*actor).stopReceiving,
+	failover.SetSemiSync:    (*actor).adjustSemiSync,
+	failover.ReleaseCommits: (*actor).endCommitWaits,
+	failover.Promote:        (*actor).promote,
+	failover.Repoint:        (*actor).repoint,
+	failover.SetWritable:    (*actor).setWritable,
+	failover.StartReplica:   (*actor).startReplica,
+	failover.DisableEvents:  (*actor).endEvents,
+	failover.Detach:         (*actor).detach,
+	failover.Inject:         (*actor).inject,
+	failover.Clone:          (*actor).clone,
+}
+
+// Do executes an act on a server. An act without a function in acts is ErrNotServerAct.
+//
+// It returns nil if the server has the desired state, and changes nothing if that was so before. It
+// is limited by ctx and by [failover.Step.Limit]. A SetReadOnly that failed takes up to a second
+// more, to restore semi-sync and to end its statements on the server. Errors are of type [*Error].
+func (s *Servers) Do(ctx context.Context, step failover.Step) error {
+	act := acts[step.Do]
+	if act == nil {
+		return &Error{Op: string(step.Do), Addr: step.Target, Err: ErrNotServerAct}
+	}
+	ctx, cancel := context.WithTimeout(ctx, step.Limit())
+	defer cancel()
+	return s.as(ctx, string(step.Do), step.Target, func(ctx context.Context, a *actor) error {
+		a.becomesPrimary = step.TakeOver
+		return act(a, ctx, step)
+	})
+}
+
+// as connects to a server and calls act. It ends with Close.
+func (s *Servers) as(ctx context.Context, op string, addr topology.Addr,
+	act func(context.Context, *actor) error) error {
+	if s.ctx.Err() != nil {
+		return &Error{Op: op, Addr: addr, Err: errors.New("the executor is closed")}
+	}
+	s.acts.Add(1)
+	defer s.acts.Done()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(s.ctx, cancel)()
+	a := &actor{op: op, addr: addr, cfg: s.cfg, confirm: s.Confirm, getsPasswords: s.MayReceivePasswords, lost: &s.lost,
+		settings: &s.settings, log: s.log.With("act", op, "instance", string(addr))}
+	if err := a.connect(ctx); err != nil {
+		return a.fail(sqltext.Statement{}, err)
+	}
+	defer func() { a.session.Close() }()
+	if err := s.admit(ctx, a); err != nil {
+		return err
+	}
+	if err := a.endLostStatements(ctx); err != nil {
+		return err
+	}
+	defer a.cleanUp(ctx)
+	return act(ctx, a)
+}
+
+// admit verifies the ID of the server, because its address may belong to another server since the
+// decision. Examine may read any server.
+func (s *Servers) admit(ctx context.Context, a *actor) error {
+	if s.CheckIdentity == nil || a.op == opExamine {
+		return nil
+	}
+	query := a.session.dialect.Texts().ServerID
+	res, err := a.session.QueryOne(ctx, query)
+	if err != nil {
+		return a.fail(sqltext.Plain("%s", query), err)
+	}
+	if err := s.CheckIdentity(a.addr, res.First()["id"]); err != nil {
+		return a.failed("%w", err)
+	}
+	return nil
+}
+
+// actor executes one act on one server. It has many methods because the steps of most acts are
+// parts of others, and all of them use the same session, permission and log.
+type actor struct {
+	op             string
+	addr           topology.Addr
+	cfg            *Config
+	log            *slog.Logger
+	confirm        func(context.Context) error
+	getsPasswords  func(topology.Addr) bool
+	session        *session
+	lost           *lostStatements
+	hasLost        bool // a statement was not answered
+	settings       *settings
+	becomesPrimary bool              // the server will become the primary, so it may end sessions
+	planned        bool              // the act is part of a planned change, so commits may finish
+	enableAcks     sqltext.Statement // has to be executed if the server does not become read-only
+	restart        sqltext.Statement // starts the replication that the act has stopped for a setting
+}
+
+// actSession makes an act independent of the server's defaults for new sessions: literals have the
+// meaning that Quote assumes, and statements commit. With binlog_format=STATEMENT, InnoDB rejects
+// writes below REPEATABLE READ, including SET GLOBAL gtid_slave_pos.
+const actSession = "SET SESSION sql_mode='', autocommit=1, completion_type=0, sql_safe_updates=0 /*M! ," +
+	" max_statement_time=0 */;" +
+	"SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ"
+
+// crowdedRetry is the time between attempts to connect to a server without free connections.
+const crowdedRetry = 20 * time.Millisecond
+
+// connect logs in. If the server has no free connection, it tries again until ctx ends: that is
+// often the case for a server that has to become read-only.
+func (a *actor) connect(ctx context.Context) error {
+	s, err := a.open(ctx)
+	a.session = s
+	return err
+}
+
+func (a *actor) open(ctx context.Context) (*session, error) {
+	for {
+		s, err := dial(ctx, a.addr, a.cfg)
+		if err == nil {
+			if err = s.Exec(ctx, actSession); err == nil {
+				return s, nil
+			}
+			s.Close()
+		}
+		if n := client.ErrorNumber(err); n != client.TooManyConnections && n != client.TooManyUserConnections {
+			return nil, err
+		}
+		if !pause(ctx, crowdedRetry) {
+			return nil, err
+		}
+	}
+}
+
+// pause waits. It returns false if ctx ended first.
+func pause(ctx context.Context, d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// do sends a statement if the act may continue. Errors contain the statement.
+func (a *actor) do(ctx context.Context, st sqltext.Statement) error {
+	if err := a.allowed(ctx); err != nil {
+		return a.fail(st, err)
+	}
+	err := a.session.Exec(ctx, st.SQL)
+	a.noteUnanswered(a.session, st, err)
+	return a.fail(st, err)
+}
+
+// allowed returns an error if the act may not continue.
+func (a *actor) allowed(ctx context.Context) error {
+	if a.confirm == nil {
+		return nil
+	}
+	if err := a.confirm(ctx); err != nil {
+		return fmt.Errorf("not sent: %w", err)
+	}
+	return nil
+}
+
+// mayReceivePasswords says whether the server may receive passwords in statements.
+func (a *actor) mayReceivePasswords() bool {
+	return a.getsPasswords == nil || a.session.Verified() || a.getsPasswords(a.addr)
+}
+
+// errPasswordNeeded is returned if an act needs a password that the server must not receive.
+var errPasswordNeeded = errors.New("it needs a password, and its certificate is not verified: use mysql.tls.mode:" +
+	" verify, or name the server in seeds or discovery.allow")
+
+// read returns the state of the server.
+func (a *actor) read(ctx context.Context) (*dialect.Reading, error) {
+	r, err := a.session.read(ctx)
+	if err != nil {
+		return nil, a.fail(sqltext.Plain("the state"), err)
+	}
+	return r, nil
+}
+
+// fail converts err to an Error. It returns nil for nil.
+func (a *actor) fail(st sqltext.Statement, err error) error {
+	if err == nil {
+		return nil
+	}
+	number := client.ErrorNumber(err)
+	if number != 0 && st.Redacted != st.SQL && (number == client.SyntaxError || a.quotesPassword(err.Error())) {
+		err = fmt.Errorf("error %d: its text is omitted, because it may contain a password", number)
+	}
+	if client.LacksPrivilege(err) {
+		err = &failover.FinalError{Err: err, Solution: "grant Remora's account what `remora doctor` names"}
+	}
+	return &Error{Op: a.op, Addr: a.addr, Statement: st.Redacted, ServerAnswered: number != 0, Err: err}
+}
+
+// quotesPassword says whether a text from the server contains a password.
+func (a *actor) quotesPassword(text string) bool {
+	for _, password := range []string{a.cfg.Password, a.cfg.ReplicationPassword} {
+		quoted := sqltext.Quote(password)
+		if password != "" && (strings.Contains(text, password) || strings.Contains(text, quoted[1:len(quoted)-1])) {
+			return true
+		}
+	}
+	return false
+}
+
+// finalError returns an Error that remains until somebody applies the solution.
+func (a *actor) finalError(solution, format string, args ...any) error {
+	return a.failed("%w", &failover.FinalError{Err: fmt.Errorf(format, args...), Solution: solution})
+}
+
+// failed returns an Error about a state or an answer of the server.
+func (a *actor) failed(format string, args ...any) error {
+	return &Error{Op: a.op, Addr: a.addr, ServerAnswered: true, Err: fmt.Errorf(format, args...)}
+}

@@ -1,0 +1,236 @@
+package mysql
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/mysql/client"
+	"github.com/remora-ha/remora/internal/mysql/dialect"
+	"github.com/remora-ha/remora/internal/mysql/sqltext"
+)
+
+// session is a connection to a server whose dialect is known.
+type session struct {
+	*client.Conn
+	dialect dialect.Dialect
+	batches [2]*batch        // the statements that read the state, without the rare parts and with them
+	denied  map[string]error // parts that the account may not read
+
+	// Only for a session of a prober:
+	opened   time.Time
+	rare     map[string]sqltext.Result // the last results of the rare parts; nil in an act
+	rareAt   time.Time
+	writable bool // when the state was read last
+}
+
+// dial connects to a server and logs in.
+func dial(ctx context.Context, addr topology.Addr, cfg *Config) (*session, error) {
+	options, err := cfg.login(addr)
+	if err != nil {
+		return nil, &client.ConfigError{Err: err}
+	}
+	c, err := client.Connect(ctx, cfg.User, options)
+	if err != nil {
+		return nil, err
+	}
+	d, err := dialect.Of(c.Version)
+	if err != nil {
+		c.Close()
+		return nil, err
+	}
+	return &session{Conn: c, dialect: d}, nil
+}
+
+// Close ends the connection; s may be nil.
+func (s *session) Close() {
+	if s != nil {
+		s.Conn.Close()
+	}
+}
+
+// Abandon closes the socket immediately; s may be nil.
+func (s *session) Abandon() {
+	if s != nil {
+		s.Conn.Abandon()
+	}
+}
+
+// read reads the state of the server in one round trip. If the account may not read a part, that
+// part is omitted from then on; see missing.
+func (s *session) read(ctx context.Context) (*dialect.Reading, error) {
+	return s.readAfter(ctx, "")
+}
+
+// readAfter sends a query before the statements of read, in the same round trip.
+func (s *session) readAfter(ctx context.Context, first string) (*dialect.Reading, error) {
+	b := s.batch()
+	text, want := b.text, len(b.parts)
+	if first != "" {
+		text, want = first+";"+text, want+1
+	}
+	results, release, err := s.QueryReused(ctx, text)
+	defer release()
+	if client.LacksPrivilege(err) {
+		return s.readOneByOne(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if len(results) != want {
+		return nil, fmt.Errorf("%w: %d results for %d statements", sqltext.ErrMalformed, len(results), want)
+	}
+	if first != "" {
+		results = results[1:]
+	}
+	byName := make(map[string]sqltext.Result, len(b.parts))
+	for i, p := range b.parts {
+		byName[p.Name] = results[i]
+	}
+	r, err := s.dialect.Parse(s.withRare(byName))
+	if err != nil {
+		return nil, err
+	}
+	changed := s.writable != r.State.Writable()
+	s.writable = r.State.Writable()
+	if changed && s.rare != nil && b != s.batches[1] { // a promotion or a demotion has changed the events
+		s.rareAt = time.Time{}
+		return s.readAfter(ctx, "")
+	}
+	if events := r.State.Events; events != nil && events.Enabled && !s.writable {
+		s.rareAt = time.Time{} // Remora disables them, and the next state should show that
+	}
+	r.Detach()
+	return r, nil
+}
+
+// rareInterval is the time between two readings of the rare parts.
+const rareInterval = time.Minute
+
+// withRare keeps the results of the rare parts, or adds the last ones.
+func (s *session) withRare(results map[string]sqltext.Result) map[string]sqltext.Result {
+	for _, p := range s.dialect.Parts() {
+		if !p.Rare {
+			continue
+		}
+		if res, read := results[p.Name]; read {
+			s.rare[p.Name], s.rareAt = res.Clone(), time.Now()
+		} else if res, kept := s.rare[p.Name]; kept {
+			results[p.Name] = res
+		}
+	}
+	return results
+}
+
+// batch is a list of parts that are read together, and their text.
+type batch struct {
+	parts []dialect.Part
+	text  string
+}
+
+// batch returns the parts that have to be read now, without those that are denied.
+func (s *session) batch() *batch {
+	which := 0
+	if s.rare != nil && time.Since(s.rareAt) >= rareInterval {
+		which = 1
+	}
+	if s.batches[which] == nil {
+		s.batches[which] = s.newBatch(which == 1)
+	}
+	return s.batches[which]
+}
+
+// batches contains the batches without denied parts. Thousands of sessions share them.
+var batches sync.Map
+
+func (s *session) newBatch(rare bool) *batch {
+	if len(s.denied) > 0 {
+		return s.compose(rare)
+	}
+	key := struct {
+		dialect.Dialect
+		rare bool
+	}{s.dialect, rare}
+	if b, ok := batches.Load(key); ok {
+		return b.(*batch)
+	}
+	b, _ := batches.LoadOrStore(key, s.compose(rare))
+	return b.(*batch)
+}
+
+func (s *session) compose(rare bool) *batch {
+	b := &batch{}
+	var texts []string
+	for _, p := range s.dialect.Parts() {
+		if (!p.Rare || rare) && s.denied[p.Name] == nil {
+			b.parts, texts = append(b.parts, p), append(texts, p.SQL)
+		}
+	}
+	b.text = strings.Join(texts, ";")
+	return b
+}
+
+// readOneByOne determines which parts are denied.
+func (s *session) readOneByOne(ctx context.Context) (*dialect.Reading, error) {
+	byName := map[string]sqltext.Result{}
+	var essential error
+	defer func() { s.batches = [2]*batch{} }()
+	for _, p := range s.batch().parts {
+		res, err := s.QueryOne(ctx, p.SQL)
+		switch {
+		case client.LacksPrivilege(err):
+			if s.denied == nil {
+				s.denied = map[string]error{}
+			}
+			s.denied[p.Name] = fmt.Errorf("cannot read the %s, grant %s: %w", p.Name, p.Privilege, err)
+			if p.Essential {
+				essential = s.denied[p.Name]
+			}
+			continue
+		case err != nil:
+			return nil, err
+		}
+		byName[p.Name] = res
+	}
+	if essential != nil {
+		return nil, essential
+	}
+	r, err := s.dialect.Parse(s.withRare(byName))
+	if err == nil {
+		r.Detach()
+	}
+	return r, err
+}
+
+// missing says which parts the account may not read; empty if it may read all.
+func (s *session) missing() string {
+	var sentences []string
+	for _, name := range slices.Sorted(maps.Keys(s.denied)) {
+		sentences = append(sentences, s.denied[name].Error())
+	}
+	return strings.Join(sentences, "; ")
+}
+
+// showFirstWorkerError replaces the error of a channel by the one that stopped the first parallel
+// worker. Without the privilege to read that, the error remains.
+func (s *session) showFirstWorkerError(ctx context.Context, r *dialect.Reading) {
+	for i := range r.Channels {
+		c := &r.Channels[i]
+		query, ok := s.dialect.FirstWorkerError(*c)
+		if !ok {
+			continue
+		}
+		results, err := s.Query(ctx, query)
+		if err != nil || len(results) != 1 || len(results[0]) == 0 {
+			continue
+		}
+		first := results[0].First()
+		c.SQLErrno, c.SQLError = first.Integer("number"), sqltext.WithoutValues(first["message"])
+		r.State.Sources[i].SQLErrno, r.State.Sources[i].SQLError = c.SQLErrno, c.SQLError
+	}
+}

@@ -1,0 +1,165 @@
+package mysql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/login"
+	"github.com/remora-ha/remora/internal/mysql/client"
+	"github.com/remora-ha/remora/internal/mysql/sqltext"
+)
+
+// lockTest waits for FLUSH TABLES WITH READ LOCK and changes nothing.
+const lockTest = "SELECT n_rows FROM " + testTable +
+	" WHERE database_name = 'remora' AND table_name = 'lock_test' FOR UPDATE"
+
+// Test checks on a server what a recovery needs, with new sessions: the login, whether a lock
+// prevents writes, the accounts and sessions of applications, and optionally the replication
+// account. It writes nothing.
+func (s *Servers) Test(ctx context.Context, addr topology.Addr, replication bool) failover.ServerTest {
+	return s.test(ctx, addr, replication, true)
+}
+
+// Login only checks the accounts.
+func (s *Servers) Login(ctx context.Context, addr topology.Addr, replication bool) failover.ServerTest {
+	return s.test(ctx, addr, replication, false)
+}
+
+func (s *Servers) test(ctx context.Context, addr topology.Addr, replication, writes bool) failover.ServerTest {
+	found := failover.ServerTest{Instance: addr, At: time.Now()}
+	err := s.as(ctx, "test", addr, func(ctx context.Context, a *actor) error {
+		if replication {
+			found.Replication, found.Untested = a.replicationLogIn(ctx)
+		}
+		if writes {
+			found.Accounts, found.Privileged = a.usableAccounts(ctx), a.privilegedSessions(ctx)
+			found.Write = a.writesFail(ctx)
+		}
+		return nil
+	})
+	if err != nil {
+		found.Login = refusedLogIn(err)
+	}
+	return found
+}
+
+// refusedLogIn returns why a server refuses an account; empty for other errors, which the views
+// contain.
+func refusedLogIn(err error) string {
+	var unknown *login.Refusal
+	switch client.ErrorNumber(err) {
+	case 0:
+		if !errors.As(err, &unknown) {
+			return ""
+		}
+	case client.TooManyConnections, client.TooManyUserConnections, client.ShuttingDown, client.NotReady:
+		return ""
+	default:
+		if client.Reach(err) != topology.Denied {
+			return ""
+		}
+	}
+	var act *Error
+	if errors.As(err, &act) {
+		err = act.Err
+	}
+	return err.Error()
+}
+
+// writesFail returns what prevents writes on a server; empty if nothing does.
+func (a *actor) writesFail(ctx context.Context) string {
+	bounded, cancel := context.WithTimeout(ctx, timeLeft(ctx)/2) // the rest is for the next query
+	defer cancel()
+	_, err := a.session.Query(bounded, "SET SESSION lock_wait_timeout=1; "+lockTest)
+	switch n := client.ErrorNumber(err); {
+	case err == nil:
+		return a.tableLocksStopWrites(ctx)
+	case client.LacksPrivilege(err), n == client.ServerReadOnly:
+		return ""
+	case n == client.LockWaitTimeout, n == 0 && bounded.Err() != nil && a.isLocked(ctx):
+		return "a lock on the whole server prevents writes, such as a backup's"
+	case n == 0:
+		return "" // a broken connection or a busy machine: nothing is known
+	}
+	return fmt.Sprintf("a test write failed: %v", err)
+}
+
+// lockedWrites counts the writes of applications that have waited for a table for 3 s.
+const lockedWrites = "SELECT COUNT(*) AS n FROM information_schema.PROCESSLIST WHERE " + whileWritable +
+	" AND TIME >= 3 AND STATE LIKE 'Waiting for table%lock' AND INFO NOT LIKE '" + heartbeatMark + "%'" +
+	" AND UPPER(INFO) REGEXP '(INSERT|UPDATE|DELETE|REPLACE) '"
+
+// tableLocksStopWrites says that writes wait for locked tables while only heartbeats commit; empty
+// if not. Heartbeats do not show this, because they have a table of their own.
+func (a *actor) tableLocksStopWrites(ctx context.Context) string {
+	const watch, heartbeats = 500 * time.Millisecond, 2
+	if rows, err := a.session.QueryOne(ctx, lockedWrites); err != nil || rows.First().Integer("n") == 0 {
+		return ""
+	}
+	before, err := a.read(ctx)
+	if err != nil || !pause(ctx, min(watch, timeLeft(ctx)/2)) {
+		return ""
+	}
+	if after, err := a.read(ctx); err != nil || after.State.Executed.Subtract(before.State.Executed).Count() > heartbeats {
+		return ""
+	}
+	return "their writes wait for a session that has locked tables"
+}
+
+// isLocked says whether the statement of this session waits for a lock.
+func (a *actor) isLocked(ctx context.Context) bool {
+	other, err := dial(ctx, a.addr, a.cfg)
+	if err != nil {
+		return false
+	}
+	defer other.Close()
+	list, err := other.QueryOne(ctx, fmt.Sprintf("SELECT 1 FROM information_schema.PROCESSLIST WHERE ID = %d"+
+		" AND COMMAND = 'Query' AND STATE LIKE 'Waiting%%'", a.session.ID))
+	return err == nil && len(list) > 0
+}
+
+// replicationLogIn returns why the server refuses the replication account, or why this cannot be
+// tested from here: the account may be limited to the database servers, or need a certificate that
+// only they have.
+func (a *actor) replicationLogIn(ctx context.Context) (refused, untested string) {
+	if a.cfg.ReplicationUser == "" {
+		return "", "mysql.replication_user is not configured"
+	}
+	cfg := *a.cfg
+	cfg.User, cfg.Password = cfg.ReplicationUser, cfg.ReplicationPassword
+	if cfg.ReplicationTLS != "" && cfg.ReplicationTLS != TLSOff && (cfg.TLS.Mode == "" || cfg.TLS.Mode == TLSOff) {
+		cfg.TLS.Mode = TLSPreferred
+	}
+	s, err := dial(ctx, a.addr, &cfg)
+	if err == nil {
+		s.Close()
+		return "", ""
+	}
+	switch client.ErrorNumber(err) {
+	case client.PasswordExpired, client.PasswordExpiredLogin, client.AccountLocked, client.TooManyWrongPasswords:
+		return err.Error(), ""
+	case client.AccessDenied, client.AccessDeniedNoPassword:
+		if a.admits(ctx, &cfg) {
+			return err.Error(), ""
+		}
+	}
+	return "", err.Error()
+}
+
+// admits says whether an account certainly allows this host to log in with only a password, or does
+// not exist.
+func (a *actor) admits(ctx context.Context, cfg *Config) bool {
+	encrypted := "''"
+	if cfg.TLS.Mode != "" && cfg.TLS.Mode != TLSOff {
+		encrypted = "'', 'ANY'"
+	}
+	accounts, err := a.session.QueryOne(ctx, "SELECT SUBSTRING_INDEX(USER(), '@', -1) LIKE Host"+
+		" AND ssl_type IN ("+encrypted+") AS admitted FROM mysql.user WHERE User = "+sqltext.Quote(cfg.User))
+	return err == nil && (len(accounts) == 0 || slices.ContainsFunc(accounts,
+		func(account sqltext.Row) bool { return account["admitted"] == "1" }))
+}

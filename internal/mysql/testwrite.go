@@ -1,0 +1,185 @@
+package mysql
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/internal/mysql/client"
+	"github.com/remora-ha/remora/internal/mysql/dialect"
+	"github.com/remora-ha/remora/internal/mysql/sqltext"
+)
+
+// The test write verifies that a server can commit. No variable shows that: a lock of a backup, a
+// full disk or a forced recovery of InnoDB prevent writes on a server that is not read-only, some
+// of them only the commit.
+//
+// It inserts a row into InnoDB's statistics, for a table that does not exist, and deletes it. This
+// table exists on each server, users may change it, and it is never replicated. The write is not
+// logged, so the server gets no transaction that others lack, and needs no acknowledgement.
+const (
+	testTable  = "mysql.innodb_table_stats"
+	testInsert = "REPLACE INTO " + testTable + " (database_name, table_name, n_rows, clustered_index_size," +
+		" sum_of_other_index_sizes)" +
+		" VALUES ('remora', 'test_write', 0, 0, 0)"
+	testDelete = "DELETE FROM " + testTable + " WHERE database_name = 'remora' AND table_name = 'test_write'"
+
+	// testWriteLimit limits a test write in a promotion: clients are waiting.
+	testWriteLimit = 2 * time.Second
+	// killPause is the time for the test write after some sessions were ended, before others are.
+	killPause = 10 * time.Millisecond
+)
+
+// testSession disables logging for the test, and limits the wait for locks.
+var testSession = []string{"SET SESSION sql_log_bin=0", fmt.Sprintf("SET SESSION lock_wait_timeout=%d",
+	sqltext.WholeSeconds(testWriteLimit))}
+
+var testWrite = slices.Concat(testSession, []string{testInsert, testDelete, "SET SESSION sql_log_bin=1"})
+
+// testCommit removes obstacles for writes on a server that will become the primary, and verifies
+// that it can commit. Applications cannot write meanwhile, because of read_only.
+func (a *actor) testCommit(ctx context.Context, r *dialect.Reading) error {
+	if err := a.removeObstacles(ctx, r); err != nil {
+		return err
+	}
+	commit := testWrite
+	if r.State.SuperReadOnly { // which also applies to Remora
+		commit = slices.Concat([]string{dialect.SuperReadOnlyOff}, testWrite)
+	}
+	err := a.commitRow(ctx, strings.Join(commit, "; "))
+	// read_only of MariaDB can also apply to administrators
+	if client.LacksPrivilege(err) || client.ErrorNumber(err) == client.ServerReadOnly {
+		a.log.Warn("test write not possible", "error", err, "solution", "`remora doctor` names missing privileges")
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return a.unlockTables(ctx)
+}
+
+// enableSuperReadOnly enables super_read_only again on a server that did not become writable after
+// its test write. Doing that earlier would wait for a transaction of which the applier has only a
+// part.
+func (a *actor) enableSuperReadOnly(ctx context.Context, r *dialect.Reading) {
+	if !r.State.SuperReadOnly {
+		return
+	}
+	err := a.withNewConnection(ctx, func(ctx context.Context, other *actor) error {
+		return other.do(ctx, other.session.dialect.SetReadOnly(true))
+	})
+	if err != nil {
+		a.log.Warn("super_read_only not restored", "error", err)
+	}
+}
+
+// removeObstacles changes settings that prevent writes.
+func (a *actor) removeObstacles(ctx context.Context, r *dialect.Reading) error {
+	if r.State.OfflineMode {
+		if err := a.do(ctx, sqltext.Plain("SET GLOBAL offline_mode=0")); err != nil {
+			return err
+		}
+		a.log.Info("offline mode disabled")
+	}
+	if r.State.TxReadOnly {
+		for _, scope := range []string{"GLOBAL", "SESSION"} {
+			switch err := a.do(ctx, sqltext.Plain("SET %s TRANSACTION READ WRITE", scope)); {
+			case client.LacksPrivilege(err): // MariaDB requires SUPER, which Remora does not have
+				return a.failed("new transactions are read-only there: run SET GLOBAL TRANSACTION READ WRITE as an"+
+					" administrator: %w", err)
+			case err != nil:
+				return err
+			}
+		}
+		a.log.Info("transaction_read_only disabled")
+	}
+	if r.State.HasTooManyConnections() {
+		ended, err := a.endSessions(ctx, a.session)
+		if err != nil {
+			return err
+		}
+		a.log.Info("sessions ended to free connections", "sessions", ended)
+	}
+	return nil
+}
+
+// commitRow executes the test write, and ends the sessions that delay it.
+func (a *actor) commitRow(ctx context.Context, text string) error {
+	st := sqltext.Plain("%s", testInsert)
+	if err := a.allowed(ctx); err != nil {
+		return a.fail(st, err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, testWriteLimit)
+	defer cancel()
+	done := make(chan error, 1)
+	go func() { done <- a.session.Exec(ctx, text) }()
+	err := a.awaitCommit(ctx, done)
+	a.noteUnanswered(a.session, st, err)
+	if n := client.ErrorNumber(err); err != nil && (n == client.LockWaitTimeout || n == 0 && ctx.Err() != nil) {
+		err = fmt.Errorf("a test write did not commit within %v: end the session that holds a lock there,"+
+			" such as a backup's, or check its disk: %w", testWriteLimit, err)
+	}
+	return a.fail(st, err)
+}
+
+// awaitCommit waits for the test write. It ends sessions that may delay it until it is done.
+func (a *actor) awaitCommit(ctx context.Context, done <-chan error) error {
+	waited := func(d time.Duration) (err error, over bool) {
+		timer := time.NewTimer(d)
+		defer timer.Stop()
+		select {
+		case err := <-done:
+			return err, true
+		case <-timer.C:
+			return nil, false
+		}
+	}
+	if err, over := waited(a.cfg.KillAfter.D()); over {
+		return err
+	}
+	helper, err := a.open(ctx)
+	if err != nil {
+		a.log.Warn("sessions that block writes not ended", "error", err)
+		return <-done
+	}
+	defer helper.Close()
+	for {
+		list, err := a.processes(ctx, helper)
+		if err != nil {
+			return <-done
+		}
+		for _, group := range lockSuspects(applicationSessions(list, a.keep())) {
+			if _, err := a.end(ctx, helper, group); err != nil {
+				a.log.Warn("sessions that block writes not ended", "error", err)
+				return <-done
+			}
+			if err, over := waited(killPause); over {
+				return err
+			}
+		}
+		if err, over := waited(a.cfg.KillAfter.D()); over {
+			return err
+		}
+	}
+}
+
+// lockSuspects returns the sessions that may hold a lock on the whole server, in the order in which
+// they should be ended. The server does not report who holds it. Sessions that wait for a lock do
+// not hold it. A backup has few sessions, an application has many.
+func lockSuspects(sessions []process) [][]process {
+	byUser := map[string][]process{}
+	for _, p := range sessions {
+		if !p.waits {
+			byUser[p.user] = append(byUser[p.user], p)
+		}
+	}
+	groups := slices.Collect(maps.Values(byUser))
+	slices.SortFunc(groups, func(a, b []process) int {
+		return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a[0].user, b[0].user))
+	})
+	return groups
+}

@@ -1,0 +1,172 @@
+package mysql
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"math/big"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/doctor"
+	"github.com/remora-ha/remora/test/lab"
+)
+
+// certificate creates a self-signed certificate for a name. The account that runs the servers can
+// read it.
+func certificate(t *testing.T, name string) (certFile, keyFile string) {
+	t.Helper()
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	must(t, err)
+	template := &x509.Certificate{
+		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}, DNSNames: []string{name}, IsCA: true,
+		BasicConstraintsValid: true,
+		NotBefore:             time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
+		KeyUsage: x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign,
+	}
+	if ip := net.ParseIP(name); ip != nil {
+		template.IPAddresses = []net.IP{ip}
+	}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
+	must(t, err)
+	private, err := x509.MarshalPKCS8PrivateKey(key)
+	must(t, err)
+	dir := t.TempDir()
+	certFile, keyFile = filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
+	must(t, os.WriteFile(certFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o644))
+	must(t, os.WriteFile(keyFile, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}), 0o644))
+	return certFile, keyFile
+}
+
+func TestTLS(t *testing.T) {
+	cert, key := certificate(t, "db.example")
+	other, _ := certificate(t, "db.example")
+	s := alone(t, lab.ServerOptions{ExtraArgs: []string{"--ssl-cert=" + cert, "--ssl-key=" + key}})
+	must(t, s.Exec(testContext(t), "ALTER USER remora@'%' REQUIRE SSL"))
+	for _, c := range []struct {
+		name string
+		tls  TLS
+		want topology.Reach
+		says string
+	}{
+		{"off", TLS{Mode: TLSOff}, topology.Denied, "Access denied"},
+		{"preferred", TLS{Mode: TLSPreferred}, topology.Answered, ""},
+		{"required", TLS{Mode: TLSRequired}, topology.Answered, ""},
+		{"verified", TLS{Mode: TLSVerify, CA: cert, ServerName: "db.example"}, topology.Answered, ""},
+		{"verified, another name", TLS{Mode: TLSVerify, CA: cert}, topology.Denied, "x509"},
+		{"verified, another authority", TLS{Mode: TLSVerify, CA: other, ServerName: "db.example"}, topology.Denied, "x509"},
+	} {
+		cfg := testConfig()
+		cfg.TLS = c.tls
+		must(t, cfg.Check())
+		p, _ := prober(t, addr(s), cfg)
+		if v := probeWithin(t, p, testLimit); v.Reach != c.want || !strings.Contains(v.Error, c.says) {
+			t.Errorf("%s: %s: %s", c.name, v.Reach, v.Error)
+		}
+	}
+	cfg := testConfig()
+	cfg.TLS.Mode = TLSRequired
+	p, broke := prober(t, addr(s), cfg)
+	probeWithin(t, p, testLimit)
+	must(t, s.Freeze())
+	if v := probeWithin(t, p, 200*time.Millisecond); v.Reach != topology.TimedOut {
+		t.Errorf("frozen: %s: %s", v.Reach, v.Error)
+	}
+	must(t, s.Thaw())
+	probeWithin(t, p, testLimit)
+	must(t, s.Kill())
+	select {
+	case <-broke:
+	case <-time.After(testLimit):
+		t.Error("onBreak never came")
+	}
+}
+
+func TestTLSWithAServerWithoutTLS(t *testing.T) {
+	var opts lab.ServerOptions
+	if lab.DefaultFlavor() == lab.MySQL {
+		opts.ExtraArgs = []string{"--tls-version="} // otherwise the server creates its own certificate
+	}
+	s := alone(t, opts)
+	for mode, want := range map[string]topology.Reach{TLSPreferred: topology.Answered, TLSRequired: topology.Denied} {
+		cfg := testConfig()
+		cfg.TLS.Mode = mode
+		p, _ := prober(t, addr(s), cfg)
+		if v := probeWithin(t, p, testLimit); v.Reach != want {
+			t.Errorf("%s: %s: %s", mode, v.Reach, v.Error)
+		}
+	}
+}
+
+// A promotion removes the TLS options of replication. The replication account may require a
+// certificate, so the old primary needs them again.
+func TestAnOldPrimaryReturnsWithTLS(t *testing.T) {
+	cert, key := certificate(t, "127.0.0.1")
+	top := startReplication(t, lab.Spec{Servers: 2,
+		Server: lab.ServerOptions{ExtraArgs: []string{"--ssl-ca=" + cert, "--ssl-cert=" + cert, "--ssl-key=" + key}}})
+	leastPrivileges(t, top)
+	old, next := top.Servers[0], top.Servers[1]
+	must(t, servers(t, testConfig()).Do(testContext(t), failover.Step{Do: failover.Promote, Target: addr(next)}))
+	must(t, next.Exec(testContext(t), "ALTER USER '"+lab.ReplUser.Name+"'@'%' REQUIRE X509"))
+	step := failover.Step{Do: failover.Repoint, Target: addr(old), Source: addr(next)}
+
+	cfg := testConfig()
+	cfg.ReplicationTLS, cfg.ReplicationFiles = TLSVerify, ReplicationFiles{CA: cert, Cert: cert, Key: key}
+	twice(t, servers(t, cfg), step)
+	row, err := old.Row(testContext(t), in(old, "SHOW ALL SLAVES STATUS", "SHOW REPLICA STATUS"))
+	must(t, err)
+	word := in(old, "Master", "Source")
+	for column, want := range map[string]string{"Allowed": "Yes", "CA_File": cert, "Cert": cert, "Key": key,
+		"Verify_Server_Cert": "Yes"} {
+		if got := row[word+"_SSL_"+column]; got != want {
+			t.Errorf("%s is %q, want %q", column, got, want)
+		}
+	}
+
+	found := servers(t, cfg).Examine(testContext(t), addr(old))
+	if len(found.Channels) != 1 || found.Channels[0].Files != (doctor.ChannelFiles{CA: cert, Cert: cert, Key: key}) ||
+		!found.Channels[0].Verifies || len(found.Channels[0].OtherTLS) > 0 {
+		t.Errorf("the doctor reads %+v, %s", found.Channels, found.Error)
+	}
+
+	must(t, servers(t, cfg).Do(testContext(t), failover.Step{Do: failover.Detach, Target: addr(old)}))
+	must(t, old.Kill()) // RESET SLAVE ALL of MariaDB keeps the file names until a restart
+	must(t, old.Start(testContext(t)))
+	cfg.ReplicationTLS, cfg.ReplicationFiles = "on", ReplicationFiles{}
+	if err := servers(t, cfg).Do(testContext(t), step); err == nil || !strings.Contains(err.Error(), "1045") {
+		t.Errorf("without a certificate: %v", err)
+	}
+}
+
+func TestConfigCheck(t *testing.T) {
+	for _, c := range []struct {
+		change func(*Config)
+		says   string
+	}{
+		{func(*Config) {}, ""},
+		{func(c *Config) { c.User = "" }, "user is empty"},
+		{func(c *Config) { c.TLS.Mode = "maybe" }, "off, preferred, required or verify"},
+		{func(c *Config) { c.ReplicationTLS = "maybe" }, "off, on or verify"},
+		{func(c *Config) { c.ReplicationTLS = TLSVerify }, "ca does not name"},
+		{func(c *Config) { c.ReplicationTLS, c.ReplicationFiles.Cert = "on", "/cert.pem" }, "cert and key go together"},
+		{func(c *Config) { c.ReplicationFiles.CA = "/ca.pem" }, "on or verify"},
+		{func(c *Config) { c.ReplicationTLS, c.ReplicationFiles.CA = TLSVerify, "/ca.pem" }, ""},
+		{func(c *Config) { c.TLS = TLS{Mode: TLSRequired, Cert: "/nonexistent", Key: "/nonexistent"} }, "tls cert and key"},
+	} {
+		cfg := testConfig()
+		c.change(&cfg)
+		err := cfg.Check()
+		if (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) {
+			t.Errorf("%v, want %q", err, c.says)
+		}
+	}
+}

@@ -1,0 +1,201 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/internal/ledger"
+)
+
+// around is how long before and after a recovery other events belong to its timeline.
+const around = 10 * time.Minute
+
+// Incident is everything that a report is made from.
+type Incident struct {
+	Recovery   failover.Recovery
+	Durability policy.Durability
+	Proxies    []string       // the nodes with a ProxySQL
+	Events     []ledger.Event // all that are kept
+}
+
+// Report is the content of a report. All texts are plain, and all times UTC.
+type Report struct {
+	Title    string
+	Summary  []string // sentences
+	Facts    []Fact
+	Timeline []Entry
+	Evidence []string
+	Manual   []Entry
+	Hooks    []Hook
+}
+
+// Fact is a row of the overview.
+type Fact struct{ Name, Value string }
+
+// Entry is a row of the timeline.
+type Entry struct {
+	At    time.Time
+	Took  string
+	Text  string
+	Error bool
+}
+
+// Clock returns the time of day in UTC with milliseconds.
+func (e Entry) Clock() string { return clock(e.At) }
+
+// Hook is the result of a hook.
+type Hook struct{ Name, Result, Command, Output string }
+
+// lineEnds changes the ends of lines to those of Unix. In Markdown, each of them ends a line.
+var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
+
+// New collects the content of a report.
+func New(in *Incident) *Report {
+	r, i := &in.Recovery, &in.Recovery.Intent
+	what := string(i.Kind)
+	if i.Forced {
+		what = "forced " + what
+	}
+	out := &Report{Title: fmt.Sprintf("%s of %s on %s", capital(what), i.Cluster, i.At.UTC().Format(time.DateOnly)),
+		Evidence: i.Evidence}
+	out.Summary = in.summary()
+	add := func(name, value string) {
+		if value != "" {
+			out.Facts = append(out.Facts, Fact{name, value})
+		}
+	}
+	add("Recovery", i.ID)
+	add("Started", i.At.UTC().Format("2006-01-02 15:04:05.000")+" UTC by "+cmp.Or(i.By, "Remora"))
+	if !r.Ended.IsZero() {
+		add("Ended", fmt.Sprintf("%s UTC, after %s", clock(r.Ended), span(r.Ended.Sub(i.At))))
+	}
+	add("Outcome", string(r.Outcome))
+	add("Old primary", string(i.From))
+	add("Primary now", string(r.To))
+	add("Writes impossible", in.writes())
+	add("Lost", in.Recovery.DescribeLoss(in.Durability))
+	add("Finding", string(i.Code))
+	if a := r.Acknowledged; a != nil {
+		add("Acknowledged", strings.TrimSuffix(fmt.Sprintf("%s UTC by %s: %s", a.At.UTC().Format(time.DateTime), a.By,
+			a.Comment), ": "))
+	}
+	out.Timeline, out.Manual = in.timeline()
+	for _, h := range r.Hooks {
+		result := "succeeded"
+		if h.Error != "" {
+			result = "failed: " + h.Error
+		}
+		out.Hooks = append(out.Hooks, Hook{Name: h.String(), Command: h.Command, Output: lineEnds.Replace(h.Output),
+			Result: fmt.Sprintf("%s after %s on %s", result, span(h.Took.D()), h.Node)})
+	}
+	return out
+}
+
+// summary answers in a few sentences what happened, who was affected and what was lost.
+func (in *Incident) summary() []string {
+	r, i := &in.Recovery, &in.Recovery.Intent
+	list := []string{fmt.Sprintf("At %s UTC %s started: %s.", clock(i.At), "the "+string(i.Kind)+" of "+i.Cluster,
+		strings.TrimSuffix(i.Reason, "."))}
+	switch {
+	case i.Kind == failover.KindOutage, i.Kind == failover.KindSuppressed:
+		list = []string{fmt.Sprintf("At %s UTC the primary %s of %s failed, and there was no failover: %s.", clock(i.At),
+			i.From, i.Cluster, strings.TrimSuffix(r.Error, "."))}
+	case r.Outcome == failover.Succeeded:
+		list = append(list, fmt.Sprintf("Remora promoted %s.", r.To))
+	case r.Outcome == failover.InProgress:
+		list = append(list, "It has not ended yet.")
+	default:
+		list = append(list, fmt.Sprintf("It ended as %s, and %s is still the primary: %s.", r.Outcome, r.To,
+			strings.TrimSuffix(r.Error, ".")))
+	}
+	if w := in.writes(); w != "" {
+		list = append(list, "Clients could not write for "+w+".")
+	}
+	if lost := in.Recovery.DescribeLoss(in.Durability); lost != "" {
+		list = append(list, "Lost: "+lost+".")
+	}
+	return list
+}
+
+// writes says how long writes were impossible, and for whom.
+func (in *Incident) writes() string {
+	w := in.Recovery.Interruption()
+	if w == nil {
+		return ""
+	}
+	bound := ""
+	if w.AtMost && w.AtLeast {
+		bound = "about "
+	} else if w.AtMost {
+		bound = "at most "
+	} else if w.AtLeast {
+		bound = "at least "
+	}
+	text := fmt.Sprintf("%s%s (%s to %s UTC)", bound, span(w.Took.D()), clock(w.From), clock(w.To))
+	if len(in.Proxies) > 0 {
+		text += " through the proxies of " + strings.Join(in.Proxies, ", ")
+	}
+	return text
+}
+
+// timeline combines the steps with other events of the cluster, and lists what people did.
+func (in *Incident) timeline() (all, manual []Entry) {
+	r, i := &in.Recovery, &in.Recovery.Intent
+	all = append(all, Entry{At: i.At, Text: "Decided: " + i.Reason})
+	for _, s := range r.Steps {
+		e := Entry{At: s.Started, Took: span(s.Took.D()), Text: s.Step.String()}
+		if s.Error != "" {
+			e.Text, e.Error = e.Text+": failed: "+s.Error, true
+		}
+		all = append(all, e)
+	}
+	for _, h := range r.Hooks {
+		all = append(all, Entry{At: h.Started, Took: span(h.Took.D()), Text: h.String(), Error: h.Error != ""})
+	}
+	if w := r.Interruption(); w != nil {
+		all = append(all, Entry{At: w.From, Text: "Writes stopped"}, Entry{At: w.To, Text: "Writes are possible again"})
+	}
+	end := r.Ended
+	if end.IsZero() {
+		end = i.At
+	} else {
+		all = append(all, Entry{At: end, Text: "Ended: " + string(r.Outcome)})
+	}
+	for k := range in.Events {
+		x := &in.Events[k]
+		related := x.Recovery != "" && x.Recovery == i.ID
+		near := (x.Cluster == i.Cluster || x.Cluster == "") && x.At.After(i.At.Add(-around)) && x.At.Before(end.Add(around))
+		if !related && !near || related && x.By == "" || x.Recovery != "" && !related {
+			continue // the record of the recovery has its steps
+		}
+		e := Entry{At: x.At, Text: x.Message}
+		if x.By != "" {
+			e.Text += " By " + x.By + "."
+			manual = append(manual, e)
+		}
+		all = append(all, e)
+	}
+	slices.SortStableFunc(all, func(a, b Entry) int { return a.At.Compare(b.At) })
+	return all, manual
+}
+
+func clock(t time.Time) string { return t.UTC().Format("15:04:05.000") }
+
+func capital(s string) string { return strings.ToUpper(s[:1]) + s[1:] }
+
+// span formats a duration with its unit.
+func span(d time.Duration) string {
+	switch d = max(0, d); {
+	case d < time.Second:
+		return fmt.Sprintf("%d ms", d.Milliseconds())
+	case d < time.Minute:
+		return fmt.Sprintf("%.1f s", d.Seconds())
+	default:
+		return d.Round(time.Second).String()
+	}
+}

@@ -1,0 +1,204 @@
+package applications
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/test/fleet"
+	"github.com/remora-ha/remora/test/lab"
+)
+
+// Orchestrator is openark's, with hooks that set ProxySQL, for a comparison.
+type Orchestrator struct {
+	db   *lab.Topology
+	list []*lab.Proxy
+	api  string
+}
+
+// StartOrchestrator starts servers, three proxies and a binary of orchestrator. It does not support
+// MySQL 8.4 and later.
+func StartOrchestrator(ctx context.Context, l *lab.Lab, program string, spec lab.Spec) (*Orchestrator, error) {
+	spec.Name = "orc"
+	db, err := l.Topology(ctx, spec)
+	if err != nil {
+		return nil, err
+	}
+	o := &Orchestrator{db: db}
+	if err := o.startProxies(ctx, l); err != nil {
+		return nil, err
+	}
+	if o.api, err = l.Addr(); err != nil {
+		return nil, err
+	}
+	config := filepath.Join(l.Dir(), "orchestrator.json")
+	text, err := json.Marshal(o.config(l.Dir()))
+	if err != nil {
+		return nil, err
+	}
+	if err := os.WriteFile(config, text, 0o600); err != nil {
+		return nil, err
+	}
+	_, err = l.Process(ctx, lab.ProcessOptions{Name: "orchestrator", Path: program,
+		Args: []string{"--config", config, "http"}, Ready: func(ctx context.Context) (bool, string) {
+			err := o.ask(ctx, "health")
+			return err == nil, fmt.Sprint(err)
+		}})
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range db.Servers {
+		if err := o.ask(ctx, "discover/"+strings.Replace(s.Addr, ":", "/", 1)); err != nil {
+			return nil, err
+		}
+	}
+	return o, nil
+}
+
+func (o *Orchestrator) startProxies(ctx context.Context, l *lab.Lab) error {
+	variables, err := fleet.Greeting(ctx, o.db.Primary())
+	if err != nil {
+		return err
+	}
+	servers := []lab.ProxyServer{{Hostgroup: fleet.WriterHostgroup, Addr: o.db.Primary().Addr}}
+	for _, s := range o.db.Servers {
+		servers = append(servers, lab.ProxyServer{Hostgroup: fleet.ReaderHostgroup, Addr: s.Addr})
+	}
+	maps.Copy(variables, Defaults)
+	for i := range 3 {
+		p, err := l.Proxy(ctx, lab.ProxyOptions{Name: fmt.Sprint("orcproxy", i), Servers: servers, Variables: variables})
+		if err != nil {
+			return err
+		}
+		o.list = append(o.list, p)
+	}
+	return nil
+}
+
+func (o *Orchestrator) config(dir string) map[string]any {
+	hook := func(what string) []string {
+		command := "sh " + filepath.Join(dir, "clients", "hook.sh") + " " + what
+		for _, p := range o.list {
+			command += " " + p.AdminAddr[strings.LastIndex(p.AdminAddr, ":")+1:]
+		}
+		return []string{command}
+	}
+	return map[string]any{
+		"ListenAddress": o.api, "BackendDB": "sqlite", "SQLite3DataFile": filepath.Join(dir, "orchestrator.sqlite3"),
+		"MySQLTopologyUser": lab.RootUser.Name, "MySQLTopologyPassword": lab.RootUser.Password,
+		"ReplicationCredentialsQuery": fmt.Sprintf("SELECT '%s', '%s'", lab.ReplUser.Name, lab.ReplUser.Password),
+		"HostnameResolveMethod":       "none", "MySQLHostnameResolveMethod": "", "DiscoverByShowSlaveHosts": true,
+		"InstancePollSeconds": 1, "RecoveryPeriodBlockSeconds": 1, "RecoverMasterClusterFilters": []string{"*"},
+		"ApplyMySQLPromotionAfterMasterFailover": true, "DelayMasterPromotionIfSQLThreadNotUpToDate": true,
+		"PreGracefulTakeoverProcesses": hook("close"), "PostMasterFailoverProcesses": hook("open"),
+	}
+}
+
+// ask sends a request, and returns an error if orchestrator rejects it.
+func (o *Orchestrator) ask(ctx context.Context, path string) error {
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+o.api+"/api/"+path, nil)
+	if err != nil {
+		return err
+	}
+	resp, err := http.DefaultClient.Do(r)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = resp.Body.Close() }()
+	text, err := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
+	if err != nil {
+		return err
+	}
+	var answer struct{ Code, Message string }
+	if err := json.Unmarshal(text, &answer); err != nil {
+		return fmt.Errorf("%s: %s", path, text)
+	}
+	if answer.Code != "OK" {
+		return fmt.Errorf("%s: %s", path, answer.Message)
+	}
+	return nil
+}
+
+// Proxies are those that the hooks set.
+func (o *Orchestrator) Proxies() []*lab.Proxy { return o.list }
+
+// Primary is the only server that accepts writes.
+func (o *Orchestrator) Primary(ctx context.Context) (*lab.Server, error) {
+	for _, s := range o.db.Servers {
+		if !s.Running() {
+			continue
+		}
+		if closed, err := s.Closed(ctx); err == nil && !closed {
+			return s, nil
+		}
+	}
+	return nil, errors.New("no server accepts writes")
+}
+
+// CaughtUp waits for the other servers.
+func (o *Orchestrator) CaughtUp(ctx context.Context) error {
+	p, err := o.Primary(ctx)
+	if err != nil {
+		return err
+	}
+	pos, err := p.Position(ctx)
+	if err != nil {
+		return err
+	}
+	for _, s := range o.db.Servers {
+		if s != p {
+			if err := errors.Join(s.Replicating(ctx), s.Applied(ctx, pos)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// Switchover requests a graceful takeover, and repeats that until orchestrator knows the servers'
+// new roles.
+func (o *Orchestrator) Switchover(ctx context.Context) error {
+	from, err := o.Primary(ctx)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	return lab.Eventually(ctx, "graceful takeover", 500*time.Millisecond, func() (bool, string) {
+		err := o.ask(ctx, "graceful-master-takeover-auto/"+strings.Replace(from.Addr, ":", "/", 1))
+		now, _ := o.Primary(ctx)
+		return now != nil && now != from, fmt.Sprint(err)
+	})
+}
+
+// Kill kills the primary and then rebuilds it.
+func (o *Orchestrator) Kill(ctx context.Context, load *lab.Load) error {
+	from, err := o.Primary(ctx)
+	if err != nil {
+		return err
+	}
+	if err := from.Kill(); err != nil {
+		return err
+	}
+	bounded, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	if _, err := load.First(bounded, time.Now()); err != nil {
+		return err
+	}
+	now, err := o.Primary(ctx)
+	if err != nil {
+		return err
+	}
+	if err := from.Renew(ctx); err != nil {
+		return err
+	}
+	return from.Replicate(ctx, now, 0)
+}

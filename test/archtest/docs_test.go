@@ -1,0 +1,156 @@
+package archtest_test
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// promises are words of the code that a page must name. Each pattern's groups are
+// the words; what the code names and the page does not fails.
+var promises = []struct {
+	name  string
+	files []string // patterns below the module's root
+	words string
+	page  string
+	as    string // how the page spells a word
+}{
+	{"every setting that the doctor may make is listed", []string{"internal/doctor/safe.go"}, `(?m)^\t"([\w-]+)": +\{`, "docs/doctor.md", "`%s`"},
+	{"every field of the doctor's report is documented", []string{"internal/doctor/finding.go", "internal/doctor/advice.go", "internal/doctor/safe.go"}, `json:"(\w+)`, "docs/api.md", "%s"},
+	{"every route is documented", []string{"api/routes.go", "api/tokens.go", "api/session.go"}, `"((?:GET|POST|DELETE) /v1/[\w/{}]*\w\}?)"`, "docs/api.md", "## %s\n"},
+	{"every field of the API is documented", []string{"api/types.go", "api/fleet.go", "api/heartbeat.go", "failover/answer.go"}, `json:"(\w+)`, "docs/api.md", "%s"},
+	{"every field of a snapshot is documented", []string{"topology/s*.go", "failover/topology/route.go", "failover/topology/view.go", "failover/case.go", "failover/tries.go", "failover/usable.go", "failover/intent.go", "failover/step.go"}, `json:"(\w+)`, "docs/snapshot.md", "`%s`"},
+	{"every act is documented", []string{"failover/acts.go"}, `(?m)^\t\w+ +Act = "(\w+)"`, "docs/snapshot.md", "\n- `%s`"},
+	{"every placeholder of a hook is documented", []string{"failover/placeholders.go"}, `(?m)^\t\{"(\w+)", (?:true|false)`, "docs/hooks.md", "`{%s}`"},
+	{"every hook's key is documented", []string{"failover/policy/hooks.go"}, `yaml:"(\w+)`, "docs/hooks.md", "`%s`"},
+	{"every key is in config.yaml", []string{"sidecar/config/*.go", "policy/*.go", "mysql/*.go", "proxysql/*.go", "access/*.go"}, `yaml:"(\w+)`, "config.yaml", "%s:"},
+	{"every privilege is documented", []string{"internal/mysql/grants.go"}, `"([A-Z]{3,}(?:[ _][A-Z]+)*)"`, "docs/privileges.md", "%s"},
+	{"every make target of the pages exists", []string{"README.md", "CONTRIBUTING.md", "docs/*.md"}, "(?m)^(?:    )?make ([a-z]+)", "Makefile", "\n%s:"},
+}
+
+func TestThePagesKeepUpWithTheCode(t *testing.T) {
+	for _, p := range promises {
+		t.Run(p.name, func(t *testing.T) {
+			page := read(t, p.page)
+			words := map[string]bool{}
+			for _, pattern := range p.files {
+				for _, name := range glob(t, pattern) {
+					for _, m := range regexp.MustCompile(p.words).FindAllStringSubmatch(read(t, name), -1) {
+						words[m[1]] = true
+					}
+				}
+			}
+			if len(words) == 0 {
+				t.Fatalf("%v: nothing matches %s", p.files, p.words)
+			}
+			for w := range words {
+				if !strings.Contains(page, strings.ReplaceAll(p.as, "%s", w)) {
+					t.Errorf("%s does not name %s", p.page, w)
+				}
+			}
+		})
+	}
+}
+
+// A promise is worth the test that holds it.
+func TestTestsThatThePagesNameExist(t *testing.T) {
+	named := regexp.MustCompile("`(Test\\w+)`")
+	var tests strings.Builder
+	for _, pattern := range []string{"*/*_test.go", "*/*/*_test.go", "*/*/*/*_test.go"} {
+		names, err := filepath.Glob(filepath.Join("..", "..", pattern))
+		if err != nil || len(names) == 0 {
+			t.Fatalf("%s: no such file (%v)", pattern, err)
+		}
+		for _, name := range names {
+			text, err := os.ReadFile(name)
+			if err != nil {
+				t.Fatal(err)
+			}
+			tests.Write(text)
+		}
+	}
+	count := 0
+	for _, pattern := range []string{"*.md", "docs/*.md"} {
+		for _, page := range glob(t, pattern) {
+			for _, m := range named.FindAllStringSubmatch(read(t, page), -1) {
+				if count++; m[1] != "TestX" && !strings.Contains(tests.String(), "func "+m[1]+"(") {
+					t.Errorf("%s names %s, which is nowhere", page, m[1])
+				}
+			}
+		}
+	}
+	if count < 20 {
+		t.Errorf("only %d tests are named", count)
+	}
+}
+
+func TestLinksInThePagesLeadSomewhere(t *testing.T) {
+	link := regexp.MustCompile(`\]\(([^)#:]+)(?:#[^)]*)?\)`)
+	for _, pattern := range []string{"*.md", "docs/*.md", "examples/*.md"} {
+		for _, page := range glob(t, pattern) {
+			for _, m := range link.FindAllStringSubmatch(read(t, page), -1) {
+				if _, err := os.Stat(filepath.Join("..", "..", filepath.Dir(page), m[1])); err != nil {
+					t.Errorf("%s: %v", page, err)
+				}
+			}
+		}
+	}
+}
+
+// Messages send readers to sections such as docs/operations.md#without-gtid.
+func TestSectionsThatTheCodeNamesExist(t *testing.T) {
+	section, count := regexp.MustCompile(`(docs/\w+\.md)#([\w-]+)`), 0
+	for _, f := range sources(t) {
+		for _, m := range section.FindAllStringSubmatch(f.text, -1) {
+			if count++; !slices.Contains(anchors(read(t, m[1])), m[2]) {
+				t.Errorf("%s/%s names %s, which does not exist", f.pkg, f.name, m[0])
+			}
+		}
+	}
+	if count < 20 {
+		t.Errorf("only %d sections are named", count)
+	}
+}
+
+// anchors are the addresses of a page's headings, as GitHub makes them.
+func anchors(page string) (list []string) {
+	for _, m := range regexp.MustCompile(`(?m)^#+ (.*)$`).FindAllStringSubmatch(page, -1) {
+		heading := regexp.MustCompile(`[^\w -]`).ReplaceAllString(strings.ToLower(m[1]), "")
+		list = append(list, strings.ReplaceAll(heading, " ", "-"))
+	}
+	return list
+}
+
+func TestTheREADMEIsShort(t *testing.T) {
+	if n := strings.Count(read(t, "README.md"), "\n"); n >= 120 {
+		t.Errorf("README.md has %d lines; below 120 it is read", n)
+	}
+}
+
+// glob lists the files below the module's root that match, without tests.
+func glob(t *testing.T, pattern string) []string {
+	t.Helper()
+	found, err := filepath.Glob(filepath.Join("..", "..", filepath.FromSlash(pattern)))
+	if err != nil || len(found) == 0 {
+		t.Fatalf("%s: no such file (%v)", pattern, err)
+	}
+	var names []string
+	for _, name := range found {
+		if !strings.HasSuffix(name, "_test.go") {
+			names = append(names, strings.TrimPrefix(name, filepath.Join("..", "..")+string(filepath.Separator)))
+		}
+	}
+	return names
+}
+
+func read(t *testing.T, name string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join("..", "..", name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}

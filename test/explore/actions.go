@@ -1,0 +1,190 @@
+package explore
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"text/tabwriter"
+
+	"github.com/remora-ha/remora/test/lab"
+)
+
+// action is a kind of step. The checks read only its effect, never its name.
+type action struct {
+	help    string
+	targets kind   // 0: it has no target
+	text    string // describes its text argument; empty: it has none
+	needs   feature
+	// lasts says that it continues until the function that run returns is called.
+	lasts  bool
+	effect effect
+	run    func(ctx context.Context, r *run, c call) (end undo, err error)
+}
+
+// call is a step for one of its targets. The component is nil for an action without a target.
+type call struct {
+	*component
+	text string
+}
+
+// undo ends a lasting action. It is repeated until it succeeds.
+type undo func(ctx context.Context) error
+
+// effect says what may be expected of the installation while an action is in force.
+type effect int
+
+const (
+	// degrades: the status may rightly report a problem.
+	degrades effect = 1 << iota
+	// unhealthy: a server is not healthy, so clients may get errors.
+	unhealthy
+	// unusable: the component cannot help to restore writes.
+	unusable
+	// exclusive: the process is not touched by other steps, and nobody restarts it.
+	exclusive
+	// hitsClients: on a node, the clients of this node may get errors.
+	hitsClients
+	// blocksPrimary: on the primary, only the person who started it can restore writes.
+	blocksPrimary
+	// blocksRemora: Remora cannot act until the person who started it ends it.
+	blocksRemora
+	// voidsGuarantee: the conditions of docs/guarantees.md do not hold any more.
+	voidsGuarantee
+	// permanent: the effect continues until the end of the scenario.
+	permanent
+	// idle: the clients send nothing.
+	idle
+	// expects: an error of the action fails the scenario.
+	expects
+
+	disturbs = degrades | unhealthy
+	damages  = disturbs | permanent
+	cutsOff  = disturbs | unusable
+	stops    = cutsOff | exclusive
+)
+
+// feature is a set of things that not every machine or environment has.
+type feature int
+
+const (
+	network feature = 1 << iota
+	disks
+	clocks
+	realProxySQL
+	backups
+)
+
+// The text arguments that ParseStep checks.
+const (
+	durationText = "a duration"
+	accountText  = "the account remora or repl"
+)
+
+const anyProcess = server | sidecar | proxy
+
+// actions are all kinds of steps. To add one, write its function and a row here. The generator uses
+// it if generate.go has a row too.
+var actions map[string]action
+
+func init() { // some of the functions read the table
+	actions = map[string]action{
+		// Faults.
+		"kill":             {"SIGKILL", anyProcess, "", 0, true, stops, kill},
+		"stop":             {"SIGTERM", anyProcess, "", 0, true, stops, stop},
+		"freeze":           {"SIGSTOP", anyProcess, "", 0, true, stops, freeze},
+		"power-off":        {"the host loses its power and its unsynced writes", server | sidecar, "", network | disks, true, stops | hitsClients, powerOff},
+		"fill-disk":        {"the disk has no free space", server | sidecar, "", disks, true, cutsOff, fillDisk},
+		"stall-disk":       {"each write to the disk hangs", server | sidecar, "", disks, true, stops, stallDisk},
+		"isolate":          {"all packets of the host are lost", server | sidecar, "", network, true, cutsOff | hitsClients, isolate},
+		"reject":           {"all connections of the host get TCP resets", server | sidecar, "", network, true, cutsOff | hitsClients, reject},
+		"drop-incoming":    {"packets to the host are lost", server | sidecar, "", network, true, cutsOff | hitsClients, dropIncoming},
+		"drop-outgoing":    {"packets from the host are lost", server | sidecar, "", network, true, cutsOff | hitsClients, dropOutgoing},
+		"cut-from-nodes":   {"the host reaches no other host of a sidecar", server | sidecar, "", network, true, cutsOff, cutFromNodes},
+		"cut-from-servers": {"the host reaches no other database server", server | sidecar, "", network, true, cutsOff | hitsClients, cutFromServers},
+		"cut-from-primary": {"the host does not reach the present primary", server | sidecar, "", network, true, disturbs | hitsClients, cutFromPrimary},
+		"shift-clock":      {"the time of day jumps", anyProcess, durationText, clocks, true, degrades, shiftClock},
+		"lose-relay-log":   {"a crash that loses the relay logs", server, "", 0, false, damages | exclusive, loseRelayLog},
+
+		// Work of applications and administrators.
+		"large-transaction": {"an application commits 48 MB", 0, "", 0, false, 0, largeTransaction},
+		"alter-table":       {"an application adds a column", 0, "", 0, false, 0, alterTable},
+		"idle":              {"the clients send nothing", 0, "", 0, true, idle, func(context.Context, *run, call) (undo, error) { return nil, nil }},
+		"restart":           {"an orderly restart", anyProcess, "", 0, false, stops, restart},
+		"restart-with":      {"a restart with other options", server, "options of the server", 0, false, damages | exclusive, restartWith},
+		"lock":              {"a backup holds FLUSH TABLES WITH READ LOCK", server, "", 0, true, disturbs | blocksPrimary, holding("FLUSH TABLES WITH READ LOCK")},
+		"lock-table":        {"a dump holds LOCK TABLES", server, "", 0, true, disturbs | blocksPrimary, holding("LOCK TABLES lab.writes READ")},
+		"long-read":         {"a report leaves its transaction open", server, "", 0, true, disturbs | blocksPrimary, holding("BEGIN", "SELECT COUNT(*) FROM lab.writes")},
+		"flush":             {"a log rotation runs FLUSH SLOW LOGS", server, "", 0, false, degrades | permanent, flush},
+		"purge-logs":        {"all binary logs except a new one are purged", server, "", 0, false, degrades | permanent, purgeLogs},
+		"reset-logs":        {"RESET MASTER", server, "", 0, false, damages | voidsGuarantee, resetLogs},
+		"stop-receiver":     {"the IO thread is stopped", server, "", 0, true, disturbs, stopReceiver},
+		"stop-applier":      {"the SQL thread is stopped", server, "", 0, true, disturbs, stopApplier},
+		"write-directly":    {"an administrator inserts a row in spite of read_only", server, "", 0, false, damages, writeDirectly},
+		"restore-backup":    {"the data are replaced by a copy from the start", server, "", backups, false, damages | exclusive | voidsGuarantee, restoreBackup},
+		"interrupt-clone":   {"a clone by hand is interrupted after it deleted the data", server, "", 0, false, damages | voidsGuarantee, interruptClone},
+		"consume":           {"a tool registers as a replica and reads the binary log", server, "", 0, true, 0, consumer(false)},
+		"consume-with-acks": {"a tool reads the binary log and acknowledges it", server, "", 0, true, degrades, consumer(true)},
+		"privileged-tool":   {"a tool with all privileges writes to this server", server, "", 0, true, degrades | permanent, privilegedTool},
+		"change-password":   {"a password changes on the server only", server, accountText, 0, true, degrades | blocksRemora, changePassword},
+		"rotate-password":   {"Remora's password changes on all servers and sidecars", 0, "", 0, false, 0, rotatePassword},
+		"sync-proxies":      {"ProxySQL Cluster starts with its default settings", proxy, "", realProxySQL, true, degrades, syncProxies},
+		"reinstall":         {"the proxy starts empty, together with its sidecar", proxy, "", 0, false, stops, reinstall},
+		"sql":               {"statements as root, separated by semicolons", server, "statements", 0, false, damages, statements},
+
+		// Remora's commands. Remora may refuse them.
+		"switchover":      {"remora switchover, after a dry run", 0, "", 0, false, 0, switchover},
+		"switchover-to":   {"the same with --to", server, "", 0, false, 0, switchover},
+		"failover":        {"remora failover --yes", 0, "", 0, false, damages &^ permanent, command("failover main --yes")},
+		"ack":             {"remora ack", 0, "", 0, false, 0, command("ack main")},
+		"transfer-leader": {"remora leader transfer", 0, "", 0, false, 0, command("leader transfer")},
+		"pause":           {"remora pause", 0, "", 0, true, degrades, pause},
+		"downtime":        {"remora downtime begin", server, "", 0, true, degrades, downtime},
+		"follow-advice":   {"remora rejoin, as the findings advise", 0, "", 0, false, 0, followAdvice},
+
+		// Order and time.
+		"wait":   {"nothing happens for a time", 0, durationText, 0, false, 0, wait},
+		"settle": {"waits until all faults with a duration have ended", 0, "", 0, false, 0, settle},
+		"repair": {"ends all lasting steps of the target", anyProcess, "", 0, false, 0, repair},
+
+		// Expectations of written scenarios, in addition to the six checks.
+		"expect-writes":      {"clients write again without a remedy", 0, "", 0, false, expects, expectWrites},
+		"expect-primary":     {"the server is the primary", server, "", 0, false, expects, expectPrimary},
+		"expect-replica":     {"the server replicates and has no finding", server, "", 0, false, expects, expectReplica},
+		"expect-finding":     {"the server has the finding", server, "the code of a finding", 0, false, expects, expectFinding},
+		"expect-status":      {"the status contains the text", 0, "a text", 0, false, expects, expectStatus},
+		"expect-switchover":  {"a switchover to the server succeeds", server, "", 0, false, expects, expectSwitchover},
+		"expect-refusal":     {"a switchover to the server is refused with the text", server, "a text", 0, false, expects, expectRefusal},
+		"expect-same-rows":   {"the server has exactly the rows of the primary", server, "", 0, false, expects, expectSameRows},
+		"expect-no-loss":     {"the primary has all acknowledged rows", 0, "", 0, false, expects, expectNoLoss},
+		"expect-no-recovery": {"no failover or switchover is recorded", 0, "", 0, false, expects, expectNoRecovery},
+	}
+}
+
+// ListActions prints a table of all actions.
+func ListActions(w io.Writer) {
+	fmt.Fprint(w, `A step is: [and] ACTION [TARGET[,TARGET...]] [for DURATION] [TEXT]
+Only an action that LASTS takes "for". TEXT describes the last argument of an action that needs one.
+
+`)
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "ACTION\tTARGET\tLASTS\tTEXT\tWHAT HAPPENS")
+	for _, name := range slices.Sorted(maps.Keys(actions)) {
+		a := actions[name]
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", name, a.targets, map[bool]string{true: "yes"}[a.lasts], a.text, a.help)
+	}
+	table.Flush()
+}
+
+// missingFeatures returns the reason for each feature that this machine lacks.
+func missingFeatures(ctx context.Context) map[feature]error {
+	missing := map[feature]error{
+		network: lab.NetworkAvailable(), disks: lab.DisksAvailable(), clocks: lab.ClockJumpsAvailable(),
+	}
+	if path, _, err := lab.ProxySQL(ctx); path == "" && err == nil {
+		missing[realProxySQL] = errNeedsProxySQL
+	}
+	maps.DeleteFunc(missing, func(_ feature, err error) bool { return err == nil })
+	return missing
+}

@@ -1,0 +1,136 @@
+package explore
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/remora-ha/remora/test/lab"
+)
+
+// createTables replaces the lab's table. The first row lets each read return a result.
+var createTables = []string{
+	"DROP TABLE lab.writes",
+	"CREATE TABLE lab.writes (id BIGINT AUTO_INCREMENT PRIMARY KEY, token BIGINT NOT NULL)",
+	"CREATE TABLE lab.large (token BIGINT, part INT, content MEDIUMBLOB, PRIMARY KEY (token, part))",
+	insertStatement(tokenBase),
+}
+
+const (
+	// tokenBase makes tokens long enough to be found in a file of saved transactions.
+	tokenBase = 7_391_000_000
+	// The time between two statements of all clients together.
+	writePace, readPace = 50 * time.Millisecond, 80 * time.Millisecond
+	// clientTimeout is longer than ProxySQL holds a statement.
+	clientTimeout = 25 * time.Second
+	// retryPace is the time between new statements of a client whose earlier ones get no answer.
+	retryPace = 1500 * time.Millisecond
+)
+
+// clients are the applications: next to each proxy, one writes and one reads.
+type clients struct {
+	pools  []*sql.DB // for writes, by node
+	tokens atomic.Int64
+	record func(operation)
+	stop   func()
+}
+
+func (c *clients) newToken() int64 { return tokenBase + c.tokens.Add(1) }
+
+// startClients starts the clients. They send nothing while isIdle is true.
+func startClients(ctx context.Context, s *site, record func(operation), isIdle func() bool) (*clients, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	var all []*sql.DB
+	c := &clients{record: record}
+	c.stop = sync.OnceFunc(func() {
+		cancel()
+		running.Wait()
+		for _, db := range all {
+			db.Close()
+		}
+	})
+	nodes := time.Duration(len(s.proxies))
+	for node, p := range s.proxies {
+		for range 2 {
+			db, err := s.sidecars[node].host.Connect(p.ClientAddr, lab.AppUser)
+			if err != nil {
+				c.stop()
+				return nil, err
+			}
+			all = append(all, db)
+		}
+		writer, reader := all[2*node], all[2*node+1]
+		reader.SetMaxIdleConns(0) // each read logs in, and ProxySQL chooses a server again
+		c.pools = append(c.pools, writer)
+		running.Go(func() {
+			repeat(ctx, writePace*nodes, isIdle, func() {
+				token := c.newToken()
+				c.attempt(ctx, operation{kind: write, node: node, token: token},
+					func(ctx context.Context) (int, error) { return insert(ctx, writer, token) })
+			})
+		})
+		running.Go(func() {
+			repeat(ctx, readPace*nodes, isIdle, func() {
+				c.attempt(ctx, operation{kind: read, node: node}, func(ctx context.Context) (offset int, err error) {
+					err = reader.QueryRowContext(ctx, "SELECT @@global.auto_increment_offset FROM lab.writes LIMIT 1").Scan(&offset)
+					return offset - 1, err
+				})
+			})
+		})
+	}
+	return c, nil
+}
+
+// repeat calls send at a pace. If a call hangs, the next one starts after retryPace, like a new
+// request of an application. So the clients notice when the service is back.
+func repeat(ctx context.Context, pace time.Duration, isIdle func() bool, send func()) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	for sleep(ctx, pace) {
+		if isIdle() {
+			continue
+		}
+		done := make(chan struct{})
+		running.Go(func() { send(); close(done) })
+		select {
+		case <-done:
+		case <-time.After(retryPace):
+		}
+	}
+}
+
+// attempt runs and records one operation. One that the end of the run interrupts is not recorded.
+func (c *clients) attempt(ctx context.Context, o operation, do func(context.Context) (server int, err error)) {
+	bounded, cancel := context.WithTimeout(ctx, clientTimeout)
+	defer cancel()
+	o.sent = time.Now()
+	server, err := do(bounded)
+	if o.server = server; err != nil {
+		o.err = err.Error()
+	}
+	if err == nil || ctx.Err() == nil {
+		c.record(o)
+	}
+}
+
+func insertStatement(token int64) string {
+	return fmt.Sprintf("INSERT INTO lab.writes (token) VALUES (%d)", token)
+}
+
+type executor interface {
+	ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error)
+}
+
+// insert writes a row, and returns the number of the server that generated its ID.
+func insert(ctx context.Context, db executor, token int64) (server int, err error) {
+	result, err := db.ExecContext(ctx, insertStatement(token))
+	if err != nil {
+		return 0, err
+	}
+	id, err := result.LastInsertId()
+	return int(id%10) - 1, err
+}

@@ -1,0 +1,119 @@
+package explore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/test/lab"
+)
+
+const (
+	// expectTime is how long an expectation may take to become true.
+	expectTime = time.Minute
+	// outageLimit is the same for writes.
+	outageLimit = 20 * time.Second
+	// exitRefused is the exit code of a command that Remora has refused.
+	exitRefused = 3
+)
+
+// eventually waits until the status fulfils a condition.
+func (r *run) eventually(ctx context.Context, what string, isTrue func(status) bool) (undo, error) {
+	bounded, cancel := context.WithTimeout(ctx, expectTime)
+	defer cancel()
+	return nil, lab.Eventually(bounded, what, 200*time.Millisecond, func() (bool, string) {
+		s := r.sample(ctx)
+		return isTrue(s), s.summary()
+	})
+}
+
+func expectWrites(ctx context.Context, r *run, _ call) (undo, error) {
+	r.endAll(ctx, slices.DeleteFunc(r.inForce(), func(e *episode) bool { return e.effect&idle == 0 }))
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(ctx, outageLimit)
+	defer cancel()
+	return r.eventually(ctx, "writes", func(status) bool { return r.clientsWrite(began) })
+}
+
+func expectPrimary(ctx context.Context, r *run, c call) (undo, error) {
+	return r.eventually(ctx, c.Name+" to be the primary", func(s status) bool {
+		return s.leader != "" && r.serverAt(s.Primary) == c.component
+	})
+}
+
+func expectReplica(ctx context.Context, r *run, c call) (undo, error) {
+	return r.eventually(ctx, c.Name+" to replicate", func(s status) bool {
+		replica, err := c.db.Replica(ctx)
+		return err == nil && replica != nil && replica.IO == "Yes" && replica.SQL == "Yes" && s.leader != "" &&
+			!slices.ContainsFunc(s.Findings, func(f finding) bool { return r.serverAt(f.Instance) == c.component })
+	})
+}
+
+func expectFinding(ctx context.Context, r *run, c call) (undo, error) {
+	return r.eventually(ctx, "the finding "+c.text, func(s status) bool {
+		return slices.ContainsFunc(s.Findings, func(f finding) bool {
+			return f.Code == c.text && r.serverAt(f.Instance) == c.component
+		})
+	})
+}
+
+func expectStatus(ctx context.Context, r *run, c call) (undo, error) {
+	return r.eventually(ctx, "the text", func(s status) bool { return strings.Contains(s.text, c.text) })
+}
+
+// expectSwitchover repeats a refused switchover, because a replica can lag on a busy machine.
+func expectSwitchover(ctx context.Context, r *run, c call) (undo, error) {
+	var out output
+	_, err := r.eventually(ctx, "the switchover", func(status) bool {
+		out = r.switchover(ctx, c.component)
+		return out.code != exitRefused
+	})
+	r.sample(ctx)
+	if out.code != 0 {
+		return nil, errors.Join(err, errors.New(out.String()))
+	}
+	return nil, nil
+}
+
+func expectRefusal(ctx context.Context, r *run, c call) (undo, error) {
+	if out := r.switchover(ctx, c.component); out.code != exitRefused || !strings.Contains(out.String(), c.text) {
+		return nil, errors.New(out.String())
+	}
+	return nil, nil
+}
+
+func expectSameRows(ctx context.Context, r *run, c call) (undo, error) {
+	defer r.end(ctx, r.beginEffect(idle))
+	difference := ""
+	if _, err := r.eventually(ctx, "equal rows", func(status) bool {
+		difference = differ(ctx, r.primary(), c.component, true)
+		return difference == ""
+	}); err != nil {
+		return nil, errors.New(difference)
+	}
+	return nil, nil
+}
+
+func expectNoLoss(ctx context.Context, r *run, _ call) (undo, error) {
+	r.sample(ctx)
+	h := r.history()
+	rows, err := readRows(ctx, r.primary())
+	if lost := h.lostRows(rows); err == nil && len(lost) > 0 {
+		err = fmt.Errorf("%s lacks %d acknowledged rows", r.primary().Name, len(lost))
+	}
+	return nil, err
+}
+
+func expectNoRecovery(ctx context.Context, r *run, _ call) (undo, error) {
+	var records []record
+	_, err := r.ask(ctx, &records, "recoveries")
+	for _, rec := range records {
+		if kind := rec.Intent.Kind; kind == "failover" || kind == "switchover" {
+			return nil, fmt.Errorf("the %s %s is recorded", kind, rec.Intent.ID)
+		}
+	}
+	return nil, err
+}

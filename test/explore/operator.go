@@ -1,0 +1,328 @@
+package explore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/test/lab"
+)
+
+const (
+	// progressTime is how long writes may take to return. remedyTime is the same after a remedy.
+	progressTime, remedyTime = 40 * time.Second, 15 * time.Second
+	// reactionTime is how long a remedy is printed before the operator follows it.
+	reactionTime = 4 * time.Second
+	// maxAttempts is how often the operator follows the same remedy.
+	maxAttempts = 2
+)
+
+// awaitProgress is the check of progress. It waits until clients can write, and follows the remedy
+// that the status prints. It returns early if the reachable servers do not allow writes.
+func (r *run) awaitProgress(ctx context.Context) {
+	defer r.awaitAgreement(ctx)
+	began := time.Now()
+	deadline, attempts := began.Add(progressTime), map[string]int{}
+	if r.hasFailed(Progress) { // the scenario has its verdict; this wait only lets the data be compared
+		deadline = began.Add(remedyTime)
+	}
+	var advice string
+	var printedSince time.Time
+	for ; !r.clientsWrite(began); sleep(ctx, 250*time.Millisecond) {
+		h := r.history()
+		s := h.samples[len(h.samples)-1].status
+		if s.Writes.Action != advice {
+			advice, printedSince = s.Writes.Action, time.Now()
+		}
+		if advice != "" && time.Since(printedSince) > reactionTime && attempts[advice] < maxAttempts {
+			attempts[advice]++
+			if r.followRemedy(ctx, s) && time.Until(deadline) < remedyTime {
+				deadline = time.Now().Add(remedyTime)
+			}
+			printedSince = time.Now()
+			continue
+		}
+		if time.Since(began) < truthTime && ctx.Err() == nil {
+			continue
+		}
+		if why := r.whyNoWrites(ctx); why != "" {
+			r.note("no writes are expected: %s", why)
+			return
+		}
+		if time.Now().After(deadline) {
+			rule := "no remedy"
+			if s.Writes.Command != "" {
+				rule = "remedy does not work"
+			}
+			if !r.hasFailed(Progress) {
+				r.report(Violation{Progress, rule, fmt.Sprintf("writes did not return within %.0f s (%s). The status said: %s",
+					time.Since(began).Seconds(), h.lastError(write, -1, h.end), s.summary()), true})
+			}
+			r.note("%s", r.cli(ctx, commandTimeout, "status"))
+			return
+		}
+		sleep(ctx, time.Second)
+	}
+}
+
+// healthyNodes returns the nodes whose sidecar and proxy have no fault.
+func (r *run) healthyNodes() (list []int) {
+	for i := range r.sidecars {
+		if !r.has(r.sidecars[i], unusable|hitsClients) && !r.has(r.proxyComponents[i], unusable) {
+			list = append(list, i)
+		}
+	}
+	return list
+}
+
+// clientsWrite reports whether each healthy node has just had several writes that were sent after a
+// time.
+func (r *run) clientsWrite(since time.Time) bool {
+	h, nodes := r.history(), r.healthyNodes()
+	for _, node := range nodes {
+		recent := slices.DeleteFunc(h.between(write, node, h.end.Add(-longestPause), h.end), func(o operation) bool {
+			return o.err != "" || o.sent.Before(since)
+		})
+		if len(recent) < 3 {
+			return false
+		}
+	}
+	return len(nodes) > 0
+}
+
+// whyNoWrites returns why writes cannot be expected in the present state; empty if they can.
+func (r *run) whyNoWrites(ctx context.Context) string {
+	voters := slices.DeleteFunc(slices.Clone(r.sidecars), func(c *component) bool {
+		return r.has(c, unusable|hitsClients)
+	})
+	switch {
+	case ctx.Err() != nil:
+		return "the run has ended"
+	case len(r.healthyNodes()) == 0 || 2*len(voters) <= len(r.sidecars):
+		return "too few nodes are healthy"
+	case r.has(nil, blocksRemora) || r.has(r.primary(), blocksPrimary):
+		return "an administrator prevents them"
+	}
+	usable, complete := 0, 0
+	h := r.history()
+	for _, c := range r.servers {
+		if r.has(c, unusable) {
+			continue
+		}
+		if rows, err := readRows(ctx, c); err == nil {
+			usable++
+			if len(h.lostRows(rows)) == 0 {
+				complete++
+			}
+		}
+	}
+	switch {
+	case complete == 0:
+		return "no reachable server has all acknowledged rows"
+	case r.env.SemiSync && usable < r.serversForCommit():
+		return "too few reachable servers can acknowledge"
+	}
+	return ""
+}
+
+var waitCount = regexp.MustCompile(`wait_count: (\d)`)
+
+// serversForCommit returns how many servers a commit needs under semi-sync.
+func (r *run) serversForCommit() int {
+	if m := waitCount.FindStringSubmatch(r.env.Policy); m != nil {
+		return 1 + int(m[1][0]-'0')
+	}
+	return 2
+}
+
+// awaitAgreement continues the run while the status seems to disagree with the clients, so that the
+// check of truth gets a full period.
+func (r *run) awaitAgreement(ctx context.Context) {
+	for began := time.Now(); time.Since(began) < truthTime+longestPause; {
+		h := r.history()
+		if len(h.disagreements(h.end, min(3*time.Second, h.end.Sub(h.start)))) == 0 || !sleep(ctx, time.Second) {
+			return
+		}
+	}
+}
+
+// The commands that the status prints, apart from Remora's own.
+var (
+	sqlRemedy      = regexp.MustCompile(`^(?:mysql|mariadb) -h (\S+) -P (\d+) -e '(.*)'$`)
+	sqlInWords     = regexp.MustCompile(`run ((?:[A-Z]+ |and )*[A-Z]+) on (\S+):(\d+)`)
+	restartInWords = regexp.MustCompile(`restart the ProxySQL of (node\d)`)
+	serviceRemedy  = regexp.MustCompile(`^ssh (\S+) systemctl (?:start|restart) (remora|proxysql)$`)
+)
+
+// commandInWords returns the command for an instruction that is exact, but printed as a sentence.
+func commandInWords(action string) string {
+	if m := sqlInWords.FindStringSubmatch(action); m != nil {
+		return fmt.Sprintf("mysql -h %s -P %s -e '%s'", m[2], m[3], strings.ReplaceAll(m[1], " and ", ";"))
+	}
+	if m := restartInWords.FindStringSubmatch(action); m != nil {
+		return "ssh " + m[1] + " systemctl restart proxysql"
+	}
+	return ""
+}
+
+// followRemedy runs the command that the status prints. If there is none, or it fails, the operator
+// reads the findings. It reports whether a command was run.
+func (r *run) followRemedy(ctx context.Context, s status) bool {
+	line := cmp.Or(s.Writes.Command, commandInWords(s.Writes.Action))
+	if strings.Contains(s.Writes.Action, "docs/proxysql.md#conflicts") {
+		r.note("following docs/proxysql.md#conflicts")
+		for _, node := range r.healthyNodes() {
+			_ = admin(ctx, r.proxies[node], "SET admin-cluster_mysql_servers_diffs_before_sync=0",
+				"LOAD ADMIN VARIABLES TO RUNTIME") // the check of progress shows whether it has helped
+		}
+		return true
+	}
+	if strings.Contains(s.Writes.Action, "ALTER USER and IDENTIFIED WITH") {
+		r.note("changing the authentication plugin of the application")
+		return execute(ctx, r.primary(), fmt.Sprintf("ALTER USER %s@`%%` IDENTIFIED WITH caching_sha2_password BY '%s'",
+			lab.AppUser.Name, lab.AppUser.Password)) == nil
+	}
+	if line == "" {
+		return r.followFindings(ctx, s)
+	}
+	for line := range strings.SplitSeq(line, " && ") {
+		if err := r.runRemedy(ctx, line); err != nil {
+			r.note("the remedy failed: %v", err)
+			r.followFindings(ctx, s)
+			break
+		}
+	}
+	return true
+}
+
+func (r *run) runRemedy(ctx context.Context, line string) error {
+	if args, found := strings.CutPrefix(line, "remora "); found {
+		return r.runAdvisedCommand(ctx, strings.Fields(args))
+	}
+	r.note("$ %s", line)
+	if m := sqlRemedy.FindStringSubmatch(line); m != nil {
+		c := r.serverAt(m[1] + ":" + m[2])
+		if c == nil || r.has(c, unusable) {
+			return errors.New("the server cannot be reached")
+		}
+		return execute(ctx, c, strings.Split(m[3], ";")...)
+	}
+	m := serviceRemedy.FindStringSubmatch(line)
+	i := slices.IndexFunc(r.sidecars, func(c *component) bool { return m != nil && c.Name == m[1] })
+	if i < 0 || r.has(r.sidecars[i], hitsClients) {
+		return errors.New("the command is not known, or its host cannot be reached")
+	}
+	c := map[string]*component{"remora": r.sidecars[i], "proxysql": r.proxyComponents[i]}[m[2]]
+	r.endAll(ctx, slices.DeleteFunc(r.inForce(), func(e *episode) bool {
+		return e.target != c || e.effect&exclusive == 0 || actions[e.step.Action].needs&disks != 0
+	}))
+	if strings.Contains(line, " restart ") {
+		return r.perform(ctx, Step{Action: "restart"}, c)
+	}
+	return nil
+}
+
+// runAdvisedCommand runs a command of Remora and confirms its question. A command that replaces
+// data must not destroy the last copy of a row. After a dry run that passes, the real one follows.
+func (r *run) runAdvisedCommand(ctx context.Context, args []string) error {
+	if i := slices.Index(args, "--dry-run"); i >= 0 {
+		if out := r.remora(ctx, args...); out.code != 0 {
+			return errors.New("its dry run was refused")
+		}
+		args = slices.Delete(args, i, i+1)
+	}
+	if args[0] == "failover" || args[0] == "rejoin" {
+		args = append(args, "--yes")
+		defer r.end(ctx, r.beginEffect(disturbs))
+	}
+	if args[0] == "rejoin" {
+		defer r.guardLastCopies(ctx, args)()
+	}
+	if out := r.remora(ctx, args...); out.code != 0 {
+		return fmt.Errorf("exit code %d", out.code)
+	}
+	return nil
+}
+
+// rejoinAdvice are the options of `remora rejoin`, and the words with which findings advise them.
+var rejoinAdvice = []struct {
+	option string
+	words  *regexp.Regexp
+}{
+	{"--discard", regexp.MustCompile(`--discard|#a-diverged-server`)},
+	{"--clone", regexp.MustCompile(`(?i)\bclone\b|replace all data|#a-diverged-server`)},
+}
+
+// followFindings runs `remora rejoin` for each reachable replica for which a finding advises it. It
+// reports whether it ran a command.
+func (r *run) followFindings(ctx context.Context, s status) (didRun bool) {
+	done := map[*component]bool{r.primary(): true}
+	for _, f := range s.Findings {
+		targets := []*component{r.serverAt(f.Instance)}
+		if strings.Contains(strings.ToLower(f.Action), "clone the replicas") {
+			targets = r.servers
+		}
+		for _, c := range targets {
+			for _, advice := range rejoinAdvice {
+				if c != nil && !done[c] && !r.has(c, unusable) && advice.words.MatchString(f.Sentence+" "+f.Action) {
+					r.note("following the advice of %s: %s. %s", f.Code, f.Sentence, f.Action)
+					done[c], didRun = r.runAdvisedCommand(ctx, []string{"rejoin", "main", addr(c), advice.option}) == nil, true
+				}
+			}
+		}
+	}
+	return didRun
+}
+
+func followAdvice(ctx context.Context, r *run, _ call) (undo, error) {
+	r.followFindings(ctx, r.sample(ctx))
+	return nil, nil
+}
+
+// cloneCommand is `clone.command` for MariaDB. It asks serveClones through files, because only the
+// lab can start a server.
+func (s *site) cloneCommand() string {
+	return fmt.Sprintf("cd %s && echo {donor} {instance} >clone.new && mv clone.new clone.request && "+
+		"until test -e clone.result; do sleep 0.2; done && mv clone.result clone.old && grep -q ok clone.old", s.lab.Dir())
+}
+
+func (r *run) serveClones(ctx context.Context) {
+	file := func(suffix string) string { return filepath.Join(r.lab.Dir(), "clone."+suffix) }
+	for sleep(ctx, 200*time.Millisecond) {
+		request, err := os.ReadFile(file("request"))
+		if err != nil {
+			continue
+		}
+		donor, target, _ := strings.Cut(strings.TrimSpace(string(request)), " ")
+		result := "ok"
+		if err := errors.Join(os.Remove(file("request")), r.clone(ctx, r.serverAt(donor), r.serverAt(target))); err != nil {
+			r.note("the clone failed: %v", err)
+			result = "failed"
+		}
+		if err := errors.Join(os.WriteFile(file("new"), []byte(result), 0o600),
+			os.Rename(file("new"), file("result"))); err != nil {
+			r.note("the clone has no result: %v", err)
+		}
+	}
+}
+
+// clone does what the example in docs/operations.md does, with a snapshot instead of mariabackup.
+func (r *run) clone(ctx context.Context, donor, target *component) error {
+	if donor == nil || target == nil || r.has(donor, unusable) || r.has(target, unusable) {
+		return errors.New("a server cannot be reached")
+	}
+	defer r.end(ctx, r.begin(Step{Action: "restart"}, target))
+	if err := errors.Join(target.Kill(), target.db.CopyFrom(ctx, donor.db)); err != nil {
+		return err
+	}
+	r.start(ctx, target.Process)
+	return execute(ctx, target, "STOP ALL SLAVES", "RESET SLAVE ALL", "SET @position=@@gtid_binlog_pos", "RESET MASTER",
+		"SET GLOBAL gtid_slave_pos=@position")
+}

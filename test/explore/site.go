@@ -1,0 +1,325 @@
+package explore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/remora-ha/remora/test/lab"
+)
+
+const diskSize = 1 << 30 // the files of the disks are sparse
+
+// site is a running installation. With a network, each server and each node has its own host.
+type site struct {
+	lab    *lab.Lab
+	env    Environment
+	binary string
+
+	network  *lab.Network // nil: everything runs on loopback
+	toolHost *lab.Host
+
+	servers, sidecars, proxyComponents []*component
+
+	proxies   []*lab.Proxy
+	watchdogs []*lab.Process
+
+	certFile, keyFile string
+}
+
+// startSite starts all processes. The features say which ones the steps need.
+func startSite(ctx context.Context, l *lab.Lab, env Environment, binary string, needs feature) (*site, error) {
+	s := &site{lab: l, env: env, binary: binary}
+	for i := range env.servers() {
+		s.servers = append(s.servers, &component{kind: server, index: i})
+	}
+	for i := range env.nodes() {
+		s.sidecars = append(s.sidecars, &component{kind: sidecar, index: i})
+	}
+	if needs&network != 0 {
+		if err := s.startNetwork(ctx); err != nil {
+			return nil, err
+		}
+	}
+	for _, start := range []func(context.Context, feature) error{s.startServers, s.startProxies, s.startSidecars} {
+		if err := start(ctx, needs); err != nil {
+			return nil, err
+		}
+	}
+	return s, nil
+}
+
+func nodeName(i int) string { return "node" + strconv.Itoa(i+1) }
+
+func (s *site) startNetwork(ctx context.Context) (err error) {
+	var names []string
+	for i := range s.servers {
+		names = append(names, "db"+strconv.Itoa(i))
+	}
+	for i := range s.sidecars {
+		names = append(names, nodeName(i))
+	}
+	if s.network, err = s.lab.SlowNetwork(ctx, s.env.Delay, append(names, "tools")...); err != nil {
+		return err
+	}
+	for i, c := range s.components(server | sidecar) {
+		c.host = s.network.Hosts[i]
+	}
+	s.toolHost = s.network.Hosts[len(names)]
+	return s.network.PublishNames()
+}
+
+func (s *site) components(kinds kind) (list []*component) {
+	for i, group := range [][]*component{s.servers, s.sidecars, s.proxyComponents} {
+		if kinds&(1<<i) != 0 {
+			list = append(list, group...)
+		}
+	}
+	return list
+}
+
+// addr returns the address by which Remora knows a server.
+func addr(c *component) string { return net.JoinHostPort(c.db.HostName(), strconv.Itoa(c.db.Port)) }
+
+// serverAt returns the server with an address; nil if there is none.
+func (s *site) serverAt(address string) *component {
+	for _, c := range s.servers {
+		if address == addr(c) || address == c.db.Addr {
+			return c
+		}
+	}
+	return nil
+}
+
+// serverArgs returns the options of a server beyond those of the lab.
+func (s *site) serverArgs(i int) []string {
+	// The generated ID of a row tells the client which server has acknowledged it.
+	args := []string{"--auto-increment-increment=10", "--auto-increment-offset=" + strconv.Itoa(i+1)}
+	isMySQL := s.env.version(i).Flavor() == lab.MySQL
+	if isMySQL {
+		args = append(args, strings.Fields(smallMySQL)...)
+	}
+	if s.env.FastDisks {
+		args = append(args, "--sync-binlog=0", "--innodb-flush-log-at-trx-commit=2")
+	}
+	if s.env.ServerDefaults {
+		args = append(args, "--skip-name-resolve=0", "--max-connections=151", "--innodb-fast-shutdown=1",
+			map[bool]string{true: "--replica-net-timeout=60", false: "--slave-net-timeout=60"}[isMySQL])
+	}
+	if s.env.TLS {
+		args = append(args, "--ssl-cert="+s.certFile, "--ssl-key="+s.keyFile)
+	}
+	return append(args, strings.Fields(s.env.Options)...)
+}
+
+// smallMySQL shortens the start of MySQL. It omits statistics that neither Remora nor the test
+// reads.
+const smallMySQL = `--innodb-log-writer-threads=OFF --innodb-doublewrite-pages=8 --performance-schema-error-size=0
+	--performance-schema-digests-size=0 --performance-schema-max-memory-classes=0
+	--performance-schema-events-statements-history-long-size=0 --performance-schema-events-statements-history-size=0`
+
+func (s *site) startServers(ctx context.Context, needs feature) (err error) {
+	names, programs := []string{"127.0.0.1"}, make([]string, len(s.servers))
+	for i, c := range s.servers {
+		if c.host != nil {
+			names = append(names, c.host.IP, c.host.DNSName())
+		}
+		if programs[i], err = program(s.env.version(i)); err != nil {
+			return err
+		}
+	}
+	if s.certFile, s.keyFile, err = s.lab.Certificate(names...); err != nil {
+		return err
+	}
+	spec := lab.Spec{Servers: len(s.servers), Hosts: hostsOf(s.servers...), Adjust: func(i int, o *lab.ServerOptions) {
+		o.Flavor, o.Program, o.ExtraArgs = s.env.version(i).Flavor(), programs[i], s.serverArgs(i)
+		o.Resumes, o.Appliers, o.SourceTLS, o.ShiftableClock = true, s.env.Appliers, s.env.TLS, needs&clocks != 0
+		if s.env.DNS {
+			o.HostName = o.Host.DNSName()
+		}
+		if needs&disks != 0 {
+			o.Disk = diskSize
+		}
+	}}
+	if s.env.Chain {
+		spec.Chain = map[int]int{len(s.servers) - 1: 1}
+	}
+	topology, err := s.lab.Topology(ctx, spec)
+	if err != nil {
+		return err
+	}
+	for i, db := range topology.Servers {
+		c := s.servers[i]
+		c.Process, c.db, c.disk = db.Process, db, db.Disk
+		if err := s.createAccounts(ctx, c); err != nil {
+			return err
+		}
+	}
+	if err := topology.Primary().Exec(ctx, createTables...); err != nil {
+		return err
+	}
+	return topology.CaughtUp(ctx)
+}
+
+// createAccounts completes the lab's accounts on MySQL.
+func (s *site) createAccounts(ctx context.Context, c *component) error {
+	if c.db.Flavor() != lab.MySQL {
+		return nil
+	}
+	list := []string{"GRANT CLONE_ADMIN, BACKUP_ADMIN ON *.* TO remora@'%'"}
+	if s.env.NativePassword { // ALTER USER would need the plugin, which an upgraded server lacks
+		list = append(list, fmt.Sprintf("UPDATE mysql.user SET plugin='mysql_native_password', authentication_string='%s' "+
+			"WHERE user='%s'", nativeHash(lab.AppUser.Password), lab.AppUser.Name), "FLUSH LOCAL PRIVILEGES")
+	}
+	return unlogged(ctx, c, list...)
+}
+
+func (s *site) startProxies(ctx context.Context, _ feature) error {
+	version, err := query(ctx, s.servers[0], "SELECT VERSION()")
+	if err != nil {
+		return err
+	}
+	greeting := version[0][0]
+	if strings.HasPrefix(greeting, "10.") {
+		greeting = "5.5.5-" + greeting
+	}
+	variables := map[string]string{"mysql-server_version": greeting, "mysql-connect_timeout_server_max": "20000"}
+	if s.env.ProxySQL == clusteredProxySQL {
+		variables["admin-cluster_username"], variables["admin-cluster_password"] = lab.ClusterUser.Name,
+			lab.ClusterUser.Password
+		variables["admin-cluster_mysql_servers_diffs_before_sync"] = "0" // as docs/proxysql.md asks
+	}
+	for i, node := range s.sidecars {
+		p, err := s.lab.Proxy(ctx, lab.ProxyOptions{Name: "proxy" + strconv.Itoa(i+1), Host: node.host,
+			Variables: variables, Monitor: s.env.ProxySQL != "", Clustered: s.env.ProxySQL == clusteredProxySQL})
+		if err != nil {
+			return err
+		}
+		s.proxies = append(s.proxies, p)
+		s.proxyComponents = append(s.proxyComponents, &component{Process: p.Process, kind: proxy, index: i, host: node.host})
+	}
+	for i := range s.proxies {
+		err = errors.Join(err, s.configureProxy(ctx, i, true))
+	}
+	return err
+}
+
+// configureProxy adds the query rules of docs/install.md, and what the environment asks for.
+func (s *site) configureProxy(ctx context.Context, i int, withRules bool) error {
+	var list []string
+	if withRules {
+		list = append(list, `INSERT INTO mysql_query_rules (rule_id, active, match_digest, destination_hostgroup, apply)
+			VALUES (1, 1, '^SELECT.*(FOR UPDATE|FOR SHARE|IN SHARE MODE|_LOCKS? *[(]| INTO |[^@]@[a-z_])', 10, 1),
+			(2, 1, '^SELECT.*(LAST_INSERT_ID|FOUND_ROWS|ROW_COUNT|(NEXT|LAST|SET)VAL| VALUE FOR )', 10, 1),
+			(3, 1, '^SELECT', 20, 1)`,
+			"LOAD MYSQL QUERY RULES TO RUNTIME", "SAVE MYSQL QUERY RULES TO DISK")
+	}
+	if s.env.ProxySQL != "" {
+		for _, c := range s.servers {
+			list = append(list, fmt.Sprintf("INSERT INTO mysql_servers (hostgroup_id, hostname, port, weight, "+
+				"max_replication_lag, use_ssl) VALUES (20, '%s', %d, %d, 10, %t)", c.db.HostName(), c.db.Port, 1+c.index%2, s.env.TLS))
+		}
+		list = append(list, "LOAD MYSQL SERVERS TO RUNTIME", "SAVE MYSQL SERVERS TO DISK")
+	}
+	if s.env.ProxySQL == clusteredProxySQL {
+		list = append(append(list, s.peerStatements()...), "SAVE PROXYSQL SERVERS TO DISK")
+	}
+	return admin(ctx, s.proxies[i], list...)
+}
+
+// peerStatements name all proxies as members of a ProxySQL Cluster.
+func (s *site) peerStatements() (list []string) {
+	for i, p := range s.proxies {
+		_, port, _ := net.SplitHostPort(p.AdminAddr)
+		host, _, _ := net.SplitHostPort(s.sidecars[i].host.Addr(0))
+		list = append(list, fmt.Sprintf("REPLACE INTO proxysql_servers (hostname, port) VALUES ('%s', %s)", host, port))
+	}
+	return append(list, "LOAD PROXYSQL SERVERS TO RUNTIME")
+}
+
+func (s *site) secretFile(name string) string { return filepath.Join(s.lab.Dir(), name+".secret") }
+
+func (s *site) startSidecars(ctx context.Context, needs feature) error {
+	err := s.lab.Exec(ctx, s.binary, "secret", "new", s.secretFile("fleet"))
+	for _, u := range []lab.User{lab.RemoraUser, lab.ReplUser, lab.AdminUser} {
+		err = errors.Join(err, os.WriteFile(s.secretFile(u.Name), []byte(u.Password), 0o600))
+	}
+	keys, keysErr := lab.PublicKeys()
+	if err = errors.Join(err, keysErr); err != nil {
+		return err
+	}
+	var nodes []string
+	for i, c := range s.sidecars {
+		raft, raftErr := s.lab.Port()
+		api, apiErr := s.lab.Port()
+		if err := errors.Join(raftErr, apiErr); err != nil {
+			return err
+		}
+		nodes = append(nodes, fmt.Sprintf("{name: %s, raft: %q, api: %q}", nodeName(i), c.host.Addr(raft), c.host.Addr(api)))
+	}
+	for i, c := range s.sidecars {
+		opts := lab.SidecarOptions{Name: nodeName(i), Binary: s.binary, Host: c.host, Config: s.config(i, nodes, keys)}
+		if needs&disks != 0 {
+			opts.Disk = diskSize / 16
+		}
+		if c.Process, err = s.lab.Sidecar(ctx, opts); err != nil {
+			return err
+		}
+		c.disk = c.Disk()
+		watchdog, err := s.lab.Process(ctx, lab.ProcessOptions{Name: "watchdog" + strconv.Itoa(i+1), Path: s.binary,
+			Host: c.host, Args: []string{"watchdog", "--config", c.ConfigFile(), "--lease-file", s.leaseFile(i),
+				"--password-file", s.secretFile(lab.AdminUser.Name)}})
+		if err != nil {
+			return err
+		}
+		s.watchdogs = append(s.watchdogs, watchdog)
+	}
+	return nil
+}
+
+func (s *site) leaseFile(i int) string { return filepath.Join(s.lab.Dir(), nodeName(i), "lease") }
+func (s *site) dataDir(i int) string {
+	return filepath.Join(s.lab.Dir(), nodeName(i), "data", "remora")
+}
+
+// config returns the configuration of docs/install.md for a node.
+func (s *site) config(i int, nodes []string, publicKeys string) string {
+	var seeds []string
+	for _, c := range s.servers {
+		seeds = append(seeds, strconv.Quote(addr(c)))
+	}
+	dataDir, security := s.dataDir(i), fmt.Sprintf("public_keys: %q", publicKeys)
+	if s.env.NoDataDir {
+		dataDir = ""
+	}
+	if s.env.TLS {
+		security = fmt.Sprintf(`tls: {mode: verify, ca: %q}, replication_tls: "on"`, s.certFile)
+	}
+	policy := []string{"durability: async"}
+	if s.env.SemiSync {
+		policy[0] = "durability: semi_sync"
+	}
+	if s.servers[0].db.Flavor() == lab.MariaDB {
+		policy = append(policy, fmt.Sprintf("clone: {command: %q}", s.cloneCommand()))
+	}
+	return fmt.Sprintf(`node: %s
+nodes: [%s]
+data_dir: %q
+lease: {file: %q}
+secret: {file: %q}
+mysql: {user: remora, password: {file: %q}, replication_user: repl, replication_password: {file: %q}, %s}
+proxysql: {admin: %q, user: admin, password: {file: %q}}
+clusters:
+  main:
+    seeds: [%s]
+    hostgroups: {writer: 10, reader: 20}
+    policy: {%s}
+`, nodeName(i), strings.Join(nodes, ", "), dataDir, s.leaseFile(i), s.secretFile("fleet"),
+		s.secretFile(lab.RemoraUser.Name), s.secretFile(lab.ReplUser.Name), security, s.proxies[i].AdminAddr,
+		s.secretFile(lab.AdminUser.Name), strings.Join(seeds, ", "), strings.Join(append(policy, s.env.Policy), ", "))
+}

@@ -1,0 +1,73 @@
+// Package fake contains test doubles for the components of a sidecar.
+package fake
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/sidecar/config"
+)
+
+// Peer is a leader that answers heartbeats. It grants leases while Grant is true, and otherwise
+// returns an error.
+type Peer struct {
+	Mu                sync.Mutex
+	GrantsLease       bool
+	Index             func() uint64
+	Heartbeats        []api.Heartbeat
+	ProbeGroupMembers []string // the sidecars that share the instances
+	ask               []topology.Addr
+}
+
+// SetProbeGroupMembers sets the sidecars that share the instances.
+func (p *Peer) SetProbeGroupMembers(members ...string) {
+	p.Mu.Lock()
+	defer p.Mu.Unlock()
+	p.ProbeGroupMembers = members
+}
+
+// RequestProbes sets the instances that the leader requests.
+func (p *Peer) RequestProbes(addrs ...topology.Addr) {
+	p.Mu.Lock()
+	defer p.Mu.Unlock()
+	p.ask = addrs
+}
+
+func (p *Peer) Set(grant bool) {
+	p.Mu.Lock()
+	defer p.Mu.Unlock()
+	p.GrantsLease = grant
+}
+
+func (p *Peer) Heartbeat(_ context.Context, h api.Heartbeat) (api.HeartbeatReply, error) {
+	p.Mu.Lock()
+	defer p.Mu.Unlock()
+	p.Heartbeats = append(p.Heartbeats, h)
+	if !p.GrantsLease {
+		return api.HeartbeatReply{}, errors.New("cut off")
+	}
+	return api.HeartbeatReply{Leader: "n2", Index: p.Index(), Lease: config.Default().Lease.TTL,
+		ProbeGroupMembers: p.ProbeGroupMembers, ProbeNow: p.ask}, nil
+}
+
+func (p *Peer) Probe(context.Context, api.ProbeRequest) (api.ProbeReply, error) {
+	return api.ProbeReply{}, errors.New("cut off")
+}
+
+func (p *Peer) Confirm(context.Context, api.ConfirmRequest) (api.ConfirmReply, error) {
+	return api.ConfirmReply{}, errors.New("cut off")
+}
+
+// SilentPeer is a peer that returns an error for each request.
+type SilentPeer struct{}
+
+func (SilentPeer) Heartbeat(context.Context, api.Heartbeat) (api.HeartbeatReply, error) {
+	return api.HeartbeatReply{}, errors.New("it does not lead")
+}
+
+func (SilentPeer) Confirm(context.Context, api.ConfirmRequest) (api.ConfirmReply, error) {
+	return api.ConfirmReply{}, errors.New("cut off")
+}

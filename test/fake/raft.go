@@ -1,0 +1,121 @@
+package fake
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/internal/consensus"
+	"github.com/remora-ha/remora/internal/ledger"
+)
+
+// Raft is a ledger without a network. It applies commands immediately.
+type Raft struct {
+	Mu          sync.Mutex
+	Copy        *ledger.State
+	changed     chan struct{}
+	LeaderName  string // name of the leader, "" if there is none
+	VerifyError error  // result of Verify
+	Elected     chan consensus.Term
+
+	Transfers     []string // new leaders in the calls of TransferLeadership
+	TransferError error    // result of TransferLeadership
+	closed        bool
+	EndTerm       func()
+}
+
+func NewRaft(leader string) *Raft {
+	return &Raft{Copy: ledger.NewState(), changed: make(chan struct{}), LeaderName: leader,
+		Elected: make(chan consensus.Term)}
+}
+
+func (r *Raft) State() *ledger.State {
+	r.Mu.Lock()
+	defer r.Mu.Unlock()
+	return r.Copy
+}
+
+func (r *Raft) Watch() (*ledger.State, <-chan struct{}) {
+	r.Mu.Lock()
+	defer r.Mu.Unlock()
+	return r.Copy, r.changed
+}
+
+func (r *Raft) Apply(_ context.Context, cmd ledger.Command) (ledger.Result, error) {
+	r.Mu.Lock()
+	defer r.Mu.Unlock()
+	next := r.Copy.Clone()
+	res := next.Apply(next.Index+1, cmd)
+	r.Copy = next
+	close(r.changed)
+	r.changed = make(chan struct{})
+	return res, nil
+}
+
+// LeaderIs changes the leader; "" is none.
+func (r *Raft) LeaderIs(name string) {
+	r.Mu.Lock()
+	defer r.Mu.Unlock()
+	r.LeaderName = name
+}
+
+// MustApply applies a command and fails the test if the ledger refuses it.
+func (r *Raft) MustApply(t *testing.T, cmd ledger.Command) ledger.Result {
+	t.Helper()
+	cmd.ID, cmd.At = t.Name()+time.Now().String()+string(rune('a'+r.State().Index)), time.Now()
+	res, _ := r.Apply(t.Context(), cmd)
+	if err := res.Err(); err != nil {
+		t.Fatal(err)
+	}
+	return res
+}
+
+func (r *Raft) Terms() <-chan consensus.Term { return r.Elected }
+
+func (r *Raft) Leader() (string, bool) {
+	r.Mu.Lock()
+	defer r.Mu.Unlock()
+	return r.LeaderName, r.LeaderName != ""
+}
+
+func (r *Raft) Verify(context.Context) error {
+	r.Mu.Lock()
+	defer r.Mu.Unlock()
+	return r.VerifyError
+}
+
+func (r *Raft) TransferLeadership(_ context.Context, to string) error {
+	r.Mu.Lock()
+	r.Transfers = append(r.Transfers, to)
+	stays, endTerm := r.TransferError, r.EndTerm
+	r.Mu.Unlock()
+	if stays == nil {
+		endTerm()
+	}
+	return stays
+}
+
+func (r *Raft) LogSize() (entries uint64, bytes int64) { return 7, 0 }
+
+func (r *Raft) Stats() consensus.Stats { return consensus.Stats{Leader: r.LeaderName} }
+
+func (r *Raft) Left() bool {
+	r.Mu.Lock()
+	defer r.Mu.Unlock()
+	return r.closed
+}
+
+// Close ends the current term and closes the channel of Terms.
+func (r *Raft) Close(context.Context) error {
+	r.Mu.Lock()
+	defer r.Mu.Unlock()
+	if !r.closed {
+		close(r.Elected)
+	}
+	if r.EndTerm != nil {
+		r.EndTerm()
+	}
+	r.closed, r.LeaderName = true, ""
+	return nil
+}

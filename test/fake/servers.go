@@ -1,0 +1,25 @@
+package fake
+
+import (
+	"context"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// SlowServers needs the given time for each step.
+type SlowServers time.Duration
+
+func (s SlowServers) Do(ctx context.Context, _ failover.Step) error {
+	select {
+	case <-time.After(time.Duration(s)):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (SlowServers) StatementsEnded(topology.Addr) (since time.Time, ok bool) { return since, true }
+
+func (SlowServers) Close() {}

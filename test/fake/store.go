@@ -1,0 +1,108 @@
+package fake
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/doctor"
+	"github.com/remora-ha/remora/internal/kv/consul"
+)
+
+// Store is a Consul in memory. While Down or Denies is true, it returns errors.
+type Store struct {
+	Mu         sync.Mutex
+	Down       bool
+	Denies     bool
+	Asked      int
+	Held       map[string]topology.Document
+	writes     int
+	Known      []consul.Service
+	Registered []consul.Member
+	Drift      chan []topology.Change
+}
+
+func NewStore() *Store {
+	return &Store{Held: map[string]topology.Document{}}
+}
+
+func (s *Store) Publish(_ context.Context, d topology.Document) (consul.Result, error) {
+	s.Mu.Lock()
+	defer s.Mu.Unlock()
+	s.Asked++
+	if s.Denies {
+		return consul.Result{}, fmt.Errorf("consul east: publish: %w", consul.ErrDenied)
+	}
+	if s.Down {
+		return consul.Result{}, fmt.Errorf("consul east: publish: %w", consul.ErrUnreachable)
+	}
+	if s.Held[d.Cluster].Epoch > d.Epoch {
+		return consul.Result{}, fmt.Errorf("consul east: publish: %w", consul.ErrStale)
+	}
+	s.writes++
+	s.Held[d.Cluster] = d
+	return consul.Result{Changed: true}, nil
+}
+
+func (s *Store) Show(_ context.Context, d topology.Document) (topology.Stored, error) {
+	s.Mu.Lock()
+	defer s.Mu.Unlock()
+	if s.Down {
+		return topology.Stored{}, consul.ErrUnreachable
+	}
+	held := s.Held[d.Cluster]
+	return topology.Stored{Epoch: held.Epoch, Document: &held}, nil
+}
+
+func (s *Store) Check(context.Context, []string) doctor.Store {
+	s.Mu.Lock()
+	defer s.Mu.Unlock()
+	return doctor.Store{Name: "east", Denied: s.Denies}
+}
+
+func (s *Store) Watch(ctx context.Context, notice func([]topology.Change, error)) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case d := <-s.Drift:
+			notice(d, nil)
+		}
+	}
+}
+
+func (s *Store) Register(_ context.Context, _ string, services []consul.Service) error {
+	s.Mu.Lock()
+	defer s.Mu.Unlock()
+	if s.Down {
+		return consul.ErrUnreachable
+	}
+	s.Known = services
+	return nil
+}
+
+func (s *Store) Members(context.Context, string) ([]consul.Member, error) {
+	s.Mu.Lock()
+	defer s.Mu.Unlock()
+	if s.Down {
+		return nil, consul.ErrUnreachable
+	}
+	return s.Registered, nil
+}
+
+func (s *Store) Forget(string) {}
+
+func (s *Store) Close() {}
+
+func (s *Store) Set(down bool) {
+	s.Mu.Lock()
+	defer s.Mu.Unlock()
+	s.Down = down
+}
+
+func (s *Store) Document() (topology.Document, int) {
+	s.Mu.Lock()
+	defer s.Mu.Unlock()
+	return s.Held["main"], s.writes
+}

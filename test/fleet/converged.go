@@ -1,0 +1,83 @@
+package fleet
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/test/lab"
+)
+
+// patience is the time limit for a fleet to become healthy, even on a busy host.
+const patience = 2 * time.Minute
+
+// recently is the maximum age of the last heartbeat of a running sidecar.
+const recently = time.Second
+
+// Converged waits until the fleet is healthy: a leader, an open writer, every running server a
+// replica of it with both threads, no open recovery, and every proxy of a running sidecar at the
+// newest epoch.
+func (f *Fleet) Converged(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	err := lab.Eventually(ctx, "the fleet is well", 20*time.Millisecond, func() (bool, string) {
+		s, err := f.Status(ctx)
+		if err != nil {
+			return false, err.Error()
+		}
+		state := f.unwell(s)
+		return state == "", state
+	})
+	if err != nil {
+		var logs strings.Builder
+		for _, p := range f.Sidecars {
+			logs.WriteString("\n" + p.LogTail(15))
+		}
+		return fmt.Errorf("%w%s", err, logs.String())
+	}
+	return nil
+}
+
+// unwell describes what is still wrong; empty if the fleet is healthy.
+func (f *Fleet) unwell(s api.Status) string {
+	c := cluster(s)
+	if c.Epoch == 0 || c.Mode != "open" || c.Recovery != nil {
+		return fmt.Sprintf("%s at epoch %d is %q; %s", c.Name, c.Epoch, c.Mode, c.Sentence)
+	}
+	if state := f.unwellServer(c); state != "" {
+		return state
+	}
+	if len(c.Instances) < len(f.DB.Servers) {
+		return fmt.Sprintf("%d of %d servers are known", len(c.Instances), len(f.DB.Servers))
+	}
+	for i, n := range s.Nodes[:min(len(s.Nodes), len(f.Sidecars))] { // a node may be configured before it exists
+		// A report from a process that has ended since proves nothing.
+		if f.Sidecars[i].Running() && !f.Sidecars[i].Frozen() && (n.HeartbeatAge == nil || n.HeartbeatAge.D() > recently) {
+			return n.Name + " is not heard"
+		}
+		if f.Sidecars[i].Running() && !f.Sidecars[i].Frozen() && f.Proxies[i].Running() && n.Applied[Cluster] < c.Epoch {
+			return fmt.Sprintf("%s's proxy applied epoch %d of %d: %s", n.Name, n.Applied[Cluster], c.Epoch,
+				strings.Join(n.Trouble, "; "))
+		}
+	}
+	return ""
+}
+
+// unwellServer is unwell for the database servers that run.
+func (f *Fleet) unwellServer(c api.ClusterStatus) string {
+	for _, inst := range c.Instances {
+		srv := f.DB.ByAddr(string(inst.Addr))
+		if srv == nil || !srv.Running() || srv.Frozen() {
+			continue
+		}
+		healthy := inst.Reach == "up" && (inst.Addr == c.Primary && !inst.ReadOnly ||
+			inst.Addr != c.Primary && inst.ReadOnly && inst.IO == "yes" && inst.SQL == "yes")
+		if !healthy {
+			return fmt.Sprintf("%s is %s and %s, IO %q, SQL %q; %s", inst.Addr, inst.Role, inst.Reach, inst.IO,
+				inst.SQL, c.Sentence)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,364 @@
+// Package fleet starts a whole Remora installation in a lab: replicating database servers, and a
+// ProxySQL (or its stand-in) and a sidecar for each node. It also contains the scenarios of the
+// demo, the acceptance tests and the benchmarks, seen from clients that know nothing of Remora.
+package fleet
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/internal/doctor"
+	"github.com/remora-ha/remora/test/lab"
+)
+
+// Cluster is the alias of the fleet's replication cluster.
+const Cluster = "main"
+
+// The hostgroups of the cluster in every proxy.
+const (
+	WriterHostgroup = 10
+	ReaderHostgroup = 20
+)
+
+// Options describe a fleet. The zero value has three servers and three nodes.
+type Options struct {
+	Topology lab.Spec
+	Nodes    int  // sidecars, each with a proxy; 0 for 3
+	StandIn  bool // use the stand-in even if ProxySQL is installed
+	// Policy is YAML that is put under the cluster's `policy:`, such as
+	// "anti_flap: 0s". Semi-sync topologies get durability: semi_sync by itself.
+	Policy string
+	// Config is YAML that is added to each sidecar's configuration, such as webhooks.
+	Config string
+	// Variables are set in every ProxySQL, by their full name.
+	Variables map[string]string
+	// Binary is the remora program; built when empty.
+	Binary string
+	// Env is added to the sidecars' environment.
+	Env []string
+	// Observe has the sidecars only observe the cluster. The proxies then route it from the start, as
+	// another tool would. With HAProxy there is a Consul, and no HAProxy.
+	Observe bool
+	// HAProxy adds a Consul and, on each node, an HAProxy whose configuration the
+	// sidecar renders from it.
+	HAProxy bool
+	// Hosts puts each node (a sidecar and its proxy) and each server on a host of its own,
+	// of one network that can be cut.
+	Hosts bool
+	// Unencrypted disables encryption between the sidecars. REMORA_LAB_PLAIN does so for all fleets.
+	Unencrypted bool
+	// Join makes the sidecars discover each other through Consul instead of a list.
+	Join bool
+	// Second is a second cluster, whose primary replicates from that of the first; nil for none.
+	Second *lab.Spec
+	// Prepare changes the servers before the sidecars start; nil for nothing.
+	Prepare func(ctx context.Context, db *lab.Topology) error
+}
+
+// Fleet is a running installation.
+type Fleet struct {
+	Lab      *lab.Lab
+	DB       *lab.Topology
+	Second   *lab.Topology // nil without a second cluster
+	Proxies  []*lab.Proxy
+	Sidecars []*lab.Process
+	APIs     []string // of the sidecars, host:port
+	// SecretFile holds the fleet secret; "" where the fleet is plain.
+	SecretFile string
+	Binary     string
+	Consul     *lab.Consul    // nil without HAProxy
+	HAProxys   []*lab.HAProxy // one a node
+	Network    *lab.Network   // nil without hosts
+	Nodes      []*lab.Host    // of the sidecars, nil where they run on the machine itself
+
+	// RenewDiverged makes ReturnServer rebuild diverged servers of any flavor, not only MySQL.
+	RenewDiverged bool
+
+	clients []*api.Client
+	nodes   []outsideNode
+	rafts   []string // host:port, one a sidecar
+	keys    string   // the file with the servers' public keys
+}
+
+// Start starts all processes and waits until every proxy routes the cluster. The processes end with
+// the lab.
+func Start(ctx context.Context, l *lab.Lab, opts Options) (*Fleet, error) {
+	if opts.Nodes == 0 {
+		opts.Nodes = 3
+	}
+	f := &Fleet{Lab: l, Binary: opts.Binary, Nodes: make([]*lab.Host, opts.Nodes)}
+	var err error
+	if opts.Hosts {
+		if err := f.startNetwork(ctx, &opts); err != nil {
+			return nil, err
+		}
+	}
+	if f.Binary == "" {
+		if f.Binary, err = l.BuildTool(ctx, "github.com/remora-ha/remora/cmd/remora"); err != nil {
+			return nil, fmt.Errorf("build remora: %w", err)
+		}
+	}
+	if f.DB, err = l.Topology(ctx, opts.Topology); err != nil {
+		return nil, fmt.Errorf("start the database servers: %w", err)
+	}
+	if opts.Prepare != nil {
+		if err := opts.Prepare(ctx, f.DB); err != nil {
+			return nil, fmt.Errorf("prepare the database servers: %w", err)
+		}
+	}
+	if err := f.startSecond(ctx, opts); err != nil {
+		return nil, err
+	}
+	if err := f.startProxies(ctx, &opts); err != nil {
+		return nil, err
+	}
+	if opts.HAProxy {
+		if err := f.startConsul(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if err := f.startSidecars(ctx, opts); err != nil {
+		return nil, err
+	}
+	if opts.Observe {
+		return f, f.observed(ctx)
+	}
+	if opts.HAProxy {
+		if err := f.startHAProxys(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return f, f.Converged(ctx)
+}
+
+func (f *Fleet) startProxies(ctx context.Context, opts *Options) error {
+	variables, err := Greeting(ctx, f.DB.Primary())
+	if err != nil {
+		return err
+	}
+	maps.Copy(variables, opts.Variables)
+	var routed []lab.ProxyServer
+	if opts.Observe {
+		routed = Routed(f.DB.Primary(), f.DB.Servers)
+	}
+	for i := range opts.Nodes {
+		p, err := f.Lab.Proxy(ctx, lab.ProxyOptions{
+			Servers: routed,
+			Name:    fmt.Sprintf("proxy%d", i+1), WriterHostgroup: WriterHostgroup, StandIn: opts.StandIn, Host: f.Nodes[i],
+			Variables: variables,
+		})
+		if err != nil {
+			return fmt.Errorf("start proxy %d: %w", i+1, err)
+		}
+		f.Proxies = append(f.Proxies, p)
+	}
+	return nil
+}
+
+// Routed are the rows of a proxy that another tool than Remora manages.
+func Routed(primary *lab.Server, servers []*lab.Server) []lab.ProxyServer {
+	rows := []lab.ProxyServer{{Hostgroup: WriterHostgroup, Addr: primary.Addr}}
+	for _, s := range servers {
+		if s != primary {
+			rows = append(rows, lab.ProxyServer{Hostgroup: ReaderHostgroup, Addr: s.Addr})
+		}
+	}
+	return rows
+}
+
+// observed waits until the sidecars know the primary of a cluster that they only observe, and
+// report their proxies.
+func (f *Fleet) observed(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	return lab.Eventually(ctx, "the cluster is observed", 20*time.Millisecond, func() (bool, string) {
+		s, err := f.Status(ctx)
+		if err != nil {
+			return false, err.Error()
+		}
+		c := cluster(s)
+		return c.Observed && c.Primary != "" && c.Writes.Possible == "yes" && len(c.Instances) == len(f.DB.Servers),
+			fmt.Sprintf("%s; %s", c.Sentence, c.Writes)
+	})
+}
+
+func (f *Fleet) startSidecars(ctx context.Context, opts Options) (err error) {
+	if f.keys, err = lab.PublicKeys(); err != nil {
+		return err
+	}
+	var nodes strings.Builder
+	for i := range opts.Nodes {
+		apiPort, err := f.Lab.Port()
+		if err != nil {
+			return err
+		}
+		raftPort, err := f.Lab.Port()
+		if err != nil {
+			return err
+		}
+		apiAddr, raftAddr := f.Nodes[i].Addr(apiPort), f.Nodes[i].Addr(raftPort)
+		f.APIs, f.rafts = append(f.APIs, apiAddr), append(f.rafts, raftAddr)
+		fmt.Fprintf(&nodes, "  - {name: node%d, raft: %q, api: %q}\n", i+1, raftAddr, apiAddr)
+	}
+	if err := f.startAccess(&opts); err != nil {
+		return err
+	}
+	if err := f.connect(); err != nil {
+		return err
+	}
+	for i := range opts.Nodes {
+		name := nodeName(i)
+		p, err := f.Lab.Sidecar(ctx, lab.SidecarOptions{
+			Name: name, Binary: f.Binary, Host: f.Nodes[i],
+			Config: f.config(i, nodes.String(), f.DataDir(i), opts),
+			Env: append([]string{
+				"REMORA_MYSQL_PASSWORD=" + lab.RemoraUser.Password,
+				"REMORA_REPLICATION_PASSWORD=" + lab.ReplUser.Password,
+				"REMORA_PROXYSQL_PASSWORD=" + lab.AdminUser.Password,
+			}, opts.Env...),
+		})
+		if err != nil {
+			return fmt.Errorf("start sidecar %s: %w", name, err)
+		}
+		f.Sidecars = append(f.Sidecars, p)
+	}
+	return nil
+}
+
+func (f *Fleet) config(i int, nodes, dataDir string, opts Options) string {
+	members := "nodes:\n" + nodes
+	if opts.Join {
+		members = f.join(i)
+	}
+	policy := strings.TrimRight(opts.Policy, "\n")
+	if opts.Topology.Server.SemiSync {
+		policy += "\ndurability: semi_sync"
+	}
+	policy = strings.ReplaceAll(strings.TrimSpace(policy), "\n", "\n      ")
+	if policy == "" {
+		policy = "{}"
+	}
+	mode := ""
+	if opts.Observe {
+		mode = "mode: observe\n"
+	}
+	return fmt.Sprintf(`node: node%d
+data_dir: %q
+%smysql:
+  user: %s
+  password: {env: REMORA_MYSQL_PASSWORD}
+  replication_user: %s
+  replication_password: {env: REMORA_REPLICATION_PASSWORD}
+  public_keys: %q
+discovery: {allow: ["*"]}
+proxysql:
+  admin: %q
+  user: %s
+  password: {env: REMORA_PROXYSQL_PASSWORD}
+lease: {file: %q}
+log: {level: %s}
+%s%s%sclusters:
+  %s:
+    seeds: [%q]
+    hostgroups: {writer: %d, reader: %d}
+    policy:
+      %s
+%s`, i+1, dataDir, members, lab.RemoraUser.Name, lab.ReplUser.Name, f.keys, f.Proxies[i].AdminAddr, lab.AdminUser.Name, f.LeaseFile(i), logLevel(), f.outside(i),
+		f.access(), opts.Config+mode, Cluster, f.DB.Servers[0].Addr, WriterHostgroup, ReaderHostgroup, policy, f.second())
+}
+
+// DataDir is where sidecar i, from 0, keeps its log.
+func (f *Fleet) DataDir(i int) string {
+	return filepath.Join(f.Lab.Dir(), fmt.Sprintf("node%d", i+1), "data", "raft")
+}
+
+func logLevel() string {
+	if level := os.Getenv("REMORA_LOG_LEVEL"); level != "" {
+		return level
+	}
+	return "info"
+}
+
+// ProxyKind says what the proxies are: a version of ProxySQL, or the stand-in.
+func (f *Fleet) ProxyKind() string { return f.Proxies[0].Kind() }
+
+// ClientAddrs are where clients connect to the proxies.
+func (f *Fleet) ClientAddrs() []string {
+	addrs := make([]string, len(f.Proxies))
+	for i, p := range f.Proxies {
+		addrs[i] = p.ClientAddr
+	}
+	return addrs
+}
+
+// Greeting is the setting that makes ProxySQL tell its clients the same version as a server.
+func Greeting(ctx context.Context, s *lab.Server) (variables map[string]string, err error) {
+	version := ""
+	if err := s.DB().QueryRowContext(ctx, "SELECT VERSION()").Scan(&version); err != nil {
+		return nil, fmt.Errorf("read the servers' version: %w", err)
+	}
+	return map[string]string{"mysql-server_version": doctor.HandshakeVersion(version)}, nil
+}
+
+// Status asks the sidecars in turn until one that knows a leader answers.
+func (f *Fleet) Status(ctx context.Context) (api.Status, error) {
+	err := fmt.Errorf("no sidecar runs")
+	for i, c := range f.clients {
+		if !f.Sidecars[i].Running() || f.Sidecars[i].Frozen() {
+			continue
+		}
+		bounded, cancel := context.WithTimeout(ctx, time.Second)
+		var s api.Status
+		s, err = c.Status(bounded)
+		cancel()
+		if err == nil && s.Leader != "" {
+			return s, nil
+		}
+		if err == nil {
+			err = fmt.Errorf("%s knows no leader", s.Node)
+		}
+	}
+	return api.Status{}, err
+}
+
+// Leader returns the current leader.
+func (f *Fleet) Leader(ctx context.Context) (*lab.Process, error) {
+	s, err := f.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	i := slices.IndexFunc(f.Sidecars, func(p *lab.Process) bool { return p.Name == s.Leader })
+	if i < 0 {
+		return nil, fmt.Errorf("the leader is %q, which is not in this fleet", s.Leader)
+	}
+	return f.Sidecars[i], nil
+}
+
+// Primary is the server that is routed as writer now.
+func (f *Fleet) Primary(ctx context.Context) (*lab.Server, error) {
+	s, err := f.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	p := f.DB.ByAddr(string(cluster(s).Primary))
+	if p == nil {
+		return nil, fmt.Errorf("the primary is %q, which is not in this fleet", cluster(s).Primary)
+	}
+	return p, nil
+}
+
+func cluster(s api.Status) api.ClusterStatus {
+	for _, c := range s.Clusters {
+		if c.Name == Cluster {
+			return c
+		}
+	}
+	return api.ClusterStatus{}
+}

@@ -1,0 +1,53 @@
+package fleet_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/test/fleet"
+	"github.com/remora-ha/remora/test/lab"
+)
+
+// The primary dies during a pause. Nobody fails over until the pause has ended, also not a new
+// leader, and the history says what would have happened.
+func TestAPausedClusterFailsOverAfterThePause(t *testing.T) {
+	ctx, f, load := start(t, fleet.Options{Policy: "anti_flap: 0s"},
+		lab.LoadOptions{Writers: 1, Pace: 10 * time.Millisecond})
+	for _, changesLeader := range []bool{false, true} {
+		old, err := f.Primary(ctx)
+		must(t, err)
+		remora(t, ctx, f, "", "pause", fleet.Cluster, "--for", "3m", "--reason", "new switch").want(t, 0,
+			"Paused cluster main")
+		must(t, old.Kill())
+		suppressed := func() {
+			eventually(t, ctx, "the suppressed failover in the status", func() (bool, string) {
+				c, err := state(ctx, f)
+				return err == nil && len(c.Suppressed) > 0, c.Sentence
+			})
+		}
+		suppressed()
+		if changesLeader {
+			leader, err := f.Leader(ctx)
+			must(t, err)
+			must(t, leader.Kill())
+			suppressed()
+			must(t, leader.Start(ctx))
+		}
+		hold(ctx, 10*time.Second)
+		if c := ledState(t, ctx, f); string(c.Primary) != old.Addr || c.Recovery != nil || c.Paused == nil {
+			t.Fatalf("a failover started during the pause: %+v", c)
+		}
+		remora(t, ctx, f, "", "recoveries").want(t, 0, "suppressed failover", "not started", old.Addr)
+		out := remora(t, ctx, f, "", "status")
+		out.want(t, 2, "new switch", "remora resume main", "Not done  failover from "+old.Addr)
+		t.Log(out.stdout)
+		resumed := time.Now()
+		remora(t, ctx, f, "", "resume", fleet.Cluster).want(t, 0, "Resumed cluster main")
+		back, err := load.First(ctx, resumed)
+		must(t, err)
+		t.Logf("leader changed: %v; writes possible %s after the pause", changesLeader, back.Sub(resumed))
+		_, err = f.ReturnServer(ctx, old)
+		must(t, err)
+	}
+	nothingLost(t, ctx, f, load)
+}

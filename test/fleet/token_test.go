@@ -1,0 +1,69 @@
+package fleet_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/test/fleet"
+	"github.com/remora-ha/remora/test/lab"
+)
+
+// A token created on one node works on all nodes. After its revocation, no node accepts it.
+func TestTokensCountOnEveryNode(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
+	t.Cleanup(cancel)
+	f, err := fleet.Start(ctx, lab.ForTest(t, lab.Options{Logf: t.Logf}),
+		fleet.Options{Topology: lab.Spec{Servers: 2}, Policy: "switchover: {max_lag: 1m}"})
+	must(t, err)
+	user := func(i int, token string) *api.Client {
+		c, err := f.User(i, token)
+		must(t, err)
+		return c
+	}
+	admin, err := f.Client(1).CreateToken(ctx, api.TokenRequest{Name: "first", Role: "admin"})
+	must(t, err)
+	oncall, err := user(0, admin.Token).CreateToken(ctx, api.TokenRequest{Name: "oncall", Role: "operate"})
+	must(t, err)
+	for i := range f.APIs {
+		if _, err := user(i, oncall.Token).Topology(ctx, fleet.Cluster); err != nil {
+			t.Errorf("with the new token: %v", err)
+		}
+		if _, err := user(i, "").Status(ctx); !errors.Is(err, api.ErrUnauthorized) {
+			t.Errorf("without a token: %v", err)
+		}
+		if _, err := user(i, oncall.Token).Tokens(ctx); !errors.Is(err, api.ErrForbidden) {
+			t.Errorf("with a role that does not permit it: %v", err)
+		}
+	}
+
+	c := user(2, oncall.Token)
+	request := api.RecoveryRequest{Request: failover.Request{ID: "s", Kind: failover.KindSwitchover, By: "ana"}}
+	if _, err := c.Recover(ctx, fleet.Cluster, request); err != nil {
+		t.Fatal(err)
+	}
+	var r failover.Recovery
+	if err := lab.Eventually(ctx, "the switchover's end", 50*time.Millisecond, func() (done bool, state string) {
+		r, err = c.Recovery(ctx, "s")
+		return err == nil && r.Outcome != failover.InProgress, string(r.Outcome)
+	}); err != nil {
+		t.Fatal(err)
+	}
+	if r.Outcome != failover.Succeeded || r.Intent.By != "ana (token oncall)" ||
+		!strings.Contains(r.Intent.Reason, "ana (token oncall)") {
+		t.Errorf("it was asked for by %q and is %s: %s%s", r.Intent.By, r.Outcome, r.Intent.Reason, r.Error)
+	}
+
+	if err := user(1, admin.Token).RevokeToken(ctx, "oncall"); err != nil {
+		t.Fatal(err)
+	}
+	for i := range f.APIs {
+		if _, err := user(i, oncall.Token).Status(ctx); !errors.Is(err, api.ErrUnauthorized) {
+			t.Errorf("with the revoked token: %v", err)
+		}
+	}
+}

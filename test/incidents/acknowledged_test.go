@@ -1,0 +1,94 @@
+package incidents
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/test/fleet"
+	"github.com/remora-ha/remora/test/lab"
+)
+
+// Tests of acknowledged writes, and of commits that wait for an acknowledgement when a recovery
+// begins.
+
+// outageLimit is how long clients may be without a primary on a busy machine.
+const outageLimit = 20 * time.Second
+
+// strike is a fault of a primary.
+type strike func(primary *lab.Server) error
+
+// recovers injects a fault into the primary while clients write. Writes must resume in time, all
+// running servers must replicate again (after a repair if necessary), and no acknowledged write may
+// be lost.
+func recovers(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.Load, fail strike, repair func()) {
+	t.Helper()
+	r, err := f.ApplyFault(ctx, load, "the failure", fail, func() error { repair(); return nil })
+	must(t, err)
+	t.Log(r)
+	if r.WritableAfter > outageLimit {
+		t.Errorf("clients could not write for %s", r.WritableAfter)
+	}
+	nothingLost(t, ctx, load, r.To)
+}
+
+func nothing() {}
+
+// nothingLost ends a load and compares its acknowledged writes with the rows of the primary.
+func nothingLost(t *testing.T, ctx context.Context, load *lab.Load, primary *lab.Server) {
+	t.Helper()
+	load.Stop()
+	v, err := load.Verify(ctx, primary.DB())
+	must(t, err)
+	t.Log(v)
+	if len(v.Lost) > 0 || v.Doubled > 0 {
+		t.Error(v)
+	}
+}
+
+// cybozu-go/moco#947: a single server grows to three. Semi-sync is asked for while the
+// new replicas are still empty.
+func TestASingleServerGrowsToThreeWhileClientsWrite(t *testing.T) {
+	ctx, f := replay(t, complete, fleet.Options{Topology: lab.Spec{Servers: 1}})
+	primary := f.DB.Primary()
+	must(t, primary.Exec(ctx, "CREATE TABLE lab.big (id INT AUTO_INCREMENT PRIMARY KEY, what MEDIUMBLOB)"))
+	for range 8 {
+		must(t, primary.Exec(ctx, "INSERT INTO lab.big (what) SELECT REPEAT('x', 1000000)"))
+	}
+	load, err := f.Lab.Load(ctx, lab.LoadOptions{Addrs: f.ClientAddrs(), Pace: 10 * time.Millisecond})
+	must(t, err)
+	began := time.Now()
+	edit(t, f.Sidecars[0].ConfigFile(), func(text string) string {
+		return strings.Replace(text, "policy:\n      {}", "policy:\n      durability: semi_sync", 1)
+	})
+	must(t, f.Sidecars[0].Restart(ctx))
+	for _, name := range []string{"db1", "db2"} {
+		opts := lab.ServerOptions{Name: name, SemiSync: true}
+		if primary.Flavor() == lab.MariaDB {
+			opts.ExtraArgs = []string{"--read-binlog-speed-limit=1000"} // KB a second
+		}
+		s, err := f.Lab.Server(ctx, opts)
+		must(t, err)
+		f.DB.Servers = append(f.DB.Servers, s)
+		must(t, s.Replicate(ctx, primary, 0))
+	}
+	const active = "SHOW GLOBAL STATUS WHERE Variable_name IN " +
+		"('Rpl_semi_sync_master_status', 'Rpl_semi_sync_source_status')"
+	eventually(t, ctx, "two replicas that acknowledge", func() (bool, string) {
+		n, err := primary.SemiSyncClients(ctx)
+		must(t, err)
+		row, err := primary.Row(ctx, active)
+		return n == 2 && row["Value"] == "ON", fmt.Sprint(n, row, err)
+	})
+	must(t, f.Converged(ctx))
+	_, err = load.AwaitWrites(ctx, time.Now())
+	must(t, err)
+	if w := load.Window(began, time.Now()); w.Outage.Duration() > 5*time.Second {
+		t.Errorf("clients could not write for %s", w.Outage.Duration())
+	} else {
+		t.Log(w)
+	}
+	nothingLost(t, ctx, load, primary)
+}

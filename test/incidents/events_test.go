@@ -1,0 +1,67 @@
+package incidents
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/test/fleet"
+	"github.com/remora-ha/remora/test/lab"
+)
+
+// tick is an event that writes each second, under an account that ignores MariaDB's read_only.
+var tick = []string{
+	"CREATE TABLE lab.ticks (id INT AUTO_INCREMENT PRIMARY KEY, server INT)",
+	"CREATE EVENT lab.tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO lab.ticks (server) VALUES (@@server_id)",
+}
+
+// many is how many other events there are.
+const many = 300
+
+// newest returns which server's event wrote last, and how often.
+func newest(ctx context.Context, s *lab.Server) (server, rows string) {
+	row, err := s.Row(ctx, "SELECT server, (SELECT COUNT(*) FROM lab.ticks) AS n FROM lab.ticks ORDER BY id DESC LIMIT 1")
+	if err != nil {
+		return err.Error(), ""
+	}
+	return row["server"], row["n"]
+}
+
+// A scheduled event continues only on the new primary, and the old one gets no errant transactions.
+func TestAScheduledEventFollowsThePrimary(t *testing.T) {
+	ctx, f := replay(t, complete,
+		fleet.Options{Topology: lab.Spec{Server: lab.ServerOptions{ExtraArgs: []string{"--event-scheduler=ON"}}}})
+	old, next := f.DB.Servers[0], f.DB.Servers[1]
+	must(t, old.Exec(ctx, tick...))
+	for i := range many {
+		must(t, old.Exec(ctx,
+			fmt.Sprintf("CREATE EVENT lab.daily%d ON SCHEDULE EVERY 1 DAY STARTS NOW() + INTERVAL 1 DAY DO DO 1", i)))
+	}
+	eventually(t, ctx, "the event to run", func() (bool, string) {
+		_, rows := newest(ctx, next)
+		return rows != "", rows
+	})
+	for _, s := range []*lab.Server{next, old} { // there and back
+		if out, code := remora(t, ctx, f, "switchover", fleet.Cluster); code != 0 {
+			t.Fatalf("exit code %d: %s", code, out)
+		}
+		row, err := s.Row(ctx,
+			"SELECT @@server_id AS id, (SELECT COUNT(*) FROM information_schema.EVENTS WHERE STATUS = 'ENABLED') AS n")
+		must(t, err)
+		if row["n"] != strconv.Itoa(many+1) {
+			t.Errorf("%s of %d events are enabled on %s", row["n"], many+1, s.Name)
+		}
+		for _, reader := range f.DB.Servers {
+			since := time.Now()
+			eventually(t, ctx, "ticks of "+s.Name+" on "+reader.Name, func() (bool, string) {
+				server, rows := newest(ctx, reader)
+				return server == row["id"] && time.Since(since) > 2*time.Second, server + " " + rows
+			})
+		}
+	}
+	if c, err := status(ctx, f); err != nil || len(c.Findings) > 0 {
+		t.Errorf("%v %v", c.Findings, err)
+	}
+}

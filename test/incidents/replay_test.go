@@ -1,0 +1,148 @@
+package incidents
+
+import (
+	"bytes"
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"testing"
+	"time"
+
+	_ "github.com/go-sql-driver/mysql"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/test/fleet"
+	"github.com/remora-ha/remora/test/lab"
+)
+
+// scope says when an incident is run.
+type scope int
+
+const (
+	always   scope = iota // also by `make test`: only what takes a few seconds
+	complete              // by `make incidents` only
+)
+
+// replay starts a fleet for an incident: one sidecar and two servers where the
+// options do not say otherwise.
+func replay(t *testing.T, when scope, opts fleet.Options) (context.Context, *fleet.Fleet) {
+	t.Helper()
+	if when == complete && os.Getenv("REMORA_INCIDENTS") == "" {
+		t.Skip("`make incidents` plays it")
+	}
+	if opts.Nodes == 0 {
+		opts.Nodes = 1
+	}
+	if opts.Topology.Servers == 0 {
+		opts.Topology.Servers = 2
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
+	t.Cleanup(cancel)
+	f, err := fleet.Start(ctx, lab.ForTest(t, lab.Options{}), opts)
+	must(t, err)
+	return ctx, f
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	lab.Must(t, err)
+}
+
+// eventually waits up to a minute for a condition. The state says how far it is.
+func eventually(t *testing.T, ctx context.Context, what string, condition func() (done bool, state string)) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	must(t, lab.Eventually(ctx, what, 20*time.Millisecond, condition))
+}
+
+// status is that of the cluster.
+func status(ctx context.Context, f *fleet.Fleet) (api.ClusterStatus, error) {
+	return statusOf(ctx, f, fleet.Cluster)
+}
+
+func statusOf(ctx context.Context, f *fleet.Fleet, cluster string) (api.ClusterStatus, error) {
+	s, err := f.Status(ctx)
+	if err != nil {
+		return api.ClusterStatus{}, err
+	}
+	for _, c := range s.Clusters {
+		if c.Name == cluster {
+			return c, nil
+		}
+	}
+	return api.ClusterStatus{}, fmt.Errorf("the status has no cluster %s", cluster)
+}
+
+// finds waits for a finding. If the instance is not empty, the finding must be about it.
+func finds(t *testing.T, ctx context.Context, f *fleet.Fleet, code failover.Code,
+	instance string) (found failover.Finding) {
+	t.Helper()
+	eventually(t, ctx, fmt.Sprintf("the finding %s %s", code, instance), func() (bool, string) {
+		c, err := status(ctx, f)
+		if err != nil {
+			return false, err.Error()
+		}
+		i := slices.IndexFunc(c.Findings, func(f failover.Finding) bool {
+			return f.Code == code && (instance == "" || string(f.Instance) == instance)
+		})
+		if i < 0 {
+			return false, fmt.Sprintf("%s; findings: %v", c.Sentence, c.Findings)
+		}
+		found = c.Findings[i]
+		return true, ""
+	})
+	return found
+}
+
+// remora runs a command line and returns its whole output and exit code.
+func remora(t *testing.T, ctx context.Context, f *fleet.Fleet, args ...string) (out string, code int) {
+	t.Helper()
+	var both bytes.Buffer
+	cmd := exec.CommandContext(ctx, f.Binary, args...)
+	cmd.Env = append(os.Environ(), "REMORA_CONFIG="+f.Sidecars[0].ConfigFile())
+	cmd.Stdout, cmd.Stderr = &both, &both
+	var exit *exec.ExitError
+	if err := cmd.Run(); err != nil && !errors.As(err, &exit) {
+		t.Fatalf("remora %v: %v", args, err)
+	}
+	return both.String(), cmd.ProcessState.ExitCode()
+}
+
+// clientsWrite waits until an application can write through the first proxy.
+func clientsWrite(t *testing.T, ctx context.Context, f *fleet.Fleet) {
+	t.Helper()
+	db, err := sql.Open("mysql", f.Proxies[0].DSN(lab.AppUser, "lab"))
+	must(t, err)
+	defer db.Close()
+	eventually(t, ctx, "a write of an application", func() (bool, string) {
+		bounded, cancel := context.WithTimeout(ctx, 5*time.Second)
+		defer cancel()
+		_, err := db.ExecContext(bounded, "CREATE TABLE IF NOT EXISTS lab.incident (id INT AUTO_INCREMENT PRIMARY KEY)")
+		if err == nil {
+			_, err = db.ExecContext(bounded, "INSERT INTO lab.incident VALUES ()")
+		}
+		return err == nil, fmt.Sprint(err)
+	})
+}
+
+// keptEverywhere ends a load, and checks that every server has its acknowledged writes.
+func keptEverywhere(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.Load) {
+	t.Helper()
+	load.Stop()
+	must(t, f.Converged(ctx))
+	must(t, f.CaughtUp(ctx))
+	for _, s := range f.DB.Servers {
+		v, err := load.Verify(ctx, s.DB())
+		must(t, err)
+		t.Logf("%s: %v", s.Name, v)
+		if len(v.Lost) > 0 {
+			t.Errorf("%s lacks acknowledged writes", s.Name)
+		}
+	}
+}

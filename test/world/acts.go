@@ -1,0 +1,361 @@
+package world
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// acts executes the steps of a plan on the simulated servers for one sidecar, in the same way as
+// package mysql: each reads the state, changes what differs and verifies it, so it can be repeated.
+type acts struct {
+	p       *process
+	confirm func(context.Context) error // called before a server is changed
+	admits  func(a topology.Addr, id string) error
+}
+
+// Close implements sidecar.Servers.
+func (acts) Close() {}
+
+// StatementsEnded implements sidecar.Servers: what an act sends here takes effect before its end.
+func (acts) StatementsEnded(topology.Addr) (since time.Time, ok bool) { return since, true }
+
+// Do implements sidecar.Servers.
+func (a acts) Do(ctx context.Context, step failover.Step) error {
+	w, host := a.p.node.w, a.p.node.host
+	w.mu.Lock()
+	s := w.server(step.Target) // the connection stays with this server
+	w.mu.Unlock()
+	if s == nil {
+		return fmt.Errorf("%s: no such server", step)
+	}
+	w.checks.actBegins(ctx, a.p, step)
+	fail := func(err error) error {
+		w.event("%s: %s failed: %v", a.p.node.name, step, err)
+		return fmt.Errorf("%s: %w", step, err)
+	}
+	if err := a.p.enter(ctx); err != nil {
+		return fail(err)
+	}
+	if err := w.net.pass(ctx, host, s.host, SQLPort); err != nil {
+		return fail(err)
+	}
+	err := a.confirm(ctx)
+	if err == nil {
+		err = a.admits(step.Target, strconv.Itoa(int(s.id)))
+	}
+	if err == nil {
+		w.checks.actOn(a.p, s, step)
+		err = a.act(ctx, s, step)
+	}
+	// The answer may be lost though the act was done.
+	if lost := w.net.pass(ctx, s.host, host, SQLPort); err == nil {
+		err = lost
+	}
+	if err != nil {
+		return fail(err)
+	}
+	w.event("%s: %s done", a.p.node.name, step)
+	w.stepDone(a.p, step.String())
+	return nil
+}
+
+// act executes a step on a server that can answer.
+func (a acts) act(ctx context.Context, s *server, step failover.Step) error {
+	s.w.mu.Lock()
+	up, fault := s.up, s.fault
+	s.w.mu.Unlock()
+	do := serverActs[step.Do]
+	switch {
+	case !up:
+		return errRefused
+	case fault != "":
+		return fmt.Errorf("the server %s", fault)
+	case do == nil:
+		s.w.fail("the simulation has no function for the act %q: add it to serverActs", step.Do)
+		return fmt.Errorf("unknown act %q", step.Do)
+	}
+	return do(s, ctx, step)
+}
+
+// serverActs are the functions for the acts on a server. Clone and Inject are missing, because no
+// simulated policy uses them.
+var serverActs = map[failover.Act]func(*server, context.Context, failover.Step) error{
+	failover.SetReadOnly:    (*server).setReadOnly,
+	failover.CatchUp:        (*server).catchUp,
+	failover.Drain:          (*server).drain,
+	failover.Promote:        (*server).promote,
+	failover.SetWritable:    (*server).open,
+	failover.Repoint:        (*server).repoint,
+	failover.StopReceiving:  (*server).stopReceiving,
+	failover.StartReplica:   (*server).startReplica,
+	failover.SetSemiSync:    (*server).adjustSemiSync,
+	failover.DisableEvents:  locked(func(s *server) { s.event = false; s.notify() }),
+	failover.ReleaseCommits: locked(func(s *server) { s.append(&txn{origin: s.id, seq: s.nextSeq()}) }),
+	failover.Detach:         locked((*server).forget),
+}
+
+// locked turns a change into an act that runs under the mutex.
+func locked(change func(*server)) func(*server, context.Context, failover.Step) error {
+	return func(s *server, _ context.Context, _ failover.Step) error {
+		s.w.mu.Lock()
+		defer s.w.mu.Unlock()
+		change(s)
+		return nil
+	}
+}
+
+func (s *server) catchUp(ctx context.Context, step failover.Step) error {
+	return s.await(ctx, func() (bool, error) {
+		if s.sqlError != "" {
+			return false, errors.New(s.sqlError)
+		}
+		return s.state().HasApplied(step.Until), nil
+	})
+}
+
+// await waits until done returns true. It calls done under the mutex.
+func (s *server) await(ctx context.Context, done func() (bool, error)) error {
+	for {
+		s.w.mu.Lock()
+		ok, err := done()
+		up, changed := s.up, s.changed
+		s.w.mu.Unlock()
+		switch {
+		case err != nil:
+			return err
+		case !up:
+			return errLost
+		case ok:
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// killAfter is how long commits in progress may hold up read_only.
+const killAfter = 100 * time.Millisecond
+
+func (s *server) setReadOnly(ctx context.Context, step failover.Step) error {
+	if step.Drain > 0 {
+		bounded, cancel := context.WithTimeout(ctx, step.Drain.D())
+		err := s.await(bounded, func() (bool, error) { return len(s.commits) == 0, nil })
+		cancel()
+		if err != nil && bounded.Err() == nil {
+			return err
+		}
+	}
+	s.w.mu.Lock()
+	busy, ro := len(s.commits) > 0, s.readOnly
+	s.w.mu.Unlock()
+	if busy && !ro && !sleep(ctx, killAfter) {
+		return ctx.Err()
+	}
+	s.w.mu.Lock()
+	defer s.w.mu.Unlock()
+	if !s.up {
+		return errLost
+	}
+	s.endSessions()
+	s.closed = s.closed || !s.readOnly
+	s.event = false
+	s.readOnly = true
+	s.notify()
+	return nil
+}
+
+func (s *server) drain(ctx context.Context, _ failover.Step) error {
+	s.w.mu.Lock()
+	if s.source != "" {
+		if !s.sql && s.sqlError == "" {
+			s.byFile = s.byFile || s.ioStop == nil
+			s.startSQL()
+		}
+		s.stopIO()
+	}
+	if s.lock != nil && !s.lock.keeps { // its session holds up the applier
+		s.unlock()
+	}
+	s.w.mu.Unlock()
+	err := s.await(ctx, func() (bool, error) {
+		if s.sqlError != "" {
+			return false, errors.New(s.sqlError)
+		}
+		return len(s.relay) == 0, nil
+	})
+	if err != nil {
+		return err // GTID positioning stays off
+	}
+	s.w.mu.Lock()
+	defer s.w.mu.Unlock()
+	s.byFile = false
+	return nil
+}
+
+// promote forgets the source and whatever the relay log still holds.
+func (s *server) promote(_ context.Context, step failover.Step) error {
+	s.w.mu.Lock()
+	defer s.w.mu.Unlock()
+	if err := s.admitWrites(); err != nil {
+		return err
+	}
+	if s.source != "" {
+		s.forget()
+	}
+	s.w.checks.promoted(s)
+	s.openLocked(step.SemiSync)
+	s.event = step.Events != nil
+	return nil
+}
+
+// forget is RESET SLAVE ALL; the caller holds the mutex.
+func (s *server) forget() {
+	s.stopIO()
+	s.source, s.relay, s.received, s.sql, s.sqlError, s.ioError, s.untried, s.byFile = "", nil, nil, false, "",
+		"", false, false
+	s.notify()
+}
+
+func (s *server) open(_ context.Context, step failover.Step) error {
+	s.w.mu.Lock()
+	defer s.w.mu.Unlock()
+	s.openLocked(step.SemiSync)
+	s.event = s.event || step.Events != nil
+	return nil
+}
+
+func (s *server) openLocked(plan *failover.SemiSyncPlan) {
+	s.setSemiSync(plan)
+	s.readOnly, s.closed = false, false
+	s.notify()
+	s.w.checks.look("%s accepts writes", s.addr)
+}
+
+// setSemiSync brings semi-sync to the plan; nil leaves it as it is.
+func (s *server) setSemiSync(plan *failover.SemiSyncPlan) {
+	if plan == nil {
+		return
+	}
+	s.semiRepl = plan.Replica
+	s.semiSource = plan.Source
+	if !plan.Source {
+		for t, c := range s.commits { // nobody waits any more
+			delete(s.commits, t)
+			close(c.done)
+		}
+	}
+}
+
+func (s *server) repoint(ctx context.Context, step failover.Step) error {
+	s.w.mu.Lock()
+	ro := s.readOnly
+	s.w.mu.Unlock()
+	if !ro {
+		if err := s.setReadOnly(ctx, step); err != nil {
+			return err
+		}
+	}
+	s.w.mu.Lock()
+	s.w.checks.repointed(s, step.Source)
+	same := s.source == step.Source && !s.byFile && s.sqlError == "" && (s.ioError == "" || s.io != topology.ThreadNo)
+	semi := step.SemiSync != nil && (s.semiRepl != step.SemiSync.Replica || s.semiSource != step.SemiSync.Source)
+	s.event = false
+	if !same {
+		s.forget()
+		s.source, s.untried = step.Source, true
+	}
+	if !same || semi {
+		s.stopIO()
+		s.setSemiSync(step.SemiSync)
+	}
+	s.startSQL()
+	s.startIO()
+	s.notify()
+	s.w.mu.Unlock()
+	return s.receives(ctx)
+}
+
+// stopReceiving stops the IO thread; what it received is applied.
+func (s *server) stopReceiving(_ context.Context, step failover.Step) error {
+	s.w.mu.Lock()
+	defer s.w.mu.Unlock()
+	if s.source != step.Source || s.io == topology.ThreadNo {
+		return nil
+	}
+	if s.sqlError != "" {
+		return errors.New(s.sqlError)
+	}
+	s.startSQL()
+	s.stopIO()
+	s.notify()
+	return nil
+}
+
+func (s *server) startReplica(ctx context.Context, step failover.Step) error {
+	s.w.mu.Lock()
+	if s.source != step.Source {
+		s.w.mu.Unlock()
+		return fmt.Errorf("it is to replicate from %s and does not", step.Source)
+	}
+	if p := step.SemiSync; p != nil && p.Unmet(s.state()) != "" {
+		s.stopIO()
+		s.setSemiSync(p)
+	}
+	s.startSQL()
+	s.startIO()
+	s.notify()
+	s.w.mu.Unlock()
+	return s.receives(ctx)
+}
+
+// adjustSemiSync changes semi-sync on a server that keeps its role. A running replica reconnects.
+func (s *server) adjustSemiSync(ctx context.Context, step failover.Step) error {
+	s.w.mu.Lock()
+	reconnect := step.SemiSync.Replica && s.io == topology.ThreadYes && s.sql &&
+		!s.state().SemiSync.ReplicaActive
+	if reconnect {
+		s.stopIO()
+	}
+	s.setSemiSync(step.SemiSync)
+	if reconnect {
+		s.startIO()
+	}
+	s.notify()
+	s.w.mu.Unlock()
+	if reconnect {
+		return s.receives(ctx)
+	}
+	return nil
+}
+
+// settle bounds the wait for an IO thread that connects without an error.
+const settle = 2 * time.Second
+
+func (s *server) receives(ctx context.Context) error {
+	for deadline := time.Now().Add(settle); time.Now().Before(deadline); {
+		s.w.mu.Lock()
+		io, ioError, sqlError := s.io, s.ioError, s.sqlError
+		s.w.mu.Unlock()
+		switch {
+		case sqlError != "":
+			return errors.New(sqlError)
+		case io == topology.ThreadNo && ioError != "":
+			return errors.New(ioError)
+		case io == topology.ThreadYes:
+			return nil
+		}
+		if !sleep(ctx, 10*time.Millisecond) {
+			return ctx.Err()
+		}
+	}
+	return nil
+}

@@ -1,0 +1,200 @@
+package world
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// sabotage is a mistake that the simulation must find. It is no switch in the
+// product: the text of a file is replaced in a copy, and a test binary is built
+// with that copy in its place.
+type sabotage struct {
+	name     string
+	file     string // in the module
+	old, new string // old stands in the file exactly once
+	breaks   string // how the failures that count begin, separated by |
+	more     []edit // further places
+}
+
+type edit struct{ file, old, new string }
+
+var sabotages = []sabotage{
+	{
+		name: "skip the wait for leases", file: "sidecar/heartbeat/evidence.go",
+		old:    "p.Node, p.LeaseExpired = name, left <= 0 && (",
+		new:    "p.Node, p.LeaseExpired = name, left <= 1<<62 || left <= 0 && (",
+		breaks: "invariant 1|invariant 7",
+	},
+	{
+		name: "grant a lease without a quorum round", file: "sidecar/heartbeat/receiver.go",
+		old:    "if err := r.Consensus.Verify(ctx); err != nil {",
+		new:    "if err := ctx.Err(); err != nil {",
+		breaks: "leases",
+	},
+	{
+		name: "acknowledge before fencing", file: "sidecar/proxy/reconciler.go",
+		old:    "	p, err := k.Admin.Apply(ctx, want, hg)\n",
+		new:    "	k.report(topology.Proxy{Epoch: want.Epoch, Mode: want.Mode})\n	p, err := k.Admin.Apply(ctx, want, hg)\n",
+		breaks: "invariant 1|invariant 7",
+	},
+	{
+		name: "ignore what the ledger must have reached", file: "sidecar/lease/holder.go",
+		old:    "(newest, enough bool) {\n",
+		new:    "(newest, enough bool) {\n	has = 1 << 62\n",
+		breaks: "invariant 2|invariant 10",
+	},
+	{
+		name: "route before there is a lease", file: "sidecar/lease/holder.go",
+		old:    "return &Holder{Clock: clock, last: now, Until: now.Boot}",
+		new:    "return &Holder{Clock: clock, last: now, Until: now.Boot + time.Hour}",
+		breaks: "invariant 1|invariant 2|invariant 7|invariant 10",
+	},
+	{
+		// Where errant transactions are seen, they refuse before this is asked.
+		name: "sort divergent sets, and see no errant transactions", file: "failover/position.go",
+		old:    "{ return gtid.OrderOf(p.covers(o), o.covers(p)) }",
+		new:    "{\n	return gtid.OrderOf(p.covers(o) || !o.covers(p), o.covers(p))\n}",
+		breaks: "invariant 5",
+		more: []edit{{"failover/errant.go", "if i == nil || i.State == nil || i == f.prim {",
+			"if i == nil || i.State == nil || i != f.prim || i == f.prim {"}},
+	},
+	{
+		name: "promote one with errant transactions", file: "failover/errant.go",
+		old:    "if i == nil || i.State == nil || i == f.prim {",
+		new:    "if i == nil || i.State == nil || i != f.prim || i == f.prim {",
+		breaks: "invariant 5",
+	},
+	{
+		name: "act without verified leadership", file: "sidecar/leader/executor.go",
+		old:    "err := e.Ports.Consensus.Verify(bounded)",
+		new:    "err := bounded.Err()",
+		breaks: "invariant 3",
+	},
+	{
+		name: "promote before the relay log is applied", file: "failover/plan_failover.go",
+		old:    "		p.positioning.completeTarget(p, &ch)\n",
+		new:    "",
+		breaks: "invariant 4",
+	},
+	{
+		name: "make a divergent old primary a replica", file: "failover/repairs.go",
+		old:    "return f.covers(f.prim.State, i.State) && !refusesRows(f.prim.State, i.State) &&",
+		new:    "return !refusesRows(f.prim.State, i.State) &&",
+		breaks: "invariant 5",
+	},
+	{
+		name: "commit the route before the promotion", file: "failover/plan.go",
+		old:    "	p.add(append([]Step{step}, p.followBeside(to)...)...)",
+		new:    "	_ = append([]Step{step}, p.followBeside(to)...)",
+		breaks: "invariant 8",
+	},
+	{
+		name: "leave replicas acknowledging for the old primary", file: "failover/durability.go",
+		old:    "	might, unknown := mightAcknowledge(p, ref)\n",
+		new:    "	might, unknown := mightAcknowledge(p, ref)\n	might, unknown = nil, 0\n",
+		breaks: "invariant 1|invariant 4|invariant 7",
+		more: []edit{
+			{"failover/plan_failover.go", "	awaited, why := proxiesToAwait(p)\n	stops := stopSteps(p)\n", "	awaited, why := proxiesToAwait(p)\n	stops := stopSteps(p)[:0]\n"},
+			{"failover/plan_failover.go", "		if !attachReplicas(p) {\n			return\n		}\n", ""},
+		},
+	},
+	{
+		name: "trust a relay log across a restart", file: "failover/acknowledged.go",
+		old:    "	return !f.p.Server(f.primary).Ignore && ",
+		new:    "	return f.s == nil && ",
+		breaks: "invariant 4",
+		more: []edit{
+			{"failover/acknowledged.go", "ch.lacking(); words != \"\" &&", "ch.lacking(); words == \"-\" &&"},
+			{"failover/topology/history.go", "		lost = had.SubtractCertain(now)\n", "		_ = had.SubtractCertain(now)\n"},
+		},
+	},
+	{
+		name: "promote without a test write", file: "test/world/acts.go",
+		old:    "	if err := s.admitWrites(); err != nil {\n		return err\n	}\n",
+		new:    "",
+		breaks: "promotion",
+	},
+	{
+		name: "forget to open the old primary when a switchover is rolled back", file: "failover/plan_rollback.go",
+		old:    "	if !untouched && (!from.Fresh() || !from.State.Writable() || lacking) {\n		p.add(Step{Do: SetWritable,",
+		new:    "	if from == nil && lacking && untouched {\n		p.add(Step{Do: SetWritable,",
+		breaks: "invariant 8",
+	},
+	{
+		name: "take each name for a server", file: "failover/topology/merge.go",
+		old:    "	return opt.Members.unite(instances)\n",
+		new:    "	return instances\n",
+		breaks: "invariant 11",
+		more: []edit{admitAll, {"sidecar/leader/discovery.go", "if !c.Snapshot.Instance(c.Snapshot.Resolve(a)).Fresh() {",
+			"if a != \"\" {"}},
+	},
+	{
+		name: "take whoever answers for the instance", file: "failover/topology/merge.go",
+		old:    "marked != nil {",
+		new:    "marked != nil && false {",
+		breaks: "invariant 12",
+		more:   []edit{admitAll},
+	},
+}
+
+// admitAll takes away what every act asks a server for besides.
+var admitAll = edit{"sidecar/verify.go", "	return func(a topology.Addr, id string) error {\n",
+	"	return func(a topology.Addr, id string) error {\n		id = \"\"\n"}
+
+// TestSabotages proves that the simulation can fail: it finds each mistake within
+// 10,000 schedules. It takes minutes; SIM_SABOTAGE picks some by name, "all" all.
+func TestSabotages(t *testing.T) {
+	pick := os.Getenv("SIM_SABOTAGE")
+	for _, s := range sabotages {
+		t.Run(s.name, func(t *testing.T) {
+			edits := append([]edit{{s.file, s.old, s.new}}, s.more...)
+			if _, err := replacements(t.TempDir(), moduleDir, edits); err != nil { // whether it is played or not
+				t.Fatal(err)
+			}
+			if pick == "" || pick != "all" && !strings.Contains(s.name, pick) {
+				t.Skip("make sabotage plays it")
+			}
+			r := run{bin: newSimulator(t, edits...), n: 10000, from: 1, until: strings.Split(s.breaks, "|")}
+			r.play(t)
+			if r.failed == nil {
+				t.Fatalf("not found in %d schedules", r.n)
+			}
+			t.Logf("found after %d schedules, seed %d: %s", r.next.Load(), r.failed.Seed, r.why)
+		})
+	}
+}
+
+const moduleDir = "../.."
+
+// replacements writes edited copies of source files into a directory. It returns their names by the
+// absolute names of the originals, as go build -overlay expects them.
+func replacements(dir, root string, edits []edit) (map[string]string, error) {
+	replace := map[string]string{}
+	for _, e := range edits {
+		source, err := filepath.Abs(filepath.Join(root, e.file))
+		if err != nil {
+			return nil, err
+		}
+		from := source
+		if done := replace[source]; done != "" {
+			from = done // a further place in the same file
+		}
+		text, err := os.ReadFile(from)
+		if err != nil {
+			return nil, err
+		}
+		if n := bytes.Count(text, []byte(e.old)); n != 1 {
+			return nil, fmt.Errorf("%s contains %d times what is to be replaced, want once: %q", e.file, n, e.old)
+		}
+		copied := filepath.Join(dir, filepath.Base(e.file))
+		if err := os.WriteFile(copied, bytes.Replace(text, []byte(e.old), []byte(e.new), 1), 0o600); err != nil {
+			return nil, err
+		}
+		replace[source] = copied
+	}
+	return replace, nil
+}
