@@ -79,7 +79,7 @@ test-versions: ## Run the basic tests on each available version of MariaDB, MySQ
 
 # The packages whose tests start no servers
 WITHOUT_SERVERS = $(shell go list -f '{{.ImportPath}} {{join .TestImports " "}} {{join .XTestImports " "}}' ./... | \
-	grep -Ev '/test/(lab|fleet|peer|endpoints|explore|incidents|bench|scale|hostile|applications|walker|cmd)' | cut -d ' ' -f 1)
+	grep -Ev '/test/(lab|fleet|fakeserver|endpoints|explore|incidents|bench|scale|hostile|applications|walker|cmd)' | cut -d ' ' -f 1)
 
 check: ## Run the linters, the tests that start no servers, and a short simulation
 	@scripts/deps build

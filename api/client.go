@@ -1,7 +1,9 @@
 package api
 
 import (
+	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,9 +12,10 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/internal/doctor"
 )
 
 // maxReply is the maximum size of an answer in bytes.
@@ -73,111 +76,96 @@ func (e *Error) Unwrap() error {
 	}
 }
 
-// Heartbeat sends the observations of this node to the leader.
-func (c *Client) Heartbeat(ctx context.Context, h Heartbeat) (reply HeartbeatReply, err error) {
-	return reply, c.call(ctx, http.MethodPost, "/v1/heartbeat", h, &reply)
-}
-
-// Confirm asks the node whether a sidecar that reaches no leader may extend its own lease.
-func (c *Client) Confirm(ctx context.Context, r ConfirmRequest) (reply ConfirmReply, err error) {
-	return reply, c.call(ctx, http.MethodPost, "/v1/confirm", r, &reply)
-}
-
-// Probe asks the node to read the state of instances immediately.
-func (c *Client) Probe(ctx context.Context, r ProbeRequest) (reply ProbeReply, err error) {
-	return reply, c.call(ctx, http.MethodPost, "/v1/probe", r, &reply)
-}
-
 // Status returns the state of the sidecars and the clusters.
 func (c *Client) Status(ctx context.Context) (s Status, err error) {
-	return s, c.call(ctx, http.MethodGet, "/v1/status", nil, &s)
+	return s, c.Do(ctx, http.MethodGet, "/v1/status", nil, &s)
 }
 
 // Fleet returns the overview of all clusters.
 func (c *Client) Fleet(ctx context.Context) (f Fleet, err error) {
-	return f, c.call(ctx, http.MethodGet, "/v1/fleet", nil, &f)
+	return f, c.Do(ctx, http.MethodGet, "/v1/fleet", nil, &f)
 }
 
 // Cluster returns the status of one cluster.
 func (c *Client) Cluster(ctx context.Context, name string) (s ClusterStatus, err error) {
-	return s, c.call(ctx, http.MethodGet, "/v1/clusters/"+url.PathEscape(name), nil, &s)
+	return s, c.Do(ctx, http.MethodGet, "/v1/clusters/"+url.PathEscape(name), nil, &s)
 }
 
 // Topology returns the replication tree of a cluster.
 func (c *Client) Topology(ctx context.Context, cluster string) (t TopologyReply, err error) {
-	return t, c.call(ctx, http.MethodGet, clusterPath(cluster, "topology"), nil, &t)
+	return t, c.Do(ctx, http.MethodGet, clusterPath(cluster, "topology"), nil, &t)
 }
 
 // Snapshot returns all data on which the leader bases its decisions about a cluster.
 func (c *Client) Snapshot(ctx context.Context, cluster string) (s failover.Case, err error) {
-	return s, c.call(ctx, http.MethodGet, clusterPath(cluster, "snapshot"), nil, &s)
+	return s, c.Do(ctx, http.MethodGet, clusterPath(cluster, "snapshot"), nil, &s)
 }
 
 // Recover requests a switchover or a forced failover, as the kind in the request says.
 func (c *Client) Recover(ctx context.Context, cluster string, r RecoveryRequest) (reply RecoveryReply, err error) {
-	return reply, c.call(ctx, http.MethodPost, clusterPath(cluster, string(r.Kind)), r, &reply)
+	return reply, c.Do(ctx, http.MethodPost, clusterPath(cluster, string(r.Kind)), r, &reply)
 }
 
 // Recoveries returns all saved recoveries, the newest first.
 func (c *Client) Recoveries(ctx context.Context) (list []failover.Recovery, err error) {
-	return list, c.call(ctx, http.MethodGet, "/v1/recoveries", nil, &list)
+	return list, c.Do(ctx, http.MethodGet, "/v1/recoveries", nil, &list)
 }
 
 // Recovery returns the recovery with an ID.
 func (c *Client) Recovery(ctx context.Context, id string) (r failover.Recovery, err error) {
-	return r, c.call(ctx, http.MethodGet, "/v1/recoveries/"+url.PathEscape(id), nil, &r)
+	return r, c.Do(ctx, http.MethodGet, "/v1/recoveries/"+url.PathEscape(id), nil, &r)
 }
 
 // Acknowledge ends the anti-flap period of a cluster.
 func (c *Client) Acknowledge(ctx context.Context, cluster string, r AcknowledgeRequest) error {
-	return c.call(ctx, http.MethodPost, clusterPath(cluster, "acknowledge"), r, nil)
+	return c.Do(ctx, http.MethodPost, clusterPath(cluster, "acknowledge"), r, nil)
 }
 
 // Downtime starts or ends the downtime of an instance.
 func (c *Client) Downtime(ctx context.Context, cluster string, r DowntimeRequest) error {
-	return c.call(ctx, http.MethodPost, clusterPath(cluster, "downtime"), r, nil)
+	return c.Do(ctx, http.MethodPost, clusterPath(cluster, "downtime"), r, nil)
 }
 
 // Pause pauses the automatic actions of a cluster. An empty name means all clusters, also later
 // ones.
 func (c *Client) Pause(ctx context.Context, cluster string, r PauseRequest) (reply PauseReply, err error) {
-	return reply, c.call(ctx, http.MethodPost, pathOrFleet(cluster, "pause"), r, &reply)
+	return reply, c.Do(ctx, http.MethodPost, pathOrFleet(cluster, "pause"), r, &reply)
 }
 
 // Resume ends the pause of a cluster. An empty name means the pause of all clusters.
 func (c *Client) Resume(ctx context.Context, cluster string, r ResumeRequest) error {
-	return c.call(ctx, http.MethodPost, pathOrFleet(cluster, "resume"), r, nil)
+	return c.Do(ctx, http.MethodPost, pathOrFleet(cluster, "resume"), r, nil)
 }
 
 // Takeover ends the observe mode of a cluster.
 func (c *Client) Takeover(ctx context.Context, cluster string, r TakeoverRequest) (reply TakeoverReply, err error) {
-	return reply, c.call(ctx, http.MethodPost, clusterPath(cluster, "takeover"), r, &reply)
+	return reply, c.Do(ctx, http.MethodPost, clusterPath(cluster, "takeover"), r, &reply)
 }
 
 // Rejoin makes an instance a replica again. It returns when the rejoin has ended, which can take
 // hours for a clone.
 func (c *Client) Rejoin(ctx context.Context, cluster string, r RejoinRequest) (reply RejoinReply, err error) {
-	return reply, c.call(ctx, http.MethodPost, clusterPath(cluster, "rejoin"), r, &reply)
+	return reply, c.Do(ctx, http.MethodPost, clusterPath(cluster, "rejoin"), r, &reply)
 }
 
 // Forget removes an instance from a cluster.
 func (c *Client) Forget(ctx context.Context, cluster, instance string) error {
-	return c.call(ctx, http.MethodDelete, clusterPath(cluster, "instances/"+url.PathEscape(instance)), nil, nil)
+	return c.Do(ctx, http.MethodDelete, clusterPath(cluster, "instances/"+url.PathEscape(instance)), nil, nil)
 }
 
 // TransferLeadership makes another sidecar the leader.
 func (c *Client) TransferLeadership(ctx context.Context, r LeaderRequest) (reply LeaderReply, err error) {
-	return reply, c.call(ctx, http.MethodPost, "/v1/leader/transfer", r, &reply)
+	return reply, c.Do(ctx, http.MethodPost, "/v1/leader/transfer", r, &reply)
 }
 
 // ForgetNode removes a sidecar that is no longer configured.
 func (c *Client) ForgetNode(ctx context.Context, name string) error {
-	return c.call(ctx, http.MethodDelete, "/v1/nodes/"+url.PathEscape(name), nil, nil)
+	return c.Do(ctx, http.MethodDelete, "/v1/nodes/"+url.PathEscape(name), nil, nil)
 }
 
 // NodeFenced confirms, for an operator, that the proxy of a silent node sends no writes.
 func (c *Client) NodeFenced(ctx context.Context, name string) error {
-	return c.call(ctx, http.MethodPost, "/v1/nodes/"+url.PathEscape(name)+"/fenced", nil, nil)
+	return c.Do(ctx, http.MethodPost, "/v1/nodes/"+url.PathEscape(name)+"/fenced", nil, nil)
 }
 
 // KV compares the content of all external stores with the route of a cluster. If submit is true,
@@ -187,58 +175,36 @@ func (c *Client) KV(ctx context.Context, cluster string, submit bool) (r KVReply
 	if submit {
 		method = http.MethodPost
 	}
-	return r, c.call(ctx, method, clusterPath(cluster, "kv"), nil, &r)
+	return r, c.Do(ctx, method, clusterPath(cluster, "kv"), nil, &r)
 }
 
 // Examine runs the checks of the doctor for a cluster. An empty name means all clusters.
-func (c *Client) Examine(ctx context.Context, cluster string) (r doctor.Report, err error) {
+func (c *Client) Examine(ctx context.Context, cluster string) (r diagnostics.Report, err error) {
 	path := "/v1/doctor"
 	if cluster != "" {
 		path += "?cluster=" + url.QueryEscape(cluster)
 	}
-	return r, c.call(ctx, http.MethodGet, path, nil, &r)
+	return r, c.Do(ctx, http.MethodGet, path, nil, &r)
 }
 
 // ApplyFix corrects settings. Each [doctor.Fix] must be in the current report of Examine.
 func (c *Client) ApplyFix(ctx context.Context, r FixRequest) (reply FixReply, err error) {
-	return reply, c.call(ctx, http.MethodPost, "/v1/doctor/mend", r, &reply)
-}
-
-// ExamineNode returns what the node found on its own host, including its ProxySQL.
-func (c *Client) ExamineNode(ctx context.Context) (n doctor.Node, err error) {
-	return n, c.call(ctx, http.MethodGet, "/v1/doctor/node", nil, &n)
-}
-
-// KeptSessions returns the sessions of the node's proxy that are bound to one server connection. A
-// switchover disconnects them.
-func (c *Client) KeptSessions(ctx context.Context) (list []doctor.KeptSessions, err error) {
-	return list, c.call(ctx, http.MethodGet, "/v1/doctor/node/sessions", nil, &list)
-}
-
-// PrepareProxy prepares the node's proxy for a switchover, so that its sessions can continue on
-// another server.
-func (c *Client) PrepareProxy(ctx context.Context, r PrepareRequest) error {
-	return c.call(ctx, http.MethodPost, "/v1/proxy/prepare", r, nil)
-}
-
-// FixProxy asks the node to correct settings of its own proxy.
-func (c *Client) FixProxy(ctx context.Context, fix doctor.Fix) error {
-	return c.call(ctx, http.MethodPost, "/v1/doctor/node/mend", fix, nil)
+	return reply, c.Do(ctx, http.MethodPost, "/v1/doctor/mend", r, &reply)
 }
 
 // Tokens returns the API tokens without their secrets.
 func (c *Client) Tokens(ctx context.Context) (list []TokenStatus, err error) {
-	return list, c.call(ctx, http.MethodGet, "/v1/tokens", nil, &list)
+	return list, c.Do(ctx, http.MethodGet, "/v1/tokens", nil, &list)
 }
 
 // CreateToken creates an API token. Only this answer contains its secret.
 func (c *Client) CreateToken(ctx context.Context, r TokenRequest) (reply TokenReply, err error) {
-	return reply, c.call(ctx, http.MethodPost, "/v1/tokens", r, &reply)
+	return reply, c.Do(ctx, http.MethodPost, "/v1/tokens", r, &reply)
 }
 
 // RevokeToken removes an API token.
 func (c *Client) RevokeToken(ctx context.Context, name string) error {
-	return c.call(ctx, http.MethodDelete, "/v1/tokens/"+url.PathEscape(name), nil, nil)
+	return c.Do(ctx, http.MethodDelete, "/v1/tokens/"+url.PathEscape(name), nil, nil)
 }
 
 // pathOrFleet is the path for a cluster, or that for the fleet if the name is empty.
@@ -253,9 +219,9 @@ func clusterPath(cluster, rest string) string {
 	return "/v1/clusters/" + url.PathEscape(cluster) + "/" + rest
 }
 
-// call sends one request. Every error names the method and the URL, and wraps the error of an
-// expired context.
-func (c *Client) call(ctx context.Context, method, path string, in, out any) error {
+// Do sends one request with the JSON of in, and decodes the answer into out. Both may be nil.
+// Every error names the method and the URL, and wraps the error of an expired context.
+func (c *Client) Do(ctx context.Context, method, path string, in, out any) error {
 	what := fmt.Sprintf("%s %s%s", method, c.name, path)
 	res, err := c.send(ctx, method, path, in)
 	if err != nil {
@@ -337,4 +303,44 @@ func (c *Client) sendWithLimit(ctx context.Context, method, path string, in any,
 		return response{}, fmt.Errorf("the answer is longer than %d MiB", limit>>20)
 	}
 	return response{res.StatusCode, res.Status, res.Header.Get("Content-Type"), raw}, nil
+}
+
+// readStream reads server-sent events until ctx ends, the connection breaks or do returns an error.
+func (c *Client) readStream(ctx context.Context, path string, do func(event string, data []byte) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	idle := time.AfterFunc(3*KeepAlive, cancel) // the host may have failed without closing the connection
+	defer idle.Stop()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.base+path, http.NoBody)
+	if err != nil {
+		return err
+	}
+	req.Header.Set("Accept", "text/event-stream")
+	if c.token != "" {
+		req.Header.Set("Authorization", "Bearer "+c.token)
+	}
+	res, err := c.http.Do(req)
+	if err != nil {
+		return err
+	}
+	defer res.Body.Close()
+	if res.StatusCode != http.StatusOK {
+		raw, _ := io.ReadAll(io.LimitReader(res.Body, maxReply))
+		return c.errorOf(http.MethodGet, path, response{code: res.StatusCode, status: res.Status, body: raw})
+	}
+	lines := bufio.NewScanner(res.Body)
+	lines.Buffer(nil, maxStreamLine)
+	event := ""
+	for lines.Scan() {
+		idle.Reset(3 * KeepAlive)
+		switch name, value, _ := bytes.Cut(lines.Bytes(), []byte(": ")); string(name) {
+		case "event":
+			event = string(value)
+		case "data":
+			if err := do(event, value); err != nil {
+				return err
+			}
+		}
+	}
+	return fmt.Errorf("%s: %w: %w", c.name, ErrConnectionClosed, cmp.Or(lines.Err(), io.EOF))
 }

@@ -3,11 +3,11 @@ package api
 import (
 	"time"
 
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/access"
-	"github.com/remora-ha/remora/internal/doctor"
 )
 
 // Status is the state of the fleet and its clusters, as the answering node knows it.
@@ -132,8 +132,8 @@ type RecoveryReply struct {
 	Findings []failover.Finding `json:"findings,omitempty"`
 	// Only a dry run sets these. Disconnects are the idle sessions that a switchover would
 	// disconnect. Transactions are the sessions with a transaction that is at least one second old.
-	Disconnects  []doctor.KeptSessions `json:"disconnects,omitempty"`
-	Transactions []string              `json:"transactions,omitempty"`
+	Disconnects  []diagnostics.KeptSessions `json:"disconnects,omitempty"`
+	Transactions []string                   `json:"transactions,omitempty"`
 }
 
 // RejoinRequest asks to make an instance a replica again.
@@ -224,9 +224,9 @@ type LeaderReply struct {
 type FixRequest struct {
 	// Cluster is the examined cluster; empty: all. It must be the same as in the examination, because
 	// the findings of a proxy depend on it.
-	Cluster string       `json:"cluster,omitempty"`
-	Fixes   []doctor.Fix `json:"fixes"`
-	By      string       `json:"by"`
+	Cluster string            `json:"cluster,omitempty"`
+	Fixes   []diagnostics.Fix `json:"fixes"`
+	By      string            `json:"by"`
 }
 
 // FixReply contains the result of each fix.
@@ -236,25 +236,25 @@ type FixReply struct {
 
 // FixResult is the result of one fix.
 type FixResult struct {
-	Fix   doctor.Fix `json:"fix"`
-	Error string     `json:"error,omitempty"` // empty: the setting was corrected and verified
+	Fix   diagnostics.Fix `json:"fix"`
+	Error string          `json:"error,omitempty"` // empty: the setting was corrected and verified
 }
 
 // TokenRequest asks for a new API token.
 type TokenRequest struct {
-	Name    string      `json:"name"`
-	Role    access.Role `json:"role"`
-	Expires time.Time   `json:"expires,omitzero"` // zero: never
-	By      string      `json:"by,omitempty"`
+	Name    string    `json:"name"`
+	Role    string    `json:"role"`             // "read", "operate" or "admin"
+	Expires time.Time `json:"expires,omitzero"` // zero: never
+	By      string    `json:"by,omitempty"`
 }
 
 // TokenStatus is an API token without its secret.
 type TokenStatus struct {
-	Name    string      `json:"name"`
-	Role    access.Role `json:"role"`
-	Created time.Time   `json:"created"`
-	By      string      `json:"by,omitempty"`
-	Expires time.Time   `json:"expires,omitzero"`
+	Name    string    `json:"name"`
+	Role    string    `json:"role"` // "read", "operate" or "admin"
+	Created time.Time `json:"created"`
+	By      string    `json:"by,omitempty"`
+	Expires time.Time `json:"expires,omitzero"`
 }
 
 // TokenReply is a new API token. Remora saves only its hash, so that it cannot be shown again.
@@ -263,21 +263,22 @@ type TokenReply struct {
 	Token string `json:"token"`
 }
 
-// askedBy returns the field with the name of the caller. The server adds to it how the caller was
-// authenticated.
-func (r *RecoveryRequest) askedBy() *string    { return &r.By }
-func (r *RejoinRequest) askedBy() *string      { return &r.By }
-func (r *AcknowledgeRequest) askedBy() *string { return &r.By }
-func (r *DowntimeRequest) askedBy() *string    { return &r.By }
-func (r *PauseRequest) askedBy() *string       { return &r.By }
-func (r *ResumeRequest) askedBy() *string      { return &r.By }
-func (r *TakeoverRequest) askedBy() *string    { return &r.By }
-func (r *LeaderRequest) askedBy() *string      { return &r.By }
-func (r *FixRequest) askedBy() *string         { return &r.By }
-func (r *TokenRequest) askedBy() *string       { return &r.By }
+// RecoveryRecord is a recovery from the history, with how long writes were impossible and what was
+// lost.
+type RecoveryRecord struct {
+	failover.Recovery
+	Writes *failover.Interruption `json:"writes,omitempty"`
+	Loss   failover.Loss          `json:"loss"`
+}
 
-// texts returns what a user can write freely. The ledger keeps it, so its length is limited.
-func (r *RecoveryRequest) texts() []string    { return []string{r.ID, r.Reason} }
-func (r *AcknowledgeRequest) texts() []string { return []string{r.Comment} }
-func (r *DowntimeRequest) texts() []string    { return []string{r.Reason} }
-func (r *PauseRequest) texts() []string       { return []string{r.Reason} }
+// SessionRequest is a login with a token.
+type SessionRequest struct {
+	Token string `json:"token"`
+}
+
+// Session says who is logged in.
+type Session struct {
+	Name   string      `json:"name"` // of the token; empty: nobody
+	Role   access.Role `json:"role"`
+	Needed bool        `json:"needed"` // the API requires a token
+}

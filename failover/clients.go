@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -124,11 +125,13 @@ func compareAccounts(f *facts, a, model topology.Addr) string {
 		return ""
 	}
 	refused := map[string]bool{}
-	for _, p := range f.s.Proxies {
-		for _, user := range p.Users {
-			if slices.Contains(f.c.ServerTests[i].Accounts, user) && !slices.Contains(here.Accounts, user) {
-				refused[user] = true
-			}
+	for _, user := range f.c.ServerTests[i].Accounts {
+		// Proxies report their users only when they have a route. Until then every account counts, if
+		// the primary can take the reads.
+		isUsed := f.primary == "" && f.p.Readers.Writer != policy.WriterNever ||
+			slices.ContainsFunc(f.s.Proxies, func(p topology.Proxy) bool { return slices.Contains(p.Users, user) })
+		if isUsed && !slices.Contains(here.Accounts, user) {
+			refused[user] = true
 		}
 	}
 	return when(len(refused) > 0, "%s of ProxySQL cannot log in to %s: the account is missing, locked or expired, "+

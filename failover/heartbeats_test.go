@@ -356,7 +356,7 @@ func TestARestartWithoutSyncedCommitsIsRecordedAsAPossibleLoss(t *testing.T) {
 
 func TestTheFirstRouteOmitsAReaderThatRefusesApplications(t *testing.T) {
 	b := three()
-	b.c.Snapshot.Route, b.c.Snapshot.Proxies[0].Users = topology.Route{}, []string{"app"}
+	b.c.Snapshot.Route = topology.Route{}
 	b.c.ServerTests = []ServerTest{{Instance: at("a"), At: noon, Accounts: []string{"app", "remora"}},
 		{Instance: at("b"), At: noon, Accounts: []string{"remora"}}}
 	if route, refusal := Adopt(&b.c); refusal != nil || route.Reads(at("b")) || !route.Reads(at("c")) {

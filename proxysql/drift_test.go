@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/doctor"
 )
 
 func TestDriftIsReportedAndRepaired(t *testing.T) {
@@ -115,7 +115,7 @@ func TestNothingIsLoadedThatProxySQLClusterCopies(t *testing.T) {
 		_, err := b.admin.Apply(within(t), r, mine)
 		wantErr(t, err, ErrConflict)
 		b.status(t, r)
-		fix := doctor.Fix{Proxy: "n1", Settings: []doctor.Setting{{Name: "mysql-connect_timeout_server_max",
+		fix := diagnostics.Fix{Proxy: "n1", Settings: []diagnostics.Setting{{Name: "mysql-connect_timeout_server_max",
 			Value: "20000"}}}
 		if err := b.admin.ApplyFix(within(t), fix); err == nil || !strings.Contains(err.Error(), "ProxySQL Cluster") {
 			t.Errorf("a fix: %v", err)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/doctor"
 )
@@ -172,7 +173,7 @@ func (a *Admin) examineUsers(ctx context.Context, p *doctor.Proxy) error {
 // ApplyFix sets variables for a fix of the doctor in memory, runtime and on disk, and verifies
 // them. A LOAD also publishes what others have changed in memory, so in that case ApplyFix changes
 // nothing.
-func (a *Admin) ApplyFix(ctx context.Context, fix doctor.Fix) error {
+func (a *Admin) ApplyFix(ctx context.Context, fix diagnostics.Fix) error {
 	if why := fix.Refused(); why != "" || fix.Proxy == "" {
 		return fmt.Errorf("proxysql %s: nothing was set: %s", a.cfg.Addr, why)
 	}

@@ -6,13 +6,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/doctor"
 	"github.com/remora-ha/remora/test/lab"
 )
 
-func (b *bench) examine(t testing.TB) doctor.Report {
+func (b *bench) examine(t testing.TB) diagnostics.Report {
 	t.Helper()
 	p := b.admin.Examine(within(t))
 	c := doctor.Cluster{Name: "main", Writer: "db1:3306", Epoch: 1, WriterGroup: tens.Writer, ReaderGroup: tens.Reader,
@@ -23,8 +24,8 @@ func (b *bench) examine(t testing.TB) doctor.Report {
 		Nodes: []doctor.Node{{Name: "n1", Proxy: &p}}})
 }
 
-func ofProxy(r doctor.Report, check string) *doctor.Finding {
-	i := slices.IndexFunc(r.Findings, func(f doctor.Finding) bool {
+func ofProxy(r diagnostics.Report, check string) *diagnostics.Finding {
+	i := slices.IndexFunc(r.Findings, func(f diagnostics.Finding) bool {
 		return f.Check == check && strings.HasSuffix(f.Where, "proxy")
 	})
 	if i >= 0 {
@@ -58,7 +59,7 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 				"UPDATE mysql_users SET transaction_persistent = 1", "LOAD MYSQL USERS TO RUNTIME",
 				"SAVE MYSQL VARIABLES TO DISK", "SAVE ADMIN VARIABLES TO DISK")
 		})
-		followed := map[doctor.Remedy]bool{}
+		followed := map[diagnostics.Remedy]bool{}
 		for _, a := range []struct {
 			check, says string
 			spoil       []string
@@ -113,7 +114,7 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 				}
 			}
 		}
-		for _, r := range doctor.ProxyRemedies() {
+		for _, r := range diagnostics.ProxyRemedies() {
 			if !followed[r] {
 				t.Errorf("no test follows the advice to %s", r)
 			}
@@ -131,7 +132,7 @@ func TestDoctorTestsThePasswordOnANewConnection(t *testing.T) {
 		t.Cleanup(func() {
 			sqlExec(t, b.Proxy, "SET admin-admin_credentials = '"+lab.AdminUser.Name+":"+lab.AdminUser.Password+"'", loadAdmin)
 		})
-		if found := ofProxy(b.examine(t), "proxy_login"); found == nil || found.Severity != doctor.Error {
+		if found := ofProxy(b.examine(t), "proxy_login"); found == nil || found.Severity != diagnostics.Error {
 			t.Errorf("%+v", found)
 		}
 	})
@@ -143,7 +144,7 @@ func TestFixesAreRefusedWhileOthersPrepareChanges(t *testing.T) {
 		const hold = "UPDATE global_variables SET variable_value = '%' WHERE variable_name = 'mysql-default_query_delay'"
 		sqlExec(t, b.Proxy, strings.ReplaceAll(hold, "%", "7"))
 		t.Cleanup(func() { sqlExec(t, b.Proxy, strings.ReplaceAll(hold, "%", "0"), loadVariables) })
-		fix := doctor.Fix{Proxy: "n1", Settings: []doctor.Setting{{Name: "mysql-connect_timeout_server_max", Value: "25000"}}}
+		fix := diagnostics.Fix{Proxy: "n1", Settings: []diagnostics.Setting{{Name: "mysql-connect_timeout_server_max", Value: "25000"}}}
 		before := b.admin.Examine(within(t)).Runtime
 		if err := b.admin.ApplyFix(within(t), fix); err == nil ||
 			!strings.Contains(err.Error(), "mysql-default_query_delay in memory differs") {
@@ -166,8 +167,8 @@ func TestExamineReportsAnUnreadableProxy(t *testing.T) {
 	if p := a.Examine(within(t)); p.Error == "" || p.Runtime != nil {
 		t.Errorf("%+v", p)
 	}
-	err := a.ApplyFix(within(t), doctor.Fix{Proxy: "n1",
-		Settings: []doctor.Setting{{Name: "mysql-connect_timeout_server_max", Value: "25000"}}})
+	err := a.ApplyFix(within(t), diagnostics.Fix{Proxy: "n1",
+		Settings: []diagnostics.Setting{{Name: "mysql-connect_timeout_server_max", Value: "25000"}}})
 	if !errors.Is(err, ErrUnreachable) {
 		t.Errorf("%v", err)
 	}

@@ -12,10 +12,11 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/doctor"
-	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/mysql"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/leader"
@@ -38,18 +39,18 @@ const (
 
 // Examine collects facts from all nodes and servers and reports configuration problems. It changes
 // nothing and works without a leader.
-func (s *Sidecar) Examine(ctx context.Context, cluster string) (doctor.Report, error) {
+func (s *Sidecar) Examine(ctx context.Context, cluster string) (diagnostics.Report, error) {
 	select {
 	case s.examiner.reports <- struct{}{}:
 		defer func() { <-s.examiner.reports }()
 	case <-ctx.Done():
-		return doctor.Report{}, ctx.Err()
+		return diagnostics.Report{}, ctx.Err()
 	case <-time.After(startTime):
-		return doctor.Report{}, &api.RefusedError{Sentence: "not examined: others are examining the fleet now; try again"}
+		return diagnostics.Report{}, &api.RefusedError{Sentence: "not examined: others are examining the fleet now; try again"}
 	}
 	facts, err := s.examiner.facts(ctx, cluster)
 	if err != nil {
-		return doctor.Report{}, err
+		return diagnostics.Report{}, err
 	}
 	return doctor.Examine(facts), nil
 }
@@ -213,7 +214,7 @@ func (s *Sidecar) ApplyFix(ctx context.Context, r api.FixRequest) (api.FixReply,
 		t.Log.Info("doctor fix requested", "by", r.By, "where", fix.Where(), "statements", fix.Statements(),
 			"error", result.Error)
 		if err == nil {
-			t.Recorder.Add(ledger.Event{Kind: ledger.SettingFixed, Cluster: fix.Cluster, Instance: fix.Server, By: r.By,
+			t.Recorder.Add(event.Event{Kind: event.SettingFixed, Cluster: fix.Cluster, Instance: fix.Server, By: r.By,
 				Message: fmt.Sprintf("Corrected a setting of %s: %s", fix.Where(), strings.Join(fix.Statements(), "; "))})
 		}
 		reply.Results = append(reply.Results, result)
@@ -222,7 +223,7 @@ func (s *Sidecar) ApplyFix(ctx context.Context, r api.FixRequest) (api.FixReply,
 }
 
 // FixProxy changes a setting of this node's proxy if the doctor's table of fixes allows it.
-func (s *Sidecar) FixProxy(ctx context.Context, fix doctor.Fix) error {
+func (s *Sidecar) FixProxy(ctx context.Context, fix diagnostics.Fix) error {
 	switch why := fix.Refused(); {
 	case why != "":
 		return fmt.Errorf("%w: %s", api.ErrBadInput, why)

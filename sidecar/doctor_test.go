@@ -10,10 +10,12 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/doctor"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/leader"
 	"github.com/remora-ha/remora/sidecar/publish"
@@ -38,7 +40,7 @@ func (p *problemFleet) Examine(_ context.Context, a topology.Addr) doctor.Server
 			LogReplicaUpdates: true, BinlogFormat: "ROW", GTIDStrict: true}}
 }
 
-func (p *problemFleet) ApplyFix(_ context.Context, fix doctor.Fix) error {
+func (p *problemFleet) ApplyFix(_ context.Context, fix diagnostics.Fix) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.fails == nil {
@@ -64,7 +66,7 @@ func (p proxyOf) Examine(context.Context) doctor.Proxy {
 
 func (p proxyOf) LoginRefused(context.Context) string { return "" }
 
-func (p proxyOf) ApplyFix(_ context.Context, fix doctor.Fix) error {
+func (p proxyOf) ApplyFix(_ context.Context, fix diagnostics.Fix) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.repaired = append(p.repaired, fix.Where()+" "+fix.Settings[0].Name)
@@ -81,14 +83,16 @@ func (p proxyOf) ExamineNode(ctx context.Context) (doctor.Node, error) {
 		Disk: &doctor.Disk{}}, nil
 }
 
-func (p proxyOf) KeptSessions(context.Context) ([]doctor.KeptSessions, error) {
-	return []doctor.KeptSessions{{User: "shop", Client: "10.0.0.7", Group: 10, Why: "temporary table", Count: 1},
+func (p proxyOf) KeptSessions(context.Context) ([]diagnostics.KeptSessions, error) {
+	return []diagnostics.KeptSessions{{User: "shop", Client: "10.0.0.7", Group: 10, Why: "temporary table", Count: 1},
 		{User: "shop", Client: "10.0.0.8", Group: 10, Count: 4}}, nil
 }
 
-func (p proxyOf) PrepareProxy(context.Context, api.PrepareRequest) error { return nil }
+func (p proxyOf) PrepareProxy(context.Context, peer.PrepareRequest) error { return nil }
 
-func (p proxyOf) FixProxy(ctx context.Context, fix doctor.Fix) error { return p.ApplyFix(ctx, fix) }
+func (p proxyOf) FixProxy(ctx context.Context, fix diagnostics.Fix) error {
+	return p.ApplyFix(ctx, fix)
+}
 
 // leaderWithProblems returns leader n1 and two problems: sync_binlog of a is 0, and the proxy of n2
 // holds client connections for only 10 s.
@@ -111,7 +115,7 @@ func leaderWithProblems(t *testing.T) (follower, *problemFleet) {
 }
 
 // fixesOf returns where the fixes of a report would be applied.
-func fixesOf(r doctor.Report) []string {
+func fixesOf(r diagnostics.Report) []string {
 	var list []string
 	for _, f := range r.Fixes() {
 		list = append(list, f.Where())
@@ -128,7 +132,7 @@ func TestExaminingAndFixing(t *testing.T) {
 	if _, err := f.Examine(t.Context(), "none"); !errors.Is(err, api.ErrNotFound) {
 		t.Errorf("an unknown cluster: %v", err)
 	}
-	other := doctor.Fix{Cluster: "main", Server: fake.B, Settings: []doctor.Setting{{Method: doctor.Global,
+	other := diagnostics.Fix{Cluster: "main", Server: fake.B, Settings: []diagnostics.Setting{{Method: diagnostics.Global,
 		Name: "sync_binlog", Value: "1"}}}
 	reply, err := f.ApplyFix(t.Context(), api.FixRequest{Fixes: append(r.Fixes(), other), By: "ana"})
 	if err != nil || len(reply.Results) != 3 || reply.Results[0].Error != "" || reply.Results[1].Error != "" {
@@ -223,15 +227,15 @@ func TestWhenAFixIsNotApplied(t *testing.T) {
 	}
 	g, p := leaderWithProblems(t)
 	old := &doctor.Facts{Clusters: []doctor.Cluster{{Name: "main", Writer: fake.B}}}
-	fix := doctor.Fix{Cluster: "main", Server: fake.A, Settings: []doctor.Setting{{Method: doctor.Global,
+	fix := diagnostics.Fix{Cluster: "main", Server: fake.A, Settings: []diagnostics.Setting{{Method: diagnostics.Global,
 		Name: "sync_binlog", Value: "1"}}}
 	if err := g.leading().ApplyFix(t.Context(), fix, old); err == nil ||
 		!strings.Contains(err.Error(), "the primary of main has changed") || len(p.repaired) > 0 {
 		t.Errorf("after a switchover: %v, %v", err, p.repaired)
 	}
-	hold := []doctor.Setting{{Name: "mysql-connect_timeout_server_max", Value: "20000"}}
-	for _, fix := range []doctor.Fix{{Proxy: "n2", Settings: hold},
-		{Proxy: "n1", Settings: []doctor.Setting{{Name: "mysql-threads", Value: "1"}}}} {
+	hold := []diagnostics.Setting{{Name: "mysql-connect_timeout_server_max", Value: "20000"}}
+	for _, fix := range []diagnostics.Fix{{Proxy: "n2", Settings: hold},
+		{Proxy: "n1", Settings: []diagnostics.Setting{{Name: "mysql-threads", Value: "1"}}}} {
 		if err := g.FixProxy(t.Context(), fix); !errors.Is(err, api.ErrBadInput) || len(p.repaired) > 0 {
 			t.Errorf("%s: %v, %v", fix, err, p.repaired)
 		}
@@ -254,7 +258,7 @@ func TestAnExaminationListsNodesThatDoNotAnswer(t *testing.T) {
 	for _, want := range []string{"unknown n3 node_unreachable", "error fleet leader", "error n1 raft_disk",
 		"error n1's consul east consul_access", "warning a:3306 durability"} {
 		if !slices.ContainsFunc(r.Findings,
-			func(x doctor.Finding) bool { return string(x.Severity)+" "+x.Where+" "+x.Check == want }) {
+			func(x diagnostics.Finding) bool { return string(x.Severity)+" "+x.Where+" "+x.Check == want }) {
 			t.Errorf("no %q in %+v", want, r.Findings)
 		}
 	}

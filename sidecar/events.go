@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/server"
 	"github.com/remora-ha/remora/sidecar/leader"
 )
 
@@ -39,7 +40,7 @@ func commitFor(ctx context.Context, t *leader.Term, cmd ledger.Command) (ledger.
 	case !t.AllRead():
 		cmd.By = ""
 	case cmd.By == "":
-		cmd.By = api.CallerOf(ctx)
+		cmd.By = server.CallerOf(ctx)
 	}
 	return t.Proposer.Commit(ctx, cmd)
 }

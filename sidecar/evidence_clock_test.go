@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -14,7 +15,7 @@ func TestADowntimeLastsAsLongAsWasAskedFor(t *testing.T) {
 	f, term := leadingNode(t)
 	truth := time.Now().Add(-24 * time.Hour)
 	for i, node := range []string{"n2", "n3"} {
-		term.Evidence.Add(api.Heartbeat{Node: node, Seq: uint64(i) + 1, Started: truth, Clock: truth}, time.Now())
+		term.Evidence.Add(peer.Heartbeat{Node: node, Seq: uint64(i) + 1, Started: truth, Clock: truth}, time.Now())
 	}
 	if err := f.Downtime(t.Context(), "main", api.DowntimeRequest{Instance: fake.A, For: 3600e9}); err != nil {
 		t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/lease"
 )
@@ -21,7 +22,7 @@ type failsafe struct {
 	ports   *Ports
 	lease   *lease.Holder
 	log     *slog.Logger
-	confirm func(context.Context, api.ConfirmRequest) (api.ConfirmReply, error) // answers for this node
+	confirm func(context.Context, peer.ConfirmRequest) (peer.ConfirmReply, error) // answers for this node
 }
 
 // renewWithoutLeader renews the lease of this node while no leader does so, for example because
@@ -80,7 +81,7 @@ func (f *failsafe) confirmAll(ctx context.Context) error {
 		}
 	}
 	asked := f.lease.Ask()
-	r := api.ConfirmRequest{Node: f.cfg.Node, Epochs: map[string]uint64{}, TTL: f.cfg.Lease.TTL}
+	r := peer.ConfirmRequest{Node: f.cfg.Node, Epochs: map[string]uint64{}, TTL: f.cfg.Lease.TTL}
 	for name, cl := range state.Clusters {
 		r.Epochs[name] = cl.Desired().Epoch
 	}
@@ -117,8 +118,8 @@ func (f *failsafe) confirmAll(ctx context.Context) error {
 
 // Confirm answers a sidecar that cannot reach a leader. It confirms that this node is not the
 // leader. See failsafe.renewWithoutLeader for the consequences.
-func (s *Sidecar) Confirm(_ context.Context, r api.ConfirmRequest) (api.ConfirmReply, error) {
-	reply := api.ConfirmReply{Node: s.cfg.Node}
+func (s *Sidecar) Confirm(_ context.Context, r peer.ConfirmRequest) (peer.ConfirmReply, error) {
+	reply := peer.ConfirmReply{Node: s.cfg.Node}
 	if _, ok := s.cfg.Member(r.Node); !ok {
 		return reply, fmt.Errorf("%w: confirm for %q, which is not in this node's configuration", api.ErrBadInput, r.Node)
 	}

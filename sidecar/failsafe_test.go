@@ -13,6 +13,7 @@ import (
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/leader"
 	"github.com/remora-ha/remora/sidecar/lease"
 	"github.com/remora-ha/remora/test/fake"
@@ -25,9 +26,9 @@ type connectedPeer struct {
 	off *bool
 }
 
-func (p connectedPeer) Confirm(ctx context.Context, r api.ConfirmRequest) (api.ConfirmReply, error) {
+func (p connectedPeer) Confirm(ctx context.Context, r peer.ConfirmRequest) (peer.ConfirmReply, error) {
 	if *p.off {
-		return api.ConfirmReply{}, errors.New("cut off")
+		return peer.ConfirmReply{}, errors.New("cut off")
 	}
 	return p.to.Confirm(ctx, r)
 }
@@ -143,7 +144,7 @@ func TestANewLeaderWaitsForTheLeasesThatItConfirmed(t *testing.T) {
 func TestFailsafeRefusesAnUnknownNode(t *testing.T) {
 	f := newFollower()
 	f.cfg.Lease.Failsafe = true
-	if reply, err := f.Confirm(t.Context(), api.ConfirmRequest{Node: "n9"}); !errors.Is(err, api.ErrBadInput) ||
+	if reply, err := f.Confirm(t.Context(), peer.ConfirmRequest{Node: "n9"}); !errors.Is(err, api.ErrBadInput) ||
 		reply.Confirmed {
 		t.Errorf("%+v, %v", reply, err)
 	}

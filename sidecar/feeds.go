@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/server"
 	"github.com/remora-ha/remora/sidecar/leader"
 )
 
@@ -22,7 +23,7 @@ const clusterInterval = 200 * time.Millisecond
 const agesInterval = 2 * time.Second
 
 // FollowFleet returns the changes of the overview.
-func (s *Sidecar) FollowFleet() (api.Feed, error) {
+func (s *Sidecar) FollowFleet() (server.Feed, error) {
 	t := s.leading()
 	if t == nil {
 		return nil, s.errFollower("overview")
@@ -31,7 +32,7 @@ func (s *Sidecar) FollowFleet() (api.Feed, error) {
 }
 
 // FollowCluster returns the changes of the status of a cluster.
-func (s *Sidecar) FollowCluster(cluster string) (api.Feed, error) {
+func (s *Sidecar) FollowCluster(cluster string) (server.Feed, error) {
 	ctl, err := s.controller(cluster)
 	if err != nil {
 		return nil, err
@@ -74,11 +75,11 @@ type clusterView struct {
 	at      time.Time // when the status was last read
 	changed time.Time // when the message was last changed
 	stable  api.ClusterStatus
-	message api.Message
+	message server.Message
 }
 
 // refresh returns the last event. It first reads the status if that was long enough ago.
-func (v *clusterView) refresh() (api.Message, error) {
+func (v *clusterView) refresh() (server.Message, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if time.Since(v.at) < clusterInterval {
@@ -92,7 +93,7 @@ func (v *clusterView) refresh() (api.Message, error) {
 	}
 	raw, err := json.Marshal(now)
 	v.changed = v.at
-	v.stable, v.message = stable, api.Message{Event: "cluster", Data: raw, Version: v.message.Version + 1}
+	v.stable, v.message = stable, server.Message{Event: "cluster", Data: raw, Version: v.message.Version + 1}
 	return v.message, err
 }
 
@@ -114,7 +115,7 @@ type clusterFeed struct {
 }
 
 // Next implements [api.Feed].
-func (f *clusterFeed) Next(ctx context.Context, after uint64) (api.Message, error) {
+func (f *clusterFeed) Next(ctx context.Context, after uint64) (server.Message, error) {
 	for {
 		m, err := f.view.refresh()
 		if err != nil || m.Version > after {
@@ -124,9 +125,9 @@ func (f *clusterFeed) Next(ctx context.Context, after uint64) (api.Message, erro
 			select {
 			case <-f.examined:
 			case <-f.ended:
-				return api.Message{}, api.ErrNotLeader
+				return server.Message{}, api.ErrNotLeader
 			case <-ctx.Done():
-				return api.Message{}, ctx.Err()
+				return server.Message{}, ctx.Err()
 			}
 		}
 		f.recent = false

@@ -5,8 +5,10 @@ import (
 	"fmt"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/server"
 )
 
 // ForgetNode removes a sidecar from the ledger that is no longer configured. It first waits until
@@ -57,7 +59,7 @@ func (s *Sidecar) NodeFenced(ctx context.Context, name string) error {
 			"stop its sidecar, and try again when its lease is over", name)}
 	}
 	s.log.Warn("operator marked a proxy as fenced", "node", name)
-	t.Recorder.Add(ledger.Event{Kind: ledger.NodeFenced, By: api.CallerOf(ctx),
+	t.Recorder.Add(event.Event{Kind: event.NodeFenced, By: server.CallerOf(ctx),
 		Message: "The proxy of " + name + " sends no writes, as confirmed by an operator.",
 		Details: map[string]string{"node": name}})
 	t.Evidence.Changed.Notify()

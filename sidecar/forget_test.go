@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/leader"
 )
 
@@ -25,7 +26,7 @@ func (f follower) lead() *leader.Term {
 func TestAnUnknownNodeGetsNoLease(t *testing.T) {
 	f := newFollower()
 	f.lead()
-	reply, err := f.Heartbeat(t.Context(), api.Heartbeat{Node: "n9", Seq: 1, Started: time.Now()})
+	reply, err := f.Heartbeat(t.Context(), peer.Heartbeat{Node: "n9", Seq: 1, Started: time.Now()})
 	if !errors.Is(err, api.ErrBadInput) || reply.Lease != 0 {
 		t.Errorf("%+v, %v", reply, err)
 	}
@@ -99,7 +100,7 @@ func TestTheEndOfALeaseClosesNoProxyThatHung(t *testing.T) {
 		f := newFollower()
 		f.routed(t)
 		term := f.lead()
-		beat := api.Heartbeat{Node: "n3", Seq: 1, Started: time.Now(),
+		beat := peer.Heartbeat{Node: "n3", Seq: 1, Started: time.Now(),
 			Proxies: map[string]topology.Proxy{"main": {Epoch: 1, Hung: true}}}
 		if _, err := f.Heartbeat(context.Background(), beat); err != nil {
 			t.Fatal(err)

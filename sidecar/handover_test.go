@@ -17,6 +17,7 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/consensus"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/leader"
 	"github.com/remora-ha/remora/sidecar/monitor"
@@ -88,9 +89,9 @@ func leadWith(t *testing.T, views map[string]topology.Reach, change func(*config
 		for seq := uint64(1); ctx.Err() == nil; seq++ {
 			for _, node := range []string{"n2", "n3"} {
 				now := time.Now()
-				h := api.Heartbeat{Node: node, Seq: seq}
+				h := peer.Heartbeat{Node: node, Seq: seq}
 				for _, a := range []topology.Addr{fake.A, fake.B} {
-					h.Views = append(h.Views, api.Age(l.view(node, a), now))
+					h.Views = append(h.Views, peer.Age(l.view(node, a), now))
 				}
 				_, _ = l.Heartbeat(ctx, h) // fails after the end of the term
 			}

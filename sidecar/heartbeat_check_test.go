@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/heartbeat"
 	"github.com/remora-ha/remora/sidecar/leader"
@@ -33,7 +34,7 @@ func leadingNode(t *testing.T) (follower, *leader.Term) {
 
 func TestAHeartbeatThatWouldDoLastingDamageIsRefused(t *testing.T) {
 	f, term := leadingNode(t)
-	for want, h := range map[string]api.Heartbeat{
+	for want, h := range map[string]peer.Heartbeat{
 		"remove acknowledged.json": {Acknowledged: map[string]uint64{"main": heartbeat.MaxEpochAhead + 1}},
 		"claims to have":           {Proxies: map[string]topology.Proxy{"main": {Epoch: math.MaxUint64}}},
 		"lease.ttl":                {TTL: topology.Forever},
@@ -48,7 +49,7 @@ func TestAHeartbeatThatWouldDoLastingDamageIsRefused(t *testing.T) {
 		t.Errorf("it had an effect: %+v", f.raft.State())
 	}
 	// The ledger was lost, but a node still knows which epoch it has acknowledged.
-	h := api.Heartbeat{Node: "n2", Seq: 1, Started: time.Now(), Acknowledged: map[string]uint64{"main": 1 << 30}}
+	h := peer.Heartbeat{Node: "n2", Seq: 1, Started: time.Now(), Acknowledged: map[string]uint64{"main": 1 << 30}}
 	if _, err := f.Heartbeat(t.Context(), h); err != nil || f.raft.State().Base == 0 {
 		t.Errorf("base %d: %v", f.raft.State().Base, err)
 	}
@@ -61,7 +62,7 @@ func TestANodeWithAnEpochOfTheLedgerIsAlwaysRegistered(t *testing.T) {
 	f.raft.Copy.Base = 1 << 53
 	f.routedAgain(t)
 	epoch := f.raft.State().Clusters["main"].Route.Epoch
-	h := api.Heartbeat{Node: "n3", Seq: 1, Started: time.Now(), Acknowledged: map[string]uint64{"main": epoch},
+	h := peer.Heartbeat{Node: "n3", Seq: 1, Started: time.Now(), Acknowledged: map[string]uint64{"main": epoch},
 		TTL: f.cfg.Lease.TTL}
 	if reply, err := f.Heartbeat(t.Context(), h); err != nil || reply.Lease == 0 {
 		t.Error(err)
@@ -81,10 +82,10 @@ func (f follower) routedAgain(t *testing.T) {
 // has failed.
 func TestAHeartbeatCannotContainViewsOfOtherNodes(t *testing.T) {
 	f, term := leadingNode(t)
-	dead := api.Heartbeat{Node: "n2", Seq: 1, Started: time.Now(), Files: []topology.File{{Node: "n3", Destination: "/f"}}}
+	dead := peer.Heartbeat{Node: "n2", Seq: 1, Started: time.Now(), Files: []topology.File{{Node: "n3", Destination: "/f"}}}
 	for _, observer := range []string{"n1", "n2", "n3"} {
 		for _, a := range []topology.Addr{fake.A, fake.B} {
-			dead.Views = append(dead.Views, api.AgedView{View: topology.View{Observer: observer, Instance: a,
+			dead.Views = append(dead.Views, peer.AgedView{View: topology.View{Observer: observer, Instance: a,
 				Reach: topology.Refused}})
 		}
 	}
@@ -102,7 +103,7 @@ func TestAHeartbeatCannotContainViewsOfOtherNodes(t *testing.T) {
 
 func TestWhatIsNotConfiguredIsNotKept(t *testing.T) {
 	f, term := leadingNode(t)
-	h := api.Heartbeat{Node: "n2", Started: time.Now(), Acknowledged: map[string]uint64{},
+	h := peer.Heartbeat{Node: "n2", Started: time.Now(), Acknowledged: map[string]uint64{},
 		Proxies: map[string]topology.Proxy{}}
 	for seq := range uint64(20) {
 		h.Seq, h.Since = seq+1, seq
@@ -110,8 +111,8 @@ func TestWhatIsNotConfiguredIsNotKept(t *testing.T) {
 			name := fmt.Sprintf("c%d-%d", seq, i)
 			h.Acknowledged[name], h.Proxies[name] = 1, topology.Proxy{}
 			h.Holds = append(h.Holds, name)
-			h.Views = append(h.Views, api.AgedView{View: topology.View{Instance: topology.Addr(name + ":3306")}})
-			h.Unchanged = append(h.Unchanged, api.UnchangedView{Instance: topology.Addr(name + ":3306")})
+			h.Views = append(h.Views, peer.AgedView{View: topology.View{Instance: topology.Addr(name + ":3306")}})
+			h.Unchanged = append(h.Unchanged, peer.UnchangedView{Instance: topology.Addr(name + ":3306")})
 		}
 		if _, err := f.Heartbeat(t.Context(), h); err != nil {
 			t.Fatal(err)
@@ -147,7 +148,7 @@ func TestAFollowerNotesWhenARecoveryEnded(t *testing.T) {
 // decisions.
 func FuzzHeartbeat(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
-		var h api.Heartbeat
+		var h peer.Heartbeat
 		if json.Unmarshal(data, &h) != nil {
 			return
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/consensus"
+	"github.com/remora-ha/remora/internal/peer"
 )
 
 func TestALeaseIsGrantedOnlyAfterAQuorumRound(t *testing.T) {
@@ -15,7 +16,7 @@ func TestALeaseIsGrantedOnlyAfterAQuorumRound(t *testing.T) {
 	f.routed(t)
 	term := f.newTerm(1)
 	f.setTerm(term)
-	beat := api.Heartbeat{Node: "n2", Seq: 1, Started: time.Now(),
+	beat := peer.Heartbeat{Node: "n2", Seq: 1, Started: time.Now(),
 		Proxies: map[string]topology.Proxy{"main": {Node: "n2", Epoch: 3}}}
 	reply, err := f.Heartbeat(t.Context(), beat)
 	if err != nil || reply.Lease != f.cfg.Lease.TTL {
@@ -41,7 +42,7 @@ func TestAnOvertakenHeartbeatGetsNoLease(t *testing.T) {
 	f := newFollower()
 	f.routed(t)
 	f.setTerm(f.newTerm(1))
-	beat := api.Heartbeat{Node: "n2", Seq: 2, Started: time.Now()}
+	beat := peer.Heartbeat{Node: "n2", Seq: 2, Started: time.Now()}
 	if _, err := f.Heartbeat(t.Context(), beat); err != nil {
 		t.Fatal(err)
 	}

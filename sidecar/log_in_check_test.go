@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/doctor"
@@ -41,7 +42,7 @@ func (s topologyOf) Examine(_ context.Context, a topology.Addr) doctor.Server {
 	return found
 }
 
-func (topologyOf) ApplyFix(context.Context, doctor.Fix) error { return nil }
+func (topologyOf) ApplyFix(context.Context, diagnostics.Fix) error { return nil }
 
 func TestLogInsAreCheckedBeyondTheSeeds(t *testing.T) {
 	cfg := config.Config{Discovery: config.Discovery{Allow: []string{"?"}},

@@ -14,17 +14,18 @@ import (
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/test/fake"
 )
 
 // heartbeats sends the heartbeats of n3.
 type heartbeats struct {
 	f follower
-	h api.Heartbeat
+	h peer.Heartbeat
 }
 
 func beatsOf(f follower) *heartbeats {
-	return &heartbeats{f, api.Heartbeat{
+	return &heartbeats{f, peer.Heartbeat{
 		Node: "n3", Started: time.Now(), Index: f.raft.State().Index, Proxy: true, TTL: f.cfg.Lease.TTL, FenceTime: f.cfg.Lease.FenceTime,
 	}}
 }
@@ -120,7 +121,7 @@ func TestALongerLeaseThanTheNodesOwnIsNotConfirmed(t *testing.T) {
 	f := newFollower()
 	f.cfg.Lease.Failsafe = true
 	for ttl, want := range map[topology.Duration]bool{f.cfg.Lease.TTL: true, f.cfg.Lease.TTL + 1: false} {
-		reply, err := f.Confirm(t.Context(), api.ConfirmRequest{Node: "n2", TTL: ttl})
+		reply, err := f.Confirm(t.Context(), peer.ConfirmRequest{Node: "n2", TTL: ttl})
 		if err != nil || reply.Confirmed != want || !want && !strings.Contains(reply.Why, "its lease.ttl is 2s") {
 			t.Errorf("%s: %+v, %v", ttl, reply, err)
 		}

@@ -10,15 +10,18 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/doctor"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/internal/server"
 	"github.com/remora-ha/remora/sidecar/leader"
 )
 
-var _ api.Node = (*Sidecar)(nil)
+var _ server.Node = (*Sidecar)(nil)
 
 // Name returns the name of this node.
 func (s *Sidecar) Name() string { return s.cfg.Node }
@@ -219,7 +222,7 @@ func (s *Sidecar) TransferLeadership(ctx context.Context, r api.LeaderRequest) (
 	s.log.Info("leadership transfer requested", "to", to, "by", r.By)
 	bounded, cancel := context.WithTimeout(ctx, leader.HandoverTime)
 	defer cancel()
-	t.Recorder.Add(ledger.Event{Kind: ledger.LeaderChanged, By: r.By,
+	t.Recorder.Add(event.Event{Kind: event.LeaderChanged, By: r.By,
 		Message: fmt.Sprintf("Transferring the leadership from %s to %s.", s.cfg.Node, to)})
 	t.Recorder.Flush(bounded)
 	if err := t.TransferTo(bounded, to, fmt.Sprintf("%s transfers the leadership to %s, as asked", s.cfg.Node,
@@ -231,7 +234,7 @@ func (s *Sidecar) TransferLeadership(ctx context.Context, r api.LeaderRequest) (
 
 // PrepareProxy lets the sessions of this node's proxy change servers, because a switchover will
 // begin soon. During the switchover it waits for open transactions.
-func (s *Sidecar) PrepareProxy(ctx context.Context, r api.PrepareRequest) error {
+func (s *Sidecar) PrepareProxy(ctx context.Context, r peer.PrepareRequest) error {
 	if _, known := s.cfg.Clusters[r.Cluster]; !known {
 		return fmt.Errorf("%w: there is no cluster %.100q", api.ErrBadInput, r.Cluster)
 	}
@@ -245,7 +248,7 @@ func (s *Sidecar) PrepareProxy(ctx context.Context, r api.PrepareRequest) error 
 }
 
 // KeptSessions returns the sessions of this node's proxy that cannot change servers.
-func (s *Sidecar) KeptSessions(ctx context.Context) ([]doctor.KeptSessions, error) {
+func (s *Sidecar) KeptSessions(ctx context.Context) ([]diagnostics.KeptSessions, error) {
 	if s.ports.ProxyExaminer == nil {
 		return nil, nil
 	}

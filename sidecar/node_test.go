@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/proxysql"
 	"github.com/remora-ha/remora/sidecar/proxy"
 	"github.com/remora-ha/remora/test/fake"
@@ -71,7 +72,7 @@ func TestAProxyIsPrepared(t *testing.T) {
 				f.ports.Proxy = &c.proxy
 				f.build()
 				began := time.Now()
-				if err := f.PrepareProxy(t.Context(), api.PrepareRequest{Cluster: "main"}); err != nil {
+				if err := f.PrepareProxy(t.Context(), peer.PrepareRequest{Cluster: "main"}); err != nil {
 					t.Fatal(err)
 				}
 				if took := time.Since(began); took < c.least || took > c.most {
@@ -106,12 +107,12 @@ func TestAPausedProxyWaitsForTransactions(t *testing.T) {
 				f.build()
 				rests := c.proxy.rests
 				c.proxy.rests = 0
-				if err := f.PrepareProxy(t.Context(), api.PrepareRequest{Cluster: "main"}); err != nil {
+				if err := f.PrepareProxy(t.Context(), peer.PrepareRequest{Cluster: "main"}); err != nil {
 					t.Fatal(err)
 				}
 				c.proxy.eased, c.proxy.rests = time.Now(), rests
 				began := time.Now()
-				r := api.PrepareRequest{Cluster: "main", Transactions: topology.Duration(time.Second)}
+				r := peer.PrepareRequest{Cluster: "main", Transactions: topology.Duration(time.Second)}
 				if err := f.PrepareProxy(t.Context(), r); err != nil {
 					t.Fatal(err)
 				}

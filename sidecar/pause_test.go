@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
 )
 
 func TestAPauseNamesTheRecoveriesThatAreCompleted(t *testing.T) {
@@ -27,7 +28,7 @@ func TestAPauseNamesTheRecoveriesThatAreCompleted(t *testing.T) {
 		t.Errorf("before the sidecars have reported: %v", err)
 	}
 	for _, name := range f.cfg.NodeNames() {
-		h := api.Heartbeat{Node: name, Seq: 1, Started: time.Now(), Commands: ledger.Commands}
+		h := peer.Heartbeat{Node: name, Seq: 1, Started: time.Now(), Commands: ledger.Commands}
 		if _, err := f.Heartbeat(t.Context(), h); err != nil {
 			t.Fatal(err)
 		}

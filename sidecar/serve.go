@@ -18,6 +18,8 @@ import (
 	"github.com/remora-ha/remora/internal/dial"
 	"github.com/remora-ha/remora/internal/hooks"
 	"github.com/remora-ha/remora/internal/mysql"
+	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/internal/server"
 	"github.com/remora-ha/remora/proxysql"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/events"
@@ -93,7 +95,7 @@ func Serve(ctx context.Context, cfg config.Config, log *slog.Logger, version str
 	}
 	saveLease := s.inheritLease(boot)
 	go s.access.reloadAccess(ctx)
-	handler := api.NewHandler(s, api.Options{
+	handler := server.NewHandler(s, server.Options{
 		Token: token, Certificates: fleet.Certified, Hosts: cfg.Hosts(), ToLeader: fleet.Transport(dialPeer),
 		Metrics: s.metricsHandler(log),
 		Pages:   web.Files(), Archive: s,
@@ -216,8 +218,8 @@ func openPorts(cfg config.Config, token string, ports *Ports, log *slog.Logger) 
 	}
 	ports.Commands = hooks.Runner{}
 	clients := peers(cfg, ports.Fleet, token)
-	ports.Peer = func(name string) leader.Peer { return clients[name] }
-	ports.NodeClient = func(name string) leader.NodeClient { return clients[name] }
+	ports.Peer = func(name string) leader.Peer { return peer.Client{Client: clients[name]} }
+	ports.NodeClient = func(name string) leader.NodeClient { return peer.Client{Client: clients[name]} }
 	if cfg.DataDir != "" {
 		ports.Disk = newDiskFile(cfg.DataDir)
 	}

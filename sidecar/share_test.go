@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/monitor"
 	"github.com/remora-ha/remora/test/fake"
@@ -91,7 +91,7 @@ func TestASidecarWatchesARequestedInstanceForAWhile(t *testing.T) {
 		after := f.start(t)
 		after(time.Second)
 		own := f.watched()
-		reply, err := f.Probe(context.Background(), api.ProbeRequest{Instances: []topology.Addr{fake.A, fake.B, "c:3306",
+		reply, err := f.Probe(context.Background(), peer.ProbeRequest{Instances: []topology.Addr{fake.A, fake.B, "c:3306",
 			"unknown:1"}})
 		if err != nil || len(reply.Views) != 3 {
 			t.Errorf("asked for all it says %v, %v", reply.Views, err)

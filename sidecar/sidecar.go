@@ -25,6 +25,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/events"
 	"github.com/remora-ha/remora/sidecar/heartbeat"
@@ -155,8 +156,8 @@ func (s *Sidecar) nodeClient(name string) leader.NodeClient {
 }
 
 // describe returns what this node reports about itself in a heartbeat.
-func (s *Sidecar) describe() api.Heartbeat {
-	return api.Heartbeat{
+func (s *Sidecar) describe() peer.Heartbeat {
+	return peer.Heartbeat{
 		Version: s.version, Proxies: s.local.States.All(), Files: s.rendering.Files(), Trouble: s.troubles(),
 		LoginFailures: s.tests.LoginFailures(), Notices: append(s.access.notices(), s.webhooks.Notices()...),
 		Acknowledged: s.local.Acknowledged.All(), Index: s.ports.Consensus.State().Index, Commands: ledger.Commands,
@@ -165,7 +166,7 @@ func (s *Sidecar) describe() api.Heartbeat {
 }
 
 // sendHeartbeat sends a heartbeat to the leader, which may be this node.
-func (s *Sidecar) sendHeartbeat(ctx context.Context, leader string, h api.Heartbeat) (api.HeartbeatReply, error) {
+func (s *Sidecar) sendHeartbeat(ctx context.Context, leader string, h peer.Heartbeat) (peer.HeartbeatReply, error) {
 	if leader == s.cfg.Node {
 		return s.Heartbeat(ctx, h)
 	}

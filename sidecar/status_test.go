@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/test/fake"
 )
@@ -31,18 +32,18 @@ func TestTheStatusOfSharedInstances(t *testing.T) {
 		f.observer.Sharing.Store(true)
 		evidence := f.lead().Evidence
 		for _, node := range []string{"n2", "n3"} {
-			h := api.Heartbeat{Node: node, Seq: 1, Started: f.started, Shares: "all"}
+			h := peer.Heartbeat{Node: node, Seq: 1, Started: f.started, Shares: "all"}
 			for _, a := range []topology.Addr{fake.A, fake.B} {
-				h.Views = append(h.Views, api.Age(fake.HealthyView(node, a, fake.A, time.Now()), time.Now()))
+				h.Views = append(h.Views, peer.Age(fake.HealthyView(node, a, fake.A, time.Now()), time.Now()))
 			}
 			evidence.Add(h, time.Now())
 		}
 		fake.AdvanceTime(300 * time.Millisecond)
 		then := time.Now()
 		fake.AdvanceTime(200 * time.Millisecond)
-		evidence.Add(api.Heartbeat{
+		evidence.Add(peer.Heartbeat{
 			Node: "n3", Seq: 2, Since: 1, Started: f.started, Shares: "all",
-			Unchanged: []api.UnchangedView{{Instance: fake.A, Age: time.Since(then)}},
+			Unchanged: []peer.UnchangedView{{Instance: fake.A, Age: time.Since(then)}},
 		}, time.Now())
 
 		st := f.Status()

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/lease"
 )
 
@@ -33,7 +33,7 @@ func TestTheLeaseFilePromisesNoMoreThanTheHolderHas(t *testing.T) {
 			}
 			<-time.After(time.Duration(i%7) * 30 * time.Millisecond)
 			if i%9 != 8 { // otherwise there is no new lease
-				reply := api.HeartbeatReply{Lease: f.cfg.Lease.TTL}
+				reply := peer.HeartbeatReply{Lease: f.cfg.Lease.TTL}
 				f.lease.Renew(asked, reply)
 				f.lease.Renew(lease.Request{At: asked.At - time.Second}, reply) // an older answer arrives late
 			}

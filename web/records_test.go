@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/doctor"
 )
 
 // records returns the recoveries as the API does.
@@ -107,42 +107,42 @@ func pastSwitchover() api.RecoveryRecord {
 	return api.RecoveryRecord{Recovery: r, Writes: r.Interruption()}
 }
 
-func report() doctor.Report {
+func report() diagnostics.Report {
 	grant := "GRANT REPLICATION SLAVE, BINLOG MONITOR, SELECT ON *.* TO 'remora'@'10.0.%'"
-	return doctor.Report{Node: "node1", Clusters: []string{"catalog"}, Servers: 20, Sidecars: 3, Checks: 50, Ready: true,
-		Findings: []doctor.Finding{
-			{Check: "privileges", Severity: doctor.Warning, Cluster: "catalog", Where: "cat2:3306",
+	return diagnostics.Report{Node: "node1", Clusters: []string{"catalog"}, Servers: 20, Sidecars: 3, Checks: 50, Ready: true,
+		Findings: []diagnostics.Finding{
+			{Check: "privileges", Severity: diagnostics.Warning, Cluster: "catalog", Where: "cat2:3306",
 				Sentence: "Remora's account lacks REPLICATION SLAVE, BINLOG MONITOR and SELECT",
 				Why:      "Remora could not save transactions that only a failed primary has",
-				Advice:   doctor.Advice{Place: doctor.OnPrimary, On: "cat2:3306", Statements: []string{grant}}},
+				Advice:   diagnostics.Advice{Place: diagnostics.OnPrimary, On: "cat2:3306", Statements: []string{grant}}},
 			{
 				Check:    "durability",
-				Severity: doctor.Warning,
+				Severity: diagnostics.Warning,
 				Cluster:  "catalog",
 				Where:    "cat1:3306",
 				Sentence: "sync_binlog is 0",
 				Why:      "after a power failure, the server can lack transactions that clients know to be committed",
-				Advice: doctor.Advice{
-					Place:      doctor.OnServer,
+				Advice: diagnostics.Advice{
+					Place:      diagnostics.OnServer,
 					On:         "cat1:3306",
 					Statements: []string{"SET GLOBAL sync_binlog = 1"},
 				},
-				Fix: &doctor.Fix{},
+				Fix: &diagnostics.Fix{},
 			},
 			{
 				Check:    "clock",
-				Severity: doctor.Unknown,
+				Severity: diagnostics.Unknown,
 				Where:    "node3",
 				Sentence: "the clock could not be read",
 				Why:      "times in the history may differ",
 			},
 			{
 				Check:    "nodes",
-				Severity: doctor.Hint,
+				Severity: diagnostics.Hint,
 				Where:    "node1",
 				Sentence: "all sidecars are in one data centre",
 				Why:      "without this data centre there is no failover",
-				Advice:   doctor.Advice{Text: "run a witness in another data centre"},
+				Advice:   diagnostics.Advice{Text: "run a witness in another data centre"},
 			},
 		}}
 }

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/doctor"
 )
 
 // state is everything that the mock server answers.
@@ -18,7 +18,7 @@ type state struct {
 	clusters   map[string]api.ClusterStatus
 	recoveries []api.RecoveryRecord
 	events     []event
-	report     doctor.Report
+	report     diagnostics.Report
 	kv         []topology.Stored
 	files      []topology.File
 	refusals   []failover.Refusal // of a switchover without force

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/internal/doctor"
+	"github.com/remora-ha/remora/api/diagnostics"
 )
 
 // doctorTimeout is the time limit of the checks. It is long enough for a follower that first waits
@@ -91,15 +91,15 @@ func (a *app) doctor(ctx context.Context, f *fleet, cluster string, fix, yes boo
 
 // fixOutput is the JSON output of --fix: the results, and a new report with the remaining problems.
 type fixOutput struct {
-	doctor.Report
+	diagnostics.Report
 	Results []api.FixResult `json:"results"`
 }
 
 // examine runs the checks. On a terminal, it shows the elapsed time.
-func (a *app) examine(ctx context.Context, f *fleet, cluster string) (doctor.Report, error) {
+func (a *app) examine(ctx context.Context, f *fleet, cluster string) (diagnostics.Report, error) {
 	done := a.working(ctx, "checking servers, proxies and sidecars", f.timeout)
 	defer done()
-	return ask(ctx, f, "doctor", func(ctx context.Context, c *api.Client) (doctor.Report, error) {
+	return ask(ctx, f, "doctor", func(ctx context.Context, c *api.Client) (diagnostics.Report, error) {
 		return c.Examine(ctx, cluster)
 	})
 }
@@ -129,7 +129,7 @@ func (a *app) working(ctx context.Context, what string, limit time.Duration) (do
 }
 
 // confirmFixes shows all statements and asks for confirmation.
-func (a *app) confirmFixes(fixes []doctor.Fix, yes bool) error {
+func (a *app) confirmFixes(fixes []diagnostics.Fix, yes bool) error {
 	p := a.page()
 	p.color = p.color && a.interactive
 	p.heading("Remora will run:")
@@ -155,17 +155,17 @@ func (a *app) confirmFixes(fixes []doctor.Fix, yes bool) error {
 }
 
 // doctorCode is the exit code for a report.
-func doctorCode(r doctor.Report) error {
+func doctorCode(r diagnostics.Report) error {
 	switch r.Worst() {
-	case doctor.Error, doctor.Warning:
+	case diagnostics.Error, diagnostics.Warning:
 		return exit(exitUnhealthy)
-	case doctor.Unknown:
+	case diagnostics.Unknown:
 		return exit(exitUnchecked)
 	}
 	return nil
 }
 
-func viewFixes(p *page, fixes []doctor.Fix) {
+func viewFixes(p *page, fixes []diagnostics.Fix) {
 	for _, f := range fixes {
 		for _, st := range f.Statements() {
 			p.row(2, cell{f.Where() + ":", dim}, cell{st, plain})
@@ -173,7 +173,7 @@ func viewFixes(p *page, fixes []doctor.Fix) {
 	}
 }
 
-func viewFixResults(p *page, reply api.FixReply, r doctor.Report) {
+func viewFixResults(p *page, reply api.FixReply, r diagnostics.Report) {
 	p.heading("Result:")
 	for _, res := range reply.Results {
 		mark := cell{"✓", good}

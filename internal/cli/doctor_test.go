@@ -5,36 +5,36 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/remora-ha/remora/internal/doctor"
+	"github.com/remora-ha/remora/api/diagnostics"
 )
 
 // reportOf returns a report with one finding for each given severity.
-func reportOf(severities ...doctor.Severity) doctor.Report {
-	r := doctor.Report{Node: "r1", Clusters: []string{"main"}, Servers: 3, Sidecars: 3, Checks: 40, Ready: true,
-		Findings: []doctor.Finding{}}
+func reportOf(severities ...diagnostics.Severity) diagnostics.Report {
+	r := diagnostics.Report{Node: "r1", Clusters: []string{"main"}, Servers: 3, Sidecars: 3, Checks: 40, Ready: true,
+		Findings: []diagnostics.Finding{}}
 	for _, s := range severities {
-		r.Findings = append(r.Findings, doctor.Finding{Check: "check_" + string(s), Severity: s, Cluster: "main",
+		r.Findings = append(r.Findings, diagnostics.Finding{Check: "check_" + string(s), Severity: s, Cluster: "main",
 			Where:    "db2:3306",
-			Sentence: "it is " + string(s), Why: "Because of " + string(s) + ".", Advice: doctor.Advice{Text: "Do " + string(s) + "."}})
+			Sentence: "it is " + string(s), Why: "Because of " + string(s) + ".", Advice: diagnostics.Advice{Text: "Do " + string(s) + "."}})
 	}
 	return r
 }
 
 // fixableReport returns a report with a finding that --fix can correct.
-func fixableReport() doctor.Report {
-	r := reportOf(doctor.Warning)
-	r.Findings[0].Fix = &doctor.Fix{Cluster: "main", Server: "db2:3306",
-		Settings: []doctor.Setting{{Method: doctor.Persist, Name: "sync_binlog", Value: "1"}}}
+func fixableReport() diagnostics.Report {
+	r := reportOf(diagnostics.Warning)
+	r.Findings[0].Fix = &diagnostics.Fix{Cluster: "main", Server: "db2:3306",
+		Settings: []diagnostics.Setting{{Method: diagnostics.Persist, Name: "sync_binlog", Value: "1"}}}
 	return r
 }
 
 func TestDoctor(t *testing.T) {
 	well, repaired := reportOf(), fixableReport()
 	repaired.Findings = nil
-	paused := reportOf(doctor.Warning)
+	paused := reportOf(diagnostics.Warning)
 	paused.Paused = []string{"main"}
 	for name, c := range map[string]struct {
-		reports     []doctor.Report
+		reports     []diagnostics.Report
 		args        string
 		in          string
 		interactive bool
@@ -42,21 +42,21 @@ func TestDoctor(t *testing.T) {
 		texts       []string
 		repairs     int
 	}{
-		"no problems":                 {reports: []doctor.Report{well}, args: "doctor main", code: exitOK, texts: []string{"No problems found. A failover would work.", "3 servers"}},
-		"a hint":                      {reports: []doctor.Report{reportOf(doctor.Hint)}, args: "doctor", code: exitOK, texts: []string{"1 hint. A failover would work.", "It is advice (db2:3306)"}},
-		"an error":                    {reports: []doctor.Report{reportOf(doctor.Error, doctor.Unknown)}, args: "doctor", code: exitUnhealthy, texts: []string{"1 error, 1 incomplete check. A failover may fail", "Why  Because of error.", "Do   Do error."}},
-		"a warning":                   {reports: []doctor.Report{reportOf(doctor.Warning)}, args: "doctor --json", code: exitUnhealthy, texts: []string{`"severity": "warning"`}},
-		"a paused cluster":            {reports: []doctor.Report{paused}, args: "doctor", code: exitUnhealthy, texts: []string{"1 warning. Paused: main. Remora starts no failover there."}},
-		"an incomplete check":         {reports: []doctor.Report{reportOf(doctor.Unknown, doctor.Hint)}, args: "doctor", code: exitUnchecked, texts: []string{"1 incomplete check, 1 hint. It is not certain whether a failover would work."}},
-		"two arguments":               {reports: []doctor.Report{well}, args: "doctor a b", code: exitError, texts: []string{"usage: remora doctor [CLUSTER]"}},
-		"fix without terminal":        {reports: []doctor.Report{fixableReport()}, args: "doctor --fix", code: exitRefused, texts: []string{"SET PERSIST sync_binlog = 1", "add --yes"}},
-		"fix is not confirmed":        {reports: []doctor.Report{fixableReport()}, args: "doctor --fix", interactive: true, in: "\n", code: exitRefused, texts: []string{"[y/N]", "nothing was changed"}},
-		"fix is confirmed":            {reports: []doctor.Report{fixableReport(), repaired}, args: "doctor --fix", interactive: true, in: "y\n", code: exitOK, texts: []string{"✓ db2:3306: SET PERSIST sync_binlog = 1", "No problems found"}, repairs: 1},
-		"fix with --yes":              {reports: []doctor.Report{fixableReport(), repaired}, args: "doctor --fix --yes --json", code: exitOK, texts: []string{`"results": [`}, repairs: 1},
-		"fix of one cluster":          {reports: []doctor.Report{fixableReport(), repaired}, args: "doctor main --fix --yes", code: exitOK, texts: []string{"✓"}, repairs: 1},
-		"fix with remaining problems": {reports: []doctor.Report{fixableReport(), reportOf(doctor.Error)}, args: "doctor --fix --yes", code: exitUnhealthy, texts: []string{"1 error"}, repairs: 1},
-		"nothing to fix":              {reports: []doctor.Report{reportOf(doctor.Error)}, args: "doctor --fix --yes", code: exitUnhealthy, texts: []string{"Remora cannot correct any of these problems."}},
-		"--yes without --fix":         {reports: []doctor.Report{fixableReport()}, args: "doctor --yes", code: exitUnhealthy, texts: []string{"remora doctor --fix"}},
+		"no problems":                 {reports: []diagnostics.Report{well}, args: "doctor main", code: exitOK, texts: []string{"No problems found. A failover would work.", "3 servers"}},
+		"a hint":                      {reports: []diagnostics.Report{reportOf(diagnostics.Hint)}, args: "doctor", code: exitOK, texts: []string{"1 hint. A failover would work.", "It is advice (db2:3306)"}},
+		"an error":                    {reports: []diagnostics.Report{reportOf(diagnostics.Error, diagnostics.Unknown)}, args: "doctor", code: exitUnhealthy, texts: []string{"1 error, 1 incomplete check. A failover may fail", "Why  Because of error.", "Do   Do error."}},
+		"a warning":                   {reports: []diagnostics.Report{reportOf(diagnostics.Warning)}, args: "doctor --json", code: exitUnhealthy, texts: []string{`"severity": "warning"`}},
+		"a paused cluster":            {reports: []diagnostics.Report{paused}, args: "doctor", code: exitUnhealthy, texts: []string{"1 warning. Paused: main. Remora starts no failover there."}},
+		"an incomplete check":         {reports: []diagnostics.Report{reportOf(diagnostics.Unknown, diagnostics.Hint)}, args: "doctor", code: exitUnchecked, texts: []string{"1 incomplete check, 1 hint. It is not certain whether a failover would work."}},
+		"two arguments":               {reports: []diagnostics.Report{well}, args: "doctor a b", code: exitError, texts: []string{"usage: remora doctor [CLUSTER]"}},
+		"fix without terminal":        {reports: []diagnostics.Report{fixableReport()}, args: "doctor --fix", code: exitRefused, texts: []string{"SET PERSIST sync_binlog = 1", "add --yes"}},
+		"fix is not confirmed":        {reports: []diagnostics.Report{fixableReport()}, args: "doctor --fix", interactive: true, in: "\n", code: exitRefused, texts: []string{"[y/N]", "nothing was changed"}},
+		"fix is confirmed":            {reports: []diagnostics.Report{fixableReport(), repaired}, args: "doctor --fix", interactive: true, in: "y\n", code: exitOK, texts: []string{"✓ db2:3306: SET PERSIST sync_binlog = 1", "No problems found"}, repairs: 1},
+		"fix with --yes":              {reports: []diagnostics.Report{fixableReport(), repaired}, args: "doctor --fix --yes --json", code: exitOK, texts: []string{`"results": [`}, repairs: 1},
+		"fix of one cluster":          {reports: []diagnostics.Report{fixableReport(), repaired}, args: "doctor main --fix --yes", code: exitOK, texts: []string{"✓"}, repairs: 1},
+		"fix with remaining problems": {reports: []diagnostics.Report{fixableReport(), reportOf(diagnostics.Error)}, args: "doctor --fix --yes", code: exitUnhealthy, texts: []string{"1 error"}, repairs: 1},
+		"nothing to fix":              {reports: []diagnostics.Report{reportOf(diagnostics.Error)}, args: "doctor --fix --yes", code: exitUnhealthy, texts: []string{"Remora cannot correct any of these problems."}},
+		"--yes without --fix":         {reports: []diagnostics.Report{fixableReport()}, args: "doctor --yes", code: exitUnhealthy, texts: []string{"remora doctor --fix"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := leading()
@@ -73,7 +73,7 @@ func TestDoctor(t *testing.T) {
 				}
 			}
 			if strings.Contains(c.args, "--json") {
-				var r doctor.Report
+				var r diagnostics.Report
 				if err := json.Unmarshal([]byte(o.out), &r); err != nil || r.Node != "r1" {
 					t.Errorf("no report but %q: %v", o.out, err)
 				}
@@ -88,7 +88,7 @@ func TestDoctor(t *testing.T) {
 // If the answer to --fix is lost, the command cannot know whether the settings have changed.
 func TestTheAnswerToAFixIsLost(t *testing.T) {
 	n := leading()
-	n.reports = []doctor.Report{fixableReport()}
+	n.reports = []diagnostics.Report{fixableReport()}
 	w := wire{"r1": loseAnswers(1, n.handler())}
 	o := cli{transport: w, env: map[string]string{"REMORA_NODES": "http://r1"}}.run(t, "doctor", "--fix", "--yes")
 	o.want(t, exitUnknown, "some settings may have changed")
@@ -100,22 +100,22 @@ func TestTheAnswerToAFixIsLost(t *testing.T) {
 // If several servers have the same problem, the report shows it once. Each statement is shown with
 // the place to run it.
 func TestAdviceIsShownOnce(t *testing.T) {
-	r := doctor.Report{Node: "r1", Clusters: []string{"main"}, Servers: 3, Ready: true}
+	r := diagnostics.Report{Node: "r1", Clusters: []string{"main"}, Servers: 3, Ready: true}
 	for _, server := range []string{"db1:3306", "db2:3306", "db3:3306"} {
 		r.Findings = append(r.Findings,
-			doctor.Finding{Check: "privileges", Severity: doctor.Warning, Cluster: "main", Where: server,
+			diagnostics.Finding{Check: "privileges", Severity: diagnostics.Warning, Cluster: "main", Where: server,
 				Sentence: "Remora's account lacks SELECT", Why: "It could not save.",
-				Advice: doctor.Advice{Place: doctor.OnPrimary, On: "db1:3306",
+				Advice: diagnostics.Advice{Place: diagnostics.OnPrimary, On: "db1:3306",
 					Statements: []string{"GRANT SELECT ON *.* TO 'remora'@'%'"}}},
-			doctor.Finding{Check: "durability", Severity: doctor.Warning, Cluster: "main", Where: server,
+			diagnostics.Finding{Check: "durability", Severity: diagnostics.Warning, Cluster: "main", Where: server,
 				Sentence: "sync_binlog is 0", Why: "It could lose.",
-				Advice: doctor.Advice{Place: doctor.OnServer, On: server, Statements: []string{"SET GLOBAL sync_binlog = 1"},
+				Advice: diagnostics.Advice{Place: diagnostics.OnServer, On: server, Statements: []string{"SET GLOBAL sync_binlog = 1"},
 					Text: "Also set it in its option file."},
-				Fix: &doctor.Fix{Server: "db2:3306"}})
+				Fix: &diagnostics.Fix{Server: "db2:3306"}})
 	}
-	r.Findings = append(r.Findings, doctor.Finding{Check: "privileges", Severity: doctor.Hint, Cluster: "main",
+	r.Findings = append(r.Findings, diagnostics.Finding{Check: "privileges", Severity: diagnostics.Hint, Cluster: "main",
 		Where: "db3:3306", Sentence: "Remora's account lacks TRIGGER",
-		Why: "It could not look.", Advice: doctor.Advice{Place: doctor.OnServer, On: "db3:3306", Statements: []string{"SET SESSION sql_log_bin = 0", "GRANT TRIGGER"}}})
+		Why: "It could not look.", Advice: diagnostics.Advice{Place: diagnostics.OnServer, On: "db3:3306", Statements: []string{"SET SESSION sql_log_bin = 0", "GRANT TRIGGER"}}})
 	p := &page{}
 	viewReport(p, r)
 	want := `2 warnings, 1 hint. A failover would work.

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/api/event"
 )
 
 func (a *app) eventsCommand() *cobra.Command {
@@ -31,7 +31,7 @@ steps, and changes by people. --manual shows only the latter: it is the audit lo
 		Args: takes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			for _, k := range kinds {
-				q.Kinds = append(q.Kinds, ledger.EventKind(k))
+				q.Kinds = append(q.Kinds, event.Kind(k))
 			}
 			f, err := a.fleet()
 			if err != nil {
@@ -90,7 +90,7 @@ func (a *app) followEvents(ctx context.Context, f *fleet, q api.EventQuery, last
 			}
 			q.After = &last
 			var lost error // stdout is closed
-			err := api.NewClient(address, f.token, f.transport).FollowEvents(ctx, q, func(x ledger.Event, missed bool) error {
+			err := api.NewClient(address, f.token, f.transport).FollowEvents(ctx, q, func(x event.Event, missed bool) error {
 				if missed {
 					lost = a.show(func(p *page) { p.say(0, warn, "Some events are missing here: they no longer exist.") })
 					return lost
@@ -124,14 +124,14 @@ func (a *app) followEvents(ctx context.Context, f *fleet, q api.EventQuery, last
 	return nil
 }
 
-func (a *app) showEvent(x *ledger.Event) error {
+func (a *app) showEvent(x *event.Event) error {
 	if a.flags.json {
 		return a.encodeJSON(x, "")
 	}
 	return a.show(func(p *page) { viewEvent(p, x) })
 }
 
-func viewEvents(p *page, list []ledger.Event) {
+func viewEvents(p *page, list []event.Event) {
 	if len(list) == 0 {
 		p.say(0, plain, "No events.")
 	}
@@ -142,7 +142,7 @@ func viewEvents(p *page, list []ledger.Event) {
 
 // viewEvent shows an event in one line. The columns have a fixed width, because later events are
 // not known yet.
-func viewEvent(p *page, x *ledger.Event) {
+func viewEvent(p *page, x *event.Event) {
 	message := x.Message
 	if x.By != "" {
 		message += " By " + x.By + "."
@@ -151,13 +151,13 @@ func viewEvent(p *page, x *ledger.Event) {
 		cell{fmt.Sprintf("%-18s", x.Kind), toneOf(x)}, cell{message, plain})
 }
 
-func toneOf(x *ledger.Event) tone {
+func toneOf(x *event.Event) tone {
 	switch {
-	case x.Kind == ledger.FindingAppeared && x.Details["priority"] == "1", x.Details["error"] != "":
+	case x.Kind == event.FindingAppeared && x.Details["priority"] == "1", x.Details["error"] != "":
 		return bad
-	case x.Kind == ledger.FindingAppeared, x.Kind == ledger.RecoveryStarted, x.Kind == ledger.Suppressed:
+	case x.Kind == event.FindingAppeared, x.Kind == event.RecoveryStarted, x.Kind == event.Suppressed:
 		return warn
-	case x.Kind == ledger.FindingCleared, x.Kind == ledger.RecoveryEnded && x.Details["outcome"] == "succeeded":
+	case x.Kind == event.FindingCleared, x.Kind == event.RecoveryEnded && x.Details["outcome"] == "succeeded":
 		return good
 	default:
 		return plain

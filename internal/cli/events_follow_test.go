@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/internal/ledger"
 )
 
@@ -20,7 +21,7 @@ import (
 func logOf(last uint64) *ledger.Events {
 	log := &ledger.Events{Last: last}
 	for id := uint64(1); id <= last; id++ {
-		log.List = append(log.List, ledger.Event{ID: id, At: noon, Kind: ledger.LeaderChanged,
+		log.List = append(log.List, event.Event{ID: id, At: noon, Kind: event.LeaderChanged,
 			Message: fmt.Sprintf("This is event %d.", id)})
 	}
 	return log
@@ -117,7 +118,7 @@ func TestFollowedEventsAreOneLineOfJSONEach(t *testing.T) {
 	node.record(logOf(1))
 	f := follow(t, []string{node.serve(t)}, "--json")
 	for id := uint64(1); id <= 3; id++ {
-		var x ledger.Event
+		var x event.Event
 		if line := f.next(); json.Unmarshal([]byte(line), &x) != nil || x.ID != id {
 			t.Fatalf("line %d is %q", id, line)
 		}

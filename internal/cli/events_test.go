@@ -5,14 +5,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/internal/ledger"
 )
 
 func TestEventsAreListed(t *testing.T) {
 	at := time.Date(2027, 1, 8, 3, 0, 0, 0, time.UTC)
-	node := &fakeNode{name: "n1", events: &ledger.Events{Last: 7, List: []ledger.Event{
-		{ID: 5, At: at, Kind: ledger.RecoveryStarted, Cluster: "main", Message: "Started the failover of main."},
-		{ID: 7, At: at, Kind: ledger.DowntimeEnded, Cluster: "main", Message: "Ended the downtime of db1:3306.", By: "ann (token ops)"},
+	node := &fakeNode{name: "n1", events: &ledger.Events{Last: 7, List: []event.Event{
+		{ID: 5, At: at, Kind: event.RecoveryStarted, Cluster: "main", Message: "Started the failover of main."},
+		{ID: 7, At: at, Kind: event.DowntimeEnded, Cluster: "main", Message: "Ended the downtime of db1:3306.", By: "ann (token ops)"},
 	}}}
 	c := cli{env: map[string]string{"REMORA_NODES": node.serve(t)}}
 	c.run(t, "events").want(t, 0, "2027-01-08 03:00:00 UTC main         recovery_started   Started the failover of main.",

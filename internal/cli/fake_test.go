@@ -18,19 +18,22 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/doctor"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/internal/server"
 )
 
 // fakeNode is an [api.Node] that records the requests and returns the answers of the test.
 type fakeNode struct {
-	api.Node // nil: the commands do not use the other methods
-	name     string
-	leader   string // base URL of another node; "" and !leads: none is known
-	leads    bool
+	server.Node // nil: the commands do not use the other methods
+	name        string
+	leader      string // base URL of another node; "" and !leads: none is known
+	leads       bool
 
 	status  api.Status
 	reply   api.RecoveryReply
@@ -51,7 +54,7 @@ type fakeNode struct {
 	transfers []api.LeaderRequest
 	rejoins   []api.RejoinRequest
 	nodes     []string
-	reports   []doctor.Report // the successive answers of Examine; the last one is repeated
+	reports   []diagnostics.Report // the successive answers of Examine; the last one is repeated
 	repairs   []api.FixRequest
 	tokens    []ledger.Token
 	events    *ledger.Events
@@ -70,11 +73,11 @@ func (n *fakeNode) Cluster(name string) (api.ClusterStatus, error) {
 	}
 	return api.ClusterStatus{}, api.ErrNotFound
 }
-func (n *fakeNode) Heartbeat(context.Context, api.Heartbeat) (api.HeartbeatReply, error) {
-	return api.HeartbeatReply{}, nil
+func (n *fakeNode) Heartbeat(context.Context, peer.Heartbeat) (peer.HeartbeatReply, error) {
+	return peer.HeartbeatReply{}, nil
 }
-func (n *fakeNode) Probe(context.Context, api.ProbeRequest) (api.ProbeReply, error) {
-	return api.ProbeReply{}, nil
+func (n *fakeNode) Probe(context.Context, peer.ProbeRequest) (peer.ProbeReply, error) {
+	return peer.ProbeReply{}, nil
 }
 
 func (n *fakeNode) Snapshot(cluster string) (failover.Case, error) {
@@ -176,8 +179,8 @@ func (n *fakeNode) TransferLeadership(_ context.Context, r api.LeaderRequest) (a
 	return api.LeaderReply{From: "r1", To: r.To}, n.refused
 }
 
-func (n *fakeNode) Confirm(context.Context, api.ConfirmRequest) (api.ConfirmReply, error) {
-	return api.ConfirmReply{}, nil
+func (n *fakeNode) Confirm(context.Context, peer.ConfirmRequest) (peer.ConfirmReply, error) {
+	return peer.ConfirmReply{}, nil
 }
 
 func (n *fakeNode) ForgetNode(_ context.Context, name string) error {
@@ -195,7 +198,7 @@ func (n *fakeNode) KV(_ context.Context, _ string, submit bool) ([]topology.Stor
 	return n.stored, n.refused
 }
 
-func (n *fakeNode) Examine(context.Context, string) (doctor.Report, error) {
+func (n *fakeNode) Examine(context.Context, string) (diagnostics.Report, error) {
 	r := n.reports[0]
 	if len(n.reports) > 1 {
 		n.reports = n.reports[1:]
@@ -213,11 +216,11 @@ func (n *fakeNode) ApplyFix(_ context.Context, r api.FixRequest) (api.FixReply, 
 }
 
 func (n *fakeNode) ExamineNode(context.Context) (doctor.Node, error) { return doctor.Node{}, nil }
-func (n *fakeNode) KeptSessions(context.Context) ([]doctor.KeptSessions, error) {
+func (n *fakeNode) KeptSessions(context.Context) ([]diagnostics.KeptSessions, error) {
 	return nil, nil
 }
-func (n *fakeNode) PrepareProxy(context.Context, api.PrepareRequest) error { return nil }
-func (n *fakeNode) FixProxy(context.Context, doctor.Fix) error             { return nil }
+func (n *fakeNode) PrepareProxy(context.Context, peer.PrepareRequest) error { return nil }
+func (n *fakeNode) FixProxy(context.Context, diagnostics.Fix) error         { return nil }
 
 func (n *fakeNode) Tokens() []ledger.Token { return n.tokens }
 
@@ -258,7 +261,7 @@ func (n *fakeNode) RevokeToken(_ context.Context, name string) error {
 
 // handler returns the API of the node for use without a network.
 func (n *fakeNode) handler() http.Handler {
-	return api.NewHandler(n, api.Options{Hosts: []string{"r1", "r2", "r3"}}, slog.New(slog.DiscardHandler))
+	return server.NewHandler(n, server.Options{Hosts: []string{"r1", "r2", "r3"}}, slog.New(slog.DiscardHandler))
 }
 
 // serve starts an HTTP server with the API of the node, and returns its URL.

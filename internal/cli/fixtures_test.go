@@ -4,10 +4,10 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/doctor"
 )
 
 var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -257,7 +257,7 @@ func possible() api.RecoveryReply {
 			},
 		},
 		Plan: plan(),
-		Disconnects: []doctor.KeptSessions{
+		Disconnects: []diagnostics.KeptSessions{
 			{User: "shop", Client: "10.0.0.7", Group: 10, Why: "temporary table", Count: 1},
 			{User: "jobs", Client: "10.0.0.8", Group: 10, Why: "GET_LOCK", Count: 2},
 		},

@@ -5,18 +5,18 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/remora-ha/remora/internal/doctor"
+	"github.com/remora-ha/remora/api/diagnostics"
 )
 
 var (
-	severityTones = map[doctor.Severity]tone{doctor.Error: bad, doctor.Warning: warn, doctor.Unknown: warn,
-		doctor.Hint: dim}
-	severityLabels = map[doctor.Severity]string{doctor.Error: "ERROR  ", doctor.Warning: "WARNING",
-		doctor.Unknown: "UNKNOWN", doctor.Hint: "HINT   "}
+	severityTones = map[diagnostics.Severity]tone{diagnostics.Error: bad, diagnostics.Warning: warn, diagnostics.Unknown: warn,
+		diagnostics.Hint: dim}
+	severityLabels = map[diagnostics.Severity]string{diagnostics.Error: "ERROR  ", diagnostics.Warning: "WARNING",
+		diagnostics.Unknown: "UNKNOWN", diagnostics.Hint: "HINT   "}
 )
 
 // viewReport shows each problem once, with the places where it exists.
-func viewReport(p *page, r doctor.Report) {
+func viewReport(p *page, r diagnostics.Report) {
 	p.say(0, bold, "%s", summary(r))
 	for _, same := range problems(r) {
 		first := same[0]
@@ -30,17 +30,17 @@ func viewReport(p *page, r doctor.Report) {
 }
 
 // summary returns the number of problems, and says whether a failover would work.
-func summary(r doctor.Report) string {
-	counts := map[doctor.Severity]int{}
+func summary(r diagnostics.Report) string {
+	counts := map[diagnostics.Severity]int{}
 	for _, same := range problems(r) {
 		counts[same[0].Severity]++
 	}
 	var parts []string
 	for _, c := range []struct {
-		of   doctor.Severity
+		of   diagnostics.Severity
 		word string
-	}{{doctor.Error, "error"}, {doctor.Warning, "warning"}, {doctor.Unknown, "incomplete check"},
-		{doctor.Hint, "hint"}} {
+	}{{diagnostics.Error, "error"}, {diagnostics.Warning, "warning"}, {diagnostics.Unknown, "incomplete check"},
+		{diagnostics.Hint, "hint"}} {
 		if n := counts[c.of]; n > 0 {
 			parts = append(parts, count(n, c.word))
 		}
@@ -50,9 +50,9 @@ func summary(r doctor.Report) string {
 		text = "No problems found."
 	}
 	switch {
-	case counts[doctor.Error] > 0:
+	case counts[diagnostics.Error] > 0:
 		text += " A failover may fail or lose transactions."
-	case counts[doctor.Unknown] > 0:
+	case counts[diagnostics.Unknown] > 0:
 		text += " It is not certain whether a failover would work."
 	case len(r.Paused) > 0:
 		text += " Paused: " + strings.Join(r.Paused, ", ") + ". Remora starts no failover there."
@@ -67,14 +67,14 @@ func summary(r doctor.Report) string {
 }
 
 // problems groups findings that differ only in their place.
-func problems(r doctor.Report) (list [][]doctor.Finding) {
+func problems(r diagnostics.Report) (list [][]diagnostics.Finding) {
 	for _, f := range r.Findings {
-		i := slices.IndexFunc(list, func(same []doctor.Finding) bool {
+		i := slices.IndexFunc(list, func(same []diagnostics.Finding) bool {
 			return same[0].Check == f.Check && same[0].Severity == f.Severity && same[0].Cluster == f.Cluster &&
 				same[0].Sentence == f.Sentence
 		})
 		if i < 0 {
-			list = append(list, []doctor.Finding{f})
+			list = append(list, []diagnostics.Finding{f})
 		} else {
 			list[i] = append(list[i], f)
 		}
@@ -83,7 +83,7 @@ func problems(r doctor.Report) (list [][]doctor.Finding) {
 }
 
 // places lists where a problem exists.
-func places(r doctor.Report, same []doctor.Finding) string {
+func places(r diagnostics.Report, same []diagnostics.Finding) string {
 	var names []string
 	for _, f := range same {
 		names = append(names, f.Where)
@@ -100,13 +100,13 @@ func places(r doctor.Report, same []doctor.Finding) string {
 
 // viewAdvice shows what to do. If several places need the same statements, it shows them once, with
 // a list of the places.
-func viewAdvice(p *page, same []doctor.Finding) {
+func viewAdvice(p *page, same []diagnostics.Finding) {
 	mark := "Do   "
 	say := func(format string, args ...any) {
 		p.say(2, plain, mark+format, args...)
 		mark = "     "
 	}
-	if fixes := slices.IndexFunc(same, func(f doctor.Finding) bool { return f.Fix == nil }); fixes < 0 {
+	if fixes := slices.IndexFunc(same, func(f diagnostics.Finding) bool { return f.Fix == nil }); fixes < 0 {
 		say("Run remora doctor --fix.")
 		if text := same[0].Advice.Text; text != "" {
 			say("%s", text)
@@ -115,7 +115,7 @@ func viewAdvice(p *page, same []doctor.Finding) {
 	}
 	for rest := slices.Clone(same); len(rest) > 0; {
 		a, on := rest[0].Advice, []string{}
-		rest = slices.DeleteFunc(rest, func(f doctor.Finding) bool {
+		rest = slices.DeleteFunc(rest, func(f diagnostics.Finding) bool {
 			equal := f.Advice.Place == a.Place && f.Advice.Text == a.Text && slices.Equal(f.Advice.Statements, a.Statements)
 			if equal && !slices.Contains(on, f.Advice.On) {
 				on = append(on, f.Advice.On)
@@ -135,12 +135,12 @@ func viewAdvice(p *page, same []doctor.Finding) {
 }
 
 // whereToRun says where to run statements. In another place they can stop replication.
-func whereToRun(place doctor.Place, on []string) string {
+func whereToRun(place diagnostics.Place, on []string) string {
 	names := strings.Join(on, ", ")
 	switch {
-	case place == doctor.OnPrimary:
+	case place == diagnostics.OnPrimary:
 		return "Once on the primary " + names + ", never on a replica:"
-	case place == doctor.OnProxy:
+	case place == diagnostics.OnProxy:
 		return "On the admin interface of " + names + ":"
 	case len(on) > 1:
 		return "On each of " + names + ", in one session:"

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/policy"
 )
 
@@ -40,11 +41,11 @@ var accountChecks = []Check{
 		Action:  "Correct the account, or mysql.replication_user and mysql.replication_password.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if c.Want.ReplicationUser == "" && s.Addr == c.Writer {
-				add(Error, "Set mysql.replication_user and mysql.replication_password in Remora's configuration.",
+				add(diagnostics.Error, "Set mysql.replication_user and mysql.replication_password in Remora's configuration.",
 					"Remora has no replication account, so it cannot make this server a replica after a failover")
 			}
 			if s.ReplicationRefused != "" {
-				add(Error,
+				add(diagnostics.Error,
 					"Correct mysql.replication_password in Remora's configuration, or the account on the primary. See docs/security.md#change-a-password.",
 					"the primary refuses the replication account, so no replica could follow a new primary: %s", s.ReplicationRefused)
 			}
@@ -52,13 +53,13 @@ var accountChecks = []Check{
 				return
 			}
 			if len(s.Replication) == 0 {
-				add(Error, "Create it on the primary, as docs/privileges.md shows.",
+				add(diagnostics.Error, "Create it on the primary, as docs/privileges.md shows.",
 					"the account %s (mysql.replication_user) does not exist", c.Want.ReplicationUser)
 			}
 			for _, a := range s.Replication {
 				if list := a.Missing[UseReplicate]; len(list) > 0 {
-					h := add(Error, "", "the replication account %s lacks %s", a.Name, listing(list))
-					h.replicated(c, s, GrantPrivileges, func(w *Server) bool {
+					h := add(diagnostics.Error, "", "the replication account %s lacks %s", a.Name, listing(list))
+					h.replicated(c, s, diagnostics.GrantPrivileges, func(w *Server) bool {
 						return slices.ContainsFunc(w.Replication, func(o Account) bool {
 							return o.Name == a.Name && len(o.Missing[UseReplicate]) > 0
 						})
@@ -74,9 +75,9 @@ var accountChecks = []Check{
 		Action:  "Run the statement that the doctor prints.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if need := c.Want.Sidecars + spareConnections; s.Account.Limit > 0 && s.Account.Limit < need {
-				add(Error, "", "the connection limit of Remora's account is %d, and it needs up to %d (max_user_connections)",
+				add(diagnostics.Error, "", "the connection limit of Remora's account is %d, and it needs up to %d (max_user_connections)",
 					s.Account.Limit, need).
-					replicated(c, s, RemoveLimits, func(w *Server) bool { return w.Account.Limit == s.Account.Limit },
+					replicated(c, s, diagnostics.RemoveLimits, func(w *Server) bool { return w.Account.Limit == s.Account.Limit },
 						"ALTER USER "+s.Account.Name+" WITH MAX_USER_CONNECTIONS 0")
 			}
 		}),
@@ -89,11 +90,11 @@ var accountChecks = []Check{
 		Action: "Set `mysql.tls.mode: verify`: see docs/privileges.md.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if s.SessionsRefused != "" {
-				add(Error, verifyAdvice,
+				add(diagnostics.Error, verifyAdvice,
 					"Remora cannot log in after the next restart of this server, which asks for the password then: %s", s.SessionsRefused)
 			}
 			if s.WithholdPasswords && c.clonesItself() && !s.mariadb() {
-				add(Warning, "Set mysql.tls.mode: verify, or add its address to seeds or discovery.allow.",
+				add(diagnostics.Warning, "Set mysql.tls.mode: verify, or add its address to seeds or discovery.allow.",
 					"this server cannot be cloned: a clone needs a password, and its certificate is not verified")
 			}
 		}),
@@ -109,9 +110,9 @@ var accountChecks = []Check{
 			for i := range f.Clusters {
 				for _, a := range f.Clusters[i].NotAllowed {
 					hits = append(hits, hit{
-						severity: Hint, cluster: f.Clusters[i].Name, where: string(a),
+						severity: diagnostics.Hint, cluster: f.Clusters[i].Name, where: string(a),
 						sentence: "a server of the cluster names this address, and Remora does not contact it",
-						advice:   Advice{Text: "Add it to discovery.allow, or stop it from registering as a replica."},
+						advice:   diagnostics.Advice{Text: "Add it to discovery.allow, or stop it from registering as a replica."},
 					})
 				}
 			}
@@ -127,15 +128,15 @@ var accountChecks = []Check{
 		look: func(f *Facts) []hit {
 			return servers(func(c *Cluster, s *Server, add adder) {
 				if c.Want.TLS == "preferred" && s.Cipher == "" {
-					add(Hint, "Set ssl_cert and ssl_key in its option file.",
+					add(diagnostics.Hint, "Set ssl_cert and ssl_key in its option file.",
 						"Remora's connection is not encrypted, because the server offers no TLS")
 				}
 				for _, ch := range s.Channels {
 					replicationTLS(c, s, ch, add)
 				}
 				if end := s.CertificateUntil; !end.IsZero() && s.Cipher != "" && end.Sub(f.Taken) < certificateSoon {
-					add(Warning, "Replace the certificate files first.", "its certificate expires on %s",
-						end.UTC().Format(time.DateOnly)).run(ReloadTLS, OnServer, s.reloadTLS())
+					add(diagnostics.Warning, "Replace the certificate files first.", "its certificate expires on %s",
+						end.UTC().Format(time.DateOnly)).run(diagnostics.ReloadTLS, diagnostics.OnServer, s.reloadTLS())
 				}
 			})(f)
 		},
@@ -145,32 +146,32 @@ var accountChecks = []Check{
 // need says why a use of privileges matters, and how severe a missing privilege is.
 type need struct {
 	use      Use
-	severity Severity
+	severity diagnostics.Severity
 	why      string // empty: the reason of the check
 }
 
 // needs returns the uses of the account that the policy of the cluster requires.
 func (c *Cluster) needs(s *Server) []need {
-	list := []need{{UseAlways, Error, ""}}
+	list := []need{{UseAlways, diagnostics.Error, ""}}
 	if c.Policy.Heartbeat.Interval > 0 {
-		list = append(list, need{UseHeartbeat, Warning,
+		list = append(list, need{UseHeartbeat, diagnostics.Warning,
 			"Remora would not notice a full disk, or a replica that skips transactions."})
 	}
 	if c.Policy.Repair.SaveExtra {
-		list = append(list, need{UseRescue, Warning, "Remora could not save transactions that only a failed primary has."})
+		list = append(list, need{UseRescue, diagnostics.Warning, "Remora could not save transactions that only a failed primary has."})
 	}
-	list = append(list, need{UseDiscard, Hint,
+	list = append(list, need{UseDiscard, diagnostics.Hint,
 		"`remora rejoin --discard` could not revert transactions that exist only on one server. Then it is too late to grant this."})
 	if c.Want.Events || strings.EqualFold(s.Variables["event_scheduler"], "ON") {
-		list = append(list, need{UseEvents, Warning,
+		list = append(list, need{UseEvents, diagnostics.Warning,
 			"After a failover scheduled events would not run, or would run on a replica."})
 	}
 	switch {
 	case s.mariadb() || c.Policy.Clone.Command != "" || !s.since("8.0.17"):
 	case c.clonesItself():
-		list = append(list, need{UseClone, Warning, "Remora could not clone a server (rejoin: clone)."})
+		list = append(list, need{UseClone, diagnostics.Warning, "Remora could not clone a server (rejoin: clone)."})
 	default:
-		list = append(list, need{UseClone, Hint, "`remora rejoin --clone` could not replace the data of a server."})
+		list = append(list, need{UseClone, diagnostics.Hint, "`remora rejoin --clone` could not replace the data of a server."})
 	}
 	return list
 }
@@ -182,7 +183,7 @@ func (c *Cluster) clonesItself() bool {
 
 // grant adds the statements that grant the missing privileges for a use.
 func (h *hit) grant(c *Cluster, s *Server, use Use) {
-	h.replicated(c, s, GrantPrivileges, func(w *Server) bool {
+	h.replicated(c, s, diagnostics.GrantPrivileges, func(w *Server) bool {
 		return slices.Equal(w.Account.Grant[use], s.Account.Grant[use])
 	}, s.Account.Grant[use]...)
 }
@@ -200,26 +201,26 @@ func replicationTLS(c *Cluster, s *Server, ch Channel, add adder) {
 	advice += "."
 	switch {
 	case want.ReplicationTLS && !ch.TLS:
-		add(Warning, "", "%sit replicates without TLS, and mysql.replication_tls is on", of(ch.Name)).
+		add(diagnostics.Warning, "", "%sit replicates without TLS, and mysql.replication_tls is on", of(ch.Name)).
 			change(s, "SSL", "1", ch.Name)
 		return
 	case !want.ReplicationTLS && ch.TLS:
-		add(Warning, advice, "%sit replicates with TLS. An old primary returns without, because mysql.replication_tls is off",
+		add(diagnostics.Warning, advice, "%sit replicates with TLS. An old primary returns without, because mysql.replication_tls is off",
 			of(ch.Name))
 	case ch.TLS && ch.Files != want.Files:
-		add(Warning, advice,
+		add(diagnostics.Warning, advice,
 			"%sit replicates with the files %s. An old primary returns with %s (mysql.replication_tls_files)", of(ch.Name),
 			ch.Files, want.Files)
 	case ch.TLS && want.Verify && !ch.Verifies:
-		add(Warning, "", "%sit does not verify its source's certificate, and mysql.replication_tls is verify", of(ch.Name)).
+		add(diagnostics.Warning, "", "%sit does not verify its source's certificate, and mysql.replication_tls is verify", of(ch.Name)).
 			change(s, "SSL_VERIFY_SERVER_CERT", "1", ch.Name)
 	case ch.TLS && !want.Verify && ch.Verifies && !s.mariadb(): // MariaDB may do that by itself
-		add(Warning, advice,
+		add(diagnostics.Warning, advice,
 			"%sit verifies its source's certificate. An old primary returns without that, because mysql.replication_tls is on",
 			of(ch.Name))
 	}
 	if len(ch.OtherTLS) > 0 {
-		add(Hint, "Set them by hand after a failover.", "%sit has %s. An old primary returns without", of(ch.Name),
+		add(diagnostics.Hint, "Set them by hand after a failover.", "%sit has %s. An old primary returns without", of(ch.Name),
 			strings.Join(ch.OtherTLS, ", "))
 	}
 }

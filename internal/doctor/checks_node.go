@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -27,8 +28,8 @@ var nodeChecks = []Check{
 		look: func(f *Facts) (hits []hit) {
 			for _, n := range f.Nodes {
 				if n.Error != "" {
-					hits = append(hits, hit{severity: Unknown, where: n.Name, sentence: "this sidecar does not answer: " + n.Error,
-						advice: Advice{Text: "Start it, or check the network between the nodes. An older version cannot answer."}})
+					hits = append(hits, hit{severity: diagnostics.Unknown, where: n.Name, sentence: "this sidecar does not answer: " + n.Error,
+						advice: diagnostics.Advice{Text: "Start it, or check the network between the nodes. An older version cannot answer."}})
 				}
 			}
 			return hits
@@ -41,14 +42,14 @@ var nodeChecks = []Check{
 		Action:  "Start a majority of the sidecars, and check the network between them.",
 		look: func(f *Facts) (hits []hit) {
 			if f.Leader == "" {
-				hits = append(hits, hit{severity: Error, where: "fleet", sentence: "no leader is known to " + f.Node,
-					advice: Advice{Text: "Start a majority of the sidecars, and check the network between them."}})
+				hits = append(hits, hit{severity: diagnostics.Error, where: "fleet", sentence: "no leader is known to " + f.Node,
+					advice: diagnostics.Advice{Text: "Start a majority of the sidecars, and check the network between them."}})
 			}
 			for _, n := range f.Nodes {
 				if n.Error == "" && f.Leader != "" && n.Raft.Leader != f.Leader {
-					hits = append(hits, hit{severity: Warning, where: n.Name,
+					hits = append(hits, hit{severity: diagnostics.Warning, where: n.Name,
 						sentence: fmt.Sprintf("for this sidecar the leader is %s, for %s it is %s", orWord(n.Raft.Leader), f.Node,
-							f.Leader), advice: Advice{Text: "Run remora doctor again. If it stays, check the network of this sidecar."}})
+							f.Leader), advice: diagnostics.Advice{Text: "Run remora doctor again. If it stays, check the network of this sidecar."}})
 				}
 			}
 			return hits
@@ -67,10 +68,10 @@ var nodeChecks = []Check{
 				return
 			}
 			if r := n.LoginFailures.Servers; r.Count > 0 {
-				add(Error, fmt.Sprintf(advice, "mysql.password", n.Name), "its mysql.password is refused by %s", r)
+				add(diagnostics.Error, fmt.Sprintf(advice, "mysql.password", n.Name), "its mysql.password is refused by %s", r)
 			}
 			if r := n.LoginFailures.Replication; r.Count > 0 {
-				add(Error, fmt.Sprintf(advice, "mysql.replication_password", n.Name),
+				add(diagnostics.Error, fmt.Sprintf(advice, "mysql.replication_password", n.Name),
 					"its mysql.replication_password is refused by %s", r)
 			}
 		}),
@@ -84,7 +85,7 @@ var nodeChecks = []Check{
 		Action: "See docs/operations.md#add-or-remove-a-sidecar.",
 		look: nodes(func(f *Facts, n *Node, add nodeAdder) {
 			if n.Raft.Halted != "" {
-				add(Error, "Read its log.", "it does not follow the other sidecars: %s", n.Raft.Halted)
+				add(diagnostics.Error, "Read its log.", "it does not follow the other sidecars: %s", n.Raft.Halted)
 			}
 			if len(n.Raft.Members) == 0 {
 				return
@@ -95,18 +96,18 @@ var nodeChecks = []Check{
 			}
 			for _, name := range configured {
 				if !slices.ContainsFunc(n.Raft.Members, func(m RaftMember) bool { return m.Name == name }) {
-					add(Error, "Follow \"Add or remove a sidecar\" in docs/operations.md.",
+					add(diagnostics.Error, "Follow \"Add or remove a sidecar\" in docs/operations.md.",
 						"%s is configured, but it is not a member of the fleet", name)
 				}
 			}
 			for _, m := range n.Raft.Members {
 				if !slices.Contains(configured, m.Name) {
-					add(Error, "Follow \"Add or remove a sidecar\" in docs/operations.md.",
+					add(diagnostics.Error, "Follow \"Add or remove a sidecar\" in docs/operations.md.",
 						"%s is a member of the fleet, but it is not configured", m.Name)
 				}
 			}
 			if n.Name == f.Node && len(f.Members)%2 == 0 {
-				add(Hint, "Add a witness, or remove one.", "%d sidecars tolerate no more failures than %d", len(f.Members),
+				add(diagnostics.Hint, "Add a witness, or remove one.", "%d sidecars tolerate no more failures than %d", len(f.Members),
 					len(f.Members)-1)
 			}
 		}),
@@ -119,7 +120,7 @@ var nodeChecks = []Check{
 		look: nodes(func(_ *Facts, n *Node, add nodeAdder) {
 			for _, p := range n.Peers {
 				if p.Error != "" {
-					add(Warning, "Check that the sidecar runs there, and the firewalls.", "it cannot connect to %s at %s: %s", p.Name,
+					add(diagnostics.Warning, "Check that the sidecar runs there, and the firewalls.", "it cannot connect to %s at %s: %s", p.Name,
 						p.Addr, p.Error)
 				}
 			}
@@ -133,11 +134,11 @@ var nodeChecks = []Check{
 		look: nodes(func(_ *Facts, n *Node, add nodeAdder) {
 			switch d := n.Disk; {
 			case d == nil:
-				add(Hint, "Set data_dir.", "it has no data_dir, so only one such sidecar may restart at a time")
+				add(diagnostics.Hint, "Set data_dir.", "it has no data_dir, so only one such sidecar may restart at a time")
 			case d.Error != "":
-				add(Error, "Repair the disk under data_dir.", "it cannot write to data_dir: %s", d.Error)
+				add(diagnostics.Error, "Repair the disk under data_dir.", "it cannot write to data_dir: %s", d.Error)
 			case d.Median > syncMost:
-				add(Warning, "Move data_dir to a faster disk.", "its disk takes %s for a small synchronous write (longest %s)",
+				add(diagnostics.Warning, "Move data_dir to a faster disk.", "its disk takes %s for a small synchronous write (longest %s)",
 					d.Median.D().Round(time.Millisecond), d.Worst.D().Round(time.Millisecond))
 			}
 		}),
@@ -149,7 +150,7 @@ var nodeChecks = []Check{
 		Action:  "Look for messages that repeat in the log of the sidecar.",
 		look: nodes(func(_ *Facts, n *Node, add nodeAdder) {
 			if n.Raft.Bytes > logMost {
-				add(Warning, "Look for messages that repeat in its log.", "its raft log has %d MiB and %d entries",
+				add(diagnostics.Warning, "Look for messages that repeat in its log.", "its raft log has %d MiB and %d entries",
 					n.Raft.Bytes>>20, n.Raft.Entries)
 			}
 		}),
@@ -161,7 +162,7 @@ var nodeChecks = []Check{
 		Action:  "Install the same version everywhere.",
 		look: nodes(func(f *Facts, n *Node, add nodeAdder) {
 			if first := f.answered(); first != nil && n.Version != first.Version {
-				add(Warning, "Install the same version everywhere.", "it runs version %s, and %s runs %s", n.Version,
+				add(diagnostics.Warning, "Install the same version everywhere.", "it runs version %s, and %s runs %s", n.Version,
 					first.Name, first.Version)
 			}
 		}),
@@ -188,7 +189,7 @@ var nodeChecks = []Check{
 				}
 			}
 			if slices.Sort(differ); len(differ) > 0 {
-				add(Warning, "Copy the right file to all nodes, and restart the sidecars that had another one.",
+				add(diagnostics.Warning, "Copy the right file to all nodes, and restart the sidecars that had another one.",
 					"its configuration differs from that of %s in %s", first.Name, strings.Join(differ, ", "))
 			}
 		}),
@@ -200,7 +201,7 @@ var nodeChecks = []Check{
 		Action:  "Run an NTP client on its host.",
 		look: nodes(func(_ *Facts, n *Node, add nodeAdder) {
 			if off, yes := n.Clock.off(); yes {
-				add(Warning, "Run an NTP client on its machine.", "its clock is %s", off)
+				add(diagnostics.Warning, "Run an NTP client on its machine.", "its clock is %s", off)
 			}
 		}),
 	},
@@ -217,9 +218,9 @@ var storeChecks = []Check{
 		look: stores(func(_ *Facts, _ *Node, s *Store, add nodeAdder) {
 			switch {
 			case s.Denied:
-				add(Error, "Give its token the rule key_prefix write, as docs/consul.md shows.", "%s", s.Error)
+				add(diagnostics.Error, "Give its token the rule key_prefix write, as docs/consul.md shows.", "%s", s.Error)
 			case s.Error != "":
-				add(Unknown, "Check the Consul agent and the network to it.", "%s", s.Error)
+				add(diagnostics.Unknown, "Check the Consul agent and the network to it.", "%s", s.Error)
 			}
 		}),
 	},
@@ -231,7 +232,7 @@ var storeChecks = []Check{
 		look: stores(func(f *Facts, _ *Node, s *Store, add nodeAdder) {
 			for _, c := range f.Clusters {
 				if have := s.Epochs[c.Name]; c.Epoch > 0 && have > c.Epoch {
-					add(Error,
+					add(diagnostics.Error,
 						"If another fleet writes there, give each its own prefix. Otherwise delete the cluster's keys and run remora kv submit.",
 						"it has epoch %d of %s, and the sidecars are at %d", have, c.Name, c.Epoch)
 				}
@@ -240,7 +241,7 @@ var storeChecks = []Check{
 	},
 }
 
-type nodeAdder = func(severity Severity, advice, format string, args ...any)
+type nodeAdder = func(severity diagnostics.Severity, advice, format string, args ...any)
 
 // nodes returns a check that calls look for every node that answered.
 func nodes(look func(*Facts, *Node, nodeAdder)) func(*Facts) []hit {
@@ -250,9 +251,9 @@ func nodes(look func(*Facts, *Node, nodeAdder)) func(*Facts) []hit {
 			if n.Error != "" {
 				continue
 			}
-			look(f, n, func(severity Severity, advice, format string, args ...any) {
+			look(f, n, func(severity diagnostics.Severity, advice, format string, args ...any) {
 				hits = append(hits, hit{severity: severity, where: n.Name, sentence: fmt.Sprintf(format, args...),
-					advice: Advice{Text: advice}})
+					advice: diagnostics.Advice{Text: advice}})
 			})
 		}
 		return hits
@@ -265,13 +266,13 @@ func stores(look func(*Facts, *Node, *Store, nodeAdder)) func(*Facts) []hit {
 			n := &f.Nodes[i]
 			for j := range n.Stores {
 				s := &n.Stores[j]
-				look(f, n, s, func(severity Severity, advice, format string, args ...any) {
+				look(f, n, s, func(severity diagnostics.Severity, advice, format string, args ...any) {
 					where := fmt.Sprintf("%s's consul %s", n.Name, s.Name)
 					if s.Agent != "" && s.Agent != s.Name {
 						where += " (" + s.Agent + ")"
 					}
 					hits = append(hits, hit{severity: severity, where: where, sentence: fmt.Sprintf(format, args...),
-						advice: Advice{Text: advice}})
+						advice: diagnostics.Advice{Text: advice}})
 				})
 			}
 		}

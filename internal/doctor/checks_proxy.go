@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/policy"
 )
 
@@ -51,8 +52,8 @@ var proxyChecks = []Check{
 		look: func(f *Facts) (hits []hit) {
 			for _, n := range f.Nodes {
 				if n.Proxy != nil && n.Proxy.Error != "" && n.Proxy.LoginError == "" {
-					hits = append(hits, hit{severity: Unknown, where: proxyOf(n), sentence: "it could not be read: " + n.Proxy.Error,
-						advice: Advice{Text: "Check that ProxySQL runs, proxysql.admin and proxysql.password."}})
+					hits = append(hits, hit{severity: diagnostics.Unknown, where: proxyOf(n), sentence: "it could not be read: " + n.Proxy.Error,
+						advice: diagnostics.Advice{Text: "Check that ProxySQL runs, proxysql.admin and proxysql.password."}})
 				}
 			}
 			return hits
@@ -67,9 +68,9 @@ var proxyChecks = []Check{
 		look: func(f *Facts) (hits []hit) {
 			for _, n := range f.Nodes {
 				if n.Proxy != nil && n.Proxy.LoginError != "" {
-					hits = append(hits, hit{severity: Error, where: proxyOf(n),
+					hits = append(hits, hit{severity: diagnostics.Error, where: proxyOf(n),
 						sentence: "Remora cannot log in again: " + n.Proxy.LoginError,
-						advice: Advice{
+						advice: diagnostics.Advice{
 							Text: "Correct proxysql.password and restart the sidecar. See docs/security.md#change-a-password."}})
 				}
 			}
@@ -86,9 +87,9 @@ var proxyChecks = []Check{
 				for _, c := range f.Clusters {
 					if slices.Contains(claim.Groups, c.WriterGroup) || slices.Contains(claim.Groups, c.ReaderGroup) {
 						where := fmt.Sprintf("%s WHERE writer_hostgroup = %d", claim.Table, claim.Groups[0])
-						add(Error, c.Name, "Or set hostgroups.take_over: true in Remora's configuration.",
+						add(diagnostics.Error, c.Name, "Or set hostgroups.take_over: true in Remora's configuration.",
 							"%s names Remora's hostgroups (%s)", claim.Table, numbersOf(claim.Groups)).
-							run(ReleaseHostgroups, OnProxy, "DELETE FROM "+where, "DELETE FROM disk."+where, "LOAD MYSQL SERVERS TO RUNTIME")
+							run(diagnostics.ReleaseHostgroups, diagnostics.OnProxy, "DELETE FROM "+where, "DELETE FROM disk."+where, "LOAD MYSQL SERVERS TO RUNTIME")
 					}
 				}
 			}
@@ -101,8 +102,8 @@ var proxyChecks = []Check{
 		Action:  "Set admin-cluster_mysql_servers_diffs_before_sync = 0.",
 		look: proxies(func(_ *Facts, n *Node, p *Proxy, add proxyAdder) {
 			if p.Peers > 0 && number(p.Runtime[varSync]) > 0 {
-				add(Error, "", "", "proxysql_servers has %d rows, and %s is %s", p.Peers, varSync, p.Runtime[varSync]).
-					onProxy(n.Name, Setting{Name: varSync, Value: "0"})
+				add(diagnostics.Error, "", "", "proxysql_servers has %d rows, and %s is %s", p.Peers, varSync, p.Runtime[varSync]).
+					onProxy(n.Name, diagnostics.Setting{Name: varSync, Value: "0"})
 			}
 		}),
 	},
@@ -116,8 +117,8 @@ var proxyChecks = []Check{
 			for _, c := range f.Clusters {
 				if w := c.writer(); c.Policy.Durability == policy.SemiSync && (w == nil || w.mariadb()) &&
 					p.Runtime[varKills] == "true" {
-					add(Error, c.Name, "", "it kills a statement when its client disconnects").
-						onProxy(n.Name, Setting{Name: varKills, Value: "false"})
+					add(diagnostics.Error, c.Name, "", "it kills a statement when its client disconnects").
+						onProxy(n.Name, diagnostics.Setting{Name: varKills, Value: "false"})
 					return
 				}
 			}
@@ -134,8 +135,8 @@ var proxyChecks = []Check{
 				least = max(least, c.Policy.Switchover.Timeout.D()+5*time.Second)
 			}
 			if have, ok := p.Runtime[varHold]; ok && time.Duration(number(have))*time.Millisecond < least {
-				add(Warning, "", "", "%s is %s ms", varHold, have).
-					onProxy(n.Name, Setting{Name: varHold, Value: strconv.FormatInt(least.Milliseconds(), 10)})
+				add(diagnostics.Warning, "", "", "%s is %s ms", varHold, have).
+					onProxy(n.Name, diagnostics.Setting{Name: varHold, Value: strconv.FormatInt(least.Milliseconds(), 10)})
 			}
 		}),
 	},
@@ -146,8 +147,8 @@ var proxyChecks = []Check{
 		Action:  "Set it to 10.",
 		look: proxies(func(_ *Facts, n *Node, p *Proxy, add proxyAdder) {
 			if have, ok := p.Runtime[varConnectRetries]; ok && number(have) < 10 {
-				add(Warning, "", "", "%s is %s", varConnectRetries, have).
-					onProxy(n.Name, Setting{Name: varConnectRetries, Value: "10"})
+				add(diagnostics.Warning, "", "", "%s is %s", varConnectRetries, have).
+					onProxy(n.Name, diagnostics.Setting{Name: varConnectRetries, Value: "10"})
 			}
 		}),
 	},
@@ -158,7 +159,7 @@ var proxyChecks = []Check{
 		Action:  "Set it to 0, and set retries in the query rules for reads.",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			if have, ok := p.Runtime[varQueryRetries]; ok && number(have) > 0 {
-				add(Warning,
+				add(diagnostics.Warning,
 					"",
 					"Reads are not repeated either then: set retries in the query rules for reads. Or set retries = 0 in those for writes.",
 					"%s is %s", varQueryRetries, have).
@@ -175,7 +176,7 @@ var proxyChecks = []Check{
 		Action: "Set mysql-auto_increment_delay_multiplex = 5.",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			if have, ok := p.Runtime[varInsertDelay]; ok && number(have) == 0 && len(p.InsertIDs) > 0 {
-				add(Error, "", "Or use LAST_INSERT_ID() only in the transaction of the insert.", "applications store wrong IDs: %s",
+				add(diagnostics.Error, "", "Or use LAST_INSERT_ID() only in the transaction of the insert.", "applications store wrong IDs: %s",
 					strings.Join(p.InsertIDs, "; ")).setProxy(varInsertDelay, "5")
 			}
 		}),
@@ -194,7 +195,7 @@ var proxyChecks = []Check{
 					}
 				}
 				if len(names) > 0 {
-					add(Hint, c.Name, "See docs/applications.md.", "sessions keep their connection to the primary: %s",
+					add(diagnostics.Hint, c.Name, "See docs/applications.md.", "sessions keep their connection to the primary: %s",
 						strings.Join(names[:min(len(names), 5)], ", "))
 				}
 			}
@@ -221,7 +222,7 @@ var proxyChecks = []Check{
 				return
 			}
 			version := primary.greeting()
-			add(Warning, "", "Clients that are connected keep the old one.", "%s is %s, and %s tells its clients %s", varVersion,
+			add(diagnostics.Warning, "", "Clients that are connected keep the old one.", "%s is %s, and %s tells its clients %s", varVersion,
 				have, primary.Addr, version).setProxy(varVersion, version)
 		}),
 	},
@@ -235,9 +236,9 @@ var proxyChecks = []Check{
 				switch {
 				case c.Epoch == 0:
 				case p.Online == nil || older(p.Version, "2.6.3"):
-					add(Warning, c.Name, "Install ProxySQL 3.0.11 or newer.", "ProxySQL %s ignores max_num_online_servers", p.Version)
+					add(diagnostics.Warning, c.Name, "Install ProxySQL 3.0.11 or newer.", "ProxySQL %s ignores max_num_online_servers", p.Version)
 				case p.Online[c.WriterGroup] != 1:
-					add(Error, c.Name, "Remora sets it with the next route. If it stays, read the sidecar's log.",
+					add(diagnostics.Error, c.Name, "Remora sets it with the next route. If it stays, read the sidecar's log.",
 						"max_num_online_servers of hostgroup %d is not 1 in runtime", c.WriterGroup)
 				}
 			}
@@ -250,12 +251,12 @@ var proxyChecks = []Check{
 		Action:  "Correct the monitor's account, and set mysql-shun_recovery_time_sec = 10.",
 		look: proxies(func(_ *Facts, n *Node, p *Proxy, add proxyAdder) {
 			if p.Runtime[varMonitor] == "true" && len(p.MonitorLoginErrors) > 0 {
-				add(Warning, "", "Correct mysql-monitor_username and mysql-monitor_password, or set mysql-monitor_enabled = false.",
+				add(diagnostics.Warning, "", "Correct mysql-monitor_username and mysql-monitor_password, or set mysql-monitor_enabled = false.",
 					"its monitor cannot log in to %s", strings.Join(p.MonitorLoginErrors, ", "))
 			}
 			if have, ok := p.Runtime[varShunned]; ok && number(have) > shunMost {
-				add(Warning, "", "", "%s is %s", varShunned, have).
-					onProxy(n.Name, Setting{Name: varShunned, Value: strconv.Itoa(shunMost)})
+				add(diagnostics.Warning, "", "", "%s is %s", varShunned, have).
+					onProxy(n.Name, diagnostics.Setting{Name: varShunned, Value: strconv.Itoa(shunMost)})
 			}
 		}),
 	},
@@ -266,16 +267,16 @@ var proxyChecks = []Check{
 		Action:  "Run the statement that the doctor prints.",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, name := range slices.Sorted(maps.Keys(p.Runtime)) {
-				have, class := p.Runtime[name], Fix{Settings: []Setting{{Name: name}}}.Class()
+				have, class := p.Runtime[name], diagnostics.Fix{Settings: []diagnostics.Setting{{Name: name}}}.Class()
 				switch {
 				case name == varInsertDelay && number(have) == 0: // for the time of a switchover; it must not be saved
 				case p.Memory[name] != have:
-					add(Warning, "", "This keeps the value in runtime. LOAD "+class+" VARIABLES TO RUNTIME takes the one in memory.",
+					add(diagnostics.Warning, "", "This keeps the value in runtime. LOAD "+class+" VARIABLES TO RUNTIME takes the one in memory.",
 						"%s is %s in runtime and %s in memory", name, have, orWord(p.Memory[name])).
-						run(SaveVariables, OnProxy, "SAVE "+class+" VARIABLES FROM RUNTIME")
+						run(diagnostics.SaveVariables, diagnostics.OnProxy, "SAVE "+class+" VARIABLES FROM RUNTIME")
 				case p.Disk != nil && p.Disk[name] != have:
-					add(Warning, "", "", "%s is %s in runtime and %s on disk", name, have, orWord(p.Disk[name])).
-						run(SaveVariables, OnProxy, "SAVE "+class+" VARIABLES TO DISK")
+					add(diagnostics.Warning, "", "", "%s is %s in runtime and %s on disk", name, have, orWord(p.Disk[name])).
+						run(diagnostics.SaveVariables, diagnostics.OnProxy, "SAVE "+class+" VARIABLES TO DISK")
 				}
 			}
 		}),
@@ -288,7 +289,7 @@ var proxyChecks = []Check{
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
 				if c.Epoch > 0 && p.Groups[c.WriterGroup] == 0 {
-					add(Error, c.Name, "Remora adds them with the next route. If it stays, read the sidecar's log.",
+					add(diagnostics.Error, c.Name, "Remora adds them with the next route. If it stays, read the sidecar's log.",
 						"hostgroup %d has no servers", c.WriterGroup)
 				}
 			}
@@ -307,13 +308,13 @@ var proxyChecks = []Check{
 		Why:     "Whoever can log in to the admin interface can send writes to any server.",
 		Action:  "Set admin-mysql_ifaces = '127.0.0.1:6032', and in ProxySQL 3 admin-pgsql_ifaces = '127.0.0.1:6132'.",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
-			for _, v := range []Setting{{Name: varAdmin, Value: "127.0.0.1:6032"}, {Name: varAdminPgSQL,
+			for _, v := range []diagnostics.Setting{{Name: varAdmin, Value: "127.0.0.1:6032"}, {Name: varAdminPgSQL,
 				Value: "127.0.0.1:6132"}} {
 				for listen := range strings.SplitSeq(p.Runtime[v.Name], ";") {
 					listen = strings.TrimSpace(listen)
 					if listen != "" && !strings.HasPrefix(listen, "127.") && !strings.HasPrefix(listen, "localhost:") &&
 						!strings.HasPrefix(listen, "[::1]") && !strings.HasPrefix(listen, "/") {
-						add(Warning, "", fmt.Sprintf("Set %s = '%s'.", v.Name, v.Value), "its admin interface listens on %s", listen)
+						add(diagnostics.Warning, "", fmt.Sprintf("Set %s = '%s'.", v.Name, v.Value), "its admin interface listens on %s", listen)
 					}
 				}
 			}
@@ -326,7 +327,7 @@ var proxyChecks = []Check{
 		Action:  "Install ProxySQL 3.0.11 or newer.",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			if !older(p.Version, "2.6.3") && older(p.Version, "3.0.10") { // proxy_one_writer reports older ones
-				add(Hint, "", "Install ProxySQL 3.0.11 or newer.", "ProxySQL %s has known vulnerabilities", p.Version)
+				add(diagnostics.Hint, "", "Install ProxySQL 3.0.11 or newer.", "ProxySQL %s has known vulnerabilities", p.Version)
 			}
 		}),
 	},
@@ -340,7 +341,7 @@ var proxyChecks = []Check{
 				if w := c.writer(); w != nil {
 					for _, group := range p.Servers[w.Addr] {
 						if group != c.WriterGroup && group != c.ReaderGroup {
-							add(Warning, c.Name, fmt.Sprintf("Send its clients to hostgroup %d.", c.WriterGroup),
+							add(diagnostics.Warning, c.Name, fmt.Sprintf("Send its clients to hostgroup %d.", c.WriterGroup),
 								"hostgroup %d contains primary %s, and would keep it after a failover", group, w.Addr)
 						}
 					}
@@ -350,7 +351,7 @@ var proxyChecks = []Check{
 	},
 }
 
-type proxyAdder = func(severity Severity, cluster, advice, format string, args ...any) *hit
+type proxyAdder = func(severity diagnostics.Severity, cluster, advice, format string, args ...any) *hit
 
 // proxies returns a check that calls look for every readable proxy.
 func proxies(look func(*Facts, *Node, *Proxy, proxyAdder)) func(*Facts) []hit {
@@ -361,9 +362,9 @@ func proxies(look func(*Facts, *Node, *Proxy, proxyAdder)) func(*Facts) []hit {
 			if n.Error != "" || n.Proxy == nil || n.Proxy.Error != "" {
 				continue
 			}
-			look(f, n, n.Proxy, func(severity Severity, cluster, advice, format string, args ...any) *hit {
+			look(f, n, n.Proxy, func(severity diagnostics.Severity, cluster, advice, format string, args ...any) *hit {
 				h := &hit{severity: severity, cluster: cluster, where: proxyOf(*n), sentence: fmt.Sprintf(format, args...),
-					advice: Advice{Text: advice}}
+					advice: diagnostics.Advice{Text: advice}}
 				hits = append(hits, h)
 				return h
 			})
@@ -377,11 +378,11 @@ func proxyUsers(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 		for _, u := range p.Users {
 			switch {
 			case u.Group == c.ReaderGroup:
-				add(Warning, c.Name, fmt.Sprintf("Set its default_hostgroup = %d, and add query rules for its reads.",
+				add(diagnostics.Warning, c.Name, fmt.Sprintf("Set its default_hostgroup = %d, and add query rules for its reads.",
 					c.WriterGroup), "user %s uses the readers (hostgroup %d) by default", u.Name, u.Group)
 			case u.Group == c.WriterGroup && !u.Persistent:
-				add(Warning, c.Name, "", "user %s has transaction_persistent = 0", u.Name).
-					run(KeepTransactions, OnProxy, "UPDATE mysql_users SET transaction_persistent = 1 WHERE username = '"+
+				add(diagnostics.Warning, c.Name, "", "user %s has transaction_persistent = 0", u.Name).
+					run(diagnostics.KeepTransactions, diagnostics.OnProxy, "UPDATE mysql_users SET transaction_persistent = 1 WHERE username = '"+
 						strings.ReplaceAll(u.Name, "'", "''")+"'",
 						"LOAD MYSQL USERS TO RUNTIME", "SAVE MYSQL USERS TO DISK")
 			}
@@ -392,7 +393,7 @@ func proxyUsers(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			return u.Group == c.WriterGroup || u.Group == c.ReaderGroup
 		})
 		if !known && p.Groups[u.Group] == 0 {
-			add(Warning, "", "Set its default_hostgroup to the writer hostgroup of a cluster.",
+			add(diagnostics.Warning, "", "Set its default_hostgroup to the writer hostgroup of a cluster.",
 				"user %s uses hostgroup %d, which has no servers", u.Name, u.Group)
 		}
 	}
@@ -400,7 +401,7 @@ func proxyUsers(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 
 // setProxy adds the statements for a variable that --fix does not set.
 func (h *hit) setProxy(name, value string) {
-	h.run(SetProxy, OnProxy, Fix{Proxy: "-", Settings: []Setting{{Name: name, Value: value}}}.Statements()...)
+	h.run(diagnostics.SetProxy, diagnostics.OnProxy, diagnostics.Fix{Proxy: "-", Settings: []diagnostics.Setting{{Name: name, Value: value}}}.Statements()...)
 }
 
 func proxyOf(n Node) string { return n.Name + "'s proxy" }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/policy"
 )
 
@@ -26,9 +27,9 @@ var replicationChecks = []Check{
 		look: func(f *Facts) (hits []hit) {
 			for _, c := range f.Clusters {
 				if !c.Promotable && c.NoCandidateReason != "" && c.Epoch > 0 {
-					hits = append(hits, hit{severity: Error, cluster: c.Name, where: "cluster " + c.Name,
+					hits = append(hits, hit{severity: diagnostics.Error, cluster: c.Name, where: "cluster " + c.Name,
 						sentence: "no replica can be promoted: " + c.NoCandidateReason,
-						advice: Advice{Text: "remora status shows what is wrong, and remora snapshot " + c.Name +
+						advice: diagnostics.Advice{Text: "remora status shows what is wrong, and remora snapshot " + c.Name +
 							" | remora analyze - each replica."}})
 				}
 			}
@@ -45,9 +46,9 @@ var replicationChecks = []Check{
 				if c.Paused == nil {
 					continue
 				}
-				hits = append(hits, hit{severity: Warning, cluster: c.Name, where: "cluster " + c.Name,
+				hits = append(hits, hit{severity: diagnostics.Warning, cluster: c.Name, where: "cluster " + c.Name,
 					sentence: "the cluster is " + c.Paused.String(),
-					advice:   Advice{Text: "When the work is done, run " + c.Paused.Resume(c.Name) + "."}})
+					advice:   diagnostics.Advice{Text: "When the work is done, run " + c.Paused.Resume(c.Name) + "."}})
 			}
 			return hits
 		},
@@ -61,12 +62,12 @@ var replicationChecks = []Check{
 			for _, ch := range s.Channels {
 				want := c.Want.ConnectRetry
 				if want > 0 && ch.ConnectRetry.D() > max(want.D(), time.Second) {
-					add(Warning, "", "%sit tries to connect only every %s, and mysql.connect_retry is %s", of(ch.Name),
+					add(diagnostics.Warning, "", "%sit tries to connect only every %s, and mysql.connect_retry is %s", of(ch.Name),
 						ch.ConnectRetry, want).
 						change(s, "CONNECT_RETRY", strconv.Itoa(int(max(want.D(), time.Second)/time.Second)), ch.Name)
 				}
 				if ch.Retries != nil && *ch.Retries > 0 && *ch.Retries < leastRetries {
-					add(Error, "", "%sit limits its connection attempts to %d", of(ch.Name), *ch.Retries).
+					add(diagnostics.Error, "", "%sit limits its connection attempts to %d", of(ch.Name), *ch.Retries).
 						change(s, "RETRY_COUNT", strconv.Itoa(leastRetries), ch.Name)
 				}
 			}
@@ -81,7 +82,7 @@ var replicationChecks = []Check{
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			for _, ch := range s.Channels {
 				if ch.AutoFailover {
-					add(Warning, "", "%sit changes its source by itself (SOURCE_CONNECTION_AUTO_FAILOVER)", of(ch.Name)).
+					add(diagnostics.Warning, "", "%sit changes its source by itself (SOURCE_CONNECTION_AUTO_FAILOVER)", of(ch.Name)).
 						change(s, autoFailover, "0", ch.Name)
 				}
 			}
@@ -100,16 +101,16 @@ var replicationChecks = []Check{
 			schema, known := s.Variables["performance_schema"]
 			blind := !s.mariadb() && (known && off(schema) || len(s.ReadErrors) > 0) // another check reports denied queries
 			if len(s.State.Sources) > 0 && !s.mariadb() && known && off(schema) {
-				add(Error, "Set performance_schema = ON in its option file and restart it.",
+				add(diagnostics.Error, "Set performance_schema = ON in its option file and restart it.",
 					"performance_schema is OFF, so Remora cannot see whether heartbeats arrive")
 			}
 			for _, src := range s.State.Sources {
 				switch timeout := time.Duration(limit) * time.Second; {
 				case src.Heartbeat == 0 && !blind:
-					add(Error, "", "%sits source sends no heartbeats", of(src.Channel)).
+					add(diagnostics.Error, "", "%sits source sends no heartbeats", of(src.Channel)).
 						change(s, "HEARTBEAT_PERIOD", want, src.Channel)
 				case timeout > 0 && src.Heartbeat.D() >= timeout:
-					add(Error, "", "%sits source sends a heartbeat every %s, and the replica reconnects after %s without one",
+					add(diagnostics.Error, "", "%sits source sends a heartbeat every %s, and the replica reconnects after %s without one",
 						of(src.Channel), src.Heartbeat, timeout).
 						change(s, "HEARTBEAT_PERIOD", want, src.Channel)
 				}
@@ -125,12 +126,12 @@ var replicationChecks = []Check{
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			name, text, ok := s.either("replica_net_timeout", "slave_net_timeout")
 			if seconds, _ := strconv.Atoi(text); ok && time.Duration(seconds)*time.Second > netTimeoutMost {
-				how, also := Persist, ""
+				how, also := diagnostics.Persist, ""
 				if s.mariadb() {
-					how, also = Global, "Also set it in its option file."
+					how, also = diagnostics.Global, "Also set it in its option file."
 				}
-				add(Warning, also, "%s is %d s", name, seconds).
-					onServer(s.Addr, Setting{how, name, strconv.Itoa(int(netTimeoutMost / time.Second))})
+				add(diagnostics.Warning, also, "%s is %d s", name, seconds).
+					onServer(s.Addr, diagnostics.Setting{Method: how, Name: name, Value: strconv.Itoa(int(netTimeoutMost / time.Second))})
 			}
 		}),
 	},
@@ -147,12 +148,12 @@ var replicationChecks = []Check{
 				also = "Also set it in its option file."
 			}
 			if ok && workers < 2 {
-				add(Hint, also, "replication applies one transaction at a time (%s is %d)", name, workers).
+				add(diagnostics.Hint, also, "replication applies one transaction at a time (%s is %d)", name, workers).
 					restartApplier(s, name, "4")
 			}
 			order, value, ok := s.either("replica_preserve_commit_order", "slave_preserve_commit_order")
 			if ok && !s.mariadb() && workers > 1 && off(value) {
-				add(Error, "", "%s is OFF with %d workers", order, workers).restartApplier(s, order, "ON")
+				add(diagnostics.Error, "", "%s is OFF with %d workers", order, workers).restartApplier(s, order, "ON")
 			}
 		}),
 	},
@@ -167,10 +168,10 @@ var replicationChecks = []Check{
 			switch {
 			case !known || s.mariadb():
 			case c.Policy.Durability == policy.SemiSync && !off(recovers):
-				add(Warning, "Set relay_log_recovery = OFF in its option file. Remora repairs a damaged relay log by itself.",
+				add(diagnostics.Warning, "Set relay_log_recovery = OFF in its option file. Remora repairs a damaged relay log by itself.",
 					"relay_log_recovery is ON: after a restart this replica lacks what it acknowledged and had not applied")
 			case s.State.IsReplica() && !s.State.Sources[0].GTID && off(recovers):
-				h := add(Warning, "Set relay_log_recovery = ON in its option file.",
+				h := add(diagnostics.Warning, "Set relay_log_recovery = ON in its option file.",
 					"relay_log_recovery is OFF, and it replicates without GTID")
 				h.why = "Without GTID a replica may apply transactions twice after a crash."
 			}
@@ -184,12 +185,12 @@ var replicationChecks = []Check{
 		Action: "Remove the setting, and compare the data with those of the primary.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if name, v, ok := s.either("replica_skip_errors", "slave_skip_errors"); ok && !off(v) {
-				add(Error, "Remove "+name+" from its option file, restart it, and compare its data with the primary's.",
+				add(diagnostics.Error, "Remove "+name+" from its option file, restart it, and compare its data with the primary's.",
 					"%s is %s", name, v)
 			}
 			if name, v, ok := s.either("replica_exec_mode", "slave_exec_mode"); ok && strings.EqualFold(v, "IDEMPOTENT") {
-				add(Warning, "", "%s is IDEMPOTENT, which hides missing and duplicate rows", name).
-					run(SetVariables, OnServer, "SET GLOBAL "+name+" = 'STRICT'")
+				add(diagnostics.Warning, "", "%s is IDEMPOTENT, which hides missing and duplicate rows", name).
+					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL "+name+" = 'STRICT'")
 			}
 		}),
 	},
@@ -200,7 +201,7 @@ var replicationChecks = []Check{
 		Action:  "Remove it from the option file, or set `repair.stopped: start`.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if name, v, ok := s.either("skip_replica_start", "skip_slave_start"); ok && !off(v) {
-				add(Warning, "Remove "+name+" from its option file, or set repair.stopped: start in the policy.", "%s is ON", name)
+				add(diagnostics.Warning, "Remove "+name+" from its option file, or set repair.stopped: start in the policy.", "%s is ON", name)
 			}
 		}),
 	},
@@ -218,8 +219,8 @@ var replicationChecks = []Check{
 				{"replica", "rpl_semi_sync_replica_enabled", "rpl_semi_sync_slave_enabled"},
 			} {
 				if _, _, ok := s.either(side.is, side.was); !ok {
-					add(Error, "", "it lacks the semi-sync plugin for a %s", side.name).
-						run(InstallPlugin, OnServer, s.installSemiSync(side.name)...)
+					add(diagnostics.Error, "", "it lacks the semi-sync plugin for a %s", side.name).
+						run(diagnostics.InstallPlugin, diagnostics.OnServer, s.installSemiSync(side.name)...)
 				}
 			}
 		}),

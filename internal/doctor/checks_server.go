@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -34,9 +35,9 @@ var serverChecks = []Check{
 		Action:  "Set both in the option file and restart the server.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if !s.State.LogBin {
-				add(Error, "Set log_bin in its option file and restart it.", "log_bin is off")
+				add(diagnostics.Error, "Set log_bin in its option file and restart it.", "log_bin is off")
 			} else if !s.State.LogReplicaUpdates {
-				add(Error, "Set "+s.spelled("log_slave_updates", "log_replica_updates")+" = ON in its option file and restart it.",
+				add(diagnostics.Error, "Set "+s.spelled("log_slave_updates", "log_replica_updates")+" = ON in its option file and restart it.",
 					"it does not log what it replicates")
 			}
 		}),
@@ -48,12 +49,12 @@ var serverChecks = []Check{
 		Action:  "Set binlog_format = ROW and binlog_row_image = FULL.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if f := s.State.BinlogFormat; s.State.LogBin && f != "" && f != "ROW" {
-				add(Warning, "Also set it in its option file. It counts for new sessions.", "binlog_format is %s", f).
-					run(SetVariables, OnServer, "SET GLOBAL binlog_format = 'ROW'")
+				add(diagnostics.Warning, "Also set it in its option file. It counts for new sessions.", "binlog_format is %s", f).
+					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL binlog_format = 'ROW'")
 			}
 			if v, ok := s.Variables["binlog_row_image"]; ok && v != "FULL" {
-				add(Hint, "Also set it in its option file.", "binlog_row_image is %s, and `remora rejoin --discard` needs FULL", v).
-					run(SetVariables, OnServer, "SET GLOBAL binlog_row_image = 'FULL'")
+				add(diagnostics.Hint, "Also set it in its option file.", "binlog_row_image is %s, and `remora rejoin --discard` needs FULL", v).
+					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL binlog_row_image = 'FULL'")
 			}
 		}),
 	},
@@ -66,8 +67,8 @@ var serverChecks = []Check{
 			const enough = 10_000
 			if n, err := strconv.Atoi(s.Variables["max_connect_errors"]); err == nil && n < enough &&
 				s.Variables["skip_name_resolve"] == "OFF" {
-				add(Warning, "Also set it in its option file.", "it blocks a host after %d interrupted logins", n).
-					run(SetVariables, OnServer, "SET GLOBAL max_connect_errors = 1000000")
+				add(diagnostics.Warning, "Also set it in its option file.", "it blocks a host after %d interrupted logins", n).
+					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL max_connect_errors = 1000000")
 			}
 		}),
 	},
@@ -92,8 +93,8 @@ var serverChecks = []Check{
 		Action:  "Set super_read_only = ON.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if st := s.State; !s.mariadb() && st.IsReplica() && !c.primary(s) && st.ReadOnly && !st.SuperReadOnly {
-				add(Warning, "", "this replica has read_only but not super_read_only").
-					onServer(s.Addr, Setting{Global, "super_read_only", "ON"})
+				add(diagnostics.Warning, "", "this replica has read_only but not super_read_only").
+					onServer(s.Addr, diagnostics.Setting{Method: diagnostics.Global, Name: "super_read_only", Value: "ON"})
 			}
 		}),
 	},
@@ -112,14 +113,14 @@ var serverChecks = []Check{
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			switch st := s.State; {
 			case s.mariadb() && !st.GTIDStrict:
-				add(Warning, "Also set it in its option file.", "gtid_strict_mode is off, so a diverged replica may go unnoticed").
-					run(SetVariables, OnServer, "SET GLOBAL gtid_strict_mode = ON")
+				add(diagnostics.Warning, "Also set it in its option file.", "gtid_strict_mode is off, so a diverged replica may go unnoticed").
+					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL gtid_strict_mode = ON")
 			case !s.mariadb() && st.GTIDMode != "ON":
-				add(Error, "Enable GTID on all servers, step by step as MySQL's manual describes.", "gtid_mode is %s",
+				add(diagnostics.Error, "Enable GTID on all servers, step by step as MySQL's manual describes.", "gtid_mode is %s",
 					orWord(st.GTIDMode))
 			case !s.mariadb() && s.Variables["enforce_gtid_consistency"] == "WARN":
-				add(Warning, "", "enforce_gtid_consistency is WARN").
-					run(SetVariables, OnServer, "SET PERSIST enforce_gtid_consistency = ON")
+				add(diagnostics.Warning, "", "enforce_gtid_consistency is WARN").
+					run(diagnostics.SetVariables, diagnostics.OnServer, "SET PERSIST enforce_gtid_consistency = ON")
 			}
 		}),
 	},
@@ -149,11 +150,11 @@ var serverChecks = []Check{
 			}
 			switch {
 			case w.State.Flavor != s.State.Flavor:
-				add(Error, "Use one of them in a cluster.", "it runs %s, the primary runs %s", s.State.Flavor, w.State.Flavor)
+				add(diagnostics.Error, "Use one of them in a cluster.", "it runs %s, the primary runs %s", s.State.Flavor, w.State.Flavor)
 			case older(s.State.Version, w.State.Version):
-				severity := Hint // a release of the same series
+				severity := diagnostics.Hint // a release of the same series
 				if older(series(s.State.Version), series(w.State.Version)) {
-					severity = Warning
+					severity = diagnostics.Warning
 				}
 				add(severity, "Upgrade it. Upgrade replicas before the primary.", "it runs %s, older than the primary's %s",
 					s.State.Version, w.State.Version)
@@ -169,12 +170,12 @@ var serverChecks = []Check{
 			switch {
 			case c.Policy.Rejoin != policy.RejoinClone || c.Policy.Clone.Command != "":
 			case s.mariadb():
-				add(Error, "Set clone.command in the policy, see docs/operations.md.",
+				add(diagnostics.Error, "Set clone.command in the policy, see docs/operations.md.",
 					"it cannot be cloned: MariaDB needs a clone.command")
 			case !s.since("8.0.17"):
-				add(Error, "Upgrade it, or set clone.command in the policy.", "it cannot be cloned: MySQL has CLONE since 8.0.17")
+				add(diagnostics.Error, "Upgrade it, or set clone.command in the policy.", "it cannot be cloned: MySQL has CLONE since 8.0.17")
 			case s.Plugins != nil && !s.Plugins["clone"]:
-				add(Hint, "Set plugin-load-add = mysql_clone.so in its option file and restart it.",
+				add(diagnostics.Hint, "Set plugin-load-add = mysql_clone.so in its option file and restart it.",
 					"the plugin clone is not active, so as a replica it cannot be the source of a clone")
 			}
 		}),
@@ -186,29 +187,29 @@ var serverChecks = []Check{
 		Action:  "Run an NTP client on its host.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if off, yes := s.Clock.off(); yes {
-				add(Warning, "Run an NTP client on its machine.", "its clock is %s", off)
+				add(diagnostics.Warning, "Run an NTP client on its machine.", "its clock is %s", off)
 			}
 		}),
 	},
 }
 
 // adder adds a finding about the current server of a check.
-type adder = func(severity Severity, advice, format string, args ...any) *hit
+type adder = func(severity diagnostics.Severity, advice, format string, args ...any) *hit
 
 func unreadable(f *Facts) (hits []hit) {
 	for _, c := range f.Clusters {
 		for _, s := range c.Servers {
 			if s.Denied && s.SessionsRefused != "" {
-				hits = append(hits, hit{severity: Error, cluster: c.Name, where: string(s.Addr),
+				hits = append(hits, hit{severity: diagnostics.Error, cluster: c.Name, where: string(s.Addr),
 					sentence: "Remora cannot log in: the server asks for the password, and Remora does not send it: " + s.SessionsRefused,
-					why:      "Anybody can answer at the address of a server. Remora sends its passwords only to servers that it can verify.", advice: Advice{Text: verifyAdvice}})
+					why:      "Anybody can answer at the address of a server. Remora sends its passwords only to servers that it can verify.", advice: diagnostics.Advice{Text: verifyAdvice}})
 				continue
 			}
 			if s.Denied {
-				hits = append(hits, hit{severity: Error, cluster: c.Name, where: string(s.Addr),
+				hits = append(hits, hit{severity: diagnostics.Error, cluster: c.Name, where: string(s.Addr),
 					sentence: "Remora cannot log in: " + s.Error,
 					why:      "Open connections keep working with an old password. A failover needs new ones.",
-					advice: Advice{
+					advice: diagnostics.Advice{
 						Text: "Correct the account on the server, or mysql.password. See docs/security.md#change-a-password."}})
 				continue
 			}
@@ -217,18 +218,18 @@ func unreadable(f *Facts) (hits []hit) {
 				if why == "" {
 					why = "no answer"
 				}
-				hits = append(hits, hit{severity: Unknown, cluster: c.Name, where: string(s.Addr),
+				hits = append(hits, hit{severity: diagnostics.Unknown, cluster: c.Name, where: string(s.Addr),
 					sentence: "it could not be read: " + why,
-					advice:   Advice{Text: "Start it, or check the network and Remora's account there."}})
+					advice:   diagnostics.Advice{Text: "Start it, or check the network and Remora's account there."}})
 			}
 			for _, u := range s.ReadErrors {
-				hits = append(hits, hit{severity: Unknown, cluster: c.Name, where: string(s.Addr), sentence: u,
-					advice: Advice{Text: "docs/privileges.md lists what the account needs."}})
+				hits = append(hits, hit{severity: diagnostics.Unknown, cluster: c.Name, where: string(s.Addr), sentence: u,
+					advice: diagnostics.Advice{Text: "docs/privileges.md lists what the account needs."}})
 			}
 		}
 		if len(c.Servers) == 0 {
-			hits = append(hits, hit{severity: Unknown, cluster: c.Name, where: "cluster " + c.Name,
-				sentence: "no server of it is known", advice: Advice{Text: "Check `seeds` in the configuration."}})
+			hits = append(hits, hit{severity: diagnostics.Unknown, cluster: c.Name, where: "cluster " + c.Name,
+				sentence: "no server of it is known", advice: diagnostics.Advice{Text: "Check `seeds` in the configuration."}})
 		}
 	}
 	return hits
@@ -244,10 +245,10 @@ func reportHost(f *Facts) []hit {
 	return servers(func(_ *Cluster, s *Server, add adder) {
 		switch as := s.State.ReportedAs; {
 		case as == "":
-			add(Warning, fmt.Sprintf("Set report_host = %s in its option file and restart it.", s.Addr.Host()),
+			add(diagnostics.Warning, fmt.Sprintf("Set report_host = %s in its option file and restart it.", s.Addr.Host()),
 				"report_host is not set")
 		case !slices.Contains(all, as):
-			add(Warning, fmt.Sprintf("Set report_host = %s and report_port = %d in its option file and restart it.",
+			add(diagnostics.Warning, fmt.Sprintf("Set report_host = %s and report_port = %d in its option file and restart it.",
 				s.Addr.Host(), s.Addr.Port()),
 				"it reports the address %s, which no sidecar uses", as)
 		}
@@ -259,19 +260,19 @@ func reportHost(f *Facts) []hit {
 func readOnlyAtBoot(c *Cluster, s *Server, add adder) {
 	for _, name := range []string{"read_only", "super_read_only"} {
 		value, persisted := s.Persisted[name]
-		reset := Setting{Method: Reset, Name: name}.Statement()
+		reset := diagnostics.Setting{Method: diagnostics.Reset, Name: name}.Statement()
 		switch {
 		case !persisted:
 		case off(value):
-			add(Error, "", "it starts writable: somebody persisted %s = OFF", name).
-				onServer(s.Addr, Setting{Method: Reset, Name: name})
+			add(diagnostics.Error, "", "it starts writable: somebody persisted %s = OFF", name).
+				onServer(s.Addr, diagnostics.Setting{Method: diagnostics.Reset, Name: name})
 		case c.primary(s) && c.Policy.Repair.ReadOnlyPrimary == policy.ReadOnlyLeave:
-			add(Warning, "Or set repair.read_only_primary: restarted in the policy.",
+			add(diagnostics.Warning, "Or set repair.read_only_primary: restarted in the policy.",
 				"the primary stays read-only after a restart: somebody persisted %s = ON, and repair.read_only_primary is leave",
-				name).run(SetVariables, OnServer, reset)
+				name).run(diagnostics.SetVariables, diagnostics.OnServer, reset)
 		case c.primary(s):
-			add(Hint, "Set "+name+" = ON in its option file first.",
-				"somebody persisted %s = ON. An option file is the better place", name).run(SetVariables, OnServer, reset)
+			add(diagnostics.Hint, "Set "+name+" = ON in its option file first.",
+				"somebody persisted %s = ON. An option file is the better place", name).run(diagnostics.SetVariables, diagnostics.OnServer, reset)
 		}
 	}
 	if _, persisted := s.Persisted["read_only"]; persisted || s.Persisted["super_read_only"] != "" {
@@ -279,7 +280,7 @@ func readOnlyAtBoot(c *Cluster, s *Server, add adder) {
 	}
 	if value, origin := s.Variables["read_only"], strings.ToUpper(s.Origins["read_only"]); off(value) && origin != "" &&
 		origin != "SQL" && origin != "DYNAMIC" {
-		add(Warning, "Set read_only = ON in its option file.", "it starts writable: read_only is OFF (%s)",
+		add(diagnostics.Warning, "Set read_only = ON in its option file.", "it starts writable: read_only is OFF (%s)",
 			strings.ToLower(origin))
 	}
 }
@@ -295,8 +296,8 @@ func duplicates(f *Facts) (hits []hit) {
 				continue
 			}
 			add := func(advice, format string, args ...any) {
-				hits = append(hits, hit{severity: Error, cluster: c.Name, where: string(s.Addr),
-					sentence: fmt.Sprintf(format, args...), advice: Advice{Text: advice}})
+				hits = append(hits, hit{severity: diagnostics.Error, cluster: c.Name, where: string(s.Addr),
+					sentence: fmt.Sprintf(format, args...), advice: diagnostics.Advice{Text: advice}})
 			}
 			if first, twice := ids[s.State.ServerID]; twice {
 				add("Set another server_id in its option file and restart it.", "it has the same server_id as %s: %d", first,
@@ -318,14 +319,14 @@ func durability(c *Cluster, s *Server, add adder) {
 	if c.Policy.Durability != policy.SemiSync {
 		return
 	}
-	how, also := Global, "Also set it in its option file."
+	how, also := diagnostics.Global, "Also set it in its option file."
 	if !s.mariadb() {
-		how, also = Persist, ""
+		how, also = diagnostics.Persist, ""
 	}
 	for _, v := range []struct{ name, enough string }{{"sync_binlog", "1"}, {"innodb_flush_log_at_trx_commit", "1 3"}} {
 		value, ok := s.Variables[v.name]
-		if ok && !listed(v.enough, value) {
-			add(Warning, also, "%s is %s", v.name, value).onServer(s.Addr, Setting{how, v.name, "1"})
+		if ok && !diagnostics.Listed(v.enough, value) {
+			add(diagnostics.Warning, also, "%s is %s", v.name, value).onServer(s.Addr, diagnostics.Setting{Method: how, Name: v.name, Value: "1"})
 		}
 	}
 }
@@ -336,20 +337,20 @@ func eventScheduler(c *Cluster, s *Server, add adder) {
 	on := func(s *Server) bool { return strings.EqualFold(s.Variables["event_scheduler"], "ON") }
 	replica := s.State.IsReplica() && !c.primary(s)
 	if replica && on(s) && len(s.Events) > 0 {
-		add(Error, "", "events are enabled on this replica (%d), and its event scheduler is ON", len(s.Events)).
-			run(DisableEvents, OnServer, s.disableEvents()...)
+		add(diagnostics.Error, "", "events are enabled on this replica (%d), and its event scheduler is ON", len(s.Events)).
+			run(diagnostics.DisableEvents, diagnostics.OnServer, s.disableEvents()...)
 	}
 	w := c.writer()
 	if w == nil || !on(w) || on(s) {
 		return
 	}
-	h := add(Warning, "Also set it in its option file.", "event_scheduler is %s here and ON on the primary",
+	h := add(diagnostics.Warning, "Also set it in its option file.", "event_scheduler is %s here and ON on the primary",
 		orWord(s.Variables["event_scheduler"]))
 	switch {
 	case len(s.Events) > 0:
-		h.run(DisableEvents, OnServer, append(s.disableEvents(), "SET GLOBAL event_scheduler = ON")...)
+		h.run(diagnostics.DisableEvents, diagnostics.OnServer, append(s.disableEvents(), "SET GLOBAL event_scheduler = ON")...)
 	case s.Events != nil:
-		h.run(SetVariables, OnServer, "SET GLOBAL event_scheduler = ON")
+		h.run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL event_scheduler = ON")
 	default:
 		h.advice.Text = "Disable all events on this server first, then set event_scheduler = ON."
 	}

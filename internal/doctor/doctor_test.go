@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -21,188 +22,188 @@ func TestAHealthyFleetHasNoFindings(t *testing.T) {
 }
 
 var sicknesses = []sick{
-	{"server_unreadable", Unknown, "b:3306", "no answer within 3s", "", main(1, func(s *Server) { s.State, s.Error = nil, "no answer within 3s" })},
-	{"server_unreadable", Error, "b:3306", "Remora cannot log in: Access denied", "", main(1, func(s *Server) { s.State, s.Error, s.Denied = nil, "Access denied", true })},
-	{"server_unreadable", Error, "b:3306", "Remora does not send it: its key is not configured", "", main(1, func(s *Server) {
+	{"server_unreadable", diagnostics.Unknown, "b:3306", "no answer within 3s", "", main(1, func(s *Server) { s.State, s.Error = nil, "no answer within 3s" })},
+	{"server_unreadable", diagnostics.Error, "b:3306", "Remora cannot log in: Access denied", "", main(1, func(s *Server) { s.State, s.Error, s.Denied = nil, "Access denied", true })},
+	{"server_unreadable", diagnostics.Error, "b:3306", "Remora does not send it: its key is not configured", "", main(1, func(s *Server) {
 		s.State, s.Error, s.Denied, s.SessionsRefused = nil, "refused", true, "its key is not configured"
 	})},
-	{"node_login", Error, "n2", "its mysql.password is refused by a:3306 and 2 more: denied", "", logIns(topology.LoginFailures{Servers: topology.Refusals{Count: 3, First: "a:3306", Error: "denied"}})},
-	{"node_login", Error, "n2", "its mysql.replication_password is refused by a:3306: denied", "", logIns(topology.LoginFailures{Replication: topology.Refusals{Count: 1, First: "a:3306", Error: "denied"}})},
-	{"proxy_login", Error, "n2's proxy", "cannot log in again: denied", "", func(f *Facts) { f.Nodes[1].Proxy.LoginError = "denied" }},
-	{"server_unreadable", Unknown, "b:3306", "cannot read the status", "", main(1, func(s *Server) { s.ReadErrors = []string{"cannot read the status"} })},
-	{"server_unreadable", Unknown, "cluster shop", "no server of it is known", "", func(f *Facts) { f.Clusters[1].Servers = nil }},
-	{"password_protection", Error, "x:3306", "after the next restart of this server, which asks for the password then: no key", "", shop(0, func(s *Server) { s.SessionsRefused = "no key" })},
-	{"password_protection", Warning, "y:3306", "cannot be cloned", "", all(func(f *Facts) { f.Clusters[1].Policy.Rejoin = policy.RejoinClone },
+	{"node_login", diagnostics.Error, "n2", "its mysql.password is refused by a:3306 and 2 more: denied", "", logIns(topology.LoginFailures{Servers: topology.Refusals{Count: 3, First: "a:3306", Error: "denied"}})},
+	{"node_login", diagnostics.Error, "n2", "its mysql.replication_password is refused by a:3306: denied", "", logIns(topology.LoginFailures{Replication: topology.Refusals{Count: 1, First: "a:3306", Error: "denied"}})},
+	{"proxy_login", diagnostics.Error, "n2's proxy", "cannot log in again: denied", "", func(f *Facts) { f.Nodes[1].Proxy.LoginError = "denied" }},
+	{"server_unreadable", diagnostics.Unknown, "b:3306", "cannot read the status", "", main(1, func(s *Server) { s.ReadErrors = []string{"cannot read the status"} })},
+	{"server_unreadable", diagnostics.Unknown, "cluster shop", "no server of it is known", "", func(f *Facts) { f.Clusters[1].Servers = nil }},
+	{"password_protection", diagnostics.Error, "x:3306", "after the next restart of this server, which asks for the password then: no key", "", shop(0, func(s *Server) { s.SessionsRefused = "no key" })},
+	{"password_protection", diagnostics.Warning, "y:3306", "cannot be cloned", "", all(func(f *Facts) { f.Clusters[1].Policy.Rejoin = policy.RejoinClone },
 		shop(0, func(s *Server) { s.Plugins["clone"] = true }), shop(1, func(s *Server) {
 			s.WithholdPasswords, s.Plugins["clone"] = true, true
 		}))},
-	{"discovery", Hint, "d:3306", "does not contact it", "", func(f *Facts) { f.Clusters[0].NotAllowed = []topology.Addr{"d:3306"} }},
-	{"binary_log", Error, "b:3306", "log_bin is off", "", main(1, func(s *Server) { s.State.LogBin = false })},
-	{"binary_log", Error, "y:3306", "does not log what it replicates", "", shop(1, func(s *Server) { s.State.LogReplicaUpdates = false })},
-	{"binlog_format", Warning, "a:3306", "MIXED", "", main(0, func(s *Server) { s.State.BinlogFormat = "MIXED" })},
-	{"binlog_format", Hint, "a:3306", "MINIMAL", "", main(0, variable("binlog_row_image", "MINIMAL"))},
-	{"host_blocking", Warning, "a:3306", "after 100 interrupted", "", main(0, func(s *Server) {
+	{"discovery", diagnostics.Hint, "d:3306", "does not contact it", "", func(f *Facts) { f.Clusters[0].NotAllowed = []topology.Addr{"d:3306"} }},
+	{"binary_log", diagnostics.Error, "b:3306", "log_bin is off", "", main(1, func(s *Server) { s.State.LogBin = false })},
+	{"binary_log", diagnostics.Error, "y:3306", "does not log what it replicates", "", shop(1, func(s *Server) { s.State.LogReplicaUpdates = false })},
+	{"binlog_format", diagnostics.Warning, "a:3306", "MIXED", "", main(0, func(s *Server) { s.State.BinlogFormat = "MIXED" })},
+	{"binlog_format", diagnostics.Hint, "a:3306", "MINIMAL", "", main(0, variable("binlog_row_image", "MINIMAL"))},
+	{"host_blocking", diagnostics.Warning, "a:3306", "after 100 interrupted", "", main(0, func(s *Server) {
 		variable("skip_name_resolve", "OFF")(s)
 		variable("max_connect_errors", "100")(s)
 	})},
-	{"report_host", Warning, "b:3306", "not set", "", main(1, func(s *Server) { s.State.ReportedAs = "" })},
-	{"report_host", Warning, "b:3306", "reports the address other:3306", "", main(1, func(s *Server) { s.State.ReportedAs = "other:3306" })},
-	{"read_only_at_boot", Warning, "b:3306", "starts writable: read_only is OFF (compile-time)", "", main(1, func(s *Server) { s.Variables["read_only"], s.Origins["read_only"] = "OFF", "COMPILE-TIME" })},
-	{"read_only_at_boot", Error, "x:3306", "somebody persisted read_only = OFF", "RESET PERSIST IF EXISTS read_only", shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "OFF"} })},
-	{"read_only_at_boot", Hint, "x:3306", "An option file is the better place", "", shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "ON"} })},
-	{"read_only_at_boot", Warning, "x:3306", "repair.read_only_primary is leave", "", all(withPolicy(func(p *policy.Policy) { p.Repair.ReadOnlyPrimary = policy.ReadOnlyLeave }),
+	{"report_host", diagnostics.Warning, "b:3306", "not set", "", main(1, func(s *Server) { s.State.ReportedAs = "" })},
+	{"report_host", diagnostics.Warning, "b:3306", "reports the address other:3306", "", main(1, func(s *Server) { s.State.ReportedAs = "other:3306" })},
+	{"read_only_at_boot", diagnostics.Warning, "b:3306", "starts writable: read_only is OFF (compile-time)", "", main(1, func(s *Server) { s.Variables["read_only"], s.Origins["read_only"] = "OFF", "COMPILE-TIME" })},
+	{"read_only_at_boot", diagnostics.Error, "x:3306", "somebody persisted read_only = OFF", "RESET PERSIST IF EXISTS read_only", shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "OFF"} })},
+	{"read_only_at_boot", diagnostics.Hint, "x:3306", "An option file is the better place", "", shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "ON"} })},
+	{"read_only_at_boot", diagnostics.Warning, "x:3306", "repair.read_only_primary is leave", "", all(withPolicy(func(p *policy.Policy) { p.Repair.ReadOnlyPrimary = policy.ReadOnlyLeave }),
 		shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "ON"} }))},
-	{"super_read_only", Warning, "y:3306", "but not super_read_only", "SET GLOBAL super_read_only = ON", shop(1, func(s *Server) { s.State.SuperReadOnly = false })},
-	{"server_id", Error, "c:3306", "it has the same server_id as a:3306: 1", "", main(2, func(s *Server) { s.State.ServerID = 1 })},
-	{"server_id", Error, "y:3306", "server_uuid", "", shop(1, func(s *Server) { s.State.ServerUUID = "x:3306" })},
-	{"gtid", Warning, "a:3306", "gtid_strict_mode is off", "", main(0, func(s *Server) { s.State.GTIDStrict = false })},
-	{"gtid", Error, "y:3306", "OFF_PERMISSIVE", "", shop(1, func(s *Server) { s.State.GTIDMode = "OFF_PERMISSIVE" })},
-	{"gtid", Warning, "y:3306", "WARN", "", shop(1, variable("enforce_gtid_consistency", "WARN"))},
-	{"durability", Warning, "b:3306", "sync_binlog is 1000", "SET GLOBAL sync_binlog = 1", main(1, variable("sync_binlog", "1000"))},
-	{"durability", Warning, "y:3306", "innodb_flush_log_at_trx_commit is 2", "SET PERSIST innodb_flush_log_at_trx_commit = 1",
+	{"super_read_only", diagnostics.Warning, "y:3306", "but not super_read_only", "SET GLOBAL super_read_only = ON", shop(1, func(s *Server) { s.State.SuperReadOnly = false })},
+	{"server_id", diagnostics.Error, "c:3306", "it has the same server_id as a:3306: 1", "", main(2, func(s *Server) { s.State.ServerID = 1 })},
+	{"server_id", diagnostics.Error, "y:3306", "server_uuid", "", shop(1, func(s *Server) { s.State.ServerUUID = "x:3306" })},
+	{"gtid", diagnostics.Warning, "a:3306", "gtid_strict_mode is off", "", main(0, func(s *Server) { s.State.GTIDStrict = false })},
+	{"gtid", diagnostics.Error, "y:3306", "OFF_PERMISSIVE", "", shop(1, func(s *Server) { s.State.GTIDMode = "OFF_PERMISSIVE" })},
+	{"gtid", diagnostics.Warning, "y:3306", "WARN", "", shop(1, variable("enforce_gtid_consistency", "WARN"))},
+	{"durability", diagnostics.Warning, "b:3306", "sync_binlog is 1000", "SET GLOBAL sync_binlog = 1", main(1, variable("sync_binlog", "1000"))},
+	{"durability", diagnostics.Warning, "y:3306", "innodb_flush_log_at_trx_commit is 2", "SET PERSIST innodb_flush_log_at_trx_commit = 1",
 		all(withPolicy(func(p *policy.Policy) { p.Durability = policy.SemiSync }),
 			shop(1, variable("innodb_flush_log_at_trx_commit", "2")))},
-	{"event_scheduler", Warning, "b:3306", "event_scheduler is OFF here and ON on the primary", "", main(0, variable("event_scheduler", "ON"))},
-	{"event_scheduler", Error, "b:3306", "events are enabled on this replica (1)", "", main(1, func(s *Server) { s.Variables["event_scheduler"], s.Events = "ON", []string{"EVENT `lab`.`e`"} })},
-	{"versions", Warning, "b:3306", "it runs 10.6.20", "", main(1, func(s *Server) { s.State.Version = "10.6.20-MariaDB" })},
-	{"versions", Hint, "y:3306", "it runs 8.4.2", "", shop(1, func(s *Server) { s.State.Version = "8.4.2" })},
-	{"versions", Error, "b:3306", "it runs mysql", "", main(1, func(s *Server) {
+	{"event_scheduler", diagnostics.Warning, "b:3306", "event_scheduler is OFF here and ON on the primary", "", main(0, variable("event_scheduler", "ON"))},
+	{"event_scheduler", diagnostics.Error, "b:3306", "events are enabled on this replica (1)", "", main(1, func(s *Server) { s.Variables["event_scheduler"], s.Events = "ON", []string{"EVENT `lab`.`e`"} })},
+	{"versions", diagnostics.Warning, "b:3306", "it runs 10.6.20", "", main(1, func(s *Server) { s.State.Version = "10.6.20-MariaDB" })},
+	{"versions", diagnostics.Hint, "y:3306", "it runs 8.4.2", "", shop(1, func(s *Server) { s.State.Version = "8.4.2" })},
+	{"versions", diagnostics.Error, "b:3306", "it runs mysql", "", main(1, func(s *Server) {
 		s.State.Flavor, s.State.SuperReadOnly = "mysql", true
 		s.Variables["rpl_semi_sync_source_enabled"], s.Variables["rpl_semi_sync_replica_enabled"] = "", ""
 	})},
-	{"privileges", Hint, "y:3306", "lacks CLONE_ADMIN", "", shop(1, missing(UseClone, "CLONE_ADMIN"))},
-	{"clone", Error, "a:3306", "MariaDB needs a clone.command", "", withPolicy(func(p *policy.Policy) { p.Rejoin = policy.RejoinClone })},
-	{"clone", Hint, "y:3306", "clone is not active", "", func(f *Facts) { f.Clusters[1].Policy.Rejoin = policy.RejoinClone }},
-	{"clone", Error, "y:3306", "since 8.0.17", "", func(f *Facts) {
+	{"privileges", diagnostics.Hint, "y:3306", "lacks CLONE_ADMIN", "", shop(1, missing(UseClone, "CLONE_ADMIN"))},
+	{"clone", diagnostics.Error, "a:3306", "MariaDB needs a clone.command", "", withPolicy(func(p *policy.Policy) { p.Rejoin = policy.RejoinClone })},
+	{"clone", diagnostics.Hint, "y:3306", "clone is not active", "", func(f *Facts) { f.Clusters[1].Policy.Rejoin = policy.RejoinClone }},
+	{"clone", diagnostics.Error, "y:3306", "since 8.0.17", "", func(f *Facts) {
 		f.Clusters[1].Policy.Rejoin = policy.RejoinClone
 		for i := range f.Clusters[1].Servers {
 			f.Clusters[1].Servers[i].State.Version = "8.0.16"
 		}
 	}},
-	{"server_clock", Warning, "b:3306", "3s behind", "", main(1, func(s *Server) { s.Clock = &Clock{Ahead: -3 * second} })},
-	{"server_clock", Warning, "b:3306", "3s ahead", "", main(1, func(s *Server) { s.Clock = &Clock{Ahead: 3 * second, Uncertainty: second} })},
+	{"server_clock", diagnostics.Warning, "b:3306", "3s behind", "", main(1, func(s *Server) { s.Clock = &Clock{Ahead: -3 * second} })},
+	{"server_clock", diagnostics.Warning, "b:3306", "3s ahead", "", main(1, func(s *Server) { s.Clock = &Clock{Ahead: 3 * second, Uncertainty: second} })},
 
-	{"channel_retry", Warning, "b:3306", "only every 1m0s", "", main(1, func(s *Server) { s.Channels[0].ConnectRetry = 60 * second })},
-	{"channel_retry", Error, "y:3306", "connection attempts to 5", "", shop(1, func(s *Server) { s.Channels[0].Retries = &number5 })},
-	{"channel_failover", Warning, "y:3306", "changes its source by itself", "", shop(1, func(s *Server) { s.Channels[0].AutoFailover = true })},
-	{"channel_heartbeat", Error, "b:3306", "no heartbeats", "", main(1, func(s *Server) { s.State.Sources[0].Heartbeat = 0 })},
-	{"channel_heartbeat", Error, "y:3306", "no heartbeats", "", shop(1, func(s *Server) { s.State.Sources[0].Heartbeat = 0 })},
-	{"channel_heartbeat", Error, "y:3306", "performance_schema is OFF", "", shop(1, func(s *Server) { s.State.Sources[0].Heartbeat, s.Variables["performance_schema"] = 0, "OFF" })},
-	{"channel_heartbeat", Error, "b:3306", "a heartbeat every 30s", "", main(1, func(s *Server) { s.State.Sources[0].Heartbeat = 30 * second; s.Variables["slave_net_timeout"] = "20" })},
-	{"net_timeout", Warning, "b:3306", "slave_net_timeout is 3600 s", "SET GLOBAL slave_net_timeout = 60", main(1, variable("slave_net_timeout", "3600"))},
-	{"net_timeout", Warning, "y:3306", "replica_net_timeout is 3600 s", "SET PERSIST replica_net_timeout = 60", shop(1, variable("replica_net_timeout", "3600"))},
-	{"appliers", Hint, "b:3306", "one transaction at a time", "", main(1, variable("slave_parallel_threads", "0"))},
-	{"appliers", Error, "y:3306", "OFF with 4 workers", "", shop(1, variable("replica_preserve_commit_order", "OFF"))},
-	{"relay_log", Warning, "y:3306", "relay_log_recovery is ON", "", all(withPolicy(func(p *policy.Policy) { p.Durability = policy.SemiSync }), shop(1, variable("relay_log_recovery", "ON")))},
-	{"relay_log", Warning, "y:3306", "relay_log_recovery is OFF, and it replicates without GTID", "", shop(1, func(s *Server) { s.State.Sources[0].GTID = false })},
-	{"candidate", Error, "cluster main", "no replica can be promoted: b lags", "", func(f *Facts) { f.Clusters[0].Promotable, f.Clusters[0].NoCandidateReason = false, "b lags" }},
-	{"paused", Warning, "cluster main", "paused by ann: new disks", "", func(f *Facts) { f.Clusters[0].Paused = &failover.Paused{By: "ann", Reason: "new disks"} }},
-	{"skipped_errors", Error, "y:3306", "replica_skip_errors is 1062", "", shop(1, variable("replica_skip_errors", "1062"))},
-	{"skipped_errors", Warning, "b:3306", "IDEMPOTENT", "", main(1, variable("slave_exec_mode", "IDEMPOTENT"))},
-	{"replica_start", Warning, "y:3306", "skip_replica_start is ON", "", shop(1, variable("skip_replica_start", "ON"))},
-	{"semi_sync_plugin", Error, "y:3306", "lacks the semi-sync plugin for a source", "", all(withPolicy(func(p *policy.Policy) { p.Durability = policy.SemiSync }),
+	{"channel_retry", diagnostics.Warning, "b:3306", "only every 1m0s", "", main(1, func(s *Server) { s.Channels[0].ConnectRetry = 60 * second })},
+	{"channel_retry", diagnostics.Error, "y:3306", "connection attempts to 5", "", shop(1, func(s *Server) { s.Channels[0].Retries = &number5 })},
+	{"channel_failover", diagnostics.Warning, "y:3306", "changes its source by itself", "", shop(1, func(s *Server) { s.Channels[0].AutoFailover = true })},
+	{"channel_heartbeat", diagnostics.Error, "b:3306", "no heartbeats", "", main(1, func(s *Server) { s.State.Sources[0].Heartbeat = 0 })},
+	{"channel_heartbeat", diagnostics.Error, "y:3306", "no heartbeats", "", shop(1, func(s *Server) { s.State.Sources[0].Heartbeat = 0 })},
+	{"channel_heartbeat", diagnostics.Error, "y:3306", "performance_schema is OFF", "", shop(1, func(s *Server) { s.State.Sources[0].Heartbeat, s.Variables["performance_schema"] = 0, "OFF" })},
+	{"channel_heartbeat", diagnostics.Error, "b:3306", "a heartbeat every 30s", "", main(1, func(s *Server) { s.State.Sources[0].Heartbeat = 30 * second; s.Variables["slave_net_timeout"] = "20" })},
+	{"net_timeout", diagnostics.Warning, "b:3306", "slave_net_timeout is 3600 s", "SET GLOBAL slave_net_timeout = 60", main(1, variable("slave_net_timeout", "3600"))},
+	{"net_timeout", diagnostics.Warning, "y:3306", "replica_net_timeout is 3600 s", "SET PERSIST replica_net_timeout = 60", shop(1, variable("replica_net_timeout", "3600"))},
+	{"appliers", diagnostics.Hint, "b:3306", "one transaction at a time", "", main(1, variable("slave_parallel_threads", "0"))},
+	{"appliers", diagnostics.Error, "y:3306", "OFF with 4 workers", "", shop(1, variable("replica_preserve_commit_order", "OFF"))},
+	{"relay_log", diagnostics.Warning, "y:3306", "relay_log_recovery is ON", "", all(withPolicy(func(p *policy.Policy) { p.Durability = policy.SemiSync }), shop(1, variable("relay_log_recovery", "ON")))},
+	{"relay_log", diagnostics.Warning, "y:3306", "relay_log_recovery is OFF, and it replicates without GTID", "", shop(1, func(s *Server) { s.State.Sources[0].GTID = false })},
+	{"candidate", diagnostics.Error, "cluster main", "no replica can be promoted: b lags", "", func(f *Facts) { f.Clusters[0].Promotable, f.Clusters[0].NoCandidateReason = false, "b lags" }},
+	{"paused", diagnostics.Warning, "cluster main", "paused by ann: new disks", "", func(f *Facts) { f.Clusters[0].Paused = &failover.Paused{By: "ann", Reason: "new disks"} }},
+	{"skipped_errors", diagnostics.Error, "y:3306", "replica_skip_errors is 1062", "", shop(1, variable("replica_skip_errors", "1062"))},
+	{"skipped_errors", diagnostics.Warning, "b:3306", "IDEMPOTENT", "", main(1, variable("slave_exec_mode", "IDEMPOTENT"))},
+	{"replica_start", diagnostics.Warning, "y:3306", "skip_replica_start is ON", "", shop(1, variable("skip_replica_start", "ON"))},
+	{"semi_sync_plugin", diagnostics.Error, "y:3306", "lacks the semi-sync plugin for a source", "", all(withPolicy(func(p *policy.Policy) { p.Durability = policy.SemiSync }),
 		shop(1, func(s *Server) { delete(s.Variables, "rpl_semi_sync_source_enabled") }))},
 
-	{"privileges", Error, "a:3306", "lacks PROCESS", "", main(0, missing(UseAlways, "PROCESS"))},
-	{"privileges", Warning, "a:3306", "lacks SELECT", "", main(0, missing(UseRescue, "SELECT"))},
-	{"privileges", Warning, "y:3306", "lacks CLONE_ADMIN", "", all(func(f *Facts) { f.Clusters[1].Policy.Rejoin = policy.RejoinClone },
+	{"privileges", diagnostics.Error, "a:3306", "lacks PROCESS", "", main(0, missing(UseAlways, "PROCESS"))},
+	{"privileges", diagnostics.Warning, "a:3306", "lacks SELECT", "", main(0, missing(UseRescue, "SELECT"))},
+	{"privileges", diagnostics.Warning, "y:3306", "lacks CLONE_ADMIN", "", all(func(f *Facts) { f.Clusters[1].Policy.Rejoin = policy.RejoinClone },
 		shop(0, func(s *Server) { s.Plugins["clone"] = true }), shop(1, func(s *Server) {
 			missing(UseClone, "CLONE_ADMIN")(s)
 			s.Plugins["clone"] = true
 		}))},
-	{"privileges", Warning, "y:3306", "lacks EVENT", "", all(func(f *Facts) { f.Clusters[1].Want.Events = true }, shop(1, missing(UseEvents, "EVENT")))},
-	{"replication_account", Error, "a:3306", "Remora has no replication account", "", func(f *Facts) { f.Clusters[0].Want.ReplicationUser = "" }},
-	{"replication_account", Error, "a:3306", "Access denied", "", main(0, func(s *Server) { s.ReplicationRefused = "Error 1045: Access denied" })},
-	{"replication_account", Error, "a:3306", "does not exist", "", main(0, func(s *Server) { s.Replication = []Account{} })},
-	{"replication_account", Error, "a:3306", "'repl'@'10.%' lacks REPLICATION SLAVE", "", main(0, func(s *Server) {
+	{"privileges", diagnostics.Warning, "y:3306", "lacks EVENT", "", all(func(f *Facts) { f.Clusters[1].Want.Events = true }, shop(1, missing(UseEvents, "EVENT")))},
+	{"replication_account", diagnostics.Error, "a:3306", "Remora has no replication account", "", func(f *Facts) { f.Clusters[0].Want.ReplicationUser = "" }},
+	{"replication_account", diagnostics.Error, "a:3306", "Access denied", "", main(0, func(s *Server) { s.ReplicationRefused = "Error 1045: Access denied" })},
+	{"replication_account", diagnostics.Error, "a:3306", "does not exist", "", main(0, func(s *Server) { s.Replication = []Account{} })},
+	{"replication_account", diagnostics.Error, "a:3306", "'repl'@'10.%' lacks REPLICATION SLAVE", "", main(0, func(s *Server) {
 		s.Replication = []Account{{Name: "'repl'@'10.%'", Missing: map[Use][]string{UseReplicate: {"REPLICATION SLAVE"}},
 			Grant: map[Use][]string{UseReplicate: {"GRANT"}}}}
 	})},
-	{"account_limits", Error, "a:3306", "account is 3, and it needs up to 7", "", main(0, func(s *Server) { s.Account.Limit = number3 })},
-	{"tls", Hint, "a:3306", "offers no TLS", "", func(f *Facts) {
+	{"account_limits", diagnostics.Error, "a:3306", "account is 3, and it needs up to 7", "", main(0, func(s *Server) { s.Account.Limit = number3 })},
+	{"tls", diagnostics.Hint, "a:3306", "offers no TLS", "", func(f *Facts) {
 		f.Clusters[0].Want.TLS = "preferred"
 		for i := 1; i < 3; i++ {
 			f.Clusters[0].Servers[i].Cipher = "TLS_AES_256_GCM_SHA384"
 		}
 	}},
-	{"tls", Warning, "y:3306", "replicates without TLS", "", func(f *Facts) { f.Clusters[1].Want.ReplicationTLS = true }},
-	{"tls", Warning, "y:3306", "An old primary returns without", "", shop(1, func(s *Server) { s.Channels[0].TLS = true })},
-	{"tls", Warning, "y:3306", "An old primary returns with {ca: /other.pem}", "", all(tlsWanted, shop(1, func(s *Server) {
+	{"tls", diagnostics.Warning, "y:3306", "replicates without TLS", "", func(f *Facts) { f.Clusters[1].Want.ReplicationTLS = true }},
+	{"tls", diagnostics.Warning, "y:3306", "An old primary returns without", "", shop(1, func(s *Server) { s.Channels[0].TLS = true })},
+	{"tls", diagnostics.Warning, "y:3306", "An old primary returns with {ca: /other.pem}", "", all(tlsWanted, shop(1, func(s *Server) {
 		s.Channels[0].TLS, s.Channels[0].Files = true, ChannelFiles{"/ca.pem", "/c.pem", "/k.pem"}
 	}))},
-	{"tls", Warning, "y:3306", "does not verify", "", all(tlsWanted, func(f *Facts) { f.Clusters[1].Want.Verify = true }, shop(1, func(s *Server) { s.Channels[0].TLS, s.Channels[0].Files.CA = true, "/other.pem" }))},
-	{"tls", Warning, "y:3306", "returns without that", "", all(tlsWanted, shop(1, func(s *Server) {
+	{"tls", diagnostics.Warning, "y:3306", "does not verify", "", all(tlsWanted, func(f *Facts) { f.Clusters[1].Want.Verify = true }, shop(1, func(s *Server) { s.Channels[0].TLS, s.Channels[0].Files.CA = true, "/other.pem" }))},
+	{"tls", diagnostics.Warning, "y:3306", "returns without that", "", all(tlsWanted, shop(1, func(s *Server) {
 		s.Channels[0].TLS, s.Channels[0].Files.CA, s.Channels[0].Verifies = true, "/other.pem", true
 	}))},
-	{"tls", Hint, "y:3306", "has Source_SSL_Crl. An", "", all(tlsWanted, shop(1, func(s *Server) {
+	{"tls", diagnostics.Hint, "y:3306", "has Source_SSL_Crl. An", "", all(tlsWanted, shop(1, func(s *Server) {
 		s.Channels[0].TLS, s.Channels[0].Files.CA, s.Channels[0].OtherTLS = true, "/other.pem", []string{"Source_SSL_Crl"}
 	}))},
-	{"tls", Warning, "a:3306", "expires on 2027-01-20", "", main(0, func(s *Server) { s.Cipher, s.CertificateUntil = "AES", noon.AddDate(0, 0, 12) })},
+	{"tls", diagnostics.Warning, "a:3306", "expires on 2027-01-20", "", main(0, func(s *Server) { s.Cipher, s.CertificateUntil = "AES", noon.AddDate(0, 0, 12) })},
 
-	{"proxy_unreachable", Unknown, "n2's proxy", "connection refused", "", func(f *Facts) { f.Nodes[1].Proxy = &Proxy{Error: "connection refused"} }},
-	{"proxy_monitor_tables", Error, "n2's proxy", "mysql_galera_hostgroups names", "", func(f *Facts) {
+	{"proxy_unreachable", diagnostics.Unknown, "n2's proxy", "connection refused", "", func(f *Facts) { f.Nodes[1].Proxy = &Proxy{Error: "connection refused"} }},
+	{"proxy_monitor_tables", diagnostics.Error, "n2's proxy", "mysql_galera_hostgroups names", "", func(f *Facts) {
 		f.Nodes[1].Proxy.HostgroupRules = []HostgroupRule{{"mysql_galera_hostgroups", []int{10, 11, 12, 13}}}
 	}},
-	{"proxy_cluster_sync", Error, "n2's proxy", "proxysql_servers has 2 rows",
+	{"proxy_cluster_sync", diagnostics.Error, "n2's proxy", "proxysql_servers has 2 rows",
 		"UPDATE global_variables SET variable_value = '0' WHERE variable_name = 'admin-cluster_mysql_servers_diffs_before_sync'; LOAD ADMIN VARIABLES TO RUNTIME; " +
 			"REPLACE INTO disk.global_variables VALUES ('admin-cluster_mysql_servers_diffs_before_sync', '0')",
 		func(f *Facts) { f.Nodes[1].Proxy.Peers = 2 }},
-	{"proxy_kills", Error, "n1's proxy", "kills a statement", repaired(varKills, "false"), proxy(0, varKills, "true")},
-	{"proxy_hold_time", Warning, "n1's proxy", "is 10000 ms", repaired(varHold, "20000"), proxy(0, varHold, "10000")},
-	{"proxy_hold_time", Warning, "n1's proxy", "is 20000 ms", repaired(varHold, "35000"), all(withPolicy(func(p *policy.Policy) { p.Switchover.Timeout = 30 * second }), proxy(1, varHold, "40000"))},
-	{"proxy_connect_retries", Warning, "n1's proxy", "is 0", repaired(varConnectRetries, "10"), proxy(0, varConnectRetries, "0")},
-	{"proxy_query_retries", Warning, "n1's proxy", "is 1", "", proxy(0, varQueryRetries, "1")},
-	{"proxy_insert_ids", Error, "n1's proxy", "INSERT INTO lines", "", all(proxy(0, varInsertDelay, "0"), func(f *Facts) {
+	{"proxy_kills", diagnostics.Error, "n1's proxy", "kills a statement", repaired(varKills, "false"), proxy(0, varKills, "true")},
+	{"proxy_hold_time", diagnostics.Warning, "n1's proxy", "is 10000 ms", repaired(varHold, "20000"), proxy(0, varHold, "10000")},
+	{"proxy_hold_time", diagnostics.Warning, "n1's proxy", "is 20000 ms", repaired(varHold, "35000"), all(withPolicy(func(p *policy.Policy) { p.Switchover.Timeout = 30 * second }), proxy(1, varHold, "40000"))},
+	{"proxy_connect_retries", diagnostics.Warning, "n1's proxy", "is 0", repaired(varConnectRetries, "10"), proxy(0, varConnectRetries, "0")},
+	{"proxy_query_retries", diagnostics.Warning, "n1's proxy", "is 1", "", proxy(0, varQueryRetries, "1")},
+	{"proxy_insert_ids", diagnostics.Error, "n1's proxy", "INSERT INTO lines", "", all(proxy(0, varInsertDelay, "0"), func(f *Facts) {
 		f.Nodes[0].Proxy.InsertIDs = []string{"INSERT INTO lines VALUES (LAST_INSERT_ID(),?)"}
 	})},
-	{"proxy_kept_sessions", Hint, "n1's proxy", "2 of shop@10.0.0.7 (temporary table)", "", func(f *Facts) {
-		f.Nodes[0].Proxy.KeptSessions = []KeptSessions{{User: "shop", Client: "10.0.0.7", Group: 10, Why: "temporary table",
+	{"proxy_kept_sessions", diagnostics.Hint, "n1's proxy", "2 of shop@10.0.0.7 (temporary table)", "", func(f *Facts) {
+		f.Nodes[0].Proxy.KeptSessions = []diagnostics.KeptSessions{{User: "shop", Client: "10.0.0.7", Group: 10, Why: "temporary table",
 			Count: 2}, {User: "x", Group: 10}}
 	}},
-	{"proxy_server_version", Warning, "n1's proxy", "is 8.0.11, and a:3306 tells its clients 5.5.5-10.11", "",
+	{"proxy_server_version", diagnostics.Warning, "n1's proxy", "is 8.0.11, and a:3306 tells its clients 5.5.5-10.11", "",
 		proxy(0, varVersion, "8.0.11")},
-	{"proxy_server_version", Warning, "n1's proxy", "is 10.11.14-MariaDB, and a:3306 tells its clients 5.5.5-10.11", "",
+	{"proxy_server_version", diagnostics.Warning, "n1's proxy", "is 10.11.14-MariaDB, and a:3306 tells its clients 5.5.5-10.11", "",
 		proxy(0, varVersion, "10.11.14-MariaDB")},
-	{"proxy_one_writer", Error, "n1's proxy", "of hostgroup 30 is not 1", "", func(f *Facts) { delete(f.Nodes[0].Proxy.Online, 30) }},
-	{"proxy_one_writer", Warning, "n1's proxy", "ProxySQL 2.5.5 ignores", "", func(f *Facts) { f.Nodes[0].Proxy.Version = "2.5.5" }},
-	{"proxy_monitor", Warning, "n1's proxy", "cannot log in to a:3306", "", func(f *Facts) { f.Nodes[0].Proxy.MonitorLoginErrors = []string{"a:3306"} }},
-	{"proxy_monitor", Warning, "n1's proxy", "is 600", repaired(varShunned, "10"), proxy(0, varShunned, "600")},
-	{"proxy_layers", Warning, "n1's proxy", "60000 in memory", "", func(f *Facts) { f.Nodes[0].Proxy.Memory[varHold] = "60000" }},
-	{"proxy_layers", Warning, "n1's proxy", "10000 on disk", "", func(f *Facts) { f.Nodes[0].Proxy.Disk[varHold] = "10000" }},
-	{"proxy_hostgroups", Error, "n1's proxy", "hostgroup 10 has no servers", "", func(f *Facts) { delete(f.Nodes[0].Proxy.Groups, 10) }},
-	{"proxy_users", Warning, "n1's proxy", "uses the readers", "", func(f *Facts) { f.Nodes[0].Proxy.Users[0].Group = 20 }},
-	{"proxy_users", Warning, "n1's proxy", "hostgroup 99, which has no servers", "", func(f *Facts) { f.Nodes[0].Proxy.Users[0].Group = 99 }},
-	{"proxy_users", Warning, "n1's proxy", "transaction_persistent = 0", "", func(f *Facts) { f.Nodes[0].Proxy.Users[0].Persistent = false }},
-	{"proxy_admin", Warning, "n1's proxy", "listens on 0.0.0.0:6032", "", proxy(0, varAdmin, "0.0.0.0:6032")},
-	{"proxy_admin", Warning, "n1's proxy", "listens on 0.0.0.0:6132", "", proxy(0, varAdminPgSQL, "0.0.0.0:6132")},
-	{"proxy_vulnerable", Hint, "n1's proxy", "3.0.8 has known vulnerabilities", "", func(f *Facts) { f.Nodes[0].Proxy.Version = "3.0.8" }},
-	{"proxy_other_hostgroup", Warning, "n1's proxy", "hostgroup 99 contains primary a:3306", "", func(f *Facts) { f.Nodes[0].Proxy.Servers = map[topology.Addr][]int{"a:3306": {99}} }},
+	{"proxy_one_writer", diagnostics.Error, "n1's proxy", "of hostgroup 30 is not 1", "", func(f *Facts) { delete(f.Nodes[0].Proxy.Online, 30) }},
+	{"proxy_one_writer", diagnostics.Warning, "n1's proxy", "ProxySQL 2.5.5 ignores", "", func(f *Facts) { f.Nodes[0].Proxy.Version = "2.5.5" }},
+	{"proxy_monitor", diagnostics.Warning, "n1's proxy", "cannot log in to a:3306", "", func(f *Facts) { f.Nodes[0].Proxy.MonitorLoginErrors = []string{"a:3306"} }},
+	{"proxy_monitor", diagnostics.Warning, "n1's proxy", "is 600", repaired(varShunned, "10"), proxy(0, varShunned, "600")},
+	{"proxy_layers", diagnostics.Warning, "n1's proxy", "60000 in memory", "", func(f *Facts) { f.Nodes[0].Proxy.Memory[varHold] = "60000" }},
+	{"proxy_layers", diagnostics.Warning, "n1's proxy", "10000 on disk", "", func(f *Facts) { f.Nodes[0].Proxy.Disk[varHold] = "10000" }},
+	{"proxy_hostgroups", diagnostics.Error, "n1's proxy", "hostgroup 10 has no servers", "", func(f *Facts) { delete(f.Nodes[0].Proxy.Groups, 10) }},
+	{"proxy_users", diagnostics.Warning, "n1's proxy", "uses the readers", "", func(f *Facts) { f.Nodes[0].Proxy.Users[0].Group = 20 }},
+	{"proxy_users", diagnostics.Warning, "n1's proxy", "hostgroup 99, which has no servers", "", func(f *Facts) { f.Nodes[0].Proxy.Users[0].Group = 99 }},
+	{"proxy_users", diagnostics.Warning, "n1's proxy", "transaction_persistent = 0", "", func(f *Facts) { f.Nodes[0].Proxy.Users[0].Persistent = false }},
+	{"proxy_admin", diagnostics.Warning, "n1's proxy", "listens on 0.0.0.0:6032", "", proxy(0, varAdmin, "0.0.0.0:6032")},
+	{"proxy_admin", diagnostics.Warning, "n1's proxy", "listens on 0.0.0.0:6132", "", proxy(0, varAdminPgSQL, "0.0.0.0:6132")},
+	{"proxy_vulnerable", diagnostics.Hint, "n1's proxy", "3.0.8 has known vulnerabilities", "", func(f *Facts) { f.Nodes[0].Proxy.Version = "3.0.8" }},
+	{"proxy_other_hostgroup", diagnostics.Warning, "n1's proxy", "hostgroup 99 contains primary a:3306", "", func(f *Facts) { f.Nodes[0].Proxy.Servers = map[topology.Addr][]int{"a:3306": {99}} }},
 
-	{"node_unreachable", Unknown, "n2", "no route", "", func(f *Facts) { f.Nodes[1] = Node{Name: "n2", Error: "no route"} }},
-	{"leader", Error, "fleet", "no leader is known to n1", "", func(f *Facts) { f.Leader = "" }},
-	{"leader", Warning, "n2", "for this sidecar the leader is n3, for n1 it is n1", "", func(f *Facts) { f.Nodes[1].Raft.Leader = "n3" }},
-	{"raft_members", Error, "n2", "n9 is a member of the fleet, but it is not configured", "", func(f *Facts) { f.Nodes[1].Raft.Members = append(f.Nodes[1].Raft.Members, RaftMember{Name: "n9"}) }},
-	{"raft_members", Error, "n2", "n3 is configured, but it is not a member of the fleet", "", func(f *Facts) { f.Nodes[1].Raft.Members = f.Nodes[1].Raft.Members[:2] }},
-	{"raft_members", Error, "n2", "does not follow the other sidecars", "", func(f *Facts) { f.Nodes[1].Raft.Halted = "unknown command" }},
-	{"raft_members", Hint, "n1", "2 sidecars tolerate no more failures than 1", "", func(f *Facts) {
+	{"node_unreachable", diagnostics.Unknown, "n2", "no route", "", func(f *Facts) { f.Nodes[1] = Node{Name: "n2", Error: "no route"} }},
+	{"leader", diagnostics.Error, "fleet", "no leader is known to n1", "", func(f *Facts) { f.Leader = "" }},
+	{"leader", diagnostics.Warning, "n2", "for this sidecar the leader is n3, for n1 it is n1", "", func(f *Facts) { f.Nodes[1].Raft.Leader = "n3" }},
+	{"raft_members", diagnostics.Error, "n2", "n9 is a member of the fleet, but it is not configured", "", func(f *Facts) { f.Nodes[1].Raft.Members = append(f.Nodes[1].Raft.Members, RaftMember{Name: "n9"}) }},
+	{"raft_members", diagnostics.Error, "n2", "n3 is configured, but it is not a member of the fleet", "", func(f *Facts) { f.Nodes[1].Raft.Members = f.Nodes[1].Raft.Members[:2] }},
+	{"raft_members", diagnostics.Error, "n2", "does not follow the other sidecars", "", func(f *Facts) { f.Nodes[1].Raft.Halted = "unknown command" }},
+	{"raft_members", diagnostics.Hint, "n1", "2 sidecars tolerate no more failures than 1", "", func(f *Facts) {
 		f.Members, f.Nodes = f.Members[:2], f.Nodes[:2]
 		for i := range f.Nodes {
 			f.Nodes[i].Raft.Members, f.Nodes[i].Peers = f.Nodes[i].Raft.Members[:2], []Peer{{Name: f.Nodes[1-i].Name}}
 		}
 	}},
-	{"raft_peers", Warning, "n2", "cannot connect to n3 at n3:3031: refused", "", func(f *Facts) { f.Nodes[1].Peers[1].Error = "refused" }},
-	{"raft_disk", Error, "n2", "cannot write to data_dir: full", "", func(f *Facts) { f.Nodes[1].Disk.Error = "full" }},
-	{"raft_disk", Warning, "n2", "takes 300ms", "", func(f *Facts) { f.Nodes[1].Disk.Median = 300 * second / 1000 }},
-	{"raft_disk", Hint, "n2", "no data_dir", "", func(f *Facts) { f.Nodes[1].Disk = nil }},
-	{"raft_log", Warning, "n2", "has 1024 MiB", "", func(f *Facts) { f.Nodes[1].Raft.Bytes = 1 << 30 }},
-	{"node_versions", Warning, "n2", "runs version 0.9, and n1 runs 1.0", "", func(f *Facts) { f.Nodes[1].Version = "0.9" }},
-	{"node_settings", Warning, "n2", "differs from that of n1 in clusters.main.policy, lease", "", func(f *Facts) { f.Nodes[1].Settings = map[string]string{"lease": "z"} }},
-	{"node_clock", Warning, "n2", "2s ahead", "", func(f *Facts) { f.Nodes[1].Clock.Ahead = 2 * second }},
-	{"consul_access", Error, "n2's consul east (c:8500)", "denied", "", func(f *Facts) {
+	{"raft_peers", diagnostics.Warning, "n2", "cannot connect to n3 at n3:3031: refused", "", func(f *Facts) { f.Nodes[1].Peers[1].Error = "refused" }},
+	{"raft_disk", diagnostics.Error, "n2", "cannot write to data_dir: full", "", func(f *Facts) { f.Nodes[1].Disk.Error = "full" }},
+	{"raft_disk", diagnostics.Warning, "n2", "takes 300ms", "", func(f *Facts) { f.Nodes[1].Disk.Median = 300 * second / 1000 }},
+	{"raft_disk", diagnostics.Hint, "n2", "no data_dir", "", func(f *Facts) { f.Nodes[1].Disk = nil }},
+	{"raft_log", diagnostics.Warning, "n2", "has 1024 MiB", "", func(f *Facts) { f.Nodes[1].Raft.Bytes = 1 << 30 }},
+	{"node_versions", diagnostics.Warning, "n2", "runs version 0.9, and n1 runs 1.0", "", func(f *Facts) { f.Nodes[1].Version = "0.9" }},
+	{"node_settings", diagnostics.Warning, "n2", "differs from that of n1 in clusters.main.policy, lease", "", func(f *Facts) { f.Nodes[1].Settings = map[string]string{"lease": "z"} }},
+	{"node_clock", diagnostics.Warning, "n2", "2s ahead", "", func(f *Facts) { f.Nodes[1].Clock.Ahead = 2 * second }},
+	{"consul_access", diagnostics.Error, "n2's consul east (c:8500)", "denied", "", func(f *Facts) {
 		f.Nodes[1].Stores[0] = Store{Name: "east", Agent: "c:8500", Error: "denied", Denied: true}
 	}},
-	{"consul_access", Unknown, "n2's consul east (c:8500)", "did not answer", "", func(f *Facts) { f.Nodes[1].Stores[0].Error = "did not answer" }},
-	{"consul_epoch", Error, "n2's consul east (c:8500)", "it has epoch 70 of main, and the sidecars are at 7", "", func(f *Facts) { f.Nodes[1].Stores[0].Epochs["main"] = 70 }},
+	{"consul_access", diagnostics.Unknown, "n2's consul east (c:8500)", "did not answer", "", func(f *Facts) { f.Nodes[1].Stores[0].Error = "did not answer" }},
+	{"consul_epoch", diagnostics.Error, "n2's consul east (c:8500)", "it has epoch 70 of main, and the sidecars are at 7", "", func(f *Facts) { f.Nodes[1].Stores[0].Epochs["main"] = 70 }},
 }
 
 // Each problem must give exactly one finding, with its place, reason and solution.
@@ -214,7 +215,7 @@ func TestEachProblemIsReported(t *testing.T) {
 			f := well()
 			s.spoil(f)
 			r := Examine(f)
-			i := slices.IndexFunc(r.Findings, func(f Finding) bool {
+			i := slices.IndexFunc(r.Findings, func(f diagnostics.Finding) bool {
 				return f.Where == s.where && strings.Contains(f.Sentence, s.says)
 			})
 			if i < 0 {
@@ -282,7 +283,7 @@ func TestMissingDataGiveNoOtherFinding(t *testing.T) {
 		Clusters: []Cluster{{Name: "main", Writer: "a:3306", Epoch: 1, Policy: policy.Default(),
 			Servers: []Server{{Addr: "a:3306", Error: "gone"}, {Addr: "b:3306"}}}}}
 	for _, x := range Examine(f).Findings {
-		if x.Severity != Unknown {
+		if x.Severity != diagnostics.Unknown {
 			t.Errorf("%+v", x)
 		}
 	}
@@ -318,7 +319,7 @@ func TestTheAdviceForGrantsStopsNoReplica(t *testing.T) {
 			f := well()
 			tc.spoil(f)
 			found := Examine(f).Findings
-			i := slices.IndexFunc(found, func(x Finding) bool { return x.Check == "privileges" && x.Where == "b:3306" })
+			i := slices.IndexFunc(found, func(x diagnostics.Finding) bool { return x.Check == "privileges" && x.Where == "b:3306" })
 			if i < 0 {
 				t.Fatalf("%+v", found)
 			}
@@ -334,7 +335,7 @@ func TestTheAdviceForGrantsStopsNoReplica(t *testing.T) {
 func TestStatementsHaveAPlace(t *testing.T) {
 	statement := regexp.MustCompile(
 		`\b(SET (GLOBAL|PERSIST|SESSION)|RESET PERSIST|GRANT [A-Z]|(ALTER|CREATE) (USER|EVENT)|(START|STOP|CHANGE) (SLAVE|REPLICA|MASTER)|INSTALL PLUGIN|FLUSH|UPDATE [a-z]|DELETE FROM)\b`)
-	seen, remedies := map[Remedy]bool{}, slices.Concat(ServerRemedies(), ProxyRemedies())
+	seen, remedies := map[diagnostics.Remedy]bool{}, slices.Concat(diagnostics.ServerRemedies(), diagnostics.ProxyRemedies())
 	for _, s := range sicknesses {
 		f := well()
 		s.spoil(f)

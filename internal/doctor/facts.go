@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -215,25 +216,12 @@ type Proxy struct {
 	Servers        map[topology.Addr][]int `json:"servers,omitempty"` // the hostgroups that use each server
 	// Online is max_num_online_servers by hostgroup, in runtime. Nil: this version of ProxySQL does
 	// not have it.
-	Online       map[int]int    `json:"online"`
-	Users        []User         `json:"users,omitempty"`
-	KeptSessions []KeptSessions `json:"kept,omitempty"`
+	Online       map[int]int                `json:"online"`
+	Users        []User                     `json:"users,omitempty"`
+	KeptSessions []diagnostics.KeptSessions `json:"kept,omitempty"`
 	// InsertIDs are statements, without their values, that use LAST_INSERT_ID() not only to read it.
 	InsertIDs          []string `json:"insert_ids,omitempty"`
 	MonitorLoginErrors []string `json:"logins,omitempty"` // servers that refuse the login of the monitor, with the error
-}
-
-// KeptSessions are idle sessions of one account and client that keep their connection to a server
-// for the same reason.
-type KeptSessions struct {
-	User   string `json:"user"`
-	Client string `json:"client"` // its address
-	Group  int    `json:"group"`  // hostgroup
-	// Why is the reason. It is empty if the sessions keep their connection only for a short time: in
-	// a transaction, or after an insert with a new ID.
-	Why     string `json:"why,omitempty"`
-	Count   int    `json:"count"`
-	HasLock bool   `json:"lock,omitempty"` // they hold an advisory lock (GET_LOCK)
 }
 
 // HostgroupRule is a row that makes ProxySQL itself move servers between hostgroups.

@@ -3,6 +3,7 @@ package doctor
 import (
 	"time"
 
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -93,7 +94,7 @@ func server(addr topology.Addr, id uint32, flavor, version string, vars map[stri
 // sick is a problem with the expected finding.
 type sick struct {
 	check    string
-	severity Severity
+	severity diagnostics.Severity
 	where    string
 	says     string
 	fix      string // the statements of --fix; empty: only an operator can correct it
@@ -153,5 +154,5 @@ func missing(use Use, privilege string) func(*Server) {
 }
 
 func repaired(name, value string) string {
-	return Fix{Proxy: "n1", Settings: []Setting{{Name: name, Value: value}}}.String()
+	return diagnostics.Fix{Proxy: "n1", Settings: []diagnostics.Setting{{Name: name, Value: value}}}.String()
 }

@@ -3,6 +3,8 @@ package doctor
 import (
 	"fmt"
 	"strings"
+
+	"github.com/remora-ha/remora/api/diagnostics"
 )
 
 // Statements and settings use the names of the server's release. MySQL renamed most of them within
@@ -45,11 +47,11 @@ func (s *Server) reloadTLS() string {
 // setGlobal returns the statement that sets a variable. On MySQL, the value also remains after a
 // restart.
 func (s *Server) setGlobal(name, value string) string {
-	how := Persist
+	how := diagnostics.Persist
 	if s.mariadb() {
-		how = Global
+		how = diagnostics.Global
 	}
-	return Setting{how, name, value}.Statement()
+	return diagnostics.Setting{Method: how, Name: name, Value: value}.Statement()
 }
 
 // change adds the statements that set an option of a channel. A replica must not lose its relay
@@ -61,7 +63,7 @@ func (h *hit) change(s *Server, option, value, channel string) {
 	if s.stopsApplier(option) {
 		h.advice.Text = "One replica after the other, and only while it does not lag: it discards what it has not applied."
 	}
-	h.run(ChangeSource, OnServer, s.change(option, value, channel)...)
+	h.run(diagnostics.ChangeSource, diagnostics.OnServer, s.change(option, value, channel)...)
 }
 
 // stopsApplier says that an option can be changed only while both threads are stopped.
@@ -97,14 +99,14 @@ func (s *Server) change(option, value, channel string) []string {
 // The relay log stays.
 func (h *hit) restartApplier(s *Server, name, value string) {
 	if !s.State.IsReplica() {
-		h.run(SetVariables, OnServer, s.setGlobal(name, value))
+		h.run(diagnostics.SetVariables, diagnostics.OnServer, s.setGlobal(name, value))
 		return
 	}
 	side := "REPLICA"
 	if s.mariadb() || !s.since("8.0.22") {
 		side = "SLAVE"
 	}
-	h.run(RestartApplier, OnServer, "STOP "+side+" SQL_THREAD", s.setGlobal(name, value), "START "+side+" SQL_THREAD")
+	h.run(diagnostics.RestartApplier, diagnostics.OnServer, "STOP "+side+" SQL_THREAD", s.setGlobal(name, value), "START "+side+" SQL_THREAD")
 }
 
 // autoFailover is the option with which a replica changes its source automatically.

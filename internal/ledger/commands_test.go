@@ -6,6 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/policy"
@@ -72,7 +73,7 @@ func (p *randomLog) recordEvents() any {
 	f := []Finding{{Cluster: p.cluster(), Code: "DeadMaster", Instance: p.addr(), Message: "It is dead.", At: epochZero}}
 	r := &RecordEvents{Delivered: map[string]uint64{p.pick("w1", "w2"): rapid.Uint64Range(0, 9).Draw(p.t, "delivered")}}
 	if rapid.Bool().Draw(p.t, "appeared") {
-		r.Appeared, r.Events = f, []Event{{Kind: LeaderChanged, Message: "n1 leads."}}
+		r.Appeared, r.Events = f, []event.Event{{Kind: event.LeaderChanged, Message: "n1 leads."}}
 	} else {
 		r.Cleared = f
 	}

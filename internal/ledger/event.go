@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -18,68 +19,13 @@ const (
 	KeptFindings = 5000 // announced findings of all clusters
 )
 
-// Event is a change in the fleet, for operators and webhooks.
-type Event struct {
-	// ID increases with each event. The numbers between two events can be missing.
-	ID       uint64        `json:"id"`
-	At       time.Time     `json:"at"` // when it happened; events are ordered by ID
-	Kind     EventKind     `json:"kind"`
-	Cluster  string        `json:"cluster,omitempty"` // empty: the event concerns the fleet
-	Instance topology.Addr `json:"instance,omitempty"`
-	Code     failover.Code `json:"code,omitempty"`     // of the finding
-	Recovery string        `json:"recovery,omitempty"` // ID of the recovery
-	// By is the person who requested the change, and how the API authenticated them. It is empty if
-	// Remora decided it.
-	By      string            `json:"by,omitempty"`
-	Message string            `json:"message"` // a sentence
-	Details map[string]string `json:"details,omitempty"`
-}
-
-// EventKind says what happened.
-type EventKind string
-
-// The kinds.
-const (
-	FindingAppeared    EventKind = "finding_appeared"
-	FindingCleared     EventKind = "finding_cleared"
-	RecoveryStarted    EventKind = "recovery_started"
-	RecoveryStep       EventKind = "recovery_step"
-	RecoveryEnded      EventKind = "recovery_ended"
-	Suppressed         EventKind = "suppressed" // what a paused or observed cluster would have started
-	Paused             EventKind = "paused"
-	Resumed            EventKind = "resumed" // by an operator, or the pause expired
-	Observed           EventKind = "observed"
-	TakenOver          EventKind = "taken_over"
-	Acknowledged       EventKind = "acknowledged"
-	DowntimeStarted    EventKind = "downtime_started"
-	DowntimeEnded      EventKind = "downtime_ended" // by an operator, or expired
-	InstanceDiscovered EventKind = "instance_discovered"
-	InstanceForgotten  EventKind = "instance_forgotten"
-	Rejoin             EventKind = "rejoin"
-	NodeRegistered     EventKind = "node_registered"
-	NodeForgotten      EventKind = "node_forgotten"
-	NodeFenced         EventKind = "node_fenced"
-	LeaderChanged      EventKind = "leader_changed"
-	TokenCreated       EventKind = "token_created"
-	TokenRevoked       EventKind = "token_revoked"
-	SettingFixed       EventKind = "setting_fixed"
-	ConfigChanged      EventKind = "config_changed"
-)
-
-// EventKinds are all kinds, in the order of the documentation.
-var EventKinds = []EventKind{
-	FindingAppeared, FindingCleared, RecoveryStarted, RecoveryStep, RecoveryEnded, Suppressed, Paused, Resumed, Observed,
-	TakenOver, Acknowledged, DowntimeStarted, DowntimeEnded, InstanceDiscovered, InstanceForgotten, Rejoin, NodeRegistered,
-	NodeForgotten, NodeFenced, LeaderChanged, TokenCreated, TokenRevoked, SettingFixed, ConfigChanged,
-}
-
 // Events are the events of the fleet. Commands that change something add events, so all nodes have
 // the same ones. [RecordEvents] adds those that only the leader notices.
 type Events struct {
-	Last    uint64  `json:"last"`              // ID of the newest event
-	Dropped uint64  `json:"dropped,omitempty"` // ID of the newest event that is no longer in List
-	List    []Event `json:"list,omitempty"`    // oldest first; at most [KeptEvents]
-	Manual  []Event `json:"manual,omitempty"`  // events with By that List no longer contains, oldest first
+	Last    uint64        `json:"last"`              // ID of the newest event
+	Dropped uint64        `json:"dropped,omitempty"` // ID of the newest event that is no longer in List
+	List    []event.Event `json:"list,omitempty"`    // oldest first; at most [KeptEvents]
+	Manual  []event.Event `json:"manual,omitempty"`  // events with By that List no longer contains, oldest first
 	// Findings are the announced findings that have not cleared yet, by cluster.
 	Findings map[string][]Finding `json:"findings,omitempty"`
 	// Delivered is the ID of the last event that each webhook has processed.
@@ -90,14 +36,14 @@ type Events struct {
 
 // After returns the events after an ID, oldest first. With 0 it returns all events. If missed is
 // true, some events after the ID no longer exist.
-func (l *Events) After(id uint64) (list []Event, missed bool) {
+func (l *Events) After(id uint64) (list []event.Event, missed bool) {
 	if l == nil {
 		return nil, id > 0
 	}
 	if id > l.Last { // the fleet has lost its ledger since
 		id, missed = 0, true
 	}
-	after := func(list []Event) []Event {
+	after := func(list []event.Event) []event.Event {
 		return list[sort.Search(len(list), func(i int) bool { return list[i].ID > id }):]
 	}
 	if id >= l.Dropped {
@@ -108,7 +54,7 @@ func (l *Events) After(id uint64) (list []Event, missed bool) {
 
 // note adds events to the log. It does nothing until the leader has started the log with
 // [RecordEvents], because older versions cannot read a snapshot with events.
-func (s *State) note(e entry, events ...Event) {
+func (s *State) note(e entry, events ...event.Event) {
 	if s.Events == nil || len(events) == 0 {
 		return
 	}
@@ -129,7 +75,7 @@ func (s *State) note(e entry, events ...Event) {
 	if n := len(l.List) + len(events) - KeptEvents; n > 0 {
 		old := slices.Concat(l.List[:min(n, len(l.List))], events[:max(0, n-len(l.List))])
 		l.Dropped = old[n-1].ID
-		manual := slices.DeleteFunc(old, func(x Event) bool { return x.By == "" })
+		manual := slices.DeleteFunc(old, func(x event.Event) bool { return x.By == "" })
 		l.Manual = trimManual(slices.Concat(l.Manual, manual))
 	}
 	l.List = keepNewest(KeptEvents, l.List, events...)
@@ -138,8 +84,8 @@ func (s *State) note(e entry, events ...Event) {
 
 // trimManual removes events until KeptManual remain. It removes the oldest event of the most
 // frequent kind and token, so that a flood of requests displaces only similar ones.
-func trimManual(list []Event) []Event {
-	groupOf := func(x *Event) [2]string { // a caller chooses the name before the parenthesis
+func trimManual(list []event.Event) []event.Event {
+	groupOf := func(x *event.Event) [2]string { // a caller chooses the name before the parenthesis
 		return [2]string{string(x.Kind), x.By[strings.LastIndex(x.By, "(")+1:]}
 	}
 	for len(list) > KeptManual {
@@ -148,7 +94,7 @@ func trimManual(list []Event) []Event {
 			count[groupOf(&list[n])]++
 			most = max(most, count[groupOf(&list[n])])
 		}
-		n := slices.IndexFunc(list, func(x Event) bool { return count[groupOf(&x)] == most })
+		n := slices.IndexFunc(list, func(x event.Event) bool { return count[groupOf(&x)] == most })
 		list = slices.Delete(list, n, n+1)
 	}
 	return list
@@ -177,9 +123,9 @@ func (f *Finding) Is(o *Finding) bool {
 // RecordEvents adds events that only the leader notices. The first one starts the event log. Older
 // versions do not know this command, see [Commands].
 type RecordEvents struct {
-	Events   []Event   `json:"events,omitempty"` // the ledger sets their IDs
-	Appeared []Finding `json:"appeared,omitempty"`
-	Cleared  []Finding `json:"cleared,omitempty"`
+	Events   []event.Event `json:"events,omitempty"` // the ledger sets their IDs
+	Appeared []Finding     `json:"appeared,omitempty"`
+	Cleared  []Finding     `json:"cleared,omitempty"`
 	// Delivered are new values of [Events.Delivered]. 0 removes a webhook.
 	Delivered map[string]uint64 `json:"delivered,omitempty"`
 	Config    string            `json:"config,omitempty"` // new value of [Events.Config]
@@ -253,5 +199,5 @@ func (s *State) announce(e entry, appeared, cleared []Finding) {
 		l.Findings = nil
 	}
 	s.Events = &l
-	s.note(e, append(findingEvents(FindingCleared, gone), findingEvents(FindingAppeared, found)...)...)
+	s.note(e, append(findingEvents(event.FindingCleared, gone), findingEvents(event.FindingAppeared, found)...)...)
 }

@@ -10,12 +10,13 @@ import (
 
 	gocmp "github.com/google/go-cmp/cmp"
 
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
 // kinds lists the kinds of the events after an ID.
-func kinds(s *State, after uint64) (list []EventKind) {
+func kinds(s *State, after uint64) (list []event.Kind) {
 	events, _ := s.Events.After(after)
 	for _, x := range events {
 		list = append(list, x.Kind)
@@ -36,13 +37,13 @@ func TestARecoveryIsRecordedInOrder(t *testing.T) {
 	bk.must(&Conclude{Cluster: "main", IntentID: "i1", Outcome: failover.Succeeded,
 		Steps: []failover.StepResult{step(3)}})
 	bk.must(&Acknowledge{Cluster: "main", Ack: failover.Acknowledgement{By: "ann"}})
-	want := []EventKind{FindingAppeared, RecoveryStarted, RecoveryStep, RecoveryStep, RecoveryStep,
-		RecoveryEnded, Acknowledged}
+	want := []event.Kind{event.FindingAppeared, event.RecoveryStarted, event.RecoveryStep, event.RecoveryStep, event.RecoveryStep,
+		event.RecoveryEnded, event.Acknowledged}
 	if diff := gocmp.Diff(want, kinds(bk.s, 0)); diff != "" {
 		t.Error(diff)
 	}
 	list, _ := bk.s.Events.After(0)
-	ordered := slices.IsSortedFunc(list, func(a, b Event) int { return cmp.Compare(a.ID, b.ID) })
+	ordered := slices.IsSortedFunc(list, func(a, b event.Event) int { return cmp.Compare(a.ID, b.ID) })
 	if !ordered || !list[2].At.Before(list[3].At) {
 		t.Errorf("not in order: %+v", list)
 	}
@@ -70,7 +71,7 @@ func TestFindingsAreAnnouncedOnce(t *testing.T) {
 	}
 	bk.must(&RecordEvents{Cleared: []Finding{gone}})
 	bk.must(&RecordEvents{Cleared: []Finding{gone}})
-	if diff := gocmp.Diff([]EventKind{FindingAppeared, FindingCleared}, kinds(bk.s, 0)); diff != "" {
+	if diff := gocmp.Diff([]event.Kind{event.FindingAppeared, event.FindingCleared}, kinds(bk.s, 0)); diff != "" {
 		t.Error(diff)
 	}
 	if list, _ := bk.s.Events.After(0); !strings.Contains(list[1].Message, "cleared after 1m30s") {
@@ -93,10 +94,10 @@ func TestOneEventDescribesAFindingOfManyClusters(t *testing.T) {
 
 func TestOldEventsOfPeopleAreKeptLonger(t *testing.T) {
 	bk := routed(t)
-	bk.must(&RecordEvents{Events: []Event{{Kind: Rejoin, By: "ann"}, {Kind: LeaderChanged}}})
+	bk.must(&RecordEvents{Events: []event.Event{{Kind: event.Rejoin, By: "ann"}, {Kind: event.LeaderChanged}}})
 	first := bk.s.Events.Last - 1
 	for range 4 {
-		bk.must(&RecordEvents{Events: slices.Repeat([]Event{{Kind: LeaderChanged}}, KeptEvents/4)})
+		bk.must(&RecordEvents{Events: slices.Repeat([]event.Event{{Kind: event.LeaderChanged}}, KeptEvents/4)})
 	}
 	list, missed := bk.s.Events.After(0)
 	if len(list) != KeptEvents+1 || list[0].By != "ann" || missed {
@@ -121,7 +122,7 @@ func TestEventsNameWhoAskedForACommand(t *testing.T) {
 	cmd.By = "ann (token ops)"
 	bk.s.Apply(bk.s.Index+1, cmd)
 	list, _ := bk.s.Events.After(0)
-	if last := list[len(list)-1]; last.Kind != InstanceForgotten || last.By != cmd.By || last.Instance != x {
+	if last := list[len(list)-1]; last.Kind != event.InstanceForgotten || last.By != cmd.By || last.Instance != x {
 		t.Errorf("%+v", last)
 	}
 }

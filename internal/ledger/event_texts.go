@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -17,7 +18,7 @@ import (
 const combineAbove = 50
 
 // findingEvents returns the events for findings that appeared or cleared at the same time.
-func findingEvents(kind EventKind, findings []Finding) (events []Event) {
+func findingEvents(kind event.Kind, findings []Finding) (events []event.Event) {
 	clusters := map[failover.Code][]string{}
 	for _, f := range findings {
 		if names := clusters[f.Code]; len(names) == 0 || names[len(names)-1] != f.Cluster {
@@ -26,14 +27,14 @@ func findingEvents(kind EventKind, findings []Finding) (events []Event) {
 	}
 	combined := map[failover.Code]bool{}
 	for _, f := range findings {
-		x := Event{At: f.At, Kind: kind, Cluster: f.Cluster, Instance: f.Instance, Code: f.Code, Message: f.Message,
+		x := event.Event{At: f.At, Kind: kind, Cluster: f.Cluster, Instance: f.Instance, Code: f.Code, Message: f.Message,
 			Details: map[string]string{"priority": strconv.Itoa(f.Priority)}}
 		if names := clusters[f.Code]; len(names) > combineAbove {
 			if combined[f.Code] {
 				continue
 			}
 			combined[f.Code] = true
-			verb := map[EventKind]string{FindingAppeared: "appeared in", FindingCleared: "cleared in"}[kind]
+			verb := map[event.Kind]string{event.FindingAppeared: "appeared in", event.FindingCleared: "cleared in"}[kind]
 			x.Cluster, x.Instance = "", ""
 			x.Message = fmt.Sprintf("%s %s %d clusters: %s", f.Code, verb, len(names), list(names))
 			x.Details["clusters"] = strconv.Itoa(len(names))
@@ -52,13 +53,13 @@ func clearedMessage(f *Finding, at time.Time) string {
 }
 
 // startedEvent describes the start of a recovery.
-func startedEvent(in *failover.Intent) Event {
+func startedEvent(in *failover.Intent) event.Event {
 	what := string(in.Kind)
 	if in.Forced {
 		what = "forced " + what
 	}
-	return Event{
-		At: in.At, Kind: RecoveryStarted, Cluster: in.Cluster, Instance: in.From, Code: in.Code, Recovery: in.ID, By: in.By,
+	return event.Event{
+		At: in.At, Kind: event.RecoveryStarted, Cluster: in.Cluster, Instance: in.From, Code: in.Code, Recovery: in.ID, By: in.By,
 		Message: fmt.Sprintf("Started the %s of %s from %s to %s: %s.", what, in.Cluster, orNone(in.From), orNone(in.To),
 			strings.TrimSuffix(in.Reason, ".")),
 		Details: map[string]string{"kind": string(in.Kind), "from": string(in.From), "to": string(in.To)},
@@ -66,11 +67,11 @@ func startedEvent(in *failover.Intent) Event {
 }
 
 // stepEvents describe executed steps in the order in which they ended.
-func stepEvents(in *failover.Intent, steps []failover.StepResult) (events []Event) {
+func stepEvents(in *failover.Intent, steps []failover.StepResult) (events []event.Event) {
 	for _, r := range steps {
 		took := formatSpan(r.Took.D())
-		x := Event{
-			At: r.Started.Add(r.Took.D()), Kind: RecoveryStep, Cluster: in.Cluster, Instance: r.Step.Target, Recovery: in.ID,
+		x := event.Event{
+			At: r.Started.Add(r.Took.D()), Kind: event.RecoveryStep, Cluster: in.Cluster, Instance: r.Step.Target, Recovery: in.ID,
 			Message: fmt.Sprintf("Step done in %s: %s.", took, r.Step), Details: map[string]string{"took": took, "node": r.Node},
 		}
 		if r.Error != "" {
@@ -78,16 +79,16 @@ func stepEvents(in *failover.Intent, steps []failover.StepResult) (events []Even
 		}
 		events = append(events, x)
 	}
-	slices.SortStableFunc(events, func(a, b Event) int { return a.At.Compare(b.At) })
+	slices.SortStableFunc(events, func(a, b event.Event) int { return a.At.Compare(b.At) })
 	return events
 }
 
 // hookEvents describe hooks that have run.
-func hookEvents(in *failover.Intent, hooks []failover.HookResult) (events []Event) {
+func hookEvents(in *failover.Intent, hooks []failover.HookResult) (events []event.Event) {
 	for _, r := range hooks {
 		took := formatSpan(r.Took.D())
-		x := Event{
-			At: r.Started.Add(r.Took.D()), Kind: RecoveryStep, Cluster: in.Cluster, Recovery: in.ID,
+		x := event.Event{
+			At: r.Started.Add(r.Took.D()), Kind: event.RecoveryStep, Cluster: in.Cluster, Recovery: in.ID,
 			Message: fmt.Sprintf("Step done in %s: %s.", took, r), Details: map[string]string{"took": took, "node": r.Node},
 		}
 		if r.Error != "" {
@@ -99,16 +100,16 @@ func hookEvents(in *failover.Intent, hooks []failover.HookResult) (events []Even
 }
 
 // endedEvent describes the end of a recovery.
-func endedEvent(r *failover.Recovery) Event {
+func endedEvent(r *failover.Recovery) event.Event {
 	in := &r.Intent
-	x := Event{
-		At: r.Ended, Kind: RecoveryEnded, Cluster: in.Cluster, Instance: r.To, Code: in.Code, Recovery: in.ID,
+	x := event.Event{
+		At: r.Ended, Kind: event.RecoveryEnded, Cluster: in.Cluster, Instance: r.To, Code: in.Code, Recovery: in.ID,
 		Details: map[string]string{"kind": string(in.Kind), "outcome": string(r.Outcome), "from": string(in.From),
 			"to": string(r.To)},
 	}
 	switch {
 	case in.Kind == failover.KindSuppressed:
-		x.Kind = Suppressed
+		x.Kind = event.Suppressed
 		x.Message = fmt.Sprintf("Remora did not start the failover of %s from %s to %s: %s.", in.Cluster, in.From, in.To,
 			strings.TrimSuffix(r.Error, "."))
 		return x
@@ -137,8 +138,8 @@ func endedEvent(r *failover.Recovery) Event {
 }
 
 // pausedEvent describes a pause of a cluster, or of all clusters.
-func pausedEvent(cluster string, p *failover.Paused) Event {
-	x := Event{At: p.At, Kind: Paused, Cluster: cluster, By: p.By, Details: map[string]string{"reason": p.Reason}}
+func pausedEvent(cluster string, p *failover.Paused) event.Event {
+	x := event.Event{At: p.At, Kind: event.Paused, Cluster: cluster, By: p.By, Details: map[string]string{"reason": p.Reason}}
 	x.Message = "Paused " + orAll(cluster)
 	if !p.Until.IsZero() {
 		x.Details["until"] = formatTime(p.Until)
@@ -152,8 +153,8 @@ func pausedEvent(cluster string, p *failover.Paused) Event {
 }
 
 // changed describes a change of a cluster's instance by an operator.
-func changed(kind EventKind, cluster string, a topology.Addr, by, format string, args ...any) Event {
-	return Event{Kind: kind, Cluster: cluster, Instance: a, By: by, Message: fmt.Sprintf(format, args...)}
+func changed(kind event.Kind, cluster string, a topology.Addr, by, format string, args ...any) event.Event {
+	return event.Event{Kind: kind, Cluster: cluster, Instance: a, By: by, Message: fmt.Sprintf(format, args...)}
 }
 
 // formatSpan formats a duration with at most three digits.

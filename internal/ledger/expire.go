@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
 )
 
@@ -13,7 +14,7 @@ import (
 type Expire struct{}
 
 func (*Expire) apply(s *State, e entry) Result {
-	var events []Event
+	var events []event.Event
 	if hasExpired(s.Paused, e.at) {
 		events, s.Paused = append(events, expiredPause("", s.Paused)), nil
 	}
@@ -50,18 +51,18 @@ func (s *State) HasExpired(now time.Time) bool {
 
 func hasExpired(p *failover.Paused, now time.Time) bool { return p != nil && !p.Lasts(now) }
 
-func expiredPause(cluster string, p *failover.Paused) Event {
-	return Event{At: p.Until, Kind: Resumed, Cluster: cluster, Message: "The pause of " + orAll(cluster) + " expired."}
+func expiredPause(cluster string, p *failover.Paused) event.Event {
+	return event.Event{At: p.Until, Kind: event.Resumed, Cluster: cluster, Message: "The pause of " + orAll(cluster) + " expired."}
 }
 
 // unexpired returns a copy of the list without the downtimes that have ended, and their events.
-func unexpired(cluster string, list []failover.Downtime, now time.Time) (kept []failover.Downtime, expired []Event) {
+func unexpired(cluster string, list []failover.Downtime, now time.Time) (kept []failover.Downtime, expired []event.Event) {
 	for _, d := range list {
 		if d.Until.After(now) {
 			kept = append(kept, d)
 			continue
 		}
-		x := changed(DowntimeEnded, cluster, d.Instance, "", "The downtime of %s expired.", d.Instance)
+		x := changed(event.DowntimeEnded, cluster, d.Instance, "", "The downtime of %s expired.", d.Instance)
 		x.At = d.Until
 		expired = append(expired, x)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -63,7 +64,7 @@ func TestAnExpiredDowntimeIsRecordedBeforeTheNext(t *testing.T) {
 	bk.must(&SetDowntime{Cluster: "main", Downtime: failover.Downtime{Instance: b, Until: bk.now().Add(time.Second)}})
 	last := bk.s.Events.Last
 	bk.must(&SetDowntime{Cluster: "main", Downtime: failover.Downtime{Instance: b, Until: bk.now().Add(time.Hour)}})
-	if diff := cmp.Diff([]EventKind{DowntimeEnded, DowntimeStarted}, kinds(bk.s, last)); diff != "" {
+	if diff := cmp.Diff([]event.Kind{event.DowntimeEnded, event.DowntimeStarted}, kinds(bk.s, last)); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -86,7 +87,7 @@ func TestTheObserveModeBeginsAndEndsWithAnEvent(t *testing.T) {
 	var got []string
 	events, _ := bk.s.Events.After(0)
 	for _, x := range events {
-		if x.Kind == Observed || x.Kind == TakenOver {
+		if x.Kind == event.Observed || x.Kind == event.TakenOver {
 			got = append(got, fmt.Sprintf("%s %s %s", x.Kind, x.Cluster, x.By))
 		}
 	}

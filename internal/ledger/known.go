@@ -3,6 +3,7 @@ package ledger
 import (
 	"slices"
 
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -25,7 +26,7 @@ func (d *Discover) apply(s *State, e entry) Result {
 		s.note(e, observedEvent(c.Name))
 	}
 	if len(added) > 0 && c.Route.Epoch > 0 { // thousands of new clusters would displace all other events
-		x := changed(InstanceDiscovered, c.Name, "", "", "Discovered %s in %s.", topology.JoinAddrs(added), c.Name)
+		x := changed(event.InstanceDiscovered, c.Name, "", "", "Discovered %s in %s.", topology.JoinAddrs(added), c.Name)
 		if len(added) == 1 {
 			x.Instance = added[0]
 		}
@@ -61,7 +62,7 @@ func (f *Forget) apply(s *State, e entry) Result {
 	// Clonings stay: the instance may return with incomplete data.
 	c.Downtimes = without(c.Downtimes, f.Addr)
 	s.Clusters[c.Name] = c
-	s.note(e, changed(InstanceForgotten, c.Name, f.Addr, "", "Removed %s from %s.", f.Addr, c.Name))
+	s.note(e, changed(event.InstanceForgotten, c.Name, f.Addr, "", "Removed %s from %s.", f.Addr, c.Name))
 	if len(c.Known) == 0 && c.Route.Epoch == 0 {
 		delete(s.Clusters, c.Name)
 	}
@@ -87,7 +88,7 @@ func (d *SetDowntime) apply(s *State, e entry) Result {
 	slices.SortFunc(kept, func(a, b failover.Downtime) int { return compareAddr(a.Instance, b.Instance) })
 	c.Downtimes = kept
 	s.Clusters[c.Name] = c
-	x := changed(DowntimeStarted, c.Name, d.Downtime.Instance, d.Downtime.By, "%s is in downtime until %s.",
+	x := changed(event.DowntimeStarted, c.Name, d.Downtime.Instance, d.Downtime.By, "%s is in downtime until %s.",
 		d.Downtime.Instance, formatTime(d.Downtime.Until))
 	x.Details = map[string]string{"until": formatTime(d.Downtime.Until), "reason": d.Downtime.Reason}
 	s.note(e, append(expired, x)...)
@@ -105,7 +106,7 @@ func (d *EndDowntime) apply(s *State, e entry) Result {
 	}
 	c.Downtimes = kept
 	s.Clusters[c.Name] = c
-	s.note(e, changed(DowntimeEnded, c.Name, d.Instance, "", "Ended the downtime of %s.", d.Instance))
+	s.note(e, changed(event.DowntimeEnded, c.Name, d.Instance, "", "Ended the downtime of %s.", d.Instance))
 	return Result{}
 }
 

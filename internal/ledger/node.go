@@ -3,6 +3,8 @@ package ledger
 import (
 	"fmt"
 	"strings"
+
+	"github.com/remora-ha/remora/api/event"
 )
 
 // maxEpoch is the highest epoch that a registering node can cause. Some JSON readers represent only
@@ -35,7 +37,7 @@ func (r *RegisterNode) apply(s *State, e entry) Result {
 		s.Base += r.Epoch - e.epoch
 	}
 	if !known {
-		s.note(e, Event{Kind: NodeRegistered, Message: "Sidecar " + node.Name + " joined the fleet.",
+		s.note(e, event.Event{Kind: event.NodeRegistered, Message: "Sidecar " + node.Name + " joined the fleet.",
 			Details: map[string]string{"node": node.Name}})
 	}
 	return Result{}
@@ -51,7 +53,7 @@ func (f *ForgetNode) apply(s *State, e entry) Result {
 		return refuse(RuleInUse, "forgetting %s is refused: %s is open and waits for every registered proxy", f.Name, open)
 	}
 	delete(s.Nodes, f.Name)
-	s.note(e, Event{Kind: NodeForgotten, Message: "Removed the sidecar " + f.Name + " from the fleet.",
+	s.note(e, event.Event{Kind: event.NodeForgotten, Message: "Removed the sidecar " + f.Name + " from the fleet.",
 		Details: map[string]string{"node": f.Name}})
 	return Result{}
 }

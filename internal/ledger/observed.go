@@ -1,6 +1,10 @@
 package ledger
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/remora-ha/remora/api/event"
+)
 
 // Takeover ends the observe mode of a cluster. From then on the proxies apply the route, which gets
 // a new epoch. Older versions do not know this command, see [Commands].
@@ -25,7 +29,7 @@ func (t *Takeover) apply(s *State, e entry) Result {
 	c.Observed = false
 	c.Route = c.newRoute(c.Route.Writer, c.Route.Readers, e)
 	s.Clusters[c.Name] = c
-	s.note(e, Event{Kind: TakenOver, Cluster: c.Name, Instance: c.Route.Writer,
+	s.note(e, event.Event{Kind: event.TakenOver, Cluster: c.Name, Instance: c.Route.Writer,
 		Message: fmt.Sprintf("Remora controls %s now. The primary is %s.", c.Name, c.Route.Writer)})
 	return Result{Epoch: e.epoch}
 }
@@ -40,8 +44,8 @@ func (s *State) noteObserved(e entry) {
 	}
 }
 
-func observedEvent(cluster string) Event {
-	return Event{Kind: Observed, Cluster: cluster,
+func observedEvent(cluster string) event.Event {
+	return event.Event{Kind: event.Observed, Cluster: cluster,
 		Message: fmt.Sprintf("Remora observes %s. It changes nothing there until `remora takeover %s`.", cluster, cluster)}
 }
 

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
 )
 
@@ -52,7 +53,7 @@ func (r *EnableRecovery) apply(s *State, e entry) Result {
 				list(s.pausedClusters(e)))
 		}
 		s.Paused = nil
-		s.note(e, Event{Kind: Resumed, Message: "Resumed all clusters."})
+		s.note(e, event.Event{Kind: event.Resumed, Message: "Resumed all clusters."})
 		return Result{}
 	}
 	c, refusal := s.cluster(r.Cluster, action)
@@ -69,7 +70,7 @@ func (r *EnableRecovery) apply(s *State, e entry) Result {
 	}
 	c.Paused = nil
 	s.Clusters[c.Name] = c
-	s.note(e, Event{Kind: Resumed, Cluster: c.Name, Message: "Resumed " + c.Name + "."})
+	s.note(e, event.Event{Kind: event.Resumed, Cluster: c.Name, Message: "Resumed " + c.Name + "."})
 	return Result{}
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -101,7 +102,7 @@ func (r *Retarget) apply(s *State, e entry) Result {
 	}
 	c.setIntent(in, &rec)
 	s.Clusters[c.Name] = c
-	s.note(e, Event{Kind: RecoveryStep, Cluster: c.Name, Instance: r.To, Recovery: in.ID, By: r.By,
+	s.note(e, event.Event{Kind: event.RecoveryStep, Cluster: c.Name, Instance: r.To, Recovery: in.ID, By: r.By,
 		Message: fmt.Sprintf("Changed the new primary of %s to %s.", c.Name, r.To)})
 	return Result{Epoch: in.Epoch}
 }
@@ -283,7 +284,7 @@ func (a *Acknowledge) apply(s *State, e entry) Result {
 	}
 	c.Recoveries = recoveries
 	s.Clusters[c.Name] = c
-	x := changed(Acknowledged, c.Name, "", ack.By, "Acknowledged %s.", cmp.Or(a.RecoveryID, "all recoveries of "+c.Name))
+	x := changed(event.Acknowledged, c.Name, "", ack.By, "Acknowledged %s.", cmp.Or(a.RecoveryID, "all recoveries of "+c.Name))
 	if x.Recovery = a.RecoveryID; ack.Comment != "" {
 		x.Details = map[string]string{"comment": ack.Comment}
 	}

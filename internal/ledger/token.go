@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/remora-ha/remora/api/event"
 )
 
 // MaxTokens is the maximum number of API tokens.
@@ -55,7 +57,7 @@ func (a *AddToken) apply(s *State, e entry) Result {
 	}
 	t.Created = e.at
 	s.Tokens = slices.Insert(slices.Clone(s.Tokens), i, t)
-	s.note(e, Event{Kind: TokenCreated, By: t.By,
+	s.note(e, event.Event{Kind: event.TokenCreated, By: t.By,
 		Message: "Created the API token " + t.Name + " with the role " + t.Role + ".",
 		Details: map[string]string{"token": t.Name, "role": t.Role}})
 	return Result{}
@@ -68,7 +70,7 @@ func (r *RevokeToken) apply(s *State, e entry) Result {
 			r.Name)
 	}
 	s.Tokens = slices.Delete(slices.Clone(s.Tokens), i, i+1)
-	s.note(e, Event{Kind: TokenRevoked, Message: "Revoked the API token " + r.Name + ".",
+	s.note(e, event.Event{Kind: event.TokenRevoked, Message: "Revoked the API token " + r.Name + ".",
 		Details: map[string]string{"token": r.Name}})
 	return Result{}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/doctor"
 	"github.com/remora-ha/remora/internal/login"
@@ -53,7 +54,7 @@ func (s *Servers) Examine(ctx context.Context, addr topology.Addr) doctor.Server
 
 // ApplyFix applies the settings of a fix to a server and verifies them. It refuses settings that
 // are not in the table of the doctor.
-func (s *Servers) ApplyFix(ctx context.Context, fix doctor.Fix) error {
+func (s *Servers) ApplyFix(ctx context.Context, fix diagnostics.Fix) error {
 	const op = "apply_fix"
 	if why := fix.Refused(); why != "" || fix.Server == "" {
 		return &Error{Op: op, Addr: fix.Server, Err: fmt.Errorf("nothing was sent: %s", why)}
@@ -64,7 +65,7 @@ func (s *Servers) ApplyFix(ctx context.Context, fix doctor.Fix) error {
 				return err
 			}
 			a.log.Info("doctor fix applied", "statement", set.Statement())
-			if set.Method == doctor.Reset {
+			if set.Method == diagnostics.Reset {
 				continue
 			}
 			query := fmt.Sprintf("SELECT @@GLOBAL.%s AS value", set.Name)

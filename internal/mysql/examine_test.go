@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/doctor"
@@ -32,7 +33,7 @@ func newWard(t *testing.T) ward {
 }
 
 // examine runs the checks with a strict policy. The certificates of some servers count as expired.
-func (w ward) examine(t *testing.T, expired ...string) doctor.Report {
+func (w ward) examine(t *testing.T, expired ...string) diagnostics.Report {
 	t.Helper()
 	c := doctor.Cluster{Name: "main", Writer: addr(w.top.Primary()), Epoch: 1, Policy: policy.Default(),
 		Want: doctor.Want{ReplicationUser: "repl", ConnectRetry: topology.Duration(time.Second), Sidecars: 3}}
@@ -48,8 +49,8 @@ func (w ward) examine(t *testing.T, expired ...string) doctor.Report {
 }
 
 // finds returns the finding of a check for a server; nil if there is none.
-func finds(r doctor.Report, check string, s *lab.Server) *doctor.Finding {
-	i := slices.IndexFunc(r.Findings, func(f doctor.Finding) bool { return f.Check == check && f.Where == s.Addr })
+func finds(r diagnostics.Report, check string, s *lab.Server) *diagnostics.Finding {
+	i := slices.IndexFunc(r.Findings, func(f diagnostics.Finding) bool { return f.Check == check && f.Where == s.Addr })
 	if i < 0 {
 		return nil
 	}
@@ -77,7 +78,7 @@ func both(statements ...string) (mariadb, mysql []string) { return statements, s
 
 // follow runs the statements of an advice in the given place. After that, all servers must
 // replicate, and no replica may have errant transactions.
-func (w ward) follow(t *testing.T, a doctor.Advice) {
+func (w ward) follow(t *testing.T, a diagnostics.Advice) {
 	t.Helper()
 	i := slices.IndexFunc(w.top.Servers, func(s *lab.Server) bool { return s.Addr == a.On })
 	if i < 0 {
@@ -103,7 +104,7 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 	w.onlyWhatTheTableAllows(t)
 	first := w.examine(t)
 	for _, f := range first.Findings {
-		if f.Severity == doctor.Error || f.Severity == doctor.Unknown {
+		if f.Severity == diagnostics.Error || f.Severity == diagnostics.Unknown {
 			t.Errorf("before anything was spoiled: %+v", f)
 		}
 	}
@@ -165,7 +166,7 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 		like("server_id", true, false, "same server_id as "+w.top.Primary().Addr,
 			fmt.Sprintf("SET GLOBAL server_id=%d", w.top.Primary().ServerID)),
 	}
-	followed := map[doctor.Remedy]bool{}
+	followed := map[diagnostics.Remedy]bool{}
 	for _, a := range ailments {
 		on := w.top.Primary()
 		if a.replica {
@@ -210,8 +211,8 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 			}
 		})
 	}
-	for _, r := range doctor.ServerRemedies() {
-		if !followed[r] && !(r == doctor.InstallPlugin && lab.DefaultFlavor() == lab.MariaDB) {
+	for _, r := range diagnostics.ServerRemedies() {
+		if !followed[r] && !(r == diagnostics.InstallPlugin && lab.DefaultFlavor() == lab.MariaDB) {
 			t.Errorf("no test follows the advice to %s", r)
 		}
 	}
@@ -219,8 +220,8 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 
 // saying returns the finding of a check for a server that contains certain words; nil if there is
 // none.
-func saying(r doctor.Report, check, words string, s *lab.Server) *doctor.Finding {
-	i := slices.IndexFunc(r.Findings, func(f doctor.Finding) bool {
+func saying(r diagnostics.Report, check, words string, s *lab.Server) *diagnostics.Finding {
+	i := slices.IndexFunc(r.Findings, func(f diagnostics.Finding) bool {
 		return f.Check == check && f.Where == s.Addr && strings.Contains(f.Sentence, words)
 	})
 	if i < 0 {
@@ -234,20 +235,20 @@ func saying(r doctor.Report, check, words string, s *lab.Server) *doctor.Finding
 func (w ward) onlyWhatTheTableAllows(t *testing.T) {
 	on := w.top.Primary()
 	before := w.Examine(testContext(t), addr(on)).Variables
-	for _, set := range []doctor.Setting{
-		{Method: doctor.Global, Name: "sync_binlog", Value: "0"},
-		{Method: doctor.Global, Name: "read_only", Value: "ON"},
-		{Method: doctor.Global, Name: "innodb_flush_log_at_trx_commit", Value: "2"},
-		{Method: doctor.Global, Name: "sync_binlog", Value: "1; STOP SLAVE"},
+	for _, set := range []diagnostics.Setting{
+		{Method: diagnostics.Global, Name: "sync_binlog", Value: "0"},
+		{Method: diagnostics.Global, Name: "read_only", Value: "ON"},
+		{Method: diagnostics.Global, Name: "innodb_flush_log_at_trx_commit", Value: "2"},
+		{Method: diagnostics.Global, Name: "sync_binlog", Value: "1; STOP SLAVE"},
 	} {
-		if err := w.ApplyFix(testContext(t), doctor.Fix{Server: addr(on), Settings: []doctor.Setting{set}}); err == nil ||
+		if err := w.ApplyFix(testContext(t), diagnostics.Fix{Server: addr(on), Settings: []diagnostics.Setting{set}}); err == nil ||
 			!strings.Contains(err.Error(), "nothing was sent") {
 			t.Errorf("%s: %v", set.Statement(), err)
 		}
 	}
 	must(t, on.Exec(testContext(t), "SET GLOBAL sync_binlog=7"))
 	w.Confirm = func(context.Context) error { return errors.New("another one leads") }
-	fix := doctor.Fix{Server: addr(on), Settings: []doctor.Setting{{Method: doctor.Global, Name: "sync_binlog",
+	fix := diagnostics.Fix{Server: addr(on), Settings: []diagnostics.Setting{{Method: diagnostics.Global, Name: "sync_binlog",
 		Value: "1"}}}
 	if err := w.ApplyFix(testContext(t), fix); err == nil || !strings.Contains(err.Error(), "another one leads") {
 		t.Errorf("without a quorum: %v", err)
@@ -291,8 +292,8 @@ func TestAServerThatCannotBeExaminedIsReported(t *testing.T) {
 			t.Errorf("%s: %+v after %s", what, found, took)
 		}
 		r := doctor.Examine(&doctor.Facts{Clusters: []doctor.Cluster{{Name: "main", Servers: []doctor.Server{found}}}})
-		if i := slices.IndexFunc(r.Findings, func(f doctor.Finding) bool { return f.Check == "server_unreadable" }); i < 0 ||
-			r.Findings[i].Severity != doctor.Unknown {
+		if i := slices.IndexFunc(r.Findings, func(f diagnostics.Finding) bool { return f.Check == "server_unreadable" }); i < 0 ||
+			r.Findings[i].Severity != diagnostics.Unknown {
 			t.Errorf("%s: %+v", what, r.Findings)
 		}
 		t.Logf("%s: %s", what, found.Error)

@@ -15,15 +15,15 @@ import (
 	"github.com/remora-ha/remora/internal/mysql/binlog"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 	"github.com/remora-ha/remora/test/lab"
-	"github.com/remora-ha/remora/test/peer"
+	"github.com/remora-ha/remora/test/fakeserver"
 )
 
 // asking simulates a server that always asks for the password.
 func asking(c net.Conn, _ <-chan struct{}) {
-	_, _ = c.Write(peer.Packet(0, "\x0a8.4.0\x00"+"\x07\x00\x00\x00"+"12345678\x00"+"\xff\xf7"+"\x2d"+"\x02\x00"+
+	_, _ = c.Write(fakeserver.Packet(0, "\x0a8.4.0\x00"+"\x07\x00\x00\x00"+"12345678\x00"+"\xff\xf7"+"\x2d"+"\x02\x00"+
 		"\xff\xdf\x15"+strings.Repeat("\x00", 10)+"123456789012\x00"+"caching_sha2_password\x00"))
 	_, _ = c.Read(make([]byte, 4096))
-	_, _ = c.Write(peer.Packet(2, "\x01\x04"))
+	_, _ = c.Write(fakeserver.Packet(2, "\x01\x04"))
 	_, _ = io.Copy(io.Discard, c)
 }
 
@@ -36,7 +36,7 @@ func (oneBinlog) Query(context.Context, string) ([]sqltext.Result, error) {
 
 // If Remora does not send its password, the login fails. This is no reason for a failover.
 func TestAServerThatAsksForThePasswordIsAlive(t *testing.T) {
-	at := peer.Serve(t, asking)
+	at := fakeserver.Serve(t, asking)
 	for _, mode := range []string{TLSOff, TLSPreferred} {
 		cfg := testConfig()
 		cfg.PublicKeys, cfg.TLS.Mode = "", mode

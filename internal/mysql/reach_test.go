@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/test/peer"
+	"github.com/remora-ha/remora/test/fakeserver"
 )
 
 // drip writes one byte at each interval.
@@ -52,7 +52,7 @@ func TestReachDependsOnTheAnswer(t *testing.T) {
 			<-end
 		}, topology.InvalidAnswer, true, ""},
 		{"greets with a truncated packet", func(c net.Conn, end <-chan struct{}) {
-			_, _ = c.Write(peer.Packet(0, "\x0a8.0.36\x00\x01\x02\x03\x04ab"))
+			_, _ = c.Write(fakeserver.Packet(0, "\x0a8.0.36\x00\x01\x02\x03\x04ab"))
 			<-end
 		}, topology.InvalidAnswer, true, ""},
 		{"greets with an empty packet", func(c net.Conn, end <-chan struct{}) {
@@ -60,50 +60,50 @@ func TestReachDependsOnTheAnswer(t *testing.T) {
 			<-end
 		}, topology.InvalidAnswer, true, ""},
 		{"greets with an unterminated version", func(c net.Conn, end <-chan struct{}) {
-			_, _ = c.Write(peer.Packet(0, "\x0a"+strings.Repeat("8", 9000)))
+			_, _ = c.Write(fakeserver.Packet(0, "\x0a"+strings.Repeat("8", 9000)))
 			<-end
 		}, topology.InvalidAnswer, true, ""},
 		{"has no free connection", func(c net.Conn, end <-chan struct{}) {
-			_, _ = c.Write(peer.Packet(0, "\xff\x10\x04#08004Too many connections"))
+			_, _ = c.Write(fakeserver.Packet(0, "\xff\x10\x04#08004Too many connections"))
 			<-end
 		}, topology.Denied, true, "Too many connections"},
 		{"blocks the host", func(c net.Conn, end <-chan struct{}) {
-			_, _ = c.Write(peer.Packet(1, "\xff\x69\x04Host is blocked"))
+			_, _ = c.Write(fakeserver.Packet(1, "\xff\x69\x04Host is blocked"))
 			<-end
 		}, topology.Denied, true, "blocked"},
 		{"greets slowly, byte by byte", func(c net.Conn, end <-chan struct{}) {
-			drip(c, end, peer.Greeting(), 40*time.Millisecond)
+			drip(c, end, fakeserver.Greeting(), 40*time.Millisecond)
 		}, topology.TimedOut, false, ""},
 		{"greets and then is silent", func(c net.Conn, end <-chan struct{}) {
-			_, _ = c.Write(peer.Greeting())
+			_, _ = c.Write(fakeserver.Greeting())
 			<-end
 		}, topology.TimedOut, false, ""},
-		{"greets and closes the connection", func(c net.Conn, _ <-chan struct{}) { _, _ = c.Write(peer.Greeting()) }, topology.Refused,
+		{"greets and closes the connection", func(c net.Conn, _ <-chan struct{}) { _, _ = c.Write(fakeserver.Greeting()) }, topology.Refused,
 			true, ""},
-		{"accepts the login and then is silent", func(c net.Conn, end <-chan struct{}) { peer.AcceptLogin(c); <-end },
+		{"accepts the login and then is silent", func(c net.Conn, end <-chan struct{}) { fakeserver.AcceptLogin(c); <-end },
 			topology.TimedOut, false, ""},
 		{"accepts the login and sends an invalid answer", func(c net.Conn, end <-chan struct{}) {
-			peer.AcceptLogin(c)
-			_, _ = c.Write(peer.Packet(77, "\x01\x02\x03"))
+			fakeserver.AcceptLogin(c)
+			_, _ = c.Write(fakeserver.Packet(77, "\x01\x02\x03"))
 			<-end
 		}, topology.InvalidAnswer, true, ""},
 		{"answers only some of the queries", func(c net.Conn, end <-chan struct{}) {
-			peer.AcceptLogin(c)
-			_, _ = c.Write(peer.Packet(1, "\x01"))
-			_, _ = c.Write(peer.Packet(2, "\x03def\x00\x00\x00\x01a\x00\x0c\x21\x00\x01\x00\x00\x00\xfd\x00\x00\x00\x00\x00"))
-			_, _ = c.Write(peer.Packet(3, "\xfe\x00\x00\x0a\x00")) // with the flag that more results follow
-			_, _ = c.Write(peer.Packet(4, "\x011"))
-			_, _ = c.Write(peer.Packet(5, "\xfe\x00\x00\x0a\x00"))
+			fakeserver.AcceptLogin(c)
+			_, _ = c.Write(fakeserver.Packet(1, "\x01"))
+			_, _ = c.Write(fakeserver.Packet(2, "\x03def\x00\x00\x00\x01a\x00\x0c\x21\x00\x01\x00\x00\x00\xfd\x00\x00\x00\x00\x00"))
+			_, _ = c.Write(fakeserver.Packet(3, "\xfe\x00\x00\x0a\x00")) // with the flag that more results follow
+			_, _ = c.Write(fakeserver.Packet(4, "\x011"))
+			_, _ = c.Write(fakeserver.Packet(5, "\xfe\x00\x00\x0a\x00"))
 			<-end
 		}, topology.InvalidAnswer, false, "a part of its answer"},
 		{"answers without end", func(c net.Conn, end <-chan struct{}) {
-			peer.AcceptLogin(c)
-			_, _ = c.Write(peer.Packet(1, "\x01"))
-			_, _ = c.Write(peer.Packet(2, "\x03def\x00\x00\x00\x01a\x00\x0c\x21\x00\x01\x00\x00\x00\xfd\x00\x00\x00\x00\x00"))
-			_, _ = c.Write(peer.Packet(3, "\xfe\x00\x00\x02\x00"))
+			fakeserver.AcceptLogin(c)
+			_, _ = c.Write(fakeserver.Packet(1, "\x01"))
+			_, _ = c.Write(fakeserver.Packet(2, "\x03def\x00\x00\x00\x01a\x00\x0c\x21\x00\x01\x00\x00\x00\xfd\x00\x00\x00\x00\x00"))
+			_, _ = c.Write(fakeserver.Packet(3, "\xfe\x00\x00\x02\x00"))
 			var rows []byte // until the packet number starts again
 			for n := range 256 {
-				rows = append(rows, peer.Packet(byte(4+n), "\x011")...)
+				rows = append(rows, fakeserver.Packet(byte(4+n), "\x011")...)
 			}
 			for {
 				if _, err := c.Write(rows); err != nil {
@@ -113,7 +113,7 @@ func TestReachDependsOnTheAnswer(t *testing.T) {
 		}, topology.InvalidAnswer, true, "more than"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			p, _ := prober(t, peer.Serve(t, c.serve), testConfig())
+			p, _ := prober(t, fakeserver.Serve(t, c.serve), testConfig())
 			start, limit := time.Now(), late
 			if c.soon {
 				limit = testLimit
@@ -149,7 +149,7 @@ func TestNobodyListens(t *testing.T) {
 }
 
 func TestAProbeThatIsCancelledLearnsNothing(t *testing.T) {
-	p, _ := prober(t, peer.Serve(t, func(_ net.Conn, end <-chan struct{}) { <-end }), testConfig())
+	p, _ := prober(t, fakeserver.Serve(t, func(_ net.Conn, end <-chan struct{}) { <-end }), testConfig())
 	ctx, cancel := context.WithCancel(context.Background())
 	time.AfterFunc(20*time.Millisecond, cancel)
 	if v := p.Probe(ctx); v.Reach != topology.Unknown || v.Failures != 0 {

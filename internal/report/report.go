@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/internal/ledger"
 )
 
 // around is how long before and after a recovery other events belong to its timeline.
@@ -19,8 +19,8 @@ const around = 10 * time.Minute
 type Incident struct {
 	Recovery   failover.Recovery
 	Durability policy.Durability
-	Proxies    []string       // the nodes with a ProxySQL
-	Events     []ledger.Event // all that are kept
+	Proxies    []string      // the nodes with a ProxySQL
+	Events     []event.Event // all that are kept
 }
 
 // Report is the content of a report. All texts are plain, and all times UTC.

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
 )
 
 func incident() *Incident {
@@ -27,7 +27,7 @@ func incident() *Incident {
 				Error: "exit code 1", Started: after(950), Node: "n1"}},
 		},
 		Durability: policy.SemiSync, Proxies: []string{"n1", "n2"},
-		Events: []ledger.Event{
+		Events: []event.Event{
 			{At: at.Add(-time.Hour), Cluster: "main", By: "bob", Message: "Too old."},
 			{At: at.Add(-time.Minute), Cluster: "main", By: "ann (token ops)", Message: "Ended the downtime of a:3306."},
 			{At: at, Cluster: "other", By: "eve", Message: "Another cluster."},

@@ -9,8 +9,8 @@ import (
 	"path"
 	"slices"
 
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/sidecar/events"
 )
 
@@ -19,11 +19,11 @@ type Webhook struct {
 	Name string `yaml:"name"`
 	URL  string `yaml:"url"`
 	// URLFrom replaces URL if the address itself is a secret, as that of Slack.
-	URLFrom  Secret             `yaml:"url_from"`
-	Kinds    []ledger.EventKind `yaml:"kinds,omitempty"`    // empty: all
-	Clusters []string           `yaml:"clusters,omitempty"` // shell patterns; empty: all
-	Priority int                `yaml:"priority"`           // findings of this or a higher priority; 0: all
-	Manual   bool               `yaml:"manual"`             // only what people did
+	URLFrom  Secret       `yaml:"url_from"`
+	Kinds    []event.Kind `yaml:"kinds,omitempty"`    // empty: all
+	Clusters []string     `yaml:"clusters,omitempty"` // shell patterns; empty: all
+	Priority int          `yaml:"priority"`           // findings of this or a higher priority; 0: all
+	Manual   bool         `yaml:"manual"`             // only what people did
 	// Template is a file with a Go template of the request body. Empty: the event as JSON.
 	Template string            `yaml:"template"`
 	Headers  map[string]string `yaml:"headers,omitempty"`
@@ -37,7 +37,7 @@ type Webhook struct {
 func (w *Webhook) Adapter() (events.Webhook, error) {
 	a := events.Webhook{
 		Name: w.Name, URL: w.URL, Headers: w.Headers, Timeout: w.Timeout.D(), CA: w.CA,
-		Filter: ledger.EventFilter{Kinds: w.Kinds, Clusters: w.Clusters, Priority: w.Priority, Manual: w.Manual},
+		Filter: event.Filter{Kinds: w.Kinds, Clusters: w.Clusters, Priority: w.Priority, Manual: w.Manual},
 	}
 	var err error
 	if w.URLFrom != (Secret{}) {
@@ -88,7 +88,7 @@ func (c *Config) validateWebhooks(report reportFunc) {
 		orDefault(&w.Timeout, events.DefaultTimeout)
 		positive(report, at+".timeout", w.Timeout)
 		for _, k := range w.Kinds {
-			if !slices.Contains(ledger.EventKinds, k) {
+			if !slices.Contains(event.Kinds, k) {
 				report(at+".kinds", "there is no event kind %q; docs/events.md lists them", k)
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
 )
@@ -172,7 +173,7 @@ func startOf(log *ledger.Events, now time.Time) uint64 {
 	return id
 }
 
-func (d *delivery) selected(list []ledger.Event) (selected []ledger.Event) {
+func (d *delivery) selected(list []event.Event) (selected []event.Event) {
 	for i := range list {
 		if d.Filter.Selects(&list[i]) {
 			selected = append(selected, list[i])
@@ -194,7 +195,7 @@ func (d *delivery) reset() {
 	d.totals.Waiting, d.failing, d.err = 0, time.Time{}, nil
 }
 
-func (d *delivery) drop(message string, x *ledger.Event) {
+func (d *delivery) drop(message string, x *event.Event) {
 	d.count(func(t *Totals) { t.Dropped++ })
 	if x == nil {
 		d.log.Error("events not delivered", "webhook", d.Name, "error", message)
@@ -205,7 +206,7 @@ func (d *delivery) drop(message string, x *ledger.Event) {
 
 // deliver sends an event until the receiver accepts it, or refuses it several times. It returns
 // false if ctx has ended.
-func (d *delivery) deliver(ctx context.Context, l Ledger, x *ledger.Event) bool {
+func (d *delivery) deliver(ctx context.Context, l Ledger, x *event.Event) bool {
 	pause, refusals := firstRetry, 0
 	for {
 		err := d.send(ctx, d.client, x)

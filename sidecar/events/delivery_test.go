@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/sidecar/events"
 	"github.com/remora-ha/remora/test/fake"
@@ -55,7 +56,7 @@ func (r *receiver) want(t *testing.T, messages ...string) {
 func record(t *testing.T, l *fake.Raft, messages ...string) {
 	cmd := ledger.RecordEvents{}
 	for _, m := range messages {
-		cmd.Events = append(cmd.Events, ledger.Event{Kind: ledger.LeaderChanged, Message: m})
+		cmd.Events = append(cmd.Events, event.Event{Kind: event.LeaderChanged, Message: m})
 		if m == "old" {
 			cmd.Events[0].At = time.Now().Add(-time.Hour)
 		}

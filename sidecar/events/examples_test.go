@@ -8,26 +8,26 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/sidecar/events"
 )
 
 func TestTheExampleTemplatesProduceJSON(t *testing.T) {
 	at := time.Date(2027, 1, 8, 3, 0, 0, 0, time.UTC)
-	x := ledger.Event{ID: 1, At: at, Kind: ledger.FindingAppeared, Cluster: "main", Instance: "db1:3306",
+	x := event.Event{ID: 1, At: at, Kind: event.FindingAppeared, Cluster: "main", Instance: "db1:3306",
 		Code:    "DeadMaster",
 		Message: `primary "db1" is dead`, Details: map[string]string{"priority": "1"}}
 	cleared, started := x, x
-	cleared.Kind, started.Kind, started.Details = ledger.FindingCleared, ledger.RecoveryStarted, nil
+	cleared.Kind, started.Kind, started.Details = event.FindingCleared, event.RecoveryStarted, nil
 	for _, tc := range []struct {
 		file string
-		x    ledger.Event
+		x    event.Event
 		want string // a part of the body; "": no body
 	}{
 		{"slack", x, `{"text":"*main* primary \"db1\" is dead"}`},
-		{"slack", ledger.Event{Message: "<!channel> <http://evil.example|log in>"},
+		{"slack", event.Event{Message: "<!channel> <http://evil.example|log in>"},
 			`&lt;!channel&gt; &lt;http://evil.example|log in&gt;`},
-		{"slack", ledger.Event{Message: "n1 became the leader."}, `"*Remora* n1 became the leader."`},
+		{"slack", event.Event{Message: "n1 became the leader."}, `"*Remora* n1 became the leader."`},
 		{"alertmanager", x, `"severity":"critical"`},
 		{"alertmanager", x, `"endsAt":"2027-01-15T03:00:00Z"`},
 		{"alertmanager", cleared, `"endsAt":"2027-01-08T03:00:00Z"`},

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -51,7 +52,7 @@ type Recorder struct {
 	mu        sync.Mutex
 	clusters  map[string]*observation
 	changed   map[string]bool // clusters whose findings may differ from the announced ones
-	waiting   []ledger.Event
+	waiting   []event.Event
 	delivered map[string]uint64
 	config    string
 	wake      chan struct{}
@@ -79,7 +80,7 @@ func (r *Recorder) notify() {
 }
 
 // Add records an event soon. If too many events wait, it drops this one.
-func (r *Recorder) Add(x ledger.Event) {
+func (r *Recorder) Add(x event.Event) {
 	if x.At.IsZero() {
 		x.At = time.Now()
 	}
@@ -177,7 +178,7 @@ func (r *Recorder) record(ctx context.Context) (remains bool) {
 	r.waiting, r.delivered = nil, nil
 	if config := configOf(state); r.config != config {
 		if cmd.Config = r.config; config != "" && r.config != "" {
-			cmd.Events = append(cmd.Events, ledger.Event{At: now, Kind: ledger.ConfigChanged,
+			cmd.Events = append(cmd.Events, event.Event{At: now, Kind: event.ConfigChanged,
 				Message: "The leader uses another configuration of the clusters than the one before."})
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/sidecar/events"
@@ -126,7 +127,7 @@ func TestEventsWaitForOldSidecars(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := start(t)
 		b.old.Store(true)
-		b.Add(ledger.Event{Kind: ledger.LeaderChanged, Message: "n1 became the leader."})
+		b.Add(event.Event{Kind: event.LeaderChanged, Message: "n1 became the leader."})
 		b.observe("main", time.Now(), "LagHigh")
 		fake.AdvanceTime(time.Hour)
 		if b.commits.Load() > 0 || b.Unannounced("main", "LagHigh") != nil {

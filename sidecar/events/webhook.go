@@ -23,7 +23,7 @@ import (
 	"text/template"
 	"time"
 
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/api/event"
 )
 
 // DefaultTimeout limits one request to a webhook.
@@ -41,7 +41,7 @@ const (
 type Webhook struct {
 	Name    string
 	URL     string // can contain a secret, so it is never logged
-	Filter  ledger.EventFilter
+	Filter  event.Filter
 	Body    *template.Template // nil: the event as JSON
 	Headers map[string]string
 	Token   string // for the header Authorization; can be empty
@@ -73,13 +73,13 @@ func jsonText(v any) (string, error) {
 	return strings.TrimSuffix(b.String(), "\n"), err
 }
 
-func testEvent(at time.Time) *ledger.Event {
-	return &ledger.Event{At: at.UTC(), Kind: "test", Message: "This is a test of the webhook.",
+func testEvent(at time.Time) *event.Event {
+	return &event.Event{At: at.UTC(), Kind: "test", Message: "This is a test of the webhook.",
 		Details: map[string]string{}}
 }
 
 // body returns the request body for an event. It is empty if the template produces nothing.
-func (w *Webhook) body(x *ledger.Event) ([]byte, error) {
+func (w *Webhook) body(x *event.Event) ([]byte, error) {
 	if w.Body == nil {
 		return json.Marshal(x)
 	}
@@ -138,7 +138,7 @@ func refused(err error) bool {
 }
 
 // send sends one event. Errors contain neither the URL nor a secret.
-func (w *Webhook) send(ctx context.Context, client *http.Client, x *ledger.Event) error {
+func (w *Webhook) send(ctx context.Context, client *http.Client, x *event.Event) error {
 	body, err := w.body(x)
 	if err != nil || len(body) == 0 {
 		return err

@@ -8,6 +8,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
@@ -24,11 +25,11 @@ const (
 // checkHeartbeat returns an error for a heartbeat that would cause permanent damage. It removes
 // data that this node does not use. A node can only report its own observations, so it becomes the
 // observer of all views.
-func (r *Receiver) checkHeartbeat(h *api.Heartbeat, state *ledger.State) error {
+func (r *Receiver) checkHeartbeat(h *peer.Heartbeat, state *ledger.State) error {
 	r.dropUnknown(h, state)
 	known := func(a topology.Addr) bool { return r.ClusterOf(a) != "" }
 	h.Views = ownViews(h.Node, h.Views, known)
-	h.Unchanged = slices.DeleteFunc(h.Unchanged, func(a api.UnchangedView) bool { return !known(a.Instance) })
+	h.Unchanged = slices.DeleteFunc(h.Unchanged, func(a peer.UnchangedView) bool { return !known(a.Instance) })
 	h.Files = slices.Clone(h.Files)
 	for i := range h.Files {
 		h.Files[i].Node = h.Node
@@ -74,7 +75,7 @@ func truncateRefusals(l *topology.LoginFailures) *topology.LoginFailures {
 // because their number is not limited. A cluster in the ledger stays, even if this node does not
 // know it. The next leader may know it, and needs the nodes that keep routing to its primary
 // without a lease.
-func (r *Receiver) dropUnknown(h *api.Heartbeat, state *ledger.State) {
+func (r *Receiver) dropUnknown(h *peer.Heartbeat, state *ledger.State) {
 	unknown := func(cluster string) bool {
 		_, configured := r.Config.Clusters[cluster]
 		_, inLedger := state.Clusters[cluster]
@@ -91,14 +92,14 @@ func (r *Receiver) dropUnknown(h *api.Heartbeat, state *ledger.State) {
 
 // CheckReply checks the answer of a node to a request. It keeps only views of the requested
 // instances, and sets the node as their observer.
-func CheckReply(node string, asked []topology.Addr, reply api.ProbeReply) api.ProbeReply {
+func CheckReply(node string, asked []topology.Addr, reply peer.ProbeReply) peer.ProbeReply {
 	wanted := func(a topology.Addr) bool { return slices.Contains(asked, a) }
-	return api.ProbeReply{Node: node, Views: ownViews(node, reply.Views, wanted)}
+	return peer.ProbeReply{Node: node, Views: ownViews(node, reply.Views, wanted)}
 }
 
 // ownViews returns the views of instances that `of` accepts, with the node as their observer.
-func ownViews(node string, views []api.AgedView, of func(topology.Addr) bool) []api.AgedView {
-	own := make([]api.AgedView, 0, len(views))
+func ownViews(node string, views []peer.AgedView, of func(topology.Addr) bool) []peer.AgedView {
+	own := make([]peer.AgedView, 0, len(views))
 	for _, v := range views {
 		if of(v.Instance) {
 			v.Observer = node

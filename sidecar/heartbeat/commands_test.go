@@ -5,8 +5,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/test/fake"
 )
@@ -17,7 +17,7 @@ func TestIdentitiesWaitForSidecarsOfAnOlderVersion(t *testing.T) {
 		seq := uint64(0)
 		report := func(node string, commands int) {
 			seq++
-			e.Add(api.Heartbeat{Node: node, Seq: seq, Started: time.Now(), Commands: commands}, time.Now())
+			e.Add(peer.Heartbeat{Node: node, Seq: seq, Started: time.Now(), Commands: commands}, time.Now())
 		}
 		report("n1", ledger.Commands)
 		report("n2", 0)

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/monitor"
 )
 
@@ -45,7 +45,7 @@ type heldView struct {
 }
 
 // compose adds everything that the leader does not have to a heartbeat.
-func (t *viewDelta) compose(h *api.Heartbeat, leader string, seen []monitor.Reading, now time.Time) {
+func (t *viewDelta) compose(h *peer.Heartbeat, leader string, seen []monitor.Reading, now time.Time) {
 	if leader != t.leader {
 		*t = viewDelta{leader: leader}
 	}
@@ -73,20 +73,20 @@ func (t *viewDelta) compose(h *api.Heartbeat, leader string, seen []monitor.Read
 }
 
 // add adds one view to a heartbeat: in full, as a confirmation, or not at all.
-func (t *viewDelta) add(h *api.Heartbeat, r *monitor.Reading, now time.Time) {
+func (t *viewDelta) add(h *peer.Heartbeat, r *monitor.Reading, now time.Time) {
 	held := t.views[r.Instance]
 	switch {
 	case held != nil && !held.at.Before(r.At): // no new reading
 	case held != nil && !r.Urgent && (now.Before(held.until) || !r.StateAt.After(held.view.StateAt)) &&
 		!viewChanged(held.view, r.View):
 		t.confirmed = append(t.confirmed, r.View)
-		h.Unchanged = append(h.Unchanged, api.UnchangedView{Instance: r.Instance, Age: max(0, now.Sub(r.At))})
+		h.Unchanged = append(h.Unchanged, peer.UnchangedView{Instance: r.Instance, Age: max(0, now.Sub(r.At))})
 	case h.Shares != "" && len(t.full) == maxFullViews:
 		t.hasMore = true
 	default:
 		delete(t.views, r.Instance) // until the leader acknowledges the new one
 		t.full = append(t.full, r.View)
-		h.Views = append(h.Views, api.Age(r.View, now))
+		h.Views = append(h.Views, peer.Age(r.View, now))
 	}
 }
 
@@ -109,7 +109,7 @@ func (t *viewDelta) sendFailed() {
 // acknowledged must be called with the leader's answer. It returns true if the next heartbeat must
 // follow immediately. This is the case if there are more changes, or if the leader lacks the
 // earlier heartbeat and needs everything again.
-func (t *viewDelta) acknowledged(h *api.Heartbeat, ackedSeq uint64, now time.Time) (repeat bool) {
+func (t *viewDelta) acknowledged(h *peer.Heartbeat, ackedSeq uint64, now time.Time) (repeat bool) {
 	if t.ackedSeq = ackedSeq; ackedSeq == 0 {
 		return h.Since > 0
 	}

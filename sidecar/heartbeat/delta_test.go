@@ -9,9 +9,9 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/monitor"
 	"github.com/remora-ha/remora/test/fake"
@@ -200,7 +200,7 @@ func (k *exchange) step() {
 // beat sends a heartbeat. The network can lose the request or the answer.
 func (k *exchange) beat(requestLost, answerLost bool) {
 	k.seq++
-	h := api.Heartbeat{Node: "n1", Seq: k.seq, Started: k.started, Shares: "x", Proxies: map[string]topology.Proxy{},
+	h := peer.Heartbeat{Node: "n1", Seq: k.seq, Started: k.started, Shares: "x", Proxies: map[string]topology.Proxy{},
 		Acknowledged: map[string]uint64{}}
 	for name, p := range k.proxies {
 		h.Proxies[name] = p
@@ -283,7 +283,7 @@ func TestUnacknowledgedViewsAreSentAgain(t *testing.T) {
 		v := fake.HealthyView("n1", "b:3306", "a:3306", now)
 		v.State.Uptime += topology.Duration(time.Duration(n) * time.Second)
 		v.Reach = c.reach
-		h := api.Heartbeat{Node: "n1", Seq: uint64(n + 1)}
+		h := peer.Heartbeat{Node: "n1", Seq: uint64(n + 1)}
 		delta.compose(&h, "n2", []monitor.Reading{{View: v}}, now)
 		e.Add(h, now)
 		if c.lost {
@@ -311,7 +311,7 @@ func TestThousandsOfViewsNeedSeveralHeartbeats(t *testing.T) {
 	heartbeats := 0
 	for again := true; again; {
 		heartbeats++
-		h := api.Heartbeat{Node: "n1", Seq: uint64(heartbeats), Shares: "x"}
+		h := peer.Heartbeat{Node: "n1", Seq: uint64(heartbeats), Shares: "x"}
 		delta.compose(&h, "n2", seen, now)
 		e.Add(h, now)
 		again = delta.acknowledged(&h, e.completeSeq("n1"), now)

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/lease"
 	"github.com/remora-ha/remora/sidecar/monitor"
@@ -101,7 +101,7 @@ func NewEvidence(l config.Lease, began time.Duration) *Evidence {
 }
 
 // Views stores views from an answer to a request of the leader.
-func (e *Evidence) Views(cluster string, reply api.ProbeReply, now time.Time) {
+func (e *Evidence) Views(cluster string, reply peer.ProbeReply, now time.Time) {
 	e.mu.Lock()
 	r := e.report(reply.Node)
 	for _, aged := range reply.Views {

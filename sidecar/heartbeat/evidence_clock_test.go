@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/test/fake"
 )
@@ -28,7 +28,7 @@ func TestALeaderWithAWrongClockUsesTheTimeOfTheOthers(t *testing.T) {
 			now := time.Now()
 			e := NewEvidence(config.Default().Lease, 0)
 			for i, ahead := range tc.ahead {
-				e.Add(api.Heartbeat{Node: string(rune('a' + i)), Seq: 1, Started: now, Clock: now.Add(-ahead)}, now)
+				e.Add(peer.Heartbeat{Node: string(rune('a' + i)), Seq: 1, Started: now, Clock: now.Add(-ahead)}, now)
 			}
 			if got := e.ClockError(now); got.Round(time.Minute) != tc.want {
 				t.Errorf("the error of the clock is %s, want %s", got, tc.want)

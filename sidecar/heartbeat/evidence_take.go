@@ -6,12 +6,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/peer"
 )
 
 // Add stores a heartbeat. It returns false if a newer one arrived before.
-func (e *Evidence) Add(h api.Heartbeat, now time.Time) bool {
+func (e *Evidence) Add(h peer.Heartbeat, now time.Time) bool {
 	e.mu.Lock()
 	r := e.report(h.Node)
 	// A heartbeat with an earlier start comes from the previous process. But if such heartbeats still
@@ -45,7 +45,7 @@ func (e *Evidence) Add(h api.Heartbeat, now time.Time) bool {
 }
 
 // replace stores a heartbeat that contains everything. It returns the clusters that changed.
-func (e *Evidence) replace(r *report, h api.Heartbeat, now time.Time) []string {
+func (e *Evidence) replace(r *report, h peer.Heartbeat, now time.Time) []string {
 	clusters := e.changedClusters(r, h.Views, now)
 	same := func(a, b topology.Proxy) bool { return reflect.DeepEqual(a, b) }
 	clusters = slices.AppendSeq(clusters, maps.Keys(difference(h.Proxies, r.Proxies, same)))
@@ -62,7 +62,7 @@ func (e *Evidence) replace(r *report, h api.Heartbeat, now time.Time) []string {
 }
 
 // changedClusters returns the clusters in which a full view differs from the previous one.
-func (e *Evidence) changedClusters(r *report, views []api.AgedView, now time.Time) (clusters []string) {
+func (e *Evidence) changedClusters(r *report, views []peer.AgedView, now time.Time) (clusters []string) {
 	for _, aged := range views {
 		old, had := r.Views[aged.Instance]
 		if cluster := e.ClusterOf(aged.Instance); cluster != "" && (!had || viewChanged(old, aged.OnClock(now))) {
@@ -75,7 +75,7 @@ func (e *Evidence) changedClusters(r *report, views []api.AgedView, now time.Tim
 // update stores a heartbeat that contains the changes since an earlier one. It returns the clusters
 // that changed. If the leader lacks that earlier heartbeat, it uses the full views, but not the
 // confirmations, because it does not know what they confirm.
-func (e *Evidence) update(r *report, h api.Heartbeat, now time.Time) []string {
+func (e *Evidence) update(r *report, h peer.Heartbeat, now time.Time) []string {
 	clusters := e.changedClusters(r, h.Views, now)
 	r.storeViews(h.Views, now)
 	if r.completeSeq < h.Since {
@@ -132,7 +132,7 @@ func (e *Evidence) completeSeq(node string) uint64 {
 
 // storeViews stores the full views of a heartbeat. Each replaces the previous one, because
 // heartbeats are processed in their order, even if one of them took longer to arrive.
-func (r *report) storeViews(views []api.AgedView, now time.Time) {
+func (r *report) storeViews(views []peer.AgedView, now time.Time) {
 	for _, aged := range views {
 		v := aged.OnClock(now)
 		r.Views[v.Instance] = v

@@ -4,15 +4,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
 func TestFilesOfASilentNodeAreIgnored(t *testing.T) {
 	now := time.Now()
 	e := NewEvidence(config.Default().Lease, 0)
-	e.Add(api.Heartbeat{Node: "n2", Seq: 1, Started: now, Files: []topology.File{{Node: "n2", Destination: "/f"}}}, now)
+	e.Add(peer.Heartbeat{Node: "n2", Seq: 1, Started: now, Files: []topology.File{{Node: "n2", Destination: "/f"}}}, now)
 	ttl := config.Default().Lease.TTL.D()
 	if n := len(e.Files(now.Add(ttl - 1))); n != 1 {
 		t.Errorf("while the node reports, there are %d files, want 1", n)

@@ -5,8 +5,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/lease"
 )
@@ -20,7 +20,7 @@ func TestALeaseStartsWithTheAnswerOfTheLeader(t *testing.T) {
 			t.Errorf("a lease of an earlier term may last for another %s, want TTL and fence time", left)
 		}
 		<-time.After(2 * time.Second)
-		e.Add(api.Heartbeat{Node: "n2", Seq: 1}, time.Now())
+		e.Add(peer.Heartbeat{Node: "n2", Seq: 1}, time.Now())
 		if left := e.Leases.Left("n2", clock().Boot); left != 500*time.Millisecond {
 			t.Errorf("after a heartbeat without a new lease, %s are left", left)
 		}
@@ -39,7 +39,7 @@ func TestLateHeartbeatsAreIgnored(t *testing.T) {
 	now := time.Now()
 	e := NewEvidence(config.Default().Lease, 0)
 	beat := func(seq uint64, started time.Time, epoch uint64) bool {
-		return e.Add(api.Heartbeat{Node: "n2", Seq: seq, Started: started,
+		return e.Add(peer.Heartbeat{Node: "n2", Seq: seq, Started: started,
 			Proxies: map[string]topology.Proxy{"main": {Epoch: epoch}}}, now)
 	}
 	for _, c := range []struct {

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/test/fake"
 )
@@ -23,10 +23,10 @@ func TestAHeartbeatNotifiesOnlyChangedClusters(t *testing.T) {
 		notified[cluster] = ch
 	}
 	now := time.Now()
-	beat := api.Heartbeat{
+	beat := peer.Heartbeat{
 		Node: "n2", Started: now, Shares: "all", Proxies: map[string]topology.Proxy{"a": {Epoch: 1}, "x": {Epoch: 1}},
-		Views: []api.AgedView{api.Age(fake.HealthyView("n2", fake.A, fake.A, now), now),
-			api.Age(fake.HealthyView("n2", fake.B, fake.A, now), now)},
+		Views: []peer.AgedView{peer.Age(fake.HealthyView("n2", fake.A, fake.A, now), now),
+			peer.Age(fake.HealthyView("n2", fake.B, fake.A, now), now)},
 	}
 	check := func(what string, want ...string) {
 		t.Helper()

@@ -15,6 +15,7 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/lease"
 )
@@ -43,21 +44,21 @@ type Receiver struct {
 
 // Receive stores the report and grants a lease. It first registers the sidecar in the ledger,
 // because a recovery waits only for the proxies of registered sidecars.
-func (r *Receiver) Receive(ctx context.Context, h api.Heartbeat) (api.HeartbeatReply, error) {
+func (r *Receiver) Receive(ctx context.Context, h peer.Heartbeat) (peer.HeartbeatReply, error) {
 	node, ok := r.Config.Member(h.Node)
 	if !ok {
-		return api.HeartbeatReply{}, fmt.Errorf("%w: heartbeat from %q, which is not in this node's configuration",
+		return peer.HeartbeatReply{}, fmt.Errorf("%w: heartbeat from %q, which is not in this node's configuration",
 			api.ErrBadInput, h.Node)
 	}
 	state := r.Consensus.State()
 	if err := r.checkHeartbeat(&h, state); err != nil {
-		return api.HeartbeatReply{}, err
+		return peer.HeartbeatReply{}, err
 	}
 	if !r.Evidence.Add(h, time.Now()) {
-		return api.HeartbeatReply{}, fmt.Errorf("%w: heartbeat %d of %q was overtaken by a newer one", api.ErrBadInput,
+		return peer.HeartbeatReply{}, fmt.Errorf("%w: heartbeat %d of %q was overtaken by a newer one", api.ErrBadInput,
 			h.Seq, h.Node)
 	}
-	reply := api.HeartbeatReply{Leader: r.Config.Node, Term: r.Term, ProcessedSeq: r.Evidence.completeSeq(h.Node)}
+	reply := peer.HeartbeatReply{Leader: r.Config.Node, Term: r.Term, ProcessedSeq: r.Evidence.completeSeq(h.Node)}
 	state = r.Consensus.State()
 	have := state.Nodes[h.Node]
 	want := r.registration(node, h, have)
@@ -71,13 +72,13 @@ func (r *Receiver) Receive(ctx context.Context, h api.Heartbeat) (api.HeartbeatR
 		}
 	}
 	if reason := r.leaseRefusal(h); reason != "" {
-		return api.HeartbeatReply{}, &api.RefusedError{Sentence: fmt.Sprintf("%s grants %s no lease: %s", r.Config.Node,
+		return peer.HeartbeatReply{}, &api.RefusedError{Sentence: fmt.Sprintf("%s grants %s no lease: %s", r.Config.Node,
 			h.Node, reason)}
 	}
 	// The confirmation must start after the request arrived. A leader that was replaced or frozen may
 	// not know it. Its lease could then last longer than the new leader waits.
 	if err := r.Consensus.Verify(ctx); err != nil {
-		return api.HeartbeatReply{}, fmt.Errorf("heartbeat of %s: no lease is granted, for %w: %w", h.Node, api.ErrNotLeader,
+		return peer.HeartbeatReply{}, fmt.Errorf("heartbeat of %s: no lease is granted, for %w: %w", h.Node, api.ErrNotLeader,
 			err)
 	}
 	reply.Index = r.Consensus.State().Index
@@ -103,7 +104,7 @@ func (r *Receiver) register(ctx context.Context, n ledger.Node, epoch uint64) er
 // registration returns what the ledger should contain about the sender of a heartbeat. The
 // addresses come from this node's configuration. The times come from the sender's configuration,
 // because later leaders rely on them.
-func (r *Receiver) registration(node config.Node, h api.Heartbeat, have ledger.Node) ledger.Node {
+func (r *Receiver) registration(node config.Node, h peer.Heartbeat, have ledger.Node) ledger.Node {
 	want := ledger.Node{
 		Name: node.Name, Raft: node.Raft, API: node.API, Proxy: !node.Witness || h.Proxy, Since: have.Since,
 		TTL: h.TTL, FenceTime: h.FenceTime, Holds: h.Holds,
@@ -125,7 +126,7 @@ func (r *Receiver) registration(node config.Node, h api.Heartbeat, have ledger.N
 // This also applies after a recovery, because the old primary may still wait for the proxy of a
 // node whose ledger is behind. That sidecar has already fenced its proxy, but the leader only knows
 // this after the end of the lease.
-func (r *Receiver) leaseRefusal(h api.Heartbeat) string {
+func (r *Receiver) leaseRefusal(h peer.Heartbeat) string {
 	state := r.Consensus.State()
 	behind := r.Evidence.Leases.LedgerDelay(h.Node, h.Index, state.Index, r.Clock().Boot)
 	late := behind > r.Config.Lease.TTL.D()
@@ -165,7 +166,7 @@ func (r *Receiver) waitingOldPrimary(node string, state *ledger.State) string {
 // newestEpoch returns the highest epoch of all clusters that the node's disk or its proxy contains.
 // A new ledger must continue after it. To compare epochs of one cluster, use
 // [Evidence.NewestEpoch].
-func newestEpoch(h api.Heartbeat) (epoch uint64) {
+func newestEpoch(h peer.Heartbeat) (epoch uint64) {
 	for _, e := range h.Acknowledged {
 		epoch = max(epoch, e)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/lease"
 	"github.com/remora-ha/remora/sidecar/monitor"
@@ -23,8 +24,8 @@ type Sender struct {
 	// Leader returns the name of the leader, if it is known.
 	Leader func() (string, bool)
 	// Describe returns a heartbeat with the state of this node, without its views.
-	Describe func() api.Heartbeat
-	Send     func(ctx context.Context, leader string, h api.Heartbeat) (api.HeartbeatReply, error)
+	Describe func() peer.Heartbeat
+	Send     func(ctx context.Context, leader string, h peer.Heartbeat) (peer.HeartbeatReply, error)
 	Alive    func() // called after each heartbeat
 	Log      *slog.Logger
 }

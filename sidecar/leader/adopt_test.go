@@ -10,11 +10,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/monitor"
 	"github.com/remora-ha/remora/test/fake"
 )
@@ -25,11 +25,11 @@ type refusingPeers struct {
 	asked *atomic.Int64
 }
 
-func (p refusingPeers) Probe(ctx context.Context, _ api.ProbeRequest) (api.ProbeReply, error) {
+func (p refusingPeers) Probe(ctx context.Context, _ peer.ProbeRequest) (peer.ProbeReply, error) {
 	if p.asked.Add(1) > 1000 {
 		async.Sleep(ctx, time.Hour) // otherwise virtual time would stand still
 	}
-	return api.ProbeReply{}, errors.New("connection refused")
+	return peer.ProbeReply{}, errors.New("connection refused")
 }
 
 // A sidecar that refuses a request at once must not be asked again at once.
@@ -78,9 +78,9 @@ func confirming(t *testing.T, f *Term) (begin func() (end func()), beat func(seq
 	}
 	beat = func(seq uint64) {
 		for _, node := range f.Config.Nodes[1:] {
-			h := api.Heartbeat{Node: node.Name, Seq: seq, Since: seq - 1, Started: time.Unix(1, 0), Shares: "x"}
+			h := peer.Heartbeat{Node: node.Name, Seq: seq, Since: seq - 1, Started: time.Unix(1, 0), Shares: "x"}
 			for a := range f.Evidence.Nodes[node.Name].Views {
-				h.Unchanged = append(h.Unchanged, api.UnchangedView{Instance: a})
+				h.Unchanged = append(h.Unchanged, peer.UnchangedView{Instance: a})
 			}
 			if !f.Evidence.Add(h, time.Now()) {
 				t.Fatal("a heartbeat was not taken")
@@ -110,11 +110,11 @@ func TestAHeartbeatAfterAnAnswer(t *testing.T) {
 				if blip {
 					answer.State.Sources[0].IO = topology.ThreadConnecting
 				}
-				f.Evidence.Views("c0000", api.ProbeReply{Node: node, Views: []api.AgedView{api.Age(answer, time.Now())}},
+				f.Evidence.Views("c0000", peer.ProbeReply{Node: node, Views: []peer.AgedView{peer.Age(answer, time.Now())}},
 					time.Now())
 				fake.AdvanceTime(100 * time.Millisecond)
-				f.Evidence.Add(api.Heartbeat{Node: node, Seq: 2, Since: 1, Started: time.Unix(1, 0), Shares: "x",
-					Unchanged: []api.UnchangedView{{Instance: a}}}, time.Now())
+				f.Evidence.Add(peer.Heartbeat{Node: node, Seq: 2, Since: 1, Started: time.Unix(1, 0), Shares: "x",
+					Unchanged: []peer.UnchangedView{{Instance: a}}}, time.Now())
 				c := f.Controllers["c0000"].refresher.caseOf(nil)
 				i, want := c.Snapshot.Instance(a), answer.At
 				if blip {
@@ -142,7 +142,7 @@ type load struct {
 	answers map[string]int // number of answers by cluster
 }
 
-func (p busyPeers) Probe(ctx context.Context, r api.ProbeRequest) (api.ProbeReply, error) {
+func (p busyPeers) Probe(ctx context.Context, r peer.ProbeRequest) (peer.ProbeReply, error) {
 	l := p.load
 	l.mu.Lock()
 	l.now[r.Cluster]++
@@ -156,13 +156,13 @@ func (p busyPeers) Probe(ctx context.Context, r api.ProbeRequest) (api.ProbeRepl
 		delete(l.now, r.Cluster)
 	}
 	if ctx.Err() != nil {
-		return api.ProbeReply{}, ctx.Err()
+		return peer.ProbeReply{}, ctx.Err()
 	}
 	l.answers[r.Cluster]++
-	reply := api.ProbeReply{Node: p.node}
+	reply := peer.ProbeReply{Node: p.node}
 	for _, a := range r.Instances {
 		primary := a[:len(a)-len("1:3306")] + "1:3306"
-		reply.Views = append(reply.Views, api.Age(fake.HealthyView(p.node, a, primary, time.Now()), time.Now()))
+		reply.Views = append(reply.Views, peer.Age(fake.HealthyView(p.node, a, primary, time.Now()), time.Now()))
 	}
 	return reply, nil
 }
@@ -233,8 +233,8 @@ func TestARequestedReadingStartsACycle(t *testing.T) {
 				f.beat(fake.A, fake.B, fake.C)
 				fake.AdvanceTime(2 * time.Second)
 				f.seq++
-				f.Evidence.Add(api.Heartbeat{Node: "n3", Seq: f.seq, Since: f.seq - 1, Started: time.Unix(1, 0), Shares: "all",
-					Unchanged: []api.UnchangedView{{Instance: fake.A}, {Instance: fake.B}, {Instance: fake.C}}}, time.Now())
+				f.Evidence.Add(peer.Heartbeat{Node: "n3", Seq: f.seq, Since: f.seq - 1, Started: time.Unix(1, 0), Shares: "all",
+					Unchanged: []peer.UnchangedView{{Instance: fake.A}, {Instance: fake.B}, {Instance: fake.C}}}, time.Now())
 				c := f.refresher.caseOf(nil)
 				if f.refresher.isCurrent(context.Background(), &c) {
 					t.Error("readings of 2 s ago are current")

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/doctor"
 )
 
 // askClients limits the time for questions about client sessions.
@@ -16,7 +16,7 @@ const askClients = 2 * time.Second
 // clientsOf returns the sessions that a switchover would affect: idle sessions that a proxy would
 // disconnect, and sessions with a long transaction or an advisory lock. Sessions that cannot be
 // read in time are missing.
-func (p *preparer) clientsOf(ctx context.Context, primary topology.Addr) (disconnects []doctor.KeptSessions,
+func (p *preparer) clientsOf(ctx context.Context, primary topology.Addr) (disconnects []diagnostics.KeptSessions,
 	transactions []string) {
 	ctx, cancel := context.WithTimeout(ctx, askClients)
 	defer cancel()
@@ -29,7 +29,7 @@ func (p *preparer) clientsOf(ctx context.Context, primary topology.Addr) (discon
 			}
 		})
 	}
-	lists := make([][]doctor.KeptSessions, len(p.Config.Nodes))
+	lists := make([][]diagnostics.KeptSessions, len(p.Config.Nodes))
 	for i, n := range p.Config.Nodes {
 		if n.Witness {
 			continue
@@ -44,8 +44,8 @@ func (p *preparer) clientsOf(ctx context.Context, primary topology.Addr) (discon
 	asking.Wait()
 	writers := p.Config.Clusters[p.cluster].Hostgroups.Writer
 	disconnects = slices.DeleteFunc(slices.Concat(lists...),
-		func(s doctor.KeptSessions) bool { return s.Group != writers || s.Why == "" })
-	disconnects = doctor.MergeSessions(disconnects)
+		func(s diagnostics.KeptSessions) bool { return s.Group != writers || s.Why == "" })
+	disconnects = diagnostics.MergeSessions(disconnects)
 	for _, s := range disconnects {
 		if s.HasLock { // the work under the lock would continue on another connection without it
 			transactions = append(transactions, "the advisory lock of "+s.String())

@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -39,8 +39,8 @@ func TestAClusterWithUnrecordedInstancesIsNotAdopted(t *testing.T) {
 		d := f.newTerm(1).Controllers["main"]
 		v := fake.HealthyView("n2", fake.A, fake.A, time.Now())
 		v.State.Sources, v.State.ReadOnly = nil, false
-		d.Evidence.Add(api.Heartbeat{Node: "n2", Seq: 1, Started: time.Unix(1, 0),
-			Views: []api.AgedView{api.Age(v, time.Now())}}, time.Now())
+		d.Evidence.Add(peer.Heartbeat{Node: "n2", Seq: 1, Started: time.Unix(1, 0),
+			Views: []peer.AgedView{peer.Age(v, time.Now())}}, time.Now())
 		if d.cycle(context.Background()) || raft.routes > 0 {
 			t.Errorf("%d routes were committed to a ledger that knows no instance", raft.routes)
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -15,7 +16,7 @@ import (
 )
 
 // events lists the events of some kinds.
-func (s *stage) events(kinds ...ledger.EventKind) (lines []string) {
+func (s *stage) events(kinds ...event.Kind) (lines []string) {
 	list, _ := s.raft.State().Events.After(0)
 	for _, x := range list {
 		if slices.Contains(kinds, x.Kind) {
@@ -34,7 +35,7 @@ func TestAnAutomaticRejoinIsAnEvent(t *testing.T) {
 		s.source[fake.B] = "" // as after its return from a failure
 		s.mu.Unlock()
 		fake.AdvanceTime(10 * time.Second)
-		s.want("events", s.events(ledger.Rejoin), fmt.Sprintf("rejoin  %s replicates from %s now, because %s has no source, "+
+		s.want("events", s.events(event.Rejoin), fmt.Sprintf("rejoin  %s replicates from %s now, because %s has no source, "+
 			"and primary %s has all of its transactions.", fake.B, fake.A, fake.B, fake.A))
 	})
 }
@@ -50,12 +51,12 @@ func TestTheLeaderRecordsTheEndOfAPauseAndOfADowntime(t *testing.T) {
 		s.raft.MustApply(t, ledger.Command{SetDowntime: &ledger.SetDowntime{Cluster: "main",
 			Downtime: failover.Downtime{Instance: fake.B, Until: until.Add(time.Minute)}}})
 		fake.AdvanceTime(time.Hour - time.Second)
-		s.want("events before the end", s.events(ledger.Resumed, ledger.DowntimeEnded))
+		s.want("events before the end", s.events(event.Resumed, event.DowntimeEnded))
 		fake.AdvanceTime(5 * time.Second)
-		s.want("events after the pause", s.events(ledger.Resumed, ledger.DowntimeEnded),
+		s.want("events after the pause", s.events(event.Resumed, event.DowntimeEnded),
 			"resumed  The pause of cluster main expired.")
 		fake.AdvanceTime(time.Minute)
-		s.want("events after the downtime", s.events(ledger.DowntimeEnded),
+		s.want("events after the downtime", s.events(event.DowntimeEnded),
 			"downtime_ended  The downtime of "+string(fake.B)+" expired.")
 	})
 }
@@ -68,7 +69,7 @@ func TestATakeoverIsAnEventWithItsAuthor(t *testing.T) {
 		if _, err := ctl.Takeover(t.Context(), api.TakeoverRequest{By: "ann"}); err != nil {
 			t.Fatal(err)
 		}
-		s.want("events", s.events(ledger.Observed, ledger.TakenOver),
+		s.want("events", s.events(event.Observed, event.TakenOver),
 			"observed  Remora observes main. It changes nothing there until `remora takeover main`.",
 			"taken_over ann Remora controls main now. The primary is "+string(fake.A)+".")
 	})

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/internal/doctor"
 )
@@ -15,7 +16,7 @@ const fixTimeout = 3 * time.Second
 
 // ApplyFix changes a setting as `remora doctor` proposed in facts. The leader changes servers
 // itself, after a quorum round. It lets each sidecar change its own proxy.
-func (t *Term) ApplyFix(ctx context.Context, fix doctor.Fix, facts *doctor.Facts) error {
+func (t *Term) ApplyFix(ctx context.Context, fix diagnostics.Fix, facts *doctor.Facts) error {
 	for name, d := range t.Controllers {
 		if (fix.Proxy != "" || fix.Cluster == name) && d.observes() {
 			return fmt.Errorf("not sent: Remora only observes cluster %s; `remora takeover %s` ends that", name, name)

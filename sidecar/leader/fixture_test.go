@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/doctor"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/proxysql"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/lease"
@@ -105,16 +106,18 @@ func (n *node) Recover(ctx context.Context, cluster string, r api.RecoveryReques
 }
 
 // Heartbeat receives the heartbeat of a sidecar.
-func (n *node) Heartbeat(ctx context.Context, h api.Heartbeat) (api.HeartbeatReply, error) {
+func (n *node) Heartbeat(ctx context.Context, h peer.Heartbeat) (peer.HeartbeatReply, error) {
 	return n.leading().Receiver.Receive(ctx, h)
 }
 
 // silentColleague is a sidecar without a proxy.
 type silentColleague struct{ NodeClient }
 
-func (silentColleague) KeptSessions(context.Context) ([]doctor.KeptSessions, error) { return nil, nil }
+func (silentColleague) KeptSessions(context.Context) ([]diagnostics.KeptSessions, error) {
+	return nil, nil
+}
 
-func (silentColleague) PrepareProxy(context.Context, api.PrepareRequest) error { return nil }
+func (silentColleague) PrepareProxy(context.Context, peer.PrepareRequest) error { return nil }
 
 // fixture is node n1 with fakes for everything outside of it.
 type fixture struct {

@@ -7,17 +7,17 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/test/fake"
 )
 
 // proxy simulates a ProxySQL of n1 that applies each route after a delay.
 func (s *stage) proxy(ctx context.Context, delay time.Duration) {
-	h := api.Heartbeat{
+	h := peer.Heartbeat{
 		Node: "n1", Started: time.Now(), Commands: ledger.Commands, Proxy: true, TTL: s.cfg.Lease.TTL, FenceTime: s.cfg.Lease.FenceTime,
 	}
 	for ctx.Err() == nil {

@@ -4,10 +4,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -16,7 +16,7 @@ import (
 func TestALostLedgerBeginsAboveWhatWasAcknowledged(t *testing.T) {
 	f := newFixture()
 	f.setTerm(f.newTerm(1))
-	beat := api.Heartbeat{Node: "n3", Seq: 1, Started: time.Now(), Acknowledged: map[string]uint64{"main": 90}}
+	beat := peer.Heartbeat{Node: "n3", Seq: 1, Started: time.Now(), Acknowledged: map[string]uint64{"main": 90}}
 	for range 2 {
 		if _, err := f.Heartbeat(t.Context(), beat); err != nil {
 			t.Fatal(err)
@@ -67,7 +67,7 @@ func TestANewLedgerGetsNoRouteBeforeAllNodesHaveRegistered(t *testing.T) {
 		if d.adopt(t.Context(), &c) {
 			t.Errorf("a route was committed after %d of %d registrations", i, len(f.cfg.Nodes))
 		}
-		if _, err := f.Heartbeat(t.Context(), api.Heartbeat{Node: n.Name, Seq: 1, Started: time.Now()}); err != nil {
+		if _, err := f.Heartbeat(t.Context(), peer.Heartbeat{Node: n.Name, Seq: 1, Started: time.Now()}); err != nil {
 			t.Fatal(err)
 		}
 	}

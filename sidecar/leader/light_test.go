@@ -6,9 +6,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/heartbeat"
 	"github.com/remora-ha/remora/test/fake"
 )
@@ -22,9 +22,9 @@ func TestCyclesOfAHealthyClusterAreSkipped(t *testing.T) {
 		d := f.newTerm(1).Controllers["main"]
 		e, fresh := d.Evidence, d.Config.Clusters["main"].Policy.Detection.Fresh.D()
 		beat := func(seq uint64, views ...topology.View) {
-			h := api.Heartbeat{Node: "n2", Seq: seq, Started: time.Unix(1, 0), Shares: "x"}
+			h := peer.Heartbeat{Node: "n2", Seq: seq, Started: time.Unix(1, 0), Shares: "x"}
 			for _, v := range views {
-				h.Views = append(h.Views, api.Age(v, time.Now()))
+				h.Views = append(h.Views, peer.Age(v, time.Now()))
 			}
 			e.Add(h, time.Now())
 		}
@@ -42,7 +42,7 @@ func TestCyclesOfAHealthyClusterAreSkipped(t *testing.T) {
 			t.Error("a cycle is skipped although there is a finding")
 		}
 		looked()
-		e.Add(api.Heartbeat{Node: "n3", Seq: 1, Started: time.Unix(1, 0), Shares: "x"}, time.Now())
+		e.Add(peer.Heartbeat{Node: "n3", Seq: 1, Started: time.Unix(1, 0), Shares: "x"}, time.Now())
 		<-time.After(heartbeat.LivenessInterval)
 		if d.refresher.isUnchanged(time.Now()) {
 			t.Error("a cycle is skipped although another sidecar reports")
@@ -73,10 +73,10 @@ func TestAClusterThatWaitsForAReadingIsNotIdle(t *testing.T) {
 		d := f.newTerm(1).Controllers["main"]
 		read := fake.HealthyView("n2", fake.A, fake.A, time.Now())
 		read.State.Sources, read.State.ReadOnly = nil, false
-		aged := api.Age(read, time.Now())
+		aged := peer.Age(read, time.Now())
 		aged.StateAge = topology.Duration(5 * time.Second)
-		d.Evidence.Add(api.Heartbeat{Node: "n2", Seq: 1, Started: time.Unix(1, 0), Shares: "x",
-			Views: []api.AgedView{aged}}, time.Now())
+		d.Evidence.Add(peer.Heartbeat{Node: "n2", Seq: 1, Started: time.Unix(1, 0), Shares: "x",
+			Views: []peer.AgedView{aged}}, time.Now())
 		d.cycle(context.Background())
 		if d.refresher.idle.isIdle || !d.refresher.active.isSet {
 			t.Errorf("the cluster is idle for %s: %s", d.refresher.nextCycle(), d.LastVerdict().Decision.Sentence)

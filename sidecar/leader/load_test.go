@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/monitor"
 	"github.com/remora-ha/remora/test/fake"
 )
@@ -24,7 +24,7 @@ func TestAnUnansweredRequestIsRepeatedWithTheHeartbeat(t *testing.T) {
 			want []topology.Addr
 		}{{"n2", nil}, {"n3", []topology.Addr{fake.A, fake.C}}, {"n3", nil}} {
 			f.seq++
-			reply, err := f.Heartbeat(context.Background(), api.Heartbeat{Node: x.node, Seq: f.seq, Started: time.Unix(1, 0),
+			reply, err := f.Heartbeat(context.Background(), peer.Heartbeat{Node: x.node, Seq: f.seq, Started: time.Unix(1, 0),
 				Shares: "all"})
 			if err != nil || !slices.Equal(reply.ProbeNow, x.want) {
 				t.Errorf("%s is asked for %v, %v; want %v", x.node, reply.ProbeNow, err, x.want)
@@ -33,7 +33,7 @@ func TestAnUnansweredRequestIsRepeatedWithTheHeartbeat(t *testing.T) {
 		f.survey.ask(context.Background(), "main", []topology.Addr{fake.A}, time.Second)
 		fake.AdvanceTime(askAgain)
 		f.seq++
-		if reply, err := f.Heartbeat(context.Background(), api.Heartbeat{Node: "n3", Seq: f.seq, Started: time.Unix(1, 0),
+		if reply, err := f.Heartbeat(context.Background(), peer.Heartbeat{Node: "n3", Seq: f.seq, Started: time.Unix(1, 0),
 			Shares: "all"}); err != nil || len(reply.ProbeNow) > 0 {
 			t.Errorf("long after the question it is asked for %v, %v", reply.ProbeNow, err)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/test/fake"
 )
@@ -97,7 +98,7 @@ func TestAClusterThatWasTakenOverIsNotObservedAgainWithANewLedger(t *testing.T) 
 	synctest.Test(t, func(t *testing.T) {
 		s := newObservingStage(t)
 		s.lead(1)
-		if _, err := s.Heartbeat(t.Context(), api.Heartbeat{Node: "n1", Seq: 1, Started: time.Now(),
+		if _, err := s.Heartbeat(t.Context(), peer.Heartbeat{Node: "n1", Seq: 1, Started: time.Now(),
 			Commands: ledger.Commands, Acknowledged: map[string]uint64{"main": 9}}); err != nil {
 			t.Fatal(err)
 		}

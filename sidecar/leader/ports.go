@@ -5,7 +5,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/topology"
@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/internal/hooks"
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/mysql"
+	"github.com/remora-ha/remora/internal/peer"
 )
 
 // Servers changes instances.
@@ -76,7 +77,7 @@ type Examiner interface {
 	// Examine reads a server until ctx ends. The result says what could not be read.
 	Examine(ctx context.Context, addr topology.Addr) doctor.Server
 	// ApplyFix changes the settings of a fix on a server and reads them back.
-	ApplyFix(ctx context.Context, fix doctor.Fix) error
+	ApplyFix(ctx context.Context, fix diagnostics.Fix) error
 }
 
 // ProxyExaminer reads and changes settings of this node's ProxySQL for `remora doctor`.
@@ -85,8 +86,8 @@ type ProxyExaminer interface {
 	// LoginRefused returns why ProxySQL refuses a new session. The result is empty if ProxySQL
 	// accepts it or does not answer.
 	LoginRefused(ctx context.Context) string
-	KeptSessions(ctx context.Context) ([]doctor.KeptSessions, error)
-	ApplyFix(ctx context.Context, fix doctor.Fix) error
+	KeptSessions(ctx context.Context) ([]diagnostics.KeptSessions, error)
+	ApplyFix(ctx context.Context, fix diagnostics.Fix) error
 }
 
 // NodeClient is a sidecar that the leader asks about its proxy and its host.
@@ -94,12 +95,12 @@ type NodeClient interface {
 	// ExamineNode returns what the sidecar knows about itself, its host and its proxy.
 	ExamineNode(ctx context.Context) (doctor.Node, error)
 	// KeptSessions returns the sessions of its proxy that cannot change servers.
-	KeptSessions(ctx context.Context) ([]doctor.KeptSessions, error)
+	KeptSessions(ctx context.Context) ([]diagnostics.KeptSessions, error)
 	// PrepareProxy lets the sessions of its proxy change servers, because a switchover will begin
 	// soon.
-	PrepareProxy(ctx context.Context, r api.PrepareRequest) error
+	PrepareProxy(ctx context.Context, r peer.PrepareRequest) error
 	// FixProxy makes the sidecar change the settings of its own proxy.
-	FixProxy(ctx context.Context, fix doctor.Fix) error
+	FixProxy(ctx context.Context, fix diagnostics.Fix) error
 }
 
 // Commands runs an operator's commands.
@@ -135,7 +136,7 @@ type Consensus interface {
 
 // Peer is another sidecar.
 type Peer interface {
-	Heartbeat(ctx context.Context, h api.Heartbeat) (api.HeartbeatReply, error)
-	Probe(ctx context.Context, r api.ProbeRequest) (api.ProbeReply, error)
-	Confirm(ctx context.Context, r api.ConfirmRequest) (api.ConfirmReply, error)
+	Heartbeat(ctx context.Context, h peer.Heartbeat) (peer.HeartbeatReply, error)
+	Probe(ctx context.Context, r peer.ProbeRequest) (peer.ProbeReply, error)
+	Confirm(ctx context.Context, r peer.ConfirmRequest) (peer.ConfirmReply, error)
 }

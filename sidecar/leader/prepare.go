@@ -6,12 +6,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
 )
 
 const (
@@ -51,7 +51,7 @@ func (p *preparer) prepare(ctx context.Context, r *failover.Request) bool {
 			return true
 		}
 	}
-	p.askProxies(ctx, api.PrepareRequest{Cluster: p.cluster})
+	p.askProxies(ctx, peer.PrepareRequest{Cluster: p.cluster})
 	return true
 }
 
@@ -75,7 +75,7 @@ func (p *preparer) withdrawReads(ctx context.Context, c *failover.Case, in *fail
 }
 
 // askProxies sends a request to all sidecars that have a proxy, and waits for their answers.
-func (p *preparer) askProxies(ctx context.Context, r api.PrepareRequest) {
+func (p *preparer) askProxies(ctx context.Context, r peer.PrepareRequest) {
 	var asking sync.WaitGroup
 	for _, n := range p.Config.Nodes {
 		if n.Witness {
@@ -103,7 +103,7 @@ func (p *preparer) awaitBegun(ctx context.Context, step failover.Step) failover.
 	began := time.Now()
 	bounded, cancel := context.WithTimeout(ctx, step.Drain.D())
 	defer cancel()
-	p.askProxies(bounded, api.PrepareRequest{Cluster: p.cluster, Transactions: step.Drain})
+	p.askProxies(bounded, peer.PrepareRequest{Cluster: p.cluster, Transactions: step.Drain})
 	step.Drain = max(step.Drain-topology.Duration(time.Since(began)), topology.Duration(time.Millisecond))
 	return step
 }

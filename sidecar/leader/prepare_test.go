@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/test/fake"
 )
@@ -31,7 +32,7 @@ func TestASwitchoverWaitsForProxiesThatFollowTheLastOne(t *testing.T) {
 				s := newStage(t, policy.Hooks{})
 				s.cfg.Nodes = append(s.cfg.Nodes, config.Node{Name: "n3", API: "n3:1"})
 				d, _ := s.lead(1)
-				h := api.Heartbeat{Node: "n3", Started: time.Now(), Proxy: true, TTL: s.cfg.Lease.TTL,
+				h := peer.Heartbeat{Node: "n3", Started: time.Now(), Proxy: true, TTL: s.cfg.Lease.TTL,
 					FenceTime: s.cfg.Lease.FenceTime}
 				acknowledge := func(epoch uint64) {
 					h.Seq++

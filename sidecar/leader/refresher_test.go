@@ -20,6 +20,7 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/hooks"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/monitor"
 	"github.com/remora-ha/remora/test/fake"
@@ -88,9 +89,9 @@ func (f *sharedFixture) beat(seen ...topology.Addr) {
 	f.t.Helper()
 	f.seq++
 	for _, node := range []string{"n2", "n3"} {
-		h := api.Heartbeat{Node: node, Seq: f.seq, Started: time.Unix(1, 0), Shares: "all"}
+		h := peer.Heartbeat{Node: node, Seq: f.seq, Started: time.Unix(1, 0), Shares: "all"}
 		for _, a := range seen {
-			h.Views = append(h.Views, api.Age(f.view(node, a), time.Now()))
+			h.Views = append(h.Views, peer.Age(f.view(node, a), time.Now()))
 		}
 		if !f.Evidence.Add(h, time.Now()) {
 			f.t.Fatal("a heartbeat was not taken")
@@ -128,17 +129,17 @@ type sharedPeer struct {
 	name string
 }
 
-func (p sharedPeer) Probe(_ context.Context, r api.ProbeRequest) (api.ProbeReply, error) {
+func (p sharedPeer) Probe(_ context.Context, r peer.ProbeRequest) (peer.ProbeReply, error) {
 	p.f.mu.Lock()
 	defer p.f.mu.Unlock()
 	if p.name == p.f.cutOff {
-		return api.ProbeReply{}, errors.New("cut off")
+		return peer.ProbeReply{}, errors.New("cut off")
 	}
 	p.f.asked = append(p.f.asked, r.Instances...)
-	reply := api.ProbeReply{Node: p.name}
+	reply := peer.ProbeReply{Node: p.name}
 	for _, a := range r.Instances {
 		if p.name == "n3" && p.f.answer[a] {
-			reply.Views = append(reply.Views, api.Age(p.f.view(p.name, a), time.Now()))
+			reply.Views = append(reply.Views, peer.Age(p.f.view(p.name, a), time.Now()))
 		}
 	}
 	return reply, nil
@@ -300,8 +301,8 @@ func TestARejoinUsesTheReadingsOfOtherSidecars(t *testing.T) {
 		answers()
 		fake.AdvanceTime(2 * time.Second)
 		f.seq++
-		again := []api.UnchangedView{{Instance: fake.A}, {Instance: fake.B}, {Instance: fake.C}}
-		f.Evidence.Add(api.Heartbeat{Node: "n3", Seq: f.seq, Since: f.seq - 1, Started: time.Unix(1, 0), Shares: "all",
+		again := []peer.UnchangedView{{Instance: fake.A}, {Instance: fake.B}, {Instance: fake.C}}
+		f.Evidence.Add(peer.Heartbeat{Node: "n3", Seq: f.seq, Since: f.seq - 1, Started: time.Unix(1, 0), Shares: "all",
 			Unchanged: again}, time.Now())
 		refused("unread")
 	})
@@ -376,7 +377,7 @@ func TestAPrimaryThatAnswersIsNotInDoubtUnderOverload(t *testing.T) {
 func TestAReadingIsRequestedIfNobodyReadsAnInstance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newSharedFixture(t, unchanged)
-		tell := func(h api.Heartbeat) (asked bool) {
+		tell := func(h peer.Heartbeat) (asked bool) {
 			f.seq++
 			h.Node, h.Seq, h.Since, h.Started, h.Shares = "n2", f.seq, f.seq-1, time.Unix(1, 0), "all"
 			f.Evidence.Add(h, time.Now())
@@ -386,15 +387,15 @@ func TestAReadingIsRequestedIfNobodyReadsAnInstance(t *testing.T) {
 			synctest.Wait()
 			return f.wasAsked(fake.A)
 		}
-		var whole, confirmed api.Heartbeat
+		var whole, confirmed peer.Heartbeat
 		for _, a := range []topology.Addr{fake.A, fake.B, fake.C} {
 			v := f.view("n2", a)
 			v.State.Executed = gtid.Set{} // the same for all, as in a healthy cluster
 			if a != fake.A {
 				v.State.Sources[0].Received = gtid.Set{}
 			}
-			whole.Views, confirmed.Unchanged = append(whole.Views, api.Age(v, time.Now())),
-				append(confirmed.Unchanged, api.UnchangedView{Instance: a})
+			whole.Views, confirmed.Unchanged = append(whole.Views, peer.Age(v, time.Now())),
+				append(confirmed.Unchanged, peer.UnchangedView{Instance: a})
 		}
 		asked := tell(whole)
 		for read := time.Now(); time.Since(read) < f.refresher.maxReadingAge() && !asked; fake.AdvanceTime(time.Second) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
@@ -162,7 +163,7 @@ func (j *rejoiner) runRejoin(ctx context.Context, r api.RejoinRequest, steps []f
 		reply.Error = topology.ErrorText(err)
 	}
 	j.memory.endRejoin(r.Instance, reply.Error, time.Now())
-	x := ledger.Event{Kind: ledger.Rejoin, Cluster: j.cluster, Instance: r.Instance, By: r.By,
+	x := event.Event{Kind: event.Rejoin, Cluster: j.cluster, Instance: r.Instance, By: r.By,
 		Message: string(r.Instance) + " is a replica again."}
 	if err != nil {
 		x.Message = fmt.Sprintf("The rejoin of %s failed: %s", r.Instance, reply.Error)

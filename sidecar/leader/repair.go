@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
 )
 
 // repair is a running repair. Repairs run in parallel to the cycle, so that a server that does not
@@ -87,7 +87,7 @@ func (r *repairs) start(ctx context.Context, policy policy.Repair, step failover
 // recordRejoin adds an event if a repair gave an instance a new source, or could not replace its
 // data. Other failures are findings.
 func (r *repairs) recordRejoin(step failover.Step, failure string) {
-	x := ledger.Event{Kind: ledger.Rejoin, Cluster: r.cluster, Instance: step.Target}
+	x := event.Event{Kind: event.Rejoin, Cluster: r.cluster, Instance: step.Target}
 	switch {
 	case step.Do == failover.Repoint && failure == "":
 		x.Message = fmt.Sprintf("%s replicates from %s now, because %s.", step.Target, step.Source, step.Why)

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/proxysql"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/monitor"
@@ -57,7 +57,7 @@ func fleetOf(tb testing.TB, clusters int) *Term {
 func (t *Term) beats(tb testing.TB, now time.Time) {
 	tb.Helper()
 	for _, node := range t.Config.Nodes[1:] {
-		h := api.Heartbeat{Node: node.Name, Seq: 1, Started: time.Unix(1, 0), Shares: "x"}
+		h := peer.Heartbeat{Node: node.Name, Seq: 1, Started: time.Unix(1, 0), Shares: "x"}
 		own := monitor.Share{Node: node.Name}
 		own.SetNodes([]string{"n2", "n3", "n4", "n5"})
 		for _, cl := range t.Ports.Consensus.State().Clusters {
@@ -67,7 +67,7 @@ func (t *Term) beats(tb testing.TB, now time.Time) {
 					n = 3
 				}
 				if _, ok := own.Position(a, n); ok {
-					h.Views = append(h.Views, api.Age(fake.HealthyView(node.Name, a, cl.Route.Writer, now), now))
+					h.Views = append(h.Views, peer.Age(fake.HealthyView(node.Name, a, cl.Route.Writer, now), now))
 				}
 			}
 		}

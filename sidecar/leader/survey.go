@@ -8,11 +8,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/heartbeat"
 	"github.com/remora-ha/remora/sidecar/lease"
@@ -190,7 +190,7 @@ func (s *survey) askEach(ctx context.Context, cluster string, of map[string][]to
 				return // a later cycle repeats the request
 			}
 			defer end()
-			reply, err := s.peer(n.Name).Probe(bounded, api.ProbeRequest{Cluster: cluster, Instances: addrs, RefreshOnly: again})
+			reply, err := s.peer(n.Name).Probe(bounded, peer.ProbeRequest{Cluster: cluster, Instances: addrs, RefreshOnly: again})
 			if err != nil {
 				s.log.Debug("sidecar did not answer", "node", n.Name, "error", err)
 				return

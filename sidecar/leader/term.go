@@ -9,11 +9,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/consensus"
-	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/sidecar/events"
 	"github.com/remora-ha/remora/sidecar/heartbeat"
 	"github.com/remora-ha/remora/sidecar/overview"
@@ -78,7 +78,7 @@ func (t *Term) AllRead() bool { return t.Evidence.AllRead(t.Config.NodeNames(), 
 
 // recordEvents records the start of the term and all events until ctx ends.
 func (t *Term) recordEvents(ctx context.Context) {
-	t.Recorder.Add(ledger.Event{Kind: ledger.LeaderChanged, Message: t.Config.Node + " became the leader.",
+	t.Recorder.Add(event.Event{Kind: event.LeaderChanged, Message: t.Config.Node + " became the leader.",
 		Details: map[string]string{"node": t.Config.Node, "term": strconv.FormatUint(t.number, 10)}})
 	if state := t.Ports.Consensus.State(); state.Events != nil {
 		for name := range state.Events.Findings {

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
@@ -78,7 +78,7 @@ func (l *Holder) Ask() Request {
 
 // Renew processes the leader's answer to a request. It ignores the answer if a clock jumped after
 // the request.
-func (l *Holder) Renew(asked Request, reply api.HeartbeatReply) {
+func (l *Holder) Renew(asked Request, reply peer.HeartbeatReply) {
 	ttl := min(reply.Lease, config.LongestLease).D()
 	if ttl <= 0 {
 		return

@@ -6,8 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
@@ -56,7 +56,7 @@ func TestAJumpOfAClockEndsTheLease(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				m := newTestClock()
 				l := NewHolder(m.now)
-				grant := api.HeartbeatReply{Lease: topology.Duration(2 * time.Second), Index: 7}
+				grant := peer.HeartbeatReply{Lease: topology.Duration(2 * time.Second), Index: 7}
 				l.Renew(l.Ask(), grant)
 				if left := l.Left(); left != 2*time.Second || l.index != 7 {
 					t.Fatalf("%s left at index %d", left, l.index)
@@ -88,7 +88,7 @@ func TestTheLedgerMustReachTheStartOfTheLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := NewHolder(newTestClock().now)
 		grant := func(index uint64) {
-			l.Renew(l.Ask(), api.HeartbeatReply{Lease: topology.Duration(time.Second), Index: index})
+			l.Renew(l.Ask(), peer.HeartbeatReply{Lease: topology.Duration(time.Second), Index: index})
 		}
 		for _, step := range []struct {
 			name  string
@@ -124,7 +124,7 @@ func TestTheLedgerMustReachTheStartOfTheLease(t *testing.T) {
 		}
 		asked := l.Ask() // the answer arrives after the end of the lease
 		<-time.After(time.Second)
-		l.Renew(asked, api.HeartbeatReply{Lease: topology.Duration(2 * time.Second), Index: 40})
+		l.Renew(asked, peer.HeartbeatReply{Lease: topology.Duration(2 * time.Second), Index: 40})
 		if l.index != 40 {
 			t.Errorf("after an answer that arrived too late, the ledger must reach %d, want 40", l.index)
 		}
@@ -166,7 +166,7 @@ func TestALeaseNeverEndsEarlierAtTheGrantor(t *testing.T) {
 				<-time.After(30 * time.Millisecond)
 				e.Grant("n1", grantor.now().Boot)
 				<-time.After(30 * time.Millisecond)
-				l.Renew(asked, api.HeartbeatReply{Lease: ttl})
+				l.Renew(asked, peer.HeartbeatReply{Lease: ttl})
 				<-time.After(time.Second)
 				suspendedClock(holder, grantor).suspended += time.Second
 				if held := l.Left(); held > time.Until(until) {
@@ -191,7 +191,7 @@ func TestALeaseNeverEndsEarlierAtTheGrantor(t *testing.T) {
 func TestEachLostLeaseIsCountedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := NewHolder(GoClock())
-		renew := func() { l.Renew(l.Ask(), api.HeartbeatReply{Lease: topology.Duration(time.Second)}) }
+		renew := func() { l.Renew(l.Ask(), peer.HeartbeatReply{Lease: topology.Duration(time.Second)}) }
 		want := func(n int) {
 			t.Helper()
 			if l.Left(); l.lost() != n {

@@ -17,6 +17,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/server"
 )
 
 const (
@@ -172,7 +173,7 @@ func (o *Overview) nodesNow() []api.NodeStatus {
 }
 
 // Follow returns a feed for one stream.
-func (o *Overview) Follow() api.Feed {
+func (o *Overview) Follow() server.Feed {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.streams++; o.streams == 1 {
@@ -234,7 +235,7 @@ type feed struct {
 }
 
 // Next implements [api.Feed].
-func (f *feed) Next(ctx context.Context, after uint64) (api.Message, error) {
+func (f *feed) Next(ctx context.Context, after uint64) (server.Message, error) {
 	if after == 0 {
 		f.awaitFirst(ctx)
 	}
@@ -244,7 +245,7 @@ func (f *feed) Next(ctx context.Context, after uint64) (api.Message, error) {
 		f.mu.Unlock()
 		select {
 		case <-f.ended:
-			return api.Message{}, api.ErrNotLeader
+			return server.Message{}, api.ErrNotLeader
 		default:
 		}
 		if version > after {
@@ -254,7 +255,7 @@ func (f *feed) Next(ctx context.Context, after uint64) (api.Message, error) {
 		case <-changed:
 		case <-f.ended:
 		case <-ctx.Done():
-			return api.Message{}, ctx.Err()
+			return server.Message{}, ctx.Err()
 		}
 	}
 }
@@ -271,7 +272,7 @@ func (f *feed) Close() {
 }
 
 // message returns the event with all changes after a version.
-func (o *Overview) message(after uint64) (m api.Message, err error) {
+func (o *Overview) message(after uint64) (m server.Message, err error) {
 	o.encoded.mu.Lock()
 	defer o.encoded.mu.Unlock()
 	o.mu.Lock()
@@ -280,7 +281,7 @@ func (o *Overview) message(after uint64) (m api.Message, err error) {
 	if version != o.encoded.version {
 		o.encoded.messages, o.encoded.version = map[uint64][]byte{}, version
 	}
-	m = api.Message{Event: "change", Data: o.encoded.messages[after], Version: version}
+	m = server.Message{Event: "change", Data: o.encoded.messages[after], Version: version}
 	if after == 0 {
 		m.Event = "fleet"
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/server"
 )
 
 // examined is a healthy cluster, or one with a problem.
@@ -54,7 +55,7 @@ func newFleet(clusters ...string) *fleet {
 }
 
 // next returns the next event of a feed, or "" if there is none in a while.
-func next[T any](t *testing.T, f api.Feed, after uint64, wait time.Duration) (data T, m api.Message) {
+func next[T any](t *testing.T, f server.Feed, after uint64, wait time.Duration) (data T, m server.Message) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), wait)
 	defer cancel()

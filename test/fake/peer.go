@@ -6,8 +6,8 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
@@ -17,7 +17,7 @@ type Peer struct {
 	Mu                sync.Mutex
 	GrantsLease       bool
 	Index             func() uint64
-	Heartbeats        []api.Heartbeat
+	Heartbeats        []peer.Heartbeat
 	ProbeGroupMembers []string // the sidecars that share the instances
 	ask               []topology.Addr
 }
@@ -42,32 +42,32 @@ func (p *Peer) Set(grant bool) {
 	p.GrantsLease = grant
 }
 
-func (p *Peer) Heartbeat(_ context.Context, h api.Heartbeat) (api.HeartbeatReply, error) {
+func (p *Peer) Heartbeat(_ context.Context, h peer.Heartbeat) (peer.HeartbeatReply, error) {
 	p.Mu.Lock()
 	defer p.Mu.Unlock()
 	p.Heartbeats = append(p.Heartbeats, h)
 	if !p.GrantsLease {
-		return api.HeartbeatReply{}, errors.New("cut off")
+		return peer.HeartbeatReply{}, errors.New("cut off")
 	}
-	return api.HeartbeatReply{Leader: "n2", Index: p.Index(), Lease: config.Default().Lease.TTL,
+	return peer.HeartbeatReply{Leader: "n2", Index: p.Index(), Lease: config.Default().Lease.TTL,
 		ProbeGroupMembers: p.ProbeGroupMembers, ProbeNow: p.ask}, nil
 }
 
-func (p *Peer) Probe(context.Context, api.ProbeRequest) (api.ProbeReply, error) {
-	return api.ProbeReply{}, errors.New("cut off")
+func (p *Peer) Probe(context.Context, peer.ProbeRequest) (peer.ProbeReply, error) {
+	return peer.ProbeReply{}, errors.New("cut off")
 }
 
-func (p *Peer) Confirm(context.Context, api.ConfirmRequest) (api.ConfirmReply, error) {
-	return api.ConfirmReply{}, errors.New("cut off")
+func (p *Peer) Confirm(context.Context, peer.ConfirmRequest) (peer.ConfirmReply, error) {
+	return peer.ConfirmReply{}, errors.New("cut off")
 }
 
 // SilentPeer is a peer that returns an error for each request.
 type SilentPeer struct{}
 
-func (SilentPeer) Heartbeat(context.Context, api.Heartbeat) (api.HeartbeatReply, error) {
-	return api.HeartbeatReply{}, errors.New("it does not lead")
+func (SilentPeer) Heartbeat(context.Context, peer.Heartbeat) (peer.HeartbeatReply, error) {
+	return peer.HeartbeatReply{}, errors.New("it does not lead")
 }
 
-func (SilentPeer) Confirm(context.Context, api.ConfirmRequest) (api.ConfirmReply, error) {
-	return api.ConfirmReply{}, errors.New("cut off")
+func (SilentPeer) Confirm(context.Context, peer.ConfirmRequest) (peer.ConfirmReply, error) {
+	return peer.ConfirmReply{}, errors.New("cut off")
 }

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/internal/doctor"
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -26,12 +26,12 @@ func TestAFleetIsWell(t *testing.T) {
 	f, err := fleet.Start(ctx, lab.ForTest(t, lab.Options{Logf: t.Logf}),
 		fleet.Options{Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true}}})
 	must(t, err)
-	var r doctor.Report
+	var r diagnostics.Report
 	var code int
 	eventually(t, ctx, "a fleet that is well", func() (bool, string) { // semi-sync is still being set up
 		r, code = examined(t, ctx, f)
-		i := slices.IndexFunc(r.Findings, func(x doctor.Finding) bool {
-			return x.Severity != doctor.Hint && !slices.Contains(labSettings, x.Check)
+		i := slices.IndexFunc(r.Findings, func(x diagnostics.Finding) bool {
+			return x.Severity != diagnostics.Hint && !slices.Contains(labSettings, x.Check)
 		})
 		if i < 0 {
 			return true, ""
@@ -72,7 +72,7 @@ func TestAFleetIsWell(t *testing.T) {
 }
 
 // examined runs the command at the last node, which need not lead.
-func examined(t *testing.T, ctx context.Context, f *fleet.Fleet, args ...string) (r doctor.Report, code int) {
+func examined(t *testing.T, ctx context.Context, f *fleet.Fleet, args ...string) (r diagnostics.Report, code int) {
 	t.Helper()
 	o := remora(t, ctx, f, "", append([]string{"doctor", fleet.Cluster, "--json", "--node", f.APIs[2]}, args...)...)
 	if err := json.Unmarshal([]byte(o.stdout), &r); err != nil {
@@ -86,8 +86,8 @@ func examined(t *testing.T, ctx context.Context, f *fleet.Fleet, args ...string)
 	return r, o.code
 }
 
-func saysOf(r doctor.Report, check, where string) bool {
-	return slices.ContainsFunc(r.Findings, func(x doctor.Finding) bool {
+func saysOf(r diagnostics.Report, check, where string) bool {
+	return slices.ContainsFunc(r.Findings, func(x diagnostics.Finding) bool {
 		return x.Check == check && (where == "" || x.Where == where)
 	})
 }

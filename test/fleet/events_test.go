@@ -12,13 +12,13 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 )
 
 // kindsOf lists the kinds of the events of one recovery, each once in a row.
-func kindsOf(list []ledger.Event, recovery string) (kinds []ledger.EventKind) {
+func kindsOf(list []event.Event, recovery string) (kinds []event.Kind) {
 	for _, x := range list {
 		if x.Recovery == recovery {
 			kinds = append(kinds, x.Kind)
@@ -42,26 +42,26 @@ func TestEveryNodeHasTheEventsOfAFailover(t *testing.T) {
 		}
 		return id != "", ""
 	})
-	var first []ledger.Event
+	var first []event.Event
 	for i := range f.Sidecars {
 		var reply api.EventsReply
 		eventually(t, ctx, "the events", func() (bool, string) {
 			all := uint64(0)
 			reply, err = f.Client(i).Events(ctx, api.EventQuery{After: &all, Limit: 1000})
-			return err == nil && slices.Contains(kindsOf(reply.Events, id), ledger.RecoveryEnded), ""
+			return err == nil && slices.Contains(kindsOf(reply.Events, id), event.RecoveryEnded), ""
 		})
-		want := []ledger.EventKind{ledger.RecoveryStarted, ledger.RecoveryStep, ledger.RecoveryEnded}
+		want := []event.Kind{event.RecoveryStarted, event.RecoveryStep, event.RecoveryEnded}
 		if got := kindsOf(reply.Events, id); !slices.Equal(got, want) {
 			t.Errorf("node %d has %v, want %v", i+1, got, want)
 		}
-		started := slices.IndexFunc(reply.Events, func(x ledger.Event) bool { return x.Recovery == id })
-		if cause := reply.Events[max(0, started-1)]; cause.Code != "DeadMaster" || cause.Kind != ledger.FindingAppeared {
+		started := slices.IndexFunc(reply.Events, func(x event.Event) bool { return x.Recovery == id })
+		if cause := reply.Events[max(0, started-1)]; cause.Code != "DeadMaster" || cause.Kind != event.FindingAppeared {
 			t.Errorf("before the failover there is %+v", cause)
 		}
 		if i == 0 {
 			first = reply.Events
 		}
-		if !slices.EqualFunc(reply.Events[:started+2], first[:started+2], func(a, b ledger.Event) bool {
+		if !slices.EqualFunc(reply.Events[:started+2], first[:started+2], func(a, b event.Event) bool {
 			return a.ID == b.ID && a.Message == b.Message
 		}) {
 			t.Errorf("node %d has other events than node 1", i+1)
@@ -76,11 +76,11 @@ func TestEveryNodeHasTheEventsOfAFailover(t *testing.T) {
 type webhook struct {
 	mu     sync.Mutex
 	down   bool
-	events []ledger.Event
+	events []event.Event
 }
 
 func (w *webhook) ServeHTTP(out http.ResponseWriter, r *http.Request) {
-	var x ledger.Event
+	var x event.Event
 	err := json.NewDecoder(r.Body).Decode(&x)
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -88,7 +88,7 @@ func (w *webhook) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 		out.WriteHeader(http.StatusServiceUnavailable)
 		return
 	}
-	if !slices.ContainsFunc(w.events, func(old ledger.Event) bool { return old.ID == x.ID }) {
+	if !slices.ContainsFunc(w.events, func(old event.Event) bool { return old.ID == x.ID }) {
 		w.events = append(w.events, x)
 	}
 }
@@ -99,7 +99,7 @@ func (w *webhook) set(down bool) {
 	w.down = down
 }
 
-func (w *webhook) received() []ledger.Event {
+func (w *webhook) received() []event.Event {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return slices.Clone(w.events)
@@ -134,10 +134,10 @@ func TestAWebhookGetsEveryEventOfAFailoverInOrder(t *testing.T) {
 	})
 	w.set(false)
 	eventually(t, ctx, "all events", func() (bool, string) {
-		return slices.Contains(kindsOf(w.received(), id), ledger.RecoveryEnded), ""
+		return slices.Contains(kindsOf(w.received(), id), event.RecoveryEnded), ""
 	})
-	got := slices.DeleteFunc(w.received(), func(x ledger.Event) bool { return x.Kind == "test" })
-	if !slices.IsSortedFunc(got, func(a, b ledger.Event) int { return cmp.Compare(a.ID, b.ID) }) {
+	got := slices.DeleteFunc(w.received(), func(x event.Event) bool { return x.Kind == "test" })
+	if !slices.IsSortedFunc(got, func(a, b event.Event) int { return cmp.Compare(a.ID, b.ID) }) {
 		t.Error("the events are not in order")
 	}
 	all := uint64(0)

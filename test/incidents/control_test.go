@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -26,7 +26,7 @@ func holdsBackAFailover(t *testing.T, ctx context.Context, f *fleet.Fleet) {
 }
 
 // eventsUpTo waits for an event of a kind on the first node, and returns all events.
-func eventsUpTo(t *testing.T, ctx context.Context, f *fleet.Fleet, kind ledger.EventKind) (list []ledger.Event) {
+func eventsUpTo(t *testing.T, ctx context.Context, f *fleet.Fleet, kind event.Kind) (list []event.Event) {
 	t.Helper()
 	eventually(t, ctx, "the event "+string(kind), func() (bool, string) {
 		reply, err := f.Client(0).Events(ctx, api.EventQuery{After: new(uint64), Limit: 1000})
@@ -52,7 +52,7 @@ func TestAPauseSurvivesAResetOfAllMachines(t *testing.T) {
 	must(t, primary.Kill())
 	holdsBackAFailover(t, ctx, f)
 	eventsUpTo(t, ctx, f, "suppressed")
-	eventsUpTo(t, ctx, f, ledger.FindingAppeared)
+	eventsUpTo(t, ctx, f, event.FindingAppeared)
 	for _, s := range f.Sidecars {
 		must(t, s.Kill())
 	}

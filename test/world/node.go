@@ -96,7 +96,7 @@ func (n *node) start() error {
 		Consensus: raftPort{p.raft, p},
 		Clock:     p.clock,
 		Disk:      diskPort{n.disk},
-		Peer:      func(name string) leader.Peer { return peer{p, n.w.node(name)} },
+		Peer:      func(name string) leader.Peer { return peerClient{p, n.w.node(name)} },
 	}
 	ports.Servers = map[string]leader.Servers{Cluster: acts{
 		p, sidecar.ConfirmLeadership(&ports), sidecar.CheckIdentity(&ports, Cluster),

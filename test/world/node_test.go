@@ -77,7 +77,7 @@ func TestACallOfAFrozenProcessEnds(t *testing.T) {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
 		began := time.Now()
-		_, err := call(ctx, peer{n2.running, n1}, func(p *process) (string, error) {
+		_, err := call(ctx, peerClient{n2.running, n1}, func(p *process) (string, error) {
 			n1.freeze()
 			time.AfterFunc(10*time.Second, n1.unfreeze)
 			return "late", p.enter(ctx)

@@ -5,18 +5,18 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/internal/peer"
 )
 
-// peer is another sidecar's API as a process reaches it.
-type peer struct {
+// peerClient is another sidecar's API as a process reaches it.
+type peerClient struct {
 	from *process
 	to   *node
 }
 
 // call sends a request, lets the other node answer, and returns the answer. The caller waits no
 // longer than ctx: a frozen node answers nobody when it continues.
-func call[T any](ctx context.Context, c peer, answer func(*process) (T, error)) (none T, _ error) {
+func call[T any](ctx context.Context, c peerClient, answer func(*process) (T, error)) (none T, _ error) {
 	w := c.from.node.w
 	if err := c.from.enter(ctx); err != nil {
 		return none, err
@@ -58,8 +58,8 @@ func call[T any](ctx context.Context, c peer, answer func(*process) (T, error)) 
 }
 
 // Heartbeat implements sidecar.Peer.
-func (c peer) Heartbeat(ctx context.Context, h api.Heartbeat) (api.HeartbeatReply, error) {
-	reply, err := call(ctx, c, func(p *process) (api.HeartbeatReply, error) {
+func (c peerClient) Heartbeat(ctx context.Context, h peer.Heartbeat) (peer.HeartbeatReply, error) {
+	reply, err := call(ctx, c, func(p *process) (peer.HeartbeatReply, error) {
 		p.mu.Lock()
 		before := p.round
 		p.mu.Unlock()
@@ -73,10 +73,10 @@ func (c peer) Heartbeat(ctx context.Context, h api.Heartbeat) (api.HeartbeatRepl
 		return reply, err
 	})
 	if err != nil {
-		return api.HeartbeatReply{}, err
+		return peer.HeartbeatReply{}, err
 	}
 	if err := c.from.enter(ctx); err != nil {
-		return api.HeartbeatReply{}, err
+		return peer.HeartbeatReply{}, err
 	}
 	if reply.Lease > 0 {
 		c.from.mu.Lock()
@@ -87,11 +87,11 @@ func (c peer) Heartbeat(ctx context.Context, h api.Heartbeat) (api.HeartbeatRepl
 }
 
 // Confirm implements sidecar.Peer.
-func (c peer) Confirm(ctx context.Context, r api.ConfirmRequest) (api.ConfirmReply, error) {
-	return call(ctx, c, func(p *process) (api.ConfirmReply, error) { return p.sidecar.Confirm(ctx, r) })
+func (c peerClient) Confirm(ctx context.Context, r peer.ConfirmRequest) (peer.ConfirmReply, error) {
+	return call(ctx, c, func(p *process) (peer.ConfirmReply, error) { return p.sidecar.Confirm(ctx, r) })
 }
 
 // Probe implements sidecar.Peer.
-func (c peer) Probe(ctx context.Context, r api.ProbeRequest) (api.ProbeReply, error) {
-	return call(ctx, c, func(p *process) (api.ProbeReply, error) { return p.sidecar.Probe(ctx, r) })
+func (c peerClient) Probe(ctx context.Context, r peer.ProbeRequest) (peer.ProbeReply, error) {
+	return call(ctx, c, func(p *process) (peer.ProbeReply, error) { return p.sidecar.Probe(ctx, r) })
 }

@@ -21,7 +21,7 @@ import (
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/internal/login"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
-	"github.com/remora-ha/remora/test/peer"
+	"github.com/remora-ha/remora/test/fakeserver"
 )
 
 // sent is a connection with data that a server has sent. Nothing follows.
@@ -51,7 +51,7 @@ func eventOf(kind replication.EventType, body string) string {
 func eventPackets(events ...string) string {
 	var b strings.Builder
 	for i, e := range events {
-		b.Write(peer.Packet(byte(i), "\x00"+e))
+		b.Write(fakeserver.Packet(byte(i), "\x00"+e))
 	}
 	return b.String()
 }
@@ -207,7 +207,7 @@ func TestMemoryDependsOnTheReceivedBytes(t *testing.T) {
 			packets := bytesOfPackets(append([]string{formatEvent(), eventOf(replication.MARIADB_GTID_EVENT, gtidEvent)},
 				tc.events...)...)
 			var err error
-			if took := peer.Allocated(func() { _, err = readAll(streamOf(bytes.NewReader(packets))) }); took > 40<<20 {
+			if took := fakeserver.Allocated(func() { _, err = readAll(streamOf(bytes.NewReader(packets))) }); took > 40<<20 {
 				t.Errorf("it allocated %d MiB", took>>20)
 			}
 			if !errors.Is(err, tc.fails) {
@@ -222,7 +222,7 @@ func bytesOfPackets(events ...string) (b []byte) {
 	seq := byte(0)
 	for _, e := range events {
 		for e = "\x00" + e; ; e = e[packetMax:] {
-			b = append(b, peer.Packet(seq, e[:min(len(e), packetMax)])...)
+			b = append(b, fakeserver.Packet(seq, e[:min(len(e), packetMax)])...)
 			if seq++; len(e) < packetMax {
 				break
 			}
@@ -236,7 +236,7 @@ func TestUnneededEventsAreNotKept(t *testing.T) {
 	packets := bytesOfPackets(formatEvent(), large, eventOf(replication.MARIADB_GTID_EVENT, gtidEvent),
 		eventOf(replication.XID_EVENT, "12345678"))
 	var err error
-	if took := peer.Allocated(func() { _, err = readAll(streamOf(bytes.NewReader(packets))) }); took > 1<<20 ||
+	if took := fakeserver.Allocated(func() { _, err = readAll(streamOf(bytes.NewReader(packets))) }); took > 1<<20 ||
 		err != nil {
 		t.Errorf("an event that is not wanted allocated %d KiB: %v", took>>10, err)
 	}
@@ -250,7 +250,7 @@ type endless struct {
 
 func (e *endless) Read(b []byte) (int, error) {
 	if len(e.begin) == 0 {
-		e.begin = peer.Packet(e.seq, strings.Repeat("x", packetMax))
+		e.begin = fakeserver.Packet(e.seq, strings.Repeat("x", packetMax))
 		e.seq++
 	}
 	n := copy(b, e.begin)
@@ -261,10 +261,10 @@ func (e *endless) Read(b []byte) (int, error) {
 func TestTheSizeOfAnEventIsLimited(t *testing.T) {
 	head := eventOf(replication.QUERY_EVENT, "")
 	for name, want := range map[string]bool{"wanted": true, "not wanted": false} {
-		first := peer.Packet(0, "\x00"+head+strings.Repeat("x", packetMax-1-len(head)))
+		first := fakeserver.Packet(0, "\x00"+head+strings.Repeat("x", packetMax-1-len(head)))
 		s := streamOf(&endless{begin: first, seq: 1})
 		var err error
-		took := peer.Allocated(func() { _, err = s.next(func(replication.EventType) bool { return want }) })
+		took := fakeserver.Allocated(func() { _, err = s.next(func(replication.EventType) bool { return want }) })
 		if !errors.Is(err, sqltext.ErrMalformed) || took > 1<<20 {
 			t.Errorf("%s: %d KiB, %v", name, took>>10, err)
 		}
@@ -296,7 +296,7 @@ func TestGTIDListsOfBinaryLogs(t *testing.T) {
 			s := streamOf(strings.NewReader(eventPackets(formatEvent(), eventOf(tc.kind, tc.body))))
 			var set gtid.Set
 			var err error
-			if took := peer.Allocated(func() { set, err = s.start() }); took > 1<<20 {
+			if took := fakeserver.Allocated(func() { set, err = s.start() }); took > 1<<20 {
 				t.Errorf("it allocated %d KiB", took>>10)
 			}
 			if set.String() != tc.want || errors.Is(err, sqltext.ErrMalformed) != (tc.want == "") {
@@ -326,11 +326,11 @@ func TestWhichStatementsChangeNothing(t *testing.T) {
 }
 
 func TestTheLoginForBinaryLogsIsLimited(t *testing.T) {
-	at := peer.Serve(t, func(c net.Conn, _ <-chan struct{}) {
-		_, _ = c.Write(peer.Greeting())
+	at := fakeserver.Serve(t, func(c net.Conn, _ <-chan struct{}) {
+		_, _ = c.Write(fakeserver.Greeting())
 		_, _ = c.Read(make([]byte, 4096))
 		for seq := byte(2); ; seq++ {
-			if _, err := c.Write(peer.Packet(seq, strings.Repeat("x", packetMax))); err != nil {
+			if _, err := c.Write(fakeserver.Packet(seq, strings.Repeat("x", packetMax))); err != nil {
 				return
 			}
 		}
@@ -338,7 +338,7 @@ func TestTheLoginForBinaryLogsIsLimited(t *testing.T) {
 	logs := &Logs{User: "remora", Login: login.Options{Server: string(at), Password: "secret"}, Flavor: gtid.MariaDB}
 	began := time.Now()
 	var err error
-	took := peer.Allocated(func() { _, err = logs.open(t.Context(), "binlog.000001") })
+	took := fakeserver.Allocated(func() { _, err = logs.open(t.Context(), "binlog.000001") })
 	// This includes the memory of the simulated server.
 	if err == nil || took > 200<<20 || time.Since(began) > 30*time.Second {
 		t.Errorf("%d MiB in %v, %v", took>>20, time.Since(began), err)

@@ -12,7 +12,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
-	"github.com/remora-ha/remora/test/peer"
+	"github.com/remora-ha/remora/test/fakeserver"
 )
 
 // fuzzMemory limits the memory that is allocated for any input, in bytes.
@@ -21,7 +21,7 @@ const fuzzMemory = 256 << 20
 // bounded fails if a call allocates more than fuzzMemory.
 func bounded(t *testing.T, call func()) {
 	t.Helper()
-	if took := peer.Allocated(call); took > fuzzMemory {
+	if took := fakeserver.Allocated(call); took > fuzzMemory {
 		t.Fatalf("it allocated %d MiB", took>>20)
 	}
 }
@@ -100,8 +100,8 @@ func FuzzBinlogStart(f *testing.F) {
 func FuzzBinlogPackets(f *testing.F) {
 	f.Add([]byte(eventPackets(formatEvent(), eventOf(replication.MARIADB_GTID_EVENT, gtidEvent),
 		eventOf(replication.XID_EVENT, "12345678"))))
-	f.Add(peer.Packet(0, "\xff\x01\x02#HY000no"))
-	f.Add(peer.Packet(0, "\xfe\x00\x00\x02\x00"))
+	f.Add(fakeserver.Packet(0, "\xff\x01\x02#HY000no"))
+	f.Add(fakeserver.Packet(0, "\xfe\x00\x00\x02\x00"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		bounded(t, func() { _, _ = readAll(streamOf(bytes.NewReader(b))) })
 	})

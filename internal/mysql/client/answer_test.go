@@ -9,14 +9,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
-	"github.com/remora-ha/remora/test/peer"
+	"github.com/remora-ha/remora/test/fakeserver"
 )
 
 // answered returns a sequence of packets, with numbers from 1.
 func answered(payloads ...string) io.Reader {
 	var b strings.Builder
 	for i, p := range payloads {
-		b.Write(peer.Packet(byte(i+1), p))
+		b.Write(fakeserver.Packet(byte(i+1), p))
 	}
 	return strings.NewReader(b.String())
 }
@@ -35,28 +35,28 @@ func TestAnswersAreParsed(t *testing.T) {
 		fails  string
 	}{
 		{"without EOF packets, with NULL and a long value", false,
-			answered("\x02", peer.Column("a"), peer.Column("b"), "\xfb\xfc\x2c\x01"+long, endMore, "\x01", peer.Column("c"),
+			answered("\x02", fakeserver.Column("a"), fakeserver.Column("b"), "\xfb\xfc\x2c\x01"+long, endMore, "\x01", fakeserver.Column("c"),
 				end),
 			[]sqltext.Result{{{"b": long}}, {}}, ""},
-		{"with EOF packets", true, answered("\x01", peer.Column("a"), eof, "\x011", "\x00", eofMore,
+		{"with EOF packets", true, answered("\x01", fakeserver.Column("a"), eof, "\x011", "\x00", eofMore,
 			"\x00\x00\x00\x02\x00\x00\x00"),
 			[]sqltext.Result{{{"a": "1"}, {"a": ""}}}, ""},
-		{"an error packet", false, answered("\x01", peer.Column("a"), "\xff\xcb\x04#42000no"), nil, "Error 1227 (42000): no"},
-		{"an error packet for the second statement", false, answered("\x01", peer.Column("a"), endMore, "\xff\xcb\x04#42000no"),
+		{"an error packet", false, answered("\x01", fakeserver.Column("a"), "\xff\xcb\x04#42000no"), nil, "Error 1227 (42000): no"},
+		{"an error packet for the second statement", false, answered("\x01", fakeserver.Column("a"), endMore, "\xff\xcb\x04#42000no"),
 			[]sqltext.Result{{}}, "Error 1227 (42000): no"},
-		{"a row that is too short", false, answered("\x02", peer.Column("a"), peer.Column("b"), "\x011", end), nil,
+		{"a row that is too short", false, answered("\x02", fakeserver.Column("a"), fakeserver.Column("b"), "\x011", end), nil,
 			"a row that ends before b"},
 		{"a column without a name", false, answered("\x01", "\x03def"), nil, "a column without a name"},
 		{"no columns", false, answered("\xfb"), nil, "a result of 0 columns"},
-		{"an end without a status", false, answered("\x01", peer.Column("a"), "\xfe\x00\x00"), nil, "ends without a status"},
-		{"a packet out of order", false, strings.NewReader(string(peer.Packet(7, "\x01"))), nil, "number 7 in place of 1"},
+		{"an end without a status", false, answered("\x01", fakeserver.Column("a"), "\xfe\x00\x00"), nil, "ends without a status"},
+		{"a packet out of order", false, strings.NewReader(string(fakeserver.Packet(7, "\x01"))), nil, "number 7 in place of 1"},
 		{"an empty packet", false, answered(""), nil, "a packet of 0 bytes"},
-		{"the end of the connection", false, answered("\x01", peer.Column("a")), nil, io.EOF.Error()},
+		{"the end of the connection", false, answered("\x01", fakeserver.Column("a")), nil, io.EOF.Error()},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			a := &answer{old: tc.old}
 			// Read two answers: the second one must not contain data of the first one.
-			first, err := take(a, answered("\x02", peer.Column("b"), peer.Column("z"), "\x019\x018", "\x017\x016",
+			first, err := take(a, answered("\x02", fakeserver.Column("b"), fakeserver.Column("z"), "\x019\x018", "\x017\x016",
 				eofIf(tc.old, eof, end)))
 			if err == nil && len(first) != 1 || err != nil && !tc.old {
 				t.Fatal(first, err)
@@ -98,7 +98,7 @@ func take(a *answer, r io.Reader) (results []sqltext.Result, err error) {
 }
 
 func FuzzAnswer(f *testing.F) {
-	f.Add(peer.Packet(1, "\x01"), true)
+	f.Add(fakeserver.Packet(1, "\x01"), true)
 	f.Fuzz(func(t *testing.T, b []byte, old bool) {
 		a := &answer{old: old}
 		for range 2 {
@@ -111,7 +111,7 @@ func FuzzAnswer(f *testing.F) {
 }
 
 func TestAnAnswerIsBounded(t *testing.T) {
-	columns, row := []string{"\x01", peer.Column("a")}, "\x011"
+	columns, row := []string{"\x01", fakeserver.Column("a")}, "\x011"
 	rows := func(n int) *answer {
 		a, packets := &answer{}, columns
 		for range n {

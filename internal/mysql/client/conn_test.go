@@ -9,7 +9,7 @@ import (
 
 	"github.com/remora-ha/remora/internal/login"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
-	"github.com/remora-ha/remora/test/peer"
+	"github.com/remora-ha/remora/test/fakeserver"
 )
 
 // For any answer to a statement, the memory must not exceed the size of the received data and the
@@ -19,7 +19,7 @@ func TestAnswersToStatementsAreLimited(t *testing.T) {
 	once := func(packets ...string) func(net.Conn) {
 		return func(c net.Conn) {
 			for i, p := range packets {
-				_, _ = c.Write(peer.Packet(byte(i+1), p))
+				_, _ = c.Write(fakeserver.Packet(byte(i+1), p))
 			}
 		}
 	}
@@ -28,7 +28,7 @@ func TestAnswersToStatementsAreLimited(t *testing.T) {
 			once(first...)(c)
 			var b []byte
 			for i := range 256 * len(p) { // then the packet numbers start again
-				b = append(b, peer.Packet(byte(len(first)+1+i), p[i%len(p)])...)
+				b = append(b, fakeserver.Packet(byte(len(first)+1+i), p[i%len(p)])...)
 			}
 			for err := error(nil); err == nil; {
 				_, err = c.Write(b)
@@ -37,23 +37,23 @@ func TestAnswersToStatementsAreLimited(t *testing.T) {
 	}
 	wide := []string{"\xfc\xe8\x03"}
 	for range 1000 {
-		wide = append(wide, peer.Column("c"))
+		wide = append(wide, fakeserver.Column("c"))
 	}
 	for _, tc := range []struct {
 		name   string
 		answer func(net.Conn)
 	}{
 		{"2^40 columns", once("\xfe\x00\x00\x00\x00\x00\x01\x00\x00")},
-		{"no result", once(peer.OK)},
-		{"two results", once("\x01", peer.Column("a"), endMore, "\x01", peer.Column("a"), end)},
-		{"results without end", repeated(nil, "\x01", peer.Column("a"), endMore)},
-		{"rows without end", repeated([]string{"\x01", peer.Column("a")}, "\xfc\x00\x10"+strings.Repeat("x", 1<<12))},
+		{"no result", once(fakeserver.OK)},
+		{"two results", once("\x01", fakeserver.Column("a"), endMore, "\x01", fakeserver.Column("a"), end)},
+		{"results without end", repeated(nil, "\x01", fakeserver.Column("a"), endMore)},
+		{"rows without end", repeated([]string{"\x01", fakeserver.Column("a")}, "\xfc\x00\x10"+strings.Repeat("x", 1<<12))},
 		{"wide rows without end", repeated(wide, strings.Repeat("\xfb", 1000))},
 		{"a request for a file", once("\xfb/etc/passwd")},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			at := peer.Serve(t, func(c net.Conn, end <-chan struct{}) {
-				peer.AcceptLogin(c)
+			at := fakeserver.Serve(t, func(c net.Conn, end <-chan struct{}) {
+				fakeserver.AcceptLogin(c)
 				tc.answer(c)
 				<-end
 			})
@@ -61,7 +61,7 @@ func TestAnswersToStatementsAreLimited(t *testing.T) {
 			must(t, err)
 			defer s.Abandon()
 			// This includes the memory of the simulated server.
-			if took := peer.Allocated(func() { _, err = s.QueryOne(t.Context(), "SELECT 1") }); took > 256<<20 {
+			if took := fakeserver.Allocated(func() { _, err = s.QueryOne(t.Context(), "SELECT 1") }); took > 256<<20 {
 				t.Errorf("it allocated %d MiB", took>>20)
 			}
 			if !errors.Is(err, sqltext.ErrMalformed) {
@@ -73,18 +73,18 @@ func TestAnswersToStatementsAreLimited(t *testing.T) {
 
 func TestTheLoginIsLimited(t *testing.T) {
 	flood := func(c net.Conn, _ <-chan struct{}) {
-		_, _ = c.Write(peer.Greeting())
+		_, _ = c.Write(fakeserver.Greeting())
 		_, _ = c.Read(make([]byte, 4096))
 		for seq := byte(2); ; seq++ {
-			if _, err := c.Write(peer.Packet(seq, strings.Repeat("x", packetLimit))); err != nil {
+			if _, err := c.Write(fakeserver.Packet(seq, strings.Repeat("x", packetLimit))); err != nil {
 				return
 			}
 		}
 	}
-	at := peer.Serve(t, flood)
+	at := fakeserver.Serve(t, flood)
 	began := time.Now()
 	var err error
-	took := peer.Allocated(func() {
+	took := fakeserver.Allocated(func() {
 		_, err = Connect(t.Context(), "remora", login.Options{Server: string(at), Password: "secret"})
 	})
 	// This includes the memory of the simulated server.

@@ -13,14 +13,14 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/test/lab"
-	"github.com/remora-ha/remora/test/peer"
+	"github.com/remora-ha/remora/test/fakeserver"
 )
 
 // peers returns a function that connects to a peer. The peer sends a greeting and then calls
 // handle.
 func peers(t *testing.T, handle func(c net.Conn)) (dial func() *wire) {
-	addr := peer.Serve(t, func(c net.Conn, _ <-chan struct{}) {
-		if _, err := c.Write(peer.Greeting()); err == nil {
+	addr := fakeserver.Serve(t, func(c net.Conn, _ <-chan struct{}) {
+		if _, err := c.Write(fakeserver.Greeting()); err == nil {
 			handle(c)
 		}
 	})
@@ -32,7 +32,7 @@ func peers(t *testing.T, handle func(c net.Conn)) (dial func() *wire) {
 		}
 		w, err := newWire(c.(*net.TCPConn))
 		if err == nil {
-			_, err = io.ReadFull(w, make([]byte, len(peer.Greeting())))
+			_, err = io.ReadFull(w, make([]byte, len(fakeserver.Greeting())))
 		}
 		if err != nil {
 			t.Error(err)

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/remora-ha/remora/test/peer"
+	"github.com/remora-ha/remora/test/fakeserver"
 )
 
 // fuzzMemory limits the memory that is allocated for any input, in bytes.
@@ -30,7 +30,7 @@ func FuzzReading(f *testing.F) {
 		if err != nil {
 			return
 		}
-		took := peer.Allocated(func() {
+		took := fakeserver.Allocated(func() {
 			r, err := d.Parse(results)
 			if err != nil {
 				return

@@ -1,0 +1,71 @@
+package diagnostics
+
+import "strings"
+
+// Place says where to run statements. In another place, the same statement can stop replication.
+type Place string
+
+// The places.
+const (
+	OnPrimary Place = "primary" // once, because the replicas receive the statements
+	OnServer  Place = "server"  // on each affected server, because the statements do not replicate
+	OnProxy   Place = "proxy"   // on the admin interface of the node's ProxySQL
+)
+
+// Remedy names a kind of statements that the doctor prints. Tests execute each kind on real servers
+// and proxies. Only [hit.run] adds statements to an Advice, so no kind can be left out.
+type Remedy string
+
+// The remedies.
+const (
+	GrantPrivileges   Remedy = "grant_privileges"
+	RemoveLimits      Remedy = "lift_limits"
+	SetVariables      Remedy = "set_variables"
+	ChangeSource      Remedy = "change_source"
+	RestartApplier    Remedy = "restart_applier"
+	DisableEvents     Remedy = "disable_events"
+	InstallPlugin     Remedy = "install_plugin"
+	ReloadTLS         Remedy = "reload_tls"
+	SetProxy          Remedy = "set_proxy"
+	ReleaseHostgroups Remedy = "release_hostgroups"
+	KeepTransactions  Remedy = "keep_transactions"
+	SaveVariables     Remedy = "save_variables"
+)
+
+// ServerRemedies lists every kind of statements for database servers.
+func ServerRemedies() []Remedy {
+	return []Remedy{GrantPrivileges, RemoveLimits, SetVariables, ChangeSource, RestartApplier, DisableEvents,
+		InstallPlugin, ReloadTLS}
+}
+
+// ProxyRemedies lists every kind of statements for ProxySQL.
+func ProxyRemedies() []Remedy {
+	return []Remedy{SetProxy, ReleaseHostgroups, KeepTransactions, SaveVariables}
+}
+
+// Advice says what an operator should do about a finding.
+type Advice struct {
+	Remedy Remedy `json:"remedy,omitempty"` // the kind of the statements
+	Place  Place  `json:"place,omitempty"`  // where to run them
+	On     string `json:"on,omitempty"`     // the server, or the node whose ProxySQL it is
+	// Statements are run in this order, on one connection.
+	Statements []string `json:"statements,omitempty"`
+	// Text is advice without a statement, such as a setting in an option file or in Remora's
+	// configuration.
+	Text string `json:"text,omitempty"`
+}
+
+// IsZero says that there is no advice.
+func (a Advice) IsZero() bool { return len(a.Statements) == 0 && a.Text == "" }
+
+// String returns the advice as one line.
+func (a Advice) String() string {
+	if len(a.Statements) == 0 {
+		return a.Text
+	}
+	line := strings.Join(a.Statements, "; ")
+	if a.Text != "" {
+		line += " (" + a.Text + ")"
+	}
+	return line
+}

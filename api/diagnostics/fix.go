@@ -1,0 +1,164 @@
+package diagnostics
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// SetMethod says which statement sets a variable.
+type SetMethod string
+
+// The statements for servers. The variables of ProxySQL always have an empty Method.
+const (
+	Global  SetMethod = "global"  // SET GLOBAL: until the next start of the server
+	Persist SetMethod = "persist" // SET PERSIST: also after the next start (MySQL)
+	Reset   SetMethod = "reset"   // RESET PERSIST: the next start uses the option file again (MySQL)
+)
+
+// Setting is a variable with its new value.
+type Setting struct {
+	Method SetMethod `json:"how,omitempty"`
+	Name   string    `json:"name"`
+	Value  string    `json:"value,omitempty"`
+}
+
+// Statement returns the SQL statement for a server.
+func (s Setting) Statement() string {
+	switch s.Method {
+	case Persist:
+		return fmt.Sprintf("SET PERSIST %s = %s", s.Name, s.Value)
+	case Reset:
+		return "RESET PERSIST IF EXISTS " + s.Name
+	default:
+		return fmt.Sprintf("SET GLOBAL %s = %s", s.Name, s.Value)
+	}
+}
+
+// Fix is what --fix does about a finding: it changes settings of one server, or of one node's
+// proxy.
+type Fix struct {
+	Cluster  string        `json:"cluster,omitempty"`
+	Server   topology.Addr `json:"server,omitempty"`
+	Proxy    string        `json:"proxy,omitempty"` // the node whose ProxySQL it is
+	Settings []Setting     `json:"settings"`
+}
+
+// Where returns the name of the server or proxy.
+func (f Fix) Where() string {
+	if f.Proxy != "" {
+		return f.Proxy + "'s proxy"
+	}
+	return string(f.Server)
+}
+
+// Statements returns the statements in their order.
+func (f Fix) Statements() []string {
+	var memory, disk []string
+	for _, s := range f.Settings {
+		if f.Proxy == "" {
+			memory = append(memory, s.Statement())
+			continue
+		}
+		memory = append(memory, fmt.Sprintf("UPDATE global_variables SET variable_value = '%s' WHERE variable_name = '%s'",
+			s.Value, s.Name))
+		disk = append(disk, fmt.Sprintf("REPLACE INTO disk.global_variables VALUES ('%s', '%s')", s.Name, s.Value))
+	}
+	if f.Proxy != "" {
+		memory = append(memory, "LOAD "+f.Class()+" VARIABLES TO RUNTIME")
+	}
+	return append(memory, disk...)
+}
+
+// Class returns the class of a proxy's variables, for LOAD and SAVE.
+func (f Fix) Class() string {
+	if len(f.Settings) > 0 && strings.HasPrefix(f.Settings[0].Name, "admin-") {
+		return "ADMIN"
+	}
+	return "MYSQL"
+}
+
+// String returns all statements as one line.
+func (f Fix) String() string { return strings.Join(f.Statements(), "; ") }
+
+// Same says whether two fixes have the same effect.
+func (f Fix) Same(o Fix) bool {
+	return f.Cluster == o.Cluster && f.Server == o.Server && f.Proxy == o.Proxy && f.String() == o.String()
+}
+
+// may says with which statements and values --fix may set a variable.
+type may struct {
+	how    string // values of SetMethod, separated by spaces; "" for a variable of ProxySQL
+	values string // the values, separated by spaces; a range of numbers as 4..60; "" for none
+}
+
+// Safe lists everything that --fix may change. The server continues to serve and replicate
+// meanwhile. No setting reduces durability, makes a server writable, or changes the routing of a
+// proxy.
+var Safe = map[string]may{
+	// These can only increase durability.
+	"sync_binlog":                    {"global persist", "1"},
+	"innodb_flush_log_at_trx_commit": {"global persist", "1"},
+	// On a server that is already read-only, this also blocks accounts with special privileges.
+	"super_read_only": {"global reset", "ON"},
+	// This removes a persisted value that overrides the option file. It has no effect before a
+	// restart.
+	"read_only": {"reset", ""},
+	// This takes effect at the next connection of the receiver. Heartbeats are much more frequent.
+	"slave_net_timeout":   {"global persist", "4..60"},
+	"replica_net_timeout": {"persist", "4..60"},
+
+	"mysql-connect_timeout_server_max":              {"", "20000..3600000"},
+	"mysql-connect_retries_on_failure":              {"", "10..100"},
+	"mysql-kill_backend_connection_when_disconnect": {"", "false"},
+	"mysql-shun_recovery_time_sec":                  {"", "1..10"},
+	"admin-cluster_mysql_servers_diffs_before_sync": {"", "0"},
+}
+
+// Refused returns the reason why --fix must not apply the fix; empty if it may.
+func (f Fix) Refused() string {
+	if (f.Server == "") == (f.Proxy == "") {
+		return "it names no server and no proxy, or both"
+	}
+	if len(f.Settings) == 0 {
+		return "it sets nothing"
+	}
+	for _, s := range f.Settings {
+		row, known := Safe[s.Name]
+		onProxy := strings.Contains(s.Name, "-")
+		switch {
+		case !known:
+			return s.Name + " may only be set by an operator"
+		case onProxy != (f.Proxy != ""):
+			return s.Name + " cannot be set on this target"
+		case onProxy && s.Method != "", !onProxy && !Listed(row.how, string(s.Method)):
+			return fmt.Sprintf("%s may not be set by %q", s.Name, s.Method)
+		case s.Method == Reset && s.Value == "":
+		case !Listed(row.values, s.Value):
+			return fmt.Sprintf("%s may not be set to %q", s.Name, s.Value)
+		}
+	}
+	return ""
+}
+
+// Listed says whether a list separated by spaces contains a word, or a range that includes it.
+func Listed(list, word string) bool {
+	for _, item := range strings.Fields(list) {
+		if item == word {
+			return true
+		}
+		low, high, isRange := strings.Cut(item, "..")
+		n, err := strconv.Atoi(word)
+		if !isRange || err != nil || strconv.Itoa(n) != word {
+			continue
+		}
+		least, _ := strconv.Atoi(low)
+		most, _ := strconv.Atoi(high)
+		if n >= least && n <= most {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,28 @@
+package api
+
+import (
+	"errors"
+
+	"github.com/remora-ha/remora/failover"
+)
+
+// Errors that a [Node] returns. The server answers with the matching status code.
+var (
+	ErrNotFound  = errors.New("not found")
+	ErrNoLeader  = errors.New("no leader")
+	ErrBadInput  = errors.New("bad request")
+	ErrNotLeader = errors.New("not the leader")
+	// ErrUnauthorized means that the token is missing or wrong. Only the [Client] returns it.
+	ErrUnauthorized = errors.New("unauthorized")
+	// ErrForbidden means that the role or the certificate of the caller does not permit the request.
+	ErrForbidden = errors.New("forbidden")
+)
+
+// RefusedError is a refusal with its reasons.
+type RefusedError struct {
+	Sentence string
+	Refusals []failover.Refusal
+	Checks   []failover.Check
+}
+
+func (e *RefusedError) Error() string { return e.Sentence }

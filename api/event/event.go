@@ -1,0 +1,63 @@
+package event
+
+import (
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// Event is a change in the fleet, for operators and webhooks.
+type Event struct {
+	// ID increases with each event. The numbers between two events can be missing.
+	ID       uint64        `json:"id"`
+	At       time.Time     `json:"at"` // when it happened; events are ordered by ID
+	Kind     Kind          `json:"kind"`
+	Cluster  string        `json:"cluster,omitempty"` // empty: the event concerns the fleet
+	Instance topology.Addr `json:"instance,omitempty"`
+	Code     failover.Code `json:"code,omitempty"`     // of the finding
+	Recovery string        `json:"recovery,omitempty"` // ID of the recovery
+	// By is the person who requested the change, and how the API authenticated them. It is empty if
+	// Remora decided it.
+	By      string            `json:"by,omitempty"`
+	Message string            `json:"message"` // a sentence
+	Details map[string]string `json:"details,omitempty"`
+}
+
+// Kind says what happened.
+type Kind string
+
+// The kinds.
+const (
+	FindingAppeared    Kind = "finding_appeared"
+	FindingCleared     Kind = "finding_cleared"
+	RecoveryStarted    Kind = "recovery_started"
+	RecoveryStep       Kind = "recovery_step"
+	RecoveryEnded      Kind = "recovery_ended"
+	Suppressed         Kind = "suppressed" // what a paused or observed cluster would have started
+	Paused             Kind = "paused"
+	Resumed            Kind = "resumed" // by an operator, or the pause expired
+	Observed           Kind = "observed"
+	TakenOver          Kind = "taken_over"
+	Acknowledged       Kind = "acknowledged"
+	DowntimeStarted    Kind = "downtime_started"
+	DowntimeEnded      Kind = "downtime_ended" // by an operator, or expired
+	InstanceDiscovered Kind = "instance_discovered"
+	InstanceForgotten  Kind = "instance_forgotten"
+	Rejoin             Kind = "rejoin"
+	NodeRegistered     Kind = "node_registered"
+	NodeForgotten      Kind = "node_forgotten"
+	NodeFenced         Kind = "node_fenced"
+	LeaderChanged      Kind = "leader_changed"
+	TokenCreated       Kind = "token_created"
+	TokenRevoked       Kind = "token_revoked"
+	SettingFixed       Kind = "setting_fixed"
+	ConfigChanged      Kind = "config_changed"
+)
+
+// Kinds are all kinds, in the order of the documentation.
+var Kinds = []Kind{
+	FindingAppeared, FindingCleared, RecoveryStarted, RecoveryStep, RecoveryEnded, Suppressed, Paused, Resumed, Observed,
+	TakenOver, Acknowledged, DowntimeStarted, DowntimeEnded, InstanceDiscovered, InstanceForgotten, Rejoin, NodeRegistered,
+	NodeForgotten, NodeFenced, LeaderChanged, TokenCreated, TokenRevoked, SettingFixed, ConfigChanged,
+}

@@ -1,0 +1,50 @@
+package server
+
+import (
+	"net/http"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/internal/access"
+)
+
+// healthRoutes are for load balancers and for the probes of Kubernetes. They need no token, so the
+// answers contain nothing confidential. The status code is 200 or 503.
+func (s *server) healthRoutes() []route {
+	answer := func(check func() error) http.HandlerFunc {
+		return func(w http.ResponseWriter, _ *http.Request) {
+			if err := check(); err != nil {
+				s.write(w, http.StatusServiceUnavailable, api.ErrorReply{Error: err.Error()})
+				return
+			}
+			s.write(w, http.StatusOK, map[string]string{"node": s.node.Name()})
+		}
+	}
+	live := answer(func() error {
+		alive, _ := s.node.Health()
+		return alive
+	})
+	ready := answer(func() error {
+		_, ready := s.node.Health()
+		return ready
+	})
+	leader := answer(func() error {
+		if _, local := s.node.Leader(); !local {
+			return api.ErrNotLeader
+		}
+		return nil
+	})
+	return []route{
+		{"GET /v1/health", anybody, s.health},
+		// OPTIONS is the default method of HAProxy's `option httpchk`.
+		{"GET /health/live", anybody, live}, {"OPTIONS /health/live", anybody, live},
+		{"GET /health/ready", anybody, ready}, {"OPTIONS /health/ready", anybody, ready},
+		{"GET /health/leader", anybody, leader}, {"OPTIONS /health/leader", anybody, leader},
+		{"GET /metrics", access.Read, s.Metrics.ServeHTTP},
+	}
+}
+
+// health answers with the name of the node and whether there is a leader.
+func (s *server) health(w http.ResponseWriter, _ *http.Request) {
+	base, local := s.node.Leader()
+	s.write(w, http.StatusOK, map[string]any{"node": s.node.Name(), "leader": local, "has_leader": base != ""})
+}

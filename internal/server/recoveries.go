@@ -1,0 +1,34 @@
+package server
+
+import (
+	"fmt"
+	"net/url"
+	"strconv"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+)
+
+func recordOf(node Node, r *failover.Recovery) api.RecoveryRecord {
+	return api.RecoveryRecord{Recovery: *r, Writes: r.Interruption(), Loss: r.Loss(node.Durability(r.Intent.Cluster))}
+}
+
+// selectRecoveries returns the records that a query asks for: `cluster` and `limit`.
+func selectRecoveries(node Node, query url.Values) ([]api.RecoveryRecord, error) {
+	all := node.Recoveries()
+	cluster, limit := query.Get("cluster"), len(all)
+	if text := query.Get("limit"); text != "" {
+		n, err := strconv.Atoi(text)
+		if err != nil || n < 1 {
+			return nil, fmt.Errorf("%w: limit %.20q is not a positive number", api.ErrBadInput, text)
+		}
+		limit = n
+	}
+	var list []api.RecoveryRecord
+	for i := range all {
+		if len(list) < limit && (cluster == "" || all[i].Intent.Cluster == cluster) {
+			list = append(list, recordOf(node, &all[i]))
+		}
+	}
+	return list, nil
+}

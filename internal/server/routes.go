@@ -1,0 +1,366 @@
+package server
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/access"
+	"github.com/remora-ha/remora/internal/peer"
+)
+
+// examinePatience is how long a follower waits for the leader's answer to GET /v1/doctor.
+const examinePatience = 12 * time.Second
+
+// route is a route of the API with the role that it requires.
+type route struct {
+	pattern string
+	need    access.Role
+	answer  http.HandlerFunc
+}
+
+func (s *server) handler() http.Handler {
+	mux := http.NewServeMux()
+	for _, r := range slices.Concat(s.healthRoutes(), s.sidecarRoutes(), s.fleetRoutes(), s.clusterRoutes(),
+		s.tokenRoutes(), s.sessionRoutes(), s.pageRoutes()) {
+		s.needs[r.pattern] = r.need
+		mux.HandleFunc(r.pattern, r.answer)
+	}
+	mux.HandleFunc("/", s.noRoute(mux))
+	return s.guard(mux)
+}
+
+// sidecarRoutes are the requests between sidecars. They are never forwarded.
+func (s *server) sidecarRoutes() []route {
+	node := s.node
+	return []route{
+		{"POST /v1/heartbeat", access.Sidecar, handle(s, lenient, func(r *http.Request, h peer.Heartbeat) (any, error) {
+			if err := speaksFor(r, h.Node); err != nil {
+				return nil, err
+			}
+			h.ShareTexts()
+			return node.Heartbeat(r.Context(), h)
+		})},
+		{"POST /v1/confirm", access.Sidecar, handle(s, lenient, func(r *http.Request, c peer.ConfirmRequest) (any, error) {
+			if err := speaksFor(r, c.Node); err != nil {
+				return nil, err
+			}
+			return node.Confirm(r.Context(), c)
+		})},
+		{"POST /v1/probe", access.Sidecar, handle(s, lenient, func(r *http.Request, p peer.ProbeRequest) (any, error) {
+			return node.Probe(r.Context(), p)
+		})},
+		{"GET /v1/doctor/node", access.Sidecar, handle(s, strict, func(r *http.Request, _ none) (any, error) {
+			return node.ExamineNode(r.Context())
+		})},
+		{"GET /v1/doctor/node/sessions", access.Sidecar, handle(s, strict, func(r *http.Request, _ none) (any, error) {
+			return node.KeptSessions(r.Context())
+		})},
+		{"POST /v1/proxy/prepare", access.Sidecar, handle(s, lenient, func(r *http.Request, p peer.PrepareRequest) (any, error) {
+			return nil, node.PrepareProxy(r.Context(), p)
+		})},
+		{"POST /v1/doctor/node/mend", access.Sidecar, handle(s, lenient, func(r *http.Request, fix diagnostics.Fix) (any, error) {
+			return nil, node.FixProxy(r.Context(), fix)
+		})},
+	}
+}
+
+// speaksFor returns an error if a message names another node than the certificate of its sender.
+// Without certificates it accepts every name.
+func speaksFor(r *http.Request, name string) error {
+	if id, certified := access.IdentityOf(r.Context()); certified && id.Node != name {
+		return fmt.Errorf("%w: the message names node %.100q, and the certificate belongs to %s", api.ErrForbidden, name, id.Node)
+	}
+	return nil
+}
+
+// fleetRoutes are the requests about the fleet or about all clusters.
+func (s *server) fleetRoutes() []route {
+	node := s.node
+	return []route{
+		// Without a leader, the node answers with what it knows itself.
+		{"GET /v1/status", access.Read, s.orLocally(s.patience, handle(s, strict, func(*http.Request, none) (any, error) {
+			return node.Status(), nil
+		}))},
+		{"GET /v1/fleet", access.Read, s.orStream(
+			s.orLocally(s.patience, handle(s, strict, func(r *http.Request, _ none) (any, error) {
+				return node.Fleet(r.Context()), nil
+			})),
+			func(*http.Request) (Feed, error) { return node.FollowFleet() },
+			func(r *http.Request) (Message, error) { return message("fleet", node.Fleet(r.Context())) })},
+		{"GET /v1/doctor", access.Read, s.orLocally(examinePatience, handle(s, strict, func(r *http.Request, _ none) (any, error) {
+			return node.Examine(r.Context(), r.URL.Query().Get("cluster"))
+		}))},
+		{"POST /v1/doctor/mend", access.Operate, s.onLeader(handle(s, strict, func(r *http.Request, q api.FixRequest) (any, error) {
+			return node.ApplyFix(r.Context(), q)
+		}))},
+		{"POST /v1/leader/transfer", access.Operate, s.onLeader(handle(s, strict, func(r *http.Request, q api.LeaderRequest) (any, error) {
+			return node.TransferLeadership(r.Context(), q)
+		}))},
+		{"POST /v1/pause", access.Operate, s.pause()},
+		{"POST /v1/resume", access.Operate, s.resume()},
+		// These two need the role admin: if the proxy of the node still sends writes, a failover can lead
+		// to two writers.
+		{"DELETE /v1/nodes/{node}", access.Admin, s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
+			return nil, node.ForgetNode(r.Context(), r.PathValue("node"))
+		}))},
+		{"POST /v1/nodes/{node}/fenced", access.Admin, s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
+			return nil, node.NodeFenced(r.Context(), r.PathValue("node"))
+		}))},
+		{"GET /v1/rescued", access.Read, handle(s, strict, func(*http.Request, none) (any, error) {
+			return s.rescuedFiles(), nil
+		})},
+		// The files contain rows of the database.
+		{"GET /v1/rescued/{id}", access.Operate, s.rescuedFile},
+		{"GET /v1/events", access.Read, s.events},
+		{"POST /v1/webhooks/{name}/test", access.Operate, s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
+			return nil, node.TestWebhook(r.Context(), r.PathValue("name"))
+		}))},
+		// Every node has the history in its ledger, so a follower can answer without a leader.
+		{"GET /v1/recoveries", access.Read, s.orLocally(s.patience, handle(s, strict, func(r *http.Request, _ none) (any, error) {
+			return selectRecoveries(node, r.URL.Query())
+		}))},
+		{"GET /v1/recoveries/{id}/report", access.Read, s.orLocally(s.patience, s.report)},
+		{"GET /v1/recoveries/{id}", access.Read, s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
+			for _, rec := range node.Recoveries() {
+				if rec.Intent.Is(r.PathValue("id")) {
+					return recordOf(node, &rec), nil
+				}
+			}
+			return nil, fmt.Errorf("recovery %q: %w; `remora recoveries` lists those that are kept",
+				r.PathValue("id"), api.ErrNotFound)
+		}))},
+	}
+}
+
+// clusterRoutes are the requests about one cluster. Only the leader answers them, except the one
+// for the topology.
+func (s *server) clusterRoutes() []route {
+	node := s.node
+	cluster := func(r *http.Request) (api.ClusterStatus, error) { return node.Cluster(r.PathValue("cluster")) }
+	return []route{
+		{"GET /v1/clusters/{cluster}", access.Read, s.orStream(
+			s.orLocally(s.patience, handle(s, strict, func(r *http.Request, _ none) (any, error) { return cluster(r) })),
+			func(r *http.Request) (Feed, error) { return node.FollowCluster(r.PathValue("cluster")) },
+			func(r *http.Request) (Message, error) {
+				c, err := cluster(r)
+				if err != nil {
+					return Message{}, err
+				}
+				return message("cluster", c)
+			})},
+		{"GET /v1/clusters/{cluster}/snapshot", access.Read, s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
+			return node.Snapshot(r.PathValue("cluster"))
+		}))},
+		{"GET /v1/clusters/{cluster}/topology", access.Read, s.orLocally(s.patience, handle(s, strict, func(r *http.Request, _ none) (any, error) {
+			snapshot, alone, err := node.Topology(r.PathValue("cluster"))
+			if err != nil {
+				return nil, err
+			}
+			reply := api.TopologyReply{Cluster: snapshot.Cluster, Lines: topology.Lines(&snapshot), Snapshot: snapshot}
+			if alone {
+				reply.Node = node.Name()
+			}
+			return reply, nil
+		}))},
+		{"POST /v1/clusters/{cluster}/switchover", access.Operate, s.recover(failover.KindSwitchover)},
+		{"POST /v1/clusters/{cluster}/failover", access.Operate, s.recover(failover.KindFailover)},
+		{"POST /v1/clusters/{cluster}/acknowledge", access.Operate, s.onLeader(handle(s, strict, func(r *http.Request, q api.AcknowledgeRequest) (any, error) {
+			return nil, node.Acknowledge(r.Context(), r.PathValue("cluster"), q)
+		}))},
+		{"POST /v1/clusters/{cluster}/downtime", access.Operate, s.onLeader(handle(s, strict, func(r *http.Request, q api.DowntimeRequest) (any, error) {
+			if q.Instance == "" {
+				return nil, fmt.Errorf("%w: a downtime needs an instance, host:port", api.ErrBadInput)
+			}
+			return nil, node.Downtime(r.Context(), r.PathValue("cluster"), q)
+		}))},
+		{"POST /v1/clusters/{cluster}/pause", access.Operate, s.pause()},
+		{"POST /v1/clusters/{cluster}/resume", access.Operate, s.resume()},
+		{"POST /v1/clusters/{cluster}/takeover", access.Operate, s.onLeader(handle(s, strict, func(r *http.Request, q api.TakeoverRequest) (any, error) {
+			return s.node.Takeover(r.Context(), r.PathValue("cluster"), q)
+		}))},
+		{"POST /v1/clusters/{cluster}/rejoin", access.Operate, s.onLeader(handle(s, strict, func(r *http.Request, q api.RejoinRequest) (any, error) {
+			if q.Instance == "" {
+				return nil, fmt.Errorf("%w: a rejoin needs an instance, host:port", api.ErrBadInput)
+			}
+			return node.Rejoin(r.Context(), r.PathValue("cluster"), q)
+		}))},
+		{"DELETE /v1/clusters/{cluster}/instances/{instance}", access.Admin, s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
+			a, err := topology.ParseAddr(r.PathValue("instance"))
+			if err != nil {
+				return nil, fmt.Errorf("%w: %w", api.ErrBadInput, err)
+			}
+			return nil, node.Forget(r.Context(), r.PathValue("cluster"), a)
+		}))},
+		{"GET /v1/clusters/{cluster}/kv", access.Read, s.kv(false)},
+		{"POST /v1/clusters/{cluster}/kv", access.Operate, s.kv(true)},
+	}
+}
+
+func (s *server) recover(kind failover.Kind) http.HandlerFunc {
+	return s.onLeader(handle(s, strict, func(r *http.Request, q api.RecoveryRequest) (any, error) {
+		q.Kind = kind
+		return s.node.Recover(r.Context(), r.PathValue("cluster"), q)
+	}))
+}
+
+// pause and resume handle the routes for a cluster and for the fleet. The latter has no cluster in
+// its path.
+func (s *server) pause() http.HandlerFunc {
+	return s.onLeader(handle(s, strict, func(r *http.Request, q api.PauseRequest) (any, error) {
+		return s.node.Pause(r.Context(), r.PathValue("cluster"), q)
+	}))
+}
+
+func (s *server) resume() http.HandlerFunc {
+	return s.onLeader(handle(s, strict, func(r *http.Request, q api.ResumeRequest) (any, error) {
+		return nil, s.node.Resume(r.Context(), r.PathValue("cluster"), q)
+	}))
+}
+
+func (s *server) kv(submit bool) http.HandlerFunc {
+	return s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
+		stores, err := s.node.KV(r.Context(), r.PathValue("cluster"), submit)
+		return api.KVReply{Cluster: r.PathValue("cluster"), Stores: stores}, err
+	}))
+}
+
+// noRoute answers requests for which there is no route: with 405 if the path exists for another
+// method, otherwise with 404.
+func (s *server) noRoute(mux *http.ServeMux) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		var allowed []string
+		for _, method := range []string{http.MethodGet, http.MethodPost, http.MethodDelete} {
+			other := r.Clone(r.Context())
+			other.Method = method
+			if _, pattern := mux.Handler(other); strings.HasPrefix(pattern, method+" ") {
+				allowed = append(allowed, method)
+			}
+		}
+		if len(allowed) == 0 {
+			s.fail(w, r, fmt.Errorf("%s %s: %w; docs/api.md lists the routes", r.Method, r.URL.Path, api.ErrNotFound))
+			return
+		}
+		w.Header().Set("Allow", strings.Join(allowed, ", "))
+		s.write(w, http.StatusMethodNotAllowed,
+			api.ErrorReply{Error: fmt.Sprintf("%s %s: wrong method; this route takes %s", r.Method, r.URL.Path,
+				strings.Join(allowed, ", "))})
+	}
+}
+
+// none is the request type of a route without a body.
+type none struct{}
+
+// bodies says how to handle unknown fields in a request body.
+type bodies bool
+
+const (
+	// strict refuses unknown fields. It is for requests of users: a misspelled "dry_run" must not
+	// start a switchover.
+	strict bodies = true
+	// lenient ignores unknown fields. It is for requests of sidecars, which may have another version.
+	lenient bodies = false
+)
+
+// handle reads the request body into an In, calls do, and sends its result as JSON. A nil result
+// gives status 204.
+func handle[In any](s *server, how bodies, do func(*http.Request, In) (any, error)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		var in In
+		if _, empty := any(in).(none); !empty {
+			if err := decode(r.Body, how, &in); err != nil {
+				s.fail(w, r, fmt.Errorf("%w: the body is not the JSON that %s %s takes: %w", api.ErrBadInput, r.Method,
+					r.URL.Path, err))
+				return
+			}
+			if err := checkTexts(&in); err != nil {
+				s.fail(w, r, err)
+				return
+			}
+		}
+		s.record(r, &in)
+		out, err := do(r, in)
+		if err != nil {
+			s.fail(w, r, err)
+			return
+		}
+		if out == nil {
+			w.WriteHeader(http.StatusNoContent)
+			return
+		}
+		st, isStatus := out.(api.Status)
+		switch {
+		case isStatus:
+			s.stream(w, st)
+		case s.needs[r.Pattern] == access.Sidecar:
+			s.write(w, http.StatusOK, out)
+		default:
+			s.writeToUser(w, out)
+		}
+	}
+}
+
+// maxText limits a text of a user in bytes. Every sidecar keeps hundreds of them in memory.
+const maxText = 1000
+
+// checkTexts limits what a user can write freely. in points to a request.
+func checkTexts(in any) error {
+	for _, name := range []string{"ID", "Reason", "Comment"} {
+		if text := textField(in, name); text != nil && len(*text) > maxText {
+			return fmt.Errorf("%w: a reason, comment or id has more than %d bytes: shorten it", api.ErrBadInput, maxText)
+		}
+	}
+	return nil
+}
+
+// textField returns a string field of the request to which in points; nil if it has none.
+func textField(in any, name string) *string {
+	field := reflect.ValueOf(in).Elem().FieldByName(name)
+	if !field.IsValid() {
+		return nil
+	}
+	text, _ := field.Addr().Interface().(*string)
+	return text
+}
+
+// record writes the name of the caller into the request, and logs requests that change something.
+func (s *server) record(r *http.Request, in any) {
+	by := cmp.Or(textField(in, "By"), new(string))
+	*by = callerOf(r).sign(*by)
+	if r.Method != http.MethodGet && r.Method != http.MethodHead && s.needs[r.Pattern] != access.Sidecar {
+		s.log.Info("operator request", "method", r.Method, "path", fmt.Sprintf("%.200s", r.URL.Path), "by", *by, "address",
+			r.RemoteAddr, "forwarded_by", s.forwardedBy(r))
+	}
+}
+
+// decode reads exactly one JSON value.
+func decode(body io.Reader, how bodies, in any) error {
+	dec := json.NewDecoder(body)
+	if how == strict {
+		dec.DisallowUnknownFields()
+	}
+	switch err := dec.Decode(in); {
+	case errors.Is(err, io.EOF):
+		return errors.New("it is empty")
+	case err != nil:
+		return err
+	}
+	var tooLarge *http.MaxBytesError
+	if _, err := dec.Token(); errors.As(err, &tooLarge) {
+		return err
+	} else if !errors.Is(err, io.EOF) {
+		return errors.New("something follows it")
+	}
+	return nil
+}

@@ -1,0 +1,354 @@
+package server
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/access"
+	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/doctor"
+	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/internal/report"
+)
+
+// events answers GET /v1/events from the ledger of this node, so it also works without a leader.
+func (s *server) events(w http.ResponseWriter, r *http.Request) {
+	q, err := readEventQuery(r)
+	log, _ := s.node.Events()
+	switch {
+	case err != nil:
+		s.fail(w, r, err)
+	case !wantsStream(r):
+		s.writeToUser(w, selectEvents(&q, log))
+	case s.admitStream(w, r):
+		defer s.streams.add(r, -1)
+		feed := &eventFeed{node: s.node, q: q, began: time.Now()}
+		if q.After != nil {
+			feed.last = *q.After
+		} else if log != nil {
+			feed.last = log.Last
+		}
+		s.follow(w, r, feed)
+	}
+}
+
+// report answers GET /v1/recoveries/{id}/report.
+func (s *server) report(w http.ResponseWriter, r *http.Request) {
+	id, format := r.PathValue("id"), r.URL.Query().Get("format")
+	if !slices.Contains([]string{"", "markdown", "html"}, format) {
+		s.fail(w, r, fmt.Errorf("%w: format=%.50s: want markdown or html", api.ErrBadInput, format))
+		return
+	}
+	list := s.node.Recoveries()
+	i := slices.IndexFunc(list, func(x failover.Recovery) bool { return x.Intent.Is(id) })
+	if i < 0 {
+		s.fail(w, r, fmt.Errorf("recovery %.100q: %w; `remora recoveries` lists those that are kept", id, api.ErrNotFound))
+		return
+	}
+	in := report.Incident{Recovery: list[i]}
+	status := s.node.Status()
+	for _, n := range status.Nodes {
+		if !n.Witness {
+			in.Proxies = append(in.Proxies, n.Name)
+		}
+	}
+	for k := range status.Clusters {
+		if status.Clusters[k].Name == list[i].Intent.Cluster {
+			in.Durability = status.Clusters[k].Durability
+		}
+	}
+	log, _ := s.node.Events()
+	in.Events, _ = log.After(0)
+	var b bytes.Buffer
+	content, write := "text/markdown; charset=utf-8", report.New(&in).Markdown
+	if format == "html" {
+		content, write = "text/html; charset=utf-8", report.New(&in).HTML
+		w.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'")
+	}
+	if err := write(&b); err != nil {
+		s.fail(w, r, err)
+		return
+	}
+	w.Header().Set("Content-Type", content)
+	if _, err := w.Write(b.Bytes()); err != nil {
+		s.log.Debug("answer not delivered", "error", err)
+	}
+}
+
+func (s *server) rescuedFiles() []api.RescuedFile {
+	if s.Archive == nil {
+		return []api.RescuedFile{}
+	}
+	return s.Archive.RescuedFiles()
+}
+
+// rescuedFile answers GET /v1/rescued/{id} with SQL, from the node that has the file.
+func (s *server) rescuedFile(w http.ResponseWriter, r *http.Request) {
+	id, list := r.PathValue("id"), s.rescuedFiles()
+	i := slices.IndexFunc(list, func(f api.RescuedFile) bool { return f.ID == id })
+	if i < 0 {
+		s.fail(w, r, fmt.Errorf("saved transactions %.200q: %w; `remora rescued list` shows all", id, api.ErrNotFound))
+		return
+	}
+	content, base, err := s.Archive.OpenRescued(list[i])
+	switch {
+	case err != nil:
+		s.fail(w, r, err)
+		return
+	case base != "":
+		s.forwardTo(w, r, base, func(err error) {
+			s.fail(w, r, fmt.Errorf("%s has the file %s, and did not deliver it: %w", list[i].Node, list[i].File, err))
+		})
+		return
+	}
+	defer content.Close()
+	s.log.Info("saved transactions requested", "file", id, "by", callerOf(r).sign(""), "address", r.RemoteAddr)
+	w.Header().Set("Content-Type", "application/sql; charset=utf-8")
+	w.Header().Set("Content-Disposition", "attachment")
+	if _, err := io.Copy(w, content); err != nil {
+		panic(http.ErrAbortHandler) // the client must not take a part for the whole file
+	}
+}
+
+// Node is the sidecar that the server belongs to. The methods of [Client] with the same names send
+// the requests, and are documented there.
+type Node interface {
+	// Name returns the name of the node in the configuration.
+	Name() string
+	// Leader returns the base URL of the leader's API, or "" if no leader is known. If local is true,
+	// this node is the leader.
+	Leader() (base string, local bool)
+	// Heartbeat processes the heartbeat of another sidecar. Only the leader can do that.
+	Heartbeat(ctx context.Context, h peer.Heartbeat) (peer.HeartbeatReply, error)
+	Confirm(ctx context.Context, r peer.ConfirmRequest) (peer.ConfirmReply, error)
+	Probe(ctx context.Context, r peer.ProbeRequest) (peer.ProbeReply, error)
+	// Health says why the process does not work, and why clients should not use its ProxySQL.
+	Health() (alive, ready error)
+	// Status returns what this node knows of the fleet. Only the leader knows everything.
+	Status() api.Status
+	// Fleet returns the overview of all clusters. FollowFleet returns its changes, and FollowCluster
+	// those of the status of one cluster. Only the leader can do that.
+	Fleet(ctx context.Context) api.Fleet
+	FollowFleet() (Feed, error)
+	Cluster(name string) (api.ClusterStatus, error)
+	FollowCluster(name string) (Feed, error)
+	Snapshot(cluster string) (failover.Case, error)
+	// Topology returns a snapshot of the instances of a cluster. If alone is true, it contains only
+	// the observations of this node.
+	Topology(cluster string) (s topology.Snapshot, alone bool, err error)
+	Recover(ctx context.Context, cluster string, r api.RecoveryRequest) (api.RecoveryReply, error)
+	Pause(ctx context.Context, cluster string, r api.PauseRequest) (api.PauseReply, error)
+	Resume(ctx context.Context, cluster string, r api.ResumeRequest) error
+	Takeover(ctx context.Context, cluster string, r api.TakeoverRequest) (api.TakeoverReply, error)
+	Recoveries() []failover.Recovery
+	// Durability returns that of the policy of a cluster, or "" if the cluster is not configured.
+	Durability(cluster string) policy.Durability
+	Acknowledge(ctx context.Context, cluster string, r api.AcknowledgeRequest) error
+	Downtime(ctx context.Context, cluster string, r api.DowntimeRequest) error
+	Rejoin(ctx context.Context, cluster string, r api.RejoinRequest) (api.RejoinReply, error)
+	Forget(ctx context.Context, cluster string, instance topology.Addr) error
+	TransferLeadership(ctx context.Context, r api.LeaderRequest) (api.LeaderReply, error)
+	ForgetNode(ctx context.Context, name string) error
+	NodeFenced(ctx context.Context, name string) error
+	KV(ctx context.Context, cluster string, submit bool) ([]topology.Stored, error)
+	Examine(ctx context.Context, cluster string) (diagnostics.Report, error)
+	ApplyFix(ctx context.Context, r api.FixRequest) (api.FixReply, error)
+	ExamineNode(ctx context.Context) (doctor.Node, error)
+	KeptSessions(ctx context.Context) ([]diagnostics.KeptSessions, error)
+	PrepareProxy(ctx context.Context, r peer.PrepareRequest) error
+	FixProxy(ctx context.Context, fix diagnostics.Fix) error
+	// Events returns the events in the ledger of this node, and a channel that is closed when the
+	// ledger changes. They are nil until all sidecars can read them.
+	Events() (log *ledger.Events, changed <-chan struct{})
+	TestWebhook(ctx context.Context, name string) error
+	// Tokens returns the API tokens in the ledger of this node, with the hashes of their secrets.
+	Tokens() []ledger.Token
+	CreateToken(ctx context.Context, t ledger.Token) error
+	RevokeToken(ctx context.Context, name string) error
+}
+
+// Options say who may use the API, in addition to the tokens in the ledger.
+type Options struct {
+	// Token is the token in the configuration, or "". It has the role admin.
+	Token string
+	// Certificates says whether sidecars authenticate with certificates. If it is nil, they use Token,
+	// or nothing if the API is open to everybody on the host.
+	Certificates func() bool
+	// Hosts are the host names under which clients may call the API. IP addresses and localhost are
+	// always accepted.
+	Hosts []string
+	// ToLeader sends forwarded requests. If it is nil, the server uses plain HTTP.
+	ToLeader http.RoundTripper
+	Metrics  http.Handler // answers GET /metrics; nil: not found
+	Archive  Archive      // nil: no transactions are saved
+	// Pages are the files of the web UI; nil: none.
+	Pages fs.FS
+}
+
+// NewHandler returns the HTTP handler for the API of a node. The lists of routes in routes.go and
+// tokens.go contain the role that each route requires.
+func NewHandler(node Node, options Options, log *slog.Logger) http.Handler {
+	return newServer(node, options, log).handler()
+}
+
+// maxTurns is how many requests of users are processed at the same time. Each one that takes longer
+// than a moment makes room for the next.
+const maxTurns = 2
+
+type server struct {
+	Options
+	node Node
+	log  *slog.Logger
+	// needs is the role that each route requires, by pattern.
+	needs    map[string]access.Role
+	failures access.Failures
+	wait     func(context.Context, time.Duration) // delays the answer to a failed login
+	// patience is how long a request waits for the leader if this node can answer it too.
+	patience time.Duration
+	readTime time.Duration // how long a client may take to read a part of an answer
+	streams  streamCounts
+	sessions sessions
+	// turns limits how many requests of users use the CPU, so that heartbeats do not wait for them.
+	turns, changeTurns async.Limit
+	waiting            sync.Map     // by the name of a caller: a chan struct{} with its requests that wait for turns
+	unsent             atomic.Int64 // size of the answers to users that are being sent, in bytes
+}
+
+func newServer(node Node, options Options, log *slog.Logger) *server {
+	if options.ToLeader == nil {
+		transport := http.DefaultTransport.(*http.Transport).Clone()
+		transport.Proxy = nil // sidecars connect to each other directly, not through a web proxy
+		options.ToLeader = transport
+	}
+	if options.Certificates == nil {
+		options.Certificates = func() bool { return false }
+	}
+	if options.Metrics == nil {
+		options.Metrics = http.NotFoundHandler()
+	}
+	return &server{Options: options, node: node, log: log, needs: map[string]access.Role{}, wait: wait,
+		patience: 2 * time.Second, readTime: 30 * time.Second,
+		turns: make(async.Limit, maxTurns), changeTurns: make(async.Limit, maxTurns)}
+}
+
+// write sends an answer as JSON.
+func (s *server) write(w http.ResponseWriter, status int, out any) {
+	status, raw := s.encode(status, out)
+	s.send(w, status, raw)
+}
+
+const (
+	// maxUnsent limits the large answers in memory, in bytes. Many clients may read them slowly.
+	maxUnsent = 64 << 20
+	// largeAnswer is the size above which an answer is refused because of others.
+	largeAnswer = 64 << 10
+)
+
+// writeToUser is like write, but refuses a large answer while other users do not read theirs.
+func (s *server) writeToUser(w http.ResponseWriter, out any) {
+	status, raw := s.encode(http.StatusOK, out)
+	size := int64(len(raw))
+	others := s.unsent.Add(size) - size
+	defer s.unsent.Add(-size)
+	if size > largeAnswer && others > maxUnsent {
+		status, raw = s.encode(http.StatusServiceUnavailable,
+			api.ErrorReply{Error: s.node.Name() + " has too many clients that read slowly: try again, or ask another node"})
+	}
+	s.send(w, status, raw)
+}
+
+// encode returns an answer as JSON. An encoding error gives status 500, not an incomplete answer.
+func (s *server) encode(status int, out any) (int, []byte) {
+	raw, err := json.Marshal(out)
+	if err != nil {
+		s.log.Error("answer not encoded", "error", err)
+		return http.StatusInternalServerError,
+			[]byte(`{"error":"the answer could not be encoded as JSON; this is a bug in Remora, see its log"}`)
+	}
+	return status, raw
+}
+
+func (s *server) send(w http.ResponseWriter, status int, raw []byte) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	_, err := w.Write(raw)
+	if err == nil {
+		_, err = io.WriteString(w, "\n")
+	}
+	if err != nil {
+		s.log.Debug("answer not delivered", "error", err)
+	}
+}
+
+// stream encodes and sends a status cluster by cluster. The status of thousands of clusters has
+// several megabytes, and the leader would otherwise keep all of them in memory.
+func (s *server) stream(w http.ResponseWriter, st api.Status) {
+	clusters := st.Clusters
+	st.Clusters = st.Clusters[:0]
+	raw, err := json.Marshal(st)
+	if err != nil || !bytes.HasSuffix(raw, []byte("[]}")) { // the list of clusters is the last field, or null
+		st.Clusters = clusters
+		s.write(w, http.StatusOK, st)
+		return
+	}
+	w.Header().Set("Content-Type", "application/json")
+	out := json.NewEncoder(w)
+	_, err = w.Write(raw[:len(raw)-len("]}")])
+	for i := range clusters {
+		if i > 0 && err == nil {
+			_, err = io.WriteString(w, ",")
+		}
+		if err == nil {
+			err = out.Encode(&clusters[i])
+		}
+	}
+	if err == nil {
+		_, err = io.WriteString(w, "]}\n")
+	}
+	if err != nil {
+		s.log.Debug("status not delivered", "error", err)
+		panic(http.ErrAbortHandler) // closes the connection, so that the client notices the incomplete answer
+	}
+}
+
+// fail answers with the status code for an error of the [Node].
+func (s *server) fail(w http.ResponseWriter, r *http.Request, err error) {
+	status := http.StatusInternalServerError
+	reply := api.ErrorReply{Error: topology.ErrorText(err)}
+	var refused *api.RefusedError
+	var tooLarge *http.MaxBytesError
+	switch {
+	case errors.As(err, &refused):
+		status, reply.Refusals, reply.Checks = http.StatusConflict, refused.Refusals, refused.Checks
+	case errors.As(err, &tooLarge):
+		status = http.StatusRequestEntityTooLarge
+		reply.Error = fmt.Sprintf("%v: the body is longer than %d KiB", api.ErrBadInput, tooLarge.Limit>>10)
+	case errors.Is(err, api.ErrBadInput):
+		status = http.StatusBadRequest
+	case errors.Is(err, api.ErrForbidden):
+		status = http.StatusForbidden
+	case errors.Is(err, api.ErrNotFound):
+		status = http.StatusNotFound
+	case errors.Is(err, api.ErrNoLeader), errors.Is(err, api.ErrNotLeader):
+		status = http.StatusServiceUnavailable
+	}
+	s.log.Debug("request failed", "method", r.Method, "path", r.URL.Path, "status", status, "error", err)
+	s.write(w, status, reply)
+}

@@ -1,0 +1,61 @@
+package server
+
+import (
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/internal/access"
+	"github.com/remora-ha/remora/internal/ledger"
+)
+
+// tokenRoutes are the requests about the API tokens in the ledger.
+func (s *server) tokenRoutes() []route {
+	return []route{
+		{"GET /v1/tokens", access.Admin, s.onLeader(handle(s, strict, func(*http.Request, none) (any, error) {
+			return s.tokens(), nil
+		}))},
+		{"POST /v1/tokens", access.Admin, s.onLeader(handle(s, strict, s.createToken))},
+		{"DELETE /v1/tokens/{name}", access.Admin, s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
+			return nil, s.node.RevokeToken(r.Context(), r.PathValue("name"))
+		}))},
+	}
+}
+
+func (s *server) tokens() []api.TokenStatus {
+	list := []api.TokenStatus{}
+	for _, t := range s.node.Tokens() {
+		list = append(list, tokenStatus(t))
+	}
+	return list
+}
+
+func tokenStatus(t ledger.Token) api.TokenStatus {
+	return api.TokenStatus{Name: t.Name, Role: t.Role, Created: t.Created, By: t.By, Expires: t.Expires}
+}
+
+// createToken stores the hash of a new token, and answers with the token itself.
+func (s *server) createToken(r *http.Request, q api.TokenRequest) (any, error) {
+	role, err := access.ParseTokenRole(q.Role)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", api.ErrBadInput, err)
+	}
+	now := time.Now()
+	switch {
+	case !q.Expires.IsZero() && !q.Expires.After(now):
+		return nil, fmt.Errorf("%w: the token would have expired at %s; it is %s", api.ErrBadInput,
+			q.Expires.Format(time.RFC3339), now.UTC().Format(time.RFC3339))
+	case callerOf(r).name == "" && role != access.Admin:
+		return nil, &api.RefusedError{Sentence: fmt.Sprintf(
+			"creating token %s is refused: from the first token on every caller needs one, so the first one must have the role %s to create others",
+			q.Name, access.Admin)}
+	}
+	secret := access.NewToken()
+	t := ledger.Token{Name: q.Name, Role: string(role), Hash: access.HashToken(secret), Created: now.UTC(), By: q.By,
+		Expires: q.Expires}
+	if err := s.node.CreateToken(r.Context(), t); err != nil {
+		return nil, err
+	}
+	return api.TokenReply{TokenStatus: tokenStatus(t), Token: secret}, nil
+}
