@@ -199,7 +199,7 @@ func newIntent(f *facts, kind Kind, ch *choice, reason string) *Intent {
 	return in
 }
 
-// newID returns the ID of the next recovery. Snapshots of older versions do not contain it.
+// newID returns the ID of the next recovery.
 func newID(f *facts) string {
 	return cmp.Or(f.c.NextID, fmt.Sprintf("%s-%d", f.s.Cluster, f.s.Route.Epoch))
 }

@@ -69,15 +69,6 @@ type Intent struct {
 // Is says whether an ID is that of the recovery or that of its request.
 func (i *Intent) Is(id string) bool { return id != "" && (i.ID == id || i.Request == id) }
 
-// IDForOlder moves the ID of the request to the ID of the recovery. Older sidecars need that,
-// because they cannot read Request and OutsideSources (see [ledger.Commands]).
-func (i *Intent) IDForOlder() {
-	i.OutsideSources = nil
-	if i.Request != "" {
-		i.ID, i.Request = i.Request, ""
-	}
-}
-
 // Mode returns what the proxies do with the writer while the intent blocks writes.
 func (i *Intent) Mode() topology.Mode {
 	if i.Kind == KindSwitchover {

@@ -36,10 +36,7 @@ func (s *Sidecar) TestWebhook(ctx context.Context, name string) error {
 // commitFor commits the command of an operator with the operator's name. Requests without a name
 // have only that of the token.
 func commitFor(ctx context.Context, t *leader.Term, cmd ledger.Command) (ledger.Result, error) {
-	switch {
-	case !t.AllRead():
-		cmd.By = ""
-	case cmd.By == "":
+	if cmd.By == "" {
 		cmd.By = server.CallerOf(ctx)
 	}
 	return t.Proposer.Commit(ctx, cmd)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/sidecar/leader"
 )
@@ -17,9 +16,6 @@ import (
 // settlePause is how long a pause waits for decisions that were made before it. A recovery that
 // starts because of one is reported.
 const settlePause = 2 * time.Second
-
-// reportsPoll is how often a new leader checks whether all sidecars have reported.
-const reportsPoll = 50 * time.Millisecond
 
 // Pause pauses the automatic actions of a cluster, or of all clusters if the name is empty. It
 // returns the recoveries that are running, which Remora completes.
@@ -91,19 +87,6 @@ func (s *Sidecar) observes(cluster string) bool {
 	return s.ports.Consensus.State().Observes(cluster, s.cfg.Observes(cluster))
 }
 
-// awaitReports waits until a new leader knows the versions of the sidecars. Otherwise a pause would
-// be refused just after the leader has died. It returns false if a sidecar cannot read the command.
-func (s *Sidecar) awaitReports(ctx context.Context, t *leader.Term) bool {
-	ctx, cancel := context.WithTimeout(ctx, s.cfg.Lease.TTL.D()+reportsPoll)
-	defer cancel()
-	for ; !t.AllRead(); async.Sleep(ctx, reportsPoll) {
-		if ctx.Err() != nil {
-			return false
-		}
-	}
-	return true
-}
-
 // changePause commits a command about a cluster or the fleet. It returns the controllers of the
 // clusters that are concerned.
 func (s *Sidecar) changePause(ctx context.Context, cluster string, cmd ledger.Command) (map[string]*leader.Controller,
@@ -111,10 +94,6 @@ func (s *Sidecar) changePause(ctx context.Context, cluster string, cmd ledger.Co
 	t := s.leading()
 	if t == nil {
 		return nil, s.errFollower("pause or resume")
-	}
-	if !s.awaitReports(ctx, t) {
-		return nil, &api.RefusedError{Sentence: "nothing was changed: a sidecar has an older version, which does not know " +
-			"pauses, or has not reported yet; `remora status` shows the versions"}
 	}
 	if cluster != "" {
 		d, err := s.controller(cluster)

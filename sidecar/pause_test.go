@@ -1,16 +1,12 @@
 package sidecar
 
 import (
-	"context"
 	"errors"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/peer"
 )
 
 func TestAPauseNamesTheRecoveriesThatAreCompleted(t *testing.T) {
@@ -21,18 +17,6 @@ func TestAPauseNamesTheRecoveriesThatAreCompleted(t *testing.T) {
 	}
 	f.lead()
 	var refused *api.RefusedError
-	short, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
-	defer cancel()
-	if _, err := f.Pause(short, "main", api.PauseRequest{By: "ann"}); !errors.As(err, &refused) ||
-		!strings.Contains(refused.Sentence, "has not reported yet") {
-		t.Errorf("before the sidecars have reported: %v", err)
-	}
-	for _, name := range f.cfg.NodeNames() {
-		h := peer.Heartbeat{Node: name, Seq: 1, Started: time.Now(), Commands: ledger.Commands}
-		if _, err := f.Heartbeat(t.Context(), h); err != nil {
-			t.Fatal(err)
-		}
-	}
 	f.begin(t, failover.KindFailover)
 	reply, err := f.Pause(t.Context(), "", api.PauseRequest{By: "ann", Reason: "disks", For: 3600e9})
 	if err != nil || len(reply.Running) != 1 {

@@ -123,7 +123,7 @@ func sameServer(a, b *Instance) bool {
 	if ranAtTheSameTime(a, b) {
 		return false
 	}
-	if a.machine() == "" || b.machine() == "" { // read by a sidecar of an older version
+	if a.machine() == "" || b.machine() == "" { // the server has not reported its host
 		return a.key().uuid != ""
 	}
 	if a.machine() == b.machine() {

@@ -21,7 +21,7 @@ func viewFindings(p *page, in int, list []failover.Finding, downtimes []failover
 		p.row(in, cell{fmt.Sprintf("%d", f.Priority), dim}, cell{string(f.Code), t}, cell{string(f.Instance), plain},
 			cell{calls, t})
 		p.say(in+4, plain, "%s", f.Sentence)
-		if f.Action != "" { // older sidecars send none
+		if f.Action != "" {
 			p.say(in+4, dim, "Do: %s", f.Action)
 		}
 		if !evidence {

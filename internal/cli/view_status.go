@@ -49,7 +49,7 @@ func viewAnswer(p *page, s *api.Status) {
 	}
 }
 
-// answerOf returns the answer for the clusters in a status. Older sidecars do not send it.
+// answerOf returns the answer for the clusters in a status.
 func answerOf(s *api.Status) failover.Answer {
 	list := make([]*failover.Answer, len(s.Clusters))
 	for i := range s.Clusters {
@@ -91,7 +91,7 @@ func viewFleet(p *page, s *api.Status) {
 // membersWords describes the differences between the voting sidecars and the configured ones.
 func membersWords(s *api.Status) string {
 	if len(s.Members) == 0 {
-		return "" // an older version answered
+		return "" // no node has answered
 	}
 	gone, newNodes := formerMembers(s.Nodes, s.Members), slices.DeleteFunc(nodeNames(s.Nodes),
 		func(n string) bool { return slices.Contains(s.Members, n) })
@@ -207,11 +207,7 @@ func viewCluster(p *page, s *api.Status, c *api.ClusterStatus, d detail) {
 	if s.Leader == "" {
 		p.row(0, cell{"Cluster " + c.Name + ":", bold}, cell{"last known primary " + orNobody(c.Primary), plain}, failovers)
 	} else {
-		state := ""
-		if c.State != "" { // older sidecars send none
-			state = "· " + string(c.State)
-		}
-		p.row(0, cell{"Cluster " + c.Name + ":", bold}, headline(c.Writes.Possible), cell{state, plain},
+		p.row(0, cell{"Cluster " + c.Name + ":", bold}, headline(c.Writes.Possible), cell{"· " + string(c.State), plain},
 			cell{"· primary " + orNobody(c.Primary), plain}, failovers)
 		affected := c.Writes.Affected
 		if since := c.Writes.Since; affected != "" && !since.IsZero() {

@@ -30,10 +30,6 @@ func (n *Node) Apply(ctx context.Context, cmd ledger.Command) (ledger.Result, er
 	if err != nil {
 		return ledger.Result{}, fmt.Errorf("%s: %w", what, err)
 	}
-	if len(data) > maxCommand {
-		return ledger.Result{}, fmt.Errorf("%.100s: the command has %d bytes, the limit is %d: %w", what, len(data),
-			maxCommand, errTooLarge)
-	}
 	future, err := ask(ctx, n, func() raft.ApplyFuture { return n.raft.Apply(data, wait(ctx)) })
 	switch {
 	case err == nil:
@@ -106,7 +102,6 @@ func (n *Node) TransferLeadership(ctx context.Context, to string) error {
 		}
 		transfer = func() raft.Future { return n.raft.LeadershipTransferToServer(raft.ServerID(to), at) }
 	}
-	n.takeoverUntil.Store(time.Now().Add(2 * n.cfg.Election).UnixNano())
 	_, err := ask(ctx, n, transfer)
 	return n.leaderError(what, err)
 }

@@ -13,11 +13,12 @@
 //     to the state watches it.
 //   - Every call that waits is limited by its context, even if Raft itself hangs because of its
 //     disk.
-//   - Raft receives only complete and possible messages, see [knowledge]. A node does not
-//     acknowledge entries that its version cannot read.
+//   - A node that cannot read an entry halts, and leaves the leadership to others.
 //   - A damaged file stops the node, and a full disk makes it wait. Neither stops the process.
 //
 // # Limits
+//
+// Nodes trust each other's messages. The [Network] must authenticate both sides.
 //
 // A leader can have lost its leadership without knowing it: the context of a term ends only when
 // this node notices. Call [Node.Verify] immediately before an action that cannot be reverted. It

@@ -26,37 +26,6 @@ func learn(t *testing.T, leader *Node, i int) error {
 	return leader.raft.Apply(bytes.Replace(data, []byte(`"discover"`), []byte(`"learn"`), 1), patience).Error()
 }
 
-// If most nodes cannot read the entries of a newer leader, it commits nothing, and another node
-// becomes the leader.
-func TestNewerLeaderAmongOlderNodes(t *testing.T) {
-	c := newCluster(t, 3, nil)
-	c.start("n2", "n3")
-	c.conf = newer
-	c.start("n1")
-	leader, term := c.leader()
-	for leader.cfg.Name != "n1" {
-		if err := leader.TransferLeadership(bounded(t), "n1"); err != nil {
-			t.Fatal(err)
-		}
-		leader, term = c.leader()
-	}
-	c.apply(discover(1))
-	if err := learn(t, leader, 2); err == nil {
-		t.Error("the command was committed")
-	}
-	ended(t, term)
-	if next, _ := c.leader(); next == leader {
-		t.Error("the newer node leads again")
-	}
-	c.apply(discover(3))
-	for _, n := range c.nodes {
-		knows(t, n, host(3))
-		if s := n.Stats(); s.Halted != "" {
-			t.Errorf("%s: %s", s.Name, s.Halted)
-		}
-	}
-}
-
 // An older node among newer ones stops following and reports the reason. After an upgrade it
 // continues with its log.
 func TestOlderNodeAmongNewerNodes(t *testing.T) {
@@ -79,11 +48,8 @@ func TestOlderNodeAmongNewerNodes(t *testing.T) {
 	old := c.nodes["n3"]
 	knows(t, old, host(1))
 	eventually(t, "the older node says what to do", func() bool {
-		return strings.Contains(old.Stats().Halted, "upgrade this node")
+		return strings.Contains(old.Stats().Halted, "newer version")
 	})
-	if old.IsLeader() || old.Halted() != nil {
-		t.Errorf("the older node leads or has halted: %+v", old.Stats())
-	}
 	c.stop("n3")
 	c.start("n3")
 	knows(t, c.nodes["n3"], host(3))

@@ -28,9 +28,6 @@ type Node struct {
 	// asking limits the number of requests that wait for Raft, see [Node.ask].
 	asking        chan struct{}
 	announcements atomic.Int64 // requested announcements that are not sent yet, see [Node.announceCommits]
-	takeoverUntil atomic.Int64 // until when another node may take over at the request of this one, in Unix nanoseconds
-	// lagging is the reason why this node cannot follow the leader; nil: it can.
-	lagging atomic.Pointer[string]
 
 	stop     func()        // ends the node's own goroutines
 	own      chan struct{} // closed when these goroutines have ended
@@ -57,7 +54,6 @@ func Start(cfg Config) (n *Node, err error) {
 		return nil, errors.Join(err, n.stores.close())
 	}
 	n.trans = newTransport(cfg, n.stream)
-	n.trans.stuck = n.stuck
 	notify := make(chan bool, 8)
 	if err := n.startRaft(notify); err != nil {
 		return nil, errors.Join(err, n.trans.Close(), n.stores.close())
@@ -66,7 +62,6 @@ func Start(cfg Config) (n *Node, err error) {
 	n.stop = cancel
 	go n.followLeadership(ctx, notify)
 	n.stores.run(func() { n.closing.Do(func() { go n.shutdown() }) }, n.replaceSnapshot)
-	go n.trans.run(n)
 	return n, nil
 }
 
@@ -150,7 +145,7 @@ func (n *Node) shutdown() {
 	n.stores.release()
 	future := n.raft.Shutdown()
 	// This also ends messages that Raft waits for.
-	cut := n.stream.Close()
+	cut := n.trans.Close()
 	err := future.Error()
 	<-n.own
 	n.closeErr = errors.Join(cut, err, n.stores.close())

@@ -18,7 +18,11 @@ const (
 )
 
 // Proposer commits commands to the ledger while this node leads.
-type Proposer struct{ Raft applier }
+type Proposer struct {
+	Raft applier
+	// Readable returns the newest [ledger.Version] that all nodes can read; nil: this node's.
+	Readable func() int
+}
 
 type applier interface {
 	// Apply commits a command; leader only.
@@ -28,6 +32,9 @@ type applier interface {
 // Commit adds a command to the log. After an unknown outcome it sends the same command again, which
 // is harmless because of its ID.
 func (p Proposer) Commit(ctx context.Context, cmd ledger.Command) (ledger.Result, error) {
+	if cmd.Version > 1 && p.Readable != nil && cmd.Version > p.Readable() {
+		return ledger.Result{}, ErrOlderNode
+	}
 	cmd.ID = rand.Text()
 	if cmd.At.IsZero() {
 		cmd.At = time.Now()

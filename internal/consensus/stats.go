@@ -43,8 +43,6 @@ func (n *Node) Stats() Stats {
 	}
 	if err := cmp.Or(n.stores.trouble(), n.Halted()); err != nil {
 		s.Halted = err.Error()
-	} else if p := n.lagging.Load(); p != nil {
-		s.Halted = *p
 	}
 	return s
 }

@@ -15,6 +15,7 @@ import (
 type stream struct {
 	net.Listener
 	advertise addr
+	timeout time.Duration // for the next part of a message
 	dial      func(addr string, timeout time.Duration) (net.Conn, error)
 
 	mu     sync.Mutex
@@ -33,7 +34,8 @@ func listen(cfg Config) (*stream, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listen for raft on %s: %w", cfg.Bind, err)
 	}
-	return &stream{Listener: l, advertise: addr(cfg.Advertise), dial: cfg.Network.Dial, conns: map[net.Conn]bool{}}, nil
+	return &stream{Listener: l, advertise: addr(cfg.Advertise), timeout: cfg.IOTimeout, dial: cfg.Network.Dial,
+conns: map[net.Conn]bool{}}, nil
 }
 
 // Addr implements net.Listener. It returns the address for other nodes.
@@ -45,7 +47,33 @@ func (s *stream) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.track(c)
+	return s.track(&incoming{Conn: c, timeout: s.timeout})
+}
+
+// incoming is a connection that may be idle between two messages, but not within one. Raft's
+// transport sets no read deadline, and reads snapshots in Raft's main loop. So a sender that
+// disappears during a snapshot would stop elections.
+type incoming struct {
+	net.Conn
+	timeout   time.Duration
+	inMessage bool // something has arrived since the last answer; one goroutine reads and answers
+}
+
+func (c *incoming) Read(b []byte) (int, error) {
+	var deadline time.Time
+	if c.inMessage {
+		deadline = time.Now().Add(c.timeout)
+	}
+	_ = c.SetReadDeadline(deadline) // if this fails, Read fails too
+	n, err := c.Conn.Read(b)
+	c.inMessage = true
+	return n, err
+}
+
+func (c *incoming) Write(b []byte) (int, error) {
+	c.inMessage = false
+	_ = c.SetWriteDeadline(time.Now().Add(c.timeout))
+	return c.Conn.Write(b)
 }
 
 // Dial implements raft.StreamLayer.

@@ -2,7 +2,10 @@ package consensus
 
 import (
 	"context"
+	"math/rand/v2"
 	"time"
+
+	"github.com/hashicorp/raft"
 )
 
 // Term is a period in which this node leads.
@@ -74,9 +77,31 @@ func (n *Node) deliverTerm(ctx context.Context) {
 			return
 		}
 	}
-	n.lags(nil)
 	select {
 	case n.terms <- Term{Ctx: ctx, Number: n.raft.CurrentTerm()}:
 	case <-ctx.Done():
 	}
+}
+
+// silentFor is how long a node that cannot lead leaves the leadership to others, in election times.
+const silentFor = 20
+
+// handOver transfers the leadership from a node that cannot apply its log to one that can. Raft
+// first sends the missing entries.
+func (n *Node) handOver(ctx context.Context) {
+	n.cfg.Log.Error("leadership resigned", "error", n.Halted())
+	var others []raft.ServerID
+	for _, s := range n.raft.GetConfiguration().Configuration().Servers {
+		if s.Suffrage == raft.Voter && string(s.ID) != n.cfg.Name {
+			others = append(others, s.ID)
+		}
+	}
+	//nolint:gosec // the order does not matter
+	rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
+	for _, id := range others {
+		if n.TransferLeadership(ctx, string(id)) == nil || ctx.Err() != nil {
+			return
+		}
+	}
+	n.trans.silence(silentFor * n.cfg.Election)
 }

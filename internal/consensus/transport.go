@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -15,51 +16,29 @@ import (
 // follower could receive heartbeats, but no entries, for that long. If another node failed in this
 // time, nothing could be committed although a majority is alive.
 type transport struct {
-	*raft.NetworkTransport // sends messages; server receives them
-	*server
-
+	*raft.NetworkTransport
 	rounds *rounds
-	// stuck is called when a peer refuses entries.
-	stuck func(refusing map[raft.ServerID]bool)
 
-	mu       sync.Mutex
-	leading  bool                            // this node leads
-	beats    map[raft.ServerID]chan struct{} // closed at the next heartbeat that the peer answers
-	refusing map[raft.ServerID]bool          // peers that cannot accept this leader's entries
-	deposed  chan struct{}                   // closed when this node no longer leads
-	silent   time.Time                       // until then this node neither leads nor is a candidate
+	mu      sync.Mutex
+	leading bool                            // this node leads
+	beats   map[raft.ServerID]chan struct{} // closed at the next heartbeat that the peer answers
+	silent  time.Time                       // until then this node neither leads nor is a candidate
 }
 
 func newTransport(cfg Config, s *stream) *transport {
 	t := &transport{
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-			Stream:                &outbound{stream: s, closed: make(chan struct{})},
+			Stream:                s,
 			MaxPool:               3,
 			Timeout:               cfg.IOTimeout,
 			Logger:                hclogger(cfg.Log),
 			ServerAddressProvider: addressBook(cfg.Peers),
 		}),
-		server:   newServer(cfg, s),
-		rounds:   newRounds(),
-		stuck:    func(map[raft.ServerID]bool) {},
-		beats:    map[raft.ServerID]chan struct{}{},
-		refusing: map[raft.ServerID]bool{},
-		deposed:  closedChannel,
+		rounds: newRounds(),
+		beats:  map[raft.ServerID]chan struct{}{},
 	}
-	t.TimeoutScale = step // the receiver requires this rate
+	t.TimeoutScale = 64 << 10 // a snapshot gets IOTimeout for each part of this size
 	return t
-}
-
-// Consumer implements raft.Transport.
-func (t *transport) Consumer() <-chan raft.RPC { return t.requests }
-
-// SetHeartbeatHandler implements raft.Transport.
-func (t *transport) SetHeartbeatHandler(handle func(raft.RPC)) { t.heartbeat = handle }
-
-// Close implements raft.WithClose.
-func (t *transport) Close() error {
-	t.close()
-	return t.NetworkTransport.Close()
 }
 
 // AppendEntries implements raft.Transport. Raft sends heartbeats separately and without long
@@ -71,8 +50,6 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	}
 	beat, round := t.nextBeat(id), t.rounds.now()
 	err := t.NetworkTransport.AppendEntries(id, target, args, resp)
-	for ; isRefusal(err) && t.refusedBy(id); err = t.NetworkTransport.AppendEntries(id, target, args, resp) {
-	}
 	if err == nil && resp.Success && resp.Term == args.Term {
 		t.rounds.answered(id, answer{term: args.Term, round: round})
 	}
@@ -81,8 +58,6 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 		t.reached(id)
 	case !heartbeat && err != nil:
 		<-beat
-	case !heartbeat:
-		t.accepted(id)
 	}
 	return err
 }
@@ -126,18 +101,72 @@ func (t *transport) setLeading(leading bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.leading = leading
-	if t.deposed != nil && t.deposed != closedChannel {
-		close(t.deposed)
-	}
-	if t.deposed = closedChannel; leading {
-		t.deposed = make(chan struct{})
-	}
-	clear(t.refusing)
 	t.rounds.wake()
 	for id, beat := range t.beats {
 		close(beat)
 		delete(t.beats, id)
 	}
+}
+
+var errSilent = errors.New("this node gave up the leadership, so that another node can lead")
+
+// silence lets another node become the leader. For the given time this node sends neither
+// heartbeats nor requests for votes.
+func (t *transport) silence(d time.Duration) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.silent = time.Now().Add(d)
+}
+
+func (t *transport) isSilent() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return time.Now().Before(t.silent)
+}
+
+// RequestVote implements raft.Transport.
+func (t *transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest,
+	resp *raft.RequestVoteResponse) error {
+	if t.isSilent() {
+		return errSilent
+	}
+	return t.NetworkTransport.RequestVote(id, target, args, resp)
+}
+
+// RequestPreVote implements raft.WithPreVote.
+func (t *transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest,
+	resp *raft.RequestPreVoteResponse) error {
+	if t.isSilent() {
+		return errSilent
+	}
+	return t.NetworkTransport.RequestPreVote(id, target, args, resp)
+}
+
+// AppendEntriesPipeline implements raft.Transport.
+func (t *transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddress) (raft.AppendPipeline, error) {
+	p, err := t.NetworkTransport.AppendEntriesPipeline(id, target)
+	return pipeline{p, t}, err
+}
+
+// pipelineWait limits how long a message waits for room in the pipeline. After a refused message
+// Raft reads no more answers, but it may send another message. Without the limit this message would
+// block forever, and the peer would get no entries until another node leads.
+const pipelineWait = 2 * time.Second
+
+type pipeline struct {
+	raft.AppendPipeline
+	t *transport
+}
+
+// AppendEntries implements raft.AppendPipeline.
+func (p pipeline) AppendEntries(args *raft.AppendEntriesRequest,
+	resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	if p.t.isSilent() {
+		return nil, errSilent
+	}
+	late := time.AfterFunc(pipelineWait, func() { _ = p.Close() })
+	defer late.Stop()
+	return p.AppendPipeline.AppendEntries(args, resp)
 }
 
 // addressBook returns the configured address of a node. The address in the log may be outdated.

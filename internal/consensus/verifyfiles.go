@@ -42,8 +42,8 @@ func (s *logStore) verifyTerms(newest uint64) error {
 		if errors.Is(err, raftboltdb.ErrKeyNotFound) {
 			term, err = newest, nil
 		}
-		if err == nil {
-			err = knowledge{term: newest}.checkTerm(term)
+		if err == nil && term >= 1<<63 { // elections never reach it, and could not continue after it
+			err = fmt.Errorf("term %d is impossible after term %d", term, newest)
 		}
 		if err == nil && key == "CurrentTerm" && term < newest {
 			err = fmt.Errorf("the newest entry is of term %d, the node of term %d", newest, term)

@@ -29,7 +29,7 @@ var nodeChecks = []Check{
 			for _, n := range f.Nodes {
 				if n.Error != "" {
 					hits = append(hits, hit{severity: diagnostics.Unknown, where: n.Name, sentence: "this sidecar does not answer: " + n.Error,
-						advice: diagnostics.Advice{Text: "Start it, or check the network between the nodes. An older version cannot answer."}})
+						advice: diagnostics.Advice{Text: "Start it, or check the network between the nodes."}})
 				}
 			}
 			return hits

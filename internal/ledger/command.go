@@ -17,9 +17,11 @@ type Command struct {
 	// after a refusal gets a new one.
 	ID string    `json:"id"`
 	At time.Time `json:"at"` // on the clock of the sender
-	// By is the person who requested the command, for its event. Older versions do not know this
-	// field, see [Commands].
+	// By is the person who requested the command, for its event.
 	By string `json:"by,omitempty"`
+	// Version is the oldest [Version] that can read the command; 0: every one. The leader sends the
+	// command only if all nodes can read it.
+	Version int `json:"version,omitempty"`
 
 	RegisterNode *RegisterNode `json:"register_node,omitempty"`
 	ForgetNode   *ForgetNode   `json:"forget_node,omitempty"`
@@ -39,7 +41,6 @@ type Command struct {
 	EndDowntime  *EndDowntime  `json:"end_downtime,omitempty"`
 	BeginClone   *BeginClone   `json:"begin_clone,omitempty"`
 	EndClone     *EndClone     `json:"end_clone,omitempty"`
-	// Older versions do not know RecordIncomplete. So the leader sends it only if the list changes.
 	RecordIncomplete *RecordIncomplete `json:"record_incomplete,omitempty"`
 	Rescue           *Rescue           `json:"rescue,omitempty"`
 	ExpireRescues    *ExpireRescues    `json:"expire_rescues,omitempty"`
@@ -71,13 +72,11 @@ type ForgetNode struct {
 type Discover struct {
 	Cluster string          `json:"cluster"`
 	Addrs   []topology.Addr `json:"addrs"`
-	// Observe creates the cluster in observe mode. It has no effect on an existing cluster. Older
-	// versions do not know it, see [Commands].
+	// Observe creates the cluster in observe mode. It has no effect on an existing cluster.
 	Observe bool `json:"observe,omitempty"`
 }
 
-// Identify records which servers answer at the addresses of a cluster. Older versions do not know
-// this command, see [Commands].
+// Identify records which servers answer at the addresses of a cluster.
 type Identify struct {
 	Cluster string   `json:"cluster"`
 	Servers []Server `json:"servers"`
@@ -109,7 +108,7 @@ type Begin struct {
 	// Hooks are the results of the hooks that have run before the recovery.
 	Hooks []failover.HookResult `json:"hooks,omitempty"`
 	// Appeared are findings that no event has announced yet, so that their events come before that of
-	// the recovery. Older versions do not know this field, see [Commands].
+	// the recovery.
 	Appeared []Finding `json:"appeared,omitempty"`
 }
 
@@ -182,8 +181,7 @@ type Conclude struct {
 	Lost            []string              `json:"lost,omitempty"`
 	MissingReplicas []topology.Addr       `json:"left,omitempty"`
 	PendingHooks    policy.HookPoint      `json:"due,omitempty"` // the hooks that must run now
-	// WritesHeldAt, WritesOpenedAt and LostCount are those of [failover.Recovery]. Older versions do
-	// not know these fields, see [Commands].
+	// WritesHeldAt, WritesOpenedAt and LostCount are those of [failover.Recovery].
 	WritesHeldAt   time.Time `json:"held,omitzero"`
 	WritesOpenedAt time.Time `json:"opened,omitzero"`
 	LostCount      uint64    `json:"lost_count,omitempty"`
@@ -219,8 +217,7 @@ type BeginClone struct {
 type EndClone struct {
 	Cluster  string        `json:"cluster"`
 	Instance topology.Addr `json:"instance"`
-	// Unchanged says that the clone has not changed the data. Older versions do not know this field.
-	// So the leader sets it only if it has an effect: if an instance is recorded as incomplete.
+	// Unchanged says that the clone has not changed the data.
 	Unchanged bool `json:"unchanged,omitempty"`
 }
 
@@ -245,8 +242,7 @@ type Rescue struct {
 	Rescued failover.Rescued `json:"rescued"` // zero At: the time of the command
 }
 
-// ExpireRescues records that instances no longer have the transactions in some files. Older
-// versions do not know it, see [Commands].
+// ExpireRescues records that instances no longer have the transactions in some files.
 type ExpireRescues struct {
 	Cluster string   `json:"cluster"`
 	Files   []string `json:"files"`
@@ -254,9 +250,9 @@ type ExpireRescues struct {
 
 // maxCommand is the maximum size of a log entry in bytes. Every node keeps all entries in memory
 // and on disk.
-const maxCommand = 4 << 20
+const maxCommand = 1 << 20
 
-// Encode returns the log entry for a command. It returns an error if the entry is larger than 4
+// Encode returns the log entry for a command. It returns an error if the entry is larger than 1
 // MiB, or if nodes could not decode it, for example because of an invalid address. Such an entry
 // would stop every node.
 func (c Command) Encode() ([]byte, error) {

@@ -52,10 +52,9 @@ func (l *Events) After(id uint64) (list []event.Event, missed bool) {
 	return slices.Concat(after(l.Manual), l.List), missed || id > 0
 }
 
-// note adds events to the log. It does nothing until the leader has started the log with
-// [RecordEvents], because older versions cannot read a snapshot with events.
+// note adds events to the log.
 func (s *State) note(e entry, events ...event.Event) {
-	if s.Events == nil || len(events) == 0 {
+	if len(events) == 0 {
 		return
 	}
 	l := *s.Events
@@ -120,8 +119,7 @@ func (f *Finding) Is(o *Finding) bool {
 	return f.Cluster == o.Cluster && f.Code == o.Code && f.Instance == o.Instance && f.TextKey == o.TextKey
 }
 
-// RecordEvents adds events that only the leader notices. The first one starts the event log. Older
-// versions do not know this command, see [Commands].
+// RecordEvents adds events that only the leader notices.
 type RecordEvents struct {
 	Events   []event.Event `json:"events,omitempty"` // the ledger sets their IDs
 	Appeared []Finding     `json:"appeared,omitempty"`
@@ -132,10 +130,7 @@ type RecordEvents struct {
 }
 
 func (r *RecordEvents) apply(s *State, e entry) Result {
-	first, l := s.Events == nil, Events{}
-	if !first {
-		l = *s.Events
-	}
+	l := *s.Events
 	if len(r.Delivered) > 0 {
 		l.Delivered = maps.Clone(l.Delivered)
 		for name, id := range r.Delivered {
@@ -151,9 +146,6 @@ func (r *RecordEvents) apply(s *State, e entry) Result {
 		l.Config = r.Config
 	}
 	s.Events = &l
-	if first {
-		s.noteObserved(e)
-	}
 	s.note(e, slices.Clone(r.Events)...)
 	s.announce(e, r.Appeared, r.Cleared)
 	return Result{}
@@ -161,7 +153,7 @@ func (r *RecordEvents) apply(s *State, e entry) Result {
 
 // announce updates the announced findings and adds an event for each change.
 func (s *State) announce(e entry, appeared, cleared []Finding) {
-	if s.Events == nil || len(appeared)+len(cleared) == 0 {
+	if len(appeared)+len(cleared) == 0 {
 		return
 	}
 	l := *s.Events

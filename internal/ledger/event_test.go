@@ -52,13 +52,6 @@ func TestARecoveryIsRecordedInOrder(t *testing.T) {
 	}
 }
 
-func TestNothingIsRecordedBeforeAllSidecarsCanReadIt(t *testing.T) {
-	bk := routed(t)
-	if bk.s.Events != nil || strings.Contains(text(t, bk.s), "events") {
-		t.Error("an older sidecar could not read this snapshot")
-	}
-}
-
 func TestFindingsAreAnnouncedOnce(t *testing.T) {
 	bk := routed(t)
 	f := Finding{Cluster: "main", Code: "DeadMaster", Instance: a, At: epochZero, Message: "It is dead."}

@@ -9,8 +9,7 @@ import (
 )
 
 // Expire removes the pauses and downtimes that have ended at the time of the command, and adds
-// their events. They have no effect after their end, so this command can come late. Older versions
-// do not know it, see [Commands].
+// their events. They have no effect after their end, so this command can come late.
 type Expire struct{}
 
 func (*Expire) apply(s *State, e entry) Result {

@@ -6,10 +6,6 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 )
 
-// Commands is the version of the commands. Increase it with each command or field that older
-// versions cannot read. The leader sends new commands only if all reporting sidecars can read them.
-const Commands = 5
-
 // Server is a server of a cluster with all its addresses.
 type Server struct {
 	Addr topology.Addr `json:"addr"` // the address that Remora uses for it

@@ -7,7 +7,7 @@ import (
 )
 
 // Takeover ends the observe mode of a cluster. From then on the proxies apply the route, which gets
-// a new epoch. Older versions do not know this command, see [Commands].
+// a new epoch.
 type Takeover struct {
 	Cluster string `json:"cluster"`
 	Expect  uint64 `json:"expect"` // as in [SetRoute]
@@ -32,16 +32,6 @@ func (t *Takeover) apply(s *State, e entry) Result {
 	s.note(e, event.Event{Kind: event.TakenOver, Cluster: c.Name, Instance: c.Route.Writer,
 		Message: fmt.Sprintf("Remora controls %s now. The primary is %s.", c.Name, c.Route.Writer)})
 	return Result{Epoch: e.epoch}
-}
-
-// noteObserved adds the events of clusters that were observed before the event log began. In a new
-// fleet, that is usual.
-func (s *State) noteObserved(e entry) {
-	for _, name := range s.ClusterNames() {
-		if s.Clusters[name].Observed {
-			s.note(e, observedEvent(name))
-		}
-	}
 }
 
 func observedEvent(cluster string) event.Event {

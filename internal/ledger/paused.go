@@ -6,7 +6,7 @@ import (
 )
 
 // DisableRecovery pauses all automatic actions of a cluster, or of the fleet. It does not pause
-// writes: [Pause] does that. Older versions do not know this command, see [Commands].
+// writes: [Pause] does that.
 type DisableRecovery struct {
 	Cluster string          `json:"cluster,omitempty"` // empty: all clusters, also later ones
 	Paused  failover.Paused `json:"paused"`            // zero At: the time of the command

@@ -11,8 +11,8 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 )
 
-// Version is the version of the snapshot format that this package writes, and the newest that it
-// can read.
+// Version is the version of the commands and snapshots that this package writes, and the newest that
+// it can read. Increase it with each new command or field, and set [Command.Version] where it is used.
 const Version = 1
 
 // ErrNewerVersion says that a newer version of Remora wrote the snapshot. The file stays unchanged,
@@ -53,8 +53,8 @@ func Decode(r io.Reader) (*State, error) {
 	if err := d.Decode(s); err != nil {
 		return nil, fmt.Errorf("decode the state: %w", err)
 	}
-	if s.Nodes == nil || s.Clusters == nil {
-		return nil, errors.New("decode the state: nodes or clusters are null")
+	if s.Nodes == nil || s.Clusters == nil || s.Events == nil {
+		return nil, errors.New("decode the state: nodes, clusters or events are null")
 	}
 	for name, c := range s.Clusters {
 		if err := c.check(name); err != nil {

@@ -91,7 +91,7 @@ type Answer struct {
 
 // NewState returns the state before the first command.
 func NewState() *State {
-	return &State{Version: Version, Nodes: map[string]Node{}, Clusters: map[string]Cluster{}}
+	return &State{Version: Version, Nodes: map[string]Node{}, Clusters: map[string]Cluster{}, Events: &Events{}}
 }
 
 // Clone returns an independent copy. Both use the same lists, because Apply never changes a list.

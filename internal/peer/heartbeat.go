@@ -16,7 +16,7 @@ import (
 // change.
 type Heartbeat struct {
 	Node string `json:"node"`
-	// Version is the version of the sidecar. Empty: an older version sent this.
+	// Version is the version of the sidecar.
 	Version string `json:"version,omitempty"`
 	// Seq increases with every heartbeat of a process. A reply to an older heartbeat never changes
 	// the lease of a newer one.
@@ -25,7 +25,7 @@ type Heartbeat struct {
 	// from a delayed heartbeat.
 	Started time.Time `json:"started"`
 	// Clock is the time of day of the sidecar, with which the leader detects that its own clock is
-	// wrong. Zero: an older version sent this.
+	// wrong.
 	Clock time.Time `json:"clock,omitzero"`
 	// Since is the newest heartbeat that the leader has confirmed completely. Views, Unchanged,
 	// Proxies and Acknowledged contain only changes since that one. 0: this one contains everything.
@@ -42,9 +42,8 @@ type Heartbeat struct {
 	Acknowledged map[string]uint64 `json:"acknowledged,omitempty"`
 	// Index is the applied ledger index of the sidecar.
 	Index uint64 `json:"index,omitempty"`
-	// Commands says which commands of the ledger the sidecar can read, see [ledger.Commands]. 0: an
-	// older version sent this.
-	Commands int `json:"commands,omitempty"`
+	// LedgerVersion is the newest version of the ledger that the sidecar can read.
+	LedgerVersion int `json:"ledger_version"`
 	// Proxy says that the sidecar manages a ProxySQL. It counts more than the configuration of the
 	// leader, which may be older.
 	Proxy bool `json:"proxy,omitempty"`
@@ -62,7 +61,7 @@ type Heartbeat struct {
 	// respond.
 	Trouble []string `json:"trouble,omitempty"`
 	// LoginFailures are the logins that were refused with the sidecar's passwords. Nil: not all were
-	// tested yet, or an older version sent this.
+	// tested yet.
 	LoginFailures *topology.LoginFailures `json:"log_ins,omitempty"`
 	// Notices ask an operator to do something, such as to renew a certificate. They do not prevent
 	// the sidecar from leading.

@@ -16,8 +16,6 @@ import (
 const (
 	// recordInterval is the minimum interval between two commits.
 	recordInterval = time.Second
-	// startInterval replaces it in a new fleet, so that the log contains the first recovery.
-	startInterval = 100 * time.Millisecond
 	// urgentAge and otherAge are how long a finding must exist before an event announces it. The
 	// first is for the most urgent findings. The cause of a recovery is announced at once, see
 	// [Recorder.Unannounced].
@@ -45,8 +43,6 @@ type Ledger interface {
 type Recorder struct {
 	Ledger Ledger
 	Commit func(context.Context, ledger.Command) (ledger.Result, error)
-	// AllRead says whether all sidecars can read events.
-	AllRead func() bool
 	Log     *slog.Logger
 
 	mu        sync.Mutex
@@ -66,9 +62,9 @@ type observation struct {
 }
 
 // NewRecorder returns a Recorder for one term.
-func NewRecorder(l Ledger, commit func(context.Context, ledger.Command) (ledger.Result, error), allRead func() bool,
+func NewRecorder(l Ledger, commit func(context.Context, ledger.Command) (ledger.Result, error),
 	log *slog.Logger) *Recorder {
-	return &Recorder{Ledger: l, Commit: commit, AllRead: allRead, Log: log, clusters: map[string]*observation{},
+	return &Recorder{Ledger: l, Commit: commit, Log: log, clusters: map[string]*observation{},
 		changed: map[string]bool{}, wake: make(chan struct{}, 1)}
 }
 
@@ -119,7 +115,7 @@ func (r *Recorder) Observe(cluster string, findings []ledger.Finding, at time.Ti
 
 // Unannounced returns the findings with a code that no event has announced yet.
 func (r *Recorder) Unannounced(cluster string, code failover.Code) []ledger.Finding {
-	if code == "" || !r.AllRead() {
+	if code == "" {
 		return nil
 	}
 	announced := announcedIn(r.Ledger.State(), cluster)
@@ -143,15 +139,11 @@ func (r *Recorder) Run(ctx context.Context) {
 		case <-r.wake:
 		}
 		for delayed := time.Duration(0); ; delayed += recordInterval {
-			interval := recordInterval
-			if r.Ledger.State().Events == nil { // the log has not been started yet
-				interval = startInterval
-			}
-			async.Sleep(ctx, interval)
+			async.Sleep(ctx, recordInterval)
 			if ctx.Err() != nil {
 				return
 			}
-			if !r.AllRead() || delayed < recoveryDelay && r.Ledger.State().OpenIntent() != "" {
+			if delayed < recoveryDelay && r.Ledger.State().OpenIntent() != "" {
 				continue
 			}
 			if !r.record(ctx) {
@@ -163,11 +155,7 @@ func (r *Recorder) Run(ctx context.Context) {
 }
 
 // Flush commits the waiting events now.
-func (r *Recorder) Flush(ctx context.Context) {
-	if r.AllRead() {
-		r.record(ctx)
-	}
-}
+func (r *Recorder) Flush(ctx context.Context) { r.record(ctx) }
 
 // record commits what has changed, and returns whether something remains to be recorded.
 func (r *Recorder) record(ctx context.Context) (remains bool) {
@@ -266,16 +254,10 @@ func sortFindings(list []ledger.Finding) {
 }
 
 func announcedIn(s *ledger.State, cluster string) []ledger.Finding {
-	if s.Events == nil {
-		return nil
-	}
 	return s.Events.Findings[cluster]
 }
 
 func configOf(s *ledger.State) string {
-	if s.Events == nil {
-		return ""
-	}
 	return s.Events.Config
 }
 

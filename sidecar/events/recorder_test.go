@@ -11,7 +11,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/sidecar/events"
@@ -24,7 +23,6 @@ type bench struct {
 	t       *testing.T
 	raft    *fake.Raft
 	commits atomic.Int64
-	old     atomic.Bool // a sidecar cannot read events
 }
 
 func start(t *testing.T) *bench {
@@ -33,7 +31,7 @@ func start(t *testing.T) *bench {
 		cmd.ID, cmd.At = fmt.Sprintf("c%d", b.commits.Add(1)), time.Now()
 		return b.raft.Apply(ctx, cmd)
 	}
-	b.Recorder = events.NewRecorder(b.raft, commit, func() bool { return !b.old.Load() }, slog.New(slog.DiscardHandler))
+	b.Recorder = events.NewRecorder(b.raft, commit, slog.New(slog.DiscardHandler))
 	ctx, cancel := context.WithCancel(t.Context())
 	go b.Run(ctx)
 	t.Cleanup(func() {
@@ -99,7 +97,7 @@ func TestALeaderContinuesWithTheFindingsOfTheLastOne(t *testing.T) {
 		b := start(t)
 		b.observe("main", time.Now(), "LagHigh", "ReplicaDead")
 		fake.AdvanceTime(5 * time.Second)
-		next := events.NewRecorder(b.raft, b.Commit, b.AllRead, b.Log)
+		next := events.NewRecorder(b.raft, b.Commit, b.Log)
 		b.Recorder = next
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
@@ -120,22 +118,6 @@ func TestManyClustersNeedOneCommit(t *testing.T) {
 		}
 		fake.AdvanceTime(time.Minute)
 		b.want(1, "finding_appeared ProxyBehind")
-	})
-}
-
-func TestEventsWaitForOldSidecars(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		b := start(t)
-		b.old.Store(true)
-		b.Add(event.Event{Kind: event.LeaderChanged, Message: "n1 became the leader."})
-		b.observe("main", time.Now(), "LagHigh")
-		fake.AdvanceTime(time.Hour)
-		if b.commits.Load() > 0 || b.Unannounced("main", "LagHigh") != nil {
-			t.Error("an old sidecar got a command that it cannot read")
-		}
-		b.old.Store(false)
-		fake.AdvanceTime(time.Minute)
-		b.want(1, "leader_changed ", "finding_appeared LagHigh")
 	})
 }
 

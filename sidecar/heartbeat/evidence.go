@@ -53,7 +53,7 @@ type report struct {
 	trouble      []string
 	logIns       *topology.LoginFailures
 	notices      []string
-	commands     int               // the ledger commands that it can read, see [ledger.Commands]
+	ledgerVersion int // the newest that it can read
 	shares       string            // the group of sidecars with which it shares the instances; "": it probes all
 	Acked        map[string]uint64 // the newest acknowledged epoch of each cluster
 	cleanedAt    time.Time         // when removeOldViews last ran

@@ -60,17 +60,29 @@ func (e *Evidence) LivenessKey(now time.Time, boot time.Duration) string {
 	return e.livenessKey
 }
 
-// AllRead says whether all reporting sidecars can read every command of this version's ledger. At
-// the start of a term, it is false until all sidecars have reported or the TTL is over.
-func (e *Evidence) AllRead(nodes []string, now time.Time) bool {
+// AllReported says that every sidecar has reported in this term, or that the term is older than a
+// lease.
+func (e *Evidence) AllReported(nodes []string, now time.Time) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	termStarting := now.Sub(e.termBegan) < e.lease.TTL.D()
-	return !slices.ContainsFunc(nodes, func(name string) bool {
-		r := e.Nodes[name]
-		if r == nil || r.heard.IsZero() {
-			return termStarting
-		}
-		return r.commands < ledger.Commands
+	return now.Sub(e.termBegan) >= e.lease.TTL.D() || !slices.ContainsFunc(nodes, func(name string) bool {
+		return e.Nodes[name] == nil || e.Nodes[name].heard.IsZero()
 	})
+}
+
+// LedgerVersion returns the newest version of the ledger that all reporting sidecars can read. It is
+// 1 until [Evidence.AllReported].
+func (e *Evidence) LedgerVersion(nodes []string, now time.Time) int {
+	if !e.AllReported(nodes, now) {
+		return 1
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	version := ledger.Version
+	for _, r := range e.Nodes {
+		if !r.heard.IsZero() {
+			version = min(version, r.ledgerVersion)
+		}
+	}
+	return version
 }

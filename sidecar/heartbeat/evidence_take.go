@@ -26,7 +26,7 @@ func (e *Evidence) Add(h peer.Heartbeat, now time.Time) bool {
 	forAll := h.Shares == "" || h.Shares != r.shares || len(h.Trouble) != len(r.trouble) ||
 		!slices.Equal(h.Files, r.files) || !reflect.DeepEqual(h.LoginFailures, r.logIns)
 	r.files, r.trouble, r.notices, r.shares, r.fenced = h.Files, h.Trouble, h.Notices, h.Shares, false
-	r.commands, r.logIns = h.Commands, h.LoginFailures
+	r.ledgerVersion, r.logIns = h.LedgerVersion, h.LoginFailures
 	e.Leases.NoteFenceTime(h.FenceTime.D())
 	var clusters []string
 	if h.Since == 0 {

@@ -255,9 +255,6 @@ func (ctl *Controller) begin(ctx context.Context, c *failover.Case, dec failover
 			dec.Intent.Kind, err)
 	}
 	ctl.repairs.cancelAll()
-	if !ctl.allRead() {
-		dec.Intent.IDForOlder()
-	}
 	res, err := ctl.Proposer.Commit(ctx, ledger.Command{Begin: &ledger.Begin{Intent: *dec.Intent,
 		Expect: epoch, Hooks: results, Appeared: ctl.Recorder.Unannounced(ctl.cluster, dec.Intent.Code)}})
 	if err != nil {
@@ -320,9 +317,6 @@ func (ctl *Controller) awaitsRegistrations() bool {
 // have changed. If a hook stops the recovery, or it is no longer necessary, the history records
 // that.
 func (ctl *Controller) launch(ctx context.Context, c *failover.Case, dec failover.Decision) (failover.Decision, error) {
-	if !ctl.allRead() {
-		dec.Intent.IDForOlder()
-	}
 	point := failover.HooksBefore(dec.Intent.Kind)
 	if len(c.Policy.Hooks.At(point)) == 0 {
 		return dec, ctl.begin(ctx, c, dec, nil)

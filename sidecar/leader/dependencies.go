@@ -95,9 +95,6 @@ type scope struct {
 	memory     *memory
 }
 
-// allRead says whether every sidecar understands all ledger commands of this version.
-func (s *scope) allRead() bool { return s.Evidence.AllRead(s.Config.NodeNames(), time.Now()) }
-
 // observes says that another tool controls the cluster, so that Remora must change nothing.
 func (s *scope) observes() bool {
 	return s.Ports.Consensus.State().Observes(s.cluster, s.Config.Observes(s.cluster))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
@@ -90,8 +91,8 @@ func (s *discovery) discover(ctx context.Context, c *failover.Case) (some, recor
 	}
 	cmd := &ledger.Discover{Cluster: s.cluster, Addrs: found}
 	if _, exists := s.Ports.Consensus.State().Clusters[s.cluster]; !exists && s.Config.Observes(s.cluster) {
-		if !s.allRead() {
-			return true, false // older sidecars would manage the cluster
+		if !s.Evidence.AllReported(s.Config.NodeNames(), time.Now()) {
+			return true, false
 		}
 		// If a sidecar has acknowledged a route, Remora controlled the cluster with a former ledger.
 		cmd.Observe = s.Evidence.NewestEpoch(s.cluster) == 0

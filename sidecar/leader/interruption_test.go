@@ -9,7 +9,6 @@ import (
 
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/test/fake"
@@ -18,7 +17,7 @@ import (
 // proxy simulates a ProxySQL of n1 that applies each route after a delay.
 func (s *stage) proxy(ctx context.Context, delay time.Duration) {
 	h := peer.Heartbeat{
-		Node: "n1", Started: time.Now(), Commands: ledger.Commands, Proxy: true, TTL: s.cfg.Lease.TTL, FenceTime: s.cfg.Lease.FenceTime,
+		Node: "n1", Started: time.Now(), Proxy: true, TTL: s.cfg.Lease.TTL, FenceTime: s.cfg.Lease.FenceTime,
 	}
 	for ctx.Err() == nil {
 		if s.leading() != nil {

@@ -99,7 +99,7 @@ func TestAClusterThatWasTakenOverIsNotObservedAgainWithANewLedger(t *testing.T) 
 		s := newObservingStage(t)
 		s.lead(1)
 		if _, err := s.Heartbeat(t.Context(), peer.Heartbeat{Node: "n1", Seq: 1, Started: time.Now(),
-			Commands: ledger.Commands, Acknowledged: map[string]uint64{"main": 9}}); err != nil {
+			Acknowledged: map[string]uint64{"main": 9}}); err != nil {
 			t.Fatal(err)
 		}
 		fake.AdvanceTime(10 * time.Second)

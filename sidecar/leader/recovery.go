@@ -188,7 +188,7 @@ func (r *recovery) commandOf(c *failover.Case, step failover.Step, steps []failo
 			Error: failover.NewPrimaryDeath(c),
 		}
 	}
-	if cmd.Conclude != nil && r.allRead() {
+	if cmd.Conclude != nil {
 		cmd.Conclude.WritesHeldAt, cmd.Conclude.WritesOpenedAt = failover.WriteInterruption(c)
 		cmd.Conclude.LostCount = failover.LostCount(c)
 	}

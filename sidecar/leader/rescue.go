@@ -88,9 +88,7 @@ func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) erro
 				saved.Why))
 		}
 		r.Transactions, r.Changes, r.Note = saved.Transactions, saved.Changes, strings.Join(notes, "; ")
-		if e.allRead() {
-			r.Heartbeats, r.Idle = saved.Heartbeats, saved.Idle
-		}
+		r.Heartbeats, r.Idle = saved.Heartbeats, saved.Idle
 		_, err = fmt.Fprintf(w, "\n-- The end: %d transactions, %d changes. %s\n", r.Transactions, r.Changes, r.Note)
 		return err
 	})
@@ -159,7 +157,7 @@ func spaceFor(dir string, used, free int64) (int, error) {
 // expireRescues commits which saved transactions their instances no longer have.
 func (ctl *Controller) expireRescues(ctx context.Context, c *failover.Case) bool {
 	files := failover.ObsoleteRescues(c)
-	if len(files) == 0 || !ctl.allRead() {
+	if len(files) == 0 {
 		return false
 	}
 	_, err := ctl.Proposer.Commit(ctx, ledger.Command{ExpireRescues: &ledger.ExpireRescues{Cluster: ctl.cluster,

@@ -40,9 +40,10 @@ func New(deps Dependencies, number uint64) *Term {
 		activity: newActivity(), unreachable: &unreachableInstances{}, handover: &atomic.Pointer[string]{},
 		ended: make(chan struct{}),
 	}
+	t.Proposer.Readable = func() int { return t.Evidence.LedgerVersion(deps.Config.NodeNames(), time.Now()) }
 	t.Evidence.ClusterOf = deps.Observer.ClusterOf
 	t.Overview = overview.New(slices.Sorted(maps.Keys(deps.Config.Clusters)), t.describeFleet, t.ended)
-	t.Recorder = events.NewRecorder(deps.Ports.Consensus, t.Proposer.Commit, t.AllRead, deps.Log)
+	t.Recorder = events.NewRecorder(deps.Ports.Consensus, t.Proposer.Commit, deps.Log)
 	t.survey = &survey{
 		cfg: deps.Config, ledger: deps.Ports.Consensus, observer: deps.Observer, evidence: t.Evidence,
 		clock: deps.Ports.Clock, peer: deps.Ports.Peer, tests: deps.Tests,
@@ -73,20 +74,15 @@ func (t *Term) publications(cluster string) (list []topology.Publication) {
 	return list
 }
 
-// AllRead says whether every sidecar understands all ledger commands of this version.
-func (t *Term) AllRead() bool { return t.Evidence.AllRead(t.Config.NodeNames(), time.Now()) }
-
 // recordEvents records the start of the term and all events until ctx ends.
 func (t *Term) recordEvents(ctx context.Context) {
 	t.Recorder.Add(event.Event{Kind: event.LeaderChanged, Message: t.Config.Node + " became the leader.",
 		Details: map[string]string{"node": t.Config.Node, "term": strconv.FormatUint(t.number, 10)}})
-	if state := t.Ports.Consensus.State(); state.Events != nil {
-		for name := range state.Events.Findings {
+		for name := range t.Ports.Consensus.State().Events.Findings {
 			if t.Controllers[name] == nil { // the configuration no longer contains this cluster
 				t.Recorder.Observe(name, nil, time.Now())
 			}
 		}
-	}
 	t.Recorder.SetConfig(t.Config.Fingerprint())
 	t.Recorder.Run(ctx)
 }

@@ -15,6 +15,9 @@ const (
 	// minPause is the shortest idle time between two transactions of a session. Pauses within a
 	// transaction are usually shorter.
 	minPause = 50 * time.Millisecond
+	// busyReturnTime is how long a session that is never idle for 100 ms keeps its connection: until
+	// it has executed five more statements. Until then Prepare counts every session with a connection.
+	busyReturnTime = 600 * time.Millisecond
 	// returnTime is how long a session can keep its connection after a statement that it executed
 	// since AllowSessionMoves. Later Prepare counts only sessions that have been idle for longer. The
 	// others have a long transaction, and waiting does not help.
@@ -77,10 +80,12 @@ func (p *Local) Prepare(ctx context.Context, cluster string) error {
 	if err != nil || !eased {
 		return err
 	}
-	for began := time.Now(); time.Since(began) <= MaxSessionWait; {
-		least, wait := minPause, minPause
-		if time.Since(began) >= returnTime {
+	for began, before := time.Now(), 1; time.Since(began) <= MaxSessionWait; {
+		least, wait := time.Duration(0), minPause
+		if passed := time.Since(began); passed >= returnTime {
 			least, wait = returnTime, PinnedSessionsInterval
+		} else if passed >= busyReturnTime {
+			least = minPause
 		}
 		// Wait first, so that CountPinnedSessions finds all sessions that have executed nothing since
 		// AllowSessionMoves.
@@ -88,9 +93,11 @@ func (p *Local) Prepare(ctx context.Context, cluster string) error {
 			return nil
 		}
 		stay, err := p.Admin.CountPinnedSessions(ctx, p.Config.Clusters[cluster].Hostgroups, least)
-		if err != nil || stay == 0 {
+		// One count misses a session that is just executing a statement.
+		if err != nil || stay == 0 && (least > 0 || before == 0) {
 			return err
 		}
+		before = stay
 	}
 	return nil
 }
