@@ -76,7 +76,8 @@ type ClusterStatus struct {
 	Downtimes        []failover.Downtime `json:"downtimes"`
 	Paused           *failover.Paused    `json:"paused,omitempty"` // nil: Remora acts on its own
 	Observed         bool                `json:"observed"`         // another tool controls the cluster
-	// Suppressed are the actions that Remora does not start because the cluster is paused or observed.
+	// Suppressed are the actions that Remora does not start because the cluster is paused or
+	// observed.
 	Suppressed []string `json:"suppressed,omitempty"`
 	// Only the answer about a single cluster contains these. Proxies say where each ProxySQL sends
 	// writes. Plan are the remaining stages of the open recovery.

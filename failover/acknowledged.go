@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -69,7 +70,7 @@ func mayHaveReleasedCommits(f *facts) string {
 		return ""
 	}
 	ended := slices.ContainsFunc(f.prim.Views, func(v topology.View) bool { return v.Reach == topology.Refused })
-	return when(ended, "commits on primary %s were waiting for acknowledgements when its process ended, and MySQL "+
+	return phrase.When(ended, "commits on primary %s were waiting for acknowledgements when its process ended, and MySQL "+
 		"confirms such commits in a shutdown", f.primary)
 }
 
@@ -137,7 +138,7 @@ func (ch *choice) lacking() string {
 	st, ref := ch.prim.State, ch.reference()
 	waits := ref != nil && ref.SemiSync.SourceEnabled && ref.SemiSync.SourceActive
 	if ch.positioning == (byCoordinates{}) {
-		return when(ref != nil && !waits, "semi-sync was off on primary %s when it was last read, %s, "+
+		return phrase.When(ref != nil && !waits, "semi-sync was off on primary %s when it was last read, %s, "+
 			"and without GTID it is unknown what it had executed", ch.primary, ch.ago(ch.prim.ReadAt))
 	}
 	// Two servers are never read at the same instant: a living primary continues, and
@@ -345,7 +346,7 @@ func (ch *choice) awaitMore() {
 			Rule: "known_loss", Subject: i.Addr, Overridable: true,
 			Sentence: fmt.Sprintf("%s has just started and lacks %s that %s had (read %s); "+
 				"Remora waits for %s for another %s: %s",
-				ch.best.addr(), rest.amount(), i.Addr, ch.ago(i.ReadAt), i.Addr, span(left), rest),
+				ch.best.addr(), rest.amount(), i.Addr, ch.ago(i.ReadAt), i.Addr, phrase.Duration(left), rest),
 			Change: fmt.Sprintf("start %s, wait, or force it", i.Addr),
 		})
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -56,7 +57,8 @@ func withoutGTIDPositioning(f *facts) bool {
 // MariaDB that disables GTID until the next repoint.
 func mayBeDrained(f *facts, i *topology.Instance, src *topology.Source) bool {
 	last := f.c.Last
-	return last != nil && !last.Intent.Positions && i.State.Flavor == "mariadb" && !src.GTID && src.IO == topology.ThreadNo
+	return last != nil && !last.Intent.Positions && i.State.Flavor == "mariadb" && !src.GTID &&
+		src.IO == topology.ThreadNo
 }
 
 // channelByPosition is the channel by which an instance replicates directly from another one
@@ -107,7 +109,7 @@ func incomparable(s *selection, x *candidate) string {
 		return ""
 	}
 	if !x.st.IsReplica() {
-		return when(mayBeTarget(s.facts, x.addr()) && x.received.log.IsZero(),
+		return phrase.When(mayBeTarget(s.facts, x.addr()) && x.received.log.IsZero(),
 			"%s no longer has a source, and its position in the binary log of %s is unknown", x.addr(), s.primary)
 	}
 	src := channelByPosition(s.facts, x.inst, s.primary)
@@ -218,7 +220,8 @@ func awaitAnchor(p *planner, i *topology.Instance, src *topology.Source) (Step, 
 		!p.planned(CatchUp, i.Addr)
 	return Step{
 		Do: CatchUp, Target: i.Addr, At: an.Source, Wait: joinWait, Optional: true,
-		Why: fmt.Sprintf("%s can follow %s from position %s of the binary log of %s", i.Addr, p.target, an.Source, p.in.From),
+		Why: fmt.Sprintf("%s can follow %s from position %s of the binary log of %s", i.Addr, p.target, an.Source,
+			p.in.From),
 	}, comes
 }
 
@@ -348,5 +351,5 @@ func wrongSourceReason(f *facts, i *topology.Instance) string {
 		return ""
 	}
 	_, why := joinAtAnchor(f, i)
-	return colon(why)
+	return phrase.Colon(why)
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/remora-ha/remora/failover/phrase"
 )
 
 // Answer answers the question "Can clients write?" for one cluster or for the whole fleet.
@@ -72,7 +74,8 @@ func worstAnswer(clusters []*Answer) Answer {
 	case len(clusters) == 1:
 		return Answer{Possible: WritesPossible, Headline: "Clients can write"}
 	default:
-		return Answer{Possible: WritesPossible, Headline: fmt.Sprintf("Clients can write in all %d clusters", len(clusters))}
+		return Answer{Possible: WritesPossible,
+			Headline: fmt.Sprintf("Clients can write in all %d clusters", len(clusters))}
 	}
 }
 
@@ -116,7 +119,7 @@ func Summary(state State, w Writes, findings []Finding, open *Intent) string {
 		return strings.TrimSuffix(first, ".")
 	case len(findings) > 0 && findings[0].Priority < advice:
 		first, _, _ := strings.Cut(findings[0].Sentence, "; ")
-		return strings.TrimSuffix(sentence(first), ".")
+		return strings.TrimSuffix(phrase.Sentence(first), ".")
 	default:
 		return string(state)
 	}

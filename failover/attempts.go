@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -74,5 +75,5 @@ func describeFailure(f *facts, stage Stage) string {
 	if last == nil {
 		return ""
 	}
-	return fmt.Sprintf("; %s has failed for %s: %s", last.Step, span(f.s.Taken.Sub(last.First)), last.Error)
+	return fmt.Sprintf("; %s has failed for %s: %s", last.Step, phrase.Duration(f.s.Taken.Sub(last.First)), last.Error)
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -180,7 +181,7 @@ func (s *selection) describe(x *candidate) Candidate {
 	case x.level == 0:
 		c.Rank = append(c.Rank, "no instance received more")
 	default:
-		c.Rank = append(c.Rank, fmt.Sprintf("%s received more", plural(x.level, "instance", "instances")))
+		c.Rank = append(c.Rank, fmt.Sprintf("%s received more", phrase.Count(x.level, "instance")))
 	}
 	c.Rank = append(c.Rank, "promotion rule "+string(x.rule.Promotion))
 	if x.rule.DataCenter != "" {
@@ -195,7 +196,7 @@ func (s *selection) describe(x *candidate) Candidate {
 		c.Rank = append(c.Rank, topology.JoinAddrs(x.lost)+" could not follow it")
 	}
 	if x.lagKnown {
-		c.Rank = append(c.Rank, "lag "+span(x.lag))
+		c.Rank = append(c.Rank, "lag "+phrase.Duration(x.lag))
 	} else {
 		c.Rank = append(c.Rank, "lag unknown")
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -72,9 +73,9 @@ func writerFailure(f *facts, p topology.Proxy) (cause, action string) {
 	if x == nil {
 		return "", ""
 	}
-	cause = sentence(describeProxyFailure(p, x))
+	cause = phrase.Sentence(describeProxyFailure(p, x))
 	if users := describeRefusedUsers(f, f.primary); users != "" {
-		return cause + " " + sentence(users), fmt.Sprintf("Create or unlock the account on %s. If its plugin is "+
+		return cause + " " + phrase.Sentence(users), fmt.Sprintf("Create or unlock the account on %s. If its plugin is "+
 			"missing, change it with ALTER USER and IDENTIFIED WITH.", f.primary)
 	}
 	if x.IsLagged {
@@ -134,8 +135,9 @@ func compareAccounts(f *facts, a, model topology.Addr) string {
 			refused[user] = true
 		}
 	}
-	return when(len(refused) > 0, "%s of ProxySQL cannot log in to %s: the account is missing, locked or expired, "+
-		"or its authentication plugin is not loaded", "user "+joinNames(slices.Sorted(maps.Keys(refused))), a)
+	return phrase.When(len(refused) > 0,
+		"%s of ProxySQL cannot log in to %s: the account is missing, locked or expired, "+
+			"or its authentication plugin is not loaded", "user "+phrase.List(slices.Sorted(maps.Keys(refused))), a)
 }
 
 func refusesUsers(s *selection, x *candidate) string { return describeRefusedUsers(s.facts, x.addr()) }
@@ -160,13 +162,13 @@ func privilegedSessions(f *facts) []check {
 		}
 	}
 	if len(active) == 0 {
-		return []check{met(name, "%s can write to %s in spite of read_only, and will be disconnected", joinNames(all),
+		return []check{met(name, "%s can write to %s in spite of read_only, and will be disconnected", phrase.List(all),
 			f.primary)}
 	}
 	return []check{unmet(name, Refusal{
 		Rule: "privileged_session", Subject: f.primary, Overridable: true,
 		Sentence: fmt.Sprintf("%s is working on %s and can write in spite of read_only, so it could change the old "+
-			"primary after the switchover", joinNames(active), f.primary),
+			"primary after the switchover", phrase.List(active), f.primary),
 		Change: "stop that tool, revoke READ_ONLY ADMIN from its account, add it to mysql.keep_sessions_of if it " +
 			"only reads, or force it",
 	})}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -210,7 +211,7 @@ func requestReason(f *facts, what string) string {
 	if req.Force {
 		words = fmt.Sprintf("%s forced a %s", byWhom(req), what)
 	}
-	return words + colon(req.Reason)
+	return words + phrase.Colon(req.Reason)
 }
 
 func byWhom(req *Request) string {
@@ -227,7 +228,8 @@ func refuseRepeated(f *facts) []Refusal {
 		return nil
 	}
 	return []Refusal{{
-		Rule: "repeated", Sentence: fmt.Sprintf("request %s was carried out before: %s, %s is primary", req.ID, last.Outcome,
+		Rule: "repeated", Sentence: fmt.Sprintf("request %s was carried out before: %s, %s is primary", req.ID,
+			last.Outcome,
 			last.To),
 		Change: "send the request with a new id",
 	}}
@@ -312,7 +314,7 @@ func decideIdle(f *facts, findings []Finding) Decision {
 	}
 	d := Decision{Sentence: fmt.Sprintf("%s: %s is primary at epoch %d; %d of %s %s", f.s.Cluster, f.primary,
 		f.s.Route.Epoch,
-		running, plural(under, "replica", "replicas"), replicate)}
+		running, phrase.Count(under, "replica"), replicate)}
 	w := clientWrites(f)
 	switch {
 	case w.Possible != WritesPossible:

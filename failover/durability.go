@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -89,7 +90,7 @@ func mayCommit(p *planner) string {
 	}
 	words := topology.JoinAddrs(might)
 	if unknown > 0 {
-		words = plural(unknown, "replica that is not known here", "replicas that are not known here")
+		words = phrase.Plural(unknown, "replica that is not known here", "replicas that are not known here")
 		if len(might) > 0 {
 			words = topology.JoinAddrs(might) + " and " + words
 		}
@@ -143,7 +144,7 @@ func proxiesToAwait(p *planner) (nodes []string, why string) {
 	if len(missing) == 0 {
 		return nil, ""
 	}
-	words := fmt.Sprintf("%s may still send writes to %s", joinNames(missing), p.in.From)
+	words := fmt.Sprintf("%s may still send writes to %s", phrase.List(missing), p.in.From)
 	switch {
 	case p.p.Durability != policy.SemiSync || !p.takeOver:
 		return missing, words
@@ -161,5 +162,5 @@ func proxiesToAwait(p *planner) (nodes []string, why string) {
 			nodes = append(nodes, x.Node)
 		}
 	}
-	return nodes, fmt.Sprintf("%s may still send writes to %s", joinNames(nodes), p.in.From)
+	return nodes, fmt.Sprintf("%s may still send writes to %s", phrase.List(nodes), p.in.From)
 }

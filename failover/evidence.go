@@ -2,30 +2,18 @@ package failover
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
-
-// span formats a duration: 0.3s, 12s, 4m10s.
-func span(d time.Duration) string {
-	switch {
-	case d < 0:
-		return "0s"
-	case d < 10*time.Second:
-		return fmt.Sprintf("%.1fs", d.Seconds())
-	default:
-		return d.Round(time.Second).String()
-	}
-}
 
 func (f *facts) ago(t time.Time) string {
 	if t.IsZero() {
 		return "never"
 	}
-	return span(f.s.Taken.Sub(t)) + " ago"
+	return phrase.Duration(f.s.Taken.Sub(t)) + " ago"
 }
 
 var reachWords = map[topology.Reach]string{
@@ -67,7 +55,7 @@ func replicaEvidence(f *facts, source topology.Addr) []string {
 			lines = append(lines, fmt.Sprintf("%s: not readable (%s), last read %s", r.Addr, r.Reach, f.ago(r.ReadAt)))
 		case src.Silence != nil:
 			lines = append(lines, fmt.Sprintf("%s: IO thread %s, silent for %s",
-				r.Addr, orUnknown(src.IO), span(src.Silence.D())))
+				r.Addr, orUnknown(src.IO), phrase.Duration(src.Silence.D())))
 		default:
 			lines = append(lines, fmt.Sprintf("%s: IO thread %s", r.Addr, orUnknown(src.IO)))
 		}
@@ -111,21 +99,6 @@ func addrs(list []*topology.Instance) []topology.Addr {
 	return names
 }
 
-// plural adds the form of a noun that fits a number: "1 replica", "2 replicas".
-func plural(n int, one, many string) string {
-	if n == 1 {
-		return fmt.Sprintf("%d %s", n, one)
-	}
-	return fmt.Sprintf("%d %s", n, many)
-}
-
-func joinNames(names []string) string {
-	if n := len(names); n > 1 {
-		return strings.Join(names[:n-1], ", ") + " and " + names[n-1]
-	}
-	return strings.Join(names, "")
-}
-
 // downtimeNote completes a sentence about an instance if all of its replicas are in downtime.
 func downtimeNote(f *facts, source topology.Addr) string {
 	replicas := f.replicasOf(source)
@@ -134,5 +107,5 @@ func downtimeNote(f *facts, source topology.Addr) string {
 			return ""
 		}
 	}
-	return when(len(replicas) > 0, "; all of its replicas are in downtime")
+	return phrase.When(len(replicas) > 0, "; all of its replicas are in downtime")
 }

@@ -21,8 +21,8 @@ func Examine(c *Case) Verdict {
 	if v.Decision.Intent == nil {
 		return v
 	}
-	// This is a forecast: it assumes that the intent is committed now, with an epoch that no proxy has
-	// applied yet.
+	// This is a forecast: it assumes that the intent is committed now, with an epoch that no proxy
+	// has applied yet.
 	in := *v.Decision.Intent
 	in.Epoch = c.Snapshot.Route.Epoch + 1
 	for _, p := range c.Snapshot.Proxies {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -15,8 +16,8 @@ type Heartbeats struct {
 	Primary topology.Addr `json:"primary,omitempty"` // the server on which they are written
 	// Stall is set while no heartbeat commits.
 	Stall *Stall `json:"stall,omitempty"`
-	// Unavailable says why the leader cannot use the table. It then tests commits with a write that is
-	// not replicated.
+	// Unavailable says why the leader cannot use the table. It then tests commits with a write that
+	// is not replicated.
 	Unavailable string             `json:"unavailable,omitempty"`
 	Replicas    []ReplicaHeartbeat `json:"replicas,omitempty"`
 }
@@ -157,8 +158,9 @@ func describeStall(f *facts, s *Stall) string {
 		StalledByTransaction:     "a large transaction may be committing",
 		StalledByStorage:         "no lock, replica or large transaction explains it, so its disk probably hangs or is full",
 	}[s.Cause]
-	return fmt.Sprintf("primary %s has committed nothing for %s: %s%s", f.primary, span(f.s.Taken.Sub(s.Since)), cause,
-		colon(s.Error))
+	return fmt.Sprintf("primary %s has committed nothing for %s: %s%s", f.primary,
+		phrase.Duration(f.s.Taken.Sub(s.Since)), cause,
+		phrase.Colon(s.Error))
 }
 
 // cannotCommit says that the primary has to be replaced although it answers. Without GTID, Remora
@@ -171,7 +173,7 @@ func cannotCommit(f *facts) bool {
 
 // writesThatStall is the answer during a stall.
 func writesThatStall(f *facts, s *Stall) Writes {
-	w := impossible(sentence(describeStall(f, s)), "")
+	w := impossible(phrase.Sentence(describeStall(f, s)), "")
 	w.Since = s.Since
 	left := f.p.Heartbeat.FailoverAfter.D() - f.s.Taken.Sub(s.Since)
 	switch {
@@ -182,7 +184,7 @@ func writesThatStall(f *facts, s *Stall) Writes {
 	case s.Cause == StalledByTransaction:
 		w.Action = "Wait for the commit. " + forcedFailoverAdvice(f, "If the disk has failed")
 	case left > 0 && f.prim.State.GTIDMode == "ON" && len(heldBack(f)) == 0:
-		w.Cause += fmt.Sprintf(" Remora fails over in %s, unless a commit succeeds.", span(left))
+		w.Cause += fmt.Sprintf(" Remora fails over in %s, unless a commit succeeds.", phrase.Duration(left))
 	default:
 		w.Action = fmt.Sprintf("Check the disk of %s. ", f.primary) + forcedFailoverAdvice(f, "If that takes too long")
 	}
@@ -199,7 +201,7 @@ func refuseUnfenced(f *facts) []Refusal {
 	for _, p := range f.s.Proxies {
 		if p.Hung && !p.RoutesNothing() {
 			cause, action := closedProxy(f, p)
-			list = append(list, Refusal{Rule: "proxies", Sentence: clause(cause), Change: clause(action)})
+			list = append(list, Refusal{Rule: "proxies", Sentence: phrase.Clause(cause), Change: phrase.Clause(action)})
 		}
 	}
 	return list

@@ -3,6 +3,7 @@ package failover
 import (
 	"fmt"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 )
 
@@ -40,6 +41,6 @@ func stoppedByHook(f *facts) *Refusal {
 		Rule: "hook", Subject: f.primary, Overridable: true,
 		Sentence: fmt.Sprintf("failover %s was stopped %s: %s", last.Intent.ID, f.ago(last.Ended), last.Error),
 		Change: fmt.Sprintf("Remora tries again in %s; `remora recoveries %s` has the hook's output, "+
-			"and a forced failover ignores it", span(until.Sub(f.s.Taken)), last.Intent.ID),
+			"and a forced failover ignores it", phrase.Duration(until.Sub(f.s.Taken)), last.Intent.ID),
 	}
 }

@@ -3,6 +3,7 @@ package failover
 import (
 	"fmt"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -25,7 +26,7 @@ func injectExtra(f *facts, i *topology.Instance) (Step, bool) {
 	return Step{
 		Do: Inject, Target: f.primary, Until: extra,
 		Why: fmt.Sprintf("replica %s has %s that primary %s did not write, and %s: %s", i.Addr,
-			count(extra.Count()), f.primary, why, clip(extra)),
+			phrase.Count(extra.Count(), "transaction"), f.primary, why, clip(extra)),
 	}, !extra.Empty()
 }
 

@@ -3,6 +3,7 @@ package failover
 import (
 	"fmt"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -71,7 +72,7 @@ func servedWords(nodes []string) string {
 	if len(nodes) == 1 {
 		return fmt.Sprintf("the proxy of %s may still send it writes", nodes[0])
 	}
-	return fmt.Sprintf("the proxies of %s may still send it writes", joinNames(nodes))
+	return fmt.Sprintf("the proxies of %s may still send it writes", phrase.List(nodes))
 }
 
 // closeProxiesAdvice returns what an operator can do so that these proxies no longer send writes to
@@ -84,7 +85,7 @@ func closeProxiesAdvice(nodes []string) string {
 			"sidecar is silent, run"
 	}
 	for n, node := range nodes {
-		words += when(n > 0, " and") + fmt.Sprintf(" `remora node fenced %s`", node)
+		words += phrase.When(n > 0, " and") + fmt.Sprintf(" `remora node fenced %s`", node)
 	}
 	return words
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -77,7 +78,7 @@ func (ch *choice) expectedLoss() []string {
 	default:
 		loss = append(loss,
 			fmt.Sprintf("the last writes of primary %s are unknown: its last reading is %s old",
-				ch.primary, span(ch.s.Taken.Sub(ch.prim.ReadAt))))
+				ch.primary, phrase.Duration(ch.s.Taken.Sub(ch.prim.ReadAt))))
 	}
 	return loss
 }
@@ -108,7 +109,8 @@ func LostTransactions(c *Case) []string {
 		if rest.Empty() {
 			continue
 		}
-		sentence := fmt.Sprintf("%s of %s (read %s) that %s does not have: %s", count(rest.Count()), i.Addr, f.ago(i.ReadAt),
+		sentence := fmt.Sprintf("%s of %s (read %s) that %s does not have: %s", phrase.Count(rest.Count(), "transaction"),
+			i.Addr, f.ago(i.ReadAt),
 			c.Intent.To, clip(rest))
 		if i.Addr == c.Intent.From && f.p.Durability == policy.SemiSync && !c.Intent.Forced {
 			sentence += "; no replica had acknowledged them"
@@ -159,7 +161,7 @@ func discardedTransactions(f *facts, to *topology.Instance) []string {
 		}
 		if rest := keepOrigin(i.State.Lost, from).SubtractCertain(to.State.Executed.Union(from.Executed)); !rest.Empty() {
 			lost = append(lost, fmt.Sprintf("%s that %s had received and has lost, and %s does not have: %s",
-				count(rest.Count()), i.Addr, to.Addr, clip(rest)))
+				phrase.Count(rest.Count(), "transaction"), i.Addr, to.Addr, clip(rest)))
 		}
 	}
 	return lost
@@ -189,7 +191,7 @@ func unknownLoss(f *facts, in *Intent) string {
 		return fmt.Sprintf("writes of %s that no replica received are unknown: it was never read", in.From)
 	case !from.Fresh():
 		return fmt.Sprintf("writes of %s after its last reading, %s before the start of the %s, are unknown",
-			in.From, span(max(0, in.At.Sub(from.ReadAt))), in.Kind)
+			in.From, phrase.Duration(max(0, in.At.Sub(from.ReadAt))), in.Kind)
 	case from.ReadAt.Add(-from.State.Uptime.D()).After(in.At), !from.State.Lost.Empty(),
 		in.Code == codePrimaryLostTransactions:
 		return fmt.Sprintf("%s has restarted: it may have lost acknowledged transactions that it had not synced to disk",

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 )
 
@@ -49,9 +50,9 @@ func (r *Recovery) lossInWords(d policy.Durability) Loss {
 	case protected && r.lostOnlyUnacknowledged():
 		return Loss{Words: "no acknowledged transaction (durability: semi_sync)"}
 	case final:
-		return Loss{Words: count(known), Some: true}
+		return Loss{Words: phrase.Count(known, "transaction"), Some: true}
 	case known > 0:
-		return Loss{Words: fmt.Sprintf("at least %s (estimate)", count(known)), Some: true}
+		return Loss{Words: fmt.Sprintf("at least %s (estimate)", phrase.Count(known, "transaction")), Some: true}
 	case len(r.Lost) > 0, r.Intent.Code == codeRestartedUnsynced:
 		return Loss{Words: "perhaps some transactions", Some: true}
 	case r.Outcome == InProgress:

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -19,7 +20,7 @@ func describeMissingData(f *facts, a topology.Addr) string {
 	switch h := heartbeatOf(f, a); {
 	case h != nil && h.Missing > 0:
 		return fmt.Sprintf("%s lacks %s although its GTIDs claim them, so it has skipped transactions", a,
-			plural(int(min(h.Missing, 1<<30)), "heartbeat", "heartbeats"))
+			phrase.Plural(int(min(h.Missing, 1<<30)), "heartbeat", "heartbeats"))
 	case hasIDOfPrimary(f, i):
 		return fmt.Sprintf("%s has the server_id of primary %s, so it skips its transactions", a, f.primary)
 	}
@@ -29,14 +30,15 @@ func describeMissingData(f *facts, a topology.Addr) string {
 // describeForgotten says that a replica does not count as executed what it has applied.
 func describeForgotten(i *topology.Instance) string {
 	src := i.State.Source()
-	return when(src != nil && src.Forgotten, "%s has applied transactions that it does not count as executed, so its "+
-		"history was reset or its data were deleted", i.Addr)
+	return phrase.When(src != nil && src.Forgotten,
+		"%s has applied transactions that it does not count as executed, so its "+
+			"history was reset or its data were deleted", i.Addr)
 }
 
 func hasForgotten(_ *selection, x *candidate) string { return describeForgotten(x.inst) }
 
 func sharesServerID(s *selection, x *candidate) string {
-	return when(hasIDOfPrimary(s.facts, x.inst), "%s has the server_id of primary %s", x.addr(), s.primary)
+	return phrase.When(hasIDOfPrimary(s.facts, x.inst), "%s has the server_id of primary %s", x.addr(), s.primary)
 }
 
 func hasIDOfPrimary(f *facts, i *topology.Instance) bool {
@@ -119,7 +121,7 @@ func primaryLostTransactions(f *facts) []hit {
 	i, lost := lostByPrimary(f)
 	return hits(i != nil, func() hit {
 		return hit{f.primary, fmt.Sprintf("primary %s has restarted without %s that %s has: %s", f.primary,
-			count(lost.Count()), i.Addr, clip(lost)), nil}
+			phrase.Count(lost.Count(), "transaction"), i.Addr, clip(lost)), nil}
 	})
 }
 
@@ -146,8 +148,9 @@ func wasPrimary(f *facts, i *topology.Instance) bool {
 func refuseLastCopy(f *facts, i *topology.Instance, r RejoinRequest) *Refusal {
 	if holder, lost := lostByPrimary(f); holder != nil {
 		return &Refusal{Rule: "last_copy", Subject: i.Addr,
-			Sentence: fmt.Sprintf("primary %s has lost %s that %s has", f.primary, count(lost.Count()), holder.Addr),
-			Change:   fmt.Sprintf("promote a replica with `remora failover %s`", f.s.Cluster)}
+			Sentence: fmt.Sprintf("primary %s has lost %s that %s has", f.primary, phrase.Count(lost.Count(), "transaction"),
+				holder.Addr),
+			Change: fmt.Sprintf("promote a replica with `remora failover %s`", f.s.Cluster)}
 	}
 	x := rowsMayDiffer(f, i.Addr, f.primary)
 	var why string

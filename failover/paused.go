@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/remora-ha/remora/failover/phrase"
 )
 
 // Paused is a pause of all automatic actions of a cluster: failovers, rejoins and repairs.
@@ -48,7 +50,7 @@ func (p *Paused) String() string {
 	if !p.Until.IsZero() {
 		words += " until " + p.Until.UTC().Format(time.DateTime) + " UTC"
 	}
-	words += colon(p.Reason)
+	words += phrase.Colon(p.Reason)
 	switch {
 	case p.Also == nil:
 		return words
@@ -64,7 +66,7 @@ func (p *Paused) record(cluster string) string {
 	if !p.Until.IsZero() {
 		words += " until " + p.Until.UTC().Format(time.DateTime)
 	}
-	words += " UTC" + colon(p.Reason)
+	words += " UTC" + phrase.Colon(p.Reason)
 	if p.Also != nil {
 		words += "; " + p.Also.record(cluster)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -118,7 +119,7 @@ func (p *planner) promote() {
 	why := fmt.Sprintf("%s takes over from %s", p.target, p.in.From)
 	if missing := p.missing(); p.takeOver && len(missing) > 0 && !p.planned(CloseProxies, "") {
 		why += fmt.Sprintf("; %s did not acknowledge, but too few replicas are left to %s for it to commit anything",
-			joinNames(missing), p.in.From)
+			phrase.List(missing), p.in.From)
 	}
 	step := Step{Do: Promote, Target: p.target, SemiSync: plan, Events: eventsOf(p, p.in.From), Why: why}
 	step.TakeOver = p.takeOver && failedPromotion(p.facts, p.target) != nil // no other instance is fit
@@ -341,7 +342,8 @@ func (p *planner) movedTo(i *topology.Instance) topology.Addr {
 
 func (p *planner) repoint(a, source topology.Addr) Step {
 	return Step{Do: Repoint, Target: a, Source: source, SemiSync: replicaSemiSync(p.facts, p.s.Instance(a)),
-		Model: modelFor(p.facts, p.s.Instance(a), source), Optional: true, Why: fmt.Sprintf("%s follows the new primary", a)}
+		Model: modelFor(p.facts, p.s.Instance(a), source), Optional: true,
+		Why: fmt.Sprintf("%s follows the new primary", a)}
 }
 
 // modelFor returns another replica for a MySQL server that has no channel; empty if there is none.

@@ -144,7 +144,8 @@ func gatherTransactions(p *planner, ch *choice) {
 			drainCandidate(p, donor)
 		}
 		step := p.repoint(p.target, donor.addr())
-		step.Optional, step.TakeOver, step.Why = false, true, fmt.Sprintf("%s received more than %s", donor.addr(), p.target)
+		step.Optional, step.TakeOver, step.Why = false, true,
+			fmt.Sprintf("%s received more than %s", donor.addr(), p.target)
 		p.add(step)
 	}
 	wait := min(max(donorWait(p), policy.Duration(time.Second)), attemptWait)
@@ -229,7 +230,8 @@ func attachReplicas(p *planner) bool {
 		step.TakeOver = !step.Optional // nobody can write while a lock delays this step
 		counted++
 		i := p.s.Instance(step.Target)
-		if stop, may := stopStep(p, i); may && receivesFromOld(p, i) && !step.Optional && !p.planned(StopReceiving, i.Addr) {
+		if stop, may := stopStep(p, i); may && receivesFromOld(p, i) && !step.Optional &&
+			!p.planned(StopReceiving, i.Addr) {
 			stop.Optional = false
 			stops = append(stops, stop)
 		}

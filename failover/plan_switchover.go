@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -39,7 +40,7 @@ func (p *planner) switchover() {
 // giveUp says why the switchover cannot continue; empty if it can.
 func giveUp(p *planner) string {
 	if !p.in.Deadline.IsZero() && !p.s.Taken.Before(switchoverDeadline(p.facts)) {
-		why := fmt.Sprintf("not done within %s", span(p.in.Deadline.Sub(p.in.At)))
+		why := fmt.Sprintf("not done within %s", phrase.Duration(p.in.Deadline.Sub(p.in.At)))
 		if held := failoverGuards(p.facts); p.dead(p.in.From) && len(held) > 0 {
 			why += fmt.Sprintf("; %s died, and %s", p.in.From, held[0])
 		}
@@ -54,7 +55,7 @@ func giveUp(p *planner) string {
 	switch silent := silentSidecars(p); {
 	case len(silent) > 0 && p.fromOpen() && !p.in.Forced:
 		return fmt.Sprintf("%s was not heard of for its lease, and clients of its proxy would be turned away by %s",
-			joinNames(silent), p.in.From)
+			phrase.List(silent), p.in.From)
 	case to == nil:
 		return fmt.Sprintf("%s is not part of the cluster", p.in.To)
 	case to.Reach == topology.Down:
@@ -87,7 +88,7 @@ func silentSidecars(p *planner) []string {
 func pauseWrites(p *planner) {
 	if missing := p.missing(); len(missing) > 0 {
 		p.add(Step{Do: CloseProxies, Mode: topology.Paused, Why: fmt.Sprintf("%s may still send writes to %s",
-			joinNames(missing), p.in.From)})
+			phrase.List(missing), p.in.From)})
 	}
 }
 

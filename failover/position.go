@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -64,7 +65,7 @@ func (p position) amount() string {
 	if p.log != nil {
 		return "transactions"
 	}
-	return count(p.set.Count())
+	return phrase.Count(p.set.Count(), "transaction")
 }
 
 // String returns a short text for a sentence.

@@ -3,6 +3,7 @@ package failover
 import (
 	"fmt"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -101,10 +102,10 @@ func intermediate(dead bool, count func(tally) bool) func(*facts) []hit {
 				continue
 			}
 			words := fmt.Sprintf("intermediate primary %s answers, but of %s %d can be read and %d replicate",
-				i.Addr, plural(t.all, "replica", "replicas"), t.valid, t.running)
+				i.Addr, phrase.Count(t.all, "replica"), t.valid, t.running)
 			if dead {
 				words = fmt.Sprintf("intermediate primary %s is dead; of %s %d can be read",
-					i.Addr, plural(t.all, "replica", "replicas"), t.valid)
+					i.Addr, phrase.Count(t.all, "replica"), t.valid)
 			}
 			words += downtimeNote(f, i.Addr)
 			found = append(found, hit{i.Addr, words, append(observerEvidence(f, i), replicaEvidence(f, i.Addr)...)})

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -103,7 +104,7 @@ var primaryProblems = []Problem{
 			return hits(f.prim.Fresh() && !f.prim.State.Lost.Empty() && holder == nil, func() hit {
 				lost := f.prim.State.Lost
 				return hit{f.primary, fmt.Sprintf("primary %s no longer has %s that it had before, as after RESET MASTER: %s",
-					f.primary, count(lost.Count()), clip(lost)), nil}
+					f.primary, phrase.Count(lost.Count(), "transaction"), clip(lost)), nil}
 			})
 		},
 	},
@@ -115,7 +116,7 @@ var primaryProblems = []Problem{
 			return each(f.members(), func(i *topology.Instance) (string, bool) {
 				n := len(f.replicasOf(i.Addr))
 				return fmt.Sprintf("%s of a %s cluster is dead, and %s from it",
-						i.Addr, member(i), plural(n, "replica replicates", "replicas replicate")),
+						i.Addr, member(i), phrase.Plural(n, "replica replicates", "replicas replicate")),
 					member(i) != "" && n > 0 && f.dead(i.Addr)
 			})
 		},
@@ -199,7 +200,7 @@ func unreachable(f *facts, ring, lagging bool) []hit {
 		return []hit{{f.primary, stillReceives(f), append(observerEvidence(f, f.prim), replicaEvidence(f, f.primary)...)}}
 	case topology.Partial:
 		sentence := fmt.Sprintf("%s cannot reach primary %s: %d of %d sidecars, a majority is needed to call it dead",
-			joinNames(observersOfFailure(f, f.prim)), f.primary, len(observersOfFailure(f, f.prim)), len(f.s.Observers))
+			phrase.List(observersOfFailure(f, f.prim)), f.primary, len(observersOfFailure(f, f.prim)), len(f.s.Observers))
 		if len(observersOfFailure(f, f.prim)) > len(f.s.Observers)/2 {
 			sentence += ", and the others have not checked it yet"
 		}
@@ -220,10 +221,10 @@ func stillReceives(f *facts) string {
 			sentence += fmt.Sprintf("; %s shows no heartbeats: the primary is dead when the IO thread of %s loses it",
 				r.Addr, r.Addr)
 		case src.Silence == nil:
-			sentence += fmt.Sprintf("; the primary is dead when %s receives nothing for %s", r.Addr, span(limit))
+			sentence += fmt.Sprintf("; the primary is dead when %s receives nothing for %s", r.Addr, phrase.Duration(limit))
 		default:
 			sentence += fmt.Sprintf("; %s last heard from it %s ago: it is dead when nothing comes for another %s",
-				r.Addr, span(src.Silence.D()), span(limit-src.Silence.D()))
+				r.Addr, phrase.Duration(src.Silence.D()), phrase.Duration(limit-src.Silence.D()))
 		}
 	}
 	return sentence

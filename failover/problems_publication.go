@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -34,7 +35,7 @@ var publicationProblems = []Problem{
 			if len(p.Drift) == 0 || f.s.Taken.Sub(p.DriftAt) > driftShown {
 				return ""
 			}
-			return fmt.Sprintf("another tool changed store %s %s: %s", p.Store, f.ago(p.DriftAt), joinNames(p.Drift))
+			return fmt.Sprintf("another tool changed store %s %s: %s", p.Store, f.ago(p.DriftAt), phrase.List(p.Drift))
 		}),
 	},
 	{

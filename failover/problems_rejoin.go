@@ -3,6 +3,7 @@ package failover
 import (
 	"fmt"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -18,7 +19,7 @@ var rejoinProblems = []Problem{
 			for _, r := range f.c.Rejoins {
 				if r.Error == "" {
 					found = append(found, hit{r.Instance, fmt.Sprintf("Remora is making %s a replica again: %s, for %s%s",
-						r.Instance, r.Activity, span(f.s.Taken.Sub(r.Since)), startNote(f, r.Instance)), nil})
+						r.Instance, r.Activity, phrase.Duration(f.s.Taken.Sub(r.Since)), startNote(f, r.Instance)), nil})
 				}
 			}
 			return found
@@ -57,7 +58,8 @@ var rejoinProblems = []Problem{
 			}
 			for _, r := range f.c.Rejoins {
 				i := f.s.Instance(r.Instance)
-				if r.Error == "" || i == nil || f.unfinishedClone(i.Addr) != nil || f.s.Taken.Sub(r.Since) > failureReportedFor ||
+				if r.Error == "" || i == nil || f.unfinishedClone(i.Addr) != nil ||
+					f.s.Taken.Sub(r.Since) > failureReportedFor ||
 					i.Fresh() && f.s.ReplicatesFrom(i.Addr, f.primary) {
 					continue
 				}

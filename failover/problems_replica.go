@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -29,7 +30,8 @@ var replicaProblems = []Problem{
 		Action:  "Start the replica. If it no longer exists, run `remora forget`.",
 		match: func(f *facts) []hit {
 			return withViews(f, each(otherInstances(f), func(i *topology.Instance) (string, bool) {
-				return fmt.Sprintf("%s cannot be reached by %d of %d sidecars; last read %s", i.Addr, len(observersOfFailure(f, i)),
+				return fmt.Sprintf("%s cannot be reached by %d of %d sidecars; last read %s", i.Addr,
+						len(observersOfFailure(f, i)),
 						len(f.s.Observers), f.ago(i.ReadAt)),
 					i.Reach == topology.Down && replacedView(i) == nil
 			}))
@@ -103,7 +105,8 @@ var replicaProblems = []Problem{
 				}
 				lag, _ := replicaLag(f, i)
 				lag = max(lag, measuredLag(f, i.Addr)) - i.State.Source().Delay.D()
-				return fmt.Sprintf("replica %s lags by %s; lag.max is %s, readers.max_lag is %s", i.Addr, span(lag), f.p.Lag.Max,
+				return fmt.Sprintf("replica %s lags by %s; lag.max is %s, readers.max_lag is %s", i.Addr, phrase.Duration(lag),
+					f.p.Lag.Max,
 					f.p.Readers.MaxLag), lag > limit
 			})
 		},
@@ -118,8 +121,9 @@ var replicaProblems = []Problem{
 				if !i.Fresh() || !source.Fresh() || source.Addr == f.primary || src.IO != topology.ThreadConnecting {
 					return "", false
 				}
-				return fmt.Sprintf("replica %s cannot connect to its source %s, which the sidecars reach%s", i.Addr, source.Addr,
-					colon(src.IOError)), true
+				return fmt.Sprintf("replica %s cannot connect to its source %s, which the sidecars reach%s", i.Addr,
+					source.Addr,
+					phrase.Colon(src.IOError)), true
 			})
 		},
 	},
@@ -134,7 +138,7 @@ var replicaProblems = []Problem{
 				}
 				gap := notKept(f.prim.State, i.State)
 				return fmt.Sprintf("replica %s lacks %s that primary %s has purged: %s; it has to be cloned again", i.Addr,
-					count(gap.Count()), f.primary, clip(gap)), !gap.Empty()
+					phrase.Count(gap.Count(), "transaction"), f.primary, clip(gap)), !gap.Empty()
 			})
 		},
 	},
@@ -149,7 +153,8 @@ var replicaProblems = []Problem{
 					return "", false
 				}
 				extra := f.errant(i)
-				words := fmt.Sprintf("replica %s has %s that primary %s did not write: %s", i.Addr, count(extra.Count()),
+				words := fmt.Sprintf("replica %s has %s that primary %s did not write: %s", i.Addr,
+					phrase.Count(extra.Count(), "transaction"),
 					f.primary, clip(extra))
 				if f.prim.Fresh() && !i.State.Writable() {
 					words += "; " + describeSavedTransactions(f, i, extra)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -46,7 +47,7 @@ var replicationProblems = []Problem{
 			return each(f.direct, func(r *topology.Instance) (string, bool) {
 				src := f.s.ChannelTo(r, f.primary)
 				return fmt.Sprintf("replica %s cannot connect to primary %s, but the sidecars can%s",
-						r.Addr, f.primary, colon(src.IOError)),
+						r.Addr, f.primary, phrase.Colon(src.IOError)),
 					f.prim.Fresh() && r.Fresh() && src.IO == topology.ThreadConnecting
 			})
 		},
@@ -64,7 +65,7 @@ var semiSyncProblems = []Problem{
 		match: semiSync(func(s topology.SemiSync) bool { return s.Clients < s.WaitCount && s.Waiting > 0 },
 			func(a topology.Addr, s topology.SemiSync) string {
 				return fmt.Sprintf("commits wait on primary %s: %s, acknowledgements needed: %d, semi-sync replicas connected: %d",
-					a, plural(s.Waiting, "session waits", "sessions wait"), s.WaitCount, s.Clients)
+					a, phrase.Plural(s.Waiting, "session waits", "sessions wait"), s.WaitCount, s.Clients)
 			}),
 	},
 	{
@@ -131,8 +132,8 @@ var semiSyncProblems = []Problem{
 				}
 				s := i.State.SemiSync
 				return fmt.Sprintf("replica %s applies nothing: it waits for %s as if it were the primary, and has %s",
-						i.Addr, plural(s.WaitCount, "acknowledgement", "acknowledgements"),
-						plural(s.Clients, "semi-sync replica", "semi-sync replicas")),
+						i.Addr, phrase.Count(s.WaitCount, "acknowledgement"),
+						phrase.Count(s.Clients, "semi-sync replica")),
 					s.SourceEnabled && s.SourceActive && s.Waiting > 0 && s.Clients < max(s.WaitCount, 1)
 			})
 		},
@@ -149,10 +150,10 @@ func notEnoughSemiSync(f *facts) []hit {
 	switch {
 	case f.p.Durability == policy.SemiSync && ready < want:
 		return []hit{{f.primary, fmt.Sprintf("%s ready to acknowledge what primary %s writes; the policy waits for %d",
-			plural(ready, "semi-sync replica is", "semi-sync replicas are"), f.primary, want), nil}}
+			phrase.Plural(ready, "semi-sync replica is", "semi-sync replicas are"), f.primary, want), nil}}
 	case f.p.Durability != policy.SemiSync && s.SourceEnabled && !s.SourceActive:
 		return []hit{{f.primary, fmt.Sprintf("semi-sync is on for %s, but commits do not wait: %s connected, %d needed",
-			f.primary, plural(s.Clients, "semi-sync replica is", "semi-sync replicas are"), s.WaitCount), nil}}
+			f.primary, phrase.Plural(s.Clients, "semi-sync replica is", "semi-sync replicas are"), s.WaitCount), nil}}
 	}
 	return nil
 }
@@ -208,9 +209,9 @@ func stalledCommits(f *facts) string {
 		return ""
 	}
 	words := fmt.Sprintf("no commit has succeeded on primary %s for %s: %s for %s, and %s connected",
-		f.primary, span(s.Stalled.D()),
-		plural(s.Waiting, "session waits", "sessions wait"), plural(s.WaitCount, "acknowledgement", "acknowledgements"),
-		plural(s.Clients, "semi-sync replica is", "semi-sync replicas are"))
+		f.primary, phrase.Duration(s.Stalled.D()),
+		phrase.Plural(s.Waiting, "session waits", "sessions wait"), phrase.Count(s.WaitCount, "acknowledgement"),
+		phrase.Plural(s.Clients, "semi-sync replica is", "semi-sync replicas are"))
 	have := unacknowledged(f)
 	if len(have) == 0 {
 		return words + ", which have not received the transactions: check whether they can write their relay logs, " +
@@ -256,11 +257,4 @@ func (f *facts) waitCount(i *topology.Instance) int {
 		return 1
 	}
 	return max(f.p.WaitCount, 1)
-}
-
-func colon(text string) string {
-	if text == "" {
-		return ""
-	}
-	return ": " + text
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -79,7 +80,7 @@ var routingProblems = []Problem{
 			var found []hit
 			for _, s := range f.s.Sidecars {
 				if len(s.Trouble) > 0 {
-					found = append(found, hit{sentence: fmt.Sprintf("sidecar %s: %s", s.Node, joinNames(s.Trouble))})
+					found = append(found, hit{sentence: fmt.Sprintf("sidecar %s: %s", s.Node, phrase.List(s.Trouble))})
 				}
 			}
 			return found
@@ -141,18 +142,19 @@ var routingProblems = []Problem{
 				return ""
 			case p.CutoffMethod != "":
 				return fmt.Sprintf("the proxy of %s does not answer and was cut off (%s), so it routes nothing%s",
-					p.Node, p.CutoffMethod, colon(p.Error))
+					p.Node, p.CutoffMethod, phrase.Colon(p.Error))
 			case p.ProcessEnded:
 				return fmt.Sprintf("the proxy of %s does not run: it routes nothing", p.Node)
 			case p.NeverReached:
 				return fmt.Sprintf("the proxy of %s does not answer, and it is unknown what it routes; %s%s",
-					p.Node, describeProxyWait(f), colon(p.Error))
+					p.Node, describeProxyWait(f), phrase.Colon(p.Error))
 			case p.Hung && f.s.Taken.Sub(p.Seen) > f.p.Detection.Fresh.D() && !p.LeaseExpired:
 				return fmt.Sprintf("the proxy of %s did not answer when its sidecar last reported, %s, so the end of the lease "+
-					"closes nothing: stop it, then `remora node fenced %s`; %s", p.Node, f.ago(p.Seen), p.Node, describeProxyWait(f))
+					"closes nothing: stop it, then `remora node fenced %s`; %s", p.Node, f.ago(p.Seen), p.Node,
+					describeProxyWait(f))
 			case p.Hung:
 				return fmt.Sprintf("the proxy of %s does not answer, so it cannot be closed; %s (proxysql.when_hung stops it)%s",
-					p.Node, describeProxyWait(f), colon(p.Error))
+					p.Node, describeProxyWait(f), phrase.Colon(p.Error))
 			case p.Seen.IsZero():
 				return fmt.Sprintf("the sidecar of %s has been silent since this leader started", p.Node)
 			case p.LeaseExpired:
@@ -160,7 +162,7 @@ var routingProblems = []Problem{
 					"writes, at epoch %d of %d", p.Node, f.ago(p.Seen), p.Epoch, want)
 			}
 			return fmt.Sprintf("the proxy of %s is behind, at epoch %d of %d; its sidecar last reported %s%s",
-				p.Node, p.Epoch, want, f.ago(p.Seen), colon(p.Error))
+				p.Node, p.Epoch, want, f.ago(p.Seen), phrase.Colon(p.Error))
 		}),
 	},
 	{
@@ -186,7 +188,8 @@ var routingProblems = []Problem{
 			if len(p.Drift) == 0 || f.c.Observed {
 				return ""
 			}
-			return fmt.Sprintf("another tool changed the proxy of %s, and Remora restored it: %s", p.Node, joinNames(p.Drift))
+			return fmt.Sprintf("another tool changed the proxy of %s, and Remora restored it: %s", p.Node,
+				phrase.List(p.Drift))
 		}),
 	},
 }
@@ -244,7 +247,7 @@ func sidecarAlone(f *facts) []hit {
 		}
 		found = append(found, hit{
 			i.Addr,
-			fmt.Sprintf("%s cannot reach %s, but others can", joinNames(blamers), i.Addr),
+			fmt.Sprintf("%s cannot reach %s, but others can", phrase.List(blamers), i.Addr),
 			observerEvidence(f, i),
 		})
 	}

@@ -3,6 +3,7 @@ package failover
 import (
 	"fmt"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -124,7 +125,7 @@ var writerProblems = []Problem{
 					return "", false
 				}
 				words := fmt.Sprintf("%s has %s that primary %s does not have: %s",
-					i.Addr, count(extra.Count()), f.primary, clip(extra))
+					i.Addr, phrase.Count(extra.Count(), "transaction"), f.primary, clip(extra))
 				if !i.State.Writable() {
 					words += "; " + describeSavedTransactions(f, i, extra)
 				}
@@ -162,11 +163,4 @@ func readOnlyWords(st *topology.State) string {
 		return "super_read_only=1"
 	}
 	return "read_only=1"
-}
-
-func count(n uint64) string {
-	if n == 1 {
-		return "1 transaction"
-	}
-	return fmt.Sprintf("%d transactions", n)
 }

@@ -4,15 +4,54 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
-// ReadersOf returns the instances that should get reads now, sorted by address.
-func ReadersOf(c *Case) []topology.Reader {
+// ReadersOf returns the instances that should get reads now, sorted by address. A replica gets no
+// new reads if one of the repairs will stop its replication, unless no other reader remains.
+func ReadersOf(c *Case, repairs ...Step) []topology.Reader {
 	f := newFacts(c)
+	var stopped []topology.Addr
+	for _, s := range repairs {
+		if interruptsReplica(f, s) {
+			stopped = append(stopped, s.Target)
+		}
+	}
+	if list := eligibleReaders(f, f.primary, stopped...); slices.ContainsFunc(list, isServing) {
+		return list
+	}
 	return eligibleReaders(f, f.primary)
+}
+
+func isServing(r topology.Reader) bool { return !r.Leaving }
+
+// interruptsReplica says that a repair stops replication on a working replica for a moment.
+// ProxySQL would shun it then, and end the reads that are running there.
+func interruptsReplica(f *facts, s Step) bool {
+	st := f.s.State(s.Target)
+	return s.Undo != "" || s.Do == SetSemiSync && s.SemiSync != nil && s.SemiSync.Replica && s.Target != f.primary &&
+		st != nil && !(st.SemiSync.ReplicaEnabled && st.SemiSync.ReplicaActive)
+}
+
+// withdrawalWait is how long a repair waits for the proxies to stop sending reads to its target.
+const withdrawalWait = time.Second
+
+// MustWithdrawReads says that the route has to change to [ReadersOf] before a repair can start.
+func MustWithdrawReads(c *Case, repair Step) bool {
+	return interruptsReplica(newFacts(c), repair) && c.Snapshot.Route.Serves(repair.Target) &&
+		!(topology.Route{Readers: ReadersOf(c, repair)}).Serves(repair.Target)
+}
+
+// AwaitsWithdrawal says that a repair cannot start yet, because its target may still get new reads.
+func AwaitsWithdrawal(c *Case, repair Step) bool {
+	s := &c.Snapshot
+	return MustWithdrawReads(c, repair) || interruptsReplica(newFacts(c), repair) && !s.Route.Serves(repair.Target) &&
+		s.Taken.Sub(c.FirstSeen.Route) < withdrawalWait &&
+		slices.ContainsFunc(s.Proxies, func(p topology.Proxy) bool { return !p.LeaseExpired && p.Epoch < s.Route.Epoch })
 }
 
 // RouteTo returns the route with an open writer that CommitRoute and RollBack commit. The ledger
@@ -36,7 +75,7 @@ func ReadersWithout(route topology.Route, stopped []topology.Addr) []topology.Re
 	for n := range readers {
 		readers[n].Leaving = readers[n].Leaving || slices.Contains(stopped, readers[n].Addr)
 	}
-	if !slices.ContainsFunc(readers, func(r topology.Reader) bool { return !r.Leaving }) {
+	if !slices.ContainsFunc(readers, isServing) {
 		return route.Readers
 	}
 	return readers
@@ -54,7 +93,7 @@ func NodesStillReading(s *topology.Snapshot, a topology.Addr) []string {
 	return nodes
 }
 
-func eligibleReaders(f *facts, writer topology.Addr) []topology.Reader {
+func eligibleReaders(f *facts, writer topology.Addr, stopped ...topology.Addr) []topology.Reader {
 	if writer == "" {
 		return nil
 	}
@@ -62,7 +101,7 @@ func eligibleReaders(f *facts, writer topology.Addr) []topology.Reader {
 	serve := 0
 	for _, i := range f.members() {
 		// During a switchover, the old primary gets no new reads, but running ones can end.
-		leaving := f.downtime(i.Addr) != nil ||
+		leaving := f.downtime(i.Addr) != nil || slices.Contains(stopped, i.Addr) ||
 			f.c.Intent != nil && f.c.Intent.Kind == KindSwitchover && i.Addr == f.c.Intent.From
 		if i.Addr == writer || !mayRead(f, i, writer) || leaving && !f.s.Route.Reads(i.Addr) {
 			continue
@@ -133,7 +172,7 @@ func describeOwnFilters(f *facts, i *topology.Instance) string {
 		}) {
 		return ""
 	}
-	return fmt.Sprintf("%s replicates with filters%s", i.Addr, colon(src.Filters))
+	return fmt.Sprintf("%s replicates with filters%s", i.Addr, phrase.Colon(src.Filters))
 }
 
 // hasStoppedSource says that replication is stopped on an instance between the primary and a

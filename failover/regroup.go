@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -109,7 +110,7 @@ func whyNotReady(p *planner) string {
 		return fmt.Sprintf("%s and %s cannot both be read", p.in.From, p.in.To)
 	}
 	if lag, known := replicaLag(p.facts, to); !known || lag > p.p.Switchover.MaxLag.D() {
-		return fmt.Sprintf("%s lags by %s, more than %s", p.in.To, span(lag), p.p.Switchover.MaxLag)
+		return fmt.Sprintf("%s lags by %s, more than %s", p.in.To, phrase.Duration(lag), p.p.Switchover.MaxLag)
 	}
 	return ""
 }

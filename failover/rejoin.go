@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -82,7 +83,7 @@ func PlanRejoin(c *Case, r RejoinRequest) ([]Step, *Refusal) {
 	if r.Clone && cloneWouldWait(f, i) {
 		return nil, &Refusal{Rule: "clone", Subject: i.Addr,
 			Sentence: fmt.Sprintf("MySQL cannot clone primary %s while its commits wait for a replica", f.primary),
-			Change:   "start another replica; or, to accept writes that no replica has, " + clause(releaseForClone(f))}
+			Change:   "start another replica; or, to accept writes that no replica has, " + phrase.Clause(releaseForClone(f))}
 	}
 	if no := refuseLastCopy(f, i, r); no != nil && (r.Clone || r.Discard) {
 		return nil, no
@@ -143,11 +144,13 @@ func (byGTID) rejoin(f *facts, i *topology.Instance, r RejoinRequest) ([]Step, *
 	case !r.Discard:
 		return refuse("divergent", "revert them with --discard; if that is refused, "+replaceAllData(f, i),
 			"%s has %s that primary %s lacks: %s; %s",
-			i.Addr, count(extra.Count()), f.primary, clip(extra), describeSavedTransactions(f, i, extra))
+			i.Addr, phrase.Count(extra.Count(), "transaction"), f.primary, clip(extra),
+			describeSavedTransactions(f, i, extra))
 	}
 	return append(steps, Step{
 		Do: Discard, Target: i.Addr, Until: f.whole(i, extra), Wait: policy.Duration(acts[Discard].Limit),
-		Why: fmt.Sprintf("%s has %s that primary %s lacks, and Remora reverts them: %s", i.Addr, count(extra.Count()),
+		Why: fmt.Sprintf("%s has %s that primary %s lacks, and Remora reverts them: %s", i.Addr,
+			phrase.Count(extra.Count(), "transaction"),
 			f.primary, clip(extra)),
 	}), nil
 }
@@ -178,7 +181,7 @@ func FailsAgain(c *Case, r RejoinRequest) *Refusal {
 	}
 	return &Refusal{
 		Rule: "sql_error", Subject: i.Addr,
-		Sentence: fmt.Sprintf("replication of %s is stopped by %s%s", i.Addr, stop, colon(src.SQLError)),
+		Sentence: fmt.Sprintf("replication of %s is stopped by %s%s", i.Addr, stop, phrase.Colon(src.SQLError)),
 		Change: fmt.Sprintf(
 			"replace all data: remora rejoin %s %s --clone. If you have corrected the cause, use --restored",
 			f.s.Cluster, i.Addr),
@@ -283,7 +286,7 @@ func whyClone(f *facts, i *topology.Instance) string {
 	case describeMissingData(f, i.Addr) != "":
 		return describeMissingData(f, i.Addr)
 	case !extra.Empty():
-		return fmt.Sprintf("%s has %s that primary %s lacks", i.Addr, count(extra.Count()), f.primary)
+		return fmt.Sprintf("%s has %s that primary %s lacks", i.Addr, phrase.Count(extra.Count(), "transaction"), f.primary)
 	case i.State.Executed.Empty():
 		return fmt.Sprintf("%s is empty", i.Addr)
 	case src != nil && len(stoppedBy(src)) > 0 && remedyOf(stoppedBy(src)) <= awaitIt:
@@ -296,7 +299,7 @@ func whyClone(f *facts, i *topology.Instance) string {
 
 // whyNoClone returns the reason why a clone to an instance is impossible; empty if it is possible.
 func whyNoClone(f *facts, i *topology.Instance) string {
-	return when(f.p.Clone.Command == "" && i.State.Flavor == "mariadb",
+	return phrase.When(f.p.Clone.Command == "" && i.State.Flavor == "mariadb",
 		"MariaDB cannot clone itself, and the policy of cluster %s has no clone.command", f.s.Cluster)
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -149,7 +150,7 @@ func sourceFor(f *facts, i *topology.Instance) (source topology.Addr, why string
 		return "", ""
 	}
 	if !i.State.IsReplica() {
-		return f.primary, when(f.p.Rejoin != policy.RejoinManual,
+		return f.primary, phrase.When(f.p.Rejoin != policy.RejoinManual,
 			"%s has no source, and primary %s has all of its transactions",
 			i.Addr, f.primary)
 	}
@@ -163,7 +164,7 @@ func sourceFor(f *facts, i *topology.Instance) (source topology.Addr, why string
 	case known == nil || source == f.primary:
 		return "", "" // an operator has configured a source outside of the cluster
 	case wrongSource(f, i, known) != "":
-		return f.primary, when(f.p.Repair.WrongSource, "%s replicates from %s", i.Addr, wrongSource(f, i, known))
+		return f.primary, phrase.When(f.p.Repair.WrongSource, "%s replicates from %s", i.Addr, wrongSource(f, i, known))
 	case f.dead(source) && f.p.Failover == policy.Automatic && f.downtime(source) == nil && f.p.Repair.Orphans:
 		return guardianOf(f, i, known), fmt.Sprintf("%s replicates from %s, which is dead", i.Addr, source)
 	case couldReleaseCommits(f, i):

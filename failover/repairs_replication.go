@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -224,7 +225,7 @@ func hasMore(f *facts, i *topology.Instance) string {
 	}
 	extra := extraBeyond(f.prim.State, i.State).Subtract(savedBetween(f, i.Addr, time.Time{}, lastServed(f)))
 	if extra = extra.Subtract(wroteOn(f, i, extra)); !extra.Empty() {
-		return fmt.Sprintf("%s has %s that it lacks: %s", i.Addr, count(extra.Count()), clip(extra))
+		return fmt.Sprintf("%s has %s that it lacks: %s", i.Addr, phrase.Count(extra.Count(), "transaction"), clip(extra))
 	}
 	return ""
 }

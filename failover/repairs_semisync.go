@@ -3,6 +3,7 @@ package failover
 import (
 	"fmt"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -81,7 +82,7 @@ func sourceAdjustment(f *facts) (*SemiSyncPlan, string) {
 	case blockedCommits(f) != "" && attached < have && lastsFor(f, blockedCode, f.primary) >= f.p.SemiSync.Patience.D():
 		why := fmt.Sprintf(
 			"commits on primary %s have been blocked for %s, and semi_sync.blocked is degrade: it waits for %s from now on, and acknowledged transactions may be lost if it fails",
-			f.primary, f.p.SemiSync.Patience, plural(attached, "acknowledgement", "acknowledgements"))
+			f.primary, f.p.SemiSync.Patience, phrase.Count(attached, "acknowledgement"))
 		if attached == 0 {
 			return &SemiSyncPlan{}, why
 		}
@@ -148,9 +149,9 @@ func blockedCommits(f *facts) string {
 		return ""
 	}
 	return fmt.Sprintf("primary %s is blocked: %s for %s, %s attached and %s", f.primary,
-		plural(s.Waiting, "session waits", "sessions wait"), plural(s.WaitCount, "acknowledgement", "acknowledgements"),
-		plural(s.Clients, "semi-sync replica is", "semi-sync replicas are"),
-		plural(receivers, "replica receives", "replicas receive"))
+		phrase.Plural(s.Waiting, "session waits", "sessions wait"), phrase.Count(s.WaitCount, "acknowledgement"),
+		phrase.Plural(s.Clients, "semi-sync replica is", "semi-sync replicas are"),
+		phrase.Plural(receivers, "replica receives", "replicas receive"))
 }
 
 // blockedResolution says what Remora will do about blocked commits.
@@ -164,11 +165,12 @@ func blockedResolution(f *facts) string {
 		return "Remora does not manage its semi-sync: start replicas"
 	case f.p.SemiSync.Blocked == policy.BlockedWait:
 		return "writes wait until replicas return, because semi_sync.blocked is wait: no acknowledged transaction is lost" +
-			when(f.prim.State.Flavor == "mysql", "; do not shut down the primary, which would confirm the waiting commits")
+			phrase.When(f.prim.State.Flavor == "mysql",
+				"; do not shut down the primary, which would confirm the waiting commits")
 	case inactive(f) != nil:
 		return "writes wait until replicas return, because " + inactive(f).Sentence
 	case rest > 0:
-		return fmt.Sprintf("it continues with fewer in %s, because semi_sync.blocked is degrade", span(rest))
+		return fmt.Sprintf("it continues with fewer in %s, because semi_sync.blocked is degrade", phrase.Duration(rest))
 	default:
 		return "it continues with fewer, because semi_sync.blocked is degrade"
 	}
@@ -223,5 +225,5 @@ func acknowledgers(f *facts) []*topology.Instance {
 }
 
 func readyWords(n int) string {
-	return plural(n, "replica is ready", "replicas are ready") + " to acknowledge"
+	return phrase.Plural(n, "replica is ready", "replicas are ready") + " to acknowledge"
 }

@@ -100,23 +100,27 @@ var replicationErrors = map[int]replicationError{
 	1091: {byHand, "there is no such column or key", adviseSchema},
 	1146: {byHand, "there is no such table", adviseSchema},
 	1396: {byHand, "an account exists already, or is missing", adviseSchema},
-	1666: {byHand, "the source logs rows and the replica logs statements", "set binlog_format=ROW on the replica, then start replication"},
+	1666: {byHand, "the source logs rows and the replica logs statements",
+		"set binlog_format=ROW on the replica, then start replication"},
 	1535: {byHand, "the tables differ", adviseSchema},
 	1677: {byHand, "a column has another type", adviseSchema},
 
 	// The GTID sets or binary logs do not match.
-	1236:  {awaitIt, "the source cannot send what comes next", "its binary logs were purged, or the histories differ: the message says which; clone the replica again"},
-	1590:  {byHand, "an incident on the source", "the source lost events: clone the replica again"},
-	1950:  {byHand, "a GTID out of order", "somebody wrote on the replica: follow docs/operations.md#a-diverged-server"},
-	1951:  {byHand, "its position is missing on the source", "the histories differ: clone the replica again"},
-	1955:  {awaitIt, "its position is missing on the source", "the histories differ: clone the replica again"},
-	13114: {awaitIt, "the source cannot send what comes next", "its binary logs were purged, or the histories differ: the message says which; clone the replica again"},
+	1236: {awaitIt, "the source cannot send what comes next",
+		"its binary logs were purged, or the histories differ: the message says which; clone the replica again"},
+	1590: {byHand, "an incident on the source", "the source lost events: clone the replica again"},
+	1950: {byHand, "a GTID out of order", "somebody wrote on the replica: follow docs/operations.md#a-diverged-server"},
+	1951: {byHand, "its position is missing on the source", "the histories differ: clone the replica again"},
+	1955: {awaitIt, "its position is missing on the source", "the histories differ: clone the replica again"},
+	13114: {awaitIt, "the source cannot send what comes next",
+		"its binary logs were purged, or the histories differ: the message says which; clone the replica again"},
 	13119: {byHand, "an incident on the source", "the source lost events: clone the replica again"},
 
 	// The configuration is wrong.
-	1044:  {byHand, "the source denied access", adviseLogin},
-	1045:  {byHand, "the source denied access", adviseLogin},
-	1129:  {byHand, "the source blocks the host", "FLUSH LOCAL HOSTS on the source (MySQL: TRUNCATE TABLE performance_schema.host_cache)"},
+	1044: {byHand, "the source denied access", adviseLogin},
+	1045: {byHand, "the source denied access", adviseLogin},
+	1129: {byHand, "the source blocks the host",
+		"FLUSH LOCAL HOSTS on the source (MySQL: TRUNCATE TABLE performance_schema.host_cache)"},
 	1130:  {byHand, "the source denied access to the host", adviseLogin},
 	1142:  {byHand, "a privilege is missing", adviseLogin},
 	1153:  {byHand, "an event is larger than max_allowed_packet", adviseRoom},
@@ -162,11 +166,14 @@ var unsent = []struct {
 	replicationError
 }{
 	{"memory allocation failed reading log event", replicationError{startIt, "the source had no memory", ""}},
-	{"I/O error reading", replicationError{startIt, "the source could not read its binary log", "check the source's disk if the error returns"}},
-	{"truncated in the middle of event", replicationError{startIt, "the source's binary log ends within an event", "free some space on the source if the error returns; if it stays, switch over to another server"}},
+	{"I/O error reading", replicationError{startIt, "the source could not read its binary log",
+		"check the source's disk if the error returns"}},
+	{"truncated in the middle of event", replicationError{startIt, "the source's binary log ends within an event",
+		"free some space on the source if the error returns; if it stays, switch over to another server"}},
 	{"max_allowed_packet", replicationError{byHand, "an event is larger than max_allowed_packet", adviseRoom}},
 	{"same server_uuid/server_id", replicationError{byHand, "another replica has its server id or UUID", adviseTwin}},
-	{"GTID_MODE", replicationError{byHand, "the source's gtid_mode is not ON", "set gtid_mode on the source, then start replication"}},
+	{"GTID_MODE", replicationError{byHand, "the source's gtid_mode is not ON",
+		"set gtid_mode on the source, then start replication"}},
 }
 
 // stoppedBy lists the errors of the stopped threads of a channel, the worst first; none if both run

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -39,8 +40,9 @@ func (r Rescued) IsComplete() bool { return r.Note == "" }
 
 // String returns a part of a sentence: "saved as SQL in FILE on NODE".
 func (r Rescued) String() string {
-	words := fmt.Sprintf("saved as SQL in %s on %s (%s, %s)", r.File, r.Node, count(uint64(r.Transactions)),
-		plural(r.Changes, "change", "changes"))
+	words := fmt.Sprintf("saved as SQL in %s on %s (%s, %s)", r.File, r.Node,
+		phrase.Count(uint64(r.Transactions), "transaction"),
+		phrase.Count(r.Changes, "change"))
 	if !r.IsComplete() {
 		words = "not all " + words
 		words += "; " + r.Note
@@ -94,7 +96,8 @@ func savingsOf(f *facts, a topology.Addr, set gtid.Set) savings {
 func savedBetween(f *facts, a topology.Addr, since, then time.Time) gtid.Set {
 	var set gtid.Set
 	for i := range f.c.Rescued {
-		if r := &f.c.Rescued[i]; r.Instance == a && !r.Obsolete && r.IsComplete() && r.At.After(since) && r.At.Before(then) {
+		if r := &f.c.Rescued[i]; r.Instance == a && !r.Obsolete && r.IsComplete() && r.At.After(since) &&
+			r.At.Before(then) {
 			set = set.Union(r.Set)
 		}
 	}
@@ -139,7 +142,7 @@ func discardHarmless(f *facts, i *topology.Instance) (Step, bool) {
 	return Step{
 		Do: Discard, Target: i.Addr, Until: f.whole(i, extra), Wait: policy.Duration(acts[Discard].Limit),
 		Why: fmt.Sprintf("%s has %s that primary %s lacks, and they change no data of users: %s", i.Addr,
-			count(extra.Count()), f.primary, clip(extra)),
+			phrase.Count(extra.Count(), "transaction"), f.primary, clip(extra)),
 	}, true
 }
 
@@ -193,7 +196,8 @@ func saveExtra(f *facts, i *topology.Instance) (Step, bool) {
 func saveStep(f *facts, i *topology.Instance, set gtid.Set) Step {
 	return Step{
 		Do: SaveExtra, Target: i.Addr, Until: f.whole(i, set), Wait: policy.Duration(acts[SaveExtra].Limit),
-		Why: fmt.Sprintf("%s has %s that primary %s lacks: %s", i.Addr, count(set.Count()), f.primary, clip(set)),
+		Why: fmt.Sprintf("%s has %s that primary %s lacks: %s", i.Addr, phrase.Count(set.Count(), "transaction"), f.primary,
+			clip(set)),
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 )
 
@@ -23,7 +24,7 @@ func Rules() []Rule {
 		list = append(list, r.Rule)
 	}
 	for i := range list {
-		list[i].Action = sentence(list[i].Action)
+		list[i].Action = phrase.Sentence(list[i].Action)
 	}
 	slices.SortFunc(list, func(a, b Rule) int { return strings.Compare(a.Name, b.Name) })
 	return list
@@ -66,7 +67,8 @@ func (s *selection) refusals(x *candidate, p phase) []Refusal {
 		}
 		if sentence := r.find(s, x); sentence != "" {
 			list = append(list, Refusal{
-				Rule: r.Name, Subject: x.addr(), Sentence: sentence, Change: names.Replace(r.Action), Overridable: r.Overridable,
+				Rule: r.Name, Subject: x.addr(), Sentence: sentence, Change: names.Replace(r.Action),
+				Overridable: r.Overridable,
 			})
 		}
 	}
@@ -90,7 +92,7 @@ var promotionChecks = []promotionCheck{
 		if !x.lagKnown {
 			return fmt.Sprintf("%s does not report its lag", x.addr())
 		}
-		return fmt.Sprintf("%s lags by %s, at most %s", x.addr(), span(x.lag), s.p.Switchover.MaxLag)
+		return fmt.Sprintf("%s lags by %s, at most %s", x.addr(), phrase.Duration(x.lag), s.p.Switchover.MaxLag)
 	}},
 	{"GTID", func(_ *selection, x *candidate) string {
 		return fmt.Sprintf("%s received all transactions up to %s", x.addr(), x.received)
@@ -165,12 +167,4 @@ func checkOf(rule string) string {
 		}
 	}
 	return ""
-}
-
-// when returns a sentence if the condition holds.
-func when(cond bool, format string, args ...any) string {
-	if !cond {
-		return ""
-	}
-	return fmt.Sprintf(format, args...)
 }

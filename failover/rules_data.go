@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -17,18 +18,20 @@ func notReplicating(s *selection, x *candidate) string {
 	case !x.st.IsReplica():
 		return fmt.Sprintf("%s does not replicate", x.addr())
 	default:
-		return when(!s.related(x.addr()), "%s replicates from %s, not from primary %s", x.addr(), s.s.SourceOf(x.addr()),
+		return phrase.When(!s.related(x.addr()), "%s replicates from %s, not from primary %s", x.addr(),
+			s.s.SourceOf(x.addr()),
 			s.primary)
 	}
 }
 
 func withoutGTID(s *selection, x *candidate) string {
-	return when(s.positioning.lacksGTID(x.st.Source()) && !mayBeDraining(s.facts, x.inst),
+	return phrase.When(s.positioning.lacksGTID(x.st.Source()) && !mayBeDraining(s.facts, x.inst),
 		"%s does not use GTID positioning", x.addr())
 }
 
 func severalSources(_ *selection, x *candidate) string {
-	return when(x.st.MultiSource(), "%s replicates from several sources (%s), and a promotion would remove them all",
+	return phrase.When(x.st.MultiSource(),
+		"%s replicates from several sources (%s), and a promotion would remove them all",
 		x.addr(), channelsOf(x.st))
 }
 
@@ -51,7 +54,7 @@ func cannotApply(s *selection, x *candidate) string {
 		stoppedInTransaction(s.facts, x.inst) {
 		return ""
 	}
-	return fmt.Sprintf("%s cannot apply what it received%s", x.addr(), colon(src.SQLError))
+	return fmt.Sprintf("%s cannot apply what it received%s", x.addr(), phrase.Colon(src.SQLError))
 }
 
 func filtered(_ *selection, x *candidate) string {
@@ -59,11 +62,11 @@ func filtered(_ *selection, x *candidate) string {
 	if src == nil || src.Filters == "" {
 		return ""
 	}
-	return fmt.Sprintf("%s replicates with filters%s: it lacks data", x.addr(), colon(src.Filters))
+	return fmt.Sprintf("%s replicates with filters%s: it lacks data", x.addr(), phrase.Colon(src.Filters))
 }
 
 func delayedOnPurpose(_ *selection, x *candidate) string {
-	return when(delayed(x.st), "%s is delayed by %s on purpose", x.addr(), delayOf(x.st))
+	return phrase.When(delayed(x.st), "%s is delayed by %s on purpose", x.addr(), delayOf(x.st))
 }
 
 func delayOf(st *topology.State) topology.Duration {
@@ -74,8 +77,9 @@ func delayOf(st *topology.State) topology.Duration {
 }
 
 func hasErrant(s *selection, x *candidate) string {
-	return when(!toleratesErrant(s.facts, request{}) && !x.errant.Empty(), "%s has %s that primary %s did not write: %s",
-		x.addr(), count(x.errant.Count()), s.primary, clip(x.errant))
+	return phrase.When(!toleratesErrant(s.facts, request{}) &&
+		!x.errant.Empty(), "%s has %s that primary %s did not write: %s",
+		x.addr(), phrase.Count(x.errant.Count(), "transaction"), s.primary, clip(x.errant))
 }
 
 func cloneUnfinished(s *selection, x *candidate) string {
@@ -91,7 +95,7 @@ func mayLackRows(s *selection, x *candidate) string {
 
 func receivedNothing(s *selection, x *candidate) string {
 	executed := s.prim != nil && s.prim.State != nil && !s.prim.State.Executed.Empty()
-	return when(executed && x.inst.Fresh() && x.received.empty(),
+	return phrase.When(executed && x.inst.Fresh() && x.received.empty(),
 		"%s has received none of the transactions of primary %s", x.addr(), s.primary)
 }
 
@@ -100,8 +104,8 @@ func lacksPurged(s *selection, x *candidate) string {
 		return ""
 	}
 	gap := lacksForever(s.facts, s.prim.State, x.st)
-	return when(!gap.Empty(), "%s lacks %s that primary %s has purged, so it cannot catch up: %s",
-		x.addr(), count(gap.Count()), s.primary, clip(gap))
+	return phrase.When(!gap.Empty(), "%s lacks %s that primary %s has purged, so it cannot catch up: %s",
+		x.addr(), phrase.Count(gap.Count(), "transaction"), s.primary, clip(gap))
 }
 
 // beginsSwitchover says that a switchover is requested and has not started.
@@ -110,7 +114,8 @@ func (s *selection) beginsSwitchover() bool {
 }
 
 func indirect(s *selection, x *candidate) string {
-	return when(s.beginsSwitchover() && x.inst.Fresh() && !x.direct, "%s does not replicate directly from primary %s",
+	return phrase.When(s.beginsSwitchover() && x.inst.Fresh() &&
+		!x.direct, "%s does not replicate directly from primary %s",
 		x.addr(), s.primary)
 }
 
@@ -139,10 +144,10 @@ func outdated(s *selection, x *candidate) string {
 	if src := x.st.Source(); src != nil && src.LastLag != nil && src.IO != topology.ThreadYes && x.donor == nil {
 		missed = max(missed, missedTime(s.facts, src).D())
 	}
-	return when(lacks > 0 && missed > s.p.Lag.Max.D(),
+	return phrase.When(lacks > 0 && missed > s.p.Lag.Max.D(),
 		"%s lacks %s that primary %s had executed, and no instance can supply them: "+
 			"it received nothing for about %s while the primary was alive",
-		x.addr(), count(lacks), s.primary, span(missed))
+		x.addr(), phrase.Count(lacks, "transaction"), s.primary, phrase.Duration(missed))
 }
 
 func lagsTooMuch(s *selection, x *candidate) string {
@@ -153,9 +158,10 @@ func lagsTooMuch(s *selection, x *candidate) string {
 	case !x.lagKnown:
 		return fmt.Sprintf("%s has not applied all that it received, and its lag is unknown", x.addr())
 	case x.lag <= limit.D():
-		return fmt.Sprintf("%s has to fetch %s from %s, for which it may need more than %s", x.addr(), count(x.fetch),
+		return fmt.Sprintf("%s has to fetch %s from %s, for which it may need more than %s", x.addr(),
+			phrase.Count(x.fetch, "transaction"),
 			x.donor.addr(), limit)
 	default:
-		return fmt.Sprintf("%s lags by %s, more than %s", x.addr(), span(x.lag), limit)
+		return fmt.Sprintf("%s lags by %s, more than %s", x.addr(), phrase.Duration(x.lag), limit)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -12,26 +13,27 @@ import (
 // These promotion rules are about the server itself, its settings, and the policy.
 
 func unread(s *selection, x *candidate) string {
-	return when(!x.inst.Fresh(), "%s has no fresh reading (%s, last read %s)", x.addr(), x.inst.Reach,
+	return phrase.When(!x.inst.Fresh(), "%s has no fresh reading (%s, last read %s)", x.addr(), x.inst.Reach,
 		s.ago(x.inst.ReadAt))
 }
 
 func managedElsewhere(_ *selection, x *candidate) string {
-	return when(x.st.ManagedBy != "", "%s is managed by %s, which elects its own primary", x.addr(), x.st.ManagedBy)
+	return phrase.When(x.st.ManagedBy != "", "%s is managed by %s, which elects its own primary", x.addr(),
+		x.st.ManagedBy)
 }
 
 func otherFlavor(s *selection, x *candidate) string {
-	return when(x.inst.Fresh() && x.st.Flavor != clusterFlavor(s.facts),
+	return phrase.When(x.inst.Fresh() && x.st.Flavor != clusterFlavor(s.facts),
 		"%s runs %s and the cluster %s, which could not replicate from it",
 		x.addr(), x.st.Flavor, clusterFlavor(s.facts))
 }
 
 func beingRejoined(s *selection, x *candidate) string {
-	return when(rejoining(s.facts, x.addr()) != nil, "Remora is rejoining %s to the cluster", x.addr())
+	return phrase.When(rejoining(s.facts, x.addr()) != nil, "Remora is rejoining %s to the cluster", x.addr())
 }
 
 func mustNot(_ *selection, x *candidate) string {
-	return when(x.rule.Promotion == policy.MustNot, "%s has promotion rule must_not", x.addr())
+	return phrase.When(x.rule.Promotion == policy.MustNot, "%s has promotion rule must_not", x.addr())
 }
 
 func inDowntime(s *selection, x *candidate) string { return describeDowntime(s.facts, x.addr()) }
@@ -41,15 +43,15 @@ func describeDowntime(f *facts, a topology.Addr) string {
 	if d == nil {
 		return ""
 	}
-	words := fmt.Sprintf("%s is in downtime for another %s", a, span(d.Until.Sub(f.s.Taken)))
+	words := fmt.Sprintf("%s is in downtime for another %s", a, phrase.Duration(d.Until.Sub(f.s.Taken)))
 	if d.By != "" {
 		words += ", set by " + d.By
 	}
-	return words + colon(d.Reason)
+	return words + phrase.Colon(d.Reason)
 }
 
 func withoutLog(_ *selection, x *candidate) string {
-	return when(x.inst.Fresh() && (!x.st.LogBin || !x.st.LogReplicaUpdates),
+	return phrase.When(x.inst.Fresh() && (!x.st.LogBin || !x.st.LogReplicaUpdates),
 		"%s does not log what it replicates, so no replica could follow it", x.addr())
 }
 
@@ -61,19 +63,19 @@ func describeBinlogFilters(f *facts, i *topology.Instance) string {
 	}
 	own := i.State.BinlogFilters
 	same := f.prim != nil && f.prim.State != nil && f.prim.State.BinlogFilters == own // it never received them
-	return when(own != "" && !same, "%s does not log all that it replicates (%s), so its replicas would lack data",
+	return phrase.When(own != "" && !same, "%s does not log all that it replicates (%s), so its replicas would lack data",
 		i.Addr, own)
 }
 
 func inOtherDataCentre(s *selection, x *candidate) string {
 	from := s.p.Server(s.primary).DataCenter
-	return when(crosses(from, x.rule.DataCenter) && s.p.DataCenter.Cross == policy.Forbid,
+	return phrase.When(crosses(from, x.rule.DataCenter) && s.p.DataCenter.Cross == policy.Forbid,
 		"%s is in data centre %s, primary %s in %s", x.addr(), x.rule.DataCenter, s.primary, from)
 }
 
 func inOtherRegion(s *selection, x *candidate) string {
 	from := s.p.Server(s.primary).Region
-	return when(crosses(from, x.rule.Region) && s.p.DataCenter.CrossRegion == policy.Forbid,
+	return phrase.When(crosses(from, x.rule.Region) && s.p.DataCenter.CrossRegion == policy.Forbid,
 		"%s is in region %s, primary %s in %s", x.addr(), x.rule.Region, s.primary, from)
 }
 
@@ -82,13 +84,14 @@ func crosses(from, to string) bool { return from != "" && to != "" && from != to
 
 func tooNew(s *selection, x *candidate) string {
 	below, of := s.countLost(x, func(o *candidate) bool { return tooOld(s.facts, o.st, x.st) })
-	return when(2*below > of, "%s runs %s, newer than most of the replicas: %d of %d could not follow it", x.addr(),
+	return phrase.When(2*below > of, "%s runs %s, newer than most of the replicas: %d of %d could not follow it",
+		x.addr(),
 		x.st.Version, below, of)
 }
 
 func logsRows(s *selection, x *candidate) string {
 	refuse, of := s.countLost(x, func(o *candidate) bool { return refusesRows(x.st, o.st) })
-	return when(2*refuse > of, "%s logs rows, and %d of %d replicas log statements and could not replicate from it",
+	return phrase.When(2*refuse > of, "%s logs rows, and %d of %d replicas log statements and could not replicate from it",
 		x.addr(), refuse, of)
 }
 
@@ -116,8 +119,8 @@ func tooFewAcknowledge(s *selection, x *candidate) string {
 	}
 	replicas, behind := s.acknowledging(x)
 	have, want := len(replicas), s.waitCount(x.inst)
-	return when(have < want, "%s would have too few replicas to acknowledge its writes: %d, and durability needs %d%s",
-		x.addr(), have, want, colon(strings.Join(behind, "; ")))
+	return phrase.When(have < want, "%s would have too few replicas to acknowledge its writes: %d, and durability needs %d%s",
+		x.addr(), have, want, phrase.Colon(strings.Join(behind, "; ")))
 }
 
 // acknowledging lists the readable replicas that can acknowledge writes of x. `behind` says why
@@ -142,7 +145,7 @@ func (s *selection) acknowledging(x *candidate) (list []topology.Addr, behind []
 }
 
 func withoutPlugin(s *selection, x *candidate) string {
-	return when(s.p.Durability == policy.SemiSync && x.inst.Fresh() && x.st.SemiSync.NoSource,
+	return phrase.When(s.p.Durability == policy.SemiSync && x.inst.Fresh() && x.st.SemiSync.NoSource,
 		"%s has no plugin that waits for acknowledgements (rpl_semi_sync_source), and durability is semi_sync", x.addr())
 }
 
@@ -172,5 +175,5 @@ func refusesReplication(s *selection, x *candidate) string {
 
 func refusesApplications(s *selection, x *candidate) string {
 	why := refusesWrites(s.facts, x.inst)
-	return when(why != "", "nobody could write to %s: %s", x.addr(), why)
+	return phrase.When(why != "", "nobody could write to %s: %s", x.addr(), why)
 }

@@ -357,3 +357,20 @@ func TestWithAsyncNoReplicaWaitsForAcknowledgements(t *testing.T) {
 		t.Errorf("repairs: %v", steps)
 	}
 }
+
+func TestAReplicaGetsNoReadsWhileARepairRestartsItsReceiver(t *testing.T) {
+	b := three().semiSync(1).semi("b", func(s *topology.SemiSync) { s.ReplicaActive = false })
+	route := &b.c.Snapshot.Route
+	route.Readers = ReadersOf(&b.c)
+	repair := Repairs(&b.c)[0]
+	if !route.Serves(at("b")) || !MustWithdrawReads(&b.c, repair) || !AwaitsWithdrawal(&b.c, repair) {
+		t.Errorf("%s starts with the readers %+v", repair, route.Readers)
+	}
+	route.Readers, route.Epoch, b.c.FirstSeen.Route = ReadersOf(&b.c, repair), route.Epoch+1, noon
+	if route.Serves(at("b")) || !route.Serves(at("c")) || !AwaitsWithdrawal(&b.c, repair) {
+		t.Errorf("%s starts before the proxies have the readers %+v", repair, route.Readers)
+	}
+	if b.c.FirstSeen.Route = noon.Add(-withdrawalWait); AwaitsWithdrawal(&b.c, repair) {
+		t.Error("a proxy that does not answer blocks the repair")
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -112,20 +113,20 @@ func proxyChecks(f *facts) []check {
 			behind = append(behind, fmt.Sprintf("Remora does not change the proxy of %s: %s", p.Node, p.Conflict))
 		case p.RoutesNothing(): // its writer is fenced after a restart
 			cause, _ := closedProxy(f, p)
-			off = append(off, clause(cause))
+			off = append(off, phrase.Clause(cause))
 		case p.LeaseExpired:
 			behind, lost = append(behind, fmt.Sprintf("the sidecar of %s is silent, last report %s", p.Node,
 				f.ago(p.Seen))), append(lost, p.Node)
 		case p.Hung:
 			cause, action := closedProxy(f, p)
-			behind, hung = append(behind, clause(cause)), append(hung, clause(action))
+			behind, hung = append(behind, phrase.Clause(cause)), append(hung, phrase.Clause(action))
 		case p.Epoch < f.s.Route.Epoch:
 			behind = append(behind, fmt.Sprintf("the proxy of %s is behind, at epoch %d of %d%s", p.Node, p.Epoch,
-				f.s.Route.Epoch, colon(p.Error)))
+				f.s.Route.Epoch, phrase.Colon(p.Error)))
 		}
 	}
 	if len(behind) == 0 {
-		sentence := plural(len(f.s.Proxies), "proxy is", "proxies are")
+		sentence := phrase.Plural(len(f.s.Proxies), "proxy is", "proxies are")
 		if len(off) > 0 {
 			sentence = fmt.Sprintf("%d of %s", len(f.s.Proxies)-len(off), sentence)
 		}
@@ -140,7 +141,7 @@ func proxyChecks(f *facts) []check {
 	if len(lost) > 0 {
 		change = fmt.Sprintf("start the sidecar of %s, or run `remora switchover %s --force`. If a host is lost for good, "+
 			"follow \"A sidecar that is gone for good\" in docs/operations.md, which ends with `remora node forget %s`",
-			joinNames(lost), f.s.Cluster, lost[0])
+			phrase.List(lost), f.s.Cluster, lost[0])
 	}
 	// A hung proxy never confirms that it has paused. So a forced switchover would be rolled back.
 	return []check{unmet("proxies", Refusal{Rule: "proxies", Sentence: strings.Join(behind, "; "), Change: change,

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -123,19 +124,20 @@ func failing(f *facts) []hit {
 		if t == nil || !isExhausted(f, step) {
 			continue
 		}
-		words := fmt.Sprintf("%s was tried %s in %s and is needed again: %s", step, plural(t.Count, "time", "times"),
-			span(t.Last.Sub(t.First)), step.Why)
+		words := fmt.Sprintf("%s was tried %s in %s and is needed again: %s", step, phrase.Count(t.Count, "time"),
+			phrase.Duration(t.Last.Sub(t.First)), step.Why)
 		if t.Error != "" {
-			words = fmt.Sprintf("%s failed, tried %s in %s: %s", step, plural(t.Count, "time", "times"),
-				span(t.Last.Sub(t.First)), t.Error)
+			words = fmt.Sprintf("%s failed, tried %s in %s: %s", step, phrase.Count(t.Count, "time"),
+				phrase.Duration(t.Last.Sub(t.First)), t.Error)
 		}
 		if t.Solution != "" && !step.untiring() {
 			words = fmt.Sprintf("%s cannot succeed as it is: %s; "+
 				"Remora does not repeat it before the cluster has changed, or", step,
 				t.Error)
-			words += fmt.Sprintf(" for %s", span(t.First.Add(f.p.Repair.Window.D()).Sub(f.s.Taken)))
+			words += fmt.Sprintf(" for %s", phrase.Duration(t.First.Add(f.p.Repair.Window.D()).Sub(f.s.Taken)))
 		} else if !step.untiring() {
-			words += fmt.Sprintf("; Remora tries again in %s", span(t.First.Add(f.p.Repair.Window.D()).Sub(f.s.Taken)))
+			words += fmt.Sprintf("; Remora tries again in %s",
+				phrase.Duration(t.First.Add(f.p.Repair.Window.D()).Sub(f.s.Taken)))
 		}
 		found = append(found, hit{step.Target, words, []string{step.Why}})
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 )
 
@@ -39,7 +40,7 @@ func fleetWarnings(clusters []*Answer) (list []string) {
 	}
 	if more := len(list) - warningsShown; more > 0 {
 		return append(slices.Clip(list[:warningsShown]), fmt.Sprintf("The clusters have %s.",
-			plural(more, "more warning", "more warnings")))
+			phrase.Count(more, "more warning")))
 	}
 	return list
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -78,7 +79,7 @@ func explainWrites(f *facts) Writes {
 	switch {
 	case f.primary == "":
 		r := noRoute(f)
-		return impossible(sentence(r.Sentence), sentence(r.Change))
+		return impossible(phrase.Sentence(r.Sentence), phrase.Sentence(r.Change))
 	case in != nil && !in.Regroups() && !f.routed():
 		return impossible(fmt.Sprintf("The %s from %s to %s is in progress.", in.Kind, in.From, in.To),
 			cmp.Or(hungProxyAction(f), correctLogIn(f, in.To), waitingAction(f)))
@@ -90,7 +91,8 @@ func explainWrites(f *facts) Writes {
 		why := whyNotOpen(f)
 		if why == "" {
 			return impossible(
-				fmt.Sprintf("Primary %s is read-only (%s). Remora makes it writable.", f.primary, readOnlyWords(f.prim.State)), "")
+				fmt.Sprintf("Primary %s is read-only (%s). Remora makes it writable.", f.primary, readOnlyWords(f.prim.State)),
+				"")
 		}
 		return impossible(fmt.Sprintf("Primary %s is read-only (%s). Remora does not make it writable: %s.",
 			f.primary,
@@ -134,7 +136,7 @@ func waitingAction(f *facts) string {
 	if f.s.Taken.Sub(f.recoveryStart()) < usual || len(stages) == 0 || !stages[0][0].OnlyWaits() {
 		return ""
 	}
-	return sentence(strings.TrimPrefix(stages[0][0].Why, waiting))
+	return phrase.Sentence(strings.TrimPrefix(stages[0][0].Why, waiting))
 }
 
 // forcedFailoverAdvice returns the command for a forced failover and its cost, after a condition.
@@ -169,34 +171,14 @@ func correctLogIn(f *facts, to topology.Addr) string {
 		to)
 }
 
-// sentence adds a capital letter at the start, unless that is a name, and a full stop.
-func sentence(text string) string {
-	if text == "" {
-		return ""
-	}
-	first, _, _ := strings.Cut(text, " ")
-	if !strings.ContainsAny(first, ":_.0123456789") {
-		text = strings.ToUpper(text[:1]) + text[1:]
-	}
-	if strings.HasSuffix(text, ".") {
-		return text
-	}
-	return text + "."
-}
-
-// clause is the opposite of sentence. The text must not begin with a name.
-func clause(text string) string {
-	return strings.ToLower(text[:1]) + strings.TrimSuffix(text[1:], ".")
-}
-
 // writesBeforeFailover is the answer for a primary that has to be replaced. It says whether an
 // automatic failover will start.
 func writesBeforeFailover(f *facts) Writes {
 	w := Writes{Possible: WritesImpossible, Cause: fmt.Sprintf("Primary %s is dead.", f.primary)}
 	if lost := primaryLostTransactions(f); len(lost) > 0 {
-		w.Cause = sentence(lost[0].sentence)
+		w.Cause = phrase.Sentence(lost[0].sentence)
 	} else if cannotCommit(f) {
-		w.Cause = sentence(describeStall(f, stallOf(f)))
+		w.Cause = phrase.Sentence(describeStall(f, stallOf(f)))
 	}
 	held := heldBack(f)
 	if len(held) == 0 {
@@ -205,7 +187,7 @@ func writesBeforeFailover(f *facts) Writes {
 	}
 	first := mainReason(held)
 	w.Cause += " Remora does not fail over: " + first.Sentence + "."
-	w.Action = sentence(first.Change)
+	w.Action = phrase.Sentence(first.Change)
 	if slices.Contains(failoverGuards(f), first) && first.Rule != "known_loss" {
 		return w
 	}
@@ -274,7 +256,7 @@ func writesUnread(f *facts) Writes {
 		}
 	case f.prim != nil && f.prim.Reach == topology.Partial:
 		w.Cause = fmt.Sprintf("%s cannot reach primary %s, and the other sidecars have no new reading.",
-			joinNames(observersOfFailure(f, f.prim)), f.primary)
+			phrase.List(observersOfFailure(f, f.prim)), f.primary)
 	}
 	return w
 }
@@ -356,14 +338,14 @@ func writesThatWait(f *facts) Writes {
 			if len(unacknowledged(f)) > 0 && s.Stalled.D() < releaseTime {
 				do = resumeToRepair(f) // otherwise Remora ends the wait
 			}
-			return impossible(sentence(words), do)
+			return impossible(phrase.Sentence(words), do)
 		}
 		return Writes{Possible: WritesPossible}
 	}
 	causes, actions := whyNoAcknowledgement(f)
 	wait := "Commits wait for an acknowledgement; nothing is lost."
 	if f.p.Durability == policy.SemiSync && f.p.SemiSync.Manage && f.p.SemiSync.Blocked == policy.BlockedDegrade {
-		wait = sentence("commits wait for an acknowledgement; " + blockedResolution(f))
+		wait = phrase.Sentence("commits wait for an acknowledgement; " + blockedResolution(f))
 		if inactive(f) == nil {
 			actions = nil
 		}
@@ -491,14 +473,14 @@ func writesThroughProxies(f *facts) Writes {
 	w := Writes{Possible: WritesPossible, Cause: strings.Join(causes, " "), Action: strings.Join(actions, " ")}
 	switch {
 	case silent > 0 && silent == len(causes):
-		w.Possible, w.Affected = WritesUnknown, "Perhaps clients that use the proxy on "+joinNames(nodes)
+		w.Possible, w.Affected = WritesUnknown, "Perhaps clients that use the proxy on "+phrase.List(nodes)
 		if open := len(f.s.Proxies) - silent; open > 0 {
 			w.Cause += fmt.Sprintf(" Clients can write through the ProxySQL of %s.", others(open))
 		}
 	case len(causes) > 0 && len(causes) == len(f.s.Proxies):
 		w.Possible = WritesImpossible
 	case len(causes) > 0:
-		w.Possible, w.Affected = WritesPartly, "Clients that use the proxy on "+joinNames(nodes)
+		w.Possible, w.Affected = WritesPartly, "Clients that use the proxy on "+phrase.List(nodes)
 	}
 	return w
 }
@@ -536,7 +518,8 @@ func closedProxy(f *facts, p topology.Proxy) (cause, action string) {
 		return fmt.Sprintf("The ProxySQL of %s refuses Remora's login.", p.Node),
 			fmt.Sprintf("Correct proxysql.user and proxysql.password on %s.", p.Node)
 	}
-	return fmt.Sprintf("The ProxySQL of %s is closed for writes%s.", p.Node, colon(strings.TrimSuffix(p.Error, "."))), ""
+	return fmt.Sprintf("The ProxySQL of %s is closed for writes%s.", p.Node,
+		phrase.Colon(strings.TrimSuffix(p.Error, "."))), ""
 }
 
 // hungProxyAction names the hung proxies that an operator must stop before a recovery can continue.
@@ -556,7 +539,7 @@ func hungProxyAction(f *facts) string {
 	}
 	return fmt.Sprintf(
 		"Stop or restart the ProxySQL of %s, which does not answer: see docs/operations.md#a-proxysql-that-does-not-answer.",
-		joinNames(nodes))
+		phrase.List(nodes))
 }
 
 // heldBack returns the reasons that prevent an automatic failover, whether the primary is dead or

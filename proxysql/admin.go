@@ -70,7 +70,8 @@ func New(cfg Config, log *slog.Logger, onBreak func()) *Admin {
 	}
 	a := &Admin{cfg: cfg, log: log.With("proxysql", cfg.Addr), onBreak: onBreak, token: make(chan struct{}, 1),
 		id:      randomID(),
-		arrived: make(chan struct{}, 1), warned: map[string]string{}, refused: map[refusal]bool{}, easing: map[string]bool{},
+		arrived: make(chan struct{}, 1), warned: map[string]string{}, refused: map[refusal]bool{},
+		easing:    map[string]bool{},
 		insertIDs: true}
 	dsn := mysql.NewConfig()
 	dsn.User, dsn.Passwd, dsn.Net, dsn.Addr = cfg.User, cfg.Password, "tcp", cfg.Addr

@@ -51,8 +51,8 @@ var (
 	// ErrConflict: something else would move servers between the hostgroups, and Hostgroups.TakeOver
 	// is not set. Nothing was changed.
 	ErrConflict = errors.New("another tool manages the hostgroups")
-	// ErrUnreachable: the admin interface refused or closed the connection, or did not answer in time.
-	// It may have executed a running statement.
+	// ErrUnreachable: the admin interface refused or closed the connection, or did not answer in
+	// time. It may have executed a running statement.
 	ErrUnreachable = errors.New("the admin interface did not answer")
 	// ErrNotReadBack: ProxySQL accepted all statements, but runtime does not show the wanted state.
 	ErrNotReadBack = errors.New("not read back")

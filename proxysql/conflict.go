@@ -81,6 +81,7 @@ const (
 
 // leaveCluster stops the synchronisation of servers. Other settings are still synchronised.
 var leaveCluster = []statement{
-	{"stop the servers' sync", "UPDATE global_variables SET variable_value = '0' WHERE variable_name = '" + syncLimit + "'"},
+	{"stop the servers' sync", "UPDATE global_variables SET variable_value = '0' WHERE variable_name = '" + syncLimit +
+		"'"},
 	{"load admin variables", "LOAD ADMIN VARIABLES TO RUNTIME"},
 }

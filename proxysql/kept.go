@@ -25,7 +25,8 @@ func (a *Admin) KeptSessions(ctx context.Context) ([]diagnostics.KeptSessions, e
 func (a *Admin) keptSessions(ctx context.Context) ([]diagnostics.KeptSessions, error) {
 	rows, err := a.query(ctx, statement{"read idle sessions",
 		"SELECT user, cli_host, hostgroup, status_flags, COUNT(*) FROM stats_mysql_processlist " +
-			"WHERE command = 'Sleep' AND srv_host <> '' GROUP BY 1, 2, 3, 4 ORDER BY 5 DESC LIMIT " + strconv.Itoa(maxKeptGroups)})
+			"WHERE command = 'Sleep' AND srv_host <> '' GROUP BY 1, 2, 3, 4 ORDER BY 5 DESC LIMIT " +
+			strconv.Itoa(maxKeptGroups)})
 	if err != nil {
 		return nil, err
 	}

@@ -35,8 +35,9 @@ func (a *Admin) shareReaders(ctx context.Context) error {
 		return err
 	}
 	for _, st := range []statement{
-		{"add a query rule", fmt.Sprintf("INSERT INTO mysql_query_rules (rule_id, active, match_digest, multiplex, apply, comment) "+
-			"SELECT MIN(0, COALESCE(MIN(rule_id), 0)) - 1, 1, %s, 2, 0, %s FROM mysql_query_rules", literal(variablesPattern),
+		{"add a query rule", fmt.Sprintf(
+			"INSERT INTO mysql_query_rules (rule_id, active, match_digest, multiplex, apply, comment) "+
+				"SELECT MIN(0, COALESCE(MIN(rule_id), 0)) - 1, 1, %s, 2, 0, %s FROM mysql_query_rules", literal(variablesPattern),
 			literal(variablesComment))},
 		{"load query rules", "LOAD MYSQL QUERY RULES TO RUNTIME"},
 	} {

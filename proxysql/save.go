@@ -91,7 +91,8 @@ func (a *Admin) unsaved(ctx context.Context, of []subject) (int, error) {
 	if over := takingOver(of); len(over) > 0 {
 		for _, c := range claimTables {
 			if a.tables[c.table] {
-				parts = append(parts, fmt.Sprintf("SELECT COUNT(*) FROM disk.%s WHERE %s", c.table, names(c.hg, groupsOf(over))))
+				parts = append(parts, fmt.Sprintf("SELECT COUNT(*) FROM disk.%s WHERE %s", c.table,
+					names(c.hg, groupsOf(over))))
 			}
 		}
 		if a.cluster.peers > 0 {

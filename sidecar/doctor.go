@@ -31,8 +31,8 @@ const (
 	examineAll = 9 * time.Second
 	// maxExaminations is how many servers are examined at the same time.
 	maxExaminations = 32
-	// maxReports is how many users can examine the fleet at the same time, because that takes much CPU
-	// time and many connections. Others wait for startTime.
+	// maxReports is how many users can examine the fleet at the same time, because that takes much
+	// CPU time and many connections. Others wait for startTime.
 	maxReports = 2
 	startTime  = 2 * time.Second
 )

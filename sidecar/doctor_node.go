@@ -142,7 +142,8 @@ func (e *examiner) settings() map[string]string {
 		"nodes": nodes,
 		"lease": []any{lease.Heartbeat, lease.TTL, lease.FenceTime, lease.Failsafe},
 		"raft":  []any{raft.Heartbeat, raft.Election, raft.Lease},
-		"mysql": []any{servers.User, servers.ReplicationUser, servers.TLS.Mode, servers.ReplicationTLS, servers.ReplicationFiles, servers.ConnectRetry, servers.KillAfter, servers.KeepSessionsOf, servers.EnableEvents},
+		"mysql": []any{servers.User, servers.ReplicationUser, servers.TLS.Mode, servers.ReplicationTLS,
+			servers.ReplicationFiles, servers.ConnectRetry, servers.KillAfter, servers.KeepSessionsOf, servers.EnableEvents},
 	}
 	var consuls []any // without the addresses, because each node may use its own agent
 	for _, store := range e.cfg.Consul {

@@ -77,7 +77,8 @@ func (f *failsafe) confirmAll(ctx context.Context) error {
 	state := f.ports.Consensus.State()
 	for name := range state.Nodes {
 		if _, ok := f.cfg.Member(name); !ok {
-			return fmt.Errorf("node %s is registered and not in this node's configuration, so not all nodes can be asked", name)
+			return fmt.Errorf("node %s is registered and not in this node's configuration, so not all nodes can be asked",
+				name)
 		}
 	}
 	asked := f.lease.Ask()

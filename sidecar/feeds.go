@@ -4,13 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"reflect"
-	"regexp"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/server"
 	"github.com/remora-ha/remora/sidecar/leader"
@@ -138,11 +138,9 @@ func (f *clusterFeed) Next(ctx context.Context, after uint64) (server.Message, e
 // Close implements [api.Feed].
 func (f *clusterFeed) Close() { f.stop() }
 
-var durations = regexp.MustCompile(`[0-9]+(\.[0-9]+)?(µs|ms|s|m|h)\b`)
-
 // withoutAges returns a status without the values that change all the time.
 func withoutAges(c api.ClusterStatus) api.ClusterStatus {
-	text := func(t string) string { return durations.ReplaceAllString(t, "") }
+	text := phrase.WithoutDurations
 	c.Sentence, c.Activity, c.Writes.Cause, c.Writes.Action = text(c.Sentence), text(c.Activity), "", ""
 	c.Answer.Cause, c.Answer.Action, c.Answer.Activity = text(c.Answer.Cause), text(c.Answer.Action), ""
 	c.Instances, c.Findings, c.Proxies = slices.Clone(c.Instances), slices.Clone(c.Findings), slices.Clone(c.Proxies)

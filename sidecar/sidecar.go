@@ -160,9 +160,9 @@ func (s *Sidecar) describe() peer.Heartbeat {
 	return peer.Heartbeat{
 		Version: s.version, Proxies: s.local.States.All(), Files: s.rendering.Files(), Trouble: s.troubles(),
 		LoginFailures: s.tests.LoginFailures(), Notices: append(s.access.notices(), s.webhooks.Notices()...),
-		Acknowledged: s.local.Acknowledged.All(), Index: s.ports.Consensus.State().Index, 
-LedgerVersion: ledger.Version,
-		Proxy: s.ports.Proxy != nil, Holds: s.local.ClustersWithoutLease(),
+		Acknowledged: s.local.Acknowledged.All(), Index: s.ports.Consensus.State().Index,
+		LedgerVersion: ledger.Version,
+		Proxy:         s.ports.Proxy != nil, Holds: s.local.ClustersWithoutLease(),
 	}
 }
 

@@ -40,10 +40,12 @@ type Config struct {
 	// from REMORA_CONSUL_PREFIX.
 	Prefix string
 	// Env is added to the environment of the template's `env` functions and of the commands. Commands
-	// do not get the variables CONSUL_*, and REMORA_* that end in _PASSWORD or _TOKEN, of the process.
+	// do not get the variables CONSUL_*, and REMORA_* that end in _PASSWORD or _TOKEN, of the
+	// process.
 	Env map[string]string
-	// Socket is the socket of HAProxy: that of its master (haproxy -S), which also reaches sessions of
-	// workers from before a reload, or the stats socket. Empty: HAProxy changes only with the file.
+	// Socket is the socket of HAProxy: that of its master (haproxy -S), which also reaches sessions
+	// of workers from before a reload, or the stats socket. Empty: HAProxy changes only with the
+	// file.
 	Socket string
 	// SocketTimeout limits one switch through the socket; 0: DefaultSocketTimeout.
 	SocketTimeout time.Duration

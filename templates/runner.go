@@ -14,6 +14,9 @@ import (
 	"github.com/hashicorp/consul-template/config"
 	"github.com/hashicorp/consul-template/manager"
 	"github.com/hashicorp/consul-template/renderer"
+
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/internal/async"
 )
 
 // The delays between two attempts to reach Consul.
@@ -87,10 +90,7 @@ func (r *Runner) Run(ctx context.Context) {
 		case done:
 			return
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(delay):
-		}
+		async.Sleep(ctx, delay)
 	}
 }
 
@@ -104,10 +104,7 @@ func (r *Runner) Once(ctx context.Context) error {
 		} else if end != unreachable {
 			break
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(firstDelay):
-		}
+		async.Sleep(ctx, firstDelay)
 	}
 	if s := r.Status(); s.State != Rendered {
 		err := fmt.Errorf("%s: %s", s.Destination, s.Sentence)
@@ -262,7 +259,7 @@ func (r *Runner) set(s Status) {
 	defer r.reporting.Unlock()
 	r.mu.Lock()
 	s.Destination, s.Since = r.cfg.Destination, time.Now()
-	s.Sentence, s.Output = clip(redact(s.Sentence, r.token()), sentenceLimit), redact(s.Output, r.token())
+	s.Sentence, s.Output = phrase.Clip(redact(s.Sentence, r.token()), sentenceLimit), redact(s.Output, r.token())
 	if s.State != Rendered {
 		s.File = r.status.File
 	}

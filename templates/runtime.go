@@ -11,14 +11,16 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/remora-ha/remora/failover/phrase"
 )
 
 // The errors of Switch; test with errors.Is.
 var (
 	// ErrSocket: the socket refused or closed the connection, or did not answer in time.
 	ErrSocket = errors.New("HAProxy's socket did not answer")
-	// ErrNoBackend: HAProxy runs without the writer backend of the cluster. A reload with a newer file
-	// solves that.
+	// ErrNoBackend: HAProxy runs without the writer backend of the cluster. A reload with a newer
+	// file solves that.
 	ErrNoBackend = errors.New("HAProxy has no writer backend for the cluster")
 	// ErrNotSwitched: HAProxy accepted all commands, but does not show the wanted state.
 	ErrNotSwitched = errors.New("HAProxy was not switched")
@@ -150,7 +152,7 @@ func (s *haproxy) generation(ctx context.Context) (string, error) {
 			return strings.TrimSpace(pid), nil
 		}
 	}
-	return "", fmt.Errorf("%w: no process id in %q", ErrSocket, clip(answer, quoteLimit))
+	return "", fmt.Errorf("%w: no process id in %q", ErrSocket, phrase.Clip(strings.TrimSpace(answer), quoteLimit))
 }
 
 // switchWorker switches one worker to the writer.
@@ -180,7 +182,7 @@ func (s *haproxy) switchWorker(ctx context.Context, worker string) error {
 		return err
 	case s.ip == "" && have.up, s.ip != "" && (!have.up || !s.at(have)):
 		return fmt.Errorf("%w: it is at %s (taking traffic: %t); it said %q", ErrNotSwitched,
-			net.JoinHostPort(have.ip, have.port), have.up, clip(said, quoteLimit))
+			net.JoinHostPort(have.ip, have.port), have.up, phrase.Clip(strings.TrimSpace(said), quoteLimit))
 	}
 	return nil
 }
@@ -268,7 +270,7 @@ func (s *haproxy) state(ctx context.Context, worker string) (serverState, error)
 		}
 		return serverState{ip: row["srv_addr"], port: row["srv_port"], up: admin&maintenance == 0}, nil
 	}
-	return serverState{}, fmt.Errorf("%w: it said %q", ErrNoBackend, clip(answer, quoteLimit))
+	return serverState{}, fmt.Errorf("%w: it said %q", ErrNoBackend, phrase.Clip(strings.TrimSpace(answer), quoteLimit))
 }
 
 // send sends commands whose answers matter only in errors.
@@ -310,13 +312,4 @@ func (s *haproxy) ask(ctx context.Context, line string) (string, error) {
 		return fail(err)
 	}
 	return string(answer), nil
-}
-
-// clip shortens a text to n characters.
-func clip(s string, n int) string {
-	s = strings.TrimSpace(s)
-	if r := []rune(s); len(r) > n {
-		return string(r[:n]) + "…"
-	}
-	return s
 }

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"github.com/remora-ha/remora/internal/async"
 )
 
 // minAnswerTimeout is the shortest time limit for an answer of Consul.
@@ -103,7 +105,8 @@ func (w *watchdog) onOverdue() bool {
 // reportNoAnswer reports in the status that Consul does not answer.
 func (r *Runner) reportNoAnswer() {
 	text := fmt.Sprintf(
-		"Consul has not answered for %v, or lacks a key that the template waits for; the file stays as it is", r.answerTimeout())
+		"Consul has not answered for %v, or lacks a key that the template waits for; the file stays as it is",
+		r.answerTimeout())
 	if behind := r.behind(); behind != "" {
 		text += "; " + behind
 	}
@@ -115,10 +118,7 @@ func (r *Runner) reportNoAnswer() {
 func (r *Runner) awaitAnswer(ctx context.Context) {
 	for ctx.Err() == nil && !r.answers(ctx) {
 		r.reportNoAnswer()
-		select {
-		case <-ctx.Done():
-		case <-time.After(lastDelay):
-		}
+		async.Sleep(ctx, lastDelay)
 	}
 }
 

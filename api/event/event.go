@@ -58,6 +58,7 @@ const (
 // Kinds are all kinds, in the order of the documentation.
 var Kinds = []Kind{
 	FindingAppeared, FindingCleared, RecoveryStarted, RecoveryStep, RecoveryEnded, Suppressed, Paused, Resumed, Observed,
-	TakenOver, Acknowledged, DowntimeStarted, DowntimeEnded, InstanceDiscovered, InstanceForgotten, Rejoin, NodeRegistered,
+	TakenOver, Acknowledged, DowntimeStarted, DowntimeEnded, InstanceDiscovered, InstanceForgotten, Rejoin,
+	NodeRegistered,
 	NodeForgotten, NodeFenced, LeaderChanged, TokenCreated, TokenRevoked, SettingFixed, ConfigChanged,
 }

@@ -9,11 +9,11 @@ import (
 // Filter selects events. Its zero value selects all.
 type Filter struct {
 	Kinds []Kind
-	// Clusters are shell patterns of names. They also select a finding that one event reports for many
-	// clusters.
+	// Clusters are shell patterns of names. They also select a finding that one event reports for
+	// many clusters.
 	Clusters []string
-	// Priority selects only findings with this priority or a more urgent one, and all other events. 0:
-	// no limit.
+	// Priority selects only findings with this priority or a more urgent one, and all other events.
+	// 0: no limit.
 	Priority int
 	Manual   bool // only events with By
 }

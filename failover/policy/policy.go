@@ -268,8 +268,9 @@ func Default() Policy {
 		GTID:     GTIDStrict, Errant: ErrantRefuse, Rejoin: RejoinAuto, OnLeaseLoss: LeaseLossFence,
 		Clone: ClonePolicy{Timeout: d(2 * time.Hour)},
 		Repair: Repair{
-			WritableReplica: true, WrongSource: true, Orphans: true, BrokenReplication: true, Heartbeat: true, SaveExtra: true,
-			Stopped: StoppedLeave, Grace: d(time.Minute), ReadOnlyPrimary: ReadOnlyRestarted, Ring: RingLeave,
+			WritableReplica: true, WrongSource: true, Orphans: true, BrokenReplication: true, Heartbeat: true,
+			SaveExtra: true,
+			Stopped:   StoppedLeave, Grace: d(time.Minute), ReadOnlyPrimary: ReadOnlyRestarted, Ring: RingLeave,
 			Attempts: 5, Window: d(10 * time.Minute), Backoff: d(2 * time.Second),
 		},
 		Switchover: Switchover{Timeout: d(10 * time.Second), MaxLag: d(time.Second), Drain: d(2 * time.Second)},

@@ -22,9 +22,9 @@ type Repair struct {
 	Ring      RingRepair `yaml:"ring" json:"ring"`
 	// Heartbeat sets the heartbeat interval of replicas to detection.heartbeat if theirs is longer.
 	Heartbeat bool `yaml:"heartbeat" json:"heartbeat"`
-	// Attempts is the maximum number of attempts of one repair within Window. After that, Remora waits
-	// until Window has passed since the first attempt. The wait between two attempts starts with
-	// Backoff, and doubles each time.
+	// Attempts is the maximum number of attempts of one repair within Window. After that, Remora
+	// waits until Window has passed since the first attempt. The wait between two attempts starts
+	// with Backoff, and doubles each time.
 	Attempts int      `yaml:"attempts" json:"attempts"`
 	Window   Duration `yaml:"window" json:"window"`
 	Backoff  Duration `yaml:"backoff" json:"backoff"`
@@ -45,8 +45,8 @@ type ReadOnlyPrimary string
 // When to make a read-only primary writable.
 const (
 	ReadOnlyOpen ReadOnlyPrimary = "open" // always
-	// ReadOnlyRestarted does it only if the server has restarted since it became the primary. Then its
-	// option file has set it read-only, and not an operator.
+	// ReadOnlyRestarted does it only if the server has restarted since it became the primary. Then
+	// its option file has set it read-only, and not an operator.
 	ReadOnlyRestarted ReadOnlyPrimary = "restarted"
 	ReadOnlyLeave     ReadOnlyPrimary = "leave" // never
 )

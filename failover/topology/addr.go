@@ -1,11 +1,14 @@
 package topology
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/remora-ha/remora/failover/phrase"
 )
 
 // DefaultPort is the port of an address without one.
@@ -31,7 +34,8 @@ func isHost(s string) bool {
 func ParseAddr(s string) (Addr, error) {
 	host, port, err := net.SplitHostPort(s)
 	if err != nil {
-		// 2001:db8::1:3306 is a valid IPv6 address, but the user probably means port 3306 of 2001:db8::1.
+		// 2001:db8::1:3306 is a valid IPv6 address, but the user probably means port 3306 of
+		// 2001:db8::1.
 		if i := strings.LastIndex(s, ":"); i > 0 && isPort(s[i+1:]) && net.ParseIP(s[:i]) != nil {
 			return "", fmt.Errorf("address %q: write [%s]:%s, or [%s]:%d if the last part is no port", s, s[:i], s[i+1:],
 				s, DefaultPort)
@@ -96,20 +100,7 @@ func (a *Addr) UnmarshalText(text []byte) error {
 }
 
 // JoinAddrs formats addresses for a sentence: "a:1, b:2 and c:3", or "none".
-func JoinAddrs(addrs []Addr) string {
-	names := make([]string, len(addrs))
-	for i, a := range addrs {
-		names[i] = string(a)
-	}
-	switch n := len(names); n {
-	case 0:
-		return "none"
-	case 1:
-		return names[0]
-	default:
-		return strings.Join(names[:n-1], ", ") + " and " + names[n-1]
-	}
-}
+func JoinAddrs(addrs []Addr) string { return cmp.Or(phrase.List(addrs), "none") }
 
 // SortAddrs sorts the list in place, and removes duplicates and empty addresses.
 func SortAddrs(addrs []Addr) []Addr {

@@ -19,8 +19,8 @@ type Document struct {
 	Mode    Mode   `json:"mode"`
 	// Writer is the instance that accepts writes; null if the mode is not open.
 	Writer *Endpoint `json:"writer"`
-	// Primary is the primary of the committed route, as in the keys of orchestrator. It may be dead or
-	// fenced. Clients must send writes only to Writer.
+	// Primary is the primary of the committed route, as in the keys of orchestrator. It may be dead
+	// or fenced. Clients must send writes only to Writer.
 	Primary *Endpoint  `json:"primary"`
 	Readers []Endpoint `json:"readers"`
 	// Time is the time of the route. Remora does not write a document again if only Time has changed.

@@ -76,8 +76,8 @@ func (r *rules) serverConfig(hello *tls.ClientHelloInfo, membersOnly bool, out *
 func (r *rules) clientConfig(addr string, out *verified) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, ServerName: r.current.credentials().id + idSuffix,
-		// The certificate is verified below, against the authorities of each accepted method, and by the
-		// name of the node instead of a host name.
+		// The certificate is verified below, against the authorities of each accepted method, and by
+		// the name of the node instead of a host name.
 		InsecureSkipVerify: true, //nolint:gosec // VerifyConnection does it
 		VerifyConnection: func(s tls.ConnectionState) (err error) {
 			if *out, err = r.verify(s.PeerCertificates, r.accepted()...); err != nil {
@@ -88,7 +88,8 @@ func (r *rules) clientConfig(addr string, out *verified) *tls.Config {
 					strings.Join(namesIn(s.PeerCertificates[0]), ", "))
 			}
 			if want := r.memberAt(addr); want != "" && want != out.node {
-				return fmt.Errorf("%s is the address of %s, but %s answers with the certificate of %s", addr, want, addr, out.node)
+				return fmt.Errorf("%s is the address of %s, but %s answers with the certificate of %s", addr, want, addr,
+					out.node)
 			}
 			return nil
 		},
@@ -163,7 +164,8 @@ func (r *rules) verify(chain []*x509.Certificate, by ...*credentials) (verified,
 			return verified{node, c}, err
 		}
 		if first == nil {
-			first = fmt.Errorf("the certificate of %q, issued by %q, is not accepted by the %s: %w", chain[0].Subject.CommonName,
+			first = fmt.Errorf("the certificate of %q, issued by %q, is not accepted by the %s: %w",
+				chain[0].Subject.CommonName,
 				chain[0].Issuer.CommonName, c.what, err)
 		}
 	}

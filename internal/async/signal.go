@@ -92,12 +92,12 @@ func (n *Signals) Notify(clusters ...string) {
 	}
 }
 
-// Sleep waits for the duration, or until ctx ends.
-func Sleep(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
+// Sleep waits for the duration. It returns false if ctx ends first.
+func Sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():
-	case <-timer.C:
+		return false
+	case <-time.After(d):
+		return true
 	}
 }

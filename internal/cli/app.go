@@ -19,6 +19,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/internal/async"
 )
 
 // app is one run of the command line. Its fields contain everything that depends on the host, so
@@ -53,7 +54,8 @@ type flags struct {
 	json      bool
 }
 
-// Run executes a command line and returns its exit code. The version is that of a release, or empty.
+// Run executes a command line and returns its exit code. The version is that of a release, or
+// empty.
 func Run(ctx context.Context, version string, args []string) int {
 	a := newApp()
 	a.version = version
@@ -168,7 +170,8 @@ any sidecar, which forwards requests to the leader.`,
 		a.runCommand(), a.configCommand(),
 		a.statusCommand(), a.topologyCommand(), a.recoveriesCommand(), a.eventsCommand(),
 		a.hooksCommand(), a.snapshotCommand(), a.analyzeCommand(),
-		a.switchoverCommand(), a.failoverCommand(), a.ackCommand(), a.pauseCommand(), a.resumeCommand(), a.takeoverCommand(),
+		a.switchoverCommand(), a.failoverCommand(), a.ackCommand(), a.pauseCommand(), a.resumeCommand(),
+		a.takeoverCommand(),
 		a.downtimeCommand(), a.forgetCommand(),
 		a.rejoinCommand(), a.rescuedCommand(), a.nodeCommand(), a.leaderCommand(), a.tokenCommand(), a.secretCommand(),
 		a.doctorCommand(), a.kvCommand(), a.renderCommand(), a.watchdogCommand(), a.versionCommand(),
@@ -209,7 +212,8 @@ func group(use, short string, defaultCommand *cobra.Command, members ...*cobra.C
 		RunE: func(c *cobra.Command, args []string) error {
 			switch {
 			case len(args) > 0:
-				return fmt.Errorf("unknown command %q for %q; use one of %s", args[0], c.CommandPath(), strings.Join(names, ", "))
+				return fmt.Errorf("unknown command %q for %q; use one of %s", args[0], c.CommandPath(),
+					strings.Join(names, ", "))
 			case defaultCommand == nil:
 				return c.Help()
 			}
@@ -223,14 +227,9 @@ func group(use, short string, defaultCommand *cobra.Command, members ...*cobra.C
 
 // pause waits for a duration. It returns false if ctx has ended before.
 func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		// If both end at once, there is no time for another attempt.
-		deadline, bounded := ctx.Deadline()
-		return !bounded || time.Now().Before(deadline)
-	}
+	// If both end at once, there is no time for another attempt.
+	deadline, bounded := ctx.Deadline()
+	return async.Sleep(ctx, d) && (!bounded || time.Now().Before(deadline))
 }
 
 func hasEnded(ctx context.Context) bool { return ctx.Err() != nil }

@@ -63,7 +63,8 @@ func checkFields(at string, raw json.RawMessage, t reflect.Type) []error {
 		t = t.Elem()
 	}
 	own := reflect.PointerTo(t)
-	if own.Implements(reflect.TypeFor[json.Unmarshaler]()) || own.Implements(reflect.TypeFor[encoding.TextUnmarshaler]()) {
+	if own.Implements(reflect.TypeFor[json.Unmarshaler]()) ||
+		own.Implements(reflect.TypeFor[encoding.TextUnmarshaler]()) {
 		return checkLeaf(at, raw, t)
 	}
 	switch t.Kind() {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -49,9 +50,10 @@ within the time limit is a success.`,
 			if err != nil {
 				return err
 			}
-			cs, err := ask(c.Context(), f, "hooks of "+args[0], func(ctx context.Context, c *api.Client) (failover.Case, error) {
-				return c.Snapshot(ctx, args[0])
-			})
+			cs, err := ask(c.Context(), f, "hooks of "+args[0],
+				func(ctx context.Context, c *api.Client) (failover.Case, error) {
+					return c.Snapshot(ctx, args[0])
+				})
 			if err != nil {
 				return err
 			}
@@ -97,7 +99,8 @@ func viewRehearsals(p *page, cluster string, list []rehearsal, env bool) {
 		if r.MayFail {
 			may = ", may fail"
 		}
-		p.row(0, cell{fmt.Sprintf("%s %d", r.Hook, r.Number), bold}, cell{fmt.Sprintf("(up to %s%s):", r.Timeout, may), dim})
+		p.row(0, cell{fmt.Sprintf("%s %d", r.Hook, r.Number), bold},
+			cell{fmt.Sprintf("(up to %s%s):", r.Timeout, may), dim})
 		p.say(2, plain, "%s", r.Command)
 		if env {
 			for _, e := range r.Environment {
@@ -133,7 +136,7 @@ func viewHookResults(p *page, r *failover.Recovery) {
 			result = cell{"failed: " + h.Error, bad}
 		}
 		p.row(2, cell{fmt.Sprintf("%s %d:", h.Hook, h.Number), plain}, result,
-			cell{fmt.Sprintf("(%s on %s, at %s)", span(h.Took.D()), h.Node, p.instant(h.Started)), dim})
+			cell{fmt.Sprintf("(%s on %s, at %s)", phrase.Duration(h.Took.D()), h.Node, p.instant(h.Started)), dim})
 		p.say(4, dim, "$ %s", h.Command)
 		if h.Output == "" {
 			continue

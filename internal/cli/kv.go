@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/phrase"
 )
 
 func (a *app) kvCommand() *cobra.Command {
@@ -91,7 +92,7 @@ func viewKV(p *page, list []api.KVReply) {
 			case s.Error != "":
 				state = cell{"no answer", bad}
 			case len(s.Changes) > 0:
-				state = cell{"differs in " + count(len(s.Changes), "key"), warn}
+				state = cell{"differs in " + phrase.Count(len(s.Changes), "key"), warn}
 			}
 			t.add(cell{r.Cluster, plain}, cell{s.Store, plain}, cell{epoch, plain}, cell{mode, plain}, cell{writer, plain},
 				cell{readers, plain}, state)

@@ -57,7 +57,8 @@ such a problem transfers the leadership without this command.`,
 				return err
 			}
 			if s.Leader == "" {
-				return exitWith(exitUnhealthy, errors.New("no leader answers\nrun `remora status` for the cause and the solution"))
+				return exitWith(exitUnhealthy,
+					errors.New("no leader answers\nrun `remora status` for the cause and the solution"))
 			}
 			return a.give(map[string]any{"leader": s.Leader, "term": s.Term}, func(p *page) { p.say(0, plain, "%s", s.Leader) })
 		},

@@ -254,7 +254,8 @@ func viewLeaderless(p *page, s *api.Status) {
 	if worst.Possible == failover.WritesPossible {
 		head = cell{"NO FAILOVER IS POSSIBLE", bad}
 	}
-	p.row(0, cell{head.text + ":", bad}, cell{joined(" ", orText(worst.Cause, "No leader answers."), worst.Action), plain})
+	p.row(0, cell{head.text + ":", bad},
+		cell{joined(" ", orText(worst.Cause, "No leader answers."), worst.Action), plain})
 	t := &table{head: []string{"NODE", "SIDECAR", "VERSION", "PROXYSQL"}}
 	for _, n := range s.Nodes {
 		role := cell{"running, no leader", warn}

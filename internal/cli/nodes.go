@@ -170,7 +170,8 @@ func (a *app) readClientConfig(file string) (cfg clientConfig, err error) {
 	a.secretsError = loadSecrets(file)
 	raw, err := os.ReadFile(file)
 	if err != nil {
-		return cfg, fmt.Errorf("read the nodes from the configuration: %w\nuse --node HOST:PORT or REMORA_NODES instead", err)
+		return cfg, fmt.Errorf("read the nodes from the configuration: %w\nuse --node HOST:PORT or REMORA_NODES instead",
+			err)
 	}
 	if err := yaml.Unmarshal(raw, &cfg); err != nil {
 		return cfg, fmt.Errorf("read the nodes from %s: %w\nrun `remora config check %s`", file, err, file)

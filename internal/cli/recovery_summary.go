@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -86,7 +87,7 @@ func impossibleFor(r *failover.Recovery) string {
 		return ""
 	}
 	bound := map[[2]bool]string{{true, false}: "at most ", {false, true}: "at least ", {true, true}: "about "}
-	return bound[[2]bool{w.AtMost, w.AtLeast}] + span(w.Took.D())
+	return bound[[2]bool{w.AtMost, w.AtLeast}] + phrase.Duration(w.Took.D())
 }
 
 // writesImpossible continues a sentence about a recovery: ", writes impossible for 120 ms".

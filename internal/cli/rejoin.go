@@ -10,6 +10,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -124,7 +125,8 @@ func viewRejoin(p *page, cluster string, r api.RejoinRequest, plan api.RejoinRep
 		stages[n] = failover.Stage{step}
 		switch step.Do {
 		case failover.Discard:
-			p.say(2, warn, "Remora will revert %s, and delete the binary logs of the instance.", count(plan.Rows, "row change"))
+			p.say(2, warn, "Remora will revert %s, and delete the binary logs of the instance.",
+				phrase.Count(plan.Rows, "row change"))
 		case failover.Clone:
 			p.say(2, warn, "Remora will delete all data of %s, and replace them with those of %s.", step.Target, step.Source)
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/phrase"
 )
 
 func (a *app) rescuedCommand() *cobra.Command {
@@ -61,7 +62,8 @@ func viewRescued(p *page, files []api.RescuedFile) {
 	}
 	for _, f := range files {
 		p.row(0, cell{f.ID, bold})
-		p.say(2, plain, "%s of %s in %s, saved by %s at %s", count(f.Transactions, "transaction"), f.Instance, f.Cluster,
+		p.say(2, plain, "%s of %s in %s, saved by %s at %s", phrase.Count(f.Transactions, "transaction"), f.Instance,
+			f.Cluster,
 			f.Node, p.instant(f.At))
 		if !f.IsComplete() {
 			p.say(2, warn, "Incomplete: %s", f.Note)

@@ -73,7 +73,8 @@ known. See remora help exit-codes.`,
 	o.flags(c, "roll back if writes are held for longer (default: switchover.timeout of the policy)")
 	c.Flags().DurationVar(&transactions, "wait-for-transactions", 0,
 		"wait up to `TIME` for transactions that are open for a second or more, before writes are held")
-	c.Flags().BoolVar(&force, "force", false, "override the refusals that permit it, see remora help refusals; asks first")
+	c.Flags().BoolVar(&force, "force", false,
+		"override the refusals that permit it, see remora help refusals; asks first")
 	c.Flags().BoolVar(&yes, "yes", false, "with --force: do not ask for confirmation")
 	c.Flags().BoolVar(&dry, "dry-run", false, "show the steps and the reasons against them, without changes")
 	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "with --dry-run: show all checks, candidates and steps")

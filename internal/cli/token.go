@@ -70,7 +70,8 @@ the configuration there needs no token.`,
 			if err != nil {
 				return fmt.Errorf("--expires: %w", err)
 			}
-			return a.createToken(c.Context(), api.TokenRequest{Name: args[0], Role: string(parsed), Expires: until, By: a.user()})
+			return a.createToken(c.Context(),
+				api.TokenRequest{Name: args[0], Role: string(parsed), Expires: until, By: a.user()})
 		},
 	}
 	c.Flags().StringVar(&role, "role", "", "the role: read, operate or admin")

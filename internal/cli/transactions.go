@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/phrase"
 )
 
 // transactionsEvery is the interval between two checks for long transactions.
@@ -24,15 +25,17 @@ func (a *app) awaitTransactions(ctx context.Context, f *fleet, cluster string, r
 			return err // the request itself returns the refusals
 		}
 		if time.Since(began) >= limit {
-			return exitWith(exitRefused, fmt.Errorf("switchover of %s: not started, because %s still open after %s: %s\nwait "+
-				"longer, or omit --wait-for-transactions: Remora then ends them after switchover.drain",
-				cluster, transactions(len(reply.Transactions)), limit, strings.Join(reply.Transactions, ", ")))
+			return exitWith(exitRefused, fmt.Errorf(
+				"switchover of %s: not started, because %s still open after %s: %s\nwait "+
+					"longer, or omit --wait-for-transactions: Remora then ends them after switchover.drain",
+				cluster, phrase.Plural(len(reply.Transactions), "transaction is", "transactions are"), limit,
+				strings.Join(reply.Transactions, ", ")))
 		}
 		if now := strings.Join(reply.Transactions, "\n"); !a.flags.json && shown != now &&
 			(shown == "" || strings.Count(shown, "\n") != strings.Count(now, "\n")) {
 			shown = now
 			err := a.show(func(p *page) {
-				p.say(0, plain, "Writes continue. Waiting for %s: %s", count(len(reply.Transactions), "transaction"),
+				p.say(0, plain, "Writes continue. Waiting for %s: %s", phrase.Count(len(reply.Transactions), "transaction"),
 					strings.Join(reply.Transactions, ", "))
 			})
 			if err != nil {
@@ -43,12 +46,4 @@ func (a *app) awaitTransactions(ctx context.Context, f *fleet, cluster string, r
 			return ctx.Err()
 		}
 	}
-}
-
-// transactions formats a number as the start of a sentence: "2 transactions are".
-func transactions(n int) string {
-	if n == 1 {
-		return "1 transaction is"
-	}
-	return fmt.Sprintf("%d transactions are", n)
 }

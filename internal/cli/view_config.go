@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/sidecar"
@@ -176,7 +177,7 @@ func fact(p *page, name, format string, args ...any) {
 
 func durability(po *policy.Policy) string {
 	if po.Durability == policy.SemiSync {
-		return fmt.Sprintf("semi_sync, a commit waits for %s", count(po.WaitCount, "acknowledgement"))
+		return fmt.Sprintf("semi_sync, a commit waits for %s", phrase.Count(po.WaitCount, "acknowledgement"))
 	}
 	return string(po.Durability) + "; a failover can lose transactions that no replica has received"
 }

@@ -6,11 +6,13 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/phrase"
 )
 
 var (
-	severityTones = map[diagnostics.Severity]tone{diagnostics.Error: bad, diagnostics.Warning: warn, diagnostics.Unknown: warn,
-		diagnostics.Hint: dim}
+	severityTones = map[diagnostics.Severity]tone{diagnostics.Error: bad, diagnostics.Warning: warn,
+		diagnostics.Unknown: warn,
+		diagnostics.Hint:    dim}
 	severityLabels = map[diagnostics.Severity]string{diagnostics.Error: "ERROR  ", diagnostics.Warning: "WARNING",
 		diagnostics.Unknown: "UNKNOWN", diagnostics.Hint: "HINT   "}
 )
@@ -20,7 +22,8 @@ func viewReport(p *page, r diagnostics.Report) {
 	p.say(0, bold, "%s", summary(r))
 	for _, same := range problems(r) {
 		first := same[0]
-		p.row(0, cell{severityLabels[first.Severity], severityTones[first.Severity]}, cell{upperFirst(first.Sentence), plain},
+		p.row(0, cell{severityLabels[first.Severity], severityTones[first.Severity]},
+			cell{upperFirst(first.Sentence), plain},
 			cell{"(" + places(r, same) + ")", dim})
 		if first.Why != "" {
 			p.say(2, plain, "Why  %s", first.Why)
@@ -42,7 +45,7 @@ func summary(r diagnostics.Report) string {
 	}{{diagnostics.Error, "error"}, {diagnostics.Warning, "warning"}, {diagnostics.Unknown, "incomplete check"},
 		{diagnostics.Hint, "hint"}} {
 		if n := counts[c.of]; n > 0 {
-			parts = append(parts, count(n, c.word))
+			parts = append(parts, phrase.Count(n, c.word))
 		}
 	}
 	text := strings.Join(parts, ", ") + "."
@@ -60,8 +63,9 @@ func summary(r diagnostics.Report) string {
 		text += " A failover would work."
 	}
 	if len(parts) == 0 {
-		text += fmt.Sprintf(" Checked: %s, %s, %s.", count(len(r.Clusters), "cluster"), count(r.Servers, "server"),
-			count(r.Sidecars, "sidecar"))
+		text += fmt.Sprintf(" Checked: %s, %s, %s.", phrase.Count(len(r.Clusters), "cluster"),
+			phrase.Count(r.Servers, "server"),
+			phrase.Count(r.Sidecars, "sidecar"))
 	}
 	return text
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -28,7 +29,7 @@ func viewDryRun(p *page, cluster string, r *api.RecoveryReply, q *api.RecoveryRe
 	} else {
 		checks := ""
 		if passed > 0 {
-			checks = count(passed, "check") + " passed. "
+			checks = phrase.Count(passed, "check") + " passed. "
 		}
 		p.row(0, cell{what + " of " + cluster + " is possible:", good}, cell{fromTo(d.Intent, d.Intent.To) + ".", bold},
 			cell{checks + "Nothing was changed.", plain})
@@ -76,11 +77,11 @@ func viewClients(p *page, r *api.RecoveryReply) {
 		if more := len(r.Disconnects) - sessionsShown; more > 0 {
 			names = append(names, fmt.Sprintf("%d more", more))
 		}
-		p.say(2, warn, "%s will be disconnected: %s.", count(n, "session"), strings.Join(names, ", "))
+		p.say(2, warn, "%s will be disconnected: %s.", phrase.Count(n, "session"), strings.Join(names, ", "))
 	}
 	if len(r.Transactions) > 0 {
 		p.say(2, warn, "%s open for a second or more: %s. To wait for their end, add --wait-for-transactions 1m.",
-			transactions(len(r.Transactions)),
+			phrase.Plural(len(r.Transactions), "transaction is", "transactions are"),
 			strings.Join(r.Transactions[:min(len(r.Transactions), sessionsShown)], ", "))
 	}
 }
@@ -108,7 +109,7 @@ func clientsNotice(d *failover.Decision, plan []failover.Stage) string {
 	}
 	words := "The proxies hold writes"
 	if !in.Deadline.IsZero() {
-		words += fmt.Sprintf(" for up to %s", span(in.Deadline.Sub(in.At)))
+		words += fmt.Sprintf(" for up to %s", phrase.Duration(in.Deadline.Sub(in.At)))
 	}
 	lags := func(r failover.Refusal) bool { return r.Rule == "lag" && r.Subject == in.To }
 	if slices.ContainsFunc(d.Refusals, lags) {
@@ -118,7 +119,7 @@ func clientsNotice(d *failover.Decision, plan []failover.Stage) string {
 	for _, step := range slices.Concat(plan...) {
 		if step.Drain > 0 {
 			return words + fmt.Sprintf(". Remora ends transactions that are open after %s. It also ends sessions that "+
-				"connect directly to %s.", span(step.Drain.D()), in.From)
+				"connect directly to %s.", phrase.Duration(step.Drain.D()), in.From)
 		}
 	}
 	return words + "."

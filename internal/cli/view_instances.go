@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -26,7 +27,7 @@ func viewInstances(p *page, list []api.InstanceStatus, watchers bool) {
 			cell{lag, plain}, reads, cell{number, plain})
 		read := ""
 		if i.Read != nil {
-			read = span(i.Read.D()) + " ago"
+			read = phrase.Duration(i.Read.D()) + " ago"
 		}
 		looks.add(cell{string(i.Addr), plain}, cell{read, plain}, watchedBy(i.Watchers))
 	}
@@ -81,7 +82,7 @@ func watchedBy(list []api.Watcher) cell {
 	c := cell{"nobody", warn}
 	var parts []string
 	for _, w := range list {
-		text := fmt.Sprintf("%s %s ago", w.Node, span(w.Age.D()))
+		text := fmt.Sprintf("%s %s ago", w.Node, phrase.Duration(w.Age.D()))
 		if w.Reach == topology.Answered {
 			c.tone = plain
 		} else {

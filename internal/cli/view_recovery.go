@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
 )
 
 // viewRecoveries lists the history, newest first.
@@ -126,13 +127,14 @@ func after(started, t time.Time) string {
 	if t.IsZero() {
 		return ""
 	}
-	return span(t.Sub(started)) + " later"
+	return phrase.Duration(t.Sub(started)) + " later"
 }
 
 func stepTable(started time.Time, steps []failover.StepResult) *table {
 	t := &table{head: []string{"AT", "TOOK", "STEP", "NODE", "RESULT"}}
 	for _, s := range steps {
-		t.add(cell{"+" + span(s.Started.Sub(started)), plain}, cell{span(s.Took.D()), plain}, cell{s.Step.String(), plain},
+		t.add(cell{"+" + phrase.Duration(s.Started.Sub(started)), plain}, cell{phrase.Duration(s.Took.D()), plain},
+			cell{s.Step.String(), plain},
 			cell{s.Node, plain}, stepOutcome(s))
 	}
 	return t
@@ -151,9 +153,10 @@ func stepOutcome(s failover.StepResult) cell {
 
 // viewProgress shows one step of a running recovery.
 func viewProgress(p *page, started time.Time, s failover.StepResult) {
-	p.row(2, cell{fmt.Sprintf("%8s", "+"+span(s.Started.Sub(started))), dim}, cell{s.Step.String() + ":", plain},
+	p.row(2, cell{fmt.Sprintf("%8s", "+"+phrase.Duration(s.Started.Sub(started))), dim},
+		cell{s.Step.String() + ":", plain},
 		stepOutcome(s),
-		cell{fmt.Sprintf("(%s on %s)", span(s.Took.D()), s.Node), dim})
+		cell{fmt.Sprintf("(%s on %s)", phrase.Duration(s.Took.D()), s.Node), dim})
 }
 
 // viewEnd shows the result of a recovery in one sentence, and what was lost.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -70,7 +71,7 @@ func viewFleet(p *page, s *api.Status) {
 		}
 		reported := "never"
 		if n.HeartbeatAge != nil {
-			reported = span(n.HeartbeatAge.D()) + " ago"
+			reported = phrase.Duration(n.HeartbeatAge.D()) + " ago"
 		}
 		lease := cell{spanOf(n.Lease), plain}
 		if n.Lease != nil && *n.Lease <= 0 {
@@ -160,7 +161,7 @@ func proxyWrites(n *api.NodeStatus) cell {
 	for _, mode := range slices.Sorted(maps.Keys(of)) {
 		names := strings.Join(of[mode], ", ")
 		if len(of[mode]) > 2 {
-			names = count(len(of[mode]), "cluster")
+			names = phrase.Count(len(of[mode]), "cluster")
 		}
 		parts = append(parts, fmt.Sprintf("%s: %s", modeCell(mode).text, names))
 	}

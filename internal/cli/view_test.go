@@ -14,6 +14,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/sidecar/config"
 )
@@ -153,8 +154,8 @@ func TestSpan(t *testing.T) {
 		0: "0 ms", -time.Second: "0 ms", 300 * time.Microsecond: "<1 ms", 120 * time.Millisecond: "120 ms",
 		1500 * time.Millisecond: "1.5 s", 42 * time.Second: "42 s", 250 * time.Second: "4m10s",
 	} {
-		if got := span(d); got != want {
-			t.Errorf("span(%s) = %q, want %q", d, got, want)
+		if got := phrase.Duration(d); got != want {
+			t.Errorf("phrase.Duration(%s) = %q, want %q", d, got, want)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
 )
 
 // viewVerdict shows the findings and the decision for a snapshot.
@@ -117,9 +118,9 @@ func viewStep(p *page, in int, mark string, s failover.Step) {
 	extra := ""
 	switch {
 	case s.Wait > 0 && s.Optional:
-		extra = fmt.Sprintf("(up to %s; may fail)", span(s.Wait.D()))
+		extra = fmt.Sprintf("(up to %s; may fail)", phrase.Duration(s.Wait.D()))
 	case s.Wait > 0:
-		extra = fmt.Sprintf("(up to %s)", span(s.Wait.D()))
+		extra = fmt.Sprintf("(up to %s)", phrase.Duration(s.Wait.D()))
 	case s.Optional:
 		extra = "(may fail)"
 	}

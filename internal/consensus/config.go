@@ -26,9 +26,9 @@ type Config struct {
 	// configuration of a new cluster. Later only their addresses are used, so a node may move.
 	Peers []Peer
 
-	// Heartbeat is how long a follower waits for its leader before it starts an election, Election the
-	// time limit of an election, Lease how long a leader without a majority continues to lead. Lease ≤
-	// Heartbeat ≤ Election.
+	// Heartbeat is how long a follower waits for its leader before it starts an election, Election
+	// the time limit of an election, Lease how long a leader without a majority continues to lead.
+	// Lease ≤ Heartbeat ≤ Election.
 	Heartbeat, Election, Lease time.Duration
 	// CommitTimeout is how long an idle leader waits before it tells the followers what is committed,
 	// if announceCommits could not do that at once. Followers know it after one or two of these

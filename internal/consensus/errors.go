@@ -14,7 +14,8 @@ var (
 	// ErrAmbiguous says that a command may have been applied, or may be applied later, because the
 	// leader changed or the time ran out. Send it again with the same ID.
 	ErrAmbiguous = errors.New("outcome unknown")
-	// ErrOlderNode says that a command was not sent, because it would halt a node that cannot read it.
+	// ErrOlderNode says that a command was not sent, because it would halt a node that cannot read
+	// it.
 	ErrOlderNode = errors.New("a node runs a version that does not support this: upgrade all nodes first")
 	// ErrClosed says that the node is closed.
 	ErrClosed = errors.New("node is closed")

@@ -15,7 +15,7 @@ import (
 type stream struct {
 	net.Listener
 	advertise addr
-	timeout time.Duration // for the next part of a message
+	timeout   time.Duration // for the next part of a message
 	dial      func(addr string, timeout time.Duration) (net.Conn, error)
 
 	mu     sync.Mutex
@@ -35,7 +35,7 @@ func listen(cfg Config) (*stream, error) {
 		return nil, fmt.Errorf("listen for raft on %s: %w", cfg.Bind, err)
 	}
 	return &stream{Listener: l, advertise: addr(cfg.Advertise), timeout: cfg.IOTimeout, dial: cfg.Network.Dial,
-conns: map[net.Conn]bool{}}, nil
+		conns: map[net.Conn]bool{}}, nil
 }
 
 // Addr implements net.Listener. It returns the address for other nodes.

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/remora-ha/remora/internal/async"
 )
 
 // Term is a period in which this node leads.
@@ -71,9 +73,7 @@ func (n *Node) deliverTerm(ctx context.Context) {
 			break
 		}
 		n.cfg.Log.Warn("leadership is not usable yet", "error", err)
-		select {
-		case <-time.After(barrierRetry):
-		case <-ctx.Done():
+		if !async.Sleep(ctx, barrierRetry) {
 			return
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 )
 
@@ -27,7 +28,7 @@ var accountChecks = []Check{
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			for _, need := range c.needs(s) {
 				if list := s.Account.Missing[need.use]; len(list) > 0 {
-					h := add(need.severity, "", "Remora's account lacks %s", listing(list))
+					h := add(need.severity, "", "Remora's account lacks %s", phrase.List(list))
 					h.why = need.why
 					h.grant(c, s, need.use)
 				}
@@ -47,7 +48,8 @@ var accountChecks = []Check{
 			if s.ReplicationRefused != "" {
 				add(diagnostics.Error,
 					"Correct mysql.replication_password in Remora's configuration, or the account on the primary. See docs/security.md#change-a-password.",
-					"the primary refuses the replication account, so no replica could follow a new primary: %s", s.ReplicationRefused)
+					"the primary refuses the replication account, so no replica could follow a new primary: %s",
+					s.ReplicationRefused)
 			}
 			if s.Replication == nil {
 				return
@@ -58,7 +60,7 @@ var accountChecks = []Check{
 			}
 			for _, a := range s.Replication {
 				if list := a.Missing[UseReplicate]; len(list) > 0 {
-					h := add(diagnostics.Error, "", "the replication account %s lacks %s", a.Name, listing(list))
+					h := add(diagnostics.Error, "", "the replication account %s lacks %s", a.Name, phrase.List(list))
 					h.replicated(c, s, diagnostics.GrantPrivileges, func(w *Server) bool {
 						return slices.ContainsFunc(w.Replication, func(o Account) bool {
 							return o.Name == a.Name && len(o.Missing[UseReplicate]) > 0
@@ -91,7 +93,8 @@ var accountChecks = []Check{
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if s.SessionsRefused != "" {
 				add(diagnostics.Error, verifyAdvice,
-					"Remora cannot log in after the next restart of this server, which asks for the password then: %s", s.SessionsRefused)
+					"Remora cannot log in after the next restart of this server, which asks for the password then: %s",
+					s.SessionsRefused)
 			}
 			if s.WithholdPasswords && c.clonesItself() && !s.mariadb() {
 				add(diagnostics.Warning, "Set mysql.tls.mode: verify, or add its address to seeds or discovery.allow.",
@@ -158,7 +161,8 @@ func (c *Cluster) needs(s *Server) []need {
 			"Remora would not notice a full disk, or a replica that skips transactions."})
 	}
 	if c.Policy.Repair.SaveExtra {
-		list = append(list, need{UseRescue, diagnostics.Warning, "Remora could not save transactions that only a failed primary has."})
+		list = append(list, need{UseRescue, diagnostics.Warning,
+			"Remora could not save transactions that only a failed primary has."})
 	}
 	list = append(list, need{UseDiscard, diagnostics.Hint,
 		"`remora rejoin --discard` could not revert transactions that exist only on one server. Then it is too late to grant this."})
@@ -171,7 +175,8 @@ func (c *Cluster) needs(s *Server) []need {
 	case c.clonesItself():
 		list = append(list, need{UseClone, diagnostics.Warning, "Remora could not clone a server (rejoin: clone)."})
 	default:
-		list = append(list, need{UseClone, diagnostics.Hint, "`remora rejoin --clone` could not replace the data of a server."})
+		list = append(list, need{UseClone, diagnostics.Hint,
+			"`remora rejoin --clone` could not replace the data of a server."})
 	}
 	return list
 }
@@ -205,14 +210,16 @@ func replicationTLS(c *Cluster, s *Server, ch Channel, add adder) {
 			change(s, "SSL", "1", ch.Name)
 		return
 	case !want.ReplicationTLS && ch.TLS:
-		add(diagnostics.Warning, advice, "%sit replicates with TLS. An old primary returns without, because mysql.replication_tls is off",
+		add(diagnostics.Warning, advice,
+			"%sit replicates with TLS. An old primary returns without, because mysql.replication_tls is off",
 			of(ch.Name))
 	case ch.TLS && ch.Files != want.Files:
 		add(diagnostics.Warning, advice,
 			"%sit replicates with the files %s. An old primary returns with %s (mysql.replication_tls_files)", of(ch.Name),
 			ch.Files, want.Files)
 	case ch.TLS && want.Verify && !ch.Verifies:
-		add(diagnostics.Warning, "", "%sit does not verify its source's certificate, and mysql.replication_tls is verify", of(ch.Name)).
+		add(diagnostics.Warning, "", "%sit does not verify its source's certificate, and mysql.replication_tls is verify",
+			of(ch.Name)).
 			change(s, "SSL_VERIFY_SERVER_CERT", "1", ch.Name)
 	case ch.TLS && !want.Verify && ch.Verifies && !s.mariadb(): // MariaDB may do that by itself
 		add(diagnostics.Warning, advice,
@@ -220,7 +227,8 @@ func replicationTLS(c *Cluster, s *Server, ch Channel, add adder) {
 			of(ch.Name))
 	}
 	if len(ch.OtherTLS) > 0 {
-		add(diagnostics.Hint, "Set them by hand after a failover.", "%sit has %s. An old primary returns without", of(ch.Name),
+		add(diagnostics.Hint, "Set them by hand after a failover.", "%sit has %s. An old primary returns without",
+			of(ch.Name),
 			strings.Join(ch.OtherTLS, ", "))
 	}
 }

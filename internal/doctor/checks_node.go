@@ -28,8 +28,9 @@ var nodeChecks = []Check{
 		look: func(f *Facts) (hits []hit) {
 			for _, n := range f.Nodes {
 				if n.Error != "" {
-					hits = append(hits, hit{severity: diagnostics.Unknown, where: n.Name, sentence: "this sidecar does not answer: " + n.Error,
-						advice: diagnostics.Advice{Text: "Start it, or check the network between the nodes."}})
+					hits = append(hits, hit{severity: diagnostics.Unknown, where: n.Name,
+						sentence: "this sidecar does not answer: " + n.Error,
+						advice:   diagnostics.Advice{Text: "Start it, or check the network between the nodes."}})
 				}
 			}
 			return hits
@@ -42,8 +43,9 @@ var nodeChecks = []Check{
 		Action:  "Start a majority of the sidecars, and check the network between them.",
 		look: func(f *Facts) (hits []hit) {
 			if f.Leader == "" {
-				hits = append(hits, hit{severity: diagnostics.Error, where: "fleet", sentence: "no leader is known to " + f.Node,
-					advice: diagnostics.Advice{Text: "Start a majority of the sidecars, and check the network between them."}})
+				hits = append(hits, hit{severity: diagnostics.Error, where: "fleet",
+					sentence: "no leader is known to " + f.Node,
+					advice:   diagnostics.Advice{Text: "Start a majority of the sidecars, and check the network between them."}})
 			}
 			for _, n := range f.Nodes {
 				if n.Error == "" && f.Leader != "" && n.Raft.Leader != f.Leader {
@@ -107,7 +109,8 @@ var nodeChecks = []Check{
 				}
 			}
 			if n.Name == f.Node && len(f.Members)%2 == 0 {
-				add(diagnostics.Hint, "Add a witness, or remove one.", "%d sidecars tolerate no more failures than %d", len(f.Members),
+				add(diagnostics.Hint, "Add a witness, or remove one.", "%d sidecars tolerate no more failures than %d",
+					len(f.Members),
 					len(f.Members)-1)
 			}
 		}),
@@ -120,7 +123,8 @@ var nodeChecks = []Check{
 		look: nodes(func(_ *Facts, n *Node, add nodeAdder) {
 			for _, p := range n.Peers {
 				if p.Error != "" {
-					add(diagnostics.Warning, "Check that the sidecar runs there, and the firewalls.", "it cannot connect to %s at %s: %s", p.Name,
+					add(diagnostics.Warning, "Check that the sidecar runs there, and the firewalls.",
+						"it cannot connect to %s at %s: %s", p.Name,
 						p.Addr, p.Error)
 				}
 			}
@@ -138,7 +142,8 @@ var nodeChecks = []Check{
 			case d.Error != "":
 				add(diagnostics.Error, "Repair the disk under data_dir.", "it cannot write to data_dir: %s", d.Error)
 			case d.Median > syncMost:
-				add(diagnostics.Warning, "Move data_dir to a faster disk.", "its disk takes %s for a small synchronous write (longest %s)",
+				add(diagnostics.Warning, "Move data_dir to a faster disk.",
+					"its disk takes %s for a small synchronous write (longest %s)",
 					d.Median.D().Round(time.Millisecond), d.Worst.D().Round(time.Millisecond))
 			}
 		}),
@@ -162,7 +167,8 @@ var nodeChecks = []Check{
 		Action:  "Install the same version everywhere.",
 		look: nodes(func(f *Facts, n *Node, add nodeAdder) {
 			if first := f.answered(); first != nil && n.Version != first.Version {
-				add(diagnostics.Warning, "Install the same version everywhere.", "it runs version %s, and %s runs %s", n.Version,
+				add(diagnostics.Warning, "Install the same version everywhere.", "it runs version %s, and %s runs %s",
+					n.Version,
 					first.Name, first.Version)
 			}
 		}),

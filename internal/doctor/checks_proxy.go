@@ -52,8 +52,9 @@ var proxyChecks = []Check{
 		look: func(f *Facts) (hits []hit) {
 			for _, n := range f.Nodes {
 				if n.Proxy != nil && n.Proxy.Error != "" && n.Proxy.LoginError == "" {
-					hits = append(hits, hit{severity: diagnostics.Unknown, where: proxyOf(n), sentence: "it could not be read: " + n.Proxy.Error,
-						advice: diagnostics.Advice{Text: "Check that ProxySQL runs, proxysql.admin and proxysql.password."}})
+					hits = append(hits, hit{severity: diagnostics.Unknown, where: proxyOf(n),
+						sentence: "it could not be read: " + n.Proxy.Error,
+						advice:   diagnostics.Advice{Text: "Check that ProxySQL runs, proxysql.admin and proxysql.password."}})
 				}
 			}
 			return hits
@@ -89,7 +90,8 @@ var proxyChecks = []Check{
 						where := fmt.Sprintf("%s WHERE writer_hostgroup = %d", claim.Table, claim.Groups[0])
 						add(diagnostics.Error, c.Name, "Or set hostgroups.take_over: true in Remora's configuration.",
 							"%s names Remora's hostgroups (%s)", claim.Table, numbersOf(claim.Groups)).
-							run(diagnostics.ReleaseHostgroups, diagnostics.OnProxy, "DELETE FROM "+where, "DELETE FROM disk."+where, "LOAD MYSQL SERVERS TO RUNTIME")
+							run(diagnostics.ReleaseHostgroups, diagnostics.OnProxy, "DELETE FROM "+where, "DELETE FROM disk."+where,
+								"LOAD MYSQL SERVERS TO RUNTIME")
 					}
 				}
 			}
@@ -102,7 +104,8 @@ var proxyChecks = []Check{
 		Action:  "Set admin-cluster_mysql_servers_diffs_before_sync = 0.",
 		look: proxies(func(_ *Facts, n *Node, p *Proxy, add proxyAdder) {
 			if p.Peers > 0 && number(p.Runtime[varSync]) > 0 {
-				add(diagnostics.Error, "", "", "proxysql_servers has %d rows, and %s is %s", p.Peers, varSync, p.Runtime[varSync]).
+				add(diagnostics.Error, "", "", "proxysql_servers has %d rows, and %s is %s", p.Peers, varSync,
+					p.Runtime[varSync]).
 					onProxy(n.Name, diagnostics.Setting{Name: varSync, Value: "0"})
 			}
 		}),
@@ -176,7 +179,8 @@ var proxyChecks = []Check{
 		Action: "Set mysql-auto_increment_delay_multiplex = 5.",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			if have, ok := p.Runtime[varInsertDelay]; ok && number(have) == 0 && len(p.InsertIDs) > 0 {
-				add(diagnostics.Error, "", "Or use LAST_INSERT_ID() only in the transaction of the insert.", "applications store wrong IDs: %s",
+				add(diagnostics.Error, "", "Or use LAST_INSERT_ID() only in the transaction of the insert.",
+					"applications store wrong IDs: %s",
 					strings.Join(p.InsertIDs, "; ")).setProxy(varInsertDelay, "5")
 			}
 		}),
@@ -195,7 +199,8 @@ var proxyChecks = []Check{
 					}
 				}
 				if len(names) > 0 {
-					add(diagnostics.Hint, c.Name, "See docs/applications.md.", "sessions keep their connection to the primary: %s",
+					add(diagnostics.Hint, c.Name, "See docs/applications.md.",
+						"sessions keep their connection to the primary: %s",
 						strings.Join(names[:min(len(names), 5)], ", "))
 				}
 			}
@@ -222,7 +227,8 @@ var proxyChecks = []Check{
 				return
 			}
 			version := primary.greeting()
-			add(diagnostics.Warning, "", "Clients that are connected keep the old one.", "%s is %s, and %s tells its clients %s", varVersion,
+			add(diagnostics.Warning, "", "Clients that are connected keep the old one.",
+				"%s is %s, and %s tells its clients %s", varVersion,
 				have, primary.Addr, version).setProxy(varVersion, version)
 		}),
 	},
@@ -236,7 +242,8 @@ var proxyChecks = []Check{
 				switch {
 				case c.Epoch == 0:
 				case p.Online == nil || older(p.Version, "2.6.3"):
-					add(diagnostics.Warning, c.Name, "Install ProxySQL 3.0.11 or newer.", "ProxySQL %s ignores max_num_online_servers", p.Version)
+					add(diagnostics.Warning, c.Name, "Install ProxySQL 3.0.11 or newer.",
+						"ProxySQL %s ignores max_num_online_servers", p.Version)
 				case p.Online[c.WriterGroup] != 1:
 					add(diagnostics.Error, c.Name, "Remora sets it with the next route. If it stays, read the sidecar's log.",
 						"max_num_online_servers of hostgroup %d is not 1 in runtime", c.WriterGroup)
@@ -251,7 +258,8 @@ var proxyChecks = []Check{
 		Action:  "Correct the monitor's account, and set mysql-shun_recovery_time_sec = 10.",
 		look: proxies(func(_ *Facts, n *Node, p *Proxy, add proxyAdder) {
 			if p.Runtime[varMonitor] == "true" && len(p.MonitorLoginErrors) > 0 {
-				add(diagnostics.Warning, "", "Correct mysql-monitor_username and mysql-monitor_password, or set mysql-monitor_enabled = false.",
+				add(diagnostics.Warning, "",
+					"Correct mysql-monitor_username and mysql-monitor_password, or set mysql-monitor_enabled = false.",
 					"its monitor cannot log in to %s", strings.Join(p.MonitorLoginErrors, ", "))
 			}
 			if have, ok := p.Runtime[varShunned]; ok && number(have) > shunMost {
@@ -271,7 +279,8 @@ var proxyChecks = []Check{
 				switch {
 				case name == varInsertDelay && number(have) == 0: // for the time of a switchover; it must not be saved
 				case p.Memory[name] != have:
-					add(diagnostics.Warning, "", "This keeps the value in runtime. LOAD "+class+" VARIABLES TO RUNTIME takes the one in memory.",
+					add(diagnostics.Warning, "",
+						"This keeps the value in runtime. LOAD "+class+" VARIABLES TO RUNTIME takes the one in memory.",
 						"%s is %s in runtime and %s in memory", name, have, orWord(p.Memory[name])).
 						run(diagnostics.SaveVariables, diagnostics.OnProxy, "SAVE "+class+" VARIABLES FROM RUNTIME")
 				case p.Disk != nil && p.Disk[name] != have:
@@ -314,7 +323,8 @@ var proxyChecks = []Check{
 					listen = strings.TrimSpace(listen)
 					if listen != "" && !strings.HasPrefix(listen, "127.") && !strings.HasPrefix(listen, "localhost:") &&
 						!strings.HasPrefix(listen, "[::1]") && !strings.HasPrefix(listen, "/") {
-						add(diagnostics.Warning, "", fmt.Sprintf("Set %s = '%s'.", v.Name, v.Value), "its admin interface listens on %s", listen)
+						add(diagnostics.Warning, "", fmt.Sprintf("Set %s = '%s'.", v.Name, v.Value),
+							"its admin interface listens on %s", listen)
 					}
 				}
 			}
@@ -327,7 +337,8 @@ var proxyChecks = []Check{
 		Action:  "Install ProxySQL 3.0.11 or newer.",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			if !older(p.Version, "2.6.3") && older(p.Version, "3.0.10") { // proxy_one_writer reports older ones
-				add(diagnostics.Hint, "", "Install ProxySQL 3.0.11 or newer.", "ProxySQL %s has known vulnerabilities", p.Version)
+				add(diagnostics.Hint, "", "Install ProxySQL 3.0.11 or newer.", "ProxySQL %s has known vulnerabilities",
+					p.Version)
 			}
 		}),
 	},
@@ -378,12 +389,14 @@ func proxyUsers(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 		for _, u := range p.Users {
 			switch {
 			case u.Group == c.ReaderGroup:
-				add(diagnostics.Warning, c.Name, fmt.Sprintf("Set its default_hostgroup = %d, and add query rules for its reads.",
-					c.WriterGroup), "user %s uses the readers (hostgroup %d) by default", u.Name, u.Group)
+				add(diagnostics.Warning, c.Name,
+					fmt.Sprintf("Set its default_hostgroup = %d, and add query rules for its reads.",
+						c.WriterGroup), "user %s uses the readers (hostgroup %d) by default", u.Name, u.Group)
 			case u.Group == c.WriterGroup && !u.Persistent:
 				add(diagnostics.Warning, c.Name, "", "user %s has transaction_persistent = 0", u.Name).
-					run(diagnostics.KeepTransactions, diagnostics.OnProxy, "UPDATE mysql_users SET transaction_persistent = 1 WHERE username = '"+
-						strings.ReplaceAll(u.Name, "'", "''")+"'",
+					run(diagnostics.KeepTransactions, diagnostics.OnProxy,
+						"UPDATE mysql_users SET transaction_persistent = 1 WHERE username = '"+
+							strings.ReplaceAll(u.Name, "'", "''")+"'",
 						"LOAD MYSQL USERS TO RUNTIME", "SAVE MYSQL USERS TO DISK")
 			}
 		}
@@ -401,7 +414,8 @@ func proxyUsers(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 
 // setProxy adds the statements for a variable that --fix does not set.
 func (h *hit) setProxy(name, value string) {
-	h.run(diagnostics.SetProxy, diagnostics.OnProxy, diagnostics.Fix{Proxy: "-", Settings: []diagnostics.Setting{{Name: name, Value: value}}}.Statements()...)
+	h.run(diagnostics.SetProxy, diagnostics.OnProxy,
+		diagnostics.Fix{Proxy: "-", Settings: []diagnostics.Setting{{Name: name, Value: value}}}.Statements()...)
 }
 
 func proxyOf(n Node) string { return n.Name + "'s proxy" }

@@ -62,7 +62,8 @@ var replicationChecks = []Check{
 			for _, ch := range s.Channels {
 				want := c.Want.ConnectRetry
 				if want > 0 && ch.ConnectRetry.D() > max(want.D(), time.Second) {
-					add(diagnostics.Warning, "", "%sit tries to connect only every %s, and mysql.connect_retry is %s", of(ch.Name),
+					add(diagnostics.Warning, "", "%sit tries to connect only every %s, and mysql.connect_retry is %s",
+						of(ch.Name),
 						ch.ConnectRetry, want).
 						change(s, "CONNECT_RETRY", strconv.Itoa(int(max(want.D(), time.Second)/time.Second)), ch.Name)
 				}
@@ -82,7 +83,8 @@ var replicationChecks = []Check{
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			for _, ch := range s.Channels {
 				if ch.AutoFailover {
-					add(diagnostics.Warning, "", "%sit changes its source by itself (SOURCE_CONNECTION_AUTO_FAILOVER)", of(ch.Name)).
+					add(diagnostics.Warning, "", "%sit changes its source by itself (SOURCE_CONNECTION_AUTO_FAILOVER)",
+						of(ch.Name)).
 						change(s, autoFailover, "0", ch.Name)
 				}
 			}
@@ -110,7 +112,8 @@ var replicationChecks = []Check{
 					add(diagnostics.Error, "", "%sits source sends no heartbeats", of(src.Channel)).
 						change(s, "HEARTBEAT_PERIOD", want, src.Channel)
 				case timeout > 0 && src.Heartbeat.D() >= timeout:
-					add(diagnostics.Error, "", "%sits source sends a heartbeat every %s, and the replica reconnects after %s without one",
+					add(diagnostics.Error, "",
+						"%sits source sends a heartbeat every %s, and the replica reconnects after %s without one",
 						of(src.Channel), src.Heartbeat, timeout).
 						change(s, "HEARTBEAT_PERIOD", want, src.Channel)
 				}
@@ -131,7 +134,8 @@ var replicationChecks = []Check{
 					how, also = diagnostics.Global, "Also set it in its option file."
 				}
 				add(diagnostics.Warning, also, "%s is %d s", name, seconds).
-					onServer(s.Addr, diagnostics.Setting{Method: how, Name: name, Value: strconv.Itoa(int(netTimeoutMost / time.Second))})
+					onServer(s.Addr, diagnostics.Setting{Method: how, Name: name,
+						Value: strconv.Itoa(int(netTimeoutMost / time.Second))})
 			}
 		}),
 	},
@@ -201,7 +205,8 @@ var replicationChecks = []Check{
 		Action:  "Remove it from the option file, or set `repair.stopped: start`.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if name, v, ok := s.either("skip_replica_start", "skip_slave_start"); ok && !off(v) {
-				add(diagnostics.Warning, "Remove "+name+" from its option file, or set repair.stopped: start in the policy.", "%s is ON", name)
+				add(diagnostics.Warning, "Remove "+name+" from its option file, or set repair.stopped: start in the policy.",
+					"%s is ON", name)
 			}
 		}),
 	},

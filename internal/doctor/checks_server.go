@@ -37,7 +37,8 @@ var serverChecks = []Check{
 			if !s.State.LogBin {
 				add(diagnostics.Error, "Set log_bin in its option file and restart it.", "log_bin is off")
 			} else if !s.State.LogReplicaUpdates {
-				add(diagnostics.Error, "Set "+s.spelled("log_slave_updates", "log_replica_updates")+" = ON in its option file and restart it.",
+				add(diagnostics.Error, "Set "+s.spelled("log_slave_updates",
+					"log_replica_updates")+" = ON in its option file and restart it.",
 					"it does not log what it replicates")
 			}
 		}),
@@ -49,11 +50,13 @@ var serverChecks = []Check{
 		Action:  "Set binlog_format = ROW and binlog_row_image = FULL.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if f := s.State.BinlogFormat; s.State.LogBin && f != "" && f != "ROW" {
-				add(diagnostics.Warning, "Also set it in its option file. It counts for new sessions.", "binlog_format is %s", f).
+				add(diagnostics.Warning, "Also set it in its option file. It counts for new sessions.", "binlog_format is %s",
+					f).
 					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL binlog_format = 'ROW'")
 			}
 			if v, ok := s.Variables["binlog_row_image"]; ok && v != "FULL" {
-				add(diagnostics.Hint, "Also set it in its option file.", "binlog_row_image is %s, and `remora rejoin --discard` needs FULL", v).
+				add(diagnostics.Hint, "Also set it in its option file.",
+					"binlog_row_image is %s, and `remora rejoin --discard` needs FULL", v).
 					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL binlog_row_image = 'FULL'")
 			}
 		}),
@@ -113,10 +116,12 @@ var serverChecks = []Check{
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			switch st := s.State; {
 			case s.mariadb() && !st.GTIDStrict:
-				add(diagnostics.Warning, "Also set it in its option file.", "gtid_strict_mode is off, so a diverged replica may go unnoticed").
+				add(diagnostics.Warning, "Also set it in its option file.",
+					"gtid_strict_mode is off, so a diverged replica may go unnoticed").
 					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL gtid_strict_mode = ON")
 			case !s.mariadb() && st.GTIDMode != "ON":
-				add(diagnostics.Error, "Enable GTID on all servers, step by step as MySQL's manual describes.", "gtid_mode is %s",
+				add(diagnostics.Error, "Enable GTID on all servers, step by step as MySQL's manual describes.",
+					"gtid_mode is %s",
 					orWord(st.GTIDMode))
 			case !s.mariadb() && s.Variables["enforce_gtid_consistency"] == "WARN":
 				add(diagnostics.Warning, "", "enforce_gtid_consistency is WARN").
@@ -150,7 +155,8 @@ var serverChecks = []Check{
 			}
 			switch {
 			case w.State.Flavor != s.State.Flavor:
-				add(diagnostics.Error, "Use one of them in a cluster.", "it runs %s, the primary runs %s", s.State.Flavor, w.State.Flavor)
+				add(diagnostics.Error, "Use one of them in a cluster.", "it runs %s, the primary runs %s", s.State.Flavor,
+					w.State.Flavor)
 			case older(s.State.Version, w.State.Version):
 				severity := diagnostics.Hint // a release of the same series
 				if older(series(s.State.Version), series(w.State.Version)) {
@@ -173,7 +179,8 @@ var serverChecks = []Check{
 				add(diagnostics.Error, "Set clone.command in the policy, see docs/operations.md.",
 					"it cannot be cloned: MariaDB needs a clone.command")
 			case !s.since("8.0.17"):
-				add(diagnostics.Error, "Upgrade it, or set clone.command in the policy.", "it cannot be cloned: MySQL has CLONE since 8.0.17")
+				add(diagnostics.Error, "Upgrade it, or set clone.command in the policy.",
+					"it cannot be cloned: MySQL has CLONE since 8.0.17")
 			case s.Plugins != nil && !s.Plugins["clone"]:
 				add(diagnostics.Hint, "Set plugin-load-add = mysql_clone.so in its option file and restart it.",
 					"the plugin clone is not active, so as a replica it cannot be the source of a clone")
@@ -201,8 +208,9 @@ func unreadable(f *Facts) (hits []hit) {
 		for _, s := range c.Servers {
 			if s.Denied && s.SessionsRefused != "" {
 				hits = append(hits, hit{severity: diagnostics.Error, cluster: c.Name, where: string(s.Addr),
-					sentence: "Remora cannot log in: the server asks for the password, and Remora does not send it: " + s.SessionsRefused,
-					why:      "Anybody can answer at the address of a server. Remora sends its passwords only to servers that it can verify.", advice: diagnostics.Advice{Text: verifyAdvice}})
+					sentence: "Remora cannot log in: the server asks for the password, and Remora does not send it: " +
+						s.SessionsRefused,
+					why: "Anybody can answer at the address of a server. Remora sends its passwords only to servers that it can verify.", advice: diagnostics.Advice{Text: verifyAdvice}})
 				continue
 			}
 			if s.Denied {
@@ -248,7 +256,8 @@ func reportHost(f *Facts) []hit {
 			add(diagnostics.Warning, fmt.Sprintf("Set report_host = %s in its option file and restart it.", s.Addr.Host()),
 				"report_host is not set")
 		case !slices.Contains(all, as):
-			add(diagnostics.Warning, fmt.Sprintf("Set report_host = %s and report_port = %d in its option file and restart it.",
+			add(diagnostics.Warning, fmt.Sprintf(
+				"Set report_host = %s and report_port = %d in its option file and restart it.",
 				s.Addr.Host(), s.Addr.Port()),
 				"it reports the address %s, which no sidecar uses", as)
 		}
@@ -272,7 +281,8 @@ func readOnlyAtBoot(c *Cluster, s *Server, add adder) {
 				name).run(diagnostics.SetVariables, diagnostics.OnServer, reset)
 		case c.primary(s):
 			add(diagnostics.Hint, "Set "+name+" = ON in its option file first.",
-				"somebody persisted %s = ON. An option file is the better place", name).run(diagnostics.SetVariables, diagnostics.OnServer, reset)
+				"somebody persisted %s = ON. An option file is the better place", name).run(diagnostics.SetVariables,
+				diagnostics.OnServer, reset)
 		}
 	}
 	if _, persisted := s.Persisted["read_only"]; persisted || s.Persisted["super_read_only"] != "" {
@@ -306,7 +316,8 @@ func duplicates(f *Facts) (hits []hit) {
 			ids[s.State.ServerID] = s.Addr
 			if uuid := s.State.ServerUUID; uuid != "" {
 				if first, twice := uuids[uuid]; twice {
-					add("Stop it, delete auto.cnf in its data directory, and start it.", "it has the same server_uuid as %s", first)
+					add("Stop it, delete auto.cnf in its data directory, and start it.", "it has the same server_uuid as %s",
+						first)
 				}
 				uuids[uuid] = s.Addr
 			}
@@ -326,7 +337,8 @@ func durability(c *Cluster, s *Server, add adder) {
 	for _, v := range []struct{ name, enough string }{{"sync_binlog", "1"}, {"innodb_flush_log_at_trx_commit", "1 3"}} {
 		value, ok := s.Variables[v.name]
 		if ok && !diagnostics.Listed(v.enough, value) {
-			add(diagnostics.Warning, also, "%s is %s", v.name, value).onServer(s.Addr, diagnostics.Setting{Method: how, Name: v.name, Value: "1"})
+			add(diagnostics.Warning, also, "%s is %s", v.name, value).onServer(s.Addr,
+				diagnostics.Setting{Method: how, Name: v.name, Value: "1"})
 		}
 	}
 }
@@ -348,7 +360,8 @@ func eventScheduler(c *Cluster, s *Server, add adder) {
 		orWord(s.Variables["event_scheduler"]))
 	switch {
 	case len(s.Events) > 0:
-		h.run(diagnostics.DisableEvents, diagnostics.OnServer, append(s.disableEvents(), "SET GLOBAL event_scheduler = ON")...)
+		h.run(diagnostics.DisableEvents, diagnostics.OnServer,
+			append(s.disableEvents(), "SET GLOBAL event_scheduler = ON")...)
 	case s.Events != nil:
 		h.run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL event_scheduler = ON")
 	default:

@@ -3,6 +3,8 @@ package doctor
 import (
 	"fmt"
 	"strings"
+
+	"github.com/remora-ha/remora/failover/phrase"
 )
 
 // WhyNoClone returns the reason why MySQL cannot clone a donor to a target, with the solution. It
@@ -22,7 +24,7 @@ func WhyNoClone(target, donor *Server) string {
 				"a clone needs a password, and the certificate of %s is not verified: set mysql.tls.mode: verify, or add its address to seeds or discovery.allow",
 				s.Addr)
 		case len(missing) > 0:
-			return fmt.Sprintf("Remora's account lacks %s on %s. On the primary: %s", listing(missing), s.Addr,
+			return fmt.Sprintf("Remora's account lacks %s on %s. On the primary: %s", phrase.List(missing), s.Addr,
 				strings.Join(s.Account.Grant[UseClone], "; "))
 		}
 	}

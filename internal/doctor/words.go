@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/remora-ha/remora/api/diagnostics"
 )
@@ -90,7 +89,8 @@ func (s *Server) change(option, value, channel string) []string {
 	of := fmt.Sprintf(" FOR CHANNEL '%s'", channel)
 	change := fmt.Sprintf("%s TO %s%s = %s%s", command, word, option, value, of)
 	if s.stopsApplier(option) {
-		return []string{"STOP " + side + " IO_THREAD" + of, "DO SLEEP(1)", "STOP " + side + of, change, "START " + side + of}
+		return []string{"STOP " + side + " IO_THREAD" + of, "DO SLEEP(1)", "STOP " + side + of, change,
+			"START " + side + of}
 	}
 	return []string{"STOP " + side + " IO_THREAD" + of, change, "START " + side + " IO_THREAD" + of}
 }
@@ -106,7 +106,8 @@ func (h *hit) restartApplier(s *Server, name, value string) {
 	if s.mariadb() || !s.since("8.0.22") {
 		side = "SLAVE"
 	}
-	h.run(diagnostics.RestartApplier, diagnostics.OnServer, "STOP "+side+" SQL_THREAD", s.setGlobal(name, value), "START "+side+" SQL_THREAD")
+	h.run(diagnostics.RestartApplier, diagnostics.OnServer, "STOP "+side+" SQL_THREAD", s.setGlobal(name, value),
+		"START "+side+" SQL_THREAD")
 }
 
 // autoFailover is the option with which a replica changes its source automatically.
@@ -119,12 +120,4 @@ func (s *Server) installSemiSync(side string) []string {
 		side = map[string]string{"source": "master", "replica": "slave"}[side]
 	}
 	return WithoutBinlog(s.State, fmt.Sprintf("INSTALL PLUGIN rpl_semi_sync_%[1]s SONAME 'semisync_%[1]s.so'", side))
-}
-
-// listing joins words for a sentence: "a, b and c".
-func listing(words []string) string {
-	if len(words) < 2 {
-		return strings.Join(words, "")
-	}
-	return strings.Join(words[:len(words)-1], ", ") + " and " + words[len(words)-1]
 }

@@ -23,24 +23,24 @@ type Command struct {
 	// command only if all nodes can read it.
 	Version int `json:"version,omitempty"`
 
-	RegisterNode *RegisterNode `json:"register_node,omitempty"`
-	ForgetNode   *ForgetNode   `json:"forget_node,omitempty"`
-	Discover     *Discover     `json:"discover,omitempty"`
-	Forget       *Forget       `json:"forget,omitempty"`
-	SetRoute     *SetRoute     `json:"set_route,omitempty"`
-	Begin        *Begin        `json:"begin,omitempty"`
-	Retarget     *Retarget     `json:"retarget,omitempty"`
-	Anchor       *Anchor       `json:"anchor,omitempty"`
-	Pause        *Pause        `json:"pause,omitempty"`
-	Decline      *Decline      `json:"decline,omitempty"`
-	Abort        *Abort        `json:"abort,omitempty"`
-	CommitRoute  *CommitRoute  `json:"commit_route,omitempty"`
-	Conclude     *Conclude     `json:"conclude,omitempty"`
-	Acknowledge  *Acknowledge  `json:"acknowledge,omitempty"`
-	SetDowntime  *SetDowntime  `json:"set_downtime,omitempty"`
-	EndDowntime  *EndDowntime  `json:"end_downtime,omitempty"`
-	BeginClone   *BeginClone   `json:"begin_clone,omitempty"`
-	EndClone     *EndClone     `json:"end_clone,omitempty"`
+	RegisterNode     *RegisterNode     `json:"register_node,omitempty"`
+	ForgetNode       *ForgetNode       `json:"forget_node,omitempty"`
+	Discover         *Discover         `json:"discover,omitempty"`
+	Forget           *Forget           `json:"forget,omitempty"`
+	SetRoute         *SetRoute         `json:"set_route,omitempty"`
+	Begin            *Begin            `json:"begin,omitempty"`
+	Retarget         *Retarget         `json:"retarget,omitempty"`
+	Anchor           *Anchor           `json:"anchor,omitempty"`
+	Pause            *Pause            `json:"pause,omitempty"`
+	Decline          *Decline          `json:"decline,omitempty"`
+	Abort            *Abort            `json:"abort,omitempty"`
+	CommitRoute      *CommitRoute      `json:"commit_route,omitempty"`
+	Conclude         *Conclude         `json:"conclude,omitempty"`
+	Acknowledge      *Acknowledge      `json:"acknowledge,omitempty"`
+	SetDowntime      *SetDowntime      `json:"set_downtime,omitempty"`
+	EndDowntime      *EndDowntime      `json:"end_downtime,omitempty"`
+	BeginClone       *BeginClone       `json:"begin_clone,omitempty"`
+	EndClone         *EndClone         `json:"end_clone,omitempty"`
 	RecordIncomplete *RecordIncomplete `json:"record_incomplete,omitempty"`
 	Rescue           *Rescue           `json:"rescue,omitempty"`
 	ExpireRescues    *ExpireRescues    `json:"expire_rescues,omitempty"`

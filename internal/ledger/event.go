@@ -9,6 +9,7 @@ import (
 
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -69,7 +70,7 @@ func (s *State) note(e entry, events ...event.Event) {
 		if x.By == "" {
 			x.By = e.by
 		}
-		x.At, x.By, x.Message = x.At.UTC(), clip(x.By, keptCommand), clip(x.Message, keptMessage)
+		x.At, x.By, x.Message = x.At.UTC(), phrase.Clip(x.By, keptCommand), phrase.Clip(x.Message, keptMessage)
 	}
 	if n := len(l.List) + len(events) - KeptEvents; n > 0 {
 		old := slices.Concat(l.List[:min(n, len(l.List))], events[:max(0, n-len(l.List))])

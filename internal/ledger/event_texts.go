@@ -10,6 +10,7 @@ import (
 
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -59,7 +60,8 @@ func startedEvent(in *failover.Intent) event.Event {
 		what = "forced " + what
 	}
 	return event.Event{
-		At: in.At, Kind: event.RecoveryStarted, Cluster: in.Cluster, Instance: in.From, Code: in.Code, Recovery: in.ID, By: in.By,
+		At: in.At, Kind: event.RecoveryStarted, Cluster: in.Cluster, Instance: in.From, Code: in.Code, Recovery: in.ID,
+		By: in.By,
 		Message: fmt.Sprintf("Started the %s of %s from %s to %s: %s.", what, in.Cluster, orNone(in.From), orNone(in.To),
 			strings.TrimSuffix(in.Reason, ".")),
 		Details: map[string]string{"kind": string(in.Kind), "from": string(in.From), "to": string(in.To)},
@@ -71,8 +73,10 @@ func stepEvents(in *failover.Intent, steps []failover.StepResult) (events []even
 	for _, r := range steps {
 		took := formatSpan(r.Took.D())
 		x := event.Event{
-			At: r.Started.Add(r.Took.D()), Kind: event.RecoveryStep, Cluster: in.Cluster, Instance: r.Step.Target, Recovery: in.ID,
-			Message: fmt.Sprintf("Step done in %s: %s.", took, r.Step), Details: map[string]string{"took": took, "node": r.Node},
+			At: r.Started.Add(r.Took.D()), Kind: event.RecoveryStep, Cluster: in.Cluster, Instance: r.Step.Target,
+			Recovery: in.ID,
+			Message:  fmt.Sprintf("Step done in %s: %s.", took, r.Step),
+			Details:  map[string]string{"took": took, "node": r.Node},
 		}
 		if r.Error != "" {
 			x.Message, x.Details["error"] = fmt.Sprintf("Step failed after %s: %s: %s", took, r.Step, r.Error), r.Error
@@ -131,7 +135,7 @@ func endedEvent(r *failover.Recovery) event.Event {
 		x.Message += " Writes were impossible for " + took + "."
 	}
 	if len(r.Lost) > 0 {
-		x.Details["lost"] = clip(strings.Join(r.Lost, "; "), keptMessage)
+		x.Details["lost"] = phrase.Clip(strings.Join(r.Lost, "; "), keptMessage)
 		x.Message += " Lost: " + x.Details["lost"] + "."
 	}
 	return x
@@ -139,7 +143,8 @@ func endedEvent(r *failover.Recovery) event.Event {
 
 // pausedEvent describes a pause of a cluster, or of all clusters.
 func pausedEvent(cluster string, p *failover.Paused) event.Event {
-	x := event.Event{At: p.At, Kind: event.Paused, Cluster: cluster, By: p.By, Details: map[string]string{"reason": p.Reason}}
+	x := event.Event{At: p.At, Kind: event.Paused, Cluster: cluster, By: p.By,
+		Details: map[string]string{"reason": p.Reason}}
 	x.Message = "Paused " + orAll(cluster)
 	if !p.Until.IsZero() {
 		x.Details["until"] = formatTime(p.Until)

@@ -51,11 +51,13 @@ func (s *State) HasExpired(now time.Time) bool {
 func hasExpired(p *failover.Paused, now time.Time) bool { return p != nil && !p.Lasts(now) }
 
 func expiredPause(cluster string, p *failover.Paused) event.Event {
-	return event.Event{At: p.Until, Kind: event.Resumed, Cluster: cluster, Message: "The pause of " + orAll(cluster) + " expired."}
+	return event.Event{At: p.Until, Kind: event.Resumed, Cluster: cluster,
+		Message: "The pause of " + orAll(cluster) + " expired."}
 }
 
 // unexpired returns a copy of the list without the downtimes that have ended, and their events.
-func unexpired(cluster string, list []failover.Downtime, now time.Time) (kept []failover.Downtime, expired []event.Event) {
+func unexpired(cluster string, list []failover.Downtime, now time.Time) (kept []failover.Downtime,
+	expired []event.Event) {
 	for _, d := range list {
 		if d.Until.After(now) {
 			kept = append(kept, d)

@@ -3,9 +3,9 @@ package ledger
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 )
 
@@ -122,15 +122,7 @@ func keepHooks(list []failover.HookResult, more ...failover.HookResult) []failov
 	}
 	list = keepNewest(KeptHooks, list, more...)
 	for i := range list {
-		list[i].Command, list[i].Output = clip(list[i].Command, keptCommand), clip(list[i].Output, keptOutput)
+		list[i].Command, list[i].Output = phrase.Clip(list[i].Command, keptCommand), phrase.Clip(list[i].Output, keptOutput)
 	}
 	return list
-}
-
-// clip shortens a text to at most `most` bytes.
-func clip(text string, most int) string {
-	if len(text) <= most {
-		return text
-	}
-	return strings.ToValidUTF8(text[:most], "") + "…"
 }

@@ -29,7 +29,8 @@ func (i *Identify) apply(s *State, _ entry) Result {
 		}
 		for _, a := range append([]topology.Addr{x.Addr}, x.Names...) {
 			if !c.knows(a) {
-				return refuse(RuleUnknown, "%s is refused: cluster %s does not know %s; known are %s", action, c.Name, orNone(a),
+				return refuse(RuleUnknown, "%s is refused: cluster %s does not know %s; known are %s", action, c.Name,
+					orNone(a),
 					topology.JoinAddrs(c.Known))
 			}
 			c.Servers = withoutAddr(c.Servers, a)

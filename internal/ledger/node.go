@@ -18,7 +18,8 @@ func (r *RegisterNode) apply(s *State, e entry) Result {
 	}
 	if r.Epoch > max(maxEpoch, e.epoch) { // epochs that the ledger itself has reached are always valid
 		return refuse(RuleCommand,
-			"registering %s is refused: it claims to have acknowledged epoch %d, which no cluster can reach", node.Name, r.Epoch)
+			"registering %s is refused: it claims to have acknowledged epoch %d, which no cluster can reach", node.Name,
+			r.Epoch)
 	}
 	old, known := s.Nodes[node.Name]
 	if known && old.Proxy && !node.Proxy {

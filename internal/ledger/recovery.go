@@ -173,7 +173,8 @@ func (r *CommitRoute) apply(s *State, e entry) Result {
 	case refusal.Refused != "":
 		return refusal
 	case r.Writer != c.Intent.To:
-		return refuse(RuleNotTheWriter, "%s of cluster %s with writer %s is refused: %s %s is to make %s the writer", action,
+		return refuse(RuleNotTheWriter, "%s of cluster %s with writer %s is refused: %s %s is to make %s the writer",
+			action,
 			c.Name, orNone(r.Writer), c.Intent.Kind, c.Intent.ID, c.Intent.To)
 	case c.Intent.Regroups():
 		return refuse(RuleRouted, "%s of cluster %s with writer %s is refused: the proxies may still send writes to %s",
@@ -284,7 +285,8 @@ func (a *Acknowledge) apply(s *State, e entry) Result {
 	}
 	c.Recoveries = recoveries
 	s.Clusters[c.Name] = c
-	x := changed(event.Acknowledged, c.Name, "", ack.By, "Acknowledged %s.", cmp.Or(a.RecoveryID, "all recoveries of "+c.Name))
+	x := changed(event.Acknowledged, c.Name, "", ack.By, "Acknowledged %s.",
+		cmp.Or(a.RecoveryID, "all recoveries of "+c.Name))
 	if x.Recovery = a.RecoveryID; ack.Comment != "" {
 		x.Details = map[string]string{"comment": ack.Comment}
 	}
@@ -320,7 +322,8 @@ func (s *State) clusterOfIntent(cluster, intent, action string) (Cluster, Result
 		return c, refusal
 	case c.Intent == nil:
 		return c, refuse(RuleIntentClosed,
-			"%s of cluster %s is refused: intent %q is not open, none is; the writer is %s at epoch %d", action, c.Name, intent,
+			"%s of cluster %s is refused: intent %q is not open, none is; the writer is %s at epoch %d", action, c.Name,
+			intent,
 			orNone(c.Route.Writer), c.Route.Epoch)
 	case c.Intent.ID != intent:
 		return c, refuse(RuleIntentClosed, "%s of cluster %s is refused: intent %q is not open, %s %s is", action, c.Name,

@@ -7,8 +7,8 @@ import (
 
 // Result is the answer to a command.
 type Result struct {
-	// Epoch is the epoch of the route or intent that the command has set, also for a repeated command.
-	// 0 for other commands.
+	// Epoch is the epoch of the route or intent that the command has set, also for a repeated
+	// command. 0 for other commands.
 	Epoch uint64 `json:"epoch,omitempty"`
 	// Refused is empty if the command was executed. Otherwise it is a sentence that says what was
 	// refused, the reason, and the current state. Rule is the stable code of the reason.

@@ -55,7 +55,8 @@ func (c Cluster) checkAssignment(action string, writer topology.Addr,
 	for i, r := range sorted {
 		switch {
 		case !c.knows(r.Addr):
-			return nil, refuse(RuleUnknown, "%s of cluster %s is refused: reader %s is not known; known are %s", action, c.Name,
+			return nil, refuse(RuleUnknown, "%s of cluster %s is refused: reader %s is not known; known are %s", action,
+				c.Name,
 				orNone(r.Addr), topology.JoinAddrs(c.Known))
 		case r.Weight < 1:
 			return nil, refuse(RuleCommand, "%s of cluster %s is refused: reader %s has weight %d, the least is 1", action,

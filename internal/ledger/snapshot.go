@@ -11,8 +11,9 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 )
 
-// Version is the version of the commands and snapshots that this package writes, and the newest that
-// it can read. Increase it with each new command or field, and set [Command.Version] where it is used.
+// Version is the version of the commands and snapshots that this package writes, and the newest
+// that it can read. Increase it with each new command or field, and set [Command.Version] where it
+// is used.
 const Version = 1
 
 // ErrNewerVersion says that a newer version of Remora wrote the snapshot. The file stays unchanged,

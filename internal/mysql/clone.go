@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/mysql/client"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 )
@@ -52,7 +53,8 @@ func (a *actor) clone(ctx context.Context, step failover.Step) error {
 		return a.restartReplication(ctx, stood, err)
 	}
 	var b sqltext.Builder
-	b.Add("CLONE INSTANCE FROM %s@%s:%d", sqltext.Quote(a.cfg.User), sqltext.Quote(step.Source.Host()), step.Source.Port())
+	b.Add("CLONE INSTANCE FROM %s@%s:%d", sqltext.Quote(a.cfg.User), sqltext.Quote(step.Source.Host()),
+		step.Source.Port())
 	b.Secret(" IDENTIFIED BY ", a.cfg.Password)
 	if err := a.do(ctx, b.Statement()); err != nil {
 		switch {
@@ -192,7 +194,7 @@ func (a *actor) awaitClone(ctx context.Context, want gtid.Set) error {
 	a.session.Abandon()
 	var last error
 	for {
-		if !pause(ctx, cloneLook) {
+		if !async.Sleep(ctx, cloneLook) {
 			return a.failed("the clone started, but the server has not returned with the data of its donor: start mysqld,"+
 				" and look at performance_schema.clone_status: %w", errors.Join(ctx.Err(), last))
 		}

@@ -84,7 +84,8 @@ func (a *actor) discard(ctx context.Context, extra gtid.Set, dry bool) (Discarde
 		return Discarded{}, a.restartReplication(ctx, stood, err)
 	}
 	if err := a.do(ctx, a.session.dialect.ResetBinlogs(p.done.From)); err != nil {
-		return p.done, fmt.Errorf("the rows were reverted, but its position was not: replace all data of the server: %w", err)
+		return p.done, fmt.Errorf("the rows were reverted, but its position was not: replace all data of the server: %w",
+			err)
 	}
 	return p.done, nil
 }

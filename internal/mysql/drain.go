@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/mysql/dialect"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 )
@@ -203,7 +204,7 @@ func (a *actor) applied(ctx context.Context, r *dialect.Reading, what string, un
 		if !ok || early || r.State.HasApplied(until) {
 			// The server cannot wake the session, so only the state of the threads is left.
 			wake = ""
-			if !pause(ctx, delay) {
+			if !async.Sleep(ctx, delay) {
 				return r, a.unapplied(r, what, watch.obstacle, ctx.Err())
 			}
 			delay = min(2*delay, pollMost)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/mysql/client"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 )
@@ -80,7 +81,7 @@ func (a *actor) endAll(ctx context.Context, set sqltext.Statement) error {
 		if err != nil || awaited == 0 {
 			return err
 		}
-		if !pause(ctx, finishPoll) {
+		if !async.Sleep(ctx, finishPoll) {
 			break
 		}
 	}

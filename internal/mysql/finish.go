@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/mysql/client"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 )
@@ -55,7 +56,7 @@ func (a *actor) finish(ctx context.Context, patience time.Duration) error {
 		if working = still; len(working) == 0 && (!moving || time.Since(began) > idleMost) {
 			return nil
 		}
-		if !pause(ctx, finishPoll) {
+		if !async.Sleep(ctx, finishPoll) {
 			return nil
 		}
 	}
@@ -92,7 +93,7 @@ func (s *Servers) AwaitShortTransactions(ctx context.Context, addr topology.Addr
 			if short {
 				return nil
 			}
-			if began = now; !pause(ctx, shortPoll) {
+			if began = now; !async.Sleep(ctx, shortPoll) {
 				return ctx.Err()
 			}
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/mysql/dialect"
 )
 
@@ -84,7 +85,7 @@ func (a *actor) killApplier(ctx context.Context, c dialect.Channel) {
 	a.log.Info("SQL thread killed in incomplete transaction", "channel", c.Channel)
 	for deadline := time.Now().Add(killWait); time.Now().Before(deadline); {
 		r, err := a.read(ctx)
-		if err != nil || !pause(ctx, pollFirst) {
+		if err != nil || !async.Sleep(ctx, pollFirst) {
 			return
 		}
 		if now := r.ChannelNamed(c.Channel); now != nil && now.SQL != topology.ThreadYes {

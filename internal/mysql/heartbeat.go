@@ -13,6 +13,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/mysql/client"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 )
@@ -21,7 +22,8 @@ const (
 	heartbeatTable = "`remora`.`heartbeat`"
 	// heartbeatMark begins each statement of a heartbeat, so that the process list shows it.
 	heartbeatMark = "/* remora heartbeat */ "
-	// keptHeartbeats is how many rows a cluster keeps. They are deleted in groups of prunedHeartbeats.
+	// keptHeartbeats is how many rows a cluster keeps. They are deleted in groups of
+	// prunedHeartbeats.
 	keptHeartbeats, prunedHeartbeats = 600, 60
 	// whileWritable is evaluated under the lock that SET read_only waits for. So a late statement
 	// writes nothing on a read-only server, although Remora's account could.
@@ -131,7 +133,7 @@ func (s *Servers) openKept(ctx context.Context, a *actor) error {
 		if err != nil || !slices.ContainsFunc(list, a.isHeartbeat) {
 			return err
 		}
-		if !pause(ctx, earlierHeartbeatPoll) {
+		if !async.Sleep(ctx, earlierHeartbeatPoll) {
 			return ctx.Err()
 		}
 	}
@@ -284,8 +286,8 @@ func (s *Servers) QueryLag(ctx context.Context, addr topology.Addr, query string
 
 // StalledServer is what a server shows while a heartbeat does not commit.
 type StalledServer struct {
-	// IsWaiting says that the server is executing a heartbeat. Otherwise the network may have lost it,
-	// or it waits for a lock on its own table, which stops no application.
+	// IsWaiting says that the server is executing a heartbeat. Otherwise the network may have lost
+	// it, or it waits for a lock on its own table, which stops no application.
 	IsWaiting bool
 	Cause     failover.StallCause
 	Executed  gtid.Set

@@ -14,8 +14,8 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/mysql/binlog"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
-	"github.com/remora-ha/remora/test/lab"
 	"github.com/remora-ha/remora/test/fakeserver"
+	"github.com/remora-ha/remora/test/lab"
 )
 
 // asking simulates a server that always asks for the password.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/mysql/client"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 )
@@ -135,7 +136,7 @@ func (a *actor) endLostStatements(ctx context.Context) error {
 					return a.fail(kill, err)
 				}
 			}
-			if !pause(ctx, delay) {
+			if !async.Sleep(ctx, delay) {
 				return a.stillRunning(s)
 			}
 		}

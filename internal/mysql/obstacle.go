@@ -11,6 +11,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/mysql/dialect"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 )
@@ -239,7 +240,7 @@ func (a *actor) endLockHolders(ctx context.Context) (stop func()) {
 		defer close(done)
 		other.session = nil
 		defer func() { other.session.Close() }()
-		for locked := 0; pause(ctx, a.cfg.KillAfter.D()); {
+		for locked := 0; async.Sleep(ctx, a.cfg.KillAfter.D()); {
 			if other.session == nil && other.connect(ctx) != nil {
 				return
 			}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/mysql/client"
 	"github.com/remora-ha/remora/internal/mysql/dialect"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
@@ -172,7 +173,7 @@ func (a *actor) allApplied(ctx context.Context, rest remainder) (*dialect.Readin
 		case c.AppliedTo == c.ReadTo, still.add(c.AppliedTo, time.Now()):
 			return r, c, nil
 		}
-		if !pause(ctx, delay) {
+		if !async.Sleep(ctx, delay) {
 			if watch.obstacle != "" {
 				return nil, nil, a.unsettled(c, missing, fmt.Errorf("%s: %w", watch.obstacle, ctx.Err()))
 			}
@@ -242,7 +243,7 @@ func (a *actor) awaitPosition(ctx context.Context, at topology.Coordinates) erro
 		if err := a.ensureApplier(ctx, c); err != nil {
 			return err
 		}
-		if !pause(ctx, delay) {
+		if !async.Sleep(ctx, delay) {
 			return a.notAt(c, at, ctx.Err())
 		}
 	}

@@ -37,7 +37,6 @@ type Prober struct {
 	log      logCheck
 	lasting  lasting
 	lastLag  topology.LagMemory
-	pingSent time.Time
 }
 
 // deniedRetry is when a connection that may not read everything is replaced: the account may have
@@ -52,7 +51,7 @@ var errClosed = fmt.Errorf("the prober is closed: %w", context.Canceled)
 //
 // onBreak is called when the kept connection ends without Close, for example because the server
 // died or ended it. It is called within microseconds, also between probes, by the goroutine that
-// reads all connections, so it must not block. It may be nil. It only says when to probe again. A
+// reads the connection, so it must not block. It may be nil. It only says when to probe again. A
 // server that ends each connection causes a call after each probe, so limit the rate of probes.
 func NewProber(addr topology.Addr, cfg *Config, observer string, onBreak func()) *Prober {
 	if onBreak == nil {
@@ -158,7 +157,6 @@ func (p *Prober) read(ctx context.Context, light bool) (r *dialect.Reading, err 
 	if err != nil {
 		return nil, err
 	}
-	s.ReleaseDriver()
 	s.opened, s.rare = p.now(), map[string]sqltext.Result{}
 	p.session = s
 	s.OnEnd(p.onBreak)
@@ -202,51 +200,6 @@ func (p *Prober) over() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.closed
-}
-
-// SendPing sends a ping over the kept connection and does not wait for the answer; see
-// PongReceived. With thousands of instances that needs a fraction of the CPU time of a goroutine
-// that waits for each. It returns false if it is not possible: there is no connection or it is
-// encrypted, another probe is running, the last ping was not answered, or the account may not read
-// everything. Then call Ping.
-func (p *Prober) SendPing() bool {
-	if !p.try() {
-		return false
-	}
-	defer p.done()
-	if p.over() || p.session == nil || len(p.session.denied) > 0 {
-		return false
-	}
-	now := p.now()
-	if !p.session.SendPing() {
-		return false // the next probe finds the reason
-	}
-	p.pingSent = now
-	return true
-}
-
-// PongReceived says whether the answer to SendPing was received, and when the ping was sent. If
-// not, the next probe waits for the answer.
-func (p *Prober) PongReceived() (sent time.Time, ok bool) {
-	if !p.try() {
-		return time.Time{}, false
-	}
-	defer p.done()
-	if p.session == nil || !p.session.PongReceived() {
-		return time.Time{}, false
-	}
-	p.failures = 0
-	return p.pingSent, true
-}
-
-// try starts a probe unless another one is running.
-func (p *Prober) try() bool {
-	select {
-	case <-p.turn:
-		return true
-	default:
-		return false
-	}
 }
 
 // done ends a probe.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/mysql/client"
 	"github.com/remora-ha/remora/internal/mysql/dialect"
 )
@@ -75,7 +76,7 @@ func (a *actor) endBackup(ctx context.Context, locked error) error {
 		if _, err := a.end(ctx, a.session, group); err != nil {
 			return err
 		}
-		pause(ctx, killPause)
+		async.Sleep(ctx, killPause)
 		r, err := a.read(ctx)
 		if err != nil {
 			return err

@@ -6,6 +6,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/mysql/dialect"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 )
@@ -45,7 +46,8 @@ func (a *actor) killReceiver(ctx context.Context) {
 	}
 	for deadline := time.Now().Add(killedThreadTimeout); time.Now().Before(deadline); {
 		r, err := a.session.read(ctx)
-		if err != nil || len(r.Channels) == 0 || r.Channels[0].IO != topology.ThreadYes || !pause(ctx, time.Millisecond) {
+		if err != nil || len(r.Channels) == 0 || r.Channels[0].IO != topology.ThreadYes ||
+			!async.Sleep(ctx, time.Millisecond) {
 			return
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/mysql/client"
 	"github.com/remora-ha/remora/internal/mysql/dialect"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
@@ -336,7 +337,7 @@ func (a *actor) receives(ctx context.Context, step failover.Step) error {
 		case c.IO == topology.ThreadYes && c.SQL == topology.ThreadYes && c.SourceLog != "":
 			return a.checkSemiSync(r, step.SemiSync)
 		}
-		if pause(bounded, delay) {
+		if async.Sleep(bounded, delay) {
 			delay = min(2*delay, pollMost)
 			continue
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/mysql/client"
 	"github.com/remora-ha/remora/internal/mysql/dialect"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
@@ -193,21 +194,9 @@ func (a *actor) open(ctx context.Context) (*session, error) {
 		if n := client.ErrorNumber(err); n != client.TooManyConnections && n != client.TooManyUserConnections {
 			return nil, err
 		}
-		if !pause(ctx, crowdedRetry) {
+		if !async.Sleep(ctx, crowdedRetry) {
 			return nil, err
 		}
-	}
-}
-
-// pause waits. It returns false if ctx ended first.
-func pause(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 

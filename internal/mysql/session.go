@@ -74,8 +74,7 @@ func (s *session) readAfter(ctx context.Context, first string) (*dialect.Reading
 	if first != "" {
 		text, want = first+";"+text, want+1
 	}
-	results, release, err := s.QueryReused(ctx, text)
-	defer release()
+	results, err := s.Query(ctx, text)
 	if client.LacksPrivilege(err) {
 		return s.readOneByOne(ctx)
 	}
@@ -119,7 +118,7 @@ func (s *session) withRare(results map[string]sqltext.Result) map[string]sqltext
 			continue
 		}
 		if res, read := results[p.Name]; read {
-			s.rare[p.Name], s.rareAt = res.Clone(), time.Now()
+			s.rare[p.Name], s.rareAt = res, time.Now()
 		} else if res, kept := s.rare[p.Name]; kept {
 			results[p.Name] = res
 		}

@@ -36,8 +36,9 @@ func (a *actor) restartReplication(ctx context.Context, stood []dialect.Channel,
 	var words []string
 	for _, c := range stood {
 		if c.IO == topology.ThreadNo || c.SQL == topology.ThreadNo {
-			words = append(words, fmt.Sprintf("replication from %s, of which only one thread was running, was stopped for this:"+
-				" start the threads that you need", c.Addr))
+			words = append(words, fmt.Sprintf(
+				"replication from %s, of which only one thread was running, was stopped for this:"+
+					" start the threads that you need", c.Addr))
 			continue
 		}
 		starts = append(starts, a.session.dialect.Start(c.Channel))

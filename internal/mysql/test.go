@@ -9,6 +9,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/login"
 	"github.com/remora-ha/remora/internal/mysql/client"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
@@ -102,10 +103,11 @@ func (a *actor) tableLocksStopWrites(ctx context.Context) string {
 		return ""
 	}
 	before, err := a.read(ctx)
-	if err != nil || !pause(ctx, min(watch, timeLeft(ctx)/2)) {
+	if err != nil || !async.Sleep(ctx, min(watch, timeLeft(ctx)/2)) {
 		return ""
 	}
-	if after, err := a.read(ctx); err != nil || after.State.Executed.Subtract(before.State.Executed).Count() > heartbeats {
+	if after, err := a.read(ctx); err != nil ||
+		after.State.Executed.Subtract(before.State.Executed).Count() > heartbeats {
 		return ""
 	}
 	return "their writes wait for a session that has locked tables"

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/mysql/dialect"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 )
@@ -69,8 +70,9 @@ func (a *actor) runApplier(ctx context.Context, c *dialect.Channel) error {
 func (a *actor) emptyRelayLog(ctx context.Context, r *dialect.Reading, c *dialect.Channel) error {
 	name, until := c.Channel, time.Now().Add(connectTimeout)
 	for delay := pollFirst; !drained(r.State, c) || !a.workersIdle(ctx, r); delay = min(2*delay, pollMost) {
-		if c.Delay > 0 || time.Now().After(until) || !pause(ctx, delay) {
-			return a.failed("it did not apply its relay log in time, which would be discarded; SQL thread: %s", c.ApplierState)
+		if c.Delay > 0 || time.Now().After(until) || !async.Sleep(ctx, delay) {
+			return a.failed("it did not apply its relay log in time, which would be discarded; SQL thread: %s",
+				c.ApplierState)
 		}
 		var err error
 		if r, err = a.read(ctx); err != nil {

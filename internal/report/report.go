@@ -9,6 +9,7 @@ import (
 
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 )
 
@@ -72,7 +73,7 @@ func New(in *Incident) *Report {
 	add("Recovery", i.ID)
 	add("Started", i.At.UTC().Format("2006-01-02 15:04:05.000")+" UTC by "+cmp.Or(i.By, "Remora"))
 	if !r.Ended.IsZero() {
-		add("Ended", fmt.Sprintf("%s UTC, after %s", clock(r.Ended), span(r.Ended.Sub(i.At))))
+		add("Ended", fmt.Sprintf("%s UTC, after %s", clock(r.Ended), phrase.Duration(r.Ended.Sub(i.At))))
 	}
 	add("Outcome", string(r.Outcome))
 	add("Old primary", string(i.From))
@@ -91,7 +92,7 @@ func New(in *Incident) *Report {
 			result = "failed: " + h.Error
 		}
 		out.Hooks = append(out.Hooks, Hook{Name: h.String(), Command: h.Command, Output: lineEnds.Replace(h.Output),
-			Result: fmt.Sprintf("%s after %s on %s", result, span(h.Took.D()), h.Node)})
+			Result: fmt.Sprintf("%s after %s on %s", result, phrase.Duration(h.Took.D()), h.Node)})
 	}
 	return out
 }
@@ -136,7 +137,7 @@ func (in *Incident) writes() string {
 	} else if w.AtLeast {
 		bound = "at least "
 	}
-	text := fmt.Sprintf("%s%s (%s to %s UTC)", bound, span(w.Took.D()), clock(w.From), clock(w.To))
+	text := fmt.Sprintf("%s%s (%s to %s UTC)", bound, phrase.Duration(w.Took.D()), clock(w.From), clock(w.To))
 	if len(in.Proxies) > 0 {
 		text += " through the proxies of " + strings.Join(in.Proxies, ", ")
 	}
@@ -148,14 +149,14 @@ func (in *Incident) timeline() (all, manual []Entry) {
 	r, i := &in.Recovery, &in.Recovery.Intent
 	all = append(all, Entry{At: i.At, Text: "Decided: " + i.Reason})
 	for _, s := range r.Steps {
-		e := Entry{At: s.Started, Took: span(s.Took.D()), Text: s.Step.String()}
+		e := Entry{At: s.Started, Took: phrase.Duration(s.Took.D()), Text: s.Step.String()}
 		if s.Error != "" {
 			e.Text, e.Error = e.Text+": failed: "+s.Error, true
 		}
 		all = append(all, e)
 	}
 	for _, h := range r.Hooks {
-		all = append(all, Entry{At: h.Started, Took: span(h.Took.D()), Text: h.String(), Error: h.Error != ""})
+		all = append(all, Entry{At: h.Started, Took: phrase.Duration(h.Took.D()), Text: h.String(), Error: h.Error != ""})
 	}
 	if w := r.Interruption(); w != nil {
 		all = append(all, Entry{At: w.From, Text: "Writes stopped"}, Entry{At: w.To, Text: "Writes are possible again"})
@@ -187,15 +188,3 @@ func (in *Incident) timeline() (all, manual []Entry) {
 func clock(t time.Time) string { return t.UTC().Format("15:04:05.000") }
 
 func capital(s string) string { return strings.ToUpper(s[:1]) + s[1:] }
-
-// span formats a duration with its unit.
-func span(d time.Duration) string {
-	switch d = max(0, d); {
-	case d < time.Second:
-		return fmt.Sprintf("%d ms", d.Milliseconds())
-	case d < time.Minute:
-		return fmt.Sprintf("%.1f s", d.Seconds())
-	default:
-		return d.Round(time.Second).String()
-	}
-}

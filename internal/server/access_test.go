@@ -213,8 +213,9 @@ func TestANewTokenWorksOnAFollowerThatIsBehind(t *testing.T) {
 	n := leading()
 	token := access.NewToken()
 	s := newServer(n, Options{Token: "secret"}, slog.New(slog.DiscardHandler))
-	s.wait = func(ctx context.Context, _ time.Duration) {
+	s.wait = func(ctx context.Context, _ time.Duration) bool {
 		_ = n.CreateToken(ctx, ledger.Token{Name: "new", Role: "read", Hash: access.HashToken(token)})
+		return true
 	}
 	got := ask(t, serveHandler(t, s.handler()).URL, "GET", "/v1/status", "", bearer(token))
 	if got.status != http.StatusOK {
@@ -228,7 +229,7 @@ func TestFailedLoginsAreLoggedAndDelayed(t *testing.T) {
 	good := withToken(n, "good", access.Read)
 	s := newServer(n, Options{Token: "hunter2"}, slog.New(slog.NewTextHandler(&log, nil)))
 	var waited []time.Duration
-	s.wait = func(_ context.Context, d time.Duration) { waited = append(waited, d) }
+	s.wait = func(_ context.Context, d time.Duration) bool { waited = append(waited, d); return true }
 	url := serveHandler(t, s.handler()).URL
 	for range 20 {
 		ask(t, url, "GET", "/v1/status", "", bearer("letmein"))

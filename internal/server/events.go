@@ -45,7 +45,8 @@ func readEventQuery(r *http.Request) (q api.EventQuery, err error) {
 	}
 	q.Clusters = splitAll(v["cluster"])
 	if len(q.Clusters) > maxPatterns || len(strings.Join(q.Clusters, "")) > maxPatternBytes {
-		return q, fmt.Errorf("%w: cluster: at most %d patterns and %d bytes are allowed: use * in a pattern", api.ErrBadInput,
+		return q, fmt.Errorf("%w: cluster: at most %d patterns and %d bytes are allowed: use * in a pattern",
+			api.ErrBadInput,
 			maxPatterns, maxPatternBytes)
 	}
 	for _, pattern := range q.Clusters {

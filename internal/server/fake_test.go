@@ -254,7 +254,7 @@ func serve(t *testing.T, n *fakeNode, token string) *httptest.Server {
 func serveWith(t *testing.T, n *fakeNode, options Options, log slog.Handler) *httptest.Server {
 	t.Helper()
 	s := newServer(n, options, slog.New(log))
-	s.wait = func(context.Context, time.Duration) {}
+	s.wait = func(context.Context, time.Duration) bool { return true }
 	return serveHandler(t, s.handler())
 }
 

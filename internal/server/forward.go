@@ -67,7 +67,8 @@ func (s *server) forward(w http.ResponseWriter, r *http.Request, failed func(err
 		return
 	}
 	s.forwardTo(w, r, base, func(err error) {
-		failed(fmt.Errorf("%w: %s did not get an answer from the leader at %s: %w", api.ErrNoLeader, s.node.Name(), base, err))
+		failed(fmt.Errorf("%w: %s did not get an answer from the leader at %s: %w", api.ErrNoLeader, s.node.Name(), base,
+			err))
 	})
 }
 

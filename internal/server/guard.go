@@ -1,7 +1,6 @@
 package server
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -134,7 +133,8 @@ func (s *server) authorize(w http.ResponseWriter, r *http.Request, need access.R
 			fmt.Sprintf("%s %s is for sidecars only: %s has the role %s", r.Method, r.URL.Path, c.name, c.role))
 	case !c.role.Includes(need):
 		s.deny(w, http.StatusForbidden,
-			fmt.Sprintf("%s has the role %s, and %s %s needs the role %s: use a token with that role", c.name, c.role, r.Method,
+			fmt.Sprintf("%s has the role %s, and %s %s needs the role %s: use a token with that role", c.name, c.role,
+				r.Method,
 				r.URL.Path, need))
 	case need == access.Sidecar:
 		next.ServeHTTP(w, withCaller(r, c))
@@ -182,13 +182,6 @@ func (s *server) retryLogin(r *http.Request, need access.Role) (caller, error) {
 	return c, err
 }
 
-func wait(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-}
-
 // deny refuses a request. The server reads the rest of the body before it answers, so the time for
 // that is limited.
 func (s *server) deny(w http.ResponseWriter, status int, sentence string) {
@@ -198,7 +191,8 @@ func (s *server) deny(w http.ResponseWriter, status int, sentence string) {
 
 func (s *server) denyHost(w http.ResponseWriter, r *http.Request) {
 	s.deny(w, http.StatusMisdirectedRequest,
-		fmt.Sprintf("the host name %.100q is not one of this node's: use its address, or add the name to api.hosts", r.Host))
+		fmt.Sprintf("the host name %.100q is not one of this node's: use its address, or add the name to api.hosts",
+			r.Host))
 }
 
 // isOwnHost says whether a Host header names this node. A web page can let its own name resolve to

@@ -10,7 +10,7 @@ import (
 type Archive interface {
 	// RescuedFiles returns the files in the ledger, the newest first.
 	RescuedFiles() []api.RescuedFile
-	// OpenRescued opens a file of this node. For that of another node, it returns the base URL of that
-	// node's API instead.
+	// OpenRescued opens a file of this node. For that of another node, it returns the base URL of
+	// that node's API instead.
 	OpenRescued(f api.RescuedFile) (content io.ReadCloser, base string, err error)
 }

@@ -67,12 +67,14 @@ func (s *server) sidecarRoutes() []route {
 		{"GET /v1/doctor/node/sessions", access.Sidecar, handle(s, strict, func(r *http.Request, _ none) (any, error) {
 			return node.KeptSessions(r.Context())
 		})},
-		{"POST /v1/proxy/prepare", access.Sidecar, handle(s, lenient, func(r *http.Request, p peer.PrepareRequest) (any, error) {
-			return nil, node.PrepareProxy(r.Context(), p)
-		})},
-		{"POST /v1/doctor/node/mend", access.Sidecar, handle(s, lenient, func(r *http.Request, fix diagnostics.Fix) (any, error) {
-			return nil, node.FixProxy(r.Context(), fix)
-		})},
+		{"POST /v1/proxy/prepare", access.Sidecar,
+			handle(s, lenient, func(r *http.Request, p peer.PrepareRequest) (any, error) {
+				return nil, node.PrepareProxy(r.Context(), p)
+			})},
+		{"POST /v1/doctor/node/mend", access.Sidecar,
+			handle(s, lenient, func(r *http.Request, fix diagnostics.Fix) (any, error) {
+				return nil, node.FixProxy(r.Context(), fix)
+			})},
 	}
 }
 
@@ -80,7 +82,8 @@ func (s *server) sidecarRoutes() []route {
 // Without certificates it accepts every name.
 func speaksFor(r *http.Request, name string) error {
 	if id, certified := access.IdentityOf(r.Context()); certified && id.Node != name {
-		return fmt.Errorf("%w: the message names node %.100q, and the certificate belongs to %s", api.ErrForbidden, name, id.Node)
+		return fmt.Errorf("%w: the message names node %.100q, and the certificate belongs to %s", api.ErrForbidden, name,
+			id.Node)
 	}
 	return nil
 }
@@ -99,38 +102,44 @@ func (s *server) fleetRoutes() []route {
 			})),
 			func(*http.Request) (Feed, error) { return node.FollowFleet() },
 			func(r *http.Request) (Message, error) { return message("fleet", node.Fleet(r.Context())) })},
-		{"GET /v1/doctor", access.Read, s.orLocally(examinePatience, handle(s, strict, func(r *http.Request, _ none) (any, error) {
-			return node.Examine(r.Context(), r.URL.Query().Get("cluster"))
-		}))},
-		{"POST /v1/doctor/mend", access.Operate, s.onLeader(handle(s, strict, func(r *http.Request, q api.FixRequest) (any, error) {
-			return node.ApplyFix(r.Context(), q)
-		}))},
-		{"POST /v1/leader/transfer", access.Operate, s.onLeader(handle(s, strict, func(r *http.Request, q api.LeaderRequest) (any, error) {
-			return node.TransferLeadership(r.Context(), q)
-		}))},
+		{"GET /v1/doctor", access.Read, s.orLocally(examinePatience,
+			handle(s, strict, func(r *http.Request, _ none) (any, error) {
+				return node.Examine(r.Context(), r.URL.Query().Get("cluster"))
+			}))},
+		{"POST /v1/doctor/mend", access.Operate,
+			s.onLeader(handle(s, strict, func(r *http.Request, q api.FixRequest) (any, error) {
+				return node.ApplyFix(r.Context(), q)
+			}))},
+		{"POST /v1/leader/transfer", access.Operate,
+			s.onLeader(handle(s, strict, func(r *http.Request, q api.LeaderRequest) (any, error) {
+				return node.TransferLeadership(r.Context(), q)
+			}))},
 		{"POST /v1/pause", access.Operate, s.pause()},
 		{"POST /v1/resume", access.Operate, s.resume()},
-		// These two need the role admin: if the proxy of the node still sends writes, a failover can lead
-		// to two writers.
+		// These two need the role admin: if the proxy of the node still sends writes, a failover can
+		// lead to two writers.
 		{"DELETE /v1/nodes/{node}", access.Admin, s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
 			return nil, node.ForgetNode(r.Context(), r.PathValue("node"))
 		}))},
-		{"POST /v1/nodes/{node}/fenced", access.Admin, s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
-			return nil, node.NodeFenced(r.Context(), r.PathValue("node"))
-		}))},
+		{"POST /v1/nodes/{node}/fenced", access.Admin,
+			s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
+				return nil, node.NodeFenced(r.Context(), r.PathValue("node"))
+			}))},
 		{"GET /v1/rescued", access.Read, handle(s, strict, func(*http.Request, none) (any, error) {
 			return s.rescuedFiles(), nil
 		})},
 		// The files contain rows of the database.
 		{"GET /v1/rescued/{id}", access.Operate, s.rescuedFile},
 		{"GET /v1/events", access.Read, s.events},
-		{"POST /v1/webhooks/{name}/test", access.Operate, s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
-			return nil, node.TestWebhook(r.Context(), r.PathValue("name"))
-		}))},
+		{"POST /v1/webhooks/{name}/test", access.Operate,
+			s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
+				return nil, node.TestWebhook(r.Context(), r.PathValue("name"))
+			}))},
 		// Every node has the history in its ledger, so a follower can answer without a leader.
-		{"GET /v1/recoveries", access.Read, s.orLocally(s.patience, handle(s, strict, func(r *http.Request, _ none) (any, error) {
-			return selectRecoveries(node, r.URL.Query())
-		}))},
+		{"GET /v1/recoveries", access.Read,
+			s.orLocally(s.patience, handle(s, strict, func(r *http.Request, _ none) (any, error) {
+				return selectRecoveries(node, r.URL.Query())
+			}))},
 		{"GET /v1/recoveries/{id}/report", access.Read, s.orLocally(s.patience, s.report)},
 		{"GET /v1/recoveries/{id}", access.Read, s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
 			for _, rec := range node.Recoveries() {
@@ -160,49 +169,56 @@ func (s *server) clusterRoutes() []route {
 				}
 				return message("cluster", c)
 			})},
-		{"GET /v1/clusters/{cluster}/snapshot", access.Read, s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
-			return node.Snapshot(r.PathValue("cluster"))
-		}))},
-		{"GET /v1/clusters/{cluster}/topology", access.Read, s.orLocally(s.patience, handle(s, strict, func(r *http.Request, _ none) (any, error) {
-			snapshot, alone, err := node.Topology(r.PathValue("cluster"))
-			if err != nil {
-				return nil, err
-			}
-			reply := api.TopologyReply{Cluster: snapshot.Cluster, Lines: topology.Lines(&snapshot), Snapshot: snapshot}
-			if alone {
-				reply.Node = node.Name()
-			}
-			return reply, nil
-		}))},
+		{"GET /v1/clusters/{cluster}/snapshot", access.Read,
+			s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
+				return node.Snapshot(r.PathValue("cluster"))
+			}))},
+		{"GET /v1/clusters/{cluster}/topology", access.Read,
+			s.orLocally(s.patience, handle(s, strict, func(r *http.Request, _ none) (any, error) {
+				snapshot, alone, err := node.Topology(r.PathValue("cluster"))
+				if err != nil {
+					return nil, err
+				}
+				reply := api.TopologyReply{Cluster: snapshot.Cluster, Lines: topology.Lines(&snapshot), Snapshot: snapshot}
+				if alone {
+					reply.Node = node.Name()
+				}
+				return reply, nil
+			}))},
 		{"POST /v1/clusters/{cluster}/switchover", access.Operate, s.recover(failover.KindSwitchover)},
 		{"POST /v1/clusters/{cluster}/failover", access.Operate, s.recover(failover.KindFailover)},
-		{"POST /v1/clusters/{cluster}/acknowledge", access.Operate, s.onLeader(handle(s, strict, func(r *http.Request, q api.AcknowledgeRequest) (any, error) {
-			return nil, node.Acknowledge(r.Context(), r.PathValue("cluster"), q)
-		}))},
-		{"POST /v1/clusters/{cluster}/downtime", access.Operate, s.onLeader(handle(s, strict, func(r *http.Request, q api.DowntimeRequest) (any, error) {
-			if q.Instance == "" {
-				return nil, fmt.Errorf("%w: a downtime needs an instance, host:port", api.ErrBadInput)
-			}
-			return nil, node.Downtime(r.Context(), r.PathValue("cluster"), q)
-		}))},
+		{"POST /v1/clusters/{cluster}/acknowledge", access.Operate,
+			s.onLeader(handle(s, strict, func(r *http.Request, q api.AcknowledgeRequest) (any, error) {
+				return nil, node.Acknowledge(r.Context(), r.PathValue("cluster"), q)
+			}))},
+		{"POST /v1/clusters/{cluster}/downtime", access.Operate,
+			s.onLeader(handle(s, strict, func(r *http.Request, q api.DowntimeRequest) (any, error) {
+				if q.Instance == "" {
+					return nil, fmt.Errorf("%w: a downtime needs an instance, host:port", api.ErrBadInput)
+				}
+				return nil, node.Downtime(r.Context(), r.PathValue("cluster"), q)
+			}))},
 		{"POST /v1/clusters/{cluster}/pause", access.Operate, s.pause()},
 		{"POST /v1/clusters/{cluster}/resume", access.Operate, s.resume()},
-		{"POST /v1/clusters/{cluster}/takeover", access.Operate, s.onLeader(handle(s, strict, func(r *http.Request, q api.TakeoverRequest) (any, error) {
-			return s.node.Takeover(r.Context(), r.PathValue("cluster"), q)
-		}))},
-		{"POST /v1/clusters/{cluster}/rejoin", access.Operate, s.onLeader(handle(s, strict, func(r *http.Request, q api.RejoinRequest) (any, error) {
-			if q.Instance == "" {
-				return nil, fmt.Errorf("%w: a rejoin needs an instance, host:port", api.ErrBadInput)
-			}
-			return node.Rejoin(r.Context(), r.PathValue("cluster"), q)
-		}))},
-		{"DELETE /v1/clusters/{cluster}/instances/{instance}", access.Admin, s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
-			a, err := topology.ParseAddr(r.PathValue("instance"))
-			if err != nil {
-				return nil, fmt.Errorf("%w: %w", api.ErrBadInput, err)
-			}
-			return nil, node.Forget(r.Context(), r.PathValue("cluster"), a)
-		}))},
+		{"POST /v1/clusters/{cluster}/takeover", access.Operate,
+			s.onLeader(handle(s, strict, func(r *http.Request, q api.TakeoverRequest) (any, error) {
+				return s.node.Takeover(r.Context(), r.PathValue("cluster"), q)
+			}))},
+		{"POST /v1/clusters/{cluster}/rejoin", access.Operate,
+			s.onLeader(handle(s, strict, func(r *http.Request, q api.RejoinRequest) (any, error) {
+				if q.Instance == "" {
+					return nil, fmt.Errorf("%w: a rejoin needs an instance, host:port", api.ErrBadInput)
+				}
+				return node.Rejoin(r.Context(), r.PathValue("cluster"), q)
+			}))},
+		{"DELETE /v1/clusters/{cluster}/instances/{instance}", access.Admin,
+			s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
+				a, err := topology.ParseAddr(r.PathValue("instance"))
+				if err != nil {
+					return nil, fmt.Errorf("%w: %w", api.ErrBadInput, err)
+				}
+				return nil, node.Forget(r.Context(), r.PathValue("cluster"), a)
+			}))},
 		{"GET /v1/clusters/{cluster}/kv", access.Read, s.kv(false)},
 		{"POST /v1/clusters/{cluster}/kv", access.Operate, s.kv(true)},
 	}

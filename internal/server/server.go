@@ -188,8 +188,8 @@ type Node interface {
 type Options struct {
 	// Token is the token in the configuration, or "". It has the role admin.
 	Token string
-	// Certificates says whether sidecars authenticate with certificates. If it is nil, they use Token,
-	// or nothing if the API is open to everybody on the host.
+	// Certificates says whether sidecars authenticate with certificates. If it is nil, they use
+	// Token, or nothing if the API is open to everybody on the host.
 	Certificates func() bool
 	// Hosts are the host names under which clients may call the API. IP addresses and localhost are
 	// always accepted.
@@ -219,7 +219,7 @@ type server struct {
 	// needs is the role that each route requires, by pattern.
 	needs    map[string]access.Role
 	failures access.Failures
-	wait     func(context.Context, time.Duration) // delays the answer to a failed login
+	wait     func(context.Context, time.Duration) bool // delays the answer to a failed login
 	// patience is how long a request waits for the leader if this node can answer it too.
 	patience time.Duration
 	readTime time.Duration // how long a client may take to read a part of an answer
@@ -243,7 +243,7 @@ func newServer(node Node, options Options, log *slog.Logger) *server {
 	if options.Metrics == nil {
 		options.Metrics = http.NotFoundHandler()
 	}
-	return &server{Options: options, node: node, log: log, needs: map[string]access.Role{}, wait: wait,
+	return &server{Options: options, node: node, log: log, needs: map[string]access.Role{}, wait: async.Sleep,
 		patience: 2 * time.Second, readTime: 30 * time.Second,
 		turns: make(async.Limit, maxTurns), changeTurns: make(async.Limit, maxTurns)}
 }

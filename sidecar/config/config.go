@@ -135,8 +135,9 @@ func (c *MySQL) Adapter(d policy.Detection) (*mysql.Config, error) {
 	cfg := mysql.Config{
 		User: c.User, Password: password, ReplicationUser: c.ReplicationUser, ReplicationPassword: replication,
 		TLS: c.TLS, PublicKeys: c.PublicKeys, ReplicationTLS: c.ReplicationTLS, ReplicationFiles: c.ReplicationFiles,
-		ConnectRetry: c.ConnectRetry, KillAfter: c.KillAfter, KeepSessionsOf: c.KeepSessionsOf, EnableEvents: c.EnableEvents,
-		Heartbeat: d.Heartbeat, ProbeTimeout: d.Timeout,
+		ConnectRetry: c.ConnectRetry, KillAfter: c.KillAfter, KeepSessionsOf: c.KeepSessionsOf,
+		EnableEvents: c.EnableEvents,
+		Heartbeat:    d.Heartbeat, ProbeTimeout: d.Timeout,
 	}
 	return cfg.Complete(), nil
 }

@@ -99,7 +99,8 @@ func (c *Config) validateListeners(report reportFunc) {
 	var open []string
 	for i, host := range c.API.Hosts {
 		if !hostPattern.MatchString(host) {
-			report(fmt.Sprintf("api.hosts[%d]", i), "%q is not a host name; give it without a port, such as remora.example.com",
+			report(fmt.Sprintf("api.hosts[%d]", i),
+				"%q is not a host name; give it without a port, such as remora.example.com",
 				host)
 		}
 	}
@@ -253,7 +254,8 @@ func (c *Config) validateCutoff(report reportFunc) {
 	}
 	if half := c.Lease.FenceTime / 2; sum > half {
 		report("proxysql.when_hung",
-			"its methods may take %s, but half of lease.fence_time, the time for them, is %s; raise fence_time to %s", sum, half,
+			"its methods may take %s, but half of lease.fence_time, the time for them, is %s; raise fence_time to %s", sum,
+			half,
 			2*sum)
 	}
 }

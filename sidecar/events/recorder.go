@@ -21,8 +21,8 @@ const (
 	// [Recorder.Unannounced].
 	urgentAge = time.Second
 	otherAge  = 3 * time.Second
-	// clearedAge is how long a finding must be absent before an event says so. So a finding that comes
-	// and goes causes only two events.
+	// clearedAge is how long a finding must be absent before an event says so. So a finding that
+	// comes and goes causes only two events.
 	clearedAge = 10 * time.Second
 	// recoveryDelay is how long the recorder waits for open recoveries, so that its commits do not
 	// delay theirs.
@@ -43,7 +43,7 @@ type Ledger interface {
 type Recorder struct {
 	Ledger Ledger
 	Commit func(context.Context, ledger.Command) (ledger.Result, error)
-	Log     *slog.Logger
+	Log    *slog.Logger
 
 	mu        sync.Mutex
 	clusters  map[string]*observation

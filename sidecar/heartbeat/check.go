@@ -44,7 +44,8 @@ func (r *Receiver) checkHeartbeat(h *peer.Heartbeat, state *ledger.State) error 
 	if newest := newestEpoch(*h); newest > max(MaxEpochAhead, state.Base+state.Index) {
 		return fmt.Errorf("%w: heartbeat of %s: it claims to have acknowledged epoch %d, and the ledger is at %d: no "+
 			"ledger reaches such an epoch; "+
-			"stop that sidecar, remove %s from its data_dir, restart its ProxySQL and start the sidecar again", api.ErrBadInput, h.Node, newest, state.Base+state.Index, config.AcknowledgedFile)
+			"stop that sidecar, remove %s from its data_dir, restart its ProxySQL and start the sidecar again",
+			api.ErrBadInput, h.Node, newest, state.Base+state.Index, config.AcknowledgedFile)
 	}
 	return nil
 }

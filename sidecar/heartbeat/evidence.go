@@ -40,24 +40,24 @@ type Evidence struct {
 type report struct {
 	seq uint64
 	// completeSeq: the leader has everything up to this heartbeat. 0: something is missing.
-	completeSeq  uint64
-	started      time.Time
-	version      string
-	heard        time.Time
-	clock        time.Time                       // the sidecar's system time in the last heartbeat; zero: unknown
-	Views        map[topology.Addr]topology.View // from heartbeats
-	answers      map[topology.Addr]topology.View // from answers to requests, if they are newer
-	Proxies      map[string]topology.Proxy
-	writeChanges map[string]writeChange // of its ProxySQL, by cluster
-	files        []topology.File
-	trouble      []string
-	logIns       *topology.LoginFailures
-	notices      []string
-	ledgerVersion int // the newest that it can read
-	shares       string            // the group of sidecars with which it shares the instances; "": it probes all
-	Acked        map[string]uint64 // the newest acknowledged epoch of each cluster
-	cleanedAt    time.Time         // when removeOldViews last ran
-	fenced       bool              // an operator confirmed this after the last heartbeat
+	completeSeq   uint64
+	started       time.Time
+	version       string
+	heard         time.Time
+	clock         time.Time                       // the sidecar's system time in the last heartbeat; zero: unknown
+	Views         map[topology.Addr]topology.View // from heartbeats
+	answers       map[topology.Addr]topology.View // from answers to requests, if they are newer
+	Proxies       map[string]topology.Proxy
+	writeChanges  map[string]writeChange // of its ProxySQL, by cluster
+	files         []topology.File
+	trouble       []string
+	logIns        *topology.LoginFailures
+	notices       []string
+	ledgerVersion int               // the newest that it can read
+	shares        string            // the group of sidecars with which it shares the instances; "": it probes all
+	Acked         map[string]uint64 // the newest acknowledged epoch of each cluster
+	cleanedAt     time.Time         // when removeOldViews last ran
+	fenced        bool              // an operator confirmed this after the last heartbeat
 	// pendingRequests are the instances that the leader requested and the sidecar has not reported
 	// yet, with the time of the request.
 	pendingRequests map[topology.Addr]time.Time
@@ -207,7 +207,8 @@ func (e *Evidence) Proxies(cluster string, nodes []string, now time.Duration, ho
 		p, fenced := topology.Proxy{}, false
 		if r := e.Nodes[name]; r != nil {
 			p, fenced = r.Proxies[cluster], r.fenced
-			p.Seen, p.WritesHeldAt, p.WritesOpenedAt = r.heard, r.writeChanges[cluster].stopped, r.writeChanges[cluster].started
+			p.Seen, p.WritesHeldAt, p.WritesOpenedAt = r.heard, r.writeChanges[cluster].stopped,
+				r.writeChanges[cluster].started
 		}
 		e.mu.Unlock()
 		// After the end of the lease, the sidecar fences its proxy, but not if it cannot reach it.

@@ -70,8 +70,8 @@ func (e *Evidence) AllReported(nodes []string, now time.Time) bool {
 	})
 }
 
-// LedgerVersion returns the newest version of the ledger that all reporting sidecars can read. It is
-// 1 until [Evidence.AllReported].
+// LedgerVersion returns the newest version of the ledger that all reporting sidecars can read. It
+// is 1 until [Evidence.AllReported].
 func (e *Evidence) LedgerVersion(nodes []string, now time.Time) int {
 	if !e.AllReported(nodes, now) {
 		return 1

@@ -78,13 +78,15 @@ func (r *Receiver) Receive(ctx context.Context, h peer.Heartbeat) (peer.Heartbea
 	// The confirmation must start after the request arrived. A leader that was replaced or frozen may
 	// not know it. Its lease could then last longer than the new leader waits.
 	if err := r.Consensus.Verify(ctx); err != nil {
-		return peer.HeartbeatReply{}, fmt.Errorf("heartbeat of %s: no lease is granted, for %w: %w", h.Node, api.ErrNotLeader,
+		return peer.HeartbeatReply{}, fmt.Errorf("heartbeat of %s: no lease is granted, for %w: %w", h.Node,
+			api.ErrNotLeader,
 			err)
 	}
 	reply.Index = r.Consensus.State().Index
 	reply.Lease = r.Config.Lease.TTL
 	if h.Shares != "" {
-		reply.ProbeGroupMembers = r.Evidence.probeGroupMembers(h.Shares, r.Config.NodeNames(), time.Now(), r.TakeoverDelay())
+		reply.ProbeGroupMembers = r.Evidence.probeGroupMembers(h.Shares, r.Config.NodeNames(), time.Now(),
+			r.TakeoverDelay())
 	}
 	reply.ProbeNow = r.Evidence.unanswered(h.Node, time.Now())
 	r.Evidence.Leases.Grant(h.Node, r.Clock().Boot)

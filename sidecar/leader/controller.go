@@ -163,7 +163,7 @@ func (ctl *Controller) cycle(ctx context.Context) bool {
 		ctl.discovery.identify(ctx, &c)
 		ctl.discovery.forgetConsumers(ctx, &c)
 		ctl.repairs.startAll(ctx, &c, v.Repairs)
-		return ctl.route(ctx, &c)
+		return ctl.route(ctx, &c, v.Repairs)
 	}
 }
 
@@ -267,13 +267,14 @@ func (ctl *Controller) begin(ctx context.Context, c *failover.Case, dec failover
 	return nil
 }
 
-// route commits changed read replicas when they have stayed the same for settleReaders.
-func (ctl *Controller) route(ctx context.Context, c *failover.Case) bool {
+// route commits changed read replicas when they have stayed the same for settleReaders, or at once
+// if a repair waits for that.
+func (ctl *Controller) route(ctx context.Context, c *failover.Case, repairs []failover.Step) bool {
 	cl := ctl.Ports.Consensus.State().Clusters[ctl.cluster]
 	if !c.Snapshot.Instance(cl.Route.Writer).Fresh() {
 		return false
 	}
-	want := failover.ReadersOf(c)
+	want := failover.ReadersOf(c, repairs...)
 	// Sidecars acknowledged a newer epoch than the ledger has, so the ledger lost some. They ignore a
 	// route unless its epoch is higher.
 	lost := ctl.Evidence.NewestEpoch(ctl.cluster) > cl.Route.Epoch
@@ -284,12 +285,13 @@ func (ctl *Controller) route(ctx context.Context, c *failover.Case) bool {
 	if ctl.readersAt.IsZero() || !slices.Equal(want, ctl.readers) {
 		ctl.readers, ctl.readersAt = want, time.Now()
 	}
-	if time.Since(ctl.readersAt) < settleReaders || !ctl.refresher.isCurrent(ctx, c) {
+	isUrgent := slices.ContainsFunc(repairs, func(s failover.Step) bool { return failover.MustWithdrawReads(c, s) })
+	if time.Since(ctl.readersAt) < settleReaders && !isUrgent || !ctl.refresher.isCurrent(ctx, c) {
 		return false
 	}
 	ctl.readersAt = time.Time{}
 	ctl.testReaders(ctx, c, topology.Route{Writer: cl.Route.Writer, Readers: want})
-	if !slices.Equal(want, failover.ReadersOf(c)) {
+	if !slices.Equal(want, failover.ReadersOf(c, repairs...)) {
 		return true
 	}
 	_, err := ctl.Proposer.Commit(ctx, ledger.Command{SetRoute: &ledger.SetRoute{
@@ -345,8 +347,9 @@ func (ctl *Controller) launch(ctx context.Context, c *failover.Case, dec failove
 	v := failover.Examine(&now)
 	if v.Decision.Intent == nil {
 		r := failover.Refusal{
-			Rule: "hook", Subject: dec.Intent.From, Sentence: "after its hooks had run it was no longer necessary: " + v.Decision.Sentence,
-			Change: "nothing needs to change; request it again if you still want it",
+			Rule: "hook", Subject: dec.Intent.From,
+			Sentence: "after its hooks had run it was no longer necessary: " + v.Decision.Sentence,
+			Change:   "nothing needs to change; request it again if you still want it",
 		}
 		return v.Decision, ctl.decline(ctx, &now, dec.Intent, results, r)
 	}

@@ -3,9 +3,9 @@ package leader
 import (
 	"context"
 	"log/slog"
-	"regexp"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/sidecar/overview"
 )
 
@@ -51,19 +51,13 @@ func levelOf(s failover.State) slog.Level {
 	}
 }
 
-// numbers matches durations. They change in each cycle, even if nothing else does.
-var numbers = regexp.MustCompile(`[0-9]+(\.[0-9]+)?(ms|s)\b`)
-
-// withoutNumbers removes the durations from a sentence, so that two sentences can be compared.
-func withoutNumbers(sentence string) string { return numbers.ReplaceAllString(sentence, "") }
-
 // logSentence logs the sentence of a decision if more than its durations has changed.
 func (ctl *Controller) logSentence(sentence string) {
 	if sentence == ctl.sentence {
 		return
 	}
 	ctl.sentence = sentence
-	if g := withoutNumbers(sentence); g != ctl.loggedSentence {
+	if g := phrase.WithoutDurations(sentence); g != ctl.loggedSentence {
 		ctl.loggedSentence = g
 		ctl.Log.Info("decision changed", "cluster", ctl.cluster, "decision", sentence)
 	}

@@ -139,7 +139,8 @@ func separateConsumers(c *failover.Case, cl *ledger.Cluster, seeds []topology.Ad
 		}
 		_, identified := cl.Server(i.Addr)
 		isSource := slices.ContainsFunc(cl.Recoveries, func(r failover.Recovery) bool { return r.Intent.From == i.Addr })
-		if identified || isSource || i.Addr == cl.Route.Writer || cl.Route.Reads(i.Addr) || slices.Contains(seeds, i.Addr) ||
+		if identified || isSource || i.Addr == cl.Route.Writer || cl.Route.Reads(i.Addr) ||
+			slices.Contains(seeds, i.Addr) ||
 			slices.ContainsFunc(cl.Clonings, func(x failover.Cloning) bool { return x.Instance == i.Addr }) {
 			return false
 		}
@@ -151,7 +152,8 @@ func separateConsumers(c *failover.Case, cl *ledger.Cluster, seeds []topology.Ad
 // forgetConsumers removes the consumers that have disconnected from the ledger.
 func (s *discovery) forgetConsumers(ctx context.Context, c *failover.Case) {
 	for _, a := range failover.DisconnectedConsumers(c) {
-		if _, err := s.Proposer.Commit(ctx, ledger.Command{Forget: &ledger.Forget{Cluster: s.cluster, Addr: a}}); err != nil {
+		if _, err := s.Proposer.Commit(ctx,
+			ledger.Command{Forget: &ledger.Forget{Cluster: s.cluster, Addr: a}}); err != nil {
 			s.Log.Debug("consumer not forgotten", "cluster", s.cluster, "instance", a, "error", err)
 		}
 	}

@@ -37,9 +37,9 @@ func TestALostLedgerBeginsAboveWhatWasAcknowledged(t *testing.T) {
 		inst := &c.Snapshot.Instances[i]
 		inst.Reach, inst.State, inst.ReadAt = topology.Up, &topology.State{}, c.Snapshot.Taken
 	}
-	d.route(t.Context(), &c) // starts the wait for settleReaders
+	d.route(t.Context(), &c, nil) // starts the wait for settleReaders
 	d.readersAt = time.Now().Add(-settleReaders)
-	if !d.route(t.Context(), &c) || f.raft.State().Clusters["main"].Route.Epoch <= 400 {
+	if !d.route(t.Context(), &c, nil) || f.raft.State().Clusters["main"].Route.Epoch <= 400 {
 		t.Errorf("the route stays at epoch %d", f.raft.State().Clusters["main"].Route.Epoch)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -146,7 +147,7 @@ func (m *memory) recordable(cluster string, found []failover.Finding) []ledger.F
 func activeFinding(f *failover.Finding) failover.ActiveFinding {
 	n := failover.ActiveFinding{Code: f.Code, Instance: f.Instance}
 	if f.Instance == "" {
-		n.TextKey = withoutNumbers(f.Sentence)
+		n.TextKey = phrase.WithoutDurations(f.Sentence)
 	}
 	return n
 }

@@ -29,7 +29,8 @@ func (ctl *Controller) follow(ctx context.Context, c *failover.Case) bool {
 		ctl.Log.Warn("new primary not recorded", "cluster", ctl.cluster, "primary", writer, "error", err)
 		return false
 	}
-	ctl.Log.Info("another tool changed the primary", "cluster", ctl.cluster, "from", c.Snapshot.Route.Writer, "to", writer)
+	ctl.Log.Info("another tool changed the primary", "cluster", ctl.cluster, "from", c.Snapshot.Route.Writer, "to",
+		writer)
 	return true
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -245,7 +246,8 @@ func (r *recovery) record(res failover.StepResult) {
 	last := len(r.steps) - 1
 	same := last >= 0 && r.steps[last].Step.Why == res.Step.Why && r.steps[last].Step.String() == res.Step.String()
 	again := same && r.steps[last].Error != "" && !res.Step.OnlyWaits()
-	goesOn := same && res.Step.OnlyWaits() || again && withoutNumbers(r.steps[last].Error) == withoutNumbers(res.Error)
+	goesOn := same && res.Step.OnlyWaits() || again &&
+		phrase.WithoutDurations(r.steps[last].Error) == phrase.WithoutDurations(res.Error)
 	if goesOn || again {
 		r.steps[last].Took = topology.Duration(res.Started.Add(res.Took.D()).Sub(r.steps[last].Started))
 		r.steps[last].Error = res.Error

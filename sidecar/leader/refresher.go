@@ -225,7 +225,8 @@ func (f *refresher) takeTurn(ctx context.Context) (end func()) {
 // instance, or everything was read a moment ago or in this turn. Otherwise an instance that nobody
 // can read again would keep other clusters waiting.
 func (f *refresher) readAgain(ctx context.Context, c *failover.Case) bool {
-	if c.Snapshot.Route.Epoch != 0 || f.readInTurn || f.unseen(c) != "" || time.Since(f.asked) < f.activity.askInterval() {
+	if c.Snapshot.Route.Epoch != 0 || f.readInTurn || f.unseen(c) != "" ||
+		time.Since(f.asked) < f.activity.askInterval() {
 		return false
 	}
 	f.readInTurn = true

@@ -70,7 +70,8 @@ func (j *rejoiner) rejoin(ctx context.Context, r api.RejoinRequest) (api.RejoinR
 		j.turn.end()
 		return j.previewRejoin(ctx, steps)
 	}
-	j.memory.noteRejoin(failover.Rejoining{Instance: r.Instance, Activity: steps[0].String(), Since: time.Now(), By: r.By})
+	j.memory.noteRejoin(failover.Rejoining{Instance: r.Instance, Activity: steps[0].String(), Since: time.Now(),
+		By: r.By})
 	j.turn.end()
 
 	done := make(chan api.RejoinReply, 1)
@@ -244,7 +245,8 @@ func (j *rejoiner) readyClone(ctx context.Context, steps []failover.Step) ([]fai
 		why := doctor.WhyNoClone(&target, &donor)
 		if primary := j.Ports.Consensus.State().Clusters[j.cluster].Route.Writer; why != "" && step.Source != primary {
 			if donor = examiner.Examine(ctx, primary); doctor.WhyNoClone(&target, &donor) == "" {
-				steps[n].Why, steps[n].Source, why = strings.TrimSuffix(step.Why, string(step.Source))+string(primary), primary, ""
+				steps[n].Why, steps[n].Source, why = strings.TrimSuffix(step.Why, string(step.Source))+string(primary), primary,
+					""
 			}
 		}
 		if why != "" {

@@ -48,7 +48,7 @@ func (m *repair) conflictsWith(step failover.Step) bool {
 // startAll starts the repairs that are due.
 func (r *repairs) startAll(ctx context.Context, c *failover.Case, steps []failover.Step) {
 	for _, step := range steps {
-		if !r.isPostponed(c, step) && r.handoverReason() == "" {
+		if !r.isPostponed(c, step) && !failover.AwaitsWithdrawal(c, step) && r.handoverReason() == "" {
 			r.start(ctx, c.Policy.Repair, step)
 		}
 	}

@@ -141,7 +141,8 @@ func rescueSpace(dir string) (int, error) {
 
 func spaceFor(dir string, used, free int64) (int, error) {
 	room := min(rescueLimit, rescuedLimit-used, free-rescueReserve)
-	// A small file may use the reserve. It is enough to prove that an old primary has only heartbeats.
+	// A small file may use the reserve. It is enough to prove that an old primary has only
+	// heartbeats.
 	const small, leastFree = 1 << 20, 32 << 20
 	if free >= leastFree {
 		room = max(room, min(small, rescuedLimit-used))

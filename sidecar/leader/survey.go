@@ -190,7 +190,8 @@ func (s *survey) askEach(ctx context.Context, cluster string, of map[string][]to
 				return // a later cycle repeats the request
 			}
 			defer end()
-			reply, err := s.peer(n.Name).Probe(bounded, peer.ProbeRequest{Cluster: cluster, Instances: addrs, RefreshOnly: again})
+			reply, err := s.peer(n.Name).Probe(bounded,
+				peer.ProbeRequest{Cluster: cluster, Instances: addrs, RefreshOnly: again})
 			if err != nil {
 				s.log.Debug("sidecar did not answer", "node", n.Name, "error", err)
 				return

@@ -47,7 +47,8 @@ func New(deps Dependencies, number uint64) *Term {
 	t.survey = &survey{
 		cfg: deps.Config, ledger: deps.Ports.Consensus, observer: deps.Observer, evidence: t.Evidence,
 		clock: deps.Ports.Clock, peer: deps.Ports.Peer, tests: deps.Tests,
-		troubles: deps.Problems, publications: t.publications, asking: make(async.Limit, MaxParallelRequests), log: deps.Log,
+		troubles: deps.Problems, publications: t.publications, asking: make(async.Limit, MaxParallelRequests),
+		log: deps.Log,
 	}
 	t.Receiver = &heartbeat.Receiver{
 		Config: deps.Config, Term: number, Consensus: deps.Ports.Consensus, Proposer: t.Proposer, Evidence: t.Evidence,
@@ -78,11 +79,11 @@ func (t *Term) publications(cluster string) (list []topology.Publication) {
 func (t *Term) recordEvents(ctx context.Context) {
 	t.Recorder.Add(event.Event{Kind: event.LeaderChanged, Message: t.Config.Node + " became the leader.",
 		Details: map[string]string{"node": t.Config.Node, "term": strconv.FormatUint(t.number, 10)}})
-		for name := range t.Ports.Consensus.State().Events.Findings {
-			if t.Controllers[name] == nil { // the configuration no longer contains this cluster
-				t.Recorder.Observe(name, nil, time.Now())
-			}
+	for name := range t.Ports.Consensus.State().Events.Findings {
+		if t.Controllers[name] == nil { // the configuration no longer contains this cluster
+			t.Recorder.Observe(name, nil, time.Now())
 		}
+	}
 	t.Recorder.SetConfig(t.Config.Fingerprint())
 	t.Recorder.Run(ctx)
 }

@@ -69,7 +69,8 @@ func New(
 	ledgerChanged *async.Signals, log *slog.Logger,
 ) *Monitor {
 	return &Monitor{
-		cfg: cfg, ledger: ledger, Prober: prober, disk: disk, log: log, ledgerChanged: ledgerChanged, Group: probeGroup(cfg),
+		cfg: cfg, ledger: ledger, Prober: prober, disk: disk, log: log, ledgerChanged: ledgerChanged,
+		Group:    probeGroup(cfg),
 		watchers: map[topology.Addr]*watchedInstance{}, loginLimit: make(async.Limit, maxLogins),
 		schedule: newProbeSchedule(),
 	}

@@ -28,16 +28,16 @@ func startWatcher(t *testing.T, maxAge time.Duration) (context.Context, *watcher
 func TestAHealthyInstanceIsOnlyPinged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, w, p := startWatcher(t, forever)
-		p.Expect(t, "at first", 1, 0, 0)
+		p.Expect(t, "at first", 1, 0)
 		<-time.After(3500 * time.Millisecond)
-		p.Expect(t, "while it answers", 1, 3, 0)
+		p.Expect(t, "while it answers", 1, 3)
 		w.probeSoon()
-		p.Expect(t, "after a request", 2, 3, 0)
+		p.Expect(t, "after a request", 2, 3)
 		p.DeniesLogin.Store(true)
 		<-time.After(time.Second)
-		p.Expect(t, "at the first refused login", 2, 4, 0)
+		p.Expect(t, "at the first refused login", 2, 4)
 		<-time.After(2 * time.Second)
-		p.Expect(t, "while it refuses logins", 4, 4, 0)
+		p.Expect(t, "while it refuses logins", 4, 4)
 	})
 }
 
@@ -46,10 +46,10 @@ func TestAHealthyInstanceIsReadAtLongerIntervals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, w, p := startWatcher(t, 5*time.Second)
 		fake.AdvanceTime(20500 * time.Millisecond)
-		p.Expect(t, "in 20 s, with a reading every 5 s", 5, 16, 0)
+		p.Expect(t, "in 20 s, with a reading every 5 s", 5, 16)
 		w.maxReadingAge.Store(0)
 		fake.AdvanceTime(3 * time.Second)
-		p.Expect(t, "in another 3 s, when each probe reads", 8, 16, 0)
+		p.Expect(t, "in another 3 s, when each probe reads", 8, 16)
 	})
 }
 
@@ -81,14 +81,14 @@ func TestARequestedInstanceIsReadForGuestTime(t *testing.T) {
 		running.Go(func() { o.schedule.run(ctx) })
 		defer func() { stop(); o.Close(); running.Wait() }()
 		countFor := func(d time.Duration) (reads, pings int32) {
-			reads, pings = p.Reads.Load(), p.SentPings.Load()
+			reads, pings = p.Reads.Load(), p.Pings.Load()
 			fake.AdvanceTime(d)
-			return p.Reads.Load() - reads, p.SentPings.Load() - pings
+			return p.Reads.Load() - reads, p.Pings.Load() - pings
 		}
 		o.Watch(ctx, want)
 		fake.AdvanceTime(5 * time.Second)
 		// The first reading can start immediately.
-		if reads, pings := p.Reads.Load(), p.SentPings.Load(); reads != 1 || pings < 4 {
+		if reads, pings := p.Reads.Load(), p.Pings.Load(); reads != 1 || pings < 4 {
 			t.Errorf("before the request: %d readings and %d pings in 5 s", reads, pings)
 		}
 		o.Request([]topology.Addr{fake.A})

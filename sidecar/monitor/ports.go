@@ -2,7 +2,6 @@ package monitor
 
 import (
 	"context"
-	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -16,11 +15,6 @@ type Prober interface {
 	// Ping only checks whether the instance answers. The view contains the state of the last Probe.
 	// Ping calls Probe if there was none, or if the last attempt failed.
 	Ping(ctx context.Context) topology.View
-	// SendPing sends a ping and does not wait. It returns false if that is not possible. PongReceived
-	// says whether the answer arrived, and when the ping was sent. If it did not arrive, the next
-	// Ping or Probe waits for it.
-	SendPing() bool
-	PongReceived() (sentAt time.Time, ok bool)
 	// Close closes the connection and aborts a probe in progress.
 	Close()
 }

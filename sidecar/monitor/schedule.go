@@ -12,16 +12,13 @@ const (
 	// tickInterval is the time between the ticks at which probes start in a large fleet. A separate
 	// timer for each instance would cost more than the probe.
 	tickInterval = 20 * time.Millisecond
-	// pongWait is how long the schedule waits for the answer to a ping, which needs no goroutine.
-	// After that, a goroutine waits for it.
-	pongWait = 2 * tickInterval
 	// wheelSize is the number of slots of the timer wheel. Intervals can be longer than one turn.
 	wheelSize = 64
 )
 
-// probeSchedule starts the probes of thousands of instances at common ticks, and collects the
-// answers to pings. It measures the delay of its ticks. If this process gets too little CPU time,
-// timeouts are longer, because an answer can wait here unread. It is safe for concurrent use.
+// probeSchedule starts the probes of thousands of instances at common ticks. It measures the delay
+// of its ticks. If this process gets too little CPU time, timeouts are longer, because an answer
+// can wait here unread. It is safe for concurrent use.
 type probeSchedule struct {
 	// first is the time of tick 0. It is random, because other sidecars can run on the same host.
 	first time.Time
@@ -29,22 +26,15 @@ type probeSchedule struct {
 	// time.
 	delay atomic.Int64
 
-	mu           sync.Mutex
-	lastTick     int64
-	wheel        [wheelSize][]scheduledProbe
-	pendingPings []pendingPing
+	mu       sync.Mutex
+	lastTick int64
+	wheel    [wheelSize][]scheduledProbe
 }
 
 // scheduledProbe is the next probe of a watcher.
 type scheduledProbe struct {
 	*watcher
 	tick int64 // when it starts
-}
-
-// pendingPing is a ping without an answer so far.
-type pendingPing struct {
-	*watcher
-	since time.Time
 }
 
 func newProbeSchedule() *probeSchedule {
@@ -94,13 +84,12 @@ func (b *probeSchedule) run(ctx context.Context) {
 		now := time.Now()
 		b.noteDelay(now.Sub(b.tickTime(next))) // also if the previous tick took too long
 		next = b.tickAt(now)
-		b.collectPongs(now)
-		b.runDue(next, now)
+		b.runDue(next)
 	}
 }
 
 // runDue starts all probes that are due at a tick or were due before it.
-func (b *probeSchedule) runDue(tick int64, now time.Time) {
+func (b *probeSchedule) runDue(tick int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for n := max(b.lastTick+1, tick-wheelSize+1); n <= tick; n++ {
@@ -112,42 +101,12 @@ func (b *probeSchedule) runDue(tick int64, now time.Time) {
 			case d.tick > n: // due in a later turn of the wheel
 				b.insert(d.watcher, d.tick)
 			default:
-				b.startProbe(d.watcher, now)
+				d.job.Wake()
 				b.insert(d.watcher, tick+ticksIn(d.interval))
 			}
 		}
 	}
 	b.lastTick = max(b.lastTick, tick)
-}
-
-// startProbe sends a ping if that is sufficient. Otherwise it starts a probe. The caller holds
-// b.mu.
-func (b *probeSchedule) startProbe(w *watcher, now time.Time) {
-	if w.sendPing(now) {
-		b.pendingPings = append(b.pendingPings, pendingPing{w, now})
-	} else {
-		w.job.Wake()
-	}
-}
-
-// collectPongs handles the answers to pings. If an answer does not arrive in time, it starts a
-// probe, which waits for it. It waits longer if ticks are late, because thousands of waiting
-// goroutines would delay the ticks even more.
-func (b *probeSchedule) collectPongs(now time.Time) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	pending := b.pendingPings[:0]
-	for _, p := range b.pendingPings {
-		switch {
-		case p.pongReceived() || p.job.Ended():
-		case now.Sub(p.since) < pongWait+b.grace():
-			pending = append(pending, p)
-		default:
-			p.job.Wake()
-		}
-	}
-	clear(b.pendingPings[len(pending):])
-	b.pendingPings = pending
 }
 
 // noteDelay records the delay of a tick.

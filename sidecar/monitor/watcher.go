@@ -76,29 +76,6 @@ func (w *watcher) work(why async.Reason) {
 	}
 }
 
-// sendPing sends a ping and does not wait. It returns false if the instance must be read, or if
-// that is not possible.
-func (w *watcher) sendPing(now time.Time) bool {
-	w.mu.Lock()
-	pingOnly := w.view.Reach == topology.Answered && w.pingSuffices(w.view.StateAt, now)
-	w.mu.Unlock()
-	return pingOnly && w.prober.SendPing()
-}
-
-// pongReceived says whether the answer to a ping arrived. It then updates the time of the view.
-func (w *watcher) pongReceived() bool {
-	sentAt, ok := w.prober.PongReceived()
-	if !ok {
-		return false
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.view.Reach == topology.Answered && sentAt.After(w.view.At) {
-		w.view.At = sentAt // the server answered at this time or later
-	}
-	return true
-}
-
 // needsLoginSlot says whether thousands of probes could log in at the same time as this one. That
 // happens after the start, and when this process gets too little CPU time to read answers before
 // the timeout. Otherwise failed instances are probed without a limit, because their views expire

@@ -116,7 +116,7 @@ func TestConcurrentLoginsAreLimited(t *testing.T) {
 			watchers.Go(func() { // like schedule.run, but with a constant delay
 				for ctx.Err() == nil {
 					<-time.After(tickInterval)
-					schedule.runDue(schedule.tickAt(time.Now()), time.Now())
+					schedule.runDue(schedule.tickAt(time.Now()))
 				}
 			})
 			const n = 20

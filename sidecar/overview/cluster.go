@@ -2,12 +2,12 @@ package overview
 
 import (
 	"reflect"
-	"regexp"
 	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -110,9 +110,6 @@ func unexamined(name string) Cluster {
 	return x
 }
 
-// durations matches durations in texts. They change in each cycle, even if nothing else does.
-var durations = regexp.MustCompile(`[0-9]+(\.[0-9]+)?(µs|ms|s|m|h)\b`)
-
 // textAge is how old a text may be of which only the durations have changed.
 const textAge = 10 * time.Second
 
@@ -126,11 +123,11 @@ func withoutDurations(x *Cluster) Cluster {
 	c := *x
 	for _, text := range []*string{&c.Answer.Cause, &c.Answer.Action, &c.Answer.Activity, &c.Row.Answer.Cause,
 		&c.Row.Summary, &c.Row.Activity} {
-		*text = durations.ReplaceAllString(*text, "")
+		*text = phrase.WithoutDurations(*text)
 	}
 	c.Answer.Warnings = slices.Clone(c.Answer.Warnings)
 	for n, text := range c.Answer.Warnings {
-		c.Answer.Warnings[n] = durations.ReplaceAllString(text, "")
+		c.Answer.Warnings[n] = phrase.WithoutDurations(text)
 	}
 	return c
 }

@@ -16,7 +16,8 @@ const (
 	// transaction are usually shorter.
 	minPause = 50 * time.Millisecond
 	// busyReturnTime is how long a session that is never idle for 100 ms keeps its connection: until
-	// it has executed five more statements. Until then Prepare counts every session with a connection.
+	// it has executed five more statements. Until then Prepare counts every session with a
+	// connection.
 	busyReturnTime = 600 * time.Millisecond
 	// returnTime is how long a session can keep its connection after a statement that it executed
 	// since AllowSessionMoves. Later Prepare counts only sessions that have been idle for longer. The

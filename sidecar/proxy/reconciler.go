@@ -238,7 +238,8 @@ func (k *reconciler) notApplied(ctx context.Context, p topology.Proxy, want topo
 	}
 	// A proxy with a conflict gets no route, but it must not keep a writer that is being replaced.
 	isReplaced := want.Mode == topology.Fenced || p.Writer != want.Writer && p.Writer != "" && p.Writer == k.route.Writer
-	if errors.Is(err, proxysql.ErrConflict) && isReplaced && (p.Mode != topology.Fenced || k.verifiedEpoch != want.Epoch) {
+	if errors.Is(err, proxysql.ErrConflict) && isReplaced &&
+		(p.Mode != topology.Fenced || k.verifiedEpoch != want.Epoch) {
 		if fenceErr := errors.Join(k.fenceWriter(ctx, true),
 			k.Acknowledged.wait(ctx, k.cluster, want.Epoch)); fenceErr != nil {
 			err, k.verifiedEpoch = fenceErr, 0
@@ -340,7 +341,8 @@ func (k *reconciler) save(ctx context.Context) {
 		return
 	}
 	if err := k.Admin.Save(ctx, k.hostgroups()); err != nil {
-		k.unsaved = fmt.Sprintf("the proxy's disk copy could not be written, and may open a writer when it restarts: %v", err)
+		k.unsaved = fmt.Sprintf("the proxy's disk copy could not be written, and may open a writer when it restarts: %v",
+			err)
 		k.logOnce("proxy configuration not saved", "error", k.unsaved)
 		return
 	}

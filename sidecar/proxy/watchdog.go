@@ -285,7 +285,8 @@ func (w *watchdog) fence(ctx context.Context) (closed string, err error) {
 		case err != nil:
 			failed = append(failed, err)
 		case how != "":
-			names = append(names, fmt.Sprintf("hostgroup %d, cut off (%s) because the admin interface does not answer", writer,
+			names = append(names, fmt.Sprintf("hostgroup %d, cut off (%s) because the admin interface does not answer",
+				writer,
 				how))
 		case did:
 			names = append(names, fmt.Sprintf("hostgroup %d", writer))

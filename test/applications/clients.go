@@ -28,7 +28,8 @@ const workers = 2
 // client is a kind of application.
 type client struct {
 	name string
-	// state is what the session holds that no proxy can move; empty: none, and it should see no error.
+	// state is what the session holds that no proxy can move; empty: none, and it should see no
+	// error.
 	state string
 	// run writes until ctx ends, and reports each write.
 	run func(ctx context.Context, at target, tell func(write)) error

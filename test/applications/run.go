@@ -61,7 +61,8 @@ func (r Report) String() string {
 			_, _ = fmt.Fprintf(w, "%s\t%s\t\t\t\t\t\t\t\n", x.Client, x.Missing)
 			continue
 		}
-		_, _ = fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%d\t%d\t%s\t%s\t%s\n", x.Client, x.Writes, x.Errors, x.Hidden, x.Lost, x.Wrong,
+		_, _ = fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%d\t%d\t%s\t%s\t%s\n", x.Client, x.Writes, x.Errors, x.Hidden, x.Lost,
+			x.Wrong,
 			ms(x.Longest), ms(x.Pause), x.Example)
 	}
 	_ = w.Flush()

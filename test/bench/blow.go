@@ -63,7 +63,8 @@ func blows() []Measurement {
 		}}
 	return []Measurement{
 		{Name: "kill", About: "SIGKILL to the primary", Times: 30, Run: kill.run},
-		{Name: "freeze", About: "SIGSTOP to the primary: its connections stay open and answer nothing", Times: 10, Run: freeze.run},
+		{Name: "freeze", About: "SIGSTOP to the primary: its connections stay open and answer nothing", Times: 10,
+			Run: freeze.run},
 		{Name: "leader", About: "SIGKILL to the leader's sidecar and to the primary at once; the sidecar stays dead until writes are back", Times: 10, Run: leader.run},
 	}
 }
@@ -80,7 +81,8 @@ func cuts() []Measurement {
 	}}
 	return []Measurement{
 		{Name: "cut", About: "the host of a sidecar that does not lead is cut off with its proxy and clients, and the primary gets SIGKILL, at once", Times: 10, Run: cut.run},
-		{Name: "cut-lease", About: "the same with semi_sync.timeout: 10s, with which durability cannot fence", Times: 10, Run: withLease.run},
+		{Name: "cut-lease", About: "the same with semi_sync.timeout: 10s, with which durability cannot fence", Times: 10,
+			Run: withLease.run},
 	}
 }
 

@@ -64,7 +64,8 @@ func phasesOf(rec failover.Recovery, seen lab.Interval) []phase {
 		}
 	}
 	return clip([]phase{
-		{"detect", rec.Intent.At}, {"commit", first}, {"fence", fenced}, {"close", closed}, {"choose", earliest(prepared, promoting)},
+		{"detect", rec.Intent.At}, {"commit", first}, {"fence", fenced}, {"close", closed},
+		{"choose", earliest(prepared, promoting)},
 		{"drain", promoting}, {"promote", promoted}, {"route", routed}, {"first write", seen.To},
 	}, seen)
 }

@@ -16,7 +16,8 @@ type Measurement struct {
 	Times int
 	// NoServers means that it uses simulated endpoints, so it runs once and not for each flavor.
 	NoServers bool
-	// Run performs the measurement and records its figures. Figures from before an error are reported.
+	// Run performs the measurement and records its figures. Figures from before an error are
+	// reported.
 	Run func(context.Context, *Run) error
 }
 

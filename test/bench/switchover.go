@@ -9,7 +9,8 @@ const switchoverWriters = 16
 func switchovers() []Measurement {
 	return []Measurement{
 		{Name: "switchover", About: "a planned change under load, from another node each time", Times: 20, Run: switchover},
-		{Name: "switchover-sysbench", About: "a planned change under 32 sysbench threads", Times: 10, Run: sysbenchSwitchover},
+		{Name: "switchover-sysbench", About: "a planned change under 32 sysbench threads", Times: 10,
+			Run: sysbenchSwitchover},
 	}
 }
 

@@ -126,7 +126,8 @@ func (o *output) fleet(f *fleet.Fleet) {
 			f.Sidecars[i].Name, f.APIs[i])
 	}
 	for i, h := range f.HAProxys {
-		fmt.Fprintf(t, "   %s\t%s\trendered by %s from %s\n", h.Name, f.HAProxyAddrs()[i], f.Sidecars[i].Name, f.Consul.Name)
+		fmt.Fprintf(t, "   %s\t%s\trendered by %s from %s\n", h.Name, f.HAProxyAddrs()[i], f.Sidecars[i].Name,
+			f.Consul.Name)
 	}
 	t.Flush()
 	o.say("%s", strings.TrimRight(b.String(), "\n"))

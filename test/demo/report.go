@@ -53,7 +53,8 @@ func newStep(path string, r fleet.Result, v lab.Verdict, p promise) step {
 }
 
 func writeReport(path, proxy, flavor string, steps []step, ok bool) error {
-	raw, err := json.MarshalIndent(map[string]any{"proxysql": proxy, "flavor": flavor, "steps": steps, "ok": ok}, "", "  ")
+	raw, err := json.MarshalIndent(map[string]any{"proxysql": proxy, "flavor": flavor, "steps": steps, "ok": ok}, "",
+		"  ")
 	if err != nil {
 		return err
 	}

@@ -82,7 +82,8 @@ func replicaStatus() command {
 
 func binaryLogStatus() command {
 	return table([]column{
-		{"File", fixed("binlog.000001")}, {"Position", fixed("157")}, {"Binlog_Do_DB", fixed("")}, {"Binlog_Ignore_DB", fixed("")},
+		{"File", fixed("binlog.000001")}, {"Position", fixed("157")}, {"Binlog_Do_DB", fixed("")},
+		{"Binlog_Ignore_DB", fixed("")},
 		{"Executed_Gtid_Set", func(in *Instance) (string, bool) { return in.gtids.text, false }},
 	}, func(*Instance) bool { return true })
 }

@@ -76,7 +76,8 @@ func startClients(ctx context.Context, s *site, record func(operation), isIdle f
 		running.Go(func() {
 			repeat(ctx, readPace*nodes, isIdle, func() {
 				c.attempt(ctx, operation{kind: read, node: node}, func(ctx context.Context) (offset int, err error) {
-					err = reader.QueryRowContext(ctx, "SELECT @@global.auto_increment_offset FROM lab.writes LIMIT 1").Scan(&offset)
+					err = reader.QueryRowContext(ctx,
+						"SELECT @@global.auto_increment_offset FROM lab.writes LIMIT 1").Scan(&offset)
 					return offset - 1, err
 				})
 			})

@@ -54,7 +54,8 @@ func register(socket net.Conn, addr string) error {
 	host, portText, _ := net.SplitHostPort(addr)
 	port, _ := strconv.Atoi(portText)
 	if err := writePacket(socket, []byte{mysql.COM_REGISTER_SLAVE}, mysql.Uint32ToBytes(consumerID),
-		[]byte{byte(len(host))}, []byte(host), []byte{0, 0}, mysql.Uint16ToBytes(uint16(port)), make([]byte, 8)); err != nil {
+		[]byte{byte(len(host))}, []byte(host), []byte{0, 0}, mysql.Uint16ToBytes(uint16(port)),
+		make([]byte, 8)); err != nil {
 		return err
 	}
 	_, err := readPacket(socket)

@@ -199,7 +199,8 @@ func (r *run) guardLastCopies(ctx context.Context, args []string) (check func())
 		})
 		if len(destroyed) > 0 {
 			r.report(Violation{Check: Durability, Rule: "last copy destroyed", Detail: fmt.Sprintf(
-				"after the command %q, %d rows are on no server and in no saved file", strings.Join(args, " "), len(destroyed))})
+				"after the command %q, %d rows are on no server and in no saved file", strings.Join(args, " "),
+				len(destroyed))})
 		}
 	}
 }

@@ -307,7 +307,8 @@ func (r *run) end(ctx context.Context, e *episode) {
 	if undo != nil {
 		r.note("ending: %s", e.step)
 		err := undo(ctx)
-		for giveUp := time.Now().Add(statementTimeout); err != nil && time.Now().Before(giveUp) && sleep(ctx, time.Second); {
+		for giveUp := time.Now().Add(statementTimeout); err != nil && time.Now().Before(giveUp) &&
+			sleep(ctx, time.Second); {
 			err = undo(ctx)
 		}
 		if err != nil {

@@ -201,7 +201,8 @@ func (s *site) startProxies(ctx context.Context, _ feature) error {
 			return err
 		}
 		s.proxies = append(s.proxies, p)
-		s.proxyComponents = append(s.proxyComponents, &component{Process: p.Process, kind: proxy, index: i, host: node.host})
+		s.proxyComponents = append(s.proxyComponents,
+			&component{Process: p.Process, kind: proxy, index: i, host: node.host})
 	}
 	for i := range s.proxies {
 		err = errors.Join(err, s.configureProxy(ctx, i, true))
@@ -222,7 +223,8 @@ func (s *site) configureProxy(ctx context.Context, i int, withRules bool) error 
 	if s.env.ProxySQL != "" {
 		for _, c := range s.servers {
 			list = append(list, fmt.Sprintf("INSERT INTO mysql_servers (hostgroup_id, hostname, port, weight, "+
-				"max_replication_lag, use_ssl) VALUES (20, '%s', %d, %d, 10, %t)", c.db.HostName(), c.db.Port, 1+c.index%2, s.env.TLS))
+				"max_replication_lag, use_ssl) VALUES (20, '%s', %d, %d, 10, %t)", c.db.HostName(), c.db.Port, 1+c.index%2,
+				s.env.TLS))
 		}
 		list = append(list, "LOAD MYSQL SERVERS TO RUNTIME", "SAVE MYSQL SERVERS TO DISK")
 	}
@@ -260,7 +262,8 @@ func (s *site) startSidecars(ctx context.Context, needs feature) error {
 		if err := errors.Join(raftErr, apiErr); err != nil {
 			return err
 		}
-		nodes = append(nodes, fmt.Sprintf("{name: %s, raft: %q, api: %q}", nodeName(i), c.host.Addr(raft), c.host.Addr(api)))
+		nodes = append(nodes, fmt.Sprintf("{name: %s, raft: %q, api: %q}", nodeName(i), c.host.Addr(raft),
+			c.host.Addr(api)))
 	}
 	for i, c := range s.sidecars {
 		opts := lab.SidecarOptions{Name: nodeName(i), Binary: s.binary, Host: c.host, Config: s.config(i, nodes, keys)}

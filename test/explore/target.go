@@ -72,7 +72,8 @@ func selectTargets(name string, env Environment, now roles) (kind, []int) {
 	if m == nil {
 		return groups[name].kind, groups[name].members
 	}
-	g := groups[map[string]string{"db": "servers", "replica": "replicas", "sidecar": "sidecars", "proxy": "proxies"}[m[1]]]
+	g := groups[map[string]string{"db": "servers", "replica": "replicas", "sidecar": "sidecars",
+		"proxy": "proxies"}[m[1]]]
 	n, _ := strconv.Atoi(m[2])
 	if m[1] != "db" { // only servers are numbered from 0
 		n--

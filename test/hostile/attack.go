@@ -31,7 +31,8 @@ var attacks = []attack{
 	{"idle", func(context.Context, net.Conn) int { return 0 }},
 	{"random bytes", randomBytes},
 	{"endless HTTP header", endless("GET /v1/status HTTP/1.1\r\nHost: remora\r\n", "X-Filler: 0123456789\r\n")},
-	{"endless HTTP body", endless("POST /v1/heartbeat HTTP/1.1\r\nHost: remora\r\nContent-Length: 1099511627776\r\n\r\n", string(make([]byte, 4<<10)))},
+	{"endless HTTP body", endless("POST /v1/heartbeat HTTP/1.1\r\nHost: remora\r\nContent-Length: 1099511627776\r\n\r\n",
+		string(make([]byte, 4<<10)))},
 	{"TLS without a certificate", tlsWithoutCertificate},
 	{"TLS with a forged chain", tlsWithForgedChain},
 	// A record of 512 bytes with a ClientHello, of which 11 bytes come.
@@ -124,7 +125,8 @@ func forge(ctx context.Context, target string) (messages int) {
 		return 0
 	}
 	defer func() { _ = transport.Close() }()
-	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("attacker"), Addr: []byte("127.0.0.1:1")}
+	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("attacker"),
+		Addr: []byte("127.0.0.1:1")}
 	tick := time.NewTicker(trickle)
 	defer tick.Stop()
 	for {

@@ -63,7 +63,8 @@ func ConsulBinary(ctx context.Context, w io.Writer) (string, error) {
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
 	cmd.WaitDelay = 5 * time.Second
 	if err := cmd.Run(); err != nil {
-		return "", fmt.Errorf("%w: scripts/consul: %w\n%s", ErrNoConsul, errors.Join(err, context.Cause(ctx)), said.String())
+		return "", fmt.Errorf("%w: scripts/consul: %w\n%s", ErrNoConsul, errors.Join(err, context.Cause(ctx)),
+			said.String())
 	}
 	return strings.TrimSpace(out.String()), nil
 }
@@ -153,8 +154,10 @@ func (l *Lab) newConsul(opts ConsulOptions, release int) (*Consul, error) {
 	}
 	c.Addr = loopback(ports["http"])
 	config := map[string]any{
-		"node_name": opts.Name, "datacenter": orDefault(opts.Datacenter, "dc1"), "bind_addr": "127.0.0.1", "client_addr": "127.0.0.1", "ports": ports,
-		"log_level": "warn", "disable_update_check": true, "disable_remote_exec": true, "connect": map[string]any{"enabled": false},
+		"node_name": opts.Name, "datacenter": orDefault(opts.Datacenter, "dc1"), "bind_addr": "127.0.0.1",
+		"client_addr": "127.0.0.1", "ports": ports,
+		"log_level": "warn", "disable_update_check": true, "disable_remote_exec": true,
+		"connect": map[string]any{"enabled": false},
 	}
 	if opts.ACL {
 		b := make([]byte, 16)

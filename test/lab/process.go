@@ -20,8 +20,8 @@ type ProcessOptions struct {
 	Args []string
 	// Env is added to the caller's environment.
 	Env []string
-	// Ready says whether a started process works, and otherwise what is missing; nil: as soon as it is
-	// started. It is called every 10 ms and must limit its own time.
+	// Ready says whether a started process works, and otherwise what is missing; nil: as soon as it
+	// is started. It is called every 10 ms and must limit its own time.
 	Ready func(ctx context.Context) (done bool, state string)
 
 	// Host is where it runs; nil for the machine itself.
@@ -165,8 +165,8 @@ func (p *Process) launch() (*run, error) {
 	cmd := exec.Command(p.opts.Path, args...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = p.dir, log, log
 	cmd.Env = append(os.Environ(), p.opts.Env...)
-	// The process has its own group, so that Ctrl-C in the terminal only reaches the owner of the lab,
-	// which ends everything in order.
+	// The process has its own group, so that Ctrl-C in the terminal only reaches the owner of the
+	// lab, which ends everything in order.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL, Credential: p.opts.as.credential()}
 	r := &run{cmd: cmd, ended: make(chan struct{})}
 

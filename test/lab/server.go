@@ -23,11 +23,12 @@ type ServerOptions struct {
 	// ServerID is the replication id; 0 for the next free one.
 	ServerID int
 	// SemiSync enables semi-sync for replicas and configures it for the primary, with the wait after
-	// the sync of the binary log. Topology enables it on the primary. If it were enabled at the start,
-	// a replica without replicas would wait for the timeout before it applies its first transaction,
-	// and so would a returning server.
+	// the sync of the binary log. Topology enables it on the primary. If it were enabled at the
+	// start, a replica without replicas would wait for the timeout before it applies its first
+	// transaction, and so would a returning server.
 	SemiSync bool
-	// SemiSyncTimeout is how long a primary waits for a replica before it goes on without; 0 for 10 s.
+	// SemiSyncTimeout is how long a primary waits for a replica before it goes on without; 0 for 10
+	// s.
 	SemiSyncTimeout time.Duration
 	// DropUnacked makes a server remove transactions that no replica acknowledged from its binary log
 	// after a crash, so that an old primary can rejoin. Use it with SemiSync, and only if the crash

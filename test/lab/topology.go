@@ -65,7 +65,8 @@ func (l *Lab) Topology(ctx context.Context, spec Spec) (*Topology, error) {
 	spec.Name, spec.Servers = orDefault(spec.Name, "db"), orDefault(spec.Servers, 3)
 	for replica, source := range spec.Chain {
 		if replica <= source || replica >= spec.Servers || source < 0 {
-			return nil, fmt.Errorf("build a topology of %d: server %d cannot replicate from %d", spec.Servers, replica, source)
+			return nil, fmt.Errorf("build a topology of %d: server %d cannot replicate from %d", spec.Servers, replica,
+				source)
 		}
 	}
 	t := &Topology{Servers: make([]*Server, spec.Servers), spec: spec}

@@ -37,7 +37,8 @@ var rewrites = []struct {
 		"AND name NOT IN ('sqlite_sequence') ORDER BY name", false},
 	{fold(`^SHOW TABLES (?:FROM|IN) (\w+)$`), "SELECT name AS tables FROM $1.sqlite_master WHERE type='table' " +
 		"AND name NOT IN ('sqlite_sequence') ORDER BY name", false},
-	{fold(`^SHOW TABLES LIKE '([^']*)'$`), "SELECT name AS tables FROM sqlite_master WHERE type='table' AND name LIKE '$1'", false},
+	{fold(`^SHOW TABLES LIKE '([^']*)'$`),
+		"SELECT name AS tables FROM sqlite_master WHERE type='table' AND name LIKE '$1'", false},
 	{fold("^SHOW CREATE TABLE `?(\\w+)`?$"), "SELECT name AS 'table', sql AS 'Create Table' FROM main.sqlite_master " +
 		"WHERE type='table' AND name='$1'", false},
 	{fold("^SHOW CREATE TABLE (\\w+)\\.`?(\\w+)`?$"), "SELECT name AS 'table', sql AS 'Create Table' " +

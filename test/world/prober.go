@@ -43,12 +43,6 @@ func (x *prober) Probe(ctx context.Context) topology.View { return x.look(ctx, f
 // Ping implements sidecar.Prober.
 func (x *prober) Ping(ctx context.Context) topology.View { return x.look(ctx, true) }
 
-// SendPing implements sidecar.Prober. The simulation always waits for the answer to a ping.
-func (x *prober) SendPing() bool { return false }
-
-// PongReceived implements sidecar.Prober.
-func (x *prober) PongReceived() (time.Time, bool) { return time.Time{}, false }
-
 // look reads the server, or only checks whether it answers, which an open connection shows even if
 // readings fail.
 func (x *prober) look(ctx context.Context, light bool) topology.View {

@@ -208,7 +208,8 @@ func (a admin) Apply(ctx context.Context, route topology.Route, _ proxysql.Hostg
 	a.x.w.mu.Lock()
 	if a.x.epoch > route.Epoch {
 		defer a.x.w.mu.Unlock()
-		err := fmt.Errorf("proxysql %s: apply at epoch %d: %w, %d", a.x.name, route.Epoch, proxysql.ErrStaleEpoch, a.x.epoch)
+		err := fmt.Errorf("proxysql %s: apply at epoch %d: %w, %d", a.x.name, route.Epoch, proxysql.ErrStaleEpoch,
+			a.x.epoch)
 		p := a.x.read(route)
 		p.Error = err.Error()
 		return p, err

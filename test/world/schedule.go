@@ -109,7 +109,8 @@ func (d *drawer) latecomer(first time.Duration) []Fault {
 	delay := 50*time.Millisecond + time.Duration(d.r.Int64N(int64(250*time.Millisecond)))
 	return []Fault{
 		{At: at, For: 4 * time.Second, Kind: KillHost, Who: []string{nodeNames[n]}},
-		{At: at, For: 8 * time.Second, Kind: Slow, Who: []string{nodeNames[n]}, OtherSide: others, Delay: delay.Round(time.Millisecond)},
+		{At: at, For: 8 * time.Second, Kind: Slow, Who: []string{nodeNames[n]}, OtherSide: others,
+			Delay: delay.Round(time.Millisecond)},
 	}
 }
 
@@ -119,7 +120,8 @@ func (d *drawer) deaf(first time.Duration) []Fault {
 	others := slices.Delete(slices.Clone(nodeNames), n, n+1)
 	first = first.Round(time.Millisecond)
 	return []Fault{
-		{At: first - time.Second/2, For: 8 * time.Second, Kind: Partition, Who: []string{nodeNames[n]}, OtherSide: others, Traffic: RaftPort},
+		{At: first - time.Second/2, For: 8 * time.Second, Kind: Partition, Who: []string{nodeNames[n]}, OtherSide: others,
+			Traffic: RaftPort},
 		{At: first + 4500*time.Millisecond, For: time.Second / 2, Kind: KillProxy, Who: []string{nodeNames[n]}},
 	}
 }
@@ -200,7 +202,8 @@ func (d *drawer) fault(i int) Fault {
 		d.partition(&f)
 	case Slow:
 		f.Who, f.OtherSide = d.split()
-		f.Delay, f.Loss = time.Duration(r.Int64N(int64(300*time.Millisecond))).Round(time.Millisecond), float64(r.IntN(3))/10
+		f.Delay, f.Loss = time.Duration(r.Int64N(int64(300*time.Millisecond))).Round(time.Millisecond),
+			float64(r.IntN(3))/10
 	}
 	if f.Kind == SetClock {
 		f.Delay = time.Duration(r.Int64N(int64(20*time.Second)) - int64(10*time.Second)).Round(time.Millisecond)

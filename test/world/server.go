@@ -35,8 +35,8 @@ type server struct {
 	name topology.Addr // what it reports itself as: addr, or its second address
 	host string
 	id   uint32
-	// foreign means that the server belongs to another application and reuses the address of a removed
-	// server.
+	// foreign means that the server belongs to another application and reuses the address of a
+	// removed server.
 	foreign bool
 
 	up       bool

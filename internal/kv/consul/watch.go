@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
 )
 
 const (
@@ -59,12 +60,8 @@ func (p *Publisher) Watch(ctx context.Context, notice func(drift []topology.Chan
 			healthy, lastErr = err == nil && len(drift) == 0, err
 			notice(drift, err)
 		}
-		timer := time.NewTimer(pause)
-		select {
-		case <-ctx.Done():
-			timer.Stop()
+		if !async.Sleep(ctx, pause) {
 			return
-		case <-timer.C:
 		}
 	}
 }

@@ -62,7 +62,8 @@ func openPayload(body []byte) (io.ReadCloser, error) {
 		}
 		return &payload{ReadCloser: r.IOReadCloser(), left: payloadLimit}, nil
 	}
-	return nil, fmt.Errorf("%w: a transaction that is compressed in an unknown way, %d", sqltext.ErrMalformed, compression)
+	return nil, fmt.Errorf("%w: a transaction that is compressed in an unknown way, %d", sqltext.ErrMalformed,
+		compression)
 }
 
 // lengthEncoded reads a length-encoded integer at the beginning of b.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	mysqldriver "github.com/go-sql-driver/mysql"
@@ -21,20 +20,19 @@ import (
 //
 // Every call ends with its context, which closes the connection.
 type Conn struct {
-	driver  driver.Conn // nil after ReleaseDriver
+	driver  driver.Conn
 	wire    *wire
-	lent    *lentConn // the wire as the driver has it; nil after ReleaseDriver
+	login   *checkedConn // the wire as the driver uses it
 	ID      uint32
 	Version string
-	pinging bool // a ping was sent whose answer was not read yet
 }
 
 const (
 	// bytes that a server may send during the login: a greeting, a key, certificates
 	loginLimit     = 256 << 10
+	answerLimit    = 16 << 20               // bytes of an answer
 	rowLimit       = 1 << 14                // rows of a result
 	cellLimit      = 1 << 18                // values of an answer, each of which takes about 50 bytes
-	columnsLimit   = 1 << 10                // columns of a result
 	resultLimit    = 64                     // results of an answer
 	messageLimit   = 2 << 10                // bytes of an error message; servers have 512
 	goodbyeTimeout = 100 * time.Millisecond // for the message that ends a connection
@@ -55,16 +53,16 @@ func Connect(ctx context.Context, user string, options login.Options) (c *Conn, 
 			return nil, err
 		}
 		c.wire.allow(loginLimit)
-		c.lent = &lentConn{Conn: login.New(c.wire, options)}
-		return c.lent, nil
+		c.login = &checkedConn{Conn: login.New(c.wire, options)}
+		return c.login, nil
 	}
 	connector, err := mysqldriver.NewConnector(conf)
 	if err != nil {
 		return nil, &ConfigError{err}
 	}
 	err = c.guard(ctx, func() error {
-		if c.driver, err = connector.Connect(ctx); err != nil && c.lent != nil && c.lent.Err() != nil {
-			return c.lent.Err()
+		if c.driver, err = connector.Connect(ctx); err != nil && c.login != nil && c.login.Err() != nil {
+			return c.login.Err()
 		}
 		return err
 	})
@@ -72,6 +70,7 @@ func Connect(ctx context.Context, user string, options login.Options) (c *Conn, 
 		c.Abandon()
 		return nil, err
 	}
+	c.login.isChecked = true
 	hello := c.wire.greeting()
 	c.ID, c.Version = hello.id, hello.version
 	return c, nil
@@ -99,6 +98,9 @@ func (c *Conn) guard(ctx context.Context, call func() error) (err error) {
 		c.wire.allow(answerLimit)
 	}
 	err = truncated(call())
+	if c.login != nil && c.login.err != nil {
+		return c.login.err
+	}
 	if err == nil || !vague(err) {
 		return err
 	}
@@ -122,10 +124,39 @@ func truncated(err error) error {
 	return err
 }
 
+// exchange runs a call of the driver within ctx. Unless the server answered, it closes the
+// connection, because the rest of an answer must not be read as the next one. The call need not
+// pass ctx to the driver, which would wake a goroutine twice.
+func (c *Conn) exchange(ctx context.Context, call func() error) error {
+	defer context.AfterFunc(ctx, func() { _ = c.wire.Close() })()
+	err := ctx.Err()
+	if err == nil {
+		err = c.guard(ctx, call)
+	}
+	if err != nil && ErrorNumber(err) == 0 {
+		c.Abandon()
+	}
+	return err
+}
+
+// Ping checks whether the server answers. That needs a fraction of the CPU time of a query.
+func (c *Conn) Ping(ctx context.Context) error {
+	return c.exchange(ctx, func() error { return c.driver.(driver.Pinger).Ping(context.Background()) })
+}
+
 // Query sends one or more statements and returns the results that have columns. If a statement
 // fails, it returns the results of those before it with the error.
 func (c *Conn) Query(ctx context.Context, statements string) (results []sqltext.Result, err error) {
-	results, _, err = c.QueryReused(ctx, statements) // not released, so the results remain valid
+	err = c.exchange(ctx, func() error {
+		rows, err := c.driver.(driver.QueryerContext).QueryContext(context.Background(), statements, nil)
+		if err == nil {
+			results, err = readResults(rows.(driver.RowsNextResultSet))
+		}
+		return err
+	})
+	if err != nil && len(results) > 0 && ctx.Err() != nil && ErrorNumber(err) == 0 {
+		err = fmt.Errorf("%w: %w", errStalled, err)
+	}
 	return results, err
 }
 
@@ -141,7 +172,7 @@ func (c *Conn) QueryOne(ctx context.Context, query string) (sqltext.Result, erro
 	return results[0], nil
 }
 
-// Exec sends one statement without a result. It does not work after ReleaseDriver.
+// Exec sends one statement without a result.
 func (c *Conn) Exec(ctx context.Context, statement string) error {
 	_, err := c.ExecRows(ctx, statement)
 	return err
@@ -163,45 +194,11 @@ func (c *Conn) ExecRows(ctx context.Context, statement string) (rows int64, err 
 }
 
 // Verified says whether the server has proved its identity, so that it may receive passwords.
-func (c *Conn) Verified() bool { return c.lent.Verified() }
+func (c *Conn) Verified() bool { return c.login.Verified() }
 
 // WouldRefuse says why a login would fail if the server asked for the password; see
 // [login.Conn.WouldRefuse].
-func (c *Conn) WouldRefuse(publicKey string) string { return c.lent.WouldRefuse(publicKey) }
-
-// lentConn is the connection that the driver has until ReleaseDriver.
-type lentConn struct {
-	*login.Conn
-	released atomic.Bool // a goroutine of the driver may read it when a context ends
-}
-
-// Write implements net.Conn.
-func (l *lentConn) Write(b []byte) (int, error) {
-	if l.released.Load() {
-		return len(b), nil
-	}
-	return l.Conn.Write(b)
-}
-
-// Close implements net.Conn.
-func (l *lentConn) Close() error {
-	if l.released.Load() {
-		return nil
-	}
-	return l.Conn.Close()
-}
-
-// ReleaseDriver ends the driver, but not the connection, which afterwards only accepts queries and
-// pings. The buffer and the goroutine of the driver would be most of the memory of a kept
-// connection. With TLS the driver is still needed.
-func (c *Conn) ReleaseDriver() {
-	if !c.wire.plain() {
-		return
-	}
-	c.lent.released.Store(true)
-	_ = c.driver.Close()
-	c.driver, c.lent = nil, nil
-}
+func (c *Conn) WouldRefuse(publicKey string) string { return c.login.WouldRefuse(publicKey) }
 
 // OnEnd calls f once when the connection ends without Close or Abandon, also if it has ended
 // already. f must not block.
@@ -214,9 +211,6 @@ func (c *Conn) Broken() bool { return c.wire.cause() != nil }
 func (c *Conn) Close() {
 	c.wire.disarm()
 	_ = c.wire.SetWriteDeadline(time.Now().Add(goodbyeTimeout))
-	if c.driver == nil {
-		_, _ = c.wire.Write(quitPacket)
-	}
 	c.release()
 }
 

@@ -44,6 +44,8 @@ func TestAnswersToStatementsAreLimited(t *testing.T) {
 		answer func(net.Conn)
 	}{
 		{"2^40 columns", once("\xfe\x00\x00\x00\x00\x00\x01\x00\x00")},
+		{"2^24 columns", once("\xfd\xff\xff\xff")},
+		{"2^32 columns in the second result", once("\x01", fakeserver.Column("a"), endMore, "\xfe\x00\x00\x00\x00\x01\x00\x00\x00")},
 		{"no result", once(fakeserver.OK)},
 		{"two results", once("\x01", fakeserver.Column("a"), endMore, "\x01", fakeserver.Column("a"), end)},
 		{"results without end", repeated(nil, "\x01", fakeserver.Column("a"), endMore)},
@@ -76,7 +78,7 @@ func TestTheLoginIsLimited(t *testing.T) {
 		_, _ = c.Write(fakeserver.Greeting())
 		_, _ = c.Read(make([]byte, 4096))
 		for seq := byte(2); ; seq++ {
-			if _, err := c.Write(fakeserver.Packet(seq, strings.Repeat("x", packetLimit))); err != nil {
+			if _, err := c.Write(fakeserver.Packet(seq, strings.Repeat("x", 1<<24-1))); err != nil {
 				return
 			}
 		}

@@ -1,8 +1,7 @@
-// Package client connects to MySQL and MariaDB servers.
+// Package client connects to MySQL and MariaDB servers with go-sql-driver/mysql.
 //
-// go-sql-driver/mysql logs in and executes statements without a result. This package reads results
-// itself: to read the state of a server, the driver needs 2 to 3 times the CPU time and 15 times
-// the memory, and a sidecar reads thousands of servers. It also reads from idle connections,
-// because Remora has to know immediately when a server dies; the driver would only notice it at the
-// next statement.
+// It adds three things to the driver. A goroutine reads from each connection, also from an idle
+// one, because Remora has to know immediately when a server dies. Answers are limited in size,
+// because any program can register as a replica. Logins to a frozen server share their connections,
+// so that the server does not block this host.
 package client

@@ -14,7 +14,8 @@ import (
 // has closed as a failed handshake. After max_connect_errors (100) it blocks the host, and with it
 // the ProxySQL. So later logins wait on the connections that have no greeting yet.
 const (
-	// closedAtOnce is how many connections in a row are closed as usual. One of them may just be lost.
+	// closedAtOnce is how many connections in a row are closed as usual. One of them may just be
+	// lost.
 	closedAtOnce = 4
 	// reuseFor is how long the next connection is used. It grows by the same time with each further
 	// one.
@@ -59,12 +60,7 @@ func (s *silentServers) open(ctx context.Context, address string) (*wire, error)
 		if err != nil {
 			return nil, err
 		}
-		w, err := newWire(socket.(*net.TCPConn))
-		if err != nil {
-			_ = socket.Close()
-			return nil, err
-		}
-		a = &attempt{wire: w}
+		a = &attempt{wire: newWire(socket)}
 	}
 	if !a.wire.awaitGreeting(ctx) {
 		s.keep(address, a)

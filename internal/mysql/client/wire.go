@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -9,36 +10,29 @@ import (
 	"math"
 	"net"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 )
 
 // wire is a socket whose end is noticed at once. The driver reads only when it expects an answer,
-// so it would notice the end of an idle connection at the next use. The poller always reads, and
+// so it would notice the end of an idle connection at the next use. A goroutine always reads, and
 // the wire keeps the data until somebody reads them.
 //
 // The wire also reads the greeting of the server, which contains the version.
 type wire struct {
 	net.Conn // the socket
-	raw      syscall.RawConn
-	fd       int
 
 	mu      sync.Mutex
-	changed sync.Cond // data, err or closed
-	data    *chunk    // received from the socket; nil for none
-	head    []byte    // the first bytes, until the greeting is complete
+	changed sync.Cond    // data, err or closed
+	data    bytes.Buffer // received and not read yet
+	head    []byte       // the first bytes, until the greeting is complete
 	greeted bool
 	hello   greeting
 	err     error  // the reason why the socket ended, nil while it is open
 	closed  bool   // by Close
-	full    bool   // the poller does not read until the data are read
 	left    int    // bytes that the server may still send in this answer
 	notify  func() // called once if the socket ends without Close
-
-	flags  uint32 // the capabilities of the client
-	spoken bool   // flags are known
 }
 
 // greeting is the first packet of a server.
@@ -50,73 +44,47 @@ type greeting struct {
 const (
 	wireLimit     = 1 << 20 // bytes that are kept before they are read
 	greetingLimit = 1 << 12
-	shortGreeting = 15 // bytes after the version, in the oldest format: ID, challenge, capabilities
-	longGreeting  = 44 // with the second parts of capabilities and challenge
-
-	// Capabilities.
-	withTLS    = 1 << 11
-	withoutEOF = 1 << 24
+	shortGreeting = 15      // bytes after the version, in the oldest format: ID, challenge, capabilities
+	longGreeting  = 44      // with the second parts of capabilities and challenge
+	errorHeader   = 0xff    // the first byte of an error packet
+	readSize      = 4 << 10 // bytes; enough for a usual answer
 )
 
-func newWire(socket *net.TCPConn) (*wire, error) {
-	raw, err := socket.SyscallConn()
-	if err != nil {
-		return nil, err
-	}
-	w := &wire{Conn: socket, raw: raw, left: math.MaxInt}
+func newWire(socket net.Conn) *wire {
+	w := &wire{Conn: socket, left: math.MaxInt}
 	w.changed.L = &w.mu
-	if err := raw.Control(func(fd uintptr) { w.fd = int(fd) }); err != nil {
-		return nil, err
-	}
-	if err := sockets.add(w); err != nil {
-		return nil, err
-	}
-	return w, nil
+	go func() {
+		for b := make([]byte, readSize); ; {
+			if n, err := socket.Read(b); !w.take(b[:n], err) {
+				return
+			}
+		}
+	}()
+	return w
 }
 
-// receive reads the data that have arrived. The poller calls it; it never waits.
-func (w *wire) receive() {
-	c, err := receive(w.Conn, w.raw)
-	if c != nil || err != nil {
-		w.take(c, err)
-	}
-}
-
-// take keeps received data; c is nil for none.
-func (w *wire) take(c *chunk, err error) {
+// take keeps received data, and waits while too many are unread. It returns false if the socket has
+// ended.
+func (w *wire) take(b []byte, err error) (isOpen bool) {
 	w.mu.Lock()
-	if c != nil && !w.greeted {
-		if greetErr := w.greet(c.b); greetErr != nil {
-			err = greetErr
-		}
+	if !w.greeted {
+		err = cmp.Or(w.greet(b), err)
 	}
-	switch {
-	case c == nil:
-	case w.data == nil:
-		w.data = c
-	default:
-		if w.data.from > len(w.data.b)/2 { // to limit the memory
-			w.data.b, w.data.from = append(w.data.b[:0], w.data.b[w.data.from:]...), 0
-		}
-		w.data.b = append(w.data.b, c.b...)
-		c.free()
-	}
-	if err != nil && w.err == nil {
-		w.err = err
-	}
+	w.data.Write(b)
+	w.err = cmp.Or(w.err, err)
 	w.changed.Broadcast()
-	w.full = w.unread() > wireLimit
-	if w.full || w.err != nil {
-		sockets.remove(w)
+	for w.data.Len() > wireLimit && w.err == nil && !w.closed {
+		w.changed.Wait()
 	}
 	var notify func()
-	if w.err != nil && !w.closed {
+	if isOpen = w.err == nil; !isOpen && !w.closed {
 		notify, w.notify = w.notify, nil
 	}
 	w.mu.Unlock()
 	if notify != nil {
 		notify()
 	}
+	return isOpen
 }
 
 // greet reads the greeting: a packet with the version of the protocol (10, or 255 for an error),
@@ -127,7 +95,7 @@ func (w *wire) greet(b []byte) error {
 	if len(w.head) < 5 {
 		return nil
 	}
-	size, kind := int(w.head[0])|int(w.head[1])<<8|int(w.head[2])<<16, w.head[4]
+	size, kind := uint24(w.head), w.head[4]
 	switch {
 	case kind != 10 && kind != errorHeader, size == 0, size > greetingLimit/2:
 		return sqltext.ErrMalformed
@@ -159,7 +127,7 @@ func (w *wire) greet(b []byte) error {
 func (w *wire) Read(b []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for w.unread() == 0 || !w.greeted && w.err == nil || errors.Is(w.err, sqltext.ErrMalformed) {
+	for w.data.Len() == 0 || !w.greeted && w.err == nil || errors.Is(w.err, sqltext.ErrMalformed) {
 		switch {
 		case w.closed:
 			return 0, net.ErrClosed
@@ -172,16 +140,12 @@ func (w *wire) Read(b []byte) (int, error) {
 		w.err = fmt.Errorf("%w: an answer that does not end", sqltext.ErrMalformed)
 		return 0, w.err
 	}
-	n := copy(b, w.data.b[w.data.from:])
+	n, _ := w.data.Read(b)
 	w.left -= n
-	if w.data.from += n; w.unread() == 0 {
-		w.data.free()
-		w.data = nil
+	if w.data.Len() == 0 && w.data.Cap() > 4*readSize {
+		w.data = bytes.Buffer{} // thousands of connections are idle
 	}
-	if w.full && w.unread() <= wireLimit && !w.closed && w.err == nil {
-		w.full = false
-		w.err = sockets.add(w)
-	}
+	w.changed.Broadcast()
 	return n, nil
 }
 
@@ -192,23 +156,8 @@ func (w *wire) allow(bytes int) {
 	w.mu.Unlock()
 }
 
-// unread returns how many bytes were received and not read. The caller holds the lock.
-func (w *wire) unread() int {
-	if w.data == nil {
-		return 0
-	}
-	return len(w.data.b) - w.data.from
-}
-
-// Write implements net.Conn. It reads the capabilities of the client from the first packet, which
-// is the login.
+// Write implements net.Conn.
 func (w *wire) Write(b []byte) (int, error) {
-	if !w.spoken {
-		w.spoken = true
-		if len(b) >= 8 {
-			w.flags = binary.LittleEndian.Uint32(b[4:])
-		}
-	}
 	n, err := w.Conn.Write(b)
 	if err != nil {
 		w.mu.Lock()
@@ -227,9 +176,6 @@ func (w *wire) Close() error {
 	already := w.closed
 	w.closed = true
 	w.changed.Broadcast()
-	if !already {
-		sockets.remove(w)
-	}
 	w.mu.Unlock()
 	if already {
 		return nil
@@ -237,7 +183,7 @@ func (w *wire) Close() error {
 	return w.Conn.Close()
 }
 
-// SetDeadline limits only writes, because the poller always reads. Close ends a Read.
+// SetDeadline limits only writes, because the goroutine always reads. Close ends a Read.
 func (w *wire) SetDeadline(t time.Time) error { return w.SetWriteDeadline(t) }
 
 // SetReadDeadline does nothing; see SetDeadline.
@@ -281,23 +227,6 @@ func (w *wire) greeting() greeting {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.hello
-}
-
-// plain says whether the connection is not encrypted.
-func (w *wire) plain() bool { return w.spoken && w.flags&withTLS == 0 }
-
-// endsWithEOF says whether results end with EOF packets.
-func (w *wire) endsWithEOF() bool { return w.flags&withoutEOF == 0 }
-
-// holdsPacket says whether a whole packet was received and not read.
-func (w *wire) holdsPacket() bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.unread() < 4 {
-		return false
-	}
-	head := w.data.b[w.data.from:]
-	return len(head) >= 4+(int(head[0])|int(head[1])<<8|int(head[2])<<16)
 }
 
 // errHungUp is returned if the server closed the connection.

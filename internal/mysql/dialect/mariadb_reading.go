@@ -56,7 +56,8 @@ func (mariadb) Parse(results map[string]sqltext.Result) (*Reading, error) {
 			WaitsWithoutReplicas: vars.On("rpl_semi_sync_master_wait_no_slave"),
 			Clients:              status.Integer("rpl_semi_sync_master_clients"),
 			Waiting:              status.Integer("rpl_semi_sync_master_wait_sessions"),
-			ReplicaEnabled:       vars.On("rpl_semi_sync_slave_enabled"), ReplicaActive: status.On("rpl_semi_sync_slave_status"),
+			ReplicaEnabled:       vars.On("rpl_semi_sync_slave_enabled"),
+			ReplicaActive:        status.On("rpl_semi_sync_slave_status"),
 		},
 	}
 	st.Machine, st.Boot = runOf(vars, vars["port"])

@@ -70,7 +70,8 @@ func mysqlParts(replication, replicas string) []Part {
 		{Name: partHeartbeats, Privilege: "SELECT ON performance_schema.replication_connection_status and ..._configuration",
 			SQL: mysqlHeartbeats},
 		{Name: partGroup, Privilege: "SELECT ON performance_schema.replication_group_members", SQL: mysqlGroup},
-		{Name: partPersisted, Rare: true, Privilege: "SELECT ON performance_schema.persisted_variables", SQL: mysqlPersisted},
+		{Name: partPersisted, Rare: true, Privilege: "SELECT ON performance_schema.persisted_variables",
+			SQL: mysqlPersisted},
 		{Name: partEvents, Rare: true, Privilege: "EVENT ON *.*", SQL: eventsOff},
 	}
 }

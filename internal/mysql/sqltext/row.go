@@ -2,7 +2,6 @@ package sqltext
 
 import (
 	"errors"
-	"maps"
 	"math"
 	"strconv"
 	"strings"
@@ -96,15 +95,6 @@ func (res Result) Pairs() Row {
 		r[strings.ToLower(line.Get("Variable_name"))] = line.Get("Value")
 	}
 	return r
-}
-
-// Clone copies a result, because a client reuses its results.
-func (res Result) Clone() Result {
-	all := make(Result, len(res))
-	for i, r := range res {
-		all[i] = maps.Clone(r)
-	}
-	return all
 }
 
 // First returns the first row of a result, or an empty row.

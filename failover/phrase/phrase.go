@@ -1,0 +1,93 @@
+// Package phrase formats parts of messages, so that all packages write them in the same way.
+package phrase
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+)
+
+// Duration formats a duration with its unit: "12 ms", "1.5 s", "42 s", "4m10s".
+func Duration(d time.Duration) string {
+	switch {
+	case d <= 0:
+		return "0 ms"
+	case d < time.Millisecond:
+		return "<1 ms"
+	case d < time.Second:
+		return fmt.Sprintf("%d ms", d.Milliseconds())
+	case d < 10*time.Second:
+		return fmt.Sprintf("%.1f s", d.Seconds())
+	case d < time.Minute:
+		return fmt.Sprintf("%d s", int(d.Seconds()))
+	default:
+		return d.Truncate(time.Second).String()
+	}
+}
+
+var durations = regexp.MustCompile(`<?([0-9]+[hm])*[0-9]+(\.[0-9]+)? ?(µs|ms|s|m|h)\b`)
+
+// WithoutDurations removes all durations from a text. They change all the time, so use it to find
+// out whether a reader needs the text again.
+func WithoutDurations(text string) string { return durations.ReplaceAllString(text, "") }
+
+// Plural returns a number with the words that fit it: "1 replica is", "2 replicas are".
+func Plural[N int | uint64](n N, one, many string) string {
+	if n == 1 {
+		many = one
+	}
+	return fmt.Sprintf("%d %s", n, many)
+}
+
+// Count is [Plural] for a noun whose plural ends with s.
+func Count[N int | uint64](n N, noun string) string { return Plural(n, noun, noun+"s") }
+
+// List joins names: "a, b and c". It returns "" for none.
+func List[T ~string](names []T) string {
+	var b strings.Builder
+	for i, name := range names {
+		if i > 0 && i == len(names)-1 {
+			b.WriteString(" and ")
+		} else if i > 0 {
+			b.WriteString(", ")
+		}
+		b.WriteString(string(name))
+	}
+	return b.String()
+}
+
+// When formats a text if the condition holds. Otherwise it returns "".
+func When(condition bool, format string, args ...any) string {
+	if !condition {
+		return ""
+	}
+	return fmt.Sprintf(format, args...)
+}
+
+// Colon returns ": text", or "" for an empty text.
+func Colon(text string) string { return When(text != "", ": %s", text) }
+
+// Sentence adds a capital letter at the start, unless that is a name, and a full stop.
+func Sentence(text string) string {
+	if text == "" {
+		return ""
+	}
+	if first, _, _ := strings.Cut(text, " "); !strings.ContainsAny(first, ":_.0123456789") {
+		text = strings.ToUpper(text[:1]) + text[1:]
+	}
+	return strings.TrimSuffix(text, ".") + "."
+}
+
+// Clause is the opposite of [Sentence]. The text must not be empty, or begin with a name.
+func Clause(text string) string {
+	return strings.ToLower(text[:1]) + strings.TrimSuffix(text[1:], ".")
+}
+
+// Clip shortens a text to a number of bytes, and marks that with an ellipsis.
+func Clip(text string, most int) string {
+	if len(text) <= most {
+		return text
+	}
+	return strings.ToValidUTF8(text[:most], "") + "…"
+}

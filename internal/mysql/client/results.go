@@ -1,0 +1,99 @@
+package client
+
+import (
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+
+	"github.com/remora-ha/remora/internal/login"
+	"github.com/remora-ha/remora/internal/mysql/sqltext"
+)
+
+var (
+	// errStalled is returned if only a part of the results arrived in time.
+	errStalled  = errors.New("the server sent a part of its answer and then nothing more")
+	errTooLarge = fmt.Errorf("%w: more than %d results, %d rows in a result or %d values", sqltext.ErrMalformed,
+		resultLimit, rowLimit, cellLimit)
+)
+
+// readResults reads all results of an answer as text. With an error it returns the complete ones.
+func readResults(rows driver.RowsNextResultSet) (results []sqltext.Result, err error) {
+	for cells := 0; err == nil && len(rows.Columns()) > 0; err = rows.NextResultSet() {
+		names, result := rows.Columns(), sqltext.Result{}
+		values := make([]driver.Value, len(names))
+		for err = rows.Next(values); err == nil; err = rows.Next(values) {
+			if cells += len(names); cells > cellLimit || len(result) == rowLimit {
+				return results, errTooLarge
+			}
+			result = append(result, rowOf(names, values))
+		}
+		switch {
+		case !errors.Is(err, io.EOF):
+			return results, err
+		case len(results) == resultLimit:
+			return results, errTooLarge
+		}
+		results = append(results, result)
+	}
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return results, err
+}
+
+// rowOf converts the values of the driver to text. It omits NULL.
+func rowOf(names []string, values []driver.Value) sqltext.Row {
+	row := make(sqltext.Row, len(names))
+	for i, value := range values {
+		switch v := value.(type) {
+		case nil:
+		case []byte:
+			row[names[i]] = string(v)
+		case int64:
+			row[names[i]] = strconv.FormatInt(v, 10)
+		case float64:
+			row[names[i]] = strconv.FormatFloat(v, 'f', -1, 64)
+		default:
+			row[names[i]] = fmt.Sprint(v)
+		}
+	}
+	return row
+}
+
+// checkedConn refuses packets that the driver could read as an enormous number of columns. The
+// driver allocates memory for that number before it reads the columns, which would end the process.
+type checkedConn struct {
+	*login.Conn
+	isChecked bool    // the login is over
+	start     [8]byte // of the current packet: its header and a length of up to four bytes
+	at, size  int     // the position in the current packet, and its size with the header
+	err       error
+}
+
+// Read implements net.Conn.
+func (c *checkedConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	for rest := b[:n]; c.isChecked && len(rest) > 0; {
+		step := min(len(rest), c.size-c.at)
+		if c.at < len(c.start) {
+			c.start[c.at], step = rest[0], 1
+		}
+		if c.at, rest = c.at+step, rest[step:]; c.at == 4 {
+			c.size = 4 + uint24(c.start[:])
+		}
+		// A longer packet that starts with 0xfe is not the end of a result, but a number of 8 bytes.
+		if kind := c.start[4]; c.at == len(c.start) && (kind == 0xfe && c.size > 12 || kind == 0xfd &&
+			uint24(c.start[5:]) > 1<<20) {
+			c.err = fmt.Errorf("%w: too many columns, or a first value of more than 1 MiB", sqltext.ErrMalformed)
+			return 0, c.err
+		}
+		if c.at == c.size {
+			c.at, c.size = 0, 0
+		}
+	}
+	return n, err
+}
+
+func uint24(b []byte) int { return int(b[0]) | int(b[1])<<8 | int(b[2])<<16 }
