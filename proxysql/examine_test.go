@@ -144,7 +144,8 @@ func TestFixesAreRefusedWhileOthersPrepareChanges(t *testing.T) {
 		const hold = "UPDATE global_variables SET variable_value = '%' WHERE variable_name = 'mysql-default_query_delay'"
 		sqlExec(t, b.Proxy, strings.ReplaceAll(hold, "%", "7"))
 		t.Cleanup(func() { sqlExec(t, b.Proxy, strings.ReplaceAll(hold, "%", "0"), loadVariables) })
-		fix := diagnostics.Fix{Proxy: "n1", Settings: []diagnostics.Setting{{Name: "mysql-connect_timeout_server_max", Value: "25000"}}}
+		fix := diagnostics.Fix{Proxy: "n1",
+			Settings: []diagnostics.Setting{{Name: "mysql-connect_timeout_server_max", Value: "25000"}}}
 		before := b.admin.Examine(within(t)).Runtime
 		if err := b.admin.ApplyFix(within(t), fix); err == nil ||
 			!strings.Contains(err.Error(), "mysql-default_query_delay in memory differs") {

@@ -82,7 +82,8 @@ func (f follower) routedAgain(t *testing.T) {
 // has failed.
 func TestAHeartbeatCannotContainViewsOfOtherNodes(t *testing.T) {
 	f, term := leadingNode(t)
-	dead := peer.Heartbeat{Node: "n2", Seq: 1, Started: time.Now(), Files: []topology.File{{Node: "n3", Destination: "/f"}}}
+	dead := peer.Heartbeat{Node: "n2", Seq: 1, Started: time.Now(),
+		Files: []topology.File{{Node: "n3", Destination: "/f"}}}
 	for _, observer := range []string{"n1", "n2", "n3"} {
 		for _, a := range []topology.Addr{fake.A, fake.B} {
 			dead.Views = append(dead.Views, peer.AgedView{View: topology.View{Observer: observer, Instance: a,

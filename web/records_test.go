@@ -109,7 +109,8 @@ func pastSwitchover() api.RecoveryRecord {
 
 func report() diagnostics.Report {
 	grant := "GRANT REPLICATION SLAVE, BINLOG MONITOR, SELECT ON *.* TO 'remora'@'10.0.%'"
-	return diagnostics.Report{Node: "node1", Clusters: []string{"catalog"}, Servers: 20, Sidecars: 3, Checks: 50, Ready: true,
+	return diagnostics.Report{Node: "node1", Clusters: []string{"catalog"}, Servers: 20, Sidecars: 3, Checks: 50,
+		Ready: true,
 		Findings: []diagnostics.Finding{
 			{Check: "privileges", Severity: diagnostics.Warning, Cluster: "catalog", Where: "cat2:3306",
 				Sentence: "Remora's account lacks REPLICATION SLAVE, BINLOG MONITOR and SELECT",

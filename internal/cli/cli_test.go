@@ -140,14 +140,17 @@ func TestRequestsContainAllOptions(t *testing.T) {
 	c.run(t, "downtime", "begin", "main", "b:3306", "--for", "30m", "--reason", "disks").want(t, exitOK)
 	c.run(t, "forget", "main", "d:3307").want(t, exitOK)
 
-	want := failover.Request{ID: "S1", Kind: failover.KindSwitchover, To: "b:3306", By: "alice (without login)", Reason: "new kernel", Timeout: ms(7000)}
+	want := failover.Request{ID: "S1", Kind: failover.KindSwitchover, To: "b:3306", By: "alice (without login)",
+		Reason: "new kernel", Timeout: ms(7000)}
 	if len(node.asked) != 1 || node.asked[0].Request != want {
 		t.Errorf("asked %+v, want %+v once", node.asked, want)
 	}
-	if got, want := node.acks[0], (api.AcknowledgeRequest{Recovery: "main-41", By: "alice (without login)", Comment: "seen"}); got != want {
+	if got, want := node.acks[0], (api.AcknowledgeRequest{Recovery: "main-41", By: "alice (without login)",
+		Comment: "seen"}); got != want {
 		t.Errorf("acknowledged %+v, want %+v", got, want)
 	}
-	if got, want := node.downtimes[0], (api.DowntimeRequest{Instance: "b:3306", For: ms(1_800_000), Reason: "disks", By: "alice (without login)"}); got != want {
+	if got, want := node.downtimes[0], (api.DowntimeRequest{Instance: "b:3306", For: ms(1_800_000), Reason: "disks",
+		By: "alice (without login)"}); got != want {
 		t.Errorf("downtime %+v, want %+v", got, want)
 	}
 	if node.forgotten[0] != "d:3307" {
@@ -180,7 +183,8 @@ func TestAFollowerForwards(t *testing.T) {
 	leader := leading()
 	leader.history = [][]failover.Recovery{{switchedOver()}}
 	follower := &fakeNode{name: "r2", leader: leader.serve(t)}
-	cli{env: map[string]string{"REMORA_NODES": follower.serve(t)}}.run(t, "switchover", "main").want(t, exitOK, "a:3306 → b:3306")
+	cli{env: map[string]string{"REMORA_NODES": follower.serve(t)}}.run(t, "switchover", "main").want(t, exitOK,
+		"a:3306 → b:3306")
 	if len(leader.asked) != 1 || len(follower.asked) != 0 {
 		t.Errorf("the leader was asked %d times, the follower %d times", len(leader.asked), len(follower.asked))
 	}
@@ -219,7 +223,8 @@ func TestARejoinIsSentOnce(t *testing.T) {
 				}
 				lossy.ServeHTTP(w, r)
 			})
-			cli{transport: wire{"r1:3030": h, "r2:3030": h}}.run(t, "rejoin", "main", "d:3306", "--clone", "--yes", "--node", "r1", "--node", "r2").
+			cli{transport: wire{"r1:3030": h, "r2:3030": h}}.run(t, "rejoin", "main", "d:3306", "--clone", "--yes", "--node",
+				"r1", "--node", "r2").
 				want(t, exitUnknown, tc.says, "before you try again, run `remora status`")
 			if len(leader.rejoins) != 2 {
 				t.Errorf("it was sent %d times with its dry run, want 2: %+v", len(leader.rejoins), leader.rejoins)
@@ -281,7 +286,8 @@ func TestWatchWithJSONPrintsOneLineEachSecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 2500*time.Millisecond)
 		defer cancel()
-		o := cli{ctx: ctx, transport: wire{"r1:3030": leading().handler()}}.run(t, "status", "--watch", "--json", "--node", "r1")
+		o := cli{ctx: ctx, transport: wire{"r1:3030": leading().handler()}}.run(t, "status", "--watch", "--json", "--node",
+			"r1")
 		o.want(t, exitOK)
 		lines := strings.Split(strings.TrimSpace(o.out), "\n")
 		if len(lines) != 3 {
@@ -302,7 +308,8 @@ func TestStatusPrefersANodeThatKnowsALeader(t *testing.T) {
 	net := wire{"r3:3030": cutOff.handler(), "r1:3030": leading().handler()}
 	cli{transport: net}.run(t, "status", "--node", "r3", "--node", "r9", "--node", "r1").want(t, exitOK, "leader r1")
 	cli{transport: net}.run(t, "status", "--node", "r9", "--node", "r3").want(t, exitOK, "leader r1") // r3 names r1
-	cli{transport: wire{"r3:3030": cutOff.handler()}}.run(t, "status", "--node", "r3").want(t, exitUnhealthy, "2 are necessary", "no answer: connection refused")
+	cli{transport: wire{"r3:3030": cutOff.handler()}}.run(t, "status", "--node", "r3").want(t, exitUnhealthy,
+		"2 are necessary", "no answer: connection refused")
 }
 
 func TestNodesAndTokenAreFound(t *testing.T) {

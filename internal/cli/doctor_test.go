@@ -109,8 +109,9 @@ func TestAdviceIsShownOnce(t *testing.T) {
 					Statements: []string{"GRANT SELECT ON *.* TO 'remora'@'%'"}}},
 			diagnostics.Finding{Check: "durability", Severity: diagnostics.Warning, Cluster: "main", Where: server,
 				Sentence: "sync_binlog is 0", Why: "It could lose.",
-				Advice: diagnostics.Advice{Place: diagnostics.OnServer, On: server, Statements: []string{"SET GLOBAL sync_binlog = 1"},
-					Text: "Also set it in its option file."},
+				Advice: diagnostics.Advice{Place: diagnostics.OnServer, On: server,
+					Statements: []string{"SET GLOBAL sync_binlog = 1"},
+					Text:       "Also set it in its option file."},
 				Fix: &diagnostics.Fix{Server: "db2:3306"}})
 	}
 	r.Findings = append(r.Findings, diagnostics.Finding{Check: "privileges", Severity: diagnostics.Hint, Cluster: "main",

@@ -208,7 +208,8 @@ func viewCluster(p *page, s *api.Status, c *api.ClusterStatus, d detail) {
 	if s.Leader == "" {
 		p.row(0, cell{"Cluster " + c.Name + ":", bold}, cell{"last known primary " + orNobody(c.Primary), plain}, failovers)
 	} else {
-		p.row(0, cell{"Cluster " + c.Name + ":", bold}, headline(c.Writes.Possible), cell{"· " + string(c.State), plain},
+		p.row(0, cell{"Cluster " + c.Name + ":", bold}, headline(c.Writes.Possible),
+			cell{phrase.When(c.State != "", "· %s", c.State), plain},
 			cell{"· primary " + orNobody(c.Primary), plain}, failovers)
 		affected := c.Writes.Affected
 		if since := c.Writes.Since; affected != "" && !since.IsZero() {

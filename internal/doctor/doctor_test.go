@@ -157,7 +157,8 @@ var sicknesses = []sick{
 		f.Nodes[0].Proxy.InsertIDs = []string{"INSERT INTO lines VALUES (LAST_INSERT_ID(),?)"}
 	})},
 	{"proxy_kept_sessions", diagnostics.Hint, "n1's proxy", "2 of shop@10.0.0.7 (temporary table)", "", func(f *Facts) {
-		f.Nodes[0].Proxy.KeptSessions = []diagnostics.KeptSessions{{User: "shop", Client: "10.0.0.7", Group: 10, Why: "temporary table",
+		f.Nodes[0].Proxy.KeptSessions = []diagnostics.KeptSessions{{User: "shop", Client: "10.0.0.7", Group: 10,
+			Why:   "temporary table",
 			Count: 2}, {User: "x", Group: 10}}
 	}},
 	{"proxy_server_version", diagnostics.Warning, "n1's proxy", "is 8.0.11, and a:3306 tells its clients 5.5.5-10.11", "",
@@ -335,7 +336,8 @@ func TestTheAdviceForGrantsStopsNoReplica(t *testing.T) {
 func TestStatementsHaveAPlace(t *testing.T) {
 	statement := regexp.MustCompile(
 		`\b(SET (GLOBAL|PERSIST|SESSION)|RESET PERSIST|GRANT [A-Z]|(ALTER|CREATE) (USER|EVENT)|(START|STOP|CHANGE) (SLAVE|REPLICA|MASTER)|INSTALL PLUGIN|FLUSH|UPDATE [a-z]|DELETE FROM)\b`)
-	seen, remedies := map[diagnostics.Remedy]bool{}, slices.Concat(diagnostics.ServerRemedies(), diagnostics.ProxyRemedies())
+	seen, remedies := map[diagnostics.Remedy]bool{},
+		slices.Concat(diagnostics.ServerRemedies(), diagnostics.ProxyRemedies())
 	for _, s := range sicknesses {
 		f := well()
 		s.spoil(f)

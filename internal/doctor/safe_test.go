@@ -19,7 +19,8 @@ func TestOnlyListedSettingsAreFixed(t *testing.T) {
 	for _, f := range []diagnostics.Fix{
 		server(diagnostics.Global, "sync_binlog", "1"), server(diagnostics.Persist, "innodb_flush_log_at_trx_commit", "1"),
 		server(diagnostics.Global, "super_read_only", "ON"),
-		server(diagnostics.Reset, "read_only", ""), server(diagnostics.Reset, "super_read_only", ""), server(diagnostics.Persist, "replica_net_timeout", "4"),
+		server(diagnostics.Reset, "read_only", ""), server(diagnostics.Reset, "super_read_only", ""),
+		server(diagnostics.Persist, "replica_net_timeout", "4"),
 		server(diagnostics.Global, "slave_net_timeout", "60"),
 		onProxy("mysql-connect_timeout_server_max", "20000"), onProxy("admin-cluster_mysql_servers_diffs_before_sync", "0"),
 	} {
@@ -30,10 +31,13 @@ func TestOnlyListedSettingsAreFixed(t *testing.T) {
 	for _, f := range []diagnostics.Fix{
 		{}, {Server: "a:3306"}, {Server: "a:3306", Proxy: "n1", Settings: []diagnostics.Setting{{Method: diagnostics.Global, Name: "sync_binlog", Value: "1"}}},
 		server(diagnostics.Global, "sync_binlog", "0"), server(diagnostics.Global, "sync_binlog", "01"),
-		server(diagnostics.Global, "sync_binlog", "1; STOP SLAVE"), server(diagnostics.Global, "innodb_flush_log_at_trx_commit", "2"),
-		server(diagnostics.Global, "read_only", "OFF"), server(diagnostics.Persist, "read_only", "ON"), server(diagnostics.Persist, "super_read_only", "ON"),
+		server(diagnostics.Global, "sync_binlog", "1; STOP SLAVE"),
+		server(diagnostics.Global, "innodb_flush_log_at_trx_commit", "2"),
+		server(diagnostics.Global, "read_only", "OFF"), server(diagnostics.Persist, "read_only", "ON"),
+		server(diagnostics.Persist, "super_read_only", "ON"),
 		server(diagnostics.Global, "super_read_only", "OFF"),
-		server(diagnostics.Global, "slave_net_timeout", "3"), server(diagnostics.Global, "slave_net_timeout", "3600"), server("", "sync_binlog", "1"),
+		server(diagnostics.Global, "slave_net_timeout", "3"), server(diagnostics.Global, "slave_net_timeout", "3600"),
+		server("", "sync_binlog", "1"),
 		server("global persist", "sync_binlog", "1"),
 		server(diagnostics.Global, "gtid_strict_mode", "ON"), server(diagnostics.Global, "rpl_semi_sync_master_enabled", "0"),
 		server(diagnostics.Reset, "sync_binlog", ""), server(diagnostics.Reset, "read_only", "ON"),
@@ -61,8 +65,9 @@ func TestNoFixIsMoreThanASetting(t *testing.T) {
 			f = diagnostics.Fix{Proxy: "n1"}
 		}
 		f.Settings = []diagnostics.Setting{{
-			Method: diagnostics.SetMethod(rapid.SampledFrom([]string{"", "global", "persist", "reset", "persist_only"}).Draw(t, "how")),
-			Name:   rapid.SampledFrom(names).Draw(t, "name"),
+			Method: diagnostics.SetMethod(rapid.SampledFrom([]string{"", "global", "persist", "reset", "persist_only"}).Draw(t,
+				"how")),
+			Name: rapid.SampledFrom(names).Draw(t, "name"),
 			Value: rapid.OneOf(rapid.SampledFrom([]string{"", "0", "1", "2", "ON", "OFF", "true", "false", "60", "30000", "1; x",
 				"1'"}), rapid.StringMatching(`[0-9]{1,6}`)).Draw(t, "value"),
 		}}

@@ -37,7 +37,8 @@ func TestARecoveryIsRecordedInOrder(t *testing.T) {
 	bk.must(&Conclude{Cluster: "main", IntentID: "i1", Outcome: failover.Succeeded,
 		Steps: []failover.StepResult{step(3)}})
 	bk.must(&Acknowledge{Cluster: "main", Ack: failover.Acknowledgement{By: "ann"}})
-	want := []event.Kind{event.FindingAppeared, event.RecoveryStarted, event.RecoveryStep, event.RecoveryStep, event.RecoveryStep,
+	want := []event.Kind{event.FindingAppeared, event.RecoveryStarted, event.RecoveryStep, event.RecoveryStep,
+		event.RecoveryStep,
 		event.RecoveryEnded, event.Acknowledged}
 	if diff := gocmp.Diff(want, kinds(bk.s, 0)); diff != "" {
 		t.Error(diff)

@@ -68,7 +68,7 @@ func TestDecodeRefuses(t *testing.T) {
 		"no version":             {`{"nodes":{},"clusters":{}}`, "decode the state: version is 0, the first was 1"},
 		"an unknown field":       {`{"version":1,"index":7,"nodes":{},"clusters":{},"galaxies":{}}`, `decode the state: json: unknown field "galaxies"`},
 		"an incomplete document": {`{"version":1,"ind`, "decode the state: unexpected end of JSON input"},
-		"no clusters":            {`{"version":1,"index":7,"nodes":{},"clusters":null}`, "decode the state: nodes or clusters are null"},
+		"no clusters":            {`{"version":1,"index":7,"nodes":{},"clusters":null}`, "decode the state: nodes, clusters or events are null"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, err := Decode(strings.NewReader(tc.document))

@@ -241,15 +241,17 @@ func (w ward) onlyWhatTheTableAllows(t *testing.T) {
 		{Method: diagnostics.Global, Name: "innodb_flush_log_at_trx_commit", Value: "2"},
 		{Method: diagnostics.Global, Name: "sync_binlog", Value: "1; STOP SLAVE"},
 	} {
-		if err := w.ApplyFix(testContext(t), diagnostics.Fix{Server: addr(on), Settings: []diagnostics.Setting{set}}); err == nil ||
+		if err := w.ApplyFix(testContext(t),
+			diagnostics.Fix{Server: addr(on), Settings: []diagnostics.Setting{set}}); err == nil ||
 			!strings.Contains(err.Error(), "nothing was sent") {
 			t.Errorf("%s: %v", set.Statement(), err)
 		}
 	}
 	must(t, on.Exec(testContext(t), "SET GLOBAL sync_binlog=7"))
 	w.Confirm = func(context.Context) error { return errors.New("another one leads") }
-	fix := diagnostics.Fix{Server: addr(on), Settings: []diagnostics.Setting{{Method: diagnostics.Global, Name: "sync_binlog",
-		Value: "1"}}}
+	fix := diagnostics.Fix{Server: addr(on),
+		Settings: []diagnostics.Setting{{Method: diagnostics.Global, Name: "sync_binlog",
+			Value: "1"}}}
 	if err := w.ApplyFix(testContext(t), fix); err == nil || !strings.Contains(err.Error(), "another one leads") {
 		t.Errorf("without a quorum: %v", err)
 	}

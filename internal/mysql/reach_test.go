@@ -90,7 +90,8 @@ func TestReachDependsOnTheAnswer(t *testing.T) {
 		{"answers only some of the queries", func(c net.Conn, end <-chan struct{}) {
 			fakeserver.AcceptLogin(c)
 			_, _ = c.Write(fakeserver.Packet(1, "\x01"))
-			_, _ = c.Write(fakeserver.Packet(2, "\x03def\x00\x00\x00\x01a\x00\x0c\x21\x00\x01\x00\x00\x00\xfd\x00\x00\x00\x00\x00"))
+			_, _ = c.Write(fakeserver.Packet(2,
+				"\x03def\x00\x00\x00\x01a\x00\x0c\x21\x00\x01\x00\x00\x00\xfd\x00\x00\x00\x00\x00"))
 			_, _ = c.Write(fakeserver.Packet(3, "\xfe\x00\x00\x0a\x00")) // with the flag that more results follow
 			_, _ = c.Write(fakeserver.Packet(4, "\x011"))
 			_, _ = c.Write(fakeserver.Packet(5, "\xfe\x00\x00\x0a\x00"))
@@ -99,7 +100,8 @@ func TestReachDependsOnTheAnswer(t *testing.T) {
 		{"answers without end", func(c net.Conn, end <-chan struct{}) {
 			fakeserver.AcceptLogin(c)
 			_, _ = c.Write(fakeserver.Packet(1, "\x01"))
-			_, _ = c.Write(fakeserver.Packet(2, "\x03def\x00\x00\x00\x01a\x00\x0c\x21\x00\x01\x00\x00\x00\xfd\x00\x00\x00\x00\x00"))
+			_, _ = c.Write(fakeserver.Packet(2,
+				"\x03def\x00\x00\x00\x01a\x00\x0c\x21\x00\x01\x00\x00\x00\xfd\x00\x00\x00\x00\x00"))
 			_, _ = c.Write(fakeserver.Packet(3, "\xfe\x00\x00\x02\x00"))
 			var rows []byte // until the packet number starts again
 			for n := range 256 {

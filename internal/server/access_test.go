@@ -37,7 +37,7 @@ func certified(t *testing.T, node string, n *fakeNode, options Options) string {
 	t.Helper()
 	options.Certificates = yes
 	s := newServer(n, options, slog.New(slog.DiscardHandler))
-	s.wait = func(context.Context, time.Duration) { t.Error("a sidecar was slowed down") }
+	s.wait = func(context.Context, time.Duration) bool { t.Error("a sidecar was slowed down"); return true }
 	h := s.handler()
 	return serveHandler(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h.ServeHTTP(w, r.WithContext(access.WithIdentity(r.Context(), access.Identity{Node: node})))
@@ -155,11 +155,13 @@ func TestASidecarCannotUseTheNameOfAnother(t *testing.T) {
 		t.Error(err)
 	}
 	n.requests()
-	if _, err := (peer.Client{Client: c}).Heartbeat(t.Context(), peer.Heartbeat{Node: "n3"}); !errors.Is(err, api.ErrForbidden) ||
+	if _, err := (peer.Client{Client: c}).Heartbeat(t.Context(), peer.Heartbeat{Node: "n3"}); !errors.Is(err,
+		api.ErrForbidden) ||
 		!strings.Contains(err.Error(), `names node "n3", and the certificate belongs to n2`) {
 		t.Errorf("a heartbeat in another's name: %v", err)
 	}
-	if _, err := (peer.Client{Client: c}).Confirm(t.Context(), peer.ConfirmRequest{Node: "n3"}); !errors.Is(err, api.ErrForbidden) {
+	if _, err := (peer.Client{Client: c}).Confirm(t.Context(), peer.ConfirmRequest{Node: "n3"}); !errors.Is(err,
+		api.ErrForbidden) {
 		t.Errorf("a confirmation in another's name: %v", err)
 	}
 	wantAsked(t, n)

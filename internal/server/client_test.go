@@ -246,7 +246,8 @@ func TestConfirmedViewsAreEncodedAsOneText(t *testing.T) {
 			t.Errorf("%v travels as %s and arrives as %v: %v", c, raw, h.Unchanged, err)
 		}
 	}
-	if text, _ := (peer.UnchangedViews{{Instance: "a:3306", Age: -time.Second}}).MarshalText(); string(text) != "a:3306 0 " {
+	if text, _ := (peer.UnchangedViews{{Instance: "a:3306",
+		Age: -time.Second}}).MarshalText(); string(text) != "a:3306 0 " {
 		t.Errorf("what will be read is told as %q", text)
 	}
 	for _, text := range []string{"a:3306", "a:3306 ", "a:3306 5", "a:3306 x ", "a:3306 -5 ", "a:3306 5 b:3306 ",

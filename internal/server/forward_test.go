@@ -109,7 +109,8 @@ func TestAFollowerAnswersSidecarsItself(t *testing.T) {
 	follower := leading()
 	follower.leads, follower.leader, follower.err = false, serve(t, n, "").URL, api.ErrNotLeader
 	c := client(t, serve(t, follower, ""), "")
-	if _, err := (peer.Client{Client: c}).Heartbeat(t.Context(), peer.Heartbeat{Node: "n3"}); !errors.Is(err, api.ErrNoLeader) {
+	if _, err := (peer.Client{Client: c}).Heartbeat(t.Context(), peer.Heartbeat{Node: "n3"}); !errors.Is(err,
+		api.ErrNoLeader) {
 		t.Errorf("heartbeat: %v", err)
 	}
 	if _, err := (peer.Client{Client: c}).Probe(t.Context(), peer.ProbeRequest{Cluster: "main"}); err == nil {
@@ -122,7 +123,8 @@ func TestAFollowerAnswersSidecarsItself(t *testing.T) {
 	kept, err := (peer.Client{Client: c}).KeptSessions(t.Context())
 	wantAnswer(t, follower.kept, kept, err)
 	wantAnswer(t, nil, error(nil), (peer.Client{Client: c}).FixProxy(t.Context(), fix))
-	wantAnswer(t, nil, error(nil), (peer.Client{Client: c}).PrepareProxy(t.Context(), peer.PrepareRequest{Cluster: "main"}))
+	wantAnswer(t, nil, error(nil), (peer.Client{Client: c}).PrepareProxy(t.Context(),
+		peer.PrepareRequest{Cluster: "main"}))
 	wantAsked(t, n)
 	wantAsked(t, follower, peer.Heartbeat{Node: "n3"}, peer.ProbeRequest{Cluster: "main"}, "node", "sessions", fix,
 		peer.PrepareRequest{Cluster: "main"})

@@ -27,7 +27,8 @@ func TestRecoveriesAreSelectedByClusterAndLimit(t *testing.T) {
 			t.Errorf("%q: writes were impossible for %s", query, list[0].Writes.Took)
 		}
 	}
-	if _, err := selectRecoveries(&fakeNode{recoveries: all}, url.Values{"limit": {"0"}}); !errors.Is(err, api.ErrBadInput) {
+	if _, err := selectRecoveries(&fakeNode{recoveries: all}, url.Values{"limit": {"0"}}); !errors.Is(err,
+		api.ErrBadInput) {
 		t.Errorf("limit 0: %v", err)
 	}
 }

@@ -130,7 +130,8 @@ func TestTheClientReturnsTheErrorOfTheNode(t *testing.T) {
 		{errors.New("the disk is full"), 500, nil},
 	} {
 		n.err = tc.err
-		_, err := c.Recover(t.Context(), "main", api.RecoveryRequest{Request: failover.Request{Kind: failover.KindSwitchover}})
+		_, err := c.Recover(t.Context(), "main",
+			api.RecoveryRequest{Request: failover.Request{Kind: failover.KindSwitchover}})
 		var answer *api.Error
 		if !errors.As(err, &answer) || answer.Status != tc.status || !strings.HasSuffix(err.Error(), ": "+tc.err.Error()) {
 			t.Errorf("%v came back as %v", tc.err, err)
@@ -144,7 +145,8 @@ func TestTheClientReturnsTheErrorOfTheNode(t *testing.T) {
 		var back *api.RefusedError
 		if errors.As(err, &back) != (tc.status == 409) {
 			t.Errorf("%v came back as a refusal, or not as one: %v", tc.err, err)
-		} else if back != nil && !cmp.Equal(api.RefusedError{Sentence: tc.err.Error(), Refusals: refused.Refusals, Checks: refused.Checks}, *back) {
+		} else if back != nil && !cmp.Equal(api.RefusedError{Sentence: tc.err.Error(), Refusals: refused.Refusals,
+			Checks: refused.Checks}, *back) {
 			t.Errorf("the refusal came back as %+v", back)
 		}
 	}

@@ -2,6 +2,7 @@ package client
 
 import (
 	"errors"
+	"io"
 	"net"
 	"strings"
 	"testing"
@@ -51,7 +52,6 @@ func TestAnswersToStatementsAreLimited(t *testing.T) {
 		{"results without end", repeated(nil, "\x01", fakeserver.Column("a"), endMore)},
 		{"rows without end", repeated([]string{"\x01", fakeserver.Column("a")}, "\xfc\x00\x10"+strings.Repeat("x", 1<<12))},
 		{"wide rows without end", repeated(wide, strings.Repeat("\xfb", 1000))},
-		{"a request for a file", once("\xfb/etc/passwd")},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			at := fakeserver.Serve(t, func(c net.Conn, end <-chan struct{}) {
@@ -92,5 +92,22 @@ func TestTheLoginIsLimited(t *testing.T) {
 	// This includes the memory of the simulated server.
 	if err == nil || took > 200<<20 || time.Since(began) > 30*time.Second {
 		t.Errorf("%d MiB in %v, %v", took>>20, time.Since(began), err)
+	}
+}
+
+func TestAServerGetsNoLocalFile(t *testing.T) {
+	received := make(chan []byte, 1)
+	at := fakeserver.Serve(t, func(c net.Conn, _ <-chan struct{}) {
+		fakeserver.AcceptLogin(c)
+		_, _ = c.Write(fakeserver.Packet(1, "\xfb/etc/passwd"))
+		header := make([]byte, 4)
+		_, _ = io.ReadFull(c, header)
+		received <- header
+	})
+	s, err := Connect(t.Context(), "remora", login.Options{Server: string(at), Password: "secret"})
+	must(t, err)
+	defer s.Abandon()
+	if _, err := s.QueryOne(testContext(t), "SELECT 1"); err == nil || uint24(<-received) != 0 {
+		t.Errorf("the server got data, or no error: %v", err)
 	}
 }
