@@ -113,10 +113,10 @@ discovery:
 
 # How the sidecars of a large fleet divide the monitoring. Use the same values on all nodes.
 watch:
-  share_above: 100 # up to this number of instances every sidecar monitors all of them; 0: always divide
+  min_instances: 100 # up to this number of instances every sidecar monitors all of them; 0: always divide
   primaries: 3 # sidecars that monitor each primary
   others: 1 # sidecars that monitor each other instance
-  read_every: 5s # how often one of them reads the full state; 0s: at each detection.interval; at most 1m
+  read_interval: 5s # how often one of them reads the full state; 0s: at each detection.interval; at most 1m
 
 # The ProxySQL of this node.
 proxysql:
@@ -134,14 +134,14 @@ proxysql:
   # Example: how to stop writes when the admin interface does not answer. Remora tries the methods
   # in this order. Default: none; then a failover waits until ProxySQL answers or has ended.
   # All timeouts (default 200ms) together: at most half of lease.fence_time.
-  when_hung:
-    - rung: stop # kill ProxySQL
+  fencing:
+    - method: stop # kill ProxySQL
       pid_file: /var/lib/proxysql/proxysql.pid # or command: [systemctl, kill, --signal=KILL, proxysql]
       timeout: 100ms
-    - rung: filter # reject packets of this user to the database servers, with nft
+    - method: filter # reject packets of this user to the database servers, with nft
       user: proxysql # no other program may use it
       timeout: 50ms
-    - rung: hook # run your own command. Exit code 0 means: ProxySQL routes nothing
+    - method: hook # run your own command. Exit code 0 means: ProxySQL routes nothing
       command: [/usr/local/bin/cut-off-proxysql]
       timeout: 100ms
 
@@ -223,7 +223,7 @@ policy:
     max: 10s # replicas with more lag are candidates only if all have more
     # If all have more lag: wait: promote the best one if it catches up within lag.wait;
     # fail: promote none; promote: promote the best one, however long it takes to catch up.
-    when_all: wait
+    if_all_lagging: wait
     wait: 1m # how long a failover waits for missing transactions. Writes fail meanwhile
   # async: a failover can lose transactions that no replica has received.
   # semi_sync: replicas acknowledge each commit, and a failover that could lose one is refused.
@@ -260,7 +260,7 @@ policy:
     stopped: leave # leave, start: replication that somebody stopped
     grace: 1m # how long `start` waits first
     read_only_primary: restarted # make a read-only primary writable: leave: never; restarted: after its restart; open
-    save_extra: true # save transactions that the primary does not have as SQL files in data_dir
+    save_errant: true # save transactions that the primary does not have as SQL files in data_dir
     ring: leave # leave, break: a primary that replicates from its own replica
     attempts: 5 # of one repair within `window`; then Remora reports RepairFailing
     window: 10m
@@ -283,7 +283,7 @@ policy:
     on_failure: []
 
 # Required: the replication clusters by name.
-# manage, or observe: Remora monitors new clusters and changes nothing until `remora takeover`. Also
+# manage, or observe: Remora monitors new clusters and changes nothing until `remora manage`. Also
 # possible below a cluster. See docs/operations.md#observe-a-cluster.
 mode: manage
 
@@ -292,8 +292,8 @@ clusters:
     mode: manage # default: that of the fleet
     seeds: [10.0.1.21:3306, 10.0.1.22:3306, 10.0.1.23:3306] # Required: some servers. Remora finds the others
     # Required: hostgroups of ProxySQL, from 1. Only Remora may change them, each in one role.
-    # take_over: true removes other settings that change them, see docs/proxysql.md.
-    hostgroups: {writer: 10, reader: 20, take_over: false}
+    # remove_conflicts: true removes other settings that change them, see docs/proxysql.md.
+    hostgroups: {writer: 10, reader: 20, remove_conflicts: false}
     policy: # Example: values that differ from `policy` above
       durability: semi_sync
       # match: shell pattern of host or host:port. If several rules match, the last one wins for

@@ -68,7 +68,7 @@ func (e *Error) Unwrap() error {
 	case http.StatusNotFound:
 		return ErrNotFound
 	case http.StatusConflict:
-		return &RefusedError{Sentence: e.ErrorReply.Error, Refusals: e.Refusals, Checks: e.Checks}
+		return &RefusedError{Message: e.ErrorReply.Error, Refusals: e.Refusals, Checks: e.Checks}
 	case http.StatusServiceUnavailable:
 		return ErrNoLeader
 	default:
@@ -137,9 +137,9 @@ func (c *Client) Resume(ctx context.Context, cluster string, r ResumeRequest) er
 	return c.Do(ctx, http.MethodPost, pathOrFleet(cluster, "resume"), r, nil)
 }
 
-// Takeover ends the observe mode of a cluster.
-func (c *Client) Takeover(ctx context.Context, cluster string, r TakeoverRequest) (reply TakeoverReply, err error) {
-	return reply, c.Do(ctx, http.MethodPost, clusterPath(cluster, "takeover"), r, &reply)
+// Manage ends the observe mode of a cluster.
+func (c *Client) Manage(ctx context.Context, cluster string, r ManageRequest) (reply ManageReply, err error) {
+	return reply, c.Do(ctx, http.MethodPost, clusterPath(cluster, "manage"), r, &reply)
 }
 
 // Rejoin makes an instance a replica again. It returns when the rejoin has ended, which can take
@@ -163,9 +163,9 @@ func (c *Client) ForgetNode(ctx context.Context, name string) error {
 	return c.Do(ctx, http.MethodDelete, "/v1/nodes/"+url.PathEscape(name), nil, nil)
 }
 
-// NodeFenced confirms, for an operator, that the proxy of a silent node sends no writes.
-func (c *Client) NodeFenced(ctx context.Context, name string) error {
-	return c.Do(ctx, http.MethodPost, "/v1/nodes/"+url.PathEscape(name)+"/fenced", nil, nil)
+// ConfirmFenced confirms, for an operator, that the proxy of a silent node sends no writes.
+func (c *Client) ConfirmFenced(ctx context.Context, name string) error {
+	return c.Do(ctx, http.MethodPost, "/v1/nodes/"+url.PathEscape(name)+"/confirm-fenced", nil, nil)
 }
 
 // KV compares the content of all external stores with the route of a cluster. If submit is true,
@@ -189,7 +189,7 @@ func (c *Client) Examine(ctx context.Context, cluster string) (r diagnostics.Rep
 
 // ApplyFix corrects settings. Each [doctor.Fix] must be in the current report of Examine.
 func (c *Client) ApplyFix(ctx context.Context, r FixRequest) (reply FixReply, err error) {
-	return reply, c.Do(ctx, http.MethodPost, "/v1/doctor/mend", r, &reply)
+	return reply, c.Do(ctx, http.MethodPost, "/v1/doctor/fix", r, &reply)
 }
 
 // Tokens returns the API tokens without their secrets.

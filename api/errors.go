@@ -20,9 +20,9 @@ var (
 
 // RefusedError is a refusal with its reasons.
 type RefusedError struct {
-	Sentence string
+	Message  string
 	Refusals []failover.Refusal
 	Checks   []failover.Check
 }
 
-func (e *RefusedError) Error() string { return e.Sentence }
+func (e *RefusedError) Error() string { return e.Message }

@@ -43,8 +43,8 @@ func (q *EventQuery) encode() string {
 	if q.Priority > 0 {
 		v.Set("priority", strconv.Itoa(q.Priority))
 	}
-	if q.Manual {
-		v.Set("manual", "true")
+	if q.Audit {
+		v.Set("audit", "true")
 	}
 	return v.Encode()
 }

@@ -11,11 +11,11 @@ import (
 
 // Fleet is the overview of all clusters. It is much smaller than [Status].
 type Fleet struct {
-	Node   string          `json:"node"` // the node that answers
-	Leader string          `json:"leader,omitempty"`
-	Term   uint64          `json:"term"`
-	Taken  time.Time       `json:"taken"`
-	Answer failover.Answer `json:"answer"`
+	Node         string                `json:"node"` // the node that answers
+	Leader       string                `json:"leader,omitempty"`
+	Term         uint64                `json:"term"`
+	TakenAt      time.Time             `json:"taken_at"`
+	Availability failover.Availability `json:"availability"`
 	// Nodes have no data about single clusters.
 	Nodes    []NodeStatus `json:"nodes"`
 	Clusters []ClusterRow `json:"clusters"` // the most severe first, then by name
@@ -23,19 +23,19 @@ type Fleet struct {
 
 // FleetChange contains what has changed since the last event of a stream.
 type FleetChange struct {
-	Taken    time.Time       `json:"taken"`
-	Answer   failover.Answer `json:"answer"`
-	Nodes    []NodeStatus    `json:"nodes,omitempty"` // all nodes, if one has changed
-	Clusters []ClusterRow    `json:"clusters"`        // the changed ones
+	TakenAt      time.Time             `json:"taken_at"`
+	Availability failover.Availability `json:"availability"`
+	Nodes        []NodeStatus          `json:"nodes,omitempty"` // all nodes, if one has changed
+	Clusters     []ClusterRow          `json:"clusters"`        // the changed ones
 }
 
 // ClusterRow is the overview of one cluster.
 type ClusterRow struct {
-	Name    string         `json:"name"`
-	State   failover.State `json:"state"`
-	Answer  ShortAnswer    `json:"answer"`
-	Summary string         `json:"summary"` // the situation in a few words
-	Primary topology.Addr  `json:"primary,omitempty"`
+	Name         string            `json:"name"`
+	State        failover.State    `json:"state"`
+	Availability ShortAvailability `json:"availability"`
+	Summary      string            `json:"summary"` // the situation in a few words
+	Primary      topology.Addr     `json:"primary,omitempty"`
 	// DataCenter is that of the primary, if the policy names one.
 	DataCenter string           `json:"data_center,omitempty"`
 	Epoch      uint64           `json:"epoch"`
@@ -44,12 +44,12 @@ type ClusterRow struct {
 	Findings   FindingCount     `json:"findings"`
 	Paused     *failover.Paused `json:"paused,omitempty"`
 	Observed   bool             `json:"observed,omitempty"` // another tool controls the cluster
-	Activity   string           `json:"doing,omitempty"`
+	Activity   string           `json:"activity,omitempty"`
 	Last       *LastRecovery    `json:"last,omitempty"`
 }
 
-// ShortAnswer is a [failover.Answer] without details.
-type ShortAnswer struct {
+// ShortAvailability is a [failover.Answer] without details.
+type ShortAvailability struct {
 	Possible failover.Possible `json:"possible"`
 	Headline string            `json:"headline"`
 	Cause    string            `json:"cause,omitempty"`
@@ -96,7 +96,7 @@ const (
 // CompareRows sorts the most severe cluster first.
 func CompareRows(a, b ClusterRow) int {
 	urgency := func(r *ClusterRow) int { return cmp.Or(r.Findings.Priority, 100) }
-	return cmp.Or(cmp.Compare(b.Answer.Possible.Severity(), a.Answer.Possible.Severity()),
+	return cmp.Or(cmp.Compare(b.Availability.Possible.Severity(), a.Availability.Possible.Severity()),
 		cmp.Compare(urgency(&a), urgency(&b)), strings.Compare(a.Name, b.Name))
 }
 
@@ -105,5 +105,5 @@ func Last(r *failover.Recovery) *LastRecovery {
 	if r == nil {
 		return nil
 	}
-	return &LastRecovery{ID: r.Intent.ID, Kind: r.Intent.Kind, At: r.Ended, To: r.To, Outcome: r.Outcome}
+	return &LastRecovery{ID: r.Intent.ID, Kind: r.Intent.Kind, At: r.EndedAt, To: r.To, Outcome: r.Outcome}
 }

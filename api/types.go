@@ -17,13 +17,13 @@ type Status struct {
 	Leader  string       `json:"leader,omitempty"`
 	Term    uint64       `json:"term"`
 	Index   uint64       `json:"index"`
-	Taken   time.Time    `json:"taken"`
+	TakenAt time.Time    `json:"taken_at"`
 	Nodes   []NodeStatus `json:"nodes"`
 	// Members are the voting sidecars, sorted. A sidecar that was removed from the configuration
 	// remains a member until the list is rebuilt.
-	Members  []string        `json:"members,omitempty"`
-	Answer   failover.Answer `json:"answer"` // can clients write to all clusters?
-	Clusters []ClusterStatus `json:"clusters"`
+	Members      []string              `json:"members,omitempty"`
+	Availability failover.Availability `json:"availability"` // can clients write to all clusters?
+	Clusters     []ClusterStatus       `json:"clusters"`
 }
 
 // NodeStatus is the state of one sidecar.
@@ -31,47 +31,47 @@ type NodeStatus struct {
 	Name         string             `json:"name"`
 	API          string             `json:"api"`
 	Raft         string             `json:"raft"`
-	Role         string             `json:"role"`              // "leader", "follower", "candidate", "silent", "unknown"
-	Version      string             `json:"version,omitempty"` // of the sidecar
-	HeartbeatAge *topology.Duration `json:"heard,omitempty"`   // since its last heartbeat; nil: none in this term
-	Lease        *topology.Duration `json:"lease,omitempty"`   // time until its lease expires
-	Leased       bool               `json:"leased,omitempty"`  // its lease is valid
-	Witness      bool               `json:"witness,omitempty"` // it has no ProxySQL
-	Proxy        string             `json:"proxy,omitempty"`   // ProxySQL's version
+	Role         string             `json:"role"`                    // "leader", "follower", "candidate", "silent", "unknown"
+	Version      string             `json:"version,omitempty"`       // of the sidecar
+	HeartbeatAge *topology.Duration `json:"heartbeat_age,omitempty"` // since its last heartbeat; nil: none in this term
+	Lease        *topology.Duration `json:"lease,omitempty"`         // time until its lease expires
+	Leased       bool               `json:"leased,omitempty"`        // its lease is valid
+	Witness      bool               `json:"witness,omitempty"`       // it has no ProxySQL
+	ProxyVersion string             `json:"proxy_version,omitempty"` // ProxySQL's version
 	// ProxyState is only in [Fleet].
 	ProxyState ProxyState `json:"proxy_state,omitempty"`
 	// ProxyFault says what is wrong with the proxy: see [topology.Proxy.Fault].
-	ProxyFault string            `json:"proxy_fault,omitempty"`
-	Applied    map[string]uint64 `json:"applied,omitempty"` // newest epoch its proxy applied, by cluster
-	// Writer says what its proxy does with writes, by cluster. A cluster is missing if that is
+	ProxyFault    string            `json:"proxy_fault,omitempty"`
+	AppliedEpochs map[string]uint64 `json:"applied_epochs,omitempty"` // newest epoch its proxy applied, by cluster
+	// WriterModes says what its proxy does with writes, by cluster. A cluster is missing if that is
 	// unknown.
-	Writer  map[string]topology.Mode `json:"writer,omitempty"`
-	Shares  bool                     `json:"shares,omitempty"` // it monitors only a part of the instances
-	Trouble []string                 `json:"trouble,omitempty"`
-	Notices []string                 `json:"notices,omitempty"` // what an operator has to do about the node
-	Error   string                   `json:"error,omitempty"`   // why it did not answer; only `remora status` sets it
+	WriterModes map[string]topology.Mode `json:"writer_modes,omitempty"`
+	Sharded     bool                     `json:"sharded,omitempty"` // it monitors only a part of the instances
+	Problems    []string                 `json:"problems,omitempty"`
+	Notices     []string                 `json:"notices,omitempty"` // what an operator has to do about the node
+	Error       string                   `json:"error,omitempty"`   // why it did not answer; only `remora status` sets it
 }
 
 // ClusterStatus is a summary of one cluster.
 type ClusterStatus struct {
-	Name      string             `json:"name"`
-	State     failover.State     `json:"state"`
-	Epoch     uint64             `json:"epoch"`
-	Primary   topology.Addr      `json:"primary,omitempty"`
-	Mode      topology.Mode      `json:"mode,omitempty"`
-	Writes    failover.Writes    `json:"writes"`          // whether clients can write, and what to do if not
-	Answer    failover.Answer    `json:"answer"`          // the same for people, with what Remora does
-	Sentence  string             `json:"sentence"`        // the result of the last decision cycle
-	Activity  string             `json:"doing,omitempty"` // what Remora does now
-	Instances []InstanceStatus   `json:"instances"`
-	Findings  []failover.Finding `json:"findings"`
-	Refusals  []failover.Refusal `json:"refusals,omitempty"`
-	Recovery  *failover.Recovery `json:"recovery,omitempty"` // the open one
+	Name         string                `json:"name"`
+	State        failover.State        `json:"state"`
+	Epoch        uint64                `json:"epoch"`
+	Primary      topology.Addr         `json:"primary,omitempty"`
+	Mode         topology.Mode         `json:"mode,omitempty"`
+	Writes       failover.Writes       `json:"writes"`             // whether clients can write, and what to do if not
+	Availability failover.Availability `json:"availability"`       // the same for people, with what Remora does
+	Message      string                `json:"message"`            // the result of the last decision cycle
+	Activity     string                `json:"activity,omitempty"` // what Remora does now
+	Instances    []InstanceStatus      `json:"instances"`
+	Findings     []failover.Finding    `json:"findings"`
+	Refusals     []failover.Refusal    `json:"refusals,omitempty"`
+	Recovery     *failover.Recovery    `json:"recovery,omitempty"` // the open one
 	// Failover and Durability are settings of the policy. Held are the reasons that prevent the next
 	// automatic failover.
 	Failover         policy.FailoverMode `json:"failover"`
 	Durability       policy.Durability   `json:"durability"`
-	FailoverBlockers []failover.Refusal  `json:"held"`
+	FailoverBlockers []failover.Refusal  `json:"failover_blockers"`
 	Last             *failover.Recovery  `json:"last,omitempty"` // the last ended recovery, without its steps
 	Downtimes        []failover.Downtime `json:"downtimes"`
 	Paused           *failover.Paused    `json:"paused,omitempty"` // nil: Remora acts on its own
@@ -87,26 +87,26 @@ type ClusterStatus struct {
 
 // InstanceStatus is a summary of one instance.
 type InstanceStatus struct {
-	Addr       topology.Addr      `json:"addr"`
-	DataCenter string             `json:"data_center,omitempty"` // as the policy names it
-	Role       string             `json:"role"`                  // "primary", "replica", "detached", "unknown"
-	Reach      topology.Verdict   `json:"reach"`
-	ReadOnly   bool               `json:"read_only"`
-	Source     topology.Addr      `json:"source,omitempty"`
-	IO         topology.Thread    `json:"io,omitempty"`
-	SQL        topology.Thread    `json:"sql,omitempty"`
-	Lag        *topology.Duration `json:"lag,omitempty"`
-	Reads      bool               `json:"reads"` // ProxySQL sends reads to it
-	Version    string             `json:"version,omitempty"`
-	Executed   string             `json:"executed,omitempty"`
-	Read       *topology.Duration `json:"read,omitempty"` // since its last complete reading; nil: never
-	Watchers   []Watcher          `json:"watchers"`       // sorted by node
+	Addr        topology.Addr      `json:"addr"`
+	DataCenter  string             `json:"data_center,omitempty"` // as the policy names it
+	Role        string             `json:"role"`                  // "primary", "replica", "detached", "unknown"
+	Reach       topology.Verdict   `json:"reach"`
+	ReadOnly    bool               `json:"read_only"`
+	Source      topology.Addr      `json:"source,omitempty"`
+	IO          topology.Thread    `json:"io,omitempty"`
+	SQL         topology.Thread    `json:"sql,omitempty"`
+	Lag         *topology.Duration `json:"lag,omitempty"`
+	ServesReads bool               `json:"serves_reads"` // ProxySQL sends reads to it
+	Version     string             `json:"version,omitempty"`
+	Executed    string             `json:"executed,omitempty"`
+	ReadingAge  *topology.Duration `json:"reading_age,omitempty"` // since its last complete reading; nil: never
+	Observers   []Observer         `json:"observers"`             // sorted by node
 }
 
-// Watcher is a sidecar that has recently probed an instance.
-type Watcher struct {
+// Observer is a sidecar that has recently probed an instance.
+type Observer struct {
 	Node  string            `json:"node"`
-	Age   topology.Duration `json:"ago"` // since its last probe
+	Age   topology.Duration `json:"age"` // since its last probe
 	Reach topology.Reach    `json:"reach"`
 }
 
@@ -133,8 +133,8 @@ type RecoveryReply struct {
 	Findings []failover.Finding `json:"findings,omitempty"`
 	// Only a dry run sets these. Disconnects are the idle sessions that a switchover would
 	// disconnect. Transactions are the sessions with a transaction that is at least one second old.
-	Disconnects  []diagnostics.KeptSessions `json:"disconnects,omitempty"`
-	Transactions []string                   `json:"transactions,omitempty"`
+	Disconnects  []diagnostics.PinnedSessions `json:"disconnects,omitempty"`
+	Transactions []string                     `json:"transactions,omitempty"`
 }
 
 // RejoinRequest asks to make an instance a replica again.
@@ -185,15 +185,15 @@ type ResumeRequest struct {
 	By string `json:"by,omitempty"`
 }
 
-// TakeoverRequest ends the observe mode of a cluster.
-type TakeoverRequest struct {
+// ManageRequest ends the observe mode of a cluster.
+type ManageRequest struct {
 	DryRun bool   `json:"dry_run,omitempty"`
 	By     string `json:"by,omitempty"`
 }
 
-// TakeoverReply says what the end of the observe mode changes.
-type TakeoverReply struct {
-	failover.Takeover
+// ManageReply says what the end of the observe mode changes.
+type ManageReply struct {
+	failover.ManagePlan
 }
 
 // ErrorReply is the body of every answer that is not 2xx.

@@ -33,7 +33,7 @@ func (ch *choice) refuseLoss() {
 	}
 	refuse := func(sentence, change string) {
 		ch.refusals = append(ch.refusals, Refusal{Rule: "durability", Subject: ch.best.addr(), Overridable: true,
-			Sentence: sentence, Change: change})
+			Message: sentence, Remedy: change})
 	}
 	lost := ch.lost
 	if ch.p.GTID == policy.GTIDDeclarative {
@@ -324,7 +324,7 @@ const registerReplica = "disable semi-sync in a consumer; for a replica set its 
 // kept running.
 func (ch *choice) awaitMore() {
 	started := ch.best.inst.ReadAt.Add(-ch.best.st.Uptime.D())
-	left := started.Add(ch.p.Lag.Wait.D()).Sub(ch.s.Taken)
+	left := started.Add(ch.p.Lag.Wait.D()).Sub(ch.s.TakenAt)
 	if ch.p.GTID == policy.GTIDDeclarative || left <= 0 {
 		return
 	}
@@ -344,10 +344,10 @@ func (ch *choice) awaitMore() {
 		ch.wait = true
 		ch.refusals = append(ch.refusals, Refusal{
 			Rule: "known_loss", Subject: i.Addr, Overridable: true,
-			Sentence: fmt.Sprintf("%s has just started and lacks %s that %s had (read %s); "+
+			Message: fmt.Sprintf("%s has just started and lacks %s that %s had (read %s); "+
 				"Remora waits for %s for another %s: %s",
 				ch.best.addr(), rest.amount(), i.Addr, ch.ago(i.ReadAt), i.Addr, phrase.Duration(left), rest),
-			Change: fmt.Sprintf("start %s, wait, or force it", i.Addr),
+			Remedy: fmt.Sprintf("start %s, wait, or force it", i.Addr),
 		})
 	}
 }

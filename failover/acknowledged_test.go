@@ -27,7 +27,7 @@ func (b *build) restart(d time.Duration, names ...string) *build {
 
 // readAgo sets the age of the last reading of a server.
 func (b *build) readAgo(name string, d time.Duration) *build {
-	b.inst(name).ReadAt = b.c.Snapshot.Taken.Add(-d)
+	b.inst(name).ReadAt = b.c.Snapshot.TakenAt.Add(-d)
 	return b
 }
 
@@ -84,12 +84,12 @@ func TestARestartMayHaveLostWhatWasAcknowledged(t *testing.T) {
 				words += r.String() + "\n"
 			}
 			if (d.Intent != nil) != (tt.why == "") || !strings.Contains(words, tt.why) {
-				t.Errorf("%s\n%s\ndoes not say %q", d.Sentence, words, tt.why)
+				t.Errorf("%s\n%s\ndoes not say %q", d.Message, words, tt.why)
 			}
 			if tt.why != "" {
 				forced := tt.b.ask(Request{ID: "f", Kind: KindFailover, Force: true})
 				if d := Decide(&forced.c, nil); d.Intent == nil || len(d.Loss) == 0 {
-					t.Errorf("forced, %s; expected loss: %q", d.Sentence, d.Loss)
+					t.Errorf("forced, %s; expected loss: %q", d.Message, d.Loss)
 				}
 			}
 		})
@@ -117,8 +117,8 @@ func TestAReplicaThatRestartsInARecoveryIsNotPromoted(t *testing.T) {
 	b := primary("a").replica("b").replica("c").semiSync(1).kill("a").begin().acknowledge()
 	b.pass(10*time.Second).restart(time.Second, "b", "c")
 	stage := Remaining(&b.c)[0]
-	if stage[0].Do != CatchUp || stage[0].Target != at("a") || !stage[0].OnlyWaits() {
-		t.Errorf("the next stage is %s: %s", stage, stage[0].Why)
+	if stage[0].Act != CatchUp || stage[0].Target != at("a") || !stage[0].OnlyWaits() {
+		t.Errorf("the next stage is %s: %s", stage, stage[0].Reason)
 	}
 }
 
@@ -146,7 +146,7 @@ func TestWithAsyncAFailoverWaitsForAServerWithMoreTransactions(t *testing.T) {
 				waits = append(waits, r.Subject)
 			}
 			if !slices.Equal(waits, tt.waits) || d.Wait != (tt.waits != nil) || (d.Intent == nil) != d.Wait {
-				t.Errorf("waits for %v, want %v: %s", waits, tt.waits, d.Sentence)
+				t.Errorf("waits for %v, want %v: %s", waits, tt.waits, d.Message)
 			}
 		})
 	}
@@ -158,12 +158,12 @@ func TestAnOpenFailoverWaitsForAServerWithMoreTransactions(t *testing.T) {
 	b.c.Intent.To = at("c")
 	b.pass(10*time.Second).restart(time.Second, "c")
 	stage := Remaining(&b.c)[0]
-	if !stage[0].OnlyWaits() || !strings.Contains(stage[0].Why, "has just started and lacks") {
-		t.Errorf("the next stage is %s: %s", stage, stage[0].Why)
+	if !stage[0].OnlyWaits() || !strings.Contains(stage[0].Reason, "has just started and lacks") {
+		t.Errorf("the next stage is %s: %s", stage, stage[0].Reason)
 	}
 	b.restart(2*time.Minute, "c")
-	if stage := Remaining(&b.c)[0]; stage[0].Do != Promote {
-		t.Errorf("then the next stage is %s: %s", stage, stage[0].Why)
+	if stage := Remaining(&b.c)[0]; stage[0].Act != Promote {
+		t.Errorf("then the next stage is %s: %s", stage, stage[0].Reason)
 	}
 }
 
@@ -201,7 +201,7 @@ func TestTransactionsOfAReplicaWithoutGTIDAreNotLost(t *testing.T) {
 				}
 			}
 			if !strings.Contains(got.String(), tt.want) {
-				t.Errorf("%s\n%s\ndoes not say %q", d.Sentence, &got, tt.want)
+				t.Errorf("%s\n%s\ndoes not say %q", d.Message, &got, tt.want)
 			}
 		})
 	}
@@ -219,7 +219,7 @@ func TestAMySQLReplicaWithoutGTIDPositioningIsDrainedOnce(t *testing.T) {
 	}
 	for _, stage := range Remaining(&b.c) {
 		for _, step := range stage {
-			if step.Do == Drain {
+			if step.Act == Drain {
 				t.Errorf("it is drained again: %s", step)
 			}
 		}
@@ -244,7 +244,7 @@ func TestAReplicaThatWasDownBeforeDoesNotBlockARecovery(t *testing.T) {
 			for n := 0; b.c.Intent != nil; n++ {
 				stage := Remaining(&b.c)[0]
 				if stage[0].OnlyWaits() || n > 20 {
-					t.Fatalf("%s: %s", stage, stage[0].Why)
+					t.Fatalf("%s: %s", stage, stage[0].Reason)
 				}
 				b.perform(stage)
 			}

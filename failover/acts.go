@@ -13,8 +13,8 @@ const (
 	// CloseProxies waits until no proxy sends writes to the old primary: each has acknowledged the
 	// intent's epoch, or its lease has expired.
 	CloseProxies Act = "close_proxies"
-	// Pause commits that the proxies pause writes, after a regrouping.
-	Pause Act = "pause"
+	// HoldWrites commits that the proxies pause writes, after a regrouping.
+	HoldWrites Act = "hold_writes"
 	// SetReadOnly sets Target read-only, then ends the sessions of applications.
 	SetReadOnly Act = "set_read_only"
 	// StopReceiving stops the IO thread of Target, so that it acknowledges nothing more. Target
@@ -23,7 +23,7 @@ const (
 	// SetSemiSync sets semi-sync on Target as planned. A replica connects again if it needs that.
 	SetSemiSync Act = "set_semi_sync"
 	// ReleaseCommits releases commits on Target, the primary, that wait although replicas have them.
-	ReleaseCommits Act = "free_commits"
+	ReleaseCommits Act = "release_commits"
 	// CatchUp waits until Target has executed Until.
 	CatchUp Act = "catch_up"
 	// Drain stops the IO thread of Target, and waits until Target has applied everything.
@@ -44,8 +44,8 @@ const (
 	SetWritable Act = "set_writable"
 	// StartReplica starts replication on Target from Source.
 	StartReplica Act = "start_replica"
-	// SaveExtra saves the transactions of Target in Until as SQL. It changes nothing on the server.
-	SaveExtra Act = "save_extra"
+	// SaveErrant saves the transactions of Target in Until as SQL. It changes nothing on the server.
+	SaveErrant Act = "save_errant"
 	// Discard reverts the transactions of Target in Until.
 	Discard Act = "discard"
 	// Clone replaces all data of Target by those of Source.
@@ -111,13 +111,13 @@ func (a Act) Info() ActInfo { return acts[a] }
 
 var acts = map[Act]ActInfo{
 	CloseProxies: {Name: "proxies: writer MODE", Executor: ByProxies, Limit: usual, Starts: StartsNoReplication},
-	Pause:        {Name: "pause TARGET", Executor: ByLedger, Limit: usual, Starts: StartsNoReplication},
+	HoldWrites:   {Name: "hold writes to TARGET", Executor: ByLedger, Limit: usual, Starts: StartsNoReplication},
 	SetReadOnly:  {Name: "set read only TARGET", Executor: ByServers, Limit: usual, Starts: StartsNoReplication},
 	StopReceiving: {Name: "stop receiving TARGET", Executor: ByServers, Limit: 2 * time.Second,
 		Starts: StartsNoReplication},
 	SetSemiSync: {Name: "set semi-sync TARGET (SETTINGS)", Executor: ByServers, Limit: usual,
 		Starts: StartsFromAnySource},
-	ReleaseCommits: {Name: "free commits TARGET", Executor: ByServers, Limit: usual, Starts: StartsNoReplication},
+	ReleaseCommits: {Name: "release commits TARGET", Executor: ByServers, Limit: usual, Starts: StartsNoReplication},
 	CatchUp:        {Name: "catch up TARGET", Executor: ByServers, Limit: usual, Starts: StartsNoReplication},
 	Drain:          {Name: "drain TARGET", Executor: ByServers, Limit: usual, Starts: StartsNoReplication},
 	Locate:         {Name: "locate TARGET", Executor: ByLeader, Limit: usual, Starts: StartsNoReplication},
@@ -127,7 +127,7 @@ var acts = map[Act]ActInfo{
 	Repoint:        {Name: "repoint TARGET to SOURCE", Executor: ByServers, Limit: usual, Starts: StartsAfterMove},
 	SetWritable:    {Name: "set writable TARGET", Executor: ByServers, Limit: usual, Starts: StartsNoReplication},
 	StartReplica:   {Name: "start replica TARGET", Executor: ByServers, Limit: usual, Starts: StartsFromSource},
-	SaveExtra: {Name: "save extra TARGET", Executor: ByLeader, Limit: 10 * time.Minute, Starts: StartsNoReplication,
+	SaveErrant: {Name: "save errant TARGET", Executor: ByLeader, Limit: 10 * time.Minute, Starts: StartsNoReplication,
 		LongRunning: true},
 	Discard: {Name: "discard TARGET", Executor: ByLeader, Limit: 10 * time.Minute, Starts: StartsFromAnySource},
 	Clone: {Name: "clone TARGET from SOURCE", Executor: ByLeader, Limit: usual, Starts: StartsNoReplication,

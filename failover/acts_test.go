@@ -28,11 +28,11 @@ func TestEachActIsDescribed(t *testing.T) {
 
 func TestStepsAreNamedByTheirActs(t *testing.T) {
 	for want, step := range map[string]Step{
-		"repoint b:3306 to c:3306":       {Do: Repoint, Target: "b:3306", Source: "c:3306"},
-		"set read only a:3306":           {Do: SetReadOnly, Target: "a:3306"},
-		"proxies: writer paused":         {Do: CloseProxies, Mode: topology.Paused},
-		"conclude":                       {Do: Conclude, Target: "a:3306"},
-		"set semi-sync a:3306 (replica)": {Do: SetSemiSync, Target: "a:3306", SemiSync: &SemiSyncPlan{Replica: true}},
+		"repoint b:3306 to c:3306":       {Act: Repoint, Target: "b:3306", Source: "c:3306"},
+		"set read only a:3306":           {Act: SetReadOnly, Target: "a:3306"},
+		"proxies: writer paused":         {Act: CloseProxies, Mode: topology.Paused},
+		"conclude":                       {Act: Conclude, Target: "a:3306"},
+		"set semi-sync a:3306 (replica)": {Act: SetSemiSync, Target: "a:3306", SemiSync: &SemiSyncPlan{Replica: true}},
 	} {
 		if got := step.String(); got != want {
 			t.Errorf("got %q, want %q", got, want)

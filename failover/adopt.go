@@ -13,8 +13,8 @@ import (
 func Adopt(c *Case) (topology.Route, *Refusal) {
 	f := newFacts(c)
 	refuse := func(subject topology.Addr, change, format string, args ...any) (topology.Route, *Refusal) {
-		return topology.Route{}, &Refusal{Rule: "adopt", Subject: subject, Sentence: fmt.Sprintf(format, args...),
-			Change: change}
+		return topology.Route{}, &Refusal{Rule: "adopt", Subject: subject, Message: fmt.Sprintf(format, args...),
+			Remedy: change}
 	}
 	var writable, down []topology.Addr
 	for _, i := range f.members() {

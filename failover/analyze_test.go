@@ -122,8 +122,8 @@ func TestAnalyze(t *testing.T) {
 		{"a store that lacks the newest route", three().store(topology.Publication{Store: "eu1", Epoch: 11, Error: "consul did not answer"}), []string{"KVBehind"}},
 		{"a store that somebody else changed", three().store(topology.Publication{Store: "eu1", Epoch: 12, Drift: []string{"a is missing"}, DriftAt: noon}), []string{"KVDrift"}},
 		{"a store that was corrected long ago", three().store(topology.Publication{Store: "eu1", Epoch: 12, Drift: []string{"a is missing"}, DriftAt: noon.Add(-2 * time.Minute)}), nil},
-		{"a file that cannot be rendered", three().file(topology.File{Node: "s1", Destination: "/f", Sentence: "the check refused it"}), []string{"RenderFailed"}},
-		{"a file as it should be", three().file(topology.File{Node: "s1", Destination: "/f", Good: true}), nil},
+		{"a file that cannot be rendered", three().file(topology.File{Node: "s1", Destination: "/f", Message: "the check refused it"}), []string{"RenderFailed"}},
+		{"a file as it should be", three().file(topology.File{Node: "s1", Destination: "/f", Valid: true}), nil},
 		{"a leader that cannot reach what others reach", three().unreachable("a", "s1").leads("s1"), []string{"LeaderCannotSee a", "SidecarAlone a"}},
 		{"a sidecar other than the leader cannot reach the primary", three().unreachable("a", "s2").leads("s1"), []string{"SidecarAlone a"}},
 		{"a leader that reaches all", three().leads("s1"), nil},
@@ -135,7 +135,7 @@ func TestAnalyze(t *testing.T) {
 			if got := codes(tt.b); !slices.Equal(got, tt.want) {
 				t.Errorf("found %q\n want %q", got, tt.want)
 				for _, x := range Analyze(&tt.b.c) {
-					t.Log(x.Sentence)
+					t.Log(x.Message)
 				}
 			}
 		})
@@ -211,8 +211,8 @@ func TestAFindingContainsTheViewsOfTheSidecars(t *testing.T) {
 	}
 	unreachable := Analyze(&primary("a").replica("b", silent(0)).freeze("a", 400*time.Millisecond).c)[0]
 	want := "b:3306 last heard from it 0.4s ago: it is dead when nothing comes for another 0.6s"
-	if !strings.Contains(unreachable.Sentence, want) {
-		t.Errorf("%q does not say %q", unreachable.Sentence, want)
+	if !strings.Contains(unreachable.Message, want) {
+		t.Errorf("%q does not say %q", unreachable.Message, want)
 	}
 }
 
@@ -227,8 +227,8 @@ func TestAFindingNamesTheDowntimeThatCoversIt(t *testing.T) {
 	} {
 		code, words, _ := strings.Cut(tt.want, ": ")
 		for _, x := range Analyze(&tt.b.c) {
-			if string(x.Code) == code && !strings.HasSuffix(x.Sentence, words) {
-				t.Errorf("%s says %q, want %q at its end", code, x.Sentence, words)
+			if string(x.Code) == code && !strings.HasSuffix(x.Message, words) {
+				t.Errorf("%s says %q, want %q at its end", code, x.Message, words)
 			}
 		}
 	}
@@ -240,7 +240,7 @@ func TestCatalogueIsComplete(t *testing.T) {
 		switch {
 		case seen[p.Code]:
 			t.Errorf("%s is listed twice", p.Code)
-		case !strings.HasSuffix(p.Meaning, ".") || !strings.HasSuffix(p.Action, "."):
+		case !strings.HasSuffix(p.Meaning, ".") || !strings.HasSuffix(p.Remedy, "."):
 			t.Errorf("%s needs a meaning and an action, in sentences", p.Code)
 		case PriorityMeaning(p.Priority) == "":
 			t.Errorf("%s has priority %d", p.Code, p.Priority)

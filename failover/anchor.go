@@ -25,7 +25,7 @@ type Anchor struct {
 	Source topology.Coordinates `json:"source"` // in the log of the old primary: Target had executed everything before it
 	At     topology.Coordinates `json:"at"`     // in the log of Target: the old primary never had what follows
 	// Complete says that the log of From ended at Source, and that From accepted no more writes.
-	Complete bool `json:"whole,omitempty"`
+	Complete bool `json:"complete,omitempty"`
 }
 
 // withoutGTIDPositioning says that no replica of the cluster uses GTID positioning. For an open
@@ -152,7 +152,7 @@ func (p *planner) locate(source topology.Addr, wait policy.Duration) {
 	if source != "" {
 		why = fmt.Sprintf("%s must have all that %s wrote. The others follow it from that position", p.target, source)
 	}
-	p.add(Step{Do: Locate, Target: p.target, Source: source, Wait: wait, TakeOver: source == "", Why: why})
+	p.add(Step{Act: Locate, Target: p.target, Source: source, Wait: wait, BlocksWrites: source == "", Reason: why})
 }
 
 // anchored says that the anchor belongs to the target, and that the target has not moved since.
@@ -194,7 +194,7 @@ func joinStep(p *planner, i *topology.Instance) (Step, bool) {
 	// it replicated from the target before, in a ring.
 	if src := p.s.ChannelTo(i, p.target); src != nil && (!from || an.Complete) {
 		step := p.repoint(i.Addr, src.Addr)
-		step.Do = StartReplica
+		step.Act = StartReplica
 		return step, true
 	}
 	switch {
@@ -219,8 +219,8 @@ func awaitAnchor(p *planner, i *topology.Instance, src *topology.Source) (Step, 
 	comes := receives && src.AppliedTo.Compare(an.Source) == gtid.Behind && !delayed(i.State) &&
 		!p.planned(CatchUp, i.Addr)
 	return Step{
-		Do: CatchUp, Target: i.Addr, At: an.Source, Wait: joinWait, Optional: true,
-		Why: fmt.Sprintf("%s can follow %s from position %s of the binary log of %s", i.Addr, p.target, an.Source,
+		Act: CatchUp, Target: i.Addr, Position: an.Source, Wait: joinWait, Optional: true,
+		Reason: fmt.Sprintf("%s can follow %s from position %s of the binary log of %s", i.Addr, p.target, an.Source,
 			p.in.From),
 	}, comes
 }
@@ -240,9 +240,9 @@ const joinWait = policy.Duration(2e9)
 // at position `stands`.
 func repointAt(f *facts, a, source topology.Addr, at, stands topology.Coordinates) Step {
 	return Step{
-		Do: Repoint, Target: a, Source: source, At: at, CurrentPosition: stands, SemiSync: replicaSemiSync(f,
+		Act: Repoint, Target: a, Source: source, Position: at, CurrentPosition: stands, SemiSync: replicaSemiSync(f,
 			f.s.Instance(a)), Optional: true,
-		Why: fmt.Sprintf("%s is at the position that is %[3]s in the log of %[2]s", a, source, at),
+		Reason: fmt.Sprintf("%s is at the position that is %[3]s in the log of %[2]s", a, source, at),
 	}
 }
 

@@ -9,8 +9,8 @@ import (
 	"github.com/remora-ha/remora/failover/phrase"
 )
 
-// Answer answers the question "Can clients write?" for one cluster or for the whole fleet.
-type Answer struct {
+// Availability answers the question "Can clients write?" for one cluster or for the whole fleet.
+type Availability struct {
 	Possible Possible `json:"possible"`
 	Headline string   `json:"headline"`
 	// Cluster is the cluster that the answer is about. For the fleet, that is the worst one; it is
@@ -20,19 +20,19 @@ type Answer struct {
 	Affected string    `json:"affected,omitempty"` // which clients cannot write
 	Since    time.Time `json:"since,omitzero"`     // zero: not known
 	Cause    string    `json:"cause,omitempty"`
-	Action   string    `json:"action,omitempty"`   // what an operator has to do; empty: nothing
-	Activity string    `json:"doing,omitempty"`    // what Remora does now
+	Remedy   string    `json:"remedy,omitempty"`   // what an operator has to do; empty: nothing
+	Activity string    `json:"activity,omitempty"` // what Remora does now
 	Command  string    `json:"command,omitempty"`  // a shell command for Action
 	Recovery string    `json:"recovery,omitempty"` // the ID of the open recovery
 	// Warnings are those of [Verdict], also if clients can write.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// AnswerOf returns the answer for one cluster. `activity` is what Remora does now, and `open` is
+// AvailabilityOf returns the answer for one cluster. `activity` is what Remora does now, and `open` is
 // the open recovery, or nil.
-func AnswerOf(cluster string, w Writes, activity string, open *Intent) Answer {
-	a := Answer{
-		Possible: w.Possible, Cluster: cluster, Affected: w.Affected, Since: w.Since, Cause: w.Cause, Action: w.Action,
+func AvailabilityOf(cluster string, w Writes, activity string, open *Intent) Availability {
+	a := Availability{
+		Possible: w.Possible, Cluster: cluster, Affected: w.Affected, Since: w.Since, Cause: w.Cause, Remedy: w.Remedy,
 		Command: w.Command, Activity: activity, Headline: map[Possible]string{
 			WritesPossible: "Clients of %s can write", WritesPartly: "Some clients of %s cannot write",
 			WritesImpossible: "No client of %s can write",
@@ -45,16 +45,16 @@ func AnswerOf(cluster string, w Writes, activity string, open *Intent) Answer {
 	return a
 }
 
-// FleetAnswer returns the answer for a fleet from those of its clusters.
-func FleetAnswer(clusters []*Answer) Answer {
+// FleetAvailability returns the answer for a fleet from those of its clusters.
+func FleetAvailability(clusters []*Availability) Availability {
 	a := worstAnswer(clusters)
 	a.Warnings = fleetWarnings(clusters)
 	return a
 }
 
-func worstAnswer(clusters []*Answer) Answer {
+func worstAnswer(clusters []*Availability) Availability {
 	if len(clusters) == 0 {
-		return Answer{Possible: WritesUnknown, Headline: "Not known whether clients can write",
+		return Availability{Possible: WritesUnknown, Headline: "Not known whether clients can write",
 			Cause: "No cluster is configured."}
 	}
 	worst, affected := clusters[0], 0
@@ -72,9 +72,9 @@ func worstAnswer(clusters []*Answer) Answer {
 		a.More = affected - 1
 		return a
 	case len(clusters) == 1:
-		return Answer{Possible: WritesPossible, Headline: "Clients can write"}
+		return Availability{Possible: WritesPossible, Headline: "Clients can write"}
 	default:
-		return Answer{Possible: WritesPossible,
+		return Availability{Possible: WritesPossible,
 			Headline: fmt.Sprintf("Clients can write in all %d clusters", len(clusters))}
 	}
 }
@@ -95,9 +95,9 @@ func (p Possible) Severity() int {
 
 // compareAnswers returns a negative number if a is more urgent than b: more clients cannot write,
 // or an operator has to act, or it lasts longer.
-func compareAnswers(a, b *Answer) int {
-	waits := func(x *Answer) int {
-		if x.Action != "" {
+func compareAnswers(a, b *Availability) int {
+	waits := func(x *Availability) int {
+		if x.Remedy != "" {
 			return 0
 		}
 		return 1
@@ -118,7 +118,7 @@ func Summary(state State, w Writes, findings []Finding, open *Intent) string {
 		first, _, _ := strings.Cut(w.Cause, ". ")
 		return strings.TrimSuffix(first, ".")
 	case len(findings) > 0 && findings[0].Priority < advice:
-		first, _, _ := strings.Cut(findings[0].Sentence, "; ")
+		first, _, _ := strings.Cut(findings[0].Message, "; ")
 		return strings.TrimSuffix(phrase.Sentence(first), ".")
 	default:
 		return string(state)

@@ -62,15 +62,15 @@ func TestSinceWhenClientsCannotWrite(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := primary("a").replica("b")
 			for _, p := range tt.answers {
-				b.c.Snapshot.Taken = b.c.Snapshot.Taken.Add(time.Second)
+				b.c.Snapshot.TakenAt = b.c.Snapshot.TakenAt.Add(time.Second)
 				f := newFacts(&b.c)
 				got := stoppedSince(f, p)
-				b.c.ObservedWriter.Writes = b.c.ObservedWriter.Writes.Next(p, f.s.Taken)
+				b.c.ObservedWriter.Writes = b.c.ObservedWriter.Writes.Next(p, f.s.TakenAt)
 				want := noon.Add(time.Duration(tt.want+1) * time.Second)
 				if tt.want < 0 {
 					want = time.Time{}
 				}
-				if f.s.Taken.Equal(noon.Add(time.Duration(len(tt.answers))*time.Second)) && !got.Equal(want) {
+				if f.s.TakenAt.Equal(noon.Add(time.Duration(len(tt.answers))*time.Second)) && !got.Equal(want) {
 					t.Errorf("since %s, want %s", got, want)
 				}
 			}
@@ -83,27 +83,27 @@ func TestSinceWhenClientsCannotWrite(t *testing.T) {
 }
 
 func TestTheFleetsAnswerIsTheWorst(t *testing.T) {
-	of := func(cluster string, p Possible, action string, since int) *Answer {
-		w := Writes{Possible: p, Action: action, Since: noon.Add(time.Duration(since) * time.Second)}
-		a := AnswerOf(cluster, w, "", nil)
+	of := func(cluster string, p Possible, action string, since int) *Availability {
+		w := Writes{Possible: p, Remedy: action, Since: noon.Add(time.Duration(since) * time.Second)}
+		a := AvailabilityOf(cluster, w, "", nil)
 		return &a
 	}
 	well, acts := of("well", WritesPossible, "", 0), of("acts", WritesImpossible, "", 1)
 	waits, some := of("waits", WritesImpossible, "Start it.", 9), of("some", WritesPartly, "Start it.", 0)
 	lost := of("lost", WritesUnknown, "", 0)
 	for _, tt := range []struct {
-		clusters       []*Answer
+		clusters       []*Availability
 		headline, name string
 		more           int
 	}{
-		{[]*Answer{well}, "Clients can write", "", 0},
-		{[]*Answer{well, well}, "Clients can write in all 2 clusters", "", 0},
-		{[]*Answer{well, lost}, "Not known whether clients of lost can write", "lost", 0},
-		{[]*Answer{lost, some, well}, "Some clients of some cannot write", "some", 1},
-		{[]*Answer{some, acts, lost, waits}, "No client of waits can write", "waits", 3},
+		{[]*Availability{well}, "Clients can write", "", 0},
+		{[]*Availability{well, well}, "Clients can write in all 2 clusters", "", 0},
+		{[]*Availability{well, lost}, "Not known whether clients of lost can write", "lost", 0},
+		{[]*Availability{lost, some, well}, "Some clients of some cannot write", "some", 1},
+		{[]*Availability{some, acts, lost, waits}, "No client of waits can write", "waits", 3},
 		{nil, "Not known whether clients can write", "", 0},
 	} {
-		got := FleetAnswer(tt.clusters)
+		got := FleetAvailability(tt.clusters)
 		if diff := cmp.Diff([]any{tt.headline, tt.name, tt.more}, []any{got.Headline, got.Cluster, got.More}); diff != "" {
 			t.Error(diff)
 		}

@@ -30,8 +30,8 @@ func mayBeDraining(f *facts, i *topology.Instance) bool {
 // Old failures do not count, because the cause may be gone.
 func failingFor(f *facts, a topology.Addr) (d time.Duration) {
 	for _, t := range f.c.StepAttempts {
-		if t.At == a && f.s.Taken.Sub(t.Last) < f.p.Lag.Wait.D() {
-			d = max(d, f.s.Taken.Sub(t.First))
+		if t.Instance == a && f.s.TakenAt.Sub(t.Last) < f.p.Lag.Wait.D() {
+			d = max(d, f.s.TakenAt.Sub(t.First))
 		}
 	}
 	return d
@@ -67,7 +67,7 @@ func describeFailure(f *facts, stage Stage) string {
 			last = t
 			break
 		}
-		recent := f.s.Taken.Sub(t.Last) < 2*attemptWait.D()
+		recent := f.s.TakenAt.Sub(t.Last) < 2*attemptWait.D()
 		if recent && (last == nil || t.Last.After(last.Last)) {
 			last = t
 		}
@@ -75,5 +75,5 @@ func describeFailure(f *facts, stage Stage) string {
 	if last == nil {
 		return ""
 	}
-	return fmt.Sprintf("; %s has failed for %s: %s", last.Step, phrase.Duration(f.s.Taken.Sub(last.First)), last.Error)
+	return fmt.Sprintf("; %s has failed for %s: %s", last.Step, phrase.Duration(f.s.TakenAt.Sub(last.First)), last.Error)
 }

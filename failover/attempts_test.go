@@ -92,12 +92,12 @@ func TestNoStepBlocksTheNextOne(t *testing.T) {
 				if !left {
 					return
 				}
-				for k, half := range halfDone[step.Do] {
+				for k, half := range halfDone[step.Act] {
 					b := begin()
 					step, _ := stepNumber(t, b, n)
 					if i := b.c.Snapshot.Instance(step.Target); len(i.State.Sources) > 0 {
 						half(i.State, step)
-						i.ReadAt, i.Reach = b.c.Snapshot.Taken, topology.Up
+						i.ReadAt, i.Reach = b.c.Snapshot.TakenAt, topology.Up
 						b.ends(t, at("b"), fmt.Sprintf("%s was broken off (%d)", step, k+1))
 					}
 				}
@@ -135,7 +135,7 @@ func (b *build) ends(t *testing.T, want topology.Addr, after string) {
 			}
 			return
 		}
-		done = append(done, stages[0][0].String()+" ("+stages[0][0].Why+")")
+		done = append(done, stages[0][0].String()+" ("+stages[0][0].Reason+")")
 		b.effect(stages[0][0])
 		b.oneWriter(t)
 	}
@@ -143,7 +143,7 @@ func (b *build) ends(t *testing.T, want topology.Addr, after string) {
 }
 
 func TestABlockedTargetIsReplaced(t *testing.T) {
-	drain := Step{Do: Drain, Target: at("b")}
+	drain := Step{Act: Drain, Target: at("b")}
 	begin := func(opts ...option) *build {
 		return primary("a").replica("b", has("0-1-100", "0-1-95")).replica("c", opts...).
 			rule("b", policy.ServerRule{Promotion: policy.Prefer}).kill("a").begin()
@@ -154,8 +154,8 @@ func TestABlockedTargetIsReplaced(t *testing.T) {
 		if b.c.StepAttempts == nil {
 			b.effect(Remaining(&b.c)[0][0]) // the proxies
 		}
-		b.c.StepAttempts = append(b.c.StepAttempts, RepairAttempt{Step: step.String(), At: step.Target, Count: 1,
-			First: b.c.Snapshot.Taken.Add(-since), Last: b.c.Snapshot.Taken, Error: "it waits for a lock"})
+		b.c.StepAttempts = append(b.c.StepAttempts, RepairAttempt{Step: step.String(), Instance: step.Target, Count: 1,
+			First: b.c.Snapshot.TakenAt.Add(-since), Last: b.c.Snapshot.TakenAt, Error: "it waits for a lock"})
 		return b
 	}
 	behind := has("0-1-100", "0-1-95")
@@ -174,8 +174,8 @@ func TestABlockedTargetIsReplaced(t *testing.T) {
 		if got := Remaining(&c.b.c)[0].String(); got != c.want {
 			t.Errorf("%s: the next step is %q, want %q", c.name, got, c.want)
 		}
-		if d := Decide(&c.b.c, nil); c.want == drain.String() && !strings.Contains(d.Sentence, "it waits for a lock") {
-			t.Errorf("%s: the status says %q", c.name, d.Sentence)
+		if d := Decide(&c.b.c, nil); c.want == drain.String() && !strings.Contains(d.Message, "it waits for a lock") {
+			t.Errorf("%s: the status says %q", c.name, d.Message)
 		}
 	}
 }
@@ -197,7 +197,7 @@ func TestWithAsyncANewPrimaryDoesNotWaitForMissingReplicas(t *testing.T) {
 		c.b.kill("a").rule("b", policy.ServerRule{Promotion: policy.Must}).begin()
 		for _, stage := range Remaining(&c.b.c) {
 			for _, step := range stage {
-				if step.Do == Promote && step.SemiSync.String() != c.want {
+				if step.Act == Promote && step.SemiSync.String() != c.want {
 					t.Errorf("%s: semi-sync of the new primary is %s, want %s", c.name, step.SemiSync, c.want)
 				}
 			}

@@ -27,7 +27,7 @@ func at(name string) topology.Addr { return topology.Addr(name + ":3306") }
 
 func primary(name string, opts ...option) *build {
 	b := &build{c: Case{Version: CaseVersion, Policy: policy.Default()}}
-	b.c.Snapshot = topology.Snapshot{Cluster: "main", Taken: noon, Observers: []string{"s1", "s2", "s3"}}
+	b.c.Snapshot = topology.Snapshot{Cluster: "main", TakenAt: noon, Observers: []string{"s1", "s2", "s3"}}
 	b.c.Snapshot.Route = topology.Route{Cluster: "main", Epoch: routeEpoch, Writer: at(name), Mode: topology.Open,
 		At: noon.Add(-time.Hour)}
 	for _, node := range b.c.Snapshot.Observers {
@@ -134,14 +134,14 @@ func (b *build) unreachable(name string, observers ...string) *build {
 		}
 	}
 	merged := topology.Merge(noon, []topology.Addr{i.Addr}, b.c.Snapshot.Observers, i.Views,
-		topology.MergeOptions{Fresh: b.c.Policy.Detection.Fresh, Timeouts: 2})
+		topology.MergeOptions{Fresh: b.c.Policy.Detection.MaxAge, Timeouts: 2})
 	i.Reach = merged[0].Reach
 	return b
 }
 
 // leads makes a sidecar the leader, with the problems that it reports.
 func (b *build) leads(node string, trouble ...string) *build {
-	b.c.Snapshot.Sidecars = []topology.Sidecar{{Node: node, Leads: true, Trouble: trouble}}
+	b.c.Snapshot.Sidecars = []topology.Sidecar{{Node: node, Leads: true, Problems: trouble}}
 	return b
 }
 
@@ -187,7 +187,7 @@ func (b *build) ask(r Request) *build { b.c.Request = &r; return b }
 func (b *build) begin() *build {
 	d := Decide(&b.c, Analyze(&b.c))
 	if d.Intent == nil {
-		panic("nothing is begun: " + d.Sentence)
+		panic("nothing is begun: " + d.Message)
 	}
 	in := *d.Intent
 	in.Epoch = routeEpoch + 1
@@ -198,7 +198,7 @@ func (b *build) begin() *build {
 // pass advances the time. Readable servers stay readable.
 func (b *build) pass(d time.Duration) *build {
 	s := &b.c.Snapshot
-	s.Taken = s.Taken.Add(d)
+	s.TakenAt = s.TakenAt.Add(d)
 	for n := range s.Instances {
 		i := &s.Instances[n]
 		if i.Reach == topology.Up {

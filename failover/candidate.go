@@ -170,8 +170,8 @@ func canBeMoved(f *facts, x *candidate) bool {
 
 // describe lists what determines the rank of a candidate.
 func (s *selection) describe(x *candidate) Candidate {
-	c := Candidate{Addr: x.addr(), Fit: x.fits(s.request.forced), Refusals: x.refusals}
-	if !c.Fit {
+	c := Candidate{Addr: x.addr(), Eligible: x.fits(s.request.forced), Refusals: x.refusals}
+	if !c.Eligible {
 		return c
 	}
 	switch {

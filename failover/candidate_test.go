@@ -15,7 +15,7 @@ func order(b *build) []string {
 	var list []string
 	for _, c := range Candidates(&b.c) {
 		word := c.Addr.Host()
-		if !c.Fit {
+		if !c.Eligible {
 			word = "-" + word
 			for _, r := range c.Refusals {
 				word += " " + r.Rule
@@ -54,7 +54,7 @@ func TestCandidates(t *testing.T) {
 		{"the only candidate was stopped for long", primary("a").replica("b", has("0-1-90", "0-1-90"), threads(topology.ThreadNo, topology.ThreadNo), lastLag(0, 48*time.Hour)), []string{"-b outdated"}},
 		{"the only candidate was stopped for long and lacks nothing", primary("a").replica("b", threads(topology.ThreadNo, topology.ThreadNo), lastLag(0, 48*time.Hour)), []string{"b"}},
 		{"the only candidate lacks much, and its lag is unknown", primary("a", has("", "0-1-99999")).replica("b", has("0-1-90", "0-1-90"), noLag()), []string{"-b outdated"}},
-		{"the lag of all is unknown: the policy fails", primary("a").replica("b", has("0-1-100", "0-1-95"), noLag()).policy(func(p *policy.Policy) { p.Lag.WhenAll = policy.WhenAllFail }), []string{"-b lag"}},
+		{"the lag of all is unknown: the policy fails", primary("a").replica("b", has("0-1-100", "0-1-95"), noLag()).policy(func(p *policy.Policy) { p.Lag.IfAllLagging = policy.WhenAllFail }), []string{"-b lag"}},
 		{"after the lag, the number of transactions to apply decides", two(has("0-1-100", "0-1-90")).change("c", func(st *topology.State) { has("0-1-100", "0-1-95")(nil, &topology.Instance{State: st}) }), []string{"c", "b"}},
 		{"must_not", two().rule("b", policy.ServerRule{Promotion: policy.MustNot}), []string{"c", "-b must_not"}},
 		{"an ignored server does not appear", two().rule("b", policy.ServerRule{Ignore: true}), []string{"c"}},
@@ -89,7 +89,7 @@ func TestCandidates(t *testing.T) {
 		{"no replica at all", primary("a").replica("c").orphan("b"), []string{"c", "-b no_replica"}},
 		{"one that lags too much", two(lag(time.Minute)), []string{"c", "-b lag"}},
 		{"all lag: the policy waits", primary("a").replica("b", lag(time.Minute)).replica("c", lag(2*time.Minute)), []string{"b", "c"}},
-		{"all lag: the policy fails", primary("a").replica("b", lag(time.Minute)).replica("c", lag(2*time.Minute)).policy(func(p *policy.Policy) { p.Lag.WhenAll = policy.WhenAllFail }), []string{"-b lag", "-c lag"}},
+		{"all lag: the policy fails", primary("a").replica("b", lag(time.Minute)).replica("c", lag(2*time.Minute)).policy(func(p *policy.Policy) { p.Lag.IfAllLagging = policy.WhenAllFail }), []string{"-b lag", "-c lag"}},
 		{"semi-sync: no replica could acknowledge", primary("a").replica("b").semiSync(1), []string{"-b durability"}},
 		{"in downtime", two().downtime("b"), []string{"c", "-b downtime"}},
 		{"the other primary of a ring", ring().rule("c", policy.ServerRule{Promotion: policy.Prefer}), []string{"b", "c"}},
@@ -159,13 +159,13 @@ func TestARefusalIsASentenceAndSaysWhatWouldChangeIt(t *testing.T) {
 func TestTheAdviceForErrantTransactionsIsDiscardOrClone(t *testing.T) {
 	b := primary("a").replica("b", has("0-1-100", "0-1-100,0-2-101"))
 	c := Candidates(&b.c)[0]
-	advice := c.Refusals[0].Change
+	advice := c.Refusals[0].Remedy
 	if !strings.Contains(advice, "remora rejoin main b:3306 --discard --dry-run") || !strings.Contains(advice, "--clone") {
 		t.Errorf("the advice is %q", advice)
 	}
 	for _, r := range Rules() {
-		if strings.Contains(r.Action, "inject") {
-			t.Errorf("%s advises: %s", r.Name, r.Action)
+		if strings.Contains(r.Remedy, "inject") {
+			t.Errorf("%s advises: %s", r.Name, r.Remedy)
 		}
 	}
 }

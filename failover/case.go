@@ -29,21 +29,21 @@ type Case struct {
 	Observed bool `json:"observed,omitempty"`
 	// RepairAttempts, ActiveFindings and ObservedWriter are what this leader has observed of repairs,
 	// findings and the writer.
-	RepairAttempts []RepairAttempt `json:"tries,omitempty"`
-	ActiveFindings []ActiveFinding `json:"noticed,omitempty"`
+	RepairAttempts []RepairAttempt `json:"repair_attempts,omitempty"`
+	ActiveFindings []ActiveFinding `json:"active_findings,omitempty"`
 	// StepAttempts are the steps of the open intent that have failed, and have not succeeded after
 	// that.
-	StepAttempts   []RepairAttempt `json:"attempts,omitempty"`
-	ObservedWriter ObservedWriter  `json:"watch,omitzero"`
+	StepAttempts   []RepairAttempt `json:"step_attempts,omitempty"`
+	ObservedWriter ObservedWriter  `json:"observed_writer,omitzero"`
 	Rescued        []Rescued       `json:"rescued,omitempty"` // transactions that were saved as SQL, newest last
 	Rejoins        []Rejoining     `json:"rejoins,omitempty"`
 	// Clonings are the clones that have not ended, also those that an earlier leader started.
 	Clonings []Cloning `json:"clonings,omitempty"`
 	// Incomplete are the instances that may lack rows of a primary.
 	Incomplete []Incomplete `json:"incomplete,omitempty"`
-	FirstSeen  FirstSeen    `json:"seen,omitzero"`
+	FirstSeen  FirstSeen    `json:"first_seen,omitzero"`
 	// ServerTests are the results of the leader's last tests on the instances.
-	ServerTests []ServerTest `json:"tested,omitempty"`
+	ServerTests []ServerTest `json:"server_tests,omitempty"`
 	Heartbeats  Heartbeats   `json:"heartbeats,omitzero"`
 	// Consumers have registered as replicas, but never answered as servers. They are not in Snapshot.
 	Consumers []topology.Addr `json:"consumers,omitempty"`
@@ -54,7 +54,7 @@ type Case struct {
 	Foreign []topology.Addr `json:"foreign,omitempty"`
 	// PendingStatements are the servers on which a statement from before the open intent may still be
 	// running.
-	PendingStatements []PendingStatement `json:"unsettled,omitempty"`
+	PendingStatements []PendingStatement `json:"pending_statements,omitempty"`
 }
 
 // Downtime is a period in which an instance causes no automatic failover.
@@ -74,39 +74,39 @@ type Finding struct {
 	Code     Code          `json:"code"`
 	Instance topology.Addr `json:"instance,omitempty"`
 	Priority int           `json:"priority"` // 1 is the most urgent
-	Sentence string        `json:"sentence"`
+	Message  string        `json:"message"`
 	Evidence []string      `json:"evidence,omitempty"`
-	Action   string        `json:"action"` // what an operator has to do
+	Remedy   string        `json:"remedy"` // what an operator has to do
 	// Recovery is what Remora starts because of the problem; empty: nothing.
 	Recovery Kind `json:"recovery,omitempty"`
 }
 
 // Refusal is a reason why Remora does not do something.
 type Refusal struct {
-	Rule     string        `json:"rule"` // the code of the rule, such as "anti_flap"; see [Rules]
-	Subject  topology.Addr `json:"subject,omitempty"`
-	Sentence string        `json:"sentence"` // what is refused and why, with the evidence
-	Change   string        `json:"change"`   // how an operator can change that
+	Rule    string        `json:"rule"` // the code of the rule, such as "anti_flap"; see [Rules]
+	Subject topology.Addr `json:"subject,omitempty"`
+	Message string        `json:"message"` // what is refused and why, with the evidence
+	Remedy  string        `json:"remedy"`  // how an operator can change that
 	// Overridable says that a forced request overrides this refusal.
 	Overridable bool `json:"overridable,omitempty"`
 }
 
-func (r Refusal) String() string { return r.Sentence + "; " + r.Change }
+func (r Refusal) String() string { return r.Message + "; " + r.Remedy }
 
 // Candidate says whether an instance can become the primary.
 type Candidate struct {
 	Addr     topology.Addr `json:"addr"`
-	Fit      bool          `json:"fit"`
+	Eligible bool          `json:"eligible"`
 	Refusals []Refusal     `json:"refusals,omitempty"` // why it is not fit
 	Rank     []string      `json:"rank,omitempty"`     // the reasons for its rank
 }
 
 // Decision says what Remora does now, and why.
 type Decision struct {
-	// Sentence is a summary for operators.
-	Sentence string `json:"sentence"`
+	// Message is a summary for operators.
+	Message string `json:"message"`
 	// Activity is what Remora does now, or waits for; empty: nothing.
-	Activity string `json:"doing,omitempty"`
+	Activity string `json:"activity,omitempty"`
 	// Intent is the intent to commit, without its epoch; nil if no recovery starts.
 	Intent     *Intent     `json:"intent,omitempty"`
 	Candidates []Candidate `json:"candidates,omitempty"` // best first
@@ -122,9 +122,9 @@ type Decision struct {
 
 // Check is the result of one precondition.
 type Check struct {
-	Name     string `json:"name"`
-	OK       bool   `json:"ok"`
-	Sentence string `json:"sentence"`
+	Name    string `json:"name"`
+	OK      bool   `json:"ok"`
+	Message string `json:"message"`
 }
 
 // Verdict is the result of [Examine].

@@ -12,7 +12,7 @@ type Problem struct {
 	Code     Code
 	Priority int // 1 is the most urgent
 	Meaning  string
-	Action   string // what an operator has to do
+	Remedy   string // what an operator has to do
 	// Recovery is what Remora starts because of the problem; empty: nothing.
 	Recovery Kind
 	// Repaired says that Remora corrects the problem itself, where the policy allows that.
@@ -79,7 +79,7 @@ func (f *facts) analyze() []Finding {
 			}
 			found = append(found, Finding{
 				Code: p.Code, Instance: h.instance, Priority: p.Priority,
-				Sentence: h.sentence, Evidence: h.evidence, Action: p.Action, Recovery: p.Recovery,
+				Message: h.sentence, Evidence: h.evidence, Remedy: p.Remedy, Recovery: p.Recovery,
 			})
 		}
 	}

@@ -27,7 +27,7 @@ func TestAReplicaWithSeveralSourcesIsAFinding(t *testing.T) {
 	found := Analyze(&b.c)
 	if !slices.ContainsFunc(found, func(f Finding) bool {
 		return f.Code == "MultiSourceReplica" && f.Instance == at("c") &&
-			strings.Contains(f.Sentence, "a:3306 on the default channel, x:3306 on channel billing")
+			strings.Contains(f.Message, "a:3306 on the default channel, x:3306 on channel billing")
 	}) {
 		t.Errorf("it is not told: %v", found)
 	}
@@ -40,7 +40,7 @@ func TestAReplicaWithSeveralSourcesIsNotPromoted(t *testing.T) {
 	b := primary("a").replica("c", alsoFrom("x")).kill("a")
 	d := Decide(&b.c, Analyze(&b.c))
 	if d.Intent != nil {
-		t.Fatalf("it became the target: %s", d.Sentence)
+		t.Fatalf("it became the target: %s", d.Message)
 	}
 	if !slices.ContainsFunc(d.Refusals, func(r Refusal) bool { return r.Rule == "channels" && r.Overridable }) {
 		t.Errorf("%+v", d.Refusals)
@@ -53,7 +53,7 @@ func TestAReplicaWithSeveralSourcesIsNotPromoted(t *testing.T) {
 
 func TestRepairsDoNotChangeAReplicaWithSeveralSources(t *testing.T) {
 	touched := func(steps []Step) bool {
-		return slices.ContainsFunc(steps, func(s Step) bool { return s.Target == at("c") && s.Do != StopReceiving })
+		return slices.ContainsFunc(steps, func(s Step) bool { return s.Target == at("c") && s.Act != StopReceiving })
 	}
 	for name, b := range map[string]*build{
 		"that is stopped":    primary("a").replica("b").replica("c", threads(topology.ThreadNo, topology.ThreadNo), alsoFrom("x")),
@@ -91,7 +91,7 @@ func TestOnlyTheChannelOfTheClusterIsMoved(t *testing.T) {
 	} {
 		tc.b.repair(func(r *policy.Repair) { r.WrongSource = true })
 		steps := slices.DeleteFunc(Repairs(&tc.b.c), func(s Step) bool { return s.Target != at("c") })
-		moves := len(steps) == 1 && steps[0].Do == Repoint && steps[0].Source == at("a") && steps[0].Replaces == at("d")
+		moves := len(steps) == 1 && steps[0].Act == Repoint && steps[0].Source == at("a") && steps[0].Replaces == at("d")
 		if moves != tc.moves || !moves && len(steps) > 0 {
 			t.Errorf("%s: %+v", name, steps)
 		}
@@ -103,7 +103,7 @@ func TestARollbackStartsTheStoppedChannelAgain(t *testing.T) {
 	source(b.inst("c")).IO = topology.ThreadNo
 	p := &planner{facts: newFacts(&b.c), in: b.c.Intent}
 	steps := receiveAgain(p)
-	if len(steps) != 1 || steps[0].Target != at("c") || steps[0].Do != StartReplica || steps[0].Source != at("a") {
+	if len(steps) != 1 || steps[0].Target != at("c") || steps[0].Act != StartReplica || steps[0].Source != at("a") {
 		t.Errorf("%+v", steps)
 	}
 }
@@ -112,14 +112,14 @@ func TestAReplicaThatIsNotMovedDoesNotCountForAcknowledgements(t *testing.T) {
 	ours := with(func(st *topology.State) { st.Executed, st.Sources[1].Received = gtid.MustParse("0-1-100"), gtid.Set{} })
 	b := primary("a").replica("b").replica("c", alsoFrom("x"), ours).semiSync(1).kill("a")
 	if d := Decide(&b.c, Analyze(&b.c)); d.Intent != nil {
-		t.Errorf("it is counted on: %s", d.Sentence)
+		t.Errorf("it is counted on: %s", d.Message)
 	}
 }
 
 func TestAServerThatWouldStartWritableIsAFinding(t *testing.T) {
 	b := primary("a").replica("b", with(func(st *topology.State) { st.PersistedWritable = []string{"read_only"} }))
 	if found := Analyze(&b.c); !slices.ContainsFunc(found, func(f Finding) bool {
-		return f.Code == "OpenAtBoot" && f.Instance == at("b") && strings.Contains(f.Sentence, "read_only=OFF")
+		return f.Code == "OpenAtBoot" && f.Instance == at("b") && strings.Contains(f.Message, "read_only=OFF")
 	}) {
 		t.Errorf("%v", found)
 	}

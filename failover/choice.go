@@ -131,7 +131,7 @@ func (ch *choice) judgeLag() {
 		inTime = inTime || x.slow == 0 && whole && x.fits(ch.request.forced)
 	}
 	ch.refusesLag = !ch.request.open && (inTime || ch.request.kind == KindSwitchover ||
-		ch.p.Lag.WhenAll == policy.WhenAllFail)
+		ch.p.Lag.IfAllLagging == policy.WhenAllFail)
 	for _, x := range ch.all {
 		x.late = inTime && x.slow > 0 && x.inst.Fresh()
 		if refusals := ch.selection.refusals(x, lagging); len(refusals) > 0 {
@@ -215,8 +215,8 @@ func (ch *choice) refuseDivergent(sources []*candidate) {
 		for _, b := range sources[n+1:] {
 			if a.counted.Compare(b.counted) == gtid.Divergent {
 				ch.refusals = append(ch.refusals, Refusal{
-					Rule: "divergent", Subject: a.addr(), Overridable: true, Sentence: divergence(a, b),
-					Change: "a forced failover that names its target loses the transactions of the other one",
+					Rule: "divergent", Subject: a.addr(), Overridable: true, Message: divergence(a, b),
+					Remedy: "a forced failover that names its target loses the transactions of the other one",
 				})
 			}
 		}
@@ -248,8 +248,8 @@ func (ch *choice) refuseNobody() {
 		case ch.p.Server(target).Ignore:
 			sentence = fmt.Sprintf("%s is ignored by a server rule", target)
 		}
-		ch.refusals = append(ch.refusals, Refusal{Rule: "target", Subject: target, Sentence: sentence,
-			Change: "name one of its replicas"})
+		ch.refusals = append(ch.refusals, Refusal{Rule: "target", Subject: target, Message: sentence,
+			Remedy: "name one of its replicas"})
 		return
 	}
 	change := "nothing can be promoted until a replica can be read"
@@ -260,8 +260,8 @@ func (ch *choice) refuseNobody() {
 		change += "; Remora decides again while they catch up"
 	}
 	ch.refusals = append(ch.refusals, Refusal{
-		Rule: "no_candidate", Sentence: fmt.Sprintf("no instance of cluster %s can be promoted",
-			ch.s.Cluster), Change: change,
+		Rule: "no_candidate", Message: fmt.Sprintf("no instance of cluster %s can be promoted",
+			ch.s.Cluster), Remedy: change,
 	})
 	for _, x := range ch.all {
 		ch.refusals = append(ch.refusals, x.refusals...)

@@ -17,7 +17,7 @@ var clientProblems = []Problem{
 		Code: "ProxyCannotUseServer", Priority: broken,
 		Meaning: "A ProxySQL cannot connect to a server, shuns it, or gets errors for most statements. Its clients " +
 			"fail even if Remora can use the server.",
-		Action: "Read stats_mysql_errors and the log of that ProxySQL.",
+		Remedy: "Read stats_mysql_errors and the log of that ProxySQL.",
 		match: func(f *facts) []hit {
 			return each(f.members(), func(i *topology.Instance) (string, bool) {
 				var words []string
@@ -34,7 +34,7 @@ var clientProblems = []Problem{
 		Code: "ApplicationCannotLogIn", Priority: broken,
 		Meaning: "A user of ProxySQL can log in to the primary, but not to another server. That server gets no reads, " +
 			"and Remora prefers other candidates.",
-		Action: "Create or unlock the account there, or load its authentication plugin.",
+		Remedy: "Create or unlock the account there, or load its authentication plugin.",
 		match: func(f *facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				words := describeRefusedUsers(f, i.Addr)
@@ -47,7 +47,7 @@ var clientProblems = []Problem{
 // failureAt returns why a proxy cannot use a server as its writer or reader; nil if it can.
 func failureAt(p topology.Proxy, a topology.Addr, asWriter bool) *topology.ServerFailure {
 	for n := range p.Failures {
-		if x := &p.Failures[n]; x.Server == a && x.IsWriter == asWriter && !p.Silent {
+		if x := &p.Failures[n]; x.Server == a && x.Writer == asWriter && !p.Silent {
 			return x
 		}
 	}
@@ -56,11 +56,11 @@ func failureAt(p topology.Proxy, a topology.Addr, asWriter bool) *topology.Serve
 
 func describeProxyFailure(p topology.Proxy, x *topology.ServerFailure) string {
 	switch {
-	case x.IsLagged:
+	case x.Lagged:
 		return fmt.Sprintf("the ProxySQL of %s shuns %s because of max_replication_lag", p.Node, x.Server)
 	case x.Errno != 0:
 		return fmt.Sprintf("the ProxySQL of %s gets error %d from %s", p.Node, x.Errno, x.Server)
-	case x.IsShunned:
+	case x.Shunned:
 		return fmt.Sprintf("the ProxySQL of %s shuns %s", p.Node, x.Server)
 	}
 	return fmt.Sprintf("the ProxySQL of %s cannot connect to %s", p.Node, x.Server)
@@ -78,7 +78,7 @@ func writerFailure(f *facts, p topology.Proxy) (cause, action string) {
 		return cause + " " + phrase.Sentence(users), fmt.Sprintf("Create or unlock the account on %s. If its plugin is "+
 			"missing, change it with ALTER USER and IDENTIFIED WITH.", f.primary)
 	}
-	if x.IsLagged {
+	if x.Lagged {
 		return cause, fmt.Sprintf("Set max_replication_lag to 0 for the writer hostgroup in the ProxySQL of %s.", p.Node)
 	}
 	if x.Errno != 0 {
@@ -157,7 +157,7 @@ func privilegedSessions(f *facts) []check {
 	for _, s := range t.Privileged {
 		all = append(all, s.String())
 		// An administrator's session is active whenever somebody looks at the server.
-		if s.IsActive && s.User != "root" {
+		if s.Active && s.User != "root" {
 			active = append(active, s.String())
 		}
 	}
@@ -167,9 +167,9 @@ func privilegedSessions(f *facts) []check {
 	}
 	return []check{unmet(name, Refusal{
 		Rule: "privileged_session", Subject: f.primary, Overridable: true,
-		Sentence: fmt.Sprintf("%s is working on %s and can write in spite of read_only, so it could change the old "+
+		Message: fmt.Sprintf("%s is working on %s and can write in spite of read_only, so it could change the old "+
 			"primary after the switchover", phrase.List(active), f.primary),
-		Change: "stop that tool, revoke READ_ONLY ADMIN from its account, add it to mysql.keep_sessions_of if it " +
+		Remedy: "stop that tool, revoke READ_ONLY ADMIN from its account, add it to mysql.keep_sessions_of if it " +
 			"only reads, or force it",
 	})}
 }

@@ -23,13 +23,13 @@ func TestRepairs(t *testing.T) {
 		{"a writable replica is closed", primary("a").replica("b", writable()), "set read only b:3306"},
 		{"an old primary that comes back writable is closed first", primary("b").replica("c").orphan("a", writable()), "set read only a:3306"},
 		{"an old primary that comes back read-only follows the new one", primary("b").replica("c").orphan("a"), "repoint a:3306 to b:3306"},
-		{"an old primary with extra transactions does not follow", primary("b").replica("c").orphan("a", has("", "0-1-105")), "save extra a:3306"},
+		{"an old primary with extra transactions does not follow", primary("b").replica("c").orphan("a", has("", "0-1-105")), "save errant a:3306"},
 		{"an old primary does not follow if the policy is manual", primary("b").replica("c").orphan("a").policy(manual), ""},
 		{"a writable old primary is closed even if the policy is manual", primary("b").replica("c").orphan("a", writable()).policy(manual), "set read only a:3306"},
 		{"an old primary in downtime does not follow", primary("b").replica("c").orphan("a").downtime("a"), ""},
 		{"a replica of a dead former primary is moved", primary("b").replica("c", under("a")).orphan("a").kill("a"), "repoint c:3306 to b:3306"},
 		{"a replica is moved together with its own replicas", primary("b").replica("c", under("a")).replica("d", under("c")).orphan("a").kill("a"), "repoint c:3306 to b:3306"},
-		{"a replica with extra transactions is not moved", primary("b").replica("c", under("a"), has("0-1-105", "0-1-105")).orphan("a").kill("a"), "save extra c:3306"},
+		{"a replica with extra transactions is not moved", primary("b").replica("c", under("a"), has("0-1-105", "0-1-105")).orphan("a").kill("a"), "save errant c:3306"},
 		{"a source outside of the cluster is left alone", primary("b").replica("c", under("x")), ""},
 		{"the orphans of a dead intermediate", primary("a").replica("b").replica("c", under("b")).kill("b"), "repoint c:3306 to a:3306"},
 		{"a repoint that was cut short is finished", primary("a").replica("b", threads(topology.ThreadNo, topology.ThreadNo), untried()).replica("c"), "repoint b:3306 to a:3306"},
@@ -136,7 +136,7 @@ func TestAdopt(t *testing.T) {
 			if route.Writer != tt.want || (refusal == nil) != (tt.refusal == "") {
 				t.Fatalf("adopted %q, refusal %v", route.Writer, refusal)
 			}
-			if refusal != nil && (!strings.Contains(refusal.Sentence, tt.refusal) || refusal.Change == "") {
+			if refusal != nil && (!strings.Contains(refusal.Message, tt.refusal) || refusal.Remedy == "") {
 				t.Errorf("%s does not say %q", refusal, tt.refusal)
 			}
 			if d := decide(tt.b); d.Intent != nil || len(d.Refusals) != 1 || d.Refusals[0].Rule != "route" {
@@ -155,14 +155,14 @@ func TestTheDefaultPolicyIsValid(t *testing.T) {
 
 func TestValidateReportsEachInvalidKey(t *testing.T) {
 	p := policy.Default()
-	p.Failover, p.Lag.WhenAll, p.Detection.MissedHeartbeats, p.WaitCount = "maybe", "hope", 0.5, 0
-	p.Detection.Fresh, p.Switchover.Drain = 1, p.Switchover.Timeout
+	p.Failover, p.Lag.IfAllLagging, p.Detection.MissedHeartbeats, p.WaitCount = "maybe", "hope", 0.5, 0
+	p.Detection.MaxAge, p.Switchover.Drain = 1, p.Switchover.Timeout
 	p.Servers = []policy.ServerRule{{Match: "db-*"}, {Match: "[", Promotion: "love", Weight: -1}}
 	want := []string{
-		`detection.beats: 0.5 is not allowed, want at least 1: between two heartbeats silence means nothing`,
-		`detection.fresh: 1ns is not allowed, want at least detection.interval + detection.timeout (750ms), or a slow answer is never fresh`,
+		`detection.missed_heartbeats: 0.5 is not allowed, want at least 1: between two heartbeats silence means nothing`,
+		`detection.max_age: 1ns is not allowed, want at least detection.interval + detection.timeout (750ms), or a slow answer is never fresh`,
 		`failover: "maybe" is not allowed, want automatic, manual`,
-		`lag.when_all: "hope" is not allowed, want wait, fail, promote`,
+		`lag.if_all_lagging: "hope" is not allowed, want wait, fail, promote`,
 		`switchover.drain: 10s is not allowed, want less than switchover.timeout (10s), or no time is left to switch`,
 		`wait_count: 0 is not allowed, want at least 1`,
 		`servers[1].match: "[" is not allowed, want a shell pattern of host or host:port, such as db-*.example.org`,

@@ -45,18 +45,18 @@ func decideFailover(f *facts, why Finding) Decision {
 	d.Refusals = append(failoverGuards(f), ch.refusals...)
 	if why.Recovery != KindFailover && len(d.Refusals) == 0 {
 		d.Refusals = append(d.Refusals, Refusal{Rule: "reported_only", Subject: f.primary,
-			Sentence: string(why.Code) + " is not acted upon", Change: "a forced failover"})
+			Message: string(why.Code) + " is not acted upon", Remedy: "a forced failover"})
 	}
 	if ch.best != nil {
 		d.Loss = ch.expectedLoss()
 	}
 	if len(d.Refusals) > 0 {
-		d.Sentence = fmt.Sprintf("%s: %s; no failover: %s", f.s.Cluster, why.Sentence, d.Refusals[0])
+		d.Message = fmt.Sprintf("%s: %s; no failover: %s", f.s.Cluster, why.Message, d.Refusals[0])
 		return d
 	}
-	d.Intent = newIntent(f, KindFailover, &ch, why.Sentence)
+	d.Intent = newIntent(f, KindFailover, &ch, why.Message)
 	d.Intent.Code, d.Intent.Evidence = why.Code, why.Evidence
-	d.Sentence = fmt.Sprintf("%s: %s; failing over to %s", f.s.Cluster, why.Sentence, ch.best.addr())
+	d.Message = fmt.Sprintf("%s: %s; failing over to %s", f.s.Cluster, why.Message, ch.best.addr())
 	return d
 }
 
@@ -72,9 +72,9 @@ func failoverGuards(f *facts) []Refusal {
 	var list []Refusal
 	if m := member(f.prim); m != "" {
 		list = append(list, Refusal{
-			Rule: "member", Subject: f.primary, Sentence: fmt.Sprintf("%s is managed by %s, which elects its own primary",
+			Rule: "member", Subject: f.primary, Message: fmt.Sprintf("%s is managed by %s, which elects its own primary",
 				f.primary, m),
-			Change: "use the tools of that cluster",
+			Remedy: "use the tools of that cluster",
 		})
 	}
 	if r := inactive(f); r != nil {
@@ -82,15 +82,15 @@ func failoverGuards(f *facts) []Refusal {
 	}
 	if f.p.Failover != policy.Automatic {
 		list = append(list, Refusal{
-			Rule: "manual", Subject: f.primary, Sentence: fmt.Sprintf("the policy of cluster %s is failover: %s", f.s.Cluster,
+			Rule: "manual", Subject: f.primary, Message: fmt.Sprintf("the policy of cluster %s is failover: %s", f.s.Cluster,
 				f.p.Failover),
-			Change: fmt.Sprintf("run `remora failover %s`, or set failover: automatic", f.s.Cluster), Overridable: true,
+			Remedy: fmt.Sprintf("run `remora failover %s`, or set failover: automatic", f.s.Cluster), Overridable: true,
 		})
 	}
 	if words := describeDowntime(f, f.primary); words != "" {
 		list = append(list, Refusal{
-			Rule: "downtime", Subject: f.primary, Sentence: "primary " + words,
-			Change: fmt.Sprintf("run `remora downtime end %s %s`, or `remora failover %s`", f.s.Cluster, f.primary,
+			Rule: "downtime", Subject: f.primary, Message: "primary " + words,
+			Remedy: fmt.Sprintf("run `remora downtime end %s %s`, or `remora failover %s`", f.s.Cluster, f.primary,
 				f.s.Cluster), Overridable: true,
 		})
 	}
@@ -119,14 +119,14 @@ func antiFlap(f *facts) *Refusal {
 	}
 	ended := lastRecoveryEnd(f)
 	until := ended.Add(f.p.AntiFlap.D())
-	if !until.After(f.s.Taken) {
+	if !until.After(f.s.TakenAt) {
 		return nil
 	}
 	return &Refusal{
 		Rule: "anti_flap", Subject: f.primary, Overridable: true,
-		Sentence: fmt.Sprintf("failover %s ended %s, so there is no automatic failover until %s (anti_flap: %s)",
+		Message: fmt.Sprintf("failover %s ended %s, so there is no automatic failover until %s (anti_flap: %s)",
 			last.Intent.ID, f.ago(ended), until.UTC().Format("15:04:05 UTC"), f.p.AntiFlap),
-		Change: fmt.Sprintf("run `remora ack %s`, which allows it at once", f.s.Cluster),
+		Remedy: fmt.Sprintf("run `remora ack %s`, which allows it at once", f.s.Cluster),
 	}
 }
 
@@ -137,16 +137,16 @@ func decideRequestedFailover(f *facts) Decision {
 	ch := choose(f, q)
 	d := Decision{Candidates: ch.list(), Refusals: refuseRepeated(f), Wait: ch.wait}
 	if req.Kind != KindFailover {
-		d.Refusals = append(d.Refusals, Refusal{Rule: "request", Sentence: fmt.Sprintf("a request of kind %q is unknown",
-			req.Kind), Change: "request a failover or a switchover"})
+		d.Refusals = append(d.Refusals, Refusal{Rule: "request", Message: fmt.Sprintf("a request of kind %q is unknown",
+			req.Kind), Remedy: "request a failover or a switchover"})
 	}
 	if m := member(f.prim); m != "" {
 		d.Refusals = append(d.Refusals, failoverGuards(f)[0])
 	}
 	if !req.Force && !needsFailover(f) {
 		d.Refusals = append(d.Refusals, Refusal{
-			Rule: "alive", Subject: f.primary, Sentence: fmt.Sprintf("primary %s is not dead: %s", f.primary, signsOfLife(f)),
-			Change: "use a switchover, which loses nothing, or force the failover", Overridable: true,
+			Rule: "alive", Subject: f.primary, Message: fmt.Sprintf("primary %s is not dead: %s", f.primary, signsOfLife(f)),
+			Remedy: "use a switchover, which loses nothing, or force the failover", Overridable: true,
 		})
 	}
 	d.Refusals = append(d.Refusals, ch.refusals...)
@@ -154,12 +154,12 @@ func decideRequestedFailover(f *facts) Decision {
 		d.Loss = ch.expectedLoss()
 	}
 	if len(d.Refusals) > 0 {
-		d.Sentence = fmt.Sprintf("%s: failover of %s refused: %s", f.s.Cluster, f.primary, d.Refusals[0])
+		d.Message = fmt.Sprintf("%s: failover of %s refused: %s", f.s.Cluster, f.primary, d.Refusals[0])
 		return d
 	}
 	d.Intent = newIntent(f, KindFailover, &ch, requestReason(f, "failover"))
 	d.Intent.Evidence = append(observerEvidence(f, f.prim), replicaEvidence(f, f.primary)...)
-	d.Sentence = fmt.Sprintf("%s: failing over from %s to %s as %s asked", f.s.Cluster, f.primary, ch.best.addr(),
+	d.Message = fmt.Sprintf("%s: failing over from %s to %s as %s asked", f.s.Cluster, f.primary, ch.best.addr(),
 		byWhom(req))
 	return d
 }
@@ -183,7 +183,7 @@ func newIntent(f *facts, kind Kind, ch *choice, reason string) *Intent {
 	in := &Intent{
 		ID: newID(f), Cluster: f.s.Cluster, Kind: kind,
 		From: f.primary, To: ch.best.addr(), Reason: reason, Replicas: replicaAddrs(f, f.primary),
-		At: f.s.Taken, Positions: f.positioning == byCoordinates{}, OutsideSources: outsideSources(f),
+		At: f.s.TakenAt, Positions: f.positioning == byCoordinates{}, OutsideSources: outsideSources(f),
 	}
 	if req := f.c.Request; req != nil {
 		in.Request, in.Forced, in.By, in.Chosen = req.ID, req.Force, byWhom(req), req.To != ""
@@ -195,7 +195,7 @@ func newIntent(f *facts, kind Kind, ch *choice, reason string) *Intent {
 		in.LastWritable = s.Since
 	}
 	if kind == KindSwitchover {
-		in.Deadline, in.Regroup = f.s.Taken.Add(switchoverTimeout(f).D()), regroup(f, ch.best.inst)
+		in.Deadline, in.Regroup = f.s.TakenAt.Add(switchoverTimeout(f).D()), regroup(f, ch.best.inst)
 	}
 	return in
 }
@@ -228,10 +228,10 @@ func refuseRepeated(f *facts) []Refusal {
 		return nil
 	}
 	return []Refusal{{
-		Rule: "repeated", Sentence: fmt.Sprintf("request %s was carried out before: %s, %s is primary", req.ID,
+		Rule: "repeated", Message: fmt.Sprintf("request %s was carried out before: %s, %s is primary", req.ID,
 			last.Outcome,
 			last.To),
-		Change: "send the request with a new id",
+		Remedy: "send the request with a new id",
 	}}
 }
 
@@ -240,7 +240,7 @@ const waiting = "waiting: "
 
 // OnlyWaits says that the step only waits for something that others must change. Its success does
 // not advance the plan.
-func (s Step) OnlyWaits() bool { return strings.HasPrefix(s.Why, waiting) }
+func (s Step) OnlyWaits() bool { return strings.HasPrefix(s.Reason, waiting) }
 
 // decideOpen never starts anything, because only one recovery runs at a time. A forced failover
 // changes the open one.
@@ -250,42 +250,42 @@ func decideOpen(f *facts) Decision {
 	if stages := remaining(f); len(stages) > 0 {
 		next = "next: " + stages[0].String()
 		if step := stages[0][0]; step.OnlyWaits() {
-			next = step.Why
+			next = step.Reason
 		}
 		next += describeFailure(f, stages[0])
 	}
-	d := Decision{Sentence: fmt.Sprintf("%s: %s %s from %s to %s is under way; %s", f.s.Cluster, in.Kind, in.ID, in.From,
+	d := Decision{Message: fmt.Sprintf("%s: %s %s from %s to %s is under way; %s", f.s.Cluster, in.Kind, in.ID, in.From,
 		in.To, next), Activity: next}
 	if req := f.c.Request; req != nil && !in.Is(req.ID) {
 		changed, no := overrideIntent(f)
 		if no == nil {
 			d.Intent = changed
-			d.Sentence = fmt.Sprintf("%s: %s %s continues to %s as %s asked", f.s.Cluster, in.Kind, in.ID, changed.To,
+			d.Message = fmt.Sprintf("%s: %s %s continues to %s as %s asked", f.s.Cluster, in.Kind, in.ID, changed.To,
 				changed.By)
 			return d
 		}
 		d.Refusals = append(d.Refusals, *no)
-		d.Checks = append(d.Checks, Check{Name: "no open recovery", Sentence: no.Sentence})
+		d.Checks = append(d.Checks, Check{Name: "no open recovery", Message: no.Message})
 	}
 	return d
 }
 
 func decideNoRoute(f *facts) Decision {
 	r := noRoute(f)
-	return Decision{Sentence: fmt.Sprintf("%s: %s", f.s.Cluster, r), Refusals: []Refusal{r}}
+	return Decision{Message: fmt.Sprintf("%s: %s", f.s.Cluster, r), Refusals: []Refusal{r}}
 }
 
 // noRoute says why a cluster has no primary yet.
 func noRoute(f *facts) Refusal {
 	r := Refusal{
 		Rule:   "route",
-		Change: "adopt the cluster: exactly one writable instance with the others replicating from it",
+		Remedy: "adopt the cluster: exactly one writable instance with the others replicating from it",
 	}
 	route, refusal := Adopt(f.c)
 	if refusal != nil {
-		r.Sentence, r.Change = refusal.Sentence, refusal.Change
+		r.Message, r.Remedy = refusal.Message, refusal.Remedy
 	} else {
-		r.Sentence = fmt.Sprintf("no writer is routed yet; %s can be adopted", route.Writer)
+		r.Message = fmt.Sprintf("no writer is routed yet; %s can be adopted", route.Writer)
 	}
 	return r
 }
@@ -312,15 +312,15 @@ func decideIdle(f *facts, findings []Finding) Decision {
 	if running != 1 {
 		replicate = "replicate"
 	}
-	d := Decision{Sentence: fmt.Sprintf("%s: %s is primary at epoch %d; %d of %s %s", f.s.Cluster, f.primary,
+	d := Decision{Message: fmt.Sprintf("%s: %s is primary at epoch %d; %d of %s %s", f.s.Cluster, f.primary,
 		f.s.Route.Epoch,
 		running, phrase.Count(under, "replica"), replicate)}
 	w := clientWrites(f)
 	switch {
 	case w.Possible != WritesPossible:
-		d.Sentence += "; " + w.String()
+		d.Message += "; " + w.String()
 	case len(findings) > 0 && findings[0].Priority < advice:
-		d.Sentence += "; " + findings[0].Sentence
+		d.Message += "; " + findings[0].Message
 	}
 	d.Wait = slices.ContainsFunc(findings, func(x Finding) bool {
 		return x.Instance == f.primary && (x.Code == "UnreachableMaster" ||
@@ -333,9 +333,9 @@ func decideIdle(f *facts, findings []Finding) Decision {
 	}
 	switch {
 	case d.Activity != "":
-		d.Sentence += "; " + d.Activity
+		d.Message += "; " + d.Activity
 	case w.Possible == WritesPossible:
-		d.Sentence += "; nothing to do"
+		d.Message += "; nothing to do"
 	}
 	return d
 }

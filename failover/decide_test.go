@@ -21,7 +21,7 @@ func refused(d Decision) []string {
 }
 
 func ended(ago time.Duration, kind Kind, ack bool) *Recovery {
-	r := &Recovery{Intent: Intent{ID: "main-5", Kind: kind}, Outcome: Succeeded, Ended: noon.Add(-ago)}
+	r := &Recovery{Intent: Intent{ID: "main-5", Kind: kind}, Outcome: Succeeded, EndedAt: noon.Add(-ago)}
 	if ack {
 		r.Acknowledged = &Acknowledgement{By: "ann"}
 	}
@@ -80,7 +80,7 @@ func TestAutomaticFailover(t *testing.T) {
 		{"long after a failover", dead().last(ended(time.Hour, KindFailover, false)), at("b"), nil},
 		{"soon after a switchover", dead().last(ended(time.Minute, KindSwitchover, false)), at("b"), nil},
 		{"diverged replicas", diverged(), "", []string{"divergent"}},
-		{"all lag and the policy fails", primary("a").replica("b", lag(time.Minute)).kill("a").change("b", func(st *topology.State) { st.Sources[0].Lag = ptr(topology.Duration(time.Minute)) }).policy(func(p *policy.Policy) { p.Lag.WhenAll = policy.WhenAllFail }), "", []string{"no_candidate", "lag"}},
+		{"all lag and the policy fails", primary("a").replica("b", lag(time.Minute)).kill("a").change("b", func(st *topology.State) { st.Sources[0].Lag = ptr(topology.Duration(time.Minute)) }).policy(func(p *policy.Policy) { p.Lag.IfAllLagging = policy.WhenAllFail }), "", []string{"no_candidate", "lag"}},
 		{"Group Replication", primary("a", with(func(st *topology.State) { st.ManagedBy = "group_replication" })).replica("b").kill("a"), "", []string{"member"}},
 		{"semi-sync, all replicas readable", primary("a").replica("b").replica("c").semiSync(1).kill("a"), at("b"), nil},
 		{"semi-sync, the one that died may have acknowledged", primary("a").replica("b").replica("c").replica("d").semiSync(1).kill("a", "d"), "", []string{"durability"}},
@@ -107,10 +107,10 @@ func TestAutomaticFailover(t *testing.T) {
 				to = d.Intent.To
 			}
 			if to != tt.to || !slices.Equal(refused(d), tt.refused) {
-				t.Errorf("%s\nto %q, refused by %q; want to %q, refused by %q", d.Sentence, to, refused(d), tt.to, tt.refused)
+				t.Errorf("%s\nto %q, refused by %q; want to %q, refused by %q", d.Message, to, refused(d), tt.to, tt.refused)
 			}
 			for _, r := range d.Refusals {
-				if r.Sentence == "" || r.Change == "" {
+				if r.Message == "" || r.Remedy == "" {
 					t.Errorf("a refusal without words: %+v", r)
 				}
 			}
@@ -174,7 +174,7 @@ func TestRequestedFailover(t *testing.T) {
 				got = d.Intent.To
 			}
 			if got != tt.to || !slices.Equal(refused(d), tt.refused) {
-				t.Errorf("%s\nto %q, refused by %q; want to %q, refused by %q", d.Sentence, got, refused(d), tt.to, tt.refused)
+				t.Errorf("%s\nto %q, refused by %q; want to %q, refused by %q", d.Message, got, refused(d), tt.to, tt.refused)
 			}
 		})
 	}
@@ -221,12 +221,12 @@ func TestSwitchoverChecks(t *testing.T) {
 		{"a lease over", fine().proxy("s1", func(p *topology.Proxy) { p.LeaseExpired = true }).ask(ask), []string{"proxies"}, false},
 		{"too few to acknowledge", primary("a").replica("b").semiSync(1).change("b", func(st *topology.State) {}).ask(ask), []string{"wait count"}, false},
 	}
-	lost := decide(fine().proxy("s1", func(p *topology.Proxy) { p.LeaseExpired = true }).ask(ask)).Sentence
+	lost := decide(fine().proxy("s1", func(p *topology.Proxy) { p.LeaseExpired = true }).ask(ask)).Message
 	if !strings.Contains(lost, "start the sidecar of s1") || !strings.Contains(lost, "remora node forget s1") {
 		t.Errorf("what to do about a lost node is not said: %s", lost)
 	}
 	// A ProxySQL that was never reached may serve clients. A restart would disconnect them.
-	wrong := decide(fine().proxy("s1", func(p *topology.Proxy) { p.Hung, p.NeverReached = true, true }).ask(ask)).Sentence
+	wrong := decide(fine().proxy("s1", func(p *topology.Proxy) { p.Hung, p.NeverReached = true, true }).ask(ask)).Message
 	if !strings.Contains(wrong, "correct proxysql.admin on s1") || strings.Contains(wrong, "restart") {
 		t.Errorf("what to do about a wrong address: %s", wrong)
 	}
@@ -235,7 +235,7 @@ func TestSwitchoverChecks(t *testing.T) {
 			d := decide(tt.b)
 			var unmet []string
 			for _, c := range d.Checks {
-				if c.Sentence == "" {
+				if c.Message == "" {
 					t.Errorf("check %s has no sentence", c.Name)
 				}
 				if !c.OK {
@@ -243,7 +243,7 @@ func TestSwitchoverChecks(t *testing.T) {
 				}
 			}
 			if !slices.Equal(unmet, tt.unmet) || (d.Intent != nil) != tt.begun {
-				t.Errorf("%s\nunmet %q, want %q; begun %v", d.Sentence, unmet, tt.unmet, d.Intent != nil)
+				t.Errorf("%s\nunmet %q, want %q; begun %v", d.Message, unmet, tt.unmet, d.Intent != nil)
 			}
 		})
 	}
@@ -264,8 +264,8 @@ func TestARefusedSwitchoverOfADeadPrimaryNamesTheNextCommand(t *testing.T) {
 		"perhaps it is not dead": {primary("a").replica("b").freeze("a", 0).ask(Request{ID: "r1", Kind: KindSwitchover}),
 			"`remora failover main`"},
 	} {
-		if d := decide(tt.b); d.Intent != nil || !strings.Contains(d.Refusals[0].Change, tt.want) {
-			t.Errorf("%s: %s\nwant %s", name, d.Sentence, tt.want)
+		if d := decide(tt.b); d.Intent != nil || !strings.Contains(d.Refusals[0].Remedy, tt.want) {
+			t.Errorf("%s: %s\nwant %s", name, d.Message, tt.want)
 		}
 	}
 }
@@ -293,7 +293,7 @@ func TestEveryCycleYieldsOneSentence(t *testing.T) {
 		{primary("a").replica("b").ask(Request{ID: "r", Kind: KindSwitchover, By: "ann"}), "main: switching over from a:3306 to b:3306 as ann asked, within 10s"},
 	}
 	for _, tt := range tests {
-		if got := decide(tt.b).Sentence; got != tt.want {
+		if got := decide(tt.b).Message; got != tt.want {
 			t.Errorf("%q\nwant %q", got, tt.want)
 		}
 		if strings.Contains(tt.want, "\n") {
@@ -305,7 +305,7 @@ func TestEveryCycleYieldsOneSentence(t *testing.T) {
 func TestAReplicaOfADeadReplicaIsPromoted(t *testing.T) {
 	chain := func() *build { return primary("a").replica("b").replica("c", under("b")) }
 	if d := decide(chain().kill("a", "b")); d.Intent == nil || d.Intent.To != at("c") {
-		t.Errorf("no failover to c: %s", d.Sentence)
+		t.Errorf("no failover to c: %s", d.Message)
 	}
 	if d := decide(chain().semiSync(1).kill("a", "b")); d.Intent != nil {
 		t.Errorf("b alone may have the last transactions, and %s is promoted", d.Intent.To)

@@ -19,7 +19,7 @@ func (b *build) until(t *testing.T, do Act) *build {
 			t.Fatalf("the plan has no %s", do)
 		}
 		b.perform(stages[0])
-		if slices.ContainsFunc(stages[0], func(s Step) bool { return s.Do == do }) {
+		if slices.ContainsFunc(stages[0], func(s Step) bool { return s.Act == do }) {
 			return b
 		}
 	}
@@ -30,7 +30,7 @@ func (b *build) until(t *testing.T, do Act) *build {
 // returns makes a killed server answer again.
 func (b *build) returns(name string, opts ...option) *build {
 	i := b.inst(name)
-	i.Reach, i.ReadAt = topology.Up, b.c.Snapshot.Taken
+	i.Reach, i.ReadAt = topology.Up, b.c.Snapshot.TakenAt
 	for k := range i.Views {
 		i.Views[k].Reach, i.Views[k].Failures, i.Views[k].Error = topology.Answered, 0, ""
 	}
@@ -181,7 +181,7 @@ func TestTheNewPrimaryDiesBeforeTheFailoverHasEnded(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := primary("a").replica("b").replica("c").replica("d").kill("a").begin().until(t, CommitRoute)
 			if moved {
-				b.effect(Step{Do: Repoint, Target: at("c"), Source: at("b")})
+				b.effect(Step{Act: Repoint, Target: at("c"), Source: at("b")})
 			}
 			b.pass(time.Second).kill("b")
 			if words := NewPrimaryDeath(&b.c); words != "b:3306 died before the failover had ended" {
@@ -190,7 +190,7 @@ func TestTheNewPrimaryDiesBeforeTheFailoverHasEnded(t *testing.T) {
 			b.conclude(NewPrimaryDeath(&b.c))
 			d := Decide(&b.c, Analyze(&b.c))
 			if d.Intent == nil {
-				t.Fatalf("nothing is begun: %s", d.Sentence)
+				t.Fatalf("nothing is begun: %s", d.Message)
 			}
 			if d.Intent.From != at("b") || d.Intent.To != at("c") || len(d.Loss) == 0 {
 				t.Errorf("from %s to %s, loss %q", d.Intent.From, d.Intent.To, d.Loss)
@@ -208,14 +208,14 @@ func TestTheNewPrimaryDiesAfterTheFailoverHasEnded(t *testing.T) {
 	b := primary("a").replica("b").replica("c").kill("a").begin().until(t, Repoint).pass(time.Second)
 	b.conclude(NewPrimaryDeath(&b.c))
 	b.pass(time.Second).kill("b")
-	if d := Decide(&b.c, Analyze(&b.c)); d.Intent != nil || !strings.Contains(d.Sentence, "no automatic failover until") {
-		t.Errorf("the sentence is %q", d.Sentence)
+	if d := Decide(&b.c, Analyze(&b.c)); d.Intent != nil || !strings.Contains(d.Message, "no automatic failover until") {
+		t.Errorf("the sentence is %q", d.Message)
 	}
 }
 
 // conclude ends the open recovery as the ledger does.
 func (b *build) conclude(problem string) {
-	b.c.Last = &Recovery{Intent: *b.c.Intent, Outcome: Succeeded, To: b.c.Intent.To, Ended: b.c.Snapshot.Taken,
+	b.c.Last = &Recovery{Intent: *b.c.Intent, Outcome: Succeeded, To: b.c.Intent.To, EndedAt: b.c.Snapshot.TakenAt,
 		Error: problem}
 	b.c.Intent = nil
 }

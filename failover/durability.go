@@ -19,7 +19,7 @@ import (
 const promptly = 500 * time.Millisecond
 
 // isEarly says that the recovery started less than `promptly` ago.
-func isEarly(p *planner) bool { return p.s.Taken.Before(p.recoveryStart().Add(promptly)) }
+func isEarly(p *planner) bool { return p.s.TakenAt.Before(p.recoveryStart().Add(promptly)) }
 
 // stopSteps stop replication from the old primary, so that it can commit nothing more. An old
 // primary that answers first gets time to become read-only: its replicas then receive its last
@@ -57,8 +57,8 @@ func stopStep(p *planner, i *topology.Instance) (Step, bool) {
 		return Step{}, false
 	}
 	return Step{
-		Do: StopReceiving, Target: i.Addr, Source: source, Wait: policy.Duration(acts[StopReceiving].Limit), Optional: true,
-		Why: fmt.Sprintf("%s no longer acknowledges writes of %s", i.Addr, p.in.From),
+		Act: StopReceiving, Target: i.Addr, Source: source, Wait: policy.Duration(acts[StopReceiving].Limit), Optional: true,
+		Reason: fmt.Sprintf("%s no longer acknowledges writes of %s", i.Addr, p.in.From),
 	}, true
 }
 

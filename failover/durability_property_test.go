@@ -44,7 +44,7 @@ func TestAStaleProxyIsLeftBehindOnlyWhenTooFewMightAcknowledge(t *testing.T) {
 				return
 			}
 			for _, s := range stages[0] {
-				if s.Do == Promote || s.Do == CommitRoute {
+				if s.Act == Promote || s.Act == CommitRoute {
 					might := 0
 					for _, yes := range receives {
 						if yes {
@@ -58,7 +58,7 @@ func TestAStaleProxyIsLeftBehindOnlyWhenTooFewMightAcknowledge(t *testing.T) {
 						}
 					}
 				}
-				if s.Do == CloseProxies {
+				if s.Act == CloseProxies {
 					b.acknowledge()
 					p := b.proxyOf("s2")
 					p.Epoch, p.Mode = routeEpoch, topology.Open
@@ -68,10 +68,10 @@ func TestAStaleProxyIsLeftBehindOnlyWhenTooFewMightAcknowledge(t *testing.T) {
 					continue
 				}
 				b.effect(s)
-				if s.Do == StopReceiving || s.Do == Drain || s.Do == Repoint || s.Do == Promote {
+				if s.Act == StopReceiving || s.Act == Drain || s.Act == Repoint || s.Act == Promote {
 					receives[s.Target] = false
 				}
-				if b.c.Intent == nil || s.Do == CommitRoute {
+				if b.c.Intent == nil || s.Act == CommitRoute {
 					return
 				}
 			}
@@ -120,13 +120,13 @@ func TestUnderSemiSyncNobodyIsPromotedWithoutAllThatWasReceived(t *testing.T) {
 			}
 			for _, s := range stages[0] {
 				i := b.c.Snapshot.Instance(s.Target)
-				if s.Do == Promote {
+				if s.Act == Promote {
 					promoted++
 					if had := b.c.Snapshot.State(s.Target).Received(); !had.Contains(all) {
 						t.Fatalf("%s with %s, and %s was received", s, had, all)
 					}
 				}
-				if i != nil && !i.Fresh() && s.Do != Retarget && s.Do != CommitRoute {
+				if i != nil && !i.Fresh() && s.Act != Retarget && s.Act != CommitRoute {
 					waited++
 					continue // the step fails, because the server does not answer
 				}

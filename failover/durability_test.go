@@ -44,7 +44,7 @@ func (b *build) acknowledge() *build {
 // stop has the effect of StopReceiving on replicas.
 func (b *build) stop(names ...string) *build {
 	for _, name := range names {
-		b.effect(Step{Do: StopReceiving, Target: at(name), Source: at("a")})
+		b.effect(Step{Act: StopReceiving, Target: at(name), Source: at("a")})
 	}
 	return b
 }
@@ -55,14 +55,14 @@ func TestTheDurabilityFenceReplacesTheWaitForASilentProxy(t *testing.T) {
 		"repoint c:3306 to b:3306", "promote b:3306", "commit route b:3306", "conclude")
 	b.acknowledge().stop("b", "c")
 	expectPlan(t, Remaining(&b.c), "repoint c:3306 to b:3306", "promote b:3306", "commit route b:3306", "conclude")
-	why := Remaining(&b.c)[1][0].Why
+	why := Remaining(&b.c)[1][0].Reason
 	if !strings.Contains(why, "s2 did not acknowledge") {
 		t.Errorf("the promotion does not name who was not waited for: %s", why)
 	}
 	for b.c.Intent != nil {
 		stage := Remaining(&b.c)[0]
-		if stage[0].Do == CloseProxies {
-			t.Fatalf("it waits: %s", stage[0].Why)
+		if stage[0].Act == CloseProxies {
+			t.Fatalf("it waits: %s", stage[0].Reason)
 		}
 		b.perform(stage)
 	}
@@ -146,10 +146,10 @@ func TestWhatPreventsTheDurabilityFence(t *testing.T) {
 			}
 			first := Remaining(&b.c)[0][0]
 			switch {
-			case tt.why == "" && first.Do == CloseProxies:
-				t.Errorf("it waits: %s", first.Why)
-			case tt.why != "" && (first.Do != CloseProxies || !strings.Contains(first.Why, tt.why)):
-				t.Errorf("%s: %q, which does not say %q", first, first.Why, tt.why)
+			case tt.why == "" && first.Act == CloseProxies:
+				t.Errorf("it waits: %s", first.Reason)
+			case tt.why != "" && (first.Act != CloseProxies || !strings.Contains(first.Reason, tt.why)):
+				t.Errorf("%s: %q, which does not say %q", first, first.Reason, tt.why)
 			}
 		})
 	}
@@ -176,16 +176,16 @@ func TestReplicasThatMayStillStartAreStopped(t *testing.T) {
 		t.Errorf("of one that is frozen the first stage is %s", first)
 	}
 	b.proxyOf("s2").LeaseExpired = true
-	if first := Remaining(&b.c)[0]; first[0].Do == CloseProxies {
-		t.Errorf("it is waited for longer than the lease: %s", first[0].Why)
+	if first := Remaining(&b.c)[0]; first[0].Act == CloseProxies {
+		t.Errorf("it is waited for longer than the lease: %s", first[0].Reason)
 	}
 }
 
 func TestWithAsyncAFailoverWaitsForEachLease(t *testing.T) {
 	b := stale(func(b *build) { b.c.Policy.Durability = policy.Async }).acknowledge().stop("b", "c").pass(time.Second)
 	first := Remaining(&b.c)[0]
-	if first.String() != "proxies: writer fenced" || strings.Contains(first[0].Why, "durability") {
-		t.Errorf("the first stage is %s: %s", first, first[0].Why)
+	if first.String() != "proxies: writer fenced" || strings.Contains(first[0].Reason, "durability") {
+		t.Errorf("the first stage is %s: %s", first, first[0].Reason)
 	}
 }
 

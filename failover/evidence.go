@@ -13,7 +13,7 @@ func (f *facts) ago(t time.Time) string {
 	if t.IsZero() {
 		return "never"
 	}
-	return phrase.Duration(f.s.Taken.Sub(t)) + " ago"
+	return phrase.Duration(f.s.TakenAt.Sub(t)) + " ago"
 }
 
 var reachWords = map[topology.Reach]string{
@@ -74,7 +74,7 @@ func orUnknown(t topology.Thread) string {
 func observersOfFailure(f *facts, i *topology.Instance) []string {
 	var names []string
 	for _, v := range i.Views {
-		if f.s.Taken.Sub(v.At) <= f.p.Detection.Fresh.D() && v.Dead(f.p.Detection.Timeouts) {
+		if f.s.TakenAt.Sub(v.At) <= f.p.Detection.MaxAge.D() && v.Dead(f.p.Detection.FailureThreshold) {
 			names = append(names, v.Observer)
 		}
 	}

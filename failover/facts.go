@@ -177,9 +177,9 @@ func (f *facts) dead(a topology.Addr) bool {
 	return i != nil && i.Reach == topology.Down && len(f.receivers(a)) == 0
 }
 
-// closed says that a server refuses the writes of applications. On MySQL this requires
+// isFullyReadOnly says that a server refuses the writes of applications. On MySQL this requires
 // super_read_only, because accounts with SUPER or CONNECTION_ADMIN can write in spite of read_only.
-func closed(st *topology.State) bool {
+func isFullyReadOnly(st *topology.State) bool {
 	if st == nil {
 		return false
 	}
@@ -198,7 +198,7 @@ func delayed(st *topology.State) bool {
 // downtime is the current downtime of an instance; nil without one.
 func (f *facts) downtime(a topology.Addr) *Downtime {
 	for i := range f.c.Downtime {
-		if d := &f.c.Downtime[i]; d.Instance == a && d.Until.After(f.s.Taken) {
+		if d := &f.c.Downtime[i]; d.Instance == a && d.Until.After(f.s.TakenAt) {
 			return d
 		}
 	}

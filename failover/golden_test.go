@@ -71,19 +71,19 @@ func transcript(c *Case) string {
 	for _, l := range topology.Lines(&c.Snapshot) {
 		fmt.Fprintln(&w, l)
 	}
-	fmt.Fprintln(&w, "\n"+v.Decision.Sentence)
+	fmt.Fprintln(&w, "\n"+v.Decision.Message)
 	section(&w, "findings", v.Findings, func(x Finding) string {
-		return fmt.Sprintf("%d %s: %s", x.Priority, x.Code, x.Sentence) + "\n" + indented(x.Evidence)
+		return fmt.Sprintf("%d %s: %s", x.Priority, x.Code, x.Message) + "\n" + indented(x.Evidence)
 	})
 	section(&w, "candidates", v.Decision.Candidates, func(x Candidate) string {
-		if !x.Fit {
+		if !x.Eligible {
 			return fmt.Sprintf("- %s\n", x.Addr)
 		}
 		return fmt.Sprintf("+ %s: %s\n", x.Addr, strings.Join(x.Rank, "; "))
 	})
 	section(&w, "refusals", v.Decision.Refusals, func(r Refusal) string { return fmt.Sprintf("%s: %s\n", r.Rule, r) })
 	section(&w, "checks", v.Decision.Checks, func(x Check) string {
-		return fmt.Sprintf("%v %s: %s\n", x.OK, x.Name, x.Sentence)
+		return fmt.Sprintf("%v %s: %s\n", x.OK, x.Name, x.Message)
 	})
 	section(&w, "loss", v.Decision.Loss, func(s string) string { return s + "\n" })
 	section(&w, "plan", v.Plan, func(s Stage) string { return stepLines(s) })
@@ -123,7 +123,7 @@ func stepLines(s Stage) string {
 		if step.Optional {
 			line += " [optional]"
 		}
-		lines = append(lines, line+": "+step.Why+"\n")
+		lines = append(lines, line+": "+step.Reason+"\n")
 	}
 	return strings.Join(lines, "  & ")
 }

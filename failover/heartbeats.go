@@ -86,7 +86,7 @@ func PlanHeartbeat(c *Case) (plan HeartbeatPlan) {
 }
 
 // mayReplicateHeartbeats says that a heartbeat can do no harm. Without GTID, an old primary with an
-// extra heartbeat could never rejoin, and without save_extra not by itself. In a pause or downtime,
+// extra heartbeat could never rejoin, and without save_errant not by itself. In a pause or downtime,
 // somebody may rely on an idle log. A transaction of Remora could collide with those of an outside
 // source.
 func mayReplicateHeartbeats(f *facts) bool {
@@ -94,7 +94,7 @@ func mayReplicateHeartbeats(f *facts) bool {
 		return i.State != nil && i.State.Flavor == "mysql" && i.State.BinlogFormat == "STATEMENT"
 	}
 	return inactive(f) == nil && f.downtime(f.primary) == nil && f.positioning.canMoveReplicas() &&
-		f.p.Repair.SaveExtra && len(outsideSources(f)) == 0 && f.prim.State.GTIDMode == "ON" &&
+		f.p.Repair.SaveErrant && len(outsideSources(f)) == 0 && f.prim.State.GTIDMode == "ON" &&
 		!slices.ContainsFunc(f.members(), refusesRows)
 }
 
@@ -131,7 +131,7 @@ func heartbeatOf(f *facts, a topology.Addr) *ReplicaHeartbeat {
 
 // measuredLag returns the lag that the heartbeats or the lag query show; 0 if it was not measured.
 func measuredLag(f *facts, a topology.Addr) time.Duration {
-	if r := heartbeatOf(f, a); r != nil && f.s.Taken.Sub(r.At) < f.p.Heartbeat.Interval.D()+measuredFor {
+	if r := heartbeatOf(f, a); r != nil && f.s.TakenAt.Sub(r.At) < f.p.Heartbeat.Interval.D()+measuredFor {
 		return r.Lag.D()
 	}
 	return 0
@@ -144,7 +144,7 @@ const stallReportedAfter = 3 * time.Second
 func stallOf(f *facts) *Stall {
 	s := f.c.Heartbeats.Stall
 	if s == nil || f.c.Intent != nil || f.c.Heartbeats.Primary != f.primary || !f.prim.Fresh() ||
-		!f.prim.State.Writable() || s.Seen.Sub(s.Since) < stallReportedAfter || f.s.Taken.Sub(s.Seen) > measuredFor {
+		!f.prim.State.Writable() || s.Seen.Sub(s.Since) < stallReportedAfter || f.s.TakenAt.Sub(s.Seen) > measuredFor {
 		return nil
 	}
 	return s
@@ -159,7 +159,7 @@ func describeStall(f *facts, s *Stall) string {
 		StalledByStorage:         "no lock, replica or large transaction explains it, so its disk probably hangs or is full",
 	}[s.Cause]
 	return fmt.Sprintf("primary %s has committed nothing for %s: %s%s", f.primary,
-		phrase.Duration(f.s.Taken.Sub(s.Since)), cause,
+		phrase.Duration(f.s.TakenAt.Sub(s.Since)), cause,
 		phrase.Colon(s.Error))
 }
 
@@ -175,18 +175,18 @@ func cannotCommit(f *facts) bool {
 func writesThatStall(f *facts, s *Stall) Writes {
 	w := impossible(phrase.Sentence(describeStall(f, s)), "")
 	w.Since = s.Since
-	left := f.p.Heartbeat.FailoverAfter.D() - f.s.Taken.Sub(s.Since)
+	left := f.p.Heartbeat.FailoverAfter.D() - f.s.TakenAt.Sub(s.Since)
 	switch {
 	case s.Cause == StalledByLock:
-		w.Action = fmt.Sprintf("End that session on %s. A failover would not help.", f.primary)
+		w.Remedy = fmt.Sprintf("End that session on %s. A failover would not help.", f.primary)
 	case s.Cause == StalledByAcknowledgement:
-		w.Action = stalledReplicasAction(f)
+		w.Remedy = stalledReplicasAction(f)
 	case s.Cause == StalledByTransaction:
-		w.Action = "Wait for the commit. " + forcedFailoverAdvice(f, "If the disk has failed")
+		w.Remedy = "Wait for the commit. " + forcedFailoverAdvice(f, "If the disk has failed")
 	case left > 0 && f.prim.State.GTIDMode == "ON" && len(heldBack(f)) == 0:
 		w.Cause += fmt.Sprintf(" Remora fails over in %s, unless a commit succeeds.", phrase.Duration(left))
 	default:
-		w.Action = fmt.Sprintf("Check the disk of %s. ", f.primary) + forcedFailoverAdvice(f, "If that takes too long")
+		w.Remedy = fmt.Sprintf("Check the disk of %s. ", f.primary) + forcedFailoverAdvice(f, "If that takes too long")
 	}
 	return w
 }
@@ -201,7 +201,7 @@ func refuseUnfenced(f *facts) []Refusal {
 	for _, p := range f.s.Proxies {
 		if p.Hung && !p.RoutesNothing() {
 			cause, action := closedProxy(f, p)
-			list = append(list, Refusal{Rule: "proxies", Sentence: phrase.Clause(cause), Change: phrase.Clause(action)})
+			list = append(list, Refusal{Rule: "proxies", Message: phrase.Clause(cause), Remedy: phrase.Clause(action)})
 		}
 	}
 	return list
@@ -213,7 +213,7 @@ var heartbeatProblems = []Problem{
 		Code: "PrimaryCannotCommit", Priority: urgent, Recovery: KindFailover,
 		Meaning: "The primary answers, but has committed nothing for heartbeat.failover_after. No lock, missing " +
 			"acknowledgement or large transaction explains that.",
-		Action: "Remora fails over, unless `remora status` asks you to do something. Then check the disk.",
+		Remedy: "Remora fails over, unless `remora status` asks you to do something. Then check the disk.",
 		match: func(f *facts) []hit {
 			return hits(cannotCommit(f), func() hit { return hit{f.primary, describeStall(f, stallOf(f)), nil} })
 		},
@@ -221,7 +221,7 @@ var heartbeatProblems = []Problem{
 	{
 		Code: "PrimaryCommitsStalled", Priority: urgent,
 		Meaning: "The primary answers, but neither Remora's heartbeat nor any other transaction commits.",
-		Action:  "Remove the cause that the message names.",
+		Remedy:  "Remove the cause that the message names.",
 		match: func(f *facts) []hit {
 			s := stallOf(f)
 			return hits(s != nil && s.Cause != StalledByAcknowledgement && !cannotCommit(f), func() hit {
@@ -233,7 +233,7 @@ var heartbeatProblems = []Problem{
 		Code: "HeartbeatUnavailable", Priority: advice,
 		Meaning: "Remora cannot use its heartbeat table. It does not notice a full disk or a replica that skips " +
 			"transactions, and uses the lag that the replicas report.",
-		Action: "Grant the privileges that `remora doctor` names. See docs/privileges.md#heartbeats.",
+		Remedy: "Grant the privileges that `remora doctor` names. See docs/privileges.md#heartbeats.",
 		match: func(f *facts) []hit {
 			h := &f.c.Heartbeats
 			return hits(h.Primary == f.primary && h.Unavailable != "", func() hit {

@@ -60,7 +60,7 @@ func TestAPrimaryThatDoesNotCommit(t *testing.T) {
 	for _, tt := range tests {
 		v := Examine(&tt.b.c)
 		if v.Writes.Possible != tt.possible || (v.Decision.Intent != nil) != tt.failsOver || v.Writes.Command != tt.command {
-			t.Errorf("%s: %+v\n%s", tt.name, v.Writes, v.Decision.Sentence)
+			t.Errorf("%s: %+v\n%s", tt.name, v.Writes, v.Decision.Message)
 		}
 	}
 }
@@ -103,13 +103,13 @@ func TestAServerThatLacksDataGetsNoReadsAndIsNotPromoted(t *testing.T) {
 	} {
 		if v := Examine(&b.c); !hasFinding(&v, "ReplicaIncomplete") && !hasFinding(&v, "DuplicateServerID") ||
 			v.State == StateHealthy {
-			t.Errorf("%s: %s", name, v.Decision.Sentence)
+			t.Errorf("%s: %s", name, v.Decision.Message)
 		}
 		if readers := ReadersOf(&b.c); len(readers) != 1 || readers[0].Addr != at("c") {
 			t.Errorf("%s: the readers are %v", name, readers)
 		}
 		if v := Examine(&b.kill("a").c); v.Decision.Intent == nil || v.Decision.Intent.To != at("c") {
-			t.Errorf("%s: %s", name, v.Decision.Sentence)
+			t.Errorf("%s: %s", name, v.Decision.Message)
 		}
 	}
 }
@@ -165,13 +165,13 @@ func TestAPrimaryThatRestartsWithLessThanItsReplicas(t *testing.T) {
 		}).policy(func(p *policy.Policy) { p.Clone.Command = "copy" })
 	}
 	if v := Examine(&restarted().c); v.Decision.Intent == nil || v.Decision.Intent.Code != codePrimaryLostTransactions {
-		t.Error(v.Decision.Sentence)
+		t.Error(v.Decision.Message)
 	}
 	if v := Examine(&restarted().kill("c").c); v.Decision.Intent != nil ||
 		v.Writes.Command != "remora failover main --to b:3306" {
 		t.Errorf("c may have more: %+v", v.Writes)
 	}
-	if _, no := PlanRejoin(&restarted().c, RejoinRequest{Instance: at("b"), Clone: true, Unsaved: true}); no == nil ||
+	if _, no := PlanRejoin(&restarted().c, RejoinRequest{Instance: at("b"), Clone: true, AllowDataLoss: true}); no == nil ||
 		no.Rule != "last_copy" {
 		t.Errorf("b is cloned: %v", no)
 	}
@@ -236,7 +236,7 @@ func TestWhatSemiSyncCanProve(t *testing.T) {
 	}
 	for _, tt := range tests {
 		if v := Examine(&tt.b.c); (v.Decision.Intent != nil) != tt.failsOver || !tt.failsOver && v.Writes.Command == "" {
-			t.Errorf("%s: %s\n%+v", tt.name, v.Decision.Sentence, v.Writes)
+			t.Errorf("%s: %s\n%+v", tt.name, v.Decision.Message, v.Writes)
 		}
 	}
 }
@@ -251,7 +251,7 @@ func TestAReplicaThatCouldNeverFollowDoesNotCountAsAcknowledging(t *testing.T) {
 			t.Errorf("want %q: %v", want, v.Warnings)
 		}
 		plan := Examine(&b.kill("a").ask(Request{Kind: KindFailover, Force: true, To: at("b")}).c).Plan
-		i := slices.IndexFunc(slices.Concat(plan...), func(s Step) bool { return s.Do == Promote && !s.SemiSync.Source })
+		i := slices.IndexFunc(slices.Concat(plan...), func(s Step) bool { return s.Act == Promote && !s.SemiSync.Source })
 		if i < 0 {
 			t.Errorf("%s: after a forced failover commits would wait: %v", want, plan)
 		}
@@ -274,10 +274,10 @@ func TestWhatTheProxiesExperience(t *testing.T) {
 		command  string
 		reads    bool
 	}{
-		{"no proxy can log in to the writer", fails(topology.ServerFailure{Server: at("a"), IsWriter: true, Errno: 1524}, 3), WritesImpossible, "", true},
-		{"one cannot connect to it", fails(topology.ServerFailure{Server: at("a"), IsWriter: true}, 1), WritesPartly, "remora switchover main --to b:3306", true},
-		{"one shuns a reader", fails(topology.ServerFailure{Server: at("b"), IsShunned: true}, 1), WritesPossible, "", true},
-		{"all do", fails(topology.ServerFailure{Server: at("b"), IsShunned: true}, 3), WritesPossible, "", false},
+		{"no proxy can log in to the writer", fails(topology.ServerFailure{Server: at("a"), Writer: true, Errno: 1524}, 3), WritesImpossible, "", true},
+		{"one cannot connect to it", fails(topology.ServerFailure{Server: at("a"), Writer: true}, 1), WritesPartly, "remora switchover main --to b:3306", true},
+		{"one shuns a reader", fails(topology.ServerFailure{Server: at("b"), Shunned: true}, 1), WritesPossible, "", true},
+		{"all do", fails(topology.ServerFailure{Server: at("b"), Shunned: true}, 3), WritesPossible, "", false},
 	}
 	for _, tt := range tests {
 		v := Examine(&tt.b.c)
@@ -299,13 +299,13 @@ func TestASwitchoverChecksAccountsAndDirectSessions(t *testing.T) {
 	}
 	all := []string{"app", "remora"}
 	for rule, cases := range map[string][]*build{
-		"":                   {tested(all), tested(nil), tested(all, PrivilegedSession{User: "dba"}, PrivilegedSession{User: "root", IsActive: true})},
+		"":                   {tested(all), tested(nil), tested(all, PrivilegedSession{User: "dba"}, PrivilegedSession{User: "root", Active: true})},
 		"users":              {tested([]string{"remora"})},
-		"privileged_session": {tested(all, PrivilegedSession{User: "ghost", IsActive: true})},
+		"privileged_session": {tested(all, PrivilegedSession{User: "ghost", Active: true})},
 	} {
 		for _, b := range cases {
 			if d := Examine(&b.c).Decision; (d.Intent == nil) != (rule != "") || rule != "" && d.Refusals[0].Rule != rule {
-				t.Errorf("want refusal %q: %s", rule, d.Sentence)
+				t.Errorf("want refusal %q: %s", rule, d.Message)
 			}
 		}
 	}
@@ -348,7 +348,7 @@ func TestARestartWithoutSyncedCommitsIsRecordedAsAPossibleLoss(t *testing.T) {
 		})
 		v := Examine(&b.c)
 		in, _ := OutageOf(&b.c, &v)
-		if (in != nil && (&Recovery{Intent: *in}).Loss(policy.Async).Some) != unsynced {
+		if (in != nil && (&Recovery{Intent: *in}).Loss(policy.Async).HasLoss) != unsynced {
 			t.Errorf("unsynced: %v, the outage is %+v", unsynced, in)
 		}
 	}

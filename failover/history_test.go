@@ -78,7 +78,7 @@ func TestGTIDControlOfAFailover(t *testing.T) {
 					got = d.Refusals[0].Rule
 				}
 				if got != want {
-					t.Errorf("%s: %s, want %s: %s", level, got, want, d.Sentence)
+					t.Errorf("%s: %s, want %s: %s", level, got, want, d.Message)
 				}
 			}
 		})
@@ -110,7 +110,7 @@ func TestGTIDControlOfReplicas(t *testing.T) {
 		{"all kept", gap().purge("b", "c:1-90"), policy.GTIDStrict, moved},
 	}
 	for _, tt := range tests {
-		b := tt.b.gtid(tt.level).policy(func(p *policy.Policy) { p.Repair.SaveExtra = false })
+		b := tt.b.gtid(tt.level).policy(func(p *policy.Policy) { p.Repair.SaveErrant = false })
 		if got := Stage(Repairs(&b.c)).String(); got != tt.want {
 			t.Errorf("%s, %s: repairs are %q, want %q", tt.name, tt.level, got, tt.want)
 		}
@@ -125,8 +125,8 @@ func TestASwitchoverRefusesReplicasThatLackPurgedTransactions(t *testing.T) {
 	}
 	b := build(policy.GTIDStrict)
 	if d := Decide(&b.c, Analyze(&b.c)); d.Intent != nil ||
-		!strings.Contains(d.Sentence, "b:3306 lacks 5 transactions that primary a:3306 has purged") {
-		t.Error(d.Sentence)
+		!strings.Contains(d.Message, "b:3306 lacks 5 transactions that primary a:3306 has purged") {
+		t.Error(d.Message)
 	}
 	found := false
 	for _, x := range Analyze(&b.c) {
@@ -137,7 +137,7 @@ func TestASwitchoverRefusesReplicasThatLackPurgedTransactions(t *testing.T) {
 	}
 	b = build(policy.GTIDDeclarative)
 	if d := Decide(&b.c, Analyze(&b.c)); d.Intent == nil {
-		t.Error(d.Sentence)
+		t.Error(d.Message)
 	}
 }
 

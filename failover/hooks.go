@@ -33,14 +33,14 @@ func stoppedByHook(f *facts) *Refusal {
 	if last == nil || last.Intent.Kind != KindFailover || last.Intent.From != f.primary {
 		return nil
 	}
-	until := localTime(f, last.Ended).Add(f.p.Hooks.Retry.D())
-	if !until.After(f.s.Taken) {
+	until := localTime(f, last.EndedAt).Add(f.p.Hooks.Retry.D())
+	if !until.After(f.s.TakenAt) {
 		return nil
 	}
 	return &Refusal{
 		Rule: "hook", Subject: f.primary, Overridable: true,
-		Sentence: fmt.Sprintf("failover %s was stopped %s: %s", last.Intent.ID, f.ago(last.Ended), last.Error),
-		Change: fmt.Sprintf("Remora tries again in %s; `remora recoveries %s` has the hook's output, "+
-			"and a forced failover ignores it", phrase.Duration(until.Sub(f.s.Taken)), last.Intent.ID),
+		Message: fmt.Sprintf("failover %s was stopped %s: %s", last.Intent.ID, f.ago(last.EndedAt), last.Error),
+		Remedy: fmt.Sprintf("Remora tries again in %s; `remora recoveries %s` has the hook's output, "+
+			"and a forced failover ignores it", phrase.Duration(until.Sub(f.s.TakenAt)), last.Intent.ID),
 	}
 }

@@ -161,7 +161,7 @@ func TestHooksAreValidated(t *testing.T) {
 }
 
 func stopped(ago time.Duration, id string) *Recovery {
-	return &Recovery{Intent: Intent{ID: id, Kind: KindFailover, From: at("a")}, Outcome: Aborted, Ended: noon.Add(-ago),
+	return &Recovery{Intent: Intent{ID: id, Kind: KindFailover, From: at("a")}, Outcome: Aborted, EndedAt: noon.Add(-ago),
 		Error: "hook before_failover 1 failed on s1: it ended with exit code 3"}
 }
 
@@ -176,20 +176,20 @@ func TestAStoppedFailoverWaits(t *testing.T) {
 	want := "failover main-12 was stopped 3.0s ago: hook before_failover 1 failed on s1: it ended with exit code 3; " +
 		"Remora tries again in 7.0s; `remora recoveries main-12` has the hook's output, and a forced failover ignores it"
 	if d.Intent != nil || !slices.Equal(refused(d), []string{"hook"}) || d.Refusals[0].String() != want {
-		t.Errorf("%s\nrefused by %v", d.Sentence, d.Refusals)
+		t.Errorf("%s\nrefused by %v", d.Message, d.Refusals)
 	}
 	again := dead(stopped(10*time.Second, "main-12"))
 	again.c.NextID = "main-12.2"
 	if d := decide(again); d.Intent == nil || d.Intent.ID != "main-12.2" {
-		t.Errorf("after a while: %s, %+v", d.Sentence, d.Intent)
+		t.Errorf("after a while: %s, %+v", d.Message, d.Intent)
 	}
 	b := dead(stopped(time.Second, "main-12")).ask(Request{ID: "r1", Kind: KindFailover, Force: true, By: "ann"})
 	if d := decide(b); d.Intent == nil || d.Intent.ID != "main-12" || d.Intent.Request != "r1" {
-		t.Errorf("forced: %s", d.Sentence)
+		t.Errorf("forced: %s", d.Message)
 	}
 	other := stopped(time.Second, "main-12")
 	other.Intent.From = at("c")
 	if d := decide(dead(other)); d.Intent == nil {
-		t.Errorf("of another primary: %s", d.Sentence)
+		t.Errorf("of another primary: %s", d.Message)
 	}
 }

@@ -55,7 +55,7 @@ func TestAnotherServerIsNeitherChangedNorUsed(t *testing.T) {
 	b = primary("a").replica("b").replica("c").kill("a").replaced("a").begin()
 	for _, stage := range Remaining(&b.c) {
 		for _, step := range stage {
-			if step.Target == at("a") && step.Do != CommitRoute {
+			if step.Target == at("a") && step.Act != CommitRoute {
 				t.Errorf("the failover includes %s", step)
 			}
 		}

@@ -49,7 +49,7 @@ func IncompleteInstances(c *Case) (list []Incomplete, changed bool) {
 		if reason == "" || reason == ownTransactionsSkipped && rowsMayDiffer(f, i.Addr, f.primary) != nil {
 			continue
 		}
-		list, changed = append(list, Incomplete{Instance: i.Addr, Primary: f.primary, Since: c.Snapshot.Taken,
+		list, changed = append(list, Incomplete{Instance: i.Addr, Primary: f.primary, Since: c.Snapshot.TakenAt,
 			Reason: reason}), true
 	}
 	return list, changed

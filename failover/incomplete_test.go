@@ -50,7 +50,7 @@ func TestReplicasOfAPrimaryThatWasResetAreNotPromoted(t *testing.T) {
 		b.ask(r)
 		if d := Decide(&b.c, nil); d.Intent != nil ||
 			!strings.Contains(toJSON(d.Refusals), "may have other rows than primary a:3306") {
-			t.Errorf("%+v: %s", r, d.Sentence)
+			t.Errorf("%+v: %s", r, d.Message)
 		}
 	}
 	b.c.Request = nil
@@ -60,13 +60,13 @@ func TestReplicasOfAPrimaryThatWasResetAreNotPromoted(t *testing.T) {
 	if _, no := PlanRejoin(&b.c, RejoinRequest{Instance: at("b"), Clone: true}); no == nil || no.Rule != "last_copy" {
 		t.Errorf("b may have rows that the primary has lost, and is cloned: %v", no)
 	}
-	if steps, no := PlanRejoin(&b.c, RejoinRequest{Instance: at("b"), Clone: true, Unsaved: true}); no != nil ||
+	if steps, no := PlanRejoin(&b.c, RejoinRequest{Instance: at("b"), Clone: true, AllowDataLoss: true}); no != nil ||
 		steps[0].Source != at("a") {
 		t.Errorf("b is cloned by %v, %v", steps, no)
 	}
 	b.kill("a")
 	if d := Decide(&b.c, Analyze(&b.c)); d.Intent != nil {
-		t.Error(d.Sentence)
+		t.Error(d.Message)
 	}
 	// After a forced promotion of b, b and c have the same rows, and a differs.
 	b.ask(Request{ID: "f", Kind: KindFailover, Force: true, To: at("b")}).begin()
@@ -75,8 +75,8 @@ func TestReplicasOfAPrimaryThatWasResetAreNotPromoted(t *testing.T) {
 	}
 	b.returns("a")
 	for _, s := range Repairs(&b.c) {
-		if s.Do == Repoint && s.Target == at("a") {
-			t.Errorf("it would %s: %s", s, s.Why)
+		if s.Act == Repoint && s.Target == at("a") {
+			t.Errorf("it would %s: %s", s, s.Reason)
 		}
 	}
 	if f := newFacts(&b.c); rowsMayDiffer(f, at("c"), at("b")) != nil || rowsMayDiffer(f, at("a"), at("b")) == nil {

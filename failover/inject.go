@@ -24,8 +24,8 @@ func injectExtra(f *facts, i *topology.Instance) (Step, bool) {
 		return Step{}, false
 	}
 	return Step{
-		Do: Inject, Target: f.primary, Until: extra,
-		Why: fmt.Sprintf("replica %s has %s that primary %s did not write, and %s: %s", i.Addr,
+		Act: Inject, Target: f.primary, Until: extra,
+		Reason: fmt.Sprintf("replica %s has %s that primary %s did not write, and %s: %s", i.Addr,
 			phrase.Count(extra.Count(), "transaction"), f.primary, why, clip(extra)),
 	}, !extra.Empty()
 }
@@ -45,7 +45,7 @@ func whyNotInject(f *facts, i *topology.Instance) string {
 		return describeDowntime(f, i.Addr)
 	case extra.Count() > injectLimit:
 		return fmt.Sprintf("%d are too many, at most %d are injected", extra.Count(), injectLimit)
-	case f.p.Repair.SaveExtra && !isSaved(f, i.Addr, extra):
+	case f.p.Repair.SaveErrant && !isSaved(f, i.Addr, extra):
 		return "all of them must be saved first"
 	}
 	return ""

@@ -62,7 +62,7 @@ type Intent struct {
 	At time.Time `json:"at"`
 	// LastWritable is the last time when From was seen writable, if it was dead at the start of the
 	// failover.
-	LastWritable time.Time `json:"served,omitzero"`
+	LastWritable time.Time `json:"last_writable,omitzero"`
 	Deadline     time.Time `json:"deadline,omitzero"`
 }
 
@@ -90,16 +90,16 @@ type Request struct {
 
 // Recovery is one failover or switchover with its outcome, kept as history.
 type Recovery struct {
-	Intent  Intent        `json:"intent"`
-	Outcome Outcome       `json:"outcome"`
-	To      topology.Addr `json:"to,omitempty"` // the primary after the recovery
-	Steps   []StepResult  `json:"steps"`
-	Routed  time.Time     `json:"routed,omitzero"` // when the new route was committed
-	Ended   time.Time     `json:"ended,omitzero"`
+	Intent   Intent        `json:"intent"`
+	Outcome  Outcome       `json:"outcome"`
+	To       topology.Addr `json:"to,omitempty"` // the primary after the recovery
+	Steps    []StepResult  `json:"steps"`
+	RoutedAt time.Time     `json:"routed_at,omitzero"` // when the new route was committed
+	EndedAt  time.Time     `json:"ended_at,omitzero"`
 	// WritesHeldAt is when the first proxy held writes, and WritesOpenedAt when the last one opened
 	// for the new primary. Zero: not known.
-	WritesHeldAt   time.Time `json:"held,omitzero"`
-	WritesOpenedAt time.Time `json:"opened,omitzero"`
+	WritesHeldAt   time.Time `json:"writes_held_at,omitzero"`
+	WritesOpenedAt time.Time `json:"writes_opened_at,omitzero"`
 	Error          string    `json:"error,omitempty"`
 	// Lost describes the known lost transactions, and the replicas that could not follow.
 	Lost []string `json:"lost,omitempty"`
@@ -107,11 +107,11 @@ type Recovery struct {
 	LostCount uint64 `json:"lost_count,omitempty"`
 	// MissingReplicas are those of the intent's Replicas that did not replicate from the primary when
 	// the recovery ended.
-	MissingReplicas []topology.Addr `json:"left,omitempty"`
+	MissingReplicas []topology.Addr `json:"missing_replicas,omitempty"`
 	// Hooks are the results of its hooks, in their order.
 	Hooks []HookResult `json:"hooks,omitempty"`
 	// PendingHooks are the hooks that still have to run: those that are missing in Hooks.
-	PendingHooks policy.HookPoint `json:"due,omitempty"`
+	PendingHooks policy.HookPoint `json:"pending_hooks,omitempty"`
 	// Acknowledged is set when an operator has acknowledged the recovery. This ends the anti-flap
 	// period.
 	Acknowledged *Acknowledgement `json:"acknowledged,omitempty"`

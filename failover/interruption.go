@@ -24,14 +24,14 @@ type Interruption struct {
 func (r *Recovery) Interruption() *Interruption {
 	if r.Intent.Kind == KindOutage {
 		from, _ := r.writesStopped()
-		return &Interruption{From: from, To: r.Ended, Took: topology.Duration(max(0, r.Ended.Sub(from))), AtMost: true,
+		return &Interruption{From: from, To: r.EndedAt, Took: topology.Duration(max(0, r.EndedAt.Sub(from))), AtMost: true,
 			AtLeast: r.Intent.LastWritable.IsZero()}
 	}
 	w := Interruption{To: r.WritesOpenedAt}
 	if w.To.IsZero() {
-		w.To, w.AtLeast = r.Routed, true
+		w.To, w.AtLeast = r.RoutedAt, true
 		if r.Outcome == RolledBack {
-			w.To = r.Ended
+			w.To = r.EndedAt
 		}
 	}
 	w.From, w.AtMost = r.writesStopped()
@@ -44,7 +44,7 @@ func (r *Recovery) Interruption() *Interruption {
 
 // writesStopped is when writes stopped; early says that it may have been later.
 func (r *Recovery) writesStopped() (at time.Time, early bool) {
-	closes := func(s StepResult) bool { return s.Step.Do == CloseProxies || s.Step.Do == Pause }
+	closes := func(s StepResult) bool { return s.Step.Act == CloseProxies || s.Step.Act == HoldWrites }
 	switch i := slices.IndexFunc(r.Steps, closes); {
 	case !r.Intent.LastWritable.IsZero():
 		return r.Intent.LastWritable, true
@@ -89,7 +89,7 @@ const openingTime = time.Second
 // soon.
 func AwaitsWritableProxy(c *Case, next Stage) bool {
 	f := newFacts(c)
-	if next[0].Do != Conclude || f.dead(c.Intent.To) || c.Snapshot.Taken.Sub(c.FirstSeen.Route) >= openingTime {
+	if next[0].Act != Conclude || f.dead(c.Intent.To) || c.Snapshot.TakenAt.Sub(c.FirstSeen.Route) >= openingTime {
 		return false
 	}
 	return slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {

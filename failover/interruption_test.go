@@ -9,7 +9,7 @@ import (
 
 func TestInterruption(t *testing.T) {
 	after := func(ms int) time.Time { return noon.Add(time.Duration(ms) * time.Millisecond) }
-	closing := []StepResult{{Step: Step{Do: CloseProxies}, Started: after(5)}}
+	closing := []StepResult{{Step: Step{Act: CloseProxies}, Started: after(5)}}
 	for name, c := range map[string]struct {
 		r    Recovery
 		took int // milliseconds; 0: not known
@@ -17,14 +17,14 @@ func TestInterruption(t *testing.T) {
 		// least says that the last proxy opened later
 		least bool
 	}{
-		"switchover":                          {Recovery{WritesHeldAt: after(10), Routed: after(90), WritesOpenedAt: after(110), Outcome: Succeeded}, 100, false, false},
-		"a proxy is closed":                   {Recovery{WritesHeldAt: after(10), Routed: after(90), Outcome: Succeeded}, 80, false, true},
+		"switchover":                          {Recovery{WritesHeldAt: after(10), RoutedAt: after(90), WritesOpenedAt: after(110), Outcome: Succeeded}, 100, false, false},
+		"a proxy is closed":                   {Recovery{WritesHeldAt: after(10), RoutedAt: after(90), Outcome: Succeeded}, 80, false, true},
 		"dead primary":                        {Recovery{Intent: Intent{LastWritable: after(-500)}, WritesHeldAt: after(10), WritesOpenedAt: after(110), Outcome: Succeeded}, 610, true, false},
-		"recorded by an older version":        {Recovery{Steps: closing, Routed: after(90), Outcome: Succeeded}, 85, true, true},
-		"without steps":                       {Recovery{Routed: after(90), Outcome: Succeeded}, 90, true, true},
-		"rolled back":                         {Recovery{WritesHeldAt: after(10), Ended: after(60), Outcome: RolledBack}, 50, false, true},
-		"rolled back before writes were held": {Recovery{Ended: after(60), Outcome: RolledBack}, 0, false, false},
-		"stopped before the start":            {Recovery{Ended: after(60), Outcome: Aborted}, 0, false, false},
+		"recorded by an older version":        {Recovery{Steps: closing, RoutedAt: after(90), Outcome: Succeeded}, 85, true, true},
+		"without steps":                       {Recovery{RoutedAt: after(90), Outcome: Succeeded}, 90, true, true},
+		"rolled back":                         {Recovery{WritesHeldAt: after(10), EndedAt: after(60), Outcome: RolledBack}, 50, false, true},
+		"rolled back before writes were held": {Recovery{EndedAt: after(60), Outcome: RolledBack}, 0, false, false},
+		"stopped before the start":            {Recovery{EndedAt: after(60), Outcome: Aborted}, 0, false, false},
 		"in progress":                         {Recovery{WritesHeldAt: after(10), Outcome: InProgress}, 0, false, false},
 	} {
 		c.r.Intent.At = noon
@@ -43,7 +43,7 @@ func TestTheRecoveryEndsAfterTheProxiesHaveOpened(t *testing.T) {
 	b.c.Intent = &Intent{ID: "main-11", Kind: KindSwitchover, From: at("a"), To: at("b"), Epoch: 11,
 		At: noon.Add(-time.Second)}
 	b.c.FirstSeen.Route = noon.Add(-100 * time.Millisecond)
-	end := Stage{{Do: Conclude}}
+	end := Stage{{Act: Conclude}}
 	proxies := b.c.Snapshot.Proxies
 	for i := range proxies {
 		proxies[i].WritesHeldAt, proxies[i].WritesOpenedAt = noon.Add(-time.Duration(500+i)*time.Millisecond),
@@ -55,7 +55,7 @@ func TestTheRecoveryEndsAfterTheProxiesHaveOpened(t *testing.T) {
 	}
 	proxies[1].Mode = topology.Paused
 	if _, opened := WriteInterruption(&b.c); !opened.IsZero() || !AwaitsWritableProxy(&b.c, end) ||
-		AwaitsWritableProxy(&b.c, Stage{{Do: Repoint}}) {
+		AwaitsWritableProxy(&b.c, Stage{{Act: Repoint}}) {
 		t.Errorf("one is closed: opened %s", opened)
 	}
 	proxies[1].Silent = true

@@ -15,7 +15,7 @@ func primaryOutage(f *facts) (time.Duration, bool) {
 	case f.prim == nil || f.prim.ReadAt.IsZero():
 		return 0, false
 	default:
-		return max(0, f.s.Taken.Sub(f.prim.ReadAt)), true
+		return max(0, f.s.TakenAt.Sub(f.prim.ReadAt)), true
 	}
 }
 

@@ -50,8 +50,8 @@ func keepWaitingForReplicas(f *facts, i *topology.Instance, nodes []string) (Ste
 	plan := sourceSemiSync(f, f.waitCount(i))
 	unmet := plan.Unmet(i.State)
 	return Step{
-		Do: SetSemiSync, Target: i.Addr, SemiSync: plan,
-		Why: fmt.Sprintf("%s, and %s would acknowledge them if somebody made it writable: %s", servedWords(nodes), i.Addr,
+		Act: SetSemiSync, Target: i.Addr, SemiSync: plan,
+		Reason: fmt.Sprintf("%s, and %s would acknowledge them if somebody made it writable: %s", servedWords(nodes), i.Addr,
 			unmet),
 	}, unmet != "" && f.p.SemiSync.Manage && !i.State.SemiSync.NoSource && !i.State.IsReplica()
 }
@@ -85,7 +85,7 @@ func closeProxiesAdvice(nodes []string) string {
 			"sidecar is silent, run"
 	}
 	for n, node := range nodes {
-		words += phrase.When(n > 0, " and") + fmt.Sprintf(" `remora node fenced %s`", node)
+		words += phrase.When(n > 0, " and") + fmt.Sprintf(" `remora node confirm-fenced %s`", node)
 	}
 	return words
 }

@@ -18,7 +18,7 @@ func left(change ...func(*build)) *build {
 	b.inst("b").State.SemiSync.Clients = 1
 	b.last(&Recovery{
 		Intent:  Intent{ID: "main-9", Kind: KindFailover, From: at("a"), To: at("b"), Epoch: routeEpoch - 1},
-		Outcome: Succeeded, To: at("b"), Ended: noon.Add(-time.Second),
+		Outcome: Succeeded, To: at("b"), EndedAt: noon.Add(-time.Second),
 	})
 	s2 := b.proxyOf("s2")
 	s2.Epoch, s2.Writer, s2.Silent, s2.Seen = routeEpoch-3, at("a"), true, noon.Add(-2*time.Second)
@@ -73,7 +73,7 @@ func TestAnOldPrimaryStaysUnchangedWhileAProxyMaySendWrites(t *testing.T) {
 			said := ""
 			for _, f := range Analyze(&b.c) {
 				if f.Code == "RejoinWaits" {
-					said += f.Sentence
+					said += f.Message
 				}
 			}
 			want := "a:3306 is not a replica of primary b:3306 yet: the proxy of s2 may still send it writes"
@@ -82,7 +82,7 @@ func TestAnOldPrimaryStaysUnchangedWhileAProxyMaySendWrites(t *testing.T) {
 			}
 			_, refusal := PlanRejoin(&b.c, RejoinRequest{Instance: at("a")})
 			asked := refusal != nil && refusal.Rule == "left_behind"
-			if asked != (tt.want != joins) || asked && !strings.Contains(refusal.Change, "remora node fenced s2") {
+			if asked != (tt.want != joins) || asked && !strings.Contains(refusal.Remedy, "remora node confirm-fenced s2") {
 				t.Errorf("an operator who asks is told %v", refusal)
 			}
 		})

@@ -78,7 +78,7 @@ func (ch *choice) expectedLoss() []string {
 	default:
 		loss = append(loss,
 			fmt.Sprintf("the last writes of primary %s are unknown: its last reading is %s old",
-				ch.primary, phrase.Duration(ch.s.Taken.Sub(ch.prim.ReadAt))))
+				ch.primary, phrase.Duration(ch.s.TakenAt.Sub(ch.prim.ReadAt))))
 	}
 	return loss
 }
@@ -205,5 +205,5 @@ func unknownLoss(f *facts, in *Intent) string {
 // it a failover.
 func handedOver(f *facts, to *topology.Instance) bool {
 	from := f.s.Instance(f.c.Intent.From)
-	return from.Fresh() || from != nil && closed(from.State) && to.State.Executed.Contains(from.State.Executed)
+	return from.Fresh() || from != nil && isFullyReadOnly(from.State) && to.State.Executed.Contains(from.State.Executed)
 }

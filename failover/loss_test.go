@@ -33,7 +33,7 @@ func TestWhatAFailoverLostIsNamed(t *testing.T) {
 		{"it has restarted, and may have lost what it had not synced", func() *build {
 			b := promoted(three())
 			a := b.inst("a")
-			a.Reach, a.ReadAt, a.State.Executed = topology.Up, b.c.Snapshot.Taken, gtid.MustParse("0-1-95")
+			a.Reach, a.ReadAt, a.State.Executed = topology.Up, b.c.Snapshot.TakenAt, gtid.MustParse("0-1-95")
 			b.c.Intent.At = a.ReadAt.Add(-a.State.Uptime.D() - time.Second)
 			return b
 		}(), []string{"had not synced"}},

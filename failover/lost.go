@@ -13,10 +13,10 @@ import (
 
 // Loss says which transactions a recovery has lost, as far as it is known.
 type Loss struct {
-	// Words are a part of a sentence: "nothing", "5 transactions", or "at least 3 transactions
+	// Summary are a part of a sentence: "nothing", "5 transactions", or "at least 3 transactions
 	// (estimate)". They are empty for a failover that never ran.
-	Words string `json:"words"`
-	Some  bool   `json:"some,omitempty"` // acknowledged transactions are lost, or may be
+	Summary string `json:"summary"`
+	HasLoss bool   `json:"has_loss,omitempty"` // acknowledged transactions are lost, or may be
 	// Details name the transactions. Estimates are missing when the final number is known.
 	Details []string `json:"details,omitempty"`
 }
@@ -48,21 +48,21 @@ func (r *Recovery) lossInWords(d policy.Durability) Loss {
 	known := max(r.LostCount, saved)
 	switch {
 	case protected && r.lostOnlyUnacknowledged():
-		return Loss{Words: "no acknowledged transaction (durability: semi_sync)"}
+		return Loss{Summary: "no acknowledged transaction (durability: semi_sync)"}
 	case final:
-		return Loss{Words: phrase.Count(known, "transaction"), Some: true}
+		return Loss{Summary: phrase.Count(known, "transaction"), HasLoss: true}
 	case known > 0:
-		return Loss{Words: fmt.Sprintf("at least %s (estimate)", phrase.Count(known, "transaction")), Some: true}
+		return Loss{Summary: fmt.Sprintf("at least %s (estimate)", phrase.Count(known, "transaction")), HasLoss: true}
 	case len(r.Lost) > 0, r.Intent.Code == codeRestartedUnsynced:
-		return Loss{Words: "perhaps some transactions", Some: true}
+		return Loss{Summary: "perhaps some transactions", HasLoss: true}
 	case r.Outcome == InProgress:
-		return Loss{Words: "not known yet"}
+		return Loss{Summary: "not known yet"}
 	case isFailover && r.Intent.Forced:
-		return Loss{Words: "nothing known, but the failover was forced"}
+		return Loss{Summary: "nothing known, but the failover was forced"}
 	case isFailover || r.Intent.Kind == KindOutage:
-		return Loss{Words: "nothing known"}
+		return Loss{Summary: "nothing known"}
 	}
-	return Loss{Words: "nothing"}
+	return Loss{Summary: "nothing"}
 }
 
 // DescribeLoss returns the words of [Recovery.Loss] with all details.
@@ -71,11 +71,11 @@ func (r *Recovery) DescribeLoss(d policy.Durability) string {
 	details := strings.TrimSuffix(strings.Join(loss.Details, "; "), ".")
 	switch {
 	case details == "":
-		return loss.Words
-	case !loss.Some:
-		return fmt.Sprintf("%s. Only %s had: %s", loss.Words, r.Intent.From, details)
+		return loss.Summary
+	case !loss.HasLoss:
+		return fmt.Sprintf("%s. Only %s had: %s", loss.Summary, r.Intent.From, details)
 	}
-	return loss.Words + ": " + details
+	return loss.Summary + ": " + details
 }
 
 // savedTransactions matches the number of transactions in [Rescued.String].

@@ -37,7 +37,7 @@ func TestTheNumberOfLostTransactionsIsMarkedAsAnEstimate(t *testing.T) {
 	} {
 		r := Recovery{Intent: Intent{Kind: KindFailover, From: "a:3306", To: "b:3306", Forced: tc.forced},
 			Outcome: Succeeded, Lost: tc.lost, LostCount: tc.known}
-		if got := r.Loss(tc.durability); got.Words != tc.want || got.Some != tc.some {
+		if got := r.Loss(tc.durability); got.Summary != tc.want || got.HasLoss != tc.some {
 			t.Errorf("%s: %+v, want %q", name, got, tc.want)
 		}
 		if got := r.DescribeLoss(tc.durability); !strings.HasPrefix(got, tc.want) ||

@@ -50,7 +50,7 @@ func hasSameServerID(a, b *topology.State) bool { return a.ServerID != 0 && a.Se
 // ownTransactionsLost returns the transactions that a read-only server once wrote, that a source
 // has, and that the server has lost, for example in a power failure, and has not passed since.
 func ownTransactionsLost(source, st *topology.State) gtid.Set {
-	if !closed(st) || st.SemiSync.Waiting > 0 || hasSameServerID(source, st) {
+	if !isFullyReadOnly(st) || st.SemiSync.Waiting > 0 || hasSameServerID(source, st) {
 		return gtid.Set{}
 	}
 	// On MariaDB only those after the server's position count: it may have the others from a backup.
@@ -70,7 +70,7 @@ func skipsOwnTransactions(source, st *topology.State) bool {
 	if !ownTransactionsLost(source, st).Empty() {
 		return !acceptsOwnTransactions(st)
 	}
-	return closed(st) && st.Flavor == "mariadb" && st.GTIDStrict && st.LogReplicaUpdates &&
+	return isFullyReadOnly(st) && st.Flavor == "mariadb" && st.GTIDStrict && st.LogReplicaUpdates &&
 		!hasSameServerID(source, st) && !keepOrigin(source.Executed, st).NewerThan(st.Executed).Empty()
 }
 
@@ -98,7 +98,7 @@ func hasReusedGTIDs(st *topology.State) bool {
 // restart, and these transactions; nil if there is none. Such a primary is still read-only.
 func lostByPrimary(f *facts) (*topology.Instance, gtid.Set) {
 	if f.c.Intent != nil || !f.prim.Fresh() || f.prim.State.Writable() || f.prim.State.IsReplica() ||
-		closedByHand(f) != "" && !hasReusedGTIDs(f.prim.State) {
+		setReadOnlyManually(f) != "" && !hasReusedGTIDs(f.prim.State) {
 		return nil, gtid.Set{}
 	}
 	for _, i := range f.under(f.primary) {
@@ -131,8 +131,8 @@ func refuseUnread(f *facts) (list []Refusal) {
 	for _, i := range f.under(f.primary) {
 		if !i.Fresh() {
 			list = append(list, Refusal{Rule: "known_loss", Subject: i.Addr, Overridable: true,
-				Sentence: fmt.Sprintf("%s cannot be read, and may have more of the lost transactions", i.Addr),
-				Change:   fmt.Sprintf("start %s, or force it", i.Addr)})
+				Message: fmt.Sprintf("%s cannot be read, and may have more of the lost transactions", i.Addr),
+				Remedy:  fmt.Sprintf("start %s, or force it", i.Addr)})
 		}
 	}
 	return list
@@ -148,14 +148,14 @@ func wasPrimary(f *facts, i *topology.Instance) bool {
 func refuseLastCopy(f *facts, i *topology.Instance, r RejoinRequest) *Refusal {
 	if holder, lost := lostByPrimary(f); holder != nil {
 		return &Refusal{Rule: "last_copy", Subject: i.Addr,
-			Sentence: fmt.Sprintf("primary %s has lost %s that %s has", f.primary, phrase.Count(lost.Count(), "transaction"),
+			Message: fmt.Sprintf("primary %s has lost %s that %s has", f.primary, phrase.Count(lost.Count(), "transaction"),
 				holder.Addr),
-			Change: fmt.Sprintf("promote a replica with `remora failover %s`", f.s.Cluster)}
+			Remedy: fmt.Sprintf("promote a replica with `remora failover %s`", f.s.Cluster)}
 	}
 	x := rowsMayDiffer(f, i.Addr, f.primary)
 	var why string
 	switch src := i.State.Source(); {
-	case !r.Clone || r.Unsaved:
+	case !r.Clone || r.AllowDataLoss:
 		return nil
 	case hasLostTransactions(f, i) || x != nil && x.Reason == historyShortened:
 		why = "the history of the primary became shorter"
@@ -165,6 +165,6 @@ func refuseLastCopy(f *facts, i *topology.Instance, r RejoinRequest) *Refusal {
 		return nil
 	}
 	return &Refusal{Rule: "last_copy", Subject: i.Addr,
-		Sentence: fmt.Sprintf("%s may have the only copy of some rows: %s", i.Addr, why),
-		Change:   "make a backup of it, or verify that the primary has all rows; then add --unsaved"}
+		Message: fmt.Sprintf("%s may have the only copy of some rows: %s", i.Addr, why),
+		Remedy:  "make a backup of it, or verify that the primary has all rows; then add --allow-data-loss"}
 }

@@ -12,15 +12,15 @@ import (
 // observed is the refusal to change a cluster in observe mode.
 func observed(f *facts) Refusal {
 	return Refusal{
-		Rule: "observed", Subject: f.primary, Sentence: fmt.Sprintf("Remora only observes cluster %s", f.s.Cluster),
-		Change: fmt.Sprintf("stop the other tool, then run `remora takeover %s`", f.s.Cluster),
+		Rule: "observed", Subject: f.primary, Message: fmt.Sprintf("Remora only observes cluster %s", f.s.Cluster),
+		Remedy: fmt.Sprintf("stop the other tool, then run `remora manage %s`", f.s.Cluster),
 	}
 }
 
 // decideObserved answers a request that would change the cluster.
 func decideObserved(f *facts) Decision {
 	r := observed(f)
-	return Decision{Sentence: fmt.Sprintf("%s: %s refused: %s", f.s.Cluster, f.c.Request.Kind, r), Refusals: []Refusal{r}}
+	return Decision{Message: fmt.Sprintf("%s: %s refused: %s", f.s.Cluster, f.c.Request.Kind, r), Refusals: []Refusal{r}}
 }
 
 // NewPrimary returns the primary that another tool has promoted in an observed cluster. It is empty
@@ -46,29 +46,29 @@ func NewPrimary(c *Case) topology.Addr {
 	return primary
 }
 
-// Takeover is what the end of the observe mode changes.
-type Takeover struct {
-	Changes  []TakeoverChange `json:"changes"`
-	Refusals []Refusal        `json:"refusals"`
-	Warnings []string         `json:"warnings"`
+// ManagePlan is what the end of the observe mode changes.
+type ManagePlan struct {
+	Changes  []ManageChange `json:"changes"`
+	Refusals []Refusal      `json:"refusals"`
+	Warnings []string       `json:"warnings"`
 }
 
-// TakeoverChange is one change in a proxy or on an instance.
-type TakeoverChange struct {
-	Node string `json:"node"` // the sidecar of the proxy, or the instance
-	What string `json:"what"`
+// ManageChange is one change in a proxy or on an instance.
+type ManageChange struct {
+	Node        string `json:"node"` // the sidecar of the proxy, or the instance
+	Description string `json:"description"`
 }
 
-// PlanTakeover says what Remora will change when it takes over an observed cluster, and what
+// PlanManage says what Remora will change when it takes over an observed cluster, and what
 // prevents that. Clients notice nothing if every proxy already sends writes to the primary.
-func PlanTakeover(c *Case) Takeover {
+func PlanManage(c *Case) ManagePlan {
 	f := newFacts(c)
-	t := Takeover{Changes: []TakeoverChange{}, Refusals: []Refusal{}, Warnings: []string{
+	t := ManagePlan{Changes: []ManageChange{}, Refusals: []Refusal{}, Warnings: []string{
 		"Stop the tool that controls the cluster now, or its failovers will conflict with those of Remora.",
 	}}
 	refuse := func(rule, change, format string, args ...any) {
-		t.Refusals = append(t.Refusals, Refusal{Rule: rule, Subject: f.primary, Change: change,
-			Sentence: fmt.Sprintf(format, args...)})
+		t.Refusals = append(t.Refusals, Refusal{Rule: rule, Subject: f.primary, Remedy: change,
+			Message: fmt.Sprintf(format, args...)})
 	}
 	switch {
 	case !c.Observed:
@@ -88,7 +88,7 @@ func PlanTakeover(c *Case) Takeover {
 		case p.Seen.IsZero() || p.Silent || p.LeaseExpired:
 			refuse("proxies", "start the sidecar", "the sidecar of %s is silent", p.Node)
 		case p.Conflict != "":
-			refuse("proxies", "set hostgroups.take_over: true on each node, or remove it: see docs/proxysql.md#conflicts",
+			refuse("proxies", "set hostgroups.remove_conflicts: true on each node, or remove it: see docs/proxysql.md#conflicts",
 				"another tool manages the proxy of %s: %s", p.Node, p.Conflict)
 		case p.Error != "":
 			refuse("proxies", "correct that", "the proxy of %s: %s", p.Node, p.Error)
@@ -97,13 +97,13 @@ func PlanTakeover(c *Case) Takeover {
 				p.Node, p.Writer, f.primary)
 		}
 		for _, what := range p.Drift {
-			t.Changes = append(t.Changes, TakeoverChange{p.Node, what})
+			t.Changes = append(t.Changes, ManageChange{p.Node, what})
 		}
 	}
 	managed := *c
 	managed.Observed, managed.Paused = false, nil
 	for _, step := range Repairs(&managed) {
-		t.Changes = append(t.Changes, TakeoverChange{string(step.Target), step.String()})
+		t.Changes = append(t.Changes, ManageChange{string(step.Target), step.String()})
 	}
 	return t
 }

@@ -42,7 +42,7 @@ func commitsStalled(c *Case) *Intent {
 		return nil
 	}
 	outage := RecoveryForFinding(c, Finding{Code: "PrimaryCommitsStalled", Instance: f.primary, Recovery: KindOutage,
-		Sentence: describeStall(f, s)})
+		Message: describeStall(f, s)})
 	outage.Intent.LastWritable = s.Since.Add(-f.p.Heartbeat.Interval.D())
 	return &outage.Intent
 }
@@ -54,11 +54,11 @@ const codeRestartedUnsynced Code = "PrimaryRestartedUnsynced"
 // have lost its last commits; otherwise nil. Nothing shows whether its host has failed.
 func unsyncedRestart(c *Case) *Intent {
 	i := c.Snapshot.Instance(c.Snapshot.Route.Writer)
-	if c.Intent != nil || !i.Fresh() || i.State.Writable() || !i.State.MayLoseCommits || closedByHand(newFacts(c)) != "" {
+	if c.Intent != nil || !i.Fresh() || i.State.Writable() || !i.State.MayLoseCommits || setReadOnlyManually(newFacts(c)) != "" {
 		return nil
 	}
 	outage := RecoveryForFinding(c, Finding{Code: codeRestartedUnsynced, Instance: i.Addr, Recovery: KindOutage,
-		Sentence: fmt.Sprintf("primary %s has restarted; if its host failed, its last commits are lost", i.Addr)})
+		Message: fmt.Sprintf("primary %s has restarted; if its host failed, its last commits are lost", i.Addr)})
 	return &outage.Intent
 }
 

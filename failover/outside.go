@@ -13,7 +13,7 @@ var outsideProblems = []Problem{
 		Code: "BinlogConsumer", Priority: advice,
 		Meaning: "A program has registered as a replica, but has never answered as a server. Remora forgets it when " +
 			"it disconnects.",
-		Action: "Nothing, if it is a tool such as gh-ost. If it is a replica, correct its report_host or the network.",
+		Remedy: "Nothing, if it is a tool such as gh-ost. If it is a replica, correct its report_host or the network.",
 		match: func(f *facts) (found []hit) {
 			for _, a := range f.c.Consumers {
 				found = append(found, hit{instance: a, sentence: fmt.Sprintf("%s reads a binary log and is not a server", a)})
@@ -24,7 +24,7 @@ var outsideProblems = []Problem{
 	{
 		Code: "PrimaryHasOutsideSource", Priority: advice,
 		Meaning: "The primary replicates from a server outside of the cluster. A failover ends that replication.",
-		Action:  "Be prepared to set it up on the new primary.",
+		Remedy:  "Be prepared to set it up on the new primary.",
 		match: func(f *facts) []hit {
 			sources := outsideSources(f)
 			return hits(len(sources) > 0, func() hit {
@@ -36,7 +36,7 @@ var outsideProblems = []Problem{
 	{
 		Code: "OutsideSourceStopped", Priority: broken,
 		Meaning: "The old primary replicated from a server outside of the cluster, and the new one does not.",
-		Action:  "Set up that replication on the primary. If you do not need it, run `remora ack`.",
+		Remedy:  "Set up that replication on the primary. If you do not need it, run `remora ack`.",
 		match: func(f *facts) []hit {
 			last := f.c.Last
 			if last == nil || last.Outcome != Succeeded || last.Acknowledged != nil || !f.prim.Fresh() {
@@ -85,8 +85,8 @@ func moveChannel(f *facts, i *topology.Instance) (Step, bool) {
 	}
 	isOrphan := f.dead(old.Addr) && f.p.Repair.Orphans && f.downtime(old.Addr) == nil
 	return Step{
-		Do: Repoint, Target: i.Addr, Source: f.primary, Replaces: inside[0].Addr,
-		Why: fmt.Sprintf("one channel of %s replicates from %s, and %s is the primary", i.Addr, old.Addr, f.primary),
+		Act: Repoint, Target: i.Addr, Source: f.primary, Replaces: inside[0].Addr,
+		Reason: fmt.Sprintf("one channel of %s replicates from %s, and %s is the primary", i.Addr, old.Addr, f.primary),
 	}, isOrphan || f.p.Repair.WrongSource && wrongSource(f, i, old) != ""
 }
 

@@ -10,7 +10,7 @@ import "fmt"
 func overrideIntent(f *facts) (*Intent, *Refusal) {
 	in, req := f.c.Intent, f.c.Request
 	refuse := func(change, format string, args ...any) (*Intent, *Refusal) {
-		return nil, &Refusal{Rule: "open_intent", Subject: in.To, Sentence: fmt.Sprintf(format, args...), Change: change}
+		return nil, &Refusal{Rule: "open_intent", Subject: in.To, Message: fmt.Sprintf(format, args...), Remedy: change}
 	}
 	p := &planner{facts: f, in: in}
 	switch began := f.ago(in.At); {

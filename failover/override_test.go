@@ -11,7 +11,7 @@ func TestAForcedFailoverChangesTheOpenOne(t *testing.T) {
 	named.To = at("c")
 	open := func() *build { return primary("a").replica("b").replica("c").kill("a").begin() }
 	opened := open()
-	for Remaining(&opened.c)[0][0].Do != CommitRoute {
+	for Remaining(&opened.c)[0][0].Act != CommitRoute {
 		opened.effect(Remaining(&opened.c)[0][0])
 	}
 	waits := primary("a").replica("b", has("0-1-99", "0-1-99")).replica("c").semiSync(1).kill("a").begin()
@@ -31,7 +31,7 @@ func TestAForcedFailoverChangesTheOpenOne(t *testing.T) {
 		old := *c.b.c.Intent
 		d := decide(c.b.ask(c.ask))
 		if d.Intent == nil {
-			if c.to != "" || len(d.Refusals) != 1 || !strings.Contains(d.Refusals[0].Sentence, c.why) {
+			if c.to != "" || len(d.Refusals) != 1 || !strings.Contains(d.Refusals[0].Message, c.why) {
 				t.Errorf("%s: refused by %v", c.name, d.Refusals)
 			}
 			continue

@@ -16,9 +16,9 @@ type Paused struct {
 	At     time.Time `json:"at"`
 	Until  time.Time `json:"until,omitzero"` // zero: until somebody resumes the cluster
 	Fleet  bool      `json:"fleet"`          // all clusters are paused together
-	// Also is the pause that ends earlier if both the cluster and the fleet are paused. Automatic
+	// Other is the pause that ends earlier if both the cluster and the fleet are paused. Automatic
 	// actions start when both have ended. The ledger does not store this field.
-	Also *Paused `json:"also,omitempty"`
+	Other *Paused `json:"other,omitempty"`
 }
 
 // Lasts says that a pause has not ended at a time. It is false without a pause.
@@ -32,13 +32,13 @@ func (p *Paused) Current(now time.Time) *Paused {
 		return nil
 	}
 	current := *p
-	current.Also = p.Also.Current(now)
+	current.Other = p.Other.Current(now)
 	return &current
 }
 
 // All returns the pause and the one in Also.
 func (p *Paused) All() (list []*Paused) {
-	for ; p != nil; p = p.Also {
+	for ; p != nil; p = p.Other {
 		list = append(list, p)
 	}
 	return list
@@ -52,12 +52,12 @@ func (p *Paused) String() string {
 	}
 	words += phrase.Colon(p.Reason)
 	switch {
-	case p.Also == nil:
+	case p.Other == nil:
 		return words
-	case p.Also.Fleet:
-		return words + "; the fleet is also " + p.Also.String()
+	case p.Other.Fleet:
+		return words + "; the fleet is also " + p.Other.String()
 	}
-	return words + "; the cluster itself is also " + p.Also.String()
+	return words + "; the cluster itself is also " + p.Other.String()
 }
 
 // record describes the pause for the history, where it is read after its end.
@@ -67,8 +67,8 @@ func (p *Paused) record(cluster string) string {
 		words += " until " + p.Until.UTC().Format(time.DateTime)
 	}
 	words += " UTC" + phrase.Colon(p.Reason)
-	if p.Also != nil {
-		words += "; " + p.Also.record(cluster)
+	if p.Other != nil {
+		words += "; " + p.Other.record(cluster)
 	}
 	return words
 }
@@ -101,7 +101,7 @@ func inactive(f *facts) *Refusal {
 		r := observed(f)
 		return &r
 	}
-	if f.c.Intent != nil || !p.Lasts(f.s.Taken) {
+	if f.c.Intent != nil || !p.Lasts(f.s.TakenAt) {
 		return nil
 	}
 	resume := p.Resume(f.s.Cluster)
@@ -117,8 +117,8 @@ func inactive(f *facts) *Refusal {
 		change = fmt.Sprintf("run `%s`, or `remora failover %s`", resume, f.s.Cluster)
 	}
 	return &Refusal{
-		Rule: "paused", Subject: f.primary, Sentence: fmt.Sprintf("%s is %s", p.subject(f.s.Cluster), p),
-		Overridable: true, Change: change,
+		Rule: "paused", Subject: f.primary, Message: fmt.Sprintf("%s is %s", p.subject(f.s.Cluster), p),
+		Overridable: true, Remedy: change,
 	}
 }
 
@@ -126,7 +126,7 @@ func inactive(f *facts) *Refusal {
 // pause does not prevent that, because there must be one writer.
 func fences(f *facts, s Step) bool {
 	i := f.s.Instance(s.Target)
-	return s.Do == SetReadOnly && i.State.Writable() && !i.State.IsReplica()
+	return s.Act == SetReadOnly && i.State.Writable() && !i.State.IsReplica()
 }
 
 // Suppressed is what Remora would do now if the cluster were neither paused nor observed.
@@ -185,7 +185,7 @@ func recordOf(c *Case, r Refusal) string {
 	if r.Rule == "paused" {
 		return c.Paused.record(c.Snapshot.Cluster)
 	}
-	return r.Sentence
+	return r.Message
 }
 
 // pauseProblems concern clusters in which Remora does nothing on its own.
@@ -193,17 +193,17 @@ var pauseProblems = []Problem{{
 	Code: "Paused", Priority: advice,
 	Meaning: "An operator has paused the cluster. Remora starts no failover, no rejoin and no repair. Routing, fencing " +
 		"and switchovers work.",
-	Action: "When the work is done, run `remora resume CLUSTER`, or `remora resume --all` for a pause of all clusters.",
+	Remedy: "When the work is done, run `remora resume CLUSTER`, or `remora resume --all` for a pause of all clusters.",
 	match: func(f *facts) []hit {
 		r := inactive(f)
-		return hits(r != nil && !f.c.Observed, func() hit { return hit{"", r.Sentence, nil} })
+		return hits(r != nil && !f.c.Observed, func() hit { return hit{"", r.Message, nil} })
 	},
 }, {
 	Code: "Observed", Priority: advice,
 	Meaning: "Another tool controls the cluster. Remora monitors it and says what it would do, but changes nothing on " +
 		"servers, proxies and external stores.",
-	Action: "To let Remora control it, run `remora takeover`.",
+	Remedy: "To let Remora control it, run `remora manage`.",
 	match: func(f *facts) []hit {
-		return hits(f.c.Observed, func() hit { return hit{"", observed(f).Sentence, nil} })
+		return hits(f.c.Observed, func() hit { return hit{"", observed(f).Message, nil} })
 	},
 }}

@@ -46,7 +46,7 @@ func TestAPausePreventsAnAutomaticFailoverAndSaysWhatWouldHappen(t *testing.T) {
 			!strings.Contains(why, "disks") {
 			t.Errorf("%s: %+v, %s", name, in, why)
 		}
-		if w := Examine(&x.b.c).Writes; !strings.Contains(w.Action, "remora resume main") {
+		if w := Examine(&x.b.c).Writes; !strings.Contains(w.Remedy, "remora resume main") {
 			t.Errorf("%s: the next command is missing: %s", name, w)
 		}
 	}
@@ -54,13 +54,13 @@ func TestAPausePreventsAnAutomaticFailoverAndSaysWhatWouldHappen(t *testing.T) {
 
 func TestAPauseOfTheClusterAndOfTheFleetAreBothNamed(t *testing.T) {
 	b := primary("a").replica("b").kill("a").paused(0)
-	b.c.Paused.Also = &Paused{By: "bob", Reason: "storage", Fleet: true, Until: noon.Add(time.Hour)}
+	b.c.Paused.Other = &Paused{By: "bob", Reason: "storage", Fleet: true, Until: noon.Add(time.Hour)}
 	v := Examine(&b.c)
-	if want := "remora resume main && remora resume --all"; !strings.Contains(v.Writes.Action, want) {
+	if want := "remora resume main && remora resume --all"; !strings.Contains(v.Writes.Remedy, want) {
 		t.Errorf("the action does not end both pauses: %s", v.Writes)
 	}
 	for _, want := range []string{"paused by ann: disks", "the fleet is also paused by bob until"} {
-		if !strings.Contains(v.Decision.Refusals[0].Sentence, want) {
+		if !strings.Contains(v.Decision.Refusals[0].Message, want) {
 			t.Errorf("%q is missing: %s", want, v.Decision.Refusals[0])
 		}
 	}
@@ -68,7 +68,7 @@ func TestAPauseOfTheClusterAndOfTheFleetAreBothNamed(t *testing.T) {
 	if !strings.Contains(why, "; the fleet was paused by bob from") {
 		t.Errorf("the history names only one pause: %s", why)
 	}
-	if p := b.c.Paused.Current(noon.Add(time.Hour)); p == nil || p.Also != nil {
+	if p := b.c.Paused.Current(noon.Add(time.Hour)); p == nil || p.Other != nil {
 		t.Errorf("the pause of the fleet has ended: %v", p)
 	}
 }
@@ -76,7 +76,7 @@ func TestAPauseOfTheClusterAndOfTheFleetAreBothNamed(t *testing.T) {
 func TestAPauseAdvisesNoFailoverOfAPrimaryThatWorks(t *testing.T) {
 	b := primary("a").replica("b").paused(0)
 	b.c.Paused.Fleet = true
-	if got, want := Examine(&b.c).Blockers[0].Change, "when the work is done, run `remora resume --all`"; got != want {
+	if got, want := Examine(&b.c).Blockers[0].Remedy, "when the work is done, run `remora resume --all`"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -96,7 +96,7 @@ func TestAReadOnlyPrimaryNamesThePauseOnlyIfNothingElseKeepsItClosed(t *testing.
 			"it replicates from x:3306", "Remora opens a:3306 when the pause has ended."},
 	} {
 		w := Examine(&x.b.c).Writes
-		if !strings.Contains(w.Cause, x.cause) || !strings.Contains(w.Action, x.action) {
+		if !strings.Contains(w.Cause, x.cause) || !strings.Contains(w.Remedy, x.action) {
 			t.Errorf("%s: %s", name, w)
 		}
 	}
@@ -134,7 +134,7 @@ func TestAPausePreventsRepairsExceptFencing(t *testing.T) {
 	b := primary("a").replica("b").orphan("c").orphan("d").paused(0)
 	b.inst("d").State.ReadOnly = false
 	v := Examine(&b.c)
-	if len(v.Repairs) != 1 || v.Repairs[0].Do != SetReadOnly || v.Repairs[0].Target != at("d") {
+	if len(v.Repairs) != 1 || v.Repairs[0].Act != SetReadOnly || v.Repairs[0].Target != at("d") {
 		t.Errorf("repairs: %v", v.Repairs)
 	}
 	if got := v.Suppressed.Actions(); len(got) == 0 || !strings.Contains(strings.Join(got, "; "), "c:3306") {
@@ -214,7 +214,7 @@ func TestATakeoverNeedsProxiesThatSendWritesToThePrimary(t *testing.T) {
 		b := observedCluster()
 		x.change(b)
 		var rules []string
-		for _, r := range PlanTakeover(&b.c).Refusals {
+		for _, r := range PlanManage(&b.c).Refusals {
 			rules = append(rules, r.Rule)
 		}
 		if !slices.Equal(rules, x.rules) {

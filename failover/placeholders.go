@@ -55,8 +55,8 @@ func HookContextOf(c *Case, p policy.HookPoint, r *Recovery, node string) HookCo
 func RecoveryForFinding(c *Case, x Finding) Recovery {
 	f := newFacts(c)
 	return Recovery{Intent: Intent{
-		ID: newID(f), Cluster: f.s.Cluster, Kind: x.Recovery, From: x.Instance, Reason: x.Sentence, Code: x.Code,
-		Evidence: x.Evidence, Replicas: replicaAddrs(f, x.Instance), At: f.s.Taken,
+		ID: newID(f), Cluster: f.s.Cluster, Kind: x.Recovery, From: x.Instance, Reason: x.Message, Code: x.Code,
+		Evidence: x.Evidence, Replicas: replicaAddrs(f, x.Instance), At: f.s.TakenAt,
 	}}
 }
 
@@ -69,7 +69,7 @@ func ExampleHookContext(c *Case, p policy.HookPoint, node string) HookContext {
 	}
 	f := newFacts(c)
 	rec := RecoveryForFinding(c, Finding{Code: "DeadMaster", Instance: f.primary, Recovery: kind,
-		Sentence: "this is a rehearsal: nothing has happened"})
+		Message: "this is a rehearsal: nothing has happened"})
 	ch := choose(f, currentRequest(f))
 	if ch.best != nil {
 		rec.Intent.To = ch.best.addr()

@@ -36,7 +36,7 @@ func remaining(f *facts) []Stage {
 	case p.in.Kind == KindFailover || f.dead(p.in.From) && p.continuesWithout():
 		if p.in.Regroups() {
 			why := fmt.Sprintf("%s died, and no proxy may send it writes any more", p.in.From)
-			p.add(Step{Do: Pause, Target: p.in.From, Why: why})
+			p.add(Step{Act: HoldWrites, Target: p.in.From, Reason: why})
 		}
 		p.takeOver = true
 		p.failover()
@@ -52,13 +52,13 @@ func remaining(f *facts) []Stage {
 // return with its last transactions.
 func (p *planner) continuesWithout() bool {
 	from, to := p.s.Instance(p.in.From), p.s.Instance(p.in.To)
-	handedOver := p.positioning.canMoveReplicas() && closed(from.State) && from.ReadAt.After(p.recoveryStart()) &&
+	handedOver := p.positioning.canMoveReplicas() && isFullyReadOnly(from.State) && from.ReadAt.After(p.recoveryStart()) &&
 		to.Fresh() && to.State.HasApplied(from.State.Executed)
 	if p.p.Durability == policy.SemiSync || p.in.Forced || p.passed() || handedOver {
 		return true
 	}
 	ended := slices.ContainsFunc(from.Views, func(v topology.View) bool { return v.Reach == topology.Refused })
-	return len(failoverGuards(p.facts)) == 0 && (ended || !p.s.Taken.Before(switchoverDeadline(p.facts)))
+	return len(failoverGuards(p.facts)) == 0 && (ended || !p.s.TakenAt.Before(switchoverDeadline(p.facts)))
 }
 
 // planner builds the stages of one intent.
@@ -81,7 +81,7 @@ func (p *planner) add(steps ...Step) {
 func (p *planner) planned(do Act, target topology.Addr) bool {
 	for _, stage := range p.stages {
 		for _, step := range stage {
-			if step.Do == do && step.Target == target {
+			if step.Act == do && step.Target == target {
 				return true
 			}
 		}
@@ -121,8 +121,8 @@ func (p *planner) promote() {
 		why += fmt.Sprintf("; %s did not acknowledge, but too few replicas are left to %s for it to commit anything",
 			phrase.List(missing), p.in.From)
 	}
-	step := Step{Do: Promote, Target: p.target, SemiSync: plan, Events: eventsOf(p, p.in.From), Why: why}
-	step.TakeOver = p.takeOver && failedPromotion(p.facts, p.target) != nil // no other instance is fit
+	step := Step{Act: Promote, Target: p.target, SemiSync: plan, Events: eventsOf(p, p.in.From), Reason: why}
+	step.BlocksWrites = p.takeOver && failedPromotion(p.facts, p.target) != nil // no other instance is fit
 	p.add(append([]Step{step}, p.followBeside(to)...)...)
 }
 
@@ -136,7 +136,7 @@ func (p *planner) followBeside(to *topology.Instance) []Step {
 	}
 	var steps []Step
 	for _, step := range p.repoints(false) {
-		if i := p.s.Instance(step.Target); step.Do == Repoint && step.Target != p.in.From &&
+		if i := p.s.Instance(step.Target); step.Act == Repoint && step.Target != p.in.From &&
 			(p.planned(CatchUp, p.target) || p.covers(to.State, i.State)) {
 			steps = append(steps, step)
 		}
@@ -184,7 +184,7 @@ func canAcknowledge(st *topology.State) bool { return !delayed(st) && !st.SemiSy
 // willFollow says that the recovery makes an instance a replica of its target.
 func (p *planner) willFollow(i, to *topology.Instance) bool {
 	attaches := i.Fresh() && i.Addr != p.target && !p.leftAlone(i) &&
-		(i.State.IsReplica() || i.Addr == p.in.From && (!p.takeOver || closed(i.State)))
+		(i.State.IsReplica() || i.Addr == p.in.From && (!p.takeOver || isFullyReadOnly(i.State)))
 	if attaches && to.Fresh() && p.positioning.canMoveReplicas() {
 		return p.mayFollow(to.State, i.State) && whyCannotFollow(p.facts, to, i) == ""
 	}
@@ -219,7 +219,7 @@ func replicaSemiSync(f *facts, i *topology.Instance) *SemiSyncPlan {
 // commit routes writes to the target. With durability: semi_sync it moves the replicas at the same
 // time, because the first commit waits for one of them.
 func (p *planner) commit() {
-	steps := []Step{{Do: CommitRoute, Target: p.target, Why: fmt.Sprintf("every proxy may send writes to %s", p.target)}}
+	steps := []Step{{Act: CommitRoute, Target: p.target, Reason: fmt.Sprintf("every proxy may send writes to %s", p.target)}}
 	if p.p.Durability == policy.SemiSync {
 		steps = append(steps, p.repoints(false)...)
 	}
@@ -236,22 +236,22 @@ func (p *planner) afterRoute() {
 	if begun := p.recoveryStart(); since.Before(begun) {
 		since = begun
 	}
-	patient := !p.routed() || p.s.Taken.Before(since.Add(patience))
+	patient := !p.routed() || p.s.TakenAt.Before(since.Add(patience))
 	switch to := p.s.Instance(p.in.To); {
 	case p.routed() && p.dead(p.in.To):
-		p.add(Step{Do: Conclude, Target: p.target, Why: cutShort(p.in) + "; the next recovery replaces it"})
+		p.add(Step{Act: Conclude, Target: p.target, Reason: cutShort(p.in) + "; the next recovery replaces it"})
 		return
 	case p.routed() && !to.Fresh() && patient:
 		// Check first whether the new primary is alive, so that its death still counts as part of this
 		// recovery.
-		p.add(Step{Do: CatchUp, Target: p.in.To, Wait: policy.Duration(time.Second),
-			Why: waiting + fmt.Sprintf("%s cannot be read (%s), and may have died", p.in.To, p.reach(p.in.To))})
+		p.add(Step{Act: CatchUp, Target: p.in.To, Wait: policy.Duration(time.Second),
+			Reason: waiting + fmt.Sprintf("%s cannot be read (%s), and may have died", p.in.To, p.reach(p.in.To))})
 	}
 	if patient {
 		p.add(p.repoints(false)...)
 		p.add(p.repoints(true)...)
 	}
-	p.add(Step{Do: Conclude, Target: p.target, Why: "the recovery has ended"})
+	p.add(Step{Act: Conclude, Target: p.target, Reason: "the recovery has ended"})
 }
 
 // NewPrimaryDeath says at the end of a recovery that its new primary is already dead; empty if it
@@ -279,7 +279,7 @@ func (p *planner) repoints(late bool) []Step {
 		dropped := len(proxiesStillWritingTo(p.facts, i)) == 0 || p.planned(CloseProxies, "")
 		returns := dropped && (i.Addr != p.in.From || p.fromReturns(i))
 		switch {
-		case i.Addr == p.in.From && !closed(i.State) && !p.planned(SetReadOnly, i.Addr):
+		case i.Addr == p.in.From && !isFullyReadOnly(i.State) && !p.planned(SetReadOnly, i.Addr):
 			steps = append(steps, p.closeFrom())
 		case returns && p.needsMove(i) && !p.planned(Repoint, i.Addr):
 			if step, may := p.positioning.follow(p, to.State, i); may {
@@ -341,9 +341,9 @@ func (p *planner) movedTo(i *topology.Instance) topology.Addr {
 }
 
 func (p *planner) repoint(a, source topology.Addr) Step {
-	return Step{Do: Repoint, Target: a, Source: source, SemiSync: replicaSemiSync(p.facts, p.s.Instance(a)),
+	return Step{Act: Repoint, Target: a, Source: source, SemiSync: replicaSemiSync(p.facts, p.s.Instance(a)),
 		Model: modelFor(p.facts, p.s.Instance(a), source), Optional: true,
-		Why: fmt.Sprintf("%s follows the new primary", a)}
+		Reason: fmt.Sprintf("%s follows the new primary", a)}
 }
 
 // modelFor returns another replica for a MySQL server that has no channel; empty if there is none.
@@ -361,11 +361,11 @@ func modelFor(f *facts, i *topology.Instance, source topology.Addr) topology.Add
 
 // closeFrom sets the old primary read-only if it answers.
 func (p *planner) closeFrom() Step {
-	return Step{Do: SetReadOnly, Target: p.in.From, Optional: true,
-		Why: fmt.Sprintf("%s answers and accepts writes", p.in.From)}
+	return Step{Act: SetReadOnly, Target: p.in.From, Optional: true,
+		Reason: fmt.Sprintf("%s answers and accepts writes", p.in.From)}
 }
 
 func (p *planner) fromOpen() bool {
 	from := p.s.Instance(p.in.From)
-	return from.Fresh() && !closed(from.State)
+	return from.Fresh() && !isFullyReadOnly(from.State)
 }

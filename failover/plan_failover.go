@@ -45,7 +45,7 @@ func (p *planner) fence() {
 	stops := stopSteps(p)
 	switch {
 	case len(awaited) > 0:
-		p.add(append([]Step{{Do: CloseProxies, Mode: p.in.Mode(), Why: why}}, stops...)...)
+		p.add(append([]Step{{Act: CloseProxies, Mode: p.in.Mode(), Reason: why}}, stops...)...)
 	case isEarly(p):
 		p.add(stops...) // a replica is not moved while it is being stopped
 	}
@@ -63,12 +63,12 @@ func chooseTarget(p *planner, ch *choice) bool {
 	switch {
 	case relief != nil && settled:
 		p.target = relief.addr()
-		p.add(Step{Do: Retarget, Target: p.target,
-			Why: fmt.Sprintf("%s received as much as %s, which cannot be promoted for now", p.target, p.in.To)})
+		p.add(Step{Act: Retarget, Target: p.target,
+			Reason: fmt.Sprintf("%s received as much as %s, which cannot be promoted for now", p.target, p.in.To)})
 		return true
 	case ch.ok() && ch.best.addr() != p.in.To && settled && isBetter(ch.best, kept):
 		p.target = ch.best.addr()
-		p.add(Step{Do: Retarget, Target: p.target, Why: whyRetarget(p, kept)})
+		p.add(Step{Act: Retarget, Target: p.target, Reason: whyRetarget(p, kept)})
 		return true
 	case kept.ok():
 		return true
@@ -95,7 +95,7 @@ func isTargetKnown(p *planner) bool {
 
 // awaitCandidate lets the target apply what it received while no instance can be promoted.
 func awaitCandidate(p *planner, why string) {
-	p.add(Step{Do: Drain, Target: p.in.To, Wait: attemptWait, Why: waiting + why})
+	p.add(Step{Act: Drain, Target: p.in.To, Wait: attemptWait, Reason: waiting + why})
 }
 
 // awaitLost waits for the only thing that prevents a loss: that another instance becomes readable,
@@ -105,8 +105,8 @@ func awaitLost(p *planner, ch *choice) Step {
 	if ch.unread != "" {
 		target = ch.unread
 	}
-	return Step{Do: CatchUp, Target: target, Until: ch.missing, Wait: policy.Duration(time.Second),
-		Why: waiting + ch.refusals[0].String()}
+	return Step{Act: CatchUp, Target: target, Until: ch.missing, Wait: policy.Duration(time.Second),
+		Reason: waiting + ch.refusals[0].String()}
 }
 
 // isBetter says that the best candidate is worth a change of the target.
@@ -144,21 +144,21 @@ func gatherTransactions(p *planner, ch *choice) {
 			drainCandidate(p, donor)
 		}
 		step := p.repoint(p.target, donor.addr())
-		step.Optional, step.TakeOver, step.Why = false, true,
+		step.Optional, step.BlocksWrites, step.Reason = false, true,
 			fmt.Sprintf("%s received more than %s", donor.addr(), p.target)
 		p.add(step)
 	}
 	wait := min(max(donorWait(p), policy.Duration(time.Second)), attemptWait)
 	p.add(Step{
-		Do: CatchUp, Target: p.target, Until: donor.st.Received(), Wait: wait, TakeOver: true,
-		Why: fmt.Sprintf("%s takes over what only %s has", p.target, donor.addr()),
+		Act: CatchUp, Target: p.target, Until: donor.st.Received(), Wait: wait, BlocksWrites: true,
+		Reason: fmt.Sprintf("%s takes over what only %s has", p.target, donor.addr()),
 	})
 	drainCandidate(p, x)
 }
 
 func drainCandidate(p *planner, x *candidate) {
-	p.add(Step{Do: Drain, Target: x.addr(), Wait: attemptWait, TakeOver: true,
-		Why: fmt.Sprintf("%s applies all that it received", x.addr())})
+	p.add(Step{Act: Drain, Target: x.addr(), Wait: attemptWait, BlocksWrites: true,
+		Reason: fmt.Sprintf("%s applies all that it received", x.addr())})
 }
 
 // donorOf is the instance that sends the target what it lacks. A donor sends only what it has
@@ -176,7 +176,7 @@ func donorWait(p *planner) policy.Duration {
 	if p.p.Durability == policy.SemiSync {
 		return attemptWait
 	}
-	return policy.Duration(p.recoveryStart().Add(p.p.Lag.Max.D()).Sub(p.s.Taken))
+	return policy.Duration(p.recoveryStart().Add(p.p.Lag.Max.D()).Sub(p.s.TakenAt))
 }
 
 // isDrained says that the relay log of the target is empty and nothing more arrives. An IO thread
@@ -206,7 +206,7 @@ func isDrained(p *planner, x *candidate) bool {
 // that cannot follow by then never can, and every commit would wait. The result says whether the
 // target may be opened.
 func attachReplicas(p *planner) bool {
-	impatient := !p.s.Taken.Before(p.recoveryStart().Add(patience))
+	impatient := !p.s.TakenAt.Before(p.recoveryStart().Add(patience))
 	if p.p.Durability != policy.SemiSync || impatient && (p.positioning.canMoveReplicas() || p.in.Forced) {
 		return true
 	}
@@ -218,7 +218,7 @@ func attachReplicas(p *planner) bool {
 	var stops, steps []Step
 	counted := 0
 	for _, step := range p.repoints(false) {
-		if step.Do == SetReadOnly || step.Target == p.in.From {
+		if step.Act == SetReadOnly || step.Target == p.in.From {
 			continue
 		}
 		if !canAcknowledge(p.s.State(step.Target)) {
@@ -227,7 +227,7 @@ func attachReplicas(p *planner) bool {
 			continue
 		}
 		step.Optional = counted >= required
-		step.TakeOver = !step.Optional // nobody can write while a lock delays this step
+		step.BlocksWrites = !step.Optional // nobody can write while a lock delays this step
 		counted++
 		i := p.s.Instance(step.Target)
 		if stop, may := stopStep(p, i); may && receivesFromOld(p, i) && !step.Optional &&
@@ -235,7 +235,7 @@ func attachReplicas(p *planner) bool {
 			stop.Optional = false
 			stops = append(stops, stop)
 		}
-		step.Why = fmt.Sprintf("%s cannot acknowledge what %s writes any more, and will acknowledge what %s writes",
+		step.Reason = fmt.Sprintf("%s cannot acknowledge what %s writes any more, and will acknowledge what %s writes",
 			step.Target, p.in.From, p.target)
 		steps = append(steps, step)
 	}
@@ -285,9 +285,9 @@ func awaitFollowers(p *planner) {
 		p.rollBack(why + fmt.Sprintf("; %s answers again", p.in.From))
 		return
 	}
-	step := Step{Do: CatchUp, Target: waits, Wait: policy.Duration(time.Second), Why: waiting + why}
+	step := Step{Act: CatchUp, Target: waits, Wait: policy.Duration(time.Second), Reason: waiting + why}
 	if waits != p.target && an != nil {
-		step.At = an.Source
+		step.Position = an.Source
 	}
 	p.add(step)
 }

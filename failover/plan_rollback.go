@@ -14,27 +14,27 @@ import (
 func (p *planner) rollBack(why string) {
 	from, to := p.s.Instance(p.in.From), p.s.Instance(p.in.To)
 	if to != nil && to.Reach != topology.Down && (!to.Fresh() || to.State.Writable()) {
-		p.add(Step{Do: SetReadOnly, Target: p.in.To, Why: fmt.Sprintf("rolled back: %s; %s must not accept writes", why,
+		p.add(Step{Act: SetReadOnly, Target: p.in.To, Reason: fmt.Sprintf("rolled back: %s; %s must not accept writes", why,
 			p.in.To)})
 	}
 	if movedUnder(p, from, to) {
-		p.add(Step{Do: Detach, Target: p.in.From, Why: fmt.Sprintf("rolled back: %s; %s was made a replica of %s already",
+		p.add(Step{Act: Detach, Target: p.in.From, Reason: fmt.Sprintf("rolled back: %s; %s was made a replica of %s already",
 			why, p.in.From, p.in.To)})
 	}
 	plan := returningSemiSync(p, from)
-	lacking := from.Fresh() && plan.Unmet(from.State) != "" && p.s.Taken.Before(p.recoveryStart().Add(patience))
+	lacking := from.Fresh() && plan.Unmet(from.State) != "" && p.s.TakenAt.Before(p.recoveryStart().Add(patience))
 	untouched := p.in.Regroups() && !from.Fresh() // it was not closed
 	if !untouched && (!from.Fresh() || !from.State.Writable() || lacking) {
-		p.add(Step{Do: SetWritable, Target: p.in.From, SemiSync: plan, Events: &topology.Events{},
-			Why: fmt.Sprintf("rolled back: %s; %s accepts writes again", why, p.in.From)})
+		p.add(Step{Act: SetWritable, Target: p.in.From, SemiSync: plan, Events: &topology.Events{},
+			Reason: fmt.Sprintf("rolled back: %s; %s accepts writes again", why, p.in.From)})
 	}
 	again := receiveAgain(p)
 	few := p.p.Durability == policy.SemiSync && len(acknowledgers(p.facts)) < p.waitCount(from)
-	if len(again) > 0 && (few || p.in.Regroups()) && p.s.Taken.Before(p.recoveryStart().Add(patience)) {
+	if len(again) > 0 && (few || p.in.Regroups()) && p.s.TakenAt.Before(p.recoveryStart().Add(patience)) {
 		p.add(again...) // its first commit waits for them; or it is open, and the end of the recovery can wait
 		again = nil
 	}
-	steps := []Step{{Do: RollBack, Target: p.in.From, Why: fmt.Sprintf("rolled back: %s; %s stays primary", why,
+	steps := []Step{{Act: RollBack, Target: p.in.From, Reason: fmt.Sprintf("rolled back: %s; %s stays primary", why,
 		p.in.From)}}
 	steps = append(steps, again...)
 	p.add(append(steps, followAgain(p, from, to)...)...)
@@ -58,7 +58,7 @@ func followAgain(p *planner, from, to *topology.Instance) []Step {
 	if !ok {
 		return nil
 	}
-	back.Why = fmt.Sprintf("%s follows %s again", p.in.To, p.in.From)
+	back.Reason = fmt.Sprintf("%s follows %s again", p.in.To, p.in.From)
 	return []Step{back}
 }
 
@@ -97,9 +97,9 @@ func receiveAgain(p *planner) []Step {
 		}
 		step := p.repoint(i.Addr, p.in.From)
 		if stopped && (!p.positioning.canMoveReplicas() || p.leftAlone(i)) {
-			step.Do, step.Source = StartReplica, src.Addr // only this channel, from its current position
+			step.Act, step.Source = StartReplica, src.Addr // only this channel, from its current position
 		}
-		step.Why = fmt.Sprintf("%s receives from %s again", i.Addr, p.in.From)
+		step.Reason = fmt.Sprintf("%s receives from %s again", i.Addr, p.in.From)
 		steps = append(steps, step)
 	}
 	return steps

@@ -39,7 +39,7 @@ func (p *planner) switchover() {
 
 // giveUp says why the switchover cannot continue; empty if it can.
 func giveUp(p *planner) string {
-	if !p.in.Deadline.IsZero() && !p.s.Taken.Before(switchoverDeadline(p.facts)) {
+	if !p.in.Deadline.IsZero() && !p.s.TakenAt.Before(switchoverDeadline(p.facts)) {
 		why := fmt.Sprintf("not done within %s", phrase.Duration(p.in.Deadline.Sub(p.in.At)))
 		if held := failoverGuards(p.facts); p.dead(p.in.From) && len(held) > 0 {
 			why += fmt.Sprintf("; %s died, and %s", p.in.From, held[0])
@@ -67,7 +67,7 @@ func giveUp(p *planner) string {
 	q.target = p.in.To
 	ch := choose(p.facts, q)
 	if x := ch.find(p.in.To); x != nil && !x.fits(q.forced) {
-		return x.refusals[0].Sentence
+		return x.refusals[0].Message
 	}
 	return ""
 }
@@ -87,7 +87,7 @@ func silentSidecars(p *planner) []string {
 // pauseWrites waits until every proxy holds its writes.
 func pauseWrites(p *planner) {
 	if missing := p.missing(); len(missing) > 0 {
-		p.add(Step{Do: CloseProxies, Mode: topology.Paused, Why: fmt.Sprintf("%s may still send writes to %s",
+		p.add(Step{Act: CloseProxies, Mode: topology.Paused, Reason: fmt.Sprintf("%s may still send writes to %s",
 			phrase.List(missing), p.in.From)})
 	}
 }
@@ -95,16 +95,16 @@ func pauseWrites(p *planner) {
 // closePrimary ends the writes at the old primary. Open transactions get the time that the policy
 // allows.
 func closePrimary(p *planner, wait policy.Duration) Step {
-	drain := max(time.Millisecond, p.recoveryStart().Add(p.p.Switchover.Drain.D()).Sub(p.s.Taken))
-	return Step{Do: SetReadOnly, Target: p.in.From, Wait: wait, Drain: policy.Duration(drain),
-		Why: fmt.Sprintf("%s takes no more writes", p.in.From)}
+	drain := max(time.Millisecond, p.recoveryStart().Add(p.p.Switchover.Drain.D()).Sub(p.s.TakenAt))
+	return Step{Act: SetReadOnly, Target: p.in.From, Wait: wait, Drain: policy.Duration(drain),
+		Reason: fmt.Sprintf("%s takes no more writes", p.in.From)}
 }
 
 // handOver closes the old primary and lets the target receive its last transaction.
 func handOver(p *planner) {
 	from, to := p.s.Instance(p.in.From), p.s.Instance(p.in.To)
 	left := policy.Duration(0)
-	if d := switchoverDeadline(p.facts).Sub(p.s.Taken); !p.in.Deadline.IsZero() && d > 0 {
+	if d := switchoverDeadline(p.facts).Sub(p.s.TakenAt); !p.in.Deadline.IsZero() && d > 0 {
 		left = policy.Duration(d)
 	}
 	p.positioning.handOver(p, from, to, left)
@@ -114,7 +114,7 @@ func (byCoordinates) handOver(p *planner, from, to *topology.Instance, left poli
 	if !p.anchored() {
 		startReceiver(p, to, left)
 	}
-	if !from.Fresh() || !closed(from.State) {
+	if !from.Fresh() || !isFullyReadOnly(from.State) {
 		p.add(closePrimary(p, left))
 	}
 	p.locate(p.in.From, left)
@@ -124,7 +124,7 @@ func (byCoordinates) handOver(p *planner, from, to *topology.Instance, left poli
 // contains a CatchUp without a GTID set.
 func (byGTID) handOver(p *planner, from, to *topology.Instance, left policy.Duration) {
 	until := gtid.Set{}
-	shut := from.Fresh() && closed(from.State)
+	shut := from.Fresh() && isFullyReadOnly(from.State)
 	if shut {
 		until = from.State.Executed
 		if to.Fresh() && to.State.HasApplied(until) {
@@ -135,8 +135,8 @@ func (byGTID) handOver(p *planner, from, to *topology.Instance, left policy.Dura
 	if !shut {
 		p.add(closePrimary(p, left))
 	}
-	p.add(Step{Do: CatchUp, Target: p.in.To, Until: until, Wait: left,
-		Why: fmt.Sprintf("%s must have all that %s wrote", p.in.To, p.in.From)})
+	p.add(Step{Act: CatchUp, Target: p.in.To, Until: until, Wait: left,
+		Reason: fmt.Sprintf("%s must have all that %s wrote", p.in.To, p.in.From)})
 }
 
 // startReceiver starts the IO thread of the target if it is stopped without an error, as after an
@@ -146,6 +146,6 @@ func startReceiver(p *planner, to *topology.Instance, wait policy.Duration) {
 	if !to.Fresh() || src == nil || src.IO != topology.ThreadNo || src.IOError != "" || src.SQLError != "" {
 		return
 	}
-	p.add(Step{Do: StartReplica, Target: to.Addr, Source: src.Addr, Wait: wait,
-		Why: fmt.Sprintf("%s stands still and must have all that %s wrote", to.Addr, p.in.From)})
+	p.add(Step{Act: StartReplica, Target: to.Addr, Source: src.Addr, Wait: wait,
+		Reason: fmt.Sprintf("%s stands still and must have all that %s wrote", to.Addr, p.in.From)})
 }

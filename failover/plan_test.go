@@ -156,7 +156,7 @@ func TestASwitchoverStartsTheStoppedTarget(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			halt(tt.b, "")
 			if tt.closed {
-				tt.b.effect(Step{Do: SetReadOnly, Target: at("a")})
+				tt.b.effect(Step{Act: SetReadOnly, Target: at("a")})
 			}
 			expectPlan(t, Remaining(&tt.b.c), append(tt.want, rest...)...)
 			interrupt(t, tt.b)
@@ -190,8 +190,8 @@ func TestNothingIsPromotedWhileAProxyDoesNotHold(t *testing.T) {
 		b.c.Snapshot.Proxies[n].Epoch = b.c.Intent.Epoch
 	}
 	stages := Remaining(&b.c)
-	if stages[0][0].Do != CloseProxies || stages[0][0].Why != "s3 may still send writes to a:3306" {
-		t.Errorf("the first stage is %s: %s", stages[0], stages[0][0].Why)
+	if stages[0][0].Act != CloseProxies || stages[0][0].Reason != "s3 may still send writes to a:3306" {
+		t.Errorf("the first stage is %s: %s", stages[0], stages[0][0].Reason)
 	}
 	b.c.Snapshot.Proxies[2].LeaseExpired = true
 	if first := Remaining(&b.c)[0]; first.String() != "promote b:3306" {
@@ -209,7 +209,7 @@ func TestASwitchoverWaitsForAnUnreachablePrimary(t *testing.T) {
 			b.inst("a").Views[n].Reach = topology.TimedOut
 		}
 		stage := Remaining(&b.c)[0]
-		return stage.String() + ": " + stage[0].Why
+		return stage.String() + ": " + stage[0].Reason
 	}
 	for _, tt := range []struct {
 		name   string
@@ -294,7 +294,7 @@ func TestAReplicaThatHoldsMoreThanTheNewPrimaryIsNotMoved(t *testing.T) {
 	b.inst("c").Reach = topology.Up
 	expectPlan(t, Remaining(&b.c), "conclude")
 	b.perform(Remaining(&b.c)[0])
-	if got := Stage(Repairs(&b.c)).String(); got != "save extra c:3306" {
+	if got := Stage(Repairs(&b.c)).String(); got != "save errant c:3306" {
 		t.Errorf("repairs: %s", got)
 	}
 }

@@ -20,41 +20,41 @@ func noReplica(s *topology.SemiSync) {
 func TestWithoutTheSourcePluginNoInstanceIsPromoted(t *testing.T) {
 	b := primary("a").replica("b").replica("c").replica("d").onMySQL().semiSync(1).semi("b", noSource).kill("a")
 	if d := Decide(&b.c, Analyze(&b.c)); d.Intent == nil || d.Intent.To != at("c") {
-		t.Errorf("the others have it: %s", d.Sentence)
+		t.Errorf("the others have it: %s", d.Message)
 	}
 	b.semi("c", noSource).semi("d", noSource)
 	d := Decide(&b.c, Analyze(&b.c))
 	if d.Intent != nil || !slices.ContainsFunc(d.Refusals, func(r Refusal) bool {
-		return r.Rule == "semi_sync_plugin" && strings.Contains(r.Sentence, "rpl_semi_sync_source") &&
-			strings.Contains(r.Change, "remora doctor")
+		return r.Rule == "semi_sync_plugin" && strings.Contains(r.Message, "rpl_semi_sync_source") &&
+			strings.Contains(r.Remedy, "remora doctor")
 	}) {
-		t.Errorf("nobody has it: %s; %v", d.Sentence, d.Refusals)
+		t.Errorf("nobody has it: %s; %v", d.Message, d.Refusals)
 	}
 	b.ask(Request{ID: "r", Kind: KindFailover, Force: true}).begin()
 	for _, stage := range Remaining(&b.c) {
 		for _, s := range stage {
-			if s.Do == Promote && (s.SemiSync == nil || *s.SemiSync != (SemiSyncPlan{})) {
+			if s.Act == Promote && (s.SemiSync == nil || *s.SemiSync != (SemiSyncPlan{})) {
 				t.Errorf("forced, it is to be promoted with what it does not have: %s", s.SemiSync)
 			}
 		}
 	}
 	b.policy(func(p *policy.Policy) { p.Durability = policy.Async }).c.Intent = nil
 	if d := Decide(&b.c, Analyze(&b.c)); d.Intent == nil {
-		t.Errorf("asynchronous, nobody needs it: %s", d.Sentence)
+		t.Errorf("asynchronous, nobody needs it: %s", d.Message)
 	}
 }
 
 func TestAReplicaWithoutThePluginDoesNotCountForAcknowledgements(t *testing.T) {
 	b := primary("a").replica("b").replica("c").onMySQL().semiSync(1).semi("c", noReplica).kill("a")
 	if d := Decide(&b.c, Analyze(&b.c)); d.Intent == nil || d.Intent.To != at("c") {
-		t.Errorf("b can acknowledge to c, and c not to b: %s", d.Sentence)
+		t.Errorf("b can acknowledge to c, and c not to b: %s", d.Message)
 	}
 	b = primary("a").replica("b").replica("c").replica("d").onMySQL().semiSync(1).semi("d", noReplica)
 	if steps := Repairs(&b.c); len(steps) > 0 {
 		t.Errorf("what cannot be set is tried: %v", steps)
 	}
 	if !slices.ContainsFunc(Analyze(&b.c), func(x Finding) bool {
-		return x.Code == "PolicyMismatch" && x.Instance == at("d") && strings.Contains(x.Sentence, "rpl_semi_sync_replica")
+		return x.Code == "PolicyMismatch" && x.Instance == at("d") && strings.Contains(x.Message, "rpl_semi_sync_replica")
 	}) {
 		t.Error("it is not told")
 	}
@@ -62,7 +62,7 @@ func TestAReplicaWithoutThePluginDoesNotCountForAcknowledgements(t *testing.T) {
 	follows := false
 	for _, stage := range Remaining(&b.c) {
 		for _, s := range stage {
-			if s.Do == Repoint && s.Target == at("d") {
+			if s.Act == Repoint && s.Target == at("d") {
 				follows = !s.SemiSync.Replica
 			}
 		}
@@ -75,7 +75,7 @@ func TestAReplicaWithoutThePluginDoesNotCountForAcknowledgements(t *testing.T) {
 func TestAFailoverDoesNotWaitForReplicasThatCannotAcknowledge(t *testing.T) {
 	b := primary("a").replica("b").replica("c").replica("d").onMySQL().semiSync(1).semi("c", noReplica).kill("a").begin()
 	for _, stage := range Remaining(&b.c) {
-		if stage[0].Do != Repoint {
+		if stage[0].Act != Repoint {
 			continue
 		}
 		for _, s := range stage {
@@ -96,7 +96,7 @@ func TestAPrimaryWithoutThePluginIsReportedAndBecomesWritableAgain(t *testing.T)
 	}
 	if !slices.ContainsFunc(Analyze(&b.c), func(x Finding) bool {
 		return x.Code == "PolicyMismatch" && x.Instance == at("a") &&
-			strings.Contains(x.Sentence, "lacks the plugin rpl_semi_sync_source")
+			strings.Contains(x.Message, "lacks the plugin rpl_semi_sync_source")
 	}) {
 		t.Error("it is not told")
 	}
@@ -106,7 +106,7 @@ func TestAPrimaryWithoutThePluginIsReportedAndBecomesWritableAgain(t *testing.T)
 	opens := false
 	for _, stage := range Remaining(&b.c) {
 		for _, s := range stage {
-			if s.Do == SetWritable && s.Target == at("a") {
+			if s.Act == SetWritable && s.Target == at("a") {
 				if opens = true; s.SemiSync != nil {
 					t.Errorf("it is opened %s", s.SemiSync)
 				}
@@ -127,7 +127,7 @@ func TestAForcedPromotionDoesNotWaitForReplicasThatAreNotMoved(t *testing.T) {
 		promoted := false
 		for _, stage := range Remaining(&b.c) {
 			for _, s := range stage {
-				if s.Do == Promote {
+				if s.Act == Promote {
 					if promoted = true; s.SemiSync == nil || *s.SemiSync != (SemiSyncPlan{}) {
 						t.Errorf("%s: it is to wait for %s, which is not moved: %s", name, at("c"), s.SemiSync)
 					}
@@ -144,7 +144,7 @@ func TestAForcedPromotionDoesNotWaitForReplicasThatAreNotMoved(t *testing.T) {
 func TestGaleraAndGroupReplicationMembersAreNotChanged(t *testing.T) {
 	member := with(func(st *topology.State) { st.ManagedBy, st.ReadOnly = "galera", false })
 	touched := func(steps []Step) bool {
-		return slices.ContainsFunc(steps, func(s Step) bool { return s.Target == at("c") && s.Do != StopReceiving })
+		return slices.ContainsFunc(steps, func(s Step) bool { return s.Target == at("c") && s.Act != StopReceiving })
 	}
 	for _, durability := range []policy.Durability{policy.Async, policy.SemiSync} {
 		b := primary("a").replica("b").replica("d").replica("c", member).semiSync(1).policy(func(p *policy.Policy) {
@@ -169,7 +169,7 @@ func TestGaleraAndGroupReplicationMembersAreNotChanged(t *testing.T) {
 	b := primary("a").replica("b").replica("d").replica("c", member).semiSync(1).kill("a").begin()
 	source(b.inst("c")).IO = topology.ThreadNo
 	p := &planner{facts: newFacts(&b.c), in: b.c.Intent}
-	if steps := receiveAgain(p); len(steps) != 1 || steps[0].Do != StartReplica {
+	if steps := receiveAgain(p); len(steps) != 1 || steps[0].Act != StartReplica {
 		t.Errorf("a roll-back does not start its channel where it stands: %v", steps)
 	}
 }

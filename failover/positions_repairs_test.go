@@ -13,7 +13,7 @@ func TestRepairsByPosition(t *testing.T) {
 	after := func(b *build) *build {
 		anchor := &Anchor{Target: at("b"), Source: place(100), At: topology.Coordinates{File: "own.000001", Pos: 5}}
 		b.c.Last = &Recovery{Intent: Intent{ID: "main-11", Kind: KindFailover, From: at("a"), To: at("b"), Positions: true,
-			Anchor: anchor}, Outcome: Succeeded, To: at("b"), Ended: noon.Add(-time.Minute)}
+			Anchor: anchor}, Outcome: Succeeded, To: at("b"), EndedAt: noon.Add(-time.Minute)}
 		return b
 	}
 	cluster := func(opts ...option) *build {
@@ -25,8 +25,8 @@ func TestRepairsByPosition(t *testing.T) {
 		t.Errorf("who stands where b took over: %s", got)
 	}
 	for _, s := range Repairs(&cluster().c) {
-		if s.At != (topology.Coordinates{File: "own.000001", Pos: 5}) || s.CurrentPosition != place(100) {
-			t.Errorf("%s at %s from %s", s, s.At, s.CurrentPosition)
+		if s.Position != (topology.Coordinates{File: "own.000001", Pos: 5}) || s.CurrentPosition != place(100) {
+			t.Errorf("%s at %s from %s", s, s.Position, s.CurrentPosition)
 		}
 	}
 	behind := cluster(stands(90, 90))
@@ -85,7 +85,7 @@ func TestTheOldPrimaryOfARingIsNotStartedAutomatically(t *testing.T) {
 			b.perform(Remaining(&b.c)[0])
 		}
 		a := b.inst("a")
-		a.Reach, a.ReadAt, a.State.ReadOnly, a.State.SuperReadOnly = topology.Up, b.c.Snapshot.Taken, true, true
+		a.Reach, a.ReadAt, a.State.ReadOnly, a.State.SuperReadOnly = topology.Up, b.c.Snapshot.TakenAt, true, true
 		failedBy(2003, 2003)(b, a)
 		source(a).IOError, source(a).SQLError = "", ""
 		return b
@@ -97,7 +97,7 @@ func TestTheOldPrimaryOfARingIsNotStartedAutomatically(t *testing.T) {
 		want    string
 	}{{5, ""}, {4, ""}, {9, "start replica a:3306"}} { // it has continued after a repoint by Remora
 		b := ringed(tt.applied)
-		b.c.Last = &Recovery{Intent: *b.c.Intent, Outcome: Succeeded, To: at("b"), Ended: noon}
+		b.c.Last = &Recovery{Intent: *b.c.Intent, Outcome: Succeeded, To: at("b"), EndedAt: noon}
 		for b.c.Intent != nil {
 			b.perform(Remaining(&b.c)[0])
 		}
@@ -122,7 +122,7 @@ func TestReplicasLeftByARecoveryWithoutGTIDAreMoved(t *testing.T) {
 		anchor := &Anchor{Target: at("b"), Source: place(100), At: topology.Coordinates{File: "own.000001", Pos: 5}}
 		return b.last(&Recovery{Intent: Intent{ID: "main-9", Kind: KindSwitchover, From: at("a"), To: at("b"),
 			Positions: true, Anchor: anchor, Replicas: []topology.Addr{at("c")}},
-			Outcome: Succeeded, To: at("b"), Ended: noon.Add(-time.Hour), MissingReplicas: []topology.Addr{at("c")}})
+			Outcome: Succeeded, To: at("b"), EndedAt: noon.Add(-time.Hour), MissingReplicas: []topology.Addr{at("c")}})
 	}
 	if got := Stage(Repairs(&left().c)).String(); got != "repoint c:3306 to b:3306" {
 		t.Errorf("repairs: %q", got)
@@ -147,7 +147,7 @@ func TestADrainedReplicaDoesNotDisableGTIDForTheCluster(t *testing.T) {
 		t.Fatal("without a recovery it is one without GTID")
 	}
 	b.last(&Recovery{Intent: Intent{ID: "main-9", Kind: KindFailover, From: at("a"), To: at("b")}, Outcome: RolledBack,
-		To: at("a"), Ended: noon.Add(-time.Minute)})
+		To: at("a"), EndedAt: noon.Add(-time.Minute)})
 	if withoutGTIDPositioning(newFacts(&b.c)) {
 		t.Error("it is taken for one without GTID")
 	}

@@ -72,7 +72,7 @@ func (b *build) pointAt(i *topology.Instance, s Step) {
 		return
 	}
 	i.State.Sources = []topology.Source{{
-		Addr: s.Source, IO: topology.ThreadYes, SQL: topology.ThreadYes, ReadTo: s.At, AppliedTo: s.At,
+		Addr: s.Source, IO: topology.ThreadYes, SQL: topology.ThreadYes, ReadTo: s.Position, AppliedTo: s.Position,
 		Lag:   ptr(topology.Duration(0)),
 		Delay: delayOf(i.State),
 	}}
@@ -155,7 +155,7 @@ func TestTheRefusalWithoutGTIDContainsThePositions(t *testing.T) {
 	d := Decide(&b.c, Analyze(&b.c))
 	if d.Intent != nil || !strings.Contains(toJSON(d),
 		"b:3306 received up to binlog.000007:90 of the binary log of a:3306, and c:3306 has executed up to binlog.000007:100") {
-		t.Errorf("it goes on: %s", d.Sentence)
+		t.Errorf("it goes on: %s", d.Message)
 	}
 
 	// After the start of the failover it turns out that the last transaction of b is incomplete.
@@ -164,16 +164,16 @@ func TestTheRefusalWithoutGTIDContainsThePositions(t *testing.T) {
 		b.perform(Remaining(&b.c)[0])
 	}
 	first := Remaining(&b.c)[0]
-	if first[0].Do != CatchUp || !strings.Contains(first[0].Why,
+	if first[0].Act != CatchUp || !strings.Contains(first[0].Reason,
 		"b:3306: it is at binlog.000007:90 of the binary log of a:3306, and c:3306 took over at binlog.000007:100") {
-		t.Errorf("it goes on with %s: %s", first, first[0].Why)
+		t.Errorf("it goes on with %s: %s", first, first[0].Reason)
 	}
 	b.pass(time.Hour)
 	if again := Remaining(&b.c)[0]; again.String() != first.String() {
 		t.Errorf("without patience it goes on with %s", again)
 	}
 	// The old primary answers, so the failover is rolled back.
-	b.inst("a").Reach, b.inst("a").ReadAt, b.inst("a").State.SuperReadOnly = topology.Up, b.c.Snapshot.Taken, true
+	b.inst("a").Reach, b.inst("a").ReadAt, b.inst("a").State.SuperReadOnly = topology.Up, b.c.Snapshot.TakenAt, true
 	plan := words(Remaining(&b.c))
 	if plan[len(plan)-1][:18] != "roll back a:3306, " ||
 		!strings.Contains(strings.Join(plan, "\n"), "start replica b:3306") {
@@ -214,15 +214,15 @@ func TestPositionsAreNeverGuessed(t *testing.T) {
 			}
 			for _, s := range stages[0] {
 				switch an, i := b.c.Intent.Anchor, b.c.Snapshot.Instance(s.Target); {
-				case s.Do == Promote && (an == nil || an.Target != s.Target):
+				case s.Act == Promote && (an == nil || an.Target != s.Target):
 					t.Fatalf("%s before it is known where it stands", s)
-				case s.Do == Promote && semiSync && an.Source.Pos < most:
+				case s.Act == Promote && semiSync && an.Source.Pos < most:
 					t.Fatalf("%s at %s, and somebody received up to %d", s, an.Source, most)
-				case s.Do == Repoint && (s.At != an.At || s.CurrentPosition != an.Source):
-					t.Fatalf("%s at %s from %s", s, s.At, s.CurrentPosition)
-				case s.Do == Repoint && i.State.IsReplica() && source(i).AppliedTo != an.Source:
+				case s.Act == Repoint && (s.Position != an.At || s.CurrentPosition != an.Source):
+					t.Fatalf("%s at %s from %s", s, s.Position, s.CurrentPosition)
+				case s.Act == Repoint && i.State.IsReplica() && source(i).AppliedTo != an.Source:
 					t.Fatalf("%s, which stands at %s and not at %s", s, source(i).AppliedTo, an.Source)
-				case s.Do == Promote:
+				case s.Act == Promote:
 					promoted++
 					if drawn(t, "cut short", true, false) {
 						b.cutShort(t, s)
@@ -304,8 +304,8 @@ func TestATargetWithoutASourceDoesNotBlockTheRecovery(t *testing.T) {
 	behind.kill("b")
 	behind.perform(Remaining(&behind.c)[0]) // stops the IO thread of c
 	first := Remaining(&behind.c)[0][0]
-	if !first.OnlyWaits() || !strings.Contains(first.Why, "transactions received by b:3306") {
-		t.Errorf("it goes on without what the dead target had: %s: %s", first, first.Why)
+	if !first.OnlyWaits() || !strings.Contains(first.Reason, "transactions received by b:3306") {
+		t.Errorf("it goes on without what the dead target had: %s: %s", first, first.Reason)
 	}
 
 	b := forgot().kill("b")
@@ -315,7 +315,7 @@ func TestATargetWithoutASourceDoesNotBlockTheRecovery(t *testing.T) {
 		}
 		b.perform(Remaining(&b.c)[0])
 	}
-	b.inst("b").Reach, b.inst("b").ReadAt = topology.Up, b.c.Snapshot.Taken
+	b.inst("b").Reach, b.inst("b").ReadAt = topology.Up, b.c.Snapshot.TakenAt
 	expectPlan(t, Remaining(&b.c)[:2], "promote c:3306", "commit route c:3306")
 }
 
@@ -330,11 +330,11 @@ func TestTransactionsOfAnUnfitInstanceWithoutGTIDAreLost(t *testing.T) {
 	}
 	b := cluster().byPosition().kill("a")
 	if d := Decide(&b.c, Analyze(&b.c)); d.Intent == nil || d.Intent.To != at("b") || !slices.Contains(d.Loss, words) {
-		t.Errorf("under async: %s, the loss is %q", d.Sentence, d.Loss)
+		t.Errorf("under async: %s, the loss is %q", d.Message, d.Loss)
 	}
 	b = cluster().semiSync(1).byPosition().kill("a")
-	if d := Decide(&b.c, Analyze(&b.c)); d.Intent != nil || !strings.Contains(d.Sentence, words) {
-		t.Errorf("under semi-sync: %s", d.Sentence)
+	if d := Decide(&b.c, Analyze(&b.c)); d.Intent != nil || !strings.Contains(d.Message, words) {
+		t.Errorf("under semi-sync: %s", d.Message)
 	}
 }
 
@@ -343,7 +343,7 @@ func TestSemiSyncThatWasOffRefusesWithoutGTID(t *testing.T) {
 	b.inst("a").State.SemiSync.SourceActive = false
 	b.kill("a")
 	d := Decide(&b.c, Analyze(&b.c))
-	if d.Intent != nil || !strings.Contains(d.Sentence, "without GTID it is unknown what it had executed") {
-		t.Errorf("it goes on: %s", d.Sentence)
+	if d.Intent != nil || !strings.Contains(d.Message, "without GTID it is unknown what it had executed") {
+		t.Errorf("it goes on: %s", d.Message)
 	}
 }

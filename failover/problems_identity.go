@@ -12,7 +12,7 @@ var identityProblems = []Problem{
 		Code: "ServerReplaced", Priority: broken,
 		Meaning: "Another server answers at the address of an instance. Remora neither changes nor uses it until it " +
 			"replicates from the cluster.",
-		Action: "See docs/operations.md#a-server-was-replaced.",
+		Remedy: "See docs/operations.md#a-server-was-replaced.",
 		match: func(f *facts) []hit {
 			return each(f.members(), func(i *topology.Instance) (string, bool) {
 				view := replacedView(i)
@@ -28,7 +28,7 @@ var identityProblems = []Problem{
 		Code: "DuplicateServerID", Priority: broken,
 		Meaning: "Two servers have the same server_id or server_uuid. Replication between them stops, or skips " +
 			"transactions without an error.",
-		Action: "Change the server_id of one. For the same server_uuid stop one, delete its auto.cnf and start it.",
+		Remedy: "Change the server_id of one. For the same server_uuid stop one, delete its auto.cnf and start it.",
 		match: func(f *facts) []hit {
 			ids, uuids := map[uint32]topology.Addr{}, map[string]topology.Addr{}
 			return each(f.members(), func(i *topology.Instance) (string, bool) {

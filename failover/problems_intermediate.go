@@ -13,50 +13,50 @@ var intermediateProblems = []Problem{
 	{
 		Code: "DeadIntermediateMaster", Priority: broken, Repaired: true,
 		Meaning: "A replica that has replicas itself is dead. All of its replicas can be read.",
-		Action:  "Start the dead replica. Remora lets its replicas replicate from the primary.",
+		Remedy:  "Start the dead replica. Remora lets its replicas replicate from the primary.",
 		match:   intermediate(true, func(t tally) bool { return t.all > 1 && t.valid == t.all }),
 	},
 	{
 		Code: "DeadIntermediateMasterWithSingleReplica", Priority: broken, Repaired: true,
 		Meaning: "A replica that has one replica itself is dead.",
-		Action:  "Start the dead replica. Remora lets its replica replicate from the primary.",
+		Remedy:  "Start the dead replica. Remora lets its replica replicate from the primary.",
 		match:   intermediate(true, func(t tally) bool { return t.all == 1 && t.valid == 1 && t.connecting == 0 }),
 	},
 	{
 		Code: "DeadIntermediateMasterWithSingleReplicaFailingToConnect", Priority: broken, Repaired: true,
 		Meaning: "A replica that has one replica itself is dead. That one still tries to connect to it.",
-		Action:  "Start the dead replica. Remora lets its replica replicate from the primary.",
+		Remedy:  "Start the dead replica. Remora lets its replica replicate from the primary.",
 		match:   intermediate(true, func(t tally) bool { return t.all == 1 && t.valid == 1 && t.connecting == 1 }),
 	},
 	{
 		Code: "DeadIntermediateMasterAndSomeReplicas", Priority: broken, Repaired: true,
 		Meaning: "A replica that has replicas itself is dead, and some of these cannot be read.",
-		Action:  "Start the dead instances. Remora lets the other replicas replicate from the primary.",
+		Remedy:  "Start the dead instances. Remora lets the other replicas replicate from the primary.",
 		match:   intermediate(true, func(t tally) bool { return t.all > 1 && 0 < t.valid && t.valid < t.all }),
 	},
 	{
 		Code: "DeadIntermediateMasterAndReplicas", Priority: broken,
 		Meaning: "A replica that has replicas itself and all of these cannot be reached.",
-		Action:  "Check the network to them.",
+		Remedy:  "Check the network to them.",
 		match:   intermediate(true, func(t tally) bool { return t.all > 0 && t.valid == 0 }),
 	},
 	{
 		Code: "UnreachableIntermediateMaster", Priority: weak,
 		Meaning: "The sidecars cannot reach a replica that has replicas itself, but one of these still receives from " +
 			"it.",
-		Action: "Check the network between the sidecars and this replica.",
+		Remedy: "Check the network between the sidecars and this replica.",
 		match:  unreachableIntermediate(false),
 	},
 	{
 		Code: "UnreachableIntermediateMasterWithLaggingReplicas", Priority: weak,
 		Meaning: "As UnreachableIntermediateMaster, and all of its replicas lag: what they receive may be old.",
-		Action:  "Check the network between the sidecars and this replica, and its load.",
+		Remedy:  "Check the network between the sidecars and this replica, and its load.",
 		match:   unreachableIntermediate(true),
 	},
 	{
 		Code: "AllIntermediateMasterReplicasFailingToConnectOrDead", Priority: broken,
 		Meaning: "A replica that has replicas itself can be reached, but these cannot connect to it or cannot be read.",
-		Action:  "Check the replication account, TLS, and the network between them.",
+		Remedy:  "Check the replication account, TLS, and the network between them.",
 		match: intermediate(false, func(t tally) bool {
 			return t.all > 0 && t.connecting == t.valid && t.valid > 0
 		}),
@@ -64,7 +64,7 @@ var intermediateProblems = []Problem{
 	{
 		Code: "AllIntermediateMasterReplicasNotReplicating", Priority: broken,
 		Meaning: "A replica that has replicas itself can be reached, but none of these replicates.",
-		Action:  "Run SHOW REPLICA STATUS on its replicas.",
+		Remedy:  "Run SHOW REPLICA STATUS on its replicas.",
 		match: intermediate(false, func(t tally) bool {
 			return t.all > 0 && t.valid == t.all && t.running == 0 && t.connecting < t.valid
 		}),

@@ -14,7 +14,7 @@ var primaryProblems = []Problem{
 		Code: "DeadMaster", Priority: urgent, Recovery: KindFailover,
 		Meaning: "A majority of the sidecars cannot reach the primary, and no replica receives from it. All replicas " +
 			"can be read.",
-		Action: "Remora fails over, unless the first lines of `remora status` ask you to do something.",
+		Remedy: "Remora fails over, unless the first lines of `remora status` ask you to do something.",
 		match: deadPrimary(false, func(t tally) bool { return t.all > 0 && t.valid == t.all },
 			"all of its replicas can be read and none receives from it"),
 	},
@@ -22,7 +22,7 @@ var primaryProblems = []Problem{
 		Code: "DeadMasterAndSomeReplicas", Priority: urgent, Recovery: KindFailover,
 		Meaning: "As DeadMaster, and some replicas cannot be read either. A replica of a dead replica can be " +
 			"promoted, too.",
-		Action: "Wait: Remora fails over. Then look for what the dead instances have in common.",
+		Remedy: "Wait: Remora fails over. Then look for what the dead instances have in common.",
 		match: deadPrimary(false, func(t tally) bool {
 			return 0 < t.valid && t.valid < t.all || t.valid == 0 && t.stranded > 0
 		},
@@ -32,14 +32,14 @@ var primaryProblems = []Problem{
 		Code: "DeadMasterAndReplicas", Priority: urgent,
 		Meaning: "The primary and all of its replicas cannot be reached: a whole data centre, or the network to it, " +
 			"has failed. No instance can be promoted.",
-		Action: "Check the network and the data centre.",
+		Remedy: "Check the network and the data centre.",
 		match: deadPrimary(false, func(t tally) bool { return t.all > 0 && t.valid+t.stranded == 0 },
 			"and none of its replicas can be read, so no instance can be promoted"),
 	},
 	{
 		Code: "DeadMasterWithoutReplicas", Priority: urgent,
 		Meaning: "The primary cannot be reached and has no replica. No instance can be promoted.",
-		Action:  "Start the primary.",
+		Remedy:  "Start the primary.",
 		match: deadPrimary(false, func(t tally) bool { return t.all == 0 },
 			"it has no replica that could be promoted"),
 	},
@@ -47,27 +47,27 @@ var primaryProblems = []Problem{
 		Code: "UnreachableMaster", Priority: serious,
 		Meaning: "The sidecars cannot reach the primary, but too few of them report that, or a replica still receives " +
 			"from it. It is not proven dead, so there is no failover.",
-		Action: "Check the network between the sidecars and the primary.",
+		Remedy: "Check the network between the sidecars and the primary.",
 		match:  func(f *facts) []hit { return unreachable(f, false, false) },
 	},
 	{
 		Code: "UnreachableMasterWithLaggingReplicas", Priority: serious,
 		Meaning: "As UnreachableMaster, and all replicas lag: what they receive may be old.",
-		Action:  "Check the network between the sidecars and the primary, and the load of the primary.",
+		Remedy:  "Check the network between the sidecars and the primary, and the load of the primary.",
 		match:   func(f *facts) []hit { return unreachable(f, false, true) },
 	},
 	{
 		Code: "PrimaryTooManyConnections", Priority: serious,
 		Meaning: "The primary is alive, but all of its connections are taken. A failover would not help: the clients " +
 			"would follow.",
-		Action: "Find the client that takes the connections, or raise max_connections.",
+		Remedy: "Find the client that takes the connections, or raise max_connections.",
 		match:  tooManyConnections,
 	},
 	{
 		Code: "PrimaryStuck", Priority: serious,
 		Meaning: "A program answers at the address of the primary, but no sidecar can use it. The primary is not " +
 			"dead, so there is no failover.",
-		Action: "Check Remora's password and TLS, and whether another service uses the port.",
+		Remedy: "Check Remora's password and TLS, and whether another service uses the port.",
 		match: func(f *facts) []hit {
 			return hits(isStuck(f) && !outOfConnections(f), func() hit {
 				sentence := fmt.Sprintf("primary %s answers, but no sidecar can use it%s", f.primary, firstProbeError(f))
@@ -79,7 +79,7 @@ var primaryProblems = []Problem{
 		Code: "PrimaryLogClosed", Priority: serious,
 		Meaning: "The primary closed its binary log after an error and still accepts writes. Replicas do not receive " +
 			"these writes, and a failover would lose them.",
-		Action: "Remove the cause, for example too many open files. Restart the primary, then clone its replicas: " +
+		Remedy: "Remove the cause, for example too many open files. Restart the primary, then clone its replicas: " +
 			"see docs/operations.md#replicas-that-lack-rows.",
 		match: func(f *facts) []hit {
 			return hits(f.prim.Fresh() && f.prim.State.LogClosed, func() hit {
@@ -91,14 +91,14 @@ var primaryProblems = []Problem{
 	{
 		Code: codePrimaryLostTransactions, Priority: urgent, Recovery: KindFailover,
 		Meaning: "The primary has restarted without its last transactions, and a replica has them. It stays read-only.",
-		Action:  "Remora fails over, unless `remora status` asks you to do something. Do not make the primary writable.",
+		Remedy:  "Remora fails over, unless `remora status` asks you to do something. Do not make the primary writable.",
 		match:   primaryLostTransactions,
 	},
 	{
 		Code: "PrimaryHistoryShortened", Priority: serious,
 		Meaning: "The primary no longer has transactions that it had before, for example after RESET MASTER. Replicas " +
 			"skip new transactions with the same GTIDs, without an error.",
-		Action: "The replicas may have rows that it lacks: see docs/operations.md#replicas-that-lack-rows.",
+		Remedy: "The replicas may have rows that it lacks: see docs/operations.md#replicas-that-lack-rows.",
 		match: func(f *facts) []hit {
 			holder, _ := lostByPrimary(f)
 			return hits(f.prim.Fresh() && !f.prim.State.Lost.Empty() && holder == nil, func() hit {
@@ -111,7 +111,7 @@ var primaryProblems = []Problem{
 	{
 		Code: "DeadReplicationGroupMemberWithReplicas", Priority: serious,
 		Meaning: "A member of a replication group is dead, and replicas outside of the group replicate from it.",
-		Action:  "Let these replicas replicate from another member. Remora does not change replication groups.",
+		Remedy:  "Let these replicas replicate from another member. Remora does not change replication groups.",
 		match: func(f *facts) []hit {
 			return each(f.members(), func(i *topology.Instance) (string, bool) {
 				n := len(f.replicasOf(i.Addr))
@@ -129,28 +129,28 @@ var coPrimaryProblems = []Problem{
 		Code: "DeadCoMaster", Priority: urgent, Recovery: KindFailover,
 		Meaning: "Of two primaries that replicate from each other, the one that accepts writes is dead. All replicas " +
 			"can be read.",
-		Action: "Wait: Remora fails over. If it refuses to, `remora status` says why.",
+		Remedy: "Wait: Remora fails over. If it refuses to, `remora status` says why.",
 		match: deadPrimary(true, func(t tally) bool { return t.valid == t.all },
 			"its co-primary and all replicas can be read and none receives from it"),
 	},
 	{
 		Code: "DeadCoMasterAndSomeReplicas", Priority: urgent, Recovery: KindFailover,
 		Meaning: "As DeadCoMaster, and the other primary or some replicas cannot be read either.",
-		Action:  "Wait: Remora fails over. Then look for what the dead instances have in common.",
+		Remedy:  "Wait: Remora fails over. Then look for what the dead instances have in common.",
 		match: deadPrimary(true, func(t tally) bool { return t.valid < t.all },
 			"some of its replicas cannot be read either, and no other receives from it"),
 	},
 	{
 		Code: "UnreachableCoMaster", Priority: serious,
 		Meaning: "As UnreachableMaster, where two primaries replicate from each other.",
-		Action:  "Check the network between the sidecars and the primary.",
+		Remedy:  "Check the network between the sidecars and the primary.",
 		match:   func(f *facts) []hit { return unreachable(f, true, false) },
 	},
 	{
 		Code: "AllCoMasterReplicasNotReplicating", Priority: broken,
 		Meaning: "Two primaries should replicate from each other. The one that accepts writes can be reached, but no " +
 			"instance replicates from it.",
-		Action: "Look for a common cause: a statement, the replication account, or purged binary logs.",
+		Remedy: "Look for a common cause: a statement, the replication account, or purged binary logs.",
 		match: func(f *facts) []hit {
 			t := tallyOf(f, f.primary)
 			return hits(f.prim.Fresh() && f.co != nil && t.valid == t.all && t.running == 0, func() hit {

@@ -19,7 +19,7 @@ var publicationProblems = []Problem{
 		Code: "KVBehind", Priority: broken,
 		Meaning: "A KV store such as Consul does not have the newest route. Applications that read the primary there " +
 			"may use an old one.",
-		Action: "Compare with `remora kv show`. See docs/consul.md.",
+		Remedy: "Compare with `remora kv show`. See docs/consul.md.",
 		match: publications(func(f *facts, p topology.Publication) string {
 			if p.Error == "" {
 				return ""
@@ -30,9 +30,9 @@ var publicationProblems = []Problem{
 	{
 		Code: "KVDrift", Priority: weak, Repaired: true,
 		Meaning: "Another tool changed or deleted keys that Remora manages in a KV store. Remora restored them.",
-		Action:  "Find the tool that changes them.",
+		Remedy:  "Find the tool that changes them.",
 		match: publications(func(f *facts, p topology.Publication) string {
-			if len(p.Drift) == 0 || f.s.Taken.Sub(p.DriftAt) > driftShown {
+			if len(p.Drift) == 0 || f.s.TakenAt.Sub(p.DriftAt) > driftShown {
 				return ""
 			}
 			return fmt.Sprintf("another tool changed store %s %s: %s", p.Store, f.ago(p.DriftAt), phrase.List(p.Drift))
@@ -42,12 +42,12 @@ var publicationProblems = []Problem{
 		Code: "RenderFailed", Priority: broken,
 		Meaning: "A sidecar could not update a file that it renders, such as the configuration of HAProxy. The old " +
 			"file stays.",
-		Action: "Correct the error that the message and the evidence name.",
+		Remedy: "Correct the error that the message and the evidence name.",
 		match: func(f *facts) []hit {
 			var found []hit
 			for _, file := range f.s.Files {
-				if !file.Good {
-					h := hit{sentence: fmt.Sprintf("%s of %s: %s", file.Destination, file.Node, file.Sentence)}
+				if !file.Valid {
+					h := hit{sentence: fmt.Sprintf("%s of %s: %s", file.Destination, file.Node, file.Message)}
 					if file.Output != "" {
 						h.evidence = []string{file.Output}
 					}

@@ -13,13 +13,13 @@ var rejoinProblems = []Problem{
 	{
 		Code: "RejoinUnderWay", Priority: advice,
 		Meaning: "Remora makes an instance a replica again. Until that ends, the instance is not a candidate.",
-		Action:  "Wait. If the message says that mysqld has shut down, start it.",
+		Remedy:  "Wait. If the message says that mysqld has shut down, start it.",
 		match: func(f *facts) []hit {
 			var found []hit
 			for _, r := range f.c.Rejoins {
 				if r.Error == "" {
 					found = append(found, hit{r.Instance, fmt.Sprintf("Remora is making %s a replica again: %s, for %s%s",
-						r.Instance, r.Activity, phrase.Duration(f.s.Taken.Sub(r.Since)), startNote(f, r.Instance)), nil})
+						r.Instance, r.Activity, phrase.Duration(f.s.TakenAt.Sub(r.Since)), startNote(f, r.Instance)), nil})
 				}
 			}
 			return found
@@ -29,7 +29,7 @@ var rejoinProblems = []Problem{
 		Code: "RejoinWaits", Priority: broken,
 		Meaning: "An old primary is not a replica yet, because a proxy may still send writes to it. It acknowledges " +
 			"none of them now. As a replica it could, if somebody made it writable.",
-		Action: "Wait until the lease of that proxy expires. Do not make the old primary writable. If its ProxySQL " +
+		Remedy: "Wait until the lease of that proxy expires. Do not make the old primary writable. If its ProxySQL " +
 			"does not answer, see docs/operations.md#a-proxysql-that-does-not-answer.",
 		match: func(f *facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
@@ -47,7 +47,7 @@ var rejoinProblems = []Problem{
 	{
 		Code: "RejoinFailed", Priority: broken,
 		Meaning: "Remora could not make an instance a replica again.",
-		Action:  "Correct the cause that the message names.",
+		Remedy:  "Correct the cause that the message names.",
 		match: func(f *facts) []hit {
 			var found []hit
 			for _, x := range f.c.Clonings {
@@ -59,7 +59,7 @@ var rejoinProblems = []Problem{
 			for _, r := range f.c.Rejoins {
 				i := f.s.Instance(r.Instance)
 				if r.Error == "" || i == nil || f.unfinishedClone(i.Addr) != nil ||
-					f.s.Taken.Sub(r.Since) > failureReportedFor ||
+					f.s.TakenAt.Sub(r.Since) > failureReportedFor ||
 					i.Fresh() && f.s.ReplicatesFrom(i.Addr, f.primary) {
 					continue
 				}

@@ -15,7 +15,7 @@ var replicaProblems = []Problem{
 		Code: "ReplicaIncomplete", Priority: broken,
 		Meaning: "An instance may lack rows of the primary, and its GTIDs do not show that. It gets no reads, and " +
 			"Remora does not promote it.",
-		Action: "Clone the instance: see docs/operations.md#replicas-that-lack-rows.",
+		Remedy: "Clone the instance: see docs/operations.md#replicas-that-lack-rows.",
 		match: func(f *facts) []hit {
 			return each(f.members(), func(i *topology.Instance) (string, bool) {
 				words := describeMissingData(f, i.Addr) // DuplicateServerID has the solution for its case
@@ -27,7 +27,7 @@ var replicaProblems = []Problem{
 	{
 		Code: "ReplicaDead", Priority: weak,
 		Meaning: "A majority of the sidecars cannot reach a replica.",
-		Action:  "Start the replica. If it no longer exists, run `remora forget`.",
+		Remedy:  "Start the replica. If it no longer exists, run `remora forget`.",
 		match: func(f *facts) []hit {
 			return withViews(f, each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				return fmt.Sprintf("%s cannot be reached by %d of %d sidecars; last read %s", i.Addr,
@@ -41,7 +41,7 @@ var replicaProblems = []Problem{
 		Code: "ConnectedToWrongPrimary", Priority: broken, Repaired: true,
 		Meaning: "A replica replicates from an instance that does not replicate from the primary, or from another one " +
 			"than it should after the last recovery.",
-		Action: "Wait: Remora lets it replicate from the primary, if the primary has all of its transactions.",
+		Remedy: "Wait: Remora lets it replicate from the primary, if the primary has all of its transactions.",
 		match: func(f *facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				if !i.Fresh() || f.c.Intent != nil || !i.State.IsReplica() {
@@ -63,7 +63,7 @@ var replicaProblems = []Problem{
 		Code: "ReplicationBroken", Priority: broken, Repaired: true,
 		Meaning: "An error stopped replication on a replica. Remora starts replication again if the error can " +
 			"disappear. It does not if the data differ.",
-		Action: "See docs/operations.md#replication-that-stopped.",
+		Remedy: "See docs/operations.md#replication-that-stopped.",
 		match: func(f *facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				src, stops := stoppedChannel(i)
@@ -77,7 +77,7 @@ var replicaProblems = []Problem{
 	{
 		Code: "ReplicationStopped", Priority: weak, Repaired: true,
 		Meaning: "Replication is stopped on a replica without an error, usually by hand.",
-		Action:  "Start replication. Remora does that only with `repair.stopped: start`.",
+		Remedy:  "Start replication. Remora does that only with `repair.stopped: start`.",
 		match: func(f *facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				src, stops := stoppedChannel(i)
@@ -96,7 +96,7 @@ var replicaProblems = []Problem{
 		Code: "ReplicaLagging", Priority: weak,
 		Meaning: "A replica lags by more than lag.max or readers.max_lag. Remora prefers other candidates, and beyond " +
 			"readers.max_lag the replica serves no reads.",
-		Action: "Check the load of the replica.",
+		Remedy: "Check the load of the replica.",
 		match: func(f *facts) []hit {
 			limit := min(f.p.Lag.Max, f.p.Readers.MaxLag).D()
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
@@ -114,7 +114,7 @@ var replicaProblems = []Problem{
 	{
 		Code: "ReplicaFailingToConnect", Priority: broken,
 		Meaning: "A replica cannot connect to its source, which is another replica. The sidecars can.",
-		Action:  "Check the replication account, TLS, and the network between the two.",
+		Remedy:  "Check the replication account, TLS, and the network between the two.",
 		match: func(f *facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				src, source := i.State.Source(), f.s.Instance(f.s.SourceOf(i.Addr))
@@ -130,7 +130,7 @@ var replicaProblems = []Problem{
 	{
 		Code: "SourceHasPurged", Priority: broken,
 		Meaning: "A replica lacks transactions that are in no binary log of the primary any more.",
-		Action:  "Clone the replica.",
+		Remedy:  "Clone the replica.",
 		match: func(f *facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				if !f.prim.Fresh() || !i.Fresh() || !i.State.IsReplica() {
@@ -146,7 +146,7 @@ var replicaProblems = []Problem{
 		Code: "ErrantGTIDStructureWarning", Priority: broken, Repaired: true,
 		Meaning: "A replica has transactions that the primary does not have. Remora saves them as SQL. With `errant: " +
 			"refuse` it does not promote the replica.",
-		Action: "See docs/operations.md#a-diverged-server.",
+		Remedy: "See docs/operations.md#a-diverged-server.",
 		match: func(f *facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				if !i.Fresh() || !i.State.IsReplica() || i.State.MultiSource() || !f.s.ReplicatesFrom(i.Addr, f.primary) {

@@ -14,35 +14,35 @@ var replicationProblems = []Problem{
 	{
 		Code: "MasterSingleReplicaNotReplicating", Priority: broken,
 		Meaning: "The only replica of the primary does not replicate.",
-		Action:  "Run SHOW REPLICA STATUS on it. Without this replica a failover is not possible.",
+		Remedy:  "Run SHOW REPLICA STATUS on it. Without this replica a failover is not possible.",
 		match: following(func(t tally) bool { return t.all == 1 && t.valid == 1 && t.running == 0 },
 			"its only replica does not replicate"),
 	},
 	{
 		Code: "MasterSingleReplicaDead", Priority: broken,
 		Meaning: "The only replica of the primary cannot be read.",
-		Action:  "Start the replica.",
+		Remedy:  "Start the replica.",
 		match: following(func(t tally) bool { return t.all == 1 && t.valid == 0 },
 			"its only replica cannot be read"),
 	},
 	{
 		Code: "AllMasterReplicasNotReplicating", Priority: broken,
 		Meaning: "The primary can be reached, but no replica replicates from it.",
-		Action:  "Look for a common cause: a statement, the replication account, or purged binary logs.",
+		Remedy:  "Look for a common cause: a statement, the replication account, or purged binary logs.",
 		match: following(func(t tally) bool { return t.all > 1 && t.valid == t.all && t.running == 0 },
 			"none of its replicas replicates"),
 	},
 	{
 		Code: "AllMasterReplicasNotReplicatingOrDead", Priority: broken,
 		Meaning: "The primary can be reached. Some of its replicas cannot be read, and the others do not replicate.",
-		Action:  "Start the dead replicas, and run SHOW REPLICA STATUS on the others.",
+		Remedy:  "Start the dead replicas, and run SHOW REPLICA STATUS on the others.",
 		match: following(func(t tally) bool { return t.all > 1 && 0 < t.valid && t.valid < t.all && t.running == 0 },
 			"some of its replicas cannot be read and the others do not replicate"),
 	},
 	{
 		Code: "FirstTierReplicaFailingToConnectToMaster", Priority: broken,
 		Meaning: "A replica cannot connect to the primary, but the sidecars can.",
-		Action:  "Check the replication account, TLS, and the network between the two.",
+		Remedy:  "Check the replication account, TLS, and the network between the two.",
 		match: func(f *facts) []hit {
 			return each(f.direct, func(r *topology.Instance) (string, bool) {
 				src := f.s.ChannelTo(r, f.primary)
@@ -60,7 +60,7 @@ var semiSyncProblems = []Problem{
 		Code: "LockedSemiSyncMaster", Priority: serious,
 		Meaning: "Commits wait for acknowledgements, and fewer semi-sync replicas are connected than a commit waits " +
 			"for.",
-		Action: "Start the missing replicas. Or lower the number of acknowledgements, but then a failover may lose " +
+		Remedy: "Start the missing replicas. Or lower the number of acknowledgements, but then a failover may lose " +
 			"transactions.",
 		match: semiSync(func(s topology.SemiSync) bool { return s.Clients < s.WaitCount && s.Waiting > 0 },
 			func(a topology.Addr, s topology.SemiSync) string {
@@ -71,7 +71,7 @@ var semiSyncProblems = []Problem{
 	{
 		Code: "LockedSemiSyncMasterHypothesis", Priority: weak,
 		Meaning: "Semi-sync is on, and fewer replicas are connected than a commit waits for. The next write will wait.",
-		Action:  "Start the missing replicas.",
+		Remedy:  "Start the missing replicas.",
 		match: semiSync(func(s topology.SemiSync) bool { return s.Clients < s.WaitCount && s.Waiting == 0 },
 			func(a topology.Addr, s topology.SemiSync) string {
 				return fmt.Sprintf("the next commit on primary %s will wait: acknowledgements needed: %d, replicas connected: %d",
@@ -82,7 +82,7 @@ var semiSyncProblems = []Problem{
 		Code: "PrimarySemiSyncBlocked", Priority: serious, Repaired: true,
 		Meaning: "Commits wait for acknowledgements. Too few semi-sync replicas are connected, or none of them " +
 			"receives.",
-		Action: "Start the missing replicas, and check their disks and network. The policy semi_sync.blocked defines " +
+		Remedy: "Start the missing replicas, and check their disks and network. The policy semi_sync.blocked defines " +
 			"what Remora does.",
 		match: func(f *facts) []hit {
 			words := blockedCommits(f)
@@ -95,7 +95,7 @@ var semiSyncProblems = []Problem{
 		Code: "PrimarySemiSyncStalled", Priority: serious, Repaired: true,
 		Meaning: "No commit has succeeded for 2 s, although enough semi-sync replicas are connected. An " +
 			"acknowledgement may be lost: a replica that connects again does not repeat it.",
-		Action: "Wait if the replicas have the transactions: Remora releases the commits. Otherwise check the disks " +
+		Remedy: "Wait if the replicas have the transactions: Remora releases the commits. Otherwise check the disks " +
 			"of the replicas.",
 		match: func(f *facts) []hit {
 			words := stalledCommits(f)
@@ -105,14 +105,14 @@ var semiSyncProblems = []Problem{
 	{
 		Code: "NotEnoughValidSemiSyncReplicasStructureWarning", Priority: weak,
 		Meaning: "Semi-sync is on but commits do not wait, or fewer replicas can acknowledge than the policy demands.",
-		Action:  "Start the missing replicas.",
+		Remedy:  "Start the missing replicas.",
 		match:   notEnoughSemiSync,
 	},
 	{
 		Code: "ReplicaNotAcknowledging", Priority: weak, Repaired: true,
 		Meaning: "Semi-sync is on for a replica and the primary, but the replica does not acknowledge what it " +
 			"receives.",
-		Action: "Restart the IO thread of the replica. Remora does that under `durability: semi_sync`.",
+		Remedy: "Restart the IO thread of the replica. Remora does that under `durability: semi_sync`.",
 		match: func(f *facts) []hit {
 			return each(f.direct, func(r *topology.Instance) (string, bool) {
 				return fmt.Sprintf("replica %s does not acknowledge transactions of primary %s, although semi-sync is on for both",
@@ -124,7 +124,7 @@ var semiSyncProblems = []Problem{
 	{
 		Code: "ReplicaWaitsForAcknowledgement", Priority: broken,
 		Meaning: "A replica applies nothing: it waits for acknowledgements as if it were the primary.",
-		Action:  "Set rpl_semi_sync_source_enabled (rpl_semi_sync_master_enabled) to OFF on the replica.",
+		Remedy:  "Set rpl_semi_sync_source_enabled (rpl_semi_sync_master_enabled) to OFF on the replica.",
 		match: func(f *facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				if !i.Fresh() || !i.State.IsReplica() {

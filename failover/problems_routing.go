@@ -52,14 +52,14 @@ var routingProblems = []Problem{
 	{
 		Code: "SidecarAlone", Priority: weak,
 		Meaning: "One sidecar cannot reach an instance that the others reach. This never causes a failover.",
-		Action:  "Check the network of the sidecar's host.",
+		Remedy:  "Check the network of the sidecar's host.",
 		match:   sidecarAlone,
 	},
 	{
 		Code: "LeaderCannotSee", Priority: broken, Repaired: true,
 		Meaning: "The leader cannot reach an instance that others reach, so it could not change it. It transfers the " +
 			"leadership to a sidecar that reaches more.",
-		Action: "Check the network of the leader's host.",
+		Remedy: "Check the network of the leader's host.",
 		match: func(f *facts) []hit {
 			var found []hit
 			for _, i := range f.members() {
@@ -75,12 +75,12 @@ var routingProblems = []Problem{
 		Code: "SidecarDiskHung", Priority: broken, Repaired: true,
 		Meaning: "A sidecar cannot use its data_dir, or is too old to read the ledger. Such a leader transfers the " +
 			"leadership.",
-		Action: "Do what the message says. See docs/operations.md#damaged-files.",
+		Remedy: "Do what the message says. See docs/operations.md#damaged-files.",
 		match: func(f *facts) []hit {
 			var found []hit
 			for _, s := range f.s.Sidecars {
-				if len(s.Trouble) > 0 {
-					found = append(found, hit{sentence: fmt.Sprintf("sidecar %s: %s", s.Node, phrase.List(s.Trouble))})
+				if len(s.Problems) > 0 {
+					found = append(found, hit{sentence: fmt.Sprintf("sidecar %s: %s", s.Node, phrase.List(s.Problems))})
 				}
 			}
 			return found
@@ -90,7 +90,7 @@ var routingProblems = []Problem{
 		Code: "SidecarLogInRefused", Priority: serious, Repaired: true,
 		Meaning: "A password in the configuration of one sidecar is wrong. As leader it could not fail over, so it " +
 			"transfers the leadership.",
-		Action: "Correct the file that the message names on that sidecar, and restart the sidecar.",
+		Remedy: "Correct the file that the message names on that sidecar, and restart the sidecar.",
 		match: func(f *facts) []hit {
 			var found []hit
 			for _, s := range f.s.Sidecars {
@@ -105,7 +105,7 @@ var routingProblems = []Problem{
 	{
 		Code: "SidecarSilent", Priority: weak,
 		Meaning: "A sidecar is silent. With fewer observers a failover is less likely to be possible.",
-		Action:  "Check that the sidecar runs.",
+		Remedy:  "Check that the sidecar runs.",
 		match: func(f *facts) []hit {
 			var found []hit
 			for _, name := range f.s.Observers {
@@ -121,7 +121,7 @@ var routingProblems = []Problem{
 		Code: "ProxyConflict", Priority: serious,
 		Meaning: "Another tool manages the hostgroups of a ProxySQL. Remora applies no route there. In a failover " +
 			"it only fences the proxy, whose clients then cannot write.",
-		Action: "See docs/proxysql.md#conflicts.",
+		Remedy: "See docs/proxysql.md#conflicts.",
 		match: proxies(func(_ *facts, p topology.Proxy) string {
 			if p.Conflict == "" {
 				return ""
@@ -133,7 +133,7 @@ var routingProblems = []Problem{
 		Code: "ProxyBehind", Priority: broken,
 		Meaning: "A ProxySQL does not have the newest route: it is behind, does not answer, does not run or was cut off, " +
 			"or its sidecar is silent.",
-		Action: "Restart ProxySQL if it hangs. Otherwise check its admin address and password. " +
+		Remedy: "Restart ProxySQL if it hangs. Otherwise check its admin address and password. " +
 			"See docs/operations.md#a-proxysql-that-does-not-answer.",
 		match: proxies(func(f *facts, p topology.Proxy) string {
 			want := expectedEpoch(f)
@@ -148,12 +148,12 @@ var routingProblems = []Problem{
 			case p.NeverReached:
 				return fmt.Sprintf("the proxy of %s does not answer, and it is unknown what it routes; %s%s",
 					p.Node, describeProxyWait(f), phrase.Colon(p.Error))
-			case p.Hung && f.s.Taken.Sub(p.Seen) > f.p.Detection.Fresh.D() && !p.LeaseExpired:
+			case p.Hung && f.s.TakenAt.Sub(p.Seen) > f.p.Detection.MaxAge.D() && !p.LeaseExpired:
 				return fmt.Sprintf("the proxy of %s did not answer when its sidecar last reported, %s, so the end of the lease "+
-					"closes nothing: stop it, then `remora node fenced %s`; %s", p.Node, f.ago(p.Seen), p.Node,
+					"closes nothing: stop it, then `remora node confirm-fenced %s`; %s", p.Node, f.ago(p.Seen), p.Node,
 					describeProxyWait(f))
 			case p.Hung:
-				return fmt.Sprintf("the proxy of %s does not answer, so it cannot be closed; %s (proxysql.when_hung stops it)%s",
+				return fmt.Sprintf("the proxy of %s does not answer, so it cannot be closed; %s (proxysql.fencing stops it)%s",
 					p.Node, describeProxyWait(f), phrase.Colon(p.Error))
 			case p.Seen.IsZero():
 				return fmt.Sprintf("the sidecar of %s has been silent since this leader started", p.Node)
@@ -169,7 +169,7 @@ var routingProblems = []Problem{
 		Code: "ProxyKills", Priority: serious,
 		Meaning: "A ProxySQL kills a statement when its client disconnects. On MariaDB this also ends the wait of " +
 			"other sessions, so commits may be acknowledged that no replica has.",
-		Action: "Run `remora doctor --fix`.",
+		Remedy: "Run `remora doctor --fix`.",
 		match: proxies(func(f *facts, p topology.Proxy) string {
 			onMariaDB := f.prim != nil && f.prim.State != nil && f.prim.State.Flavor == "mariadb"
 			if !p.KillsOnDisconnect || f.p.Durability != policy.SemiSync || !onMariaDB {
@@ -183,7 +183,7 @@ var routingProblems = []Problem{
 	{
 		Code: "ProxyDrift", Priority: weak, Repaired: true,
 		Meaning: "Another tool changed rows that Remora manages in ProxySQL. Remora restored them.",
-		Action:  "Find the tool that changes them.",
+		Remedy:  "Find the tool that changes them.",
 		match: proxies(func(f *facts, p topology.Proxy) string {
 			if len(p.Drift) == 0 || f.c.Observed {
 				return ""
@@ -215,7 +215,7 @@ func isApplying(f *facts, p topology.Proxy) bool {
 	if f.c.FirstSeen.Intent.After(since) {
 		since = f.c.FirstSeen.Intent
 	}
-	return p.Error == "" && !p.RoutesNothing() && !p.Hung && !p.LeaseExpired && f.s.Taken.Sub(since) < applyTime
+	return p.Error == "" && !p.RoutesNothing() && !p.Hung && !p.LeaseExpired && f.s.TakenAt.Sub(since) < applyTime
 }
 
 // describeProxyWait says what a failover does about a proxy that cannot be fenced.
@@ -257,12 +257,12 @@ func sidecarAlone(f *facts) []hit {
 // heardOf says that a sidecar has sent a recent view of an instance. If it monitors only a part of
 // the instances, it is enough that it reports.
 func heardOf(f *facts, observer string) bool {
-	if slices.ContainsFunc(f.s.Sidecars, func(s topology.Sidecar) bool { return s.Node == observer && s.Shares }) {
+	if slices.ContainsFunc(f.s.Sidecars, func(s topology.Sidecar) bool { return s.Node == observer && s.ProbeGroup }) {
 		return true
 	}
 	for _, i := range f.s.Instances {
 		for _, v := range i.Views {
-			if v.Observer == observer && f.s.Taken.Sub(v.At) <= f.p.Detection.Fresh.D() {
+			if v.Observer == observer && f.s.TakenAt.Sub(v.At) <= f.p.Detection.MaxAge.D() {
 				return true
 			}
 		}

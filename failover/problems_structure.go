@@ -14,25 +14,25 @@ var structureProblems = []Problem{
 	{
 		Code: "StatementAndMixedLoggingReplicasStructureWarning", Priority: advice,
 		Meaning: "Some replicas log in the format STATEMENT, others in MIXED. Some cannot replicate from others.",
-		Action:  "Set binlog_format to ROW everywhere.",
+		Remedy:  "Set binlog_format to ROW everywhere.",
 		match:   formats("STATEMENT", "MIXED"),
 	},
 	{
 		Code: "StatementAndRowLoggingReplicasStructureWarning", Priority: advice,
 		Meaning: "Some replicas log in the format STATEMENT, others in ROW. Some cannot replicate from others.",
-		Action:  "Set binlog_format to ROW everywhere.",
+		Remedy:  "Set binlog_format to ROW everywhere.",
 		match:   formats("STATEMENT", "ROW"),
 	},
 	{
 		Code: "MixedAndRowLoggingReplicasStructureWarning", Priority: advice,
 		Meaning: "Some replicas log in the format MIXED, others in ROW.",
-		Action:  "Set binlog_format to ROW everywhere.",
+		Remedy:  "Set binlog_format to ROW everywhere.",
 		match:   formats("MIXED", "ROW"),
 	},
 	{
 		Code: "MultipleMajorVersionsLoggingReplicasStructureWarning", Priority: advice,
 		Meaning: "Replicas run different release series. An older one cannot replicate from a newer one.",
-		Action:  "Finish the upgrade: replicas first.",
+		Remedy:  "Finish the upgrade: replicas first.",
 		match: func(f *facts) []hit {
 			groups := group(loggingReplicas(f), func(st *topology.State) string { return release(st) })
 			return hits(len(groups) > 1, func() hit {
@@ -43,7 +43,7 @@ var structureProblems = []Problem{
 	{
 		Code: "NoLoggingReplicasStructureWarning", Priority: advice,
 		Meaning: "No replica writes what it replicates to its own binary log, so none can be promoted.",
-		Action:  "Set log_bin and log_replica_updates (log_slave_updates) on the replicas.",
+		Remedy:  "Set log_bin and log_replica_updates (log_slave_updates) on the replicas.",
 		match: func(f *facts) []hit {
 			return hits(f.prim.Fresh() && readableInstances(f) > 0 && len(loggingReplicas(f)) == 0, func() hit {
 				return hit{f.primary, "no replica has log_bin and log_replica_updates on: none can be promoted", nil}
@@ -53,7 +53,7 @@ var structureProblems = []Problem{
 	{
 		Code: "DifferentGTIDModesStructureWarning", Priority: advice,
 		Meaning: "Instances have different values of gtid_mode.",
-		Action:  "Set gtid_mode to ON everywhere.",
+		Remedy:  "Set gtid_mode to ON everywhere.",
 		match: func(f *facts) []hit {
 			groups := group(f.members(), func(st *topology.State) string { return st.GTIDMode })
 			return hits(len(groups) > 1, func() hit {
@@ -64,7 +64,7 @@ var structureProblems = []Problem{
 	{
 		Code: "NoFailoverSupportStructureWarning", Priority: weak,
 		Meaning: "A replica does not use GTID for its position. If other replicas do, Remora does not promote it.",
-		Action:  "Use MASTER_USE_GTID=slave_pos or SOURCE_AUTO_POSITION=1. See docs/operations.md#without-gtid.",
+		Remedy:  "Use MASTER_USE_GTID=slave_pos or SOURCE_AUTO_POSITION=1. See docs/operations.md#without-gtid.",
 		match: func(f *facts) []hit {
 			words := "it is not promoted"
 			if !f.positioning.canMoveReplicas() {
@@ -80,7 +80,7 @@ var structureProblems = []Problem{
 		Code: "MultiSourceReplica", Priority: advice,
 		Meaning: "An instance replicates from several sources. Remora moves only the channel that belongs to the " +
 			"cluster, and promotes it only in a forced failover.",
-		Action: "Repair its replication yourself if it stops: see docs/operations.md#a-replica-with-several-sources.",
+		Remedy: "Repair its replication yourself if it stops: see docs/operations.md#a-replica-with-several-sources.",
 		match: func(f *facts) []hit {
 			return each(f.members(), func(i *topology.Instance) (string, bool) {
 				if !i.Fresh() || !i.State.MultiSource() || i.State.ManagedBy != "" {
@@ -94,7 +94,7 @@ var structureProblems = []Problem{
 		Code: "ReplicaFiltered", Priority: advice,
 		Meaning: "A replica leaves out data that other replicas have. It gets no reads, and is promoted only by force. " +
 			"If only it has received a transaction, a failover is refused or loses that transaction.",
-		Action: "If that is intended, give it a server rule with ignore: true, and turn off its semi-sync. Otherwise " +
+		Remedy: "If that is intended, give it a server rule with ignore: true, and turn off its semi-sync. Otherwise " +
 			"remove the filters and clone it.",
 		match: func(f *facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
@@ -106,7 +106,7 @@ var structureProblems = []Problem{
 	{
 		Code: "BinlogFiltered", Priority: weak,
 		Meaning: "The binary log of a replica leaves out databases that the primary logs. Remora does not promote it.",
-		Action:  "Remove binlog_do_db and binlog_ignore_db from its option file, and restart it.",
+		Remedy:  "Remove binlog_do_db and binlog_ignore_db from its option file, and restart it.",
 		match: func(f *facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				words := describeBinlogFilters(f, i)
@@ -118,7 +118,7 @@ var structureProblems = []Problem{
 		Code: "OpenAtBoot", Priority: weak,
 		Meaning: "A persisted variable makes a server writable when it starts. After a crash, an old primary would " +
 			"accept writes beside the new one.",
-		Action: "Run RESET PERSIST IF EXISTS read_only, and the same for super_read_only, on the server.",
+		Remedy: "Run RESET PERSIST IF EXISTS read_only, and the same for super_read_only, on the server.",
 		match: func(f *facts) []hit {
 			return each(f.members(), func(i *topology.Instance) (string, bool) {
 				if !i.Fresh() || len(i.State.PersistedWritable) == 0 {
@@ -133,7 +133,7 @@ var structureProblems = []Problem{
 		Code: "RingOfPrimaries", Priority: advice, Repaired: true,
 		Meaning: "The primary replicates from one of its own replicas. It would receive writes that reach that " +
 			"replica by mistake.",
-		Action: "If nobody wants that, run STOP REPLICA and RESET REPLICA ALL on the primary, or set `repair.ring: " +
+		Remedy: "If nobody wants that, run STOP REPLICA and RESET REPLICA ALL on the primary, or set `repair.ring: " +
 			"break`.",
 		match: func(f *facts) []hit {
 			return hits(f.co != nil && f.prim.Fresh() && f.c.Intent == nil, func() hit {
@@ -145,13 +145,13 @@ var structureProblems = []Problem{
 	{
 		Code: "RepairFailing", Priority: broken,
 		Meaning: "A repair failed as often as repair.attempts allows, or cannot succeed before you act.",
-		Action:  "Correct the error that the message names.",
+		Remedy:  "Correct the error that the message names.",
 		match:   failing,
 	},
 	{
 		Code: "PolicyMismatch", Priority: weak, Repaired: true,
 		Meaning: "The settings of a server do not match the policy.",
-		Action: "Do what the message says. Remora sets semi-sync itself, and heartbeats with `repair.heartbeat` or " +
+		Remedy: "Do what the message says. Remora sets semi-sync itself, and heartbeats with `repair.heartbeat` or " +
 			"at a switchover.",
 		match: policyMismatch,
 	},
@@ -276,7 +276,7 @@ func semiSyncMismatch(f *facts, add func(a topology.Addr, format string, args ..
 		add(f.primary, "%s, so there is no automatic failover; %s", words, registerReplica)
 	}
 	for _, r := range f.direct {
-		if why := isMute(f, r); why != "" {
+		if why := whyNoAcknowledgements(f, r); why != "" {
 			add(r.Addr, "%s", why)
 		} else if r.Fresh() && member(r) == "" && r.State.SemiSync.NoReplica {
 			add(r.Addr, "replica %s lacks the plugin rpl_semi_sync_replica, so it acknowledges nothing: run `remora doctor`",

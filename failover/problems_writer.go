@@ -13,7 +13,7 @@ var writerProblems = []Problem{
 	{
 		Code: "TwoWriters", Priority: urgent, Repaired: true,
 		Meaning: "An instance that is not a replica accepts writes, and it is not the primary.",
-		Action:  "Find out who made it writable. Remora sets it read-only at once.",
+		Remedy:  "Find out who made it writable. Remora sets it read-only at once.",
 		match: func(f *facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				words := fmt.Sprintf("%s accepts writes, but %s is the primary", i.Addr, f.primary)
@@ -28,7 +28,7 @@ var writerProblems = []Problem{
 		Code: "NoWriteableMaster", Priority: serious, Repaired: true,
 		Meaning: "The primary can be reached but is read-only. Remora makes it writable only if it restarted and was " +
 			"not writable since. See repair.read_only_primary in config.yaml.",
-		Action: "If nobody set it read-only on purpose, run SET GLOBAL read_only=0 on it.",
+		Remedy: "If nobody set it read-only on purpose, run SET GLOBAL read_only=0 on it.",
 		match: func(f *facts) []hit {
 			return hits(f.c.Intent == nil && f.prim.Fresh() && !f.prim.State.Writable(), func() hit {
 				return hit{f.primary, readOnlyPrimary(f), nil}
@@ -39,7 +39,7 @@ var writerProblems = []Problem{
 		Code: "PrimaryBlocksWrites", Priority: urgent,
 		Meaning: "The primary is not read-only, but applications cannot write. The cause can be offline_mode, " +
 			"read-only transactions or a lock. A failover would not help.",
-		Action: "Remove the cause. For a lock, end the session that holds it, such as a backup.",
+		Remedy: "Remove the cause. For a lock, end the session that holds it, such as a backup.",
 		match: func(f *facts) []hit {
 			why := refusesWrites(f, f.prim)
 			return hits(f.c.Intent == nil && why != "" && f.prim.State.Writable() &&
@@ -52,7 +52,7 @@ var writerProblems = []Problem{
 		Code: "LogInRefused", Priority: serious,
 		Meaning: "A server refuses new sessions of Remora's account. Open sessions still work, but Remora cannot " +
 			"promote or change this server.",
-		Action: "Correct the account, or mysql.password on the sidecars. `remora doctor` tests the login at once, " +
+		Remedy: "Correct the account, or mysql.password on the sidecars. `remora doctor` tests the login at once, " +
 			"Remora itself every 5 minutes.",
 		match: func(f *facts) []hit {
 			if leaderIsWrong(f, ofServers) {
@@ -71,7 +71,7 @@ var writerProblems = []Problem{
 		Code: "ReplicationLogInRefused", Priority: serious,
 		Meaning: "A server refuses the replication account of Remora's configuration. Replicas continue with the " +
 			"account that they have, but none could connect to this server after a failover.",
-		Action: "Correct mysql.replication_user and mysql.replication_password on the sidecars, or the account on " +
+		Remedy: "Correct mysql.replication_user and mysql.replication_password on the sidecars, or the account on " +
 			"the server.",
 		match: func(f *facts) []hit {
 			if leaderIsWrong(f, ofReplication) {
@@ -95,7 +95,7 @@ var writerProblems = []Problem{
 		Code: "ReplicaIsWritable", Priority: broken, Repaired: true,
 		Meaning: "A replica accepts writes, so clients can create errant transactions on it. Remora sets it read-only " +
 			"at once, unless it may be the primary of another cluster.",
-		Action: "Set read_only in its option file.",
+		Remedy: "Set read_only in its option file.",
 		match: func(f *facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				words := fmt.Sprintf("replica %s accepts writes", i.Addr)
@@ -112,7 +112,7 @@ var writerProblems = []Problem{
 		Code: "OldPrimaryDiverged", Priority: broken, Repaired: true,
 		Meaning: "An instance without a source has transactions that the primary does not have. Remora saves them as " +
 			"SQL and does not use the instance.",
-		Action: "Revert them with `remora rejoin --discard`. If that is refused, replace all data: see " +
+		Remedy: "Revert them with `remora rejoin --discard`. If that is refused, replace all data: see " +
 			"docs/operations.md#a-diverged-server. With `rejoin: clone` Remora does that.",
 		match: func(f *facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {

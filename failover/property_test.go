@@ -31,7 +31,7 @@ func drawCase(t *rapid.T) *build {
 		b.drawReplica(t, string(rune('b'+k)))
 	}
 	b.policy(func(p *policy.Policy) {
-		p.Lag.WhenAll = drawn(t, "when all", policy.WhenAllWait, policy.WhenAllFail, policy.WhenAllPromote)
+		p.Lag.IfAllLagging = drawn(t, "when all", policy.WhenAllWait, policy.WhenAllFail, policy.WhenAllPromote)
 		p.Errant = drawn(t, "errant", policy.ErrantRefuse, policy.ErrantTolerate)
 		p.Rejoin = drawn(t, "rejoin", policy.RejoinAuto, policy.RejoinManual)
 		p.DataCenter.Cross = drawn(t, "cross", policy.Allow, policy.LastResort, policy.Forbid)
@@ -187,7 +187,7 @@ func (b *build) checkFirst(t *rapid.T, s Stage) {
 	in := b.c.Intent
 	from := b.inst("a")
 	for _, step := range s {
-		if step.Do != Promote && step.Do != CommitRoute {
+		if step.Act != Promote && step.Act != CommitRoute {
 			continue
 		}
 		for _, p := range b.c.Snapshot.Proxies {
@@ -195,7 +195,7 @@ func (b *build) checkFirst(t *rapid.T, s Stage) {
 				t.Fatalf("%s while the proxy of %s does not hold", s, p.Node)
 			}
 		}
-		if step.Do == Promote && in.Kind == KindSwitchover && from.Reach == topology.Up && from.State.Writable() {
+		if step.Act == Promote && in.Kind == KindSwitchover && from.Reach == topology.Up && from.State.Writable() {
 			t.Fatalf("%s while %s is writable", s, from.Addr)
 		}
 	}

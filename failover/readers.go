@@ -33,7 +33,7 @@ func isServing(r topology.Reader) bool { return !r.Leaving }
 // ProxySQL would shun it then, and end the reads that are running there.
 func interruptsReplica(f *facts, s Step) bool {
 	st := f.s.State(s.Target)
-	return s.Undo != "" || s.Do == SetSemiSync && s.SemiSync != nil && s.SemiSync.Replica && s.Target != f.primary &&
+	return s.Undo != "" || s.Act == SetSemiSync && s.SemiSync != nil && s.SemiSync.Replica && s.Target != f.primary &&
 		st != nil && !(st.SemiSync.ReplicaEnabled && st.SemiSync.ReplicaActive)
 }
 
@@ -50,7 +50,7 @@ func MustWithdrawReads(c *Case, repair Step) bool {
 func AwaitsWithdrawal(c *Case, repair Step) bool {
 	s := &c.Snapshot
 	return MustWithdrawReads(c, repair) || interruptsReplica(newFacts(c), repair) && !s.Route.Serves(repair.Target) &&
-		s.Taken.Sub(c.FirstSeen.Route) < withdrawalWait &&
+		s.TakenAt.Sub(c.FirstSeen.Route) < withdrawalWait &&
 		slices.ContainsFunc(s.Proxies, func(p topology.Proxy) bool { return !p.LeaseExpired && p.Epoch < s.Route.Epoch })
 }
 
@@ -64,7 +64,7 @@ func RouteTo(c *Case, writer topology.Addr) topology.Route {
 	}
 	return topology.Route{
 		Cluster: f.s.Cluster, Writer: writer, Mode: topology.Open, Readers: eligibleReaders(f, writer),
-		Instances: topology.SortAddrs(known), At: f.s.Taken,
+		Instances: topology.SortAddrs(known), At: f.s.TakenAt,
 	}
 }
 

@@ -100,7 +100,7 @@ func replicasToMove(p *planner) []topology.Addr {
 // regroupOver says that the time limit of the regrouping has passed.
 func regroupOver(p *planner) bool {
 	half := p.in.Deadline.Sub(p.in.At) / 2
-	return !p.s.Taken.Before(switchoverDeadline(p.facts).Add(-max(half, 2*half-regroupMost)))
+	return !p.s.TakenAt.Before(switchoverDeadline(p.facts).Add(-max(half, 2*half-regroupMost)))
 }
 
 // whyNotReady says why a pause of writes would take long now; empty if it would not.
@@ -133,10 +133,10 @@ func regroupFails(p *planner) string {
 // writes. Replicas that were not moved in time are moved during the promotion.
 func gatherFollowers(p *planner) {
 	unmoved, unready := replicasToMove(p), whyNotReady(p)
-	hold := Step{Do: Pause, Target: p.in.From,
-		Why: fmt.Sprintf("enough replicas follow %s: writes to %s are paused", p.in.To, p.in.From)}
+	hold := Step{Act: HoldWrites, Target: p.in.From,
+		Reason: fmt.Sprintf("enough replicas follow %s: writes to %s are paused", p.in.To, p.in.From)}
 	if len(unmoved) > 0 && regroupOver(p) {
-		hold.Why = fmt.Sprintf(
+		hold.Reason = fmt.Sprintf(
 			"%s could not be moved to %s in time, and will be moved during its promotion; writes to %s are paused now",
 			topology.JoinAddrs(unmoved), p.in.To, p.in.From)
 		unmoved = nil
@@ -162,7 +162,7 @@ func moveSteps(p *planner, a topology.Addr) (stop, wait, move []Step) {
 		return nil, []Step{waitStep(p, fmt.Sprintf("%s and %s cannot both be read", a, p.in.To))}, nil
 	}
 	step := p.repoint(a, p.in.To)
-	step.Why = fmt.Sprintf("%s will acknowledge the first writes of %s", a, p.in.To)
+	step.Reason = fmt.Sprintf("%s will acknowledge the first writes of %s", a, p.in.To)
 	move = []Step{step}
 	old, src := p.s.ChannelTo(r, p.in.From), p.s.ChannelTo(r, p.in.To)
 	switch {
@@ -174,8 +174,8 @@ func moveSteps(p *planner, a topology.Addr) (stop, wait, move []Step) {
 		return nil, []Step{waitStep(p, fmt.Sprintf("%s has changed since it was chosen", a))}, nil
 	case old.IO != topology.ThreadNo || isUnsettled(p.facts, r):
 		stop = []Step{{
-			Do: StopReceiving, Target: a, Source: old.Addr, Wait: policy.Duration(acts[StopReceiving].Limit), Optional: true,
-			Why: fmt.Sprintf("%s is moved to %s, and no longer acknowledges writes of %s", a, p.in.To, p.in.From),
+			Act: StopReceiving, Target: a, Source: old.Addr, Wait: policy.Duration(acts[StopReceiving].Limit), Optional: true,
+			Reason: fmt.Sprintf("%s is moved to %s, and no longer acknowledges writes of %s", a, p.in.To, p.in.From),
 		}}
 	}
 	return stop, levelReplicas(p, r, to), move
@@ -193,12 +193,12 @@ func levelReplicas(p *planner, r, to *topology.Instance) []Step {
 		behind = r.Addr
 	}
 	return []Step{{
-		Do: CatchUp, Target: behind, Until: all, Wait: policy.Duration(time.Second), Optional: true,
-		Why: fmt.Sprintf("%s and %s must have executed all that %s received, before it is moved", to.Addr, r.Addr, r.Addr),
+		Act: CatchUp, Target: behind, Until: all, Wait: policy.Duration(time.Second), Optional: true,
+		Reason: fmt.Sprintf("%s and %s must have executed all that %s received, before it is moved", to.Addr, r.Addr, r.Addr),
 	}}
 }
 
 // waitStep returns a step that only waits for a change outside of this plan.
 func waitStep(p *planner, why string) Step {
-	return Step{Do: CatchUp, Target: p.in.To, Wait: policy.Duration(time.Second), Why: waiting + why}
+	return Step{Act: CatchUp, Target: p.in.To, Wait: policy.Duration(time.Second), Reason: waiting + why}
 }

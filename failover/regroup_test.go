@@ -79,7 +79,7 @@ func TestWhichReplicasAreMovedFirst(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			tt.b.ask(toB)
 			if d := Decide(&tt.b.c, Analyze(&tt.b.c)); d.Intent == nil || !slices.Equal(d.Intent.Regroup, tt.want) {
-				t.Errorf("%s: %+v; want %v moved", d.Sentence, d.Intent, tt.want)
+				t.Errorf("%s: %+v; want %v moved", d.Message, d.Intent, tt.want)
 			}
 		})
 	}
@@ -163,8 +163,8 @@ func TestTheRegroupingCanFail(t *testing.T) {
 			plan := Remaining(&tt.b.c)
 			expectPlan(t, plan, tt.want...)
 			for _, step := range slices.Concat(plan...) {
-				if step.Do == RollBack && !strings.Contains(step.Why, tt.why) {
-					t.Errorf("the reason is %q, want %q", step.Why, tt.why)
+				if step.Act == RollBack && !strings.Contains(step.Reason, tt.why) {
+					t.Errorf("the reason is %q, want %q", step.Reason, tt.why)
 				}
 			}
 		})
@@ -182,13 +182,13 @@ func TestReplicasThatWereNotMovedInTimeMoveDuringThePromotion(t *testing.T) {
 		}),
 	} {
 		t.Run(name, func(t *testing.T) {
-			if step := b.first(); step.Do == Pause {
+			if step := b.first(); step.Act == HoldWrites {
 				t.Fatal("it is not waited for")
 			}
 			b.pass(policy.Default().Switchover.Timeout.D() / 2)
-			if step := b.first(); step.Do != Pause ||
-				!strings.Contains(step.Why, "c:3306 could not be moved to b:3306 in time") {
-				t.Errorf("after half of the time the next is %s: %s", step, step.Why)
+			if step := b.first(); step.Act != HoldWrites ||
+				!strings.Contains(step.Reason, "c:3306 could not be moved to b:3306 in time") {
+				t.Errorf("after half of the time the next is %s: %s", step, step.Reason)
 			}
 		})
 	}
@@ -214,7 +214,7 @@ func TestMovedReplicasAreNotReportedAsStopped(t *testing.T) {
 	b := regrouping().stages(1)
 	for _, f := range Analyze(&b.c) {
 		if f.Code == "ReplicationStopped" {
-			t.Error(f.Sentence)
+			t.Error(f.Message)
 		}
 	}
 }

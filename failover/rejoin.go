@@ -17,8 +17,8 @@ type RejoinRequest struct {
 	// Discard reverts the transactions that the primary lacks. Clone replaces all data.
 	Discard bool `json:"discard,omitempty"`
 	Clone   bool `json:"clone,omitempty"`
-	// Unsaved continues if the discarded transactions could not be saved as SQL, or not all of them.
-	Unsaved bool `json:"unsaved,omitempty"`
+	// AllowDataLoss continues if the discarded transactions could not be saved as SQL, or not all of them.
+	AllowDataLoss bool `json:"allow_data_loss,omitempty"`
 	// Restored confirms that the data are complete although a clone was interrupted: the operator has
 	// restored them.
 	Restored bool   `json:"restored,omitempty"`
@@ -28,7 +28,7 @@ type RejoinRequest struct {
 // Rejoining is a rejoin that is running or has failed, as far as this leader knows.
 type Rejoining struct {
 	Instance topology.Addr `json:"instance"`
-	Activity string        `json:"doing"` // description of the current step
+	Activity string        `json:"activity"` // description of the current step
 	Since    time.Time     `json:"since"`
 	By       string        `json:"by,omitempty"`
 	Error    string        `json:"error,omitempty"` // why it failed; empty while it is running
@@ -71,27 +71,27 @@ func PlanRejoin(c *Case, r RejoinRequest) ([]Step, *Refusal) {
 		return nil, no
 	}
 	if hasIDOfPrimary(f, i) {
-		return nil, &Refusal{Rule: "incomplete", Subject: i.Addr, Sentence: describeMissingData(f, i.Addr),
-			Change: "first give it another server_id, also in its option file"}
+		return nil, &Refusal{Rule: "incomplete", Subject: i.Addr, Message: describeMissingData(f, i.Addr),
+			Remedy: "first give it another server_id, also in its option file"}
 	}
 	if f.unfinishedClone(i.Addr) != nil && !r.Clone {
 		return nil, &Refusal{
-			Rule: "clone", Subject: i.Addr, Sentence: describeUnfinishedClone(f, i.Addr),
-			Change: "clone it again with --clone; if you restored the data yourself, use --restored",
+			Rule: "clone", Subject: i.Addr, Message: describeUnfinishedClone(f, i.Addr),
+			Remedy: "clone it again with --clone; if you restored the data yourself, use --restored",
 		}
 	}
 	if r.Clone && cloneWouldWait(f, i) {
 		return nil, &Refusal{Rule: "clone", Subject: i.Addr,
-			Sentence: fmt.Sprintf("MySQL cannot clone primary %s while its commits wait for a replica", f.primary),
-			Change:   "start another replica; or, to accept writes that no replica has, " + phrase.Clause(releaseForClone(f))}
+			Message: fmt.Sprintf("MySQL cannot clone primary %s while its commits wait for a replica", f.primary),
+			Remedy:  "start another replica; or, to accept writes that no replica has, " + phrase.Clause(releaseForClone(f))}
 	}
 	if no := refuseLastCopy(f, i, r); no != nil && (r.Clone || r.Discard) {
 		return nil, no
 	}
 	if words := describeMissingData(f, i.Addr); words != "" && !r.Clone {
 		return nil, &Refusal{
-			Rule: "incomplete", Subject: i.Addr, Sentence: words,
-			Change: "clone it with --clone; if you know that nothing is missing, use --restored",
+			Rule: "incomplete", Subject: i.Addr, Message: words,
+			Remedy: "clone it with --clone; if you know that nothing is missing, use --restored",
 		}
 	}
 	return f.positioning.rejoin(f, i, r)
@@ -112,17 +112,17 @@ func releaseForClone(f *facts) string {
 
 func (byGTID) rejoin(f *facts, i *topology.Instance, r RejoinRequest) ([]Step, *Refusal) {
 	repoint := Step{
-		Do: Repoint, Target: i.Addr, Source: f.primary, SemiSync: replicaSemiSync(f, i),
-		Model: modelFor(f, i, f.primary), Why: fmt.Sprintf("%s follows primary %s again", i.Addr, f.primary),
+		Act: Repoint, Target: i.Addr, Source: f.primary, SemiSync: replicaSemiSync(f, i),
+		Model: modelFor(f, i, f.primary), Reason: fmt.Sprintf("%s follows primary %s again", i.Addr, f.primary),
 	}
 	extra := extraTransactions(f, i)
 	refuse := func(rule, change, format string, args ...any) ([]Step, *Refusal) {
-		return nil, &Refusal{Rule: rule, Subject: i.Addr, Sentence: fmt.Sprintf(format, args...), Change: change}
+		return nil, &Refusal{Rule: rule, Subject: i.Addr, Message: fmt.Sprintf(format, args...), Remedy: change}
 	}
 	var steps []Step
 	if !extra.Empty() { // also if a file has these GTIDs: only a new one is certain to have this content
 		save := saveStep(f, i, extra)
-		save.Optional = r.Unsaved
+		save.Optional = r.AllowDataLoss
 		steps = append(steps, save)
 	}
 	switch {
@@ -148,8 +148,8 @@ func (byGTID) rejoin(f *facts, i *topology.Instance, r RejoinRequest) ([]Step, *
 			describeSavedTransactions(f, i, extra))
 	}
 	return append(steps, Step{
-		Do: Discard, Target: i.Addr, Until: f.whole(i, extra), Wait: policy.Duration(acts[Discard].Limit),
-		Why: fmt.Sprintf("%s has %s that primary %s lacks, and Remora reverts them: %s", i.Addr,
+		Act: Discard, Target: i.Addr, Until: f.whole(i, extra), Wait: policy.Duration(acts[Discard].Limit),
+		Reason: fmt.Sprintf("%s has %s that primary %s lacks, and Remora reverts them: %s", i.Addr,
 			phrase.Count(extra.Count(), "transaction"),
 			f.primary, clip(extra)),
 	}), nil
@@ -181,8 +181,8 @@ func FailsAgain(c *Case, r RejoinRequest) *Refusal {
 	}
 	return &Refusal{
 		Rule: "sql_error", Subject: i.Addr,
-		Sentence: fmt.Sprintf("replication of %s is stopped by %s%s", i.Addr, stop, phrase.Colon(src.SQLError)),
-		Change: fmt.Sprintf(
+		Message: fmt.Sprintf("replication of %s is stopped by %s%s", i.Addr, stop, phrase.Colon(src.SQLError)),
+		Remedy: fmt.Sprintf(
 			"replace all data: remora rejoin %s %s --clone. If you have corrected the cause, use --restored",
 			f.s.Cluster, i.Addr),
 	}
@@ -193,8 +193,8 @@ func FailsAgain(c *Case, r RejoinRequest) *Refusal {
 func (byCoordinates) rejoin(f *facts, i *topology.Instance, r RejoinRequest) ([]Step, *Refusal) {
 	const change = "copy all data of the primary to it by hand, and point it to the position that the copy names"
 	if r.Discard || r.Clone {
-		return nil, &Refusal{Rule: "position", Subject: i.Addr, Change: change,
-			Sentence: fmt.Sprintf(
+		return nil, &Refusal{Rule: "position", Subject: i.Addr, Remedy: change,
+			Message: fmt.Sprintf(
 				"%s does not use GTID positioning: its data cannot be compared with primary %s, and its position after a clone would be unknown",
 				i.Addr, f.primary)}
 	}
@@ -202,10 +202,10 @@ func (byCoordinates) rejoin(f *facts, i *topology.Instance, r RejoinRequest) ([]
 	switch {
 	case why != "":
 		return nil, &Refusal{Rule: "position", Subject: i.Addr,
-			Sentence: fmt.Sprintf("%s cannot follow primary %s: %s", i.Addr, f.primary, why), Change: change}
-	case step.Do == "":
-		step = Step{Do: StartReplica, Target: i.Addr, Source: i.State.Source().Addr, SemiSync: replicaSemiSync(f, i),
-			Why: fmt.Sprintf("%s continues at its current position", i.Addr)}
+			Message: fmt.Sprintf("%s cannot follow primary %s: %s", i.Addr, f.primary, why), Remedy: change}
+	case step.Act == "":
+		step = Step{Act: StartReplica, Target: i.Addr, Source: i.State.Source().Addr, SemiSync: replicaSemiSync(f, i),
+			Reason: fmt.Sprintf("%s continues at its current position", i.Addr)}
 	}
 	step.Optional = false
 	return []Step{step}, nil
@@ -222,7 +222,7 @@ func mayRejoin(f *facts, i *topology.Instance, r RejoinRequest) *Refusal {
 
 func mayRejoinManaged(f *facts, i *topology.Instance, r RejoinRequest) *Refusal {
 	no := func(rule, change, format string, args ...any) *Refusal {
-		return &Refusal{Rule: rule, Subject: r.Instance, Sentence: fmt.Sprintf(format, args...), Change: change}
+		return &Refusal{Rule: rule, Subject: r.Instance, Message: fmt.Sprintf(format, args...), Remedy: change}
 	}
 	switch {
 	case r.ways() > 1:
@@ -254,7 +254,7 @@ func mayRejoinManaged(f *facts, i *topology.Instance, r RejoinRequest) *Refusal 
 	case i.State.Flavor != f.prim.State.Flavor:
 		return no("version", "use a server of the same kind", "%s is %s and primary %s is %s", i.Addr, i.State.Flavor,
 			f.primary, f.prim.State.Flavor)
-	case !closed(i.State):
+	case !isFullyReadOnly(i.State):
 		return no("writable", "SET GLOBAL read_only=1 on it, on MySQL super_read_only=1",
 			"%s accepts writes of some accounts", i.Addr)
 	}
@@ -314,8 +314,8 @@ func replaceAllData(f *facts, i *topology.Instance) string {
 func cloneStep(f *facts, i *topology.Instance) Step {
 	donor := donorFor(f, i)
 	return Step{
-		Do: Clone, Target: i.Addr, Source: donor, Wait: f.p.Clone.Timeout,
-		Why: fmt.Sprintf("%s; all its data are replaced by those of %s", whyClone(f, i), donor),
+		Act: Clone, Target: i.Addr, Source: donor, Wait: f.p.Clone.Timeout,
+		Reason: fmt.Sprintf("%s; all its data are replaced by those of %s", whyClone(f, i), donor),
 	}
 }
 
@@ -330,7 +330,7 @@ func donorFor(f *facts, i *topology.Instance) topology.Addr {
 			f.unfinishedClone(r.Addr) != nil || describeMissingData(f, r.Addr) != "":
 		case src.IO != topology.ThreadYes || src.SQL != topology.ThreadYes || src.Filters != "" ||
 			r.State.Version != i.State.Version:
-		case !f.errant(r).Empty() || lastTry(f, Step{Do: Clone, Target: i.Addr, Source: r.Addr}).failed():
+		case !f.errant(r).Empty() || lastTry(f, Step{Act: Clone, Target: i.Addr, Source: r.Addr}).failed():
 		case best == f.primary || f.p.Server(r.Addr).DataCenter == home && f.p.Server(best).DataCenter != home:
 			best = r.Addr
 		}
@@ -355,10 +355,10 @@ func autoClone(f *facts, i *topology.Instance) (Step, bool) {
 	extra := extraTransactions(f, i)
 	needed := f.unfinishedClone(i.Addr) != nil ||
 		!extra.Empty() && !f.s.ReplicatesFrom(i.Addr, f.primary) && (!isHarmless(f, i.Addr, extra) ||
-			isExhausted(f, Step{Do: Discard, Target: i.Addr}))
+			isExhausted(f, Step{Act: Discard, Target: i.Addr}))
 	leaves := i.State.IsReplica() && f.s.Instance(f.s.SourceOf(i.Addr)) == nil
 	wanted := f.p.Rejoin == policy.RejoinClone && f.positioning.canMoveReplicas() && needed && !leaves &&
-		closed(i.State) && f.downtime(i.Addr) == nil && len(f.replicasOf(i.Addr)) == 0 && isSaved(f, i.Addr, extra)
+		isFullyReadOnly(i.State) && f.downtime(i.Addr) == nil && len(f.replicasOf(i.Addr)) == 0 && isSaved(f, i.Addr, extra)
 	if !wanted {
 		return Step{}, false
 	}

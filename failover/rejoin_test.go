@@ -24,15 +24,15 @@ func TestPlanRejoin(t *testing.T) {
 		{"contained", primary("b").replica("c").orphan("a"), "a", plain, "repoint a:3306 to b:3306"},
 		{"contained, under any policy", primary("b").replica("c").orphan("a").policy(func(p *policy.Policy) { p.Rejoin = policy.RejoinManual }), "a", plain, "repoint a:3306 to b:3306"},
 		{"diverged", saved(), "a", plain, "refused divergent: a:3306 has 5 transactions that primary b:3306 lacks: 0-1-(101..105); they are saved as SQL"},
-		{"extra transactions are discarded", saved(), "a", discard, "save extra a:3306, discard a:3306"},
-		{"extra transactions are saved before they are discarded", diverged(), "a", discard, "save extra a:3306, discard a:3306"},
-		{"extra transactions are saved even if the policy saves none", diverged().repair(func(r *policy.Repair) { r.SaveExtra = false }), "a", discard, "save extra a:3306, discard a:3306"},
-		{"extra transactions with an incomplete file are saved again", diverged().rescued("a", "0-1-105", "TRUNCATED"), "a", discard, "save extra a:3306, discard a:3306"},
-		{"extra transactions with a complete file are saved again", saved().rescued("a", "0-1-105", "TRUNCATED"), "a", discard, "save extra a:3306, discard a:3306"},
+		{"extra transactions are discarded", saved(), "a", discard, "save errant a:3306, discard a:3306"},
+		{"extra transactions are saved before they are discarded", diverged(), "a", discard, "save errant a:3306, discard a:3306"},
+		{"extra transactions are saved even if the policy saves none", diverged().repair(func(r *policy.Repair) { r.SaveErrant = false }), "a", discard, "save errant a:3306, discard a:3306"},
+		{"extra transactions with an incomplete file are saved again", diverged().rescued("a", "0-1-105", "TRUNCATED"), "a", discard, "save errant a:3306, discard a:3306"},
+		{"extra transactions with a complete file are saved again", saved().rescued("a", "0-1-105", "TRUNCATED"), "a", discard, "save errant a:3306, discard a:3306"},
 		{"no extra transactions to discard", primary("b").replica("c").orphan("a"), "a", discard, "repoint a:3306 to b:3306"},
-		{"extra transactions of a replica are discarded", primary("a").replica("b", has("0-1-100", "0-1-100,0-2-101")).rescued("b", "0-2-(1..101)", ""), "b", discard, "save extra b:3306, discard b:3306"},
-		{"cloned from a replica", saved(), "a", clone, "save extra a:3306, clone a:3306 from c:3306"},
-		{"cloned from the primary if no replica is healthy", saved().change("c", func(st *topology.State) { st.Sources[0].SQL = topology.ThreadNo }), "a", clone, "save extra a:3306, clone a:3306 from b:3306"},
+		{"extra transactions of a replica are discarded", primary("a").replica("b", has("0-1-100", "0-1-100,0-2-101")).rescued("b", "0-2-(1..101)", ""), "b", discard, "save errant b:3306, discard b:3306"},
+		{"cloned from a replica", saved(), "a", clone, "save errant a:3306, clone a:3306 from c:3306"},
+		{"cloned from the primary if no replica is healthy", saved().change("c", func(st *topology.State) { st.Sources[0].SQL = topology.ThreadNo }), "a", clone, "save errant a:3306, clone a:3306 from b:3306"},
 		{"an empty server is cloned", primary("b").replica("c").orphan("a", has("", "")), "a", clone, "clone a:3306 from c:3306"},
 		{"a broken replica is cloned", primary("b").replica("c").replica("d", failedBy(1236, 0)), "d", clone, "clone d:3306 from c:3306"},
 		{"a healthy replica is not cloned", primary("b").replica("c").replica("d"), "d", clone, "refused contained"},
@@ -45,7 +45,7 @@ func TestPlanRejoin(t *testing.T) {
 		{"a server with replicas", saved().replica("d", under("a")), "a", discard, "refused replicas: d:3306 replicate from a:3306"},
 		{"discard and clone in one request", saved(), "a", RejoinRequest{Discard: true, Clone: true}, "refused request"},
 		{"a second request during the first", saved().rejoins("a", ""), "a", discard, "refused busy: a:3306: clone"},
-		{"again after a failure", saved().rejoins("a", "no disk"), "a", discard, "save extra a:3306, discard a:3306"},
+		{"again after a failure", saved().rejoins("a", "no disk"), "a", discard, "save errant a:3306, discard a:3306"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -53,7 +53,7 @@ func TestPlanRejoin(t *testing.T) {
 			steps, refusal := PlanRejoin(&tt.b.c, tt.r)
 			got := Stage(steps).String()
 			if refusal != nil {
-				got = "refused " + refusal.Rule + ": " + refusal.Sentence
+				got = "refused " + refusal.Rule + ": " + refusal.Message
 			}
 			if !strings.HasPrefix(got, tt.want) || refusal == nil && got != tt.want {
 				t.Errorf("%q, want %q", got, tt.want)
@@ -78,13 +78,13 @@ func TestMariaDBIsNotClonedWithoutACommand(t *testing.T) {
 func TestTheAdviceForADivergedServerIsPossible(t *testing.T) {
 	b := primary("b", has("0-1-100", "0-1-100")).replica("c").orphan("a", has("0-1-105", "0-1-105"))
 	for _, r := range []RejoinRequest{{Instance: at("a")}, {Instance: at("a"), Clone: true}} {
-		if _, no := PlanRejoin(&b.c, r); no == nil || !strings.Contains(no.Change, "a backup of the primary") {
+		if _, no := PlanRejoin(&b.c, r); no == nil || !strings.Contains(no.Remedy, "a backup of the primary") {
 			t.Errorf("MariaDB without clone.command: %+v", no)
 		}
 	}
 	b.c.Policy.Clone.Command = "copy"
 	if _, no := PlanRejoin(&b.c, RejoinRequest{Instance: at("a")}); no == nil ||
-		no.Change != "revert them with --discard; if that is refused, replace all data with --clone" {
+		no.Remedy != "revert them with --discard; if that is refused, replace all data with --clone" {
 		t.Errorf("with clone.command: %+v", no)
 	}
 }
@@ -101,7 +101,7 @@ func TestWhenADivergedServerIsCloned(t *testing.T) {
 		b    *build
 		want string
 	}{
-		"not before the transactions are saved":             {diverged(), "save extra a:3306"},
+		"not before the transactions are saved":             {diverged(), "save errant a:3306"},
 		"cloned when the transactions are saved":            {diverged().rescued("a", "0-1-105", ""), "clone a:3306 from c:3306"},
 		"not if they are saved incompletely":                {diverged().rescued("a", "0-1-105", "TRUNCATED"), ""},
 		"not by default":                                    {diverged().rescued("a", "0-1-105", "").policy(func(p *policy.Policy) { p.Rejoin = policy.RejoinAuto }), ""},
@@ -137,37 +137,37 @@ func TestAServerWithAnInterruptedCloneDoesNotCount(t *testing.T) {
 	}
 	findings := Analyze(&b.c)
 	i := slices.IndexFunc(findings, func(f Finding) bool { return f.Code == "RejoinFailed" && f.Instance == at("b") })
-	if i < 0 || !strings.Contains(findings[i].Sentence, "--restored") {
+	if i < 0 || !strings.Contains(findings[i].Message, "--restored") {
 		t.Errorf("findings: %v", findings)
 	}
 	if steps, no := PlanRejoin(&b.c, RejoinRequest{Instance: at("b")}); no == nil || no.Rule != "clone" {
 		t.Errorf("it may rejoin as it is: %v, %v", steps, no)
 	}
 	if steps, no := PlanRejoin(&b.c, RejoinRequest{Instance: at("b"), Restored: true}); no != nil ||
-		steps[0].Do != Repoint {
+		steps[0].Act != Repoint {
 		t.Errorf("restored by hand, it may not rejoin: %v, %v", steps, no)
 	}
 	if _, no := PlanRejoin(&b.c, RejoinRequest{Instance: at("b"), Restored: true, Clone: true}); no == nil ||
 		no.Rule != "request" {
 		t.Errorf("restored, and cloned: %v", no)
 	}
-	if steps, no := PlanRejoin(&b.c, RejoinRequest{Instance: at("b"), Clone: true}); no != nil || steps[0].Do != Clone ||
+	if steps, no := PlanRejoin(&b.c, RejoinRequest{Instance: at("b"), Clone: true}); no != nil || steps[0].Act != Clone ||
 		steps[0].Source != at("c") {
 		t.Errorf("it is not cloned again: %v, %v", steps, no)
 	}
 	if d := decide(b.kill("a", "c")); d.Intent != nil {
-		t.Errorf("it is promoted: %s", d.Sentence)
+		t.Errorf("it is promoted: %s", d.Message)
 	}
 	b.c.Request = &Request{ID: "r", Kind: KindFailover, To: at("b"), Force: true}
 	if d := decide(b); d.Intent != nil {
-		t.Errorf("it is promoted by force: %s", d.Sentence)
+		t.Errorf("it is promoted by force: %s", d.Message)
 	}
 }
 
 func TestARejoiningInstanceIsNoCandidate(t *testing.T) {
 	b := primary("a").replica("b").rejoins("b", "").kill("a")
 	if d := Decide(&b.c, Analyze(&b.c)); d.Intent != nil {
-		t.Errorf("decided: %s", d.Sentence)
+		t.Errorf("decided: %s", d.Message)
 	}
 }
 
@@ -192,11 +192,11 @@ func TestTheValuesForACloneCommand(t *testing.T) {
 
 func TestAFailedDonorIsNotUsedAgain(t *testing.T) {
 	b := primary("a").replica("b").orphan("c", has("", "0-1-100,0-3-101")).onMySQL()
-	ask := RejoinRequest{Instance: at("c"), Clone: true, Unsaved: true}
+	ask := RejoinRequest{Instance: at("c"), Clone: true, AllowDataLoss: true}
 	donor := func() topology.Addr {
 		t.Helper()
 		steps, no := PlanRejoin(&b.c, ask)
-		if no != nil || steps[len(steps)-1].Do != Clone {
+		if no != nil || steps[len(steps)-1].Act != Clone {
 			t.Fatalf("%v, %v", steps, no)
 		}
 		return steps[len(steps)-1].Source
@@ -204,7 +204,7 @@ func TestAFailedDonorIsNotUsedAgain(t *testing.T) {
 	if got := donor(); got != at("b") {
 		t.Errorf("the donor is %s", got)
 	}
-	b.c.RepairAttempts = []RepairAttempt{{Step: Step{Do: Clone, Target: at("c"), Source: at("b")}.String(), At: at("c"),
+	b.c.RepairAttempts = []RepairAttempt{{Step: Step{Act: Clone, Target: at("c"), Source: at("b")}.String(), Instance: at("c"),
 		Count: 1, First: noon, Last: noon, Error: "no plugin"}}
 	if got := donor(); got != at("a") {
 		t.Errorf("after it failed the donor is %s", got)
@@ -216,14 +216,14 @@ func TestAFailedDonorIsNotUsedAgain(t *testing.T) {
 func TestAServerWithAnInterruptedCloneDoesNotAcknowledge(t *testing.T) {
 	four := func() *build { return primary("a").replica("b").replica("c").replica("d").semiSync(1).emptied("b") }
 	if d := decide(four().kill("a")); d.Intent != nil || !slices.Equal(refused(d), []string{"durability"}) {
-		t.Errorf("with b attached to the end: %s", d.Sentence)
+		t.Errorf("with b attached to the end: %s", d.Message)
 	}
 	if d := decide(four().attached(2, "c", "d").kill("a")); d.Intent == nil {
-		t.Errorf("the primary waited for others since: %s", d.Sentence)
+		t.Errorf("the primary waited for others since: %s", d.Message)
 	}
 	b := four()
 	steps := Repairs(&b.c)
-	i := slices.IndexFunc(steps, func(s Step) bool { return s.Do == SetSemiSync && s.Target == at("b") })
+	i := slices.IndexFunc(steps, func(s Step) bool { return s.Act == SetSemiSync && s.Target == at("b") })
 	if i < 0 || steps[i].SemiSync.Replica {
 		t.Errorf("repairs are %v", steps)
 	}
@@ -281,7 +281,7 @@ func TestTheFindingAsksToStartAServerAfterItsClone(t *testing.T) {
 		said := ""
 		for _, x := range Analyze(&down.c) {
 			if x.Code == "RejoinUnderWay" {
-				said = x.Sentence
+				said = x.Message
 			}
 		}
 		if said == "" || strings.Contains(said, "start it") != began {

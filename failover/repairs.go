@@ -24,7 +24,7 @@ func allowedRepairs(f *facts) []Step {
 	}
 	paused := inactive(f) != nil
 	return slices.DeleteFunc(wantedRepairs(f), func(s Step) bool {
-		return !s.untiring() && isExhausted(f, s) || paused && !fences(f, s)
+		return !s.retriesForever() && isExhausted(f, s) || paused && !fences(f, s)
 	})
 }
 
@@ -49,14 +49,14 @@ func wantedRepairs(f *facts) []Step {
 			add(openPrimary(f))
 			add(breakRing(f))
 		case i.State.Writable():
-			add(closeStranger(f, i))
+			add(fenceRogueWriter(f, i))
 		case rejoining(f, i.Addr) != nil:
 		case i.State.MultiSource():
 			add(moveChannel(f, i))
 		case f.unfinishedClone(i.Addr) != nil:
-			add(Step{Do: SetReadOnly, Target: i.Addr,
-				Why: fmt.Sprintf("%s has no data, and with read_only alone some accounts may write there", i.Addr)},
-				!closed(i.State))
+			add(Step{Act: SetReadOnly, Target: i.Addr,
+				Reason: fmt.Sprintf("%s has no data, and with read_only alone some accounts may write there", i.Addr)},
+				!isFullyReadOnly(i.State))
 			add(autoClone(f, i))
 		default:
 			repairReplica(f, i, add)
@@ -70,7 +70,7 @@ func wantedRepairs(f *facts) []Step {
 
 // repairReplica adds the repairs of a read-only instance that is not the primary.
 func repairReplica(f *facts, i *topology.Instance, add func(step Step, wanted bool)) {
-	if step, yes := closeFirmly(f, i); yes {
+	if step, yes := setSuperReadOnly(f, i); yes {
 		add(step, true)
 		return
 	}
@@ -90,24 +90,24 @@ func repairReplica(f *facts, i *topology.Instance, add func(step Step, wanted bo
 	add(restartStep(f, i))
 }
 
-// closeStranger sets an instance read-only that is writable and no replica. The policy cannot
+// fenceRogueWriter sets an instance read-only that is writable and no replica. The policy cannot
 // prevent this, because there must be one writer.
-func closeStranger(f *facts, i *topology.Instance) (Step, bool) {
-	return Step{Do: SetReadOnly, Target: i.Addr,
-			Why: fmt.Sprintf("%s accepts writes, but %s is the primary", i.Addr, f.primary)},
+func fenceRogueWriter(f *facts, i *topology.Instance) (Step, bool) {
+	return Step{Act: SetReadOnly, Target: i.Addr,
+			Reason: fmt.Sprintf("%s accepts writes, but %s is the primary", i.Addr, f.primary)},
 		!i.State.IsReplica() || f.p.Repair.WritableReplica && !isForeignPrimary(f, i)
 }
 
-// closeFirmly sets super_read_only on a MySQL server that has only read_only, which lets some
+// setSuperReadOnly sets super_read_only on a MySQL server that has only read_only, which lets some
 // accounts write. This is necessary before a rejoin that discards or compares transactions: later
 // writes would be overwritten unnoticed.
-func closeFirmly(f *facts, i *topology.Instance) (Step, bool) {
-	if closed(i.State) || f.downtime(i.Addr) != nil || f.s.ReplicatesFrom(i.Addr, f.primary) ||
+func setSuperReadOnly(f *facts, i *topology.Instance) (Step, bool) {
+	if isFullyReadOnly(i.State) || f.downtime(i.Addr) != nil || f.s.ReplicatesFrom(i.Addr, f.primary) ||
 		i.State.IsReplica() && extraTransactions(f, i).Empty() {
 		return Step{}, false
 	}
-	step, wanted := closeStranger(f, i)
-	step.Why = fmt.Sprintf("%s will rejoin, and with read_only alone some accounts may write there", i.Addr)
+	step, wanted := fenceRogueWriter(f, i)
+	step.Reason = fmt.Sprintf("%s will rejoin, and with read_only alone some accounts may write there", i.Addr)
 	return step, wanted
 }
 
@@ -115,14 +115,14 @@ func closeFirmly(f *facts, i *topology.Instance) (Step, bool) {
 // account of an event may write in spite of read_only.
 func disableEvents(f *facts, i *topology.Instance) (Step, bool) {
 	st := i.State
-	return Step{Do: DisableEvents, Target: i.Addr,
-			Why: fmt.Sprintf("scheduled events are enabled on %s, and %s is the primary", i.Addr, f.primary)},
-		closed(st) && !st.IsReplica() && st.Events != nil && st.Events.Enabled && f.downtime(i.Addr) == nil
+	return Step{Act: DisableEvents, Target: i.Addr,
+			Reason: fmt.Sprintf("scheduled events are enabled on %s, and %s is the primary", i.Addr, f.primary)},
+		isFullyReadOnly(st) && !st.IsReplica() && st.Events != nil && st.Events.Enabled && f.downtime(i.Addr) == nil
 }
 
 func (byGTID) repoint(f *facts, i *topology.Instance) (Step, bool) {
 	source, why := sourceFor(f, i)
-	step := Step{Do: Repoint, Target: i.Addr, Source: source, SemiSync: replicaSemiSync(f, i), Why: why,
+	step := Step{Act: Repoint, Target: i.Addr, Source: source, SemiSync: replicaSemiSync(f, i), Reason: why,
 		Model: modelFor(f, i, source)}
 	if src := i.State.Source(); src != nil && src.IO == topology.ThreadYes && src.SQL == topology.ThreadYes &&
 		f.s.ReplicatesFrom(i.Addr, f.primary) {
@@ -140,7 +140,7 @@ func (byCoordinates) repoint(f *facts, i *topology.Instance) (Step, bool) {
 		return Step{}, false
 	}
 	step, _ := joinAtAnchor(f, i)
-	return step, step.Do != ""
+	return step, step.Act != ""
 }
 
 // sourceFor selects the new source of a read-only instance, with the reason; without a reason, the
@@ -166,7 +166,7 @@ func sourceFor(f *facts, i *topology.Instance) (source topology.Addr, why string
 	case wrongSource(f, i, known) != "":
 		return f.primary, phrase.When(f.p.Repair.WrongSource, "%s replicates from %s", i.Addr, wrongSource(f, i, known))
 	case f.dead(source) && f.p.Failover == policy.Automatic && f.downtime(source) == nil && f.p.Repair.Orphans:
-		return guardianOf(f, i, known), fmt.Sprintf("%s replicates from %s, which is dead", i.Addr, source)
+		return newSourceFor(f, i, known), fmt.Sprintf("%s replicates from %s, which is dead", i.Addr, source)
 	case couldReleaseCommits(f, i):
 		return f.primary, fmt.Sprintf("commits on primary %s wait for a replica, and %s can acknowledge them", f.primary,
 			i.Addr)
@@ -214,13 +214,13 @@ func leftBehind(f *facts, replica, source topology.Addr) bool {
 
 func describeFormerSource(f *facts, source topology.Addr) string {
 	return fmt.Sprintf("%s, and replicated from the primary before the %s of %s", source, f.c.Last.Intent.Kind,
-		f.c.Last.Ended.UTC().Format(time.DateTime))
+		f.c.Last.EndedAt.UTC().Format(time.DateTime))
 }
 
-// guardianOf selects the new source for a replica of a dead intermediate primary. Usually that is
+// newSourceFor selects the new source for a replica of a dead intermediate primary. Usually that is
 // the primary. If the primary is in another data center, it is a replica in the same data center
 // that has all transactions and a binary log.
-func guardianOf(f *facts, orphan, dead *topology.Instance) topology.Addr {
+func newSourceFor(f *facts, orphan, dead *topology.Instance) topology.Addr {
 	home := f.p.Server(orphan.Addr).DataCenter
 	if !crosses(f.p.Server(f.primary).DataCenter, home) {
 		return f.primary

@@ -16,9 +16,9 @@ func heartbeatRepair(f *facts) []Step {
 		return nil
 	}
 	for _, r := range f.direct {
-		step := Step{Do: Repoint, Target: r.Addr, Source: f.s.ChannelTo(r, f.primary).Addr, SemiSync: replicaSemiSync(f, r),
-			Why: wrongHeartbeat(f, r)}
-		if step.Why != "" && canBeRepointed(f, r) && !isExhausted(f, step) {
+		step := Step{Act: Repoint, Target: r.Addr, Source: f.s.ChannelTo(r, f.primary).Addr, SemiSync: replicaSemiSync(f, r),
+			Reason: wrongHeartbeat(f, r)}
+		if step.Reason != "" && canBeRepointed(f, r) && !isExhausted(f, step) {
 			return []Step{step}
 		}
 	}

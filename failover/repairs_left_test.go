@@ -15,7 +15,7 @@ func TestReplicasLeftByARecoveryAreMoved(t *testing.T) {
 	ended := func(outcome Outcome, from, to, primary string, left ...topology.Addr) *Recovery {
 		return &Recovery{Intent: Intent{ID: "main-9", Kind: KindSwitchover, From: at(from), To: at(to),
 			Replicas: []topology.Addr{at("c")}},
-			Outcome: outcome, To: at(primary), Ended: noon.Add(-time.Hour), MissingReplicas: left}
+			Outcome: outcome, To: at(primary), EndedAt: noon.Add(-time.Hour), MissingReplicas: left}
 	}
 	tests := []struct {
 		name string
@@ -36,7 +36,7 @@ func TestReplicasLeftByARecoveryAreMoved(t *testing.T) {
 		}()), "repoint c:3306 to b:3306", true},
 		{"not under a third", primary("b").replica("a").replica("d").replica("c", under("d")).last(ended(Succeeded, "a", "b", "b", at("c"))), "", false},
 		{"not without a recovery", chain(), "", false},
-		{"not what the primary lacks", primary("b").replica("a").replica("c", under("a"), has("0-3-105", "0-3-105")).last(ended(Succeeded, "a", "b", "b", at("c"))), "save extra c:3306", true},
+		{"not what the primary lacks", primary("b").replica("a").replica("c", under("a"), has("0-3-105", "0-3-105")).last(ended(Succeeded, "a", "b", "b", at("c"))), "save errant c:3306", true},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -70,7 +70,7 @@ func TestEventsAreDisabledOnAnOldPrimaryThatReturns(t *testing.T) {
 		name, want string
 		b          *build
 	}{
-		{"diverged", "disable events c:3306, save extra c:3306", primary("a").replica("b").orphan("c", has("", "0-1-100,0-3-105"), events)},
+		{"diverged", "disable events c:3306, save errant c:3306", primary("a").replica("b").orphan("c", has("", "0-1-100,0-3-105"), events)},
 		{"events are disabled before it replicates again", "disable events c:3306, repoint c:3306 to a:3306", primary("a").replica("b").orphan("c", events)},
 		{"events are disabled if the policy does not repoint it", "disable events c:3306", primary("a").replica("b").orphan("c", events).policy(func(p *policy.Policy) { p.Rejoin = policy.RejoinManual })},
 		{"not on the primary", "", primary("a", events).replica("b")},
@@ -109,7 +109,7 @@ func TestAnOldPrimaryThatARecoveryLeftStoppedIsStarted(t *testing.T) {
 			noticed(tt.code, "a", tt.stopped).last(&Recovery{
 			Intent: Intent{ID: "main-9", Kind: KindSwitchover, From: at("a"), To: at("b"),
 				Replicas: []topology.Addr{at("b"), at("c")}, At: noon.Add(-61 * time.Second)},
-			Outcome: Succeeded, To: at("b"), Ended: noon.Add(-time.Minute),
+			Outcome: Succeeded, To: at("b"), EndedAt: noon.Add(-time.Minute),
 		})
 		if got := Stage(Repairs(&b.c)).String(); got != tt.want {
 			t.Errorf("stopped %s ago: repairs are %q, want %q", tt.stopped, got, tt.want)

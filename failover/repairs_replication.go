@@ -19,21 +19,21 @@ func restartStep(f *facts, i *topology.Instance) (Step, bool) {
 		return Step{}, false
 	}
 	stops := stoppedBy(src)
-	step := Step{Do: StartReplica, Target: i.Addr, Source: src.Addr, SemiSync: replicaSemiSync(f, i)}
+	step := Step{Act: StartReplica, Target: i.Addr, Source: src.Addr, SemiSync: replicaSemiSync(f, i)}
 	switch why := whyNotRestart(f, i, src); {
 	case why != "":
 		return Step{}, false
 	case len(stops) == 0:
-		step.Why = fmt.Sprintf("replication of %s was stopped without an error", i.Addr)
+		step.Reason = fmt.Sprintf("replication of %s was stopped without an error", i.Addr)
 	default:
-		step.Why = fmt.Sprintf("replication of %s was stopped by %s, which may have passed", i.Addr, stops[0])
+		step.Reason = fmt.Sprintf("replication of %s was stopped by %s, which may have passed", i.Addr, stops[0])
 	}
 	if f.positioning.lacksGTID(src) {
-		step.Do, step.Source = Repoint, f.s.SourceOf(i.Addr) // GTID was disabled to apply the relay log
+		step.Act, step.Source = Repoint, f.s.SourceOf(i.Addr) // GTID was disabled to apply the relay log
 	}
 	if remedyOf(stops) == refetchIt {
-		step.Do, step.Source = Repoint, f.s.SourceOf(i.Addr)
-		step.Why = fmt.Sprintf("replication of %s was stopped by %s; its source has all of it", i.Addr, stops[0])
+		step.Act, step.Source = Repoint, f.s.SourceOf(i.Addr)
+		step.Reason = fmt.Sprintf("replication of %s was stopped by %s; its source has all of it", i.Addr, stops[0])
 	}
 	return step, true
 }
@@ -51,11 +51,11 @@ func whyNotRestart(f *facts, i *topology.Instance, src *topology.Source) string 
 		return "it replicates from several sources, and Remora does not change such a replica"
 	case needsRepairByHand(f, i, stops):
 		return "it would stop again, or hide that the data differ"
-	case byAHand(src) && stoppedByRecovery(f, i):
+	case stoppedManually(src) && stoppedByRecovery(f, i):
 		return whyNotFollow(f, i, source)
-	case byAHand(src) && f.p.Repair.Stopped != policy.StoppedStart:
+	case stoppedManually(src) && f.p.Repair.Stopped != policy.StoppedStart:
 		return "somebody stopped it, and the policy's repair.stopped is leave"
-	case byAHand(src) && stoppedFor(f, i) < f.p.Repair.Grace.D():
+	case stoppedManually(src) && stoppedFor(f, i) < f.p.Repair.Grace.D():
 		return describeGrace(f)
 	case len(stops) > 0 && !f.p.Repair.BrokenReplication:
 		return "the policy's repair.broken_replication is off"
@@ -74,7 +74,7 @@ func whyNotRestart(f *facts, i *topology.Instance, src *topology.Source) string 
 // describeGrace says when Remora starts replication that somebody stopped a moment ago.
 func describeGrace(f *facts) string {
 	if r := inactive(f); r != nil {
-		return "somebody stopped it, and " + r.Sentence
+		return "somebody stopped it, and " + r.Message
 	}
 	return fmt.Sprintf("somebody stopped it; Remora starts it after %s", f.p.Repair.Grace)
 }
@@ -100,8 +100,8 @@ func stoppedByRecovery(f *facts, i *topology.Instance) bool {
 	if last == nil || !f.positioning.canMoveReplicas() || last.To != f.primary || !touched(&last.Intent) {
 		return false
 	}
-	since := f.s.Taken.Add(-stoppedFor(f, i))
-	return since.Before(f.s.Taken) && !since.Before(last.Intent.At) && !since.After(lastRecoveryEnd(f).Add(settleTime))
+	since := f.s.TakenAt.Add(-stoppedFor(f, i))
+	return since.Before(f.s.TakenAt) && !since.Before(last.Intent.At) && !since.After(lastRecoveryEnd(f).Add(settleTime))
 }
 
 // stoppedFor returns how long replication has been stopped. If the old primary was dead for a
@@ -140,15 +140,15 @@ func openPrimary(f *facts) (Step, bool) {
 		return Step{}, false
 	}
 	step := Step{
-		Do: SetWritable, Target: f.primary,
-		Why: fmt.Sprintf(
+		Act: SetWritable, Target: f.primary,
+		Reason: fmt.Sprintf(
 			"%s is the routed writer at epoch %d and read-only, no other instance accepts writes, and no replica has transactions that it lacks",
 			f.primary, f.s.Route.Epoch),
 	}
 	if f.p.Durability == policy.SemiSync {
 		step.SemiSync = sourceSemiSync(f, f.waitCount(f.prim))
 	} else if started := f.prim.ReadAt.Add(-st.Uptime.D()); started.After(f.s.Route.Began()) {
-		step.Why += "; it has restarted: if its host had failed, it may have lost acknowledged transactions that were not " +
+		step.Reason += "; it has restarted: if its host had failed, it may have lost acknowledged transactions that were not " +
 			"synced to disk"
 	}
 	return step, true
@@ -159,18 +159,18 @@ func openPrimary(f *facts) (Step, bool) {
 func whyNotOpen(f *facts) string {
 	r := inactive(f)
 	if r != nil && f.c.Observed {
-		return r.Sentence
+		return r.Message
 	}
 	if why := whyLeftReadOnly(f); why != "" || r == nil {
 		return why
 	}
-	return r.Sentence
+	return r.Message
 }
 
 // whyLeftReadOnly is whyNotOpen without a pause. All other instances must be known to be read-only,
 // and must have nothing that the writer may have lost.
 func whyLeftReadOnly(f *facts) string {
-	hand := closedByHand(f)
+	hand := setReadOnlyManually(f)
 	switch rules := f.p.Repair.ReadOnlyPrimary; {
 	case rules == policy.ReadOnlyLeave:
 		return "the policy's repair.read_only_primary is leave"
@@ -247,7 +247,7 @@ func wroteOn(f *facts, i *topology.Instance, extra gtid.Set) gtid.Set {
 func lastServed(f *facts) time.Time {
 	var last time.Time
 	if r := f.c.Last; r != nil && r.To == f.primary && r.Outcome == Succeeded {
-		last = localTime(f, r.Routed)
+		last = localTime(f, r.RoutedAt)
 	}
 	if w := f.c.ObservedWriter; w.Writer == f.primary && w.Open.After(last) {
 		last = w.Open
@@ -260,14 +260,14 @@ func lastServed(f *facts) time.Time {
 // fleet.
 const unwatched = 10 * time.Minute
 
-// closedByHand says why somebody may have set the writer read-only; empty if its configuration did
+// setReadOnlyManually says why somebody may have set the writer read-only; empty if its configuration did
 // so at a restart, and it has not been writable since.
-func closedByHand(f *facts) string {
+func setReadOnlyManually(f *facts) string {
 	restart, w := f.prim.ReadAt.Add(-f.prim.State.Uptime.D()), f.c.ObservedWriter
 	routed := localTime(f, f.s.Route.Began())
 	last := f.c.Last
-	if last != nil && last.Outcome == RolledBack && last.To == f.primary && localTime(f, last.Ended).After(routed) {
-		routed = last.Ended // the primary was writable at that time
+	if last != nil && last.Outcome == RolledBack && last.To == f.primary && localTime(f, last.EndedAt).After(routed) {
+		routed = last.EndedAt // the primary was writable at that time
 	}
 	switch {
 	case closedLate(f):
@@ -295,10 +295,10 @@ func closedLate(f *facts) bool {
 	if last == nil || last.Outcome != RolledBack || last.To != f.primary {
 		return false
 	}
-	if w.Writer != f.primary || w.Open.Before(last.Ended) { // it was not seen writable since the rollback
-		return !w.Since.After(last.Ended)
+	if w.Writer != f.primary || w.Open.Before(last.EndedAt) { // it was not seen writable since the rollback
+		return !w.Since.After(last.EndedAt)
 	}
-	return w.Open.Before(last.Ended.Add(lateFor))
+	return w.Open.Before(last.EndedAt.Add(lateFor))
 }
 
 // extraBeyond returns the transactions of another instance that st lacks. st is read-only and so
@@ -310,12 +310,12 @@ func extraBeyond(st, other *topology.State) gtid.Set { return beyond(other, st.E
 func breakRing(f *facts) (Step, bool) {
 	co := f.co
 	if !f.positioning.canMoveReplicas() || f.prim.State.MultiSource() || f.p.Repair.Ring != policy.RingBreak ||
-		!co.Fresh() || !closed(co.State) || f.downtime(f.primary) != nil || !f.covers(f.prim.State, co.State) {
+		!co.Fresh() || !isFullyReadOnly(co.State) || f.downtime(f.primary) != nil || !f.covers(f.prim.State, co.State) {
 		return Step{}, false
 	}
 	return Step{
-		Do: Detach, Target: f.primary,
-		Why: fmt.Sprintf(
+		Act: Detach, Target: f.primary,
+		Reason: fmt.Sprintf(
 			"primary %s replicates from its own replica %s: the primary would receive what is written there by mistake",
 			f.primary, co.Addr),
 	}, true

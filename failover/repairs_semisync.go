@@ -15,8 +15,8 @@ func semiSyncRepairs(f *facts) []Step {
 		return unblockAppliers(f)
 	}
 	if have := unacknowledged(f); len(have) > 0 {
-		return []Step{{Do: ReleaseCommits, Target: f.primary,
-			Why: fmt.Sprintf("commits on primary %s wait for acknowledgements, and the transactions are already on %s",
+		return []Step{{Act: ReleaseCommits, Target: f.primary,
+			Reason: fmt.Sprintf("commits on primary %s wait for acknowledgements, and the transactions are already on %s",
 				f.primary,
 				topology.JoinAddrs(have))}}
 	}
@@ -25,9 +25,9 @@ func semiSyncRepairs(f *facts) []Step {
 		return nil
 	}
 	for _, r := range f.direct {
-		if why := isMute(f, r); why != "" && (mayReconnect(f, r) || waitsAsSource(f, r)) && !isNeeded(f, r) &&
+		if why := whyNoAcknowledgements(f, r); why != "" && (mayReconnect(f, r) || waitsAsSource(f, r)) && !isNeeded(f, r) &&
 			len(proxiesStillWritingTo(f, r)) == 0 {
-			return []Step{{Do: SetSemiSync, Target: r.Addr, SemiSync: replicaSemiSync(f, r), Why: why}}
+			return []Step{{Act: SetSemiSync, Target: r.Addr, SemiSync: replicaSemiSync(f, r), Reason: why}}
 		}
 	}
 	if f.prim.State.SemiSync.NoSource {
@@ -37,7 +37,7 @@ func semiSyncRepairs(f *facts) []Step {
 	if plan.Unmet(f.prim.State) == "" {
 		return nil
 	}
-	return []Step{{Do: SetSemiSync, Target: f.primary, SemiSync: plan, Why: why}}
+	return []Step{{Act: SetSemiSync, Target: f.primary, SemiSync: plan, Reason: why}}
 }
 
 // unblockAppliers disables the wait for acknowledgements on replicas, because it can block their
@@ -46,8 +46,8 @@ func unblockAppliers(f *facts) []Step {
 	for _, r := range f.direct {
 		plan := replicaSemiSync(f, r)
 		if r.Fresh() && plan.Unmet(r.State) != "" && r.State.SemiSync.Waiting > 0 && f.downtime(r.Addr) == nil {
-			return []Step{{Do: SetSemiSync, Target: r.Addr, SemiSync: plan,
-				Why: fmt.Sprintf("replica %s applies nothing, because it waits for acknowledgements as if it were the primary",
+			return []Step{{Act: SetSemiSync, Target: r.Addr, SemiSync: plan,
+				Reason: fmt.Sprintf("replica %s applies nothing, because it waits for acknowledgements as if it were the primary",
 					r.Addr)}}
 		}
 	}
@@ -79,10 +79,10 @@ func sourceAdjustment(f *facts) (*SemiSyncPlan, string) {
 				f.primary, readyWords(ready))
 	case f.p.SemiSync.Blocked != policy.BlockedDegrade:
 		return nil, ""
-	case blockedCommits(f) != "" && attached < have && lastsFor(f, blockedCode, f.primary) >= f.p.SemiSync.Patience.D():
+	case blockedCommits(f) != "" && attached < have && lastsFor(f, blockedCode, f.primary) >= f.p.SemiSync.DegradeAfter.D():
 		why := fmt.Sprintf(
 			"commits on primary %s have been blocked for %s, and semi_sync.blocked is degrade: it waits for %s from now on, and acknowledged transactions may be lost if it fails",
-			f.primary, f.p.SemiSync.Patience, phrase.Count(attached, "acknowledgement"))
+			f.primary, f.p.SemiSync.DegradeAfter, phrase.Count(attached, "acknowledgement"))
 		if attached == 0 {
 			return &SemiSyncPlan{}, why
 		}
@@ -135,7 +135,7 @@ func isNeeded(f *facts, r *topology.Instance) bool {
 	return delayed(r.State) && r.State.SemiSync.ReplicaEnabled && len(acknowledgers(f)) < f.waitCount(f.prim)
 }
 
-// blockedCode is the finding that must last for semi_sync.patience before `degrade` takes effect.
+// blockedCode is the finding that must last for semi_sync.degrade_after before `degrade` takes effect.
 const blockedCode = "PrimarySemiSyncBlocked"
 
 // blockedCommits says that commits on the primary are blocked because acknowledgements are missing;
@@ -156,7 +156,7 @@ func blockedCommits(f *facts) string {
 
 // blockedResolution says what Remora will do about blocked commits.
 func blockedResolution(f *facts) string {
-	rest := f.p.SemiSync.Patience.D() - lastsFor(f, blockedCode, f.primary)
+	rest := f.p.SemiSync.DegradeAfter.D() - lastsFor(f, blockedCode, f.primary)
 	switch {
 	case f.p.Durability != policy.SemiSync:
 		return "the policy's durability is async: switch semi-sync off on it as a source (" +
@@ -168,7 +168,7 @@ func blockedResolution(f *facts) string {
 			phrase.When(f.prim.State.Flavor == "mysql",
 				"; do not shut down the primary, which would confirm the waiting commits")
 	case inactive(f) != nil:
-		return "writes wait until replicas return, because " + inactive(f).Sentence
+		return "writes wait until replicas return, because " + inactive(f).Message
 	case rest > 0:
 		return fmt.Sprintf("it continues with fewer in %s, because semi_sync.blocked is degrade", phrase.Duration(rest))
 	default:
@@ -176,9 +176,9 @@ func blockedResolution(f *facts) string {
 	}
 }
 
-// isMute says why a replica does not acknowledge what it receives, or waits for acknowledgements
+// whyNoAcknowledgements says why a replica does not acknowledge what it receives, or waits for acknowledgements
 // itself; empty if its settings match the policy.
-func isMute(f *facts, r *topology.Instance) string {
+func whyNoAcknowledgements(f *facts, r *topology.Instance) string {
 	if !r.Fresh() || member(r) != "" || f.unfinishedClone(r.Addr) != nil && !f.receives(r, f.primary) {
 		return ""
 	}

@@ -93,13 +93,13 @@ func TestRepairsOfReplication(t *testing.T) {
 		{"a duplicate key is not retried under any policy", primary("a").replica("b", failedBy(0, 1062)).repair(start).noticed("ReplicationBroken", "b", time.Hour), ""},
 		{"the policy may say no", primary("a").replica("b", failedBy(0, 1213)).repair(off), ""},
 		{"so may a downtime", primary("a").replica("b", failedBy(0, 1213)).downtime("b"), ""},
-		{"a relay log with transactions that the source lacks is not discarded", primary("a").replica("b", failedBy(0, 1213), has("0-3-105", "0-1-100")), "save extra b:3306"},
+		{"a relay log with transactions that the source lacks is not discarded", primary("a").replica("b", failedBy(0, 1213), has("0-3-105", "0-1-100")), "save errant b:3306"},
 		{"transactions that the primary wrote after its last reading are not extra", primary("a").replica("b", failedBy(0, 1213), has("0-1-105", "0-1-100")), "start replica b:3306"},
 		{"replication is not started under a dead primary", primary("a").replica("b", failedBy(0, 1213)).replica("c").kill("a"), ""},
 		{"a replica of a replica is started", primary("a").replica("b").replica("c", under("b"), failedBy(0, 1213)), "start replica c:3306"},
 		{"replication is started after an intermediate primary was behind", primary("a").replica("b").replica("c", under("b"), failedBy(1236, 0)), "start replica c:3306"},
 		{"also as MySQL says it", primary("a").replica("b").replica("c", under("b"), failedBy(13114, 0)), "start replica c:3306"},
-		{"an intermediate primary lacks what the replica has", primary("a").replica("b").replica("c", under("b"), failedBy(1236, 0), has("0-3-105", "0-3-105")), "save extra c:3306"},
+		{"an intermediate primary lacks what the replica has", primary("a").replica("b").replica("c", under("b"), failedBy(1236, 0), has("0-3-105", "0-3-105")), "save errant c:3306"},
 		{"replication that somebody stopped stays stopped", primary("a").replica("b", failedBy(-1, -1)), ""},
 		{"one thread has an error, and somebody stopped the other one", primary("a").replica("b", failedBy(2003, -1)), ""},
 		{"stopped replication is started after a time if the policy says so", primary("a").replica("b", failedBy(-1, -1)).repair(start).noticed("ReplicationStopped", "b", time.Minute), "start replica b:3306"},
@@ -134,7 +134,7 @@ func TestRepairsOfTheWriter(t *testing.T) {
 			st.Uptime = topology.Duration(2 * time.Hour)
 		})).replica("b").repair(after).
 			last(&Recovery{Intent: Intent{ID: "main-9", From: to, To: at("c")}, Outcome: RolledBack, To: to,
-				Ended: noon.Add(-ago)})
+				EndedAt: noon.Add(-ago)})
 	}
 	tests := []struct {
 		name string
@@ -152,7 +152,7 @@ func TestRepairsOfTheWriter(t *testing.T) {
 		{"another leader saw the roll-back", rolledBack(at("a"), 70*time.Second).watched(time.Minute, 0), ""},
 		{"it restarted before the roll-back that opened it", rerouted(primary("a", restarted()).replica("b").repair(after)).
 			last(&Recovery{Intent: Intent{ID: "main-9", From: at("a"), To: at("c")}, Outcome: RolledBack, To: at("a"),
-				Ended: noon.Add(-30 * time.Second)}).watched(0, 0), ""},
+				EndedAt: noon.Add(-30 * time.Second)}).watched(0, 0), ""},
 		{"the roll-back was to another primary", rolledBack(at("b"), 70*time.Second).watched(time.Hour, 20*time.Second), ""},
 		{"somebody closed it without a restart", primary("a", readOnly(), with(func(st *topology.State) { st.Uptime = topology.Duration(2 * time.Hour) })).replica("b").repair(after), ""},
 		{"somebody closed it after the restart", primary("a", restarted()).replica("b").repair(after).watched(time.Hour, 30*time.Second), ""},
@@ -164,21 +164,21 @@ func TestRepairsOfTheWriter(t *testing.T) {
 		{"a dead server takes no writes", primary("a", readOnly()).replica("b").replica("c").kill("c").repair(open), "set writable a:3306"},
 		{"the primary lacks what a replica received", primary("a", readOnly()).replica("b", has("0-1-101", "0-1-100")).repair(open), ""},
 		{"the primary lacks what a dead replica had", primary("a", readOnly()).replica("b").replica("c", has("0-1-101", "0-1-101")).kill("c").repair(open), ""},
-		{"the primary lacks extra transactions of a replica", own("0-2-101"), "save extra b:3306"},
+		{"the primary lacks extra transactions of a replica", own("0-2-101"), "save errant b:3306"},
 		{"the extra transactions were saved before the primary was seen writable", own("0-2-101").rescued("b", "0-2-101", "").savedAgo(2*time.Minute).watched(time.Hour, 90*time.Second), "set writable a:3306"},
 		{"the extra transactions were saved before a restart, and it may have been closed before", own("0-2-101").rescued("b", "0-2-101", "").savedAgo(2 * time.Minute), ""},
 		{"the extra transactions were saved after the restart, so the primary may have lost them", own("0-2-101").rescued("b", "0-2-101", "").savedAgo(30 * time.Second), ""},
 		{"the extra transactions were saved about when it restarted", own("0-2-101").rescued("b", "0-2-101", "").savedAgo(time.Minute + time.Millisecond), ""},
 		{"the extra transactions were saved after the restart, and it accepted writes later", own("0-2-101").repair(open).rescued("b", "0-2-101", "").savedAgo(30*time.Second).watched(time.Hour, 10*time.Second), "set writable a:3306"},
 		{"the extra transactions were not saved completely", own("0-2-101").rescued("b", "0-2-101", "TRUNCATED").savedAgo(2 * time.Minute), ""},
-		{"the replica has more extra transactions than were saved", own("0-2-103").rescued("b", "0-2-101", "").savedAgo(2 * time.Minute), "save extra b:3306"},
-		{"the extra transactions of another server were saved", own("0-2-101").rescued("c", "0-2-101", "").savedAgo(2 * time.Minute), "save extra b:3306"},
+		{"the replica has more extra transactions than were saved", own("0-2-103").rescued("b", "0-2-101", "").savedAgo(2 * time.Minute), "save errant b:3306"},
+		{"the extra transactions of another server were saved", own("0-2-101").rescued("c", "0-2-101", "").savedAgo(2 * time.Minute), "save errant b:3306"},
 		{"the saved transactions of an old primary do not keep it closed", primary("a", restarted()).replica("b").orphan("c", has("", "0-1-100,0-3-105")).repair(after).rescued("c", "0-3-105", "").savedAgo(time.Hour).watched(2*time.Hour, 2*time.Minute), "set writable a:3306"},
-		{"later transactions of the old primary do not keep it closed", keptOut("0-3-190"), "set writable a:3306, save extra c:3306"},
+		{"later transactions of the old primary do not keep it closed", keptOut("0-3-190"), "set writable a:3306, save errant c:3306"},
 		{"later transactions of an old primary that is dead do not keep it closed", keptOut("0-3-190").kill("c"), "set writable a:3306"},
-		{"transactions of another server on the old primary keep it closed", keptOut("0-3-105,0-2-190"), "save extra c:3306"},
-		{"transactions that the primary may have lost keep it closed", keptOut("0-3-105").change("a", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-90") }), "save extra c:3306"},
-		{"the primary took its role after the transactions were saved", keptOut("0-3-190").since(30 * time.Minute), "save extra c:3306"},
+		{"transactions of another server on the old primary keep it closed", keptOut("0-3-105,0-2-190"), "save errant c:3306"},
+		{"transactions that the primary may have lost keep it closed", keptOut("0-3-105").change("a", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-90") }), "save errant c:3306"},
+		{"the primary took its role after the transactions were saved", keptOut("0-3-190").since(30 * time.Minute), "save errant c:3306"},
 		{"not in downtime", primary("a", readOnly()).replica("b").downtime("a").repair(open), ""},
 		{"a replica of another cluster is not opened", primary("a", readOnly(), feeds("x")).replica("b").repair(open), ""},
 		{"a primary that replicates from its own replica is opened", ring().change("a", func(st *topology.State) { st.ReadOnly = true }).repair(open), "set writable a:3306"},
@@ -225,8 +225,8 @@ func TestRepairsByPolicy(t *testing.T) {
 	}{
 		{"read_only alone is not enough for an old primary", primary("a").replica("b").orphan("c", half), "set read only c:3306"},
 		{"read_only alone is not enough for an old primary with extra transactions", primary("b").replica("d").orphan("a").downtime("a").replica("c", under("a"), half, extra), "set read only c:3306"},
-		{"a replica that serves reads keeps its sessions", primary("a").replica("b").replica("c", half, extra), "save extra c:3306"},
-		{"the policy does not close replicas", primary("b").replica("d").orphan("a").downtime("a").replica("c", under("a"), half, extra).repair(func(r *policy.Repair) { r.WritableReplica = false }), "save extra c:3306"},
+		{"a replica that serves reads keeps its sessions", primary("a").replica("b").replica("c", half, extra), "save errant c:3306"},
+		{"the policy does not close replicas", primary("b").replica("d").orphan("a").downtime("a").replica("c", under("a"), half, extra).repair(func(r *policy.Repair) { r.WritableReplica = false }), "save errant c:3306"},
 		{"it is for a replica that is well", primary("a").replica("b").replica("c", half), ""},
 		{"and in downtime", primary("a").replica("b").orphan("c", half).downtime("c"), ""},
 		{"a writable replica may be left", primary("a").replica("b", writable()).repair(func(r *policy.Repair) { r.WritableReplica = false }), ""},
@@ -280,7 +280,7 @@ func TestTheRepairOfAReadOnlyPrimaryReportsPossibleLoss(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			steps := Repairs(&tt.b.repair(open).c)
-			if len(steps) != 1 || strings.Contains(steps[0].Why, "may have lost acknowledged transactions") != tt.want {
+			if len(steps) != 1 || strings.Contains(steps[0].Reason, "may have lost acknowledged transactions") != tt.want {
 				t.Errorf("repairs: %+v", steps)
 			}
 		})
@@ -323,7 +323,7 @@ func TestRepairsAreBounded(t *testing.T) {
 			if found != tt.failing {
 				t.Errorf("found %q", codes(tt.b))
 			}
-			if listed := len(allowedRepairs(f)) == 1; listed != (tt.due || !tt.failing || wanted[0].Do == SetReadOnly) {
+			if listed := len(allowedRepairs(f)) == 1; listed != (tt.due || !tt.failing || wanted[0].Act == SetReadOnly) {
 				t.Errorf("listed is %v", listed)
 			}
 		})

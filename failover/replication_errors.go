@@ -192,9 +192,9 @@ func stoppedBy(src *topology.Source) []stop {
 	return stops
 }
 
-// byAHand says that a thread stopped without an error. An error of one thread does not stop the
+// stoppedManually says that a thread stopped without an error. An error of one thread does not stop the
 // other one.
-func byAHand(src *topology.Source) bool {
+func stoppedManually(src *topology.Source) bool {
 	return src.SQL == topology.ThreadNo && src.SQLErrno == 0 && src.SQLError == "" ||
 		src.IO == topology.ThreadNo && src.IOErrno == 0 && src.IOError == ""
 }

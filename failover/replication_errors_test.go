@@ -47,9 +47,9 @@ func TestReasonsWhyASourceDoesNotSend(t *testing.T) {
 			t.Errorf("%s: repairs are %q", said, steps)
 		}
 		for _, x := range Analyze(&b.c) {
-			if x.Code == "ReplicationBroken" && (want == again) != strings.Contains(x.Sentence, "it is started again") ||
-				x.Code == "ReplicationBroken" && want != again && !strings.Contains(x.Sentence, want) {
-				t.Errorf("%s: %s", said, x.Sentence)
+			if x.Code == "ReplicationBroken" && (want == again) != strings.Contains(x.Message, "it is started again") ||
+				x.Code == "ReplicationBroken" && want != again && !strings.Contains(x.Message, want) {
+				t.Errorf("%s: %s", said, x.Message)
 			}
 		}
 	}
@@ -80,7 +80,7 @@ func TestReplicationErrorsAreExplained(t *testing.T) {
 		var got string
 		for _, x := range Analyze(&tt.b.c) {
 			if x.Code == "ReplicationBroken" || x.Code == "ReplicationStopped" {
-				got = x.Sentence
+				got = x.Message
 			}
 		}
 		if !strings.HasPrefix(got, tt.want) {

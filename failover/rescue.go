@@ -135,13 +135,13 @@ func (s savings) hasHeartbeats() bool {
 // so that it can rejoin. Usually they are heartbeats that no replica has received.
 func discardHarmless(f *facts, i *topology.Instance) (Step, bool) {
 	extra := extraTransactions(f, i)
-	if f.p.Rejoin == policy.RejoinManual || i.State.IsReplica() || !closed(i.State) || f.downtime(i.Addr) != nil ||
+	if f.p.Rejoin == policy.RejoinManual || i.State.IsReplica() || !isFullyReadOnly(i.State) || f.downtime(i.Addr) != nil ||
 		!f.positioning.canMoveReplicas() || len(f.replicasOf(i.Addr)) > 0 || !isHarmless(f, i.Addr, extra) {
 		return Step{}, false
 	}
 	return Step{
-		Do: Discard, Target: i.Addr, Until: f.whole(i, extra), Wait: policy.Duration(acts[Discard].Limit),
-		Why: fmt.Sprintf("%s has %s that primary %s lacks, and they change no data of users: %s", i.Addr,
+		Act: Discard, Target: i.Addr, Until: f.whole(i, extra), Wait: policy.Duration(acts[Discard].Limit),
+		Reason: fmt.Sprintf("%s has %s that primary %s lacks, and they change no data of users: %s", i.Addr,
 			phrase.Count(extra.Count(), "transaction"), f.primary, clip(extra)),
 	}, true
 }
@@ -173,8 +173,8 @@ func describeSavedTransactions(f *facts, i *topology.Instance, set gtid.Set) str
 }
 
 func whyUnsaved(f *facts, i *topology.Instance) string {
-	if !f.p.Repair.SaveExtra {
-		return "not saved: the policy's repair.save_extra is off"
+	if !f.p.Repair.SaveErrant {
+		return "not saved: the policy's repair.save_errant is off"
 	}
 	step, wanted := saveExtra(f, i)
 	if t := lastTry(f, step); wanted && t != nil && t.Error != "" {
@@ -187,7 +187,7 @@ func whyUnsaved(f *facts, i *topology.Instance) string {
 // once.
 func saveExtra(f *facts, i *topology.Instance) (Step, bool) {
 	set := savingsOf(f, i.Addr, extraTransactions(f, i)).untried
-	if !f.p.Repair.SaveExtra || set.Empty() {
+	if !f.p.Repair.SaveErrant || set.Empty() {
 		return Step{}, false
 	}
 	return saveStep(f, i, set), true
@@ -195,8 +195,8 @@ func saveExtra(f *facts, i *topology.Instance) (Step, bool) {
 
 func saveStep(f *facts, i *topology.Instance, set gtid.Set) Step {
 	return Step{
-		Do: SaveExtra, Target: i.Addr, Until: f.whole(i, set), Wait: policy.Duration(acts[SaveExtra].Limit),
-		Why: fmt.Sprintf("%s has %s that primary %s lacks: %s", i.Addr, phrase.Count(set.Count(), "transaction"), f.primary,
+		Act: SaveErrant, Target: i.Addr, Until: f.whole(i, set), Wait: policy.Duration(acts[SaveErrant].Limit),
+		Reason: fmt.Sprintf("%s has %s that primary %s lacks: %s", i.Addr, phrase.Count(set.Count(), "transaction"), f.primary,
 			clip(set)),
 	}
 }

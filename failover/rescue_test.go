@@ -21,14 +21,14 @@ func TestErrantTransactionsAreInjected(t *testing.T) {
 		b    *build
 		want string
 	}{
-		"errant transactions are saved first":               {errant(), "save extra b:3306"},
+		"errant transactions are saved first":               {errant(), "save errant b:3306"},
 		"saved transactions are injected":                   {errant().rescued("b", own, ""), "inject a:3306"},
-		"injected at once if the policy does not save them": {errant().repair(func(r *policy.Repair) { r.SaveExtra = false }), "inject a:3306"},
+		"injected at once if the policy does not save them": {errant().repair(func(r *policy.Repair) { r.SaveErrant = false }), "inject a:3306"},
 		"not if they are saved incompletely":                {errant().rescued("b", own, "TRUNCATED"), ""},
 		"not by default":                                    {errant().rescued("b", own, "").policy(func(p *policy.Policy) { p.Errant = policy.ErrantRefuse }), ""},
 		"not in downtime":                                   {errant().rescued("b", own, "").downtime("b"), ""},
 		"not on a closed server":                            {errant().rescued("b", own, "").change("a", func(st *topology.State) { st.ReadOnly, st.SuperReadOnly = true, true }), ""},
-		"not if there are thousands":                        {primary("a").replica("b").oracle(map[string]string{"a": "a:1-100", "b": "a:1-100,b:1-1001"}).policy(rules).repair(func(r *policy.Repair) { r.SaveExtra = false }), ""},
+		"not if there are thousands":                        {primary("a").replica("b").oracle(map[string]string{"a": "a:1-100", "b": "a:1-100,b:1-1001"}).policy(rules).repair(func(r *policy.Repair) { r.SaveErrant = false }), ""},
 		"not on MariaDB":                                    {primary("a").replica("b", has("0-1-100", "0-1-100,0-2-101")).policy(rules).rescued("b", "0-2-101", ""), ""},
 	} {
 		if got := Stage(Repairs(&tt.b.c)).String(); got != tt.want {
@@ -37,7 +37,7 @@ func TestErrantTransactionsAreInjected(t *testing.T) {
 	}
 	var said string
 	for _, x := range Analyze(&primary("a").replica("b", has("0-1-100", "0-1-100,0-2-101")).policy(rules).c) {
-		said += x.Sentence
+		said += x.Message
 	}
 	if !strings.Contains(said, "they are not injected: MariaDB orders") {
 		t.Errorf("on MariaDB the finding says %q", said)
@@ -58,24 +58,24 @@ func (b *build) savedAgo(ago time.Duration) *build {
 func TestExtraTransactionsAreSavedOnce(t *testing.T) {
 	diverged := func() *build { return primary("b").replica("c").orphan("a", has("", "0-1-105")) }
 	errant := func() *build { return primary("a").replica("b", has("0-1-100", "0-1-100,0-2-101")).replica("c") }
-	off := func(r *policy.Repair) { r.SaveExtra = false }
+	off := func(r *policy.Repair) { r.SaveErrant = false }
 	tests := []struct {
 		name, want string
 		b          *build
 		words      string
 	}{
-		{"of a diverged primary", "save extra a:3306", diverged(), "they are not saved yet"},
+		{"of a diverged primary", "save errant a:3306", diverged(), "they are not saved yet"},
 		{"saved transactions are not saved again", "", diverged().rescued("a", "0-1-(101..105)", ""), "they are saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes)"},
 		{"an incomplete file is reported", "", diverged().rescued("a", "0-1-105", "TRUNCATED"), "they are not all saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes); TRUNCATED"},
-		{"later transactions are saved separately", "save extra a:3306 until 0-1-(104..105)", diverged().rescued("a", "0-1-(101..103)", ""), "0-1-(104..105), of these, are not saved yet; the others are saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes)"},
+		{"later transactions are saved separately", "save errant a:3306 until 0-1-(104..105)", diverged().rescued("a", "0-1-(101..103)", ""), "0-1-(104..105), of these, are not saved yet; the others are saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes)"},
 		{"transactions saved in two files", "", diverged().rescued("a", "0-1-(101..103)", "").rescued("a", "0-1-(104..105)", ""),
 			"they are saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes) and saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes)"},
 		{"one of two files is incomplete", "", diverged().rescued("a", "0-1-(101..103)", "").rescued("a", "0-1-(101..105)", "TRUNCATED"),
 			"(5 transactions, 7 changes) and not all saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes); TRUNCATED"},
-		{"files of another server do not count", "save extra a:3306", diverged().rescued("c", "0-1-(101..105)", ""), "not saved yet"},
-		{"the policy saves nothing", "", diverged().repair(off), "the policy's repair.save_extra is off"},
-		{"a failure is reported", "save extra a:3306", diverged().tried("save extra a:3306", 1, 1e9, 1e9, "grant BINLOG MONITOR"), "they are not saved: grant BINLOG MONITOR"},
-		{"of a replica", "save extra b:3306", errant(), "not saved yet"},
+		{"files of another server do not count", "save errant a:3306", diverged().rescued("c", "0-1-(101..105)", ""), "not saved yet"},
+		{"the policy saves nothing", "", diverged().repair(off), "the policy's repair.save_errant is off"},
+		{"a failure is reported", "save errant a:3306", diverged().tried("save errant a:3306", 1, 1e9, 1e9, "grant BINLOG MONITOR"), "they are not saved: grant BINLOG MONITOR"},
+		{"of a replica", "save errant b:3306", errant(), "not saved yet"},
 		{"a writable server is closed first", "set read only a:3306", diverged().change("a", func(st *topology.State) { st.ReadOnly = false }), "0-1-(101..105)"},
 		{"the primary is dead", "", diverged().kill("b"), ""},
 	}
@@ -89,7 +89,7 @@ func TestExtraTransactionsAreSavedOnce(t *testing.T) {
 			var sentence string
 			for _, x := range Analyze(&tt.b.c) {
 				if x.Code == "OldPrimaryDiverged" || x.Code == "ErrantGTIDStructureWarning" {
-					sentence = x.Sentence
+					sentence = x.Message
 				}
 			}
 			if !strings.HasSuffix(sentence, tt.words) {
@@ -120,11 +120,11 @@ func TestARejoinSavesAllTransactionsAgain(t *testing.T) {
 		}
 		steps, refusal := PlanRejoin(&b.c, RejoinRequest{Instance: at("a"), Discard: true})
 		var got string
-		if refusal == nil && steps[0].Do == SaveExtra {
+		if refusal == nil && steps[0].Act == SaveErrant {
 			got = steps[0].Until.String()
 		}
 		last := steps[len(steps)-1]
-		if refusal != nil || got != tt.want || last.Do != Discard || last.Until.String() != "0-1-(101..105)" {
+		if refusal != nil || got != tt.want || last.Act != Discard || last.Until.String() != "0-1-(101..105)" {
 			t.Errorf("%s: it saves %q, want %q: %v, %v", tt.name, got, tt.want, steps, refusal)
 		}
 	}

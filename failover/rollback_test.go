@@ -46,8 +46,8 @@ func TestSwitchoverIsRolledBackBeforeThePointOfNoReturn(t *testing.T) {
 		expectPlan(t, Remaining(&b.c), "roll back a:3306")
 		b.c.Intent.Forced = true // then it counts as fenced, because the operator accepts the risk
 		if first := Remaining(&b.c)[0]; first.String() != "proxies: writer paused" ||
-			!strings.HasPrefix(first[0].Why, "s1 and s3 may") {
-			t.Errorf("forced, the first stage is %s: %s", first, first[0].Why)
+			!strings.HasPrefix(first[0].Reason, "s1 and s3 may") {
+			t.Errorf("forced, the first stage is %s: %s", first, first[0].Reason)
 		}
 	})
 	t.Run("or after it: forward", func(t *testing.T) {
@@ -77,7 +77,7 @@ func TestSwitchoverIsRolledBackBeforeThePointOfNoReturn(t *testing.T) {
 	})
 	t.Run("the old primary was made its replica, and it cannot be read since", func(t *testing.T) {
 		b := rollback(3)
-		b.perform(Stage{{Do: Repoint, Target: at("a"), Source: at("b")}})
+		b.perform(Stage{{Act: Repoint, Target: at("a"), Source: at("b")}})
 		b.inst("b").Reach = topology.Unclear
 		expectPlan(t, Remaining(&b.c), "set read only b:3306", "detach a:3306", "set writable a:3306", "roll back a:3306")
 	})

@@ -14,7 +14,7 @@ type Rule struct {
 	Name        string `json:"name"`
 	Overridable bool   `json:"overridable,omitempty"` // a forced request continues in spite of it
 	Meaning     string `json:"meaning"`
-	Action      string `json:"action"` // what the operator can do; CLUSTER and INSTANCE stand for names
+	Remedy      string `json:"remedy"` // what the operator can do; CLUSTER and INSTANCE stand for names
 }
 
 // Rules lists all rules, sorted by name, with sentences for operators.
@@ -24,7 +24,7 @@ func Rules() []Rule {
 		list = append(list, r.Rule)
 	}
 	for i := range list {
-		list[i].Action = phrase.Sentence(list[i].Action)
+		list[i].Remedy = phrase.Sentence(list[i].Remedy)
 	}
 	slices.SortFunc(list, func(a, b Rule) int { return strings.Compare(a.Name, b.Name) })
 	return list
@@ -67,7 +67,7 @@ func (s *selection) refusals(x *candidate, p phase) []Refusal {
 		}
 		if sentence := r.find(s, x); sentence != "" {
 			list = append(list, Refusal{
-				Rule: r.Name, Subject: x.addr(), Sentence: sentence, Change: names.Replace(r.Action),
+				Rule: r.Name, Subject: x.addr(), Message: sentence, Remedy: names.Replace(r.Remedy),
 				Overridable: r.Overridable,
 			})
 		}

@@ -61,7 +61,7 @@ var otherRules = []Rule{
 	{
 		"observed", false,
 		"Another tool controls the cluster, and Remora only observes it.",
-		"stop that tool, then run `remora takeover CLUSTER`",
+		"stop that tool, then run `remora manage CLUSTER`",
 	},
 	{
 		"open_intent", false,
@@ -137,11 +137,11 @@ var otherRules = []Rule{
 	{
 		Name:    "last_copy",
 		Meaning: "The instance may have the only copy of rows, which a clone or a discard would delete.",
-		Action:  "promote it if the primary has lost transactions; otherwise make a backup of it and add --unsaved",
+		Remedy:  "promote it if the primary has lost transactions; otherwise make a backup of it and add --allow-data-loss",
 	},
 	{
 		Name: "privileged_session", Overridable: true,
 		Meaning: "A tool is working on the primary with an account that can write in spite of read_only.",
-		Action:  "stop the tool, revoke READ_ONLY ADMIN from its account, or force it",
+		Remedy:  "stop the tool, revoke READ_ONLY ADMIN from its account, or force it",
 	},
 }

@@ -7,7 +7,7 @@ var promotionRules = []promotionRule{
 		Rule: Rule{
 			Name:    "stale",
 			Meaning: "Remora has no current reading of the instance.",
-			Action:  "start the server, or repair the network to it",
+			Remedy:  "start the server, or repair the network to it",
 		},
 		check: "candidate reachable", find: unread,
 	},
@@ -15,7 +15,7 @@ var promotionRules = []promotionRule{
 		Rule: Rule{
 			Name:    "member",
 			Meaning: "Group Replication or Galera manages the server and elects its own primary.",
-			Action:  "change the primary with the tools of that cluster",
+			Remedy:  "change the primary with the tools of that cluster",
 		},
 		check: "candidate replicates directly", find: managedElsewhere,
 	},
@@ -24,7 +24,7 @@ var promotionRules = []promotionRule{
 			Name: "flavor", Overridable: true,
 			Meaning: "The server runs MariaDB in a cluster of MySQL, or the reverse. The other servers could not " +
 				"replicate from it.",
-			Action: "promote another instance, or force it",
+			Remedy: "promote another instance, or force it",
 		},
 		check: "version", find: otherFlavor,
 	},
@@ -32,7 +32,7 @@ var promotionRules = []promotionRule{
 		Rule: Rule{
 			Name:    "busy",
 			Meaning: "Remora is rejoining the instance to the cluster.",
-			Action:  "wait until the rejoin has ended",
+			Remedy:  "wait until the rejoin has ended",
 		},
 		check: "candidate replicates directly", find: beingRejoined,
 	},
@@ -40,7 +40,7 @@ var promotionRules = []promotionRule{
 		Rule: Rule{
 			Name:    "no_replica",
 			Meaning: "The instance does not replicate from the primary.",
-			Action:  "configure it as a replica of the primary, even if the primary is dead",
+			Remedy:  "configure it as a replica of the primary, even if the primary is dead",
 		},
 		check: "candidate replicates directly", find: notReplicating,
 	},
@@ -48,7 +48,7 @@ var promotionRules = []promotionRule{
 		Rule: Rule{
 			Name:    "gtid",
 			Meaning: "The instance does not use GTID positioning, but the cluster does.",
-			Action:  "enable GTID positioning on it: MASTER_USE_GTID=slave_pos, or SOURCE_AUTO_POSITION=1",
+			Remedy:  "enable GTID positioning on it: MASTER_USE_GTID=slave_pos, or SOURCE_AUTO_POSITION=1",
 		},
 		check: "GTID", find: withoutGTID,
 	},
@@ -57,7 +57,7 @@ var promotionRules = []promotionRule{
 			Name: "position",
 			Meaning: "The cluster does not use GTID. The binary log position of the instance cannot be compared " +
 				"with the others.",
-			Action: "make it replicate directly from the primary, or enable GTID positioning in the cluster",
+			Remedy: "make it replicate directly from the primary, or enable GTID positioning in the cluster",
 		},
 		check: "GTID", find: incomparable,
 	},
@@ -65,7 +65,7 @@ var promotionRules = []promotionRule{
 		Rule: Rule{
 			Name:    "log_bin",
 			Meaning: "The server does not log the transactions that it replicates, so no replica could follow it.",
-			Action:  "enable log_bin and log_replica_updates (log_slave_updates) on it",
+			Remedy:  "enable log_bin and log_replica_updates (log_slave_updates) on it",
 		},
 		check: "binary log", find: withoutLog,
 	},
@@ -73,7 +73,7 @@ var promotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "channels", Overridable: true,
 			Meaning: "The instance replicates from several sources. A promotion would remove all of them.",
-			Action:  "keep only the channel from the primary, or force it",
+			Remedy:  "keep only the channel from the primary, or force it",
 		},
 		check: "candidate replicates directly", find: severalSources,
 	},
@@ -81,7 +81,7 @@ var promotionRules = []promotionRule{
 		Rule: Rule{
 			Name:    "sql_error",
 			Meaning: "An error stopped replication: the instance cannot apply what it received.",
-			Action:  "correct the error that SHOW REPLICA STATUS shows",
+			Remedy:  "correct the error that SHOW REPLICA STATUS shows",
 		},
 		check: "candidate replicates directly", find: cannotApply,
 	},
@@ -89,7 +89,7 @@ var promotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "must_not", Overridable: true,
 			Meaning: "A server rule in the policy forbids the promotion.",
-			Action:  "change its promotion rule, or force it",
+			Remedy:  "change its promotion rule, or force it",
 		},
 		check: "promotion rule", find: mustNot,
 	},
@@ -97,7 +97,7 @@ var promotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "downtime", Overridable: true,
 			Meaning: "The instance is in downtime. For a primary, Remora starts no automatic failover.",
-			Action:  "run `remora downtime end CLUSTER INSTANCE`, or force it",
+			Remedy:  "run `remora downtime end CLUSTER INSTANCE`, or force it",
 		},
 		check: "promotion rule", find: inDowntime,
 	},
@@ -105,7 +105,7 @@ var promotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "filters", Overridable: true,
 			Meaning: "The instance replicates with filters, so it lacks data.",
-			Action:  "remove its replication filters, or force it",
+			Remedy:  "remove its replication filters, or force it",
 		},
 		check: "binary log", find: filtered,
 	},
@@ -114,7 +114,7 @@ var promotionRules = []promotionRule{
 			Name: "binlog_filters", Overridable: true,
 			Meaning: "The binary log of the server leaves out databases (binlog_do_db, binlog_ignore_db). Its " +
 				"replicas would lack them.",
-			Action: "remove these options from its option file and restart it, or force it",
+			Remedy: "remove these options from its option file and restart it, or force it",
 		},
 		check: "binary log", find: logFiltered,
 	},
@@ -122,7 +122,7 @@ var promotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "delayed", Overridable: true,
 			Meaning: "Replication of the instance is delayed on purpose.",
-			Action:  "remove its delay, or force it",
+			Remedy:  "remove its delay, or force it",
 		},
 		check: "promotion rule", find: delayedOnPurpose,
 	},
@@ -130,7 +130,7 @@ var promotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "errant", Overridable: true,
 			Meaning: "The instance has transactions that the primary did not write.",
-			Action: "run `remora rejoin CLUSTER INSTANCE --discard --dry-run`, which shows whether they can be " +
+			Remedy: "run `remora rejoin CLUSTER INSTANCE --discard --dry-run`, which shows whether they can be " +
 				"reverted; otherwise replace all data with --clone",
 		},
 		check: "no errant transactions", find: hasErrant,
@@ -139,7 +139,7 @@ var promotionRules = []promotionRule{
 		Rule: Rule{
 			Name:    "clone",
 			Meaning: "A clone of the instance has started and not finished, so its data are incomplete.",
-			Action:  "run `remora rejoin CLUSTER INSTANCE --clone`",
+			Remedy:  "run `remora rejoin CLUSTER INSTANCE --clone`",
 		},
 		check: "complete data", find: cloneUnfinished,
 	},
@@ -147,7 +147,7 @@ var promotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "incomplete", Overridable: true,
 			Meaning: "The instance may lack rows of the primary, which GTIDs do not show.",
-			Action:  "run `remora rejoin CLUSTER INSTANCE --clone`, or force it",
+			Remedy:  "run `remora rejoin CLUSTER INSTANCE --clone`, or force it",
 		},
 		check: "complete data", find: mayLackRows,
 	},
@@ -155,7 +155,7 @@ var promotionRules = []promotionRule{
 		Rule: Rule{
 			Name:    "forgotten",
 			Meaning: "The instance has applied transactions that it does not count as executed. Its data may be gone.",
-			Action:  "run `remora rejoin CLUSTER INSTANCE --clone`",
+			Remedy:  "run `remora rejoin CLUSTER INSTANCE --clone`",
 		},
 		check: "complete data", find: hasForgotten,
 	},
@@ -163,7 +163,7 @@ var promotionRules = []promotionRule{
 		Rule: Rule{
 			Name:    "server_id",
 			Meaning: "The instance has the server_id of the primary, so Remora cannot tell them apart.",
-			Action:  "give it another server_id, also in its option file",
+			Remedy:  "give it another server_id, also in its option file",
 		},
 		check: "complete data", find: sharesServerID,
 	},
@@ -171,7 +171,7 @@ var promotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "empty", Overridable: true,
 			Meaning: "The instance has received none of the transactions of the primary.",
-			Action:  "wait until it has caught up, clone it, or force it",
+			Remedy:  "wait until it has caught up, clone it, or force it",
 		},
 		check: "complete data", find: receivedNothing,
 	},
@@ -180,7 +180,7 @@ var promotionRules = []promotionRule{
 			Name: "purged",
 			Meaning: "The instance lacks transactions that the primary has purged from its binary logs, so it " +
 				"cannot catch up.",
-			Action: "run `remora rejoin CLUSTER INSTANCE --clone`",
+			Remedy: "run `remora rejoin CLUSTER INSTANCE --clone`",
 		},
 		check: "complete data", find: lacksPurged,
 	},
@@ -188,7 +188,7 @@ var promotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "data_center", Overridable: true,
 			Meaning: "The policy forbids a primary in another data centre.",
-			Action:  "set data_center.cross to last_resort or allow, or force it",
+			Remedy:  "set data_center.cross to last_resort or allow, or force it",
 		},
 		check: "data centre", find: inOtherDataCentre,
 	},
@@ -196,7 +196,7 @@ var promotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "region", Overridable: true,
 			Meaning: "The policy forbids a primary in another region.",
-			Action:  "set data_center.cross_region to last_resort or allow, or force it",
+			Remedy:  "set data_center.cross_region to last_resort or allow, or force it",
 		},
 		check: "data centre", find: inOtherRegion,
 	},
@@ -204,7 +204,7 @@ var promotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "version", Overridable: true,
 			Meaning: "The server runs a newer version than most replicas, which could not replicate from it.",
-			Action:  "upgrade the other servers first, or force it",
+			Remedy:  "upgrade the other servers first, or force it",
 		},
 		check: "version", find: tooNew,
 	},
@@ -212,7 +212,7 @@ var promotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "binlog_format", Overridable: true,
 			Meaning: "The server logs rows. Most replicas log statements and could not replicate from it.",
-			Action:  "set the same binlog_format everywhere, or force it",
+			Remedy:  "set the same binlog_format everywhere, or force it",
 		},
 		check: "binary log", find: logsRows,
 	},
@@ -221,7 +221,7 @@ var promotionRules = []promotionRule{
 			Name: "durability", Overridable: true,
 			Meaning: "Acknowledged transactions could be lost, or too few replicas could acknowledge the writes of " +
 				"the new primary.",
-			Action: "start the missing replicas or the old primary, lower wait_count, or force it",
+			Remedy: "start the missing replicas or the old primary, lower wait_count, or force it",
 		},
 		check: "wait count", find: tooFewAcknowledge,
 	},
@@ -230,7 +230,7 @@ var promotionRules = []promotionRule{
 			Name: "semi_sync_plugin", Overridable: true,
 			Meaning: "MySQL lacks the plugin with which a primary waits for acknowledgements, and the policy has " +
 				"durability: semi_sync.",
-			Action: "install the plugin with the statement that `remora doctor` shows, or force it: its commits " +
+			Remedy: "install the plugin with the statement that `remora doctor` shows, or force it: its commits " +
 				"then wait for no replica",
 		},
 		check: "wait count", find: withoutPlugin,
@@ -240,7 +240,7 @@ var promotionRules = []promotionRule{
 			Name: "indirect",
 			Meaning: "The instance replicates from another replica. A switchover needs a direct replica of the " +
 				"primary.",
-			Action: "repoint it to the primary first",
+			Remedy: "repoint it to the primary first",
 		},
 		check: "candidate replicates directly", find: indirect,
 	},
@@ -248,7 +248,7 @@ var promotionRules = []promotionRule{
 		Rule: Rule{
 			Name:    "stopped",
 			Meaning: "Replication of the instance is stopped. A switchover needs a running replica.",
-			Action:  "start its replication",
+			Remedy:  "start its replication",
 		},
 		check: "candidate replicates directly", find: replicationStopped,
 	},
@@ -257,7 +257,7 @@ var promotionRules = []promotionRule{
 			Name: "outdated", Overridable: true,
 			Meaning: "The instance received nothing for longer than lag.max while the primary was alive. No other " +
 				"instance can supply the missing transactions.",
-			Action: "start the old primary, or force it and lose these transactions",
+			Remedy: "start the old primary, or force it and lose these transactions",
 		},
 		check: "complete data", phase: outdatedness, find: outdated,
 	},
@@ -265,7 +265,7 @@ var promotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "lag", Overridable: true,
 			Meaning: "The instance lags by more than the policy allows.",
-			Action:  "wait until it has caught up, raise the limit, or force it",
+			Remedy:  "wait until it has caught up, raise the limit, or force it",
 		},
 		check: "lag", phase: lagging, find: lagsTooMuch,
 	},
@@ -273,7 +273,7 @@ var promotionRules = []promotionRule{
 		Rule: Rule{
 			Name:    "log_in",
 			Meaning: "The server refuses Remora's account.",
-			Action:  "correct the account, or mysql.user and mysql.password in the configuration of the sidecars",
+			Remedy:  "correct the account, or mysql.user and mysql.password in the configuration of the sidecars",
 		},
 		check: "writes", phase: usability, find: refusesLogIn,
 	},
@@ -281,7 +281,7 @@ var promotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "promotion", Overridable: true,
 			Meaning: "The promotion of the instance failed in this recovery. Remora tries another one.",
-			Action:  "remove the cause that the error names",
+			Remedy:  "remove the cause that the error names",
 		},
 		check: "writes", phase: usability, find: promotionFailed,
 	},
@@ -289,7 +289,7 @@ var promotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "replication_account", Overridable: true,
 			Meaning: "The server refuses the replication account, so no replica could follow it.",
-			Action: "correct mysql.replication_user and mysql.replication_password, or the account on the server, " +
+			Remedy: "correct mysql.replication_user and mysql.replication_password, or the account on the server, " +
 				"or force it",
 		},
 		check: "writes", phase: usability, find: refusesReplication,
@@ -298,7 +298,7 @@ var promotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "users", Overridable: true,
 			Meaning: "A user of ProxySQL can log in to the primary, but not to the instance.",
-			Action:  "create or unlock the account there, load its authentication plugin, or force it",
+			Remedy:  "create or unlock the account there, load its authentication plugin, or force it",
 		},
 		check: "writes", phase: usability, find: refusesUsers,
 	},
@@ -307,7 +307,7 @@ var promotionRules = []promotionRule{
 			Name: "writes", Overridable: true,
 			Meaning: "Applications could not write to the server: offline_mode, read-only transactions, a lock, or " +
 				"no free connection.",
-			Action: "remove the cause, or force it: the promotion then changes the settings and ends the sessions " +
+			Remedy: "remove the cause, or force it: the promotion then changes the settings and ends the sessions " +
 				"that prevent writes",
 		},
 		check: "writes", phase: usability, find: refusesApplications,

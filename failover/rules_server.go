@@ -43,7 +43,7 @@ func describeDowntime(f *facts, a topology.Addr) string {
 	if d == nil {
 		return ""
 	}
-	words := fmt.Sprintf("%s is in downtime for another %s", a, phrase.Duration(d.Until.Sub(f.s.Taken)))
+	words := fmt.Sprintf("%s is in downtime for another %s", a, phrase.Duration(d.Until.Sub(f.s.TakenAt)))
 	if d.By != "" {
 		words += ", set by " + d.By
 	}

@@ -26,7 +26,7 @@ func TestEachPromotionRuleBelongsToACheck(t *testing.T) {
 func TestEachRuleIsExplainedOnce(t *testing.T) {
 	seen := map[string]bool{}
 	for _, r := range Rules() {
-		if r.Name == "" || r.Action == "" || !strings.HasSuffix(r.Meaning, ".") || seen[r.Name] {
+		if r.Name == "" || r.Remedy == "" || !strings.HasSuffix(r.Meaning, ".") || seen[r.Name] {
 			t.Errorf("rule without name, meaning or action, or a duplicate: %+v", r)
 		}
 		seen[r.Name] = true
@@ -119,12 +119,12 @@ func TestADryRunShowsWhyACandidateIsRefused(t *testing.T) {
 		d := Decide(&b.ask(Request{ID: "r1", Kind: KindSwitchover, To: at("b")}).c, nil)
 		i := slices.IndexFunc(d.Refusals, func(r Refusal) bool { return r.Rule == rule })
 		if i < 0 {
-			t.Errorf("%s: %s", rule, d.Sentence)
+			t.Errorf("%s: %s", rule, d.Message)
 			continue
 		}
-		shown := func(c Check) bool { return !c.OK && c.Sentence == d.Refusals[i].Sentence }
+		shown := func(c Check) bool { return !c.OK && c.Message == d.Refusals[i].Message }
 		if !slices.ContainsFunc(d.Checks, shown) {
-			t.Errorf("%s: no check shows %q", rule, d.Refusals[i].Sentence)
+			t.Errorf("%s: no check shows %q", rule, d.Refusals[i].Message)
 		}
 	}
 }

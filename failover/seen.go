@@ -19,7 +19,7 @@ const clockTolerance = time.Minute
 // localTime is a time from the clock of an earlier leader. A time in the future comes from a wrong
 // clock, and becomes zero.
 func localTime(f *facts, t time.Time) time.Time {
-	if t.After(f.s.Taken.Add(clockTolerance)) {
+	if t.After(f.s.TakenAt.Add(clockTolerance)) {
 		return time.Time{}
 	}
 	return t
@@ -31,7 +31,7 @@ func lastRecoveryEnd(f *facts) time.Time {
 	if seen := f.c.FirstSeen.Ended; !seen.IsZero() {
 		return seen
 	}
-	return localTime(f, f.c.Last.Ended)
+	return localTime(f, f.c.Last.EndedAt)
 }
 
 // recoveryStart is the start of the open intent or later, so that every newer reading is newer than

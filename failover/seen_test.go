@@ -14,7 +14,7 @@ func behind(b *build) *build {
 	if !b.c.Intent.Deadline.IsZero() {
 		b.c.Intent.Deadline = b.c.Intent.Deadline.Add(time.Hour)
 	}
-	b.c.FirstSeen.Intent = b.c.Snapshot.Taken
+	b.c.FirstSeen.Intent = b.c.Snapshot.TakenAt
 	return b
 }
 
@@ -24,22 +24,22 @@ func TestDeadlinesUseTheClockOfTheLeader(t *testing.T) {
 	}
 	timeout := policy.Default().Switchover.Timeout.D()
 	b := begun().pass(timeout - time.Millisecond)
-	if got := Remaining(&b.c)[0][0].Do; got != CloseProxies {
+	if got := Remaining(&b.c)[0][0].Act; got != CloseProxies {
 		t.Errorf("before its time the plan is %s", got)
 	}
 	expectPlan(t, Remaining(&begun().pass(timeout).c), "roll back a:3306")
 	ahead := primary("a").replica("b").ask(Request{ID: "s", Kind: KindSwitchover, To: at("b")}).begin().pass(time.Hour)
-	ahead.c.FirstSeen.Intent = ahead.c.Snapshot.Taken // the intent may be that old
+	ahead.c.FirstSeen.Intent = ahead.c.Snapshot.TakenAt // the intent may be that old
 	expectPlan(t, Remaining(&ahead.c), "roll back a:3306")
 }
 
 func TestReadingsUseTheClockOfTheLeader(t *testing.T) {
 	b := behind(stale()).acknowledge().stop("b", "c").pass(promptly)
-	if first := Remaining(&b.c)[0]; first[0].Do == CloseProxies {
-		t.Errorf("it waits: %s", first[0].Why)
+	if first := Remaining(&b.c)[0]; first[0].Act == CloseProxies {
+		t.Errorf("it waits: %s", first[0].Reason)
 	}
-	b.c.FirstSeen.Intent = b.c.Snapshot.Taken // the leader has seen the intent only now, so no reading is newer
-	if first := Remaining(&b.c)[0]; first[0].Do != CloseProxies {
+	b.c.FirstSeen.Intent = b.c.Snapshot.TakenAt // the leader has seen the intent only now, so no reading is newer
+	if first := Remaining(&b.c)[0]; first[0].Act != CloseProxies {
 		t.Errorf("it goes on: %s", first)
 	}
 }
@@ -74,13 +74,13 @@ func TestAWrongClockDoesNotChangeTheAntiFlapPeriod(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := primary("a").replica("b").replica("c").kill("a").last(ended(time.Minute, KindFailover, false))
-			b.c.Last.Ended = noon.Add(-tc.ended)
+			b.c.Last.EndedAt = noon.Add(-tc.ended)
 			if tc.seen != 0 {
 				b.c.FirstSeen.Ended = noon.Add(-tc.seen)
 			}
 			d := Examine(&b.c).Decision
 			if refused := d.Intent == nil; refused != tc.refused {
-				t.Errorf("%s", d.Sentence)
+				t.Errorf("%s", d.Message)
 			}
 		})
 	}
@@ -91,11 +91,11 @@ func TestAHookWithAWrongClockDoesNotDelayAFailover(t *testing.T) {
 	b.c.Stopped = ended(time.Second, KindFailover, false)
 	b.c.Stopped.Intent.From, b.c.Stopped.Outcome = at("a"), Aborted
 	if d := Examine(&b.c).Decision; d.Intent != nil {
-		t.Fatalf("a hook stopped it a second ago: %s", d.Sentence)
+		t.Fatalf("a hook stopped it a second ago: %s", d.Message)
 	}
-	b.c.Stopped.Ended = noon.Add(24 * time.Hour)
+	b.c.Stopped.EndedAt = noon.Add(24 * time.Hour)
 	if d := Examine(&b.c).Decision; d.Intent == nil {
-		t.Error(d.Sentence)
+		t.Error(d.Message)
 	}
 }
 
@@ -107,7 +107,7 @@ func TestARouteWithAWrongClockDoesNotKeepAPrimaryReadOnly(t *testing.T) {
 	b.c.ObservedWriter = ObservedWriter{Since: noon.Add(-time.Hour)}
 	b.inst("a").State.ReadOnly = true
 	b.inst("a").State.Uptime = topology.Duration(time.Minute)
-	if why := closedByHand(newFacts(&b.c)); why != "" {
+	if why := setReadOnlyManually(newFacts(&b.c)); why != "" {
 		t.Error(why)
 	}
 }

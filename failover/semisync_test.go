@@ -23,7 +23,7 @@ func deaf(s *topology.SemiSync) { s.ReplicaEnabled, s.ReplicaActive = false, fal
 // forcedOpen simulates that an operator has forced the promotion of the primary.
 func forcedOpen(b *build) *build {
 	b.c.Last = &Recovery{Intent: Intent{ID: "main-10", Kind: KindFailover, Forced: true, To: at("a")}, Outcome: Succeeded,
-		To: at("a"), Ended: noon.Add(-time.Hour)}
+		To: at("a"), EndedAt: noon.Add(-time.Hour)}
 	return b
 }
 
@@ -106,7 +106,7 @@ func TestSemiSyncSettingsThatDifferFromThePolicyAreFound(t *testing.T) {
 	var text strings.Builder
 	for _, x := range Analyze(&b.c) {
 		if x.Code == "PolicyMismatch" {
-			text.WriteString(x.Sentence + "\n")
+			text.WriteString(x.Message + "\n")
 		}
 	}
 	want := "primary a:3306 does not match the policy: it waits 10s for acknowledgements and not infinite, its wait " +
@@ -161,7 +161,7 @@ func counting(n int, b *build) *build {
 }
 
 func TestABlockedPrimaryIsResolvedAsThePolicySays(t *testing.T) {
-	patience := policy.Default().SemiSync.Patience.D()
+	patience := policy.Default().SemiSync.DegradeAfter.D()
 	off := func(b *build) *build {
 		return b.semi("a", func(s *topology.SemiSync) { s.SourceEnabled, s.SourceActive, s.Waiting = false, false, 0 })
 	}
@@ -192,13 +192,13 @@ func TestABlockedPrimaryIsResolvedAsThePolicySays(t *testing.T) {
 			sentence := ""
 			for _, x := range Analyze(&tt.b.c) {
 				if x.Code == blockedCode {
-					sentence = x.Sentence
+					sentence = x.Message
 				}
 			}
 			if !strings.Contains(sentence, tt.words) || (sentence == "") != (tt.words == "") {
 				t.Errorf("found %q, which is to say %q", sentence, tt.words)
 			}
-			frees := slices.ContainsFunc(Repairs(&tt.b.c), func(s Step) bool { return s.Do == ReleaseCommits })
+			frees := slices.ContainsFunc(Repairs(&tt.b.c), func(s Step) bool { return s.Act == ReleaseCommits })
 			if want := strings.Contains(tt.words, "already"); frees != want {
 				t.Errorf("the wait of the commits is ended: %v, want %v", frees, want)
 			}
@@ -256,7 +256,7 @@ func TestBlockedCommitsWithEnoughReplicasAreFound(t *testing.T) {
 			sentence := ""
 			for _, x := range Analyze(&tt.b.c) {
 				if x.Code == "PrimarySemiSyncStalled" {
-					sentence = x.Sentence
+					sentence = x.Message
 				}
 			}
 			if !strings.Contains(sentence, tt.words) || (sentence == "") != (tt.words == "") {
@@ -274,7 +274,7 @@ func TestABlockedPrimaryIsNotFailedOverBlindly(t *testing.T) {
 		"forced":         blockedFor(time.Hour, policy.BlockedWait, "b", "c").ask(Request{ID: "r", Kind: KindFailover, Force: true}),
 	} {
 		if d := Decide(&b.c, Analyze(&b.c)); d.Intent != nil {
-			t.Errorf("%s: %s", name, d.Sentence)
+			t.Errorf("%s: %s", name, d.Message)
 		}
 	}
 }
@@ -288,13 +288,13 @@ func TestTransactionsOfADegradedPrimaryPreventAFailover(t *testing.T) {
 	b := degraded(primary("a", has("", "0-1-105")).replica("b", has("0-1-100", "0-1-100")).
 		replica("c", has("0-1-100", "0-1-100")))
 	if d := Decide(&b.c, Analyze(&b.c)); d.Intent != nil ||
-		!strings.Contains(d.Sentence,
+		!strings.Contains(d.Message,
 			"b:3306 lacks 5 transactions that primary a:3306 had executed when it was last read, 0.3s ago: 0-1-(101..105); semi-sync was off there") {
-		t.Error(d.Sentence)
+		t.Error(d.Message)
 	}
 	b = degraded(primary("a").replica("b").replica("c"))
 	if d := Decide(&b.c, Analyze(&b.c)); d.Intent == nil {
-		t.Errorf("b has all that is known: %s", d.Sentence)
+		t.Errorf("b has all that is known: %s", d.Message)
 	}
 }
 
@@ -316,7 +316,7 @@ func TestADelayedReplicaDoesNotCountForAcknowledgements(t *testing.T) {
 	b := primary("a").replica("b").replica("c", delay(time.Hour), lag(time.Hour)).semiSync(1).semi("c", deaf).kill("a")
 	d := Decide(&b.c, Analyze(&b.c))
 	if d.Intent != nil || !slices.ContainsFunc(d.Refusals, func(r Refusal) bool {
-		return strings.Contains(r.Sentence, "b:3306 would have too few replicas to acknowledge its writes: 0")
+		return strings.Contains(r.Message, "b:3306 would have too few replicas to acknowledge its writes: 0")
 	}) {
 		t.Errorf("the refusals are %v", d.Refusals)
 	}
@@ -324,7 +324,7 @@ func TestADelayedReplicaDoesNotCountForAcknowledgements(t *testing.T) {
 		kill("a").begin().until(t, CommitRoute)
 	for _, stage := range Remaining(&b.c) {
 		for _, s := range stage {
-			if s.Do == Repoint && s.Target == at("d") && s.SemiSync.Replica {
+			if s.Act == Repoint && s.Target == at("d") && s.SemiSync.Replica {
 				t.Errorf("%s as one that acknowledges", s)
 			}
 		}
@@ -336,7 +336,7 @@ func TestAnUnknownReplicaThatAcknowledgesIsAFinding(t *testing.T) {
 	b := primary("a").replica("b").replica("c").semiSync(1).attached(3, "b", "c", "x")
 	told := func() bool {
 		return slices.ContainsFunc(Analyze(&b.c), func(f Finding) bool {
-			return f.Code == "PolicyMismatch" && strings.Contains(f.Sentence,
+			return f.Code == "PolicyMismatch" && strings.Contains(f.Message,
 				"x:3306 may be the only one with some acknowledged transactions")
 		})
 	}
@@ -353,7 +353,7 @@ func TestWithAsyncNoReplicaWaitsForAcknowledgements(t *testing.T) {
 	b := primary("a").replica("b").replica("c").policy(func(p *policy.Policy) { p.Durability = policy.Async })
 	b.semi("b", func(s *topology.SemiSync) { s.SourceEnabled, s.SourceActive, s.Waiting, s.WaitCount = true, true, 1, 1 })
 	steps := Repairs(&b.c)
-	if len(steps) != 1 || steps[0].Do != SetSemiSync || steps[0].Target != "b:3306" || steps[0].SemiSync.Source {
+	if len(steps) != 1 || steps[0].Act != SetSemiSync || steps[0].Target != "b:3306" || steps[0].SemiSync.Source {
 		t.Errorf("repairs: %v", steps)
 	}
 }

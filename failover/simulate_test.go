@@ -12,14 +12,14 @@ import (
 // effect applies the effect of a step to the simulated cluster.
 func (b *build) effect(s Step) {
 	i := b.c.Snapshot.Instance(s.Target)
-	if i != nil && s.Do != CommitRoute && s.Do != Retarget && s.Do != Pause && s.Do != Conclude && s.Do != RollBack {
-		b.c.Snapshot.Taken = b.c.Snapshot.Taken.Add(time.Millisecond)
-		i.Reach, i.ReadAt = topology.Up, b.c.Snapshot.Taken // the step succeeded, so the server answers
+	if i != nil && s.Act != CommitRoute && s.Act != Retarget && s.Act != HoldWrites && s.Act != Conclude && s.Act != RollBack {
+		b.c.Snapshot.TakenAt = b.c.Snapshot.TakenAt.Add(time.Millisecond)
+		i.Reach, i.ReadAt = topology.Up, b.c.Snapshot.TakenAt // the step succeeded, so the server answers
 	}
 	if i != nil && refuses(i.State, s.SemiSync) {
 		return
 	}
-	switch s.Do {
+	switch s.Act {
 	case CloseProxies:
 		for n := range b.c.Snapshot.Proxies {
 			p := &b.c.Snapshot.Proxies[n]
@@ -46,13 +46,13 @@ func (b *build) effect(s Step) {
 		for n := range i.State.Sources {
 			src := &i.State.Sources[n]
 			src.IO, src.GTID = topology.ThreadNo, true
-			if s.TakeOver {
+			if s.BlocksWrites {
 				src.Delay = 0
 			}
 		}
 	case Retarget:
 		b.c.Intent.To = s.Target
-	case Pause:
+	case HoldWrites:
 		b.c.Intent.Regroup, b.c.Intent.Epoch = nil, b.c.Intent.Epoch+1
 	case Promote:
 		i.State.Sources, i.State.ReadOnly, i.State.SuperReadOnly = nil, false, false
@@ -73,7 +73,7 @@ func (b *build) effect(s Step) {
 			p := &b.c.Snapshot.Proxies[n]
 			p.Epoch, p.Writer, p.Mode = b.c.Snapshot.Route.Epoch, s.Target, topology.Open
 		}
-		if s.Do == RollBack {
+		if s.Act == RollBack {
 			b.c.Intent = nil
 		}
 	case Conclude:
@@ -82,12 +82,12 @@ func (b *build) effect(s Step) {
 }
 
 func (b *build) catchUp(i *topology.Instance, s Step) {
-	if !s.At.IsZero() {
+	if !s.Position.IsZero() {
 		if source(i).IO == topology.ThreadYes && b.reaches(source(i).Addr) {
 			source(i).ReadTo = logEnd
 		}
-		if source(i).ReceivedPosition().Compare(s.At) != gtid.Behind {
-			source(i).AppliedTo = s.At
+		if source(i).ReceivedPosition().Compare(s.Position) != gtid.Behind {
+			source(i).AppliedTo = s.Position
 		}
 		return
 	}
@@ -105,7 +105,7 @@ func (b *build) catchUp(i *topology.Instance, s Step) {
 }
 
 func (b *build) repoint(i *topology.Instance, s Step) {
-	if !s.At.IsZero() {
+	if !s.Position.IsZero() {
 		b.pointAt(i, s)
 		return
 	}
@@ -114,7 +114,7 @@ func (b *build) repoint(i *topology.Instance, s Step) {
 		Lag:   ptr(topology.Duration(0)),
 		Delay: delayOf(i.State),
 	}}
-	if s.TakeOver {
+	if s.BlocksWrites {
 		i.State.Sources[0].Delay = 0
 	}
 	setSemiSync(i.State, s.SemiSync)
@@ -175,7 +175,7 @@ func interrupt(t *testing.T, b *build) {
 		if stages == nil {
 			return
 		}
-		if step := stages[0][0]; step.Do == Promote {
+		if step := stages[0][0]; step.Act == Promote {
 			b.cutShort(t, step)
 		}
 		b.perform(stages[0])
@@ -195,7 +195,7 @@ func (b *build) cutShort(t interface {
 	before := words(Remaining(&b.c))
 	i := b.c.Snapshot.Instance(s.Target)
 	i.State.Sources = nil
-	i.ReadAt = b.c.Snapshot.Taken
+	i.ReadAt = b.c.Snapshot.TakenAt
 	if after := words(Remaining(&b.c)); !slices.Equal(after, before) {
 		t.Fatalf("%s was cut short when its source was forgotten; the plan was\n%sand is\n%s", s,
 			indent(before), indent(after))
@@ -211,19 +211,19 @@ func interruptSteps(t *testing.T, b *build) {
 			return
 		}
 		step := stages[0][0]
-		if step.Do == Promote {
+		if step.Act == Promote {
 			b.cutShort(t, step)
 		}
 		b.effect(step)
 		b.oneWriter(t)
 		for _, again := range Remaining(&b.c) {
 			for _, s := range again {
-				if s.String() == step.String() && step.Do != SetReadOnly && step.Do != Repoint {
+				if s.String() == step.String() && step.Act != SetReadOnly && step.Act != Repoint {
 					t.Errorf("%s is planned again after it was done", step)
 				}
 			}
 		}
-		b.c.Snapshot.Taken = b.c.Snapshot.Taken.Add(time.Millisecond)
+		b.c.Snapshot.TakenAt = b.c.Snapshot.TakenAt.Add(time.Millisecond)
 	}
 	t.Fatal("the plan does not end")
 }

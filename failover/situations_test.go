@@ -30,7 +30,9 @@ func TestWhichInstanceIsPromoted(t *testing.T) {
 	}
 	forbid := func(p *policy.Policy) { p.DataCenter.Cross = policy.Forbid }
 	failOver := func(limit time.Duration) func(*policy.Policy) {
-		return func(p *policy.Policy) { p.Lag = policy.Lag{Max: policy.Duration(limit), WhenAll: policy.WhenAllFail} }
+		return func(p *policy.Policy) {
+			p.Lag = policy.Lag{Max: policy.Duration(limit), IfAllLagging: policy.WhenAllFail}
+		}
 	}
 	newer, old := version("11.4.2-MariaDB"), version("10.6.1-MariaDB")
 	tests := []struct {
@@ -60,22 +62,22 @@ func TestWhichInstanceIsPromoted(t *testing.T) {
 			d := Decide(&tt.b.kill("a").c, Analyze(&tt.b.c))
 			if d.Intent == nil {
 				if tt.want != "" {
-					t.Errorf("nobody: %s", d.Sentence)
+					t.Errorf("nobody: %s", d.Message)
 				}
 				return
 			}
 			got := d.Intent.To.Host()
 			tt.b.c.Intent = d.Intent
 			for _, stage := range Remaining(&tt.b.c) {
-				if stage[0].Do == Promote {
+				if stage[0].Act == Promote {
 					break
 				}
-				if stage[0].Do == Repoint {
+				if stage[0].Act == Repoint {
 					got += " from " + stage[0].Source.Host()
 				}
 			}
 			if got != tt.want {
-				t.Errorf("promoted is %q, want %q: %s", got, tt.want, d.Sentence)
+				t.Errorf("promoted is %q, want %q: %s", got, tt.want, d.Message)
 			}
 		})
 	}

@@ -12,19 +12,19 @@ import (
 // Step is one remaining action. A plan is data: one place executes it, and only [Remaining] says
 // whether a step is done.
 type Step struct {
-	Do     Act           `json:"do"`
+	Act    Act           `json:"act"`
 	Target topology.Addr `json:"target,omitempty"` // the instance that the step changes
 	// Repoint: the new source; StopReceiving: the old one, as Target calls it; Locate: the old
 	// primary
 	Source topology.Addr `json:"source,omitempty"`
-	// CatchUp: what Target must have executed; SaveExtra, Discard, Inject: the transactions that are
+	// CatchUp: what Target must have executed; SaveErrant, Discard, Inject: the transactions that are
 	// saved, discarded or injected
 	Until gtid.Set `json:"until,omitzero"`
 	// Without GTID. CatchUp: the position of its source's binary log that Target must have executed.
 	// Repoint: the position in the log of Source at which Target continues, if it is at
 	// CurrentPosition in the log of its present source, or without one at the end of its own log.
-	At              topology.Coordinates `json:"at,omitzero"`
-	CurrentPosition topology.Coordinates `json:"stands,omitzero"`
+	Position        topology.Coordinates `json:"position,omitzero"`
+	CurrentPosition topology.Coordinates `json:"current_position,omitzero"`
 	Wait            policy.Duration      `json:"wait,omitempty"` // how long the step may take; 0: the executor's default
 	// Drain is how long open transactions may continue before SetReadOnly ends them. 0: it ends them
 	// at once.
@@ -32,10 +32,10 @@ type Step struct {
 	Mode  topology.Mode   `json:"mode,omitempty"` // CloseProxies: what they must acknowledge
 	// SemiSync says how to set semi-sync on Target (Promote, Repoint, SetSemiSync).
 	SemiSync *SemiSyncPlan `json:"semi_sync,omitempty"`
-	// TakeOver says that writes wait for Target, which becomes the primary or has to acknowledge
+	// BlocksWrites says that writes wait for Target, which becomes the primary or has to acknowledge
 	// (CatchUp, Drain, Locate, Promote, Repoint). Then its replication delay is removed, and sessions
 	// are ended that block its applier or the stop of replication.
-	TakeOver bool `json:"take_over,omitempty"`
+	BlocksWrites bool `json:"blocks_writes,omitempty"`
 	// Events are those of the old primary (Promote), of which the disabled ones stay disabled; nil:
 	// unknown. With SetWritable, the events are enabled again that were enabled before. The history
 	// does not contain this field.
@@ -51,7 +51,7 @@ type Step struct {
 	Undo topology.Addr `json:"-"`
 	// Optional steps may fail: the recovery continues, and a repair does the rest later.
 	Optional bool   `json:"optional,omitempty"`
-	Why      string `json:"why"` // a sentence
+	Reason   string `json:"reason"` // a sentence
 }
 
 // Stage is a group of steps that may run at the same time. The next stage starts when all steps
@@ -80,7 +80,7 @@ type StepResult struct {
 func (s Step) String() string {
 	return strings.NewReplacer(
 		"TARGET", string(s.Target), "SOURCE", string(s.Source), "MODE", string(s.Mode), "SETTINGS", s.SemiSync.String(),
-	).Replace(s.Do.Info().Name)
+	).Replace(s.Act.Info().Name)
 }
 
 // Limit returns the time limit of the step.
@@ -88,17 +88,17 @@ func (s Step) Limit() time.Duration {
 	if s.Wait > 0 {
 		return s.Wait.D()
 	}
-	return s.Do.Info().Limit
+	return s.Act.Info().Limit
 }
 
 // Starts says whether the step can start replication on its target, and from which source. An empty
 // source is the previous one of the target. see [ReplicationStart].
 func (s Step) Starts() (source topology.Addr, starts bool) {
-	switch s.Do.Info().Starts {
+	switch s.Act.Info().Starts {
 	case StartsFromSource:
 		return s.Source, true
 	case StartsAfterMove:
-		if s.At.IsZero() && s.Undo == "" {
+		if s.Position.IsZero() && s.Undo == "" {
 			return s.Source, true
 		}
 		return "", true

@@ -55,7 +55,7 @@ func (s Stopped) Next(p Possible, now time.Time) Stopped {
 
 // stoppedSince returns since when an answer is true; zero if that is not known.
 func stoppedSince(f *facts, p Possible) time.Time {
-	s := f.c.ObservedWriter.Writes.Next(p, f.s.Taken)
+	s := f.c.ObservedWriter.Writes.Next(p, f.s.TakenAt)
 	switch in := f.c.Intent; {
 	case p == WritesUnknown:
 		return s.Unknown

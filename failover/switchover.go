@@ -34,11 +34,11 @@ func decideSwitchover(f *facts) Decision {
 		d.Refusals = ch.refusals
 	}
 	if len(d.Refusals) > 0 {
-		d.Sentence = fmt.Sprintf("%s: switchover from %s refused: %s", f.s.Cluster, f.primary, d.Refusals[0])
+		d.Message = fmt.Sprintf("%s: switchover from %s refused: %s", f.s.Cluster, f.primary, d.Refusals[0])
 		return d
 	}
 	d.Intent = newIntent(f, KindSwitchover, &ch, requestReason(f, "switchover"))
-	d.Sentence = fmt.Sprintf("%s: switching over from %s to %s as %s asked, within %s", f.s.Cluster, f.primary,
+	d.Message = fmt.Sprintf("%s: switching over from %s to %s as %s asked, within %s", f.s.Cluster, f.primary,
 		ch.best.addr(), byWhom(req), switchoverTimeout(f))
 	return d
 }
@@ -50,11 +50,11 @@ type check struct {
 }
 
 func met(name, sentence string, args ...any) check {
-	return check{Check: Check{Name: name, OK: true, Sentence: fmt.Sprintf(sentence, args...)}}
+	return check{Check: Check{Name: name, OK: true, Message: fmt.Sprintf(sentence, args...)}}
 }
 
 func unmet(name string, r Refusal) check {
-	return check{Check: Check{Name: name, Sentence: r.Sentence}, refusal: r}
+	return check{Check: Check{Name: name, Message: r.Message}, refusal: r}
 }
 
 func primaryChecks(f *facts) []check {
@@ -64,9 +64,9 @@ func primaryChecks(f *facts) []check {
 		checks = append(checks, unmet("plain replication", failoverGuards(f)[0]))
 	case !f.prim.Fresh():
 		checks = append(checks, unmet("primary reachable", Refusal{
-			Rule: "primary", Subject: f.primary, Sentence: fmt.Sprintf("primary %s cannot be read (%s)", f.primary,
+			Rule: "primary", Subject: f.primary, Message: fmt.Sprintf("primary %s cannot be read (%s)", f.primary,
 				f.reach(f.primary)),
-			Change: insteadOfSwitchover(f),
+			Remedy: insteadOfSwitchover(f),
 		}))
 	default:
 		checks = append(checks, met("primary reachable", "primary %s was read %s", f.primary, f.ago(f.prim.ReadAt)))
@@ -74,9 +74,9 @@ func primaryChecks(f *facts) []check {
 			checks = append(checks, met("primary writable", "primary %s accepts writes", f.primary))
 		} else {
 			checks = append(checks, unmet("primary writable", Refusal{
-				Rule: "primary", Subject: f.primary, Sentence: fmt.Sprintf("primary %s is read-only (%s)", f.primary,
+				Rule: "primary", Subject: f.primary, Message: fmt.Sprintf("primary %s is read-only (%s)", f.primary,
 					readOnlyWords(f.prim.State)),
-				Change: fmt.Sprintf("SET GLOBAL read_only=0 on %s", f.primary), Overridable: true,
+				Remedy: fmt.Sprintf("SET GLOBAL read_only=0 on %s", f.primary), Overridable: true,
 			}))
 		}
 	}
@@ -91,7 +91,7 @@ func insteadOfSwitchover(f *facts) string {
 	}
 	if held := heldBack(f); len(held) > 0 {
 		r := mainReason(held)
-		return fmt.Sprintf("a dead primary needs a failover, but %s: %s", r.Sentence, r.Change)
+		return fmt.Sprintf("a dead primary needs a failover, but %s: %s", r.Message, r.Remedy)
 	}
 	return fmt.Sprintf("wait for the automatic failover, which `remora status %s` shows", f.s.Cluster)
 }
@@ -144,6 +144,6 @@ func proxyChecks(f *facts) []check {
 			phrase.List(lost), f.s.Cluster, lost[0])
 	}
 	// A hung proxy never confirms that it has paused. So a forced switchover would be rolled back.
-	return []check{unmet("proxies", Refusal{Rule: "proxies", Sentence: strings.Join(behind, "; "), Change: change,
+	return []check{unmet("proxies", Refusal{Rule: "proxies", Message: strings.Join(behind, "; "), Remedy: change,
 		Overridable: len(hung) == 0})}
 }

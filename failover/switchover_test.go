@@ -12,7 +12,7 @@ func TestASwitchoverNamesAProxyThatDoesNotRun(t *testing.T) {
 	b.c.Request = &Request{ID: "r", Kind: KindSwitchover, By: "ann"}
 	d := decide(b)
 	want := Check{Name: "proxies", OK: true,
-		Sentence: "2 of 3 proxies are at epoch 12; the ProxySQL of s3 does not run"}
+		Message: "2 of 3 proxies are at epoch 12; the ProxySQL of s3 does not run"}
 	if d.Intent == nil || !slices.Contains(d.Checks, want) {
 		t.Errorf("%+v", d.Checks)
 	}
@@ -24,7 +24,7 @@ func TestASwitchoverCannotBeForcedWhileAProxyDoesNotAnswer(t *testing.T) {
 	b.c.Request = &Request{ID: "r", Kind: KindSwitchover, By: "ann", Force: true}
 	d := decide(b)
 	i := slices.IndexFunc(d.Refusals, func(r Refusal) bool { return r.Rule == "proxies" })
-	if d.Intent != nil || i < 0 || d.Refusals[i].Overridable || d.Refusals[i].Change != "restart ProxySQL on s3" {
+	if d.Intent != nil || i < 0 || d.Refusals[i].Overridable || d.Refusals[i].Remedy != "restart ProxySQL on s3" {
 		t.Errorf("%+v, %+v", d.Intent, d.Refusals)
 	}
 }

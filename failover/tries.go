@@ -11,23 +11,23 @@ import (
 // RepairAttempt counts the recent attempts of a repair, including successful ones: if a repair is
 // needed again, it did not help.
 type RepairAttempt struct {
-	Step  string        `json:"step"` // as [Step.String] says it
-	At    topology.Addr `json:"at"`   // the instance
-	Count int           `json:"count"`
-	First time.Time     `json:"first"`
-	Last  time.Time     `json:"last"`
-	Error string        `json:"error,omitempty"` // of the last one
+	Step     string        `json:"step"`     // as [Step.String] says it
+	Instance topology.Addr `json:"instance"` // the instance
+	Count    int           `json:"count"`
+	First    time.Time     `json:"first"`
+	Last     time.Time     `json:"last"`
+	Error    string        `json:"error,omitempty"` // of the last one
 	// Solution is what an operator must do before the step can succeed. Why was the reason of the
 	// step at that time. Remora repeats the step only if it has another reason. Empty Solution: the
 	// next attempt may succeed.
 	Solution string `json:"solution,omitempty"`
-	Why      string `json:"why,omitempty"`
+	Reason   string `json:"reason,omitempty"`
 }
 
 // AppliesTo says that the attempt counts for a step. A final failure does not count if the step has
 // a new reason.
 func (t *RepairAttempt) AppliesTo(step Step) bool {
-	return t.Step == step.String() && (t.Solution == "" || t.Why == step.Why)
+	return t.Step == step.String() && (t.Solution == "" || t.Reason == step.Reason)
 }
 
 // FinalError is an error that remains until an operator has applied the solution.
@@ -48,7 +48,7 @@ type ActiveFinding struct {
 	Instance topology.Addr `json:"instance,omitempty"`
 	// TextKey is the sentence without numbers. It identifies a finding without an instance, because
 	// it names the sidecar or proxy.
-	TextKey string    `json:"gist,omitempty"`
+	TextKey string    `json:"text_key,omitempty"`
 	Since   time.Time `json:"since"`
 }
 
@@ -64,7 +64,7 @@ type ObservedWriter struct {
 // none.
 func lastTry(f *facts, step Step) *RepairAttempt {
 	for i := range f.c.RepairAttempts {
-		if t := &f.c.RepairAttempts[i]; t.AppliesTo(step) && f.s.Taken.Sub(t.First) < f.p.Repair.Window.D() {
+		if t := &f.c.RepairAttempts[i]; t.AppliesTo(step) && f.s.TakenAt.Sub(t.First) < f.p.Repair.Window.D() {
 			return t
 		}
 	}
@@ -79,10 +79,10 @@ func isExhausted(f *facts, step Step) bool {
 	return t != nil && (t.Count >= f.p.Repair.Attempts || t.Solution != "")
 }
 
-// untiring are repairs that are repeated without limit: they make instances read-only, and release
+// retriesForever are repairs that are repeated without limit: they make instances read-only, and release
 // blocked writes that must not wait.
-func (s Step) untiring() bool {
-	return s.Do == SetReadOnly || s.Do == SetSemiSync && s.SemiSync != nil && *s.SemiSync == (SemiSyncPlan{})
+func (s Step) retriesForever() bool {
+	return s.Act == SetReadOnly || s.Act == SetSemiSync && s.SemiSync != nil && *s.SemiSync == (SemiSyncPlan{})
 }
 
 // Due says whether a repair may run now. The wait doubles after each attempt, except for the
@@ -94,20 +94,20 @@ func Due(c *Case, step Step) bool {
 		return true
 	}
 	wait := f.p.Repair.Backoff.D()
-	if !step.untiring() {
+	if !step.retriesForever() {
 		if isExhausted(f, step) {
 			return false
 		}
 		wait <<= min(t.Count-1, 16)
 	}
-	return f.s.Taken.Sub(t.Last) >= wait
+	return f.s.TakenAt.Sub(t.Last) >= wait
 }
 
 // lastsFor returns how long a finding has existed; 0 if it is new.
 func lastsFor(f *facts, code Code, a topology.Addr) time.Duration {
 	for _, n := range f.c.ActiveFindings {
 		if n.Code == code && n.Instance == a {
-			return f.s.Taken.Sub(n.Since)
+			return f.s.TakenAt.Sub(n.Since)
 		}
 	}
 	return 0
@@ -125,21 +125,21 @@ func failing(f *facts) []hit {
 			continue
 		}
 		words := fmt.Sprintf("%s was tried %s in %s and is needed again: %s", step, phrase.Count(t.Count, "time"),
-			phrase.Duration(t.Last.Sub(t.First)), step.Why)
+			phrase.Duration(t.Last.Sub(t.First)), step.Reason)
 		if t.Error != "" {
 			words = fmt.Sprintf("%s failed, tried %s in %s: %s", step, phrase.Count(t.Count, "time"),
 				phrase.Duration(t.Last.Sub(t.First)), t.Error)
 		}
-		if t.Solution != "" && !step.untiring() {
+		if t.Solution != "" && !step.retriesForever() {
 			words = fmt.Sprintf("%s cannot succeed as it is: %s; "+
 				"Remora does not repeat it before the cluster has changed, or", step,
 				t.Error)
-			words += fmt.Sprintf(" for %s", phrase.Duration(t.First.Add(f.p.Repair.Window.D()).Sub(f.s.Taken)))
-		} else if !step.untiring() {
+			words += fmt.Sprintf(" for %s", phrase.Duration(t.First.Add(f.p.Repair.Window.D()).Sub(f.s.TakenAt)))
+		} else if !step.retriesForever() {
 			words += fmt.Sprintf("; Remora tries again in %s",
-				phrase.Duration(t.First.Add(f.p.Repair.Window.D()).Sub(f.s.Taken)))
+				phrase.Duration(t.First.Add(f.p.Repair.Window.D()).Sub(f.s.TakenAt)))
 		}
-		found = append(found, hit{step.Target, words, []string{step.Why}})
+		found = append(found, hit{step.Target, words, []string{step.Reason}})
 	}
 	return found
 }

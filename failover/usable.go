@@ -14,7 +14,7 @@ type ServerTest struct {
 	At       time.Time     `json:"at"`
 	// Login is the reason why the server refuses a login of Remora's account. Empty: it accepts the
 	// login.
-	Login string `json:"log_in,omitempty"`
+	Login string `json:"login,omitempty"`
 	// Replication is the reason why it refuses a login of the replication account.
 	Replication string `json:"replication,omitempty"`
 	// Untested is the reason why the leader could not test the replication account.
@@ -32,9 +32,9 @@ func (t *ServerTest) HasProblem() bool { return t.Login+t.Replication+t.Untested
 
 // PrivilegedSession stands for the sessions of one user from one host.
 type PrivilegedSession struct {
-	User     string `json:"user"`
-	Host     string `json:"host"`
-	IsActive bool   `json:"active,omitempty"` // one of them has sent a statement in the last seconds
+	User   string `json:"user"`
+	Host   string `json:"host"`
+	Active bool   `json:"active,omitempty"` // one of them has sent a statement in the last seconds
 }
 
 // String returns "a session of USER from HOST".
@@ -48,7 +48,7 @@ const testedFor = time.Minute
 // tested is the last test of an instance; nil without a recent one.
 func (f *facts) tested(a topology.Addr) *ServerTest {
 	for i := range f.c.ServerTests {
-		if t := &f.c.ServerTests[i]; t.Instance == a && f.s.Taken.Sub(t.At) < testedFor {
+		if t := &f.c.ServerTests[i]; t.Instance == a && f.s.TakenAt.Sub(t.At) < testedFor {
 			return t
 		}
 	}
@@ -74,7 +74,7 @@ func refusesWrites(f *facts, i *topology.Instance) string {
 // failedPromotion is the last attempt of the open intent to promote an instance, if it failed;
 // otherwise nil.
 func failedPromotion(f *facts, a topology.Addr) *RepairAttempt {
-	if t := lastTry(f, Step{Do: Promote, Target: a}); t.failed() && f.c.Intent != nil && t.Last.After(f.c.Intent.At) {
+	if t := lastTry(f, Step{Act: Promote, Target: a}); t.failed() && f.c.Intent != nil && t.Last.After(f.c.Intent.At) {
 		return t
 	}
 	return nil
@@ -95,9 +95,9 @@ func replicationAccount(f *facts) []check {
 	}
 	return []check{unmet(name, Refusal{
 		Rule: "replication_account", Subject: f.primary, Overridable: true,
-		Sentence: fmt.Sprintf("primary %s refuses the replication account, so no replica could follow a new primary: %s",
+		Message: fmt.Sprintf("primary %s refuses the replication account, so no replica could follow a new primary: %s",
 			f.primary, t.Replication),
-		Change: "correct mysql.replication_user and mysql.replication_password in the sidecars' configuration, or force it",
+		Remedy: "correct mysql.replication_user and mysql.replication_password in the sidecars' configuration, or force it",
 	})}
 }
 
@@ -110,9 +110,9 @@ func foreignSources(f *facts) []check {
 	}
 	return []check{unmet("sources of the primary", Refusal{
 		Rule: "sources", Subject: f.primary, Overridable: true,
-		Sentence: fmt.Sprintf("primary %s replicates from %s, which is not part of cluster %s: a switchover would end that",
+		Message: fmt.Sprintf("primary %s replicates from %s, which is not part of cluster %s: a switchover would end that",
 			f.primary, topology.JoinAddrs(foreign), f.s.Cluster),
-		Change: "remove that replication first, or force it and set it up on the new primary",
+		Remedy: "remove that replication first, or force it and set it up on the new primary",
 	})}
 }
 

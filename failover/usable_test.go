@@ -101,7 +101,7 @@ func TestASwitchoverChecksWhatItWillNeed(t *testing.T) {
 				}
 			}
 			if strings.Join(unmet, ",") != tt.unmet || (d.Intent != nil) != tt.begun {
-				t.Errorf("%s\nunmet %q, want %q; begun %v", d.Sentence, unmet, tt.unmet, d.Intent != nil)
+				t.Errorf("%s\nunmet %q, want %q; begun %v", d.Message, unmet, tt.unmet, d.Intent != nil)
 			}
 		})
 	}
@@ -136,16 +136,16 @@ func TestObstaclesForWritesAndLoginsAreFound(t *testing.T) {
 }
 
 func (b *build) routedAfterTheTest() *build {
-	b.c.Snapshot.Taken = noon.Add(time.Second)
+	b.c.Snapshot.TakenAt = noon.Add(time.Second)
 	b.c.Snapshot.Route.At = noon.Add(time.Millisecond)
 	return b
 }
 
 func TestAnotherReplicaIsPromotedAfterAFailedPromotion(t *testing.T) {
 	failed := func(b *build) *build {
-		b.c.RepairAttempts = []RepairAttempt{{Step: "promote b:3306", At: at("b"), Count: 1, First: noon.Add(time.Second),
+		b.c.RepairAttempts = []RepairAttempt{{Step: "promote b:3306", Instance: at("b"), Count: 1, First: noon.Add(time.Second),
 			Last: noon.Add(time.Second), Error: "a lock"}}
-		b.c.Snapshot.Taken = noon.Add(2 * time.Second)
+		b.c.Snapshot.TakenAt = noon.Add(2 * time.Second)
 		return b
 	}
 	expectPlan(t, Remaining(&failed(primary("a").replica("b").replica("c").kill("a").begin()).c)[:2],
@@ -178,7 +178,7 @@ func TestTheNewPrimaryGetsTheEventsOfTheOldOne(t *testing.T) {
 	})).replica("b").kill("a").begin()
 	for _, stage := range Remaining(&b.c) {
 		for _, step := range stage {
-			if step.Do == Promote && (step.Events == nil || len(step.Events.Idle) != 1) {
+			if step.Act == Promote && (step.Events == nil || len(step.Events.Idle) != 1) {
 				t.Errorf("%s: %+v", step, step.Events)
 			}
 		}
@@ -199,8 +199,8 @@ func TestOnlyARepeatedPromotionEndsABackup(t *testing.T) {
 		tt.b.acknowledge()
 		for _, stage := range Remaining(&tt.b.c) {
 			for _, step := range stage {
-				if step.Do == Promote && step.TakeOver != tt.want {
-					t.Errorf("%s: %t", tt.name, step.TakeOver)
+				if step.Act == Promote && step.BlocksWrites != tt.want {
+					t.Errorf("%s: %t", tt.name, step.BlocksWrites)
 				}
 			}
 		}
@@ -212,7 +212,7 @@ func (b *build) refusedPromotion() *build {
 	if b.c.Intent != nil {
 		at = b.c.Intent.At.Add(time.Millisecond)
 	}
-	b.c.RepairAttempts = []RepairAttempt{{Step: "promote b:3306", At: "b:3306", Count: 1, First: at, Last: at,
+	b.c.RepairAttempts = []RepairAttempt{{Step: "promote b:3306", Instance: "b:3306", Count: 1, First: at, Last: at,
 		Error: "locked for backup"}}
 	return b
 }

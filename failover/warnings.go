@@ -13,9 +13,9 @@ import (
 func warnings(f *facts, v *Verdict) (list []string) {
 	for n := range f.c.Losses {
 		r := &f.c.Losses[n]
-		if loss := r.Loss(f.p.Durability); loss.Some {
+		if loss := r.Loss(f.p.Durability); loss.HasLoss {
 			list = append(list, fmt.Sprintf("%s lost %s in %s %s. See `remora recoveries %s`, then run `remora ack %s`.",
-				f.s.Cluster, loss.Words, r.Intent.Kind, r.Intent.ID, r.Intent.ID, f.s.Cluster))
+				f.s.Cluster, loss.Summary, r.Intent.Kind, r.Intent.ID, r.Intent.ID, f.s.Cluster))
 		}
 	}
 	for _, x := range v.Findings {
@@ -25,7 +25,7 @@ func warnings(f *facts, v *Verdict) (list []string) {
 	}
 	isIntended := f.p.Failover != policy.Automatic || inactive(f) != nil
 	if len(v.Blockers) > 0 && !isIntended && !needsFailover(f) {
-		list = append(list, fmt.Sprintf("%s would not fail over: %s.", f.s.Cluster, mainReason(v.Blockers).Sentence))
+		list = append(list, fmt.Sprintf("%s would not fail over: %s.", f.s.Cluster, mainReason(v.Blockers).Message))
 	}
 	return list
 }
@@ -34,7 +34,7 @@ func warnings(f *facts, v *Verdict) (list []string) {
 const warningsShown = 5
 
 // fleetWarnings returns the first warnings of all clusters, and says how many more there are.
-func fleetWarnings(clusters []*Answer) (list []string) {
+func fleetWarnings(clusters []*Availability) (list []string) {
 	for _, a := range clusters {
 		list = append(list, a.Warnings...)
 	}

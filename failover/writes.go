@@ -18,7 +18,7 @@ type Writes struct {
 	Affected string    `json:"affected,omitempty"` // which clients cannot write
 	Since    time.Time `json:"since,omitzero"`     // zero: not known
 	Cause    string    `json:"cause,omitempty"`    // why they cannot write, or why this is unknown
-	Action   string    `json:"action,omitempty"`   // what an operator has to do; empty: nothing
+	Remedy   string    `json:"remedy,omitempty"`   // what an operator has to do; empty: nothing
 	Command  string    `json:"command,omitempty"`  // a shell command for Action; empty: there is none
 }
 
@@ -45,8 +45,8 @@ func (w Writes) String() string {
 	if w.Cause != "" {
 		words += ". " + w.Cause
 	}
-	if w.Action != "" {
-		words += " Remora waits for you: " + w.Action
+	if w.Remedy != "" {
+		words += " Remora waits for you: " + w.Remedy
 	}
 	return strings.TrimSuffix(words, ".")
 }
@@ -63,14 +63,14 @@ func clientWrites(f *facts) Writes {
 	default:
 		w.Affected = "All clients"
 	}
-	w.Command = commandFor(f, w.Action)
+	w.Command = commandFor(f, w.Remedy)
 	w.Since = stoppedSince(f, w.Possible)
 	return w
 }
 
 // impossible is the answer if no client can write.
 func impossible(cause, action string) Writes {
-	return Writes{Possible: WritesImpossible, Cause: cause, Action: action}
+	return Writes{Possible: WritesImpossible, Cause: cause, Remedy: action}
 }
 
 // explainWrites returns the answer without its time and its command.
@@ -79,7 +79,7 @@ func explainWrites(f *facts) Writes {
 	switch {
 	case f.primary == "":
 		r := noRoute(f)
-		return impossible(phrase.Sentence(r.Sentence), phrase.Sentence(r.Change))
+		return impossible(phrase.Sentence(r.Message), phrase.Sentence(r.Remedy))
 	case in != nil && !in.Regroups() && !f.routed():
 		return impossible(fmt.Sprintf("The %s from %s to %s is in progress.", in.Kind, in.From, in.To),
 			cmp.Or(hungProxyAction(f), correctLogIn(f, in.To), waitingAction(f)))
@@ -96,7 +96,7 @@ func explainWrites(f *facts) Writes {
 		}
 		return impossible(fmt.Sprintf("Primary %s is read-only (%s). Remora does not make it writable: %s.",
 			f.primary,
-			readOnlyWords(f.prim.State), why), openingByHand(f))
+			readOnlyWords(f.prim.State), why), manualOpening(f))
 	}
 	return writesToWritable(f)
 }
@@ -124,7 +124,7 @@ func writesToWritable(f *facts) Writes {
 	if isFull {
 		return Writes{Possible: WritesPartly, Affected: "Clients that open a new connection",
 			Cause:  fmt.Sprintf("All connections of primary %s are taken: new ones are refused.", f.primary),
-			Action: "Find the client that takes them, or raise max_connections."}
+			Remedy: "Find the client that takes them, or raise max_connections."}
 	}
 	return writesThroughProxies(f)
 }
@@ -133,10 +133,10 @@ func writesToWritable(f *facts) Writes {
 func waitingAction(f *facts) string {
 	const usual = 5 * time.Second
 	stages := remaining(f)
-	if f.s.Taken.Sub(f.recoveryStart()) < usual || len(stages) == 0 || !stages[0][0].OnlyWaits() {
+	if f.s.TakenAt.Sub(f.recoveryStart()) < usual || len(stages) == 0 || !stages[0][0].OnlyWaits() {
 		return ""
 	}
-	return phrase.Sentence(strings.TrimPrefix(stages[0][0].Why, waiting))
+	return phrase.Sentence(strings.TrimPrefix(stages[0][0].Reason, waiting))
 }
 
 // forcedFailoverAdvice returns the command for a forced failover and its cost, after a condition.
@@ -155,7 +155,7 @@ func forcedFailoverAdvice(f *facts, condition string) string {
 	}
 	cost := "It can lose the last transactions"
 	if len(to.refusals) > 0 {
-		cost += ", and " + to.refusals[0].Sentence
+		cost += ", and " + to.refusals[0].Message
 	}
 	return fmt.Sprintf("%s, run `remora failover %s --to %s`. %s.", condition, f.s.Cluster, to.addr(), cost)
 }
@@ -186,15 +186,15 @@ func writesBeforeFailover(f *facts) Writes {
 		return w
 	}
 	first := mainReason(held)
-	w.Cause += " Remora does not fail over: " + first.Sentence + "."
-	w.Action = phrase.Sentence(first.Change)
+	w.Cause += " Remora does not fail over: " + first.Message + "."
+	w.Remedy = phrase.Sentence(first.Remedy)
 	if slices.Contains(failoverGuards(f), first) && first.Rule != "known_loss" {
 		return w
 	}
 	if checkOf(first.Rule) != "" && first.Rule != "durability" && f.dead(f.primary) {
-		w.Action = fmt.Sprintf("Start primary %s.", f.primary) // the repair of a replica needs the primary
+		w.Remedy = fmt.Sprintf("Start primary %s.", f.primary) // the repair of a replica needs the primary
 	}
-	w.Action = strings.TrimSpace(w.Action + " " + forcedFailoverAdvice(f, "If that is not possible"))
+	w.Remedy = strings.TrimSpace(w.Remedy + " " + forcedFailoverAdvice(f, "If that is not possible"))
 	return w
 }
 
@@ -242,17 +242,17 @@ func writesUnread(f *facts) Writes {
 	switch {
 	case isStuck(f) && outOfConnections(f):
 		w.Cause = fmt.Sprintf("All connections of primary %s are taken%s.", f.primary, firstProbeError(f))
-		w.Action = "Find the client that takes them, or raise max_connections."
+		w.Remedy = "Find the client that takes them, or raise max_connections."
 	case isStuck(f):
 		w.Cause = fmt.Sprintf("Primary %s answers, but Remora cannot use it%s.", f.primary, firstProbeError(f))
-		w.Action = stuckPrimaryAction(f)
+		w.Remedy = stuckPrimaryAction(f)
 	case f.prim != nil && f.prim.Reach == topology.Down:
 		w.Cause = fmt.Sprintf("The sidecars cannot reach primary %s, but %s from it.", f.primary,
 			receiversWords(f.receivers(f.primary)))
-		w.Action = fmt.Sprintf("Check the network between the sidecars and %s.", f.primary)
+		w.Remedy = fmt.Sprintf("Check the network between the sidecars and %s.", f.primary)
 		if slices.ContainsFunc(f.s.Proxies, func(p topology.Proxy) bool { return failureAt(p, f.primary, true) != nil }) {
 			w.Possible = writesThroughProxies(f).Possible
-			w.Action = strings.TrimSpace(w.Action + " " + forcedFailoverAdvice(f, "If that takes too long"))
+			w.Remedy = strings.TrimSpace(w.Remedy + " " + forcedFailoverAdvice(f, "If that takes too long"))
 		}
 	case f.prim != nil && f.prim.Reach == topology.Partial:
 		w.Cause = fmt.Sprintf("%s cannot reach primary %s, and the other sidecars have no new reading.",
@@ -261,8 +261,8 @@ func writesUnread(f *facts) Writes {
 	return w
 }
 
-// openingByHand returns what an operator has to do about a primary that Remora leaves read-only.
-func openingByHand(f *facts) string {
+// manualOpening returns what an operator has to do about a primary that Remora leaves read-only.
+func manualOpening(f *facts) string {
 	rules := f.p.Repair.ReadOnlyPrimary
 	opens := fmt.Sprintf("Remora then opens %s.", f.primary)
 	paused := inactive(f) != nil
@@ -274,7 +274,7 @@ func openingByHand(f *facts) string {
 		return fmt.Sprintf("Let the tool that controls the cluster make %s writable.", f.primary)
 	case paused && whyLeftReadOnly(f) == "":
 		return fmt.Sprintf("SET GLOBAL read_only=0 on %s, or run `%s`.", f.primary, f.c.Paused.Resume(f.s.Cluster))
-	case rules == policy.ReadOnlyLeave, rules == policy.ReadOnlyRestarted && closedByHand(f) != "":
+	case rules == policy.ReadOnlyLeave, rules == policy.ReadOnlyRestarted && setReadOnlyManually(f) != "":
 		return fmt.Sprintf("If nobody closed it on purpose: SET GLOBAL read_only=0 on %s.", f.primary)
 	case f.downtime(f.primary) != nil:
 		return fmt.Sprintf("End the downtime: `remora downtime end %s %s`.", f.s.Cluster, f.primary)
@@ -435,8 +435,8 @@ func restoreReplicaAction(f *facts) string {
 		if _, no := PlanRejoin(f.c, RejoinRequest{Instance: i.Addr, Clone: true}); no == nil {
 			return fmt.Sprintf("To replace all data of %s, run `%s`.", i.Addr, clone)
 		}
-		if _, no := PlanRejoin(f.c, RejoinRequest{Instance: i.Addr, Clone: true, Unsaved: true}); no == nil {
-			return fmt.Sprintf("%s may have rows that the primary lacks, so make a backup of it. Then run `%s --unsaved`.",
+		if _, no := PlanRejoin(f.c, RejoinRequest{Instance: i.Addr, Clone: true, AllowDataLoss: true}); no == nil {
+			return fmt.Sprintf("%s may have rows that the primary lacks, so make a backup of it. Then run `%s --allow-data-loss`.",
 				i.Addr, clone)
 		}
 	}
@@ -470,7 +470,7 @@ func writesThroughProxies(f *facts) Writes {
 			}
 		}
 	}
-	w := Writes{Possible: WritesPossible, Cause: strings.Join(causes, " "), Action: strings.Join(actions, " ")}
+	w := Writes{Possible: WritesPossible, Cause: strings.Join(causes, " "), Remedy: strings.Join(actions, " ")}
 	switch {
 	case silent > 0 && silent == len(causes):
 		w.Possible, w.Affected = WritesUnknown, "Perhaps clients that use the proxy on "+phrase.List(nodes)

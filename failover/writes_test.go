@@ -79,13 +79,13 @@ func TestWrites(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := Examine(&tt.b.c).Writes
-			if w.Possible != tt.want || !strings.Contains(w.Cause, tt.cause) || (tt.action == "-") != (w.Action == "") ||
-				tt.action != "-" && !strings.Contains(w.Action, tt.action) {
+			if w.Possible != tt.want || !strings.Contains(w.Cause, tt.cause) || (tt.action == "-") != (w.Remedy == "") ||
+				tt.action != "-" && !strings.Contains(w.Remedy, tt.action) {
 				t.Errorf("%+v", w)
 			}
 			d := decide(tt.b)
-			if w.Possible != WritesPossible && strings.Contains(d.Sentence, "nothing to do") {
-				t.Errorf("the sentence says that there is nothing to do: %s", d.Sentence)
+			if w.Possible != WritesPossible && strings.Contains(d.Message, "nothing to do") {
+				t.Errorf("the sentence says that there is nothing to do: %s", d.Message)
 			}
 		})
 	}
@@ -94,7 +94,7 @@ func TestWrites(t *testing.T) {
 // after simulates a failover that ended d ago.
 func (b *build) after(d time.Duration) *build {
 	b.c.Last = &Recovery{Intent: Intent{ID: "main-5", Kind: KindFailover, From: at("z"), To: at("a")}, Outcome: Succeeded,
-		To: at("a"), Ended: noon.Add(-d)}
+		To: at("a"), EndedAt: noon.Add(-d)}
 	return b
 }
 

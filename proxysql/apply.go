@@ -156,7 +156,7 @@ func (a *Admin) resolveConflicts(ctx context.Context, tasks []*task) error {
 		sentence := conflict(t.state.claims, t.hg, a.cluster)
 		switch {
 		case sentence == "":
-		case !t.hg.TakeOver, a.cluster.isReadOnly, a.cluster.syncs() && a.cluster.copies(adminVariables):
+		case !t.hg.RemoveConflicts, a.cluster.isReadOnly, a.cluster.syncs() && a.cluster.copies(adminVariables):
 			t.finish(fmt.Errorf("proxysql %s: %w: %s", a.cfg.Addr, ErrConflict, sentence))
 		default:
 			a.log.Warn("taking over", "conflict", sentence)

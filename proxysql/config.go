@@ -27,10 +27,10 @@ type Config struct {
 type Hostgroups struct {
 	Writer int `json:"writer" yaml:"writer"`
 	Reader int `json:"reader" yaml:"reader"`
-	// TakeOver lets Remora remove what would change the same hostgroups: rows of
+	// RemoveConflicts lets Remora remove what would change the same hostgroups: rows of
 	// mysql_replication_hostgroups and similar tables, and the synchronisation of servers by ProxySQL
 	// Cluster. Without it Remora does not change such a proxy.
-	TakeOver bool `json:"take_over,omitempty" yaml:"take_over"`
+	RemoveConflicts bool `json:"remove_conflicts,omitempty" yaml:"remove_conflicts"`
 }
 
 // Validate returns an error if the hostgroups are invalid.
@@ -48,7 +48,7 @@ func (h Hostgroups) Validate() error {
 var (
 	// ErrStaleEpoch: ProxySQL already has a newer epoch. Nothing was changed.
 	ErrStaleEpoch = errors.New("the proxy has a newer epoch")
-	// ErrConflict: something else would move servers between the hostgroups, and Hostgroups.TakeOver
+	// ErrConflict: something else would move servers between the hostgroups, and Hostgroups.RemoveConflicts
 	// is not set. Nothing was changed.
 	ErrConflict = errors.New("another tool manages the hostgroups")
 	// ErrUnreachable: the admin interface refused or closed the connection, or did not answer in

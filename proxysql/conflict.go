@@ -14,7 +14,7 @@ func conflict(claims []claim, hg Hostgroups, c clustering) string {
 	var list []string
 	for _, x := range claims {
 		sentence := fmt.Sprintf("%s has a row (writer_hostgroup %d, reader_hostgroup %d) that names hostgroup %s, so "+
-			"that ProxySQL's monitor would move servers there: delete the row and LOAD MYSQL SERVERS TO RUNTIME, or set take_over",
+			"that ProxySQL's monitor would move servers there: delete the row and LOAD MYSQL SERVERS TO RUNTIME, or set remove_conflicts",
 			x.table, x.writer, x.reader, named(x, hg))
 		if !slices.Contains(list, sentence) { // the same row can be in memory and in runtime
 			list = append(list, sentence)
@@ -24,7 +24,7 @@ func conflict(claims []claim, hg Hostgroups, c clustering) string {
 		words := fmt.Sprintf("proxysql_servers has %d rows and %s is %d, so that ProxySQL Cluster would copy another "+
 			"node's servers here: set it to 0 and LOAD ADMIN VARIABLES TO RUNTIME", c.peers, syncLimit, c.diffs)
 		if !c.copies(adminVariables) {
-			words += ", or set take_over"
+			words += ", or set remove_conflicts"
 		}
 		list = append(list, words)
 	}

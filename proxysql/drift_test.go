@@ -110,7 +110,7 @@ func TestNothingIsLoadedThatProxySQLClusterCopies(t *testing.T) {
 		b.admin.cfg.QueryRule = true
 		before, rules := variables(t, b.Proxy), table(t, b.Proxy, "SELECT rule_id FROM mysql_query_rules")
 		mine := tens
-		mine.TakeOver = true
+		mine.RemoveConflicts = true
 		r := route(5, "db1:3306", topology.Open)
 		_, err := b.admin.Apply(within(t), r, mine)
 		wantErr(t, err, ErrConflict)
@@ -130,7 +130,7 @@ func TestNothingIsLoadedThatProxySQLClusterCopies(t *testing.T) {
 func TestAConflictIsRefusedOrTakenOver(t *testing.T) {
 	onProxies(t, func(t *testing.T, b *bench) {
 		mine := tens
-		mine.TakeOver = true
+		mine.RemoveConflicts = true
 		cluster := "UPDATE global_variables SET variable_value='%' WHERE " +
 			"variable_name='admin-cluster_mysql_servers_diffs_before_sync'"
 		for _, c := range []struct {

@@ -135,7 +135,7 @@ func (a *Admin) byGroup(ctx context.Context, query string) (map[int]int, error) 
 }
 
 func (a *Admin) examineSessions(ctx context.Context, p *doctor.Proxy) (err error) {
-	if p.KeptSessions, err = a.keptSessions(ctx); err != nil {
+	if p.PinnedSessions, err = a.keptSessions(ctx); err != nil {
 		return err
 	}
 	rows, err := a.query(ctx, statement{"read statements", "SELECT DISTINCT SUBSTR(digest_text, 1, 100) " +

@@ -26,7 +26,7 @@ func (b *bench) examine(t testing.TB) diagnostics.Report {
 
 func ofProxy(r diagnostics.Report, check string) *diagnostics.Finding {
 	i := slices.IndexFunc(r.Findings, func(f diagnostics.Finding) bool {
-		return f.Check == check && strings.HasSuffix(f.Where, "proxy")
+		return f.Check == check && strings.HasSuffix(f.Location, "proxy")
 	})
 	if i >= 0 {
 		return &r.Findings[i]
@@ -87,16 +87,16 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 		} {
 			sqlExec(t, b.Proxy, a.spoil...)
 			found := ofProxy(b.examine(t), a.check)
-			if found == nil || !strings.Contains(found.Sentence, a.says) || found.Why == "" || found.Advice.IsZero() ||
+			if found == nil || !strings.Contains(found.Message, a.says) || found.Reason == "" || found.Advice.IsZero() ||
 				(found.Fix != nil) != a.fixed {
 				t.Errorf("%s: %+v, want %q", a.check, found, a.says)
 				continue
 			}
-			t.Logf("%s %s: %s; advice: %s", found.Severity, found.Where, found.Sentence, found.Advice)
+			t.Logf("%s %s: %s; advice: %s", found.Severity, found.Location, found.Message, found.Advice)
 			if statements := found.Advice.Statements; len(statements) > 0 && !a.fixed {
 				sqlExec(t, b.Proxy, statements...)
 				followed[found.Advice.Remedy] = true
-				if still := ofProxy(b.examine(t), a.check); still != nil && still.Sentence == found.Sentence {
+				if still := ofProxy(b.examine(t), a.check); still != nil && still.Message == found.Message {
 					t.Errorf("after its advice: %+v", still)
 				}
 			}
@@ -109,7 +109,7 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 				t.Errorf("after its fix: %+v", still)
 			}
 			for _, f := range r.Findings {
-				if f.Check == "proxy_layers" && strings.HasPrefix(f.Sentence, found.Fix.Settings[0].Name+" ") {
+				if f.Check == "proxy_layers" && strings.HasPrefix(f.Message, found.Fix.Settings[0].Name+" ") {
 					t.Errorf("after its fix: %+v", f)
 				}
 			}

@@ -102,8 +102,8 @@ func (e *experience) failures(route topology.Route, hg Hostgroups) (list []topol
 	add := func(hostgroup int, a topology.Addr) {
 		if u := e.of[poolKey{hostgroup, a}]; u.last.Sub(u.since) >= failingFor &&
 			(u.isCertain || u.failed >= leastErrors) {
-			list = append(list, topology.ServerFailure{Server: a, IsWriter: hostgroup == hg.Writer, IsShunned: u.isShunned,
-				IsLagged: u.isLagged, Errno: u.errno})
+			list = append(list, topology.ServerFailure{Server: a, Writer: hostgroup == hg.Writer, Shunned: u.isShunned,
+				Lagged: u.isLagged, Errno: u.errno})
 		}
 	}
 	add(hg.Writer, route.Writer)

@@ -225,10 +225,10 @@ func TestSessions(t *testing.T) {
 		busy.exec(t, "SET @kept = 1") // disables multiplexing for this session
 		// ProxySQL lists the session after it has sent the answer.
 		eventually(t, "a session keeps its connection", func() (bool, string) {
-			kept, err := b.admin.KeptSessions(within(t))
+			kept, err := b.admin.PinnedSessions(within(t))
 			must(t, err)
 			return len(kept) == 1 && kept[0].User == lab.AppUser.Name && kept[0].Count == 1 &&
-				(b.Kind() == lab.StandIn || strings.Contains(kept[0].Why, "user variable")), fmt.Sprintf("%+v", kept)
+				(b.Kind() == lab.StandIn || strings.Contains(kept[0].Reason, "user variable")), fmt.Sprintf("%+v", kept)
 		})
 		r.Epoch, r.Mode = 4, topology.Paused
 		b.apply(t, r)

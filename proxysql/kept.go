@@ -11,9 +11,9 @@ import (
 // maxKeptGroups limits the number of listed groups of sessions.
 const maxKeptGroups = 100
 
-// KeptSessions lists the idle sessions that keep their connection to a server, by account, client
+// PinnedSessions lists the idle sessions that keep their connection to a server, by account, client
 // and cause. They cannot move to another server. It changes nothing.
-func (a *Admin) KeptSessions(ctx context.Context) ([]diagnostics.KeptSessions, error) {
+func (a *Admin) PinnedSessions(ctx context.Context) ([]diagnostics.PinnedSessions, error) {
 	end, err := a.begin(ctx)
 	if err != nil {
 		return nil, err
@@ -22,7 +22,7 @@ func (a *Admin) KeptSessions(ctx context.Context) ([]diagnostics.KeptSessions, e
 	return a.keptSessions(ctx)
 }
 
-func (a *Admin) keptSessions(ctx context.Context) ([]diagnostics.KeptSessions, error) {
+func (a *Admin) keptSessions(ctx context.Context) ([]diagnostics.PinnedSessions, error) {
 	rows, err := a.query(ctx, statement{"read idle sessions",
 		"SELECT user, cli_host, hostgroup, status_flags, COUNT(*) FROM stats_mysql_processlist " +
 			"WHERE command = 'Sleep' AND srv_host <> '' GROUP BY 1, 2, 3, 4 ORDER BY 5 DESC LIMIT " +
@@ -30,14 +30,14 @@ func (a *Admin) keptSessions(ctx context.Context) ([]diagnostics.KeptSessions, e
 	if err != nil {
 		return nil, err
 	}
-	var list []diagnostics.KeptSessions
+	var list []diagnostics.PinnedSessions
 	for _, r := range rows {
 		n := ints(r[2:])
 		why := keptFor(n[1])
 		if why == "" && a.cluster.copies(queryRules, mysqlVariables) { // Remora cannot let such a session move
 			why = "only if it keeps inserting rows with new IDs"
 		}
-		list = append(list, diagnostics.KeptSessions{User: r[0], Client: r[1], Group: n[0], Why: why, Count: n[2],
+		list = append(list, diagnostics.PinnedSessions{User: r[0], Client: r[1], Hostgroup: n[0], Reason: why, Count: n[2],
 			HasLock: n[1]&advisoryLock != 0})
 	}
 	return list, nil

@@ -18,10 +18,10 @@ import (
 	"github.com/remora-ha/remora/test/lab"
 )
 
-// A statement for several clusters removes conflicts only for those with take_over.
+// A statement for several clusters removes conflicts only for those with remove_conflicts.
 func TestConflictsAreRemovedOnlyWithTakeOver(t *testing.T) {
 	m := newMemoryAdmin(t)
-	over := subject{"over", Hostgroups{Writer: 20, Reader: 21, TakeOver: true}}
+	over := subject{"over", Hostgroups{Writer: 20, Reader: 21, RemoveConflicts: true}}
 	for _, st := range []string{
 		"INSERT INTO mysql_replication_hostgroups (writer_hostgroup, reader_hostgroup) VALUES (10, 11), (20, 21)",
 		loadServers} {
@@ -113,7 +113,7 @@ func TestTakeOverIsReadBack(t *testing.T) {
 		must(t, err)
 		defer end()
 		x := toApply(within(t), 1)
-		x.hg.TakeOver = true
+		x.hg.RemoveConflicts = true
 		b.admin.look(within(t), []*task{x})
 		b.admin.write(within(t), []*task{x})
 		sqlExec(t, b.Proxy, claims...)
@@ -202,7 +202,7 @@ func TestFailedTakeOverPreventsAllWrites(t *testing.T) {
 		b = newBench(t, b.Proxy) // a new Admin, because the old one checks ProxySQL Cluster again only after seconds
 		for i, err := range b.atOnce(t, 3, func(i int) error {
 			r, hg := nth(i, 1, topology.Open)
-			hg.TakeOver = true
+			hg.RemoveConflicts = true
 			_, err := b.admin.Apply(within(t), r, hg)
 			return err
 		}) {

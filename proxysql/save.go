@@ -10,7 +10,7 @@ import (
 // Save writes the rows of the two hostgroups to ProxySQL's disk, with every server of the writer
 // hostgroup OFFLINE_HARD: after a restart ProxySQL uses its disk, and must not route writes to an
 // old writer. Readers are saved as they are. Rows of other hostgroups stay unchanged. With
-// TakeOver, conflicts are removed on disk too.
+// RemoveConflicts, conflicts are removed on disk too.
 //
 // Without differences nothing is written. Call Save after a route was applied, and periodically,
 // because SAVE MYSQL SERVERS TO DISK overwrites the result.
@@ -69,7 +69,7 @@ const attributesTable = "mysql_hostgroup_attributes"
 func takingOver(of []subject) []subject {
 	var list []subject
 	for _, s := range of {
-		if s.hg.TakeOver {
+		if s.hg.RemoveConflicts {
 			list = append(list, s)
 		}
 	}

@@ -54,7 +54,7 @@ func statements(parts []part) []statement {
 func releases(parts []part) []statement {
 	var list []statement
 	for _, c := range claimTables {
-		gs := guardsOf(parts, func(p part) bool { return p.hg.TakeOver && p.state.claimedBy(c.table) })
+		gs := guardsOf(parts, func(p part) bool { return p.hg.RemoveConflicts && p.state.claimedBy(c.table) })
 		if len(gs) > 0 {
 			list = append(list, gs.release(c.table, c.hg))
 		}

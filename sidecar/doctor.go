@@ -46,7 +46,7 @@ func (s *Sidecar) Examine(ctx context.Context, cluster string) (diagnostics.Repo
 	case <-ctx.Done():
 		return diagnostics.Report{}, ctx.Err()
 	case <-time.After(startTime):
-		return diagnostics.Report{}, &api.RefusedError{Sentence: "not examined: others are examining the fleet now; try again"}
+		return diagnostics.Report{}, &api.RefusedError{Message: "not examined: others are examining the fleet now; try again"}
 	}
 	facts, err := s.examiner.facts(ctx, cluster)
 	if err != nil {
@@ -75,7 +75,7 @@ func (e *examiner) facts(ctx context.Context, cluster string) (*doctor.Facts, er
 	ctx, cancel := context.WithTimeout(ctx, examineAll)
 	defer cancel()
 	leader, _ := e.ports.Consensus.Leader()
-	f := &doctor.Facts{Taken: time.Now(), Node: e.cfg.Node, Leader: leader, Nodes: make([]doctor.Node, len(e.cfg.Nodes))}
+	f := &doctor.Facts{TakenAt: time.Now(), Node: e.cfg.Node, Leader: leader, Nodes: make([]doctor.Node, len(e.cfg.Nodes))}
 	for _, name := range slices.Sorted(maps.Keys(e.cfg.Clusters)) {
 		if cluster == "" || name == cluster {
 			f.Clusters = append(f.Clusters, e.clusterFacts(name))
@@ -107,7 +107,7 @@ func (e *examiner) clusterFacts(name string) doctor.Cluster {
 		Want: doctor.Want{
 			ConnectRetry: e.cfg.MySQL.ConnectRetry, ReplicationUser: e.cfg.MySQL.ReplicationUser,
 			ReplicationTLS: e.cfg.MySQL.ReplicationTLS != mysql.TLSOff, Verify: e.cfg.MySQL.ReplicationTLS == mysql.TLSVerify,
-			Files: doctor.ChannelFiles(e.cfg.MySQL.ReplicationFiles), TLS: e.cfg.MySQL.TLS.Mode, Sidecars: len(e.cfg.Nodes),
+			Files: doctor.ChannelFiles(e.cfg.MySQL.ReplicationTLSFiles), TLS: e.cfg.MySQL.TLS.Mode, Sidecars: len(e.cfg.Nodes),
 			Events: e.cfg.MySQL.EnableEvents,
 		},
 	}
@@ -135,10 +135,10 @@ func (e *examiner) promotable(cluster string) (ok bool, hindrance string) {
 	list := failover.Candidates(&c)
 	for _, x := range list {
 		switch {
-		case x.Fit:
+		case x.Eligible:
 			return true, ""
 		case hindrance == "" && len(x.Refusals) > 0:
-			hindrance = x.Refusals[0].Sentence
+			hindrance = x.Refusals[0].Message
 		}
 	}
 	return false, cmp.Or(hindrance, "the cluster has no replica")
@@ -211,11 +211,11 @@ func (s *Sidecar) ApplyFix(ctx context.Context, r api.FixRequest) (api.FixReply,
 		if err != nil {
 			result.Error = topology.ErrorText(err)
 		}
-		t.Log.Info("doctor fix requested", "by", r.By, "where", fix.Where(), "statements", fix.Statements(),
+		t.Log.Info("doctor fix requested", "by", r.By, "where", fix.Location(), "statements", fix.Statements(),
 			"error", result.Error)
 		if err == nil {
 			t.Recorder.Add(event.Event{Kind: event.SettingFixed, Cluster: fix.Cluster, Instance: fix.Server, By: r.By,
-				Message: fmt.Sprintf("Corrected a setting of %s: %s", fix.Where(), strings.Join(fix.Statements(), "; "))})
+				Message: fmt.Sprintf("Corrected a setting of %s: %s", fix.Location(), strings.Join(fix.Statements(), "; "))})
 		}
 		reply.Results = append(reply.Results, result)
 	}

@@ -143,7 +143,7 @@ func (e *examiner) settings() map[string]string {
 		"lease": []any{lease.Heartbeat, lease.TTL, lease.FenceTime, lease.Failsafe},
 		"raft":  []any{raft.Heartbeat, raft.Election, raft.Lease},
 		"mysql": []any{servers.User, servers.ReplicationUser, servers.TLS.Mode, servers.ReplicationTLS,
-			servers.ReplicationFiles, servers.ConnectRetry, servers.KillAfter, servers.KeepSessionsOf, servers.EnableEvents},
+			servers.ReplicationTLSFiles, servers.ConnectRetry, servers.KillAfter, servers.KeepSessionsOf, servers.EnableEvents},
 	}
 	var consuls []any // without the addresses, because each node may use its own agent
 	for _, store := range e.cfg.Consul {

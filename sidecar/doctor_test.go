@@ -44,7 +44,7 @@ func (p *problemFleet) ApplyFix(_ context.Context, fix diagnostics.Fix) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.fails == nil {
-		p.repaired = append(p.repaired, fix.Where()+" "+fix.Settings[0].Name)
+		p.repaired = append(p.repaired, fix.Location()+" "+fix.Settings[0].Name)
 		p.sync[fix.Server] = "1"
 	}
 	return p.fails
@@ -69,7 +69,7 @@ func (p proxyOf) LoginRefused(context.Context) string { return "" }
 func (p proxyOf) ApplyFix(_ context.Context, fix diagnostics.Fix) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.repaired = append(p.repaired, fix.Where()+" "+fix.Settings[0].Name)
+	p.repaired = append(p.repaired, fix.Location()+" "+fix.Settings[0].Name)
 	p.hold[p.node] = fix.Settings[0].Value
 	return p.fails
 }
@@ -83,9 +83,9 @@ func (p proxyOf) ExamineNode(ctx context.Context) (doctor.Node, error) {
 		Disk: &doctor.Disk{}}, nil
 }
 
-func (p proxyOf) KeptSessions(context.Context) ([]diagnostics.KeptSessions, error) {
-	return []diagnostics.KeptSessions{{User: "shop", Client: "10.0.0.7", Group: 10, Why: "temporary table", Count: 1},
-		{User: "shop", Client: "10.0.0.8", Group: 10, Count: 4}}, nil
+func (p proxyOf) PinnedSessions(context.Context) ([]diagnostics.PinnedSessions, error) {
+	return []diagnostics.PinnedSessions{{User: "shop", Client: "10.0.0.7", Hostgroup: 10, Reason: "temporary table", Count: 1},
+		{User: "shop", Client: "10.0.0.8", Hostgroup: 10, Count: 4}}, nil
 }
 
 func (p proxyOf) PrepareProxy(context.Context, peer.PrepareRequest) error { return nil }
@@ -118,7 +118,7 @@ func leaderWithProblems(t *testing.T) (follower, *problemFleet) {
 func fixesOf(r diagnostics.Report) []string {
 	var list []string
 	for _, f := range r.Fixes() {
-		list = append(list, f.Where())
+		list = append(list, f.Location())
 	}
 	return list
 }
@@ -258,7 +258,7 @@ func TestAnExaminationListsNodesThatDoNotAnswer(t *testing.T) {
 	for _, want := range []string{"unknown n3 node_unreachable", "error fleet leader", "error n1 raft_disk",
 		"error n1's consul east consul_access", "warning a:3306 durability"} {
 		if !slices.ContainsFunc(r.Findings,
-			func(x diagnostics.Finding) bool { return string(x.Severity)+" "+x.Where+" "+x.Check == want }) {
+			func(x diagnostics.Finding) bool { return string(x.Severity)+" "+x.Location+" "+x.Check == want }) {
 			t.Errorf("no %q in %+v", want, r.Findings)
 		}
 	}

@@ -28,7 +28,7 @@ func (s *Sidecar) TestWebhook(ctx context.Context, name string) error {
 		return fmt.Errorf("webhook %.100q: %w; configured on the leader %s are %s", name, api.ErrNotFound, s.cfg.Node,
 			strings.Join(append(s.webhooks.Names(), "no others"), ", "))
 	case err != nil:
-		return &api.RefusedError{Sentence: fmt.Sprintf("webhook %s did not accept the test event: %v", name, err)}
+		return &api.RefusedError{Message: fmt.Sprintf("webhook %s did not accept the test event: %v", name, err)}
 	}
 	return nil
 }

@@ -103,7 +103,7 @@ func (f *failsafe) confirmAll(ctx context.Context) error {
 			case reply.Node != n.Name:
 				failed[i] = fmt.Errorf("%q answered in the place of %s", reply.Node, n.Name)
 			case !reply.Confirmed:
-				failed[i] = fmt.Errorf("%s does not confirm: %s", n.Name, reply.Why)
+				failed[i] = fmt.Errorf("%s does not confirm: %s", n.Name, reply.Reason)
 			}
 		})
 	}
@@ -124,19 +124,19 @@ func (s *Sidecar) Confirm(_ context.Context, r peer.ConfirmRequest) (peer.Confir
 	if _, ok := s.cfg.Member(r.Node); !ok {
 		return reply, fmt.Errorf("%w: confirm for %q, which is not in this node's configuration", api.ErrBadInput, r.Node)
 	}
-	reply.Why = s.failsafe.newerEpoch(r.Epochs)
+	reply.Reason = s.failsafe.newerEpoch(r.Epochs)
 	// setTerm needs the same lock. So a term of this node starts either before or after this answer.
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
 	case !s.cfg.Lease.Failsafe:
-		reply.Why = "its lease.failsafe is off"
+		reply.Reason = "its lease.failsafe is off"
 	case s.term != nil:
-		reply.Why = "it leads"
+		reply.Reason = "it leads"
 	case r.TTL > s.cfg.Lease.TTL:
-		reply.Why = fmt.Sprintf("its lease.ttl is %s, and %s are asked for", s.cfg.Lease.TTL, r.TTL)
+		reply.Reason = fmt.Sprintf("its lease.ttl is %s, and %s are asked for", s.cfg.Lease.TTL, r.TTL)
 	}
-	reply.Confirmed = reply.Why == ""
+	reply.Confirmed = reply.Reason == ""
 	return reply, nil
 }
 

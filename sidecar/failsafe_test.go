@@ -197,14 +197,14 @@ func TestProxiesThatKeepTheirRouteWithoutALease(t *testing.T) {
 			if p := term.Controllers["main"].CaseOf(nil).Snapshot.Proxies; len(p) != 1 || p[0].LeaseExpired == holds {
 				t.Errorf("holds %t: %+v", holds, p)
 			}
-			if err := f.NodeFenced(context.Background(), "n3"); err != nil {
+			if err := f.ConfirmFenced(context.Background(), "n3"); err != nil {
 				t.Fatal(err)
 			}
 			if p := term.Controllers["main"].CaseOf(nil).Snapshot.Proxies; !p[0].LeaseExpired {
 				t.Errorf("holds %t: the node does not count as fenced", holds)
 			}
-			if file := lease.NewFile(&f.cfg, f.lease, f.observer.Instances, "b1"); (len(file.Record.Writers) == 0) != holds {
-				t.Errorf("holds %t: the watchdog is to close %v", holds, file.Record.Writers)
+			if file := lease.NewFile(&f.cfg, f.lease, f.observer.Instances, "b1"); (len(file.Record.WriterHostgroups) == 0) != holds {
+				t.Errorf("holds %t: the watchdog is to close %v", holds, file.Record.WriterHostgroups)
 			}
 		}
 	})

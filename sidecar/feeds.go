@@ -141,26 +141,26 @@ func (f *clusterFeed) Close() { f.stop() }
 // withoutAges returns a status without the values that change all the time.
 func withoutAges(c api.ClusterStatus) api.ClusterStatus {
 	text := phrase.WithoutDurations
-	c.Sentence, c.Activity, c.Writes.Cause, c.Writes.Action = text(c.Sentence), text(c.Activity), "", ""
-	c.Answer.Cause, c.Answer.Action, c.Answer.Activity = text(c.Answer.Cause), text(c.Answer.Action), ""
+	c.Message, c.Activity, c.Writes.Cause, c.Writes.Remedy = text(c.Message), text(c.Activity), "", ""
+	c.Availability.Cause, c.Availability.Remedy, c.Availability.Activity = text(c.Availability.Cause), text(c.Availability.Remedy), ""
 	c.Instances, c.Findings, c.Proxies = slices.Clone(c.Instances), slices.Clone(c.Findings), slices.Clone(c.Proxies)
 	for n := range c.Proxies {
 		c.Proxies[n].Seen, c.Proxies[n].Error = time.Time{}, text(c.Proxies[n].Error)
 	}
 	for n := range c.Instances {
 		i := &c.Instances[n]
-		i.Read, i.Executed, i.Watchers = nil, "", slices.Clone(i.Watchers)
-		for w := range i.Watchers {
-			i.Watchers[w].Age = 0
+		i.ReadingAge, i.Executed, i.Observers = nil, "", slices.Clone(i.Observers)
+		for w := range i.Observers {
+			i.Observers[w].Age = 0
 		}
 	}
 	for n := range c.Findings {
-		c.Findings[n].Sentence, c.Findings[n].Evidence = text(c.Findings[n].Sentence), nil
+		c.Findings[n].Message, c.Findings[n].Evidence = text(c.Findings[n].Message), nil
 	}
 	refusals := func(list []failover.Refusal) []failover.Refusal {
 		list = slices.Clone(list)
 		for n := range list {
-			list[n].Sentence, list[n].Change = text(list[n].Sentence), text(list[n].Change)
+			list[n].Message, list[n].Remedy = text(list[n].Message), text(list[n].Remedy)
 		}
 		return list
 	}

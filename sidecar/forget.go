@@ -20,7 +20,7 @@ func (s *Sidecar) ForgetNode(ctx context.Context, name string) error {
 		return s.errFollower("forget node " + name)
 	}
 	if _, ok := s.cfg.Member(name); ok {
-		return &api.RefusedError{Sentence: fmt.Sprintf("forgetting node %s is refused: it is one of the `nodes` in %s's "+
+		return &api.RefusedError{Message: fmt.Sprintf("forgetting node %s is refused: it is one of the `nodes` in %s's "+
 			"configuration, and would be "+
 			"registered again; remove it there, on every node, and restart the sidecars", name, s.cfg.Node)}
 	}
@@ -32,7 +32,7 @@ func (s *Sidecar) ForgetNode(ctx context.Context, name string) error {
 	}
 	res, err := commitFor(ctx, t, ledger.Command{ForgetNode: &ledger.ForgetNode{Name: name}})
 	if res.Refused != "" {
-		return &api.RefusedError{Sentence: res.Refused}
+		return &api.RefusedError{Message: res.Refused}
 	}
 	if err != nil {
 		return fmt.Errorf("forget node %s: %w", name, err)
@@ -41,10 +41,10 @@ func (s *Sidecar) ForgetNode(ctx context.Context, name string) error {
 	return nil
 }
 
-// NodeFenced records that the proxy of a silent node routes no writes, because an operator says so.
+// ConfirmFenced records that the proxy of a silent node routes no writes, because an operator says so.
 // For example, the proxy was stopped or its host is switched off. This is valid until the node
 // reports again or the leader changes.
-func (s *Sidecar) NodeFenced(ctx context.Context, name string) error {
+func (s *Sidecar) ConfirmFenced(ctx context.Context, name string) error {
 	t := s.leading()
 	if t == nil {
 		return s.errFollower("node " + name + " is fenced")
@@ -54,7 +54,7 @@ func (s *Sidecar) NodeFenced(ctx context.Context, name string) error {
 		return fmt.Errorf("node %q: %w; registered are %s", name, api.ErrNotFound, s.ports.Consensus.State().NodeNames())
 	}
 	if !t.Evidence.SetFenced(name, s.ports.Clock().Boot) {
-		return &api.RefusedError{Sentence: fmt.Sprintf("%s cannot be marked as fenced: its sidecar still reports, or did "+
+		return &api.RefusedError{Message: fmt.Sprintf("%s cannot be marked as fenced: its sidecar still reports, or did "+
 			"so a moment ago; "+
 			"stop its sidecar, and try again when its lease is over", name)}
 	}

@@ -109,17 +109,17 @@ func TestTheEndOfALeaseClosesNoProxyThatHung(t *testing.T) {
 			return term.Evidence.Proxies("main", []string{"n3"}, f.ports.Clock().Boot, false)[0].LeaseExpired
 		}
 		var refused *api.RefusedError
-		if err := f.NodeFenced(context.Background(), "n3"); !errors.As(err, &refused) {
+		if err := f.ConfirmFenced(context.Background(), "n3"); !errors.As(err, &refused) {
 			t.Errorf("while it still reports: %v", err)
 		}
 		<-time.After(time.Minute)
 		if over() {
 			t.Error("a silent sidecar is believed to have closed a proxy that did not answer it")
 		}
-		if err := f.NodeFenced(context.Background(), "n9"); !errors.Is(err, api.ErrNotFound) {
+		if err := f.ConfirmFenced(context.Background(), "n9"); !errors.Is(err, api.ErrNotFound) {
 			t.Errorf("one that nobody knows: %v", err)
 		}
-		if err := f.NodeFenced(context.Background(), "n3"); err != nil || !over() {
+		if err := f.ConfirmFenced(context.Background(), "n3"); err != nil || !over() {
 			t.Errorf("an operator's word does not count: %v", err)
 		}
 		beat.Seq, beat.Proxies = 2, map[string]topology.Proxy{"main": {Epoch: 1, Hung: true}}

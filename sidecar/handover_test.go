@@ -170,7 +170,7 @@ func TestALeaderWaitsForNewViewsBeforeATransfer(t *testing.T) {
 		const fresh = 4 * time.Second
 		l, end := leadWith(t, map[string]topology.Reach{"n1": topology.Refused}, func(cfg *config.Config) {
 			main := cfg.Clusters["main"]
-			main.Policy.Detection.Fresh = policy.Duration(fresh)
+			main.Policy.Detection.MaxAge = policy.Duration(fresh)
 			cfg.Clusters["main"] = main
 		})
 		<-time.After(fresh)
@@ -224,7 +224,7 @@ func TestALeaderWhoseDiskHangsHandsOverOrLeaves(t *testing.T) {
 				if got := l.handed(); !slices.Equal(got, []string{"n2"}) {
 					t.Errorf("handed to %v", got)
 				}
-				if words := l.Status().Nodes[0].Trouble; len(words) != 1 || !strings.Contains(words[0], "its disk hangs") {
+				if words := l.Status().Nodes[0].Problems; len(words) != 1 || !strings.Contains(words[0], "its disk hangs") {
 					t.Errorf("the status says %q", words)
 				}
 				if left := l.raft.Left(); left != (stays != nil) {
@@ -256,7 +256,7 @@ func TestNoRecoveryStartsDuringALeadershipTransfer(t *testing.T) {
 		synctest.Wait()
 		l.seen.Store(&map[string]topology.Reach{"n1": topology.Refused, "n2": topology.Refused, "n3": topology.Refused})
 		<-time.After(time.Second)
-		sentence := term.Controllers["main"].LastVerdict().Decision.Sentence
+		sentence := term.Controllers["main"].LastVerdict().Decision.Message
 		if !strings.Contains(sentence, "failing over to b:3306") || !strings.Contains(sentence, "to n2") ||
 			l.raft.State().Clusters["main"].Intent != nil {
 			t.Errorf("with %q the ledger has the intent %+v", sentence, l.raft.State().Clusters["main"].Intent)
@@ -265,7 +265,7 @@ func TestNoRecoveryStartsDuringALeadershipTransfer(t *testing.T) {
 		<-asked
 		<-time.After(time.Second)
 		if l.raft.State().Clusters["main"].Intent == nil {
-			t.Errorf("nothing is begun when the leadership stays: %s", term.Controllers["main"].LastVerdict().Decision.Sentence)
+			t.Errorf("nothing is begun when the leadership stays: %s", term.Controllers["main"].LastVerdict().Decision.Message)
 		}
 		end()
 		<-l.ran

@@ -140,7 +140,7 @@ func TestAFollowerNotesWhenARecoveryEnded(t *testing.T) {
 		after(time.Second)
 		last := f.raft.State().Clusters["main"].Last()
 		if at := f.endings.At("main", last); time.Since(at) != time.Second {
-			t.Errorf("it ended at %s, noted is %s, now is %s", last.Ended, at, time.Now())
+			t.Errorf("it ended at %s, noted is %s, now is %s", last.EndedAt, at, time.Now())
 		}
 	})
 }

@@ -122,7 +122,7 @@ func TestALongerLeaseThanTheNodesOwnIsNotConfirmed(t *testing.T) {
 	f.cfg.Lease.Failsafe = true
 	for ttl, want := range map[topology.Duration]bool{f.cfg.Lease.TTL: true, f.cfg.Lease.TTL + 1: false} {
 		reply, err := f.Confirm(t.Context(), peer.ConfirmRequest{Node: "n2", TTL: ttl})
-		if err != nil || reply.Confirmed != want || !want && !strings.Contains(reply.Why, "its lease.ttl is 2s") {
+		if err != nil || reply.Confirmed != want || !want && !strings.Contains(reply.Reason, "its lease.ttl is 2s") {
 			t.Errorf("%s: %+v, %v", ttl, reply, err)
 		}
 	}
@@ -152,7 +152,7 @@ func TestAHeldClusterWaitsForNodesThatNeverRegistered(t *testing.T) {
 		if p := f.proxyOf("n3"); p == nil || p.LeaseExpired {
 			t.Fatalf("a configured node that may route without a lease is taken for %+v", p)
 		}
-		if err := f.NodeFenced(context.Background(), "n3"); err != nil || !f.proxyOf("n3").LeaseExpired {
+		if err := f.ConfirmFenced(context.Background(), "n3"); err != nil || !f.proxyOf("n3").LeaseExpired {
 			t.Errorf("an operator's word: %+v, %v", f.proxyOf("n3"), err)
 		}
 	})
@@ -160,7 +160,7 @@ func TestAHeldClusterWaitsForNodesThatNeverRegistered(t *testing.T) {
 
 func TestANodeInTroubleGetsNoLeaseWhileAnIntentIsOpen(t *testing.T) {
 	for name, trouble := range map[string]func(b *heartbeats){
-		"its disk hangs":            func(b *heartbeats) { b.h.Trouble = []string{"its disk hangs, for 3s now"} },
+		"its disk hangs":            func(b *heartbeats) { b.h.Problems = []string{"its disk hangs, for 3s now"} },
 		"its ledger does not go on": func(*heartbeats) {},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -175,7 +175,7 @@ func TestANodeInTroubleGetsNoLeaseWhileAnIntentIsOpen(t *testing.T) {
 				}
 				b.h.Index = f.raft.State().Index
 				f.begin(t, failover.KindFailover)
-				if len(b.h.Trouble) > 0 { // a problem alone must be enough, without an old ledger
+				if len(b.h.Problems) > 0 { // a problem alone must be enough, without an old ledger
 					b.h.Index = f.raft.State().Index
 				}
 				lease := f.cfg.Lease
@@ -188,7 +188,7 @@ func TestANodeInTroubleGetsNoLeaseWhileAnIntentIsOpen(t *testing.T) {
 				if p := f.proxyOf("n3"); !p.LeaseExpired {
 					t.Errorf("the failover waits for it: %+v", p)
 				}
-				b.h.Trouble, b.h.Index = nil, f.raft.State().Index
+				b.h.Problems, b.h.Index = nil, f.raft.State().Index
 				if !b.granted(time.Second) || f.proxyOf("n3").LeaseExpired {
 					t.Error("it gets no lease when it is well")
 				}
@@ -253,9 +253,9 @@ func TestAShortProblemDoesNotEndALease(t *testing.T) {
 			f.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main",
 				Addrs: []topology.Addr{topology.Addr(time.Now().Format("150405.000") + ":1")}}})
 		}
-		b.h.Trouble = []string{"its disk cannot be written"}
+		b.h.Problems = []string{"its disk cannot be written"}
 		b.granted(time.Second) // the next test of the disk succeeds
-		b.h.Trouble, b.h.Index = nil, f.raft.State().Index
+		b.h.Problems, b.h.Index = nil, f.raft.State().Index
 		if f.proxyOf("n3").LeaseExpired || !b.granted(f.cfg.Lease.Heartbeat.D()) {
 			t.Error("a trouble of a second ended its lease")
 		}

@@ -150,9 +150,9 @@ func (s *Sidecar) submit(ctx context.Context, cluster string, cmd ledger.Command
 		return err
 	}
 	if _, ok := s.ports.Consensus.State().Clusters[cluster]; !ok {
-		return &api.RefusedError{Sentence: fmt.Sprintf("nothing was recorded: cluster %s has no primary yet, so there is "+
+		return &api.RefusedError{Message: fmt.Sprintf("nothing was recorded: cluster %s has no primary yet, so there is "+
 			"nothing to acknowledge, downtime or forget; %s",
-			cluster, d.LastVerdict().Decision.Sentence)}
+			cluster, d.LastVerdict().Decision.Message)}
 	}
 	t := s.leading()
 	if t == nil {
@@ -160,7 +160,7 @@ func (s *Sidecar) submit(ctx context.Context, cluster string, cmd ledger.Command
 	}
 	res, err := commitFor(ctx, t, cmd)
 	if res.Refused != "" {
-		return &api.RefusedError{Sentence: res.Refused}
+		return &api.RefusedError{Message: res.Refused}
 	}
 	return err
 }
@@ -247,10 +247,10 @@ func (s *Sidecar) PrepareProxy(ctx context.Context, r peer.PrepareRequest) error
 	return s.local.Prepare(ctx, r.Cluster)
 }
 
-// KeptSessions returns the sessions of this node's proxy that cannot change servers.
-func (s *Sidecar) KeptSessions(ctx context.Context) ([]diagnostics.KeptSessions, error) {
+// PinnedSessions returns the sessions of this node's proxy that cannot change servers.
+func (s *Sidecar) PinnedSessions(ctx context.Context) ([]diagnostics.PinnedSessions, error) {
 	if s.ports.ProxyExaminer == nil {
 		return nil, nil
 	}
-	return s.ports.ProxyExaminer.KeptSessions(ctx)
+	return s.ports.ProxyExaminer.PinnedSessions(ctx)
 }

@@ -22,7 +22,7 @@ func TestNothingIsAcknowledgedBeforeThereIsAPrimary(t *testing.T) {
 	f.setTerm(f.newTerm(1))
 	var refused *api.RefusedError
 	if err := f.Acknowledge(t.Context(), "main", api.AcknowledgeRequest{By: "ana"}); !errors.As(err, &refused) ||
-		!strings.Contains(refused.Sentence, "has no primary yet") {
+		!strings.Contains(refused.Message, "has no primary yet") {
 		t.Errorf("the refusal is %v", err)
 	}
 	f.routed(t)

@@ -30,7 +30,7 @@ func (f follower) observed(t *testing.T) {
 
 func (f follower) takenOver(t *testing.T) {
 	t.Helper()
-	f.raft.MustApply(t, ledger.Command{Takeover: &ledger.Takeover{Cluster: "main",
+	f.raft.MustApply(t, ledger.Command{Manage: &ledger.Manage{Cluster: "main",
 		Expect: f.raft.State().Clusters["main"].Route.Epoch}})
 }
 

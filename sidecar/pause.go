@@ -37,7 +37,7 @@ func (s *Sidecar) Pause(ctx context.Context, cluster string, r api.PauseRequest)
 	}
 	reply.Replaced = before.Current(now)
 	controllers, err := s.changePause(ctx, cluster, ledger.Command{At: now,
-		DisableRecovery: &ledger.DisableRecovery{Cluster: cluster, Paused: p}})
+		Pause: &ledger.Pause{Cluster: cluster, Paused: p}})
 	if err != nil {
 		return reply, err
 	}
@@ -66,20 +66,20 @@ func (s *Sidecar) fleetTime() time.Time {
 // Resume ends the pause of a cluster, or that of the fleet if the name is empty.
 func (s *Sidecar) Resume(ctx context.Context, cluster string, r api.ResumeRequest) error {
 	if _, err := s.changePause(ctx, cluster, ledger.Command{By: r.By, At: s.fleetTime(),
-		EnableRecovery: &ledger.EnableRecovery{Cluster: cluster}}); err != nil {
+		Resume: &ledger.Resume{Cluster: cluster}}); err != nil {
 		return err
 	}
 	s.log.Info("automatic actions resumed", "cluster", cluster, "by", r.By)
 	return nil
 }
 
-// Takeover ends the observe mode of a cluster.
-func (s *Sidecar) Takeover(ctx context.Context, cluster string, r api.TakeoverRequest) (api.TakeoverReply, error) {
+// Manage ends the observe mode of a cluster.
+func (s *Sidecar) Manage(ctx context.Context, cluster string, r api.ManageRequest) (api.ManageReply, error) {
 	d, err := s.controller(cluster)
 	if err != nil {
-		return api.TakeoverReply{}, err
+		return api.ManageReply{}, err
 	}
-	return d.Takeover(ctx, r)
+	return d.Manage(ctx, r)
 }
 
 // observes says that another tool controls a cluster.
@@ -104,7 +104,7 @@ func (s *Sidecar) changePause(ctx context.Context, cluster string, cmd ledger.Co
 	}
 	res, err := commitFor(ctx, t, cmd)
 	if res.Refused != "" {
-		return nil, &api.RefusedError{Sentence: res.Refused}
+		return nil, &api.RefusedError{Message: res.Refused}
 	}
 	return t.Controllers, err
 }

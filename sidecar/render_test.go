@@ -45,7 +45,7 @@ func (r *fakeRenderer) Fence(context.Context, string) error {
 }
 
 func (r *fakeRenderer) Status() templates.Status {
-	return templates.Status{Destination: "/h.cfg", State: templates.BadCheck, Sentence: "the check refused it",
+	return templates.Status{Destination: "/h.cfg", State: templates.BadCheck, Message: "the check refused it",
 		Output: "line 3"}
 }
 
@@ -114,7 +114,7 @@ func TestARendererIsToldEachEpochOnceAndOnlyUnderALease(t *testing.T) {
 		f.peer.Mu.Lock()
 		defer f.peer.Mu.Unlock()
 		files := f.peer.Heartbeats[len(f.peer.Heartbeats)-1].Files
-		if len(files) != 1 || files[0].Good || files[0].Output != "line 3" || files[0].Node != "n1" {
+		if len(files) != 1 || files[0].Valid || files[0].Output != "line 3" || files[0].Node != "n1" {
 			t.Errorf("the leader hears of the file %+v", files)
 		}
 	})

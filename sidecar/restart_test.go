@@ -80,19 +80,19 @@ func TestARestartedSidecarLeavesItsProxyOpenWhileItsFormerLeaseLasts(t *testing.
 
 func TestOnlyATrueLeaseIsInherited(t *testing.T) {
 	now := lease.Instant{Boot: time.Hour, Mono: time.Hour, Wall: time.Now()}
-	good := lease.Record{Node: "n1", Boot: "b1", Until: now.Boot + time.Second, TTL: 2 * time.Second,
-		Fence: config.Default().Lease.FenceTime.D(), At: lease.Instant{Boot: now.Boot - time.Second,
+	good := lease.Record{Node: "n1", BootID: "b1", UntilBoottimeNs: now.Boot + time.Second, TTLNs: 2 * time.Second,
+		FenceTimeNs: config.Default().Lease.FenceTime.D(), At: lease.Instant{Boot: now.Boot - time.Second,
 			Mono: now.Mono - time.Second, Wall: now.Wall.Add(-time.Second)}}
 	for name, tt := range map[string]struct {
 		change func(*lease.Record)
 		want   time.Duration
 	}{
 		"as it was written":            {func(*lease.Record) {}, time.Second},
-		"over":                         {func(n *lease.Record) { n.Until = now.Boot - 1 }, 0},
-		"of another boot":              {func(n *lease.Record) { n.Boot = "b0" }, 0},
+		"over":                         {func(n *lease.Record) { n.UntilBoottimeNs = now.Boot - 1 }, 0},
+		"of another boot":              {func(n *lease.Record) { n.BootID = "b0" }, 0},
 		"of another node":              {func(n *lease.Record) { n.Node = "n2" }, 0},
-		"longer than a lease":          {func(n *lease.Record) { n.Until += time.Minute }, 0},
-		"the fence time has grown":     {func(n *lease.Record) { n.Fence-- }, 0},
+		"longer than a lease":          {func(n *lease.Record) { n.UntilBoottimeNs += time.Minute }, 0},
+		"the fence time has grown":     {func(n *lease.Record) { n.FenceTimeNs-- }, 0},
 		"a clock jumped since":         {func(n *lease.Record) { n.At.Wall = n.At.Wall.Add(-time.Minute) }, 0},
 		"the host was suspended since": {func(n *lease.Record) { n.At.Mono += time.Minute }, 0},
 		"of a version without a clock": {func(n *lease.Record) { n.At = lease.Instant{} }, 0},

@@ -202,7 +202,7 @@ func openPorts(cfg config.Config, token string, ports *Ports, log *slog.Logger) 
 		if err != nil {
 			return err
 		}
-		ports.Cutoff, err = proxy.NewCutoff(cfg.ProxySQL.WhenHung, cfg.ProxySQL.Admin, log)
+		ports.Cutoff, err = proxy.NewCutoff(cfg.ProxySQL.Fencing, cfg.ProxySQL.Admin, log)
 		if err != nil {
 			return err
 		}

@@ -17,7 +17,7 @@ import (
 // sharingFollower returns a follower in a fleet of three nodes that share three instances.
 func sharingFollower() follower {
 	f := newFollower()
-	f.cfg.Watch = config.Watch{ShareAbove: 2, Primaries: 2, Others: 1}
+	f.cfg.Sharding = config.Sharding{MinInstances: 2, PrimaryObservers: 2, ReplicaObservers: 1}
 	c := f.cfg.Clusters["main"]
 	c.Seeds = []topology.Addr{fake.A, fake.B, "c:3306"}
 	f.cfg.Clusters["main"] = c
@@ -44,7 +44,7 @@ func ownOf(nodes ...string) (list []topology.Addr) {
 func TestASmallFleetIsWatchedAsAWhole(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := sharingFollower()
-		f.cfg.Watch.ShareAbove = 3
+		f.cfg.Sharding.MinInstances = 3
 		after := f.start(t)
 		after(time.Second)
 		if got := f.watched(); len(got) != 3 {

@@ -158,7 +158,7 @@ func (s *Sidecar) nodeClient(name string) leader.NodeClient {
 // describe returns what this node reports about itself in a heartbeat.
 func (s *Sidecar) describe() peer.Heartbeat {
 	return peer.Heartbeat{
-		Version: s.version, Proxies: s.local.States.All(), Files: s.rendering.Files(), Trouble: s.troubles(),
+		Version: s.version, Proxies: s.local.States.All(), Files: s.rendering.Files(), Problems: s.troubles(),
 		LoginFailures: s.tests.LoginFailures(), Notices: append(s.access.notices(), s.webhooks.Notices()...),
 		Acknowledged: s.local.Acknowledged.All(), Index: s.ports.Consensus.State().Index,
 		LedgerVersion: ledger.Version,

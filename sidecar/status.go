@@ -21,7 +21,7 @@ func (s *Sidecar) Status() api.Status {
 	stats := s.ports.Consensus.Stats()
 	state := s.ports.Consensus.State()
 	st := api.Status{
-		Node: s.cfg.Node, Version: s.version, Leader: stats.Leader, Term: stats.Term, Index: state.Index, Taken: time.Now(),
+		Node: s.cfg.Node, Version: s.version, Leader: stats.Leader, Term: stats.Term, Index: state.Index, TakenAt: time.Now(),
 	}
 	for _, p := range stats.Peers {
 		if !p.NonVoter {
@@ -43,12 +43,12 @@ func (s *Sidecar) Status() api.Status {
 		}
 		st.Nodes = append(st.Nodes, ns)
 	}
-	answers := make([]*failover.Answer, len(s.cfg.Clusters))
+	answers := make([]*failover.Availability, len(s.cfg.Clusters))
 	for i, name := range slices.Sorted(maps.Keys(s.cfg.Clusters)) {
 		c := s.clusterStatus(name, state.Clusters[name], t)
-		st.Clusters, answers[i] = append(st.Clusters, c), &c.Answer
+		st.Clusters, answers[i] = append(st.Clusters, c), &c.Availability
 	}
-	st.Answer = failover.FleetAnswer(answers)
+	st.Availability = failover.FleetAvailability(answers)
 	return st
 }
 
@@ -78,16 +78,16 @@ func (s *Sidecar) Fleet(ctx context.Context) api.Fleet {
 		return t.Overview.Fleet(ctx)
 	}
 	st := s.Status()
-	f := api.Fleet{Node: st.Node, Leader: st.Leader, Term: st.Term, Taken: st.Taken, Answer: st.Answer, Nodes: st.Nodes}
+	f := api.Fleet{Node: st.Node, Leader: st.Leader, Term: st.Term, TakenAt: st.TakenAt, Availability: st.Availability, Nodes: st.Nodes}
 	for i := range f.Nodes {
-		f.Nodes[i].Applied, f.Nodes[i].Writer, f.Nodes[i].ProxyState = nil, nil, api.ProxyUnknown
+		f.Nodes[i].AppliedEpochs, f.Nodes[i].WriterModes, f.Nodes[i].ProxyState = nil, nil, api.ProxyUnknown
 	}
 	for i := range st.Clusters {
 		c := &st.Clusters[i]
 		f.Clusters = append(f.Clusters, api.ClusterRow{
 			Name: c.Name, State: c.State, Primary: c.Primary, DataCenter: s.dataCenterOf(c.Name, c.Primary), Epoch: c.Epoch,
 			Last: api.Last(c.Last), Summary: "Not known",
-			Answer: api.ShortAnswer{Possible: c.Answer.Possible, Headline: c.Answer.Headline, Cause: c.Answer.Cause},
+			Availability: api.ShortAvailability{Possible: c.Availability.Possible, Headline: c.Availability.Headline, Cause: c.Availability.Cause},
 		})
 	}
 	return f
@@ -99,7 +99,7 @@ func (s *Sidecar) describeSelf(ns *api.NodeStatus, leader string) {
 	if leader == "" {
 		ns.Role = "candidate"
 	}
-	ns.Trouble, ns.Notices = s.troubles(), s.access.notices()
+	ns.Problems, ns.Notices = s.troubles(), s.access.notices()
 	left := topology.Duration(max(0, s.lease.Left()).Round(time.Millisecond))
 	ns.Lease, ns.Leased = &left, left > 0
 	describeProxies(ns, s.local.States.All())
@@ -108,19 +108,19 @@ func (s *Sidecar) describeSelf(ns *api.NodeStatus, leader string) {
 func describeProxies(ns *api.NodeStatus, proxies map[string]topology.Proxy) {
 	for _, cluster := range slices.Sorted(maps.Keys(proxies)) {
 		p := proxies[cluster]
-		if ns.Applied == nil {
-			ns.Applied, ns.Writer = map[string]uint64{}, map[string]topology.Mode{}
+		if ns.AppliedEpochs == nil {
+			ns.AppliedEpochs, ns.WriterModes = map[string]uint64{}, map[string]topology.Mode{}
 		}
-		ns.Applied[cluster] = p.Epoch
+		ns.AppliedEpochs[cluster] = p.Epoch
 		if p.Mode != "" && !p.Hung && !p.ProcessEnded {
-			ns.Writer[cluster] = p.Mode
+			ns.WriterModes[cluster] = p.Mode
 		}
 		if p.Version != "" {
-			ns.Proxy = p.Version
+			ns.ProxyVersion = p.Version
 		}
 		ns.ProxyFault = cmp.Or(ns.ProxyFault, p.Fault())
 		if p.Error != "" {
-			ns.Trouble = append(ns.Trouble, cluster+": "+p.Error)
+			ns.Problems = append(ns.Problems, cluster+": "+p.Error)
 		}
 	}
 }
@@ -140,12 +140,12 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 		cs.State = failover.StateUnknown
 		cs.Writes = failover.Writes{Possible: failover.WritesUnknown, Cause: s.cfg.Node +
 			" does not lead and did not reach the leader."}
-		cs.Sentence = name + ": " + cs.Writes.Cause
+		cs.Message = name + ": " + cs.Writes.Cause
 		c.Snapshot.Instances = s.seen(name, now)
 	} else {
 		v := t.Controllers[name].LastVerdict()
 		c = t.Controllers[name].WithHeartbeats(t.Controllers[name].CaseOf(nil))
-		cs.Sentence, cs.Refusals, cs.Activity = v.Decision.Sentence, v.Decision.Refusals, v.Decision.Activity
+		cs.Message, cs.Refusals, cs.Activity = v.Decision.Message, v.Decision.Refusals, v.Decision.Activity
 		cs.Findings = append(cs.Findings, v.Findings...)
 		cs.State, cs.Writes, cs.FailoverBlockers = v.State, v.Writes, append(cs.FailoverBlockers, v.Blockers...)
 		cs.Downtimes, warnings = running(c.Downtime, now), v.Warnings
@@ -155,11 +155,11 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 	if cs.Recovery != nil {
 		open = &cs.Recovery.Intent
 	}
-	cs.Answer = failover.AnswerOf(name, cs.Writes, cs.Activity, open)
-	cs.Answer.Warnings = warnings
+	cs.Availability = failover.AvailabilityOf(name, cs.Writes, cs.Activity, open)
+	cs.Availability.Warnings = warnings
 	for _, inst := range c.Snapshot.Instances {
 		is := instanceStatus(inst, cl.Route, now)
-		is.Reads, is.Lag = failover.GetsReads(&c, inst.Addr), failover.LagOf(&c, &inst)
+		is.ServesReads, is.Lag = failover.GetsReads(&c, inst.Addr), failover.LagOf(&c, &inst)
 		is.DataCenter = s.dataCenterOf(name, inst.Addr)
 		cs.Instances = append(cs.Instances, is)
 	}
@@ -176,7 +176,7 @@ func (s *Sidecar) dataCenterOf(cluster string, a topology.Addr) string {
 func (s *Sidecar) seen(cluster string, now time.Time) []topology.Instance {
 	known, detection := s.observer.Instances(cluster), s.cfg.Clusters[cluster].Policy.Detection
 	return topology.Merge(now, known, []string{s.cfg.Node}, s.observer.Views(known),
-		topology.MergeOptions{Fresh: detection.Fresh, Timeouts: detection.Timeouts})
+		topology.MergeOptions{Fresh: detection.MaxAge, Timeouts: detection.FailureThreshold})
 }
 
 // Topology returns the combined views of all sidecars if this node is the leader. On a follower it
@@ -186,8 +186,8 @@ func (s *Sidecar) Topology(cluster string) (snapshot topology.Snapshot, alone bo
 	if errors.Is(err, api.ErrNotLeader) {
 		now, cl := time.Now(), s.ports.Consensus.State().Clusters[cluster]
 		route := cl.Route
-		route.Cluster, route.Instances = cluster, cl.Known
-		return topology.Snapshot{Cluster: cluster, Taken: now, Observers: []string{s.cfg.Node}, Route: route,
+		route.Cluster, route.Instances = cluster, cl.Instances
+		return topology.Snapshot{Cluster: cluster, TakenAt: now, Observers: []string{s.cfg.Node}, Route: route,
 			Instances: s.seen(cluster, now)}, true, nil
 	}
 	if err != nil {
@@ -214,7 +214,7 @@ func running(list []failover.Downtime, now time.Time) []failover.Downtime {
 
 func instanceStatus(inst topology.Instance, route topology.Route, now time.Time) api.InstanceStatus {
 	is := api.InstanceStatus{
-		Addr: inst.Addr, Reach: inst.Reach, Role: "unknown", Watchers: watchersOf(inst.Views, now),
+		Addr: inst.Addr, Reach: inst.Reach, Role: "unknown", Observers: watchersOf(inst.Views, now),
 	}
 	if inst.Addr == route.Writer {
 		is.Role = "primary"
@@ -224,7 +224,7 @@ func instanceStatus(inst topology.Instance, route topology.Route, now time.Time)
 		return is
 	}
 	is.ReadOnly, is.Version, is.Executed = !state.Writable(), state.Version, state.Executed.String()
-	is.Read = since(inst.ReadAt, now)
+	is.ReadingAge = since(inst.ReadAt, now)
 	src := state.Source()
 	switch {
 	case is.Role == "primary":
@@ -240,11 +240,11 @@ func instanceStatus(inst topology.Instance, route topology.Route, now time.Time)
 }
 
 // watchersOf returns the sidecars with fresh views of an instance. The views are sorted already.
-func watchersOf(views []topology.View, now time.Time) []api.Watcher {
-	list := []api.Watcher{}
+func watchersOf(views []topology.View, now time.Time) []api.Observer {
+	list := []api.Observer{}
 	for _, v := range views {
 		if v.Reach != topology.Unknown {
-			list = append(list, api.Watcher{Node: v.Observer, Age: *since(v.At, now), Reach: v.Reach})
+			list = append(list, api.Observer{Node: v.Observer, Age: *since(v.At, now), Reach: v.Reach})
 		}
 	}
 	return list

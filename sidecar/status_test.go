@@ -24,7 +24,7 @@ func TestTheStatusOfSharedInstances(t *testing.T) {
 		f.raft.LeaderName = "n1"
 		f.cfg.Nodes = []config.Node{{Name: "n1", API: "n1:1", Witness: true}, {Name: "n2", API: "n2:1", Witness: true},
 			{Name: "n3", API: "n3:1", Witness: true}}
-		f.cfg.Watch = config.Watch{ShareAbove: 1, Primaries: 2, Others: 1}
+		f.cfg.Sharding = config.Sharding{MinInstances: 1, PrimaryObservers: 2, ReplicaObservers: 1}
 		f.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main",
 			Addrs: []topology.Addr{fake.A, fake.B, fake.C}}})
 		f.raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A,
@@ -32,7 +32,7 @@ func TestTheStatusOfSharedInstances(t *testing.T) {
 		f.observer.Sharing.Store(true)
 		evidence := f.lead().Evidence
 		for _, node := range []string{"n2", "n3"} {
-			h := peer.Heartbeat{Node: node, Seq: 1, Started: f.started, Shares: "all"}
+			h := peer.Heartbeat{Node: node, Seq: 1, Started: f.started, ProbeGroup: "all"}
 			for _, a := range []topology.Addr{fake.A, fake.B} {
 				h.Views = append(h.Views, peer.Age(fake.HealthyView(node, a, fake.A, time.Now()), time.Now()))
 			}
@@ -42,33 +42,33 @@ func TestTheStatusOfSharedInstances(t *testing.T) {
 		then := time.Now()
 		fake.AdvanceTime(200 * time.Millisecond)
 		evidence.Add(peer.Heartbeat{
-			Node: "n3", Seq: 2, Since: 1, Started: f.started, Shares: "all",
+			Node: "n3", Seq: 2, Since: 1, Started: f.started, ProbeGroup: "all",
 			Unchanged: []peer.UnchangedView{{Instance: fake.A, Age: time.Since(then)}},
 		}, time.Now())
 
 		st := f.Status()
-		if n := st.Nodes[1]; n.Name != "n2" || !n.Shares {
+		if n := st.Nodes[1]; n.Name != "n2" || !n.Sharded {
 			t.Errorf("n2 watches a share, the status says %+v", n)
 		}
 		half, tick := topology.Duration(500*time.Millisecond), topology.Duration(200*time.Millisecond)
 		type seen struct {
 			Read     *topology.Duration
-			Watchers []api.Watcher
+			Watchers []api.Observer
 		}
 		want := []seen{
-			{&half, []api.Watcher{{Node: "n2", Age: half, Reach: topology.Answered}, {Node: "n3", Age: tick, Reach: topology.Answered}}},
-			{&half, []api.Watcher{{Node: "n2", Age: half, Reach: topology.Answered}, {Node: "n3", Age: half, Reach: topology.Answered}}},
-			{nil, []api.Watcher{}},
+			{&half, []api.Observer{{Node: "n2", Age: half, Reach: topology.Answered}, {Node: "n3", Age: tick, Reach: topology.Answered}}},
+			{&half, []api.Observer{{Node: "n2", Age: half, Reach: topology.Answered}, {Node: "n3", Age: half, Reach: topology.Answered}}},
+			{nil, []api.Observer{}},
 		}
 		for n, i := range st.Clusters[0].Instances {
-			if diff := cmp.Diff(want[n], seen{i.Read, i.Watchers}); diff != "" {
+			if diff := cmp.Diff(want[n], seen{i.ReadingAge, i.Observers}); diff != "" {
 				t.Errorf("%s is watched otherwise (-want +got):\n%s", i.Addr, diff)
 			}
 		}
 
-		fake.AdvanceTime(f.cfg.Clusters["main"].Policy.Detection.Fresh.D())
-		if i := f.Status().Clusters[0].Instances[0]; len(i.Watchers) > 0 || i.Read == nil {
-			t.Errorf("nobody has looked at %s for long, the status says %+v, read %v ago", i.Addr, i.Watchers, i.Read)
+		fake.AdvanceTime(f.cfg.Clusters["main"].Policy.Detection.MaxAge.D())
+		if i := f.Status().Clusters[0].Instances[0]; len(i.Observers) > 0 || i.ReadingAge == nil {
+			t.Errorf("nobody has looked at %s for long, the status says %+v, read %v ago", i.Addr, i.Observers, i.ReadingAge)
 		}
 	})
 }

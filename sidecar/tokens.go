@@ -41,7 +41,7 @@ func (s *Sidecar) changeTokens(ctx context.Context, what string, cmd ledger.Comm
 	case res.Rule == ledger.RuleUnknown:
 		return fmt.Errorf("%w: %s", api.ErrNotFound, res.Refused)
 	case res.Refused != "":
-		return &api.RefusedError{Sentence: res.Refused}
+		return &api.RefusedError{Message: res.Refused}
 	case err != nil:
 		return fmt.Errorf("%s: %w", what, err)
 	}

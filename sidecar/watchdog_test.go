@@ -46,16 +46,16 @@ func TestTheLeaseFilePromisesNoMoreThanTheHolderHas(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if left := f.lease.Left(); n.Until-clock().Boot > left {
-				t.Fatalf("the file says %s, the holder has %s", n.Until-clock().Boot, left)
+			if left := f.lease.Left(); n.UntilBoottimeNs-clock().Boot > left {
+				t.Fatalf("the file says %s, the holder has %s", n.UntilBoottimeNs-clock().Boot, left)
 			}
-			if n.Until < last.Until || n.Writers["main"] != 10 || n.Node != "n1" {
+			if n.UntilBoottimeNs < last.UntilBoottimeNs || n.WriterHostgroups["main"] != 10 || n.Node != "n1" {
 				t.Fatalf("%+v after %+v", n, last)
 			}
 			last = n
 		}
-		if left := f.lease.Left(); left-(last.Until-clock().Boot) > f.cfg.Lease.Heartbeat.D()+210*time.Millisecond {
-			t.Errorf("the file lags behind: %s of %s", last.Until-clock().Boot, left)
+		if left := f.lease.Left(); left-(last.UntilBoottimeNs-clock().Boot) > f.cfg.Lease.Heartbeat.D()+210*time.Millisecond {
+			t.Errorf("the file lags behind: %s of %s", last.UntilBoottimeNs-clock().Boot, left)
 		}
 		stop()
 		<-done

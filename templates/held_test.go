@@ -38,8 +38,8 @@ func TestAClusterThatIsLeftOut(t *testing.T) {
 		m["mysql/master/portless/haproxy/writer_port"], m["mysql/master/portless/haproxy/reader_port"] = "7000", "7001"
 	})
 	s := b.awaits(templates.RouteMismatch)
-	if !strings.Contains(s.Sentence, "no longer has cluster main") || !strings.Contains(b.file(), two) {
-		t.Errorf("it says %s", s.Sentence)
+	if !strings.Contains(s.Message, "no longer has cluster main") || !strings.Contains(b.file(), two) {
+		t.Errorf("it says %s", s.Message)
 	}
 }
 
@@ -60,9 +60,9 @@ func TestAnOlderFileAfterARestart(t *testing.T) {
 			})
 			b.run()
 			s := b.awaits(templates.RouteMismatch)
-			if !strings.Contains(s.Sentence, test.want) || !strings.Contains(s.Sentence, "delete the file") ||
+			if !strings.Contains(s.Message, test.want) || !strings.Contains(s.Message, "delete the file") ||
 				!strings.Contains(b.file(), two) {
-				t.Errorf("it says %s, and the file is\n%s", s.Sentence, b.file())
+				t.Errorf("it says %s, and the file is\n%s", s.Message, b.file())
 			}
 			must(t, os.Remove(b.cfg.Destination))
 			b.awaits(templates.Rendered)
@@ -83,9 +83,9 @@ func TestConsulAheadOfTheLedger(t *testing.T) {
 	b.switchTo(templates.Assignment{Cluster: "main", Epoch: 42, Writer: "10.0.0.1:3306"})
 	b.kv.set("mysql/master/main/remora", document("main", 44, "open", "10.0.0.3:3306"))
 	s := b.awaits(templates.RouteMismatch)
-	if !strings.Contains(s.Sentence, "10.0.0.3:3306 at epoch 44") ||
-		!strings.Contains(s.Sentence, "10.0.0.1:3306 at epoch 42 is committed") || !strings.Contains(b.file(), one) {
-		t.Errorf("it says %s", s.Sentence)
+	if !strings.Contains(s.Message, "10.0.0.3:3306 at epoch 44") ||
+		!strings.Contains(s.Message, "10.0.0.1:3306 at epoch 42 is committed") || !strings.Contains(b.file(), one) {
+		t.Errorf("it says %s", s.Message)
 	}
 	b.switchTo(templates.Assignment{Cluster: "main", Epoch: 44, Writer: "10.0.0.3:3306"})
 	b.contains("writer 10.0.0.3:3306")
@@ -144,13 +144,13 @@ func TestFrozenConsul(t *testing.T) {
 	b.kv.setFrozen(true)
 	b.switchTo(main43())
 	s := b.awaits(templates.NoConsul)
-	if !strings.Contains(s.Sentence, "10.0.0.2:3306 at epoch 43 is committed, the file has 10.0.0.1:3306 at epoch 42") {
-		t.Errorf("it says %s", s.Sentence)
+	if !strings.Contains(s.Message, "10.0.0.2:3306 at epoch 43 is committed, the file has 10.0.0.1:3306 at epoch 42") {
+		t.Errorf("it says %s", s.Message)
 	}
 	b.until("the frozen Consul to be noticed", func() (bool, string) {
 		s := b.runner.Status()
-		return s.State == templates.NoConsul && strings.Contains(s.Sentence, "has not answered") &&
-			strings.Contains(s.Sentence, "epoch 43 is committed"), s.Sentence
+		return s.State == templates.NoConsul && strings.Contains(s.Message, "has not answered") &&
+			strings.Contains(s.Message, "epoch 43 is committed"), s.Message
 	})
 	b.kv.change(func(m map[string]string) {
 		b.kv.frozen = false

@@ -24,8 +24,8 @@ func TestReloadsWithAMissingSocket(t *testing.T) {
 	b.cfg.Socket = filepath.Join(dir, "socket")
 	b.run()
 	s := b.awaits(templates.NotReloaded)
-	if !strings.Contains(s.Sentence, "socket") {
-		t.Errorf("it says %s", s.Sentence)
+	if !strings.Contains(s.Message, "socket") {
+		t.Errorf("it says %s", s.Message)
 	}
 	begun := b.kv.sessions()
 	b.until("some more tries", func() (bool, string) { return b.kv.sessions() >= begun+15, "" })

@@ -62,7 +62,7 @@ func New(cfg Config) (*Runner, error) {
 	}
 	r.cfg.Destination = dest
 	r.secret.Store(new(string))
-	r.status = Status{Destination: dest, State: Waiting, Sentence: "Consul has not answered yet", Since: time.Now()}
+	r.status = Status{Destination: dest, State: Waiting, Message: "Consul has not answered yet", Since: time.Now()}
 	return r, nil
 }
 
@@ -107,7 +107,7 @@ func (r *Runner) Once(ctx context.Context) error {
 		async.Sleep(ctx, firstDelay)
 	}
 	if s := r.Status(); s.State != Rendered {
-		err := fmt.Errorf("%s: %s", s.Destination, s.Sentence)
+		err := fmt.Errorf("%s: %s", s.Destination, s.Message)
 		if s.Output != "" {
 			err = fmt.Errorf("%w\n%s", err, s.Output)
 		}
@@ -220,13 +220,13 @@ func (r *Runner) observe(m *manager.Runner) State {
 		switch {
 		case errors.As(e.Error, &f):
 			state = f.state
-			r.set(Status{State: f.state, Sentence: f.Error(), Output: f.output})
+			r.set(Status{State: f.state, Message: f.Error(), Output: f.output})
 		case e.Error != nil:
 			state = BadTemplate
 			r.fail(state, fmt.Errorf("the template failed: %w; the old file stays", e.Error))
 		case e.WouldRender:
 			state = Rendered
-			r.set(Status{State: state, Sentence: "the file matches Consul", File: Assignments(e.Contents)})
+			r.set(Status{State: state, Message: "the file matches Consul", File: Assignments(e.Contents)})
 		case e.UnwatchedDeps.Len() == 0 && e.MissingDeps.Len() > 0:
 			state = NoData
 			r.fail(state, fmt.Errorf("no key in Consul for %s, or the token may not read it; the file stays as it is",
@@ -250,7 +250,7 @@ func (r *Runner) render(ctx context.Context, contents []byte) error {
 }
 
 func (r *Runner) fail(state State, err error) {
-	r.set(Status{State: state, Sentence: err.Error()})
+	r.set(Status{State: state, Message: err.Error()})
 }
 
 // set stores a new status and logs it if it has changed.
@@ -259,7 +259,7 @@ func (r *Runner) set(s Status) {
 	defer r.reporting.Unlock()
 	r.mu.Lock()
 	s.Destination, s.Since = r.cfg.Destination, time.Now()
-	s.Sentence, s.Output = phrase.Clip(redact(s.Sentence, r.token()), sentenceLimit), redact(s.Output, r.token())
+	s.Message, s.Output = phrase.Clip(redact(s.Message, r.token()), sentenceLimit), redact(s.Output, r.token())
 	if s.State != Rendered {
 		s.File = r.status.File
 	}
@@ -274,7 +274,7 @@ func (r *Runner) set(s Status) {
 	if s.Good() {
 		r.cfg.Log.Info("template state changed", "file", s.Destination, "state", s.State)
 	} else {
-		r.cfg.Log.Warn("template state changed", "file", s.Destination, "state", s.State, "error", s.Sentence,
+		r.cfg.Log.Warn("template state changed", "file", s.Destination, "state", s.State, "error", s.Message,
 			"output", s.Output)
 	}
 }

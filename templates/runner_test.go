@@ -38,8 +38,8 @@ func TestFollowsConsul(t *testing.T) {
 	b.cfg.Permissions = 0o600
 	b.run()
 	s := b.awaits(templates.NoData)
-	if !strings.Contains(s.Sentence, "mysql/master") {
-		t.Errorf("it does not say where it looked: %s", s.Sentence)
+	if !strings.Contains(s.Message, "mysql/master") {
+		t.Errorf("it does not say where it looked: %s", s.Message)
 	}
 	b.kv.set("mysql/master/main/remora", first())
 	b.contains(one)
@@ -88,7 +88,7 @@ func TestConsulComesAndGoes(t *testing.T) {
 	b.awaits(templates.Rendered)
 	b.kv.setAway(true)
 	s := b.awaits(templates.NoConsul)
-	if !strings.Contains(s.Sentence, "No cluster leader") || len(s.File) != 1 {
+	if !strings.Contains(s.Message, "No cluster leader") || len(s.File) != 1 {
 		t.Errorf("the status is %+v", s)
 	}
 	// Consul has lost its data and its index starts again.
@@ -121,8 +121,8 @@ func TestDenied(t *testing.T) {
 	b := newBench(t)
 	b.cfg.Consul.Token = "wrong" + token
 	b.run()
-	if s := b.awaits(templates.NoConsul); strings.Contains(s.Sentence, token) || !strings.Contains(s.Sentence, "403") {
-		t.Errorf("it says %s", s.Sentence)
+	if s := b.awaits(templates.NoConsul); strings.Contains(s.Message, token) || !strings.Contains(s.Message, "403") {
+		t.Errorf("it says %s", s.Message)
 	}
 }
 
@@ -142,8 +142,8 @@ func TestBadTemplate(t *testing.T) {
 			}
 			b.kv.set("mysql/master/main/remora", first())
 			b.run()
-			if s := b.awaits(templates.BadTemplate); !strings.Contains(s.Sentence, "template") {
-				t.Errorf("it says %s", s.Sentence)
+			if s := b.awaits(templates.BadTemplate); !strings.Contains(s.Message, "template") {
+				t.Errorf("it says %s", s.Message)
 			}
 			if b.file() != "old" {
 				t.Errorf("the old file became %s", b.file())
@@ -166,7 +166,7 @@ func TestFailingCheck(t *testing.T) {
 		[]byte(`grep -c writer "$1"; test "$1" = "$REMORA_FILE"; echo "line 7: not good" >&2; exit 3`), 0o600))
 	b.kv.set("mysql/master/main/remora", second())
 	s := b.awaits(templates.BadCheck)
-	if !strings.Contains(s.Sentence, "exit status 3") || !strings.Contains(s.Output, "line 7: not good") {
+	if !strings.Contains(s.Message, "exit status 3") || !strings.Contains(s.Output, "line 7: not good") {
 		t.Errorf("the finding is %+v", s)
 	}
 	if !strings.Contains(b.file(), one) {
@@ -186,8 +186,8 @@ func TestHangingReload(t *testing.T) {
 	b.kv.set("mysql/master/main/remora", first())
 	b.run()
 	s := b.awaits(templates.NotReloaded)
-	if !strings.Contains(s.Sentence, "longer than 200ms") || len(s.Output) < 4000 || len(s.Output) > 5000 {
-		t.Errorf("the finding is %s, with %d bytes of output", s.Sentence, len(s.Output))
+	if !strings.Contains(s.Message, "longer than 200ms") || len(s.Output) < 4000 || len(s.Output) > 5000 {
+		t.Errorf("the finding is %s, with %d bytes of output", s.Message, len(s.Output))
 	}
 	text, err := os.ReadFile(pid)
 	must(t, err)
@@ -229,8 +229,8 @@ func TestUnwritableDestination(t *testing.T) {
 	b.cfg.Destination = filepath.Join(dir, "haproxy.cfg")
 	b.kv.set("mysql/master/main/remora", first())
 	b.run()
-	if s := b.awaits(templates.NotWritten); !strings.Contains(s.Sentence, dir) {
-		t.Errorf("it says %s", s.Sentence)
+	if s := b.awaits(templates.NotWritten); !strings.Contains(s.Message, dir) {
+		t.Errorf("it says %s", s.Message)
 	}
 	must(t, os.Mkdir(dir, 0o700))
 	b.contains(one)
@@ -244,13 +244,13 @@ func TestHoldsBackWhatIsOlder(t *testing.T) {
 	b.contains(one)
 	must(t, b.runner.Switch(b.ctx, templates.Assignment{Cluster: "main", Epoch: 43, Writer: "10.0.0.2:3306"}))
 	b.kv.set("mysql/master/main/remora", document("main", 42, "open", "10.0.0.9:3306"))
-	if s := b.awaits(templates.RouteMismatch); !strings.Contains(s.Sentence, "10.0.0.2:3306 at epoch 43 is committed") {
-		t.Errorf("it says %s", s.Sentence)
+	if s := b.awaits(templates.RouteMismatch); !strings.Contains(s.Message, "10.0.0.2:3306 at epoch 43 is committed") {
+		t.Errorf("it says %s", s.Message)
 	}
 	b.kv.set("mysql/master/main/remora", "garbage")
 	b.until("the garbage", func() (bool, string) {
 		s := b.runner.Status()
-		return s.State == templates.RouteMismatch && strings.Contains(s.Sentence, "no writer at epoch 0"), s.Sentence
+		return s.State == templates.RouteMismatch && strings.Contains(s.Message, "no writer at epoch 0"), s.Message
 	})
 	if !strings.Contains(b.file(), one) {
 		t.Errorf("the old file is gone:\n%s", b.file())
@@ -274,8 +274,8 @@ func TestHoldsBackAFileWithoutClusters(t *testing.T) {
 		m["mysql/master/other/haproxy/writer_port"] = "7000"
 	})
 	s := b.awaits(templates.RouteMismatch)
-	if !strings.Contains(s.Sentence, "no cluster at all") || !strings.Contains(b.file(), one) {
-		t.Errorf("it says %s, and the file is\n%s", s.Sentence, b.file())
+	if !strings.Contains(s.Message, "no cluster at all") || !strings.Contains(b.file(), one) {
+		t.Errorf("it says %s, and the file is\n%s", s.Message, b.file())
 	}
 	must(t, os.Remove(b.cfg.Destination))
 	b.contains("cluster other has no ports")
@@ -365,9 +365,9 @@ func TestSentencesAreBoundAndRedacted(t *testing.T) {
 	b.cfg.Check = []string{"/bin/sh", "-c", "exit 1", strings.Repeat("ü", 400), token, strings.Repeat("x", 5000)}
 	b.run()
 	s := b.awaits(templates.BadCheck)
-	n := utf8.RuneCountInString(s.Sentence)
-	if n > 501 || strings.Contains(s.Sentence, token) || !strings.Contains(s.Sentence, "***") {
-		t.Errorf("%d characters: %s", n, s.Sentence)
+	n := utf8.RuneCountInString(s.Message)
+	if n > 501 || strings.Contains(s.Message, token) || !strings.Contains(s.Message, "***") {
+		t.Errorf("%d characters: %s", n, s.Message)
 	}
 }
 

@@ -31,8 +31,8 @@ const sentenceLimit = 500 // in characters
 type Status struct {
 	Destination string
 	State       State
-	// Sentence describes the state for people, in at most 500 characters.
-	Sentence string
+	// Message describes the state for people, in at most 500 characters.
+	Message string
 	// Output is the output of the failed command, in at most 4 KiB.
 	Output string
 	// Since is when the state began.
@@ -45,7 +45,7 @@ type Status struct {
 func (s Status) Good() bool { return s.State == Rendered || s.State == Waiting }
 
 func (s Status) same(o Status) bool {
-	return s.State == o.State && s.Sentence == o.Sentence && s.Output == o.Output && slices.Equal(s.File, o.File)
+	return s.State == o.State && s.Message == o.Message && s.Output == o.Output && slices.Equal(s.File, o.File)
 }
 
 // failure is an error with its state.

@@ -25,7 +25,7 @@ func TestAPauseOfTheFleetEndsForAllClusters(t *testing.T) {
 func TestAClusterWithTwoPausesShowsBoth(t *testing.T) {
 	s := allHealthy()
 	c := s.clusters["analytics"]
-	c.State, c.Paused.Also = failover.StateWriterDown, &failover.Paused{By: "ann", Reason: "new switch", Fleet: true}
+	c.State, c.Paused.Other = failover.StateWriterDown, &failover.Paused{By: "ann", Reason: "new switch", Fleet: true}
 	s.clusters["analytics"] = c
 	m := serve(t, s)
 	p := open(t, m, "/ui/clusters/analytics", desktop)
@@ -43,8 +43,8 @@ func TestAClusterWithTwoPausesShowsBoth(t *testing.T) {
 
 func TestForceOverridesTheRefusalsThatPermitIt(t *testing.T) {
 	s := partly()
-	s.refusals = []failover.Refusal{{Rule: "proxies", Sentence: "the proxy of node3 is behind, at epoch 117 of 119",
-		Change: "run `remora status`", Overridable: true}}
+	s.refusals = []failover.Refusal{{Rule: "proxies", Message: "the proxy of node3 is behind, at epoch 117 of 119",
+		Remedy: "run `remora status`", Overridable: true}}
 	m := serve(t, s)
 	p := open(t, m, "/ui/clusters/orders", desktop)
 	p.click("Switch over")
@@ -64,7 +64,7 @@ func TestARejoinDoesNotChooseWhatHappensToTransactions(t *testing.T) {
 		c := s.clusters["orders"]
 		c.Instances[0].Reach = "up"
 		c.Findings = []failover.Finding{{Code: code, Instance: "db1:3306", Priority: 3,
-			Sentence: "db1:3306 has 3 transactions that primary db2:3306 does not have: 0-1-105"}}
+			Message: "db1:3306 has 3 transactions that primary db2:3306 does not have: 0-1-105"}}
 		s.clusters["orders"] = c
 		p := open(t, serve(t, s), "/ui/clusters/orders", desktop)
 		p.click("Rejoin db1:3306")

@@ -19,7 +19,7 @@ func TestOnlyTheFirstClauseOfAFindingIsBold(t *testing.T) {
 	s := partly()
 	c := s.clusters["orders"]
 	c.Findings = []failover.Finding{{Code: "OldPrimaryDiverged", Instance: "db1:3306", Priority: 3,
-		Sentence: "db1:3306 has 2 transactions of its own: 0-1-88411, 0-1-88412; run `remora rejoin: x`"}}
+		Message: "db1:3306 has 2 transactions of its own: 0-1-88411, 0-1-88412; run `remora rejoin: x`"}}
 	s.clusters["orders"] = c
 	p := open(t, serve(t, s), "/ui/clusters/orders", desktop)
 	p.sees("db1:3306 has 2 transactions of its own: 0-1-88411")
@@ -187,7 +187,7 @@ func TestTheDoctorCountsEachProblemOnce(t *testing.T) {
 	s := allHealthy()
 	for _, server := range []topology.Addr{"cat2:3306", "cat3:3306"} { // sync_binlog is 0 there too
 		f := s.report.Findings[1]
-		f.Where, f.Advice.On = string(server), string(server)
+		f.Location, f.Advice.Target = string(server), string(server)
 		s.report.Findings = append(s.report.Findings, f)
 	}
 	p := open(t, serve(t, s), "/ui/doctor", desktop)
@@ -255,15 +255,15 @@ func TestTheRecordOfARecoveryFindsItsCluster(t *testing.T) {
 	s.recoveries[0].Intent.ID, s.recoveries[0].Intent.Request = "orders-16.2", "new-disks"
 	m := serve(t, s)
 	for _, id := range []string{"orders-16.2", "new-disks"} {
-		open(t, m, "/ui/recoveries/"+id, desktop).sees(s.clusters["orders"].Answer.Headline, "Writes stopped for")
+		open(t, m, "/ui/recoveries/"+id, desktop).sees(s.clusters["orders"].Availability.Headline, "Writes stopped for")
 	}
 }
 
 func TestARefusedFailoverIsNotAnnounced(t *testing.T) {
 	s := partly()
 	c := s.clusters["orders"]
-	c.Findings = []failover.Finding{{Code: "DeadMaster", Priority: 1, Sentence: "dead", Recovery: failover.KindFailover}}
-	c.Refusals = []failover.Refusal{{Rule: "anti_flap", Sentence: "too soon", Change: "run `remora ack orders`"}}
+	c.Findings = []failover.Finding{{Code: "DeadMaster", Priority: 1, Message: "dead", Recovery: failover.KindFailover}}
+	c.Refusals = []failover.Refusal{{Rule: "anti_flap", Message: "too soon", Remedy: "run `remora ack orders`"}}
 	s.clusters["orders"] = c
 	open(t, serve(t, s), "/ui/clusters/orders", desktop).sees("Remora starts no failover now.")
 }

@@ -186,9 +186,9 @@ func (m *mock) change(w http.ResponseWriter, r *http.Request) {
 		write(
 			w,
 			http.StatusOK,
-			map[string]any{"plan": []failover.Step{{Do: failover.Repoint, Why: "db1:3306 follows primary db2:3306 again"}}},
+			map[string]any{"plan": []failover.Step{{Act: failover.Repoint, Reason: "db1:3306 follows primary db2:3306 again"}}},
 		)
-	case strings.HasSuffix(path, "/takeover"):
+	case strings.HasSuffix(path, "/manage"):
 		write(
 			w,
 			http.StatusOK,
@@ -210,20 +210,20 @@ func dryRun(request map[string]any) any {
 		"decision": map[string]any{
 			"sentence": "orders: switching over", "intent": map[string]string{"from": "db2:3306", "to": to},
 			"candidates": []failover.Candidate{
-				{Addr: "db3:3306", Fit: true, Rank: []string{"same data centre", "lag 0s"}},
-				{Addr: "db1:3306", Fit: true, Rank: []string{"other data centre", "lag 0s"}},
+				{Addr: "db3:3306", Eligible: true, Rank: []string{"same data centre", "lag 0s"}},
+				{Addr: "db1:3306", Eligible: true, Rank: []string{"other data centre", "lag 0s"}},
 				{
 					Addr: "db4:3306",
 					Refusals: []failover.Refusal{
-						{Rule: "lag", Sentence: "db4:3306 lags by 4.2s, more than 1s", Change: "wait until it has caught up"},
+						{Rule: "lag", Message: "db4:3306 lags by 4.2s, more than 1s", Remedy: "wait until it has caught up"},
 					},
 				},
 			},
-			"checks": []failover.Check{{Name: "primary reachable", OK: true, Sentence: "primary db2:3306 was read 61ms ago"},
-				{Name: "lag", OK: true, Sentence: to + " has applied everything"}},
+			"checks": []failover.Check{{Name: "primary reachable", OK: true, Message: "primary db2:3306 was read 61ms ago"},
+				{Name: "lag", OK: true, Message: to + " has applied everything"}},
 		},
-		"plan": []failover.Stage{{{Do: failover.CloseProxies, Why: "the proxies pause writes"}},
-			{{Do: failover.Promote, Target: "db3:3306", Why: to + " becomes the primary"}}},
+		"plan": []failover.Stage{{{Act: failover.CloseProxies, Reason: "the proxies pause writes"}},
+			{{Act: failover.Promote, Target: "db3:3306", Reason: to + " becomes the primary"}}},
 	}
 	if dry, _ := request["dry_run"].(bool); !dry {
 		reply["recovery"] = "orders-16"

@@ -50,8 +50,8 @@ func pastFailover() api.RecoveryRecord {
 		},
 		Outcome:        failover.Succeeded,
 		To:             "db2:3306",
-		Routed:         at(781),
-		Ended:          at(1074),
+		RoutedAt:       at(781),
+		EndedAt:        at(1074),
 		WritesHeldAt:   at(460),
 		WritesOpenedAt: at(900),
 		Steps: []failover.StepResult{
@@ -59,32 +59,32 @@ func pastFailover() api.RecoveryRecord {
 				460,
 				18,
 				failover.Step{
-					Do:   failover.CloseProxies,
-					Mode: topology.Fenced,
-					Why:  "a proxy may still send writes to db1:3306",
+					Act:    failover.CloseProxies,
+					Mode:   topology.Fenced,
+					Reason: "a proxy may still send writes to db1:3306",
 				},
 			),
 			step(
 				460,
 				31,
 				failover.Step{
-					Do:     failover.StopReceiving,
+					Act:    failover.StopReceiving,
 					Target: "db2:3306",
 					Source: "db1:3306",
-					Why:    "it acknowledges nothing more",
+					Reason: "it acknowledges nothing more",
 				},
 			),
 			step(
 				491,
 				164,
-				failover.Step{Do: failover.Drain, Target: "db2:3306", Why: "db2:3306 applies all that it received"},
+				failover.Step{Act: failover.Drain, Target: "db2:3306", Reason: "db2:3306 applies all that it received"},
 			),
-			step(655, 31, failover.Step{Do: failover.Promote, Target: "db2:3306", Why: "db2:3306 becomes the primary"}),
-			step(760, 21, failover.Step{Do: failover.CommitRoute, Target: "db2:3306", Why: "proxies send writes to it"}),
+			step(655, 31, failover.Step{Act: failover.Promote, Target: "db2:3306", Reason: "db2:3306 becomes the primary"}),
+			step(760, 21, failover.Step{Act: failover.CommitRoute, Target: "db2:3306", Reason: "proxies send writes to it"}),
 			step(
 				900,
 				174,
-				failover.Step{Do: failover.Repoint, Target: "db4:3306", Source: "db2:3306", Why: "it follows the new primary"},
+				failover.Step{Act: failover.Repoint, Target: "db4:3306", Source: "db2:3306", Reason: "it follows the new primary"},
 			),
 		},
 		Hooks: []failover.HookResult{{Hook: "after_failover", Number: 1, Command: "notify.sh", Started: at(1100),
@@ -98,7 +98,7 @@ func pastSwitchover() api.RecoveryRecord {
 	r.Intent = failover.Intent{ID: "orders-15", Cluster: "orders", Kind: failover.KindSwitchover, From: "db3:3306",
 		To: "db1:3306", By: "ana (token ops)", Reason: "ana asked for it: new disks", At: r.Intent.At}
 	r.To, r.Hooks = "db1:3306", nil
-	for _, t := range []*time.Time{&r.Intent.At, &r.Routed, &r.Ended, &r.WritesHeldAt, &r.WritesOpenedAt} {
+	for _, t := range []*time.Time{&r.Intent.At, &r.RoutedAt, &r.EndedAt, &r.WritesHeldAt, &r.WritesOpenedAt} {
 		*t = t.AddDate(0, 0, -18)
 	}
 	for i := range r.Steps {
@@ -112,20 +112,20 @@ func report() diagnostics.Report {
 	return diagnostics.Report{Node: "node1", Clusters: []string{"catalog"}, Servers: 20, Sidecars: 3, Checks: 50,
 		Ready: true,
 		Findings: []diagnostics.Finding{
-			{Check: "privileges", Severity: diagnostics.Warning, Cluster: "catalog", Where: "cat2:3306",
-				Sentence: "Remora's account lacks REPLICATION SLAVE, BINLOG MONITOR and SELECT",
-				Why:      "Remora could not save transactions that only a failed primary has",
-				Advice:   diagnostics.Advice{Place: diagnostics.OnPrimary, On: "cat2:3306", Statements: []string{grant}}},
+			{Check: "privileges", Severity: diagnostics.Warning, Cluster: "catalog", Location: "cat2:3306",
+				Message: "Remora's account lacks REPLICATION SLAVE, BINLOG MONITOR and SELECT",
+				Reason:  "Remora could not save transactions that only a failed primary has",
+				Advice:  diagnostics.Advice{Place: diagnostics.OnPrimary, Target: "cat2:3306", Statements: []string{grant}}},
 			{
 				Check:    "durability",
 				Severity: diagnostics.Warning,
 				Cluster:  "catalog",
-				Where:    "cat1:3306",
-				Sentence: "sync_binlog is 0",
-				Why:      "after a power failure, the server can lack transactions that clients know to be committed",
+				Location: "cat1:3306",
+				Message:  "sync_binlog is 0",
+				Reason:   "after a power failure, the server can lack transactions that clients know to be committed",
 				Advice: diagnostics.Advice{
 					Place:      diagnostics.OnServer,
-					On:         "cat1:3306",
+					Target:     "cat1:3306",
 					Statements: []string{"SET GLOBAL sync_binlog = 1"},
 				},
 				Fix: &diagnostics.Fix{},
@@ -133,16 +133,16 @@ func report() diagnostics.Report {
 			{
 				Check:    "clock",
 				Severity: diagnostics.Unknown,
-				Where:    "node3",
-				Sentence: "the clock could not be read",
-				Why:      "times in the history may differ",
+				Location: "node3",
+				Message:  "the clock could not be read",
+				Reason:   "times in the history may differ",
 			},
 			{
 				Check:    "nodes",
 				Severity: diagnostics.Hint,
-				Where:    "node1",
-				Sentence: "all sidecars are in one data centre",
-				Why:      "without this data centre there is no failover",
+				Location: "node1",
+				Message:  "all sidecars are in one data centre",
+				Reason:   "without this data centre there is no failover",
 				Advice:   diagnostics.Advice{Text: "run a witness in another data centre"},
 			},
 		}}

@@ -32,8 +32,8 @@ func TestAThousandClusters(t *testing.T) {
 	began := time.Now()
 	m.set(func(s *state) {
 		c := &s.fleet.Clusters[500]
-		s.fleet.Answer = failover.Answer{Possible: failover.WritesImpossible, Headline: "No client of shop-0500 can write"}
-		c.Answer = api.ShortAnswer{Possible: s.fleet.Answer.Possible, Headline: s.fleet.Answer.Headline}
+		s.fleet.Availability = failover.Availability{Possible: failover.WritesImpossible, Headline: "No client of shop-0500 can write"}
+		c.Availability = api.ShortAvailability{Possible: s.fleet.Availability.Possible, Headline: s.fleet.Availability.Headline}
 	})
 	p.sees("No client of shop-0500 can write")
 	waited, update := time.Since(began), spent()

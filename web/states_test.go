@@ -36,21 +36,21 @@ func healthy(name, host string) api.ClusterStatus {
 	addr := func(n int) topology.Addr { return topology.Addr(fmt.Sprintf("%s%d:3306", host, n)) }
 	c := api.ClusterStatus{
 		Name: name, State: failover.StateHealthy, Epoch: 119, Primary: addr(2), Mode: topology.Open,
-		Sentence: name + ": nothing to do", Findings: []failover.Finding{}, FailoverBlockers: []failover.Refusal{},
+		Message: name + ": nothing to do", Findings: []failover.Finding{}, FailoverBlockers: []failover.Refusal{},
 		Failover: policy.Automatic, Durability: policy.SemiSync, Downtimes: []failover.Downtime{},
-		Answer: failover.AnswerOf(name, failover.Writes{Possible: failover.WritesPossible}, "", nil),
+		Availability: failover.AvailabilityOf(name, failover.Writes{Possible: failover.WritesPossible}, "", nil),
 	}
 	for n, source := range []int{2, 0, 2, 2, 4} {
-		i := api.InstanceStatus{Addr: addr(n + 1), Role: "primary", Reach: topology.Up, Reads: true,
-			Version: "10.11.14-MariaDB-log", Executed: fmt.Sprintf("0-2-%d", 88412), Read: lasting(61 * time.Millisecond)}
+		i := api.InstanceStatus{Addr: addr(n + 1), Role: "primary", Reach: topology.Up, ServesReads: true,
+			Version: "10.11.14-MariaDB-log", Executed: fmt.Sprintf("0-2-%d", 88412), ReadingAge: lasting(61 * time.Millisecond)}
 		if source > 0 {
 			i.Role, i.Source, i.ReadOnly, i.IO, i.SQL, i.Lag = "replica", addr(source), true, topology.ThreadYes,
 				topology.ThreadYes, lasting(0)
 		}
 		for _, observer := range []string{"node1", "node2", "node3"} {
-			i.Watchers = append(
-				i.Watchers,
-				api.Watcher{Node: observer, Age: *lasting(84 * time.Millisecond), Reach: topology.Answered},
+			i.Observers = append(
+				i.Observers,
+				api.Observer{Node: observer, Age: *lasting(84 * time.Millisecond), Reach: topology.Answered},
 			)
 		}
 		c.Instances = append(c.Instances, i)
@@ -68,7 +68,7 @@ func (s *state) add(c api.ClusterStatus, summary string, last *api.LastRecovery)
 	r := api.ClusterRow{
 		Name: c.Name, State: c.State, Summary: summary, Primary: c.Primary, Epoch: c.Epoch, Activity: c.Activity,
 		Last: last, Paused: c.Paused,
-		Answer: api.ShortAnswer{Possible: c.Answer.Possible, Headline: c.Answer.Headline, Cause: c.Answer.Cause},
+		Availability: api.ShortAvailability{Possible: c.Availability.Possible, Headline: c.Availability.Headline, Cause: c.Availability.Cause},
 	}
 	for _, i := range c.Instances {
 		if i.Addr != c.Primary {
@@ -89,21 +89,21 @@ func (s *state) add(c api.ClusterStatus, summary string, last *api.LastRecovery)
 	}
 	s.clusters[c.Name] = c
 	s.fleet.Clusters = append(s.fleet.Clusters, r)
-	if c.Answer.Possible != failover.WritesPossible {
-		s.fleet.Answer = c.Answer
+	if c.Availability.Possible != failover.WritesPossible {
+		s.fleet.Availability = c.Availability
 	}
 }
 
 // allHealthy is a fleet in which all clients can write.
 func allHealthy() *state {
 	s := &state{clusters: map[string]api.ClusterStatus{}}
-	s.fleet = api.Fleet{Node: "node1", Leader: "node1", Term: 4, Taken: ago(0)}
+	s.fleet = api.Fleet{Node: "node1", Leader: "node1", Term: 4, TakenAt: ago(0)}
 	for n, role := range []string{"leader", "follower", "follower"} {
 		s.fleet.Nodes = append(s.fleet.Nodes, api.NodeStatus{ProxyState: api.ProxyCurrent,
 			Name: fmt.Sprintf("node%d", n+1), API: fmt.Sprintf("10.0.0.1%d:3030", n+1), Role: role, Version: "0.1.0",
-			HeartbeatAge: lasting(84 * time.Millisecond), Leased: true, Proxy: "2.7.2"})
+			HeartbeatAge: lasting(84 * time.Millisecond), Leased: true, ProxyVersion: "2.7.2"})
 	}
-	s.fleet.Answer = failover.Answer{Possible: failover.WritesPossible, Headline: "Clients can write in all 5 clusters"}
+	s.fleet.Availability = failover.Availability{Possible: failover.WritesPossible, Headline: "Clients can write in all 5 clusters"}
 	last := func(kind failover.Kind, age time.Duration) *api.LastRecovery {
 		return &api.LastRecovery{ID: "catalog-7", Kind: kind, At: ago(age), To: "cat2:3306", Outcome: "succeeded"}
 	}
@@ -132,15 +132,15 @@ func allHealthy() *state {
 	s.kv = []topology.Stored{
 		{Store: "east", Epoch: 119, Document: &topology.Document{}},
 		{Store: "west", Epoch: 117, Changes: []topology.Change{
-			{Cluster: "analytics", Key: "mysql/master/analytics", Have: "dw1:3306", Want: "dw2:3306"}}},
+			{Cluster: "analytics", Key: "mysql/master/analytics", Actual: "dw1:3306", Expected: "dw2:3306"}}},
 		{Store: "north", Error: "connection refused"},
 	}
 	s.files = []topology.File{
-		{Node: "node1", Destination: "/etc/haproxy/haproxy.cfg", Good: true, Sentence: "rendered"},
+		{Node: "node1", Destination: "/etc/haproxy/haproxy.cfg", Valid: true, Message: "rendered"},
 		{
 			Node:        "node2",
 			Destination: "/etc/haproxy/haproxy.cfg",
-			Sentence:    "the command haproxy -c failed with exit code 1",
+			Message:     "the command haproxy -c failed with exit code 1",
 		},
 	}
 	return s
@@ -151,14 +151,14 @@ func partly() *state {
 	s := allHealthy()
 	c := healthy("orders", "db")
 	c.State = failover.StateDegraded
-	c.Answer = failover.Answer{
+	c.Availability = failover.Availability{
 		Possible: failover.WritesPartly,
 		Headline: "Some clients of orders cannot write",
 		Cluster:  "orders",
 		Affected: "Clients that use the proxy on node3",
 		Since:    ago(6 * time.Minute),
 		Cause:    "The ProxySQL of node3 does not answer. Its last known route is db1:3306, which is down.",
-		Action:   "Restart ProxySQL on node3. This disconnects all clients of node3 for up to 3 s.",
+		Remedy:   "Restart ProxySQL on node3. This disconnects all clients of node3 for up to 3 s.",
 		Command:  "ssh node3 systemctl restart proxysql",
 	}
 	c.Proxies[2] = topology.Proxy{
@@ -176,19 +176,19 @@ func partly() *state {
 	old := &c.Instances[0]
 	*old = api.InstanceStatus{Addr: old.Addr, Role: "detached", Reach: topology.Down, Version: old.Version}
 	c.Findings = []failover.Finding{
-		{Code: "ProxyBehind", Priority: 2, Sentence: "the proxy of node3 does not answer, so it cannot be closed",
-			Evidence: []string{"node3: no answer from 127.0.0.1:6032, 1460 attempts"}, Action: "restart ProxySQL on node3"},
+		{Code: "ProxyBehind", Priority: 2, Message: "the proxy of node3 does not answer, so it cannot be closed",
+			Evidence: []string{"node3: no answer from 127.0.0.1:6032, 1460 attempts"}, Remedy: "restart ProxySQL on node3"},
 		{
 			Code:     "ReplicaDead",
 			Instance: "db1:3306",
 			Priority: 4,
-			Sentence: "db1:3306 is down: 3 of 3 sidecars get connection refused",
-			Action:   "start the server; Remora then makes it a replica",
+			Message:  "db1:3306 is down: 3 of 3 sidecars get connection refused",
+			Remedy:   "start the server; Remora then makes it a replica",
 		},
 	}
 	c.FailoverBlockers = []failover.Refusal{
-		{Rule: "anti_flap", Sentence: "no automatic failover for 10m after the last one, until 03:18:16 UTC",
-			Change: "acknowledge the last recovery"},
+		{Rule: "anti_flap", Message: "no automatic failover for 10m after the last one, until 03:18:16 UTC",
+			Remedy: "acknowledge the last recovery"},
 	}
 	last := pastFailover().Recovery
 	c.Last = &last
@@ -208,7 +208,7 @@ func nobody() *state {
 			c.Instances[n].IO, c.Instances[n].SQL, c.Instances[n].Lag = topology.ThreadNo, topology.ThreadNo, nil
 		}
 	}
-	c.Answer = failover.Answer{
+	c.Availability = failover.Availability{
 		Possible: failover.WritesImpossible,
 		Headline: "No client of orders can write",
 		Cluster:  "orders",
@@ -216,10 +216,10 @@ func nobody() *state {
 		Affected: "All clients",
 		Since:    ago(6 * time.Minute),
 		Cause:    "Somebody stopped replication on all 4 replicas. Commits wait until a replica acknowledges them.",
-		Action:   "Run START REPLICA on each replica. Remora does not start what somebody stopped.",
+		Remedy:   "Run START REPLICA on each replica. Remora does not start what somebody stopped.",
 	}
 	c.Findings = []failover.Finding{{Code: "SemiSyncBlocked", Priority: 1, Instance: c.Primary,
-		Sentence: "commits on db2:3306 wait for acknowledgements", Action: "start replication on the replicas"}}
+		Message: "commits on db2:3306 wait for acknowledgements", Remedy: "start replication on the replicas"}}
 	s.add(c, "Commits wait: no replica acknowledges them", nil)
 	return s
 }
@@ -235,15 +235,15 @@ func acting() *state {
 	open.Intent.At = ago(500 * time.Millisecond)
 	open.Intent.LastWritable = ago(900 * time.Millisecond)
 	open.Outcome, open.Steps, open.Hooks = failover.InProgress, open.Steps[:2], nil
-	open.Routed, open.Ended, open.WritesOpenedAt = time.Time{}, time.Time{}, time.Time{}
+	open.RoutedAt, open.EndedAt, open.WritesOpenedAt = time.Time{}, time.Time{}, time.Time{}
 	for i := range open.Steps {
 		open.Steps[i].Started = ago(time.Duration(400-100*i) * time.Millisecond)
 	}
 	c.Recovery = &open
-	c.Plan = []failover.Stage{{{Do: failover.Promote, Target: "db3:3306", Why: "db3:3306 becomes the primary"}},
-		{{Do: failover.CommitRoute, Target: "db3:3306", Why: "proxies send writes to it"}},
-		{{Do: failover.Repoint, Target: "db4:3306", Source: "db3:3306", Why: "it follows the new primary"}}}
-	c.Answer = failover.Answer{
+	c.Plan = []failover.Stage{{{Act: failover.Promote, Target: "db3:3306", Reason: "db3:3306 becomes the primary"}},
+		{{Act: failover.CommitRoute, Target: "db3:3306", Reason: "proxies send writes to it"}},
+		{{Act: failover.Repoint, Target: "db4:3306", Source: "db3:3306", Reason: "it follows the new primary"}}}
+	c.Availability = failover.Availability{
 		Possible: failover.WritesImpossible,
 		Headline: "No client of orders can write",
 		Cluster:  "orders",
@@ -271,7 +271,7 @@ func hostile() *state {
 		c := healthy(name, strings.Repeat("very-long-host-name-", 5))
 		c.Paused = &failover.Paused{By: name, Reason: name, At: ago(time.Hour)}
 		c.Findings = []failover.Finding{
-			{Code: "ReplicaDead", Priority: 4, Sentence: name + " <img src=x onerror=alert(2)> is down", Action: name},
+			{Code: "ReplicaDead", Priority: 4, Message: name + " <img src=x onerror=alert(2)> is down", Remedy: name},
 		}
 		c.Proxies[0].Node, c.Proxies[0].Error, c.Proxies[0].Epoch = name, name, 1
 		s.add(c, name, nil)
@@ -287,12 +287,12 @@ func withFinding(p failover.Problem) *state {
 	c := healthy("orders", "db")
 	c.State = failover.StateDegraded
 	c.Findings = []failover.Finding{
-		{Code: p.Code, Instance: "db3:3306", Priority: p.Priority, Sentence: p.Meaning, Action: p.Action,
+		{Code: p.Code, Instance: "db3:3306", Priority: p.Priority, Message: p.Meaning, Remedy: p.Remedy,
 			Evidence: []string{"node1: evidence"}, Recovery: p.Recovery},
 	}
 	if p.Priority == 1 {
-		c.Answer = failover.AnswerOf("orders", failover.Writes{Possible: failover.WritesImpossible,
-			Affected: "All clients", Since: ago(time.Minute), Cause: p.Meaning, Action: p.Action}, "", nil)
+		c.Availability = failover.AvailabilityOf("orders", failover.Writes{Possible: failover.WritesImpossible,
+			Affected: "All clients", Since: ago(time.Minute), Cause: p.Meaning, Remedy: p.Remedy}, "", nil)
 	}
 	s.add(c, p.Meaning, nil)
 	return s
@@ -302,7 +302,7 @@ func withFinding(p failover.Problem) *state {
 func large(n int) *state {
 	s := allHealthy()
 	s.fleet.Clusters = nil
-	s.fleet.Answer.Headline = fmt.Sprintf("Clients can write in all %d clusters", n)
+	s.fleet.Availability.Headline = fmt.Sprintf("Clients can write in all %d clusters", n)
 	for i := range n {
 		s.add(healthy(fmt.Sprintf("shop-%04d", i), fmt.Sprintf("s%04d-db", i)), "Healthy", nil)
 	}

@@ -19,7 +19,7 @@ type Remedy string
 // The remedies.
 const (
 	GrantPrivileges   Remedy = "grant_privileges"
-	RemoveLimits      Remedy = "lift_limits"
+	RemoveLimits      Remedy = "remove_limits"
 	SetVariables      Remedy = "set_variables"
 	ChangeSource      Remedy = "change_source"
 	RestartApplier    Remedy = "restart_applier"
@@ -47,7 +47,7 @@ func ProxyRemedies() []Remedy {
 type Advice struct {
 	Remedy Remedy `json:"remedy,omitempty"` // the kind of the statements
 	Place  Place  `json:"place,omitempty"`  // where to run them
-	On     string `json:"on,omitempty"`     // the server, or the node whose ProxySQL it is
+	Target string `json:"target,omitempty"` // the server, or the node whose ProxySQL it is
 	// Statements are run in this order, on one connection.
 	Statements []string `json:"statements,omitempty"`
 	// Text is advice without a statement, such as a setting in an option file or in Remora's

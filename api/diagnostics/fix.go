@@ -20,7 +20,7 @@ const (
 
 // Setting is a variable with its new value.
 type Setting struct {
-	Method SetMethod `json:"how,omitempty"`
+	Method SetMethod `json:"method,omitempty"`
 	Name   string    `json:"name"`
 	Value  string    `json:"value,omitempty"`
 }
@@ -46,8 +46,8 @@ type Fix struct {
 	Settings []Setting     `json:"settings"`
 }
 
-// Where returns the name of the server or proxy.
-func (f Fix) Where() string {
+// Location returns the name of the server or proxy.
+func (f Fix) Location() string {
 	if f.Proxy != "" {
 		return f.Proxy + "'s proxy"
 	}

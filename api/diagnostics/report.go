@@ -20,9 +20,9 @@ type Finding struct {
 	Check    string   `json:"check"`
 	Severity Severity `json:"severity"`
 	Cluster  string   `json:"cluster,omitempty"` // empty: it concerns the whole fleet
-	Where    string   `json:"where"`             // a server, or "NODE", "NODE's proxy", "NODE's consul east"
-	Sentence string   `json:"sentence"`          // the problem
-	Why      string   `json:"why"`               // why the problem matters
+	Location string   `json:"location"`          // a server, or "NODE", "NODE's proxy", "NODE's consul east"
+	Message  string   `json:"message"`           // the problem
+	Reason   string   `json:"reason"`            // why the problem matters
 	Advice   Advice   `json:"advice,omitzero"`   // what an operator should do
 	// Fix is what --fix would do; nil: only an operator can correct it.
 	Fix *Fix `json:"fix,omitempty"`

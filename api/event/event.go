@@ -38,7 +38,7 @@ const (
 	Paused             Kind = "paused"
 	Resumed            Kind = "resumed" // by an operator, or the pause expired
 	Observed           Kind = "observed"
-	TakenOver          Kind = "taken_over"
+	Managed            Kind = "managed"
 	Acknowledged       Kind = "acknowledged"
 	DowntimeStarted    Kind = "downtime_started"
 	DowntimeEnded      Kind = "downtime_ended" // by an operator, or expired
@@ -58,7 +58,7 @@ const (
 // Kinds are all kinds, in the order of the documentation.
 var Kinds = []Kind{
 	FindingAppeared, FindingCleared, RecoveryStarted, RecoveryStep, RecoveryEnded, Suppressed, Paused, Resumed, Observed,
-	TakenOver, Acknowledged, DowntimeStarted, DowntimeEnded, InstanceDiscovered, InstanceForgotten, Rejoin,
+	Managed, Acknowledged, DowntimeStarted, DowntimeEnded, InstanceDiscovered, InstanceForgotten, Rejoin,
 	NodeRegistered,
 	NodeForgotten, NodeFenced, LeaderChanged, TokenCreated, TokenRevoked, SettingFixed, ConfigChanged,
 }

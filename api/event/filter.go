@@ -15,12 +15,12 @@ type Filter struct {
 	// Priority selects only findings with this priority or a more urgent one, and all other events.
 	// 0: no limit.
 	Priority int
-	Manual   bool // only events with By
+	Audit    bool // only events with By
 }
 
 // Selects says whether the filter selects an event.
 func (f *Filter) Selects(x *Event) bool {
-	if f.Manual && x.By == "" || len(f.Kinds) > 0 && !slices.Contains(f.Kinds, x.Kind) {
+	if f.Audit && x.By == "" || len(f.Kinds) > 0 && !slices.Contains(f.Kinds, x.Kind) {
 		return false
 	}
 	if len(f.Clusters) > 0 && x.Details["clusters"] == "" && !slices.ContainsFunc(f.Clusters, func(pattern string) bool {

@@ -4,6 +4,6 @@ policy:
   durability: semi_sync
   wait_count: 1 # MySQL: 2 with four or more replicas
   semi_sync: {manage: true, timeout: infinite, blocked: wait}
-  lag: {when_all: promote} # never give up a relay log
+  lag: {if_all_lagging: promote} # never give up a relay log
   errant: refuse
   rejoin: auto

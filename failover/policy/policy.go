@@ -42,16 +42,16 @@ type Duration = topology.Duration
 type Detection struct {
 	Interval Duration `yaml:"interval" json:"interval"` // between two probes of an instance
 	Timeout  Duration `yaml:"timeout" json:"timeout"`   // of one probe
-	// Timeouts is the number of consecutive timeouts after which a sidecar considers an instance
+	// FailureThreshold is the number of consecutive timeouts after which a sidecar considers an instance
 	// dead.
-	Timeouts int      `yaml:"timeouts" json:"timeouts"`
-	Fresh    Duration `yaml:"fresh" json:"fresh"` // older views are ignored
+	FailureThreshold int      `yaml:"failure_threshold" json:"failure_threshold"`
+	MaxAge           Duration `yaml:"max_age" json:"max_age"` // older views are ignored
 	// Heartbeat is the interval at which an idle source sends replication heartbeats. Remora sets it
 	// on the replicas.
 	Heartbeat Duration `yaml:"heartbeat" json:"heartbeat"`
 	// MissedHeartbeats is the number of heartbeat intervals without an event after which a replica's
 	// source counts as silent.
-	MissedHeartbeats float64 `yaml:"beats" json:"beats"`
+	MissedHeartbeats float64 `yaml:"missed_heartbeats" json:"missed_heartbeats"`
 }
 
 // Heartbeat says how the leader measures whether the primary commits, and how far replicas lag.
@@ -157,12 +157,12 @@ const (
 
 // Lag limits the replication lag of a candidate, and says what to do if all candidates exceed it.
 type Lag struct {
-	Max     Duration `yaml:"max" json:"max"`
-	WhenAll WhenAll  `yaml:"when_all" json:"when_all"`
-	Wait    Duration `yaml:"wait" json:"wait"` // time limit for WhenAllWait; then the failover fails
+	Max          Duration `yaml:"max" json:"max"`
+	IfAllLagging WhenAll  `yaml:"if_all_lagging" json:"if_all_lagging"`
+	Wait         Duration `yaml:"wait" json:"wait"` // time limit for WhenAllWait; then the failover fails
 }
 
-// WhenAll is "wait", "fail" or "promote".
+// IfAllLagging is "wait", "fail" or "promote".
 type WhenAll string
 
 // What to do if all candidates lag too much.
@@ -256,21 +256,21 @@ func Default() Policy {
 	d := func(d time.Duration) Duration { return Duration(d) }
 	return Policy{
 		Detection: Detection{
-			Interval: d(250 * time.Millisecond), Timeout: d(500 * time.Millisecond), Timeouts: 2,
-			Fresh: d(time.Second), Heartbeat: d(500 * time.Millisecond), MissedHeartbeats: 2,
+			Interval: d(250 * time.Millisecond), Timeout: d(500 * time.Millisecond), FailureThreshold: 2,
+			MaxAge: d(time.Second), Heartbeat: d(500 * time.Millisecond), MissedHeartbeats: 2,
 		},
 		Heartbeat: Heartbeat{Interval: d(time.Second), FailoverAfter: d(30 * time.Second)},
 		Failover:  Automatic, AntiFlap: d(10 * time.Minute),
 		DataCenter: DataCenter{Cross: LastResort, CrossRegion: Forbid},
-		Lag:        Lag{Max: d(10 * time.Second), WhenAll: WhenAllWait, Wait: d(time.Minute)},
+		Lag:        Lag{Max: d(10 * time.Second), IfAllLagging: WhenAllWait, Wait: d(time.Minute)},
 		Durability: Async, WaitCount: 1,
-		SemiSync: SemiSyncPolicy{Manage: true, Timeout: Infinite, Blocked: BlockedWait, Patience: d(10 * time.Second)},
+		SemiSync: SemiSyncPolicy{Manage: true, Timeout: Infinite, Blocked: BlockedWait, DegradeAfter: d(10 * time.Second)},
 		GTID:     GTIDStrict, Errant: ErrantRefuse, Rejoin: RejoinAuto, OnLeaseLoss: LeaseLossFence,
 		Clone: ClonePolicy{Timeout: d(2 * time.Hour)},
 		Repair: Repair{
 			WritableReplica: true, WrongSource: true, Orphans: true, BrokenReplication: true, Heartbeat: true,
-			SaveExtra: true,
-			Stopped:   StoppedLeave, Grace: d(time.Minute), ReadOnlyPrimary: ReadOnlyRestarted, Ring: RingLeave,
+			SaveErrant: true,
+			Stopped:    StoppedLeave, Grace: d(time.Minute), ReadOnlyPrimary: ReadOnlyRestarted, Ring: RingLeave,
 			Attempts: 5, Window: d(10 * time.Minute), Backoff: d(2 * time.Second),
 		},
 		Switchover: Switchover{Timeout: d(10 * time.Second), MaxLag: d(time.Second), Drain: d(2 * time.Second)},

@@ -17,9 +17,9 @@ type Repair struct {
 	Stopped         StoppedRepair   `yaml:"stopped" json:"stopped"`
 	Grace           Duration        `yaml:"grace" json:"grace"`
 	ReadOnlyPrimary ReadOnlyPrimary `yaml:"read_only_primary" json:"read_only_primary"`
-	// SaveExtra saves errant transactions as SQL.
-	SaveExtra bool       `yaml:"save_extra" json:"save_extra"`
-	Ring      RingRepair `yaml:"ring" json:"ring"`
+	// SaveErrant saves errant transactions as SQL.
+	SaveErrant bool       `yaml:"save_errant" json:"save_errant"`
+	Ring       RingRepair `yaml:"ring" json:"ring"`
 	// Heartbeat sets the heartbeat interval of replicas to detection.heartbeat if theirs is longer.
 	Heartbeat bool `yaml:"heartbeat" json:"heartbeat"`
 	// Attempts is the maximum number of attempts of one repair within Window. After that, Remora

@@ -17,8 +17,8 @@ type SemiSyncPolicy struct {
 	Timeout AckTimeout `yaml:"timeout" json:"timeout"`
 	// Blocked says what to do if commits are blocked because replicas do not acknowledge them.
 	Blocked Blocked `yaml:"blocked" json:"blocked"`
-	// Patience is how long commits are blocked before BlockedDegrade takes effect.
-	Patience Duration `yaml:"patience" json:"patience"`
+	// DegradeAfter is how long commits are blocked before BlockedDegrade takes effect.
+	DegradeAfter Duration `yaml:"degrade_after" json:"degrade_after"`
 }
 
 // Blocked is "wait" or "degrade".

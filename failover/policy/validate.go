@@ -25,24 +25,24 @@ func (p *Policy) Validate() error {
 	positive("detection.interval", det.Interval)
 	positive("detection.timeout", det.Timeout)
 	positive("detection.heartbeat", det.Heartbeat)
-	if det.Timeouts < 1 {
-		bad("detection.timeouts", det.Timeouts, "at least 1")
+	if det.FailureThreshold < 1 {
+		bad("detection.failure_threshold", det.FailureThreshold, "at least 1")
 	}
 	if det.MissedHeartbeats < 1 {
-		bad("detection.beats", det.MissedHeartbeats, "at least 1: between two heartbeats silence means nothing")
+		bad("detection.missed_heartbeats", det.MissedHeartbeats, "at least 1: between two heartbeats silence means nothing")
 	}
-	if least := det.Interval + det.Timeout; det.Fresh < least {
-		bad("detection.fresh", det.Fresh,
+	if least := det.Interval + det.Timeout; det.MaxAge < least {
+		bad("detection.max_age", det.MaxAge,
 			fmt.Sprintf("at least detection.interval + detection.timeout (%s), or a slow answer is never fresh", least))
 	}
 	oneOf(bad, "failover", p.Failover, Automatic, Manual)
 	oneOf(bad, "data_center.cross", p.DataCenter.Cross, Allow, LastResort, Forbid)
 	oneOf(bad, "data_center.cross_region", p.DataCenter.CrossRegion, Allow, LastResort, Forbid)
-	oneOf(bad, "lag.when_all", p.Lag.WhenAll, WhenAllWait, WhenAllFail, WhenAllPromote)
+	oneOf(bad, "lag.if_all_lagging", p.Lag.IfAllLagging, WhenAllWait, WhenAllFail, WhenAllPromote)
 	oneOf(bad, "durability", p.Durability, Async, SemiSync)
 	oneOf(bad, "semi_sync.blocked", p.SemiSync.Blocked, BlockedWait, BlockedDegrade)
 	positive("semi_sync.timeout", Duration(p.SemiSync.Timeout))
-	positive("semi_sync.patience", p.SemiSync.Patience)
+	positive("semi_sync.degrade_after", p.SemiSync.DegradeAfter)
 	oneOf(bad, "gtid", p.GTID, GTIDStrict, GTIDLastExecuted, GTIDDeclarative)
 	oneOf(bad, "errant", p.Errant, ErrantRefuse, ErrantTolerate, ErrantInject)
 	oneOf(bad, "on_lease_loss", p.OnLeaseLoss, LeaseLossFence, LeaseLossHold)

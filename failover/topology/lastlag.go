@@ -10,7 +10,7 @@ import (
 // to the source.
 type PastLag struct {
 	Lag Duration `json:"lag"`
-	Age Duration `json:"ago"` // time between the report of the lag and the reading
+	Age Duration `json:"age"` // time between the report of the lag and the reading
 }
 
 // LagMemory keeps the last lag of a replica between readings. The zero value is ready for use.

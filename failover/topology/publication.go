@@ -90,11 +90,11 @@ func (d Document) Same(o Document) bool {
 
 // Change is a key in an external store whose value differs from the correct one.
 type Change struct {
-	Cluster string `json:"cluster"`
-	Key     string `json:"key"`
-	Have    string `json:"have,omitempty"`
-	Missing bool   `json:"missing,omitempty"` // there is no such key; Have is empty
-	Want    string `json:"want"`
+	Cluster  string `json:"cluster"`
+	Key      string `json:"key"`
+	Actual   string `json:"actual,omitempty"`
+	Missing  bool   `json:"missing,omitempty"` // there is no such key; Have is empty
+	Expected string `json:"expected"`
 }
 
 const changeLimit = 120 // maximum length of a value in Change.String, in characters
@@ -102,9 +102,9 @@ const changeLimit = 120 // maximum length of a value in Change.String, in charac
 // String describes the difference. It shortens long values.
 func (c Change) String() string {
 	if c.Missing {
-		return fmt.Sprintf("%s is missing, want %q", c.Key, clip(c.Want))
+		return fmt.Sprintf("%s is missing, want %q", c.Key, clip(c.Expected))
 	}
-	return fmt.Sprintf("%s is %q, want %q", c.Key, clip(c.Have), clip(c.Want))
+	return fmt.Sprintf("%s is %q, want %q", c.Key, clip(c.Actual), clip(c.Expected))
 }
 
 func clip(value string) string {
@@ -139,7 +139,7 @@ type Publication struct {
 type File struct {
 	Node        string `json:"node"`
 	Destination string `json:"destination"`
-	Good        bool   `json:"good"`
-	Sentence    string `json:"sentence"`
+	Valid       bool   `json:"valid"`
+	Message     string `json:"message"`
 	Output      string `json:"output,omitempty"` // of a failed command
 }

@@ -16,7 +16,7 @@ type Route struct {
 	Readers []Reader `json:"readers,omitempty"` // sorted by address
 	// Instances lists every instance of the cluster, so that a proxy can have a row for each and
 	// change only its status.
-	Instances []Addr    `json:"known,omitempty"`
+	Instances []Addr    `json:"instances,omitempty"`
 	At        time.Time `json:"at,omitzero"`
 	// Since is the time when the writer got its role. A rollback or a change of the readers does not
 	// change it. Use [Route.Began], because routes of older versions do not have it.

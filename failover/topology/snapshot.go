@@ -10,7 +10,7 @@ import (
 // sidecars, the state of the proxies, and the committed route.
 type Snapshot struct {
 	Cluster   string     `json:"cluster"`
-	Taken     time.Time  `json:"taken"`
+	TakenAt   time.Time  `json:"taken_at"`
 	Observers []string   `json:"observers"` // all configured sidecars, also those that do not report; sorted
 	Instances []Instance `json:"instances"` // sorted by address
 	Route     Route      `json:"route"`
@@ -27,14 +27,14 @@ type Snapshot struct {
 type Sidecar struct {
 	Node  string `json:"node"`
 	Leads bool   `json:"leads,omitempty"`
-	// Shares says that the sidecar monitors only a part of the instances. So it is normal that it has
+	// ProbeGroup says that the sidecar monitors only a part of the instances. So it is normal that it has
 	// no view of the others.
-	Shares bool `json:"shares,omitempty"`
-	// Trouble lists in sentences what prevents the sidecar from leading, such as a disk that does not
+	ProbeGroup bool `json:"probe_group,omitempty"`
+	// Problems lists in sentences what prevents the sidecar from leading, such as a disk that does not
 	// respond.
-	Trouble []string `json:"trouble,omitempty"`
+	Problems []string `json:"problems,omitempty"`
 	// LoginFailures are the refused logins. Nil: the sidecar has not tested all logins yet.
-	LoginFailures *LoginFailures `json:"log_ins,omitempty"`
+	LoginFailures *LoginFailures `json:"login_failures,omitempty"`
 }
 
 // LoginFailures are the logins that failed with the passwords in the configuration of one sidecar.
@@ -95,20 +95,20 @@ type Proxy struct {
 	Epoch uint64 `json:"epoch"`
 	// LastReadEpoch is the last known epoch of a proxy that the sidecar cannot read now. The proxy
 	// still has this epoch, or it has restarted. After a restart its writer is fenced.
-	LastReadEpoch uint64 `json:"kept,omitempty"`
+	LastReadEpoch uint64 `json:"last_read_epoch,omitempty"`
 	Writer        Addr   `json:"writer,omitempty"` // the current writer in the proxy
 	Mode          Mode   `json:"mode,omitempty"`
 	// WritesHeldAt is when the proxy stopped sending writes to a primary, and WritesOpenedAt is when
 	// it started again. Both are the times of the reports to the leader. Zero: not since the leader
 	// was elected.
-	WritesHeldAt   time.Time `json:"held,omitzero"`
-	WritesOpenedAt time.Time `json:"opened,omitzero"`
+	WritesHeldAt   time.Time `json:"writes_held_at,omitzero"`
+	WritesOpenedAt time.Time `json:"writes_opened_at,omitzero"`
 	// LedgerEpoch is the newest epoch that the sidecar knows. The sidecar never opens the proxy for
 	// writes with an older one.
-	LedgerEpoch uint64 `json:"told,omitempty"`
+	LedgerEpoch uint64 `json:"ledger_epoch,omitempty"`
 	// ProcessEnded says that the admin port refuses connections, although the sidecar has reached it
 	// before. So the process has ended and routes nothing. After a restart its writer is fenced.
-	ProcessEnded bool `json:"gone,omitempty"`
+	ProcessEnded bool `json:"process_ended,omitempty"`
 	// Hung says that the admin interface does not answer. So it is unknown what the proxy routes, and
 	// the sidecar cannot fence the proxy through this interface.
 	Hung bool `json:"hung,omitempty"`
@@ -118,11 +118,11 @@ type Proxy struct {
 	NeverReached bool `json:"never_reached,omitempty"`
 	// CutoffMethod says by which method the sidecar has disconnected a hung proxy from its servers.
 	// It is empty if this did not happen, or if the admin interface answers again.
-	CutoffMethod string `json:"cut,omitempty"`
+	CutoffMethod string `json:"cutoff_method,omitempty"`
 	// LeaseExpired says that the sidecar has not reported for the time of its lease and the fence
 	// time. So it must have fenced its proxy. If the proxy hung at the last report, LeaseExpired
 	// stays false until an operator confirms that the proxy is fenced.
-	LeaseExpired bool `json:"lease_over,omitempty"`
+	LeaseExpired bool `json:"lease_expired,omitempty"`
 	// Silent says that several heartbeats of the sidecar are missing. The proxy may still route
 	// writes, because the lease of the sidecar may still be valid.
 	Silent bool   `json:"silent,omitempty"`
@@ -141,16 +141,16 @@ type Proxy struct {
 	Users []string `json:"users,omitempty"`
 	// KillsOnDisconnect says that the proxy ends a running statement with KILL if its client
 	// disconnects.
-	KillsOnDisconnect bool   `json:"kills,omitempty"`
+	KillsOnDisconnect bool   `json:"kills_on_disconnect,omitempty"`
 	Version           string `json:"version,omitempty"`
 }
 
 // ServerFailure says that a proxy cannot use a server in one hostgroup.
 type ServerFailure struct {
-	Server    Addr `json:"server"`
-	IsWriter  bool `json:"writer,omitempty"` // in the writer hostgroup
-	IsShunned bool `json:"shunned,omitempty"`
-	IsLagged  bool `json:"lagged,omitempty"` // shunned because of max_replication_lag
+	Server  Addr `json:"server"`
+	Writer  bool `json:"writer,omitempty"` // in the writer hostgroup
+	Shunned bool `json:"shunned,omitempty"`
+	Lagged  bool `json:"lagged,omitempty"` // shunned because of max_replication_lag
 	// Errno is the error that the server returns for most statements or logins; 0: there is none.
 	Errno int `json:"errno,omitempty"`
 }

@@ -66,10 +66,10 @@ type State struct {
 	// RestartGap is set if the server has restarted and did not replicate at the last reading before
 	// that. Then Lost contains everything that the restart discarded. The value is the time between
 	// that reading and this one.
-	RestartGap Duration `json:"quiet,omitempty"`
+	RestartGap Duration `json:"restart_gap,omitempty"`
 	// ObservedUptime is the time between the first reading after the start of the server and this
 	// one. It is more exact than Uptime, which is in whole seconds. 0: unknown.
-	ObservedUptime Duration `json:"running,omitempty"`
+	ObservedUptime Duration `json:"observed_uptime,omitempty"`
 
 	Sources  []Source `json:"sources,omitempty"`  // one for each replication channel; none on a primary
 	Replicas []Addr   `json:"replicas,omitempty"` // the connected replicas, by their report_host
@@ -81,14 +81,14 @@ type State struct {
 
 	// PersistedWritable are variables that were set with SET PERSIST (MySQL), and that make the
 	// server writable after its next start. They override the option file.
-	PersistedWritable []string `json:"persisted_open,omitempty"`
+	PersistedWritable []string `json:"persisted_writable,omitempty"`
 
 	// Events describes the scheduled events. Nil: not read.
 	Events *Events `json:"events,omitempty"`
 
 	// ManagedBy is the cluster technology that manages the server: "group_replication" or "galera".
 	// Empty: normal replication.
-	ManagedBy string `json:"member,omitempty"`
+	ManagedBy string `json:"managed_by,omitempty"`
 }
 
 // Events are the scheduled events of a server.
@@ -114,7 +114,7 @@ type Source struct {
 
 	// NeverConnected says that the replica has not connected since its source was changed. So
 	// replication was not started after the change.
-	NeverConnected bool `json:"untried,omitempty"`
+	NeverConnected bool `json:"never_connected,omitempty"`
 
 	// Received are the transactions that the replica has received, applied or not: Retrieved_Gtid_Set
 	// on MySQL, Gtid_IO_Pos on MariaDB.
@@ -149,7 +149,7 @@ type Source struct {
 	Silence *Duration `json:"silence,omitempty"`
 	// PartialTransaction says that the replica has received only a part of a transaction. Until the
 	// next event of this transaction, the source sends no heartbeats. MariaDB does not report this.
-	PartialTransaction bool `json:"halfway,omitempty"`
+	PartialTransaction bool `json:"partial_transaction,omitempty"`
 }
 
 // Thread is the state of a replication thread.
@@ -171,9 +171,9 @@ type SemiSync struct {
 	WaitCount int      `json:"wait_count,omitempty"` // acknowledgements that a commit needs; 1 on MariaDB
 	// AFTER_SYNC (other sessions see no waiting commit) or AFTER_COMMIT
 	WaitPoint            string `json:"wait_point,omitempty"`
-	WaitsWithoutReplicas bool   `json:"waits_alone,omitempty"` // commits also wait if too few replicas are connected
-	Clients              int    `json:"clients"`               // connected semi-sync replicas
-	Waiting              int    `json:"waiting,omitempty"`     // sessions that wait for an acknowledgement now
+	WaitsWithoutReplicas bool   `json:"waits_without_replicas,omitempty"` // commits also wait if too few replicas are connected
+	Clients              int    `json:"clients"`                          // connected semi-sync replicas
+	Waiting              int    `json:"waiting,omitempty"`                // sessions that wait for an acknowledgement now
 	// Unlisted is how many of Clients have not registered as replicas, such as binary log consumers.
 	Unlisted int `json:"unlisted,omitempty"`
 	// Stalled is the time in which sessions waited and nothing was committed, in whole seconds. See

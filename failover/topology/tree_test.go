@@ -20,7 +20,7 @@ var update = flag.Bool("update", false, "rewrite the golden trees")
 // chart creates a snapshot from words such as "b<a", which means that b replicates from a. The
 // first instance is the routed writer.
 func chart(text string) *Snapshot {
-	s := &Snapshot{Cluster: "main", Taken: noon}
+	s := &Snapshot{Cluster: "main", TakenAt: noon}
 	for n, word := range strings.Fields(text) {
 		name, source, isReplica := strings.Cut(word, "<")
 		st := &State{Flavor: "mariadb", Version: "10.11.6", LogBin: true, LogReplicaUpdates: true, BinlogFormat: "ROW",

@@ -19,8 +19,8 @@ type entry struct {
 	Code     string        `json:"code"`
 	Priority int           `json:"priority,omitempty"` // of a finding; 1 is the most urgent
 	Meaning  string        `json:"meaning"`
-	Why      string        `json:"why,omitempty"` // why a check matters
-	Action   string        `json:"action"`        // what the operator has to do
+	Reason   string        `json:"reason,omitempty"` // why a check matters
+	Remedy   string        `json:"remedy"`           // what the operator has to do
 	Recovery failover.Kind `json:"recovery,omitempty"`
 	Repaired bool          `json:"repaired,omitempty"` // Remora corrects it, if the policy allows that
 	Fixable  bool          `json:"fixable,omitempty"`  // remora doctor --fix can correct it
@@ -33,7 +33,7 @@ type entry struct {
 func findingEntries() (list []entry) {
 	for _, p := range failover.Catalogue() {
 		list = append(list, entry{
-			Code: string(p.Code), Priority: p.Priority, Meaning: p.Meaning, Action: p.Action,
+			Code: string(p.Code), Priority: p.Priority, Meaning: p.Meaning, Remedy: p.Remedy,
 			Recovery: p.Recovery, Repaired: p.Repaired,
 			group: fmt.Sprintf("Priority %d: %s", p.Priority, failover.PriorityMeaning(p.Priority)),
 		})
@@ -45,7 +45,7 @@ func findingEntries() (list []entry) {
 // checkEntries explain the checks of the doctor.
 func checkEntries() (list []entry) {
 	for _, c := range doctor.Catalogue() {
-		list = append(list, entry{Code: c.Name, Meaning: c.Meaning, Why: c.Why, Action: c.Action, Fixable: c.Fixable,
+		list = append(list, entry{Code: c.Name, Meaning: c.Meaning, Reason: c.Why, Remedy: c.Remedy, Fixable: c.Fixable,
 			group: c.Area})
 	}
 	return list
@@ -54,7 +54,7 @@ func checkEntries() (list []entry) {
 // refusalEntries explain the rules of refusals.
 func refusalEntries() (list []entry) {
 	for _, r := range failover.Rules() {
-		list = append(list, entry{Code: r.Name, Meaning: r.Meaning, Action: r.Action, Forced: r.Overridable})
+		list = append(list, entry{Code: r.Name, Meaning: r.Meaning, Remedy: r.Remedy, Forced: r.Overridable})
 	}
 	return list
 }
@@ -119,7 +119,7 @@ func viewEntries(p *page, list []entry, columns int) {
 			p.heading("%s", group)
 		}
 		p.row(2, cell{e.Code, warn}, cell{e.remora(), dim})
-		for _, x := range []struct{ label, text string }{{"", e.Meaning}, {"Why", e.Why}, {"Do", e.Action}} {
+		for _, x := range []struct{ label, text string }{{"", e.Meaning}, {"Why", e.Reason}, {"Do", e.Remedy}} {
 			p.wrapped(4, x.label, x.text, columns)
 		}
 	}

@@ -21,7 +21,7 @@ func leading() *fakeNode { return &fakeNode{name: "r1", leads: true, status: hea
 
 func TestExitCodes(t *testing.T) {
 	refusing := func(n *fakeNode) {
-		n.refused = &api.RefusedError{Sentence: "no candidate is fit", Refusals: refusals(),
+		n.refused = &api.RefusedError{Message: "no candidate is fit", Refusals: refusals(),
 			Checks: refusedDryRun().Decision.Checks}
 	}
 	for name, c := range map[string]struct {
@@ -86,40 +86,40 @@ func TestExitCodes(t *testing.T) {
 		"forced, no tty":       {node: func(n *fakeNode) { n.reply = forced() }, args: "failover main", code: exitRefused, text: "add --yes"},
 		"forced switchover, no tty": {node: func(n *fakeNode) { n.reply = forced() }, args: "switchover main --force",
 			code: exitRefused, text: "switchover of main: not confirmed, nothing was changed"},
-		"forced, impossible":             {node: func(n *fakeNode) { n.reply = refusedDryRun() }, args: "failover main --yes", code: exitRefused, text: "Failover of main is refused"},
-		"acknowledged":                   {args: "ack main --comment seen", code: exitOK, text: "acknowledged by alice"},
-		"nothing to ack":                 {node: refusing, args: "ack main", code: exitRefused, text: "acknowledging all recoveries of main"},
-		"downtime":                       {args: "downtime begin main b --for 1h --reason disks", code: exitOK, text: "b:3306 is in downtime until"},
-		"downtime ends":                  {args: "downtime end main b:3306", code: exitOK, text: "has ended"},
-		"no downtime":                    {args: "downtime begin main b:3306 --for 0s", code: exitError, text: "use a time such as"},
-		"downtimes":                      {node: func(n *fakeNode) { n.status = blockedStatus() }, args: "downtime", code: exitOK, text: "new disks"},
-		"no downtimes":                   {args: "downtime list main", code: exitOK, text: "No instance is in downtime"},
-		"show the leader":                {args: "leader", code: exitOK, text: "r1\n"},
-		"show the leader, there is none": {node: func(n *fakeNode) { n.leads, n.status = false, alone("r1", "127.0.0.1:1", "127.0.0.1:2") }, args: "leader", code: exitUnhealthy, text: "no leader answers"},
-		"nodes":                          {args: "node", code: exitOK, text: "2.7.3"},
-		"routes in Consul":               {args: "kv", code: exitOK},
-		"token without a subcommand":     {args: "token", code: exitOK, text: "No tokens"},
-		"leader":                         {args: "leader transfer r2", code: exitOK, text: "r2 is now the leader instead of r1"},
-		"best leader":                    {args: "leader transfer", code: exitOK, text: "r3 is now the leader instead of r1"},
-		"transfer to the leader itself":  {args: "leader transfer r1", code: exitOK, text: "r1 is already the leader"},
-		"rejoin":                         {args: "rejoin main d:3306", code: exitOK, text: "d:3306 is a replica of the primary again"},
-		"rejoin, dry run":                {args: "rejoin main d:3306 --discard --dry-run", code: exitOK, text: "revert 7 row changes"},
-		"rejoin, not confirmed":          {args: "rejoin main d:3306 --discard", code: exitRefused, text: "add --yes"},
-		"rejoin, confirmed with --yes":   {args: "rejoin main d:3306 --discard --yes", code: exitOK, text: "d:3306 is a replica of the primary again"},
-		"rejoin refused":                 {node: refusing, args: "rejoin main d:3306", code: exitRefused, text: "no candidate is fit"},
-		"forgotten":                      {args: "forget main d:3306", code: exitOK, text: "removed d:3306"},
-		"node forgotten":                 {args: "node forget proxy4", code: exitOK, text: "Removed node proxy4"},
-		"node fenced":                    {args: "node fenced proxy3", code: exitOK, text: "proxy3 is marked as fenced"},
-		"node fenced, but it reports":    {node: refusing, args: "node fenced proxy3", code: exitRefused, text: "no candidate is fit"},
-		"first token":                    {args: "token create oncall --role operate --expires 30d", code: exitRefused, text: "the first one must have the role admin"},
-		"no tokens":                      {args: "token list", code: exitOK, text: "No tokens"},
-		"no role":                        {args: "token create oncall", code: exitError, text: "allowed are read, operate and admin"},
-		"bad expiry":                     {args: "token create oncall --role admin --expires soon", code: exitError, text: "use a time such as 30d"},
-		"expiry in the past":             {args: "token create oncall --role admin --expires 2020-01-01", code: exitError, text: "is not in the future"},
-		"token exists":                   {node: refusing, args: "token create oncall --role admin", code: exitRefused, text: "create token oncall"},
-		"token revoked":                  {args: "token revoke oncall", code: exitOK, text: "Revoked token oncall"},
-		"run without file":               {args: "run", code: exitError, text: "REMORA_CONFIG"},
-		"config missing":                 {args: "config check /nonexistent.yaml", code: exitError, text: "nonexistent"},
+		"forced, impossible":                  {node: func(n *fakeNode) { n.reply = refusedDryRun() }, args: "failover main --yes", code: exitRefused, text: "Failover of main is refused"},
+		"acknowledged":                        {args: "ack main --comment seen", code: exitOK, text: "acknowledged by alice"},
+		"nothing to ack":                      {node: refusing, args: "ack main", code: exitRefused, text: "acknowledging all recoveries of main"},
+		"downtime":                            {args: "downtime begin main b --for 1h --reason disks", code: exitOK, text: "b:3306 is in downtime until"},
+		"downtime ends":                       {args: "downtime end main b:3306", code: exitOK, text: "has ended"},
+		"no downtime":                         {args: "downtime begin main b:3306 --for 0s", code: exitError, text: "use a time such as"},
+		"downtimes":                           {node: func(n *fakeNode) { n.status = blockedStatus() }, args: "downtime", code: exitOK, text: "new disks"},
+		"no downtimes":                        {args: "downtime list main", code: exitOK, text: "No instance is in downtime"},
+		"show the leader":                     {args: "leader", code: exitOK, text: "r1\n"},
+		"show the leader, there is none":      {node: func(n *fakeNode) { n.leads, n.status = false, alone("r1", "127.0.0.1:1", "127.0.0.1:2") }, args: "leader", code: exitUnhealthy, text: "no leader answers"},
+		"nodes":                               {args: "node", code: exitOK, text: "2.7.3"},
+		"routes in Consul":                    {args: "kv", code: exitOK},
+		"token without a subcommand":          {args: "token", code: exitOK, text: "No tokens"},
+		"leader":                              {args: "leader transfer r2", code: exitOK, text: "r2 is now the leader instead of r1"},
+		"best leader":                         {args: "leader transfer", code: exitOK, text: "r3 is now the leader instead of r1"},
+		"transfer to the leader itself":       {args: "leader transfer r1", code: exitOK, text: "r1 is already the leader"},
+		"rejoin":                              {args: "rejoin main d:3306", code: exitOK, text: "d:3306 is a replica of the primary again"},
+		"rejoin, dry run":                     {args: "rejoin main d:3306 --discard --dry-run", code: exitOK, text: "revert 7 row changes"},
+		"rejoin, not confirmed":               {args: "rejoin main d:3306 --discard", code: exitRefused, text: "add --yes"},
+		"rejoin, confirmed with --yes":        {args: "rejoin main d:3306 --discard --yes", code: exitOK, text: "d:3306 is a replica of the primary again"},
+		"rejoin refused":                      {node: refusing, args: "rejoin main d:3306", code: exitRefused, text: "no candidate is fit"},
+		"forgotten":                           {args: "forget main d:3306", code: exitOK, text: "removed d:3306"},
+		"node forgotten":                      {args: "node forget proxy4", code: exitOK, text: "Removed node proxy4"},
+		"node confirm-fenced":                 {args: "node confirm-fenced proxy3", code: exitOK, text: "proxy3 is marked as fenced"},
+		"node confirm-fenced, but it reports": {node: refusing, args: "node confirm-fenced proxy3", code: exitRefused, text: "no candidate is fit"},
+		"first token":                         {args: "token create oncall --role operate --expires 30d", code: exitRefused, text: "the first one must have the role admin"},
+		"no tokens":                           {args: "token list", code: exitOK, text: "No tokens"},
+		"no role":                             {args: "token create oncall", code: exitError, text: "allowed are read, operate and admin"},
+		"bad expiry":                          {args: "token create oncall --role admin --expires soon", code: exitError, text: "use a time such as 30d"},
+		"expiry in the past":                  {args: "token create oncall --role admin --expires 2020-01-01", code: exitError, text: "is not in the future"},
+		"token exists":                        {node: refusing, args: "token create oncall --role admin", code: exitRefused, text: "create token oncall"},
+		"token revoked":                       {args: "token revoke oncall", code: exitOK, text: "Revoked token oncall"},
+		"run without file":                    {args: "run", code: exitError, text: "REMORA_CONFIG"},
+		"config missing":                      {args: "config check /nonexistent.yaml", code: exitError, text: "nonexistent"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			node := leading()
@@ -166,7 +166,7 @@ func TestPauseAndResume(t *testing.T) {
 	c.run(t, "resume", "main").want(t, exitOK, "Resumed cluster main")
 	node.status.Clusters[0].Paused = &failover.Paused{By: "bob", Reason: "storage", Fleet: true}
 	c.run(t, "resume", "main").want(t, exitOK, "all clusters are paused by bob: storage. To end that: remora resume --all")
-	node.status.Clusters[0].Paused.Also = &failover.Paused{By: "ann", Reason: "disks"}
+	node.status.Clusters[0].Paused.Other = &failover.Paused{By: "ann", Reason: "disks"}
 	c.run(t, "status", "main").want(t, exitOK,
 		"all clusters, by bob: storage; by ann: disks. To end it: remora resume --all && remora resume main")
 	c.run(t, "resume", "--all").want(t, exitOK, "Resumed all clusters")
@@ -238,7 +238,7 @@ func TestARejoinIsSentOnce(t *testing.T) {
 func TestARefusalOfARepeatedRequestIsNoFailure(t *testing.T) {
 	leader := leading()
 	leader.history = [][]failover.Recovery{{switchedOver()}}
-	leader.refused = &api.RefusedError{Sentence: "switchover S1 is open"}
+	leader.refused = &api.RefusedError{Message: "switchover S1 is open"}
 	c := cli{transport: wire{"r1:3030": loseAnswers(1, leader.handler()), "r2:3030": leader.handler()}}
 	c.run(t, "switchover", "main", "--node", "r1", "--node", "r2").want(t, exitOK, "a:3306 → b:3306")
 }

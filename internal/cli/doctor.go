@@ -168,7 +168,7 @@ func doctorCode(r diagnostics.Report) error {
 func viewFixes(p *page, fixes []diagnostics.Fix) {
 	for _, f := range fixes {
 		for _, st := range f.Statements() {
-			p.row(2, cell{f.Where() + ":", dim}, cell{st, plain})
+			p.row(2, cell{f.Location() + ":", dim}, cell{st, plain})
 		}
 	}
 }
@@ -180,7 +180,7 @@ func viewFixResults(p *page, reply api.FixReply, r diagnostics.Report) {
 		if res.Error != "" {
 			mark = cell{"✗", bad}
 		}
-		p.row(2, mark, cell{res.Fix.Where() + ":", dim}, cell{res.Fix.String(), plain})
+		p.row(2, mark, cell{res.Fix.Location() + ":", dim}, cell{res.Fix.String(), plain})
 		if res.Error != "" {
 			p.say(4, bad, "%s", res.Error)
 		}

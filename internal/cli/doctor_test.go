@@ -14,8 +14,8 @@ func reportOf(severities ...diagnostics.Severity) diagnostics.Report {
 		Findings: []diagnostics.Finding{}}
 	for _, s := range severities {
 		r.Findings = append(r.Findings, diagnostics.Finding{Check: "check_" + string(s), Severity: s, Cluster: "main",
-			Where:    "db2:3306",
-			Sentence: "it is " + string(s), Why: "Because of " + string(s) + ".", Advice: diagnostics.Advice{Text: "Do " + string(s) + "."}})
+			Location: "db2:3306",
+			Message:  "it is " + string(s), Reason: "Because of " + string(s) + ".", Advice: diagnostics.Advice{Text: "Do " + string(s) + "."}})
 	}
 	return r
 }
@@ -103,20 +103,20 @@ func TestAdviceIsShownOnce(t *testing.T) {
 	r := diagnostics.Report{Node: "r1", Clusters: []string{"main"}, Servers: 3, Ready: true}
 	for _, server := range []string{"db1:3306", "db2:3306", "db3:3306"} {
 		r.Findings = append(r.Findings,
-			diagnostics.Finding{Check: "privileges", Severity: diagnostics.Warning, Cluster: "main", Where: server,
-				Sentence: "Remora's account lacks SELECT", Why: "It could not save.",
-				Advice: diagnostics.Advice{Place: diagnostics.OnPrimary, On: "db1:3306",
+			diagnostics.Finding{Check: "privileges", Severity: diagnostics.Warning, Cluster: "main", Location: server,
+				Message: "Remora's account lacks SELECT", Reason: "It could not save.",
+				Advice: diagnostics.Advice{Place: diagnostics.OnPrimary, Target: "db1:3306",
 					Statements: []string{"GRANT SELECT ON *.* TO 'remora'@'%'"}}},
-			diagnostics.Finding{Check: "durability", Severity: diagnostics.Warning, Cluster: "main", Where: server,
-				Sentence: "sync_binlog is 0", Why: "It could lose.",
-				Advice: diagnostics.Advice{Place: diagnostics.OnServer, On: server,
+			diagnostics.Finding{Check: "durability", Severity: diagnostics.Warning, Cluster: "main", Location: server,
+				Message: "sync_binlog is 0", Reason: "It could lose.",
+				Advice: diagnostics.Advice{Place: diagnostics.OnServer, Target: server,
 					Statements: []string{"SET GLOBAL sync_binlog = 1"},
 					Text:       "Also set it in its option file."},
 				Fix: &diagnostics.Fix{Server: "db2:3306"}})
 	}
 	r.Findings = append(r.Findings, diagnostics.Finding{Check: "privileges", Severity: diagnostics.Hint, Cluster: "main",
-		Where: "db3:3306", Sentence: "Remora's account lacks TRIGGER",
-		Why: "It could not look.", Advice: diagnostics.Advice{Place: diagnostics.OnServer, On: "db3:3306", Statements: []string{"SET SESSION sql_log_bin = 0", "GRANT TRIGGER"}}})
+		Location: "db3:3306", Message: "Remora's account lacks TRIGGER",
+		Reason: "It could not look.", Advice: diagnostics.Advice{Place: diagnostics.OnServer, Target: "db3:3306", Statements: []string{"SET SESSION sql_log_bin = 0", "GRANT TRIGGER"}}})
 	p := &page{}
 	viewReport(p, r)
 	want := `2 warnings, 1 hint. A failover would work.

@@ -24,10 +24,10 @@ func (a *app) eventsCommand() *cobra.Command {
 		Use:   "events",
 		Short: "Show what changed: findings, recoveries, and what people did",
 		Long: `Lists the newest events, oldest first: findings that appeared or cleared, recoveries with their
-steps, and changes by people. --manual shows only the latter: it is the audit log.`,
+steps, and changes by people. --audit shows only the latter: it is the audit log.`,
 		Example: `  remora events --follow
   remora events --cluster 'orders*' --kind recovery_started,recovery_ended
-  remora events --manual --limit 500`,
+  remora events --audit --limit 500`,
 		Args: takes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			for _, k := range kinds {
@@ -75,7 +75,7 @@ steps, and changes by people. --manual shows only the latter: it is the audit lo
 	c.Flags().StringSliceVar(&q.Clusters, "cluster", nil, "only these clusters; `PATTERN` can contain * and ?")
 	c.Flags().StringSliceVar(&kinds, "kind", nil, "only events of these `KIND`s, such as recovery_ended")
 	c.Flags().IntVar(&q.Limit, "limit", 50, "the maximum number of past events")
-	c.Flags().BoolVar(&q.Manual, "manual", false, "only changes by people: the audit log")
+	c.Flags().BoolVar(&q.Audit, "audit", false, "only changes by people: the audit log")
 	return c
 }
 

@@ -18,8 +18,8 @@ func TestEventsAreListed(t *testing.T) {
 	c := cli{env: map[string]string{"REMORA_NODES": node.serve(t)}}
 	c.run(t, "events").want(t, 0, "2027-01-08 03:00:00 UTC main         recovery_started   Started the failover of main.",
 		"Ended the downtime of db1:3306. By ann (token ops).")
-	if out := c.run(t, "events", "--manual").out; strings.Contains(out, "Started the failover") {
-		t.Errorf("--manual shows what Remora did:\n%s", out)
+	if out := c.run(t, "events", "--audit").out; strings.Contains(out, "Started the failover") {
+		t.Errorf("--audit shows what Remora did:\n%s", out)
 	}
 	c.run(t, "events", "--kind", "disaster").want(t, 1, `there is no event kind "disaster"`)
 	c.run(t, "events", "--json").want(t, 0, `"last": 7`)

@@ -88,7 +88,7 @@ func (n *fakeNode) Snapshot(cluster string) (failover.Case, error) {
 	rules.Hooks.BeforeFailover = []policy.Hook{{Command: "may-fail-over {failureClusterAlias} {failedHost}"}}
 	return failover.Case{
 		Version: failover.CaseVersion,
-		Snapshot: topology.Snapshot{Cluster: cluster, Taken: noon, Observers: []string{"r1"},
+		Snapshot: topology.Snapshot{Cluster: cluster, TakenAt: noon, Observers: []string{"r1"},
 			Route: topology.Route{Cluster: cluster, Epoch: 42, Writer: "a:3306", Mode: topology.Open}},
 		Policy: rules,
 	}, nil
@@ -133,7 +133,7 @@ func (n *fakeNode) Downtime(_ context.Context, _ string, r api.DowntimeRequest) 
 	n.downtimes = append(n.downtimes, r)
 	for _, c := range n.status.Clusters {
 		for i := range c.Instances {
-			c.Instances[i].Reads = c.Instances[i].Reads && c.Instances[i].Addr != r.Instance
+			c.Instances[i].ServesReads = c.Instances[i].ServesReads && c.Instances[i].Addr != r.Instance
 		}
 	}
 	return n.refused
@@ -149,17 +149,17 @@ func (n *fakeNode) Resume(_ context.Context, cluster string, r api.ResumeRequest
 	return n.refused
 }
 
-func (n *fakeNode) Takeover(_ context.Context, cluster string, r api.TakeoverRequest) (api.TakeoverReply, error) {
+func (n *fakeNode) Manage(_ context.Context, cluster string, r api.ManageRequest) (api.ManageReply, error) {
 	n.pauses = append(n.pauses, fmt.Sprintf("take over %s: %s, %v", cluster, r.By, r.DryRun))
-	return api.TakeoverReply{Takeover: failover.Takeover{
-		Changes:  []failover.TakeoverChange{{Node: "r1", What: "a:3306 in hostgroup 20: missing, want OFFLINE_HARD"}},
+	return api.ManageReply{ManagePlan: failover.ManagePlan{
+		Changes:  []failover.ManageChange{{Node: "r1", Description: "a:3306 in hostgroup 20: missing, want OFFLINE_HARD"}},
 		Warnings: []string{"Stop the tool that controls the cluster now."},
 	}}, n.refused
 }
 
 func (n *fakeNode) Rejoin(_ context.Context, _ string, r api.RejoinRequest) (api.RejoinReply, error) {
 	n.rejoins = append(n.rejoins, r)
-	step := failover.Step{Do: failover.Discard, Target: r.Instance, Why: "it holds 5 transactions"}
+	step := failover.Step{Act: failover.Discard, Target: r.Instance, Reason: "it holds 5 transactions"}
 	if r.DryRun {
 		return api.RejoinReply{Plan: []failover.Step{step}, Rows: 7}, n.refused
 	}
@@ -216,7 +216,7 @@ func (n *fakeNode) ApplyFix(_ context.Context, r api.FixRequest) (api.FixReply, 
 }
 
 func (n *fakeNode) ExamineNode(context.Context) (doctor.Node, error) { return doctor.Node{}, nil }
-func (n *fakeNode) KeptSessions(context.Context) ([]diagnostics.KeptSessions, error) {
+func (n *fakeNode) PinnedSessions(context.Context) ([]diagnostics.PinnedSessions, error) {
 	return nil, nil
 }
 func (n *fakeNode) PrepareProxy(context.Context, peer.PrepareRequest) error { return nil }

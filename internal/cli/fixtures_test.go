@@ -21,21 +21,21 @@ func some(d topology.Duration) *topology.Duration { return &d }
 // healthyStatus is a fleet of two sidecars and a witness, and one cluster.
 func healthyStatus() api.Status {
 	return api.Status{
-		Node: "r1", Version: "0.1.0", Leader: "r1", Term: 4, Index: 120, Taken: noon,
+		Node: "r1", Version: "0.1.0", Leader: "r1", Term: 4, Index: 120, TakenAt: noon,
 		Nodes: []api.NodeStatus{
-			{Name: "r1", API: "r1:3030", Raft: "r1:3031", Role: "leader", Version: "0.1.0", HeartbeatAge: some(ms(90)), Lease: some(ms(1900)), Proxy: "2.7.3", Applied: map[string]uint64{"main": 42}, Writer: modes(topology.Open)},
-			{Name: "r2", API: "r2:3030", Raft: "r2:3031", Role: "follower", Version: "0.1.0", HeartbeatAge: some(ms(130)), Lease: some(ms(1870)), Proxy: "2.7.3", Applied: map[string]uint64{"main": 42}, Writer: modes(topology.Open)},
+			{Name: "r1", API: "r1:3030", Raft: "r1:3031", Role: "leader", Version: "0.1.0", HeartbeatAge: some(ms(90)), Lease: some(ms(1900)), ProxyVersion: "2.7.3", AppliedEpochs: map[string]uint64{"main": 42}, WriterModes: modes(topology.Open)},
+			{Name: "r2", API: "r2:3030", Raft: "r2:3031", Role: "follower", Version: "0.1.0", HeartbeatAge: some(ms(130)), Lease: some(ms(1870)), ProxyVersion: "2.7.3", AppliedEpochs: map[string]uint64{"main": 42}, WriterModes: modes(topology.Open)},
 			{Name: "r3", API: "r3:3030", Raft: "r3:3031", Role: "follower", Version: "0.1.0", HeartbeatAge: some(ms(60)), Lease: some(ms(1940)), Witness: true},
 		},
 		Clusters: []api.ClusterStatus{{
 			Name: "main", State: failover.StateHealthy, Epoch: 42, Primary: "a:3306", Mode: topology.Open, Writes: failover.Writes{Possible: failover.WritesPossible},
 			Failover: policy.Automatic, Durability: policy.SemiSync,
-			Sentence: "main is well: a:3306 is the primary, 2 replicas replicate",
+			Message: "main is well: a:3306 is the primary, 2 replicas replicate",
 			Instances: []api.InstanceStatus{
-				{Addr: "a:3306", Role: "primary", Reach: topology.Up, Version: "10.11.8-MariaDB", Read: some(ms(70)), Watchers: []api.Watcher{
+				{Addr: "a:3306", Role: "primary", Reach: topology.Up, Version: "10.11.8-MariaDB", ReadingAge: some(ms(70)), Observers: []api.Observer{
 					{Node: "r1", Age: ms(140), Reach: topology.Answered}, {Node: "r2", Age: ms(70), Reach: topology.Answered}, {Node: "r3", Age: ms(90), Reach: topology.Answered},
 				}},
-				{Addr: "b:3306", Role: "replica", Reach: topology.Up, ReadOnly: true, Source: "a:3306", IO: topology.ThreadYes, SQL: topology.ThreadYes, Lag: some(0), Reads: true, Version: "10.11.8-MariaDB"},
+				{Addr: "b:3306", Role: "replica", Reach: topology.Up, ReadOnly: true, Source: "a:3306", IO: topology.ThreadYes, SQL: topology.ThreadYes, Lag: some(0), ServesReads: true, Version: "10.11.8-MariaDB"},
 				{Addr: "long-name-of-a-host.example:3306", Role: "replica", Reach: topology.Up, ReadOnly: true, Source: "b:3306", IO: topology.ThreadYes, SQL: topology.ThreadYes, Lag: some(ms(4000)), Version: "10.11.8-MariaDB"},
 			},
 		}},
@@ -47,24 +47,24 @@ func healthyStatus() api.Status {
 func sharedStatus() api.Status {
 	s := healthyStatus()
 	for n := range s.Nodes {
-		s.Nodes[n].Shares = true
+		s.Nodes[n].Sharded = true
 	}
 	list := s.Clusters[0].Instances
-	list[1].Read, list[1].Watchers = some(ms(4100)), []api.Watcher{{Node: "r1", Age: ms(40), Reach: topology.TimedOut},
+	list[1].ReadingAge, list[1].Observers = some(ms(4100)), []api.Observer{{Node: "r1", Age: ms(40), Reach: topology.TimedOut},
 		{Node: "r3", Age: ms(610), Reach: topology.Answered}}
-	list[2].Reach, list[2].Read = topology.Unclear, some(ms(7200))
+	list[2].Reach, list[2].ReadingAge = topology.Unclear, some(ms(7200))
 	return s
 }
 
 // troubledStatus is a fleet during a failover. One sidecar is silent.
 func troubledStatus() api.Status {
 	s := healthyStatus()
-	s.Nodes[0].Applied = map[string]uint64{"main": 44, "other": 7}
-	s.Nodes[1].Trouble = []string{"ProxyDrift: two rows of hostgroup 10 were repaired", "the admin interface is slow"}
+	s.Nodes[0].AppliedEpochs = map[string]uint64{"main": 44, "other": 7}
+	s.Nodes[1].Problems = []string{"ProxyDrift: two rows of hostgroup 10 were repaired", "the admin interface is slow"}
 	s.Nodes[2] = api.NodeStatus{Name: "r3", API: "r3:3030", Role: "silent", HeartbeatAge: some(ms(12_000)), Lease: some(0),
-		Proxy: "2.7.3", Applied: map[string]uint64{"main": 41}}
+		ProxyVersion: "2.7.3", AppliedEpochs: map[string]uint64{"main": 41}}
 	c := &s.Clusters[0]
-	c.Sentence = "failing over from a:3306 to b:3306: waiting for r3's lease"
+	c.Message = "failing over from a:3306 to b:3306: waiting for r3's lease"
 	c.State, c.Mode = failover.StateFailingOver, topology.Fenced
 	c.Writes = failover.Writes{Possible: failover.WritesImpossible,
 		Cause: "The failover from a:3306 to b:3306 is in progress."}
@@ -73,13 +73,13 @@ func troubledStatus() api.Status {
 	c.Instances[1].IO = topology.ThreadConnecting
 	c.Instances[2] = api.InstanceStatus{Addr: "c:3306", Role: "unknown", Reach: topology.Unclear}
 	c.Findings = []failover.Finding{deadPrimary(), {Code: "ReplicaIsWritable", Instance: "d:3306", Priority: 5,
-		Sentence: "replica d:3306 accepts writes"}}
+		Message: "replica d:3306 accepts writes"}}
 	c.Recovery = &failover.Recovery{Intent: failedOver().Intent, Outcome: failover.InProgress, To: "b:3306"}
 	c.Recovery.Intent.Epoch = 44
 	s.Clusters = append(s.Clusters, api.ClusterStatus{
-		Name: "other", Failover: policy.Manual, Writes: failover.Writes{Possible: failover.WritesImpossible, Cause: "X:3306 and y:3306 are both writable.", Action: "Set one of them read-only."}, Sentence: "no primary can be adopted: two servers are writable",
+		Name: "other", Failover: policy.Manual, Writes: failover.Writes{Possible: failover.WritesImpossible, Cause: "X:3306 and y:3306 are both writable.", Remedy: "Set one of them read-only."}, Message: "no primary can be adopted: two servers are writable",
 		Refusals: []failover.Refusal{{Rule: "two_writers", Subject: "x:3306",
-			Sentence: "x:3306 and y:3306 are both writable", Change: "set one of them read-only"}},
+			Message: "x:3306 and y:3306 are both writable", Remedy: "set one of them read-only"}},
 	})
 	return s
 }
@@ -95,17 +95,17 @@ func blockedStatus() api.Status {
 	c.Writes = failover.Writes{
 		Possible: failover.WritesImpossible, Affected: "All clients", Since: noon.Add(-90 * time.Second),
 		Cause:  "Replication was stopped by hand on b:3306 and c:3306. Commits wait for an acknowledgement; nothing is lost.",
-		Action: "START SLAVE on b:3306 and c:3306. Remora does not (repair.stopped: leave).",
+		Remedy: "START SLAVE on b:3306 and c:3306. Remora does not (repair.stopped: leave).",
 	}
 	c.Instances = c.Instances[:2]
-	c.Instances[1].IO, c.Instances[1].SQL, c.Instances[1].Reads = topology.ThreadNo, topology.ThreadNo, false
+	c.Instances[1].IO, c.Instances[1].SQL, c.Instances[1].ServesReads = topology.ThreadNo, topology.ThreadNo, false
 	last := failedOver()
-	last.Routed = noon.Add(-2 * time.Minute)
+	last.RoutedAt = noon.Add(-2 * time.Minute)
 	c.Last = &last
 	c.Downtimes = []failover.Downtime{{Instance: "b:3306", Until: noon.Add(time.Hour), Reason: "new disks", By: "root"}}
 	c.FailoverBlockers = refusals()[:1]
 	c.Findings = []failover.Finding{{Code: "ReplicationStopped", Instance: "b:3306", Priority: 4,
-		Sentence: "replica b:3306: replication is stopped"}}
+		Message: "replica b:3306: replication is stopped"}}
 	return s
 }
 
@@ -119,7 +119,7 @@ func alone(node string, others ...string) api.Status {
 		*n = api.NodeStatus{Name: n.Name, API: n.API, Role: "unknown"}
 		switch {
 		case n.Name == node:
-			n.Role, n.Version, n.Lease, n.Proxy, n.Writer = "candidate", "0.1.0", some(0), "2.7.3", modes(topology.Fenced)
+			n.Role, n.Version, n.Lease, n.ProxyVersion, n.WriterModes = "candidate", "0.1.0", some(0), "2.7.3", modes(topology.Fenced)
 		case len(others) > 0:
 			n.API, others = others[0], others[1:]
 		}
@@ -132,17 +132,17 @@ func alone(node string, others ...string) api.Status {
 func deadPrimary() failover.Finding {
 	return failover.Finding{
 		Code: "DeadMaster", Instance: "a:3306", Priority: 1, Recovery: failover.KindFailover,
-		Sentence: "primary a:3306 is dead: 3 of 3 sidecars cannot reach it and no replica receives from it",
+		Message:  "primary a:3306 is dead: 3 of 3 sidecars cannot reach it and no replica receives from it",
 		Evidence: []string{"r1: a:3306 refused the connection 0.1s ago", "b:3306: IO thread connecting\nto a:3306"},
 	}
 }
 
 func steps() []failover.StepResult {
 	return []failover.StepResult{
-		{Step: failover.Step{Do: failover.CloseProxies, Mode: topology.Fenced}, Started: at(20), Took: ms(60), Node: "r1"},
-		{Step: failover.Step{Do: failover.SetReadOnly, Target: "a:3306", Optional: true}, Started: at(20), Took: ms(5), Node: "r1", Error: "dial tcp a:3306: connection refused"},
-		{Step: failover.Step{Do: failover.Promote, Target: "b:3306"}, Started: at(85), Took: ms(40), Node: "r1"},
-		{Step: failover.Step{Do: failover.Repoint, Target: "c:3306", Source: "b:3306"}, Started: at(2600), Took: ms(12), Node: "r2"},
+		{Step: failover.Step{Act: failover.CloseProxies, Mode: topology.Fenced}, Started: at(20), Took: ms(60), Node: "r1"},
+		{Step: failover.Step{Act: failover.SetReadOnly, Target: "a:3306", Optional: true}, Started: at(20), Took: ms(5), Node: "r1", Error: "dial tcp a:3306: connection refused"},
+		{Step: failover.Step{Act: failover.Promote, Target: "b:3306"}, Started: at(85), Took: ms(40), Node: "r1"},
+		{Step: failover.Step{Act: failover.Repoint, Target: "c:3306", Source: "b:3306"}, Started: at(2600), Took: ms(12), Node: "r2"},
 	}
 }
 
@@ -152,7 +152,7 @@ func failedOver() failover.Recovery {
 			ID: "main-41", Cluster: "main", Kind: failover.KindFailover, From: "a:3306", To: "b:3306", Epoch: 44, At: noon,
 			Code: "DeadMaster", Reason: "primary a:3306 is dead", Evidence: deadPrimary().Evidence, LastWritable: at(-700),
 		},
-		Outcome: failover.Succeeded, To: "b:3306", Steps: steps(), Routed: at(130), Ended: at(2620), WritesHeldAt: at(22),
+		Outcome: failover.Succeeded, To: "b:3306", Steps: steps(), RoutedAt: at(130), EndedAt: at(2620), WritesHeldAt: at(22),
 		WritesOpenedAt: at(150),
 		Lost:           []string{"0-1-77 was executed on a:3306 only"},
 		LostCount:      1,
@@ -166,16 +166,16 @@ func switchedOver() failover.Recovery {
 			ID: "main-42", Request: "S1", Cluster: "main", Kind: failover.KindSwitchover, From: "a:3306", To: "b:3306", Epoch: 43, At: noon,
 			Reason: "asked for", By: "alice", Chosen: true,
 		},
-		Outcome: failover.Succeeded, To: "b:3306", Steps: steps()[2:3], Routed: at(120), Ended: at(200), WritesHeldAt: at(10),
+		Outcome: failover.Succeeded, To: "b:3306", Steps: steps()[2:3], RoutedAt: at(120), EndedAt: at(200), WritesHeldAt: at(10),
 		WritesOpenedAt: at(130),
 	}
 }
 
 func rolledBack() failover.Recovery {
 	r := switchedOver()
-	r.Intent.ID, r.Outcome, r.To, r.Routed, r.WritesOpenedAt = "main-43", failover.RolledBack, "a:3306", time.Time{},
+	r.Intent.ID, r.Outcome, r.To, r.RoutedAt, r.WritesOpenedAt = "main-43", failover.RolledBack, "a:3306", time.Time{},
 		time.Time{}
-	r.Steps = []failover.StepResult{{Step: failover.Step{Do: failover.CatchUp, Target: "b:3306"}, Started: at(40),
+	r.Steps = []failover.StepResult{{Step: failover.Step{Act: failover.CatchUp, Target: "b:3306"}, Started: at(40),
 		Took: ms(900), Node: "r1", Error: "timed out"}}
 	r.Error = "b:3306 did not catch up within 1s"
 	return r
@@ -195,7 +195,7 @@ func hooked() failover.Recovery {
 // stopped is a failover that a hook stopped.
 func stopped() failover.Recovery {
 	r := failedOver()
-	r.Outcome, r.To, r.Steps, r.Routed, r.Acknowledged = failover.Aborted, "a:3306", nil, time.Time{}, nil
+	r.Outcome, r.To, r.Steps, r.RoutedAt, r.Acknowledged = failover.Aborted, "a:3306", nil, time.Time{}, nil
 	r.Lost, r.LostCount = nil, 0
 	r.WritesHeldAt, r.WritesOpenedAt = time.Time{}, time.Time{}
 	r.Intent.Epoch = 0
@@ -208,7 +208,7 @@ func stopped() failover.Recovery {
 // outage is an outage of the primary that ended without a failover.
 func outage() failover.Recovery {
 	r := stopped()
-	r.Intent.ID, r.Intent.Kind, r.Intent.To, r.Hooks, r.Ended = "main-41.2", failover.KindOutage, "", nil, at(42_000)
+	r.Intent.ID, r.Intent.Kind, r.Intent.To, r.Hooks, r.EndedAt = "main-41.2", failover.KindOutage, "", nil, at(42_000)
 	r.Error = "the policy of cluster main is failover: manual"
 	return r
 }
@@ -218,13 +218,13 @@ func pausedStatus() api.Status {
 	s := healthyStatus()
 	c, pause := &s.Clusters[0], failover.Paused{By: "ann", Reason: "new switch", At: noon.Add(-time.Hour),
 		Until: noon.Add(time.Hour)}
-	held := failover.Refusal{Rule: "paused", Sentence: "cluster main is " + pause.String(),
-		Change: "run `remora resume main`, or `remora failover main`", Overridable: true}
+	held := failover.Refusal{Rule: "paused", Message: "cluster main is " + pause.String(),
+		Remedy: "run `remora resume main`, or `remora failover main`", Overridable: true}
 	c.State, c.Paused, c.Suppressed = failover.StateWriterDown, &pause, []string{"failover from a:3306 to b:3306"}
-	c.Writes = failover.Writes{Possible: failover.WritesImpossible, Action: "Run `remora resume main`.",
-		Cause: "Primary a:3306 is dead. Remora does not fail over: " + held.Sentence + "."}
+	c.Writes = failover.Writes{Possible: failover.WritesImpossible, Remedy: "Run `remora resume main`.",
+		Cause: "Primary a:3306 is dead. Remora does not fail over: " + held.Message + "."}
 	c.Refusals, c.FailoverBlockers = []failover.Refusal{held}, []failover.Refusal{held}
-	c.Findings = []failover.Finding{{Code: "Paused", Priority: 5, Sentence: held.Sentence}}
+	c.Findings = []failover.Finding{{Code: "Paused", Priority: 5, Message: held.Message}}
 	last := suppressed()
 	c.Last = &last
 	return s
@@ -240,8 +240,8 @@ func suppressed() failover.Recovery {
 
 func refusals() []failover.Refusal {
 	return []failover.Refusal{
-		{Rule: "anti_flap", Sentence: "the last failover of main ended 3m ago", Change: "acknowledge it with `remora ack main`", Overridable: true},
-		{Rule: "errant", Subject: "c:3306", Sentence: "c:3306 has 2 transactions that a:3306 lacks: 0-3-5", Change: "rebuild c:3306, or set errant: tolerate"},
+		{Rule: "anti_flap", Message: "the last failover of main ended 3m ago", Remedy: "acknowledge it with `remora ack main`", Overridable: true},
+		{Rule: "errant", Subject: "c:3306", Message: "c:3306 has 2 transactions that a:3306 lacks: 0-3-5", Remedy: "rebuild c:3306, or set errant: tolerate"},
 	}
 }
 
@@ -250,16 +250,16 @@ func possible() api.RecoveryReply {
 	in := switchedOver().Intent
 	return api.RecoveryReply{
 		Decision: failover.Decision{
-			Sentence: "switching over to b:3306", Intent: &in,
+			Message: "switching over to b:3306", Intent: &in,
 			Checks: []failover.Check{
-				{Name: "primary", OK: true, Sentence: "a:3306 answers and is writable"},
-				{Name: "lag", OK: true, Sentence: "b:3306 lags 0s, at most 1s is allowed"},
+				{Name: "primary", OK: true, Message: "a:3306 answers and is writable"},
+				{Name: "lag", OK: true, Message: "b:3306 lags 0s, at most 1s is allowed"},
 			},
 		},
 		Plan: plan(),
-		Disconnects: []diagnostics.KeptSessions{
-			{User: "shop", Client: "10.0.0.7", Group: 10, Why: "temporary table", Count: 1},
-			{User: "jobs", Client: "10.0.0.8", Group: 10, Why: "GET_LOCK", Count: 2},
+		Disconnects: []diagnostics.PinnedSessions{
+			{User: "shop", Client: "10.0.0.7", Hostgroup: 10, Reason: "temporary table", Count: 1},
+			{User: "jobs", Client: "10.0.0.8", Hostgroup: 10, Reason: "GET_LOCK", Count: 2},
 		},
 		Transactions: []string{"session 42 of report from 10.0.0.9:40122 (INSERT in a transaction for 14s)"},
 	}
@@ -270,18 +270,18 @@ func lagging() api.RecoveryReply {
 	r := possible()
 	r.Disconnects, r.Transactions, r.Decision.Intent.Deadline = nil, nil, noon.Add(10*time.Second)
 	r.Decision.Refusals = []failover.Refusal{{Rule: "lag", Subject: "b:3306", Overridable: true,
-		Sentence: "b:3306 lags by 40s, more than 1.0s", Change: "wait until it has caught up, raise the limit, or force it"}}
+		Message: "b:3306 lags by 40s, more than 1.0s", Remedy: "wait until it has caught up, raise the limit, or force it"}}
 	return r
 }
 
 func plan() []failover.Stage {
 	return []failover.Stage{
-		{{Do: failover.CloseProxies, Mode: topology.Paused, Why: "writes are held while the primary changes"}},
-		{{Do: failover.SetReadOnly, Target: "a:3306", Drain: ms(2000), Why: "a:3306 takes no more writes"}},
-		{{Do: failover.Promote, Target: "b:3306", Why: "b:3306 has all that a:3306 executed"}},
+		{{Act: failover.CloseProxies, Mode: topology.Paused, Reason: "writes are held while the primary changes"}},
+		{{Act: failover.SetReadOnly, Target: "a:3306", Drain: ms(2000), Reason: "a:3306 takes no more writes"}},
+		{{Act: failover.Promote, Target: "b:3306", Reason: "b:3306 has all that a:3306 executed"}},
 		{
-			{Do: failover.Repoint, Target: "a:3306", Source: "b:3306", Why: "the old primary becomes a replica"},
-			{Do: failover.Repoint, Target: "c:3306", Source: "b:3306", Wait: ms(500), Optional: true, Why: "c:3306 follows"},
+			{Act: failover.Repoint, Target: "a:3306", Source: "b:3306", Reason: "the old primary becomes a replica"},
+			{Act: failover.Repoint, Target: "c:3306", Source: "b:3306", Wait: ms(500), Optional: true, Reason: "c:3306 follows"},
 		},
 	}
 }
@@ -290,21 +290,21 @@ func plan() []failover.Stage {
 func refusedDryRun() api.RecoveryReply {
 	return api.RecoveryReply{
 		Decision: failover.Decision{
-			Sentence: "no candidate is fit",
+			Message: "no candidate is fit",
 			Checks: []failover.Check{
-				{Name: "primary", OK: true, Sentence: "a:3306 answers and is writable"},
-				{Name: "lag", OK: false, Sentence: "b:3306 lags 40s, at most 1s is allowed"},
+				{Name: "primary", OK: true, Message: "a:3306 answers and is writable"},
+				{Name: "lag", OK: false, Message: "b:3306 lags 40s, at most 1s is allowed"},
 			},
 			Candidates: candidates(), Refusals: refusals(),
 		},
 		Findings: []failover.Finding{{Code: "ErrantGTID", Instance: "c:3306", Priority: 6,
-			Sentence: "c:3306 has transactions of its own"}},
+			Message: "c:3306 has transactions of its own"}},
 	}
 }
 
 func candidates() []failover.Candidate {
 	return []failover.Candidate{
-		{Addr: "b:3306", Fit: true, Rank: []string{"has received the most", "same data centre"}},
+		{Addr: "b:3306", Eligible: true, Rank: []string{"has received the most", "same data centre"}},
 		{Addr: "c:3306", Refusals: refusals()[1:]},
 	}
 }
@@ -315,7 +315,7 @@ func forced() api.RecoveryReply {
 	in.Forced, in.By = true, "alice"
 	return api.RecoveryReply{
 		Decision: failover.Decision{
-			Sentence: "failing over to b:3306", Intent: &in, Candidates: candidates(), Refusals: refusals()[:1],
+			Message: "failing over to b:3306", Intent: &in, Candidates: candidates(), Refusals: refusals()[:1],
 			Loss: []string{"12 transactions executed by primary a:3306 (read 3s ago) that b:3306 has not received: 0-1-88"},
 		},
 		Plan: plan(),
@@ -326,6 +326,6 @@ func verdict() failover.Verdict {
 	f := forced()
 	return failover.Verdict{
 		Cluster: "main", Findings: []failover.Finding{deadPrimary()}, Decision: f.Decision, Plan: f.Plan,
-		Repairs: []failover.Step{{Do: failover.SetReadOnly, Target: "d:3306", Why: "replica d:3306 is writable"}},
+		Repairs: []failover.Step{{Act: failover.SetReadOnly, Target: "d:3306", Reason: "replica d:3306 is writable"}},
 	}
 }

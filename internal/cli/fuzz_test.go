@@ -15,7 +15,7 @@ func FuzzAnalyze(f *testing.F) {
 	c := lostPrimary()
 	for _, change := range []func(c *failover.Case){
 		func(*failover.Case) {},
-		func(c *failover.Case) { c.Last.Ended = time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC) },
+		func(c *failover.Case) { c.Last.EndedAt = time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC) },
 		func(c *failover.Case) { c.Policy = policy.Policy{} },
 	} {
 		next := c
@@ -60,7 +60,7 @@ func lostPrimary() failover.Case {
 	return failover.Case{
 		Version: failover.CaseVersion, Policy: policy.Default(),
 		Snapshot: topology.Snapshot{
-			Cluster: "main", Taken: now, Observers: []string{"n1"},
+			Cluster: "main", TakenAt: now, Observers: []string{"n1"},
 			Route: topology.Route{Cluster: "main", Epoch: 5, Writer: "a:3306", Mode: topology.Open, At: now.Add(-time.Hour)},
 			Instances: []topology.Instance{
 				{Addr: "a:3306", Reach: topology.Down, State: state(""), ReadAt: now.Add(-time.Second), Views: down("a:3306")},
@@ -69,6 +69,6 @@ func lostPrimary() failover.Case {
 			Proxies: []topology.Proxy{{Node: "n1", Epoch: 5, Writer: "a:3306", Mode: topology.Open}},
 		},
 		Last: &failover.Recovery{Intent: failover.Intent{ID: "main-1", Kind: failover.KindFailover},
-			Outcome: failover.Succeeded, Ended: now.Add(-time.Minute)},
+			Outcome: failover.Succeeded, EndedAt: now.Add(-time.Minute)},
 	}
 }

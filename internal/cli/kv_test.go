@@ -20,7 +20,7 @@ func TestKV(t *testing.T) {
 	}
 
 	n.stored = []topology.Stored{
-		{Store: "east", Epoch: 7, Document: &held, Changes: []topology.Change{{Cluster: "main", Key: "mysql/master/main", Have: "x:1", Want: "db1:3306"}}},
+		{Store: "east", Epoch: 7, Document: &held, Changes: []topology.Change{{Cluster: "main", Key: "mysql/master/main", Actual: "x:1", Expected: "db1:3306"}}},
 		{Store: "west", Error: "consul west (10.0.0.1:8500): read main: consul did not answer"},
 	}
 	c.run(t, "kv", "show", "main").want(t, exitUnhealthy, "differs in 1 key",

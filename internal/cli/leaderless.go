@@ -127,11 +127,11 @@ func leaderless(answers []nodeAnswer) (s api.Status, ok bool) {
 	cause, action, lost := whyLeaderless(s.Nodes, s.Members)
 	for i := range s.Clusters {
 		c := &s.Clusters[i]
-		c.Writes = failover.Writes{Possible: writesWithout(c.Name, s.Nodes, lost), Cause: cause, Action: action}
-		c.Sentence = fmt.Sprintf("%s: %s", c.Name, c.Writes)
-		c.Answer = failover.AnswerOf(c.Name, c.Writes, "", nil)
+		c.Writes = failover.Writes{Possible: writesWithout(c.Name, s.Nodes, lost), Cause: cause, Remedy: action}
+		c.Message = fmt.Sprintf("%s: %s", c.Name, c.Writes)
+		c.Availability = failover.AvailabilityOf(c.Name, c.Writes, "", nil)
 	}
-	s.Answer = answerOf(&s)
+	s.Availability = answerOf(&s)
 	return s, true
 }
 
@@ -217,7 +217,7 @@ func choice(need int, names []string) string {
 func writesWithout(cluster string, nodes []api.NodeStatus, lost bool) failover.Possible {
 	open, closed, unknown := 0, 0, 0
 	for _, n := range nodes {
-		mode, known := n.Writer[cluster]
+		mode, known := n.WriterModes[cluster]
 		switch {
 		case n.Witness:
 		case !known:
@@ -255,7 +255,7 @@ func viewLeaderless(p *page, s *api.Status) {
 		head = cell{"NO FAILOVER IS POSSIBLE", bad}
 	}
 	p.row(0, cell{head.text + ":", bad},
-		cell{joined(" ", orText(worst.Cause, "No leader answers."), worst.Action), plain})
+		cell{joined(" ", orText(worst.Cause, "No leader answers."), worst.Remedy), plain})
 	t := &table{head: []string{"NODE", "SIDECAR", "VERSION", "PROXYSQL"}}
 	for _, n := range s.Nodes {
 		role := cell{"running, no leader", warn}
@@ -263,7 +263,7 @@ func viewLeaderless(p *page, s *api.Status) {
 			role = cell{"no answer: " + orText(n.Error, "not asked"), bad}
 		}
 		proxy := proxyWrites(&n)
-		if len(n.Writer) > 0 && !n.Witness {
+		if len(n.WriterModes) > 0 && !n.Witness {
 			proxy.text = "writes " + proxy.text + ", reads open"
 		}
 		t.add(cell{n.Name, plain}, role, cell{n.Version, plain}, proxy)

@@ -138,7 +138,7 @@ func (a *app) listDowntimes(ctx context.Context, args []string) error {
 		}
 		t := &table{head: []string{"CLUSTER", "INSTANCE", "UNTIL", "BY", "REASON"}}
 		for _, d := range list {
-			t.add(cell{d.Cluster, plain}, cell{string(d.Instance), plain}, cell{p.moment(d.Until, s.Taken), plain},
+			t.add(cell{d.Cluster, plain}, cell{string(d.Instance), plain}, cell{p.moment(d.Until, s.TakenAt), plain},
 				cell{d.By, plain}, cell{d.Reason, plain})
 		}
 		p.table(0, t)
@@ -199,10 +199,10 @@ func awaitNoReads(ctx context.Context, f *fleet, cluster string, instance topolo
 func readThrough(s *api.Status, instance topology.Addr) bool {
 	c := &s.Clusters[0]
 	return slices.ContainsFunc(c.Instances, func(i api.InstanceStatus) bool {
-		return i.Addr == instance && i.Reads && i.Addr != c.Primary
+		return i.Addr == instance && i.ServesReads && i.Addr != c.Primary
 	}) ||
 		slices.ContainsFunc(s.Nodes, func(n api.NodeStatus) bool {
-			return !n.Witness && n.Role != "silent" && len(n.Applied) > 0 && n.Applied[c.Name] < c.Epoch
+			return !n.Witness && n.Role != "silent" && len(n.AppliedEpochs) > 0 && n.AppliedEpochs[c.Name] < c.Epoch
 		})
 }
 
@@ -247,7 +247,7 @@ func (a *app) nodeCommand() *cobra.Command {
 		},
 	}
 	return group("node", "List the sidecars, or remove one that is gone", list, list,
-		one("fenced", "Confirm that the ProxySQL of a silent sidecar is stopped",
+		one("confirm-fenced", "Confirm that the ProxySQL of a silent sidecar is stopped",
 			`Stop the ProxySQL of the node, or switch off its host, before you run this command.
 If ProxySQL still runs, clients can write to two primaries.
 
@@ -255,7 +255,7 @@ A failover waits for a ProxySQL that did not answer when its sidecar last report
 This command ends that wait. It is valid until the sidecar reports again or the leader
 changes.`,
 			"marking %s as fenced", "%s is marked as fenced until it reports again",
-			func(ctx context.Context, c *api.Client, name string) error { return c.NodeFenced(ctx, name) }),
+			func(ctx context.Context, c *api.Client, name string) error { return c.ConfirmFenced(ctx, name) }),
 		one("forget", "Remove a sidecar that is no longer configured",
 			`Before you run this command, stop the ProxySQL of the node, and remove the node from the
 configuration of all sidecars.

@@ -29,7 +29,7 @@ func summarize(r *failover.Recovery, c *api.ClusterStatus) recoverySummary {
 		d = c.Durability
 	}
 	return recoverySummary{Cause: sentenceOf(r.Intent.Reason), Writes: r.Interruption(), Lost: r.DescribeLoss(d),
-		Now: nowWords(r, c), some: r.Loss(d).Some}
+		Now: nowWords(r, c), some: r.Loss(d).HasLoss}
 }
 
 // sentenceOf adds a capital letter and a full stop. A name at the start of the text stays
@@ -57,7 +57,7 @@ func nowWords(r *failover.Recovery, c *api.ClusterStatus) (list []string) {
 	}
 	for _, h := range c.FailoverBlockers {
 		if h.Rule == "anti_flap" {
-			list = append(list, sentenceOf(h.Sentence)+" To allow it now, run `remora ack "+c.Name+"`.")
+			list = append(list, sentenceOf(h.Message)+" To allow it now, run `remora ack "+c.Name+"`.")
 		}
 	}
 	return list
@@ -67,7 +67,7 @@ func oldPrimaryWords(i *api.InstanceStatus, c *api.ClusterStatus) string {
 	for _, f := range c.Findings {
 		if f.Instance == i.Addr && slices.Contains([]failover.Code{"OldPrimaryDiverged", "RejoinFailed", "RejoinWaits",
 			"RejoinUnderWay"}, f.Code) {
-			return sentenceOf(f.Sentence)
+			return sentenceOf(f.Message)
 		}
 	}
 	switch {

@@ -33,7 +33,7 @@ of the policy, or CLONE of MySQL. Add --restored if Remora thinks that data are 
 and you have restored or verified them yourself.
 
 Remora first saves these transactions as SQL: remora rescued list shows the file. With
---unsaved it continues if that fails. The command shows the steps and asks for
+--allow-data-loss it continues if that fails. The command shows the steps and asks for
 confirmation. Without a terminal, add --yes.
 
 Exit codes: 0 done (dry run: possible), 3 refused, 5 failed after the start, or result not
@@ -56,7 +56,7 @@ known. See remora help exit-codes.`,
 	flags := c.Flags()
 	flags.BoolVar(&r.Discard, "discard", false, "revert the transactions that the primary does not have")
 	flags.BoolVar(&r.Clone, "clone", false, "replace all data of the instance")
-	flags.BoolVar(&r.Unsaved, "unsaved", false, "continue if these transactions cannot be saved")
+	flags.BoolVar(&r.AllowDataLoss, "allow-data-loss", false, "continue if these transactions cannot be saved")
 	flags.BoolVar(&r.Restored, "restored", false, "the data are complete: you have restored them after an interrupted "+
 		"clone")
 	flags.BoolVar(&r.DryRun, "dry-run", false, "show the steps without changes")
@@ -123,7 +123,7 @@ func viewRejoin(p *page, cluster string, r api.RejoinRequest, plan api.RejoinRep
 	stages := make([]failover.Stage, len(plan.Plan))
 	for n, step := range plan.Plan {
 		stages[n] = failover.Stage{step}
-		switch step.Do {
+		switch step.Act {
 		case failover.Discard:
 			p.say(2, warn, "Remora will revert %s, and delete the binary logs of the instance.",
 				phrase.Count(plan.Rows, "row change"))

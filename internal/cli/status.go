@@ -54,7 +54,7 @@ finding requires a recovery. With --watch the exit code is 0 after Ctrl-C.`,
 		},
 	}
 	c.Flags().BoolVar(&watching, "watch", false, "update every second until Ctrl-C")
-	c.Flags().BoolVar(&d.watchers, "watchers", false, "show which sidecars observe each instance")
+	c.Flags().BoolVar(&d.watchers, "observers", false, "show which sidecars observe each instance")
 	c.Flags().BoolVarP(&d.evidence, "verbose", "v", false, "show the evidence of each finding")
 	return c
 }
@@ -66,7 +66,7 @@ func only(s api.Status, cluster string) (api.Status, error) {
 		return s, fmt.Errorf("cluster %q does not exist; use one of %s", cluster, strings.Join(clusterNames(&s), ", "))
 	}
 	s.Clusters = s.Clusters[i : i+1]
-	s.Answer = s.Clusters[0].Answer
+	s.Availability = s.Clusters[0].Availability
 	return s, nil
 }
 

@@ -10,12 +10,12 @@ import (
 
 // build describes this binary.
 type build struct {
-	Version  string `json:"version"`
-	Revision string `json:"revision,omitempty"`
-	Modified bool   `json:"modified,omitempty"` // the source had uncommitted changes
-	Built    string `json:"commit_time,omitempty"`
-	Go       string `json:"go"`
-	Platform string `json:"platform"`
+	Version    string `json:"version"`
+	Revision   string `json:"revision,omitempty"`
+	Modified   bool   `json:"modified,omitempty"` // the source had uncommitted changes
+	CommitTime string `json:"commit_time,omitempty"`
+	Go         string `json:"go"`
+	Platform   string `json:"platform"`
 }
 
 func buildOf(version string, info *debug.BuildInfo) build {
@@ -28,7 +28,7 @@ func buildOf(version string, info *debug.BuildInfo) build {
 			case "vcs.modified":
 				b.Modified = s.Value == "true"
 			case "vcs.time":
-				b.Built = s.Value
+				b.CommitTime = s.Value
 			}
 		}
 		if b.Version == "" && info.Main.Version != "(devel)" {
@@ -60,7 +60,7 @@ func (a *app) versionCommand() *cobra.Command {
 					if b.Modified {
 						changed = ", with changes"
 					}
-					p.say(2, plain, "revision %s%s, of %s", b.Revision, changed, b.Built)
+					p.say(2, plain, "revision %s%s, of %s", b.Revision, changed, b.CommitTime)
 				}
 				p.say(2, plain, "%s %s", b.Go, b.Platform)
 			})

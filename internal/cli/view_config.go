@@ -133,19 +133,19 @@ func viewClusterConfig(p *page, name string, c config.Cluster) {
 	p.heading("Cluster %s", name)
 	fact(p, "seeds", "%s", topology.JoinAddrs(c.Seeds))
 	takeOver := ""
-	if c.Hostgroups.TakeOver {
+	if c.Hostgroups.RemoveConflicts {
 		takeOver = "; Remora replaces other settings for them"
 	}
 	fact(p, "hostgroups", "writer %d, reader %d%s", c.Hostgroups.Writer, c.Hostgroups.Reader, takeOver)
 	d := &po.Detection
 	fact(p, "detection", "a probe every %s, with a timeout of %s; failed after a refused connection or %d timeouts in "+
-		"a row;", d.Interval, d.Timeout, d.Timeouts)
+		"a row;", d.Interval, d.Timeout, d.FailureThreshold)
 	fact(p, "", "a source is silent after %g heartbeats of %s; views older than %s do not count", d.MissedHeartbeats,
 		d.Heartbeat,
-		d.Fresh)
+		d.MaxAge)
 	fact(p, "failover", "%s; anti-flap period %s", po.Failover, po.AntiFlap)
 	fact(p, "durability", "%s", durability(po))
-	fact(p, "candidates", "lag up to %s, if all lag: %s%s; errant transactions: %s", po.Lag.Max, po.Lag.WhenAll,
+	fact(p, "candidates", "lag up to %s, if all lag: %s%s; errant transactions: %s", po.Lag.Max, po.Lag.IfAllLagging,
 		lagWait(po), po.Errant)
 	fact(p, "crossing", "data centre: %s, region: %s", po.DataCenter.Cross, po.DataCenter.CrossRegion)
 	fact(p, "rejoin", "%s", po.Rejoin)
@@ -183,7 +183,7 @@ func durability(po *policy.Policy) string {
 }
 
 func lagWait(po *policy.Policy) string {
-	if po.Lag.WhenAll == policy.WhenAllWait {
+	if po.Lag.IfAllLagging == policy.WhenAllWait {
 		return " for " + po.Lag.Wait.String()
 	}
 	return ""

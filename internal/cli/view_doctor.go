@@ -23,10 +23,10 @@ func viewReport(p *page, r diagnostics.Report) {
 	for _, same := range problems(r) {
 		first := same[0]
 		p.row(0, cell{severityLabels[first.Severity], severityTones[first.Severity]},
-			cell{upperFirst(first.Sentence), plain},
+			cell{upperFirst(first.Message), plain},
 			cell{"(" + places(r, same) + ")", dim})
-		if first.Why != "" {
-			p.say(2, plain, "Why  %s", first.Why)
+		if first.Reason != "" {
+			p.say(2, plain, "Why  %s", first.Reason)
 		}
 		viewAdvice(p, same)
 	}
@@ -75,7 +75,7 @@ func problems(r diagnostics.Report) (list [][]diagnostics.Finding) {
 	for _, f := range r.Findings {
 		i := slices.IndexFunc(list, func(same []diagnostics.Finding) bool {
 			return same[0].Check == f.Check && same[0].Severity == f.Severity && same[0].Cluster == f.Cluster &&
-				same[0].Sentence == f.Sentence
+				same[0].Message == f.Message
 		})
 		if i < 0 {
 			list = append(list, []diagnostics.Finding{f})
@@ -90,7 +90,7 @@ func problems(r diagnostics.Report) (list [][]diagnostics.Finding) {
 func places(r diagnostics.Report, same []diagnostics.Finding) string {
 	var names []string
 	for _, f := range same {
-		names = append(names, f.Where)
+		names = append(names, f.Location)
 	}
 	text := strings.Join(names, ", ")
 	switch cluster := same[0].Cluster; {
@@ -121,8 +121,8 @@ func viewAdvice(p *page, same []diagnostics.Finding) {
 		a, on := rest[0].Advice, []string{}
 		rest = slices.DeleteFunc(rest, func(f diagnostics.Finding) bool {
 			equal := f.Advice.Place == a.Place && f.Advice.Text == a.Text && slices.Equal(f.Advice.Statements, a.Statements)
-			if equal && !slices.Contains(on, f.Advice.On) {
-				on = append(on, f.Advice.On)
+			if equal && !slices.Contains(on, f.Advice.Target) {
+				on = append(on, f.Advice.Target)
 			}
 			return equal
 		})

@@ -21,7 +21,7 @@ func viewDryRun(p *page, cluster string, r *api.RecoveryReply, q *api.RecoveryRe
 		p.row(0, cell{what + " of " + cluster + " is refused.", bad}, cell{"Nothing was changed.", plain})
 		viewReasons(p, d.Refusals)
 		if len(d.Refusals) == 0 {
-			p.say(2, plain, "%s", orText(strings.TrimPrefix(d.Sentence, cluster+": "), "No reason was given."))
+			p.say(2, plain, "%s", orText(strings.TrimPrefix(d.Message, cluster+": "), "No reason was given."))
 		}
 		if d.Wait {
 			p.say(2, warn, "This can change without your help. Try again later.")
@@ -37,7 +37,7 @@ func viewDryRun(p *page, cluster string, r *api.RecoveryReply, q *api.RecoveryRe
 		viewClients(p, r)
 		for _, c := range d.Checks {
 			if c.Name == failover.DirectSessionsCheck && c.OK {
-				p.say(2, warn, "Direct sessions: %s.", c.Sentence)
+				p.say(2, warn, "Direct sessions: %s.", c.Message)
 			}
 		}
 		p.label("Steps", plain, planWords(d.Intent, r.Plan))
@@ -90,13 +90,13 @@ func viewClients(p *page, r *api.RecoveryReply) {
 func viewReasons(p *page, list []failover.Refusal) {
 	shown := map[string]bool{}
 	for _, r := range list {
-		if shown[r.Sentence] {
+		if shown[r.Message] {
 			continue
 		}
-		shown[r.Sentence] = true
-		p.say(2, plain, "- %s", r.Sentence)
-		if r.Change != "" {
-			p.say(4, dim, "To change that: %s", r.Change)
+		shown[r.Message] = true
+		p.say(2, plain, "- %s", r.Message)
+		if r.Remedy != "" {
+			p.say(4, dim, "To change that: %s", r.Remedy)
 		}
 	}
 }
@@ -130,13 +130,13 @@ func planWords(in *failover.Intent, plan []failover.Stage) string {
 	var words []string
 	for _, s := range slices.Concat(plan...) {
 		text := s.String()
-		switch s.Do {
+		switch s.Act {
 		case failover.CloseProxies:
 			text = map[topology.Mode]string{topology.Paused: "hold writes"}[s.Mode]
 			if text == "" {
 				text = "close the proxies for writes"
 			}
-		case failover.Pause:
+		case failover.HoldWrites:
 			text = "hold writes"
 		case failover.SetReadOnly:
 			text = fmt.Sprintf("set %s read-only", s.Target)

@@ -20,9 +20,9 @@ func viewFindings(p *page, in int, list []failover.Finding, downtimes []failover
 		}
 		p.row(in, cell{fmt.Sprintf("%d", f.Priority), dim}, cell{string(f.Code), t}, cell{string(f.Instance), plain},
 			cell{calls, t})
-		p.say(in+4, plain, "%s", f.Sentence)
-		if f.Action != "" {
-			p.say(in+4, dim, "Do: %s", f.Action)
+		p.say(in+4, plain, "%s", f.Message)
+		if f.Remedy != "" {
+			p.say(in+4, dim, "Do: %s", f.Remedy)
 		}
 		if !evidence {
 			continue
@@ -36,9 +36,9 @@ func viewFindings(p *page, in int, list []failover.Finding, downtimes []failover
 func viewRefusals(p *page, in int, list []failover.Refusal) {
 	for _, r := range list {
 		p.row(in, cell{r.Rule, warn}, cell{string(r.Subject), plain})
-		p.say(in+4, plain, "%s", r.Sentence)
-		if r.Change != "" {
-			p.say(in+4, dim, "To change that: %s", r.Change)
+		p.say(in+4, plain, "%s", r.Message)
+		if r.Remedy != "" {
+			p.say(in+4, dim, "To change that: %s", r.Remedy)
 		}
 		if r.Overridable {
 			p.say(in+4, dim, "`remora switchover --force` and `remora failover` override this")
@@ -54,7 +54,7 @@ func viewTopology(p *page, t *api.TopologyReply) {
 		writes = "· last known route: " + modeCell(r.Mode).text
 	}
 	p.row(0, cell{"Cluster " + t.Cluster + ":", bold}, cell{"primary " + orNobody(r.Writer), plain},
-		cell{fmt.Sprintf("· epoch %d", r.Epoch), plain}, cell{writes, plain}, cell{"· " + p.instant(t.Snapshot.Taken), dim})
+		cell{fmt.Sprintf("· epoch %d", r.Epoch), plain}, cell{writes, plain}, cell{"· " + p.instant(t.Snapshot.TakenAt), dim})
 	if t.Node != "" {
 		p.say(0, warn, "No leader answers. This is the view of %s.", t.Node)
 	}

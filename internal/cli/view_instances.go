@@ -14,7 +14,7 @@ func viewInstances(p *page, list []api.InstanceStatus, watchers bool) {
 	looks := &table{head: []string{"INSTANCE", "READ", "OBSERVED BY"}}
 	for _, i := range list {
 		reads := cell{"no", plain}
-		if i.Reads {
+		if i.ServesReads {
 			reads.text = "yes"
 		}
 		lag := spanOf(i.Lag)
@@ -26,10 +26,10 @@ func viewInstances(p *page, list []api.InstanceStatus, watchers bool) {
 			writable(&i), replication(&i),
 			cell{lag, plain}, reads, cell{number, plain})
 		read := ""
-		if i.Read != nil {
-			read = phrase.Duration(i.Read.D()) + " ago"
+		if i.ReadingAge != nil {
+			read = phrase.Duration(i.ReadingAge.D()) + " ago"
 		}
-		looks.add(cell{string(i.Addr), plain}, cell{read, plain}, watchedBy(i.Watchers))
+		looks.add(cell{string(i.Addr), plain}, cell{read, plain}, watchedBy(i.Observers))
 	}
 	for _, x := range []*table{t, looks} {
 		if len(x.rows) > 0 && (x == t || watchers) {
@@ -78,7 +78,7 @@ func writable(i *api.InstanceStatus) cell {
 }
 
 // watchedBy lists the sidecars that probed an instance, when, and the error if that failed.
-func watchedBy(list []api.Watcher) cell {
+func watchedBy(list []api.Observer) cell {
 	c := cell{"nobody", warn}
 	var parts []string
 	for _, w := range list {

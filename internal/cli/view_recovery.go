@@ -106,8 +106,8 @@ func viewRecord(p *page, r *failover.Recovery) {
 		fact("epoch", fmt.Sprint(in.Epoch))
 	}
 	fact("started", p.instant(in.At))
-	fact("routed", after(in.At, r.Routed))
-	fact("ended", after(in.At, r.Ended))
+	fact("routed", after(in.At, r.RoutedAt))
+	fact("ended", after(in.At, r.EndedAt))
 	if len(in.Evidence) > 0 {
 		p.heading("Evidence")
 		for _, e := range in.Evidence {

@@ -51,15 +51,15 @@ func viewAnswer(p *page, s *api.Status) {
 }
 
 // answerOf returns the answer for the clusters in a status.
-func answerOf(s *api.Status) failover.Answer {
-	list := make([]*failover.Answer, len(s.Clusters))
+func answerOf(s *api.Status) failover.Availability {
+	list := make([]*failover.Availability, len(s.Clusters))
 	for i := range s.Clusters {
 		c := &s.Clusters[i]
-		a := failover.AnswerOf(c.Name, c.Writes, c.Activity, nil)
-		a.Warnings = c.Answer.Warnings
+		a := failover.AvailabilityOf(c.Name, c.Writes, c.Activity, nil)
+		a.Warnings = c.Availability.Warnings
 		list[i] = &a
 	}
-	return failover.FleetAnswer(list)
+	return failover.FleetAvailability(list)
 }
 
 func viewFleet(p *page, s *api.Status) {
@@ -78,10 +78,10 @@ func viewFleet(p *page, s *api.Status) {
 			lease = cell{"expired", bad}
 		}
 		t.add(cell{n.Name, plain}, cell{n.Role, roleTone(n.Role)}, cell{n.Version, plain}, cell{reported, plain}, lease,
-			cell{n.Proxy, plain}, proxyWrites(&n))
+			cell{n.ProxyVersion, plain}, proxyWrites(&n))
 	}
 	p.row(0, cell{"Fleet:", bold}, cell{"leader " + s.Leader, good},
-		cell{fmt.Sprintf("· %d of %d sidecars report · %s", reporting, len(s.Nodes), p.instant(s.Taken)), plain})
+		cell{fmt.Sprintf("· %d of %d sidecars report · %s", reporting, len(s.Nodes), p.instant(s.TakenAt)), plain})
 	p.table(2, t)
 	viewTroubles(p, s.Nodes)
 	if words := membersWords(s); words != "" {
@@ -131,7 +131,7 @@ func isAre(names []string) string {
 
 func viewTroubles(p *page, nodes []api.NodeStatus) {
 	for _, n := range nodes {
-		for _, trouble := range slices.Concat(n.Trouble, n.Notices) {
+		for _, trouble := range slices.Concat(n.Problems, n.Notices) {
 			p.row(2, cell{n.Name + ":", warn}, cell{trouble, warn})
 		}
 	}
@@ -145,12 +145,12 @@ func proxyWrites(n *api.NodeStatus) cell {
 	switch {
 	case n.Role == "silent":
 		return cell{topology.SidecarSilent, warn}
-	case n.Role == "unknown" || len(n.Writer) == 0:
+	case n.Role == "unknown" || len(n.WriterModes) == 0:
 		return cell{cmp.Or(n.ProxyFault, "not known"), warn}
 	}
 	of := map[topology.Mode][]string{}
-	for _, cluster := range slices.Sorted(maps.Keys(n.Writer)) {
-		of[n.Writer[cluster]] = append(of[n.Writer[cluster]], cluster)
+	for _, cluster := range slices.Sorted(maps.Keys(n.WriterModes)) {
+		of[n.WriterModes[cluster]] = append(of[n.WriterModes[cluster]], cluster)
 	}
 	if len(of) == 1 {
 		for mode := range of {
@@ -213,24 +213,24 @@ func viewCluster(p *page, s *api.Status, c *api.ClusterStatus, d detail) {
 			cell{"· primary " + orNobody(c.Primary), plain}, failovers)
 		affected := c.Writes.Affected
 		if since := c.Writes.Since; affected != "" && !since.IsZero() {
-			affected += ", since " + p.ago(since, s.Taken)
+			affected += ", since " + p.ago(since, s.TakenAt)
 		}
 		p.label("Affected", plain, affected)
 		p.label("Cause", plain, c.Writes.Cause)
-		p.label("Do", bold, c.Writes.Action)
+		p.label("Do", bold, c.Writes.Remedy)
 	}
 	if r := c.Recovery; r != nil {
 		p.label("Now", warn, fmt.Sprintf("%s %s since %s, recovery %s", r.Intent.Kind, fromTo(&r.Intent, r.To),
-			p.ago(r.Intent.At, s.Taken), r.Intent.ID))
+			p.ago(r.Intent.At, s.TakenAt), r.Intent.ID))
 	}
-	viewPause(p, c, s.Taken)
+	viewPause(p, c, s.TakenAt)
 	p.label("Remora", plain, c.Activity)
 	viewHeld(p, c)
 	if r := c.Last; r != nil {
-		p.label("Last", plain, lastWords(p, r, s.Taken))
+		p.label("Last", plain, lastWords(p, r, s.TakenAt))
 	}
 	for _, x := range c.Downtimes {
-		p.label("Downtime", warn, fmt.Sprintf("%s until %s%s", x.Instance, p.moment(x.Until, s.Taken),
+		p.label("Downtime", warn, fmt.Sprintf("%s until %s%s", x.Instance, p.moment(x.Until, s.TakenAt),
 			parenthesis(x.By, x.Reason)))
 	}
 	viewInstances(p, c.Instances, d.watchers)
@@ -258,7 +258,7 @@ func viewPause(p *page, c *api.ClusterStatus, now time.Time) {
 		p.label("Paused", warn, fmt.Sprintf("%s. To end it: %s", strings.Join(pauses, "; "), c.Paused.Resume(c.Name)))
 	}
 	if c.Observed {
-		p.label("Observed", warn, "another tool controls this cluster. To let Remora control it: remora takeover "+c.Name)
+		p.label("Observed", warn, "another tool controls this cluster. To let Remora control it: remora manage "+c.Name)
 	}
 	p.label("Not done", warn, strings.Join(c.Suppressed, "; "))
 }
@@ -268,7 +268,7 @@ func saidByCause(c *api.ClusterStatus, f failover.Finding) bool {
 	if f.Code == "Paused" || f.Code == "Observed" {
 		return c.Paused != nil || c.Observed
 	}
-	return c.Writes.Action != "" && slices.Contains([]failover.Code{"NoWriteableMaster", "PrimaryBlocksWrites",
+	return c.Writes.Remedy != "" && slices.Contains([]failover.Code{"NoWriteableMaster", "PrimaryBlocksWrites",
 		"LockedSemiSyncMaster", "LockedSemiSyncMasterHypothesis"}, f.Code)
 }
 
@@ -280,20 +280,20 @@ func viewHeld(p *page, c *api.ClusterStatus) {
 	}
 	shown := map[string]bool{}
 	for _, r := range list {
-		if shown[r.Sentence] || r.Rule == "paused" || r.Rule == "observed" || r.Rule == "no_candidate" && len(list) > 1 ||
-			strings.Contains(strings.ToLower(c.Writes.Cause), strings.ToLower(r.Sentence)) {
+		if shown[r.Message] || r.Rule == "paused" || r.Rule == "observed" || r.Rule == "no_candidate" && len(list) > 1 ||
+			strings.Contains(strings.ToLower(c.Writes.Cause), strings.ToLower(r.Message)) {
 			continue
 		}
-		shown[r.Sentence] = true
-		p.label("Blocked", warn, joined(". To change that: ", r.Sentence, r.Change))
+		shown[r.Message] = true
+		p.label("Blocked", warn, joined(". To change that: ", r.Message, r.Remedy))
 	}
 }
 
 // lastWords summarizes the last recovery.
 func lastWords(p *page, r *failover.Recovery, now time.Time) string {
-	at := r.Routed
+	at := r.RoutedAt
 	if at.IsZero() {
-		at = r.Ended
+		at = r.EndedAt
 	}
 	words := fmt.Sprintf("%s %s, %s, %s%s, recovery %s", kind(&r.Intent), fromTo(&r.Intent, r.To), outcomeOf(r).text,
 		p.ago(at, now), writesImpossible(r), r.Intent.ID)

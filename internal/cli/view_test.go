@@ -41,7 +41,7 @@ func golden(t *testing.T, name, got string) {
 
 func TestViews(t *testing.T) {
 	healthy, troubled, shared, blocked, empty := healthyStatus(), troubledStatus(), sharedStatus(), blockedStatus(),
-		api.Status{Node: "r1", Version: "0.1.0", Taken: noon}
+		api.Status{Node: "r1", Version: "0.1.0", TakenAt: noon}
 	refused := errors.Join(syscall.ECONNREFUSED)
 	twoDead, _ := leaderless([]nodeAnswer{{node: "r1:3030", status: alone("r1")}, {node: "r2:3030", err: refused},
 		{node: "r3:3030", err: refused}})
@@ -53,12 +53,12 @@ func TestViews(t *testing.T) {
 	switched, back, fail, lags := switchedOver(), rolledBack(), failedOver(), lagging()
 	hooked, stopped, outage := hooked(), stopped(), outage()
 	paused, prevented := pausedStatus(), suppressed()
-	nothing := failover.Verdict{Cluster: "main", Decision: failover.Decision{Sentence: "main is well"}}
-	waiting := failover.Verdict{Cluster: "main", Decision: failover.Decision{Sentence: "main: all replicas lag",
+	nothing := failover.Verdict{Cluster: "main", Decision: failover.Decision{Message: "main is well"}}
+	waiting := failover.Verdict{Cluster: "main", Decision: failover.Decision{Message: "main: all replicas lag",
 		Wait: true}}
 	tree := api.TopologyReply{
 		Cluster: "main", Lines: []string{"a:3306 [0s,up,10.11,rw]", "+ b:3306 [0s,up,10.11,ro]"},
-		Snapshot: topology.Snapshot{Cluster: "main", Taken: noon,
+		Snapshot: topology.Snapshot{Cluster: "main", TakenAt: noon,
 			Route: topology.Route{Epoch: 42, Writer: "a:3306", Mode: topology.Open}},
 	}
 	for name, view := range map[string]func(*page){

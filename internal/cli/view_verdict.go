@@ -11,7 +11,7 @@ import (
 // viewVerdict shows the findings and the decision for a snapshot.
 func viewVerdict(p *page, v *failover.Verdict) {
 	p.row(0, cell{"Cluster " + v.Cluster + ":", bold},
-		cell{strings.TrimPrefix(v.Decision.Sentence, v.Cluster+": "), plain})
+		cell{strings.TrimPrefix(v.Decision.Message, v.Cluster+": "), plain})
 	p.heading("Findings: %s", orNone(len(v.Findings)))
 	viewFindings(p, 2, v.Findings, nil, true)
 	viewDecision(p, &v.Decision)
@@ -66,7 +66,7 @@ func viewChecks(p *page, checks []failover.Check) {
 		if !c.OK {
 			mark = cell{"✗", bad}
 		}
-		p.row(2, mark, cell{c.Name + ":", plain}, cell{c.Sentence, plain})
+		p.row(2, mark, cell{c.Name + ":", plain}, cell{c.Message, plain})
 	}
 }
 
@@ -77,7 +77,7 @@ func viewCandidates(p *page, list []failover.Candidate) {
 	p.heading("Candidates, best first")
 	for n, c := range list {
 		fit := cell{"fit", good}
-		if !c.Fit {
+		if !c.Eligible {
 			fit = cell{"not fit", warn}
 		}
 		p.row(2, cell{fmt.Sprintf("%d.", n+1), dim}, cell{string(c.Addr), bold}, fit)
@@ -125,7 +125,7 @@ func viewStep(p *page, in int, mark string, s failover.Step) {
 		extra = "(may fail)"
 	}
 	p.row(in, cell{mark, dim}, cell{s.String(), plain}, cell{extra, dim})
-	if s.Why != "" {
-		p.say(in+4, dim, "%s", s.Why)
+	if s.Reason != "" {
+		p.say(in+4, dim, "%s", s.Reason)
 	}
 }

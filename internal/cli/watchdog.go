@@ -13,7 +13,7 @@ import (
 // completeWatchdog takes the values for which there is no option from the configuration of the
 // sidecar.
 func (c clientConfig) completeWatchdog(cfg *proxy.WatchdogConfig, given func(option string) bool) {
-	cfg.WhenHung, cfg.TLS = c.ProxySQL.WhenHung, c.ProxySQL.TLS
+	cfg.Fencing, cfg.TLS = c.ProxySQL.Fencing, c.ProxySQL.TLS
 	if !given("admin") && c.ProxySQL.Admin != "" {
 		cfg.Admin = c.ProxySQL.Admin
 	}
@@ -44,7 +44,7 @@ expired for longer than --grace, the watchdog closes the writer hostgroups in Pr
 It never opens them: the sidecar does that when it has a lease again.
 
 With --config, the watchdog reads all values without an option from the configuration of
-the sidecar. If ProxySQL does not respond, it then uses the methods in proxysql.when_hung.
+the sidecar. If ProxySQL does not respond, it then uses the methods in proxysql.fencing.
 
 The watchdog runs until SIGINT or SIGTERM. With --once it checks the lease one time, for
 example from the scheduler of ProxySQL. Exit code 1: it could not close the hostgroups.`,

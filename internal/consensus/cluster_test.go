@@ -218,7 +218,7 @@ func knows(t *testing.T, n *Node, a topology.Addr) {
 	defer deadline.Stop()
 	for {
 		s, superseded := n.Watch()
-		for _, known := range s.Clusters["main"].Known {
+		for _, known := range s.Clusters["main"].Instances {
 			if known == a {
 				return
 			}
@@ -226,7 +226,7 @@ func knows(t *testing.T, n *Node, a topology.Addr) {
 		select {
 		case <-superseded:
 		case <-deadline.C:
-			t.Fatalf("%s has not learned of %s; it knows %v, %+v", n.cfg.Name, a, s.Clusters["main"].Known, n.Stats())
+			t.Fatalf("%s has not learned of %s; it knows %v, %+v", n.cfg.Name, a, s.Clusters["main"].Instances, n.Stats())
 		}
 	}
 }

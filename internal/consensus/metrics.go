@@ -1,8 +1,6 @@
 package consensus
 
-import (
-	"github.com/remora-ha/remora/internal/metric"
-)
+import "github.com/remora-ha/remora/internal/metric"
 
 var (
 	hasLeader = metric.Gauge("raft_has_leader", "1 if this node knows a leader of the fleet, otherwise 0.")
@@ -22,7 +20,7 @@ func Metrics(stats func() Stats) metric.Collector {
 			send(hasLeader, metric.Bool(s.Leader != ""))
 			send(isLeader, metric.Bool(s.Leader == s.Name && s.Name != ""))
 			send(term, float64(s.Term))
-			send(applied, float64(s.Applied))
+			send(applied, float64(s.AppliedIndex))
 			if s.Contact >= 0 {
 				send(contact, s.Contact.Seconds())
 			}

@@ -69,7 +69,7 @@ func TestOnlyTheLeaderApplies(t *testing.T) {
 	}
 	stats := leader.Stats()
 	if stats.State != "leader" || stats.Term != term.Number || len(stats.Peers) != 3 || stats.Contact != 0 ||
-		stats.Commit == 0 {
+		stats.CommitIndex == 0 {
 		t.Errorf("%+v", stats)
 	}
 }

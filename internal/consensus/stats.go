@@ -11,13 +11,13 @@ import (
 
 // Stats describes the state of a node for display.
 type Stats struct {
-	Name    string `json:"name"`
-	State   string `json:"state"`  // "leader", "follower", "candidate" or "shutdown"
-	Leader  string `json:"leader"` // empty: unknown
-	Term    uint64 `json:"term"`
-	Last    uint64 `json:"last_index"` // newest entry in the log
-	Commit  uint64 `json:"commit_index"`
-	Applied uint64 `json:"applied_index"` // newest entry that the ledger has applied
+	Name         string `json:"name"`
+	State        string `json:"state"`  // "leader", "follower", "candidate" or "shutdown"
+	Leader       string `json:"leader"` // empty: unknown
+	Term         uint64 `json:"term"`
+	LastIndex    uint64 `json:"last_index"` // newest entry in the log
+	CommitIndex  uint64 `json:"commit_index"`
+	AppliedIndex uint64 `json:"applied_index"` // newest entry that the ledger has applied
 	// Contact is the time since the last message from the leader; 0 on the leader, -1 if there was
 	// none.
 	Contact time.Duration `json:"contact"`
@@ -31,7 +31,7 @@ func (n *Node) Stats() Stats {
 	leader, _ := n.Leader()
 	s := Stats{
 		Name: n.cfg.Name, State: stateName(n.raft.State()), Leader: leader,
-		Term: n.raft.CurrentTerm(), Last: n.raft.LastIndex(), Commit: n.raft.CommitIndex(), Applied: n.raft.AppliedIndex(),
+		Term: n.raft.CurrentTerm(), LastIndex: n.raft.LastIndex(), CommitIndex: n.raft.CommitIndex(), AppliedIndex: n.raft.AppliedIndex(),
 		Peers: n.peers(),
 	}
 	switch last := n.raft.LastContact(); {

@@ -10,7 +10,7 @@ import (
 // run adds statements to the advice of a hit.
 func (h *hit) run(r diagnostics.Remedy, p diagnostics.Place, statements ...string) {
 	h.advice.Remedy, h.advice.Place, h.advice.Statements = r, p, statements
-	h.advice.On = h.where
+	h.advice.Target = h.where
 }
 
 // WithoutBinlog executes statements that change tables on one server without writing them to its
@@ -33,7 +33,7 @@ func (h *hit) replicated(c *Cluster, s *Server, r diagnostics.Remedy, same func(
 		return
 	}
 	h.run(r, diagnostics.OnPrimary, statements...)
-	h.advice.On = string(w.Addr)
+	h.advice.Target = string(w.Addr)
 }
 
 // alike says that a statement about Remora's account has the same effect on every server. So all

@@ -24,7 +24,7 @@ var accountChecks = []Check{
 		Name:    "privileges",
 		Meaning: "Remora's account lacks a privilege.",
 		Why:     "Failovers and repairs fail where the account lacks a privilege.",
-		Action:  "Run the GRANT that the doctor prints, and only where it says.",
+		Remedy:  "Run the GRANT that the doctor prints, and only where it says.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			for _, need := range c.needs(s) {
 				if list := s.Account.Missing[need.use]; len(list) > 0 {
@@ -39,7 +39,7 @@ var accountChecks = []Check{
 		Name:    "replication_account",
 		Meaning: "The replication account is not configured, has another password, or cannot replicate.",
 		Why:     "After a failover, servers replicate from the new primary with this account.",
-		Action:  "Correct the account, or mysql.replication_user and mysql.replication_password.",
+		Remedy:  "Correct the account, or mysql.replication_user and mysql.replication_password.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if c.Want.ReplicationUser == "" && s.Addr == c.Writer {
 				add(diagnostics.Error, "Set mysql.replication_user and mysql.replication_password in Remora's configuration.",
@@ -74,7 +74,7 @@ var accountChecks = []Check{
 		Name:    "account_limits",
 		Meaning: "max_user_connections of Remora's account is too low.",
 		Why:     "Each sidecar keeps one connection to each server, and a failover needs some more.",
-		Action:  "Run the statement that the doctor prints.",
+		Remedy:  "Run the statement that the doctor prints.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if need := c.Want.Sidecars + spareConnections; s.Account.Limit > 0 && s.Account.Limit < need {
 				add(diagnostics.Error, "", "the connection limit of Remora's account is %d, and it needs up to %d (max_user_connections)",
@@ -89,7 +89,7 @@ var accountChecks = []Check{
 		Meaning: "Remora does not send its password to a server, because it cannot verify it.",
 		Why: "Anybody can answer at the address of a server. Remora sends its passwords only to servers that it " +
 			"can verify.",
-		Action: "Set `mysql.tls.mode: verify`: see docs/privileges.md.",
+		Remedy: "Set `mysql.tls.mode: verify`: see docs/privileges.md.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if s.SessionsRefused != "" {
 				add(diagnostics.Error, verifyAdvice,
@@ -107,7 +107,7 @@ var accountChecks = []Check{
 		Meaning: "discovery.allow does not match the address of a server.",
 		Why: "Whoever may register as a replica can name any address. Remora contacts only what discovery.allow " +
 			"matches.",
-		Action: "Add the address to discovery.allow, or stop the server from registering as a replica.",
+		Remedy: "Add the address to discovery.allow, or stop the server from registering as a replica.",
 		look: func(f *Facts) []hit {
 			var hits []hit
 			for i := range f.Clusters {
@@ -127,7 +127,7 @@ var accountChecks = []Check{
 		Meaning: "A connection has no TLS, a certificate expires within 30 days, or a failover would change TLS " +
 			"options.",
 		Why:    "Passwords and data are sent unencrypted, or replication stops everywhere when a certificate expires.",
-		Action: "Replace the certificate, or correct mysql.replication_tls.",
+		Remedy: "Replace the certificate, or correct mysql.replication_tls.",
 		look: func(f *Facts) []hit {
 			return servers(func(c *Cluster, s *Server, add adder) {
 				if c.Want.TLS == "preferred" && s.Cipher == "" {
@@ -137,7 +137,7 @@ var accountChecks = []Check{
 				for _, ch := range s.Channels {
 					replicationTLS(c, s, ch, add)
 				}
-				if end := s.CertificateUntil; !end.IsZero() && s.Cipher != "" && end.Sub(f.Taken) < certificateSoon {
+				if end := s.CertificateUntil; !end.IsZero() && s.Cipher != "" && end.Sub(f.TakenAt) < certificateSoon {
 					add(diagnostics.Warning, "Replace the certificate files first.", "its certificate expires on %s",
 						end.UTC().Format(time.DateOnly)).run(diagnostics.ReloadTLS, diagnostics.OnServer, s.reloadTLS())
 				}
@@ -160,7 +160,7 @@ func (c *Cluster) needs(s *Server) []need {
 		list = append(list, need{UseHeartbeat, diagnostics.Warning,
 			"Remora would not notice a full disk, or a replica that skips transactions."})
 	}
-	if c.Policy.Repair.SaveExtra {
+	if c.Policy.Repair.SaveErrant {
 		list = append(list, need{UseRescue, diagnostics.Warning,
 			"Remora could not save transactions that only a failed primary has."})
 	}

@@ -24,7 +24,7 @@ var nodeChecks = []Check{
 		Name:    "node_unreachable",
 		Meaning: "A sidecar does not answer.",
 		Why:     "A failover waits until the lease of a silent sidecar has expired.",
-		Action:  "Start it, or check the network between the nodes.",
+		Remedy:  "Start it, or check the network between the nodes.",
 		look: func(f *Facts) (hits []hit) {
 			for _, n := range f.Nodes {
 				if n.Error != "" {
@@ -40,7 +40,7 @@ var nodeChecks = []Check{
 		Name:    "leader",
 		Meaning: "There is no leader, or the sidecars name different ones.",
 		Why:     "Without a leader there is no failover, and nobody can write when the leases have expired.",
-		Action:  "Start a majority of the sidecars, and check the network between them.",
+		Remedy:  "Start a majority of the sidecars, and check the network between them.",
 		look: func(f *Facts) (hits []hit) {
 			if f.Leader == "" {
 				hits = append(hits, hit{severity: diagnostics.Error, where: "fleet",
@@ -62,7 +62,7 @@ var nodeChecks = []Check{
 		Meaning: "A server refuses the mysql.password or mysql.replication_password of a sidecar.",
 		Why: "Each sidecar uses the passwords of its own files. With a wrong one it could do no failover as " +
 			"leader.",
-		Action: "Correct the file that the message names, and restart the sidecar.",
+		Remedy: "Correct the file that the message names, and restart the sidecar.",
 		look: nodes(func(_ *Facts, n *Node, add nodeAdder) {
 			const advice = "Correct the file that %s names on %s, and restart that sidecar. " +
 				"See docs/security.md#change-a-password."
@@ -84,7 +84,7 @@ var nodeChecks = []Check{
 			"even.",
 		Why: "The sidecars keep the set of members that they first started with. Another list in the " +
 			"configuration does not change it.",
-		Action: "See docs/operations.md#add-or-remove-a-sidecar.",
+		Remedy: "See docs/operations.md#add-or-remove-a-sidecar.",
 		look: nodes(func(f *Facts, n *Node, add nodeAdder) {
 			if n.Raft.Halted != "" {
 				add(diagnostics.Error, "Read its log.", "it does not follow the other sidecars: %s", n.Raft.Halted)
@@ -119,7 +119,7 @@ var nodeChecks = []Check{
 		Name:    "raft_peers",
 		Meaning: "A sidecar cannot connect to another one.",
 		Why:     "Sidecars that cannot connect to each other may lose their majority.",
-		Action:  "Check that the other one runs, and the firewalls.",
+		Remedy:  "Check that the other one runs, and the firewalls.",
 		look: nodes(func(_ *Facts, n *Node, add nodeAdder) {
 			for _, p := range n.Peers {
 				if p.Error != "" {
@@ -134,7 +134,7 @@ var nodeChecks = []Check{
 		Name:    "raft_disk",
 		Meaning: "data_dir is slow, cannot be written, or is not set.",
 		Why:     "Every decision is written to the disks of a majority first, so slow disks delay failovers.",
-		Action:  "Use a fast disk for data_dir.",
+		Remedy:  "Use a fast disk for data_dir.",
 		look: nodes(func(_ *Facts, n *Node, add nodeAdder) {
 			switch d := n.Disk; {
 			case d == nil:
@@ -152,7 +152,7 @@ var nodeChecks = []Check{
 		Name:    "raft_log",
 		Meaning: "The Raft log is larger than 256 MiB.",
 		Why:     "The log contains decisions only. If it grows, something changes all the time.",
-		Action:  "Look for messages that repeat in the log of the sidecar.",
+		Remedy:  "Look for messages that repeat in the log of the sidecar.",
 		look: nodes(func(_ *Facts, n *Node, add nodeAdder) {
 			if n.Raft.Bytes > logMost {
 				add(diagnostics.Warning, "Look for messages that repeat in its log.", "its raft log has %d MiB and %d entries",
@@ -164,7 +164,7 @@ var nodeChecks = []Check{
 		Name:    "node_versions",
 		Meaning: "The sidecars have different versions.",
 		Why:     "Different versions may decide differently. They should run together only during an upgrade.",
-		Action:  "Install the same version everywhere.",
+		Remedy:  "Install the same version everywhere.",
 		look: nodes(func(f *Facts, n *Node, add nodeAdder) {
 			if first := f.answered(); first != nil && n.Version != first.Version {
 				add(diagnostics.Warning, "Install the same version everywhere.", "it runs version %s, and %s runs %s",
@@ -177,7 +177,7 @@ var nodeChecks = []Check{
 		Name:    "node_settings",
 		Meaning: "The sidecars have different configurations.",
 		Why:     "The leader decides by its own configuration, so the next leader would decide differently.",
-		Action:  "Copy the right file to all nodes, and restart the sidecars that had another one.",
+		Remedy:  "Copy the right file to all nodes, and restart the sidecars that had another one.",
 		look: nodes(func(f *Facts, n *Node, add nodeAdder) {
 			first := f.answered()
 			if first == nil || first.Settings == nil || n.Settings == nil {
@@ -204,7 +204,7 @@ var nodeChecks = []Check{
 		Name:    "node_clock",
 		Meaning: "The clock of a node is wrong by more than 500 ms.",
 		Why:     "Downtimes, anti_flap and the times in the history depend on the clocks. Leases do not.",
-		Action:  "Run an NTP client on its host.",
+		Remedy:  "Run an NTP client on its host.",
 		look: nodes(func(_ *Facts, n *Node, add nodeAdder) {
 			if off, yes := n.Clock.off(); yes {
 				add(diagnostics.Warning, "Run an NTP client on its machine.", "its clock is %s", off)
@@ -220,7 +220,7 @@ var storeChecks = []Check{
 		Name:    "consul_access",
 		Meaning: "A sidecar cannot read or write the keys of the clusters in Consul.",
 		Why:     "HAProxy and others read the primary from Consul. Any sidecar may have to write it there.",
-		Action:  "Correct the Consul token or its policy: see docs/consul.md.",
+		Remedy:  "Correct the Consul token or its policy: see docs/consul.md.",
 		look: stores(func(_ *Facts, _ *Node, s *Store, add nodeAdder) {
 			switch {
 			case s.Denied:
@@ -234,7 +234,7 @@ var storeChecks = []Check{
 		Name:    "consul_epoch",
 		Meaning: "Consul has a newer route than the sidecars know.",
 		Why:     "Remora never overwrites a newer epoch, so this Consul keeps an old primary.",
-		Action:  "See docs/consul.md#every-update-is-refused-as-older.",
+		Remedy:  "See docs/consul.md#every-update-is-refused-as-older.",
 		look: stores(func(f *Facts, _ *Node, s *Store, add nodeAdder) {
 			for _, c := range f.Clusters {
 				if have := s.Epochs[c.Name]; c.Epoch > 0 && have > c.Epoch {

@@ -48,7 +48,7 @@ var proxyChecks = []Check{
 		Name:    "proxy_unreachable",
 		Meaning: "A ProxySQL does not answer.",
 		Why:     "A failover may have to wait for a proxy that does not answer.",
-		Action:  "Start ProxySQL, and check proxysql.admin.",
+		Remedy:  "Start ProxySQL, and check proxysql.admin.",
 		look: func(f *Facts) (hits []hit) {
 			for _, n := range f.Nodes {
 				if n.Proxy != nil && n.Proxy.Error != "" && n.Proxy.LoginError == "" {
@@ -65,7 +65,7 @@ var proxyChecks = []Check{
 		Meaning: "A ProxySQL refuses Remora's password for new connections.",
 		Why: "The open connection keeps working with an old password. After a restart nobody could write through " +
 			"this proxy.",
-		Action: "Correct proxysql.password, and restart the sidecar.",
+		Remedy: "Correct proxysql.password, and restart the sidecar.",
 		look: func(f *Facts) (hits []hit) {
 			for _, n := range f.Nodes {
 				if n.Proxy != nil && n.Proxy.LoginError != "" {
@@ -82,13 +82,13 @@ var proxyChecks = []Check{
 		Name:    "proxy_monitor_tables",
 		Meaning: "ProxySQL itself moves servers between Remora's hostgroups.",
 		Why:     "With such a row ProxySQL itself moves servers between hostgroups, against Remora.",
-		Action:  "Run the statements that the doctor prints, or set `hostgroups.take_over: true`.",
+		Remedy:  "Run the statements that the doctor prints, or set `hostgroups.remove_conflicts: true`.",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, claim := range p.HostgroupRules {
 				for _, c := range f.Clusters {
 					if slices.Contains(claim.Groups, c.WriterGroup) || slices.Contains(claim.Groups, c.ReaderGroup) {
 						where := fmt.Sprintf("%s WHERE writer_hostgroup = %d", claim.Table, claim.Groups[0])
-						add(diagnostics.Error, c.Name, "Or set hostgroups.take_over: true in Remora's configuration.",
+						add(diagnostics.Error, c.Name, "Or set hostgroups.remove_conflicts: true in Remora's configuration.",
 							"%s names Remora's hostgroups (%s)", claim.Table, numbersOf(claim.Groups)).
 							run(diagnostics.ReleaseHostgroups, diagnostics.OnProxy, "DELETE FROM "+where, "DELETE FROM disk."+where,
 								"LOAD MYSQL SERVERS TO RUNTIME")
@@ -101,7 +101,7 @@ var proxyChecks = []Check{
 		Name: "proxy_cluster_sync", Fixable: true,
 		Meaning: "ProxySQL Cluster overwrites Remora's routes.",
 		Why:     "ProxySQL Cluster would overwrite Remora's routes with those of another node.",
-		Action:  "Set admin-cluster_mysql_servers_diffs_before_sync = 0.",
+		Remedy:  "Set admin-cluster_mysql_servers_diffs_before_sync = 0.",
 		look: proxies(func(_ *Facts, n *Node, p *Proxy, add proxyAdder) {
 			if p.Peers > 0 && number(p.Runtime[varSync]) > 0 {
 				add(diagnostics.Error, "", "", "proxysql_servers has %d rows, and %s is %s", p.Peers, varSync,
@@ -115,7 +115,7 @@ var proxyChecks = []Check{
 		Meaning: "With semi_sync on MariaDB, ProxySQL kills the statement of a client that disconnects.",
 		Why: "On MariaDB, killing a session that waits for an acknowledgement also ends the wait of others. Their " +
 			"commits may be on no replica.",
-		Action: "Set mysql-kill_backend_connection_when_disconnect = false.",
+		Remedy: "Set mysql-kill_backend_connection_when_disconnect = false.",
 		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
 				if w := c.writer(); c.Policy.Durability == policy.SemiSync && (w == nil || w.mariadb()) &&
@@ -131,7 +131,7 @@ var proxyChecks = []Check{
 		Name: "proxy_hold_time", Fixable: true,
 		Meaning: "mysql-connect_timeout_server_max is below 20 s, or below switchover.timeout plus 5 s.",
 		Why:     "While nobody can write, ProxySQL holds statements for this time. Then clients get an error.",
-		Action:  "Raise it.",
+		Remedy:  "Raise it.",
 		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
 			least := holdLeast
 			for _, c := range f.Clusters {
@@ -147,7 +147,7 @@ var proxyChecks = []Check{
 		Name: "proxy_connect_retries", Fixable: true,
 		Meaning: "mysql-connect_retries_on_failure is below 10.",
 		Why:     "With fewer retries clients get an error when a server has just died.",
-		Action:  "Set it to 10.",
+		Remedy:  "Set it to 10.",
 		look: proxies(func(_ *Facts, n *Node, p *Proxy, add proxyAdder) {
 			if have, ok := p.Runtime[varConnectRetries]; ok && number(have) < 10 {
 				add(diagnostics.Warning, "", "", "%s is %s", varConnectRetries, have).
@@ -159,7 +159,7 @@ var proxyChecks = []Check{
 		Name:    "proxy_query_retries",
 		Meaning: "mysql-query_retries_on_failure is above 0.",
 		Why:     "A write whose connection broke may be committed already. ProxySQL would run it again.",
-		Action:  "Set it to 0, and set retries in the query rules for reads.",
+		Remedy:  "Set it to 0, and set retries in the query rules for reads.",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			if have, ok := p.Runtime[varQueryRetries]; ok && number(have) > 0 {
 				add(diagnostics.Warning,
@@ -176,7 +176,7 @@ var proxyChecks = []Check{
 			"the IDs of other clients.",
 		Why: "With mysql-auto_increment_delay_multiplex = 0 the next statement may use another connection. " +
 			"LAST_INSERT_ID() is then the ID of another client's row.",
-		Action: "Set mysql-auto_increment_delay_multiplex = 5.",
+		Remedy: "Set mysql-auto_increment_delay_multiplex = 5.",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			if have, ok := p.Runtime[varInsertDelay]; ok && number(have) == 0 && len(p.InsertIDs) > 0 {
 				add(diagnostics.Error, "", "Or use LAST_INSERT_ID() only in the transaction of the insert.",
@@ -189,12 +189,12 @@ var proxyChecks = []Check{
 		Name:    "proxy_kept_sessions",
 		Meaning: "A switchover would disconnect sessions.",
 		Why:     "These sessions cannot change servers. A switchover disconnects them, also while they are idle.",
-		Action:  "See docs/applications.md.",
+		Remedy:  "See docs/applications.md.",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
 				var names []string
-				for _, s := range p.KeptSessions {
-					if s.Group == c.WriterGroup && s.Why != "" {
+				for _, s := range p.PinnedSessions {
+					if s.Hostgroup == c.WriterGroup && s.Reason != "" {
 						names = append(names, s.String())
 					}
 				}
@@ -210,7 +210,7 @@ var proxyChecks = []Check{
 		Name:    "proxy_server_version",
 		Meaning: "mysql-server_version is not the version that the servers tell their clients.",
 		Why:     "Drivers use the version that ProxySQL tells them. Some cannot connect if it is the wrong one.",
-		Action:  "Set it to the version of the primary; for MariaDB 10 with 5.5.5- before it.",
+		Remedy:  "Set it to the version of the primary; for MariaDB 10 with 5.5.5- before it.",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			have, ok := p.Runtime[varVersion]
 			var primary *Server
@@ -236,7 +236,7 @@ var proxyChecks = []Check{
 		Name:    "proxy_one_writer",
 		Meaning: "max_num_online_servers is not 1, or ProxySQL is too old for it.",
 		Why:     "With max_num_online_servers = 1 ProxySQL never sends writes to two servers.",
-		Action:  "Install ProxySQL 3.0.11 or newer. Remora sets the value.",
+		Remedy:  "Install ProxySQL 3.0.11 or newer. Remora sets the value.",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
 				switch {
@@ -255,7 +255,7 @@ var proxyChecks = []Check{
 		Name: "proxy_monitor", Fixable: true,
 		Meaning: "The monitor of ProxySQL cannot log in, or mysql-shun_recovery_time_sec is above 10.",
 		Why:     "ProxySQL does not use a server while its monitor cannot log in or while it is shunned.",
-		Action:  "Correct the monitor's account, and set mysql-shun_recovery_time_sec = 10.",
+		Remedy:  "Correct the monitor's account, and set mysql-shun_recovery_time_sec = 10.",
 		look: proxies(func(_ *Facts, n *Node, p *Proxy, add proxyAdder) {
 			if p.Runtime[varMonitor] == "true" && len(p.MonitorLoginErrors) > 0 {
 				add(diagnostics.Warning, "",
@@ -272,7 +272,7 @@ var proxyChecks = []Check{
 		Name:    "proxy_layers",
 		Meaning: "A variable of ProxySQL differs between runtime, memory and disk.",
 		Why:     "The value changes with the next LOAD or the next restart.",
-		Action:  "Run the statement that the doctor prints.",
+		Remedy:  "Run the statement that the doctor prints.",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, name := range slices.Sorted(maps.Keys(p.Runtime)) {
 				have, class := p.Runtime[name], diagnostics.Fix{Settings: []diagnostics.Setting{{Name: name}}}.Class()
@@ -294,7 +294,7 @@ var proxyChecks = []Check{
 		Name:    "proxy_hostgroups",
 		Meaning: "A writer hostgroup has no servers.",
 		Why:     "Clients of an empty hostgroup get errors.",
-		Action:  "Wait for the next route. If the finding stays, read the log of the sidecar.",
+		Remedy:  "Wait for the next route. If the finding stays, read the log of the sidecar.",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
 				if c.Epoch > 0 && p.Groups[c.WriterGroup] == 0 {
@@ -308,14 +308,14 @@ var proxyChecks = []Check{
 		Name:    "proxy_users",
 		Meaning: "A user of ProxySQL does not write to the primary, or has transaction_persistent = 0.",
 		Why:     "The statements of an application must reach the primary, and a transaction must stay on one server.",
-		Action:  "Correct default_hostgroup and transaction_persistent of the user.",
+		Remedy:  "Correct default_hostgroup and transaction_persistent of the user.",
 		look:    proxies(proxyUsers),
 	},
 	{
 		Name:    "proxy_admin",
 		Meaning: "Other hosts can reach the admin interface of ProxySQL.",
 		Why:     "Whoever can log in to the admin interface can send writes to any server.",
-		Action:  "Set admin-mysql_ifaces = '127.0.0.1:6032', and in ProxySQL 3 admin-pgsql_ifaces = '127.0.0.1:6132'.",
+		Remedy:  "Set admin-mysql_ifaces = '127.0.0.1:6032', and in ProxySQL 3 admin-pgsql_ifaces = '127.0.0.1:6132'.",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, v := range []diagnostics.Setting{{Name: varAdmin, Value: "127.0.0.1:6032"}, {Name: varAdminPgSQL,
 				Value: "127.0.0.1:6132"}} {
@@ -334,7 +334,7 @@ var proxyChecks = []Check{
 		Name:    "proxy_vulnerable",
 		Meaning: "The version of ProxySQL has known vulnerabilities.",
 		Why:     "Up to 3.0.8, a client can corrupt the memory of ProxySQL before it logs in (CVE-2026-48773).",
-		Action:  "Install ProxySQL 3.0.11 or newer.",
+		Remedy:  "Install ProxySQL 3.0.11 or newer.",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			if !older(p.Version, "2.6.3") && older(p.Version, "3.0.10") { // proxy_one_writer reports older ones
 				add(diagnostics.Hint, "", "Install ProxySQL 3.0.11 or newer.", "ProxySQL %s has known vulnerabilities",
@@ -346,7 +346,7 @@ var proxyChecks = []Check{
 		Name:    "proxy_other_hostgroup",
 		Meaning: "A hostgroup that Remora does not manage contains the primary.",
 		Why:     "After a failover or switchover, its clients still use the old primary.",
-		Action:  "Send these clients to the writer hostgroup, or change the hostgroup in a hook.",
+		Remedy:  "Send these clients to the writer hostgroup, or change the hostgroup in a hook.",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
 				if w := c.writer(); w != nil {

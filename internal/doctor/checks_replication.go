@@ -23,7 +23,7 @@ var replicationChecks = []Check{
 		Name:    "candidate",
 		Meaning: "No replica can be promoted now.",
 		Why:     "If the primary fails now, nobody can write until a replica can be promoted.",
-		Action:  "Run remora status, which shows the reasons.",
+		Remedy:  "Run remora status, which shows the reasons.",
 		look: func(f *Facts) (hits []hit) {
 			for _, c := range f.Clusters {
 				if !c.Promotable && c.NoCandidateReason != "" && c.Epoch > 0 {
@@ -40,7 +40,7 @@ var replicationChecks = []Check{
 		Name:    "paused",
 		Meaning: "A cluster is paused.",
 		Why:     "If the primary fails now, nobody can write until somebody starts a failover or resumes the cluster.",
-		Action:  "When the work is done, run remora resume.",
+		Remedy:  "When the work is done, run remora resume.",
 		look: func(f *Facts) (hits []hit) {
 			for _, c := range f.Clusters {
 				if c.Paused == nil {
@@ -57,7 +57,7 @@ var replicationChecks = []Check{
 		Name:    "channel_retry",
 		Meaning: "A replica tries to connect less often than mysql.connect_retry, or gives up.",
 		Why:     "A replica that lost its source must connect again soon, and must not give up.",
-		Action:  "Run the statements that the doctor prints.",
+		Remedy:  "Run the statements that the doctor prints.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			for _, ch := range s.Channels {
 				want := c.Want.ConnectRetry
@@ -79,7 +79,7 @@ var replicationChecks = []Check{
 		Meaning: "MySQL may change the source of a replica by itself.",
 		Why: "MySQL may connect such a replica to another source than Remora chose. Then it can get transactions " +
 			"that the new primary lacks.",
-		Action: "Set SOURCE_CONNECTION_AUTO_FAILOVER = 0 on the replica.",
+		Remedy: "Set SOURCE_CONNECTION_AUTO_FAILOVER = 0 on the replica.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			for _, ch := range s.Channels {
 				if ch.AutoFailover {
@@ -95,7 +95,7 @@ var replicationChecks = []Check{
 		Meaning: "The source of a replica sends no heartbeats, or too few.",
 		Why: "Heartbeats show replicas that their source is alive. Without them Remora notices a frozen primary " +
 			"late or not at all.",
-		Action: "Run the statements that the doctor prints.",
+		Remedy: "Run the statements that the doctor prints.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			_, text, _ := s.either("replica_net_timeout", "slave_net_timeout")
 			limit, _ := strconv.Atoi(text)
@@ -125,7 +125,7 @@ var replicationChecks = []Check{
 		Meaning: "slave_net_timeout (replica_net_timeout) is above 60 s.",
 		Why: "After a network failure a replica reconnects only after this time. Until then it acknowledges " +
 			"nothing.",
-		Action: "Set it to 60.",
+		Remedy: "Set it to 60.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			name, text, ok := s.either("replica_net_timeout", "slave_net_timeout")
 			if seconds, _ := strconv.Atoi(text); ok && time.Duration(seconds)*time.Second > netTimeoutMost {
@@ -143,7 +143,7 @@ var replicationChecks = []Check{
 		Name:    "appliers",
 		Meaning: "A replica has a single applier thread, or several that do not keep the order of commits.",
 		Why:     "One applier thread may lag behind many writers. Several must keep the order of commits.",
-		Action:  "Use several threads that keep the order of commits.",
+		Remedy:  "Use several threads that keep the order of commits.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			name, text, ok := s.either("replica_parallel_workers", "slave_parallel_threads", "slave_parallel_workers")
 			workers, _ := strconv.Atoi(text)
@@ -166,7 +166,7 @@ var replicationChecks = []Check{
 		Meaning: "On MySQL, relay_log_recovery is ON with semi_sync, or OFF without GTID.",
 		Why: "A replica acknowledges transactions when they are in its relay log. If it discards that log at a " +
 			"restart, it no longer has them.",
-		Action: "Change it in the option file: see docs/doctor.md#relay_log_recovery-under-semi-sync.",
+		Remedy: "Change it in the option file: see docs/doctor.md#relay_log_recovery-under-semi-sync.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			recovers, known := s.Variables["relay_log_recovery"]
 			switch {
@@ -186,7 +186,7 @@ var replicationChecks = []Check{
 		Meaning: "A replica ignores errors (slave_skip_errors, slave_exec_mode).",
 		Why: "A replica that ignores errors has other data than its primary. After a failover clients would read " +
 			"those.",
-		Action: "Remove the setting, and compare the data with those of the primary.",
+		Remedy: "Remove the setting, and compare the data with those of the primary.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if name, v, ok := s.either("replica_skip_errors", "slave_skip_errors"); ok && !off(v) {
 				add(diagnostics.Error, "Remove "+name+" from its option file, restart it, and compare its data with the primary's.",
@@ -202,7 +202,7 @@ var replicationChecks = []Check{
 		Name:    "replica_start",
 		Meaning: "skip_replica_start (skip_slave_start) is ON.",
 		Why:     "After a restart the server does not replicate until somebody starts replication.",
-		Action:  "Remove it from the option file, or set `repair.stopped: start`.",
+		Remedy:  "Remove it from the option file, or set `repair.stopped: start`.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if name, v, ok := s.either("skip_replica_start", "skip_slave_start"); ok && !off(v) {
 				add(diagnostics.Warning, "Remove "+name+" from its option file, or set repair.stopped: start in the policy.",
@@ -214,7 +214,7 @@ var replicationChecks = []Check{
 		Name:    "semi_sync_plugin",
 		Meaning: "With semi_sync, a MySQL server lacks one of the plugins.",
 		Why:     "Semi-synchronous replication needs both plugins: one as a replica, one as the primary.",
-		Action:  "Run the statement that the doctor prints.",
+		Remedy:  "Run the statement that the doctor prints.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if c.Policy.Durability != policy.SemiSync || s.mariadb() {
 				return

@@ -25,14 +25,14 @@ var serverChecks = []Check{
 		Name:    "server_unreadable",
 		Meaning: "Remora cannot log in, gets no answer, or may not read something.",
 		Why:     "Remora does not promote a server that it cannot read.",
-		Action:  "Start the server, or correct Remora's account on it.",
+		Remedy:  "Start the server, or correct Remora's account on it.",
 		look:    unreadable,
 	},
 	{
 		Name:    "binary_log",
 		Meaning: "log_bin or log_slave_updates (log_replica_updates) is off.",
 		Why:     "A replica that does not log everything that it applies cannot become the primary.",
-		Action:  "Set both in the option file and restart the server.",
+		Remedy:  "Set both in the option file and restart the server.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if !s.State.LogBin {
 				add(diagnostics.Error, "Set log_bin in its option file and restart it.", "log_bin is off")
@@ -47,7 +47,7 @@ var serverChecks = []Check{
 		Name:    "binlog_format",
 		Meaning: "The binary log has another format than ROW, or incomplete row images.",
 		Why:     "A statement may have another result on a replica, and Remora can only revert rows.",
-		Action:  "Set binlog_format = ROW and binlog_row_image = FULL.",
+		Remedy:  "Set binlog_format = ROW and binlog_row_image = FULL.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if f := s.State.BinlogFormat; s.State.LogBin && f != "" && f != "ROW" {
 				add(diagnostics.Warning, "Also set it in its option file. It counts for new sessions.", "binlog_format is %s",
@@ -65,7 +65,7 @@ var serverChecks = []Check{
 		Name:    "host_blocking",
 		Meaning: "A server blocks a host after a few interrupted logins.",
 		Why:     "A server that hangs counts the connections of ProxySQL as such errors, and then refuses all its clients.",
-		Action:  "Set skip_name_resolve = ON if no account has a host name. Otherwise raise max_connect_errors.",
+		Remedy:  "Set skip_name_resolve = ON if no account has a host name. Otherwise raise max_connect_errors.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			const enough = 10_000
 			if n, err := strconv.Atoi(s.Variables["max_connect_errors"]); err == nil && n < enough &&
@@ -79,21 +79,21 @@ var serverChecks = []Check{
 		Name:    "report_host",
 		Meaning: "report_host is not set, or is an address that no sidecar uses.",
 		Why:     "Remora finds new replicas by the address that they report.",
-		Action:  "Set report_host in the option file and restart the server.",
+		Remedy:  "Set report_host in the option file and restart the server.",
 		look:    reportHost,
 	},
 	{
 		Name: "read_only_at_boot", Fixable: true,
 		Meaning: "A server starts writable, or has a persisted value of read_only.",
 		Why:     "A server that starts writable accepts writes after a crash, before Remora can set it read-only.",
-		Action:  "Set read_only = ON in the option file, and remove the persisted value.",
+		Remedy:  "Set read_only = ON in the option file, and remove the persisted value.",
 		look:    servers(readOnlyAtBoot),
 	},
 	{
 		Name: "super_read_only", Fixable: true,
 		Meaning: "A MySQL replica has read_only but not super_read_only.",
 		Why:     "With read_only alone, accounts with SUPER or CONNECTION_ADMIN can write to a replica.",
-		Action:  "Set super_read_only = ON.",
+		Remedy:  "Set super_read_only = ON.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if st := s.State; !s.mariadb() && st.IsReplica() && !c.primary(s) && st.ReadOnly && !st.SuperReadOnly {
 				add(diagnostics.Warning, "", "this replica has read_only but not super_read_only").
@@ -105,14 +105,14 @@ var serverChecks = []Check{
 		Name:    "server_id",
 		Meaning: "Two servers have the same server_id or server_uuid.",
 		Why:     "A replica skips transactions of a server with its own server_id, without an error.",
-		Action:  "Change the server_id. For the same server_uuid stop one, delete its auto.cnf and start it.",
+		Remedy:  "Change the server_id. For the same server_uuid stop one, delete its auto.cnf and start it.",
 		look:    duplicates,
 	},
 	{
 		Name:    "gtid",
 		Meaning: "gtid_mode, gtid_strict_mode or enforce_gtid_consistency is not ON.",
 		Why:     "Remora compares servers by GTID. Without it a replica can be lost in a failover.",
-		Action:  "Set it to ON, on MySQL step by step as its manual describes.",
+		Remedy:  "Set it to ON, on MySQL step by step as its manual describes.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			switch st := s.State; {
 			case s.mariadb() && !st.GTIDStrict:
@@ -133,21 +133,21 @@ var serverChecks = []Check{
 		Name: "durability", Fixable: true,
 		Meaning: "With semi_sync, sync_binlog or innodb_flush_log_at_trx_commit is not 1.",
 		Why:     "Under semi_sync a server must still have after a crash what it acknowledged.",
-		Action:  "Set both to 1.",
+		Remedy:  "Set both to 1.",
 		look:    servers(durability),
 	},
 	{
 		Name:    "event_scheduler",
 		Meaning: "Events run on a replica, or the event scheduler runs only on the primary.",
 		Why:     "An event must run on the primary only: on a replica it makes the data differ.",
-		Action:  "Disable the events on replicas, and set event_scheduler = ON everywhere.",
+		Remedy:  "Disable the events on replicas, and set event_scheduler = ON everywhere.",
 		look:    servers(eventScheduler),
 	},
 	{
 		Name:    "versions",
 		Meaning: "A replica is older than the primary, or of the other flavor.",
 		Why:     "An older server may be unable to replicate from a newer one.",
-		Action:  "Upgrade replicas before the primary.",
+		Remedy:  "Upgrade replicas before the primary.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			w := c.writer()
 			if w == nil || w == s {
@@ -171,7 +171,7 @@ var serverChecks = []Check{
 		Name:    "clone",
 		Meaning: "`rejoin: clone` is set, but a server cannot be cloned.",
 		Why:     "The policy rejoins a diverged server by cloning it.",
-		Action:  "Set clone.command on MariaDB, install the plugin clone on MySQL.",
+		Remedy:  "Set clone.command on MariaDB, install the plugin clone on MySQL.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			switch {
 			case c.Policy.Rejoin != policy.RejoinClone || c.Policy.Clone.Command != "":
@@ -191,7 +191,7 @@ var serverChecks = []Check{
 		Name:    "server_clock",
 		Meaning: "The clock of a server is wrong by more than 500 ms.",
 		Why:     "Lag is measured with the clocks of two servers.",
-		Action:  "Run an NTP client on its host.",
+		Remedy:  "Run an NTP client on its host.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if off, yes := s.Clock.off(); yes {
 				add(diagnostics.Warning, "Run an NTP client on its machine.", "its clock is %s", off)

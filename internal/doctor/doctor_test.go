@@ -157,9 +157,9 @@ var sicknesses = []sick{
 		f.Nodes[0].Proxy.InsertIDs = []string{"INSERT INTO lines VALUES (LAST_INSERT_ID(),?)"}
 	})},
 	{"proxy_kept_sessions", diagnostics.Hint, "n1's proxy", "2 of shop@10.0.0.7 (temporary table)", "", func(f *Facts) {
-		f.Nodes[0].Proxy.KeptSessions = []diagnostics.KeptSessions{{User: "shop", Client: "10.0.0.7", Group: 10,
-			Why:   "temporary table",
-			Count: 2}, {User: "x", Group: 10}}
+		f.Nodes[0].Proxy.PinnedSessions = []diagnostics.PinnedSessions{{User: "shop", Client: "10.0.0.7", Hostgroup: 10,
+			Reason: "temporary table",
+			Count:  2}, {User: "x", Hostgroup: 10}}
 	}},
 	{"proxy_server_version", diagnostics.Warning, "n1's proxy", "is 8.0.11, and a:3306 tells its clients 5.5.5-10.11", "",
 		proxy(0, varVersion, "8.0.11")},
@@ -217,13 +217,13 @@ func TestEachProblemIsReported(t *testing.T) {
 			s.spoil(f)
 			r := Examine(f)
 			i := slices.IndexFunc(r.Findings, func(f diagnostics.Finding) bool {
-				return f.Where == s.where && strings.Contains(f.Sentence, s.says)
+				return f.Location == s.where && strings.Contains(f.Message, s.says)
 			})
 			if i < 0 {
 				t.Fatalf("%+v", r.Findings)
 			}
 			got := r.Findings[i]
-			if got.Check != s.check || got.Severity != s.severity || got.Why == "" || got.Advice.IsZero() {
+			if got.Check != s.check || got.Severity != s.severity || got.Reason == "" || got.Advice.IsZero() {
 				t.Errorf("%+v", got)
 			}
 			fix := ""
@@ -247,7 +247,7 @@ func TestEachProblemIsReported(t *testing.T) {
 		if !seen[c.Name] {
 			t.Errorf("no test makes the check %s find anything", c.Name)
 		}
-		for _, text := range []string{c.Meaning, c.Why, c.Action} {
+		for _, text := range []string{c.Meaning, c.Why, c.Remedy} {
 			if !strings.HasSuffix(text, ".") {
 				t.Errorf("%s needs a meaning, a reason and an action, in sentences: %q", c.Name, text)
 			}
@@ -320,12 +320,12 @@ func TestTheAdviceForGrantsStopsNoReplica(t *testing.T) {
 			f := well()
 			tc.spoil(f)
 			found := Examine(f).Findings
-			i := slices.IndexFunc(found, func(x diagnostics.Finding) bool { return x.Check == "privileges" && x.Where == "b:3306" })
+			i := slices.IndexFunc(found, func(x diagnostics.Finding) bool { return x.Check == "privileges" && x.Location == "b:3306" })
 			if i < 0 {
 				t.Fatalf("%+v", found)
 			}
-			if a := found[i].Advice; string(a.Place)+" "+a.On+": "+a.String() != tc.want {
-				t.Errorf("%s %s: %s; want %s", a.Place, a.On, a, tc.want)
+			if a := found[i].Advice; string(a.Place)+" "+a.Target+": "+a.String() != tc.want {
+				t.Errorf("%s %s: %s; want %s", a.Place, a.Target, a, tc.want)
 			}
 		})
 	}
@@ -346,7 +346,7 @@ func TestStatementsHaveAPlace(t *testing.T) {
 			if seen[a.Remedy] = true; statement.MatchString(a.Text) {
 				t.Errorf("%s: a statement without a place: %s", x.Check, a.Text)
 			}
-			if len(a.Statements) > 0 && (a.Place == "" || a.On == "" || !slices.Contains(remedies, a.Remedy)) {
+			if len(a.Statements) > 0 && (a.Place == "" || a.Target == "" || !slices.Contains(remedies, a.Remedy)) {
 				t.Errorf("%s: %+v", x.Check, a)
 			}
 		}

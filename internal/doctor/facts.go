@@ -13,7 +13,7 @@ import (
 // Facts is the input of [Examine]: everything that a sidecar has collected from nodes and servers.
 // The findings have the same order.
 type Facts struct {
-	Taken    time.Time // on the clock of Node
+	TakenAt  time.Time // on the clock of Node
 	Node     string    // the sidecar that collected the facts
 	Leader   string    // empty: unknown
 	Members  []Member
@@ -148,7 +148,7 @@ const (
 // with the maximum error of the measurement.
 type Clock struct {
 	Ahead       topology.Duration `json:"ahead"`
-	Uncertainty topology.Duration `json:"within"`
+	Uncertainty topology.Duration `json:"uncertainty"`
 }
 
 // Node is what a sidecar reports about itself, its host, and its ProxySQL.
@@ -167,7 +167,7 @@ type Node struct {
 	Proxy    *Proxy            `json:"proxy,omitempty"` // nil on a witness
 	Stores   []Store           `json:"stores,omitempty"`
 	// LoginFailures are the refused logins with the passwords of this node; nil: not tested.
-	LoginFailures *topology.LoginFailures `json:"log_ins,omitempty"`
+	LoginFailures *topology.LoginFailures `json:"login_failures,omitempty"`
 }
 
 // Raft is the state of a node in the Raft group.
@@ -203,25 +203,25 @@ type Peer struct {
 
 // Proxy contains the settings of a ProxySQL.
 type Proxy struct {
-	Error      string `json:"error,omitempty"`  // why nothing is known of it
-	LoginError string `json:"log_in,omitempty"` // why new logins fail; the open connection still works
+	Error      string `json:"error,omitempty"`       // why nothing is known of it
+	LoginError string `json:"login_error,omitempty"` // why new logins fail; the open connection still works
 	Version    string `json:"version,omitempty"`
 	// Runtime, Memory and Disk are the values of [Variables] in the three layers of ProxySQL.
 	Runtime        map[string]string       `json:"runtime,omitempty"`
 	Memory         map[string]string       `json:"memory,omitempty"`
 	Disk           map[string]string       `json:"disk,omitempty"`
-	HostgroupRules []HostgroupRule         `json:"claims,omitempty"`
+	HostgroupRules []HostgroupRule         `json:"hostgroup_rules,omitempty"`
 	Peers          int                     `json:"peers,omitempty"`   // rows of proxysql_servers
 	Groups         map[int]int             `json:"groups,omitempty"`  // servers by hostgroup, in runtime
 	Servers        map[topology.Addr][]int `json:"servers,omitempty"` // the hostgroups that use each server
 	// Online is max_num_online_servers by hostgroup, in runtime. Nil: this version of ProxySQL does
 	// not have it.
-	Online       map[int]int                `json:"online"`
-	Users        []User                     `json:"users,omitempty"`
-	KeptSessions []diagnostics.KeptSessions `json:"kept,omitempty"`
+	Online         map[int]int                  `json:"online"`
+	Users          []User                       `json:"users,omitempty"`
+	PinnedSessions []diagnostics.PinnedSessions `json:"pinned_sessions,omitempty"`
 	// InsertIDs are statements, without their values, that use LAST_INSERT_ID() not only to read it.
 	InsertIDs          []string `json:"insert_ids,omitempty"`
-	MonitorLoginErrors []string `json:"logins,omitempty"` // servers that refuse the login of the monitor, with the error
+	MonitorLoginErrors []string `json:"monitor_login_errors,omitempty"` // servers that refuse the login of the monitor, with the error
 }
 
 // HostgroupRule is a row that makes ProxySQL itself move servers between hostgroups.

@@ -15,7 +15,7 @@ type Check struct {
 	Area    string // what it checks, such as "ProxySQL"; set by [Catalogue]
 	Meaning string // what it finds
 	Why     string // why that matters, unless a finding has another reason
-	Action  string // what an operator has to do; the advice of a finding has the details
+	Remedy  string // what an operator has to do; the advice of a finding has the details
 	Fixable bool   // --fix can correct it, or a part of it
 	look    func(*Facts) []hit
 }
@@ -67,8 +67,8 @@ func Examine(f *Facts) diagnostics.Report {
 	for _, c := range checks {
 		for _, h := range c.look(f) {
 			r.Findings = append(r.Findings, diagnostics.Finding{
-				Check: c.Name, Severity: h.severity, Cluster: h.cluster, Where: h.where, Sentence: h.sentence,
-				Why: cmp.Or(h.why, c.Why), Advice: h.advice, Fix: f.allowed(h),
+				Check: c.Name, Severity: h.severity, Cluster: h.cluster, Location: h.where, Message: h.sentence,
+				Reason: cmp.Or(h.why, c.Why), Advice: h.advice, Fix: f.allowed(h),
 			})
 		}
 	}

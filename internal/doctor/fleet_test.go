@@ -15,7 +15,7 @@ const second = topology.Duration(time.Second)
 // well returns a fleet without problems. It has a MariaDB cluster (main), a MySQL cluster (shop),
 // and three nodes, one of which is a witness.
 func well() *Facts {
-	f := &Facts{Taken: noon, Node: "n1", Leader: "n1"}
+	f := &Facts{TakenAt: noon, Node: "n1", Leader: "n1"}
 	for _, name := range []string{"n1", "n2", "n3"} {
 		f.Members = append(f.Members, Member{Name: name, Raft: name + ":3031", Witness: name == "n3"})
 		n := Node{Name: name, Version: "1.0", Disk: &Disk{Median: second / 1000},

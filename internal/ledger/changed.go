@@ -37,7 +37,7 @@ func sameNode(a, b Node) bool {
 // sameAs says that a cluster has not changed between two states.
 func (c *Cluster) sameAs(o *Cluster) bool {
 	return sameRoute(&c.Route, &o.Route) && c.Intent == o.Intent && c.Recovery == o.Recovery &&
-		sameList(c.Known, o.Known) && sameList(c.Recoveries, o.Recoveries) && sameList(c.Downtimes, o.Downtimes) &&
+		sameList(c.Instances, o.Instances) && sameList(c.Recoveries, o.Recoveries) && sameList(c.Downtimes, o.Downtimes) &&
 		sameList(c.Rescued, o.Rescued) && sameList(c.Clonings, o.Clonings) && sameList(c.Incomplete, o.Incomplete) &&
 		sameList(c.Servers, o.Servers) && c.Paused == o.Paused && c.Observed == o.Observed
 }

@@ -16,7 +16,7 @@ func (b *BeginClone) apply(s *State, e entry) Result {
 		return refusal
 	case !c.knows(x.Instance):
 		return refuse(RuleUnknown, "%s is refused: cluster %s does not know it; known are %s", action, c.Name,
-			topology.JoinAddrs(c.Known))
+			topology.JoinAddrs(c.Instances))
 	case c.Route.Writer == x.Instance:
 		return refuse(RuleInUse, "%s is refused: it is the writer of cluster %s at epoch %d", action, c.Name, c.Route.Epoch)
 	case c.Intent != nil && (c.Intent.From == x.Instance || c.Intent.To == x.Instance):

@@ -31,7 +31,7 @@ type Command struct {
 	Begin            *Begin            `json:"begin,omitempty"`
 	Retarget         *Retarget         `json:"retarget,omitempty"`
 	Anchor           *Anchor           `json:"anchor,omitempty"`
-	Pause            *Pause            `json:"pause,omitempty"`
+	HoldWrites       *HoldWrites       `json:"hold_writes,omitempty"`
 	Decline          *Decline          `json:"decline,omitempty"`
 	Abort            *Abort            `json:"abort,omitempty"`
 	CommitRoute      *CommitRoute      `json:"commit_route,omitempty"`
@@ -48,9 +48,9 @@ type Command struct {
 	AddToken         *AddToken         `json:"add_token,omitempty"`
 	RevokeToken      *RevokeToken      `json:"revoke_token,omitempty"`
 	Identify         *Identify         `json:"identify,omitempty"`
-	DisableRecovery  *DisableRecovery  `json:"disable_recovery,omitempty"`
-	EnableRecovery   *EnableRecovery   `json:"enable_recovery,omitempty"`
-	Takeover         *Takeover         `json:"takeover,omitempty"`
+	Pause            *Pause            `json:"pause,omitempty"`
+	Resume           *Resume           `json:"resume,omitempty"`
+	Manage           *Manage           `json:"manage,omitempty"`
 	RecordEvents     *RecordEvents     `json:"record_events,omitempty"`
 	Expire           *Expire           `json:"expire,omitempty"`
 }
@@ -118,7 +118,7 @@ type Decline struct {
 	Intent       failover.Intent       `json:"intent"`
 	Error        string                `json:"error"` // a sentence with the reason
 	Hooks        []failover.HookResult `json:"hooks,omitempty"`
-	PendingHooks policy.HookPoint      `json:"due,omitempty"` // the hooks that must run now
+	PendingHooks policy.HookPoint      `json:"pending_hooks,omitempty"` // the hooks that must run now
 	// Replaces is the ID of an earlier declined recovery, if this one is a new attempt. The earlier
 	// one is removed from the history. Its PendingHooks and the results of its hooks for detection
 	// and failure are copied to the new one, because these hooks run only once for all attempts.
@@ -136,9 +136,9 @@ type Retarget struct {
 	Chosen bool   `json:"chosen,omitempty"`
 }
 
-// Pause says that the open intent has moved its replicas (see [failover.Intent.Regroup]). From now
+// HoldWrites says that the open intent has moved its replicas (see [failover.Intent.Regroup]). From now
 // on all proxies must pause writes. The intent gets a new epoch for that.
-type Pause struct {
+type HoldWrites struct {
 	Cluster  string `json:"cluster"`
 	IntentID string `json:"intent_id"`
 }
@@ -179,11 +179,11 @@ type Conclude struct {
 	Steps           []failover.StepResult `json:"steps,omitempty"`
 	Error           string                `json:"error,omitempty"`
 	Lost            []string              `json:"lost,omitempty"`
-	MissingReplicas []topology.Addr       `json:"left,omitempty"`
-	PendingHooks    policy.HookPoint      `json:"due,omitempty"` // the hooks that must run now
+	MissingReplicas []topology.Addr       `json:"missing_replicas,omitempty"`
+	PendingHooks    policy.HookPoint      `json:"pending_hooks,omitempty"` // the hooks that must run now
 	// WritesHeldAt, WritesOpenedAt and LostCount are those of [failover.Recovery].
-	WritesHeldAt   time.Time `json:"held,omitzero"`
-	WritesOpenedAt time.Time `json:"opened,omitzero"`
+	WritesHeldAt   time.Time `json:"writes_held_at,omitzero"`
+	WritesOpenedAt time.Time `json:"writes_opened_at,omitzero"`
 	LostCount      uint64    `json:"lost_count,omitempty"`
 }
 
@@ -313,7 +313,7 @@ func (c Command) operation() (operation, error) {
 	add(c.Begin != nil, c.Begin)
 	add(c.Retarget != nil, c.Retarget)
 	add(c.Anchor != nil, c.Anchor)
-	add(c.Pause != nil, c.Pause)
+	add(c.HoldWrites != nil, c.HoldWrites)
 	add(c.Decline != nil, c.Decline)
 	add(c.Abort != nil, c.Abort)
 	add(c.CommitRoute != nil, c.CommitRoute)
@@ -330,9 +330,9 @@ func (c Command) operation() (operation, error) {
 	add(c.AddToken != nil, c.AddToken)
 	add(c.RevokeToken != nil, c.RevokeToken)
 	add(c.Identify != nil, c.Identify)
-	add(c.DisableRecovery != nil, c.DisableRecovery)
-	add(c.EnableRecovery != nil, c.EnableRecovery)
-	add(c.Takeover != nil, c.Takeover)
+	add(c.Pause != nil, c.Pause)
+	add(c.Resume != nil, c.Resume)
+	add(c.Manage != nil, c.Manage)
 	add(c.RecordEvents != nil, c.RecordEvents)
 	add(c.Expire != nil, c.Expire)
 	if len(ops) != 1 {

@@ -29,7 +29,7 @@ func (p *randomLog) command(index uint64) (cmd Command, repeated int) {
 		},
 		func() any {
 			cluster := p.pick("other", "observed")
-			return &Takeover{Cluster: cluster, Expect: p.expect(cluster)}
+			return &Manage{Cluster: cluster, Expect: p.expect(cluster)}
 		},
 		func() any { return &Forget{Cluster: p.cluster(), Addr: p.addr()} },
 		func() any {
@@ -57,10 +57,10 @@ func (p *randomLog) command(index uint64) (cmd Command, repeated int) {
 			return &Identify{Cluster: p.cluster(), Servers: []Server{identified(p.addr(), 1, p.addr()), identified(p.addr(), 2)}}
 		},
 		func() any {
-			return &DisableRecovery{Cluster: p.pick("", "main"), Paused: failover.Paused{By: "ann",
+			return &Pause{Cluster: p.pick("", "main"), Paused: failover.Paused{By: "ann",
 				Until: epochZero.Add(time.Duration(rapid.IntRange(0, 1).Draw(p.t, "until")) * time.Hour)}}
 		},
-		func() any { return &EnableRecovery{Cluster: p.pick("", "main")} },
+		func() any { return &Resume{Cluster: p.pick("", "main")} },
 		func() any { return &RevokeToken{Name: p.pick("t1", "t2", "t3")} },
 		p.recordEvents,
 		func() any { return &Expire{} },
@@ -179,7 +179,7 @@ func (p *randomLog) anchor() any {
 
 func (p *randomLog) pause() any {
 	cluster := p.cluster()
-	return &Pause{Cluster: cluster, IntentID: p.intentID(cluster)}
+	return &HoldWrites{Cluster: cluster, IntentID: p.intentID(cluster)}
 }
 
 func (p *randomLog) abort() any {

@@ -16,7 +16,7 @@ import (
 // Limits of the event log.
 const (
 	KeptEvents   = 1000
-	KeptManual   = 500  // older events that have By
+	KeptAudit    = 500  // older events that have By
 	KeptFindings = 5000 // announced findings of all clusters
 )
 
@@ -26,7 +26,7 @@ type Events struct {
 	Last    uint64        `json:"last"`              // ID of the newest event
 	Dropped uint64        `json:"dropped,omitempty"` // ID of the newest event that is no longer in List
 	List    []event.Event `json:"list,omitempty"`    // oldest first; at most [KeptEvents]
-	Manual  []event.Event `json:"manual,omitempty"`  // events with By that List no longer contains, oldest first
+	Audit   []event.Event `json:"audit,omitempty"`   // events with By that List no longer contains, oldest first
 	// Findings are the announced findings that have not cleared yet, by cluster.
 	Findings map[string][]Finding `json:"findings,omitempty"`
 	// Delivered is the ID of the last event that each webhook has processed.
@@ -50,7 +50,7 @@ func (l *Events) After(id uint64) (list []event.Event, missed bool) {
 	if id >= l.Dropped {
 		return after(l.List), missed
 	}
-	return slices.Concat(after(l.Manual), l.List), missed || id > 0
+	return slices.Concat(after(l.Audit), l.List), missed || id > 0
 }
 
 // note adds events to the log.
@@ -76,19 +76,19 @@ func (s *State) note(e entry, events ...event.Event) {
 		old := slices.Concat(l.List[:min(n, len(l.List))], events[:max(0, n-len(l.List))])
 		l.Dropped = old[n-1].ID
 		manual := slices.DeleteFunc(old, func(x event.Event) bool { return x.By == "" })
-		l.Manual = trimManual(slices.Concat(l.Manual, manual))
+		l.Audit = trimAudit(slices.Concat(l.Audit, manual))
 	}
 	l.List = keepNewest(KeptEvents, l.List, events...)
 	s.Events = &l
 }
 
-// trimManual removes events until KeptManual remain. It removes the oldest event of the most
+// trimAudit removes events until KeptAudit remain. It removes the oldest event of the most
 // frequent kind and token, so that a flood of requests displaces only similar ones.
-func trimManual(list []event.Event) []event.Event {
+func trimAudit(list []event.Event) []event.Event {
 	groupOf := func(x *event.Event) [2]string { // a caller chooses the name before the parenthesis
 		return [2]string{string(x.Kind), x.By[strings.LastIndex(x.By, "(")+1:]}
 	}
-	for len(list) > KeptManual {
+	for len(list) > KeptAudit {
 		count, most := map[[2]string]int{}, 0
 		for n := range list {
 			count[groupOf(&list[n])]++

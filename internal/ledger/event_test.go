@@ -31,7 +31,7 @@ func TestARecoveryIsRecordedInOrder(t *testing.T) {
 	in.Appeared = []Finding{{Cluster: "main", Code: "DeadMaster", Instance: a, Message: "The primary is dead."}}
 	bk.must(in)
 	step := func(after time.Duration) failover.StepResult {
-		return failover.StepResult{Step: failover.Step{Do: failover.Promote, Target: b}, Started: epochZero.Add(after)}
+		return failover.StepResult{Step: failover.Step{Act: failover.Promote, Target: b}, Started: epochZero.Add(after)}
 	}
 	bk.must(&CommitRoute{Cluster: "main", IntentID: "i1", Writer: b, Steps: []failover.StepResult{step(2), step(1)}})
 	bk.must(&Conclude{Cluster: "main", IntentID: "i1", Outcome: failover.Succeeded,

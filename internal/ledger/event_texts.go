@@ -107,7 +107,7 @@ func hookEvents(in *failover.Intent, hooks []failover.HookResult) (events []even
 func endedEvent(r *failover.Recovery) event.Event {
 	in := &r.Intent
 	x := event.Event{
-		At: r.Ended, Kind: event.RecoveryEnded, Cluster: in.Cluster, Instance: r.To, Code: in.Code, Recovery: in.ID,
+		At: r.EndedAt, Kind: event.RecoveryEnded, Cluster: in.Cluster, Instance: r.To, Code: in.Code, Recovery: in.ID,
 		Details: map[string]string{"kind": string(in.Kind), "outcome": string(r.Outcome), "from": string(in.From),
 			"to": string(r.To)},
 	}

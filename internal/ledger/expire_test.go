@@ -25,8 +25,8 @@ func TestTheEndOfPausesAndDowntimesIsRecordedOnce(t *testing.T) {
 	bk := routed(t)
 	bk.must(&RecordEvents{})
 	until := epochZero.Add(time.Hour)
-	bk.must(&DisableRecovery{Paused: failover.Paused{By: "ann", Until: until}})
-	bk.must(&DisableRecovery{Cluster: "main", Paused: failover.Paused{By: "ann", Until: until.Add(time.Minute)}})
+	bk.must(&Pause{Paused: failover.Paused{By: "ann", Until: until}})
+	bk.must(&Pause{Cluster: "main", Paused: failover.Paused{By: "ann", Until: until.Add(time.Minute)}})
 	bk.must(&SetDowntime{Cluster: "main", Downtime: failover.Downtime{Instance: b, Until: until}})
 	bk.must(&SetDowntime{Cluster: "main", Downtime: failover.Downtime{Instance: c, Until: until.Add(time.Hour)}})
 	last := bk.s.Events.Last
@@ -79,7 +79,7 @@ func TestTheObserveModeBeginsAndEndsWithAnEvent(t *testing.T) {
 	bk.must(&RecordEvents{})
 	observe("later")
 	bk.must(&SetRoute{Cluster: "later", Writer: a})
-	cmd := command("t", bk.now(), &Takeover{Cluster: "later", Expect: bk.s.Clusters["later"].Route.Epoch})
+	cmd := command("t", bk.now(), &Manage{Cluster: "later", Expect: bk.s.Clusters["later"].Route.Epoch})
 	cmd.By = "ann"
 	if res := bk.send(cmd); res.Refused != "" {
 		t.Fatal(res.Refused)
@@ -87,11 +87,11 @@ func TestTheObserveModeBeginsAndEndsWithAnEvent(t *testing.T) {
 	var got []string
 	events, _ := bk.s.Events.After(0)
 	for _, x := range events {
-		if x.Kind == event.Observed || x.Kind == event.TakenOver {
+		if x.Kind == event.Observed || x.Kind == event.Managed {
 			got = append(got, fmt.Sprintf("%s %s %s", x.Kind, x.Cluster, x.By))
 		}
 	}
-	if diff := cmp.Diff([]string{"observed early ", "observed later ", "taken_over later ann"}, got); diff != "" {
+	if diff := cmp.Diff([]string{"observed early ", "observed later ", "managed later ann"}, got); diff != "" {
 		t.Error(diff)
 	}
 }

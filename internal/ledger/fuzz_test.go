@@ -43,7 +43,7 @@ func FuzzCommand(f *testing.F) {
 		&RegisterNode{Node: Node{Name: "n3", Holds: []string{"main"}}, Epoch: maxEpoch}, &ForgetNode{Name: "n1"},
 		&Discover{Cluster: "other", Addrs: []topology.Addr{a}}, &SetRoute{Cluster: "main", Writer: a, Readers: readers(b)},
 		begin("x", failover.KindFailover, 12), &Abort{Cluster: "main", IntentID: "s", Reason: "x"},
-		&Pause{Cluster: "main", IntentID: "s"},
+		&HoldWrites{Cluster: "main", IntentID: "s"},
 		&CommitRoute{Cluster: "main", IntentID: "s", Writer: c, Readers: readers(b)},
 		&Conclude{Cluster: "main", IntentID: "s", Outcome: failover.RolledBack},
 	} {
@@ -92,7 +92,7 @@ func FuzzState(f *testing.F) {
 				id = cl.Intent.ID
 			}
 			for _, op := range []any{
-				&Retarget{Cluster: name, IntentID: id, To: a}, &Pause{Cluster: name, IntentID: id},
+				&Retarget{Cluster: name, IntentID: id, To: a}, &HoldWrites{Cluster: name, IntentID: id},
 				&Abort{Cluster: name, IntentID: id},
 				&Conclude{Cluster: name, IntentID: id, Outcome: failover.RolledBack}, &Forget{Cluster: name, Addr: a},
 				&Discover{Cluster: name, Addrs: []topology.Addr{b}}, &Acknowledge{Cluster: name},

@@ -33,12 +33,12 @@ func (d *Decline) apply(s *State, e entry) Result {
 		return Result{} // declined before
 	} else if old != nil {
 		return refuse(RuleDone, "%s of cluster %s is refused: it ended at %s: %s, primary %s", action, c.Name,
-			formatTime(old.Ended), old.Outcome, old.To)
+			formatTime(old.EndedAt), old.Outcome, old.To)
 	}
 	if in.At.IsZero() {
 		in.At = e.at
 	}
-	rec := failover.Recovery{Intent: in, Outcome: failover.Aborted, To: c.Route.Writer, Ended: latest(e.at, in.At),
+	rec := failover.Recovery{Intent: in, Outcome: failover.Aborted, To: c.Route.Writer, EndedAt: latest(e.at, in.At),
 		Error: d.Error, PendingHooks: d.PendingHooks}
 	history := c.Recoveries
 	i := slices.IndexFunc(history, func(x failover.Recovery) bool {

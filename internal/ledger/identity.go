@@ -31,7 +31,7 @@ func (i *Identify) apply(s *State, _ entry) Result {
 			if !c.knows(a) {
 				return refuse(RuleUnknown, "%s is refused: cluster %s does not know %s; known are %s", action, c.Name,
 					orNone(a),
-					topology.JoinAddrs(c.Known))
+					topology.JoinAddrs(c.Instances))
 			}
 			c.Servers = withoutAddr(c.Servers, a)
 		}

@@ -160,8 +160,8 @@ func (p *randomLog) checkCluster(was, now Cluster, cmd Command) {
 			name(cmd), was.Intent)
 	}
 	p.checkDesired(was.Desired(), now.Desired())
-	if !slices.IsSorted(now.Known) || now.Route.Writer != "" && !now.knows(now.Route.Writer) {
-		p.t.Fatalf("known are %v, the writer is %s", now.Known, now.Route.Writer)
+	if !slices.IsSorted(now.Instances) || now.Route.Writer != "" && !now.knows(now.Route.Writer) {
+		p.t.Fatalf("known are %v, the writer is %s", now.Instances, now.Route.Writer)
 	}
 	for _, r := range now.Route.Readers {
 		if !now.knows(r.Addr) {

@@ -20,7 +20,7 @@ func (d *Discover) apply(s *State, e entry) Result {
 	c.Name = d.Cluster
 	c.Observed = c.Observed || d.Observe && !exists
 	added := slices.DeleteFunc(found, c.knows)
-	c.Known = topology.SortAddrs(slices.Concat(c.Known, added))
+	c.Instances = topology.SortAddrs(slices.Concat(c.Instances, added))
 	s.Clusters[d.Cluster] = c
 	if c.Observed && !exists {
 		s.note(e, observedEvent(c.Name))
@@ -40,11 +40,11 @@ func (f *Forget) apply(s *State, e entry) Result {
 	if refusal.Refused != "" {
 		return refusal
 	}
-	i, ok := slices.BinarySearch(c.Known, f.Addr)
+	i, ok := slices.BinarySearch(c.Instances, f.Addr)
 	switch {
 	case !ok:
 		return refuse(RuleUnknown, "forgetting %s is refused: cluster %s does not know it; known are %s", f.Addr, c.Name,
-			topology.JoinAddrs(c.Known))
+			topology.JoinAddrs(c.Instances))
 	case c.Route.Writer == f.Addr:
 		return refuse(RuleInUse, "forgetting %s is refused: it is the writer of cluster %s at epoch %d; switch over first",
 			f.Addr, c.Name, c.Route.Epoch)
@@ -56,14 +56,14 @@ func (f *Forget) apply(s *State, e entry) Result {
 		return refuse(RuleIntentOpen, "forgetting %s is refused: %s %s from %s to %s is open", f.Addr, c.Intent.Kind,
 			c.Intent.ID, c.Intent.From, c.Intent.To)
 	}
-	c.Known = slices.Concat(c.Known[:i], c.Known[i+1:])
+	c.Instances = slices.Concat(c.Instances[:i], c.Instances[i+1:])
 	c.Incomplete = incompleteWithout(c.Incomplete, func(x failover.Incomplete) bool { return x.Primary == f.Addr })
 	c.Servers = withoutAddr(c.Servers, f.Addr)
 	// Clonings stay: the instance may return with incomplete data.
 	c.Downtimes = without(c.Downtimes, f.Addr)
 	s.Clusters[c.Name] = c
 	s.note(e, changed(event.InstanceForgotten, c.Name, f.Addr, "", "Removed %s from %s.", f.Addr, c.Name))
-	if len(c.Known) == 0 && c.Route.Epoch == 0 {
+	if len(c.Instances) == 0 && c.Route.Epoch == 0 {
 		delete(s.Clusters, c.Name)
 	}
 	return Result{}
@@ -77,7 +77,7 @@ func (d *SetDowntime) apply(s *State, e entry) Result {
 	}
 	if !c.knows(d.Downtime.Instance) {
 		return refuse(RuleUnknown, "%s is refused: cluster %s does not know it; known are %s", action, c.Name,
-			topology.JoinAddrs(c.Known))
+			topology.JoinAddrs(c.Instances))
 	}
 	if !d.Downtime.Until.After(e.at) {
 		return refuse(RuleCommand, "%s is refused: it would end at %s and now is %s", action,

@@ -69,12 +69,12 @@ func readers(addrs ...topology.Addr) []topology.Reader {
 func command(id string, at time.Time, op any) Command {
 	cmd := Command{ID: id, At: at}
 	switch op := op.(type) {
-	case *Takeover:
-		cmd.Takeover = op
-	case *DisableRecovery:
-		cmd.DisableRecovery = op
-	case *EnableRecovery:
-		cmd.EnableRecovery = op
+	case *Manage:
+		cmd.Manage = op
+	case *Pause:
+		cmd.Pause = op
+	case *Resume:
+		cmd.Resume = op
 	case *RegisterNode:
 		cmd.RegisterNode = op
 	case *ForgetNode:
@@ -91,8 +91,8 @@ func command(id string, at time.Time, op any) Command {
 		cmd.Abort = op
 	case *Retarget:
 		cmd.Retarget = op
-	case *Pause:
-		cmd.Pause = op
+	case *HoldWrites:
+		cmd.HoldWrites = op
 	case *Anchor:
 		cmd.Anchor = op
 	case *CommitRoute:

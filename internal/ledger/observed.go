@@ -6,14 +6,14 @@ import (
 	"github.com/remora-ha/remora/api/event"
 )
 
-// Takeover ends the observe mode of a cluster. From then on the proxies apply the route, which gets
+// Manage ends the observe mode of a cluster. From then on the proxies apply the route, which gets
 // a new epoch.
-type Takeover struct {
+type Manage struct {
 	Cluster string `json:"cluster"`
 	Expect  uint64 `json:"expect"` // as in [SetRoute]
 }
 
-func (t *Takeover) apply(s *State, e entry) Result {
+func (t *Manage) apply(s *State, e entry) Result {
 	const action = "taking over"
 	c, refusal := s.cluster(t.Cluster, action)
 	switch {
@@ -29,14 +29,14 @@ func (t *Takeover) apply(s *State, e entry) Result {
 	c.Observed = false
 	c.Route = c.newRoute(c.Route.Writer, c.Route.Readers, e)
 	s.Clusters[c.Name] = c
-	s.note(e, event.Event{Kind: event.TakenOver, Cluster: c.Name, Instance: c.Route.Writer,
+	s.note(e, event.Event{Kind: event.Managed, Cluster: c.Name, Instance: c.Route.Writer,
 		Message: fmt.Sprintf("Remora controls %s now. The primary is %s.", c.Name, c.Route.Writer)})
 	return Result{Epoch: e.epoch}
 }
 
 func observedEvent(cluster string) event.Event {
 	return event.Event{Kind: event.Observed, Cluster: cluster,
-		Message: fmt.Sprintf("Remora observes %s. It changes nothing there until `remora takeover %s`.", cluster, cluster)}
+		Message: fmt.Sprintf("Remora observes %s. It changes nothing there until `remora manage %s`.", cluster, cluster)}
 }
 
 // Observes says whether Remora only monitors a cluster. For a cluster that is not in the ledger

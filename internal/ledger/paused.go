@@ -5,20 +5,20 @@ import (
 	"github.com/remora-ha/remora/failover"
 )
 
-// DisableRecovery pauses all automatic actions of a cluster, or of the fleet. It does not pause
+// Pause pauses all automatic actions of a cluster, or of the fleet. It does not pause
 // writes: [Pause] does that.
-type DisableRecovery struct {
+type Pause struct {
 	Cluster string          `json:"cluster,omitempty"` // empty: all clusters, also later ones
 	Paused  failover.Paused `json:"paused"`            // zero At: the time of the command
 }
 
-// EnableRecovery ends a pause of [DisableRecovery]. That of the fleet and those of clusters are
+// Resume ends a pause of [Pause]. That of the fleet and those of clusters are
 // independent.
-type EnableRecovery struct {
+type Resume struct {
 	Cluster string `json:"cluster,omitempty"` // empty: the pause of the fleet
 }
 
-func (d *DisableRecovery) apply(s *State, e entry) Result {
+func (d *Pause) apply(s *State, e entry) Result {
 	p := d.Paused
 	if p.Fleet = d.Cluster == ""; p.At.IsZero() {
 		p.At = e.at
@@ -45,7 +45,7 @@ func (d *DisableRecovery) apply(s *State, e entry) Result {
 	return Result{}
 }
 
-func (r *EnableRecovery) apply(s *State, e entry) Result {
+func (r *Resume) apply(s *State, e entry) Result {
 	action := "resuming " + orAll(r.Cluster)
 	if r.Cluster == "" {
 		if !s.Paused.Lasts(e.at) {
@@ -98,7 +98,7 @@ func (s *State) PauseOf(cluster string) *failover.Paused {
 	if own.Until.IsZero() || !fleet.Until.IsZero() && own.Until.After(fleet.Until) {
 		longer, other = *own, fleet
 	}
-	longer.Also = other
+	longer.Other = other
 	return &longer
 }
 

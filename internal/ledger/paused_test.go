@@ -21,7 +21,7 @@ func TestPausesOfAClusterAndOfTheFleetAreIndependent(t *testing.T) {
 		if hours > 0 {
 			p.Until = now.Add(time.Duration(hours) * time.Hour)
 		}
-		return apply(now, &DisableRecovery{Cluster: cluster, Paused: p})
+		return apply(now, &Pause{Cluster: cluster, Paused: p})
 	}
 	if res := pause("main", 1); res.Rule != RuleUnknown {
 		t.Errorf("an unknown cluster was paused: %+v", res)
@@ -31,26 +31,26 @@ func TestPausesOfAClusterAndOfTheFleetAreIndependent(t *testing.T) {
 		t.Errorf("%+v, %v, %v", res, s.PauseOf("main"), s.PauseOf("other"))
 	}
 	pause("", 1)
-	if p := s.PauseOf("main"); p.Fleet || !p.Also.Fleet || !s.PauseOf("later").Fleet {
+	if p := s.PauseOf("main"); p.Fleet || !p.Other.Fleet || !s.PauseOf("later").Fleet {
 		t.Errorf("the pause that ends later applies, and later clusters are paused too: %v", p)
 	}
-	res := apply(now, &EnableRecovery{})
+	res := apply(now, &Resume{})
 	if res.Refused != "" || !s.PauseOf("main").Lasts(now) || s.PauseOf("later").Lasts(now) {
 		t.Errorf("%+v", res)
 	}
 	pause("", 0)
-	if p := s.PauseOf("main"); !p.Fleet || p.Also.Fleet || s.Paused.Also != nil {
+	if p := s.PauseOf("main"); !p.Fleet || p.Other.Fleet || s.Paused.Other != nil {
 		t.Errorf("a pause without an end is the longest: %v", p)
 	}
-	if res := apply(now, &EnableRecovery{Cluster: "main"}); res.Refused != "" || !s.PauseOf("main").Fleet {
+	if res := apply(now, &Resume{Cluster: "main"}); res.Refused != "" || !s.PauseOf("main").Fleet {
 		t.Errorf("%+v", res)
 	}
-	if res := apply(now, &EnableRecovery{Cluster: "main"}); !strings.Contains(res.Refused, "remora resume --all") {
+	if res := apply(now, &Resume{Cluster: "main"}); !strings.Contains(res.Refused, "remora resume --all") {
 		t.Errorf("%+v", res)
 	}
-	apply(now, &EnableRecovery{})
+	apply(now, &Resume{})
 	pause("main", 1)
-	if res := apply(now.Add(time.Hour), &EnableRecovery{Cluster: "main"}); res.Rule != RuleDone {
+	if res := apply(now.Add(time.Hour), &Resume{Cluster: "main"}); res.Rule != RuleDone {
 		t.Errorf("a pause that had ended was resumed: %+v", res)
 	}
 }

@@ -36,7 +36,7 @@ func (b *Begin) apply(s *State, e entry) Result {
 	}
 	if old := cmp.Or(c.ended(in.ID), c.ended(in.Request)); old != nil {
 		return refuse(RuleDone, "%s of cluster %s is refused: it ended at %s: %s, primary %s", action, c.Name,
-			formatTime(old.Ended), old.Outcome, old.To)
+			formatTime(old.EndedAt), old.Outcome, old.To)
 	}
 	if refusal := b.checkRoute(action, c); refusal.Refused != "" {
 		return refusal
@@ -74,7 +74,7 @@ func (c Cluster) checkTarget(action string, from, to topology.Addr) Result {
 		return refuse(RuleCommand, "%s of cluster %s is refused: %s is the writer already", action, c.Name, to)
 	case !c.knows(to):
 		return refuse(RuleUnknown, "%s of cluster %s is refused: its target %s is not known; known are %s", action, c.Name,
-			orNone(to), topology.JoinAddrs(c.Known))
+			orNone(to), topology.JoinAddrs(c.Instances))
 	case slices.ContainsFunc(c.Clonings, func(x failover.Cloning) bool { return x.Instance == to }):
 		return refuse(RuleInUse, "%s of cluster %s is refused: the data of its target %s are being replaced",
 			action, c.Name, to)
@@ -127,7 +127,7 @@ func (a *Anchor) apply(s *State, _ entry) Result {
 	return Result{Epoch: in.Epoch}
 }
 
-func (p *Pause) apply(s *State, e entry) Result {
+func (p *HoldWrites) apply(s *State, e entry) Result {
 	c, refusal := s.clusterOfIntent(p.Cluster, p.IntentID, "pausing for "+p.IntentID)
 	switch {
 	case refusal.Refused != "":
@@ -189,7 +189,7 @@ func (r *CommitRoute) apply(s *State, e entry) Result {
 	}
 	rec := *c.Recovery
 	if !c.Routed() {
-		rec.Routed = latest(e.at, rec.Intent.At)
+		rec.RoutedAt = latest(e.at, rec.Intent.At)
 	}
 	rec.Steps = keepNewest(KeptSteps, rec.Steps, r.Steps...)
 	c.Recovery = &rec
@@ -217,7 +217,7 @@ func (d *Conclude) apply(s *State, e entry) Result {
 		c.Route = c.newRoute(c.Route.Writer, c.Route.Readers, e)
 	}
 	rec.Outcome, rec.To = d.Outcome, c.Route.Writer
-	rec.Ended = latest(e.at, rec.Intent.At, rec.Routed)
+	rec.EndedAt = latest(e.at, rec.Intent.At, rec.RoutedAt)
 	rec.Steps = keepNewest(KeptSteps, rec.Steps, d.Steps...)
 	rec.Lost, rec.MissingReplicas, rec.PendingHooks = d.Lost, d.MissingReplicas, d.PendingHooks
 	rec.WritesHeldAt, rec.WritesOpenedAt, rec.LostCount = d.WritesHeldAt, d.WritesOpenedAt, d.LostCount

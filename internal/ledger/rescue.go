@@ -18,7 +18,7 @@ func (r *Rescue) apply(s *State, e entry) Result {
 		return refusal
 	case !c.knows(r.Rescued.Instance):
 		return refuse(RuleUnknown, "%s is refused: cluster %s does not know it; known are %s", action, c.Name,
-			topology.JoinAddrs(c.Known))
+			topology.JoinAddrs(c.Instances))
 	case r.Rescued.Set.Empty() || r.Rescued.File == "":
 		return refuse(RuleCommand, "%s is refused: it names no transactions or no file", action)
 	}

@@ -48,7 +48,7 @@ func (c Cluster) checkAssignment(action string, writer topology.Addr,
 	readers []topology.Reader) ([]topology.Reader, Result) {
 	if writer != "" && !c.knows(writer) {
 		return nil, refuse(RuleUnknown, "%s of cluster %s is refused: writer %s is not known; known are %s", action, c.Name,
-			writer, topology.JoinAddrs(c.Known))
+			writer, topology.JoinAddrs(c.Instances))
 	}
 	sorted := slices.Clone(readers)
 	slices.SortFunc(sorted, func(a, b topology.Reader) int { return compareAddr(a.Addr, b.Addr) })
@@ -57,7 +57,7 @@ func (c Cluster) checkAssignment(action string, writer topology.Addr,
 		case !c.knows(r.Addr):
 			return nil, refuse(RuleUnknown, "%s of cluster %s is refused: reader %s is not known; known are %s", action,
 				c.Name,
-				orNone(r.Addr), topology.JoinAddrs(c.Known))
+				orNone(r.Addr), topology.JoinAddrs(c.Instances))
 		case r.Weight < 1:
 			return nil, refuse(RuleCommand, "%s of cluster %s is refused: reader %s has weight %d, the least is 1", action,
 				c.Name, r.Addr, r.Weight)

@@ -97,7 +97,7 @@ func TestRefusals(t *testing.T) {
 			"committing the route of cluster main with writer b:3306 is refused: the proxies may still send writes to a:3306"},
 		"begin, a failover that regroups": {routed, &Begin{Expect: 10, Intent: failover.Intent{ID: "f", Cluster: "main", Kind: failover.KindFailover, From: a, To: b, Regroup: []topology.Addr{c}}}, RuleCommand,
 			"intent f is refused: a failover does not regroup, it closes the proxies at once"},
-		"pause, none is open": {routed, &Pause{Cluster: "main", IntentID: "s"}, RuleIntentClosed,
+		"pause, none is open": {routed, &HoldWrites{Cluster: "main", IntentID: "s"}, RuleIntentClosed,
 			`pausing for s of cluster main is refused: intent "s" is not open, none is; the writer is a:3306 at epoch 10`},
 
 		"conclude, before the route": {failingOver, &Conclude{Cluster: "main", IntentID: "f", Outcome: failover.Succeeded}, RuleRouted,
@@ -209,12 +209,12 @@ func TestWritesContinueWhileReplicasAreMoved(t *testing.T) {
 	if diff := cmp.Diff(before, bk.main().Desired()); diff != "" {
 		t.Errorf("the proxies were told something: %s", diff)
 	}
-	r := bk.must(&Pause{Cluster: "main", IntentID: "s"})
+	r := bk.must(&HoldWrites{Cluster: "main", IntentID: "s"})
 	want := bk.main().Desired()
 	if want.Mode != topology.Paused || want.Epoch != r.Epoch || want.Epoch != bk.s.Index || want.Writer != a {
 		t.Errorf("then they are told %+v, and the answer was %+v", want, r)
 	}
-	again := bk.must(&Pause{Cluster: "main", IntentID: "s"})
+	again := bk.must(&HoldWrites{Cluster: "main", IntentID: "s"})
 	if again.Epoch != r.Epoch || bk.main().Desired().Epoch != r.Epoch {
 		t.Errorf("paused again by a leader that did not know: epoch %d, then %d", r.Epoch, again.Epoch)
 	}

@@ -74,7 +74,7 @@ func (c Cluster) check(name string) error {
 		return fmt.Errorf("its name is %q", c.Name)
 	case (c.Intent == nil) != (c.Recovery == nil):
 		return errors.New("it has an open intent without its recovery, or a recovery without its intent")
-	case !slices.IsSorted(c.Known):
+	case !slices.IsSorted(c.Instances):
 		return errors.New("its instances are not sorted")
 	case !slices.IsSortedFunc(c.Servers, func(a, b Server) int { return compareAddr(a.Addr, b.Addr) }):
 		return errors.New("its servers are not sorted")

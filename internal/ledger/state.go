@@ -61,8 +61,8 @@ type Node struct {
 
 // Cluster is one replication cluster.
 type Cluster struct {
-	Name  string          `json:"name"`
-	Known []topology.Addr `json:"known"` // every instance, sorted
+	Name      string          `json:"name"`
+	Instances []topology.Addr `json:"instances"` // every instance, sorted
 	// Route is the committed route; epoch 0: none. Proxies do not apply it, but [Cluster.Desired].
 	Route topology.Route `json:"route"`
 	// Intent is the open intent, or nil. Recovery is the record of its steps so far.
@@ -113,7 +113,7 @@ func (s *State) NodeNames() []string { return slices.Sorted(maps.Keys(s.Nodes)) 
 // is no route yet.
 func (c Cluster) Desired() topology.Route {
 	r := c.Route
-	r.Cluster, r.Instances = c.Name, c.Known
+	r.Cluster, r.Instances = c.Name, c.Instances
 	if c.Observed && r.Epoch > 0 {
 		r.Mode = topology.Observed
 		return r
@@ -171,7 +171,7 @@ func (c Cluster) NextID() string {
 
 // knows says that an address belongs to a known instance of the cluster.
 func (c Cluster) knows(a topology.Addr) bool {
-	_, ok := slices.BinarySearch(c.Known, a)
+	_, ok := slices.BinarySearch(c.Instances, a)
 	return ok
 }
 

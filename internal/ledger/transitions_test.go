@@ -51,7 +51,7 @@ func TestKnownInstancesReachTheProxies(t *testing.T) {
 		t.Errorf("epoch %d, known %s", got.Epoch, diff)
 	}
 	bk.must(&Forget{Cluster: "main", Addr: x})
-	if diff := cmp.Diff([]topology.Addr{a, b, c}, bk.main().Known); diff != "" {
+	if diff := cmp.Diff([]topology.Addr{a, b, c}, bk.main().Instances); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -82,7 +82,7 @@ func TestSinceChangesOnlyWithTheWriter(t *testing.T) {
 // The history of a recovery contains the steps that all its leaders reported.
 func TestHistory(t *testing.T) {
 	step := func(node string) failover.StepResult {
-		return failover.StepResult{Step: failover.Step{Do: failover.Promote, Target: b, Why: "test"}, Node: node}
+		return failover.StepResult{Step: failover.Step{Act: failover.Promote, Target: b, Reason: "test"}, Node: node}
 	}
 	bk := failingOver(t)
 	bk.must(&Retarget{Cluster: "main", IntentID: "f", To: c})
@@ -99,7 +99,7 @@ func TestHistory(t *testing.T) {
 	in.To, in.Epoch, in.At = c, 11, at(11)
 	want := failover.Recovery{
 		Intent: in, Outcome: failover.Succeeded, To: c, Steps: []failover.StepResult{step("n1"), step("n2")},
-		Routed: at(13), Ended: at(15), Error: "b is late", Lost: []string{"b"}, MissingReplicas: []topology.Addr{b},
+		RoutedAt: at(13), EndedAt: at(15), Error: "b is late", Lost: []string{"b"}, MissingReplicas: []topology.Addr{b},
 	}
 	if diff := cmp.Diff(&want, bk.main().Last()); diff != "" {
 		t.Error(diff)
@@ -337,7 +337,7 @@ func TestClockOfAnotherLeader(t *testing.T) {
 	bk.send(command("commit", early, &CommitRoute{Cluster: "main", IntentID: "f", Writer: b}))
 	bk.send(command("end", early, &Conclude{Cluster: "main", IntentID: "f", Outcome: failover.Succeeded}))
 	last := bk.main().Last()
-	if last.Routed.Before(last.Intent.At) || last.Ended.Before(last.Routed) {
-		t.Errorf("begun %s, routed %s, ended %s", last.Intent.At, last.Routed, last.Ended)
+	if last.RoutedAt.Before(last.Intent.At) || last.EndedAt.Before(last.RoutedAt) {
+		t.Errorf("begun %s, routed %s, ended %s", last.Intent.At, last.RoutedAt, last.EndedAt)
 	}
 }

@@ -57,7 +57,7 @@ func (a *actor) privilegedSessions(ctx context.Context) (list []failover.Privile
 		if n < 0 {
 			n, list = len(list), append(list, s)
 		}
-		list[n].IsActive = list[n].IsActive || p.command != "Sleep" || p.age < activeFor
+		list[n].Active = list[n].Active || p.command != "Sleep" || p.age < activeFor
 	}
 	return list
 }

@@ -67,21 +67,21 @@ func TestASwitchoverAndBackWithTheLeastPrivileges(t *testing.T) {
 	primary, next, third := top.Servers[0], top.Servers[1], top.Servers[2]
 	for round := range 2 {
 		write(t, primary, round)
-		twice(t, s, failover.Step{Do: failover.SetReadOnly, Target: addr(primary)})
+		twice(t, s, failover.Step{Act: failover.SetReadOnly, Target: addr(primary)})
 		until := look(t, primary).Executed
-		twice(t, s, failover.Step{Do: failover.CatchUp, Target: addr(next), Until: until})
-		twice(t, s, failover.Step{Do: failover.Drain, Target: addr(next)})
+		twice(t, s, failover.Step{Act: failover.CatchUp, Target: addr(next), Until: until})
+		twice(t, s, failover.Step{Act: failover.Drain, Target: addr(next)})
 		if src := look(t, next).Source(); src.IO != topology.ThreadNo {
 			t.Errorf("after Drain the IO thread is %s", src.IO)
 		}
-		twice(t, s, failover.Step{Do: failover.Promote, Target: addr(next), SemiSync: &failover.SemiSyncPlan{Source: true,
+		twice(t, s, failover.Step{Act: failover.Promote, Target: addr(next), SemiSync: &failover.SemiSyncPlan{Source: true,
 			WaitCount: 1}})
 		st := look(t, next)
 		if !st.Writable() || st.IsReplica() || !st.SemiSync.SourceEnabled || st.SemiSync.ReplicaEnabled {
 			t.Errorf("the promoted server: %+v", st)
 		}
 		for _, replica := range []*lab.Server{third, primary} {
-			twice(t, s, failover.Step{Do: failover.Repoint, Target: addr(replica), Source: addr(next),
+			twice(t, s, failover.Step{Act: failover.Repoint, Target: addr(replica), Source: addr(next),
 				SemiSync: &failover.SemiSyncPlan{Replica: true}})
 			st := look(t, replica)
 			src := st.Source()
@@ -103,11 +103,11 @@ func TestSetReadOnlyUndoneBySetWritable(t *testing.T) {
 	leastPrivileges(t, top)
 	s := servers(t, testConfig())
 	a := addr(top.Primary())
-	twice(t, s, failover.Step{Do: failover.SetReadOnly, Target: a})
+	twice(t, s, failover.Step{Act: failover.SetReadOnly, Target: a})
 	if look(t, top.Primary()).Writable() {
 		t.Error("it is writable")
 	}
-	twice(t, s, failover.Step{Do: failover.SetWritable, Target: a, SemiSync: &failover.SemiSyncPlan{Source: true}})
+	twice(t, s, failover.Step{Act: failover.SetWritable, Target: a, SemiSync: &failover.SemiSyncPlan{Source: true}})
 	if st := look(t, top.Primary()); !st.Writable() || !st.SemiSync.SourceEnabled {
 		t.Errorf("%+v", st)
 	}
@@ -168,14 +168,14 @@ func drainOfADeadSource(t *testing.T, stop, restart bool, workers int) {
 	if st := look(t, replica); st.HasApplied(written.Heads()) {
 		t.Fatal("the test has nothing to drain")
 	}
-	twice(t, s, failover.Step{Do: failover.Drain, Target: addr(replica)})
+	twice(t, s, failover.Step{Act: failover.Drain, Target: addr(replica)})
 	if st := look(t, replica); !st.HasApplied(written.Heads()) {
 		t.Errorf("it executed %s of %s", st.Executed, written)
 	}
 	if row, err := replica.Row(testContext(t), "SELECT @@GLOBAL."+variable+" AS n"); err != nil || row["n"] != before {
 		t.Errorf("%s was %s and is %s, %v", variable, before, row["n"], err)
 	}
-	twice(t, s, failover.Step{Do: failover.Promote, Target: addr(replica)})
+	twice(t, s, failover.Step{Act: failover.Promote, Target: addr(replica)})
 	hasWritten(t, replica, writes-1)
 }
 
@@ -188,7 +188,7 @@ func TestDrainNamesTheErrorOfTheSQLThread(t *testing.T) {
 		src := look(t, top.Servers[1]).Source()
 		return src.SQL == topology.ThreadNo && src.SQLError != "", src.SQLError
 	})
-	err := s.Do(testContext(t), failover.Step{Do: failover.Drain, Target: addr(top.Servers[1])})
+	err := s.Do(testContext(t), failover.Step{Act: failover.Drain, Target: addr(top.Servers[1])})
 	var failed *Error
 	if !errors.As(err, &failed) || !failed.ServerAnswered || !strings.Contains(err.Error(), "error 1062") {
 		t.Errorf("%v", err)
@@ -205,7 +205,7 @@ func TestDrainStopsAtTheEndOfItsTime(t *testing.T) {
 		return src.Received.Contains(written.Heads()), src.Received.String()
 	})
 	start := time.Now()
-	err := s.Do(testContext(t), failover.Step{Do: failover.Drain, Target: addr(top.Servers[1]),
+	err := s.Do(testContext(t), failover.Step{Act: failover.Drain, Target: addr(top.Servers[1]),
 		Wait: topology.Duration(300 * time.Millisecond)})
 	if err == nil || !strings.Contains(err.Error(), "did not apply its relay log in time") ||
 		time.Since(start) > 10*time.Second {
@@ -223,9 +223,9 @@ func TestAFrozenSourceDoesNotDelayActs(t *testing.T) {
 	hasWritten(t, top.Servers[1], 1) // one replica has acknowledged it, but the other may be late
 	must(t, top.Servers[0].Freeze())
 	for _, step := range []failover.Step{
-		{Do: failover.Drain, Target: addr(top.Servers[1])},
-		{Do: failover.Promote, Target: addr(top.Servers[1]), SemiSync: &failover.SemiSyncPlan{Source: true}},
-		{Do: failover.Repoint, Target: addr(top.Servers[2]), Source: addr(top.Servers[1]),
+		{Act: failover.Drain, Target: addr(top.Servers[1])},
+		{Act: failover.Promote, Target: addr(top.Servers[1]), SemiSync: &failover.SemiSyncPlan{Source: true}},
+		{Act: failover.Repoint, Target: addr(top.Servers[2]), Source: addr(top.Servers[1]),
 			SemiSync: &failover.SemiSyncPlan{Replica: true}},
 	} {
 		start := time.Now()
@@ -243,7 +243,7 @@ func TestAFrozenSourceDoesNotDelayActs(t *testing.T) {
 
 func TestAnActOfAnotherPackageIsRefused(t *testing.T) {
 	s := servers(t, testConfig())
-	if err := s.Do(testContext(t), failover.Step{Do: failover.CommitRoute}); !errors.Is(err, ErrNotServerAct) {
+	if err := s.Do(testContext(t), failover.Step{Act: failover.CommitRoute}); !errors.Is(err, ErrNotServerAct) {
 		t.Errorf("%v", err)
 	}
 }
@@ -255,7 +255,7 @@ func TestAnErrorSaysWhetherTheServerAnswered(t *testing.T) {
 
 	revoked := in(top.Primary(), "READ_ONLY ADMIN", "SYSTEM_VARIABLES_ADMIN")
 	must(t, top.Primary().Exec(testContext(t), "REVOKE "+revoked+" ON *.* FROM remora@'%'"))
-	err := servers(t, testConfig()).Do(testContext(t), failover.Step{Do: failover.SetReadOnly, Target: a})
+	err := servers(t, testConfig()).Do(testContext(t), failover.Step{Act: failover.SetReadOnly, Target: a})
 	if !errors.As(err, &failed) || !failed.ServerAnswered || failed.Op != "set_read_only" || failed.Addr != a ||
 		failed.Statement != in(top.Primary(), "SET GLOBAL read_only=1", "SET GLOBAL super_read_only=1") ||
 		client.ErrorNumber(err) != 1227 || !strings.Contains(err.Error(), revoked) {
@@ -264,13 +264,13 @@ func TestAnErrorSaysWhetherTheServerAnswered(t *testing.T) {
 
 	must(t, top.Primary().Freeze())
 	start := time.Now()
-	err = servers(t, testConfig()).Do(testContext(t), failover.Step{Do: failover.SetReadOnly, Target: a,
+	err = servers(t, testConfig()).Do(testContext(t), failover.Step{Act: failover.SetReadOnly, Target: a,
 		Wait: topology.Duration(200 * time.Millisecond)})
 	if !errors.As(err, &failed) || failed.ServerAnswered || time.Since(start) > 10*time.Second {
 		t.Errorf("not arrived, after %v: %#v: %v", time.Since(start), failed, err)
 	}
 	must(t, top.Primary().Kill())
-	err = servers(t, testConfig()).Do(testContext(t), failover.Step{Do: failover.SetReadOnly, Target: a})
+	err = servers(t, testConfig()).Do(testContext(t), failover.Step{Act: failover.SetReadOnly, Target: a})
 	if !errors.As(err, &failed) || failed.ServerAnswered {
 		t.Errorf("nobody there: %#v: %v", failed, err)
 	}
@@ -282,7 +282,7 @@ func TestCloseEndsRunningActs(t *testing.T) {
 	must(t, top.Primary().Freeze())
 	done := make(chan error, 1)
 	go func() {
-		done <- s.Do(testContext(t), failover.Step{Do: failover.SetReadOnly, Target: addr(top.Primary())})
+		done <- s.Do(testContext(t), failover.Step{Act: failover.SetReadOnly, Target: addr(top.Primary())})
 	}()
 	time.AfterFunc(50*time.Millisecond, s.Close)
 	select {
@@ -317,7 +317,7 @@ func TestAReplacedLeaderSendsNoFurtherStatement(t *testing.T) {
 			}
 			return nil
 		}
-		err := s.Do(testContext(t), failover.Step{Do: failover.Promote, Target: a})
+		err := s.Do(testContext(t), failover.Step{Act: failover.Promote, Target: a})
 		var failed *Error
 		if !errors.As(err, &failed) || failed.ServerAnswered || failed.Statement == "" || !errors.Is(err, deposed) {
 			t.Errorf("after %d statements: %v", may, err)
@@ -331,7 +331,7 @@ func TestAReplacedLeaderSendsNoFurtherStatement(t *testing.T) {
 	}
 	s := servers(t, testConfig())
 	s.Confirm = func(context.Context) error { return deposed }
-	if err := s.Do(testContext(t), failover.Step{Do: failover.SetReadOnly, Target: addr(top.Servers[0])}); !errors.Is(err,
+	if err := s.Do(testContext(t), failover.Step{Act: failover.SetReadOnly, Target: addr(top.Servers[0])}); !errors.Is(err,
 		deposed) {
 		t.Errorf("closing: %v", err)
 	}

@@ -19,7 +19,7 @@ func TestMariaDBHasNoClone(t *testing.T) {
 	only(t, lab.MariaDB, "MySQL has")
 	s := alone(t, lab.ServerOptions{})
 	must(t, s.SetWritable(testContext(t), false))
-	err := servers(t, testConfig()).Do(testContext(t), failover.Step{Do: failover.Clone, Target: addr(s),
+	err := servers(t, testConfig()).Do(testContext(t), failover.Step{Act: failover.Clone, Target: addr(s),
 		Source: "127.0.0.1:1"})
 	if err == nil || !strings.Contains(err.Error(), "configure clone.command") {
 		t.Errorf("%v", err)
@@ -33,7 +33,7 @@ func TestARefusedCloneLeavesReplicationRunning(t *testing.T) {
 	donor, target := top.Servers[0], top.Servers[1]
 	unlogged(t, donor, CloneGrants()...)
 	for i, why := range []string{"clone_status", "max_allowed_packet"} {
-		err := servers(t, testConfig()).Do(testContext(t), failover.Step{Do: failover.Clone, Target: addr(target),
+		err := servers(t, testConfig()).Do(testContext(t), failover.Step{Act: failover.Clone, Target: addr(target),
 			Source: addr(donor)})
 		if err == nil || !strings.Contains(err.Error(), why) || !strings.Contains(err.Error(), "started again") {
 			t.Errorf("%v", err)
@@ -92,7 +92,7 @@ func interruptClone(t *testing.T, words string, breakOff func(target *lab.Server
 	donor, target = cloneable(t)
 	write(t, donor, 1)
 	hasWritten(t, target, 1)
-	step = failover.Step{Do: failover.Clone, Target: addr(target), Source: addr(donor),
+	step = failover.Step{Act: failover.Clone, Target: addr(target), Source: addr(donor),
 		Wait: topology.Duration(time.Minute)}
 	// In MiB/s, so that the clone takes some time.
 	must(t, target.Exec(testContext(t), "SET GLOBAL clone_max_data_bandwidth=1",
@@ -147,7 +147,7 @@ func TestADivergedMySQLServerIsCloned(t *testing.T) {
 	whileOpen(t, target, "INSERT INTO lab.writes VALUES (9, 9)")
 	write(t, donor, 1)
 	sv := servers(t, testConfig())
-	step := failover.Step{Do: failover.Clone, Target: addr(target), Source: addr(donor),
+	step := failover.Step{Act: failover.Clone, Target: addr(target), Source: addr(donor),
 		Wait: topology.Duration(2 * time.Minute)}
 
 	must(t, target.SetWritable(testContext(t), true))
@@ -182,7 +182,7 @@ func TestADivergedMySQLServerIsCloned(t *testing.T) {
 		t.Errorf("cloned: closed %v, it stands at %s, its donor at %s", st.SuperReadOnly, st.Executed,
 			look(t, donor).Executed)
 	}
-	must(t, sv.Do(testContext(t), failover.Step{Do: failover.Repoint, Target: addr(target), Source: addr(donor)}))
+	must(t, sv.Do(testContext(t), failover.Step{Act: failover.Repoint, Target: addr(target), Source: addr(donor)}))
 	write(t, donor, 2)
 	hasWritten(t, target, 2)
 	if row, err := target.Row(testContext(t), "SELECT COUNT(*) AS n FROM lab.writes WHERE writer=9"); err != nil ||
@@ -202,7 +202,7 @@ func TestADonorThatDiesDuringThePluginInstallation(t *testing.T) {
 		once.Do(func() { must(t, donor.Kill()) })
 		return nil
 	}
-	err := s.Do(testContext(t), failover.Step{Do: failover.Clone, Target: addr(target), Source: addr(donor)})
+	err := s.Do(testContext(t), failover.Step{Act: failover.Clone, Target: addr(target), Source: addr(donor)})
 	if err == nil || !strings.Contains(err.Error(), "the donor needs the clone plugin") {
 		t.Errorf("%v", err)
 	}

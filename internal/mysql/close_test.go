@@ -43,7 +43,7 @@ func TestAReplacedLeaderEndsNoSession(t *testing.T) {
 		}
 		return nil
 	}
-	err := s.Do(testContext(t), failover.Step{Do: failover.SetReadOnly, Target: addr(primary),
+	err := s.Do(testContext(t), failover.Step{Act: failover.SetReadOnly, Target: addr(primary),
 		Wait: topology.Duration(time.Second)})
 	if err == nil {
 		t.Error("it succeeded")
@@ -63,7 +63,7 @@ func waitingPrimary(t *testing.T) (*lab.Server, <-chan error) {
 	top := bare(t, 2)
 	primary := top.Servers[0]
 	must(t, primary.Exec(testContext(t), "CREATE TABLE lab.held (id INT)"))
-	must(t, servers(t, testConfig()).Do(testContext(t), failover.Step{Do: failover.SetSemiSync, Target: addr(primary),
+	must(t, servers(t, testConfig()).Do(testContext(t), failover.Step{Act: failover.SetSemiSync, Target: addr(primary),
 		SemiSync: &failover.SemiSyncPlan{Source: true, WaitCount: 1, Timeout: topology.Forever}}))
 	ctx, c, told := testContext(t), sessionOf(t, primary, lab.AppUser), make(chan error, 1)
 	go func() {
@@ -106,7 +106,7 @@ func TestReconnectingClientsDoNotKeepAPrimaryWritable(t *testing.T) {
 			}
 		})
 	}
-	err = servers(t, testConfig()).Do(testContext(t), failover.Step{Do: failover.SetReadOnly, Target: addr(primary),
+	err = servers(t, testConfig()).Do(testContext(t), failover.Step{Act: failover.SetReadOnly, Target: addr(primary),
 		Wait: topology.Duration(5 * time.Second)})
 	stop()
 	clients.Wait()
@@ -126,7 +126,7 @@ func TestReconnectingClientsDoNotKeepAPrimaryWritable(t *testing.T) {
 func TestSemiSyncIsEnabledAgainIfReadOnlyFails(t *testing.T) {
 	primary, told := waitingPrimary(t)
 	cfg, unlock := kept(t, primary)
-	if err := servers(t, cfg).Do(testContext(t), failover.Step{Do: failover.SetReadOnly, Target: addr(primary),
+	if err := servers(t, cfg).Do(testContext(t), failover.Step{Act: failover.SetReadOnly, Target: addr(primary),
 		Wait: topology.Duration(2 * time.Second)}); err == nil {
 		t.Fatal("it succeeded")
 	}
@@ -170,7 +170,7 @@ func TestAReplacedLeaderDoesNotChangeSemiSync(t *testing.T) {
 				}
 				return nil
 			}
-			err := s.Do(testContext(t), failover.Step{Do: failover.SetReadOnly, Target: addr(primary),
+			err := s.Do(testContext(t), failover.Step{Act: failover.SetReadOnly, Target: addr(primary),
 				Wait: topology.Duration(2 * time.Second)})
 			if err == nil {
 				t.Fatal("it succeeded")
@@ -191,7 +191,7 @@ func TestTheStatementOfAnInterruptedActIsEnded(t *testing.T) {
 	s := servers(t, cfg)
 	ctx, giveUp := context.WithCancel(testContext(t))
 	ended := make(chan error, 1)
-	go func() { ended <- s.Do(ctx, failover.Step{Do: failover.SetReadOnly, Target: addr(primary)}) }()
+	go func() { ended <- s.Do(ctx, failover.Step{Act: failover.SetReadOnly, Target: addr(primary)}) }()
 	eventually(t, "read_only to wait", func() (bool, string) { return waitingForReadOnly(t, primary), "" })
 	giveUp()
 	if err := <-ended; err == nil {
@@ -213,7 +213,7 @@ func TestAnAbandonedStatementIsEndedBeforeTheNextAct(t *testing.T) {
 	s := servers(t, cfg)
 	ctx, giveUp := context.WithCancel(testContext(t))
 	ended := make(chan error, 1)
-	go func() { ended <- s.Do(ctx, failover.Step{Do: failover.SetReadOnly, Target: addr(primary)}) }()
+	go func() { ended <- s.Do(ctx, failover.Step{Act: failover.SetReadOnly, Target: addr(primary)}) }()
 	eventually(t, "read_only to wait", func() (bool, string) { return waitingForReadOnly(t, primary), "" })
 	must(t, primary.Freeze())
 	giveUp()
@@ -228,7 +228,7 @@ func TestAnAbandonedStatementIsEndedBeforeTheNextAct(t *testing.T) {
 		t.Error("it may yet be executed, and that is not told")
 	}
 	before := time.Now()
-	must(t, s.Do(testContext(t), failover.Step{Do: failover.SetWritable, Target: addr(primary)}))
+	must(t, s.Do(testContext(t), failover.Step{Act: failover.SetWritable, Target: addr(primary)}))
 	if waitingForReadOnly(t, primary) {
 		t.Error("the statement of before still waits")
 	}
@@ -273,7 +273,7 @@ func TestStatementsOfASecondConnectionAreEndedBeforeTheNextAct(t *testing.T) {
 				}
 				return err
 			}
-			err := s.Do(testContext(t), failover.Step{Do: failover.SetReadOnly, Target: addr(primary),
+			err := s.Do(testContext(t), failover.Step{Act: failover.SetReadOnly, Target: addr(primary),
 				Wait: topology.Duration(2 * time.Second)})
 			if err == nil || !frozen {
 				t.Fatalf("it stood still: %t; %v", frozen, err)
@@ -284,7 +284,7 @@ func TestStatementsOfASecondConnectionAreEndedBeforeTheNextAct(t *testing.T) {
 			}
 			must(t, primary.Thaw())
 			plan := &failover.SemiSyncPlan{Source: true, WaitCount: 1, Timeout: topology.Forever}
-			must(t, s.Do(testContext(t), failover.Step{Do: failover.SetWritable, Target: addr(primary), SemiSync: plan}))
+			must(t, s.Do(testContext(t), failover.Step{Act: failover.SetWritable, Target: addr(primary), SemiSync: plan}))
 			if _, ok := s.StatementsEnded(addr(primary)); !ok || !look(t, primary).SemiSync.SourceEnabled {
 				t.Errorf("settled %t, left %+v", ok, s.lost.at(addr(primary)))
 			}
@@ -326,7 +326,7 @@ func TestAKilledSessionIsCheckedAtIncreasingIntervals(t *testing.T) {
 	s := servers(t, testConfig())
 	s.lost.add(addr(primary), lostStatement{id, "DO LOAD_FILE"})
 	before := asked()
-	err := s.Do(testContext(t), failover.Step{Do: failover.SetWritable, Target: addr(primary),
+	err := s.Do(testContext(t), failover.Step{Act: failover.SetWritable, Target: addr(primary),
 		Wait: topology.Duration(2 * time.Second)})
 	if err == nil || !strings.Contains(err.Error(), "is still running in session") {
 		t.Errorf("%v", err)

@@ -28,10 +28,10 @@ type Config struct {
 	// server-cert.pem for those with TLS.
 	PublicKeys string `yaml:"public_keys" json:"public_keys"`
 	// ReplicationTLS is for servers that have no TLS options for replication, such as an old
-	// primary: "off", "on" or "verify", with ReplicationFiles. Replicas keep their options when
+	// primary: "off", "on" or "verify", with ReplicationTLSFiles. Replicas keep their options when
 	// their source changes.
-	ReplicationTLS   string           `yaml:"replication_tls" json:"replication_tls"`
-	ReplicationFiles ReplicationFiles `yaml:"replication_tls_files" json:"replication_tls_files"`
+	ReplicationTLS      string              `yaml:"replication_tls" json:"replication_tls"`
+	ReplicationTLSFiles ReplicationTLSFiles `yaml:"replication_tls_files" json:"replication_tls_files"`
 
 	// ProbeTimeout limits probes whose context has no deadline.
 	ProbeTimeout topology.Duration `yaml:"-" json:"-"`
@@ -95,7 +95,7 @@ func (c Config) Check() error {
 	default:
 		return fmt.Errorf("replication_tls is %q; it can be off, on or verify", c.ReplicationTLS)
 	}
-	if err := CheckReplicationTLS(c.ReplicationTLS, c.ReplicationFiles); err != nil {
+	if err := CheckReplicationTLS(c.ReplicationTLS, c.ReplicationTLSFiles); err != nil {
 		return fmt.Errorf("replication_tls_files: %w", err)
 	}
 	if err := CheckPublicKeys(c.PublicKeys); err != nil {

@@ -171,8 +171,8 @@ func (a *actor) workersIdle(ctx context.Context, r *dialect.Reading) bool {
 // catchUp waits until the server has executed step.Until, or without GTID the binary log of its
 // source up to step.At.
 func (a *actor) catchUp(ctx context.Context, step failover.Step) error {
-	if !step.At.IsZero() {
-		return a.awaitPosition(ctx, step.At)
+	if !step.Position.IsZero() {
+		return a.awaitPosition(ctx, step.Position)
 	}
 	r, err := a.read(ctx)
 	if err != nil {

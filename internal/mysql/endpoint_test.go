@@ -57,14 +57,14 @@ func TestEndpointsAreReadAndActedOnLikeServers(t *testing.T) {
 	if src := p.Probe(ctx).State.Source(); src.IO != topology.ThreadConnecting || src.IOErrno == 0 {
 		t.Errorf("the replica of a dead source: %+v", src)
 	}
-	do(failover.Step{Do: failover.StopReceiving, Target: topology.Addr(next.Addr), Source: topology.Addr(primary.Addr)})
-	do(failover.Step{Do: failover.Drain, Target: topology.Addr(next.Addr)})
-	do(failover.Step{Do: failover.Promote, Target: topology.Addr(next.Addr)})
-	do(failover.Step{Do: failover.Repoint, Target: topology.Addr(other.Addr), Source: topology.Addr(next.Addr)})
+	do(failover.Step{Act: failover.StopReceiving, Target: topology.Addr(next.Addr), Source: topology.Addr(primary.Addr)})
+	do(failover.Step{Act: failover.Drain, Target: topology.Addr(next.Addr)})
+	do(failover.Step{Act: failover.Promote, Target: topology.Addr(next.Addr)})
+	do(failover.Step{Act: failover.Repoint, Target: topology.Addr(other.Addr), Source: topology.Addr(next.Addr)})
 	primary.Revive()
-	do(failover.Step{Do: failover.Repoint, Target: topology.Addr(primary.Addr), Source: topology.Addr(next.Addr)})
-	do(failover.Step{Do: failover.SetReadOnly, Target: topology.Addr(next.Addr)})
-	do(failover.Step{Do: failover.SetWritable, Target: topology.Addr(next.Addr)})
+	do(failover.Step{Act: failover.Repoint, Target: topology.Addr(primary.Addr), Source: topology.Addr(next.Addr)})
+	do(failover.Step{Act: failover.SetReadOnly, Target: topology.Addr(next.Addr)})
+	do(failover.Step{Act: failover.SetWritable, Target: topology.Addr(next.Addr)})
 	if !next.Writable() || other.Writable() || primary.Source() != next.Addr || other.Source() != next.Addr {
 		t.Errorf("after the failover: writable %t, %s follows %s, %s follows %s", next.Writable(), primary.Addr,
 			primary.Source(), other.Addr, other.Source())

@@ -45,12 +45,12 @@ func (w ward) examine(t *testing.T, expired ...string) diagnostics.Report {
 		}
 		c.Servers = append(c.Servers, found)
 	}
-	return doctor.Examine(&doctor.Facts{Taken: time.Now(), Node: "n1", Leader: "n1", Clusters: []doctor.Cluster{c}})
+	return doctor.Examine(&doctor.Facts{TakenAt: time.Now(), Node: "n1", Leader: "n1", Clusters: []doctor.Cluster{c}})
 }
 
 // finds returns the finding of a check for a server; nil if there is none.
 func finds(r diagnostics.Report, check string, s *lab.Server) *diagnostics.Finding {
-	i := slices.IndexFunc(r.Findings, func(f diagnostics.Finding) bool { return f.Check == check && f.Where == s.Addr })
+	i := slices.IndexFunc(r.Findings, func(f diagnostics.Finding) bool { return f.Check == check && f.Location == s.Addr })
 	if i < 0 {
 		return nil
 	}
@@ -80,9 +80,9 @@ func both(statements ...string) (mariadb, mysql []string) { return statements, s
 // replicate, and no replica may have errant transactions.
 func (w ward) follow(t *testing.T, a diagnostics.Advice) {
 	t.Helper()
-	i := slices.IndexFunc(w.top.Servers, func(s *lab.Server) bool { return s.Addr == a.On })
+	i := slices.IndexFunc(w.top.Servers, func(s *lab.Server) bool { return s.Addr == a.Target })
 	if i < 0 {
-		t.Fatalf("no server %q to run %s on", a.On, a)
+		t.Fatalf("no server %q to run %s on", a.Target, a)
 	}
 	must(t, w.top.Servers[i].Exec(testContext(t), a.Statements...))
 	must(t, w.top.Primary().Exec(testContext(t), "INSERT INTO lab.writes SELECT 1, COALESCE(MAX(seq), 0) + 1"+
@@ -92,7 +92,7 @@ func (w ward) follow(t *testing.T, a diagnostics.Advice) {
 	for _, s := range w.top.Replicas() {
 		must(t, s.Replicating(testContext(t)))
 		if extra := primary.Extra(look(t, s)); !extra.Empty() {
-			t.Fatalf("after %s on %s, %s has transactions of its own: %s", a, a.On, s.Name, extra)
+			t.Fatalf("after %s on %s, %s has transactions of its own: %s", a, a.Target, s.Name, extra)
 		}
 	}
 }
@@ -186,11 +186,11 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 				expired = []string{on.Addr}
 			}
 			found := saying(w.examine(t, expired...), a.check, a.says, on)
-			if found == nil || found.Why == "" || found.Advice.IsZero() {
+			if found == nil || found.Reason == "" || found.Advice.IsZero() {
 				t.Fatalf("%s: %+v, want %q", a.check, found, a.says)
 			}
-			t.Logf("%s %s: %s\n%s\nadvice for %s %s: %s", found.Severity, found.Where, found.Sentence, found.Why,
-				found.Advice.Place, found.Advice.On, found.Advice)
+			t.Logf("%s %s: %s\n%s\nadvice for %s %s: %s", found.Severity, found.Location, found.Message, found.Reason,
+				found.Advice.Place, found.Advice.Target, found.Advice)
 			if (found.Fix != nil) != a.fixed {
 				t.Fatalf("its fix is %v", found.Fix)
 			}
@@ -222,7 +222,7 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 // none.
 func saying(r diagnostics.Report, check, words string, s *lab.Server) *diagnostics.Finding {
 	i := slices.IndexFunc(r.Findings, func(f diagnostics.Finding) bool {
-		return f.Check == check && f.Where == s.Addr && strings.Contains(f.Sentence, words)
+		return f.Check == check && f.Location == s.Addr && strings.Contains(f.Message, words)
 	})
 	if i < 0 {
 		return nil

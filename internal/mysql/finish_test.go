@@ -16,7 +16,7 @@ import (
 
 // plannedClose returns the SetReadOnly step of a switchover.
 func plannedClose(s *lab.Server, drain time.Duration) failover.Step {
-	return failover.Step{Do: failover.SetReadOnly, Target: addr(s), Drain: topology.Duration(drain),
+	return failover.Step{Act: failover.SetReadOnly, Target: addr(s), Drain: topology.Duration(drain),
 		Wait: topology.Duration(10 * time.Second)}
 }
 

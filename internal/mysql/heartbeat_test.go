@@ -136,7 +136,7 @@ func TestOneChannelIsMovedAndTheOtherContinues(t *testing.T) {
 	must(t, replica.Exec(testContext(t), d.SetSource(dialect.SourceOptions{Channel: "billing", Source: outside,
 		User: lab.ReplUser.Name, Password: lab.ReplUser.Password, Heartbeat: time.Second, Retry: time.Second}).SQL,
 		d.Start("billing").SQL))
-	twice(t, s, failover.Step{Do: failover.Repoint, Target: addr(replica), Source: addr(next), Replaces: addr(old)})
+	twice(t, s, failover.Step{Act: failover.Repoint, Target: addr(replica), Source: addr(next), Replaces: addr(old)})
 	write(t, old, 1)
 	hasWritten(t, replica, 1)
 	got := map[string]topology.Addr{}
@@ -156,7 +156,7 @@ func TestAnEventOfARoleKeepsItsDefiner(t *testing.T) {
 	p := top.Primary()
 	must(t, p.Exec(testContext(t), "CREATE ROLE cleaner",
 		"CREATE DEFINER=cleaner EVENT lab.runs ON SCHEDULE EVERY 1 HOUR DO DELETE FROM lab.writes", "SET GLOBAL read_only=1"))
-	twice(t, servers(t, testConfig()), failover.Step{Do: failover.DisableEvents, Target: addr(p)})
+	twice(t, servers(t, testConfig()), failover.Step{Act: failover.DisableEvents, Target: addr(p)})
 	row, err := p.Row(testContext(t), "SELECT DEFINER AS d, STATUS AS s FROM information_schema.EVENTS")
 	if err != nil || row["d"] != "cleaner@" || row["s"] == "ENABLED" {
 		t.Errorf("%v, %v", row, err)

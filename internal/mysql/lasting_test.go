@@ -25,7 +25,7 @@ func TestADrainDoesNotInventAHistory(t *testing.T) {
 		v := probeWithin(t, p, time.Second)
 		return v.State.Source() != nil && v.State.Source().Forgotten, fmt.Sprintf("%+v", v.State.Source())
 	})
-	err := servers(t, testConfig()).Do(testContext(t), failover.Step{Do: failover.Drain, Target: addr(next),
+	err := servers(t, testConfig()).Do(testContext(t), failover.Step{Act: failover.Drain, Target: addr(next),
 		Wait: topology.Duration(2 * time.Second)})
 	if after := look(t, next).Executed; err == nil || !after.Empty() {
 		t.Errorf("it counts %q as executed; the drain returned %v", after, err)

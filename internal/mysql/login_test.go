@@ -46,7 +46,7 @@ func TestAServerThatAsksForThePasswordIsAlive(t *testing.T) {
 			!strings.Contains(v.Error, "mysql.public_keys") {
 			t.Errorf("tls %s: %s: %s", mode, v.Reach, v.Error)
 		}
-		err := servers(t, cfg).Do(testContext(t), failover.Step{Do: failover.SetReadOnly, Target: at})
+		err := servers(t, cfg).Do(testContext(t), failover.Step{Act: failover.SetReadOnly, Target: at})
 		if err == nil || !strings.Contains(err.Error(), "asks for the password") {
 			t.Errorf("tls %s: an act ended with %v", mode, err)
 		}
@@ -102,19 +102,19 @@ func TestAnUnverifiedServerGetsNoPassword(t *testing.T) {
 	cfg.ReplicationPassword = "not what replicas have"
 	s := servers(t, cfg)
 	s.MayReceivePasswords = func(topology.Addr) bool { return false }
-	step := failover.Step{Do: failover.Repoint, Target: addr(top.Servers[1]), Source: addr(top.Servers[2])}
+	step := failover.Step{Act: failover.Repoint, Target: addr(top.Servers[1]), Source: addr(top.Servers[2])}
 	if err := s.Do(testContext(t), step); err != nil {
 		t.Errorf("a replica does not keep the account that it has: %v", err)
 	}
-	must(t, s.Do(testContext(t), failover.Step{Do: failover.Detach, Target: addr(top.Servers[2])}))
-	step = failover.Step{Do: failover.Repoint, Target: addr(top.Servers[2]), Source: addr(top.Servers[0])}
+	must(t, s.Do(testContext(t), failover.Step{Act: failover.Detach, Target: addr(top.Servers[2])}))
+	step = failover.Step{Act: failover.Repoint, Target: addr(top.Servers[2]), Source: addr(top.Servers[0])}
 	if err := s.Do(testContext(t), step); err == nil || !strings.Contains(err.Error(), "discovery.allow") {
 		t.Errorf("a server without an account: %v", err)
 	}
 	if lab.DefaultFlavor() != lab.MySQL {
 		return
 	}
-	step = failover.Step{Do: failover.Clone, Target: addr(top.Servers[1]), Source: addr(top.Servers[0])}
+	step = failover.Step{Act: failover.Clone, Target: addr(top.Servers[1]), Source: addr(top.Servers[0])}
 	if err := s.Do(testContext(t), step); err == nil || !strings.Contains(err.Error(), "discovery.allow") {
 		t.Errorf("a clone: %v", err)
 	}

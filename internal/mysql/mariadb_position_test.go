@@ -17,8 +17,8 @@ func TestAPromotedServerContinuesTheNumbers(t *testing.T) {
 	hasWritten(t, next, 1)
 	must(t, next.Exec(testContext(t), "RESET MASTER"))
 	leastPrivileges(t, top)
-	twice(t, servers(t, testConfig()), failover.Step{Do: failover.Promote, Target: addr(next)})
-	must(t, servers(t, testConfig()).Do(testContext(t), failover.Step{Do: failover.Repoint, Target: addr(top.Primary()),
+	twice(t, servers(t, testConfig()), failover.Step{Act: failover.Promote, Target: addr(next)})
+	must(t, servers(t, testConfig()).Do(testContext(t), failover.Step{Act: failover.Repoint, Target: addr(top.Primary()),
 		Source: addr(next)}))
 	write(t, next, 2)
 	hasWritten(t, top.Primary(), 2)

@@ -58,13 +58,13 @@ func TestSessionsThatBlockTheNextPrimaryAreEnded(t *testing.T) {
 			}
 			behind(t, top, c.holds, c.statement)
 			written := look(t, top.Primary()).Executed
-			wait := failover.Step{Do: failover.CatchUp, Target: addr(replica), Until: written,
+			wait := failover.Step{Act: failover.CatchUp, Target: addr(replica), Until: written,
 				Wait: topology.Duration(500 * time.Millisecond)}
 			if err := s.Do(testContext(t), wait); err == nil || !strings.Contains(err.Error(),
 				"its applier waits (Waiting for ") || !strings.Contains(err.Error(), "of root from ") {
 				t.Errorf("a planned change says %v", err)
 			}
-			step := failover.Step{Do: failover.Drain, Target: addr(replica), TakeOver: true}
+			step := failover.Step{Act: failover.Drain, Target: addr(replica), BlocksWrites: true}
 			start := time.Now()
 			must(t, s.Do(testContext(t), step))
 			t.Logf("%s took %v", step, time.Since(start))
@@ -72,7 +72,7 @@ func TestSessionsThatBlockTheNextPrimaryAreEnded(t *testing.T) {
 				t.Errorf("it executed %s of %s", st.Executed, written)
 			}
 			if n < 3 {
-				must(t, s.Do(testContext(t), failover.Step{Do: failover.StartReplica, Target: addr(replica),
+				must(t, s.Do(testContext(t), failover.Step{Act: failover.StartReplica, Target: addr(replica),
 					Source: addr(top.Primary())}))
 			}
 		})
@@ -97,7 +97,7 @@ func TestTheNextPrimaryDoesNotWaitForAcknowledgements(t *testing.T) {
 		st := look(t, replica)
 		return st.Source().Received.Contains(written.Heads()) && st.SemiSync.Waiting > 0, fmt.Sprintf("%+v", st.SemiSync)
 	})
-	twice(t, s, failover.Step{Do: failover.Drain, Target: addr(replica), TakeOver: true})
+	twice(t, s, failover.Step{Act: failover.Drain, Target: addr(replica), BlocksWrites: true})
 	if st := look(t, replica); !st.HasApplied(written.Heads()) || !st.SemiSync.SourceEnabled {
 		t.Errorf("it executed %s of %s; semi-sync is %+v", st.Executed, written, st.SemiSync)
 	}
@@ -122,7 +122,7 @@ func TestADelayIsRemovedFromTheNextPrimary(t *testing.T) {
 			if stopped {
 				must(t, replica.StopReplication(testContext(t)))
 			}
-			twice(t, s, failover.Step{Do: failover.Drain, Target: addr(replica), TakeOver: true})
+			twice(t, s, failover.Step{Act: failover.Drain, Target: addr(replica), BlocksWrites: true})
 			if st := look(t, replica); !st.HasApplied(written.Heads()) || !st.Source().GTID {
 				t.Errorf("it executed %s of %s; positions by GTID: %v", st.Executed, written, st.Source().GTID)
 			}

@@ -23,11 +23,11 @@ func TestActsCheckTheSemiSyncPluginFirst(t *testing.T) {
 	s := servers(t, testConfig())
 	acks := &failover.SemiSyncPlan{Replica: true}
 	for _, step := range []failover.Step{
-		{Do: failover.Repoint, Source: addr(top.Servers[2]), SemiSync: acks},
-		{Do: failover.Repoint, Source: addr(top.Servers[0]), SemiSync: acks},
-		{Do: failover.StartReplica, Source: addr(top.Servers[0]), SemiSync: acks},
-		{Do: failover.SetSemiSync, SemiSync: acks},
-		{Do: failover.Promote, SemiSync: &failover.SemiSyncPlan{Source: true, WaitCount: 1}},
+		{Act: failover.Repoint, Source: addr(top.Servers[2]), SemiSync: acks},
+		{Act: failover.Repoint, Source: addr(top.Servers[0]), SemiSync: acks},
+		{Act: failover.StartReplica, Source: addr(top.Servers[0]), SemiSync: acks},
+		{Act: failover.SetSemiSync, SemiSync: acks},
+		{Act: failover.Promote, SemiSync: &failover.SemiSyncPlan{Source: true, WaitCount: 1}},
 	} {
 		step.Target = addr(replica)
 		err := s.Do(testContext(t), step)
@@ -40,6 +40,6 @@ func TestActsCheckTheSemiSyncPluginFirst(t *testing.T) {
 		}
 	}
 	// Without semi-sync, it can replicate.
-	twice(t, s, failover.Step{Do: failover.Repoint, Target: addr(replica), Source: addr(top.Servers[2]),
+	twice(t, s, failover.Step{Act: failover.Repoint, Target: addr(replica), Source: addr(top.Servers[2]),
 		SemiSync: &failover.SemiSyncPlan{}})
 }

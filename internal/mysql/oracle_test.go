@@ -165,7 +165,7 @@ func TestARepointDisablesTheAutomaticChangeOfTheSource(t *testing.T) {
 	must(t, replica.Exec(testContext(t), strings.Split(strings.Replace(strings.Join(advice.Statements, "; "), "= 0",
 		"= 1", 1), "; ")...))
 	wanders(true)
-	must(t, s.Do(testContext(t), failover.Step{Do: failover.Repoint, Target: addr(replica), Source: addr(top.Servers[0])}))
+	must(t, s.Do(testContext(t), failover.Step{Act: failover.Repoint, Target: addr(replica), Source: addr(top.Servers[0])}))
 	wanders(false)
 }
 
@@ -188,7 +188,7 @@ func TestARepointLetsTheSQLThreadRun(t *testing.T) {
 	}
 	hasWritten(t, replica, 19) // on a busy machine, this can take longer than the repoint waits
 	before := threads()
-	step := failover.Step{Do: failover.Repoint, Target: addr(replica), Source: addr(top.Servers[1]),
+	step := failover.Step{Act: failover.Repoint, Target: addr(replica), Source: addr(top.Servers[1]),
 		SemiSync: &failover.SemiSyncPlan{Replica: true}}
 	twice(t, s, step)
 	if after := threads(); after != before || before == "" {
@@ -219,7 +219,7 @@ func TestARepointDeletesUnappliedTransactions(t *testing.T) {
 		st := look(t, replica)
 		return st.Received().Contains(all), st.Received().String()
 	})
-	must(t, servers(t, testConfig()).Do(testContext(t), failover.Step{Do: failover.Repoint, Target: addr(replica),
+	must(t, servers(t, testConfig()).Do(testContext(t), failover.Step{Act: failover.Repoint, Target: addr(replica),
 		Source: addr(behind)}))
 	if st := look(t, replica); st.Received().Contains(all) || st.Source().SQL != topology.ThreadYes ||
 		st.Source().Delay.D() != time.Hour {
@@ -241,13 +241,13 @@ func TestAReplicaWithSeveralSourcesIsNotRepointed(t *testing.T) {
 	if !st.MultiSource() || st.Source().Addr != addr(top.Servers[0]) {
 		t.Fatalf("%+v", st.Sources)
 	}
-	err := s.Do(testContext(t), failover.Step{Do: failover.Repoint, Target: addr(replica), Source: addr(second)})
+	err := s.Do(testContext(t), failover.Step{Act: failover.Repoint, Target: addr(replica), Source: addr(second)})
 	if err == nil || !strings.Contains(err.Error(), "replicates from several sources") {
 		t.Errorf("%v", err)
 	}
 	// With semi-sync, a failover stops only the IO thread that receives from the old primary. A
 	// rollback starts it again.
-	twice(t, s, failover.Step{Do: failover.StopReceiving, Target: addr(replica), Source: addr(top.Servers[0])})
+	twice(t, s, failover.Step{Act: failover.StopReceiving, Target: addr(replica), Source: addr(top.Servers[0])})
 	running := func(want ...topology.Thread) {
 		t.Helper()
 		var got []topology.Thread
@@ -259,7 +259,7 @@ func TestAReplicaWithSeveralSourcesIsNotRepointed(t *testing.T) {
 		}
 	}
 	running(topology.ThreadNo, topology.ThreadYes)
-	twice(t, s, failover.Step{Do: failover.StartReplica, Target: addr(replica), Source: addr(top.Servers[0])})
+	twice(t, s, failover.Step{Act: failover.StartReplica, Target: addr(replica), Source: addr(top.Servers[0])})
 	running(topology.ThreadYes, topology.ThreadYes)
 }
 
@@ -284,7 +284,7 @@ func TestAGroupReplicationMemberIsRecognised(t *testing.T) {
 	if st.ManagedBy != "group_replication" || st.IsReplica() {
 		t.Errorf("the group's primary: %+v", st)
 	}
-	err = servers(t, testConfig()).Do(testContext(t), failover.Step{Do: failover.Repoint, Target: addr(s),
+	err = servers(t, testConfig()).Do(testContext(t), failover.Step{Act: failover.Repoint, Target: addr(s),
 		Source: "127.0.0.1:1"})
 	if st := look(t, s); err == nil || !strings.Contains(err.Error(), "managed by group_replication") || !st.Writable() ||
 		st.IsReplica() {

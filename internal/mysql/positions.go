@@ -46,8 +46,8 @@ func (s *Servers) Locate(ctx context.Context, step failover.Step) (found failove
 	ctx, cancel := context.WithTimeout(ctx, step.Limit())
 	defer cancel()
 	found.Target = step.Target
-	err = s.as(ctx, string(step.Do), step.Target, func(ctx context.Context, a *actor) error {
-		a.becomesPrimary = step.TakeOver
+	err = s.as(ctx, string(step.Act), step.Target, func(ctx context.Context, a *actor) error {
+		a.becomesPrimary = step.BlocksWrites
 		var rest remainder
 		if step.Source != "" {
 			rest = func(at topology.Coordinates) (string, bool, error) { return s.remainderOfSource(ctx, step, at) }
@@ -72,7 +72,7 @@ type remainder func(topology.Coordinates) (missing string, end bool, err error)
 // read-only.
 func (s *Servers) remainderOfSource(ctx context.Context, step failover.Step, at topology.Coordinates) (missing string,
 	end bool, err error) {
-	err = s.as(ctx, string(step.Do), step.Source, func(ctx context.Context, a *actor) error {
+	err = s.as(ctx, string(step.Act), step.Source, func(ctx context.Context, a *actor) error {
 		r, err := a.read(ctx)
 		switch {
 		case err != nil:

@@ -36,7 +36,7 @@ func standsAt(t *testing.T, s *lab.Server) topology.Coordinates {
 // old primary.
 func locate(t *testing.T, s, from *lab.Server) failover.Anchor {
 	t.Helper()
-	step := failover.Step{Do: failover.Locate, Target: addr(s), Wait: policy.Duration(10 * time.Second)}
+	step := failover.Step{Act: failover.Locate, Target: addr(s), Wait: policy.Duration(10 * time.Second)}
 	if from != nil {
 		step.Source = addr(from)
 	}
@@ -108,20 +108,20 @@ func TestASwitchoverByPosition(t *testing.T) {
 	s := servers(t, testConfig())
 
 	// While the old primary is writable, no server can have its complete log.
-	_, err := s.Locate(testContext(t), failover.Step{Do: failover.Locate, Target: addr(b), Source: addr(a)})
+	_, err := s.Locate(testContext(t), failover.Step{Act: failover.Locate, Target: addr(b), Source: addr(a)})
 	if err == nil || !strings.Contains(err.Error(), "it still accepts writes") {
 		t.Errorf("the old primary is open: %v", err)
 	}
-	must(t, s.Do(testContext(t), failover.Step{Do: failover.SetReadOnly, Target: addr(a)}))
+	must(t, s.Do(testContext(t), failover.Step{Act: failover.SetReadOnly, Target: addr(a)}))
 	an := locate(t, b, a)
 	if again := locate(t, b, a); again != an || !an.Complete {
 		t.Errorf("located at %+v, then at %+v", an, again)
 	}
-	must(t, s.Do(testContext(t), failover.Step{Do: failover.CatchUp, Target: addr(c), At: an.Source}))
-	twice(t, s, failover.Step{Do: failover.Promote, Target: addr(b)})
+	must(t, s.Do(testContext(t), failover.Step{Act: failover.CatchUp, Target: addr(c), Position: an.Source}))
+	twice(t, s, failover.Step{Act: failover.Promote, Target: addr(b)})
 	write(t, b, 100)
 	for _, replica := range []*lab.Server{c, a} {
-		twice(t, s, failover.Step{Do: failover.Repoint, Target: addr(replica), Source: addr(b), At: an.At,
+		twice(t, s, failover.Step{Act: failover.Repoint, Target: addr(replica), Source: addr(b), Position: an.At,
 			CurrentPosition: an.Source})
 		hasWritten(t, replica, 100)
 		if src := look(t, replica).Source(); src.GTID {
@@ -162,14 +162,14 @@ func TestAFailoverByPosition(t *testing.T) {
 		t.Errorf("located at %+v, it received up to %s", an, read(b))
 	}
 	s := servers(t, testConfig())
-	must(t, s.Do(testContext(t), failover.Step{Do: failover.Promote, Target: addr(b)}))
+	must(t, s.Do(testContext(t), failover.Step{Act: failover.Promote, Target: addr(b)}))
 	write(t, b, 100)
-	follow := failover.Step{Do: failover.Repoint, Target: addr(c), Source: addr(b), At: an.At, CurrentPosition: an.Source}
+	follow := failover.Step{Act: failover.Repoint, Target: addr(c), Source: addr(b), Position: an.At, CurrentPosition: an.Source}
 
 	// A replica that is behind is refused with both positions, and stays unchanged.
 	follow.Target = addr(behind)
 	refused(t, follow, "it is at "+standsAt(t, behind).String(), "and not at "+an.Source.String())
-	wait := failover.Step{Do: failover.CatchUp, Target: addr(behind), At: an.Source, Wait: policy.Duration(time.Second)}
+	wait := failover.Step{Act: failover.CatchUp, Target: addr(behind), Position: an.Source, Wait: policy.Duration(time.Second)}
 	refused(t, wait, "executed up to "+standsAt(t, behind).String(), "not exactly up to "+an.Source.String())
 	if src := look(t, behind).Source(); src.Addr != addr(a) {
 		t.Errorf("it was moved to %s", src.Addr)
@@ -198,7 +198,7 @@ func TestAFailoverByPosition(t *testing.T) {
 	elsewhere(earlier, "its binary log continues after "+earlier.String(), "without GTID it cannot follow")
 	elsewhere(topology.Coordinates{File: an.Source.File, Pos: an.Source.Pos + 1<<20}, "it has lost the transactions there")
 	elsewhere(topology.Coordinates{File: "binlog.000099", Pos: 4}, "it no longer has binary log binlog.000099")
-	refused(t, failover.Step{Do: failover.CatchUp, Target: addr(a), At: an.Source}, "it has no source")
+	refused(t, failover.Step{Act: failover.CatchUp, Target: addr(a), Position: an.Source}, "it has no source")
 	twice(t, s, follow)
 	hasWritten(t, a, 100)
 }

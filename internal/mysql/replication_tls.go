@@ -7,9 +7,9 @@ import (
 	"github.com/remora-ha/remora/internal/mysql/dialect"
 )
 
-// ReplicationFiles are PEM files on the database servers, with the same names on each: the
+// ReplicationTLSFiles are PEM files on the database servers, with the same names on each: the
 // authorities for the certificate of the source, and the certificate and key of the replica.
-type ReplicationFiles struct {
+type ReplicationTLSFiles struct {
 	CA   string `yaml:"ca" json:"ca,omitempty"`
 	Cert string `yaml:"cert" json:"cert,omitempty"`
 	Key  string `yaml:"key" json:"key,omitempty"`
@@ -17,13 +17,13 @@ type ReplicationFiles struct {
 
 // CheckReplicationTLS returns an error if these settings cannot be used. It does not read the
 // files, which are on the database servers.
-func CheckReplicationTLS(mode string, files ReplicationFiles) error {
+func CheckReplicationTLS(mode string, files ReplicationTLSFiles) error {
 	switch {
 	case mode == TLSVerify && files.CA == "":
 		return errors.New("replication_tls is verify, and ca does not name the authorities to verify with")
 	case (files.Cert == "") != (files.Key == ""):
 		return errors.New("cert and key go together, and one of them is missing")
-	case mode != "on" && mode != TLSVerify && files != ReplicationFiles{}:
+	case mode != "on" && mode != TLSVerify && files != ReplicationTLSFiles{}:
 		return fmt.Errorf("files are for replication_tls on or verify, and it is %s", mode)
 	}
 	return nil
@@ -32,7 +32,7 @@ func CheckReplicationTLS(mode string, files ReplicationFiles) error {
 // channelTLS returns the options for a server that has no TLS options for replication yet.
 func (c Config) channelTLS() *dialect.TLS {
 	verify := c.ReplicationTLS == TLSVerify
-	files := c.ReplicationFiles
+	files := c.ReplicationTLSFiles
 	return &dialect.TLS{On: c.ReplicationTLS == "on" || verify, Verify: verify, CA: files.CA, Cert: files.Cert,
 		Key: files.Key}
 }

@@ -22,12 +22,12 @@ func (a *actor) repoint(ctx context.Context, step failover.Step) error {
 	if step.Replaces != "" {
 		return a.moveChannel(ctx, step)
 	}
-	if step.TakeOver {
+	if step.BlocksWrites {
 		defer a.endLockHolders(ctx)()
 	}
 	err := a.follow(ctx, step)
 	switch n := client.ErrorNumber(err); {
-	case (n == client.ReplicaNotInitialized || n == client.RelayLogNotInitialized) && step.At.IsZero():
+	case (n == client.ReplicaNotInitialized || n == client.RelayLogNotInitialized) && step.Position.IsZero():
 		return a.fetchRelayLogAgain(ctx, step)
 	case err != nil && step.Undo != "" && ctx.Err() == nil:
 		step.Source, step.Undo = step.Undo, ""
@@ -102,7 +102,7 @@ func (a *actor) follow(ctx context.Context, step failover.Step) error {
 		return err
 	}
 	c := r.DefaultChannel()
-	byPosition := !step.At.IsZero()
+	byPosition := !step.Position.IsZero()
 	if c != nil && c.Addr == step.Source && (c.GTID || byPosition) && !c.AutoFailover && !a.removesDelay(c) &&
 		c.IOErrno == 0 && c.SQLErrno == 0 {
 		return a.resume(ctx, r, c, step)
@@ -192,7 +192,7 @@ func (a *actor) resume(ctx context.Context, r *dialect.Reading, c *dialect.Chann
 func (a *actor) setSource(ctx context.Context, r *dialect.Reading, step failover.Step) error {
 	d := a.session.dialect
 	c := r.DefaultChannel()
-	p := dialect.SourceOptions{Source: step.Source, At: step.At, Heartbeat: a.cfg.Heartbeat.D(),
+	p := dialect.SourceOptions{Source: step.Source, At: step.Position, Heartbeat: a.cfg.Heartbeat.D(),
 		Retry: a.cfg.ConnectRetry.D(), NoDelay: a.removesDelay(c)}
 	var err error
 	if p.User, p.Password, err = a.sourceAccount(c); err != nil {

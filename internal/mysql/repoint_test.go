@@ -42,7 +42,7 @@ func TestRepointKeepsTheOptionsOfAReplica(t *testing.T) {
 	cfg.ReplicationUser, cfg.ReplicationPassword = "", ""
 	cfg.Heartbeat = topology.Duration(1500 * time.Millisecond)
 	cfg.ConnectRetry = topology.Duration(2500 * time.Millisecond)
-	twice(t, servers(t, cfg), failover.Step{Do: failover.Repoint, Target: addr(replica), Source: addr(top.Servers[1])})
+	twice(t, servers(t, cfg), failover.Step{Act: failover.Repoint, Target: addr(replica), Source: addr(top.Servers[1])})
 	row, err := replica.Row(testContext(t), in(replica, "SHOW ALL SLAVES STATUS", "SHOW REPLICA STATUS"))
 	must(t, err)
 	for name, want := range want {
@@ -75,7 +75,7 @@ func TestAReplicaThatWasNeverStartedIsRecognised(t *testing.T) {
 	must(t, replica.Exec(testContext(t), in(replica, "CHANGE MASTER TO MASTER_HOST='127.0.0.1'",
 		"CHANGE REPLICATION SOURCE TO SOURCE_HOST='127.0.0.1'")))
 	untried(true, "a change of the source")
-	step := failover.Step{Do: failover.Repoint, Target: addr(replica), Source: addr(top.Primary())}
+	step := failover.Step{Act: failover.Repoint, Target: addr(replica), Source: addr(top.Primary())}
 	must(t, servers(t, testConfig()).Do(testContext(t), step))
 	untried(false, "a repoint")
 }
@@ -84,7 +84,7 @@ func TestAnOldPrimaryNeedsAnAccount(t *testing.T) {
 	top := startReplication(t, lab.Spec{Servers: 2})
 	cfg := testConfig()
 	cfg.ReplicationUser = ""
-	step := failover.Step{Do: failover.Repoint, Target: addr(top.Servers[0]), Source: addr(top.Servers[1])}
+	step := failover.Step{Act: failover.Repoint, Target: addr(top.Servers[0]), Source: addr(top.Servers[1])}
 	if err := servers(t, cfg).Do(testContext(t), step); err == nil || !strings.Contains(err.Error(),
 		"replication_user is not configured") {
 		t.Errorf("%v", err)
@@ -94,7 +94,7 @@ func TestAnOldPrimaryNeedsAnAccount(t *testing.T) {
 func TestRepointNamesTheErrorOfTheIOThread(t *testing.T) {
 	top := startReplication(t, lab.Spec{Servers: 3})
 	replica, source := top.Servers[1], top.Servers[2]
-	step := failover.Step{Do: failover.Repoint, Target: addr(replica), Source: addr(source)}
+	step := failover.Step{Act: failover.Repoint, Target: addr(replica), Source: addr(source)}
 
 	cfg := testConfig()
 	cfg.ReplicationPassword = "it's \\ wrong-secret"
@@ -130,16 +130,16 @@ func TestAnOldPrimaryFollowsTheNewOne(t *testing.T) {
 	s := servers(t, testConfig())
 	old, next := top.Servers[0], top.Servers[1]
 	write(t, old, 1)
-	must(t, s.Do(testContext(t), failover.Step{Do: failover.CatchUp, Target: addr(next), Until: look(t, old).Executed}))
+	must(t, s.Do(testContext(t), failover.Step{Act: failover.CatchUp, Target: addr(next), Until: look(t, old).Executed}))
 	must(t, old.Kill())
-	must(t, s.Do(testContext(t), failover.Step{Do: failover.Drain, Target: addr(next)}))
-	must(t, s.Do(testContext(t), failover.Step{Do: failover.Promote, Target: addr(next)}))
+	must(t, s.Do(testContext(t), failover.Step{Act: failover.Drain, Target: addr(next)}))
+	must(t, s.Do(testContext(t), failover.Step{Act: failover.Promote, Target: addr(next)}))
 	write(t, next, 2)
 	must(t, old.Start(testContext(t)))
 	if !look(t, next).Covers(look(t, old)) {
 		t.Fatal("the old primary has more than the new one")
 	}
-	twice(t, s, failover.Step{Do: failover.Repoint, Target: addr(old), Source: addr(next)})
+	twice(t, s, failover.Step{Act: failover.Repoint, Target: addr(old), Source: addr(next)})
 	hasWritten(t, old, 2)
 }
 
@@ -153,7 +153,7 @@ func TestARepointContinuesAStoppedReplica(t *testing.T) {
 	top := startReplication(t, lab.Spec{Servers: 2})
 	leastPrivileges(t, top)
 	s := servers(t, testConfig())
-	step := failover.Step{Do: failover.Repoint, Target: addr(top.Servers[1]), Source: addr(top.Servers[0])}
+	step := failover.Step{Act: failover.Repoint, Target: addr(top.Servers[1]), Source: addr(top.Servers[0])}
 	for what, change := range stops {
 		must(t, change(top.Servers[1], testContext(t)))
 		twice(t, s, step)
@@ -180,7 +180,7 @@ func TestStoppedReplicationIsStarted(t *testing.T) {
 	leastPrivileges(t, top)
 	s := servers(t, testConfig())
 	replica := top.Servers[1]
-	step := failover.Step{Do: failover.StartReplica, Target: addr(replica), Source: addr(top.Servers[0])}
+	step := failover.Step{Act: failover.StartReplica, Target: addr(replica), Source: addr(top.Servers[0])}
 	for what, stop := range stops {
 		must(t, stop(replica, testContext(t)))
 		twice(t, s, step)
@@ -213,9 +213,9 @@ func TestDetachRemovesTheSource(t *testing.T) {
 	leastPrivileges(t, top)
 	s := servers(t, testConfig())
 	a, b := top.Servers[0], top.Servers[1]
-	must(t, s.Do(testContext(t), failover.Step{Do: failover.Repoint, Target: addr(a), Source: addr(b)}))
+	must(t, s.Do(testContext(t), failover.Step{Act: failover.Repoint, Target: addr(a), Source: addr(b)}))
 	must(t, a.SetWritable(testContext(t), true))
-	twice(t, s, failover.Step{Do: failover.Detach, Target: addr(a)})
+	twice(t, s, failover.Step{Act: failover.Detach, Target: addr(a)})
 	if st := look(t, a); st.IsReplica() || !st.Writable() {
 		t.Errorf("%+v", st)
 	}
@@ -237,7 +237,7 @@ func TestANewChannelGetsTheChecksOfAnotherReplica(t *testing.T) {
 	must(t, model.Exec(testContext(t), "STOP REPLICA",
 		"CHANGE REPLICATION SOURCE TO PRIVILEGE_CHECKS_USER='applier'@'localhost', REQUIRE_ROW_FORMAT=1"))
 	must(t, old.Exec(testContext(t), "STOP REPLICA", "RESET REPLICA ALL"))
-	twice(t, servers(t, testConfig()), failover.Step{Do: failover.Repoint, Target: addr(old), Source: addr(primary),
+	twice(t, servers(t, testConfig()), failover.Step{Act: failover.Repoint, Target: addr(old), Source: addr(primary),
 		Model: addr(model)})
 	write(t, primary, 2)
 	hasWritten(t, old, 2)

@@ -34,7 +34,7 @@ type Saved struct {
 func (s *Servers) SaveTransactions(ctx context.Context, addr topology.Addr, want gtid.Set, w io.Writer,
 	limit int) (Saved, error) {
 	var saved Saved
-	err := s.as(ctx, "save_extra", addr, func(ctx context.Context, a *actor) error {
+	err := s.as(ctx, "save_errant", addr, func(ctx context.Context, a *actor) error {
 		r, err := a.read(ctx)
 		if err != nil {
 			return err

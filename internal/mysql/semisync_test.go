@@ -48,7 +48,7 @@ func TestSetSemiSyncOnServersThatKeepTheirRoles(t *testing.T) {
 	s := servers(t, testConfig())
 	primary, replica := top.Servers[0], top.Servers[1]
 
-	twice(t, s, failover.Step{Do: failover.SetSemiSync, Target: addr(replica),
+	twice(t, s, failover.Step{Act: failover.SetSemiSync, Target: addr(replica),
 		SemiSync: &failover.SemiSyncPlan{Replica: true}})
 	st := look(t, replica)
 	if src := st.Source(); !st.SemiSync.ReplicaActive || src.IO != topology.ThreadYes || src.SQL != topology.ThreadYes {
@@ -59,7 +59,7 @@ func TestSetSemiSyncOnServersThatKeepTheirRoles(t *testing.T) {
 		!strings.Contains(unmet, in(primary, "AFTER_COMMIT", "not infinite")) {
 		t.Errorf("before it is set: %q", unmet)
 	}
-	twice(t, s, failover.Step{Do: failover.SetSemiSync, Target: addr(primary), SemiSync: plan})
+	twice(t, s, failover.Step{Act: failover.SetSemiSync, Target: addr(primary), SemiSync: plan})
 	have := look(t, primary).SemiSync
 	if !have.WaitsWithoutLimit() || have.WaitPoint != "AFTER_SYNC" {
 		t.Errorf("the primary: %+v", have)
@@ -71,7 +71,7 @@ func TestSetSemiSyncOnServersThatKeepTheirRoles(t *testing.T) {
 	write(t, primary, 1)
 	hasWritten(t, replica, 1)
 
-	twice(t, s, failover.Step{Do: failover.SetSemiSync, Target: addr(primary),
+	twice(t, s, failover.Step{Act: failover.SetSemiSync, Target: addr(primary),
 		SemiSync: &failover.SemiSyncPlan{Source: true, WaitCount: 1, Timeout: topology.Duration(90 * time.Second)}})
 	if have := look(t, primary).SemiSync; have.WaitsWithoutLimit() || have.Timeout.D() != 90*time.Second {
 		t.Errorf("with a timeout: %+v", have)
@@ -83,15 +83,15 @@ func TestAPrimaryWhoseReplicasStoppedReceivingCommitsNothing(t *testing.T) {
 	s := servers(t, testConfig())
 	primary := top.Servers[0]
 	for _, r := range top.Servers[1:] {
-		must(t, s.Do(testContext(t), failover.Step{Do: failover.SetSemiSync, Target: addr(r),
+		must(t, s.Do(testContext(t), failover.Step{Act: failover.SetSemiSync, Target: addr(r),
 			SemiSync: &failover.SemiSyncPlan{Replica: true}}))
 	}
-	must(t, s.Do(testContext(t), failover.Step{Do: failover.SetSemiSync, Target: addr(primary),
+	must(t, s.Do(testContext(t), failover.Step{Act: failover.SetSemiSync, Target: addr(primary),
 		SemiSync: &failover.SemiSyncPlan{Source: true, WaitCount: 1, Timeout: topology.Forever}}))
 	write(t, primary, 1)
 	for _, r := range top.Servers[1:] {
 		hasWritten(t, r, 1) // one replica has acknowledged it, but the other may be late
-		twice(t, s, failover.Step{Do: failover.StopReceiving, Target: addr(r), Source: addr(primary)})
+		twice(t, s, failover.Step{Act: failover.StopReceiving, Target: addr(r), Source: addr(primary)})
 		if src := look(t, r).Source(); src.IO != topology.ThreadNo || src.SQL != topology.ThreadYes || src.IOError != "" {
 			t.Errorf("a replica that was stopped: %+v", src)
 		}
@@ -105,7 +105,7 @@ func TestAPrimaryWhoseReplicasStoppedReceivingCommitsNothing(t *testing.T) {
 	}
 
 	// After a rollback it has its old source again, and the write succeeds.
-	twice(t, s, failover.Step{Do: failover.Repoint, Target: addr(top.Servers[1]), Source: addr(primary),
+	twice(t, s, failover.Step{Act: failover.Repoint, Target: addr(top.Servers[1]), Source: addr(primary),
 		SemiSync: &failover.SemiSyncPlan{Replica: true}})
 	must(t, <-done)
 	hasWritten(t, top.Servers[1], 2)
@@ -120,9 +120,9 @@ func TestStopReceivingKeepsUnappliedTransactions(t *testing.T) {
 	eventually(t, "the write in the relay log", func() (bool, string) {
 		return look(t, replica).Received().Contains(look(t, primary).Executed), "not received"
 	})
-	twice(t, s, failover.Step{Do: failover.StopReceiving, Target: addr(replica), Source: addr(primary)})
+	twice(t, s, failover.Step{Act: failover.StopReceiving, Target: addr(replica), Source: addr(primary)})
 	must(t, primary.Kill())
-	twice(t, s, failover.Step{Do: failover.Drain, Target: addr(replica)})
+	twice(t, s, failover.Step{Act: failover.Drain, Target: addr(replica)})
 	hasWritten(t, replica, 7)
 }
 
@@ -130,7 +130,7 @@ func TestStopReceivingConcernsOneSourceOnly(t *testing.T) {
 	top := bare(t, 2)
 	s := servers(t, testConfig())
 	replica := top.Servers[1]
-	twice(t, s, failover.Step{Do: failover.StopReceiving, Target: addr(replica), Source: "elsewhere:3306"})
+	twice(t, s, failover.Step{Act: failover.StopReceiving, Target: addr(replica), Source: "elsewhere:3306"})
 	if src := look(t, replica).Source(); src.IO != topology.ThreadYes {
 		t.Errorf("it receives from another source, and its IO thread is %s", src.IO)
 	}
@@ -140,11 +140,11 @@ func TestDisablingSemiSyncReleasesWaitingSessions(t *testing.T) {
 	top := bare(t, 2)
 	s := servers(t, testConfig())
 	primary := top.Servers[0]
-	must(t, s.Do(testContext(t), failover.Step{Do: failover.SetSemiSync, Target: addr(primary),
+	must(t, s.Do(testContext(t), failover.Step{Act: failover.SetSemiSync, Target: addr(primary),
 		SemiSync: &failover.SemiSyncPlan{Source: true, WaitCount: 1, Timeout: topology.Forever}}))
 	done := writing(t, primary, 1)
 	waits(t, primary)
-	twice(t, s, failover.Step{Do: failover.SetSemiSync, Target: addr(primary), SemiSync: &failover.SemiSyncPlan{}})
+	twice(t, s, failover.Step{Act: failover.SetSemiSync, Target: addr(primary), SemiSync: &failover.SemiSyncPlan{}})
 	must(t, <-done)
 	if st := look(t, primary); st.SemiSync.SourceEnabled {
 		t.Errorf("it is on: %+v", st.SemiSync)
@@ -157,7 +157,7 @@ func TestSetReadOnlyConfirmsNoUnacknowledgedCommit(t *testing.T) {
 	top := bare(t, 2)
 	s := servers(t, testConfig())
 	primary := top.Servers[0]
-	must(t, s.Do(testContext(t), failover.Step{Do: failover.SetSemiSync, Target: addr(primary),
+	must(t, s.Do(testContext(t), failover.Step{Act: failover.SetSemiSync, Target: addr(primary),
 		SemiSync: &failover.SemiSyncPlan{Source: true, WaitCount: 1, Timeout: topology.Forever}}))
 	const clients = 12
 	told := make(chan error, clients)
@@ -174,7 +174,7 @@ func TestSetReadOnlyConfirmsNoUnacknowledgedCommit(t *testing.T) {
 			" WHERE INFO LIKE 'INSERT INTO lab.writes%'")
 		return err == nil && row["n"] == fmt.Sprint(clients), fmt.Sprint(row, err)
 	})
-	twice(t, s, failover.Step{Do: failover.SetReadOnly, Target: addr(primary)})
+	twice(t, s, failover.Step{Act: failover.SetReadOnly, Target: addr(primary)})
 	for range clients {
 		if err := <-told; err == nil {
 			t.Error("a client was told that its write is committed, and no replica has it")
@@ -205,9 +205,9 @@ func TestCommitsThatReplicasHaveAreReleased(t *testing.T) {
 		row, err := replica.Row(testContext(t), "SELECT COUNT(*) AS n FROM lab.writes")
 		return err == nil && row["n"] != "0", fmt.Sprint(row, err)
 	})
-	must(t, s.Do(testContext(t), failover.Step{Do: failover.SetSemiSync, Target: addr(replica),
+	must(t, s.Do(testContext(t), failover.Step{Act: failover.SetSemiSync, Target: addr(replica),
 		SemiSync: &failover.SemiSyncPlan{Replica: true}}))
-	must(t, s.Do(testContext(t), failover.Step{Do: failover.ReleaseCommits, Target: addr(primary)}))
+	must(t, s.Do(testContext(t), failover.Step{Act: failover.ReleaseCommits, Target: addr(primary)}))
 	failed := 0
 	for range clients {
 		if err := <-told; err != nil {
@@ -226,7 +226,7 @@ func TestAReceiverThatAnOperatorIsStoppingIsNotRestarted(t *testing.T) {
 	top := bare(t, 2)
 	s := servers(t, testConfig())
 	replica := top.Servers[1]
-	step := failover.Step{Do: failover.SetSemiSync, Target: addr(replica), SemiSync: &failover.SemiSyncPlan{Replica: true}}
+	step := failover.Step{Act: failover.SetSemiSync, Target: addr(replica), SemiSync: &failover.SemiSyncPlan{Replica: true}}
 	for range 20 {
 		twice(t, s, step)
 		stopped := make(chan error, 1)

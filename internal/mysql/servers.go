@@ -89,14 +89,14 @@ var acts = map[failover.Act]func(*actor, context.Context, failover.Step) error{
 // is limited by ctx and by [failover.Step.Limit]. A SetReadOnly that failed takes up to a second
 // more, to restore semi-sync and to end its statements on the server. Errors are of type [*Error].
 func (s *Servers) Do(ctx context.Context, step failover.Step) error {
-	act := acts[step.Do]
+	act := acts[step.Act]
 	if act == nil {
-		return &Error{Op: string(step.Do), Addr: step.Target, Err: ErrNotServerAct}
+		return &Error{Op: string(step.Act), Addr: step.Target, Err: ErrNotServerAct}
 	}
 	ctx, cancel := context.WithTimeout(ctx, step.Limit())
 	defer cancel()
-	return s.as(ctx, string(step.Do), step.Target, func(ctx context.Context, a *actor) error {
-		a.becomesPrimary = step.TakeOver
+	return s.as(ctx, string(step.Act), step.Target, func(ctx context.Context, a *actor) error {
+		a.becomesPrimary = step.BlocksWrites
 		return act(a, ctx, step)
 	})
 }

@@ -115,12 +115,12 @@ func TestAnOldPrimaryReturnsWithTLS(t *testing.T) {
 		Server: lab.ServerOptions{ExtraArgs: []string{"--ssl-ca=" + cert, "--ssl-cert=" + cert, "--ssl-key=" + key}}})
 	leastPrivileges(t, top)
 	old, next := top.Servers[0], top.Servers[1]
-	must(t, servers(t, testConfig()).Do(testContext(t), failover.Step{Do: failover.Promote, Target: addr(next)}))
+	must(t, servers(t, testConfig()).Do(testContext(t), failover.Step{Act: failover.Promote, Target: addr(next)}))
 	must(t, next.Exec(testContext(t), "ALTER USER '"+lab.ReplUser.Name+"'@'%' REQUIRE X509"))
-	step := failover.Step{Do: failover.Repoint, Target: addr(old), Source: addr(next)}
+	step := failover.Step{Act: failover.Repoint, Target: addr(old), Source: addr(next)}
 
 	cfg := testConfig()
-	cfg.ReplicationTLS, cfg.ReplicationFiles = TLSVerify, ReplicationFiles{CA: cert, Cert: cert, Key: key}
+	cfg.ReplicationTLS, cfg.ReplicationTLSFiles = TLSVerify, ReplicationTLSFiles{CA: cert, Cert: cert, Key: key}
 	twice(t, servers(t, cfg), step)
 	row, err := old.Row(testContext(t), in(old, "SHOW ALL SLAVES STATUS", "SHOW REPLICA STATUS"))
 	must(t, err)
@@ -138,10 +138,10 @@ func TestAnOldPrimaryReturnsWithTLS(t *testing.T) {
 		t.Errorf("the doctor reads %+v, %s", found.Channels, found.Error)
 	}
 
-	must(t, servers(t, cfg).Do(testContext(t), failover.Step{Do: failover.Detach, Target: addr(old)}))
+	must(t, servers(t, cfg).Do(testContext(t), failover.Step{Act: failover.Detach, Target: addr(old)}))
 	must(t, old.Kill()) // RESET SLAVE ALL of MariaDB keeps the file names until a restart
 	must(t, old.Start(testContext(t)))
-	cfg.ReplicationTLS, cfg.ReplicationFiles = "on", ReplicationFiles{}
+	cfg.ReplicationTLS, cfg.ReplicationTLSFiles = "on", ReplicationTLSFiles{}
 	if err := servers(t, cfg).Do(testContext(t), step); err == nil || !strings.Contains(err.Error(), "1045") {
 		t.Errorf("without a certificate: %v", err)
 	}
@@ -157,9 +157,9 @@ func TestConfigCheck(t *testing.T) {
 		{func(c *Config) { c.TLS.Mode = "maybe" }, "off, preferred, required or verify"},
 		{func(c *Config) { c.ReplicationTLS = "maybe" }, "off, on or verify"},
 		{func(c *Config) { c.ReplicationTLS = TLSVerify }, "ca does not name"},
-		{func(c *Config) { c.ReplicationTLS, c.ReplicationFiles.Cert = "on", "/cert.pem" }, "cert and key go together"},
-		{func(c *Config) { c.ReplicationFiles.CA = "/ca.pem" }, "on or verify"},
-		{func(c *Config) { c.ReplicationTLS, c.ReplicationFiles.CA = TLSVerify, "/ca.pem" }, ""},
+		{func(c *Config) { c.ReplicationTLS, c.ReplicationTLSFiles.Cert = "on", "/cert.pem" }, "cert and key go together"},
+		{func(c *Config) { c.ReplicationTLSFiles.CA = "/ca.pem" }, "on or verify"},
+		{func(c *Config) { c.ReplicationTLS, c.ReplicationTLSFiles.CA = TLSVerify, "/ca.pem" }, ""},
 		{func(c *Config) { c.TLS = TLS{Mode: TLSRequired, Cert: "/nonexistent", Key: "/nonexistent"} }, "tls cert and key"},
 	} {
 		cfg := testConfig()

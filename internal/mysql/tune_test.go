@@ -50,7 +50,7 @@ func TestAReplicaThatHasItsSourceGetsTheOtherSettings(t *testing.T) {
 	seq := 0
 	running := func(*lab.Server, context.Context) error { return nil }
 	for _, do := range []failover.Act{failover.Repoint, failover.StartReplica} {
-		step := failover.Step{Do: do, Target: addr(replica), Source: addr(source)}
+		step := failover.Step{Act: do, Target: addr(replica), Source: addr(source)}
 		for what, stop := range map[string]func(*lab.Server, context.Context) error{
 			"nothing": running, "both threads": stops["both threads"], "the receiver": stops["the receiver"],
 			"the applier": stops["the applier"],
@@ -84,7 +84,7 @@ func TestInterruptedSettingsLeaveTheReplicaRunning(t *testing.T) {
 	top := startReplication(t, lab.Spec{Servers: 2})
 	leastPrivileges(t, top)
 	source, replica := top.Servers[0], top.Servers[1]
-	step := failover.Step{Do: failover.Repoint, Target: addr(replica), Source: addr(source)}
+	step := failover.Step{Act: failover.Repoint, Target: addr(replica), Source: addr(source)}
 	for after := 1; ; after++ {
 		detune(t, replica)
 		ctx, cancel := context.WithCancel(testContext(t))
@@ -130,7 +130,7 @@ func TestSettingsKeepTheRelayLog(t *testing.T) {
 	row, err := source.Row(testContext(t), in(source, "SHOW MASTER STATUS", "SHOW BINARY LOG STATUS"))
 	must(t, err)
 	must(t, source.Exec(testContext(t), "PURGE BINARY LOGS TO '"+row["File"]+"'"))
-	must(t, servers(t, testConfig()).Do(testContext(t), failover.Step{Do: failover.StartReplica, Target: addr(replica),
+	must(t, servers(t, testConfig()).Do(testContext(t), failover.Step{Act: failover.StartReplica, Target: addr(replica),
 		Source: addr(source)}))
 	if still, now := received(); !still {
 		t.Errorf("received is %s now", now)

@@ -14,37 +14,37 @@ type Client struct{ *api.Client }
 
 // Heartbeat sends the observations of this node to the leader.
 func (c Client) Heartbeat(ctx context.Context, h Heartbeat) (reply HeartbeatReply, err error) {
-	return reply, c.Do(ctx, http.MethodPost, "/v1/heartbeat", h, &reply)
+	return reply, c.Do(ctx, http.MethodPost, "/peer/v1/heartbeat", h, &reply)
 }
 
 // Confirm asks the node whether a sidecar that reaches no leader may extend its own lease.
 func (c Client) Confirm(ctx context.Context, r ConfirmRequest) (reply ConfirmReply, err error) {
-	return reply, c.Do(ctx, http.MethodPost, "/v1/confirm", r, &reply)
+	return reply, c.Do(ctx, http.MethodPost, "/peer/v1/confirm", r, &reply)
 }
 
 // Probe asks the node to read the state of instances immediately.
 func (c Client) Probe(ctx context.Context, r ProbeRequest) (reply ProbeReply, err error) {
-	return reply, c.Do(ctx, http.MethodPost, "/v1/probe", r, &reply)
+	return reply, c.Do(ctx, http.MethodPost, "/peer/v1/probe", r, &reply)
 }
 
 // ExamineNode returns what the node found on its own host, including its ProxySQL.
 func (c Client) ExamineNode(ctx context.Context) (n doctor.Node, err error) {
-	return n, c.Do(ctx, http.MethodGet, "/v1/doctor/node", nil, &n)
+	return n, c.Do(ctx, http.MethodGet, "/peer/v1/doctor/node", nil, &n)
 }
 
-// KeptSessions returns the sessions of the node's proxy that are bound to one server connection. A
+// PinnedSessions returns the sessions of the node's proxy that are bound to one server connection. A
 // switchover disconnects them.
-func (c Client) KeptSessions(ctx context.Context) (list []diagnostics.KeptSessions, err error) {
-	return list, c.Do(ctx, http.MethodGet, "/v1/doctor/node/sessions", nil, &list)
+func (c Client) PinnedSessions(ctx context.Context) (list []diagnostics.PinnedSessions, err error) {
+	return list, c.Do(ctx, http.MethodGet, "/peer/v1/doctor/node/sessions", nil, &list)
 }
 
 // PrepareProxy prepares the node's proxy for a switchover, so that its sessions can continue on
 // another server.
 func (c Client) PrepareProxy(ctx context.Context, r PrepareRequest) error {
-	return c.Do(ctx, http.MethodPost, "/v1/proxy/prepare", r, nil)
+	return c.Do(ctx, http.MethodPost, "/peer/v1/proxy/prepare", r, nil)
 }
 
 // FixProxy asks the node to correct settings of its own proxy.
 func (c Client) FixProxy(ctx context.Context, fix diagnostics.Fix) error {
-	return c.Do(ctx, http.MethodPost, "/v1/doctor/node/mend", fix, nil)
+	return c.Do(ctx, http.MethodPost, "/peer/v1/doctor/node/fix", fix, nil)
 }

@@ -34,7 +34,7 @@ type Heartbeat struct {
 	// Unchanged are the instances whose view has no important change, so that the leader can continue
 	// to use the one that it has. Changes of GTID sets and small changes of the lag are not
 	// important.
-	Unchanged UnchangedViews `json:"confirmed,omitempty"`
+	Unchanged UnchangedViews `json:"unchanged,omitempty"`
 	// Proxies is the state of the sidecar's ProxySQL by cluster; nil for a witness.
 	Proxies map[string]topology.Proxy `json:"proxies,omitempty"`
 	// Acknowledged is the newest epoch of each cluster that the sidecar ever acknowledged, according
@@ -52,17 +52,17 @@ type Heartbeat struct {
 	TTL       topology.Duration `json:"ttl,omitempty"`
 	FenceTime topology.Duration `json:"fence_time,omitempty"`
 	Holds     []string          `json:"holds,omitempty"`
-	// Shares says that the sidecar monitors a part of the instances, together with those that send
+	// ProbeGroup says that the sidecar monitors a part of the instances, together with those that send
 	// the same value. Empty: it monitors all.
-	Shares string `json:"shares,omitempty"`
+	ProbeGroup string `json:"probe_group,omitempty"`
 	// Files are those that the sidecar renders, each with its state.
 	Files []topology.File `json:"files,omitempty"`
-	// Trouble lists in sentences what prevents the sidecar from leading, such as a disk that does not
+	// Problems lists in sentences what prevents the sidecar from leading, such as a disk that does not
 	// respond.
-	Trouble []string `json:"trouble,omitempty"`
+	Problems []string `json:"problems,omitempty"`
 	// LoginFailures are the logins that were refused with the sidecar's passwords. Nil: not all were
 	// tested yet.
-	LoginFailures *topology.LoginFailures `json:"log_ins,omitempty"`
+	LoginFailures *topology.LoginFailures `json:"login_failures,omitempty"`
 	// Notices ask an operator to do something, such as to renew a certificate. They do not prevent
 	// the sidecar from leading.
 	Notices []string `json:"notices,omitempty"`
@@ -143,13 +143,13 @@ type HeartbeatReply struct {
 	Lease topology.Duration `json:"lease"`
 	// ProcessedSeq is the newest heartbeat that the leader has processed completely. The next
 	// heartbeats need only contain changes since then. 0: the next one must contain everything.
-	ProcessedSeq uint64 `json:"held,omitempty"`
+	ProcessedSeq uint64 `json:"processed_seq,omitempty"`
 	// ProbeGroupMembers are the sidecars that divide the monitoring of the instances among
 	// themselves, including the receiver.
-	ProbeGroupMembers []string `json:"fellows,omitempty"`
+	ProbeGroupMembers []string `json:"probe_group_members,omitempty"`
 	// ProbeNow are instances that the sidecar must read immediately. It repeats a [ProbeRequest],
 	// because that one does not arrive if the leader cannot connect to the sidecar.
-	ProbeNow []topology.Addr `json:"ask,omitempty"`
+	ProbeNow []topology.Addr `json:"probe_now,omitempty"`
 }
 
 // ConfirmRequest asks a node whether a sidecar that reaches no leader may extend its own lease. The
@@ -166,7 +166,7 @@ type ConfirmRequest struct {
 type ConfirmReply struct {
 	Node      string `json:"node"`
 	Confirmed bool   `json:"confirmed"`
-	Why       string `json:"why,omitempty"` // the reason if Confirmed is false
+	Reason    string `json:"reason,omitempty"` // the reason if Confirmed is false
 }
 
 // PrepareRequest asks a sidecar to prepare its proxy for a switchover.
@@ -184,7 +184,7 @@ type ProbeRequest struct {
 	Instances []topology.Addr `json:"instances"`
 	// RefreshOnly says that the leader suspects no failure, and only needs new readings. The sidecar
 	// then does not change how often it probes the instances.
-	RefreshOnly bool `json:"again,omitempty"`
+	RefreshOnly bool `json:"refresh_only,omitempty"`
 }
 
 // ProbeReply contains the new views.

@@ -72,8 +72,8 @@ func New(in *Incident) *Report {
 	}
 	add("Recovery", i.ID)
 	add("Started", i.At.UTC().Format("2006-01-02 15:04:05.000")+" UTC by "+cmp.Or(i.By, "Remora"))
-	if !r.Ended.IsZero() {
-		add("Ended", fmt.Sprintf("%s UTC, after %s", clock(r.Ended), phrase.Duration(r.Ended.Sub(i.At))))
+	if !r.EndedAt.IsZero() {
+		add("Ended", fmt.Sprintf("%s UTC, after %s", clock(r.EndedAt), phrase.Duration(r.EndedAt.Sub(i.At))))
 	}
 	add("Outcome", string(r.Outcome))
 	add("Old primary", string(i.From))
@@ -161,7 +161,7 @@ func (in *Incident) timeline() (all, manual []Entry) {
 	if w := r.Interruption(); w != nil {
 		all = append(all, Entry{At: w.From, Text: "Writes stopped"}, Entry{At: w.To, Text: "Writes are possible again"})
 	}
-	end := r.Ended
+	end := r.EndedAt
 	if end.IsZero() {
 		end = i.At
 	} else {

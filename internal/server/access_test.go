@@ -292,7 +292,7 @@ func TestARefusalDoesNotWaitForTheBody(t *testing.T) {
 	}
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(10 * time.Second))
-	_, _ = conn.Write([]byte("POST /v1/heartbeat HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 100000\r\n\r\n{"))
+	_, _ = conn.Write([]byte("POST /peer/v1/heartbeat HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 100000\r\n\r\n{"))
 	head := make([]byte, len("HTTP/1.1 401"))
 	if _, err := conn.Read(head); err != nil || string(head) != "HTTP/1.1 401" {
 		t.Errorf("%s, %v", head, err)

@@ -35,8 +35,8 @@ func readEventQuery(r *http.Request) (q api.EventQuery, err error) {
 	if id := number("after", after); after != "" {
 		q.After = &id
 	}
-	q.Limit = int(min(number("limit", v.Get("limit")), ledger.KeptEvents+ledger.KeptManual))
-	q.Priority, q.Manual = int(min(number("priority", v.Get("priority")), 9)), v.Get("manual") == "true"
+	q.Limit = int(min(number("limit", v.Get("limit")), ledger.KeptEvents+ledger.KeptAudit))
+	q.Priority, q.Audit = int(min(number("priority", v.Get("priority")), 9)), v.Get("audit") == "true"
 	for _, k := range splitAll(v["kind"]) {
 		if !slices.Contains(event.Kinds, event.Kind(k)) {
 			return q, fmt.Errorf("%w: there is no event kind %.50q; docs/events.md lists them", api.ErrBadInput, k)

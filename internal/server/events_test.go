@@ -51,7 +51,7 @@ func TestEvents(t *testing.T) {
 		"after an ID":    {api.EventQuery{After: id(4), Limit: 2}, []uint64{5, 6}, false},
 		"all":            {api.EventQuery{After: id(0)}, []uint64{3, 4, 5, 6, 7, 8}, false},
 		"dropped events": {api.EventQuery{After: id(1)}, []uint64{3, 4, 5, 6, 7, 8}, true},
-		"of people":      {api.EventQuery{Filter: event.Filter{Manual: true}}, []uint64{4, 6, 8}, false},
+		"of people":      {api.EventQuery{Filter: event.Filter{Audit: true}}, []uint64{4, 6, 8}, false},
 		"of clusters":    {api.EventQuery{Filter: event.Filter{Clusters: []string{"orders-*"}}}, []uint64{4, 6, 8}, false},
 		"of a kind":      {api.EventQuery{Filter: event.Filter{Kinds: []event.Kind{event.RecoveryStep}}}, []uint64{3, 5, 7}, false},
 	} {

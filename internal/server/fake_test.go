@@ -53,7 +53,7 @@ type fakeNode struct {
 	report      diagnostics.Report
 	repaired    api.FixReply
 	examined    doctor.Node
-	kept        []diagnostics.KeptSessions
+	kept        []diagnostics.PinnedSessions
 
 	mu     sync.Mutex
 	asked  []any
@@ -147,8 +147,8 @@ func (n *fakeNode) Resume(_ context.Context, cluster string, r api.ResumeRequest
 	return n.note(cluster, r)
 }
 
-func (n *fakeNode) Takeover(_ context.Context, cluster string, r api.TakeoverRequest) (api.TakeoverReply, error) {
-	return api.TakeoverReply{}, n.note(cluster, r)
+func (n *fakeNode) Manage(_ context.Context, cluster string, r api.ManageRequest) (api.ManageReply, error) {
+	return api.ManageReply{}, n.note(cluster, r)
 }
 
 func (n *fakeNode) Rejoin(_ context.Context, cluster string, r api.RejoinRequest) (api.RejoinReply, error) {
@@ -169,7 +169,7 @@ func (n *fakeNode) Confirm(_ context.Context, r peer.ConfirmRequest) (peer.Confi
 
 func (n *fakeNode) ForgetNode(_ context.Context, name string) error { return n.note("forget", name) }
 
-func (n *fakeNode) NodeFenced(_ context.Context, name string) error { return n.note("fenced", name) }
+func (n *fakeNode) ConfirmFenced(_ context.Context, name string) error { return n.note("fenced", name) }
 
 func (n *fakeNode) KV(_ context.Context, cluster string, submit bool) ([]topology.Stored, error) {
 	return n.stored, n.note(cluster, submit)
@@ -187,7 +187,7 @@ func (n *fakeNode) ExamineNode(context.Context) (doctor.Node, error) {
 	return n.examined, n.note("node")
 }
 
-func (n *fakeNode) KeptSessions(context.Context) ([]diagnostics.KeptSessions, error) {
+func (n *fakeNode) PinnedSessions(context.Context) ([]diagnostics.PinnedSessions, error) {
 	return n.kept, n.note("sessions")
 }
 

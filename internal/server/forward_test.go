@@ -120,7 +120,7 @@ func TestAFollowerAnswersSidecarsItself(t *testing.T) {
 	examined, err := (peer.Client{Client: c}).ExamineNode(t.Context())
 	wantAnswer(t, follower.examined, examined, err)
 	fix := filled[diagnostics.Fix]()
-	kept, err := (peer.Client{Client: c}).KeptSessions(t.Context())
+	kept, err := (peer.Client{Client: c}).PinnedSessions(t.Context())
 	wantAnswer(t, follower.kept, kept, err)
 	wantAnswer(t, nil, error(nil), (peer.Client{Client: c}).FixProxy(t.Context(), fix))
 	wantAnswer(t, nil, error(nil), (peer.Client{Client: c}).PrepareProxy(t.Context(),

@@ -45,33 +45,33 @@ func (s *server) handler() http.Handler {
 func (s *server) sidecarRoutes() []route {
 	node := s.node
 	return []route{
-		{"POST /v1/heartbeat", access.Sidecar, handle(s, lenient, func(r *http.Request, h peer.Heartbeat) (any, error) {
+		{"POST /peer/v1/heartbeat", access.Sidecar, handle(s, lenient, func(r *http.Request, h peer.Heartbeat) (any, error) {
 			if err := speaksFor(r, h.Node); err != nil {
 				return nil, err
 			}
 			h.ShareTexts()
 			return node.Heartbeat(r.Context(), h)
 		})},
-		{"POST /v1/confirm", access.Sidecar, handle(s, lenient, func(r *http.Request, c peer.ConfirmRequest) (any, error) {
+		{"POST /peer/v1/confirm", access.Sidecar, handle(s, lenient, func(r *http.Request, c peer.ConfirmRequest) (any, error) {
 			if err := speaksFor(r, c.Node); err != nil {
 				return nil, err
 			}
 			return node.Confirm(r.Context(), c)
 		})},
-		{"POST /v1/probe", access.Sidecar, handle(s, lenient, func(r *http.Request, p peer.ProbeRequest) (any, error) {
+		{"POST /peer/v1/probe", access.Sidecar, handle(s, lenient, func(r *http.Request, p peer.ProbeRequest) (any, error) {
 			return node.Probe(r.Context(), p)
 		})},
-		{"GET /v1/doctor/node", access.Sidecar, handle(s, strict, func(r *http.Request, _ none) (any, error) {
+		{"GET /peer/v1/doctor/node", access.Sidecar, handle(s, strict, func(r *http.Request, _ none) (any, error) {
 			return node.ExamineNode(r.Context())
 		})},
-		{"GET /v1/doctor/node/sessions", access.Sidecar, handle(s, strict, func(r *http.Request, _ none) (any, error) {
-			return node.KeptSessions(r.Context())
+		{"GET /peer/v1/doctor/node/sessions", access.Sidecar, handle(s, strict, func(r *http.Request, _ none) (any, error) {
+			return node.PinnedSessions(r.Context())
 		})},
-		{"POST /v1/proxy/prepare", access.Sidecar,
+		{"POST /peer/v1/proxy/prepare", access.Sidecar,
 			handle(s, lenient, func(r *http.Request, p peer.PrepareRequest) (any, error) {
 				return nil, node.PrepareProxy(r.Context(), p)
 			})},
-		{"POST /v1/doctor/node/mend", access.Sidecar,
+		{"POST /peer/v1/doctor/node/fix", access.Sidecar,
 			handle(s, lenient, func(r *http.Request, fix diagnostics.Fix) (any, error) {
 				return nil, node.FixProxy(r.Context(), fix)
 			})},
@@ -106,7 +106,7 @@ func (s *server) fleetRoutes() []route {
 			handle(s, strict, func(r *http.Request, _ none) (any, error) {
 				return node.Examine(r.Context(), r.URL.Query().Get("cluster"))
 			}))},
-		{"POST /v1/doctor/mend", access.Operate,
+		{"POST /v1/doctor/fix", access.Operate,
 			s.onLeader(handle(s, strict, func(r *http.Request, q api.FixRequest) (any, error) {
 				return node.ApplyFix(r.Context(), q)
 			}))},
@@ -121,9 +121,9 @@ func (s *server) fleetRoutes() []route {
 		{"DELETE /v1/nodes/{node}", access.Admin, s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
 			return nil, node.ForgetNode(r.Context(), r.PathValue("node"))
 		}))},
-		{"POST /v1/nodes/{node}/fenced", access.Admin,
+		{"POST /v1/nodes/{node}/confirm-fenced", access.Admin,
 			s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
-				return nil, node.NodeFenced(r.Context(), r.PathValue("node"))
+				return nil, node.ConfirmFenced(r.Context(), r.PathValue("node"))
 			}))},
 		{"GET /v1/rescued", access.Read, handle(s, strict, func(*http.Request, none) (any, error) {
 			return s.rescuedFiles(), nil
@@ -200,9 +200,9 @@ func (s *server) clusterRoutes() []route {
 			}))},
 		{"POST /v1/clusters/{cluster}/pause", access.Operate, s.pause()},
 		{"POST /v1/clusters/{cluster}/resume", access.Operate, s.resume()},
-		{"POST /v1/clusters/{cluster}/takeover", access.Operate,
-			s.onLeader(handle(s, strict, func(r *http.Request, q api.TakeoverRequest) (any, error) {
-				return s.node.Takeover(r.Context(), r.PathValue("cluster"), q)
+		{"POST /v1/clusters/{cluster}/manage", access.Operate,
+			s.onLeader(handle(s, strict, func(r *http.Request, q api.ManageRequest) (any, error) {
+				return s.node.Manage(r.Context(), r.PathValue("cluster"), q)
 			}))},
 		{"POST /v1/clusters/{cluster}/rejoin", access.Operate,
 			s.onLeader(handle(s, strict, func(r *http.Request, q api.RejoinRequest) (any, error) {

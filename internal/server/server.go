@@ -156,7 +156,7 @@ type Node interface {
 	Recover(ctx context.Context, cluster string, r api.RecoveryRequest) (api.RecoveryReply, error)
 	Pause(ctx context.Context, cluster string, r api.PauseRequest) (api.PauseReply, error)
 	Resume(ctx context.Context, cluster string, r api.ResumeRequest) error
-	Takeover(ctx context.Context, cluster string, r api.TakeoverRequest) (api.TakeoverReply, error)
+	Manage(ctx context.Context, cluster string, r api.ManageRequest) (api.ManageReply, error)
 	Recoveries() []failover.Recovery
 	// Durability returns that of the policy of a cluster, or "" if the cluster is not configured.
 	Durability(cluster string) policy.Durability
@@ -166,12 +166,12 @@ type Node interface {
 	Forget(ctx context.Context, cluster string, instance topology.Addr) error
 	TransferLeadership(ctx context.Context, r api.LeaderRequest) (api.LeaderReply, error)
 	ForgetNode(ctx context.Context, name string) error
-	NodeFenced(ctx context.Context, name string) error
+	ConfirmFenced(ctx context.Context, name string) error
 	KV(ctx context.Context, cluster string, submit bool) ([]topology.Stored, error)
 	Examine(ctx context.Context, cluster string) (diagnostics.Report, error)
 	ApplyFix(ctx context.Context, r api.FixRequest) (api.FixReply, error)
 	ExamineNode(ctx context.Context) (doctor.Node, error)
-	KeptSessions(ctx context.Context) ([]diagnostics.KeptSessions, error)
+	PinnedSessions(ctx context.Context) ([]diagnostics.PinnedSessions, error)
 	PrepareProxy(ctx context.Context, r peer.PrepareRequest) error
 	FixProxy(ctx context.Context, fix diagnostics.Fix) error
 	// Events returns the events in the ledger of this node, and a channel that is closed when the

@@ -103,7 +103,7 @@ func roundTrips(t *testing.T, n *fakeNode, c *api.Client) {
 	wantAsked(t, n, transfer)
 	wantAnswer(t, nil, error(nil), c.ForgetNode(ctx, "n/3"))
 	wantAsked(t, n, "forget", "n/3")
-	wantAnswer(t, nil, error(nil), c.NodeFenced(ctx, "n/3"))
+	wantAnswer(t, nil, error(nil), c.ConfirmFenced(ctx, "n/3"))
 	wantAsked(t, n, "fenced", "n/3")
 	for _, instance := range []topology.Addr{"db1:3306", "[2001:db8::1]:3306"} {
 		wantAnswer(t, nil, error(nil), c.Forget(ctx, "a/b ü%", string(instance)))
@@ -112,7 +112,7 @@ func roundTrips(t *testing.T, n *fakeNode, c *api.Client) {
 }
 
 func TestTheClientReturnsTheErrorOfTheNode(t *testing.T) {
-	refused := &api.RefusedError{Sentence: "main: refused: db2 lags", Refusals: filled[[]failover.Refusal](),
+	refused := &api.RefusedError{Message: "main: refused: db2 lags", Refusals: filled[[]failover.Refusal](),
 		Checks: filled[[]failover.Check]()}
 	n := leading()
 	follower := &fakeNode{name: "n2", leader: serve(t, n, "").URL}
@@ -145,7 +145,7 @@ func TestTheClientReturnsTheErrorOfTheNode(t *testing.T) {
 		var back *api.RefusedError
 		if errors.As(err, &back) != (tc.status == 409) {
 			t.Errorf("%v came back as a refusal, or not as one: %v", tc.err, err)
-		} else if back != nil && !cmp.Equal(api.RefusedError{Sentence: tc.err.Error(), Refusals: refused.Refusals,
+		} else if back != nil && !cmp.Equal(api.RefusedError{Message: tc.err.Error(), Refusals: refused.Refusals,
 			Checks: refused.Checks}, *back) {
 			t.Errorf("the refusal came back as %+v", back)
 		}
@@ -157,7 +157,7 @@ func TestRequestsNeedTheToken(t *testing.T) {
 	s := serve(t, n, "hunter2")
 	for _, header := range []string{"", "hunter2", "Bearer", "Bearer ", "Bearer hunter", "Bearer hunter22",
 		"Bearer Hunter2", "Basic hunter2", "Bearer  hunter2"} {
-		for _, path := range []string{"/v1/status", "/v1/heartbeat", "/v1/nothing", "/v1/health/",
+		for _, path := range []string{"/v1/status", "/peer/v1/heartbeat", "/v1/nothing", "/v1/health/",
 			"/v1/health/../status", "/"} {
 			res := ask(t, s.URL, http.MethodGet, path, "", map[string]string{"Authorization": header})
 			if res.status != http.StatusUnauthorized || res.header.Get("WWW-Authenticate") != "Bearer" ||
@@ -250,8 +250,8 @@ func TestTheAnswerToABadRequestContainsTheReason(t *testing.T) {
 func TestUnknownFieldsOfNewerSidecarsAreIgnored(t *testing.T) {
 	n := leading()
 	s := serve(t, n, "")
-	for path, body := range map[string]string{"/v1/heartbeat": `{"node": "n2", "mood": "good"}`,
-		"/v1/probe": `{"cluster": "main", "mood": "good"}`} {
+	for path, body := range map[string]string{"/peer/v1/heartbeat": `{"node": "n2", "mood": "good"}`,
+		"/peer/v1/probe": `{"cluster": "main", "mood": "good"}`} {
 		if res := ask(t, s.URL, http.MethodPost, path, body, nil); res.status != http.StatusOK {
 			t.Errorf("%s: %d %s", path, res.status, res.body)
 		}
@@ -302,10 +302,10 @@ func ask(t *testing.T, base, method, path, body string, headers map[string]strin
 // once.
 func TestAStatusIsStreamed(t *testing.T) {
 	for n := range 4 {
-		want := api.Status{Node: "n1", Leader: "n1", Term: 3, Taken: time.Unix(1, 0).UTC(), Nodes: []api.NodeStatus{{Name: "n1"}},
+		want := api.Status{Node: "n1", Leader: "n1", Term: 3, TakenAt: time.Unix(1, 0).UTC(), Nodes: []api.NodeStatus{{Name: "n1"}},
 			Clusters: []api.ClusterStatus{}}
 		for i := range n {
-			want.Clusters = append(want.Clusters, api.ClusterStatus{Name: fmt.Sprintf("c%d", i), Sentence: "all is <well>",
+			want.Clusters = append(want.Clusters, api.ClusterStatus{Name: fmt.Sprintf("c%d", i), Message: "all is <well>",
 				Instances: []api.InstanceStatus{}, Findings: []failover.Finding{}})
 		}
 		rec := httptest.NewRecorder()

@@ -47,7 +47,7 @@ func (s *server) createToken(r *http.Request, q api.TokenRequest) (any, error) {
 		return nil, fmt.Errorf("%w: the token would have expired at %s; it is %s", api.ErrBadInput,
 			q.Expires.Format(time.RFC3339), now.UTC().Format(time.RFC3339))
 	case callerOf(r).name == "" && role != access.Admin:
-		return nil, &api.RefusedError{Sentence: fmt.Sprintf(
+		return nil, &api.RefusedError{Message: fmt.Sprintf(
 			"creating token %s is refused: from the first token on every caller needs one, so the first one must have the role %s to create others",
 			q.Name, access.Admin)}
 	}

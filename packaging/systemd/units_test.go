@@ -38,7 +38,7 @@ func TestUnitsAreHardened(t *testing.T) {
 
 func TestDropInFilesCostWhatTheySay(t *testing.T) {
 	needAnalyze(t)
-	for file, limit := range map[string]string{"haproxy.conf": "19", "credentials.conf": "19", "when-hung.conf": "22"} {
+	for file, limit := range map[string]string{"haproxy.conf": "19", "credentials.conf": "19", "fencing.conf": "22"} {
 		dir := t.TempDir()
 		copyFile(t, "remora.service", filepath.Join(dir, "remora.service"))
 		if err := os.Mkdir(filepath.Join(dir, "remora.service.d"), 0o700); err != nil {

@@ -37,7 +37,7 @@ type Config struct {
 	MySQL     MySQL        `yaml:"mysql"`
 	// Discovery limits which servers Remora contacts because other servers name them.
 	Discovery Discovery `yaml:"discovery"`
-	Watch     Watch     `yaml:"watch"`
+	Sharding  Sharding  `yaml:"sharding"`
 	ProxySQL  ProxySQL  `yaml:"proxysql"`
 	Log       Log       `yaml:"log"`
 	Stores    `yaml:",inline"`
@@ -54,7 +54,7 @@ type Mode string
 // The modes.
 const (
 	Manage  Mode = "manage"
-	Observe Mode = "observe" // monitor it and change nothing, until `remora takeover`
+	Observe Mode = "observe" // monitor it and change nothing, until `remora manage`
 )
 
 // Observes says whether a new cluster starts in observe mode.
@@ -111,9 +111,9 @@ type MySQL struct {
 	// PublicKeys is a PEM file with the keys of servers that may receive the password.
 	PublicKeys string `yaml:"public_keys"`
 	// ReplicationTLS is "off", "on" or "verify". It applies to replicas without TLS options.
-	ReplicationTLS   string                 `yaml:"replication_tls"`
-	ReplicationFiles mysql.ReplicationFiles `yaml:"replication_tls_files"`
-	ConnectRetry     topology.Duration      `yaml:"connect_retry"` // interval between attempts of a replica to reconnect
+	ReplicationTLS      string                    `yaml:"replication_tls"`
+	ReplicationTLSFiles mysql.ReplicationTLSFiles `yaml:"replication_tls_files"`
+	ConnectRetry        topology.Duration         `yaml:"connect_retry"` // interval between attempts of a replica to reconnect
 	// KillAfter is how long running statements may delay read_only before Remora kills them.
 	KillAfter      topology.Duration `yaml:"kill_after"`
 	KeepSessionsOf []string          `yaml:"keep_sessions_of"` // users whose sessions Remora never kills
@@ -134,7 +134,7 @@ func (c *MySQL) Adapter(d policy.Detection) (*mysql.Config, error) {
 	}
 	cfg := mysql.Config{
 		User: c.User, Password: password, ReplicationUser: c.ReplicationUser, ReplicationPassword: replication,
-		TLS: c.TLS, PublicKeys: c.PublicKeys, ReplicationTLS: c.ReplicationTLS, ReplicationFiles: c.ReplicationFiles,
+		TLS: c.TLS, PublicKeys: c.PublicKeys, ReplicationTLS: c.ReplicationTLS, ReplicationTLSFiles: c.ReplicationTLSFiles,
 		ConnectRetry: c.ConnectRetry, KillAfter: c.KillAfter, KeepSessionsOf: c.KeepSessionsOf,
 		EnableEvents: c.EnableEvents,
 		Heartbeat:    d.Heartbeat, ProbeTimeout: d.Timeout,
@@ -158,9 +158,9 @@ type ProxySQL struct {
 	// QueryRule keeps a query rule that lets sessions change servers after they read system
 	// variables.
 	QueryRule bool `yaml:"query_rule"`
-	// WhenHung contains methods to fence ProxySQL when its admin interface does not answer. Remora
+	// Fencing contains methods to fence ProxySQL when its admin interface does not answer. Remora
 	// tries them in this order. Without any, a failover waits.
-	WhenHung []Cutoff `yaml:"when_hung,omitempty"`
+	Fencing []Cutoff `yaml:"fencing,omitempty"`
 }
 
 // TLS says how to encrypt a connection in the MySQL protocol.
@@ -205,7 +205,7 @@ func Default() Config {
 			User: "remora", TLS: servers.TLS, ReplicationTLS: servers.ReplicationTLS,
 			ConnectRetry: servers.ConnectRetry, KillAfter: servers.KillAfter,
 		},
-		Watch: Watch{ShareAbove: 100, Primaries: 3, Others: 1, ReadEvery: topology.Duration(5 * time.Second)},
+		Sharding: Sharding{MinInstances: 100, PrimaryObservers: 3, ReplicaObservers: 1, ReadInterval: topology.Duration(5 * time.Second)},
 		ProxySQL: ProxySQL{User: "admin", Timeout: topology.Duration(proxysql.DefaultTimeout), QueryRule: true,
 			TLS: mysql.TLS{Mode: mysql.TLSOff}},
 		Log:    Log{Level: "info", Format: "text"},

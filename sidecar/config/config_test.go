@@ -85,7 +85,7 @@ func TestConfigYAMLShowsTheDefaults(t *testing.T) {
 		have.Clusters
 	want.Raft.Listen, want.ProxySQL.Admin, want.ProxySQL.Password = have.Raft.Listen, have.ProxySQL.Admin,
 		have.ProxySQL.Password
-	want.ProxySQL.WhenHung = have.ProxySQL.WhenHung
+	want.ProxySQL.Fencing = have.ProxySQL.Fencing
 	want.MySQL.Password, want.MySQL.ReplicationUser, want.MySQL.ReplicationPassword = have.MySQL.Password,
 		have.MySQL.ReplicationUser, have.MySQL.ReplicationPassword
 	want.Consul, want.Templates, want.Secret = have.Consul, have.Templates, have.Secret
@@ -286,7 +286,7 @@ func TestAPrintedConfigurationCanBeParsed(t *testing.T) {
 }
 
 func TestTheAdapterPassesAllSettings(t *testing.T) {
-	c := MySQL{User: "u", ReplicationUser: "r", ReplicationTLS: "on", ReplicationFiles: mysql.ReplicationFiles{CA: "ca"},
+	c := MySQL{User: "u", ReplicationUser: "r", ReplicationTLS: "on", ReplicationTLSFiles: mysql.ReplicationTLSFiles{CA: "ca"},
 		ConnectRetry: topology.Duration(time.Second), KillAfter: topology.Duration(time.Minute),
 		KeepSessionsOf: []string{"m"},
 		EnableEvents:   true}
@@ -294,7 +294,7 @@ func TestTheAdapterPassesAllSettings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got.User != "u" || got.ReplicationUser != "r" || got.ReplicationTLS != "on" || got.ReplicationFiles.CA != "ca" ||
+	if got.User != "u" || got.ReplicationUser != "r" || got.ReplicationTLS != "on" || got.ReplicationTLSFiles.CA != "ca" ||
 		got.ConnectRetry != c.ConnectRetry || got.KillAfter != c.KillAfter ||
 		!slices.Equal(got.KeepSessionsOf, c.KeepSessionsOf) || !got.EnableEvents || got.Heartbeat.D() != 2*time.Second {
 		t.Errorf("%+v", got)

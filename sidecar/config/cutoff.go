@@ -9,7 +9,7 @@ import (
 // Cutoff is a method to disconnect ProxySQL from its servers when its admin interface does not
 // answer.
 type Cutoff struct {
-	Method  string            `yaml:"rung"`               // stop, filter or hook
+	Method  string            `yaml:"method"`             // stop, filter or hook
 	PIDFile string            `yaml:"pid_file,omitempty"` // stop: the PID file of ProxySQL
 	Command []string          `yaml:"command,omitempty"`  // stop: instead of PIDFile; hook: required
 	User    string            `yaml:"user,omitempty"`     // filter: the user that runs ProxySQL

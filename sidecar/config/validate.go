@@ -187,7 +187,7 @@ func (c *Config) validateAdapters(report reportFunc) {
 		report("mysql.user", "name the account that Remora logs in with")
 	}
 	if oneOf(report, "mysql.replication_tls", c.MySQL.ReplicationTLS, mysql.TLSOff, "on", mysql.TLSVerify) {
-		if err := mysql.CheckReplicationTLS(c.MySQL.ReplicationTLS, c.MySQL.ReplicationFiles); err != nil {
+		if err := mysql.CheckReplicationTLS(c.MySQL.ReplicationTLS, c.MySQL.ReplicationTLSFiles); err != nil {
 			report("mysql.replication_tls_files", "%v", err)
 		}
 	}
@@ -222,38 +222,38 @@ func (c *Config) validateAdapters(report reportFunc) {
 }
 
 func (c *Config) validateWatch(report reportFunc) {
-	w := c.Watch
-	if w.ShareAbove < 0 {
-		report("watch.share_above", "%d is not a number of instances; 0 means: always share", w.ShareAbove)
+	w := c.Sharding
+	if w.MinInstances < 0 {
+		report("sharding.min_instances", "%d is not a number of instances; 0 means: always share", w.MinInstances)
 	}
-	if w.Primaries < 1 {
-		report("watch.primaries", "%d; at least 1 sidecar is to watch each primary, 3 are better", w.Primaries)
+	if w.PrimaryObservers < 1 {
+		report("sharding.primary_observers", "%d; at least 1 sidecar is to watch each primary, 3 are better", w.PrimaryObservers)
 	}
-	if w.Others < 1 {
-		report("watch.others", "%d; at least 1 sidecar is to watch each instance", w.Others)
+	if w.ReplicaObservers < 1 {
+		report("sharding.replica_observers", "%d; at least 1 sidecar is to watch each instance", w.ReplicaObservers)
 	}
-	if every := w.ReadEvery.D(); every < 0 || every > time.Minute {
-		report("watch.read_every", "%s; allowed: 0s, which reads at each detection.interval, to 1m", every)
+	if every := w.ReadInterval.D(); every < 0 || every > time.Minute {
+		report("sharding.read_interval", "%s; allowed: 0s, which reads at each detection.interval, to 1m", every)
 	}
 }
 
 // validateCutoff checks the methods for a ProxySQL that hangs and sets their default timeouts.
 func (c *Config) validateCutoff(report reportFunc) {
 	var sum topology.Duration
-	for i := range c.ProxySQL.WhenHung {
-		r := &c.ProxySQL.WhenHung[i]
-		at := fmt.Sprintf("proxysql.when_hung[%d]", i)
+	for i := range c.ProxySQL.Fencing {
+		r := &c.ProxySQL.Fencing[i]
+		at := fmt.Sprintf("proxysql.fencing[%d]", i)
 		if r.Timeout == 0 {
 			r.Timeout = DefaultCutoffTimeout
 		}
 		positive(report, at+".timeout", r.Timeout)
 		sum += r.Timeout
-		if oneOf(report, at+".rung", r.Method, Stop, Filter, Hook) {
+		if oneOf(report, at+".method", r.Method, Stop, Filter, Hook) {
 			r.validate(at, report)
 		}
 	}
 	if half := c.Lease.FenceTime / 2; sum > half {
-		report("proxysql.when_hung",
+		report("proxysql.fencing",
 			"its methods may take %s, but half of lease.fence_time, the time for them, is %s; raise fence_time to %s", sum,
 			half,
 			2*sum)
@@ -263,16 +263,16 @@ func (c *Config) validateCutoff(report reportFunc) {
 // validate checks that a method has its required keys, and no others.
 func (r *Cutoff) validate(at string, report reportFunc) {
 	for _, key := range []struct {
-		name  string
-		given bool
-		rungs []string
+		name    string
+		given   bool
+		methods []string
 	}{
 		{"pid_file", r.PIDFile != "", []string{Stop}},
 		{"command", len(r.Command) > 0, []string{Stop, Hook}},
 		{"user", r.User != "", []string{Filter}},
 	} {
-		if key.given && !slices.Contains(key.rungs, r.Method) {
-			report(at+"."+key.name, "is for the method %s, not for %s", strings.Join(key.rungs, " or "), r.Method)
+		if key.given && !slices.Contains(key.methods, r.Method) {
+			report(at+"."+key.name, "is for the method %s, not for %s", strings.Join(key.methods, " or "), r.Method)
 		}
 	}
 	switch {

@@ -23,21 +23,21 @@ type Webhook struct {
 	Kinds    []event.Kind `yaml:"kinds,omitempty"`    // empty: all
 	Clusters []string     `yaml:"clusters,omitempty"` // shell patterns; empty: all
 	Priority int          `yaml:"priority"`           // findings of this or a higher priority; 0: all
-	Manual   bool         `yaml:"manual"`             // only what people did
+	Audit    bool         `yaml:"audit"`              // only what people did
 	// Template is a file with a Go template of the request body. Empty: the event as JSON.
-	Template string            `yaml:"template"`
-	Headers  map[string]string `yaml:"headers,omitempty"`
-	Token    Secret            `yaml:"token"`          // for the header Authorization
-	Signing  Secret            `yaml:"signing_secret"` // signs the requests
-	Timeout  topology.Duration `yaml:"timeout"`
-	CA       string            `yaml:"ca"` // PEM file
+	Template      string            `yaml:"template"`
+	Headers       map[string]string `yaml:"headers,omitempty"`
+	Token         Secret            `yaml:"token"`          // for the header Authorization
+	SigningSecret Secret            `yaml:"signing_secret"` // signs the requests
+	Timeout       topology.Duration `yaml:"timeout"`
+	CA            string            `yaml:"ca"` // PEM file
 }
 
 // Adapter returns the webhook with its secrets and its template.
 func (w *Webhook) Adapter() (events.Webhook, error) {
 	a := events.Webhook{
 		Name: w.Name, URL: w.URL, Headers: w.Headers, Timeout: w.Timeout.D(), CA: w.CA,
-		Filter: event.Filter{Kinds: w.Kinds, Clusters: w.Clusters, Priority: w.Priority, Manual: w.Manual},
+		Filter: event.Filter{Kinds: w.Kinds, Clusters: w.Clusters, Priority: w.Priority, Audit: w.Audit},
 	}
 	var err error
 	if w.URLFrom != (Secret{}) {
@@ -48,7 +48,7 @@ func (w *Webhook) Adapter() (events.Webhook, error) {
 	if a.Token, err = w.Token.Read(); err != nil {
 		return a, fmt.Errorf("token: %w", err)
 	}
-	if a.Secret, err = w.Signing.Read(); err != nil {
+	if a.Secret, err = w.SigningSecret.Read(); err != nil {
 		return a, fmt.Errorf("signing_secret: %w", err)
 	}
 	if w.Template != "" {

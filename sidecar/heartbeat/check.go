@@ -34,7 +34,7 @@ func (r *Receiver) checkHeartbeat(h *peer.Heartbeat, state *ledger.State) error 
 	for i := range h.Files {
 		h.Files[i].Node = h.Node
 	}
-	h.Trouble, h.Notices = truncateMessages(h.Trouble), truncateMessages(h.Notices)
+	h.Problems, h.Notices = truncateMessages(h.Problems), truncateMessages(h.Notices)
 	h.LoginFailures = truncateRefusals(h.LoginFailures)
 	if h.TTL > config.LongestLease || h.FenceTime > config.LongestLease {
 		return fmt.Errorf("%w: heartbeat of %s: lease.ttl %s and lease.fence_time %s: at most %s are possible; correct "+

@@ -81,7 +81,7 @@ func (t *viewDelta) add(h *peer.Heartbeat, r *monitor.Reading, now time.Time) {
 		!viewChanged(held.view, r.View):
 		t.confirmed = append(t.confirmed, r.View)
 		h.Unchanged = append(h.Unchanged, peer.UnchangedView{Instance: r.Instance, Age: max(0, now.Sub(r.At))})
-	case h.Shares != "" && len(t.full) == maxFullViews:
+	case h.ProbeGroup != "" && len(t.full) == maxFullViews:
 		t.hasMore = true
 	default:
 		delete(t.views, r.Instance) // until the leader acknowledges the new one

@@ -200,7 +200,7 @@ func (k *exchange) step() {
 // beat sends a heartbeat. The network can lose the request or the answer.
 func (k *exchange) beat(requestLost, answerLost bool) {
 	k.seq++
-	h := peer.Heartbeat{Node: "n1", Seq: k.seq, Started: k.started, Shares: "x", Proxies: map[string]topology.Proxy{},
+	h := peer.Heartbeat{Node: "n1", Seq: k.seq, Started: k.started, ProbeGroup: "x", Proxies: map[string]topology.Proxy{},
 		Acknowledged: map[string]uint64{}}
 	for name, p := range k.proxies {
 		h.Proxies[name] = p
@@ -311,7 +311,7 @@ func TestThousandsOfViewsNeedSeveralHeartbeats(t *testing.T) {
 	heartbeats := 0
 	for again := true; again; {
 		heartbeats++
-		h := peer.Heartbeat{Node: "n1", Seq: uint64(heartbeats), Shares: "x"}
+		h := peer.Heartbeat{Node: "n1", Seq: uint64(heartbeats), ProbeGroup: "x"}
 		delta.compose(&h, "n2", seen, now)
 		e.Add(h, now)
 		again = delta.acknowledged(&h, e.completeSeq("n1"), now)

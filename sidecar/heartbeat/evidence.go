@@ -276,7 +276,7 @@ func (e *Evidence) probeGroupMembers(group string, nodes []string, now time.Time
 }
 
 // SharingNodes returns the nodes that probe only a share of the instances, and whose last heartbeat
-// is not older than `fresh`.
+// is not older than detection.max_age.
 func (e *Evidence) SharingNodes(now time.Time, fresh time.Duration) []string {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -10,7 +10,7 @@ import (
 )
 
 // CountAnswered counts the views of nodes other than `self` in which an instance answered. It
-// ignores views older than `fresh`.
+// ignores views older than detection.max_age.
 func (e *Evidence) CountAnswered(self string, addrs []topology.Addr, now time.Time, fresh time.Duration) (n int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

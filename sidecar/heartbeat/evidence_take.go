@@ -23,9 +23,9 @@ func (e *Evidence) Add(h peer.Heartbeat, now time.Time) bool {
 	r.seq, r.started, r.version, r.heard, r.clock = h.Seq, h.Started, h.Version, now, h.Clock.Round(0)
 	// These values can cause findings in every cluster. The texts in h.Trouble change all the time,
 	// so only their number counts.
-	forAll := h.Shares == "" || h.Shares != r.shares || len(h.Trouble) != len(r.trouble) ||
+	forAll := h.ProbeGroup == "" || h.ProbeGroup != r.shares || len(h.Problems) != len(r.trouble) ||
 		!slices.Equal(h.Files, r.files) || !reflect.DeepEqual(h.LoginFailures, r.logIns)
-	r.files, r.trouble, r.notices, r.shares, r.fenced = h.Files, h.Trouble, h.Notices, h.Shares, false
+	r.files, r.trouble, r.notices, r.shares, r.fenced = h.Files, h.Problems, h.Notices, h.ProbeGroup, false
 	r.ledgerVersion, r.logIns = h.LedgerVersion, h.LoginFailures
 	e.Leases.NoteFenceTime(h.FenceTime.D())
 	var clusters []string

@@ -20,7 +20,7 @@ func TestAProbeGroupContainsReportingNodesWithTheSameConfiguration(t *testing.T)
 		nodes := []string{"n1", "n2", "n3", "n4"}
 		maxSilence := monitor.MissedHeartbeats * lease.Heartbeat.D()
 		beat := func(node, group string, seq uint64) {
-			e.Add(peer.Heartbeat{Node: node, Seq: seq, Shares: group}, time.Now())
+			e.Add(peer.Heartbeat{Node: node, Seq: seq, ProbeGroup: group}, time.Now())
 		}
 		beat("n1", "x", 1)
 		beat("n2", "y", 1)

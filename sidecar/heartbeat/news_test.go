@@ -24,7 +24,7 @@ func TestAHeartbeatNotifiesOnlyChangedClusters(t *testing.T) {
 	}
 	now := time.Now()
 	beat := peer.Heartbeat{
-		Node: "n2", Started: now, Shares: "all", Proxies: map[string]topology.Proxy{"a": {Epoch: 1}, "x": {Epoch: 1}},
+		Node: "n2", Started: now, ProbeGroup: "all", Proxies: map[string]topology.Proxy{"a": {Epoch: 1}, "x": {Epoch: 1}},
 		Views: []peer.AgedView{peer.Age(fake.HealthyView("n2", fake.A, fake.A, now), now),
 			peer.Age(fake.HealthyView("n2", fake.B, fake.A, now), now)},
 	}
@@ -52,6 +52,6 @@ func TestAHeartbeatNotifiesOnlyChangedClusters(t *testing.T) {
 	check("a changed proxy", "a")
 	beat.Proxies = map[string]topology.Proxy{"a": {Epoch: 2}}
 	check("a removed proxy", "x")
-	beat.Shares = ""
+	beat.ProbeGroup = ""
 	check("of a small fleet", "a", "b", "x")
 }

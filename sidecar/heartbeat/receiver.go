@@ -72,7 +72,7 @@ func (r *Receiver) Receive(ctx context.Context, h peer.Heartbeat) (peer.Heartbea
 		}
 	}
 	if reason := r.leaseRefusal(h); reason != "" {
-		return peer.HeartbeatReply{}, &api.RefusedError{Sentence: fmt.Sprintf("%s grants %s no lease: %s", r.Config.Node,
+		return peer.HeartbeatReply{}, &api.RefusedError{Message: fmt.Sprintf("%s grants %s no lease: %s", r.Config.Node,
 			h.Node, reason)}
 	}
 	// The confirmation must start after the request arrived. A leader that was replaced or frozen may
@@ -84,8 +84,8 @@ func (r *Receiver) Receive(ctx context.Context, h peer.Heartbeat) (peer.Heartbea
 	}
 	reply.Index = r.Consensus.State().Index
 	reply.Lease = r.Config.Lease.TTL
-	if h.Shares != "" {
-		reply.ProbeGroupMembers = r.Evidence.probeGroupMembers(h.Shares, r.Config.NodeNames(), time.Now(),
+	if h.ProbeGroup != "" {
+		reply.ProbeGroupMembers = r.Evidence.probeGroupMembers(h.ProbeGroup, r.Config.NodeNames(), time.Now(),
 			r.TakeoverDelay())
 	}
 	reply.ProbeNow = r.Evidence.unanswered(h.Node, time.Now())
@@ -139,8 +139,8 @@ func (r *Receiver) leaseRefusal(h peer.Heartbeat) string {
 	switch {
 	case waits == "":
 		return ""
-	case len(h.Trouble) > 0:
-		return fmt.Sprintf("%s waits for its proxy, and %s", waits, strings.Join(h.Trouble, "; "))
+	case len(h.Problems) > 0:
+		return fmt.Sprintf("%s waits for its proxy, and %s", waits, strings.Join(h.Problems, "; "))
 	case late:
 		return fmt.Sprintf("%s waits for its proxy, and its ledger is behind, for %s now", waits,
 			behind.Round(100*time.Millisecond))

@@ -86,7 +86,7 @@ func (s *Sender) beat(ctx context.Context, seq uint64, t *viewDelta) (repeat boo
 	h.Node, h.Seq, h.Started, h.Clock = s.Config.Node, seq, s.Started, now
 	h.TTL, h.FenceTime = s.Config.Lease.TTL, s.Config.Lease.FenceTime
 	if s.Monitor.Sharing.Load() {
-		h.Shares = s.Monitor.Group
+		h.ProbeGroup = s.Monitor.Group
 	}
 	if !s.Monitor.Sharing.Load() {
 		*t = viewDelta{} // send everything

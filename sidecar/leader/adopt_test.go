@@ -57,7 +57,7 @@ func confirming(t *testing.T, f *Term) (begin func() (end func()), beat func(seq
 	f.Observer.Sharing.Store(true)
 	unroute(f)
 	for name, c := range f.Config.Clusters {
-		c.Policy.Detection.Fresh = policy.Default().Detection.Fresh
+		c.Policy.Detection.MaxAge = policy.Default().Detection.MaxAge
 		f.Config.Clusters[name] = c
 	}
 	fake.AdvanceTime(5 * time.Second)
@@ -78,7 +78,7 @@ func confirming(t *testing.T, f *Term) (begin func() (end func()), beat func(seq
 	}
 	beat = func(seq uint64) {
 		for _, node := range f.Config.Nodes[1:] {
-			h := peer.Heartbeat{Node: node.Name, Seq: seq, Since: seq - 1, Started: time.Unix(1, 0), Shares: "x"}
+			h := peer.Heartbeat{Node: node.Name, Seq: seq, Since: seq - 1, Started: time.Unix(1, 0), ProbeGroup: "x"}
 			for a := range f.Evidence.Nodes[node.Name].Views {
 				h.Unchanged = append(h.Unchanged, peer.UnchangedView{Instance: a})
 			}
@@ -98,7 +98,7 @@ func TestAHeartbeatAfterAnAnswer(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := fleetOf(t, 1)
 				cl := f.Ports.Consensus.State().Clusters["c0000"]
-				a, told := cl.Known[1], time.Now()
+				a, told := cl.Instances[1], time.Now()
 				var node string
 				for name, r := range f.Evidence.Nodes {
 					if _, ok := r.Views[a]; ok {
@@ -113,7 +113,7 @@ func TestAHeartbeatAfterAnAnswer(t *testing.T) {
 				f.Evidence.Views("c0000", peer.ProbeReply{Node: node, Views: []peer.AgedView{peer.Age(answer, time.Now())}},
 					time.Now())
 				fake.AdvanceTime(100 * time.Millisecond)
-				f.Evidence.Add(peer.Heartbeat{Node: node, Seq: 2, Since: 1, Started: time.Unix(1, 0), Shares: "x",
+				f.Evidence.Add(peer.Heartbeat{Node: node, Seq: 2, Since: 1, Started: time.Unix(1, 0), ProbeGroup: "x",
 					Unchanged: []peer.UnchangedView{{Instance: a}}}, time.Now())
 				c := f.Controllers["c0000"].refresher.caseOf(nil)
 				i, want := c.Snapshot.Instance(a), answer.At
@@ -233,7 +233,7 @@ func TestARequestedReadingStartsACycle(t *testing.T) {
 				f.beat(fake.A, fake.B, fake.C)
 				fake.AdvanceTime(2 * time.Second)
 				f.seq++
-				f.Evidence.Add(peer.Heartbeat{Node: "n3", Seq: f.seq, Since: f.seq - 1, Started: time.Unix(1, 0), Shares: "all",
+				f.Evidence.Add(peer.Heartbeat{Node: "n3", Seq: f.seq, Since: f.seq - 1, Started: time.Unix(1, 0), ProbeGroup: "all",
 					Unchanged: []peer.UnchangedView{{Instance: fake.A}, {Instance: fake.B}, {Instance: fake.C}}}, time.Now())
 				c := f.refresher.caseOf(nil)
 				if f.refresher.isCurrent(context.Background(), &c) {
@@ -294,8 +294,8 @@ func seeds(t *testing.T, other bool, primary topology.Addr, known ...topology.Ad
 		s.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.A}}})
 		s.lead(1)
 		fake.AdvanceTime(5 * time.Second)
-		if got := s.main(); got.Route.Writer != primary || !slices.Equal(got.Known, known) {
-			t.Errorf("the primary is %q, known are %q", got.Route.Writer, got.Known)
+		if got := s.main(); got.Route.Writer != primary || !slices.Equal(got.Instances, known) {
+			t.Errorf("the primary is %q, known are %q", got.Route.Writer, got.Instances)
 		}
 	})
 }

@@ -69,9 +69,9 @@ func (ctl *Controller) readAll(ctx context.Context, r *failover.Request) (c fail
 // notRead is the refusal to decide before an instance was read.
 func notRead(a topology.Addr) failover.Refusal {
 	return failover.Refusal{
-		Rule: "unread", Subject: a, Sentence: fmt.Sprintf(
+		Rule: "unread", Subject: a, Message: fmt.Sprintf(
 			"%s has not been read yet: the sidecar that monitors it has stopped or cannot reach it, and not all others have answered", a),
-		Change: "try again in a few seconds",
+		Remedy: "try again in a few seconds",
 	}
 }
 

@@ -19,14 +19,14 @@ func TestCancelledRepairsAreUnsettled(t *testing.T) {
 		step failover.Step
 		told bool
 	}{
-		{failover.Step{Do: failover.StartReplica, Target: fake.C, Source: fake.A}, true},
-		{failover.Step{Do: failover.SetSemiSync, Target: fake.C, SemiSync: &failover.SemiSyncPlan{Replica: true}}, true},
-		{failover.Step{Do: failover.Repoint, Target: fake.C, Source: fake.A}, true},
-		{failover.Step{Do: failover.Repoint, Target: fake.C, Source: fake.B}, false},
+		{failover.Step{Act: failover.StartReplica, Target: fake.C, Source: fake.A}, true},
+		{failover.Step{Act: failover.SetSemiSync, Target: fake.C, SemiSync: &failover.SemiSyncPlan{Replica: true}}, true},
+		{failover.Step{Act: failover.Repoint, Target: fake.C, Source: fake.A}, true},
+		{failover.Step{Act: failover.Repoint, Target: fake.C, Source: fake.B}, false},
 		// If this repoint fails, replication continues from the old source.
-		{failover.Step{Do: failover.Repoint, Target: fake.C, Source: fake.B, At: topology.Coordinates{File: "l.1", Pos: 4}}, true},
-		{failover.Step{Do: failover.SetReadOnly, Target: fake.C}, false},
-		{failover.Step{Do: failover.Clone, Target: fake.C, Source: fake.A}, false},
+		{failover.Step{Act: failover.Repoint, Target: fake.C, Source: fake.B, Position: topology.Coordinates{File: "l.1", Pos: 4}}, true},
+		{failover.Step{Act: failover.SetReadOnly, Target: fake.C}, false},
+		{failover.Step{Act: failover.Clone, Target: fake.C, Source: fake.A}, false},
 	} {
 		t.Run(tt.step.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -56,7 +56,7 @@ func TestCancelledRepairsAreUnsettled(t *testing.T) {
 				if list := told(); !slices.Equal(list, want) {
 					t.Errorf("while it goes on: %+v", list)
 				}
-				if m.cancel(); tt.step.Do != failover.Clone && m.isCancelled != true {
+				if m.cancel(); tt.step.Act != failover.Clone && m.isCancelled != true {
 					t.Error("it was not broken off")
 				}
 				<-wait

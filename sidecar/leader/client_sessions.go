@@ -16,7 +16,7 @@ const askClients = 2 * time.Second
 // clientsOf returns the sessions that a switchover would affect: idle sessions that a proxy would
 // disconnect, and sessions with a long transaction or an advisory lock. Sessions that cannot be
 // read in time are missing.
-func (p *preparer) clientsOf(ctx context.Context, primary topology.Addr) (disconnects []diagnostics.KeptSessions,
+func (p *preparer) clientsOf(ctx context.Context, primary topology.Addr) (disconnects []diagnostics.PinnedSessions,
 	transactions []string) {
 	ctx, cancel := context.WithTimeout(ctx, askClients)
 	defer cancel()
@@ -29,14 +29,14 @@ func (p *preparer) clientsOf(ctx context.Context, primary topology.Addr) (discon
 			}
 		})
 	}
-	lists := make([][]diagnostics.KeptSessions, len(p.Config.Nodes))
+	lists := make([][]diagnostics.PinnedSessions, len(p.Config.Nodes))
 	for i, n := range p.Config.Nodes {
 		if n.Witness {
 			continue
 		}
 		asking.Go(func() {
 			var err error
-			if lists[i], err = p.Ports.NodeClient(n.Name).KeptSessions(ctx); err != nil {
+			if lists[i], err = p.Ports.NodeClient(n.Name).PinnedSessions(ctx); err != nil {
 				p.Log.Warn("proxy sessions not read", "node", n.Name, "error", err)
 			}
 		})
@@ -44,7 +44,7 @@ func (p *preparer) clientsOf(ctx context.Context, primary topology.Addr) (discon
 	asking.Wait()
 	writers := p.Config.Clusters[p.cluster].Hostgroups.Writer
 	disconnects = slices.DeleteFunc(slices.Concat(lists...),
-		func(s diagnostics.KeptSessions) bool { return s.Group != writers || s.Why == "" })
+		func(s diagnostics.PinnedSessions) bool { return s.Hostgroup != writers || s.Reason == "" })
 	disconnects = diagnostics.MergeSessions(disconnects)
 	for _, s := range disconnects {
 		if s.HasLock { // the work under the lock would continue on another connection without it

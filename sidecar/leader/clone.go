@@ -77,7 +77,7 @@ func (d *dataCloner) withdrawReads(ctx context.Context, a topology.Addr) error {
 		}
 		if async.Sleep(ctx, IdleCycle); ctx.Err() != nil {
 			return fmt.Errorf("the proxies of %s may still send reads to %s, so nothing was changed; if a sidecar has "+
-				"stopped, start it, or stop its ProxySQL and run `remora node fenced`",
+				"stopped, start it, or stop its ProxySQL and run `remora node confirm-fenced`",
 				strings.Join(nodes, ", "), a)
 		}
 	}

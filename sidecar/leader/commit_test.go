@@ -44,8 +44,8 @@ func TestAClusterWithUnrecordedInstancesIsNotAdopted(t *testing.T) {
 		if d.cycle(context.Background()) || raft.routes > 0 {
 			t.Errorf("%d routes were committed to a ledger that knows no instance", raft.routes)
 		}
-		if d.LastVerdict().Decision.Sentence == "" || d.refresher.idle.isIdle {
-			t.Errorf("the cluster was not examined, or counts as idle: %q", d.LastVerdict().Decision.Sentence)
+		if d.LastVerdict().Decision.Message == "" || d.refresher.idle.isIdle {
+			t.Errorf("the cluster was not examined, or counts as idle: %q", d.LastVerdict().Decision.Message)
 		}
 		d.background.Wait()
 	})

@@ -68,7 +68,7 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 	ctl.heartbeats = &heartbeats{scope: s, servers: deps.Ports.Heartbeaters[cluster]}
 	ctl.hooks, ctl.outages = newHookRunner(s), &outages{scope: s}
 	cloner, extra := &dataCloner{scope: s, refresher: ctl.refresher}, &extraTransactions{s}
-	ctl.executor = newExecutor(s, map[failover.Act]leaderAct{failover.SaveExtra: extra.rescue,
+	ctl.executor = newExecutor(s, map[failover.Act]leaderAct{failover.SaveErrant: extra.rescue,
 		failover.Discard: extra.discard, failover.Clone: cloner.clone})
 	ctl.repairs = &repairs{scope: s, executor: ctl.executor}
 	ctl.recovery = &recovery{scope: s, executor: ctl.executor, repairs: ctl.repairs, preparer: ctl.preparer,
@@ -129,7 +129,7 @@ func (ctl *Controller) cycle(ctx context.Context) bool {
 	}
 	transfer := ctl.handoverReason()
 	if transfer != "" {
-		v.Decision.Sentence += "; " + transfer
+		v.Decision.Message += "; " + transfer
 	}
 	ctl.publish(v, &c)
 	ctl.outages.note(ctx, &c, &v)
@@ -325,22 +325,22 @@ func (ctl *Controller) launch(ctx context.Context, c *failover.Case, dec failove
 	}
 	ctx, stop := ctl.untilTermEnds(ctx)
 	defer stop()
-	ctl.setSentence(fmt.Sprintf("%s; hooks %s run before it", dec.Sentence, point))
+	ctl.setSentence(fmt.Sprintf("%s; hooks %s run before it", dec.Message, point))
 	results, err := ctl.hooks.before(ctx, c, point, dec.Intent)
 	if err != nil {
 		return dec, err
 	}
 	if n := len(results); n > 0 && stopsRecovery(c, results[n-1]) && !dec.Intent.Forced {
 		r := failover.Refusal{
-			Rule: "hook", Subject: dec.Intent.From, Sentence: hookFailed(results[n-1]), Overridable: true,
-			Change: fmt.Sprintf("let it succeed, or set may_fail; its output is in `remora recoveries %s`", dec.Intent.ID),
+			Rule: "hook", Subject: dec.Intent.From, Message: hookFailed(results[n-1]), Overridable: true,
+			Remedy: fmt.Sprintf("let it succeed, or set may_fail; its output is in `remora recoveries %s`", dec.Intent.ID),
 		}
 		return dec, ctl.decline(ctx, c, dec.Intent, results, r)
 	}
 	if ctl.hooks.pauseOf(c) != nil || len(results) < len(c.Policy.Hooks.At(point)) {
 		r := failover.Refusal{Rule: "paused", Subject: dec.Intent.From,
-			Sentence: "the cluster was paused while its hooks ran",
-			Change:   "when the work is done, end the pause as `remora status` says"}
+			Message: "the cluster was paused while its hooks ran",
+			Remedy:  "when the work is done, end the pause as `remora status` says"}
 		return dec, ctl.decline(ctx, c, dec.Intent, results, r)
 	}
 	now, unread := ctl.readAll(ctx, c.Request)
@@ -348,8 +348,8 @@ func (ctl *Controller) launch(ctx context.Context, c *failover.Case, dec failove
 	if v.Decision.Intent == nil {
 		r := failover.Refusal{
 			Rule: "hook", Subject: dec.Intent.From,
-			Sentence: "after its hooks had run it was no longer necessary: " + v.Decision.Sentence,
-			Change:   "nothing needs to change; request it again if you still want it",
+			Message: "after its hooks had run it was no longer necessary: " + v.Decision.Message,
+			Remedy:  "nothing needs to change; request it again if you still want it",
 		}
 		return v.Decision, ctl.decline(ctx, &now, dec.Intent, results, r)
 	}
@@ -362,7 +362,7 @@ func (ctl *Controller) launch(ctx context.Context, c *failover.Case, dec failove
 // decline records in the history that a recovery did not start. Its error is the refusal.
 func (ctl *Controller) decline(ctx context.Context, c *failover.Case, in *failover.Intent,
 	results []failover.HookResult, r failover.Refusal) error {
-	cmd := ledger.Decline{Intent: *in, Error: r.Sentence, Hooks: results}
+	cmd := ledger.Decline{Intent: *in, Error: r.Message, Hooks: results}
 	switch {
 	case isRepeated(c, in):
 		cmd.Replaces = c.Stopped.Intent.ID
@@ -376,5 +376,5 @@ func (ctl *Controller) decline(ctx context.Context, c *failover.Case, in *failov
 	}
 	sentence := fmt.Sprintf("%s: %s from %s stopped: %s", ctl.cluster, in.Kind, in.From, r)
 	ctl.setSentence(sentence)
-	return &api.RefusedError{Sentence: sentence, Refusals: []failover.Refusal{r}}
+	return &api.RefusedError{Message: sentence, Refusals: []failover.Refusal{r}}
 }

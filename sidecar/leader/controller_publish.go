@@ -17,25 +17,25 @@ func (ctl *Controller) publish(v failover.Verdict, c *failover.Case) {
 	ctl.verdict = v
 	ctl.mu.Unlock()
 	ctl.memory.noteWriter(&c.Snapshot)
-	ctl.memory.noteWrites(v.Writes.Possible, c.Snapshot.Taken)
+	ctl.memory.noteWrites(v.Writes.Possible, c.Snapshot.TakenAt)
 	ctl.Overview.Set(overview.Of(c, &v))
 	ctl.Examined.Notify()
-	appeared, gone := ctl.memory.updateFindings(v.Findings, c.Snapshot.Taken)
+	appeared, gone := ctl.memory.updateFindings(v.Findings, c.Snapshot.TakenAt)
 	if isFirst || len(appeared)+len(gone) > 0 {
-		ctl.Recorder.Observe(ctl.cluster, ctl.memory.recordable(ctl.cluster, v.Findings), c.Snapshot.Taken)
+		ctl.Recorder.Observe(ctl.cluster, ctl.memory.recordable(ctl.cluster, v.Findings), c.Snapshot.TakenAt)
 	}
 	if v.State != before {
 		ctl.Log.Log(context.Background(), levelOf(v.State), "cluster state changed", "cluster", ctl.cluster,
 			"state", v.State, "before", before)
 	}
-	ctl.logSentence(v.Decision.Sentence)
+	ctl.logSentence(v.Decision.Message)
 	for _, f := range appeared {
 		level := slog.LevelInfo
 		if f.Recovery != "" {
 			level = slog.LevelWarn
 		}
 		ctl.Log.Log(context.Background(), level, "finding appeared", "cluster", ctl.cluster, "finding", f.Code,
-			"instance", f.Instance, "message", f.Sentence)
+			"instance", f.Instance, "message", f.Message)
 	}
 	for _, n := range gone {
 		ctl.Log.Info("finding cleared", "cluster", ctl.cluster, "finding", n.Code, "instance", n.Instance)
@@ -66,7 +66,7 @@ func (ctl *Controller) logSentence(sentence string) {
 // setSentence replaces the sentence in the status until the next cycle.
 func (ctl *Controller) setSentence(sentence string) {
 	ctl.mu.Lock()
-	ctl.verdict.Decision.Sentence = sentence
+	ctl.verdict.Decision.Message = sentence
 	ctl.mu.Unlock()
 	ctl.logSentence(sentence)
 }

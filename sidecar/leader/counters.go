@@ -86,7 +86,7 @@ func (c *Counters) Collect(out chan<- prometheus.Metric) {
 func (c *Counters) Note(before, now *ledger.State, clusters []string) {
 	for _, name := range clusters {
 		old, list := before.Clusters[name].Recoveries, now.Clusters[name].Recoveries
-		for i := len(list) - 1; i >= 0 && list[i].Ended.After(c.started); i-- {
+		for i := len(list) - 1; i >= 0 && list[i].EndedAt.After(c.started); i-- {
 			r := &list[i]
 			if slices.ContainsFunc(old, func(x failover.Recovery) bool { return x.Intent.ID == r.Intent.ID }) {
 				break
@@ -111,8 +111,8 @@ func (c *Counters) count(r *failover.Recovery) {
 		}
 	}
 	phase(detecting, r.Intent.LastWritable, r.Intent.At)
-	phase(promoting, r.Intent.At, r.Routed)
-	phase(completing, r.Routed, r.Ended)
+	phase(promoting, r.Intent.At, r.RoutedAt)
+	phase(completing, r.RoutedAt, r.EndedAt)
 }
 
 // hookRan counts a hook.

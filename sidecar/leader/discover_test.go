@@ -26,7 +26,7 @@ func TestTheNumberOfDiscoveredInstancesIsLimited(t *testing.T) {
 			}
 			f.discovery.discover(context.Background(), &c)
 		}
-		if n := len(f.raft.State().Clusters["main"].Known); n != maxInstances {
+		if n := len(f.raft.State().Clusters["main"].Instances); n != maxInstances {
 			t.Errorf("%d instances are known", n)
 		}
 	})
@@ -77,7 +77,7 @@ func TestWhoIsDiscovered(t *testing.T) {
 					f.observer.Targets = map[topology.Addr]monitor.Target{x: {Cluster: tc.of}}
 				}
 				f.discovery.discover(context.Background(), &c)
-				if got := slices.Contains(f.raft.State().Clusters["main"].Known, x); got != tc.discovers {
+				if got := slices.Contains(f.raft.State().Clusters["main"].Instances, x); got != tc.discovers {
 					t.Errorf("discovered: %t", got)
 				}
 			})

@@ -61,7 +61,7 @@ func (s *discovery) foreignFound() []topology.Addr {
 // known, and only for instances with one source. It ignores instances of other clusters, and other
 // names of instances that can be read.
 func (s *discovery) discover(ctx context.Context, c *failover.Case) (some, recorded bool) {
-	known := s.Ports.Consensus.State().Clusters[s.cluster].Known
+	known := s.Ports.Consensus.State().Clusters[s.cluster].Instances
 	var found, foreign, notAllowed []topology.Addr
 	add := func(a topology.Addr) {
 		of := s.Observer.ClusterOf(a)

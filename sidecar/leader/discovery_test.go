@@ -54,7 +54,7 @@ func TestAServerThatIsNotAllowedIsNotDiscovered(t *testing.T) {
 		*replicas = append(*replicas, "10.0.4.7:3306", "10.0.5.7:3306")
 		f.discovery.discover(context.Background(), &c)
 		f.discovery.discover(context.Background(), &c)
-		known := f.raft.State().Clusters["main"].Known
+		known := f.raft.State().Clusters["main"].Instances
 		if !slices.Contains(known, "10.0.4.7:3306") || slices.Contains(known, "10.0.5.7:3306") {
 			t.Errorf("known are %v", known)
 		}

@@ -46,7 +46,7 @@ func TestTheLeaderRecordsTheEndOfAPauseAndOfADowntime(t *testing.T) {
 		s.lead(1)
 		fake.AdvanceTime(10 * time.Second)
 		until := time.Now().Add(time.Hour)
-		s.raft.MustApply(t, ledger.Command{DisableRecovery: &ledger.DisableRecovery{Cluster: "main",
+		s.raft.MustApply(t, ledger.Command{Pause: &ledger.Pause{Cluster: "main",
 			Paused: failover.Paused{By: "ann", Until: until}}})
 		s.raft.MustApply(t, ledger.Command{SetDowntime: &ledger.SetDowntime{Cluster: "main",
 			Downtime: failover.Downtime{Instance: fake.B, Until: until.Add(time.Minute)}}})
@@ -66,11 +66,11 @@ func TestATakeoverIsAnEventWithItsAuthor(t *testing.T) {
 		s := newObservingStage(t)
 		ctl, _ := s.lead(1)
 		fake.AdvanceTime(10 * time.Second)
-		if _, err := ctl.Takeover(t.Context(), api.TakeoverRequest{By: "ann"}); err != nil {
+		if _, err := ctl.Manage(t.Context(), api.ManageRequest{By: "ann"}); err != nil {
 			t.Fatal(err)
 		}
-		s.want("events", s.events(event.Observed, event.TakenOver),
-			"observed  Remora observes main. It changes nothing there until `remora takeover main`.",
-			"taken_over ann Remora controls main now. The primary is "+string(fake.A)+".")
+		s.want("events", s.events(event.Observed, event.Managed),
+			"observed  Remora observes main. It changes nothing there until `remora manage main`.",
+			"managed ann Remora controls main now. The primary is "+string(fake.A)+".")
 	})
 }

@@ -60,7 +60,7 @@ func (e *executor) perform(ctx context.Context, step failover.Step) error {
 	if e.observes() {
 		return fmt.Errorf("%s: Remora only observes cluster %s, so nothing was changed", step, e.cluster)
 	}
-	if act := e.leaderActs[step.Do]; act != nil {
+	if act := e.leaderActs[step.Act]; act != nil {
 		return act(ctx, step)
 	}
 	return e.Ports.Servers[e.cluster].Do(ctx, step)

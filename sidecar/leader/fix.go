@@ -19,7 +19,7 @@ const fixTimeout = 3 * time.Second
 func (t *Term) ApplyFix(ctx context.Context, fix diagnostics.Fix, facts *doctor.Facts) error {
 	for name, d := range t.Controllers {
 		if (fix.Proxy != "" || fix.Cluster == name) && d.observes() {
-			return fmt.Errorf("not sent: Remora only observes cluster %s; `remora takeover %s` ends that", name, name)
+			return fmt.Errorf("not sent: Remora only observes cluster %s; `remora manage %s` ends that", name, name)
 		}
 	}
 	ctx, stop := t.untilTermEnds(ctx)
@@ -38,7 +38,7 @@ func (t *Term) ApplyFix(ctx context.Context, fix diagnostics.Fix, facts *doctor.
 	}
 	// A fix runs as a repair. So it does not run together with another repair of the server, and a
 	// recovery cancels it.
-	ctx, m, err := d.repairs.beginExclusive(ctx, failover.Step{Do: "apply_fix", Target: fix.Server})
+	ctx, m, err := d.repairs.beginExclusive(ctx, failover.Step{Act: "apply_fix", Target: fix.Server})
 	if err != nil {
 		return fmt.Errorf("not sent: %w", err)
 	}

@@ -113,7 +113,7 @@ func (n *node) Heartbeat(ctx context.Context, h peer.Heartbeat) (peer.HeartbeatR
 // silentColleague is a sidecar without a proxy.
 type silentColleague struct{ NodeClient }
 
-func (silentColleague) KeptSessions(context.Context) ([]diagnostics.KeptSessions, error) {
+func (silentColleague) PinnedSessions(context.Context) ([]diagnostics.PinnedSessions, error) {
 	return nil, nil
 }
 

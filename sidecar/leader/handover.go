@@ -214,7 +214,7 @@ func (t *Term) requiredTime(self *fitness) time.Duration {
 	}
 	fresh := time.Duration(0)
 	for _, c := range t.Config.Clusters {
-		fresh = max(fresh, c.Policy.Detection.Fresh.D())
+		fresh = max(fresh, c.Policy.Detection.MaxAge.D())
 	}
 	enough := max(worseFor, fresh+worseFor/2)
 	return max(enough, min(maxWorseFor, enough*time.Duration(t.activity.loadFactor())))
@@ -286,12 +286,12 @@ func (t *Term) TransferTo(ctx context.Context, to, why string) error {
 func (t *Term) ChooseLeader(r api.LeaderRequest) (string, error) {
 	for name, cl := range t.Ports.Consensus.State().Clusters {
 		if cl.Intent != nil {
-			return "", &api.RefusedError{Sentence: fmt.Sprintf("the leadership stays with %s: %s %s of cluster %s is under "+
+			return "", &api.RefusedError{Message: fmt.Sprintf("the leadership stays with %s: %s %s of cluster %s is under "+
 				"way; try again when it has ended", t.Config.Node, cl.Intent.Kind, cl.Intent.ID, name)}
 		}
 	}
 	if under := t.rejoinUnderWay(); under != "" {
-		return "", &api.RefusedError{Sentence: fmt.Sprintf("the leadership stays with %s: %s, which would be interrupted; "+
+		return "", &api.RefusedError{Message: fmt.Sprintf("the leadership stays with %s: %s, which would be interrupted; "+
 			"try again when it has ended (`remora status`)", t.Config.Node, under)}
 	}
 	self, others := t.fitnesses()
@@ -310,11 +310,11 @@ func (t *Term) ChooseLeader(r api.LeaderRequest) (string, error) {
 		case words == "":
 			return o.node, nil
 		case r.To != "":
-			return "", &api.RefusedError{Sentence: fmt.Sprintf("the leadership stays with %s: %s would be a worse leader: "+
+			return "", &api.RefusedError{Message: fmt.Sprintf("the leadership stays with %s: %s would be a worse leader: "+
 				"%s; correct that, or name another node", t.Config.Node, o.node, words)}
 		}
 		against = append(against, o.node+": "+words)
 	}
-	return "", &api.RefusedError{Sentence: fmt.Sprintf("the leadership stays with %s: no other healthy node reports "+
+	return "", &api.RefusedError{Message: fmt.Sprintf("the leadership stays with %s: no other healthy node reports "+
 		"(%s); `remora status` shows them", t.Config.Node, strings.Join(against, "; "))}
 }

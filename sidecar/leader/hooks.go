@@ -115,7 +115,7 @@ func (h *hookRunner) runHook(ctx context.Context, c *failover.Case, p policy.Hoo
 func isRepeated(c *failover.Case, in *failover.Intent) bool {
 	last := c.Stopped
 	return in.By == "" && last != nil && last.Intent.From == in.From &&
-		c.Snapshot.Taken.Sub(last.Ended).Abs() < c.Policy.Hooks.Retry.D()+detectAgain
+		c.Snapshot.TakenAt.Sub(last.EndedAt).Abs() < c.Policy.Hooks.Retry.D()+detectAgain
 }
 
 // dueHooks returns which hooks must run after a recovery with this outcome; empty if there are

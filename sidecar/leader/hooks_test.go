@@ -39,7 +39,7 @@ func TestAHookThatFailsStopsAFailoverUntilItIsTriedAgain(t *testing.T) {
 		if s.main().Intent != nil || s.main().Route.Writer != fake.A {
 			t.Error("an intent was begun")
 		}
-		if said := d.LastVerdict().Decision.Sentence; !strings.Contains(said,
+		if said := d.LastVerdict().Decision.Message; !strings.Contains(said,
 			`hook before_failover 1 failed on n1: it ended with exit code 3; it said "before a said no"`) {
 			t.Errorf("the cluster's sentence is %s", said)
 		}
@@ -54,7 +54,7 @@ func TestAHookThatFailsStopsAFailoverUntilItIsTriedAgain(t *testing.T) {
 		fake.AdvanceTime(15 * time.Second)
 		last := s.main().Last()
 		if last == nil || last.Outcome != failover.Succeeded || s.main().Route.Writer != fake.B {
-			t.Fatalf("no failover when the hook agrees: %s", d.LastVerdict().Decision.Sentence)
+			t.Fatalf("no failover when the hook agrees: %s", d.LastVerdict().Decision.Message)
 		}
 		s.want("history", s.history()[len(s.history())-1:],
 			last.Intent.ID+" succeeded, before_failover 1: 0 ok, after_failover 1: 0 ok")
@@ -109,7 +109,7 @@ func TestNoHookOfAFailoverStartsAfterAPause(t *testing.T) {
 		s.lead(1)
 		s.set(fake.A, true)
 		fake.AdvanceTime(time.Second)
-		s.raft.MustApply(t, ledger.Command{DisableRecovery: &ledger.DisableRecovery{Cluster: "main",
+		s.raft.MustApply(t, ledger.Command{Pause: &ledger.Pause{Cluster: "main",
 			Paused: failover.Paused{By: "ann", Reason: "new switch", At: time.Now()}}})
 		fake.AdvanceTime(time.Minute)
 		s.want("hooks", s.lines(), "slow")

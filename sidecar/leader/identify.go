@@ -64,7 +64,7 @@ func (s *discovery) identify(ctx context.Context, c *failover.Case) {
 // already. A server with several names keeps the address under which it was recorded first.
 func noteServer(cl *ledger.Cluster, i *topology.Instance) (x ledger.Server, changed bool) {
 	addrs := append([]topology.Addr{i.Addr}, i.Names...)
-	addrs = slices.DeleteFunc(addrs, func(a topology.Addr) bool { return !slices.Contains(cl.Known, a) })
+	addrs = slices.DeleteFunc(addrs, func(a topology.Addr) bool { return !slices.Contains(cl.Instances, a) })
 	if len(addrs) == 0 {
 		return x, false
 	}

@@ -34,7 +34,7 @@ func TestTheLeaderRecordsIdentities(t *testing.T) {
 // recorded identity must change, so that Remora recognizes it by the new data.
 func TestNewDataChangeTheRecordedIdentity(t *testing.T) {
 	old := topology.Identity{ServerID: 2, Machine: "m", History: gtid.MustParse("0-2-900")}
-	cl := &ledger.Cluster{Known: []topology.Addr{fake.B}, Servers: []ledger.Server{{Addr: fake.B, Identity: old}}}
+	cl := &ledger.Cluster{Instances: []topology.Addr{fake.B}, Servers: []ledger.Server{{Addr: fake.B, Identity: old}}}
 	for executed, want := range map[string]bool{"0-2-950": false, "0-1-800": true} {
 		st := &topology.State{ServerID: 2, Machine: "m", Flavor: "mariadb", GTIDStrict: true,
 			Executed: gtid.MustParse(executed)}

@@ -42,7 +42,7 @@ func (f *refresher) idleStateOf(c *failover.Case, v *failover.Verdict, may bool)
 	}
 	state := idleState{isIdle: true, isHealthy: len(v.Findings) == 0 && len(v.Repairs) == 0 &&
 		len(c.RepairAttempts) == 0 &&
-		len(c.Rejoins) == 0, at: c.Snapshot.Taken}
+		len(c.Rejoins) == 0, at: c.Snapshot.TakenAt}
 	if state.isHealthy {
 		state.livenessKey = f.Evidence.LivenessKey(state.at, f.Ports.Clock().Boot)
 		for i := range c.Snapshot.Instances {
@@ -79,7 +79,7 @@ func (f *refresher) isUnchanged(now time.Time) bool {
 	if !f.idle.isHealthy || now.Sub(f.idle.at) > unchangedFor {
 		return false
 	}
-	fresh, addrs := f.Config.Clusters[f.cluster].Policy.Detection.Fresh.D(), f.Observer.Instances(f.cluster)
+	fresh, addrs := f.Config.Clusters[f.cluster].Policy.Detection.MaxAge.D(), f.Observer.Instances(f.cluster)
 	return f.Observer.CountAnswered(addrs, now, fresh)+f.Evidence.CountAnswered(f.Config.Node, addrs, now,
 		fresh) >= f.idle.freshViews &&
 		f.Evidence.LivenessKey(now, f.Ports.Clock().Boot) == f.idle.livenessKey

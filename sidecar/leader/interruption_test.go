@@ -58,8 +58,8 @@ func TestARecoveryRecordsWhenProxiesHeldWritesAndOpened(t *testing.T) {
 		}
 		w := r.Interruption()
 		if w == nil || w.AtMost || w.AtLeast || r.WritesHeldAt.Sub(r.Intent.At) < 100*time.Millisecond ||
-			r.WritesOpenedAt.Sub(r.Routed) < 100*time.Millisecond {
-			t.Errorf("started %s, held %s, routed %s, opened %s: %+v", r.Intent.At, r.WritesHeldAt, r.Routed,
+			r.WritesOpenedAt.Sub(r.RoutedAt) < 100*time.Millisecond {
+			t.Errorf("started %s, held %s, routed %s, opened %s: %+v", r.Intent.At, r.WritesHeldAt, r.RoutedAt,
 				r.WritesOpenedAt, w)
 		}
 	})

@@ -35,7 +35,7 @@ func TestALostLedgerBeginsAboveWhatWasAcknowledged(t *testing.T) {
 	c := d.refresher.caseOf(nil)
 	for i := range c.Snapshot.Instances {
 		inst := &c.Snapshot.Instances[i]
-		inst.Reach, inst.State, inst.ReadAt = topology.Up, &topology.State{}, c.Snapshot.Taken
+		inst.Reach, inst.State, inst.ReadAt = topology.Up, &topology.State{}, c.Snapshot.TakenAt
 	}
 	d.route(t.Context(), &c, nil) // starts the wait for settleReaders
 	d.readersAt = time.Now().Add(-settleReaders)
@@ -55,7 +55,7 @@ func TestANewLedgerGetsNoRouteBeforeAllNodesHaveRegistered(t *testing.T) {
 	c := d.refresher.caseOf(nil)
 	for i := range c.Snapshot.Instances {
 		inst := &c.Snapshot.Instances[i]
-		inst.Reach, inst.State, inst.ReadAt = topology.Up, &topology.State{}, c.Snapshot.Taken
+		inst.Reach, inst.State, inst.ReadAt = topology.Up, &topology.State{}, c.Snapshot.TakenAt
 		if inst.Addr != fake.A {
 			inst.State = &topology.State{ReadOnly: true, Sources: []topology.Source{{Addr: fake.A, IO: "yes", SQL: "yes"}}}
 		}

@@ -20,9 +20,9 @@ func TestCyclesOfAHealthyClusterAreSkipped(t *testing.T) {
 		f := newFixture()
 		f.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.A}}})
 		d := f.newTerm(1).Controllers["main"]
-		e, fresh := d.Evidence, d.Config.Clusters["main"].Policy.Detection.Fresh.D()
+		e, fresh := d.Evidence, d.Config.Clusters["main"].Policy.Detection.MaxAge.D()
 		beat := func(seq uint64, views ...topology.View) {
-			h := peer.Heartbeat{Node: "n2", Seq: seq, Started: time.Unix(1, 0), Shares: "x"}
+			h := peer.Heartbeat{Node: "n2", Seq: seq, Started: time.Unix(1, 0), ProbeGroup: "x"}
 			for _, v := range views {
 				h.Views = append(h.Views, peer.Age(v, time.Now()))
 			}
@@ -42,7 +42,7 @@ func TestCyclesOfAHealthyClusterAreSkipped(t *testing.T) {
 			t.Error("a cycle is skipped although there is a finding")
 		}
 		looked()
-		e.Add(peer.Heartbeat{Node: "n3", Seq: 1, Started: time.Unix(1, 0), Shares: "x"}, time.Now())
+		e.Add(peer.Heartbeat{Node: "n3", Seq: 1, Started: time.Unix(1, 0), ProbeGroup: "x"}, time.Now())
 		<-time.After(heartbeat.LivenessInterval)
 		if d.refresher.isUnchanged(time.Now()) {
 			t.Error("a cycle is skipped although another sidecar reports")
@@ -75,11 +75,11 @@ func TestAClusterThatWaitsForAReadingIsNotIdle(t *testing.T) {
 		read.State.Sources, read.State.ReadOnly = nil, false
 		aged := peer.Age(read, time.Now())
 		aged.StateAge = topology.Duration(5 * time.Second)
-		d.Evidence.Add(peer.Heartbeat{Node: "n2", Seq: 1, Started: time.Unix(1, 0), Shares: "x",
+		d.Evidence.Add(peer.Heartbeat{Node: "n2", Seq: 1, Started: time.Unix(1, 0), ProbeGroup: "x",
 			Views: []peer.AgedView{aged}}, time.Now())
 		d.cycle(context.Background())
 		if d.refresher.idle.isIdle || !d.refresher.active.isSet {
-			t.Errorf("the cluster is idle for %s: %s", d.refresher.nextCycle(), d.LastVerdict().Decision.Sentence)
+			t.Errorf("the cluster is idle for %s: %s", d.refresher.nextCycle(), d.LastVerdict().Decision.Message)
 		}
 		d.background.Wait()
 	})

@@ -25,7 +25,7 @@ func TestAnUnansweredRequestIsRepeatedWithTheHeartbeat(t *testing.T) {
 		}{{"n2", nil}, {"n3", []topology.Addr{fake.A, fake.C}}, {"n3", nil}} {
 			f.seq++
 			reply, err := f.Heartbeat(context.Background(), peer.Heartbeat{Node: x.node, Seq: f.seq, Started: time.Unix(1, 0),
-				Shares: "all"})
+				ProbeGroup: "all"})
 			if err != nil || !slices.Equal(reply.ProbeNow, x.want) {
 				t.Errorf("%s is asked for %v, %v; want %v", x.node, reply.ProbeNow, err, x.want)
 			}
@@ -34,7 +34,7 @@ func TestAnUnansweredRequestIsRepeatedWithTheHeartbeat(t *testing.T) {
 		fake.AdvanceTime(askAgain)
 		f.seq++
 		if reply, err := f.Heartbeat(context.Background(), peer.Heartbeat{Node: "n3", Seq: f.seq, Started: time.Unix(1, 0),
-			Shares: "all"}); err != nil || len(reply.ProbeNow) > 0 {
+			ProbeGroup: "all"}); err != nil || len(reply.ProbeNow) > 0 {
 			t.Errorf("long after the question it is asked for %v, %v", reply.ProbeNow, err)
 		}
 	})

@@ -84,7 +84,7 @@ func (m *memory) noteWriter(s *topology.Snapshot) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.tries = slices.DeleteFunc(slices.Clone(m.tries), func(t failover.RepairAttempt) bool {
-		i := s.Instance(t.At)
+		i := s.Instance(t.Instance)
 		// Servers report their uptime in whole seconds.
 		return i.Fresh() && i.ReadAt.Add(-i.State.Uptime.D()).Add(-time.Second).After(t.Last)
 	})
@@ -137,7 +137,7 @@ func (m *memory) recordable(cluster string, found []failover.Finding) []ledger.F
 		f := &found[i]
 		if n := findNoticed(m.findings, activeFinding(f)); n != nil {
 			list = append(list, ledger.Finding{Cluster: cluster, Code: f.Code, Instance: f.Instance, TextKey: n.TextKey,
-				Priority: f.Priority, At: n.Since, Message: f.Sentence})
+				Priority: f.Priority, At: n.Since, Message: f.Message})
 		}
 	}
 	return list
@@ -147,7 +147,7 @@ func (m *memory) recordable(cluster string, found []failover.Finding) []ledger.F
 func activeFinding(f *failover.Finding) failover.ActiveFinding {
 	n := failover.ActiveFinding{Code: f.Code, Instance: f.Instance}
 	if f.Instance == "" {
-		n.TextKey = phrase.WithoutDurations(f.Sentence)
+		n.TextKey = phrase.WithoutDurations(f.Message)
 	}
 	return n
 }
@@ -168,7 +168,7 @@ func (m *memory) countAttempt(res failover.StepResult, err error, policy policy.
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	step := res.Step
-	t := failover.RepairAttempt{Step: step.String(), At: step.Target, First: res.Started}
+	t := failover.RepairAttempt{Step: step.String(), Instance: step.Target, First: res.Started}
 	var kept []failover.RepairAttempt
 	for _, old := range m.tries {
 		switch {
@@ -182,10 +182,10 @@ func (m *memory) countAttempt(res failover.StepResult, err error, policy policy.
 	}
 	t.Count++
 	// The pause before the next attempt starts at the end of this one.
-	t.Last, t.Error, t.Solution, t.Why = res.Started.Add(res.Took.D()), res.Error, "", ""
+	t.Last, t.Error, t.Solution, t.Reason = res.Started.Add(res.Took.D()), res.Error, "", ""
 	var final *failover.FinalError
 	if errors.As(err, &final) {
-		t.Solution, t.Why = final.Solution, step.Why
+		t.Solution, t.Reason = final.Solution, step.Reason
 	}
 	m.tries = append(kept, t)
 	return t.Count
@@ -195,7 +195,7 @@ func (m *memory) countAttempt(res failover.StepResult, err error, policy policy.
 func (m *memory) noteAttempt(res failover.StepResult) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	t := failover.RepairAttempt{Step: res.Step.String(), At: res.Step.Target, First: res.Started}
+	t := failover.RepairAttempt{Step: res.Step.String(), Instance: res.Step.Target, First: res.Started}
 	kept := make([]failover.RepairAttempt, 0, len(m.attempts)+1)
 	for _, old := range m.attempts {
 		if old.Step == t.Step {

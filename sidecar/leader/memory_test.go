@@ -80,7 +80,7 @@ func TestAPrimaryIsOpenedOnceAfterARestart(t *testing.T) {
 		fake.AdvanceTime(time.Minute)
 		s.want("acts", s.done(), "set writable a:3306")
 		if f := d.LastVerdict().Findings; !slices.ContainsFunc(f, func(f failover.Finding) bool {
-			return f.Code == "NoWriteableMaster" && strings.Contains(f.Sentence, "it accepted writes after its restart")
+			return f.Code == "NoWriteableMaster" && strings.Contains(f.Message, "it accepted writes after its restart")
 		}) {
 			t.Errorf("found %v", f)
 		}
@@ -92,7 +92,7 @@ func TestMemoryOfRepairs(t *testing.T) {
 	noon := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	policy := policy.Default().Repair
 	try := func(target topology.Addr, after time.Duration, err string) int {
-		step := failover.Step{Do: failover.StartReplica, Target: target}
+		step := failover.Step{Act: failover.StartReplica, Target: target}
 		return m.countAttempt(failover.StepResult{Step: step, Started: noon.Add(after), Took: topology.Duration(time.Second),
 			Error: err}, nil, policy)
 	}
@@ -104,7 +104,7 @@ func TestMemoryOfRepairs(t *testing.T) {
 	if n := try("c:3306", time.Minute, ""); n != 1 {
 		t.Errorf("the first at another is number %d", n)
 	}
-	want := failover.RepairAttempt{Step: "start replica b:3306", At: "b:3306", Count: 2, First: noon,
+	want := failover.RepairAttempt{Step: "start replica b:3306", Instance: "b:3306", Count: 2, First: noon,
 		Last: noon.Add(time.Minute + time.Second)}
 	if m.tries[0] != want {
 		t.Errorf("remembered as %+v", m.tries[0])

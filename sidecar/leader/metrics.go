@@ -74,7 +74,7 @@ func (ctl *Controller) sendMetrics(send metric.Send) {
 		send(clusterWrites, metric.Bool(p == v.Writes.Possible), ctl.cluster, string(p))
 	}
 	send(clusterState, 1, ctl.cluster, string(v.State))
-	send(clusterPaused, metric.Bool(c.Paused.Lasts(c.Snapshot.Taken)), ctl.cluster)
+	send(clusterPaused, metric.Bool(c.Paused.Lasts(c.Snapshot.TakenAt)), ctl.cluster)
 	send(clusterObserved, metric.Bool(c.Observed), ctl.cluster)
 	if len(v.Blockers) > 0 {
 		send(failoverBlocked, 1, ctl.cluster, v.Blockers[0].Rule)
@@ -126,7 +126,7 @@ func sendRecoveries(send metric.Send, cluster string, history []failover.Recover
 	for n := range history {
 		r := &history[n]
 		if r.Outcome != failover.Aborted || r.Intent.Kind == failover.KindOutage {
-			last[r.Intent.Kind] = r.Ended
+			last[r.Intent.Kind] = r.EndedAt
 		}
 		if r.Acknowledged == nil {
 			lost += r.LostCount

@@ -27,19 +27,19 @@ func (t *Term) DescribeNode(n *config.Node) (api.NodeStatus, map[string]topology
 	left := topology.Duration(max(0, t.Evidence.Leases.Left(n.Name, t.Ports.Clock().Boot)-t.Config.Lease.FenceTime.D()).
 		Round(time.Millisecond))
 	ns.HeartbeatAge, ns.Lease, ns.Leased = &heard, &left, left > 0
-	ns.Trouble, ns.Notices, ns.Shares, ns.Version = said.Trouble, said.Notices, said.Shares, said.Version
+	ns.Problems, ns.Notices, ns.Sharded, ns.Version = said.Trouble, said.Notices, said.Shares, said.Version
 	return ns, said.Proxies
 }
 
 // describeFleet returns the overview of the fleet without its clusters. It contains no values that
 // change all the time.
 func (t *Term) describeFleet() api.Fleet {
-	f := api.Fleet{Node: t.Config.Node, Leader: t.Config.Node, Term: t.number, Taken: time.Now()}
+	f := api.Fleet{Node: t.Config.Node, Leader: t.Config.Node, Term: t.number, TakenAt: time.Now()}
 	for i := range t.Config.Nodes {
 		n, proxies := t.DescribeNode(&t.Config.Nodes[i])
 		n.HeartbeatAge, n.Lease = nil, nil
 		for _, p := range proxies {
-			if n.Proxy = p.Version; n.Proxy != "" {
+			if n.ProxyVersion = p.Version; n.ProxyVersion != "" {
 				break
 			}
 		}

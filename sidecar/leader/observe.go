@@ -34,15 +34,15 @@ func (ctl *Controller) follow(ctx context.Context, c *failover.Case) bool {
 	return true
 }
 
-// Takeover ends the observe mode, or only says what that would change.
-func (ctl *Controller) Takeover(ctx context.Context, r api.TakeoverRequest) (reply api.TakeoverReply, err error) {
+// Manage ends the observe mode, or only says what that would change.
+func (ctl *Controller) Manage(ctx context.Context, r api.ManageRequest) (reply api.ManageReply, err error) {
 	ctl.awaitReaders(ctx)
 	if !ctl.turn.take(ctx) {
 		return reply, fmt.Errorf("taking over %s: %w", ctl.cluster, ctx.Err())
 	}
 	defer ctl.turn.end()
 	c, unread := ctl.readAll(ctx, nil)
-	reply.Takeover = failover.PlanTakeover(&c)
+	reply.ManagePlan = failover.PlanManage(&c)
 	if unread != "" {
 		reply.Refusals = append(reply.Refusals, notRead(unread))
 	}
@@ -51,12 +51,12 @@ func (ctl *Controller) Takeover(ctx context.Context, r api.TakeoverRequest) (rep
 		return reply, nil
 	case len(reply.Refusals) > 0:
 		return reply, &api.RefusedError{Refusals: reply.Refusals,
-			Sentence: fmt.Sprintf("%s is not taken over: %s", ctl.cluster, reply.Refusals[0])}
+			Message: fmt.Sprintf("%s is not taken over: %s", ctl.cluster, reply.Refusals[0])}
 	}
-	res, err := ctl.Proposer.Commit(ctx, ledger.Command{By: r.By, Takeover: &ledger.Takeover{Cluster: ctl.cluster,
+	res, err := ctl.Proposer.Commit(ctx, ledger.Command{By: r.By, Manage: &ledger.Manage{Cluster: ctl.cluster,
 		Expect: c.Snapshot.Route.Epoch}})
 	if res.Refused != "" {
-		return reply, &api.RefusedError{Sentence: res.Refused}
+		return reply, &api.RefusedError{Message: res.Refused}
 	}
 	if err != nil {
 		return reply, fmt.Errorf("taking over %s: %w", ctl.cluster, err)

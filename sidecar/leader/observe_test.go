@@ -75,11 +75,11 @@ func TestATakeoverIsRefusedOnceAndThenRemoraRepairs(t *testing.T) {
 		s.mu.Unlock()
 		fake.AdvanceTime(5 * time.Second)
 		s.want("steps before the takeover", s.done())
-		reply, err := ctl.Takeover(t.Context(), api.TakeoverRequest{DryRun: true})
+		reply, err := ctl.Manage(t.Context(), api.ManageRequest{DryRun: true})
 		if err != nil || len(reply.Refusals) > 0 || len(reply.Changes) == 0 || !s.main().Observed {
 			t.Fatalf("dry run: %+v, %v", reply, err)
 		}
-		if _, err := ctl.Takeover(t.Context(), api.TakeoverRequest{By: "ann"}); err != nil || s.main().Observed {
+		if _, err := ctl.Manage(t.Context(), api.ManageRequest{By: "ann"}); err != nil || s.main().Observed {
 			t.Fatal(err)
 		}
 		fake.AdvanceTime(5 * time.Second)
@@ -87,7 +87,7 @@ func TestATakeoverIsRefusedOnceAndThenRemoraRepairs(t *testing.T) {
 			t.Error("nothing was repaired after the takeover")
 		}
 		var refused *api.RefusedError
-		if _, err := ctl.Takeover(t.Context(), api.TakeoverRequest{By: "ann"}); !errors.As(err, &refused) {
+		if _, err := ctl.Manage(t.Context(), api.ManageRequest{By: "ann"}); !errors.As(err, &refused) {
 			t.Errorf("a second takeover: %v", err)
 		}
 	})
@@ -103,7 +103,7 @@ func TestAClusterThatWasTakenOverIsNotObservedAgainWithANewLedger(t *testing.T) 
 			t.Fatal(err)
 		}
 		fake.AdvanceTime(10 * time.Second)
-		if c := s.main(); c.Observed || len(c.Known) == 0 {
+		if c := s.main(); c.Observed || len(c.Instances) == 0 {
 			t.Errorf("the ledger has %+v", c)
 		}
 	})

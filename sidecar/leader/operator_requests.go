@@ -38,12 +38,12 @@ func (ctl *Controller) Recover(ctx context.Context, r api.RecoveryRequest) (repl
 	}
 	if v.Decision.Intent == nil {
 		return reply, &api.RefusedError{
-			Sentence: v.Decision.Sentence, Refusals: v.Decision.Refusals, Checks: v.Decision.Checks,
+			Message: v.Decision.Message, Refusals: v.Decision.Refusals, Checks: v.Decision.Checks,
 		}
 	}
 	if unread != "" {
 		why := notRead(unread)
-		return reply, &api.RefusedError{Sentence: fmt.Sprintf("%s of %s: %s", r.Kind, ctl.cluster, why),
+		return reply, &api.RefusedError{Message: fmt.Sprintf("%s of %s: %s", r.Kind, ctl.cluster, why),
 			Refusals: []failover.Refusal{why}, Checks: v.Decision.Checks}
 	}
 	if transfer := ctl.handoverReason(); transfer != "" {
@@ -57,7 +57,7 @@ func (ctl *Controller) Recover(ctx context.Context, r api.RecoveryRequest) (repl
 	if err != nil {
 		var refused *ledger.RefusedError
 		if errors.As(err, &refused) {
-			return reply, &api.RefusedError{Sentence: err.Error()}
+			return reply, &api.RefusedError{Message: err.Error()}
 		}
 		return reply, err
 	}

@@ -39,7 +39,7 @@ func (o *outages) note(ctx context.Context, c *failover.Case, v *failover.Verdic
 // record commits an outage. If the last one ended shortly before, both become one entry. Otherwise
 // a server that crashes again and again would remove older recoveries from the history.
 func (o *outages) record(ctx context.Context, c *failover.Case, cmd *ledger.Decline) {
-	if last := o.lastOf(&cmd.Intent); last != nil && cmd.Intent.At.Sub(last.Ended) < detectAgain {
+	if last := o.lastOf(&cmd.Intent); last != nil && cmd.Intent.At.Sub(last.EndedAt) < detectAgain {
 		cmd.Replaces, cmd.Intent.At, cmd.Intent.LastWritable = last.Intent.ID, last.Intent.At, last.Intent.LastWritable
 	}
 	cmd.Intent.ID = c.NextID
@@ -75,7 +75,7 @@ func (o *outages) noteSuppressed(ctx context.Context, c *failover.Case, v *failo
 	}
 	cmd := &ledger.Decline{Intent: *in, Error: why}
 	cmd.Intent.ID = c.NextID
-	if last := o.lastOf(in); last != nil && in.At.Sub(last.Ended) < detectAgain {
+	if last := o.lastOf(in); last != nil && in.At.Sub(last.EndedAt) < detectAgain {
 		cmd.Replaces = last.Intent.ID // the same outage under another leader, or a server that crashes again and again
 	}
 	_, err := o.Proposer.Commit(ctx, ledger.Command{Decline: cmd})

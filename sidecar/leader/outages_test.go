@@ -68,7 +68,7 @@ func TestAPrimaryThatCrashesAgainAndAgainIsOneOutage(t *testing.T) {
 			fake.AdvanceTime(10 * time.Second)
 		}
 		if list := s.main().Recoveries; len(list) != 1 || list[0].Intent.At.Sub(began) > 2*time.Second ||
-			list[0].Ended.Sub(began) < 80*time.Second {
+			list[0].EndedAt.Sub(began) < 80*time.Second {
 			t.Errorf("the history is %+v", list)
 		}
 	})
@@ -89,7 +89,7 @@ func TestAnOutageWithAFailoverIsNotRecordedTwice(t *testing.T) {
 func (s *stage) pause(t *testing.T, until time.Time) {
 	t.Helper()
 	res, err := s.raft.Apply(t.Context(), ledger.Command{ID: "pause " + until.String(), At: time.Now(),
-		DisableRecovery: &ledger.DisableRecovery{Paused: failover.Paused{By: "ann", Reason: "disks", Until: until}}})
+		Pause: &ledger.Pause{Paused: failover.Paused{By: "ann", Reason: "disks", Until: until}}})
 	if err != nil || res.Refused != "" {
 		t.Fatal(res, err)
 	}

@@ -86,7 +86,7 @@ type ProxyExaminer interface {
 	// LoginRefused returns why ProxySQL refuses a new session. The result is empty if ProxySQL
 	// accepts it or does not answer.
 	LoginRefused(ctx context.Context) string
-	KeptSessions(ctx context.Context) ([]diagnostics.KeptSessions, error)
+	PinnedSessions(ctx context.Context) ([]diagnostics.PinnedSessions, error)
 	ApplyFix(ctx context.Context, fix diagnostics.Fix) error
 }
 
@@ -94,8 +94,8 @@ type ProxyExaminer interface {
 type NodeClient interface {
 	// ExamineNode returns what the sidecar knows about itself, its host and its proxy.
 	ExamineNode(ctx context.Context) (doctor.Node, error)
-	// KeptSessions returns the sessions of its proxy that cannot change servers.
-	KeptSessions(ctx context.Context) ([]diagnostics.KeptSessions, error)
+	// PinnedSessions returns the sessions of its proxy that cannot change servers.
+	PinnedSessions(ctx context.Context) ([]diagnostics.PinnedSessions, error)
 	// PrepareProxy lets the sessions of its proxy change servers, because a switchover will begin
 	// soon.
 	PrepareProxy(ctx context.Context, r peer.PrepareRequest) error

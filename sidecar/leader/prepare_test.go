@@ -126,7 +126,7 @@ func TestWritesAreNotPausedDuringALongTransaction(t *testing.T) {
 					t.Errorf("it waited for %s", waited)
 				}
 				for _, step := range s.main().Recoveries[0].Steps {
-					if step.Step.Do == failover.SetReadOnly && step.Started.Before(primary.quiet) {
+					if step.Step.Act == failover.SetReadOnly && step.Started.Before(primary.quiet) {
 						t.Errorf("writes were stopped %s too early", primary.quiet.Sub(step.Started))
 					}
 				}

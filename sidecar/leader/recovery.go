@@ -58,7 +58,7 @@ func (r *recovery) advance(ctx context.Context, c *failover.Case) bool {
 	waiting := false
 	for _, step := range stages[0] {
 		switch {
-		case step.Do.Info().Executor == failover.ByProxies:
+		case step.Act.Info().Executor == failover.ByProxies:
 			waiting = true
 			r.startProxyWait(step)
 		case step.Optional:
@@ -85,8 +85,8 @@ func (r *recovery) advance(ctx context.Context, c *failover.Case) bool {
 // reopensOldPrimary says whether a stage makes the old primary writable again.
 func reopensOldPrimary(stage failover.Stage) bool {
 	return slices.ContainsFunc(stage, func(s failover.Step) bool {
-		return s.Do == failover.SetWritable ||
-			s.Do == failover.RollBack
+		return s.Act == failover.SetWritable ||
+			s.Act == failover.RollBack
 	})
 }
 
@@ -96,7 +96,7 @@ func (r *recovery) runStage(ctx context.Context, c *failover.Case, steps []failo
 	var running sync.WaitGroup
 	for i, step := range steps {
 		running.Go(func() {
-			if step.Do.Info().Executor == failover.ByLedger {
+			if step.Act.Info().Executor == failover.ByLedger {
 				results[i] = r.commitStep(ctx, c, step)
 			} else {
 				results[i] = r.act(ctx, step, alsoToRead(c.Intent, step)...)
@@ -116,7 +116,7 @@ func (r *recovery) runStage(ctx context.Context, c *failover.Case, steps []failo
 // their GTID sets. When the old primary of a switchover is read-only, the target usually has all
 // its transactions already. Then the switchover does not have to wait.
 func alsoToRead(in *failover.Intent, step failover.Step) []topology.Addr {
-	if step.Do == failover.SetReadOnly && in.Kind == failover.KindSwitchover && step.Target == in.From {
+	if step.Act == failover.SetReadOnly && in.Kind == failover.KindSwitchover && step.Target == in.From {
 		return []topology.Addr{in.To}
 	}
 	return nil
@@ -140,10 +140,10 @@ func (r *recovery) act(ctx context.Context, step failover.Step, also ...topology
 // commitStep commits a step of the plan that changes the ledger.
 func (r *recovery) commitStep(ctx context.Context, c *failover.Case, step failover.Step) failover.StepResult {
 	res := failover.StepResult{Step: step, Started: time.Now(), Node: r.Config.Node}
-	switch step.Do {
+	switch step.Act {
 	case failover.Conclude:
 		r.endOptionalSteps(ctx)
-	case failover.Pause:
+	case failover.HoldWrites:
 		r.preparer.awaitShortTransactions(ctx, c.Intent)
 	}
 	steps := r.takeSteps()
@@ -158,18 +158,18 @@ func (r *recovery) commitStep(ctx context.Context, c *failover.Case, step failov
 		return res
 	}
 	r.Log.Info("step committed", "cluster", r.cluster, "step", step.String(), "epoch", out.Epoch, "took", res.Took,
-		"why", step.Why)
+		"why", step.Reason)
 	return res
 }
 
 // commandOf returns the ledger command for a step; an empty command for steps that change servers.
 func (r *recovery) commandOf(c *failover.Case, step failover.Step, steps []failover.StepResult) (cmd ledger.Command) {
 	id := c.Intent.ID
-	switch step.Do {
+	switch step.Act {
 	case failover.Retarget:
 		cmd.Retarget = &ledger.Retarget{Cluster: r.cluster, IntentID: id, To: step.Target}
-	case failover.Pause:
-		cmd.Pause = &ledger.Pause{Cluster: r.cluster, IntentID: id}
+	case failover.HoldWrites:
+		cmd.HoldWrites = &ledger.HoldWrites{Cluster: r.cluster, IntentID: id}
 	case failover.CommitRoute:
 		cmd.CommitRoute = &ledger.CommitRoute{
 			Cluster: r.cluster, IntentID: id, Writer: step.Target, Readers: failover.RouteTo(c, step.Target).Readers,
@@ -204,14 +204,14 @@ func (r *recovery) failureReason(step failover.Step) string {
 	if r.firstError != "" {
 		return r.firstError
 	}
-	return step.Why
+	return step.Reason
 }
 
 // abort ends a switchover at its first failure. Before the point of no return a rollback is
 // harmless, and clients wait meanwhile.
 func (r *recovery) abort(ctx context.Context, c *failover.Case) {
 	routed := c.Snapshot.Route.Writer == c.Intent.To
-	if c.Intent.Kind != failover.KindSwitchover || !c.Snapshot.Taken.Before(c.Intent.Deadline) || routed {
+	if c.Intent.Kind != failover.KindSwitchover || !c.Snapshot.TakenAt.Before(c.Intent.Deadline) || routed {
 		return
 	}
 	_, err := r.Proposer.Commit(ctx, ledger.Command{Abort: &ledger.Abort{Cluster: r.cluster, IntentID: c.Intent.ID,
@@ -230,7 +230,7 @@ func (r *recovery) startProxyWait(step failover.Step) {
 
 // endProxyWait adds the wait for the proxies to the steps when it is over.
 func (r *recovery) endProxyWait() {
-	if r.proxyWait.IsZero() || r.proxyWaitStep.Do == "" {
+	if r.proxyWait.IsZero() || r.proxyWaitStep.Act == "" {
 		return
 	}
 	r.record(failover.StepResult{
@@ -244,7 +244,7 @@ func (r *recovery) endProxyWait() {
 func (r *recovery) record(res failover.StepResult) {
 	r.mu.Lock()
 	last := len(r.steps) - 1
-	same := last >= 0 && r.steps[last].Step.Why == res.Step.Why && r.steps[last].Step.String() == res.Step.String()
+	same := last >= 0 && r.steps[last].Step.Reason == res.Step.Reason && r.steps[last].Step.String() == res.Step.String()
 	again := same && r.steps[last].Error != "" && !res.Step.OnlyWaits()
 	goesOn := same && res.Step.OnlyWaits() || again &&
 		phrase.WithoutDurations(r.steps[last].Error) == phrase.WithoutDurations(res.Error)
@@ -261,7 +261,7 @@ func (r *recovery) record(res failover.StepResult) {
 	if !res.Step.Optional {
 		r.memory.noteAttempt(res)
 	}
-	if res.Error != "" && res.Step.Do == failover.Promote {
+	if res.Error != "" && res.Step.Act == failover.Promote {
 		// The next plan can then choose another candidate.
 		r.memory.countAttempt(res, nil, r.Config.Clusters[r.cluster].Policy.Repair)
 	}
@@ -269,11 +269,11 @@ func (r *recovery) record(res failover.StepResult) {
 		return
 	}
 	if res.Error != "" {
-		r.Log.Warn("step failed", "cluster", r.cluster, "step", res.Step.String(), "why", res.Step.Why, "took", res.Took,
+		r.Log.Warn("step failed", "cluster", r.cluster, "step", res.Step.String(), "why", res.Step.Reason, "took", res.Took,
 			"error", res.Error)
 		return
 	}
-	r.Log.Info("step done", "cluster", r.cluster, "step", res.Step.String(), "took", res.Took, "why", res.Step.Why)
+	r.Log.Info("step done", "cluster", r.cluster, "step", res.Step.String(), "took", res.Took, "why", res.Step.Reason)
 }
 
 // newRecovery deletes the steps of the previous recovery.

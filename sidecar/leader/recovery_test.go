@@ -22,7 +22,7 @@ func TestARecoveryWaitsAMomentForOptionalSteps(t *testing.T) {
 			f := newFixture()
 			f.ports.Servers = map[string]Servers{"main": fake.SlowServers(took)}
 			d := f.newTerm(1).Controllers["main"]
-			d.recovery.start(context.Background(), failover.Step{Do: failover.Repoint, Target: fake.B, Source: fake.A,
+			d.recovery.start(context.Background(), failover.Step{Act: failover.Repoint, Target: fake.B, Source: fake.A,
 				Optional: true})
 			began := time.Now()
 			d.recovery.awaitOptionalSteps(context.Background())
@@ -64,7 +64,7 @@ func TestASwitchoverDoesNotWaitForACompleteTarget(t *testing.T) {
 		s := newStage(t, policy.Hooks{})
 		s.has = map[topology.Addr]string{fake.A: "0-1-101"} // b has not received the last transaction of a yet
 		s.also = func(step failover.Step) error {
-			if step.Do == failover.SetReadOnly {
+			if step.Act == failover.SetReadOnly {
 				s.has[fake.B] = "0-1-101"
 			}
 			return nil
@@ -83,7 +83,7 @@ func TestASwitchoverDoesNotWaitForACompleteTarget(t *testing.T) {
 func stalled() *failover.Case {
 	c := &failover.Case{Version: failover.CaseVersion, Policy: policy.Default()}
 	c.Snapshot = topology.Snapshot{
-		Cluster: "main", Taken: time.Now(), Route: topology.Route{Cluster: "main", Epoch: 1, Writer: fake.A, Mode: topology.Open},
+		Cluster: "main", TakenAt: time.Now(), Route: topology.Route{Cluster: "main", Epoch: 1, Writer: fake.A, Mode: topology.Open},
 		Instances: []topology.Instance{
 			{Addr: fake.A, Reach: topology.Down},
 			{Addr: fake.B, Reach: topology.Up, ReadAt: time.Now(), State: &topology.State{Flavor: "mysql", ReadOnly: true, SuperReadOnly: true, LogBin: true, LogReplicaUpdates: true}},
@@ -104,7 +104,7 @@ func TestEachActHasItsExecutor(t *testing.T) {
 			if byLeader := d.executor.leaderActs[act] != nil; byLeader != (info.Executor == failover.ByLeader) {
 				t.Errorf("%s: its executor is %s, and the leader has a function for it: %t", act, info.Executor, byLeader)
 			}
-			committed := d.recovery.commandOf(&c, failover.Step{Do: act, Target: fake.B}, nil) != ledger.Command{}
+			committed := d.recovery.commandOf(&c, failover.Step{Act: act, Target: fake.B}, nil) != ledger.Command{}
 			if committed != (info.Executor == failover.ByLedger) {
 				t.Errorf("%s: its executor is %s, and the ledger has a command for it: %t", act, info.Executor, committed)
 			}

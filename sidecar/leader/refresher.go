@@ -77,7 +77,7 @@ func (f *refresher) checkDoubts(ctx context.Context, c *failover.Case, v *failov
 		f.askAboutDoubts(ctx, c)
 		f.refreshStale(ctx, c)
 	}
-	if now := c.Snapshot.Taken; shared && (c.Intent != nil || v.Decision.Intent != nil) && now.Sub(f.looked) >= askAgain {
+	if now := c.Snapshot.TakenAt; shared && (c.Intent != nil || v.Decision.Intent != nil) && now.Sub(f.looked) >= askAgain {
 		f.looked = now
 		// This node will change these servers. If it cannot reach one, another node must become the
 		// leader.
@@ -91,14 +91,14 @@ func (f *refresher) checkDoubts(ctx context.Context, c *failover.Case, v *failov
 // maxReadingAge is the maximum age of the last reading of an instance that answers. Normal delays
 // between reading and reporting are shorter.
 func (f *refresher) maxReadingAge() time.Duration {
-	return f.Config.Watch.ReadEvery.D() + heartbeat.FullViewInterval + 2*time.Second
+	return f.Config.Sharding.ReadInterval.D() + heartbeat.FullViewInterval + 2*time.Second
 }
 
 // refreshStale requests a reading of instances that answer but that nobody reads. This happens if
 // the sidecars disagree about who must read an instance.
 func (f *refresher) refreshStale(ctx context.Context, c *failover.Case) {
 	for n := range c.Snapshot.Instances {
-		if i := &c.Snapshot.Instances[n]; i.Fresh() && c.Snapshot.Taken.Sub(i.ReadAt) > f.maxReadingAge() {
+		if i := &c.Snapshot.Instances[n]; i.Fresh() && c.Snapshot.TakenAt.Sub(i.ReadAt) > f.maxReadingAge() {
 			f.askReaders(ctx, c)
 			return
 		}
@@ -120,7 +120,7 @@ func refused(i *topology.Instance) bool {
 // askAboutDoubts asks all sidecars to read the instances that their observers cannot read. If
 // another sidecar can read such an instance, the problem is the observer's.
 func (f *refresher) askAboutDoubts(ctx context.Context, c *failover.Case) {
-	now, fresh, load := c.Snapshot.Taken, c.Policy.Detection.Fresh.D(), f.activity.loadFactor()
+	now, fresh, load := c.Snapshot.TakenAt, c.Policy.Detection.MaxAge.D(), f.activity.loadFactor()
 	delay := min(maxUnreadFor, unreadFor*time.Duration(load))
 	var ask []topology.Addr
 	f.mu.Lock()
@@ -160,7 +160,7 @@ func (f *refresher) waited(now time.Time, p *policy.Detection) map[topology.Addr
 	defer f.mu.Unlock()
 	var list map[topology.Addr]bool
 	for a, x := range f.doubts {
-		if !x.first.IsZero() && now.Sub(x.first) > p.Timeout.D() && now.Sub(x.since) > p.Fresh.D()+p.Timeout.D() {
+		if !x.first.IsZero() && now.Sub(x.first) > p.Timeout.D() && now.Sub(x.since) > p.MaxAge.D()+p.Timeout.D() {
 			if list == nil {
 				list = map[topology.Addr]bool{}
 			}
@@ -243,10 +243,10 @@ func (f *refresher) readAgain(ctx context.Context, c *failover.Case) bool {
 // or were just asked. Other instances are read only by the sidecars that already reach them.
 // Logging in to each replica from everywhere would cost more than the rest of a failover.
 func (f *refresher) observersToAsk(c *failover.Case) map[string][]topology.Addr {
-	of, now, p := readersOf(c, true), c.Snapshot.Taken, &c.Policy.Detection
+	of, now, p := readersOf(c, true), c.Snapshot.TakenAt, &c.Policy.Detection
 	for n := range c.Snapshot.Instances {
 		i := &c.Snapshot.Instances[n]
-		if !isDoubtful(i, now, p.Fresh.D()) {
+		if !isDoubtful(i, now, p.MaxAge.D()) {
 			continue
 		}
 		for _, node := range f.Config.Nodes {
@@ -295,7 +295,7 @@ func (f *refresher) unread(c *failover.Case) topology.Addr {
 		return a
 	}
 	for n := range c.Snapshot.Instances {
-		if i := &c.Snapshot.Instances[n]; i.Fresh() && c.Snapshot.Taken.Sub(i.ReadAt) > c.Policy.Detection.Fresh.D() {
+		if i := &c.Snapshot.Instances[n]; i.Fresh() && c.Snapshot.TakenAt.Sub(i.ReadAt) > c.Policy.Detection.MaxAge.D() {
 			return i.Addr
 		}
 	}
@@ -305,8 +305,8 @@ func (f *refresher) unread(c *failover.Case) topology.Addr {
 // unseen returns an instance that nobody could read so far while some sidecars have not tried yet;
 // "" if there is none.
 func (f *refresher) unseen(c *failover.Case) topology.Addr {
-	now := c.Snapshot.Taken
-	await, waited := f.Evidence.SharingNodes(now, c.Policy.Detection.Fresh.D()), f.waited(now, &c.Policy.Detection)
+	now := c.Snapshot.TakenAt
+	await, waited := f.Evidence.SharingNodes(now, c.Policy.Detection.MaxAge.D()), f.waited(now, &c.Policy.Detection)
 	for n := range c.Snapshot.Instances {
 		i := &c.Snapshot.Instances[n]
 		if (i.Reach == topology.Unclear || i.Reach == topology.Partial) && !waited[i.Addr] && !seenByAll(i, await) {

@@ -47,7 +47,7 @@ func newSharedFixture(t *testing.T, change func(*policy.Policy)) *sharedFixture 
 	f.raft.LeaderName = "n1"
 	f.cfg.Nodes = []config.Node{{Name: "n1", API: "n1:1", Witness: true}, {Name: "n2", API: "n2:1", Witness: true},
 		{Name: "n3", API: "n3:1", Witness: true}}
-	f.cfg.Watch = config.Watch{ShareAbove: 1, Primaries: 2, Others: 1}
+	f.cfg.Sharding = config.Sharding{MinInstances: 1, PrimaryObservers: 2, ReplicaObservers: 1}
 	c := f.cfg.Clusters["main"]
 	change(&c.Policy)
 	f.cfg.Clusters["main"] = c
@@ -89,7 +89,7 @@ func (f *sharedFixture) beat(seen ...topology.Addr) {
 	f.t.Helper()
 	f.seq++
 	for _, node := range []string{"n2", "n3"} {
-		h := peer.Heartbeat{Node: node, Seq: f.seq, Started: time.Unix(1, 0), Shares: "all"}
+		h := peer.Heartbeat{Node: node, Seq: f.seq, Started: time.Unix(1, 0), ProbeGroup: "all"}
 		for _, a := range seen {
 			h.Views = append(h.Views, peer.Age(f.view(node, a), time.Now()))
 		}
@@ -165,7 +165,7 @@ func TestAFailoverWaitsForReadingsOfAllReplicas(t *testing.T) {
 		f.dies()
 		in := f.cycles(5*time.Second, fake.A, fake.B)
 		if in == nil || in.To != fake.C {
-			t.Fatalf("c was asked for: %t; the intent is %+v; %s", f.wasAsked(fake.C), in, f.LastVerdict().Decision.Sentence)
+			t.Fatalf("c was asked for: %t; the intent is %+v; %s", f.wasAsked(fake.C), in, f.LastVerdict().Decision.Message)
 		}
 	})
 }
@@ -179,7 +179,7 @@ func TestWhoIsAskedWhenAPrimaryIsInDoubt(t *testing.T) {
 			return topology.View{Observer: node, Reach: reach, At: now.Add(-ago), StateAt: now.Add(-ago)}
 		}
 		c := failover.Case{Policy: f.node.cfg.Clusters["main"].Policy,
-			Snapshot: topology.Snapshot{Taken: now, Instances: []topology.Instance{
+			Snapshot: topology.Snapshot{TakenAt: now, Instances: []topology.Instance{
 				{Addr: fake.A, Reach: topology.Partial, Views: []topology.View{view("n2", topology.Refused, 0)}},
 				{Addr: fake.B, Reach: topology.Up, Views: []topology.View{view("n2", topology.Answered, 0)}},
 				{Addr: fake.C, Reach: topology.Up, Views: []topology.View{view("n3", topology.Answered, 0)}},
@@ -193,7 +193,7 @@ func TestWhoIsAskedWhenAPrimaryIsInDoubt(t *testing.T) {
 		check("n2 saw it die", map[string][]topology.Addr{"n1": {fake.A}, "n2": {fake.B}, "n3": {fake.C, fake.A}})
 		f.Evidence.NoteRequest("n3", []topology.Addr{fake.A}, now)
 		check("n3 is being asked", map[string][]topology.Addr{"n1": {fake.A}, "n2": {fake.B}, "n3": {fake.C}})
-		c.Snapshot.Taken = now.Add(c.Policy.Detection.Timeout.D())
+		c.Snapshot.TakenAt = now.Add(c.Policy.Detection.Timeout.D())
 		check("neither has said anything since", map[string][]topology.Addr{"n1": {fake.A}, "n2": {fake.B, fake.A},
 			"n3": {fake.C, fake.A}})
 	})
@@ -232,14 +232,14 @@ func TestAFailoverDoesNotWaitForeverForAReading(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newSharedFixture(t, unchanged)
 		f.dies()
-		bound := f.cfg.Clusters["main"].Policy.Detection.Fresh.D() +
+		bound := f.cfg.Clusters["main"].Policy.Detection.MaxAge.D() +
 			f.cfg.Clusters["main"].Policy.Detection.Timeout.D()
 		if in := f.cycles(bound, fake.A, fake.B); in != nil {
 			t.Errorf("c may yet be read, and %s was begun to %s", in.Kind, in.To)
 		}
 		in := f.cycles(2*time.Second, fake.A, fake.B)
 		if in == nil || in.To != fake.B {
-			t.Errorf("c cannot be read, and the intent is %+v: %s", in, f.LastVerdict().Decision.Sentence)
+			t.Errorf("c cannot be read, and the intent is %+v: %s", in, f.LastVerdict().Decision.Message)
 		}
 	})
 }
@@ -302,7 +302,7 @@ func TestARejoinUsesTheReadingsOfOtherSidecars(t *testing.T) {
 		fake.AdvanceTime(2 * time.Second)
 		f.seq++
 		again := []peer.UnchangedView{{Instance: fake.A}, {Instance: fake.B}, {Instance: fake.C}}
-		f.Evidence.Add(peer.Heartbeat{Node: "n3", Seq: f.seq, Since: f.seq - 1, Started: time.Unix(1, 0), Shares: "all",
+		f.Evidence.Add(peer.Heartbeat{Node: "n3", Seq: f.seq, Since: f.seq - 1, Started: time.Unix(1, 0), ProbeGroup: "all",
 			Unchanged: again}, time.Now())
 		refused("unread")
 	})
@@ -379,7 +379,7 @@ func TestAReadingIsRequestedIfNobodyReadsAnInstance(t *testing.T) {
 		f := newSharedFixture(t, unchanged)
 		tell := func(h peer.Heartbeat) (asked bool) {
 			f.seq++
-			h.Node, h.Seq, h.Since, h.Started, h.Shares = "n2", f.seq, f.seq-1, time.Unix(1, 0), "all"
+			h.Node, h.Seq, h.Since, h.Started, h.ProbeGroup = "n2", f.seq, f.seq-1, time.Unix(1, 0), "all"
 			f.Evidence.Add(h, time.Now())
 			h.Node = "n3"
 			f.Evidence.Add(h, time.Now())
@@ -400,7 +400,7 @@ func TestAReadingIsRequestedIfNobodyReadsAnInstance(t *testing.T) {
 		asked := tell(whole)
 		for read := time.Now(); time.Since(read) < f.refresher.maxReadingAge() && !asked; fake.AdvanceTime(time.Second) {
 			if asked = tell(confirmed); asked {
-				t.Errorf("it was asked for after %s: %s", time.Since(read), f.LastVerdict().Decision.Sentence)
+				t.Errorf("it was asked for after %s: %s", time.Since(read), f.LastVerdict().Decision.Message)
 			}
 		}
 		fake.AdvanceTime(time.Second)
@@ -424,7 +424,7 @@ func TestAFailoverNeedsNewReadingsAfterItsHooks(t *testing.T) {
 		list := f.raft.State().Clusters["main"].Recoveries
 		if len(list) != 1 || !strings.Contains(list[0].Error, "c:3306 has not been read yet") ||
 			f.raft.State().Clusters["main"].Intent != nil {
-			t.Errorf("history %+v, sentence %s", list, f.LastVerdict().Decision.Sentence)
+			t.Errorf("history %+v, sentence %s", list, f.LastVerdict().Decision.Message)
 		}
 	})
 }

@@ -63,7 +63,7 @@ func (j *rejoiner) rejoin(ctx context.Context, r api.RejoinRequest) (api.RejoinR
 	case refusal != nil:
 		j.turn.end()
 		return api.RejoinReply{}, &api.RefusedError{
-			Sentence: fmt.Sprintf("%s: %s%s is not rejoined: %s", j.cluster, trusted, r.Instance, refusal),
+			Message:  fmt.Sprintf("%s: %s%s is not rejoined: %s", j.cluster, trusted, r.Instance, refusal),
 			Refusals: []failover.Refusal{*refusal},
 		}
 	case r.DryRun:
@@ -86,11 +86,11 @@ func (j *rejoiner) rejoin(ctx context.Context, r api.RejoinRequest) (api.RejoinR
 		case reply.Error == "":
 			return reply, nil
 		case slices.ContainsFunc(reply.Steps,
-			func(res failover.StepResult) bool { return res.Step.Do != failover.SaveExtra }):
+			func(res failover.StepResult) bool { return res.Step.Act != failover.SaveErrant }):
 			return reply, fmt.Errorf("%s: the rejoin of %s failed after its start, and may have changed it: %s", j.cluster,
 				r.Instance, reply.Error)
 		default: // the server was not changed
-			return reply, &api.RefusedError{Sentence: fmt.Sprintf("%s: %s could not be rejoined: %s", j.cluster, r.Instance,
+			return reply, &api.RefusedError{Message: fmt.Sprintf("%s: %s could not be rejoined: %s", j.cluster, r.Instance,
 				reply.Error)}
 		}
 	case <-ctx.Done():
@@ -120,16 +120,16 @@ func (j *rejoiner) acceptRestored(ctx context.Context, r api.RejoinRequest, refu
 func (j *rejoiner) previewRejoin(ctx context.Context, steps []failover.Step) (api.RejoinReply, error) {
 	steps, err := j.readyClone(ctx, steps)
 	if err != nil {
-		return api.RejoinReply{}, &api.RefusedError{Sentence: fmt.Sprintf("%s: %v", j.cluster, err)}
+		return api.RejoinReply{}, &api.RefusedError{Message: fmt.Sprintf("%s: %v", j.cluster, err)}
 	}
 	reply := api.RejoinReply{Plan: steps}
 	for _, step := range steps {
-		if step.Do != failover.Discard || j.Ports.Rescuers[j.cluster] == nil {
+		if step.Act != failover.Discard || j.Ports.Rescuers[j.cluster] == nil {
 			continue
 		}
 		found, err := j.Ports.Rescuers[j.cluster].Discard(ctx, step.Target, step.Until, true)
 		if err != nil {
-			return reply, &api.RefusedError{Sentence: fmt.Sprintf("%s: %s is not rejoined: %v", j.cluster, step.Target, err)}
+			return reply, &api.RefusedError{Message: fmt.Sprintf("%s: %s is not rejoined: %v", j.cluster, step.Target, err)}
 		}
 		reply.Rows = found.Rows
 	}
@@ -145,14 +145,14 @@ func (j *rejoiner) runRejoin(ctx context.Context, r api.RejoinRequest, steps []f
 		res := j.runStep(ctx, step)
 		reply.Steps = append(reply.Steps, res)
 		if res.Error != "" {
-			j.Log.Warn("rejoin step failed", "cluster", j.cluster, "step", step.String(), "why", step.Why, "by", r.By,
+			j.Log.Warn("rejoin step failed", "cluster", j.cluster, "step", step.String(), "why", step.Reason, "by", r.By,
 				"took", res.Took, "error", res.Error)
 			if !step.Optional {
 				return errors.New(res.Error)
 			}
 			return nil
 		}
-		j.Log.Info("rejoin step done", "cluster", j.cluster, "step", step.String(), "why", step.Why, "by", r.By,
+		j.Log.Info("rejoin step done", "cluster", j.cluster, "step", step.String(), "why", step.Reason, "by", r.By,
 			"took", res.Took)
 		return nil
 	}
@@ -180,7 +180,7 @@ func (j *rejoiner) rejoinSteps(ctx context.Context, r api.RejoinRequest, steps [
 		if err := do(step); err != nil {
 			return err
 		}
-		if step.Do == failover.Repoint {
+		if step.Act == failover.Repoint {
 			return nil
 		}
 	}
@@ -209,7 +209,7 @@ func (j *rejoiner) rejoinSteps(ctx context.Context, r api.RejoinRequest, steps [
 // runStep executes one step of a rejoin. A repoint runs as a repair, so it does not run together
 // with another repair of the server, and a recovery cancels it.
 func (j *rejoiner) runStep(ctx context.Context, step failover.Step) failover.StepResult {
-	if step.Do != failover.Repoint {
+	if step.Act != failover.Repoint {
 		res, _ := j.executor.execute(ctx, step)
 		return res
 	}
@@ -238,14 +238,14 @@ func (j *rejoiner) readyClone(ctx context.Context, steps []failover.Step) ([]fai
 	defer cancel()
 	steps = slices.Clone(steps)
 	for n, step := range steps {
-		if step.Do != failover.Clone {
+		if step.Act != failover.Clone {
 			continue
 		}
 		target, donor := examiner.Examine(ctx, step.Target), examiner.Examine(ctx, step.Source)
 		why := doctor.WhyNoClone(&target, &donor)
 		if primary := j.Ports.Consensus.State().Clusters[j.cluster].Route.Writer; why != "" && step.Source != primary {
 			if donor = examiner.Examine(ctx, primary); doctor.WhyNoClone(&target, &donor) == "" {
-				steps[n].Why, steps[n].Source, why = strings.TrimSuffix(step.Why, string(step.Source))+string(primary), primary,
+				steps[n].Reason, steps[n].Source, why = strings.TrimSuffix(step.Reason, string(step.Source))+string(primary), primary,
 					""
 			}
 		}

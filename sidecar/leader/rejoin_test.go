@@ -95,7 +95,7 @@ func TestExtraTransactionsAreSavedOnce(t *testing.T) {
 			!strings.Contains(got[0].Note, "purged") {
 			t.Errorf("recorded is %+v", got)
 		}
-		if said := d.LastVerdict().Findings[0].Sentence; !strings.Contains(said, files[0]) {
+		if said := d.LastVerdict().Findings[0].Message; !strings.Contains(said, files[0]) {
 			t.Errorf("the finding says %q", said)
 		}
 		end()
@@ -158,7 +158,7 @@ func TestARejoinByDiscard(t *testing.T) {
 			t.Errorf("plain: %v", err)
 		}
 		reply, err := d.rejoiner.rejoin(context.Background(), rejoin(true, false, true))
-		if err != nil || reply.Rows != 6 || failover.Stage(reply.Plan).String() != "save extra b:3306, discard b:3306" {
+		if err != nil || reply.Rows != 6 || failover.Stage(reply.Plan).String() != "save errant b:3306, discard b:3306" {
 			t.Errorf("dry: %+v, %v", reply, err)
 		}
 		reply, err = d.rejoiner.rejoin(context.Background(), rejoin(true, false, false))
@@ -193,7 +193,7 @@ func TestARejoinWithIncompletelySavedTransactions(t *testing.T) {
 			t.Errorf("the first file may have been the better one: %q (%v)", files, err)
 		}
 		r := rejoin(true, false, false)
-		r.Unsaved = true
+		r.AllowDataLoss = true
 		if _, err := d.rejoiner.rejoin(context.Background(), r); err != nil {
 			t.Error(err)
 		}
@@ -222,7 +222,7 @@ func TestACloneByCommand(t *testing.T) {
 			fake.AdvanceTime(time.Second)
 			var said []string
 			for _, f := range d.LastVerdict().Findings {
-				said = append(said, string(f.Code)+": "+f.Sentence)
+				said = append(said, string(f.Code)+": "+f.Message)
 			}
 			if !strings.Contains(strings.Join(said, "\n"), want) {
 				t.Errorf("found %q, want %q", said, want)
@@ -314,7 +314,7 @@ func TestAClone(t *testing.T) {
 				s.mysql = true
 				var err error
 				s.also = func(step failover.Step) error {
-					if step.Do != failover.Clone {
+					if step.Act != failover.Clone {
 						return nil
 					}
 					if got := s.main().Clonings; len(got) != 1 || got[0].Instance != fake.B {
@@ -387,7 +387,7 @@ func TestNoCloneStartsWithoutAPrimary(t *testing.T) {
 		fake.AdvanceTime(5 * time.Second)
 		s.set(fake.A, true)
 		fake.AdvanceTime(2 * time.Second)
-		err := d.rejoiner.cloner.clone(context.Background(), failover.Step{Do: failover.Clone, Target: fake.B,
+		err := d.rejoiner.cloner.clone(context.Background(), failover.Step{Act: failover.Clone, Target: fake.B,
 			Source: fake.A})
 		if err == nil || !strings.Contains(err.Error(), "nothing was changed") || len(s.main().Clonings) != 0 {
 			t.Errorf("%v, recorded are %+v", err, s.main().Clonings)

@@ -38,11 +38,11 @@ func (m *repair) conflictsWith(step failover.Step) bool {
 	switch {
 	case m.step.String() == step.String():
 		return true
-	case m.step.Do.Info().LongRunning || step.Do.Info().LongRunning:
+	case m.step.Act.Info().LongRunning || step.Act.Info().LongRunning:
 		return false
 	}
 	return m.step.Target == step.Target || m.step.Undo != "" && step.Undo != "" ||
-		m.step.Do == failover.SetSemiSync && step.Do == failover.SetSemiSync
+		m.step.Act == failover.SetSemiSync && step.Act == failover.SetSemiSync
 }
 
 // startAll starts the repairs that are due.
@@ -69,14 +69,14 @@ func (r *repairs) start(ctx context.Context, policy policy.Repair, step failover
 	if m == nil {
 		return
 	}
-	if step.Do == failover.Clone {
+	if step.Act == failover.Clone {
 		r.memory.noteRejoin(failover.Rejoining{
 			Instance: step.Target, Activity: step.String(), Since: time.Now(), By: "the policy",
 		})
 	}
 	r.background.Go(func() {
 		failure := r.run(ctx, policy, m)
-		if step.Do == failover.Clone {
+		if step.Act == failover.Clone {
 			r.memory.endRejoin(step.Target, failure, time.Now())
 		}
 		r.recordRejoin(step, failure)
@@ -89,9 +89,9 @@ func (r *repairs) start(ctx context.Context, policy policy.Repair, step failover
 func (r *repairs) recordRejoin(step failover.Step, failure string) {
 	x := event.Event{Kind: event.Rejoin, Cluster: r.cluster, Instance: step.Target}
 	switch {
-	case step.Do == failover.Repoint && failure == "":
-		x.Message = fmt.Sprintf("%s replicates from %s now, because %s.", step.Target, step.Source, step.Why)
-	case step.Do == failover.Clone && failure != "":
+	case step.Act == failover.Repoint && failure == "":
+		x.Message = fmt.Sprintf("%s replicates from %s now, because %s.", step.Target, step.Source, step.Reason)
+	case step.Act == failover.Clone && failure != "":
 		x.Message = fmt.Sprintf("The rejoin of %s failed: %s", step.Target, failure)
 	default:
 		return
@@ -111,13 +111,13 @@ func (r *repairs) run(ctx context.Context, policy policy.Repair, m *repair) stri
 	}
 	switch {
 	case broken:
-		r.Log.Info("repair cancelled for a recovery", "cluster", r.cluster, "step", m.step.String(), "why", m.step.Why,
+		r.Log.Info("repair cancelled for a recovery", "cluster", r.cluster, "step", m.step.String(), "why", m.step.Reason,
 			"error", res.Error)
 	case res.Error != "":
-		r.Log.Warn("repair failed", "cluster", r.cluster, "step", m.step.String(), "why", m.step.Why, "attempt", tried,
+		r.Log.Warn("repair failed", "cluster", r.cluster, "step", m.step.String(), "why", m.step.Reason, "attempt", tried,
 			"error", res.Error)
 	default:
-		r.Log.Info("repair done", "cluster", r.cluster, "step", m.step.String(), "why", m.step.Why, "attempt", tried,
+		r.Log.Info("repair done", "cluster", r.cluster, "step", m.step.String(), "why", m.step.Reason, "attempt", tried,
 			"took", res.Took)
 	}
 	return res.Error
@@ -153,7 +153,7 @@ func (r *repairs) cancelAll() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, m := range r.running {
-		if !m.step.Do.Info().LongRunning {
+		if !m.step.Act.Info().LongRunning {
 			m.isCancelled = true
 			m.cancel()
 		}
@@ -174,7 +174,7 @@ func (r *repairs) awaitEndAt(ctx context.Context, a topology.Addr) error {
 func (r *repairs) awaitEnd(ctx context.Context, a topology.Addr) error {
 	r.mu.Lock()
 	under := slices.DeleteFunc(slices.Clone(r.running), func(m *repair) bool {
-		return m.step.Do.Info().LongRunning ||
+		return m.step.Act.Info().LongRunning ||
 			a != "" && m.step.Target != a
 	})
 	r.mu.Unlock()

@@ -104,7 +104,7 @@ func TestAFailoverDoesNotWaitForARepair(t *testing.T) {
 		began := time.Now()
 		for s.main().Route.Writer != fake.B {
 			if fake.AdvanceTime(10 * time.Millisecond); time.Since(began) > 2*time.Second {
-				t.Fatalf("no failover after %s: %s", time.Since(began), d.LastVerdict().Decision.Sentence)
+				t.Fatalf("no failover after %s: %s", time.Since(began), d.LastVerdict().Decision.Message)
 			}
 		}
 		s.answer()
@@ -133,7 +133,7 @@ func TestASwitchoverDoesNotWaitForARepair(t *testing.T) {
 		}
 		for s.main().Route.Writer != fake.B {
 			if fake.AdvanceTime(10 * time.Millisecond); time.Since(began) > 2*time.Second {
-				t.Fatalf("no switchover after %s: %s", time.Since(began), d.LastVerdict().Decision.Sentence)
+				t.Fatalf("no switchover after %s: %s", time.Since(began), d.LastVerdict().Decision.Message)
 			}
 		}
 	})
@@ -145,21 +145,21 @@ func TestARecoveryStepWaitsForTheRepairOfItsServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := withDetachedReplica(t)
 		d := s.newTerm(1).Controllers["main"]
-		_, m := d.repairs.begin(context.Background(), failover.Step{Do: failover.Repoint, Target: fake.C, Source: fake.A})
+		_, m := d.repairs.begin(context.Background(), failover.Step{Act: failover.Repoint, Target: fake.C, Source: fake.A})
 		d.repairs.cancelAll()
-		res := d.recovery.act(context.Background(), failover.Step{Do: failover.SetReadOnly, Target: fake.C,
+		res := d.recovery.act(context.Background(), failover.Step{Act: failover.SetReadOnly, Target: fake.C,
 			Wait: policy.Duration(time.Second)})
 		if !strings.Contains(res.Error, `the repair "repoint c:3306 to a:3306" was cancelled and has not ended`) ||
 			res.Took.D() != time.Second {
 			t.Errorf("%+v", res)
 		}
-		if res := d.recovery.act(context.Background(), failover.Step{Do: failover.SetReadOnly,
+		if res := d.recovery.act(context.Background(), failover.Step{Act: failover.SetReadOnly,
 			Target: fake.B}); res.Error != "" {
 			t.Errorf("on another server: %s", res.Error)
 		}
 		d.repairs.finish(m)
 		s.answer()
-		if res := d.recovery.act(context.Background(), failover.Step{Do: failover.SetReadOnly,
+		if res := d.recovery.act(context.Background(), failover.Step{Act: failover.SetReadOnly,
 			Target: fake.C}); res.Error != "" {
 			t.Errorf("when it has ended: %s", res.Error)
 		}
@@ -168,7 +168,7 @@ func TestARecoveryStepWaitsForTheRepairOfItsServer(t *testing.T) {
 
 func TestConflictingRepairs(t *testing.T) {
 	step := func(do failover.Act, a topology.Addr) failover.Step {
-		return failover.Step{Do: do, Target: a, SemiSync: &failover.SemiSyncPlan{Replica: true}}
+		return failover.Step{Act: do, Target: a, SemiSync: &failover.SemiSyncPlan{Replica: true}}
 	}
 	for _, tt := range []struct {
 		a, b failover.Step
@@ -177,8 +177,8 @@ func TestConflictingRepairs(t *testing.T) {
 		{step(failover.StartReplica, fake.B), step(failover.SetReadOnly, fake.B), true},
 		{step(failover.StartReplica, fake.B), step(failover.StartReplica, fake.C), false},
 		{step(failover.SetSemiSync, fake.B), step(failover.SetSemiSync, fake.C), true},
-		{step(failover.SaveExtra, fake.B), step(failover.SetReadOnly, fake.B), false},
-		{step(failover.SaveExtra, fake.B), step(failover.SaveExtra, fake.B), true},
+		{step(failover.SaveErrant, fake.B), step(failover.SetReadOnly, fake.B), false},
+		{step(failover.SaveErrant, fake.B), step(failover.SaveErrant, fake.B), true},
 		{step(failover.SetReadOnly, fake.B), step(failover.Clone, fake.B), false},
 	} {
 		if got := (&repair{step: tt.a}).conflictsWith(tt.b); got != tt.want {
@@ -195,9 +195,9 @@ func TestALeadershipTransferWaitsForRepairs(t *testing.T) {
 		term := s.newTerm(1)
 		s.setTerm(term)
 		d := term.Controllers["main"]
-		ctx, m := d.repairs.begin(context.Background(), failover.Step{Do: failover.Repoint, Target: fake.C, Source: fake.A})
+		ctx, m := d.repairs.begin(context.Background(), failover.Step{Act: failover.Repoint, Target: fake.C, Source: fake.A})
 		// A long step, for which the transfer does not wait.
-		_, saving := d.repairs.begin(context.Background(), failover.Step{Do: failover.SaveExtra, Target: fake.C})
+		_, saving := d.repairs.begin(context.Background(), failover.Step{Act: failover.SaveErrant, Target: fake.C})
 		defer d.repairs.finish(saving)
 		var ended time.Time
 		go func() {
@@ -223,8 +223,8 @@ func TestALeadershipTransferWaitsForRepairs(t *testing.T) {
 func TestARecoveryDoesNotCancelSavingTransactions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := withDetachedReplica(t).newTerm(1).Controllers["main"]
-		saving, _ := d.repairs.begin(context.Background(), failover.Step{Do: failover.SaveExtra, Target: fake.C})
-		start, _ := d.repairs.begin(context.Background(), failover.Step{Do: failover.StartReplica, Target: fake.C})
+		saving, _ := d.repairs.begin(context.Background(), failover.Step{Act: failover.SaveErrant, Target: fake.C})
+		start, _ := d.repairs.begin(context.Background(), failover.Step{Act: failover.StartReplica, Target: fake.C})
 		d.repairs.cancelAll()
 		if saving.Err() != nil || start.Err() == nil {
 			t.Errorf("the saving: %v; the start: %v", saving.Err(), start.Err())
@@ -242,7 +242,7 @@ func TestARepairThatHasJustEndedIsNotRepeated(t *testing.T) {
 		ended, stop := d.Evidence.Changed.Watch("main")
 		defer stop()
 		c := d.WithLeaderState(d.refresher.caseOf(nil))
-		step := failover.Step{Do: failover.Repoint, Target: fake.C, Source: fake.A}
+		step := failover.Step{Act: failover.Repoint, Target: fake.C, Source: fake.A}
 		for range 2 {
 			d.repairs.startAll(context.Background(), &c, []failover.Step{step})
 			d.background.Wait()
@@ -259,7 +259,7 @@ func TestARecoveryCancelsTheRepointOfARejoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := withDetachedReplica(t)
 		d := s.newTerm(1).Controllers["main"]
-		step := failover.Step{Do: failover.Repoint, Target: fake.C, Source: fake.A}
+		step := failover.Step{Act: failover.Repoint, Target: fake.C, Source: fake.A}
 		began := time.Now()
 		time.AfterFunc(time.Second, d.repairs.cancelAll)
 		if res := d.rejoiner.runStep(context.Background(), step); res.Error == "" ||

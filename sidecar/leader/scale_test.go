@@ -28,7 +28,7 @@ func fleetOf(tb testing.TB, clusters int) *Term {
 	}
 	one := f.cfg.Clusters["main"]
 	delete(f.cfg.Clusters, "main")
-	one.Policy.Detection.Fresh = topology.Duration(time.Hour) // there are no further heartbeats
+	one.Policy.Detection.MaxAge = topology.Duration(time.Hour) // there are no further heartbeats
 	state := ledger.NewState()
 	for i := range clusters {
 		name := fmt.Sprintf("c%04d", i)
@@ -43,7 +43,7 @@ func fleetOf(tb testing.TB, clusters int) *Term {
 		for _, a := range addrs[1:] {
 			route.Readers = append(route.Readers, topology.Reader{Addr: a, Weight: 1})
 		}
-		state.Clusters[name] = ledger.Cluster{Name: name, Known: addrs, Route: route}
+		state.Clusters[name] = ledger.Cluster{Name: name, Instances: addrs, Route: route}
 	}
 	f.raft.Copy = state
 	t := f.newTerm(1)
@@ -57,11 +57,11 @@ func fleetOf(tb testing.TB, clusters int) *Term {
 func (t *Term) beats(tb testing.TB, now time.Time) {
 	tb.Helper()
 	for _, node := range t.Config.Nodes[1:] {
-		h := peer.Heartbeat{Node: node.Name, Seq: 1, Started: time.Unix(1, 0), Shares: "x"}
+		h := peer.Heartbeat{Node: node.Name, Seq: 1, Started: time.Unix(1, 0), ProbeGroup: "x"}
 		own := monitor.Share{Node: node.Name}
 		own.SetNodes([]string{"n2", "n3", "n4", "n5"})
 		for _, cl := range t.Ports.Consensus.State().Clusters {
-			for _, a := range cl.Known {
+			for _, a := range cl.Instances {
 				n := 1
 				if a == cl.Route.Writer {
 					n = 3
@@ -91,6 +91,6 @@ func BenchmarkCycle(b *testing.B) {
 		i++
 	}
 	if v := all[0].LastVerdict(); v.Decision.Intent != nil || len(v.Repairs) > 0 {
-		b.Error(v.Decision.Sentence, v.Findings)
+		b.Error(v.Decision.Message, v.Findings)
 	}
 }

@@ -120,7 +120,7 @@ func (s *stage) Do(ctx context.Context, step failover.Step) error {
 			return err
 		}
 	}
-	switch step.Do {
+	switch step.Act {
 	case failover.SetReadOnly:
 		s.open[step.Target] = false
 	case failover.Drain:

@@ -53,11 +53,11 @@ func (s *survey) caseOf(cluster string, request *failover.Request, rejoining []t
 	slices.Sort(observers)
 
 	route := cl.Route
-	route.Cluster, route.Instances = cluster, cl.Known
+	route.Cluster, route.Instances = cluster, cl.Instances
 	c := failover.Case{
 		Version: failover.CaseVersion,
 		Snapshot: topology.Snapshot{
-			Cluster: cluster, Taken: now, Observers: observers, Route: route,
+			Cluster: cluster, TakenAt: now, Observers: observers, Route: route,
 			Instances: s.instances(cluster, observers, now, rejoining, waited),
 			Proxies: s.evidence.Proxies(cluster, s.nodesThatMayRoute(cluster, state), s.clock().Boot,
 				s.held(cluster, state)),
@@ -91,8 +91,8 @@ func (s *survey) instances(cluster string, observers []string, now time.Time, re
 		delete(members.Identities, a) // a rejoin may change the identity
 	}
 	return topology.Merge(now, known, observers, views, topology.MergeOptions{
-		Fresh: detection.Fresh, Timeouts: detection.Timeouts, Members: members,
-		Observers: s.evidence.SharingNodes(now, detection.Fresh.D()), TimedOut: waited,
+		Fresh: detection.MaxAge, Timeouts: detection.FailureThreshold, Members: members,
+		Observers: s.evidence.SharingNodes(now, detection.MaxAge.D()), TimedOut: waited,
 	})
 }
 
@@ -106,7 +106,7 @@ func (s *survey) sidecars(now time.Time) []topology.Sidecar {
 			said.Trouble, said.LoginFailures = s.troubles(), s.tests.LoginFailures()
 		}
 		if leads || ok && now.Sub(said.LastHeartbeat) < s.cfg.Lease.TTL.D() {
-			list = append(list, topology.Sidecar{Node: name, Leads: leads, Shares: said.Shares, Trouble: said.Trouble,
+			list = append(list, topology.Sidecar{Node: name, Leads: leads, ProbeGroup: said.Shares, Problems: said.Trouble,
 				LoginFailures: said.LoginFailures})
 		}
 	}

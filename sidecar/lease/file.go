@@ -19,15 +19,15 @@ import (
 // Record is the content of the lease file: how long this node may route writes, and what the
 // watchdog must fence afterwards. It contains no secrets.
 type Record struct {
-	Node    string         `json:"node"`
-	Writers map[string]int `json:"writer_hostgroups"` // by cluster
+	Node             string         `json:"node"`
+	WriterHostgroups map[string]int `json:"writer_hostgroups"` // by cluster
 	// Servers are the instances of each cluster. If ProxySQL hangs, the watchdog blocks its
 	// connections to them.
-	Servers map[string][]topology.Addr `json:"servers,omitempty"`
-	Boot    string                     `json:"boot_id"`           // of the kernel that Until refers to
-	Until   time.Duration              `json:"until_boottime_ns"` // time since that boot, including suspends
-	TTL     time.Duration              `json:"ttl_ns"`            // the duration of a lease
-	Fence   time.Duration              `json:"fence_time_ns"`     // the time limit for fencing after the end
+	Servers         map[string][]topology.Addr `json:"servers,omitempty"`
+	BootID          string                     `json:"boot_id"`           // of the kernel that Until refers to
+	UntilBoottimeNs time.Duration              `json:"until_boottime_ns"` // time since that boot, including suspends
+	TTLNs           time.Duration              `json:"ttl_ns"`            // the duration of a lease
+	FenceTimeNs     time.Duration              `json:"fence_time_ns"`     // the time limit for fencing after the end
 	// At is when the file was written. It shows whether a clock jumped since then.
 	At Instant `json:"at,omitzero"`
 }
@@ -53,7 +53,7 @@ func ParseRecord(raw []byte) (Record, error) {
 	if err := json.Unmarshal(raw, &n); err != nil {
 		return Record{}, fmt.Errorf("%w: %w", ErrUnknown, err)
 	}
-	for cluster, hg := range n.Writers {
+	for cluster, hg := range n.WriterHostgroups {
 		if hg < 0 {
 			return Record{}, fmt.Errorf("%w: hostgroup %d of %s", ErrUnknown, hg, cluster)
 		}
@@ -65,11 +65,11 @@ func ParseRecord(raw []byte) (Record, error) {
 // end. It returns ErrUnknown if the file is from another boot or contains an impossible end.
 func (n *Record) Check(boot string, now time.Duration) error {
 	switch {
-	case n.Boot == "" || n.Boot != boot:
+	case n.BootID == "" || n.BootID != boot:
 		return fmt.Errorf("%w: it was written before the machine started", ErrUnknown)
-	case n.Until > now && n.Until-now > min(n.TTL, config.LongestLease.D()):
+	case n.UntilBoottimeNs > now && n.UntilBoottimeNs-now > min(n.TTLNs, config.LongestLease.D()):
 		return fmt.Errorf("%w: its end is later than a lease can last", ErrUnknown)
-	case n.Until <= now:
+	case n.UntilBoottimeNs <= now:
 		return ErrExpired
 	}
 	return nil
@@ -91,10 +91,10 @@ type File struct {
 // the ID of the running kernel.
 func NewFile(cfg *config.Config, l *Holder, servers func(cluster string) []topology.Addr, boot string) *File {
 	f := &File{Path: cfg.Lease.File, Lease: l, Servers: servers,
-		Record: Record{Node: cfg.Node, Fence: cfg.Lease.FenceTime.D(), Boot: boot, Writers: map[string]int{}}}
+		Record: Record{Node: cfg.Node, FenceTimeNs: cfg.Lease.FenceTime.D(), BootID: boot, WriterHostgroups: map[string]int{}}}
 	for name, c := range cfg.Clusters {
 		if !cfg.KeepsRouteWithoutLease(name) { // such a cluster continues without a lease, so the watchdog must not fence it
-			f.Record.Writers[name] = c.Hostgroups.Writer
+			f.Record.WriterHostgroups[name] = c.Hostgroups.Writer
 		}
 	}
 	return f
@@ -134,14 +134,14 @@ func (f *File) Keep(ctx context.Context, heartbeat time.Duration, log *slog.Logg
 // Write replaces the file atomically.
 func (f *File) Write() error {
 	note := f.Record
-	note.Until, note.TTL = f.Lease.Expiry()
+	note.UntilBoottimeNs, note.TTLNs = f.Lease.Expiry()
 	note.At = f.Lease.Clock()
 	note.Servers = map[string][]topology.Addr{}
 	if f.Observes != nil {
-		note.Writers = maps.Clone(note.Writers)
-		maps.DeleteFunc(note.Writers, func(cluster string, _ int) bool { return f.Observes(cluster) })
+		note.WriterHostgroups = maps.Clone(note.WriterHostgroups)
+		maps.DeleteFunc(note.WriterHostgroups, func(cluster string, _ int) bool { return f.Observes(cluster) })
 	}
-	for cluster := range note.Writers {
+	for cluster := range note.WriterHostgroups {
 		note.Servers[cluster] = f.Servers(cluster)
 	}
 	// The watchdog can run as another user, and the file contains no secrets.
@@ -161,8 +161,8 @@ func PreviousLeaseLeft(path string, cfg *config.Config, clock Clock, boot string
 		jumped(note.At, now) != "" {
 		return 0
 	}
-	if cfg.Lease.FenceTime.D() > note.Fence {
+	if cfg.Lease.FenceTime.D() > note.FenceTimeNs {
 		return 0 // the leader does not know the new, longer fence time yet
 	}
-	return note.Until
+	return note.UntilBoottimeNs
 }

@@ -9,8 +9,8 @@ import (
 
 func TestOnlyACurrentLeaseFileIsValid(t *testing.T) {
 	const now = time.Hour
-	note := Record{Node: "n1", Boot: "b1", Until: now + time.Second, TTL: 2 * time.Second,
-		Writers: map[string]int{"main": 10}}
+	note := Record{Node: "n1", BootID: "b1", UntilBoottimeNs: now + time.Second, TTLNs: 2 * time.Second,
+		WriterHostgroups: map[string]int{"main": 10}}
 	text := func(change func(*Record)) string {
 		n := note
 		change(&n)
@@ -25,13 +25,13 @@ func TestOnlyACurrentLeaseFileIsValid(t *testing.T) {
 		want       error
 	}{
 		{"a valid lease", text(func(*Record) {}), nil},
-		{"a full lease", text(func(n *Record) { n.Until = now + n.TTL }), nil},
-		{"expired now", text(func(n *Record) { n.Until = now }), ErrExpired},
-		{"expired long ago", text(func(n *Record) { n.Until = 1 }), ErrExpired},
-		{"of another boot", text(func(n *Record) { n.Boot = "b0" }), ErrUnknown},
-		{"without a boot ID", text(func(n *Record) { n.Boot = "" }), ErrUnknown},
-		{"longer than a lease", text(func(n *Record) { n.Until = now + n.TTL + 1 }), ErrUnknown},
-		{"an impossible hostgroup", text(func(n *Record) { n.Writers = map[string]int{"main": -1} }), ErrUnknown},
+		{"a full lease", text(func(n *Record) { n.UntilBoottimeNs = now + n.TTLNs }), nil},
+		{"expired now", text(func(n *Record) { n.UntilBoottimeNs = now }), ErrExpired},
+		{"expired long ago", text(func(n *Record) { n.UntilBoottimeNs = 1 }), ErrExpired},
+		{"of another boot", text(func(n *Record) { n.BootID = "b0" }), ErrUnknown},
+		{"without a boot ID", text(func(n *Record) { n.BootID = "" }), ErrUnknown},
+		{"longer than a lease", text(func(n *Record) { n.UntilBoottimeNs = now + n.TTLNs + 1 }), ErrUnknown},
+		{"an impossible hostgroup", text(func(n *Record) { n.WriterHostgroups = map[string]int{"main": -1} }), ErrUnknown},
 		{"an empty file", "", ErrUnknown},
 		{"null", "null", ErrUnknown},
 		{"a truncated file", text(func(*Record) {})[:40], ErrUnknown},

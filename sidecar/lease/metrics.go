@@ -3,7 +3,7 @@ package lease
 import "github.com/remora-ha/remora/internal/metric"
 
 var (
-	leaseLeft = metric.Gauge("lease_left_seconds",
+	leaseLeft = metric.Gauge("lease_remaining_seconds",
 		"Remaining time of this node's lease. 0: its ProxySQL may not send writes.")
 	leaseLosses = metric.Counter("lease_losses_total", "Leases that ended because they were not renewed in time.")
 )

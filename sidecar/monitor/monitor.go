@@ -199,7 +199,7 @@ func (o *Monitor) Close() {
 func (o *Monitor) Instances(cluster string) []topology.Addr {
 	cfg := o.cfg.Clusters[cluster]
 	c := o.ledger.State().Clusters[cluster]
-	addrs := slices.Clone(c.Known)
+	addrs := slices.Clone(c.Instances)
 	if c.Route.Epoch == 0 {
 		addrs = append(addrs, cfg.Seeds...)
 	}

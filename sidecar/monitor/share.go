@@ -78,7 +78,7 @@ func (s *Share) Position(a topology.Addr, n int) (place int, ok bool) {
 // does not know a new cluster yet cannot probe it.
 func probeGroup(c *config.Config) string {
 	sum := sha256.New()
-	fmt.Fprintln(sum, c.Watch.Primaries, c.Watch.Others)
+	fmt.Fprintln(sum, c.Sharding.PrimaryObservers, c.Sharding.ReplicaObservers)
 	for _, name := range slices.Sorted(maps.Keys(c.Clusters)) {
 		fmt.Fprintln(sum, name)
 	}
@@ -99,7 +99,7 @@ func (o *Monitor) assign(own *Share) map[topology.Addr]Target {
 			}
 		}
 	}
-	shared := len(want) > o.cfg.Watch.ShareAbove
+	shared := len(want) >= o.cfg.Sharding.MinInstances
 	o.Sharing.Store(shared)
 	if !shared {
 		return want
@@ -111,9 +111,9 @@ func (o *Monitor) assign(own *Share) map[topology.Addr]Target {
 	own.SetNodes(nodes)
 	clusters := o.ledger.State().Clusters
 	for a, t := range want {
-		cl, n := clusters[t.Cluster], o.cfg.Watch.Others
+		cl, n := clusters[t.Cluster], o.cfg.Sharding.ReplicaObservers
 		if a == cl.Route.Writer {
-			n = o.cfg.Watch.Primaries
+			n = o.cfg.Sharding.PrimaryObservers
 		}
 		t.primaryChanging, t.isSpread = cl.Intent != nil, true
 		place, isOwn := own.Position(a, n)
@@ -123,7 +123,7 @@ func (o *Monitor) assign(own *Share) map[topology.Addr]Target {
 		case place > 0:
 			t.maxReadingAge = forever
 		default:
-			t.maxReadingAge = o.cfg.Watch.ReadEvery.D()
+			t.maxReadingAge = o.cfg.Sharding.ReadInterval.D()
 		}
 		want[a] = t
 	}

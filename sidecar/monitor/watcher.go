@@ -174,7 +174,7 @@ func (w *watcher) probeNow(ctx context.Context) topology.View {
 	}
 }
 
-// answered says whether the instance answered in a view that is not older than `fresh`.
+// answered says whether the instance answered in a view that is not older than detection.max_age.
 func (w *watcher) answered(now time.Time, fresh time.Duration) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -14,7 +14,7 @@ import (
 // Cluster is the overview of one cluster.
 type Cluster struct {
 	Row    api.ClusterRow
-	Answer failover.Answer
+	Answer failover.Availability
 	// Faulty contains the nodes whose proxies do not have the current route, or have a fault.
 	Faulty map[string]Proxy
 }
@@ -28,16 +28,16 @@ type Proxy struct {
 // Of returns the overview of a cluster after an examination.
 func Of(c *failover.Case, v *failover.Verdict) Cluster {
 	s := &c.Snapshot
-	x := Cluster{Answer: failover.AnswerOf(s.Cluster, v.Writes, v.Decision.Activity, c.Intent)}
+	x := Cluster{Answer: failover.AvailabilityOf(s.Cluster, v.Writes, v.Decision.Activity, c.Intent)}
 	x.Answer.Warnings = v.Warnings
 	x.Row = api.ClusterRow{
 		Name: s.Cluster, State: v.State, Summary: failover.Summary(v.State, v.Writes, v.Findings, c.Intent),
-		Answer:  api.ShortAnswer{Possible: x.Answer.Possible, Headline: x.Answer.Headline, Cause: x.Answer.Cause},
-		Primary: s.Route.Writer, DataCenter: c.Policy.Server(s.Route.Writer).DataCenter,
+		Availability: api.ShortAvailability{Possible: x.Answer.Possible, Headline: x.Answer.Headline, Cause: x.Answer.Cause},
+		Primary:      s.Route.Writer, DataCenter: c.Policy.Server(s.Route.Writer).DataCenter,
 		Epoch: s.Route.Epoch, Activity: v.Decision.Activity, Last: api.Last(c.Last),
 		Observed: c.Observed,
 	}
-	if c.Paused.Lasts(s.Taken) {
+	if c.Paused.Lasts(s.TakenAt) {
 		x.Row.Paused = c.Paused
 	}
 	if c.Intent != nil {
@@ -104,9 +104,9 @@ var Unexamined = failover.Verdict{State: failover.StateUnknown, Writes: failover
 // unexamined is the overview of a cluster before the first examination of a term.
 func unexamined(name string) Cluster {
 	w := Unexamined.Writes
-	x := Cluster{Answer: failover.AnswerOf(name, w, "", nil)}
+	x := Cluster{Answer: failover.AvailabilityOf(name, w, "", nil)}
 	x.Row = api.ClusterRow{Name: name, State: failover.StateUnknown, Summary: "Not examined yet",
-		Answer: api.ShortAnswer{Possible: w.Possible, Headline: x.Answer.Headline, Cause: w.Cause}}
+		Availability: api.ShortAvailability{Possible: w.Possible, Headline: x.Answer.Headline, Cause: w.Cause}}
 	return x
 }
 
@@ -121,7 +121,7 @@ func (e *entry) isSame(x *Cluster, now time.Time) bool {
 
 func withoutDurations(x *Cluster) Cluster {
 	c := *x
-	for _, text := range []*string{&c.Answer.Cause, &c.Answer.Action, &c.Answer.Activity, &c.Row.Answer.Cause,
+	for _, text := range []*string{&c.Answer.Cause, &c.Answer.Remedy, &c.Answer.Activity, &c.Row.Availability.Cause,
 		&c.Row.Summary, &c.Row.Activity} {
 		*text = phrase.WithoutDurations(*text)
 	}

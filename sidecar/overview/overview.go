@@ -106,15 +106,15 @@ func (o *Overview) fleet(nodes []api.NodeStatus) api.Fleet {
 	f := o.head()
 	f.Nodes = nodes
 	rows, answer := o.since(0)
-	f.Clusters, f.Answer = rows, answer
+	f.Clusters, f.Availability = rows, answer
 	slices.SortFunc(f.Clusters, api.CompareRows)
 	return f
 }
 
 // since returns the rows that have changed after a version, and the answer for the fleet.
-func (o *Overview) since(version uint64) (rows []api.ClusterRow, answer failover.Answer) {
+func (o *Overview) since(version uint64) (rows []api.ClusterRow, answer failover.Availability) {
 	o.mu.Lock()
-	answers, changed := make([]*failover.Answer, 0, len(o.clusters)), []*entry{}
+	answers, changed := make([]*failover.Availability, 0, len(o.clusters)), []*entry{}
 	for _, e := range o.clusters {
 		answers = append(answers, &e.Answer)
 		if e.version > version || version == 0 {
@@ -126,7 +126,7 @@ func (o *Overview) since(version uint64) (rows []api.ClusterRow, answer failover
 	for i, e := range changed {
 		rows[i] = e.Row
 	}
-	return rows, failover.FleetAnswer(answers)
+	return rows, failover.FleetAvailability(answers)
 }
 
 // awaitFirst waits until every cluster was examined, but not for long.
@@ -291,8 +291,8 @@ func (o *Overview) message(after uint64) (m server.Message, err error) {
 	if after == 0 {
 		m.Data, err = json.Marshal(o.fleet(o.nodesNow()))
 	} else {
-		c := api.FleetChange{Taken: time.Now()}
-		c.Clusters, c.Answer = o.since(after)
+		c := api.FleetChange{TakenAt: time.Now()}
+		c.Clusters, c.Availability = o.since(after)
 		if nodesAt > after {
 			c.Nodes = nodes
 		}

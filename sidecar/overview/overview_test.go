@@ -49,7 +49,7 @@ func newFleet(clusters ...string) *fleet {
 	f.Overview = New(clusters, func() api.Fleet {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		return api.Fleet{Node: "n1", Leader: "n1", Term: 3, Taken: time.Now(), Nodes: slices.Clone(f.nodes)}
+		return api.Fleet{Node: "n1", Leader: "n1", Term: 3, TakenAt: time.Now(), Nodes: slices.Clone(f.nodes)}
 	}, f.ended)
 	return f
 }
@@ -97,7 +97,7 @@ func TestAStreamGetsEverythingAndThenOnlyChanges(t *testing.T) {
 		fast, slow := o.Follow(), o.Follow()
 		all, first := next[api.Fleet](t, fast, 0, time.Second)
 		if first.Event != "fleet" || names(all.Clusters) != "[c1 c2 c3]" ||
-			all.Answer.Headline != "Clients can write in all 3 clusters" || all.Nodes[1].ProxyState != api.ProxyCurrent {
+			all.Availability.Headline != "Clients can write in all 3 clusters" || all.Nodes[1].ProxyState != api.ProxyCurrent {
 			t.Errorf("%s %+v", first.Event, all)
 		}
 		next[api.Fleet](t, slow, 0, time.Second)
@@ -110,14 +110,14 @@ func TestAStreamGetsEverythingAndThenOnlyChanges(t *testing.T) {
 		began := time.Now()
 		change, second := next[api.FleetChange](t, fast, first.Version, time.Second)
 		if took := time.Since(began); took > 100*time.Millisecond || second.Event != "change" ||
-			names(change.Clusters) != "[c2]" || change.Answer.Cluster != "c2" || change.Nodes[1].ProxyState != api.ProxyBehind ||
+			names(change.Clusters) != "[c2]" || change.Availability.Cluster != "c2" || change.Nodes[1].ProxyState != api.ProxyBehind ||
 			change.Nodes[0].ProxyState != api.ProxyUnknown || change.Nodes[0].ProxyFault != "does not answer" {
 			t.Errorf("%s after %s: %s", second.Event, took, second.Data)
 		}
 
 		o.Set(examined("c1", "Primary a:3306 is dead. It has not answered for 1.2s."))
 		change, third := next[api.FleetChange](t, fast, second.Version, time.Second)
-		if names(change.Clusters) != "[c1]" || change.Nodes != nil || change.Answer.More != 1 {
+		if names(change.Clusters) != "[c1]" || change.Nodes != nil || change.Availability.More != 1 {
 			t.Errorf("%s", third.Data)
 		}
 		o.Set(examined("c1", "Primary a:3306 is dead. It has not answered for 1.3s."))
@@ -154,14 +154,14 @@ func TestTheFirstAnswerWaitsForTheFirstExaminations(t *testing.T) {
 		defer close(o.ended)
 		o.Set(examined("c1", ""))
 		time.AfterFunc(300*time.Millisecond, func() { o.Set(examined("c2", "")) })
-		if f := o.Fleet(t.Context()); f.Answer.Possible != failover.WritesPossible {
+		if f := o.Fleet(t.Context()); f.Availability.Possible != failover.WritesPossible {
 			t.Errorf("%+v", f)
 		}
 		late := newFleet("c1", "c2")
 		defer close(late.ended)
 		late.Set(examined("c1", ""))
 		began := time.Now()
-		if f := late.Fleet(t.Context()); f.Answer.Cluster != "c2" || f.Answer.Possible != failover.WritesUnknown ||
+		if f := late.Fleet(t.Context()); f.Availability.Cluster != "c2" || f.Availability.Possible != failover.WritesUnknown ||
 			time.Since(began) != firstCycles {
 			t.Errorf("after %s: %+v", time.Since(began), f)
 		}

@@ -164,7 +164,7 @@ func TestStopCommandIsVerified(t *testing.T) {
 
 func TestInvalidCutoffsAreRefused(t *testing.T) {
 	for want, method := range map[string]config.Cutoff{
-		"no rung":            {Method: "pray"},
+		"no method":          {Method: "pray"},
 		"unknown user":       {Method: config.Filter, User: "no-such-user"},
 		"the sidecar's user": {Method: config.Filter, User: "root"},
 	} {

@@ -56,7 +56,7 @@ func (k *reconciler) observe(ctx context.Context, want topology.Route) time.Dura
 		k.logOnce("observed proxy not readable", "error", err)
 		return CheckInterval
 	}
-	if p.Conflict != "" && hg.TakeOver {
+	if p.Conflict != "" && hg.RemoveConflicts {
 		p.Drift = append(p.Drift, fmt.Sprintf("remove what also manages the hostgroups: %s", p.Conflict))
 		p.Conflict = ""
 	}

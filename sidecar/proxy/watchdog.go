@@ -30,9 +30,9 @@ type WatchdogConfig struct {
 	Once       bool          // check once and return
 	// Now fences the writers although the lease is valid, because the sidecar is known to have
 	// failed. A lease that was renewed since prevents this.
-	Now      bool
-	TLS      config.TLS
-	WhenHung []config.Cutoff // how to cut ProxySQL off if its admin interface fails
+	Now     bool
+	TLS     config.TLS
+	Fencing []config.Cutoff // how to cut ProxySQL off if its admin interface fails
 }
 
 const (
@@ -70,7 +70,7 @@ func Watchdog(ctx context.Context, cfg WatchdogConfig, log *slog.Logger) error {
 	if err != nil {
 		return fmt.Errorf("watchdog: %w", err)
 	}
-	cutoff, err := NewCutoff(cfg.WhenHung, cfg.Admin, log)
+	cutoff, err := NewCutoff(cfg.Fencing, cfg.Admin, log)
 	if err != nil {
 		return fmt.Errorf("watchdog: %w", err)
 	}
@@ -213,17 +213,17 @@ func (w *watchdog) check() error {
 	}
 	now := w.clock().Boot
 	if err == nil {
-		for cluster, hg := range note.Writers {
+		for cluster, hg := range note.WriterHostgroups {
 			delete(w.writers, placeholder(hg)) // Fence deletes the epoch of the given cluster, so it needs the real name
 			w.writers[cluster] = hg
 		}
-		w.servers, w.until = note.Servers, note.Until
+		w.servers, w.until = note.Servers, note.UntilBoottimeNs
 		err = note.Check(w.boot, now)
 	}
 	switch {
 	case err == nil:
 	case errors.Is(err, lease.ErrExpired):
-		w.since = max(note.Until, 1)
+		w.since = max(note.UntilBoottimeNs, 1)
 	case w.since == 0:
 		w.since = now
 	}

@@ -42,7 +42,7 @@ func (g watchdogTest) writeLease(t *testing.T, left time.Duration) {
 	t.Helper()
 	f := lease.File{Path: g.file, Lease: lease.NewHolder(g.clock),
 		Servers: func(string) []topology.Addr { return []topology.Addr{fake.A, fake.B} },
-		Record:  lease.Record{Boot: "b1", Writers: map[string]int{"main": 10}}}
+		Record:  lease.Record{BootID: "b1", WriterHostgroups: map[string]int{"main": 10}}}
 	f.Lease.Until, f.Lease.TTL = g.clock().Boot+left, max(left, 0)
 	if err := f.Write(); err != nil {
 		t.Fatal(err)

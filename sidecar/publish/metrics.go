@@ -5,7 +5,7 @@ import "github.com/remora-ha/remora/internal/metric"
 var (
 	unpublished = metric.Gauge("store_clusters_failed",
 		"Clusters whose newest route the leader could not write to a KV store.", "store")
-	fileGood = metric.Gauge("rendered_file_good",
+	fileGood = metric.Gauge("rendered_file_valid",
 		"1 if a file that this node renders is current and its program accepted it, otherwise 0.", "file")
 )
 
@@ -29,7 +29,7 @@ func (p *Renderers) Metrics() metric.Collector {
 		Metrics: []*metric.Metric{fileGood},
 		Values: func(send metric.Send) {
 			for _, f := range p.Files() {
-				send(fileGood, metric.Bool(f.Good), f.Destination)
+				send(fileGood, metric.Bool(f.Valid), f.Destination)
 			}
 		},
 	}

@@ -49,7 +49,7 @@ func runPublisher(t *testing.T, agents []*fake.Store,
 		l, agreed := testLedger{fake.NewRaft("n1")}, &async.Signals{}
 		caseOf := func(string) failover.Case {
 			cl := l.State().Clusters["main"]
-			instances := topology.Merge(time.Now(), cl.Known, []string{"n1"}, nil, topology.MergeOptions{})
+			instances := topology.Merge(time.Now(), cl.Instances, []string{"n1"}, nil, topology.MergeOptions{})
 			return failover.Case{Policy: policy.Default(), Snapshot: topology.Snapshot{Cluster: "main", Route: cl.Route,
 				Instances: instances}}
 		}
@@ -174,7 +174,7 @@ func TestChangesByOtherToolsAreReportedAndReverted(t *testing.T) {
 		f.routed(t)
 		after(0)
 		_, before := store.Document()
-		store.Drift <- []topology.Change{{Cluster: "main", Key: "mysql/master/main", Missing: true, Want: "a:3306"}}
+		store.Drift <- []topology.Change{{Cluster: "main", Key: "mysql/master/main", Missing: true, Expected: "a:3306"}}
 		after(0)
 		if _, writes := store.Document(); writes != before+1 {
 			t.Errorf("it was written %d times", writes-before)

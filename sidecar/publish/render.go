@@ -157,7 +157,7 @@ func (p *Renderers) Files() []topology.File {
 	for _, r := range p.List {
 		st := r.Status()
 		list = append(list, topology.File{
-			Node: p.Config.Node, Destination: st.Destination, Good: st.Good(), Sentence: st.Sentence, Output: st.Output,
+			Node: p.Config.Node, Destination: st.Destination, Valid: st.Good(), Message: st.Message, Output: st.Output,
 		})
 	}
 	return list

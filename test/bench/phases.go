@@ -32,7 +32,7 @@ type phase struct {
 func phasesOf(rec failover.Recovery, seen lab.Interval) []phase {
 	var first, paused, fenced, closed, prepared, promoting, promoted, routed time.Time
 	for _, s := range rec.Steps {
-		if s.Step.Do == failover.Pause {
+		if s.Step.Act == failover.HoldWrites {
 			paused = s.Started.Add(s.Took.D())
 		}
 	}
@@ -42,7 +42,7 @@ func phasesOf(rec failover.Recovery, seen lab.Interval) []phase {
 			continue // clients noticed nothing of it
 		}
 		first = earliest(first, s.Started)
-		switch s.Step.Do {
+		switch s.Step.Act {
 		case failover.Promote:
 			promoting, promoted = earliest(promoting, s.Started), latest(promoted, end)
 		case failover.CommitRoute:
@@ -54,7 +54,7 @@ func phasesOf(rec failover.Recovery, seen lab.Interval) []phase {
 		if s.Started.Before(paused) || !promoting.IsZero() && !s.Started.Before(promoting) {
 			continue
 		}
-		switch s.Step.Do {
+		switch s.Step.Act {
 		case failover.CloseProxies, failover.StopReceiving:
 			fenced = latest(fenced, end)
 		case failover.SetReadOnly:

@@ -15,7 +15,7 @@ func record(blow time.Time, decided int, steps ...step) failover.Recovery {
 	rec := failover.Recovery{Intent: failover.Intent{At: at(decided)}}
 	for _, s := range steps {
 		rec.Steps = append(rec.Steps, failover.StepResult{
-			Step: failover.Step{Do: s.do}, Started: at(s.from),
+			Step: failover.Step{Act: s.do}, Started: at(s.from),
 			Took: policy.Duration(s.to-s.from) * policy.Duration(time.Millisecond),
 		})
 	}
@@ -51,7 +51,7 @@ func TestPhasesAddUpToTheOutage(t *testing.T) {
 		},
 		{
 			"a switchover that regrouped before",
-			record(blow, 0, step{failover.StopReceiving, 5, 30}, step{failover.Repoint, 31, 100}, step{failover.Pause, 90, 95},
+			record(blow, 0, step{failover.StopReceiving, 5, 30}, step{failover.Repoint, 31, 100}, step{failover.HoldWrites, 90, 95},
 				step{failover.CloseProxies, 100, 120},
 				step{failover.SetReadOnly, 121, 130}, step{failover.CatchUp, 132, 140}, step{failover.Promote, 141, 160},
 				step{failover.CommitRoute, 161, 170}),

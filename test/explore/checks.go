@@ -167,7 +167,7 @@ func (h *history) compareReaders(from, to time.Time, last sample,
 	for _, o := range h.between(read, -1, from, to) {
 		if o.err == "" {
 			answers[o.server]++
-			early[o.server] = early[o.server] || o.sent.Sub(from) < time.Second && o.sent.After(from)
+			early[o.server] = early[o.server] || o.done.Sub(from) < time.Second && o.sent.After(from)
 			recent[o.server] = recent[o.server] || to.Sub(o.sent) < time.Second
 			total++
 		}

@@ -19,11 +19,11 @@ import (
 type status struct {
 	State   string
 	Primary string
-	Writes  struct{ Possible, Cause, Action, Command string }
+	Writes  struct{ Possible, Cause, Remedy, Command string }
 
 	Instances []struct {
 		Addr, IO, SQL string
-		Reads         bool
+		Reads         bool `json:"serves_reads"`
 	}
 	Findings []finding
 
@@ -31,7 +31,7 @@ type status struct {
 	text   string // the whole output
 }
 
-type finding struct{ Code, Instance, Sentence, Action string }
+type finding struct{ Code, Instance, Message, Remedy string }
 
 // summary returns the status in one line.
 func (s status) summary() string {
@@ -39,8 +39,8 @@ func (s status) summary() string {
 	if s.Writes.Cause != "" {
 		text += ". Cause: " + strings.TrimSuffix(s.Writes.Cause, ".")
 	}
-	if s.Writes.Action != "" {
-		text += ". Do: " + strings.TrimSuffix(s.Writes.Action, ".")
+	if s.Writes.Remedy != "" {
+		text += ". Do: " + strings.TrimSuffix(s.Writes.Remedy, ".")
 	}
 	var codes []string
 	for _, f := range s.Findings {
@@ -109,8 +109,8 @@ type dryRun struct {
 }
 
 type candidate struct {
-	Addr string
-	Fit  bool
+	Addr     string
+	Eligible bool
 }
 
 // commandTimeout is how long the operator waits for a command that changes something.

@@ -38,8 +38,8 @@ func (r *run) awaitProgress(ctx context.Context) {
 	for ; !r.clientsWrite(began); sleep(ctx, 250*time.Millisecond) {
 		h := r.history()
 		s := h.samples[len(h.samples)-1].status
-		if s.Writes.Action != advice {
-			advice, printedSince = s.Writes.Action, time.Now()
+		if s.Writes.Remedy != advice {
+			advice, printedSince = s.Writes.Remedy, time.Now()
 		}
 		if advice != "" && time.Since(printedSince) > reactionTime && attempts[advice] < maxAttempts {
 			attempts[advice]++
@@ -175,8 +175,8 @@ func commandInWords(action string) string {
 // followRemedy runs the command that the status prints. If there is none, or it fails, the operator
 // reads the findings. It reports whether a command was run.
 func (r *run) followRemedy(ctx context.Context, s status) bool {
-	line := cmp.Or(s.Writes.Command, commandInWords(s.Writes.Action))
-	if strings.Contains(s.Writes.Action, "docs/proxysql.md#conflicts") {
+	line := cmp.Or(s.Writes.Command, commandInWords(s.Writes.Remedy))
+	if strings.Contains(s.Writes.Remedy, "docs/proxysql.md#conflicts") {
 		r.note("following docs/proxysql.md#conflicts")
 		for _, node := range r.healthyNodes() {
 			_ = admin(ctx, r.proxies[node], "SET admin-cluster_mysql_servers_diffs_before_sync=0",
@@ -184,7 +184,7 @@ func (r *run) followRemedy(ctx context.Context, s status) bool {
 		}
 		return true
 	}
-	if strings.Contains(s.Writes.Action, "ALTER USER and IDENTIFIED WITH") {
+	if strings.Contains(s.Writes.Remedy, "ALTER USER and IDENTIFIED WITH") {
 		r.note("changing the authentication plugin of the application")
 		return execute(ctx, r.primary(), fmt.Sprintf("ALTER USER %s@`%%` IDENTIFIED WITH caching_sha2_password BY '%s'",
 			lab.AppUser.Name, lab.AppUser.Password)) == nil
@@ -266,13 +266,13 @@ func (r *run) followFindings(ctx context.Context, s status) (didRun bool) {
 	done := map[*component]bool{r.primary(): true}
 	for _, f := range s.Findings {
 		targets := []*component{r.serverAt(f.Instance)}
-		if strings.Contains(strings.ToLower(f.Action), "clone the replicas") {
+		if strings.Contains(strings.ToLower(f.Remedy), "clone the replicas") {
 			targets = r.servers
 		}
 		for _, c := range targets {
 			for _, advice := range rejoinAdvice {
-				if c != nil && !done[c] && !r.has(c, unusable) && advice.words.MatchString(f.Sentence+" "+f.Action) {
-					r.note("following the advice of %s: %s. %s", f.Code, f.Sentence, f.Action)
+				if c != nil && !done[c] && !r.has(c, unusable) && advice.words.MatchString(f.Message+" "+f.Remedy) {
+					r.note("following the advice of %s: %s. %s", f.Code, f.Message, f.Remedy)
 					done[c], didRun = r.runAdvisedCommand(ctx, []string{"rejoin", "main", addr(c), advice.option}) == nil, true
 				}
 			}

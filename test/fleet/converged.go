@@ -44,7 +44,7 @@ func (f *Fleet) Converged(ctx context.Context) error {
 func (f *Fleet) unwell(s api.Status) string {
 	c := cluster(s)
 	if c.Epoch == 0 || c.Mode != "open" || c.Recovery != nil {
-		return fmt.Sprintf("%s at epoch %d is %q; %s", c.Name, c.Epoch, c.Mode, c.Sentence)
+		return fmt.Sprintf("%s at epoch %d is %q; %s", c.Name, c.Epoch, c.Mode, c.Message)
 	}
 	if state := f.unwellServer(c); state != "" {
 		return state
@@ -57,9 +57,9 @@ func (f *Fleet) unwell(s api.Status) string {
 		if f.Sidecars[i].Running() && !f.Sidecars[i].Frozen() && (n.HeartbeatAge == nil || n.HeartbeatAge.D() > recently) {
 			return n.Name + " is not heard"
 		}
-		if f.Sidecars[i].Running() && !f.Sidecars[i].Frozen() && f.Proxies[i].Running() && n.Applied[Cluster] < c.Epoch {
-			return fmt.Sprintf("%s's proxy applied epoch %d of %d: %s", n.Name, n.Applied[Cluster], c.Epoch,
-				strings.Join(n.Trouble, "; "))
+		if f.Sidecars[i].Running() && !f.Sidecars[i].Frozen() && f.Proxies[i].Running() && n.AppliedEpochs[Cluster] < c.Epoch {
+			return fmt.Sprintf("%s's proxy applied epoch %d of %d: %s", n.Name, n.AppliedEpochs[Cluster], c.Epoch,
+				strings.Join(n.Problems, "; "))
 		}
 	}
 	return ""
@@ -76,7 +76,7 @@ func (f *Fleet) unwellServer(c api.ClusterStatus) string {
 			inst.Addr != c.Primary && inst.ReadOnly && inst.IO == "yes" && inst.SQL == "yes")
 		if !healthy {
 			return fmt.Sprintf("%s is %s and %s, IO %q, SQL %q; %s", inst.Addr, inst.Role, inst.Reach, inst.IO,
-				inst.SQL, c.Sentence)
+				inst.SQL, c.Message)
 		}
 	}
 	return ""

@@ -49,9 +49,9 @@ func TestADivergedPrimaryIsSavedAndTakenBack(t *testing.T) {
 	var diverged failover.Finding
 	eventually(t, ctx, "its transactions to be saved", func() (bool, string) {
 		diverged = found(t, ctx, f, "OldPrimaryDiverged", old.Addr)
-		return savedIn.MatchString(diverged.Sentence), diverged.Sentence
+		return savedIn.MatchString(diverged.Message), diverged.Message
 	})
-	file := savedIn.FindStringSubmatch(diverged.Sentence)[1]
+	file := savedIn.FindStringSubmatch(diverged.Message)[1]
 	text, err := os.ReadFile(file)
 	must(t, err)
 	for _, want := range []string{

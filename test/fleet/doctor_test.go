@@ -80,7 +80,7 @@ func examined(t *testing.T, ctx context.Context, f *fleet.Fleet, args ...string)
 	}
 	var lines strings.Builder
 	for _, x := range r.Findings {
-		fmt.Fprintf(&lines, "\n%s %s %s: %s", x.Severity, x.Where, x.Check, x.Sentence)
+		fmt.Fprintf(&lines, "\n%s %s %s: %s", x.Severity, x.Location, x.Check, x.Message)
 	}
 	t.Logf("doctor %v exits with %d:%s", args, o.code, lines.String())
 	return r, o.code
@@ -88,6 +88,6 @@ func examined(t *testing.T, ctx context.Context, f *fleet.Fleet, args ...string)
 
 func saysOf(r diagnostics.Report, check, where string) bool {
 	return slices.ContainsFunc(r.Findings, func(x diagnostics.Finding) bool {
-		return x.Check == check && (where == "" || x.Where == where)
+		return x.Check == check && (where == "" || x.Location == where)
 	})
 }

@@ -18,7 +18,7 @@ import (
 // promotion is the step that opened the new primary.
 func promotion(t *testing.T, r failover.Recovery) failover.Step {
 	t.Helper()
-	i := slices.IndexFunc(r.Steps, func(s failover.StepResult) bool { return s.Step.Do == failover.Promote })
+	i := slices.IndexFunc(r.Steps, func(s failover.StepResult) bool { return s.Step.Act == failover.Promote })
 	if i < 0 {
 		t.Fatalf("nobody was promoted: %+v", r)
 	}
@@ -47,7 +47,7 @@ func TestASidecarThatIsNotHeardDoesNotHoldUpAFailover(t *testing.T) {
 				return p.Kill()
 			}, node.Thaw)
 			must(t, err)
-			why := promotion(t, r.Recovery).Why
+			why := promotion(t, r.Recovery).Reason
 			t.Logf("%s; %s", r, why)
 			if left := strings.Contains(why, node.Name+" did not acknowledge"); left != c.left {
 				t.Errorf("it was left behind: %t, want %t: %s", left, c.left, why)
@@ -80,7 +80,7 @@ func TestAProxyThatWasLeftBehindCommitsNothing(t *testing.T) {
 		return p.Freeze()
 	}, nil)
 	must(t, err)
-	t.Logf("%s; %s", r, promotion(t, r.Recovery).Why)
+	t.Logf("%s; %s", r, promotion(t, r.Recovery).Reason)
 	opens(t, ctx, proxy, r.From.Addr) // it still sends writes there
 	promoted := time.Now()
 	must(t, r.From.Thaw())
@@ -108,7 +108,7 @@ func TestAProxyThatWasLeftBehindCommitsNothing(t *testing.T) {
 // releases them after a second, and requires acknowledgements again when a replica returns.
 func TestABlockedPrimaryIsLetGoAndHeldAgain(t *testing.T) {
 	ctx, f, load := start(t, fleet.Options{Topology: measured.Topology,
-		Policy: "semi_sync: {blocked: degrade, patience: 1s}"},
+		Policy: "semi_sync: {blocked: degrade, degrade_after: 1s}"},
 		lab.LoadOptions{Writers: 4, Pace: 10 * time.Millisecond})
 	primary, err := f.Primary(ctx)
 	must(t, err)

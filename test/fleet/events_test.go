@@ -37,7 +37,7 @@ func TestEveryNodeHasTheEventsOfAFailover(t *testing.T) {
 	var id string
 	eventually(t, ctx, "the end of the failover", func() (bool, string) {
 		list, err := f.Recoveries(ctx)
-		if err == nil && len(list) > 0 && !list[0].Ended.IsZero() {
+		if err == nil && len(list) > 0 && !list[0].EndedAt.IsZero() {
 			id = list[0].Intent.ID
 		}
 		return id != "", ""
@@ -130,7 +130,7 @@ func TestAWebhookGetsEveryEventOfAFailoverInOrder(t *testing.T) {
 	id := newest(t, ctx, f).Intent.ID
 	eventually(t, ctx, "the end of the failover", func() (bool, string) {
 		list, err := f.Recoveries(ctx)
-		return err == nil && len(list) > 0 && !list[0].Ended.IsZero(), ""
+		return err == nil && len(list) > 0 && !list[0].EndedAt.IsZero(), ""
 	})
 	w.set(false)
 	eventually(t, ctx, "all events", func() (bool, string) {

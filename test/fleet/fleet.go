@@ -185,7 +185,7 @@ func (f *Fleet) observed(ctx context.Context) error {
 		}
 		c := cluster(s)
 		return c.Observed && c.Primary != "" && c.Writes.Possible == "yes" && len(c.Instances) == len(f.DB.Servers),
-			fmt.Sprintf("%s; %s", c.Sentence, c.Writes)
+			fmt.Sprintf("%s; %s", c.Message, c.Writes)
 	})
 }
 

@@ -96,7 +96,7 @@ func inLine(t *testing.T, ctx context.Context, f *fleet.Fleet, atLeast uint64) {
 		if d.Epoch < atLeast {
 			t.Fatalf("Consul holds epoch %d after %d", d.Epoch, atLeast)
 		}
-		return d.Epoch == c.Epoch && d.Writer != nil && d.Writer.Address == c.Primary, c.Sentence
+		return d.Epoch == c.Epoch && d.Writer != nil && d.Writer.Address == c.Primary, c.Message
 	})
 }
 

@@ -97,12 +97,12 @@ func (w *kvWatch) all() []version {
 func (w *kvWatch) published(ctx context.Context, r failover.Recovery) (took time.Duration, err error) {
 	bounded, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
-	err = lab.Eventually(bounded, fmt.Sprintf("Consul to hold %s, routed at %s", r.To, r.Routed), 5*time.Millisecond,
+	err = lab.Eventually(bounded, fmt.Sprintf("Consul to hold %s, routed at %s", r.To, r.RoutedAt), 5*time.Millisecond,
 		func() (bool, string) {
 			list := w.all()
 			for _, v := range list {
 				if v.Epoch > r.Intent.Epoch && v.Writer != nil {
-					took = v.seen.Sub(r.Routed)
+					took = v.seen.Sub(r.RoutedAt)
 					return v.Writer.Address == r.To, fmt.Sprintf("writer %s at epoch %d", v.Writer.Address, v.Epoch)
 				}
 			}

@@ -71,12 +71,12 @@ func found(t *testing.T, ctx context.Context, f *fleet.Fleet, code failover.Code
 			return f.Code == code && (instance == "" || string(f.Instance) == instance)
 		})
 		if i < 0 {
-			return false, fmt.Sprintf("%s; findings: %v", c.Sentence, c.Findings)
+			return false, fmt.Sprintf("%s; findings: %v", c.Message, c.Findings)
 		}
 		finding = c.Findings[i]
 		return true, ""
 	})
-	t.Log(finding.Sentence)
+	t.Log(finding.Message)
 	return finding
 }
 

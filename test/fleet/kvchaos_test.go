@@ -248,7 +248,7 @@ func (c *chaos) converge() {
 func (c *chaos) wrong(ctx context.Context) string {
 	s, err := state(ctx, c.f)
 	if err != nil || s.Mode != "open" || s.Recovery != nil {
-		return fmt.Sprint(s.Sentence, err)
+		return fmt.Sprint(s.Message, err)
 	}
 	d, err := c.f.Published(ctx)
 	if err != nil || d.Epoch != s.Epoch || d.Writer == nil || d.Writer.Address != s.Primary {

@@ -56,8 +56,8 @@ func TestTheLeadershipMoves(t *testing.T) {
 	must(t, os.Rename(pipe, file))
 	second = leads(t, ctx, f, first)
 	hung := found(t, ctx, f, "SidecarDiskHung", "")
-	if !strings.Contains(hung.Sentence, first.Name) {
-		t.Errorf("the finding does not name %s: %s", first.Name, hung.Sentence)
+	if !strings.Contains(hung.Message, first.Name) {
+		t.Errorf("the finding does not name %s: %s", first.Name, hung.Message)
 	}
 	remora(t, ctx, f, "", "leader", "transfer", first.Name).want(t, 3, "would be a worse leader: its disk")
 	must(t, f.Converged(ctx))
@@ -72,7 +72,7 @@ func TestTheLeadershipMoves(t *testing.T) {
 			return false, err.Error()
 		}
 		i := slices.IndexFunc(s.Nodes, func(n api.NodeStatus) bool { return n.Name == first.Name })
-		return len(s.Nodes[i].Trouble) == 0, strings.Join(s.Nodes[i].Trouble, "; ")
+		return len(s.Nodes[i].Problems) == 0, strings.Join(s.Nodes[i].Problems, "; ")
 	})
 	must(t, reader.Close())
 	if now, err := f.Leader(ctx); err != nil || now != second {

@@ -40,7 +40,7 @@ func TestThePrimarysHostIsCut(t *testing.T) {
 			return false, "no status"
 		}
 		c := s.Clusters[0]
-		return string(c.Primary) != old.Addr && c.Mode == "open", c.Sentence
+		return string(c.Primary) != old.Addr && c.Mode == "open", c.Message
 	})
 	must(t, f.Network.Cut(ctx))
 	nothingLost(t, ctx, f, load)

@@ -36,7 +36,7 @@ func TestAnObservedClusterIsNotChangedUntilItIsTakenOver(t *testing.T) {
 		must(t, old.Kill())
 		eventually(t, ctx, "the suppressed failover", func() (bool, string) {
 			c, err := state(ctx, f)
-			return err == nil && strings.Contains(fmt.Sprint(c.Suppressed), "failover from "+old.Addr), c.Sentence
+			return err == nil && strings.Contains(fmt.Sprint(c.Suppressed), "failover from "+old.Addr), c.Message
 		})
 		for _, s := range f.Sidecars[:2] { // the third has no lease meanwhile, and one sidecar starts without one
 			must(t, s.Kill())
@@ -52,7 +52,7 @@ func TestAnObservedClusterIsNotChangedUntilItIsTakenOver(t *testing.T) {
 		before = configurations(t, ctx, f)
 		eventually(t, ctx, "Remora to follow the other tool", func() (bool, string) {
 			c, err := state(ctx, f)
-			return err == nil && string(c.Primary) == primary.Addr && c.Writes.Possible == "yes", c.Sentence
+			return err == nil && string(c.Primary) == primary.Addr && c.Writes.Possible == "yes", c.Message
 		})
 		unchanged(t, ctx, f, before)
 	}
@@ -69,13 +69,13 @@ func takeOver(t *testing.T, ctx context.Context, f *fleet.Fleet, l *lab.Lab, pri
 	began := time.Now()
 	_, err = load.AwaitWrites(ctx, began)
 	must(t, err)
-	out := remora(t, ctx, f, "", "takeover", fleet.Cluster, "--dry-run")
+	out := remora(t, ctx, f, "", "manage", fleet.Cluster, "--dry-run")
 	out.want(t, 0, "Takeover of main is possible", "node1")
 	t.Log(out.stdout)
 	if strings.Contains(out.stdout, "status ONLINE, want") {
 		t.Error("the takeover would withdraw statements from a server that works")
 	}
-	remora(t, ctx, f, "", "takeover", fleet.Cluster).want(t, 0, "Remora controls cluster main")
+	remora(t, ctx, f, "", "manage", fleet.Cluster).want(t, 0, "Remora controls cluster main")
 	must(t, f.Converged(ctx))
 	routed(t, ctx, f, primary.Addr)
 	hold(ctx, 5*time.Second)

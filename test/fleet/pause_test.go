@@ -22,7 +22,7 @@ func TestAPausedClusterFailsOverAfterThePause(t *testing.T) {
 		suppressed := func() {
 			eventually(t, ctx, "the suppressed failover in the status", func() (bool, string) {
 				c, err := state(ctx, f)
-				return err == nil && len(c.Suppressed) > 0, c.Sentence
+				return err == nil && len(c.Suppressed) > 0, c.Message
 			})
 		}
 		suppressed()

@@ -58,10 +58,10 @@ func TestWithoutGTID(t *testing.T) {
 	must(t, primary.Kill())
 	eventually(t, ctx, "the refusal", func() (bool, string) {
 		c, err := state(ctx, f)
-		return err == nil && strings.Contains(c.Sentence, "of the binary log of "+primary.Addr), fmt.Sprint(c.Sentence, err)
+		return err == nil && strings.Contains(c.Message, "of the binary log of "+primary.Addr), fmt.Sprint(c.Message, err)
 	})
 	c := ledState(t, ctx, f)
-	t.Log(c.Sentence)
+	t.Log(c.Message)
 	must(t, primary.Start(ctx))
 	must(t, others[0].StartReceiver(ctx))
 	must(t, f.Converged(ctx))

@@ -70,8 +70,8 @@ func lockWait(t *testing.T, ctx context.Context, f *fleet.Fleet, primary, replic
 	must(t, err)
 	must(t, primary.Exec(ctx, "UPDATE lab.repaired SET who='again' WHERE id=0"))
 	broken := found(t, ctx, f, "ReplicationBroken", replica.Addr)
-	if !strings.Contains(broken.Sentence, "1205 (a lock wait timed out)") {
-		t.Errorf("the finding says %q", broken.Sentence)
+	if !strings.Contains(broken.Message, "1205 (a lock wait timed out)") {
+		t.Errorf("the finding says %q", broken.Message)
 	}
 	must(t, lock.Rollback())
 	replicates(t, ctx, replica)
@@ -136,12 +136,12 @@ func duplicateKey(t *testing.T, ctx context.Context, f *fleet.Fleet, primary, re
 	must(t, primary.Exec(ctx, "SET sql_log_bin=0", "DELETE FROM lab.repaired WHERE id=0", "SET sql_log_bin=1",
 		"INSERT INTO lab.repaired VALUES (0, 'anew')"))
 	broken := found(t, ctx, f, "ReplicationBroken", replica.Addr)
-	if !strings.Contains(broken.Sentence, "1062 (duplicate key)") || strings.Contains(broken.Sentence, "started again") {
-		t.Errorf("the finding says %q", broken.Sentence)
+	if !strings.Contains(broken.Message, "1062 (duplicate key)") || strings.Contains(broken.Message, "started again") {
+		t.Errorf("the finding says %q", broken.Message)
 	}
 	c := ledState(t, ctx, f)
-	if strings.Contains(c.Sentence, "repairing") {
-		t.Errorf("it is being repaired: %s", c.Sentence)
+	if strings.Contains(c.Message, "repairing") {
+		t.Errorf("it is being repaired: %s", c.Message)
 	}
 	others, err := replicas(ctx, f)
 	must(t, err)

@@ -138,7 +138,7 @@ func refusals(err error) error {
 		}
 		for _, c := range e.Checks {
 			if !c.OK {
-				err = fmt.Errorf("%w\n  %s: %s", err, c.Name, c.Sentence)
+				err = fmt.Errorf("%w\n  %s: %s", err, c.Name, c.Message)
 			}
 		}
 	}
@@ -264,7 +264,7 @@ func (f *Fleet) renewDiverged(ctx context.Context, s *lab.Server) error {
 			diverged = slices.ContainsFunc(c.Findings, func(f failover.Finding) bool {
 				return f.Code == "OldPrimaryDiverged" && string(f.Instance) == s.Addr
 			})
-			return diverged || f.unwell(status) == "", c.Sentence
+			return diverged || f.unwell(status) == "", c.Message
 		})
 	if err != nil || !diverged {
 		return err

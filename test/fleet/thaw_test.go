@@ -28,7 +28,7 @@ func TestAThawedPrimaryIsKeptOut(t *testing.T) {
 		must(t, p.Freeze())
 		eventually(t, ctx, "another primary", func() (bool, string) {
 			c, err := state(ctx, f)
-			return err == nil && c.Mode == "open" && string(c.Primary) != p.Addr, c.Sentence
+			return err == nil && c.Mode == "open" && string(c.Primary) != p.Addr, c.Message
 		})
 		clients.Addrs = f.ClientAddrs()
 		load, err = f.Lab.Load(ctx, clients)
@@ -102,7 +102,7 @@ func freezeUnsent(t *testing.T, ctx context.Context, f *fleet.Fleet, p *lab.Serv
 // transaction is listed.
 func keptOut(t *testing.T, ctx context.Context, f *fleet.Fleet, old *lab.Server, alone gtid.Set) {
 	t.Helper()
-	sentence := found(t, ctx, f, "OldPrimaryDiverged", old.Addr).Sentence
+	sentence := found(t, ctx, f, "OldPrimaryDiverged", old.Addr).Message
 	_, rest, _ := strings.Cut(sentence, "does not have: ")
 	text, _, _ := strings.Cut(rest, ";")
 	extra, err := gtid.Parse(text)
@@ -116,8 +116,8 @@ func keptOut(t *testing.T, ctx context.Context, f *fleet.Fleet, old *lab.Server,
 	// No step is left for it, and the earlier steps did not make it a replica.
 	c := snapshot(t, ctx, f)
 	for _, step := range failover.Repairs(&c) {
-		if step.Do != failover.SetReadOnly && step.Do != failover.SaveExtra { // the snapshot may be older than that
-			t.Errorf("it is not left alone: %s, for %s", step, step.Why)
+		if step.Act != failover.SetReadOnly && step.Act != failover.SaveErrant { // the snapshot may be older than that
+			t.Errorf("it is not left alone: %s, for %s", step, step.Reason)
 		}
 	}
 	replica, err := old.Replica(ctx)

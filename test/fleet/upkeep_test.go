@@ -93,15 +93,15 @@ func anotherHand(t *testing.T, ctx context.Context, f *fleet.Fleet, _ *lab.Load)
 			must(t, err)
 		}
 		drift := found(t, ctx, f, "ProxyDrift", "")
-		if !strings.Contains(drift.Sentence, primary.Addr) || !strings.Contains(drift.Sentence, "node2") {
-			t.Errorf("after %s the finding does not name node2 and %s: %s", change, primary.Addr, drift.Sentence)
+		if !strings.Contains(drift.Message, primary.Addr) || !strings.Contains(drift.Message, "node2") {
+			t.Errorf("after %s the finding does not name node2 and %s: %s", change, primary.Addr, drift.Message)
 		}
 		opens(t, ctx, p, primary.Addr)
 		eventually(t, ctx, "the finding to go", func() (bool, string) {
 			c, err := state(ctx, f)
 			return err == nil && !slices.ContainsFunc(c.Findings, func(f failover.Finding) bool {
 				return f.Code == "ProxyDrift"
-			}), c.Sentence
+			}), c.Message
 		})
 	}
 }

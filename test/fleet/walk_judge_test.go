@@ -24,7 +24,7 @@ func (w *walker) done(t *testing.T, ctx context.Context, o *one) {
 		}
 		c := s.Clusters[0]
 		moved := o.kind != dying || string(c.Primary) != o.from.Addr
-		return moved && c.Recovery == nil && c.Mode == "open", c.Sentence
+		return moved && c.Recovery == nil && c.Mode == "open", c.Message
 	})
 }
 

@@ -241,7 +241,7 @@ func (w *walker) giveUpUnsent(t *testing.T, ctx context.Context, from *lab.Serve
 			return f.Code == "OldPrimaryDiverged" && string(f.Instance) == from.Addr
 		})
 		replica, err := from.Replica(ctx)
-		return diverged || replica != nil, fmt.Sprintf("%s; %v", c.Sentence, err)
+		return diverged || replica != nil, fmt.Sprintf("%s; %v", c.Message, err)
 	})
 	if diverged {
 		must(t, w.Discard(ctx, from))

@@ -31,7 +31,7 @@ var attacks = []attack{
 	{"idle", func(context.Context, net.Conn) int { return 0 }},
 	{"random bytes", randomBytes},
 	{"endless HTTP header", endless("GET /v1/status HTTP/1.1\r\nHost: remora\r\n", "X-Filler: 0123456789\r\n")},
-	{"endless HTTP body", endless("POST /v1/heartbeat HTTP/1.1\r\nHost: remora\r\nContent-Length: 1099511627776\r\n\r\n",
+	{"endless HTTP body", endless("POST /peer/v1/heartbeat HTTP/1.1\r\nHost: remora\r\nContent-Length: 1099511627776\r\n\r\n",
 		string(make([]byte, 4<<10)))},
 	{"TLS without a certificate", tlsWithoutCertificate},
 	{"TLS with a forged chain", tlsWithForgedChain},

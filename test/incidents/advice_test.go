@@ -99,7 +99,7 @@ func grantOnAReplica(p patient) []string {
 	}
 	p.run("the replica", grant...)
 	found := finds(p.t, p.ctx, p.Fleet, "ErrantGTIDStructureWarning", p.replica().Addr)
-	gtid := regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f-]{27}:\d+`).FindString(found.Sentence)
+	gtid := regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f-]{27}:\d+`).FindString(found.Message)
 	return []string{"UUID:NUMBER", gtid}
 }
 
@@ -153,7 +153,7 @@ func (p patient) isWell() {
 		if err != nil || i < 0 {
 			return err == nil, fmt.Sprint(err)
 		}
-		return false, c.Findings[i].Sentence
+		return false, c.Findings[i].Message
 	})
 }
 

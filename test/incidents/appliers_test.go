@@ -39,7 +39,7 @@ func takesOver(t *testing.T, ctx context.Context, f *fleet.Fleet, dead *lab.Serv
 			return false, err.Error()
 		}
 		now = f.DB.ByAddr(string(c.Primary))
-		return c.Mode == "open" && now != nil && now != dead, c.Sentence
+		return c.Mode == "open" && now != nil && now != dead, c.Message
 	})
 	return now
 }

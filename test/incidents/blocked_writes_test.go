@@ -67,7 +67,7 @@ func TestApplicationsWriteWhateverBlocksTheReplica(t *testing.T) {
 			if b.byHand != "" && lab.DefaultFlavor() == lab.MariaDB {
 				eventually(t, ctx, "the statement that a person has to run", func() (bool, string) {
 					c, err := status(ctx, f)
-					return err == nil && strings.Contains(c.Sentence, b.byHand), c.Sentence
+					return err == nil && strings.Contains(c.Message, b.byHand), c.Message
 				})
 				must(t, f.DB.Servers[1].Exec(ctx, b.byHand))
 			}

@@ -21,7 +21,7 @@ func holdsBackAFailover(t *testing.T, ctx context.Context, f *fleet.Fleet) {
 	t.Helper()
 	eventually(t, ctx, "the suppressed failover", func() (bool, string) {
 		c, err := status(ctx, f)
-		return err == nil && strings.Contains(fmt.Sprint(c.Suppressed), "failover from"), fmt.Sprint(c.Sentence, err)
+		return err == nil && strings.Contains(fmt.Sprint(c.Suppressed), "failover from"), fmt.Sprint(c.Message, err)
 	})
 }
 
@@ -158,7 +158,7 @@ func TestAFailingWebhookKeepsItsURLSecret(t *testing.T) {
 // observe it. Clients must write, and the status must not hide that Remora only observes again.
 func TestTheLedgerIsWipedAfterATakeoverAndAPause(t *testing.T) {
 	ctx, f := replay(t, complete, fleet.Options{Observe: true})
-	says(t, ctx, f, "takeover main", 0, "Remora controls cluster main")
+	says(t, ctx, f, "manage main", 0, "Remora controls cluster main")
 	must(t, f.Converged(ctx))
 	next := f.DB.Servers[1]
 	says(t, ctx, f, "switchover main --to "+next.Addr, 0)
@@ -170,7 +170,7 @@ func TestTheLedgerIsWipedAfterATakeoverAndAPause(t *testing.T) {
 	eventually(t, ctx, "the primary to be found again", func() (bool, string) {
 		c, err := status(ctx, f)
 		return err == nil && string(c.Primary) == next.Addr && c.Writes.Possible == failover.WritesPossible,
-			fmt.Sprint(c.Sentence, err)
+			fmt.Sprint(c.Message, err)
 	})
 	clientsWrite(t, ctx, f)
 	out, _ := remora(t, ctx, f, "status")
@@ -178,7 +178,7 @@ func TestTheLedgerIsWipedAfterATakeoverAndAPause(t *testing.T) {
 	if !strings.Contains(strings.ToLower(out), "observe") {
 		t.Error("the status does not say that the cluster is only observed")
 	}
-	says(t, ctx, f, "takeover main", 0, "Remora controls cluster main")
+	says(t, ctx, f, "manage main", 0, "Remora controls cluster main")
 	must(t, f.Converged(ctx))
 	must(t, next.Kill())
 	clientsWrite(t, ctx, f)

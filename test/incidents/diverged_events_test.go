@@ -42,13 +42,13 @@ func TestTheEventsOfAnOldPrimaryEndWhenItReturns(t *testing.T) {
 	})
 	if old.Flavor() == lab.MariaDB {
 		eventually(t, ctx, "its transactions to be saved", func() (bool, string) {
-			said := finds(t, ctx, f, "OldPrimaryDiverged", old.Addr).Sentence
+			said := finds(t, ctx, f, "OldPrimaryDiverged", old.Addr).Message
 			return strings.Contains(said, "they are saved as SQL"), said
 		})
 		saved := time.Now()
 		eventually(t, ctx, "the primary to be seen in service after that", func() (bool, string) {
 			c, err := status(ctx, f)
-			return err == nil && c.Writes.Possible == failover.WritesPossible && time.Since(saved) > 2*time.Second, c.Sentence
+			return err == nil && c.Writes.Possible == failover.WritesPossible && time.Since(saved) > 2*time.Second, c.Message
 		})
 	}
 	must(t, next.Kill())

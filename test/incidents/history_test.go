@@ -42,9 +42,9 @@ func TestAPowerFailureLosesNoAcknowledgedTransaction(t *testing.T) {
 			return false, err.Error()
 		}
 		if c.Primary != "" && string(c.Primary) != primary.Addr { // it is not known while there is no leader
-			t.Fatalf("%s was promoted: %s", c.Primary, c.Sentence)
+			t.Fatalf("%s was promoted: %s", c.Primary, c.Message)
 		}
-		return strings.Contains(c.Sentence, "acknowledged transactions may be lost"), c.Sentence
+		return strings.Contains(c.Message, "acknowledged transactions may be lost"), c.Message
 	})
 	must(t, primary.Start(ctx))
 	must(t, acker.StartReplication(ctx)) // which MySQL does not start at boot here
@@ -76,14 +76,14 @@ func TestTheFirstServerToBootIsNotPromotedInABegunFailover(t *testing.T) {
 	must(t, whole.Kill())
 	eventually(t, ctx, "the failover", func() (bool, string) {
 		c, err := status(ctx, f)
-		return err == nil && c.Recovery != nil, fmt.Sprint(c.Sentence, err)
+		return err == nil && c.Recovery != nil, fmt.Sprint(c.Message, err)
 	})
 	must(t, behind.Kill())
 	must(t, behind.Start(ctx))
 	must(t, f.Proxies[0].Thaw())
 	eventually(t, ctx, "the failover to wait", func() (bool, string) {
 		c, err := status(ctx, f)
-		return strings.Contains(c.Sentence, "has just started and lacks"), fmt.Sprint(c.Sentence, err)
+		return strings.Contains(c.Message, "has just started and lacks"), fmt.Sprint(c.Message, err)
 	})
 	must(t, whole.Start(ctx))
 	clientsWrite(t, ctx, f)
@@ -146,7 +146,7 @@ func TestAPrimaryThatClosedItsBinaryLogIsReported(t *testing.T) {
 		t.Fatal("the rotation succeeded")
 	}
 	must(t, primary.Exec(ctx, "INSERT INTO lab.writes VALUES (1, 1)"))
-	if found := finds(t, ctx, f, "PrimaryLogClosed", primary.Addr); !strings.Contains(found.Action, "Restart") {
-		t.Error(found.Sentence)
+	if found := finds(t, ctx, f, "PrimaryLogClosed", primary.Addr); !strings.Contains(found.Remedy, "Restart") {
+		t.Error(found.Message)
 	}
 }

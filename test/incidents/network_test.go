@@ -64,7 +64,7 @@ func well(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.Load) {
 		c, _ := status(ctx, f)
 		for _, x := range c.Findings {
 			if x.Code == "OldPrimaryDiverged" {
-				t.Logf("discard: %s: %v", x.Sentence, f.Discard(ctx, f.DB.ByAddr(string(x.Instance))))
+				t.Logf("discard: %s: %v", x.Message, f.Discard(ctx, f.DB.ByAddr(string(x.Instance))))
 			}
 		}
 		return false, err.Error()
@@ -200,7 +200,7 @@ func TestAnOutageBetweenSidecarsAndServers(t *testing.T) {
 		c, err := status(ctx, f)
 		return err == nil && !slices.ContainsFunc(c.Instances, func(i api.InstanceStatus) bool {
 			return i.Reach == "up"
-		}), c.Sentence
+		}), c.Message
 	})
 	must(t, f.Sidecars[0].Restart(ctx)) // it knows nothing of before
 	hold(ctx, 15*time.Second)           // longer than any lease
@@ -237,7 +237,7 @@ func TestAShortInterruptionOfTheNetwork(t *testing.T) {
 			looks++
 			for _, x := range c.Findings {
 				if strings.Contains(string(x.Code), "Errant") {
-					t.Errorf("%s: %s", x.Code, x.Sentence)
+					t.Errorf("%s: %s", x.Code, x.Message)
 				}
 			}
 		}

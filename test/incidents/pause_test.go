@@ -73,7 +73,7 @@ func TestASwitchoverAndAFailoverDuringAPause(t *testing.T) {
 		eventually(t, ctx, "a cluster without anything left to do", func() (bool, string) {
 			c, err := status(ctx, f)
 			return err == nil && c.Recovery == nil && len(c.Suppressed) == 0 && c.Writes.Possible == failover.WritesPossible,
-				fmt.Sprint(c.Sentence, c.Suppressed, err)
+				fmt.Sprint(c.Message, c.Suppressed, err)
 		})
 	}
 	old := f.DB.Servers[1]
@@ -82,7 +82,7 @@ func TestASwitchoverAndAFailoverDuringAPause(t *testing.T) {
 	must(t, old.Kill())
 	eventually(t, ctx, "the suppressed failover", func() (bool, string) {
 		c, err := status(ctx, f)
-		return err == nil && len(c.Suppressed) > 0, c.Sentence
+		return err == nil && len(c.Suppressed) > 0, c.Message
 	})
 	says(t, ctx, f, "failover main --yes", 0)
 	complete()
@@ -138,7 +138,7 @@ func TestAPauseBeginsDuringAFailoverWhoseLeaderDies(t *testing.T) {
 				following++
 			}
 		}
-		return c.Recovery == nil && following == 1, c.Sentence
+		return c.Recovery == nil && following == 1, c.Message
 	})
 	must(t, old.Start(ctx))
 	finds(t, ctx, f, "Paused", "")
@@ -191,7 +191,7 @@ func TestAPausedClusterIsNotTouchedWhileThePrimaryHangs(t *testing.T) {
 	must(t, f.DB.Primary().Freeze())
 	eventually(t, ctx, "the suppressed failover", func() (bool, string) {
 		c, err := status(ctx, f)
-		return err == nil && len(c.Suppressed) > 0, c.Sentence
+		return err == nil && len(c.Suppressed) > 0, c.Message
 	})
 	since := time.Now()
 	eventually(t, ctx, "more probes", func() (bool, string) { return time.Since(since) > 10*time.Second, "" })

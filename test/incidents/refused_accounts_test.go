@@ -25,7 +25,7 @@ func TestAnAccountThatIsRefusedIsFoundBeforeItIsNeeded(t *testing.T) {
 	must(t, f.DB.Primary().Kill())
 	eventually(t, ctx, "a sentence that says why the failover does not get on", func() (bool, string) {
 		c, err := status(ctx, f)
-		return err == nil && strings.Contains(c.Sentence, "Access denied"), c.Sentence
+		return err == nil && strings.Contains(c.Message, "Access denied"), c.Message
 	})
 }
 
@@ -80,8 +80,8 @@ func TestALeaderWhosePasswordIsRefusedHandsOver(t *testing.T) {
 		return code == 0, out
 	})
 	must(t, f.DB.Primary().Exec(ctx, "ALTER USER remora3@`%` IDENTIFIED BY 'another'"))
-	if found := finds(t, ctx, f, "SidecarLogInRefused", ""); !strings.Contains(found.Sentence, "node3") {
-		t.Errorf("the finding does not name the sidecar: %s", found.Sentence)
+	if found := finds(t, ctx, f, "SidecarLogInRefused", ""); !strings.Contains(found.Message, "node3") {
+		t.Errorf("the finding does not name the sidecar: %s", found.Message)
 	}
 	if out, code := remora(t, ctx, f, "doctor"); code != 2 || !strings.Contains(out, "node3") ||
 		!strings.Contains(out, "mysql.password is refused") {

@@ -92,7 +92,7 @@ func finds(t *testing.T, ctx context.Context, f *fleet.Fleet, code failover.Code
 			return f.Code == code && (instance == "" || string(f.Instance) == instance)
 		})
 		if i < 0 {
-			return false, fmt.Sprintf("%s; findings: %v", c.Sentence, c.Findings)
+			return false, fmt.Sprintf("%s; findings: %v", c.Message, c.Findings)
 		}
 		found = c.Findings[i]
 		return true, ""

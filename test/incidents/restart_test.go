@@ -37,8 +37,8 @@ func TestClientsDoNotNoticeTheRestartOfASidecar(t *testing.T) {
 				}
 				for _, n := range state.Nodes {
 					if n.Name == s.Name {
-						return n.Applied[fleet.Cluster] == state.Clusters[0].Epoch &&
-							time.Since(since) > time.Second, state.Clusters[0].Sentence
+						return n.AppliedEpochs[fleet.Cluster] == state.Clusters[0].Epoch &&
+							time.Since(since) > time.Second, state.Clusters[0].Message
 					}
 				}
 				return false, "no such node"

@@ -35,7 +35,7 @@ func TestThePrimaryOfAnotherClusterIsLeftAlone(t *testing.T) {
 			if known {
 				eventually(t, ctx, "the second cluster to be routed", func() (bool, string) {
 					c, err := statusOf(ctx, f, fleet.SecondCluster)
-					return err == nil && string(c.Primary) == other.Primary().Addr && c.Mode == "open", fmt.Sprint(c.Sentence, err)
+					return err == nil && string(c.Primary) == other.Primary().Addr && c.Mode == "open", fmt.Sprint(c.Message, err)
 				})
 			} else {
 				var err error

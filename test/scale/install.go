@@ -188,7 +188,7 @@ nodes:
   replication_password: {env: REMORA_PASSWORD}
 %s%slog: {level: info}
 policy:
-  detection: {interval: %s, timeout: %s, fresh: %s}
+  detection: {interval: %s, timeout: %s, max_age: %s}
   %s
 clusters:
 %s`, i+1, in.dataDir(i), nodes, proxy, raft, in.opts.Interval, in.opts.Timeout, 4*in.opts.Interval, policy, clusters)

@@ -83,9 +83,9 @@ func (in *install) phases(ctx context.Context, r *Report, struck time.Time) erro
 	}
 	var decided, closed, opened, routed []time.Duration
 	for _, rec := range list {
-		decided, routed = append(decided, rec.Intent.At.Sub(struck)), append(routed, rec.Routed.Sub(struck))
+		decided, routed = append(decided, rec.Intent.At.Sub(struck)), append(routed, rec.RoutedAt.Sub(struck))
 		for _, step := range rec.Steps {
-			switch end := step.Started.Add(step.Took.D()).Sub(struck); step.Step.Do {
+			switch end := step.Started.Add(step.Took.D()).Sub(struck); step.Step.Act {
 			case failover.CloseProxies:
 				closed = append(closed, end)
 			case failover.Promote:

@@ -17,7 +17,7 @@ const scrapes = 10
 // take one of two cores from the leader.
 const leaseInterval = 100 * time.Millisecond
 
-var leaseLeft = regexp.MustCompile(`(?m)^remora_lease_left_seconds (\S+)$`)
+var leaseLeft = regexp.MustCompile(`(?m)^remora_lease_remaining_seconds (\S+)$`)
 
 // scrape measures how long the leader takes to answer Prometheus, and whether that delays the
 // heartbeats: then the lease of a follower is renewed later.

@@ -70,15 +70,15 @@ func (a acts) act(ctx context.Context, s *server, step failover.Step) error {
 	s.w.mu.Lock()
 	up, fault := s.up, s.fault
 	s.w.mu.Unlock()
-	do := serverActs[step.Do]
+	do := serverActs[step.Act]
 	switch {
 	case !up:
 		return errRefused
 	case fault != "":
 		return fmt.Errorf("the server %s", fault)
 	case do == nil:
-		s.w.fail("the simulation has no function for the act %q: add it to serverActs", step.Do)
-		return fmt.Errorf("unknown act %q", step.Do)
+		s.w.fail("the simulation has no function for the act %q: add it to serverActs", step.Act)
+		return fmt.Errorf("unknown act %q", step.Act)
 	}
 	return do(s, ctx, step)
 }

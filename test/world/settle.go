@@ -175,7 +175,7 @@ func (w *World) sentence() string {
 		return "nobody leads"
 	}
 	for _, c := range n.running.sidecar.Status().Clusters {
-		return c.Sentence
+		return c.Message
 	}
 	return ""
 }

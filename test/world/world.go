@@ -163,7 +163,7 @@ func (w *World) config(name string) config.Config {
 	}
 	cfg.Lease.Heartbeat, cfg.Lease.TTL, cfg.Lease.FenceTime = d(500*time.Millisecond), d(3*time.Second), d(time.Second)
 	p := policy.Default()
-	p.Detection.Interval, p.Detection.Timeout, p.Detection.Fresh = d(500*time.Millisecond), d(500*time.Millisecond),
+	p.Detection.Interval, p.Detection.Timeout, p.Detection.MaxAge = d(500*time.Millisecond), d(500*time.Millisecond),
 		d(1500*time.Millisecond)
 	p.Detection.Heartbeat = d(w.timing.Beat)
 	p.AntiFlap = 0
@@ -176,7 +176,7 @@ func (w *World) config(name string) config.Config {
 		p.OnLeaseLoss = policy.LeaseLossHold
 	}
 	if w.options.Share > 0 {
-		cfg.Watch = config.Watch{ShareAbove: 0, Primaries: w.options.Share, Others: 1}
+		cfg.Sharding = config.Sharding{MinInstances: 0, PrimaryObservers: w.options.Share, ReplicaObservers: 1}
 	}
 	cfg.Policy = p
 	var seeds []topology.Addr

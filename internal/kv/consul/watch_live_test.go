@@ -68,7 +68,7 @@ func TestChangesByOthersAreReportedAndReverted(t *testing.T) {
 	for range 2 { // a second time, because one repair must not end the watch
 		for _, key := range keys.all() {
 			byHand(t, c, http.MethodDelete, key, "")
-			want := []topology.Change{{Cluster: "main", Key: key, Missing: true, Want: healthy[key].value}}
+			want := []topology.Change{{Cluster: "main", Key: key, Missing: true, Expected: healthy[key].value}}
 			if got := next(t, drifts); !cmp.Equal(got, want) {
 				t.Fatalf("deleted: %v", cmp.Diff(want, got))
 			}
@@ -76,7 +76,7 @@ func TestChangesByOthersAreReportedAndReverted(t *testing.T) {
 				t.Fatalf("not healed: %v", got)
 			}
 			byHand(t, c, http.MethodPut, key, "by hand")
-			want[0].Missing, want[0].Have = false, "by hand"
+			want[0].Missing, want[0].Actual = false, "by hand"
 			if got := next(t, drifts); !cmp.Equal(got, want) {
 				t.Fatalf("changed: %v", cmp.Diff(want, got))
 			}

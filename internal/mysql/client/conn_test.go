@@ -16,7 +16,7 @@ import (
 // For any answer to a statement, the memory must not exceed the size of the received data and the
 // limit.
 func TestAnswersToStatementsAreLimited(t *testing.T) {
-	const end, endMore = "\xfe\x00\x00\x02\x00\x00\x00", "\xfe\x00\x00\x0a\x00\x00\x00"
+	const end, endMore = "\xfe\x00\x00\x02\x00", "\xfe\x00\x00\x0a\x00"
 	once := func(packets ...string) func(net.Conn) {
 		return func(c net.Conn) {
 			for i, p := range packets {
@@ -46,12 +46,12 @@ func TestAnswersToStatementsAreLimited(t *testing.T) {
 	}{
 		{"2^40 columns", once("\xfe\x00\x00\x00\x00\x00\x01\x00\x00")},
 		{"2^24 columns", once("\xfd\xff\xff\xff")},
-		{"2^32 columns in the second result", once("\x01", fakeserver.Column("a"), endMore, "\xfe\x00\x00\x00\x00\x01\x00\x00\x00")},
+		{"2^32 columns in the second result", once("\x01", fakeserver.Column("a"), end, endMore, "\xfe\x00\x00\x00\x00\x01\x00\x00\x00")},
 		{"no result", once(fakeserver.OK)},
-		{"two results", once("\x01", fakeserver.Column("a"), endMore, "\x01", fakeserver.Column("a"), end)},
-		{"results without end", repeated(nil, "\x01", fakeserver.Column("a"), endMore)},
-		{"rows without end", repeated([]string{"\x01", fakeserver.Column("a")}, "\xfc\x00\x10"+strings.Repeat("x", 1<<12))},
-		{"wide rows without end", repeated(wide, strings.Repeat("\xfb", 1000))},
+		{"two results", once("\x01", fakeserver.Column("a"), end, endMore, "\x01", fakeserver.Column("a"), end, end)},
+		{"results without end", repeated(nil, "\x01", fakeserver.Column("a"), end, endMore)},
+		{"rows without end", repeated([]string{"\x01", fakeserver.Column("a"), end}, "\xfc\x00\x10"+strings.Repeat("x", 1<<12))},
+		{"wide rows without end", repeated(append(wide, end), strings.Repeat("\xfb", 1000))},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			at := fakeserver.Serve(t, func(c net.Conn, end <-chan struct{}) {

@@ -270,7 +270,7 @@ func TestTheDoctorUsesOnlyWordsThatTheServerKnows(t *testing.T) {
 		for _, f := range doctor.Examine(&doctor.Facts{Clusters: []doctor.Cluster{c}}).Findings {
 			checks[f.Check] = true
 			if bad := unknown(f.Advice.String(), false, is, is); len(bad) > 0 {
-				t.Errorf("%s %s: a server of %s does not know %q in %s", f.Check, f.Sentence, version, bad, f.Advice)
+				t.Errorf("%s %s: a server of %s does not know %q in %s", f.Check, f.Message, version, bad, f.Advice)
 			}
 		}
 		for _, check := range []string{"binary_log", "channel_retry", "channel_heartbeat", "event_scheduler",

@@ -70,7 +70,7 @@ func TestAPromotionDoesNotWaitForAnIncompleteTransaction(t *testing.T) {
 	primary, replica := top.Servers[0], top.Servers[1]
 	halfway(t, primary, replica, primary.Freeze)
 	start := time.Now()
-	must(t, servers(t, testConfig()).Do(testContext(t), failover.Step{Do: failover.Promote, Target: addr(replica)}))
+	must(t, servers(t, testConfig()).Do(testContext(t), failover.Step{Act: failover.Promote, Target: addr(replica)}))
 	if took := time.Since(start); took > 15*time.Second {
 		lab.TooSlow(t, "it took %v", took)
 	}
@@ -98,7 +98,7 @@ func TestAPromotionStopsIdleReplicationWithOneStatement(t *testing.T) {
 		return look(t, replica).HasApplied(until) && strings.Contains(state, "has read all relay log"), state
 	})
 	before := stops()
-	must(t, servers(t, testConfig()).Do(testContext(t), failover.Step{Do: failover.Promote, Target: addr(replica)}))
+	must(t, servers(t, testConfig()).Do(testContext(t), failover.Step{Act: failover.Promote, Target: addr(replica)}))
 	if after := stops(); after != before+1 {
 		t.Errorf("it was stopped %d times", after-before)
 	}
@@ -108,8 +108,8 @@ func TestAPromotionStopsIdleReplicationWithOneStatement(t *testing.T) {
 }
 
 func TestAnIncompleteTransactionDelaysNothing(t *testing.T) {
-	for _, step := range []failover.Step{{Do: failover.Promote}, {Do: failover.Repoint}} {
-		t.Run(string(step.Do), func(t *testing.T) {
+	for _, step := range []failover.Step{{Act: failover.Promote}, {Act: failover.Repoint}} {
+		t.Run(string(step.Act), func(t *testing.T) {
 			top := startReplication(t, lab.Spec{Servers: 3, Server: lab.ServerOptions{Appliers: 4}})
 			leastPrivileges(t, top)
 			s := servers(t, testConfig())
@@ -118,11 +118,11 @@ func TestAnIncompleteTransactionDelaysNothing(t *testing.T) {
 			}
 			halfway(t, top.Servers[0], top.Servers[1], func() error { return top.Servers[1].StopReceiver(testContext(t)) })
 			must(t, top.Servers[0].Kill())
-			must(t, s.Do(testContext(t), failover.Step{Do: failover.Drain, Target: addr(top.Servers[1])}))
+			must(t, s.Do(testContext(t), failover.Step{Act: failover.Drain, Target: addr(top.Servers[1])}))
 			step.Target = addr(top.Servers[1])
-			if step.Do == failover.Repoint {
-				must(t, s.Do(testContext(t), failover.Step{Do: failover.Drain, Target: addr(top.Servers[2])}))
-				must(t, s.Do(testContext(t), failover.Step{Do: failover.Promote, Target: addr(top.Servers[2])}))
+			if step.Act == failover.Repoint {
+				must(t, s.Do(testContext(t), failover.Step{Act: failover.Drain, Target: addr(top.Servers[2])}))
+				must(t, s.Do(testContext(t), failover.Step{Act: failover.Promote, Target: addr(top.Servers[2])}))
 				step.Source = addr(top.Servers[2])
 			}
 			start := time.Now()
@@ -130,7 +130,7 @@ func TestAnIncompleteTransactionDelaysNothing(t *testing.T) {
 			if took := time.Since(start); took > 15*time.Second {
 				lab.TooSlow(t, "it took %v", took)
 			}
-			if step.Do == failover.Repoint {
+			if step.Act == failover.Repoint {
 				write(t, top.Servers[2], 1000)
 			} else {
 				write(t, top.Servers[1], 1000)

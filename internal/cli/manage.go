@@ -8,17 +8,17 @@ import (
 	"github.com/remora-ha/remora/api"
 )
 
-func (a *app) takeoverCommand() *cobra.Command {
-	r := api.TakeoverRequest{}
+func (a *app) manageCommand() *cobra.Command {
+	r := api.ManageRequest{}
 	c := &cobra.Command{
-		Use:   "takeover CLUSTER",
+		Use:   "manage CLUSTER",
 		Short: "Let Remora control a cluster that it only observes",
 		Long: `Ends the observe mode of a cluster. Clients notice nothing, because every proxy must already
 send writes to the primary. First stop the tool that controls the cluster now.
 
 With --dry-run, shows what Remora will change in each proxy and on each instance.`,
-		Example: `  remora takeover main --dry-run
-  remora takeover main`,
+		Example: `  remora manage main --dry-run
+  remora manage main`,
 		Args: takes("CLUSTER"),
 		RunE: func(c *cobra.Command, args []string) error {
 			f, err := a.fleet()
@@ -27,13 +27,13 @@ With --dry-run, shows what Remora will change in each proxy and on each instance
 			}
 			r.By = a.user()
 			reply, err := ask(c.Context(), f, "taking over "+args[0],
-				func(ctx context.Context, c *api.Client) (api.TakeoverReply, error) {
-					return c.Takeover(ctx, args[0], r)
+				func(ctx context.Context, c *api.Client) (api.ManageReply, error) {
+					return c.Manage(ctx, args[0], r)
 				})
 			if err != nil {
 				return err
 			}
-			if err := a.give(reply, func(p *page) { viewTakeover(p, args[0], r.DryRun, &reply) }); err != nil {
+			if err := a.give(reply, func(p *page) { viewManage(p, args[0], r.DryRun, &reply) }); err != nil {
 				return err
 			}
 			if len(reply.Refusals) > 0 {
@@ -46,7 +46,7 @@ With --dry-run, shows what Remora will change in each proxy and on each instance
 	return c
 }
 
-func viewTakeover(p *page, cluster string, dryRun bool, reply *api.TakeoverReply) {
+func viewManage(p *page, cluster string, dryRun bool, reply *api.ManageReply) {
 	switch {
 	case !dryRun:
 		p.say(0, good, "Remora controls cluster %s.", cluster)
@@ -58,7 +58,7 @@ func viewTakeover(p *page, cluster string, dryRun bool, reply *api.TakeoverReply
 	}
 	t := &table{head: []string{"WHERE", "CHANGE"}}
 	for _, x := range reply.Changes {
-		t.add(cell{x.Node, plain}, cell{x.What, plain})
+		t.add(cell{x.Node, plain}, cell{x.Description, plain})
 	}
 	if len(t.rows) > 0 {
 		p.gap()
@@ -72,6 +72,6 @@ func viewTakeover(p *page, cluster string, dryRun bool, reply *api.TakeoverReply
 		p.say(2, warn, "%s", w)
 	}
 	if len(reply.Refusals) == 0 {
-		p.say(0, plain, "To do it: remora takeover %s", cluster)
+		p.say(0, plain, "To do it: remora manage %s", cluster)
 	}
 }
