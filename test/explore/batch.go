@@ -95,7 +95,7 @@ func (b Batch) each(ctx context.Context, n int, do func(i int)) {
 
 func (b Batch) play(ctx context.Context, s Scenario) Outcome {
 	o := Outcome{Name: s.Name, Verdict: Skipped}
-	o.fitted, o.Skipped = b.Machine.Eligible(s)
+	o.fitted, o.Skipped = b.Machine.Fit(s)
 	if o.Scenario = o.fitted.String(); b.Written && len(o.Skipped) > 0 {
 		return o
 	}

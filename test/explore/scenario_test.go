@@ -99,7 +99,7 @@ func machineWithout(missing map[feature]error) Machine {
 
 func TestWithoutRootOnlyThePartsThatNeedItAreSkipped(t *testing.T) {
 	noRoot := errors.New("it needs root")
-	got, skipped := machineWithout(map[feature]error{network: noRoot, disks: noRoot}).Eligible(
+	got, skipped := machineWithout(map[feature]error{network: noRoot, disks: noRoot}).Fit(
 		parse(t, "{environment: {tls: true, delay: 1ms}, steps: [isolate db1, kill primary, fill-disk db2]}"))
 	if diff := cmp.Diff(parse(t, "{environment: {tls: true}, steps: [kill primary]}"), got); diff != "" {
 		t.Error(diff)
