@@ -137,7 +137,7 @@ func (ch *choice) lacking() string {
 	}
 	st, ref := ch.prim.State, ch.reference()
 	waits := ref != nil && ref.SemiSync.SourceEnabled && ref.SemiSync.SourceActive
-	if ch.positioning == (byCoordinates{}) {
+	if !ch.usesGTID {
 		return phrase.When(ref != nil && !waits, "semi-sync was off on primary %s when it was last read, %s, "+
 			"and without GTID it is unknown what it had executed", ch.primary, ch.ago(ch.prim.ReadAt))
 	}
@@ -179,7 +179,7 @@ func (v semiSyncReplicas) all() int {
 // the content of a relay log only with GTID positioning.
 func unapplied(f *facts, st *topology.State) bool {
 	return st.Flavor == "mariadb" && slices.ContainsFunc(st.Sources, func(src topology.Source) bool {
-		return f.positioning.lacksGTID(&src) && src.ReadTo != src.AppliedTo
+		return f.lacksGTID(&src) && src.ReadTo != src.AppliedTo
 	})
 }
 

@@ -117,7 +117,7 @@ func TestAReplicaThatRestartsInARecoveryIsNotPromoted(t *testing.T) {
 	b := primary("a").replica("b").replica("c").semiSync(1).kill("a").begin().acknowledge()
 	b.pass(10*time.Second).restart(time.Second, "b", "c")
 	stage := Remaining(&b.c)[0]
-	if stage[0].Act != CatchUp || stage[0].Target != at("a") || !stage[0].OnlyWaits() {
+	if stage[0].Act != CatchUp || stage[0].Target != at("a") || !stage[0].OnlyWaits {
 		t.Errorf("the next stage is %s: %s", stage, stage[0].Reason)
 	}
 }
@@ -158,7 +158,7 @@ func TestAnOpenFailoverWaitsForAServerWithMoreTransactions(t *testing.T) {
 	b.c.Intent.To = at("c")
 	b.pass(10*time.Second).restart(time.Second, "c")
 	stage := Remaining(&b.c)[0]
-	if !stage[0].OnlyWaits() || !strings.Contains(stage[0].Reason, "has just started and lacks") {
+	if !stage[0].OnlyWaits || !strings.Contains(stage[0].Reason, "has just started and lacks") {
 		t.Errorf("the next stage is %s: %s", stage, stage[0].Reason)
 	}
 	b.restart(2*time.Minute, "c")
@@ -243,7 +243,7 @@ func TestAReplicaThatWasDownBeforeDoesNotBlockARecovery(t *testing.T) {
 			b.kill("a").begin()
 			for n := 0; b.c.Intent != nil; n++ {
 				stage := Remaining(&b.c)[0]
-				if stage[0].OnlyWaits() || n > 20 {
+				if stage[0].OnlyWaits || n > 20 {
 					t.Fatalf("%s: %s", stage, stage[0].Reason)
 				}
 				b.perform(stage)

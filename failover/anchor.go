@@ -64,7 +64,7 @@ func mayBeDrained(f *facts, i *topology.Instance, src *topology.Source) bool {
 // channelByPosition is the channel by which an instance replicates directly from another one
 // without GTID; nil without one.
 func channelByPosition(f *facts, i *topology.Instance, source topology.Addr) *topology.Source {
-	if src := f.s.ChannelTo(i, source); src != nil && !src.GTID && !f.positioning.lacksGTID(src) {
+	if src := f.s.ChannelTo(i, source); src != nil && !src.GTID && !f.lacksGTID(src) {
 		return src
 	}
 	return nil
@@ -105,7 +105,7 @@ func sameSource(f *facts, src *topology.Source, source topology.Addr) bool {
 // incomparable says why the binary log position of an instance cannot be compared; empty if it can,
 // or if that does not matter any more.
 func incomparable(s *selection, x *candidate) string {
-	if s.positioning == (byGTID{}) || !x.inst.Fresh() {
+	if s.usesGTID || !x.inst.Fresh() {
 		return ""
 	}
 	if !x.st.IsReplica() {
@@ -248,9 +248,11 @@ func repointAt(f *facts, a, source topology.Addr, at, stands topology.Coordinate
 
 // lossWithoutGTID says which transactions the new primary lacks, as far as is known, and which
 // replicas cannot follow it.
-func lossWithoutGTID(f *facts, in *Intent) []string {
-	lost := replicasLeftOut(f, in)
-	if unknown := unknownLoss(f, in); unknown != "" && (in.Anchor == nil || !in.Anchor.Complete) {
+func lossWithoutGTID(f *facts, in *Intent) (lost []LostPart) {
+	for _, message := range replicasLeftOut(f, in) {
+		lost = append(lost, LostPart{Message: message})
+	}
+	if unknown := unknownLoss(f, in); unknown.Message != "" && (in.Anchor == nil || !in.Anchor.Complete) {
 		lost = append(lost, unknown)
 	}
 	return lost
@@ -347,7 +349,7 @@ func wrongSourceReason(f *facts, i *topology.Instance) string {
 		return fmt.Sprintf(": it logs statements and cannot replicate the rows of primary %s: set binlog_format=ROW on it",
 			f.primary)
 	}
-	if f.positioning.canMoveReplicas() {
+	if f.usesGTID {
 		return ""
 	}
 	_, why := joinAtAnchor(f, i)

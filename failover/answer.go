@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"strings"
 	"time"
-
-	"github.com/remora-ha/remora/failover/phrase"
 )
 
 // Availability answers the question "Can clients write?" for one cluster or for the whole fleet.
@@ -118,8 +116,7 @@ func Summary(state State, w Writes, findings []Finding, open *Intent) string {
 		first, _, _ := strings.Cut(w.Cause, ". ")
 		return strings.TrimSuffix(first, ".")
 	case len(findings) > 0 && findings[0].Priority < advice:
-		first, _, _ := strings.Cut(findings[0].Message, "; ")
-		return strings.TrimSuffix(phrase.Sentence(first), ".")
+		return cmp.Or(findings[0].GroupTitle, findings[0].Title)
 	default:
 		return string(state)
 	}

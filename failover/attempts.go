@@ -42,7 +42,7 @@ func failingFor(f *facts, a topology.Addr) (d time.Duration) {
 // short wait.
 func replacement(p *planner, kept choice) *candidate {
 	stuck := failingFor(p.facts, p.in.To)
-	if !kept.ok() || kept.request.target != "" || stuck == 0 || !p.positioning.canMoveReplicas() {
+	if !kept.ok() || kept.request.target != "" || stuck == 0 || !p.usesGTID {
 		return nil
 	}
 	for _, x := range kept.all {

@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/remora-ha/remora/failover/policy"
@@ -73,20 +74,31 @@ type Code string
 type Finding struct {
 	Code     Code          `json:"code"`
 	Instance topology.Addr `json:"instance,omitempty"`
-	Priority int           `json:"priority"` // 1 is the most urgent
-	Message  string        `json:"message"`
-	Evidence []string      `json:"evidence,omitempty"`
-	Remedy   string        `json:"remedy"` // what an operator has to do
+	Node     string        `json:"node,omitempty"` // set instead of Instance for a sidecar or its proxy
+	Priority int           `json:"priority"`       // 1 is the most urgent
+	Title    string        `json:"title"`          // at most twelve words
+	// GroupTitle is the title for all findings with this code and cause; empty if there is only one.
+	GroupTitle string   `json:"group_title,omitempty"`
+	Cause      Code     `json:"cause,omitempty"` // the finding of which this one is a consequence
+	Message    string   `json:"message"`         // the details
+	Evidence   []string `json:"evidence,omitempty"`
+	Remedy     string   `json:"remedy"`            // what an operator has to do
+	Command    string   `json:"command,omitempty"` // a shell command for Remedy
 	// Recovery is what Remora starts because of the problem; empty: nothing.
 	Recovery Kind `json:"recovery,omitempty"`
 }
+
+// Subject returns the server or node that the finding is about; empty: the cluster.
+func (x *Finding) Subject() string { return cmp.Or(string(x.Instance), x.Node) }
 
 // Refusal is a reason why Remora does not do something.
 type Refusal struct {
 	Rule    string        `json:"rule"` // the code of the rule, such as "anti_flap"; see [Rules]
 	Subject topology.Addr `json:"subject,omitempty"`
-	Message string        `json:"message"` // what is refused and why, with the evidence
-	Remedy  string        `json:"remedy"`  // how an operator can change that
+	Title   string        `json:"title"`             // at most twelve words; see [CompleteRefusals]
+	Message string        `json:"message"`           // what is refused and why, with the evidence
+	Remedy  string        `json:"remedy"`            // how an operator can change that
+	Command string        `json:"command,omitempty"` // a shell command for Remedy
 	// Overridable says that a forced request overrides this refusal.
 	Overridable bool `json:"overridable,omitempty"`
 }

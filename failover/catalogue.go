@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -11,8 +12,12 @@ import (
 type Problem struct {
 	Code     Code
 	Priority int // 1 is the most urgent
-	Meaning  string
-	Remedy   string // what an operator has to do
+	// Title has at most twelve words. SUBJECT stands for the servers or nodes, and {is|are} for the
+	// singular and the plural of a word.
+	Title   string
+	Meaning string
+	Remedy  string // what an operator has to do
+	Command string // the command for Remedy, if there is one; CLUSTER and INSTANCE stand for names
 	// Recovery is what Remora starts because of the problem; empty: nothing.
 	Recovery Kind
 	// Repaired says that Remora corrects the problem itself, where the policy allows that.
@@ -23,8 +28,13 @@ type Problem struct {
 // hit is one place where a problem was found.
 type hit struct {
 	instance topology.Addr
+	node     string
 	sentence string
 	evidence []string
+}
+
+func hitAt(instance topology.Addr, sentence string, evidence ...string) hit {
+	return hit{instance: instance, sentence: sentence, evidence: evidence}
 }
 
 // The priorities of problems. [PriorityMeaning] explains them.
@@ -78,12 +88,16 @@ func (f *facts) analyze() []Finding {
 				h.sentence += "; " + words
 			}
 			found = append(found, Finding{
-				Code: p.Code, Instance: h.instance, Priority: p.Priority,
+				Code: p.Code, Instance: h.instance, Node: h.node, Priority: p.Priority,
+				Title:   phrase.Title(p.Title, cmp.Or(string(h.instance), h.node)),
+				Command: withNames(p.Command, f.s.Cluster, h.instance),
 				Message: h.sentence, Evidence: h.evidence, Remedy: p.Remedy, Recovery: p.Recovery,
 			})
 		}
 	}
 	slices.SortStableFunc(found, func(a, b Finding) int { return cmp.Compare(a.Priority, b.Priority) })
+	findCauses(found)
+	addGroupTitles(found)
 	return found
 }
 

@@ -15,6 +15,7 @@ import (
 var clientProblems = []Problem{
 	{
 		Code: "ProxyCannotUseServer", Priority: broken,
+		Title: "ProxySQL cannot use SUBJECT",
 		Meaning: "A ProxySQL cannot connect to a server, shuns it, or gets errors for most statements. Its clients " +
 			"fail even if Remora can use the server.",
 		Remedy: "Read stats_mysql_errors and the log of that ProxySQL.",
@@ -32,6 +33,7 @@ var clientProblems = []Problem{
 	},
 	{
 		Code: "ApplicationCannotLogIn", Priority: broken,
+		Title: "An application user cannot log in to SUBJECT",
 		Meaning: "A user of ProxySQL can log in to the primary, but not to another server. That server gets no reads, " +
 			"and Remora prefers other candidates.",
 		Remedy: "Create or unlock the account there, or load its authentication plugin.",
@@ -68,26 +70,27 @@ func describeProxyFailure(p topology.Proxy, x *topology.ServerFailure) string {
 
 // writerFailure returns why the clients of a proxy cannot use the primary, and what to do; empty if
 // they can.
-func writerFailure(f *facts, p topology.Proxy) (cause, action string) {
+func writerFailure(f *facts, p topology.Proxy) (cause string, action instruction) {
 	x := failureAt(p, f.primary, true)
 	if x == nil {
-		return "", ""
+		return "", instruction{}
 	}
 	cause = phrase.Sentence(describeProxyFailure(p, x))
 	if users := describeRefusedUsers(f, f.primary); users != "" {
-		return cause + " " + phrase.Sentence(users), fmt.Sprintf("Create or unlock the account on %s. If its plugin is "+
+		return cause + " " + phrase.Sentence(users), instruct("Create or unlock the account on %s. If its plugin is "+
 			"missing, change it with ALTER USER and IDENTIFIED WITH.", f.primary)
 	}
 	if x.Lagged {
-		return cause, fmt.Sprintf("Set max_replication_lag to 0 for the writer hostgroup in the ProxySQL of %s.", p.Node)
+		return cause, instruct("Set max_replication_lag to 0 for the writer hostgroup in the ProxySQL of %s.", p.Node)
 	}
 	if x.Errno != 0 {
-		return cause, fmt.Sprintf("Read stats_mysql_errors in the ProxySQL of %s.", p.Node)
+		return cause, instruct("Read stats_mysql_errors in the ProxySQL of %s.", p.Node)
 	}
-	action = fmt.Sprintf("Read the log of that ProxySQL, and check the network between %s and %s.", p.Node, f.primary)
+	action = instruct("Read the log of that ProxySQL, and check the network between %s and %s.", p.Node, f.primary)
 	if ch := choose(f, request{kind: KindSwitchover}); f.prim.Fresh() && ch.ok() &&
 		!slices.Contains(sidecarsCutOff(f, ch.best.inst), p.Node) {
-		action += fmt.Sprintf(" If that takes too long, run `remora switchover %s --to %s`.", f.s.Cluster, ch.best.addr())
+		action = action.then(instructCommand(fmt.Sprintf("remora switchover %s --to %s", f.s.Cluster, ch.best.addr()),
+			"If that takes too long, run COMMAND."))
 	}
 	return cause, action
 }

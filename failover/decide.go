@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
@@ -183,7 +182,7 @@ func newIntent(f *facts, kind Kind, ch *choice, reason string) *Intent {
 	in := &Intent{
 		ID: newID(f), Cluster: f.s.Cluster, Kind: kind,
 		From: f.primary, To: ch.best.addr(), Reason: reason, Replicas: replicaAddrs(f, f.primary),
-		At: f.s.TakenAt, Positions: f.positioning == byCoordinates{}, OutsideSources: outsideSources(f),
+		At: f.s.TakenAt, Positions: !f.usesGTID, OutsideSources: outsideSources(f),
 	}
 	if req := f.c.Request; req != nil {
 		in.Request, in.Forced, in.By, in.Chosen = req.ID, req.Force, byWhom(req), req.To != ""
@@ -235,13 +234,6 @@ func refuseRepeated(f *facts) []Refusal {
 	}}
 }
 
-// waiting is the prefix of the reason of a step that only waits for others.
-const waiting = "waiting: "
-
-// OnlyWaits says that the step only waits for something that others must change. Its success does
-// not advance the plan.
-func (s Step) OnlyWaits() bool { return strings.HasPrefix(s.Reason, waiting) }
-
 // decideOpen never starts anything, because only one recovery runs at a time. A forced failover
 // changes the open one.
 func decideOpen(f *facts) Decision {
@@ -249,7 +241,7 @@ func decideOpen(f *facts) Decision {
 	next := "nothing remains"
 	if stages := remaining(f); len(stages) > 0 {
 		next = "next: " + stages[0].String()
-		if step := stages[0][0]; step.OnlyWaits() {
+		if step := stages[0][0]; step.OnlyWaits {
 			next = step.Reason
 		}
 		next += describeFailure(f, stages[0])

@@ -54,7 +54,7 @@ func (s *selection) findDonors(sources []*candidate) {
 // pickDonor finds the instance that can send x the most of what it lacks; of equal ones the
 // quickest. Without GTID there is no donor.
 func (s *selection) pickDonor(x *candidate, sources []*candidate) *candidate {
-	if !s.positioning.canMoveReplicas() {
+	if !s.usesGTID {
 		return nil // without GTID, the position for x in the log of the donor is unknown
 	}
 	var donor *candidate

@@ -144,7 +144,7 @@ func proxiesToAwait(p *planner) (nodes []string, why string) {
 	if len(missing) == 0 {
 		return nil, ""
 	}
-	words := fmt.Sprintf("%s may still send writes to %s", phrase.List(missing), p.in.From)
+	words := fmt.Sprintf("%s must get no more writes from %s", p.in.From, phrase.List(missing))
 	switch {
 	case p.p.Durability != policy.SemiSync || !p.takeOver:
 		return missing, words
@@ -152,7 +152,7 @@ func proxiesToAwait(p *planner) (nodes []string, why string) {
 		return missing, words + "; on_lease_loss is hold, so Remora waits for each of them"
 	}
 	if why := mayCommit(p); why != "" {
-		return missing, fmt.Sprintf("%s, which could still commit them: %s", words, why)
+		return missing, fmt.Sprintf("%s, because it could still commit them: %s", words, why)
 	}
 	if !isEarly(p) {
 		return nil, ""
@@ -162,5 +162,5 @@ func proxiesToAwait(p *planner) (nodes []string, why string) {
 			nodes = append(nodes, x.Node)
 		}
 	}
-	return nodes, fmt.Sprintf("%s may still send writes to %s", phrase.List(nodes), p.in.From)
+	return nodes, fmt.Sprintf("%s must get no more writes from %s", p.in.From, phrase.List(nodes))
 }

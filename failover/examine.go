@@ -9,6 +9,10 @@ func Examine(c *Case) Verdict {
 	v.State = f.state(v.Findings, v.Writes.Possible)
 	v.Warnings = warnings(f, &v)
 	v.Decision = decisionOf(f, v.Findings)
+	CompleteRefusals(v.Cluster, v.Decision.Refusals)
+	for _, x := range v.Decision.Candidates {
+		CompleteRefusals(v.Cluster, x.Refusals)
+	}
 	v.Suppressed = suppressed(c, &v)
 	if c.Intent != nil {
 		open := *c

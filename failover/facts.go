@@ -25,8 +25,10 @@ type facts struct {
 	orphans []*topology.Instance
 	// co is the other primary of a ring; nil without a ring.
 	co *topology.Instance
-	// positioning contains what differs between clusters with and without GTID.
-	positioning positioning
+	// usesGTID says that at least one replica uses GTID positioning. A replica can then continue at any
+	// instance that has its transactions. Otherwise it can change its source only at the [Anchor] of a
+	// recovery.
+	usesGTID bool
 }
 
 func newFacts(c *Case) *facts {
@@ -54,7 +56,7 @@ func newFacts(c *Case) *facts {
 			f.co = r
 		}
 	}
-	f.positioning = positioningOf(f)
+	f.usesGTID = !withoutGTIDPositioning(f)
 	return f
 }
 
@@ -216,3 +218,6 @@ func (f *facts) reference() *topology.State {
 	}
 	return f.prim.State
 }
+
+// lacksGTID says that a channel does not use GTID although the cluster does.
+func (f *facts) lacksGTID(src *topology.Source) bool { return f.usesGTID && src != nil && !src.GTID }

@@ -93,7 +93,7 @@ func mayReplicateHeartbeats(f *facts) bool {
 	refusesRows := func(i *topology.Instance) bool {
 		return i.State != nil && i.State.Flavor == "mysql" && i.State.BinlogFormat == "STATEMENT"
 	}
-	return inactive(f) == nil && f.downtime(f.primary) == nil && f.positioning.canMoveReplicas() &&
+	return inactive(f) == nil && f.downtime(f.primary) == nil && f.usesGTID &&
 		f.p.Repair.SaveErrant && len(outsideSources(f)) == 0 && f.prim.State.GTIDMode == "ON" &&
 		!slices.ContainsFunc(f.members(), refusesRows)
 }
@@ -173,20 +173,20 @@ func cannotCommit(f *facts) bool {
 
 // writesThatStall is the answer during a stall.
 func writesThatStall(f *facts, s *Stall) Writes {
-	w := impossible(phrase.Sentence(describeStall(f, s)), "")
+	w := impossible(phrase.Sentence(describeStall(f, s)), instruction{})
 	w.Since = s.Since
 	left := f.p.Heartbeat.FailoverAfter.D() - f.s.TakenAt.Sub(s.Since)
 	switch {
 	case s.Cause == StalledByLock:
 		w.Remedy = fmt.Sprintf("End that session on %s. A failover would not help.", f.primary)
 	case s.Cause == StalledByAcknowledgement:
-		w.Remedy = stalledReplicasAction(f)
+		w = w.with(stalledReplicasAction(f))
 	case s.Cause == StalledByTransaction:
-		w.Remedy = "Wait for the commit. " + forcedFailoverAdvice(f, "If the disk has failed")
+		w = w.with(instruct("Wait for the commit.").then(forcedFailoverAdvice(f, "If the disk has failed")))
 	case left > 0 && f.prim.State.GTIDMode == "ON" && len(heldBack(f)) == 0:
 		w.Cause += fmt.Sprintf(" Remora fails over in %s, unless a commit succeeds.", phrase.Duration(left))
 	default:
-		w.Remedy = fmt.Sprintf("Check the disk of %s. ", f.primary) + forcedFailoverAdvice(f, "If that takes too long")
+		w = w.with(instruct("Check the disk of %s.", f.primary).then(forcedFailoverAdvice(f, "If that takes too long")))
 	}
 	return w
 }
@@ -201,7 +201,8 @@ func refuseUnfenced(f *facts) []Refusal {
 	for _, p := range f.s.Proxies {
 		if p.Hung && !p.RoutesNothing() {
 			cause, action := closedProxy(f, p)
-			list = append(list, Refusal{Rule: "proxies", Message: phrase.Clause(cause), Remedy: phrase.Clause(action)})
+			list = append(list, Refusal{Rule: "proxies", Message: phrase.Clause(cause), Remedy: phrase.Clause(action.text),
+				Command: action.command})
 		}
 	}
 	return list
@@ -211,33 +212,37 @@ func refuseUnfenced(f *facts) []Refusal {
 var heartbeatProblems = []Problem{
 	{
 		Code: "PrimaryCannotCommit", Priority: urgent, Recovery: KindFailover,
+		Title: "Primary SUBJECT cannot commit",
 		Meaning: "The primary answers, but has committed nothing for heartbeat.failover_after. No lock, missing " +
 			"acknowledgement or large transaction explains that.",
 		Remedy: "Remora fails over, unless `remora status` asks you to do something. Then check the disk.",
 		match: func(f *facts) []hit {
-			return hits(cannotCommit(f), func() hit { return hit{f.primary, describeStall(f, stallOf(f)), nil} })
+			return hits(cannotCommit(f), func() hit { return hitAt(f.primary, describeStall(f, stallOf(f))) })
 		},
 	},
 	{
 		Code: "PrimaryCommitsStalled", Priority: urgent,
+		Title:   "Commits are stalled on primary SUBJECT",
 		Meaning: "The primary answers, but neither Remora's heartbeat nor any other transaction commits.",
-		Remedy:  "Remove the cause that the message names.",
+		Remedy:  "End the session that holds a lock, wait for the large transaction, or check the disk.",
 		match: func(f *facts) []hit {
 			s := stallOf(f)
 			return hits(s != nil && s.Cause != StalledByAcknowledgement && !cannotCommit(f), func() hit {
-				return hit{f.primary, describeStall(f, s), nil}
+				return hitAt(f.primary, describeStall(f, s))
 			})
 		},
 	},
 	{
 		Code: "HeartbeatUnavailable", Priority: advice,
+		Title:   "Remora cannot write heartbeats on SUBJECT",
+		Command: "remora doctor CLUSTER",
 		Meaning: "Remora cannot use its heartbeat table. It does not notice a full disk or a replica that skips " +
 			"transactions, and uses the lag that the replicas report.",
-		Remedy: "Grant the privileges that `remora doctor` names. See docs/privileges.md#heartbeats.",
+		Remedy: "Grant the missing privileges. See docs/privileges.md#heartbeats.",
 		match: func(f *facts) []hit {
 			h := &f.c.Heartbeats
 			return hits(h.Primary == f.primary && h.Unavailable != "", func() hit {
-				return hit{f.primary, fmt.Sprintf("no heartbeats are written on %s: %s", f.primary, h.Unavailable), nil}
+				return hitAt(f.primary, fmt.Sprintf("no heartbeats are written on %s: %s", f.primary, h.Unavailable))
 			})
 		},
 	},

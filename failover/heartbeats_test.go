@@ -327,7 +327,7 @@ func TestAnOutsideSourceIsReportedUntilItIsSetUpAgain(t *testing.T) {
 }
 
 func TestWarnings(t *testing.T) {
-	lost := Recovery{Intent: Intent{ID: "main-3", Kind: KindFailover}, Outcome: Succeeded, Lost: []string{"x"},
+	lost := Recovery{Intent: Intent{ID: "main-3", Kind: KindFailover}, Outcome: Succeeded, Lost: []LostPart{{Message: "x"}},
 		LostCount: 4}
 	for want, b := range map[string]*build{
 		"":                                  three(),

@@ -12,10 +12,10 @@ import (
 // the history of the primary became shorter, so that replicas skip new transactions with known
 // numbers, or the primary stopped logging.
 type Incomplete struct {
-	Instance topology.Addr `json:"instance"`
-	Primary  topology.Addr `json:"primary"`
-	Since    time.Time     `json:"since"`
-	Reason   string        `json:"reason"` // what happened, in words: "the binary log was closed"
+	Instance topology.Addr    `json:"instance"`
+	Primary  topology.Addr    `json:"primary"`
+	Since    time.Time        `json:"since"`
+	Reason   IncompleteReason `json:"reason"`
 	// Cloned says that the data have been replaced since. The entry stays as long as the cause is
 	// visible.
 	Cloned bool `json:"cloned,omitempty"`
@@ -55,15 +55,29 @@ func IncompleteInstances(c *Case) (list []Incomplete, changed bool) {
 	return list, changed
 }
 
-// Values of [Incomplete.Reason].
+// IncompleteReason says why an instance may lack rows.
+type IncompleteReason string
+
 const (
-	historyShortened       = "the history became shorter"
-	ownTransactionsSkipped = "it had lost transactions with its own server_id, which a replica skips"
+	historyShortened       IncompleteReason = "history_shortened"
+	ownTransactionsSkipped IncompleteReason = "own_transactions_skipped"
+	logWasClosed           IncompleteReason = "log_closed"
+	logWasFiltered         IncompleteReason = "log_filtered"
 )
+
+// String says what happened, as part of a sentence.
+func (r IncompleteReason) String() string {
+	return map[IncompleteReason]string{
+		historyShortened:       "the history became shorter",
+		ownTransactionsSkipped: "it had lost transactions with its own server_id, which a replica skips",
+		logWasClosed:           "the binary log was closed",
+		logWasFiltered:         "the binary log left out databases",
+	}[r]
+}
 
 // whySkips returns the reason why an instance cannot get all transactions of the primary; empty if
 // it can. A reading from the time when it was the primary shows nothing.
-func whySkips(f *facts, i *topology.Instance) string {
+func whySkips(f *facts, i *topology.Instance) IncompleteReason {
 	if i.Fresh() && i.ReadAt.After(localTime(f, f.s.Route.Began())) && skipsOwnTransactions(f.prim.State, i.State) {
 		return ownTransactionsSkipped
 	}
@@ -74,7 +88,7 @@ func whySkips(f *facts, i *topology.Instance) string {
 		f.prim.State.BinlogFilters != "" {
 		// Only a forced recovery promotes a server that logs less than its predecessor.
 		if old := f.s.State(last.Intent.From); old != nil && old.BinlogFilters != f.prim.State.BinlogFilters {
-			return "the binary log left out databases"
+			return logWasFiltered
 		}
 	}
 	return ""
@@ -82,12 +96,12 @@ func whySkips(f *facts, i *topology.Instance) string {
 
 // whyIncomplete returns the reason why the replicas miss writes of the primary; empty if they do
 // not.
-func whyIncomplete(f *facts) string {
+func whyIncomplete(f *facts) IncompleteReason {
 	switch st := f.prim.State; {
 	case !st.Writable():
 		return ""
 	case st.LogClosed:
-		return "the binary log was closed"
+		return logWasClosed
 	case !st.Lost.Empty():
 		return historyShortened
 	}

@@ -102,7 +102,7 @@ type Recovery struct {
 	WritesOpenedAt time.Time `json:"writes_opened_at,omitzero"`
 	Error          string    `json:"error,omitempty"`
 	// Lost describes the known lost transactions, and the replicas that could not follow.
-	Lost []string `json:"lost,omitempty"`
+	Lost []LostPart `json:"lost,omitempty"`
 	// LostCount is the number of transactions that are known to be lost, see [LostCount].
 	LostCount uint64 `json:"lost_count,omitempty"`
 	// MissingReplicas are those of the intent's Replicas that did not replicate from the primary when

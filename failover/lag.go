@@ -95,4 +95,9 @@ func LagOf(c *Case, i *topology.Instance) *topology.Duration {
 }
 
 // hasAppliedAll says that a replica has applied all that it received.
-func hasAppliedAll(f *facts, st *topology.State) bool { return f.positioning.hasAppliedAll(st) }
+func hasAppliedAll(f *facts, st *topology.State) bool {
+	if src := st.Source(); src != nil && !f.usesGTID {
+		return src.AppliedTo == src.ReadTo
+	}
+	return st != nil && st.HasApplied(st.Received())
+}

@@ -87,7 +87,7 @@ func (ch *choice) expectedLoss() []string {
 // Writes of the old primary after its last reading are unknown. With durability: async, this is
 // reported as a possible loss. With semi_sync it is not, because no client knows these transactions
 // to be committed.
-func LostTransactions(c *Case) []string {
+func LostTransactions(c *Case) []LostPart {
 	f := newFacts(c)
 	if c.Intent == nil {
 		return nil
@@ -99,7 +99,7 @@ func LostTransactions(c *Case) []string {
 	if to == nil || to.State == nil || c.Intent.Kind == KindSwitchover && handedOver(f, to) {
 		return nil
 	}
-	var lost []string
+	var lost []LostPart
 	for _, i := range f.members() {
 		if i.Addr == c.Intent.To || i.State == nil || i.State.ManagedBy != "" {
 			continue
@@ -112,13 +112,14 @@ func LostTransactions(c *Case) []string {
 		sentence := fmt.Sprintf("%s of %s (read %s) that %s does not have: %s", phrase.Count(rest.Count(), "transaction"),
 			i.Addr, f.ago(i.ReadAt),
 			c.Intent.To, clip(rest))
+		part := LostPart{Message: sentence, IsEstimate: i.Addr == c.Intent.From}
 		if i.Addr == c.Intent.From && f.p.Durability == policy.SemiSync && !c.Intent.Forced {
-			sentence += "; no replica had acknowledged them"
+			part.Message, part.IsUnacknowledged = sentence+"; no replica had acknowledged them", true
 		}
-		lost = append(lost, sentence)
+		lost = append(lost, part)
 	}
 	lost = append(lost, discardedTransactions(f, to)...)
-	if unknown := unknownLoss(f, c.Intent); unknown != "" {
+	if unknown := unknownLoss(f, c.Intent); unknown.Message != "" {
 		lost = append(lost, unknown)
 	}
 	return lost
@@ -149,19 +150,19 @@ func LostCount(c *Case) uint64 {
 
 // discardedTransactions names transactions that servers had received and have lost, and that
 // neither the old nor the new primary is known to have.
-func discardedTransactions(f *facts, to *topology.Instance) []string {
+func discardedTransactions(f *facts, to *topology.Instance) []LostPart {
 	from := f.s.State(f.c.Intent.From)
 	if from == nil {
 		return nil
 	}
-	var lost []string
+	var lost []LostPart
 	for _, i := range f.members() {
 		if i.Addr == f.c.Intent.From || i.State == nil || i.State.ManagedBy != "" {
 			continue
 		}
 		if rest := keepOrigin(i.State.Lost, from).SubtractCertain(to.State.Executed.Union(from.Executed)); !rest.Empty() {
-			lost = append(lost, fmt.Sprintf("%s that %s had received and has lost, and %s does not have: %s",
-				phrase.Count(rest.Count(), "transaction"), i.Addr, to.Addr, clip(rest)))
+			lost = append(lost, LostPart{Message: fmt.Sprintf("%s that %s had received and has lost, and %s does not have: %s",
+				phrase.Count(rest.Count(), "transaction"), i.Addr, to.Addr, clip(rest))})
 		}
 	}
 	return lost
@@ -182,22 +183,22 @@ func MissingReplicas(c *Case, primary topology.Addr) []topology.Addr {
 
 // unknownLoss says which writes of the old primary are unknown, because they came after its last
 // reading; empty if there are none.
-func unknownLoss(f *facts, in *Intent) string {
+func unknownLoss(f *facts, in *Intent) LostPart {
 	from := f.s.Instance(in.From)
 	switch {
 	case f.p.Durability == policy.SemiSync && !in.Forced:
-		return ""
+		return LostPart{}
 	case from == nil || from.State == nil:
-		return fmt.Sprintf("writes of %s that no replica received are unknown: it was never read", in.From)
+		return LostPart{IsEstimate: true, Message: fmt.Sprintf("writes of %s that no replica received are unknown: it was never read", in.From)}
 	case !from.Fresh():
-		return fmt.Sprintf("writes of %s after its last reading, %s before the start of the %s, are unknown",
-			in.From, phrase.Duration(max(0, in.At.Sub(from.ReadAt))), in.Kind)
+		return LostPart{IsEstimate: true, Message: fmt.Sprintf("writes of %s after its last reading, %s before the start of the %s, are unknown",
+			in.From, phrase.Duration(max(0, in.At.Sub(from.ReadAt))), in.Kind)}
 	case from.ReadAt.Add(-from.State.Uptime.D()).After(in.At), !from.State.Lost.Empty(),
 		in.Code == codePrimaryLostTransactions:
-		return fmt.Sprintf("%s has restarted: it may have lost acknowledged transactions that it had not synced to disk",
-			in.From)
+		return LostPart{Message: fmt.Sprintf("%s has restarted: it may have lost acknowledged transactions that it had not synced to disk",
+			in.From)}
 	}
-	return ""
+	return LostPart{}
 }
 
 // handedOver says that a switchover was complete: the old primary answers, or it was closed at its

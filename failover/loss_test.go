@@ -47,7 +47,7 @@ func TestWhatAFailoverLostIsNamed(t *testing.T) {
 				t.Fatalf("lost is %q, want %q", lost, tt.want)
 			}
 			for n, want := range tt.want {
-				if !strings.Contains(lost[n], want) {
+				if !strings.Contains(lost[n].Message, want) {
 					t.Errorf("%q does not say %q", lost[n], want)
 				}
 			}
@@ -55,7 +55,7 @@ func TestWhatAFailoverLostIsNamed(t *testing.T) {
 	}
 	turned := promoted(three())
 	turned.c.Intent.Kind = KindSwitchover
-	if lost := LostTransactions(&turned.c); len(lost) != 2 || !strings.Contains(lost[1], "are unknown") {
+	if lost := LostTransactions(&turned.c); len(lost) != 2 || !strings.Contains(lost[1].Message, "are unknown") {
 		t.Errorf("of a switchover whose primary died before it was closed %q is lost", lost)
 	}
 	turned.inst("a").State.ReadOnly = true

@@ -2,19 +2,36 @@ package failover
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 )
 
+// LostPart is one fact about the transactions that a recovery has lost.
+type LostPart struct {
+	Message string `json:"message"`
+	// IsEstimate says that the fact comes from the last readings of the old primary.
+	IsEstimate bool `json:"is_estimate,omitempty"`
+	// IsUnacknowledged says that no client knows these transactions to be committed.
+	IsUnacknowledged bool `json:"is_unacknowledged,omitempty"`
+	// Saved is set when Remora has saved transactions of the old primary as SQL.
+	Saved *SavedPart `json:"saved,omitempty"`
+}
+
+func (x LostPart) String() string { return x.Message }
+
+// SavedPart counts transactions that were saved as SQL.
+type SavedPart struct {
+	Transactions uint64 `json:"transactions"`
+	IsComplete   bool   `json:"is_complete,omitempty"` // the old primary had no others
+}
+
 // Loss says which transactions a recovery has lost, as far as it is known.
 type Loss struct {
-	// Summary are a part of a sentence: "nothing", "5 transactions", or "at least 3 transactions
-	// (estimate)". They are empty for a failover that never ran.
+	// Summary is a part of a sentence: "nothing", "5 transactions", or "at least 3 transactions
+	// (estimate)". It is empty for a failover that never ran.
 	Summary string `json:"summary"`
 	HasLoss bool   `json:"has_loss,omitempty"` // acknowledged transactions are lost, or may be
 	// Details name the transactions. Estimates are missing when the final number is known.
@@ -28,17 +45,13 @@ func (r *Recovery) Loss(d policy.Durability) Loss {
 		return Loss{}
 	}
 	loss := r.lossInWords(d)
-	loss.Details = r.Lost
-	if _, final := r.savedCount(); final {
-		loss.Details = slices.DeleteFunc(slices.Clone(r.Lost), r.isEstimate)
+	_, final := r.savedCount()
+	for _, x := range r.Lost {
+		if !final || !x.IsEstimate {
+			loss.Details = append(loss.Details, x.Message)
+		}
 	}
 	return loss
-}
-
-// isEstimate says that an element of Lost is from the last readings of the old primary.
-func (r *Recovery) isEstimate(lost string) bool {
-	return strings.Contains(lost, fmt.Sprintf(" of %s (read ", r.Intent.From)) ||
-		strings.HasPrefix(lost, fmt.Sprintf("writes of %s ", r.Intent.From))
 }
 
 func (r *Recovery) lossInWords(d policy.Durability) Loss {
@@ -78,27 +91,14 @@ func (r *Recovery) DescribeLoss(d policy.Durability) string {
 	return loss.Summary + ": " + details
 }
 
-// savedTransactions matches the number of transactions in [Rescued.String].
-var savedTransactions = regexp.MustCompile(`saved as SQL in .* \(([0-9]+) transactions?, `)
-
-// savedOf returns how many transactions of the old primary an element of Lost says were saved.
-func (r *Recovery) savedOf(lost string) (n uint64, ok bool) {
-	match := savedTransactions.FindStringSubmatch(lost)
-	if match == nil || !strings.Contains(lost, fmt.Sprintf(" of %s were ", r.Intent.From)) {
-		return 0, false
-	}
-	n, _ = strconv.ParseUint(match[1], 10, 64)
-	return n, true
-}
-
 // savedCount returns how many transactions of the old primary were saved. It is final if all were,
 // because Remora saves them when it can read the old primary again.
 func (r *Recovery) savedCount() (sum uint64, final bool) {
 	incomplete := false
-	for _, lost := range r.Lost {
-		n, ok := r.savedOf(lost)
-		sum, final = sum+n, final || ok
-		incomplete = incomplete || ok && strings.Contains(lost, " were not all saved ")
+	for _, x := range r.Lost {
+		if x.Saved != nil {
+			sum, final, incomplete = sum+x.Saved.Transactions, true, incomplete || !x.Saved.IsComplete
+		}
 	}
 	return sum, final && !incomplete
 }
@@ -106,8 +106,5 @@ func (r *Recovery) savedCount() (sum uint64, final bool) {
 // lostOnlyUnacknowledged says that no client knows the lost transactions to be committed: only the
 // old primary had them, and it was still waiting for acknowledgements.
 func (r *Recovery) lostOnlyUnacknowledged() bool {
-	return !slices.ContainsFunc(r.Lost, func(lost string) bool {
-		_, saved := r.savedOf(lost)
-		return !saved && !strings.HasSuffix(lost, "no replica had acknowledged them")
-	})
+	return !slices.ContainsFunc(r.Lost, func(x LostPart) bool { return x.Saved == nil && !x.IsUnacknowledged })
 }

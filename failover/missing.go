@@ -120,8 +120,8 @@ const codePrimaryLostTransactions Code = "PrimaryLostTransactions"
 func primaryLostTransactions(f *facts) []hit {
 	i, lost := lostByPrimary(f)
 	return hits(i != nil, func() hit {
-		return hit{f.primary, fmt.Sprintf("primary %s has restarted without %s that %s has: %s", f.primary,
-			phrase.Count(lost.Count(), "transaction"), i.Addr, clip(lost)), nil}
+		return hitAt(f.primary, fmt.Sprintf("primary %s has restarted without %s that %s has: %s", f.primary,
+			phrase.Count(lost.Count(), "transaction"), i.Addr, clip(lost)))
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 var outsideProblems = []Problem{
 	{
 		Code: "BinlogConsumer", Priority: advice,
+		Title: "SUBJECT {is|are} reading the binary log",
 		Meaning: "A program has registered as a replica, but has never answered as a server. Remora forgets it when " +
 			"it disconnects.",
 		Remedy: "Nothing, if it is a tool such as gh-ost. If it is a replica, correct its report_host or the network.",
@@ -23,18 +24,20 @@ var outsideProblems = []Problem{
 	},
 	{
 		Code: "PrimaryHasOutsideSource", Priority: advice,
+		Title:   "Primary SUBJECT replicates from outside the cluster",
 		Meaning: "The primary replicates from a server outside of the cluster. A failover ends that replication.",
 		Remedy:  "Be prepared to set it up on the new primary.",
 		match: func(f *facts) []hit {
 			sources := outsideSources(f)
 			return hits(len(sources) > 0, func() hit {
-				return hit{f.primary, fmt.Sprintf("primary %s replicates from %s, and a failover would end that", f.primary,
-					topology.JoinAddrs(sources)), nil}
+				return hitAt(f.primary, fmt.Sprintf("primary %s replicates from %s, and a failover would end that", f.primary,
+					topology.JoinAddrs(sources)))
 			})
 		},
 	},
 	{
 		Code: "OutsideSourceStopped", Priority: broken,
+		Title:   "Replication from outside the cluster has stopped",
 		Meaning: "The old primary replicated from a server outside of the cluster, and the new one does not.",
 		Remedy:  "Set up that replication on the primary. If you do not need it, run `remora ack`.",
 		match: func(f *facts) []hit {
@@ -46,8 +49,8 @@ var outsideProblems = []Problem{
 				return slices.Contains(outsideSources(f), a)
 			})
 			return hits(len(stopped) > 0, func() hit {
-				return hit{f.primary, fmt.Sprintf("replication from %s ended with %s %s: %s had that source, and %s does not",
-					topology.JoinAddrs(stopped), last.Intent.Kind, last.Intent.ID, last.Intent.From, f.primary), nil}
+				return hitAt(f.primary, fmt.Sprintf("replication from %s ended with %s %s: %s had that source, and %s does not",
+					topology.JoinAddrs(stopped), last.Intent.Kind, last.Intent.ID, last.Intent.From, f.primary))
 			})
 		},
 	},

@@ -106,11 +106,12 @@ func inactive(f *facts) *Refusal {
 	}
 	resume := p.Resume(f.s.Cluster)
 	ofFleet := slices.ContainsFunc(p.All(), func(p *Paused) bool { return p.Fleet })
-	var change string
+	change, command := "", resume
 	switch {
 	case !f.dead(f.primary): // `remora failover` would replace a primary that works
 		change = fmt.Sprintf("when the work is done, run `%s`", resume)
 	case ofFleet:
+		command = "remora failover " + f.s.Cluster
 		change = fmt.Sprintf("run `remora failover %s`. Or run `%s`, which also resumes all other clusters", f.s.Cluster,
 			resume)
 	default:
@@ -118,7 +119,7 @@ func inactive(f *facts) *Refusal {
 	}
 	return &Refusal{
 		Rule: "paused", Subject: f.primary, Message: fmt.Sprintf("%s is %s", p.subject(f.s.Cluster), p),
-		Overridable: true, Remedy: change,
+		Overridable: true, Remedy: change, Command: command,
 	}
 }
 
@@ -144,7 +145,7 @@ func (s *Suppressed) Actions() (list []string) {
 		list = append(list, fmt.Sprintf("%s from %s to %s", in.Kind, in.From, in.To))
 	}
 	for _, step := range s.Repairs {
-		list = append(list, step.String())
+		list = append(list, fmt.Sprintf("%s (%s)", step, step.Reason))
 	}
 	return list
 }
@@ -191,19 +192,22 @@ func recordOf(c *Case, r Refusal) string {
 // pauseProblems concern clusters in which Remora does nothing on its own.
 var pauseProblems = []Problem{{
 	Code: "Paused", Priority: advice,
+	Title: "Automatic failover is paused",
 	Meaning: "An operator has paused the cluster. Remora starts no failover, no rejoin and no repair. Routing, fencing " +
 		"and switchovers work.",
 	Remedy: "When the work is done, run `remora resume CLUSTER`, or `remora resume --all` for a pause of all clusters.",
 	match: func(f *facts) []hit {
 		r := inactive(f)
-		return hits(r != nil && !f.c.Observed, func() hit { return hit{"", r.Message, nil} })
+		return hits(r != nil && !f.c.Observed, func() hit { return hitAt("", r.Message) })
 	},
 }, {
 	Code: "Observed", Priority: advice,
+	Title:   "Remora only observes this cluster",
+	Command: "remora manage CLUSTER --dry-run",
 	Meaning: "Another tool controls the cluster. Remora monitors it and says what it would do, but changes nothing on " +
 		"servers, proxies and external stores.",
-	Remedy: "To let Remora control it, run `remora manage`.",
+	Remedy: "To let Remora manage it, stop the other tool first.",
 	match: func(f *facts) []hit {
-		return hits(f.c.Observed, func() hit { return hit{"", observed(f).Message, nil} })
+		return hits(f.c.Observed, func() hit { return hitAt("", observed(f).Message) })
 	},
 }}

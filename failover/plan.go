@@ -52,7 +52,7 @@ func remaining(f *facts) []Stage {
 // return with its last transactions.
 func (p *planner) continuesWithout() bool {
 	from, to := p.s.Instance(p.in.From), p.s.Instance(p.in.To)
-	handedOver := p.positioning.canMoveReplicas() && isFullyReadOnly(from.State) && from.ReadAt.After(p.recoveryStart()) &&
+	handedOver := p.usesGTID && isFullyReadOnly(from.State) && from.ReadAt.After(p.recoveryStart()) &&
 		to.Fresh() && to.State.HasApplied(from.State.Executed)
 	if p.p.Durability == policy.SemiSync || p.in.Forced || p.passed() || handedOver {
 		return true
@@ -130,7 +130,7 @@ func (p *planner) promote() {
 // semi_sync. They acknowledge its first commit, and writes are held until both steps are done. A
 // rollback moves them back, see [receiveAgain].
 func (p *planner) followBeside(to *topology.Instance) []Step {
-	if p.in.Kind != KindSwitchover || p.p.Durability != policy.SemiSync || !p.positioning.canMoveReplicas() ||
+	if p.in.Kind != KindSwitchover || p.p.Durability != policy.SemiSync || !p.usesGTID ||
 		!to.Fresh() {
 		return nil
 	}
@@ -185,7 +185,7 @@ func canAcknowledge(st *topology.State) bool { return !delayed(st) && !st.SemiSy
 func (p *planner) willFollow(i, to *topology.Instance) bool {
 	attaches := i.Fresh() && i.Addr != p.target && !p.leftAlone(i) &&
 		(i.State.IsReplica() || i.Addr == p.in.From && (!p.takeOver || isFullyReadOnly(i.State)))
-	if attaches && to.Fresh() && p.positioning.canMoveReplicas() {
+	if attaches && to.Fresh() && p.usesGTID {
 		return p.mayFollow(to.State, i.State) && whyCannotFollow(p.facts, to, i) == ""
 	}
 	return attaches
@@ -245,7 +245,7 @@ func (p *planner) afterRoute() {
 		// Check first whether the new primary is alive, so that its death still counts as part of this
 		// recovery.
 		p.add(Step{Act: CatchUp, Target: p.in.To, Wait: policy.Duration(time.Second),
-			Reason: waiting + fmt.Sprintf("%s cannot be read (%s), and may have died", p.in.To, p.reach(p.in.To))})
+			OnlyWaits: true, Reason: fmt.Sprintf("%s cannot be read (%s), and may have died", p.in.To, p.reach(p.in.To))})
 	}
 	if patient {
 		p.add(p.repoints(false)...)
@@ -282,7 +282,7 @@ func (p *planner) repoints(late bool) []Step {
 		case i.Addr == p.in.From && !isFullyReadOnly(i.State) && !p.planned(SetReadOnly, i.Addr):
 			steps = append(steps, p.closeFrom())
 		case returns && p.needsMove(i) && !p.planned(Repoint, i.Addr):
-			if step, may := p.positioning.follow(p, to.State, i); may {
+			if step, may := p.follow(to.State, i); may {
 				steps = append(steps, step)
 			}
 		}
@@ -368,4 +368,12 @@ func (p *planner) closeFrom() Step {
 func (p *planner) fromOpen() bool {
 	from := p.s.Instance(p.in.From)
 	return from.Fresh() && !isFullyReadOnly(from.State)
+}
+
+// follow returns the step that makes an instance follow the target; false if that is impossible.
+func (p *planner) follow(target *topology.State, i *topology.Instance) (Step, bool) {
+	if !p.usesGTID {
+		return joinStep(p, i)
+	}
+	return p.repoint(i.Addr, p.target), p.mayFollow(target, i.State)
 }

@@ -25,7 +25,11 @@ func (p *planner) failover() {
 		return
 	}
 	if !p.passed() {
-		p.positioning.completeTarget(p, &ch)
+		if p.usesGTID {
+			gatherTransactions(p, &ch)
+		} else {
+			p.locate("", attemptWait)
+		}
 		if !attachReplicas(p) {
 			return
 		}
@@ -95,7 +99,7 @@ func isTargetKnown(p *planner) bool {
 
 // awaitCandidate lets the target apply what it received while no instance can be promoted.
 func awaitCandidate(p *planner, why string) {
-	p.add(Step{Act: Drain, Target: p.in.To, Wait: attemptWait, Reason: waiting + why})
+	p.add(Step{Act: Drain, Target: p.in.To, Wait: attemptWait, OnlyWaits: true, Reason: why})
 }
 
 // awaitLost waits for the only thing that prevents a loss: that another instance becomes readable,
@@ -106,7 +110,7 @@ func awaitLost(p *planner, ch *choice) Step {
 		target = ch.unread
 	}
 	return Step{Act: CatchUp, Target: target, Until: ch.missing, Wait: policy.Duration(time.Second),
-		Reason: waiting + ch.refusals[0].String()}
+		OnlyWaits: true, Reason: ch.refusals[0].String(), Command: "remora failover " + p.s.Cluster}
 }
 
 // isBetter says that the best candidate is worth a change of the target.
@@ -207,7 +211,7 @@ func isDrained(p *planner, x *candidate) bool {
 // target may be opened.
 func attachReplicas(p *planner) bool {
 	impatient := !p.s.TakenAt.Before(p.recoveryStart().Add(patience))
-	if p.p.Durability != policy.SemiSync || impatient && (p.positioning.canMoveReplicas() || p.in.Forced) {
+	if p.p.Durability != policy.SemiSync || impatient && (p.usesGTID || p.in.Forced) {
 		return true
 	}
 	attached, acking := countAttached(p)
@@ -239,7 +243,7 @@ func attachReplicas(p *planner) bool {
 			step.Target, p.in.From, p.target)
 		steps = append(steps, step)
 	}
-	if !p.positioning.canMoveReplicas() && attached+counted < p.waitCount(p.s.Instance(p.target)) && !p.in.Forced {
+	if !p.usesGTID && attached+counted < p.waitCount(p.s.Instance(p.target)) && !p.in.Forced {
 		awaitFollowers(p)
 		return false
 	}
@@ -285,7 +289,7 @@ func awaitFollowers(p *planner) {
 		p.rollBack(why + fmt.Sprintf("; %s answers again", p.in.From))
 		return
 	}
-	step := Step{Act: CatchUp, Target: waits, Wait: policy.Duration(time.Second), Reason: waiting + why}
+	step := Step{Act: CatchUp, Target: waits, Wait: policy.Duration(time.Second), OnlyWaits: true, Reason: why}
 	if waits != p.target && an != nil {
 		step.Position = an.Source
 	}

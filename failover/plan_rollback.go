@@ -54,7 +54,7 @@ func followAgain(p *planner, from, to *topology.Instance) []Step {
 		!p.covers(from.State, to.State) {
 		return nil
 	}
-	back, ok := p.positioning.returnTarget(p, to)
+	back, ok := returnTarget(p, to)
 	if !ok {
 		return nil
 	}
@@ -88,7 +88,7 @@ func receiveAgain(p *planner) []Step {
 	for _, i := range p.members() {
 		src := p.s.ChannelTo(i, p.in.From)
 		stopped := src != nil && src.IO == topology.ThreadNo && src.SQLError == ""
-		moved := p.positioning.canMoveReplicas() && i.Addr != p.in.To && p.movedTo(i) != ""
+		moved := p.usesGTID && i.Addr != p.in.To && p.movedTo(i) != ""
 		if i.Addr == p.in.From || !i.Fresh() || !stopped && !moved {
 			continue
 		}
@@ -96,11 +96,23 @@ func receiveAgain(p *planner) []Step {
 			continue
 		}
 		step := p.repoint(i.Addr, p.in.From)
-		if stopped && (!p.positioning.canMoveReplicas() || p.leftAlone(i)) {
+		if stopped && (!p.usesGTID || p.leftAlone(i)) {
 			step.Act, step.Source = StartReplica, src.Addr // only this channel, from its current position
 		}
 		step.Reason = fmt.Sprintf("%s receives from %s again", i.Addr, p.in.From)
 		steps = append(steps, step)
 	}
 	return steps
+}
+
+// returnTarget returns the step that makes the target a replica again; false if that is impossible.
+func returnTarget(p *planner, to *topology.Instance) (Step, bool) {
+	an := p.in.Anchor
+	switch {
+	case p.usesGTID:
+		return p.repoint(p.in.To, p.in.From), true
+	case an == nil || an.Target != p.in.To || to.State.IsReplica():
+		return Step{}, false
+	}
+	return repointAt(p.facts, p.in.To, p.in.From, an.Source, an.At), true
 }

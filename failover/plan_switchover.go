@@ -87,8 +87,8 @@ func silentSidecars(p *planner) []string {
 // pauseWrites waits until every proxy holds its writes.
 func pauseWrites(p *planner) {
 	if missing := p.missing(); len(missing) > 0 {
-		p.add(Step{Act: CloseProxies, Mode: topology.Paused, Reason: fmt.Sprintf("%s may still send writes to %s",
-			phrase.List(missing), p.in.From)})
+		p.add(Step{Act: CloseProxies, Mode: topology.Paused, Reason: fmt.Sprintf("%s must get no more writes from %s",
+			p.in.From, phrase.List(missing))})
 	}
 }
 
@@ -107,10 +107,14 @@ func handOver(p *planner) {
 	if d := switchoverDeadline(p.facts).Sub(p.s.TakenAt); !p.in.Deadline.IsZero() && d > 0 {
 		left = policy.Duration(d)
 	}
-	p.positioning.handOver(p, from, to, left)
+	if p.usesGTID {
+		handOverByGTID(p, from, to, left)
+	} else {
+		handOverByPosition(p, from, to, left)
+	}
 }
 
-func (byCoordinates) handOver(p *planner, from, to *topology.Instance, left policy.Duration) {
+func handOverByPosition(p *planner, from, to *topology.Instance, left policy.Duration) {
 	if !p.anchored() {
 		startReceiver(p, to, left)
 	}
@@ -122,7 +126,7 @@ func (byCoordinates) handOver(p *planner, from, to *topology.Instance, left poli
 
 // The last transaction is known only after the old primary is closed. Until then, the forecast
 // contains a CatchUp without a GTID set.
-func (byGTID) handOver(p *planner, from, to *topology.Instance, left policy.Duration) {
+func handOverByGTID(p *planner, from, to *topology.Instance, left policy.Duration) {
 	until := gtid.Set{}
 	shut := from.Fresh() && isFullyReadOnly(from.State)
 	if shut {

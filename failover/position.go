@@ -22,7 +22,13 @@ type position struct {
 
 // position returns the position of a server with a GTID set.
 func (f *facts) position(st *topology.State, set gtid.Set) position {
-	return f.positioning.position(f, st, set)
+	switch {
+	case !f.usesGTID: // the set does not show the position in the log of the primary
+		return position{log: &topology.Coordinates{}, owner: f.primary}
+	case st == nil:
+		return position{}
+	}
+	return position{set: set, decides: decidingPart(f, st, set), linear: st.GTIDStrict}
 }
 
 // covers says that p contains all of another position.

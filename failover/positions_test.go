@@ -304,7 +304,7 @@ func TestATargetWithoutASourceDoesNotBlockTheRecovery(t *testing.T) {
 	behind.kill("b")
 	behind.perform(Remaining(&behind.c)[0]) // stops the IO thread of c
 	first := Remaining(&behind.c)[0][0]
-	if !first.OnlyWaits() || !strings.Contains(first.Reason, "transactions received by b:3306") {
+	if !first.OnlyWaits || !strings.Contains(first.Reason, "transactions received by b:3306") {
 		t.Errorf("it goes on without what the dead target had: %s: %s", first, first.Reason)
 	}
 

@@ -10,22 +10,23 @@ import (
 var identityProblems = []Problem{
 	{
 		Code: "ServerReplaced", Priority: broken,
+		Title: "A different server answers at SUBJECT",
 		Meaning: "Another server answers at the address of an instance. Remora neither changes nor uses it until it " +
 			"replicates from the cluster.",
-		Remedy: "See docs/operations.md#a-server-was-replaced.",
+		Remedy: "Make it a replica of the primary, or forget it. See docs/operations.md#a-server-was-replaced.",
 		match: func(f *facts) []hit {
 			return each(f.members(), func(i *topology.Instance) (string, bool) {
 				view := replacedView(i)
 				if view == nil {
 					return "", false
 				}
-				return fmt.Sprintf("another server answers at %s: %s; let it replicate from %s, or run `remora forget %s %s`",
-					i.Addr, view.Error, f.primary, f.s.Cluster, i.Addr), true
+				return fmt.Sprintf("another server answers at %s: %s", i.Addr, view.Error), true
 			})
 		},
 	},
 	{
 		Code: "DuplicateServerID", Priority: broken,
+		Title: "SUBJECT {has|have} a duplicate server ID",
 		Meaning: "Two servers have the same server_id or server_uuid. Replication between them stops, or skips " +
 			"transactions without an error.",
 		Remedy: "Change the server_id of one. For the same server_uuid stop one, delete its auto.cnf and start it.",

@@ -12,36 +12,42 @@ import (
 var intermediateProblems = []Problem{
 	{
 		Code: "DeadIntermediateMaster", Priority: broken, Repaired: true,
+		Title:   "The replicas of SUBJECT have lost their source",
 		Meaning: "A replica that has replicas itself is dead. All of its replicas can be read.",
 		Remedy:  "Start the dead replica. Remora lets its replicas replicate from the primary.",
 		match:   intermediate(true, func(t tally) bool { return t.all > 1 && t.valid == t.all }),
 	},
 	{
 		Code: "DeadIntermediateMasterWithSingleReplica", Priority: broken, Repaired: true,
+		Title:   "The replica of SUBJECT has lost its source",
 		Meaning: "A replica that has one replica itself is dead.",
 		Remedy:  "Start the dead replica. Remora lets its replica replicate from the primary.",
 		match:   intermediate(true, func(t tally) bool { return t.all == 1 && t.valid == 1 && t.connecting == 0 }),
 	},
 	{
 		Code: "DeadIntermediateMasterWithSingleReplicaFailingToConnect", Priority: broken, Repaired: true,
+		Title:   "The replica of SUBJECT cannot connect to its source",
 		Meaning: "A replica that has one replica itself is dead. That one still tries to connect to it.",
 		Remedy:  "Start the dead replica. Remora lets its replica replicate from the primary.",
 		match:   intermediate(true, func(t tally) bool { return t.all == 1 && t.valid == 1 && t.connecting == 1 }),
 	},
 	{
 		Code: "DeadIntermediateMasterAndSomeReplicas", Priority: broken, Repaired: true,
+		Title:   "SUBJECT and some of {its|their} replicas are down",
 		Meaning: "A replica that has replicas itself is dead, and some of these cannot be read.",
 		Remedy:  "Start the dead instances. Remora lets the other replicas replicate from the primary.",
 		match:   intermediate(true, func(t tally) bool { return t.all > 1 && 0 < t.valid && t.valid < t.all }),
 	},
 	{
 		Code: "DeadIntermediateMasterAndReplicas", Priority: broken,
+		Title:   "SUBJECT and all of {its|their} replicas are down",
 		Meaning: "A replica that has replicas itself and all of these cannot be reached.",
 		Remedy:  "Check the network to them.",
 		match:   intermediate(true, func(t tally) bool { return t.all > 0 && t.valid == 0 }),
 	},
 	{
 		Code: "UnreachableIntermediateMaster", Priority: weak,
+		Title: "Sidecars cannot reach SUBJECT",
 		Meaning: "The sidecars cannot reach a replica that has replicas itself, but one of these still receives from " +
 			"it.",
 		Remedy: "Check the network between the sidecars and this replica.",
@@ -49,12 +55,14 @@ var intermediateProblems = []Problem{
 	},
 	{
 		Code: "UnreachableIntermediateMasterWithLaggingReplicas", Priority: weak,
+		Title:   "Sidecars cannot reach SUBJECT, and {its|their} replicas lag",
 		Meaning: "As UnreachableIntermediateMaster, and all of its replicas lag: what they receive may be old.",
 		Remedy:  "Check the network between the sidecars and this replica, and its load.",
 		match:   unreachableIntermediate(true),
 	},
 	{
 		Code: "AllIntermediateMasterReplicasFailingToConnectOrDead", Priority: broken,
+		Title:   "No replica can connect to SUBJECT",
 		Meaning: "A replica that has replicas itself can be reached, but these cannot connect to it or cannot be read.",
 		Remedy:  "Check the replication account, TLS, and the network between them.",
 		match: intermediate(false, func(t tally) bool {
@@ -63,6 +71,7 @@ var intermediateProblems = []Problem{
 	},
 	{
 		Code: "AllIntermediateMasterReplicasNotReplicating", Priority: broken,
+		Title:   "No replica of SUBJECT is replicating",
 		Meaning: "A replica that has replicas itself can be reached, but none of these replicates.",
 		Remedy:  "Run SHOW REPLICA STATUS on its replicas.",
 		match: intermediate(false, func(t tally) bool {
@@ -108,7 +117,7 @@ func intermediate(dead bool, count func(tally) bool) func(*facts) []hit {
 					i.Addr, phrase.Count(t.all, "replica"), t.valid)
 			}
 			words += downtimeNote(f, i.Addr)
-			found = append(found, hit{i.Addr, words, append(observerEvidence(f, i), replicaEvidence(f, i.Addr)...)})
+			found = append(found, hitAt(i.Addr, words, append(observerEvidence(f, i), replicaEvidence(f, i.Addr)...)...))
 		}
 		return found
 	}

@@ -12,6 +12,7 @@ import (
 var primaryProblems = []Problem{
 	{
 		Code: "DeadMaster", Priority: urgent, Recovery: KindFailover,
+		Title: "Primary SUBJECT is down",
 		Meaning: "A majority of the sidecars cannot reach the primary, and no replica receives from it. All replicas " +
 			"can be read.",
 		Remedy: "Remora fails over, unless the first lines of `remora status` ask you to do something.",
@@ -20,6 +21,7 @@ var primaryProblems = []Problem{
 	},
 	{
 		Code: "DeadMasterAndSomeReplicas", Priority: urgent, Recovery: KindFailover,
+		Title: "Primary SUBJECT and some of its replicas are down",
 		Meaning: "As DeadMaster, and some replicas cannot be read either. A replica of a dead replica can be " +
 			"promoted, too.",
 		Remedy: "Wait: Remora fails over. Then look for what the dead instances have in common.",
@@ -30,6 +32,7 @@ var primaryProblems = []Problem{
 	},
 	{
 		Code: "DeadMasterAndReplicas", Priority: urgent,
+		Title: "Primary SUBJECT and all of its replicas are down",
 		Meaning: "The primary and all of its replicas cannot be reached: a whole data centre, or the network to it, " +
 			"has failed. No instance can be promoted.",
 		Remedy: "Check the network and the data centre.",
@@ -38,6 +41,7 @@ var primaryProblems = []Problem{
 	},
 	{
 		Code: "DeadMasterWithoutReplicas", Priority: urgent,
+		Title:   "Primary SUBJECT is down and has no replica",
 		Meaning: "The primary cannot be reached and has no replica. No instance can be promoted.",
 		Remedy:  "Start the primary.",
 		match: deadPrimary(false, func(t tally) bool { return t.all == 0 },
@@ -45,6 +49,7 @@ var primaryProblems = []Problem{
 	},
 	{
 		Code: "UnreachableMaster", Priority: serious,
+		Title: "Sidecars cannot reach primary SUBJECT",
 		Meaning: "The sidecars cannot reach the primary, but too few of them report that, or a replica still receives " +
 			"from it. It is not proven dead, so there is no failover.",
 		Remedy: "Check the network between the sidecars and the primary.",
@@ -52,12 +57,14 @@ var primaryProblems = []Problem{
 	},
 	{
 		Code: "UnreachableMasterWithLaggingReplicas", Priority: serious,
+		Title:   "Sidecars cannot reach primary SUBJECT, and its replicas lag",
 		Meaning: "As UnreachableMaster, and all replicas lag: what they receive may be old.",
 		Remedy:  "Check the network between the sidecars and the primary, and the load of the primary.",
 		match:   func(f *facts) []hit { return unreachable(f, false, true) },
 	},
 	{
 		Code: "PrimaryTooManyConnections", Priority: serious,
+		Title: "Primary SUBJECT has too many connections",
 		Meaning: "The primary is alive, but all of its connections are taken. A failover would not help: the clients " +
 			"would follow.",
 		Remedy: "Find the client that takes the connections, or raise max_connections.",
@@ -65,37 +72,41 @@ var primaryProblems = []Problem{
 	},
 	{
 		Code: "PrimaryStuck", Priority: serious,
+		Title: "Remora cannot read the status of primary SUBJECT",
 		Meaning: "A program answers at the address of the primary, but no sidecar can use it. The primary is not " +
 			"dead, so there is no failover.",
 		Remedy: "Check Remora's password and TLS, and whether another service uses the port.",
 		match: func(f *facts) []hit {
 			return hits(isStuck(f) && !outOfConnections(f), func() hit {
 				sentence := fmt.Sprintf("primary %s answers, but no sidecar can use it%s", f.primary, firstProbeError(f))
-				return hit{f.primary, sentence, observerEvidence(f, f.prim)}
+				return hitAt(f.primary, sentence, observerEvidence(f, f.prim)...)
 			})
 		},
 	},
 	{
 		Code: "PrimaryLogClosed", Priority: serious,
+		Title: "Primary SUBJECT has stopped writing its binary log",
 		Meaning: "The primary closed its binary log after an error and still accepts writes. Replicas do not receive " +
 			"these writes, and a failover would lose them.",
 		Remedy: "Remove the cause, for example too many open files. Restart the primary, then clone its replicas: " +
 			"see docs/operations.md#replicas-that-lack-rows.",
 		match: func(f *facts) []hit {
 			return hits(f.prim.Fresh() && f.prim.State.LogClosed, func() hit {
-				return hit{f.primary, fmt.Sprintf("primary %s closed its binary log after an error: "+
-					"no replica receives its new writes", f.primary), nil}
+				return hitAt(f.primary, fmt.Sprintf("primary %s closed its binary log after an error: "+
+					"no replica receives its new writes", f.primary))
 			})
 		},
 	},
 	{
 		Code: codePrimaryLostTransactions, Priority: urgent, Recovery: KindFailover,
+		Title:   "Primary SUBJECT lost transactions in a restart",
 		Meaning: "The primary has restarted without its last transactions, and a replica has them. It stays read-only.",
 		Remedy:  "Remora fails over, unless `remora status` asks you to do something. Do not make the primary writable.",
 		match:   primaryLostTransactions,
 	},
 	{
 		Code: "PrimaryHistoryShortened", Priority: serious,
+		Title: "The GTID history of primary SUBJECT was reset",
 		Meaning: "The primary no longer has transactions that it had before, for example after RESET MASTER. Replicas " +
 			"skip new transactions with the same GTIDs, without an error.",
 		Remedy: "The replicas may have rows that it lacks: see docs/operations.md#replicas-that-lack-rows.",
@@ -103,13 +114,14 @@ var primaryProblems = []Problem{
 			holder, _ := lostByPrimary(f)
 			return hits(f.prim.Fresh() && !f.prim.State.Lost.Empty() && holder == nil, func() hit {
 				lost := f.prim.State.Lost
-				return hit{f.primary, fmt.Sprintf("primary %s no longer has %s that it had before, as after RESET MASTER: %s",
-					f.primary, phrase.Count(lost.Count(), "transaction"), clip(lost)), nil}
+				return hitAt(f.primary, fmt.Sprintf("primary %s no longer has %s that it had before, as after RESET MASTER: %s",
+					f.primary, phrase.Count(lost.Count(), "transaction"), clip(lost)))
 			})
 		},
 	},
 	{
 		Code: "DeadReplicationGroupMemberWithReplicas", Priority: serious,
+		Title:   "Replicas depend on SUBJECT, which {is|are} down",
 		Meaning: "A member of a replication group is dead, and replicas outside of the group replicate from it.",
 		Remedy:  "Let these replicas replicate from another member. Remora does not change replication groups.",
 		match: func(f *facts) []hit {
@@ -127,6 +139,7 @@ var primaryProblems = []Problem{
 var coPrimaryProblems = []Problem{
 	{
 		Code: "DeadCoMaster", Priority: urgent, Recovery: KindFailover,
+		Title: "Co-primary SUBJECT is down",
 		Meaning: "Of two primaries that replicate from each other, the one that accepts writes is dead. All replicas " +
 			"can be read.",
 		Remedy: "Wait: Remora fails over. If it refuses to, `remora status` says why.",
@@ -135,6 +148,7 @@ var coPrimaryProblems = []Problem{
 	},
 	{
 		Code: "DeadCoMasterAndSomeReplicas", Priority: urgent, Recovery: KindFailover,
+		Title:   "Co-primary SUBJECT and some of its replicas are down",
 		Meaning: "As DeadCoMaster, and the other primary or some replicas cannot be read either.",
 		Remedy:  "Wait: Remora fails over. Then look for what the dead instances have in common.",
 		match: deadPrimary(true, func(t tally) bool { return t.valid < t.all },
@@ -142,12 +156,14 @@ var coPrimaryProblems = []Problem{
 	},
 	{
 		Code: "UnreachableCoMaster", Priority: serious,
+		Title:   "Sidecars cannot reach co-primary SUBJECT",
 		Meaning: "As UnreachableMaster, where two primaries replicate from each other.",
 		Remedy:  "Check the network between the sidecars and the primary.",
 		match:   func(f *facts) []hit { return unreachable(f, true, false) },
 	},
 	{
 		Code: "AllCoMasterReplicasNotReplicating", Priority: broken,
+		Title: "No server replicates from co-primary SUBJECT",
 		Meaning: "Two primaries should replicate from each other. The one that accepts writes can be reached, but no " +
 			"instance replicates from it.",
 		Remedy: "Look for a common cause: a statement, the replication account, or purged binary logs.",
@@ -155,7 +171,7 @@ var coPrimaryProblems = []Problem{
 			t := tallyOf(f, f.primary)
 			return hits(f.prim.Fresh() && f.co != nil && t.valid == t.all && t.running == 0, func() hit {
 				sentence := fmt.Sprintf("primary %s answers, but no instance replicates from it", f.primary)
-				return hit{f.primary, sentence, replicaEvidence(f, f.primary)}
+				return hitAt(f.primary, sentence, replicaEvidence(f, f.primary)...)
 			})
 		},
 	},
@@ -165,12 +181,12 @@ var coPrimaryProblems = []Problem{
 func deadPrimary(ring bool, count func(tally) bool, and string) func(*facts) []hit {
 	return func(f *facts) []hit {
 		return hits(f.dead(f.primary) && (f.co != nil) == ring && count(tallyOf(f, f.primary)), func() hit {
-			return hit{
+			return hitAt(
 				f.primary,
 				fmt.Sprintf("primary %s is dead: %d of %d sidecars cannot reach it, %s%s",
 					f.primary, len(observersOfFailure(f, f.prim)), len(f.s.Observers), and, foreignSourcesNote(f)),
-				append(observerEvidence(f, f.prim), replicaEvidence(f, f.primary)...),
-			}
+				append(observerEvidence(f, f.prim), replicaEvidence(f, f.primary)...)...,
+			)
 		})
 	}
 }
@@ -197,14 +213,14 @@ func unreachable(f *facts, ring, lagging bool) []hit {
 	}
 	switch f.prim.Reach {
 	case topology.Down:
-		return []hit{{f.primary, stillReceives(f), append(observerEvidence(f, f.prim), replicaEvidence(f, f.primary)...)}}
+		return []hit{hitAt(f.primary, stillReceives(f), append(observerEvidence(f, f.prim), replicaEvidence(f, f.primary)...)...)}
 	case topology.Partial:
 		sentence := fmt.Sprintf("%s cannot reach primary %s: %d of %d sidecars, a majority is needed to call it dead",
 			phrase.List(observersOfFailure(f, f.prim)), f.primary, len(observersOfFailure(f, f.prim)), len(f.s.Observers))
 		if len(observersOfFailure(f, f.prim)) > len(f.s.Observers)/2 {
 			sentence += ", and the others have not checked it yet"
 		}
-		return []hit{{f.primary, sentence, append(observerEvidence(f, f.prim), replicaEvidence(f, f.primary)...)}}
+		return []hit{hitAt(f.primary, sentence, append(observerEvidence(f, f.prim), replicaEvidence(f, f.primary)...)...)}
 	}
 	return nil
 }
@@ -266,10 +282,10 @@ func tooManyConnections(f *facts) []hit {
 	switch {
 	case isStuck(f) && outOfConnections(f):
 		sentence := fmt.Sprintf("primary %s is alive, but has no free connection%s", f.primary, firstProbeError(f))
-		return []hit{{f.primary, sentence, observerEvidence(f, f.prim)}}
+		return []hit{hitAt(f.primary, sentence, observerEvidence(f, f.prim)...)}
 	case f.prim.Fresh() && f.prim.State.MaxConnections > 0 && f.prim.State.Connections >= f.prim.State.MaxConnections:
-		return []hit{{f.primary, fmt.Sprintf("clients use %d of %d connections of primary %s",
-			f.prim.State.Connections, f.prim.State.MaxConnections, f.primary), nil}}
+		return []hit{hitAt(f.primary, fmt.Sprintf("clients use %d of %d connections of primary %s",
+			f.prim.State.Connections, f.prim.State.MaxConnections, f.primary))}
 	}
 	return nil
 }

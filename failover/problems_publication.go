@@ -17,6 +17,7 @@ const driftShown = time.Minute
 var publicationProblems = []Problem{
 	{
 		Code: "KVBehind", Priority: broken,
+		Title: "A KV store does not have the current route",
 		Meaning: "A KV store such as Consul does not have the newest route. Applications that read the primary there " +
 			"may use an old one.",
 		Remedy: "Compare with `remora kv show`. See docs/consul.md.",
@@ -29,6 +30,7 @@ var publicationProblems = []Problem{
 	},
 	{
 		Code: "KVDrift", Priority: weak, Repaired: true,
+		Title:   "Another tool changed Remora's keys in a KV store",
 		Meaning: "Another tool changed or deleted keys that Remora manages in a KV store. Remora restored them.",
 		Remedy:  "Find the tool that changes them.",
 		match: publications(func(f *facts, p topology.Publication) string {
@@ -40,14 +42,15 @@ var publicationProblems = []Problem{
 	},
 	{
 		Code: "RenderFailed", Priority: broken,
+		Title: "A template failed on SUBJECT",
 		Meaning: "A sidecar could not update a file that it renders, such as the configuration of HAProxy. The old " +
 			"file stays.",
-		Remedy: "Correct the error that the message and the evidence name.",
+		Remedy: "Correct the template or its command. The evidence contains the output.",
 		match: func(f *facts) []hit {
 			var found []hit
 			for _, file := range f.s.Files {
 				if !file.Valid {
-					h := hit{sentence: fmt.Sprintf("%s of %s: %s", file.Destination, file.Node, file.Message)}
+					h := hit{node: file.Node, sentence: fmt.Sprintf("%s of %s: %s", file.Destination, file.Node, file.Message)}
 					if file.Output != "" {
 						h.evidence = []string{file.Output}
 					}

@@ -12,14 +12,15 @@ import (
 var rejoinProblems = []Problem{
 	{
 		Code: "RejoinUnderWay", Priority: advice,
+		Title:   "Rejoining SUBJECT",
 		Meaning: "Remora makes an instance a replica again. Until that ends, the instance is not a candidate.",
-		Remedy:  "Wait. If the message says that mysqld has shut down, start it.",
+		Remedy:  "Wait. If mysqld shuts down after a clone, start it.",
 		match: func(f *facts) []hit {
 			var found []hit
 			for _, r := range f.c.Rejoins {
 				if r.Error == "" {
-					found = append(found, hit{r.Instance, fmt.Sprintf("Remora is making %s a replica again: %s, for %s%s",
-						r.Instance, r.Activity, phrase.Duration(f.s.TakenAt.Sub(r.Since)), startNote(f, r.Instance)), nil})
+					found = append(found, hitAt(r.Instance, fmt.Sprintf("Remora is making %s a replica again: %s, for %s%s",
+						r.Instance, r.Activity, phrase.Duration(f.s.TakenAt.Sub(r.Since)), startNote(f, r.Instance))))
 				}
 			}
 			return found
@@ -27,6 +28,7 @@ var rejoinProblems = []Problem{
 	},
 	{
 		Code: "RejoinWaits", Priority: broken,
+		Title: "The rejoin of SUBJECT is waiting for a proxy",
 		Meaning: "An old primary is not a replica yet, because a proxy may still send writes to it. It acknowledges " +
 			"none of them now. As a replica it could, if somebody made it writable.",
 		Remedy: "Wait until the lease of that proxy expires. Do not make the old primary writable. If its ProxySQL " +
@@ -46,14 +48,15 @@ var rejoinProblems = []Problem{
 	},
 	{
 		Code: "RejoinFailed", Priority: broken,
+		Title:   "The rejoin of SUBJECT failed",
 		Meaning: "Remora could not make an instance a replica again.",
-		Remedy:  "Correct the cause that the message names.",
+		Remedy:  "Correct the cause of the error, and run `remora rejoin` again.",
 		match: func(f *facts) []hit {
 			var found []hit
 			for _, x := range f.c.Clonings {
 				if rejoining(f, x.Instance) == nil && f.s.Instance(x.Instance) != nil {
-					found = append(found, hit{x.Instance, fmt.Sprintf("%s; run `remora rejoin --clone`, or `--restored`%s",
-						describeUnfinishedClone(f, x.Instance), rejoinFailure(f, x.Instance)), nil})
+					found = append(found, hitAt(x.Instance, fmt.Sprintf("%s; run `remora rejoin --clone`, or `--restored`%s",
+						describeUnfinishedClone(f, x.Instance), rejoinFailure(f, x.Instance))))
 				}
 			}
 			for _, r := range f.c.Rejoins {
@@ -63,8 +66,8 @@ var rejoinProblems = []Problem{
 					i.Fresh() && f.s.ReplicatesFrom(i.Addr, f.primary) {
 					continue
 				}
-				found = append(found, hit{r.Instance, fmt.Sprintf("the rejoin of %s failed %s (%s): %s",
-					r.Instance, f.ago(r.Since), r.Activity, r.Error), nil})
+				found = append(found, hitAt(r.Instance, fmt.Sprintf("the rejoin of %s failed %s (%s): %s",
+					r.Instance, f.ago(r.Since), r.Activity, r.Error)))
 			}
 			return found
 		},

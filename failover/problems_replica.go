@@ -13,19 +13,21 @@ import (
 var replicaProblems = []Problem{
 	{
 		Code: "ReplicaIncomplete", Priority: broken,
+		Title:   "SUBJECT may be missing rows",
+		Command: "remora rejoin CLUSTER INSTANCE --clone",
 		Meaning: "An instance may lack rows of the primary, and its GTIDs do not show that. It gets no reads, and " +
 			"Remora does not promote it.",
-		Remedy: "Clone the instance: see docs/operations.md#replicas-that-lack-rows.",
+		Remedy: "Clone the server. See docs/operations.md#replicas-that-lack-rows.",
 		match: func(f *facts) []hit {
 			return each(f.members(), func(i *topology.Instance) (string, bool) {
 				words := describeMissingData(f, i.Addr) // DuplicateServerID has the solution for its case
-				return fmt.Sprintf("%s; clone it: remora rejoin %s %s --clone", words, f.s.Cluster, i.Addr),
-					words != "" && !hasIDOfPrimary(f, i)
+				return words, words != "" && !hasIDOfPrimary(f, i)
 			})
 		},
 	},
 	{
 		Code: "ReplicaDead", Priority: weak,
+		Title:   "SUBJECT {is|are} down",
 		Meaning: "A majority of the sidecars cannot reach a replica.",
 		Remedy:  "Start the replica. If it no longer exists, run `remora forget`.",
 		match: func(f *facts) []hit {
@@ -39,6 +41,7 @@ var replicaProblems = []Problem{
 	},
 	{
 		Code: "ConnectedToWrongPrimary", Priority: broken, Repaired: true,
+		Title: "SUBJECT {replicates|replicate} from the wrong source",
 		Meaning: "A replica replicates from an instance that does not replicate from the primary, or from another one " +
 			"than it should after the last recovery.",
 		Remedy: "Wait: Remora lets it replicate from the primary, if the primary has all of its transactions.",
@@ -61,9 +64,10 @@ var replicaProblems = []Problem{
 	},
 	{
 		Code: "ReplicationBroken", Priority: broken, Repaired: true,
+		Title: "An error stopped replication on SUBJECT",
 		Meaning: "An error stopped replication on a replica. Remora starts replication again if the error can " +
 			"disappear. It does not if the data differ.",
-		Remedy: "See docs/operations.md#replication-that-stopped.",
+		Remedy: "Correct the error, then start replication. See docs/operations.md#replication-that-stopped.",
 		match: func(f *facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				src, stops := stoppedChannel(i)
@@ -76,6 +80,7 @@ var replicaProblems = []Problem{
 	},
 	{
 		Code: "ReplicationStopped", Priority: weak, Repaired: true,
+		Title:   "Replication is stopped on SUBJECT",
 		Meaning: "Replication is stopped on a replica without an error, usually by hand.",
 		Remedy:  "Start replication. Remora does that only with `repair.stopped: start`.",
 		match: func(f *facts) []hit {
@@ -94,6 +99,7 @@ var replicaProblems = []Problem{
 	},
 	{
 		Code: "ReplicaLagging", Priority: weak,
+		Title: "SUBJECT {is|are} lagging",
 		Meaning: "A replica lags by more than lag.max or readers.max_lag. Remora prefers other candidates, and beyond " +
 			"readers.max_lag the replica serves no reads.",
 		Remedy: "Check the load of the replica.",
@@ -113,6 +119,7 @@ var replicaProblems = []Problem{
 	},
 	{
 		Code: "ReplicaFailingToConnect", Priority: broken,
+		Title:   "SUBJECT cannot connect to {its|their} source",
 		Meaning: "A replica cannot connect to its source, which is another replica. The sidecars can.",
 		Remedy:  "Check the replication account, TLS, and the network between the two.",
 		match: func(f *facts) []hit {
@@ -129,6 +136,8 @@ var replicaProblems = []Problem{
 	},
 	{
 		Code: "SourceHasPurged", Priority: broken,
+		Title:   "SUBJECT {needs|need} binary logs that were purged",
+		Command: "remora rejoin CLUSTER INSTANCE --clone",
 		Meaning: "A replica lacks transactions that are in no binary log of the primary any more.",
 		Remedy:  "Clone the replica.",
 		match: func(f *facts) []hit {
@@ -137,16 +146,18 @@ var replicaProblems = []Problem{
 					return "", false
 				}
 				gap := notKept(f.prim.State, i.State)
-				return fmt.Sprintf("replica %s lacks %s that primary %s has purged: %s; it has to be cloned again", i.Addr,
+				return fmt.Sprintf("replica %s lacks %s that primary %s has purged: %s", i.Addr,
 					phrase.Count(gap.Count(), "transaction"), f.primary, clip(gap)), !gap.Empty()
 			})
 		},
 	},
 	{
 		Code: "ErrantGTIDStructureWarning", Priority: broken, Repaired: true,
+		Title:   "SUBJECT {has|have} errant transactions",
+		Command: "remora rejoin CLUSTER INSTANCE --discard --dry-run",
 		Meaning: "A replica has transactions that the primary does not have. Remora saves them as SQL. With `errant: " +
 			"refuse` it does not promote the replica.",
-		Remedy: "See docs/operations.md#a-diverged-server.",
+		Remedy: "Check whether they can be reverted. See docs/operations.md#a-diverged-server.",
 		match: func(f *facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				if !i.Fresh() || !i.State.IsReplica() || i.State.MultiSource() || !f.s.ReplicatesFrom(i.Addr, f.primary) {
@@ -206,7 +217,7 @@ func describeReplicationError(f *facts, i *topology.Instance, src *topology.Sour
 	if worst := stops[0]; worst.advice != "" {
 		words += "; " + worst.advice
 	} else if worst.means == "" {
-		words += "; it is not started again by itself: correct what the message names, then start it"
+		words += "; Remora does not restart it"
 	}
 	if src.SQLError != "" && src.SQL == topology.ThreadNo {
 		words += ": " + src.SQLError

@@ -13,6 +13,7 @@ import (
 var replicationProblems = []Problem{
 	{
 		Code: "MasterSingleReplicaNotReplicating", Priority: broken,
+		Title:   "The only replica of SUBJECT is not replicating",
 		Meaning: "The only replica of the primary does not replicate.",
 		Remedy:  "Run SHOW REPLICA STATUS on it. Without this replica a failover is not possible.",
 		match: following(func(t tally) bool { return t.all == 1 && t.valid == 1 && t.running == 0 },
@@ -20,6 +21,7 @@ var replicationProblems = []Problem{
 	},
 	{
 		Code: "MasterSingleReplicaDead", Priority: broken,
+		Title:   "The only replica of SUBJECT is down",
 		Meaning: "The only replica of the primary cannot be read.",
 		Remedy:  "Start the replica.",
 		match: following(func(t tally) bool { return t.all == 1 && t.valid == 0 },
@@ -27,6 +29,7 @@ var replicationProblems = []Problem{
 	},
 	{
 		Code: "AllMasterReplicasNotReplicating", Priority: broken,
+		Title:   "No replica of SUBJECT is replicating",
 		Meaning: "The primary can be reached, but no replica replicates from it.",
 		Remedy:  "Look for a common cause: a statement, the replication account, or purged binary logs.",
 		match: following(func(t tally) bool { return t.all > 1 && t.valid == t.all && t.running == 0 },
@@ -34,6 +37,7 @@ var replicationProblems = []Problem{
 	},
 	{
 		Code: "AllMasterReplicasNotReplicatingOrDead", Priority: broken,
+		Title:   "All replicas of SUBJECT are down or not replicating",
 		Meaning: "The primary can be reached. Some of its replicas cannot be read, and the others do not replicate.",
 		Remedy:  "Start the dead replicas, and run SHOW REPLICA STATUS on the others.",
 		match: following(func(t tally) bool { return t.all > 1 && 0 < t.valid && t.valid < t.all && t.running == 0 },
@@ -41,6 +45,7 @@ var replicationProblems = []Problem{
 	},
 	{
 		Code: "FirstTierReplicaFailingToConnectToMaster", Priority: broken,
+		Title:   "SUBJECT cannot connect to the primary",
 		Meaning: "A replica cannot connect to the primary, but the sidecars can.",
 		Remedy:  "Check the replication account, TLS, and the network between the two.",
 		match: func(f *facts) []hit {
@@ -58,10 +63,10 @@ var replicationProblems = []Problem{
 var semiSyncProblems = []Problem{
 	{
 		Code: "LockedSemiSyncMaster", Priority: serious,
+		Title: "Commits on SUBJECT are waiting for a semi-sync replica",
 		Meaning: "Commits wait for acknowledgements, and fewer semi-sync replicas are connected than a commit waits " +
 			"for.",
-		Remedy: "Start the missing replicas. Or lower the number of acknowledgements, but then a failover may lose " +
-			"transactions.",
+		Remedy: "Start the missing replicas.",
 		match: semiSync(func(s topology.SemiSync) bool { return s.Clients < s.WaitCount && s.Waiting > 0 },
 			func(a topology.Addr, s topology.SemiSync) string {
 				return fmt.Sprintf("commits wait on primary %s: %s, acknowledgements needed: %d, semi-sync replicas connected: %d",
@@ -70,6 +75,7 @@ var semiSyncProblems = []Problem{
 	},
 	{
 		Code: "LockedSemiSyncMasterHypothesis", Priority: weak,
+		Title:   "The next commit on SUBJECT will wait for a replica",
 		Meaning: "Semi-sync is on, and fewer replicas are connected than a commit waits for. The next write will wait.",
 		Remedy:  "Start the missing replicas.",
 		match: semiSync(func(s topology.SemiSync) bool { return s.Clients < s.WaitCount && s.Waiting == 0 },
@@ -80,6 +86,7 @@ var semiSyncProblems = []Problem{
 	},
 	{
 		Code: "PrimarySemiSyncBlocked", Priority: serious, Repaired: true,
+		Title: "Semi-sync blocks commits on SUBJECT",
 		Meaning: "Commits wait for acknowledgements. Too few semi-sync replicas are connected, or none of them " +
 			"receives.",
 		Remedy: "Start the missing replicas, and check their disks and network. The policy semi_sync.blocked defines " +
@@ -87,29 +94,32 @@ var semiSyncProblems = []Problem{
 		match: func(f *facts) []hit {
 			words := blockedCommits(f)
 			return hits(words != "", func() hit {
-				return hit{f.primary, words + "; " + blockedResolution(f), replicaEvidence(f, f.primary)}
+				return hitAt(f.primary, words+"; "+blockedResolution(f), replicaEvidence(f, f.primary)...)
 			})
 		},
 	},
 	{
 		Code: "PrimarySemiSyncStalled", Priority: serious, Repaired: true,
+		Title: "Commits on SUBJECT get no acknowledgement",
 		Meaning: "No commit has succeeded for 2 s, although enough semi-sync replicas are connected. An " +
 			"acknowledgement may be lost: a replica that connects again does not repeat it.",
 		Remedy: "Wait if the replicas have the transactions: Remora releases the commits. Otherwise check the disks " +
 			"of the replicas.",
 		match: func(f *facts) []hit {
 			words := stalledCommits(f)
-			return hits(words != "", func() hit { return hit{f.primary, words, replicaEvidence(f, f.primary)} })
+			return hits(words != "", func() hit { return hitAt(f.primary, words, replicaEvidence(f, f.primary)...) })
 		},
 	},
 	{
 		Code: "NotEnoughValidSemiSyncReplicasStructureWarning", Priority: weak,
+		Title:   "SUBJECT has too few semi-sync replicas",
 		Meaning: "Semi-sync is on but commits do not wait, or fewer replicas can acknowledge than the policy demands.",
 		Remedy:  "Start the missing replicas.",
 		match:   notEnoughSemiSync,
 	},
 	{
 		Code: "ReplicaNotAcknowledging", Priority: weak, Repaired: true,
+		Title: "SUBJECT {is|are} not acknowledging transactions",
 		Meaning: "Semi-sync is on for a replica and the primary, but the replica does not acknowledge what it " +
 			"receives.",
 		Remedy: "Restart the IO thread of the replica. Remora does that under `durability: semi_sync`.",
@@ -123,6 +133,7 @@ var semiSyncProblems = []Problem{
 	},
 	{
 		Code: "ReplicaWaitsForAcknowledgement", Priority: broken,
+		Title:   "Semi-sync blocks the applier on SUBJECT",
 		Meaning: "A replica applies nothing: it waits for acknowledgements as if it were the primary.",
 		Remedy:  "Set rpl_semi_sync_source_enabled (rpl_semi_sync_master_enabled) to OFF on the replica.",
 		match: func(f *facts) []hit {
@@ -149,11 +160,11 @@ func notEnoughSemiSync(f *facts) []hit {
 	s, ready, want := f.prim.State.SemiSync, len(acknowledgers(f)), f.waitCount(f.prim)
 	switch {
 	case f.p.Durability == policy.SemiSync && ready < want:
-		return []hit{{f.primary, fmt.Sprintf("%s ready to acknowledge what primary %s writes; the policy waits for %d",
-			phrase.Plural(ready, "semi-sync replica is", "semi-sync replicas are"), f.primary, want), nil}}
+		return []hit{hitAt(f.primary, fmt.Sprintf("%s ready to acknowledge what primary %s writes; the policy waits for %d",
+			phrase.Plural(ready, "semi-sync replica is", "semi-sync replicas are"), f.primary, want))}
 	case f.p.Durability != policy.SemiSync && s.SourceEnabled && !s.SourceActive:
-		return []hit{{f.primary, fmt.Sprintf("semi-sync is on for %s, but commits do not wait: %s connected, %d needed",
-			f.primary, phrase.Plural(s.Clients, "semi-sync replica is", "semi-sync replicas are"), s.WaitCount), nil}}
+		return []hit{hitAt(f.primary, fmt.Sprintf("semi-sync is on for %s, but commits do not wait: %s connected, %d needed",
+			f.primary, phrase.Plural(s.Clients, "semi-sync replica is", "semi-sync replicas are"), s.WaitCount))}
 	}
 	return nil
 }
@@ -170,7 +181,7 @@ func following(count func(tally) bool, words string) func(*facts) []hit {
 	return func(f *facts) []hit {
 		return hits(f.prim.Fresh() && f.co == nil && count(tallyOf(f, f.primary)), func() hit {
 			sentence := fmt.Sprintf("primary %s answers, but %s%s", f.primary, words, downtimeNote(f, f.primary))
-			return hit{f.primary, sentence, replicaEvidence(f, f.primary)}
+			return hitAt(f.primary, sentence, replicaEvidence(f, f.primary)...)
 		})
 	}
 }
@@ -184,7 +195,7 @@ func semiSync(
 		}
 		s := f.prim.State.SemiSync
 		return hits(s.SourceEnabled && s.SourceActive && match(s), func() hit {
-			return hit{f.primary, words(f.primary, s), replicaEvidence(f, f.primary)}
+			return hitAt(f.primary, words(f.primary, s), replicaEvidence(f, f.primary)...)
 		})
 	}
 }

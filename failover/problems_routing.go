@@ -51,12 +51,14 @@ func leaderIsWrong(f *facts, refusals func(*topology.LoginFailures) int) bool {
 var routingProblems = []Problem{
 	{
 		Code: "SidecarAlone", Priority: weak,
+		Title:   "Some sidecars cannot reach SUBJECT",
 		Meaning: "One sidecar cannot reach an instance that the others reach. This never causes a failover.",
 		Remedy:  "Check the network of the sidecar's host.",
 		match:   sidecarAlone,
 	},
 	{
 		Code: "LeaderCannotSee", Priority: broken, Repaired: true,
+		Title: "The leader cannot reach SUBJECT",
 		Meaning: "The leader cannot reach an instance that others reach, so it could not change it. It transfers the " +
 			"leadership to a sidecar that reaches more.",
 		Remedy: "Check the network of the leader's host.",
@@ -65,7 +67,7 @@ var routingProblems = []Problem{
 			for _, i := range f.members() {
 				if leader := leaderSidecar(f); leader != "" && slices.Contains(sidecarsCutOff(f, i), leader) {
 					sentence := fmt.Sprintf("the leader %s cannot reach %s, but others can", leader, i.Addr)
-					found = append(found, hit{i.Addr, sentence, observerEvidence(f, i)})
+					found = append(found, hitAt(i.Addr, sentence, observerEvidence(f, i)...))
 				}
 			}
 			return found
@@ -73,14 +75,15 @@ var routingProblems = []Problem{
 	},
 	{
 		Code: "SidecarDiskHung", Priority: broken, Repaired: true,
+		Title: "Remora cannot use its data on SUBJECT",
 		Meaning: "A sidecar cannot use its data_dir, or is too old to read the ledger. Such a leader transfers the " +
 			"leadership.",
-		Remedy: "Do what the message says. See docs/operations.md#damaged-files.",
+		Remedy: "Check the disk and the data_dir of that sidecar, or upgrade it. See docs/operations.md#damaged-files.",
 		match: func(f *facts) []hit {
 			var found []hit
 			for _, s := range f.s.Sidecars {
 				if len(s.Problems) > 0 {
-					found = append(found, hit{sentence: fmt.Sprintf("sidecar %s: %s", s.Node, phrase.List(s.Problems))})
+					found = append(found, hit{node: s.Node, sentence: fmt.Sprintf("sidecar %s: %s", s.Node, phrase.List(s.Problems))})
 				}
 			}
 			return found
@@ -88,14 +91,15 @@ var routingProblems = []Problem{
 	},
 	{
 		Code: "SidecarLogInRefused", Priority: serious, Repaired: true,
+		Title: "Remora has a wrong password on SUBJECT",
 		Meaning: "A password in the configuration of one sidecar is wrong. As leader it could not fail over, so it " +
 			"transfers the leadership.",
-		Remedy: "Correct the file that the message names on that sidecar, and restart the sidecar.",
+		Remedy: "Correct the password on that sidecar, and restart the sidecar.",
 		match: func(f *facts) []hit {
 			var found []hit
 			for _, s := range f.s.Sidecars {
 				if words := describeRefusedLogIn(f, s.LoginFailures); len(words) > 0 {
-					found = append(found, hit{sentence: fmt.Sprintf("sidecar %s cannot log in: %s",
+					found = append(found, hit{node: s.Node, sentence: fmt.Sprintf("sidecar %s cannot log in: %s",
 						s.Node, strings.Join(words, "; "))})
 				}
 			}
@@ -104,13 +108,14 @@ var routingProblems = []Problem{
 	},
 	{
 		Code: "SidecarSilent", Priority: weak,
+		Title:   "{Sidecar|Sidecars} SUBJECT {is|are} not reporting",
 		Meaning: "A sidecar is silent. With fewer observers a failover is less likely to be possible.",
 		Remedy:  "Check that the sidecar runs.",
 		match: func(f *facts) []hit {
 			var found []hit
 			for _, name := range f.s.Observers {
 				if !heardOf(f, name) && len(f.s.Instances) > 0 {
-					found = append(found, hit{sentence: fmt.Sprintf("sidecar %s is silent; %d of %d report",
+					found = append(found, hit{node: name, sentence: fmt.Sprintf("sidecar %s is silent; %d of %d report",
 						name, observing(f), len(f.s.Observers))})
 				}
 			}
@@ -119,9 +124,10 @@ var routingProblems = []Problem{
 	},
 	{
 		Code: "ProxyConflict", Priority: serious,
+		Title: "Another tool manages ProxySQL on SUBJECT",
 		Meaning: "Another tool manages the hostgroups of a ProxySQL. Remora applies no route there. In a failover " +
 			"it only fences the proxy, whose clients then cannot write.",
-		Remedy: "See docs/proxysql.md#conflicts.",
+		Remedy: "Stop the other tool, or let Remora take over its hostgroups. See docs/proxysql.md#conflicts.",
 		match: proxies(func(_ *facts, p topology.Proxy) string {
 			if p.Conflict == "" {
 				return ""
@@ -131,6 +137,7 @@ var routingProblems = []Problem{
 	},
 	{
 		Code: "ProxyBehind", Priority: broken,
+		Title: "ProxySQL on SUBJECT does not have the current route",
 		Meaning: "A ProxySQL does not have the newest route: it is behind, does not answer, does not run or was cut off, " +
 			"or its sidecar is silent.",
 		Remedy: "Restart ProxySQL if it hangs. Otherwise check its admin address and password. " +
@@ -167,21 +174,23 @@ var routingProblems = []Problem{
 	},
 	{
 		Code: "ProxyKills", Priority: serious,
+		Title:   "ProxySQL on SUBJECT can break semi-sync",
+		Command: "remora doctor --fix",
 		Meaning: "A ProxySQL kills a statement when its client disconnects. On MariaDB this also ends the wait of " +
 			"other sessions, so commits may be acknowledged that no replica has.",
-		Remedy: "Run `remora doctor --fix`.",
+		Remedy: "Set mysql-kill_backend_connection_when_disconnect to false.",
 		match: proxies(func(f *facts, p topology.Proxy) string {
 			onMariaDB := f.prim != nil && f.prim.State != nil && f.prim.State.Flavor == "mariadb"
 			if !p.KillsOnDisconnect || f.p.Durability != policy.SemiSync || !onMariaDB {
 				return ""
 			}
 			return fmt.Sprintf("the proxy of %s kills statements of clients that disconnect, so MariaDB may acknowledge "+
-				"commits that no replica has: SET mysql-kill_backend_connection_when_disconnect='false'; "+
-				"LOAD MYSQL VARIABLES TO RUNTIME; SAVE MYSQL VARIABLES TO DISK", p.Node)
+				"commits that no replica has", p.Node)
 		}),
 	},
 	{
 		Code: "ProxyDrift", Priority: weak, Repaired: true,
+		Title:   "Another tool changed ProxySQL on SUBJECT",
 		Meaning: "Another tool changed rows that Remora manages in ProxySQL. Remora restored them.",
 		Remedy:  "Find the tool that changes them.",
 		match: proxies(func(f *facts, p topology.Proxy) string {
@@ -231,7 +240,7 @@ func proxies(words func(*facts, topology.Proxy) string) func(*facts) []hit {
 		var found []hit
 		for _, p := range f.s.Proxies {
 			if sentence := words(f, p); sentence != "" {
-				found = append(found, hit{sentence: sentence})
+				found = append(found, hit{node: p.Node, sentence: sentence})
 			}
 		}
 		return found
@@ -245,11 +254,11 @@ func sidecarAlone(f *facts) []hit {
 		if len(blamers) == 0 {
 			continue
 		}
-		found = append(found, hit{
+		found = append(found, hitAt(
 			i.Addr,
 			fmt.Sprintf("%s cannot reach %s, but others can", phrase.List(blamers), i.Addr),
-			observerEvidence(f, i),
-		})
+			observerEvidence(f, i)...,
+		))
 	}
 	return found
 }

@@ -13,61 +13,68 @@ import (
 var structureProblems = []Problem{
 	{
 		Code: "StatementAndMixedLoggingReplicasStructureWarning", Priority: advice,
+		Title:   "Replicas use binlog_format STATEMENT and MIXED",
 		Meaning: "Some replicas log in the format STATEMENT, others in MIXED. Some cannot replicate from others.",
 		Remedy:  "Set binlog_format to ROW everywhere.",
 		match:   formats("STATEMENT", "MIXED"),
 	},
 	{
 		Code: "StatementAndRowLoggingReplicasStructureWarning", Priority: advice,
+		Title:   "Replicas use binlog_format STATEMENT and ROW",
 		Meaning: "Some replicas log in the format STATEMENT, others in ROW. Some cannot replicate from others.",
 		Remedy:  "Set binlog_format to ROW everywhere.",
 		match:   formats("STATEMENT", "ROW"),
 	},
 	{
 		Code: "MixedAndRowLoggingReplicasStructureWarning", Priority: advice,
+		Title:   "Replicas use binlog_format MIXED and ROW",
 		Meaning: "Some replicas log in the format MIXED, others in ROW.",
 		Remedy:  "Set binlog_format to ROW everywhere.",
 		match:   formats("MIXED", "ROW"),
 	},
 	{
 		Code: "MultipleMajorVersionsLoggingReplicasStructureWarning", Priority: advice,
+		Title:   "Replicas run different major versions",
 		Meaning: "Replicas run different release series. An older one cannot replicate from a newer one.",
 		Remedy:  "Finish the upgrade: replicas first.",
 		match: func(f *facts) []hit {
 			groups := group(loggingReplicas(f), func(st *topology.State) string { return release(st) })
 			return hits(len(groups) > 1, func() hit {
-				return hit{f.primary, "the replicas run different release series: " + strings.Join(groups, "; "), nil}
+				return hitAt(f.primary, "the replicas run different release series: "+strings.Join(groups, "; "))
 			})
 		},
 	},
 	{
 		Code: "NoLoggingReplicasStructureWarning", Priority: advice,
+		Title:   "No replica logs the transactions that it applies",
 		Meaning: "No replica writes what it replicates to its own binary log, so none can be promoted.",
 		Remedy:  "Set log_bin and log_replica_updates (log_slave_updates) on the replicas.",
 		match: func(f *facts) []hit {
 			return hits(f.prim.Fresh() && readableInstances(f) > 0 && len(loggingReplicas(f)) == 0, func() hit {
-				return hit{f.primary, "no replica has log_bin and log_replica_updates on: none can be promoted", nil}
+				return hitAt(f.primary, "no replica has log_bin and log_replica_updates on: none can be promoted")
 			})
 		},
 	},
 	{
 		Code: "DifferentGTIDModesStructureWarning", Priority: advice,
+		Title:   "Servers have different values of gtid_mode",
 		Meaning: "Instances have different values of gtid_mode.",
 		Remedy:  "Set gtid_mode to ON everywhere.",
 		match: func(f *facts) []hit {
 			groups := group(f.members(), func(st *topology.State) string { return st.GTIDMode })
 			return hits(len(groups) > 1, func() hit {
-				return hit{f.primary, "instances have different gtid_mode: " + strings.Join(groups, "; "), nil}
+				return hitAt(f.primary, "instances have different gtid_mode: "+strings.Join(groups, "; "))
 			})
 		},
 	},
 	{
 		Code: "NoFailoverSupportStructureWarning", Priority: weak,
+		Title:   "SUBJECT {does|do} not use GTID positioning",
 		Meaning: "A replica does not use GTID for its position. If other replicas do, Remora does not promote it.",
 		Remedy:  "Use MASTER_USE_GTID=slave_pos or SOURCE_AUTO_POSITION=1. See docs/operations.md#without-gtid.",
 		match: func(f *facts) []hit {
 			words := "it is not promoted"
-			if !f.positioning.canMoveReplicas() {
+			if !f.usesGTID {
 				words = "it follows a new primary only from the same position, and must be cloned otherwise"
 			}
 			return each(f.direct, func(r *topology.Instance) (string, bool) {
@@ -78,6 +85,7 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "MultiSourceReplica", Priority: advice,
+		Title: "SUBJECT {replicates|replicate} from several sources",
 		Meaning: "An instance replicates from several sources. Remora moves only the channel that belongs to the " +
 			"cluster, and promotes it only in a forced failover.",
 		Remedy: "Repair its replication yourself if it stops: see docs/operations.md#a-replica-with-several-sources.",
@@ -92,6 +100,7 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "ReplicaFiltered", Priority: advice,
+		Title: "SUBJECT {has|have} replication filters",
 		Meaning: "A replica leaves out data that other replicas have. It gets no reads, and is promoted only by force. " +
 			"If only it has received a transaction, a failover is refused or loses that transaction.",
 		Remedy: "If that is intended, give it a server rule with ignore: true, and turn off its semi-sync. Otherwise " +
@@ -105,6 +114,7 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "BinlogFiltered", Priority: weak,
+		Title:   "SUBJECT {has|have} binary log filters",
 		Meaning: "The binary log of a replica leaves out databases that the primary logs. Remora does not promote it.",
 		Remedy:  "Remove binlog_do_db and binlog_ignore_db from its option file, and restart it.",
 		match: func(f *facts) []hit {
@@ -116,6 +126,7 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "OpenAtBoot", Priority: weak,
+		Title: "SUBJECT will be writable after a restart",
 		Meaning: "A persisted variable makes a server writable when it starts. After a crash, an old primary would " +
 			"accept writes beside the new one.",
 		Remedy: "Run RESET PERSIST IF EXISTS read_only, and the same for super_read_only, on the server.",
@@ -131,29 +142,32 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "RingOfPrimaries", Priority: advice, Repaired: true,
+		Title: "Primary SUBJECT replicates from its own replica",
 		Meaning: "The primary replicates from one of its own replicas. It would receive writes that reach that " +
 			"replica by mistake.",
 		Remedy: "If nobody wants that, run STOP REPLICA and RESET REPLICA ALL on the primary, or set `repair.ring: " +
 			"break`.",
 		match: func(f *facts) []hit {
 			return hits(f.co != nil && f.prim.Fresh() && f.c.Intent == nil, func() hit {
-				return hit{f.primary, fmt.Sprintf("primary %s replicates from %s, which replicates from it; repair.ring is %s",
-					f.primary, f.co.Addr, f.p.Repair.Ring), nil}
+				return hitAt(f.primary, fmt.Sprintf("primary %s replicates from %s, which replicates from it; repair.ring is %s",
+					f.primary, f.co.Addr, f.p.Repair.Ring))
 			})
 		},
 	},
 	{
 		Code: "RepairFailing", Priority: broken,
+		Title:   "Remora cannot repair SUBJECT",
 		Meaning: "A repair failed as often as repair.attempts allows, or cannot succeed before you act.",
-		Remedy:  "Correct the error that the message names.",
+		Remedy:  "Read the error log of the server, and correct the cause of the error.",
 		match:   failing,
 	},
 	{
 		Code: "PolicyMismatch", Priority: weak, Repaired: true,
+		Title:   "Settings on SUBJECT do not match the policy",
+		Command: "remora doctor CLUSTER",
 		Meaning: "The settings of a server do not match the policy.",
-		Remedy: "Do what the message says. Remora sets semi-sync itself, and heartbeats with `repair.heartbeat` or " +
-			"at a switchover.",
-		match: policyMismatch,
+		Remedy:  "Remora corrects semi-sync itself. For the other settings, `remora doctor` prints the statements.",
+		match:   policyMismatch,
 	},
 }
 
@@ -219,8 +233,8 @@ func formats(a, b string) func(*facts) []hit {
 			}
 		}
 		return hits(len(with[0]) > 0 && len(with[1]) > 0, func() hit {
-			return hit{f.primary, fmt.Sprintf("%s log %s, %s log %s",
-				topology.JoinAddrs(with[0]), a, topology.JoinAddrs(with[1]), b), nil}
+			return hitAt(f.primary, fmt.Sprintf("%s log %s, %s log %s",
+				topology.JoinAddrs(with[0]), a, topology.JoinAddrs(with[1]), b))
 		})
 	}
 }

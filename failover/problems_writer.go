@@ -12,6 +12,7 @@ import (
 var writerProblems = []Problem{
 	{
 		Code: "TwoWriters", Priority: urgent, Repaired: true,
+		Title:   "SUBJECT {is|are} writable in addition to the primary",
 		Meaning: "An instance that is not a replica accepts writes, and it is not the primary.",
 		Remedy:  "Find out who made it writable. Remora sets it read-only at once.",
 		match: func(f *facts) []hit {
@@ -26,17 +27,19 @@ var writerProblems = []Problem{
 	},
 	{
 		Code: "NoWriteableMaster", Priority: serious, Repaired: true,
+		Title: "Primary SUBJECT is read-only",
 		Meaning: "The primary can be reached but is read-only. Remora makes it writable only if it restarted and was " +
 			"not writable since. See repair.read_only_primary in config.yaml.",
 		Remedy: "If nobody set it read-only on purpose, run SET GLOBAL read_only=0 on it.",
 		match: func(f *facts) []hit {
 			return hits(f.c.Intent == nil && f.prim.Fresh() && !f.prim.State.Writable(), func() hit {
-				return hit{f.primary, readOnlyPrimary(f), nil}
+				return hitAt(f.primary, readOnlyPrimary(f))
 			})
 		},
 	},
 	{
 		Code: "PrimaryBlocksWrites", Priority: urgent,
+		Title: "Primary SUBJECT is blocking writes",
 		Meaning: "The primary is not read-only, but applications cannot write. The cause can be offline_mode, " +
 			"read-only transactions or a lock. A failover would not help.",
 		Remedy: "Remove the cause. For a lock, end the session that holds it, such as a backup.",
@@ -44,12 +47,14 @@ var writerProblems = []Problem{
 			why := refusesWrites(f, f.prim)
 			return hits(f.c.Intent == nil && why != "" && f.prim.State.Writable() &&
 				!f.prim.State.HasTooManyConnections(), func() hit {
-				return hit{f.primary, fmt.Sprintf("nobody can write to primary %s: %s", f.primary, why), nil}
+				return hitAt(f.primary, fmt.Sprintf("nobody can write to primary %s: %s", f.primary, why))
 			})
 		},
 	},
 	{
 		Code: "LogInRefused", Priority: serious,
+		Title:   "Remora cannot log in to SUBJECT",
+		Command: "remora doctor CLUSTER",
 		Meaning: "A server refuses new sessions of Remora's account. Open sessions still work, but Remora cannot " +
 			"promote or change this server.",
 		Remedy: "Correct the account, or mysql.password on the sidecars. `remora doctor` tests the login at once, " +
@@ -69,6 +74,7 @@ var writerProblems = []Problem{
 	},
 	{
 		Code: "ReplicationLogInRefused", Priority: serious,
+		Title: "The replication user cannot log in to SUBJECT",
 		Meaning: "A server refuses the replication account of Remora's configuration. Replicas continue with the " +
 			"account that they have, but none could connect to this server after a failover.",
 		Remedy: "Correct mysql.replication_user and mysql.replication_password on the sidecars, or the account on " +
@@ -93,6 +99,7 @@ var writerProblems = []Problem{
 	},
 	{
 		Code: "ReplicaIsWritable", Priority: broken, Repaired: true,
+		Title: "{Replica|Replicas} SUBJECT {is|are} writable",
 		Meaning: "A replica accepts writes, so clients can create errant transactions on it. Remora sets it read-only " +
 			"at once, unless it may be the primary of another cluster.",
 		Remedy: "Set read_only in its option file.",
@@ -110,10 +117,11 @@ var writerProblems = []Problem{
 	},
 	{
 		Code: "OldPrimaryDiverged", Priority: broken, Repaired: true,
+		Title:   "SUBJECT {has|have} diverged from the primary",
+		Command: "remora rejoin CLUSTER INSTANCE --discard --dry-run",
 		Meaning: "An instance without a source has transactions that the primary does not have. Remora saves them as " +
 			"SQL and does not use the instance.",
-		Remedy: "Revert them with `remora rejoin --discard`. If that is refused, replace all data: see " +
-			"docs/operations.md#a-diverged-server. With `rejoin: clone` Remora does that.",
+		Remedy: "Check whether its extra transactions can be reverted. If not, clone it. See docs/operations.md#a-diverged-server.",
 		match: func(f *facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				if !f.prim.Fresh() || !i.Fresh() || f.promoting(i.Addr) || i.State.MultiSource() ||

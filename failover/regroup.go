@@ -29,7 +29,7 @@ func (i *Intent) Regroups() bool { return i != nil && len(i.Regroup) > 0 }
 // target will wait for, or none if not so many are dispensable.
 func regroup(f *facts, to *topology.Instance) []topology.Addr {
 	req, half := f.c.Request, switchoverTimeout(f).D()/2
-	if f.p.Durability != policy.SemiSync || !f.positioning.canMoveReplicas() || f.co != nil ||
+	if f.p.Durability != policy.SemiSync || !f.usesGTID || f.co != nil ||
 		half < acts[StopReceiving].Limit || req != nil && req.Force || !to.Fresh() || !f.prim.Fresh() {
 		return nil
 	}
@@ -200,5 +200,5 @@ func levelReplicas(p *planner, r, to *topology.Instance) []Step {
 
 // waitStep returns a step that only waits for a change outside of this plan.
 func waitStep(p *planner, why string) Step {
-	return Step{Act: CatchUp, Target: p.in.To, Wait: policy.Duration(time.Second), Reason: waiting + why}
+	return Step{Act: CatchUp, Target: p.in.To, Wait: policy.Duration(time.Second), OnlyWaits: true, Reason: why}
 }

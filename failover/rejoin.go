@@ -83,7 +83,7 @@ func PlanRejoin(c *Case, r RejoinRequest) ([]Step, *Refusal) {
 	if r.Clone && cloneWouldWait(f, i) {
 		return nil, &Refusal{Rule: "clone", Subject: i.Addr,
 			Message: fmt.Sprintf("MySQL cannot clone primary %s while its commits wait for a replica", f.primary),
-			Remedy:  "start another replica; or, to accept writes that no replica has, " + phrase.Clause(releaseForClone(f))}
+			Remedy:  "start another replica; or, to accept writes that no replica has, " + phrase.Clause(releaseForClone(f).text)}
 	}
 	if no := refuseLastCopy(f, i, r); no != nil && (r.Clone || r.Discard) {
 		return nil, no
@@ -94,7 +94,10 @@ func PlanRejoin(c *Case, r RejoinRequest) ([]Step, *Refusal) {
 			Remedy: "clone it with --clone; if you know that nothing is missing, use --restored",
 		}
 	}
-	return f.positioning.rejoin(f, i, r)
+	if !f.usesGTID {
+		return rejoinByPosition(f, i, r)
+	}
+	return rejoinByGTID(f, i, r)
 }
 
 // cloneWouldWait says that MySQL's CLONE would delete the data of an instance and then wait for the
@@ -105,12 +108,15 @@ func cloneWouldWait(f *facts, i *topology.Instance) bool {
 }
 
 // releaseForClone is the end of a sentence that says how to turn off semi-sync for a clone.
-func releaseForClone(f *facts) string {
-	return fmt.Sprintf("run `remora pause %s --for 4h --reason clone` and SET GLOBAL rpl_semi_sync_source_enabled=0 "+
-		"on %s. Then clone, and resume.", f.s.Cluster, f.primary)
+func releaseForClone(f *facts) instruction {
+	const statement = "SET GLOBAL rpl_semi_sync_source_enabled=0"
+	r := instructCommand(fmt.Sprintf("remora pause %s --for 4h --reason clone", f.s.Cluster),
+		"run COMMAND and %s on %s. Then clone, and resume.", statement, f.primary)
+	r.command += " && " + r.withSQL(f, statement, f.primary).command
+	return r
 }
 
-func (byGTID) rejoin(f *facts, i *topology.Instance, r RejoinRequest) ([]Step, *Refusal) {
+func rejoinByGTID(f *facts, i *topology.Instance, r RejoinRequest) ([]Step, *Refusal) {
 	repoint := Step{
 		Act: Repoint, Target: i.Addr, Source: f.primary, SemiSync: replicaSemiSync(f, i),
 		Model: modelFor(f, i, f.primary), Reason: fmt.Sprintf("%s follows primary %s again", i.Addr, f.primary),
@@ -190,7 +196,7 @@ func FailsAgain(c *Case, r RejoinRequest) *Refusal {
 
 // Only an instance at the anchor of the last recovery can return, because other positions of two
 // binary logs cannot be compared.
-func (byCoordinates) rejoin(f *facts, i *topology.Instance, r RejoinRequest) ([]Step, *Refusal) {
+func rejoinByPosition(f *facts, i *topology.Instance, r RejoinRequest) ([]Step, *Refusal) {
 	const change = "copy all data of the primary to it by hand, and point it to the position that the copy names"
 	if r.Discard || r.Clone {
 		return nil, &Refusal{Rule: "position", Subject: i.Addr, Remedy: change,
@@ -357,7 +363,7 @@ func autoClone(f *facts, i *topology.Instance) (Step, bool) {
 		!extra.Empty() && !f.s.ReplicatesFrom(i.Addr, f.primary) && (!isHarmless(f, i.Addr, extra) ||
 			isExhausted(f, Step{Act: Discard, Target: i.Addr}))
 	leaves := i.State.IsReplica() && f.s.Instance(f.s.SourceOf(i.Addr)) == nil
-	wanted := f.p.Rejoin == policy.RejoinClone && f.positioning.canMoveReplicas() && needed && !leaves &&
+	wanted := f.p.Rejoin == policy.RejoinClone && f.usesGTID && needed && !leaves &&
 		isFullyReadOnly(i.State) && f.downtime(i.Addr) == nil && len(f.replicasOf(i.Addr)) == 0 && isSaved(f, i.Addr, extra)
 	if !wanted {
 		return Step{}, false

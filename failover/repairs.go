@@ -83,7 +83,11 @@ func repairReplica(f *facts, i *topology.Instance, add func(step Step, wanted bo
 	add(discardHarmless(f, i))
 	add(autoClone(f, i))
 	add(injectExtra(f, i))
-	if step, yes := f.positioning.repoint(f, i); yes {
+	repoint := repointByGTID
+	if !f.usesGTID {
+		repoint = repointByPosition
+	}
+	if step, yes := repoint(f, i); yes {
 		add(step, true)
 		return
 	}
@@ -120,7 +124,7 @@ func disableEvents(f *facts, i *topology.Instance) (Step, bool) {
 		isFullyReadOnly(st) && !st.IsReplica() && st.Events != nil && st.Events.Enabled && f.downtime(i.Addr) == nil
 }
 
-func (byGTID) repoint(f *facts, i *topology.Instance) (Step, bool) {
+func repointByGTID(f *facts, i *topology.Instance) (Step, bool) {
 	source, why := sourceFor(f, i)
 	step := Step{Act: Repoint, Target: i.Addr, Source: source, SemiSync: replicaSemiSync(f, i), Reason: why,
 		Model: modelFor(f, i, source)}
@@ -131,7 +135,7 @@ func (byGTID) repoint(f *facts, i *topology.Instance) (Step, bool) {
 	return step, why != ""
 }
 
-func (byCoordinates) repoint(f *facts, i *topology.Instance) (Step, bool) {
+func repointByPosition(f *facts, i *topology.Instance) (Step, bool) {
 	wanted := f.p.Rejoin != policy.RejoinManual
 	if i.State.IsReplica() {
 		wanted = f.p.Repair.WrongSource

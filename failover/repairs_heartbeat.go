@@ -11,7 +11,7 @@ import (
 // heartbeatRepair repoints a replica to its present source, which sets the heartbeat period of the
 // policy. Only one replica at a time reconnects, and none that commits wait for.
 func heartbeatRepair(f *facts) []Step {
-	if !f.p.Repair.Heartbeat || !f.positioning.canMoveReplicas() || !f.prim.Fresh() || !f.prim.State.Writable() ||
+	if !f.p.Repair.Heartbeat || !f.usesGTID || !f.prim.Fresh() || !f.prim.State.Writable() ||
 		f.prim.State.IsReplica() {
 		return nil
 	}

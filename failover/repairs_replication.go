@@ -28,7 +28,7 @@ func restartStep(f *facts, i *topology.Instance) (Step, bool) {
 	default:
 		step.Reason = fmt.Sprintf("replication of %s was stopped by %s, which may have passed", i.Addr, stops[0])
 	}
-	if f.positioning.lacksGTID(src) {
+	if f.lacksGTID(src) {
 		step.Act, step.Source = Repoint, f.s.SourceOf(i.Addr) // GTID was disabled to apply the relay log
 	}
 	if remedyOf(stops) == refetchIt {
@@ -59,13 +59,13 @@ func whyNotRestart(f *facts, i *topology.Instance, src *topology.Source) string 
 		return describeGrace(f)
 	case len(stops) > 0 && !f.p.Repair.BrokenReplication:
 		return "the policy's repair.broken_replication is off"
-	case !f.positioning.canMoveReplicas() && remedyOf(stops) == refetchIt:
+	case !f.usesGTID && remedyOf(stops) == refetchIt:
 		return "without GTID Remora does not repoint it"
 	case mayHaveOwnWrites(f, i):
 		return fmt.Sprintf(
 			"it was the primary, and its binary log may continue after %s, where %s took over: without GTID Remora does not start it",
 			lastAnchor(f).Anchor.Source, f.primary)
-	case f.positioning.lacksGTID(src):
+	case f.lacksGTID(src):
 		return "it does not use GTID positioning"
 	}
 	return whyNotFollow(f, i, source)
@@ -97,7 +97,7 @@ func whyNotFollow(f *facts, i, source *topology.Instance) string {
 func stoppedByRecovery(f *facts, i *topology.Instance) bool {
 	last := f.c.Last
 	touched := func(in *Intent) bool { return in.From == i.Addr || slices.Contains(in.Replicas, i.Addr) }
-	if last == nil || !f.positioning.canMoveReplicas() || last.To != f.primary || !touched(&last.Intent) {
+	if last == nil || !f.usesGTID || last.To != f.primary || !touched(&last.Intent) {
 		return false
 	}
 	since := f.s.TakenAt.Add(-stoppedFor(f, i))
@@ -309,7 +309,7 @@ func extraBeyond(st, other *topology.State) gtid.Set { return beyond(other, st.E
 // has nothing that the primary lacks.
 func breakRing(f *facts) (Step, bool) {
 	co := f.co
-	if !f.positioning.canMoveReplicas() || f.prim.State.MultiSource() || f.p.Repair.Ring != policy.RingBreak ||
+	if !f.usesGTID || f.prim.State.MultiSource() || f.p.Repair.Ring != policy.RingBreak ||
 		!co.Fresh() || !isFullyReadOnly(co.State) || f.downtime(f.primary) != nil || !f.covers(f.prim.State, co.State) {
 		return Step{}, false
 	}

@@ -136,7 +136,7 @@ func (s savings) hasHeartbeats() bool {
 func discardHarmless(f *facts, i *topology.Instance) (Step, bool) {
 	extra := extraTransactions(f, i)
 	if f.p.Rejoin == policy.RejoinManual || i.State.IsReplica() || !isFullyReadOnly(i.State) || f.downtime(i.Addr) != nil ||
-		!f.positioning.canMoveReplicas() || len(f.replicasOf(i.Addr)) > 0 || !isHarmless(f, i.Addr, extra) {
+		!f.usesGTID || len(f.replicasOf(i.Addr)) > 0 || !isHarmless(f, i.Addr, extra) {
 		return Step{}, false
 	}
 	return Step{

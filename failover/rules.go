@@ -1,20 +1,49 @@
 package failover
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // Rule is a reason why Remora refuses something. A [Refusal] names its rule.
 type Rule struct {
 	Name        string `json:"name"`
 	Overridable bool   `json:"overridable,omitempty"` // a forced request continues in spite of it
+	Title       string `json:"title"`                 // at most twelve words; SUBJECT stands for a server
 	Meaning     string `json:"meaning"`
-	Remedy      string `json:"remedy"` // what the operator can do; CLUSTER and INSTANCE stand for names
+	Remedy      string `json:"remedy"`            // what the operator can do; CLUSTER and INSTANCE stand for names
+	Command     string `json:"command,omitempty"` // the command for Remedy, with the same placeholders
+}
+
+// withNames replaces the placeholders CLUSTER and INSTANCE.
+func withNames(text, cluster string, instance topology.Addr) string {
+	return strings.ReplaceAll(strings.ReplaceAll(text, "CLUSTER", cluster), "INSTANCE", string(instance))
+}
+
+var rulesByName = sync.OnceValue(func() map[string]Rule {
+	byName := map[string]Rule{}
+	for _, r := range Rules() {
+		byName[r.Name] = r
+	}
+	return byName
+})
+
+// CompleteRefusals gives each refusal the title of its rule, and the command unless it has its own.
+func CompleteRefusals(cluster string, list []Refusal) {
+	for n := range list {
+		r, rule := &list[n], rulesByName()[list[n].Rule]
+		r.Title = phrase.Title(rule.Title, cmp.Or(string(r.Subject), "The server"))
+		if r.Command == "" && cluster != "" && (r.Subject != "" || !strings.Contains(rule.Command, "INSTANCE")) {
+			r.Command = withNames(rule.Command, cluster, r.Subject)
+		}
+	}
 }
 
 // Rules lists all rules, sorted by name, with sentences for operators.
@@ -59,7 +88,6 @@ type selection struct {
 
 // refusals lists the rules of a phase that forbid a promotion.
 func (s *selection) refusals(x *candidate, p phase) []Refusal {
-	names := strings.NewReplacer("CLUSTER", s.s.Cluster, "INSTANCE", string(x.addr()))
 	var list []Refusal
 	for _, r := range promotionRules {
 		if r.phase != p {
@@ -67,7 +95,7 @@ func (s *selection) refusals(x *candidate, p phase) []Refusal {
 		}
 		if sentence := r.find(s, x); sentence != "" {
 			list = append(list, Refusal{
-				Rule: r.Name, Subject: x.addr(), Message: sentence, Remedy: names.Replace(r.Remedy),
+				Rule: r.Name, Subject: x.addr(), Message: sentence, Remedy: withNames(r.Remedy, s.s.Cluster, x.addr()),
 				Overridable: r.Overridable,
 			})
 		}

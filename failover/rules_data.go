@@ -25,7 +25,7 @@ func notReplicating(s *selection, x *candidate) string {
 }
 
 func withoutGTID(s *selection, x *candidate) string {
-	return phrase.When(s.positioning.lacksGTID(x.st.Source()) && !mayBeDraining(s.facts, x.inst),
+	return phrase.When(s.lacksGTID(x.st.Source()) && !mayBeDraining(s.facts, x.inst),
 		"%s does not use GTID positioning", x.addr())
 }
 

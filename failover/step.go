@@ -50,8 +50,12 @@ type Step struct {
 	// cannot replicate from Source, it returns there. The history does not contain this field.
 	Undo topology.Addr `json:"-"`
 	// Optional steps may fail: the recovery continues, and a repair does the rest later.
-	Optional bool   `json:"optional,omitempty"`
-	Reason   string `json:"reason"` // a sentence
+	Optional bool `json:"optional,omitempty"`
+	// OnlyWaits says that the step waits for something that others must change. Its success does not
+	// advance the plan.
+	OnlyWaits bool   `json:"only_waits,omitempty"`
+	Command   string `json:"command,omitempty"` // a shell command with which an operator can end the wait
+	Reason    string `json:"reason"`            // a sentence
 }
 
 // Stage is a group of steps that may run at the same time. The next stage starts when all steps

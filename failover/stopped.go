@@ -1,13 +1,6 @@
 package failover
 
-import (
-	"fmt"
-	"regexp"
-	"strings"
-	"time"
-
-	"github.com/remora-ha/remora/failover/topology"
-)
+import "time"
 
 // Stopped is since when clients cannot write, as far as the current leader has observed it. A time
 // is zero if it does not apply, or if it began before the term of the leader.
@@ -72,44 +65,4 @@ func stoppedSince(f *facts, p Possible) time.Time {
 		return f.prim.ReadAt
 	}
 	return time.Time{}
-}
-
-var (
-	quotedCommand = regexp.MustCompile("`(remora [^`]+)`")
-	sqlAction     = regexp.MustCompile(`((?:SET GLOBAL server_id=\d+; )?START (?:SLAVE|REPLICA)|SET GLOBAL \w+=0)` +
-		` on ((?:\S+:\d+(?:, | and )?)+)`)
-	serviceAction = regexp.MustCompile(`(Start|Restart) (?:ProxySQL|the (sidecar)) on (\S+)\.`)
-)
-
-// commandFor returns a shell command for an action; empty if there is none.
-func commandFor(f *facts, action string) string {
-	if m := quotedCommand.FindStringSubmatch(action); m != nil {
-		if _, rest, ok := strings.Cut(action, m[0]+" and SET GLOBAL "); ok {
-			statement, _, _ := strings.Cut(rest, ". ")
-			return m[1] + " && " + commandFor(f, "SET GLOBAL "+statement)
-		}
-		return m[1]
-	}
-	if m := sqlAction.FindStringSubmatch(action); m != nil {
-		client := "mysql"
-		if f.prim != nil && f.prim.State != nil && f.prim.State.Flavor == "mariadb" {
-			client = "mariadb"
-		}
-		var list []string
-		for _, a := range strings.Split(strings.ReplaceAll(m[2], " and ", ", "), ", ") {
-			if addr := topology.Addr(a); a != "" {
-				list = append(list, fmt.Sprintf("%s -h %s -P %d -e '%s'", client, addr.Host(), addr.Port(), m[1]))
-			}
-		}
-		return strings.Join(list, " && ")
-	}
-	if m := serviceAction.FindStringSubmatch(action); m != nil {
-		service := "proxysql"
-		if m[2] != "" {
-			service = "remora"
-		}
-		// With the host, nobody restarts the service on another node by mistake.
-		return fmt.Sprintf("ssh %s systemctl %s %s", m[3], strings.ToLower(m[1]), service)
-	}
-	return ""
 }

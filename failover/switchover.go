@@ -119,7 +119,7 @@ func proxyChecks(f *facts) []check {
 				f.ago(p.Seen))), append(lost, p.Node)
 		case p.Hung:
 			cause, action := closedProxy(f, p)
-			behind, hung = append(behind, phrase.Clause(cause)), append(hung, phrase.Clause(action))
+			behind, hung = append(behind, phrase.Clause(cause)), append(hung, phrase.Clause(action.text))
 		case p.Epoch < f.s.Route.Epoch:
 			behind = append(behind, fmt.Sprintf("the proxy of %s is behind, at epoch %d of %d%s", p.Node, p.Epoch,
 				f.s.Route.Epoch, phrase.Colon(p.Error)))

@@ -139,7 +139,7 @@ func failing(f *facts) []hit {
 			words += fmt.Sprintf("; Remora tries again in %s",
 				phrase.Duration(t.First.Add(f.p.Repair.Window.D()).Sub(f.s.TakenAt)))
 		}
-		found = append(found, hit{step.Target, words, []string{step.Reason}})
+		found = append(found, hitAt(step.Target, words, []string{step.Reason}...))
 	}
 	return found
 }

@@ -15,11 +15,11 @@ import (
 // Writes says whether clients can write to a cluster, and what to do if they cannot.
 type Writes struct {
 	Possible Possible  `json:"possible"`
-	Affected string    `json:"affected,omitempty"` // which clients cannot write
-	Since    time.Time `json:"since,omitzero"`     // zero: not known
-	Cause    string    `json:"cause,omitempty"`    // why they cannot write, or why this is unknown
-	Remedy   string    `json:"remedy,omitempty"`   // what an operator has to do; empty: nothing
-	Command  string    `json:"command,omitempty"`  // a shell command for Action; empty: there is none
+	Affected string    `json:"affected,omitempty"`    // which clients cannot write
+	Since    time.Time `json:"since,omitzero"`        // zero: not known
+	Cause    string    `json:"cause,omitempty"`       // why they cannot write, or why this is unknown
+	Remedy   string    `json:"instruction,omitempty"` // what an operator has to do; empty: nothing
+	Command  string    `json:"command,omitempty"`     // a shell command for Remedy; empty: there is none
 }
 
 // Possible is the answer to whether clients can write.
@@ -63,23 +63,22 @@ func clientWrites(f *facts) Writes {
 	default:
 		w.Affected = "All clients"
 	}
-	w.Command = commandFor(f, w.Remedy)
 	w.Since = stoppedSince(f, w.Possible)
 	return w
 }
 
 // impossible is the answer if no client can write.
-func impossible(cause, action string) Writes {
-	return Writes{Possible: WritesImpossible, Cause: cause, Remedy: action}
+func impossible(cause string, r instruction) Writes {
+	return Writes{Possible: WritesImpossible, Cause: cause}.with(r)
 }
 
-// explainWrites returns the answer without its time and its command.
+// explainWrites returns the answer without its time.
 func explainWrites(f *facts) Writes {
 	in := f.c.Intent
 	switch {
 	case f.primary == "":
 		r := noRoute(f)
-		return impossible(phrase.Sentence(r.Message), phrase.Sentence(r.Remedy))
+		return impossible(phrase.Sentence(r.Message), instruction{text: phrase.Sentence(r.Remedy)})
 	case in != nil && !in.Regroups() && !f.routed():
 		return impossible(fmt.Sprintf("The %s from %s to %s is in progress.", in.Kind, in.From, in.To),
 			cmp.Or(hungProxyAction(f), correctLogIn(f, in.To), waitingAction(f)))
@@ -92,7 +91,7 @@ func explainWrites(f *facts) Writes {
 		if why == "" {
 			return impossible(
 				fmt.Sprintf("Primary %s is read-only (%s). Remora makes it writable.", f.primary, readOnlyWords(f.prim.State)),
-				"")
+				instruction{})
 		}
 		return impossible(fmt.Sprintf("Primary %s is read-only (%s). Remora does not make it writable: %s.",
 			f.primary,
@@ -108,7 +107,7 @@ func writesToWritable(f *facts) Writes {
 	if why := refusesWrites(f, f.prim); why != "" && !isFull {
 		return impossible(fmt.Sprintf("Primary %s is not read-only, and applications cannot write: %s.",
 			f.primary, strings.TrimSuffix(why, ".")),
-			fmt.Sprintf("End that on %s. Remora changes nothing there, and a failover would not help.", f.primary))
+			instruct("Remove the cause on %s. Remora changes nothing there, and a failover would not help.", f.primary))
 	}
 	w := writesThatWait(f)
 	if s := stallOf(f); s != nil && w.Possible == WritesPossible {
@@ -130,21 +129,21 @@ func writesToWritable(f *facts) Writes {
 }
 
 // waitingAction is the action if the open failover has waited for others for some time.
-func waitingAction(f *facts) string {
+func waitingAction(f *facts) instruction {
 	const usual = 5 * time.Second
 	stages := remaining(f)
-	if f.s.TakenAt.Sub(f.recoveryStart()) < usual || len(stages) == 0 || !stages[0][0].OnlyWaits() {
-		return ""
+	if f.s.TakenAt.Sub(f.recoveryStart()) < usual || len(stages) == 0 || !stages[0][0].OnlyWaits {
+		return instruction{}
 	}
-	return phrase.Sentence(strings.TrimPrefix(stages[0][0].Reason, waiting))
+	return instruction{phrase.Sentence(stages[0][0].Reason), stages[0][0].Command}
 }
 
 // forcedFailoverAdvice returns the command for a forced failover and its cost, after a condition.
 // It is empty if no instance can be promoted.
-func forcedFailoverAdvice(f *facts, condition string) string {
+func forcedFailoverAdvice(f *facts, condition string) instruction {
 	ch := choose(f, request{kind: KindFailover, forced: true})
 	if ch.best == nil || f.c.Observed || member(f.prim) != "" {
-		return ""
+		return instruction{}
 	}
 	// To lose the last transactions is better than to lose whole tables.
 	to := ch.best
@@ -155,18 +154,20 @@ func forcedFailoverAdvice(f *facts, condition string) string {
 	}
 	cost := "It can lose the last transactions"
 	if len(to.refusals) > 0 {
-		cost += ", and " + to.refusals[0].Message
+		CompleteRefusals(f.s.Cluster, to.refusals)
+		cost += ". " + to.refusals[0].Title
 	}
-	return fmt.Sprintf("%s, run `remora failover %s --to %s`. %s.", condition, f.s.Cluster, to.addr(), cost)
+	return instructCommand(fmt.Sprintf("remora failover %s --to %s", f.s.Cluster, to.addr()), "%s, run COMMAND. %s.",
+		condition, cost)
 }
 
 // correctLogIn is the action if the next primary refuses the leader's login, and no other sidecar
 // could take over.
-func correctLogIn(f *facts, to topology.Addr) string {
+func correctLogIn(f *facts, to topology.Addr) instruction {
 	if t := f.tested(to); t == nil || t.Login == "" || leaderIsWrong(f, ofServers) {
-		return ""
+		return instruction{}
 	}
-	return fmt.Sprintf(
+	return instruct(
 		"Correct Remora's account on %s, or mysql.user and mysql.password on the sidecars: the server refuses the login.",
 		to)
 }
@@ -187,15 +188,16 @@ func writesBeforeFailover(f *facts) Writes {
 	}
 	first := mainReason(held)
 	w.Cause += " Remora does not fail over: " + first.Message + "."
-	w.Remedy = phrase.Sentence(first.Remedy)
-	if slices.Contains(failoverGuards(f), first) && first.Rule != "known_loss" {
-		return w
+	r, condition := instruction{phrase.Sentence(first.Remedy), first.Command}, "If that is not possible"
+	switch isAboutCandidate := checkOf(first.Rule) != "" && first.Rule != "durability"; {
+	case first.Rule != "known_loss" && slices.ContainsFunc(failoverGuards(f), func(g Refusal) bool { return g.Rule == first.Rule && g.Subject == first.Subject }):
+		return w.with(r)
+	case isAboutCandidate && f.dead(f.primary): // the repair of a replica needs the primary
+		r = instruct("Start primary %s.", f.primary)
+	case isAboutCandidate && forcedFailoverAdvice(f, "") != (instruction{}):
+		r, condition = instruction{}, "To fail over anyway"
 	}
-	if checkOf(first.Rule) != "" && first.Rule != "durability" && f.dead(f.primary) {
-		w.Remedy = fmt.Sprintf("Start primary %s.", f.primary) // the repair of a replica needs the primary
-	}
-	w.Remedy = strings.TrimSpace(w.Remedy + " " + forcedFailoverAdvice(f, "If that is not possible"))
-	return w
+	return w.with(r.then(forcedFailoverAdvice(f, condition)))
 }
 
 // mainReason returns the most useful of several refusals.
@@ -252,7 +254,7 @@ func writesUnread(f *facts) Writes {
 		w.Remedy = fmt.Sprintf("Check the network between the sidecars and %s.", f.primary)
 		if slices.ContainsFunc(f.s.Proxies, func(p topology.Proxy) bool { return failureAt(p, f.primary, true) != nil }) {
 			w.Possible = writesThroughProxies(f).Possible
-			w.Remedy = strings.TrimSpace(w.Remedy + " " + forcedFailoverAdvice(f, "If that takes too long"))
+			w = w.with(instruction{text: w.Remedy}.then(forcedFailoverAdvice(f, "If that takes too long")))
 		}
 	case f.prim != nil && f.prim.Reach == topology.Partial:
 		w.Cause = fmt.Sprintf("%s cannot reach primary %s, and the other sidecars have no new reading.",
@@ -262,27 +264,27 @@ func writesUnread(f *facts) Writes {
 }
 
 // manualOpening returns what an operator has to do about a primary that Remora leaves read-only.
-func manualOpening(f *facts) string {
+func manualOpening(f *facts) instruction {
 	rules := f.p.Repair.ReadOnlyPrimary
-	opens := fmt.Sprintf("Remora then opens %s.", f.primary)
+	opens := fmt.Sprintf("Remora then makes %s writable.", f.primary)
 	paused := inactive(f) != nil
 	if paused {
-		opens = fmt.Sprintf("Remora opens %s when the pause has ended.", f.primary)
+		opens = fmt.Sprintf("Remora makes %s writable when the pause has ended.", f.primary)
 	}
 	switch st := f.prim.State; {
 	case f.c.Observed:
-		return fmt.Sprintf("Let the tool that controls the cluster make %s writable.", f.primary)
+		return instruct("Let the tool that controls the cluster make %s writable.", f.primary)
 	case paused && whyLeftReadOnly(f) == "":
-		return fmt.Sprintf("SET GLOBAL read_only=0 on %s, or run `%s`.", f.primary, f.c.Paused.Resume(f.s.Cluster))
+		return instructCommand(f.c.Paused.Resume(f.s.Cluster), "SET GLOBAL read_only=0 on %s, or run COMMAND.", f.primary)
 	case rules == policy.ReadOnlyLeave, rules == policy.ReadOnlyRestarted && setReadOnlyManually(f) != "":
-		return fmt.Sprintf("If nobody closed it on purpose: SET GLOBAL read_only=0 on %s.", f.primary)
+		return makeWritable(f, "If nobody set it read-only on purpose,")
 	case f.downtime(f.primary) != nil:
-		return fmt.Sprintf("End the downtime: `remora downtime end %s %s`.", f.s.Cluster, f.primary)
+		return instructCommand(fmt.Sprintf("remora downtime end %s %s", f.s.Cluster, f.primary), "End the downtime: COMMAND.")
 	case f.s.Route.Mode == topology.Open && st.IsReplica() && f.co == nil && !st.MultiSource():
-		return fmt.Sprintf("If it must not replicate from %s any more, run STOP REPLICA and RESET REPLICA ALL on %s. %s",
+		return instruct("If it must not replicate from %s any more, run STOP REPLICA and RESET REPLICA ALL on %s. %s",
 			f.s.SourceOf(f.primary), f.primary, opens)
 	}
-	if action := openingDespiteOthers(f); action != "" && !paused {
+	if action := openingDespiteOthers(f); action.text != "" && !paused {
 		return action
 	}
 	return removeObstacle(f, opens)
@@ -290,40 +292,45 @@ func manualOpening(f *facts) string {
 
 // removeObstacle is the action if another instance keeps the primary read-only. It is empty if
 // Remora removes the obstacle itself.
-func removeObstacle(f *facts, opens string) string {
+func removeObstacle(f *facts, opens string) instruction {
 	for _, i := range otherInstances(f) {
 		switch {
 		case i.Reach == topology.Down && i.State != nil && hasMore(f, i) != "":
-			return fmt.Sprintf("Start %s. If its transactions may be lost, SET GLOBAL read_only=0 on %s.", i.Addr, f.primary)
+			return makeWritable(f, fmt.Sprintf("Start %s. If its transactions may be lost,", i.Addr))
 		case i.Reach == topology.Down:
 		case !i.Fresh():
-			return fmt.Sprintf("Make %s readable for the sidecars, or stop it. %s", i.Addr, opens)
+			return instruct("Make %s readable for the sidecars, or stop it. %s", i.Addr, opens)
 		case i.State.Writable() && i.State.IsReplica() && !f.p.Repair.WritableReplica:
-			return fmt.Sprintf("SET GLOBAL read_only=1 on %s. %s", i.Addr, opens)
+			return instruct("SET GLOBAL read_only=1 on %s. %s", i.Addr, opens).withSQL(f, "SET GLOBAL read_only=1", i.Addr)
 		case i.State.Writable():
-			return ""
+			return instruction{}
 		}
 	}
 	if f.s.Route.Mode != topology.Open {
-		return ""
+		return instruction{}
 	}
 	return cmp.Or(forcedFailoverAdvice(f, "To continue with the data of another server"),
-		fmt.Sprintf("If the primary has all transactions that you need, SET GLOBAL read_only=0 on %s.", f.primary))
+		makeWritable(f, "If the primary has all transactions that you need,"))
+}
+
+// makeWritable tells the operator to make the primary writable, after the start of a sentence.
+func makeWritable(f *facts, condition string) instruction {
+	const statement = "SET GLOBAL read_only=0"
+	return instruct("%s %s on %s.", condition, statement, f.primary).withSQL(f, statement, f.primary)
 }
 
 // openingDespiteOthers is the action if only an operator can know that the other instances do not
 // matter; otherwise it is empty.
-func openingDespiteOthers(f *facts) string {
+func openingDespiteOthers(f *facts) instruction {
 	for _, i := range otherInstances(f) {
 		if i.State == nil && i.Reach == topology.Down {
-			return fmt.Sprintf("Make sure that %s is stopped or read-only. Then SET GLOBAL read_only=0 on %s.", i.Addr,
-				f.primary)
+			return makeWritable(f, fmt.Sprintf("Make sure that %s is stopped or read-only. Then", i.Addr))
 		}
 	}
 	if f.prim.State.Lost.Empty() && hasOnlyErrantAhead(f) {
-		return fmt.Sprintf("If the primary does not need these transactions, SET GLOBAL read_only=0 on %s.", f.primary)
+		return makeWritable(f, "If the primary does not need these transactions,")
 	}
-	return ""
+	return instruction{}
 }
 
 // writesThatWait is the answer if commits are blocked because acknowledgements are missing.
@@ -347,30 +354,27 @@ func writesThatWait(f *facts) Writes {
 	if f.p.Durability == policy.SemiSync && f.p.SemiSync.Manage && f.p.SemiSync.Blocked == policy.BlockedDegrade {
 		wait = phrase.Sentence("commits wait for an acknowledgement; " + blockedResolution(f))
 		if inactive(f) == nil {
-			actions = nil
+			actions = instruction{}
 		}
 	}
-	if len(actions) == 0 && resumeToRepair(f) != "" {
-		actions = []string{resumeToRepair(f)}
-	}
-	return impossible(strings.Join(append(causes, wait), " "), strings.Join(actions, " "))
+	return impossible(strings.Join(append(causes, wait), " "), cmp.Or(actions, resumeToRepair(f)))
 }
 
 // resumeToRepair is the action if Remora would end a problem itself, but the cluster is paused or
 // observed. It is empty otherwise.
-func resumeToRepair(f *facts) string {
+func resumeToRepair(f *facts) instruction {
 	switch {
 	case f.c.Observed:
-		return "End that with the tool that controls the cluster."
+		return instruct("Use the tool that controls the cluster to correct this.")
 	case inactive(f) != nil:
-		return fmt.Sprintf("Run `%s`: Remora then ends that.", f.c.Paused.Resume(f.s.Cluster))
+		return instructCommand(f.c.Paused.Resume(f.s.Cluster), "Run COMMAND. Remora then corrects this.")
 	}
-	return ""
+	return instruction{}
 }
 
 // whyNoAcknowledgement returns the reasons why replicas do not acknowledge, and what an operator
 // has to do.
-func whyNoAcknowledgement(f *facts) (causes, actions []string) {
+func whyNoAcknowledgement(f *facts) (causes []string, actions instruction) {
 	var stopped, broken, away, other []topology.Addr
 	for _, i := range otherInstances(f) {
 		switch src, stops := stoppedChannel(i); {
@@ -387,7 +391,7 @@ func whyNoAcknowledgement(f *facts) (causes, actions []string) {
 	add := func(list []topology.Addr, cause, action string) {
 		if len(list) > 0 {
 			causes, actions = append(causes, fmt.Sprintf(cause, topology.JoinAddrs(list))),
-				append(actions, fmt.Sprintf(action, topology.JoinAddrs(list)))
+				actions.then(instruct(action, topology.JoinAddrs(list)))
 		}
 	}
 	start := "START REPLICA"
@@ -399,23 +403,24 @@ func whyNoAcknowledgement(f *facts) (causes, actions []string) {
 		remora = fmt.Sprintf(". Remora does not (repair.stopped: %s).", f.p.Repair.Stopped)
 	}
 	add(stopped, "Replication was stopped by hand on %s.", start+" on %s"+remora)
+	actions = actions.withSQL(f, start, stopped...)
 	add(broken, "An error stopped replication on %s.", "Repair %s: the finding ReplicationBroken has the error.")
 	add(away, "%s cannot be read.", "Start %s.")
 	add(other, "The primary sends nothing to %s.", "Connect %s to the primary: the findings say what is wrong.")
-	if action := restoreReplicaAction(f); action != "" && len(stopped)+len(away) == 0 {
-		actions = append(actions, action)
+	if len(stopped)+len(away) == 0 {
+		actions = actions.then(restoreReplicaAction(f))
 	}
 	return causes, actions
 }
 
 // stalledReplicasAction is the action if replicas are connected and do not acknowledge.
-func stalledReplicasAction(f *facts) string {
-	return cmp.Or(restoreReplicaAction(f), "Check the disks and the relay logs of the replicas.")
+func stalledReplicasAction(f *facts) instruction {
+	return cmp.Or(restoreReplicaAction(f), instruct("Check the disks and the relay logs of the replicas."))
 }
 
 // restoreReplicaAction says how to get back one replica that cannot replicate as it is; empty if
 // there is none, or if no command would work.
-func restoreReplicaAction(f *facts) string {
+func restoreReplicaAction(f *facts) instruction {
 	for _, i := range otherInstances(f) {
 		if !i.Fresh() {
 			continue
@@ -428,23 +433,23 @@ func restoreReplicaAction(f *facts) string {
 			continue
 		}
 		if cloneWouldWait(f, i) {
-			return fmt.Sprintf("%s needs a clone, which is not possible while commits wait. To accept writes that no replica "+
-				"has, %s", i.Addr, releaseForClone(f))
+			return instruct("%s needs a clone, which is not possible while commits wait. To accept writes that no replica "+
+				"has,", i.Addr).then(releaseForClone(f))
 		}
 		clone := fmt.Sprintf("remora rejoin %s %s --clone", f.s.Cluster, i.Addr)
 		if _, no := PlanRejoin(f.c, RejoinRequest{Instance: i.Addr, Clone: true}); no == nil {
-			return fmt.Sprintf("To replace all data of %s, run `%s`.", i.Addr, clone)
+			return instructCommand(clone, "To replace all data of %s, run COMMAND.", i.Addr)
 		}
 		if _, no := PlanRejoin(f.c, RejoinRequest{Instance: i.Addr, Clone: true, AllowDataLoss: true}); no == nil {
-			return fmt.Sprintf("%s may have rows that the primary lacks, so make a backup of it. Then run `%s --allow-data-loss`.",
-				i.Addr, clone)
+			return instructCommand(clone+" --allow-data-loss",
+				"%s may have rows that the primary lacks, so make a backup of it. Then run COMMAND.", i.Addr)
 		}
 	}
-	return ""
+	return instruction{}
 }
 
 // newServerIDAction gives a replica a server_id of its own.
-func newServerIDAction(f *facts, i *topology.Instance) string {
+func newServerIDAction(f *facts, i *topology.Instance) instruction {
 	id := uint32(1_000_000) // far from the numbers that people choose
 	for _, o := range f.members() {
 		if o.State != nil && o.State.ServerID >= id && o.State.ServerID < 2_000_000 {
@@ -452,12 +457,14 @@ func newServerIDAction(f *facts, i *topology.Instance) string {
 		}
 	}
 	start := map[bool]string{true: "START SLAVE", false: "START REPLICA"}[i.State.Flavor == "mariadb"]
-	return fmt.Sprintf("Run SET GLOBAL server_id=%d; %s on %s, and change its option file too.", id, start, i.Addr)
+	statement := fmt.Sprintf("SET GLOBAL server_id=%d; %s", id, start)
+	return instruct("Run %s on %s, and change its option file too.", statement, i.Addr).withSQL(f, statement, i.Addr)
 }
 
 // writesThroughProxies counts the proxies that send writes to the primary.
 func writesThroughProxies(f *facts) Writes {
-	var causes, actions, nodes []string
+	var causes, nodes []string
+	var actions instruction
 	silent := 0 // a silent sidecar may have left its proxy open
 	for _, p := range f.s.Proxies {
 		if cause, action := closedProxy(f, p); cause != "" {
@@ -465,12 +472,10 @@ func writesThroughProxies(f *facts) Writes {
 			if (p.LeaseExpired || p.Seen.IsZero()) && !p.ProcessEnded && p.CutoffMethod == "" && !p.NeverReached && !p.Hung {
 				silent++
 			}
-			if action != "" {
-				actions = append(actions, action)
-			}
+			actions = actions.then(action)
 		}
 	}
-	w := Writes{Possible: WritesPossible, Cause: strings.Join(causes, " "), Remedy: strings.Join(actions, " ")}
+	w := Writes{Possible: WritesPossible, Cause: strings.Join(causes, " ")}.with(actions)
 	switch {
 	case silent > 0 && silent == len(causes):
 		w.Possible, w.Affected = WritesUnknown, "Perhaps clients that use the proxy on "+phrase.List(nodes)
@@ -493,37 +498,41 @@ func others(n int) string {
 }
 
 // closedProxy returns the reason why a proxy does not send writes to the primary, and what to do.
-func closedProxy(f *facts, p topology.Proxy) (cause, action string) {
+func closedProxy(f *facts, p topology.Proxy) (cause string, action instruction) {
+	restart := func() instruction {
+		return instruct("Restart ProxySQL on %s.", p.Node).withService(p.Node, "restart", "proxysql")
+	}
 	switch {
 	case p.ProcessEnded:
-		return fmt.Sprintf("The ProxySQL of %s does not run.", p.Node), fmt.Sprintf("Start ProxySQL on %s.", p.Node)
+		return fmt.Sprintf("The ProxySQL of %s does not run.", p.Node),
+			instruct("Start ProxySQL on %s.", p.Node).withService(p.Node, "start", "proxysql")
 	case p.CutoffMethod != "":
-		return fmt.Sprintf("The ProxySQL of %s does not answer and was cut off.", p.Node),
-			fmt.Sprintf("Restart ProxySQL on %s.", p.Node)
+		return fmt.Sprintf("The ProxySQL of %s does not answer and was cut off.", p.Node), restart()
 	case p.NeverReached:
 		return fmt.Sprintf("The ProxySQL of %s does not answer: %s.", p.Node, strings.TrimSuffix(p.Error, ".")),
-			fmt.Sprintf("Correct proxysql.admin on %s, or start ProxySQL there.", p.Node)
+			instruct("Correct proxysql.admin on %s, or start ProxySQL there.", p.Node)
 	case p.Hung:
-		return fmt.Sprintf("The ProxySQL of %s does not answer.", p.Node), fmt.Sprintf("Restart ProxySQL on %s.", p.Node)
+		return fmt.Sprintf("The ProxySQL of %s does not answer.", p.Node), restart()
 	case p.LeaseExpired:
-		return fmt.Sprintf("The sidecar of %s is silent.", p.Node), fmt.Sprintf("Start the sidecar on %s.", p.Node)
+		return fmt.Sprintf("The sidecar of %s is silent.", p.Node),
+			instruct("Start the sidecar on %s.", p.Node).withService(p.Node, "start", "remora")
 	case p.Mode == topology.Open && (p.Writer == "" || p.Writer == f.primary):
 		return writerFailure(f, p)
 	case p.Conflict != "":
 		return fmt.Sprintf("Something else manages the ProxySQL of %s: %s.", p.Node, p.Conflict),
-			"See docs/proxysql.md#conflicts."
+			instruct("See docs/proxysql.md#conflicts.")
 	case p.Seen.IsZero():
-		return fmt.Sprintf("The sidecar of %s has been silent since this leader started.", p.Node), ""
+		return fmt.Sprintf("The sidecar of %s has been silent since this leader started.", p.Node), instruction{}
 	case strings.Contains(p.Error, "Access denied"):
 		return fmt.Sprintf("The ProxySQL of %s refuses Remora's login.", p.Node),
-			fmt.Sprintf("Correct proxysql.user and proxysql.password on %s.", p.Node)
+			instruct("Correct proxysql.user and proxysql.password on %s.", p.Node)
 	}
 	return fmt.Sprintf("The ProxySQL of %s is closed for writes%s.", p.Node,
-		phrase.Colon(strings.TrimSuffix(p.Error, "."))), ""
+		phrase.Colon(strings.TrimSuffix(p.Error, "."))), instruction{}
 }
 
 // hungProxyAction names the hung proxies that an operator must stop before a recovery can continue.
-func hungProxyAction(f *facts) string {
+func hungProxyAction(f *facts) instruction {
 	var nodes []string
 	for _, p := range f.s.Proxies {
 		if p.NeverReached && !p.Satisfies(expectedEpoch(f)) {
@@ -535,9 +544,9 @@ func hungProxyAction(f *facts) string {
 		}
 	}
 	if len(nodes) == 0 {
-		return ""
+		return instruction{}
 	}
-	return fmt.Sprintf(
+	return instruct(
 		"Stop or restart the ProxySQL of %s, which does not answer: see docs/operations.md#a-proxysql-that-does-not-answer.",
 		phrase.List(nodes))
 }
@@ -553,5 +562,6 @@ func heldBack(f *facts) []Refusal {
 	if ch := choose(f, q); !ch.wait {
 		list = append(list, ch.refusals...)
 	}
+	CompleteRefusals(f.s.Cluster, list)
 	return list
 }

@@ -119,7 +119,7 @@ func TestRadioButtonsAreVisibleInDarkMode(t *testing.T) {
 
 func TestTheTableOfRecoveriesFitsBesideTheFindings(t *testing.T) {
 	s := partly()
-	s.recoveries[0].Lost, s.recoveries[0].LostCount = []string{"3 transactions"}, 3
+	s.recoveries[0].Lost, s.recoveries[0].LostCount = []failover.LostPart{{Message: "3 transactions"}}, 3
 	for _, width := range []int64{1024, 1280} {
 		p := open(t, serve(t, s), "/ui/clusters/orders", look{width, 800, false})
 		p.sees("Writes stopped")
@@ -136,7 +136,7 @@ func TestTheFirstNumberOfLostTransactionsIsMarkedAsAnEstimate(t *testing.T) {
 	s := partly()
 	r := &s.recoveries[0]
 	r.LostCount = 3
-	r.Lost = []string{"3 transactions of db1:3306 (read 90ms ago) that db2:3306 does not have: 0-1-(101..103)"}
+	r.Lost = []failover.LostPart{{Message: "3 transactions of db1:3306 (read 90ms ago) that db2:3306 does not have: 0-1-(101..103)", IsEstimate: true}}
 	m := serve(t, s)
 	const estimate = "at least 3 transactions (estimate)"
 	open(t, m, "/ui/history", desktop).sees(estimate)
@@ -145,7 +145,8 @@ func TestTheFirstNumberOfLostTransactionsIsMarkedAsAnEstimate(t *testing.T) {
 	p.sees("Lost: "+estimate, "read 90ms ago")
 	m.set(func(s *state) {
 		r.Lost = append(r.Lost,
-			"0-1-(101..105) of db1:3306 were saved as SQL in /r/x.sql on node1 (5 transactions, 7 changes)")
+			failover.LostPart{Saved: &failover.SavedPart{Transactions: 5, IsComplete: true},
+				Message: "0-1-(101..105) of db1:3306 were saved as SQL in /r/x.sql on node1 (5 transactions, 7 changes)"})
 		s.clusters["orders"].Last.Lost = r.Lost
 	})
 	p.sees("Lost: 5 transactions.", "saved as SQL")

@@ -20,7 +20,8 @@ type Event struct {
 	// By is the person who requested the change, and how the API authenticated them. It is empty if
 	// Remora decided it.
 	By      string            `json:"by,omitempty"`
-	Message string            `json:"message"` // a sentence
+	Title   string            `json:"title"`   // at most twelve words
+	Message string            `json:"message"` // the details
 	Details map[string]string `json:"details,omitempty"`
 }
 

@@ -166,17 +166,27 @@ any sidecar, which forwards requests to the leader.`,
 		"api.token in the configuration)")
 	f.DurationVar(&a.flags.timeout, "timeout", defaultTimeout, "how long to wait for the answer of one sidecar")
 	f.BoolVar(&a.flags.json, "json", false, "print JSON")
-	root.AddCommand(
-		a.runCommand(), a.configCommand(),
-		a.statusCommand(), a.topologyCommand(), a.recoveriesCommand(), a.eventsCommand(),
-		a.hooksCommand(), a.snapshotCommand(), a.analyzeCommand(),
-		a.switchoverCommand(), a.failoverCommand(), a.ackCommand(), a.pauseCommand(), a.resumeCommand(),
-		a.manageCommand(),
-		a.downtimeCommand(), a.forgetCommand(),
-		a.rejoinCommand(), a.rescuedCommand(), a.nodeCommand(), a.leaderCommand(), a.tokenCommand(), a.secretCommand(),
-		a.doctorCommand(), a.kvCommand(), a.renderCommand(), a.watchdogCommand(), a.versionCommand(),
-		a.explainCommand(), exitCodesTopic(),
-	)
+	for _, g := range []struct {
+		title    string
+		commands []*cobra.Command
+	}{
+		{"Check the state:", []*cobra.Command{a.statusCommand(), a.topologyCommand(), a.doctorCommand(), a.explainCommand()}},
+		{"Change the primary:", []*cobra.Command{a.switchoverCommand(), a.failoverCommand(), a.ackCommand()}},
+		{"Do maintenance:", []*cobra.Command{a.pauseCommand(), a.resumeCommand(), a.downtimeCommand(),
+			a.rejoinCommand(), a.forgetCommand(), a.manageCommand()}},
+		{"Investigate an incident:", []*cobra.Command{a.recoveriesCommand(), a.eventsCommand(), a.rescuedCommand(),
+			a.snapshotCommand(), a.analyzeCommand()}},
+		{"Run and manage sidecars:", []*cobra.Command{a.runCommand(), a.configCommand(), a.secretCommand(),
+			a.tokenCommand(), a.nodeCommand(), a.leaderCommand(), a.watchdogCommand()}},
+		{"Check integrations:", []*cobra.Command{a.hooksCommand(), a.kvCommand(), a.renderCommand()}},
+	} {
+		root.AddGroup(&cobra.Group{ID: g.title, Title: g.title})
+		for _, c := range g.commands {
+			c.GroupID = g.title
+		}
+		root.AddCommand(g.commands...)
+	}
+	root.AddCommand(a.versionCommand(), exitCodesTopic())
 	root.AddCommand(a.catalogueTopics()...)
 	return root
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 var (
@@ -94,7 +95,7 @@ func places(r diagnostics.Report, same []diagnostics.Finding) string {
 	}
 	text := strings.Join(names, ", ")
 	switch cluster := same[0].Cluster; {
-	case len(r.Clusters) == 1 && len(same) > 1 && len(same) == r.Servers:
+	case len(r.Clusters) == 1 && len(same) > 1 && len(same) == r.Servers && isServer(same[0].Location):
 		return fmt.Sprintf("all %d servers", len(same))
 	case len(r.Clusters) > 1 && cluster != "" && !strings.Contains(text, cluster):
 		return text + ", cluster " + cluster
@@ -159,4 +160,10 @@ func upperFirst(s string) string {
 		return s
 	}
 	return strings.ToUpper(s[:1]) + s[1:]
+}
+
+// isServer says that the location of a finding is a database server, and not a node or its proxy.
+func isServer(location string) bool {
+	_, err := topology.ParseAddr(location)
+	return err == nil && strings.Contains(location, ":")
 }

@@ -1,48 +1,73 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
-// viewFindings lists findings, with their evidence if requested.
+// viewFindings lists findings, with their evidence if requested. Equal findings are shown once, and
+// consequences below their cause.
 func viewFindings(p *page, in int, list []failover.Finding, downtimes []failover.Downtime, evidence bool) {
-	for _, f := range list {
-		t, calls := warn, ""
-		if f.Recovery != "" {
-			t, calls = bad, fmt.Sprintf("(requires a %s)", f.Recovery)
+	for _, g := range failover.GroupFindings(list) {
+		first := g.Findings[0]
+		t, note := warn, ""
+		if first.Recovery != "" {
+			t, note = bad, ", requires a "+string(first.Recovery)
 		}
-		if slices.ContainsFunc(downtimes, func(d failover.Downtime) bool { return d.Instance == f.Instance }) {
-			t, calls = dim, "(in downtime)"
+		if !slices.ContainsFunc(g.Findings, func(f failover.Finding) bool {
+			return !slices.ContainsFunc(downtimes, func(d failover.Downtime) bool { return d.Instance == f.Instance })
+		}) {
+			t, note = dim, ", in downtime"
 		}
-		p.row(in, cell{fmt.Sprintf("%d", f.Priority), dim}, cell{string(f.Code), t}, cell{string(f.Instance), plain},
-			cell{calls, t})
-		p.say(in+4, plain, "%s", f.Message)
-		if f.Remedy != "" {
-			p.say(in+4, dim, "Do: %s", f.Remedy)
+		p.row(in, cell{g.Title, t}, cell{fmt.Sprintf("(%s, priority %d%s)", first.Code, first.Priority, note), dim})
+		for _, message := range g.Details {
+			p.say(in+4, plain, "%s", phrase.Sentence(message))
 		}
-		if !evidence {
-			continue
+		for _, title := range g.Consequences {
+			p.say(in+4, plain, "As a result: %s.", title)
 		}
-		for _, e := range f.Evidence {
-			p.say(in+4, dim, "- %s", e)
+		viewRemedy(p, in+4, first.Remedy, g.Commands...)
+		for _, f := range g.Findings {
+			for _, e := range f.Evidence {
+				if evidence {
+					p.say(in+4, dim, "- %s", e)
+				}
+			}
 		}
 	}
 }
 
+func viewRemedy(p *page, in int, remedy string, commands ...string) {
+	if remedy != "" {
+		p.say(in, dim, "Do: %s", phrase.Sentence(remedy))
+	}
+	for _, command := range commands {
+		if !strings.Contains(remedy, command) {
+			p.row(in+4, cell{command, plain})
+		}
+	}
+}
+
+// viewRefusals shows refusals. A server gets only the remedy for its first one.
 func viewRefusals(p *page, in int, list []failover.Refusal) {
+	hasRemedy := map[topology.Addr]bool{}
 	for _, r := range list {
-		p.row(in, cell{r.Rule, warn}, cell{string(r.Subject), plain})
-		p.say(in+4, plain, "%s", r.Message)
-		if r.Remedy != "" {
-			p.say(in+4, dim, "To change that: %s", r.Remedy)
+		p.row(in, cell{cmp.Or(r.Title, string(r.Subject)), warn}, cell{"(" + r.Rule + ")", dim})
+		p.say(in+4, plain, "%s", phrase.Sentence(r.Message))
+		if r.Subject == "" || !hasRemedy[r.Subject] {
+			viewRemedy(p, in+4, r.Remedy, r.Command)
 		}
-		if r.Overridable {
-			p.say(in+4, dim, "`remora switchover --force` and `remora failover` override this")
-		}
+		hasRemedy[r.Subject] = true
+	}
+	if len(list) > 0 && !slices.ContainsFunc(list, func(r failover.Refusal) bool { return !r.Overridable }) {
+		p.say(in, dim, "To override this, use `remora switchover --force` or `remora failover`.")
 	}
 }
 

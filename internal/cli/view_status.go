@@ -98,10 +98,10 @@ func membersWords(s *api.Status) string {
 		func(n string) bool { return slices.Contains(s.Members, n) })
 	var parts []string
 	if len(gone) > 0 {
-		parts = append(parts, fmt.Sprintf("%s still a member, but not configured", isAre(gone)))
+		parts = append(parts, fmt.Sprintf("%s still in the raft group, but not in the configuration", isAre(gone)))
 	}
 	if len(newNodes) > 0 {
-		parts = append(parts, fmt.Sprintf("%s configured, but not a member", isAre(newNodes)))
+		parts = append(parts, fmt.Sprintf("%s in the configuration, but not in the raft group", isAre(newNodes)))
 	}
 	if len(parts) == 0 {
 		return ""
@@ -218,6 +218,9 @@ func viewCluster(p *page, s *api.Status, c *api.ClusterStatus, d detail) {
 		p.label("Affected", plain, affected)
 		p.label("Cause", plain, c.Writes.Cause)
 		p.label("Do", bold, c.Writes.Remedy)
+		if !strings.Contains(c.Writes.Remedy, c.Writes.Command) {
+			p.label("Command", plain, c.Writes.Command)
+		}
 	}
 	if r := c.Recovery; r != nil {
 		p.label("Now", warn, fmt.Sprintf("%s %s since %s, recovery %s", r.Intent.Kind, fromTo(&r.Intent, r.To),
@@ -260,7 +263,7 @@ func viewPause(p *page, c *api.ClusterStatus, now time.Time) {
 	if c.Observed {
 		p.label("Observed", warn, "another tool controls this cluster. To let Remora control it: remora manage "+c.Name)
 	}
-	p.label("Not done", warn, strings.Join(c.Suppressed, "; "))
+	p.label("Skipped", warn, strings.Join(c.Suppressed, "; "))
 }
 
 // saidByCause says that the line "Cause" or "Paused" already describes a finding.

@@ -178,7 +178,7 @@ type Conclude struct {
 	To              topology.Addr         `json:"to,omitempty"` // the primary now, for a check; may be empty
 	Steps           []failover.StepResult `json:"steps,omitempty"`
 	Error           string                `json:"error,omitempty"`
-	Lost            []string              `json:"lost,omitempty"`
+	Lost            []failover.LostPart   `json:"lost,omitempty"`
 	MissingReplicas []topology.Addr       `json:"missing_replicas,omitempty"`
 	PendingHooks    policy.HookPoint      `json:"pending_hooks,omitempty"` // the hooks that must run now
 	// WritesHeldAt, WritesOpenedAt and LostCount are those of [failover.Recovery].

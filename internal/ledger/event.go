@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sort"
@@ -70,6 +71,7 @@ func (s *State) note(e entry, events ...event.Event) {
 		if x.By == "" {
 			x.By = e.by
 		}
+		x.Title = phrase.Clip(cmp.Or(x.Title, titleOf(x)), keptCommand)
 		x.At, x.By, x.Message = x.At.UTC(), phrase.Clip(x.By, keptCommand), phrase.Clip(x.Message, keptMessage)
 	}
 	if n := len(l.List) + len(events) - KeptEvents; n > 0 {
@@ -111,7 +113,8 @@ type Finding struct {
 	TextKey  string        `json:"text_key,omitempty"` // see [failover.ActiveFinding]
 	Priority int           `json:"priority"`
 	At       time.Time     `json:"at"` // when it appeared; in [RecordEvents.Cleared]: when it cleared
-	// Message is its sentence. The ledger does not keep it.
+	Title    string        `json:"title,omitempty"`
+	// Message has the details. The ledger does not keep it.
 	Message string `json:"message,omitempty"`
 }
 
@@ -173,7 +176,7 @@ func (s *State) announce(e entry, appeared, cleared []Finding) {
 		if i < 0 {
 			continue
 		}
-		f.Message = clearedMessage(&old[i], f.At)
+		f.Title, f.Message = "Resolved: "+cmp.Or(old[i].Title, string(f.Code)), clearedMessage(&old[i], f.At)
 		gone, count = append(gone, f), count-1
 		if l.Findings[f.Cluster] = slices.Concat(old[:i], old[i+1:]); len(old) == 1 {
 			delete(l.Findings, f.Cluster)

@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -28,8 +29,8 @@ func findingEvents(kind event.Kind, findings []Finding) (events []event.Event) {
 	}
 	combined := map[failover.Code]bool{}
 	for _, f := range findings {
-		x := event.Event{At: f.At, Kind: kind, Cluster: f.Cluster, Instance: f.Instance, Code: f.Code, Message: f.Message,
-			Details: map[string]string{"priority": strconv.Itoa(f.Priority)}}
+		x := event.Event{At: f.At, Kind: kind, Cluster: f.Cluster, Instance: f.Instance, Code: f.Code,
+			Title: f.Title, Message: f.Message, Details: map[string]string{"priority": strconv.Itoa(f.Priority)}}
 		if names := clusters[f.Code]; len(names) > combineAbove {
 			if combined[f.Code] {
 				continue
@@ -37,7 +38,8 @@ func findingEvents(kind event.Kind, findings []Finding) (events []event.Event) {
 			combined[f.Code] = true
 			verb := map[event.Kind]string{event.FindingAppeared: "appeared in", event.FindingCleared: "cleared in"}[kind]
 			x.Cluster, x.Instance = "", ""
-			x.Message = fmt.Sprintf("%s %s %d clusters: %s", f.Code, verb, len(names), list(names))
+			x.Title = fmt.Sprintf("%s %s %d clusters", f.Code, verb, len(names))
+			x.Message = x.Title + ": " + list(names)
 			x.Details["clusters"] = strconv.Itoa(len(names))
 		}
 		events = append(events, x)
@@ -61,7 +63,7 @@ func startedEvent(in *failover.Intent) event.Event {
 	}
 	return event.Event{
 		At: in.At, Kind: event.RecoveryStarted, Cluster: in.Cluster, Instance: in.From, Code: in.Code, Recovery: in.ID,
-		By: in.By,
+		By: in.By, Title: fmt.Sprintf("Started a %s from %s to %s", what, orNone(in.From), orNone(in.To)),
 		Message: fmt.Sprintf("Started the %s of %s from %s to %s: %s.", what, in.Cluster, orNone(in.From), orNone(in.To),
 			strings.TrimSuffix(in.Reason, ".")),
 		Details: map[string]string{"kind": string(in.Kind), "from": string(in.From), "to": string(in.To)},
@@ -113,19 +115,23 @@ func endedEvent(r *failover.Recovery) event.Event {
 	}
 	switch {
 	case in.Kind == failover.KindSuppressed:
-		x.Kind = event.Suppressed
+		x.Kind, x.Title = event.Suppressed, "Skipped the failover from "+string(in.From)
 		x.Message = fmt.Sprintf("Remora did not start the failover of %s from %s to %s: %s.", in.Cluster, in.From, in.To,
 			strings.TrimSuffix(r.Error, "."))
 		return x
 	case in.Kind == failover.KindOutage:
+		x.Title = fmt.Sprintf("Primary %s is back without a failover", in.From)
 		x.Message = fmt.Sprintf("Primary %s of %s works again. There was no failover: %s.", in.From, in.Cluster,
 			strings.TrimSuffix(r.Error, "."))
 	case r.Outcome == failover.Succeeded:
+		x.Title = fmt.Sprintf("Completed the %s from %s to %s", in.Kind, in.From, r.To)
 		x.Message = fmt.Sprintf("The %s of %s succeeded: %s is the primary.", in.Kind, in.Cluster, r.To)
 	case r.Outcome == failover.RolledBack:
+		x.Title = fmt.Sprintf("Rolled back the %s to %s", in.Kind, in.To)
 		x.Message = fmt.Sprintf("The %s of %s was rolled back, %s is still the primary: %s.", in.Kind, in.Cluster, r.To,
 			strings.TrimSuffix(cmp.Or(r.Error, "no reason is recorded"), "."))
 	default:
+		x.Title = fmt.Sprintf("Cancelled the %s from %s", in.Kind, in.From)
 		x.Message = fmt.Sprintf("The %s of %s was stopped before it started: %s.", in.Kind, in.Cluster,
 			strings.TrimSuffix(r.Error, "."))
 	}
@@ -135,7 +141,7 @@ func endedEvent(r *failover.Recovery) event.Event {
 		x.Message += " Writes were impossible for " + took + "."
 	}
 	if len(r.Lost) > 0 {
-		x.Details["lost"] = phrase.Clip(strings.Join(r.Lost, "; "), keptMessage)
+		x.Details["lost"] = phrase.Clip(strings.Join(r.Loss(policy.Async).Details, "; "), keptMessage)
 		x.Message += " Lost: " + x.Details["lost"] + "."
 	}
 	return x
@@ -172,4 +178,23 @@ func formatSpan(d time.Duration) string {
 	default:
 		return d.Round(time.Second).String()
 	}
+}
+
+// titles are for the events that have no title of their own. SUBJECT is the instance.
+var titles = map[event.Kind]string{
+	event.FindingAppeared: "Found a problem", event.RecoveryStep: "Ran a recovery step",
+	event.Paused: "Paused automatic failover", event.Resumed: "Resumed automatic failover",
+	event.Observed: "Started to observe the cluster", event.Managed: "Started to manage the cluster",
+	event.Acknowledged:    "Acknowledged the last recovery",
+	event.DowntimeStarted: "Started a downtime for SUBJECT", event.DowntimeEnded: "The downtime of SUBJECT ended",
+	event.InstanceDiscovered: "Discovered SUBJECT", event.InstanceForgotten: "Removed SUBJECT from the cluster",
+	event.Rejoin: "Rejoin of SUBJECT", event.NodeRegistered: "A sidecar registered",
+	event.NodeForgotten: "Removed a sidecar", event.NodeFenced: "Marked a node as fenced",
+	event.LeaderChanged: "The leader changed", event.TokenCreated: "Created an API token",
+	event.TokenRevoked: "Revoked an API token", event.SettingFixed: "Applied a doctor fix",
+	event.ConfigChanged: "The configuration changed",
+}
+
+func titleOf(x *event.Event) string {
+	return phrase.Title(titles[x.Kind], cmp.Or(string(x.Instance), "a server"))
 }

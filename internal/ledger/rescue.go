@@ -40,7 +40,10 @@ func (r *Rescue) apply(s *State, e entry) Result {
 			rec.LostCount -= min(rec.LostCount, uint64(max(0, x.Heartbeats+x.Idle))) // the estimate included them
 		}
 		if lost := rec.Lost; len(lost) < KeptRescues && !x.IsHarmless() {
-			c.Recoveries[n].Lost = append(slices.Clip(lost), fmt.Sprintf("%s of %s were %s", x.Set, x.Instance, x))
+			c.Recoveries[n].Lost = append(slices.Clip(lost), failover.LostPart{
+				Message: fmt.Sprintf("%s of %s were %s", x.Set, x.Instance, x),
+				Saved:   &failover.SavedPart{Transactions: uint64(x.Transactions), IsComplete: x.IsComplete()},
+			})
 		}
 		break
 	}

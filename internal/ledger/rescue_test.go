@@ -20,7 +20,7 @@ func TestSavedTransactionsAreRecorded(t *testing.T) {
 	}
 	lost := bk.main().Last().Lost
 	want := "0-1-(101..105) of a:3306 were saved as SQL in /r/x.sql on n1 (5 transactions, 7 changes)"
-	if len(lost) == 0 || lost[len(lost)-1] != want {
+	if len(lost) == 0 || lost[len(lost)-1].Message != want {
 		t.Errorf("the history says %q, want %q", lost, want)
 	}
 	if len(oldHistory[len(oldHistory)-1].Lost) == len(lost) {

@@ -38,7 +38,7 @@ func TestDesired(t *testing.T) {
 
 func succeeded(t *testing.T) *testLedger {
 	bk := failedOver(t)
-	bk.must(&Conclude{Cluster: "main", IntentID: "f", Outcome: failover.Succeeded, Lost: []string{"one"}})
+	bk.must(&Conclude{Cluster: "main", IntentID: "f", Outcome: failover.Succeeded, Lost: []failover.LostPart{{Message: "one"}}})
 	return bk
 }
 
@@ -89,7 +89,7 @@ func TestHistory(t *testing.T) {
 	bk.must(&CommitRoute{Cluster: "main", IntentID: "f", Writer: c, Steps: []failover.StepResult{step("n1")}})
 	bk.must(&CommitRoute{Cluster: "main", IntentID: "f", Writer: c, Readers: readers(b)})
 	r := bk.must(&Conclude{Cluster: "main", IntentID: "f", Outcome: failover.Succeeded, To: c,
-		Steps: []failover.StepResult{step("n2")}, Error: "b is late", Lost: []string{"b"},
+		Steps: []failover.StepResult{step("n2")}, Error: "b is late", Lost: []failover.LostPart{{Message: "b"}},
 		MissingReplicas: []topology.Addr{b}})
 	if r.Epoch != 14 {
 		t.Errorf("epoch %d, want that of the last route, 14", r.Epoch)
@@ -99,7 +99,7 @@ func TestHistory(t *testing.T) {
 	in.To, in.Epoch, in.At = c, 11, at(11)
 	want := failover.Recovery{
 		Intent: in, Outcome: failover.Succeeded, To: c, Steps: []failover.StepResult{step("n1"), step("n2")},
-		RoutedAt: at(13), EndedAt: at(15), Error: "b is late", Lost: []string{"b"}, MissingReplicas: []topology.Addr{b},
+		RoutedAt: at(13), EndedAt: at(15), Error: "b is late", Lost: []failover.LostPart{{Message: "b"}}, MissingReplicas: []topology.Addr{b},
 	}
 	if diff := cmp.Diff(&want, bk.main().Last()); diff != "" {
 		t.Error(diff)

@@ -32,7 +32,7 @@ type route struct {
 
 func (s *server) handler() http.Handler {
 	mux := http.NewServeMux()
-	for _, r := range slices.Concat(s.healthRoutes(), s.sidecarRoutes(), s.fleetRoutes(), s.clusterRoutes(),
+	for _, r := range slices.Concat(s.healthRoutes(), s.sidecarRoutes(s.node), s.fleetRoutes(), s.clusterRoutes(),
 		s.tokenRoutes(), s.sessionRoutes(), s.pageRoutes()) {
 		s.needs[r.pattern] = r.need
 		mux.HandleFunc(r.pattern, r.answer)
@@ -42,8 +42,7 @@ func (s *server) handler() http.Handler {
 }
 
 // sidecarRoutes are the requests between sidecars. They are never forwarded.
-func (s *server) sidecarRoutes() []route {
-	node := s.node
+func (s *server) sidecarRoutes(node PeerService) []route {
 	return []route{
 		{"POST /peer/v1/heartbeat", access.Sidecar, handle(s, lenient, func(r *http.Request, h peer.Heartbeat) (any, error) {
 			if err := speaksFor(r, h.Node); err != nil {

@@ -130,15 +130,30 @@ func (s *server) rescuedFile(w http.ResponseWriter, r *http.Request) {
 // Node is the sidecar that the server belongs to. The methods of [Client] with the same names send
 // the requests, and are documented there.
 type Node interface {
+	PeerService
+	Queries
+	Operations
+}
+
+// PeerService answers the requests of other sidecars.
+type PeerService interface {
+	// Heartbeat processes the heartbeat of another sidecar. Only the leader can do that.
+	Heartbeat(ctx context.Context, h peer.Heartbeat) (peer.HeartbeatReply, error)
+	Confirm(ctx context.Context, r peer.ConfirmRequest) (peer.ConfirmReply, error)
+	Probe(ctx context.Context, r peer.ProbeRequest) (peer.ProbeReply, error)
+	ExamineNode(ctx context.Context) (doctor.Node, error)
+	PinnedSessions(ctx context.Context) ([]diagnostics.PinnedSessions, error)
+	PrepareProxy(ctx context.Context, r peer.PrepareRequest) error
+	FixProxy(ctx context.Context, fix diagnostics.Fix) error
+}
+
+// Queries answer the requests that change nothing.
+type Queries interface {
 	// Name returns the name of the node in the configuration.
 	Name() string
 	// Leader returns the base URL of the leader's API, or "" if no leader is known. If local is true,
 	// this node is the leader.
 	Leader() (base string, local bool)
-	// Heartbeat processes the heartbeat of another sidecar. Only the leader can do that.
-	Heartbeat(ctx context.Context, h peer.Heartbeat) (peer.HeartbeatReply, error)
-	Confirm(ctx context.Context, r peer.ConfirmRequest) (peer.ConfirmReply, error)
-	Probe(ctx context.Context, r peer.ProbeRequest) (peer.ProbeReply, error)
 	// Health says why the process does not work, and why clients should not use its ProxySQL.
 	Health() (alive, ready error)
 	// Status returns what this node knows of the fleet. Only the leader knows everything.
@@ -153,13 +168,23 @@ type Node interface {
 	// Topology returns a snapshot of the instances of a cluster. If alone is true, it contains only
 	// the observations of this node.
 	Topology(cluster string) (s topology.Snapshot, alone bool, err error)
+	Recoveries() []failover.Recovery
+	// Durability returns that of the policy of a cluster, or "" if the cluster is not configured.
+	Durability(cluster string) policy.Durability
+	Examine(ctx context.Context, cluster string) (diagnostics.Report, error)
+	// Events returns the events in the ledger of this node, and a channel that is closed when the
+	// ledger changes.
+	Events() (log *ledger.Events, changed <-chan struct{})
+	// Tokens returns the API tokens in the ledger of this node, with the hashes of their secrets.
+	Tokens() []ledger.Token
+}
+
+// Operations carry out the requests of operators. Only the leader can do that.
+type Operations interface {
 	Recover(ctx context.Context, cluster string, r api.RecoveryRequest) (api.RecoveryReply, error)
 	Pause(ctx context.Context, cluster string, r api.PauseRequest) (api.PauseReply, error)
 	Resume(ctx context.Context, cluster string, r api.ResumeRequest) error
 	Manage(ctx context.Context, cluster string, r api.ManageRequest) (api.ManageReply, error)
-	Recoveries() []failover.Recovery
-	// Durability returns that of the policy of a cluster, or "" if the cluster is not configured.
-	Durability(cluster string) policy.Durability
 	Acknowledge(ctx context.Context, cluster string, r api.AcknowledgeRequest) error
 	Downtime(ctx context.Context, cluster string, r api.DowntimeRequest) error
 	Rejoin(ctx context.Context, cluster string, r api.RejoinRequest) (api.RejoinReply, error)
@@ -168,18 +193,8 @@ type Node interface {
 	ForgetNode(ctx context.Context, name string) error
 	ConfirmFenced(ctx context.Context, name string) error
 	KV(ctx context.Context, cluster string, submit bool) ([]topology.Stored, error)
-	Examine(ctx context.Context, cluster string) (diagnostics.Report, error)
 	ApplyFix(ctx context.Context, r api.FixRequest) (api.FixReply, error)
-	ExamineNode(ctx context.Context) (doctor.Node, error)
-	PinnedSessions(ctx context.Context) ([]diagnostics.PinnedSessions, error)
-	PrepareProxy(ctx context.Context, r peer.PrepareRequest) error
-	FixProxy(ctx context.Context, fix diagnostics.Fix) error
-	// Events returns the events in the ledger of this node, and a channel that is closed when the
-	// ledger changes. They are nil until all sidecars can read them.
-	Events() (log *ledger.Events, changed <-chan struct{})
 	TestWebhook(ctx context.Context, name string) error
-	// Tokens returns the API tokens in the ledger of this node, with the hashes of their secrets.
-	Tokens() []ledger.Token
 	CreateToken(ctx context.Context, t ledger.Token) error
 	RevokeToken(ctx context.Context, name string) error
 }
@@ -336,7 +351,8 @@ func (s *server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	var tooLarge *http.MaxBytesError
 	switch {
 	case errors.As(err, &refused):
-		status, reply.Refusals, reply.Checks = http.StatusConflict, refused.Refusals, refused.Checks
+		status, reply.Refusals, reply.Checks = http.StatusConflict, slices.Clone(refused.Refusals), refused.Checks
+		failover.CompleteRefusals(r.PathValue("cluster"), reply.Refusals)
 	case errors.As(err, &tooLarge):
 		status = http.StatusRequestEntityTooLarge
 		reply.Error = fmt.Sprintf("%v: the body is longer than %d KiB", api.ErrBadInput, tooLarge.Limit>>10)

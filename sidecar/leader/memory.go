@@ -137,7 +137,7 @@ func (m *memory) recordable(cluster string, found []failover.Finding) []ledger.F
 		f := &found[i]
 		if n := findNoticed(m.findings, activeFinding(f)); n != nil {
 			list = append(list, ledger.Finding{Cluster: cluster, Code: f.Code, Instance: f.Instance, TextKey: n.TextKey,
-				Priority: f.Priority, At: n.Since, Message: f.Message})
+				Title: f.Title, Priority: f.Priority, At: n.Since, Message: f.Message})
 		}
 	}
 	return list
@@ -204,7 +204,7 @@ func (m *memory) noteAttempt(res failover.StepResult) {
 		}
 		kept = append(kept, old)
 	}
-	if res.Error != "" && !res.Step.OnlyWaits() {
+	if res.Error != "" && !res.Step.OnlyWaits {
 		t.Count++
 		t.Last, t.Error = res.Started.Add(res.Took.D()), res.Error
 		kept = append(kept, t)

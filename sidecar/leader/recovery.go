@@ -75,7 +75,7 @@ func (r *recovery) advance(ctx context.Context, c *failover.Case) bool {
 	}
 	if !r.runStage(ctx, c, now) {
 		r.abort(ctx, c)
-	} else if !slices.ContainsFunc(now, failover.Step.OnlyWaits) {
+	} else if !slices.ContainsFunc(now, func(s failover.Step) bool { return s.OnlyWaits }) {
 		return true
 	}
 	async.Sleep(ctx, retryPause)
@@ -245,8 +245,8 @@ func (r *recovery) record(res failover.StepResult) {
 	r.mu.Lock()
 	last := len(r.steps) - 1
 	same := last >= 0 && r.steps[last].Step.Reason == res.Step.Reason && r.steps[last].Step.String() == res.Step.String()
-	again := same && r.steps[last].Error != "" && !res.Step.OnlyWaits()
-	goesOn := same && res.Step.OnlyWaits() || again &&
+	again := same && r.steps[last].Error != "" && !res.Step.OnlyWaits
+	goesOn := same && res.Step.OnlyWaits || again &&
 		phrase.WithoutDurations(r.steps[last].Error) == phrase.WithoutDurations(res.Error)
 	if goesOn || again {
 		r.steps[last].Took = topology.Duration(res.Started.Add(res.Took.D()).Sub(r.steps[last].Started))

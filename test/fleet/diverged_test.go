@@ -70,7 +70,7 @@ func TestADivergedPrimaryIsSavedAndTakenBack(t *testing.T) {
 	if left, _ := filepath.Glob(filepath.Join(filepath.Dir(file), "*.part")); len(left) > 0 {
 		t.Errorf("parts are left over: %q", left)
 	}
-	if rec := newest(t, ctx, f); len(rec.Lost) == 0 || !strings.Contains(rec.Lost[len(rec.Lost)-1], file) {
+	if rec := newest(t, ctx, f); len(rec.Lost) == 0 || !strings.Contains(rec.Lost[len(rec.Lost)-1].Message, file) {
 		t.Errorf("the history does not name the file: %q", rec.Lost)
 	}
 	rejoinByDiscard(t, ctx, f, old)
