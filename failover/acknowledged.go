@@ -27,7 +27,7 @@ func (ch *choice) refuseLoss() {
 	if ch.request.forced {
 		return
 	}
-	if ch.p.Durability != policy.SemiSync {
+	if ch.Policy.Durability != policy.SemiSync {
 		ch.awaitMore()
 		return
 	}
@@ -36,16 +36,16 @@ func (ch *choice) refuseLoss() {
 			Message: sentence, Remedy: change})
 	}
 	lost := ch.lost
-	if ch.p.GTID == policy.GTIDDeclarative {
+	if ch.Policy.GTID == policy.GTIDDeclarative {
 		lost = nil // reported, but no reason for a refusal
 	}
-	start := fmt.Sprintf("start primary %s, or force it", ch.primary)
+	start := fmt.Sprintf("start primary %s, or force it", ch.PrimaryAddr)
 	if ch.request.open {
 		start = fmt.Sprintf("start primary %s; only a server rule with ignore: true accepts the loss of its transactions",
-			ch.primary)
+			ch.PrimaryAddr)
 	}
 	change := changeOf(ch.request)
-	if ch.unread == ch.primary { // a relay log is lost, and only the primary has it all
+	if ch.unread == ch.PrimaryAddr { // a relay log is lost, and only the primary has it all
 		change = start
 	}
 	for _, sentence := range lost {
@@ -65,13 +65,13 @@ func (ch *choice) refuseLoss() {
 // outside, a shutdown looks like a crash.
 func mayHaveReleasedCommits(f *facts) string {
 	ref := f.reference()
-	if ref == nil || ref.Flavor != "mysql" || f.prim.Fresh() || !ref.Writable() || !ref.SemiSync.SourceActive ||
+	if ref == nil || ref.Flavor != "mysql" || f.Primary.Fresh() || !ref.Writable() || !ref.SemiSync.SourceActive ||
 		ref.SemiSync.Stalled == 0 && (ref.SemiSync.Waiting == 0 || ref.SemiSync.Clients >= ref.SemiSync.WaitCount) {
 		return ""
 	}
-	ended := slices.ContainsFunc(f.prim.Views, func(v topology.View) bool { return v.Reach == topology.Refused })
+	ended := slices.ContainsFunc(f.Primary.Views, func(v topology.View) bool { return v.Reach == topology.Refused })
 	return phrase.When(ended, "commits on primary %s were waiting for acknowledgements when its process ended, and MySQL "+
-		"confirms such commits in a shutdown", f.primary)
+		"confirms such commits in a shutdown", f.PrimaryAddr)
 }
 
 // lacksOnlyUnacknowledged says that the best candidate will have what the primary had when its
@@ -79,8 +79,8 @@ func mayHaveReleasedCommits(f *facts) string {
 // never acknowledged, however large they are. It is false if a replica may have lost something
 // since, or if no commit was waiting.
 func (ch *choice) lacksOnlyUnacknowledged() bool {
-	st := ch.prim.State
-	since := ch.prim.ReadAt.Add(-st.GuardedFor.D())
+	st := ch.Primary.State
+	since := ch.Primary.ReadAt.Add(-st.GuardedFor.D())
 	return st.GuardedFor > 0 && ch.final().covers(ch.position(st, st.Unguarded)) &&
 		st.SemiSync.Waiting > 0 && st.SemiSync.WaitPoint == afterSync &&
 		!slices.ContainsFunc(ch.all, func(x *candidate) bool {
@@ -112,11 +112,11 @@ func (ch *choice) refuseUnsure(refuse func(sentence, change string), start strin
 			"wait, start its SQL thread if it is stopped, or force it")
 	}
 	if len(v.restarted) > 0 {
-		ch.unread = ch.primary
+		ch.unread = ch.PrimaryAddr
 		refuse(fmt.Sprintf("acknowledged transactions may be lost: %s restarted after primary %s was last read (%s) "+
 			"or just before, and a restart may discard the relay log: "+
 			"%d of %d semi-sync replicas ran without a restart, %d are necessary",
-			topology.JoinAddrs(v.restarted), ch.primary, ch.ago(primaryReadAt(ch.facts)), len(v.read), v.all(), need), start)
+			topology.JoinAddrs(v.restarted), ch.PrimaryAddr, ch.Ago(primaryReadAt(ch.facts)), len(v.read), v.all(), need), start)
 	}
 }
 
@@ -132,22 +132,22 @@ func changeOf(q request) string {
 // reading of the primary; empty: none. With semi-sync, MariaDB logs a transaction before it is
 // acknowledged, so the newest ones do not count there.
 func (ch *choice) lacking() string {
-	if ch.prim == nil || ch.prim.State == nil || ch.p.GTID == policy.GTIDDeclarative {
+	if ch.Primary == nil || ch.Primary.State == nil || ch.Policy.GTID == policy.GTIDDeclarative {
 		return ""
 	}
-	st, ref := ch.prim.State, ch.reference()
+	st, ref := ch.Primary.State, ch.reference()
 	waits := ref != nil && ref.SemiSync.SourceEnabled && ref.SemiSync.SourceActive
 	if !ch.usesGTID {
 		return phrase.When(ref != nil && !waits, "semi-sync was off on primary %s when it was last read, %s, "+
-			"and without GTID it is unknown what it had executed", ch.primary, ch.ago(ch.prim.ReadAt))
+			"and without GTID it is unknown what it had executed", ch.PrimaryAddr, ch.Ago(ch.Primary.ReadAt))
 	}
 	// Two servers are never read at the same instant: a living primary continues, and
 	// sends what it executes.
-	if ch.prim.Fresh() && waits && ch.receives(ch.best.inst, ch.primary) {
+	if ch.Primary.Fresh() && waits && ch.receives(ch.best.inst, ch.PrimaryAddr) {
 		return ""
 	}
 	told := st.Received()
-	if waits && st.Flavor == "mariadb" || ch.prim.Fresh() {
+	if waits && st.Flavor == "mariadb" || ch.Primary.Fresh() {
 		told = st.ReceivedEarlier()
 	}
 	known := ch.position(st, told)
@@ -156,7 +156,7 @@ func (ch *choice) lacking() string {
 	}
 	rest := ch.final().Missing(known)
 	words := fmt.Sprintf("%s lacks %s that primary %s had executed when it was last read, %s: %s",
-		ch.best.addr(), rest.amount(), ch.primary, ch.ago(ch.prim.ReadAt), rest)
+		ch.best.addr(), rest.amount(), ch.PrimaryAddr, ch.Ago(ch.Primary.ReadAt), rest)
 	if ref != nil && !waits {
 		words += "; semi-sync was off there"
 	}
@@ -203,14 +203,14 @@ func (ch *choice) mayHaveAcknowledged() semiSyncReplicas {
 		case !x.st.SemiSync.ReplicaEnabled:
 		case ch.unfinishedClone(x.addr()) != nil: // what it acknowledged before is gone with its data
 			v.unread = append(v.unread, x.addr())
-			accounted = accounted && ch.prim.ReadAt.After(ch.unfinishedClone(x.addr()).Since)
+			accounted = accounted && ch.Primary.ReadAt.After(ch.unfinishedClone(x.addr()).Since)
 		case x != ch.best && unapplied(ch.facts, x.st):
 			v.unapplied, accounted = append(v.unapplied, x.addr()), false
 		case x.inst.Fresh() || hasLeft(ch.facts, x.inst):
 			v.read = append(v.read, x.addr())
 		default:
 			v.unread = append(v.unread, x.addr())
-			accounted = accounted && ch.prim.ReadAt.After(x.inst.ReadAt)
+			accounted = accounted && ch.Primary.ReadAt.After(x.inst.ReadAt)
 		}
 	}
 	return v.without(accounted, ref)
@@ -229,14 +229,14 @@ func (v semiSyncReplicas) without(accounted bool, primary *topology.State) semiS
 // Then it is none of the semi-sync replicas that were counted. What it had acknowledged before is
 // in that reading, and the best candidate must have all of it.
 func wasDetached(f *facts, all bool, primary *topology.State, a topology.Addr) bool {
-	mayBeIt := func(r topology.Addr) bool { return r == "" || f.s.Resolve(r) == a }
+	mayBeIt := func(r topology.Addr) bool { return r == "" || f.Snapshot.Resolve(r) == a }
 	return all && len(primary.Replicas) >= primary.SemiSync.Clients && !slices.ContainsFunc(primary.Replicas, mayBeIt)
 }
 
 // movedAway says that a replica of the old primary replicates from another server since the open
 // intent, and did not restart before that.
 func movedAway(f *facts, i *topology.Instance, complete bool) bool {
-	in := f.c.Intent
+	in := f.Case.Intent
 	return in != nil && slices.Contains(in.Replicas, i.Addr) && hasLeft(f, i) && !mayHaveRestarted(f, i, complete)
 }
 
@@ -247,8 +247,8 @@ const settles = 2 * time.Second
 // hasAll says that the best candidate will have all that the primary had logged at its last
 // reading, acknowledged or not.
 func (ch *choice) hasAll() bool {
-	return ch.prim != nil && ch.prim.State != nil &&
-		ch.final().covers(ch.position(ch.prim.State, ch.prim.State.Received()))
+	return ch.Primary != nil && ch.Primary.State != nil &&
+		ch.final().covers(ch.position(ch.Primary.State, ch.Primary.State.Received()))
 }
 
 // mayHaveRestarted says that an instance may have started after the last reading of the primary. No
@@ -263,15 +263,15 @@ func mayHaveRestarted(f *facts, i *topology.Instance, complete bool) bool {
 	if running := i.State.ObservedUptime.D(); complete && running > 0 && i.ReadAt.Add(-running).Before(primaryReadAt(f)) {
 		return false
 	}
-	return !f.p.Server(f.primary).Ignore && !i.State.StartedBefore(primaryReadAt(f).Add(-settles), i.ReadAt)
+	return !f.Policy.Server(f.PrimaryAddr).Ignore && !i.State.StartedBefore(primaryReadAt(f).Add(-settles), i.ReadAt)
 }
 
 // primaryReadAt is the time of the primary's last reading; zero if it was never read.
 func primaryReadAt(f *facts) time.Time {
-	if f.prim == nil || f.prim.State == nil {
+	if f.Primary == nil || f.Primary.State == nil {
 		return time.Time{}
 	}
-	return f.prim.ReadAt
+	return f.Primary.ReadAt
 }
 
 // unknownReplicas names replicas outside of the snapshot that may alone have acknowledged
@@ -286,7 +286,7 @@ func unknownReplicas(f *facts, read, known int) string {
 	var list []string
 	for _, a := range ref.Replicas {
 		switch {
-		case f.s.Instance(f.s.Resolve(a)) != nil || f.p.Server(a).Ignore:
+		case f.Snapshot.Instance(f.Snapshot.Resolve(a)) != nil || f.Policy.Server(a).Ignore:
 		case a == "":
 			list = append(list, "a replica without report_host")
 		default:
@@ -302,12 +302,12 @@ func unknownReplicas(f *facts, read, known int) string {
 	}
 	return fmt.Sprintf("%s may be the only one with some acknowledged transactions of primary %s, "+
 		"and is not known in this cluster",
-		strings.Join(list, " or "), f.primary)
+		strings.Join(list, " or "), f.PrimaryAddr)
 }
 
 // requiredAcknowledgements is how many replicas have acknowledged each commit.
 func requiredAcknowledgements(f *facts) int {
-	k := f.waitCount(f.prim)
+	k := f.waitCount(f.Primary)
 	if ref := f.reference(); ref != nil && ref.SemiSync.SourceEnabled && ref.SemiSync.WaitCount > 0 {
 		k = min(k, ref.SemiSync.WaitCount) // it may have been degraded
 	}
@@ -324,13 +324,13 @@ const registerReplica = "disable semi-sync in a consumer; for a replica set its 
 // kept running.
 func (ch *choice) awaitMore() {
 	started := ch.best.inst.ReadAt.Add(-ch.best.st.Uptime.D())
-	left := started.Add(ch.p.Lag.Wait.D()).Sub(ch.s.TakenAt)
-	if ch.p.GTID == policy.GTIDDeclarative || left <= 0 {
+	left := started.Add(ch.Policy.Lag.Wait.D()).Sub(ch.Snapshot.TakenAt)
+	if ch.Policy.GTID == policy.GTIDDeclarative || left <= 0 {
 		return
 	}
 	for _, i := range ch.members() {
 		if i.Fresh() || i.State == nil || i.State.ManagedBy != "" || ch.unfinishedClone(i.Addr) != nil ||
-			i.Addr != ch.primary && !ch.related(i.Addr) || !started.After(i.ReadAt) {
+			i.Addr != ch.PrimaryAddr && !ch.related(i.Addr) || !started.After(i.ReadAt) {
 			continue
 		}
 		had := ch.position(i.State, i.State.Received())
@@ -346,7 +346,7 @@ func (ch *choice) awaitMore() {
 			Rule: "known_loss", Subject: i.Addr, Overridable: true,
 			Message: fmt.Sprintf("%s has just started and lacks %s that %s had (read %s); "+
 				"Remora waits for %s for another %s: %s",
-				ch.best.addr(), rest.amount(), i.Addr, ch.ago(i.ReadAt), i.Addr, phrase.Duration(left), rest),
+				ch.best.addr(), rest.amount(), i.Addr, ch.Ago(i.ReadAt), i.Addr, phrase.Duration(left), rest),
 			Remedy: fmt.Sprintf("start %s, wait, or force it", i.Addr),
 		})
 	}

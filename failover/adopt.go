@@ -11,7 +11,7 @@ import (
 // first route would split the cluster. An instance may be down if a replica shows who the primary
 // is. An instance that is neither readable nor down is refused.
 func Adopt(c *Case) (topology.Route, *Refusal) {
-	f := newFacts(c)
+	f := factsOf(c)
 	refuse := func(subject topology.Addr, change, format string, args ...any) (topology.Route, *Refusal) {
 		return topology.Route{}, &Refusal{Rule: "adopt", Subject: subject, Message: fmt.Sprintf(format, args...),
 			Remedy: change}
@@ -33,27 +33,27 @@ func Adopt(c *Case) (topology.Route, *Refusal) {
 	}
 	switch {
 	case len(f.members()) == 0:
-		return refuse("", "name the instances", "cluster %s has no instance", f.s.Cluster)
+		return refuse("", "name the instances", "cluster %s has no instance", f.Snapshot.Cluster)
 	case len(writable) == 0:
 		return refuse("",
 			"run SET GLOBAL read_only=0 on the primary; if Remora does not know it, add it to the seeds of the cluster and restart the sidecars",
-			"no instance of cluster %s accepts writes%s", f.s.Cluster, foreignSourcesNote(f))
+			"no instance of cluster %s accepts writes%s", f.Snapshot.Cluster, foreignSourcesNote(f))
 	case len(writable) > 1:
 		return refuse("",
 			"run SET GLOBAL read_only=1 on all instances except the primary; exclude instances of other clusters by a server rule with ignore: true",
 			"%s accept writes", topology.JoinAddrs(writable))
 	}
 	primary := writable[0]
-	if f.s.State(primary).IsReplica() && !replicatesFromOutside(f, primary) {
+	if f.Snapshot.State(primary).IsReplica() && !replicatesFromOutside(f, primary) {
 		return refuse(primary,
 			"add its source to the cluster; if that is of another cluster, exclude it by a server rule with ignore: true",
-			"%s accepts writes, but it replicates from %s", primary, f.s.SourceOf(primary))
+			"%s accepts writes, but it replicates from %s", primary, f.Snapshot.SourceOf(primary))
 	}
 	testimony := 0
 	for _, i := range f.members() {
 		switch {
 		case i.Addr == primary || i.Reach == topology.Down:
-		case !f.s.ReplicatesFrom(i.Addr, primary):
+		case !f.Snapshot.ReplicatesFrom(i.Addr, primary):
 			return refuse(i.Addr, "make it replicate from the primary, or remove it from the cluster",
 				"%s accepts writes, and %s does not replicate from it", primary, i.Addr)
 		default:

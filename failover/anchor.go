@@ -31,8 +31,8 @@ type Anchor struct {
 // withoutGTIDPositioning says that no replica of the cluster uses GTID positioning. For an open
 // recovery, the intent says what was true at its start.
 func withoutGTIDPositioning(f *facts) bool {
-	if f.c.Intent != nil {
-		return f.c.Intent.Positions
+	if f.Case.Intent != nil {
+		return f.Case.Intent.Positions
 	}
 	replicas := 0
 	for _, i := range f.members() {
@@ -43,20 +43,20 @@ func withoutGTIDPositioning(f *facts) bool {
 			replicas++
 		}
 	}
-	switch last := f.c.Last; {
+	switch last := f.Case.Last; {
 	case replicas > 0:
 		return true
-	case last != nil && last.Intent.Positions && last.To == f.primary:
+	case last != nil && last.Intent.Positions && last.To == f.PrimaryAddr:
 		return true
 	default:
-		return f.prim != nil && f.prim.State != nil && f.prim.State.GTIDMode == "OFF"
+		return f.Primary != nil && f.Primary.State != nil && f.Primary.State.GTIDMode == "OFF"
 	}
 }
 
 // mayBeDrained says that a channel may lack GTID positioning only because a recovery drained it: on
 // MariaDB that disables GTID until the next repoint.
 func mayBeDrained(f *facts, i *topology.Instance, src *topology.Source) bool {
-	last := f.c.Last
+	last := f.Case.Last
 	return last != nil && !last.Intent.Positions && i.State.Flavor == "mariadb" && !src.GTID &&
 		src.IO == topology.ThreadNo
 }
@@ -64,7 +64,7 @@ func mayBeDrained(f *facts, i *topology.Instance, src *topology.Source) bool {
 // channelByPosition is the channel by which an instance replicates directly from another one
 // without GTID; nil without one.
 func channelByPosition(f *facts, i *topology.Instance, source topology.Addr) *topology.Source {
-	if src := f.s.ChannelTo(i, source); src != nil && !src.GTID && !f.lacksGTID(src) {
+	if src := f.Snapshot.ChannelTo(i, source); src != nil && !src.GTID && !f.lacksGTID(src) {
 		return src
 	}
 	return nil
@@ -74,12 +74,12 @@ func channelByPosition(f *facts, i *topology.Instance, source topology.Addr) *to
 // unknown. A target whose promotion was interrupted has no source any more. Its position is that of
 // the anchor.
 func heldLog(f *facts, i *topology.Instance) topology.Coordinates {
-	in := f.c.Intent
-	isTarget := in != nil && in.Anchor != nil && in.From == f.primary && in.Anchor.Target == i.Addr
+	in := f.Case.Intent
+	isTarget := in != nil && in.Anchor != nil && in.From == f.PrimaryAddr && in.Anchor.Target == i.Addr
 	if isTarget && i.State != nil && !i.State.IsReplica() {
 		return in.Anchor.Source
 	}
-	if src := channelByPosition(f, i, f.primary); src != nil && sameSource(f, src, f.primary) {
+	if src := channelByPosition(f, i, f.PrimaryAddr); src != nil && sameSource(f, src, f.PrimaryAddr) {
 		return src.ReceivedPosition()
 	}
 	return topology.Coordinates{}
@@ -98,7 +98,7 @@ func (f *facts) received(i *topology.Instance) position {
 // sameSource says that a replica has received from this server, as far as is known. Another server
 // may have taken over the address.
 func sameSource(f *facts, src *topology.Source, source topology.Addr) bool {
-	st := f.s.State(source)
+	st := f.Snapshot.State(source)
 	return src.SourceID == "" || st == nil || src.SourceID == st.ID()
 }
 
@@ -110,19 +110,19 @@ func incomparable(s *selection, x *candidate) string {
 	}
 	if !x.st.IsReplica() {
 		return phrase.When(mayBeTarget(s.facts, x.addr()) && x.received.log.IsZero(),
-			"%s no longer has a source, and its position in the binary log of %s is unknown", x.addr(), s.primary)
+			"%s no longer has a source, and its position in the binary log of %s is unknown", x.addr(), s.PrimaryAddr)
 	}
-	src := channelByPosition(s.facts, x.inst, s.primary)
+	src := channelByPosition(s.facts, x.inst, s.PrimaryAddr)
 	switch {
 	case src == nil:
 		return fmt.Sprintf("%s replicates from %s, not directly from primary %s: without GTID, "+
 			"its position cannot be compared",
-			x.addr(), s.s.SourceOf(x.addr()), s.primary)
-	case !sameSource(s.facts, src, s.primary):
+			x.addr(), s.Snapshot.SourceOf(x.addr()), s.PrimaryAddr)
+	case !sameSource(s.facts, src, s.PrimaryAddr):
 		return fmt.Sprintf("%s received from server %s, but primary %s is %s: without GTID its position cannot be compared",
-			x.addr(), src.SourceID, s.primary, s.prim.State.ID())
+			x.addr(), src.SourceID, s.PrimaryAddr, s.Primary.State.ID())
 	case src.ReceivedPosition().Compare(src.ReceivedPosition()) != gtid.Equal:
-		return fmt.Sprintf("%s does not report its position in the binary log of %s, and has no GTID", x.addr(), s.primary)
+		return fmt.Sprintf("%s does not report its position in the binary log of %s, and has no GTID", x.addr(), s.PrimaryAddr)
 	}
 	return ""
 }
@@ -133,7 +133,7 @@ func (s *selection) behind(o *candidate, x *candidate) string {
 	if s.request.kind == KindSwitchover || !x.inst.Fresh() {
 		return ""
 	}
-	src := channelByPosition(s.facts, x.inst, s.primary)
+	src := channelByPosition(s.facts, x.inst, s.PrimaryAddr)
 	if src == nil || o.received.log.Compare(src.AppliedTo) != gtid.Behind {
 		return ""
 	}
@@ -157,7 +157,7 @@ func (p *planner) locate(source topology.Addr, wait policy.Duration) {
 
 // anchored says that the anchor belongs to the target, and that the target has not moved since.
 func (p *planner) anchored() bool {
-	an, to := p.in.Anchor, p.s.Instance(p.target)
+	an, to := p.in.Anchor, p.Snapshot.Instance(p.target)
 	if an == nil || an.Target != p.target || to == nil || to.State == nil {
 		return false
 	}
@@ -172,7 +172,7 @@ const errWorkersStopped = 1756
 // stoppedInTransaction says that the SQL thread of an instance reports an error only because it was
 // stopped within an incomplete transaction. That is no error of the data.
 func stoppedInTransaction(f *facts, i *topology.Instance) bool {
-	src, in := channelByPosition(f, i, f.primary), f.c.Intent
+	src, in := channelByPosition(f, i, f.PrimaryAddr), f.Case.Intent
 	if src == nil {
 		return false
 	}
@@ -192,13 +192,13 @@ func joinStep(p *planner, i *topology.Instance) (Step, bool) {
 	}
 	// It was repointed already. That is not true for a From whose log may continue after the anchor:
 	// it replicated from the target before, in a ring.
-	if src := p.s.ChannelTo(i, p.target); src != nil && (!from || an.Complete) {
+	if src := p.Snapshot.ChannelTo(i, p.target); src != nil && (!from || an.Complete) {
 		step := p.repoint(i.Addr, src.Addr)
 		step.Act = StartReplica
 		return step, true
 	}
 	switch {
-	case !p.covers(p.s.State(p.target), i.State):
+	case !p.covers(p.Snapshot.State(p.target), i.State):
 		return Step{}, false
 	case from:
 		return repointAt(p.facts, i.Addr, p.target, an.At, an.Source), an.Complete && !i.State.IsReplica()
@@ -227,7 +227,7 @@ func awaitAnchor(p *planner, i *topology.Instance, src *topology.Source) (Step, 
 
 // appliedLog is how much of the primary's binary log an instance has executed.
 func appliedLog(f *facts, a topology.Addr) topology.Coordinates {
-	if src := channelByPosition(f, f.s.Instance(a), f.primary); src != nil {
+	if src := channelByPosition(f, f.Snapshot.Instance(a), f.PrimaryAddr); src != nil {
 		return src.AppliedTo
 	}
 	return topology.Coordinates{}
@@ -241,7 +241,7 @@ const joinWait = policy.Duration(2e9)
 func repointAt(f *facts, a, source topology.Addr, at, stands topology.Coordinates) Step {
 	return Step{
 		Act: Repoint, Target: a, Source: source, Position: at, CurrentPosition: stands, SemiSync: replicaSemiSync(f,
-			f.s.Instance(a)), Optional: true,
+			f.Snapshot.Instance(a)), Optional: true,
 		Reason: fmt.Sprintf("%s is at the position that is %[3]s in the log of %[2]s", a, source, at),
 	}
 }
@@ -266,7 +266,7 @@ func replicasLeftOut(f *facts, in *Intent) []string {
 	}
 	var list []string
 	for _, i := range f.members() {
-		src := f.s.ChannelTo(i, in.From)
+		src := f.Snapshot.ChannelTo(i, in.From)
 		if src == nil || src.GTID || i.Addr == an.Target {
 			continue
 		}
@@ -275,7 +275,7 @@ func replicasLeftOut(f *facts, in *Intent) []string {
 		case held.Compare(an.Source) == gtid.Ahead:
 			list = append(list, fmt.Sprintf("transactions received by %s (read %s) that %s does not have: "+
 				"%s to %s of the binary log of %s",
-				i.Addr, f.ago(i.ReadAt), an.Target, an.Source, held, in.From))
+				i.Addr, f.Ago(i.ReadAt), an.Target, an.Source, held, in.From))
 		case src.AppliedTo != an.Source:
 			list = append(list, fmt.Sprintf("%s cannot follow %s: %s", i.Addr, an.Target,
 				describeMissedAnchor(src.AppliedTo, in)))
@@ -294,9 +294,9 @@ func describeMissedAnchor(stands topology.Coordinates, in *Intent) string {
 // lastAnchor is the intent of the last recovery, if that has an anchor and concerned the present
 // primary; otherwise nil.
 func lastAnchor(f *facts) *Intent {
-	last := f.c.Last
-	if last == nil || last.Intent.Anchor == nil || f.primary != last.Intent.Anchor.Target &&
-		f.primary != last.Intent.From {
+	last := f.Case.Last
+	if last == nil || last.Intent.Anchor == nil || f.PrimaryAddr != last.Intent.Anchor.Target &&
+		f.PrimaryAddr != last.Intent.From {
 		return nil
 	}
 	return &last.Intent
@@ -306,7 +306,7 @@ func lastAnchor(f *facts) *Intent {
 // why that is impossible. Both are empty if the instance is where it belongs. For an instance
 // without a source, the executor checks the position in the binary log.
 func joinAtAnchor(f *facts, i *topology.Instance) (step Step, why string) {
-	if f.s.ReplicatesFrom(i.Addr, f.primary) && !leftBehind(f, i.Addr, f.s.SourceOf(i.Addr)) {
+	if f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) && !leftBehind(f, i.Addr, f.Snapshot.SourceOf(i.Addr)) {
 		return Step{}, ""
 	}
 	in := lastAnchor(f)
@@ -315,20 +315,20 @@ func joinAtAnchor(f *facts, i *topology.Instance) (step Step, why string) {
 	}
 	an := in.Anchor
 	other, at, stands := in.From, an.At, an.Source
-	if f.primary == in.From {
+	if f.PrimaryAddr == in.From {
 		other, at, stands = an.Target, an.Source, an.At
 	}
 	src := i.State.Source()
 	switch {
-	case src == nil && i.Addr != other || src != nil && f.s.SourceOf(i.Addr) != other:
+	case src == nil && i.Addr != other || src != nil && f.Snapshot.SourceOf(i.Addr) != other:
 		return Step{}, fmt.Sprintf("without GTID only an instance at %s of the binary log of %s can follow primary %s",
-			stands, other, f.primary)
+			stands, other, f.PrimaryAddr)
 	case src != nil && src.AppliedTo != stands:
 		return Step{}, describeMissedAnchor(src.AppliedTo, in)
-	case !f.covers(f.prim.State, i.State):
-		return Step{}, fmt.Sprintf("it has transactions that primary %s lacks", f.primary)
+	case !f.covers(f.Primary.State, i.State):
+		return Step{}, fmt.Sprintf("it has transactions that primary %s lacks", f.PrimaryAddr)
 	}
-	return repointAt(f, i.Addr, f.primary, at, stands), ""
+	return repointAt(f, i.Addr, f.PrimaryAddr, at, stands), ""
 }
 
 // mayHaveOwnWrites says that the old primary of the last recovery may have transactions that the
@@ -336,18 +336,18 @@ func joinAtAnchor(f *facts, i *topology.Instance) (step Step, why string) {
 // would have checked its binary log.
 func mayHaveOwnWrites(f *facts, i *topology.Instance) bool {
 	in := lastAnchor(f)
-	if in == nil || i.Addr != in.From || f.primary != in.Anchor.Target || in.Anchor.Complete {
+	if in == nil || i.Addr != in.From || f.PrimaryAddr != in.Anchor.Target || in.Anchor.Complete {
 		return false
 	}
-	src := channelByPosition(f, i, f.primary)
+	src := channelByPosition(f, i, f.PrimaryAddr)
 	return src != nil && src.AppliedTo.Compare(in.Anchor.At) != gtid.Ahead
 }
 
 // wrongSourceReason completes a finding with the reason why Remora does not move a replica.
 func wrongSourceReason(f *facts, i *topology.Instance) string {
-	if f.prim.Fresh() && refusesRows(f.prim.State, i.State) {
+	if f.Primary.Fresh() && refusesRows(f.Primary.State, i.State) {
 		return fmt.Sprintf(": it logs statements and cannot replicate the rows of primary %s: set binlog_format=ROW on it",
-			f.primary)
+			f.PrimaryAddr)
 	}
 	if f.usesGTID {
 		return ""

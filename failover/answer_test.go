@@ -63,14 +63,14 @@ func TestSinceWhenClientsCannotWrite(t *testing.T) {
 			b := primary("a").replica("b")
 			for _, p := range tt.answers {
 				b.c.Snapshot.TakenAt = b.c.Snapshot.TakenAt.Add(time.Second)
-				f := newFacts(&b.c)
+				f := factsOf(&b.c)
 				got := stoppedSince(f, p)
-				b.c.ObservedWriter.Writes = b.c.ObservedWriter.Writes.Next(p, f.s.TakenAt)
+				b.c.ObservedWriter.Writes = b.c.ObservedWriter.Writes.Next(p, f.Snapshot.TakenAt)
 				want := noon.Add(time.Duration(tt.want+1) * time.Second)
 				if tt.want < 0 {
 					want = time.Time{}
 				}
-				if f.s.TakenAt.Equal(noon.Add(time.Duration(len(tt.answers))*time.Second)) && !got.Equal(want) {
+				if f.Snapshot.TakenAt.Equal(noon.Add(time.Duration(len(tt.answers))*time.Second)) && !got.Equal(want) {
 					t.Errorf("since %s, want %s", got, want)
 				}
 			}

@@ -22,16 +22,16 @@ const attemptWait = policy.Duration(5 * time.Second)
 // replica, which MariaDB needs to apply a relay log without a source. The replica applies
 // everything before it is promoted, so its position is known by then.
 func mayBeDraining(f *facts, i *topology.Instance) bool {
-	in, src := f.c.Intent, i.State.Source()
+	in, src := f.Case.Intent, i.State.Source()
 	return in != nil && !in.Positions && slices.Contains(in.Replicas, i.Addr) && src != nil && src.IO == topology.ThreadNo
 }
 
 // failingFor returns for how long steps have failed on an instance that is to become the primary.
 // Old failures do not count, because the cause may be gone.
 func failingFor(f *facts, a topology.Addr) (d time.Duration) {
-	for _, t := range f.c.StepAttempts {
-		if t.Instance == a && f.s.TakenAt.Sub(t.Last) < f.p.Lag.Wait.D() {
-			d = max(d, f.s.TakenAt.Sub(t.First))
+	for _, t := range f.Case.StepAttempts {
+		if t.Instance == a && f.Snapshot.TakenAt.Sub(t.Last) < f.Policy.Lag.Wait.D() {
+			d = max(d, f.Snapshot.TakenAt.Sub(t.First))
 		}
 	}
 	return d
@@ -47,7 +47,7 @@ func replacement(p *planner, kept choice) *candidate {
 	}
 	for _, x := range kept.all {
 		other := kept.keep(x.addr())
-		ready := stuck >= p.p.Lag.Wait.D() || stuck >= attemptWait.D() && x.inst.Fresh() && hasAppliedAll(p.facts, x.st)
+		ready := stuck >= p.Policy.Lag.Wait.D() || stuck >= attemptWait.D() && x.inst.Fresh() && hasAppliedAll(p.facts, x.st)
 		order := x.counted.Compare(kept.best.counted)
 		if x != kept.best && ready && (order == gtid.Equal || order == gtid.Ahead) && failingFor(p.facts, x.addr()) == 0 &&
 			other.ok() {
@@ -61,13 +61,13 @@ func replacement(p *planner, kept choice) *candidate {
 // empty if none does.
 func describeFailure(f *facts, stage Stage) string {
 	var last *RepairAttempt
-	for i := range f.c.StepAttempts {
-		t := &f.c.StepAttempts[i]
+	for i := range f.Case.StepAttempts {
+		t := &f.Case.StepAttempts[i]
 		if slices.ContainsFunc(stage, func(s Step) bool { return s.String() == t.Step }) {
 			last = t
 			break
 		}
-		recent := f.s.TakenAt.Sub(t.Last) < 2*attemptWait.D()
+		recent := f.Snapshot.TakenAt.Sub(t.Last) < 2*attemptWait.D()
 		if recent && (last == nil || t.Last.After(last.Last)) {
 			last = t
 		}
@@ -75,5 +75,5 @@ func describeFailure(f *facts, stage Stage) string {
 	if last == nil {
 		return ""
 	}
-	return fmt.Sprintf("; %s has failed for %s: %s", last.Step, phrase.Duration(f.s.TakenAt.Sub(last.First)), last.Error)
+	return fmt.Sprintf("; %s has failed for %s: %s", last.Step, phrase.Duration(f.Snapshot.TakenAt.Sub(last.First)), last.Error)
 }

@@ -166,7 +166,7 @@ func (b *build) rule(name string, r policy.ServerRule) *build {
 // semiSync enables semi-sync in the policy and on all servers.
 func (b *build) semiSync(count int) *build {
 	b.c.Policy.Durability, b.c.Policy.WaitCount = policy.SemiSync, count
-	replicas, f := len(b.c.Snapshot.Instances)-1, facts{p: &b.c.Policy}
+	replicas, f := len(b.c.Snapshot.Instances)-1, facts{Policy: &b.c.Policy}
 	for n := range b.c.Snapshot.Instances {
 		st := b.c.Snapshot.Instances[n].State
 		if st.IsReplica() {

@@ -20,7 +20,7 @@ type request struct {
 }
 
 func currentRequest(f *facts) request {
-	switch in, req := f.c.Intent, f.c.Request; {
+	switch in, req := f.Case.Intent, f.Case.Request; {
 	case in != nil:
 		q := request{kind: in.Kind, forced: in.Forced, open: true}
 		if in.Chosen {
@@ -92,7 +92,7 @@ func (x *candidate) foreign() bool {
 func newSelection(f *facts, q request) *selection {
 	s := &selection{facts: f, request: q}
 	for _, i := range f.members() {
-		if i.Addr != f.primary {
+		if i.Addr != f.PrimaryAddr {
 			s.all = append(s.all, s.candidate(i))
 		}
 	}
@@ -106,7 +106,7 @@ func newSelection(f *facts, q request) *selection {
 }
 
 func (s *selection) candidate(i *topology.Instance) *candidate {
-	x := &candidate{inst: i, st: i.State, rule: s.p.Server(i.Addr), errant: s.errant(i)}
+	x := &candidate{inst: i, st: i.State, rule: s.Policy.Server(i.Addr), errant: s.errant(i)}
 	if x.st == nil {
 		x.st = &topology.State{}
 	}
@@ -117,13 +117,13 @@ func (s *selection) candidate(i *topology.Instance) *candidate {
 	}
 	x.backlog = x.st.MissingFrom(x.st.Received(), x.st.Executed).Count()
 	x.lag, x.lagKnown = applyLag(s.facts, x.st)
-	x.direct = s.s.ChannelTo(i, s.primary) != nil
+	x.direct = s.Snapshot.ChannelTo(i, s.PrimaryAddr) != nil
 	// A place that the policy allows only as the last resort lowers the rank.
-	home := s.p.Server(s.primary)
-	if crosses(home.DataCenter, x.rule.DataCenter) && s.p.DataCenter.Cross == policy.LastResort {
+	home := s.Policy.Server(s.PrimaryAddr)
+	if crosses(home.DataCenter, x.rule.DataCenter) && s.Policy.DataCenter.Cross == policy.LastResort {
 		x.resort = 1
 	}
-	if crosses(home.Region, x.rule.Region) && s.p.DataCenter.CrossRegion == policy.LastResort {
+	if crosses(home.Region, x.rule.Region) && s.Policy.DataCenter.CrossRegion == policy.LastResort {
 		x.resort = 2
 	}
 	return x
@@ -133,21 +133,21 @@ func (s *selection) candidate(i *topology.Instance) *candidate {
 // replicates from one of them, or did so from the last primary or when the intent was decided.
 func (f *facts) related(a topology.Addr) bool {
 	orphan := func(o *topology.Instance) bool { return o.Addr == a }
-	if f.s.ReplicatesFrom(a, f.primary) || f.promoting(a) || slices.ContainsFunc(f.orphans, orphan) {
+	if f.Snapshot.ReplicatesFrom(a, f.PrimaryAddr) || f.promoting(a) || slices.ContainsFunc(f.orphans, orphan) {
 		return true
 	}
-	in := f.c.Intent
+	in := f.Case.Intent
 	if in == nil {
 		return false
 	}
-	return f.s.ReplicatesFrom(a, in.To) || slices.ContainsFunc(in.Replicas,
-		func(r topology.Addr) bool { return a == r || f.s.ReplicatesFrom(a, r) })
+	return f.Snapshot.ReplicatesFrom(a, in.To) || slices.ContainsFunc(in.Replicas,
+		func(r topology.Addr) bool { return a == r || f.Snapshot.ReplicatesFrom(a, r) })
 }
 
 // mayBeTarget says that an instance without a source may be the target of the open intent, or an
 // earlier target.
 func mayBeTarget(f *facts, a topology.Addr) bool {
-	return f.promoting(a) || f.c.Intent != nil && slices.Contains(f.c.Intent.Replicas, a)
+	return f.promoting(a) || f.Case.Intent != nil && slices.Contains(f.Case.Intent.Replicas, a)
 }
 
 // cannotFollow lists the readable replicas that could not replicate from x, or that lack
@@ -186,7 +186,7 @@ func (s *selection) describe(x *candidate) Candidate {
 	c.Rank = append(c.Rank, "promotion rule "+string(x.rule.Promotion))
 	if x.rule.DataCenter != "" {
 		words := "data centre " + x.rule.DataCenter
-		if s.p.Server(s.primary).DataCenter == x.rule.DataCenter {
+		if s.Policy.Server(s.PrimaryAddr).DataCenter == x.rule.DataCenter {
 			words += ", the primary's"
 		}
 		c.Rank = append(c.Rank, words)

@@ -139,8 +139,8 @@ func TestErrantTransactions(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			f := newFacts(&tt.b.c)
-			if got := f.errant(f.s.Instance(at("b"))).String(); got != tt.want {
+			f := factsOf(&tt.b.c)
+			if got := f.errant(f.Snapshot.Instance(at("b"))).String(); got != tt.want {
 				t.Errorf("errant is %q, want %q", got, tt.want)
 			}
 		})

@@ -78,9 +78,9 @@ func Explain(code Code) (Problem, bool) {
 
 // Analyze compares the catalogue with the case. The most urgent finding comes first. The order of
 // the lists in the case does not matter.
-func Analyze(c *Case) []Finding { return newFacts(c).analyze() }
+func Analyze(c *Case) []Finding { return analyze(factsOf(c)) }
 
-func (f *facts) analyze() []Finding {
+func analyze(f *facts) []Finding {
 	var found []Finding
 	for _, p := range catalogue {
 		for _, h := range p.match(f) {
@@ -90,7 +90,7 @@ func (f *facts) analyze() []Finding {
 			found = append(found, Finding{
 				Code: p.Code, Instance: h.instance, Node: h.node, Priority: p.Priority,
 				Title:   phrase.Title(p.Title, cmp.Or(string(h.instance), h.node)),
-				Command: withNames(p.Command, f.s.Cluster, h.instance),
+				Command: withNames(p.Command, f.Snapshot.Cluster, h.instance),
 				Message: h.sentence, Evidence: h.evidence, Remedy: p.Remedy, Recovery: p.Recovery,
 			})
 		}
@@ -137,7 +137,7 @@ func (t tally) allLag() bool { return t.lagging > 0 && t.lagging+t.delayed == t.
 
 func tallyOf(f *facts, source topology.Addr) tally {
 	var t tally
-	if source == f.primary {
+	if source == f.PrimaryAddr {
 		for _, r := range slices.Concat(f.orphans, f.moved()) {
 			t.all++
 			if r.Fresh() {
@@ -145,7 +145,7 @@ func tallyOf(f *facts, source topology.Addr) tally {
 			}
 		}
 		for _, r := range f.under(source) {
-			if from := f.s.SourceOf(r.Addr); from != source && r.Fresh() && f.dead(from) {
+			if from := f.Snapshot.SourceOf(r.Addr); from != source && r.Fresh() && f.dead(from) {
 				t.stranded++
 			}
 		}
@@ -156,7 +156,7 @@ func tallyOf(f *facts, source topology.Addr) tally {
 			continue
 		}
 		t.valid++
-		src := f.s.ChannelTo(r, source)
+		src := f.Snapshot.ChannelTo(r, source)
 		if f.receives(r, source) {
 			t.receiving++
 		}
@@ -168,7 +168,7 @@ func tallyOf(f *facts, source topology.Addr) tally {
 		}
 		if lag, _ := replicaLag(f, r); delayed(r.State) {
 			t.delayed++
-		} else if lag > f.p.Lag.Max.D() {
+		} else if lag > f.Policy.Lag.Max.D() {
 			t.lagging++
 		}
 	}

@@ -101,7 +101,7 @@ func TestOnlyTheChannelOfTheClusterIsMoved(t *testing.T) {
 func TestARollbackStartsTheStoppedChannelAgain(t *testing.T) {
 	b := primary("a").replica("b").replica("d").replica("c", alsoFrom("x")).semiSync(1).kill("a").begin()
 	source(b.inst("c")).IO = topology.ThreadNo
-	p := &planner{facts: newFacts(&b.c), in: b.c.Intent}
+	p := &planner{facts: factsOf(&b.c), in: b.c.Intent}
 	steps := receiveAgain(p)
 	if len(steps) != 1 || steps[0].Target != at("c") || steps[0].Act != StartReplica || steps[0].Source != at("a") {
 		t.Errorf("%+v", steps)

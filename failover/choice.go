@@ -115,9 +115,9 @@ func (s *selection) dataSources() []*candidate {
 // maxLag is how far a new primary may lag before the recovery starts.
 func (s *selection) maxLag() policy.Duration {
 	if s.request.kind == KindSwitchover {
-		return s.p.Switchover.MaxLag
+		return s.Policy.Switchover.MaxLag
 	}
-	return s.p.Lag.Max
+	return s.Policy.Lag.Max
 }
 
 // judgeLag decides about lag before anything is changed. If a candidate does not lag, the lagging
@@ -127,11 +127,11 @@ func (ch *choice) judgeLag() {
 	inTime := false
 	for _, x := range ch.all {
 		x.judgeDelay(ch.maxLag().D())
-		whole := x.level == 0 || ch.p.Durability != policy.SemiSync
+		whole := x.level == 0 || ch.Policy.Durability != policy.SemiSync
 		inTime = inTime || x.slow == 0 && whole && x.fits(ch.request.forced)
 	}
 	ch.refusesLag = !ch.request.open && (inTime || ch.request.kind == KindSwitchover ||
-		ch.p.Lag.IfAllLagging == policy.WhenAllFail)
+		ch.Policy.Lag.IfAllLagging == policy.WhenAllFail)
 	for _, x := range ch.all {
 		x.late = inTime && x.slow > 0 && x.inst.Fresh()
 		if refusals := ch.selection.refusals(x, lagging); len(refusals) > 0 {
@@ -164,8 +164,8 @@ func (s *selection) judgeUsability() {
 // ranking compares two candidates; negative puts a first. Candidates that could take over at once
 // and without a loss come first, then those that the policy prefers.
 func (s *selection) ranking() func(a, b *candidate) int {
-	home := s.p.Server(s.primary).DataCenter
-	series, format := mostCommon(s.facts, release), mostCommon(s.facts,
+	home := s.Policy.Server(s.PrimaryAddr).DataCenter
+	series, format := mostCommon(s.facts, releaseSeries), mostCommon(s.facts,
 		func(st *topology.State) string { return st.BinlogFormat })
 	return func(a, b *candidate) int {
 		return cmp.Or(
@@ -174,11 +174,11 @@ func (s *selection) ranking() func(a, b *candidate) int {
 			cmp.Compare(a.resort, b.resort),
 			cmp.Compare(a.level, b.level),
 			cmp.Compare(a.slow, b.slow),
-			falseFirst(a.inst != s.co, b.inst != s.co), // in a ring, prefer the other primary: that ends the ring
+			falseFirst(a.inst != s.CoPrimary, b.inst != s.CoPrimary), // in a ring, prefer the other primary: that ends the ring
 			cmp.Compare(promotionOrder[a.rule.Promotion], promotionOrder[b.rule.Promotion]),
 			falseFirst(crosses(home, a.rule.DataCenter), crosses(home, b.rule.DataCenter)),
 			cmp.Compare(len(a.lost), len(b.lost)),
-			falseFirst(release(a.st) != series, release(b.st) != series),
+			falseFirst(releaseSeries(a.st) != series, releaseSeries(b.st) != series),
 			falseFirst(a.st.BinlogFormat != format, b.st.BinlogFormat != format),
 			falseFirst(!a.direct, !b.direct),
 			falseFirst(a.donor != nil, b.donor != nil), // fetching transactions takes time
@@ -208,7 +208,7 @@ func falseFirst(a, b bool) int {
 // refuseDivergent refuses if two candidates each have what the other lacks. A forced request must
 // name its target: the operator chooses which transactions are lost.
 func (ch *choice) refuseDivergent(sources []*candidate) {
-	if ch.request.forced && ch.request.target != "" || ch.p.GTID == policy.GTIDDeclarative {
+	if ch.request.forced && ch.request.target != "" || ch.Policy.GTID == policy.GTIDDeclarative {
 		return
 	}
 	for n, a := range sources {
@@ -241,11 +241,11 @@ func (ch *choice) refuseNobody() {
 			ch.refusals = append(ch.refusals, x.refusals...)
 			return
 		}
-		sentence := fmt.Sprintf("%s is not an instance of cluster %s", target, ch.s.Cluster)
+		sentence := fmt.Sprintf("%s is not an instance of cluster %s", target, ch.Snapshot.Cluster)
 		switch {
-		case target == ch.primary:
+		case target == ch.PrimaryAddr:
 			sentence = fmt.Sprintf("%s is already the primary", target)
-		case ch.p.Server(target).Ignore:
+		case ch.Policy.Server(target).Ignore:
 			sentence = fmt.Sprintf("%s is ignored by a server rule", target)
 		}
 		ch.refusals = append(ch.refusals, Refusal{Rule: "target", Subject: target, Message: sentence,
@@ -261,7 +261,7 @@ func (ch *choice) refuseNobody() {
 	}
 	ch.refusals = append(ch.refusals, Refusal{
 		Rule: "no_candidate", Message: fmt.Sprintf("no instance of cluster %s can be promoted",
-			ch.s.Cluster), Remedy: change,
+			ch.Snapshot.Cluster), Remedy: change,
 	})
 	for _, x := range ch.all {
 		ch.refusals = append(ch.refusals, x.refusals...)
@@ -271,7 +271,7 @@ func (ch *choice) refuseNobody() {
 // Candidates lists all instances but the primary, the best first. Each has the reasons for or
 // against its promotion.
 func Candidates(c *Case) []Candidate {
-	f := newFacts(c)
+	f := factsOf(c)
 	ch := choose(f, currentRequest(f))
 	return ch.list()
 }

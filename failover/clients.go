@@ -22,12 +22,12 @@ var clientProblems = []Problem{
 		match: func(f *facts) []hit {
 			return each(f.members(), func(i *topology.Instance) (string, bool) {
 				var words []string
-				for _, p := range f.s.Proxies {
-					if x := failureAt(p, i.Addr, i.Addr == f.primary); x != nil && (i == f.prim || f.s.Route.Serves(i.Addr)) {
+				for _, p := range f.Snapshot.Proxies {
+					if x := failureAt(p, i.Addr, i.Addr == f.PrimaryAddr); x != nil && (i == f.Primary || f.Snapshot.Route.Serves(i.Addr)) {
 						words = append(words, describeProxyFailure(p, x))
 					}
 				}
-				return strings.Join(words, "; "), len(words) > 0 && i.Fresh() && f.c.Intent == nil
+				return strings.Join(words, "; "), len(words) > 0 && i.Fresh() && f.Case.Intent == nil
 			})
 		},
 	},
@@ -71,14 +71,14 @@ func describeProxyFailure(p topology.Proxy, x *topology.ServerFailure) string {
 // writerFailure returns why the clients of a proxy cannot use the primary, and what to do; empty if
 // they can.
 func writerFailure(f *facts, p topology.Proxy) (cause string, action instruction) {
-	x := failureAt(p, f.primary, true)
+	x := failureAt(p, f.PrimaryAddr, true)
 	if x == nil {
 		return "", instruction{}
 	}
 	cause = phrase.Sentence(describeProxyFailure(p, x))
-	if users := describeRefusedUsers(f, f.primary); users != "" {
+	if users := describeRefusedUsers(f, f.PrimaryAddr); users != "" {
 		return cause + " " + phrase.Sentence(users), instruct("Create or unlock the account on %s. If its plugin is "+
-			"missing, change it with ALTER USER and IDENTIFIED WITH.", f.primary)
+			"missing, change it with ALTER USER and IDENTIFIED WITH.", f.PrimaryAddr)
 	}
 	if x.Lagged {
 		return cause, instruct("Set max_replication_lag to 0 for the writer hostgroup in the ProxySQL of %s.", p.Node)
@@ -86,10 +86,10 @@ func writerFailure(f *facts, p topology.Proxy) (cause string, action instruction
 	if x.Errno != 0 {
 		return cause, instruct("Read stats_mysql_errors in the ProxySQL of %s.", p.Node)
 	}
-	action = instruct("Read the log of that ProxySQL, and check the network between %s and %s.", p.Node, f.primary)
-	if ch := choose(f, request{kind: KindSwitchover}); f.prim.Fresh() && ch.ok() &&
+	action = instruct("Read the log of that ProxySQL, and check the network between %s and %s.", p.Node, f.PrimaryAddr)
+	if ch := choose(f, request{kind: KindSwitchover}); f.Primary.Fresh() && ch.ok() &&
 		!slices.Contains(sidecarsCutOff(f, ch.best.inst), p.Node) {
-		action = action.then(instructCommand(fmt.Sprintf("remora switchover %s --to %s", f.s.Cluster, ch.best.addr()),
+		action = action.then(instructCommand(fmt.Sprintf("remora switchover %s --to %s", f.Snapshot.Cluster, ch.best.addr()),
 			"If that takes too long, run COMMAND."))
 	}
 	return cause, action
@@ -111,11 +111,11 @@ func GetsReads(c *Case, a topology.Addr) bool {
 // instance; empty if there are none, or if the accounts were not read. The primary itself is
 // compared with the previous one.
 func describeRefusedUsers(f *facts, a topology.Addr) string {
-	model := f.primary
-	if in := f.c.Intent; a == model && in != nil {
+	model := f.PrimaryAddr
+	if in := f.Case.Intent; a == model && in != nil {
 		model = in.From
-	} else if a == model && f.c.Last != nil {
-		model = f.c.Last.Intent.From
+	} else if a == model && f.Case.Last != nil {
+		model = f.Case.Last.Intent.From
 	}
 	return compareAccounts(f, a, model)
 }
@@ -124,16 +124,16 @@ func describeRefusedUsers(f *facts, a topology.Addr) string {
 // instance.
 func compareAccounts(f *facts, a, model topology.Addr) string {
 	here := f.tested(a)
-	i := slices.IndexFunc(f.c.ServerTests, func(t ServerTest) bool { return t.Instance == model })
+	i := slices.IndexFunc(f.Case.ServerTests, func(t ServerTest) bool { return t.Instance == model })
 	if here == nil || len(here.Accounts) == 0 || i < 0 {
 		return ""
 	}
 	refused := map[string]bool{}
-	for _, user := range f.c.ServerTests[i].Accounts {
+	for _, user := range f.Case.ServerTests[i].Accounts {
 		// Proxies report their users only when they have a route. Until then every account counts, if
 		// the primary can take the reads.
-		isUsed := f.primary == "" && f.p.Readers.Writer != policy.WriterNever ||
-			slices.ContainsFunc(f.s.Proxies, func(p topology.Proxy) bool { return slices.Contains(p.Users, user) })
+		isUsed := f.PrimaryAddr == "" && f.Policy.Readers.Writer != policy.WriterNever ||
+			slices.ContainsFunc(f.Snapshot.Proxies, func(p topology.Proxy) bool { return slices.Contains(p.Users, user) })
 		if isUsed && !slices.Contains(here.Accounts, user) {
 			refused[user] = true
 		}
@@ -150,9 +150,9 @@ const DirectSessionsCheck = "direct sessions"
 
 // privilegedSessions checks that no tool would continue to write to the old primary of a
 // switchover.
-func privilegedSessions(f *facts) []check {
+func privilegedSessions(f *facts) []precondition {
 	const name = DirectSessionsCheck
-	t := f.tested(f.primary)
+	t := f.tested(f.PrimaryAddr)
 	if t == nil || len(t.Privileged) == 0 {
 		return nil
 	}
@@ -165,13 +165,13 @@ func privilegedSessions(f *facts) []check {
 		}
 	}
 	if len(active) == 0 {
-		return []check{met(name, "%s can write to %s in spite of read_only, and will be disconnected", phrase.List(all),
-			f.primary)}
+		return []precondition{metCheck(name, "%s can write to %s in spite of read_only, and will be disconnected", phrase.List(all),
+			f.PrimaryAddr)}
 	}
-	return []check{unmet(name, Refusal{
-		Rule: "privileged_session", Subject: f.primary, Overridable: true,
+	return []precondition{failedCheck(name, Refusal{
+		Rule: "privileged_session", Subject: f.PrimaryAddr, Overridable: true,
 		Message: fmt.Sprintf("%s is working on %s and can write in spite of read_only, so it could change the old "+
-			"primary after the switchover", phrase.List(active), f.primary),
+			"primary after the switchover", phrase.List(active), f.PrimaryAddr),
 		Remedy: "stop that tool, revoke READ_ONLY ADMIN from its account, add it to mysql.keep_sessions_of if it " +
 			"only reads, or force it",
 	})}

@@ -37,7 +37,7 @@ func whyCannotFollow(f *facts, source, replica *topology.Instance) string {
 // tooOld says that a replica runs an older release series than a source. A replica that follows the
 // primary can follow every server that is not newer than the primary.
 func tooOld(f *facts, replica, source *topology.State) bool {
-	if f.prim != nil && f.prim.State != nil && !older(f.prim.State, source) {
+	if f.Primary != nil && f.Primary.State != nil && !older(f.Primary.State, source) {
 		return false
 	}
 	return older(replica, source)
@@ -59,8 +59,8 @@ func refusesRows(source, replica *topology.State) bool {
 
 // clusterFlavor is the flavor of the primary, or of most replicas if the primary was never read.
 func clusterFlavor(f *facts) string {
-	if f.prim != nil && f.prim.State != nil {
-		return f.prim.State.Flavor
+	if f.Primary != nil && f.Primary.State != nil {
+		return f.Primary.State.Flavor
 	}
 	return mostCommon(f, func(st *topology.State) string { return st.Flavor })
 }
@@ -69,11 +69,11 @@ func clusterFlavor(f *facts) string {
 // the primary wins, then the first in order.
 func mostCommon(f *facts, value func(*topology.State) string) string {
 	counts, primary := map[string]int{}, ""
-	if f.prim != nil && f.prim.State != nil {
-		primary = value(f.prim.State)
+	if f.Primary != nil && f.Primary.State != nil {
+		primary = value(f.Primary.State)
 	}
 	for _, i := range f.members() {
-		if i.Addr != f.primary && i.Fresh() {
+		if i.Addr != f.PrimaryAddr && i.Fresh() {
 			counts[value(i.State)]++
 		}
 	}

@@ -13,13 +13,13 @@ import (
 // Decide says which recovery starts now, or why none starts. `findings` are the results of Analyze
 // for the same case. While an intent is open, no second recovery starts. The request of an operator
 // has priority over an automatic failover.
-func Decide(c *Case, findings []Finding) Decision { return decisionOf(newFacts(c), findings) }
+func Decide(c *Case, findings []Finding) Decision { return decisionOf(factsOf(c), findings) }
 
 func decisionOf(f *facts, findings []Finding) Decision {
-	switch c := f.c; {
+	switch c := f.Case; {
 	case c.Intent != nil:
 		return decideOpen(f)
-	case f.primary == "":
+	case f.PrimaryAddr == "":
 		return decideNoRoute(f)
 	case c.Observed && c.Request != nil:
 		return decideObserved(f)
@@ -29,7 +29,7 @@ func decisionOf(f *facts, findings []Finding) Decision {
 		return decideRequestedFailover(f)
 	}
 	for _, x := range findings {
-		if x.Instance == f.primary && (x.Recovery == KindFailover || f.dead(f.primary)) {
+		if x.Instance == f.PrimaryAddr && (x.Recovery == KindFailover || f.dead(f.PrimaryAddr)) {
 			return decideFailover(f, x)
 		}
 	}
@@ -43,54 +43,54 @@ func decideFailover(f *facts, why Finding) Decision {
 	d := Decision{Candidates: ch.list(), Wait: ch.wait}
 	d.Refusals = append(failoverGuards(f), ch.refusals...)
 	if why.Recovery != KindFailover && len(d.Refusals) == 0 {
-		d.Refusals = append(d.Refusals, Refusal{Rule: "reported_only", Subject: f.primary,
+		d.Refusals = append(d.Refusals, Refusal{Rule: "reported_only", Subject: f.PrimaryAddr,
 			Message: string(why.Code) + " is not acted upon", Remedy: "a forced failover"})
 	}
 	if ch.best != nil {
 		d.Loss = ch.expectedLoss()
 	}
 	if len(d.Refusals) > 0 {
-		d.Message = fmt.Sprintf("%s: %s; no failover: %s", f.s.Cluster, why.Message, d.Refusals[0])
+		d.Message = fmt.Sprintf("%s: %s; no failover: %s", f.Snapshot.Cluster, why.Message, d.Refusals[0])
 		return d
 	}
 	d.Intent = newIntent(f, KindFailover, &ch, why.Message)
 	d.Intent.Code, d.Intent.Evidence = why.Code, why.Evidence
-	d.Message = fmt.Sprintf("%s: %s; failing over to %s", f.s.Cluster, why.Message, ch.best.addr())
+	d.Message = fmt.Sprintf("%s: %s; failing over to %s", f.Snapshot.Cluster, why.Message, ch.best.addr())
 	return d
 }
 
 // needsFailover says that the primary is dead, cannot commit, or has lost transactions.
 func needsFailover(f *facts) bool {
 	holder, _ := lostByPrimary(f)
-	return f.dead(f.primary) || cannotCommit(f) || holder != nil
+	return f.dead(f.PrimaryAddr) || cannotCommit(f) || holder != nil
 }
 
 // failoverGuards returns the reasons against an automatic failover that do not depend on the
 // candidate.
 func failoverGuards(f *facts) []Refusal {
 	var list []Refusal
-	if m := member(f.prim); m != "" {
+	if m := managedBy(f.Primary); m != "" {
 		list = append(list, Refusal{
-			Rule: "member", Subject: f.primary, Message: fmt.Sprintf("%s is managed by %s, which elects its own primary",
-				f.primary, m),
+			Rule: "member", Subject: f.PrimaryAddr, Message: fmt.Sprintf("%s is managed by %s, which elects its own primary",
+				f.PrimaryAddr, m),
 			Remedy: "use the tools of that cluster",
 		})
 	}
-	if r := inactive(f); r != nil {
+	if r := refuseInactive(f); r != nil {
 		list = append(list, *r)
 	}
-	if f.p.Failover != policy.Automatic {
+	if f.Policy.Failover != policy.Automatic {
 		list = append(list, Refusal{
-			Rule: "manual", Subject: f.primary, Message: fmt.Sprintf("the policy of cluster %s is failover: %s", f.s.Cluster,
-				f.p.Failover),
-			Remedy: fmt.Sprintf("run `remora failover %s`, or set failover: automatic", f.s.Cluster), Overridable: true,
+			Rule: "manual", Subject: f.PrimaryAddr, Message: fmt.Sprintf("the policy of cluster %s is failover: %s", f.Snapshot.Cluster,
+				f.Policy.Failover),
+			Remedy: fmt.Sprintf("run `remora failover %s`, or set failover: automatic", f.Snapshot.Cluster), Overridable: true,
 		})
 	}
-	if words := describeDowntime(f, f.primary); words != "" {
+	if words := describeDowntime(f, f.PrimaryAddr); words != "" {
 		list = append(list, Refusal{
-			Rule: "downtime", Subject: f.primary, Message: "primary " + words,
-			Remedy: fmt.Sprintf("run `remora downtime end %s %s`, or `remora failover %s`", f.s.Cluster, f.primary,
-				f.s.Cluster), Overridable: true,
+			Rule: "downtime", Subject: f.PrimaryAddr, Message: "primary " + words,
+			Remedy: fmt.Sprintf("run `remora downtime end %s %s`, or `remora failover %s`", f.Snapshot.Cluster, f.PrimaryAddr,
+				f.Snapshot.Cluster), Overridable: true,
 		})
 	}
 	if holder, _ := lostByPrimary(f); holder != nil {
@@ -112,39 +112,39 @@ func failoverGuards(f *facts) []Refusal {
 // end, and an acknowledgement ends the period. Switchovers do not count. Neither does the death of
 // the new primary before the failover had ended.
 func antiFlap(f *facts) *Refusal {
-	last := f.c.Last
+	last := f.Case.Last
 	if last == nil || last.Intent.Kind != KindFailover || last.Acknowledged != nil || last.NewPrimaryDied() {
 		return nil
 	}
 	ended := lastRecoveryEnd(f)
-	until := ended.Add(f.p.AntiFlap.D())
-	if !until.After(f.s.TakenAt) {
+	until := ended.Add(f.Policy.AntiFlap.D())
+	if !until.After(f.Snapshot.TakenAt) {
 		return nil
 	}
 	return &Refusal{
-		Rule: "anti_flap", Subject: f.primary, Overridable: true,
+		Rule: "anti_flap", Subject: f.PrimaryAddr, Overridable: true,
 		Message: fmt.Sprintf("failover %s ended %s, so there is no automatic failover until %s (anti_flap: %s)",
-			last.Intent.ID, f.ago(ended), until.UTC().Format("15:04:05 UTC"), f.p.AntiFlap),
-		Remedy: fmt.Sprintf("run `remora ack %s`, which allows it at once", f.s.Cluster),
+			last.Intent.ID, f.Ago(ended), until.UTC().Format("15:04:05 UTC"), f.Policy.AntiFlap),
+		Remedy: fmt.Sprintf("run `remora ack %s`, which allows it at once", f.Snapshot.Cluster),
 	}
 }
 
 // decideRequestedFailover decides about an operator's request. The policy need not allow it.
 // Without force, the primary must be dead. With force, the request overrides all overridable rules.
 func decideRequestedFailover(f *facts) Decision {
-	req, q := f.c.Request, currentRequest(f)
+	req, q := f.Case.Request, currentRequest(f)
 	ch := choose(f, q)
 	d := Decision{Candidates: ch.list(), Refusals: refuseRepeated(f), Wait: ch.wait}
 	if req.Kind != KindFailover {
 		d.Refusals = append(d.Refusals, Refusal{Rule: "request", Message: fmt.Sprintf("a request of kind %q is unknown",
 			req.Kind), Remedy: "request a failover or a switchover"})
 	}
-	if m := member(f.prim); m != "" {
+	if m := managedBy(f.Primary); m != "" {
 		d.Refusals = append(d.Refusals, failoverGuards(f)[0])
 	}
 	if !req.Force && !needsFailover(f) {
 		d.Refusals = append(d.Refusals, Refusal{
-			Rule: "alive", Subject: f.primary, Message: fmt.Sprintf("primary %s is not dead: %s", f.primary, signsOfLife(f)),
+			Rule: "alive", Subject: f.PrimaryAddr, Message: fmt.Sprintf("primary %s is not dead: %s", f.PrimaryAddr, signsOfLife(f)),
 			Remedy: "use a switchover, which loses nothing, or force the failover", Overridable: true,
 		})
 	}
@@ -153,59 +153,59 @@ func decideRequestedFailover(f *facts) Decision {
 		d.Loss = ch.expectedLoss()
 	}
 	if len(d.Refusals) > 0 {
-		d.Message = fmt.Sprintf("%s: failover of %s refused: %s", f.s.Cluster, f.primary, d.Refusals[0])
+		d.Message = fmt.Sprintf("%s: failover of %s refused: %s", f.Snapshot.Cluster, f.PrimaryAddr, d.Refusals[0])
 		return d
 	}
 	d.Intent = newIntent(f, KindFailover, &ch, requestReason(f, "failover"))
-	d.Intent.Evidence = append(observerEvidence(f, f.prim), replicaEvidence(f, f.primary)...)
-	d.Message = fmt.Sprintf("%s: failing over from %s to %s as %s asked", f.s.Cluster, f.primary, ch.best.addr(),
+	d.Intent.Evidence = append(observerEvidence(f, f.Primary), replicaEvidence(f, f.PrimaryAddr)...)
+	d.Message = fmt.Sprintf("%s: failing over from %s to %s as %s asked", f.Snapshot.Cluster, f.PrimaryAddr, ch.best.addr(),
 		byWhom(req))
 	return d
 }
 
 // signsOfLife says why the primary does not count as dead.
 func signsOfLife(f *facts) string {
-	switch receivers := f.receivers(f.primary); {
-	case f.prim == nil:
+	switch receivers := f.receivers(f.PrimaryAddr); {
+	case f.Primary == nil:
 		return "it is not part of the snapshot"
-	case f.prim.Reach == topology.Up:
+	case f.Primary.Reach == topology.Up:
 		return "it answers"
 	case len(receivers) > 0:
 		return receiversWords(receivers) + " from it"
 	default:
-		return fmt.Sprintf("its state is %s", f.prim.Reach)
+		return fmt.Sprintf("its state is %s", f.Primary.Reach)
 	}
 }
 
 // newIntent returns the intent to commit. The ledger sets its epoch.
 func newIntent(f *facts, kind Kind, ch *choice, reason string) *Intent {
 	in := &Intent{
-		ID: newID(f), Cluster: f.s.Cluster, Kind: kind,
-		From: f.primary, To: ch.best.addr(), Reason: reason, Replicas: replicaAddrs(f, f.primary),
-		At: f.s.TakenAt, Positions: !f.usesGTID, OutsideSources: outsideSources(f),
+		ID: newID(f), Cluster: f.Snapshot.Cluster, Kind: kind,
+		From: f.PrimaryAddr, To: ch.best.addr(), Reason: reason, Replicas: replicaAddrs(f, f.PrimaryAddr),
+		At: f.Snapshot.TakenAt, Positions: !f.usesGTID, OutsideSources: outsideSources(f),
 	}
-	if req := f.c.Request; req != nil {
+	if req := f.Case.Request; req != nil {
 		in.Request, in.Forced, in.By, in.Chosen = req.ID, req.Force, byWhom(req), req.To != ""
 	}
-	if kind == KindFailover && f.dead(f.primary) && f.prim.State.Writable() {
-		in.LastWritable = f.prim.ReadAt
+	if kind == KindFailover && f.dead(f.PrimaryAddr) && f.Primary.State.Writable() {
+		in.LastWritable = f.Primary.ReadAt
 	}
 	if s := stallOf(f); kind == KindFailover && s != nil {
 		in.LastWritable = s.Since
 	}
 	if kind == KindSwitchover {
-		in.Deadline, in.Regroup = f.s.TakenAt.Add(switchoverTimeout(f).D()), regroup(f, ch.best.inst)
+		in.Deadline, in.Regroup = f.Snapshot.TakenAt.Add(switchoverTimeout(f).D()), regroup(f, ch.best.inst)
 	}
 	return in
 }
 
 // newID returns the ID of the next recovery.
 func newID(f *facts) string {
-	return cmp.Or(f.c.NextID, fmt.Sprintf("%s-%d", f.s.Cluster, f.s.Route.Epoch))
+	return cmp.Or(f.Case.NextID, fmt.Sprintf("%s-%d", f.Snapshot.Cluster, f.Snapshot.Route.Epoch))
 }
 
 func requestReason(f *facts, what string) string {
-	req := f.c.Request
+	req := f.Case.Request
 	words := fmt.Sprintf("%s asked for a %s", byWhom(req), what)
 	if req.Force {
 		words = fmt.Sprintf("%s forced a %s", byWhom(req), what)
@@ -222,7 +222,7 @@ func byWhom(req *Request) string {
 
 // refuseRepeated refuses a request that was already executed.
 func refuseRepeated(f *facts) []Refusal {
-	last, req := f.c.Last, f.c.Request
+	last, req := f.Case.Last, f.Case.Request
 	if last == nil || !last.Intent.Is(req.ID) {
 		return nil
 	}
@@ -237,7 +237,7 @@ func refuseRepeated(f *facts) []Refusal {
 // decideOpen never starts anything, because only one recovery runs at a time. A forced failover
 // changes the open one.
 func decideOpen(f *facts) Decision {
-	in := f.c.Intent
+	in := f.Case.Intent
 	next := "nothing remains"
 	if stages := remaining(f); len(stages) > 0 {
 		next = "next: " + stages[0].String()
@@ -246,13 +246,13 @@ func decideOpen(f *facts) Decision {
 		}
 		next += describeFailure(f, stages[0])
 	}
-	d := Decision{Message: fmt.Sprintf("%s: %s %s from %s to %s is under way; %s", f.s.Cluster, in.Kind, in.ID, in.From,
+	d := Decision{Message: fmt.Sprintf("%s: %s %s from %s to %s is under way; %s", f.Snapshot.Cluster, in.Kind, in.ID, in.From,
 		in.To, next), Activity: next}
-	if req := f.c.Request; req != nil && !in.Is(req.ID) {
+	if req := f.Case.Request; req != nil && !in.Is(req.ID) {
 		changed, no := overrideIntent(f)
 		if no == nil {
 			d.Intent = changed
-			d.Message = fmt.Sprintf("%s: %s %s continues to %s as %s asked", f.s.Cluster, in.Kind, in.ID, changed.To,
+			d.Message = fmt.Sprintf("%s: %s %s continues to %s as %s asked", f.Snapshot.Cluster, in.Kind, in.ID, changed.To,
 				changed.By)
 			return d
 		}
@@ -264,7 +264,7 @@ func decideOpen(f *facts) Decision {
 
 func decideNoRoute(f *facts) Decision {
 	r := noRoute(f)
-	return Decision{Message: fmt.Sprintf("%s: %s", f.s.Cluster, r), Refusals: []Refusal{r}}
+	return Decision{Message: fmt.Sprintf("%s: %s", f.Snapshot.Cluster, r), Refusals: []Refusal{r}}
 }
 
 // noRoute says why a cluster has no primary yet.
@@ -273,7 +273,7 @@ func noRoute(f *facts) Refusal {
 		Rule:   "route",
 		Remedy: "adopt the cluster: exactly one writable instance with the others replicating from it",
 	}
-	route, refusal := Adopt(f.c)
+	route, refusal := Adopt(f.Case)
 	if refusal != nil {
 		r.Message, r.Remedy = refusal.Message, refusal.Remedy
 	} else {
@@ -285,7 +285,7 @@ func noRoute(f *facts) Refusal {
 // countReplicating counts the replicas that follow the primary, and those of them that are running.
 func countReplicating(f *facts) (under, running int) {
 	for _, i := range f.members() {
-		if i.Addr == f.primary || !i.State.IsReplica() || !f.s.ReplicatesFrom(i.Addr, f.primary) {
+		if i.Addr == f.PrimaryAddr || !i.State.IsReplica() || !f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) {
 			continue
 		}
 		under++
@@ -304,8 +304,8 @@ func decideIdle(f *facts, findings []Finding) Decision {
 	if running != 1 {
 		replicate = "replicate"
 	}
-	d := Decision{Message: fmt.Sprintf("%s: %s is primary at epoch %d; %d of %s %s", f.s.Cluster, f.primary,
-		f.s.Route.Epoch,
+	d := Decision{Message: fmt.Sprintf("%s: %s is primary at epoch %d; %d of %s %s", f.Snapshot.Cluster, f.PrimaryAddr,
+		f.Snapshot.Route.Epoch,
 		running, phrase.Count(under, "replica"), replicate)}
 	w := clientWrites(f)
 	switch {
@@ -315,7 +315,7 @@ func decideIdle(f *facts, findings []Finding) Decision {
 		d.Message += "; " + findings[0].Message
 	}
 	d.Wait = slices.ContainsFunc(findings, func(x Finding) bool {
-		return x.Instance == f.primary && (x.Code == "UnreachableMaster" ||
+		return x.Instance == f.PrimaryAddr && (x.Code == "UnreachableMaster" ||
 			x.Code == "UnreachableMasterWithLaggingReplicas" || x.Code == "UnreachableCoMaster")
 	})
 	if repairs := allowedRepairs(f); len(repairs) > 0 {

@@ -19,7 +19,7 @@ import (
 const promptly = 500 * time.Millisecond
 
 // isEarly says that the recovery started less than `promptly` ago.
-func isEarly(p *planner) bool { return p.s.TakenAt.Before(p.recoveryStart().Add(promptly)) }
+func isEarly(p *planner) bool { return p.Snapshot.TakenAt.Before(p.recoveryStart().Add(promptly)) }
 
 // stopSteps stop replication from the old primary, so that it can commit nothing more. An old
 // primary that answers first gets time to become read-only: its replicas then receive its last
@@ -27,7 +27,7 @@ func isEarly(p *planner) bool { return p.s.TakenAt.Before(p.recoveryStart().Add(
 // keeps receiving, because a stop could discard its relay log. A replica that is unsettled is
 // always stopped, which also ends statements that could start it.
 func stopSteps(p *planner) []Step {
-	if p.p.Durability != policy.SemiSync || p.passed() || isEarly(p) && p.s.Instance(p.in.From).Fresh() {
+	if p.Policy.Durability != policy.SemiSync || p.passed() || isEarly(p) && p.Snapshot.Instance(p.in.From).Fresh() {
 		return nil
 	}
 	var steps []Step
@@ -42,14 +42,14 @@ func stopSteps(p *planner) []Step {
 // receivesFromOld says that, by its last reading, a replica receives or tries to receive from the
 // old primary.
 func receivesFromOld(p *planner, i *topology.Instance) bool {
-	src := p.s.ChannelTo(i, p.in.From)
+	src := p.Snapshot.ChannelTo(i, p.in.From)
 	return src != nil && src.IO != topology.ThreadNo
 }
 
 // stopStep stops replication from the old primary on one replica; false if that is impossible or
 // risky.
 func stopStep(p *planner, i *topology.Instance) (Step, bool) {
-	src, source := p.s.ChannelTo(i, p.in.From), p.in.From
+	src, source := p.Snapshot.ChannelTo(i, p.in.From), p.in.From
 	if src != nil {
 		source = src.Addr
 	}
@@ -65,10 +65,10 @@ func stopStep(p *planner, i *topology.Instance) (Step, bool) {
 // mayCommit says why the old primary might still report commits to clients; empty if the durability
 // fence holds.
 func mayCommit(p *planner) string {
-	if p.p.Durability != policy.SemiSync {
+	if p.Policy.Durability != policy.SemiSync {
 		return "its commits wait for no acknowledgement"
 	}
-	ref, want := p.reference(), p.waitCount(p.prim)
+	ref, want := p.reference(), p.waitCount(p.Primary)
 	if ref == nil {
 		return "it was never read as primary"
 	}
@@ -79,7 +79,7 @@ func mayCommit(p *planner) string {
 		return fmt.Sprintf("it waits only %s for an acknowledgement", s.Timeout)
 	case !s.WaitsWithoutReplicas:
 		return "it waits for no acknowledgement while too few replicas are connected"
-	case p.p.SemiSync.Manage && p.p.SemiSync.Blocked == policy.BlockedDegrade:
+	case p.Policy.SemiSync.Manage && p.Policy.SemiSync.Blocked == policy.BlockedDegrade:
 		return "it may have been degraded since it was read"
 	case s.WaitCount < want:
 		return fmt.Sprintf("its wait count is %d and not %d", s.WaitCount, want)
@@ -109,11 +109,11 @@ func mightAcknowledge(p *planner, from *topology.State) (known []topology.Addr, 
 		}
 	}
 	for _, a := range from.Replicas {
-		if p.s.Instance(p.s.Resolve(a)) == nil {
+		if p.Snapshot.Instance(p.Snapshot.Resolve(a)) == nil {
 			unknown++
 		}
 	}
-	return known, max(unknown+from.SemiSync.Unlisted, from.SemiSync.Clients-(len(p.s.Instances)-1))
+	return known, max(unknown+from.SemiSync.Unlisted, from.SemiSync.Clients-(len(p.Snapshot.Instances)-1))
 }
 
 // hasCertainlyLeft says that an instance is readable and has left the old primary.
@@ -122,13 +122,13 @@ func hasCertainlyLeft(p *planner, i *topology.Instance) bool { return i.Fresh() 
 // hasLeft says that an instance was read after the intent, did not receive from the old primary,
 // under any address, and cannot be started by an earlier statement.
 func hasLeft(f *facts, i *topology.Instance) bool {
-	in := f.c.Intent
+	in := f.Case.Intent
 	if in == nil || i.State == nil || !i.ReadAt.After(f.recoveryStart()) || isUnsettled(f, i) {
 		return false
 	}
 	for _, src := range i.State.Sources {
-		source := f.s.Resolve(src.Addr)
-		if src.IO != topology.ThreadNo && (source == in.From || f.s.Instance(source) == nil) {
+		source := f.Snapshot.Resolve(src.Addr)
+		if src.IO != topology.ThreadNo && (source == in.From || f.Snapshot.Instance(source) == nil) {
 			return false
 		}
 	}
@@ -146,9 +146,9 @@ func proxiesToAwait(p *planner) (nodes []string, why string) {
 	}
 	words := fmt.Sprintf("%s must get no more writes from %s", p.in.From, phrase.List(missing))
 	switch {
-	case p.p.Durability != policy.SemiSync || !p.takeOver:
+	case p.Policy.Durability != policy.SemiSync || !p.takeOver:
 		return missing, words
-	case p.p.OnLeaseLoss == policy.LeaseLossHold:
+	case p.Policy.OnLeaseLoss == policy.LeaseLossHold:
 		return missing, words + "; on_lease_loss is hold, so Remora waits for each of them"
 	}
 	if why := mayCommit(p); why != "" {
@@ -157,7 +157,7 @@ func proxiesToAwait(p *planner) (nodes []string, why string) {
 	if !isEarly(p) {
 		return nil, ""
 	}
-	for _, x := range p.s.Proxies {
+	for _, x := range p.Snapshot.Proxies {
 		if !x.Satisfies(p.in.Epoch) && !x.Silent {
 			nodes = append(nodes, x.Node)
 		}

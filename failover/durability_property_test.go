@@ -31,7 +31,7 @@ func TestAStaleProxyIsLeftBehindOnlyWhenTooFewMightAcknowledge(t *testing.T) {
 		if !b.commit() {
 			return
 		}
-		needed := newFacts(&b.c).waitCount(b.inst("a"))
+		needed := factsOf(&b.c).waitCount(b.inst("a"))
 		receives := map[topology.Addr]bool{} // really, or as far as it can be known
 		for _, i := range b.c.Snapshot.Instances {
 			receives[i.Addr] = i.Addr != at("a") &&
@@ -151,4 +151,4 @@ func TestUnderSemiSyncNobodyIsPromotedWithoutAllThatWasReceived(t *testing.T) {
 	}
 }
 
-func (b *build) routed() bool { return newFacts(&b.c).routed() }
+func (b *build) routed() bool { return factsOf(&b.c).routed() }

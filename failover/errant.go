@@ -20,15 +20,15 @@ import (
 // Without such a reading, only transactions that the replica itself wrote count, and only if no
 // other instance has them. A single replica cannot be compared.
 func (f *facts) errant(i *topology.Instance) gtid.Set {
-	if i == nil || i.State == nil || i == f.prim {
+	if i == nil || i.State == nil || i == f.Primary {
 		return gtid.Set{}
 	}
 	st := i.State
 	if ref := f.reference(); ref != nil {
 		extra := beyond(st, ref.Executed)
 		extra = dropOrigin(extra, ref)
-		if f.co != nil && f.co.State != nil {
-			extra = dropOrigin(extra, f.co.State)
+		if f.CoPrimary != nil && f.CoPrimary.State != nil {
+			extra = dropOrigin(extra, f.CoPrimary.State)
 		}
 		return extra
 	}
@@ -53,15 +53,15 @@ func beyond(st *topology.State, known gtid.Set) gtid.Set {
 }
 
 func keepOrigin(set gtid.Set, st *topology.State) gtid.Set {
-	return filter(set, func(entry string) bool { return from(entry, st) })
+	return filterSet(set, func(entry string) bool { return isWrittenBy(entry, st) })
 }
 
 func dropOrigin(set gtid.Set, st *topology.State) gtid.Set {
-	return filter(set, func(entry string) bool { return !from(entry, st) })
+	return filterSet(set, func(entry string) bool { return !isWrittenBy(entry, st) })
 }
 
-// from says whether an entry of a set, in its text form, was written on a server.
-func from(entry string, st *topology.State) bool {
+// isWrittenBy says whether an entry of a set, in its text form, was written on a server.
+func isWrittenBy(entry string, st *topology.State) bool {
 	if st.ServerUUID != "" && strings.HasPrefix(entry, strings.ToLower(st.ServerUUID)+":") {
 		return true
 	}
@@ -69,7 +69,7 @@ func from(entry string, st *topology.State) bool {
 	return len(parts) == 3 && !strings.Contains(entry, ":") && parts[1] == strconv.FormatUint(uint64(st.ServerID), 10)
 }
 
-func filter(set gtid.Set, keep func(entry string) bool) gtid.Set {
+func filterSet(set gtid.Set, keep func(entry string) bool) gtid.Set {
 	var kept []string
 	for entry := range strings.SplitSeq(set.String(), ",") {
 		if entry = strings.TrimSpace(entry); entry != "" && keep(entry) {

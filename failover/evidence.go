@@ -9,11 +9,11 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 )
 
-func (f *facts) ago(t time.Time) string {
+func (f *facts) Ago(t time.Time) string {
 	if t.IsZero() {
 		return "never"
 	}
-	return phrase.Duration(f.s.TakenAt.Sub(t)) + " ago"
+	return phrase.Duration(f.Snapshot.TakenAt.Sub(t)) + " ago"
 }
 
 var reachWords = map[topology.Reach]string{
@@ -33,7 +33,7 @@ func observerEvidence(f *facts, i *topology.Instance) []string {
 	}
 	var lines []string
 	for _, v := range i.Views {
-		line := fmt.Sprintf("%s: %s %s %s", v.Observer, i.Addr, reachWords[v.Reach], f.ago(v.At))
+		line := fmt.Sprintf("%s: %s %s %s", v.Observer, i.Addr, reachWords[v.Reach], f.Ago(v.At))
 		if v.Failures > 1 {
 			line += fmt.Sprintf(" (%d times in a row)", v.Failures)
 		}
@@ -49,10 +49,10 @@ func observerEvidence(f *facts, i *topology.Instance) []string {
 func replicaEvidence(f *facts, source topology.Addr) []string {
 	var lines []string
 	for _, r := range f.replicasOf(source) {
-		src := f.s.ChannelTo(r, source)
+		src := f.Snapshot.ChannelTo(r, source)
 		switch {
 		case !r.Fresh():
-			lines = append(lines, fmt.Sprintf("%s: not readable (%s), last read %s", r.Addr, r.Reach, f.ago(r.ReadAt)))
+			lines = append(lines, fmt.Sprintf("%s: not readable (%s), last read %s", r.Addr, r.Reach, f.Ago(r.ReadAt)))
 		case src.Silence != nil:
 			lines = append(lines, fmt.Sprintf("%s: IO thread %s, silent for %s",
 				r.Addr, orUnknown(src.IO), phrase.Duration(src.Silence.D())))
@@ -74,15 +74,15 @@ func orUnknown(t topology.Thread) string {
 func observersOfFailure(f *facts, i *topology.Instance) []string {
 	var names []string
 	for _, v := range i.Views {
-		if f.s.TakenAt.Sub(v.At) <= f.p.Detection.MaxAge.D() && v.Dead(f.p.Detection.FailureThreshold) {
+		if f.Snapshot.TakenAt.Sub(v.At) <= f.Policy.Detection.MaxAge.D() && v.Dead(f.Policy.Detection.FailureThreshold) {
 			names = append(names, v.Observer)
 		}
 	}
 	return names
 }
 
-// clip shortens a GTID set for a sentence.
-func clip(set gtid.Set) string {
+// clipSet shortens a GTID set for a sentence.
+func clipSet(set gtid.Set) string {
 	const limit = 120
 	text := set.String()
 	if len(text) <= limit {

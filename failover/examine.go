@@ -3,10 +3,10 @@ package failover
 // Examine returns all results for a case: findings, decision, the steps of the open or proposed
 // intent, and repairs.
 func Examine(c *Case) Verdict {
-	f := newFacts(c)
-	v := Verdict{Cluster: c.Snapshot.Cluster, Findings: f.analyze(), Repairs: allowedRepairs(f)}
+	f := factsOf(c)
+	v := Verdict{Cluster: c.Snapshot.Cluster, Findings: analyze(f), Repairs: allowedRepairs(f)}
 	v.Writes, v.Blockers = clientWrites(f), heldBack(f)
-	v.State = f.state(v.Findings, v.Writes.Possible)
+	v.State = stateOf(f, v.Findings, v.Writes.Possible)
 	v.Warnings = warnings(f, &v)
 	v.Decision = decisionOf(f, v.Findings)
 	CompleteRefusals(v.Cluster, v.Decision.Refusals)

@@ -11,49 +11,49 @@ import (
 // facts is a case with the values that many functions need, such as the primary and its replicas.
 // All lists are sorted, so that their order in the case does not matter.
 type facts struct {
-	c *Case
-	p *policy.Policy
-	s *topology.Snapshot // sorted, without ignored instances
+	Case     *Case
+	Policy   *policy.Policy
+	Snapshot *topology.Snapshot // sorted, without ignored instances
 
-	// primary is the routed writer. While an intent is open and its end is not routed, it is the
+	// PrimaryAddr is the routed writer. While an intent is open and its end is not routed, it is the
 	// intent's From, because the state of that instance matters.
-	primary topology.Addr
-	prim    *topology.Instance   // nil if there is no primary or it is not in the snapshot
-	direct  []*topology.Instance // replicas of the primary, by their last reading
+	PrimaryAddr    topology.Addr
+	Primary        *topology.Instance   // nil if there is no primary or it is not in the snapshot
+	DirectReplicas []*topology.Instance // replicas of the primary, by their last reading
 	// orphans still replicate from the previous primary, because the current one died before the
 	// recovery had moved them.
 	orphans []*topology.Instance
-	// co is the other primary of a ring; nil without a ring.
-	co *topology.Instance
+	// CoPrimary is the other primary of a ring; nil without a ring.
+	CoPrimary *topology.Instance
 	// usesGTID says that at least one replica uses GTID positioning. A replica can then continue at any
 	// instance that has its transactions. Otherwise it can change its source only at the [Anchor] of a
 	// recovery.
 	usesGTID bool
 }
 
-func newFacts(c *Case) *facts {
+func factsOf(c *Case) *facts {
 	s := c.Snapshot.Sorted()
-	f := &facts{c: c, p: &c.Policy, s: &s}
+	f := &facts{Case: c, Policy: &c.Policy, Snapshot: &s}
 	kept := s.Instances[:0]
 	for _, i := range s.Instances {
 		twice := len(kept) > 0 && kept[len(kept)-1].Addr == i.Addr // only possible in an edited snapshot
-		if !twice && !f.p.Server(i.Addr).Ignore {
+		if !twice && !f.Policy.Server(i.Addr).Ignore {
 			kept = append(kept, i)
 		}
 	}
 	s.Instances = kept
-	f.primary = s.Route.Writer
+	f.PrimaryAddr = s.Route.Writer
 	if c.Intent != nil && !f.routed() {
-		f.primary = c.Intent.From
+		f.PrimaryAddr = c.Intent.From
 	}
-	f.prim = s.Instance(f.primary)
-	f.direct = f.replicasOf(f.primary)
-	if last := c.Last; last.NewPrimaryDied() && last.To == f.primary {
+	f.Primary = s.Instance(f.PrimaryAddr)
+	f.DirectReplicas = f.replicasOf(f.PrimaryAddr)
+	if last := c.Last; last.NewPrimaryDied() && last.To == f.PrimaryAddr {
 		f.orphans = f.under(last.Intent.From)
 	}
-	for _, r := range f.direct {
-		if f.prim != nil && s.ChannelTo(f.prim, r.Addr) != nil {
-			f.co = r
+	for _, r := range f.DirectReplicas {
+		if f.Primary != nil && s.ChannelTo(f.Primary, r.Addr) != nil {
+			f.CoPrimary = r
 		}
 	}
 	f.usesGTID = !withoutGTIDPositioning(f)
@@ -62,14 +62,14 @@ func newFacts(c *Case) *facts {
 
 // routed says that the route of the open intent is committed: its To is the writer.
 func (f *facts) routed() bool {
-	in := f.c.Intent
-	return in != nil && f.s.Route.Writer == in.To && f.s.Route.Epoch > in.Epoch
+	in := f.Case.Intent
+	return in != nil && f.Snapshot.Route.Writer == in.To && f.Snapshot.Route.Epoch > in.Epoch
 }
 
 func (f *facts) members() []*topology.Instance {
-	list := make([]*topology.Instance, len(f.s.Instances))
-	for i := range f.s.Instances {
-		list[i] = &f.s.Instances[i]
+	list := make([]*topology.Instance, len(f.Snapshot.Instances))
+	for i := range f.Snapshot.Instances {
+		list[i] = &f.Snapshot.Instances[i]
 	}
 	return list
 }
@@ -78,8 +78,8 @@ func (f *facts) members() []*topology.Instance {
 // reading.
 func (f *facts) replicasOf(a topology.Addr) []*topology.Instance {
 	var list []*topology.Instance
-	for n := range f.s.Instances {
-		if i := &f.s.Instances[n]; i.Addr != a && f.s.ChannelTo(i, a) != nil {
+	for n := range f.Snapshot.Instances {
+		if i := &f.Snapshot.Instances[n]; i.Addr != a && f.Snapshot.ChannelTo(i, a) != nil {
 			list = append(list, i)
 		}
 	}
@@ -91,7 +91,7 @@ func (f *facts) replicasOf(a topology.Addr) []*topology.Instance {
 func (f *facts) under(a topology.Addr) []*topology.Instance {
 	var list []*topology.Instance
 	for _, i := range f.members() {
-		if i.Addr != a && i.Addr != f.primary && i.State.IsReplica() && f.s.ReplicatesFrom(i.Addr, a) {
+		if i.Addr != a && i.Addr != f.PrimaryAddr && i.State.IsReplica() && f.Snapshot.ReplicatesFrom(i.Addr, a) {
 			list = append(list, i)
 		}
 	}
@@ -101,18 +101,18 @@ func (f *facts) under(a topology.Addr) []*topology.Instance {
 // moved lists the replicas of the primary that the open recovery has already moved to the new one,
 // and the new one once it is promoted.
 func (f *facts) moved() []*topology.Instance {
-	in := f.c.Intent
-	if in == nil || f.routed() || f.s.Instance(in.To) == nil || f.s.ReplicatesFrom(in.To, f.primary) {
+	in := f.Case.Intent
+	if in == nil || f.routed() || f.Snapshot.Instance(in.To) == nil || f.Snapshot.ReplicatesFrom(in.To, f.PrimaryAddr) {
 		return nil
 	}
-	return append(f.under(in.To), f.s.Instance(in.To))
+	return append(f.under(in.To), f.Snapshot.Instance(in.To))
 }
 
 // silenceLimit is how long a channel may be silent before its source counts as silent. It is 0 if
 // the replica receives or reports no heartbeats. Then silence means nothing, because an idle source
 // is silent too.
 func silenceLimit(f *facts, src *topology.Source) time.Duration {
-	limit := time.Duration(max(f.p.Detection.MissedHeartbeats, 1) * float64(src.Heartbeat))
+	limit := time.Duration(max(f.Policy.Detection.MissedHeartbeats, 1) * float64(src.Heartbeat))
 	if limit > 0 && src.PartialTransaction {
 		return max(limit, largeEvent)
 	}
@@ -126,8 +126,8 @@ const largeEvent = 10 * time.Second
 // unfinishedClone is a clone of an instance that has started and not finished; nil without one. The
 // data of the instance count as lost.
 func (f *facts) unfinishedClone(a topology.Addr) *Cloning {
-	for n := range f.c.Clonings {
-		if x := &f.c.Clonings[n]; x.Instance == a {
+	for n := range f.Case.Clonings {
+		if x := &f.Case.Clonings[n]; x.Instance == a {
 			return x
 		}
 	}
@@ -140,7 +140,7 @@ func describeUnfinishedClone(f *facts, a topology.Addr) string {
 		return ""
 	}
 	return fmt.Sprintf("a clone of %s from %s started %s and has not ended: its data count as lost",
-		a, x.Donor, f.ago(x.Since))
+		a, x.Donor, f.Ago(x.Since))
 }
 
 // leftAlone says that Remora neither moves a replica nor relies on it, because another tool manages
@@ -153,7 +153,7 @@ func (f *facts) leftAlone(i *topology.Instance) bool {
 // connected IO thread that has not been silent for too long. A stopped SQL thread says nothing
 // about the source.
 func (f *facts) receives(r *topology.Instance, source topology.Addr) bool {
-	src := f.s.ChannelTo(r, source)
+	src := f.Snapshot.ChannelTo(r, source)
 	if !r.Fresh() || src == nil || src.IO != topology.ThreadYes {
 		return false
 	}
@@ -175,7 +175,7 @@ func (f *facts) receivers(source topology.Addr) []*topology.Instance {
 // can, and no replica still receives from it. So a frozen server is dead once its replicas receive
 // no heartbeats. A server that only the sidecars cannot reach is not dead.
 func (f *facts) dead(a topology.Addr) bool {
-	i := f.s.Instance(a)
+	i := f.Snapshot.Instance(a)
 	return i != nil && i.Reach == topology.Down && len(f.receivers(a)) == 0
 }
 
@@ -199,8 +199,8 @@ func delayed(st *topology.State) bool {
 
 // downtime is the current downtime of an instance; nil without one.
 func (f *facts) downtime(a topology.Addr) *Downtime {
-	for i := range f.c.Downtime {
-		if d := &f.c.Downtime[i]; d.Instance == a && d.Until.After(f.s.TakenAt) {
+	for i := range f.Case.Downtime {
+		if d := &f.Case.Downtime[i]; d.Instance == a && d.Until.After(f.Snapshot.TakenAt) {
 			return d
 		}
 	}
@@ -209,14 +209,14 @@ func (f *facts) downtime(a topology.Addr) *Downtime {
 
 // reference returns the last reading of the primary since it got this role; nil if there is none.
 func (f *facts) reference() *topology.State {
-	since := f.s.Route.Began()
-	if seen := f.c.FirstSeen.Route; !seen.IsZero() && seen.Before(since) {
+	since := f.Snapshot.Route.Began()
+	if seen := f.Case.FirstSeen.Route; !seen.IsZero() && seen.Before(since) {
 		since = seen // the clock of the earlier leader was ahead
 	}
-	if f.prim == nil || f.prim.State == nil || f.prim.ReadAt.Before(since) {
+	if f.Primary == nil || f.Primary.State == nil || f.Primary.ReadAt.Before(since) {
 		return nil
 	}
-	return f.prim.State
+	return f.Primary.State
 }
 
 // lacksGTID says that a channel does not use GTID although the cluster does.

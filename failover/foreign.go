@@ -9,31 +9,31 @@ import (
 // replicatesFromOutside says that an instance replicates only from sources that the configuration
 // excludes from this cluster.
 func replicatesFromOutside(f *facts, a topology.Addr) bool {
-	return !slices.ContainsFunc(f.s.State(a).Sources, func(src topology.Source) bool {
-		return !f.p.Server(src.Addr).Ignore && !slices.Contains(f.c.Foreign, src.Addr)
+	return !slices.ContainsFunc(f.Snapshot.State(a).Sources, func(src topology.Source) bool {
+		return !f.Policy.Server(src.Addr).Ignore && !slices.Contains(f.Case.Foreign, src.Addr)
 	})
 }
 
 // IsForeignPrimary says that an instance is probably the primary of a cluster that Remora does not
 // know.
-func (c *Case) IsForeignPrimary(a topology.Addr) bool {
+func IsForeignPrimary(c *Case, a topology.Addr) bool {
 	if i := c.Snapshot.Instance(a); i == nil || i.State == nil || !i.State.Writable() || !i.State.IsReplica() {
 		return false // a fast answer for most instances, because this is called for each one in every cycle
 	}
-	f := newFacts(c)
-	return isForeignPrimary(f, f.s.Instance(a))
+	f := factsOf(c)
+	return isForeignPrimary(f, f.Snapshot.Instance(a))
 }
 
 // isForeignPrimary says that a replica is probably the primary of another cluster, though no
 // configuration says so: it is writable, has transactions of its own, and has replicas that are
 // unknown here. Setting it read-only could end all writes there.
 func isForeignPrimary(f *facts, i *topology.Instance) bool {
-	if !i.Fresh() || !i.State.Writable() || !i.State.IsReplica() || i.Addr == f.primary || f.s.Route.Reads(i.Addr) {
+	if !i.Fresh() || !i.State.Writable() || !i.State.IsReplica() || i.Addr == f.PrimaryAddr || f.Snapshot.Route.Reads(i.Addr) {
 		return false
 	}
-	if last := f.c.Last; last != nil && (last.Intent.From == i.Addr || last.Intent.To == i.Addr) {
+	if last := f.Case.Last; last != nil && (last.Intent.From == i.Addr || last.Intent.To == i.Addr) {
 		return false
 	}
-	stranger := func(a topology.Addr) bool { return f.s.Instance(f.s.Resolve(a)) == nil }
+	stranger := func(a topology.Addr) bool { return f.Snapshot.Instance(f.Snapshot.Resolve(a)) == nil }
 	return slices.ContainsFunc(i.State.Replicas, stranger) && !keepOrigin(f.errant(i), i.State).Empty()
 }

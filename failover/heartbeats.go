@@ -70,15 +70,15 @@ type HeartbeatPlan struct {
 
 // PlanHeartbeat returns what the leader may write and read now.
 func PlanHeartbeat(c *Case) (plan HeartbeatPlan) {
-	f := newFacts(c)
-	if c.Intent != nil || f.primary == "" || member(f.prim) != "" {
+	f := factsOf(c)
+	if c.Intent != nil || f.PrimaryAddr == "" || managedBy(f.Primary) != "" {
 		return plan
 	}
-	if f.p.Heartbeat.Interval > 0 && !c.Observed && f.prim.Fresh() && f.prim.State.Writable() {
-		plan.Primary, plan.Replicated = f.primary, mayReplicateHeartbeats(f)
+	if f.Policy.Heartbeat.Interval > 0 && !c.Observed && f.Primary.Fresh() && f.Primary.State.Writable() {
+		plan.Primary, plan.Replicated = f.PrimaryAddr, mayReplicateHeartbeats(f)
 	}
-	for _, i := range f.under(f.primary) {
-		if i.Fresh() && (f.p.Heartbeat.LagQuery != "" || plan.Replicated && !isBehindFilter(f, i)) {
+	for _, i := range f.under(f.PrimaryAddr) {
+		if i.Fresh() && (f.Policy.Heartbeat.LagQuery != "" || plan.Replicated && !isBehindFilter(f, i)) {
 			plan.Replicas = append(plan.Replicas, i)
 		}
 	}
@@ -93,19 +93,19 @@ func mayReplicateHeartbeats(f *facts) bool {
 	refusesRows := func(i *topology.Instance) bool {
 		return i.State != nil && i.State.Flavor == "mysql" && i.State.BinlogFormat == "STATEMENT"
 	}
-	return inactive(f) == nil && f.downtime(f.primary) == nil && f.usesGTID &&
-		f.p.Repair.SaveErrant && len(outsideSources(f)) == 0 && f.prim.State.GTIDMode == "ON" &&
+	return refuseInactive(f) == nil && f.downtime(f.PrimaryAddr) == nil && f.usesGTID &&
+		f.Policy.Repair.SaveErrant && len(outsideSources(f)) == 0 && f.Primary.State.GTIDMode == "ON" &&
 		!slices.ContainsFunc(f.members(), refusesRows)
 }
 
 // isBehindFilter says that a filter between the primary and a replica may drop the heartbeats.
 func isBehindFilter(f *facts, i *topology.Instance) bool {
-	for range f.s.Instances { // a ring has no end
-		source := f.s.Instance(f.s.SourceOf(i.Addr))
+	for range f.Snapshot.Instances { // a ring has no end
+		source := f.Snapshot.Instance(f.Snapshot.SourceOf(i.Addr))
 		switch {
 		case source == nil || source.State == nil || i.State.Source().Filters != "" || source.State.BinlogFilters != "":
 			return true
-		case source == f.prim || !source.State.IsReplica():
+		case source == f.Primary || !source.State.IsReplica():
 			return false
 		}
 		i = source
@@ -118,11 +118,11 @@ const measuredFor = 5 * time.Second
 
 // heartbeatOf returns the current measurement of a replica; nil if there is none.
 func heartbeatOf(f *facts, a topology.Addr) *ReplicaHeartbeat {
-	if f.c.Heartbeats.Primary != f.primary {
+	if f.Case.Heartbeats.Primary != f.PrimaryAddr {
 		return nil
 	}
-	for n := range f.c.Heartbeats.Replicas {
-		if r := &f.c.Heartbeats.Replicas[n]; r.Instance == a {
+	for n := range f.Case.Heartbeats.Replicas {
+		if r := &f.Case.Heartbeats.Replicas[n]; r.Instance == a {
 			return r
 		}
 	}
@@ -131,7 +131,7 @@ func heartbeatOf(f *facts, a topology.Addr) *ReplicaHeartbeat {
 
 // measuredLag returns the lag that the heartbeats or the lag query show; 0 if it was not measured.
 func measuredLag(f *facts, a topology.Addr) time.Duration {
-	if r := heartbeatOf(f, a); r != nil && f.s.TakenAt.Sub(r.At) < f.p.Heartbeat.Interval.D()+measuredFor {
+	if r := heartbeatOf(f, a); r != nil && f.Snapshot.TakenAt.Sub(r.At) < f.Policy.Heartbeat.Interval.D()+measuredFor {
 		return r.Lag.D()
 	}
 	return 0
@@ -142,9 +142,9 @@ const stallReportedAfter = 3 * time.Second
 
 // stallOf returns the current stall of the primary; nil if it commits, or if that is unknown.
 func stallOf(f *facts) *Stall {
-	s := f.c.Heartbeats.Stall
-	if s == nil || f.c.Intent != nil || f.c.Heartbeats.Primary != f.primary || !f.prim.Fresh() ||
-		!f.prim.State.Writable() || s.Seen.Sub(s.Since) < stallReportedAfter || f.s.TakenAt.Sub(s.Seen) > measuredFor {
+	s := f.Case.Heartbeats.Stall
+	if s == nil || f.Case.Intent != nil || f.Case.Heartbeats.Primary != f.PrimaryAddr || !f.Primary.Fresh() ||
+		!f.Primary.State.Writable() || s.Seen.Sub(s.Since) < stallReportedAfter || f.Snapshot.TakenAt.Sub(s.Seen) > measuredFor {
 		return nil
 	}
 	return s
@@ -158,35 +158,35 @@ func describeStall(f *facts, s *Stall) string {
 		StalledByTransaction:     "a large transaction may be committing",
 		StalledByStorage:         "no lock, replica or large transaction explains it, so its disk probably hangs or is full",
 	}[s.Cause]
-	return fmt.Sprintf("primary %s has committed nothing for %s: %s%s", f.primary,
-		phrase.Duration(f.s.TakenAt.Sub(s.Since)), cause,
+	return fmt.Sprintf("primary %s has committed nothing for %s: %s%s", f.PrimaryAddr,
+		phrase.Duration(f.Snapshot.TakenAt.Sub(s.Since)), cause,
 		phrase.Colon(s.Error))
 }
 
 // cannotCommit says that the primary has to be replaced although it answers. Without GTID, Remora
 // does not see the commits of clients, so it leaves the decision to an operator.
 func cannotCommit(f *facts) bool {
-	s, limit := stallOf(f), f.p.Heartbeat.FailoverAfter.D()
+	s, limit := stallOf(f), f.Policy.Heartbeat.FailoverAfter.D()
 	return s != nil && s.Cause == StalledByStorage && limit > 0 && s.Seen.Sub(s.Since) >= limit &&
-		f.prim.State.GTIDMode == "ON"
+		f.Primary.State.GTIDMode == "ON"
 }
 
 // writesThatStall is the answer during a stall.
 func writesThatStall(f *facts, s *Stall) Writes {
 	w := impossible(phrase.Sentence(describeStall(f, s)), instruction{})
 	w.Since = s.Since
-	left := f.p.Heartbeat.FailoverAfter.D() - f.s.TakenAt.Sub(s.Since)
+	left := f.Policy.Heartbeat.FailoverAfter.D() - f.Snapshot.TakenAt.Sub(s.Since)
 	switch {
 	case s.Cause == StalledByLock:
-		w.Remedy = fmt.Sprintf("End that session on %s. A failover would not help.", f.primary)
+		w.Remedy = fmt.Sprintf("End that session on %s. A failover would not help.", f.PrimaryAddr)
 	case s.Cause == StalledByAcknowledgement:
-		w = w.with(stalledReplicasAction(f))
+		w = withRemedy(w, stalledReplicasAction(f))
 	case s.Cause == StalledByTransaction:
-		w = w.with(instruct("Wait for the commit.").then(forcedFailoverAdvice(f, "If the disk has failed")))
-	case left > 0 && f.prim.State.GTIDMode == "ON" && len(heldBack(f)) == 0:
+		w = withRemedy(w, instruct("Wait for the commit.").then(forcedFailoverAdvice(f, "If the disk has failed")))
+	case left > 0 && f.Primary.State.GTIDMode == "ON" && len(heldBack(f)) == 0:
 		w.Cause += fmt.Sprintf(" Remora fails over in %s, unless a commit succeeds.", phrase.Duration(left))
 	default:
-		w = w.with(instruct("Check the disk of %s.", f.primary).then(forcedFailoverAdvice(f, "If that takes too long")))
+		w = withRemedy(w, instruct("Check the disk of %s.", f.PrimaryAddr).then(forcedFailoverAdvice(f, "If that takes too long")))
 	}
 	return w
 }
@@ -194,11 +194,11 @@ func writesThatStall(f *facts, s *Stall) Writes {
 // refuseUnfenced refuses to replace a primary that still answers while a proxy cannot be fenced.
 // Such a primary may not accept read_only, and the failover would wait for that proxy.
 func refuseUnfenced(f *facts) []Refusal {
-	if f.p.Durability == policy.SemiSync && f.prim.State.SemiSync.WaitsWithoutLimit() {
+	if f.Policy.Durability == policy.SemiSync && f.Primary.State.SemiSync.WaitsWithoutLimit() {
 		return nil
 	}
 	var list []Refusal
-	for _, p := range f.s.Proxies {
+	for _, p := range f.Snapshot.Proxies {
 		if p.Hung && !p.RoutesNothing() {
 			cause, action := closedProxy(f, p)
 			list = append(list, Refusal{Rule: "proxies", Message: phrase.Clause(cause), Remedy: phrase.Clause(action.text),
@@ -217,7 +217,7 @@ var heartbeatProblems = []Problem{
 			"acknowledgement or large transaction explains that.",
 		Remedy: "Remora fails over, unless `remora status` asks you to do something. Then check the disk.",
 		match: func(f *facts) []hit {
-			return hits(cannotCommit(f), func() hit { return hitAt(f.primary, describeStall(f, stallOf(f))) })
+			return hits(cannotCommit(f), func() hit { return hitAt(f.PrimaryAddr, describeStall(f, stallOf(f))) })
 		},
 	},
 	{
@@ -228,7 +228,7 @@ var heartbeatProblems = []Problem{
 		match: func(f *facts) []hit {
 			s := stallOf(f)
 			return hits(s != nil && s.Cause != StalledByAcknowledgement && !cannotCommit(f), func() hit {
-				return hitAt(f.primary, describeStall(f, s))
+				return hitAt(f.PrimaryAddr, describeStall(f, s))
 			})
 		},
 	},
@@ -240,9 +240,9 @@ var heartbeatProblems = []Problem{
 			"transactions, and uses the lag that the replicas report.",
 		Remedy: "Grant the missing privileges. See docs/privileges.md#heartbeats.",
 		match: func(f *facts) []hit {
-			h := &f.c.Heartbeats
-			return hits(h.Primary == f.primary && h.Unavailable != "", func() hit {
-				return hitAt(f.primary, fmt.Sprintf("no heartbeats are written on %s: %s", f.primary, h.Unavailable))
+			h := &f.Case.Heartbeats
+			return hits(h.Primary == f.PrimaryAddr && h.Unavailable != "", func() hit {
+				return hitAt(f.PrimaryAddr, fmt.Sprintf("no heartbeats are written on %s: %s", f.PrimaryAddr, h.Unavailable))
 			})
 		},
 	},

@@ -11,12 +11,12 @@ import (
 // that the primary wrote.
 func decidingPart(f *facts, st *topology.State, set gtid.Set) gtid.Set {
 	switch {
-	case f.p.GTID != policy.GTIDLastExecuted && st.GTIDStrict:
+	case f.Policy.GTID != policy.GTIDLastExecuted && st.GTIDStrict:
 		return set.Heads() // in strict mode, the newest transactions include the earlier ones
-	case f.p.GTID != policy.GTIDLastExecuted:
+	case f.Policy.GTID != policy.GTIDLastExecuted:
 		return set
-	case st.Flavor == "mysql" && f.prim != nil && f.prim.State != nil && f.prim.State.ServerUUID != "":
-		return keepOrigin(set, f.prim.State).Last()
+	case st.Flavor == "mysql" && f.Primary != nil && f.Primary.State != nil && f.Primary.State.ServerUUID != "":
+		return keepOrigin(set, f.Primary.State).Last()
 	default:
 		return set.Last()
 	}
@@ -25,7 +25,7 @@ func decidingPart(f *facts, st *topology.State, set gtid.Set) gtid.Set {
 // covers says that the GTID sets permit a replica to follow a source: the source has everything
 // that the replica has executed, and still has the binary logs that the replica needs.
 func (f *facts) covers(source, replica *topology.State) bool {
-	switch f.p.GTID {
+	switch f.Policy.GTID {
 	case policy.GTIDDeclarative:
 		return true
 	case policy.GTIDLastExecuted:
@@ -38,7 +38,7 @@ func (f *facts) covers(source, replica *topology.State) bool {
 // lacksForever returns the transactions that a replica lacks and a source has purged, if the policy
 // considers them.
 func lacksForever(f *facts, source, replica *topology.State) gtid.Set {
-	if f.p.GTID == policy.GTIDLastExecuted || f.p.GTID == policy.GTIDDeclarative {
+	if f.Policy.GTID == policy.GTIDLastExecuted || f.Policy.GTID == policy.GTIDDeclarative {
 		return gtid.Set{}
 	}
 	return notKept(source, replica)
@@ -52,6 +52,6 @@ func notKept(source, replica *topology.State) gtid.Set {
 
 // toleratesErrant says that errant transactions do not forbid a promotion.
 func toleratesErrant(f *facts, q request) bool {
-	return f.p.Errant == policy.ErrantTolerate || q.forced || f.p.GTID == policy.GTIDLastExecuted ||
-		f.p.GTID == policy.GTIDDeclarative
+	return f.Policy.Errant == policy.ErrantTolerate || q.forced || f.Policy.GTID == policy.GTIDLastExecuted ||
+		f.Policy.GTID == policy.GTIDDeclarative
 }

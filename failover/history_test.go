@@ -144,11 +144,11 @@ func TestASwitchoverRefusesReplicasThatLackPurgedTransactions(t *testing.T) {
 func TestADonorNeedsTheBinaryLogsOfTheMissingTransactions(t *testing.T) {
 	b := primary("a").replica("b").replica("c").oracle(map[string]string{"a": "a:1-100", "b": "a:1-90", "c": "a:1-100"}).
 		rule("c", policy.ServerRule{Promotion: policy.MustNot}).kill("a")
-	f := newFacts(&b.c)
+	f := factsOf(&b.c)
 	if ch := choose(f, currentRequest(f)); ch.donor == nil || ch.donor.addr() != at("c") {
 		t.Fatalf("c keeps all, and the donor is %v", ch.donor)
 	}
-	f = newFacts(&b.purge("c", "a:1-95").c)
+	f = factsOf(&b.purge("c", "a:1-95").c)
 	if ch := choose(f, currentRequest(f)); ch.donor != nil {
 		t.Errorf("c has purged what b lacks, and is its donor")
 	}

@@ -29,18 +29,18 @@ func HooksAfter(k Kind, o Outcome) policy.HookPoint {
 
 // stoppedByHook prevents an automatic failover for a while after a hook has stopped one.
 func stoppedByHook(f *facts) *Refusal {
-	last := f.c.Stopped
-	if last == nil || last.Intent.Kind != KindFailover || last.Intent.From != f.primary {
+	last := f.Case.Stopped
+	if last == nil || last.Intent.Kind != KindFailover || last.Intent.From != f.PrimaryAddr {
 		return nil
 	}
-	until := localTime(f, last.EndedAt).Add(f.p.Hooks.Retry.D())
-	if !until.After(f.s.TakenAt) {
+	until := localTime(f, last.EndedAt).Add(f.Policy.Hooks.Retry.D())
+	if !until.After(f.Snapshot.TakenAt) {
 		return nil
 	}
 	return &Refusal{
-		Rule: "hook", Subject: f.primary, Overridable: true,
-		Message: fmt.Sprintf("failover %s was stopped %s: %s", last.Intent.ID, f.ago(last.EndedAt), last.Error),
+		Rule: "hook", Subject: f.PrimaryAddr, Overridable: true,
+		Message: fmt.Sprintf("failover %s was stopped %s: %s", last.Intent.ID, f.Ago(last.EndedAt), last.Error),
 		Remedy: fmt.Sprintf("Remora tries again in %s; `remora recoveries %s` has the hook's output, "+
-			"and a forced failover ignores it", phrase.Duration(until.Sub(f.s.TakenAt)), last.Intent.ID),
+			"and a forced failover ignores it", phrase.Duration(until.Sub(f.Snapshot.TakenAt)), last.Intent.ID),
 	}
 }

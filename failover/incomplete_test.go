@@ -79,7 +79,7 @@ func TestReplicasOfAPrimaryThatWasResetAreNotPromoted(t *testing.T) {
 			t.Errorf("it would %s: %s", s, s.Reason)
 		}
 	}
-	if f := newFacts(&b.c); rowsMayDiffer(f, at("c"), at("b")) != nil || rowsMayDiffer(f, at("a"), at("b")) == nil {
+	if f := factsOf(&b.c); rowsMayDiffer(f, at("c"), at("b")) != nil || rowsMayDiffer(f, at("a"), at("b")) == nil {
 		t.Error("c is apart from b, or a is not")
 	}
 }

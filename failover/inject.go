@@ -17,16 +17,16 @@ func injectExtra(f *facts, i *topology.Instance) (Step, bool) {
 	extra, why := f.errant(i), "the policy's errant is inject"
 	if s := savingsOf(f, i.Addr, extra); isHarmless(f, i.Addr, extra) && !s.hasHeartbeats() {
 		why = "they change no data"
-	} else if f.p.Errant != policy.ErrantInject {
+	} else if f.Policy.Errant != policy.ErrantInject {
 		return Step{}, false
 	}
 	if whyNotInject(f, i) != "" {
 		return Step{}, false
 	}
 	return Step{
-		Act: Inject, Target: f.primary, Until: extra,
+		Act: Inject, Target: f.PrimaryAddr, Until: extra,
 		Reason: fmt.Sprintf("replica %s has %s that primary %s did not write, and %s: %s", i.Addr,
-			phrase.Count(extra.Count(), "transaction"), f.primary, why, clip(extra)),
+			phrase.Count(extra.Count(), "transaction"), f.PrimaryAddr, why, clipSet(extra)),
 	}, !extra.Empty()
 }
 
@@ -37,15 +37,15 @@ func whyNotInject(f *facts, i *topology.Instance) string {
 	case i.State.Flavor == "mariadb":
 		return "MariaDB orders the transactions of a domain by their numbers, so none can be added before the newest: " +
 			"revert them with remora rejoin --discard, or replace all data with --clone"
-	case !f.prim.Fresh() || !f.prim.State.Writable():
-		return fmt.Sprintf("primary %s cannot be written to", f.primary)
-	case !f.s.ReplicatesFrom(i.Addr, f.primary):
-		return fmt.Sprintf("it does not follow primary %s", f.primary)
+	case !f.Primary.Fresh() || !f.Primary.State.Writable():
+		return fmt.Sprintf("primary %s cannot be written to", f.PrimaryAddr)
+	case !f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr):
+		return fmt.Sprintf("it does not follow primary %s", f.PrimaryAddr)
 	case f.downtime(i.Addr) != nil:
 		return describeDowntime(f, i.Addr)
 	case extra.Count() > injectLimit:
 		return fmt.Sprintf("%d are too many, at most %d are injected", extra.Count(), injectLimit)
-	case f.p.Repair.SaveErrant && !isSaved(f, i.Addr, extra):
+	case f.Policy.Repair.SaveErrant && !isSaved(f, i.Addr, extra):
 		return "all of them must be saved first"
 	}
 	return ""

@@ -32,7 +32,7 @@ func (r instruction) then(next instruction) instruction {
 // withSQL adds the command that runs a statement on servers.
 func (r instruction) withSQL(f *facts, statement string, servers ...topology.Addr) instruction {
 	client := "mysql"
-	if f.prim != nil && f.prim.State != nil && f.prim.State.Flavor == "mariadb" {
+	if f.Primary != nil && f.Primary.State != nil && f.Primary.State.Flavor == "mariadb" {
 		client = "mariadb"
 	}
 	var list []string
@@ -50,8 +50,8 @@ func (r instruction) withService(node, verb, service string) instruction {
 	return r
 }
 
-// with returns the answer with an instruction.
-func (w Writes) with(r instruction) Writes {
+// withRemedy returns the answer with an instruction.
+func withRemedy(w Writes, r instruction) Writes {
 	w.Remedy, w.Command = r.text, r.command
 	return w
 }

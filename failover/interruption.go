@@ -73,7 +73,7 @@ func WriteInterruption(c *Case) (held, opened time.Time) {
 		all = all && p.Mode == topology.Open && p.Writer == in.To && p.WritesOpenedAt.After(in.At)
 	}
 	// The interruption has not ended while commits wait for a replica, or clients cannot log in.
-	if to := c.Snapshot.Instance(in.To); !all || describeRefusedUsers(newFacts(c), in.To) != "" || to.Fresh() &&
+	if to := c.Snapshot.Instance(in.To); !all || describeRefusedUsers(factsOf(c), in.To) != "" || to.Fresh() &&
 		to.State.SemiSync.WaitsWithoutLimit() &&
 		to.State.SemiSync.Clients < to.State.SemiSync.WaitCount && len(MissingReplicas(c, in.To)) > 0 {
 		opened = time.Time{}
@@ -88,7 +88,7 @@ const openingTime = time.Second
 // AwaitsWritableProxy says that only the end of the recovery remains, and that a proxy will open
 // soon.
 func AwaitsWritableProxy(c *Case, next Stage) bool {
-	f := newFacts(c)
+	f := factsOf(c)
 	if next[0].Act != Conclude || f.dead(c.Intent.To) || c.Snapshot.TakenAt.Sub(c.FirstSeen.Route) >= openingTime {
 		return false
 	}

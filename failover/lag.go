@@ -10,12 +10,12 @@ import (
 // than that. False if the primary was never read.
 func primaryOutage(f *facts) (time.Duration, bool) {
 	switch {
-	case f.prim.Fresh():
+	case f.Primary.Fresh():
 		return 0, true
-	case f.prim == nil || f.prim.ReadAt.IsZero():
+	case f.Primary == nil || f.Primary.ReadAt.IsZero():
 		return 0, false
 	default:
-		return max(0, f.s.TakenAt.Sub(f.prim.ReadAt)), true
+		return max(0, f.Snapshot.TakenAt.Sub(f.Primary.ReadAt)), true
 	}
 }
 
@@ -71,8 +71,8 @@ func replicaLag(f *facts, i *topology.Instance) (time.Duration, bool) {
 func staleness(f *facts, i *topology.Instance) (time.Duration, bool) {
 	worst, known := replicaLag(f, i)
 	worst = max(worst, measuredLag(f, i.Addr))
-	for range f.s.Instances { // a ring has no end
-		if i = f.s.Instance(f.s.SourceOf(i.Addr)); i == nil || i.Addr == f.primary || !i.State.IsReplica() {
+	for range f.Snapshot.Instances { // a ring has no end
+		if i = f.Snapshot.Instance(f.Snapshot.SourceOf(i.Addr)); i == nil || i.Addr == f.PrimaryAddr || !i.State.IsReplica() {
 			break
 		}
 		lag, sure := replicaLag(f, i)
@@ -87,7 +87,7 @@ func LagOf(c *Case, i *topology.Instance) *topology.Duration {
 	if src == nil {
 		return nil
 	}
-	f := &facts{c: c, p: &c.Policy, s: &c.Snapshot, primary: c.Snapshot.Route.Writer}
+	f := &facts{Case: c, Policy: &c.Policy, Snapshot: &c.Snapshot, PrimaryAddr: c.Snapshot.Route.Writer}
 	if lag := topology.Duration(measuredLag(f, i.Addr)); lag > 0 && (src.Lag == nil || lag > *src.Lag) {
 		return &lag
 	}

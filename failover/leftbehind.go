@@ -19,11 +19,11 @@ import (
 // [proxiesToAwait].
 func proxiesStillWritingTo(f *facts, i *topology.Instance) (nodes []string) {
 	in := lastChange(f)
-	if in == nil || f.p.Durability != policy.SemiSync || f.p.OnLeaseLoss == policy.LeaseLossHold ||
+	if in == nil || f.Policy.Durability != policy.SemiSync || f.Policy.OnLeaseLoss == policy.LeaseLossHold ||
 		!mayWaitForReplicas(f, i, in) {
 		return nil
 	}
-	for _, x := range f.s.Proxies {
+	for _, x := range f.Snapshot.Proxies {
 		if !x.Satisfies(in.Epoch) {
 			nodes = append(nodes, x.Node)
 		}
@@ -41,7 +41,7 @@ func mayWaitForReplicas(f *facts, i *topology.Instance, in *Intent) bool {
 	case i.State.SemiSync.SourceEnabled:
 		return true
 	}
-	return i.Addr == in.From && !i.State.IsReplica() && f.p.SemiSync.Manage && !i.State.SemiSync.NoSource
+	return i.Addr == in.From && !i.State.IsReplica() && f.Policy.SemiSync.Manage && !i.State.SemiSync.NoSource
 }
 
 // keepWaitingForReplicas sets semi-sync on an old primary, so that its commits wait without a time
@@ -53,17 +53,17 @@ func keepWaitingForReplicas(f *facts, i *topology.Instance, nodes []string) (Ste
 		Act: SetSemiSync, Target: i.Addr, SemiSync: plan,
 		Reason: fmt.Sprintf("%s, and %s would acknowledge them if somebody made it writable: %s", servedWords(nodes), i.Addr,
 			unmet),
-	}, unmet != "" && f.p.SemiSync.Manage && !i.State.SemiSync.NoSource && !i.State.IsReplica()
+	}, unmet != "" && f.Policy.SemiSync.Manage && !i.State.SemiSync.NoSource && !i.State.IsReplica()
 }
 
 // lastChange is the newest change of the primary for which proxies had to drop the old one; nil
 // without one.
 func lastChange(f *facts) *Intent {
 	switch {
-	case f.c.Intent != nil && !f.c.Intent.Regroups():
-		return f.c.Intent
-	case f.c.Last != nil:
-		return &f.c.Last.Intent
+	case f.Case.Intent != nil && !f.Case.Intent.Regroups():
+		return f.Case.Intent
+	case f.Case.Last != nil:
+		return &f.Case.Last.Intent
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ func (ch *choice) wouldLose() {
 		if gone := ch.final().Missing(writtenByPrimary(ch.facts, x.st.Lost)); !gone.empty() {
 			ch.lost = append(ch.lost, fmt.Sprintf("%s that %s had received and has lost, and %s will not have: %s",
 				gone.amount(), x.addr(), ch.best.addr(), gone))
-			ch.missing, ch.unread = ch.missing.Union(gone.set), ch.primary
+			ch.missing, ch.unread = ch.missing.Union(gone.set), ch.PrimaryAddr
 		}
 		if x == ch.best {
 			continue
@@ -38,7 +38,7 @@ func (ch *choice) wouldLose() {
 		}
 		if !rest.empty() {
 			ch.lost = append(ch.lost, fmt.Sprintf("%s received by %s (read %s) that %s will not have: %s",
-				rest.amount(), x.addr(), ch.ago(x.inst.ReadAt), ch.best.addr(), rest))
+				rest.amount(), x.addr(), ch.Ago(x.inst.ReadAt), ch.best.addr(), rest))
 			ch.missing = ch.missing.Union(rest.set)
 			if !x.inst.Fresh() {
 				ch.unread = x.addr()
@@ -50,10 +50,10 @@ func (ch *choice) wouldLose() {
 // writtenByPrimary returns the part of a set that the primary wrote. It is used for instances with
 // errant transactions, because their newest transaction may be errant.
 func writtenByPrimary(f *facts, set gtid.Set) position {
-	if f.prim == nil || f.prim.State == nil {
+	if f.Primary == nil || f.Primary.State == nil {
 		return f.position(nil, gtid.Set{})
 	}
-	p := f.position(f.prim.State, keepOrigin(set, f.prim.State))
+	p := f.position(f.Primary.State, keepOrigin(set, f.Primary.State))
 	p.decides, p.linear = p.set, false
 	return p
 }
@@ -62,23 +62,23 @@ func writtenByPrimary(f *facts, set gtid.Set) position {
 // as they are known.
 func (ch *choice) expectedLoss() []string {
 	loss := slices.Clone(ch.lost)
-	if ch.prim == nil || ch.prim.State == nil {
-		return append(loss, fmt.Sprintf("the writes of primary %s are unknown: it was never read", ch.primary))
+	if ch.Primary == nil || ch.Primary.State == nil {
+		return append(loss, fmt.Sprintf("the writes of primary %s are unknown: it was never read", ch.PrimaryAddr))
 	}
-	st := ch.prim.State
+	st := ch.Primary.State
 	if rest := ch.final().Missing(ch.position(st, st.Executed)); !rest.empty() {
 		loss = append(loss, fmt.Sprintf("%s executed by primary %s (read %s) that %s has not received: %s",
-			rest.amount(), ch.primary, ch.ago(ch.prim.ReadAt), ch.best.addr(), rest))
+			rest.amount(), ch.PrimaryAddr, ch.Ago(ch.Primary.ReadAt), ch.best.addr(), rest))
 	}
 	switch {
-	case ch.prim.Fresh():
+	case ch.Primary.Fresh():
 		loss = append(loss,
 			fmt.Sprintf("the writes of primary %s until all proxies are fenced, if %s does not receive them",
-				ch.primary, ch.best.addr()))
+				ch.PrimaryAddr, ch.best.addr()))
 	default:
 		loss = append(loss,
 			fmt.Sprintf("the last writes of primary %s are unknown: its last reading is %s old",
-				ch.primary, phrase.Duration(ch.s.TakenAt.Sub(ch.prim.ReadAt))))
+				ch.PrimaryAddr, phrase.Duration(ch.Snapshot.TakenAt.Sub(ch.Primary.ReadAt))))
 	}
 	return loss
 }
@@ -88,11 +88,11 @@ func (ch *choice) expectedLoss() []string {
 // reported as a possible loss. With semi_sync it is not, because no client knows these transactions
 // to be committed.
 func LostTransactions(c *Case) []LostPart {
-	f := newFacts(c)
+	f := factsOf(c)
 	if c.Intent == nil {
 		return nil
 	}
-	to := f.s.Instance(c.Intent.To)
+	to := f.Snapshot.Instance(c.Intent.To)
 	if c.Intent.Positions {
 		return lossWithoutGTID(f, c.Intent)
 	}
@@ -110,10 +110,10 @@ func LostTransactions(c *Case) []LostPart {
 			continue
 		}
 		sentence := fmt.Sprintf("%s of %s (read %s) that %s does not have: %s", phrase.Count(rest.Count(), "transaction"),
-			i.Addr, f.ago(i.ReadAt),
-			c.Intent.To, clip(rest))
+			i.Addr, f.Ago(i.ReadAt),
+			c.Intent.To, clipSet(rest))
 		part := LostPart{Message: sentence, IsEstimate: i.Addr == c.Intent.From}
-		if i.Addr == c.Intent.From && f.p.Durability == policy.SemiSync && !c.Intent.Forced {
+		if i.Addr == c.Intent.From && f.Policy.Durability == policy.SemiSync && !c.Intent.Forced {
 			part.Message, part.IsUnacknowledged = sentence+"; no replica had acknowledged them", true
 		}
 		lost = append(lost, part)
@@ -129,17 +129,17 @@ func LostTransactions(c *Case) []LostPart {
 // recovery. With durability: semi_sync it ignores those of the old primary that no replica had
 // acknowledged, because no client knows them to be committed.
 func LostCount(c *Case) uint64 {
-	f := newFacts(c)
+	f := factsOf(c)
 	if c.Intent == nil || c.Intent.Positions {
 		return 0
 	}
-	to := f.s.Instance(c.Intent.To)
+	to := f.Snapshot.Instance(c.Intent.To)
 	if to == nil || to.State == nil || c.Intent.Kind == KindSwitchover && handedOver(f, to) {
 		return 0
 	}
 	var lost gtid.Set
 	for _, i := range f.members() {
-		unacknowledged := i.Addr == c.Intent.From && f.p.Durability == policy.SemiSync && !c.Intent.Forced
+		unacknowledged := i.Addr == c.Intent.From && f.Policy.Durability == policy.SemiSync && !c.Intent.Forced
 		if i.Addr == c.Intent.To || i.State == nil || i.State.ManagedBy != "" || unacknowledged {
 			continue
 		}
@@ -151,18 +151,18 @@ func LostCount(c *Case) uint64 {
 // discardedTransactions names transactions that servers had received and have lost, and that
 // neither the old nor the new primary is known to have.
 func discardedTransactions(f *facts, to *topology.Instance) []LostPart {
-	from := f.s.State(f.c.Intent.From)
+	from := f.Snapshot.State(f.Case.Intent.From)
 	if from == nil {
 		return nil
 	}
 	var lost []LostPart
 	for _, i := range f.members() {
-		if i.Addr == f.c.Intent.From || i.State == nil || i.State.ManagedBy != "" {
+		if i.Addr == f.Case.Intent.From || i.State == nil || i.State.ManagedBy != "" {
 			continue
 		}
 		if rest := keepOrigin(i.State.Lost, from).SubtractCertain(to.State.Executed.Union(from.Executed)); !rest.Empty() {
 			lost = append(lost, LostPart{Message: fmt.Sprintf("%s that %s had received and has lost, and %s does not have: %s",
-				phrase.Count(rest.Count(), "transaction"), i.Addr, to.Addr, clip(rest))})
+				phrase.Count(rest.Count(), "transaction"), i.Addr, to.Addr, clipSet(rest))})
 		}
 	}
 	return lost
@@ -171,10 +171,10 @@ func discardedTransactions(f *facts, to *topology.Instance) []LostPart {
 // MissingReplicas returns the replicas of the old primary that do not replicate from the new one at
 // the end of a recovery.
 func MissingReplicas(c *Case, primary topology.Addr) []topology.Addr {
-	f := newFacts(c)
+	f := factsOf(c)
 	var left []topology.Addr
 	for _, a := range c.Intent.Replicas {
-		if i := f.s.Instance(a); a != primary && (!i.Fresh() || f.s.ChannelTo(i, primary) == nil) {
+		if i := f.Snapshot.Instance(a); a != primary && (!i.Fresh() || f.Snapshot.ChannelTo(i, primary) == nil) {
 			left = append(left, a)
 		}
 	}
@@ -184,9 +184,9 @@ func MissingReplicas(c *Case, primary topology.Addr) []topology.Addr {
 // unknownLoss says which writes of the old primary are unknown, because they came after its last
 // reading; empty if there are none.
 func unknownLoss(f *facts, in *Intent) LostPart {
-	from := f.s.Instance(in.From)
+	from := f.Snapshot.Instance(in.From)
 	switch {
-	case f.p.Durability == policy.SemiSync && !in.Forced:
+	case f.Policy.Durability == policy.SemiSync && !in.Forced:
 		return LostPart{}
 	case from == nil || from.State == nil:
 		return LostPart{IsEstimate: true, Message: fmt.Sprintf("writes of %s that no replica received are unknown: it was never read", in.From)}
@@ -205,6 +205,6 @@ func unknownLoss(f *facts, in *Intent) LostPart {
 // last reading and the new one has everything from it. Otherwise the death of the old primary makes
 // it a failover.
 func handedOver(f *facts, to *topology.Instance) bool {
-	from := f.s.Instance(f.c.Intent.From)
+	from := f.Snapshot.Instance(f.Case.Intent.From)
 	return from.Fresh() || from != nil && isFullyReadOnly(from.State) && to.State.Executed.Contains(from.State.Executed)
 }

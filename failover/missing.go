@@ -13,8 +13,8 @@ import (
 // describeMissingData says why an instance lacks, or may lack, data that its GTID set claims; empty
 // if nothing suggests that.
 func describeMissingData(f *facts, a topology.Addr) string {
-	i := f.s.Instance(a)
-	if words := describeRowDifference(f, a); words != "" || a == f.primary || i == nil || i.State == nil {
+	i := f.Snapshot.Instance(a)
+	if words := describeRowDifference(f, a); words != "" || a == f.PrimaryAddr || i == nil || i.State == nil {
 		return words
 	}
 	switch h := heartbeatOf(f, a); {
@@ -22,7 +22,7 @@ func describeMissingData(f *facts, a topology.Addr) string {
 		return fmt.Sprintf("%s lacks %s although its GTIDs claim them, so it has skipped transactions", a,
 			phrase.Plural(int(min(h.Missing, 1<<30)), "heartbeat", "heartbeats"))
 	case hasIDOfPrimary(f, i):
-		return fmt.Sprintf("%s has the server_id of primary %s, so it skips its transactions", a, f.primary)
+		return fmt.Sprintf("%s has the server_id of primary %s, so it skips its transactions", a, f.PrimaryAddr)
 	}
 	return describeForgotten(i)
 }
@@ -38,11 +38,11 @@ func describeForgotten(i *topology.Instance) string {
 func hasForgotten(_ *selection, x *candidate) string { return describeForgotten(x.inst) }
 
 func sharesServerID(s *selection, x *candidate) string {
-	return phrase.When(hasIDOfPrimary(s.facts, x.inst), "%s has the server_id of primary %s", x.addr(), s.primary)
+	return phrase.When(hasIDOfPrimary(s.facts, x.inst), "%s has the server_id of primary %s", x.addr(), s.PrimaryAddr)
 }
 
 func hasIDOfPrimary(f *facts, i *topology.Instance) bool {
-	return f.prim != nil && i != f.prim && f.prim.State != nil && i.State != nil && hasSameServerID(i.State, f.prim.State)
+	return f.Primary != nil && i != f.Primary && f.Primary.State != nil && i.State != nil && hasSameServerID(i.State, f.Primary.State)
 }
 
 func hasSameServerID(a, b *topology.State) bool { return a.ServerID != 0 && a.ServerID == b.ServerID }
@@ -97,17 +97,17 @@ func hasReusedGTIDs(st *topology.State) bool {
 // lostByPrimary returns a replica with transactions that the primary wrote and has lost in its
 // restart, and these transactions; nil if there is none. Such a primary is still read-only.
 func lostByPrimary(f *facts) (*topology.Instance, gtid.Set) {
-	if f.c.Intent != nil || !f.prim.Fresh() || f.prim.State.Writable() || f.prim.State.IsReplica() ||
-		setReadOnlyManually(f) != "" && !hasReusedGTIDs(f.prim.State) {
+	if f.Case.Intent != nil || !f.Primary.Fresh() || f.Primary.State.Writable() || f.Primary.State.IsReplica() ||
+		setReadOnlyManually(f) != "" && !hasReusedGTIDs(f.Primary.State) {
 		return nil, gtid.Set{}
 	}
-	for _, i := range f.under(f.primary) {
+	for _, i := range f.under(f.PrimaryAddr) {
 		// The primary may have been opened after its reading, and have written the newest ones then.
 		// Lost also contains those whose GTIDs it has used again.
-		lost := keepOrigin(extraBeyond(f.prim.State, i.State).Union(i.State.Received().Intersect(f.prim.State.Lost)),
-			f.prim.State)
+		lost := keepOrigin(extraBeyond(f.Primary.State, i.State).Union(i.State.Received().Intersect(f.Primary.State.Lost)),
+			f.Primary.State)
 		if i.Fresh() && !lost.Empty() &&
-			(!i.ReadAt.After(f.prim.ReadAt) || !i.State.Recent.Contains(lost)) {
+			(!i.ReadAt.After(f.Primary.ReadAt) || !i.State.Recent.Contains(lost)) {
 			return i, lost
 		}
 	}
@@ -120,15 +120,15 @@ const codePrimaryLostTransactions Code = "PrimaryLostTransactions"
 func primaryLostTransactions(f *facts) []hit {
 	i, lost := lostByPrimary(f)
 	return hits(i != nil, func() hit {
-		return hitAt(f.primary, fmt.Sprintf("primary %s has restarted without %s that %s has: %s", f.primary,
-			phrase.Count(lost.Count(), "transaction"), i.Addr, clip(lost)))
+		return hitAt(f.PrimaryAddr, fmt.Sprintf("primary %s has restarted without %s that %s has: %s", f.PrimaryAddr,
+			phrase.Count(lost.Count(), "transaction"), i.Addr, clipSet(lost)))
 	})
 }
 
 // refuseUnread refuses to replace a primary that has lost transactions while a replica cannot be
 // read. The primary no longer shows whether that replica has more.
 func refuseUnread(f *facts) (list []Refusal) {
-	for _, i := range f.under(f.primary) {
+	for _, i := range f.under(f.PrimaryAddr) {
 		if !i.Fresh() {
 			list = append(list, Refusal{Rule: "known_loss", Subject: i.Addr, Overridable: true,
 				Message: fmt.Sprintf("%s cannot be read, and may have more of the lost transactions", i.Addr),
@@ -140,7 +140,7 @@ func refuseUnread(f *facts) (list []Refusal) {
 
 // wasPrimary says that an instance has written a part of the history of the cluster.
 func wasPrimary(f *facts, i *topology.Instance) bool {
-	return f.c.Last != nil && f.c.Last.Intent.From == i.Addr || !keepOrigin(f.prim.State.Executed, i.State).Empty()
+	return f.Case.Last != nil && f.Case.Last.Intent.From == i.Addr || !keepOrigin(f.Primary.State.Executed, i.State).Empty()
 }
 
 // refuseLastCopy refuses to delete the data of an instance that may have the only copy of rows
@@ -148,11 +148,11 @@ func wasPrimary(f *facts, i *topology.Instance) bool {
 func refuseLastCopy(f *facts, i *topology.Instance, r RejoinRequest) *Refusal {
 	if holder, lost := lostByPrimary(f); holder != nil {
 		return &Refusal{Rule: "last_copy", Subject: i.Addr,
-			Message: fmt.Sprintf("primary %s has lost %s that %s has", f.primary, phrase.Count(lost.Count(), "transaction"),
+			Message: fmt.Sprintf("primary %s has lost %s that %s has", f.PrimaryAddr, phrase.Count(lost.Count(), "transaction"),
 				holder.Addr),
-			Remedy: fmt.Sprintf("promote a replica with `remora failover %s`", f.s.Cluster)}
+			Remedy: fmt.Sprintf("promote a replica with `remora failover %s`", f.Snapshot.Cluster)}
 	}
-	x := rowsMayDiffer(f, i.Addr, f.primary)
+	x := rowsMayDiffer(f, i.Addr, f.PrimaryAddr)
 	var why string
 	switch src := i.State.Source(); {
 	case !r.Clone || r.AllowDataLoss:

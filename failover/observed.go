@@ -9,25 +9,25 @@ import (
 // In observe mode another tool controls the cluster. Remora monitors it, follows the changes of its
 // primary, and changes nothing on servers, proxies and external stores.
 
-// observed is the refusal to change a cluster in observe mode.
-func observed(f *facts) Refusal {
+// refuseObserved is the refusal to change a cluster in observe mode.
+func refuseObserved(f *facts) Refusal {
 	return Refusal{
-		Rule: "observed", Subject: f.primary, Message: fmt.Sprintf("Remora only observes cluster %s", f.s.Cluster),
-		Remedy: fmt.Sprintf("stop the other tool, then run `remora manage %s`", f.s.Cluster),
+		Rule: "observed", Subject: f.PrimaryAddr, Message: fmt.Sprintf("Remora only observes cluster %s", f.Snapshot.Cluster),
+		Remedy: fmt.Sprintf("stop the other tool, then run `remora manage %s`", f.Snapshot.Cluster),
 	}
 }
 
 // decideObserved answers a request that would change the cluster.
 func decideObserved(f *facts) Decision {
-	r := observed(f)
-	return Decision{Message: fmt.Sprintf("%s: %s refused: %s", f.s.Cluster, f.c.Request.Kind, r), Refusals: []Refusal{r}}
+	r := refuseObserved(f)
+	return Decision{Message: fmt.Sprintf("%s: %s refused: %s", f.Snapshot.Cluster, f.Case.Request.Kind, r), Refusals: []Refusal{r}}
 }
 
 // NewPrimary returns the primary that another tool has promoted in an observed cluster. It is empty
 // if the primary of the route is still the only one, or if it is not clear which instance it is.
 func NewPrimary(c *Case) topology.Addr {
-	f := newFacts(c)
-	if f.prim == nil || !f.prim.Fresh() && f.prim.Reach != topology.Down {
+	f := factsOf(c)
+	if f.Primary == nil || !f.Primary.Fresh() && f.Primary.Reach != topology.Down {
 		return ""
 	}
 	var primary topology.Addr
@@ -40,7 +40,7 @@ func NewPrimary(c *Case) topology.Addr {
 		}
 		primary = i.Addr
 	}
-	if primary == f.primary {
+	if primary == f.PrimaryAddr {
 		return ""
 	}
 	return primary
@@ -62,28 +62,28 @@ type ManageChange struct {
 // PlanManage says what Remora will change when it takes over an observed cluster, and what
 // prevents that. Clients notice nothing if every proxy already sends writes to the primary.
 func PlanManage(c *Case) ManagePlan {
-	f := newFacts(c)
+	f := factsOf(c)
 	t := ManagePlan{Changes: []ManageChange{}, Refusals: []Refusal{}, Warnings: []string{
 		"Stop the tool that controls the cluster now, or its failovers will conflict with those of Remora.",
 	}}
 	refuse := func(rule, change, format string, args ...any) {
-		t.Refusals = append(t.Refusals, Refusal{Rule: rule, Subject: f.primary, Remedy: change,
+		t.Refusals = append(t.Refusals, Refusal{Rule: rule, Subject: f.PrimaryAddr, Remedy: change,
 			Message: fmt.Sprintf(format, args...)})
 	}
 	switch {
 	case !c.Observed:
-		refuse("observed", "nothing is to be done", "Remora already controls cluster %s", f.s.Cluster)
+		refuse("observed", "nothing is to be done", "Remora already controls cluster %s", f.Snapshot.Cluster)
 		return t
-	case f.primary == "":
+	case f.PrimaryAddr == "":
 		t.Refusals = append(t.Refusals, noRoute(f))
 		return t
-	case f.dead(f.primary):
-		t.Warnings = append(t.Warnings, fmt.Sprintf("Primary %s is dead: Remora starts a failover at once.", f.primary))
-	case !f.prim.Fresh() || !f.prim.State.Writable():
+	case f.dead(f.PrimaryAddr):
+		t.Warnings = append(t.Warnings, fmt.Sprintf("Primary %s is dead: Remora starts a failover at once.", f.PrimaryAddr))
+	case !f.Primary.Fresh() || !f.Primary.State.Writable():
 		refuse("primary", "make it writable, or wait until the other tool has promoted another instance",
-			"primary %s cannot be read, or is read-only", f.primary)
+			"primary %s cannot be read, or is read-only", f.PrimaryAddr)
 	}
-	for _, p := range f.s.Proxies {
+	for _, p := range f.Snapshot.Proxies {
 		switch {
 		case p.Seen.IsZero() || p.Silent || p.LeaseExpired:
 			refuse("proxies", "start the sidecar", "the sidecar of %s is silent", p.Node)
@@ -92,9 +92,9 @@ func PlanManage(c *Case) ManagePlan {
 				"another tool manages the proxy of %s: %s", p.Node, p.Conflict)
 		case p.Error != "":
 			refuse("proxies", "correct that", "the proxy of %s: %s", p.Node, p.Error)
-		case p.Mode == topology.Open && p.Writer != f.primary:
+		case p.Mode == topology.Open && p.Writer != f.PrimaryAddr:
 			refuse("proxies", "let the other tool correct that, or wait", "the proxy of %s sends writes to %s, not to %s",
-				p.Node, p.Writer, f.primary)
+				p.Node, p.Writer, f.PrimaryAddr)
 		}
 		for _, what := range p.Drift {
 			t.Changes = append(t.Changes, ManageChange{p.Node, what})

@@ -36,14 +36,14 @@ func commitsStalled(c *Case) *Intent {
 	if c.Heartbeats.Stall == nil {
 		return nil
 	}
-	f := newFacts(c)
+	f := factsOf(c)
 	s := stallOf(f)
 	if s == nil {
 		return nil
 	}
-	outage := RecoveryForFinding(c, Finding{Code: "PrimaryCommitsStalled", Instance: f.primary, Recovery: KindOutage,
+	outage := RecoveryForFinding(c, Finding{Code: "PrimaryCommitsStalled", Instance: f.PrimaryAddr, Recovery: KindOutage,
 		Message: describeStall(f, s)})
-	outage.Intent.LastWritable = s.Since.Add(-f.p.Heartbeat.Interval.D())
+	outage.Intent.LastWritable = s.Since.Add(-f.Policy.Heartbeat.Interval.D())
 	return &outage.Intent
 }
 
@@ -54,7 +54,7 @@ const codeRestartedUnsynced Code = "PrimaryRestartedUnsynced"
 // have lost its last commits; otherwise nil. Nothing shows whether its host has failed.
 func unsyncedRestart(c *Case) *Intent {
 	i := c.Snapshot.Instance(c.Snapshot.Route.Writer)
-	if c.Intent != nil || !i.Fresh() || i.State.Writable() || !i.State.MayLoseCommits || setReadOnlyManually(newFacts(c)) != "" {
+	if c.Intent != nil || !i.Fresh() || i.State.Writable() || !i.State.MayLoseCommits || setReadOnlyManually(factsOf(c)) != "" {
 		return nil
 	}
 	outage := RecoveryForFinding(c, Finding{Code: codeRestartedUnsynced, Instance: i.Addr, Recovery: KindOutage,

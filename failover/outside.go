@@ -16,7 +16,7 @@ var outsideProblems = []Problem{
 			"it disconnects.",
 		Remedy: "Nothing, if it is a tool such as gh-ost. If it is a replica, correct its report_host or the network.",
 		match: func(f *facts) (found []hit) {
-			for _, a := range f.c.Consumers {
+			for _, a := range f.Case.Consumers {
 				found = append(found, hit{instance: a, sentence: fmt.Sprintf("%s reads a binary log and is not a server", a)})
 			}
 			return found
@@ -30,7 +30,7 @@ var outsideProblems = []Problem{
 		match: func(f *facts) []hit {
 			sources := outsideSources(f)
 			return hits(len(sources) > 0, func() hit {
-				return hitAt(f.primary, fmt.Sprintf("primary %s replicates from %s, and a failover would end that", f.primary,
+				return hitAt(f.PrimaryAddr, fmt.Sprintf("primary %s replicates from %s, and a failover would end that", f.PrimaryAddr,
 					topology.JoinAddrs(sources)))
 			})
 		},
@@ -41,16 +41,16 @@ var outsideProblems = []Problem{
 		Meaning: "The old primary replicated from a server outside of the cluster, and the new one does not.",
 		Remedy:  "Set up that replication on the primary. If you do not need it, run `remora ack`.",
 		match: func(f *facts) []hit {
-			last := f.c.Last
-			if last == nil || last.Outcome != Succeeded || last.Acknowledged != nil || !f.prim.Fresh() {
+			last := f.Case.Last
+			if last == nil || last.Outcome != Succeeded || last.Acknowledged != nil || !f.Primary.Fresh() {
 				return nil
 			}
 			stopped := slices.DeleteFunc(slices.Clone(last.Intent.OutsideSources), func(a topology.Addr) bool {
 				return slices.Contains(outsideSources(f), a)
 			})
 			return hits(len(stopped) > 0, func() hit {
-				return hitAt(f.primary, fmt.Sprintf("replication from %s ended with %s %s: %s had that source, and %s does not",
-					topology.JoinAddrs(stopped), last.Intent.Kind, last.Intent.ID, last.Intent.From, f.primary))
+				return hitAt(f.PrimaryAddr, fmt.Sprintf("replication from %s ended with %s %s: %s had that source, and %s does not",
+					topology.JoinAddrs(stopped), last.Intent.Kind, last.Intent.ID, last.Intent.From, f.PrimaryAddr))
 			})
 		},
 	},
@@ -59,11 +59,11 @@ var outsideProblems = []Problem{
 // outsideSources returns the sources of the primary that are not part of the cluster, by its last
 // reading.
 func outsideSources(f *facts) (list []topology.Addr) {
-	if f.prim == nil || f.prim.State == nil {
+	if f.Primary == nil || f.Primary.State == nil {
 		return nil
 	}
-	for _, src := range f.prim.State.Sources {
-		if f.s.Instance(f.s.Resolve(src.Addr)) == nil {
+	for _, src := range f.Primary.State.Sources {
+		if f.Snapshot.Instance(f.Snapshot.Resolve(src.Addr)) == nil {
 			list = append(list, src.Addr)
 		}
 	}
@@ -74,23 +74,23 @@ func outsideSources(f *facts) (list []topology.Addr) {
 // from the primary, if its source is dead or wrong. The other channels are not changed.
 func moveChannel(f *facts, i *topology.Instance) (Step, bool) {
 	inside := slices.DeleteFunc(slices.Clone(i.State.Sources), func(src topology.Source) bool {
-		return f.s.Instance(f.s.Resolve(src.Addr)) == nil
+		return f.Snapshot.Instance(f.Snapshot.Resolve(src.Addr)) == nil
 	})
-	if len(inside) != 1 || !inside[0].GTID || inside[0].SQL != topology.ThreadYes || !f.prim.Fresh() ||
-		f.downtime(i.Addr) != nil || whyCannotFollow(f, f.prim, i) != "" {
+	if len(inside) != 1 || !inside[0].GTID || inside[0].SQL != topology.ThreadYes || !f.Primary.Fresh() ||
+		f.downtime(i.Addr) != nil || whyCannotFollow(f, f.Primary, i) != "" {
 		return Step{}, false
 	}
-	old, extra := f.s.Instance(f.s.Resolve(inside[0].Addr)), extraBeyond(f.prim.State, i.State)
-	if old == f.prim || old.State == nil || slices.ContainsFunc(f.members(), func(o *topology.Instance) bool {
+	old, extra := f.Snapshot.Instance(f.Snapshot.Resolve(inside[0].Addr)), extraBeyond(f.Primary.State, i.State)
+	if old == f.Primary || old.State == nil || slices.ContainsFunc(f.members(), func(o *topology.Instance) bool {
 		return o != i && o.State != nil && !keepOrigin(extra, o.State).Empty()
 	}) {
 		return Step{}, false
 	}
-	isOrphan := f.dead(old.Addr) && f.p.Repair.Orphans && f.downtime(old.Addr) == nil
+	isOrphan := f.dead(old.Addr) && f.Policy.Repair.Orphans && f.downtime(old.Addr) == nil
 	return Step{
-		Act: Repoint, Target: i.Addr, Source: f.primary, Replaces: inside[0].Addr,
-		Reason: fmt.Sprintf("one channel of %s replicates from %s, and %s is the primary", i.Addr, old.Addr, f.primary),
-	}, isOrphan || f.p.Repair.WrongSource && wrongSource(f, i, old) != ""
+		Act: Repoint, Target: i.Addr, Source: f.PrimaryAddr, Replaces: inside[0].Addr,
+		Reason: fmt.Sprintf("one channel of %s replicates from %s, and %s is the primary", i.Addr, old.Addr, f.PrimaryAddr),
+	}, isOrphan || f.Policy.Repair.WrongSource && wrongSource(f, i, old) != ""
 }
 
 // DisconnectedConsumers returns the consumers that no instance lists any more.

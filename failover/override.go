@@ -8,12 +8,12 @@ import "fmt"
 // A failover may wait for as long as no instance can be promoted without a loss. An operator who
 // accepts that loss must not have to wait.
 func overrideIntent(f *facts) (*Intent, *Refusal) {
-	in, req := f.c.Intent, f.c.Request
+	in, req := f.Case.Intent, f.Case.Request
 	refuse := func(change, format string, args ...any) (*Intent, *Refusal) {
 		return nil, &Refusal{Rule: "open_intent", Subject: in.To, Message: fmt.Sprintf(format, args...), Remedy: change}
 	}
 	p := &planner{facts: f, in: in}
-	switch began := f.ago(in.At); {
+	switch began := f.Ago(in.At); {
 	case req.Kind != KindFailover || !req.Force:
 		return refuse("wait until it has ended; there are never two at once", "%s %s from %s to %s is open since %s",
 			in.Kind, in.ID, in.From, in.To, began)

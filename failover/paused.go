@@ -93,32 +93,32 @@ func (p *Paused) Resume(cluster string) string {
 	return strings.Join(commands, " && ")
 }
 
-// inactive says why Remora does nothing on its own in this cluster; nil if it may. A recovery that
+// refuseInactive says why Remora does nothing on its own in this cluster; nil if it may. A recovery that
 // has started is always completed.
-func inactive(f *facts) *Refusal {
-	p := f.c.Paused
-	if f.c.Observed {
-		r := observed(f)
+func refuseInactive(f *facts) *Refusal {
+	p := f.Case.Paused
+	if f.Case.Observed {
+		r := refuseObserved(f)
 		return &r
 	}
-	if f.c.Intent != nil || !p.Lasts(f.s.TakenAt) {
+	if f.Case.Intent != nil || !p.Lasts(f.Snapshot.TakenAt) {
 		return nil
 	}
-	resume := p.Resume(f.s.Cluster)
+	resume := p.Resume(f.Snapshot.Cluster)
 	ofFleet := slices.ContainsFunc(p.All(), func(p *Paused) bool { return p.Fleet })
 	change, command := "", resume
 	switch {
-	case !f.dead(f.primary): // `remora failover` would replace a primary that works
+	case !f.dead(f.PrimaryAddr): // `remora failover` would replace a primary that works
 		change = fmt.Sprintf("when the work is done, run `%s`", resume)
 	case ofFleet:
-		command = "remora failover " + f.s.Cluster
-		change = fmt.Sprintf("run `remora failover %s`. Or run `%s`, which also resumes all other clusters", f.s.Cluster,
+		command = "remora failover " + f.Snapshot.Cluster
+		change = fmt.Sprintf("run `remora failover %s`. Or run `%s`, which also resumes all other clusters", f.Snapshot.Cluster,
 			resume)
 	default:
-		change = fmt.Sprintf("run `%s`, or `remora failover %s`", resume, f.s.Cluster)
+		change = fmt.Sprintf("run `%s`, or `remora failover %s`", resume, f.Snapshot.Cluster)
 	}
 	return &Refusal{
-		Rule: "paused", Subject: f.primary, Message: fmt.Sprintf("%s is %s", p.subject(f.s.Cluster), p),
+		Rule: "paused", Subject: f.PrimaryAddr, Message: fmt.Sprintf("%s is %s", p.subject(f.Snapshot.Cluster), p),
 		Overridable: true, Remedy: change, Command: command,
 	}
 }
@@ -126,7 +126,7 @@ func inactive(f *facts) *Refusal {
 // fences says that a repair sets an instance read-only that accepts writes next to the primary. A
 // pause does not prevent that, because there must be one writer.
 func fences(f *facts, s Step) bool {
-	i := f.s.Instance(s.Target)
+	i := f.Snapshot.Instance(s.Target)
 	return s.Act == SetReadOnly && i.State.Writable() && !i.State.IsReplica()
 }
 
@@ -153,7 +153,7 @@ func (s *Suppressed) Actions() (list []string) {
 // suppressed decides again as if nothing prevented automatic actions. It is nil if that makes no
 // difference.
 func suppressed(c *Case, v *Verdict) *Suppressed {
-	if inactive(newFacts(c)) == nil {
+	if refuseInactive(factsOf(c)) == nil {
 		return nil
 	}
 	active := *c
@@ -178,7 +178,7 @@ func SuppressedIn(c *Case, v *Verdict) (in *Intent, why string) {
 	}
 	would := *v.Suppressed.Recovery
 	would.Kind = KindSuppressed
-	return &would, recordOf(c, *inactive(newFacts(c)))
+	return &would, recordOf(c, *refuseInactive(factsOf(c)))
 }
 
 // recordOf returns the sentence of a refusal for the history.
@@ -197,8 +197,8 @@ var pauseProblems = []Problem{{
 		"and switchovers work.",
 	Remedy: "When the work is done, run `remora resume CLUSTER`, or `remora resume --all` for a pause of all clusters.",
 	match: func(f *facts) []hit {
-		r := inactive(f)
-		return hits(r != nil && !f.c.Observed, func() hit { return hitAt("", r.Message) })
+		r := refuseInactive(f)
+		return hits(r != nil && !f.Case.Observed, func() hit { return hitAt("", r.Message) })
 	},
 }, {
 	Code: "Observed", Priority: advice,
@@ -208,6 +208,6 @@ var pauseProblems = []Problem{{
 		"servers, proxies and external stores.",
 	Remedy: "To let Remora manage it, stop the other tool first.",
 	match: func(f *facts) []hit {
-		return hits(f.c.Observed, func() hit { return hitAt("", observed(f).Message) })
+		return hits(f.Case.Observed, func() hit { return hitAt("", refuseObserved(f).Message) })
 	},
 }}

@@ -28,21 +28,21 @@ type HookContext struct {
 
 // HookContextOf returns the values for a hook of a recovery.
 func HookContextOf(c *Case, p policy.HookPoint, r *Recovery, node string) HookContext {
-	f := newFacts(c)
+	f := factsOf(c)
 	o := HookContext{
 		Hook: p, Node: node, Recovery: *r,
-		Downtimed: f.downtime(r.Intent.From) != nil, Automatic: f.p.Failover == policy.Automatic,
+		Downtimed: f.downtime(r.Intent.From) != nil, Automatic: f.Policy.Failover == policy.Automatic,
 	}
 	to := o.successor()
 	if to == "" {
 		return o
 	}
-	if i := f.s.Instance(to); i != nil && i.State != nil {
+	if i := f.Snapshot.Instance(to); i != nil && i.State != nil {
 		o.Position = i.State.Executed.String()
 	}
 	if r.Outcome == Succeeded {
 		for _, a := range r.Intent.Replicas {
-			if a != to && !f.s.ReplicatesFrom(a, to) {
+			if a != to && !f.Snapshot.ReplicatesFrom(a, to) {
 				o.MissingReplicas = append(o.MissingReplicas, a)
 			}
 		}
@@ -53,10 +53,10 @@ func HookContextOf(c *Case, p policy.HookPoint, r *Recovery, node string) HookCo
 // RecoveryForFinding is the recovery that a finding would start, for an [HookContext] before it has
 // started.
 func RecoveryForFinding(c *Case, x Finding) Recovery {
-	f := newFacts(c)
+	f := factsOf(c)
 	return Recovery{Intent: Intent{
-		ID: newID(f), Cluster: f.s.Cluster, Kind: x.Recovery, From: x.Instance, Reason: x.Message, Code: x.Code,
-		Evidence: x.Evidence, Replicas: replicaAddrs(f, x.Instance), At: f.s.TakenAt,
+		ID: newID(f), Cluster: f.Snapshot.Cluster, Kind: x.Recovery, From: x.Instance, Reason: x.Message, Code: x.Code,
+		Evidence: x.Evidence, Replicas: replicaAddrs(f, x.Instance), At: f.Snapshot.TakenAt,
 	}}
 }
 
@@ -67,8 +67,8 @@ func ExampleHookContext(c *Case, p policy.HookPoint, node string) HookContext {
 	if p == policy.BeforeSwitchover || p == policy.AfterSwitchover {
 		kind = KindSwitchover
 	}
-	f := newFacts(c)
-	rec := RecoveryForFinding(c, Finding{Code: "DeadMaster", Instance: f.primary, Recovery: kind,
+	f := factsOf(c)
+	rec := RecoveryForFinding(c, Finding{Code: "DeadMaster", Instance: f.PrimaryAddr, Recovery: kind,
 		Message: "this is a rehearsal: nothing has happened"})
 	ch := choose(f, currentRequest(f))
 	if ch.best != nil {
@@ -76,7 +76,7 @@ func ExampleHookContext(c *Case, p policy.HookPoint, node string) HookContext {
 	}
 	switch p {
 	case policy.AfterFailover, policy.AfterSwitchover:
-		rec.Outcome, rec.To, rec.Intent.Epoch = Succeeded, rec.Intent.To, f.s.Route.Epoch+1
+		rec.Outcome, rec.To, rec.Intent.Epoch = Succeeded, rec.Intent.To, f.Snapshot.Route.Epoch+1
 	case policy.OnFailure:
 		rec.Outcome, rec.Error = Aborted, "this is a rehearsal: nothing has failed"
 	}

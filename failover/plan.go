@@ -22,13 +22,13 @@ const patience = 30 * time.Second
 // that, a switchover is rolled back if its deadline has passed or if To cannot be promoted any
 // more. After that, it is always completed. If the old primary dies during a switchover, see
 // [planner.continuesWithout].
-func Remaining(c *Case) []Stage { return remaining(newFacts(c)) }
+func Remaining(c *Case) []Stage { return remaining(factsOf(c)) }
 
 func remaining(f *facts) []Stage {
-	if f.c.Intent == nil {
+	if f.Case.Intent == nil {
 		return nil
 	}
-	p := &planner{facts: f, in: f.c.Intent}
+	p := &planner{facts: f, in: f.Case.Intent}
 	switch {
 	case f.routed():
 		p.target = p.in.To
@@ -51,14 +51,14 @@ func remaining(f *facts) []Stage {
 // that accepts no connections may be disconnected only for a moment. It has until the deadline to
 // return with its last transactions.
 func (p *planner) continuesWithout() bool {
-	from, to := p.s.Instance(p.in.From), p.s.Instance(p.in.To)
+	from, to := p.Snapshot.Instance(p.in.From), p.Snapshot.Instance(p.in.To)
 	handedOver := p.usesGTID && isFullyReadOnly(from.State) && from.ReadAt.After(p.recoveryStart()) &&
 		to.Fresh() && to.State.HasApplied(from.State.Executed)
-	if p.p.Durability == policy.SemiSync || p.in.Forced || p.passed() || handedOver {
+	if p.Policy.Durability == policy.SemiSync || p.in.Forced || p.passed() || handedOver {
 		return true
 	}
 	ended := slices.ContainsFunc(from.Views, func(v topology.View) bool { return v.Reach == topology.Refused })
-	return len(failoverGuards(p.facts)) == 0 && (ended || !p.s.TakenAt.Before(switchoverDeadline(p.facts)))
+	return len(failoverGuards(p.facts)) == 0 && (ended || !p.Snapshot.TakenAt.Before(switchoverDeadline(p.facts)))
 }
 
 // planner builds the stages of one intent.
@@ -93,14 +93,14 @@ func (p *planner) planned(do Act, target topology.Addr) bool {
 // is down, it never had a client, because its route is not committed. It is given up, and [Repairs]
 // closes it when it returns.
 func (p *planner) passed() bool {
-	to := p.s.Instance(p.in.To)
+	to := p.Snapshot.Instance(p.in.To)
 	return !p.in.Regroups() && to != nil && to.Reach != topology.Down && to.State.Writable() && !to.State.IsReplica()
 }
 
 // missing names the proxies that may still send writes to From.
 func (p *planner) missing() []string {
 	var nodes []string
-	for _, x := range p.s.Proxies {
+	for _, x := range p.Snapshot.Proxies {
 		if !x.Satisfies(p.in.Epoch) {
 			nodes = append(nodes, x.Node)
 		}
@@ -111,7 +111,7 @@ func (p *planner) missing() []string {
 // promote opens the target unless it is open as planned. Before this, the plan has closed From: at
 // every proxy, at the server, or by the durability fence.
 func (p *planner) promote() {
-	to := p.s.Instance(p.target)
+	to := p.Snapshot.Instance(p.target)
 	plan := p.primarySemiSync(to)
 	if p.target == p.in.To && to.Fresh() && p.passed() && plan.Unmet(to.State) == "" {
 		return
@@ -130,13 +130,13 @@ func (p *planner) promote() {
 // semi_sync. They acknowledge its first commit, and writes are held until both steps are done. A
 // rollback moves them back, see [receiveAgain].
 func (p *planner) followBeside(to *topology.Instance) []Step {
-	if p.in.Kind != KindSwitchover || p.p.Durability != policy.SemiSync || !p.usesGTID ||
+	if p.in.Kind != KindSwitchover || p.Policy.Durability != policy.SemiSync || !p.usesGTID ||
 		!to.Fresh() {
 		return nil
 	}
 	var steps []Step
 	for _, step := range p.repoints(false) {
-		if i := p.s.Instance(step.Target); step.Act == Repoint && step.Target != p.in.From &&
+		if i := p.Snapshot.Instance(step.Target); step.Act == Repoint && step.Target != p.in.From &&
 			(p.planned(CatchUp, p.target) || p.covers(to.State, i.State)) {
 			steps = append(steps, step)
 		}
@@ -151,11 +151,11 @@ func (p *planner) primarySemiSync(to *topology.Instance) *SemiSyncPlan {
 	others := 0
 	for _, i := range p.members() {
 		if p.willFollow(i, to) && canAcknowledge(i.State) &&
-			(p.p.Durability == policy.SemiSync || i.State.SemiSync.ReplicaEnabled) {
+			(p.Policy.Durability == policy.SemiSync || i.State.SemiSync.ReplicaEnabled) {
 			others++
 		}
 	}
-	if p.p.Durability != policy.SemiSync {
+	if p.Policy.Durability != policy.SemiSync {
 		return relievedSemiSync(to, others)
 	}
 	n := p.waitCount(to)
@@ -194,8 +194,8 @@ func (p *planner) willFollow(i, to *topology.Instance) bool {
 // sourceSemiSync is the setting of a primary that waits for n acknowledgements.
 func sourceSemiSync(f *facts, n int) *SemiSyncPlan {
 	plan := &SemiSyncPlan{Source: true, WaitCount: n}
-	if f.p.SemiSync.Manage {
-		plan.Timeout = policy.Duration(f.p.SemiSync.Timeout)
+	if f.Policy.SemiSync.Manage {
+		plan.Timeout = policy.Duration(f.Policy.SemiSync.Timeout)
 	}
 	return plan
 }
@@ -207,7 +207,7 @@ func replicaSemiSync(f *facts, i *topology.Instance) *SemiSyncPlan {
 	if needsOwnTransactions(f, i) {
 		return &SemiSyncPlan{Replica: true}
 	}
-	if f.p.Durability != policy.SemiSync {
+	if f.Policy.Durability != policy.SemiSync {
 		if i == nil || i.State == nil || !i.State.SemiSync.SourceEnabled {
 			return nil
 		}
@@ -220,7 +220,7 @@ func replicaSemiSync(f *facts, i *topology.Instance) *SemiSyncPlan {
 // time, because the first commit waits for one of them.
 func (p *planner) commit() {
 	steps := []Step{{Act: CommitRoute, Target: p.target, Reason: fmt.Sprintf("every proxy may send writes to %s", p.target)}}
-	if p.p.Durability == policy.SemiSync {
+	if p.Policy.Durability == policy.SemiSync {
 		steps = append(steps, p.repoints(false)...)
 	}
 	p.add(steps...)
@@ -229,15 +229,15 @@ func (p *planner) commit() {
 // afterRoute is what remains after the new primary is routed: the other replicas follow it, the
 // delayed ones last. Then the recovery ends.
 func (p *planner) afterRoute() {
-	since := p.c.FirstSeen.Route
+	since := p.Case.FirstSeen.Route
 	if since.IsZero() {
-		since = p.s.Route.At
+		since = p.Snapshot.Route.At
 	}
 	if begun := p.recoveryStart(); since.Before(begun) {
 		since = begun
 	}
-	patient := !p.routed() || p.s.TakenAt.Before(since.Add(patience))
-	switch to := p.s.Instance(p.in.To); {
+	patient := !p.routed() || p.Snapshot.TakenAt.Before(since.Add(patience))
+	switch to := p.Snapshot.Instance(p.in.To); {
 	case p.routed() && p.dead(p.in.To):
 		p.add(Step{Act: Conclude, Target: p.target, Reason: cutShort(p.in) + "; the next recovery replaces it"})
 		return
@@ -257,7 +257,7 @@ func (p *planner) afterRoute() {
 // NewPrimaryDeath says at the end of a recovery that its new primary is already dead; empty if it
 // is not. See [Recovery.NewPrimaryDeath].
 func NewPrimaryDeath(c *Case) string {
-	if f := newFacts(c); c.Intent != nil && f.routed() && f.dead(c.Intent.To) {
+	if f := factsOf(c); c.Intent != nil && f.routed() && f.dead(c.Intent.To) {
 		return cutShort(c.Intent)
 	}
 	return ""
@@ -271,7 +271,7 @@ func cutShort(in *Intent) string {
 // replicas stay where they are, and findings name them.
 func (p *planner) repoints(late bool) []Step {
 	var steps []Step
-	to := p.s.Instance(p.target)
+	to := p.Snapshot.Instance(p.target)
 	for _, i := range p.members() {
 		if i.Addr == p.target || !i.Fresh() || delayed(i.State) != late || to == nil || to.State == nil {
 			continue
@@ -303,7 +303,7 @@ func (p *planner) mayFollow(target, replica *topology.State) bool {
 // fromReturns says that the old primary becomes a replica now: always after a switchover, after a
 // failover if the policy allows it.
 func (p *planner) fromReturns(from *topology.Instance) bool {
-	return from.State.ManagedBy == "" && (p.in.Kind == KindSwitchover || p.p.Rejoin != policy.RejoinManual)
+	return from.State.ManagedBy == "" && (p.in.Kind == KindSwitchover || p.Policy.Rejoin != policy.RejoinManual)
 }
 
 // needsMove says that an instance must be moved to the target. These are the old primary, its
@@ -312,37 +312,37 @@ func (p *planner) needsMove(i *topology.Instance) bool {
 	if p.leftAlone(i) {
 		return false
 	}
-	if src := p.s.ChannelTo(i, p.target); src != nil {
+	if src := p.Snapshot.ChannelTo(i, p.target); src != nil {
 		idle := src.IO == topology.ThreadNo && src.IOError == "" && src.SQLError == ""
 		plan := replicaSemiSync(p.facts, i)
 		return idle || plan != nil && plan.Replica && !i.State.SemiSync.ReplicaEnabled
 	}
 	if i.Addr == p.in.From {
-		return !p.s.ReplicatesFrom(i.Addr, p.target)
+		return !p.Snapshot.ReplicatesFrom(i.Addr, p.target)
 	}
 	if p.movedTo(i) != "" {
 		return true // to an earlier target, which was replaced
 	}
-	if !i.State.IsReplica() || p.s.ReplicatesFrom(i.Addr, p.target) && p.s.SourceOf(i.Addr) != p.in.From {
+	if !i.State.IsReplica() || p.Snapshot.ReplicatesFrom(i.Addr, p.target) && p.Snapshot.SourceOf(i.Addr) != p.in.From {
 		return false
 	}
-	source := p.s.SourceOf(i.Addr)
-	known := p.s.Instance(source)
+	source := p.Snapshot.SourceOf(i.Addr)
+	known := p.Snapshot.Instance(source)
 	// The replicas of a living replica move with it.
 	return source == p.in.From || known != nil && (!known.Fresh() || !known.State.IsReplica())
 }
 
 // movedTo is the other replica under which a recovery has moved this one; empty if it has not.
 func (p *planner) movedTo(i *topology.Instance) topology.Addr {
-	if source := p.s.SourceOf(i.Addr); slices.Contains(p.in.Replicas, i.Addr) && slices.Contains(p.in.Replicas, source) {
+	if source := p.Snapshot.SourceOf(i.Addr); slices.Contains(p.in.Replicas, i.Addr) && slices.Contains(p.in.Replicas, source) {
 		return source
 	}
 	return ""
 }
 
 func (p *planner) repoint(a, source topology.Addr) Step {
-	return Step{Act: Repoint, Target: a, Source: source, SemiSync: replicaSemiSync(p.facts, p.s.Instance(a)),
-		Model: modelFor(p.facts, p.s.Instance(a), source), Optional: true,
+	return Step{Act: Repoint, Target: a, Source: source, SemiSync: replicaSemiSync(p.facts, p.Snapshot.Instance(a)),
+		Model: modelFor(p.facts, p.Snapshot.Instance(a), source), Optional: true,
 		Reason: fmt.Sprintf("%s follows the new primary", a)}
 }
 
@@ -366,7 +366,7 @@ func (p *planner) closeFrom() Step {
 }
 
 func (p *planner) fromOpen() bool {
-	from := p.s.Instance(p.in.From)
+	from := p.Snapshot.Instance(p.in.From)
 	return from.Fresh() && !isFullyReadOnly(from.State)
 }
 

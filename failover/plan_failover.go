@@ -76,10 +76,10 @@ func chooseTarget(p *planner, ch *choice) bool {
 		return true
 	case kept.ok():
 		return true
-	case p.s.Instance(p.in.From).Fresh() && settled:
+	case p.Snapshot.Instance(p.in.From).Fresh() && settled:
 		p.stages = nil // without a new primary, the old one is not fenced
 		p.rollBack(fmt.Sprintf("%s cannot be promoted, nobody else is fit, and %s answers again", p.in.To, p.in.From))
-	case p.p.Durability == policy.SemiSync && settled && (!ch.missing.Empty() || ch.unread != ""):
+	case p.Policy.Durability == policy.SemiSync && settled && (!ch.missing.Empty() || ch.unread != ""):
 		p.add(awaitLost(p, ch))
 	case settled && len(ch.refusals) > 0:
 		awaitCandidate(p, ch.refusals[0].String())
@@ -93,7 +93,7 @@ func chooseTarget(p *planner, ch *choice) bool {
 // isTargetKnown says that To answers or is down. If To cannot be read, it may have been opened, so
 // the plan waits for it.
 func isTargetKnown(p *planner) bool {
-	to := p.s.Instance(p.in.To)
+	to := p.Snapshot.Instance(p.in.To)
 	return to == nil || to.Fresh() || to.Reach == topology.Down
 }
 
@@ -110,7 +110,7 @@ func awaitLost(p *planner, ch *choice) Step {
 		target = ch.unread
 	}
 	return Step{Act: CatchUp, Target: target, Until: ch.missing, Wait: policy.Duration(time.Second),
-		OnlyWaits: true, Reason: ch.refusals[0].String(), Command: "remora failover " + p.s.Cluster}
+		OnlyWaits: true, Reason: ch.refusals[0].String(), Command: "remora failover " + p.Snapshot.Cluster}
 }
 
 // isBetter says that the best candidate is worth a change of the target.
@@ -139,7 +139,7 @@ func gatherTransactions(p *planner, ch *choice) {
 		}
 		return
 	}
-	src := p.s.ChannelTo(x.inst, donor.addr())
+	src := p.Snapshot.ChannelTo(x.inst, donor.addr())
 	if src == nil || src.IO == topology.ThreadNo || src.Delay > 0 { // no other step would start its IO thread
 		if !hasAppliedAll(p.facts, x.st) {
 			drainCandidate(p, x) // a repoint may discard its relay log, and the donor may die
@@ -170,17 +170,17 @@ func drainCandidate(p *planner, x *candidate) {
 // lag. Then the recovery continues without its transactions, and reports them as lost.
 func donorOf(p *planner, ch *choice, x *candidate) *candidate {
 	sources := ch.dataSources()
-	if p.p.Durability != policy.SemiSync && donorWait(p) <= 0 {
+	if p.Policy.Durability != policy.SemiSync && donorWait(p) <= 0 {
 		sources = slices.DeleteFunc(sources, func(o *candidate) bool { return !hasAppliedAll(p.facts, o.st) })
 	}
 	return ch.pickDonor(x, sources)
 }
 
 func donorWait(p *planner) policy.Duration {
-	if p.p.Durability == policy.SemiSync {
+	if p.Policy.Durability == policy.SemiSync {
 		return attemptWait
 	}
-	return policy.Duration(p.recoveryStart().Add(p.p.Lag.Max.D()).Sub(p.s.TakenAt))
+	return policy.Duration(p.recoveryStart().Add(p.Policy.Lag.Max.D()).Sub(p.Snapshot.TakenAt))
 }
 
 // isDrained says that the relay log of the target is empty and nothing more arrives. An IO thread
@@ -194,8 +194,8 @@ func isDrained(p *planner, x *candidate) bool {
 	if !src.GTID && x.st.Flavor == "mariadb" {
 		return false // an interrupted drain has disabled GTID, so wait for a reading after its end
 	}
-	source := p.s.Resolve(src.Addr)
-	vain := src.IO == topology.ThreadConnecting && p.reach(source) == topology.Down && p.p.Durability != policy.SemiSync
+	source := p.Snapshot.Resolve(src.Addr)
+	vain := src.IO == topology.ThreadConnecting && p.reach(source) == topology.Down && p.Policy.Durability != policy.SemiSync
 	quiet := src.IO == topology.ThreadNo || p.planned(StopReceiving, x.addr()) || vain
 	return quiet && hasAppliedAll(p.facts, x.st)
 }
@@ -210,12 +210,12 @@ func isDrained(p *planner, x *candidate) bool {
 // that cannot follow by then never can, and every commit would wait. The result says whether the
 // target may be opened.
 func attachReplicas(p *planner) bool {
-	impatient := !p.s.TakenAt.Before(p.recoveryStart().Add(patience))
-	if p.p.Durability != policy.SemiSync || impatient && (p.usesGTID || p.in.Forced) {
+	impatient := !p.Snapshot.TakenAt.Before(p.recoveryStart().Add(patience))
+	if p.Policy.Durability != policy.SemiSync || impatient && (p.usesGTID || p.in.Forced) {
 		return true
 	}
 	attached, acking := countAttached(p)
-	required := max(p.waitCount(p.s.Instance(p.target))-attached, acking-(p.waitCount(p.s.Instance(p.in.From))-1))
+	required := max(p.waitCount(p.Snapshot.Instance(p.target))-attached, acking-(p.waitCount(p.Snapshot.Instance(p.in.From))-1))
 	if required <= 0 {
 		return true
 	}
@@ -225,7 +225,7 @@ func attachReplicas(p *planner) bool {
 		if step.Act == SetReadOnly || step.Target == p.in.From {
 			continue
 		}
-		if !canAcknowledge(p.s.State(step.Target)) {
+		if !canAcknowledge(p.Snapshot.State(step.Target)) {
 			step.Optional = true
 			steps = append(steps, step)
 			continue
@@ -233,7 +233,7 @@ func attachReplicas(p *planner) bool {
 		step.Optional = counted >= required
 		step.BlocksWrites = !step.Optional // nobody can write while a lock delays this step
 		counted++
-		i := p.s.Instance(step.Target)
+		i := p.Snapshot.Instance(step.Target)
 		if stop, may := stopStep(p, i); may && receivesFromOld(p, i) && !step.Optional &&
 			!p.planned(StopReceiving, i.Addr) {
 			stop.Optional = false
@@ -243,7 +243,7 @@ func attachReplicas(p *planner) bool {
 			step.Target, p.in.From, p.target)
 		steps = append(steps, step)
 	}
-	if !p.usesGTID && attached+counted < p.waitCount(p.s.Instance(p.target)) && !p.in.Forced {
+	if !p.usesGTID && attached+counted < p.waitCount(p.Snapshot.Instance(p.target)) && !p.in.Forced {
 		awaitFollowers(p)
 		return false
 	}
@@ -259,7 +259,7 @@ func countAttached(p *planner) (attached, acking int) {
 		if !i.Fresh() || i.Addr == p.target {
 			continue
 		}
-		if src := p.s.ChannelTo(i, p.target); src != nil && src.IO != topology.ThreadNo && canAcknowledge(i.State) {
+		if src := p.Snapshot.ChannelTo(i, p.target); src != nil && src.IO != topology.ThreadNo && canAcknowledge(i.State) {
 			attached++
 		}
 		if receivesFromOld(p, i) && i.State.SemiSync.ReplicaEnabled {
@@ -273,7 +273,7 @@ func countAttached(p *planner) (attached, acking int) {
 // that are behind cannot follow it. Only the old primary can change that, so the plan rolls back
 // when it answers.
 func awaitFollowers(p *planner) {
-	an, to := p.in.Anchor, p.s.Instance(p.target)
+	an, to := p.in.Anchor, p.Snapshot.Instance(p.target)
 	why := fmt.Sprintf("%s would have too few replicas to acknowledge its writes, durability needs %d",
 		p.target, p.waitCount(to))
 	waits := p.target
@@ -284,7 +284,7 @@ func awaitFollowers(p *planner) {
 			waits = i.Addr
 		}
 	}
-	if p.s.Instance(p.in.From).Fresh() {
+	if p.Snapshot.Instance(p.in.From).Fresh() {
 		p.stages = nil
 		p.rollBack(why + fmt.Sprintf("; %s answers again", p.in.From))
 		return

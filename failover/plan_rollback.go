@@ -12,7 +12,7 @@ import (
 // semi-sync, so that is restored before writes return. If that fails, an open primary is not kept
 // from its clients for long.
 func (p *planner) rollBack(why string) {
-	from, to := p.s.Instance(p.in.From), p.s.Instance(p.in.To)
+	from, to := p.Snapshot.Instance(p.in.From), p.Snapshot.Instance(p.in.To)
 	if to != nil && to.Reach != topology.Down && (!to.Fresh() || to.State.Writable()) {
 		p.add(Step{Act: SetReadOnly, Target: p.in.To, Reason: fmt.Sprintf("rolled back: %s; %s must not accept writes", why,
 			p.in.To)})
@@ -22,15 +22,15 @@ func (p *planner) rollBack(why string) {
 			why, p.in.From, p.in.To)})
 	}
 	plan := returningSemiSync(p, from)
-	lacking := from.Fresh() && plan.Unmet(from.State) != "" && p.s.TakenAt.Before(p.recoveryStart().Add(patience))
+	lacking := from.Fresh() && plan.Unmet(from.State) != "" && p.Snapshot.TakenAt.Before(p.recoveryStart().Add(patience))
 	untouched := p.in.Regroups() && !from.Fresh() // it was not closed
 	if !untouched && (!from.Fresh() || !from.State.Writable() || lacking) {
 		p.add(Step{Act: SetWritable, Target: p.in.From, SemiSync: plan, Events: &topology.Events{},
 			Reason: fmt.Sprintf("rolled back: %s; %s accepts writes again", why, p.in.From)})
 	}
 	again := receiveAgain(p)
-	few := p.p.Durability == policy.SemiSync && len(acknowledgers(p.facts)) < p.waitCount(from)
-	if len(again) > 0 && (few || p.in.Regroups()) && p.s.TakenAt.Before(p.recoveryStart().Add(patience)) {
+	few := p.Policy.Durability == policy.SemiSync && len(acknowledgers(p.facts)) < p.waitCount(from)
+	if len(again) > 0 && (few || p.in.Regroups()) && p.Snapshot.TakenAt.Before(p.recoveryStart().Add(patience)) {
 		p.add(again...) // its first commit waits for them; or it is open, and the end of the recovery can wait
 		again = nil
 	}
@@ -43,14 +43,14 @@ func (p *planner) rollBack(why string) {
 // movedUnder says that the recovery made the old primary a replica of the target. If each
 // replicates from the other, they were a ring before and stay one.
 func movedUnder(p *planner, from, to *topology.Instance) bool {
-	ring := p.co != nil && to.Fresh()
-	return from.Fresh() && !from.State.MultiSource() && p.s.ChannelTo(from, p.in.To) != nil && !ring
+	ring := p.CoPrimary != nil && to.Fresh()
+	return from.Fresh() && !from.State.MultiSource() && p.Snapshot.ChannelTo(from, p.in.To) != nil && !ring
 }
 
 // followAgain makes the target a replica of the old primary again, if it has nothing that the old
 // primary lacks.
 func followAgain(p *planner, from, to *topology.Instance) []Step {
-	if !to.Fresh() || p.s.ChannelTo(to, p.in.From) != nil || from == nil || from.State == nil ||
+	if !to.Fresh() || p.Snapshot.ChannelTo(to, p.in.From) != nil || from == nil || from.State == nil ||
 		!p.covers(from.State, to.State) {
 		return nil
 	}
@@ -64,7 +64,7 @@ func followAgain(p *planner, from, to *topology.Instance) []Step {
 
 // returningSemiSync is the semi-sync setting with which the old primary opens again.
 func returningSemiSync(p *planner, from *topology.Instance) *SemiSyncPlan {
-	if p.p.Durability != policy.SemiSync || from != nil && from.State != nil && from.State.SemiSync.NoSource {
+	if p.Policy.Durability != policy.SemiSync || from != nil && from.State != nil && from.State.SemiSync.NoSource {
 		return nil // it was open without, and cannot be opened otherwise
 	}
 	return sourceSemiSync(p.facts, p.waitCount(from))
@@ -84,9 +84,9 @@ func hasDiverged(p *planner, i, from *topology.Instance) bool {
 // moved to the target. Replicas that have diverged since are left out.
 func receiveAgain(p *planner) []Step {
 	var steps []Step
-	from := p.s.Instance(p.in.From)
+	from := p.Snapshot.Instance(p.in.From)
 	for _, i := range p.members() {
-		src := p.s.ChannelTo(i, p.in.From)
+		src := p.Snapshot.ChannelTo(i, p.in.From)
 		stopped := src != nil && src.IO == topology.ThreadNo && src.SQLError == ""
 		moved := p.usesGTID && i.Addr != p.in.To && p.movedTo(i) != ""
 		if i.Addr == p.in.From || !i.Fresh() || !stopped && !moved {

@@ -39,14 +39,14 @@ func (p *planner) switchover() {
 
 // giveUp says why the switchover cannot continue; empty if it can.
 func giveUp(p *planner) string {
-	if !p.in.Deadline.IsZero() && !p.s.TakenAt.Before(switchoverDeadline(p.facts)) {
+	if !p.in.Deadline.IsZero() && !p.Snapshot.TakenAt.Before(switchoverDeadline(p.facts)) {
 		why := fmt.Sprintf("not done within %s", phrase.Duration(p.in.Deadline.Sub(p.in.At)))
 		if held := failoverGuards(p.facts); p.dead(p.in.From) && len(held) > 0 {
 			why += fmt.Sprintf("; %s died, and %s", p.in.From, held[0])
 		}
 		return why
 	}
-	to := p.s.Instance(p.in.To)
+	to := p.Snapshot.Instance(p.in.To)
 	if p.in.Regroups() {
 		if why := regroupFails(p); why != "" {
 			return why
@@ -76,7 +76,7 @@ func giveUp(p *planner) string {
 // these proxies, but they do not hold statements back.
 func silentSidecars(p *planner) []string {
 	var nodes []string
-	for _, x := range p.s.Proxies {
+	for _, x := range p.Snapshot.Proxies {
 		if x.LeaseExpired && !x.RoutesNothing() && x.Epoch < p.in.Epoch {
 			nodes = append(nodes, x.Node)
 		}
@@ -95,16 +95,16 @@ func pauseWrites(p *planner) {
 // closePrimary ends the writes at the old primary. Open transactions get the time that the policy
 // allows.
 func closePrimary(p *planner, wait policy.Duration) Step {
-	drain := max(time.Millisecond, p.recoveryStart().Add(p.p.Switchover.Drain.D()).Sub(p.s.TakenAt))
+	drain := max(time.Millisecond, p.recoveryStart().Add(p.Policy.Switchover.Drain.D()).Sub(p.Snapshot.TakenAt))
 	return Step{Act: SetReadOnly, Target: p.in.From, Wait: wait, Drain: policy.Duration(drain),
 		Reason: fmt.Sprintf("%s takes no more writes", p.in.From)}
 }
 
 // handOver closes the old primary and lets the target receive its last transaction.
 func handOver(p *planner) {
-	from, to := p.s.Instance(p.in.From), p.s.Instance(p.in.To)
+	from, to := p.Snapshot.Instance(p.in.From), p.Snapshot.Instance(p.in.To)
 	left := policy.Duration(0)
-	if d := switchoverDeadline(p.facts).Sub(p.s.TakenAt); !p.in.Deadline.IsZero() && d > 0 {
+	if d := switchoverDeadline(p.facts).Sub(p.Snapshot.TakenAt); !p.in.Deadline.IsZero() && d > 0 {
 		left = policy.Duration(d)
 	}
 	if p.usesGTID {
@@ -146,7 +146,7 @@ func handOverByGTID(p *planner, from, to *topology.Instance, left policy.Duratio
 // startReceiver starts the IO thread of the target if it is stopped without an error, as after an
 // interrupted repair. Otherwise the target would never receive what the old primary wrote.
 func startReceiver(p *planner, to *topology.Instance, wait policy.Duration) {
-	src := p.s.ChannelTo(to, p.in.From)
+	src := p.Snapshot.ChannelTo(to, p.in.From)
 	if !to.Fresh() || src == nil || src.IO != topology.ThreadNo || src.IOError != "" || src.SQLError != "" {
 		return
 	}

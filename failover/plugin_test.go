@@ -168,7 +168,7 @@ func TestGaleraAndGroupReplicationMembersAreNotChanged(t *testing.T) {
 	}
 	b := primary("a").replica("b").replica("d").replica("c", member).semiSync(1).kill("a").begin()
 	source(b.inst("c")).IO = topology.ThreadNo
-	p := &planner{facts: newFacts(&b.c), in: b.c.Intent}
+	p := &planner{facts: factsOf(&b.c), in: b.c.Intent}
 	if steps := receiveAgain(p); len(steps) != 1 || steps[0].Act != StartReplica {
 		t.Errorf("a roll-back does not start its channel where it stands: %v", steps)
 	}

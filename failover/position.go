@@ -24,7 +24,7 @@ type position struct {
 func (f *facts) position(st *topology.State, set gtid.Set) position {
 	switch {
 	case !f.usesGTID: // the set does not show the position in the log of the primary
-		return position{log: &topology.Coordinates{}, owner: f.primary}
+		return position{log: &topology.Coordinates{}, owner: f.PrimaryAddr}
 	case st == nil:
 		return position{}
 	}
@@ -78,7 +78,7 @@ func (p position) amount() string {
 func (p position) String() string {
 	switch {
 	case p.log == nil:
-		return clip(p.set)
+		return clipSet(p.set)
 	case p.from != nil:
 		return fmt.Sprintf("%s to %s of the binary log of %s", p.from, p.log, p.owner)
 	default:

@@ -81,7 +81,7 @@ func TestTheOldPrimaryOfARingIsNotStartedAutomatically(t *testing.T) {
 		source(b.inst("a")).ReadTo = topology.Coordinates{File: "own.000001", Pos: applied}
 		source(b.inst("a")).AppliedTo = source(b.inst("a")).ReadTo
 		b.kill("a").begin()
-		for b.c.Intent != nil && !newFacts(&b.c).routed() {
+		for b.c.Intent != nil && !factsOf(&b.c).routed() {
 			b.perform(Remaining(&b.c)[0])
 		}
 		a := b.inst("a")
@@ -143,12 +143,12 @@ func TestADrainedReplicaDoesNotDisableGTIDForTheCluster(t *testing.T) {
 		source(i).GTID, source(i).ReadTo, source(i).AppliedTo = false, logEnd, logEnd
 	})
 	b.c.Policy.Repair.Stopped, b.c.Policy.Repair.Grace = policy.StoppedStart, 0
-	if !withoutGTIDPositioning(newFacts(&b.c)) {
+	if !withoutGTIDPositioning(factsOf(&b.c)) {
 		t.Fatal("without a recovery it is one without GTID")
 	}
 	b.last(&Recovery{Intent: Intent{ID: "main-9", Kind: KindFailover, From: at("a"), To: at("b")}, Outcome: RolledBack,
 		To: at("a"), EndedAt: noon.Add(-time.Minute)})
-	if withoutGTIDPositioning(newFacts(&b.c)) {
+	if withoutGTIDPositioning(factsOf(&b.c)) {
 		t.Error("it is taken for one without GTID")
 	}
 	if got := Stage(Repairs(&b.c)).String(); strings.Contains(got, "start replica") {

@@ -95,7 +95,7 @@ func unreachableIntermediate(lagging bool) func(*facts) []hit {
 func intermediates(f *facts) []*topology.Instance {
 	var list []*topology.Instance
 	for _, i := range f.members() {
-		if i.Addr != f.primary && i != f.co && i.State.IsReplica() && len(f.replicasOf(i.Addr)) > 0 {
+		if i.Addr != f.PrimaryAddr && i != f.CoPrimary && i.State.IsReplica() && len(f.replicasOf(i.Addr)) > 0 {
 			list = append(list, i)
 		}
 	}

@@ -78,8 +78,8 @@ var primaryProblems = []Problem{
 		Remedy: "Check Remora's password and TLS, and whether another service uses the port.",
 		match: func(f *facts) []hit {
 			return hits(isStuck(f) && !outOfConnections(f), func() hit {
-				sentence := fmt.Sprintf("primary %s answers, but no sidecar can use it%s", f.primary, firstProbeError(f))
-				return hitAt(f.primary, sentence, observerEvidence(f, f.prim)...)
+				sentence := fmt.Sprintf("primary %s answers, but no sidecar can use it%s", f.PrimaryAddr, firstProbeError(f))
+				return hitAt(f.PrimaryAddr, sentence, observerEvidence(f, f.Primary)...)
 			})
 		},
 	},
@@ -91,9 +91,9 @@ var primaryProblems = []Problem{
 		Remedy: "Remove the cause, for example too many open files. Restart the primary, then clone its replicas: " +
 			"see docs/operations.md#replicas-that-lack-rows.",
 		match: func(f *facts) []hit {
-			return hits(f.prim.Fresh() && f.prim.State.LogClosed, func() hit {
-				return hitAt(f.primary, fmt.Sprintf("primary %s closed its binary log after an error: "+
-					"no replica receives its new writes", f.primary))
+			return hits(f.Primary.Fresh() && f.Primary.State.LogClosed, func() hit {
+				return hitAt(f.PrimaryAddr, fmt.Sprintf("primary %s closed its binary log after an error: "+
+					"no replica receives its new writes", f.PrimaryAddr))
 			})
 		},
 	},
@@ -112,10 +112,10 @@ var primaryProblems = []Problem{
 		Remedy: "The replicas may have rows that it lacks: see docs/operations.md#replicas-that-lack-rows.",
 		match: func(f *facts) []hit {
 			holder, _ := lostByPrimary(f)
-			return hits(f.prim.Fresh() && !f.prim.State.Lost.Empty() && holder == nil, func() hit {
-				lost := f.prim.State.Lost
-				return hitAt(f.primary, fmt.Sprintf("primary %s no longer has %s that it had before, as after RESET MASTER: %s",
-					f.primary, phrase.Count(lost.Count(), "transaction"), clip(lost)))
+			return hits(f.Primary.Fresh() && !f.Primary.State.Lost.Empty() && holder == nil, func() hit {
+				lost := f.Primary.State.Lost
+				return hitAt(f.PrimaryAddr, fmt.Sprintf("primary %s no longer has %s that it had before, as after RESET MASTER: %s",
+					f.PrimaryAddr, phrase.Count(lost.Count(), "transaction"), clipSet(lost)))
 			})
 		},
 	},
@@ -128,8 +128,8 @@ var primaryProblems = []Problem{
 			return each(f.members(), func(i *topology.Instance) (string, bool) {
 				n := len(f.replicasOf(i.Addr))
 				return fmt.Sprintf("%s of a %s cluster is dead, and %s from it",
-						i.Addr, member(i), phrase.Plural(n, "replica replicates", "replicas replicate")),
-					member(i) != "" && n > 0 && f.dead(i.Addr)
+						i.Addr, managedBy(i), phrase.Plural(n, "replica replicates", "replicas replicate")),
+					managedBy(i) != "" && n > 0 && f.dead(i.Addr)
 			})
 		},
 	},
@@ -168,10 +168,10 @@ var coPrimaryProblems = []Problem{
 			"instance replicates from it.",
 		Remedy: "Look for a common cause: a statement, the replication account, or purged binary logs.",
 		match: func(f *facts) []hit {
-			t := tallyOf(f, f.primary)
-			return hits(f.prim.Fresh() && f.co != nil && t.valid == t.all && t.running == 0, func() hit {
-				sentence := fmt.Sprintf("primary %s answers, but no instance replicates from it", f.primary)
-				return hitAt(f.primary, sentence, replicaEvidence(f, f.primary)...)
+			t := tallyOf(f, f.PrimaryAddr)
+			return hits(f.Primary.Fresh() && f.CoPrimary != nil && t.valid == t.all && t.running == 0, func() hit {
+				sentence := fmt.Sprintf("primary %s answers, but no instance replicates from it", f.PrimaryAddr)
+				return hitAt(f.PrimaryAddr, sentence, replicaEvidence(f, f.PrimaryAddr)...)
 			})
 		},
 	},
@@ -180,12 +180,12 @@ var coPrimaryProblems = []Problem{
 // deadPrimary matches a dead primary, in a ring or not, by the count of its replicas.
 func deadPrimary(ring bool, count func(tally) bool, and string) func(*facts) []hit {
 	return func(f *facts) []hit {
-		return hits(f.dead(f.primary) && (f.co != nil) == ring && count(tallyOf(f, f.primary)), func() hit {
+		return hits(f.dead(f.PrimaryAddr) && (f.CoPrimary != nil) == ring && count(tallyOf(f, f.PrimaryAddr)), func() hit {
 			return hitAt(
-				f.primary,
+				f.PrimaryAddr,
 				fmt.Sprintf("primary %s is dead: %d of %d sidecars cannot reach it, %s%s",
-					f.primary, len(observersOfFailure(f, f.prim)), len(f.s.Observers), and, foreignSourcesNote(f)),
-				append(observerEvidence(f, f.prim), replicaEvidence(f, f.primary)...)...,
+					f.PrimaryAddr, len(observersOfFailure(f, f.Primary)), len(f.Snapshot.Observers), and, foreignSourcesNote(f)),
+				append(observerEvidence(f, f.Primary), replicaEvidence(f, f.PrimaryAddr)...)...,
 			)
 		})
 	}
@@ -196,7 +196,7 @@ func deadPrimary(ring bool, count func(tally) bool, and string) func(*facts) []h
 func foreignSourcesNote(f *facts) string {
 	var words strings.Builder
 	for _, i := range f.members() {
-		if source := f.s.SourceOf(i.Addr); i.Fresh() && source != "" && f.s.Instance(source) == nil {
+		if source := f.Snapshot.SourceOf(i.Addr); i.Fresh() && source != "" && f.Snapshot.Instance(source) == nil {
 			fmt.Fprintf(&words, "; %s replicates from %s, which Remora does not know", i.Addr, source)
 		}
 	}
@@ -204,23 +204,23 @@ func foreignSourcesNote(f *facts) string {
 }
 
 func unreachable(f *facts, ring, lagging bool) []hit {
-	if f.prim == nil || f.dead(f.primary) || (f.co != nil) != ring {
+	if f.Primary == nil || f.dead(f.PrimaryAddr) || (f.CoPrimary != nil) != ring {
 		return nil
 	}
-	t := tallyOf(f, f.primary)
+	t := tallyOf(f, f.PrimaryAddr)
 	if allLag := t.receiving > 0 && t.allLag(); allLag != lagging && !ring {
 		return nil
 	}
-	switch f.prim.Reach {
+	switch f.Primary.Reach {
 	case topology.Down:
-		return []hit{hitAt(f.primary, stillReceives(f), append(observerEvidence(f, f.prim), replicaEvidence(f, f.primary)...)...)}
+		return []hit{hitAt(f.PrimaryAddr, stillReceives(f), append(observerEvidence(f, f.Primary), replicaEvidence(f, f.PrimaryAddr)...)...)}
 	case topology.Partial:
 		sentence := fmt.Sprintf("%s cannot reach primary %s: %d of %d sidecars, a majority is needed to call it dead",
-			phrase.List(observersOfFailure(f, f.prim)), f.primary, len(observersOfFailure(f, f.prim)), len(f.s.Observers))
-		if len(observersOfFailure(f, f.prim)) > len(f.s.Observers)/2 {
+			phrase.List(observersOfFailure(f, f.Primary)), f.PrimaryAddr, len(observersOfFailure(f, f.Primary)), len(f.Snapshot.Observers))
+		if len(observersOfFailure(f, f.Primary)) > len(f.Snapshot.Observers)/2 {
 			sentence += ", and the others have not checked it yet"
 		}
-		return []hit{hitAt(f.primary, sentence, append(observerEvidence(f, f.prim), replicaEvidence(f, f.primary)...)...)}
+		return []hit{hitAt(f.PrimaryAddr, sentence, append(observerEvidence(f, f.Primary), replicaEvidence(f, f.PrimaryAddr)...)...)}
 	}
 	return nil
 }
@@ -228,9 +228,9 @@ func unreachable(f *facts, ring, lagging bool) []hit {
 // stillReceives says why an unreachable primary does not count as dead, and when it would.
 func stillReceives(f *facts) string {
 	sentence := fmt.Sprintf("%d of %d sidecars cannot reach primary %s, but %s from it",
-		len(observersOfFailure(f, f.prim)), len(f.s.Observers), f.primary, receiversWords(f.receivers(f.primary)))
-	for _, r := range f.receivers(f.primary) {
-		src := f.s.ChannelTo(r, f.primary)
+		len(observersOfFailure(f, f.Primary)), len(f.Snapshot.Observers), f.PrimaryAddr, receiversWords(f.receivers(f.PrimaryAddr)))
+	for _, r := range f.receivers(f.PrimaryAddr) {
+		src := f.Snapshot.ChannelTo(r, f.PrimaryAddr)
 		limit := silenceLimit(f, src)
 		switch {
 		case limit == 0:
@@ -254,12 +254,12 @@ func receiversWords(list []*topology.Instance) string {
 	return topology.JoinAddrs(addrs(list)) + verb
 }
 
-func isStuck(f *facts) bool { return f.prim != nil && f.prim.Reach == topology.Stuck }
+func isStuck(f *facts) bool { return f.Primary != nil && f.Primary.Reach == topology.Stuck }
 
 // outOfConnections says that a primary has no free connections: MySQL's errors 1040
 // (ER_CON_COUNT_ERROR) and 1203 (ER_TOO_MANY_USER_CONNECTIONS).
 func outOfConnections(f *facts) bool {
-	for _, v := range f.prim.Views {
+	for _, v := range f.Primary.Views {
 		for _, mark := range []string{"1040", "1203", "oo many connections", "max_user_connections"} {
 			if v.Alive() && strings.Contains(v.Error, mark) {
 				return true
@@ -270,7 +270,7 @@ func outOfConnections(f *facts) bool {
 }
 
 func firstProbeError(f *facts) string {
-	for _, v := range f.prim.Views {
+	for _, v := range f.Primary.Views {
 		if v.Error != "" {
 			return ": " + v.Error
 		}
@@ -281,16 +281,16 @@ func firstProbeError(f *facts) string {
 func tooManyConnections(f *facts) []hit {
 	switch {
 	case isStuck(f) && outOfConnections(f):
-		sentence := fmt.Sprintf("primary %s is alive, but has no free connection%s", f.primary, firstProbeError(f))
-		return []hit{hitAt(f.primary, sentence, observerEvidence(f, f.prim)...)}
-	case f.prim.Fresh() && f.prim.State.MaxConnections > 0 && f.prim.State.Connections >= f.prim.State.MaxConnections:
-		return []hit{hitAt(f.primary, fmt.Sprintf("clients use %d of %d connections of primary %s",
-			f.prim.State.Connections, f.prim.State.MaxConnections, f.primary))}
+		sentence := fmt.Sprintf("primary %s is alive, but has no free connection%s", f.PrimaryAddr, firstProbeError(f))
+		return []hit{hitAt(f.PrimaryAddr, sentence, observerEvidence(f, f.Primary)...)}
+	case f.Primary.Fresh() && f.Primary.State.MaxConnections > 0 && f.Primary.State.Connections >= f.Primary.State.MaxConnections:
+		return []hit{hitAt(f.PrimaryAddr, fmt.Sprintf("clients use %d of %d connections of primary %s",
+			f.Primary.State.Connections, f.Primary.State.MaxConnections, f.PrimaryAddr))}
 	}
 	return nil
 }
 
-func member(i *topology.Instance) string {
+func managedBy(i *topology.Instance) string {
 	if i == nil || i.State == nil {
 		return ""
 	}

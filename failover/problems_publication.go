@@ -34,10 +34,10 @@ var publicationProblems = []Problem{
 		Meaning: "Another tool changed or deleted keys that Remora manages in a KV store. Remora restored them.",
 		Remedy:  "Find the tool that changes them.",
 		match: publications(func(f *facts, p topology.Publication) string {
-			if len(p.Drift) == 0 || f.s.TakenAt.Sub(p.DriftAt) > driftShown {
+			if len(p.Drift) == 0 || f.Snapshot.TakenAt.Sub(p.DriftAt) > driftShown {
 				return ""
 			}
-			return fmt.Sprintf("another tool changed store %s %s: %s", p.Store, f.ago(p.DriftAt), phrase.List(p.Drift))
+			return fmt.Sprintf("another tool changed store %s %s: %s", p.Store, f.Ago(p.DriftAt), phrase.List(p.Drift))
 		}),
 	},
 	{
@@ -48,7 +48,7 @@ var publicationProblems = []Problem{
 		Remedy: "Correct the template or its command. The evidence contains the output.",
 		match: func(f *facts) []hit {
 			var found []hit
-			for _, file := range f.s.Files {
+			for _, file := range f.Snapshot.Files {
 				if !file.Valid {
 					h := hit{node: file.Node, sentence: fmt.Sprintf("%s of %s: %s", file.Destination, file.Node, file.Message)}
 					if file.Output != "" {
@@ -65,7 +65,7 @@ var publicationProblems = []Problem{
 func publications(words func(*facts, topology.Publication) string) func(*facts) []hit {
 	return func(f *facts) []hit {
 		var found []hit
-		for _, p := range f.s.Publications {
+		for _, p := range f.Snapshot.Publications {
 			if sentence := words(f, p); sentence != "" {
 				found = append(found, hit{sentence: sentence})
 			}

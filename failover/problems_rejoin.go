@@ -17,10 +17,10 @@ var rejoinProblems = []Problem{
 		Remedy:  "Wait. If mysqld shuts down after a clone, start it.",
 		match: func(f *facts) []hit {
 			var found []hit
-			for _, r := range f.c.Rejoins {
+			for _, r := range f.Case.Rejoins {
 				if r.Error == "" {
 					found = append(found, hitAt(r.Instance, fmt.Sprintf("Remora is making %s a replica again: %s, for %s%s",
-						r.Instance, r.Activity, phrase.Duration(f.s.TakenAt.Sub(r.Since)), startNote(f, r.Instance))))
+						r.Instance, r.Activity, phrase.Duration(f.Snapshot.TakenAt.Sub(r.Since)), startNote(f, r.Instance))))
 				}
 			}
 			return found
@@ -35,13 +35,13 @@ var rejoinProblems = []Problem{
 			"does not answer, see docs/operations.md#a-proxysql-that-does-not-answer.",
 		match: func(f *facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
-				if f.c.Intent != nil || f.p.Rejoin == policy.RejoinManual || !f.prim.Fresh() || !i.Fresh() ||
-					i.State.Writable() || f.s.ReplicatesFrom(i.Addr, f.primary) || !f.covers(f.prim.State, i.State) {
+				if f.Case.Intent != nil || f.Policy.Rejoin == policy.RejoinManual || !f.Primary.Fresh() || !i.Fresh() ||
+					i.State.Writable() || f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) || !f.covers(f.Primary.State, i.State) {
 					return "", false
 				}
 				nodes := proxiesStillWritingTo(f, i)
 				return fmt.Sprintf("%s is not a replica of primary %s yet: %s; %s",
-						i.Addr, f.primary, servedWords(nodes), closeProxiesAdvice(nodes)),
+						i.Addr, f.PrimaryAddr, servedWords(nodes), closeProxiesAdvice(nodes)),
 					len(nodes) > 0
 			})
 		},
@@ -53,21 +53,21 @@ var rejoinProblems = []Problem{
 		Remedy:  "Correct the cause of the error, and run `remora rejoin` again.",
 		match: func(f *facts) []hit {
 			var found []hit
-			for _, x := range f.c.Clonings {
-				if rejoining(f, x.Instance) == nil && f.s.Instance(x.Instance) != nil {
+			for _, x := range f.Case.Clonings {
+				if activeRejoin(f, x.Instance) == nil && f.Snapshot.Instance(x.Instance) != nil {
 					found = append(found, hitAt(x.Instance, fmt.Sprintf("%s; run `remora rejoin --clone`, or `--restored`%s",
 						describeUnfinishedClone(f, x.Instance), rejoinFailure(f, x.Instance))))
 				}
 			}
-			for _, r := range f.c.Rejoins {
-				i := f.s.Instance(r.Instance)
+			for _, r := range f.Case.Rejoins {
+				i := f.Snapshot.Instance(r.Instance)
 				if r.Error == "" || i == nil || f.unfinishedClone(i.Addr) != nil ||
-					f.s.TakenAt.Sub(r.Since) > failureReportedFor ||
-					i.Fresh() && f.s.ReplicatesFrom(i.Addr, f.primary) {
+					f.Snapshot.TakenAt.Sub(r.Since) > failureReportedFor ||
+					i.Fresh() && f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) {
 					continue
 				}
 				found = append(found, hitAt(r.Instance, fmt.Sprintf("the rejoin of %s failed %s (%s): %s",
-					r.Instance, f.ago(r.Since), r.Activity, r.Error)))
+					r.Instance, f.Ago(r.Since), r.Activity, r.Error)))
 			}
 			return found
 		},
@@ -77,8 +77,8 @@ var rejoinProblems = []Problem{
 // startNote asks an operator to start a server after a clone. MySQL shuts down after CLONE if no
 // process manager can restart it.
 func startNote(f *facts, a topology.Addr) string {
-	i := f.s.Instance(a)
-	if i == nil || i.Reach != topology.Down || f.unfinishedClone(a) == nil || f.p.Clone.Command != "" {
+	i := f.Snapshot.Instance(a)
+	if i == nil || i.Reach != topology.Down || f.unfinishedClone(a) == nil || f.Policy.Clone.Command != "" {
 		return ""
 	}
 	return "; mysqld has shut down after the copy: start it, unless systemd does"
@@ -86,7 +86,7 @@ func startNote(f *facts, a topology.Addr) string {
 
 // rejoinFailure describes why the last rejoin of an instance failed, as far as this leader knows.
 func rejoinFailure(f *facts, a topology.Addr) string {
-	for _, r := range f.c.Rejoins {
+	for _, r := range f.Case.Rejoins {
 		if r.Instance == a && r.Error != "" {
 			return fmt.Sprintf("; it failed at %s: %s", r.Activity, r.Error)
 		}

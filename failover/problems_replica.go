@@ -34,7 +34,7 @@ var replicaProblems = []Problem{
 			return withViews(f, each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				return fmt.Sprintf("%s cannot be reached by %d of %d sidecars; last read %s", i.Addr,
 						len(observersOfFailure(f, i)),
-						len(f.s.Observers), f.ago(i.ReadAt)),
+						len(f.Snapshot.Observers), f.Ago(i.ReadAt)),
 					i.Reach == topology.Down && replacedView(i) == nil
 			}))
 		},
@@ -47,18 +47,18 @@ var replicaProblems = []Problem{
 		Remedy: "Wait: Remora lets it replicate from the primary, if the primary has all of its transactions.",
 		match: func(f *facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
-				if !i.Fresh() || f.c.Intent != nil || !i.State.IsReplica() {
+				if !i.Fresh() || f.Case.Intent != nil || !i.State.IsReplica() {
 					return "", false
 				}
-				if source := f.s.SourceOf(i.Addr); leftBehind(f, i.Addr, source) {
+				if source := f.Snapshot.SourceOf(i.Addr); leftBehind(f, i.Addr, source) {
 					return fmt.Sprintf("replica %s replicates from %s%s", i.Addr, describeFormerSource(f, source),
 						wrongSourceReason(f, i)), true
 				}
-				if f.s.ReplicatesFrom(i.Addr, f.primary) {
+				if f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) {
 					return "", false
 				}
 				return fmt.Sprintf("replica %s replicates from %s, which does not lead to primary %s%s", i.Addr,
-					f.s.SourceOf(i.Addr), f.primary, wrongSourceReason(f, i)), true
+					f.Snapshot.SourceOf(i.Addr), f.PrimaryAddr, wrongSourceReason(f, i)), true
 			})
 		},
 	},
@@ -86,11 +86,11 @@ var replicaProblems = []Problem{
 		match: func(f *facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				src, stops := stoppedChannel(i)
-				if src == nil || len(stops) > 0 || f.c.Intent.Regroups() && slices.Contains(f.c.Intent.Regroup, i.Addr) {
+				if src == nil || len(stops) > 0 || f.Case.Intent.Regroups() && slices.Contains(f.Case.Intent.Regroup, i.Addr) {
 					return "", false
 				}
 				words := fmt.Sprintf("replica %s: %s", i.Addr, stoppedWords(src))
-				if why := whyNotRestart(f, i, src); why != "" && f.c.Intent == nil {
+				if why := whyNotRestart(f, i, src); why != "" && f.Case.Intent == nil {
 					words += "; " + why
 				}
 				return words, true
@@ -104,7 +104,7 @@ var replicaProblems = []Problem{
 			"readers.max_lag the replica serves no reads.",
 		Remedy: "Check the load of the replica.",
 		match: func(f *facts) []hit {
-			limit := min(f.p.Lag.Max, f.p.Readers.MaxLag).D()
+			limit := min(f.Policy.Lag.Max, f.Policy.Readers.MaxLag).D()
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				if !i.Fresh() || !i.State.IsReplica() {
 					return "", false
@@ -112,8 +112,8 @@ var replicaProblems = []Problem{
 				lag, _ := replicaLag(f, i)
 				lag = max(lag, measuredLag(f, i.Addr)) - i.State.Source().Delay.D()
 				return fmt.Sprintf("replica %s lags by %s; lag.max is %s, readers.max_lag is %s", i.Addr, phrase.Duration(lag),
-					f.p.Lag.Max,
-					f.p.Readers.MaxLag), lag > limit
+					f.Policy.Lag.Max,
+					f.Policy.Readers.MaxLag), lag > limit
 			})
 		},
 	},
@@ -124,8 +124,8 @@ var replicaProblems = []Problem{
 		Remedy:  "Check the replication account, TLS, and the network between the two.",
 		match: func(f *facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
-				src, source := i.State.Source(), f.s.Instance(f.s.SourceOf(i.Addr))
-				if !i.Fresh() || !source.Fresh() || source.Addr == f.primary || src.IO != topology.ThreadConnecting {
+				src, source := i.State.Source(), f.Snapshot.Instance(f.Snapshot.SourceOf(i.Addr))
+				if !i.Fresh() || !source.Fresh() || source.Addr == f.PrimaryAddr || src.IO != topology.ThreadConnecting {
 					return "", false
 				}
 				return fmt.Sprintf("replica %s cannot connect to its source %s, which the sidecars reach%s", i.Addr,
@@ -142,12 +142,12 @@ var replicaProblems = []Problem{
 		Remedy:  "Clone the replica.",
 		match: func(f *facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
-				if !f.prim.Fresh() || !i.Fresh() || !i.State.IsReplica() {
+				if !f.Primary.Fresh() || !i.Fresh() || !i.State.IsReplica() {
 					return "", false
 				}
-				gap := notKept(f.prim.State, i.State)
+				gap := notKept(f.Primary.State, i.State)
 				return fmt.Sprintf("replica %s lacks %s that primary %s has purged: %s", i.Addr,
-					phrase.Count(gap.Count(), "transaction"), f.primary, clip(gap)), !gap.Empty()
+					phrase.Count(gap.Count(), "transaction"), f.PrimaryAddr, clipSet(gap)), !gap.Empty()
 			})
 		},
 	},
@@ -160,17 +160,17 @@ var replicaProblems = []Problem{
 		Remedy: "Check whether they can be reverted. See docs/operations.md#a-diverged-server.",
 		match: func(f *facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
-				if !i.Fresh() || !i.State.IsReplica() || i.State.MultiSource() || !f.s.ReplicatesFrom(i.Addr, f.primary) {
+				if !i.Fresh() || !i.State.IsReplica() || i.State.MultiSource() || !f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) {
 					return "", false
 				}
 				extra := f.errant(i)
 				words := fmt.Sprintf("replica %s has %s that primary %s did not write: %s", i.Addr,
 					phrase.Count(extra.Count(), "transaction"),
-					f.primary, clip(extra))
-				if f.prim.Fresh() && !i.State.Writable() {
+					f.PrimaryAddr, clipSet(extra))
+				if f.Primary.Fresh() && !i.State.Writable() {
 					words += "; " + describeSavedTransactions(f, i, extra)
 				}
-				if why := whyNotInject(f, i); f.p.Errant == policy.ErrantInject && why != "" {
+				if why := whyNotInject(f, i); f.Policy.Errant == policy.ErrantInject && why != "" {
 					words += "; they are not injected: " + why
 				}
 				return words, !extra.Empty()
@@ -207,7 +207,7 @@ func stoppedWords(src *topology.Source) string {
 // describeReplicationError says which error stopped a channel, and what Remora does about it.
 func describeReplicationError(f *facts, i *topology.Instance, src *topology.Source, stops []stop) string {
 	words := fmt.Sprintf("%s by %s", stoppedWords(src), stops[0])
-	if !needsRepairByHand(f, i, stops) && f.c.Intent == nil {
+	if !needsRepairByHand(f, i, stops) && f.Case.Intent == nil {
 		if why := whyNotRestart(f, i, src); why != "" {
 			words += "; it is not started: " + why
 		} else {
@@ -231,7 +231,7 @@ func describeReplicationError(f *facts, i *topology.Instance, src *topology.Sour
 // withViews adds the views of the sidecars to each hit, as evidence.
 func withViews(f *facts, found []hit) []hit {
 	for n := range found {
-		found[n].evidence = observerEvidence(f, f.s.Instance(found[n].instance))
+		found[n].evidence = observerEvidence(f, f.Snapshot.Instance(found[n].instance))
 	}
 	return found
 }

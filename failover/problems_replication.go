@@ -49,11 +49,11 @@ var replicationProblems = []Problem{
 		Meaning: "A replica cannot connect to the primary, but the sidecars can.",
 		Remedy:  "Check the replication account, TLS, and the network between the two.",
 		match: func(f *facts) []hit {
-			return each(f.direct, func(r *topology.Instance) (string, bool) {
-				src := f.s.ChannelTo(r, f.primary)
+			return each(f.DirectReplicas, func(r *topology.Instance) (string, bool) {
+				src := f.Snapshot.ChannelTo(r, f.PrimaryAddr)
 				return fmt.Sprintf("replica %s cannot connect to primary %s, but the sidecars can%s",
-						r.Addr, f.primary, phrase.Colon(src.IOError)),
-					f.prim.Fresh() && r.Fresh() && src.IO == topology.ThreadConnecting
+						r.Addr, f.PrimaryAddr, phrase.Colon(src.IOError)),
+					f.Primary.Fresh() && r.Fresh() && src.IO == topology.ThreadConnecting
 			})
 		},
 	},
@@ -94,7 +94,7 @@ var semiSyncProblems = []Problem{
 		match: func(f *facts) []hit {
 			words := blockedCommits(f)
 			return hits(words != "", func() hit {
-				return hitAt(f.primary, words+"; "+blockedResolution(f), replicaEvidence(f, f.primary)...)
+				return hitAt(f.PrimaryAddr, words+"; "+blockedResolution(f), replicaEvidence(f, f.PrimaryAddr)...)
 			})
 		},
 	},
@@ -107,7 +107,7 @@ var semiSyncProblems = []Problem{
 			"of the replicas.",
 		match: func(f *facts) []hit {
 			words := stalledCommits(f)
-			return hits(words != "", func() hit { return hitAt(f.primary, words, replicaEvidence(f, f.primary)...) })
+			return hits(words != "", func() hit { return hitAt(f.PrimaryAddr, words, replicaEvidence(f, f.PrimaryAddr)...) })
 		},
 	},
 	{
@@ -124,10 +124,10 @@ var semiSyncProblems = []Problem{
 			"receives.",
 		Remedy: "Restart the IO thread of the replica. Remora does that under `durability: semi_sync`.",
 		match: func(f *facts) []hit {
-			return each(f.direct, func(r *topology.Instance) (string, bool) {
+			return each(f.DirectReplicas, func(r *topology.Instance) (string, bool) {
 				return fmt.Sprintf("replica %s does not acknowledge transactions of primary %s, although semi-sync is on for both",
-						r.Addr, f.primary),
-					f.p.Durability != policy.SemiSync && silentAcknowledger(f, r) // with semi_sync, Remora sets it: see PolicyMismatch
+						r.Addr, f.PrimaryAddr),
+					f.Policy.Durability != policy.SemiSync && silentAcknowledger(f, r) // with semi_sync, Remora sets it: see PolicyMismatch
 			})
 		},
 	},
@@ -154,17 +154,17 @@ var semiSyncProblems = []Problem{
 // notEnoughSemiSync finds a primary that certainly has too few replicas to acknowledge its commits,
 // or whose commits do not wait although semi-sync is on.
 func notEnoughSemiSync(f *facts) []hit {
-	if !f.prim.Fresh() {
+	if !f.Primary.Fresh() {
 		return nil
 	}
-	s, ready, want := f.prim.State.SemiSync, len(acknowledgers(f)), f.waitCount(f.prim)
+	s, ready, want := f.Primary.State.SemiSync, len(acknowledgers(f)), f.waitCount(f.Primary)
 	switch {
-	case f.p.Durability == policy.SemiSync && ready < want:
-		return []hit{hitAt(f.primary, fmt.Sprintf("%s ready to acknowledge what primary %s writes; the policy waits for %d",
-			phrase.Plural(ready, "semi-sync replica is", "semi-sync replicas are"), f.primary, want))}
-	case f.p.Durability != policy.SemiSync && s.SourceEnabled && !s.SourceActive:
-		return []hit{hitAt(f.primary, fmt.Sprintf("semi-sync is on for %s, but commits do not wait: %s connected, %d needed",
-			f.primary, phrase.Plural(s.Clients, "semi-sync replica is", "semi-sync replicas are"), s.WaitCount))}
+	case f.Policy.Durability == policy.SemiSync && ready < want:
+		return []hit{hitAt(f.PrimaryAddr, fmt.Sprintf("%s ready to acknowledge what primary %s writes; the policy waits for %d",
+			phrase.Plural(ready, "semi-sync replica is", "semi-sync replicas are"), f.PrimaryAddr, want))}
+	case f.Policy.Durability != policy.SemiSync && s.SourceEnabled && !s.SourceActive:
+		return []hit{hitAt(f.PrimaryAddr, fmt.Sprintf("semi-sync is on for %s, but commits do not wait: %s connected, %d needed",
+			f.PrimaryAddr, phrase.Plural(s.Clients, "semi-sync replica is", "semi-sync replicas are"), s.WaitCount))}
 	}
 	return nil
 }
@@ -172,16 +172,16 @@ func notEnoughSemiSync(f *facts) []hit {
 // silentAcknowledger says that a replica receives transactions but does not acknowledge them,
 // although it should.
 func silentAcknowledger(f *facts, r *topology.Instance) bool {
-	return f.prim.Fresh() && f.receives(r, f.primary) && f.prim.State.SemiSync.SourceEnabled &&
+	return f.Primary.Fresh() && f.receives(r, f.PrimaryAddr) && f.Primary.State.SemiSync.SourceEnabled &&
 		r.State.SemiSync.ReplicaEnabled && !r.State.SemiSync.ReplicaActive
 }
 
 // following matches a living primary, not of a ring, by the count of its replicas.
 func following(count func(tally) bool, words string) func(*facts) []hit {
 	return func(f *facts) []hit {
-		return hits(f.prim.Fresh() && f.co == nil && count(tallyOf(f, f.primary)), func() hit {
-			sentence := fmt.Sprintf("primary %s answers, but %s%s", f.primary, words, downtimeNote(f, f.primary))
-			return hitAt(f.primary, sentence, replicaEvidence(f, f.primary)...)
+		return hits(f.Primary.Fresh() && f.CoPrimary == nil && count(tallyOf(f, f.PrimaryAddr)), func() hit {
+			sentence := fmt.Sprintf("primary %s answers, but %s%s", f.PrimaryAddr, words, downtimeNote(f, f.PrimaryAddr))
+			return hitAt(f.PrimaryAddr, sentence, replicaEvidence(f, f.PrimaryAddr)...)
 		})
 	}
 }
@@ -190,12 +190,12 @@ func semiSync(
 	match func(topology.SemiSync) bool, words func(topology.Addr, topology.SemiSync) string,
 ) func(*facts) []hit {
 	return func(f *facts) []hit {
-		if !f.prim.Fresh() {
+		if !f.Primary.Fresh() {
 			return nil
 		}
-		s := f.prim.State.SemiSync
+		s := f.Primary.State.SemiSync
 		return hits(s.SourceEnabled && s.SourceActive && match(s), func() hit {
-			return hitAt(f.primary, words(f.primary, s), replicaEvidence(f, f.primary)...)
+			return hitAt(f.PrimaryAddr, words(f.PrimaryAddr, s), replicaEvidence(f, f.PrimaryAddr)...)
 		})
 	}
 }
@@ -212,15 +212,15 @@ const stalledFor = 2 * time.Second
 // ones. Remora does not write one: the server may no longer be the primary. It does not disable
 // semi-sync either: meanwhile, commits would be acknowledged that no replica has.
 func stalledCommits(f *facts) string {
-	if !f.prim.Fresh() || blockedCommits(f) != "" {
+	if !f.Primary.Fresh() || blockedCommits(f) != "" {
 		return ""
 	}
-	s := f.prim.State.SemiSync
+	s := f.Primary.State.SemiSync
 	if !s.SourceEnabled || !s.SourceActive || s.Stalled.D() < stalledFor {
 		return ""
 	}
 	words := fmt.Sprintf("no commit has succeeded on primary %s for %s: %s for %s, and %s connected",
-		f.primary, phrase.Duration(s.Stalled.D()),
+		f.PrimaryAddr, phrase.Duration(s.Stalled.D()),
 		phrase.Plural(s.Waiting, "session waits", "sessions wait"), phrase.Count(s.WaitCount, "acknowledgement"),
 		phrase.Plural(s.Clients, "semi-sync replica is", "semi-sync replicas are"))
 	have := unacknowledged(f)
@@ -236,8 +236,8 @@ func stalledCommits(f *facts) string {
 // there are enough of them. They will not acknowledge these transactions any more.
 func unacknowledged(f *facts) (have []topology.Addr) {
 	s := topology.SemiSync{}
-	if f.prim.Fresh() {
-		s = f.prim.State.SemiSync
+	if f.Primary.Fresh() {
+		s = f.Primary.State.SemiSync
 	}
 	if !s.SourceEnabled || !s.SourceActive || s.Stalled.D() < stalledFor || blockedCommits(f) != "" {
 		return nil
@@ -256,7 +256,7 @@ func unacknowledged(f *facts) (have []topology.Addr) {
 // hasWaiting says that a replica has the transactions that wait for acknowledgements. On MySQL the
 // primary does not count them as executed if it waits after the sync.
 func hasWaiting(f *facts, r *topology.Instance) bool {
-	prim := f.prim.State
+	prim := f.Primary.State
 	ahead := !prim.Executed.Contains(r.State.Received())
 	return r.State.Covers(prim) && (ahead || prim.Flavor != "mysql" || prim.SemiSync.WaitPoint != afterSync)
 }
@@ -267,5 +267,5 @@ func (f *facts) waitCount(i *topology.Instance) int {
 	if i != nil && i.State != nil && i.State.Flavor == "mariadb" {
 		return 1
 	}
-	return max(f.p.WaitCount, 1)
+	return max(f.Policy.WaitCount, 1)
 }

@@ -34,7 +34,7 @@ func ofReplication(l *topology.LoginFailures) int { return l.Replication.Count }
 
 // anyLogInAccepted says that at least one sidecar has the correct password: no server refuses it.
 func anyLogInAccepted(f *facts, refusals func(*topology.LoginFailures) int) bool {
-	return slices.ContainsFunc(f.s.Sidecars, func(s topology.Sidecar) bool {
+	return slices.ContainsFunc(f.Snapshot.Sidecars, func(s topology.Sidecar) bool {
 		return s.LoginFailures != nil && refusals(s.LoginFailures) == 0
 	})
 }
@@ -42,7 +42,7 @@ func anyLogInAccepted(f *facts, refusals func(*topology.LoginFailures) int) bool
 // leaderIsWrong says that servers refuse the password of the leader, but not that of another
 // sidecar.
 func leaderIsWrong(f *facts, refusals func(*topology.LoginFailures) int) bool {
-	return anyLogInAccepted(f, refusals) && slices.ContainsFunc(f.s.Sidecars, func(s topology.Sidecar) bool {
+	return anyLogInAccepted(f, refusals) && slices.ContainsFunc(f.Snapshot.Sidecars, func(s topology.Sidecar) bool {
 		return s.Leads && s.LoginFailures != nil && refusals(s.LoginFailures) > 0
 	})
 }
@@ -81,7 +81,7 @@ var routingProblems = []Problem{
 		Remedy: "Check the disk and the data_dir of that sidecar, or upgrade it. See docs/operations.md#damaged-files.",
 		match: func(f *facts) []hit {
 			var found []hit
-			for _, s := range f.s.Sidecars {
+			for _, s := range f.Snapshot.Sidecars {
 				if len(s.Problems) > 0 {
 					found = append(found, hit{node: s.Node, sentence: fmt.Sprintf("sidecar %s: %s", s.Node, phrase.List(s.Problems))})
 				}
@@ -97,7 +97,7 @@ var routingProblems = []Problem{
 		Remedy: "Correct the password on that sidecar, and restart the sidecar.",
 		match: func(f *facts) []hit {
 			var found []hit
-			for _, s := range f.s.Sidecars {
+			for _, s := range f.Snapshot.Sidecars {
 				if words := describeRefusedLogIn(f, s.LoginFailures); len(words) > 0 {
 					found = append(found, hit{node: s.Node, sentence: fmt.Sprintf("sidecar %s cannot log in: %s",
 						s.Node, strings.Join(words, "; "))})
@@ -113,10 +113,10 @@ var routingProblems = []Problem{
 		Remedy:  "Check that the sidecar runs.",
 		match: func(f *facts) []hit {
 			var found []hit
-			for _, name := range f.s.Observers {
-				if !heardOf(f, name) && len(f.s.Instances) > 0 {
+			for _, name := range f.Snapshot.Observers {
+				if !heardOf(f, name) && len(f.Snapshot.Instances) > 0 {
 					found = append(found, hit{node: name, sentence: fmt.Sprintf("sidecar %s is silent; %d of %d report",
-						name, observing(f), len(f.s.Observers))})
+						name, observing(f), len(f.Snapshot.Observers))})
 				}
 			}
 			return found
@@ -155,9 +155,9 @@ var routingProblems = []Problem{
 			case p.NeverReached:
 				return fmt.Sprintf("the proxy of %s does not answer, and it is unknown what it routes; %s%s",
 					p.Node, describeProxyWait(f), phrase.Colon(p.Error))
-			case p.Hung && f.s.TakenAt.Sub(p.Seen) > f.p.Detection.MaxAge.D() && !p.LeaseExpired:
+			case p.Hung && f.Snapshot.TakenAt.Sub(p.Seen) > f.Policy.Detection.MaxAge.D() && !p.LeaseExpired:
 				return fmt.Sprintf("the proxy of %s did not answer when its sidecar last reported, %s, so the end of the lease "+
-					"closes nothing: stop it, then `remora node confirm-fenced %s`; %s", p.Node, f.ago(p.Seen), p.Node,
+					"closes nothing: stop it, then `remora node confirm-fenced %s`; %s", p.Node, f.Ago(p.Seen), p.Node,
 					describeProxyWait(f))
 			case p.Hung:
 				return fmt.Sprintf("the proxy of %s does not answer, so it cannot be closed; %s (proxysql.fencing stops it)%s",
@@ -166,10 +166,10 @@ var routingProblems = []Problem{
 				return fmt.Sprintf("the sidecar of %s has been silent since this leader started", p.Node)
 			case p.LeaseExpired:
 				return fmt.Sprintf("the sidecar of %s is silent, last report %s; its lease is over, so its proxy routes no "+
-					"writes, at epoch %d of %d", p.Node, f.ago(p.Seen), p.Epoch, want)
+					"writes, at epoch %d of %d", p.Node, f.Ago(p.Seen), p.Epoch, want)
 			}
 			return fmt.Sprintf("the proxy of %s is behind, at epoch %d of %d; its sidecar last reported %s%s",
-				p.Node, p.Epoch, want, f.ago(p.Seen), phrase.Colon(p.Error))
+				p.Node, p.Epoch, want, f.Ago(p.Seen), phrase.Colon(p.Error))
 		}),
 	},
 	{
@@ -180,8 +180,8 @@ var routingProblems = []Problem{
 			"other sessions, so commits may be acknowledged that no replica has.",
 		Remedy: "Set mysql-kill_backend_connection_when_disconnect to false.",
 		match: proxies(func(f *facts, p topology.Proxy) string {
-			onMariaDB := f.prim != nil && f.prim.State != nil && f.prim.State.Flavor == "mariadb"
-			if !p.KillsOnDisconnect || f.p.Durability != policy.SemiSync || !onMariaDB {
+			onMariaDB := f.Primary != nil && f.Primary.State != nil && f.Primary.State.Flavor == "mariadb"
+			if !p.KillsOnDisconnect || f.Policy.Durability != policy.SemiSync || !onMariaDB {
 				return ""
 			}
 			return fmt.Sprintf("the proxy of %s kills statements of clients that disconnect, so MariaDB may acknowledge "+
@@ -194,7 +194,7 @@ var routingProblems = []Problem{
 		Meaning: "Another tool changed rows that Remora manages in ProxySQL. Remora restored them.",
 		Remedy:  "Find the tool that changes them.",
 		match: proxies(func(f *facts, p topology.Proxy) string {
-			if len(p.Drift) == 0 || f.c.Observed {
+			if len(p.Drift) == 0 || f.Case.Observed {
 				return ""
 			}
 			return fmt.Sprintf("another tool changed the proxy of %s, and Remora restored it: %s", p.Node,
@@ -206,13 +206,13 @@ var routingProblems = []Problem{
 // expectedEpoch is what proxies should have applied: that of the open intent while it blocks
 // writes, otherwise that of the route. In an observed cluster they apply none.
 func expectedEpoch(f *facts) uint64 {
-	if f.c.Observed {
+	if f.Case.Observed {
 		return 0
 	}
-	if f.c.Intent != nil && !f.c.Intent.Regroups() {
-		return max(f.c.Intent.Epoch, f.s.Route.Epoch)
+	if f.Case.Intent != nil && !f.Case.Intent.Regroups() {
+		return max(f.Case.Intent.Epoch, f.Snapshot.Route.Epoch)
 	}
-	return f.s.Route.Epoch
+	return f.Snapshot.Route.Epoch
 }
 
 // applyTime is how long a proxy may take to apply a new epoch before that is a finding.
@@ -220,16 +220,16 @@ const applyTime = time.Second
 
 // isApplying says that an epoch is so new that a healthy proxy may not have applied it yet.
 func isApplying(f *facts, p topology.Proxy) bool {
-	since := f.c.FirstSeen.Route
-	if f.c.FirstSeen.Intent.After(since) {
-		since = f.c.FirstSeen.Intent
+	since := f.Case.FirstSeen.Route
+	if f.Case.FirstSeen.Intent.After(since) {
+		since = f.Case.FirstSeen.Intent
 	}
-	return p.Error == "" && !p.RoutesNothing() && !p.Hung && !p.LeaseExpired && f.s.TakenAt.Sub(since) < applyTime
+	return p.Error == "" && !p.RoutesNothing() && !p.Hung && !p.LeaseExpired && f.Snapshot.TakenAt.Sub(since) < applyTime
 }
 
 // describeProxyWait says what a failover does about a proxy that cannot be fenced.
 func describeProxyWait(f *facts) string {
-	if f.p.Durability == policy.SemiSync && f.p.OnLeaseLoss != policy.LeaseLossHold {
+	if f.Policy.Durability == policy.SemiSync && f.Policy.OnLeaseLoss != policy.LeaseLossHold {
 		return "a failover does not wait for it while semi-sync holds, but the old primary rejoins only after it"
 	}
 	return "a failover waits until it answers or is stopped"
@@ -238,7 +238,7 @@ func describeProxyWait(f *facts) string {
 func proxies(words func(*facts, topology.Proxy) string) func(*facts) []hit {
 	return func(f *facts) []hit {
 		var found []hit
-		for _, p := range f.s.Proxies {
+		for _, p := range f.Snapshot.Proxies {
 			if sentence := words(f, p); sentence != "" {
 				found = append(found, hit{node: p.Node, sentence: sentence})
 			}
@@ -266,12 +266,12 @@ func sidecarAlone(f *facts) []hit {
 // heardOf says that a sidecar has sent a recent view of an instance. If it monitors only a part of
 // the instances, it is enough that it reports.
 func heardOf(f *facts, observer string) bool {
-	if slices.ContainsFunc(f.s.Sidecars, func(s topology.Sidecar) bool { return s.Node == observer && s.ProbeGroup }) {
+	if slices.ContainsFunc(f.Snapshot.Sidecars, func(s topology.Sidecar) bool { return s.Node == observer && s.ProbeGroup }) {
 		return true
 	}
-	for _, i := range f.s.Instances {
+	for _, i := range f.Snapshot.Instances {
 		for _, v := range i.Views {
-			if v.Observer == observer && f.s.TakenAt.Sub(v.At) <= f.p.Detection.MaxAge.D() {
+			if v.Observer == observer && f.Snapshot.TakenAt.Sub(v.At) <= f.Policy.Detection.MaxAge.D() {
 				return true
 			}
 		}
@@ -281,7 +281,7 @@ func heardOf(f *facts, observer string) bool {
 
 func observing(f *facts) int {
 	n := 0
-	for _, name := range f.s.Observers {
+	for _, name := range f.Snapshot.Observers {
 		if heardOf(f, name) {
 			n++
 		}

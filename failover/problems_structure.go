@@ -38,9 +38,9 @@ var structureProblems = []Problem{
 		Meaning: "Replicas run different release series. An older one cannot replicate from a newer one.",
 		Remedy:  "Finish the upgrade: replicas first.",
 		match: func(f *facts) []hit {
-			groups := group(loggingReplicas(f), func(st *topology.State) string { return release(st) })
+			groups := group(loggingReplicas(f), func(st *topology.State) string { return releaseSeries(st) })
 			return hits(len(groups) > 1, func() hit {
-				return hitAt(f.primary, "the replicas run different release series: "+strings.Join(groups, "; "))
+				return hitAt(f.PrimaryAddr, "the replicas run different release series: "+strings.Join(groups, "; "))
 			})
 		},
 	},
@@ -50,8 +50,8 @@ var structureProblems = []Problem{
 		Meaning: "No replica writes what it replicates to its own binary log, so none can be promoted.",
 		Remedy:  "Set log_bin and log_replica_updates (log_slave_updates) on the replicas.",
 		match: func(f *facts) []hit {
-			return hits(f.prim.Fresh() && readableInstances(f) > 0 && len(loggingReplicas(f)) == 0, func() hit {
-				return hitAt(f.primary, "no replica has log_bin and log_replica_updates on: none can be promoted")
+			return hits(f.Primary.Fresh() && readableInstances(f) > 0 && len(loggingReplicas(f)) == 0, func() hit {
+				return hitAt(f.PrimaryAddr, "no replica has log_bin and log_replica_updates on: none can be promoted")
 			})
 		},
 	},
@@ -63,7 +63,7 @@ var structureProblems = []Problem{
 		match: func(f *facts) []hit {
 			groups := group(f.members(), func(st *topology.State) string { return st.GTIDMode })
 			return hits(len(groups) > 1, func() hit {
-				return hitAt(f.primary, "instances have different gtid_mode: "+strings.Join(groups, "; "))
+				return hitAt(f.PrimaryAddr, "instances have different gtid_mode: "+strings.Join(groups, "; "))
 			})
 		},
 	},
@@ -77,9 +77,9 @@ var structureProblems = []Problem{
 			if !f.usesGTID {
 				words = "it follows a new primary only from the same position, and must be cloned otherwise"
 			}
-			return each(f.direct, func(r *topology.Instance) (string, bool) {
+			return each(f.DirectReplicas, func(r *topology.Instance) (string, bool) {
 				return fmt.Sprintf("replica %s does not use GTID positioning: %s", r.Addr, words),
-					r.Fresh() && !f.s.ChannelTo(r, f.primary).GTID
+					r.Fresh() && !f.Snapshot.ChannelTo(r, f.PrimaryAddr).GTID
 			})
 		},
 	},
@@ -148,9 +148,9 @@ var structureProblems = []Problem{
 		Remedy: "If nobody wants that, run STOP REPLICA and RESET REPLICA ALL on the primary, or set `repair.ring: " +
 			"break`.",
 		match: func(f *facts) []hit {
-			return hits(f.co != nil && f.prim.Fresh() && f.c.Intent == nil, func() hit {
-				return hitAt(f.primary, fmt.Sprintf("primary %s replicates from %s, which replicates from it; repair.ring is %s",
-					f.primary, f.co.Addr, f.p.Repair.Ring))
+			return hits(f.CoPrimary != nil && f.Primary.Fresh() && f.Case.Intent == nil, func() hit {
+				return hitAt(f.PrimaryAddr, fmt.Sprintf("primary %s replicates from %s, which replicates from it; repair.ring is %s",
+					f.PrimaryAddr, f.CoPrimary.Addr, f.Policy.Repair.Ring))
 			})
 		},
 	},
@@ -175,7 +175,7 @@ var structureProblems = []Problem{
 // own binary log.
 func loggingReplicas(f *facts) []*topology.Instance {
 	var list []*topology.Instance
-	for _, r := range f.direct {
+	for _, r := range f.DirectReplicas {
 		if r.Fresh() && r.State.LogBin && r.State.LogReplicaUpdates {
 			list = append(list, r)
 		}
@@ -185,7 +185,7 @@ func loggingReplicas(f *facts) []*topology.Instance {
 
 func readableInstances(f *facts) int {
 	n := 0
-	for _, r := range f.direct {
+	for _, r := range f.DirectReplicas {
 		if r.Fresh() {
 			n++
 		}
@@ -213,7 +213,7 @@ func group(list []*topology.Instance, value func(*topology.State) string) []stri
 	return groups
 }
 
-func release(st *topology.State) string {
+func releaseSeries(st *topology.State) string {
 	major, minor := st.MajorVersion()
 	if major == 0 {
 		return ""
@@ -233,7 +233,7 @@ func formats(a, b string) func(*facts) []hit {
 			}
 		}
 		return hits(len(with[0]) > 0 && len(with[1]) > 0, func() hit {
-			return hitAt(f.primary, fmt.Sprintf("%s log %s, %s log %s",
+			return hitAt(f.PrimaryAddr, fmt.Sprintf("%s log %s, %s log %s",
 				topology.JoinAddrs(with[0]), a, topology.JoinAddrs(with[1]), b))
 		})
 	}
@@ -244,18 +244,18 @@ func policyMismatch(f *facts) []hit {
 	add := func(a topology.Addr, format string, args ...any) {
 		found = append(found, hit{instance: a, sentence: fmt.Sprintf(format, args...)})
 	}
-	if f.p.Durability == policy.SemiSync && f.prim.Fresh() {
+	if f.Policy.Durability == policy.SemiSync && f.Primary.Fresh() {
 		semiSyncMismatch(f, add)
 	}
 	for _, i := range f.members() {
-		if m := member(i); m != "" {
+		if m := managedBy(i); m != "" {
 			add(i.Addr, "%s is managed by %s, which elects its own primary: Remora does not promote it", i.Addr, m)
 		}
 	}
-	for _, r := range f.direct {
+	for _, r := range f.DirectReplicas {
 		if slow := wrongHeartbeat(f, r); slow != "" {
 			add(r.Addr, "%s", slow)
-		} else if r.Fresh() && member(r) == "" && f.s.ChannelTo(r, f.primary).Heartbeat == 0 {
+		} else if r.Fresh() && managedBy(r) == "" && f.Snapshot.ChannelTo(r, f.PrimaryAddr).Heartbeat == 0 {
 			add(r.Addr, "replica %s receives no heartbeats, or Remora cannot read them, so it notices a frozen primary late: "+
 				"run `remora doctor`", r.Addr)
 		}
@@ -265,39 +265,39 @@ func policyMismatch(f *facts) []hit {
 
 // semiSyncMismatch reports semi-sync settings that differ from the policy.
 func semiSyncMismatch(f *facts, add func(a topology.Addr, format string, args ...any)) {
-	s, want := f.prim.State.SemiSync, f.waitCount(f.prim)
+	s, want := f.Primary.State.SemiSync, f.waitCount(f.Primary)
 	switch {
 	case s.NoSource:
-		add(f.primary, "durability is semi_sync, but primary %s lacks the plugin rpl_semi_sync_source: acknowledged "+
-			"transactions can be lost; run `remora doctor`", f.primary)
+		add(f.PrimaryAddr, "durability is semi_sync, but primary %s lacks the plugin rpl_semi_sync_source: acknowledged "+
+			"transactions can be lost; run `remora doctor`", f.PrimaryAddr)
 	case !s.SourceEnabled:
-		add(f.primary, "durability is semi_sync, but semi-sync is off on primary %s: acknowledged transactions can be lost",
-			f.primary)
+		add(f.PrimaryAddr, "durability is semi_sync, but semi-sync is off on primary %s: acknowledged transactions can be lost",
+			f.PrimaryAddr)
 	case !s.SourceActive:
-		add(f.primary, "primary %s no longer waits for acknowledgements: acknowledged transactions can be lost", f.primary)
+		add(f.PrimaryAddr, "primary %s no longer waits for acknowledgements: acknowledged transactions can be lost", f.PrimaryAddr)
 	default:
-		if unmet := sourceSemiSync(f, want).Unmet(f.prim.State); unmet != "" {
-			add(f.primary, "primary %s does not match the policy: %s", f.primary, unmet)
+		if unmet := sourceSemiSync(f, want).Unmet(f.Primary.State); unmet != "" {
+			add(f.PrimaryAddr, "primary %s does not match the policy: %s", f.PrimaryAddr, unmet)
 		}
 	}
 	acknowledge := 0
-	for _, r := range f.direct {
+	for _, r := range f.DirectReplicas {
 		if r.State.SemiSync.ReplicaEnabled {
 			acknowledge++
 		}
 	}
 	if words := unknownReplicas(f, acknowledge, acknowledge); words != "" {
-		add(f.primary, "%s, so there is no automatic failover; %s", words, registerReplica)
+		add(f.PrimaryAddr, "%s, so there is no automatic failover; %s", words, registerReplica)
 	}
-	for _, r := range f.direct {
+	for _, r := range f.DirectReplicas {
 		if why := whyNoAcknowledgements(f, r); why != "" {
 			add(r.Addr, "%s", why)
-		} else if r.Fresh() && member(r) == "" && r.State.SemiSync.NoReplica {
+		} else if r.Fresh() && managedBy(r) == "" && r.State.SemiSync.NoReplica {
 			add(r.Addr, "replica %s lacks the plugin rpl_semi_sync_replica, so it acknowledges nothing: run `remora doctor`",
 				r.Addr)
 		}
 	}
-	if want != f.p.WaitCount {
-		add(f.primary, "wait_count is %d, but MariaDB waits for one acknowledgement only", f.p.WaitCount)
+	if want != f.Policy.WaitCount {
+		add(f.PrimaryAddr, "wait_count is %d, but MariaDB waits for one acknowledgement only", f.Policy.WaitCount)
 	}
 }

@@ -17,8 +17,8 @@ var writerProblems = []Problem{
 		Remedy:  "Find out who made it writable. Remora sets it read-only at once.",
 		match: func(f *facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
-				words := fmt.Sprintf("%s accepts writes, but %s is the primary", i.Addr, f.primary)
-				if last := f.c.Last; last != nil && last.Intent.From == i.Addr && last.Intent.Code == "PrimaryCannotCommit" {
+				words := fmt.Sprintf("%s accepts writes, but %s is the primary", i.Addr, f.PrimaryAddr)
+				if last := f.Case.Last; last != nil && last.Intent.From == i.Addr && last.Intent.Code == "PrimaryCannotCommit" {
 					words += "; it could not commit before the failover, and may not accept read_only until its disk works"
 				}
 				return words, i.Fresh() && i.State.Writable() && !i.State.IsReplica()
@@ -32,8 +32,8 @@ var writerProblems = []Problem{
 			"not writable since. See repair.read_only_primary in config.yaml.",
 		Remedy: "If nobody set it read-only on purpose, run SET GLOBAL read_only=0 on it.",
 		match: func(f *facts) []hit {
-			return hits(f.c.Intent == nil && f.prim.Fresh() && !f.prim.State.Writable(), func() hit {
-				return hitAt(f.primary, readOnlyPrimary(f))
+			return hits(f.Case.Intent == nil && f.Primary.Fresh() && !f.Primary.State.Writable(), func() hit {
+				return hitAt(f.PrimaryAddr, readOnlyPrimary(f))
 			})
 		},
 	},
@@ -44,10 +44,10 @@ var writerProblems = []Problem{
 			"read-only transactions or a lock. A failover would not help.",
 		Remedy: "Remove the cause. For a lock, end the session that holds it, such as a backup.",
 		match: func(f *facts) []hit {
-			why := refusesWrites(f, f.prim)
-			return hits(f.c.Intent == nil && why != "" && f.prim.State.Writable() &&
-				!f.prim.State.HasTooManyConnections(), func() hit {
-				return hitAt(f.primary, fmt.Sprintf("nobody can write to primary %s: %s", f.primary, why))
+			why := refusesWrites(f, f.Primary)
+			return hits(f.Case.Intent == nil && why != "" && f.Primary.State.Writable() &&
+				!f.Primary.State.HasTooManyConnections(), func() hit {
+				return hitAt(f.PrimaryAddr, fmt.Sprintf("nobody can write to primary %s: %s", f.PrimaryAddr, why))
 			})
 		},
 	},
@@ -88,7 +88,7 @@ var writerProblems = []Problem{
 				switch {
 				case t == nil || t.Replication == "":
 					return "", false
-				case i.Addr == f.primary:
+				case i.Addr == f.PrimaryAddr:
 					return fmt.Sprintf("primary %s refuses the replication account, so no replica could follow a new primary: %s",
 						i.Addr, t.Replication), true
 				}
@@ -124,16 +124,16 @@ var writerProblems = []Problem{
 		Remedy: "Check whether its extra transactions can be reverted. If not, clone it. See docs/operations.md#a-diverged-server.",
 		match: func(f *facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
-				if !f.prim.Fresh() || !i.Fresh() || f.promoting(i.Addr) || i.State.MultiSource() ||
-					f.s.ReplicatesFrom(i.Addr, f.primary) {
+				if !f.Primary.Fresh() || !i.Fresh() || f.promoting(i.Addr) || i.State.MultiSource() ||
+					f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) {
 					return "", false
 				}
-				extra := f.prim.State.Extra(i.State)
-				if extra.Empty() || isHarmless(f, i.Addr, extra) && f.p.Rejoin != policy.RejoinManual {
+				extra := f.Primary.State.Extra(i.State)
+				if extra.Empty() || isHarmless(f, i.Addr, extra) && f.Policy.Rejoin != policy.RejoinManual {
 					return "", false
 				}
 				words := fmt.Sprintf("%s has %s that primary %s does not have: %s",
-					i.Addr, phrase.Count(extra.Count(), "transaction"), f.primary, clip(extra))
+					i.Addr, phrase.Count(extra.Count(), "transaction"), f.PrimaryAddr, clipSet(extra))
 				if !i.State.Writable() {
 					words += "; " + describeSavedTransactions(f, i, extra)
 				}
@@ -148,7 +148,7 @@ var writerProblems = []Problem{
 func otherInstances(f *facts) []*topology.Instance {
 	var list []*topology.Instance
 	for _, i := range f.members() {
-		if f.primary != "" && i.Addr != f.primary && !f.promoting(i.Addr) {
+		if f.PrimaryAddr != "" && i.Addr != f.PrimaryAddr && !f.promoting(i.Addr) {
 			list = append(list, i)
 		}
 	}
@@ -156,10 +156,10 @@ func otherInstances(f *facts) []*topology.Instance {
 }
 
 // promoting says that an instance is the target of the open intent.
-func (f *facts) promoting(a topology.Addr) bool { return f.c.Intent != nil && f.c.Intent.To == a }
+func (f *facts) promoting(a topology.Addr) bool { return f.Case.Intent != nil && f.Case.Intent.To == a }
 
 func readOnlyPrimary(f *facts) string {
-	words := fmt.Sprintf("primary %s is read-only (%s): nobody can write", f.primary, readOnlyWords(f.prim.State))
+	words := fmt.Sprintf("primary %s is read-only (%s): nobody can write", f.PrimaryAddr, readOnlyWords(f.Primary.State))
 	if why := whyNotOpen(f); why != "" {
 		return fmt.Sprintf("%s; Remora does not make it writable: %s", words, why)
 	}

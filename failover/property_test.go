@@ -113,13 +113,13 @@ func TestIncomparableSetsAreNeverPromotedWithoutForce(t *testing.T) {
 		if d.Intent == nil || d.Intent.Forced || d.Intent.Kind != KindFailover {
 			return
 		}
-		f := newFacts(&b.c)
-		for _, i := range f.direct {
+		f := factsOf(&b.c)
+		for _, i := range f.DirectReplicas {
 			if !i.Fresh() || !f.errant(i).Empty() {
 				continue
 			}
-			if topology.CompareReceived(i.State, f.s.State(d.Intent.To)) == gtid.Divergent &&
-				f.errant(f.s.Instance(d.Intent.To)).Empty() {
+			if topology.CompareReceived(i.State, f.Snapshot.State(d.Intent.To)) == gtid.Divergent &&
+				f.errant(f.Snapshot.Instance(d.Intent.To)).Empty() {
 				t.Fatalf("%s is promoted, and %s diverges from it", d.Intent.To, i.Addr)
 			}
 		}

@@ -14,17 +14,17 @@ import (
 // ReadersOf returns the instances that should get reads now, sorted by address. A replica gets no
 // new reads if one of the repairs will stop its replication, unless no other reader remains.
 func ReadersOf(c *Case, repairs ...Step) []topology.Reader {
-	f := newFacts(c)
+	f := factsOf(c)
 	var stopped []topology.Addr
 	for _, s := range repairs {
 		if interruptsReplica(f, s) {
 			stopped = append(stopped, s.Target)
 		}
 	}
-	if list := eligibleReaders(f, f.primary, stopped...); slices.ContainsFunc(list, isServing) {
+	if list := eligibleReaders(f, f.PrimaryAddr, stopped...); slices.ContainsFunc(list, isServing) {
 		return list
 	}
-	return eligibleReaders(f, f.primary)
+	return eligibleReaders(f, f.PrimaryAddr)
 }
 
 func isServing(r topology.Reader) bool { return !r.Leaving }
@@ -32,8 +32,8 @@ func isServing(r topology.Reader) bool { return !r.Leaving }
 // interruptsReplica says that a repair stops replication on a working replica for a moment.
 // ProxySQL would shun it then, and end the reads that are running there.
 func interruptsReplica(f *facts, s Step) bool {
-	st := f.s.State(s.Target)
-	return s.Undo != "" || s.Act == SetSemiSync && s.SemiSync != nil && s.SemiSync.Replica && s.Target != f.primary &&
+	st := f.Snapshot.State(s.Target)
+	return s.Undo != "" || s.Act == SetSemiSync && s.SemiSync != nil && s.SemiSync.Replica && s.Target != f.PrimaryAddr &&
 		st != nil && !(st.SemiSync.ReplicaEnabled && st.SemiSync.ReplicaActive)
 }
 
@@ -42,14 +42,14 @@ const withdrawalWait = time.Second
 
 // MustWithdrawReads says that the route has to change to [ReadersOf] before a repair can start.
 func MustWithdrawReads(c *Case, repair Step) bool {
-	return interruptsReplica(newFacts(c), repair) && c.Snapshot.Route.Serves(repair.Target) &&
+	return interruptsReplica(factsOf(c), repair) && c.Snapshot.Route.Serves(repair.Target) &&
 		!(topology.Route{Readers: ReadersOf(c, repair)}).Serves(repair.Target)
 }
 
 // AwaitsWithdrawal says that a repair cannot start yet, because its target may still get new reads.
 func AwaitsWithdrawal(c *Case, repair Step) bool {
 	s := &c.Snapshot
-	return MustWithdrawReads(c, repair) || interruptsReplica(newFacts(c), repair) && !s.Route.Serves(repair.Target) &&
+	return MustWithdrawReads(c, repair) || interruptsReplica(factsOf(c), repair) && !s.Route.Serves(repair.Target) &&
 		s.TakenAt.Sub(c.FirstSeen.Route) < withdrawalWait &&
 		slices.ContainsFunc(s.Proxies, func(p topology.Proxy) bool { return !p.LeaseExpired && p.Epoch < s.Route.Epoch })
 }
@@ -57,14 +57,14 @@ func AwaitsWithdrawal(c *Case, repair Step) bool {
 // RouteTo returns the route with an open writer that CommitRoute and RollBack commit. The ledger
 // sets its epoch.
 func RouteTo(c *Case, writer topology.Addr) topology.Route {
-	f := newFacts(c)
-	known := make([]topology.Addr, 0, len(f.s.Instances))
-	for _, i := range f.s.Instances {
+	f := factsOf(c)
+	known := make([]topology.Addr, 0, len(f.Snapshot.Instances))
+	for _, i := range f.Snapshot.Instances {
 		known = append(known, i.Addr)
 	}
 	return topology.Route{
-		Cluster: f.s.Cluster, Writer: writer, Mode: topology.Open, Readers: eligibleReaders(f, writer),
-		Instances: topology.SortAddrs(known), At: f.s.TakenAt,
+		Cluster: f.Snapshot.Cluster, Writer: writer, Mode: topology.Open, Readers: eligibleReaders(f, writer),
+		Instances: topology.SortAddrs(known), At: f.Snapshot.TakenAt,
 	}
 }
 
@@ -102,17 +102,17 @@ func eligibleReaders(f *facts, writer topology.Addr, stopped ...topology.Addr) [
 	for _, i := range f.members() {
 		// During a switchover, the old primary gets no new reads, but running ones can end.
 		leaving := f.downtime(i.Addr) != nil || slices.Contains(stopped, i.Addr) ||
-			f.c.Intent != nil && f.c.Intent.Kind == KindSwitchover && i.Addr == f.c.Intent.From
-		if i.Addr == writer || !mayRead(f, i, writer) || leaving && !f.s.Route.Reads(i.Addr) {
+			f.Case.Intent != nil && f.Case.Intent.Kind == KindSwitchover && i.Addr == f.Case.Intent.From
+		if i.Addr == writer || !mayRead(f, i, writer) || leaving && !f.Snapshot.Route.Reads(i.Addr) {
 			continue
 		}
 		if !leaving {
 			serve++
 		}
-		list = append(list, topology.Reader{Addr: i.Addr, Weight: f.p.Server(i.Addr).Weight, Leaving: leaving})
+		list = append(list, topology.Reader{Addr: i.Addr, Weight: f.Policy.Server(i.Addr).Weight, Leaving: leaving})
 	}
-	if f.p.Readers.Writer == policy.WriterAlways || f.p.Readers.Writer == policy.WriterFallback && serve == 0 {
-		list = append(list, topology.Reader{Addr: writer, Weight: f.p.Server(writer).Weight})
+	if f.Policy.Readers.Writer == policy.WriterAlways || f.Policy.Readers.Writer == policy.WriterFallback && serve == 0 {
+		list = append(list, topology.Reader{Addr: writer, Weight: f.Policy.Server(writer).Weight})
 	}
 	slices.SortFunc(list, func(a, b topology.Reader) int {
 		if a.Addr < b.Addr {
@@ -133,22 +133,22 @@ func eligibleReaders(f *facts, writer topology.Addr, stopped ...topology.Addr) [
 // alive, it serves until its data are older than max_lag. So does a replica that a new leader has
 // not heard of yet. During a recovery only a dead replica is removed.
 func mayRead(f *facts, i *topology.Instance, writer topology.Addr) bool {
-	serves := f.s.Route.Reads(i.Addr)
+	serves := f.Snapshot.Route.Reads(i.Addr)
 	switch {
 	case i.Reach == topology.Down, wouldFailReads(f, i, writer):
 		return false
-	case f.c.Intent != nil && serves:
-		return i.Addr != f.c.Intent.From || f.c.Intent.Kind == KindSwitchover
+	case f.Case.Intent != nil && serves:
+		return i.Addr != f.Case.Intent.From || f.Case.Intent.Kind == KindSwitchover
 	case i.State == nil:
 		return serves
 	}
-	if !i.State.IsReplica() || !f.s.ReplicatesFrom(i.Addr, writer) && !f.related(i.Addr) || isForeignPrimary(f, i) ||
+	if !i.State.IsReplica() || !f.Snapshot.ReplicatesFrom(i.Addr, writer) && !f.related(i.Addr) || isForeignPrimary(f, i) ||
 		hasStoppedSource(f, i) {
 		return false
 	}
 	src := i.State.Source()
 	lag, known := staleness(f, i)
-	limit := f.p.Readers.MaxLag.D()
+	limit := f.Policy.Readers.MaxLag.D()
 	if serves {
 		return src.IO != topology.ThreadNo && src.SQL != topology.ThreadNo && lag <= limit
 	}
@@ -159,7 +159,7 @@ func mayRead(f *facts, i *topology.Instance, writer topology.Addr) bool {
 func wouldFailReads(f *facts, i *topology.Instance, writer topology.Addr) bool {
 	return f.unfinishedClone(i.Addr) != nil || i.State != nil && i.State.OfflineMode ||
 		describeMissingData(f, i.Addr)+describeOwnFilters(f, i) != "" ||
-		i != f.prim && compareAccounts(f, i.Addr, cmp.Or(f.primary, writer)) != ""
+		i != f.Primary && compareAccounts(f, i.Addr, cmp.Or(f.PrimaryAddr, writer)) != ""
 }
 
 // describeOwnFilters says that a replica has filters although another one has none. If all have
@@ -178,8 +178,8 @@ func describeOwnFilters(f *facts, i *topology.Instance) string {
 // hasStoppedSource says that replication is stopped on an instance between the primary and a
 // replica.
 func hasStoppedSource(f *facts, i *topology.Instance) bool {
-	for range f.s.Instances { // a ring has no end
-		if i = f.s.Instance(f.s.SourceOf(i.Addr)); i == nil || i == f.prim || !i.State.IsReplica() {
+	for range f.Snapshot.Instances { // a ring has no end
+		if i = f.Snapshot.Instance(f.Snapshot.SourceOf(i.Addr)); i == nil || i == f.Primary || !i.State.IsReplica() {
 			return false
 		}
 		if src, _ := stoppedChannel(i); src != nil {

@@ -28,9 +28,9 @@ func (i *Intent) Regroups() bool { return i != nil && len(i.Regroup) > 0 }
 // regroup selects the replicas that are moved before writes are paused: as many as commits of the
 // target will wait for, or none if not so many are dispensable.
 func regroup(f *facts, to *topology.Instance) []topology.Addr {
-	req, half := f.c.Request, switchoverTimeout(f).D()/2
-	if f.p.Durability != policy.SemiSync || !f.usesGTID || f.co != nil ||
-		half < acts[StopReceiving].Limit || req != nil && req.Force || !to.Fresh() || !f.prim.Fresh() {
+	req, half := f.Case.Request, switchoverTimeout(f).D()/2
+	if f.Policy.Durability != policy.SemiSync || !f.usesGTID || f.CoPrimary != nil ||
+		half < acts[StopReceiving].Limit || req != nil && req.Force || !to.Fresh() || !f.Primary.Fresh() {
 		return nil
 	}
 	need := f.waitCount(to)
@@ -40,7 +40,7 @@ func regroup(f *facts, to *topology.Instance) []topology.Addr {
 		}
 	}
 	acking := acknowledgers(f)
-	if need <= 0 || min(len(acking), f.prim.State.SemiSync.Clients)-need < boundAcknowledgements(f) {
+	if need <= 0 || min(len(acking), f.Primary.State.SemiSync.Clients)-need < boundAcknowledgements(f) {
 		return nil
 	}
 	var list []topology.Addr
@@ -58,15 +58,15 @@ func regroup(f *facts, to *topology.Instance) []topology.Addr {
 // boundAcknowledgements is how many acknowledgements commits of the primary wait for, by the policy
 // or by its settings.
 func boundAcknowledgements(f *facts) int {
-	return max(f.waitCount(f.prim), f.prim.State.SemiSync.WaitCount)
+	return max(f.waitCount(f.Primary), f.Primary.State.SemiSync.WaitCount)
 }
 
 // movable says that a replica of the primary can follow another instance immediately.
 func movable(f *facts, r, to *topology.Instance) bool {
 	lag, known := replicaLag(f, r)
-	src := f.s.ChannelTo(r, f.primary)
+	src := f.Snapshot.ChannelTo(r, f.PrimaryAddr)
 	return src.SQL == topology.ThreadYes && r.State.SemiSync.ReplicaActive && !f.leftAlone(r) && known &&
-		lag <= f.p.Lag.Max.D() &&
+		lag <= f.Policy.Lag.Max.D() &&
 		f.downtime(r.Addr) == nil && f.errant(r).Empty() && lacksForever(f, to.State, r.State).Empty() &&
 		f.compatible(to.State, r.State)
 }
@@ -80,8 +80,8 @@ func willAcknowledge(f *facts, r *topology.Instance, to topology.Addr) bool {
 // that are unreadable for a moment.
 func mayAcknowledge(f *facts) int {
 	n := 0
-	for _, r := range f.direct {
-		gone := r.Reach == topology.Down || r.Fresh() && !f.receives(r, f.primary)
+	for _, r := range f.DirectReplicas {
+		gone := r.Reach == topology.Down || r.Fresh() && !f.receives(r, f.PrimaryAddr)
 		if !gone && r.State.SemiSync.ReplicaEnabled && !delayed(r.State) {
 			n++
 		}
@@ -92,7 +92,7 @@ func mayAcknowledge(f *facts) int {
 // replicasToMove returns the replicas of the regrouping that do not follow the target yet.
 func replicasToMove(p *planner) []topology.Addr {
 	return slices.DeleteFunc(slices.Clone(p.in.Regroup), func(a topology.Addr) bool {
-		r := p.s.Instance(a)
+		r := p.Snapshot.Instance(a)
 		return r != nil && willAcknowledge(p.facts, r, p.in.To)
 	})
 }
@@ -100,24 +100,24 @@ func replicasToMove(p *planner) []topology.Addr {
 // regroupOver says that the time limit of the regrouping has passed.
 func regroupOver(p *planner) bool {
 	half := p.in.Deadline.Sub(p.in.At) / 2
-	return !p.s.TakenAt.Before(switchoverDeadline(p.facts).Add(-max(half, 2*half-regroupMost)))
+	return !p.Snapshot.TakenAt.Before(switchoverDeadline(p.facts).Add(-max(half, 2*half-regroupMost)))
 }
 
 // whyNotReady says why a pause of writes would take long now; empty if it would not.
 func whyNotReady(p *planner) string {
-	from, to := p.s.Instance(p.in.From), p.s.Instance(p.in.To)
+	from, to := p.Snapshot.Instance(p.in.From), p.Snapshot.Instance(p.in.To)
 	if !from.Fresh() || !to.Fresh() {
 		return fmt.Sprintf("%s and %s cannot both be read", p.in.From, p.in.To)
 	}
-	if lag, known := replicaLag(p.facts, to); !known || lag > p.p.Switchover.MaxLag.D() {
-		return fmt.Sprintf("%s lags by %s, more than %s", p.in.To, phrase.Duration(lag), p.p.Switchover.MaxLag)
+	if lag, known := replicaLag(p.facts, to); !known || lag > p.Policy.Switchover.MaxLag.D() {
+		return fmt.Sprintf("%s lags by %s, more than %s", p.in.To, phrase.Duration(lag), p.Policy.Switchover.MaxLag)
 	}
 	return ""
 }
 
 // regroupFails returns the reason why the regrouping cannot continue; empty if it can.
 func regroupFails(p *planner) string {
-	from, to := p.s.Instance(p.in.From), p.s.Instance(p.in.To)
+	from, to := p.Snapshot.Instance(p.in.From), p.Snapshot.Instance(p.in.To)
 	switch why := whyNotReady(p); {
 	case to.Fresh() && to.State.Writable():
 		return fmt.Sprintf("%s accepts writes, but no route sends writes to it", p.in.To)
@@ -157,14 +157,14 @@ func gatherFollowers(p *planner) {
 
 // moveSteps returns the steps that move one replica: stop it, wait, change its source.
 func moveSteps(p *planner, a topology.Addr) (stop, wait, move []Step) {
-	r, to := p.s.Instance(a), p.s.Instance(p.in.To)
+	r, to := p.Snapshot.Instance(a), p.Snapshot.Instance(p.in.To)
 	if r == nil || !r.Fresh() || !to.Fresh() {
 		return nil, []Step{waitStep(p, fmt.Sprintf("%s and %s cannot both be read", a, p.in.To))}, nil
 	}
 	step := p.repoint(a, p.in.To)
 	step.Reason = fmt.Sprintf("%s will acknowledge the first writes of %s", a, p.in.To)
 	move = []Step{step}
-	old, src := p.s.ChannelTo(r, p.in.From), p.s.ChannelTo(r, p.in.To)
+	old, src := p.Snapshot.ChannelTo(r, p.in.From), p.Snapshot.ChannelTo(r, p.in.To)
 	switch {
 	case src != nil && src.IO == topology.ThreadNo && src.IOError == "" && src.SQLError == "":
 		return nil, nil, move // it has the new source, but replication did not start

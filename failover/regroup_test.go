@@ -128,7 +128,7 @@ func TestMovedReplicasFollowTheFinalTarget(t *testing.T) {
 	b.c.Snapshot.Route.Writer, b.c.Last = at("e"),
 		&Recovery{Intent: *b.c.Intent, Outcome: Succeeded, To: at("e"), MissingReplicas: []topology.Addr{at("c")}}
 	b.c.Last.Intent.To, b.c.Intent = at("e"), nil
-	if f := newFacts(&b.c); !leftBehind(f, at("c"), at("b")) {
+	if f := factsOf(&b.c); !leftBehind(f, at("c"), at("b")) {
 		t.Error("one that the recovery left under its first target is taken for somebody's intention")
 	}
 }

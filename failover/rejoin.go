@@ -65,8 +65,8 @@ func PlanRejoin(c *Case, r RejoinRequest) ([]Step, *Refusal) {
 	if r.Restored {
 		c = trustData(c, r.Instance)
 	}
-	f := newFacts(c)
-	i := f.s.Instance(r.Instance)
+	f := factsOf(c)
+	i := f.Snapshot.Instance(r.Instance)
 	if no := mayRejoin(f, i, r); no != nil {
 		return nil, no
 	}
@@ -82,7 +82,7 @@ func PlanRejoin(c *Case, r RejoinRequest) ([]Step, *Refusal) {
 	}
 	if r.Clone && cloneWouldWait(f, i) {
 		return nil, &Refusal{Rule: "clone", Subject: i.Addr,
-			Message: fmt.Sprintf("MySQL cannot clone primary %s while its commits wait for a replica", f.primary),
+			Message: fmt.Sprintf("MySQL cannot clone primary %s while its commits wait for a replica", f.PrimaryAddr),
 			Remedy:  "start another replica; or, to accept writes that no replica has, " + phrase.Clause(releaseForClone(f).text)}
 	}
 	if no := refuseLastCopy(f, i, r); no != nil && (r.Clone || r.Discard) {
@@ -103,23 +103,23 @@ func PlanRejoin(c *Case, r RejoinRequest) ([]Step, *Refusal) {
 // cloneWouldWait says that MySQL's CLONE would delete the data of an instance and then wait for the
 // commits of the primary, which wait for a replica.
 func cloneWouldWait(f *facts, i *topology.Instance) bool {
-	return f.prim.State.Flavor == "mysql" && f.p.Clone.Command == "" && donorFor(f, i) == f.primary &&
+	return f.Primary.State.Flavor == "mysql" && f.Policy.Clone.Command == "" && donorFor(f, i) == f.PrimaryAddr &&
 		blockedCommits(f)+stalledCommits(f) != ""
 }
 
 // releaseForClone is the end of a sentence that says how to turn off semi-sync for a clone.
 func releaseForClone(f *facts) instruction {
 	const statement = "SET GLOBAL rpl_semi_sync_source_enabled=0"
-	r := instructCommand(fmt.Sprintf("remora pause %s --for 4h --reason clone", f.s.Cluster),
-		"run COMMAND and %s on %s. Then clone, and resume.", statement, f.primary)
-	r.command += " && " + r.withSQL(f, statement, f.primary).command
+	r := instructCommand(fmt.Sprintf("remora pause %s --for 4h --reason clone", f.Snapshot.Cluster),
+		"run COMMAND and %s on %s. Then clone, and resume.", statement, f.PrimaryAddr)
+	r.command += " && " + r.withSQL(f, statement, f.PrimaryAddr).command
 	return r
 }
 
 func rejoinByGTID(f *facts, i *topology.Instance, r RejoinRequest) ([]Step, *Refusal) {
 	repoint := Step{
-		Act: Repoint, Target: i.Addr, Source: f.primary, SemiSync: replicaSemiSync(f, i),
-		Model: modelFor(f, i, f.primary), Reason: fmt.Sprintf("%s follows primary %s again", i.Addr, f.primary),
+		Act: Repoint, Target: i.Addr, Source: f.PrimaryAddr, SemiSync: replicaSemiSync(f, i),
+		Model: modelFor(f, i, f.PrimaryAddr), Reason: fmt.Sprintf("%s follows primary %s again", i.Addr, f.PrimaryAddr),
 	}
 	extra := extraTransactions(f, i)
 	refuse := func(rule, change, format string, args ...any) ([]Step, *Refusal) {
@@ -136,28 +136,28 @@ func rejoinByGTID(f *facts, i *topology.Instance, r RejoinRequest) ([]Step, *Ref
 		if why := whyClone(f, i); why == "" {
 			return refuse("contained", "rejoin it without --clone",
 				"%s has no transactions that primary %s lacks, is not empty and can replicate: it needs no clone",
-				i.Addr, f.primary)
+				i.Addr, f.PrimaryAddr)
 		}
 		if why := whyNoClone(f, i); why != "" {
 			return refuse("clone_command", replaceAllData(f, i), "%s", why)
 		}
 		return append(steps, cloneStep(f, i)), nil
-	case extra.Empty() && !f.prim.State.Covers(i.State):
+	case extra.Empty() && !f.Primary.State.Covers(i.State):
 		return refuse("divergent", replaceAllData(f, i), "%s has transactions of primary %s that %s lacks", i.Addr,
-			f.primary, f.primary)
+			f.PrimaryAddr, f.PrimaryAddr)
 	case extra.Empty():
 		return []Step{repoint}, nil
 	case !r.Discard:
 		return refuse("divergent", "revert them with --discard; if that is refused, "+replaceAllData(f, i),
 			"%s has %s that primary %s lacks: %s; %s",
-			i.Addr, phrase.Count(extra.Count(), "transaction"), f.primary, clip(extra),
+			i.Addr, phrase.Count(extra.Count(), "transaction"), f.PrimaryAddr, clipSet(extra),
 			describeSavedTransactions(f, i, extra))
 	}
 	return append(steps, Step{
 		Act: Discard, Target: i.Addr, Until: f.whole(i, extra), Wait: policy.Duration(acts[Discard].Limit),
 		Reason: fmt.Sprintf("%s has %s that primary %s lacks, and Remora reverts them: %s", i.Addr,
 			phrase.Count(extra.Count(), "transaction"),
-			f.primary, clip(extra)),
+			f.PrimaryAddr, clipSet(extra)),
 	}), nil
 }
 
@@ -175,8 +175,8 @@ func trustData(c *Case, a topology.Addr) *Case {
 // FailsAgain refuses a plain rejoin if replication has stopped with a permanent error, because it
 // would fail with the same error.
 func FailsAgain(c *Case, r RejoinRequest) *Refusal {
-	f := newFacts(c)
-	i := f.s.Instance(r.Instance)
+	f := factsOf(c)
+	i := f.Snapshot.Instance(r.Instance)
 	if r.ways() > 0 || !i.Fresh() || i.State.Source() == nil {
 		return nil
 	}
@@ -190,7 +190,7 @@ func FailsAgain(c *Case, r RejoinRequest) *Refusal {
 		Message: fmt.Sprintf("replication of %s is stopped by %s%s", i.Addr, stop, phrase.Colon(src.SQLError)),
 		Remedy: fmt.Sprintf(
 			"replace all data: remora rejoin %s %s --clone. If you have corrected the cause, use --restored",
-			f.s.Cluster, i.Addr),
+			f.Snapshot.Cluster, i.Addr),
 	}
 }
 
@@ -202,13 +202,13 @@ func rejoinByPosition(f *facts, i *topology.Instance, r RejoinRequest) ([]Step, 
 		return nil, &Refusal{Rule: "position", Subject: i.Addr, Remedy: change,
 			Message: fmt.Sprintf(
 				"%s does not use GTID positioning: its data cannot be compared with primary %s, and its position after a clone would be unknown",
-				i.Addr, f.primary)}
+				i.Addr, f.PrimaryAddr)}
 	}
 	step, why := joinAtAnchor(f, i)
 	switch {
 	case why != "":
 		return nil, &Refusal{Rule: "position", Subject: i.Addr,
-			Message: fmt.Sprintf("%s cannot follow primary %s: %s", i.Addr, f.primary, why), Remedy: change}
+			Message: fmt.Sprintf("%s cannot follow primary %s: %s", i.Addr, f.PrimaryAddr, why), Remedy: change}
 	case step.Act == "":
 		step = Step{Act: StartReplica, Target: i.Addr, Source: i.State.Source().Addr, SemiSync: replicaSemiSync(f, i),
 			Reason: fmt.Sprintf("%s continues at its current position", i.Addr)}
@@ -219,8 +219,8 @@ func rejoinByPosition(f *facts, i *topology.Instance, r RejoinRequest) ([]Step, 
 
 // mayRejoin returns the refusals that apply to every method of a rejoin.
 func mayRejoin(f *facts, i *topology.Instance, r RejoinRequest) *Refusal {
-	if f.c.Observed {
-		no := observed(f)
+	if f.Case.Observed {
+		no := refuseObserved(f)
 		return &no
 	}
 	return mayRejoinManaged(f, i, r)
@@ -233,17 +233,17 @@ func mayRejoinManaged(f *facts, i *topology.Instance, r RejoinRequest) *Refusal 
 	switch {
 	case r.ways() > 1:
 		return no("request", "use one of them", "--discard, --clone and --restored cannot be combined")
-	case f.c.Intent != nil:
-		return no("open_intent", "wait until it has ended", "%s %s from %s to %s is open", f.c.Intent.Kind, f.c.Intent.ID,
-			f.c.Intent.From, f.c.Intent.To)
+	case f.Case.Intent != nil:
+		return no("open_intent", "wait until it has ended", "%s %s from %s to %s is open", f.Case.Intent.Kind, f.Case.Intent.ID,
+			f.Case.Intent.From, f.Case.Intent.To)
 	case i == nil:
 		return no("target", "name one that `remora topology` lists", "%s is not an instance of cluster %s",
-			r.Instance, f.s.Cluster)
-	case i.Addr == f.primary:
+			r.Instance, f.Snapshot.Cluster)
+	case i.Addr == f.PrimaryAddr:
 		return no("target", "switch over first", "%s is the primary", i.Addr)
-	case !f.prim.Fresh():
+	case !f.Primary.Fresh():
 		return no("primary", "wait until it can be read",
-			"primary %s cannot be read (%s), so nothing can be compared with it", f.primary, primaryReach(f))
+			"primary %s cannot be read (%s), so nothing can be compared with it", f.PrimaryAddr, primaryReach(f))
 	case !i.Fresh() && replacedView(i) != nil:
 		return no("replaced", "let that server replicate from the primary, if it should replace the instance",
 			"another server answers at %s: %s", i.Addr, replacedView(i).Error)
@@ -254,12 +254,12 @@ func mayRejoinManaged(f *facts, i *topology.Instance, r RejoinRequest) *Refusal 
 	case i.State.MultiSource():
 		return no("channels", "keep only one of them, or configure it yourself",
 			"%s replicates from several sources (%s), and Remora does not change such a replica", i.Addr, channelsOf(i.State))
-	case rejoining(f, i.Addr) != nil:
-		return no("busy", "wait until that has ended", "%s: %s since %s", i.Addr, rejoining(f, i.Addr).Activity,
-			f.ago(rejoining(f, i.Addr).Since))
-	case i.State.Flavor != f.prim.State.Flavor:
+	case activeRejoin(f, i.Addr) != nil:
+		return no("busy", "wait until that has ended", "%s: %s since %s", i.Addr, activeRejoin(f, i.Addr).Activity,
+			f.Ago(activeRejoin(f, i.Addr).Since))
+	case i.State.Flavor != f.Primary.State.Flavor:
 		return no("version", "use a server of the same kind", "%s is %s and primary %s is %s", i.Addr, i.State.Flavor,
-			f.primary, f.prim.State.Flavor)
+			f.PrimaryAddr, f.Primary.State.Flavor)
 	case !isFullyReadOnly(i.State):
 		return no("writable", "SET GLOBAL read_only=1 on it, on MySQL super_read_only=1",
 			"%s accepts writes of some accounts", i.Addr)
@@ -276,10 +276,10 @@ func mayRejoinManaged(f *facts, i *topology.Instance, r RejoinRequest) *Refusal 
 }
 
 func primaryReach(f *facts) topology.Verdict {
-	if f.prim == nil {
+	if f.Primary == nil {
 		return topology.Unclear
 	}
-	return f.prim.Reach
+	return f.Primary.Reach
 }
 
 // whyClone returns the reason why an instance needs a clone.
@@ -292,21 +292,21 @@ func whyClone(f *facts, i *topology.Instance) string {
 	case describeMissingData(f, i.Addr) != "":
 		return describeMissingData(f, i.Addr)
 	case !extra.Empty():
-		return fmt.Sprintf("%s has %s that primary %s lacks", i.Addr, phrase.Count(extra.Count(), "transaction"), f.primary)
+		return fmt.Sprintf("%s has %s that primary %s lacks", i.Addr, phrase.Count(extra.Count(), "transaction"), f.PrimaryAddr)
 	case i.State.Executed.Empty():
 		return fmt.Sprintf("%s is empty", i.Addr)
 	case src != nil && len(stoppedBy(src)) > 0 && remedyOf(stoppedBy(src)) <= awaitIt:
 		return fmt.Sprintf("replication of %s is stopped by %s", i.Addr, stoppedBy(src)[0])
-	case !f.prim.State.Covers(i.State):
-		return fmt.Sprintf("the history of %s is not that of primary %s", i.Addr, f.primary)
+	case !f.Primary.State.Covers(i.State):
+		return fmt.Sprintf("the history of %s is not that of primary %s", i.Addr, f.PrimaryAddr)
 	}
 	return ""
 }
 
 // whyNoClone returns the reason why a clone to an instance is impossible; empty if it is possible.
 func whyNoClone(f *facts, i *topology.Instance) string {
-	return phrase.When(f.p.Clone.Command == "" && i.State.Flavor == "mariadb",
-		"MariaDB cannot clone itself, and the policy of cluster %s has no clone.command", f.s.Cluster)
+	return phrase.When(f.Policy.Clone.Command == "" && i.State.Flavor == "mariadb",
+		"MariaDB cannot clone itself, and the policy of cluster %s has no clone.command", f.Snapshot.Cluster)
 }
 
 // replaceAllData says how an instance gets the data of the primary if nothing else is possible.
@@ -320,7 +320,7 @@ func replaceAllData(f *facts, i *topology.Instance) string {
 func cloneStep(f *facts, i *topology.Instance) Step {
 	donor := donorFor(f, i)
 	return Step{
-		Act: Clone, Target: i.Addr, Source: donor, Wait: f.p.Clone.Timeout,
+		Act: Clone, Target: i.Addr, Source: donor, Wait: f.Policy.Clone.Timeout,
 		Reason: fmt.Sprintf("%s; all its data are replaced by those of %s", whyClone(f, i), donor),
 	}
 }
@@ -328,26 +328,26 @@ func cloneStep(f *facts, i *topology.Instance) Step {
 // donorFor selects the source of a clone: a healthy replica, preferably in the same data center,
 // otherwise the primary. It skips a donor from which a clone failed recently.
 func donorFor(f *facts, i *topology.Instance) topology.Addr {
-	best, home := f.primary, f.p.Server(i.Addr).DataCenter
-	for _, r := range f.direct {
-		src := f.s.ChannelTo(r, f.primary)
+	best, home := f.PrimaryAddr, f.Policy.Server(i.Addr).DataCenter
+	for _, r := range f.DirectReplicas {
+		src := f.Snapshot.ChannelTo(r, f.PrimaryAddr)
 		switch {
-		case r == i || !r.Fresh() || f.downtime(r.Addr) != nil || delayed(r.State) || rejoining(f, r.Addr) != nil ||
+		case r == i || !r.Fresh() || f.downtime(r.Addr) != nil || delayed(r.State) || activeRejoin(f, r.Addr) != nil ||
 			f.unfinishedClone(r.Addr) != nil || describeMissingData(f, r.Addr) != "":
 		case src.IO != topology.ThreadYes || src.SQL != topology.ThreadYes || src.Filters != "" ||
 			r.State.Version != i.State.Version:
 		case !f.errant(r).Empty() || lastTry(f, Step{Act: Clone, Target: i.Addr, Source: r.Addr}).failed():
-		case best == f.primary || f.p.Server(r.Addr).DataCenter == home && f.p.Server(best).DataCenter != home:
+		case best == f.PrimaryAddr || f.Policy.Server(r.Addr).DataCenter == home && f.Policy.Server(best).DataCenter != home:
 			best = r.Addr
 		}
 	}
 	return best
 }
 
-// rejoining returns the running rejoin of an instance; nil if there is none.
-func rejoining(f *facts, a topology.Addr) *Rejoining {
-	for n := range f.c.Rejoins {
-		if r := &f.c.Rejoins[n]; r.Instance == a && r.Error == "" {
+// activeRejoin returns the running rejoin of an instance; nil if there is none.
+func activeRejoin(f *facts, a topology.Addr) *Rejoining {
+	for n := range f.Case.Rejoins {
+		if r := &f.Case.Rejoins[n]; r.Instance == a && r.Error == "" {
 			return r
 		}
 	}
@@ -360,10 +360,10 @@ func rejoining(f *facts, a topology.Addr) *Rejoining {
 func autoClone(f *facts, i *topology.Instance) (Step, bool) {
 	extra := extraTransactions(f, i)
 	needed := f.unfinishedClone(i.Addr) != nil ||
-		!extra.Empty() && !f.s.ReplicatesFrom(i.Addr, f.primary) && (!isHarmless(f, i.Addr, extra) ||
+		!extra.Empty() && !f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) && (!isHarmless(f, i.Addr, extra) ||
 			isExhausted(f, Step{Act: Discard, Target: i.Addr}))
-	leaves := i.State.IsReplica() && f.s.Instance(f.s.SourceOf(i.Addr)) == nil
-	wanted := f.p.Rejoin == policy.RejoinClone && f.usesGTID && needed && !leaves &&
+	leaves := i.State.IsReplica() && f.Snapshot.Instance(f.Snapshot.SourceOf(i.Addr)) == nil
+	wanted := f.Policy.Rejoin == policy.RejoinClone && f.usesGTID && needed && !leaves &&
 		isFullyReadOnly(i.State) && f.downtime(i.Addr) == nil && len(f.replicasOf(i.Addr)) == 0 && isSaved(f, i.Addr, extra)
 	if !wanted {
 		return Step{}, false

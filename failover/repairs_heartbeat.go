@@ -11,12 +11,12 @@ import (
 // heartbeatRepair repoints a replica to its present source, which sets the heartbeat period of the
 // policy. Only one replica at a time reconnects, and none that commits wait for.
 func heartbeatRepair(f *facts) []Step {
-	if !f.p.Repair.Heartbeat || !f.usesGTID || !f.prim.Fresh() || !f.prim.State.Writable() ||
-		f.prim.State.IsReplica() {
+	if !f.Policy.Repair.Heartbeat || !f.usesGTID || !f.Primary.Fresh() || !f.Primary.State.Writable() ||
+		f.Primary.State.IsReplica() {
 		return nil
 	}
-	for _, r := range f.direct {
-		step := Step{Act: Repoint, Target: r.Addr, Source: f.s.ChannelTo(r, f.primary).Addr, SemiSync: replicaSemiSync(f, r),
+	for _, r := range f.DirectReplicas {
+		step := Step{Act: Repoint, Target: r.Addr, Source: f.Snapshot.ChannelTo(r, f.PrimaryAddr).Addr, SemiSync: replicaSemiSync(f, r),
 			Reason: wrongHeartbeat(f, r)}
 		if step.Reason != "" && canBeRepointed(f, r) && !isExhausted(f, step) {
 			return []Step{step}
@@ -28,9 +28,9 @@ func heartbeatRepair(f *facts) []Step {
 // wrongHeartbeat says that a replica gets no heartbeats, or less often than the policy requires. It
 // is empty if the interval is correct or unknown.
 func wrongHeartbeat(f *facts, r *topology.Instance) string {
-	src, want := f.s.ChannelTo(r, f.primary), f.p.Detection.Heartbeat
+	src, want := f.Snapshot.ChannelTo(r, f.PrimaryAddr), f.Policy.Detection.Heartbeat
 	switch {
-	case !r.Fresh() || member(r) != "":
+	case !r.Fresh() || managedBy(r) != "":
 	case src.Heartbeat.D() >= want.D()+time.Millisecond: // the precision of the servers
 		return fmt.Sprintf(
 			"replica %s has a heartbeat period of %s, the policy requires %s: Remora notices a frozen primary later", r.Addr,
@@ -50,10 +50,10 @@ const keepsUp = time.Second
 // does not lag, no commit needs its acknowledgement, and its relay log is kept or quickly fetched
 // again. On MariaDB that excludes delayed replicas.
 func canBeRepointed(f *facts, r *topology.Instance) bool {
-	src := f.s.ChannelTo(r, f.primary)
+	src := f.Snapshot.ChannelTo(r, f.PrimaryAddr)
 	lag, known := replicaLag(f, r)
-	needed := f.p.Durability == policy.SemiSync && len(acknowledgers(f)) <= f.waitCount(f.prim)
+	needed := f.Policy.Durability == policy.SemiSync && len(acknowledgers(f)) <= f.waitCount(f.Primary)
 	return !f.leftAlone(r) && src.GTID && mayReconnect(f, r) && known && lag-src.Delay.D() <= keepsUp &&
-		rejoining(f, r.Addr) == nil &&
+		activeRejoin(f, r.Addr) == nil &&
 		!needed && !(delayed(r.State) && r.State.Flavor == "mariadb")
 }

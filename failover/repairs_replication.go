@@ -29,10 +29,10 @@ func restartStep(f *facts, i *topology.Instance) (Step, bool) {
 		step.Reason = fmt.Sprintf("replication of %s was stopped by %s, which may have passed", i.Addr, stops[0])
 	}
 	if f.lacksGTID(src) {
-		step.Act, step.Source = Repoint, f.s.SourceOf(i.Addr) // GTID was disabled to apply the relay log
+		step.Act, step.Source = Repoint, f.Snapshot.SourceOf(i.Addr) // GTID was disabled to apply the relay log
 	}
 	if remedyOf(stops) == refetchIt {
-		step.Act, step.Source = Repoint, f.s.SourceOf(i.Addr)
+		step.Act, step.Source = Repoint, f.Snapshot.SourceOf(i.Addr)
 		step.Reason = fmt.Sprintf("replication of %s was stopped by %s; its source has all of it", i.Addr, stops[0])
 	}
 	return step, true
@@ -43,7 +43,7 @@ func restartStep(f *facts, i *topology.Instance) (Step, bool) {
 // content.
 func whyNotRestart(f *facts, i *topology.Instance, src *topology.Source) string {
 	stops := stoppedBy(src)
-	source := f.s.Instance(f.s.SourceOf(i.Addr))
+	source := f.Snapshot.Instance(f.Snapshot.SourceOf(i.Addr))
 	switch {
 	case f.downtime(i.Addr) != nil:
 		return describeDowntime(f, i.Addr)
@@ -53,18 +53,18 @@ func whyNotRestart(f *facts, i *topology.Instance, src *topology.Source) string 
 		return "it would stop again, or hide that the data differ"
 	case stoppedManually(src) && stoppedByRecovery(f, i):
 		return whyNotFollow(f, i, source)
-	case stoppedManually(src) && f.p.Repair.Stopped != policy.StoppedStart:
+	case stoppedManually(src) && f.Policy.Repair.Stopped != policy.StoppedStart:
 		return "somebody stopped it, and the policy's repair.stopped is leave"
-	case stoppedManually(src) && stoppedFor(f, i) < f.p.Repair.Grace.D():
+	case stoppedManually(src) && stoppedFor(f, i) < f.Policy.Repair.Grace.D():
 		return describeGrace(f)
-	case len(stops) > 0 && !f.p.Repair.BrokenReplication:
+	case len(stops) > 0 && !f.Policy.Repair.BrokenReplication:
 		return "the policy's repair.broken_replication is off"
 	case !f.usesGTID && remedyOf(stops) == refetchIt:
 		return "without GTID Remora does not repoint it"
 	case mayHaveOwnWrites(f, i):
 		return fmt.Sprintf(
 			"it was the primary, and its binary log may continue after %s, where %s took over: without GTID Remora does not start it",
-			lastAnchor(f).Anchor.Source, f.primary)
+			lastAnchor(f).Anchor.Source, f.PrimaryAddr)
 	case f.lacksGTID(src):
 		return "it does not use GTID positioning"
 	}
@@ -73,18 +73,18 @@ func whyNotRestart(f *facts, i *topology.Instance, src *topology.Source) string 
 
 // describeGrace says when Remora starts replication that somebody stopped a moment ago.
 func describeGrace(f *facts) string {
-	if r := inactive(f); r != nil {
+	if r := refuseInactive(f); r != nil {
 		return "somebody stopped it, and " + r.Message
 	}
-	return fmt.Sprintf("somebody stopped it; Remora starts it after %s", f.p.Repair.Grace)
+	return fmt.Sprintf("somebody stopped it; Remora starts it after %s", f.Policy.Repair.Grace)
 }
 
 // whyNotFollow returns the reason why a replica cannot continue to replicate from its source; empty
 // if it can.
 func whyNotFollow(f *facts, i, source *topology.Instance) string {
 	switch {
-	case !f.s.ReplicatesFrom(i.Addr, f.primary):
-		return fmt.Sprintf("its source does not lead to primary %s", f.primary)
+	case !f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr):
+		return fmt.Sprintf("its source does not lead to primary %s", f.PrimaryAddr)
 	case !source.Fresh():
 		return fmt.Sprintf("its source %s cannot be read", i.State.Source().Addr)
 	case !hasAllOf(f, source, i):
@@ -95,13 +95,13 @@ func whyNotFollow(f *facts, i, source *topology.Instance) string {
 
 // stoppedByRecovery says that the last recovery stopped a replica and could not start it again.
 func stoppedByRecovery(f *facts, i *topology.Instance) bool {
-	last := f.c.Last
+	last := f.Case.Last
 	touched := func(in *Intent) bool { return in.From == i.Addr || slices.Contains(in.Replicas, i.Addr) }
-	if last == nil || !f.usesGTID || last.To != f.primary || !touched(&last.Intent) {
+	if last == nil || !f.usesGTID || last.To != f.PrimaryAddr || !touched(&last.Intent) {
 		return false
 	}
-	since := f.s.TakenAt.Add(-stoppedFor(f, i))
-	return since.Before(f.s.TakenAt) && !since.Before(last.Intent.At) && !since.After(lastRecoveryEnd(f).Add(settleTime))
+	since := f.Snapshot.TakenAt.Add(-stoppedFor(f, i))
+	return since.Before(f.Snapshot.TakenAt) && !since.Before(last.Intent.At) && !since.After(lastRecoveryEnd(f).Add(settleTime))
 }
 
 // stoppedFor returns how long replication has been stopped. If the old primary was dead for a
@@ -120,34 +120,34 @@ func needsRepairByHand(f *facts, i *topology.Instance, stops []stop) bool {
 		return false
 	}
 	remedy := remedyOf(stops)
-	return remedy == byHand || remedy == awaitIt && f.s.SourceOf(i.Addr) == f.primary
+	return remedy == byHand || remedy == awaitIt && f.Snapshot.SourceOf(i.Addr) == f.PrimaryAddr
 }
 
 // hasAllOf says that a source has everything that a replica received. Transactions of the primary
 // never count as missing, because the replica may have been read later.
 func hasAllOf(f *facts, source, replica *topology.Instance) bool {
 	extra := beyond(replica.State, source.State.Received())
-	if f.prim != nil && f.prim.State != nil {
-		extra = dropOrigin(extra, f.prim.State)
+	if f.Primary != nil && f.Primary.State != nil {
+		extra = dropOrigin(extra, f.Primary.State)
 	}
 	return extra.Empty()
 }
 
 // openPrimary makes a read-only routed writer writable again.
 func openPrimary(f *facts) (Step, bool) {
-	st := f.prim.State
+	st := f.Primary.State
 	if st.Writable() || whyNotOpen(f) != "" {
 		return Step{}, false
 	}
 	step := Step{
-		Act: SetWritable, Target: f.primary,
+		Act: SetWritable, Target: f.PrimaryAddr,
 		Reason: fmt.Sprintf(
 			"%s is the routed writer at epoch %d and read-only, no other instance accepts writes, and no replica has transactions that it lacks",
-			f.primary, f.s.Route.Epoch),
+			f.PrimaryAddr, f.Snapshot.Route.Epoch),
 	}
-	if f.p.Durability == policy.SemiSync {
-		step.SemiSync = sourceSemiSync(f, f.waitCount(f.prim))
-	} else if started := f.prim.ReadAt.Add(-st.Uptime.D()); started.After(f.s.Route.Began()) {
+	if f.Policy.Durability == policy.SemiSync {
+		step.SemiSync = sourceSemiSync(f, f.waitCount(f.Primary))
+	} else if started := f.Primary.ReadAt.Add(-st.Uptime.D()); started.After(f.Snapshot.Route.Began()) {
 		step.Reason += "; it has restarted: if its host had failed, it may have lost acknowledged transactions that were not " +
 			"synced to disk"
 	}
@@ -157,8 +157,8 @@ func openPrimary(f *facts) (Step, bool) {
 // whyNotOpen says why a read-only writer stays read-only; empty if it becomes writable. A pause
 // comes last, because its end does not remove the other reasons.
 func whyNotOpen(f *facts) string {
-	r := inactive(f)
-	if r != nil && f.c.Observed {
+	r := refuseInactive(f)
+	if r != nil && f.Case.Observed {
 		return r.Message
 	}
 	if why := whyLeftReadOnly(f); why != "" || r == nil {
@@ -171,18 +171,18 @@ func whyNotOpen(f *facts) string {
 // and must have nothing that the writer may have lost.
 func whyLeftReadOnly(f *facts) string {
 	hand := setReadOnlyManually(f)
-	switch rules := f.p.Repair.ReadOnlyPrimary; {
+	switch rules := f.Policy.Repair.ReadOnlyPrimary; {
 	case rules == policy.ReadOnlyLeave:
 		return "the policy's repair.read_only_primary is leave"
 	case rules == policy.ReadOnlyRestarted && hand != "":
 		return hand
-	case f.s.Route.Mode != topology.Open:
-		return fmt.Sprintf("its route is %s", f.s.Route.Mode)
-	case f.downtime(f.primary) != nil:
-		return describeDowntime(f, f.primary)
-	case f.prim.State.IsReplica() && (f.co == nil || f.prim.State.MultiSource()):
+	case f.Snapshot.Route.Mode != topology.Open:
+		return fmt.Sprintf("its route is %s", f.Snapshot.Route.Mode)
+	case f.downtime(f.PrimaryAddr) != nil:
+		return describeDowntime(f, f.PrimaryAddr)
+	case f.Primary.State.IsReplica() && (f.CoPrimary == nil || f.Primary.State.MultiSource()):
 		// In a ring, the source is one of the instances that are checked below.
-		return fmt.Sprintf("it replicates from %s", f.s.SourceOf(f.primary))
+		return fmt.Sprintf("it replicates from %s", f.Snapshot.SourceOf(f.PrimaryAddr))
 	}
 	return whyOthersKeepItReadOnly(f)
 }
@@ -191,7 +191,7 @@ func whyLeftReadOnly(f *facts) string {
 func whyOthersKeepItReadOnly(f *facts) string {
 	for _, i := range f.members() {
 		switch {
-		case i.Addr == f.primary:
+		case i.Addr == f.PrimaryAddr:
 		case i.Reach == topology.Down && i.State != nil:
 			// It cannot be read now. Its last reading may still show more transactions than the primary
 			// has.
@@ -200,13 +200,13 @@ func whyOthersKeepItReadOnly(f *facts) string {
 		case i.State.Writable():
 			return fmt.Sprintf("%s accepts writes", i.Addr)
 		}
-		if i.Addr == f.primary || i.State == nil {
+		if i.Addr == f.PrimaryAddr || i.State == nil {
 			continue
 		}
 		if why := hasMore(f, i); why != "" {
 			return why
 		}
-		if st := f.prim.State; !st.Lost.Intersect(st.Executed).Intersect(i.State.Received()).Empty() {
+		if st := f.Primary.State; !st.Lost.Intersect(st.Executed).Intersect(i.State.Received()).Empty() {
 			return fmt.Sprintf("it has lost transactions that %s has, and has used their GTIDs again", i.Addr)
 		}
 	}
@@ -219,13 +219,13 @@ func whyOthersKeepItReadOnly(f *facts) string {
 // the primary, which sends nothing to a replica that asks for a position after the end of its
 // binary log.
 func hasMore(f *facts, i *topology.Instance) string {
-	if src := channelByPosition(f, i, f.primary); src != nil && i.Fresh() && src.IO != topology.ThreadYes {
+	if src := channelByPosition(f, i, f.PrimaryAddr); src != nil && i.Fresh() && src.IO != topology.ThreadYes {
 		return fmt.Sprintf("%s does not receive from it, and without GTID nothing else shows that %s has no more than it",
 			i.Addr, i.Addr)
 	}
-	extra := extraBeyond(f.prim.State, i.State).Subtract(savedBetween(f, i.Addr, time.Time{}, lastServed(f)))
+	extra := extraBeyond(f.Primary.State, i.State).Subtract(savedBetween(f, i.Addr, time.Time{}, lastServed(f)))
 	if extra = extra.Subtract(wroteOn(f, i, extra)); !extra.Empty() {
-		return fmt.Sprintf("%s has %s that it lacks: %s", i.Addr, phrase.Count(extra.Count(), "transaction"), clip(extra))
+		return fmt.Sprintf("%s has %s that it lacks: %s", i.Addr, phrase.Count(extra.Count(), "transaction"), clipSet(extra))
 	}
 	return ""
 }
@@ -234,10 +234,10 @@ func hasMore(f *facts, i *topology.Instance) string {
 // primary was known to lack, as an event does. The primary never had them, because it does not
 // receive from there.
 func wroteOn(f *facts, i *topology.Instance, extra gtid.Set) gtid.Set {
-	if i == f.co {
+	if i == f.CoPrimary {
 		return gtid.Set{}
 	}
-	known := savedBetween(f, i.Addr, localTime(f, f.s.Route.Began()), lastServed(f))
+	known := savedBetween(f, i.Addr, localTime(f, f.Snapshot.Route.Began()), lastServed(f))
 	return keepOrigin(extra, i.State).NewerThan(keepOrigin(known, i.State))
 }
 
@@ -246,10 +246,10 @@ func wroteOn(f *facts, i *topology.Instance, extra gtid.Set) gtid.Set {
 // lost something since. Zero: unknown.
 func lastServed(f *facts) time.Time {
 	var last time.Time
-	if r := f.c.Last; r != nil && r.To == f.primary && r.Outcome == Succeeded {
+	if r := f.Case.Last; r != nil && r.To == f.PrimaryAddr && r.Outcome == Succeeded {
 		last = localTime(f, r.RoutedAt)
 	}
-	if w := f.c.ObservedWriter; w.Writer == f.primary && w.Open.After(last) {
+	if w := f.Case.ObservedWriter; w.Writer == f.PrimaryAddr && w.Open.After(last) {
 		last = w.Open
 	}
 	return last
@@ -263,23 +263,23 @@ const unwatched = 10 * time.Minute
 // setReadOnlyManually says why somebody may have set the writer read-only; empty if its configuration did
 // so at a restart, and it has not been writable since.
 func setReadOnlyManually(f *facts) string {
-	restart, w := f.prim.ReadAt.Add(-f.prim.State.Uptime.D()), f.c.ObservedWriter
-	routed := localTime(f, f.s.Route.Began())
-	last := f.c.Last
-	if last != nil && last.Outcome == RolledBack && last.To == f.primary && localTime(f, last.EndedAt).After(routed) {
+	restart, w := f.Primary.ReadAt.Add(-f.Primary.State.Uptime.D()), f.Case.ObservedWriter
+	routed := localTime(f, f.Snapshot.Route.Began())
+	last := f.Case.Last
+	if last != nil && last.Outcome == RolledBack && last.To == f.PrimaryAddr && localTime(f, last.EndedAt).After(routed) {
 		routed = last.EndedAt // the primary was writable at that time
 	}
 	switch {
 	case closedLate(f):
 		return ""
 	case !restart.After(routed):
-		return fmt.Sprintf("it has not restarted since it was routed %s, so somebody set it read-only", f.ago(routed))
-	case w.Writer == f.primary && w.Open.After(restart):
-		return fmt.Sprintf("it accepted writes after its restart %s, so somebody set it read-only", f.ago(restart))
+		return fmt.Sprintf("it has not restarted since it was routed %s, so somebody set it read-only", f.Ago(routed))
+	case w.Writer == f.PrimaryAddr && w.Open.After(restart):
+		return fmt.Sprintf("it accepted writes after its restart %s, so somebody set it read-only", f.Ago(restart))
 	case restart.Before(w.Since.Add(-unwatched)):
 		return fmt.Sprintf("it restarted %s, long before this leader's term began, "+
 			"and somebody may have set it read-only since",
-			f.ago(restart))
+			f.Ago(restart))
 	}
 	return ""
 }
@@ -291,11 +291,11 @@ const lateFor = time.Minute
 // closedLate says that the writer became read-only just after a rollback, probably by a delayed
 // statement of that recovery. The leader may not have read it in between.
 func closedLate(f *facts) bool {
-	last, w := f.c.Last, f.c.ObservedWriter
-	if last == nil || last.Outcome != RolledBack || last.To != f.primary {
+	last, w := f.Case.Last, f.Case.ObservedWriter
+	if last == nil || last.Outcome != RolledBack || last.To != f.PrimaryAddr {
 		return false
 	}
-	if w.Writer != f.primary || w.Open.Before(last.EndedAt) { // it was not seen writable since the rollback
+	if w.Writer != f.PrimaryAddr || w.Open.Before(last.EndedAt) { // it was not seen writable since the rollback
 		return !w.Since.After(last.EndedAt)
 	}
 	return w.Open.Before(last.EndedAt.Add(lateFor))
@@ -308,15 +308,15 @@ func extraBeyond(st, other *topology.State) gtid.Set { return beyond(other, st.E
 // breakRing ends replication of the primary from one of its own replicas, if that is read-only and
 // has nothing that the primary lacks.
 func breakRing(f *facts) (Step, bool) {
-	co := f.co
-	if !f.usesGTID || f.prim.State.MultiSource() || f.p.Repair.Ring != policy.RingBreak ||
-		!co.Fresh() || !isFullyReadOnly(co.State) || f.downtime(f.primary) != nil || !f.covers(f.prim.State, co.State) {
+	co := f.CoPrimary
+	if !f.usesGTID || f.Primary.State.MultiSource() || f.Policy.Repair.Ring != policy.RingBreak ||
+		!co.Fresh() || !isFullyReadOnly(co.State) || f.downtime(f.PrimaryAddr) != nil || !f.covers(f.Primary.State, co.State) {
 		return Step{}, false
 	}
 	return Step{
-		Act: Detach, Target: f.primary,
+		Act: Detach, Target: f.PrimaryAddr,
 		Reason: fmt.Sprintf(
 			"primary %s replicates from its own replica %s: the primary would receive what is written there by mistake",
-			f.primary, co.Addr),
+			f.PrimaryAddr, co.Addr),
 	}, true
 }

@@ -11,39 +11,39 @@ import (
 // semiSyncRepairs configure semi-sync as the policy wants. Replicas come first, one at a time
 // because each reconnects, and then the primary.
 func semiSyncRepairs(f *facts) []Step {
-	if f.p.Durability != policy.SemiSync {
+	if f.Policy.Durability != policy.SemiSync {
 		return unblockAppliers(f)
 	}
 	if have := unacknowledged(f); len(have) > 0 {
-		return []Step{{Act: ReleaseCommits, Target: f.primary,
+		return []Step{{Act: ReleaseCommits, Target: f.PrimaryAddr,
 			Reason: fmt.Sprintf("commits on primary %s wait for acknowledgements, and the transactions are already on %s",
-				f.primary,
+				f.PrimaryAddr,
 				topology.JoinAddrs(have))}}
 	}
-	if !f.p.SemiSync.Manage || !f.prim.Fresh() || !f.prim.State.Writable() || f.prim.State.IsReplica() ||
-		member(f.prim) != "" {
+	if !f.Policy.SemiSync.Manage || !f.Primary.Fresh() || !f.Primary.State.Writable() || f.Primary.State.IsReplica() ||
+		managedBy(f.Primary) != "" {
 		return nil
 	}
-	for _, r := range f.direct {
+	for _, r := range f.DirectReplicas {
 		if why := whyNoAcknowledgements(f, r); why != "" && (mayReconnect(f, r) || waitsAsSource(f, r)) && !isNeeded(f, r) &&
 			len(proxiesStillWritingTo(f, r)) == 0 {
 			return []Step{{Act: SetSemiSync, Target: r.Addr, SemiSync: replicaSemiSync(f, r), Reason: why}}
 		}
 	}
-	if f.prim.State.SemiSync.NoSource {
+	if f.Primary.State.SemiSync.NoSource {
 		return nil // the plugin is missing: see PolicyMismatch
 	}
 	plan, why := sourceAdjustment(f)
-	if plan.Unmet(f.prim.State) == "" {
+	if plan.Unmet(f.Primary.State) == "" {
 		return nil
 	}
-	return []Step{{Act: SetSemiSync, Target: f.primary, SemiSync: plan, Reason: why}}
+	return []Step{{Act: SetSemiSync, Target: f.PrimaryAddr, SemiSync: plan, Reason: why}}
 }
 
 // unblockAppliers disables the wait for acknowledgements on replicas, because it can block their
 // applier.
 func unblockAppliers(f *facts) []Step {
-	for _, r := range f.direct {
+	for _, r := range f.DirectReplicas {
 		plan := replicaSemiSync(f, r)
 		if r.Fresh() && plan.Unmet(r.State) != "" && r.State.SemiSync.Waiting > 0 && f.downtime(r.Addr) == nil {
 			return []Step{{Act: SetSemiSync, Target: r.Addr, SemiSync: plan,
@@ -59,8 +59,8 @@ func unblockAppliers(f *facts) []Step {
 // `semi_sync.blocked` decides: `wait` never lowers the number, and `degrade` lowers it after
 // commits were blocked for its patience, and raises it with each replica that returns.
 func sourceAdjustment(f *facts) (*SemiSyncPlan, string) {
-	have, want, ready := 0, f.waitCount(f.prim), len(acknowledgers(f))
-	s := f.prim.State.SemiSync
+	have, want, ready := 0, f.waitCount(f.Primary), len(acknowledgers(f))
+	s := f.Primary.State.SemiSync
 	if s.SourceEnabled {
 		have = s.WaitCount
 	}
@@ -70,26 +70,26 @@ func sourceAdjustment(f *facts) (*SemiSyncPlan, string) {
 		return nil, ""
 	case ready >= want && blockedCommits(f) == "":
 		plan := sourceSemiSync(f, want)
-		return plan, fmt.Sprintf("primary %s does not match the policy: %s; %s", f.primary, plan.Unmet(f.prim.State),
+		return plan, fmt.Sprintf("primary %s does not match the policy: %s; %s", f.PrimaryAddr, plan.Unmet(f.Primary.State),
 			readyWords(ready))
-	case f.p.SemiSync.Blocked != policy.BlockedDegrade && !s.SourceEnabled && !wasForced(f):
+	case f.Policy.SemiSync.Blocked != policy.BlockedDegrade && !s.SourceEnabled && !wasForced(f):
 		return sourceSemiSync(f, want),
 			fmt.Sprintf(
 				"commits on primary %s wait for no replica, because semi-sync is off; semi_sync.blocked is wait, so they wait from now on; %s",
-				f.primary, readyWords(ready))
-	case f.p.SemiSync.Blocked != policy.BlockedDegrade:
+				f.PrimaryAddr, readyWords(ready))
+	case f.Policy.SemiSync.Blocked != policy.BlockedDegrade:
 		return nil, ""
-	case blockedCommits(f) != "" && attached < have && lastsFor(f, blockedCode, f.primary) >= f.p.SemiSync.DegradeAfter.D():
+	case blockedCommits(f) != "" && attached < have && lastsFor(f, blockedCode, f.PrimaryAddr) >= f.Policy.SemiSync.DegradeAfter.D():
 		why := fmt.Sprintf(
 			"commits on primary %s have been blocked for %s, and semi_sync.blocked is degrade: it waits for %s from now on, and acknowledged transactions may be lost if it fails",
-			f.primary, f.p.SemiSync.DegradeAfter, phrase.Count(attached, "acknowledgement"))
+			f.PrimaryAddr, f.Policy.SemiSync.DegradeAfter, phrase.Count(attached, "acknowledgement"))
 		if attached == 0 {
 			return &SemiSyncPlan{}, why
 		}
 		return sourceSemiSync(f, attached), why
 	case have < ready && ready < want:
 		return sourceSemiSync(f, ready),
-			fmt.Sprintf("the wait count of primary %s is %d, and %s", f.primary, have, readyWords(ready))
+			fmt.Sprintf("the wait count of primary %s is %d, and %s", f.PrimaryAddr, have, readyWords(ready))
 	}
 	return nil, ""
 }
@@ -100,11 +100,11 @@ func sourceAdjustment(f *facts) (*SemiSyncPlan, string) {
 func isFirstCatchUp(f *facts, want int) bool {
 	filled := 0
 	for _, i := range f.members() {
-		if i.Addr != f.primary && f.unfinishedClone(i.Addr) == nil && hasCaughtUpOnce(f, i) {
+		if i.Addr != f.PrimaryAddr && f.unfinishedClone(i.Addr) == nil && hasCaughtUpOnce(f, i) {
 			filled++
 		}
 	}
-	restarted := f.prim.ReadAt.Add(-f.prim.State.Uptime.D()).After(f.s.Route.Began())
+	restarted := f.Primary.ReadAt.Add(-f.Primary.State.Uptime.D()).After(f.Snapshot.Route.Began())
 	return filled < want && !restarted
 }
 
@@ -118,21 +118,21 @@ func hasCaughtUpOnce(f *facts, i *topology.Instance) bool {
 		return i.Reach == topology.Down // otherwise it was just discovered, and will be read soon
 	}
 	received := f.received(i)
-	lacks := received.Missing(f.position(f.prim.State, f.prim.State.ReceivedEarlier())).set.Count()
-	return lacks == 0 || !f.receives(i, f.primary) && !received.empty() && lacks <= filledWithin
+	lacks := received.Missing(f.position(f.Primary.State, f.Primary.State.ReceivedEarlier())).set.Count()
+	return lacks == 0 || !f.receives(i, f.PrimaryAddr) && !received.empty() && lacks <= filledWithin
 }
 
 // wasForced says that an operator forced the promotion of the primary. Then commits may wait for
 // fewer replicas until enough have returned.
 func wasForced(f *facts) bool {
-	last := f.c.Last
-	return last != nil && last.Outcome == Succeeded && last.To == f.primary && last.Intent.Forced
+	last := f.Case.Last
+	return last != nil && last.Outcome == Succeeded && last.To == f.PrimaryAddr && last.Intent.Forced
 }
 
 // isNeeded says that a delayed replica still acknowledges, and that commits would be blocked
 // without it.
 func isNeeded(f *facts, r *topology.Instance) bool {
-	return delayed(r.State) && r.State.SemiSync.ReplicaEnabled && len(acknowledgers(f)) < f.waitCount(f.prim)
+	return delayed(r.State) && r.State.SemiSync.ReplicaEnabled && len(acknowledgers(f)) < f.waitCount(f.Primary)
 }
 
 // blockedCode is the finding that must last for semi_sync.degrade_after before `degrade` takes effect.
@@ -141,14 +141,14 @@ const blockedCode = "PrimarySemiSyncBlocked"
 // blockedCommits says that commits on the primary are blocked because acknowledgements are missing;
 // empty otherwise.
 func blockedCommits(f *facts) string {
-	if !f.prim.Fresh() {
+	if !f.Primary.Fresh() {
 		return ""
 	}
-	s, receivers := f.prim.State.SemiSync, len(f.receivers(f.primary))
+	s, receivers := f.Primary.State.SemiSync, len(f.receivers(f.PrimaryAddr))
 	if !s.SourceEnabled || !s.SourceActive || s.Waiting == 0 || s.Clients >= s.WaitCount && receivers > 0 {
 		return ""
 	}
-	return fmt.Sprintf("primary %s is blocked: %s for %s, %s attached and %s", f.primary,
+	return fmt.Sprintf("primary %s is blocked: %s for %s, %s attached and %s", f.PrimaryAddr,
 		phrase.Plural(s.Waiting, "session waits", "sessions wait"), phrase.Count(s.WaitCount, "acknowledgement"),
 		phrase.Plural(s.Clients, "semi-sync replica is", "semi-sync replicas are"),
 		phrase.Plural(receivers, "replica receives", "replicas receive"))
@@ -156,19 +156,19 @@ func blockedCommits(f *facts) string {
 
 // blockedResolution says what Remora will do about blocked commits.
 func blockedResolution(f *facts) string {
-	rest := f.p.SemiSync.DegradeAfter.D() - lastsFor(f, blockedCode, f.primary)
+	rest := f.Policy.SemiSync.DegradeAfter.D() - lastsFor(f, blockedCode, f.PrimaryAddr)
 	switch {
-	case f.p.Durability != policy.SemiSync:
+	case f.Policy.Durability != policy.SemiSync:
 		return "the policy's durability is async: switch semi-sync off on it as a source (" +
 			"SET GLOBAL rpl_semi_sync_source_enabled=0, on MariaDB rpl_semi_sync_master_enabled), or start replicas"
-	case !f.p.SemiSync.Manage:
+	case !f.Policy.SemiSync.Manage:
 		return "Remora does not manage its semi-sync: start replicas"
-	case f.p.SemiSync.Blocked == policy.BlockedWait:
+	case f.Policy.SemiSync.Blocked == policy.BlockedWait:
 		return "writes wait until replicas return, because semi_sync.blocked is wait: no acknowledged transaction is lost" +
-			phrase.When(f.prim.State.Flavor == "mysql",
+			phrase.When(f.Primary.State.Flavor == "mysql",
 				"; do not shut down the primary, which would confirm the waiting commits")
-	case inactive(f) != nil:
-		return "writes wait until replicas return, because " + inactive(f).Message
+	case refuseInactive(f) != nil:
+		return "writes wait until replicas return, because " + refuseInactive(f).Message
 	case rest > 0:
 		return fmt.Sprintf("it continues with fewer in %s, because semi_sync.blocked is degrade", phrase.Duration(rest))
 	default:
@@ -179,7 +179,7 @@ func blockedResolution(f *facts) string {
 // whyNoAcknowledgements says why a replica does not acknowledge what it receives, or waits for acknowledgements
 // itself; empty if its settings match the policy.
 func whyNoAcknowledgements(f *facts, r *topology.Instance) string {
-	if !r.Fresh() || member(r) != "" || f.unfinishedClone(r.Addr) != nil && !f.receives(r, f.primary) {
+	if !r.Fresh() || managedBy(r) != "" || f.unfinishedClone(r.Addr) != nil && !f.receives(r, f.PrimaryAddr) {
 		return ""
 	}
 	plan := replicaSemiSync(f, r)
@@ -198,10 +198,10 @@ func whyNoAcknowledgements(f *facts, r *topology.Instance) string {
 
 // mayReconnect says that a replica can do without its source for a moment.
 func mayReconnect(f *facts, r *topology.Instance) bool {
-	src := f.s.ChannelTo(r, f.primary)
+	src := f.Snapshot.ChannelTo(r, f.PrimaryAddr)
 	lag, known := replicaLag(f, r)
-	return f.receives(r, f.primary) && src.SQL == topology.ThreadYes && f.downtime(r.Addr) == nil && known &&
-		lag-src.Delay.D() <= f.p.Lag.Max.D()
+	return f.receives(r, f.PrimaryAddr) && src.SQL == topology.ThreadYes && f.downtime(r.Addr) == nil && known &&
+		lag-src.Delay.D() <= f.Policy.Lag.Max.D()
 }
 
 // waitsAsSource says that the only wrong setting of a replica is that it waits for acknowledgements
@@ -215,9 +215,9 @@ func waitsAsSource(f *facts, r *topology.Instance) bool {
 // acknowledgers returns the replicas that certainly acknowledge the writes of the primary.
 func acknowledgers(f *facts) []*topology.Instance {
 	var list []*topology.Instance
-	for _, r := range f.direct {
+	for _, r := range f.DirectReplicas {
 		if r.Fresh() && !delayed(r.State) && f.unfinishedClone(r.Addr) == nil && r.State.SemiSync.ReplicaEnabled &&
-			f.receives(r, f.primary) {
+			f.receives(r, f.PrimaryAddr) {
 			list = append(list, r)
 		}
 	}

@@ -196,7 +196,7 @@ func TestRepairsOfTheWriter(t *testing.T) {
 			if tt.b.c.Policy.Repair.ReadOnlyPrimary == policy.ReadOnlyLeave || tt.b.inst("a").State.Writable() {
 				return
 			}
-			sentence := readOnlyPrimary(newFacts(&tt.b.c))
+			sentence := readOnlyPrimary(factsOf(&tt.b.c))
 			opened := strings.Contains(tt.want, "set writable")
 			if opened == strings.Contains(sentence, "Remora does not make it writable: ") {
 				t.Errorf("the finding says %q", sentence)
@@ -311,7 +311,7 @@ func TestRepairsAreBounded(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			f := newFacts(&tt.b.c)
+			f := factsOf(&tt.b.c)
 			wanted := wantedRepairs(f)
 			if len(wanted) != 1 {
 				t.Fatalf("repairs are %q", Stage(wanted))

@@ -55,12 +55,12 @@ func (r Rescued) String() string {
 // it. Empty if unknown.
 func extraTransactions(f *facts, i *topology.Instance) gtid.Set {
 	switch {
-	case !f.prim.Fresh() || !i.Fresh() || i.Addr == f.primary || i.State.Writable() || i.State.ManagedBy != "":
+	case !f.Primary.Fresh() || !i.Fresh() || i.Addr == f.PrimaryAddr || i.State.Writable() || i.State.ManagedBy != "":
 		return gtid.Set{}
-	case f.s.ReplicatesFrom(i.Addr, f.primary):
+	case f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr):
 		return f.errant(i)
 	default:
-		return f.prim.State.Extra(i.State)
+		return f.Primary.State.Extra(i.State)
 	}
 }
 
@@ -77,8 +77,8 @@ type savings struct {
 func savingsOf(f *facts, a topology.Addr, set gtid.Set) savings {
 	s := savings{unsafe: set, untried: set}
 	for _, whole := range []bool{true, false} {
-		for n := len(f.c.Rescued) - 1; n >= 0; n-- {
-			r := &f.c.Rescued[n]
+		for n := len(f.Case.Rescued) - 1; n >= 0; n-- {
+			r := &f.Case.Rescued[n]
 			if r.Instance != a || r.Obsolete || r.IsComplete() != whole || s.untried.Intersect(r.Set).Empty() {
 				continue
 			}
@@ -95,8 +95,8 @@ func savingsOf(f *facts, a topology.Addr, set gtid.Set) savings {
 // primary was in service, so it lacked them.
 func savedBetween(f *facts, a topology.Addr, since, then time.Time) gtid.Set {
 	var set gtid.Set
-	for i := range f.c.Rescued {
-		if r := &f.c.Rescued[i]; r.Instance == a && !r.Obsolete && r.IsComplete() && r.At.After(since) &&
+	for i := range f.Case.Rescued {
+		if r := &f.Case.Rescued[i]; r.Instance == a && !r.Obsolete && r.IsComplete() && r.At.After(since) &&
 			r.At.Before(then) {
 			set = set.Union(r.Set)
 		}
@@ -135,14 +135,14 @@ func (s savings) hasHeartbeats() bool {
 // so that it can rejoin. Usually they are heartbeats that no replica has received.
 func discardHarmless(f *facts, i *topology.Instance) (Step, bool) {
 	extra := extraTransactions(f, i)
-	if f.p.Rejoin == policy.RejoinManual || i.State.IsReplica() || !isFullyReadOnly(i.State) || f.downtime(i.Addr) != nil ||
+	if f.Policy.Rejoin == policy.RejoinManual || i.State.IsReplica() || !isFullyReadOnly(i.State) || f.downtime(i.Addr) != nil ||
 		!f.usesGTID || len(f.replicasOf(i.Addr)) > 0 || !isHarmless(f, i.Addr, extra) {
 		return Step{}, false
 	}
 	return Step{
 		Act: Discard, Target: i.Addr, Until: f.whole(i, extra), Wait: policy.Duration(acts[Discard].Limit),
 		Reason: fmt.Sprintf("%s has %s that primary %s lacks, and they change no data of users: %s", i.Addr,
-			phrase.Count(extra.Count(), "transaction"), f.primary, clip(extra)),
+			phrase.Count(extra.Count(), "transaction"), f.PrimaryAddr, clipSet(extra)),
 	}, true
 }
 
@@ -166,14 +166,14 @@ func describeSavedTransactions(f *facts, i *topology.Instance, set gtid.Set) str
 	case s.untried.Empty():
 		return "they are " + s.String()
 	case len(s.files) > 0:
-		return fmt.Sprintf("%s, of these, are %s; the others are %s", clip(s.untried), whyUnsaved(f, i), s)
+		return fmt.Sprintf("%s, of these, are %s; the others are %s", clipSet(s.untried), whyUnsaved(f, i), s)
 	default:
 		return "they are " + whyUnsaved(f, i)
 	}
 }
 
 func whyUnsaved(f *facts, i *topology.Instance) string {
-	if !f.p.Repair.SaveErrant {
+	if !f.Policy.Repair.SaveErrant {
 		return "not saved: the policy's repair.save_errant is off"
 	}
 	step, wanted := saveExtra(f, i)
@@ -187,7 +187,7 @@ func whyUnsaved(f *facts, i *topology.Instance) string {
 // once.
 func saveExtra(f *facts, i *topology.Instance) (Step, bool) {
 	set := savingsOf(f, i.Addr, extraTransactions(f, i)).untried
-	if !f.p.Repair.SaveErrant || set.Empty() {
+	if !f.Policy.Repair.SaveErrant || set.Empty() {
 		return Step{}, false
 	}
 	return saveStep(f, i, set), true
@@ -196,8 +196,8 @@ func saveExtra(f *facts, i *topology.Instance) (Step, bool) {
 func saveStep(f *facts, i *topology.Instance, set gtid.Set) Step {
 	return Step{
 		Act: SaveErrant, Target: i.Addr, Until: f.whole(i, set), Wait: policy.Duration(acts[SaveErrant].Limit),
-		Reason: fmt.Sprintf("%s has %s that primary %s lacks: %s", i.Addr, phrase.Count(set.Count(), "transaction"), f.primary,
-			clip(set)),
+		Reason: fmt.Sprintf("%s has %s that primary %s lacks: %s", i.Addr, phrase.Count(set.Count(), "transaction"), f.PrimaryAddr,
+			clipSet(set)),
 	}
 }
 
@@ -205,8 +205,8 @@ func saveStep(f *facts, i *topology.Instance, set gtid.Set) Step {
 // the last transaction of each server; without strict mode, earlier ones may have numbers between
 // those of the primary. The binary log shows which numbers exist.
 func (f *facts) whole(i *topology.Instance, set gtid.Set) gtid.Set {
-	if i.State.GTIDStrict || !f.prim.Fresh() {
+	if i.State.GTIDStrict || !f.Primary.Fresh() {
 		return set
 	}
-	return i.State.Received().Subtract(f.prim.State.Received()).EntriesSharedWith(set)
+	return i.State.Received().Subtract(f.Primary.State.Received()).EntriesSharedWith(set)
 }

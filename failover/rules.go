@@ -95,7 +95,7 @@ func (s *selection) refusals(x *candidate, p phase) []Refusal {
 		}
 		if sentence := r.find(s, x); sentence != "" {
 			list = append(list, Refusal{
-				Rule: r.Name, Subject: x.addr(), Message: sentence, Remedy: withNames(r.Remedy, s.s.Cluster, x.addr()),
+				Rule: r.Name, Subject: x.addr(), Message: sentence, Remedy: withNames(r.Remedy, s.Snapshot.Cluster, x.addr()),
 				Overridable: r.Overridable,
 			})
 		}
@@ -111,16 +111,16 @@ type promotionCheck struct {
 
 var promotionChecks = []promotionCheck{
 	{"candidate reachable", func(s *selection, x *candidate) string {
-		return fmt.Sprintf("%s was read %s", x.addr(), s.ago(x.inst.ReadAt))
+		return fmt.Sprintf("%s was read %s", x.addr(), s.Ago(x.inst.ReadAt))
 	}},
 	{"candidate replicates directly", func(s *selection, x *candidate) string {
-		return fmt.Sprintf("%s replicates from %s, both threads run", x.addr(), s.primary)
+		return fmt.Sprintf("%s replicates from %s, both threads run", x.addr(), s.PrimaryAddr)
 	}},
 	{"lag", func(s *selection, x *candidate) string {
 		if !x.lagKnown {
 			return fmt.Sprintf("%s does not report its lag", x.addr())
 		}
-		return fmt.Sprintf("%s lags by %s, at most %s", x.addr(), phrase.Duration(x.lag), s.p.Switchover.MaxLag)
+		return fmt.Sprintf("%s lags by %s, at most %s", x.addr(), phrase.Duration(x.lag), s.Policy.Switchover.MaxLag)
 	}},
 	{"GTID", func(_ *selection, x *candidate) string {
 		return fmt.Sprintf("%s received all transactions up to %s", x.addr(), x.received)
@@ -132,17 +132,17 @@ var promotionChecks = []promotionCheck{
 		return fmt.Sprintf("%s runs %s, the others can follow", x.addr(), x.st.Version)
 	}},
 	{"complete data", func(s *selection, x *candidate) string {
-		return fmt.Sprintf("%s has all data of %s, or can still receive them", x.addr(), s.primary)
+		return fmt.Sprintf("%s has all data of %s, or can still receive them", x.addr(), s.PrimaryAddr)
 	}},
 	{"no errant transactions", func(s *selection, x *candidate) string {
-		return fmt.Sprintf("%s has nothing that primary %s did not write", x.addr(), s.primary)
+		return fmt.Sprintf("%s has nothing that primary %s did not write", x.addr(), s.PrimaryAddr)
 	}},
 	{"promotion rule", func(_ *selection, x *candidate) string {
 		return fmt.Sprintf("%s has promotion rule %s", x.addr(), x.rule.Promotion)
 	}},
 	{"data centre", func(s *selection, x *candidate) string {
 		if x.resort > 0 {
-			return fmt.Sprintf("%s is in another data centre or region than %s, as the last resort", x.addr(), s.primary)
+			return fmt.Sprintf("%s is in another data centre or region than %s, as the last resort", x.addr(), s.PrimaryAddr)
 		}
 		return fmt.Sprintf("promoting %s crosses no border that the policy forbids", x.addr())
 	}},
@@ -153,7 +153,7 @@ var promotionChecks = []promotionCheck{
 		return fmt.Sprintf("Remora can log in to %s, and nothing prevents writes there", x.addr())
 	}},
 	{"wait count", func(s *selection, x *candidate) string {
-		if s.p.Durability != policy.SemiSync {
+		if s.Policy.Durability != policy.SemiSync {
 			return "durability is async: commits wait for no acknowledgement"
 		}
 		return fmt.Sprintf("%s will wait for %d", x.addr(), s.waitCount(x.inst))
@@ -162,7 +162,7 @@ var promotionChecks = []promotionCheck{
 
 // checks answers the questions for the chosen candidate. If no candidate is fit, it answers them
 // for the requested one or for the first one.
-func (s *selection) checks(ch *choice) []check {
+func (s *selection) checks(ch *choice) []precondition {
 	x := ch.best
 	for _, o := range s.all {
 		if x == nil && (s.request.target == "" || s.request.target == o.addr()) {
@@ -170,18 +170,18 @@ func (s *selection) checks(ch *choice) []check {
 		}
 	}
 	if x == nil {
-		return []check{unmet("candidate reachable", ch.refusals[0])}
+		return []precondition{failedCheck("candidate reachable", ch.refusals[0])}
 	}
-	var list []check
+	var list []precondition
 	for _, q := range promotionChecks {
 		failed := false
 		for _, r := range x.refusals {
 			if checkOf(r.Rule) == q.name {
-				list, failed = append(list, unmet(q.name, r)), true
+				list, failed = append(list, failedCheck(q.name, r)), true
 			}
 		}
 		if !failed {
-			list = append(list, met(q.name, "%s", q.met(s, x)))
+			list = append(list, metCheck(q.name, "%s", q.met(s, x)))
 		}
 	}
 	return list

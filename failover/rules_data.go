@@ -19,8 +19,8 @@ func notReplicating(s *selection, x *candidate) string {
 		return fmt.Sprintf("%s does not replicate", x.addr())
 	default:
 		return phrase.When(!s.related(x.addr()), "%s replicates from %s, not from primary %s", x.addr(),
-			s.s.SourceOf(x.addr()),
-			s.primary)
+			s.Snapshot.SourceOf(x.addr()),
+			s.PrimaryAddr)
 	}
 }
 
@@ -79,7 +79,7 @@ func delayOf(st *topology.State) topology.Duration {
 func hasErrant(s *selection, x *candidate) string {
 	return phrase.When(!toleratesErrant(s.facts, request{}) &&
 		!x.errant.Empty(), "%s has %s that primary %s did not write: %s",
-		x.addr(), phrase.Count(x.errant.Count(), "transaction"), s.primary, clip(x.errant))
+		x.addr(), phrase.Count(x.errant.Count(), "transaction"), s.PrimaryAddr, clipSet(x.errant))
 }
 
 func cloneUnfinished(s *selection, x *candidate) string {
@@ -94,18 +94,18 @@ func mayLackRows(s *selection, x *candidate) string {
 }
 
 func receivedNothing(s *selection, x *candidate) string {
-	executed := s.prim != nil && s.prim.State != nil && !s.prim.State.Executed.Empty()
+	executed := s.Primary != nil && s.Primary.State != nil && !s.Primary.State.Executed.Empty()
 	return phrase.When(executed && x.inst.Fresh() && x.received.empty(),
-		"%s has received none of the transactions of primary %s", x.addr(), s.primary)
+		"%s has received none of the transactions of primary %s", x.addr(), s.PrimaryAddr)
 }
 
 func lacksPurged(s *selection, x *candidate) string {
-	if !s.beginsSwitchover() || !s.prim.Fresh() || !x.inst.Fresh() {
+	if !s.beginsSwitchover() || !s.Primary.Fresh() || !x.inst.Fresh() {
 		return ""
 	}
-	gap := lacksForever(s.facts, s.prim.State, x.st)
+	gap := lacksForever(s.facts, s.Primary.State, x.st)
 	return phrase.When(!gap.Empty(), "%s lacks %s that primary %s has purged, so it cannot catch up: %s",
-		x.addr(), phrase.Count(gap.Count(), "transaction"), s.primary, clip(gap))
+		x.addr(), phrase.Count(gap.Count(), "transaction"), s.PrimaryAddr, clipSet(gap))
 }
 
 // beginsSwitchover says that a switchover is requested and has not started.
@@ -116,7 +116,7 @@ func (s *selection) beginsSwitchover() bool {
 func indirect(s *selection, x *candidate) string {
 	return phrase.When(s.beginsSwitchover() && x.inst.Fresh() &&
 		!x.direct, "%s does not replicate directly from primary %s",
-		x.addr(), s.primary)
+		x.addr(), s.PrimaryAddr)
 }
 
 func replicationStopped(s *selection, x *candidate) string {
@@ -131,7 +131,7 @@ func replicationStopped(s *selection, x *candidate) string {
 // outdated refuses, in an automatic failover, an instance that received nothing for long while the
 // primary was alive, if no donor has the missing transactions.
 func outdated(s *selection, x *candidate) string {
-	if s.request.kind != KindFailover || s.request.open || s.prim == nil || s.prim.State == nil ||
+	if s.request.kind != KindFailover || s.request.open || s.Primary == nil || s.Primary.State == nil ||
 		!x.inst.Fresh() || x.foreign() || x.refused("errant") {
 		return ""
 	}
@@ -139,15 +139,15 @@ func outdated(s *selection, x *candidate) string {
 	if x.donor != nil {
 		held = held.with(x.donor.counted)
 	}
-	lacks := held.Missing(s.position(s.prim.State, s.prim.State.Executed)).set.Count()
+	lacks := held.Missing(s.position(s.Primary.State, s.Primary.State.Executed)).set.Count()
 	missed := time.Duration(min(lacks/fetchRate, 1e6)) * time.Second
 	if src := x.st.Source(); src != nil && src.LastLag != nil && src.IO != topology.ThreadYes && x.donor == nil {
 		missed = max(missed, missedTime(s.facts, src).D())
 	}
-	return phrase.When(lacks > 0 && missed > s.p.Lag.Max.D(),
+	return phrase.When(lacks > 0 && missed > s.Policy.Lag.Max.D(),
 		"%s lacks %s that primary %s had executed, and no instance can supply them: "+
 			"it received nothing for about %s while the primary was alive",
-		x.addr(), phrase.Count(lacks, "transaction"), s.primary, phrase.Duration(missed))
+		x.addr(), phrase.Count(lacks, "transaction"), s.PrimaryAddr, phrase.Duration(missed))
 }
 
 func lagsTooMuch(s *selection, x *candidate) string {

@@ -14,7 +14,7 @@ import (
 
 func unread(s *selection, x *candidate) string {
 	return phrase.When(!x.inst.Fresh(), "%s has no fresh reading (%s, last read %s)", x.addr(), x.inst.Reach,
-		s.ago(x.inst.ReadAt))
+		s.Ago(x.inst.ReadAt))
 }
 
 func managedElsewhere(_ *selection, x *candidate) string {
@@ -29,7 +29,7 @@ func otherFlavor(s *selection, x *candidate) string {
 }
 
 func beingRejoined(s *selection, x *candidate) string {
-	return phrase.When(rejoining(s.facts, x.addr()) != nil, "Remora is rejoining %s to the cluster", x.addr())
+	return phrase.When(activeRejoin(s.facts, x.addr()) != nil, "Remora is rejoining %s to the cluster", x.addr())
 }
 
 func mustNot(_ *selection, x *candidate) string {
@@ -43,7 +43,7 @@ func describeDowntime(f *facts, a topology.Addr) string {
 	if d == nil {
 		return ""
 	}
-	words := fmt.Sprintf("%s is in downtime for another %s", a, phrase.Duration(d.Until.Sub(f.s.TakenAt)))
+	words := fmt.Sprintf("%s is in downtime for another %s", a, phrase.Duration(d.Until.Sub(f.Snapshot.TakenAt)))
 	if d.By != "" {
 		words += ", set by " + d.By
 	}
@@ -62,21 +62,21 @@ func describeBinlogFilters(f *facts, i *topology.Instance) string {
 		return ""
 	}
 	own := i.State.BinlogFilters
-	same := f.prim != nil && f.prim.State != nil && f.prim.State.BinlogFilters == own // it never received them
+	same := f.Primary != nil && f.Primary.State != nil && f.Primary.State.BinlogFilters == own // it never received them
 	return phrase.When(own != "" && !same, "%s does not log all that it replicates (%s), so its replicas would lack data",
 		i.Addr, own)
 }
 
 func inOtherDataCentre(s *selection, x *candidate) string {
-	from := s.p.Server(s.primary).DataCenter
-	return phrase.When(crosses(from, x.rule.DataCenter) && s.p.DataCenter.Cross == policy.Forbid,
-		"%s is in data centre %s, primary %s in %s", x.addr(), x.rule.DataCenter, s.primary, from)
+	from := s.Policy.Server(s.PrimaryAddr).DataCenter
+	return phrase.When(crosses(from, x.rule.DataCenter) && s.Policy.DataCenter.Cross == policy.Forbid,
+		"%s is in data centre %s, primary %s in %s", x.addr(), x.rule.DataCenter, s.PrimaryAddr, from)
 }
 
 func inOtherRegion(s *selection, x *candidate) string {
-	from := s.p.Server(s.primary).Region
-	return phrase.When(crosses(from, x.rule.Region) && s.p.DataCenter.CrossRegion == policy.Forbid,
-		"%s is in region %s, primary %s in %s", x.addr(), x.rule.Region, s.primary, from)
+	from := s.Policy.Server(s.PrimaryAddr).Region
+	return phrase.When(crosses(from, x.rule.Region) && s.Policy.DataCenter.CrossRegion == policy.Forbid,
+		"%s is in region %s, primary %s in %s", x.addr(), x.rule.Region, s.PrimaryAddr, from)
 }
 
 // crosses says that two data centers or regions are known and differ.
@@ -114,7 +114,7 @@ func (s *selection) countLost(x *candidate, cannotFollow func(*candidate) bool) 
 }
 
 func tooFewAcknowledge(s *selection, x *candidate) string {
-	if s.p.Durability != policy.SemiSync || s.request.open || !x.inst.Fresh() {
+	if s.Policy.Durability != policy.SemiSync || s.request.open || !x.inst.Fresh() {
 		return ""
 	}
 	replicas, behind := s.acknowledging(x)
@@ -145,7 +145,7 @@ func (s *selection) acknowledging(x *candidate) (list []topology.Addr, behind []
 }
 
 func withoutPlugin(s *selection, x *candidate) string {
-	return phrase.When(s.p.Durability == policy.SemiSync && x.inst.Fresh() && x.st.SemiSync.NoSource,
+	return phrase.When(s.Policy.Durability == policy.SemiSync && x.inst.Fresh() && x.st.SemiSync.NoSource,
 		"%s has no plugin that waits for acknowledgements (rpl_semi_sync_source), and durability is semi_sync", x.addr())
 }
 

@@ -19,7 +19,7 @@ const clockTolerance = time.Minute
 // localTime is a time from the clock of an earlier leader. A time in the future comes from a wrong
 // clock, and becomes zero.
 func localTime(f *facts, t time.Time) time.Time {
-	if t.After(f.s.TakenAt.Add(clockTolerance)) {
+	if t.After(f.Snapshot.TakenAt.Add(clockTolerance)) {
 		return time.Time{}
 	}
 	return t
@@ -28,25 +28,25 @@ func localTime(f *facts, t time.Time) time.Time {
 // lastRecoveryEnd returns the end of the last recovery; zero if the only known time is from a wrong
 // clock.
 func lastRecoveryEnd(f *facts) time.Time {
-	if seen := f.c.FirstSeen.Ended; !seen.IsZero() {
+	if seen := f.Case.FirstSeen.Ended; !seen.IsZero() {
 		return seen
 	}
-	return localTime(f, f.c.Last.EndedAt)
+	return localTime(f, f.Case.Last.EndedAt)
 }
 
 // recoveryStart is the start of the open intent or later, so that every newer reading is newer than
 // the intent.
 func (f *facts) recoveryStart() time.Time {
-	if seen := f.c.FirstSeen.Intent; !seen.IsZero() {
+	if seen := f.Case.FirstSeen.Intent; !seen.IsZero() {
 		return seen
 	}
-	return f.c.Intent.At
+	return f.Case.Intent.At
 }
 
 // switchoverDeadline is the deadline of the open intent, at most its time limit after this leader
 // saw it.
 func switchoverDeadline(f *facts) time.Time {
-	in := f.c.Intent
+	in := f.Case.Intent
 	if own := f.recoveryStart().Add(in.Deadline.Sub(in.At)); own.Before(in.Deadline) {
 		return own
 	}

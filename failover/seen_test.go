@@ -49,11 +49,11 @@ func TestTheLastReadingOfAPrimaryUsesTheClockOfTheLeader(t *testing.T) {
 	b.c.Snapshot.Route.At = noon.Add(time.Hour)
 	b.c.FirstSeen.Route = noon.Add(-time.Minute)
 	b.kill("a")
-	if newFacts(&b.c).reference() == nil {
+	if factsOf(&b.c).reference() == nil {
 		t.Error("the primary counts as never read")
 	}
 	b.inst("a").ReadAt = noon.Add(-time.Hour)
-	if newFacts(&b.c).reference() != nil {
+	if factsOf(&b.c).reference() != nil {
 		t.Error("a reading from before this leader saw the route counts")
 	}
 }
@@ -107,7 +107,7 @@ func TestARouteWithAWrongClockDoesNotKeepAPrimaryReadOnly(t *testing.T) {
 	b.c.ObservedWriter = ObservedWriter{Since: noon.Add(-time.Hour)}
 	b.inst("a").State.ReadOnly = true
 	b.inst("a").State.Uptime = topology.Duration(time.Minute)
-	if why := setReadOnlyManually(newFacts(&b.c)); why != "" {
+	if why := setReadOnlyManually(factsOf(&b.c)); why != "" {
 		t.Error(why)
 	}
 }

@@ -18,15 +18,15 @@ const (
 )
 
 // state computes the state of a cluster from its findings and whether clients can write.
-func (f *facts) state(findings []Finding, possible Possible) State {
-	switch in := f.c.Intent; {
+func stateOf(f *facts, findings []Finding, possible Possible) State {
+	switch in := f.Case.Intent; {
 	case in != nil && in.Kind == KindSwitchover:
 		return StateSwitchingOver
 	case in != nil:
 		return StateFailingOver
-	case f.primary == "":
+	case f.PrimaryAddr == "":
 		return StateUnadopted
-	case f.dead(f.primary):
+	case f.dead(f.PrimaryAddr):
 		return StateWriterDown
 	}
 	needsWork := func(x Finding) bool { return x.Priority < advice }

@@ -63,8 +63,8 @@ type ObservedWriter struct {
 // lastTry returns the attempts of a step within repair.window of the policy; nil if there were
 // none.
 func lastTry(f *facts, step Step) *RepairAttempt {
-	for i := range f.c.RepairAttempts {
-		if t := &f.c.RepairAttempts[i]; t.AppliesTo(step) && f.s.TakenAt.Sub(t.First) < f.p.Repair.Window.D() {
+	for i := range f.Case.RepairAttempts {
+		if t := &f.Case.RepairAttempts[i]; t.AppliesTo(step) && f.Snapshot.TakenAt.Sub(t.First) < f.Policy.Repair.Window.D() {
 			return t
 		}
 	}
@@ -76,7 +76,7 @@ func (t *RepairAttempt) failed() bool { return t != nil && t.Error != "" }
 // isExhausted says that a step was attempted as often as the policy allows, or cannot succeed.
 func isExhausted(f *facts, step Step) bool {
 	t := lastTry(f, step)
-	return t != nil && (t.Count >= f.p.Repair.Attempts || t.Solution != "")
+	return t != nil && (t.Count >= f.Policy.Repair.Attempts || t.Solution != "")
 }
 
 // retriesForever are repairs that are repeated without limit: they make instances read-only, and release
@@ -88,26 +88,26 @@ func (s Step) retriesForever() bool {
 // Due says whether a repair may run now. The wait doubles after each attempt, except for the
 // untiring repairs.
 func Due(c *Case, step Step) bool {
-	f := newFacts(c)
+	f := factsOf(c)
 	t := lastTry(f, step)
 	if t == nil {
 		return true
 	}
-	wait := f.p.Repair.Backoff.D()
+	wait := f.Policy.Repair.Backoff.D()
 	if !step.retriesForever() {
 		if isExhausted(f, step) {
 			return false
 		}
 		wait <<= min(t.Count-1, 16)
 	}
-	return f.s.TakenAt.Sub(t.Last) >= wait
+	return f.Snapshot.TakenAt.Sub(t.Last) >= wait
 }
 
 // lastsFor returns how long a finding has existed; 0 if it is new.
 func lastsFor(f *facts, code Code, a topology.Addr) time.Duration {
-	for _, n := range f.c.ActiveFindings {
+	for _, n := range f.Case.ActiveFindings {
 		if n.Code == code && n.Instance == a {
-			return f.s.TakenAt.Sub(n.Since)
+			return f.Snapshot.TakenAt.Sub(n.Since)
 		}
 	}
 	return 0
@@ -115,7 +115,7 @@ func lastsFor(f *facts, code Code, a topology.Addr) time.Duration {
 
 // failing finds repairs that have failed as often as the policy allows.
 func failing(f *facts) []hit {
-	if len(f.c.RepairAttempts) == 0 {
+	if len(f.Case.RepairAttempts) == 0 {
 		return nil
 	}
 	var found []hit
@@ -134,10 +134,10 @@ func failing(f *facts) []hit {
 			words = fmt.Sprintf("%s cannot succeed as it is: %s; "+
 				"Remora does not repeat it before the cluster has changed, or", step,
 				t.Error)
-			words += fmt.Sprintf(" for %s", phrase.Duration(t.First.Add(f.p.Repair.Window.D()).Sub(f.s.TakenAt)))
+			words += fmt.Sprintf(" for %s", phrase.Duration(t.First.Add(f.Policy.Repair.Window.D()).Sub(f.Snapshot.TakenAt)))
 		} else if !step.retriesForever() {
 			words += fmt.Sprintf("; Remora tries again in %s",
-				phrase.Duration(t.First.Add(f.p.Repair.Window.D()).Sub(f.s.TakenAt)))
+				phrase.Duration(t.First.Add(f.Policy.Repair.Window.D()).Sub(f.Snapshot.TakenAt)))
 		}
 		found = append(found, hitAt(step.Target, words, []string{step.Reason}...))
 	}

@@ -19,7 +19,7 @@ type PendingStatement struct {
 // isUnsettled says that the last reading of an instance proves nothing about its replication for
 // that reason.
 func isUnsettled(f *facts, i *topology.Instance) bool {
-	for _, u := range f.c.PendingStatements {
+	for _, u := range f.Case.PendingStatements {
 		if u.Instance == i.Addr && (u.Until.IsZero() || !i.ReadAt.After(u.Until)) {
 			return true
 		}

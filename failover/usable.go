@@ -47,8 +47,8 @@ const testedFor = time.Minute
 
 // tested is the last test of an instance; nil without a recent one.
 func (f *facts) tested(a topology.Addr) *ServerTest {
-	for i := range f.c.ServerTests {
-		if t := &f.c.ServerTests[i]; t.Instance == a && f.s.TakenAt.Sub(t.At) < testedFor {
+	for i := range f.Case.ServerTests {
+		if t := &f.Case.ServerTests[i]; t.Instance == a && f.Snapshot.TakenAt.Sub(t.At) < testedFor {
 			return t
 		}
 	}
@@ -65,7 +65,7 @@ func refusesWrites(f *facts, i *topology.Instance) string {
 		return why
 	}
 	t := f.tested(i.Addr)
-	if t == nil || i.Addr == f.primary && t.At.Before(f.s.Route.Began()) { // its promotion removed earlier causes
+	if t == nil || i.Addr == f.PrimaryAddr && t.At.Before(f.Snapshot.Route.Began()) { // its promotion removed earlier causes
 		return ""
 	}
 	return t.Write
@@ -74,7 +74,7 @@ func refusesWrites(f *facts, i *topology.Instance) string {
 // failedPromotion is the last attempt of the open intent to promote an instance, if it failed;
 // otherwise nil.
 func failedPromotion(f *facts, a topology.Addr) *RepairAttempt {
-	if t := lastTry(f, Step{Act: Promote, Target: a}); t.failed() && f.c.Intent != nil && t.Last.After(f.c.Intent.At) {
+	if t := lastTry(f, Step{Act: Promote, Target: a}); t.failed() && f.Case.Intent != nil && t.Last.After(f.Case.Intent.At) {
 		return t
 	}
 	return nil
@@ -82,43 +82,43 @@ func failedPromotion(f *facts, a topology.Addr) *RepairAttempt {
 
 // replicationAccount checks, before a switchover, the account with which replicas connect to their
 // new source.
-func replicationAccount(f *facts) []check {
+func replicationAccount(f *facts) []precondition {
 	const name = "replication account"
-	t := f.tested(f.primary)
+	t := f.tested(f.PrimaryAddr)
 	switch {
 	case t == nil || t.Login != "":
-		return []check{met(name, "the replication account was not tested")}
+		return []precondition{metCheck(name, "the replication account was not tested")}
 	case t.Untested != "":
-		return []check{met(name, "the replication account cannot be tested from the leader: %s", t.Untested)}
+		return []precondition{metCheck(name, "the replication account cannot be tested from the leader: %s", t.Untested)}
 	case t.Replication == "":
-		return []check{met(name, "primary %s accepts the replication account", f.primary)}
+		return []precondition{metCheck(name, "primary %s accepts the replication account", f.PrimaryAddr)}
 	}
-	return []check{unmet(name, Refusal{
-		Rule: "replication_account", Subject: f.primary, Overridable: true,
+	return []precondition{failedCheck(name, Refusal{
+		Rule: "replication_account", Subject: f.PrimaryAddr, Overridable: true,
 		Message: fmt.Sprintf("primary %s refuses the replication account, so no replica could follow a new primary: %s",
-			f.primary, t.Replication),
+			f.PrimaryAddr, t.Replication),
 		Remedy: "correct mysql.replication_user and mysql.replication_password in the sidecars' configuration, or force it",
 	})}
 }
 
 // foreignSources checks that a switchover does not end replication from a server outside of the
 // cluster. The new primary does not know that source.
-func foreignSources(f *facts) []check {
+func foreignSources(f *facts) []precondition {
 	foreign := outsideSources(f)
-	if !f.prim.Fresh() || len(foreign) == 0 {
+	if !f.Primary.Fresh() || len(foreign) == 0 {
 		return nil
 	}
-	return []check{unmet("sources of the primary", Refusal{
-		Rule: "sources", Subject: f.primary, Overridable: true,
+	return []precondition{failedCheck("sources of the primary", Refusal{
+		Rule: "sources", Subject: f.PrimaryAddr, Overridable: true,
 		Message: fmt.Sprintf("primary %s replicates from %s, which is not part of cluster %s: a switchover would end that",
-			f.primary, topology.JoinAddrs(foreign), f.s.Cluster),
+			f.PrimaryAddr, topology.JoinAddrs(foreign), f.Snapshot.Cluster),
 		Remedy: "remove that replication first, or force it and set it up on the new primary",
 	})}
 }
 
 // eventsOf lists the scheduled events of an instance by its last reading; nil: unknown.
 func eventsOf(p *planner, a topology.Addr) *topology.Events {
-	if st := p.s.State(a); st != nil {
+	if st := p.Snapshot.State(a); st != nil {
 		return st.Events
 	}
 	return nil

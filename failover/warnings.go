@@ -11,21 +11,21 @@ import (
 // warnings returns what belongs on the first screen even if clients can write: losses that nobody
 // has acknowledged, dead servers, and what prevents the next failover.
 func warnings(f *facts, v *Verdict) (list []string) {
-	for n := range f.c.Losses {
-		r := &f.c.Losses[n]
-		if loss := r.Loss(f.p.Durability); loss.HasLoss {
+	for n := range f.Case.Losses {
+		r := &f.Case.Losses[n]
+		if loss := r.Loss(f.Policy.Durability); loss.HasLoss {
 			list = append(list, fmt.Sprintf("%s lost %s in %s %s. See `remora recoveries %s`, then run `remora ack %s`.",
-				f.s.Cluster, loss.Summary, r.Intent.Kind, r.Intent.ID, r.Intent.ID, f.s.Cluster))
+				f.Snapshot.Cluster, loss.Summary, r.Intent.Kind, r.Intent.ID, r.Intent.ID, f.Snapshot.Cluster))
 		}
 	}
 	for _, x := range v.Findings {
 		if x.Code == "ReplicaDead" && f.downtime(x.Instance) == nil {
-			list = append(list, fmt.Sprintf("%s of %s is dead.", x.Instance, f.s.Cluster))
+			list = append(list, fmt.Sprintf("%s of %s is dead.", x.Instance, f.Snapshot.Cluster))
 		}
 	}
-	isIntended := f.p.Failover != policy.Automatic || inactive(f) != nil
+	isIntended := f.Policy.Failover != policy.Automatic || refuseInactive(f) != nil
 	if len(v.Blockers) > 0 && !isIntended && !needsFailover(f) {
-		list = append(list, fmt.Sprintf("%s would not fail over: %s.", f.s.Cluster, mainReason(v.Blockers).Message))
+		list = append(list, fmt.Sprintf("%s would not fail over: %s.", f.Snapshot.Cluster, mainReason(v.Blockers).Message))
 	}
 	return list
 }

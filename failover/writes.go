@@ -69,14 +69,14 @@ func clientWrites(f *facts) Writes {
 
 // impossible is the answer if no client can write.
 func impossible(cause string, r instruction) Writes {
-	return Writes{Possible: WritesImpossible, Cause: cause}.with(r)
+	return withRemedy(Writes{Possible: WritesImpossible, Cause: cause}, r)
 }
 
 // explainWrites returns the answer without its time.
 func explainWrites(f *facts) Writes {
-	in := f.c.Intent
+	in := f.Case.Intent
 	switch {
-	case f.primary == "":
+	case f.PrimaryAddr == "":
 		r := noRoute(f)
 		return impossible(phrase.Sentence(r.Message), instruction{text: phrase.Sentence(r.Remedy)})
 	case in != nil && !in.Regroups() && !f.routed():
@@ -84,18 +84,18 @@ func explainWrites(f *facts) Writes {
 			cmp.Or(hungProxyAction(f), correctLogIn(f, in.To), waitingAction(f)))
 	case needsFailover(f):
 		return writesBeforeFailover(f)
-	case !f.prim.Fresh():
+	case !f.Primary.Fresh():
 		return writesUnread(f)
-	case !f.prim.State.Writable():
+	case !f.Primary.State.Writable():
 		why := whyNotOpen(f)
 		if why == "" {
 			return impossible(
-				fmt.Sprintf("Primary %s is read-only (%s). Remora makes it writable.", f.primary, readOnlyWords(f.prim.State)),
+				fmt.Sprintf("Primary %s is read-only (%s). Remora makes it writable.", f.PrimaryAddr, readOnlyWords(f.Primary.State)),
 				instruction{})
 		}
 		return impossible(fmt.Sprintf("Primary %s is read-only (%s). Remora does not make it writable: %s.",
-			f.primary,
-			readOnlyWords(f.prim.State), why), manualOpening(f))
+			f.PrimaryAddr,
+			readOnlyWords(f.Primary.State), why), manualOpening(f))
 	}
 	return writesToWritable(f)
 }
@@ -103,17 +103,17 @@ func explainWrites(f *facts) Writes {
 // writesToWritable is the answer for a primary that is not read-only. Commits that wait also take
 // all connections, so they come first.
 func writesToWritable(f *facts) Writes {
-	isFull := f.prim.State.HasTooManyConnections()
-	if why := refusesWrites(f, f.prim); why != "" && !isFull {
+	isFull := f.Primary.State.HasTooManyConnections()
+	if why := refusesWrites(f, f.Primary); why != "" && !isFull {
 		return impossible(fmt.Sprintf("Primary %s is not read-only, and applications cannot write: %s.",
-			f.primary, strings.TrimSuffix(why, ".")),
-			instruct("Remove the cause on %s. Remora changes nothing there, and a failover would not help.", f.primary))
+			f.PrimaryAddr, strings.TrimSuffix(why, ".")),
+			instruct("Remove the cause on %s. Remora changes nothing there, and a failover would not help.", f.PrimaryAddr))
 	}
 	w := writesThatWait(f)
 	if s := stallOf(f); s != nil && w.Possible == WritesPossible {
 		w = writesThatStall(f, s)
 	}
-	if st := f.prim.State; w.Possible != WritesPossible {
+	if st := f.Primary.State; w.Possible != WritesPossible {
 		if st.BinlogFilters != "" && st.SemiSync.Waiting == 1 { // that may be the heartbeat
 			w.Possible, w.Affected = WritesUnknown, "Clients whose writes go to the binary log"
 			w.Cause += " Writes that the primary's binary log filter excludes do not wait."
@@ -122,7 +122,7 @@ func writesToWritable(f *facts) Writes {
 	}
 	if isFull {
 		return Writes{Possible: WritesPartly, Affected: "Clients that open a new connection",
-			Cause:  fmt.Sprintf("All connections of primary %s are taken: new ones are refused.", f.primary),
+			Cause:  fmt.Sprintf("All connections of primary %s are taken: new ones are refused.", f.PrimaryAddr),
 			Remedy: "Find the client that takes them, or raise max_connections."}
 	}
 	return writesThroughProxies(f)
@@ -132,7 +132,7 @@ func writesToWritable(f *facts) Writes {
 func waitingAction(f *facts) instruction {
 	const usual = 5 * time.Second
 	stages := remaining(f)
-	if f.s.TakenAt.Sub(f.recoveryStart()) < usual || len(stages) == 0 || !stages[0][0].OnlyWaits {
+	if f.Snapshot.TakenAt.Sub(f.recoveryStart()) < usual || len(stages) == 0 || !stages[0][0].OnlyWaits {
 		return instruction{}
 	}
 	return instruction{phrase.Sentence(stages[0][0].Reason), stages[0][0].Command}
@@ -142,7 +142,7 @@ func waitingAction(f *facts) instruction {
 // It is empty if no instance can be promoted.
 func forcedFailoverAdvice(f *facts, condition string) instruction {
 	ch := choose(f, request{kind: KindFailover, forced: true})
-	if ch.best == nil || f.c.Observed || member(f.prim) != "" {
+	if ch.best == nil || f.Case.Observed || managedBy(f.Primary) != "" {
 		return instruction{}
 	}
 	// To lose the last transactions is better than to lose whole tables.
@@ -154,10 +154,10 @@ func forcedFailoverAdvice(f *facts, condition string) instruction {
 	}
 	cost := "It can lose the last transactions"
 	if len(to.refusals) > 0 {
-		CompleteRefusals(f.s.Cluster, to.refusals)
+		CompleteRefusals(f.Snapshot.Cluster, to.refusals)
 		cost += ". " + to.refusals[0].Title
 	}
-	return instructCommand(fmt.Sprintf("remora failover %s --to %s", f.s.Cluster, to.addr()), "%s, run COMMAND. %s.",
+	return instructCommand(fmt.Sprintf("remora failover %s --to %s", f.Snapshot.Cluster, to.addr()), "%s, run COMMAND. %s.",
 		condition, cost)
 }
 
@@ -175,7 +175,7 @@ func correctLogIn(f *facts, to topology.Addr) instruction {
 // writesBeforeFailover is the answer for a primary that has to be replaced. It says whether an
 // automatic failover will start.
 func writesBeforeFailover(f *facts) Writes {
-	w := Writes{Possible: WritesImpossible, Cause: fmt.Sprintf("Primary %s is dead.", f.primary)}
+	w := Writes{Possible: WritesImpossible, Cause: fmt.Sprintf("Primary %s is dead.", f.PrimaryAddr)}
 	if lost := primaryLostTransactions(f); len(lost) > 0 {
 		w.Cause = phrase.Sentence(lost[0].sentence)
 	} else if cannotCommit(f) {
@@ -191,13 +191,13 @@ func writesBeforeFailover(f *facts) Writes {
 	r, condition := instruction{phrase.Sentence(first.Remedy), first.Command}, "If that is not possible"
 	switch isAboutCandidate := checkOf(first.Rule) != "" && first.Rule != "durability"; {
 	case first.Rule != "known_loss" && slices.ContainsFunc(failoverGuards(f), func(g Refusal) bool { return g.Rule == first.Rule && g.Subject == first.Subject }):
-		return w.with(r)
-	case isAboutCandidate && f.dead(f.primary): // the repair of a replica needs the primary
-		r = instruct("Start primary %s.", f.primary)
+		return withRemedy(w, r)
+	case isAboutCandidate && f.dead(f.PrimaryAddr): // the repair of a replica needs the primary
+		r = instruct("Start primary %s.", f.PrimaryAddr)
 	case isAboutCandidate && forcedFailoverAdvice(f, "") != (instruction{}):
 		r, condition = instruction{}, "To fail over anyway"
 	}
-	return w.with(r.then(forcedFailoverAdvice(f, condition)))
+	return withRemedy(w, r.then(forcedFailoverAdvice(f, condition)))
 }
 
 // mainReason returns the most useful of several refusals.
@@ -215,8 +215,8 @@ func hasOnlyErrantAhead(f *facts) (found bool) {
 		if i.State == nil || i.State.Writable() && i.Fresh() {
 			return false
 		}
-		extra := extraBeyond(f.prim.State, i.State)
-		if !extra.Empty() && (!f.s.ReplicatesFrom(i.Addr, f.primary) || !dropOrigin(extra, i.State).Empty()) {
+		extra := extraBeyond(f.Primary.State, i.State)
+		if !extra.Empty() && (!f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) || !dropOrigin(extra, i.State).Empty()) {
 			return false
 		}
 		found = found || !extra.Empty()
@@ -226,63 +226,63 @@ func hasOnlyErrantAhead(f *facts) (found bool) {
 
 // stuckPrimaryAction is the action for a primary that is alive and cannot be read.
 func stuckPrimaryAction(f *facts) string {
-	i := slices.IndexFunc(f.prim.Views, func(v topology.View) bool { return v.Reach == topology.Denied })
+	i := slices.IndexFunc(f.Primary.Views, func(v topology.View) bool { return v.Reach == topology.Denied })
 	switch {
 	case i < 0:
-		return fmt.Sprintf("Check the load and the error log of %s.", f.primary)
-	case strings.Contains(f.prim.Views[i].Error, "Error 1129"):
+		return fmt.Sprintf("Check the load and the error log of %s.", f.PrimaryAddr)
+	case strings.Contains(f.Primary.Views[i].Error, "Error 1129"):
 		return fmt.Sprintf("Empty the host cache of %s with mysqladmin flush-hosts, and raise max_connect_errors.",
-			f.primary)
+			f.PrimaryAddr)
 	}
 	return fmt.Sprintf("Correct Remora's account on %s, or mysql.user, mysql.password and mysql.tls on the sidecars.",
-		f.primary)
+		f.PrimaryAddr)
 }
 
 // writesUnread is the answer for a primary that cannot be read but is not dead.
 func writesUnread(f *facts) Writes {
-	w := Writes{Possible: WritesUnknown, Cause: fmt.Sprintf("No sidecar has a new reading of primary %s.", f.primary)}
+	w := Writes{Possible: WritesUnknown, Cause: fmt.Sprintf("No sidecar has a new reading of primary %s.", f.PrimaryAddr)}
 	switch {
 	case isStuck(f) && outOfConnections(f):
-		w.Cause = fmt.Sprintf("All connections of primary %s are taken%s.", f.primary, firstProbeError(f))
+		w.Cause = fmt.Sprintf("All connections of primary %s are taken%s.", f.PrimaryAddr, firstProbeError(f))
 		w.Remedy = "Find the client that takes them, or raise max_connections."
 	case isStuck(f):
-		w.Cause = fmt.Sprintf("Primary %s answers, but Remora cannot use it%s.", f.primary, firstProbeError(f))
+		w.Cause = fmt.Sprintf("Primary %s answers, but Remora cannot use it%s.", f.PrimaryAddr, firstProbeError(f))
 		w.Remedy = stuckPrimaryAction(f)
-	case f.prim != nil && f.prim.Reach == topology.Down:
-		w.Cause = fmt.Sprintf("The sidecars cannot reach primary %s, but %s from it.", f.primary,
-			receiversWords(f.receivers(f.primary)))
-		w.Remedy = fmt.Sprintf("Check the network between the sidecars and %s.", f.primary)
-		if slices.ContainsFunc(f.s.Proxies, func(p topology.Proxy) bool { return failureAt(p, f.primary, true) != nil }) {
+	case f.Primary != nil && f.Primary.Reach == topology.Down:
+		w.Cause = fmt.Sprintf("The sidecars cannot reach primary %s, but %s from it.", f.PrimaryAddr,
+			receiversWords(f.receivers(f.PrimaryAddr)))
+		w.Remedy = fmt.Sprintf("Check the network between the sidecars and %s.", f.PrimaryAddr)
+		if slices.ContainsFunc(f.Snapshot.Proxies, func(p topology.Proxy) bool { return failureAt(p, f.PrimaryAddr, true) != nil }) {
 			w.Possible = writesThroughProxies(f).Possible
-			w = w.with(instruction{text: w.Remedy}.then(forcedFailoverAdvice(f, "If that takes too long")))
+			w = withRemedy(w, instruction{text: w.Remedy}.then(forcedFailoverAdvice(f, "If that takes too long")))
 		}
-	case f.prim != nil && f.prim.Reach == topology.Partial:
+	case f.Primary != nil && f.Primary.Reach == topology.Partial:
 		w.Cause = fmt.Sprintf("%s cannot reach primary %s, and the other sidecars have no new reading.",
-			phrase.List(observersOfFailure(f, f.prim)), f.primary)
+			phrase.List(observersOfFailure(f, f.Primary)), f.PrimaryAddr)
 	}
 	return w
 }
 
 // manualOpening returns what an operator has to do about a primary that Remora leaves read-only.
 func manualOpening(f *facts) instruction {
-	rules := f.p.Repair.ReadOnlyPrimary
-	opens := fmt.Sprintf("Remora then makes %s writable.", f.primary)
-	paused := inactive(f) != nil
+	rules := f.Policy.Repair.ReadOnlyPrimary
+	opens := fmt.Sprintf("Remora then makes %s writable.", f.PrimaryAddr)
+	paused := refuseInactive(f) != nil
 	if paused {
-		opens = fmt.Sprintf("Remora makes %s writable when the pause has ended.", f.primary)
+		opens = fmt.Sprintf("Remora makes %s writable when the pause has ended.", f.PrimaryAddr)
 	}
-	switch st := f.prim.State; {
-	case f.c.Observed:
-		return instruct("Let the tool that controls the cluster make %s writable.", f.primary)
+	switch st := f.Primary.State; {
+	case f.Case.Observed:
+		return instruct("Let the tool that controls the cluster make %s writable.", f.PrimaryAddr)
 	case paused && whyLeftReadOnly(f) == "":
-		return instructCommand(f.c.Paused.Resume(f.s.Cluster), "SET GLOBAL read_only=0 on %s, or run COMMAND.", f.primary)
+		return instructCommand(f.Case.Paused.Resume(f.Snapshot.Cluster), "SET GLOBAL read_only=0 on %s, or run COMMAND.", f.PrimaryAddr)
 	case rules == policy.ReadOnlyLeave, rules == policy.ReadOnlyRestarted && setReadOnlyManually(f) != "":
 		return makeWritable(f, "If nobody set it read-only on purpose,")
-	case f.downtime(f.primary) != nil:
-		return instructCommand(fmt.Sprintf("remora downtime end %s %s", f.s.Cluster, f.primary), "End the downtime: COMMAND.")
-	case f.s.Route.Mode == topology.Open && st.IsReplica() && f.co == nil && !st.MultiSource():
+	case f.downtime(f.PrimaryAddr) != nil:
+		return instructCommand(fmt.Sprintf("remora downtime end %s %s", f.Snapshot.Cluster, f.PrimaryAddr), "End the downtime: COMMAND.")
+	case f.Snapshot.Route.Mode == topology.Open && st.IsReplica() && f.CoPrimary == nil && !st.MultiSource():
 		return instruct("If it must not replicate from %s any more, run STOP REPLICA and RESET REPLICA ALL on %s. %s",
-			f.s.SourceOf(f.primary), f.primary, opens)
+			f.Snapshot.SourceOf(f.PrimaryAddr), f.PrimaryAddr, opens)
 	}
 	if action := openingDespiteOthers(f); action.text != "" && !paused {
 		return action
@@ -300,13 +300,13 @@ func removeObstacle(f *facts, opens string) instruction {
 		case i.Reach == topology.Down:
 		case !i.Fresh():
 			return instruct("Make %s readable for the sidecars, or stop it. %s", i.Addr, opens)
-		case i.State.Writable() && i.State.IsReplica() && !f.p.Repair.WritableReplica:
+		case i.State.Writable() && i.State.IsReplica() && !f.Policy.Repair.WritableReplica:
 			return instruct("SET GLOBAL read_only=1 on %s. %s", i.Addr, opens).withSQL(f, "SET GLOBAL read_only=1", i.Addr)
 		case i.State.Writable():
 			return instruction{}
 		}
 	}
-	if f.s.Route.Mode != topology.Open {
+	if f.Snapshot.Route.Mode != topology.Open {
 		return instruction{}
 	}
 	return cmp.Or(forcedFailoverAdvice(f, "To continue with the data of another server"),
@@ -316,7 +316,7 @@ func removeObstacle(f *facts, opens string) instruction {
 // makeWritable tells the operator to make the primary writable, after the start of a sentence.
 func makeWritable(f *facts, condition string) instruction {
 	const statement = "SET GLOBAL read_only=0"
-	return instruct("%s %s on %s.", condition, statement, f.primary).withSQL(f, statement, f.primary)
+	return instruct("%s %s on %s.", condition, statement, f.PrimaryAddr).withSQL(f, statement, f.PrimaryAddr)
 }
 
 // openingDespiteOthers is the action if only an operator can know that the other instances do not
@@ -327,7 +327,7 @@ func openingDespiteOthers(f *facts) instruction {
 			return makeWritable(f, fmt.Sprintf("Make sure that %s is stopped or read-only. Then", i.Addr))
 		}
 	}
-	if f.prim.State.Lost.Empty() && hasOnlyErrantAhead(f) {
+	if f.Primary.State.Lost.Empty() && hasOnlyErrantAhead(f) {
 		return makeWritable(f, "If the primary does not need these transactions,")
 	}
 	return instruction{}
@@ -335,7 +335,7 @@ func openingDespiteOthers(f *facts) instruction {
 
 // writesThatWait is the answer if commits are blocked because acknowledgements are missing.
 func writesThatWait(f *facts) Writes {
-	s := f.prim.State.SemiSync
+	s := f.Primary.State.SemiSync
 	endless := s.SourceEnabled && s.SourceActive && s.Clients < s.WaitCount && s.Timeout.Endless() &&
 		s.WaitsWithoutReplicas
 	if !endless && blockedCommits(f) == "" {
@@ -351,9 +351,9 @@ func writesThatWait(f *facts) Writes {
 	}
 	causes, actions := whyNoAcknowledgement(f)
 	wait := "Commits wait for an acknowledgement; nothing is lost."
-	if f.p.Durability == policy.SemiSync && f.p.SemiSync.Manage && f.p.SemiSync.Blocked == policy.BlockedDegrade {
+	if f.Policy.Durability == policy.SemiSync && f.Policy.SemiSync.Manage && f.Policy.SemiSync.Blocked == policy.BlockedDegrade {
 		wait = phrase.Sentence("commits wait for an acknowledgement; " + blockedResolution(f))
-		if inactive(f) == nil {
+		if refuseInactive(f) == nil {
 			actions = instruction{}
 		}
 	}
@@ -364,10 +364,10 @@ func writesThatWait(f *facts) Writes {
 // observed. It is empty otherwise.
 func resumeToRepair(f *facts) instruction {
 	switch {
-	case f.c.Observed:
+	case f.Case.Observed:
 		return instruct("Use the tool that controls the cluster to correct this.")
-	case inactive(f) != nil:
-		return instructCommand(f.c.Paused.Resume(f.s.Cluster), "Run COMMAND. Remora then corrects this.")
+	case refuseInactive(f) != nil:
+		return instructCommand(f.Case.Paused.Resume(f.Snapshot.Cluster), "Run COMMAND. Remora then corrects this.")
 	}
 	return instruction{}
 }
@@ -384,7 +384,7 @@ func whyNoAcknowledgement(f *facts) (causes []string, actions instruction) {
 			stopped = append(stopped, i.Addr)
 		case src != nil:
 			broken = append(broken, i.Addr)
-		case !f.receives(i, f.primary):
+		case !f.receives(i, f.PrimaryAddr):
 			other = append(other, i.Addr)
 		}
 	}
@@ -395,12 +395,12 @@ func whyNoAcknowledgement(f *facts) (causes []string, actions instruction) {
 		}
 	}
 	start := "START REPLICA"
-	if f.prim.State.Flavor == "mariadb" {
+	if f.Primary.State.Flavor == "mariadb" {
 		start = "START SLAVE"
 	}
 	remora := "."
-	if f.p.Repair.Stopped != policy.StoppedStart {
-		remora = fmt.Sprintf(". Remora does not (repair.stopped: %s).", f.p.Repair.Stopped)
+	if f.Policy.Repair.Stopped != policy.StoppedStart {
+		remora = fmt.Sprintf(". Remora does not (repair.stopped: %s).", f.Policy.Repair.Stopped)
 	}
 	add(stopped, "Replication was stopped by hand on %s.", start+" on %s"+remora)
 	actions = actions.withSQL(f, start, stopped...)
@@ -425,7 +425,7 @@ func restoreReplicaAction(f *facts) instruction {
 		if !i.Fresh() {
 			continue
 		}
-		if hasSameServerID(i.State, f.prim.State) {
+		if hasSameServerID(i.State, f.Primary.State) {
 			return newServerIDAction(f, i)
 		}
 		if src, stops := stoppedChannel(i); describeMissingData(f, i.Addr) == "" &&
@@ -436,11 +436,11 @@ func restoreReplicaAction(f *facts) instruction {
 			return instruct("%s needs a clone, which is not possible while commits wait. To accept writes that no replica "+
 				"has,", i.Addr).then(releaseForClone(f))
 		}
-		clone := fmt.Sprintf("remora rejoin %s %s --clone", f.s.Cluster, i.Addr)
-		if _, no := PlanRejoin(f.c, RejoinRequest{Instance: i.Addr, Clone: true}); no == nil {
+		clone := fmt.Sprintf("remora rejoin %s %s --clone", f.Snapshot.Cluster, i.Addr)
+		if _, no := PlanRejoin(f.Case, RejoinRequest{Instance: i.Addr, Clone: true}); no == nil {
 			return instructCommand(clone, "To replace all data of %s, run COMMAND.", i.Addr)
 		}
-		if _, no := PlanRejoin(f.c, RejoinRequest{Instance: i.Addr, Clone: true, AllowDataLoss: true}); no == nil {
+		if _, no := PlanRejoin(f.Case, RejoinRequest{Instance: i.Addr, Clone: true, AllowDataLoss: true}); no == nil {
 			return instructCommand(clone+" --allow-data-loss",
 				"%s may have rows that the primary lacks, so make a backup of it. Then run COMMAND.", i.Addr)
 		}
@@ -466,7 +466,7 @@ func writesThroughProxies(f *facts) Writes {
 	var causes, nodes []string
 	var actions instruction
 	silent := 0 // a silent sidecar may have left its proxy open
-	for _, p := range f.s.Proxies {
+	for _, p := range f.Snapshot.Proxies {
 		if cause, action := closedProxy(f, p); cause != "" {
 			causes, nodes = append(causes, cause), append(nodes, p.Node)
 			if (p.LeaseExpired || p.Seen.IsZero()) && !p.ProcessEnded && p.CutoffMethod == "" && !p.NeverReached && !p.Hung {
@@ -475,14 +475,14 @@ func writesThroughProxies(f *facts) Writes {
 			actions = actions.then(action)
 		}
 	}
-	w := Writes{Possible: WritesPossible, Cause: strings.Join(causes, " ")}.with(actions)
+	w := withRemedy(Writes{Possible: WritesPossible, Cause: strings.Join(causes, " ")}, actions)
 	switch {
 	case silent > 0 && silent == len(causes):
 		w.Possible, w.Affected = WritesUnknown, "Perhaps clients that use the proxy on "+phrase.List(nodes)
-		if open := len(f.s.Proxies) - silent; open > 0 {
+		if open := len(f.Snapshot.Proxies) - silent; open > 0 {
 			w.Cause += fmt.Sprintf(" Clients can write through the ProxySQL of %s.", others(open))
 		}
-	case len(causes) > 0 && len(causes) == len(f.s.Proxies):
+	case len(causes) > 0 && len(causes) == len(f.Snapshot.Proxies):
 		w.Possible = WritesImpossible
 	case len(causes) > 0:
 		w.Possible, w.Affected = WritesPartly, "Clients that use the proxy on "+phrase.List(nodes)
@@ -516,7 +516,7 @@ func closedProxy(f *facts, p topology.Proxy) (cause string, action instruction) 
 	case p.LeaseExpired:
 		return fmt.Sprintf("The sidecar of %s is silent.", p.Node),
 			instruct("Start the sidecar on %s.", p.Node).withService(p.Node, "start", "remora")
-	case p.Mode == topology.Open && (p.Writer == "" || p.Writer == f.primary):
+	case p.Mode == topology.Open && (p.Writer == "" || p.Writer == f.PrimaryAddr):
 		return writerFailure(f, p)
 	case p.Conflict != "":
 		return fmt.Sprintf("Something else manages the ProxySQL of %s: %s.", p.Node, p.Conflict),
@@ -534,7 +534,7 @@ func closedProxy(f *facts, p topology.Proxy) (cause string, action instruction) 
 // hungProxyAction names the hung proxies that an operator must stop before a recovery can continue.
 func hungProxyAction(f *facts) instruction {
 	var nodes []string
-	for _, p := range f.s.Proxies {
+	for _, p := range f.Snapshot.Proxies {
 		if p.NeverReached && !p.Satisfies(expectedEpoch(f)) {
 			_, action := closedProxy(f, p)
 			return action
@@ -554,7 +554,7 @@ func hungProxyAction(f *facts) instruction {
 // heldBack returns the reasons that prevent an automatic failover, whether the primary is dead or
 // not.
 func heldBack(f *facts) []Refusal {
-	if f.primary == "" || f.c.Intent != nil {
+	if f.PrimaryAddr == "" || f.Case.Intent != nil {
 		return nil
 	}
 	list := failoverGuards(f)
@@ -562,6 +562,6 @@ func heldBack(f *facts) []Refusal {
 	if ch := choose(f, q); !ch.wait {
 		list = append(list, ch.refusals...)
 	}
-	CompleteRefusals(f.s.Cluster, list)
+	CompleteRefusals(f.Snapshot.Cluster, list)
 	return list
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/remora-ha/remora/internal/access"
 	"github.com/remora-ha/remora/internal/consensus"
+	"github.com/remora-ha/remora/internal/host"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
@@ -37,11 +38,11 @@ const maxUnauthenticated = 1000
 // maxUnknownPeers returns maxUnauthenticated, or less if the process may open only few files. Each
 // of the two listeners may use a quarter of them.
 func maxUnknownPeers() int {
-	var limit syscall.Rlimit
-	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
+	limit, err := host.MaxOpenFiles()
+	if err != nil {
 		return maxUnauthenticated / 10
 	}
-	return int(min(limit.Cur/4, maxUnauthenticated))
+	return int(min(limit/4, maxUnauthenticated))
 }
 
 // accessReload reloads the secret and the certificates of the fleet.

@@ -12,11 +12,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/atomicfile"
 	"github.com/remora-ha/remora/internal/consensus"
+	"github.com/remora-ha/remora/internal/host"
 )
 
 const (
@@ -52,9 +51,8 @@ func (f diskFile) Try() error {
 
 // freeBytes returns the free space in the file system of a directory.
 func freeBytes(dir string) (free uint64, ok bool) {
-	var disk unix.Statfs_t
-	err := unix.Statfs(dir, &disk)
-	return disk.Bavail * uint64(disk.Bsize), err == nil && disk.Blocks > 0
+	free, total, err := host.DiskSpace(dir)
+	return free, err == nil && total > 0
 }
 
 // Save implements Disk.

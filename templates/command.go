@@ -9,8 +9,9 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
+
+	"github.com/remora-ha/remora/internal/host"
 )
 
 const (
@@ -33,8 +34,7 @@ func (r *Runner) command(ctx context.Context, args []string, file string, limit 
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...) //nolint:gosec // the configuration defines the command
 	cmd.Env = append(environ(r.cfg.Env, r.token()), "REMORA_FILE="+file)
 	cmd.Stdout, cmd.Stderr = &out, &out
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	host.KillGroupOnCancel(cmd)
 	cmd.WaitDelay = pipeDelay
 	err := cmd.Run()
 	if ctx.Err() != nil && err != nil {

@@ -8,8 +8,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
 	"time"
+
+	"github.com/remora-ha/remora/internal/host"
 )
 
 // defaultMode is the mode of a new file without Config.Permissions. The file may contain passwords,
@@ -67,9 +68,7 @@ func (r *Runner) temporary(dir string, contents []byte) (string, error) {
 	}
 	mode := r.mode()
 	if info, err := os.Stat(r.cfg.Destination); err == nil {
-		if stat, ok := info.Sys().(*syscall.Stat_t); ok {
-			_ = f.Chown(int(stat.Uid), int(stat.Gid)) // needs root; without root the file has the right owner already
-		}
+		_ = f.Chown(host.Owner(info)) // needs root; without root the file has the right owner already
 	}
 	_, err = f.Write(contents)
 	if err = errors.Join(err, f.Chmod(mode), f.Sync(), f.Close()); err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"gopkg.in/yaml.v3"
 
+	"github.com/remora-ha/remora/internal/host"
 	"github.com/remora-ha/remora/sidecar"
 	"github.com/remora-ha/remora/sidecar/config"
 )
@@ -25,6 +26,9 @@ func (a *app) runCommand() *cobra.Command {
 		DisableFlagsInUseLine: true,
 		Args:                  takes(),
 		RunE: func(c *cobra.Command, _ []string) error {
+			if err := host.Supported(); err != nil {
+				return err
+			}
 			file := a.configFile()
 			if file == "" {
 				return errors.New("run: there is no configuration\nuse --config FILE or REMORA_CONFIG; for an example, see " +

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/remora-ha/remora/internal/host"
 	"github.com/remora-ha/remora/sidecar/proxy"
 )
 
@@ -64,6 +65,9 @@ example from the scheduler of ProxySQL. Exit code 1: it could not close the host
 				default: // an error in the file must not prevent the watchdog from fencing the writers
 					log.Error("configuration not read", "error", err)
 				}
+			}
+			if err := host.Supported(); err != nil {
+				return err
 			}
 			return proxy.Watchdog(c.Context(), cfg, log)
 		},

@@ -7,8 +7,9 @@ import (
 	"os"
 	"os/exec"
 	"strings"
-	"syscall"
 	"time"
+
+	"github.com/remora-ha/remora/internal/host"
 )
 
 // DefaultKeep is how many bytes of a command's output are kept.
@@ -61,8 +62,7 @@ func (Runner) Run(ctx context.Context, c Command) Result {
 	cmd := exec.CommandContext(ctx, c.Args[0], c.Args[1:]...) //nolint:gosec // the configuration defines the command
 	cmd.Env = append(environ(), c.Env...)
 	cmd.Stdout, cmd.Stderr = &out, &out
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	host.KillGroupOnCancel(cmd)
 	cmd.WaitDelay = outputDelay
 	err := cmd.Run()
 	r := Result{Exit: -1, Took: time.Since(began), Output: out.String()}

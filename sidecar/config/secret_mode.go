@@ -6,7 +6,8 @@ import (
 	"os"
 	"reflect"
 	"strings"
-	"syscall"
+
+	"github.com/remora-ha/remora/internal/host"
 )
 
 // ExposedSecrets returns the secret files that other users can read, each with the command that
@@ -18,10 +19,7 @@ func (c *Config) ExposedSecrets() map[string]string {
 		if err != nil || !info.Mode().IsRegular() {
 			continue // Secret.Read reports this error
 		}
-		owner := -1
-		if stat, ok := info.Sys().(*syscall.Stat_t); ok {
-			owner = int(stat.Uid)
-		}
+		owner, _ := host.Owner(info)
 		if mode := safeMode(info.Mode().Perm(), owner); mode != info.Mode().Perm() {
 			exposed[file] = fmt.Sprintf("chmod %o %s", mode, file)
 		}

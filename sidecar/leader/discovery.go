@@ -112,7 +112,7 @@ func (s *discovery) discover(ctx context.Context, c *failover.Case) (some, recor
 // sources.
 func addressesIn(c *failover.Case) (named []topology.Addr) {
 	for _, i := range c.Snapshot.Instances {
-		if i.State == nil || c.IsForeignPrimary(i.Addr) {
+		if i.State == nil || failover.IsForeignPrimary(c, i.Addr) {
 			continue
 		}
 		if c.Snapshot.Route.Epoch == 0 {

@@ -11,10 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/internal/atomicfile"
+	"github.com/remora-ha/remora/internal/host"
 	"github.com/remora-ha/remora/internal/ledger"
 )
 
@@ -132,11 +131,11 @@ func rescueSpace(dir string) (int, error) {
 			used += info.Size()
 		}
 	}
-	var disk unix.Statfs_t
-	if err := unix.Statfs(dir, &disk); err != nil {
+	free, _, err := host.DiskSpace(dir)
+	if err != nil {
 		return 0, fmt.Errorf("ask for the free space of %s: %w", dir, err)
 	}
-	return spaceFor(dir, used, int64(disk.Bavail)*disk.Bsize)
+	return spaceFor(dir, used, int64(free))
 }
 
 func spaceFor(dir string, used, free int64) (int, error) {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"github.com/remora-ha/remora/internal/host"
 )
 
 // Instant is one reading of the clocks of a host.
@@ -25,14 +25,8 @@ type Clock func() Instant
 // SystemClock reads the clocks of the kernel. Go's monotonic clock stops while the host is
 // suspended, so it cannot measure leases.
 func SystemClock() Instant {
-	read := func(id int32) time.Duration {
-		var ts unix.Timespec
-		if err := unix.ClockGettime(id, &ts); err != nil {
-			panic(fmt.Sprintf("read clock %d: %v", id, err)) // every Linux since 2.6.39 has both
-		}
-		return time.Duration(ts.Nano())
-	}
-	return Instant{Mono: read(unix.CLOCK_MONOTONIC), Boot: read(unix.CLOCK_BOOTTIME), Wall: time.Now().Round(0)}
+	mono, boot := host.Clocks()
+	return Instant{Mono: mono, Boot: boot, Wall: time.Now().Round(0)}
 }
 
 // GoClock returns a Clock that uses Go's time. In synctest, this time is virtual. It does not

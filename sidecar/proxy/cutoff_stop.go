@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/host"
 	"github.com/remora-ha/remora/internal/process"
 )
 
@@ -44,7 +45,7 @@ func (r stopMethod) cut(ctx context.Context, _ string, _ []topology.Addr) error 
 	case !strings.HasPrefix(p.Name, "proxysql"):
 		return fmt.Errorf("stop ProxySQL: process %d of %s is %q, and nothing was done to it", pid, r.pidFile, p.Name)
 	}
-	if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
+	if err := host.Freeze(pid); err != nil {
 		return fmt.Errorf("stop ProxySQL: signal process %d: %w", pid, err)
 	}
 	pids := append(process.Children(pid, "proxysql"), pid)
