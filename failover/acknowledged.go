@@ -121,7 +121,7 @@ func (ch *choice) refuseUnsure(refuse func(sentence, change string), start strin
 }
 
 // changeOf says what ends a refusal that another instance causes.
-func changeOf(q request) string {
+func changeOf(q criteria) string {
 	if q.open {
 		return "start it; only a server rule with ignore: true accepts the loss of its transactions"
 	}

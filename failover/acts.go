@@ -104,12 +104,12 @@ const (
 const usual = 10 * time.Second
 
 // Acts lists all acts with their descriptions.
-func Acts() map[Act]ActInfo { return maps.Clone(acts) }
+func Acts() map[Act]ActInfo { return maps.Clone(actTable) }
 
 // Info describes the act.
-func (a Act) Info() ActInfo { return acts[a] }
+func (a Act) Info() ActInfo { return actTable[a] }
 
-var acts = map[Act]ActInfo{
+var actTable = map[Act]ActInfo{
 	CloseProxies: {Name: "proxies: writer MODE", Executor: ByProxies, Limit: usual, Starts: StartsNoReplication},
 	HoldWrites:   {Name: "hold writes to TARGET", Executor: ByLedger, Limit: usual, Starts: StartsNoReplication},
 	SetReadOnly:  {Name: "set read only TARGET", Executor: ByServers, Limit: usual, Starts: StartsNoReplication},

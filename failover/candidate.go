@@ -11,26 +11,26 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 )
 
-// request contains the conditions for the selection of a new primary.
-type request struct {
+// criteria contains the conditions for the selection of a new primary.
+type criteria struct {
 	kind   Kind
 	forced bool
 	target topology.Addr // only this instance may be chosen; empty: the best one
 	open   bool          // an intent is open: conditions for starting a recovery do not count any more
 }
 
-func currentRequest(f *facts) request {
+func currentRequest(f *facts) criteria {
 	switch in, req := f.Case.Intent, f.Case.Request; {
 	case in != nil:
-		q := request{kind: in.Kind, forced: in.Forced, open: true}
+		q := criteria{kind: in.Kind, forced: in.Forced, open: true}
 		if in.Chosen {
 			q.target = in.To
 		}
 		return q
 	case req != nil:
-		return request{kind: req.Kind, forced: req.Force, target: req.To}
+		return criteria{kind: req.Kind, forced: req.Force, target: req.To}
 	default:
-		return request{kind: KindFailover}
+		return criteria{kind: KindFailover}
 	}
 }
 
@@ -89,7 +89,7 @@ func (x *candidate) foreign() bool {
 }
 
 // newSelection evaluates every instance but the primary.
-func newSelection(f *facts, q request) *selection {
+func newSelection(f *facts, q criteria) *selection {
 	s := &selection{facts: f, request: q}
 	for _, i := range f.members() {
 		if i.Addr != f.PrimaryAddr {

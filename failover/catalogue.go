@@ -78,9 +78,9 @@ func Explain(code Code) (Problem, bool) {
 
 // Analyze compares the catalogue with the case. The most urgent finding comes first. The order of
 // the lists in the case does not matter.
-func Analyze(c *Case) []Finding { return analyze(factsOf(c)) }
+func Analyze(c *Case) []Finding { return findProblems(factsOf(c)) }
 
-func analyze(f *facts) []Finding {
+func findProblems(f *facts) []Finding {
 	var found []Finding
 	for _, p := range catalogue {
 		for _, h := range p.match(f) {

@@ -34,7 +34,7 @@ func (ch *choice) ok() bool { return ch.best != nil && len(ch.refusals) == 0 }
 // best one, and Remora refuses instead of ranking them.
 //
 // In a switchover the primary is alive, and all replicas catch up.
-func choose(f *facts, q request) choice {
+func choose(f *facts, q criteria) choice {
 	s := newSelection(f, q)
 	ch := choice{selection: s}
 	sources := s.dataSources()

@@ -87,7 +87,7 @@ func writerFailure(f *facts, p topology.Proxy) (cause string, action instruction
 		return cause, instruct("Read stats_mysql_errors in the ProxySQL of %s.", p.Node)
 	}
 	action = instruct("Read the log of that ProxySQL, and check the network between %s and %s.", p.Node, f.PrimaryAddr)
-	if ch := choose(f, request{kind: KindSwitchover}); f.Primary.Fresh() && ch.ok() &&
+	if ch := choose(f, criteria{kind: KindSwitchover}); f.Primary.Fresh() && ch.ok() &&
 		!slices.Contains(sidecarsCutOff(f, ch.best.inst), p.Node) {
 		action = action.then(instructCommand(fmt.Sprintf("remora switchover %s --to %s", f.Snapshot.Cluster, ch.best.addr()),
 			"If that takes too long, run COMMAND."))

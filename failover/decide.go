@@ -239,7 +239,7 @@ func refuseRepeated(f *facts) []Refusal {
 func decideOpen(f *facts) Decision {
 	in := f.Case.Intent
 	next := "nothing remains"
-	if stages := remaining(f); len(stages) > 0 {
+	if stages := remainingStages(f); len(stages) > 0 {
 		next = "next: " + stages[0].String()
 		if step := stages[0][0]; step.OnlyWaits {
 			next = step.Reason

@@ -57,7 +57,7 @@ func stopStep(p *planner, i *topology.Instance) (Step, bool) {
 		return Step{}, false
 	}
 	return Step{
-		Act: StopReceiving, Target: i.Addr, Source: source, Wait: policy.Duration(acts[StopReceiving].Limit), Optional: true,
+		Act: StopReceiving, Target: i.Addr, Source: source, Wait: policy.Duration(StopReceiving.Info().Limit), Optional: true,
 		Reason: fmt.Sprintf("%s no longer acknowledges writes of %s", i.Addr, p.in.From),
 	}, true
 }

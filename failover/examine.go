@@ -4,7 +4,7 @@ package failover
 // intent, and repairs.
 func Examine(c *Case) Verdict {
 	f := factsOf(c)
-	v := Verdict{Cluster: c.Snapshot.Cluster, Findings: analyze(f), Repairs: allowedRepairs(f)}
+	v := Verdict{Cluster: c.Snapshot.Cluster, Findings: findProblems(f), Repairs: allowedRepairs(f)}
 	v.Writes, v.Blockers = clientWrites(f), heldBack(f)
 	v.State = stateOf(f, v.Findings, v.Writes.Possible)
 	v.Warnings = warnings(f, &v)
@@ -13,7 +13,7 @@ func Examine(c *Case) Verdict {
 	for _, x := range v.Decision.Candidates {
 		CompleteRefusals(v.Cluster, x.Refusals)
 	}
-	v.Suppressed = suppressed(c, &v)
+	v.Suppressed = suppressedActions(c, &v)
 	if c.Intent != nil {
 		open := *c
 		if v.Decision.Intent != nil {

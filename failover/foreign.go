@@ -21,13 +21,13 @@ func IsForeignPrimary(c *Case, a topology.Addr) bool {
 		return false // a fast answer for most instances, because this is called for each one in every cycle
 	}
 	f := factsOf(c)
-	return isForeignPrimary(f, f.Snapshot.Instance(a))
+	return mayBeForeignPrimary(f, f.Snapshot.Instance(a))
 }
 
-// isForeignPrimary says that a replica is probably the primary of another cluster, though no
+// mayBeForeignPrimary says that a replica is probably the primary of another cluster, though no
 // configuration says so: it is writable, has transactions of its own, and has replicas that are
 // unknown here. Setting it read-only could end all writes there.
-func isForeignPrimary(f *facts, i *topology.Instance) bool {
+func mayBeForeignPrimary(f *facts, i *topology.Instance) bool {
 	if !i.Fresh() || !i.State.Writable() || !i.State.IsReplica() || i.Addr == f.PrimaryAddr || f.Snapshot.Route.Reads(i.Addr) {
 		return false
 	}

@@ -51,7 +51,7 @@ func notKept(source, replica *topology.State) gtid.Set {
 }
 
 // toleratesErrant says that errant transactions do not forbid a promotion.
-func toleratesErrant(f *facts, q request) bool {
+func toleratesErrant(f *facts, q criteria) bool {
 	return f.Policy.Errant == policy.ErrantTolerate || q.forced || f.Policy.GTID == policy.GTIDLastExecuted ||
 		f.Policy.GTID == policy.GTIDDeclarative
 }

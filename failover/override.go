@@ -23,7 +23,7 @@ func overrideIntent(f *facts) (*Intent, *Refusal) {
 	case f.routed() || p.passed():
 		return refuse("wait until it has ended", "%s already accepts writes", in.To)
 	}
-	ch := choose(f, request{kind: KindFailover, forced: true, target: req.To, open: true})
+	ch := choose(f, criteria{kind: KindFailover, forced: true, target: req.To, open: true})
 	if !ch.ok() {
 		return nil, &ch.refusals[0]
 	}

@@ -150,9 +150,9 @@ func (s *Suppressed) Actions() (list []string) {
 	return list
 }
 
-// suppressed decides again as if nothing prevented automatic actions. It is nil if that makes no
+// suppressedActions decides again as if nothing prevented automatic actions. It is nil if that makes no
 // difference.
-func suppressed(c *Case, v *Verdict) *Suppressed {
+func suppressedActions(c *Case, v *Verdict) *Suppressed {
 	if refuseInactive(factsOf(c)) == nil {
 		return nil
 	}

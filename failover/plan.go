@@ -22,9 +22,9 @@ const patience = 30 * time.Second
 // that, a switchover is rolled back if its deadline has passed or if To cannot be promoted any
 // more. After that, it is always completed. If the old primary dies during a switchover, see
 // [planner.continuesWithout].
-func Remaining(c *Case) []Stage { return remaining(factsOf(c)) }
+func Remaining(c *Case) []Stage { return remainingStages(factsOf(c)) }
 
-func remaining(f *facts) []Stage {
+func remainingStages(f *facts) []Stage {
 	if f.Case.Intent == nil {
 		return nil
 	}

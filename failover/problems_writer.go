@@ -106,7 +106,7 @@ var writerProblems = []Problem{
 		match: func(f *facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				words := fmt.Sprintf("replica %s accepts writes", i.Addr)
-				if isForeignPrimary(f, i) {
+				if mayBeForeignPrimary(f, i) {
 					words += fmt.Sprintf(" and has transactions of its own. Remora does not change it, because it may be the "+
 						"primary of another cluster: then exclude %s by a server rule with `ignore: true`, "+
 						"else run SET GLOBAL read_only=1 on it", i.Addr)

@@ -142,7 +142,7 @@ func mayRead(f *facts, i *topology.Instance, writer topology.Addr) bool {
 	case i.State == nil:
 		return serves
 	}
-	if !i.State.IsReplica() || !f.Snapshot.ReplicatesFrom(i.Addr, writer) && !f.related(i.Addr) || isForeignPrimary(f, i) ||
+	if !i.State.IsReplica() || !f.Snapshot.ReplicatesFrom(i.Addr, writer) && !f.related(i.Addr) || mayBeForeignPrimary(f, i) ||
 		hasStoppedSource(f, i) {
 		return false
 	}

@@ -30,7 +30,7 @@ func (i *Intent) Regroups() bool { return i != nil && len(i.Regroup) > 0 }
 func regroup(f *facts, to *topology.Instance) []topology.Addr {
 	req, half := f.Case.Request, switchoverTimeout(f).D()/2
 	if f.Policy.Durability != policy.SemiSync || !f.usesGTID || f.CoPrimary != nil ||
-		half < acts[StopReceiving].Limit || req != nil && req.Force || !to.Fresh() || !f.Primary.Fresh() {
+		half < StopReceiving.Info().Limit || req != nil && req.Force || !to.Fresh() || !f.Primary.Fresh() {
 		return nil
 	}
 	need := f.waitCount(to)
@@ -174,7 +174,7 @@ func moveSteps(p *planner, a topology.Addr) (stop, wait, move []Step) {
 		return nil, []Step{waitStep(p, fmt.Sprintf("%s has changed since it was chosen", a))}, nil
 	case old.IO != topology.ThreadNo || isUnsettled(p.facts, r):
 		stop = []Step{{
-			Act: StopReceiving, Target: a, Source: old.Addr, Wait: policy.Duration(acts[StopReceiving].Limit), Optional: true,
+			Act: StopReceiving, Target: a, Source: old.Addr, Wait: policy.Duration(StopReceiving.Info().Limit), Optional: true,
 			Reason: fmt.Sprintf("%s is moved to %s, and no longer acknowledges writes of %s", a, p.in.To, p.in.From),
 		}}
 	}

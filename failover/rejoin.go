@@ -154,7 +154,7 @@ func rejoinByGTID(f *facts, i *topology.Instance, r RejoinRequest) ([]Step, *Ref
 			describeSavedTransactions(f, i, extra))
 	}
 	return append(steps, Step{
-		Act: Discard, Target: i.Addr, Until: f.whole(i, extra), Wait: policy.Duration(acts[Discard].Limit),
+		Act: Discard, Target: i.Addr, Until: f.whole(i, extra), Wait: policy.Duration(Discard.Info().Limit),
 		Reason: fmt.Sprintf("%s has %s that primary %s lacks, and Remora reverts them: %s", i.Addr,
 			phrase.Count(extra.Count(), "transaction"),
 			f.PrimaryAddr, clipSet(extra)),

@@ -99,7 +99,7 @@ func repairReplica(f *facts, i *topology.Instance, add func(step Step, wanted bo
 func fenceRogueWriter(f *facts, i *topology.Instance) (Step, bool) {
 	return Step{Act: SetReadOnly, Target: i.Addr,
 			Reason: fmt.Sprintf("%s accepts writes, but %s is the primary", i.Addr, f.PrimaryAddr)},
-		!i.State.IsReplica() || f.Policy.Repair.WritableReplica && !isForeignPrimary(f, i)
+		!i.State.IsReplica() || f.Policy.Repair.WritableReplica && !mayBeForeignPrimary(f, i)
 }
 
 // setSuperReadOnly sets super_read_only on a MySQL server that has only read_only, which lets some

@@ -290,7 +290,7 @@ func TestTheRepairOfAReadOnlyPrimaryReportsPossibleLoss(t *testing.T) {
 // A repair without success is repeated only a few times.
 func TestRepairsAreBounded(t *testing.T) {
 	const step = "start replica b:3306"
-	repair := func() *build { return primary("a").replica("b", failedBy(0, 1213)).replica("c") }
+	broken := func() *build { return primary("a").replica("b", failedBy(0, 1213)).replica("c") }
 	fence := func() *build { return primary("a").replica("b", writable()) }
 	tests := []struct {
 		name    string
@@ -298,14 +298,14 @@ func TestRepairsAreBounded(t *testing.T) {
 		due     bool
 		failing bool
 	}{
-		{"the first attempt is made at once", repair(), true, false},
-		{"the second attempt is made after a wait", repair().tried(step, 1, 2*time.Second, 2*time.Second, ""), true, false},
-		{"not before", repair().tried(step, 1, 1900*time.Millisecond, 1900*time.Millisecond, ""), false, false},
-		{"the third attempt is made after twice the wait", repair().tried(step, 2, 6*time.Second, 4*time.Second, ""), true, false},
-		{"the third attempt is not made earlier", repair().tried(step, 2, 5*time.Second, 3*time.Second, ""), false, false},
-		{"no attempt is made after the last one", repair().tried(step, 5, 9*time.Minute, 8*time.Minute, "refused"), false, true},
-		{"a new attempt is made when the window is over", repair().tried(step, 5, 10*time.Minute, 9*time.Minute, "refused"), true, false},
-		{"attempts for another replica do not count", repair().tried("start replica c:3306", 5, time.Minute, time.Second, ""), true, false},
+		{"the first attempt is made at once", broken(), true, false},
+		{"the second attempt is made after a wait", broken().tried(step, 1, 2*time.Second, 2*time.Second, ""), true, false},
+		{"not before", broken().tried(step, 1, 1900*time.Millisecond, 1900*time.Millisecond, ""), false, false},
+		{"the third attempt is made after twice the wait", broken().tried(step, 2, 6*time.Second, 4*time.Second, ""), true, false},
+		{"the third attempt is not made earlier", broken().tried(step, 2, 5*time.Second, 3*time.Second, ""), false, false},
+		{"no attempt is made after the last one", broken().tried(step, 5, 9*time.Minute, 8*time.Minute, "refused"), false, true},
+		{"a new attempt is made when the window is over", broken().tried(step, 5, 10*time.Minute, 9*time.Minute, "refused"), true, false},
+		{"attempts for another replica do not count", broken().tried("start replica c:3306", 5, time.Minute, time.Second, ""), true, false},
 		{"attempts to close a writable replica never end", fence().tried("set read only b:3306", 50, time.Minute, 2*time.Second, "refused"), true, true},
 		{"attempts to close a writable replica have a constant wait", fence().tried("set read only b:3306", 50, time.Minute, time.Second, "refused"), false, true},
 	}

@@ -140,7 +140,7 @@ func discardHarmless(f *facts, i *topology.Instance) (Step, bool) {
 		return Step{}, false
 	}
 	return Step{
-		Act: Discard, Target: i.Addr, Until: f.whole(i, extra), Wait: policy.Duration(acts[Discard].Limit),
+		Act: Discard, Target: i.Addr, Until: f.whole(i, extra), Wait: policy.Duration(Discard.Info().Limit),
 		Reason: fmt.Sprintf("%s has %s that primary %s lacks, and they change no data of users: %s", i.Addr,
 			phrase.Count(extra.Count(), "transaction"), f.PrimaryAddr, clipSet(extra)),
 	}, true
@@ -195,7 +195,7 @@ func saveExtra(f *facts, i *topology.Instance) (Step, bool) {
 
 func saveStep(f *facts, i *topology.Instance, set gtid.Set) Step {
 	return Step{
-		Act: SaveErrant, Target: i.Addr, Until: f.whole(i, set), Wait: policy.Duration(acts[SaveErrant].Limit),
+		Act: SaveErrant, Target: i.Addr, Until: f.whole(i, set), Wait: policy.Duration(SaveErrant.Info().Limit),
 		Reason: fmt.Sprintf("%s has %s that primary %s lacks: %s", i.Addr, phrase.Count(set.Count(), "transaction"), f.PrimaryAddr,
 			clipSet(set)),
 	}

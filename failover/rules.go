@@ -81,7 +81,7 @@ const (
 // selection is the search for a new primary among all candidates.
 type selection struct {
 	*facts
-	request    request
+	request    criteria
 	all        []*candidate
 	refusesLag bool // candidates that lag are refused, not only ranked lower
 }

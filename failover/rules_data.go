@@ -77,7 +77,7 @@ func delayOf(st *topology.State) topology.Duration {
 }
 
 func hasErrant(s *selection, x *candidate) string {
-	return phrase.When(!toleratesErrant(s.facts, request{}) &&
+	return phrase.When(!toleratesErrant(s.facts, criteria{}) &&
 		!x.errant.Empty(), "%s has %s that primary %s did not write: %s",
 		x.addr(), phrase.Count(x.errant.Count(), "transaction"), s.PrimaryAddr, clipSet(x.errant))
 }

@@ -131,7 +131,7 @@ func writesToWritable(f *facts) Writes {
 // waitingAction is the action if the open failover has waited for others for some time.
 func waitingAction(f *facts) instruction {
 	const usual = 5 * time.Second
-	stages := remaining(f)
+	stages := remainingStages(f)
 	if f.Snapshot.TakenAt.Sub(f.recoveryStart()) < usual || len(stages) == 0 || !stages[0][0].OnlyWaits {
 		return instruction{}
 	}
@@ -141,7 +141,7 @@ func waitingAction(f *facts) instruction {
 // forcedFailoverAdvice returns the command for a forced failover and its cost, after a condition.
 // It is empty if no instance can be promoted.
 func forcedFailoverAdvice(f *facts, condition string) instruction {
-	ch := choose(f, request{kind: KindFailover, forced: true})
+	ch := choose(f, criteria{kind: KindFailover, forced: true})
 	if ch.best == nil || f.Case.Observed || managedBy(f.Primary) != "" {
 		return instruction{}
 	}
@@ -467,7 +467,11 @@ func writesThroughProxies(f *facts) Writes {
 	var actions instruction
 	silent := 0 // a silent sidecar may have left its proxy open
 	for _, p := range f.Snapshot.Proxies {
-		if cause, action := closedProxy(f, p); cause != "" {
+		cause, action := closedProxy(f, p)
+		if cause == "" {
+			cause, action = writerFailure(f, p)
+		}
+		if cause != "" {
 			causes, nodes = append(causes, cause), append(nodes, p.Node)
 			if (p.LeaseExpired || p.Seen.IsZero()) && !p.ProcessEnded && p.CutoffMethod == "" && !p.NeverReached && !p.Hung {
 				silent++
@@ -517,7 +521,7 @@ func closedProxy(f *facts, p topology.Proxy) (cause string, action instruction) 
 		return fmt.Sprintf("The sidecar of %s is silent.", p.Node),
 			instruct("Start the sidecar on %s.", p.Node).withService(p.Node, "start", "remora")
 	case p.Mode == topology.Open && (p.Writer == "" || p.Writer == f.PrimaryAddr):
-		return writerFailure(f, p)
+		return "", instruction{}
 	case p.Conflict != "":
 		return fmt.Sprintf("Something else manages the ProxySQL of %s: %s.", p.Node, p.Conflict),
 			instruct("See docs/proxysql.md#conflicts.")
@@ -558,7 +562,7 @@ func heldBack(f *facts) []Refusal {
 		return nil
 	}
 	list := failoverGuards(f)
-	q := request{kind: KindFailover}
+	q := criteria{kind: KindFailover}
 	if ch := choose(f, q); !ch.wait {
 		list = append(list, ch.refusals...)
 	}

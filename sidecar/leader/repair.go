@@ -13,9 +13,9 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 )
 
-// repair is a running repair. Repairs run in parallel to the cycle, so that a server that does not
+// runningRepair is a running repair. Repairs run in parallel to the cycle, so that a server that does not
 // answer cannot delay a failover.
-type repair struct {
+type runningRepair struct {
 	step        failover.Step
 	isCancelled bool // a recovery cancelled it; guarded by repairs.mu
 	cancel      context.CancelFunc
@@ -28,13 +28,13 @@ type repairs struct {
 	executor *executor
 
 	mu      sync.Mutex
-	running []*repair
+	running []*runningRepair
 }
 
 // conflictsWith says whether two repairs must not run at the same time. Only one runs on each
 // server. Only one in the whole cluster changes semi-sync, and only one moves a replica that is
 // working. Long steps, such as saving transactions, conflict only with the same step.
-func (m *repair) conflictsWith(step failover.Step) bool {
+func (m *runningRepair) conflictsWith(step failover.Step) bool {
 	switch {
 	case m.step.String() == step.String():
 		return true
@@ -101,7 +101,7 @@ func (r *repairs) recordRejoin(step failover.Step, failure string) {
 
 // run returns why a repair failed; empty if it succeeded. A cancelled repair does not count as an
 // attempt.
-func (r *repairs) run(ctx context.Context, policy policy.Repair, m *repair) string {
+func (r *repairs) run(ctx context.Context, policy policy.Repair, m *runningRepair) string {
 	res, err := r.executor.execute(ctx, m.step)
 	r.mu.Lock()
 	broken, tried := m.isCancelled && res.Error != "", 0
@@ -125,23 +125,23 @@ func (r *repairs) run(ctx context.Context, policy policy.Repair, m *repair) stri
 
 // begin registers a repair and returns the context that cancels it. The repair is nil if another
 // one conflicts with it.
-func (r *repairs) begin(ctx context.Context, step failover.Step) (context.Context, *repair) {
+func (r *repairs) begin(ctx context.Context, step failover.Step) (context.Context, *runningRepair) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if slices.ContainsFunc(r.running, func(m *repair) bool { return m.conflictsWith(step) }) {
+	if slices.ContainsFunc(r.running, func(m *runningRepair) bool { return m.conflictsWith(step) }) {
 		return ctx, nil
 	}
-	m := &repair{step: step, ended: make(chan struct{})}
+	m := &runningRepair{step: step, ended: make(chan struct{})}
 	ctx, m.cancel = context.WithCancel(ctx)
 	r.running = append(r.running, m)
 	return ctx, m
 }
 
 // finish removes a repair that has ended and starts the next cycle.
-func (r *repairs) finish(m *repair) {
+func (r *repairs) finish(m *runningRepair) {
 	m.cancel()
 	r.mu.Lock()
-	r.running = slices.DeleteFunc(r.running, func(o *repair) bool { return o == m })
+	r.running = slices.DeleteFunc(r.running, func(o *runningRepair) bool { return o == m })
 	close(m.ended)
 	r.mu.Unlock()
 	r.Evidence.Changed.Notify(r.cluster)
@@ -173,7 +173,7 @@ func (r *repairs) awaitEndAt(ctx context.Context, a topology.Addr) error {
 // for those of all servers.
 func (r *repairs) awaitEnd(ctx context.Context, a topology.Addr) error {
 	r.mu.Lock()
-	under := slices.DeleteFunc(slices.Clone(r.running), func(m *repair) bool {
+	under := slices.DeleteFunc(slices.Clone(r.running), func(m *runningRepair) bool {
 		return m.step.Act.Info().LongRunning ||
 			a != "" && m.step.Target != a
 	})
@@ -203,7 +203,7 @@ func (r *repairs) stepsAt(a topology.Addr) (steps []failover.Step) {
 
 // beginExclusive registers a repair that an operator requested. It waits for a running repair of
 // the same server, and returns an error during a recovery.
-func (r *repairs) beginExclusive(ctx context.Context, step failover.Step) (context.Context, *repair, error) {
+func (r *repairs) beginExclusive(ctx context.Context, step failover.Step) (context.Context, *runningRepair, error) {
 	if err := r.awaitEndAt(ctx, step.Target); err != nil {
 		return ctx, nil, err
 	}

@@ -181,7 +181,7 @@ func TestConflictingRepairs(t *testing.T) {
 		{step(failover.SaveErrant, fake.B), step(failover.SaveErrant, fake.B), true},
 		{step(failover.SetReadOnly, fake.B), step(failover.Clone, fake.B), false},
 	} {
-		if got := (&repair{step: tt.a}).conflictsWith(tt.b); got != tt.want {
+		if got := (&runningRepair{step: tt.a}).conflictsWith(tt.b); got != tt.want {
 			t.Errorf("%s beside %s: %v, want %v", tt.b, tt.a, got, tt.want)
 		}
 	}
