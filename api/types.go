@@ -5,7 +5,9 @@ import (
 
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/access"
 )
@@ -139,7 +141,7 @@ type RecoveryReply struct {
 
 // RejoinRequest asks to make an instance a replica again.
 type RejoinRequest struct {
-	failover.RejoinRequest
+	repair.RejoinRequest
 	DryRun bool `json:"dry_run,omitempty"`
 }
 
@@ -193,7 +195,7 @@ type ManageRequest struct {
 
 // ManageReply says what the end of the observe mode changes.
 type ManageReply struct {
-	failover.ManagePlan
+	decision.ManagePlan
 }
 
 // ErrorReply is the body of every answer that is not 2xx.

@@ -3,8 +3,11 @@ package failover
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
+
+	"github.com/remora-ha/remora/failover/phrase"
 )
 
 // Availability answers the question "Can clients write?" for one cluster or for the whole fleet.
@@ -104,20 +107,38 @@ func compareAnswers(a, b *Availability) int {
 		a.Since.Compare(b.Since), strings.Compare(a.Cluster, b.Cluster))
 }
 
-// Summary describes the situation of a cluster in a few words: why clients cannot write, or else
-// the most urgent finding that needs work.
-func Summary(state State, w Writes, findings []Finding, open *Intent) string {
-	switch {
-	case open != nil && open.Kind == KindSwitchover:
-		return fmt.Sprintf("Switching over from %s to %s", open.From, open.To)
-	case open != nil:
-		return fmt.Sprintf("Failing over from %s to %s", open.From, open.To)
-	case w.Possible != WritesPossible && w.Cause != "":
-		first, _, _ := strings.Cut(w.Cause, ". ")
-		return strings.TrimSuffix(first, ".")
-	case len(findings) > 0 && findings[0].Priority < advice:
-		return cmp.Or(findings[0].GroupTitle, findings[0].Title)
-	default:
-		return string(state)
+// warningsShown limits the warnings of a fleet.
+const warningsShown = 5
+
+// fleetWarnings returns the first warnings of all clusters, and says how many more there are.
+func fleetWarnings(clusters []*Availability) (list []string) {
+	for _, a := range clusters {
+		list = append(list, a.Warnings...)
 	}
+	if more := len(list) - warningsShown; more > 0 {
+		return append(slices.Clip(list[:warningsShown]), fmt.Sprintf("The clusters have %s.",
+			phrase.Count(more, "more warning")))
+	}
+	return list
 }
+
+// Writes says whether clients can write to a cluster, and what to do if they cannot.
+type Writes struct {
+	Possible Possible  `json:"possible"`
+	Affected string    `json:"affected,omitempty"`    // which clients cannot write
+	Since    time.Time `json:"since,omitzero"`        // zero: not known
+	Cause    string    `json:"cause,omitempty"`       // why they cannot write, or why this is unknown
+	Remedy   string    `json:"instruction,omitempty"` // what an operator has to do; empty: nothing
+	Command  string    `json:"command,omitempty"`     // a shell command for Remedy; empty: there is none
+}
+
+// Possible is the answer to whether clients can write.
+type Possible string
+
+// The values of Possible. If something is unknown, the value is never WritesPossible.
+const (
+	WritesPossible   Possible = "yes"
+	WritesPartly     Possible = "partly" // through some proxies only
+	WritesImpossible Possible = "no"
+	WritesUnknown    Possible = "unknown"
+)

@@ -59,42 +59,6 @@ func (r *Recovery) writesStopped() (at time.Time, early bool) {
 	}
 }
 
-// WriteInterruption is when the first proxy held writes for the open recovery, and when the last
-// one opened for the new primary. Zero: not known, or not yet.
-func WriteInterruption(c *Case) (held, opened time.Time) {
-	in, all := c.Intent, true
-	for _, p := range c.Snapshot.Proxies {
-		if p.WritesHeldAt.After(in.At) && (held.IsZero() || p.WritesHeldAt.Before(held)) {
-			held = p.WritesHeldAt
-		}
-		if p.WritesOpenedAt.After(opened) {
-			opened = p.WritesOpenedAt
-		}
-		all = all && p.Mode == topology.Open && p.Writer == in.To && p.WritesOpenedAt.After(in.At)
-	}
-	// The interruption has not ended while commits wait for a replica, or clients cannot log in.
-	if to := c.Snapshot.Instance(in.To); !all || describeRefusedUsers(factsOf(c), in.To) != "" || to.Fresh() &&
-		to.State.SemiSync.WaitsWithoutLimit() &&
-		to.State.SemiSync.Clients < to.State.SemiSync.WaitCount && len(MissingReplicas(c, in.To)) > 0 {
-		opened = time.Time{}
-	}
-	return held, opened
-}
-
-// openingTime is how long the end of a recovery waits for proxies to open, so that the record is
+// OpeningTime is how long the end of a recovery waits for proxies to open, so that the record is
 // complete.
-const openingTime = time.Second
-
-// AwaitsWritableProxy says that only the end of the recovery remains, and that a proxy will open
-// soon.
-func AwaitsWritableProxy(c *Case, next Stage) bool {
-	f := factsOf(c)
-	if next[0].Act != Conclude || f.dead(c.Intent.To) || c.Snapshot.TakenAt.Sub(c.FirstSeen.Route) >= openingTime {
-		return false
-	}
-	return slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
-		able := !p.Seen.IsZero() && !p.Silent && !p.LeaseExpired && !p.RoutesNothing() && !p.Hung && p.Conflict == "" &&
-			p.Error == ""
-		return able && (p.Mode != topology.Open || p.Writer != c.Intent.To)
-	})
-}
+const OpeningTime = time.Second

@@ -45,7 +45,7 @@ func (r *Recovery) Loss(d policy.Durability) Loss {
 		return Loss{}
 	}
 	loss := r.lossInWords(d)
-	_, final := r.savedCount()
+	_, final := r.SavedCount()
 	for _, x := range r.Lost {
 		if !final || !x.IsEstimate {
 			loss.Details = append(loss.Details, x.Message)
@@ -57,7 +57,7 @@ func (r *Recovery) Loss(d policy.Durability) Loss {
 func (r *Recovery) lossInWords(d policy.Durability) Loss {
 	isFailover := r.Intent.Kind == KindFailover && r.Outcome == Succeeded
 	protected := isFailover && d == policy.SemiSync && !r.Intent.Forced
-	saved, final := r.savedCount()
+	saved, final := r.SavedCount()
 	known := max(r.LostCount, saved)
 	switch {
 	case protected && r.lostOnlyUnacknowledged():
@@ -66,7 +66,7 @@ func (r *Recovery) lossInWords(d policy.Durability) Loss {
 		return Loss{Summary: phrase.Count(known, "transaction"), HasLoss: true}
 	case known > 0:
 		return Loss{Summary: fmt.Sprintf("at least %s (estimate)", phrase.Count(known, "transaction")), HasLoss: true}
-	case len(r.Lost) > 0, r.Intent.Code == codeRestartedUnsynced:
+	case len(r.Lost) > 0, r.Intent.Code == CodeRestartedUnsynced:
 		return Loss{Summary: "perhaps some transactions", HasLoss: true}
 	case r.Outcome == InProgress:
 		return Loss{Summary: "not known yet"}
@@ -91,9 +91,9 @@ func (r *Recovery) DescribeLoss(d policy.Durability) string {
 	return loss.Summary + ": " + details
 }
 
-// savedCount returns how many transactions of the old primary were saved. It is final if all were,
+// SavedCount returns how many transactions of the old primary were saved. It is final if all were,
 // because Remora saves them when it can read the old primary again.
-func (r *Recovery) savedCount() (sum uint64, final bool) {
+func (r *Recovery) SavedCount() (sum uint64, final bool) {
 	incomplete := false
 	for _, x := range r.Lost {
 		if x.Saved != nil {

@@ -13,42 +13,5 @@ type FirstSeen struct {
 	Ended time.Time `json:"ended,omitzero"`
 }
 
-// clockTolerance is how far the clocks of two sidecars may differ.
-const clockTolerance = time.Minute
-
-// localTime is a time from the clock of an earlier leader. A time in the future comes from a wrong
-// clock, and becomes zero.
-func localTime(f *facts, t time.Time) time.Time {
-	if t.After(f.Snapshot.TakenAt.Add(clockTolerance)) {
-		return time.Time{}
-	}
-	return t
-}
-
-// lastRecoveryEnd returns the end of the last recovery; zero if the only known time is from a wrong
-// clock.
-func lastRecoveryEnd(f *facts) time.Time {
-	if seen := f.Case.FirstSeen.Ended; !seen.IsZero() {
-		return seen
-	}
-	return localTime(f, f.Case.Last.EndedAt)
-}
-
-// recoveryStart is the start of the open intent or later, so that every newer reading is newer than
-// the intent.
-func (f *facts) recoveryStart() time.Time {
-	if seen := f.Case.FirstSeen.Intent; !seen.IsZero() {
-		return seen
-	}
-	return f.Case.Intent.At
-}
-
-// switchoverDeadline is the deadline of the open intent, at most its time limit after this leader
-// saw it.
-func switchoverDeadline(f *facts) time.Time {
-	in := f.Case.Intent
-	if own := f.recoveryStart().Add(in.Deadline.Sub(in.At)); own.Before(in.Deadline) {
-		return own
-	}
-	return in.Deadline
-}
+// ClockTolerance is how far the clocks of two sidecars may differ.
+const ClockTolerance = time.Minute

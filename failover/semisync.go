@@ -32,9 +32,9 @@ func (p *SemiSyncPlan) String() string {
 	}
 }
 
-// afterSync is the wait point with which other sessions do not see a commit before it is
+// AfterSync is the wait point with which other sessions do not see a commit before it is
 // acknowledged.
-const afterSync = "AFTER_SYNC"
+const AfterSync = "AFTER_SYNC"
 
 // Unmet says which settings differ from the plan; empty if none do or without a plan. MariaDB has
 // no wait count.
@@ -63,8 +63,8 @@ func (p *SemiSyncPlan) Unmet(st *topology.State) string {
 	if have.Timeout != p.Timeout && !endless {
 		add("it waits %s for acknowledgements and not %s", policy.AckTimeout(have.Timeout), policy.AckTimeout(p.Timeout))
 	}
-	if have.WaitPoint != afterSync {
-		add("its wait point is %s and not %s", orWord(have.WaitPoint, "unknown"), afterSync)
+	if have.WaitPoint != AfterSync {
+		add("its wait point is %s and not %s", orWord(have.WaitPoint, "unknown"), AfterSync)
 	}
 	if !have.WaitsWithoutReplicas {
 		add("it waits for no acknowledgement while too few replicas are connected")

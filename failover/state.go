@@ -1,7 +1,5 @@
 package failover
 
-import "slices"
-
 // State names the situation of a cluster. It is the same in the API, the commands and the log.
 type State string
 
@@ -16,27 +14,3 @@ const (
 	StateUnadopted     State = "Unadopted"     // Remora has not found the primary yet
 	StateUnknown       State = "Unknown"       // it is not known whether clients can write
 )
-
-// state computes the state of a cluster from its findings and whether clients can write.
-func stateOf(f *facts, findings []Finding, possible Possible) State {
-	switch in := f.Case.Intent; {
-	case in != nil && in.Kind == KindSwitchover:
-		return StateSwitchingOver
-	case in != nil:
-		return StateFailingOver
-	case f.PrimaryAddr == "":
-		return StateUnadopted
-	case f.dead(f.PrimaryAddr):
-		return StateWriterDown
-	}
-	needsWork := func(x Finding) bool { return x.Priority < advice }
-	switch {
-	case possible == WritesImpossible:
-		return StateWritesBlocked
-	case possible == WritesUnknown:
-		return StateUnknown
-	case possible == WritesPartly, slices.ContainsFunc(findings, needsWork):
-		return StateDegraded
-	}
-	return StateHealthy
-}

@@ -45,24 +45,3 @@ func (s Stopped) Next(p Possible, now time.Time) Stopped {
 	}
 	return next
 }
-
-// stoppedSince returns since when an answer is true; zero if that is not known.
-func stoppedSince(f *facts, p Possible) time.Time {
-	s := f.Case.ObservedWriter.Writes.Next(p, f.Snapshot.TakenAt)
-	switch in := f.Case.Intent; {
-	case p == WritesUnknown:
-		return s.Unknown
-	case p == WritesPartly:
-		return s.Some
-	case !s.All.IsZero():
-		return s.All
-	case in != nil && !f.routed(): // an earlier leader began the recovery
-		if held, _ := WriteInterruption(f.Case); in.LastWritable.IsZero() {
-			return held
-		}
-		return localTime(f, in.LastWritable)
-	case f.dead(f.PrimaryAddr) && f.Primary.State.Writable():
-		return f.Primary.ReadAt
-	}
-	return time.Time{}
-}

@@ -1,10 +1,8 @@
 package failover
 
 import (
-	"fmt"
 	"time"
 
-	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -60,86 +58,10 @@ type ObservedWriter struct {
 	Writes Stopped       `json:"writes,omitzero"`
 }
 
-// lastTry returns the attempts of a step within repair.window of the policy; nil if there were
-// none.
-func lastTry(f *facts, step Step) *RepairAttempt {
-	for i := range f.Case.RepairAttempts {
-		if t := &f.Case.RepairAttempts[i]; t.AppliesTo(step) && f.Snapshot.TakenAt.Sub(t.First) < f.Policy.Repair.Window.D() {
-			return t
-		}
-	}
-	return nil
-}
+func (t *RepairAttempt) Failed() bool { return t != nil && t.Error != "" }
 
-func (t *RepairAttempt) failed() bool { return t != nil && t.Error != "" }
-
-// isExhausted says that a step was attempted as often as the policy allows, or cannot succeed.
-func isExhausted(f *facts, step Step) bool {
-	t := lastTry(f, step)
-	return t != nil && (t.Count >= f.Policy.Repair.Attempts || t.Solution != "")
-}
-
-// retriesForever are repairs that are repeated without limit: they make instances read-only, and release
+// RetriesForever are repairs that are repeated without limit: they make instances read-only, and release
 // blocked writes that must not wait.
-func (s Step) retriesForever() bool {
+func (s Step) RetriesForever() bool {
 	return s.Act == SetReadOnly || s.Act == SetSemiSync && s.SemiSync != nil && *s.SemiSync == (SemiSyncPlan{})
-}
-
-// Due says whether a repair may run now. The wait doubles after each attempt, except for the
-// untiring repairs.
-func Due(c *Case, step Step) bool {
-	f := factsOf(c)
-	t := lastTry(f, step)
-	if t == nil {
-		return true
-	}
-	wait := f.Policy.Repair.Backoff.D()
-	if !step.retriesForever() {
-		if isExhausted(f, step) {
-			return false
-		}
-		wait <<= min(t.Count-1, 16)
-	}
-	return f.Snapshot.TakenAt.Sub(t.Last) >= wait
-}
-
-// lastsFor returns how long a finding has existed; 0 if it is new.
-func lastsFor(f *facts, code Code, a topology.Addr) time.Duration {
-	for _, n := range f.Case.ActiveFindings {
-		if n.Code == code && n.Instance == a {
-			return f.Snapshot.TakenAt.Sub(n.Since)
-		}
-	}
-	return 0
-}
-
-// failing finds repairs that have failed as often as the policy allows.
-func failing(f *facts) []hit {
-	if len(f.Case.RepairAttempts) == 0 {
-		return nil
-	}
-	var found []hit
-	for _, step := range wantedRepairs(f) {
-		t := lastTry(f, step)
-		if t == nil || !isExhausted(f, step) {
-			continue
-		}
-		words := fmt.Sprintf("%s was tried %s in %s and is needed again: %s", step, phrase.Count(t.Count, "time"),
-			phrase.Duration(t.Last.Sub(t.First)), step.Reason)
-		if t.Error != "" {
-			words = fmt.Sprintf("%s failed, tried %s in %s: %s", step, phrase.Count(t.Count, "time"),
-				phrase.Duration(t.Last.Sub(t.First)), t.Error)
-		}
-		if t.Solution != "" && !step.retriesForever() {
-			words = fmt.Sprintf("%s cannot succeed as it is: %s; "+
-				"Remora does not repeat it before the cluster has changed, or", step,
-				t.Error)
-			words += fmt.Sprintf(" for %s", phrase.Duration(t.First.Add(f.Policy.Repair.Window.D()).Sub(f.Snapshot.TakenAt)))
-		} else if !step.retriesForever() {
-			words += fmt.Sprintf("; Remora tries again in %s",
-				phrase.Duration(t.First.Add(f.Policy.Repair.Window.D()).Sub(f.Snapshot.TakenAt)))
-		}
-		found = append(found, hitAt(step.Target, words, []string{step.Reason}...))
-	}
-	return found
 }

@@ -15,14 +15,3 @@ type PendingStatement struct {
 	// Until is when that was over: a later reading counts. Zero: it is not over.
 	Until time.Time `json:"until,omitzero"`
 }
-
-// isUnsettled says that the last reading of an instance proves nothing about its replication for
-// that reason.
-func isUnsettled(f *facts, i *topology.Instance) bool {
-	for _, u := range f.Case.PendingStatements {
-		if u.Instance == i.Addr && (u.Until.IsZero() || !i.ReadAt.After(u.Until)) {
-			return true
-		}
-	}
-	return false
-}

@@ -15,6 +15,7 @@ import (
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/doctor"
 	"github.com/remora-ha/remora/internal/mysql"
@@ -132,7 +133,7 @@ func (e *examiner) promotable(cluster string) (ok bool, hindrance string) {
 	if err != nil {
 		return false, err.Error()
 	}
-	list := failover.Candidates(&c)
+	list := promotion.Candidates(&c)
 	for _, x := range list {
 		switch {
 		case x.Eligible:

@@ -12,6 +12,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/peer"
@@ -159,7 +160,7 @@ func FuzzHeartbeat(f *testing.F) {
 			_, _ = l.Heartbeat(t.Context(), h)
 		}
 		c := term.Controllers["main"].WithLeaderState(term.Controllers["main"].CaseOf(nil))
-		v := failover.Examine(&c)
+		v := decision.Examine(&c)
 		_ = topology.Lines(&c.Snapshot)
 		for _, out := range []any{c, v, l.Status()} {
 			if _, err := json.Marshal(out); err != nil {

@@ -10,6 +10,8 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/sidecar/leader"
@@ -159,7 +161,7 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 	cs.Availability.Warnings = warnings
 	for _, inst := range c.Snapshot.Instances {
 		is := instanceStatus(inst, cl.Route, now)
-		is.ServesReads, is.Lag = failover.GetsReads(&c, inst.Addr), failover.LagOf(&c, &inst)
+		is.ServesReads, is.Lag = diagnosis.GetsReads(&c, inst.Addr), facts.LagOf(&c, &inst)
 		is.DataCenter = s.dataCenterOf(name, inst.Addr)
 		cs.Instances = append(cs.Instances, is)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -282,7 +283,7 @@ func hostile() *state {
 }
 
 // withFinding is a fleet with one finding of the catalogue.
-func withFinding(p failover.Problem) *state {
+func withFinding(p diagnosis.Problem) *state {
 	s := allHealthy()
 	c := healthy("orders", "db")
 	c.State = failover.StateDegraded

@@ -8,7 +8,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/diagnosis"
 )
 
 func TestTheFirstLineAnswersWhetherClientsCanWrite(t *testing.T) {
@@ -24,9 +24,9 @@ func TestTheFirstLineAnswersWhetherClientsCanWrite(t *testing.T) {
 
 // Each finding of the catalogue is displayed with its code, its meaning and its action.
 func TestEveryFindingIsDisplayed(t *testing.T) {
-	m := serve(t, withFinding(failover.Catalogue()[0]))
+	m := serve(t, withFinding(diagnosis.Catalogue()[0]))
 	p := open(t, m, "/ui/clusters/orders", desktop)
-	for _, problem := range failover.Catalogue() {
+	for _, problem := range diagnosis.Catalogue() {
 		m.set(func(s *state) { *s = *withFinding(problem) })
 		p.until(fmt.Sprintf("document.querySelector('.findings .code')?.innerText === %q", "Code "+problem.Code))
 		meaning := strings.ReplaceAll(strings.TrimSuffix(problem.Meaning, "."), "`", "") // commands look different

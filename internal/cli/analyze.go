@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/decision"
 )
 
 func (a *app) analyzeCommand() *cobra.Command {
@@ -29,7 +29,7 @@ same result.`,
 			if err != nil {
 				return err
 			}
-			v := failover.Examine(c)
+			v := decision.Examine(c)
 			return a.give(v, func(p *page) { viewVerdict(p, &v) })
 		},
 	}

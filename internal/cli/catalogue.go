@@ -11,6 +11,8 @@ import (
 	"golang.org/x/term"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/internal/doctor"
 )
 
@@ -31,11 +33,11 @@ type entry struct {
 
 // findingEntries explain the findings, the most urgent first.
 func findingEntries() (list []entry) {
-	for _, p := range failover.Catalogue() {
+	for _, p := range diagnosis.Catalogue() {
 		list = append(list, entry{
 			Code: string(p.Code), Priority: p.Priority, Meaning: p.Meaning, Remedy: p.Remedy,
 			Recovery: p.Recovery, Repaired: p.Repaired,
-			group: fmt.Sprintf("Priority %d: %s", p.Priority, failover.PriorityMeaning(p.Priority)),
+			group: fmt.Sprintf("Priority %d: %s", p.Priority, diagnosis.PriorityMeaning(p.Priority)),
 		})
 	}
 	slices.SortStableFunc(list, func(a, b entry) int { return cmp.Compare(a.Priority, b.Priority) })
@@ -53,7 +55,7 @@ func checkEntries() (list []entry) {
 
 // refusalEntries explain the rules of refusals.
 func refusalEntries() (list []entry) {
-	for _, r := range failover.Rules() {
+	for _, r := range promotion.Rules() {
 		list = append(list, entry{Code: r.Name, Meaning: r.Meaning, Remedy: r.Remedy, Forced: r.Overridable})
 	}
 	return list

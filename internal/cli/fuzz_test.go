@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -33,7 +34,7 @@ func FuzzAnalyze(f *testing.F) {
 		if err != nil {
 			return
 		}
-		v := failover.Examine(c)
+		v := decision.Examine(c)
 		if _, err := json.Marshal(v); err != nil {
 			t.Fatalf("the answer cannot be written: %v", err)
 		}

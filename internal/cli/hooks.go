@@ -10,6 +10,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -77,7 +78,7 @@ func rehearse(c *failover.Case, points []policy.HookPoint) []rehearsal {
 	list := []rehearsal{}
 	h := &c.Policy.Hooks
 	for _, p := range points {
-		o := failover.ExampleHookContext(c, p, "the leader")
+		o := diagnosis.ExampleHookContext(c, p, "the leader")
 		for i, hook := range h.At(p) {
 			list = append(list, rehearsal{
 				Hook: p, Number: i + 1, Command: o.Expand(hook.Command), Timeout: topology.Duration(h.TimeoutOf(hook)),

@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -36,7 +37,7 @@ func viewDryRun(p *page, cluster string, r *api.RecoveryReply, q *api.RecoveryRe
 		p.label("Clients", plain, clientsNotice(d, r.Plan))
 		viewClients(p, r)
 		for _, c := range d.Checks {
-			if c.Name == failover.DirectSessionsCheck && c.OK {
+			if c.Name == diagnosis.DirectSessionsCheck && c.OK {
 				p.say(2, warn, "Direct sessions: %s.", c.Message)
 			}
 		}

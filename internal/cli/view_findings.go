@@ -8,6 +8,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -15,7 +16,7 @@ import (
 // viewFindings lists findings, with their evidence if requested. Equal findings are shown once, and
 // consequences below their cause.
 func viewFindings(p *page, in int, list []failover.Finding, downtimes []failover.Downtime, evidence bool) {
-	for _, g := range failover.GroupFindings(list) {
+	for _, g := range diagnosis.GroupFindings(list) {
 		first := g.Findings[0]
 		t, note := warn, ""
 		if first.Recovery != "" {

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
@@ -149,7 +151,7 @@ func (a *actor) isHeartbeat(line sqltext.Row) bool {
 //
 // Errors: [ErrReadOnly], [ErrCannotCommit], [ErrNoHeartbeatTable], and others of type [*Error].
 func (s *Servers) WriteHeartbeat(ctx context.Context, addr topology.Addr, cluster string,
-	epoch uint64) (rows failover.HeartbeatRows, err error) {
+	epoch uint64) (rows diagnosis.HeartbeatRows, err error) {
 	err = s.withKeptSession(ctx, addr, func(a *actor) error {
 		rows, err = a.writeHeartbeat(ctx, cluster, epoch)
 		return err
@@ -157,11 +159,11 @@ func (s *Servers) WriteHeartbeat(ctx context.Context, addr topology.Addr, cluste
 	return rows, classifyHeartbeatError(err)
 }
 
-func (a *actor) writeHeartbeat(ctx context.Context, cluster string, epoch uint64) (failover.HeartbeatRows, error) {
+func (a *actor) writeHeartbeat(ctx context.Context, cluster string, epoch uint64) (diagnosis.HeartbeatRows, error) {
 	// As a statement, the condition would be evaluated on the replicas. A revert needs the whole row.
 	if err := a.doHeartbeat(ctx, "SET SESSION binlog_format='ROW', binlog_row_image='FULL', sql_log_bin=1, "+
 		noRowLockWait); err != nil {
-		return failover.HeartbeatRows{}, err
+		return diagnosis.HeartbeatRows{}, err
 	}
 	rows, err := a.readHeartbeats(ctx, cluster)
 	if isMissingTable(err) {
@@ -241,7 +243,7 @@ func isMissingTable(err error) bool {
 }
 
 // ReadHeartbeats returns the heartbeats of a cluster on a server. A missing table has none.
-func (s *Servers) ReadHeartbeats(ctx context.Context, addr topology.Addr, cluster string) (rows failover.HeartbeatRows,
+func (s *Servers) ReadHeartbeats(ctx context.Context, addr topology.Addr, cluster string) (rows diagnosis.HeartbeatRows,
 	err error) {
 	err = s.withKeptSession(ctx, addr, func(a *actor) error {
 		if rows, err = a.readHeartbeats(ctx, cluster); isMissingTable(err) {
@@ -252,13 +254,13 @@ func (s *Servers) ReadHeartbeats(ctx context.Context, addr topology.Addr, cluste
 	return rows, err
 }
 
-func (a *actor) readHeartbeats(ctx context.Context, cluster string) (failover.HeartbeatRows, error) {
+func (a *actor) readHeartbeats(ctx context.Context, cluster string) (diagnosis.HeartbeatRows, error) {
 	res, err := a.session.QueryOne(ctx, fmt.Sprintf("%sSELECT MAX(sequence) AS newest,"+
 		" MAX(sequence) - MIN(sequence) + 1 - COUNT(DISTINCT sequence) AS gaps FROM %s WHERE cluster = %s",
 		heartbeatMark, heartbeatTable, sqltext.Quote(cluster)))
 	newest, _ := strconv.ParseUint(res.First()["newest"], 10, 64) // NULL without rows
 	gaps, _ := strconv.ParseUint(res.First()["gaps"], 10, 64)
-	return failover.HeartbeatRows{Newest: newest, Gaps: gaps}, a.fail(sqltext.Plain("read %s", heartbeatTable), err)
+	return diagnosis.HeartbeatRows{Newest: newest, Gaps: gaps}, a.fail(sqltext.Plain("read %s", heartbeatTable), err)
 }
 
 // QueryLag runs a query in a read-only transaction. It must return one value: the lag in seconds.
@@ -317,21 +319,21 @@ func (s *Servers) ExplainStall(ctx context.Context, addr topology.Addr, lasts ti
 		})}
 		switch {
 		case r.State.SemiSync.Waiting > 0:
-			found.Cause = failover.StalledByAcknowledgement
+			found.Cause = facts.StalledByAcknowledgement
 		case slices.ContainsFunc(list, func(line sqltext.Row) bool { return a.isHeartbeat(line) && waitsForLock(line) }):
-			found.Cause = failover.StalledByLock
+			found.Cause = facts.StalledByLock
 		default:
 			large, err := a.ask(ctx, fmt.Sprintf(largeTransactions, sqltext.WholeSeconds(lasts+wellBefore)))
 			if err != nil {
 				return err
 			}
-			found.Cause = failover.StalledByStorage
+			found.Cause = facts.StalledByStorage
 			if slices.ContainsFunc(list, func(line sqltext.Row) bool {
 				return line["Command"] != "Sleep" && slices.ContainsFunc(large, func(t sqltext.Row) bool {
 					return t["id"] == line["Id"]
 				})
 			}) {
-				found.Cause = failover.StalledByTransaction
+				found.Cause = facts.StalledByTransaction
 			}
 		}
 		return nil

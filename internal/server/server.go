@@ -19,6 +19,7 @@ import (
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/access"
 	"github.com/remora-ha/remora/internal/async"
@@ -352,7 +353,7 @@ func (s *server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	switch {
 	case errors.As(err, &refused):
 		status, reply.Refusals, reply.Checks = http.StatusConflict, slices.Clone(refused.Refusals), refused.Checks
-		failover.CompleteRefusals(r.PathValue("cluster"), reply.Refusals)
+		promotion.CompleteRefusals(r.PathValue("cluster"), reply.Refusals)
 	case errors.As(err, &tooLarge):
 		status = http.StatusRequestEntityTooLarge
 		reply.Error = fmt.Sprintf("%v: the body is longer than %d KiB", api.ErrBadInput, tooLarge.Limit>>10)

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/mysql"
@@ -358,7 +358,7 @@ func inherited(common policy.Policy, key, fault string) bool {
 
 // validatePolicy reports each error in a policy with its key path.
 func validatePolicy(p policy.Policy, at string, report reportFunc) {
-	err := failover.ValidatePolicy(&p)
+	err := diagnosis.ValidatePolicy(&p)
 	if err == nil {
 		return
 	}

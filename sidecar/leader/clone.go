@@ -9,6 +9,8 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/hooks"
@@ -34,7 +36,7 @@ func (d *dataCloner) clone(ctx context.Context, step failover.Step) error {
 	if err == nil {
 		err = d.copyData(ctx, step)
 	}
-	if errors.Is(err, failover.ErrDataGone) || err != nil && brokenOff {
+	if errors.Is(err, repair.ErrDataGone) || err != nil && brokenOff {
 		return err
 	}
 	return errors.Join(err, d.endClone(ctx, step.Target, err != nil))
@@ -65,7 +67,7 @@ func (d *dataCloner) withdrawReads(ctx context.Context, a topology.Addr) error {
 	defer cancel()
 	for {
 		c := d.refresher.caseOf(nil)
-		nodes := failover.NodesStillReading(&c.Snapshot, a)
+		nodes := routing.NodesStillReading(&c.Snapshot, a)
 		switch {
 		case c.Intent != nil:
 			return fmt.Errorf("%s %s has priority, so nothing was changed; try again when it has ended", c.Intent.Kind,
@@ -115,7 +117,7 @@ func (d *dataCloner) copyData(ctx context.Context, step failover.Step) error {
 	d.Log.Info("clone command ended", "cluster", d.cluster, "instance", step.Target, "donor", step.Source,
 		"exit", out.Exit, "took", out.Took, "output", out.Output)
 	if out.Err != nil {
-		return fmt.Errorf("the clone command: %w; it said: %s; %w", out.Err, out.Output, failover.ErrDataGone)
+		return fmt.Errorf("the clone command: %w; it said: %s; %w", out.Err, out.Output, repair.ErrDataGone)
 	}
 	return nil
 }

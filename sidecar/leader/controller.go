@@ -9,7 +9,10 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -181,7 +184,7 @@ func (ctl *Controller) examine(ctx context.Context) (c failover.Case, v failover
 	}
 	defer end()
 	c = ctl.WithLeaderState(ctl.refresher.caseOf(nil))
-	return c, failover.Examine(&c), true
+	return c, decision.Examine(&c), true
 }
 
 // willChange says whether the cycle is about to change something.
@@ -191,7 +194,7 @@ func willChange(c *failover.Case, v *failover.Verdict) bool {
 
 // adopt commits the first route of a cluster.
 func (ctl *Controller) adopt(ctx context.Context, c *failover.Case) bool {
-	route, refusal := failover.Adopt(c)
+	route, refusal := routing.Adopt(c)
 	if refusal != nil {
 		return false // the sentence of the decision explains it
 	}
@@ -201,7 +204,7 @@ func (ctl *Controller) adopt(ctx context.Context, c *failover.Case) bool {
 	}
 	ctl.testReaders(ctx, c, route)
 	res, err := ctl.Proposer.Commit(ctx, ledger.Command{SetRoute: &ledger.SetRoute{
-		Cluster: ctl.cluster, Writer: route.Writer, Readers: failover.RouteTo(c, route.Writer).Readers,
+		Cluster: ctl.cluster, Writer: route.Writer, Readers: routing.RouteTo(c, route.Writer).Readers,
 	}})
 	if err != nil {
 		ctl.Log.Warn("primary not adopted", "cluster", ctl.cluster, "primary", route.Writer, "error", err)
@@ -228,7 +231,7 @@ func (ctl *Controller) testReaders(ctx context.Context, c *failover.Case, route 
 
 // recordIncomplete commits which instances may lack rows, if that has changed.
 func (ctl *Controller) recordIncomplete(ctx context.Context, c *failover.Case) bool {
-	list, changed := failover.IncompleteInstances(c)
+	list, changed := facts.IncompleteInstances(c)
 	if !changed {
 		return false
 	}
@@ -274,7 +277,7 @@ func (ctl *Controller) route(ctx context.Context, c *failover.Case, repairs []fa
 	if !c.Snapshot.Instance(cl.Route.Writer).Fresh() {
 		return false
 	}
-	want := failover.ReadersOf(c, repairs...)
+	want := routing.ReadersOf(c, repairs...)
 	// Sidecars acknowledged a newer epoch than the ledger has, so the ledger lost some. They ignore a
 	// route unless its epoch is higher.
 	lost := ctl.Evidence.NewestEpoch(ctl.cluster) > cl.Route.Epoch
@@ -285,13 +288,13 @@ func (ctl *Controller) route(ctx context.Context, c *failover.Case, repairs []fa
 	if ctl.readersAt.IsZero() || !slices.Equal(want, ctl.readers) {
 		ctl.readers, ctl.readersAt = want, time.Now()
 	}
-	isUrgent := slices.ContainsFunc(repairs, func(s failover.Step) bool { return failover.MustWithdrawReads(c, s) })
+	isUrgent := slices.ContainsFunc(repairs, func(s failover.Step) bool { return routing.MustWithdrawReads(c, s) })
 	if time.Since(ctl.readersAt) < settleReaders && !isUrgent || !ctl.refresher.isCurrent(ctx, c) {
 		return false
 	}
 	ctl.readersAt = time.Time{}
 	ctl.testReaders(ctx, c, topology.Route{Writer: cl.Route.Writer, Readers: want})
-	if !slices.Equal(want, failover.ReadersOf(c, repairs...)) {
+	if !slices.Equal(want, routing.ReadersOf(c, repairs...)) {
 		return true
 	}
 	_, err := ctl.Proposer.Commit(ctx, ledger.Command{SetRoute: &ledger.SetRoute{
@@ -344,7 +347,7 @@ func (ctl *Controller) launch(ctx context.Context, c *failover.Case, dec failove
 		return dec, ctl.decline(ctx, c, dec.Intent, results, r)
 	}
 	now, unread := ctl.readAll(ctx, c.Request)
-	v := failover.Examine(&now)
+	v := decision.Examine(&now)
 	if v.Decision.Intent == nil {
 		r := failover.Refusal{
 			Rule: "hook", Subject: dec.Intent.From,

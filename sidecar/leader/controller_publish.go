@@ -5,13 +5,14 @@ import (
 	"log/slog"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/sidecar/overview"
 )
 
 // publish stores the verdict for the status and logs what has changed.
 func (ctl *Controller) publish(v failover.Verdict, c *failover.Case) {
-	ctl.unreachable.note(ctl.cluster, failover.UnreachableBySidecar(c))
+	ctl.unreachable.note(ctl.cluster, facts.UnreachableBySidecar(c))
 	ctl.mu.Lock()
 	before, isFirst := ctl.verdict.State, ctl.verdict.Cluster == ""
 	ctl.verdict = v

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
 )
@@ -112,7 +114,7 @@ func (s *discovery) discover(ctx context.Context, c *failover.Case) (some, recor
 // sources.
 func addressesIn(c *failover.Case) (named []topology.Addr) {
 	for _, i := range c.Snapshot.Instances {
-		if i.State == nil || failover.IsForeignPrimary(c, i.Addr) {
+		if i.State == nil || facts.IsForeignPrimary(c, i.Addr) {
 			continue
 		}
 		if c.Snapshot.Route.Epoch == 0 {
@@ -151,7 +153,7 @@ func separateConsumers(c *failover.Case, cl *ledger.Cluster, seeds []topology.Ad
 
 // forgetConsumers removes the consumers that have disconnected from the ledger.
 func (s *discovery) forgetConsumers(ctx context.Context, c *failover.Case) {
-	for _, a := range failover.DisconnectedConsumers(c) {
+	for _, a := range diagnosis.DisconnectedConsumers(c) {
 		if _, err := s.Proposer.Commit(ctx,
 			ledger.Command{Forget: &ledger.Forget{Cluster: s.cluster, Addr: a}}); err != nil {
 			s.Log.Debug("consumer not forgotten", "cluster", s.cluster, "instance", a, "error", err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
@@ -37,7 +38,7 @@ type heartbeats struct {
 
 	// The following fields belong to run.
 	now      failover.Heartbeats
-	rows     failover.HeartbeatRows // on the primary, after the last heartbeat
+	rows     diagnosis.HeartbeatRows // on the primary, after the last heartbeat
 	wroteAt  time.Time
 	executed gtid.Set // of the primary, when a stall was last checked
 	retryAt  time.Time
@@ -83,12 +84,12 @@ func (h *heartbeats) run(ctx context.Context) {
 	async.Sleep(ctx, rand.N(h.period())) //nolint:gosec // it only spreads the load
 	for ctx.Err() == nil {
 		c := h.survey.caseOf(h.cluster, nil, nil, nil)
-		plan := failover.PlanHeartbeat(&c)
+		plan := diagnosis.PlanHeartbeat(&c)
 		if h.survey.shared() {
 			plan.Replicas = nil // the leader cannot keep a session to each of thousands of servers
 		}
 		if primary := c.Snapshot.Route.Writer; primary != h.now.Primary {
-			h.now, h.rows, h.proofOf, h.retryAt = failover.Heartbeats{Primary: primary}, failover.HeartbeatRows{}, 0,
+			h.now, h.rows, h.proofOf, h.retryAt = failover.Heartbeats{Primary: primary}, diagnosis.HeartbeatRows{}, 0,
 				time.Time{}
 		}
 		h.readReplicas(ctx, &c, plan)
@@ -110,7 +111,7 @@ func (h *heartbeats) run(ctx context.Context) {
 
 // readReplicas measures the lag of the replicas, and whether they lack heartbeats. If a replica
 // cannot be read, its last measurement stays.
-func (h *heartbeats) readReplicas(ctx context.Context, c *failover.Case, plan failover.HeartbeatPlan) {
+func (h *heartbeats) readReplicas(ctx context.Context, c *failover.Case, plan diagnosis.HeartbeatPlan) {
 	ctx, cancel := context.WithTimeout(ctx, measureLimit)
 	defer cancel()
 	found, behind := make([]*failover.ReplicaHeartbeat, len(plan.Replicas)), make([]bool, len(plan.Replicas))
@@ -169,11 +170,11 @@ func (h *heartbeats) readReplica(ctx context.Context, i *topology.Instance, quer
 }
 
 // write commits one heartbeat. While that takes long, it checks on the server why.
-func (h *heartbeats) write(ctx context.Context, plan failover.HeartbeatPlan, epoch uint64) {
+func (h *heartbeats) write(ctx context.Context, plan diagnosis.HeartbeatPlan, epoch uint64) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	began, useTable := time.Now(), plan.Replicated && !time.Now().Before(h.retryAt)
-	var rows failover.HeartbeatRows
+	var rows diagnosis.HeartbeatRows
 	done := make(chan error, 1)
 	go func() {
 		var err error

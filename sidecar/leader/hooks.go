@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
@@ -90,7 +91,7 @@ func (h *hookRunner) pauseOf(c *failover.Case) *failover.Paused {
 func (h *hookRunner) runHook(ctx context.Context, c *failover.Case, p policy.HookPoint, place int,
 	rec *failover.Recovery) failover.HookResult {
 	hook := c.Policy.Hooks.At(p)[place]
-	o := failover.HookContextOf(c, p, rec, h.Config.Node)
+	o := diagnosis.HookContextOf(c, p, rec, h.Config.Node)
 	r := failover.HookResult{Hook: p, Number: place + 1, Command: o.Expand(hook.Command), Started: time.Now(),
 		Node: h.Config.Node}
 	out := h.Ports.Commands.Run(ctx, hooks.Command{
@@ -215,7 +216,7 @@ func (h *hookRunner) detect(ctx context.Context, c *failover.Case, findings []fa
 		if seen && now.Sub(last) < detectAgain {
 			continue
 		}
-		rec := failover.RecoveryForFinding(c, x)
+		rec := diagnosis.RecoveryForFinding(c, x)
 		h.mu.Lock()
 		h.detections[x.Instance] = detection{since: rec.Intent.At}
 		h.mu.Unlock()

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/peer"
@@ -60,7 +60,7 @@ func TestANewLedgerGetsNoRouteBeforeAllNodesHaveRegistered(t *testing.T) {
 			inst.State = &topology.State{ReadOnly: true, Sources: []topology.Source{{Addr: fake.A, IO: "yes", SQL: "yes"}}}
 		}
 	}
-	if _, refusal := failover.Adopt(&c); refusal != nil {
+	if _, refusal := routing.Adopt(&c); refusal != nil {
 		t.Fatal(refusal)
 	}
 	for i, n := range f.cfg.Nodes {

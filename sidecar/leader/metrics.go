@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/metric"
 	"github.com/remora-ha/remora/sidecar/publish"
@@ -70,7 +71,7 @@ func Metrics(current func() *Term) metric.Collector {
 // status.
 func (ctl *Controller) sendMetrics(send metric.Send) {
 	v, c := ctl.LastVerdict(), ctl.CaseOf(nil)
-	for _, p := range failover.Possibilities {
+	for _, p := range diagnosis.Possibilities {
 		send(clusterWrites, metric.Bool(p == v.Writes.Possible), ctl.cluster, string(p))
 	}
 	send(clusterState, 1, ctl.cluster, string(v.State))

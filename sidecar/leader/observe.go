@@ -9,6 +9,8 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -19,12 +21,12 @@ func (ctl *Controller) follow(ctx context.Context, c *failover.Case) bool {
 	if !c.Observed {
 		return false
 	}
-	writer := failover.NewPrimary(c)
+	writer := decision.NewPrimary(c)
 	if writer == "" {
 		return false
 	}
 	_, err := ctl.Proposer.Commit(ctx, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: ctl.cluster,
-		Expect: c.Snapshot.Route.Epoch, Writer: writer, Readers: failover.RouteTo(c, writer).Readers}})
+		Expect: c.Snapshot.Route.Epoch, Writer: writer, Readers: routing.RouteTo(c, writer).Readers}})
 	if err != nil {
 		ctl.Log.Warn("new primary not recorded", "cluster", ctl.cluster, "primary", writer, "error", err)
 		return false
@@ -42,7 +44,7 @@ func (ctl *Controller) Manage(ctx context.Context, r api.ManageRequest) (reply a
 	}
 	defer ctl.turn.end()
 	c, unread := ctl.readAll(ctx, nil)
-	reply.ManagePlan = failover.PlanManage(&c)
+	reply.ManagePlan = decision.PlanManage(&c)
 	if unread != "" {
 		reply.Refusals = append(reply.Refusals, notRead(unread))
 	}
@@ -77,7 +79,7 @@ func (ctl *Controller) awaitReaders(ctx context.Context) {
 		behind := slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
 			return p.LedgerEpoch < c.Snapshot.Route.Epoch
 		})
-		if !behind && slices.Equal(failover.ReadersOf(&c), c.Snapshot.Route.Readers) {
+		if !behind && slices.Equal(routing.ReadersOf(&c), c.Snapshot.Route.Readers) {
 			return
 		}
 	}

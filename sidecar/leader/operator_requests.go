@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/internal/ledger"
 )
 
@@ -28,7 +29,7 @@ func (ctl *Controller) Recover(ctx context.Context, r api.RecoveryRequest) (repl
 	// Read everything again, because the views may be one probe interval old.
 	ctl.Tests.testNow(ctx, ctl.cluster)
 	c, unread := ctl.readAll(ctx, &r.Request)
-	v := failover.Examine(&c)
+	v := decision.Examine(&c)
 	reply = api.RecoveryReply{Decision: v.Decision, Plan: v.Plan, Findings: v.Findings}
 	if r.DryRun {
 		if r.Kind == failover.KindSwitchover && v.Decision.Intent != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/internal/ledger"
 )
 
@@ -19,7 +20,7 @@ type outages struct {
 // note follows the state of the primary. It commits an outage when clients can write again.
 func (o *outages) note(ctx context.Context, c *failover.Case, v *failover.Verdict) {
 	o.noteSuppressed(ctx, c, v)
-	in, why := failover.OutageOf(c, v)
+	in, why := decision.OutageOf(c, v)
 	switch {
 	case c.Intent != nil, o.open != nil && o.open.Intent.From != c.Snapshot.Route.Writer:
 		o.open = nil // the history will contain the recovery
@@ -65,7 +66,7 @@ func (o *outages) lastOf(in *failover.Intent) *failover.Recovery {
 
 // noteSuppressed records once for each outage which failover Remora would have started.
 func (o *outages) noteSuppressed(ctx context.Context, c *failover.Case, v *failover.Verdict) {
-	in, why := failover.SuppressedIn(c, v)
+	in, why := decision.SuppressedIn(c, v)
 	if in == nil {
 		o.suppressed = o.suppressed && v.State == failover.StateWriterDown
 		return

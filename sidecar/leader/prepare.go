@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -37,7 +39,7 @@ type preparer struct {
 func (p *preparer) prepare(ctx context.Context, r *failover.Request) bool {
 	c := p.awaitReady(ctx, r)
 	cl := p.Ports.Consensus.State().Clusters[p.cluster]
-	if cl.Intent != nil || findRecovery(cl, r.ID) != nil || failover.Examine(&c).Decision.Intent == nil {
+	if cl.Intent != nil || findRecovery(cl, r.ID) != nil || decision.Examine(&c).Decision.Intent == nil {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
@@ -59,7 +61,7 @@ func (p *preparer) prepare(ctx context.Context, r *failover.Request) bool {
 // reads, and waits for the proxies. It returns the current epoch. The next route restores them.
 func (p *preparer) withdrawReads(ctx context.Context, c *failover.Case, in *failover.Intent) uint64 {
 	route := c.Snapshot.Route
-	readers := failover.ReadersWithout(route, in.Regroup)
+	readers := routing.ReadersWithout(route, in.Regroup)
 	if slices.Equal(readers, route.Readers) {
 		return route.Epoch
 	}
@@ -113,7 +115,7 @@ func (p *preparer) awaitBegun(ctx context.Context, step failover.Step) failover.
 func (p *preparer) awaitReady(ctx context.Context, r *failover.Request) failover.Case {
 	for began := time.Now(); ; async.Sleep(ctx, behindPoll) {
 		c := p.refresher.caseOf(r)
-		refusals := failover.Examine(&c).Decision.Refusals
+		refusals := decision.Examine(&c).Decision.Refusals
 		lasting := func(f failover.Refusal) bool {
 			return f.Rule != "proxies" && (f.Rule != "lag" || !mayCatchUp(&c, f.Subject))
 		}

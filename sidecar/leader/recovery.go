@@ -8,7 +8,11 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/plan"
+	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -46,8 +50,8 @@ func (r *recovery) advance(ctx context.Context, c *failover.Case) bool {
 	r.newRecovery(c.Intent.ID)
 	// begin has done this already. But if its commit seemed to fail, new repairs may have started.
 	r.repairs.cancelAll()
-	stages := failover.Remaining(c)
-	if len(stages) == 0 || failover.AwaitsWritableProxy(c, stages[0]) {
+	stages := plan.Remaining(c)
+	if len(stages) == 0 || diagnosis.AwaitsWritableProxy(c, stages[0]) {
 		return false
 	}
 	if reopensOldPrimary(stages[0]) && r.stepsInFlight() > 0 {
@@ -172,26 +176,26 @@ func (r *recovery) commandOf(c *failover.Case, step failover.Step, steps []failo
 		cmd.HoldWrites = &ledger.HoldWrites{Cluster: r.cluster, IntentID: id}
 	case failover.CommitRoute:
 		cmd.CommitRoute = &ledger.CommitRoute{
-			Cluster: r.cluster, IntentID: id, Writer: step.Target, Readers: failover.RouteTo(c, step.Target).Readers,
+			Cluster: r.cluster, IntentID: id, Writer: step.Target, Readers: routing.RouteTo(c, step.Target).Readers,
 			Steps: steps,
 		}
 	case failover.RollBack:
 		cmd.Conclude = &ledger.Conclude{
 			Cluster: r.cluster, IntentID: id, Outcome: failover.RolledBack, To: step.Target, Steps: steps,
 			Error:           r.failureReason(step),
-			MissingReplicas: failover.MissingReplicas(c, step.Target), PendingHooks: dueHooks(c, failover.RolledBack),
+			MissingReplicas: promotion.MissingReplicas(c, step.Target), PendingHooks: dueHooks(c, failover.RolledBack),
 		}
 	case failover.Conclude:
 		cmd.Conclude = &ledger.Conclude{
 			Cluster: r.cluster, IntentID: id, Outcome: failover.Succeeded, To: c.Intent.To, Steps: steps,
-			Lost:            failover.LostTransactions(c),
-			MissingReplicas: failover.MissingReplicas(c, c.Intent.To), PendingHooks: dueHooks(c, failover.Succeeded),
-			Error: failover.NewPrimaryDeath(c),
+			Lost:            promotion.LostTransactions(c),
+			MissingReplicas: promotion.MissingReplicas(c, c.Intent.To), PendingHooks: dueHooks(c, failover.Succeeded),
+			Error: plan.NewPrimaryDeath(c),
 		}
 	}
 	if cmd.Conclude != nil {
-		cmd.Conclude.WritesHeldAt, cmd.Conclude.WritesOpenedAt = failover.WriteInterruption(c)
-		cmd.Conclude.LostCount = failover.LostCount(c)
+		cmd.Conclude.WritesHeldAt, cmd.Conclude.WritesOpenedAt = diagnosis.WriteInterruption(c)
+		cmd.Conclude.LostCount = promotion.LostCount(c)
 	}
 	return cmd
 }

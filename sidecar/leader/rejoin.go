@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/doctor"
@@ -47,9 +48,9 @@ func (j *rejoiner) rejoin(ctx context.Context, r api.RejoinRequest) (api.RejoinR
 	}
 	c, unread := j.readAll(ctx, nil)
 	r.Instance = c.Snapshot.Resolve(r.Instance)
-	steps, refusal := failover.PlanRejoin(&c, r.RejoinRequest)
+	steps, refusal := repair.PlanRejoin(&c, r.RejoinRequest)
 	if refusal == nil {
-		refusal = failover.FailsAgain(&c, r.RejoinRequest)
+		refusal = repair.FailsAgain(&c, r.RejoinRequest)
 	}
 	if refusal == nil && unread != "" && !r.DryRun {
 		why := notRead(unread)
@@ -185,13 +186,13 @@ func (j *rejoiner) rejoinSteps(ctx context.Context, r api.RejoinRequest, steps [
 		}
 	}
 	// The server has other data now, so make a new plan as soon as it can be read.
-	plain := failover.RejoinRequest{Instance: r.Instance, By: r.By}
+	plain := repair.RejoinRequest{Instance: r.Instance, By: r.By}
 	ctx, cancel := context.WithTimeout(ctx, rejoinSettle)
 	defer cancel()
 	for {
 		c, unread := j.readAll(ctx, nil)
 		c.Rejoins = nil // otherwise this rejoin itself would be a reason for a refusal
-		again, refusal := failover.PlanRejoin(&c, plain)
+		again, refusal := repair.PlanRejoin(&c, plain)
 		switch {
 		case refusal == nil && unread == "":
 			return do(again[0])

@@ -17,6 +17,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/hooks"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -65,7 +66,7 @@ func diverged(t *testing.T, change func(*policy.Policy)) *stage {
 }
 
 func rejoin(discard, clone, dry bool) api.RejoinRequest {
-	return api.RejoinRequest{RejoinRequest: failover.RejoinRequest{Instance: fake.B, Discard: discard, Clone: clone,
+	return api.RejoinRequest{RejoinRequest: repair.RejoinRequest{Instance: fake.B, Discard: discard, Clone: clone,
 		By: "ann"}, DryRun: dry}
 }
 
@@ -297,7 +298,7 @@ func TestACloneByPolicy(t *testing.T) {
 // The next leader must know that the data of a server were being replaced, because the server
 // itself may still report its old transactions.
 func TestAClone(t *testing.T) {
-	refused, halfway := errors.New("its versions differ"), fmt.Errorf("a file: %w", failover.ErrDataGone)
+	refused, halfway := errors.New("its versions differ"), fmt.Errorf("a file: %w", repair.ErrDataGone)
 	for name, tc := range map[string]struct {
 		attempts []error
 		whole    bool // the data are complete afterwards

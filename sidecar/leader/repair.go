@@ -10,6 +10,8 @@ import (
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -48,7 +50,7 @@ func (m *runningRepair) conflictsWith(step failover.Step) bool {
 // startAll starts the repairs that are due.
 func (r *repairs) startAll(ctx context.Context, c *failover.Case, steps []failover.Step) {
 	for _, step := range steps {
-		if !r.isPostponed(c, step) && !failover.AwaitsWithdrawal(c, step) && r.handoverReason() == "" {
+		if !r.isPostponed(c, step) && !routing.AwaitsWithdrawal(c, step) && r.handoverReason() == "" {
 			r.start(ctx, c.Policy.Repair, step)
 		}
 	}
@@ -59,7 +61,7 @@ func (r *repairs) startAll(ctx context.Context, c *failover.Case, steps []failov
 func (r *repairs) isPostponed(c *failover.Case, step failover.Step) bool {
 	now := *c
 	now.RepairAttempts = r.memory.triedRepairs()
-	return !failover.Due(&now, step)
+	return !repair.Due(&now, step)
 }
 
 // start runs a repair in the background. It does nothing if another repair conflicts with it,

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/internal/atomicfile"
 	"github.com/remora-ha/remora/internal/host"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -156,7 +157,7 @@ func spaceFor(dir string, used, free int64) (int, error) {
 
 // expireRescues commits which saved transactions their instances no longer have.
 func (ctl *Controller) expireRescues(ctx context.Context, c *failover.Case) bool {
-	files := failover.ObsoleteRescues(c)
+	files := repair.ObsoleteRescues(c)
 	if len(files) == 0 {
 		return false
 	}

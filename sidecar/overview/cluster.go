@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -31,7 +32,7 @@ func Of(c *failover.Case, v *failover.Verdict) Cluster {
 	x := Cluster{Answer: failover.AvailabilityOf(s.Cluster, v.Writes, v.Decision.Activity, c.Intent)}
 	x.Answer.Warnings = v.Warnings
 	x.Row = api.ClusterRow{
-		Name: s.Cluster, State: v.State, Summary: failover.Summary(v.State, v.Writes, v.Findings, c.Intent),
+		Name: s.Cluster, State: v.State, Summary: diagnosis.Summary(v.State, v.Writes, v.Findings, c.Intent),
 		Availability: api.ShortAvailability{Possible: x.Answer.Possible, Headline: x.Answer.Headline, Cause: x.Answer.Cause},
 		Primary:      s.Route.Writer, DataCenter: c.Policy.Server(s.Route.Writer).DataCenter,
 		Epoch: s.Route.Epoch, Activity: v.Decision.Activity, Last: api.Last(c.Last),

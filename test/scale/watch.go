@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/test/endpoints"
 	"github.com/remora-ha/remora/test/lab"
@@ -186,7 +187,7 @@ func found(c *failover.Case, dead topology.Addr) bool {
 	if c.Intent != nil && c.Intent.From == dead {
 		return true
 	}
-	for _, f := range failover.Examine(c).Findings {
+	for _, f := range decision.Examine(c).Findings {
 		if f.Instance == dead {
 			return true
 		}

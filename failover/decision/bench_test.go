@@ -1,0 +1,32 @@
+package decision
+
+import (
+	"testing"
+
+	"github.com/remora-ha/remora/failover"
+)
+
+// benchmarkExamine calls Examine for 3,000 clusters, as a leader does after a change of all
+// clusters.
+func benchmarkExamine(b *testing.B, c *failover.Case, wanted bool) {
+	const clusters = 3000
+	b.ReportAllocs()
+	for b.Loop() {
+		for range clusters {
+			if v := Examine(c); (v.Decision.Intent != nil) != wanted {
+				b.Fatalf("%+v", v.Decision)
+			}
+		}
+	}
+	b.ReportMetric(b.Elapsed().Seconds()*1e6/float64(b.N)/clusters, "us/cluster")
+}
+
+// BenchmarkExamineHealthy examines 3,000 healthy clusters.
+func BenchmarkExamineHealthy(b *testing.B) {
+	benchmarkExamine(b, &primary("a").replica("b").replica("c").c, false)
+}
+
+// BenchmarkExamineDead examines 3,000 clusters with dead primaries.
+func BenchmarkExamineDead(b *testing.B) {
+	benchmarkExamine(b, &primary("a").replica("b").replica("c").kill("a").c, true)
+}

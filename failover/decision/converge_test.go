@@ -1,0 +1,178 @@
+package decision
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/failover/routing"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+func TestRepairs(t *testing.T) {
+	manual := func(p *policy.Policy) { p.Rejoin = policy.RejoinManual }
+	tests := []struct {
+		name string
+		b    *build
+		want string
+	}{
+		{"nothing to repair", primary("a").replica("b"), ""},
+		{"a writable replica is closed", primary("a").replica("b", writable()), "set read only b:3306"},
+		{"an old primary that comes back writable is closed first", primary("b").replica("c").orphan("a", writable()), "set read only a:3306"},
+		{"an old primary that comes back read-only follows the new one", primary("b").replica("c").orphan("a"), "repoint a:3306 to b:3306"},
+		{"an old primary with extra transactions does not follow", primary("b").replica("c").orphan("a", has("", "0-1-105")), "save errant a:3306"},
+		{"an old primary does not follow if the policy is manual", primary("b").replica("c").orphan("a").policy(manual), ""},
+		{"a writable old primary is closed even if the policy is manual", primary("b").replica("c").orphan("a", writable()).policy(manual), "set read only a:3306"},
+		{"an old primary in downtime does not follow", primary("b").replica("c").orphan("a").downtime("a"), ""},
+		{"a replica of a dead former primary is moved", primary("b").replica("c", under("a")).orphan("a").kill("a"), "repoint c:3306 to b:3306"},
+		{"a replica is moved together with its own replicas", primary("b").replica("c", under("a")).replica("d", under("c")).orphan("a").kill("a"), "repoint c:3306 to b:3306"},
+		{"a replica with extra transactions is not moved", primary("b").replica("c", under("a"), has("0-1-105", "0-1-105")).orphan("a").kill("a"), "save errant c:3306"},
+		{"a source outside of the cluster is left alone", primary("b").replica("c", under("x")), ""},
+		{"the orphans of a dead intermediate", primary("a").replica("b").replica("c", under("b")).kill("b"), "repoint c:3306 to a:3306"},
+		{"a repoint that was cut short is finished", primary("a").replica("b", threads(topology.ThreadNo, topology.ThreadNo), untried()).replica("c"), "repoint b:3306 to a:3306"},
+		{"replication that somebody stopped is left alone", primary("a").replica("b", threads(topology.ThreadNo, topology.ThreadNo)).replica("c"), ""},
+		{"a replica whose SQL thread still runs is not repointed", primary("a").replica("b", threads(topology.ThreadNo, topology.ThreadYes), untried()).replica("c"), ""},
+		{"a read-only writer is not opened", primary("a", with(func(st *topology.State) { st.ReadOnly = true })).replica("b"), ""},
+		{"nothing is moved under a primary that cannot be read", primary("b").replica("c").orphan("a").kill("b"), ""},
+		{"under semi-sync, an old primary that returns acknowledges", primary("b").replica("c").orphan("a").policy(func(p *policy.Policy) { p.Durability = policy.SemiSync }), "repoint a:3306 to b:3306, set semi-sync c:3306 (replica)"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			if got := failover.Stage(repair.Repairs(&tt.b.c)).String(); got != tt.want {
+				t.Errorf("repairs are %q, want %q", got, tt.want)
+			}
+		})
+	}
+}
+
+func readers(list []topology.Reader) string {
+	var words []string
+	for _, r := range list {
+		words = append(words, fmt.Sprintf("%s*%d", r.Addr.Host(), r.Weight))
+	}
+	return strings.Join(words, " ")
+}
+
+// serving adds readers to the committed route.
+func (b *build) serving(names ...string) *build {
+	for _, n := range names {
+		b.c.Snapshot.Route.Readers = append(b.c.Snapshot.Route.Readers, topology.Reader{Addr: at(n), Weight: 1})
+	}
+	return b
+}
+
+func TestReaders(t *testing.T) {
+	no, yes, connecting := topology.ThreadNo, topology.ThreadYes, topology.ThreadConnecting
+	sec := time.Second
+	tests := []struct {
+		name string
+		b    *build
+		want string
+	}{
+		{"healthy replicas by weight", primary("a").replica("b").replica("c").rule("c", policy.ServerRule{Weight: 5}), "b*1 c*5"},
+		{"a new reader must be well within the lag limit", primary("a").replica("b", lag(15*sec)).replica("c", lag(16*sec)), "b*1"},
+		{"a current reader stays up to the lag limit", primary("a").replica("b", lag(30*sec)).replica("c", lag(31*sec)).serving("b", "c"), "b*1"},
+		{"a reader with a stopped thread is removed", primary("a").replica("b", threads(yes, no)).replica("c", threads(no, yes)).replica("d").serving("b", "c", "d"), "d*1"},
+		{"a reader that lost its source stays", primary("a").replica("b").replica("c").kill("a").serving("b", "c"), "b*1 c*1"},
+		{"a replica without its source does not become a reader", primary("a").replica("b", threads(connecting, yes)).replica("c"), "c*1"},
+		{"a dead reader is removed", primary("a").replica("b").replica("c").kill("b").serving("b", "c"), "c*1"},
+		{"a reader that cannot be read for a moment stays", primary("a").replica("b", gone()).serving("b"), "b*1"},
+		{"the writer as fallback", primary("a").replica("b", threads(no, no)), "a*1"},
+		{"the writer never", primary("a").policy(func(p *policy.Policy) { p.Readers.Writer = policy.WriterNever }), ""},
+		{"the writer always", primary("a").replica("b").policy(func(p *policy.Policy) { p.Readers.Writer = policy.WriterAlways }), "a*1 b*1"},
+		{"a replica of an unknown server does not serve", primary("a").replica("b", under("x")).replica("c").serving("b", "c"), "c*1"},
+		{"a server that does not replicate does not serve", primary("a").replica("c").orphan("b").serving("b", "c"), "c*1"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			if got := readers(routing.ReadersOf(&tt.b.c)); got != tt.want {
+				t.Errorf("readers are %q, want %q", got, tt.want)
+			}
+		})
+	}
+}
+
+func TestTheRouteOfAFailoverKeepsTheReadersThatMove(t *testing.T) {
+	b := primary("a").replica("b").replica("c", threads(topology.ThreadNo, topology.ThreadYes)).serving("b", "c").
+		kill("a").begin()
+	r := routing.RouteTo(&b.c, at("b"))
+	want := topology.Route{Cluster: "main", Writer: at("b"), Mode: topology.Open, At: noon,
+		Readers: []topology.Reader{{Addr: at("c"), Weight: 1}}, Instances: []topology.Addr{at("a"), at("b"), at("c")}}
+	if diff := cmp.Diff(want, r); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func TestAdopt(t *testing.T) {
+	closedPrimary := with(func(st *topology.State) { st.ReadOnly = true })
+	tests := []struct {
+		name    string
+		b       *build
+		want    topology.Addr
+		refusal string
+	}{
+		{"one primary with its replicas", primary("a").replica("b").replica("c", under("b")), at("a"), ""},
+		{"a primary without replicas", primary("a"), at("a"), ""},
+		{"one replica is dead, and another one confirms the primary", primary("a").replica("b").replica("c").kill("c"), at("a"), ""},
+		{"no replica confirms the primary", primary("a").replica("b").kill("b"), "", "no replica says that a:3306 is the primary"},
+		{"no server accepts writes", primary("a", closedPrimary).replica("b"), "", "no instance of cluster main accepts writes"},
+		{"the only server is read-only and replicates from an unknown one", primary("a", closedPrimary, with(func(st *topology.State) { st.Sources = []topology.Source{{Addr: at("x")}} })), "", "a:3306 replicates from x:3306, which Remora does not know"},
+		{"two servers accept writes", primary("a").replica("b").orphan("c", writable()), "", "a:3306 and c:3306 accept writes"},
+		{"one server does not replicate", primary("a").replica("b").orphan("c"), "", "c:3306 does not replicate from it"},
+		{"one server cannot be read", primary("a").replica("b", gone()), "", "b:3306 cannot be read"},
+		{"the writable server is a replica", primary("a", closedPrimary).replica("b", writable()), "", "b:3306 accepts writes, but it replicates from a:3306"},
+		{"the primary replicates from another cluster", primary("a", feeds("x")).replica("b").foreign("x"), at("a"), ""},
+		{"the primary replicates from a server that the policy ignores", primary("a", feeds("x")).replica("b").rule("x", policy.ServerRule{Ignore: true}), at("a"), ""},
+		{"the primary replicates from an unknown server", primary("a", feeds("x")).replica("b"), "", "a:3306 accepts writes, but it replicates from x:3306"},
+		{"managed elsewhere", primary("a", with(func(st *topology.State) { st.ManagedBy = "galera" })), "", "a:3306 is managed by galera"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			tt.b.c.Snapshot.Route = topology.Route{}
+			route, refusal := routing.Adopt(&tt.b.c)
+			if route.Writer != tt.want || (refusal == nil) != (tt.refusal == "") {
+				t.Fatalf("adopted %q, refusal %v", route.Writer, refusal)
+			}
+			if refusal != nil && (!strings.Contains(refusal.Message, tt.refusal) || refusal.Remedy == "") {
+				t.Errorf("%s does not say %q", refusal, tt.refusal)
+			}
+			if d := decide(tt.b); d.Intent != nil || len(d.Refusals) != 1 || d.Refusals[0].Rule != "route" {
+				t.Errorf("without a route nothing is begun: %+v", d)
+			}
+		})
+	}
+}
+
+func TestTheDefaultPolicyIsValid(t *testing.T) {
+	p := policy.Default()
+	if err := p.Validate(); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestValidateReportsEachInvalidKey(t *testing.T) {
+	p := policy.Default()
+	p.Failover, p.Lag.IfAllLagging, p.Detection.MissedHeartbeats, p.WaitCount = "maybe", "hope", 0.5, 0
+	p.Detection.MaxAge, p.Switchover.Drain = 1, p.Switchover.Timeout
+	p.Servers = []policy.ServerRule{{Match: "db-*"}, {Match: "[", Promotion: "love", Weight: -1}}
+	want := []string{
+		`detection.missed_heartbeats: 0.5 is not allowed, want at least 1: between two heartbeats silence means nothing`,
+		`detection.max_age: 1ns is not allowed, want at least detection.interval + detection.timeout (750ms), or a slow answer is never fresh`,
+		`failover: "maybe" is not allowed, want automatic, manual`,
+		`lag.if_all_lagging: "hope" is not allowed, want wait, fail, promote`,
+		`switchover.drain: 10s is not allowed, want less than switchover.timeout (10s), or no time is left to switch`,
+		`wait_count: 0 is not allowed, want at least 1`,
+		`servers[1].match: "[" is not allowed, want a shell pattern of host or host:port, such as db-*.example.org`,
+		`servers[1].promotion: "love" is not allowed, want must, prefer, neutral, prefer_not, must_not`,
+		`servers[1].weight: -1 is not allowed, want at least 1, or nothing`,
+	}
+	if diff := cmp.Diff(strings.Join(want, "\n"), fmt.Sprint(p.Validate())); diff != "" {
+		t.Error(diff)
+	}
+}

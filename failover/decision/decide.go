@@ -1,0 +1,249 @@
+package decision
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/plan"
+	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// Decide says which recovery starts now, or why none starts. `findings` are the results of Analyze
+// for the same case. While an intent is open, no second recovery starts. The request of an operator
+// has priority over an automatic failover.
+func Decide(c *failover.Case, findings []failover.Finding) failover.Decision {
+	return decisionOf(facts.FactsOf(c), findings)
+}
+
+func decisionOf(f *facts.Facts, findings []failover.Finding) failover.Decision {
+	switch c := f.Case; {
+	case c.Intent != nil:
+		return decideOpen(f)
+	case f.PrimaryAddr == "":
+		return decideNoRoute(f)
+	case c.Observed && c.Request != nil:
+		return decideObserved(f)
+	case c.Request != nil && c.Request.Kind == failover.KindSwitchover:
+		return decideSwitchover(f)
+	case c.Request != nil:
+		return decideRequestedFailover(f)
+	}
+	for _, x := range findings {
+		if x.Instance == f.PrimaryAddr && (x.Recovery == failover.KindFailover || f.Dead(f.PrimaryAddr)) {
+			return decideFailover(f, x)
+		}
+	}
+	return decideIdle(f, findings)
+}
+
+// decideFailover decides about an automatic failover.
+func decideFailover(f *facts.Facts, why failover.Finding) failover.Decision {
+	q := promotion.CurrentRequest(f)
+	ch := promotion.Choose(f, q)
+	d := failover.Decision{Candidates: ch.List(), Wait: ch.Wait}
+	d.Refusals = append(promotion.FailoverGuards(f), ch.Refusals...)
+	if why.Recovery != failover.KindFailover && len(d.Refusals) == 0 {
+		d.Refusals = append(d.Refusals, failover.Refusal{Rule: "reported_only", Subject: f.PrimaryAddr,
+			Message: string(why.Code) + " is not acted upon", Remedy: "a forced failover"})
+	}
+	if ch.Best != nil {
+		d.Loss = ch.ExpectedLoss()
+	}
+	if len(d.Refusals) > 0 {
+		d.Message = fmt.Sprintf("%s: %s; no failover: %s", f.Snapshot.Cluster, why.Message, d.Refusals[0])
+		return d
+	}
+	d.Intent = newIntent(f, failover.KindFailover, &ch, why.Message)
+	d.Intent.Code, d.Intent.Evidence = why.Code, why.Evidence
+	d.Message = fmt.Sprintf("%s: %s; failing over to %s", f.Snapshot.Cluster, why.Message, ch.Best.Addr())
+	return d
+}
+
+// decideRequestedFailover decides about an operator's request. The policy need not allow it.
+// Without force, the primary must be dead. With force, the request overrides all overridable rules.
+func decideRequestedFailover(f *facts.Facts) failover.Decision {
+	req, q := f.Case.Request, promotion.CurrentRequest(f)
+	ch := promotion.Choose(f, q)
+	d := failover.Decision{Candidates: ch.List(), Refusals: refuseRepeated(f), Wait: ch.Wait}
+	if req.Kind != failover.KindFailover {
+		d.Refusals = append(d.Refusals, failover.Refusal{Rule: "request", Message: fmt.Sprintf("a request of kind %q is unknown",
+			req.Kind), Remedy: "request a failover or a switchover"})
+	}
+	if m := facts.ManagedBy(f.Primary); m != "" {
+		d.Refusals = append(d.Refusals, promotion.FailoverGuards(f)[0])
+	}
+	if !req.Force && !diagnosis.NeedsFailover(f) {
+		d.Refusals = append(d.Refusals, failover.Refusal{
+			Rule: "alive", Subject: f.PrimaryAddr, Message: fmt.Sprintf("primary %s is not dead: %s", f.PrimaryAddr, signsOfLife(f)),
+			Remedy: "use a switchover, which loses nothing, or force the failover", Overridable: true,
+		})
+	}
+	d.Refusals = append(d.Refusals, ch.Refusals...)
+	if ch.Best != nil {
+		d.Loss = ch.ExpectedLoss()
+	}
+	if len(d.Refusals) > 0 {
+		d.Message = fmt.Sprintf("%s: failover of %s refused: %s", f.Snapshot.Cluster, f.PrimaryAddr, d.Refusals[0])
+		return d
+	}
+	d.Intent = newIntent(f, failover.KindFailover, &ch, requestReason(f, "failover"))
+	d.Intent.Evidence = append(facts.ObserverEvidence(f, f.Primary), facts.ReplicaEvidence(f, f.PrimaryAddr)...)
+	d.Message = fmt.Sprintf("%s: failing over from %s to %s as %s asked", f.Snapshot.Cluster, f.PrimaryAddr, ch.Best.Addr(),
+		byWhom(req))
+	return d
+}
+
+// signsOfLife says why the primary does not count as dead.
+func signsOfLife(f *facts.Facts) string {
+	switch receivers := f.Receivers(f.PrimaryAddr); {
+	case f.Primary == nil:
+		return "it is not part of the snapshot"
+	case f.Primary.Reach == topology.Up:
+		return "it answers"
+	case len(receivers) > 0:
+		return diagnosis.ReceiversWords(receivers) + " from it"
+	default:
+		return fmt.Sprintf("its state is %s", f.Primary.Reach)
+	}
+}
+
+// newIntent returns the intent to commit. The ledger sets its epoch.
+func newIntent(f *facts.Facts, kind failover.Kind, ch *promotion.Choice, reason string) *failover.Intent {
+	in := &failover.Intent{
+		ID: diagnosis.NewID(f), Cluster: f.Snapshot.Cluster, Kind: kind,
+		From: f.PrimaryAddr, To: ch.Best.Addr(), Reason: reason, Replicas: diagnosis.ReplicaAddrs(f, f.PrimaryAddr),
+		At: f.Snapshot.TakenAt, Positions: !f.UsesGTID, OutsideSources: facts.OutsideSources(f),
+	}
+	if req := f.Case.Request; req != nil {
+		in.Request, in.Forced, in.By, in.Chosen = req.ID, req.Force, byWhom(req), req.To != ""
+	}
+	if kind == failover.KindFailover && f.Dead(f.PrimaryAddr) && f.Primary.State.Writable() {
+		in.LastWritable = f.Primary.ReadAt
+	}
+	if s := facts.StallOf(f); kind == failover.KindFailover && s != nil {
+		in.LastWritable = s.Since
+	}
+	if kind == failover.KindSwitchover {
+		in.Deadline, in.Regroup = f.Snapshot.TakenAt.Add(plan.SwitchoverTimeout(f).D()), plan.Regroup(f, ch.Best.Inst)
+	}
+	return in
+}
+
+func requestReason(f *facts.Facts, what string) string {
+	req := f.Case.Request
+	words := fmt.Sprintf("%s asked for a %s", byWhom(req), what)
+	if req.Force {
+		words = fmt.Sprintf("%s forced a %s", byWhom(req), what)
+	}
+	return words + phrase.Colon(req.Reason)
+}
+
+func byWhom(req *failover.Request) string {
+	if req.By == "" {
+		return "an operator"
+	}
+	return req.By
+}
+
+// refuseRepeated refuses a request that was already executed.
+func refuseRepeated(f *facts.Facts) []failover.Refusal {
+	last, req := f.Case.Last, f.Case.Request
+	if last == nil || !last.Intent.Is(req.ID) {
+		return nil
+	}
+	return []failover.Refusal{{
+		Rule: "repeated", Message: fmt.Sprintf("request %s was carried out before: %s, %s is primary", req.ID,
+			last.Outcome,
+			last.To),
+		Remedy: "send the request with a new id",
+	}}
+}
+
+// decideOpen never starts anything, because only one recovery runs at a time. A forced failover
+// changes the open one.
+func decideOpen(f *facts.Facts) failover.Decision {
+	in := f.Case.Intent
+	next := "nothing remains"
+	if stages := plan.RemainingStages(f); len(stages) > 0 {
+		next = "next: " + stages[0].String()
+		if step := stages[0][0]; step.OnlyWaits {
+			next = step.Reason
+		}
+		next += plan.DescribeFailure(f, stages[0])
+	}
+	d := failover.Decision{Message: fmt.Sprintf("%s: %s %s from %s to %s is under way; %s", f.Snapshot.Cluster, in.Kind, in.ID, in.From,
+		in.To, next), Activity: next}
+	if req := f.Case.Request; req != nil && !in.Is(req.ID) {
+		changed, no := overrideIntent(f)
+		if no == nil {
+			d.Intent = changed
+			d.Message = fmt.Sprintf("%s: %s %s continues to %s as %s asked", f.Snapshot.Cluster, in.Kind, in.ID, changed.To,
+				changed.By)
+			return d
+		}
+		d.Refusals = append(d.Refusals, *no)
+		d.Checks = append(d.Checks, failover.Check{Name: "no open recovery", Message: no.Message})
+	}
+	return d
+}
+
+func decideNoRoute(f *facts.Facts) failover.Decision {
+	r := diagnosis.NoRoute(f)
+	return failover.Decision{Message: fmt.Sprintf("%s: %s", f.Snapshot.Cluster, r), Refusals: []failover.Refusal{r}}
+}
+
+// countReplicating counts the replicas that follow the primary, and those of them that are running.
+func countReplicating(f *facts.Facts) (under, running int) {
+	for _, i := range f.Members() {
+		if i.Addr == f.PrimaryAddr || !i.State.IsReplica() || !f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) {
+			continue
+		}
+		under++
+		src := i.State.Source()
+		if i.Fresh() && src.IO == topology.ThreadYes && src.SQL == topology.ThreadYes {
+			running++
+		}
+	}
+	return under, running
+}
+
+// decideIdle describes a cluster that needs no recovery.
+func decideIdle(f *facts.Facts, findings []failover.Finding) failover.Decision {
+	under, running := countReplicating(f)
+	replicate := "replicates"
+	if running != 1 {
+		replicate = "replicate"
+	}
+	d := failover.Decision{Message: fmt.Sprintf("%s: %s is primary at epoch %d; %d of %s %s", f.Snapshot.Cluster, f.PrimaryAddr,
+		f.Snapshot.Route.Epoch,
+		running, phrase.Count(under, "replica"), replicate)}
+	w := diagnosis.ClientWrites(f)
+	switch {
+	case w.Possible != failover.WritesPossible:
+		d.Message += "; " + w.String()
+	case len(findings) > 0 && findings[0].Priority < diagnosis.Advice:
+		d.Message += "; " + findings[0].Message
+	}
+	d.Wait = slices.ContainsFunc(findings, func(x failover.Finding) bool {
+		return x.Instance == f.PrimaryAddr && (x.Code == "UnreachableMaster" ||
+			x.Code == "UnreachableMasterWithLaggingReplicas" || x.Code == "UnreachableCoMaster")
+	})
+	if repairs := repair.AllowedRepairs(f); len(repairs) > 0 {
+		d.Activity = "repairing: " + failover.Stage(repairs).String()
+	} else if d.Wait {
+		d.Activity = "waiting for more evidence"
+	}
+	switch {
+	case d.Activity != "":
+		d.Message += "; " + d.Activity
+	case w.Possible == failover.WritesPossible:
+		d.Message += "; nothing to do"
+	}
+	return d
+}

@@ -1,0 +1,224 @@
+package decision
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/plan"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// until executes the plan stage by stage until an act is done.
+func (b *build) until(t *testing.T, do failover.Act) *build {
+	t.Helper()
+	for range 20 {
+		stages := plan.Remaining(&b.c)
+		if len(stages) == 0 {
+			t.Fatalf("the plan has no %s", do)
+		}
+		b.perform(stages[0])
+		if slices.ContainsFunc(stages[0], func(s failover.Step) bool { return s.Act == do }) {
+			return b
+		}
+	}
+	t.Fatalf("the plan does not come to %s", do)
+	return b
+}
+
+// returns makes a killed server answer again.
+func (b *build) returns(name string, opts ...option) *build {
+	i := b.inst(name)
+	i.Reach, i.ReadAt = topology.Up, b.c.Snapshot.TakenAt
+	for k := range i.Views {
+		i.Views[k].Reach, i.Views[k].Failures, i.Views[k].Error = topology.Answered, 0, ""
+	}
+	for _, o := range opts {
+		o(b, i)
+	}
+	return b
+}
+
+// donorAlone returns a failover with semi_sync. Only c has the last acknowledged transactions, and
+// c must not become the primary.
+func donorAlone() *build {
+	return primary("a").replica("b", has("0-1-99", "0-1-99")).replica("c").replica("d", has("0-1-99", "0-1-99")).
+		rule("c", policy.ServerRule{Promotion: policy.MustNot}).semiSync(1).kill("a").begin()
+}
+
+// aheadAlone returns a similar failover in which c may become the primary.
+func aheadAlone() *build {
+	return primary("a").replica("b", has("0-1-99", "0-1-99")).replica("c").replica("d", has("0-1-99", "0-1-99")).
+		semiSync(1).kill("a").begin()
+}
+
+// unread makes a server unreadable. It does not count as down.
+func (b *build) unread(name string) *build {
+	b.inst(name).Reach = topology.Unclear
+	return b
+}
+
+// died simulates the death of a server just after its last reading.
+func (b *build) died(name string) *build {
+	at := b.inst(name).ReadAt
+	b.kill(name).inst(name).ReadAt = at
+	return b
+}
+
+// A second failure of the cluster while its recovery is open.
+func TestAFailureDuringARecovery(t *testing.T) {
+	four := func() *build { return primary("a").replica("b").replica("c").replica("d").kill("a").begin() }
+	tests := []struct {
+		name string
+		b    func(t *testing.T) *build
+		plan []string
+	}{
+		{"the candidate dies at once", func(*testing.T) *build { return four().kill("b") },
+			[]string{"proxies: writer fenced", "retarget c:3306", "promote c:3306", "commit route c:3306",
+				"repoint d:3306 to c:3306", "conclude"}},
+		{"the candidate dies when the proxies are closed", func(t *testing.T) *build { return four().until(t, failover.CloseProxies).kill("b") },
+			[]string{"retarget c:3306", "promote c:3306", "commit route c:3306", "repoint d:3306 to c:3306", "conclude"}},
+		{"the candidate dies when it was promoted", func(t *testing.T) *build { return four().until(t, failover.Promote).kill("b") },
+			[]string{"retarget c:3306", "promote c:3306", "commit route c:3306", "repoint d:3306 to c:3306", "conclude"}},
+		{"the candidate is not heard when it was promoted, nor called dead", func(t *testing.T) *build {
+			b := four().until(t, failover.Promote)
+			b.inst("b").Reach = topology.Unclear
+			return b
+		}, []string{"promote b:3306", "commit route b:3306",
+			"repoint c:3306 to b:3306, repoint d:3306 to b:3306", "conclude"}},
+		{"another replica dies", func(t *testing.T) *build { return four().until(t, failover.Promote).kill("c") },
+			[]string{"commit route b:3306", "repoint d:3306 to b:3306", "conclude"}},
+		{"all other replicas die", func(t *testing.T) *build { return four().until(t, failover.CloseProxies).kill("c", "d") },
+			[]string{"promote b:3306", "commit route b:3306", "conclude"}},
+		{"the new primary dies when it is routed", func(t *testing.T) *build { return four().until(t, failover.CommitRoute).kill("b") },
+			[]string{"conclude"}},
+		{"the new primary is not heard when it is routed", func(t *testing.T) *build {
+			b := four().until(t, failover.CommitRoute)
+			b.inst("b").Reach = topology.Unclear
+			return b
+		}, []string{"catch up b:3306", "repoint c:3306 to b:3306, repoint d:3306 to b:3306", "conclude"}},
+		{"the old primary comes back before the promotion", func(t *testing.T) *build {
+			return four().until(t, failover.CloseProxies).returns("a", writable())
+		}, []string{"drain b:3306, set read only a:3306", "promote b:3306", "commit route b:3306",
+			"repoint a:3306 to b:3306, repoint c:3306 to b:3306, repoint d:3306 to b:3306", "conclude"}},
+		{"the old primary comes back after it", func(t *testing.T) *build {
+			return four().until(t, failover.Promote).returns("a", writable())
+		}, []string{"commit route b:3306",
+			"set read only a:3306, repoint c:3306 to b:3306, repoint d:3306 to b:3306", "conclude"}},
+		{"the old primary comes back when all candidates are dead", func(t *testing.T) *build {
+			return four().until(t, failover.CloseProxies).kill("b", "c", "d").returns("a", writable())
+		}, []string{"roll back a:3306"}},
+		// With semi_sync, transactions that only one server received may be acknowledged. So the plan
+		// waits for it.
+		{"the donor is not read for a while", func(t *testing.T) *build {
+			return donorAlone().until(t, failover.CloseProxies).unread("c")
+		}, []string{"catch up c:3306"}},
+		{"the donor is not read for a while, and comes back", func(t *testing.T) *build {
+			return donorAlone().until(t, failover.CloseProxies).unread("c").returns("c")
+		}, []string{"repoint b:3306 to c:3306", "catch up b:3306", "drain b:3306",
+			"repoint c:3306 to b:3306, repoint d:3306 to b:3306", "promote b:3306", "commit route b:3306", "conclude"}},
+		{"the donor dies", func(t *testing.T) *build { return donorAlone().until(t, failover.CloseProxies).kill("c") },
+			[]string{"catch up c:3306"}},
+		{"the donor dies, and the old primary comes back", func(t *testing.T) *build {
+			return donorAlone().until(t, failover.CloseProxies).kill("c").returns("a", writable())
+		}, []string{"repoint b:3306 to a:3306, repoint d:3306 to a:3306", "roll back a:3306"}},
+		{"the candidate that alone has everything restarts", func(t *testing.T) *build {
+			return aheadAlone().until(t, failover.CloseProxies).kill("c")
+		}, []string{"catch up c:3306"}},
+		{"the candidate that alone has everything is forgotten", func(t *testing.T) *build {
+			return aheadAlone().until(t, failover.CloseProxies).kill("c").rule("c", policy.ServerRule{Ignore: true})
+		}, []string{"retarget b:3306", "repoint d:3306 to b:3306", "promote b:3306", "commit route b:3306", "conclude"}},
+		{"the candidate dies when others were moved to it", func(t *testing.T) *build {
+			b := donorAlone().until(t, failover.Promote)
+			return b.kill("b").until(t, failover.Retarget)
+		}, []string{"repoint d:3306 to c:3306", "catch up d:3306", "drain d:3306", "repoint c:3306 to d:3306",
+			"promote d:3306", "commit route d:3306", "conclude"}},
+		{"one that may have acknowledged what nobody else has dies before it was stopped", func(t *testing.T) *build {
+			return primary("a").replica("b").replica("c").replica("d").semiSync(1).kill("a").begin().kill("d").
+				acknowledge().stop("b", "c")
+		}, []string{"catch up d:3306"}},
+		{"the same dies when it was stopped", func(t *testing.T) *build {
+			return primary("a").replica("b").replica("c").replica("d").semiSync(1).kill("a").begin().
+				until(t, failover.CloseProxies).died("d")
+		}, []string{"repoint c:3306 to b:3306", "promote b:3306", "commit route b:3306", "conclude"}},
+		{"the candidate of a switchover dies", func(t *testing.T) *build {
+			return primary("a").replica("b").replica("c").ask(failover.Request{ID: "s", Kind: failover.KindSwitchover, To: at("b")}).begin().
+				until(t, failover.SetReadOnly).kill("b")
+		}, []string{"set writable a:3306", "roll back a:3306"}},
+		{"the primary of a switchover dies", func(t *testing.T) *build {
+			return primary("a").replica("b").replica("c").ask(failover.Request{ID: "s", Kind: failover.KindSwitchover, To: at("b")}).begin().
+				until(t, failover.SetReadOnly).kill("a")
+		}, []string{"promote b:3306", "commit route b:3306", "repoint c:3306 to b:3306", "conclude"}},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			b := tt.b(t)
+			got := words(plan.Remaining(&b.c))
+			if !slices.Equal(got, tt.plan) {
+				t.Errorf("the plan is\n%s\nwant\n%s", indent(got), indent(tt.plan))
+			}
+			if len(got) == 1 && strings.HasPrefix(got[0], "catch up") {
+				return // the plan waits for a server
+			}
+			for range 20 { // the recovery must end, and there must never be two writers
+				stages := plan.Remaining(&b.c)
+				if stages == nil {
+					return
+				}
+				b.perform(stages[0])
+				b.oneWriter(t)
+			}
+			t.Error("the plan does not end")
+		})
+	}
+}
+
+// The new primary dies just after the commit of the route. The recovery ends immediately, and the
+// anti-flap period does not delay the next one, even if no replica was moved yet.
+func TestTheNewPrimaryDiesBeforeTheFailoverHasEnded(t *testing.T) {
+	for name, moved := range map[string]bool{"before the others follow it": false, "when one follows it": true} {
+		t.Run(name, func(t *testing.T) {
+			b := primary("a").replica("b").replica("c").replica("d").kill("a").begin().until(t, failover.CommitRoute)
+			if moved {
+				b.effect(failover.Step{Act: failover.Repoint, Target: at("c"), Source: at("b")})
+			}
+			b.pass(time.Second).kill("b")
+			if words := plan.NewPrimaryDeath(&b.c); words != "b:3306 died before the failover had ended" {
+				t.Errorf("the recovery's error is %q", words)
+			}
+			b.conclude(plan.NewPrimaryDeath(&b.c))
+			d := Decide(&b.c, diagnosis.Analyze(&b.c))
+			if d.Intent == nil {
+				t.Fatalf("nothing is begun: %s", d.Message)
+			}
+			if d.Intent.From != at("b") || d.Intent.To != at("c") || len(d.Loss) == 0 {
+				t.Errorf("from %s to %s, loss %q", d.Intent.From, d.Intent.To, d.Loss)
+			}
+			b.begin().until(t, failover.Conclude)
+			if b.c.Intent != nil || b.c.Snapshot.SourceOf(at("d")) != at("c") {
+				t.Errorf("at the end d replicates from %s, the intent is %+v", b.c.Snapshot.SourceOf(at("d")), b.c.Intent)
+			}
+		})
+	}
+}
+
+// If the new primary dies after the end of the recovery, the anti-flap period applies.
+func TestTheNewPrimaryDiesAfterTheFailoverHasEnded(t *testing.T) {
+	b := primary("a").replica("b").replica("c").kill("a").begin().until(t, failover.Repoint).pass(time.Second)
+	b.conclude(plan.NewPrimaryDeath(&b.c))
+	b.pass(time.Second).kill("b")
+	if d := Decide(&b.c, diagnosis.Analyze(&b.c)); d.Intent != nil || !strings.Contains(d.Message, "no automatic failover until") {
+		t.Errorf("the sentence is %q", d.Message)
+	}
+}
+
+// conclude ends the open recovery as the ledger does.
+func (b *build) conclude(problem string) {
+	b.c.Last = &failover.Recovery{Intent: *b.c.Intent, Outcome: failover.Succeeded, To: b.c.Intent.To, EndedAt: b.c.Snapshot.TakenAt,
+		Error: problem}
+	b.c.Intent = nil
+}

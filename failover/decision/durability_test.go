@@ -1,0 +1,273 @@
+package decision
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/plan"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// stale returns a cluster of three servers with semi-sync. Its primary is dead. The second sidecar
+// does not report any more, but its lease is still valid.
+func stale(change ...func(*build)) *build {
+	b := primary("a").replica("b").replica("c").semiSync(1)
+	for _, f := range change {
+		f(b)
+	}
+	b.kill("a").begin()
+	b.proxyOf("s2").Silent = true
+	return b
+}
+
+func (b *build) proxyOf(node string) *topology.Proxy {
+	for n := range b.c.Snapshot.Proxies {
+		if p := &b.c.Snapshot.Proxies[n]; p.Node == node {
+			return p
+		}
+	}
+	panic(node)
+}
+
+// acknowledge simulates that the reporting proxies have applied the epoch of the intent.
+func (b *build) acknowledge() *build {
+	for n := range b.c.Snapshot.Proxies {
+		if p := &b.c.Snapshot.Proxies[n]; !p.Silent {
+			p.Epoch, p.Mode = b.c.Intent.Epoch, b.c.Intent.Mode()
+		}
+	}
+	return b
+}
+
+// stop has the effect of StopReceiving on replicas.
+func (b *build) stop(names ...string) *build {
+	for _, name := range names {
+		b.effect(failover.Step{Act: failover.StopReceiving, Target: at(name), Source: at("a")})
+	}
+	return b
+}
+
+func TestTheDurabilityFenceReplacesTheWaitForASilentProxy(t *testing.T) {
+	b := stale()
+	expectPlan(t, plan.Remaining(&b.c), "proxies: writer fenced, stop receiving b:3306, stop receiving c:3306",
+		"repoint c:3306 to b:3306", "promote b:3306", "commit route b:3306", "conclude")
+	b.acknowledge().stop("b", "c")
+	expectPlan(t, plan.Remaining(&b.c), "repoint c:3306 to b:3306", "promote b:3306", "commit route b:3306", "conclude")
+	why := plan.Remaining(&b.c)[1][0].Reason
+	if !strings.Contains(why, "s2 did not acknowledge") {
+		t.Errorf("the promotion does not name who was not waited for: %s", why)
+	}
+	for b.c.Intent != nil {
+		stage := plan.Remaining(&b.c)[0]
+		if stage[0].Act == failover.CloseProxies {
+			t.Fatalf("it waits: %s", stage[0].Reason)
+		}
+		b.perform(stage)
+	}
+}
+
+// A replica that was not stopped may have acknowledged more transactions since its last reading,
+// because a proxy was still open. Neither a move nor the promotion may delete its relay log before
+// it was stopped and read again.
+func TestReplicasThatMayHaveAcknowledgedMoreAreStoppedFirst(t *testing.T) {
+	unreached := func(stopped ...string) *build { // all proxies have applied the epoch, and isEarly is false
+		b := stale().acknowledge().stop(stopped...).pass(plan.Promptly)
+		b.proxyOf("s2").LeaseExpired = true
+		return b
+	}
+	rest := []string{"promote b:3306", "commit route b:3306", "conclude"}
+
+	b := unreached("b")
+	expectPlan(t, plan.Remaining(&b.c), append([]string{"stop receiving c:3306", "repoint c:3306 to b:3306"}, rest...)...)
+	if plan.Remaining(&b.c)[0][0].Optional {
+		t.Error("c may be moved while it is being stopped")
+	}
+	b.stop("c")
+	source(b.inst("c")).Received = gtid.MustParse("0-1-101")
+	expectPlan(t, plan.Remaining(&b.c)[:1], "retarget c:3306")
+
+	b = unreached("c")
+	expectPlan(t, plan.Remaining(&b.c), append([]string{"drain b:3306", "repoint c:3306 to b:3306"}, rest...)...)
+}
+
+func TestWhatPreventsTheDurabilityFence(t *testing.T) {
+	two := func(b *build) { // two acknowledgements from three replicas
+		b.replica("d")
+		for n := range b.c.Snapshot.Instances {
+			b.c.Snapshot.Instances[n].State.Flavor = "mysql"
+		}
+		b.semiSync(2)
+	}
+	from := func(change func(*topology.SemiSync)) func(*build) { return func(b *build) { b.semi("a", change) } }
+	tests := []struct {
+		name    string
+		change  func(*build) // before the primary dies
+		stopped []string
+		later   func(*build)
+		why     string // the reason of the wait for s2; empty: no wait
+	}{
+		{"all stopped", nil, []string{"b", "c"}, nil, ""},
+		{"one still receives", nil, []string{"b"}, nil, "c:3306 might acknowledge"},
+		{"one of two that are needed still receives", two, []string{"b", "c"}, nil, ""},
+		{"two of two that are needed still receive", two, []string{"b"}, nil, "c:3306 and d:3306 might acknowledge"},
+		{"one cannot be read", nil, []string{"b", "c"}, func(b *build) { b.inst("c").Reach = topology.Unclear }, "c:3306 might acknowledge"},
+		{"one restarted and receives again", nil, []string{"b", "c"}, func(b *build) { source(b.inst("c")).IO = topology.ThreadYes }, "c:3306 might acknowledge"},
+		{"one restarted and tries to connect", nil, []string{"b", "c"}, func(b *build) { source(b.inst("c")).IO = topology.ThreadConnecting }, "c:3306 might acknowledge"},
+		{"one receives from an address that nobody knows", nil, []string{"b", "c"}, func(b *build) {
+			source(b.inst("c")).Addr, source(b.inst("c")).IO = "vip:3306", topology.ThreadYes
+		}, "c:3306 might acknowledge"},
+		{"one was read before the intent", nil, []string{"b", "c"}, func(b *build) { b.inst("c").ReadAt = b.c.Intent.At }, "c:3306 might acknowledge"},
+		{"a repair of one has not ended", nil, []string{"b", "c"}, func(b *build) { b.unsettled("c", time.Time{}) }, "c:3306 might acknowledge"},
+		{"a repair of one has ended, and it was not read since", nil, []string{"b", "c"}, func(b *build) { b.unsettled("c", b.inst("c").ReadAt) }, "c:3306 might acknowledge"},
+		{"a repair of one has ended, and it was read since", nil, []string{"b", "c"}, func(b *build) { b.unsettled("c", b.inst("c").ReadAt.Add(-time.Millisecond)) }, ""},
+		{"it had more replicas than are known", from(func(s *topology.SemiSync) { s.Clients = 3 }), []string{"b", "c"}, nil, "1 replica that is not known here might acknowledge"},
+		{"it named a replica that is not known", func(b *build) { b.inst("a").State.Replicas = []topology.Addr{at("b"), at("x")} }, []string{"b", "c"}, nil, "1 replica that is not known here"},
+		{"its timeout ends", from(func(s *topology.SemiSync) { s.Timeout = topology.Duration(10 * time.Second) }), []string{"b", "c"}, nil, "it waits only 10s for an acknowledgement"},
+		{"it goes on without replicas", from(func(s *topology.SemiSync) { s.WaitsWithoutReplicas = false }), []string{"b", "c"}, nil, "it waits for no acknowledgement while too few replicas are connected"},
+		{"it had fallen back", from(func(s *topology.SemiSync) { s.SourceActive = false }), []string{"b", "c"}, nil, "semi-sync was off"},
+		{"it waits for fewer than the policy", func(b *build) { two(b); b.semi("a", func(s *topology.SemiSync) { s.WaitCount = 1 }) }, []string{"b", "c", "d"}, nil, "its wait count is 1 and not 2"},
+		{"it was read before it became primary", nil, []string{"b", "c"}, func(b *build) { b.inst("a").ReadAt = noon.Add(-2 * time.Hour) }, "it was never read as primary"},
+		{"it may be degraded", func(b *build) { b.c.Policy.SemiSync.Blocked = policy.BlockedDegrade }, []string{"b", "c"}, nil, "it may have been degraded since it was read"},
+		{"proxies hold on without a lease", func(b *build) { b.c.Policy.OnLeaseLoss = policy.LeaseLossHold }, []string{"b", "c"}, func(b *build) { b.pass(plan.Promptly) }, "on_lease_loss is hold"},
+		{"the proxy is heard", nil, []string{"b", "c"}, func(b *build) { b.proxyOf("s2").Silent = false }, "s2 may still send writes"},
+		{"and does not acknowledge for long", nil, []string{"b", "c"}, func(b *build) { b.proxyOf("s2").Silent = false; b.pass(plan.Promptly) }, ""},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			b := stale(func(b *build) {
+				if tt.change != nil {
+					tt.change(b)
+				}
+			}).acknowledge().stop(tt.stopped...)
+			if tt.later != nil {
+				tt.later(b)
+			}
+			first := plan.Remaining(&b.c)[0][0]
+			switch {
+			case tt.why == "" && first.Act == failover.CloseProxies:
+				t.Errorf("it waits: %s", first.Reason)
+			case tt.why != "" && (first.Act != failover.CloseProxies || !strings.Contains(first.Reason, tt.why)):
+				t.Errorf("%s: %q, which does not say %q", first, first.Reason, tt.why)
+			}
+		})
+	}
+}
+
+func (b *build) unsettled(name string, until time.Time) {
+	b.c.PendingStatements = append(b.c.PendingStatements, failover.PendingStatement{Instance: at(name), Until: until})
+}
+
+// A delayed statement may still start a stopped replica. So the plan stops it again.
+func TestReplicasThatMayStillStartAreStopped(t *testing.T) {
+	b := stale().acknowledge().stop("b", "c")
+	b.unsettled("c", time.Time{})
+	const want = "proxies: writer fenced, stop receiving c:3306"
+	if first := plan.Remaining(&b.c)[0]; first.String() != want {
+		t.Errorf("the first stage is %s", first)
+	}
+	b.inst("c").State.Sources = nil // as during a repoint
+	if first := plan.Remaining(&b.c)[0]; first.String() != want || first[1].Source != at("a") {
+		t.Errorf("of one that follows nobody the first stage is %s", first)
+	}
+	b.inst("c").Reach = topology.Unclear
+	if first := plan.Remaining(&b.c)[0]; first.String() != "proxies: writer fenced" {
+		t.Errorf("of one that is frozen the first stage is %s", first)
+	}
+	b.proxyOf("s2").LeaseExpired = true
+	if first := plan.Remaining(&b.c)[0]; first[0].Act == failover.CloseProxies {
+		t.Errorf("it is waited for longer than the lease: %s", first[0].Reason)
+	}
+}
+
+func TestWithAsyncAFailoverWaitsForEachLease(t *testing.T) {
+	b := stale(func(b *build) { b.c.Policy.Durability = policy.Async }).acknowledge().stop("b", "c").pass(time.Second)
+	first := plan.Remaining(&b.c)[0]
+	if first.String() != "proxies: writer fenced" || strings.Contains(first[0].Reason, "durability") {
+		t.Errorf("the first stage is %s: %s", first, first[0].Reason)
+	}
+}
+
+func TestAnAnsweringPrimaryBecomesReadOnlyBeforeItsReplicasStop(t *testing.T) {
+	b := primary("a").replica("b").replica("c").semiSync(1).ask(failover.Request{ID: "r", Kind: failover.KindFailover, Force: true}).begin()
+	if first := plan.Remaining(&b.c)[0]; first.String() != "proxies: writer fenced, set read only a:3306" {
+		t.Errorf("the first stage is %s", first)
+	}
+	want := "proxies: writer fenced, stop receiving b:3306, stop receiving c:3306, set read only a:3306"
+	if first := plan.Remaining(&b.pass(plan.Promptly).c)[0]; first.String() != want {
+		t.Errorf("when it is not closed for long, the first stage is %s", first)
+	}
+}
+
+// During the promotion, a replica with transactions that the target lacks must not be moved: it
+// would lose them, or replication would stop.
+func TestASwitchoverDoesNotMoveReplicasWithMoreTransactions(t *testing.T) {
+	for _, tt := range []struct {
+		name, has, want string
+	}{
+		{"no more than the target", "0-1-100", "promote b:3306, repoint c:3306 to b:3306"},
+		{"a transaction of its own", "0-1-100,1-3-5", "promote b:3306"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			b := primary("a").replica("b").replica("c").semiSync(1).
+				ask(failover.Request{ID: "r", Kind: failover.KindSwitchover, To: at("b")}).begin()
+			b.c.Intent.Regroup = nil
+			b.effect(plan.Remaining(&b.c)[0][0]) // the proxies pause
+			b.change("a", func(st *topology.State) { st.ReadOnly = true }).change("c", func(st *topology.State) {
+				st.Executed = gtid.MustParse(tt.has)
+			})
+			if first := plan.Remaining(&b.c)[0]; first.String() != tt.want {
+				t.Errorf("the first stage is %s, want %s", first, tt.want)
+			}
+		})
+	}
+}
+
+// A rollback moves replicas back to the old primary before that accepts writes, so that they can
+// acknowledge them.
+func TestARollbackMovesReplicasBack(t *testing.T) {
+	b := primary("a").replica("b").replica("c").semiSync(1).ask(failover.Request{ID: "r", Kind: failover.KindSwitchover, To: at("b")}).
+		begin().acknowledge()
+	b.change("a", func(st *topology.State) { st.ReadOnly = true }).change("c", func(st *topology.State) {
+		st.Sources[0].Addr = at("b")
+	})
+	b.kill("b")
+	expectPlan(t, plan.Remaining(&b.c), "set writable a:3306", "repoint c:3306 to a:3306", "roll back a:3306")
+	b.c.Intent.Replicas = nil
+	expectPlan(t, plan.Remaining(&b.c), "set writable a:3306", "roll back a:3306") // this recovery did not create the chain
+}
+
+func TestTheDurabilityFenceDeletesNoRelayLog(t *testing.T) {
+	b := stale(func(b *build) { sqlError("Duplicate entry")(b, b.inst("c")) })
+	if first := plan.Remaining(&b.c)[0]; first.String() != "proxies: writer fenced, stop receiving b:3306" {
+		t.Errorf("the first stage is %s", first)
+	}
+	b = stale(func(b *build) { sqlError("")(b, b.inst("c")) })
+	first := plan.Remaining(&b.c)[0]
+	if first.String() != "proxies: writer fenced, stop receiving b:3306, stop receiving c:3306" {
+		t.Errorf("c was stopped by hand, and the first stage is %s", first)
+	}
+}
+
+func TestRollingBackLetsReplicasReceiveAgain(t *testing.T) {
+	b := stale().acknowledge().stop("b", "c")
+	b.policy(func(p *policy.Policy) { // no instance may be promoted any more
+		p.Servers = append(p.Servers, policy.ServerRule{Match: "b", Promotion: policy.MustNot},
+			policy.ServerRule{Match: "c", Promotion: policy.MustNot})
+	})
+	b.inst("a").Reach = topology.Up
+	want := []string{"repoint b:3306 to a:3306, repoint c:3306 to a:3306", "roll back a:3306"}
+	expectPlan(t, plan.Remaining(&b.c), want...)
+	late := *b
+	expectPlan(t, plan.Remaining(&late.pass(plan.Patience).c),
+		"roll back a:3306, repoint b:3306 to a:3306, repoint c:3306 to a:3306")
+	b.perform(plan.Remaining(&b.c)[0])
+	expectPlan(t, plan.Remaining(&b.c), "roll back a:3306")
+	b.stop("c")
+	c := b.inst("c").State
+	c.Executed = c.Executed.Union(gtid.MustParse("0-9-999"))
+	expectPlan(t, plan.Remaining(&b.c), "roll back a:3306")
+}

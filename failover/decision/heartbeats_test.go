@@ -1,0 +1,370 @@
+package decision
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/failover/routing"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+func three() *build { return primary("a").replica("b").replica("c") }
+
+// stalls says that the primary has committed nothing for a time.
+func (b *build) stalls(d time.Duration, cause failover.StallCause) *build {
+	b.c.Heartbeats = failover.Heartbeats{Primary: b.c.Snapshot.Route.Writer, Stall: &failover.Stall{Since: noon.Add(-d), Seen: noon,
+		Cause: cause}}
+	return b
+}
+
+// measured adds the result of the heartbeats on a replica.
+func (b *build) measured(name string, lag time.Duration, missing uint64) *build {
+	b.c.Heartbeats.Primary = b.c.Snapshot.Route.Writer
+	b.c.Heartbeats.Replicas = append(b.c.Heartbeats.Replicas,
+		failover.ReplicaHeartbeat{Instance: at(name), At: noon, Lag: topology.Duration(lag), Missing: missing})
+	return b
+}
+
+func (b *build) with(change func(*failover.Case)) *build { change(&b.c); return b }
+
+func hasFinding(v *failover.Verdict, code failover.Code) bool {
+	return slices.ContainsFunc(v.Findings, func(x failover.Finding) bool { return x.Code == code })
+}
+
+func TestAPrimaryThatDoesNotCommit(t *testing.T) {
+	const force = "remora failover main --to b:3306"
+	hung := func(c *failover.Case) { c.Snapshot.Proxies[0].Hung = true }
+	tests := []struct {
+		name      string
+		b         *build
+		possible  failover.Possible
+		failsOver bool
+		command   string
+	}{
+		{"a slow commit", three().stalls(2*time.Second, facts.StalledByStorage), failover.WritesPossible, false, ""},
+		{"a short stall", three().stalls(10*time.Second, facts.StalledByStorage), failover.WritesImpossible, false, ""},
+		{"a long stall", three().stalls(30*time.Second, facts.StalledByStorage), failover.WritesImpossible, true, ""},
+		{"with semi-sync", three().semiSync(1).stalls(time.Minute, facts.StalledByStorage), failover.WritesImpossible, true, ""},
+		{"a lock", three().stalls(time.Hour, facts.StalledByLock), failover.WritesImpossible, false, ""},
+		{"an acknowledgement", three().stalls(time.Hour, facts.StalledByAcknowledgement), failover.WritesImpossible, false, ""},
+		{"a large transaction", three().stalls(time.Hour, facts.StalledByTransaction), failover.WritesImpossible, false, force},
+		{"the policy forbids it", three().stalls(time.Hour, facts.StalledByStorage).policy(func(p *policy.Policy) { p.Heartbeat.FailoverAfter = 0 }), failover.WritesImpossible, false, force},
+		{"a proxy cannot be fenced", three().stalls(time.Hour, facts.StalledByStorage).with(hung), failover.WritesImpossible, false, "ssh s1 systemctl restart proxysql"},
+		{"the durability fence replaces that", three().semiSync(1).stalls(time.Hour, facts.StalledByStorage).with(hung), failover.WritesImpossible, true, ""},
+		{"an old measurement", three().stalls(time.Hour, facts.StalledByStorage).pass(time.Minute), failover.WritesPossible, false, ""},
+		{"that of another primary", three().stalls(time.Hour, facts.StalledByStorage).with(func(c *failover.Case) { c.Heartbeats.Primary = at("b") }), failover.WritesPossible, false, ""},
+	}
+	for _, tt := range tests {
+		v := Examine(&tt.b.c)
+		if v.Writes.Possible != tt.possible || (v.Decision.Intent != nil) != tt.failsOver || v.Writes.Command != tt.command {
+			t.Errorf("%s: %+v\n%s", tt.name, v.Writes, v.Decision.Message)
+		}
+	}
+}
+
+func TestWhatTheLeaderMeasures(t *testing.T) {
+	filter := with(func(st *topology.State) { st.Sources[0].Filters = "do_db=shop" })
+	tests := []struct {
+		name  string
+		b     *build
+		write string
+		read  []topology.Addr
+	}{
+		{"usually", three(), "row", []topology.Addr{at("b"), at("c")}},
+		{"not behind a filter", primary("a").replica("b", filter).replica("c", under("b")).replica("d"), "row", []topology.Addr{at("d")}},
+		{"a read-only primary", primary("a", with(func(st *topology.State) { st.ReadOnly = true })).replica("b"), "", nil},
+		{"in a recovery", three().kill("a").begin(), "", nil},
+		{"observed", three().with(func(c *failover.Case) { c.Observed = true }), "", nil},
+		{"observed, with a lag query", three().with(func(c *failover.Case) { c.Observed, c.Policy.Heartbeat.LagQuery = true, "SELECT 1" }), "", []topology.Addr{at("b"), at("c")}},
+		{"turned off", three().policy(func(p *policy.Policy) { p.Heartbeat.Interval = 0 }), "", nil},
+		{"paused", three().with(func(c *failover.Case) { c.Paused = &failover.Paused{By: "ann"} }), "test", nil},
+		{"a replica refuses rows", primary("a").replica("b", logs("STATEMENT")).onMySQL(), "test", nil},
+	}
+	for _, tt := range tests {
+		plan, write := diagnosis.PlanHeartbeat(&tt.b.c), ""
+		if plan.Primary != "" {
+			write = map[bool]string{true: "row", false: "test"}[plan.Replicated]
+		}
+		if write != tt.write || !slices.Equal(facts.Addrs(plan.Replicas), tt.read) {
+			t.Errorf("%s: writes %q and reads %v", tt.name, write, facts.Addrs(plan.Replicas))
+		}
+	}
+}
+
+// In each case the GTID set of b says that it has everything.
+func TestAServerThatLacksDataGetsNoReadsAndIsNotPromoted(t *testing.T) {
+	for name, b := range map[string]*build{
+		"a gap in the heartbeats": three().measured("b", 0, 3),
+		"the primary's server_id": primary("a").replica("b", with(func(st *topology.State) { st.ServerID = 1 })).replica("c"),
+		"a forgotten relay log":   primary("a").replica("b", with(func(st *topology.State) { st.Sources[0].Forgotten = true })).replica("c"),
+	} {
+		if v := Examine(&b.c); !hasFinding(&v, "ReplicaIncomplete") && !hasFinding(&v, "DuplicateServerID") ||
+			v.State == failover.StateHealthy {
+			t.Errorf("%s: %s", name, v.Decision.Message)
+		}
+		if readers := routing.ReadersOf(&b.c); len(readers) != 1 || readers[0].Addr != at("c") {
+			t.Errorf("%s: the readers are %v", name, readers)
+		}
+		if v := Examine(&b.kill("a").c); v.Decision.Intent == nil || v.Decision.Intent.To != at("c") {
+			t.Errorf("%s: %s", name, v.Decision.Message)
+		}
+	}
+}
+
+func TestReadersNeedCurrentData(t *testing.T) {
+	for name, b := range map[string]*build{
+		"measured lag":     three().measured("b", time.Minute, 0),
+		"a stopped source": three().replica("d", under("b")).change("b", func(st *topology.State) { st.Sources[0].SQL = topology.ThreadNo }),
+	} {
+		if readers := routing.ReadersOf(&b.c); len(readers) != 1 || readers[0].Addr != at("c") {
+			t.Errorf("%s: the readers are %v", name, readers)
+		}
+	}
+	route := topology.Route{Readers: []topology.Reader{{Addr: at("b")}, {Addr: at("c")}}}
+	if got := routing.ReadersWithout(route, []topology.Addr{at("c")}); got[0].Leaving || !got[1].Leaving {
+		t.Errorf("c will be moved, and the readers are %v", got)
+	}
+	if got := routing.ReadersWithout(route, []topology.Addr{at("b"), at("c")}); !slices.Equal(got, route.Readers) {
+		t.Errorf("both will be moved, and the readers are %v", got)
+	}
+}
+
+// a was the primary until 0-1-100 and has lost its last transactions.
+func TestAServerThatHasLostItsOwnTransactions(t *testing.T) {
+	newPrimary := func() *build { return primary("b", has("", "0-1-100,0-2-110")).replica("c") }
+	tests := []struct {
+		name       string
+		b          *build
+		incomplete bool
+		repair     string
+	}{
+		{"MariaDB gets them as a semi-sync replica", newPrimary().orphan("a", has("", "0-1-95")), false, "repoint a:3306 to b:3306"},
+		{"not before 10.6", newPrimary().orphan("a", has("", "0-1-95"), version("10.5.20-MariaDB")), true, ""},
+		{"it has skipped them", newPrimary().replica("a", has("0-2-110", "0-1-95,0-2-110")), true, ""},
+		{"it has all", newPrimary().replica("a"), false, ""},
+		{"it was restored from a later backup", newPrimary().replica("a", has("0-2-110", "0-2-110")), false, ""},
+		{"MySQL skips them", newPrimary().orphan("a").oracle(map[string]string{"a": "a:1-95", "b": "a:1-100,b:1-10", "c": "a:1-100,b:1-10"}), true, ""},
+	}
+	for _, tt := range tests {
+		list, _ := facts.IncompleteInstances(&tt.b.c)
+		steps := repair.Repairs(&tt.b.c)
+		if (len(list) == 1) != tt.incomplete || failover.Stage(steps).String() != tt.repair ||
+			len(steps) > 0 && (steps[0].SemiSync == nil || !steps[0].SemiSync.Replica) {
+			t.Errorf("%s: incomplete are %v, the repairs %+v", tt.name, list, steps)
+		}
+	}
+}
+
+func TestAPrimaryThatRestartsWithLessThanItsReplicas(t *testing.T) {
+	restarted := func() *build {
+		return three().change("a", func(st *topology.State) {
+			st.ReadOnly, st.Uptime, st.Executed = true, topology.Duration(time.Minute), gtid.MustParse("0-1-80")
+		}).policy(func(p *policy.Policy) { p.Clone.Command = "copy" })
+	}
+	if v := Examine(&restarted().c); v.Decision.Intent == nil || v.Decision.Intent.Code != facts.CodePrimaryLostTransactions {
+		t.Error(v.Decision.Message)
+	}
+	if v := Examine(&restarted().kill("c").c); v.Decision.Intent != nil ||
+		v.Writes.Command != "remora failover main --to b:3306" {
+		t.Errorf("c may have more: %+v", v.Writes)
+	}
+	if _, no := repair.PlanRejoin(&restarted().c, repair.RejoinRequest{Instance: at("b"), Clone: true, AllowDataLoss: true}); no == nil ||
+		no.Rule != "last_copy" {
+		t.Errorf("b is cloned: %v", no)
+	}
+}
+
+func TestTransactionsThatChangeNoData(t *testing.T) {
+	saved := func(b *build, name, set string, heartbeats, idle int) *build {
+		b.c.Rescued = append(b.c.Rescued, failover.Rescued{Instance: at(name),
+			Set:  b.inst(name).State.Executed.Subtract(gtid.MustParse(set)),
+			File: "f", Heartbeats: heartbeats, Idle: idle})
+		return b
+	}
+	old := func() *build { return primary("b").replica("c").orphan("a", has("", "0-1-102")) }
+	b := saved(old(), "a", "0-1-100", 2, 0)
+	if v := Examine(&b.c); failover.Stage(v.Repairs).String() != "discard a:3306" || hasFinding(&v, "OldPrimaryDiverged") {
+		t.Errorf("heartbeats: %v, %v", v.Repairs, v.Findings)
+	}
+	for name, change := range map[string]func(*failover.Rescued){
+		"a transaction of a user": func(r *failover.Rescued) { r.Transactions = 1 },
+		"an incomplete file":      func(r *failover.Rescued) { r.Note = "purged" },
+		"an obsolete file":        func(r *failover.Rescued) { r.Obsolete = true },
+	} {
+		b := saved(old(), "a", "0-1-100", 1, 0)
+		if change(&b.c.Rescued[0]); strings.Contains(failover.Stage(repair.Repairs(&b.c)).String(), "discard") {
+			t.Errorf("%s is discarded", name)
+		}
+	}
+	b = saved(three().oracle(map[string]string{"a": "a:1-100", "b": "a:1-100,b:1", "c": "a:1-100"}), "b",
+		uuid("a")+":1-100", 0, 1)
+	if got := failover.Stage(repair.Repairs(&b.c)).String(); got != "inject a:3306" {
+		t.Errorf("FLUSH on a replica: the repairs are %q", got)
+	}
+	if files := repair.ObsoleteRescues(&b.c); files != nil {
+		t.Errorf("%v are obsolete", files)
+	}
+	if b.inst("b").State.Executed = b.inst("a").State.Executed; len(repair.ObsoleteRescues(&b.c)) != 1 {
+		t.Error("the file of a discarded transaction still counts")
+	}
+}
+
+func TestWhatSemiSyncCanProve(t *testing.T) {
+	semiSync := func(b *build, change func(*topology.State)) *build {
+		return b.semiSync(1).change("a", change).kill("a")
+	}
+	blocked := func(st *topology.State) { st.SemiSync.Waiting, st.SemiSync.Clients = 5, 0 }
+	large := func(st *topology.State) {
+		st.Executed, st.SemiSync.Waiting = gtid.MustParse("0-1-101"), 1
+		st.Unguarded, st.GuardedFor = gtid.MustParse("0-1-50"), topology.Duration(30*time.Minute)
+	}
+	tests := []struct {
+		name      string
+		b         *build
+		failsOver bool
+	}{
+		{"MariaDB does not confirm waiting commits", semiSync(three(), blocked), true},
+		{"MySQL does so in a shutdown", semiSync(three().onMySQL(), blocked), false},
+		{"commits that wait for a moment", semiSync(three().onMySQL(), func(st *topology.State) { st.SemiSync.Waiting = 5 }), true},
+		{"a consumer acknowledges", semiSync(three(), func(st *topology.State) { st.SemiSync.Clients, st.SemiSync.Unlisted = 1, 1 }), false},
+		{"a large transaction was still being sent", semiSync(three(), large), true},
+		{"a replica may have lost it", semiSync(three().change("c", func(st *topology.State) { st.Uptime = topology.Duration(time.Minute) }), large), false},
+		{"it was committed without semi-sync", semiSync(three(), func(st *topology.State) { large(st); st.Unguarded = st.Executed }), false},
+	}
+	for _, tt := range tests {
+		if v := Examine(&tt.b.c); (v.Decision.Intent != nil) != tt.failsOver || !tt.failsOver && v.Writes.Command == "" {
+			t.Errorf("%s: %s\n%+v", tt.name, v.Decision.Message, v.Writes)
+		}
+	}
+}
+
+func TestAReplicaThatCouldNeverFollowDoesNotCountAsAcknowledging(t *testing.T) {
+	for want, b := range map[string]*build{
+		"has purged":         three().oracle(map[string]string{"a": "a:1-100", "b": "a:1-100", "c": "a:1-50"}).purge("b", "a:1-90"),
+		"the same server_id": three().change("c", func(st *topology.State) { st.ServerID = 2 }),
+	} {
+		b.semiSync(1).rule("c", policy.ServerRule{Promotion: policy.MustNot})
+		if v := Examine(&b.c); len(v.Warnings) != 1 || !strings.Contains(v.Warnings[0], want) {
+			t.Errorf("want %q: %v", want, v.Warnings)
+		}
+		plan := Examine(&b.kill("a").ask(failover.Request{Kind: failover.KindFailover, Force: true, To: at("b")}).c).Plan
+		i := slices.IndexFunc(slices.Concat(plan...), func(s failover.Step) bool { return s.Act == failover.Promote && !s.SemiSync.Source })
+		if i < 0 {
+			t.Errorf("%s: after a forced failover commits would wait: %v", want, plan)
+		}
+	}
+}
+
+func TestWhatTheProxiesExperience(t *testing.T) {
+	fails := func(x topology.ServerFailure, proxies int) *build {
+		b := three()
+		b.c.Snapshot.Route.Readers = []topology.Reader{{Addr: at("b")}, {Addr: at("c")}}
+		for n := range proxies {
+			b.c.Snapshot.Proxies[n].Failures = []topology.ServerFailure{x}
+		}
+		return b
+	}
+	tests := []struct {
+		name     string
+		b        *build
+		possible failover.Possible
+		command  string
+		reads    bool
+	}{
+		{"no proxy can log in to the writer", fails(topology.ServerFailure{Server: at("a"), Writer: true, Errno: 1524}, 3), failover.WritesImpossible, "", true},
+		{"one cannot connect to it", fails(topology.ServerFailure{Server: at("a"), Writer: true}, 1), failover.WritesPartly, "remora switchover main --to b:3306", true},
+		{"one shuns a reader", fails(topology.ServerFailure{Server: at("b"), Shunned: true}, 1), failover.WritesPossible, "", true},
+		{"all do", fails(topology.ServerFailure{Server: at("b"), Shunned: true}, 3), failover.WritesPossible, "", false},
+	}
+	for _, tt := range tests {
+		v := Examine(&tt.b.c)
+		if v.State == failover.StateHealthy || v.Writes.Possible != tt.possible || v.Writes.Command != tt.command ||
+			diagnosis.GetsReads(&tt.b.c, at("b")) != tt.reads {
+			t.Errorf("%s: %s, %+v", tt.name, v.State, v.Writes)
+		}
+	}
+}
+
+func TestASwitchoverChecksAccountsAndDirectSessions(t *testing.T) {
+	tested := func(onB []string, sessions ...failover.PrivilegedSession) *build {
+		b := three().ask(failover.Request{Kind: failover.KindSwitchover, To: at("b")})
+		b.c.Snapshot.Proxies[0].Users = []string{"app"}
+		b.c.ServerTests = []failover.ServerTest{{Instance: at("a"), At: noon, Accounts: []string{"app", "old", "remora"},
+			Privileged: sessions},
+			{Instance: at("b"), At: noon, Accounts: onB}}
+		return b
+	}
+	all := []string{"app", "remora"}
+	for rule, cases := range map[string][]*build{
+		"":                   {tested(all), tested(nil), tested(all, failover.PrivilegedSession{User: "dba"}, failover.PrivilegedSession{User: "root", Active: true})},
+		"users":              {tested([]string{"remora"})},
+		"privileged_session": {tested(all, failover.PrivilegedSession{User: "ghost", Active: true})},
+	} {
+		for _, b := range cases {
+			if d := Examine(&b.c).Decision; (d.Intent == nil) != (rule != "") || rule != "" && d.Refusals[0].Rule != rule {
+				t.Errorf("want refusal %q: %s", rule, d.Message)
+			}
+		}
+	}
+}
+
+func TestAnOutsideSourceIsReportedUntilItIsSetUpAgain(t *testing.T) {
+	b := primary("a", feeds("x")).replica("b").replica("c")
+	if v := Examine(&b.c); !hasFinding(&v, "PrimaryHasOutsideSource") {
+		t.Errorf("before: %v", v.Findings)
+	}
+	last := failover.Recovery{Intent: *b.kill("a").begin().c.Intent, Outcome: failover.Succeeded, To: at("b")}
+	for want, after := range map[bool]*build{true: primary("b").replica("c"),
+		false: primary("b", feeds("x")).replica("c")} {
+		after.c.Last = &last
+		if v := Examine(&after.c); hasFinding(&v, "OutsideSourceStopped") != want {
+			t.Errorf("afterwards: %v", v.Findings)
+		}
+	}
+}
+
+func TestWarnings(t *testing.T) {
+	lost := failover.Recovery{Intent: failover.Intent{ID: "main-3", Kind: failover.KindFailover}, Outcome: failover.Succeeded, Lost: []failover.LostPart{{Message: "x"}},
+		LostCount: 4}
+	for want, b := range map[string]*build{
+		"":                                  three(),
+		"main lost at least 4 transactions": three().with(func(c *failover.Case) { c.Losses = []failover.Recovery{lost} }),
+		"c:3306 of main is dead":            three().kill("c"),
+		"main would not fail over":          primary("a"),
+	} {
+		if got := strings.Join(Examine(&b.c).Warnings, " "); !strings.HasPrefix(got, want) || want == "" && got != "" {
+			t.Errorf("the warnings are %q, want %q", got, want)
+		}
+	}
+}
+
+func TestARestartWithoutSyncedCommitsIsRecordedAsAPossibleLoss(t *testing.T) {
+	for _, unsynced := range []bool{true, false} {
+		b := three().change("a", func(st *topology.State) {
+			st.ReadOnly, st.Uptime, st.MayLoseCommits = true, topology.Duration(time.Minute), unsynced
+		})
+		v := Examine(&b.c)
+		in, _ := OutageOf(&b.c, &v)
+		if (in != nil && (&failover.Recovery{Intent: *in}).Loss(policy.Async).HasLoss) != unsynced {
+			t.Errorf("unsynced: %v, the outage is %+v", unsynced, in)
+		}
+	}
+}
+
+func TestTheFirstRouteOmitsAReaderThatRefusesApplications(t *testing.T) {
+	b := three()
+	b.c.Snapshot.Route = topology.Route{}
+	b.c.ServerTests = []failover.ServerTest{{Instance: at("a"), At: noon, Accounts: []string{"app", "remora"}},
+		{Instance: at("b"), At: noon, Accounts: []string{"remora"}}}
+	if route, refusal := routing.Adopt(&b.c); refusal != nil || route.Reads(at("b")) || !route.Reads(at("c")) {
+		t.Errorf("%+v, %v", route, refusal)
+	}
+}

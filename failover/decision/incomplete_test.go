@@ -1,0 +1,113 @@
+package decision
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/plan"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// record saves the incomplete instances in the case, as the ledger does.
+func (b *build) record(t *testing.T, want ...string) *build {
+	t.Helper()
+	list, changed := facts.IncompleteInstances(&b.c)
+	b.c.Incomplete = list
+	var got []string
+	for _, x := range list {
+		if !x.Cloned {
+			got = append(got, x.Instance.Host())
+		}
+	}
+	if strings.Join(got, " ") != strings.Join(want, " ") {
+		t.Errorf("recorded are %v, want %v", got, want)
+	}
+	if _, again := facts.IncompleteInstances(&b.c); changed && again {
+		t.Error("it is recorded again and again")
+	}
+	return b
+}
+
+func reset(st *topology.State) { st.Lost, st.Executed = gtid.MustParse("0-1-100"), gtid.Set{} }
+
+// After RESET MASTER on the primary, the replicas skip new transactions with known numbers. They
+// stay incomplete, even if the numbers of both are equal again.
+func TestReplicasOfAPrimaryThatWasResetAreNotPromoted(t *testing.T) {
+	b := primary("a").replica("b").replica("c").record(t).change("a", reset).policy(func(p *policy.Policy) {
+		p.Clone.Command = "copy"
+	})
+	found := diagnosis.Analyze(&b.c)
+	if len(found) == 0 || found[0].Code != "PrimaryHistoryShortened" {
+		t.Errorf("found are %v", found)
+	}
+	b.record(t, "b", "c")
+	b.change("a", func(st *topology.State) {
+		st.Lost, st.Executed = gtid.Set{}, gtid.MustParse("0-1-100")
+	}).record(t, "b", "c")
+	for _, r := range []failover.Request{{ID: "s", Kind: failover.KindSwitchover}, {ID: "s", Kind: failover.KindSwitchover, To: at("b")}} {
+		b.ask(r)
+		if d := Decide(&b.c, nil); d.Intent != nil ||
+			!strings.Contains(toJSON(d.Refusals), "may have other rows than primary a:3306") {
+			t.Errorf("%+v: %s", r, d.Message)
+		}
+	}
+	b.c.Request = nil
+	if _, no := repair.PlanRejoin(&b.c, repair.RejoinRequest{Instance: at("b")}); no == nil || no.Rule != "incomplete" {
+		t.Errorf("b rejoins: %v", no)
+	}
+	if _, no := repair.PlanRejoin(&b.c, repair.RejoinRequest{Instance: at("b"), Clone: true}); no == nil || no.Rule != "last_copy" {
+		t.Errorf("b may have rows that the primary has lost, and is cloned: %v", no)
+	}
+	if steps, no := repair.PlanRejoin(&b.c, repair.RejoinRequest{Instance: at("b"), Clone: true, AllowDataLoss: true}); no != nil ||
+		steps[0].Source != at("a") {
+		t.Errorf("b is cloned by %v, %v", steps, no)
+	}
+	b.kill("a")
+	if d := Decide(&b.c, diagnosis.Analyze(&b.c)); d.Intent != nil {
+		t.Error(d.Message)
+	}
+	// After a forced promotion of b, b and c have the same rows, and a differs.
+	b.ask(failover.Request{ID: "f", Kind: failover.KindFailover, Force: true, To: at("b")}).begin()
+	for b.c.Intent != nil {
+		b.perform(plan.Remaining(&b.c)[0])
+	}
+	b.returns("a")
+	for _, s := range repair.Repairs(&b.c) {
+		if s.Act == failover.Repoint && s.Target == at("a") {
+			t.Errorf("it would %s: %s", s, s.Reason)
+		}
+	}
+	if f := facts.FactsOf(&b.c); facts.RowsMayDiffer(f, at("c"), at("b")) != nil || facts.RowsMayDiffer(f, at("a"), at("b")) == nil {
+		t.Error("c is apart from b, or a is not")
+	}
+}
+
+func TestAPrimaryWithAClosedBinaryLogIsReported(t *testing.T) {
+	b := primary("a").replica("b").change("a", func(st *topology.State) { st.LogClosed, st.LogBin = true, false })
+	if found := diagnosis.Analyze(&b.c); len(found) == 0 || found[0].Code != "PrimaryLogClosed" {
+		t.Errorf("found are %v", found)
+	}
+	b.record(t, "b")
+	b.c.Incomplete[0].Cloned = true // the log is still closed, but the instance must not be recorded again
+	b.record(t)
+	b.change("a", func(st *topology.State) { st.LogClosed = false }).record(t)
+	if len(b.c.Incomplete) != 0 {
+		t.Errorf("what is over stays recorded: %v", b.c.Incomplete)
+	}
+}
+
+// After a power failure, the primary has lost transactions that were not synced to disk. No replica
+// has them, so no replica is incomplete.
+func TestReplicasAreCompleteWithoutLostTransactions(t *testing.T) {
+	lost := func(st *topology.State) {
+		st.Lost, st.Executed = gtid.MustParse("0-1-(96..100)"), gtid.MustParse("0-1-95")
+	}
+	primary("a").replica("b", has("0-1-95", "0-1-95")).pass(time.Second).change("a", lost).record(t)
+}

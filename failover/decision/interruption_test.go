@@ -1,0 +1,71 @@
+package decision
+
+import (
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+func TestInterruption(t *testing.T) {
+	after := func(ms int) time.Time { return noon.Add(time.Duration(ms) * time.Millisecond) }
+	closing := []failover.StepResult{{Step: failover.Step{Act: failover.CloseProxies}, Started: after(5)}}
+	for name, c := range map[string]struct {
+		r    failover.Recovery
+		took int // milliseconds; 0: not known
+		most bool
+		// least says that the last proxy opened later
+		least bool
+	}{
+		"switchover":                          {failover.Recovery{WritesHeldAt: after(10), RoutedAt: after(90), WritesOpenedAt: after(110), Outcome: failover.Succeeded}, 100, false, false},
+		"a proxy is closed":                   {failover.Recovery{WritesHeldAt: after(10), RoutedAt: after(90), Outcome: failover.Succeeded}, 80, false, true},
+		"dead primary":                        {failover.Recovery{Intent: failover.Intent{LastWritable: after(-500)}, WritesHeldAt: after(10), WritesOpenedAt: after(110), Outcome: failover.Succeeded}, 610, true, false},
+		"recorded by an older version":        {failover.Recovery{Steps: closing, RoutedAt: after(90), Outcome: failover.Succeeded}, 85, true, true},
+		"without steps":                       {failover.Recovery{RoutedAt: after(90), Outcome: failover.Succeeded}, 90, true, true},
+		"rolled back":                         {failover.Recovery{WritesHeldAt: after(10), EndedAt: after(60), Outcome: failover.RolledBack}, 50, false, true},
+		"rolled back before writes were held": {failover.Recovery{EndedAt: after(60), Outcome: failover.RolledBack}, 0, false, false},
+		"stopped before the start":            {failover.Recovery{EndedAt: after(60), Outcome: failover.Aborted}, 0, false, false},
+		"in progress":                         {failover.Recovery{WritesHeldAt: after(10), Outcome: failover.InProgress}, 0, false, false},
+	} {
+		c.r.Intent.At = noon
+		w := c.r.Interruption()
+		if w == nil {
+			w = &failover.Interruption{}
+		}
+		if int(w.Took.D().Milliseconds()) != c.took || w.AtMost != c.most || w.AtLeast != c.least {
+			t.Errorf("%s: %+v", name, w)
+		}
+	}
+}
+
+func TestTheRecoveryEndsAfterTheProxiesHaveOpened(t *testing.T) {
+	b := primary("b").replica("a").replica("c")
+	b.c.Intent = &failover.Intent{ID: "main-11", Kind: failover.KindSwitchover, From: at("a"), To: at("b"), Epoch: 11,
+		At: noon.Add(-time.Second)}
+	b.c.FirstSeen.Route = noon.Add(-100 * time.Millisecond)
+	end := failover.Stage{{Act: failover.Conclude}}
+	proxies := b.c.Snapshot.Proxies
+	for i := range proxies {
+		proxies[i].WritesHeldAt, proxies[i].WritesOpenedAt = noon.Add(-time.Duration(500+i)*time.Millisecond),
+			noon.Add(-time.Duration(50+i)*time.Millisecond)
+	}
+	held, opened := diagnosis.WriteInterruption(&b.c)
+	if !held.Equal(proxies[2].WritesHeldAt) || !opened.Equal(proxies[0].WritesOpenedAt) || diagnosis.AwaitsWritableProxy(&b.c, end) {
+		t.Errorf("all are open: held %s, opened %s", held, opened)
+	}
+	proxies[1].Mode = topology.Paused
+	if _, opened := diagnosis.WriteInterruption(&b.c); !opened.IsZero() || !diagnosis.AwaitsWritableProxy(&b.c, end) ||
+		diagnosis.AwaitsWritableProxy(&b.c, failover.Stage{{Act: failover.Repoint}}) {
+		t.Errorf("one is closed: opened %s", opened)
+	}
+	proxies[1].Silent = true
+	if diagnosis.AwaitsWritableProxy(&b.c, end) {
+		t.Error("a silent sidecar is waited for")
+	}
+	proxies[1].Silent, b.c.FirstSeen.Route = false, noon.Add(-failover.OpeningTime)
+	if diagnosis.AwaitsWritableProxy(&b.c, end) {
+		t.Error("it waits for too long")
+	}
+}

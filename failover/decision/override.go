@@ -1,0 +1,40 @@
+package decision
+
+import (
+	"fmt"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/plan"
+	"github.com/remora-ha/remora/failover/promotion"
+)
+
+// overrideIntent is the open intent as a forced failover changes it: with another target, and
+// without the overridable refusals that delay it. If it cannot be changed, the result is a refusal.
+//
+// A failover may wait for as long as no instance can be promoted without a loss. An operator who
+// accepts that loss must not have to wait.
+func overrideIntent(f *facts.Facts) (*failover.Intent, *failover.Refusal) {
+	in, req := f.Case.Intent, f.Case.Request
+	refuse := func(change, format string, args ...any) (*failover.Intent, *failover.Refusal) {
+		return nil, &failover.Refusal{Rule: "open_intent", Subject: in.To, Message: fmt.Sprintf(format, args...), Remedy: change}
+	}
+	p := &plan.Planner{Facts: f, In: in}
+	switch began := f.Ago(in.At); {
+	case req.Kind != failover.KindFailover || !req.Force:
+		return refuse("wait until it has ended; there are never two at once", "%s %s from %s to %s is open since %s",
+			in.Kind, in.ID, in.From, in.To, began)
+	case in.Kind != failover.KindFailover && !f.Dead(in.From):
+		return refuse("wait until it has ended, which takes no longer than its timeout",
+			"%s %s from %s to %s is open since %s", in.Kind, in.ID, in.From, in.To, began)
+	case f.Routed() || p.Passed():
+		return refuse("wait until it has ended", "%s already accepts writes", in.To)
+	}
+	ch := promotion.Choose(f, promotion.Criteria{Kind: failover.KindFailover, Forced: true, Target: req.To, Open: true})
+	if !ch.Ok() {
+		return nil, &ch.Refusals[0]
+	}
+	changed := *in
+	changed.To, changed.Forced, changed.Chosen, changed.By = ch.Best.Addr(), true, req.To != "", byWhom(req)
+	return &changed, nil
+}

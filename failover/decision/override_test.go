@@ -1,0 +1,51 @@
+package decision
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/plan"
+)
+
+func TestAForcedFailoverChangesTheOpenOne(t *testing.T) {
+	force := failover.Request{ID: "r2", Kind: failover.KindFailover, Force: true, By: "ann"}
+	named := force
+	named.To = at("c")
+	open := func() *build { return primary("a").replica("b").replica("c").kill("a").begin() }
+	opened := open()
+	for plan.Remaining(&opened.c)[0][0].Act != failover.CommitRoute {
+		opened.effect(plan.Remaining(&opened.c)[0][0])
+	}
+	waits := primary("a").replica("b", has("0-1-99", "0-1-99")).replica("c").semiSync(1).kill("a").begin()
+	waits.kill("c") // only c has transactions that may be acknowledged
+	for _, c := range []struct {
+		name    string
+		b       *build
+		ask     failover.Request
+		to, why string
+	}{
+		{"the best one goes on", open(), force, "b", ""},
+		{"another one is named", open(), named, "c", ""},
+		{"a loss is accepted", waits, force, "b", ""},
+		{"not once the target accepts writes", opened, named, "", "b:3306 already accepts writes"},
+		{"not a planned change", primary("a").replica("b").replica("c").ask(failover.Request{ID: "r1", Kind: failover.KindSwitchover}).begin(), force, "", "is open since"},
+	} {
+		old := *c.b.c.Intent
+		d := decide(c.b.ask(c.ask))
+		if d.Intent == nil {
+			if c.to != "" || len(d.Refusals) != 1 || !strings.Contains(d.Refusals[0].Message, c.why) {
+				t.Errorf("%s: refused by %v", c.name, d.Refusals)
+			}
+			continue
+		}
+		in := d.Intent
+		if in.ID != old.ID || in.Epoch != old.Epoch || in.To != at(c.to) || !in.Forced || in.By != "ann" ||
+			in.Chosen != (c.ask.To != "") {
+			t.Errorf("%s: it is %+v", c.name, in)
+			continue
+		}
+		c.b.c.Intent, c.b.c.Request = d.Intent, nil
+		c.b.ends(t, at(c.to), c.name)
+	}
+}

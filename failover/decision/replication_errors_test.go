@@ -1,0 +1,94 @@
+package decision
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// unsentBy returns a replica whose source sends nothing more, with the error text of the source.
+func unsentBy(said string) option {
+	return func(b *build, i *topology.Instance) {
+		failedBy(1236, 0)(b, i)
+		source(i).IOError = "Got fatal error 1236 from source when reading data from binary log: '" + said +
+			"; the first event 'binlog.000002' at 4, the last event read from './binlog.000002' at 96'"
+	}
+}
+
+// A source uses the same error number for several reasons. Remora recognises temporary ones by
+// their text, which differs between MySQL and MariaDB. If the GTID sets have diverged, it must not
+// try again: a later attempt could succeed with wrong data.
+func TestReasonsWhyASourceDoesNotSend(t *testing.T) {
+	const again = "start replica b:3306"
+	for said, want := range map[string]string{
+		"memory allocation failed reading log event":                                    again,
+		"I/O error reading log event":                                                   again,
+		"binlog truncated in the middle of event; consider out of disk space":           again,
+		"binlog truncated in the middle of event; consider out of disk space on master": again,
+
+		"log event entry exceeded max_allowed_packet; Increase max_allowed_packet on source":                               "raise the limit",
+		"A replica with the same server_uuid/server_id as this replica has connected to the source":                        "of its own",
+		"A slave with the same server_uuid/server_id as this slave has connected to the master":                            "of its own",
+		"The replication sender thread cannot start in AUTO_POSITION mode: this server has GTID_MODE = OFF instead of ON.": "set gtid_mode",
+
+		"bogus data in log event":                                                                                      "clone the replica again",
+		"Could not find first log file name in binary log index file":                                                  "clone the replica again",
+		"Client requested source to start replication from position > file size":                                       "clone the replica again",
+		"Cannot replicate because the source purged required binary logs.":                                             "clone the replica again",
+		"Replica has more GTIDs than the source has, using the source's SERVER_UUID.":                                  "clone the replica again",
+		"Error: connecting slave requested to start from GTID 0-1-105, which is not in the master's binlog":            "clone the replica again",
+		"Could not find GTID state requested by slave in any binlog files. Probably the slave state is too old":        "clone the replica again",
+		"The binlog on the master is missing the GTID 0-1-105 requested by the slave, and GTID strict mode is enabled": "clone the replica again",
+	} {
+		b := primary("a").replica("b", unsentBy(said))
+		steps := failover.Stage(repair.Repairs(&b.c)).String()
+		if want == again && steps != again || want != again && steps != "" {
+			t.Errorf("%s: repairs are %q", said, steps)
+		}
+		for _, x := range diagnosis.Analyze(&b.c) {
+			if x.Code == "ReplicationBroken" && (want == again) != strings.Contains(x.Message, "it is started again") ||
+				x.Code == "ReplicationBroken" && want != again && !strings.Contains(x.Message, want) {
+				t.Errorf("%s: %s", said, x.Message)
+			}
+		}
+	}
+}
+
+// Every known error has a description. If only an operator can correct it, it also has advice.
+func TestReplicationErrorsAreExplained(t *testing.T) {
+	for number, e := range facts.ReplicationErrors {
+		if e.Means == "" || e.Remedy == facts.ByHand && e.Advice == "" {
+			t.Errorf("error %d: %+v", number, e)
+		}
+	}
+	for _, u := range facts.Unsent {
+		if u.Means == "" || u.Remedy == facts.ByHand && u.Advice == "" {
+			t.Errorf("error 1236, %q: %+v", u.Says, u)
+		}
+	}
+	for _, tt := range []struct {
+		b    *build
+		want string
+	}{
+		{primary("a").replica("b", failedBy(0, 1062)), "replica b:3306: its SQL thread is stopped by error 1062 (duplicate key); the data differ from the source's: compare the row on both, correct it or clone the replica again; never skip it blindly: what the SQL thread said"},
+		{primary("a").replica("b", failedBy(0, 1213)), "replica b:3306: its SQL thread is stopped by error 1213 (a deadlock); it is started again: what the SQL thread said"},
+		{primary("a").replica("b", failedBy(0, 1213)).downtime("b"), "replica b:3306: its SQL thread is stopped by error 1213 (a deadlock); it is not started: b:3306 is in downtime"},
+		{primary("a").replica("b", failedBy(4711, 0)), "replica b:3306: its IO thread is stopped by error 4711; it is not started again by itself: correct what the message names, then start it: what the IO thread said"},
+		{primary("a").replica("b", failedBy(-1, -1)), "replica b:3306: replication is stopped; somebody stopped it, and the policy's repair.stopped is leave"},
+	} {
+		var got string
+		for _, x := range diagnosis.Analyze(&tt.b.c) {
+			if x.Code == "ReplicationBroken" || x.Code == "ReplicationStopped" {
+				got = x.Message
+			}
+		}
+		if !strings.HasPrefix(got, tt.want) {
+			t.Errorf("got  %q\nwant %q", got, tt.want)
+		}
+	}
+}

@@ -1,0 +1,137 @@
+package decision
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+func closed3(b *build, change func(*topology.Proxy)) *build {
+	return b.proxy("s1", change).proxy("s2", change).proxy("s3", change)
+}
+
+func TestWrites(t *testing.T) {
+	three := func() *build { return primary("a").replica("b").replica("c") }
+	stopped := threads(topology.ThreadNo, topology.ThreadNo)
+	noAcks := with(func(st *topology.State) { st.SemiSync.Clients = 0 })
+	blocked := func(b *build) *build { noAcks(b, b.inst("a")); return b }
+	denied := func(name string) func(*build) *build {
+		return func(b *build) *build {
+			i := b.inst(name)
+			i.Reach, i.ReadAt = topology.Stuck, noon.Add(-time.Minute)
+			for n := range i.Views {
+				i.Views[n].Reach, i.Views[n].Error = topology.Denied, "Error 1045 (28000): Access denied for user 'remora'"
+			}
+			return b
+		}
+	}
+	for name, tt := range map[string]struct {
+		b      *build
+		want   failover.Possible
+		cause  string
+		action string // "-": no action
+	}{
+		"all is well":                 {three(), failover.WritesPossible, "", "-"},
+		"a replica is dead":           {three().kill("c"), failover.WritesPossible, "", "-"},
+		"somebody closed the primary": {primary("a", with(func(st *topology.State) { st.ReadOnly = true })).replica("b"), failover.WritesImpossible, "somebody set it read-only", "SET GLOBAL read_only=0 on a:3306"},
+		"the primary is closed after a restart": {primary("a", with(func(st *topology.State) { st.ReadOnly, st.Uptime = true, topology.Duration(time.Minute) })).replica("b"),
+			failover.WritesImpossible, "Remora makes it writable", "-"},
+		"closed and in downtime": {primary("a", with(func(st *topology.State) { st.ReadOnly, st.Uptime = true, topology.Duration(time.Minute) })).replica("b").downtime("a"),
+			failover.WritesImpossible, "is in downtime", "remora downtime end main a:3306"},
+		"offline":                     {primary("a", with(func(st *topology.State) { st.OfflineMode = true })).replica("b"), failover.WritesImpossible, "offline_mode is on", "End that on a:3306"},
+		"no connection is free":       {primary("a", with(func(st *topology.State) { st.Connections, st.MaxConnections = 9, 9 })).replica("b"), failover.WritesPartly, "are taken", "max_connections"},
+		"dead":                        {three().kill("a"), failover.WritesImpossible, "Remora fails over", "-"},
+		"dead, failover is manual":    {three().kill("a").policy(func(p *policy.Policy) { p.Failover = policy.Manual }), failover.WritesImpossible, "failover: manual", "Run `remora failover main`"},
+		"dead, in downtime":           {three().kill("a").downtime("a"), failover.WritesImpossible, "in downtime", "Run `remora downtime end main a:3306`"},
+		"dead, just after a failover": {three().kill("a").after(time.Minute), failover.WritesImpossible, "no automatic failover until 12:09:00 UTC", "Run `remora ack main`"},
+		"dead, and nobody to promote": {primary("a").replica("b").kill("a", "b"), failover.WritesImpossible, "b:3306", "."},
+		"replicas stopped, semi-sync": {blocked(primary("a").replica("b", stopped).replica("c", stopped).semiSync(1)), failover.WritesImpossible, "stopped by hand on b:3306 and c:3306", "START SLAVE on b:3306 and c:3306. Remora does not (repair.stopped: leave)"},
+		"the same on MySQL":           {blocked(primary("a").replica("b", stopped).semiSync(1).onMySQL()), failover.WritesImpossible, "nothing is lost", "START REPLICA on b:3306"},
+		"replicas dead, semi-sync":    {blocked(three().semiSync(1).kill("b", "c")), failover.WritesImpossible, "b:3306 and c:3306 cannot be read", "Start b:3306 and c:3306"},
+		"paused, semi-sync is off on the replica": {blocked(primary("a").replica("b", with(func(st *topology.State) { st.SemiSync.ReplicaEnabled = false })).semiSync(1).paused(0)),
+			failover.WritesImpossible, "nothing is lost", "Run `remora resume main`"},
+		"paused, degrade": {blocked(primary("a").replica("b").semiSync(1).kill("b").paused(0).policy(func(p *policy.Policy) { p.SemiSync.Blocked = policy.BlockedDegrade })),
+			failover.WritesImpossible, "until replicas return, because cluster main is paused by ann", "Start b:3306."},
+		"only the heartbeat waits": {blocked(three().semiSync(1).kill("b", "c")).change("a", func(st *topology.State) { st.BinlogFilters, st.SemiSync.Waiting = "binlog_ignore_db=lab", 1 }),
+			failover.WritesUnknown, "filter excludes do not wait", "Start b:3306 and c:3306"},
+		"clients wait in spite of a filter": {blocked(three().semiSync(1).kill("b", "c")).change("a", func(st *topology.State) { st.BinlogFilters, st.SemiSync.Waiting = "binlog_ignore_db=mysql", 5 }),
+			failover.WritesImpossible, "nothing is lost", "Start b:3306 and c:3306"},
+		"closed, and a replica refuses the login": {denied("b")(primary("a", with(func(st *topology.State) { st.ReadOnly, st.Uptime = true, topology.Duration(time.Minute) })).replica("b")),
+			failover.WritesImpossible, "might accept writes", "Make b:3306 readable"},
+		"one replica stopped": {primary("a").replica("b", stopped).replica("c").semiSync(1), failover.WritesPossible, "", "-"},
+		"all proxies closed":  {closed3(three(), func(p *topology.Proxy) { *p = topology.Proxy{Node: p.Node, Seen: p.Seen, Mode: topology.Fenced} }), failover.WritesImpossible, "s3 is closed for writes", "-"},
+		"one proxy ended":     {three().proxy("s2", func(p *topology.Proxy) { p.ProcessEnded = true }), failover.WritesPartly, "The ProxySQL of s2 does not run", "Start ProxySQL on s2"},
+		"a proxy was never reached": {three().proxy("s2", func(p *topology.Proxy) {
+			*p = topology.Proxy{Node: "s2", Seen: p.Seen, Hung: true, NeverReached: true, Error: "nothing listens on x:6039"}
+		}), failover.WritesPartly, "The ProxySQL of s2 does not answer: nothing listens on x:6039",
+			"Correct proxysql.admin on s2"},
+		"one sidecar is gone":          {three().proxy("s3", func(p *topology.Proxy) { p.LeaseExpired = true }), failover.WritesUnknown, "The sidecar of s3 is silent. Clients can write through the ProxySQL of the other 2 nodes.", "Start the sidecar on s3"},
+		"a proxy refuses the login":    {three().proxy("s1", func(p *topology.Proxy) { p.Mode, p.Error = "", "Access denied" }), failover.WritesPartly, "refuses", "proxysql.password on s1"},
+		"locked out in a failover":     {three().kill("a").begin().test("b", failover.ServerTest{Login: "Access denied"}), failover.WritesImpossible, "in progress", "Correct Remora's account on b:3306"},
+		"Remora is locked out":         {denied("a")(three()), failover.WritesUnknown, "Access denied", "Correct Remora's account on a:3306"},
+		"locked out of every database": {denied("a")(denied("b")(denied("c")(three()))), failover.WritesUnknown, "Access denied", "Correct Remora's account on a:3306"},
+		"nobody has read the primary":  {primary("a", gone()).replica("b"), failover.WritesUnknown, "No sidecar has a new reading", "-"},
+		"a failover is in progress":    {three().kill("a").begin(), failover.WritesImpossible, "The failover from a:3306 to b:3306 is in progress", "-"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := Examine(&tt.b.c).Writes
+			if w.Possible != tt.want || !strings.Contains(w.Cause, tt.cause) || (tt.action == "-") != (w.Remedy == "") ||
+				tt.action != "-" && !strings.Contains(w.Remedy, tt.action) {
+				t.Errorf("%+v", w)
+			}
+			d := decide(tt.b)
+			if w.Possible != failover.WritesPossible && strings.Contains(d.Message, "nothing to do") {
+				t.Errorf("the sentence says that there is nothing to do: %s", d.Message)
+			}
+		})
+	}
+}
+
+// after simulates a failover that ended d ago.
+func (b *build) after(d time.Duration) *build {
+	b.c.Last = &failover.Recovery{Intent: failover.Intent{ID: "main-5", Kind: failover.KindFailover, From: at("z"), To: at("a")}, Outcome: failover.Succeeded,
+		To: at("a"), EndedAt: noon.Add(-d)}
+	return b
+}
+
+// ahead simulates a primary with more transactions than its replicas had received at their last
+// readings.
+func ahead(b *build) *build {
+	return b.change("a", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-120") })
+}
+
+func TestWhatPreventsTheNextFailover(t *testing.T) {
+	deaf := threads(topology.ThreadNo, topology.ThreadYes)
+	for name, tt := range map[string]struct {
+		b    *build
+		want string // the rules
+	}{
+		"nothing":   {primary("a").replica("b"), ""},
+		"semi-sync": {primary("a").replica("b").replica("c").semiSync(1), ""},
+		"the primary was read after its replicas": {ahead(primary("a").replica("b").replica("c").semiSync(1)), ""},
+		"the same on MySQL":                       {ahead(primary("a").replica("b").replica("c").semiSync(1).onMySQL()), ""},
+		"no replica receives that":                {ahead(primary("a").replica("b", deaf).replica("c", deaf).semiSync(1)), "durability"},
+		"the policy":                              {primary("a").replica("b").policy(func(p *policy.Policy) { p.Failover = policy.Manual }), "manual"},
+		"a downtime":                              {primary("a").replica("b").downtime("a"), "downtime"},
+		"soon after a failover":                   {primary("a").replica("b").after(time.Minute), "anti_flap"},
+		"long after a failover":                   {primary("a").replica("b").after(time.Hour), ""},
+		"no replica":                              {primary("a"), "no_candidate"},
+		"all in downtime":                         {primary("a").replica("b").downtime("b"), "no_candidate downtime"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var rules []string
+			held := Examine(&tt.b.c).Blockers
+			for _, r := range held {
+				rules = append(rules, r.Rule)
+			}
+			if got := strings.Join(rules, " "); got != tt.want {
+				t.Errorf("%q, want %q: %+v", got, tt.want, held)
+			}
+		})
+	}
+}

@@ -1,0 +1,116 @@
+package diagnosis
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
+)
+
+// consequence says which findings explain which others.
+type consequence struct {
+	causes, effects []failover.Code
+	sameSubject     bool // only if both are about the same server or node
+}
+
+var semiSyncEffects = []failover.Code{"PrimarySemiSyncBlocked", "LockedSemiSyncMaster", "LockedSemiSyncMasterHypothesis",
+	"NotEnoughValidSemiSyncReplicasStructureWarning"}
+
+// consequences are ordered so that a cause is never the effect of a later row.
+var consequences = []consequence{
+	{[]failover.Code{"DuplicateServerID", "SourceHasPurged", "ReplicaIncomplete"}, []failover.Code{"ReplicationBroken"}, true},
+	{[]failover.Code{"ReplicationBroken", "ReplicationStopped", "ReplicaWaitsForAcknowledgement"},
+		[]failover.Code{"ReplicaLagging", "RepairFailing"}, true},
+	{[]failover.Code{"ReplicaDead"}, []failover.Code{"DeadIntermediateMaster", "DeadIntermediateMasterWithSingleReplica",
+		"DeadIntermediateMasterWithSingleReplicaFailingToConnect", "DeadIntermediateMasterAndSomeReplicas",
+		"DeadIntermediateMasterAndReplicas", "UnreachableIntermediateMaster"}, true},
+	{[]failover.Code{"ReplicaDead"}, append([]failover.Code{"MasterSingleReplicaDead", "AllMasterReplicasNotReplicatingOrDead"},
+		semiSyncEffects...), false},
+	{[]failover.Code{"ReplicationBroken", "ReplicationStopped", "FirstTierReplicaFailingToConnectToMaster"},
+		append([]failover.Code{"MasterSingleReplicaNotReplicating", "AllMasterReplicasNotReplicating"}, semiSyncEffects...), false},
+	{semiSyncEffects[:1], semiSyncEffects[1:], false},
+	{[]failover.Code{"SidecarAlone"}, []failover.Code{"LeaderCannotSee"}, true},
+	{[]failover.Code{"SidecarSilent"}, []failover.Code{"ProxyBehind"}, true},
+	{[]failover.Code{"Observed"}, []failover.Code{"ProxyConflict"}, false},
+}
+
+// findCauses sets the cause of each finding that another one explains.
+func findCauses(list []failover.Finding) {
+	for _, row := range consequences {
+		for n := range list {
+			effect := &list[n]
+			if effect.Cause != "" || !slices.Contains(row.effects, effect.Code) {
+				continue
+			}
+			if i := slices.IndexFunc(list, func(x failover.Finding) bool {
+				return slices.Contains(row.causes, x.Code) && (!row.sameSubject || x.Subject() == effect.Subject())
+			}); i >= 0 {
+				effect.Cause = cmp.Or(list[i].Cause, list[i].Code)
+			}
+		}
+	}
+}
+
+// addGroupTitles gives findings with the same code and cause a title for all of them.
+func addGroupTitles(list []failover.Finding) {
+	type group struct{ code, cause failover.Code }
+	subjects := map[group][]string{}
+	for _, x := range list {
+		if g := (group{x.Code, x.Cause}); !slices.Contains(subjects[g], x.Subject()) {
+			subjects[g] = append(subjects[g], x.Subject())
+		}
+	}
+	for n, x := range list {
+		if names := subjects[group{x.Code, x.Cause}]; len(names) > 1 {
+			p, _ := Explain(x.Code)
+			list[n].GroupTitle = phrase.Title(p.Title, names...)
+		}
+	}
+}
+
+// FindingGroup is one entry in a list for operators: findings with the same code, and what they
+// cause.
+type FindingGroup struct {
+	Title    string
+	Findings []failover.Finding
+	// Details are the messages of the findings. Those that differ only in their subject appear once.
+	Details      []string
+	Commands     []string
+	Consequences []string // their titles
+}
+
+// GroupFindings groups sorted findings. A group has the position of its most urgent member.
+func GroupFindings(list []failover.Finding) (groups []*FindingGroup) {
+	byCode := map[failover.Code]*FindingGroup{}
+	for _, x := range list {
+		code, title := x.Code, cmp.Or(x.GroupTitle, x.Title)
+		if slices.ContainsFunc(list, func(o failover.Finding) bool { return o.Code == x.Cause }) {
+			code = x.Cause
+		}
+		g := byCode[code]
+		if g == nil {
+			g = &FindingGroup{}
+			byCode[code], groups = g, append(groups, g)
+		}
+		if code != x.Code {
+			g.Consequences = appendNew(g.Consequences, title)
+			continue
+		}
+		if !slices.ContainsFunc(g.Findings, func(o failover.Finding) bool {
+			return strings.ReplaceAll(o.Message, o.Subject(), x.Subject()) == x.Message
+		}) {
+			g.Details = append(g.Details, x.Message)
+		}
+		g.Title, g.Findings, g.Commands = title, append(g.Findings, x), appendNew(g.Commands, x.Command)
+	}
+	return groups
+}
+
+func appendNew(list []string, s string) []string {
+	if s == "" || slices.Contains(list, s) {
+		return list
+	}
+	return append(list, s)
+}

@@ -1,0 +1,141 @@
+package diagnosis
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// clientProblems are what the proxies experience, and what their users would experience.
+var clientProblems = []Problem{
+	{
+		Code: "ProxyCannotUseServer", Priority: broken,
+		Title: "ProxySQL cannot use SUBJECT",
+		Meaning: "A ProxySQL cannot connect to a server, shuns it, or gets errors for most statements. Its clients " +
+			"fail even if Remora can use the server.",
+		Remedy: "Read stats_mysql_errors and the log of that ProxySQL.",
+		match: func(f *facts.Facts) []hit {
+			return each(f.Members(), func(i *topology.Instance) (string, bool) {
+				var words []string
+				for _, p := range f.Snapshot.Proxies {
+					if x := failureAt(p, i.Addr, i.Addr == f.PrimaryAddr); x != nil && (i == f.Primary || f.Snapshot.Route.Serves(i.Addr)) {
+						words = append(words, describeProxyFailure(p, x))
+					}
+				}
+				return strings.Join(words, "; "), len(words) > 0 && i.Fresh() && f.Case.Intent == nil
+			})
+		},
+	},
+	{
+		Code: "ApplicationCannotLogIn", Priority: broken,
+		Title: "An application user cannot log in to SUBJECT",
+		Meaning: "A user of ProxySQL can log in to the primary, but not to another server. That server gets no reads, " +
+			"and Remora prefers other candidates.",
+		Remedy: "Create or unlock the account there, or load its authentication plugin.",
+		match: func(f *facts.Facts) []hit {
+			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
+				words := facts.DescribeRefusedUsers(f, i.Addr)
+				return words, words != ""
+			})
+		},
+	},
+}
+
+// failureAt returns why a proxy cannot use a server as its writer or reader; nil if it can.
+func failureAt(p topology.Proxy, a topology.Addr, asWriter bool) *topology.ServerFailure {
+	for n := range p.Failures {
+		if x := &p.Failures[n]; x.Server == a && x.Writer == asWriter && !p.Silent {
+			return x
+		}
+	}
+	return nil
+}
+
+func describeProxyFailure(p topology.Proxy, x *topology.ServerFailure) string {
+	switch {
+	case x.Lagged:
+		return fmt.Sprintf("the ProxySQL of %s shuns %s because of max_replication_lag", p.Node, x.Server)
+	case x.Errno != 0:
+		return fmt.Sprintf("the ProxySQL of %s gets error %d from %s", p.Node, x.Errno, x.Server)
+	case x.Shunned:
+		return fmt.Sprintf("the ProxySQL of %s shuns %s", p.Node, x.Server)
+	}
+	return fmt.Sprintf("the ProxySQL of %s cannot connect to %s", p.Node, x.Server)
+}
+
+// writerFailure returns why the clients of a proxy cannot use the primary, and what to do; empty if
+// they can.
+func writerFailure(f *facts.Facts, p topology.Proxy) (cause string, action facts.Instruction) {
+	x := failureAt(p, f.PrimaryAddr, true)
+	if x == nil {
+		return "", facts.Instruction{}
+	}
+	cause = phrase.Sentence(describeProxyFailure(p, x))
+	if users := facts.DescribeRefusedUsers(f, f.PrimaryAddr); users != "" {
+		return cause + " " + phrase.Sentence(users), facts.Instruct("Create or unlock the account on %s. If its plugin is "+
+			"missing, change it with ALTER USER and IDENTIFIED WITH.", f.PrimaryAddr)
+	}
+	if x.Lagged {
+		return cause, facts.Instruct("Set max_replication_lag to 0 for the writer hostgroup in the ProxySQL of %s.", p.Node)
+	}
+	if x.Errno != 0 {
+		return cause, facts.Instruct("Read stats_mysql_errors in the ProxySQL of %s.", p.Node)
+	}
+	action = facts.Instruct("Read the log of that ProxySQL, and check the network between %s and %s.", p.Node, f.PrimaryAddr)
+	if ch := promotion.Choose(f, promotion.Criteria{Kind: failover.KindSwitchover}); f.Primary.Fresh() && ch.Ok() &&
+		!slices.Contains(facts.SidecarsCutOff(f, ch.Best.Inst), p.Node) {
+		action = action.Then(facts.InstructCommand(fmt.Sprintf("remora switchover %s --to %s", f.Snapshot.Cluster, ch.Best.Addr()),
+			"If that takes too long, run COMMAND."))
+	}
+	return cause, action
+}
+
+// GetsReads says that a proxy sends reads to an instance, and can use it.
+func GetsReads(c *failover.Case, a topology.Addr) bool {
+	isRouted := c.Snapshot.Route.Serves(a)
+	return isRouted && len(c.Snapshot.Proxies) == 0 ||
+		slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
+			if p.Conflict != "" && !c.Observed {
+				return slices.Contains(p.Readers, a)
+			}
+			return isRouted && failureAt(p, a, false) == nil
+		})
+}
+
+// DirectSessionsCheck is the [Check] that names sessions which can write in spite of read_only.
+const DirectSessionsCheck = "direct sessions"
+
+// PrivilegedSessions checks that no tool would continue to write to the old primary of a
+// switchover.
+func PrivilegedSessions(f *facts.Facts) []facts.Precondition {
+	const name = DirectSessionsCheck
+	t := f.Tested(f.PrimaryAddr)
+	if t == nil || len(t.Privileged) == 0 {
+		return nil
+	}
+	var all, active []string
+	for _, s := range t.Privileged {
+		all = append(all, s.String())
+		// An administrator's session is active whenever somebody looks at the server.
+		if s.Active && s.User != "root" {
+			active = append(active, s.String())
+		}
+	}
+	if len(active) == 0 {
+		return []facts.Precondition{facts.MetCheck(name, "%s can write to %s in spite of read_only, and will be disconnected", phrase.List(all),
+			f.PrimaryAddr)}
+	}
+	return []facts.Precondition{facts.FailedCheck(name, failover.Refusal{
+		Rule: "privileged_session", Subject: f.PrimaryAddr, Overridable: true,
+		Message: fmt.Sprintf("%s is working on %s and can write in spite of read_only, so it could change the old "+
+			"primary after the switchover", phrase.List(active), f.PrimaryAddr),
+		Remedy: "stop that tool, revoke READ_ONLY ADMIN from its account, add it to mysql.keep_sessions_of if it " +
+			"only reads, or force it",
+	})}
+}

@@ -1,0 +1,145 @@
+package diagnosis
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// HeartbeatRows summarizes the heartbeats of a cluster on one server. The zero value is an empty or
+// missing table.
+type HeartbeatRows struct {
+	Newest uint64 // the highest sequence number
+	Gaps   uint64 // how many numbers are missing between the lowest and the highest
+}
+
+// HeartbeatPlan says what the leader measures next.
+type HeartbeatPlan struct {
+	// Primary gets a write; empty: nothing is written. Replicated says that the write is a row of the
+	// heartbeat table, and not a test write that stays on the server.
+	Primary    topology.Addr
+	Replicated bool
+	Replicas   []*topology.Instance // their table or their lag is read
+}
+
+// PlanHeartbeat returns what the leader may write and read now.
+func PlanHeartbeat(c *failover.Case) (plan HeartbeatPlan) {
+	f := facts.FactsOf(c)
+	if c.Intent != nil || f.PrimaryAddr == "" || facts.ManagedBy(f.Primary) != "" {
+		return plan
+	}
+	if f.Policy.Heartbeat.Interval > 0 && !c.Observed && f.Primary.Fresh() && f.Primary.State.Writable() {
+		plan.Primary, plan.Replicated = f.PrimaryAddr, mayReplicateHeartbeats(f)
+	}
+	for _, i := range f.Under(f.PrimaryAddr) {
+		if i.Fresh() && (f.Policy.Heartbeat.LagQuery != "" || plan.Replicated && !isBehindFilter(f, i)) {
+			plan.Replicas = append(plan.Replicas, i)
+		}
+	}
+	return plan
+}
+
+// mayReplicateHeartbeats says that a heartbeat can do no harm. Without GTID, an old primary with an
+// extra heartbeat could never rejoin, and without save_errant not by itself. In a pause or downtime,
+// somebody may rely on an idle log. A transaction of Remora could collide with those of an outside
+// source.
+func mayReplicateHeartbeats(f *facts.Facts) bool {
+	refusesRows := func(i *topology.Instance) bool {
+		return i.State != nil && i.State.Flavor == "mysql" && i.State.BinlogFormat == "STATEMENT"
+	}
+	return facts.RefuseInactive(f) == nil && f.Downtime(f.PrimaryAddr) == nil && f.UsesGTID &&
+		f.Policy.Repair.SaveErrant && len(facts.OutsideSources(f)) == 0 && f.Primary.State.GTIDMode == "ON" &&
+		!slices.ContainsFunc(f.Members(), refusesRows)
+}
+
+// isBehindFilter says that a filter between the primary and a replica may drop the heartbeats.
+func isBehindFilter(f *facts.Facts, i *topology.Instance) bool {
+	for range f.Snapshot.Instances { // a ring has no end
+		source := f.Snapshot.Instance(f.Snapshot.SourceOf(i.Addr))
+		switch {
+		case source == nil || source.State == nil || i.State.Source().Filters != "" || source.State.BinlogFilters != "":
+			return true
+		case source == f.Primary || !source.State.IsReplica():
+			return false
+		}
+		i = source
+	}
+	return false
+}
+
+// DescribeStall says what was measured, and what explains it.
+func DescribeStall(f *facts.Facts, s *failover.Stall) string {
+	cause := map[failover.StallCause]string{
+		facts.StalledByLock:            "a session holds a lock, such as a backup's",
+		facts.StalledByAcknowledgement: "commits wait for an acknowledgement",
+		facts.StalledByTransaction:     "a large transaction may be committing",
+		facts.StalledByStorage:         "no lock, replica or large transaction explains it, so its disk probably hangs or is full",
+	}[s.Cause]
+	return fmt.Sprintf("primary %s has committed nothing for %s: %s%s", f.PrimaryAddr,
+		phrase.Duration(f.Snapshot.TakenAt.Sub(s.Since)), cause,
+		phrase.Colon(s.Error))
+}
+
+// writesThatStall is the answer during a stall.
+func writesThatStall(f *facts.Facts, s *failover.Stall) failover.Writes {
+	w := impossible(phrase.Sentence(DescribeStall(f, s)), facts.Instruction{})
+	w.Since = s.Since
+	left := f.Policy.Heartbeat.FailoverAfter.D() - f.Snapshot.TakenAt.Sub(s.Since)
+	switch {
+	case s.Cause == facts.StalledByLock:
+		w.Remedy = fmt.Sprintf("End that session on %s. A failover would not help.", f.PrimaryAddr)
+	case s.Cause == facts.StalledByAcknowledgement:
+		w = withRemedy(w, stalledReplicasAction(f))
+	case s.Cause == facts.StalledByTransaction:
+		w = withRemedy(w, facts.Instruct("Wait for the commit.").Then(forcedFailoverAdvice(f, "If the disk has failed")))
+	case left > 0 && f.Primary.State.GTIDMode == "ON" && len(HeldBack(f)) == 0:
+		w.Cause += fmt.Sprintf(" Remora fails over in %s, unless a commit succeeds.", phrase.Duration(left))
+	default:
+		w = withRemedy(w, facts.Instruct("Check the disk of %s.", f.PrimaryAddr).Then(forcedFailoverAdvice(f, "If that takes too long")))
+	}
+	return w
+}
+
+// heartbeatProblems are found by the heartbeats.
+var heartbeatProblems = []Problem{
+	{
+		Code: "PrimaryCannotCommit", Priority: urgent, Recovery: failover.KindFailover,
+		Title: "Primary SUBJECT cannot commit",
+		Meaning: "The primary answers, but has committed nothing for heartbeat.failover_after. No lock, missing " +
+			"acknowledgement or large transaction explains that.",
+		Remedy: "Remora fails over, unless `remora status` asks you to do something. Then check the disk.",
+		match: func(f *facts.Facts) []hit {
+			return hits(facts.CannotCommit(f), func() hit { return hitAt(f.PrimaryAddr, DescribeStall(f, facts.StallOf(f))) })
+		},
+	},
+	{
+		Code: "PrimaryCommitsStalled", Priority: urgent,
+		Title:   "Commits are stalled on primary SUBJECT",
+		Meaning: "The primary answers, but neither Remora's heartbeat nor any other transaction commits.",
+		Remedy:  "End the session that holds a lock, wait for the large transaction, or check the disk.",
+		match: func(f *facts.Facts) []hit {
+			s := facts.StallOf(f)
+			return hits(s != nil && s.Cause != facts.StalledByAcknowledgement && !facts.CannotCommit(f), func() hit {
+				return hitAt(f.PrimaryAddr, DescribeStall(f, s))
+			})
+		},
+	},
+	{
+		Code: "HeartbeatUnavailable", Priority: Advice,
+		Title:   "Remora cannot write heartbeats on SUBJECT",
+		Command: "remora doctor CLUSTER",
+		Meaning: "Remora cannot use its heartbeat table. It does not notice a full disk or a replica that skips " +
+			"transactions, and uses the lag that the replicas report.",
+		Remedy: "Grant the missing privileges. See docs/privileges.md#heartbeats.",
+		match: func(f *facts.Facts) []hit {
+			h := &f.Case.Heartbeats
+			return hits(h.Primary == f.PrimaryAddr && h.Unavailable != "", func() hit {
+				return hitAt(f.PrimaryAddr, fmt.Sprintf("no heartbeats are written on %s: %s", f.PrimaryAddr, h.Unavailable))
+			})
+		},
+	},
+}

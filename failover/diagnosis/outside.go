@@ -1,0 +1,71 @@
+package diagnosis
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// outsideProblems concern replication from and to programs outside of the cluster.
+var outsideProblems = []Problem{
+	{
+		Code: "BinlogConsumer", Priority: Advice,
+		Title: "SUBJECT {is|are} reading the binary log",
+		Meaning: "A program has registered as a replica, but has never answered as a server. Remora forgets it when " +
+			"it disconnects.",
+		Remedy: "Nothing, if it is a tool such as gh-ost. If it is a replica, correct its report_host or the network.",
+		match: func(f *facts.Facts) (found []hit) {
+			for _, a := range f.Case.Consumers {
+				found = append(found, hit{instance: a, sentence: fmt.Sprintf("%s reads a binary log and is not a server", a)})
+			}
+			return found
+		},
+	},
+	{
+		Code: "PrimaryHasOutsideSource", Priority: Advice,
+		Title:   "Primary SUBJECT replicates from outside the cluster",
+		Meaning: "The primary replicates from a server outside of the cluster. A failover ends that replication.",
+		Remedy:  "Be prepared to set it up on the new primary.",
+		match: func(f *facts.Facts) []hit {
+			sources := facts.OutsideSources(f)
+			return hits(len(sources) > 0, func() hit {
+				return hitAt(f.PrimaryAddr, fmt.Sprintf("primary %s replicates from %s, and a failover would end that", f.PrimaryAddr,
+					topology.JoinAddrs(sources)))
+			})
+		},
+	},
+	{
+		Code: "OutsideSourceStopped", Priority: broken,
+		Title:   "Replication from outside the cluster has stopped",
+		Meaning: "The old primary replicated from a server outside of the cluster, and the new one does not.",
+		Remedy:  "Set up that replication on the primary. If you do not need it, run `remora ack`.",
+		match: func(f *facts.Facts) []hit {
+			last := f.Case.Last
+			if last == nil || last.Outcome != failover.Succeeded || last.Acknowledged != nil || !f.Primary.Fresh() {
+				return nil
+			}
+			stopped := slices.DeleteFunc(slices.Clone(last.Intent.OutsideSources), func(a topology.Addr) bool {
+				return slices.Contains(facts.OutsideSources(f), a)
+			})
+			return hits(len(stopped) > 0, func() hit {
+				return hitAt(f.PrimaryAddr, fmt.Sprintf("replication from %s ended with %s %s: %s had that source, and %s does not",
+					topology.JoinAddrs(stopped), last.Intent.Kind, last.Intent.ID, last.Intent.From, f.PrimaryAddr))
+			})
+		},
+	},
+}
+
+// DisconnectedConsumers returns the consumers that no instance lists any more.
+func DisconnectedConsumers(c *failover.Case) []topology.Addr {
+	if c.Intent != nil || len(c.Consumers) == 0 || !c.Snapshot.Instance(c.Snapshot.Route.Writer).Fresh() {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(c.Consumers), func(a topology.Addr) bool {
+		return slices.ContainsFunc(c.Snapshot.Instances, func(i topology.Instance) bool {
+			return i.State != nil && slices.Contains(i.State.Replicas, a)
+		})
+	})
+}

@@ -1,0 +1,308 @@
+package diagnosis
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// HookContext contains the values for a hook: the state of the recovery. For [policy.OnDetection]
+// it is the recovery that the finding would start.
+type HookContext struct {
+	Hook     policy.HookPoint
+	Node     string // the leader, which runs the hook
+	Recovery failover.Recovery
+	// Downtimed says that the failed primary is in downtime, Automatic that the policy allows an
+	// automatic failover.
+	Downtimed, Automatic bool
+	// MissingReplicas are the replicas that do not follow the new primary.
+	MissingReplicas []topology.Addr
+	// Position is the GTID set of the new primary.
+	Position string
+}
+
+// HookContextOf returns the values for a hook of a recovery.
+func HookContextOf(c *failover.Case, p policy.HookPoint, r *failover.Recovery, node string) HookContext {
+	f := facts.FactsOf(c)
+	o := HookContext{
+		Hook: p, Node: node, Recovery: *r,
+		Downtimed: f.Downtime(r.Intent.From) != nil, Automatic: f.Policy.Failover == policy.Automatic,
+	}
+	to := o.successor()
+	if to == "" {
+		return o
+	}
+	if i := f.Snapshot.Instance(to); i != nil && i.State != nil {
+		o.Position = i.State.Executed.String()
+	}
+	if r.Outcome == failover.Succeeded {
+		for _, a := range r.Intent.Replicas {
+			if a != to && !f.Snapshot.ReplicatesFrom(a, to) {
+				o.MissingReplicas = append(o.MissingReplicas, a)
+			}
+		}
+	}
+	return o
+}
+
+// RecoveryForFinding is the recovery that a finding would start, for an [HookContext] before it has
+// started.
+func RecoveryForFinding(c *failover.Case, x failover.Finding) failover.Recovery {
+	f := facts.FactsOf(c)
+	return failover.Recovery{Intent: failover.Intent{
+		ID: NewID(f), Cluster: f.Snapshot.Cluster, Kind: x.Recovery, From: x.Instance, Reason: x.Message, Code: x.Code,
+		Evidence: x.Evidence, Replicas: ReplicaAddrs(f, x.Instance), At: f.Snapshot.TakenAt,
+	}}
+}
+
+// ExampleHookContext returns the values that a hook would get if a failover or switchover to the
+// best candidate started now.
+func ExampleHookContext(c *failover.Case, p policy.HookPoint, node string) HookContext {
+	kind := failover.KindFailover
+	if p == policy.BeforeSwitchover || p == policy.AfterSwitchover {
+		kind = failover.KindSwitchover
+	}
+	f := facts.FactsOf(c)
+	rec := RecoveryForFinding(c, failover.Finding{Code: "DeadMaster", Instance: f.PrimaryAddr, Recovery: kind,
+		Message: "this is a rehearsal: nothing has happened"})
+	ch := promotion.Choose(f, promotion.CurrentRequest(f))
+	if ch.Best != nil {
+		rec.Intent.To = ch.Best.Addr()
+	}
+	switch p {
+	case policy.AfterFailover, policy.AfterSwitchover:
+		rec.Outcome, rec.To, rec.Intent.Epoch = failover.Succeeded, rec.Intent.To, f.Snapshot.Route.Epoch+1
+	case policy.OnFailure:
+		rec.Outcome, rec.Error = failover.Aborted, "this is a rehearsal: nothing has failed"
+	}
+	o := HookContextOf(c, p, &rec, node)
+	o.MissingReplicas = nil // they still follow the old primary
+	return o
+}
+
+// ReplicaAddrs returns the addresses of the replicas of a, by their last readings.
+func ReplicaAddrs(f *facts.Facts, a topology.Addr) []topology.Addr {
+	var list []topology.Addr
+	for _, r := range f.ReplicasOf(a) {
+		list = append(list, r.Addr)
+	}
+	return list
+}
+
+// successor returns the current or planned new primary; "" if there is none.
+func (o *HookContext) successor() topology.Addr {
+	switch {
+	case o.Hook == policy.BeforeFailover || o.Hook == policy.BeforeSwitchover:
+		return o.Recovery.Intent.To
+	case o.Recovery.Outcome == failover.Succeeded:
+		return o.Recovery.To
+	default:
+		return ""
+	}
+}
+
+// placeholder is one value for hooks: {name} in the command, and a variable in the environment.
+type placeholder struct {
+	name  string
+	own   bool // only Remora has it; the others are also placeholders of orchestrator
+	value func(o *HookContext) string
+}
+
+// placeholders lists them all. If orchestrator has a value that Remora does not know, it is empty.
+var placeholders = []placeholder{
+	{"failureType", false, func(o *HookContext) string {
+		if o.Recovery.Intent.Code == "" {
+			return "DeadMaster" // the value of orchestrator for a failover that an operator requested
+		}
+		return string(o.Recovery.Intent.Code)
+	}},
+	{"instanceType", false, func(o *HookContext) string {
+		if o.coPrimary() {
+			return "co-master"
+		}
+		return "master"
+	}},
+	{"isMaster", false, func(o *HookContext) string { return strconv.FormatBool(!o.coPrimary()) }},
+	{"isCoMaster", false, func(o *HookContext) string { return strconv.FormatBool(o.coPrimary()) }},
+	{"failureDescription", false, func(o *HookContext) string { return o.Recovery.Intent.Reason }},
+	{"command", false, func(o *HookContext) string {
+		switch in := &o.Recovery.Intent; {
+		case in.Kind == failover.KindSwitchover:
+			return "graceful-master-takeover"
+		case in.Forced && in.Chosen:
+			return "force-master-takeover"
+		case in.Forced:
+			return "force-master-failover"
+		default:
+			return ""
+		}
+	}},
+	{"failedHost", false, func(o *HookContext) string { return host(o.Recovery.Intent.From) }},
+	{"failedPort", false, func(o *HookContext) string { return port(o.Recovery.Intent.From) }},
+	{"failureCluster", false, func(o *HookContext) string { return string(o.Recovery.Intent.From) }},
+	{"failureClusterAlias", false, func(o *HookContext) string { return o.Recovery.Intent.Cluster }},
+	{"failureClusterDomain", false, func(*HookContext) string { return "" }},
+	{"countReplicas", false, func(o *HookContext) string { return strconv.Itoa(len(o.Recovery.Intent.Replicas)) }},
+	{"replicaHosts", false, func(o *HookContext) string { return commas(o.Recovery.Intent.Replicas) }},
+	{"isDowntimed", false, func(o *HookContext) string { return strconv.FormatBool(o.Downtimed) }},
+	{"autoMasterRecovery", false, func(o *HookContext) string { return strconv.FormatBool(o.Automatic) }},
+	{"autoIntermediateMasterRecovery", false, func(*HookContext) string { return "true" }}, // a repair, always on
+	{"orchestratorHost", false, func(o *HookContext) string { return o.Node }},
+	{"recoveryUID", false, func(o *HookContext) string { return o.Recovery.Intent.ID }},
+	{"isSuccessful", false, func(o *HookContext) string { return strconv.FormatBool(o.Recovery.Outcome == failover.Succeeded) }},
+	{"successorHost", false, func(o *HookContext) string { return host(o.successor()) }},
+	{"successorPort", false, func(o *HookContext) string { return port(o.successor()) }},
+	{"successorAlias", false, func(o *HookContext) string { return host(o.successor()) }},
+	{"successorBinlogCoordinates", false, func(o *HookContext) string { return o.Position }},
+	{"lostReplicas", false, func(o *HookContext) string { return commas(o.MissingReplicas) }},
+	{"countLostReplicas", false, func(o *HookContext) string { return strconv.Itoa(len(o.MissingReplicas)) }},
+
+	{"hook", true, func(o *HookContext) string { return string(o.Hook) }},
+	{"kind", true, func(o *HookContext) string { return string(o.Recovery.Intent.Kind) }},
+	{"epoch", true, func(o *HookContext) string {
+		if o.Recovery.Intent.Epoch == 0 {
+			return "" // nothing is committed yet
+		}
+		return strconv.FormatUint(o.Recovery.Intent.Epoch, 10)
+	}},
+	{"outcome", true, func(o *HookContext) string { return string(o.Recovery.Outcome) }},
+	{"error", true, func(o *HookContext) string { return o.Recovery.Error }},
+	{"askedBy", true, func(o *HookContext) string { return o.Recovery.Intent.By }},
+}
+
+// olderNames are old names in orchestrator, which existing hooks still use.
+var olderNames = map[string]string{"countSlaves": "countReplicas", "slaveHosts": "replicaHosts",
+	"lostSlaves": "lostReplicas"}
+
+func (o *HookContext) coPrimary() bool {
+	return strings.HasPrefix(string(o.Recovery.Intent.Code), "DeadCoMaster")
+}
+
+// Expand replaces the placeholders of a command. Each value becomes one word that is neither an
+// option nor an assignment: only letters, digits and _ . , : / @ % + - remain, and other characters
+// become _. The environment contains the original values.
+func (o *HookContext) Expand(command string) string {
+	return braces.ReplaceAllStringFunc(command, func(word string) string {
+		if p := findPlaceholder(word[strings.IndexByte(word, '{')+1 : len(word)-1]); p != nil && word[0] == '{' {
+			return harmless(p.bounded(o))
+		}
+		return word
+	})
+}
+
+// Environment lists NAME=value: ORC_… as orchestrator does, then REMORA_…
+func (o *HookContext) Environment() []string {
+	var env []string
+	for _, p := range placeholders {
+		env = append(env, p.variable()+"="+strings.ReplaceAll(p.bounded(o), "\x00", "_"))
+	}
+	return env
+}
+
+// valueLimit is the maximum size of one value in bytes. Linux starts no program with an argument or
+// variable of more than 128 KiB, and a command may contain several values.
+const valueLimit = 16 << 10
+
+// bounded shortens a value to this limit. GTID sets can be longer.
+func (p *placeholder) bounded(o *HookContext) string {
+	v := p.value(o)
+	if len(v) <= valueLimit {
+		return v
+	}
+	return strings.ToValidUTF8(v[:valueLimit-len("...")], "") + "..."
+}
+
+// variable returns the name of the environment variable: ORC_FAILED_HOST for failedHost.
+func (p *placeholder) variable() string {
+	prefix := "ORC_"
+	if p.own {
+		prefix = "REMORA_"
+	}
+	return prefix + strings.ToUpper(wordEnd.ReplaceAllString(p.name, "${1}_${2}"))
+}
+
+var (
+	wordEnd = regexp.MustCompile(`([a-z])([A-Z])`)
+	// braces matches placeholders, and variables of the shell, which stay unchanged.
+	braces  = regexp.MustCompile(`\$?\{[A-Za-z]\w*\}`)
+	harmful = regexp.MustCompile(`^-|[^A-Za-z0-9_.,:/@%+-]`)
+)
+
+// harmless removes everything from a value that a shell or an option parser could interpret.
+func harmless(value string) string {
+	return harmful.ReplaceAllString(value, "_")
+}
+
+func findPlaceholder(name string) *placeholder {
+	if newer := olderNames[name]; newer != "" {
+		name = newer
+	}
+	for i := range placeholders {
+		if placeholders[i].name == name {
+			return &placeholders[i]
+		}
+	}
+	return nil
+}
+
+// ValidatePolicy checks a policy as [Policy.Validate] does, and the placeholders of its hooks.
+func ValidatePolicy(p *policy.Policy) error {
+	errs := []error{p.Validate()}
+	for _, point := range policy.HookPoints {
+		for i, hook := range p.Hooks.At(point) {
+			for _, name := range unknownPlaceholders(hook.Command) {
+				errs = append(errs, fmt.Errorf("hooks.%s[%d].command: {%s} is not allowed, want one of %s; "+
+					"write braces of the shell as { so } or ${so}", point, i, name, placeholderList()))
+			}
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func unknownPlaceholders(command string) []string {
+	var unknown []string
+	for _, word := range braces.FindAllString(command, -1) {
+		if name := strings.Trim(word, "{}"); word[0] == '{' && findPlaceholder(name) == nil {
+			unknown = append(unknown, name)
+		}
+	}
+	return unknown
+}
+
+func placeholderList() string {
+	names := make([]string, len(placeholders))
+	for i, p := range placeholders {
+		names[i] = "{" + p.name + "}"
+	}
+	return strings.Join(names, " ")
+}
+
+func host(a topology.Addr) string {
+	if a == "" {
+		return ""
+	}
+	return a.Host()
+}
+
+func port(a topology.Addr) string {
+	if a == "" {
+		return ""
+	}
+	return fmt.Sprint(a.Port())
+}
+
+func commas(list []topology.Addr) string {
+	words := make([]string, len(list))
+	for i, a := range list {
+		words[i] = string(a)
+	}
+	return strings.Join(words, ",")
+}

@@ -1,0 +1,125 @@
+package diagnosis
+
+import (
+	"fmt"
+
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// intermediateProblems concern replicas that have replicas themselves. They start no recovery:
+// [Repairs] moves the orphans.
+var intermediateProblems = []Problem{
+	{
+		Code: "DeadIntermediateMaster", Priority: broken, Repaired: true,
+		Title:   "The replicas of SUBJECT have lost their source",
+		Meaning: "A replica that has replicas itself is dead. All of its replicas can be read.",
+		Remedy:  "Start the dead replica. Remora lets its replicas replicate from the primary.",
+		match:   intermediate(true, func(t tally) bool { return t.all > 1 && t.valid == t.all }),
+	},
+	{
+		Code: "DeadIntermediateMasterWithSingleReplica", Priority: broken, Repaired: true,
+		Title:   "The replica of SUBJECT has lost its source",
+		Meaning: "A replica that has one replica itself is dead.",
+		Remedy:  "Start the dead replica. Remora lets its replica replicate from the primary.",
+		match:   intermediate(true, func(t tally) bool { return t.all == 1 && t.valid == 1 && t.connecting == 0 }),
+	},
+	{
+		Code: "DeadIntermediateMasterWithSingleReplicaFailingToConnect", Priority: broken, Repaired: true,
+		Title:   "The replica of SUBJECT cannot connect to its source",
+		Meaning: "A replica that has one replica itself is dead. That one still tries to connect to it.",
+		Remedy:  "Start the dead replica. Remora lets its replica replicate from the primary.",
+		match:   intermediate(true, func(t tally) bool { return t.all == 1 && t.valid == 1 && t.connecting == 1 }),
+	},
+	{
+		Code: "DeadIntermediateMasterAndSomeReplicas", Priority: broken, Repaired: true,
+		Title:   "SUBJECT and some of {its|their} replicas are down",
+		Meaning: "A replica that has replicas itself is dead, and some of these cannot be read.",
+		Remedy:  "Start the dead instances. Remora lets the other replicas replicate from the primary.",
+		match:   intermediate(true, func(t tally) bool { return t.all > 1 && 0 < t.valid && t.valid < t.all }),
+	},
+	{
+		Code: "DeadIntermediateMasterAndReplicas", Priority: broken,
+		Title:   "SUBJECT and all of {its|their} replicas are down",
+		Meaning: "A replica that has replicas itself and all of these cannot be reached.",
+		Remedy:  "Check the network to them.",
+		match:   intermediate(true, func(t tally) bool { return t.all > 0 && t.valid == 0 }),
+	},
+	{
+		Code: "UnreachableIntermediateMaster", Priority: weak,
+		Title: "Sidecars cannot reach SUBJECT",
+		Meaning: "The sidecars cannot reach a replica that has replicas itself, but one of these still receives from " +
+			"it.",
+		Remedy: "Check the network between the sidecars and this replica.",
+		match:  unreachableIntermediate(false),
+	},
+	{
+		Code: "UnreachableIntermediateMasterWithLaggingReplicas", Priority: weak,
+		Title:   "Sidecars cannot reach SUBJECT, and {its|their} replicas lag",
+		Meaning: "As UnreachableIntermediateMaster, and all of its replicas lag: what they receive may be old.",
+		Remedy:  "Check the network between the sidecars and this replica, and its load.",
+		match:   unreachableIntermediate(true),
+	},
+	{
+		Code: "AllIntermediateMasterReplicasFailingToConnectOrDead", Priority: broken,
+		Title:   "No replica can connect to SUBJECT",
+		Meaning: "A replica that has replicas itself can be reached, but these cannot connect to it or cannot be read.",
+		Remedy:  "Check the replication account, TLS, and the network between them.",
+		match: intermediate(false, func(t tally) bool {
+			return t.all > 0 && t.connecting == t.valid && t.valid > 0
+		}),
+	},
+	{
+		Code: "AllIntermediateMasterReplicasNotReplicating", Priority: broken,
+		Title:   "No replica of SUBJECT is replicating",
+		Meaning: "A replica that has replicas itself can be reached, but none of these replicates.",
+		Remedy:  "Run SHOW REPLICA STATUS on its replicas.",
+		match: intermediate(false, func(t tally) bool {
+			return t.all > 0 && t.valid == t.all && t.running == 0 && t.connecting < t.valid
+		}),
+	},
+}
+
+func unreachableIntermediate(lagging bool) func(*facts.Facts) []hit {
+	return func(f *facts.Facts) []hit {
+		return each(intermediates(f), func(i *topology.Instance) (string, bool) {
+			receivers, t := f.Receivers(i.Addr), tallyOf(f, i.Addr)
+			return fmt.Sprintf("the sidecars cannot reach intermediate primary %s, but %s from it",
+					i.Addr, ReceiversWords(receivers)),
+				i.Reach == topology.Down && len(receivers) > 0 && t.allLag() == lagging
+		})
+	}
+}
+
+// intermediates returns the replicas that have replicas, except the primary and its co-primary.
+func intermediates(f *facts.Facts) []*topology.Instance {
+	var list []*topology.Instance
+	for _, i := range f.Members() {
+		if i.Addr != f.PrimaryAddr && i != f.CoPrimary && i.State.IsReplica() && len(f.ReplicasOf(i.Addr)) > 0 {
+			list = append(list, i)
+		}
+	}
+	return list
+}
+
+func intermediate(dead bool, count func(tally) bool) func(*facts.Facts) []hit {
+	return func(f *facts.Facts) []hit {
+		var found []hit
+		for _, i := range intermediates(f) {
+			t := tallyOf(f, i.Addr)
+			if f.Dead(i.Addr) != dead || !dead && !i.Fresh() || !count(t) {
+				continue
+			}
+			words := fmt.Sprintf("intermediate primary %s answers, but of %s %d can be read and %d replicate",
+				i.Addr, phrase.Count(t.all, "replica"), t.valid, t.running)
+			if dead {
+				words = fmt.Sprintf("intermediate primary %s is dead; of %s %d can be read",
+					i.Addr, phrase.Count(t.all, "replica"), t.valid)
+			}
+			words += facts.DowntimeNote(f, i.Addr)
+			found = append(found, hitAt(i.Addr, words, append(facts.ObserverEvidence(f, i), facts.ReplicaEvidence(f, i.Addr)...)...))
+		}
+		return found
+	}
+}

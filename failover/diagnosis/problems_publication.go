@@ -1,0 +1,76 @@
+package diagnosis
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// driftShown is how long Remora reports a change by another tool after it was reverted. Reverting
+// takes only milliseconds.
+const driftShown = time.Minute
+
+// publicationProblems concern what depends on the route: stores such as Consul, and rendered files.
+// They delay no failover.
+var publicationProblems = []Problem{
+	{
+		Code: "KVBehind", Priority: broken,
+		Title: "A KV store does not have the current route",
+		Meaning: "A KV store such as Consul does not have the newest route. Applications that read the primary there " +
+			"may use an old one.",
+		Remedy: "Compare with `remora kv show`. See docs/consul.md.",
+		match: publications(func(f *facts.Facts, p topology.Publication) string {
+			if p.Error == "" {
+				return ""
+			}
+			return fmt.Sprintf("store %s has epoch %d instead of %d: %s", p.Store, p.Epoch, expectedEpoch(f), p.Error)
+		}),
+	},
+	{
+		Code: "KVDrift", Priority: weak, Repaired: true,
+		Title:   "Another tool changed Remora's keys in a KV store",
+		Meaning: "Another tool changed or deleted keys that Remora manages in a KV store. Remora restored them.",
+		Remedy:  "Find the tool that changes them.",
+		match: publications(func(f *facts.Facts, p topology.Publication) string {
+			if len(p.Drift) == 0 || f.Snapshot.TakenAt.Sub(p.DriftAt) > driftShown {
+				return ""
+			}
+			return fmt.Sprintf("another tool changed store %s %s: %s", p.Store, f.Ago(p.DriftAt), phrase.List(p.Drift))
+		}),
+	},
+	{
+		Code: "RenderFailed", Priority: broken,
+		Title: "A template failed on SUBJECT",
+		Meaning: "A sidecar could not update a file that it renders, such as the configuration of HAProxy. The old " +
+			"file stays.",
+		Remedy: "Correct the template or its command. The evidence contains the output.",
+		match: func(f *facts.Facts) []hit {
+			var found []hit
+			for _, file := range f.Snapshot.Files {
+				if !file.Valid {
+					h := hit{node: file.Node, sentence: fmt.Sprintf("%s of %s: %s", file.Destination, file.Node, file.Message)}
+					if file.Output != "" {
+						h.evidence = []string{file.Output}
+					}
+					found = append(found, h)
+				}
+			}
+			return found
+		},
+	},
+}
+
+func publications(words func(*facts.Facts, topology.Publication) string) func(*facts.Facts) []hit {
+	return func(f *facts.Facts) []hit {
+		var found []hit
+		for _, p := range f.Snapshot.Publications {
+			if sentence := words(f, p); sentence != "" {
+				found = append(found, hit{sentence: sentence})
+			}
+		}
+		return found
+	}
+}

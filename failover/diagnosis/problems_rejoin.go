@@ -1,0 +1,97 @@
+package diagnosis
+
+import (
+	"fmt"
+
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// rejoinProblems concern instances that are rejoining, or whose rejoin failed.
+var rejoinProblems = []Problem{
+	{
+		Code: "RejoinUnderWay", Priority: Advice,
+		Title:   "Rejoining SUBJECT",
+		Meaning: "Remora makes an instance a replica again. Until that ends, the instance is not a candidate.",
+		Remedy:  "Wait. If mysqld shuts down after a clone, start it.",
+		match: func(f *facts.Facts) []hit {
+			var found []hit
+			for _, r := range f.Case.Rejoins {
+				if r.Error == "" {
+					found = append(found, hitAt(r.Instance, fmt.Sprintf("Remora is making %s a replica again: %s, for %s%s",
+						r.Instance, r.Activity, phrase.Duration(f.Snapshot.TakenAt.Sub(r.Since)), startNote(f, r.Instance))))
+				}
+			}
+			return found
+		},
+	},
+	{
+		Code: "RejoinWaits", Priority: broken,
+		Title: "The rejoin of SUBJECT is waiting for a proxy",
+		Meaning: "An old primary is not a replica yet, because a proxy may still send writes to it. It acknowledges " +
+			"none of them now. As a replica it could, if somebody made it writable.",
+		Remedy: "Wait until the lease of that proxy expires. Do not make the old primary writable. If its ProxySQL " +
+			"does not answer, see docs/operations.md#a-proxysql-that-does-not-answer.",
+		match: func(f *facts.Facts) []hit {
+			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
+				if f.Case.Intent != nil || f.Policy.Rejoin == policy.RejoinManual || !f.Primary.Fresh() || !i.Fresh() ||
+					i.State.Writable() || f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) || !f.Covers(f.Primary.State, i.State) {
+					return "", false
+				}
+				nodes := facts.ProxiesStillWritingTo(f, i)
+				return fmt.Sprintf("%s is not a replica of primary %s yet: %s; %s",
+						i.Addr, f.PrimaryAddr, facts.ServedWords(nodes), facts.CloseProxiesAdvice(nodes)),
+					len(nodes) > 0
+			})
+		},
+	},
+	{
+		Code: "RejoinFailed", Priority: broken,
+		Title:   "The rejoin of SUBJECT failed",
+		Meaning: "Remora could not make an instance a replica again.",
+		Remedy:  "Correct the cause of the error, and run `remora rejoin` again.",
+		match: func(f *facts.Facts) []hit {
+			var found []hit
+			for _, x := range f.Case.Clonings {
+				if facts.ActiveRejoin(f, x.Instance) == nil && f.Snapshot.Instance(x.Instance) != nil {
+					found = append(found, hitAt(x.Instance, fmt.Sprintf("%s; run `remora rejoin --clone`, or `--restored`%s",
+						facts.DescribeUnfinishedClone(f, x.Instance), rejoinFailure(f, x.Instance))))
+				}
+			}
+			for _, r := range f.Case.Rejoins {
+				i := f.Snapshot.Instance(r.Instance)
+				if r.Error == "" || i == nil || f.UnfinishedClone(i.Addr) != nil ||
+					f.Snapshot.TakenAt.Sub(r.Since) > repair.FailureReportedFor ||
+					i.Fresh() && f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) {
+					continue
+				}
+				found = append(found, hitAt(r.Instance, fmt.Sprintf("the rejoin of %s failed %s (%s): %s",
+					r.Instance, f.Ago(r.Since), r.Activity, r.Error)))
+			}
+			return found
+		},
+	},
+}
+
+// startNote asks an operator to start a server after a clone. MySQL shuts down after CLONE if no
+// process manager can restart it.
+func startNote(f *facts.Facts, a topology.Addr) string {
+	i := f.Snapshot.Instance(a)
+	if i == nil || i.Reach != topology.Down || f.UnfinishedClone(a) == nil || f.Policy.Clone.Command != "" {
+		return ""
+	}
+	return "; mysqld has shut down after the copy: start it, unless systemd does"
+}
+
+// rejoinFailure describes why the last rejoin of an instance failed, as far as this leader knows.
+func rejoinFailure(f *facts.Facts, a topology.Addr) string {
+	for _, r := range f.Case.Rejoins {
+		if r.Instance == a && r.Error != "" {
+			return fmt.Sprintf("; it failed at %s: %s", r.Activity, r.Error)
+		}
+	}
+	return ""
+}

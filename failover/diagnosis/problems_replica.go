@@ -1,0 +1,227 @@
+package diagnosis
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/plan"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// replicaProblems concern single replicas.
+var replicaProblems = []Problem{
+	{
+		Code: "ReplicaIncomplete", Priority: broken,
+		Title:   "SUBJECT may be missing rows",
+		Command: "remora rejoin CLUSTER INSTANCE --clone",
+		Meaning: "An instance may lack rows of the primary, and its GTIDs do not show that. It gets no reads, and " +
+			"Remora does not promote it.",
+		Remedy: "Clone the server. See docs/operations.md#replicas-that-lack-rows.",
+		match: func(f *facts.Facts) []hit {
+			return each(f.Members(), func(i *topology.Instance) (string, bool) {
+				words := facts.DescribeMissingData(f, i.Addr) // DuplicateServerID has the solution for its case
+				return words, words != "" && !facts.HasIDOfPrimary(f, i)
+			})
+		},
+	},
+	{
+		Code: "ReplicaDead", Priority: weak,
+		Title:   "SUBJECT {is|are} down",
+		Meaning: "A majority of the sidecars cannot reach a replica.",
+		Remedy:  "Start the replica. If it no longer exists, run `remora forget`.",
+		match: func(f *facts.Facts) []hit {
+			return withViews(f, each(otherInstances(f), func(i *topology.Instance) (string, bool) {
+				return fmt.Sprintf("%s cannot be reached by %d of %d sidecars; last read %s", i.Addr,
+						len(facts.ObserversOfFailure(f, i)),
+						len(f.Snapshot.Observers), f.Ago(i.ReadAt)),
+					i.Reach == topology.Down && facts.ReplacedView(i) == nil
+			}))
+		},
+	},
+	{
+		Code: "ConnectedToWrongPrimary", Priority: broken, Repaired: true,
+		Title: "SUBJECT {replicates|replicate} from the wrong source",
+		Meaning: "A replica replicates from an instance that does not replicate from the primary, or from another one " +
+			"than it should after the last recovery.",
+		Remedy: "Wait: Remora lets it replicate from the primary, if the primary has all of its transactions.",
+		match: func(f *facts.Facts) []hit {
+			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
+				if !i.Fresh() || f.Case.Intent != nil || !i.State.IsReplica() {
+					return "", false
+				}
+				if source := f.Snapshot.SourceOf(i.Addr); repair.LeftBehind(f, i.Addr, source) {
+					return fmt.Sprintf("replica %s replicates from %s%s", i.Addr, repair.DescribeFormerSource(f, source),
+						plan.WrongSourceReason(f, i)), true
+				}
+				if f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) {
+					return "", false
+				}
+				return fmt.Sprintf("replica %s replicates from %s, which does not lead to primary %s%s", i.Addr,
+					f.Snapshot.SourceOf(i.Addr), f.PrimaryAddr, plan.WrongSourceReason(f, i)), true
+			})
+		},
+	},
+	{
+		Code: "ReplicationBroken", Priority: broken, Repaired: true,
+		Title: "An error stopped replication on SUBJECT",
+		Meaning: "An error stopped replication on a replica. Remora starts replication again if the error can " +
+			"disappear. It does not if the data differ.",
+		Remedy: "Correct the error, then start replication. See docs/operations.md#replication-that-stopped.",
+		match: func(f *facts.Facts) []hit {
+			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
+				src, stops := facts.StoppedChannel(i)
+				if src == nil || len(stops) == 0 {
+					return "", false
+				}
+				return fmt.Sprintf("replica %s: %s", i.Addr, describeReplicationError(f, i, src, stops)), true
+			})
+		},
+	},
+	{
+		Code: "ReplicationStopped", Priority: weak, Repaired: true,
+		Title:   "Replication is stopped on SUBJECT",
+		Meaning: "Replication is stopped on a replica without an error, usually by hand.",
+		Remedy:  "Start replication. Remora does that only with `repair.stopped: start`.",
+		match: func(f *facts.Facts) []hit {
+			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
+				src, stops := facts.StoppedChannel(i)
+				if src == nil || len(stops) > 0 || f.Case.Intent.Regroups() && slices.Contains(f.Case.Intent.Regroup, i.Addr) {
+					return "", false
+				}
+				words := fmt.Sprintf("replica %s: %s", i.Addr, stoppedWords(src))
+				if why := repair.WhyNotRestart(f, i, src); why != "" && f.Case.Intent == nil {
+					words += "; " + why
+				}
+				return words, true
+			})
+		},
+	},
+	{
+		Code: "ReplicaLagging", Priority: weak,
+		Title: "SUBJECT {is|are} lagging",
+		Meaning: "A replica lags by more than lag.max or readers.max_lag. Remora prefers other candidates, and beyond " +
+			"readers.max_lag the replica serves no reads.",
+		Remedy: "Check the load of the replica.",
+		match: func(f *facts.Facts) []hit {
+			limit := min(f.Policy.Lag.Max, f.Policy.Readers.MaxLag).D()
+			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
+				if !i.Fresh() || !i.State.IsReplica() {
+					return "", false
+				}
+				lag, _ := facts.ReplicaLag(f, i)
+				lag = max(lag, facts.MeasuredLag(f, i.Addr)) - i.State.Source().Delay.D()
+				return fmt.Sprintf("replica %s lags by %s; lag.max is %s, readers.max_lag is %s", i.Addr, phrase.Duration(lag),
+					f.Policy.Lag.Max,
+					f.Policy.Readers.MaxLag), lag > limit
+			})
+		},
+	},
+	{
+		Code: "ReplicaFailingToConnect", Priority: broken,
+		Title:   "SUBJECT cannot connect to {its|their} source",
+		Meaning: "A replica cannot connect to its source, which is another replica. The sidecars can.",
+		Remedy:  "Check the replication account, TLS, and the network between the two.",
+		match: func(f *facts.Facts) []hit {
+			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
+				src, source := i.State.Source(), f.Snapshot.Instance(f.Snapshot.SourceOf(i.Addr))
+				if !i.Fresh() || !source.Fresh() || source.Addr == f.PrimaryAddr || src.IO != topology.ThreadConnecting {
+					return "", false
+				}
+				return fmt.Sprintf("replica %s cannot connect to its source %s, which the sidecars reach%s", i.Addr,
+					source.Addr,
+					phrase.Colon(src.IOError)), true
+			})
+		},
+	},
+	{
+		Code: "SourceHasPurged", Priority: broken,
+		Title:   "SUBJECT {needs|need} binary logs that were purged",
+		Command: "remora rejoin CLUSTER INSTANCE --clone",
+		Meaning: "A replica lacks transactions that are in no binary log of the primary any more.",
+		Remedy:  "Clone the replica.",
+		match: func(f *facts.Facts) []hit {
+			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
+				if !f.Primary.Fresh() || !i.Fresh() || !i.State.IsReplica() {
+					return "", false
+				}
+				gap := failover.NotKept(f.Primary.State, i.State)
+				return fmt.Sprintf("replica %s lacks %s that primary %s has purged: %s", i.Addr,
+					phrase.Count(gap.Count(), "transaction"), f.PrimaryAddr, facts.ClipSet(gap)), !gap.Empty()
+			})
+		},
+	},
+	{
+		Code: "ErrantGTIDStructureWarning", Priority: broken, Repaired: true,
+		Title:   "SUBJECT {has|have} errant transactions",
+		Command: "remora rejoin CLUSTER INSTANCE --discard --dry-run",
+		Meaning: "A replica has transactions that the primary does not have. Remora saves them as SQL. With `errant: " +
+			"refuse` it does not promote the replica.",
+		Remedy: "Check whether they can be reverted. See docs/operations.md#a-diverged-server.",
+		match: func(f *facts.Facts) []hit {
+			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
+				if !i.Fresh() || !i.State.IsReplica() || i.State.MultiSource() || !f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) {
+					return "", false
+				}
+				extra := f.Errant(i)
+				words := fmt.Sprintf("replica %s has %s that primary %s did not write: %s", i.Addr,
+					phrase.Count(extra.Count(), "transaction"),
+					f.PrimaryAddr, facts.ClipSet(extra))
+				if f.Primary.Fresh() && !i.State.Writable() {
+					words += "; " + repair.DescribeSavedTransactions(f, i, extra)
+				}
+				if why := repair.WhyNotInject(f, i); f.Policy.Errant == policy.ErrantInject && why != "" {
+					words += "; they are not injected: " + why
+				}
+				return words, !extra.Empty()
+			})
+		},
+	},
+}
+
+func stoppedWords(src *topology.Source) string {
+	switch {
+	case src.SQL == topology.ThreadNo && src.IO == topology.ThreadNo:
+		return "replication is stopped"
+	case src.SQL == topology.ThreadNo:
+		return "its SQL thread is stopped"
+	default:
+		return "its IO thread is stopped"
+	}
+}
+
+// describeReplicationError says which error stopped a channel, and what Remora does about it.
+func describeReplicationError(f *facts.Facts, i *topology.Instance, src *topology.Source, stops []facts.Stop) string {
+	words := fmt.Sprintf("%s by %s", stoppedWords(src), stops[0])
+	if !repair.NeedsRepairByHand(f, i, stops) && f.Case.Intent == nil {
+		if why := repair.WhyNotRestart(f, i, src); why != "" {
+			words += "; it is not started: " + why
+		} else {
+			words += "; it is started again"
+		}
+	}
+	if worst := stops[0]; worst.Advice != "" {
+		words += "; " + worst.Advice
+	} else if worst.Means == "" {
+		words += "; Remora does not restart it"
+	}
+	if src.SQLError != "" && src.SQL == topology.ThreadNo {
+		words += ": " + src.SQLError
+	}
+	if src.IOError != "" && src.IO == topology.ThreadNo {
+		words += ": " + src.IOError
+	}
+	return words
+}
+
+// withViews adds the views of the sidecars to each hit, as evidence.
+func withViews(f *facts.Facts, found []hit) []hit {
+	for n := range found {
+		found[n].evidence = facts.ObserverEvidence(f, f.Snapshot.Instance(found[n].instance))
+	}
+	return found
+}

@@ -1,0 +1,299 @@
+package diagnosis
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/failover/routing"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// structureProblems are problems of the configuration that would prevent or delay a failover.
+var structureProblems = []Problem{
+	{
+		Code: "StatementAndMixedLoggingReplicasStructureWarning", Priority: Advice,
+		Title:   "Replicas use binlog_format STATEMENT and MIXED",
+		Meaning: "Some replicas log in the format STATEMENT, others in MIXED. Some cannot replicate from others.",
+		Remedy:  "Set binlog_format to ROW everywhere.",
+		match:   formats("STATEMENT", "MIXED"),
+	},
+	{
+		Code: "StatementAndRowLoggingReplicasStructureWarning", Priority: Advice,
+		Title:   "Replicas use binlog_format STATEMENT and ROW",
+		Meaning: "Some replicas log in the format STATEMENT, others in ROW. Some cannot replicate from others.",
+		Remedy:  "Set binlog_format to ROW everywhere.",
+		match:   formats("STATEMENT", "ROW"),
+	},
+	{
+		Code: "MixedAndRowLoggingReplicasStructureWarning", Priority: Advice,
+		Title:   "Replicas use binlog_format MIXED and ROW",
+		Meaning: "Some replicas log in the format MIXED, others in ROW.",
+		Remedy:  "Set binlog_format to ROW everywhere.",
+		match:   formats("MIXED", "ROW"),
+	},
+	{
+		Code: "MultipleMajorVersionsLoggingReplicasStructureWarning", Priority: Advice,
+		Title:   "Replicas run different major versions",
+		Meaning: "Replicas run different release series. An older one cannot replicate from a newer one.",
+		Remedy:  "Finish the upgrade: replicas first.",
+		match: func(f *facts.Facts) []hit {
+			groups := group(loggingReplicas(f), func(st *topology.State) string { return facts.ReleaseSeries(st) })
+			return hits(len(groups) > 1, func() hit {
+				return hitAt(f.PrimaryAddr, "the replicas run different release series: "+strings.Join(groups, "; "))
+			})
+		},
+	},
+	{
+		Code: "NoLoggingReplicasStructureWarning", Priority: Advice,
+		Title:   "No replica logs the transactions that it applies",
+		Meaning: "No replica writes what it replicates to its own binary log, so none can be promoted.",
+		Remedy:  "Set log_bin and log_replica_updates (log_slave_updates) on the replicas.",
+		match: func(f *facts.Facts) []hit {
+			return hits(f.Primary.Fresh() && readableInstances(f) > 0 && len(loggingReplicas(f)) == 0, func() hit {
+				return hitAt(f.PrimaryAddr, "no replica has log_bin and log_replica_updates on: none can be promoted")
+			})
+		},
+	},
+	{
+		Code: "DifferentGTIDModesStructureWarning", Priority: Advice,
+		Title:   "Servers have different values of gtid_mode",
+		Meaning: "Instances have different values of gtid_mode.",
+		Remedy:  "Set gtid_mode to ON everywhere.",
+		match: func(f *facts.Facts) []hit {
+			groups := group(f.Members(), func(st *topology.State) string { return st.GTIDMode })
+			return hits(len(groups) > 1, func() hit {
+				return hitAt(f.PrimaryAddr, "instances have different gtid_mode: "+strings.Join(groups, "; "))
+			})
+		},
+	},
+	{
+		Code: "NoFailoverSupportStructureWarning", Priority: weak,
+		Title:   "SUBJECT {does|do} not use GTID positioning",
+		Meaning: "A replica does not use GTID for its position. If other replicas do, Remora does not promote it.",
+		Remedy:  "Use MASTER_USE_GTID=slave_pos or SOURCE_AUTO_POSITION=1. See docs/operations.md#without-gtid.",
+		match: func(f *facts.Facts) []hit {
+			words := "it is not promoted"
+			if !f.UsesGTID {
+				words = "it follows a new primary only from the same position, and must be cloned otherwise"
+			}
+			return each(f.DirectReplicas, func(r *topology.Instance) (string, bool) {
+				return fmt.Sprintf("replica %s does not use GTID positioning: %s", r.Addr, words),
+					r.Fresh() && !f.Snapshot.ChannelTo(r, f.PrimaryAddr).GTID
+			})
+		},
+	},
+	{
+		Code: "MultiSourceReplica", Priority: Advice,
+		Title: "SUBJECT {replicates|replicate} from several sources",
+		Meaning: "An instance replicates from several sources. Remora moves only the channel that belongs to the " +
+			"cluster, and promotes it only in a forced failover.",
+		Remedy: "Repair its replication yourself if it stops: see docs/operations.md#a-replica-with-several-sources.",
+		match: func(f *facts.Facts) []hit {
+			return each(f.Members(), func(i *topology.Instance) (string, bool) {
+				if !i.Fresh() || !i.State.MultiSource() || i.State.ManagedBy != "" {
+					return "", false
+				}
+				return fmt.Sprintf("%s replicates from several sources (%s)", i.Addr, promotion.ChannelsOf(i.State)), true
+			})
+		},
+	},
+	{
+		Code: "ReplicaFiltered", Priority: Advice,
+		Title: "SUBJECT {has|have} replication filters",
+		Meaning: "A replica leaves out data that other replicas have. It gets no reads, and is promoted only by force. " +
+			"If only it has received a transaction, a failover is refused or loses that transaction.",
+		Remedy: "If that is intended, give it a server rule with ignore: true, and turn off its semi-sync. Otherwise " +
+			"remove the filters and clone it.",
+		match: func(f *facts.Facts) []hit {
+			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
+				words := routing.DescribeOwnFilters(f, i)
+				return words, i.Fresh() && words != ""
+			})
+		},
+	},
+	{
+		Code: "BinlogFiltered", Priority: weak,
+		Title:   "SUBJECT {has|have} binary log filters",
+		Meaning: "The binary log of a replica leaves out databases that the primary logs. Remora does not promote it.",
+		Remedy:  "Remove binlog_do_db and binlog_ignore_db from its option file, and restart it.",
+		match: func(f *facts.Facts) []hit {
+			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
+				words := promotion.DescribeBinlogFilters(f, i)
+				return words, i.Fresh() && words != ""
+			})
+		},
+	},
+	{
+		Code: "OpenAtBoot", Priority: weak,
+		Title: "SUBJECT will be writable after a restart",
+		Meaning: "A persisted variable makes a server writable when it starts. After a crash, an old primary would " +
+			"accept writes beside the new one.",
+		Remedy: "Run RESET PERSIST IF EXISTS read_only, and the same for super_read_only, on the server.",
+		match: func(f *facts.Facts) []hit {
+			return each(f.Members(), func(i *topology.Instance) (string, bool) {
+				if !i.Fresh() || len(i.State.PersistedWritable) == 0 {
+					return "", false
+				}
+				names := strings.Join(i.State.PersistedWritable, " and ")
+				return fmt.Sprintf("%s has a persisted %s=OFF and accepts writes after its next start", i.Addr, names), true
+			})
+		},
+	},
+	{
+		Code: "RingOfPrimaries", Priority: Advice, Repaired: true,
+		Title: "Primary SUBJECT replicates from its own replica",
+		Meaning: "The primary replicates from one of its own replicas. It would receive writes that reach that " +
+			"replica by mistake.",
+		Remedy: "If nobody wants that, run STOP REPLICA and RESET REPLICA ALL on the primary, or set `repair.ring: " +
+			"break`.",
+		match: func(f *facts.Facts) []hit {
+			return hits(f.CoPrimary != nil && f.Primary.Fresh() && f.Case.Intent == nil, func() hit {
+				return hitAt(f.PrimaryAddr, fmt.Sprintf("primary %s replicates from %s, which replicates from it; repair.ring is %s",
+					f.PrimaryAddr, f.CoPrimary.Addr, f.Policy.Repair.Ring))
+			})
+		},
+	},
+	{
+		Code: "RepairFailing", Priority: broken,
+		Title:   "Remora cannot repair SUBJECT",
+		Meaning: "A repair failed as often as repair.attempts allows, or cannot succeed before you act.",
+		Remedy:  "Read the error log of the server, and correct the cause of the error.",
+		match:   failing,
+	},
+	{
+		Code: "PolicyMismatch", Priority: weak, Repaired: true,
+		Title:   "Settings on SUBJECT do not match the policy",
+		Command: "remora doctor CLUSTER",
+		Meaning: "The settings of a server do not match the policy.",
+		Remedy:  "Remora corrects semi-sync itself. For the other settings, `remora doctor` prints the statements.",
+		match:   policyMismatch,
+	},
+}
+
+// loggingReplicas returns the readable direct replicas that write replicated transactions to their
+// own binary log.
+func loggingReplicas(f *facts.Facts) []*topology.Instance {
+	var list []*topology.Instance
+	for _, r := range f.DirectReplicas {
+		if r.Fresh() && r.State.LogBin && r.State.LogReplicaUpdates {
+			list = append(list, r)
+		}
+	}
+	return list
+}
+
+func readableInstances(f *facts.Facts) int {
+	n := 0
+	for _, r := range f.DirectReplicas {
+		if r.Fresh() {
+			n++
+		}
+	}
+	return n
+}
+
+// group names the instances with each value, as in "ROW: a:1 and b:1". Instances without a value
+// are left out.
+func group(list []*topology.Instance, value func(*topology.State) string) []string {
+	by := map[string][]topology.Addr{}
+	for _, i := range list {
+		if !i.Fresh() {
+			continue
+		}
+		if v := value(i.State); v != "" {
+			by[v] = append(by[v], i.Addr)
+		}
+	}
+	groups := make([]string, 0, len(by))
+	for v, who := range by {
+		groups = append(groups, v+": "+topology.JoinAddrs(who))
+	}
+	slices.Sort(groups)
+	return groups
+}
+
+func formats(a, b string) func(*facts.Facts) []hit {
+	return func(f *facts.Facts) []hit {
+		var with [2][]topology.Addr
+		for _, r := range loggingReplicas(f) {
+			switch r.State.BinlogFormat {
+			case a:
+				with[0] = append(with[0], r.Addr)
+			case b:
+				with[1] = append(with[1], r.Addr)
+			}
+		}
+		return hits(len(with[0]) > 0 && len(with[1]) > 0, func() hit {
+			return hitAt(f.PrimaryAddr, fmt.Sprintf("%s log %s, %s log %s",
+				topology.JoinAddrs(with[0]), a, topology.JoinAddrs(with[1]), b))
+		})
+	}
+}
+
+func policyMismatch(f *facts.Facts) []hit {
+	var found []hit
+	add := func(a topology.Addr, format string, args ...any) {
+		found = append(found, hit{instance: a, sentence: fmt.Sprintf(format, args...)})
+	}
+	if f.Policy.Durability == policy.SemiSync && f.Primary.Fresh() {
+		semiSyncMismatch(f, add)
+	}
+	for _, i := range f.Members() {
+		if m := facts.ManagedBy(i); m != "" {
+			add(i.Addr, "%s is managed by %s, which elects its own primary: Remora does not promote it", i.Addr, m)
+		}
+	}
+	for _, r := range f.DirectReplicas {
+		if slow := repair.WrongHeartbeat(f, r); slow != "" {
+			add(r.Addr, "%s", slow)
+		} else if r.Fresh() && facts.ManagedBy(r) == "" && f.Snapshot.ChannelTo(r, f.PrimaryAddr).Heartbeat == 0 {
+			add(r.Addr, "replica %s receives no heartbeats, or Remora cannot read them, so it notices a frozen primary late: "+
+				"run `remora doctor`", r.Addr)
+		}
+	}
+	return found
+}
+
+// semiSyncMismatch reports semi-sync settings that differ from the policy.
+func semiSyncMismatch(f *facts.Facts, add func(a topology.Addr, format string, args ...any)) {
+	s, want := f.Primary.State.SemiSync, f.WaitCount(f.Primary)
+	switch {
+	case s.NoSource:
+		add(f.PrimaryAddr, "durability is semi_sync, but primary %s lacks the plugin rpl_semi_sync_source: acknowledged "+
+			"transactions can be lost; run `remora doctor`", f.PrimaryAddr)
+	case !s.SourceEnabled:
+		add(f.PrimaryAddr, "durability is semi_sync, but semi-sync is off on primary %s: acknowledged transactions can be lost",
+			f.PrimaryAddr)
+	case !s.SourceActive:
+		add(f.PrimaryAddr, "primary %s no longer waits for acknowledgements: acknowledged transactions can be lost", f.PrimaryAddr)
+	default:
+		if unmet := facts.SourceSemiSync(f, want).Unmet(f.Primary.State); unmet != "" {
+			add(f.PrimaryAddr, "primary %s does not match the policy: %s", f.PrimaryAddr, unmet)
+		}
+	}
+	acknowledge := 0
+	for _, r := range f.DirectReplicas {
+		if r.State.SemiSync.ReplicaEnabled {
+			acknowledge++
+		}
+	}
+	if words := promotion.UnknownReplicas(f, acknowledge, acknowledge); words != "" {
+		add(f.PrimaryAddr, "%s, so there is no automatic failover; %s", words, promotion.RegisterReplica)
+	}
+	for _, r := range f.DirectReplicas {
+		if why := repair.WhyNoAcknowledgements(f, r); why != "" {
+			add(r.Addr, "%s", why)
+		} else if r.Fresh() && facts.ManagedBy(r) == "" && r.State.SemiSync.NoReplica {
+			add(r.Addr, "replica %s lacks the plugin rpl_semi_sync_replica, so it acknowledges nothing: run `remora doctor`",
+				r.Addr)
+		}
+	}
+	if want != f.Policy.WaitCount {
+		add(f.PrimaryAddr, "wait_count is %d, but MariaDB waits for one acknowledgement only", f.Policy.WaitCount)
+	}
+}

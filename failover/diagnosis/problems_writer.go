@@ -1,0 +1,173 @@
+package diagnosis
+
+import (
+	"fmt"
+
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// writerProblems concern instances that accept writes but should not, or the reverse.
+var writerProblems = []Problem{
+	{
+		Code: "TwoWriters", Priority: urgent, Repaired: true,
+		Title:   "SUBJECT {is|are} writable in addition to the primary",
+		Meaning: "An instance that is not a replica accepts writes, and it is not the primary.",
+		Remedy:  "Find out who made it writable. Remora sets it read-only at once.",
+		match: func(f *facts.Facts) []hit {
+			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
+				words := fmt.Sprintf("%s accepts writes, but %s is the primary", i.Addr, f.PrimaryAddr)
+				if last := f.Case.Last; last != nil && last.Intent.From == i.Addr && last.Intent.Code == "PrimaryCannotCommit" {
+					words += "; it could not commit before the failover, and may not accept read_only until its disk works"
+				}
+				return words, i.Fresh() && i.State.Writable() && !i.State.IsReplica()
+			})
+		},
+	},
+	{
+		Code: "NoWriteableMaster", Priority: serious, Repaired: true,
+		Title: "Primary SUBJECT is read-only",
+		Meaning: "The primary can be reached but is read-only. Remora makes it writable only if it restarted and was " +
+			"not writable since. See repair.read_only_primary in config.yaml.",
+		Remedy: "If nobody set it read-only on purpose, run SET GLOBAL read_only=0 on it.",
+		match: func(f *facts.Facts) []hit {
+			return hits(f.Case.Intent == nil && f.Primary.Fresh() && !f.Primary.State.Writable(), func() hit {
+				return hitAt(f.PrimaryAddr, ReadOnlyPrimary(f))
+			})
+		},
+	},
+	{
+		Code: "PrimaryBlocksWrites", Priority: urgent,
+		Title: "Primary SUBJECT is blocking writes",
+		Meaning: "The primary is not read-only, but applications cannot write. The cause can be offline_mode, " +
+			"read-only transactions or a lock. A failover would not help.",
+		Remedy: "Remove the cause. For a lock, end the session that holds it, such as a backup.",
+		match: func(f *facts.Facts) []hit {
+			why := facts.RefusesWrites(f, f.Primary)
+			return hits(f.Case.Intent == nil && why != "" && f.Primary.State.Writable() &&
+				!f.Primary.State.HasTooManyConnections(), func() hit {
+				return hitAt(f.PrimaryAddr, fmt.Sprintf("nobody can write to primary %s: %s", f.PrimaryAddr, why))
+			})
+		},
+	},
+	{
+		Code: "LogInRefused", Priority: serious,
+		Title:   "Remora cannot log in to SUBJECT",
+		Command: "remora doctor CLUSTER",
+		Meaning: "A server refuses new sessions of Remora's account. Open sessions still work, but Remora cannot " +
+			"promote or change this server.",
+		Remedy: "Correct the account, or mysql.password on the sidecars. `remora doctor` tests the login at once, " +
+			"Remora itself every 5 minutes.",
+		match: func(f *facts.Facts) []hit {
+			if leaderIsWrong(f, ofServers) {
+				return nil // SidecarLogInRefused
+			}
+			return each(f.Members(), func(i *topology.Instance) (string, bool) {
+				t := f.Tested(i.Addr)
+				if t == nil || t.Login == "" {
+					return "", false
+				}
+				return fmt.Sprintf("Remora cannot log in to %s, so it cannot promote or change it: %s", i.Addr, t.Login), true
+			})
+		},
+	},
+	{
+		Code: "ReplicationLogInRefused", Priority: serious,
+		Title: "The replication user cannot log in to SUBJECT",
+		Meaning: "A server refuses the replication account of Remora's configuration. Replicas continue with the " +
+			"account that they have, but none could connect to this server after a failover.",
+		Remedy: "Correct mysql.replication_user and mysql.replication_password on the sidecars, or the account on " +
+			"the server.",
+		match: func(f *facts.Facts) []hit {
+			if leaderIsWrong(f, ofReplication) {
+				return nil
+			}
+			return each(f.Members(), func(i *topology.Instance) (string, bool) {
+				t := f.Tested(i.Addr)
+				switch {
+				case t == nil || t.Replication == "":
+					return "", false
+				case i.Addr == f.PrimaryAddr:
+					return fmt.Sprintf("primary %s refuses the replication account, so no replica could follow a new primary: %s",
+						i.Addr, t.Replication), true
+				}
+				return fmt.Sprintf("%s refuses the replication account, so no replica could follow it after a failover: %s",
+					i.Addr, t.Replication), true
+			})
+		},
+	},
+	{
+		Code: "ReplicaIsWritable", Priority: broken, Repaired: true,
+		Title: "{Replica|Replicas} SUBJECT {is|are} writable",
+		Meaning: "A replica accepts writes, so clients can create errant transactions on it. Remora sets it read-only " +
+			"at once, unless it may be the primary of another cluster.",
+		Remedy: "Set read_only in its option file.",
+		match: func(f *facts.Facts) []hit {
+			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
+				words := fmt.Sprintf("replica %s accepts writes", i.Addr)
+				if facts.MayBeForeignPrimary(f, i) {
+					words += fmt.Sprintf(" and has transactions of its own. Remora does not change it, because it may be the "+
+						"primary of another cluster: then exclude %s by a server rule with `ignore: true`, "+
+						"else run SET GLOBAL read_only=1 on it", i.Addr)
+				}
+				return words, i.Fresh() && i.State.Writable() && i.State.IsReplica()
+			})
+		},
+	},
+	{
+		Code: "OldPrimaryDiverged", Priority: broken, Repaired: true,
+		Title:   "SUBJECT {has|have} diverged from the primary",
+		Command: "remora rejoin CLUSTER INSTANCE --discard --dry-run",
+		Meaning: "An instance without a source has transactions that the primary does not have. Remora saves them as " +
+			"SQL and does not use the instance.",
+		Remedy: "Check whether its extra transactions can be reverted. If not, clone it. See docs/operations.md#a-diverged-server.",
+		match: func(f *facts.Facts) []hit {
+			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
+				if !f.Primary.Fresh() || !i.Fresh() || f.Promoting(i.Addr) || i.State.MultiSource() ||
+					f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) {
+					return "", false
+				}
+				extra := f.Primary.State.Extra(i.State)
+				if extra.Empty() || repair.IsHarmless(f, i.Addr, extra) && f.Policy.Rejoin != policy.RejoinManual {
+					return "", false
+				}
+				words := fmt.Sprintf("%s has %s that primary %s does not have: %s",
+					i.Addr, phrase.Count(extra.Count(), "transaction"), f.PrimaryAddr, facts.ClipSet(extra))
+				if !i.State.Writable() {
+					words += "; " + repair.DescribeSavedTransactions(f, i, extra)
+				}
+				return words, true
+			})
+		},
+	},
+}
+
+// otherInstances returns the instances that must be read-only: all except the primary and the
+// target of the open intent.
+func otherInstances(f *facts.Facts) []*topology.Instance {
+	var list []*topology.Instance
+	for _, i := range f.Members() {
+		if f.PrimaryAddr != "" && i.Addr != f.PrimaryAddr && !f.Promoting(i.Addr) {
+			list = append(list, i)
+		}
+	}
+	return list
+}
+
+func ReadOnlyPrimary(f *facts.Facts) string {
+	words := fmt.Sprintf("primary %s is read-only (%s): nobody can write", f.PrimaryAddr, ReadOnlyWords(f.Primary.State))
+	if why := repair.WhyNotOpen(f); why != "" {
+		return fmt.Sprintf("%s; Remora does not make it writable: %s", words, why)
+	}
+	return words + "; Remora makes it writable"
+}
+
+func ReadOnlyWords(st *topology.State) string {
+	if st.SuperReadOnly {
+		return "super_read_only=1"
+	}
+	return "read_only=1"
+}

@@ -1,0 +1,533 @@
+package diagnosis
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/plan"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/failover/routing"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// NeedsFailover says that the primary is dead, cannot commit, or has lost transactions.
+func NeedsFailover(f *facts.Facts) bool {
+	holder, _ := facts.LostByPrimary(f)
+	return f.Dead(f.PrimaryAddr) || facts.CannotCommit(f) || holder != nil
+}
+
+// NewID returns the ID of the next recovery.
+func NewID(f *facts.Facts) string {
+	return cmp.Or(f.Case.NextID, fmt.Sprintf("%s-%d", f.Snapshot.Cluster, f.Snapshot.Route.Epoch))
+}
+
+// NoRoute says why a cluster has no primary yet.
+func NoRoute(f *facts.Facts) failover.Refusal {
+	r := failover.Refusal{
+		Rule:   "route",
+		Remedy: "adopt the cluster: exactly one writable instance with the others replicating from it",
+	}
+	route, refusal := routing.Adopt(f.Case)
+	if refusal != nil {
+		r.Message, r.Remedy = refusal.Message, refusal.Remedy
+	} else {
+		r.Message = fmt.Sprintf("no writer is routed yet; %s can be adopted", route.Writer)
+	}
+	return r
+}
+
+// Possibilities are all values of Possible.
+var Possibilities = []failover.Possible{failover.WritesPossible, failover.WritesPartly, failover.WritesImpossible, failover.WritesUnknown}
+
+// ClientWrites says whether clients can write.
+func ClientWrites(f *facts.Facts) failover.Writes {
+	w := explainWrites(f)
+	switch {
+	case w.Possible == failover.WritesPossible:
+		return w
+	case w.Affected != "":
+	case w.Possible == failover.WritesUnknown:
+		w.Affected = "Perhaps all clients"
+	default:
+		w.Affected = "All clients"
+	}
+	w.Since = StoppedSince(f, w.Possible)
+	return w
+}
+
+// impossible is the answer if no client can write.
+func impossible(cause string, r facts.Instruction) failover.Writes {
+	return withRemedy(failover.Writes{Possible: failover.WritesImpossible, Cause: cause}, r)
+}
+
+// explainWrites returns the answer without its time.
+func explainWrites(f *facts.Facts) failover.Writes {
+	in := f.Case.Intent
+	switch {
+	case f.PrimaryAddr == "":
+		r := NoRoute(f)
+		return impossible(phrase.Sentence(r.Message), facts.Instruction{Text: phrase.Sentence(r.Remedy)})
+	case in != nil && !in.Regroups() && !f.Routed():
+		return impossible(fmt.Sprintf("The %s from %s to %s is in progress.", in.Kind, in.From, in.To),
+			cmp.Or(hungProxyAction(f), correctLogIn(f, in.To), waitingAction(f)))
+	case NeedsFailover(f):
+		return writesBeforeFailover(f)
+	case !f.Primary.Fresh():
+		return writesUnread(f)
+	case !f.Primary.State.Writable():
+		why := repair.WhyNotOpen(f)
+		if why == "" {
+			return impossible(
+				fmt.Sprintf("Primary %s is read-only (%s). Remora makes it writable.", f.PrimaryAddr, ReadOnlyWords(f.Primary.State)),
+				facts.Instruction{})
+		}
+		return impossible(fmt.Sprintf("Primary %s is read-only (%s). Remora does not make it writable: %s.",
+			f.PrimaryAddr,
+			ReadOnlyWords(f.Primary.State), why), manualOpening(f))
+	}
+	return writesToWritable(f)
+}
+
+// writesToWritable is the answer for a primary that is not read-only. Commits that wait also take
+// all connections, so they come first.
+func writesToWritable(f *facts.Facts) failover.Writes {
+	isFull := f.Primary.State.HasTooManyConnections()
+	if why := facts.RefusesWrites(f, f.Primary); why != "" && !isFull {
+		return impossible(fmt.Sprintf("Primary %s is not read-only, and applications cannot write: %s.",
+			f.PrimaryAddr, strings.TrimSuffix(why, ".")),
+			facts.Instruct("Remove the cause on %s. Remora changes nothing there, and a failover would not help.", f.PrimaryAddr))
+	}
+	w := writesThatWait(f)
+	if s := facts.StallOf(f); s != nil && w.Possible == failover.WritesPossible {
+		w = writesThatStall(f, s)
+	}
+	if st := f.Primary.State; w.Possible != failover.WritesPossible {
+		if st.BinlogFilters != "" && st.SemiSync.Waiting == 1 { // that may be the heartbeat
+			w.Possible, w.Affected = failover.WritesUnknown, "Clients whose writes go to the binary log"
+			w.Cause += " Writes that the primary's binary log filter excludes do not wait."
+		}
+		return w
+	}
+	if isFull {
+		return failover.Writes{Possible: failover.WritesPartly, Affected: "Clients that open a new connection",
+			Cause:  fmt.Sprintf("All connections of primary %s are taken: new ones are refused.", f.PrimaryAddr),
+			Remedy: "Find the client that takes them, or raise max_connections."}
+	}
+	return writesThroughProxies(f)
+}
+
+// waitingAction is the action if the open failover has waited for others for some time.
+func waitingAction(f *facts.Facts) facts.Instruction {
+	const usual = 5 * time.Second
+	stages := plan.RemainingStages(f)
+	if f.Snapshot.TakenAt.Sub(f.RecoveryStart()) < usual || len(stages) == 0 || !stages[0][0].OnlyWaits {
+		return facts.Instruction{}
+	}
+	return facts.Instruction{Text: phrase.Sentence(stages[0][0].Reason), Command: stages[0][0].Command}
+}
+
+// forcedFailoverAdvice returns the command for a forced failover and its cost, after a condition.
+// It is empty if no instance can be promoted.
+func forcedFailoverAdvice(f *facts.Facts, condition string) facts.Instruction {
+	ch := promotion.Choose(f, promotion.Criteria{Kind: failover.KindFailover, Forced: true})
+	if ch.Best == nil || f.Case.Observed || facts.ManagedBy(f.Primary) != "" {
+		return facts.Instruction{}
+	}
+	// To lose the last transactions is better than to lose whole tables.
+	to := ch.Best
+	if n := slices.IndexFunc(ch.All, func(x *promotion.Candidate) bool {
+		return ch.Eligible(x) && !x.Refused("filters") && !x.Refused("binlog_filters") && !x.Refused("incomplete")
+	}); n >= 0 {
+		to = ch.All[n]
+	}
+	cost := "It can lose the last transactions"
+	if len(to.Refusals) > 0 {
+		promotion.CompleteRefusals(f.Snapshot.Cluster, to.Refusals)
+		cost += ". " + to.Refusals[0].Title
+	}
+	return facts.InstructCommand(fmt.Sprintf("remora failover %s --to %s", f.Snapshot.Cluster, to.Addr()), "%s, run COMMAND. %s.",
+		condition, cost)
+}
+
+// correctLogIn is the action if the next primary refuses the leader's login, and no other sidecar
+// could take over.
+func correctLogIn(f *facts.Facts, to topology.Addr) facts.Instruction {
+	if t := f.Tested(to); t == nil || t.Login == "" || leaderIsWrong(f, ofServers) {
+		return facts.Instruction{}
+	}
+	return facts.Instruct(
+		"Correct Remora's account on %s, or mysql.user and mysql.password on the sidecars: the server refuses the login.",
+		to)
+}
+
+// writesBeforeFailover is the answer for a primary that has to be replaced. It says whether an
+// automatic failover will start.
+func writesBeforeFailover(f *facts.Facts) failover.Writes {
+	w := failover.Writes{Possible: failover.WritesImpossible, Cause: fmt.Sprintf("Primary %s is dead.", f.PrimaryAddr)}
+	if lost := primaryLostTransactions(f); len(lost) > 0 {
+		w.Cause = phrase.Sentence(lost[0].sentence)
+	} else if facts.CannotCommit(f) {
+		w.Cause = phrase.Sentence(DescribeStall(f, facts.StallOf(f)))
+	}
+	held := HeldBack(f)
+	if len(held) == 0 {
+		w.Cause += " Remora fails over."
+		return w
+	}
+	first := MainReason(held)
+	w.Cause += " Remora does not fail over: " + first.Message + "."
+	r, condition := facts.Instruction{Text: phrase.Sentence(first.Remedy), Command: first.Command}, "If that is not possible"
+	switch isAboutCandidate := promotion.CheckOf(first.Rule) != "" && first.Rule != "durability"; {
+	case first.Rule != "known_loss" && slices.ContainsFunc(promotion.FailoverGuards(f), func(g failover.Refusal) bool { return g.Rule == first.Rule && g.Subject == first.Subject }):
+		return withRemedy(w, r)
+	case isAboutCandidate && f.Dead(f.PrimaryAddr): // the repair of a replica needs the primary
+		r = facts.Instruct("Start primary %s.", f.PrimaryAddr)
+	case isAboutCandidate && forcedFailoverAdvice(f, "") != (facts.Instruction{}):
+		r, condition = facts.Instruction{}, "To fail over anyway"
+	}
+	return withRemedy(w, r.Then(forcedFailoverAdvice(f, condition)))
+}
+
+// MainReason returns the most useful of several refusals.
+func MainReason(held []failover.Refusal) failover.Refusal {
+	if held[0].Rule == "no_candidate" && len(held) > 1 {
+		return held[1] // why the first instance is not fit
+	}
+	return held[0]
+}
+
+// hasOnlyErrantAhead says that some replicas have more than the primary, but only what was written
+// on themselves, and that no other instance may accept writes.
+func hasOnlyErrantAhead(f *facts.Facts) (found bool) {
+	for _, i := range otherInstances(f) {
+		if i.State == nil || i.State.Writable() && i.Fresh() {
+			return false
+		}
+		extra := facts.ExtraBeyond(f.Primary.State, i.State)
+		if !extra.Empty() && (!f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) || !facts.DropOrigin(extra, i.State).Empty()) {
+			return false
+		}
+		found = found || !extra.Empty()
+	}
+	return found
+}
+
+// stuckPrimaryAction is the action for a primary that is alive and cannot be read.
+func stuckPrimaryAction(f *facts.Facts) string {
+	i := slices.IndexFunc(f.Primary.Views, func(v topology.View) bool { return v.Reach == topology.Denied })
+	switch {
+	case i < 0:
+		return fmt.Sprintf("Check the load and the error log of %s.", f.PrimaryAddr)
+	case strings.Contains(f.Primary.Views[i].Error, "Error 1129"):
+		return fmt.Sprintf("Empty the host cache of %s with mysqladmin flush-hosts, and raise max_connect_errors.",
+			f.PrimaryAddr)
+	}
+	return fmt.Sprintf("Correct Remora's account on %s, or mysql.user, mysql.password and mysql.tls on the sidecars.",
+		f.PrimaryAddr)
+}
+
+// writesUnread is the answer for a primary that cannot be read but is not dead.
+func writesUnread(f *facts.Facts) failover.Writes {
+	w := failover.Writes{Possible: failover.WritesUnknown, Cause: fmt.Sprintf("No sidecar has a new reading of primary %s.", f.PrimaryAddr)}
+	switch {
+	case isStuck(f) && outOfConnections(f):
+		w.Cause = fmt.Sprintf("All connections of primary %s are taken%s.", f.PrimaryAddr, firstProbeError(f))
+		w.Remedy = "Find the client that takes them, or raise max_connections."
+	case isStuck(f):
+		w.Cause = fmt.Sprintf("Primary %s answers, but Remora cannot use it%s.", f.PrimaryAddr, firstProbeError(f))
+		w.Remedy = stuckPrimaryAction(f)
+	case f.Primary != nil && f.Primary.Reach == topology.Down:
+		w.Cause = fmt.Sprintf("The sidecars cannot reach primary %s, but %s from it.", f.PrimaryAddr,
+			ReceiversWords(f.Receivers(f.PrimaryAddr)))
+		w.Remedy = fmt.Sprintf("Check the network between the sidecars and %s.", f.PrimaryAddr)
+		if slices.ContainsFunc(f.Snapshot.Proxies, func(p topology.Proxy) bool { return failureAt(p, f.PrimaryAddr, true) != nil }) {
+			w.Possible = writesThroughProxies(f).Possible
+			w = withRemedy(w, facts.Instruction{Text: w.Remedy}.Then(forcedFailoverAdvice(f, "If that takes too long")))
+		}
+	case f.Primary != nil && f.Primary.Reach == topology.Partial:
+		w.Cause = fmt.Sprintf("%s cannot reach primary %s, and the other sidecars have no new reading.",
+			phrase.List(facts.ObserversOfFailure(f, f.Primary)), f.PrimaryAddr)
+	}
+	return w
+}
+
+// manualOpening returns what an operator has to do about a primary that Remora leaves read-only.
+func manualOpening(f *facts.Facts) facts.Instruction {
+	rules := f.Policy.Repair.ReadOnlyPrimary
+	opens := fmt.Sprintf("Remora then makes %s writable.", f.PrimaryAddr)
+	paused := facts.RefuseInactive(f) != nil
+	if paused {
+		opens = fmt.Sprintf("Remora makes %s writable when the pause has ended.", f.PrimaryAddr)
+	}
+	switch st := f.Primary.State; {
+	case f.Case.Observed:
+		return facts.Instruct("Let the tool that controls the cluster make %s writable.", f.PrimaryAddr)
+	case paused && repair.WhyLeftReadOnly(f) == "":
+		return facts.InstructCommand(f.Case.Paused.Resume(f.Snapshot.Cluster), "SET GLOBAL read_only=0 on %s, or run COMMAND.", f.PrimaryAddr)
+	case rules == policy.ReadOnlyLeave, rules == policy.ReadOnlyRestarted && facts.SetReadOnlyManually(f) != "":
+		return makeWritable(f, "If nobody set it read-only on purpose,")
+	case f.Downtime(f.PrimaryAddr) != nil:
+		return facts.InstructCommand(fmt.Sprintf("remora downtime end %s %s", f.Snapshot.Cluster, f.PrimaryAddr), "End the downtime: COMMAND.")
+	case f.Snapshot.Route.Mode == topology.Open && st.IsReplica() && f.CoPrimary == nil && !st.MultiSource():
+		return facts.Instruct("If it must not replicate from %s any more, run STOP REPLICA and RESET REPLICA ALL on %s. %s",
+			f.Snapshot.SourceOf(f.PrimaryAddr), f.PrimaryAddr, opens)
+	}
+	if action := openingDespiteOthers(f); action.Text != "" && !paused {
+		return action
+	}
+	return removeObstacle(f, opens)
+}
+
+// removeObstacle is the action if another instance keeps the primary read-only. It is empty if
+// Remora removes the obstacle itself.
+func removeObstacle(f *facts.Facts, opens string) facts.Instruction {
+	for _, i := range otherInstances(f) {
+		switch {
+		case i.Reach == topology.Down && i.State != nil && repair.HasMore(f, i) != "":
+			return makeWritable(f, fmt.Sprintf("Start %s. If its transactions may be lost,", i.Addr))
+		case i.Reach == topology.Down:
+		case !i.Fresh():
+			return facts.Instruct("Make %s readable for the sidecars, or stop it. %s", i.Addr, opens)
+		case i.State.Writable() && i.State.IsReplica() && !f.Policy.Repair.WritableReplica:
+			return facts.Instruct("SET GLOBAL read_only=1 on %s. %s", i.Addr, opens).WithSQL(f, "SET GLOBAL read_only=1", i.Addr)
+		case i.State.Writable():
+			return facts.Instruction{}
+		}
+	}
+	if f.Snapshot.Route.Mode != topology.Open {
+		return facts.Instruction{}
+	}
+	return cmp.Or(forcedFailoverAdvice(f, "To continue with the data of another server"),
+		makeWritable(f, "If the primary has all transactions that you need,"))
+}
+
+// makeWritable tells the operator to make the primary writable, after the start of a sentence.
+func makeWritable(f *facts.Facts, condition string) facts.Instruction {
+	const statement = "SET GLOBAL read_only=0"
+	return facts.Instruct("%s %s on %s.", condition, statement, f.PrimaryAddr).WithSQL(f, statement, f.PrimaryAddr)
+}
+
+// openingDespiteOthers is the action if only an operator can know that the other instances do not
+// matter; otherwise it is empty.
+func openingDespiteOthers(f *facts.Facts) facts.Instruction {
+	for _, i := range otherInstances(f) {
+		if i.State == nil && i.Reach == topology.Down {
+			return makeWritable(f, fmt.Sprintf("Make sure that %s is stopped or read-only. Then", i.Addr))
+		}
+	}
+	if f.Primary.State.Lost.Empty() && hasOnlyErrantAhead(f) {
+		return makeWritable(f, "If the primary does not need these transactions,")
+	}
+	return facts.Instruction{}
+}
+
+// writesThatWait is the answer if commits are blocked because acknowledgements are missing.
+func writesThatWait(f *facts.Facts) failover.Writes {
+	s := f.Primary.State.SemiSync
+	endless := s.SourceEnabled && s.SourceActive && s.Clients < s.WaitCount && s.Timeout.Endless() &&
+		s.WaitsWithoutReplicas
+	if !endless && repair.BlockedCommits(f) == "" {
+		if words := repair.StalledCommits(f); words != "" {
+			const releaseTime = 10 * time.Second
+			do := stalledReplicasAction(f)
+			if len(repair.Unacknowledged(f)) > 0 && s.Stalled.D() < releaseTime {
+				do = resumeToRepair(f) // otherwise Remora ends the wait
+			}
+			return impossible(phrase.Sentence(words), do)
+		}
+		return failover.Writes{Possible: failover.WritesPossible}
+	}
+	causes, actions := whyNoAcknowledgement(f)
+	wait := "Commits wait for an acknowledgement; nothing is lost."
+	if f.Policy.Durability == policy.SemiSync && f.Policy.SemiSync.Manage && f.Policy.SemiSync.Blocked == policy.BlockedDegrade {
+		wait = phrase.Sentence("commits wait for an acknowledgement; " + repair.BlockedResolution(f))
+		if facts.RefuseInactive(f) == nil {
+			actions = facts.Instruction{}
+		}
+	}
+	return impossible(strings.Join(append(causes, wait), " "), cmp.Or(actions, resumeToRepair(f)))
+}
+
+// resumeToRepair is the action if Remora would end a problem itself, but the cluster is paused or
+// observed. It is empty otherwise.
+func resumeToRepair(f *facts.Facts) facts.Instruction {
+	switch {
+	case f.Case.Observed:
+		return facts.Instruct("Use the tool that controls the cluster to correct this.")
+	case facts.RefuseInactive(f) != nil:
+		return facts.InstructCommand(f.Case.Paused.Resume(f.Snapshot.Cluster), "Run COMMAND. Remora then corrects this.")
+	}
+	return facts.Instruction{}
+}
+
+// whyNoAcknowledgement returns the reasons why replicas do not acknowledge, and what an operator
+// has to do.
+func whyNoAcknowledgement(f *facts.Facts) (causes []string, actions facts.Instruction) {
+	var stopped, broken, away, other []topology.Addr
+	for _, i := range otherInstances(f) {
+		switch src, stops := facts.StoppedChannel(i); {
+		case !i.Fresh():
+			away = append(away, i.Addr)
+		case src != nil && len(stops) == 0:
+			stopped = append(stopped, i.Addr)
+		case src != nil:
+			broken = append(broken, i.Addr)
+		case !f.Receives(i, f.PrimaryAddr):
+			other = append(other, i.Addr)
+		}
+	}
+	add := func(list []topology.Addr, cause, action string) {
+		if len(list) > 0 {
+			causes, actions = append(causes, fmt.Sprintf(cause, topology.JoinAddrs(list))),
+				actions.Then(facts.Instruct(action, topology.JoinAddrs(list)))
+		}
+	}
+	start := "START REPLICA"
+	if f.Primary.State.Flavor == "mariadb" {
+		start = "START SLAVE"
+	}
+	remora := "."
+	if f.Policy.Repair.Stopped != policy.StoppedStart {
+		remora = fmt.Sprintf(". Remora does not (repair.stopped: %s).", f.Policy.Repair.Stopped)
+	}
+	add(stopped, "Replication was stopped by hand on %s.", start+" on %s"+remora)
+	actions = actions.WithSQL(f, start, stopped...)
+	add(broken, "An error stopped replication on %s.", "Repair %s: the finding ReplicationBroken has the error.")
+	add(away, "%s cannot be read.", "Start %s.")
+	add(other, "The primary sends nothing to %s.", "Connect %s to the primary: the findings say what is wrong.")
+	if len(stopped)+len(away) == 0 {
+		actions = actions.Then(restoreReplicaAction(f))
+	}
+	return causes, actions
+}
+
+// stalledReplicasAction is the action if replicas are connected and do not acknowledge.
+func stalledReplicasAction(f *facts.Facts) facts.Instruction {
+	return cmp.Or(restoreReplicaAction(f), facts.Instruct("Check the disks and the relay logs of the replicas."))
+}
+
+// restoreReplicaAction says how to get back one replica that cannot replicate as it is; empty if
+// there is none, or if no command would work.
+func restoreReplicaAction(f *facts.Facts) facts.Instruction {
+	for _, i := range otherInstances(f) {
+		if !i.Fresh() {
+			continue
+		}
+		if facts.HasSameServerID(i.State, f.Primary.State) {
+			return newServerIDAction(f, i)
+		}
+		if src, stops := facts.StoppedChannel(i); facts.DescribeMissingData(f, i.Addr) == "" &&
+			(src == nil || len(stops) == 0 || !repair.NeedsRepairByHand(f, i, stops)) {
+			continue
+		}
+		if repair.CloneWouldWait(f, i) {
+			return facts.Instruct("%s needs a clone, which is not possible while commits wait. To accept writes that no replica "+
+				"has,", i.Addr).Then(repair.ReleaseForClone(f))
+		}
+		clone := fmt.Sprintf("remora rejoin %s %s --clone", f.Snapshot.Cluster, i.Addr)
+		if _, no := repair.PlanRejoin(f.Case, repair.RejoinRequest{Instance: i.Addr, Clone: true}); no == nil {
+			return facts.InstructCommand(clone, "To replace all data of %s, run COMMAND.", i.Addr)
+		}
+		if _, no := repair.PlanRejoin(f.Case, repair.RejoinRequest{Instance: i.Addr, Clone: true, AllowDataLoss: true}); no == nil {
+			return facts.InstructCommand(clone+" --allow-data-loss",
+				"%s may have rows that the primary lacks, so make a backup of it. Then run COMMAND.", i.Addr)
+		}
+	}
+	return facts.Instruction{}
+}
+
+// newServerIDAction gives a replica a server_id of its own.
+func newServerIDAction(f *facts.Facts, i *topology.Instance) facts.Instruction {
+	id := uint32(1_000_000) // far from the numbers that people choose
+	for _, o := range f.Members() {
+		if o.State != nil && o.State.ServerID >= id && o.State.ServerID < 2_000_000 {
+			id = o.State.ServerID + 1
+		}
+	}
+	start := map[bool]string{true: "START SLAVE", false: "START REPLICA"}[i.State.Flavor == "mariadb"]
+	statement := fmt.Sprintf("SET GLOBAL server_id=%d; %s", id, start)
+	return facts.Instruct("Run %s on %s, and change its option file too.", statement, i.Addr).WithSQL(f, statement, i.Addr)
+}
+
+// writesThroughProxies counts the proxies that send writes to the primary.
+func writesThroughProxies(f *facts.Facts) failover.Writes {
+	var causes, nodes []string
+	var actions facts.Instruction
+	silent := 0 // a silent sidecar may have left its proxy open
+	for _, p := range f.Snapshot.Proxies {
+		cause, action := facts.ClosedProxy(f, p)
+		if cause == "" {
+			cause, action = writerFailure(f, p)
+		}
+		if cause != "" {
+			causes, nodes = append(causes, cause), append(nodes, p.Node)
+			if (p.LeaseExpired || p.Seen.IsZero()) && !p.ProcessEnded && p.CutoffMethod == "" && !p.NeverReached && !p.Hung {
+				silent++
+			}
+			actions = actions.Then(action)
+		}
+	}
+	w := withRemedy(failover.Writes{Possible: failover.WritesPossible, Cause: strings.Join(causes, " ")}, actions)
+	switch {
+	case silent > 0 && silent == len(causes):
+		w.Possible, w.Affected = failover.WritesUnknown, "Perhaps clients that use the proxy on "+phrase.List(nodes)
+		if open := len(f.Snapshot.Proxies) - silent; open > 0 {
+			w.Cause += fmt.Sprintf(" Clients can write through the ProxySQL of %s.", others(open))
+		}
+	case len(causes) > 0 && len(causes) == len(f.Snapshot.Proxies):
+		w.Possible = failover.WritesImpossible
+	case len(causes) > 0:
+		w.Possible, w.Affected = failover.WritesPartly, "Clients that use the proxy on "+phrase.List(nodes)
+	}
+	return w
+}
+
+func others(n int) string {
+	if n == 1 {
+		return "the other node"
+	}
+	return fmt.Sprintf("the other %d nodes", n)
+}
+
+// hungProxyAction names the hung proxies that an operator must stop before a recovery can continue.
+func hungProxyAction(f *facts.Facts) facts.Instruction {
+	var nodes []string
+	for _, p := range f.Snapshot.Proxies {
+		if p.NeverReached && !p.Satisfies(expectedEpoch(f)) {
+			_, action := facts.ClosedProxy(f, p)
+			return action
+		}
+		if p.Hung && !p.RoutesNothing() && !p.LeaseExpired && !p.Satisfies(expectedEpoch(f)) {
+			nodes = append(nodes, p.Node)
+		}
+	}
+	if len(nodes) == 0 {
+		return facts.Instruction{}
+	}
+	return facts.Instruct(
+		"Stop or restart the ProxySQL of %s, which does not answer: see docs/operations.md#a-proxysql-that-does-not-answer.",
+		phrase.List(nodes))
+}
+
+// HeldBack returns the reasons that prevent an automatic failover, whether the primary is dead or
+// not.
+func HeldBack(f *facts.Facts) []failover.Refusal {
+	if f.PrimaryAddr == "" || f.Case.Intent != nil {
+		return nil
+	}
+	list := promotion.FailoverGuards(f)
+	q := promotion.Criteria{Kind: failover.KindFailover}
+	if ch := promotion.Choose(f, q); !ch.Wait {
+		list = append(list, ch.Refusals...)
+	}
+	promotion.CompleteRefusals(f.Snapshot.Cluster, list)
+	return list
+}

@@ -1,0 +1,89 @@
+package facts
+
+import (
+	"fmt"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// WithoutGTIDPositioning says that no replica of the cluster uses GTID positioning. For an open
+// recovery, the intent says what was true at its start.
+func WithoutGTIDPositioning(f *Facts) bool {
+	if f.Case.Intent != nil {
+		return f.Case.Intent.Positions
+	}
+	replicas := 0
+	for _, i := range f.Members() {
+		if src := i.State.Source(); src != nil && !mayBeDrained(f, i, src) {
+			if src.GTID {
+				return false
+			}
+			replicas++
+		}
+	}
+	switch last := f.Case.Last; {
+	case replicas > 0:
+		return true
+	case last != nil && last.Intent.Positions && last.To == f.PrimaryAddr:
+		return true
+	default:
+		return f.Primary != nil && f.Primary.State != nil && f.Primary.State.GTIDMode == "OFF"
+	}
+}
+
+// mayBeDrained says that a channel may lack GTID positioning only because a recovery drained it: on
+// MariaDB that disables GTID until the next repoint.
+func mayBeDrained(f *Facts, i *topology.Instance, src *topology.Source) bool {
+	last := f.Case.Last
+	return last != nil && !last.Intent.Positions && i.State.Flavor == "mariadb" && !src.GTID &&
+		src.IO == topology.ThreadNo
+}
+
+// ChannelByPosition is the channel by which an instance replicates directly from another one
+// without GTID; nil without one.
+func ChannelByPosition(f *Facts, i *topology.Instance, source topology.Addr) *topology.Source {
+	if src := f.Snapshot.ChannelTo(i, source); src != nil && !src.GTID && !f.LacksGTID(src) {
+		return src
+	}
+	return nil
+}
+
+// HeldLog is how much of the primary's binary log an instance has received; zero if that is
+// unknown. A target whose promotion was interrupted has no source any more. Its position is that of
+// the anchor.
+func HeldLog(f *Facts, i *topology.Instance) topology.Coordinates {
+	in := f.Case.Intent
+	isTarget := in != nil && in.Anchor != nil && in.From == f.PrimaryAddr && in.Anchor.Target == i.Addr
+	if isTarget && i.State != nil && !i.State.IsReplica() {
+		return in.Anchor.Source
+	}
+	if src := ChannelByPosition(f, i, f.PrimaryAddr); src != nil && SameSource(f, src, f.PrimaryAddr) {
+		return src.ReceivedPosition()
+	}
+	return topology.Coordinates{}
+}
+
+// SameSource says that a replica has received from this server, as far as is known. Another server
+// may have taken over the address.
+func SameSource(f *Facts, src *topology.Source, source topology.Addr) bool {
+	st := f.Snapshot.State(source)
+	return src.SourceID == "" || st == nil || src.SourceID == st.ID()
+}
+
+// RepointAt is a repoint without GTID to position `at` in the log of the source. The target must be
+// at position `stands`.
+func RepointAt(f *Facts, a, source topology.Addr, at, stands topology.Coordinates) failover.Step {
+	return failover.Step{
+		Act: failover.Repoint, Target: a, Source: source, Position: at, CurrentPosition: stands, SemiSync: ReplicaSemiSync(f,
+			f.Snapshot.Instance(a)), Optional: true,
+		Reason: fmt.Sprintf("%s is at the position that is %[3]s in the log of %[2]s", a, source, at),
+	}
+}
+
+// DescribeMissedAnchor says why a replica cannot follow the new primary of a recovery.
+func DescribeMissedAnchor(stands topology.Coordinates, in *failover.Intent) string {
+	return fmt.Sprintf("it is at %s of the binary log of %s, and %s took over at %s; "+
+		"without GTID it can follow only from there, so it must be cloned",
+		stands, in.From, in.Anchor.Target, in.Anchor.Source)
+}

@@ -1,0 +1,90 @@
+package facts
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+func FalseFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case b:
+		return -1
+	default:
+		return 1
+	}
+}
+
+// WhyCannotFollow says why a replica could never replicate from a source; empty if it could.
+func WhyCannotFollow(f *Facts, source, replica *topology.Instance) string {
+	from, st := source.State, replica.State
+	switch {
+	case !f.Compatible(from, st):
+		return fmt.Sprintf("%s (%s, binlog_format %s) cannot replicate from %s (%s, binlog_format %s)", replica.Addr,
+			st.Version, st.BinlogFormat, source.Addr, from.Version, from.BinlogFormat)
+	case HasSameServerID(from, st):
+		return fmt.Sprintf("%s has the same server_id as %s", replica.Addr, source.Addr)
+	case !LacksForever(f, from, st).Empty():
+		return fmt.Sprintf("%s lacks transactions that %s has purged", replica.Addr, source.Addr)
+	case SkipsOwnTransactions(from, st):
+		return fmt.Sprintf("%s has lost its own transactions and would skip them", replica.Addr)
+	}
+	return DescribeForgotten(replica)
+}
+
+// TooOld says that a replica runs an older release series than a source. A replica that follows the
+// primary can follow every server that is not newer than the primary.
+func TooOld(f *Facts, replica, source *topology.State) bool {
+	if f.Primary != nil && f.Primary.State != nil && !older(f.Primary.State, source) {
+		return false
+	}
+	return older(replica, source)
+}
+
+func older(a, b *topology.State) bool {
+	aMajor, aMinor := a.MajorVersion()
+	bMajor, bMinor := b.MajorVersion()
+	return aMajor < bMajor || aMajor == bMajor && aMinor < bMinor
+}
+
+// RefusesRows says that a replica stops at the first row that its source logs. MySQL cannot write
+// rows to its own binary log with binlog_format=STATEMENT (error 1666,
+// ER_BINLOG_ROW_INJECTION_AND_STMT_MODE). MariaDB can.
+func RefusesRows(source, replica *topology.State) bool {
+	return replica.Flavor == "mysql" && source.BinlogFormat == "ROW" && replica.BinlogFormat == "STATEMENT" &&
+		replica.LogBin && replica.LogReplicaUpdates
+}
+
+// ClusterFlavor is the flavor of the primary, or of most replicas if the primary was never read.
+func ClusterFlavor(f *Facts) string {
+	if f.Primary != nil && f.Primary.State != nil {
+		return f.Primary.State.Flavor
+	}
+	return MostCommon(f, func(st *topology.State) string { return st.Flavor })
+}
+
+// MostCommon is the value that most readable replicas have. If several are equally common, that of
+// the primary wins, then the first in order.
+func MostCommon(f *Facts, value func(*topology.State) string) string {
+	counts, primary := map[string]int{}, ""
+	if f.Primary != nil && f.Primary.State != nil {
+		primary = value(f.Primary.State)
+	}
+	for _, i := range f.Members() {
+		if i.Addr != f.PrimaryAddr && i.Fresh() {
+			counts[value(i.State)]++
+		}
+	}
+	values := slices.SortedFunc(maps.Keys(counts), func(a, b string) int {
+		return cmp.Or(-cmp.Compare(counts[a], counts[b]), FalseFirst(a != primary, b != primary), cmp.Compare(a, b))
+	})
+	if len(values) == 0 {
+		return ""
+	}
+	return values[0]
+}

@@ -1,0 +1,103 @@
+package facts
+
+import (
+	"fmt"
+
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+var reachWords = map[topology.Reach]string{
+	topology.Unknown:       "not probed",
+	topology.Answered:      "answered",
+	topology.Denied:        "denied access",
+	topology.InvalidAnswer: "gave an invalid answer",
+	topology.Refused:       "refused the connection",
+	topology.TimedOut:      "timed out",
+	topology.Replaced:      "has been replaced",
+}
+
+// ObserverEvidence lists what each sidecar saw of an instance, and when.
+func ObserverEvidence(f *Facts, i *topology.Instance) []string {
+	if i == nil {
+		return nil
+	}
+	var lines []string
+	for _, v := range i.Views {
+		line := fmt.Sprintf("%s: %s %s %s", v.Observer, i.Addr, reachWords[v.Reach], f.Ago(v.At))
+		if v.Failures > 1 {
+			line += fmt.Sprintf(" (%d times in a row)", v.Failures)
+		}
+		if v.Error != "" {
+			line += ": " + v.Error
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+// ReplicaEvidence lists what the replicas report about their source.
+func ReplicaEvidence(f *Facts, source topology.Addr) []string {
+	var lines []string
+	for _, r := range f.ReplicasOf(source) {
+		src := f.Snapshot.ChannelTo(r, source)
+		switch {
+		case !r.Fresh():
+			lines = append(lines, fmt.Sprintf("%s: not readable (%s), last read %s", r.Addr, r.Reach, f.Ago(r.ReadAt)))
+		case src.Silence != nil:
+			lines = append(lines, fmt.Sprintf("%s: IO thread %s, silent for %s",
+				r.Addr, OrUnknown(src.IO), phrase.Duration(src.Silence.D())))
+		default:
+			lines = append(lines, fmt.Sprintf("%s: IO thread %s", r.Addr, OrUnknown(src.IO)))
+		}
+	}
+	return lines
+}
+
+func OrUnknown(t topology.Thread) string {
+	if t == "" {
+		return "unknown"
+	}
+	return string(t)
+}
+
+// ObserversOfFailure lists the sidecars that consider an instance dead.
+func ObserversOfFailure(f *Facts, i *topology.Instance) []string {
+	var names []string
+	for _, v := range i.Views {
+		if f.Snapshot.TakenAt.Sub(v.At) <= f.Policy.Detection.MaxAge.D() && v.Dead(f.Policy.Detection.FailureThreshold) {
+			names = append(names, v.Observer)
+		}
+	}
+	return names
+}
+
+// ClipSet shortens a GTID set for a sentence.
+func ClipSet(set gtid.Set) string {
+	const limit = 120
+	text := set.String()
+	if len(text) <= limit {
+		return text
+	}
+	return text[:limit] + "…"
+}
+
+func Addrs(list []*topology.Instance) []topology.Addr {
+	names := make([]topology.Addr, len(list))
+	for i, x := range list {
+		names[i] = x.Addr
+	}
+	return names
+}
+
+// DowntimeNote completes a sentence about an instance if all of its replicas are in downtime.
+func DowntimeNote(f *Facts, source topology.Addr) string {
+	replicas := f.ReplicasOf(source)
+	for _, r := range replicas {
+		if f.Downtime(r.Addr) == nil {
+			return ""
+		}
+	}
+	return phrase.When(len(replicas) > 0, "; all of its replicas are in downtime")
+}

@@ -1,0 +1,119 @@
+package facts
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// IncompleteInstances lists the instances that lack rows; changed is false if the ledger already
+// has this list. It must be saved, because the next leader cannot find this out from the servers.
+func IncompleteInstances(c *failover.Case) (list []failover.Incomplete, changed bool) {
+	f := FactsOf(c)
+	if c.Intent != nil || !f.Primary.Fresh() {
+		return c.Incomplete, false
+	}
+	for _, x := range c.Incomplete {
+		if x.Cloned && (whyIncomplete(f)+whySkips(f, f.Snapshot.Instance(x.Instance)) == "" || x.Primary != f.PrimaryAddr) {
+			changed = true
+			continue
+		}
+		list = append(list, x)
+	}
+	for _, i := range f.Members() {
+		recorded := slices.ContainsFunc(list, func(x failover.Incomplete) bool {
+			return x.Instance == i.Addr && x.Primary == f.PrimaryAddr
+		})
+		if recorded || i == f.Primary || i.State == nil {
+			continue
+		}
+		reason := whyIncomplete(f)
+		if reason == "" || !f.Primary.State.LogClosed && !HasLostTransactions(f, i) {
+			reason = whySkips(f, i)
+		}
+		if reason == "" || reason == failover.OwnTransactionsSkipped && RowsMayDiffer(f, i.Addr, f.PrimaryAddr) != nil {
+			continue
+		}
+		list, changed = append(list, failover.Incomplete{Instance: i.Addr, Primary: f.PrimaryAddr, Since: c.Snapshot.TakenAt,
+			Reason: reason}), true
+	}
+	return list, changed
+}
+
+// whySkips returns the reason why an instance cannot get all transactions of the primary; empty if
+// it can. A reading from the time when it was the primary shows nothing.
+func whySkips(f *Facts, i *topology.Instance) failover.IncompleteReason {
+	if i.Fresh() && i.ReadAt.After(LocalTime(f, f.Snapshot.Route.Began())) && SkipsOwnTransactions(f.Primary.State, i.State) {
+		return failover.OwnTransactionsSkipped
+	}
+	if i.Fresh() && HasReusedGTIDs(i.State) {
+		return failover.HistoryShortened
+	}
+	if last := f.Case.Last; last != nil && last.Intent.Forced && last.To == f.PrimaryAddr &&
+		f.Primary.State.BinlogFilters != "" {
+		// Only a forced recovery promotes a server that logs less than its predecessor.
+		if old := f.Snapshot.State(last.Intent.From); old != nil && old.BinlogFilters != f.Primary.State.BinlogFilters {
+			return failover.LogWasFiltered
+		}
+	}
+	return ""
+}
+
+// whyIncomplete returns the reason why the replicas miss writes of the primary; empty if they do
+// not.
+func whyIncomplete(f *Facts) failover.IncompleteReason {
+	switch st := f.Primary.State; {
+	case !st.Writable():
+		return ""
+	case st.LogClosed:
+		return failover.LogWasClosed
+	case !st.Lost.Empty():
+		return failover.HistoryShortened
+	}
+	return ""
+}
+
+// HasLostTransactions says that an instance has transactions that the primary has lost. It would
+// skip new transactions with the same numbers.
+func HasLostTransactions(f *Facts, i *topology.Instance) bool {
+	return !i.State.Received().Intersect(f.Primary.State.Lost).Empty()
+}
+
+// RowsMayDiffer says that one of two instances may lack rows of the other, though their GTIDs do
+// not show it; nil if nothing suggests that.
+func RowsMayDiffer(f *Facts, a, b topology.Addr) *failover.Incomplete {
+	lacks := func(i, primary topology.Addr) *failover.Incomplete {
+		for n := range f.Case.Incomplete {
+			if x := &f.Case.Incomplete[n]; x.Instance == i && x.Primary == primary && !x.Cloned {
+				return x
+			}
+		}
+		return nil
+	}
+	for _, x := range f.Case.Incomplete {
+		one, other := lacks(a, x.Primary), lacks(b, x.Primary)
+		if (one == nil) != (other == nil) {
+			if one != nil {
+				return one
+			}
+			return other
+		}
+	}
+	return nil
+}
+
+// describeRowDifference says why an instance may lack rows of the primary; empty if nothing
+// suggests that.
+func describeRowDifference(f *Facts, a topology.Addr) string {
+	x := RowsMayDiffer(f, a, f.PrimaryAddr)
+	if x == nil || a == f.PrimaryAddr {
+		return ""
+	}
+	if x.Reason == failover.OwnTransactionsSkipped && x.Instance == a {
+		return fmt.Sprintf("%s lacks transactions of primary %s: %s", a, f.PrimaryAddr, x.Reason)
+	}
+	return fmt.Sprintf("%s may have other rows than primary %s, and GTIDs do not show which: %s on %s %s", a, f.PrimaryAddr,
+		x.Reason, x.Primary, f.Ago(x.Since))
+}

@@ -1,0 +1,51 @@
+package facts
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// Instruction is what an operator has to do. The text contains no measurements, so it stays the same
+// while the situation does.
+type Instruction struct {
+	Text    string
+	Command string // for a shell; empty: there is none
+}
+
+func Instruct(format string, args ...any) Instruction {
+	return Instruction{Text: fmt.Sprintf(format, args...)}
+}
+
+// InstructCommand returns an instruction whose text quotes the command in place of COMMAND.
+func InstructCommand(command, format string, args ...any) Instruction {
+	return Instruction{fmt.Sprintf(strings.Replace(format, "COMMAND", "`"+strings.ReplaceAll(command, "%", "%%")+"`", 1), args...), command}
+}
+
+// Then appends another instruction. The first command remains.
+func (r Instruction) Then(next Instruction) Instruction {
+	return Instruction{strings.TrimSpace(r.Text + " " + next.Text), cmp.Or(r.Command, next.Command)}
+}
+
+// WithSQL adds the command that runs a statement on servers.
+func (r Instruction) WithSQL(f *Facts, statement string, servers ...topology.Addr) Instruction {
+	client := "mysql"
+	if f.Primary != nil && f.Primary.State != nil && f.Primary.State.Flavor == "mariadb" {
+		client = "mariadb"
+	}
+	var list []string
+	for _, a := range servers {
+		list = append(list, fmt.Sprintf("%s -h %s -P %d -e '%s'", client, a.Host(), a.Port(), statement))
+	}
+	r.Command = strings.Join(list, " && ")
+	return r
+}
+
+// withService adds the command that starts or restarts a service. It names the host, so that
+// nobody runs it on another node by mistake.
+func (r Instruction) withService(node, verb, service string) Instruction {
+	r.Command = fmt.Sprintf("ssh %s systemctl %s %s", node, verb, service)
+	return r
+}

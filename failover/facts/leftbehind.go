@@ -1,0 +1,92 @@
+package facts
+
+import (
+	"fmt"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// With the durability fence, a failover does not wait for every proxy. Such a proxy sends writes to
+// the old primary until its lease expires, or for as long as it hangs. This is harmless while the
+// old primary waits for acknowledgements that nobody gives. As a replica it would not wait any
+// more: if somebody made it writable by mistake, it would acknowledge writes that are then lost. So
+// it becomes a replica only after that proxy has the new route.
+
+// ProxiesStillWritingTo names the proxies that may still send writes to an old primary that waits
+// for acknowledgements, or can be configured to. With `on_lease_loss: hold` there are none, see
+// [proxiesToAwait].
+func ProxiesStillWritingTo(f *Facts, i *topology.Instance) (nodes []string) {
+	in := lastChange(f)
+	if in == nil || f.Policy.Durability != policy.SemiSync || f.Policy.OnLeaseLoss == policy.LeaseLossHold ||
+		!mayWaitForReplicas(f, i, in) {
+		return nil
+	}
+	for _, x := range f.Snapshot.Proxies {
+		if !x.Satisfies(in.Epoch) {
+			nodes = append(nodes, x.Node)
+		}
+	}
+	return nodes
+}
+
+// mayWaitForReplicas says that an instance is an old primary that waits for acknowledgements. The
+// one of the last change may also be set to wait, because a restart after a crash restores its
+// configuration.
+func mayWaitForReplicas(f *Facts, i *topology.Instance, in *failover.Intent) bool {
+	switch {
+	case i.State == nil || i.State.IsReplica() && i.Addr != in.From:
+		return false
+	case i.State.SemiSync.SourceEnabled:
+		return true
+	}
+	return i.Addr == in.From && !i.State.IsReplica() && f.Policy.SemiSync.Manage && !i.State.SemiSync.NoSource
+}
+
+// KeepWaitingForReplicas sets semi-sync on an old primary, so that its commits wait without a time
+// limit.
+func KeepWaitingForReplicas(f *Facts, i *topology.Instance, nodes []string) (failover.Step, bool) {
+	plan := SourceSemiSync(f, f.WaitCount(i))
+	unmet := plan.Unmet(i.State)
+	return failover.Step{
+		Act: failover.SetSemiSync, Target: i.Addr, SemiSync: plan,
+		Reason: fmt.Sprintf("%s, and %s would acknowledge them if somebody made it writable: %s", ServedWords(nodes), i.Addr,
+			unmet),
+	}, unmet != "" && f.Policy.SemiSync.Manage && !i.State.SemiSync.NoSource && !i.State.IsReplica()
+}
+
+// lastChange is the newest change of the primary for which proxies had to drop the old one; nil
+// without one.
+func lastChange(f *Facts) *failover.Intent {
+	switch {
+	case f.Case.Intent != nil && !f.Case.Intent.Regroups():
+		return f.Case.Intent
+	case f.Case.Last != nil:
+		return &f.Case.Last.Intent
+	}
+	return nil
+}
+
+func ServedWords(nodes []string) string {
+	if len(nodes) == 1 {
+		return fmt.Sprintf("the proxy of %s may still send it writes", nodes[0])
+	}
+	return fmt.Sprintf("the proxies of %s may still send it writes", phrase.List(nodes))
+}
+
+// CloseProxiesAdvice returns what an operator can do so that these proxies no longer send writes to
+// it.
+func CloseProxiesAdvice(nodes []string) string {
+	words := "wait until each of them has the new route or its lease has expired; if one does not answer, stop it, and " +
+		"if its sidecar is silent, run"
+	if len(nodes) == 1 {
+		words = "wait until it has the new route or its lease has expired; if it does not answer, stop it, and if its " +
+			"sidecar is silent, run"
+	}
+	for n, node := range nodes {
+		words += phrase.When(n > 0, " and") + fmt.Sprintf(" `remora node confirm-fenced %s`", node)
+	}
+	return words
+}

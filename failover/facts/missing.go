@@ -1,0 +1,131 @@
+package facts
+
+import (
+	"fmt"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// A GTID set is a claim. These functions find servers whose data contradict it.
+
+// DescribeMissingData says why an instance lacks, or may lack, data that its GTID set claims; empty
+// if nothing suggests that.
+func DescribeMissingData(f *Facts, a topology.Addr) string {
+	i := f.Snapshot.Instance(a)
+	if words := describeRowDifference(f, a); words != "" || a == f.PrimaryAddr || i == nil || i.State == nil {
+		return words
+	}
+	switch h := heartbeatOf(f, a); {
+	case h != nil && h.Missing > 0:
+		return fmt.Sprintf("%s lacks %s although its GTIDs claim them, so it has skipped transactions", a,
+			phrase.Plural(int(min(h.Missing, 1<<30)), "heartbeat", "heartbeats"))
+	case HasIDOfPrimary(f, i):
+		return fmt.Sprintf("%s has the server_id of primary %s, so it skips its transactions", a, f.PrimaryAddr)
+	}
+	return DescribeForgotten(i)
+}
+
+// DescribeForgotten says that a replica does not count as executed what it has applied.
+func DescribeForgotten(i *topology.Instance) string {
+	src := i.State.Source()
+	return phrase.When(src != nil && src.Forgotten,
+		"%s has applied transactions that it does not count as executed, so its "+
+			"history was reset or its data were deleted", i.Addr)
+}
+
+func HasIDOfPrimary(f *Facts, i *topology.Instance) bool {
+	return f.Primary != nil && i != f.Primary && f.Primary.State != nil && i.State != nil && HasSameServerID(i.State, f.Primary.State)
+}
+
+func HasSameServerID(a, b *topology.State) bool { return a.ServerID != 0 && a.ServerID == b.ServerID }
+
+// ownTransactionsLost returns the transactions that a read-only server once wrote, that a source
+// has, and that the server has lost, for example in a power failure, and has not passed since.
+func ownTransactionsLost(source, st *topology.State) gtid.Set {
+	if !IsFullyReadOnly(st) || st.SemiSync.Waiting > 0 || HasSameServerID(source, st) {
+		return gtid.Set{}
+	}
+	// On MariaDB only those after the server's position count: it may have the others from a backup.
+	return KeepOrigin(source.Executed, st).Union(st.Executed).Heads().Subtract(st.Executed)
+}
+
+// acceptsOwnTransactions says that a server does not skip transactions with its own server_id while
+// it is a semi-sync replica. MariaDB does so since 10.6 in strict mode (MDEV-21117).
+func acceptsOwnTransactions(st *topology.State) bool {
+	major, minor := st.MajorVersion()
+	return st.Flavor == "mariadb" && st.GTIDStrict && (major > 10 || major == 10 && minor >= 6)
+}
+
+// SkipsOwnTransactions says that a server would skip, or has skipped, its own lost transactions as
+// a replica of a source. After it has skipped them, its position is past them and its log is not.
+func SkipsOwnTransactions(source, st *topology.State) bool {
+	if !ownTransactionsLost(source, st).Empty() {
+		return !acceptsOwnTransactions(st)
+	}
+	return IsFullyReadOnly(st) && st.Flavor == "mariadb" && st.GTIDStrict && st.LogReplicaUpdates &&
+		!HasSameServerID(source, st) && !KeepOrigin(source.Executed, st).NewerThan(st.Executed).Empty()
+}
+
+// needsOwnTransactions says that an instance has to be a semi-sync replica to get its own lost
+// transactions from another instance.
+func needsOwnTransactions(f *Facts, i *topology.Instance) bool {
+	if i == nil || i.State == nil || !acceptsOwnTransactions(i.State) {
+		return false
+	}
+	for _, o := range f.Members() {
+		if o != i && o.State != nil && !ownTransactionsLost(o.State, i.State).Empty() {
+			return true
+		}
+	}
+	return false
+}
+
+// HasReusedGTIDs says that a server without a source has written other transactions with the GTIDs
+// of those that it has lost.
+func HasReusedGTIDs(st *topology.State) bool {
+	return !st.IsReplica() && !st.Lost.Intersect(st.Executed).Empty()
+}
+
+// LostByPrimary returns a replica with transactions that the primary wrote and has lost in its
+// restart, and these transactions; nil if there is none. Such a primary is still read-only.
+func LostByPrimary(f *Facts) (*topology.Instance, gtid.Set) {
+	if f.Case.Intent != nil || !f.Primary.Fresh() || f.Primary.State.Writable() || f.Primary.State.IsReplica() ||
+		SetReadOnlyManually(f) != "" && !HasReusedGTIDs(f.Primary.State) {
+		return nil, gtid.Set{}
+	}
+	for _, i := range f.Under(f.PrimaryAddr) {
+		// The primary may have been opened after its reading, and have written the newest ones then.
+		// Lost also contains those whose GTIDs it has used again.
+		lost := KeepOrigin(ExtraBeyond(f.Primary.State, i.State).Union(i.State.Received().Intersect(f.Primary.State.Lost)),
+			f.Primary.State)
+		if i.Fresh() && !lost.Empty() &&
+			(!i.ReadAt.After(f.Primary.ReadAt) || !i.State.Recent.Contains(lost)) {
+			return i, lost
+		}
+	}
+	return nil, gtid.Set{}
+}
+
+// CodePrimaryLostTransactions is the finding about a primary that has less than its replicas.
+const CodePrimaryLostTransactions failover.Code = "PrimaryLostTransactions"
+
+// RefuseUnread refuses to replace a primary that has lost transactions while a replica cannot be
+// read. The primary no longer shows whether that replica has more.
+func RefuseUnread(f *Facts) (list []failover.Refusal) {
+	for _, i := range f.Under(f.PrimaryAddr) {
+		if !i.Fresh() {
+			list = append(list, failover.Refusal{Rule: "known_loss", Subject: i.Addr, Overridable: true,
+				Message: fmt.Sprintf("%s cannot be read, and may have more of the lost transactions", i.Addr),
+				Remedy:  fmt.Sprintf("start %s, or force it", i.Addr)})
+		}
+	}
+	return list
+}
+
+// WasPrimary says that an instance has written a part of the history of the cluster.
+func WasPrimary(f *Facts, i *topology.Instance) bool {
+	return f.Case.Last != nil && f.Case.Last.Intent.From == i.Addr || !KeepOrigin(f.Primary.State.Executed, i.State).Empty()
+}

@@ -1,0 +1,83 @@
+package facts
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// DescribeRefusedUsers names the users of the proxies that can log in to the primary but not to an
+// instance; empty if there are none, or if the accounts were not read. The primary itself is
+// compared with the previous one.
+func DescribeRefusedUsers(f *Facts, a topology.Addr) string {
+	model := f.PrimaryAddr
+	if in := f.Case.Intent; a == model && in != nil {
+		model = in.From
+	} else if a == model && f.Case.Last != nil {
+		model = f.Case.Last.Intent.From
+	}
+	return CompareAccounts(f, a, model)
+}
+
+// CompareAccounts names the users of the proxies that can log in to the model but not to an
+// instance.
+func CompareAccounts(f *Facts, a, model topology.Addr) string {
+	here := f.Tested(a)
+	i := slices.IndexFunc(f.Case.ServerTests, func(t failover.ServerTest) bool { return t.Instance == model })
+	if here == nil || len(here.Accounts) == 0 || i < 0 {
+		return ""
+	}
+	refused := map[string]bool{}
+	for _, user := range f.Case.ServerTests[i].Accounts {
+		// Proxies report their users only when they have a route. Until then every account counts, if
+		// the primary can take the reads.
+		isUsed := f.PrimaryAddr == "" && f.Policy.Readers.Writer != policy.WriterNever ||
+			slices.ContainsFunc(f.Snapshot.Proxies, func(p topology.Proxy) bool { return slices.Contains(p.Users, user) })
+		if isUsed && !slices.Contains(here.Accounts, user) {
+			refused[user] = true
+		}
+	}
+	return phrase.When(len(refused) > 0,
+		"%s of ProxySQL cannot log in to %s: the account is missing, locked or expired, "+
+			"or its authentication plugin is not loaded", "user "+phrase.List(slices.Sorted(maps.Keys(refused))), a)
+}
+
+// ClosedProxy returns the reason why a proxy does not send writes to the primary, and what to do.
+func ClosedProxy(f *Facts, p topology.Proxy) (cause string, action Instruction) {
+	restart := func() Instruction {
+		return Instruct("Restart ProxySQL on %s.", p.Node).withService(p.Node, "restart", "proxysql")
+	}
+	switch {
+	case p.ProcessEnded:
+		return fmt.Sprintf("The ProxySQL of %s does not run.", p.Node),
+			Instruct("Start ProxySQL on %s.", p.Node).withService(p.Node, "start", "proxysql")
+	case p.CutoffMethod != "":
+		return fmt.Sprintf("The ProxySQL of %s does not answer and was cut off.", p.Node), restart()
+	case p.NeverReached:
+		return fmt.Sprintf("The ProxySQL of %s does not answer: %s.", p.Node, strings.TrimSuffix(p.Error, ".")),
+			Instruct("Correct proxysql.admin on %s, or start ProxySQL there.", p.Node)
+	case p.Hung:
+		return fmt.Sprintf("The ProxySQL of %s does not answer.", p.Node), restart()
+	case p.LeaseExpired:
+		return fmt.Sprintf("The sidecar of %s is silent.", p.Node),
+			Instruct("Start the sidecar on %s.", p.Node).withService(p.Node, "start", "remora")
+	case p.Mode == topology.Open && (p.Writer == "" || p.Writer == f.PrimaryAddr):
+		return "", Instruction{}
+	case p.Conflict != "":
+		return fmt.Sprintf("Something else manages the ProxySQL of %s: %s.", p.Node, p.Conflict),
+			Instruct("See docs/proxysql.md#conflicts.")
+	case p.Seen.IsZero():
+		return fmt.Sprintf("The sidecar of %s has been silent since this leader started.", p.Node), Instruction{}
+	case strings.Contains(p.Error, "Access denied"):
+		return fmt.Sprintf("The ProxySQL of %s refuses Remora's login.", p.Node),
+			Instruct("Correct proxysql.user and proxysql.password on %s.", p.Node)
+	}
+	return fmt.Sprintf("The ProxySQL of %s is closed for writes%s.", p.Node,
+		phrase.Colon(strings.TrimSuffix(p.Error, "."))), Instruction{}
+}

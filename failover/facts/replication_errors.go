@@ -1,0 +1,225 @@
+package facts
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// remedy says what Remora does about a replication thread that stopped with an error.
+type remedy int
+
+const (
+	ByHand    remedy = iota // an operator must correct it: a start would fail again, or hide different data
+	AwaitIt                 // the source lacks the next transaction: start again after it has caught up
+	startIt                 // the cause may be gone: start again
+	RefetchIt               // the relay log is damaged: delete it and receive it again
+)
+
+// replicationError describes an error that stops a replication thread.
+type replicationError struct {
+	Remedy remedy
+	Means  string // "duplicate key", for the finding
+	Advice string // what an operator should do; empty: only wait
+}
+
+// Advice for several errors.
+const (
+	adviseData = "the data differ from the source's: compare the row on both, correct it or clone the replica again; " +
+		"never skip it blindly"
+	adviseSchema = "the schema differs from the source's: compare the table on both, correct it or clone the replica again"
+	adviseLogin  = "check the replication account, its host, its privileges and TLS on the source"
+	adviseSpace  = "free some disk space there if the error returns"
+	adviseSetup  = "read the server's error log, and set its replication up again"
+	adviseTwin   = "give each server a server_id and a server_uuid (auto.cnf) of its own, then start replication"
+	adviseRoom   = "raise the limit that the error names on both servers, then start replication"
+)
+
+// ReplicationErrors lists the known errors of both flavors by number. Numbers above 13000 are those
+// of MySQL's error log, which the replication threads use since 8.0. Other errors need an operator.
+var ReplicationErrors = map[int]replicationError{
+	// The network or the source was not available.
+	1040: {startIt, "the source had no connection left", ""},
+	1053: {startIt, "the server was shutting down", ""},
+	1152: {startIt, "the connection was aborted", ""},
+	1158: {startIt, "a network error", ""},
+	1159: {startIt, "a network timeout", ""},
+	1160: {startIt, "a network error", ""},
+	1161: {startIt, "a network timeout", ""},
+	1189: {startIt, "a network error", ""},
+	1190: {startIt, "a network error", ""},
+	1203: {startIt, "the account had no connection left on the source", ""},
+	1218: {startIt, "the source could not be reached", ""},
+	1226: {startIt, "the account had used up a limit on the source", ""},
+	2002: {startIt, "the source could not be reached", ""},
+	2003: {startIt, "the source could not be reached", ""},
+	2005: {startIt, "the name of the source could not be resolved", ""},
+	2006: {startIt, "the source went away", ""},
+	2013: {startIt, "the connection to the source was lost", ""},
+	2055: {startIt, "the connection to the source was lost", ""},
+
+	// Other temporary errors.
+	1021:  {startIt, "a disk was full", adviseSpace},
+	1037:  {startIt, "there was no memory", ""},
+	1041:  {startIt, "there was no memory", ""},
+	1114:  {startIt, "a table or disk was full", adviseSpace},
+	1205:  {startIt, "a lock wait timed out", ""},
+	1213:  {startIt, "a deadlock", ""},
+	1317:  {startIt, "a statement was interrupted", ""},
+	1595:  {startIt, "the relay log could not be written", adviseSpace},
+	1623:  {startIt, "the heartbeat of the source was invalid", ""},
+	1927:  {startIt, "its connection was killed", ""},
+	1964:  {startIt, "a transaction before it failed", ""},
+	3030:  {startIt, "a parallel worker before it failed", ""},
+	13115: {startIt, "an event was damaged on the network", ""},
+	13118: {startIt, "the heartbeat of the source was invalid", ""},
+	13120: {startIt, "a query to the source failed", ""},
+	13122: {startIt, "the relay log could not be written", adviseSpace},
+
+	// The relay log is damaged, but the source still has the transactions.
+	1594:  {RefetchIt, "the relay log cannot be read", ""},
+	1201:  {RefetchIt, "the relay log cannot be opened", adviseSetup},
+	1872:  {RefetchIt, "the relay log cannot be opened", adviseSetup},
+	13124: {RefetchIt, "the relay log cannot be opened", adviseSetup},
+	13121: {RefetchIt, "the relay log cannot be read", ""},
+
+	// The data differ.
+	1032: {ByHand, "a row is missing", adviseData},
+	1062: {ByHand, "duplicate key", adviseData},
+	1169: {ByHand, "duplicate key", adviseData},
+	1451: {ByHand, "a foreign key forbids it", adviseData},
+	1452: {ByHand, "a foreign key forbids it", adviseData},
+	1007: {ByHand, "the database exists already", adviseSchema},
+	1008: {ByHand, "there is no such database", adviseSchema},
+	1049: {ByHand, "there is no such database", adviseSchema},
+	1050: {ByHand, "the table exists already", adviseSchema},
+	1051: {ByHand, "there is no such table", adviseSchema},
+	1054: {ByHand, "there is no such column", adviseSchema},
+	1060: {ByHand, "the column exists already", adviseSchema},
+	1091: {ByHand, "there is no such column or key", adviseSchema},
+	1146: {ByHand, "there is no such table", adviseSchema},
+	1396: {ByHand, "an account exists already, or is missing", adviseSchema},
+	1666: {ByHand, "the source logs rows and the replica logs statements",
+		"set binlog_format=ROW on the replica, then start replication"},
+	1535: {ByHand, "the tables differ", adviseSchema},
+	1677: {ByHand, "a column has another type", adviseSchema},
+
+	// The GTID sets or binary logs do not match.
+	1236: {AwaitIt, "the source cannot send what comes next",
+		"its binary logs were purged, or the histories differ: the message says which; clone the replica again"},
+	1590: {ByHand, "an incident on the source", "the source lost events: clone the replica again"},
+	1950: {ByHand, "a GTID out of order", "somebody wrote on the replica: follow docs/operations.md#a-diverged-server"},
+	1951: {ByHand, "its position is missing on the source", "the histories differ: clone the replica again"},
+	1955: {AwaitIt, "its position is missing on the source", "the histories differ: clone the replica again"},
+	13114: {AwaitIt, "the source cannot send what comes next",
+		"its binary logs were purged, or the histories differ: the message says which; clone the replica again"},
+	13119: {ByHand, "an incident on the source", "the source lost events: clone the replica again"},
+
+	// The configuration is wrong.
+	1044: {ByHand, "the source denied access", adviseLogin},
+	1045: {ByHand, "the source denied access", adviseLogin},
+	1129: {ByHand, "the source blocks the host",
+		"FLUSH LOCAL HOSTS on the source (MySQL: TRUNCATE TABLE performance_schema.host_cache)"},
+	1130:  {ByHand, "the source denied access to the host", adviseLogin},
+	1142:  {ByHand, "a privilege is missing", adviseLogin},
+	1153:  {ByHand, "an event is larger than max_allowed_packet", adviseRoom},
+	1197:  {ByHand, "a transaction is larger than max_binlog_cache_size", adviseRoom},
+	1227:  {ByHand, "a privilege is missing", adviseLogin},
+	1593:  {ByHand, "a fatal error", "equal server ids or UUIDs, or settings that do not fit: the message says which"},
+	1698:  {ByHand, "the source denied access", adviseLogin},
+	2026:  {ByHand, "TLS failed", adviseLogin},
+	2059:  {ByHand, "a login plugin is missing", adviseLogin},
+	2061:  {ByHand, "the login plugin requires TLS", adviseLogin},
+	3159:  {ByHand, "the source requires TLS", adviseLogin},
+	4052:  {ByHand, "another replica has its server id", adviseTwin},
+	13117: {ByHand, "a fatal error", "equal server ids or UUIDs, or settings that do not fit: the message says which"},
+	13125: {ByHand, "an event is larger than max_allowed_packet", adviseRoom},
+	13146: {ByHand, "a column has another type", adviseSchema},
+}
+
+// Stop is an error with which a replication thread stopped, and its description.
+type Stop struct {
+	number int
+	replicationError
+}
+
+// NewStop finds the description of an error. An unknown error needs an operator.
+func NewStop(number int, text string) Stop {
+	known := ReplicationErrors[number]
+	if known.Remedy == AwaitIt {
+		for _, u := range Unsent {
+			if strings.Contains(text, u.Says) {
+				known = u.replicationError
+			}
+		}
+	}
+	return Stop{number, known}
+}
+
+// Unsent recognises, by their text, reasons for which a source does not send the next transaction.
+// The texts are the same in every language of the servers. Purged logs and different histories are
+// not among them: there, a start would fail until the source has written enough, and then succeed
+// with wrong data.
+var Unsent = []struct {
+	Says string
+	replicationError
+}{
+	{"memory allocation failed reading log event", replicationError{startIt, "the source had no memory", ""}},
+	{"I/O error reading", replicationError{startIt, "the source could not read its binary log",
+		"check the source's disk if the error returns"}},
+	{"truncated in the middle of event", replicationError{startIt, "the source's binary log ends within an event",
+		"free some space on the source if the error returns; if it stays, switch over to another server"}},
+	{"max_allowed_packet", replicationError{ByHand, "an event is larger than max_allowed_packet", adviseRoom}},
+	{"same server_uuid/server_id", replicationError{ByHand, "another replica has its server id or UUID", adviseTwin}},
+	{"GTID_MODE", replicationError{ByHand, "the source's gtid_mode is not ON",
+		"set gtid_mode on the source, then start replication"}},
+}
+
+// StoppedBy lists the errors of the stopped threads of a channel, the worst first; none if both run
+// or stopped without an error.
+func StoppedBy(src *topology.Source) []Stop {
+	var stops []Stop
+	if src.SQL == topology.ThreadNo && (src.SQLErrno != 0 || src.SQLError != "") {
+		stops = append(stops, NewStop(src.SQLErrno, src.SQLError))
+	}
+	if src.IO == topology.ThreadNo && (src.IOErrno != 0 || src.IOError != "") {
+		stops = append(stops, NewStop(src.IOErrno, src.IOError))
+	}
+	if len(stops) == 2 && stops[0].Remedy > stops[1].Remedy {
+		stops[0], stops[1] = stops[1], stops[0]
+	}
+	return stops
+}
+
+// StoppedManually says that a thread stopped without an error. An error of one thread does not stop the
+// other one.
+func StoppedManually(src *topology.Source) bool {
+	return src.SQL == topology.ThreadNo && src.SQLErrno == 0 && src.SQLError == "" ||
+		src.IO == topology.ThreadNo && src.IOErrno == 0 && src.IOError == ""
+}
+
+// RemedyOf says what to do about a channel that errors stopped. If one of them needs an operator,
+// Remora does nothing.
+func RemedyOf(stops []Stop) remedy {
+	if len(stops) == 0 {
+		return ByHand
+	}
+	first := stops[0].Remedy
+	if first == startIt && len(stops) == 2 {
+		return stops[1].Remedy // this also starts the other thread
+	}
+	return first
+}
+
+// String says what an error means: "error 1062 (duplicate key)".
+func (s Stop) String() string {
+	switch {
+	case s.Means != "":
+		return fmt.Sprintf("error %d (%s)", s.number, s.Means)
+	case s.number == 0:
+		return "an error without a number"
+	default:
+		return fmt.Sprintf("error %d", s.number)
+	}
+}

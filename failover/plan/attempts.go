@@ -1,0 +1,74 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// A recovery must continue after a step that was interrupted, or that fails again and again.
+
+// attemptWait limits one attempt of a step that waits for replication. After it, all instances are
+// read again, so that an operator's request, another candidate and the status need not wait for the
+// end of the step.
+const attemptWait = policy.Duration(5 * time.Second)
+
+// failingFor returns for how long steps have failed on an instance that is to become the primary.
+// Old failures do not count, because the cause may be gone.
+func failingFor(f *facts.Facts, a topology.Addr) (d time.Duration) {
+	for _, t := range f.Case.StepAttempts {
+		if t.Instance == a && f.Snapshot.TakenAt.Sub(t.Last) < f.Policy.Lag.Wait.D() {
+			d = max(d, f.Snapshot.TakenAt.Sub(t.First))
+		}
+	}
+	return d
+}
+
+// replacement is a candidate that takes the place of a target which cannot be promoted for now. It
+// must have received as much as the target. A candidate that can be opened at once does so after a
+// short wait.
+func replacement(p *Planner, kept promotion.Choice) *promotion.Candidate {
+	stuck := failingFor(p.Facts, p.In.To)
+	if !kept.Ok() || kept.Request.Target != "" || stuck == 0 || !p.UsesGTID {
+		return nil
+	}
+	for _, x := range kept.All {
+		other := kept.Keep(x.Addr())
+		ready := stuck >= p.Policy.Lag.Wait.D() || stuck >= attemptWait.D() && x.Inst.Fresh() && facts.HasAppliedAll(p.Facts, x.St)
+		order := x.Counted.Compare(kept.Best.Counted)
+		if x != kept.Best && ready && (order == gtid.Equal || order == gtid.Ahead) && failingFor(p.Facts, x.Addr()) == 0 &&
+			other.Ok() {
+			return x
+		}
+	}
+	return nil
+}
+
+// DescribeFailure says which step keeps the open recovery from continuing, for how long and why;
+// empty if none does.
+func DescribeFailure(f *facts.Facts, stage failover.Stage) string {
+	var last *failover.RepairAttempt
+	for i := range f.Case.StepAttempts {
+		t := &f.Case.StepAttempts[i]
+		if slices.ContainsFunc(stage, func(s failover.Step) bool { return s.String() == t.Step }) {
+			last = t
+			break
+		}
+		recent := f.Snapshot.TakenAt.Sub(t.Last) < 2*attemptWait.D()
+		if recent && (last == nil || t.Last.After(last.Last)) {
+			last = t
+		}
+	}
+	if last == nil {
+		return ""
+	}
+	return fmt.Sprintf("; %s has failed for %s: %s", last.Step, phrase.Duration(f.Snapshot.TakenAt.Sub(last.First)), last.Error)
+}

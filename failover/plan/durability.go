@@ -1,0 +1,154 @@
+package plan
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// The durability fence: with semi-sync, a commit is reported to its client only after enough
+// replicas have acknowledged it. So once too few replicas are left that might acknowledge, a proxy
+// that still sends writes to the old primary does no harm, and the failover need not wait for it.
+// At least one of the stopped replicas has every transaction that was acknowledged before.
+
+// Promptly is how long a failover with semi-sync waits for steps that are useful but not necessary:
+// that proxies acknowledge, that replicas stop, that the old primary becomes read-only.
+const Promptly = 500 * time.Millisecond
+
+// isEarly says that the recovery started less than `promptly` ago.
+func isEarly(p *Planner) bool { return p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Promptly)) }
+
+// stopSteps stop replication from the old primary, so that it can commit nothing more. An old
+// primary that answers first gets time to become read-only: its replicas then receive its last
+// transactions, and it can return as a replica. A replica whose SQL thread stopped at an error
+// keeps receiving, because a stop could discard its relay log. A replica that is unsettled is
+// always stopped, which also ends statements that could start it.
+func stopSteps(p *Planner) []failover.Step {
+	if p.Policy.Durability != policy.SemiSync || p.Passed() || isEarly(p) && p.Snapshot.Instance(p.In.From).Fresh() {
+		return nil
+	}
+	var steps []failover.Step
+	for _, i := range p.Members() {
+		if step, may := stopStep(p, i); may && (receivesFromOld(p, i) || facts.IsUnsettled(p.Facts, i)) {
+			steps = append(steps, step)
+		}
+	}
+	return steps
+}
+
+// receivesFromOld says that, by its last reading, a replica receives or tries to receive from the
+// old primary.
+func receivesFromOld(p *Planner, i *topology.Instance) bool {
+	src := p.Snapshot.ChannelTo(i, p.In.From)
+	return src != nil && src.IO != topology.ThreadNo
+}
+
+// stopStep stops replication from the old primary on one replica; false if that is impossible or
+// risky.
+func stopStep(p *Planner, i *topology.Instance) (failover.Step, bool) {
+	src, source := p.Snapshot.ChannelTo(i, p.In.From), p.In.From
+	if src != nil {
+		source = src.Addr
+	}
+	if i.Addr == p.In.From || !i.Fresh() || src != nil && src.SQL == topology.ThreadNo && src.SQLError != "" {
+		return failover.Step{}, false
+	}
+	return failover.Step{
+		Act: failover.StopReceiving, Target: i.Addr, Source: source, Wait: policy.Duration(failover.StopReceiving.Info().Limit), Optional: true,
+		Reason: fmt.Sprintf("%s no longer acknowledges writes of %s", i.Addr, p.In.From),
+	}, true
+}
+
+// mayCommit says why the old primary might still report commits to clients; empty if the durability
+// fence holds.
+func mayCommit(p *Planner) string {
+	if p.Policy.Durability != policy.SemiSync {
+		return "its commits wait for no acknowledgement"
+	}
+	ref, want := p.Reference(), p.WaitCount(p.Primary)
+	if ref == nil {
+		return "it was never read as primary"
+	}
+	switch s := ref.SemiSync; {
+	case !s.SourceEnabled || !s.SourceActive:
+		return "semi-sync was off when it was last read"
+	case !s.Timeout.Endless():
+		return fmt.Sprintf("it waits only %s for an acknowledgement", s.Timeout)
+	case !s.WaitsWithoutReplicas:
+		return "it waits for no acknowledgement while too few replicas are connected"
+	case p.Policy.SemiSync.Manage && p.Policy.SemiSync.Blocked == policy.BlockedDegrade:
+		return "it may have been degraded since it was read"
+	case s.WaitCount < want:
+		return fmt.Sprintf("its wait count is %d and not %d", s.WaitCount, want)
+	}
+	might, unknown := mightAcknowledge(p, ref)
+	if len(might)+unknown < ref.SemiSync.WaitCount {
+		return ""
+	}
+	words := topology.JoinAddrs(might)
+	if unknown > 0 {
+		words = phrase.Plural(unknown, "replica that is not known here", "replicas that are not known here")
+		if len(might) > 0 {
+			words = topology.JoinAddrs(might) + " and " + words
+		}
+	}
+	return words + " might acknowledge what it writes"
+}
+
+// mightAcknowledge lists the replicas that might acknowledge writes of the old primary, and counts
+// the attached ones that are unknown here. A replica is left out only if a reading since the intent
+// shows that it does not receive from the old primary. A replica that was stopped, restarted and
+// receives again is included.
+func mightAcknowledge(p *Planner, from *topology.State) (known []topology.Addr, unknown int) {
+	for _, i := range p.Members() {
+		if i.Addr != p.In.From && !hasCertainlyLeft(p, i) {
+			known = append(known, i.Addr)
+		}
+	}
+	for _, a := range from.Replicas {
+		if p.Snapshot.Instance(p.Snapshot.Resolve(a)) == nil {
+			unknown++
+		}
+	}
+	return known, max(unknown+from.SemiSync.Unlisted, from.SemiSync.Clients-(len(p.Snapshot.Instances)-1))
+}
+
+// hasCertainlyLeft says that an instance is readable and has left the old primary.
+func hasCertainlyLeft(p *Planner, i *topology.Instance) bool {
+	return i.Fresh() && facts.HasLeft(p.Facts, i)
+}
+
+// proxiesToAwait names the proxies that the failover waits for, and the reason. With the durability
+// fence these are only the proxies that report, and only for a short time. With `on_lease_loss:
+// hold` the fence does not replace the wait: a proxy without a lease would keep its clients waiting
+// at the old primary without end.
+func proxiesToAwait(p *Planner) (nodes []string, why string) {
+	missing := p.missing()
+	if len(missing) == 0 {
+		return nil, ""
+	}
+	words := fmt.Sprintf("%s must get no more writes from %s", p.In.From, phrase.List(missing))
+	switch {
+	case p.Policy.Durability != policy.SemiSync || !p.takeOver:
+		return missing, words
+	case p.Policy.OnLeaseLoss == policy.LeaseLossHold:
+		return missing, words + "; on_lease_loss is hold, so Remora waits for each of them"
+	}
+	if why := mayCommit(p); why != "" {
+		return missing, fmt.Sprintf("%s, because it could still commit them: %s", words, why)
+	}
+	if !isEarly(p) {
+		return nil, ""
+	}
+	for _, x := range p.Snapshot.Proxies {
+		if !x.Satisfies(p.In.Epoch) && !x.Silent {
+			nodes = append(nodes, x.Node)
+		}
+	}
+	return nodes, fmt.Sprintf("%s must get no more writes from %s", p.In.From, phrase.List(nodes))
+}

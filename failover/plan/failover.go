@@ -1,0 +1,252 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// chooseTarget replaces To if To cannot be promoted, or not without a loss, if another fit instance
+// received more, or if another one is ready while To lags. It says whether any instance can be
+// promoted. If not, the plan returns to From if that is alive, or waits.
+func chooseTarget(p *Planner, ch *promotion.Choice) bool {
+	kept, settled := ch.Keep(p.In.To), isTargetKnown(p)
+	relief := replacement(p, kept)
+	switch {
+	case relief != nil && settled:
+		p.target = relief.Addr()
+		p.add(failover.Step{Act: failover.Retarget, Target: p.target,
+			Reason: fmt.Sprintf("%s received as much as %s, which cannot be promoted for now", p.target, p.In.To)})
+		return true
+	case ch.Ok() && ch.Best.Addr() != p.In.To && settled && isBetter(ch.Best, kept):
+		p.target = ch.Best.Addr()
+		p.add(failover.Step{Act: failover.Retarget, Target: p.target, Reason: whyRetarget(p, kept)})
+		return true
+	case kept.Ok():
+		return true
+	case p.Snapshot.Instance(p.In.From).Fresh() && settled:
+		p.stages = nil // without a new primary, the old one is not fenced
+		p.rollBack(fmt.Sprintf("%s cannot be promoted, nobody else is fit, and %s answers again", p.In.To, p.In.From))
+	case p.Policy.Durability == policy.SemiSync && settled && (!ch.Missing.Empty() || ch.Unread != ""):
+		p.add(awaitLost(p, ch))
+	case settled && len(ch.Refusals) > 0:
+		awaitCandidate(p, ch.Refusals[0].String())
+	default:
+		awaitCandidate(p, fmt.Sprintf("%s cannot be read (%s) and it is not known whether it was promoted",
+			p.In.To, p.Reach(p.In.To)))
+	}
+	return false
+}
+
+// isTargetKnown says that To answers or is down. If To cannot be read, it may have been opened, so
+// the plan waits for it.
+func isTargetKnown(p *Planner) bool {
+	to := p.Snapshot.Instance(p.In.To)
+	return to == nil || to.Fresh() || to.Reach == topology.Down
+}
+
+// awaitCandidate lets the target apply what it received while no instance can be promoted.
+func awaitCandidate(p *Planner, why string) {
+	p.add(failover.Step{Act: failover.Drain, Target: p.In.To, Wait: attemptWait, OnlyWaits: true, Reason: why})
+}
+
+// awaitLost waits for the only thing that prevents a loss: that another instance becomes readable,
+// or that an operator gives the target what it lacks.
+func awaitLost(p *Planner, ch *promotion.Choice) failover.Step {
+	target := p.In.To
+	if ch.Unread != "" {
+		target = ch.Unread
+	}
+	return failover.Step{Act: failover.CatchUp, Target: target, Until: ch.Missing, Wait: policy.Duration(time.Second),
+		OnlyWaits: true, Reason: ch.Refusals[0].String(), Command: "remora failover " + p.Snapshot.Cluster}
+}
+
+// isBetter says that the best candidate is worth a change of the target.
+func isBetter(best *promotion.Candidate, kept promotion.Choice) bool {
+	return !kept.Ok() || kept.Best.Late || best.Counted.Compare(kept.Best.Counted) == gtid.Ahead
+}
+
+func whyRetarget(p *Planner, kept promotion.Choice) string {
+	switch {
+	case !kept.Ok():
+		return fmt.Sprintf("%s cannot be promoted any more, %s can", p.In.To, p.target)
+	case kept.Best.Late:
+		return fmt.Sprintf("%s lags, %s does not", p.In.To, p.target)
+	default:
+		return fmt.Sprintf("%s received more than %s", p.target, p.In.To)
+	}
+}
+
+// gatherTransactions lets the target fetch and apply everything that any instance received.
+func gatherTransactions(p *Planner, ch *promotion.Choice) {
+	x := ch.Find(p.target)
+	donor := donorOf(p, ch, x)
+	if donor == nil {
+		if !isDrained(p, x) {
+			drainCandidate(p, x)
+		}
+		return
+	}
+	src := p.Snapshot.ChannelTo(x.Inst, donor.Addr())
+	if src == nil || src.IO == topology.ThreadNo || src.Delay > 0 { // no other step would start its IO thread
+		if !facts.HasAppliedAll(p.Facts, x.St) {
+			drainCandidate(p, x) // a repoint may discard its relay log, and the donor may die
+		}
+		if !facts.HasAppliedAll(p.Facts, donor.St) && donor.St.Source().SQL == topology.ThreadNo {
+			drainCandidate(p, donor)
+		}
+		step := p.repoint(p.target, donor.Addr())
+		step.Optional, step.BlocksWrites, step.Reason = false, true,
+			fmt.Sprintf("%s received more than %s", donor.Addr(), p.target)
+		p.add(step)
+	}
+	wait := min(max(donorWait(p), policy.Duration(time.Second)), attemptWait)
+	p.add(failover.Step{
+		Act: failover.CatchUp, Target: p.target, Until: donor.St.Received(), Wait: wait, BlocksWrites: true,
+		Reason: fmt.Sprintf("%s takes over what only %s has", p.target, donor.Addr()),
+	})
+	drainCandidate(p, x)
+}
+
+func drainCandidate(p *Planner, x *promotion.Candidate) {
+	p.add(failover.Step{Act: failover.Drain, Target: x.Addr(), Wait: attemptWait, BlocksWrites: true,
+		Reason: fmt.Sprintf("%s applies all that it received", x.Addr())})
+}
+
+// donorOf is the instance that sends the target what it lacks. A donor sends only what it has
+// applied. With durability: async, the plan waits for a lagging donor no longer than a target may
+// lag. Then the recovery continues without its transactions, and reports them as lost.
+func donorOf(p *Planner, ch *promotion.Choice, x *promotion.Candidate) *promotion.Candidate {
+	sources := ch.DataSources()
+	if p.Policy.Durability != policy.SemiSync && donorWait(p) <= 0 {
+		sources = slices.DeleteFunc(sources, func(o *promotion.Candidate) bool { return !facts.HasAppliedAll(p.Facts, o.St) })
+	}
+	return ch.PickDonor(x, sources)
+}
+
+func donorWait(p *Planner) policy.Duration {
+	if p.Policy.Durability == policy.SemiSync {
+		return attemptWait
+	}
+	return policy.Duration(p.RecoveryStart().Add(p.Policy.Lag.Max.D()).Sub(p.Snapshot.TakenAt))
+}
+
+// isDrained says that the relay log of the target is empty and nothing more arrives. An IO thread
+// that cannot connect to a dead source receives nothing. With durability: semi_sync that is not
+// sufficient, because the replica would acknowledge what it receives after all.
+func isDrained(p *Planner, x *promotion.Candidate) bool {
+	src := x.St.Source()
+	if src == nil {
+		return true
+	}
+	if !src.GTID && x.St.Flavor == "mariadb" {
+		return false // an interrupted drain has disabled GTID, so wait for a reading after its end
+	}
+	source := p.Snapshot.Resolve(src.Addr)
+	vain := src.IO == topology.ThreadConnecting && p.Reach(source) == topology.Down && p.Policy.Durability != policy.SemiSync
+	quiet := src.IO == topology.ThreadNo || p.planned(failover.StopReceiving, x.Addr()) || vain
+	return quiet && facts.HasAppliedAll(p.Facts, x.St)
+}
+
+// attachReplicas moves replicas to the target before it opens, with durability: semi_sync only. The
+// first commit of the target will wait for them, and they can no longer acknowledge writes of the
+// old primary. A replica that still receives from the old primary is stopped and read again first:
+// it may have acknowledged transactions that the target lacks, and a repoint could discard its
+// relay log.
+//
+// After some time the plan continues without these replicas. Without GTID it does not: a replica
+// that cannot follow by then never can, and every commit would wait. The result says whether the
+// target may be opened.
+func attachReplicas(p *Planner) bool {
+	impatient := !p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Patience))
+	if p.Policy.Durability != policy.SemiSync || impatient && (p.UsesGTID || p.In.Forced) {
+		return true
+	}
+	attached, acking := countAttached(p)
+	required := max(p.WaitCount(p.Snapshot.Instance(p.target))-attached, acking-(p.WaitCount(p.Snapshot.Instance(p.In.From))-1))
+	if required <= 0 {
+		return true
+	}
+	var stops, steps []failover.Step
+	counted := 0
+	for _, step := range p.repoints(false) {
+		if step.Act == failover.SetReadOnly || step.Target == p.In.From {
+			continue
+		}
+		if !facts.CanAcknowledge(p.Snapshot.State(step.Target)) {
+			step.Optional = true
+			steps = append(steps, step)
+			continue
+		}
+		step.Optional = counted >= required
+		step.BlocksWrites = !step.Optional // nobody can write while a lock delays this step
+		counted++
+		i := p.Snapshot.Instance(step.Target)
+		if stop, may := stopStep(p, i); may && receivesFromOld(p, i) && !step.Optional &&
+			!p.planned(failover.StopReceiving, i.Addr) {
+			stop.Optional = false
+			stops = append(stops, stop)
+		}
+		step.Reason = fmt.Sprintf("%s cannot acknowledge what %s writes any more, and will acknowledge what %s writes",
+			step.Target, p.In.From, p.target)
+		steps = append(steps, step)
+	}
+	if !p.UsesGTID && attached+counted < p.WaitCount(p.Snapshot.Instance(p.target)) && !p.In.Forced {
+		awaitFollowers(p)
+		return false
+	}
+	p.add(stops...)
+	p.add(steps...)
+	return true
+}
+
+// countAttached counts the replicas that follow the target and can acknowledge, and those that
+// still acknowledge writes of the old primary.
+func countAttached(p *Planner) (attached, acking int) {
+	for _, i := range p.Members() {
+		if !i.Fresh() || i.Addr == p.target {
+			continue
+		}
+		if src := p.Snapshot.ChannelTo(i, p.target); src != nil && src.IO != topology.ThreadNo && facts.CanAcknowledge(i.State) {
+			attached++
+		}
+		if receivesFromOld(p, i) && i.State.SemiSync.ReplicaEnabled {
+			acking++
+		}
+	}
+	return attached, acking
+}
+
+// awaitFollowers waits, without GTID, for the replicas that commits of the target need. Replicas
+// that are behind cannot follow it. Only the old primary can change that, so the plan rolls back
+// when it answers.
+func awaitFollowers(p *Planner) {
+	an, to := p.In.Anchor, p.Snapshot.Instance(p.target)
+	why := fmt.Sprintf("%s would have too few replicas to acknowledge its writes, durability needs %d",
+		p.target, p.WaitCount(to))
+	waits := p.target
+	for _, i := range p.Members() {
+		src := facts.ChannelByPosition(p.Facts, i, p.In.From)
+		if src != nil && i.Addr != p.target && i.Fresh() && an != nil && src.AppliedTo != an.Source {
+			why += fmt.Sprintf("; %s: %s", i.Addr, facts.DescribeMissedAnchor(src.AppliedTo, p.In))
+			waits = i.Addr
+		}
+	}
+	if p.Snapshot.Instance(p.In.From).Fresh() {
+		p.stages = nil
+		p.rollBack(why + fmt.Sprintf("; %s answers again", p.In.From))
+		return
+	}
+	step := failover.Step{Act: failover.CatchUp, Target: waits, Wait: policy.Duration(time.Second), OnlyWaits: true, Reason: why}
+	if waits != p.target && an != nil {
+		step.Position = an.Source
+	}
+	p.add(step)
+}

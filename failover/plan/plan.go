@@ -1,0 +1,472 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// locate makes the target apply everything and stop, and records its position in both binary logs.
+// This anchor is committed before the target is opened. With a source, that server is closed, and
+// the target must have all of its log.
+func (p *Planner) locate(source topology.Addr, wait policy.Duration) {
+	if p.anchored() {
+		return
+	}
+	why := fmt.Sprintf("%s applies all that it received. The others follow it from that position", p.target)
+	if source != "" {
+		why = fmt.Sprintf("%s must have all that %s wrote. The others follow it from that position", p.target, source)
+	}
+	p.add(failover.Step{Act: failover.Locate, Target: p.target, Source: source, Wait: wait, BlocksWrites: source == "", Reason: why})
+}
+
+// anchored says that the anchor belongs to the target, and that the target has not moved since.
+func (p *Planner) anchored() bool {
+	an, to := p.In.Anchor, p.Snapshot.Instance(p.target)
+	if an == nil || an.Target != p.target || to == nil || to.State == nil {
+		return false
+	}
+	src := to.State.Source()
+	return src == nil || src.IO == topology.ThreadNo && src.SQL == topology.ThreadNo && src.AppliedTo == an.Source
+}
+
+// Patience is how long the optional steps of a recovery are tried. Then the recovery continues and
+// leaves them to [Repairs].
+const Patience = 30 * time.Second
+
+// Remaining returns the remaining steps of the open intent; nil if none is open. It finds them by
+// comparing the snapshot with the intent. Execute only the first stage. Then read the servers again
+// and call Remaining again. The later stages are a forecast for operators, and can change.
+//
+// The point of no return is passed when the new primary (To) is writable and has no source. Before
+// that, a switchover is rolled back if its deadline has passed or if To cannot be promoted any
+// more. After that, it is always completed. If the old primary dies during a switchover, see
+// [planner.continuesWithout].
+func Remaining(c *failover.Case) []failover.Stage { return RemainingStages(facts.FactsOf(c)) }
+
+func RemainingStages(f *facts.Facts) []failover.Stage {
+	if f.Case.Intent == nil {
+		return nil
+	}
+	p := &Planner{Facts: f, In: f.Case.Intent}
+	switch {
+	case f.Routed():
+		p.target = p.In.To
+		p.afterRoute()
+	case p.In.Kind == failover.KindFailover || f.Dead(p.In.From) && p.continuesWithout():
+		if p.In.Regroups() {
+			why := fmt.Sprintf("%s died, and no proxy may send it writes any more", p.In.From)
+			p.add(failover.Step{Act: failover.HoldWrites, Target: p.In.From, Reason: why})
+		}
+		p.takeOver = true
+		p.failover()
+	default:
+		p.switchover()
+	}
+	return p.stages
+}
+
+// continuesWithout says that a switchover whose From is dead promotes To with what it has received:
+// if that loses nothing, if an operator forced it, or if the policy would start a failover. A From
+// that accepts no connections may be disconnected only for a moment. It has until the deadline to
+// return with its last transactions.
+func (p *Planner) continuesWithout() bool {
+	from, to := p.Snapshot.Instance(p.In.From), p.Snapshot.Instance(p.In.To)
+	handedOver := p.UsesGTID && facts.IsFullyReadOnly(from.State) && from.ReadAt.After(p.RecoveryStart()) &&
+		to.Fresh() && to.State.HasApplied(from.State.Executed)
+	if p.Policy.Durability == policy.SemiSync || p.In.Forced || p.Passed() || handedOver {
+		return true
+	}
+	ended := slices.ContainsFunc(from.Views, func(v topology.View) bool { return v.Reach == topology.Refused })
+	return len(promotion.FailoverGuards(p.Facts)) == 0 && (ended || !p.Snapshot.TakenAt.Before(facts.SwitchoverDeadline(p.Facts)))
+}
+
+// Planner builds the stages of one intent.
+type Planner struct {
+	*facts.Facts
+	In     *failover.Intent
+	target topology.Addr // the new primary: in.To, or its replacement
+	// takeOver says that From is dead or given up. So To cannot receive more transactions from it.
+	takeOver bool
+	stages   []failover.Stage
+}
+
+func (p *Planner) add(steps ...failover.Step) {
+	if len(steps) > 0 {
+		p.stages = append(p.stages, failover.Stage(steps))
+	}
+}
+
+// planned says that an earlier stage contains this act already.
+func (p *Planner) planned(do failover.Act, target topology.Addr) bool {
+	for _, stage := range p.stages {
+		for _, step := range stage {
+			if step.Act == do && step.Target == target {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// Passed says that the point of no return is passed: To accepts writes. If a majority says that To
+// is down, it never had a client, because its route is not committed. It is given up, and [Repairs]
+// closes it when it returns.
+func (p *Planner) Passed() bool {
+	to := p.Snapshot.Instance(p.In.To)
+	return !p.In.Regroups() && to != nil && to.Reach != topology.Down && to.State.Writable() && !to.State.IsReplica()
+}
+
+// missing names the proxies that may still send writes to From.
+func (p *Planner) missing() []string {
+	var nodes []string
+	for _, x := range p.Snapshot.Proxies {
+		if !x.Satisfies(p.In.Epoch) {
+			nodes = append(nodes, x.Node)
+		}
+	}
+	return nodes
+}
+
+// promote opens the target unless it is open as planned. Before this, the plan has closed From: at
+// every proxy, at the server, or by the durability fence.
+func (p *Planner) promote() {
+	to := p.Snapshot.Instance(p.target)
+	plan := p.primarySemiSync(to)
+	if p.target == p.In.To && to.Fresh() && p.Passed() && plan.Unmet(to.State) == "" {
+		return
+	}
+	why := fmt.Sprintf("%s takes over from %s", p.target, p.In.From)
+	if missing := p.missing(); p.takeOver && len(missing) > 0 && !p.planned(failover.CloseProxies, "") {
+		why += fmt.Sprintf("; %s did not acknowledge, but too few replicas are left to %s for it to commit anything",
+			phrase.List(missing), p.In.From)
+	}
+	step := failover.Step{Act: failover.Promote, Target: p.target, SemiSync: plan, Events: eventsOf(p, p.In.From), Reason: why}
+	step.BlocksWrites = p.takeOver && facts.FailedPromotion(p.Facts, p.target) != nil // no other instance is fit
+	p.add(append([]failover.Step{step}, p.followBeside(to)...)...)
+}
+
+// followBeside moves replicas while the target is being opened, in a switchover with durability:
+// semi_sync. They acknowledge its first commit, and writes are held until both steps are done. A
+// rollback moves them back, see [ReceiveAgain].
+func (p *Planner) followBeside(to *topology.Instance) []failover.Step {
+	if p.In.Kind != failover.KindSwitchover || p.Policy.Durability != policy.SemiSync || !p.UsesGTID ||
+		!to.Fresh() {
+		return nil
+	}
+	var steps []failover.Step
+	for _, step := range p.repoints(false) {
+		if i := p.Snapshot.Instance(step.Target); step.Act == failover.Repoint && step.Target != p.In.From &&
+			(p.planned(failover.CatchUp, p.target) || p.Covers(to.State, i.State)) {
+			steps = append(steps, step)
+		}
+	}
+	return steps
+}
+
+// primarySemiSync is the semi-sync setting of the new primary; nil leaves it as it is. After a
+// forced promotion without enough replicas, the primary waits for as many as there are, so that it
+// can commit. So does a primary with durability: async, which uses its own settings.
+func (p *Planner) primarySemiSync(to *topology.Instance) *failover.SemiSyncPlan {
+	others := 0
+	for _, i := range p.Members() {
+		if p.willFollow(i, to) && facts.CanAcknowledge(i.State) &&
+			(p.Policy.Durability == policy.SemiSync || i.State.SemiSync.ReplicaEnabled) {
+			others++
+		}
+	}
+	if p.Policy.Durability != policy.SemiSync {
+		return relievedSemiSync(to, others)
+	}
+	n := p.WaitCount(to)
+	if p.In.Forced {
+		if n = min(n, others); n == 0 || to != nil && to.State != nil && to.State.SemiSync.NoSource {
+			return &failover.SemiSyncPlan{}
+		}
+	}
+	return facts.SourceSemiSync(p.Facts, n)
+}
+
+// relievedSemiSync disables semi-sync on a primary with durability: async that would wait for more
+// replicas than there are.
+func relievedSemiSync(to *topology.Instance, others int) *failover.SemiSyncPlan {
+	if to == nil || to.State == nil || !to.State.SemiSync.SourceEnabled || others >= max(1, to.State.SemiSync.WaitCount) {
+		return nil
+	}
+	return &failover.SemiSyncPlan{Replica: to.State.SemiSync.ReplicaEnabled}
+}
+
+// willFollow says that the recovery makes an instance a replica of its target.
+func (p *Planner) willFollow(i, to *topology.Instance) bool {
+	attaches := i.Fresh() && i.Addr != p.target && !p.LeftAlone(i) &&
+		(i.State.IsReplica() || i.Addr == p.In.From && (!p.takeOver || facts.IsFullyReadOnly(i.State)))
+	if attaches && to.Fresh() && p.UsesGTID {
+		return p.mayFollow(to.State, i.State) && facts.WhyCannotFollow(p.Facts, to, i) == ""
+	}
+	return attaches
+}
+
+// commit routes writes to the target. With durability: semi_sync it moves the replicas at the same
+// time, because the first commit waits for one of them.
+func (p *Planner) commit() {
+	steps := []failover.Step{{Act: failover.CommitRoute, Target: p.target, Reason: fmt.Sprintf("every proxy may send writes to %s", p.target)}}
+	if p.Policy.Durability == policy.SemiSync {
+		steps = append(steps, p.repoints(false)...)
+	}
+	p.add(steps...)
+}
+
+// afterRoute is what remains after the new primary is routed: the other replicas follow it, the
+// delayed ones last. Then the recovery ends.
+func (p *Planner) afterRoute() {
+	since := p.Case.FirstSeen.Route
+	if since.IsZero() {
+		since = p.Snapshot.Route.At
+	}
+	if begun := p.RecoveryStart(); since.Before(begun) {
+		since = begun
+	}
+	patient := !p.Routed() || p.Snapshot.TakenAt.Before(since.Add(Patience))
+	switch to := p.Snapshot.Instance(p.In.To); {
+	case p.Routed() && p.Dead(p.In.To):
+		p.add(failover.Step{Act: failover.Conclude, Target: p.target, Reason: cutShort(p.In) + "; the next recovery replaces it"})
+		return
+	case p.Routed() && !to.Fresh() && patient:
+		// Check first whether the new primary is alive, so that its death still counts as part of this
+		// recovery.
+		p.add(failover.Step{Act: failover.CatchUp, Target: p.In.To, Wait: policy.Duration(time.Second),
+			OnlyWaits: true, Reason: fmt.Sprintf("%s cannot be read (%s), and may have died", p.In.To, p.Reach(p.In.To))})
+	}
+	if patient {
+		p.add(p.repoints(false)...)
+		p.add(p.repoints(true)...)
+	}
+	p.add(failover.Step{Act: failover.Conclude, Target: p.target, Reason: "the recovery has ended"})
+}
+
+// NewPrimaryDeath says at the end of a recovery that its new primary is already dead; empty if it
+// is not. See [Recovery.NewPrimaryDeath].
+func NewPrimaryDeath(c *failover.Case) string {
+	if f := facts.FactsOf(c); c.Intent != nil && f.Routed() && f.Dead(c.Intent.To) {
+		return cutShort(c.Intent)
+	}
+	return ""
+}
+
+func cutShort(in *failover.Intent) string {
+	return fmt.Sprintf("%s died before the %s had ended", in.To, in.Kind)
+}
+
+// repoints moves every replica that can follow the target and does not follow it yet. Other
+// replicas stay where they are, and findings name them.
+func (p *Planner) repoints(late bool) []failover.Step {
+	var steps []failover.Step
+	to := p.Snapshot.Instance(p.target)
+	for _, i := range p.Members() {
+		if i.Addr == p.target || !i.Fresh() || facts.Delayed(i.State) != late || to == nil || to.State == nil {
+			continue
+		}
+		dropped := len(facts.ProxiesStillWritingTo(p.Facts, i)) == 0 || p.planned(failover.CloseProxies, "")
+		returns := dropped && (i.Addr != p.In.From || p.fromReturns(i))
+		switch {
+		case i.Addr == p.In.From && !facts.IsFullyReadOnly(i.State) && !p.planned(failover.SetReadOnly, i.Addr):
+			steps = append(steps, p.closeFrom())
+		case returns && p.needsMove(i) && !p.planned(failover.Repoint, i.Addr):
+			if step, may := p.follow(to.State, i); may {
+				steps = append(steps, step)
+			}
+		}
+	}
+	return steps
+}
+
+// mayFollow says that a replica can follow the target without losing anything. In the forecast of a
+// switchover, or with a donor, the target will catch up first.
+func (p *Planner) mayFollow(target, replica *topology.State) bool {
+	if facts.RefusesRows(target, replica) || facts.SkipsOwnTransactions(target, replica) || facts.HasReusedGTIDs(replica) {
+		return false
+	}
+	switchover := !p.takeOver && !p.Routed() && !p.Passed()
+	return switchover || p.planned(failover.CatchUp, p.target) || p.Covers(target, replica)
+}
+
+// fromReturns says that the old primary becomes a replica now: always after a switchover, after a
+// failover if the policy allows it.
+func (p *Planner) fromReturns(from *topology.Instance) bool {
+	return from.State.ManagedBy == "" && (p.In.Kind == failover.KindSwitchover || p.Policy.Rejoin != policy.RejoinManual)
+}
+
+// needsMove says that an instance must be moved to the target. These are the old primary, its
+// replicas, and moved replicas whose replication did not start.
+func (p *Planner) needsMove(i *topology.Instance) bool {
+	if p.LeftAlone(i) {
+		return false
+	}
+	if src := p.Snapshot.ChannelTo(i, p.target); src != nil {
+		idle := src.IO == topology.ThreadNo && src.IOError == "" && src.SQLError == ""
+		plan := facts.ReplicaSemiSync(p.Facts, i)
+		return idle || plan != nil && plan.Replica && !i.State.SemiSync.ReplicaEnabled
+	}
+	if i.Addr == p.In.From {
+		return !p.Snapshot.ReplicatesFrom(i.Addr, p.target)
+	}
+	if p.movedTo(i) != "" {
+		return true // to an earlier target, which was replaced
+	}
+	if !i.State.IsReplica() || p.Snapshot.ReplicatesFrom(i.Addr, p.target) && p.Snapshot.SourceOf(i.Addr) != p.In.From {
+		return false
+	}
+	source := p.Snapshot.SourceOf(i.Addr)
+	known := p.Snapshot.Instance(source)
+	// The replicas of a living replica move with it.
+	return source == p.In.From || known != nil && (!known.Fresh() || !known.State.IsReplica())
+}
+
+// movedTo is the other replica under which a recovery has moved this one; empty if it has not.
+func (p *Planner) movedTo(i *topology.Instance) topology.Addr {
+	if source := p.Snapshot.SourceOf(i.Addr); slices.Contains(p.In.Replicas, i.Addr) && slices.Contains(p.In.Replicas, source) {
+		return source
+	}
+	return ""
+}
+
+func (p *Planner) repoint(a, source topology.Addr) failover.Step {
+	return failover.Step{Act: failover.Repoint, Target: a, Source: source, SemiSync: facts.ReplicaSemiSync(p.Facts, p.Snapshot.Instance(a)),
+		Model: facts.ModelFor(p.Facts, p.Snapshot.Instance(a), source), Optional: true,
+		Reason: fmt.Sprintf("%s follows the new primary", a)}
+}
+
+// closeFrom sets the old primary read-only if it answers.
+func (p *Planner) closeFrom() failover.Step {
+	return failover.Step{Act: failover.SetReadOnly, Target: p.In.From, Optional: true,
+		Reason: fmt.Sprintf("%s answers and accepts writes", p.In.From)}
+}
+
+func (p *Planner) fromOpen() bool {
+	from := p.Snapshot.Instance(p.In.From)
+	return from.Fresh() && !facts.IsFullyReadOnly(from.State)
+}
+
+// follow returns the step that makes an instance follow the target; false if that is impossible.
+func (p *Planner) follow(target *topology.State, i *topology.Instance) (failover.Step, bool) {
+	if !p.UsesGTID {
+		return joinStep(p, i)
+	}
+	return p.repoint(i.Addr, p.target), p.mayFollow(target, i.State)
+}
+
+// failover plans the change from a primary that is dead, or that an operator gives up. No instance
+// is promoted before every proxy has closed the old writer, or the durability fence holds.
+func (p *Planner) failover() {
+	p.fence()
+	q := promotion.CurrentRequest(p.Facts)
+	q.Kind = failover.KindFailover
+	if p.In.Kind == failover.KindSwitchover || p.Reach(p.In.To) == topology.Down {
+		q.Target = "" // the requested target is gone, or the request no longer applies
+	}
+	ch := promotion.Choose(p.Facts, q)
+	p.target = p.In.To
+	if !p.Passed() && !chooseTarget(p, &ch) {
+		return
+	}
+	if !p.Passed() {
+		if p.UsesGTID {
+			gatherTransactions(p, &ch)
+		} else {
+			p.locate("", attemptWait)
+		}
+		if !attachReplicas(p) {
+			return
+		}
+	}
+	p.promote()
+	if len(p.stages) > 0 && p.fromOpen() && !p.planned(failover.SetReadOnly, p.In.From) {
+		p.stages[0] = append(p.stages[0], p.closeFrom())
+	}
+	p.commit()
+	p.afterRoute()
+}
+
+// fence closes the proxies and, if it answers, the old primary itself. With durability: semi_sync
+// it also stops replication from the old primary.
+func (p *Planner) fence() {
+	awaited, why := proxiesToAwait(p)
+	stops := stopSteps(p)
+	switch {
+	case len(awaited) > 0:
+		p.add(append([]failover.Step{{Act: failover.CloseProxies, Mode: p.In.Mode(), Reason: why}}, stops...)...)
+	case isEarly(p):
+		p.add(stops...) // a replica is not moved while it is being stopped
+	}
+	if len(p.stages) > 0 && p.fromOpen() {
+		p.stages[0] = append(p.stages[0], p.closeFrom())
+	}
+}
+
+// rollBack restores the state before the recovery. It closes the target first, unless that is down,
+// because two instances must never accept writes. Closing the old primary may have disabled its
+// semi-sync, so that is restored before writes return. If that fails, an open primary is not kept
+// from its clients for long.
+func (p *Planner) rollBack(why string) {
+	from, to := p.Snapshot.Instance(p.In.From), p.Snapshot.Instance(p.In.To)
+	if to != nil && to.Reach != topology.Down && (!to.Fresh() || to.State.Writable()) {
+		p.add(failover.Step{Act: failover.SetReadOnly, Target: p.In.To, Reason: fmt.Sprintf("rolled back: %s; %s must not accept writes", why,
+			p.In.To)})
+	}
+	if movedUnder(p, from, to) {
+		p.add(failover.Step{Act: failover.Detach, Target: p.In.From, Reason: fmt.Sprintf("rolled back: %s; %s was made a replica of %s already",
+			why, p.In.From, p.In.To)})
+	}
+	plan := returningSemiSync(p, from)
+	lacking := from.Fresh() && plan.Unmet(from.State) != "" && p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Patience))
+	untouched := p.In.Regroups() && !from.Fresh() // it was not closed
+	if !untouched && (!from.Fresh() || !from.State.Writable() || lacking) {
+		p.add(failover.Step{Act: failover.SetWritable, Target: p.In.From, SemiSync: plan, Events: &topology.Events{},
+			Reason: fmt.Sprintf("rolled back: %s; %s accepts writes again", why, p.In.From)})
+	}
+	again := ReceiveAgain(p)
+	few := p.Policy.Durability == policy.SemiSync && len(repair.Acknowledgers(p.Facts)) < p.WaitCount(from)
+	if len(again) > 0 && (few || p.In.Regroups()) && p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Patience)) {
+		p.add(again...) // its first commit waits for them; or it is open, and the end of the recovery can wait
+		again = nil
+	}
+	steps := []failover.Step{{Act: failover.RollBack, Target: p.In.From, Reason: fmt.Sprintf("rolled back: %s; %s stays primary", why,
+		p.In.From)}}
+	steps = append(steps, again...)
+	p.add(append(steps, followAgain(p, from, to)...)...)
+}
+
+// switchover plans the change from a living primary. Until the target is opened, every failure
+// leads back to the old primary.
+func (p *Planner) switchover() {
+	p.target = p.In.To
+	if !p.Passed() {
+		if why := giveUp(p); why != "" {
+			p.rollBack(why)
+			return
+		}
+		if p.In.Regroups() {
+			gatherFollowers(p)
+		}
+		pauseWrites(p)
+		handOver(p)
+	} else {
+		p.fence()
+		if p.fromOpen() {
+			step := p.closeFrom()
+			step.Optional = false
+			p.add(step)
+		}
+	}
+	p.promote()
+	p.commit()
+	p.afterRoute()
+}

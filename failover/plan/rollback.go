@@ -1,0 +1,87 @@
+package plan
+
+import (
+	"fmt"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// movedUnder says that the recovery made the old primary a replica of the target. If each
+// replicates from the other, they were a ring before and stay one.
+func movedUnder(p *Planner, from, to *topology.Instance) bool {
+	ring := p.CoPrimary != nil && to.Fresh()
+	return from.Fresh() && !from.State.MultiSource() && p.Snapshot.ChannelTo(from, p.In.To) != nil && !ring
+}
+
+// followAgain makes the target a replica of the old primary again, if it has nothing that the old
+// primary lacks.
+func followAgain(p *Planner, from, to *topology.Instance) []failover.Step {
+	if !to.Fresh() || p.Snapshot.ChannelTo(to, p.In.From) != nil || from == nil || from.State == nil ||
+		!p.Covers(from.State, to.State) {
+		return nil
+	}
+	back, ok := returnTarget(p, to)
+	if !ok {
+		return nil
+	}
+	back.Reason = fmt.Sprintf("%s follows %s again", p.In.To, p.In.From)
+	return []failover.Step{back}
+}
+
+// returningSemiSync is the semi-sync setting with which the old primary opens again.
+func returningSemiSync(p *Planner, from *topology.Instance) *failover.SemiSyncPlan {
+	if p.Policy.Durability != policy.SemiSync || from != nil && from.State != nil && from.State.SemiSync.NoSource {
+		return nil // it was open without, and cannot be opened otherwise
+	}
+	return facts.SourceSemiSync(p.Facts, p.WaitCount(from))
+}
+
+// hasDiverged says that a replica has transactions that the old primary lacks. While the old
+// primary accepts writes, a replica that was read later may have more of them, which is no
+// divergence.
+func hasDiverged(p *Planner, i, from *topology.Instance) bool {
+	if p.In.Regroups() {
+		return !p.Errant(i).Empty()
+	}
+	return from.Fresh() && !p.Covers(from.State, i.State)
+}
+
+// ReceiveAgain lets replicas receive from the old primary again that were stopped for the fence or
+// moved to the target. Replicas that have diverged since are left out.
+func ReceiveAgain(p *Planner) []failover.Step {
+	var steps []failover.Step
+	from := p.Snapshot.Instance(p.In.From)
+	for _, i := range p.Members() {
+		src := p.Snapshot.ChannelTo(i, p.In.From)
+		stopped := src != nil && src.IO == topology.ThreadNo && src.SQLError == ""
+		moved := p.UsesGTID && i.Addr != p.In.To && p.movedTo(i) != ""
+		if i.Addr == p.In.From || !i.Fresh() || !stopped && !moved {
+			continue
+		}
+		if hasDiverged(p, i, from) || p.In.Regroups() && src != nil && src.IOError != "" {
+			continue
+		}
+		step := p.repoint(i.Addr, p.In.From)
+		if stopped && (!p.UsesGTID || p.LeftAlone(i)) {
+			step.Act, step.Source = failover.StartReplica, src.Addr // only this channel, from its current position
+		}
+		step.Reason = fmt.Sprintf("%s receives from %s again", i.Addr, p.In.From)
+		steps = append(steps, step)
+	}
+	return steps
+}
+
+// returnTarget returns the step that makes the target a replica again; false if that is impossible.
+func returnTarget(p *Planner, to *topology.Instance) (failover.Step, bool) {
+	an := p.In.Anchor
+	switch {
+	case p.UsesGTID:
+		return p.repoint(p.In.To, p.In.From), true
+	case an == nil || an.Target != p.In.To || to.State.IsReplica():
+		return failover.Step{}, false
+	}
+	return facts.RepointAt(p.Facts, p.In.To, p.In.From, an.Source, an.At), true
+}

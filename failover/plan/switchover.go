@@ -1,0 +1,138 @@
+package plan
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// giveUp says why the switchover cannot continue; empty if it can.
+func giveUp(p *Planner) string {
+	if !p.In.Deadline.IsZero() && !p.Snapshot.TakenAt.Before(facts.SwitchoverDeadline(p.Facts)) {
+		why := fmt.Sprintf("not done within %s", phrase.Duration(p.In.Deadline.Sub(p.In.At)))
+		if held := promotion.FailoverGuards(p.Facts); p.Dead(p.In.From) && len(held) > 0 {
+			why += fmt.Sprintf("; %s died, and %s", p.In.From, held[0])
+		}
+		return why
+	}
+	to := p.Snapshot.Instance(p.In.To)
+	if p.In.Regroups() {
+		if why := regroupFails(p); why != "" {
+			return why
+		}
+	}
+	switch silent := silentSidecars(p); {
+	case len(silent) > 0 && p.fromOpen() && !p.In.Forced:
+		return fmt.Sprintf("%s was not heard of for its lease, and clients of its proxy would be turned away by %s",
+			phrase.List(silent), p.In.From)
+	case to == nil:
+		return fmt.Sprintf("%s is not part of the cluster", p.In.To)
+	case to.Reach == topology.Down:
+		return fmt.Sprintf("%s cannot be reached any more", p.In.To)
+	case !to.Fresh():
+		return "" // it may return before the deadline
+	}
+	q := promotion.CurrentRequest(p.Facts)
+	q.Target = p.In.To
+	ch := promotion.Choose(p.Facts, q)
+	if x := ch.Find(p.In.To); x != nil && !x.Fits(q.Forced) {
+		return x.Refusals[0].Message
+	}
+	return ""
+}
+
+// silentSidecars lists the sidecars whose lease ended before their proxies had paused. That closes
+// these proxies, but they do not hold statements back.
+func silentSidecars(p *Planner) []string {
+	var nodes []string
+	for _, x := range p.Snapshot.Proxies {
+		if x.LeaseExpired && !x.RoutesNothing() && x.Epoch < p.In.Epoch {
+			nodes = append(nodes, x.Node)
+		}
+	}
+	return nodes
+}
+
+// pauseWrites waits until every proxy holds its writes.
+func pauseWrites(p *Planner) {
+	if missing := p.missing(); len(missing) > 0 {
+		p.add(failover.Step{Act: failover.CloseProxies, Mode: topology.Paused, Reason: fmt.Sprintf("%s must get no more writes from %s",
+			p.In.From, phrase.List(missing))})
+	}
+}
+
+// closePrimary ends the writes at the old primary. Open transactions get the time that the policy
+// allows.
+func closePrimary(p *Planner, wait policy.Duration) failover.Step {
+	drain := max(time.Millisecond, p.RecoveryStart().Add(p.Policy.Switchover.Drain.D()).Sub(p.Snapshot.TakenAt))
+	return failover.Step{Act: failover.SetReadOnly, Target: p.In.From, Wait: wait, Drain: policy.Duration(drain),
+		Reason: fmt.Sprintf("%s takes no more writes", p.In.From)}
+}
+
+// handOver closes the old primary and lets the target receive its last transaction.
+func handOver(p *Planner) {
+	from, to := p.Snapshot.Instance(p.In.From), p.Snapshot.Instance(p.In.To)
+	left := policy.Duration(0)
+	if d := facts.SwitchoverDeadline(p.Facts).Sub(p.Snapshot.TakenAt); !p.In.Deadline.IsZero() && d > 0 {
+		left = policy.Duration(d)
+	}
+	if p.UsesGTID {
+		handOverByGTID(p, from, to, left)
+	} else {
+		handOverByPosition(p, from, to, left)
+	}
+}
+
+func handOverByPosition(p *Planner, from, to *topology.Instance, left policy.Duration) {
+	if !p.anchored() {
+		startReceiver(p, to, left)
+	}
+	if !from.Fresh() || !facts.IsFullyReadOnly(from.State) {
+		p.add(closePrimary(p, left))
+	}
+	p.locate(p.In.From, left)
+}
+
+// The last transaction is known only after the old primary is closed. Until then, the forecast
+// contains a CatchUp without a GTID set.
+func handOverByGTID(p *Planner, from, to *topology.Instance, left policy.Duration) {
+	until := gtid.Set{}
+	shut := from.Fresh() && facts.IsFullyReadOnly(from.State)
+	if shut {
+		until = from.State.Executed
+		if to.Fresh() && to.State.HasApplied(until) {
+			return
+		}
+	}
+	startReceiver(p, to, left)
+	if !shut {
+		p.add(closePrimary(p, left))
+	}
+	p.add(failover.Step{Act: failover.CatchUp, Target: p.In.To, Until: until, Wait: left,
+		Reason: fmt.Sprintf("%s must have all that %s wrote", p.In.To, p.In.From)})
+}
+
+// startReceiver starts the IO thread of the target if it is stopped without an error, as after an
+// interrupted repair. Otherwise the target would never receive what the old primary wrote.
+func startReceiver(p *Planner, to *topology.Instance, wait policy.Duration) {
+	src := p.Snapshot.ChannelTo(to, p.In.From)
+	if !to.Fresh() || src == nil || src.IO != topology.ThreadNo || src.IOError != "" || src.SQLError != "" {
+		return
+	}
+	p.add(failover.Step{Act: failover.StartReplica, Target: to.Addr, Source: src.Addr, Wait: wait,
+		Reason: fmt.Sprintf("%s stands still and must have all that %s wrote", to.Addr, p.In.From)})
+}
+
+func SwitchoverTimeout(f *facts.Facts) policy.Duration {
+	if req := f.Case.Request; req != nil && req.Timeout > 0 {
+		return req.Timeout
+	}
+	return f.Policy.Switchover.Timeout
+}

@@ -1,0 +1,149 @@
+package promotion
+
+import (
+	"fmt"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// writtenByPrimary returns the part of a set that the primary wrote. It is used for instances with
+// errant transactions, because their newest transaction may be errant.
+func writtenByPrimary(f *facts.Facts, set gtid.Set) facts.Position {
+	if f.Primary == nil || f.Primary.State == nil {
+		return f.Position(nil, gtid.Set{})
+	}
+	p := f.Position(f.Primary.State, facts.KeepOrigin(set, f.Primary.State))
+	p.Decides, p.Linear = p.Set, false
+	return p
+}
+
+// LostTransactions describes the transactions that the new primary lacks at the end of a recovery.
+// Writes of the old primary after its last reading are unknown. With durability: async, this is
+// reported as a possible loss. With semi_sync it is not, because no client knows these transactions
+// to be committed.
+func LostTransactions(c *failover.Case) []failover.LostPart {
+	f := facts.FactsOf(c)
+	if c.Intent == nil {
+		return nil
+	}
+	to := f.Snapshot.Instance(c.Intent.To)
+	if c.Intent.Positions {
+		return lossWithoutGTID(f, c.Intent)
+	}
+	if to == nil || to.State == nil || c.Intent.Kind == failover.KindSwitchover && handedOver(f, to) {
+		return nil
+	}
+	var lost []failover.LostPart
+	for _, i := range f.Members() {
+		if i.Addr == c.Intent.To || i.State == nil || i.State.ManagedBy != "" {
+			continue
+		}
+		// A replica that was read later can have newer writes of the new primary. They are not lost.
+		rest := facts.DropOrigin(i.State.MissingFrom(i.State.Received(), to.State.Executed), to.State)
+		if rest.Empty() {
+			continue
+		}
+		sentence := fmt.Sprintf("%s of %s (read %s) that %s does not have: %s", phrase.Count(rest.Count(), "transaction"),
+			i.Addr, f.Ago(i.ReadAt),
+			c.Intent.To, facts.ClipSet(rest))
+		part := failover.LostPart{Message: sentence, IsEstimate: i.Addr == c.Intent.From}
+		if i.Addr == c.Intent.From && f.Policy.Durability == policy.SemiSync && !c.Intent.Forced {
+			part.Message, part.IsUnacknowledged = sentence+"; no replica had acknowledged them", true
+		}
+		lost = append(lost, part)
+	}
+	lost = append(lost, discardedTransactions(f, to)...)
+	if unknown := unknownLoss(f, c.Intent); unknown.Message != "" {
+		lost = append(lost, unknown)
+	}
+	return lost
+}
+
+// LostCount returns how many transactions the new primary is known to lack at the end of a
+// recovery. With durability: semi_sync it ignores those of the old primary that no replica had
+// acknowledged, because no client knows them to be committed.
+func LostCount(c *failover.Case) uint64 {
+	f := facts.FactsOf(c)
+	if c.Intent == nil || c.Intent.Positions {
+		return 0
+	}
+	to := f.Snapshot.Instance(c.Intent.To)
+	if to == nil || to.State == nil || c.Intent.Kind == failover.KindSwitchover && handedOver(f, to) {
+		return 0
+	}
+	var lost gtid.Set
+	for _, i := range f.Members() {
+		unacknowledged := i.Addr == c.Intent.From && f.Policy.Durability == policy.SemiSync && !c.Intent.Forced
+		if i.Addr == c.Intent.To || i.State == nil || i.State.ManagedBy != "" || unacknowledged {
+			continue
+		}
+		lost = lost.Union(facts.DropOrigin(i.State.MissingFrom(i.State.Received(), to.State.Executed), to.State))
+	}
+	return lost.Count()
+}
+
+// discardedTransactions names transactions that servers had received and have lost, and that
+// neither the old nor the new primary is known to have.
+func discardedTransactions(f *facts.Facts, to *topology.Instance) []failover.LostPart {
+	from := f.Snapshot.State(f.Case.Intent.From)
+	if from == nil {
+		return nil
+	}
+	var lost []failover.LostPart
+	for _, i := range f.Members() {
+		if i.Addr == f.Case.Intent.From || i.State == nil || i.State.ManagedBy != "" {
+			continue
+		}
+		if rest := facts.KeepOrigin(i.State.Lost, from).SubtractCertain(to.State.Executed.Union(from.Executed)); !rest.Empty() {
+			lost = append(lost, failover.LostPart{Message: fmt.Sprintf("%s that %s had received and has lost, and %s does not have: %s",
+				phrase.Count(rest.Count(), "transaction"), i.Addr, to.Addr, facts.ClipSet(rest))})
+		}
+	}
+	return lost
+}
+
+// MissingReplicas returns the replicas of the old primary that do not replicate from the new one at
+// the end of a recovery.
+func MissingReplicas(c *failover.Case, primary topology.Addr) []topology.Addr {
+	f := facts.FactsOf(c)
+	var left []topology.Addr
+	for _, a := range c.Intent.Replicas {
+		if i := f.Snapshot.Instance(a); a != primary && (!i.Fresh() || f.Snapshot.ChannelTo(i, primary) == nil) {
+			left = append(left, a)
+		}
+	}
+	return left
+}
+
+// unknownLoss says which writes of the old primary are unknown, because they came after its last
+// reading; empty if there are none.
+func unknownLoss(f *facts.Facts, in *failover.Intent) failover.LostPart {
+	from := f.Snapshot.Instance(in.From)
+	switch {
+	case f.Policy.Durability == policy.SemiSync && !in.Forced:
+		return failover.LostPart{}
+	case from == nil || from.State == nil:
+		return failover.LostPart{IsEstimate: true, Message: fmt.Sprintf("writes of %s that no replica received are unknown: it was never read", in.From)}
+	case !from.Fresh():
+		return failover.LostPart{IsEstimate: true, Message: fmt.Sprintf("writes of %s after its last reading, %s before the start of the %s, are unknown",
+			in.From, phrase.Duration(max(0, in.At.Sub(from.ReadAt))), in.Kind)}
+	case from.ReadAt.Add(-from.State.Uptime.D()).After(in.At), !from.State.Lost.Empty(),
+		in.Code == facts.CodePrimaryLostTransactions:
+		return failover.LostPart{Message: fmt.Sprintf("%s has restarted: it may have lost acknowledged transactions that it had not synced to disk",
+			in.From)}
+	}
+	return failover.LostPart{}
+}
+
+// handedOver says that a switchover was complete: the old primary answers, or it was closed at its
+// last reading and the new one has everything from it. Otherwise the death of the old primary makes
+// it a failover.
+func handedOver(f *facts.Facts, to *topology.Instance) bool {
+	from := f.Snapshot.Instance(f.Case.Intent.From)
+	return from.Fresh() || from != nil && facts.IsFullyReadOnly(from.State) && to.State.Executed.Contains(from.State.Executed)
+}

@@ -1,0 +1,144 @@
+package promotion
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+func refusesUsers(s *selection, x *Candidate) string {
+	return facts.DescribeRefusedUsers(s.Facts, x.Addr())
+}
+
+// These promotion rules are about the server itself, its settings, and the policy.
+
+func unread(s *selection, x *Candidate) string {
+	return phrase.When(!x.Inst.Fresh(), "%s has no fresh reading (%s, last read %s)", x.Addr(), x.Inst.Reach,
+		s.Ago(x.Inst.ReadAt))
+}
+
+func managedElsewhere(_ *selection, x *Candidate) string {
+	return phrase.When(x.St.ManagedBy != "", "%s is managed by %s, which elects its own primary", x.Addr(),
+		x.St.ManagedBy)
+}
+
+func otherFlavor(s *selection, x *Candidate) string {
+	return phrase.When(x.Inst.Fresh() && x.St.Flavor != facts.ClusterFlavor(s.Facts),
+		"%s runs %s and the cluster %s, which could not replicate from it",
+		x.Addr(), x.St.Flavor, facts.ClusterFlavor(s.Facts))
+}
+
+func beingRejoined(s *selection, x *Candidate) string {
+	return phrase.When(facts.ActiveRejoin(s.Facts, x.Addr()) != nil, "Remora is rejoining %s to the cluster", x.Addr())
+}
+
+func mustNot(_ *selection, x *Candidate) string {
+	return phrase.When(x.rule.Promotion == policy.MustNot, "%s has promotion rule must_not", x.Addr())
+}
+
+func inDowntime(s *selection, x *Candidate) string { return DescribeDowntime(s.Facts, x.Addr()) }
+
+func DescribeDowntime(f *facts.Facts, a topology.Addr) string {
+	d := f.Downtime(a)
+	if d == nil {
+		return ""
+	}
+	words := fmt.Sprintf("%s is in downtime for another %s", a, phrase.Duration(d.Until.Sub(f.Snapshot.TakenAt)))
+	if d.By != "" {
+		words += ", set by " + d.By
+	}
+	return words + phrase.Colon(d.Reason)
+}
+
+func withoutLog(_ *selection, x *Candidate) string {
+	return phrase.When(x.Inst.Fresh() && (!x.St.LogBin || !x.St.LogReplicaUpdates),
+		"%s does not log what it replicates, so no replica could follow it", x.Addr())
+}
+
+func logFiltered(s *selection, x *Candidate) string { return DescribeBinlogFilters(s.Facts, x.Inst) }
+
+func DescribeBinlogFilters(f *facts.Facts, i *topology.Instance) string {
+	if i.State == nil {
+		return ""
+	}
+	own := i.State.BinlogFilters
+	same := f.Primary != nil && f.Primary.State != nil && f.Primary.State.BinlogFilters == own // it never received them
+	return phrase.When(own != "" && !same, "%s does not log all that it replicates (%s), so its replicas would lack data",
+		i.Addr, own)
+}
+
+func inOtherDataCentre(s *selection, x *Candidate) string {
+	from := s.Policy.Server(s.PrimaryAddr).DataCenter
+	return phrase.When(Crosses(from, x.rule.DataCenter) && s.Policy.DataCenter.Cross == policy.Forbid,
+		"%s is in data centre %s, primary %s in %s", x.Addr(), x.rule.DataCenter, s.PrimaryAddr, from)
+}
+
+func inOtherRegion(s *selection, x *Candidate) string {
+	from := s.Policy.Server(s.PrimaryAddr).Region
+	return phrase.When(Crosses(from, x.rule.Region) && s.Policy.DataCenter.CrossRegion == policy.Forbid,
+		"%s is in region %s, primary %s in %s", x.Addr(), x.rule.Region, s.PrimaryAddr, from)
+}
+
+// Crosses says that two data centers or regions are known and differ.
+func Crosses(from, to string) bool { return from != "" && to != "" && from != to }
+
+func tooNew(s *selection, x *Candidate) string {
+	below, of := s.countLost(x, func(o *Candidate) bool { return facts.TooOld(s.Facts, o.St, x.St) })
+	return phrase.When(2*below > of, "%s runs %s, newer than most of the replicas: %d of %d could not follow it",
+		x.Addr(),
+		x.St.Version, below, of)
+}
+
+func logsRows(s *selection, x *Candidate) string {
+	refuse, of := s.countLost(x, func(o *Candidate) bool { return facts.RefusesRows(x.St, o.St) })
+	return phrase.When(2*refuse > of, "%s logs rows, and %d of %d replicas log statements and could not replicate from it",
+		x.Addr(), refuse, of)
+}
+
+func tooFewAcknowledge(s *selection, x *Candidate) string {
+	if s.Policy.Durability != policy.SemiSync || s.Request.Open || !x.Inst.Fresh() {
+		return ""
+	}
+	replicas, behind := s.acknowledging(x)
+	have, want := len(replicas), s.WaitCount(x.Inst)
+	return phrase.When(have < want, "%s would have too few replicas to acknowledge its writes: %d, and durability needs %d%s",
+		x.Addr(), have, want, phrase.Colon(strings.Join(behind, "; ")))
+}
+
+func withoutPlugin(s *selection, x *Candidate) string {
+	return phrase.When(s.Policy.Durability == policy.SemiSync && x.Inst.Fresh() && x.St.SemiSync.NoSource,
+		"%s has no plugin that waits for acknowledgements (rpl_semi_sync_source), and durability is semi_sync", x.Addr())
+}
+
+func refusesLogIn(s *selection, x *Candidate) string {
+	t := s.Tested(x.Addr())
+	if t == nil || t.Login == "" {
+		return ""
+	}
+	return fmt.Sprintf("Remora cannot log in to %s any more: %s", x.Addr(), t.Login)
+}
+
+func promotionFailed(s *selection, x *Candidate) string {
+	t := facts.FailedPromotion(s.Facts, x.Addr())
+	if t == nil || !s.Request.Open {
+		return ""
+	}
+	return fmt.Sprintf("%s could not be promoted: %s", x.Addr(), t.Error)
+}
+
+func refusesReplication(s *selection, x *Candidate) string {
+	t := s.Tested(x.Addr())
+	if t == nil || t.Replication == "" {
+		return ""
+	}
+	return fmt.Sprintf("%s refuses the replication account, so no replica could follow it: %s", x.Addr(), t.Replication)
+}
+
+func refusesApplications(s *selection, x *Candidate) string {
+	why := facts.RefusesWrites(s.Facts, x.Inst)
+	return phrase.When(why != "", "nobody could write to %s: %s", x.Addr(), why)
+}

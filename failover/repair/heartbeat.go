@@ -1,0 +1,61 @@
+package repair
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// heartbeatRepair repoints a replica to its present source, which sets the heartbeat period of the
+// policy. Only one replica at a time reconnects, and none that commits wait for.
+func heartbeatRepair(f *facts.Facts) []failover.Step {
+	if !f.Policy.Repair.Heartbeat || !f.UsesGTID || !f.Primary.Fresh() || !f.Primary.State.Writable() ||
+		f.Primary.State.IsReplica() {
+		return nil
+	}
+	for _, r := range f.DirectReplicas {
+		step := failover.Step{Act: failover.Repoint, Target: r.Addr, Source: f.Snapshot.ChannelTo(r, f.PrimaryAddr).Addr, SemiSync: facts.ReplicaSemiSync(f, r),
+			Reason: WrongHeartbeat(f, r)}
+		if step.Reason != "" && canBeRepointed(f, r) && !IsExhausted(f, step) {
+			return []failover.Step{step}
+		}
+	}
+	return nil
+}
+
+// WrongHeartbeat says that a replica gets no heartbeats, or less often than the policy requires. It
+// is empty if the interval is correct or unknown.
+func WrongHeartbeat(f *facts.Facts, r *topology.Instance) string {
+	src, want := f.Snapshot.ChannelTo(r, f.PrimaryAddr), f.Policy.Detection.Heartbeat
+	switch {
+	case !r.Fresh() || facts.ManagedBy(r) != "":
+	case src.Heartbeat.D() >= want.D()+time.Millisecond: // the precision of the servers
+		return fmt.Sprintf(
+			"replica %s has a heartbeat period of %s, the policy requires %s: Remora notices a frozen primary later", r.Addr,
+			src.Heartbeat, want)
+	case src.Heartbeat == 0 && r.State.Flavor == "mariadb":
+		return fmt.Sprintf(
+			"replica %s receives no heartbeats, the policy requires one every %s: Remora notices a frozen primary only when the IO thread times out",
+			r.Addr, want)
+	}
+	return ""
+}
+
+// keepsUp is the maximum lag of a replica that is reconnected only to change a setting.
+const keepsUp = time.Second
+
+// canBeRepointed says that a repoint to the present source is harmless: the replica uses GTID and
+// does not lag, no commit needs its acknowledgement, and its relay log is kept or quickly fetched
+// again. On MariaDB that excludes delayed replicas.
+func canBeRepointed(f *facts.Facts, r *topology.Instance) bool {
+	src := f.Snapshot.ChannelTo(r, f.PrimaryAddr)
+	lag, known := facts.ReplicaLag(f, r)
+	needed := f.Policy.Durability == policy.SemiSync && len(Acknowledgers(f)) <= f.WaitCount(f.Primary)
+	return !f.LeftAlone(r) && src.GTID && mayReconnect(f, r) && known && lag-src.Delay.D() <= keepsUp &&
+		facts.ActiveRejoin(f, r.Addr) == nil &&
+		!needed && !(facts.Delayed(r.State) && r.State.Flavor == "mariadb")
+}

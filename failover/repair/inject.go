@@ -1,0 +1,55 @@
+package repair
+
+import (
+	"fmt"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// injectLimit bounds the empty transactions of one injection.
+const injectLimit = 1000
+
+// injectExtra lets the primary commit empty transactions with the GTIDs of errant ones, so that all
+// histories are equal. The data of the replica still differ.
+func injectExtra(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
+	extra, why := f.Errant(i), "the policy's errant is inject"
+	if s := savingsOf(f, i.Addr, extra); IsHarmless(f, i.Addr, extra) && !s.hasHeartbeats() {
+		why = "they change no data"
+	} else if f.Policy.Errant != policy.ErrantInject {
+		return failover.Step{}, false
+	}
+	if WhyNotInject(f, i) != "" {
+		return failover.Step{}, false
+	}
+	return failover.Step{
+		Act: failover.Inject, Target: f.PrimaryAddr, Until: extra,
+		Reason: fmt.Sprintf("replica %s has %s that primary %s did not write, and %s: %s", i.Addr,
+			phrase.Count(extra.Count(), "transaction"), f.PrimaryAddr, why, facts.ClipSet(extra)),
+	}, !extra.Empty()
+}
+
+// WhyNotInject says why errant transactions cannot be injected; empty if they can.
+func WhyNotInject(f *facts.Facts, i *topology.Instance) string {
+	extra := f.Errant(i)
+	switch {
+	case i.State.Flavor == "mariadb":
+		return "MariaDB orders the transactions of a domain by their numbers, so none can be added before the newest: " +
+			"revert them with remora rejoin --discard, or replace all data with --clone"
+	case !f.Primary.Fresh() || !f.Primary.State.Writable():
+		return fmt.Sprintf("primary %s cannot be written to", f.PrimaryAddr)
+	case !f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr):
+		return fmt.Sprintf("it does not follow primary %s", f.PrimaryAddr)
+	case f.Downtime(i.Addr) != nil:
+		return promotion.DescribeDowntime(f, i.Addr)
+	case extra.Count() > injectLimit:
+		return fmt.Sprintf("%d are too many, at most %d are injected", extra.Count(), injectLimit)
+	case f.Policy.Repair.SaveErrant && !isSaved(f, i.Addr, extra):
+		return "all of them must be saved first"
+	}
+	return ""
+}

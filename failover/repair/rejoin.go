@@ -1,0 +1,374 @@
+package repair
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// refuseLastCopy refuses to delete the data of an instance that may have the only copy of rows
+// which Remora cannot identify or save.
+func refuseLastCopy(f *facts.Facts, i *topology.Instance, r RejoinRequest) *failover.Refusal {
+	if holder, lost := facts.LostByPrimary(f); holder != nil {
+		return &failover.Refusal{Rule: "last_copy", Subject: i.Addr,
+			Message: fmt.Sprintf("primary %s has lost %s that %s has", f.PrimaryAddr, phrase.Count(lost.Count(), "transaction"),
+				holder.Addr),
+			Remedy: fmt.Sprintf("promote a replica with `remora failover %s`", f.Snapshot.Cluster)}
+	}
+	x := facts.RowsMayDiffer(f, i.Addr, f.PrimaryAddr)
+	var why string
+	switch src := i.State.Source(); {
+	case !r.Clone || r.AllowDataLoss:
+		return nil
+	case facts.HasLostTransactions(f, i) || x != nil && x.Reason == failover.HistoryShortened:
+		why = "the history of the primary became shorter"
+	case i.State.MayLoseCommits && facts.WasPrimary(f, i) && src != nil && src.SQLErrno != 0:
+		why = "it was the primary without syncing its binary log, and its rows contradict its position"
+	default:
+		return nil
+	}
+	return &failover.Refusal{Rule: "last_copy", Subject: i.Addr,
+		Message: fmt.Sprintf("%s may have the only copy of some rows: %s", i.Addr, why),
+		Remedy:  "make a backup of it, or verify that the primary has all rows; then add --allow-data-loss"}
+}
+
+// RejoinRequest asks to make an instance a replica of the primary again.
+type RejoinRequest struct {
+	Instance topology.Addr `json:"instance"`
+	// Discard reverts the transactions that the primary lacks. Clone replaces all data.
+	Discard bool `json:"discard,omitempty"`
+	Clone   bool `json:"clone,omitempty"`
+	// AllowDataLoss continues if the discarded transactions could not be saved as SQL, or not all of them.
+	AllowDataLoss bool `json:"allow_data_loss,omitempty"`
+	// Restored confirms that the data are complete although a clone was interrupted: the operator has
+	// restored them.
+	Restored bool   `json:"restored,omitempty"`
+	By       string `json:"by,omitempty"`
+}
+
+// ErrDataGone is the error of a failed clone that has deleted the data of the instance, or may
+// have.
+var ErrDataGone = errors.New("its data may be gone")
+
+// FailureReportedFor is how long Remora reports a failed rejoin.
+const FailureReportedFor = 24 * time.Hour
+
+// ways counts the requested methods, of which only one is allowed.
+func (r RejoinRequest) ways() (n int) {
+	for _, asked := range []bool{r.Discard, r.Clone, r.Restored} {
+		if asked {
+			n++
+		}
+	}
+	return n
+}
+
+// PlanRejoin returns the steps that make an instance a replica again, or a refusal. After the first
+// step that changes data, it is called again for a plain rejoin.
+func PlanRejoin(c *failover.Case, r RejoinRequest) ([]failover.Step, *failover.Refusal) {
+	if r.Restored {
+		c = trustData(c, r.Instance)
+	}
+	f := facts.FactsOf(c)
+	i := f.Snapshot.Instance(r.Instance)
+	if no := mayRejoin(f, i, r); no != nil {
+		return nil, no
+	}
+	if facts.HasIDOfPrimary(f, i) {
+		return nil, &failover.Refusal{Rule: "incomplete", Subject: i.Addr, Message: facts.DescribeMissingData(f, i.Addr),
+			Remedy: "first give it another server_id, also in its option file"}
+	}
+	if f.UnfinishedClone(i.Addr) != nil && !r.Clone {
+		return nil, &failover.Refusal{
+			Rule: "clone", Subject: i.Addr, Message: facts.DescribeUnfinishedClone(f, i.Addr),
+			Remedy: "clone it again with --clone; if you restored the data yourself, use --restored",
+		}
+	}
+	if r.Clone && CloneWouldWait(f, i) {
+		return nil, &failover.Refusal{Rule: "clone", Subject: i.Addr,
+			Message: fmt.Sprintf("MySQL cannot clone primary %s while its commits wait for a replica", f.PrimaryAddr),
+			Remedy:  "start another replica; or, to accept writes that no replica has, " + phrase.Clause(ReleaseForClone(f).Text)}
+	}
+	if no := refuseLastCopy(f, i, r); no != nil && (r.Clone || r.Discard) {
+		return nil, no
+	}
+	if words := facts.DescribeMissingData(f, i.Addr); words != "" && !r.Clone {
+		return nil, &failover.Refusal{
+			Rule: "incomplete", Subject: i.Addr, Message: words,
+			Remedy: "clone it with --clone; if you know that nothing is missing, use --restored",
+		}
+	}
+	if !f.UsesGTID {
+		return rejoinByPosition(f, i, r)
+	}
+	return rejoinByGTID(f, i, r)
+}
+
+// CloneWouldWait says that MySQL's CLONE would delete the data of an instance and then wait for the
+// commits of the primary, which wait for a replica.
+func CloneWouldWait(f *facts.Facts, i *topology.Instance) bool {
+	return f.Primary.State.Flavor == "mysql" && f.Policy.Clone.Command == "" && donorFor(f, i) == f.PrimaryAddr &&
+		BlockedCommits(f)+StalledCommits(f) != ""
+}
+
+// ReleaseForClone is the end of a sentence that says how to turn off semi-sync for a clone.
+func ReleaseForClone(f *facts.Facts) facts.Instruction {
+	const statement = "SET GLOBAL rpl_semi_sync_source_enabled=0"
+	r := facts.InstructCommand(fmt.Sprintf("remora pause %s --for 4h --reason clone", f.Snapshot.Cluster),
+		"run COMMAND and %s on %s. Then clone, and resume.", statement, f.PrimaryAddr)
+	r.Command += " && " + r.WithSQL(f, statement, f.PrimaryAddr).Command
+	return r
+}
+
+func rejoinByGTID(f *facts.Facts, i *topology.Instance, r RejoinRequest) ([]failover.Step, *failover.Refusal) {
+	repoint := failover.Step{
+		Act: failover.Repoint, Target: i.Addr, Source: f.PrimaryAddr, SemiSync: facts.ReplicaSemiSync(f, i),
+		Model: facts.ModelFor(f, i, f.PrimaryAddr), Reason: fmt.Sprintf("%s follows primary %s again", i.Addr, f.PrimaryAddr),
+	}
+	extra := extraTransactions(f, i)
+	refuse := func(rule, change, format string, args ...any) ([]failover.Step, *failover.Refusal) {
+		return nil, &failover.Refusal{Rule: rule, Subject: i.Addr, Message: fmt.Sprintf(format, args...), Remedy: change}
+	}
+	var steps []failover.Step
+	if !extra.Empty() { // also if a file has these GTIDs: only a new one is certain to have this content
+		save := saveStep(f, i, extra)
+		save.Optional = r.AllowDataLoss
+		steps = append(steps, save)
+	}
+	switch {
+	case r.Clone:
+		if why := whyClone(f, i); why == "" {
+			return refuse("contained", "rejoin it without --clone",
+				"%s has no transactions that primary %s lacks, is not empty and can replicate: it needs no clone",
+				i.Addr, f.PrimaryAddr)
+		}
+		if why := whyNoClone(f, i); why != "" {
+			return refuse("clone_command", replaceAllData(f, i), "%s", why)
+		}
+		return append(steps, cloneStep(f, i)), nil
+	case extra.Empty() && !f.Primary.State.Covers(i.State):
+		return refuse("divergent", replaceAllData(f, i), "%s has transactions of primary %s that %s lacks", i.Addr,
+			f.PrimaryAddr, f.PrimaryAddr)
+	case extra.Empty():
+		return []failover.Step{repoint}, nil
+	case !r.Discard:
+		return refuse("divergent", "revert them with --discard; if that is refused, "+replaceAllData(f, i),
+			"%s has %s that primary %s lacks: %s; %s",
+			i.Addr, phrase.Count(extra.Count(), "transaction"), f.PrimaryAddr, facts.ClipSet(extra),
+			DescribeSavedTransactions(f, i, extra))
+	}
+	return append(steps, failover.Step{
+		Act: failover.Discard, Target: i.Addr, Until: f.Whole(i, extra), Wait: policy.Duration(failover.Discard.Info().Limit),
+		Reason: fmt.Sprintf("%s has %s that primary %s lacks, and Remora reverts them: %s", i.Addr,
+			phrase.Count(extra.Count(), "transaction"),
+			f.PrimaryAddr, facts.ClipSet(extra)),
+	}), nil
+}
+
+// trustData returns a case in which the data of an instance are complete.
+func trustData(c *failover.Case, a topology.Addr) *failover.Case {
+	trusted := *c
+	trusted.Clonings = slices.DeleteFunc(slices.Clone(c.Clonings), func(x failover.Cloning) bool { return x.Instance == a })
+	trusted.Incomplete = slices.DeleteFunc(slices.Clone(c.Incomplete), func(x failover.Incomplete) bool {
+		return x.Instance == a || x.Primary == a
+	})
+	trusted.Heartbeats.Replicas = nil
+	return &trusted
+}
+
+// FailsAgain refuses a plain rejoin if replication has stopped with a permanent error, because it
+// would fail with the same error.
+func FailsAgain(c *failover.Case, r RejoinRequest) *failover.Refusal {
+	f := facts.FactsOf(c)
+	i := f.Snapshot.Instance(r.Instance)
+	if r.ways() > 0 || !i.Fresh() || i.State.Source() == nil {
+		return nil
+	}
+	src := i.State.Source()
+	stop := facts.NewStop(src.SQLErrno, src.SQLError)
+	if src.SQL != topology.ThreadNo || src.SQLErrno == 0 || stop.Remedy != facts.ByHand {
+		return nil
+	}
+	return &failover.Refusal{
+		Rule: "sql_error", Subject: i.Addr,
+		Message: fmt.Sprintf("replication of %s is stopped by %s%s", i.Addr, stop, phrase.Colon(src.SQLError)),
+		Remedy: fmt.Sprintf(
+			"replace all data: remora rejoin %s %s --clone. If you have corrected the cause, use --restored",
+			f.Snapshot.Cluster, i.Addr),
+	}
+}
+
+// Only an instance at the anchor of the last recovery can return, because other positions of two
+// binary logs cannot be compared.
+func rejoinByPosition(f *facts.Facts, i *topology.Instance, r RejoinRequest) ([]failover.Step, *failover.Refusal) {
+	const change = "copy all data of the primary to it by hand, and point it to the position that the copy names"
+	if r.Discard || r.Clone {
+		return nil, &failover.Refusal{Rule: "position", Subject: i.Addr, Remedy: change,
+			Message: fmt.Sprintf(
+				"%s does not use GTID positioning: its data cannot be compared with primary %s, and its position after a clone would be unknown",
+				i.Addr, f.PrimaryAddr)}
+	}
+	step, why := JoinAtAnchor(f, i)
+	switch {
+	case why != "":
+		return nil, &failover.Refusal{Rule: "position", Subject: i.Addr,
+			Message: fmt.Sprintf("%s cannot follow primary %s: %s", i.Addr, f.PrimaryAddr, why), Remedy: change}
+	case step.Act == "":
+		step = failover.Step{Act: failover.StartReplica, Target: i.Addr, Source: i.State.Source().Addr, SemiSync: facts.ReplicaSemiSync(f, i),
+			Reason: fmt.Sprintf("%s continues at its current position", i.Addr)}
+	}
+	step.Optional = false
+	return []failover.Step{step}, nil
+}
+
+// mayRejoin returns the refusals that apply to every method of a rejoin.
+func mayRejoin(f *facts.Facts, i *topology.Instance, r RejoinRequest) *failover.Refusal {
+	if f.Case.Observed {
+		no := facts.RefuseObserved(f)
+		return &no
+	}
+	return mayRejoinManaged(f, i, r)
+}
+
+func mayRejoinManaged(f *facts.Facts, i *topology.Instance, r RejoinRequest) *failover.Refusal {
+	no := func(rule, change, format string, args ...any) *failover.Refusal {
+		return &failover.Refusal{Rule: rule, Subject: r.Instance, Message: fmt.Sprintf(format, args...), Remedy: change}
+	}
+	switch {
+	case r.ways() > 1:
+		return no("request", "use one of them", "--discard, --clone and --restored cannot be combined")
+	case f.Case.Intent != nil:
+		return no("open_intent", "wait until it has ended", "%s %s from %s to %s is open", f.Case.Intent.Kind, f.Case.Intent.ID,
+			f.Case.Intent.From, f.Case.Intent.To)
+	case i == nil:
+		return no("target", "name one that `remora topology` lists", "%s is not an instance of cluster %s",
+			r.Instance, f.Snapshot.Cluster)
+	case i.Addr == f.PrimaryAddr:
+		return no("target", "switch over first", "%s is the primary", i.Addr)
+	case !f.Primary.Fresh():
+		return no("primary", "wait until it can be read",
+			"primary %s cannot be read (%s), so nothing can be compared with it", f.PrimaryAddr, primaryReach(f))
+	case !i.Fresh() && facts.ReplacedView(i) != nil:
+		return no("replaced", "let that server replicate from the primary, if it should replace the instance",
+			"another server answers at %s: %s", i.Addr, facts.ReplacedView(i).Error)
+	case !i.Fresh():
+		return no("stale", "start it, and wait until it can be read", "%s cannot be read (%s)", i.Addr, i.Reach)
+	case i.State.ManagedBy != "":
+		return no("member", "use the tools of that cluster", "%s is managed by %s", i.Addr, i.State.ManagedBy)
+	case i.State.MultiSource():
+		return no("channels", "keep only one of them, or configure it yourself",
+			"%s replicates from several sources (%s), and Remora does not change such a replica", i.Addr, promotion.ChannelsOf(i.State))
+	case facts.ActiveRejoin(f, i.Addr) != nil:
+		return no("busy", "wait until that has ended", "%s: %s since %s", i.Addr, facts.ActiveRejoin(f, i.Addr).Activity,
+			f.Ago(facts.ActiveRejoin(f, i.Addr).Since))
+	case i.State.Flavor != f.Primary.State.Flavor:
+		return no("version", "use a server of the same kind", "%s is %s and primary %s is %s", i.Addr, i.State.Flavor,
+			f.PrimaryAddr, f.Primary.State.Flavor)
+	case !facts.IsFullyReadOnly(i.State):
+		return no("writable", "SET GLOBAL read_only=1 on it, on MySQL super_read_only=1",
+			"%s accepts writes of some accounts", i.Addr)
+	}
+	if nodes := facts.ProxiesStillWritingTo(f, i); len(nodes) > 0 {
+		return no("left_behind", facts.CloseProxiesAdvice(nodes), "%s, and as a replica %s would acknowledge them alone",
+			facts.ServedWords(nodes), i.Addr)
+	}
+	if list := f.ReplicasOf(i.Addr); (r.Discard || r.Clone) && len(list) > 0 {
+		return no("replicas", "repoint them to the primary first", "%s replicate from %s",
+			topology.JoinAddrs(facts.Addrs(list)), i.Addr)
+	}
+	return nil
+}
+
+func primaryReach(f *facts.Facts) topology.Verdict {
+	if f.Primary == nil {
+		return topology.Unclear
+	}
+	return f.Primary.Reach
+}
+
+// whyClone returns the reason why an instance needs a clone.
+func whyClone(f *facts.Facts, i *topology.Instance) string {
+	extra := extraTransactions(f, i)
+	src := i.State.Source()
+	switch {
+	case f.UnfinishedClone(i.Addr) != nil:
+		return facts.DescribeUnfinishedClone(f, i.Addr)
+	case facts.DescribeMissingData(f, i.Addr) != "":
+		return facts.DescribeMissingData(f, i.Addr)
+	case !extra.Empty():
+		return fmt.Sprintf("%s has %s that primary %s lacks", i.Addr, phrase.Count(extra.Count(), "transaction"), f.PrimaryAddr)
+	case i.State.Executed.Empty():
+		return fmt.Sprintf("%s is empty", i.Addr)
+	case src != nil && len(facts.StoppedBy(src)) > 0 && facts.RemedyOf(facts.StoppedBy(src)) <= facts.AwaitIt:
+		return fmt.Sprintf("replication of %s is stopped by %s", i.Addr, facts.StoppedBy(src)[0])
+	case !f.Primary.State.Covers(i.State):
+		return fmt.Sprintf("the history of %s is not that of primary %s", i.Addr, f.PrimaryAddr)
+	}
+	return ""
+}
+
+// whyNoClone returns the reason why a clone to an instance is impossible; empty if it is possible.
+func whyNoClone(f *facts.Facts, i *topology.Instance) string {
+	return phrase.When(f.Policy.Clone.Command == "" && i.State.Flavor == "mariadb",
+		"MariaDB cannot clone itself, and the policy of cluster %s has no clone.command", f.Snapshot.Cluster)
+}
+
+// replaceAllData says how an instance gets the data of the primary if nothing else is possible.
+func replaceAllData(f *facts.Facts, i *topology.Instance) string {
+	if whyNoClone(f, i) == "" {
+		return "replace all data with --clone"
+	}
+	return "replace all data with a backup of the primary, or set the policy's clone.command and use --clone"
+}
+
+func cloneStep(f *facts.Facts, i *topology.Instance) failover.Step {
+	donor := donorFor(f, i)
+	return failover.Step{
+		Act: failover.Clone, Target: i.Addr, Source: donor, Wait: f.Policy.Clone.Timeout,
+		Reason: fmt.Sprintf("%s; all its data are replaced by those of %s", whyClone(f, i), donor),
+	}
+}
+
+// donorFor selects the source of a clone: a healthy replica, preferably in the same data center,
+// otherwise the primary. It skips a donor from which a clone failed recently.
+func donorFor(f *facts.Facts, i *topology.Instance) topology.Addr {
+	best, home := f.PrimaryAddr, f.Policy.Server(i.Addr).DataCenter
+	for _, r := range f.DirectReplicas {
+		src := f.Snapshot.ChannelTo(r, f.PrimaryAddr)
+		switch {
+		case r == i || !r.Fresh() || f.Downtime(r.Addr) != nil || facts.Delayed(r.State) || facts.ActiveRejoin(f, r.Addr) != nil ||
+			f.UnfinishedClone(r.Addr) != nil || facts.DescribeMissingData(f, r.Addr) != "":
+		case src.IO != topology.ThreadYes || src.SQL != topology.ThreadYes || src.Filters != "" ||
+			r.State.Version != i.State.Version:
+		case !f.Errant(r).Empty() || facts.LastTry(f, failover.Step{Act: failover.Clone, Target: i.Addr, Source: r.Addr}).Failed():
+		case best == f.PrimaryAddr || f.Policy.Server(r.Addr).DataCenter == home && f.Policy.Server(best).DataCenter != home:
+			best = r.Addr
+		}
+	}
+	return best
+}
+
+// autoClone clones a diverged instance if the policy allows it and all its transactions are saved,
+// and an instance whose clone was interrupted. An instance with a source outside of the cluster is
+// left alone.
+func autoClone(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
+	extra := extraTransactions(f, i)
+	needed := f.UnfinishedClone(i.Addr) != nil ||
+		!extra.Empty() && !f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) && (!IsHarmless(f, i.Addr, extra) ||
+			IsExhausted(f, failover.Step{Act: failover.Discard, Target: i.Addr}))
+	leaves := i.State.IsReplica() && f.Snapshot.Instance(f.Snapshot.SourceOf(i.Addr)) == nil
+	wanted := f.Policy.Rejoin == policy.RejoinClone && f.UsesGTID && needed && !leaves &&
+		facts.IsFullyReadOnly(i.State) && f.Downtime(i.Addr) == nil && len(f.ReplicasOf(i.Addr)) == 0 && isSaved(f, i.Addr, extra)
+	if !wanted {
+		return failover.Step{}, false
+	}
+	return cloneStep(f, i), true
+}

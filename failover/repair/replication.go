@@ -1,0 +1,275 @@
+package repair
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// restartStep starts replication on a replica with the right source that stopped without an error,
+// or at a temporary one.
+func restartStep(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
+	src := i.State.Source()
+	if src == nil || src.IO != topology.ThreadNo && src.SQL != topology.ThreadNo {
+		return failover.Step{}, false
+	}
+	stops := facts.StoppedBy(src)
+	step := failover.Step{Act: failover.StartReplica, Target: i.Addr, Source: src.Addr, SemiSync: facts.ReplicaSemiSync(f, i)}
+	switch why := WhyNotRestart(f, i, src); {
+	case why != "":
+		return failover.Step{}, false
+	case len(stops) == 0:
+		step.Reason = fmt.Sprintf("replication of %s was stopped without an error", i.Addr)
+	default:
+		step.Reason = fmt.Sprintf("replication of %s was stopped by %s, which may have passed", i.Addr, stops[0])
+	}
+	if f.LacksGTID(src) {
+		step.Act, step.Source = failover.Repoint, f.Snapshot.SourceOf(i.Addr) // GTID was disabled to apply the relay log
+	}
+	if facts.RemedyOf(stops) == facts.RefetchIt {
+		step.Act, step.Source = failover.Repoint, f.Snapshot.SourceOf(i.Addr)
+		step.Reason = fmt.Sprintf("replication of %s was stopped by %s; its source has all of it", i.Addr, stops[0])
+	}
+	return step, true
+}
+
+// WhyNotRestart says why stopped replication is not started; empty if it is. On MariaDB a start
+// discards the relay log if both threads are stopped, so the source must be healthy and have its
+// content.
+func WhyNotRestart(f *facts.Facts, i *topology.Instance, src *topology.Source) string {
+	stops := facts.StoppedBy(src)
+	source := f.Snapshot.Instance(f.Snapshot.SourceOf(i.Addr))
+	switch {
+	case f.Downtime(i.Addr) != nil:
+		return promotion.DescribeDowntime(f, i.Addr)
+	case i.State.MultiSource():
+		return "it replicates from several sources, and Remora does not change such a replica"
+	case NeedsRepairByHand(f, i, stops):
+		return "it would stop again, or hide that the data differ"
+	case facts.StoppedManually(src) && stoppedByRecovery(f, i):
+		return whyNotFollow(f, i, source)
+	case facts.StoppedManually(src) && f.Policy.Repair.Stopped != policy.StoppedStart:
+		return "somebody stopped it, and the policy's repair.stopped is leave"
+	case facts.StoppedManually(src) && stoppedFor(f, i) < f.Policy.Repair.Grace.D():
+		return describeGrace(f)
+	case len(stops) > 0 && !f.Policy.Repair.BrokenReplication:
+		return "the policy's repair.broken_replication is off"
+	case !f.UsesGTID && facts.RemedyOf(stops) == facts.RefetchIt:
+		return "without GTID Remora does not repoint it"
+	case mayHaveOwnWrites(f, i):
+		return fmt.Sprintf(
+			"it was the primary, and its binary log may continue after %s, where %s took over: without GTID Remora does not start it",
+			lastAnchor(f).Anchor.Source, f.PrimaryAddr)
+	case f.LacksGTID(src):
+		return "it does not use GTID positioning"
+	}
+	return whyNotFollow(f, i, source)
+}
+
+// describeGrace says when Remora starts replication that somebody stopped a moment ago.
+func describeGrace(f *facts.Facts) string {
+	if r := facts.RefuseInactive(f); r != nil {
+		return "somebody stopped it, and " + r.Message
+	}
+	return fmt.Sprintf("somebody stopped it; Remora starts it after %s", f.Policy.Repair.Grace)
+}
+
+// whyNotFollow returns the reason why a replica cannot continue to replicate from its source; empty
+// if it can.
+func whyNotFollow(f *facts.Facts, i, source *topology.Instance) string {
+	switch {
+	case !f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr):
+		return fmt.Sprintf("its source does not lead to primary %s", f.PrimaryAddr)
+	case !source.Fresh():
+		return fmt.Sprintf("its source %s cannot be read", i.State.Source().Addr)
+	case !hasAllOf(f, source, i):
+		return fmt.Sprintf("it received transactions that its source %s does not have", source.Addr)
+	}
+	return ""
+}
+
+// stoppedByRecovery says that the last recovery stopped a replica and could not start it again.
+func stoppedByRecovery(f *facts.Facts, i *topology.Instance) bool {
+	last := f.Case.Last
+	touched := func(in *failover.Intent) bool { return in.From == i.Addr || slices.Contains(in.Replicas, i.Addr) }
+	if last == nil || !f.UsesGTID || last.To != f.PrimaryAddr || !touched(&last.Intent) {
+		return false
+	}
+	since := f.Snapshot.TakenAt.Add(-stoppedFor(f, i))
+	return since.Before(f.Snapshot.TakenAt) && !since.Before(last.Intent.At) && !since.After(facts.LastRecoveryEnd(f).Add(settleTime))
+}
+
+// stoppedFor returns how long replication has been stopped. If the old primary was dead for a
+// while, the receiver has an error, although the recovery stopped it.
+func stoppedFor(f *facts.Facts, i *topology.Instance) time.Duration {
+	return max(lastsFor(f, "ReplicationStopped", i.Addr), lastsFor(f, "ReplicationBroken", i.Addr))
+}
+
+// settleTime is how long the last optional steps may continue after the end of a recovery.
+const settleTime = 2 * time.Second
+
+// NeedsRepairByHand says that errors stopped a replica and a start does not help. If the source was
+// an intermediate primary that lacked the next transaction, the new source may have it.
+func NeedsRepairByHand(f *facts.Facts, i *topology.Instance, stops []facts.Stop) bool {
+	if len(stops) == 0 {
+		return false
+	}
+	remedy := facts.RemedyOf(stops)
+	return remedy == facts.ByHand || remedy == facts.AwaitIt && f.Snapshot.SourceOf(i.Addr) == f.PrimaryAddr
+}
+
+// hasAllOf says that a source has everything that a replica received. Transactions of the primary
+// never count as missing, because the replica may have been read later.
+func hasAllOf(f *facts.Facts, source, replica *topology.Instance) bool {
+	extra := facts.Beyond(replica.State, source.State.Received())
+	if f.Primary != nil && f.Primary.State != nil {
+		extra = facts.DropOrigin(extra, f.Primary.State)
+	}
+	return extra.Empty()
+}
+
+// openPrimary makes a read-only routed writer writable again.
+func openPrimary(f *facts.Facts) (failover.Step, bool) {
+	st := f.Primary.State
+	if st.Writable() || WhyNotOpen(f) != "" {
+		return failover.Step{}, false
+	}
+	step := failover.Step{
+		Act: failover.SetWritable, Target: f.PrimaryAddr,
+		Reason: fmt.Sprintf(
+			"%s is the routed writer at epoch %d and read-only, no other instance accepts writes, and no replica has transactions that it lacks",
+			f.PrimaryAddr, f.Snapshot.Route.Epoch),
+	}
+	if f.Policy.Durability == policy.SemiSync {
+		step.SemiSync = facts.SourceSemiSync(f, f.WaitCount(f.Primary))
+	} else if started := f.Primary.ReadAt.Add(-st.Uptime.D()); started.After(f.Snapshot.Route.Began()) {
+		step.Reason += "; it has restarted: if its host had failed, it may have lost acknowledged transactions that were not " +
+			"synced to disk"
+	}
+	return step, true
+}
+
+// WhyNotOpen says why a read-only writer stays read-only; empty if it becomes writable. A pause
+// comes last, because its end does not remove the other reasons.
+func WhyNotOpen(f *facts.Facts) string {
+	r := facts.RefuseInactive(f)
+	if r != nil && f.Case.Observed {
+		return r.Message
+	}
+	if why := WhyLeftReadOnly(f); why != "" || r == nil {
+		return why
+	}
+	return r.Message
+}
+
+// WhyLeftReadOnly is WhyNotOpen without a pause. All other instances must be known to be read-only,
+// and must have nothing that the writer may have lost.
+func WhyLeftReadOnly(f *facts.Facts) string {
+	hand := facts.SetReadOnlyManually(f)
+	switch rules := f.Policy.Repair.ReadOnlyPrimary; {
+	case rules == policy.ReadOnlyLeave:
+		return "the policy's repair.read_only_primary is leave"
+	case rules == policy.ReadOnlyRestarted && hand != "":
+		return hand
+	case f.Snapshot.Route.Mode != topology.Open:
+		return fmt.Sprintf("its route is %s", f.Snapshot.Route.Mode)
+	case f.Downtime(f.PrimaryAddr) != nil:
+		return promotion.DescribeDowntime(f, f.PrimaryAddr)
+	case f.Primary.State.IsReplica() && (f.CoPrimary == nil || f.Primary.State.MultiSource()):
+		// In a ring, the source is one of the instances that are checked below.
+		return fmt.Sprintf("it replicates from %s", f.Snapshot.SourceOf(f.PrimaryAddr))
+	}
+	return whyOthersKeepItReadOnly(f)
+}
+
+// whyOthersKeepItReadOnly returns the instance that may accept writes or has more than the primary.
+func whyOthersKeepItReadOnly(f *facts.Facts) string {
+	for _, i := range f.Members() {
+		switch {
+		case i.Addr == f.PrimaryAddr:
+		case i.Reach == topology.Down && i.State != nil:
+			// It cannot be read now. Its last reading may still show more transactions than the primary
+			// has.
+		case !i.Fresh():
+			return fmt.Sprintf("%s cannot be read (%s), and might accept writes", i.Addr, i.Reach)
+		case i.State.Writable():
+			return fmt.Sprintf("%s accepts writes", i.Addr)
+		}
+		if i.Addr == f.PrimaryAddr || i.State == nil {
+			continue
+		}
+		if why := HasMore(f, i); why != "" {
+			return why
+		}
+		if st := f.Primary.State; !st.Lost.Intersect(st.Executed).Intersect(i.State.Received()).Empty() {
+			return fmt.Sprintf("it has lost transactions that %s has, and has used their GTIDs again", i.Addr)
+		}
+	}
+	return ""
+}
+
+// HasMore says that another instance has, or may have, transactions that the primary may have lost;
+// empty if not. Transactions that the primary never had do not count if they are saved: errant
+// transactions must not block all writes. Without GTID, a replica that receives has no more than
+// the primary, which sends nothing to a replica that asks for a position after the end of its
+// binary log.
+func HasMore(f *facts.Facts, i *topology.Instance) string {
+	if src := facts.ChannelByPosition(f, i, f.PrimaryAddr); src != nil && i.Fresh() && src.IO != topology.ThreadYes {
+		return fmt.Sprintf("%s does not receive from it, and without GTID nothing else shows that %s has no more than it",
+			i.Addr, i.Addr)
+	}
+	extra := facts.ExtraBeyond(f.Primary.State, i.State).Subtract(savedBetween(f, i.Addr, time.Time{}, lastServed(f)))
+	if extra = extra.Subtract(wroteOn(f, i, extra)); !extra.Empty() {
+		return fmt.Sprintf("%s has %s that it lacks: %s", i.Addr, phrase.Count(extra.Count(), "transaction"), facts.ClipSet(extra))
+	}
+	return ""
+}
+
+// wroteOn is the part of an instance's extra transactions that it wrote after others that the
+// primary was known to lack, as an event does. The primary never had them, because it does not
+// receive from there.
+func wroteOn(f *facts.Facts, i *topology.Instance, extra gtid.Set) gtid.Set {
+	if i == f.CoPrimary {
+		return gtid.Set{}
+	}
+	known := savedBetween(f, i.Addr, facts.LocalTime(f, f.Snapshot.Route.Began()), lastServed(f))
+	return facts.KeepOrigin(extra, i.State).NewerThan(facts.KeepOrigin(known, i.State))
+}
+
+// lastServed is when the writer was last known to be in service. What it lacked then it has not
+// lost since. A restart proves nothing: the writer may have been read-only before, and may have
+// lost something since. Zero: unknown.
+func lastServed(f *facts.Facts) time.Time {
+	var last time.Time
+	if r := f.Case.Last; r != nil && r.To == f.PrimaryAddr && r.Outcome == failover.Succeeded {
+		last = facts.LocalTime(f, r.RoutedAt)
+	}
+	if w := f.Case.ObservedWriter; w.Writer == f.PrimaryAddr && w.Open.After(last) {
+		last = w.Open
+	}
+	return last
+}
+
+// breakRing ends replication of the primary from one of its own replicas, if that is read-only and
+// has nothing that the primary lacks.
+func breakRing(f *facts.Facts) (failover.Step, bool) {
+	co := f.CoPrimary
+	if !f.UsesGTID || f.Primary.State.MultiSource() || f.Policy.Repair.Ring != policy.RingBreak ||
+		!co.Fresh() || !facts.IsFullyReadOnly(co.State) || f.Downtime(f.PrimaryAddr) != nil || !f.Covers(f.Primary.State, co.State) {
+		return failover.Step{}, false
+	}
+	return failover.Step{
+		Act: failover.Detach, Target: f.PrimaryAddr,
+		Reason: fmt.Sprintf(
+			"primary %s replicates from its own replica %s: the primary would receive what is written there by mistake",
+			f.PrimaryAddr, co.Addr),
+	}, true
+}

@@ -1,0 +1,166 @@
+package repair
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// extraTransactions are those that a read-only instance has and the primary will never get: the
+// errant ones of a replica, or everything beyond the primary for an instance that does not follow
+// it. Empty if unknown.
+func extraTransactions(f *facts.Facts, i *topology.Instance) gtid.Set {
+	switch {
+	case !f.Primary.Fresh() || !i.Fresh() || i.Addr == f.PrimaryAddr || i.State.Writable() || i.State.ManagedBy != "":
+		return gtid.Set{}
+	case f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr):
+		return f.Errant(i)
+	default:
+		return f.Primary.State.Extra(i.State)
+	}
+}
+
+// savings are the files in which a set of transactions was saved, and the transactions that are in
+// none of them.
+type savings struct {
+	files []*failover.Rescued
+	// unsafe are the transactions without a complete file, and untried those without any file.
+	unsafe, untried gtid.Set
+}
+
+// savingsOf searches the saved files for a set of transactions: complete files first, then newer
+// ones.
+func savingsOf(f *facts.Facts, a topology.Addr, set gtid.Set) savings {
+	s := savings{unsafe: set, untried: set}
+	for _, whole := range []bool{true, false} {
+		for n := len(f.Case.Rescued) - 1; n >= 0; n-- {
+			r := &f.Case.Rescued[n]
+			if r.Instance != a || r.Obsolete || r.IsComplete() != whole || s.untried.Intersect(r.Set).Empty() {
+				continue
+			}
+			s.files, s.untried = append(s.files, r), s.untried.Subtract(r.Set)
+			if whole {
+				s.unsafe = s.unsafe.Subtract(r.Set)
+			}
+		}
+	}
+	return s
+}
+
+// savedBetween are the transactions of an instance that were completely saved at that time. The
+// primary was in service, so it lacked them.
+func savedBetween(f *facts.Facts, a topology.Addr, since, then time.Time) gtid.Set {
+	var set gtid.Set
+	for i := range f.Case.Rescued {
+		if r := &f.Case.Rescued[i]; r.Instance == a && !r.Obsolete && r.IsComplete() && r.At.After(since) &&
+			r.At.Before(then) {
+			set = set.Union(r.Set)
+		}
+	}
+	return set
+}
+
+// String lists the files: "saved as SQL in FILE on NODE and saved as SQL in …".
+func (s savings) String() string {
+	words := make([]string, len(s.files))
+	for i, r := range s.files {
+		words[i] = r.String()
+	}
+	return strings.Join(words, " and ")
+}
+
+// isSaved says that a set of transactions was completely saved, so that the instance may lose them.
+func isSaved(f *facts.Facts, a topology.Addr, set gtid.Set) bool {
+	return savingsOf(f, a, set).unsafe.Empty()
+}
+
+// IsHarmless says that the binary log has proved that a set of transactions changes no data of
+// users.
+func IsHarmless(f *facts.Facts, a topology.Addr, set gtid.Set) bool {
+	s := savingsOf(f, a, set)
+	return !set.Empty() && s.unsafe.Empty() && !slices.ContainsFunc(s.files, func(r *failover.Rescued) bool {
+		return !r.IsHarmless()
+	})
+}
+
+func (s savings) hasHeartbeats() bool {
+	return slices.ContainsFunc(s.files, func(r *failover.Rescued) bool { return r.Heartbeats > 0 })
+}
+
+// discardHarmless reverts the extra transactions of an old primary if they change no data of users,
+// so that it can rejoin. Usually they are heartbeats that no replica has received.
+func discardHarmless(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
+	extra := extraTransactions(f, i)
+	if f.Policy.Rejoin == policy.RejoinManual || i.State.IsReplica() || !facts.IsFullyReadOnly(i.State) || f.Downtime(i.Addr) != nil ||
+		!f.UsesGTID || len(f.ReplicasOf(i.Addr)) > 0 || !IsHarmless(f, i.Addr, extra) {
+		return failover.Step{}, false
+	}
+	return failover.Step{
+		Act: failover.Discard, Target: i.Addr, Until: f.Whole(i, extra), Wait: policy.Duration(failover.Discard.Info().Limit),
+		Reason: fmt.Sprintf("%s has %s that primary %s lacks, and they change no data of users: %s", i.Addr,
+			phrase.Count(extra.Count(), "transaction"), f.PrimaryAddr, facts.ClipSet(extra)),
+	}, true
+}
+
+// ObsoleteRescues returns the files of transactions that their instance no longer has, for example
+// after a discard. These files say nothing about later transactions with the same GTIDs.
+func ObsoleteRescues(c *failover.Case) (files []string) {
+	for n := range c.Rescued {
+		r := &c.Rescued[n]
+		if i := c.Snapshot.Instance(r.Instance); !r.Obsolete && i.Fresh() && i.ReadAt.After(r.At) &&
+			!i.State.Executed.Contains(r.Set.Ends()) {
+			files = append(files, r.File)
+		}
+	}
+	return files
+}
+
+// DescribeSavedTransactions says whether the extra transactions of an instance are saved.
+func DescribeSavedTransactions(f *facts.Facts, i *topology.Instance, set gtid.Set) string {
+	s := savingsOf(f, i.Addr, set)
+	switch {
+	case s.untried.Empty():
+		return "they are " + s.String()
+	case len(s.files) > 0:
+		return fmt.Sprintf("%s, of these, are %s; the others are %s", facts.ClipSet(s.untried), whyUnsaved(f, i), s)
+	default:
+		return "they are " + whyUnsaved(f, i)
+	}
+}
+
+func whyUnsaved(f *facts.Facts, i *topology.Instance) string {
+	if !f.Policy.Repair.SaveErrant {
+		return "not saved: the policy's repair.save_errant is off"
+	}
+	step, wanted := saveExtra(f, i)
+	if t := facts.LastTry(f, step); wanted && t != nil && t.Error != "" {
+		return "not saved: " + t.Error
+	}
+	return "not saved yet"
+}
+
+// saveExtra returns the step that saves the extra transactions of an instance. Each is saved only
+// once.
+func saveExtra(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
+	set := savingsOf(f, i.Addr, extraTransactions(f, i)).untried
+	if !f.Policy.Repair.SaveErrant || set.Empty() {
+		return failover.Step{}, false
+	}
+	return saveStep(f, i, set), true
+}
+
+func saveStep(f *facts.Facts, i *topology.Instance, set gtid.Set) failover.Step {
+	return failover.Step{
+		Act: failover.SaveErrant, Target: i.Addr, Until: f.Whole(i, set), Wait: policy.Duration(failover.SaveErrant.Info().Limit),
+		Reason: fmt.Sprintf("%s has %s that primary %s lacks: %s", i.Addr, phrase.Count(set.Count(), "transaction"), f.PrimaryAddr,
+			facts.ClipSet(set)),
+	}
+}

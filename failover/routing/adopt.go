@@ -1,0 +1,71 @@
+package routing
+
+import (
+	"fmt"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// Adopt finds the first route of a cluster that has none: exactly one instance accepts writes and
+// is no replica, and all others replicate from it. Everything else is refused, because a wrong
+// first route would split the cluster. An instance may be down if a replica shows who the primary
+// is. An instance that is neither readable nor down is refused.
+func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
+	f := facts.FactsOf(c)
+	refuse := func(subject topology.Addr, change, format string, args ...any) (topology.Route, *failover.Refusal) {
+		return topology.Route{}, &failover.Refusal{Rule: "adopt", Subject: subject, Message: fmt.Sprintf(format, args...),
+			Remedy: change}
+	}
+	var writable, down []topology.Addr
+	for _, i := range f.Members() {
+		switch {
+		case i.Reach == topology.Down:
+			down = append(down, i.Addr)
+		case !i.Fresh():
+			return refuse(i.Addr,
+				"make it readable for the sidecars; or remove it from the seeds, or add a server rule with ignore: true, and restart the sidecars",
+				"%s cannot be read (%s)", i.Addr, i.Reach)
+		case i.State.ManagedBy != "":
+			return refuse(i.Addr, "use the tools of that cluster", "%s is managed by %s", i.Addr, i.State.ManagedBy)
+		case i.State.Writable():
+			writable = append(writable, i.Addr)
+		}
+	}
+	switch {
+	case len(f.Members()) == 0:
+		return refuse("", "name the instances", "cluster %s has no instance", f.Snapshot.Cluster)
+	case len(writable) == 0:
+		return refuse("",
+			"run SET GLOBAL read_only=0 on the primary; if Remora does not know it, add it to the seeds of the cluster and restart the sidecars",
+			"no instance of cluster %s accepts writes%s", f.Snapshot.Cluster, facts.ForeignSourcesNote(f))
+	case len(writable) > 1:
+		return refuse("",
+			"run SET GLOBAL read_only=1 on all instances except the primary; exclude instances of other clusters by a server rule with ignore: true",
+			"%s accept writes", topology.JoinAddrs(writable))
+	}
+	primary := writable[0]
+	if f.Snapshot.State(primary).IsReplica() && !facts.ReplicatesFromOutside(f, primary) {
+		return refuse(primary,
+			"add its source to the cluster; if that is of another cluster, exclude it by a server rule with ignore: true",
+			"%s accepts writes, but it replicates from %s", primary, f.Snapshot.SourceOf(primary))
+	}
+	testimony := 0
+	for _, i := range f.Members() {
+		switch {
+		case i.Addr == primary || i.Reach == topology.Down:
+		case !f.Snapshot.ReplicatesFrom(i.Addr, primary):
+			return refuse(i.Addr, "make it replicate from the primary, or remove it from the cluster",
+				"%s accepts writes, and %s does not replicate from it", primary, i.Addr)
+		default:
+			testimony++
+		}
+	}
+	if len(down) > 0 && testimony == 0 {
+		return refuse(primary, "start the others, or remove them from the cluster",
+			"%s accepts writes, but %s cannot be reached and no replica says that %s is the primary", primary,
+			topology.JoinAddrs(down), primary)
+	}
+	return RouteTo(c, primary), nil
+}

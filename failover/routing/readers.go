@@ -1,0 +1,192 @@
+package routing
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// ReadersOf returns the instances that should get reads now, sorted by address. A replica gets no
+// new reads if one of the repairs will stop its replication, unless no other reader remains.
+func ReadersOf(c *failover.Case, repairs ...failover.Step) []topology.Reader {
+	f := facts.FactsOf(c)
+	var stopped []topology.Addr
+	for _, s := range repairs {
+		if interruptsReplica(f, s) {
+			stopped = append(stopped, s.Target)
+		}
+	}
+	if list := eligibleReaders(f, f.PrimaryAddr, stopped...); slices.ContainsFunc(list, isServing) {
+		return list
+	}
+	return eligibleReaders(f, f.PrimaryAddr)
+}
+
+func isServing(r topology.Reader) bool { return !r.Leaving }
+
+// interruptsReplica says that a repair stops replication on a working replica for a moment.
+// ProxySQL would shun it then, and end the reads that are running there.
+func interruptsReplica(f *facts.Facts, s failover.Step) bool {
+	st := f.Snapshot.State(s.Target)
+	return s.Undo != "" || s.Act == failover.SetSemiSync && s.SemiSync != nil && s.SemiSync.Replica && s.Target != f.PrimaryAddr &&
+		st != nil && !(st.SemiSync.ReplicaEnabled && st.SemiSync.ReplicaActive)
+}
+
+// WithdrawalWait is how long a repair waits for the proxies to stop sending reads to its target.
+const WithdrawalWait = time.Second
+
+// MustWithdrawReads says that the route has to change to [ReadersOf] before a repair can start.
+func MustWithdrawReads(c *failover.Case, repair failover.Step) bool {
+	return interruptsReplica(facts.FactsOf(c), repair) && c.Snapshot.Route.Serves(repair.Target) &&
+		!(topology.Route{Readers: ReadersOf(c, repair)}).Serves(repair.Target)
+}
+
+// AwaitsWithdrawal says that a repair cannot start yet, because its target may still get new reads.
+func AwaitsWithdrawal(c *failover.Case, repair failover.Step) bool {
+	s := &c.Snapshot
+	return MustWithdrawReads(c, repair) || interruptsReplica(facts.FactsOf(c), repair) && !s.Route.Serves(repair.Target) &&
+		s.TakenAt.Sub(c.FirstSeen.Route) < WithdrawalWait &&
+		slices.ContainsFunc(s.Proxies, func(p topology.Proxy) bool { return !p.LeaseExpired && p.Epoch < s.Route.Epoch })
+}
+
+// RouteTo returns the route with an open writer that CommitRoute and RollBack commit. The ledger
+// sets its epoch.
+func RouteTo(c *failover.Case, writer topology.Addr) topology.Route {
+	f := facts.FactsOf(c)
+	known := make([]topology.Addr, 0, len(f.Snapshot.Instances))
+	for _, i := range f.Snapshot.Instances {
+		known = append(known, i.Addr)
+	}
+	return topology.Route{
+		Cluster: f.Snapshot.Cluster, Writer: writer, Mode: topology.Open, Readers: eligibleReaders(f, writer),
+		Instances: topology.SortAddrs(known), At: f.Snapshot.TakenAt,
+	}
+}
+
+// ReadersWithout returns the readers of a route after some of them get no new reads, because Remora
+// will stop their replication. If no other reader remains, they keep their reads.
+func ReadersWithout(route topology.Route, stopped []topology.Addr) []topology.Reader {
+	readers := slices.Clone(route.Readers)
+	for n := range readers {
+		readers[n].Leaving = readers[n].Leaving || slices.Contains(stopped, readers[n].Addr)
+	}
+	if !slices.ContainsFunc(readers, isServing) {
+		return route.Readers
+	}
+	return readers
+}
+
+// NodesStillReading names the nodes whose proxies may still send reads to an instance. A node that
+// has not reported for the duration of its lease does not count: nobody can inform it.
+func NodesStillReading(s *topology.Snapshot, a topology.Addr) []string {
+	var nodes []string
+	for _, p := range s.Proxies {
+		if !p.LeaseExpired && !p.RoutesNothing() && (s.Route.Reads(a) || max(p.Epoch, p.LastReadEpoch) < s.Route.Epoch) {
+			nodes = append(nodes, p.Node)
+		}
+	}
+	return nodes
+}
+
+func eligibleReaders(f *facts.Facts, writer topology.Addr, stopped ...topology.Addr) []topology.Reader {
+	if writer == "" {
+		return nil
+	}
+	var list []topology.Reader
+	serve := 0
+	for _, i := range f.Members() {
+		// During a switchover, the old primary gets no new reads, but running ones can end.
+		leaving := f.Downtime(i.Addr) != nil || slices.Contains(stopped, i.Addr) ||
+			f.Case.Intent != nil && f.Case.Intent.Kind == failover.KindSwitchover && i.Addr == f.Case.Intent.From
+		if i.Addr == writer || !mayRead(f, i, writer) || leaving && !f.Snapshot.Route.Reads(i.Addr) {
+			continue
+		}
+		if !leaving {
+			serve++
+		}
+		list = append(list, topology.Reader{Addr: i.Addr, Weight: f.Policy.Server(i.Addr).Weight, Leaving: leaving})
+	}
+	if f.Policy.Readers.Writer == policy.WriterAlways || f.Policy.Readers.Writer == policy.WriterFallback && serve == 0 {
+		list = append(list, topology.Reader{Addr: writer, Weight: f.Policy.Server(writer).Weight})
+	}
+	slices.SortFunc(list, func(a, b topology.Reader) int {
+		if a.Addr < b.Addr {
+			return -1
+		}
+		return 1
+	})
+	return list
+}
+
+// mayRead says whether a replica serves reads.
+//
+// A replica that serves reads stays until it lags by more than max_lag, stops or is down. A new one
+// must lag by at most half of that, with both threads running. So a lag around the limit does not
+// change the route all the time.
+//
+// A replica without a source continues to serve while the primary is dead. While the primary is
+// alive, it serves until its data are older than max_lag. So does a replica that a new leader has
+// not heard of yet. During a recovery only a dead replica is removed.
+func mayRead(f *facts.Facts, i *topology.Instance, writer topology.Addr) bool {
+	serves := f.Snapshot.Route.Reads(i.Addr)
+	switch {
+	case i.Reach == topology.Down, wouldFailReads(f, i, writer):
+		return false
+	case f.Case.Intent != nil && serves:
+		return i.Addr != f.Case.Intent.From || f.Case.Intent.Kind == failover.KindSwitchover
+	case i.State == nil:
+		return serves
+	}
+	if !i.State.IsReplica() || !f.Snapshot.ReplicatesFrom(i.Addr, writer) && !f.Related(i.Addr) || facts.MayBeForeignPrimary(f, i) ||
+		hasStoppedSource(f, i) {
+		return false
+	}
+	src := i.State.Source()
+	lag, known := facts.Staleness(f, i)
+	limit := f.Policy.Readers.MaxLag.D()
+	if serves {
+		return src.IO != topology.ThreadNo && src.SQL != topology.ThreadNo && lag <= limit
+	}
+	return i.Fresh() && src.IO == topology.ThreadYes && src.SQL == topology.ThreadYes && known && lag <= limit/2
+}
+
+// wouldFailReads says that an instance lacks data or refuses applications.
+func wouldFailReads(f *facts.Facts, i *topology.Instance, writer topology.Addr) bool {
+	return f.UnfinishedClone(i.Addr) != nil || i.State != nil && i.State.OfflineMode ||
+		facts.DescribeMissingData(f, i.Addr)+DescribeOwnFilters(f, i) != "" ||
+		i != f.Primary && facts.CompareAccounts(f, i.Addr, cmp.Or(f.PrimaryAddr, writer)) != ""
+}
+
+// DescribeOwnFilters says that a replica has filters although another one has none. If all have
+// filters, the operator probably leaves out data that nobody reads.
+func DescribeOwnFilters(f *facts.Facts, i *topology.Instance) string {
+	src := i.State.Source()
+	if src == nil || src.Filters == "" || i.State.MultiSource() ||
+		!slices.ContainsFunc(f.Members(), func(o *topology.Instance) bool {
+			return o.State.IsReplica() && o.State.Source().Filters == ""
+		}) {
+		return ""
+	}
+	return fmt.Sprintf("%s replicates with filters%s", i.Addr, phrase.Colon(src.Filters))
+}
+
+// hasStoppedSource says that replication is stopped on an instance between the primary and a
+// replica.
+func hasStoppedSource(f *facts.Facts, i *topology.Instance) bool {
+	for range f.Snapshot.Instances { // a ring has no end
+		if i = f.Snapshot.Instance(f.Snapshot.SourceOf(i.Addr)); i == nil || i == f.Primary || !i.State.IsReplica() {
+			return false
+		}
+		if src, _ := facts.StoppedChannel(i); src != nil {
+			return true
+		}
+	}
+	return false
+}
