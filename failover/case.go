@@ -158,3 +158,42 @@ type Verdict struct {
 	// nothing.
 	Suppressed *Suppressed `json:"suppressed,omitempty"`
 }
+
+// FirstSeen contains the times when this leader first saw the committed state, on its own clock.
+// The times in the ledger are from the clock of an earlier leader, which may be different. Zero:
+// unknown.
+type FirstSeen struct {
+	Intent time.Time `json:"intent,omitzero"` // the open intent
+	Route  time.Time `json:"route,omitzero"`  // the route at its epoch
+	// Ended is when this node saw the end of the last recovery. Zero: it was not running or not up to
+	// date then.
+	Ended time.Time `json:"ended,omitzero"`
+}
+
+// ClockTolerance is how far the clocks of two sidecars may differ.
+const ClockTolerance = time.Minute
+
+// PendingStatement is a server that may still execute a statement of an interrupted repair or an
+// abandoned act. A stopped replica may start to receive from the old primary a moment later. Its
+// readings prove nothing until that is over. A server that cannot be read is no special case, so
+// nobody waits longer for a frozen server.
+type PendingStatement struct {
+	Instance topology.Addr `json:"instance"`
+	// Until is when that was over: a later reading counts. Zero: it is not over.
+	Until time.Time `json:"until,omitzero"`
+}
+
+// State names the situation of a cluster. It is the same in the API, the commands and the log.
+type State string
+
+// The states.
+const (
+	StateHealthy       State = "Healthy"       // clients can write, and all components work
+	StateDegraded      State = "Degraded"      // clients can write, but a component does not work or some clients cannot
+	StateSwitchingOver State = "SwitchingOver" // a switchover is in progress
+	StateFailingOver   State = "FailingOver"   // a failover is in progress
+	StateWriterDown    State = "WriterDown"    // the primary is dead, and no failover is in progress
+	StateWritesBlocked State = "WritesBlocked" // the primary is not dead, but clients cannot write
+	StateUnadopted     State = "Unadopted"     // Remora has not found the primary yet
+	StateUnknown       State = "Unknown"       // it is not known whether clients can write
+)

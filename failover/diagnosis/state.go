@@ -1,10 +1,15 @@
 package diagnosis
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/policy"
 )
 
 // state computes the state of a cluster from its findings and whether clients can write.
@@ -29,4 +34,71 @@ func StateOf(f *facts.Facts, findings []failover.Finding, possible failover.Poss
 		return failover.StateDegraded
 	}
 	return failover.StateHealthy
+}
+
+// Summary describes the situation of a cluster in a few words: why clients cannot write, or else
+// the most urgent finding that needs work.
+func Summary(state failover.State, w failover.Writes, findings []failover.Finding, open *failover.Intent) string {
+	switch {
+	case open != nil && open.Kind == failover.KindSwitchover:
+		return fmt.Sprintf("Switching over from %s to %s", open.From, open.To)
+	case open != nil:
+		return fmt.Sprintf("Failing over from %s to %s", open.From, open.To)
+	case w.Possible != failover.WritesPossible && w.Cause != "":
+		first, _, _ := strings.Cut(w.Cause, ". ")
+		return strings.TrimSuffix(first, ".")
+	case len(findings) > 0 && findings[0].Priority < Advice:
+		return cmp.Or(findings[0].GroupTitle, findings[0].Title)
+	default:
+		return string(state)
+	}
+}
+
+// StoppedSince returns since when an answer is true; zero if that is not known.
+func StoppedSince(f *facts.Facts, p failover.Possible) time.Time {
+	s := f.Case.ObservedWriter.Writes.Next(p, f.Snapshot.TakenAt)
+	switch in := f.Case.Intent; {
+	case p == failover.WritesUnknown:
+		return s.Unknown
+	case p == failover.WritesPartly:
+		return s.Some
+	case !s.All.IsZero():
+		return s.All
+	case in != nil && !f.Routed(): // an earlier leader began the recovery
+		if held, _ := WriteInterruption(f.Case); in.LastWritable.IsZero() {
+			return held
+		}
+		return facts.LocalTime(f, in.LastWritable)
+	case f.Dead(f.PrimaryAddr) && f.Primary.State.Writable():
+		return f.Primary.ReadAt
+	}
+	return time.Time{}
+}
+
+// Warnings returns what belongs on the first screen even if clients can write: losses that nobody
+// has acknowledged, dead servers, and what prevents the next failover.
+func Warnings(f *facts.Facts, v *failover.Verdict) (list []string) {
+	for n := range f.Case.Losses {
+		r := &f.Case.Losses[n]
+		if loss := r.Loss(f.Policy.Durability); loss.HasLoss {
+			list = append(list, fmt.Sprintf("%s lost %s in %s %s. See `remora recoveries %s`, then run `remora ack %s`.",
+				f.Snapshot.Cluster, loss.Summary, r.Intent.Kind, r.Intent.ID, r.Intent.ID, f.Snapshot.Cluster))
+		}
+	}
+	for _, x := range v.Findings {
+		if x.Code == "ReplicaDead" && f.Downtime(x.Instance) == nil {
+			list = append(list, fmt.Sprintf("%s of %s is dead.", x.Instance, f.Snapshot.Cluster))
+		}
+	}
+	isIntended := f.Policy.Failover != policy.Automatic || facts.RefuseInactive(f) != nil
+	if len(v.Blockers) > 0 && !isIntended && !NeedsFailover(f) {
+		list = append(list, fmt.Sprintf("%s would not fail over: %s.", f.Snapshot.Cluster, MainReason(v.Blockers).Message))
+	}
+	return list
+}
+
+// withRemedy returns the answer with an instruction.
+func withRemedy(w failover.Writes, r facts.Instruction) failover.Writes {
+	w.Remedy, w.Command = r.Text, r.Command
+	return w
 }

@@ -87,3 +87,13 @@ func DescribeMissedAnchor(stands topology.Coordinates, in *failover.Intent) stri
 		"without GTID it can follow only from there, so it must be cloned",
 		stands, in.From, in.Anchor.Target, in.Anchor.Source)
 }
+
+// Received is everything that has arrived at an instance, executed or not.
+func (f *Facts) Received(i *topology.Instance) Position {
+	p := f.Position(i.State, i.State.Received())
+	if p.Log != nil {
+		held := HeldLog(f, i)
+		p.Log = &held
+	}
+	return p
+}

@@ -88,3 +88,8 @@ func MostCommon(f *Facts, value func(*topology.State) string) string {
 	}
 	return values[0]
 }
+
+// Compatible says that a replica can apply what a source would log.
+func (f *Facts) Compatible(source, replica *topology.State) bool {
+	return source.Flavor == replica.Flavor && !TooOld(f, replica, source) && !RefusesRows(source, replica)
+}

@@ -46,3 +46,39 @@ func filterSet(set gtid.Set, keep func(entry string) bool) gtid.Set {
 	}
 	return out
 }
+
+// Errant names the transactions that exist only on a replica: written on it or on its replicas, and
+// not on the primary.
+//
+// A transaction is not errant only because the last reading of the primary lacks it. The replica
+// may have been read later, or may have received the last writes of a dead primary. So transactions
+// that originate from the primary or its co-primary never count. Every other origin was a primary
+// before. A reading of the primary in its role contains everything from its predecessors; what it
+// lacks is errant.
+//
+// Without such a reading, only transactions that the replica itself wrote count, and only if no
+// other instance has them. A single replica cannot be compared.
+func (f *Facts) Errant(i *topology.Instance) gtid.Set {
+	if i == nil || i.State == nil || i == f.Primary {
+		return gtid.Set{}
+	}
+	st := i.State
+	if ref := f.Reference(); ref != nil {
+		extra := Beyond(st, ref.Executed)
+		extra = DropOrigin(extra, ref)
+		if f.CoPrimary != nil && f.CoPrimary.State != nil {
+			extra = DropOrigin(extra, f.CoPrimary.State)
+		}
+		return extra
+	}
+	others, compared := gtid.Set{}, false
+	for _, o := range f.Members() {
+		if o != i && o.State != nil {
+			others, compared = others.Union(o.State.Received()), true
+		}
+	}
+	if !compared {
+		return gtid.Set{}
+	}
+	return KeepOrigin(Beyond(st, others), st)
+}

@@ -2,6 +2,7 @@ package facts
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/phrase"
@@ -100,4 +101,11 @@ func DowntimeNote(f *Facts, source topology.Addr) string {
 		}
 	}
 	return phrase.When(len(replicas) > 0, "; all of its replicas are in downtime")
+}
+
+func (f *Facts) Ago(t time.Time) string {
+	if t.IsZero() {
+		return "never"
+	}
+	return phrase.Duration(f.Snapshot.TakenAt.Sub(t)) + " ago"
 }

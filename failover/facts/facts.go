@@ -7,20 +7,9 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
-
-// Received is everything that has arrived at an instance, executed or not.
-func (f *Facts) Received(i *topology.Instance) Position {
-	p := f.Position(i.State, i.State.Received())
-	if p.Log != nil {
-		held := HeldLog(f, i)
-		p.Log = &held
-	}
-	return p
-}
 
 // Related says that an instance belongs to the primary or to the target of the open intent: it
 // replicates from one of them, or did so from the last primary or when the intent was decided.
@@ -39,54 +28,6 @@ func (f *Facts) Related(a topology.Addr) bool {
 
 // These functions say whether a server can replicate from another one. They do not compare the GTID
 // sets.
-
-// Compatible says that a replica can apply what a source would log.
-func (f *Facts) Compatible(source, replica *topology.State) bool {
-	return source.Flavor == replica.Flavor && !TooOld(f, replica, source) && !RefusesRows(source, replica)
-}
-
-// Errant names the transactions that exist only on a replica: written on it or on its replicas, and
-// not on the primary.
-//
-// A transaction is not errant only because the last reading of the primary lacks it. The replica
-// may have been read later, or may have received the last writes of a dead primary. So transactions
-// that originate from the primary or its co-primary never count. Every other origin was a primary
-// before. A reading of the primary in its role contains everything from its predecessors; what it
-// lacks is errant.
-//
-// Without such a reading, only transactions that the replica itself wrote count, and only if no
-// other instance has them. A single replica cannot be compared.
-func (f *Facts) Errant(i *topology.Instance) gtid.Set {
-	if i == nil || i.State == nil || i == f.Primary {
-		return gtid.Set{}
-	}
-	st := i.State
-	if ref := f.Reference(); ref != nil {
-		extra := Beyond(st, ref.Executed)
-		extra = DropOrigin(extra, ref)
-		if f.CoPrimary != nil && f.CoPrimary.State != nil {
-			extra = DropOrigin(extra, f.CoPrimary.State)
-		}
-		return extra
-	}
-	others, compared := gtid.Set{}, false
-	for _, o := range f.Members() {
-		if o != i && o.State != nil {
-			others, compared = others.Union(o.State.Received()), true
-		}
-	}
-	if !compared {
-		return gtid.Set{}
-	}
-	return KeepOrigin(Beyond(st, others), st)
-}
-
-func (f *Facts) Ago(t time.Time) string {
-	if t.IsZero() {
-		return "never"
-	}
-	return phrase.Duration(f.Snapshot.TakenAt.Sub(t)) + " ago"
-}
 
 // Facts is a case with the values that many functions need, such as the primary and its replicas.
 // All lists are sorted, so that their order in the case does not matter.
@@ -302,30 +243,6 @@ func (f *Facts) Reference() *topology.State {
 // LacksGTID says that a channel does not use GTID although the cluster does.
 func (f *Facts) LacksGTID(src *topology.Source) bool { return f.UsesGTID && src != nil && !src.GTID }
 
-// Covers says that the GTID sets permit a replica to follow a source: the source has everything
-// that the replica has executed, and still has the binary logs that the replica needs.
-func (f *Facts) Covers(source, replica *topology.State) bool {
-	switch f.Policy.GTID {
-	case policy.GTIDDeclarative:
-		return true
-	case policy.GTIDLastExecuted:
-		return source.Received().Contains(decidingPart(f, replica, replica.Executed))
-	default:
-		return source.Covers(replica) && LacksForever(f, source, replica).Empty()
-	}
-}
-
-// Position returns the position of a server with a GTID set.
-func (f *Facts) Position(st *topology.State, set gtid.Set) Position {
-	switch {
-	case !f.UsesGTID: // the set does not show the position in the log of the primary
-		return Position{Log: &topology.Coordinates{}, owner: f.PrimaryAddr}
-	case st == nil:
-		return Position{}
-	}
-	return Position{Set: set, Decides: decidingPart(f, st, set), Linear: st.GTIDStrict}
-}
-
 // WaitCount is how many acknowledgements a commit on an instance waits for. On MariaDB it is always
 // one.
 func (f *Facts) WaitCount(i *topology.Instance) int {
@@ -348,28 +265,9 @@ func (f *Facts) Whole(i *topology.Instance, set gtid.Set) gtid.Set {
 	return i.State.Received().Subtract(f.Primary.State.Received()).EntriesSharedWith(set)
 }
 
-// RecoveryStart is the start of the open intent or later, so that every newer reading is newer than
-// the intent.
-func (f *Facts) RecoveryStart() time.Time {
-	if seen := f.Case.FirstSeen.Intent; !seen.IsZero() {
-		return seen
-	}
-	return f.Case.Intent.At
-}
-
 func (f *Facts) Reach(a topology.Addr) topology.Verdict {
 	if i := f.Snapshot.Instance(a); i != nil {
 		return i.Reach
 	}
 	return topology.Unclear
-}
-
-// Tested is the last test of an instance; nil without a recent one.
-func (f *Facts) Tested(a topology.Addr) *failover.ServerTest {
-	for i := range f.Case.ServerTests {
-		if t := &f.Case.ServerTests[i]; t.Instance == a && f.Snapshot.TakenAt.Sub(t.At) < testedFor {
-			return t
-		}
-	}
-	return nil
 }

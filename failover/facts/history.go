@@ -1,8 +1,12 @@
 package facts
 
 import (
+	"fmt"
+	"time"
+
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -30,4 +34,94 @@ func LacksForever(f *Facts, source, replica *topology.State) gtid.Set {
 		return gtid.Set{}
 	}
 	return failover.NotKept(source, replica)
+}
+
+// Covers says that the GTID sets permit a replica to follow a source: the source has everything
+// that the replica has executed, and still has the binary logs that the replica needs.
+func (f *Facts) Covers(source, replica *topology.State) bool {
+	switch f.Policy.GTID {
+	case policy.GTIDDeclarative:
+		return true
+	case policy.GTIDLastExecuted:
+		return source.Received().Contains(decidingPart(f, replica, replica.Executed))
+	default:
+		return source.Covers(replica) && LacksForever(f, source, replica).Empty()
+	}
+}
+
+// IsUnsettled says that the last reading of an instance proves nothing about its replication for
+// that reason.
+func IsUnsettled(f *Facts, i *topology.Instance) bool {
+	for _, u := range f.Case.PendingStatements {
+		if u.Instance == i.Addr && (u.Until.IsZero() || !i.ReadAt.After(u.Until)) {
+			return true
+		}
+	}
+	return false
+}
+
+// LocalTime is a time from the clock of an earlier leader. A time in the future comes from a wrong
+// clock, and becomes zero.
+func LocalTime(f *Facts, t time.Time) time.Time {
+	if t.After(f.Snapshot.TakenAt.Add(failover.ClockTolerance)) {
+		return time.Time{}
+	}
+	return t
+}
+
+// LastRecoveryEnd returns the end of the last recovery; zero if the only known time is from a wrong
+// clock.
+func LastRecoveryEnd(f *Facts) time.Time {
+	if seen := f.Case.FirstSeen.Ended; !seen.IsZero() {
+		return seen
+	}
+	return LocalTime(f, f.Case.Last.EndedAt)
+}
+
+// SwitchoverDeadline is the deadline of the open intent, at most its time limit after this leader
+// saw it.
+func SwitchoverDeadline(f *Facts) time.Time {
+	in := f.Case.Intent
+	if own := f.RecoveryStart().Add(in.Deadline.Sub(in.At)); own.Before(in.Deadline) {
+		return own
+	}
+	return in.Deadline
+}
+
+// RecoveryStart is the start of the open intent or later, so that every newer reading is newer than
+// the intent.
+func (f *Facts) RecoveryStart() time.Time {
+	if seen := f.Case.FirstSeen.Intent; !seen.IsZero() {
+		return seen
+	}
+	return f.Case.Intent.At
+}
+
+// LastTry returns the attempts of a step within repair.window of the policy; nil if there were
+// none.
+func LastTry(f *Facts, step failover.Step) *failover.RepairAttempt {
+	for i := range f.Case.RepairAttempts {
+		if t := &f.Case.RepairAttempts[i]; t.AppliesTo(step) && f.Snapshot.TakenAt.Sub(t.First) < f.Policy.Repair.Window.D() {
+			return t
+		}
+	}
+	return nil
+}
+
+// StoppedByHook prevents an automatic failover for a while after a hook has stopped one.
+func StoppedByHook(f *Facts) *failover.Refusal {
+	last := f.Case.Stopped
+	if last == nil || last.Intent.Kind != failover.KindFailover || last.Intent.From != f.PrimaryAddr {
+		return nil
+	}
+	until := LocalTime(f, last.EndedAt).Add(f.Policy.Hooks.Retry.D())
+	if !until.After(f.Snapshot.TakenAt) {
+		return nil
+	}
+	return &failover.Refusal{
+		Rule: "hook", Subject: f.PrimaryAddr, Overridable: true,
+		Message: fmt.Sprintf("failover %s was stopped %s: %s", last.Intent.ID, f.Ago(last.EndedAt), last.Error),
+		Remedy: fmt.Sprintf("Remora tries again in %s; `remora recoveries %s` has the hook's output, "+
+			"and a forced failover ignores it", phrase.Duration(until.Sub(f.Snapshot.TakenAt)), last.Intent.ID),
+	}
 }

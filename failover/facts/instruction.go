@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -48,4 +49,18 @@ func (r Instruction) WithSQL(f *Facts, statement string, servers ...topology.Add
 func (r Instruction) withService(node, verb, service string) Instruction {
 	r.Command = fmt.Sprintf("ssh %s systemctl %s %s", node, verb, service)
 	return r
+}
+
+// Precondition is a Check with the refusal that it causes if it fails.
+type Precondition struct {
+	failover.Check
+	Refusal failover.Refusal
+}
+
+func MetCheck(name, sentence string, args ...any) Precondition {
+	return Precondition{Check: failover.Check{Name: name, OK: true, Message: fmt.Sprintf(sentence, args...)}}
+}
+
+func FailedCheck(name string, r failover.Refusal) Precondition {
+	return Precondition{Check: failover.Check{Name: name, Message: r.Message}, Refusal: r}
 }

@@ -74,3 +74,14 @@ func (p Position) String() string {
 		return fmt.Sprintf("%s of the binary log of %s", p.Log, p.owner)
 	}
 }
+
+// Position returns the position of a server with a GTID set.
+func (f *Facts) Position(st *topology.State, set gtid.Set) Position {
+	switch {
+	case !f.UsesGTID: // the set does not show the position in the log of the primary
+		return Position{Log: &topology.Coordinates{}, owner: f.PrimaryAddr}
+	case st == nil:
+		return Position{}
+	}
+	return Position{Set: set, Decides: decidingPart(f, st, set), Linear: st.GTIDStrict}
+}

@@ -71,3 +71,13 @@ func ForeignSources(f *Facts) []Precondition {
 		Remedy: "remove that replication first, or force it and set it up on the new primary",
 	})}
 }
+
+// Tested is the last test of an instance; nil without a recent one.
+func (f *Facts) Tested(a topology.Addr) *failover.ServerTest {
+	for i := range f.Case.ServerTests {
+		if t := &f.Case.ServerTests[i]; t.Instance == a && f.Snapshot.TakenAt.Sub(t.At) < testedFor {
+			return t
+		}
+	}
+	return nil
+}

@@ -80,3 +80,27 @@ func WrongSourceReason(f *facts.Facts, i *topology.Instance) string {
 	_, why := repair.JoinAtAnchor(f, i)
 	return phrase.Colon(why)
 }
+
+// locate makes the target apply everything and stop, and records its position in both binary logs.
+// This anchor is committed before the target is opened. With a source, that server is closed, and
+// the target must have all of its log.
+func (p *Planner) locate(source topology.Addr, wait policy.Duration) {
+	if p.anchored() {
+		return
+	}
+	why := fmt.Sprintf("%s applies all that it received. The others follow it from that position", p.target)
+	if source != "" {
+		why = fmt.Sprintf("%s must have all that %s wrote. The others follow it from that position", p.target, source)
+	}
+	p.add(failover.Step{Act: failover.Locate, Target: p.target, Source: source, Wait: wait, BlocksWrites: source == "", Reason: why})
+}
+
+// anchored says that the anchor belongs to the target, and that the target has not moved since.
+func (p *Planner) anchored() bool {
+	an, to := p.In.Anchor, p.Snapshot.Instance(p.target)
+	if an == nil || an.Target != p.target || to == nil || to.State == nil {
+		return false
+	}
+	src := to.State.Source()
+	return src == nil || src.IO == topology.ThreadNo && src.SQL == topology.ThreadNo && src.AppliedTo == an.Source
+}

@@ -1,18 +1,5 @@
 package plan
 
-import (
-	"fmt"
-	"slices"
-	"time"
-
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/promotion"
-	"github.com/remora-ha/remora/failover/topology"
-)
-
 // chooseTarget replaces To if To cannot be promoted, or not without a loss, if another fit instance
 // received more, or if another one is ready while To lags. It says whether any instance can be
 // promoted. If not, the plan returns to From if that is alive, or waits.
@@ -249,4 +236,52 @@ func awaitFollowers(p *Planner) {
 		step.Position = an.Source
 	}
 	p.add(step)
+}
+
+// failover plans the change from a primary that is dead, or that an operator gives up. No instance
+// is promoted before every proxy has closed the old writer, or the durability fence holds.
+func (p *Planner) failover() {
+	p.fence()
+	q := promotion.CurrentRequest(p.Facts)
+	q.Kind = failover.KindFailover
+	if p.In.Kind == failover.KindSwitchover || p.Reach(p.In.To) == topology.Down {
+		q.Target = "" // the requested target is gone, or the request no longer applies
+	}
+	ch := promotion.Choose(p.Facts, q)
+	p.target = p.In.To
+	if !p.Passed() && !chooseTarget(p, &ch) {
+		return
+	}
+	if !p.Passed() {
+		if p.UsesGTID {
+			gatherTransactions(p, &ch)
+		} else {
+			p.locate("", attemptWait)
+		}
+		if !attachReplicas(p) {
+			return
+		}
+	}
+	p.promote()
+	if len(p.stages) > 0 && p.fromOpen() && !p.planned(failover.SetReadOnly, p.In.From) {
+		p.stages[0] = append(p.stages[0], p.closeFrom())
+	}
+	p.commit()
+	p.afterRoute()
+}
+
+// fence closes the proxies and, if it answers, the old primary itself. With durability: semi_sync
+// it also stops replication from the old primary.
+func (p *Planner) fence() {
+	awaited, why := proxiesToAwait(p)
+	stops := stopSteps(p)
+	switch {
+	case len(awaited) > 0:
+		p.add(append([]failover.Step{{Act: failover.CloseProxies, Mode: p.In.Mode(), Reason: why}}, stops...)...)
+	case isEarly(p):
+		p.add(stops...) // a replica is not moved while it is being stopped
+	}
+	if len(p.stages) > 0 && p.fromOpen() {
+		p.stages[0] = append(p.stages[0], p.closeFrom())
+	}
 }

@@ -1,42 +1,6 @@
 package plan
 
-import (
-	"fmt"
-	"slices"
-	"time"
-
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/promotion"
-	"github.com/remora-ha/remora/failover/repair"
-	"github.com/remora-ha/remora/failover/topology"
-)
-
-// locate makes the target apply everything and stop, and records its position in both binary logs.
-// This anchor is committed before the target is opened. With a source, that server is closed, and
-// the target must have all of its log.
-func (p *Planner) locate(source topology.Addr, wait policy.Duration) {
-	if p.anchored() {
-		return
-	}
-	why := fmt.Sprintf("%s applies all that it received. The others follow it from that position", p.target)
-	if source != "" {
-		why = fmt.Sprintf("%s must have all that %s wrote. The others follow it from that position", p.target, source)
-	}
-	p.add(failover.Step{Act: failover.Locate, Target: p.target, Source: source, Wait: wait, BlocksWrites: source == "", Reason: why})
-}
-
-// anchored says that the anchor belongs to the target, and that the target has not moved since.
-func (p *Planner) anchored() bool {
-	an, to := p.In.Anchor, p.Snapshot.Instance(p.target)
-	if an == nil || an.Target != p.target || to == nil || to.State == nil {
-		return false
-	}
-	src := to.State.Source()
-	return src == nil || src.IO == topology.ThreadNo && src.SQL == topology.ThreadNo && src.AppliedTo == an.Source
-}
+import "github.com/remora-ha/remora/failover/topology"
 
 // Patience is how long the optional steps of a recovery are tried. Then the recovery continues and
 // leaves them to [Repairs].
@@ -363,110 +327,10 @@ func (p *Planner) follow(target *topology.State, i *topology.Instance) (failover
 	return p.repoint(i.Addr, p.target), p.mayFollow(target, i.State)
 }
 
-// failover plans the change from a primary that is dead, or that an operator gives up. No instance
-// is promoted before every proxy has closed the old writer, or the durability fence holds.
-func (p *Planner) failover() {
-	p.fence()
-	q := promotion.CurrentRequest(p.Facts)
-	q.Kind = failover.KindFailover
-	if p.In.Kind == failover.KindSwitchover || p.Reach(p.In.To) == topology.Down {
-		q.Target = "" // the requested target is gone, or the request no longer applies
+// eventsOf lists the scheduled events of an instance by its last reading; nil: unknown.
+func eventsOf(p *Planner, a topology.Addr) *topology.Events {
+	if st := p.Snapshot.State(a); st != nil {
+		return st.Events
 	}
-	ch := promotion.Choose(p.Facts, q)
-	p.target = p.In.To
-	if !p.Passed() && !chooseTarget(p, &ch) {
-		return
-	}
-	if !p.Passed() {
-		if p.UsesGTID {
-			gatherTransactions(p, &ch)
-		} else {
-			p.locate("", attemptWait)
-		}
-		if !attachReplicas(p) {
-			return
-		}
-	}
-	p.promote()
-	if len(p.stages) > 0 && p.fromOpen() && !p.planned(failover.SetReadOnly, p.In.From) {
-		p.stages[0] = append(p.stages[0], p.closeFrom())
-	}
-	p.commit()
-	p.afterRoute()
-}
-
-// fence closes the proxies and, if it answers, the old primary itself. With durability: semi_sync
-// it also stops replication from the old primary.
-func (p *Planner) fence() {
-	awaited, why := proxiesToAwait(p)
-	stops := stopSteps(p)
-	switch {
-	case len(awaited) > 0:
-		p.add(append([]failover.Step{{Act: failover.CloseProxies, Mode: p.In.Mode(), Reason: why}}, stops...)...)
-	case isEarly(p):
-		p.add(stops...) // a replica is not moved while it is being stopped
-	}
-	if len(p.stages) > 0 && p.fromOpen() {
-		p.stages[0] = append(p.stages[0], p.closeFrom())
-	}
-}
-
-// rollBack restores the state before the recovery. It closes the target first, unless that is down,
-// because two instances must never accept writes. Closing the old primary may have disabled its
-// semi-sync, so that is restored before writes return. If that fails, an open primary is not kept
-// from its clients for long.
-func (p *Planner) rollBack(why string) {
-	from, to := p.Snapshot.Instance(p.In.From), p.Snapshot.Instance(p.In.To)
-	if to != nil && to.Reach != topology.Down && (!to.Fresh() || to.State.Writable()) {
-		p.add(failover.Step{Act: failover.SetReadOnly, Target: p.In.To, Reason: fmt.Sprintf("rolled back: %s; %s must not accept writes", why,
-			p.In.To)})
-	}
-	if movedUnder(p, from, to) {
-		p.add(failover.Step{Act: failover.Detach, Target: p.In.From, Reason: fmt.Sprintf("rolled back: %s; %s was made a replica of %s already",
-			why, p.In.From, p.In.To)})
-	}
-	plan := returningSemiSync(p, from)
-	lacking := from.Fresh() && plan.Unmet(from.State) != "" && p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Patience))
-	untouched := p.In.Regroups() && !from.Fresh() // it was not closed
-	if !untouched && (!from.Fresh() || !from.State.Writable() || lacking) {
-		p.add(failover.Step{Act: failover.SetWritable, Target: p.In.From, SemiSync: plan, Events: &topology.Events{},
-			Reason: fmt.Sprintf("rolled back: %s; %s accepts writes again", why, p.In.From)})
-	}
-	again := ReceiveAgain(p)
-	few := p.Policy.Durability == policy.SemiSync && len(repair.Acknowledgers(p.Facts)) < p.WaitCount(from)
-	if len(again) > 0 && (few || p.In.Regroups()) && p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Patience)) {
-		p.add(again...) // its first commit waits for them; or it is open, and the end of the recovery can wait
-		again = nil
-	}
-	steps := []failover.Step{{Act: failover.RollBack, Target: p.In.From, Reason: fmt.Sprintf("rolled back: %s; %s stays primary", why,
-		p.In.From)}}
-	steps = append(steps, again...)
-	p.add(append(steps, followAgain(p, from, to)...)...)
-}
-
-// switchover plans the change from a living primary. Until the target is opened, every failure
-// leads back to the old primary.
-func (p *Planner) switchover() {
-	p.target = p.In.To
-	if !p.Passed() {
-		if why := giveUp(p); why != "" {
-			p.rollBack(why)
-			return
-		}
-		if p.In.Regroups() {
-			gatherFollowers(p)
-		}
-		pauseWrites(p)
-		handOver(p)
-	} else {
-		p.fence()
-		if p.fromOpen() {
-			step := p.closeFrom()
-			step.Optional = false
-			p.add(step)
-		}
-	}
-	p.promote()
-	p.commit()
-	p.afterRoute()
+	return nil
 }

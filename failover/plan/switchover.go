@@ -136,3 +136,30 @@ func SwitchoverTimeout(f *facts.Facts) policy.Duration {
 	}
 	return f.Policy.Switchover.Timeout
 }
+
+// switchover plans the change from a living primary. Until the target is opened, every failure
+// leads back to the old primary.
+func (p *Planner) switchover() {
+	p.target = p.In.To
+	if !p.Passed() {
+		if why := giveUp(p); why != "" {
+			p.rollBack(why)
+			return
+		}
+		if p.In.Regroups() {
+			gatherFollowers(p)
+		}
+		pauseWrites(p)
+		handOver(p)
+	} else {
+		p.fence()
+		if p.fromOpen() {
+			step := p.closeFrom()
+			step.Optional = false
+			p.add(step)
+		}
+	}
+	p.promote()
+	p.commit()
+	p.afterRoute()
+}

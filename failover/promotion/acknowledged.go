@@ -1,16 +1,5 @@
 package promotion
 
-import (
-	"fmt"
-	"slices"
-	"strings"
-	"time"
-
-	"github.com/remora-ha/remora/failover/facts"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/topology"
-)
-
 // mayHaveReleasedCommits says that only the primary may have commits that it has confirmed; empty
 // if not. When MySQL shuts down, it confirms all commits that wait for an acknowledgement. From
 // outside, a shutdown looks like a crash.
@@ -147,3 +136,207 @@ func requiredAcknowledgements(f *facts.Facts) int {
 // RegisterReplica is the action for replicas that the cluster does not know.
 const RegisterReplica = "disable semi-sync in a consumer; for a replica set its report_host and restart it, or run " +
 	"`remora forget` in the cluster that lists it, so that it is found here; or give it a server rule with ignore: true"
+
+// refuseLoss guarantees durability: semi_sync, which means that no acknowledged transaction is
+// lost. Each commit was acknowledged by WaitCount replicas. So of n replicas that may have
+// acknowledged, n-WaitCount+1 must be readable: then one of them has every acknowledged
+// transaction. And no received transaction may be left behind.
+//
+// A replica acknowledges what is in its relay log, and a restart may discard that. So after a
+// restart, a position counts only together with what the primary had executed later: see
+// [mayHaveRestarted] and [choice.lacking].
+//
+// The check is repeated until the new primary accepts writes, because a replica that alone has some
+// transactions may die or restart after the recovery has started. Only the semi-sync state of the
+// primary is not checked again: closing the primary may have disabled its semi-sync.
+func (ch *Choice) refuseLoss() {
+	if ch.Request.Forced {
+		return
+	}
+	if ch.Policy.Durability != policy.SemiSync {
+		ch.awaitMore()
+		return
+	}
+	refuse := func(sentence, change string) {
+		ch.Refusals = append(ch.Refusals, failover.Refusal{Rule: "durability", Subject: ch.Best.Addr(), Overridable: true,
+			Message: sentence, Remedy: change})
+	}
+	lost := ch.lost
+	if ch.Policy.GTID == policy.GTIDDeclarative {
+		lost = nil // reported, but no reason for a refusal
+	}
+	start := fmt.Sprintf("start primary %s, or force it", ch.PrimaryAddr)
+	if ch.Request.Open {
+		start = fmt.Sprintf("start primary %s; only a server rule with ignore: true accepts the loss of its transactions",
+			ch.PrimaryAddr)
+	}
+	change := changeOf(ch.Request)
+	if ch.Unread == ch.PrimaryAddr { // a relay log is lost, and only the primary has it all
+		change = start
+	}
+	for _, sentence := range lost {
+		refuse("acknowledged transactions may be lost: "+sentence, change)
+	}
+	if words := ch.lacking(); words != "" && !ch.Request.Open {
+		refuse("acknowledged transactions may be lost: "+words, start)
+	}
+	if words := mayHaveReleasedCommits(ch.Facts); words != "" && !ch.Request.Open {
+		refuse("acknowledged transactions may be lost: "+words, start)
+	}
+	ch.refuseUnsure(refuse, start)
+}
+
+// lacksOnlyUnacknowledged says that the best candidate will have what the primary had when its
+// commits began to wait for the present replicas. Later transactions that none of them has were
+// never acknowledged, however large they are. It is false if a replica may have lost something
+// since, or if no commit was waiting.
+func (ch *Choice) lacksOnlyUnacknowledged() bool {
+	st := ch.Primary.State
+	since := ch.Primary.ReadAt.Add(-st.GuardedFor.D())
+	return st.GuardedFor > 0 && ch.final().Covers(ch.Position(st, st.Unguarded)) &&
+		st.SemiSync.Waiting > 0 && st.SemiSync.WaitPoint == failover.AfterSync &&
+		!slices.ContainsFunc(ch.All, func(x *Candidate) bool {
+			return x.direct && (!x.Inst.Fresh() || !x.St.Lost.Empty() || !x.St.StartedBefore(since, x.Inst.ReadAt))
+		})
+}
+
+// refuseUnsure refuses if too few semi-sync replicas certainly have everything that they
+// acknowledged.
+func (ch *Choice) refuseUnsure(refuse func(sentence, change string), start string) {
+	v := ch.mayHaveAcknowledged()
+	if words := UnknownReplicas(ch.Facts, len(v.read), v.all()); words != "" && !ch.Request.Open {
+		refuse(words, RegisterReplica+"; or force it")
+	}
+	need := v.all() - requiredAcknowledgements(ch.Facts) + 1
+	if v.all() == len(v.read) || len(v.read) >= need {
+		return
+	}
+	if len(v.unread) > 0 {
+		ch.Unread = v.unread[0]
+		refuse(fmt.Sprintf("%s may hold acknowledged transactions that nobody else has and cannot be read: "+
+			"%d of %d semi-sync replicas are readable, %d are necessary",
+			topology.JoinAddrs(v.unread), len(v.read), v.all(), need), changeOf(ch.Request))
+	}
+	if len(v.unapplied) > 0 {
+		ch.Unread = v.unapplied[0]
+		refuse(fmt.Sprintf("acknowledged transactions may be lost: without GTID positioning "+
+			"the content of the relay log of %s is unknown until it is applied", topology.JoinAddrs(v.unapplied)),
+			"wait, start its SQL thread if it is stopped, or force it")
+	}
+	if len(v.restarted) > 0 {
+		ch.Unread = ch.PrimaryAddr
+		refuse(fmt.Sprintf("acknowledged transactions may be lost: %s restarted after primary %s was last read (%s) "+
+			"or just before, and a restart may discard the relay log: "+
+			"%d of %d semi-sync replicas ran without a restart, %d are necessary",
+			topology.JoinAddrs(v.restarted), ch.PrimaryAddr, ch.Ago(primaryReadAt(ch.Facts)), len(v.read), v.all(), need), start)
+	}
+}
+
+// lacking says which transactions that clients may know of the best candidate lacks, by the last
+// reading of the primary; empty: none. With semi-sync, MariaDB logs a transaction before it is
+// acknowledged, so the newest ones do not count there.
+func (ch *Choice) lacking() string {
+	if ch.Primary == nil || ch.Primary.State == nil || ch.Policy.GTID == policy.GTIDDeclarative {
+		return ""
+	}
+	st, ref := ch.Primary.State, ch.Reference()
+	waits := ref != nil && ref.SemiSync.SourceEnabled && ref.SemiSync.SourceActive
+	if !ch.UsesGTID {
+		return phrase.When(ref != nil && !waits, "semi-sync was off on primary %s when it was last read, %s, "+
+			"and without GTID it is unknown what it had executed", ch.PrimaryAddr, ch.Ago(ch.Primary.ReadAt))
+	}
+	// Two servers are never read at the same instant: a living primary continues, and
+	// sends what it executes.
+	if ch.Primary.Fresh() && waits && ch.Receives(ch.Best.Inst, ch.PrimaryAddr) {
+		return ""
+	}
+	told := st.Received()
+	if waits && st.Flavor == "mariadb" || ch.Primary.Fresh() {
+		told = st.ReceivedEarlier()
+	}
+	known := ch.Position(st, told)
+	if ch.final().Covers(known) || ch.lacksOnlyUnacknowledged() {
+		return ""
+	}
+	rest := ch.final().Missing(known)
+	words := fmt.Sprintf("%s lacks %s that primary %s had executed when it was last read, %s: %s",
+		ch.Best.Addr(), rest.Amount(), ch.PrimaryAddr, ch.Ago(ch.Primary.ReadAt), rest)
+	if ref != nil && !waits {
+		words += "; semi-sync was off there"
+	}
+	return words
+}
+
+// mayHaveAcknowledged sorts the semi-sync replicas. If the last reading of the primary is newer
+// than those of the unreadable replicas, and counts no more semi-sync replicas than are readable
+// now, only the readable ones matter. A replica that was read after it had left the primary for the
+// open intent counts as readable, because it received nothing more. So does one that follows the
+// target already.
+func (ch *Choice) mayHaveAcknowledged() semiSyncReplicas {
+	var v semiSyncReplicas
+	ref := ch.Reference()
+	accounted, complete := ref != nil, ch.hasAll()
+	for _, x := range ch.All {
+		switch {
+		case x.Inst.State == nil:
+			v.unread = append(v.unread, x.Addr()) // no reporting sidecar has ever read it, so it may be a semi-sync replica
+		case !x.direct && !movedAway(ch.Facts, x.Inst, complete):
+		case mayHaveRestarted(ch.Facts, x.Inst, complete): // its semi-sync may have been on before
+			v.restarted = append(v.restarted, x.Addr())
+			accounted = wasDetached(ch.Facts, accounted && complete, ref, x.Addr())
+		case !x.St.SemiSync.ReplicaEnabled:
+		case ch.UnfinishedClone(x.Addr()) != nil: // what it acknowledged before is gone with its data
+			v.unread = append(v.unread, x.Addr())
+			accounted = accounted && ch.Primary.ReadAt.After(ch.UnfinishedClone(x.Addr()).Since)
+		case x != ch.Best && unapplied(ch.Facts, x.St):
+			v.unapplied, accounted = append(v.unapplied, x.Addr()), false
+		case x.Inst.Fresh() || facts.HasLeft(ch.Facts, x.Inst):
+			v.read = append(v.read, x.Addr())
+		default:
+			v.unread = append(v.unread, x.Addr())
+			accounted = accounted && ch.Primary.ReadAt.After(x.Inst.ReadAt)
+		}
+	}
+	return v.without(accounted, ref)
+}
+
+// hasAll says that the best candidate will have all that the primary had logged at its last
+// reading, acknowledged or not.
+func (ch *Choice) hasAll() bool {
+	return ch.Primary != nil && ch.Primary.State != nil &&
+		ch.final().Covers(ch.Position(ch.Primary.State, ch.Primary.State.Received()))
+}
+
+// awaitMore gives other servers time to return if the best candidate has just started and lacks
+// transactions that they have. That happens after a power failure: the first server that boots need
+// not have the newest data. With durability: async, Remora waits for nobody if the best candidate
+// kept running.
+func (ch *Choice) awaitMore() {
+	started := ch.Best.Inst.ReadAt.Add(-ch.Best.St.Uptime.D())
+	left := started.Add(ch.Policy.Lag.Wait.D()).Sub(ch.Snapshot.TakenAt)
+	if ch.Policy.GTID == policy.GTIDDeclarative || left <= 0 {
+		return
+	}
+	for _, i := range ch.Members() {
+		if i.Fresh() || i.State == nil || i.State.ManagedBy != "" || ch.UnfinishedClone(i.Addr) != nil ||
+			i.Addr != ch.PrimaryAddr && !ch.Related(i.Addr) || !started.After(i.ReadAt) {
+			continue
+		}
+		had := ch.Position(i.State, i.State.Received())
+		if !ch.Errant(i).Empty() {
+			had = writtenByPrimary(ch.Facts, i.State.Received())
+		}
+		rest := ch.final().Missing(had)
+		if rest.Empty() || ch.final().Covers(had) {
+			continue
+		}
+		ch.Wait = true
+		ch.Refusals = append(ch.Refusals, failover.Refusal{
+			Rule: "known_loss", Subject: i.Addr, Overridable: true,
+			Message: fmt.Sprintf("%s has just started and lacks %s that %s had (read %s); "+
+				"Remora waits for %s for another %s: %s",
+				ch.Best.Addr(), rest.Amount(), i.Addr, ch.Ago(i.ReadAt), i.Addr, phrase.Duration(left), rest),
+			Remedy: fmt.Sprintf("start %s, wait, or force it", i.Addr),
+		})
+	}
+}

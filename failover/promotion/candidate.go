@@ -1,17 +1,5 @@
 package promotion
 
-import (
-	"math"
-	"slices"
-	"time"
-
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
-)
-
 // Criteria contains the conditions for the selection of a new primary.
 type Criteria struct {
 	Kind   failover.Kind
@@ -117,24 +105,77 @@ func canBeMoved(f *facts.Facts, x *Candidate) bool {
 	return x.Inst.Fresh() && x.St.IsReplica() && f.Related(x.Addr()) && f.UnfinishedClone(x.Addr()) == nil
 }
 
-// delay is the estimated time until x can accept writes.
-func (x *Candidate) delay() time.Duration {
-	return x.lag + time.Duration(min(x.fetch/FetchRate, 1e6))*time.Second
+func (s *selection) candidate(i *topology.Instance) *Candidate {
+	x := &Candidate{Inst: i, St: i.State, rule: s.Policy.Server(i.Addr), errant: s.Errant(i)}
+	if x.St == nil {
+		x.St = &topology.State{}
+	}
+	x.received = s.Received(i)
+	x.Counted = x.received
+	if toleratesErrant(s.Facts, s.Request) && !x.errant.Empty() {
+		x.Counted = s.Position(x.St, x.St.Received().Subtract(x.errant))
+	}
+	x.backlog = x.St.MissingFrom(x.St.Received(), x.St.Executed).Count()
+	x.lag, x.lagKnown = facts.ApplyLag(s.Facts, x.St)
+	x.direct = s.Snapshot.ChannelTo(i, s.PrimaryAddr) != nil
+	// A place that the policy allows only as the last resort lowers the rank.
+	home := s.Policy.Server(s.PrimaryAddr)
+	if Crosses(home.DataCenter, x.rule.DataCenter) && s.Policy.DataCenter.Cross == policy.LastResort {
+		x.resort = 1
+	}
+	if Crosses(home.Region, x.rule.Region) && s.Policy.DataCenter.CrossRegion == policy.LastResort {
+		x.resort = 2
+	}
+	return x
 }
 
-// judgeDelay finds out whether x needs more time than allowed. If it does, and needs a donor, it
-// also has to wait for the lag of the donor.
-func (x *Candidate) judgeDelay(limit time.Duration) {
-	switch {
-	case !x.lagKnown:
-		x.slow = math.MaxInt64
-	case x.delay() <= limit:
-		return
-	case x.donor != nil && !x.donor.lagKnown:
-		x.slow = math.MaxInt64
-	case x.donor != nil:
-		x.slow = max(x.delay(), x.donor.lag)
-	default:
-		x.slow = x.delay()
+// cannotFollow lists the readable replicas that could not replicate from x, or that lack
+// transactions which x has purged. Without GTID, they lack transactions that x has executed.
+func (s *selection) cannotFollow(x *Candidate) []topology.Addr {
+	var lost []topology.Addr
+	for _, o := range s.All {
+		if o != x && canBeMoved(s.Facts, o) && x.Inst.Fresh() &&
+			(facts.WhyCannotFollow(s.Facts, x.Inst, o.Inst) != "" || s.behind(o, x) != "") {
+			lost = append(lost, o.Addr())
+		}
 	}
+	return lost
+}
+
+// describe lists what determines the rank of a candidate.
+func (s *selection) describe(x *Candidate) failover.Candidate {
+	c := failover.Candidate{Addr: x.Addr(), Eligible: x.Fits(s.Request.Forced), Refusals: x.Refusals}
+	if !c.Eligible {
+		return c
+	}
+	switch {
+	case s.Request.Kind == failover.KindSwitchover:
+	case x.donor != nil:
+		c.Rank = append(c.Rank, fmt.Sprintf("fetches from %s what it has not received", x.donor.Addr()))
+	case x.level == 0:
+		c.Rank = append(c.Rank, "no instance received more")
+	default:
+		c.Rank = append(c.Rank, fmt.Sprintf("%s received more", phrase.Count(x.level, "instance")))
+	}
+	c.Rank = append(c.Rank, "promotion rule "+string(x.rule.Promotion))
+	if x.rule.DataCenter != "" {
+		words := "data centre " + x.rule.DataCenter
+		if s.Policy.Server(s.PrimaryAddr).DataCenter == x.rule.DataCenter {
+			words += ", the primary's"
+		}
+		c.Rank = append(c.Rank, words)
+	}
+	c.Rank = append(c.Rank, "version "+x.St.Version)
+	if len(x.lost) > 0 {
+		c.Rank = append(c.Rank, topology.JoinAddrs(x.lost)+" could not follow it")
+	}
+	if x.lagKnown {
+		c.Rank = append(c.Rank, "lag "+phrase.Duration(x.lag))
+	} else {
+		c.Rank = append(c.Rank, "lag unknown")
+	}
+	if x.backlog > 0 {
+		c.Rank = append(c.Rank, fmt.Sprintf("%d still to apply", x.backlog))
+	}
+	return c
 }

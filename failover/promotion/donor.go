@@ -10,3 +10,72 @@ func quicker(a, b *Candidate) bool {
 	}
 	return a.lag < b.lag || a.lag == b.lag && (a.backlog < b.backlog || a.backlog == b.backlog && a.Addr() < b.Addr())
 }
+
+// delay is the estimated time until x can accept writes.
+func (x *Candidate) delay() time.Duration {
+	return x.lag + time.Duration(min(x.fetch/FetchRate, 1e6))*time.Second
+}
+
+// judgeDelay finds out whether x needs more time than allowed. If it does, and needs a donor, it
+// also has to wait for the lag of the donor.
+func (x *Candidate) judgeDelay(limit time.Duration) {
+	switch {
+	case !x.lagKnown:
+		x.slow = math.MaxInt64
+	case x.delay() <= limit:
+		return
+	case x.donor != nil && !x.donor.lagKnown:
+		x.slow = math.MaxInt64
+	case x.donor != nil:
+		x.slow = max(x.delay(), x.donor.lag)
+	default:
+		x.slow = x.delay()
+	}
+}
+
+// findDonors finds for each candidate the donor of what it lacks, and counts the instances that
+// have received transactions which it would lack even then.
+func (s *selection) findDonors(sources []*Candidate) {
+	for _, x := range s.All {
+		if x.donor = s.PickDonor(x, sources); x.donor != nil {
+			x.fetch = x.Counted.Missing(x.donor.Counted).Set.Count()
+		}
+		for _, o := range sources {
+			if o == x || o.Counted.Compare(x.Counted) != gtid.Ahead {
+				continue
+			}
+			if x.donor == nil || o.Counted.Compare(x.donor.Counted) == gtid.Ahead {
+				x.level++
+			}
+		}
+	}
+}
+
+// PickDonor finds the instance that can send x the most of what it lacks; of equal ones the
+// quickest. Without GTID there is no donor.
+func (s *selection) PickDonor(x *Candidate, sources []*Candidate) *Candidate {
+	if !s.UsesGTID {
+		return nil // without GTID, the position for x in the log of the donor is unknown
+	}
+	var donor *Candidate
+	for _, o := range sources {
+		if o == x || !s.serves(o, x) || o.Counted.Compare(x.Counted) != gtid.Ahead {
+			continue
+		}
+		if donor == nil || o.Counted.Compare(donor.Counted) == gtid.Ahead ||
+			o.Counted.Compare(donor.Counted) == gtid.Equal && quicker(o, donor) {
+			donor = o
+		}
+	}
+	return donor
+}
+
+// serves says that x can replicate from a donor until it has all that the donor received. The donor
+// sends what it has applied, so it must be able to apply the rest. The donor's own positioning does
+// not matter if its log has GTIDs.
+func (s *selection) serves(donor *Candidate, x *Candidate) bool {
+	logs := donor.St.LogBin && donor.St.LogReplicaUpdates && (donor.St.GTIDMode == "ON" || !donor.Refused("gtid"))
+	return logs && !donor.Refused("sql_error") && !donor.Refused("filters") && !donor.Refused("binlog_filters") &&
+		!facts.Delayed(donor.St) && donor.errant.Empty() && s.Compatible(donor.St, x.St) &&
+		facts.LacksForever(s.Facts, donor.St, x.St).Empty()
+}

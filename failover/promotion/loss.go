@@ -1,16 +1,5 @@
 package promotion
 
-import (
-	"fmt"
-
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
-)
-
 // writtenByPrimary returns the part of a set that the primary wrote. It is used for instances with
 // errant transactions, because their newest transaction may be errant.
 func writtenByPrimary(f *facts.Facts, set gtid.Set) facts.Position {
@@ -146,4 +135,66 @@ func unknownLoss(f *facts.Facts, in *failover.Intent) failover.LostPart {
 func handedOver(f *facts.Facts, to *topology.Instance) bool {
 	from := f.Snapshot.Instance(f.Case.Intent.From)
 	return from.Fresh() || from != nil && facts.IsFullyReadOnly(from.State) && to.State.Executed.Contains(from.State.Executed)
+}
+
+// final returns the position that the chosen candidate will have at its promotion.
+func (ch *Choice) final() facts.Position {
+	if ch.Donor != nil {
+		return ch.Best.received.With(ch.Donor.received)
+	}
+	return ch.Best.received
+}
+
+// wouldLose finds the transactions of other replicas that the chosen candidate will not have.
+func (ch *Choice) wouldLose() {
+	for _, x := range ch.All {
+		if x.foreign() {
+			continue
+		}
+		if gone := ch.final().Missing(writtenByPrimary(ch.Facts, x.St.Lost)); !gone.Empty() {
+			ch.lost = append(ch.lost, fmt.Sprintf("%s that %s had received and has lost, and %s will not have: %s",
+				gone.Amount(), x.Addr(), ch.Best.Addr(), gone))
+			ch.Missing, ch.Unread = ch.Missing.Union(gone.Set), ch.PrimaryAddr
+		}
+		if x == ch.Best {
+			continue
+		}
+		rest := ch.final().Missing(x.received)
+		if !x.errant.Empty() {
+			rest = ch.final().Missing(writtenByPrimary(ch.Facts, x.St.Received()))
+		}
+		if !rest.Empty() {
+			ch.lost = append(ch.lost, fmt.Sprintf("%s received by %s (read %s) that %s will not have: %s",
+				rest.Amount(), x.Addr(), ch.Ago(x.Inst.ReadAt), ch.Best.Addr(), rest))
+			ch.Missing = ch.Missing.Union(rest.Set)
+			if !x.Inst.Fresh() {
+				ch.Unread = x.Addr()
+			}
+		}
+	}
+}
+
+// ExpectedLoss describes the known loss, and the transactions that only the old primary has, as far
+// as they are known.
+func (ch *Choice) ExpectedLoss() []string {
+	loss := slices.Clone(ch.lost)
+	if ch.Primary == nil || ch.Primary.State == nil {
+		return append(loss, fmt.Sprintf("the writes of primary %s are unknown: it was never read", ch.PrimaryAddr))
+	}
+	st := ch.Primary.State
+	if rest := ch.final().Missing(ch.Position(st, st.Executed)); !rest.Empty() {
+		loss = append(loss, fmt.Sprintf("%s executed by primary %s (read %s) that %s has not received: %s",
+			rest.Amount(), ch.PrimaryAddr, ch.Ago(ch.Primary.ReadAt), ch.Best.Addr(), rest))
+	}
+	switch {
+	case ch.Primary.Fresh():
+		loss = append(loss,
+			fmt.Sprintf("the writes of primary %s until all proxies are fenced, if %s does not receive them",
+				ch.PrimaryAddr, ch.Best.Addr()))
+	default:
+		loss = append(loss,
+			fmt.Sprintf("the last writes of primary %s are unknown: its last reading is %s old",
+				ch.PrimaryAddr, phrase.Duration(ch.Snapshot.TakenAt.Sub(ch.Primary.ReadAt))))
+	}
+	return loss
 }

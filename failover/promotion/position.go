@@ -1,13 +1,8 @@
 package promotion
 
 import (
-	"fmt"
-
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/facts"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/policy"
 )
 
 // incomparable says why the binary log position of an instance cannot be compared; empty if it can,
@@ -86,4 +81,24 @@ func replicasLeftOut(f *facts.Facts, in *failover.Intent) []string {
 		}
 	}
 	return list
+}
+
+// behind says that `o` certainly lacks transactions that `x` has executed, so that it could not
+// follow `x` without GTID. In a switchover, all replicas catch up.
+func (s *selection) behind(o *Candidate, x *Candidate) string {
+	if s.Request.Kind == failover.KindSwitchover || !x.Inst.Fresh() {
+		return ""
+	}
+	src := facts.ChannelByPosition(s.Facts, x.Inst, s.PrimaryAddr)
+	if src == nil || o.received.Log.Compare(src.AppliedTo) != gtid.Behind {
+		return ""
+	}
+	return fmt.Sprintf("%s received up to %s, and %s has executed up to %s: without GTID it cannot fetch the rest there",
+		o.Addr(), o.received, x.Addr(), src.AppliedTo)
+}
+
+// toleratesErrant says that errant transactions do not forbid a promotion.
+func toleratesErrant(f *facts.Facts, q Criteria) bool {
+	return f.Policy.Errant == policy.ErrantTolerate || q.Forced || f.Policy.GTID == policy.GTIDLastExecuted ||
+		f.Policy.GTID == policy.GTIDDeclarative
 }

@@ -168,3 +168,8 @@ func lagsTooMuch(s *selection, x *Candidate) string {
 		return fmt.Sprintf("%s lags by %s, more than %s", x.Addr(), phrase.Duration(x.lag), limit)
 	}
 }
+
+// beginsSwitchover says that a switchover is requested and has not started.
+func (s *selection) beginsSwitchover() bool {
+	return s.Request.Kind == failover.KindSwitchover && !s.Request.Open
+}

@@ -1,15 +1,5 @@
 package promotion
 
-import (
-	"fmt"
-	"strings"
-
-	"github.com/remora-ha/remora/failover/facts"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
-)
-
 func refusesUsers(s *selection, x *Candidate) string {
 	return facts.DescribeRefusedUsers(s.Facts, x.Addr())
 }
@@ -141,4 +131,43 @@ func refusesReplication(s *selection, x *Candidate) string {
 func refusesApplications(s *selection, x *Candidate) string {
 	why := facts.RefusesWrites(s.Facts, x.Inst)
 	return phrase.When(why != "", "nobody could write to %s: %s", x.Addr(), why)
+}
+
+// countLost counts the readable replicas, including x, and those that could not replicate from x. A
+// few unusual replicas never prevent a promotion.
+func (s *selection) countLost(x *Candidate, cannotFollow func(*Candidate) bool) (lost, of int) {
+	if !x.Inst.Fresh() {
+		return 0, 0
+	}
+	for _, o := range s.All {
+		if o != x && !canBeMoved(s.Facts, o) {
+			continue
+		}
+		of++
+		if o != x && cannotFollow(o) {
+			lost++
+		}
+	}
+	return lost, of
+}
+
+// acknowledging lists the readable replicas that can acknowledge writes of x. `behind` says why
+// others cannot follow x.
+func (s *selection) acknowledging(x *Candidate) (list []topology.Addr, behind []string) {
+	for _, o := range s.All {
+		if o != x && o.Inst.Fresh() && facts.Delayed(o.St) {
+			behind = append(behind, fmt.Sprintf("%s is delayed, so it does not count", o.Addr()))
+			continue
+		}
+		if o == x || !canBeMoved(s.Facts, o) || s.LeftAlone(o.Inst) || !facts.CanAcknowledge(o.St) ||
+			!x.St.Executed.Contains(o.errant) {
+			continue
+		}
+		if words := cmp.Or(facts.WhyCannotFollow(s.Facts, x.Inst, o.Inst), s.behind(o, x)); words != "" {
+			behind = append(behind, words)
+			continue
+		}
+		list = append(list, o.Addr())
+	}
+	return list, behind
 }
