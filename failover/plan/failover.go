@@ -1,5 +1,18 @@
 package plan
 
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
 // chooseTarget replaces To if To cannot be promoted, or not without a loss, if another fit instance
 // received more, or if another one is ready while To lags. It says whether any instance can be
 // promoted. If not, the plan returns to From if that is alive, or waits.

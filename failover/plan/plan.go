@@ -1,6 +1,17 @@
 package plan
 
-import "github.com/remora-ha/remora/failover/topology"
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/topology"
+)
 
 // Patience is how long the optional steps of a recovery are tried. Then the recovery continues and
 // leaves them to [Repairs].

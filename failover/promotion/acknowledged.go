@@ -1,5 +1,18 @@
 package promotion
 
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
 // mayHaveReleasedCommits says that only the primary may have commits that it has confirmed; empty
 // if not. When MySQL shuts down, it confirms all commits that wait for an acknowledgement. From
 // outside, a shutdown looks like a crash.

@@ -1,5 +1,17 @@
 package promotion
 
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
 // Choice is the new primary with its donor and the expected loss, or the reasons why no instance
 // can become the primary.
 type Choice struct {

@@ -1,5 +1,13 @@
 package promotion
 
+import (
+	"math"
+	"time"
+
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/gtid"
+)
+
 // FetchRate is how many transactions per second a replica fetches from a donor and applies. It is a
 // low estimate, because their size is unknown.
 const FetchRate = 1000

@@ -1,5 +1,17 @@
 package promotion
 
+import (
+	"fmt"
+	"slices"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
 // writtenByPrimary returns the part of a set that the primary wrote. It is used for instances with
 // errant transactions, because their newest transaction may be errant.
 func writtenByPrimary(f *facts.Facts, set gtid.Set) facts.Position {

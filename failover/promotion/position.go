@@ -1,8 +1,14 @@
 package promotion
 
 import (
+	"fmt"
+
+	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // incomparable says why the binary log position of an instance cannot be compared; empty if it can,

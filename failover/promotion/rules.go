@@ -1,5 +1,19 @@
 package promotion
 
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
 // Rule is a reason why Remora refuses something. A [Refusal] names its rule.
 type Rule struct {
 	Name        string `json:"name"`

@@ -1,5 +1,16 @@
 package promotion
 
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
 func refusesUsers(s *selection, x *Candidate) string {
 	return facts.DescribeRefusedUsers(s.Facts, x.Addr())
 }

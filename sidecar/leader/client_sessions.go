@@ -21,28 +21,28 @@ func (p *preparer) clientsOf(ctx context.Context, primary topology.Addr) (discon
 	ctx, cancel := context.WithTimeout(ctx, askClients)
 	defer cancel()
 	var asking sync.WaitGroup
-	if tester := p.Ports.Testers[p.cluster]; tester != nil {
+	if tester := p.tester; tester != nil {
 		asking.Go(func() {
 			var err error
 			if transactions, err = tester.LongTransactions(ctx, primary); err != nil {
-				p.Log.Warn("open transactions not read", "instance", primary, "error", err)
+				p.log.Warn("open transactions not read", "instance", primary, "error", err)
 			}
 		})
 	}
-	lists := make([][]diagnostics.PinnedSessions, len(p.Config.Nodes))
-	for i, n := range p.Config.Nodes {
+	lists := make([][]diagnostics.PinnedSessions, len(p.cfg.Nodes))
+	for i, n := range p.cfg.Nodes {
 		if n.Witness {
 			continue
 		}
 		asking.Go(func() {
 			var err error
-			if lists[i], err = p.Ports.NodeClient(n.Name).PinnedSessions(ctx); err != nil {
-				p.Log.Warn("proxy sessions not read", "node", n.Name, "error", err)
+			if lists[i], err = p.nodeClient(n.Name).PinnedSessions(ctx); err != nil {
+				p.log.Warn("proxy sessions not read", "node", n.Name, "error", err)
 			}
 		})
 	}
 	asking.Wait()
-	writers := p.Config.Clusters[p.cluster].Hostgroups.Writer
+	writers := p.cfg.Clusters[p.cluster].Hostgroups.Writer
 	disconnects = slices.DeleteFunc(slices.Concat(lists...),
 		func(s diagnostics.PinnedSessions) bool { return s.Hostgroup != writers || s.Reason == "" })
 	disconnects = diagnostics.MergeSessions(disconnects)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 
@@ -13,13 +14,22 @@ import (
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/hooks"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/sidecar/config"
 )
 
 // dataCloner replaces all data of an instance.
 type dataCloner struct {
-	*scope
+	cluster  string
+	cfg      *config.Config
+	log      *slog.Logger
+	proposer consensus.Proposer
+	raft     Consensus
+	commands Commands
+	servers  Servers
+
 	refresher *refresher
 }
 
@@ -28,7 +38,7 @@ type dataCloner struct {
 // refused before it changed anything, the earlier state stays valid.
 func (d *dataCloner) clone(ctx context.Context, step failover.Step) error {
 	brokenOff := d.cloneBegun(step.Target)
-	if _, err := d.Proposer.Commit(ctx, ledger.Command{BeginClone: &ledger.BeginClone{Cluster: d.cluster,
+	if _, err := d.proposer.Commit(ctx, ledger.Command{BeginClone: &ledger.BeginClone{Cluster: d.cluster,
 		Cloning: failover.Cloning{Instance: step.Target, Donor: step.Source}}}); err != nil {
 		return fmt.Errorf("%s: its start could not be committed, so nothing was changed: %w", step, err)
 	}
@@ -46,8 +56,8 @@ func (d *dataCloner) clone(ctx context.Context, step failover.Step) error {
 // without this commit all data would have to be copied again.
 func (d *dataCloner) endClone(ctx context.Context, a topology.Addr, unchanged bool) error {
 	for {
-		incomplete := len(d.Ports.Consensus.State().Clusters[d.cluster].Incomplete) > 0
-		res, err := d.Proposer.Commit(ctx, ledger.Command{EndClone: &ledger.EndClone{Cluster: d.cluster, Instance: a,
+		incomplete := len(d.raft.State().Clusters[d.cluster].Incomplete) > 0
+		res, err := d.proposer.Commit(ctx, ledger.Command{EndClone: &ledger.EndClone{Cluster: d.cluster, Instance: a,
 			Unchanged: unchanged && incomplete}})
 		if err == nil || res.Refused != "" {
 			return err
@@ -86,14 +96,14 @@ func (d *dataCloner) withdrawReads(ctx context.Context, a topology.Addr) error {
 }
 
 func (d *dataCloner) cloneBegun(a topology.Addr) bool {
-	return slices.ContainsFunc(d.Ports.Consensus.State().Clusters[d.cluster].Clonings,
+	return slices.ContainsFunc(d.raft.State().Clusters[d.cluster].Clonings,
 		func(c failover.Cloning) bool { return c.Instance == a })
 }
 
 // mayBeIncomplete says whether the data of an instance are incomplete after a clone, or may lack
 // rows.
 func (d *dataCloner) mayBeIncomplete(a topology.Addr) bool {
-	return d.cloneBegun(a) || slices.ContainsFunc(d.Ports.Consensus.State().Clusters[d.cluster].Incomplete,
+	return d.cloneBegun(a) || slices.ContainsFunc(d.raft.State().Clusters[d.cluster].Incomplete,
 		func(x failover.Incomplete) bool {
 			return !x.Cloned && (x.Instance == a || x.Primary == a)
 		})
@@ -102,19 +112,19 @@ func (d *dataCloner) mayBeIncomplete(a topology.Addr) bool {
 // copyData copies all data with the command of the policy, or with the clone function of the
 // server.
 func (d *dataCloner) copyData(ctx context.Context, step failover.Step) error {
-	rules := d.Config.Clusters[d.cluster].Policy
+	rules := d.cfg.Clusters[d.cluster].Policy
 	if rules.Clone.Command == "" {
-		return d.Ports.Servers[d.cluster].Do(ctx, step)
+		return d.servers.Do(ctx, step)
 	}
 	o := policy.CloneOrder{
 		Cluster: d.cluster, Instance: step.Target, Donor: step.Source,
-		Primary: d.Ports.Consensus.State().Clusters[d.cluster].Route.Writer,
+		Primary: d.raft.State().Clusters[d.cluster].Route.Writer,
 	}
-	out := d.Ports.Commands.Run(ctx, hooks.Command{
+	out := d.commands.Run(ctx, hooks.Command{
 		Args: hooks.Shell(o.Expand(rules.Clone.Command)), Env: o.Environment(), Timeout: rules.Clone.Timeout.D(),
 		Keep: cloneKeep,
 	})
-	d.Log.Info("clone command ended", "cluster", d.cluster, "instance", step.Target, "donor", step.Source,
+	d.log.Info("clone command ended", "cluster", d.cluster, "instance", step.Target, "donor", step.Source,
 		"exit", out.Exit, "took", out.Took, "output", out.Output)
 	if out.Err != nil {
 		return fmt.Errorf("the clone command: %w; it said: %s; %w", out.Err, out.Output, repair.ErrDataGone)

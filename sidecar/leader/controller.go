@@ -16,7 +16,6 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/sidecar/overview"
 )
 
 const (
@@ -33,8 +32,13 @@ const (
 // Controller makes the decisions for one cluster while this node is the leader, and its components
 // execute them.
 type Controller struct {
-	*scope
-	job async.Job
+	Dependencies
+	termState
+	cluster    string
+	turn       turn
+	background *sync.WaitGroup // goroutines that run in parallel to the cycle
+	memory     *memory
+	job        async.Job
 
 	mu       sync.Mutex
 	verdict  failover.Verdict // of the last cycle, for the status
@@ -55,29 +59,6 @@ type Controller struct {
 	preparer   *preparer
 	rejoiner   *rejoiner
 	heartbeats *heartbeats
-}
-
-func newController(deps Dependencies, t termState, cluster string) *Controller {
-	ctl := &Controller{verdict: overview.Unexamined}
-	s := &scope{
-		Dependencies: deps, termState: t, cluster: cluster, turn: make(turn, 1), wake: ctl.job.Ask,
-		background: &sync.WaitGroup{},
-		memory:     &memory{watch: failover.ObservedWriter{Since: time.Now()}},
-	}
-	ctl.scope = s
-	ctl.refresher = newRefresher(s)
-	ctl.preparer = &preparer{scope: s, refresher: ctl.refresher}
-	ctl.discovery = &discovery{scope: s}
-	ctl.heartbeats = &heartbeats{scope: s, servers: deps.Ports.Heartbeaters[cluster]}
-	ctl.hooks, ctl.outages = newHookRunner(s), &outages{scope: s}
-	cloner, extra := &dataCloner{scope: s, refresher: ctl.refresher}, &extraTransactions{s}
-	ctl.executor = newExecutor(s, map[failover.Act]leaderAct{failover.SaveErrant: extra.rescue,
-		failover.Discard: extra.discard, failover.Clone: cloner.clone})
-	ctl.repairs = &repairs{scope: s, executor: ctl.executor}
-	ctl.recovery = &recovery{scope: s, executor: ctl.executor, repairs: ctl.repairs, preparer: ctl.preparer,
-		inFlight: map[topology.Addr]optional{}}
-	ctl.rejoiner = &rejoiner{scope: s, executor: ctl.executor, repairs: ctl.repairs, cloner: cloner, readAll: ctl.readAll}
-	return ctl
 }
 
 // start runs a cycle after each change that concerns the cluster, and at regular intervals. The
@@ -140,34 +121,73 @@ func (ctl *Controller) cycle(ctx context.Context) bool {
 	ctl.hooks.attachHookResults(ctx)
 	ctl.hooks.startDue(ctx, &c)
 	ctl.refresher.checkDoubts(ctx, &c, &v, !ctl.readersAt.IsZero())
+	return ctl.act(ctx, ctl.stateOf(ctx, &c, &v, found, transfer != ""), &c, &v)
+}
+
+// cycleState names what a cluster needs from its controller.
+type cycleState int
+
+const (
+	stateOutdated    cycleState = iota // a change is due, but the readings are too old for it
+	stateRecovering                    // a recovery is open
+	stateDiscovering                   // there is no route, and found instances must be recorded first
+	stateUnadopted                     // there is no route
+	stateHandingOver                   // a recovery is due, and the next leader starts it
+	stateFailed                        // a recovery is due
+	stateInDoubt                       // some sidecars cannot reach the primary
+	stateRunning                       // at most repairs and changes of the read replicas are due
+)
+
+// stateOf determines the state of the cluster. If readings are too old, it requests new ones.
+func (ctl *Controller) stateOf(ctx context.Context, c *failover.Case, v *failover.Verdict, hasNewInstances, isHandingOver bool) cycleState {
 	switch {
-	case willChange(&c, &v) && !ctl.refresher.isCurrent(ctx, &c):
-		ctl.refresher.expectAnswer()
-		// Otherwise the answers start the next cycle.
-		return ctl.refresher.readAgain(ctx, &c)
+	case willChange(c, v) && !ctl.refresher.isCurrent(ctx, c):
+		return stateOutdated
 	case c.Intent != nil:
-		return ctl.recovery.advance(ctx, &c)
-	case c.Snapshot.Route.Epoch == 0 && found:
-		ctl.refresher.expectAnswer() // the instances must be recorded first
-		return false
+		return stateRecovering
+	case c.Snapshot.Route.Epoch == 0 && hasNewInstances:
+		return stateDiscovering
 	case c.Snapshot.Route.Epoch == 0:
-		return ctl.adopt(ctx, &c)
-	case ctl.recordIncomplete(ctx, &c), ctl.expireRescues(ctx, &c), ctl.follow(ctx, &c):
-		return true
-	case v.Decision.Intent != nil && transfer != "":
-		return false // the next leader starts the recovery
+		return stateUnadopted
+	case v.Decision.Intent != nil && isHandingOver:
+		return stateHandingOver
 	case v.Decision.Intent != nil:
-		_, err := ctl.launch(ctx, &c, v.Decision)
-		return err == nil
-	case ctl.refresher.inDoubt(&c):
-		ctl.refresher.askAll(ctx, &c)
-		return false
-	default:
-		ctl.discovery.identify(ctx, &c)
-		ctl.discovery.forgetConsumers(ctx, &c)
-		ctl.repairs.startAll(ctx, &c, v.Repairs)
-		return ctl.route(ctx, &c, v.Repairs)
+		return stateFailed
+	case ctl.refresher.inDoubt(c):
+		return stateInDoubt
 	}
+	return stateRunning
+}
+
+// act does what a state requires. It returns whether the next cycle must follow at once.
+func (ctl *Controller) act(ctx context.Context, state cycleState, c *failover.Case, v *failover.Verdict) bool {
+	// With a route and no open recovery, the ledger gets the facts first that decisions depend on.
+	if state > stateUnadopted && (ctl.recordIncomplete(ctx, c) || ctl.expireRescues(ctx, c) || ctl.follow(ctx, c)) {
+		return true
+	}
+	switch state {
+	case stateOutdated:
+		ctl.refresher.expectAnswer()
+		return ctl.refresher.readAgain(ctx, c) // otherwise the answers start the next cycle
+	case stateRecovering:
+		return ctl.recovery.advance(ctx, c)
+	case stateDiscovering:
+		ctl.refresher.expectAnswer()
+	case stateUnadopted:
+		return ctl.adopt(ctx, c)
+	case stateHandingOver:
+	case stateFailed:
+		_, err := ctl.launch(ctx, c, v.Decision)
+		return err == nil
+	case stateInDoubt:
+		ctl.refresher.askAll(ctx, c)
+	case stateRunning:
+		ctl.discovery.identify(ctx, c)
+		ctl.discovery.forgetConsumers(ctx, c)
+		ctl.repairs.startAll(ctx, c, v.Repairs)
+		return ctl.route(ctx, c, v.Repairs)
+	}
+	return false
 }
 
 // examine collects the case and examines it; ok is false if ctx ended first. In a large fleet only

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/sidecar/config"
@@ -84,20 +86,12 @@ func (t turn) take(ctx context.Context) bool {
 
 func (t turn) end() { <-t }
 
-// scope is what all components of one cluster's controller use.
-type scope struct {
-	Dependencies
-	termState
-	cluster    string
-	turn       turn
-	wake       func()          // starts a cycle now
-	background *sync.WaitGroup // goroutines that run in parallel to the cycle
-	memory     *memory
-}
+// wake starts a cycle now.
+func (ctl *Controller) wake() { ctl.job.Ask() }
 
 // observes says that another tool controls the cluster, so that Remora must change nothing.
-func (s *scope) observes() bool {
-	return s.Ports.Consensus.State().Observes(s.cluster, s.Config.Observes(s.cluster))
+func (ctl *Controller) observes() bool {
+	return ctl.Ports.Consensus.State().Observes(ctl.cluster, ctl.Config.Observes(ctl.cluster))
 }
 
 // handoverReason explains the leadership transfer in progress; empty if there is none.
@@ -123,6 +117,28 @@ func (t *termState) untilTermEnds(ctx context.Context) (context.Context, context
 }
 
 // hasRoute says whether the ledger contains a route of the cluster.
-func (s *scope) hasRoute() bool {
-	return s.Ports.Consensus.State().Clusters[s.cluster].Route.Epoch != 0
+func (ctl *Controller) hasRoute() bool {
+	return ctl.Ports.Consensus.State().Clusters[ctl.cluster].Route.Epoch != 0
+}
+
+// newController gives each component what it needs.
+func newController(deps Dependencies, t termState, cluster string) *Controller {
+	ctl := &Controller{
+		Dependencies: deps, termState: t, cluster: cluster, turn: make(turn, 1), background: &sync.WaitGroup{},
+		verdict: overview.Unexamined, memory: &memory{watch: failover.ObservedWriter{Since: time.Now()}},
+	}
+	ctl.refresher = &refresher{cluster: cluster, cfg: deps.Config, observer: deps.Observer, evidence: t.Evidence, survey: t.survey, activity: t.activity, wake: ctl.wake, background: ctl.background, memory: ctl.memory, hasRoute: ctl.hasRoute, clock: deps.Ports.Clock, suspected: countedFlag{counter: &t.activity.suspected}, active: countedFlag{counter: &t.activity.active}}
+	ctl.preparer = &preparer{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer, raft: deps.Ports.Consensus, nodeClient: deps.Ports.NodeClient, tester: deps.Ports.Testers[cluster], refresher: ctl.refresher}
+	ctl.discovery = &discovery{cluster: cluster, cfg: deps.Config, log: deps.Log, observer: deps.Observer, proposer: t.Proposer, evidence: t.Evidence, activity: t.activity, raft: deps.Ports.Consensus}
+	ctl.heartbeats = &heartbeats{cluster: cluster, cfg: deps.Config, log: deps.Log, survey: t.survey, wake: ctl.wake, raft: deps.Ports.Consensus, servers: deps.Ports.Heartbeaters[cluster]}
+	ctl.hooks = &hookRunner{cluster: cluster, cfg: deps.Config, log: deps.Log, counters: deps.Counters, proposer: t.Proposer, evidence: t.Evidence, background: ctl.background, raft: deps.Ports.Consensus, commands: deps.Ports.Commands, detected: map[topology.Addr]time.Time{}, detections: map[topology.Addr]detection{}}
+	ctl.outages = &outages{cluster: cluster, log: deps.Log, proposer: t.Proposer, raft: deps.Ports.Consensus}
+	cloner := &dataCloner{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer, raft: deps.Ports.Consensus, commands: deps.Ports.Commands, servers: deps.Ports.Servers[cluster], refresher: ctl.refresher}
+	extra := &extraTransactions{cluster: cluster, cfg: deps.Config, log: deps.Log, version: deps.Version, proposer: t.Proposer, raft: deps.Ports.Consensus, rescuer: deps.Ports.Rescuers[cluster]}
+	ctl.executor = &executor{cluster: cluster, cfg: deps.Config, log: deps.Log, observer: deps.Observer, proposer: t.Proposer, observes: ctl.observes, raft: deps.Ports.Consensus, servers: deps.Ports.Servers[cluster], locator: deps.Ports.Locators[cluster], endedAt: map[start]time.Time{}, leaderActs: map[failover.Act]leaderAct{failover.SaveErrant: extra.rescue, failover.Discard: extra.discard, failover.Clone: cloner.clone}}
+	ctl.executor.leaderActs[failover.Locate] = ctl.executor.locate
+	ctl.repairs = &repairs{cluster: cluster, log: deps.Log, evidence: t.Evidence, recorder: t.Recorder, turn: ctl.turn, background: ctl.background, memory: ctl.memory, handoverReason: t.handoverReason, raft: deps.Ports.Consensus, executor: ctl.executor}
+	ctl.recovery = &recovery{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer, evidence: t.Evidence, background: ctl.background, memory: ctl.memory, executor: ctl.executor, repairs: ctl.repairs, preparer: ctl.preparer, inFlight: map[topology.Addr]optional{}}
+	ctl.rejoiner = &rejoiner{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer, evidence: t.Evidence, recorder: t.Recorder, turn: ctl.turn, background: ctl.background, memory: ctl.memory, untilTermEnds: t.untilTermEnds, raft: deps.Ports.Consensus, examiner: deps.Ports.Examiners[cluster], rescuer: deps.Ports.Rescuers[cluster], executor: ctl.executor, repairs: ctl.repairs, cloner: cloner, readAll: ctl.readAll}
+	return ctl
 }

@@ -2,6 +2,7 @@ package leader
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -10,7 +11,11 @@ import (
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/heartbeat"
+	"github.com/remora-ha/remora/sidecar/monitor"
 )
 
 // maxNotAllowed limits how many servers that discovery.allow rejects are remembered and logged. A
@@ -19,7 +24,14 @@ const maxNotAllowed = 100
 
 // discovery finds the instances of a cluster and records their identities.
 type discovery struct {
-	*scope
+	cluster  string
+	cfg      *config.Config
+	log      *slog.Logger
+	observer *monitor.Monitor
+	proposer consensus.Proposer
+	evidence *heartbeat.Evidence
+	activity *activity
+	raft     Consensus
 
 	mu         sync.Mutex
 	foreign    []topology.Addr // instances of other clusters in the last result; written under mu
@@ -36,7 +48,7 @@ func (s *discovery) keepAway(found []topology.Addr) {
 			continue
 		}
 		s.notAllowed = append(s.notAllowed, a)
-		s.Log.Warn("discovered server is not allowed", "cluster", s.cluster, "instance", a,
+		s.log.Warn("discovered server is not allowed", "cluster", s.cluster, "instance", a,
 			"action", "add it to discovery.allow, or stop it from registering as a replica")
 	}
 }
@@ -63,15 +75,15 @@ func (s *discovery) foreignFound() []topology.Addr {
 // known, and only for instances with one source. It ignores instances of other clusters, and other
 // names of instances that can be read.
 func (s *discovery) discover(ctx context.Context, c *failover.Case) (some, recorded bool) {
-	known := s.Ports.Consensus.State().Clusters[s.cluster].Instances
+	known := s.raft.State().Clusters[s.cluster].Instances
 	var found, foreign, notAllowed []topology.Addr
 	add := func(a topology.Addr) {
-		of := s.Observer.ClusterOf(a)
+		of := s.observer.ClusterOf(a)
 		switch {
 		case a == "" || slices.Contains(known, a) || c.Policy.Server(a).Ignore:
 		case of != "" && of != s.cluster:
 			foreign = append(foreign, a)
-		case !s.Config.Discovery.Allows(a) && !slices.Contains(s.Config.Clusters[s.cluster].Seeds, a):
+		case !s.cfg.Discovery.Allows(a) && !slices.Contains(s.cfg.Clusters[s.cluster].Seeds, a):
 			notAllowed = append(notAllowed, a)
 		default:
 			found = append(found, a)
@@ -85,27 +97,27 @@ func (s *discovery) discover(ctx context.Context, c *failover.Case) (some, recor
 		s.mu.Lock()
 		s.foreign = c.Foreign
 		s.mu.Unlock()
-		s.Log.Info("instances belong to another cluster",
+		s.log.Info("instances belong to another cluster",
 			"cluster", s.cluster, "instances", topology.JoinAddrs(c.Foreign))
 	}
 	if found = s.limit(topology.SortAddrs(found), len(known)); len(found) == 0 {
 		return false, false
 	}
 	cmd := &ledger.Discover{Cluster: s.cluster, Addrs: found}
-	if _, exists := s.Ports.Consensus.State().Clusters[s.cluster]; !exists && s.Config.Observes(s.cluster) {
-		if !s.Evidence.AllReported(s.Config.NodeNames(), time.Now()) {
+	if _, exists := s.raft.State().Clusters[s.cluster]; !exists && s.cfg.Observes(s.cluster) {
+		if !s.evidence.AllReported(s.cfg.NodeNames(), time.Now()) {
 			return true, false
 		}
 		// If a sidecar has acknowledged a route, Remora controlled the cluster with a former ledger.
-		cmd.Observe = s.Evidence.NewestEpoch(s.cluster) == 0
+		cmd.Observe = s.evidence.NewestEpoch(s.cluster) == 0
 	}
-	_, err := s.Proposer.Commit(ctx, ledger.Command{Discover: cmd})
+	_, err := s.proposer.Commit(ctx, ledger.Command{Discover: cmd})
 	if err != nil {
-		s.Log.Warn("discovered instances not recorded", "cluster", s.cluster, "instances", topology.JoinAddrs(found),
+		s.log.Warn("discovered instances not recorded", "cluster", s.cluster, "instances", topology.JoinAddrs(found),
 			"error", err)
 		return true, false
 	}
-	s.Log.Info("instances discovered", "cluster", s.cluster, "instances", topology.JoinAddrs(found))
+	s.log.Info("instances discovered", "cluster", s.cluster, "instances", topology.JoinAddrs(found))
 	return true, true
 }
 
@@ -154,9 +166,9 @@ func separateConsumers(c *failover.Case, cl *ledger.Cluster, seeds []topology.Ad
 // forgetConsumers removes the consumers that have disconnected from the ledger.
 func (s *discovery) forgetConsumers(ctx context.Context, c *failover.Case) {
 	for _, a := range diagnosis.DisconnectedConsumers(c) {
-		if _, err := s.Proposer.Commit(ctx,
+		if _, err := s.proposer.Commit(ctx,
 			ledger.Command{Forget: &ledger.Forget{Cluster: s.cluster, Addr: a}}); err != nil {
-			s.Log.Debug("consumer not forgotten", "cluster", s.cluster, "instance", a, "error", err)
+			s.log.Debug("consumer not forgotten", "cluster", s.cluster, "instance", a, "error", err)
 		}
 	}
 }
@@ -170,7 +182,7 @@ func (s *discovery) limit(found []topology.Addr, known int) []topology.Addr {
 	room := max(0, maxInstances-known)
 	full := len(found) > room
 	if full && !s.full {
-		s.Log.Warn("too many instances discovered", "cluster", s.cluster, "known", known, "found", len(found),
+		s.log.Warn("too many instances discovered", "cluster", s.cluster, "known", known, "found", len(found),
 			"limit", maxInstances)
 	}
 	s.full = full

@@ -3,12 +3,16 @@ package leader
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"sync"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/monitor"
 )
 
 // leaderAct executes an action that the leader itself performs.
@@ -16,42 +20,45 @@ type leaderAct func(context.Context, failover.Step) error
 
 // executor executes single steps.
 type executor struct {
-	*scope
+	cluster  string
+	cfg      *config.Config
+	log      *slog.Logger
+	observer *monitor.Monitor
+	proposer consensus.Proposer
+	observes func() bool
+	raft     Consensus
+	servers  Servers
+	locator  Locator
+
 	leaderActs map[failover.Act]leaderAct
 
 	mu      sync.Mutex
 	endedAt map[start]time.Time // when the last step ended that may have started replication
 }
 
-func newExecutor(s *scope, acts map[failover.Act]leaderAct) *executor {
-	e := &executor{scope: s, leaderActs: acts, endedAt: map[start]time.Time{}}
-	e.leaderActs[failover.Locate] = e.locate
-	return e
-}
-
 // execute executes a step on a server after a quorum round. Then it reads this server and the ones
 // in also again, so that the next plan sees the result.
 func (e *executor) execute(ctx context.Context, step failover.Step, also ...topology.Addr) (failover.StepResult,
 	error) {
-	res := failover.StepResult{Step: step, Started: time.Now(), Node: e.Config.Node}
+	res := failover.StepResult{Step: step, Started: time.Now(), Node: e.cfg.Node}
 	bounded, cancel := context.WithTimeout(ctx, step.Limit())
 	defer cancel()
-	err := e.Ports.Consensus.Verify(bounded)
+	err := e.raft.Verify(bounded)
 	if err != nil {
 		err = fmt.Errorf("%s: this node may no longer be the leader, so nothing was changed: %w", step, err)
 	} else {
 		err = e.perform(bounded, step)
 	}
 	if err != nil {
-		e.Log.Debug("step failed", "cluster", e.cluster, "step", step.String(), "error", err)
+		e.log.Debug("step failed", "cluster", e.cluster, "step", step.String(), "error", err)
 		res.Error = topology.ErrorText(err)
 	}
 	res.Took = topology.Duration(time.Since(res.Started))
 	e.end(step)
 	again, stop := context.WithTimeout(context.WithoutCancel(ctx),
-		e.Config.Clusters[e.cluster].Policy.Detection.Timeout.D())
+		e.cfg.Clusters[e.cluster].Policy.Detection.Timeout.D())
 	defer stop()
-	e.Observer.ProbeNow(again, append([]topology.Addr{step.Target}, also...), false)
+	e.observer.ProbeNow(again, append([]topology.Addr{step.Target}, also...), false)
 	return res, err
 }
 
@@ -63,13 +70,13 @@ func (e *executor) perform(ctx context.Context, step failover.Step) error {
 	if act := e.leaderActs[step.Act]; act != nil {
 		return act(ctx, step)
 	}
-	return e.Ports.Servers[e.cluster].Do(ctx, step)
+	return e.servers.Do(ctx, step)
 }
 
 // locate finds the replication position of the target of the open recovery. It commits the position
 // because the target forgets it as soon as it no longer has a source.
 func (e *executor) locate(ctx context.Context, step failover.Step) error {
-	locator := e.Ports.Locators[e.cluster]
+	locator := e.locator
 	if locator == nil {
 		return fmt.Errorf("%s: positions in binary logs are not read here", step)
 	}
@@ -77,15 +84,15 @@ func (e *executor) locate(ctx context.Context, step failover.Step) error {
 	if err != nil {
 		return err
 	}
-	in := e.Ports.Consensus.State().Clusters[e.cluster].Intent
+	in := e.raft.State().Clusters[e.cluster].Intent
 	if in == nil {
 		return fmt.Errorf("%s: its recovery has ended", step)
 	}
-	if _, err := e.Proposer.Commit(ctx, ledger.Command{Anchor: &ledger.Anchor{Cluster: e.cluster, IntentID: in.ID,
+	if _, err := e.proposer.Commit(ctx, ledger.Command{Anchor: &ledger.Anchor{Cluster: e.cluster, IntentID: in.ID,
 		Anchor: anchor}}); err != nil {
 		return fmt.Errorf("commit where %s stands: %w", step.Target, err)
 	}
-	e.Log.Info("replication position found", "cluster", e.cluster, "instance", string(anchor.Target),
+	e.log.Info("replication position found", "cluster", e.cluster, "instance", string(anchor.Target),
 		"source_position", anchor.Source.String(), "position", anchor.At.String(), "complete", anchor.Complete)
 	return nil
 }

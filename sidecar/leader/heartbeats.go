@@ -3,6 +3,7 @@ package leader
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -14,6 +15,7 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/mysql"
+	"github.com/remora-ha/remora/sidecar/config"
 )
 
 const (
@@ -30,7 +32,13 @@ const (
 
 // heartbeats writes the heartbeats of a cluster, and measures commits and replicas with them.
 type heartbeats struct {
-	*scope
+	cluster string
+	cfg     *config.Config
+	log     *slog.Logger
+	survey  *survey
+	wake    func()
+	raft    Consensus
+
 	servers Heartbeater
 
 	mu     sync.Mutex
@@ -67,12 +75,12 @@ func (h *heartbeats) publish() {
 
 // period returns the time between two rounds. The clusters of a large fleet share a fixed rate.
 func (h *heartbeats) period() time.Duration {
-	period := h.Config.Clusters[h.cluster].Policy.Heartbeat.Interval.D()
+	period := h.cfg.Clusters[h.cluster].Policy.Heartbeat.Interval.D()
 	if period == 0 {
 		period = measureEvery
 	}
 	if h.survey.shared() {
-		return max(period, time.Duration(len(h.Config.Clusters))*sharedHeartbeatSpacing)
+		return max(period, time.Duration(len(h.cfg.Clusters))*sharedHeartbeatSpacing)
 	}
 	return period
 }
@@ -147,7 +155,7 @@ func (h *heartbeats) readReplica(ctx context.Context, i *topology.Instance, quer
 	if query != "" {
 		lag, err := h.servers.QueryLag(ctx, i.Addr, query)
 		if r.Lag = topology.Duration(lag); err != nil {
-			h.Log.Debug("lag query failed", "cluster", h.cluster, "instance", i.Addr, "error", err)
+			h.log.Debug("lag query failed", "cluster", h.cluster, "instance", i.Addr, "error", err)
 			return nil, false
 		}
 		return r, false
@@ -157,7 +165,7 @@ func (h *heartbeats) readReplica(ctx context.Context, i *topology.Instance, quer
 	}
 	rows, err := h.servers.ReadHeartbeats(ctx, i.Addr, h.cluster)
 	if err != nil {
-		h.Log.Debug("heartbeats not read", "cluster", h.cluster, "instance", i.Addr, "error", err)
+		h.log.Debug("heartbeats not read", "cluster", h.cluster, "instance", i.Addr, "error", err)
 		return nil, false
 	}
 	// Heartbeats are counted and not timed, so that neither clocks nor time without a leader matter.
@@ -212,7 +220,7 @@ func (h *heartbeats) write(ctx context.Context, plan diagnosis.HeartbeatPlan, ep
 // checkStall records why a heartbeat hangs or has failed. It returns false if the heartbeat is of
 // no use any more, because the primary has changed or has not received it.
 func (h *heartbeats) checkStall(ctx context.Context, began time.Time, failure error) bool {
-	if h.Ports.Consensus.State().Clusters[h.cluster].Route.Writer != h.now.Primary {
+	if h.raft.State().Clusters[h.cluster].Route.Writer != h.now.Primary {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, measureLimit)

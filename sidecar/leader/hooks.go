@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -15,8 +16,11 @@ import (
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/hooks"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/heartbeat"
 )
 
 const (
@@ -29,16 +33,20 @@ const (
 
 // hookRunner runs the hooks of a cluster.
 type hookRunner struct {
-	*scope
+	cluster    string
+	cfg        *config.Config
+	log        *slog.Logger
+	counters   *Counters
+	proposer   consensus.Proposer
+	evidence   *heartbeat.Evidence
+	background *sync.WaitGroup
+	raft       Consensus
+	commands   Commands
 
 	mu         sync.Mutex
 	detected   map[topology.Addr]time.Time // when a failure that needs a recovery was last found
 	detections map[topology.Addr]detection // by the failed primary; guarded by mu
 	busy       atomic.Bool                 // hooks of ended recoveries are running
-}
-
-func newHookRunner(s *scope) *hookRunner {
-	return &hookRunner{scope: s, detected: map[topology.Addr]time.Time{}, detections: map[topology.Addr]detection{}}
 }
 
 // stopsRecovery says whether the failure of a hook stops the recovery.
@@ -59,7 +67,7 @@ func hookFailed(r failover.HookResult) string {
 // error only if the hooks could not run.
 func (h *hookRunner) before(ctx context.Context, c *failover.Case, p policy.HookPoint,
 	in *failover.Intent) ([]failover.HookResult, error) {
-	if err := h.Ports.Consensus.Verify(ctx); err != nil {
+	if err := h.raft.Verify(ctx); err != nil {
 		return nil, fmt.Errorf("%s: %s was decided, but this node may no longer be the leader: %w", h.cluster, in.Kind, err)
 	}
 	var results []failover.HookResult
@@ -84,30 +92,30 @@ func (h *hookRunner) pauseOf(c *failover.Case) *failover.Paused {
 		return nil
 	}
 	now := time.Now()
-	return h.Evidence.Paused(h.Ports.Consensus.State().PauseOf(h.cluster), now).Current(now)
+	return h.evidence.Paused(h.raft.State().PauseOf(h.cluster), now).Current(now)
 }
 
 // runHook runs one hook; place is its index among the hooks of point p.
 func (h *hookRunner) runHook(ctx context.Context, c *failover.Case, p policy.HookPoint, place int,
 	rec *failover.Recovery) failover.HookResult {
 	hook := c.Policy.Hooks.At(p)[place]
-	o := diagnosis.HookContextOf(c, p, rec, h.Config.Node)
+	o := diagnosis.HookContextOf(c, p, rec, h.cfg.Node)
 	r := failover.HookResult{Hook: p, Number: place + 1, Command: o.Expand(hook.Command), Started: time.Now(),
-		Node: h.Config.Node}
-	out := h.Ports.Commands.Run(ctx, hooks.Command{
+		Node: h.cfg.Node}
+	out := h.commands.Run(ctx, hooks.Command{
 		Args: hooks.Shell(r.Command), Env: o.Environment(), Timeout: c.Policy.Hooks.TimeoutOf(hook),
 	})
 	r.Took, r.Exit, r.Output = topology.Duration(out.Took), out.Exit, out.Output
 	if out.Err != nil {
 		r.Error = out.Err.Error()
 	}
-	h.Counters.hookRan(&r)
+	h.counters.hookRan(&r)
 	if r.Error != "" {
-		h.Log.Warn("hook failed", "cluster", h.cluster, "hook", r.String(), "recovery", rec.Intent.ID, "took", r.Took,
+		h.log.Warn("hook failed", "cluster", h.cluster, "hook", r.String(), "recovery", rec.Intent.ID, "took", r.Took,
 			"error", r.Error, "output", r.Output)
 		return r
 	}
-	h.Log.Info("hook done", "cluster", h.cluster, "hook", r.String(), "recovery", rec.Intent.ID, "took", r.Took)
+	h.log.Info("hook done", "cluster", h.cluster, "hook", r.String(), "recovery", rec.Intent.ID, "took", r.Took)
 	return r
 }
 
@@ -136,7 +144,7 @@ func (h *hookRunner) startDue(ctx context.Context, c *failover.Case) {
 		return
 	}
 	// Read the ledger after busy was set. Otherwise hooks that have just ended would run again.
-	list := h.Ports.Consensus.State().Clusters[h.cluster].Recoveries
+	list := h.raft.State().Clusters[h.cluster].Recoveries
 	i := slices.IndexFunc(list, func(r failover.Recovery) bool { return r.PendingHooks != "" })
 	if i < 0 {
 		h.busy.Store(false)
@@ -164,7 +172,7 @@ func (h *hookRunner) after(ctx context.Context, c *failover.Case, rec *failover.
 		return
 	}
 	for i := next; i < len(list); i++ {
-		if err := h.Ports.Consensus.Verify(ctx); err != nil {
+		if err := h.raft.Verify(ctx); err != nil {
 			async.Sleep(ctx, recordPause)
 			return
 		}
@@ -181,11 +189,11 @@ func (h *hookRunner) after(ctx context.Context, c *failover.Case, rec *failover.
 // hook again.
 func (h *hookRunner) recordHook(ctx context.Context, r *ledger.RecordHook) bool {
 	for ctx.Err() == nil {
-		_, err := h.Proposer.Commit(ctx, ledger.Command{RecordHook: r})
+		_, err := h.proposer.Commit(ctx, ledger.Command{RecordHook: r})
 		if err == nil {
 			return true
 		}
-		h.Log.Warn("hook result not recorded", "cluster", h.cluster, "recovery", r.RecoveryID, "error", err)
+		h.log.Warn("hook result not recorded", "cluster", h.cluster, "recovery", r.RecoveryID, "error", err)
 		if errors.Is(err, ledger.ErrRefused) {
 			return false
 		}
@@ -225,7 +233,7 @@ func (h *hookRunner) detect(ctx context.Context, c *failover.Case, findings []fa
 }
 
 func (h *hookRunner) runDetectionHooks(ctx context.Context, c *failover.Case, rec *failover.Recovery) {
-	if err := h.Ports.Consensus.Verify(ctx); err != nil {
+	if err := h.raft.Verify(ctx); err != nil {
 		return // the next leader detects it itself
 	}
 	for i := range c.Policy.Hooks.OnDetection {
@@ -241,7 +249,7 @@ func (h *hookRunner) runDetectionHooks(ctx context.Context, c *failover.Case, re
 // attachHookResults stores the results of hooks on detection in the recovery that the failure
 // caused. Until there is one, it keeps the results.
 func (h *hookRunner) attachHookResults(ctx context.Context) {
-	cl := h.Ports.Consensus.State().Clusters[h.cluster]
+	cl := h.raft.State().Clusters[h.cluster]
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for from, t := range h.detections {

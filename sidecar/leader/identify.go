@@ -33,7 +33,7 @@ func (s *discovery) identify(ctx context.Context, c *failover.Case) {
 	if c.Intent != nil || s.activity.loadFactor() >= overload {
 		return
 	}
-	cl := s.Ports.Consensus.State().Clusters[s.cluster]
+	cl := s.raft.State().Clusters[s.cluster]
 	var found []ledger.Server
 	for _, i := range c.Snapshot.Instances {
 		cloned := func(x failover.Cloning) bool { return x.Instance == i.Addr } // a clone can change the identity
@@ -46,7 +46,7 @@ func (s *discovery) identify(ctx context.Context, c *failover.Case) {
 			continue
 		}
 		if noted, ok := cl.Server(i.Addr); ok && noted.Identity.ID() != x.Identity.ID() {
-			s.Log.Warn("server replaced", "cluster", s.cluster, "instance", i.Addr, "was", noted.Identity.ID(),
+			s.log.Warn("server replaced", "cluster", s.cluster, "instance", i.Addr, "was", noted.Identity.ID(),
 				"is", x.Identity.ID())
 		}
 		found = append(found, x)
@@ -54,9 +54,9 @@ func (s *discovery) identify(ctx context.Context, c *failover.Case) {
 	if len(found) == 0 {
 		return
 	}
-	if _, err := s.Proposer.Commit(ctx, ledger.Command{Identify: &ledger.Identify{Cluster: s.cluster,
+	if _, err := s.proposer.Commit(ctx, ledger.Command{Identify: &ledger.Identify{Cluster: s.cluster,
 		Servers: found}}); err != nil {
-		s.Log.Warn("server identities not recorded", "cluster", s.cluster, "error", err)
+		s.log.Warn("server identities not recorded", "cluster", s.cluster, "error", err)
 	}
 }
 

@@ -44,7 +44,7 @@ func (f *refresher) idleStateOf(c *failover.Case, v *failover.Verdict, may bool)
 		len(c.RepairAttempts) == 0 &&
 		len(c.Rejoins) == 0, at: c.Snapshot.TakenAt}
 	if state.isHealthy {
-		state.livenessKey = f.Evidence.LivenessKey(state.at, f.Ports.Clock().Boot)
+		state.livenessKey = f.evidence.LivenessKey(state.at, f.clock().Boot)
 		for i := range c.Snapshot.Instances {
 			for _, w := range c.Snapshot.Instances[i].Views {
 				if w.Reach == topology.Answered {
@@ -79,10 +79,10 @@ func (f *refresher) isUnchanged(now time.Time) bool {
 	if !f.idle.isHealthy || now.Sub(f.idle.at) > unchangedFor {
 		return false
 	}
-	fresh, addrs := f.Config.Clusters[f.cluster].Policy.Detection.MaxAge.D(), f.Observer.Instances(f.cluster)
-	return f.Observer.CountAnswered(addrs, now, fresh)+f.Evidence.CountAnswered(f.Config.Node, addrs, now,
+	fresh, addrs := f.cfg.Clusters[f.cluster].Policy.Detection.MaxAge.D(), f.observer.Instances(f.cluster)
+	return f.observer.CountAnswered(addrs, now, fresh)+f.evidence.CountAnswered(f.cfg.Node, addrs, now,
 		fresh) >= f.idle.freshViews &&
-		f.Evidence.LivenessKey(now, f.Ports.Clock().Boot) == f.idle.livenessKey
+		f.evidence.LivenessKey(now, f.clock().Boot) == f.idle.livenessKey
 }
 
 // countedFlag is a flag of one cluster. The counter says in how many clusters it is set.

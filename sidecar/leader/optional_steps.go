@@ -28,7 +28,7 @@ func (r *recovery) start(ctx context.Context, step failover.Step) {
 		r.mu.Lock()
 		delete(r.inFlight, key)
 		r.mu.Unlock()
-		r.Evidence.Changed.Notify(r.cluster)
+		r.evidence.Changed.Notify(r.cluster)
 	})
 }
 
@@ -54,7 +54,7 @@ func (r *recovery) endOptionalSteps(ctx context.Context) {
 
 // awaitOptionalSteps waits until no optional step is running, but at most for settleSteps.
 func (r *recovery) awaitOptionalSteps(ctx context.Context) {
-	ended, stop := r.Evidence.Changed.Watch(r.cluster)
+	ended, stop := r.evidence.Changed.Watch(r.cluster)
 	defer stop()
 	bounded, cancel := context.WithTimeout(ctx, settleSteps)
 	defer cancel()

@@ -2,16 +2,22 @@ package leader
 
 import (
 	"context"
+	"log/slog"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/ledger"
 )
 
 // outages records in the history when the primary was dead or did not commit, and no failover
 // replaced it.
 type outages struct {
-	*scope
+	cluster  string
+	log      *slog.Logger
+	proposer consensus.Proposer
+	raft     Consensus
+
 	open *ledger.Decline // the current outage; nil if there is none
 	// suppressed says that the history has the failover that a pause suppresses now.
 	suppressed bool
@@ -44,15 +50,15 @@ func (o *outages) record(ctx context.Context, c *failover.Case, cmd *ledger.Decl
 		cmd.Replaces, cmd.Intent.At, cmd.Intent.LastWritable = last.Intent.ID, last.Intent.At, last.Intent.LastWritable
 	}
 	cmd.Intent.ID = c.NextID
-	if _, err := o.Proposer.Commit(ctx, ledger.Command{Decline: cmd}); err != nil {
-		o.Log.Warn("outage not recorded", "cluster", o.cluster, "primary", cmd.Intent.From, "error", err)
+	if _, err := o.proposer.Commit(ctx, ledger.Command{Decline: cmd}); err != nil {
+		o.log.Warn("outage not recorded", "cluster", o.cluster, "primary", cmd.Intent.From, "error", err)
 	}
 }
 
 // lastOf returns the newest record of the same kind and primary. It ignores the other records of
 // outages, and returns nil if there was a recovery since.
 func (o *outages) lastOf(in *failover.Intent) *failover.Recovery {
-	list := o.Ports.Consensus.State().Clusters[o.cluster].Recoveries
+	list := o.raft.State().Clusters[o.cluster].Recoveries
 	for i := len(list) - 1; i >= 0; i-- {
 		switch r := &list[i]; {
 		case r.Intent.Kind == in.Kind && r.Intent.From == in.From:
@@ -79,10 +85,10 @@ func (o *outages) noteSuppressed(ctx context.Context, c *failover.Case, v *failo
 	if last := o.lastOf(in); last != nil && in.At.Sub(last.EndedAt) < detectAgain {
 		cmd.Replaces = last.Intent.ID // the same outage under another leader, or a server that crashes again and again
 	}
-	_, err := o.Proposer.Commit(ctx, ledger.Command{Decline: cmd})
+	_, err := o.proposer.Commit(ctx, ledger.Command{Decline: cmd})
 	if o.suppressed = err == nil; err != nil {
-		o.Log.Warn("suppressed failover not recorded", "cluster", o.cluster, "primary", in.From, "error", err)
+		o.log.Warn("suppressed failover not recorded", "cluster", o.cluster, "primary", in.From, "error", err)
 		return
 	}
-	o.Log.Warn("failover suppressed", "cluster", o.cluster, "from", in.From, "to", in.To, "reason", why)
+	o.log.Warn("failover suppressed", "cluster", o.cluster, "from", in.From, "to", in.To, "reason", why)
 }

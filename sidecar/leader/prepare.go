@@ -2,6 +2,7 @@ package leader
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -12,8 +13,10 @@ import (
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/sidecar/config"
 )
 
 const (
@@ -29,7 +32,14 @@ const (
 
 // preparer waits for conditions that would otherwise delay or prevent a switchover.
 type preparer struct {
-	*scope
+	cluster    string
+	cfg        *config.Config
+	log        *slog.Logger
+	proposer   consensus.Proposer
+	raft       Consensus
+	nodeClient func(name string) NodeClient
+	tester     Tester
+
 	refresher *refresher
 }
 
@@ -38,17 +48,17 @@ type preparer struct {
 // start meanwhile.
 func (p *preparer) prepare(ctx context.Context, r *failover.Request) bool {
 	c := p.awaitReady(ctx, r)
-	cl := p.Ports.Consensus.State().Clusters[p.cluster]
+	cl := p.raft.State().Clusters[p.cluster]
 	if cl.Intent != nil || findRecovery(cl, r.ID) != nil || decision.Examine(&c).Decision.Intent == nil {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
 	defer cancel()
-	if tester := p.Ports.Testers[p.cluster]; tester != nil {
+	if tester := p.tester; tester != nil {
 		bounded, cancel := context.WithTimeout(ctx, askClients)
 		defer cancel()
 		if uses, err := tester.RemembersInsertIDs(bounded, c.Snapshot.Route.Writer); uses || err != nil {
-			p.Log.Info("sessions that inserted keep their connection", "cluster", p.cluster,
+			p.log.Info("sessions that inserted keep their connection", "cluster", p.cluster,
 				"uses_last_insert_id", uses, "error", err)
 			return true
 		}
@@ -65,11 +75,11 @@ func (p *preparer) withdrawReads(ctx context.Context, c *failover.Case, in *fail
 	if slices.Equal(readers, route.Readers) {
 		return route.Epoch
 	}
-	res, err := p.Proposer.Commit(ctx, ledger.Command{SetRoute: &ledger.SetRoute{
+	res, err := p.proposer.Commit(ctx, ledger.Command{SetRoute: &ledger.SetRoute{
 		Cluster: p.cluster, Expect: route.Epoch, Writer: route.Writer, Readers: readers,
 	}})
 	if err != nil {
-		p.Log.Warn("read replicas not committed", "cluster", p.cluster, "error", err)
+		p.log.Warn("read replicas not committed", "cluster", p.cluster, "error", err)
 		return route.Epoch
 	}
 	p.awaitReady(ctx, c.Request)
@@ -79,13 +89,13 @@ func (p *preparer) withdrawReads(ctx context.Context, c *failover.Case, in *fail
 // askProxies sends a request to all sidecars that have a proxy, and waits for their answers.
 func (p *preparer) askProxies(ctx context.Context, r peer.PrepareRequest) {
 	var asking sync.WaitGroup
-	for _, n := range p.Config.Nodes {
+	for _, n := range p.cfg.Nodes {
 		if n.Witness {
 			continue
 		}
 		asking.Go(func() {
-			if err := p.Ports.NodeClient(n.Name).PrepareProxy(ctx, r); err != nil {
-				p.Log.Warn("proxy not prepared for a switchover", "node", n.Name, "error", err)
+			if err := p.nodeClient(n.Name).PrepareProxy(ctx, r); err != nil {
+				p.log.Warn("proxy not prepared for a switchover", "node", n.Name, "error", err)
 			}
 		})
 	}
@@ -141,13 +151,13 @@ func mayCatchUp(c *failover.Case, a topology.Addr) bool {
 // policy's switchover.drain. After the pause, the remaining transactions get the same time before
 // Remora ends their sessions.
 func (p *preparer) awaitShortTransactions(ctx context.Context, in *failover.Intent) {
-	tester := p.Ports.Testers[p.cluster]
+	tester := p.tester
 	if in.Kind != failover.KindSwitchover || tester == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, p.Config.Clusters[p.cluster].Policy.Switchover.Drain.D())
+	ctx, cancel := context.WithTimeout(ctx, p.cfg.Clusters[p.cluster].Policy.Switchover.Drain.D())
 	defer cancel()
 	if err := tester.AwaitShortTransactions(ctx, in.From); err != nil {
-		p.Log.Info("pausing writes during a long transaction", "cluster", p.cluster, "instance", in.From, "reason", err)
+		p.log.Info("pausing writes during a long transaction", "cluster", p.cluster, "instance", in.From, "reason", err)
 	}
 }

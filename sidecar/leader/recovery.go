@@ -3,6 +3,7 @@ package leader
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -15,7 +16,10 @@ import (
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/heartbeat"
 )
 
 const (
@@ -29,7 +33,14 @@ const (
 
 // recovery executes the plan of the open recovery.
 type recovery struct {
-	*scope
+	cluster    string
+	cfg        *config.Config
+	log        *slog.Logger
+	proposer   consensus.Proposer
+	evidence   *heartbeat.Evidence
+	background *sync.WaitGroup
+	memory     *memory
+
 	executor *executor
 	repairs  *repairs
 	preparer *preparer
@@ -133,7 +144,7 @@ func (r *recovery) act(ctx context.Context, step failover.Step, also ...topology
 	defer cancel()
 	if err := r.repairs.awaitEndAt(bounded, step.Target); err != nil {
 		return failover.StepResult{
-			Step: step, Started: began, Took: topology.Duration(time.Since(began)), Node: r.Config.Node,
+			Step: step, Started: began, Took: topology.Duration(time.Since(began)), Node: r.cfg.Node,
 			Error: fmt.Sprintf("%s: %v", step, err),
 		}
 	}
@@ -143,7 +154,7 @@ func (r *recovery) act(ctx context.Context, step failover.Step, also ...topology
 
 // commitStep commits a step of the plan that changes the ledger.
 func (r *recovery) commitStep(ctx context.Context, c *failover.Case, step failover.Step) failover.StepResult {
-	res := failover.StepResult{Step: step, Started: time.Now(), Node: r.Config.Node}
+	res := failover.StepResult{Step: step, Started: time.Now(), Node: r.cfg.Node}
 	switch step.Act {
 	case failover.Conclude:
 		r.endOptionalSteps(ctx)
@@ -152,7 +163,7 @@ func (r *recovery) commitStep(ctx context.Context, c *failover.Case, step failov
 	}
 	steps := r.takeSteps()
 	cmd := r.commandOf(c, step, steps)
-	out, err := r.Proposer.Commit(ctx, cmd)
+	out, err := r.proposer.Commit(ctx, cmd)
 	res.Took = topology.Duration(time.Since(res.Started))
 	if err != nil || cmd.CommitRoute == nil && cmd.Conclude == nil {
 		r.setSteps(steps) // they are not in the ledger yet
@@ -161,7 +172,7 @@ func (r *recovery) commitStep(ctx context.Context, c *failover.Case, step failov
 		res.Error = fmt.Sprintf("commit %s: %v", step, err)
 		return res
 	}
-	r.Log.Info("step committed", "cluster", r.cluster, "step", step.String(), "epoch", out.Epoch, "took", res.Took,
+	r.log.Info("step committed", "cluster", r.cluster, "step", step.String(), "epoch", out.Epoch, "took", res.Took,
 		"why", step.Reason)
 	return res
 }
@@ -218,10 +229,10 @@ func (r *recovery) abort(ctx context.Context, c *failover.Case) {
 	if c.Intent.Kind != failover.KindSwitchover || !c.Snapshot.TakenAt.Before(c.Intent.Deadline) || routed {
 		return
 	}
-	_, err := r.Proposer.Commit(ctx, ledger.Command{Abort: &ledger.Abort{Cluster: r.cluster, IntentID: c.Intent.ID,
+	_, err := r.proposer.Commit(ctx, ledger.Command{Abort: &ledger.Abort{Cluster: r.cluster, IntentID: c.Intent.ID,
 		Reason: r.failureReason(failover.Step{})}})
 	if err != nil {
-		r.Log.Warn("switchover not aborted", "cluster", r.cluster, "error", err)
+		r.log.Warn("switchover not aborted", "cluster", r.cluster, "error", err)
 	}
 }
 
@@ -238,7 +249,7 @@ func (r *recovery) endProxyWait() {
 		return
 	}
 	r.record(failover.StepResult{
-		Step: r.proxyWaitStep, Started: r.proxyWait, Node: r.Config.Node, Took: topology.Duration(time.Since(r.proxyWait)),
+		Step: r.proxyWaitStep, Started: r.proxyWait, Node: r.cfg.Node, Took: topology.Duration(time.Since(r.proxyWait)),
 	})
 	r.proxyWaitStep = failover.Step{}
 }
@@ -267,17 +278,17 @@ func (r *recovery) record(res failover.StepResult) {
 	}
 	if res.Error != "" && res.Step.Act == failover.Promote {
 		// The next plan can then choose another candidate.
-		r.memory.countAttempt(res, nil, r.Config.Clusters[r.cluster].Policy.Repair)
+		r.memory.countAttempt(res, nil, r.cfg.Clusters[r.cluster].Policy.Repair)
 	}
 	if goesOn {
 		return
 	}
 	if res.Error != "" {
-		r.Log.Warn("step failed", "cluster", r.cluster, "step", res.Step.String(), "why", res.Step.Reason, "took", res.Took,
+		r.log.Warn("step failed", "cluster", r.cluster, "step", res.Step.String(), "why", res.Step.Reason, "took", res.Took,
 			"error", res.Error)
 		return
 	}
-	r.Log.Info("step done", "cluster", r.cluster, "step", res.Step.String(), "took", res.Took, "why", res.Step.Reason)
+	r.log.Info("step done", "cluster", r.cluster, "step", res.Step.String(), "took", res.Took, "why", res.Step.Reason)
 }
 
 // newRecovery deletes the steps of the previous recovery.

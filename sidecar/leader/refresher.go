@@ -9,7 +9,9 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/heartbeat"
+	"github.com/remora-ha/remora/sidecar/lease"
 	"github.com/remora-ha/remora/sidecar/monitor"
 )
 
@@ -42,7 +44,17 @@ type doubt struct {
 // refresher requests new readings of a cluster as often as decisions need them, and schedules the
 // next cycle.
 type refresher struct {
-	*scope
+	cluster    string
+	cfg        *config.Config
+	observer   *monitor.Monitor
+	evidence   *heartbeat.Evidence
+	survey     *survey
+	activity   *activity
+	wake       func()
+	background *sync.WaitGroup
+	memory     *memory
+	hasRoute   func() bool
+	clock      lease.Clock
 
 	mu     sync.Mutex
 	doubts map[topology.Addr]doubt // only if sidecars share the instances
@@ -56,15 +68,9 @@ type refresher struct {
 	idle       idleState // as of the last cycle
 }
 
-func newRefresher(s *scope) *refresher {
-	return &refresher{
-		scope: s, suspected: countedFlag{counter: &s.activity.suspected}, active: countedFlag{counter: &s.activity.active},
-	}
-}
-
 // caseOf returns all data on which a decision about the cluster depends.
 func (f *refresher) caseOf(request *failover.Request) failover.Case {
-	detection := f.Config.Clusters[f.cluster].Policy.Detection
+	detection := f.cfg.Clusters[f.cluster].Policy.Detection
 	return f.survey.caseOf(f.cluster, request, f.memory.rejoining(), f.waited(time.Now(), &detection))
 }
 
@@ -81,7 +87,7 @@ func (f *refresher) checkDoubts(ctx context.Context, c *failover.Case, v *failov
 		f.looked = now
 		// This node will change these servers. If it cannot reach one, another node must become the
 		// leader.
-		f.Observer.Request(f.Observer.Instances(f.cluster))
+		f.observer.Request(f.observer.Instances(f.cluster))
 	}
 	f.suspected.set(shared && inDoubt)
 	f.idle = f.idleStateOf(c, v, shared && !inDoubt && !otherReaders)
@@ -91,7 +97,7 @@ func (f *refresher) checkDoubts(ctx context.Context, c *failover.Case, v *failov
 // maxReadingAge is the maximum age of the last reading of an instance that answers. Normal delays
 // between reading and reporting are shorter.
 func (f *refresher) maxReadingAge() time.Duration {
-	return f.Config.Sharding.ReadInterval.D() + heartbeat.FullViewInterval + 2*time.Second
+	return f.cfg.Sharding.ReadInterval.D() + heartbeat.FullViewInterval + 2*time.Second
 }
 
 // refreshStale requests a reading of instances that answer but that nobody reads. This happens if
@@ -249,11 +255,11 @@ func (f *refresher) observersToAsk(c *failover.Case) map[string][]topology.Addr 
 		if !isDoubtful(i, now, p.MaxAge.D()) {
 			continue
 		}
-		for _, node := range f.Config.Nodes {
+		for _, node := range f.cfg.Nodes {
 			looked := slices.ContainsFunc(i.Views, func(v topology.View) bool {
 				return v.Observer == node.Name && (v.Reach == topology.Answered || now.Sub(v.At) < p.Interval.D())
 			})
-			if !looked && !f.Evidence.AwaitsReply(node.Name, i.Addr, now.Add(-p.Timeout.D())) {
+			if !looked && !f.evidence.AwaitsReply(node.Name, i.Addr, now.Add(-p.Timeout.D())) {
 				of[node.Name] = append(of[node.Name], i.Addr)
 			}
 		}
@@ -306,7 +312,7 @@ func (f *refresher) unread(c *failover.Case) topology.Addr {
 // "" if there is none.
 func (f *refresher) unseen(c *failover.Case) topology.Addr {
 	now := c.Snapshot.TakenAt
-	await, waited := f.Evidence.SharingNodes(now, c.Policy.Detection.MaxAge.D()), f.waited(now, &c.Policy.Detection)
+	await, waited := f.evidence.SharingNodes(now, c.Policy.Detection.MaxAge.D()), f.waited(now, &c.Policy.Detection)
 	for n := range c.Snapshot.Instances {
 		i := &c.Snapshot.Instances[n]
 		if (i.Reach == topology.Unclear || i.Reach == topology.Partial) && !waited[i.Addr] && !seenByAll(i, await) {
@@ -357,8 +363,8 @@ func (f *refresher) askAll(ctx context.Context, c *failover.Case) {
 	if f.survey.shared() {
 		of = f.observersToAsk(c)
 	} else {
-		for _, n := range f.Config.Nodes {
-			of[n.Name] = f.Observer.Instances(f.cluster)
+		for _, n := range f.cfg.Nodes {
+			of[n.Name] = f.observer.Instances(f.cluster)
 		}
 	}
 	f.background.Go(func() { f.survey.askEach(ctx, f.cluster, of, false, c.Policy.Detection.Timeout.D()) })

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/remora-ha/remora/api"
@@ -15,8 +17,12 @@ import (
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/doctor"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/events"
+	"github.com/remora-ha/remora/sidecar/heartbeat"
 )
 
 const (
@@ -33,7 +39,20 @@ const (
 
 // rejoiner makes instances replicas again when an operator requests it.
 type rejoiner struct {
-	*scope
+	cluster       string
+	cfg           *config.Config
+	log           *slog.Logger
+	proposer      consensus.Proposer
+	evidence      *heartbeat.Evidence
+	recorder      *events.Recorder
+	turn          turn
+	background    *sync.WaitGroup
+	memory        *memory
+	untilTermEnds func(context.Context) (context.Context, context.CancelFunc)
+	raft          Consensus
+	examiner      Examiner
+	rescuer       Rescuer
+
 	executor *executor
 	repairs  *repairs
 	cloner   *dataCloner
@@ -108,11 +127,11 @@ func (j *rejoiner) acceptRestored(ctx context.Context, r api.RejoinRequest, refu
 		slices.Contains([]string{"request", "busy"}, refusal.Rule) {
 		return "", nil
 	}
-	if _, err := j.Proposer.Commit(ctx, ledger.Command{EndClone: &ledger.EndClone{Cluster: j.cluster,
+	if _, err := j.proposer.Commit(ctx, ledger.Command{EndClone: &ledger.EndClone{Cluster: j.cluster,
 		Instance: r.Instance}}); err != nil {
 		return "", fmt.Errorf("%s: that the data of %s are complete could not be committed: %w", j.cluster, r.Instance, err)
 	}
-	j.Log.Warn("operator confirmed the restored data", "cluster", j.cluster, "instance", r.Instance,
+	j.log.Warn("operator confirmed the restored data", "cluster", j.cluster, "instance", r.Instance,
 		"by", r.By)
 	return fmt.Sprintf("the data of %s count as complete again; ", r.Instance), nil
 }
@@ -125,10 +144,10 @@ func (j *rejoiner) previewRejoin(ctx context.Context, steps []failover.Step) (ap
 	}
 	reply := api.RejoinReply{Plan: steps}
 	for _, step := range steps {
-		if step.Act != failover.Discard || j.Ports.Rescuers[j.cluster] == nil {
+		if step.Act != failover.Discard || j.rescuer == nil {
 			continue
 		}
-		found, err := j.Ports.Rescuers[j.cluster].Discard(ctx, step.Target, step.Until, true)
+		found, err := j.rescuer.Discard(ctx, step.Target, step.Until, true)
 		if err != nil {
 			return reply, &api.RefusedError{Message: fmt.Sprintf("%s: %s is not rejoined: %v", j.cluster, step.Target, err)}
 		}
@@ -146,14 +165,14 @@ func (j *rejoiner) runRejoin(ctx context.Context, r api.RejoinRequest, steps []f
 		res := j.runStep(ctx, step)
 		reply.Steps = append(reply.Steps, res)
 		if res.Error != "" {
-			j.Log.Warn("rejoin step failed", "cluster", j.cluster, "step", step.String(), "why", step.Reason, "by", r.By,
+			j.log.Warn("rejoin step failed", "cluster", j.cluster, "step", step.String(), "why", step.Reason, "by", r.By,
 				"took", res.Took, "error", res.Error)
 			if !step.Optional {
 				return errors.New(res.Error)
 			}
 			return nil
 		}
-		j.Log.Info("rejoin step done", "cluster", j.cluster, "step", step.String(), "why", step.Reason, "by", r.By,
+		j.log.Info("rejoin step done", "cluster", j.cluster, "step", step.String(), "why", step.Reason, "by", r.By,
 			"took", res.Took)
 		return nil
 	}
@@ -170,8 +189,8 @@ func (j *rejoiner) runRejoin(ctx context.Context, r api.RejoinRequest, steps []f
 	if err != nil {
 		x.Message = fmt.Sprintf("The rejoin of %s failed: %s", r.Instance, reply.Error)
 	}
-	j.Recorder.Add(x)
-	j.Evidence.Changed.Notify(j.cluster)
+	j.recorder.Add(x)
+	j.evidence.Changed.Notify(j.cluster)
 	return reply
 }
 
@@ -214,7 +233,7 @@ func (j *rejoiner) runStep(ctx context.Context, step failover.Step) failover.Ste
 		res, _ := j.executor.execute(ctx, step)
 		return res
 	}
-	res := failover.StepResult{Step: step, Started: time.Now(), Node: j.Config.Node}
+	res := failover.StepResult{Step: step, Started: time.Now(), Node: j.cfg.Node}
 	ctx, m, err := j.repairs.beginExclusive(ctx, step)
 	if err != nil {
 		res.Error = topology.ErrorText(err)
@@ -231,8 +250,8 @@ const readyCloneTime = 9 * time.Second
 // readyClone checks that both servers support the clone. If the chosen donor does not, it uses the
 // primary instead.
 func (j *rejoiner) readyClone(ctx context.Context, steps []failover.Step) ([]failover.Step, error) {
-	examiner := j.Ports.Examiners[j.cluster]
-	if examiner == nil || j.Config.Clusters[j.cluster].Policy.Clone.Command != "" {
+	examiner := j.examiner
+	if examiner == nil || j.cfg.Clusters[j.cluster].Policy.Clone.Command != "" {
 		return steps, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, readyCloneTime)
@@ -244,7 +263,7 @@ func (j *rejoiner) readyClone(ctx context.Context, steps []failover.Step) ([]fai
 		}
 		target, donor := examiner.Examine(ctx, step.Target), examiner.Examine(ctx, step.Source)
 		why := doctor.WhyNoClone(&target, &donor)
-		if primary := j.Ports.Consensus.State().Clusters[j.cluster].Route.Writer; why != "" && step.Source != primary {
+		if primary := j.raft.State().Clusters[j.cluster].Route.Writer; why != "" && step.Source != primary {
 			if donor = examiner.Examine(ctx, primary); doctor.WhyNoClone(&target, &donor) == "" {
 				steps[n].Reason, steps[n].Source, why = strings.TrimSuffix(step.Reason, string(step.Source))+string(primary), primary,
 					""

@@ -3,6 +3,7 @@ package leader
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -13,6 +14,8 @@ import (
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/sidecar/events"
+	"github.com/remora-ha/remora/sidecar/heartbeat"
 )
 
 // runningRepair is a running repair. Repairs run in parallel to the cycle, so that a server that does not
@@ -26,7 +29,16 @@ type runningRepair struct {
 
 // repairs are the running repairs of a cluster.
 type repairs struct {
-	*scope
+	cluster        string
+	log            *slog.Logger
+	evidence       *heartbeat.Evidence
+	recorder       *events.Recorder
+	turn           turn
+	background     *sync.WaitGroup
+	memory         *memory
+	handoverReason func() string
+	raft           Consensus
+
 	executor *executor
 
 	mu      sync.Mutex
@@ -98,7 +110,7 @@ func (r *repairs) recordRejoin(step failover.Step, failure string) {
 	default:
 		return
 	}
-	r.Recorder.Add(x)
+	r.recorder.Add(x)
 }
 
 // run returns why a repair failed; empty if it succeeded. A cancelled repair does not count as an
@@ -113,13 +125,13 @@ func (r *repairs) run(ctx context.Context, policy policy.Repair, m *runningRepai
 	}
 	switch {
 	case broken:
-		r.Log.Info("repair cancelled for a recovery", "cluster", r.cluster, "step", m.step.String(), "why", m.step.Reason,
+		r.log.Info("repair cancelled for a recovery", "cluster", r.cluster, "step", m.step.String(), "why", m.step.Reason,
 			"error", res.Error)
 	case res.Error != "":
-		r.Log.Warn("repair failed", "cluster", r.cluster, "step", m.step.String(), "why", m.step.Reason, "attempt", tried,
+		r.log.Warn("repair failed", "cluster", r.cluster, "step", m.step.String(), "why", m.step.Reason, "attempt", tried,
 			"error", res.Error)
 	default:
-		r.Log.Info("repair done", "cluster", r.cluster, "step", m.step.String(), "why", m.step.Reason, "attempt", tried,
+		r.log.Info("repair done", "cluster", r.cluster, "step", m.step.String(), "why", m.step.Reason, "attempt", tried,
 			"took", res.Took)
 	}
 	return res.Error
@@ -146,7 +158,7 @@ func (r *repairs) finish(m *runningRepair) {
 	r.running = slices.DeleteFunc(r.running, func(o *runningRepair) bool { return o == m })
 	close(m.ended)
 	r.mu.Unlock()
-	r.Evidence.Changed.Notify(r.cluster)
+	r.evidence.Changed.Notify(r.cluster)
 }
 
 // cancelAll cancels the running repairs because a recovery has priority. It does not wait for their
@@ -213,7 +225,7 @@ func (r *repairs) beginExclusive(ctx context.Context, step failover.Step) (conte
 		return ctx, nil, ctx.Err()
 	}
 	defer r.turn.end()
-	if r.Ports.Consensus.State().Clusters[r.cluster].Intent != nil {
+	if r.raft.State().Clusters[r.cluster].Intent != nil {
 		return ctx, nil, fmt.Errorf("%s: a recovery has priority; try again when it has ended", step)
 	}
 	ctx, m := r.begin(ctx, step)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,8 +15,10 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/internal/atomicfile"
+	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/host"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/sidecar/config"
 )
 
 // RescuedDir is the directory in data_dir that contains the saved transactions.
@@ -32,20 +35,28 @@ const (
 
 // extraTransactions saves or reverts the transactions that a server has and its primary does not
 // have.
-type extraTransactions struct{ *scope }
+type extraTransactions struct {
+	cluster  string
+	cfg      *config.Config
+	log      *slog.Logger
+	version  string
+	proposer consensus.Proposer
+	raft     Consensus
+	rescuer  Rescuer
+}
 
 // rescue saves the transactions of a step as SQL and commits where the file is. Each attempt writes
 // a new file, because a later attempt may find fewer transactions. An incomplete file is committed
 // too, but rescue returns an error.
 func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) error {
-	if e.Config.DataDir == "" {
-		return errors.New("it cannot be saved: data_dir is not configured on " + e.Config.Node)
+	if e.cfg.DataDir == "" {
+		return errors.New("it cannot be saved: data_dir is not configured on " + e.cfg.Node)
 	}
-	rescuer := e.Ports.Rescuers[e.cluster]
+	rescuer := e.rescuer
 	if rescuer == nil {
 		return errors.New("this sidecar cannot read binary logs")
 	}
-	dir, err := filepath.Abs(filepath.Join(e.Config.DataDir, RescuedDir))
+	dir, err := filepath.Abs(filepath.Join(e.cfg.DataDir, RescuedDir))
 	if err != nil {
 		return err
 	}
@@ -59,7 +70,7 @@ func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) erro
 	id := sha256.Sum256([]byte(step.Until.String()))
 	instance := strings.NewReplacer(":", "_", "[", "", "]", "").Replace(string(step.Target))
 	r := failover.Rescued{
-		Instance: step.Target, Set: step.Until, Node: e.Config.Node,
+		Instance: step.Target, Set: step.Until, Node: e.cfg.Node,
 		File: filepath.Join(dir, fmt.Sprintf("%s-%s-%x-%s.sql", e.cluster, instance, id[:6],
 			time.Now().UTC().Format("20060102T150405.000"))),
 	}
@@ -95,11 +106,11 @@ func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) erro
 	if err != nil {
 		return err
 	}
-	_, err = e.Proposer.Commit(ctx, ledger.Command{Rescue: &ledger.Rescue{Cluster: e.cluster, Rescued: r}})
+	_, err = e.proposer.Commit(ctx, ledger.Command{Rescue: &ledger.Rescue{Cluster: e.cluster, Rescued: r}})
 	if err != nil {
 		return fmt.Errorf("transactions of %s are in %s, and that could not be recorded: %w", step.Target, r.File, err)
 	}
-	e.Log.Warn("extra transactions saved", "cluster", e.cluster, "instance", step.Target, "set", step.Until.String(),
+	e.log.Warn("extra transactions saved", "cluster", e.cluster, "instance", step.Target, "set", step.Until.String(),
 		"file", r.File, "note", r.Note)
 	if !r.IsComplete() {
 		return fmt.Errorf("they are %s", r)
@@ -108,7 +119,7 @@ func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) erro
 }
 
 func (e *extraTransactions) rescueHeader(step failover.Step) string {
-	primary := e.Ports.Consensus.State().Clusters[e.cluster].Route.Writer
+	primary := e.raft.State().Clusters[e.cluster].Route.Writer
 	return fmt.Sprintf(`-- Transactions of %s, cluster %s, that primary %s does not have:
 -- %s
 -- Read from its binary logs at %s by %s (Remora %s).
@@ -116,7 +127,7 @@ func (e *extraTransactions) rescueHeader(step failover.Step) string {
 -- there, with the mysql client. Where the row has changed since, an UPDATE or DELETE matches nothing.
 SET NAMES utf8mb4;
 SET time_zone='+00:00', sql_mode='NO_AUTO_VALUE_ON_ZERO';
-`, step.Target, e.cluster, primary, step.Until, time.Now().UTC().Format(time.RFC3339), e.Config.Node, e.Version)
+`, step.Target, e.cluster, primary, step.Until, time.Now().UTC().Format(time.RFC3339), e.cfg.Node, e.version)
 }
 
 // rescueSpace returns how many bytes the next file of saved transactions may have. Old files are
@@ -171,7 +182,7 @@ func (ctl *Controller) expireRescues(ctx context.Context, c *failover.Case) bool
 
 // discard reverts the transactions of a step.
 func (e *extraTransactions) discard(ctx context.Context, step failover.Step) error {
-	rescuer := e.Ports.Rescuers[e.cluster]
+	rescuer := e.rescuer
 	if rescuer == nil {
 		return errors.New("this sidecar cannot read binary logs")
 	}
@@ -179,7 +190,7 @@ func (e *extraTransactions) discard(ctx context.Context, step failover.Step) err
 	if err != nil {
 		return err
 	}
-	e.Log.Warn("extra transactions reverted", "cluster", e.cluster, "instance", step.Target,
+	e.log.Warn("extra transactions reverted", "cluster", e.cluster, "instance", step.Target,
 		"set", step.Until.String(), "transactions", done.Transactions, "rows", done.Rows)
 	return nil
 }
