@@ -53,9 +53,15 @@ NODE_MODULES = $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/remora/node/node_modules
 DEMO = ./test/demo ./cmd/remora ./test/standin/cmd/standin
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-mysql test-versions check race race-quick lint vulncheck demo applications incidents explore scenarios failures explorer hostile bench measure observe walk sim sabotage fuzz cover web clean
+.PHONY: help help-all generate cross build test test-mysql test-versions check race race-quick lint vulncheck demo applications incidents explore scenarios failures explorer hostile bench measure observe walk sim sabotage fuzz cover web clean
 
-help: ## List these targets
+# The targets that a contributor needs first
+FIRST = build|demo|check|test|generate|bench|help-all
+
+help:
+	@$(MAKE) --no-print-directory help-all | grep -E '^  make ($(FIRST)) '
+
+help-all: ## List all targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 build: ## Build bin/remora, a static binary
@@ -93,7 +99,7 @@ race: ## Run all tests with the race detector, which needs a C compiler
 
 # The pure packages start no goroutines. The simulation reads its state between two steps of virtual time, without locks.
 # The race detector makes tests several times slower, so one package runs at a time.
-WITHOUT_RACES = %/failover %/ledger %/topology %/policy %/doctor %/test/archtest %/test/world
+WITHOUT_RACES = %/failover %/decision %/test/schemas %/ledger %/topology %/policy %/doctor %/test/archtest %/test/world
 
 race-quick: ## Run the tests that start no servers with the race detector
 	@CGO_ENABLED=1 scripts/deps race
@@ -176,9 +182,19 @@ cover: ## Measure coverage; bin/cover.html shows it line by line
 	@go tool cover -html bin/cover.out -o bin/cover.html
 	@go tool cover -func bin/cover.out | tail -n 1
 
+generate: ## Update the OpenAPI document, the schema of the configuration, and the web UI with its types
+	@scripts/deps build
+	go run ./test/schemas/cmd/schemas
+	@$(MAKE) --no-print-directory web
+
+cross: ## Build the CLI for macOS and Windows into bin/
+	@scripts/deps build
+	$(foreach p,darwin/arm64 darwin/amd64 windows/amd64,CGO_ENABLED=0 GOOS=$(firstword $(subst /, ,$(p))) GOARCH=$(notdir $(p)) \
+		go build -trimpath -ldflags '-s -w -X main.version=$(VERSION)' -o bin/$(p)/ ./cmd/remora &&) true
+
 web: ## Build the web UI from web/src into web/dist, which is committed (needs Node.js)
 	@scripts/deps web
-	cd web && npm ci --silent --no-audit --no-fund && npm run --silent format && npm run --silent build
+	cd web && npm ci --silent --no-audit --no-fund && npm run --silent types && npm run --silent format && npm run --silent build
 
 clean: ## Remove what the other targets made in this directory
 	rm -rf bin bench-report.json bench-report.svg demo-report.json

@@ -1,3 +1,5 @@
+# yaml-language-server: $schema=config.schema.json
+#
 # Configuration of Remora, with every key.
 #
 # Each value is the default, unless its comment begins with "Required" or "Example". Leave out
@@ -112,10 +114,10 @@ discovery:
   allow: []
 
 # How the sidecars of a large fleet divide the monitoring. Use the same values on all nodes.
-watch:
+sharding:
   min_instances: 100 # up to this number of instances every sidecar monitors all of them; 0: always divide
-  primaries: 3 # sidecars that monitor each primary
-  others: 1 # sidecars that monitor each other instance
+  primary_observers: 3 # sidecars that monitor each primary
+  replica_observers: 1 # sidecars that monitor each other instance
   read_interval: 5s # how often one of them reads the full state; 0s: at each detection.interval; at most 1m
 
 # The ProxySQL of this node.
@@ -191,7 +193,7 @@ webhooks:
     kinds: [finding_appeared, recovery_started, recovery_ended] # Default: all
     clusters: ["orders-*"] # shell patterns. Default: all
     priority: 1 # only findings of this priority or a more urgent one. 0: all
-    manual: false # true: only what people did
+    audit: false # true: only changes that people made
     template: "" # file with a Go template of the body. Default: the event as JSON
     headers: {X-Team: dba} # No secrets
     token: {} # file or env, for `Authorization: Bearer …`
@@ -205,10 +207,11 @@ policy:
   detection:
     interval: 250ms # between two probes of an instance
     timeout: 500ms # of one probe
-    timeouts: 2 # a sidecar calls an instance dead after so many timeouts in a row, or one refused connection
-    fresh: 1s # Remora does not use older observations as evidence; at least interval + timeout
+    # A sidecar reports an instance as down after this many timeouts in a row, or one refused connection.
+    failure_threshold: 2
+    max_age: 1s # Remora does not use older observations as evidence; at least interval + timeout
     heartbeat: 500ms # how often an idle primary sends a heartbeat to its replicas
-    beats: 2 # replicas call their source silent after so many heartbeat periods; at least 1
+    missed_heartbeats: 2 # after this many, a replica has lost its source; at least 1
   heartbeat: # the table remora.heartbeat, see docs/privileges.md
     interval: 1s # how often the leader commits a row on the primary; 0s: commits are not measured
     failover_after: 30s # replace a primary that commits nothing for so long without a known cause; 0s: never
@@ -233,7 +236,7 @@ policy:
     manage: true # set semi-sync on all servers. false: only when their roles change
     timeout: infinite # after this time a commit continues without acknowledgement, and can be lost
     blocked: wait # too few replicas: wait: writes wait too; degrade: writes continue and can be lost
-    patience: 10s # how long writes wait before `degrade`
+    degrade_after: 10s # how long writes wait before `degrade`
   # How Remora compares the transactions of servers before it promotes or moves one: strict: all of
   # them; last_executed: only the last position; declarative: not at all. The last two can lose data
   # without a notice.
@@ -282,11 +285,11 @@ policy:
     after_switchover: []
     on_failure: []
 
-# Required: the replication clusters by name.
 # manage, or observe: Remora monitors new clusters and changes nothing until `remora manage`. Also
 # possible below a cluster. See docs/operations.md#observe-a-cluster.
 mode: manage
 
+# Required: the replication clusters by name.
 clusters:
   main:
     mode: manage # default: that of the fleet

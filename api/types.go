@@ -7,7 +7,6 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/access"
 )
@@ -141,7 +140,7 @@ type RecoveryReply struct {
 
 // RejoinRequest asks to make an instance a replica again.
 type RejoinRequest struct {
-	repair.RejoinRequest
+	failover.RejoinRequest
 	DryRun bool `json:"dry_run,omitempty"`
 }
 

@@ -60,8 +60,8 @@ type ObservedWriter struct {
 
 func (t *RepairAttempt) Failed() bool { return t != nil && t.Error != "" }
 
-// RetriesForever are repairs that are repeated without limit: they make instances read-only, and release
-// blocked writes that must not wait.
+// RetriesForever are repairs that are repeated without limit: they make instances read-only, and
+// release blocked writes that must not wait.
 func (s Step) RetriesForever() bool {
 	return s.Act == SetReadOnly || s.Act == SetSemiSync && s.SemiSync != nil && *s.SemiSync == (SemiSyncPlan{})
 }

@@ -29,8 +29,8 @@ type Availability struct {
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// AvailabilityOf returns the answer for one cluster. `activity` is what Remora does now, and `open` is
-// the open recovery, or nil.
+// AvailabilityOf returns the answer for one cluster. `activity` is what Remora does now, and `open`
+// is the open recovery, or nil.
 func AvailabilityOf(cluster string, w Writes, activity string, open *Intent) Availability {
 	a := Availability{
 		Possible: w.Possible, Cluster: cluster, Affected: w.Affected, Since: w.Since, Cause: w.Cause, Remedy: w.Remedy,

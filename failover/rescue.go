@@ -63,3 +63,28 @@ type Cloning struct {
 	Donor    topology.Addr `json:"donor"`
 	Since    time.Time     `json:"since"`
 }
+
+// RejoinRequest asks to make an instance a replica of the primary again.
+type RejoinRequest struct {
+	Instance topology.Addr `json:"instance"`
+	// Discard reverts the transactions that the primary lacks. Clone replaces all data.
+	Discard bool `json:"discard,omitempty"`
+	Clone   bool `json:"clone,omitempty"`
+	// AllowDataLoss continues if the discarded transactions could not be saved as SQL, or not all of
+	// them.
+	AllowDataLoss bool `json:"allow_data_loss,omitempty"`
+	// Restored confirms that the data are complete although a clone was interrupted: the operator has
+	// restored them.
+	Restored bool   `json:"restored,omitempty"`
+	By       string `json:"by,omitempty"`
+}
+
+// Ways counts the requested methods, of which only one is allowed.
+func (r RejoinRequest) Ways() (n int) {
+	for _, asked := range []bool{r.Discard, r.Clone, r.Restored} {
+		if asked {
+			n++
+		}
+	}
+	return n
+}

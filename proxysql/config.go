@@ -48,8 +48,8 @@ func (h Hostgroups) Validate() error {
 var (
 	// ErrStaleEpoch: ProxySQL already has a newer epoch. Nothing was changed.
 	ErrStaleEpoch = errors.New("the proxy has a newer epoch")
-	// ErrConflict: something else would move servers between the hostgroups, and Hostgroups.RemoveConflicts
-	// is not set. Nothing was changed.
+	// ErrConflict: something else would move servers between the hostgroups, and
+	// Hostgroups.RemoveConflicts is not set. Nothing was changed.
 	ErrConflict = errors.New("another tool manages the hostgroups")
 	// ErrUnreachable: the admin interface refused or closed the connection, or did not answer in
 	// time. It may have executed a running statement.

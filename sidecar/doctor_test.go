@@ -84,7 +84,8 @@ func (p proxyOf) ExamineNode(ctx context.Context) (doctor.Node, error) {
 }
 
 func (p proxyOf) PinnedSessions(context.Context) ([]diagnostics.PinnedSessions, error) {
-	return []diagnostics.PinnedSessions{{User: "shop", Client: "10.0.0.7", Hostgroup: 10, Reason: "temporary table", Count: 1},
+	return []diagnostics.PinnedSessions{{User: "shop", Client: "10.0.0.7", Hostgroup: 10, Reason: "temporary table",
+		Count: 1},
 		{User: "shop", Client: "10.0.0.8", Hostgroup: 10, Count: 4}}, nil
 }
 

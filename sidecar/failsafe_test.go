@@ -203,7 +203,8 @@ func TestProxiesThatKeepTheirRouteWithoutALease(t *testing.T) {
 			if p := term.Controllers["main"].CaseOf(nil).Snapshot.Proxies; !p[0].LeaseExpired {
 				t.Errorf("holds %t: the node does not count as fenced", holds)
 			}
-			if file := lease.NewFile(&f.cfg, f.lease, f.observer.Instances, "b1"); (len(file.Record.WriterHostgroups) == 0) != holds {
+			if file := lease.NewFile(&f.cfg, f.lease, f.observer.Instances,
+				"b1"); (len(file.Record.WriterHostgroups) == 0) != holds {
 				t.Errorf("holds %t: the watchdog is to close %v", holds, file.Record.WriterHostgroups)
 			}
 		}

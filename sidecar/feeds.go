@@ -142,7 +142,8 @@ func (f *clusterFeed) Close() { f.stop() }
 func withoutAges(c api.ClusterStatus) api.ClusterStatus {
 	text := phrase.WithoutDurations
 	c.Message, c.Activity, c.Writes.Cause, c.Writes.Remedy = text(c.Message), text(c.Activity), "", ""
-	c.Availability.Cause, c.Availability.Remedy, c.Availability.Activity = text(c.Availability.Cause), text(c.Availability.Remedy), ""
+	c.Availability.Cause, c.Availability.Remedy, c.Availability.Activity = text(c.Availability.Cause),
+		text(c.Availability.Remedy), ""
 	c.Instances, c.Findings, c.Proxies = slices.Clone(c.Instances), slices.Clone(c.Findings), slices.Clone(c.Proxies)
 	for n := range c.Proxies {
 		c.Proxies[n].Seen, c.Proxies[n].Error = time.Time{}, text(c.Proxies[n].Error)

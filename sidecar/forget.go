@@ -41,8 +41,8 @@ func (s *Sidecar) ForgetNode(ctx context.Context, name string) error {
 	return nil
 }
 
-// ConfirmFenced records that the proxy of a silent node routes no writes, because an operator says so.
-// For example, the proxy was stopped or its host is switched off. This is valid until the node
+// ConfirmFenced records that the proxy of a silent node routes no writes, because an operator says
+// so. For example, the proxy was stopped or its host is switched off. This is valid until the node
 // reports again or the leader changes.
 func (s *Sidecar) ConfirmFenced(ctx context.Context, name string) error {
 	t := s.leading()

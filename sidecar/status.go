@@ -80,7 +80,8 @@ func (s *Sidecar) Fleet(ctx context.Context) api.Fleet {
 		return t.Overview.Fleet(ctx)
 	}
 	st := s.Status()
-	f := api.Fleet{Node: st.Node, Leader: st.Leader, Term: st.Term, TakenAt: st.TakenAt, Availability: st.Availability, Nodes: st.Nodes}
+	f := api.Fleet{Node: st.Node, Leader: st.Leader, Term: st.Term, TakenAt: st.TakenAt, Availability: st.Availability,
+		Nodes: st.Nodes}
 	for i := range f.Nodes {
 		f.Nodes[i].AppliedEpochs, f.Nodes[i].WriterModes, f.Nodes[i].ProxyState = nil, nil, api.ProxyUnknown
 	}
@@ -89,7 +90,8 @@ func (s *Sidecar) Fleet(ctx context.Context) api.Fleet {
 		f.Clusters = append(f.Clusters, api.ClusterRow{
 			Name: c.Name, State: c.State, Primary: c.Primary, DataCenter: s.dataCenterOf(c.Name, c.Primary), Epoch: c.Epoch,
 			Last: api.Last(c.Last), Summary: "Not known",
-			Availability: api.ShortAvailability{Possible: c.Availability.Possible, Headline: c.Availability.Headline, Cause: c.Availability.Cause},
+			Availability: api.ShortAvailability{Possible: c.Availability.Possible, Headline: c.Availability.Headline,
+				Cause: c.Availability.Cause},
 		})
 	}
 	return f

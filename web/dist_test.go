@@ -42,7 +42,10 @@ var installed = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	temporary = dir
+	temporary, dir = dir, filepath.Join(dir, "web")
+	if err := os.CopyFS(filepath.Join(temporary, "api"), os.DirFS("../api")); err != nil { // for openapi.json
+		return "", err
+	}
 	if err := os.CopyFS(filepath.Join(dir, "src"), os.DirFS("src")); err != nil {
 		return "", err
 	}

@@ -32,8 +32,10 @@ func TestAThousandClusters(t *testing.T) {
 	began := time.Now()
 	m.set(func(s *state) {
 		c := &s.fleet.Clusters[500]
-		s.fleet.Availability = failover.Availability{Possible: failover.WritesImpossible, Headline: "No client of shop-0500 can write"}
-		c.Availability = api.ShortAvailability{Possible: s.fleet.Availability.Possible, Headline: s.fleet.Availability.Headline}
+		s.fleet.Availability = failover.Availability{Possible: failover.WritesImpossible,
+			Headline: "No client of shop-0500 can write"}
+		c.Availability = api.ShortAvailability{Possible: s.fleet.Availability.Possible,
+			Headline: s.fleet.Availability.Headline}
 	})
 	p.sees("No client of shop-0500 can write")
 	waited, update := time.Since(began), spent()

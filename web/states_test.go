@@ -69,7 +69,8 @@ func (s *state) add(c api.ClusterStatus, summary string, last *api.LastRecovery)
 	r := api.ClusterRow{
 		Name: c.Name, State: c.State, Summary: summary, Primary: c.Primary, Epoch: c.Epoch, Activity: c.Activity,
 		Last: last, Paused: c.Paused,
-		Availability: api.ShortAvailability{Possible: c.Availability.Possible, Headline: c.Availability.Headline, Cause: c.Availability.Cause},
+		Availability: api.ShortAvailability{Possible: c.Availability.Possible, Headline: c.Availability.Headline,
+			Cause: c.Availability.Cause},
 	}
 	for _, i := range c.Instances {
 		if i.Addr != c.Primary {
@@ -104,7 +105,8 @@ func allHealthy() *state {
 			Name: fmt.Sprintf("node%d", n+1), API: fmt.Sprintf("10.0.0.1%d:3030", n+1), Role: role, Version: "0.1.0",
 			HeartbeatAge: lasting(84 * time.Millisecond), Leased: true, ProxyVersion: "2.7.2"})
 	}
-	s.fleet.Availability = failover.Availability{Possible: failover.WritesPossible, Headline: "Clients can write in all 5 clusters"}
+	s.fleet.Availability = failover.Availability{Possible: failover.WritesPossible,
+		Headline: "Clients can write in all 5 clusters"}
 	last := func(kind failover.Kind, age time.Duration) *api.LastRecovery {
 		return &api.LastRecovery{ID: "catalog-7", Kind: kind, At: ago(age), To: "cat2:3306", Outcome: "succeeded"}
 	}

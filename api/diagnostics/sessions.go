@@ -12,8 +12,8 @@ type PinnedSessions struct {
 	User      string `json:"user"`
 	Client    string `json:"client"`    // its address
 	Hostgroup int    `json:"hostgroup"` // hostgroup
-	// Reason is the reason. It is empty if the sessions keep their connection only for a short time: in
-	// a transaction, or after an insert with a new ID.
+	// Reason is the reason. It is empty if the sessions keep their connection only for a short time:
+	// in a transaction, or after an insert with a new ID.
 	Reason  string `json:"reason,omitempty"`
 	Count   int    `json:"count"`
 	HasLock bool   `json:"has_lock,omitempty"` // they hold an advisory lock (GET_LOCK)

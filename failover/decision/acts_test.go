@@ -21,7 +21,8 @@ func TestEachActIsDescribed(t *testing.T) {
 		t.Errorf("%d acts have %d descriptions", len(names), len(failover.Acts()))
 	}
 	for _, name := range names {
-		if info := failover.Act(name[1]).Info(); info.Name == "" || info.Executor == "" || info.Limit == 0 || info.Starts == "" {
+		if info := failover.Act(name[1]).Info(); info.Name == "" || info.Executor == "" || info.Limit == 0 ||
+			info.Starts == "" {
 			t.Errorf("the description of %s lacks a field: %+v", name[1], info)
 		}
 	}

@@ -44,7 +44,8 @@ func TestTheAnswerNamesAffectedClientsAndACommand(t *testing.T) {
 }
 
 func TestSinceWhenClientsCannotWrite(t *testing.T) {
-	yes, partly, no, unknown := failover.WritesPossible, failover.WritesPartly, failover.WritesImpossible, failover.WritesUnknown
+	yes, partly, no, unknown := failover.WritesPossible, failover.WritesPartly, failover.WritesImpossible,
+		failover.WritesUnknown
 	for name, tt := range map[string]struct {
 		answers []failover.Possible // one each second
 		want    int                 // since when the last one is true; -1: not known
@@ -92,7 +93,8 @@ func TestTheFleetsAnswerIsTheWorst(t *testing.T) {
 		return &a
 	}
 	well, acts := of("well", failover.WritesPossible, "", 0), of("acts", failover.WritesImpossible, "", 1)
-	waits, some := of("waits", failover.WritesImpossible, "Start it.", 9), of("some", failover.WritesPartly, "Start it.", 0)
+	waits, some := of("waits", failover.WritesImpossible, "Start it.", 9),
+		of("some", failover.WritesPartly, "Start it.", 0)
 	lost := of("lost", failover.WritesUnknown, "", 0)
 	for _, tt := range []struct {
 		clusters       []*failover.Availability

@@ -82,7 +82,8 @@ func TestNoStepBlocksTheNextOne(t *testing.T) {
 				ask(failover.Request{ID: "r", Kind: failover.KindFailover, Force: true}).begin()
 		},
 		"a forced failover of a healthy primary": func() *build {
-			return primary("a").replica("b").replica("c").ask(failover.Request{ID: "r", Kind: failover.KindFailover, Force: true}).begin()
+			return primary("a").replica("b").replica("c").ask(failover.Request{ID: "r", Kind: failover.KindFailover,
+				Force: true}).begin()
 		},
 		"a switchover": func() *build {
 			return primary("a").replica("b", has("0-1-98", "0-1-98")).replica("c").ask(planned).begin()
@@ -158,8 +159,9 @@ func TestABlockedTargetIsReplaced(t *testing.T) {
 		if b.c.StepAttempts == nil {
 			b.effect(plan.Remaining(&b.c)[0][0]) // the proxies
 		}
-		b.c.StepAttempts = append(b.c.StepAttempts, failover.RepairAttempt{Step: step.String(), Instance: step.Target, Count: 1,
-			First: b.c.Snapshot.TakenAt.Add(-since), Last: b.c.Snapshot.TakenAt, Error: "it waits for a lock"})
+		b.c.StepAttempts = append(b.c.StepAttempts,
+			failover.RepairAttempt{Step: step.String(), Instance: step.Target, Count: 1,
+				First: b.c.Snapshot.TakenAt.Add(-since), Last: b.c.Snapshot.TakenAt, Error: "it waits for a lock"})
 		return b
 	}
 	behind := has("0-1-100", "0-1-95")

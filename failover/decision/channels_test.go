@@ -76,7 +76,7 @@ func TestRepairsDoNotChangeAReplicaWithSeveralSources(t *testing.T) {
 			t.Errorf("a failover moves it: %v", stage)
 		}
 	}
-	if _, refusal := repair.PlanRejoin(&b.c, repair.RejoinRequest{Instance: at("c")}); refusal == nil {
+	if _, refusal := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("c")}); refusal == nil {
 		t.Error("it is rejoined")
 	}
 }
@@ -96,7 +96,8 @@ func TestOnlyTheChannelOfTheClusterIsMoved(t *testing.T) {
 	} {
 		tc.b.repair(func(r *policy.Repair) { r.WrongSource = true })
 		steps := slices.DeleteFunc(repair.Repairs(&tc.b.c), func(s failover.Step) bool { return s.Target != at("c") })
-		moves := len(steps) == 1 && steps[0].Act == failover.Repoint && steps[0].Source == at("a") && steps[0].Replaces == at("d")
+		moves := len(steps) == 1 && steps[0].Act == failover.Repoint && steps[0].Source == at("a") &&
+			steps[0].Replaces == at("d")
 		if moves != tc.moves || !moves && len(steps) > 0 {
 			t.Errorf("%s: %+v", name, steps)
 		}
@@ -108,7 +109,8 @@ func TestARollbackStartsTheStoppedChannelAgain(t *testing.T) {
 	source(b.inst("c")).IO = topology.ThreadNo
 	p := &plan.Planner{Facts: facts.FactsOf(&b.c), In: b.c.Intent}
 	steps := plan.ReceiveAgain(p)
-	if len(steps) != 1 || steps[0].Target != at("c") || steps[0].Act != failover.StartReplica || steps[0].Source != at("a") {
+	if len(steps) != 1 || steps[0].Target != at("c") || steps[0].Act != failover.StartReplica ||
+		steps[0].Source != at("a") {
 		t.Errorf("%+v", steps)
 	}
 }

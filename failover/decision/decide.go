@@ -72,8 +72,9 @@ func decideRequestedFailover(f *facts.Facts) failover.Decision {
 	ch := promotion.Choose(f, q)
 	d := failover.Decision{Candidates: ch.List(), Refusals: refuseRepeated(f), Wait: ch.Wait}
 	if req.Kind != failover.KindFailover {
-		d.Refusals = append(d.Refusals, failover.Refusal{Rule: "request", Message: fmt.Sprintf("a request of kind %q is unknown",
-			req.Kind), Remedy: "request a failover or a switchover"})
+		d.Refusals = append(d.Refusals, failover.Refusal{Rule: "request",
+			Message: fmt.Sprintf("a request of kind %q is unknown",
+				req.Kind), Remedy: "request a failover or a switchover"})
 	}
 	if m := facts.ManagedBy(f.Primary); m != "" {
 		d.Refusals = append(d.Refusals, promotion.FailoverGuards(f)[0])
@@ -94,7 +95,8 @@ func decideRequestedFailover(f *facts.Facts) failover.Decision {
 	}
 	d.Intent = newIntent(f, failover.KindFailover, &ch, requestReason(f, "failover"))
 	d.Intent.Evidence = append(facts.ObserverEvidence(f, f.Primary), facts.ReplicaEvidence(f, f.PrimaryAddr)...)
-	d.Message = fmt.Sprintf("%s: failing over from %s to %s as %s asked", f.Snapshot.Cluster, f.PrimaryAddr, ch.Best.Addr(),
+	d.Message = fmt.Sprintf("%s: failing over from %s to %s as %s asked", f.Snapshot.Cluster, f.PrimaryAddr,
+		ch.Best.Addr(),
 		byWhom(req))
 	return d
 }
@@ -177,7 +179,8 @@ func decideOpen(f *facts.Facts) failover.Decision {
 		}
 		next += plan.DescribeFailure(f, stages[0])
 	}
-	d := failover.Decision{Message: fmt.Sprintf("%s: %s %s from %s to %s is under way; %s", f.Snapshot.Cluster, in.Kind, in.ID, in.From,
+	d := failover.Decision{Message: fmt.Sprintf("%s: %s %s from %s to %s is under way; %s", f.Snapshot.Cluster, in.Kind,
+		in.ID, in.From,
 		in.To, next), Activity: next}
 	if req := f.Case.Request; req != nil && !in.Is(req.ID) {
 		changed, no := overrideIntent(f)
@@ -220,7 +223,8 @@ func decideIdle(f *facts.Facts, findings []failover.Finding) failover.Decision {
 	if running != 1 {
 		replicate = "replicate"
 	}
-	d := failover.Decision{Message: fmt.Sprintf("%s: %s is primary at epoch %d; %d of %s %s", f.Snapshot.Cluster, f.PrimaryAddr,
+	d := failover.Decision{Message: fmt.Sprintf("%s: %s is primary at epoch %d; %d of %s %s", f.Snapshot.Cluster,
+		f.PrimaryAddr,
 		f.Snapshot.Route.Epoch,
 		running, phrase.Count(under, "replica"), replicate)}
 	w := diagnosis.ClientWrites(f)

@@ -24,7 +24,8 @@ func refused(d failover.Decision) []string {
 }
 
 func ended(ago time.Duration, kind failover.Kind, ack bool) *failover.Recovery {
-	r := &failover.Recovery{Intent: failover.Intent{ID: "main-5", Kind: kind}, Outcome: failover.Succeeded, EndedAt: noon.Add(-ago)}
+	r := &failover.Recovery{Intent: failover.Intent{ID: "main-5", Kind: kind}, Outcome: failover.Succeeded,
+		EndedAt: noon.Add(-ago)}
 	if ack {
 		r.Acknowledged = &failover.Acknowledgement{By: "ann"}
 	}
@@ -136,7 +137,8 @@ func TestTheAutomaticIntentIsDeterministic(t *testing.T) {
 
 func TestOnlyOneRecoveryIsOpen(t *testing.T) {
 	b := primary("a").replica("b").replica("c").orphan("d", writable()).kill("a").begin()
-	for _, r := range []*failover.Request{nil, {ID: "r2", Kind: failover.KindFailover}, {ID: "r2", Kind: failover.KindSwitchover}} {
+	for _, r := range []*failover.Request{nil, {ID: "r2", Kind: failover.KindFailover},
+		{ID: "r2", Kind: failover.KindSwitchover}} {
 		b.c.Request = r
 		d := decide(b)
 		if d.Intent != nil || r != nil && !slices.Equal(refused(d), []string{"open_intent"}) {

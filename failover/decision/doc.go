@@ -1,3 +1,3 @@
-// Package decision decides whether a recovery starts. [Examine] combines the results of all decision
-// packages.
+// Package decision decides whether a recovery starts. [Examine] combines the results of all
+// decision packages.
 package decision

@@ -146,11 +146,13 @@ func TestAFailureDuringARecovery(t *testing.T) {
 				until(t, failover.CloseProxies).died("d")
 		}, []string{"repoint c:3306 to b:3306", "promote b:3306", "commit route b:3306", "conclude"}},
 		{"the candidate of a switchover dies", func(t *testing.T) *build {
-			return primary("a").replica("b").replica("c").ask(failover.Request{ID: "s", Kind: failover.KindSwitchover, To: at("b")}).begin().
+			return primary("a").replica("b").replica("c").ask(failover.Request{ID: "s", Kind: failover.KindSwitchover,
+				To: at("b")}).begin().
 				until(t, failover.SetReadOnly).kill("b")
 		}, []string{"set writable a:3306", "roll back a:3306"}},
 		{"the primary of a switchover dies", func(t *testing.T) *build {
-			return primary("a").replica("b").replica("c").ask(failover.Request{ID: "s", Kind: failover.KindSwitchover, To: at("b")}).begin().
+			return primary("a").replica("b").replica("c").ask(failover.Request{ID: "s", Kind: failover.KindSwitchover,
+				To: at("b")}).begin().
 				until(t, failover.SetReadOnly).kill("a")
 		}, []string{"promote b:3306", "commit route b:3306", "repoint c:3306 to b:3306", "conclude"}},
 	}
@@ -211,14 +213,16 @@ func TestTheNewPrimaryDiesAfterTheFailoverHasEnded(t *testing.T) {
 	b := primary("a").replica("b").replica("c").kill("a").begin().until(t, failover.Repoint).pass(time.Second)
 	b.conclude(plan.NewPrimaryDeath(&b.c))
 	b.pass(time.Second).kill("b")
-	if d := Decide(&b.c, diagnosis.Analyze(&b.c)); d.Intent != nil || !strings.Contains(d.Message, "no automatic failover until") {
+	if d := Decide(&b.c, diagnosis.Analyze(&b.c)); d.Intent != nil ||
+		!strings.Contains(d.Message, "no automatic failover until") {
 		t.Errorf("the sentence is %q", d.Message)
 	}
 }
 
 // conclude ends the open recovery as the ledger does.
 func (b *build) conclude(problem string) {
-	b.c.Last = &failover.Recovery{Intent: *b.c.Intent, Outcome: failover.Succeeded, To: b.c.Intent.To, EndedAt: b.c.Snapshot.TakenAt,
-		Error: problem}
+	b.c.Last = &failover.Recovery{Intent: *b.c.Intent, Outcome: failover.Succeeded, To: b.c.Intent.To,
+		EndedAt: b.c.Snapshot.TakenAt,
+		Error:   problem}
 	b.c.Intent = nil
 }

@@ -71,7 +71,8 @@ func TestAStaleProxyIsLeftBehindOnlyWhenTooFewMightAcknowledge(t *testing.T) {
 					continue
 				}
 				b.effect(s)
-				if s.Act == failover.StopReceiving || s.Act == failover.Drain || s.Act == failover.Repoint || s.Act == failover.Promote {
+				if s.Act == failover.StopReceiving || s.Act == failover.Drain || s.Act == failover.Repoint ||
+					s.Act == failover.Promote {
 					receives[s.Target] = false
 				}
 				if b.c.Intent == nil || s.Act == failover.CommitRoute {

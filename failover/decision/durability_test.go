@@ -192,7 +192,8 @@ func TestWithAsyncAFailoverWaitsForEachLease(t *testing.T) {
 }
 
 func TestAnAnsweringPrimaryBecomesReadOnlyBeforeItsReplicasStop(t *testing.T) {
-	b := primary("a").replica("b").replica("c").semiSync(1).ask(failover.Request{ID: "r", Kind: failover.KindFailover, Force: true}).begin()
+	b := primary("a").replica("b").replica("c").semiSync(1).ask(failover.Request{ID: "r", Kind: failover.KindFailover,
+		Force: true}).begin()
 	if first := plan.Remaining(&b.c)[0]; first.String() != "proxies: writer fenced, set read only a:3306" {
 		t.Errorf("the first stage is %s", first)
 	}
@@ -229,7 +230,8 @@ func TestASwitchoverDoesNotMoveReplicasWithMoreTransactions(t *testing.T) {
 // A rollback moves replicas back to the old primary before that accepts writes, so that they can
 // acknowledge them.
 func TestARollbackMovesReplicasBack(t *testing.T) {
-	b := primary("a").replica("b").replica("c").semiSync(1).ask(failover.Request{ID: "r", Kind: failover.KindSwitchover, To: at("b")}).
+	b := primary("a").replica("b").replica("c").semiSync(1).ask(failover.Request{ID: "r", Kind: failover.KindSwitchover,
+		To: at("b")}).
 		begin().acknowledge()
 	b.change("a", func(st *topology.State) { st.ReadOnly = true }).change("c", func(st *topology.State) {
 		st.Sources[0].Addr = at("b")

@@ -13,7 +13,8 @@ import (
 // intent, and repairs.
 func Examine(c *failover.Case) failover.Verdict {
 	f := facts.FactsOf(c)
-	v := failover.Verdict{Cluster: c.Snapshot.Cluster, Findings: diagnosis.FindProblems(f), Repairs: repair.AllowedRepairs(f)}
+	v := failover.Verdict{Cluster: c.Snapshot.Cluster, Findings: diagnosis.FindProblems(f),
+		Repairs: repair.AllowedRepairs(f)}
 	v.Writes, v.Blockers = diagnosis.ClientWrites(f), diagnosis.HeldBack(f)
 	v.State = diagnosis.StateOf(f, v.Findings, v.Writes.Possible)
 	v.Warnings = diagnosis.Warnings(f, &v)

@@ -20,8 +20,9 @@ func three() *build { return primary("a").replica("b").replica("c") }
 
 // stalls says that the primary has committed nothing for a time.
 func (b *build) stalls(d time.Duration, cause failover.StallCause) *build {
-	b.c.Heartbeats = failover.Heartbeats{Primary: b.c.Snapshot.Route.Writer, Stall: &failover.Stall{Since: noon.Add(-d), Seen: noon,
-		Cause: cause}}
+	b.c.Heartbeats = failover.Heartbeats{Primary: b.c.Snapshot.Route.Writer,
+		Stall: &failover.Stall{Since: noon.Add(-d), Seen: noon,
+			Cause: cause}}
 	return b
 }
 
@@ -169,14 +170,16 @@ func TestAPrimaryThatRestartsWithLessThanItsReplicas(t *testing.T) {
 			st.ReadOnly, st.Uptime, st.Executed = true, topology.Duration(time.Minute), gtid.MustParse("0-1-80")
 		}).policy(func(p *policy.Policy) { p.Clone.Command = "copy" })
 	}
-	if v := Examine(&restarted().c); v.Decision.Intent == nil || v.Decision.Intent.Code != facts.CodePrimaryLostTransactions {
+	if v := Examine(&restarted().c); v.Decision.Intent == nil ||
+		v.Decision.Intent.Code != facts.CodePrimaryLostTransactions {
 		t.Error(v.Decision.Message)
 	}
 	if v := Examine(&restarted().kill("c").c); v.Decision.Intent != nil ||
 		v.Writes.Command != "remora failover main --to b:3306" {
 		t.Errorf("c may have more: %+v", v.Writes)
 	}
-	if _, no := repair.PlanRejoin(&restarted().c, repair.RejoinRequest{Instance: at("b"), Clone: true, AllowDataLoss: true}); no == nil ||
+	if _, no := repair.PlanRejoin(&restarted().c,
+		failover.RejoinRequest{Instance: at("b"), Clone: true, AllowDataLoss: true}); no == nil ||
 		no.Rule != "last_copy" {
 		t.Errorf("b is cloned: %v", no)
 	}
@@ -332,7 +335,8 @@ func TestAnOutsideSourceIsReportedUntilItIsSetUpAgain(t *testing.T) {
 }
 
 func TestWarnings(t *testing.T) {
-	lost := failover.Recovery{Intent: failover.Intent{ID: "main-3", Kind: failover.KindFailover}, Outcome: failover.Succeeded, Lost: []failover.LostPart{{Message: "x"}},
+	lost := failover.Recovery{Intent: failover.Intent{ID: "main-3", Kind: failover.KindFailover},
+		Outcome: failover.Succeeded, Lost: []failover.LostPart{{Message: "x"}},
 		LostCount: 4}
 	for want, b := range map[string]*build{
 		"":                                  three(),

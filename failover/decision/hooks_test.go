@@ -34,7 +34,8 @@ func TestExpand(t *testing.T) {
 	before := after
 	before.Hook, before.Recovery.Outcome, before.Recovery.Intent.Epoch = policy.BeforeFailover, "", 0
 	asked := before
-	asked.Recovery.Intent = failover.Intent{ID: "r1", Cluster: "main", Kind: failover.KindSwitchover, From: at("a"), To: at("b"), By: "ann",
+	asked.Recovery.Intent = failover.Intent{ID: "r1", Cluster: "main", Kind: failover.KindSwitchover, From: at("a"),
+		To: at("b"), By: "ann",
 		Reason: "ann asked"}
 	failed := after
 	failed.Hook, failed.Position = policy.OnFailure, ""
@@ -45,7 +46,8 @@ func TestExpand(t *testing.T) {
 	sly.Recovery.Intent.By = "x A=b cat /secret"
 	forced, chosen, ring := asked, asked, before
 	forced.Recovery.Intent.Kind, forced.Recovery.Intent.Forced = failover.KindFailover, true
-	chosen.Recovery.Intent.Kind, chosen.Recovery.Intent.Forced, chosen.Recovery.Intent.Chosen = failover.KindFailover, true, true
+	chosen.Recovery.Intent.Kind, chosen.Recovery.Intent.Forced, chosen.Recovery.Intent.Chosen = failover.KindFailover,
+		true, true
 	ring.Recovery.Intent.Code = "DeadCoMasterAndSomeReplicas"
 	for _, tt := range []struct {
 		name, command, want string
@@ -163,7 +165,8 @@ func TestHooksAreValidated(t *testing.T) {
 }
 
 func stopped(ago time.Duration, id string) *failover.Recovery {
-	return &failover.Recovery{Intent: failover.Intent{ID: id, Kind: failover.KindFailover, From: at("a")}, Outcome: failover.Aborted, EndedAt: noon.Add(-ago),
+	return &failover.Recovery{Intent: failover.Intent{ID: id, Kind: failover.KindFailover, From: at("a")},
+		Outcome: failover.Aborted, EndedAt: noon.Add(-ago),
 		Error: "hook before_failover 1 failed on s1: it ended with exit code 3"}
 }
 
@@ -185,7 +188,8 @@ func TestAStoppedFailoverWaits(t *testing.T) {
 	if d := decide(again); d.Intent == nil || d.Intent.ID != "main-12.2" {
 		t.Errorf("after a while: %s, %+v", d.Message, d.Intent)
 	}
-	b := dead(stopped(time.Second, "main-12")).ask(failover.Request{ID: "r1", Kind: failover.KindFailover, Force: true, By: "ann"})
+	b := dead(stopped(time.Second, "main-12")).ask(failover.Request{ID: "r1", Kind: failover.KindFailover, Force: true,
+		By: "ann"})
 	if d := decide(b); d.Intent == nil || d.Intent.ID != "main-12" || d.Intent.Request != "r1" {
 		t.Errorf("forced: %s", d.Message)
 	}

@@ -53,7 +53,8 @@ func TestAnotherServerIsNeitherChangedNorUsed(t *testing.T) {
 	if readers := routing.ReadersOf(&b.c); !slices.Equal(readers, []topology.Reader{{Addr: at("b"), Weight: 1}}) {
 		t.Errorf("readers: %v", readers)
 	}
-	if _, no := repair.PlanRejoin(&b.c, repair.RejoinRequest{Instance: at("c"), Clone: true}); no == nil || no.Rule != "replaced" {
+	if _, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("c"), Clone: true}); no == nil ||
+		no.Rule != "replaced" {
 		t.Errorf("a rejoin is refused with %v", no)
 	}
 	b = primary("a").replica("b").replica("c").kill("a").replaced("a").begin()

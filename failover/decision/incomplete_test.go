@@ -51,7 +51,8 @@ func TestReplicasOfAPrimaryThatWasResetAreNotPromoted(t *testing.T) {
 	b.change("a", func(st *topology.State) {
 		st.Lost, st.Executed = gtid.Set{}, gtid.MustParse("0-1-100")
 	}).record(t, "b", "c")
-	for _, r := range []failover.Request{{ID: "s", Kind: failover.KindSwitchover}, {ID: "s", Kind: failover.KindSwitchover, To: at("b")}} {
+	for _, r := range []failover.Request{{ID: "s", Kind: failover.KindSwitchover},
+		{ID: "s", Kind: failover.KindSwitchover, To: at("b")}} {
 		b.ask(r)
 		if d := Decide(&b.c, nil); d.Intent != nil ||
 			!strings.Contains(toJSON(d.Refusals), "may have other rows than primary a:3306") {
@@ -59,13 +60,15 @@ func TestReplicasOfAPrimaryThatWasResetAreNotPromoted(t *testing.T) {
 		}
 	}
 	b.c.Request = nil
-	if _, no := repair.PlanRejoin(&b.c, repair.RejoinRequest{Instance: at("b")}); no == nil || no.Rule != "incomplete" {
+	if _, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b")}); no == nil || no.Rule != "incomplete" {
 		t.Errorf("b rejoins: %v", no)
 	}
-	if _, no := repair.PlanRejoin(&b.c, repair.RejoinRequest{Instance: at("b"), Clone: true}); no == nil || no.Rule != "last_copy" {
+	if _, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b"), Clone: true}); no == nil ||
+		no.Rule != "last_copy" {
 		t.Errorf("b may have rows that the primary has lost, and is cloned: %v", no)
 	}
-	if steps, no := repair.PlanRejoin(&b.c, repair.RejoinRequest{Instance: at("b"), Clone: true, AllowDataLoss: true}); no != nil ||
+	if steps, no := repair.PlanRejoin(&b.c,
+		failover.RejoinRequest{Instance: at("b"), Clone: true, AllowDataLoss: true}); no != nil ||
 		steps[0].Source != at("a") {
 		t.Errorf("b is cloned by %v, %v", steps, no)
 	}
@@ -84,7 +87,8 @@ func TestReplicasOfAPrimaryThatWasResetAreNotPromoted(t *testing.T) {
 			t.Errorf("it would %s: %s", s, s.Reason)
 		}
 	}
-	if f := facts.FactsOf(&b.c); facts.RowsMayDiffer(f, at("c"), at("b")) != nil || facts.RowsMayDiffer(f, at("a"), at("b")) == nil {
+	if f := facts.FactsOf(&b.c); facts.RowsMayDiffer(f, at("c"), at("b")) != nil ||
+		facts.RowsMayDiffer(f, at("a"), at("b")) == nil {
 		t.Error("c is apart from b, or a is not")
 	}
 }

@@ -52,7 +52,8 @@ func TestTheRecoveryEndsAfterTheProxiesHaveOpened(t *testing.T) {
 			noon.Add(-time.Duration(50+i)*time.Millisecond)
 	}
 	held, opened := diagnosis.WriteInterruption(&b.c)
-	if !held.Equal(proxies[2].WritesHeldAt) || !opened.Equal(proxies[0].WritesOpenedAt) || diagnosis.AwaitsWritableProxy(&b.c, end) {
+	if !held.Equal(proxies[2].WritesHeldAt) || !opened.Equal(proxies[0].WritesOpenedAt) ||
+		diagnosis.AwaitsWritableProxy(&b.c, end) {
 		t.Errorf("all are open: held %s, opened %s", held, opened)
 	}
 	proxies[1].Mode = topology.Paused

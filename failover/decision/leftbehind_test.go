@@ -21,7 +21,8 @@ func left(change ...func(*build)) *build {
 	b := primary("b").replica("c").orphan("a").semiSync(1)
 	b.inst("b").State.SemiSync.Clients = 1
 	b.last(&failover.Recovery{
-		Intent:  failover.Intent{ID: "main-9", Kind: failover.KindFailover, From: at("a"), To: at("b"), Epoch: routeEpoch - 1},
+		Intent: failover.Intent{ID: "main-9", Kind: failover.KindFailover, From: at("a"), To: at("b"),
+			Epoch: routeEpoch - 1},
 		Outcome: failover.Succeeded, To: at("b"), EndedAt: noon.Add(-time.Second),
 	})
 	s2 := b.proxyOf("s2")
@@ -71,7 +72,8 @@ func TestAnOldPrimaryStaysUnchangedWhileAProxyMaySendWrites(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			b := left(tt.change)
-			if got := failover.Stage(repair.Repairs(&b.c)).String(); got != tt.want && !(tt.want == joins && strings.HasPrefix(got, joins)) {
+			if got := failover.Stage(repair.Repairs(&b.c)).String(); got != tt.want &&
+				!(tt.want == joins && strings.HasPrefix(got, joins)) {
 				t.Errorf("repairs are %q, want %q", got, tt.want)
 			}
 			said := ""
@@ -84,7 +86,7 @@ func TestAnOldPrimaryStaysUnchangedWhileAProxyMaySendWrites(t *testing.T) {
 			if (tt.want != joins) != strings.Contains(said, want) {
 				t.Errorf("the finding is %q", said)
 			}
-			_, refusal := repair.PlanRejoin(&b.c, repair.RejoinRequest{Instance: at("a")})
+			_, refusal := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("a")})
 			asked := refusal != nil && refusal.Rule == "left_behind"
 			if asked != (tt.want != joins) || asked && !strings.Contains(refusal.Remedy, "remora node confirm-fenced s2") {
 				t.Errorf("an operator who asks is told %v", refusal)
@@ -133,7 +135,8 @@ func TestAFailoverDoesNotRejoinAnOldPrimaryThatMayGetWrites(t *testing.T) {
 	}
 	rest := []string{"repoint c:3306 to b:3306", "promote b:3306"}
 	expectPlan(t, plan.Remaining(&back(true).c), append(rest, "commit route b:3306", "conclude")...)
-	expectPlan(t, plan.Remaining(&back(false).c), append(rest, "commit route b:3306, repoint a:3306 to b:3306", "conclude")...)
+	expectPlan(t, plan.Remaining(&back(false).c),
+		append(rest, "commit route b:3306, repoint a:3306 to b:3306", "conclude")...)
 
 	b := back(true)
 	for n := 0; b.c.Intent != nil && n < 10; n++ {

@@ -36,7 +36,8 @@ func TestTheNumberOfLostTransactionsIsMarkedAsAnEstimate(t *testing.T) {
 		"semi-sync, forced":                 {[]failover.LostPart{saved}, 0, policy.SemiSync, true, "5 transactions", true},
 		"semi-sync, others have lost some":  {[]failover.LostPart{saved, {Message: "1 transaction that c:3306 has lost"}}, 0, policy.SemiSync, false, "5 transactions", true},
 	} {
-		r := failover.Recovery{Intent: failover.Intent{Kind: failover.KindFailover, From: "a:3306", To: "b:3306", Forced: tc.forced},
+		r := failover.Recovery{Intent: failover.Intent{Kind: failover.KindFailover, From: "a:3306", To: "b:3306",
+			Forced: tc.forced},
 			Outcome: failover.Succeeded, Lost: tc.lost, LostCount: tc.known}
 		if got := r.Loss(tc.durability); got.Summary != tc.want || got.HasLoss != tc.some {
 			t.Errorf("%s: %+v, want %q", name, got, tc.want)
@@ -53,7 +54,8 @@ func TestTheNumberOfLostTransactionsIsMarkedAsAnEstimate(t *testing.T) {
 }
 
 func TestAFailoverThatNeverRanHasNoLoss(t *testing.T) {
-	r := failover.Recovery{Intent: failover.Intent{Kind: failover.KindSuppressed, From: "a:3306", To: "b:3306"}, Outcome: failover.Aborted}
+	r := failover.Recovery{Intent: failover.Intent{Kind: failover.KindSuppressed, From: "a:3306", To: "b:3306"},
+		Outcome: failover.Aborted}
 	if got := r.DescribeLoss(policy.Async); got != "" {
 		t.Errorf("%q", got)
 	}

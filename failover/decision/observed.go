@@ -13,7 +13,8 @@ import (
 // decideObserved answers a request that would change the cluster.
 func decideObserved(f *facts.Facts) failover.Decision {
 	r := facts.RefuseObserved(f)
-	return failover.Decision{Message: fmt.Sprintf("%s: %s refused: %s", f.Snapshot.Cluster, f.Case.Request.Kind, r), Refusals: []failover.Refusal{r}}
+	return failover.Decision{Message: fmt.Sprintf("%s: %s refused: %s", f.Snapshot.Cluster, f.Case.Request.Kind, r),
+		Refusals: []failover.Refusal{r}}
 }
 
 // NewPrimary returns the primary that another tool has promoted in an observed cluster. It is empty

@@ -46,8 +46,9 @@ func commitsStalled(c *failover.Case) *failover.Intent {
 	if s == nil {
 		return nil
 	}
-	outage := diagnosis.RecoveryForFinding(c, failover.Finding{Code: "PrimaryCommitsStalled", Instance: f.PrimaryAddr, Recovery: failover.KindOutage,
-		Message: diagnosis.DescribeStall(f, s)})
+	outage := diagnosis.RecoveryForFinding(c,
+		failover.Finding{Code: "PrimaryCommitsStalled", Instance: f.PrimaryAddr, Recovery: failover.KindOutage,
+			Message: diagnosis.DescribeStall(f, s)})
 	outage.Intent.LastWritable = s.Since.Add(-f.Policy.Heartbeat.Interval.D())
 	return &outage.Intent
 }
@@ -56,16 +57,18 @@ func commitsStalled(c *failover.Case) *failover.Intent {
 // have lost its last commits; otherwise nil. Nothing shows whether its host has failed.
 func unsyncedRestart(c *failover.Case) *failover.Intent {
 	i := c.Snapshot.Instance(c.Snapshot.Route.Writer)
-	if c.Intent != nil || !i.Fresh() || i.State.Writable() || !i.State.MayLoseCommits || facts.SetReadOnlyManually(facts.FactsOf(c)) != "" {
+	if c.Intent != nil || !i.Fresh() || i.State.Writable() || !i.State.MayLoseCommits ||
+		facts.SetReadOnlyManually(facts.FactsOf(c)) != "" {
 		return nil
 	}
-	outage := diagnosis.RecoveryForFinding(c, failover.Finding{Code: failover.CodeRestartedUnsynced, Instance: i.Addr, Recovery: failover.KindOutage,
-		Message: fmt.Sprintf("primary %s has restarted; if its host failed, its last commits are lost", i.Addr)})
+	outage := diagnosis.RecoveryForFinding(c,
+		failover.Finding{Code: failover.CodeRestartedUnsynced, Instance: i.Addr, Recovery: failover.KindOutage,
+			Message: fmt.Sprintf("primary %s has restarted; if its host failed, its last commits are lost", i.Addr)})
 	return &outage.Intent
 }
 
-// suppressedActions decides again as if nothing prevented automatic actions. It is nil if that makes no
-// difference.
+// suppressedActions decides again as if nothing prevented automatic actions. It is nil if that
+// makes no difference.
 func suppressedActions(c *failover.Case, v *failover.Verdict) *failover.Suppressed {
 	if facts.RefuseInactive(facts.FactsOf(c)) == nil {
 		return nil

@@ -17,7 +17,8 @@ import (
 func overrideIntent(f *facts.Facts) (*failover.Intent, *failover.Refusal) {
 	in, req := f.Case.Intent, f.Case.Request
 	refuse := func(change, format string, args ...any) (*failover.Intent, *failover.Refusal) {
-		return nil, &failover.Refusal{Rule: "open_intent", Subject: in.To, Message: fmt.Sprintf(format, args...), Remedy: change}
+		return nil, &failover.Refusal{Rule: "open_intent", Subject: in.To, Message: fmt.Sprintf(format, args...),
+			Remedy: change}
 	}
 	p := &plan.Planner{Facts: f, In: in}
 	switch began := f.Ago(in.At); {

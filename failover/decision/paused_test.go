@@ -46,7 +46,8 @@ func TestAPausePreventsAnAutomaticFailoverAndSaysWhatWouldHappen(t *testing.T) {
 			t.Errorf("%s: suppressed %q", name, got)
 		}
 		in, why := SuppressedIn(&x.b.c, &v)
-		if in.Kind != failover.KindSuppressed || in.To != at("b") || !strings.Contains(why, "cluster main was paused by ann from ") ||
+		if in.Kind != failover.KindSuppressed || in.To != at("b") ||
+			!strings.Contains(why, "cluster main was paused by ann from ") ||
 			!strings.Contains(why, "disks") {
 			t.Errorf("%s: %+v, %s", name, in, why)
 		}
@@ -171,7 +172,7 @@ func TestAnObservedClusterHasNoRepairsAndNoFindingsAboutItsProxies(t *testing.T)
 			t.Errorf("%+v", f)
 		}
 	}
-	if _, no := repair.PlanRejoin(&b.c, repair.RejoinRequest{Instance: at("d")}); no == nil || no.Rule != "observed" {
+	if _, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("d")}); no == nil || no.Rule != "observed" {
 		t.Errorf("a rejoin: %v", no)
 	}
 }

@@ -17,7 +17,8 @@ import (
 func TestRepairsByPosition(t *testing.T) {
 	after := func(b *build) *build {
 		anchor := &failover.Anchor{Target: at("b"), Source: place(100), At: topology.Coordinates{File: "own.000001", Pos: 5}}
-		b.c.Last = &failover.Recovery{Intent: failover.Intent{ID: "main-11", Kind: failover.KindFailover, From: at("a"), To: at("b"), Positions: true,
+		b.c.Last = &failover.Recovery{Intent: failover.Intent{ID: "main-11", Kind: failover.KindFailover, From: at("a"),
+			To: at("b"), Positions: true,
 			Anchor: anchor}, Outcome: failover.Succeeded, To: at("b"), EndedAt: noon.Add(-time.Minute)}
 		return b
 	}
@@ -48,14 +49,15 @@ func TestRepairsByPosition(t *testing.T) {
 	if got := steps(unknown); got != "" {
 		t.Errorf("without an anchor: %s", got)
 	}
-	if _, no := repair.PlanRejoin(&behind.c, repair.RejoinRequest{Instance: at("c")}); no == nil || no.Rule != "position" {
+	if _, no := repair.PlanRejoin(&behind.c, failover.RejoinRequest{Instance: at("c")}); no == nil ||
+		no.Rule != "position" {
 		t.Errorf("a rejoin of one that is behind: %v", no)
 	}
-	if plan, no := repair.PlanRejoin(&behind.c, repair.RejoinRequest{Instance: at("a")}); no != nil ||
+	if plan, no := repair.PlanRejoin(&behind.c, failover.RejoinRequest{Instance: at("a")}); no != nil ||
 		plan[0].CurrentPosition != place(100) {
 		t.Errorf("a rejoin of the old primary: %v, %v", plan, no)
 	}
-	if _, no := repair.PlanRejoin(&behind.c, repair.RejoinRequest{Instance: at("a"), Clone: true}); no == nil {
+	if _, no := repair.PlanRejoin(&behind.c, failover.RejoinRequest{Instance: at("a"), Clone: true}); no == nil {
 		t.Error("a clone is planned")
 	}
 }
@@ -67,7 +69,8 @@ func TestAReadOnlyPrimaryWithoutGTIDIsOpenedOnlyWhenItsReplicasReceive(t *testin
 		b := primary("a").replica("b", threads(io, topology.ThreadYes)).byPosition()
 		st := b.inst("a").State
 		st.ReadOnly, st.SuperReadOnly, st.Uptime = true, true, topology.Duration(time.Second)
-		b.c.ObservedWriter = failover.ObservedWriter{Writer: at("a"), Since: noon.Add(-time.Hour), Open: noon.Add(-time.Minute)}
+		b.c.ObservedWriter = failover.ObservedWriter{Writer: at("a"), Since: noon.Add(-time.Hour),
+			Open: noon.Add(-time.Minute)}
 		return b
 	}
 	if got := failover.Stage(repair.Repairs(&restarted(topology.ThreadYes).c)).String(); got != "set writable a:3306" {
@@ -125,7 +128,8 @@ func TestReplicasLeftByARecoveryWithoutGTIDAreMoved(t *testing.T) {
 	left := func(opts ...option) *build {
 		b := primary("b").replica("a").replica("c", append([]option{under("a")}, opts...)...).byPosition()
 		anchor := &failover.Anchor{Target: at("b"), Source: place(100), At: topology.Coordinates{File: "own.000001", Pos: 5}}
-		return b.last(&failover.Recovery{Intent: failover.Intent{ID: "main-9", Kind: failover.KindSwitchover, From: at("a"), To: at("b"),
+		return b.last(&failover.Recovery{Intent: failover.Intent{ID: "main-9", Kind: failover.KindSwitchover, From: at("a"),
+			To:        at("b"),
 			Positions: true, Anchor: anchor, Replicas: []topology.Addr{at("c")}},
 			Outcome: failover.Succeeded, To: at("b"), EndedAt: noon.Add(-time.Hour), MissingReplicas: []topology.Addr{at("c")}})
 	}
@@ -136,7 +140,8 @@ func TestReplicasLeftByARecoveryWithoutGTIDAreMoved(t *testing.T) {
 	if got := failover.Stage(repair.Repairs(&b.c)).String(); got != "" {
 		t.Errorf("one that has gone on: %q", got)
 	}
-	if words := toJSON(diagnosis.Analyze(&b.c)); !strings.Contains(words, "it is at binlog.000007:110 of the binary log of a:3306") {
+	if words := toJSON(diagnosis.Analyze(&b.c)); !strings.Contains(words,
+		"it is at binlog.000007:110 of the binary log of a:3306") {
 		t.Errorf("the findings do not say why: %s", words)
 	}
 }
@@ -151,7 +156,8 @@ func TestADrainedReplicaDoesNotDisableGTIDForTheCluster(t *testing.T) {
 	if !facts.WithoutGTIDPositioning(facts.FactsOf(&b.c)) {
 		t.Fatal("without a recovery it is one without GTID")
 	}
-	b.last(&failover.Recovery{Intent: failover.Intent{ID: "main-9", Kind: failover.KindFailover, From: at("a"), To: at("b")}, Outcome: failover.RolledBack,
+	b.last(&failover.Recovery{Intent: failover.Intent{ID: "main-9", Kind: failover.KindFailover, From: at("a"),
+		To: at("b")}, Outcome: failover.RolledBack,
 		To: at("a"), EndedAt: noon.Add(-time.Minute)})
 	if facts.WithoutGTIDPositioning(facts.FactsOf(&b.c)) {
 		t.Error("it is taken for one without GTID")

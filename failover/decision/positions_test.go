@@ -64,7 +64,8 @@ func (b *build) locate(i *topology.Instance, s failover.Step) {
 	}
 	src.IO, src.SQL, src.AppliedTo = topology.ThreadNo, topology.ThreadNo, src.ReceivedPosition()
 	in := *b.c.Intent
-	in.Anchor = &failover.Anchor{Target: i.Addr, Source: src.AppliedTo, At: topology.Coordinates{File: "own.000001", Pos: 5},
+	in.Anchor = &failover.Anchor{Target: i.Addr, Source: src.AppliedTo,
+		At:       topology.Coordinates{File: "own.000001", Pos: 5},
 		Complete: s.Source != ""}
 	b.c.Intent = &in
 }
@@ -333,7 +334,8 @@ func TestTransactionsOfAnUnfitInstanceWithoutGTIDAreLost(t *testing.T) {
 			rule("c", policy.ServerRule{Promotion: policy.MustNot})
 	}
 	b := cluster().byPosition().kill("a")
-	if d := Decide(&b.c, diagnosis.Analyze(&b.c)); d.Intent == nil || d.Intent.To != at("b") || !slices.Contains(d.Loss, words) {
+	if d := Decide(&b.c, diagnosis.Analyze(&b.c)); d.Intent == nil || d.Intent.To != at("b") ||
+		!slices.Contains(d.Loss, words) {
 		t.Errorf("under async: %s, the loss is %q", d.Message, d.Loss)
 	}
 	b = cluster().semiSync(1).byPosition().kill("a")

@@ -200,7 +200,8 @@ func (b *build) checkFirst(t *rapid.T, s failover.Stage) {
 				t.Fatalf("%s while the proxy of %s does not hold", s, p.Node)
 			}
 		}
-		if step.Act == failover.Promote && in.Kind == failover.KindSwitchover && from.Reach == topology.Up && from.State.Writable() {
+		if step.Act == failover.Promote && in.Kind == failover.KindSwitchover && from.Reach == topology.Up &&
+			from.State.Writable() {
 			t.Fatalf("%s while %s is writable", s, from.Addr)
 		}
 	}

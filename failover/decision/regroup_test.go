@@ -131,7 +131,8 @@ func TestMovedReplicasFollowTheFinalTarget(t *testing.T) {
 
 	b = more()
 	b.c.Snapshot.Route.Writer, b.c.Last = at("e"),
-		&failover.Recovery{Intent: *b.c.Intent, Outcome: failover.Succeeded, To: at("e"), MissingReplicas: []topology.Addr{at("c")}}
+		&failover.Recovery{Intent: *b.c.Intent, Outcome: failover.Succeeded, To: at("e"),
+			MissingReplicas: []topology.Addr{at("c")}}
 	b.c.Last.Intent.To, b.c.Intent = at("e"), nil
 	if f := facts.FactsOf(&b.c); !repair.LeftBehind(f, at("c"), at("b")) {
 		t.Error("one that the recovery left under its first target is taken for somebody's intention")

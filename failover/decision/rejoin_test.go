@@ -17,12 +17,13 @@ import (
 func TestPlanRejoin(t *testing.T) {
 	diverged := func() *build { return primary("b").replica("c").orphan("a", has("", "0-1-105")) }
 	saved := func() *build { return diverged().rescued("a", "0-1-105", "") }
-	plain, discard, clone := repair.RejoinRequest{}, repair.RejoinRequest{Discard: true}, repair.RejoinRequest{Clone: true}
+	plain, discard, clone := failover.RejoinRequest{}, failover.RejoinRequest{Discard: true},
+		failover.RejoinRequest{Clone: true}
 	tests := []struct {
 		name string
 		b    *build
 		who  string
-		r    repair.RejoinRequest
+		r    failover.RejoinRequest
 		want string // the steps, or the text of the refusal
 	}{
 		{"contained", primary("b").replica("c").orphan("a"), "a", plain, "repoint a:3306 to b:3306"},
@@ -47,7 +48,7 @@ func TestPlanRejoin(t *testing.T) {
 		{"a server that cannot be read", saved().kill("a"), "a", discard, "refused stale"},
 		{"the primary is dead", saved().kill("b"), "a", discard, "refused primary"},
 		{"a server with replicas", saved().replica("d", under("a")), "a", discard, "refused replicas: d:3306 replicate from a:3306"},
-		{"discard and clone in one request", saved(), "a", repair.RejoinRequest{Discard: true, Clone: true}, "refused request"},
+		{"discard and clone in one request", saved(), "a", failover.RejoinRequest{Discard: true, Clone: true}, "refused request"},
 		{"a second request during the first", saved().rejoins("a", ""), "a", discard, "refused busy: a:3306: clone"},
 		{"again after a failure", saved().rejoins("a", "no disk"), "a", discard, "save errant a:3306, discard a:3306"},
 	}
@@ -69,7 +70,7 @@ func TestPlanRejoin(t *testing.T) {
 // The dry run must refuse a rejoin that would fail.
 func TestMariaDBIsNotClonedWithoutACommand(t *testing.T) {
 	b := primary("b").replica("c").orphan("a", has("", ""))
-	clone := repair.RejoinRequest{Instance: at("a"), Clone: true}
+	clone := failover.RejoinRequest{Instance: at("a"), Clone: true}
 	if steps, no := repair.PlanRejoin(&b.c, clone); no == nil || no.Rule != "clone_command" {
 		t.Errorf("%v, %v", steps, no)
 	}
@@ -81,20 +82,21 @@ func TestMariaDBIsNotClonedWithoutACommand(t *testing.T) {
 // No advice leads to a request that is refused.
 func TestTheAdviceForADivergedServerIsPossible(t *testing.T) {
 	b := primary("b", has("0-1-100", "0-1-100")).replica("c").orphan("a", has("0-1-105", "0-1-105"))
-	for _, r := range []repair.RejoinRequest{{Instance: at("a")}, {Instance: at("a"), Clone: true}} {
+	for _, r := range []failover.RejoinRequest{{Instance: at("a")}, {Instance: at("a"), Clone: true}} {
 		if _, no := repair.PlanRejoin(&b.c, r); no == nil || !strings.Contains(no.Remedy, "a backup of the primary") {
 			t.Errorf("MariaDB without clone.command: %+v", no)
 		}
 	}
 	b.c.Policy.Clone.Command = "copy"
-	if _, no := repair.PlanRejoin(&b.c, repair.RejoinRequest{Instance: at("a")}); no == nil ||
+	if _, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("a")}); no == nil ||
 		no.Remedy != "revert them with --discard; if that is refused, replace all data with --clone" {
 		t.Errorf("with clone.command: %+v", no)
 	}
 }
 
 func (b *build) rejoins(name, err string) *build {
-	b.c.Rejoins = append(b.c.Rejoins, failover.Rejoining{Instance: at(name), Activity: "clone", Since: noon.Add(-1e9), Error: err})
+	b.c.Rejoins = append(b.c.Rejoins, failover.Rejoining{Instance: at(name), Activity: "clone", Since: noon.Add(-1e9),
+		Error: err})
 	return b
 }
 
@@ -144,18 +146,20 @@ func TestAServerWithAnInterruptedCloneDoesNotCount(t *testing.T) {
 	if i < 0 || !strings.Contains(findings[i].Message, "--restored") {
 		t.Errorf("findings: %v", findings)
 	}
-	if steps, no := repair.PlanRejoin(&b.c, repair.RejoinRequest{Instance: at("b")}); no == nil || no.Rule != "clone" {
+	if steps, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b")}); no == nil || no.Rule != "clone" {
 		t.Errorf("it may rejoin as it is: %v, %v", steps, no)
 	}
-	if steps, no := repair.PlanRejoin(&b.c, repair.RejoinRequest{Instance: at("b"), Restored: true}); no != nil ||
+	if steps, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b"), Restored: true}); no != nil ||
 		steps[0].Act != failover.Repoint {
 		t.Errorf("restored by hand, it may not rejoin: %v, %v", steps, no)
 	}
-	if _, no := repair.PlanRejoin(&b.c, repair.RejoinRequest{Instance: at("b"), Restored: true, Clone: true}); no == nil ||
+	if _, no := repair.PlanRejoin(&b.c,
+		failover.RejoinRequest{Instance: at("b"), Restored: true, Clone: true}); no == nil ||
 		no.Rule != "request" {
 		t.Errorf("restored, and cloned: %v", no)
 	}
-	if steps, no := repair.PlanRejoin(&b.c, repair.RejoinRequest{Instance: at("b"), Clone: true}); no != nil || steps[0].Act != failover.Clone ||
+	if steps, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b"), Clone: true}); no != nil ||
+		steps[0].Act != failover.Clone ||
 		steps[0].Source != at("c") {
 		t.Errorf("it is not cloned again: %v, %v", steps, no)
 	}
@@ -196,7 +200,7 @@ func TestTheValuesForACloneCommand(t *testing.T) {
 
 func TestAFailedDonorIsNotUsedAgain(t *testing.T) {
 	b := primary("a").replica("b").orphan("c", has("", "0-1-100,0-3-101")).onMySQL()
-	ask := repair.RejoinRequest{Instance: at("c"), Clone: true, AllowDataLoss: true}
+	ask := failover.RejoinRequest{Instance: at("c"), Clone: true, AllowDataLoss: true}
 	donor := func() topology.Addr {
 		t.Helper()
 		steps, no := repair.PlanRejoin(&b.c, ask)
@@ -208,7 +212,8 @@ func TestAFailedDonorIsNotUsedAgain(t *testing.T) {
 	if got := donor(); got != at("b") {
 		t.Errorf("the donor is %s", got)
 	}
-	b.c.RepairAttempts = []failover.RepairAttempt{{Step: failover.Step{Act: failover.Clone, Target: at("c"), Source: at("b")}.String(), Instance: at("c"),
+	b.c.RepairAttempts = []failover.RepairAttempt{{Step: failover.Step{Act: failover.Clone, Target: at("c"),
+		Source: at("b")}.String(), Instance: at("c"),
 		Count: 1, First: noon, Last: noon, Error: "no plugin"}}
 	if got := donor(); got != at("a") {
 		t.Errorf("after it failed the donor is %s", got)
@@ -258,15 +263,15 @@ func TestReadsAreWithdrawnBeforeAClone(t *testing.T) {
 func TestAPlainRejoinDoesNotRepeatAnError(t *testing.T) {
 	for name, c := range map[string]struct {
 		b       *build
-		r       repair.RejoinRequest
+		r       failover.RejoinRequest
 		refused bool
 	}{
-		"a duplicate key": {primary("a").replica("b", failedBy(0, 1062)), repair.RejoinRequest{}, true},
-		"a duplicate key that somebody has corrected": {primary("a").replica("b", failedBy(0, 1062)), repair.RejoinRequest{Restored: true}, false},
-		"a duplicate key before a clone":              {primary("a").replica("b", failedBy(0, 1062)), repair.RejoinRequest{Clone: true}, false},
-		"a deadlock":                                  {primary("a").replica("b", failedBy(0, 1213)), repair.RejoinRequest{}, false},
-		"a refused login":                             {primary("a").replica("b", failedBy(1045, 0)), repair.RejoinRequest{}, false},
-		"no error":                                    {primary("a").replica("b"), repair.RejoinRequest{}, false},
+		"a duplicate key": {primary("a").replica("b", failedBy(0, 1062)), failover.RejoinRequest{}, true},
+		"a duplicate key that somebody has corrected": {primary("a").replica("b", failedBy(0, 1062)), failover.RejoinRequest{Restored: true}, false},
+		"a duplicate key before a clone":              {primary("a").replica("b", failedBy(0, 1062)), failover.RejoinRequest{Clone: true}, false},
+		"a deadlock":                                  {primary("a").replica("b", failedBy(0, 1213)), failover.RejoinRequest{}, false},
+		"a refused login":                             {primary("a").replica("b", failedBy(1045, 0)), failover.RejoinRequest{}, false},
+		"no error":                                    {primary("a").replica("b"), failover.RejoinRequest{}, false},
 	} {
 		c.r.Instance = at("b")
 		if no := repair.FailsAgain(&c.b.c, c.r); (no != nil) != c.refused {

@@ -17,7 +17,8 @@ import (
 func TestReplicasLeftByARecoveryAreMoved(t *testing.T) {
 	chain := func() *build { return primary("b").replica("a").replica("c", under("a")) }
 	ended := func(outcome failover.Outcome, from, to, primary string, left ...topology.Addr) *failover.Recovery {
-		return &failover.Recovery{Intent: failover.Intent{ID: "main-9", Kind: failover.KindSwitchover, From: at(from), To: at(to),
+		return &failover.Recovery{Intent: failover.Intent{ID: "main-9", Kind: failover.KindSwitchover, From: at(from),
+			To:       at(to),
 			Replicas: []topology.Addr{at("c")}},
 			Outcome: outcome, To: at(primary), EndedAt: noon.Add(-time.Hour), MissingReplicas: left}
 	}

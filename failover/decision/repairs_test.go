@@ -44,7 +44,8 @@ func restarted() option {
 func (b *build) repair(change func(*policy.Repair)) *build { change(&b.c.Policy.Repair); return b }
 
 func (b *build) noticed(code failover.Code, name string, ago time.Duration) *build {
-	b.c.ActiveFindings = append(b.c.ActiveFindings, failover.ActiveFinding{Code: code, Instance: at(name), Since: noon.Add(-ago)})
+	b.c.ActiveFindings = append(b.c.ActiveFindings,
+		failover.ActiveFinding{Code: code, Instance: at(name), Since: noon.Add(-ago)})
 	return b
 }
 
@@ -67,8 +68,9 @@ func rerouted(b *build) *build {
 }
 
 func (b *build) tried(step string, count int, first, last time.Duration, err string) *build {
-	b.c.RepairAttempts = append(b.c.RepairAttempts, failover.RepairAttempt{Step: step, Count: count, First: noon.Add(-first),
-		Last: noon.Add(-last), Error: err})
+	b.c.RepairAttempts = append(b.c.RepairAttempts,
+		failover.RepairAttempt{Step: step, Count: count, First: noon.Add(-first),
+			Last: noon.Add(-last), Error: err})
 	return b
 }
 
@@ -137,7 +139,8 @@ func TestRepairsOfTheWriter(t *testing.T) {
 		return primary("a", readOnly(), with(func(st *topology.State) {
 			st.Uptime = topology.Duration(2 * time.Hour)
 		})).replica("b").repair(after).
-			last(&failover.Recovery{Intent: failover.Intent{ID: "main-9", From: to, To: at("c")}, Outcome: failover.RolledBack, To: to,
+			last(&failover.Recovery{Intent: failover.Intent{ID: "main-9", From: to, To: at("c")}, Outcome: failover.RolledBack,
+				To:      to,
 				EndedAt: noon.Add(-ago)})
 	}
 	tests := []struct {
@@ -155,7 +158,8 @@ func TestRepairsOfTheWriter(t *testing.T) {
 		{"a late statement closed it before the leader read it", rolledBack(at("a"), 70*time.Second).watched(time.Hour, 71*time.Second), "set writable a:3306"},
 		{"another leader saw the roll-back", rolledBack(at("a"), 70*time.Second).watched(time.Minute, 0), ""},
 		{"it restarted before the roll-back that opened it", rerouted(primary("a", restarted()).replica("b").repair(after)).
-			last(&failover.Recovery{Intent: failover.Intent{ID: "main-9", From: at("a"), To: at("c")}, Outcome: failover.RolledBack, To: at("a"),
+			last(&failover.Recovery{Intent: failover.Intent{ID: "main-9", From: at("a"), To: at("c")},
+				Outcome: failover.RolledBack, To: at("a"),
 				EndedAt: noon.Add(-30 * time.Second)}).watched(0, 0), ""},
 		{"the roll-back was to another primary", rolledBack(at("b"), 70*time.Second).watched(time.Hour, 20*time.Second), ""},
 		{"somebody closed it without a restart", primary("a", readOnly(), with(func(st *topology.State) { st.Uptime = topology.Duration(2 * time.Hour) })).replica("b").repair(after), ""},
@@ -327,7 +331,8 @@ func TestRepairsAreBounded(t *testing.T) {
 			if found != tt.failing {
 				t.Errorf("found %q", codes(tt.b))
 			}
-			if listed := len(repair.AllowedRepairs(f)) == 1; listed != (tt.due || !tt.failing || wanted[0].Act == failover.SetReadOnly) {
+			if listed := len(repair.AllowedRepairs(f)) == 1; listed != (tt.due || !tt.failing ||
+				wanted[0].Act == failover.SetReadOnly) {
 				t.Errorf("listed is %v", listed)
 			}
 		})

@@ -48,7 +48,8 @@ func TestErrantTransactionsAreInjected(t *testing.T) {
 }
 
 func (b *build) rescued(name, set, note string) *build {
-	b.c.Rescued = append(b.c.Rescued, failover.Rescued{Instance: at(name), Set: gtid.MustParse(set), Node: "s1", File: "/r/x.sql",
+	b.c.Rescued = append(b.c.Rescued, failover.Rescued{Instance: at(name), Set: gtid.MustParse(set), Node: "s1",
+		File:         "/r/x.sql",
 		Transactions: 5, Changes: 7, Note: note})
 	return b
 }
@@ -121,7 +122,7 @@ func TestARejoinSavesAllTransactionsAgain(t *testing.T) {
 		case "one file is not whole":
 			b.rescued("a", "0-1-(101..105)", "TRUNCATED")
 		}
-		steps, refusal := repair.PlanRejoin(&b.c, repair.RejoinRequest{Instance: at("a"), Discard: true})
+		steps, refusal := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("a"), Discard: true})
 		var got string
 		if refusal == nil && steps[0].Act == failover.SaveErrant {
 			got = steps[0].Until.String()

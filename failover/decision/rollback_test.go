@@ -14,8 +14,9 @@ import (
 // rollback starts a switchover from a to b, executes n stages, and advances the time to the
 // deadline.
 func rollback(n int) *build {
-	b := primary("a").replica("b", has("0-1-98", "0-1-98")).replica("c").ask(failover.Request{ID: "r1", Kind: failover.KindSwitchover,
-		To: at("b")}).begin()
+	b := primary("a").replica("b", has("0-1-98", "0-1-98")).replica("c").ask(failover.Request{ID: "r1",
+		Kind: failover.KindSwitchover,
+		To:   at("b")}).begin()
 	for range n {
 		b.perform(plan.Remaining(&b.c)[0])
 	}
@@ -81,7 +82,8 @@ func TestSwitchoverIsRolledBackBeforeThePointOfNoReturn(t *testing.T) {
 		b := rollback(3)
 		b.perform(failover.Stage{{Act: failover.Repoint, Target: at("a"), Source: at("b")}})
 		b.inst("b").Reach = topology.Unclear
-		expectPlan(t, plan.Remaining(&b.c), "set read only b:3306", "detach a:3306", "set writable a:3306", "roll back a:3306")
+		expectPlan(t, plan.Remaining(&b.c), "set read only b:3306", "detach a:3306", "set writable a:3306",
+			"roll back a:3306")
 	})
 	t.Run("a ring stays one", func(t *testing.T) {
 		b := ring().ask(failover.Request{ID: "r1", Kind: failover.KindSwitchover, To: at("b")}).begin()
@@ -109,6 +111,7 @@ func TestSwitchoverWhosePrimaryDiesBecomesAFailover(t *testing.T) {
 		"retarget c:3306", "promote c:3306", "commit route c:3306", "repoint b:3306 to c:3306", "conclude")
 	b = rollback(1).kill("a") // even after its deadline, because a rollback is impossible
 	b.inst("b").State.Sources[0].Received = b.inst("a").State.Executed
-	expectPlan(t, plan.Remaining(&b.c), "drain b:3306", "promote b:3306", "commit route b:3306", "repoint c:3306 to b:3306",
+	expectPlan(t, plan.Remaining(&b.c), "drain b:3306", "promote b:3306", "commit route b:3306",
+		"repoint c:3306 to b:3306",
 		"conclude")
 }

@@ -23,7 +23,8 @@ func behind(b *build) *build {
 
 func TestDeadlinesUseTheClockOfTheLeader(t *testing.T) {
 	begun := func() *build {
-		return behind(primary("a").replica("b").replica("c").ask(failover.Request{ID: "s", Kind: failover.KindSwitchover, To: at("b")}).begin())
+		return behind(primary("a").replica("b").replica("c").ask(failover.Request{ID: "s", Kind: failover.KindSwitchover,
+			To: at("b")}).begin())
 	}
 	timeout := policy.Default().Switchover.Timeout.D()
 	b := begun().pass(timeout - time.Millisecond)
@@ -31,7 +32,8 @@ func TestDeadlinesUseTheClockOfTheLeader(t *testing.T) {
 		t.Errorf("before its time the plan is %s", got)
 	}
 	expectPlan(t, plan.Remaining(&begun().pass(timeout).c), "roll back a:3306")
-	ahead := primary("a").replica("b").ask(failover.Request{ID: "s", Kind: failover.KindSwitchover, To: at("b")}).begin().pass(time.Hour)
+	ahead := primary("a").replica("b").ask(failover.Request{ID: "s", Kind: failover.KindSwitchover,
+		To: at("b")}).begin().pass(time.Hour)
 	ahead.c.FirstSeen.Intent = ahead.c.Snapshot.TakenAt // the intent may be that old
 	expectPlan(t, plan.Remaining(&ahead.c), "roll back a:3306")
 }

@@ -27,7 +27,8 @@ func deaf(s *topology.SemiSync) { s.ReplicaEnabled, s.ReplicaActive = false, fal
 
 // forcedOpen simulates that an operator has forced the promotion of the primary.
 func forcedOpen(b *build) *build {
-	b.c.Last = &failover.Recovery{Intent: failover.Intent{ID: "main-10", Kind: failover.KindFailover, Forced: true, To: at("a")}, Outcome: failover.Succeeded,
+	b.c.Last = &failover.Recovery{Intent: failover.Intent{ID: "main-10", Kind: failover.KindFailover, Forced: true,
+		To: at("a")}, Outcome: failover.Succeeded,
 		To: at("a"), EndedAt: noon.Add(-time.Hour)}
 	return b
 }
@@ -305,7 +306,8 @@ func TestTransactionsOfADegradedPrimaryPreventAFailover(t *testing.T) {
 
 // Setting the old primary read-only can disable its semi-sync, even if it did not become read-only.
 func TestARollbackRestoresTheSemiSyncOfTheOldPrimary(t *testing.T) {
-	b := primary("a").replica("b").replica("c").semiSync(1).ask(failover.Request{ID: "s", Kind: failover.KindSwitchover, To: at("b")}).
+	b := primary("a").replica("b").replica("c").semiSync(1).ask(failover.Request{ID: "s", Kind: failover.KindSwitchover,
+		To: at("b")}).
 		begin().until(t, failover.CloseProxies).kill("b")
 	expectPlan(t, plan.Remaining(&b.c), "repoint c:3306 to a:3306", "roll back a:3306")
 	b.semi("a", func(s *topology.SemiSync) { s.SourceEnabled, s.SourceActive = false, false })

@@ -16,7 +16,8 @@ import (
 // effect applies the effect of a step to the simulated cluster.
 func (b *build) effect(s failover.Step) {
 	i := b.c.Snapshot.Instance(s.Target)
-	if i != nil && s.Act != failover.CommitRoute && s.Act != failover.Retarget && s.Act != failover.HoldWrites && s.Act != failover.Conclude && s.Act != failover.RollBack {
+	if i != nil && s.Act != failover.CommitRoute && s.Act != failover.Retarget && s.Act != failover.HoldWrites &&
+		s.Act != failover.Conclude && s.Act != failover.RollBack {
 		b.c.Snapshot.TakenAt = b.c.Snapshot.TakenAt.Add(time.Millisecond)
 		i.Reach, i.ReadAt = topology.Up, b.c.Snapshot.TakenAt // the step succeeded, so the server answers
 	}

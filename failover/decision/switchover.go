@@ -40,7 +40,8 @@ func decideSwitchover(f *facts.Facts) failover.Decision {
 }
 
 func primaryChecks(f *facts.Facts) []facts.Precondition {
-	checks := []facts.Precondition{facts.MetCheck("no open recovery", "no recovery of cluster %s is open", f.Snapshot.Cluster)}
+	checks := []facts.Precondition{facts.MetCheck("no open recovery", "no recovery of cluster %s is open",
+		f.Snapshot.Cluster)}
 	switch {
 	case facts.ManagedBy(f.Primary) != "":
 		checks = append(checks, facts.FailedCheck("plain replication", promotion.FailoverGuards(f)[0]))
@@ -51,7 +52,8 @@ func primaryChecks(f *facts.Facts) []facts.Precondition {
 			Remedy: insteadOfSwitchover(f),
 		}))
 	default:
-		checks = append(checks, facts.MetCheck("primary reachable", "primary %s was read %s", f.PrimaryAddr, f.Ago(f.Primary.ReadAt)))
+		checks = append(checks, facts.MetCheck("primary reachable", "primary %s was read %s", f.PrimaryAddr,
+			f.Ago(f.Primary.ReadAt)))
 		if f.Primary.State.Writable() {
 			checks = append(checks, facts.MetCheck("primary writable", "primary %s accepts writes", f.PrimaryAddr))
 		} else {
@@ -119,6 +121,7 @@ func proxyChecks(f *facts.Facts) []facts.Precondition {
 			phrase.List(lost), f.Snapshot.Cluster, lost[0])
 	}
 	// A hung proxy never confirms that it has paused. So a forced switchover would be rolled back.
-	return []facts.Precondition{facts.FailedCheck("proxies", failover.Refusal{Rule: "proxies", Message: strings.Join(behind, "; "), Remedy: change,
-		Overridable: len(hung) == 0})}
+	return []facts.Precondition{facts.FailedCheck("proxies",
+		failover.Refusal{Rule: "proxies", Message: strings.Join(behind, "; "), Remedy: change,
+			Overridable: len(hung) == 0})}
 }

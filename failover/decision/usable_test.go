@@ -146,8 +146,9 @@ func (b *build) routedAfterTheTest() *build {
 
 func TestAnotherReplicaIsPromotedAfterAFailedPromotion(t *testing.T) {
 	failed := func(b *build) *build {
-		b.c.RepairAttempts = []failover.RepairAttempt{{Step: "promote b:3306", Instance: at("b"), Count: 1, First: noon.Add(time.Second),
-			Last: noon.Add(time.Second), Error: "a lock"}}
+		b.c.RepairAttempts = []failover.RepairAttempt{{Step: "promote b:3306", Instance: at("b"), Count: 1,
+			First: noon.Add(time.Second),
+			Last:  noon.Add(time.Second), Error: "a lock"}}
 		b.c.Snapshot.TakenAt = noon.Add(2 * time.Second)
 		return b
 	}
@@ -215,7 +216,8 @@ func (b *build) refusedPromotion() *build {
 	if b.c.Intent != nil {
 		at = b.c.Intent.At.Add(time.Millisecond)
 	}
-	b.c.RepairAttempts = []failover.RepairAttempt{{Step: "promote b:3306", Instance: "b:3306", Count: 1, First: at, Last: at,
+	b.c.RepairAttempts = []failover.RepairAttempt{{Step: "promote b:3306", Instance: "b:3306", Count: 1, First: at,
+		Last:  at,
 		Error: "locked for backup"}}
 	return b
 }

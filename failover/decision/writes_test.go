@@ -94,7 +94,8 @@ func TestWrites(t *testing.T) {
 
 // after simulates a failover that ended d ago.
 func (b *build) after(d time.Duration) *build {
-	b.c.Last = &failover.Recovery{Intent: failover.Intent{ID: "main-5", Kind: failover.KindFailover, From: at("z"), To: at("a")}, Outcome: failover.Succeeded,
+	b.c.Last = &failover.Recovery{Intent: failover.Intent{ID: "main-5", Kind: failover.KindFailover, From: at("z"),
+		To: at("a")}, Outcome: failover.Succeeded,
 		To: at("a"), EndedAt: noon.Add(-d)}
 	return b
 }

@@ -15,7 +15,8 @@ type consequence struct {
 	sameSubject     bool // only if both are about the same server or node
 }
 
-var semiSyncEffects = []failover.Code{"PrimarySemiSyncBlocked", "LockedSemiSyncMaster", "LockedSemiSyncMasterHypothesis",
+var semiSyncEffects = []failover.Code{"PrimarySemiSyncBlocked", "LockedSemiSyncMaster",
+	"LockedSemiSyncMasterHypothesis",
 	"NotEnoughValidSemiSyncReplicasStructureWarning"}
 
 // consequences are ordered so that a cause is never the effect of a later row.
@@ -29,7 +30,8 @@ var consequences = []consequence{
 	{[]failover.Code{"ReplicaDead"}, append([]failover.Code{"MasterSingleReplicaDead", "AllMasterReplicasNotReplicatingOrDead"},
 		semiSyncEffects...), false},
 	{[]failover.Code{"ReplicationBroken", "ReplicationStopped", "FirstTierReplicaFailingToConnectToMaster"},
-		append([]failover.Code{"MasterSingleReplicaNotReplicating", "AllMasterReplicasNotReplicating"}, semiSyncEffects...), false},
+		append([]failover.Code{"MasterSingleReplicaNotReplicating", "AllMasterReplicasNotReplicating"}, semiSyncEffects...),
+		false},
 	{semiSyncEffects[:1], semiSyncEffects[1:], false},
 	{[]failover.Code{"SidecarAlone"}, []failover.Code{"LeaderCannotSee"}, true},
 	{[]failover.Code{"SidecarSilent"}, []failover.Code{"ProxyBehind"}, true},

@@ -24,7 +24,8 @@ var clientProblems = []Problem{
 			return each(f.Members(), func(i *topology.Instance) (string, bool) {
 				var words []string
 				for _, p := range f.Snapshot.Proxies {
-					if x := failureAt(p, i.Addr, i.Addr == f.PrimaryAddr); x != nil && (i == f.Primary || f.Snapshot.Route.Serves(i.Addr)) {
+					if x := failureAt(p, i.Addr, i.Addr == f.PrimaryAddr); x != nil &&
+						(i == f.Primary || f.Snapshot.Route.Serves(i.Addr)) {
 						words = append(words, describeProxyFailure(p, x))
 					}
 				}
@@ -87,10 +88,12 @@ func writerFailure(f *facts.Facts, p topology.Proxy) (cause string, action facts
 	if x.Errno != 0 {
 		return cause, facts.Instruct("Read stats_mysql_errors in the ProxySQL of %s.", p.Node)
 	}
-	action = facts.Instruct("Read the log of that ProxySQL, and check the network between %s and %s.", p.Node, f.PrimaryAddr)
+	action = facts.Instruct("Read the log of that ProxySQL, and check the network between %s and %s.", p.Node,
+		f.PrimaryAddr)
 	if ch := promotion.Choose(f, promotion.Criteria{Kind: failover.KindSwitchover}); f.Primary.Fresh() && ch.Ok() &&
 		!slices.Contains(facts.SidecarsCutOff(f, ch.Best.Inst), p.Node) {
-		action = action.Then(facts.InstructCommand(fmt.Sprintf("remora switchover %s --to %s", f.Snapshot.Cluster, ch.Best.Addr()),
+		action = action.Then(facts.InstructCommand(fmt.Sprintf("remora switchover %s --to %s", f.Snapshot.Cluster,
+			ch.Best.Addr()),
 			"If that takes too long, run COMMAND."))
 	}
 	return cause, action
@@ -128,7 +131,8 @@ func PrivilegedSessions(f *facts.Facts) []facts.Precondition {
 		}
 	}
 	if len(active) == 0 {
-		return []facts.Precondition{facts.MetCheck(name, "%s can write to %s in spite of read_only, and will be disconnected", phrase.List(all),
+		return []facts.Precondition{facts.MetCheck(name, "%s can write to %s in spite of read_only, and will be disconnected",
+			phrase.List(all),
 			f.PrimaryAddr)}
 	}
 	return []facts.Precondition{facts.FailedCheck(name, failover.Refusal{

@@ -44,9 +44,9 @@ func PlanHeartbeat(c *failover.Case) (plan HeartbeatPlan) {
 }
 
 // mayReplicateHeartbeats says that a heartbeat can do no harm. Without GTID, an old primary with an
-// extra heartbeat could never rejoin, and without save_errant not by itself. In a pause or downtime,
-// somebody may rely on an idle log. A transaction of Remora could collide with those of an outside
-// source.
+// extra heartbeat could never rejoin, and without save_errant not by itself. In a pause or
+// downtime, somebody may rely on an idle log. A transaction of Remora could collide with those of
+// an outside source.
 func mayReplicateHeartbeats(f *facts.Facts) bool {
 	refusesRows := func(i *topology.Instance) bool {
 		return i.State != nil && i.State.Flavor == "mysql" && i.State.BinlogFormat == "STATEMENT"
@@ -99,7 +99,8 @@ func writesThatStall(f *facts.Facts, s *failover.Stall) failover.Writes {
 	case left > 0 && f.Primary.State.GTIDMode == "ON" && len(HeldBack(f)) == 0:
 		w.Cause += fmt.Sprintf(" Remora fails over in %s, unless a commit succeeds.", phrase.Duration(left))
 	default:
-		w = withRemedy(w, facts.Instruct("Check the disk of %s.", f.PrimaryAddr).Then(forcedFailoverAdvice(f, "If that takes too long")))
+		w = withRemedy(w, facts.Instruct("Check the disk of %s.",
+			f.PrimaryAddr).Then(forcedFailoverAdvice(f, "If that takes too long")))
 	}
 	return w
 }

@@ -36,7 +36,8 @@ func WriteInterruption(c *failover.Case) (held, opened time.Time) {
 // soon.
 func AwaitsWritableProxy(c *failover.Case, next failover.Stage) bool {
 	f := facts.FactsOf(c)
-	if next[0].Act != failover.Conclude || f.Dead(c.Intent.To) || c.Snapshot.TakenAt.Sub(c.FirstSeen.Route) >= failover.OpeningTime {
+	if next[0].Act != failover.Conclude || f.Dead(c.Intent.To) ||
+		c.Snapshot.TakenAt.Sub(c.FirstSeen.Route) >= failover.OpeningTime {
 		return false
 	}
 	return slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {

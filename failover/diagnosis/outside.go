@@ -32,7 +32,8 @@ var outsideProblems = []Problem{
 		match: func(f *facts.Facts) []hit {
 			sources := facts.OutsideSources(f)
 			return hits(len(sources) > 0, func() hit {
-				return hitAt(f.PrimaryAddr, fmt.Sprintf("primary %s replicates from %s, and a failover would end that", f.PrimaryAddr,
+				return hitAt(f.PrimaryAddr, fmt.Sprintf("primary %s replicates from %s, and a failover would end that",
+					f.PrimaryAddr,
 					topology.JoinAddrs(sources)))
 			})
 		},

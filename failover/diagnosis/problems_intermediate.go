@@ -118,7 +118,8 @@ func intermediate(dead bool, count func(tally) bool) func(*facts.Facts) []hit {
 					i.Addr, phrase.Count(t.all, "replica"), t.valid)
 			}
 			words += facts.DowntimeNote(f, i.Addr)
-			found = append(found, hitAt(i.Addr, words, append(facts.ObserverEvidence(f, i), facts.ReplicaEvidence(f, i.Addr)...)...))
+			found = append(found, hitAt(i.Addr, words,
+				append(facts.ObserverEvidence(f, i), facts.ReplicaEvidence(f, i.Addr)...)...))
 		}
 		return found
 	}

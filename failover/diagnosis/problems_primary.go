@@ -194,7 +194,8 @@ func deadPrimary(ring bool, count func(tally) bool, and string) func(*facts.Fact
 			return hitAt(
 				f.PrimaryAddr,
 				fmt.Sprintf("primary %s is dead: %d of %d sidecars cannot reach it, %s%s",
-					f.PrimaryAddr, len(facts.ObserversOfFailure(f, f.Primary)), len(f.Snapshot.Observers), and, facts.ForeignSourcesNote(f)),
+					f.PrimaryAddr, len(facts.ObserversOfFailure(f, f.Primary)), len(f.Snapshot.Observers), and,
+					facts.ForeignSourcesNote(f)),
 				append(facts.ObserverEvidence(f, f.Primary), facts.ReplicaEvidence(f, f.PrimaryAddr)...)...,
 			)
 		})
@@ -211,14 +212,17 @@ func unreachable(f *facts.Facts, ring, lagging bool) []hit {
 	}
 	switch f.Primary.Reach {
 	case topology.Down:
-		return []hit{hitAt(f.PrimaryAddr, stillReceives(f), append(facts.ObserverEvidence(f, f.Primary), facts.ReplicaEvidence(f, f.PrimaryAddr)...)...)}
+		return []hit{hitAt(f.PrimaryAddr, stillReceives(f),
+			append(facts.ObserverEvidence(f, f.Primary), facts.ReplicaEvidence(f, f.PrimaryAddr)...)...)}
 	case topology.Partial:
 		sentence := fmt.Sprintf("%s cannot reach primary %s: %d of %d sidecars, a majority is needed to call it dead",
-			phrase.List(facts.ObserversOfFailure(f, f.Primary)), f.PrimaryAddr, len(facts.ObserversOfFailure(f, f.Primary)), len(f.Snapshot.Observers))
+			phrase.List(facts.ObserversOfFailure(f, f.Primary)), f.PrimaryAddr, len(facts.ObserversOfFailure(f, f.Primary)),
+			len(f.Snapshot.Observers))
 		if len(facts.ObserversOfFailure(f, f.Primary)) > len(f.Snapshot.Observers)/2 {
 			sentence += ", and the others have not checked it yet"
 		}
-		return []hit{hitAt(f.PrimaryAddr, sentence, append(facts.ObserverEvidence(f, f.Primary), facts.ReplicaEvidence(f, f.PrimaryAddr)...)...)}
+		return []hit{hitAt(f.PrimaryAddr, sentence,
+			append(facts.ObserverEvidence(f, f.Primary), facts.ReplicaEvidence(f, f.PrimaryAddr)...)...)}
 	}
 	return nil
 }
@@ -226,7 +230,8 @@ func unreachable(f *facts.Facts, ring, lagging bool) []hit {
 // stillReceives says why an unreachable primary does not count as dead, and when it would.
 func stillReceives(f *facts.Facts) string {
 	sentence := fmt.Sprintf("%d of %d sidecars cannot reach primary %s, but %s from it",
-		len(facts.ObserversOfFailure(f, f.Primary)), len(f.Snapshot.Observers), f.PrimaryAddr, ReceiversWords(f.Receivers(f.PrimaryAddr)))
+		len(facts.ObserversOfFailure(f, f.Primary)), len(f.Snapshot.Observers), f.PrimaryAddr,
+		ReceiversWords(f.Receivers(f.PrimaryAddr)))
 	for _, r := range f.Receivers(f.PrimaryAddr) {
 		src := f.Snapshot.ChannelTo(r, f.PrimaryAddr)
 		limit := facts.SilenceLimit(f, src)
@@ -281,7 +286,8 @@ func tooManyConnections(f *facts.Facts) []hit {
 	case isStuck(f) && outOfConnections(f):
 		sentence := fmt.Sprintf("primary %s is alive, but has no free connection%s", f.PrimaryAddr, firstProbeError(f))
 		return []hit{hitAt(f.PrimaryAddr, sentence, facts.ObserverEvidence(f, f.Primary)...)}
-	case f.Primary.Fresh() && f.Primary.State.MaxConnections > 0 && f.Primary.State.Connections >= f.Primary.State.MaxConnections:
+	case f.Primary.Fresh() && f.Primary.State.MaxConnections > 0 &&
+		f.Primary.State.Connections >= f.Primary.State.MaxConnections:
 		return []hit{hitAt(f.PrimaryAddr, fmt.Sprintf("clients use %d of %d connections of primary %s",
 			f.Primary.State.Connections, f.Primary.State.MaxConnections, f.PrimaryAddr))}
 	}

@@ -164,7 +164,8 @@ var replicaProblems = []Problem{
 		Remedy: "Check whether they can be reverted. See docs/operations.md#a-diverged-server.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
-				if !i.Fresh() || !i.State.IsReplica() || i.State.MultiSource() || !f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) {
+				if !i.Fresh() || !i.State.IsReplica() || i.State.MultiSource() ||
+					!f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) {
 					return "", false
 				}
 				extra := f.Errant(i)

@@ -161,10 +161,12 @@ func notEnoughSemiSync(f *facts.Facts) []hit {
 	s, ready, want := f.Primary.State.SemiSync, len(repair.Acknowledgers(f)), f.WaitCount(f.Primary)
 	switch {
 	case f.Policy.Durability == policy.SemiSync && ready < want:
-		return []hit{hitAt(f.PrimaryAddr, fmt.Sprintf("%s ready to acknowledge what primary %s writes; the policy waits for %d",
+		return []hit{hitAt(f.PrimaryAddr, fmt.Sprintf(
+			"%s ready to acknowledge what primary %s writes; the policy waits for %d",
 			phrase.Plural(ready, "semi-sync replica is", "semi-sync replicas are"), f.PrimaryAddr, want))}
 	case f.Policy.Durability != policy.SemiSync && s.SourceEnabled && !s.SourceActive:
-		return []hit{hitAt(f.PrimaryAddr, fmt.Sprintf("semi-sync is on for %s, but commits do not wait: %s connected, %d needed",
+		return []hit{hitAt(f.PrimaryAddr, fmt.Sprintf(
+			"semi-sync is on for %s, but commits do not wait: %s connected, %d needed",
 			f.PrimaryAddr, phrase.Plural(s.Clients, "semi-sync replica is", "semi-sync replicas are"), s.WaitCount))}
 	}
 	return nil

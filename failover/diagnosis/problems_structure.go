@@ -154,7 +154,8 @@ var structureProblems = []Problem{
 			"break`.",
 		match: func(f *facts.Facts) []hit {
 			return hits(f.CoPrimary != nil && f.Primary.Fresh() && f.Case.Intent == nil, func() hit {
-				return hitAt(f.PrimaryAddr, fmt.Sprintf("primary %s replicates from %s, which replicates from it; repair.ring is %s",
+				return hitAt(f.PrimaryAddr, fmt.Sprintf(
+					"primary %s replicates from %s, which replicates from it; repair.ring is %s",
 					f.PrimaryAddr, f.CoPrimary.Addr, f.Policy.Repair.Ring))
 			})
 		},
@@ -271,7 +272,8 @@ func semiSyncMismatch(f *facts.Facts, add func(a topology.Addr, format string, a
 		add(f.PrimaryAddr, "durability is semi_sync, but semi-sync is off on primary %s: acknowledged transactions can be lost",
 			f.PrimaryAddr)
 	case !s.SourceActive:
-		add(f.PrimaryAddr, "primary %s no longer waits for acknowledgements: acknowledged transactions can be lost", f.PrimaryAddr)
+		add(f.PrimaryAddr, "primary %s no longer waits for acknowledgements: acknowledged transactions can be lost",
+			f.PrimaryAddr)
 	default:
 		if unmet := facts.SourceSemiSync(f, want).Unmet(f.Primary.State); unmet != "" {
 			add(f.PrimaryAddr, "primary %s does not match the policy: %s", f.PrimaryAddr, unmet)

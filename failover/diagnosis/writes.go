@@ -45,7 +45,8 @@ func NoRoute(f *facts.Facts) failover.Refusal {
 }
 
 // Possibilities are all values of Possible.
-var Possibilities = []failover.Possible{failover.WritesPossible, failover.WritesPartly, failover.WritesImpossible, failover.WritesUnknown}
+var Possibilities = []failover.Possible{failover.WritesPossible, failover.WritesPartly, failover.WritesImpossible,
+	failover.WritesUnknown}
 
 // ClientWrites says whether clients can write.
 func ClientWrites(f *facts.Facts) failover.Writes {
@@ -86,7 +87,8 @@ func explainWrites(f *facts.Facts) failover.Writes {
 		why := repair.WhyNotOpen(f)
 		if why == "" {
 			return impossible(
-				fmt.Sprintf("Primary %s is read-only (%s). Remora makes it writable.", f.PrimaryAddr, ReadOnlyWords(f.Primary.State)),
+				fmt.Sprintf("Primary %s is read-only (%s). Remora makes it writable.", f.PrimaryAddr,
+					ReadOnlyWords(f.Primary.State)),
 				facts.Instruction{})
 		}
 		return impossible(fmt.Sprintf("Primary %s is read-only (%s). Remora does not make it writable: %s.",
@@ -103,7 +105,8 @@ func writesToWritable(f *facts.Facts) failover.Writes {
 	if why := facts.RefusesWrites(f, f.Primary); why != "" && !isFull {
 		return impossible(fmt.Sprintf("Primary %s is not read-only, and applications cannot write: %s.",
 			f.PrimaryAddr, strings.TrimSuffix(why, ".")),
-			facts.Instruct("Remove the cause on %s. Remora changes nothing there, and a failover would not help.", f.PrimaryAddr))
+			facts.Instruct("Remove the cause on %s. Remora changes nothing there, and a failover would not help.",
+				f.PrimaryAddr))
 	}
 	w := writesThatWait(f)
 	if s := facts.StallOf(f); s != nil && w.Possible == failover.WritesPossible {
@@ -153,7 +156,8 @@ func forcedFailoverAdvice(f *facts.Facts, condition string) facts.Instruction {
 		promotion.CompleteRefusals(f.Snapshot.Cluster, to.Refusals)
 		cost += ". " + to.Refusals[0].Title
 	}
-	return facts.InstructCommand(fmt.Sprintf("remora failover %s --to %s", f.Snapshot.Cluster, to.Addr()), "%s, run COMMAND. %s.",
+	return facts.InstructCommand(fmt.Sprintf("remora failover %s --to %s", f.Snapshot.Cluster, to.Addr()),
+		"%s, run COMMAND. %s.",
 		condition, cost)
 }
 
@@ -184,7 +188,8 @@ func writesBeforeFailover(f *facts.Facts) failover.Writes {
 	}
 	first := MainReason(held)
 	w.Cause += " Remora does not fail over: " + first.Message + "."
-	r, condition := facts.Instruction{Text: phrase.Sentence(first.Remedy), Command: first.Command}, "If that is not possible"
+	r, condition := facts.Instruction{Text: phrase.Sentence(first.Remedy), Command: first.Command},
+		"If that is not possible"
 	switch isAboutCandidate := promotion.CheckOf(first.Rule) != "" && first.Rule != "durability"; {
 	case first.Rule != "known_loss" && slices.ContainsFunc(promotion.FailoverGuards(f), func(g failover.Refusal) bool { return g.Rule == first.Rule && g.Subject == first.Subject }):
 		return withRemedy(w, r)
@@ -212,7 +217,8 @@ func hasOnlyErrantAhead(f *facts.Facts) (found bool) {
 			return false
 		}
 		extra := facts.ExtraBeyond(f.Primary.State, i.State)
-		if !extra.Empty() && (!f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) || !facts.DropOrigin(extra, i.State).Empty()) {
+		if !extra.Empty() && (!f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) ||
+			!facts.DropOrigin(extra, i.State).Empty()) {
 			return false
 		}
 		found = found || !extra.Empty()
@@ -236,7 +242,8 @@ func stuckPrimaryAction(f *facts.Facts) string {
 
 // writesUnread is the answer for a primary that cannot be read but is not dead.
 func writesUnread(f *facts.Facts) failover.Writes {
-	w := failover.Writes{Possible: failover.WritesUnknown, Cause: fmt.Sprintf("No sidecar has a new reading of primary %s.", f.PrimaryAddr)}
+	w := failover.Writes{Possible: failover.WritesUnknown,
+		Cause: fmt.Sprintf("No sidecar has a new reading of primary %s.", f.PrimaryAddr)}
 	switch {
 	case isStuck(f) && outOfConnections(f):
 		w.Cause = fmt.Sprintf("All connections of primary %s are taken%s.", f.PrimaryAddr, firstProbeError(f))
@@ -271,11 +278,13 @@ func manualOpening(f *facts.Facts) facts.Instruction {
 	case f.Case.Observed:
 		return facts.Instruct("Let the tool that controls the cluster make %s writable.", f.PrimaryAddr)
 	case paused && repair.WhyLeftReadOnly(f) == "":
-		return facts.InstructCommand(f.Case.Paused.Resume(f.Snapshot.Cluster), "SET GLOBAL read_only=0 on %s, or run COMMAND.", f.PrimaryAddr)
+		return facts.InstructCommand(f.Case.Paused.Resume(f.Snapshot.Cluster),
+			"SET GLOBAL read_only=0 on %s, or run COMMAND.", f.PrimaryAddr)
 	case rules == policy.ReadOnlyLeave, rules == policy.ReadOnlyRestarted && facts.SetReadOnlyManually(f) != "":
 		return makeWritable(f, "If nobody set it read-only on purpose,")
 	case f.Downtime(f.PrimaryAddr) != nil:
-		return facts.InstructCommand(fmt.Sprintf("remora downtime end %s %s", f.Snapshot.Cluster, f.PrimaryAddr), "End the downtime: COMMAND.")
+		return facts.InstructCommand(fmt.Sprintf("remora downtime end %s %s", f.Snapshot.Cluster, f.PrimaryAddr),
+			"End the downtime: COMMAND.")
 	case f.Snapshot.Route.Mode == topology.Open && st.IsReplica() && f.CoPrimary == nil && !st.MultiSource():
 		return facts.Instruct("If it must not replicate from %s any more, run STOP REPLICA and RESET REPLICA ALL on %s. %s",
 			f.Snapshot.SourceOf(f.PrimaryAddr), f.PrimaryAddr, opens)
@@ -347,7 +356,8 @@ func writesThatWait(f *facts.Facts) failover.Writes {
 	}
 	causes, actions := whyNoAcknowledgement(f)
 	wait := "Commits wait for an acknowledgement; nothing is lost."
-	if f.Policy.Durability == policy.SemiSync && f.Policy.SemiSync.Manage && f.Policy.SemiSync.Blocked == policy.BlockedDegrade {
+	if f.Policy.Durability == policy.SemiSync && f.Policy.SemiSync.Manage &&
+		f.Policy.SemiSync.Blocked == policy.BlockedDegrade {
 		wait = phrase.Sentence("commits wait for an acknowledgement; " + repair.BlockedResolution(f))
 		if facts.RefuseInactive(f) == nil {
 			actions = facts.Instruction{}
@@ -433,10 +443,11 @@ func restoreReplicaAction(f *facts.Facts) facts.Instruction {
 				"has,", i.Addr).Then(repair.ReleaseForClone(f))
 		}
 		clone := fmt.Sprintf("remora rejoin %s %s --clone", f.Snapshot.Cluster, i.Addr)
-		if _, no := repair.PlanRejoin(f.Case, repair.RejoinRequest{Instance: i.Addr, Clone: true}); no == nil {
+		if _, no := repair.PlanRejoin(f.Case, failover.RejoinRequest{Instance: i.Addr, Clone: true}); no == nil {
 			return facts.InstructCommand(clone, "To replace all data of %s, run COMMAND.", i.Addr)
 		}
-		if _, no := repair.PlanRejoin(f.Case, repair.RejoinRequest{Instance: i.Addr, Clone: true, AllowDataLoss: true}); no == nil {
+		if _, no := repair.PlanRejoin(f.Case,
+			failover.RejoinRequest{Instance: i.Addr, Clone: true, AllowDataLoss: true}); no == nil {
 			return facts.InstructCommand(clone+" --allow-data-loss",
 				"%s may have rows that the primary lacks, so make a backup of it. Then run COMMAND.", i.Addr)
 		}

@@ -46,9 +46,9 @@ type Facts struct {
 	Orphans []*topology.Instance
 	// CoPrimary is the other primary of a ring; nil without a ring.
 	CoPrimary *topology.Instance
-	// UsesGTID says that at least one replica uses GTID positioning. A replica can then continue at any
-	// instance that has its transactions. Otherwise it can change its source only at the [Anchor] of a
-	// recovery.
+	// UsesGTID says that at least one replica uses GTID positioning. A replica can then continue at
+	// any instance that has its transactions. Otherwise it can change its source only at the [Anchor]
+	// of a recovery.
 	UsesGTID bool
 }
 

@@ -48,7 +48,8 @@ const stallReportedAfter = 3 * time.Second
 func StallOf(f *Facts) *failover.Stall {
 	s := f.Case.Heartbeats.Stall
 	if s == nil || f.Case.Intent != nil || f.Case.Heartbeats.Primary != f.PrimaryAddr || !f.Primary.Fresh() ||
-		!f.Primary.State.Writable() || s.Seen.Sub(s.Since) < stallReportedAfter || f.Snapshot.TakenAt.Sub(s.Seen) > measuredFor {
+		!f.Primary.State.Writable() || s.Seen.Sub(s.Since) < stallReportedAfter ||
+		f.Snapshot.TakenAt.Sub(s.Seen) > measuredFor {
 		return nil
 	}
 	return s

@@ -45,7 +45,8 @@ func IncompleteInstances(c *failover.Case) (list []failover.Incomplete, changed 
 // whySkips returns the reason why an instance cannot get all transactions of the primary; empty if
 // it can. A reading from the time when it was the primary shows nothing.
 func whySkips(f *Facts, i *topology.Instance) failover.IncompleteReason {
-	if i.Fresh() && i.ReadAt.After(LocalTime(f, f.Snapshot.Route.Began())) && SkipsOwnTransactions(f.Primary.State, i.State) {
+	if i.Fresh() && i.ReadAt.After(LocalTime(f, f.Snapshot.Route.Began())) &&
+		SkipsOwnTransactions(f.Primary.State, i.State) {
 		return failover.OwnTransactionsSkipped
 	}
 	if i.Fresh() && HasReusedGTIDs(i.State) {
@@ -114,6 +115,7 @@ func describeRowDifference(f *Facts, a topology.Addr) string {
 	if x.Reason == failover.OwnTransactionsSkipped && x.Instance == a {
 		return fmt.Sprintf("%s lacks transactions of primary %s: %s", a, f.PrimaryAddr, x.Reason)
 	}
-	return fmt.Sprintf("%s may have other rows than primary %s, and GTIDs do not show which: %s on %s %s", a, f.PrimaryAddr,
+	return fmt.Sprintf("%s may have other rows than primary %s, and GTIDs do not show which: %s on %s %s", a,
+		f.PrimaryAddr,
 		x.Reason, x.Primary, f.Ago(x.Since))
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 )
 
-// Instruction is what an operator has to do. The text contains no measurements, so it stays the same
-// while the situation does.
+// Instruction is what an operator has to do. The text contains no measurements, so it stays the
+// same while the situation does.
 type Instruction struct {
 	Text    string
 	Command string // for a shell; empty: there is none
@@ -22,7 +22,8 @@ func Instruct(format string, args ...any) Instruction {
 
 // InstructCommand returns an instruction whose text quotes the command in place of COMMAND.
 func InstructCommand(command, format string, args ...any) Instruction {
-	return Instruction{fmt.Sprintf(strings.Replace(format, "COMMAND", "`"+strings.ReplaceAll(command, "%", "%%")+"`", 1), args...), command}
+	return Instruction{fmt.Sprintf(strings.Replace(format, "COMMAND", "`"+strings.ReplaceAll(command, "%", "%%")+"`", 1),
+		args...), command}
 }
 
 // Then appends another instruction. The first command remains.

@@ -37,7 +37,8 @@ func DescribeForgotten(i *topology.Instance) string {
 }
 
 func HasIDOfPrimary(f *Facts, i *topology.Instance) bool {
-	return f.Primary != nil && i != f.Primary && f.Primary.State != nil && i.State != nil && HasSameServerID(i.State, f.Primary.State)
+	return f.Primary != nil && i != f.Primary && f.Primary.State != nil && i.State != nil &&
+		HasSameServerID(i.State, f.Primary.State)
 }
 
 func HasSameServerID(a, b *topology.State) bool { return a.ServerID != 0 && a.ServerID == b.ServerID }
@@ -127,5 +128,6 @@ func RefuseUnread(f *Facts) (list []failover.Refusal) {
 
 // WasPrimary says that an instance has written a part of the history of the cluster.
 func WasPrimary(f *Facts, i *topology.Instance) bool {
-	return f.Case.Last != nil && f.Case.Last.Intent.From == i.Addr || !KeepOrigin(f.Primary.State.Executed, i.State).Empty()
+	return f.Case.Last != nil && f.Case.Last.Intent.From == i.Addr ||
+		!KeepOrigin(f.Primary.State.Executed, i.State).Empty()
 }

@@ -18,8 +18,8 @@ func RefuseObserved(f *Facts) failover.Refusal {
 	}
 }
 
-// RefuseInactive says why Remora does nothing on its own in this cluster; nil if it may. A recovery that
-// has started is always completed.
+// RefuseInactive says why Remora does nothing on its own in this cluster; nil if it may. A recovery
+// that has started is always completed.
 func RefuseInactive(f *Facts) *failover.Refusal {
 	p := f.Case.Paused
 	if f.Case.Observed {
@@ -37,7 +37,8 @@ func RefuseInactive(f *Facts) *failover.Refusal {
 		change = fmt.Sprintf("when the work is done, run `%s`", resume)
 	case ofFleet:
 		command = "remora failover " + f.Snapshot.Cluster
-		change = fmt.Sprintf("run `remora failover %s`. Or run `%s`, which also resumes all other clusters", f.Snapshot.Cluster,
+		change = fmt.Sprintf("run `remora failover %s`. Or run `%s`, which also resumes all other clusters",
+			f.Snapshot.Cluster,
 			resume)
 	default:
 		change = fmt.Sprintf("run `%s`, or `remora failover %s`", resume, f.Snapshot.Cluster)

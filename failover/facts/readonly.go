@@ -14,13 +14,14 @@ import (
 // fleet.
 const unwatched = 10 * time.Minute
 
-// SetReadOnlyManually says why somebody may have set the writer read-only; empty if its configuration did
-// so at a restart, and it has not been writable since.
+// SetReadOnlyManually says why somebody may have set the writer read-only; empty if its
+// configuration did so at a restart, and it has not been writable since.
 func SetReadOnlyManually(f *Facts) string {
 	restart, w := f.Primary.ReadAt.Add(-f.Primary.State.Uptime.D()), f.Case.ObservedWriter
 	routed := LocalTime(f, f.Snapshot.Route.Began())
 	last := f.Case.Last
-	if last != nil && last.Outcome == failover.RolledBack && last.To == f.PrimaryAddr && LocalTime(f, last.EndedAt).After(routed) {
+	if last != nil && last.Outcome == failover.RolledBack && last.To == f.PrimaryAddr &&
+		LocalTime(f, last.EndedAt).After(routed) {
 		routed = last.EndedAt // the primary was writable at that time
 	}
 	switch {

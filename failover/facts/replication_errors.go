@@ -192,8 +192,8 @@ func StoppedBy(src *topology.Source) []Stop {
 	return stops
 }
 
-// StoppedManually says that a thread stopped without an error. An error of one thread does not stop the
-// other one.
+// StoppedManually says that a thread stopped without an error. An error of one thread does not stop
+// the other one.
 func StoppedManually(src *topology.Source) bool {
 	return src.SQL == topology.ThreadNo && src.SQLErrno == 0 && src.SQLError == "" ||
 		src.IO == topology.ThreadNo && src.IOErrno == 0 && src.IOError == ""

@@ -162,7 +162,8 @@ func IsForeignPrimary(c *failover.Case, a topology.Addr) bool {
 // configuration says so: it is writable, has transactions of its own, and has replicas that are
 // unknown here. Setting it read-only could end all writes there.
 func MayBeForeignPrimary(f *Facts, i *topology.Instance) bool {
-	if !i.Fresh() || !i.State.Writable() || !i.State.IsReplica() || i.Addr == f.PrimaryAddr || f.Snapshot.Route.Reads(i.Addr) {
+	if !i.Fresh() || !i.State.Writable() || !i.State.IsReplica() || i.Addr == f.PrimaryAddr ||
+		f.Snapshot.Route.Reads(i.Addr) {
 		return false
 	}
 	if last := f.Case.Last; last != nil && (last.Intent.From == i.Addr || last.Intent.To == i.Addr) {

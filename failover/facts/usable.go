@@ -30,7 +30,8 @@ func RefusesWrites(f *Facts, i *topology.Instance) string {
 // FailedPromotion is the last attempt of the open intent to promote an instance, if it failed;
 // otherwise nil.
 func FailedPromotion(f *Facts, a topology.Addr) *failover.RepairAttempt {
-	if t := LastTry(f, failover.Step{Act: failover.Promote, Target: a}); t.Failed() && f.Case.Intent != nil && t.Last.After(f.Case.Intent.At) {
+	if t := LastTry(f, failover.Step{Act: failover.Promote, Target: a}); t.Failed() && f.Case.Intent != nil &&
+		t.Last.After(f.Case.Intent.At) {
 		return t
 	}
 	return nil

@@ -92,7 +92,8 @@ func (p *Planner) locate(source topology.Addr, wait policy.Duration) {
 	if source != "" {
 		why = fmt.Sprintf("%s must have all that %s wrote. The others follow it from that position", p.target, source)
 	}
-	p.add(failover.Step{Act: failover.Locate, Target: p.target, Source: source, Wait: wait, BlocksWrites: source == "", Reason: why})
+	p.add(failover.Step{Act: failover.Locate, Target: p.target, Source: source, Wait: wait, BlocksWrites: source == "",
+		Reason: why})
 }
 
 // anchored says that the anchor belongs to the target, and that the target has not moved since.

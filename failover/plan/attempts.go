@@ -42,7 +42,8 @@ func replacement(p *Planner, kept promotion.Choice) *promotion.Candidate {
 	}
 	for _, x := range kept.All {
 		other := kept.Keep(x.Addr())
-		ready := stuck >= p.Policy.Lag.Wait.D() || stuck >= attemptWait.D() && x.Inst.Fresh() && facts.HasAppliedAll(p.Facts, x.St)
+		ready := stuck >= p.Policy.Lag.Wait.D() || stuck >= attemptWait.D() && x.Inst.Fresh() &&
+			facts.HasAppliedAll(p.Facts, x.St)
 		order := x.Counted.Compare(kept.Best.Counted)
 		if x != kept.Best && ready && (order == gtid.Equal || order == gtid.Ahead) && failingFor(p.Facts, x.Addr()) == 0 &&
 			other.Ok() {
@@ -70,5 +71,6 @@ func DescribeFailure(f *facts.Facts, stage failover.Stage) string {
 	if last == nil {
 		return ""
 	}
-	return fmt.Sprintf("; %s has failed for %s: %s", last.Step, phrase.Duration(f.Snapshot.TakenAt.Sub(last.First)), last.Error)
+	return fmt.Sprintf("; %s has failed for %s: %s", last.Step, phrase.Duration(f.Snapshot.TakenAt.Sub(last.First)),
+		last.Error)
 }

@@ -59,7 +59,8 @@ func stopStep(p *Planner, i *topology.Instance) (failover.Step, bool) {
 		return failover.Step{}, false
 	}
 	return failover.Step{
-		Act: failover.StopReceiving, Target: i.Addr, Source: source, Wait: policy.Duration(failover.StopReceiving.Info().Limit), Optional: true,
+		Act: failover.StopReceiving, Target: i.Addr, Source: source,
+		Wait: policy.Duration(failover.StopReceiving.Info().Limit), Optional: true,
 		Reason: fmt.Sprintf("%s no longer acknowledges writes of %s", i.Addr, p.In.From),
 	}, true
 }

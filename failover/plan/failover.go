@@ -150,7 +150,8 @@ func isDrained(p *Planner, x *promotion.Candidate) bool {
 		return false // an interrupted drain has disabled GTID, so wait for a reading after its end
 	}
 	source := p.Snapshot.Resolve(src.Addr)
-	vain := src.IO == topology.ThreadConnecting && p.Reach(source) == topology.Down && p.Policy.Durability != policy.SemiSync
+	vain := src.IO == topology.ThreadConnecting && p.Reach(source) == topology.Down &&
+		p.Policy.Durability != policy.SemiSync
 	quiet := src.IO == topology.ThreadNo || p.planned(failover.StopReceiving, x.Addr()) || vain
 	return quiet && facts.HasAppliedAll(p.Facts, x.St)
 }
@@ -170,7 +171,8 @@ func attachReplicas(p *Planner) bool {
 		return true
 	}
 	attached, acking := countAttached(p)
-	required := max(p.WaitCount(p.Snapshot.Instance(p.target))-attached, acking-(p.WaitCount(p.Snapshot.Instance(p.In.From))-1))
+	required := max(p.WaitCount(p.Snapshot.Instance(p.target))-attached,
+		acking-(p.WaitCount(p.Snapshot.Instance(p.In.From))-1))
 	if required <= 0 {
 		return true
 	}
@@ -214,7 +216,8 @@ func countAttached(p *Planner) (attached, acking int) {
 		if !i.Fresh() || i.Addr == p.target {
 			continue
 		}
-		if src := p.Snapshot.ChannelTo(i, p.target); src != nil && src.IO != topology.ThreadNo && facts.CanAcknowledge(i.State) {
+		if src := p.Snapshot.ChannelTo(i, p.target); src != nil && src.IO != topology.ThreadNo &&
+			facts.CanAcknowledge(i.State) {
 			attached++
 		}
 		if receivesFromOld(p, i) && i.State.SemiSync.ReplicaEnabled {
@@ -244,7 +247,8 @@ func awaitFollowers(p *Planner) {
 		p.rollBack(why + fmt.Sprintf("; %s answers again", p.In.From))
 		return
 	}
-	step := failover.Step{Act: failover.CatchUp, Target: waits, Wait: policy.Duration(time.Second), OnlyWaits: true, Reason: why}
+	step := failover.Step{Act: failover.CatchUp, Target: waits, Wait: policy.Duration(time.Second), OnlyWaits: true,
+		Reason: why}
 	if waits != p.target && an != nil {
 		step.Position = an.Source
 	}

@@ -61,7 +61,8 @@ func (p *Planner) continuesWithout() bool {
 		return true
 	}
 	ended := slices.ContainsFunc(from.Views, func(v topology.View) bool { return v.Reach == topology.Refused })
-	return len(promotion.FailoverGuards(p.Facts)) == 0 && (ended || !p.Snapshot.TakenAt.Before(facts.SwitchoverDeadline(p.Facts)))
+	return len(promotion.FailoverGuards(p.Facts)) == 0 &&
+		(ended || !p.Snapshot.TakenAt.Before(facts.SwitchoverDeadline(p.Facts)))
 }
 
 // Planner builds the stages of one intent.
@@ -124,7 +125,8 @@ func (p *Planner) promote() {
 		why += fmt.Sprintf("; %s did not acknowledge, but too few replicas are left to %s for it to commit anything",
 			phrase.List(missing), p.In.From)
 	}
-	step := failover.Step{Act: failover.Promote, Target: p.target, SemiSync: plan, Events: eventsOf(p, p.In.From), Reason: why}
+	step := failover.Step{Act: failover.Promote, Target: p.target, SemiSync: plan, Events: eventsOf(p, p.In.From),
+		Reason: why}
 	step.BlocksWrites = p.takeOver && facts.FailedPromotion(p.Facts, p.target) != nil // no other instance is fit
 	p.add(append([]failover.Step{step}, p.followBeside(to)...)...)
 }
@@ -192,7 +194,8 @@ func (p *Planner) willFollow(i, to *topology.Instance) bool {
 // commit routes writes to the target. With durability: semi_sync it moves the replicas at the same
 // time, because the first commit waits for one of them.
 func (p *Planner) commit() {
-	steps := []failover.Step{{Act: failover.CommitRoute, Target: p.target, Reason: fmt.Sprintf("every proxy may send writes to %s", p.target)}}
+	steps := []failover.Step{{Act: failover.CommitRoute, Target: p.target,
+		Reason: fmt.Sprintf("every proxy may send writes to %s", p.target)}}
 	if p.Policy.Durability == policy.SemiSync {
 		steps = append(steps, p.repoints(false)...)
 	}
@@ -212,7 +215,8 @@ func (p *Planner) afterRoute() {
 	patient := !p.Routed() || p.Snapshot.TakenAt.Before(since.Add(Patience))
 	switch to := p.Snapshot.Instance(p.In.To); {
 	case p.Routed() && p.Dead(p.In.To):
-		p.add(failover.Step{Act: failover.Conclude, Target: p.target, Reason: cutShort(p.In) + "; the next recovery replaces it"})
+		p.add(failover.Step{Act: failover.Conclude, Target: p.target,
+			Reason: cutShort(p.In) + "; the next recovery replaces it"})
 		return
 	case p.Routed() && !to.Fresh() && patient:
 		// Check first whether the new primary is alive, so that its death still counts as part of this
@@ -307,15 +311,17 @@ func (p *Planner) needsMove(i *topology.Instance) bool {
 
 // movedTo is the other replica under which a recovery has moved this one; empty if it has not.
 func (p *Planner) movedTo(i *topology.Instance) topology.Addr {
-	if source := p.Snapshot.SourceOf(i.Addr); slices.Contains(p.In.Replicas, i.Addr) && slices.Contains(p.In.Replicas, source) {
+	if source := p.Snapshot.SourceOf(i.Addr); slices.Contains(p.In.Replicas, i.Addr) &&
+		slices.Contains(p.In.Replicas, source) {
 		return source
 	}
 	return ""
 }
 
 func (p *Planner) repoint(a, source topology.Addr) failover.Step {
-	return failover.Step{Act: failover.Repoint, Target: a, Source: source, SemiSync: facts.ReplicaSemiSync(p.Facts, p.Snapshot.Instance(a)),
-		Model: facts.ModelFor(p.Facts, p.Snapshot.Instance(a), source), Optional: true,
+	return failover.Step{Act: failover.Repoint, Target: a, Source: source,
+		SemiSync: facts.ReplicaSemiSync(p.Facts, p.Snapshot.Instance(a)),
+		Model:    facts.ModelFor(p.Facts, p.Snapshot.Instance(a), source), Optional: true,
 		Reason: fmt.Sprintf("%s follows the new primary", a)}
 }
 

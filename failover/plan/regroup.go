@@ -174,8 +174,9 @@ func moveSteps(p *Planner, a topology.Addr) (stop, wait, move []failover.Step) {
 		return nil, []failover.Step{waitStep(p, fmt.Sprintf("%s has changed since it was chosen", a))}, nil
 	case old.IO != topology.ThreadNo || facts.IsUnsettled(p.Facts, r):
 		stop = []failover.Step{{
-			Act: failover.StopReceiving, Target: a, Source: old.Addr, Wait: policy.Duration(failover.StopReceiving.Info().Limit), Optional: true,
-			Reason: fmt.Sprintf("%s is moved to %s, and no longer acknowledges writes of %s", a, p.In.To, p.In.From),
+			Act: failover.StopReceiving, Target: a, Source: old.Addr, Wait: policy.Duration(failover.StopReceiving.Info().Limit),
+			Optional: true,
+			Reason:   fmt.Sprintf("%s is moved to %s, and no longer acknowledges writes of %s", a, p.In.To, p.In.From),
 		}}
 	}
 	return stop, levelReplicas(p, r, to), move
@@ -200,5 +201,6 @@ func levelReplicas(p *Planner, r, to *topology.Instance) []failover.Step {
 
 // waitStep returns a step that only waits for a change outside of this plan.
 func waitStep(p *Planner, why string) failover.Step {
-	return failover.Step{Act: failover.CatchUp, Target: p.In.To, Wait: policy.Duration(time.Second), OnlyWaits: true, Reason: why}
+	return failover.Step{Act: failover.CatchUp, Target: p.In.To, Wait: policy.Duration(time.Second), OnlyWaits: true,
+		Reason: why}
 }

@@ -94,12 +94,14 @@ func returnTarget(p *Planner, to *topology.Instance) (failover.Step, bool) {
 func (p *Planner) rollBack(why string) {
 	from, to := p.Snapshot.Instance(p.In.From), p.Snapshot.Instance(p.In.To)
 	if to != nil && to.Reach != topology.Down && (!to.Fresh() || to.State.Writable()) {
-		p.add(failover.Step{Act: failover.SetReadOnly, Target: p.In.To, Reason: fmt.Sprintf("rolled back: %s; %s must not accept writes", why,
-			p.In.To)})
+		p.add(failover.Step{Act: failover.SetReadOnly, Target: p.In.To,
+			Reason: fmt.Sprintf("rolled back: %s; %s must not accept writes", why,
+				p.In.To)})
 	}
 	if movedUnder(p, from, to) {
-		p.add(failover.Step{Act: failover.Detach, Target: p.In.From, Reason: fmt.Sprintf("rolled back: %s; %s was made a replica of %s already",
-			why, p.In.From, p.In.To)})
+		p.add(failover.Step{Act: failover.Detach, Target: p.In.From,
+			Reason: fmt.Sprintf("rolled back: %s; %s was made a replica of %s already",
+				why, p.In.From, p.In.To)})
 	}
 	plan := returningSemiSync(p, from)
 	lacking := from.Fresh() && plan.Unmet(from.State) != "" && p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Patience))
@@ -114,8 +116,9 @@ func (p *Planner) rollBack(why string) {
 		p.add(again...) // its first commit waits for them; or it is open, and the end of the recovery can wait
 		again = nil
 	}
-	steps := []failover.Step{{Act: failover.RollBack, Target: p.In.From, Reason: fmt.Sprintf("rolled back: %s; %s stays primary", why,
-		p.In.From)}}
+	steps := []failover.Step{{Act: failover.RollBack, Target: p.In.From,
+		Reason: fmt.Sprintf("rolled back: %s; %s stays primary", why,
+			p.In.From)}}
 	steps = append(steps, again...)
 	p.add(append(steps, followAgain(p, from, to)...)...)
 }

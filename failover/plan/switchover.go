@@ -63,8 +63,9 @@ func silentSidecars(p *Planner) []string {
 // pauseWrites waits until every proxy holds its writes.
 func pauseWrites(p *Planner) {
 	if missing := p.missing(); len(missing) > 0 {
-		p.add(failover.Step{Act: failover.CloseProxies, Mode: topology.Paused, Reason: fmt.Sprintf("%s must get no more writes from %s",
-			p.In.From, phrase.List(missing))})
+		p.add(failover.Step{Act: failover.CloseProxies, Mode: topology.Paused,
+			Reason: fmt.Sprintf("%s must get no more writes from %s",
+				p.In.From, phrase.List(missing))})
 	}
 }
 

@@ -42,8 +42,8 @@ type Duration = topology.Duration
 type Detection struct {
 	Interval Duration `yaml:"interval" json:"interval"` // between two probes of an instance
 	Timeout  Duration `yaml:"timeout" json:"timeout"`   // of one probe
-	// FailureThreshold is the number of consecutive timeouts after which a sidecar considers an instance
-	// dead.
+	// FailureThreshold is the number of consecutive timeouts after which a sidecar considers an
+	// instance dead.
 	FailureThreshold int      `yaml:"failure_threshold" json:"failure_threshold"`
 	MaxAge           Duration `yaml:"max_age" json:"max_age"` // older views are ignored
 	// Heartbeat is the interval at which an idle source sends replication heartbeats. Remora sets it

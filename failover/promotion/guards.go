@@ -83,7 +83,8 @@ func refuseUnfenced(f *facts.Facts) []failover.Refusal {
 	for _, p := range f.Snapshot.Proxies {
 		if p.Hung && !p.RoutesNothing() {
 			cause, action := facts.ClosedProxy(f, p)
-			list = append(list, failover.Refusal{Rule: "proxies", Message: phrase.Clause(cause), Remedy: phrase.Clause(action.Text),
+			list = append(list, failover.Refusal{Rule: "proxies", Message: phrase.Clause(cause),
+				Remedy:  phrase.Clause(action.Text),
 				Command: action.Command})
 		}
 	}

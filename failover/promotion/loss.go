@@ -100,8 +100,10 @@ func discardedTransactions(f *facts.Facts, to *topology.Instance) []failover.Los
 		if i.Addr == f.Case.Intent.From || i.State == nil || i.State.ManagedBy != "" {
 			continue
 		}
-		if rest := facts.KeepOrigin(i.State.Lost, from).SubtractCertain(to.State.Executed.Union(from.Executed)); !rest.Empty() {
-			lost = append(lost, failover.LostPart{Message: fmt.Sprintf("%s that %s had received and has lost, and %s does not have: %s",
+		if rest := facts.KeepOrigin(i.State.Lost,
+			from).SubtractCertain(to.State.Executed.Union(from.Executed)); !rest.Empty() {
+			lost = append(lost, failover.LostPart{Message: fmt.Sprintf(
+				"%s that %s had received and has lost, and %s does not have: %s",
 				phrase.Count(rest.Count(), "transaction"), i.Addr, to.Addr, facts.ClipSet(rest))})
 		}
 	}
@@ -129,13 +131,16 @@ func unknownLoss(f *facts.Facts, in *failover.Intent) failover.LostPart {
 	case f.Policy.Durability == policy.SemiSync && !in.Forced:
 		return failover.LostPart{}
 	case from == nil || from.State == nil:
-		return failover.LostPart{IsEstimate: true, Message: fmt.Sprintf("writes of %s that no replica received are unknown: it was never read", in.From)}
+		return failover.LostPart{IsEstimate: true,
+			Message: fmt.Sprintf("writes of %s that no replica received are unknown: it was never read", in.From)}
 	case !from.Fresh():
-		return failover.LostPart{IsEstimate: true, Message: fmt.Sprintf("writes of %s after its last reading, %s before the start of the %s, are unknown",
-			in.From, phrase.Duration(max(0, in.At.Sub(from.ReadAt))), in.Kind)}
+		return failover.LostPart{IsEstimate: true,
+			Message: fmt.Sprintf("writes of %s after its last reading, %s before the start of the %s, are unknown",
+				in.From, phrase.Duration(max(0, in.At.Sub(from.ReadAt))), in.Kind)}
 	case from.ReadAt.Add(-from.State.Uptime.D()).After(in.At), !from.State.Lost.Empty(),
 		in.Code == facts.CodePrimaryLostTransactions:
-		return failover.LostPart{Message: fmt.Sprintf("%s has restarted: it may have lost acknowledged transactions that it had not synced to disk",
+		return failover.LostPart{Message: fmt.Sprintf(
+			"%s has restarted: it may have lost acknowledged transactions that it had not synced to disk",
 			in.From)}
 	}
 	return failover.LostPart{}
@@ -146,7 +151,8 @@ func unknownLoss(f *facts.Facts, in *failover.Intent) failover.LostPart {
 // it a failover.
 func handedOver(f *facts.Facts, to *topology.Instance) bool {
 	from := f.Snapshot.Instance(f.Case.Intent.From)
-	return from.Fresh() || from != nil && facts.IsFullyReadOnly(from.State) && to.State.Executed.Contains(from.State.Executed)
+	return from.Fresh() || from != nil && facts.IsFullyReadOnly(from.State) &&
+		to.State.Executed.Contains(from.State.Executed)
 }
 
 // final returns the position that the chosen candidate will have at its promotion.

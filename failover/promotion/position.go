@@ -31,7 +31,8 @@ func incomparable(s *selection, x *Candidate) string {
 		return fmt.Sprintf("%s received from server %s, but primary %s is %s: without GTID its position cannot be compared",
 			x.Addr(), src.SourceID, s.PrimaryAddr, s.Primary.State.ID())
 	case src.ReceivedPosition().Compare(src.ReceivedPosition()) != gtid.Equal:
-		return fmt.Sprintf("%s does not report its position in the binary log of %s, and has no GTID", x.Addr(), s.PrimaryAddr)
+		return fmt.Sprintf("%s does not report its position in the binary log of %s, and has no GTID", x.Addr(),
+			s.PrimaryAddr)
 	}
 	return ""
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/facts"
@@ -29,18 +28,18 @@ func WithNames(text, cluster string, instance topology.Addr) string {
 	return strings.ReplaceAll(strings.ReplaceAll(text, "CLUSTER", cluster), "INSTANCE", string(instance))
 }
 
-var rulesByName = sync.OnceValue(func() map[string]Rule {
+var rulesByName = func() map[string]Rule {
 	byName := map[string]Rule{}
 	for _, r := range Rules() {
 		byName[r.Name] = r
 	}
 	return byName
-})
+}()
 
 // CompleteRefusals gives each refusal the title of its rule, and the command unless it has its own.
 func CompleteRefusals(cluster string, list []failover.Refusal) {
 	for n := range list {
-		r, rule := &list[n], rulesByName()[list[n].Rule]
+		r, rule := &list[n], rulesByName[list[n].Rule]
 		r.Title = phrase.Title(rule.Title, cmp.Or(string(r.Subject), "The server"))
 		if r.Command == "" && cluster != "" && (r.Subject != "" || !strings.Contains(rule.Command, "INSTANCE")) {
 			r.Command = WithNames(rule.Command, cluster, r.Subject)

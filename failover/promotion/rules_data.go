@@ -14,7 +14,8 @@ import (
 func hasForgotten(_ *selection, x *Candidate) string { return facts.DescribeForgotten(x.Inst) }
 
 func sharesServerID(s *selection, x *Candidate) string {
-	return phrase.When(facts.HasIDOfPrimary(s.Facts, x.Inst), "%s has the server_id of primary %s", x.Addr(), s.PrimaryAddr)
+	return phrase.When(facts.HasIDOfPrimary(s.Facts, x.Inst), "%s has the server_id of primary %s", x.Addr(),
+		s.PrimaryAddr)
 }
 
 // These promotion rules are about replication and the data of an instance.

@@ -39,7 +39,8 @@ func JoinAtAnchor(f *facts.Facts, i *topology.Instance) (step failover.Step, why
 	src := i.State.Source()
 	switch {
 	case src == nil && i.Addr != other || src != nil && f.Snapshot.SourceOf(i.Addr) != other:
-		return failover.Step{}, fmt.Sprintf("without GTID only an instance at %s of the binary log of %s can follow primary %s",
+		return failover.Step{}, fmt.Sprintf(
+			"without GTID only an instance at %s of the binary log of %s can follow primary %s",
 			stands, other, f.PrimaryAddr)
 	case src != nil && src.AppliedTo != stands:
 		return failover.Step{}, facts.DescribeMissedAnchor(src.AppliedTo, in)

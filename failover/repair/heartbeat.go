@@ -18,8 +18,9 @@ func heartbeatRepair(f *facts.Facts) []failover.Step {
 		return nil
 	}
 	for _, r := range f.DirectReplicas {
-		step := failover.Step{Act: failover.Repoint, Target: r.Addr, Source: f.Snapshot.ChannelTo(r, f.PrimaryAddr).Addr, SemiSync: facts.ReplicaSemiSync(f, r),
-			Reason: WrongHeartbeat(f, r)}
+		step := failover.Step{Act: failover.Repoint, Target: r.Addr, Source: f.Snapshot.ChannelTo(r, f.PrimaryAddr).Addr,
+			SemiSync: facts.ReplicaSemiSync(f, r),
+			Reason:   WrongHeartbeat(f, r)}
 		if step.Reason != "" && canBeRepointed(f, r) && !IsExhausted(f, step) {
 			return []failover.Step{step}
 		}

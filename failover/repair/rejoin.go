@@ -16,7 +16,7 @@ import (
 
 // refuseLastCopy refuses to delete the data of an instance that may have the only copy of rows
 // which Remora cannot identify or save.
-func refuseLastCopy(f *facts.Facts, i *topology.Instance, r RejoinRequest) *failover.Refusal {
+func refuseLastCopy(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest) *failover.Refusal {
 	if holder, lost := facts.LostByPrimary(f); holder != nil {
 		return &failover.Refusal{Rule: "last_copy", Subject: i.Addr,
 			Message: fmt.Sprintf("primary %s has lost %s that %s has", f.PrimaryAddr, phrase.Count(lost.Count(), "transaction"),
@@ -40,20 +40,6 @@ func refuseLastCopy(f *facts.Facts, i *topology.Instance, r RejoinRequest) *fail
 		Remedy:  "make a backup of it, or verify that the primary has all rows; then add --allow-data-loss"}
 }
 
-// RejoinRequest asks to make an instance a replica of the primary again.
-type RejoinRequest struct {
-	Instance topology.Addr `json:"instance"`
-	// Discard reverts the transactions that the primary lacks. Clone replaces all data.
-	Discard bool `json:"discard,omitempty"`
-	Clone   bool `json:"clone,omitempty"`
-	// AllowDataLoss continues if the discarded transactions could not be saved as SQL, or not all of them.
-	AllowDataLoss bool `json:"allow_data_loss,omitempty"`
-	// Restored confirms that the data are complete although a clone was interrupted: the operator has
-	// restored them.
-	Restored bool   `json:"restored,omitempty"`
-	By       string `json:"by,omitempty"`
-}
-
 // ErrDataGone is the error of a failed clone that has deleted the data of the instance, or may
 // have.
 var ErrDataGone = errors.New("its data may be gone")
@@ -61,19 +47,9 @@ var ErrDataGone = errors.New("its data may be gone")
 // FailureReportedFor is how long Remora reports a failed rejoin.
 const FailureReportedFor = 24 * time.Hour
 
-// ways counts the requested methods, of which only one is allowed.
-func (r RejoinRequest) ways() (n int) {
-	for _, asked := range []bool{r.Discard, r.Clone, r.Restored} {
-		if asked {
-			n++
-		}
-	}
-	return n
-}
-
 // PlanRejoin returns the steps that make an instance a replica again, or a refusal. After the first
 // step that changes data, it is called again for a plain rejoin.
-func PlanRejoin(c *failover.Case, r RejoinRequest) ([]failover.Step, *failover.Refusal) {
+func PlanRejoin(c *failover.Case, r failover.RejoinRequest) ([]failover.Step, *failover.Refusal) {
 	if r.Restored {
 		c = trustData(c, r.Instance)
 	}
@@ -128,7 +104,7 @@ func ReleaseForClone(f *facts.Facts) facts.Instruction {
 	return r
 }
 
-func rejoinByGTID(f *facts.Facts, i *topology.Instance, r RejoinRequest) ([]failover.Step, *failover.Refusal) {
+func rejoinByGTID(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest) ([]failover.Step, *failover.Refusal) {
 	repoint := failover.Step{
 		Act: failover.Repoint, Target: i.Addr, Source: f.PrimaryAddr, SemiSync: facts.ReplicaSemiSync(f, i),
 		Model: facts.ModelFor(f, i, f.PrimaryAddr), Reason: fmt.Sprintf("%s follows primary %s again", i.Addr, f.PrimaryAddr),
@@ -186,10 +162,10 @@ func trustData(c *failover.Case, a topology.Addr) *failover.Case {
 
 // FailsAgain refuses a plain rejoin if replication has stopped with a permanent error, because it
 // would fail with the same error.
-func FailsAgain(c *failover.Case, r RejoinRequest) *failover.Refusal {
+func FailsAgain(c *failover.Case, r failover.RejoinRequest) *failover.Refusal {
 	f := facts.FactsOf(c)
 	i := f.Snapshot.Instance(r.Instance)
-	if r.ways() > 0 || !i.Fresh() || i.State.Source() == nil {
+	if r.Ways() > 0 || !i.Fresh() || i.State.Source() == nil {
 		return nil
 	}
 	src := i.State.Source()
@@ -208,7 +184,8 @@ func FailsAgain(c *failover.Case, r RejoinRequest) *failover.Refusal {
 
 // Only an instance at the anchor of the last recovery can return, because other positions of two
 // binary logs cannot be compared.
-func rejoinByPosition(f *facts.Facts, i *topology.Instance, r RejoinRequest) ([]failover.Step, *failover.Refusal) {
+func rejoinByPosition(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest) ([]failover.Step,
+	*failover.Refusal) {
 	const change = "copy all data of the primary to it by hand, and point it to the position that the copy names"
 	if r.Discard || r.Clone {
 		return nil, &failover.Refusal{Rule: "position", Subject: i.Addr, Remedy: change,
@@ -222,15 +199,16 @@ func rejoinByPosition(f *facts.Facts, i *topology.Instance, r RejoinRequest) ([]
 		return nil, &failover.Refusal{Rule: "position", Subject: i.Addr,
 			Message: fmt.Sprintf("%s cannot follow primary %s: %s", i.Addr, f.PrimaryAddr, why), Remedy: change}
 	case step.Act == "":
-		step = failover.Step{Act: failover.StartReplica, Target: i.Addr, Source: i.State.Source().Addr, SemiSync: facts.ReplicaSemiSync(f, i),
-			Reason: fmt.Sprintf("%s continues at its current position", i.Addr)}
+		step = failover.Step{Act: failover.StartReplica, Target: i.Addr, Source: i.State.Source().Addr,
+			SemiSync: facts.ReplicaSemiSync(f, i),
+			Reason:   fmt.Sprintf("%s continues at its current position", i.Addr)}
 	}
 	step.Optional = false
 	return []failover.Step{step}, nil
 }
 
 // mayRejoin returns the refusals that apply to every method of a rejoin.
-func mayRejoin(f *facts.Facts, i *topology.Instance, r RejoinRequest) *failover.Refusal {
+func mayRejoin(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest) *failover.Refusal {
 	if f.Case.Observed {
 		no := facts.RefuseObserved(f)
 		return &no
@@ -238,15 +216,16 @@ func mayRejoin(f *facts.Facts, i *topology.Instance, r RejoinRequest) *failover.
 	return mayRejoinManaged(f, i, r)
 }
 
-func mayRejoinManaged(f *facts.Facts, i *topology.Instance, r RejoinRequest) *failover.Refusal {
+func mayRejoinManaged(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest) *failover.Refusal {
 	no := func(rule, change, format string, args ...any) *failover.Refusal {
 		return &failover.Refusal{Rule: rule, Subject: r.Instance, Message: fmt.Sprintf(format, args...), Remedy: change}
 	}
 	switch {
-	case r.ways() > 1:
+	case r.Ways() > 1:
 		return no("request", "use one of them", "--discard, --clone and --restored cannot be combined")
 	case f.Case.Intent != nil:
-		return no("open_intent", "wait until it has ended", "%s %s from %s to %s is open", f.Case.Intent.Kind, f.Case.Intent.ID,
+		return no("open_intent", "wait until it has ended", "%s %s from %s to %s is open", f.Case.Intent.Kind,
+			f.Case.Intent.ID,
 			f.Case.Intent.From, f.Case.Intent.To)
 	case i == nil:
 		return no("target", "name one that `remora topology` lists", "%s is not an instance of cluster %s",
@@ -304,7 +283,8 @@ func whyClone(f *facts.Facts, i *topology.Instance) string {
 	case facts.DescribeMissingData(f, i.Addr) != "":
 		return facts.DescribeMissingData(f, i.Addr)
 	case !extra.Empty():
-		return fmt.Sprintf("%s has %s that primary %s lacks", i.Addr, phrase.Count(extra.Count(), "transaction"), f.PrimaryAddr)
+		return fmt.Sprintf("%s has %s that primary %s lacks", i.Addr, phrase.Count(extra.Count(), "transaction"),
+			f.PrimaryAddr)
 	case i.State.Executed.Empty():
 		return fmt.Sprintf("%s is empty", i.Addr)
 	case src != nil && len(facts.StoppedBy(src)) > 0 && facts.RemedyOf(facts.StoppedBy(src)) <= facts.AwaitIt:
@@ -344,11 +324,13 @@ func donorFor(f *facts.Facts, i *topology.Instance) topology.Addr {
 	for _, r := range f.DirectReplicas {
 		src := f.Snapshot.ChannelTo(r, f.PrimaryAddr)
 		switch {
-		case r == i || !r.Fresh() || f.Downtime(r.Addr) != nil || facts.Delayed(r.State) || facts.ActiveRejoin(f, r.Addr) != nil ||
+		case r == i || !r.Fresh() || f.Downtime(r.Addr) != nil || facts.Delayed(r.State) ||
+			facts.ActiveRejoin(f, r.Addr) != nil ||
 			f.UnfinishedClone(r.Addr) != nil || facts.DescribeMissingData(f, r.Addr) != "":
 		case src.IO != topology.ThreadYes || src.SQL != topology.ThreadYes || src.Filters != "" ||
 			r.State.Version != i.State.Version:
-		case !f.Errant(r).Empty() || facts.LastTry(f, failover.Step{Act: failover.Clone, Target: i.Addr, Source: r.Addr}).Failed():
+		case !f.Errant(r).Empty() || facts.LastTry(f,
+			failover.Step{Act: failover.Clone, Target: i.Addr, Source: r.Addr}).Failed():
 		case best == f.PrimaryAddr || f.Policy.Server(r.Addr).DataCenter == home && f.Policy.Server(best).DataCenter != home:
 			best = r.Addr
 		}
@@ -366,7 +348,8 @@ func autoClone(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 			IsExhausted(f, failover.Step{Act: failover.Discard, Target: i.Addr}))
 	leaves := i.State.IsReplica() && f.Snapshot.Instance(f.Snapshot.SourceOf(i.Addr)) == nil
 	wanted := f.Policy.Rejoin == policy.RejoinClone && f.UsesGTID && needed && !leaves &&
-		facts.IsFullyReadOnly(i.State) && f.Downtime(i.Addr) == nil && len(f.ReplicasOf(i.Addr)) == 0 && isSaved(f, i.Addr, extra)
+		facts.IsFullyReadOnly(i.State) && f.Downtime(i.Addr) == nil && len(f.ReplicasOf(i.Addr)) == 0 &&
+		isSaved(f, i.Addr, extra)
 	if !wanted {
 		return failover.Step{}, false
 	}

@@ -129,8 +129,9 @@ func disableEvents(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 
 func repointByGTID(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 	source, why := sourceFor(f, i)
-	step := failover.Step{Act: failover.Repoint, Target: i.Addr, Source: source, SemiSync: facts.ReplicaSemiSync(f, i), Reason: why,
-		Model: facts.ModelFor(f, i, source)}
+	step := failover.Step{Act: failover.Repoint, Target: i.Addr, Source: source, SemiSync: facts.ReplicaSemiSync(f, i),
+		Reason: why,
+		Model:  facts.ModelFor(f, i, source)}
 	if src := i.State.Source(); src != nil && src.IO == topology.ThreadYes && src.SQL == topology.ThreadYes &&
 		f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) {
 		step.Undo = src.Addr
@@ -171,11 +172,13 @@ func sourceFor(f *facts.Facts, i *topology.Instance) (source topology.Addr, why 
 	case known == nil || source == f.PrimaryAddr:
 		return "", "" // an operator has configured a source outside of the cluster
 	case wrongSource(f, i, known) != "":
-		return f.PrimaryAddr, phrase.When(f.Policy.Repair.WrongSource, "%s replicates from %s", i.Addr, wrongSource(f, i, known))
+		return f.PrimaryAddr, phrase.When(f.Policy.Repair.WrongSource, "%s replicates from %s", i.Addr,
+			wrongSource(f, i, known))
 	case f.Dead(source) && f.Policy.Failover == policy.Automatic && f.Downtime(source) == nil && f.Policy.Repair.Orphans:
 		return newSourceFor(f, i, known), fmt.Sprintf("%s replicates from %s, which is dead", i.Addr, source)
 	case couldReleaseCommits(f, i):
-		return f.PrimaryAddr, fmt.Sprintf("commits on primary %s wait for a replica, and %s can acknowledge them", f.PrimaryAddr,
+		return f.PrimaryAddr, fmt.Sprintf("commits on primary %s wait for a replica, and %s can acknowledge them",
+			f.PrimaryAddr,
 			i.Addr)
 	}
 	return "", ""
@@ -184,8 +187,10 @@ func sourceFor(f *facts.Facts, i *topology.Instance) (source topology.Addr, why 
 // couldReleaseCommits says that commits wait, and a replica at the end of a chain could acknowledge
 // them.
 func couldReleaseCommits(f *facts.Facts, i *topology.Instance) bool {
-	return f.Policy.Repair.Orphans && f.Policy.Durability == policy.SemiSync && lastsFor(f, BlockedCode, f.PrimaryAddr) >= StalledFor &&
-		facts.CanAcknowledge(i.State) && i.State.Source().SQL == topology.ThreadYes && facts.WhyCannotFollow(f, f.Primary, i) == ""
+	return f.Policy.Repair.Orphans && f.Policy.Durability == policy.SemiSync &&
+		lastsFor(f, BlockedCode, f.PrimaryAddr) >= StalledFor &&
+		facts.CanAcknowledge(i.State) && i.State.Source().SQL == topology.ThreadYes &&
+		facts.WhyCannotFollow(f, f.Primary, i) == ""
 }
 
 // canFollowPrimary says that an instance can replicate from the primary: it has no errant
@@ -213,7 +218,8 @@ func wrongSource(f *facts.Facts, i, source *topology.Instance) string {
 // intended.
 func LeftBehind(f *facts.Facts, replica, source topology.Addr) bool {
 	last := f.Case.Last
-	if last == nil || last.To != f.PrimaryAddr || source == f.PrimaryAddr || !slices.Contains(last.MissingReplicas, replica) {
+	if last == nil || last.To != f.PrimaryAddr || source == f.PrimaryAddr ||
+		!slices.Contains(last.MissingReplicas, replica) {
 		return false
 	}
 	return source == last.Intent.From || source == last.Intent.To || slices.Contains(last.Intent.Replicas, source)

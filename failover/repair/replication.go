@@ -22,7 +22,8 @@ func restartStep(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 		return failover.Step{}, false
 	}
 	stops := facts.StoppedBy(src)
-	step := failover.Step{Act: failover.StartReplica, Target: i.Addr, Source: src.Addr, SemiSync: facts.ReplicaSemiSync(f, i)}
+	step := failover.Step{Act: failover.StartReplica, Target: i.Addr, Source: src.Addr,
+		SemiSync: facts.ReplicaSemiSync(f, i)}
 	switch why := WhyNotRestart(f, i, src); {
 	case why != "":
 		return failover.Step{}, false
@@ -104,7 +105,8 @@ func stoppedByRecovery(f *facts.Facts, i *topology.Instance) bool {
 		return false
 	}
 	since := f.Snapshot.TakenAt.Add(-stoppedFor(f, i))
-	return since.Before(f.Snapshot.TakenAt) && !since.Before(last.Intent.At) && !since.After(facts.LastRecoveryEnd(f).Add(settleTime))
+	return since.Before(f.Snapshot.TakenAt) && !since.Before(last.Intent.At) &&
+		!since.After(facts.LastRecoveryEnd(f).Add(settleTime))
 }
 
 // stoppedFor returns how long replication has been stopped. If the old primary was dead for a
@@ -228,7 +230,8 @@ func HasMore(f *facts.Facts, i *topology.Instance) string {
 	}
 	extra := facts.ExtraBeyond(f.Primary.State, i.State).Subtract(savedBetween(f, i.Addr, time.Time{}, lastServed(f)))
 	if extra = extra.Subtract(wroteOn(f, i, extra)); !extra.Empty() {
-		return fmt.Sprintf("%s has %s that it lacks: %s", i.Addr, phrase.Count(extra.Count(), "transaction"), facts.ClipSet(extra))
+		return fmt.Sprintf("%s has %s that it lacks: %s", i.Addr, phrase.Count(extra.Count(), "transaction"),
+			facts.ClipSet(extra))
 	}
 	return ""
 }
@@ -263,7 +266,8 @@ func lastServed(f *facts.Facts) time.Time {
 func breakRing(f *facts.Facts) (failover.Step, bool) {
 	co := f.CoPrimary
 	if !f.UsesGTID || f.Primary.State.MultiSource() || f.Policy.Repair.Ring != policy.RingBreak ||
-		!co.Fresh() || !facts.IsFullyReadOnly(co.State) || f.Downtime(f.PrimaryAddr) != nil || !f.Covers(f.Primary.State, co.State) {
+		!co.Fresh() || !facts.IsFullyReadOnly(co.State) || f.Downtime(f.PrimaryAddr) != nil ||
+		!f.Covers(f.Primary.State, co.State) {
 		return failover.Step{}, false
 	}
 	return failover.Step{

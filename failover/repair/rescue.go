@@ -99,7 +99,8 @@ func (s savings) hasHeartbeats() bool {
 // so that it can rejoin. Usually they are heartbeats that no replica has received.
 func discardHarmless(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 	extra := extraTransactions(f, i)
-	if f.Policy.Rejoin == policy.RejoinManual || i.State.IsReplica() || !facts.IsFullyReadOnly(i.State) || f.Downtime(i.Addr) != nil ||
+	if f.Policy.Rejoin == policy.RejoinManual || i.State.IsReplica() || !facts.IsFullyReadOnly(i.State) ||
+		f.Downtime(i.Addr) != nil ||
 		!f.UsesGTID || len(f.ReplicasOf(i.Addr)) > 0 || !IsHarmless(f, i.Addr, extra) {
 		return failover.Step{}, false
 	}
@@ -159,8 +160,10 @@ func saveExtra(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 
 func saveStep(f *facts.Facts, i *topology.Instance, set gtid.Set) failover.Step {
 	return failover.Step{
-		Act: failover.SaveErrant, Target: i.Addr, Until: f.Whole(i, set), Wait: policy.Duration(failover.SaveErrant.Info().Limit),
-		Reason: fmt.Sprintf("%s has %s that primary %s lacks: %s", i.Addr, phrase.Count(set.Count(), "transaction"), f.PrimaryAddr,
+		Act: failover.SaveErrant, Target: i.Addr, Until: f.Whole(i, set),
+		Wait: policy.Duration(failover.SaveErrant.Info().Limit),
+		Reason: fmt.Sprintf("%s has %s that primary %s lacks: %s", i.Addr, phrase.Count(set.Count(), "transaction"),
+			f.PrimaryAddr,
 			facts.ClipSet(set)),
 	}
 }

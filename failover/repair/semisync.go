@@ -99,7 +99,8 @@ func semiSyncRepairs(f *facts.Facts) []failover.Step {
 	for _, r := range f.DirectReplicas {
 		if why := WhyNoAcknowledgements(f, r); why != "" && (mayReconnect(f, r) || waitsAsSource(f, r)) && !isNeeded(f, r) &&
 			len(facts.ProxiesStillWritingTo(f, r)) == 0 {
-			return []failover.Step{{Act: failover.SetSemiSync, Target: r.Addr, SemiSync: facts.ReplicaSemiSync(f, r), Reason: why}}
+			return []failover.Step{{Act: failover.SetSemiSync, Target: r.Addr, SemiSync: facts.ReplicaSemiSync(f, r),
+				Reason: why}}
 		}
 	}
 	if f.Primary.State.SemiSync.NoSource {
@@ -151,7 +152,8 @@ func sourceAdjustment(f *facts.Facts) (*failover.SemiSyncPlan, string) {
 				f.PrimaryAddr, readyWords(ready))
 	case f.Policy.SemiSync.Blocked != policy.BlockedDegrade:
 		return nil, ""
-	case BlockedCommits(f) != "" && attached < have && lastsFor(f, BlockedCode, f.PrimaryAddr) >= f.Policy.SemiSync.DegradeAfter.D():
+	case BlockedCommits(f) != "" && attached < have &&
+		lastsFor(f, BlockedCode, f.PrimaryAddr) >= f.Policy.SemiSync.DegradeAfter.D():
 		why := fmt.Sprintf(
 			"commits on primary %s have been blocked for %s, and semi_sync.blocked is degrade: it waits for %s from now on, and acknowledged transactions may be lost if it fails",
 			f.PrimaryAddr, f.Policy.SemiSync.DegradeAfter, phrase.Count(attached, "acknowledgement"))
@@ -207,7 +209,8 @@ func isNeeded(f *facts.Facts, r *topology.Instance) bool {
 	return facts.Delayed(r.State) && r.State.SemiSync.ReplicaEnabled && len(Acknowledgers(f)) < f.WaitCount(f.Primary)
 }
 
-// BlockedCode is the finding that must last for semi_sync.degrade_after before `degrade` takes effect.
+// BlockedCode is the finding that must last for semi_sync.degrade_after before `degrade` takes
+// effect.
 const BlockedCode = "PrimarySemiSyncBlocked"
 
 // BlockedCommits says that commits on the primary are blocked because acknowledgements are missing;
@@ -248,8 +251,8 @@ func BlockedResolution(f *facts.Facts) string {
 	}
 }
 
-// WhyNoAcknowledgements says why a replica does not acknowledge what it receives, or waits for acknowledgements
-// itself; empty if its settings match the policy.
+// WhyNoAcknowledgements says why a replica does not acknowledge what it receives, or waits for
+// acknowledgements itself; empty if its settings match the policy.
 func WhyNoAcknowledgements(f *facts.Facts, r *topology.Instance) string {
 	if !r.Fresh() || facts.ManagedBy(r) != "" || f.UnfinishedClone(r.Addr) != nil && !f.Receives(r, f.PrimaryAddr) {
 		return ""

@@ -35,7 +35,8 @@ func isServing(r topology.Reader) bool { return !r.Leaving }
 // ProxySQL would shun it then, and end the reads that are running there.
 func interruptsReplica(f *facts.Facts, s failover.Step) bool {
 	st := f.Snapshot.State(s.Target)
-	return s.Undo != "" || s.Act == failover.SetSemiSync && s.SemiSync != nil && s.SemiSync.Replica && s.Target != f.PrimaryAddr &&
+	return s.Undo != "" || s.Act == failover.SetSemiSync && s.SemiSync != nil && s.SemiSync.Replica &&
+		s.Target != f.PrimaryAddr &&
 		st != nil && !(st.SemiSync.ReplicaEnabled && st.SemiSync.ReplicaActive)
 }
 
@@ -144,7 +145,8 @@ func mayRead(f *facts.Facts, i *topology.Instance, writer topology.Addr) bool {
 	case i.State == nil:
 		return serves
 	}
-	if !i.State.IsReplica() || !f.Snapshot.ReplicatesFrom(i.Addr, writer) && !f.Related(i.Addr) || facts.MayBeForeignPrimary(f, i) ||
+	if !i.State.IsReplica() || !f.Snapshot.ReplicatesFrom(i.Addr, writer) && !f.Related(i.Addr) ||
+		facts.MayBeForeignPrimary(f, i) ||
 		hasStoppedSource(f, i) {
 		return false
 	}

@@ -27,8 +27,8 @@ type Snapshot struct {
 type Sidecar struct {
 	Node  string `json:"node"`
 	Leads bool   `json:"leads,omitempty"`
-	// ProbeGroup says that the sidecar monitors only a part of the instances. So it is normal that it has
-	// no view of the others.
+	// ProbeGroup says that the sidecar monitors only a part of the instances. So it is normal that it
+	// has no view of the others.
 	ProbeGroup bool `json:"probe_group,omitempty"`
 	// Problems lists in sentences what prevents the sidecar from leading, such as a disk that does not
 	// respond.

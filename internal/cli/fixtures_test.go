@@ -50,8 +50,9 @@ func sharedStatus() api.Status {
 		s.Nodes[n].Sharded = true
 	}
 	list := s.Clusters[0].Instances
-	list[1].ReadingAge, list[1].Observers = some(ms(4100)), []api.Observer{{Node: "r1", Age: ms(40), Reach: topology.TimedOut},
-		{Node: "r3", Age: ms(610), Reach: topology.Answered}}
+	list[1].ReadingAge, list[1].Observers = some(ms(4100)),
+		[]api.Observer{{Node: "r1", Age: ms(40), Reach: topology.TimedOut},
+			{Node: "r3", Age: ms(610), Reach: topology.Answered}}
 	list[2].Reach, list[2].ReadingAge = topology.Unclear, some(ms(7200))
 	return s
 }
@@ -119,7 +120,8 @@ func alone(node string, others ...string) api.Status {
 		*n = api.NodeStatus{Name: n.Name, API: n.API, Role: "unknown"}
 		switch {
 		case n.Name == node:
-			n.Role, n.Version, n.Lease, n.ProxyVersion, n.WriterModes = "candidate", "0.1.0", some(0), "2.7.3", modes(topology.Fenced)
+			n.Role, n.Version, n.Lease, n.ProxyVersion, n.WriterModes = "candidate", "0.1.0", some(0), "2.7.3",
+				modes(topology.Fenced)
 		case len(others) > 0:
 			n.API, others = others[0], others[1:]
 		}
@@ -166,7 +168,8 @@ func switchedOver() failover.Recovery {
 			ID: "main-42", Request: "S1", Cluster: "main", Kind: failover.KindSwitchover, From: "a:3306", To: "b:3306", Epoch: 43, At: noon,
 			Reason: "asked for", By: "alice", Chosen: true,
 		},
-		Outcome: failover.Succeeded, To: "b:3306", Steps: steps()[2:3], RoutedAt: at(120), EndedAt: at(200), WritesHeldAt: at(10),
+		Outcome: failover.Succeeded, To: "b:3306", Steps: steps()[2:3], RoutedAt: at(120), EndedAt: at(200),
+		WritesHeldAt:   at(10),
 		WritesOpenedAt: at(130),
 	}
 }

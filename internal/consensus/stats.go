@@ -31,8 +31,9 @@ func (n *Node) Stats() Stats {
 	leader, _ := n.Leader()
 	s := Stats{
 		Name: n.cfg.Name, State: stateName(n.raft.State()), Leader: leader,
-		Term: n.raft.CurrentTerm(), LastIndex: n.raft.LastIndex(), CommitIndex: n.raft.CommitIndex(), AppliedIndex: n.raft.AppliedIndex(),
-		Peers: n.peers(),
+		Term: n.raft.CurrentTerm(), LastIndex: n.raft.LastIndex(), CommitIndex: n.raft.CommitIndex(),
+		AppliedIndex: n.raft.AppliedIndex(),
+		Peers:        n.peers(),
 	}
 	switch last := n.raft.LastContact(); {
 	case n.IsLeader():

@@ -136,8 +136,8 @@ type Retarget struct {
 	Chosen bool   `json:"chosen,omitempty"`
 }
 
-// HoldWrites says that the open intent has moved its replicas (see [failover.Intent.Regroup]). From now
-// on all proxies must pause writes. The intent gets a new epoch for that.
+// HoldWrites says that the open intent has moved its replicas (see [failover.Intent.Regroup]). From
+// now on all proxies must pause writes. The intent gets a new epoch for that.
 type HoldWrites struct {
 	Cluster  string `json:"cluster"`
 	IntentID string `json:"intent_id"`

@@ -203,7 +203,8 @@ func (p *randomLog) commitRoute() any {
 func (p *randomLog) conclude() any {
 	cluster := p.cluster()
 	outcome := failover.Outcome(p.pick(string(failover.Succeeded), string(failover.RolledBack)))
-	return &Conclude{Cluster: cluster, IntentID: p.intentID(cluster), Outcome: outcome, Lost: []failover.LostPart{{Message: "one"}}}
+	return &Conclude{Cluster: cluster, IntentID: p.intentID(cluster), Outcome: outcome,
+		Lost: []failover.LostPart{{Message: "one"}}}
 }
 
 func (p *randomLog) acknowledge() any {

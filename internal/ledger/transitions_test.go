@@ -38,7 +38,8 @@ func TestDesired(t *testing.T) {
 
 func succeeded(t *testing.T) *testLedger {
 	bk := failedOver(t)
-	bk.must(&Conclude{Cluster: "main", IntentID: "f", Outcome: failover.Succeeded, Lost: []failover.LostPart{{Message: "one"}}})
+	bk.must(&Conclude{Cluster: "main", IntentID: "f", Outcome: failover.Succeeded,
+		Lost: []failover.LostPart{{Message: "one"}}})
 	return bk
 }
 
@@ -99,7 +100,8 @@ func TestHistory(t *testing.T) {
 	in.To, in.Epoch, in.At = c, 11, at(11)
 	want := failover.Recovery{
 		Intent: in, Outcome: failover.Succeeded, To: c, Steps: []failover.StepResult{step("n1"), step("n2")},
-		RoutedAt: at(13), EndedAt: at(15), Error: "b is late", Lost: []failover.LostPart{{Message: "b"}}, MissingReplicas: []topology.Addr{b},
+		RoutedAt: at(13), EndedAt: at(15), Error: "b is late", Lost: []failover.LostPart{{Message: "b"}},
+		MissingReplicas: []topology.Addr{b},
 	}
 	if diff := cmp.Diff(&want, bk.main().Last()); diff != "" {
 		t.Error(diff)

@@ -165,7 +165,8 @@ func TestARepointDisablesTheAutomaticChangeOfTheSource(t *testing.T) {
 	must(t, replica.Exec(testContext(t), strings.Split(strings.Replace(strings.Join(advice.Statements, "; "), "= 0",
 		"= 1", 1), "; ")...))
 	wanders(true)
-	must(t, s.Do(testContext(t), failover.Step{Act: failover.Repoint, Target: addr(replica), Source: addr(top.Servers[0])}))
+	must(t, s.Do(testContext(t), failover.Step{Act: failover.Repoint, Target: addr(replica),
+		Source: addr(top.Servers[0])}))
 	wanders(false)
 }
 

@@ -164,12 +164,14 @@ func TestAFailoverByPosition(t *testing.T) {
 	s := servers(t, testConfig())
 	must(t, s.Do(testContext(t), failover.Step{Act: failover.Promote, Target: addr(b)}))
 	write(t, b, 100)
-	follow := failover.Step{Act: failover.Repoint, Target: addr(c), Source: addr(b), Position: an.At, CurrentPosition: an.Source}
+	follow := failover.Step{Act: failover.Repoint, Target: addr(c), Source: addr(b), Position: an.At,
+		CurrentPosition: an.Source}
 
 	// A replica that is behind is refused with both positions, and stays unchanged.
 	follow.Target = addr(behind)
 	refused(t, follow, "it is at "+standsAt(t, behind).String(), "and not at "+an.Source.String())
-	wait := failover.Step{Act: failover.CatchUp, Target: addr(behind), Position: an.Source, Wait: policy.Duration(time.Second)}
+	wait := failover.Step{Act: failover.CatchUp, Target: addr(behind), Position: an.Source,
+		Wait: policy.Duration(time.Second)}
 	refused(t, wait, "executed up to "+standsAt(t, behind).String(), "not exactly up to "+an.Source.String())
 	if src := look(t, behind).Source(); src.Addr != addr(a) {
 		t.Errorf("it was moved to %s", src.Addr)

@@ -226,7 +226,8 @@ func TestAReceiverThatAnOperatorIsStoppingIsNotRestarted(t *testing.T) {
 	top := bare(t, 2)
 	s := servers(t, testConfig())
 	replica := top.Servers[1]
-	step := failover.Step{Act: failover.SetSemiSync, Target: addr(replica), SemiSync: &failover.SemiSyncPlan{Replica: true}}
+	step := failover.Step{Act: failover.SetSemiSync, Target: addr(replica),
+		SemiSync: &failover.SemiSyncPlan{Replica: true}}
 	for range 20 {
 		twice(t, s, step)
 		stopped := make(chan error, 1)

@@ -32,8 +32,8 @@ func (c Client) ExamineNode(ctx context.Context) (n doctor.Node, err error) {
 	return n, c.Do(ctx, http.MethodGet, "/peer/v1/doctor/node", nil, &n)
 }
 
-// PinnedSessions returns the sessions of the node's proxy that are bound to one server connection. A
-// switchover disconnects them.
+// PinnedSessions returns the sessions of the node's proxy that are bound to one server connection.
+// A switchover disconnects them.
 func (c Client) PinnedSessions(ctx context.Context) (list []diagnostics.PinnedSessions, err error) {
 	return list, c.Do(ctx, http.MethodGet, "/peer/v1/doctor/node/sessions", nil, &list)
 }

@@ -286,8 +286,9 @@ func TestAPrintedConfigurationCanBeParsed(t *testing.T) {
 }
 
 func TestTheAdapterPassesAllSettings(t *testing.T) {
-	c := MySQL{User: "u", ReplicationUser: "r", ReplicationTLS: "on", ReplicationTLSFiles: mysql.ReplicationTLSFiles{CA: "ca"},
-		ConnectRetry: topology.Duration(time.Second), KillAfter: topology.Duration(time.Minute),
+	c := MySQL{User: "u", ReplicationUser: "r", ReplicationTLS: "on",
+		ReplicationTLSFiles: mysql.ReplicationTLSFiles{CA: "ca"},
+		ConnectRetry:        topology.Duration(time.Second), KillAfter: topology.Duration(time.Minute),
 		KeepSessionsOf: []string{"m"},
 		EnableEvents:   true}
 	got, err := c.Adapter(policy.Detection{Heartbeat: topology.Duration(2 * time.Second)})

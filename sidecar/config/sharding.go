@@ -4,10 +4,11 @@ import "github.com/remora-ha/remora/failover/topology"
 
 // Sharding configures how the sidecars of a large fleet share the instances.
 type Sharding struct {
-	// MinInstances is the number of instances from which the sidecars divide the monitoring. With fewer,
-	// every sidecar probes all of them.
+	// MinInstances is the number of instances from which the sidecars divide the monitoring. With
+	// fewer, every sidecar probes all of them.
 	MinInstances int `yaml:"min_instances"`
-	// PrimaryObservers and ReplicaObservers are how many sidecars probe each primary, and each other instance.
+	// PrimaryObservers and ReplicaObservers are how many sidecars probe each primary, and each other
+	// instance.
 	PrimaryObservers int `yaml:"primary_observers"`
 	ReplicaObservers int `yaml:"replica_observers"`
 	// ReadInterval is how often the first of these sidecars reads a healthy instance. Between the

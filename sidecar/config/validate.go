@@ -227,7 +227,8 @@ func (c *Config) validateWatch(report reportFunc) {
 		report("sharding.min_instances", "%d is not a number of instances; 0 means: always share", w.MinInstances)
 	}
 	if w.PrimaryObservers < 1 {
-		report("sharding.primary_observers", "%d; at least 1 sidecar is to watch each primary, 3 are better", w.PrimaryObservers)
+		report("sharding.primary_observers", "%d; at least 1 sidecar is to watch each primary, 3 are better",
+			w.PrimaryObservers)
 	}
 	if w.ReplicaObservers < 1 {
 		report("sharding.replica_observers", "%d; at least 1 sidecar is to watch each instance", w.ReplicaObservers)

@@ -139,7 +139,8 @@ const (
 )
 
 // stateOf determines the state of the cluster. If readings are too old, it requests new ones.
-func (ctl *Controller) stateOf(ctx context.Context, c *failover.Case, v *failover.Verdict, hasNewInstances, isHandingOver bool) cycleState {
+func (ctl *Controller) stateOf(ctx context.Context, c *failover.Case, v *failover.Verdict, hasNewInstances,
+	isHandingOver bool) cycleState {
 	switch {
 	case willChange(c, v) && !ctl.refresher.isCurrent(ctx, c):
 		return stateOutdated

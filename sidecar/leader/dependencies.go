@@ -127,18 +127,41 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 		Dependencies: deps, termState: t, cluster: cluster, turn: make(turn, 1), background: &sync.WaitGroup{},
 		verdict: overview.Unexamined, memory: &memory{watch: failover.ObservedWriter{Since: time.Now()}},
 	}
-	ctl.refresher = &refresher{cluster: cluster, cfg: deps.Config, observer: deps.Observer, evidence: t.Evidence, survey: t.survey, activity: t.activity, wake: ctl.wake, background: ctl.background, memory: ctl.memory, hasRoute: ctl.hasRoute, clock: deps.Ports.Clock, suspected: countedFlag{counter: &t.activity.suspected}, active: countedFlag{counter: &t.activity.active}}
-	ctl.preparer = &preparer{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer, raft: deps.Ports.Consensus, nodeClient: deps.Ports.NodeClient, tester: deps.Ports.Testers[cluster], refresher: ctl.refresher}
-	ctl.discovery = &discovery{cluster: cluster, cfg: deps.Config, log: deps.Log, observer: deps.Observer, proposer: t.Proposer, evidence: t.Evidence, activity: t.activity, raft: deps.Ports.Consensus}
-	ctl.heartbeats = &heartbeats{cluster: cluster, cfg: deps.Config, log: deps.Log, survey: t.survey, wake: ctl.wake, raft: deps.Ports.Consensus, servers: deps.Ports.Heartbeaters[cluster]}
-	ctl.hooks = &hookRunner{cluster: cluster, cfg: deps.Config, log: deps.Log, counters: deps.Counters, proposer: t.Proposer, evidence: t.Evidence, background: ctl.background, raft: deps.Ports.Consensus, commands: deps.Ports.Commands, detected: map[topology.Addr]time.Time{}, detections: map[topology.Addr]detection{}}
+	ctl.refresher = &refresher{cluster: cluster, cfg: deps.Config, observer: deps.Observer, evidence: t.Evidence,
+		survey: t.survey, activity: t.activity, wake: ctl.wake, background: ctl.background, memory: ctl.memory,
+		hasRoute: ctl.hasRoute, clock: deps.Ports.Clock, suspected: countedFlag{counter: &t.activity.suspected},
+		active: countedFlag{counter: &t.activity.active}}
+	ctl.preparer = &preparer{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer,
+		raft: deps.Ports.Consensus, nodeClient: deps.Ports.NodeClient, tester: deps.Ports.Testers[cluster],
+		refresher: ctl.refresher}
+	ctl.discovery = &discovery{cluster: cluster, cfg: deps.Config, log: deps.Log, observer: deps.Observer,
+		proposer: t.Proposer, evidence: t.Evidence, activity: t.activity, raft: deps.Ports.Consensus}
+	ctl.heartbeats = &heartbeats{cluster: cluster, cfg: deps.Config, log: deps.Log, survey: t.survey, wake: ctl.wake,
+		raft: deps.Ports.Consensus, servers: deps.Ports.Heartbeaters[cluster]}
+	ctl.hooks = &hookRunner{cluster: cluster, cfg: deps.Config, log: deps.Log, counters: deps.Counters,
+		proposer: t.Proposer, evidence: t.Evidence, background: ctl.background, raft: deps.Ports.Consensus,
+		commands: deps.Ports.Commands, detected: map[topology.Addr]time.Time{}, detections: map[topology.Addr]detection{}}
 	ctl.outages = &outages{cluster: cluster, log: deps.Log, proposer: t.Proposer, raft: deps.Ports.Consensus}
-	cloner := &dataCloner{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer, raft: deps.Ports.Consensus, commands: deps.Ports.Commands, servers: deps.Ports.Servers[cluster], refresher: ctl.refresher}
-	extra := &extraTransactions{cluster: cluster, cfg: deps.Config, log: deps.Log, version: deps.Version, proposer: t.Proposer, raft: deps.Ports.Consensus, rescuer: deps.Ports.Rescuers[cluster]}
-	ctl.executor = &executor{cluster: cluster, cfg: deps.Config, log: deps.Log, observer: deps.Observer, proposer: t.Proposer, observes: ctl.observes, raft: deps.Ports.Consensus, servers: deps.Ports.Servers[cluster], locator: deps.Ports.Locators[cluster], endedAt: map[start]time.Time{}, leaderActs: map[failover.Act]leaderAct{failover.SaveErrant: extra.rescue, failover.Discard: extra.discard, failover.Clone: cloner.clone}}
+	cloner := &dataCloner{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer,
+		raft: deps.Ports.Consensus, commands: deps.Ports.Commands, servers: deps.Ports.Servers[cluster],
+		refresher: ctl.refresher}
+	extra := &extraTransactions{cluster: cluster, cfg: deps.Config, log: deps.Log, version: deps.Version,
+		proposer: t.Proposer, raft: deps.Ports.Consensus, rescuer: deps.Ports.Rescuers[cluster]}
+	ctl.executor = &executor{cluster: cluster, cfg: deps.Config, log: deps.Log, observer: deps.Observer,
+		proposer: t.Proposer, observes: ctl.observes, raft: deps.Ports.Consensus, servers: deps.Ports.Servers[cluster],
+		locator: deps.Ports.Locators[cluster], endedAt: map[start]time.Time{},
+		leaderActs: map[failover.Act]leaderAct{failover.SaveErrant: extra.rescue, failover.Discard: extra.discard,
+			failover.Clone: cloner.clone}}
 	ctl.executor.leaderActs[failover.Locate] = ctl.executor.locate
-	ctl.repairs = &repairs{cluster: cluster, log: deps.Log, evidence: t.Evidence, recorder: t.Recorder, turn: ctl.turn, background: ctl.background, memory: ctl.memory, handoverReason: t.handoverReason, raft: deps.Ports.Consensus, executor: ctl.executor}
-	ctl.recovery = &recovery{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer, evidence: t.Evidence, background: ctl.background, memory: ctl.memory, executor: ctl.executor, repairs: ctl.repairs, preparer: ctl.preparer, inFlight: map[topology.Addr]optional{}}
-	ctl.rejoiner = &rejoiner{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer, evidence: t.Evidence, recorder: t.Recorder, turn: ctl.turn, background: ctl.background, memory: ctl.memory, untilTermEnds: t.untilTermEnds, raft: deps.Ports.Consensus, examiner: deps.Ports.Examiners[cluster], rescuer: deps.Ports.Rescuers[cluster], executor: ctl.executor, repairs: ctl.repairs, cloner: cloner, readAll: ctl.readAll}
+	ctl.repairs = &repairs{cluster: cluster, log: deps.Log, evidence: t.Evidence, recorder: t.Recorder, turn: ctl.turn,
+		background: ctl.background, memory: ctl.memory, handoverReason: t.handoverReason, raft: deps.Ports.Consensus,
+		executor: ctl.executor}
+	ctl.recovery = &recovery{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer, evidence: t.Evidence,
+		background: ctl.background, memory: ctl.memory, executor: ctl.executor, repairs: ctl.repairs, preparer: ctl.preparer,
+		inFlight: map[topology.Addr]optional{}}
+	ctl.rejoiner = &rejoiner{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer, evidence: t.Evidence,
+		recorder: t.Recorder, turn: ctl.turn, background: ctl.background, memory: ctl.memory, untilTermEnds: t.untilTermEnds,
+		raft: deps.Ports.Consensus, examiner: deps.Ports.Examiners[cluster], rescuer: deps.Ports.Rescuers[cluster],
+		executor: ctl.executor, repairs: ctl.repairs, cloner: cloner, readAll: ctl.readAll}
 	return ctl
 }

@@ -83,7 +83,8 @@ func (f *refresher) checkDoubts(ctx context.Context, c *failover.Case, v *failov
 		f.askAboutDoubts(ctx, c)
 		f.refreshStale(ctx, c)
 	}
-	if now := c.Snapshot.TakenAt; shared && (c.Intent != nil || v.Decision.Intent != nil) && now.Sub(f.looked) >= askAgain {
+	if now := c.Snapshot.TakenAt; shared && (c.Intent != nil || v.Decision.Intent != nil) &&
+		now.Sub(f.looked) >= askAgain {
 		f.looked = now
 		// This node will change these servers. If it cannot reach one, another node must become the
 		// leader.

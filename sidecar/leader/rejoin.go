@@ -205,7 +205,7 @@ func (j *rejoiner) rejoinSteps(ctx context.Context, r api.RejoinRequest, steps [
 		}
 	}
 	// The server has other data now, so make a new plan as soon as it can be read.
-	plain := repair.RejoinRequest{Instance: r.Instance, By: r.By}
+	plain := failover.RejoinRequest{Instance: r.Instance, By: r.By}
 	ctx, cancel := context.WithTimeout(ctx, rejoinSettle)
 	defer cancel()
 	for {
@@ -265,7 +265,8 @@ func (j *rejoiner) readyClone(ctx context.Context, steps []failover.Step) ([]fai
 		why := doctor.WhyNoClone(&target, &donor)
 		if primary := j.raft.State().Clusters[j.cluster].Route.Writer; why != "" && step.Source != primary {
 			if donor = examiner.Examine(ctx, primary); doctor.WhyNoClone(&target, &donor) == "" {
-				steps[n].Reason, steps[n].Source, why = strings.TrimSuffix(step.Reason, string(step.Source))+string(primary), primary,
+				steps[n].Reason, steps[n].Source, why = strings.TrimSuffix(step.Reason, string(step.Source))+string(primary),
+					primary,
 					""
 			}
 		}

@@ -66,7 +66,7 @@ func diverged(t *testing.T, change func(*policy.Policy)) *stage {
 }
 
 func rejoin(discard, clone, dry bool) api.RejoinRequest {
-	return api.RejoinRequest{RejoinRequest: repair.RejoinRequest{Instance: fake.B, Discard: discard, Clone: clone,
+	return api.RejoinRequest{RejoinRequest: failover.RejoinRequest{Instance: fake.B, Discard: discard, Clone: clone,
 		By: "ann"}, DryRun: dry}
 }
 

@@ -18,8 +18,8 @@ import (
 	"github.com/remora-ha/remora/sidecar/heartbeat"
 )
 
-// runningRepair is a running repair. Repairs run in parallel to the cycle, so that a server that does not
-// answer cannot delay a failover.
+// runningRepair is a running repair. Repairs run in parallel to the cycle, so that a server that
+// does not answer cannot delay a failover.
 type runningRepair struct {
 	step        failover.Step
 	isCancelled bool // a recovery cancelled it; guarded by repairs.mu

@@ -78,7 +78,8 @@ func (t *Term) publications(cluster string) (list []topology.Publication) {
 // recordEvents records the start of the term and all events until ctx ends.
 func (t *Term) recordEvents(ctx context.Context) {
 	t.Recorder.Add(event.Event{Kind: event.LeaderChanged, Title: t.Config.Node + " became the leader",
-		Message: t.Config.Node + " became the leader.", Details: map[string]string{"node": t.Config.Node, "term": strconv.FormatUint(t.number, 10)}})
+		Message: t.Config.Node + " became the leader.",
+		Details: map[string]string{"node": t.Config.Node, "term": strconv.FormatUint(t.number, 10)}})
 	for name := range t.Ports.Consensus.State().Events.Findings {
 		if t.Controllers[name] == nil { // the configuration no longer contains this cluster
 			t.Recorder.Observe(name, nil, time.Now())

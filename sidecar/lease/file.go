@@ -91,7 +91,8 @@ type File struct {
 // the ID of the running kernel.
 func NewFile(cfg *config.Config, l *Holder, servers func(cluster string) []topology.Addr, boot string) *File {
 	f := &File{Path: cfg.Lease.File, Lease: l, Servers: servers,
-		Record: Record{Node: cfg.Node, FenceTimeNs: cfg.Lease.FenceTime.D(), BootID: boot, WriterHostgroups: map[string]int{}}}
+		Record: Record{Node: cfg.Node, FenceTimeNs: cfg.Lease.FenceTime.D(), BootID: boot,
+			WriterHostgroups: map[string]int{}}}
 	for name, c := range cfg.Clusters {
 		if !cfg.KeepsRouteWithoutLease(name) { // such a cluster continues without a lease, so the watchdog must not fence it
 			f.Record.WriterHostgroups[name] = c.Hostgroups.Writer

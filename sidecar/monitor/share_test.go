@@ -122,7 +122,8 @@ func TestAnInstanceBelongsToOneCluster(t *testing.T) {
 // as in a small fleet.
 func TestAllSidecarsReadDuringARecovery(t *testing.T) {
 	o, raft := newTestMonitor(t)
-	o.cfg.Sharding = config.Sharding{MinInstances: 1, PrimaryObservers: 3, ReplicaObservers: 2, ReadInterval: topology.Duration(5 * time.Second)}
+	o.cfg.Sharding = config.Sharding{MinInstances: 1, PrimaryObservers: 3, ReplicaObservers: 2,
+		ReadInterval: topology.Duration(5 * time.Second)}
 	raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.A, fake.B}}})
 	raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A,
 		Readers: []topology.Reader{{Addr: fake.B, Weight: 1}}}})

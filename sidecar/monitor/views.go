@@ -72,7 +72,8 @@ func (o *Monitor) Reaches(a topology.Addr) bool {
 	return w == nil || w.last().Alive()
 }
 
-// CountAnswered counts the instances that answered in a view that is not older than detection.max_age.
+// CountAnswered counts the instances that answered in a view that is not older than
+// detection.max_age.
 func (o *Monitor) CountAnswered(addrs []topology.Addr, now time.Time, fresh time.Duration) (n int) {
 	o.Mu.Lock()
 	defer o.Mu.Unlock()

@@ -110,7 +110,8 @@ func TestAStreamGetsEverythingAndThenOnlyChanges(t *testing.T) {
 		began := time.Now()
 		change, second := next[api.FleetChange](t, fast, first.Version, time.Second)
 		if took := time.Since(began); took > 100*time.Millisecond || second.Event != "change" ||
-			names(change.Clusters) != "[c2]" || change.Availability.Cluster != "c2" || change.Nodes[1].ProxyState != api.ProxyBehind ||
+			names(change.Clusters) != "[c2]" || change.Availability.Cluster != "c2" ||
+			change.Nodes[1].ProxyState != api.ProxyBehind ||
 			change.Nodes[0].ProxyState != api.ProxyUnknown || change.Nodes[0].ProxyFault != "does not answer" {
 			t.Errorf("%s after %s: %s", second.Event, took, second.Data)
 		}
@@ -161,7 +162,8 @@ func TestTheFirstAnswerWaitsForTheFirstExaminations(t *testing.T) {
 		defer close(late.ended)
 		late.Set(examined("c1", ""))
 		began := time.Now()
-		if f := late.Fleet(t.Context()); f.Availability.Cluster != "c2" || f.Availability.Possible != failover.WritesUnknown ||
+		if f := late.Fleet(t.Context()); f.Availability.Cluster != "c2" ||
+			f.Availability.Possible != failover.WritesUnknown ||
 			time.Since(began) != firstCycles {
 			t.Errorf("after %s: %+v", time.Since(began), f)
 		}

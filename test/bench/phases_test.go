@@ -51,7 +51,8 @@ func TestPhasesAddUpToTheOutage(t *testing.T) {
 		},
 		{
 			"a switchover that regrouped before",
-			record(blow, 0, step{failover.StopReceiving, 5, 30}, step{failover.Repoint, 31, 100}, step{failover.HoldWrites, 90, 95},
+			record(blow, 0, step{failover.StopReceiving, 5, 30}, step{failover.Repoint, 31, 100},
+				step{failover.HoldWrites, 90, 95},
 				step{failover.CloseProxies, 100, 120},
 				step{failover.SetReadOnly, 121, 130}, step{failover.CatchUp, 132, 140}, step{failover.Promote, 141, 160},
 				step{failover.CommitRoute, 161, 170}),

@@ -57,7 +57,8 @@ func (f *Fleet) unwell(s api.Status) string {
 		if f.Sidecars[i].Running() && !f.Sidecars[i].Frozen() && (n.HeartbeatAge == nil || n.HeartbeatAge.D() > recently) {
 			return n.Name + " is not heard"
 		}
-		if f.Sidecars[i].Running() && !f.Sidecars[i].Frozen() && f.Proxies[i].Running() && n.AppliedEpochs[Cluster] < c.Epoch {
+		if f.Sidecars[i].Running() && !f.Sidecars[i].Frozen() && f.Proxies[i].Running() &&
+			n.AppliedEpochs[Cluster] < c.Epoch {
 			return fmt.Sprintf("%s's proxy applied epoch %d of %d: %s", n.Name, n.AppliedEpochs[Cluster], c.Epoch,
 				strings.Join(n.Problems, "; "))
 		}

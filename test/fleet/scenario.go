@@ -10,7 +10,6 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -110,16 +109,16 @@ func (f *Fleet) AskSwitchover(ctx context.Context, i int, to string, within time
 
 // Discard reverts the transactions that exist only on a server, and makes it a replica again.
 func (f *Fleet) Discard(ctx context.Context, s *lab.Server) error {
-	return f.rejoin(ctx, repair.RejoinRequest{Instance: topology.Addr(s.Addr), Discard: true})
+	return f.rejoin(ctx, failover.RejoinRequest{Instance: topology.Addr(s.Addr), Discard: true})
 }
 
 // Clone clones a MySQL server from another one and makes it a replica again. The server stops
 // meanwhile, and has to be started.
 func (f *Fleet) Clone(ctx context.Context, s *lab.Server) error {
-	return f.rejoin(ctx, repair.RejoinRequest{Instance: topology.Addr(s.Addr), Clone: true})
+	return f.rejoin(ctx, failover.RejoinRequest{Instance: topology.Addr(s.Addr), Clone: true})
 }
 
-func (f *Fleet) rejoin(ctx context.Context, r repair.RejoinRequest) error {
+func (f *Fleet) rejoin(ctx context.Context, r failover.RejoinRequest) error {
 	leader, err := f.Leader(ctx)
 	if err != nil {
 		return err

@@ -73,7 +73,8 @@ func TestASidecarIsAddedAsTheRunbookSays(t *testing.T) {
 			return false, fmt.Sprint(len(s.Nodes), " nodes, ", err)
 		}
 		for _, n := range s.Nodes {
-			if len(n.Notices) > 0 || n.AppliedEpochs[fleet.Cluster] == 0 || n.AppliedEpochs[fleet.Cluster] < s.Clusters[0].Epoch {
+			if len(n.Notices) > 0 || n.AppliedEpochs[fleet.Cluster] == 0 ||
+				n.AppliedEpochs[fleet.Cluster] < s.Clusters[0].Epoch {
 				return false, fmt.Sprintf("%+v", n)
 			}
 		}

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import { clusterPath, get, now, post, remove } from './api';
 import { Choice, Dialog, Failure, Field } from './dialog';
 import { command, plural, time } from './format';
-import type { Cluster, Step } from './types';
+import type { ClusterStatus as Cluster, Step, ManageReply } from './types';
 import { Facts, Name, Status, prose, useLoad } from './ui';
 
 interface Props {
@@ -189,7 +189,7 @@ export function RejoinDialog({ cluster, server, close }: ServerProps): JSX.Eleme
       }
       command={command('remora', 'rejoin', cluster.name, server, ...(!way || way === 'plain' ? [] : [`--${way}`]))}>
       <div>
-        {diverged && <p class="st warn">{prose(diverged.sentence)}</p>}
+        {diverged && <p class="st warn">{prose(diverged.message)}</p>}
         <Choice
           legend="Transactions that the primary does not have"
           name="way"
@@ -224,29 +224,21 @@ export function RejoinDialog({ cluster, server, close }: ServerProps): JSX.Eleme
 export const Steps = ({ steps }: { steps: Step[] }): JSX.Element => (
   <ol class="steps">
     {steps.map((step, i) => (
-      <li key={i}>{prose(step.why)}</li>
+      <li key={i}>{prose(step.reason)}</li>
     ))}
   </ol>
 );
 
-interface Takeover {
-  changes?: { node: string; what: string }[] | null;
-  refusals?: (string | { sentence: string })[] | null;
-  warnings?: string[] | null;
-}
-
-export function TakeoverDialog({ cluster, close }: Props): JSX.Element {
-  const path = clusterPath(cluster.name, 'takeover');
-  const dry = useLoad((signal) => post<Takeover>(path, { dry_run: true, by }, signal), []);
-  const refusals = (dry.data?.refusals ?? []).map((refusal) =>
-    typeof refusal === 'string' ? refusal : refusal.sentence,
-  );
+export function ManageDialog({ cluster, close }: Props): JSX.Element {
+  const path = clusterPath(cluster.name, 'manage');
+  const dry = useLoad((signal) => post<ManageReply>(path, { dry_run: true, by }, signal), []);
+  const refusals = (dry.data?.refusals ?? []).map((refusal) => refusal.message);
   const changes = dry.data?.changes ?? [];
   return (
     <Dialog
       title={
         <>
-          Take over <Name>{cluster.name}</Name>
+          Manage <Name>{cluster.name}</Name>
         </>
       }
       close={close}
@@ -256,7 +248,7 @@ export function TakeoverDialog({ cluster, close }: Props): JSX.Element {
           Let Remora control <Name>{cluster.name}</Name>
         </>
       }
-      command={command('remora', 'takeover', cluster.name)}
+      command={command('remora', 'manage', cluster.name)}
       run={async () => {
         await post(path, { by });
       }}>
@@ -281,7 +273,7 @@ export function TakeoverDialog({ cluster, close }: Props): JSX.Element {
                   'Changes',
                   changes.length === 0
                     ? 'None on the proxies. Remora starts to perform failovers and repairs.'
-                    : changes.map(({ node, what }, i) => (
+                    : changes.map(({ node, description: what }, i) => (
                         <p key={i}>
                           <Name>{node}</Name>: {what}
                         </p>

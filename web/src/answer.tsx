@@ -5,7 +5,7 @@ import { capital, duration, isTime, sentence, time } from './format';
 import { now } from './api';
 import type { Live } from './live';
 import { clusterLink, recoveryLink } from './router';
-import type { Answer, Cluster } from './types';
+import type { Availability as Answer, ClusterStatus as Cluster } from './types';
 import { Command, Facts, Name, Since, Status, type Tone, marked, prose } from './ui';
 
 const tones: Record<string, Tone> = { yes: 'ok', partly: 'bad', no: 'bad', unknown: 'unknown' };
@@ -13,7 +13,7 @@ const tones: Record<string, Tone> = { yes: 'ok', partly: 'bad', no: 'bad', unkno
 export const toneOf = (answer: Answer): Tone => tones[answer.possible] ?? 'unknown';
 
 /** What to say below the headline while the clients of a cluster can write. */
-export function adviceFor({ paused, observed, held }: Cluster): string {
+export function adviceFor({ paused, observed, failover_blockers: held }: Cluster): string {
   if (observed) return 'Another tool controls this cluster.';
   if (paused) return 'Automatic failover is paused.';
   return held?.length ? 'If the primary fails now, Remora starts no failover.' : 'Nothing to do now.';
@@ -49,7 +49,7 @@ export function AnswerBand({ answer, live, path, advice, cluster, nodes, brief =
     );
   }
   const tone = toneOf(answer);
-  const waits = answer.possible === 'no' && !!answer.action; // nobody can write until a person acts
+  const waits = answer.possible === 'no' && !!answer.remedy; // nobody can write until a person acts
   const look = { ok: '', bad: waits ? 'is-bad is-all' : 'is-bad' }[tone as string] ?? 'is-unknown';
   return (
     <div class={`answer ${look} ${brief ? 'is-brief' : ''}`}>
@@ -58,7 +58,7 @@ export function AnswerBand({ answer, live, path, advice, cluster, nodes, brief =
         <div role="status">
           <h1 class={`st ${tone}`}>{answer.headline}</h1>
         </div>
-        {tone === 'ok' && !answer.action && !answer.cause ? (
+        {tone === 'ok' && !answer.remedy && !answer.cause ? (
           !answer.warnings?.length && <p class="muted">{advice ?? 'Nothing to do.'}</p>
         ) : (
           <Details answer={answer} cluster={cluster} brief={brief} />
@@ -76,7 +76,7 @@ export function AnswerBand({ answer, live, path, advice, cluster, nodes, brief =
 
 /** Who has to act. The first sentence is the most important one. */
 function WhoActs({ answer }: { answer: Answer }): JSX.Element | null {
-  const { doing, action, possible } = answer;
+  const { activity: doing, remedy: action, possible } = answer;
   if (!doing && !action) return possible === 'yes' ? <span>Nobody has to act.</span> : null;
   const [, first, rest] = /^(.*?[.!?])\s+(.*)$/s.exec(sentence(action ?? '')) ?? ['', sentence(action ?? ''), ''];
   return (
@@ -113,7 +113,7 @@ function Details({ answer, cluster, brief }: DetailsProps): JSX.Element {
     );
   }
   const known =
-    answer.possible === 'yes' || answer.doing || answer.action || command || answer.recovery || open || more > 0;
+    answer.possible === 'yes' || answer.activity || answer.remedy || command || answer.recovery || open || more > 0;
   const here = answer.recovery && location.pathname === recoveryLink(answer.recovery);
   return (
     <Facts

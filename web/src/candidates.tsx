@@ -2,7 +2,7 @@
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { sentence } from './format';
-import type { Candidate, Cluster } from './types';
+import type { Candidate, ClusterStatus as Cluster } from './types';
 import { Name, marked } from './ui';
 
 interface Props {
@@ -34,7 +34,7 @@ export function Candidates({ cluster, candidates, chosen, choose }: Props): JSX.
   );
   const list: Choice[] = [
     ...known.map((candidate) => ({ ...candidate, asked: true, centre: centreOf(candidate.addr) })),
-    ...others.map(({ addr }) => ({ addr, fit: true, asked: false, centre: centreOf(addr) })),
+    ...others.map(({ addr }) => ({ addr, eligible: true, asked: false, centre: centreOf(addr) })),
   ];
   const home = centreOf(cluster.primary);
   const centres = [...new Set([home, ...list.map(({ centre }) => centre)])];
@@ -81,7 +81,7 @@ export function Candidates({ cluster, candidates, chosen, choose }: Props): JSX.
 }
 
 function Option({
-  server: { addr, fit, refusals, rank, asked, centre },
+  server: { addr, eligible: fit, refusals, rank, asked, centre },
   checked,
   choose,
 }: {
@@ -89,7 +89,10 @@ function Option({
   checked: boolean;
   choose(to: string): void;
 }): JSX.Element {
-  const reasons = refusals?.map((r) => `${r.sentence}. ${sentence(r.change)}`).join(' ') ?? 'not known why';
+  // All reasons, but only one remedy.
+  const reasons = refusals?.length
+    ? `${refusals.map((r) => `${r.title}.`).join(' ')} ${sentence(refusals[0]!.remedy)}`
+    : 'the reason is not known.';
   return (
     <label class="choice">
       <input type="radio" name="to" value={addr} checked={checked} disabled={!fit} onChange={() => choose(addr)} />

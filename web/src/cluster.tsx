@@ -2,8 +2,8 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { PauseDialog, ResumeDialog } from './actions_pause';
-import { AcknowledgeDialog, DowntimeDialog, ForgetDialog, RejoinDialog, TakeoverDialog } from './actions_server';
-import { clusterPath, get } from './api';
+import { AcknowledgeDialog, DowntimeDialog, ForgetDialog, RejoinDialog, ManageDialog } from './actions_server';
+import { get } from './api';
 import { Findings } from './findings';
 import { RecoveryTable } from './history';
 import { noCluster, useCluster } from './live';
@@ -13,22 +13,12 @@ import { Page } from './page';
 import type { Act, Action } from './server';
 import { adviceFor } from './answer';
 import { ChangePrimaryDialog } from './switchover';
-import type { Cluster, Proxy, Recovery } from './types';
+import type { ClusterStatus as Cluster, RecoveryRecord as Recovery } from './types';
 import { Missing, Name, Section, useLoad } from './ui';
-
-/** Older nodes send no proxies with the state of the cluster. */
-function useProxies(cluster: Cluster | undefined): Cluster | undefined {
-  const missing = cluster && !cluster.proxies;
-  const snapshot = useLoad(
-    async (signal) => (missing ? await get<{ proxies?: Proxy[] }>(clusterPath(cluster.name, 'snapshot'), signal) : {}),
-    [missing && cluster.epoch],
-  );
-  return missing ? { ...cluster, proxies: snapshot.data?.proxies ?? [] } : cluster;
-}
 
 export function ClusterPage({ name }: { name: string }): JSX.Element {
   const live = useCluster(name);
-  const cluster = useProxies(live.data);
+  const cluster = live.data;
   const [dialog, setDialog] = useState<{ action: Action; server: string }>();
   const act: Act = (action, server = '') => setDialog({ action, server });
   const error = live.lost?.error.status === 404;
@@ -37,7 +27,7 @@ export function ClusterPage({ name }: { name: string }): JSX.Element {
       nav="/ui/"
       live={error ? { connected: true } : live}
       cluster={name}
-      answer={error ? noCluster : cluster?.answer}
+      answer={error ? noCluster : cluster?.availability}
       path={
         <>
           <a href="/ui/">Clusters</a> /{' '}
@@ -55,7 +45,7 @@ export function ClusterPage({ name }: { name: string }): JSX.Element {
 
 function Content({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element {
   const { paused, observed, name } = cluster;
-  const failover = ['no', 'unknown'].includes(cluster.answer?.possible ?? '') && !cluster.recovery;
+  const failover = ['no', 'unknown'].includes(cluster.availability?.possible ?? '') && !cluster.recovery;
   const holds = { paused: ', writes wait', fenced: ', writes are stopped' }[cluster.mode ?? ''] ?? '';
   const centre = cluster.instances?.find(({ addr }) => addr === cluster.primary)?.data_center;
   return (
@@ -98,8 +88,8 @@ function Content({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element 
                 </button>
               )}
               {observed && (
-                <button type="button" onClick={() => act('takeover')}>
-                  Take over…
+                <button type="button" onClick={() => act('manage')}>
+                  Manage…
                 </button>
               )}
               {pausesOf(paused).map(({ fleet }) => (
@@ -175,14 +165,14 @@ function ActionDialog({
         <ResumeDialog
           {...(action === 'resume' && { cluster: name })}
           close={props.close}
-          paused={props.cluster.paused?.also && name}
+          paused={props.cluster.paused?.other && name}
           dead={props.cluster.state === 'WriterDown'}
         />
       );
     case 'acknowledge':
       return <AcknowledgeDialog {...props} />;
-    case 'takeover':
-      return <TakeoverDialog {...props} />;
+    case 'manage':
+      return <ManageDialog {...props} />;
     case 'downtime':
       return <DowntimeDialog {...props} server={server} />;
     case 'rejoin':

@@ -93,7 +93,7 @@ export const Refusals = ({ list }: { list: Refusal[] }): JSX.Element => (
   <ul class="refusals">
     {list.map((refusal, i) => (
       <li key={i}>
-        {prose(refusal.sentence)} <span class="act">You:</span> {prose(refusal.change)}{' '}
+        {prose(refusal.message)} <span class="act">You:</span> {prose(refusal.remedy)}{' '}
         <span class="code">{refusal.rule}</span>
       </li>
     ))}

@@ -1,31 +1,11 @@
 // Problems of the set-up that would affect a failover.
 import type { JSX } from 'preact';
+import type { DoctorFinding as Finding, DoctorReport as Report } from './types';
 import { get } from './api';
 import { plural } from './format';
 import { FleetPage } from './page';
 import { clusterLink } from './router';
 import { Command, Missing, Name, Section, Status, Title, type Tone, prose, useLoad } from './ui';
-
-interface Finding {
-  check: string;
-  severity: 'error' | 'warning' | 'unknown' | 'advice';
-  cluster?: string;
-  where: string;
-  sentence: string;
-  why: string;
-  advice?: { statements?: string[]; place?: string; on?: string; text?: string };
-  fix?: object | null;
-}
-interface Report {
-  node: string;
-  clusters: string[] | null;
-  servers: number;
-  sidecars: number;
-  checks: number;
-  ready: boolean;
-  paused?: string[]; // clusters
-  findings: Finding[] | null;
-}
 
 const severities: [Finding['severity'], Tone, string][] = [
   ['error', 'bad', 'Error'],
@@ -46,7 +26,7 @@ function group<T>(list: T[], keyOf: (element: T) => unknown): T[][] {
 
 /** The same problem in several places is one problem, as in `remora doctor`. */
 const problemsOf = (findings: Finding[]): Finding[][] =>
-  group(findings, ({ check, severity, cluster, sentence }) => [check, severity, cluster, sentence]);
+  group(findings, ({ check, severity, cluster, message: sentence }) => [check, severity, cluster, sentence]);
 
 export function DoctorPage(): JSX.Element {
   const report = useLoad((signal) => get<Report>('/v1/doctor', signal), []);
@@ -123,7 +103,7 @@ export function DoctorPage(): JSX.Element {
 
 /** Where to run statements. In another place they can stop replication. */
 function whereToRun(list: Finding[]): string {
-  const places = [...new Set(list.map(({ advice, where }) => advice?.on ?? where))];
+  const places = [...new Set(list.map(({ advice, location: where }) => advice?.target ?? where))];
   const names = places.join(', ');
   switch (list[0]!.advice?.place) {
     case 'primary':
@@ -136,13 +116,13 @@ function whereToRun(list: Finding[]): string {
 
 function DoctorItem({ list, tone, word }: { list: Finding[]; tone: Tone; word: string }): JSX.Element {
   const first = list[0]!;
-  const fixed = list.filter((finding) => finding.fix).map((finding) => finding.where);
+  const fixed = list.filter((finding) => finding.fix).map((finding) => finding.location);
   const solutions = group(list, ({ advice }) => [advice?.place, advice?.text, advice?.statements]);
   return (
     <li>
       <span class="code">{first.check}</span>
       <h3 class={`st ${tone}`}>
-        {word}: <Title>{first.sentence}</Title>
+        {word}: <Title>{first.message}</Title>
       </h3>
       <p class="muted">
         {first.cluster && (
@@ -153,9 +133,9 @@ function DoctorItem({ list, tone, word }: { list: Finding[]; tone: Tone; word: s
             :{' '}
           </>
         )}
-        <Name>{[...new Set(list.map(({ where }) => where))].join(', ')}</Name>
+        <Name>{[...new Set(list.map(({ location: where }) => where))].join(', ')}</Name>
       </p>
-      <p>{prose(first.why)}</p>
+      <p>{prose(first.reason)}</p>
       {fixed.length > 0 && (
         <p class="act">
           Remora can correct this{fixed.length < list.length && ` on ${fixed.join(', ')}`}. To do it yourself:

@@ -2,24 +2,25 @@
 import type { JSX } from 'preact';
 import { time } from './format';
 import type { Act } from './server';
-import type { Cluster, Finding } from './types';
-import { Name, Section, Title, type Tone, prose } from './ui';
+import type { ClusterStatus as Cluster, Finding } from './types';
+import { Command, Name, Section, type Tone, marked, prose } from './ui';
 
 const toneOf = (finding: Finding): Tone => (finding.priority <= 2 ? 'bad' : finding.priority <= 4 ? 'warn' : 'paused');
 
 export function Findings({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element {
   const findings = cluster.findings ?? [];
   // What prevents a recovery now, then what would prevent the next one.
-  const held = [...(cluster.refusals ?? []), ...(cluster.held ?? [])].filter(
+  const held = [...(cluster.refusals ?? []), ...(cluster.failover_blockers ?? [])].filter(
     (refusal, i, all) =>
+      !['paused', 'observed'].includes(refusal.rule) && // these are findings
       all.findIndex(({ rule, subject }) => rule === refusal.rule && subject === refusal.subject) === i,
   );
   const downtimes = cluster.downtimes ?? [];
   return (
     <Section id="findings" title="Findings">
       <ul class="findings">
-        {findings.map((finding) => (
-          <FindingItem key={finding.code + finding.instance} finding={finding} cluster={cluster} act={act} />
+        {groupsOf(findings).map((group) => (
+          <FindingItem key={group.same[0]!.code} group={group} cluster={cluster} act={act} />
         ))}
         {held.length > 0 && (
           <li>
@@ -27,7 +28,12 @@ export function Findings({ cluster, act }: { cluster: Cluster; act: Act }): JSX.
             {held.map((refusal, i) => (
               <p key={i}>
                 <span class="code">{refusal.rule}</span>
-                {prose(refusal.sentence)} <span class="act">You:</span> {prose(refusal.change)}
+                {prose(refusal.message)}{' '}
+                {held.findIndex(({ subject }) => subject === refusal.subject) === i && (
+                  <>
+                    <span class="act">You:</span> {prose(refusal.remedy)}
+                  </>
+                )}
               </p>
             ))}
             {held.some((refusal) => refusal.rule === 'anti_flap') && (
@@ -70,15 +76,54 @@ export function Findings({ cluster, act }: { cluster: Cluster; act: Act }): JSX.
   );
 }
 
-function FindingItem({ finding, cluster, act }: { finding: Finding; cluster: Cluster; act: Act }): JSX.Element {
-  const { code, instance, evidence = [] } = finding;
-  const server = cluster.instances?.find(({ addr }) => addr === instance && addr !== cluster.primary);
+interface Group {
+  same: Finding[]; // with the same code
+  effects: Finding[];
+}
+
+/** Equal findings form one group, with their consequences. The most urgent one comes first. */
+function groupsOf(findings: Finding[]): Group[] {
+  const groups = new Map<string, Group>();
+  for (const finding of findings) {
+    const isEffect = findings.some(({ code }) => code === finding.cause);
+    const code = isEffect ? finding.cause! : finding.code;
+    const group = groups.get(code) ?? { same: [], effects: [] };
+    groups.set(code, group);
+    (isEffect ? group.effects : group.same).push(finding);
+  }
+  return [...groups.values()];
+}
+
+const titleOf = (finding: Finding): string => finding.group_title || finding.title;
+const unique = (list: (string | undefined)[]): string[] => [...new Set(list)].filter((text) => !!text) as string[];
+
+/** The messages of findings. Those that differ only in their server or node appear once. */
+function detailsOf(findings: Finding[]): string[] {
+  const pattern = ({ message, instance, node }: Finding): string => message.replaceAll(instance ?? node ?? '', '');
+  return findings.filter((x, i) => findings.findIndex((o) => pattern(o) === pattern(x)) === i).map((x) => x.message);
+}
+
+function FindingItem({ group, cluster, act }: { group: Group; cluster: Cluster; act: Act }): JSX.Element {
+  const { same, effects } = group;
+  const finding = same[0]!;
+  const evidence = unique([...effects.map((x) => x.message), ...same.flatMap((x) => x.evidence ?? [])]);
+  const servers = (cluster.instances ?? []).filter(
+    ({ addr }) => addr !== cluster.primary && same.some(({ instance }) => instance === addr),
+  );
+  const server = servers.length === 1 ? servers[0] : undefined;
+  const worst = [...same, ...effects].reduce((a, b) => (b.priority < a.priority ? b : a));
   return (
     <li>
-      <span class="code">Code {code}</span>
-      <h3 class={`st ${toneOf(finding)}`}>
-        <Title>{finding.sentence}</Title>
-      </h3>
+      <span class="code">Code {finding.code}</span>
+      <h3 class={`st ${toneOf(worst)}`}>{marked(titleOf(finding))}</h3>
+      {detailsOf(same).map((text) => (
+        <p key={text} class="muted">
+          {prose(text)}
+        </p>
+      ))}
+      {unique(effects.map(titleOf)).map((title) => (
+        <p key={title}>As a result: {marked(title)}.</p>
+      ))}
       {finding.recovery ? (
         <p class="act">
           {cluster.paused || cluster.observed
@@ -88,12 +133,15 @@ function FindingItem({ finding, cluster, act }: { finding: Finding; cluster: Clu
               : `Remora starts a ${finding.recovery}.`}
         </p>
       ) : (
-        finding.action && (
+        finding.remedy && (
           <p>
-            <span class="act">You:</span> {prose(finding.action)}
+            <span class="act">You:</span> {prose(finding.remedy)}
           </p>
         )
       )}
+      {unique(same.map((x) => x.command)).map((command) => (
+        <Command key={command}>{command}</Command>
+      ))}
       {evidence.length > 0 && (
         <details>
           <summary>Evidence</summary>

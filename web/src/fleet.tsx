@@ -3,18 +3,20 @@ import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { PauseDialog, ResumeDialog } from './actions_pause';
 import { ClusterTable } from './fleet_table';
-import { get, ApiError } from './api';
-import { plural, shorten, time } from './format';
+import { get } from './api';
+import { plural, time } from './format';
 import { useFleet } from './live';
 import { Nodes } from './nodes';
 import { pausesOf } from './notices';
 import { Page } from './page';
 import { clusterLink, navigate, recoveryLink, useLocation, withQuery } from './router';
-import type { RemoraEvent, Row } from './types';
+import type { RemoraEvent, ClusterRow as Row } from './types';
 import { Name, Section, marked } from './ui';
 
 const isProblem = (row: Row): boolean =>
-  row.answer.possible !== 'yes' || !!row.doing || ((row.findings?.count ?? 0) > 0 && row.findings!.priority < 5);
+  row.availability.possible !== 'yes' ||
+  !!row.activity ||
+  ((row.findings?.count ?? 0) > 0 && row.findings!.priority < 5);
 
 const filters: [string, string, (row: Row) => boolean][] = [
   ['', 'All', () => true],
@@ -43,7 +45,7 @@ export function FleetPage(): JSX.Element {
     <Page
       nav="/ui/"
       live={live}
-      answer={live.data?.answer}
+      answer={live.data?.availability}
       nodes={live.data?.nodes ?? []}
       advice={`Nothing to do.${paused ? ` ${plural(paused, 'cluster is', 'clusters are')} paused.` : ''}`}>
       <div class="fleet">
@@ -83,7 +85,7 @@ export function FleetPage(): JSX.Element {
         </Section>
         <div class="side">
           <Nodes nodes={live.data?.nodes ?? []} />
-          <Events change={live.data?.taken} />
+          <Events change={live.data?.taken_at} />
         </div>
       </div>
       {dialog === 'pause' && <PauseDialog close={() => setDialog('')} />}
@@ -112,17 +114,12 @@ function Events({ change }: { change: string | undefined }): JSX.Element {
     if (!change) return;
     const timer = setTimeout(
       () => {
-        get<{ events: RemoraEvent[] | null }>('/v1/events?limit=8').then(
+        get<{ events: RemoraEvent[] | null }>('/v1/events?limit=100').then(
           (reply) => {
             setEvents(reply.events ?? []);
             setError('');
           },
-          (failure) =>
-            setError(
-              failure instanceof ApiError && failure.status === 404
-                ? 'Events are not available.' // the node is older
-                : 'The events could not be loaded.',
-            ),
+          () => setError('The events could not be loaded.'),
         );
       },
       events ? 500 : 0,
@@ -143,22 +140,29 @@ function Events({ change }: { change: string | undefined }): JSX.Element {
       }>
       {!events?.length && <p class="muted">{error || (events ? 'No events yet.' : 'Loading…')}</p>}
       <ol class="events">
-        {[...(events ?? [])]
-          .reverse()
-          .sort((a, b) => Date.parse(b.at) - Date.parse(a.at))
-          .map((event) => (
-            <li key={event.id}>
-              <time dateTime={event.at}>{time(event.at)}</time> <EventText event={event} />
-            </li>
-          ))}
+        {recent(events ?? []).map((event) => (
+          <li key={event.id}>
+            <time dateTime={event.at}>{time(event.at)}</time> <EventText event={event} />
+          </li>
+        ))}
       </ol>
     </Section>
   );
 }
 
-/** An event on one line. A long text has a button that shows all of it. */
+/** The newest events, with one line for each recovery. */
+function recent(events: RemoraEvent[]): RemoraEvent[] {
+  return events
+    .filter(({ kind }) => kind !== 'recovery_step')
+    .reverse()
+    .sort((a, b) => Date.parse(b.at) - Date.parse(a.at))
+    .filter((event, i, all) => !event.recovery || all.findIndex((x) => x.recovery === event.recovery) === i)
+    .slice(0, 8);
+}
+
+/** The title of an event, with a button that shows its details. */
 export function EventText({ event }: { event: RemoraEvent }): JSX.Element {
-  const short = shorten(event.message);
+  const short = event.title;
   const text = (
     <>
       {event.cluster && (
@@ -173,9 +177,9 @@ export function EventText({ event }: { event: RemoraEvent }): JSX.Element {
   return (
     <div class="event">
       {link ? <a href={link}>{text}</a> : <span>{text}</span>}
-      {short !== event.message && (
+      {`${short}.` !== event.message && (
         <details>
-          <summary>Full text</summary>
+          <summary>Details</summary>
           {marked(event.message)}
         </details>
       )}

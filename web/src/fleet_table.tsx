@@ -4,7 +4,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { toneOf } from './answer';
 import { capital, time } from './format';
 import { clusterLink, recoveryLink } from './router';
-import type { Count, Row } from './types';
+import type { ClusterRow as Row } from './types';
 import { Ago, Name, Status } from './ui';
 
 const long = 100; // from this number of rows on, all rows have the same height
@@ -76,11 +76,11 @@ export function ClusterTable({ rows }: { rows: Row[] }): JSX.Element {
   );
 }
 
-const words = { yes: 'Yes', partly: 'Not all', no: 'No', unknown: 'Not known' };
+const words: Record<string, string> = { yes: 'Yes', partly: 'Not all', no: 'No', unknown: 'Not known' };
 
 function ClusterRow({ row, index }: { row: Row; index: number }): JSX.Element {
-  const tone = toneOf(row.answer);
-  const quiet = row.state === 'Healthy' && !row.paused && !row.observed && !row.doing;
+  const tone = toneOf(row.availability);
+  const quiet = row.state === 'Healthy' && !row.paused && !row.observed && !row.activity;
   return (
     <tr data-row aria-rowindex={index}>
       <td class="name">
@@ -89,7 +89,7 @@ function ClusterRow({ row, index }: { row: Row; index: number }): JSX.Element {
         </a>
       </td>
       <td class="writes">
-        <Status tone={tone}>{words[row.answer.possible] ?? 'Not known'}</Status>
+        <Status tone={tone}>{words[row.availability.possible] ?? 'Not known'}</Status>
       </td>
       <td class={`state ${quiet ? 'muted' : ''}`}>
         <div>
@@ -115,7 +115,7 @@ function ClusterRow({ row, index }: { row: Row; index: number }): JSX.Element {
   );
 }
 
-function Of({ count }: { count: Count | undefined }): JSX.Element {
+function Of({ count }: { count: { total: number; running?: number; current?: number } | undefined }): JSX.Element {
   if (!count) return <span class="muted">–</span>;
   const good = count.running ?? count.current ?? 0;
   const text = `${good} of ${count.total}`;
@@ -134,7 +134,7 @@ const states: Record<string, string> = {
 };
 
 function State({ row }: { row: Row }): JSX.Element {
-  const text = row.doing || row.summary || row.answer.cause || states[row.state] || row.state;
+  const text = row.activity || row.summary || row.availability.cause || states[row.state] || row.state;
   const { paused } = row;
   return (
     <>

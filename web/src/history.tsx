@@ -6,7 +6,7 @@ import { time } from './format';
 import { FleetPage } from './page';
 import { kindOf, lostWords, outcomeOf, stopped } from './recovery';
 import { clusterLink, navigate, recoveryLink, useLocation, withQuery } from './router';
-import type { Recovery } from './types';
+import type { RecoveryRecord as Recovery } from './types';
 import { Missing, Name, Section, Status, useLoad } from './ui';
 
 export function RecoveryTable({ list, clusters = false }: { list: Recovery[]; clusters?: boolean }): JSX.Element {
@@ -62,7 +62,7 @@ export function RecoveryTable({ list, clusters = false }: { list: Recovery[]; cl
                 <Status tone={tone}>{outcome}</Status>
               </td>
               <td class="num stopped">{stopped(recovery) || '–'}</td>
-              <td class="lost">{recovery.loss?.some ? <b>{lostWords(recovery)}</b> : lostWords(recovery)}</td>
+              <td class="lost">{recovery.loss?.has_loss ? <b>{lostWords(recovery)}</b> : lostWords(recovery)}</td>
             </tr>
           );
         })}

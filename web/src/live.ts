@@ -4,7 +4,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { ApiError, clusterPath, now } from './api';
 import { navigate } from './router';
 import { openStream, type StreamEvent } from './stream';
-import type { Answer, Cluster, Fleet, FleetChange, Row } from './types';
+import type { Availability as Answer, ClusterStatus as Cluster, Fleet, FleetChange, ClusterRow as Row } from './types';
 
 export interface Live<T> {
   data?: T;
@@ -63,12 +63,12 @@ function useLive<T>(path: string, apply: (old: T | undefined, event: StreamEvent
   return live;
 }
 
-const severity = { no: 0, partly: 1, unknown: 2, yes: 3 };
+const severity: Record<string, number> = { no: 0, partly: 1, unknown: 2, yes: 3 };
 
 /** Most severe first, then by name: the order of the API, which sends only changed rows. */
 export function compareRows(a: Row, b: Row): number {
   return (
-    severity[a.answer.possible] - severity[b.answer.possible] ||
+    severity[a.availability.possible]! - severity[b.availability.possible]! ||
     (a.findings?.priority || 9) - (b.findings?.priority || 9) ||
     Number(!a.paused) - Number(!b.paused) ||
     (a.name < b.name ? -1 : 1)
@@ -76,10 +76,10 @@ export function compareRows(a: Row, b: Row): number {
 }
 
 export function mergeFleet(old: Fleet, change: FleetChange): Fleet {
-  const { clusters = [], removed = [], ...rest } = change;
-  let rows = old.clusters;
-  if (clusters.length > 0 || removed.length > 0) {
-    const gone = new Set([...removed, ...clusters.map((row) => row.name)]);
+  const { clusters, ...rest } = change;
+  let rows = old.clusters ?? [];
+  if (clusters?.length) {
+    const gone = new Set(clusters.map((row) => row.name));
     rows = [...rows.filter((row) => !gone.has(row.name)), ...clusters].sort(compareRows);
   }
   return { ...old, ...rest, nodes: change.nodes ?? old.nodes, clusters: rows };
@@ -97,7 +97,10 @@ export const useFleet = (): Live<Fleet> =>
 /** What pages show if the API answers 404 for a cluster. */
 export const noCluster: Answer = { possible: 'unknown', headline: 'This cluster does not exist' };
 
+/** The status of a cluster, and when this page received it. */
+export type Received = Cluster & { received?: number };
+
 export const useCluster = (name: string): Live<Cluster> =>
-  useLive<Cluster>(clusterPath(name), (_, { event, data }) =>
+  useLive<Received>(clusterPath(name), (_, { event, data }) =>
     event === 'cluster' ? { ...(JSON.parse(data) as Cluster), received: now() } : undefined,
   );

@@ -4,7 +4,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { drawLines, type Line, place } from './map_layout';
 import { plural } from './format';
 import { type Act, serverState, ServerCard, versionOf } from './server';
-import type { Cluster, Instance, Proxy } from './types';
+import type { ClusterStatus as Cluster, InstanceStatus as Instance, TopologyProxy as Proxy } from './types';
 import { Name, Status, type Tone } from './ui';
 
 export function ClusterMap({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element {
@@ -57,14 +57,15 @@ const hasRoute = (word: string): boolean => word === current || word === writerD
  * words for faults are those of the API, see Fault in failover/topology/snapshot.go.
  */
 export function proxyState(proxy: Proxy, cluster: Cluster): [Tone, string, string] {
-  const epoch = Math.max(proxy.epoch, proxy.kept ?? 0);
+  const epoch = Math.max(proxy.epoch, proxy.last_read_epoch ?? 0);
   const writer = proxy.writer || 'no server';
   const last = `last known: ${proxy.writer ? `${writer}, ` : ''}epoch ${epoch}`;
-  if (proxy.cut) return ['bad', 'Cut off', 'it does not answer, and its sidecar disconnected it from the servers'];
-  if (proxy.gone) return ['bad', 'Does not run', 'sends no writes'];
+  if (proxy.cutoff_method)
+    return ['bad', 'Cut off', 'it does not answer, and its sidecar disconnected it from the servers'];
+  if (proxy.process_ended) return ['bad', 'Does not run', 'sends no writes'];
   if (proxy.hung) return ['bad', 'Does not answer', last];
-  if (proxy.lease_over || proxy.silent || !proxy.seen) return ['bad', 'Sidecar silent', last];
-  if (proxy.conflict) return ['bad', 'Conflict', `${proxy.conflict} also changes it`];
+  if (proxy.lease_expired || proxy.silent || !proxy.seen) return ['bad', 'Sidecar silent', last];
+  if (proxy.conflict) return ['bad', 'Conflict', 'managed by another tool'];
   if (epoch < cluster.epoch) return ['bad', 'Behind', `${writer}, epoch ${epoch} instead of ${cluster.epoch}`];
   if (proxy.mode === 'paused') return ['warn', 'Holds writes', `for ${writer}, epoch ${epoch}`];
   if (proxy.mode === 'fenced' || !proxy.writer) return ['warn', 'Sends no writes', `epoch ${epoch}`];
@@ -95,7 +96,9 @@ function Proxies({ cluster }: { cluster: Cluster }): JSX.Element {
         <li
           key={proxy.node}
           class={`box ${tone === 'bad' ? 'is-bad' : ''}`}
-          data-writer={proxy.gone || proxy.cut || proxy.mode === 'fenced' ? '' : (proxy.writer ?? '')}
+          data-writer={
+            proxy.process_ended || proxy.cutoff_method || proxy.mode === 'fenced' ? '' : (proxy.writer ?? '')
+          }
           data-bad={tone === 'bad'}>
           <b>
             <Name>{proxy.node}</Name>

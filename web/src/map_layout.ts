@@ -1,6 +1,6 @@
 // Where the servers of a cluster stand in the map, and the lines between the boxes.
 import { stratify } from 'd3-hierarchy';
-import type { Instance } from './types';
+import type { InstanceStatus as Instance } from './types';
 
 export interface Place {
   instance: Instance;

@@ -2,7 +2,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { capital } from './format';
-import type { Node } from './types';
+import type { NodeStatus as Node } from './types';
 import { Name, Section, Status, type Tone, prose } from './ui';
 
 const sidecars: Record<string, [Tone, string]> = {
@@ -23,7 +23,7 @@ const proxyOf = (node: Node): [Tone, string] =>
     ? ['bad', capital(node.proxy_fault)]
     : (proxies[node.witness ? 'none' : (node.proxy_state ?? '')] ?? unknown);
 const troubled = (node: Node): boolean =>
-  sidecarOf(node)[0] !== 'ok' || proxyOf(node)[0] !== 'ok' || !!node.trouble?.length;
+  sidecarOf(node)[0] !== 'ok' || proxyOf(node)[0] !== 'ok' || !!node.problems?.length;
 
 export function Nodes({ nodes }: { nodes: Node[] }): JSX.Element {
   const [all, setAll] = useState(false);
@@ -60,7 +60,7 @@ export function Nodes({ nodes }: { nodes: Node[] }): JSX.Element {
 function NodeRow({ node }: { node: Node }): JSX.Element {
   const [sidecar, role] = sidecarOf(node);
   const [tone, proxy] = proxyOf(node);
-  const notes = [...(node.trouble ?? []), ...(node.notices ?? [])];
+  const notes = [...(node.problems ?? []), ...(node.notices ?? [])];
   return (
     <>
       <tr class={notes.length ? 'has-notes' : ''}>

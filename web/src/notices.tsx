@@ -1,11 +1,11 @@
 // Why Remora does not act: the cluster is paused or only observed.
 import type { JSX } from 'preact';
 import { capital, time } from './format';
-import type { Cluster, Pause } from './types';
+import type { ClusterStatus as Cluster, Paused as Pause } from './types';
 import { Name, Status, marked } from './ui';
 
 /** The pauses that apply to a cluster: its own and that of the fleet. */
-export const pausesOf = (pause: Pause | null | undefined): Pause[] => (pause ? [pause, ...pausesOf(pause.also)] : []);
+export const pausesOf = (pause: Pause | null | undefined): Pause[] => (pause ? [pause, ...pausesOf(pause.other)] : []);
 
 export function Notices({ cluster }: { cluster: Cluster }): JSX.Element | null {
   const { paused, observed, suppressed = [] } = cluster;

@@ -4,7 +4,7 @@ import { remove } from './api';
 import { AnswerBand, Connection } from './answer';
 import { type Live, useFleet } from './live';
 import { navigate } from './router';
-import type { Answer, Session } from './types';
+import type { Availability as Answer, Session } from './types';
 import { plural } from './format';
 import { useSession } from './session';
 
@@ -85,13 +85,13 @@ export function FleetPage({
   children: ComponentChildren;
 }): JSX.Element {
   const live = useFleet();
-  const paused = live.data?.clusters.filter((row) => row.paused).length ?? 0;
+  const paused = live.data?.clusters?.filter((row) => row.paused).length ?? 0;
   return (
     <Page
       brief
       nav={nav}
       live={live}
-      answer={live.data?.answer}
+      answer={live.data?.availability}
       nodes={live.data?.nodes ?? []}
       path={
         <>

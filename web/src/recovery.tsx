@@ -9,7 +9,7 @@ import { Page } from './page';
 import { clusterLink } from './router';
 import { RescuedFiles } from './rescued';
 import { Timeline } from './timeline';
-import type { Cluster, Hook, Recovery } from './types';
+import type { ClusterStatus as Cluster, HookResult as Hook, RecoveryRecord as Recovery } from './types';
 import { duration, seconds } from './format';
 import { Command, Facts, Missing, Name, Section, Status, type Tone, prose, useLoad } from './ui';
 
@@ -35,7 +35,7 @@ export function stopped({ writes }: Recovery): string {
 }
 
 /** "nothing", "at least 3 transactions (estimate)", or "–" if it never ran. */
-export const lostWords = ({ loss }: Recovery): string => (loss ? loss.words || '–' : 'not known yet');
+export const lostWords = ({ loss }: Recovery): string => (loss ? loss.summary || '–' : 'not known yet');
 
 export function RecoveryPage({ id }: { id: string }): JSX.Element {
   // The ID of a request does not contain the name of the cluster. Then only the record has it.
@@ -52,12 +52,12 @@ export function RecoveryPage({ id }: { id: string }): JSX.Element {
     [id, !!open, JSON.stringify(last)],
   );
   useEffect(() => setRecorded(record.data?.intent.cluster), [record.data?.intent.cluster]);
-  const recovery = open ?? record.data;
+  const recovery = open ? { ...open, loss: { summary: 'not known yet' } } : record.data;
   return (
     <Page
       nav="/ui/history"
       live={missing ? { connected: true } : live}
-      answer={missing ? noCluster : cluster?.answer}
+      answer={missing ? noCluster : cluster?.availability}
       cluster={name}
       brief={!open}
       advice={cluster && adviceFor(cluster)}
@@ -144,7 +144,7 @@ function Record({
             [
               'Lost',
               <>
-                {loss?.some ? <b>{prose(lostWords(recovery))}</b> : prose(lostWords(recovery))}
+                {loss?.has_loss ? <b>{prose(lostWords(recovery))}</b> : prose(lostWords(recovery))}
                 {loss?.details?.map((text) => (
                   <p key={text}>{prose(text)}</p>
                 ))}
@@ -163,8 +163,8 @@ function Record({
             [
               'Next failover',
               last &&
-                cluster.held?.some(({ rule }) => rule === 'anti_flap') &&
-                prose(cluster.held.find(({ rule }) => rule === 'anti_flap')!.sentence),
+                cluster.failover_blockers?.some(({ rule }) => rule === 'anti_flap') &&
+                prose(cluster.failover_blockers.find(({ rule }) => rule === 'anti_flap')!.message),
             ],
             [
               'Seen by',
@@ -185,7 +185,7 @@ function Record({
       <Timeline
         recovery={recovery}
         next={running ? (cluster?.plan ?? []) : []}
-        doing={running ? cluster?.doing : undefined}
+        doing={running ? cluster?.activity : undefined}
       />
       <div class="two">
         <Evidence recovery={recovery} />

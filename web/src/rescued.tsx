@@ -1,15 +1,8 @@
 // Links to the files in which Remora has saved transactions of an instance.
 import type { JSX } from 'preact';
+import type { RescuedFile } from './types';
 import { useEffect, useState } from 'preact/hooks';
 import { get } from './api';
-
-interface RescuedFile {
-  id: string;
-  cluster: string;
-  instance: string;
-  transactions: number;
-  at: string;
-}
 
 interface Props {
   cluster: string;

@@ -1,9 +1,10 @@
 // The state of a server in words, and its details with the actions on it.
 import type { JSX } from 'preact';
+import type { Received as Cluster } from './live';
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { now } from './api';
 import { duration, plural, seconds, time } from './format';
-import type { Cluster, Instance } from './types';
+import type { InstanceStatus as Instance } from './types';
 import { Ago, Facts, Name, type Tone } from './ui';
 
 export type Action =
@@ -16,7 +17,7 @@ export type Action =
   | 'downtime'
   | 'rejoin'
   | 'forget'
-  | 'takeover';
+  | 'manage';
 export type Act = (action: Action, server?: string) => void;
 
 export const versionOf = (instance: Instance): string => (instance.version ?? '').replace(/-.*/, '');
@@ -126,7 +127,7 @@ export function ServerCard({
 }
 
 function Details({ instance, cluster, act }: { instance: Instance; cluster: Cluster; act: Act }): JSX.Element {
-  const { addr, watchers, read } = instance;
+  const { addr, observers: watchers, reading_age: read } = instance;
   const seen = (watchers ?? []).filter((watcher) => watcher.reach === 'answered');
   const isPrimary = addr === cluster.primary;
   const replicates = instance.role === 'replica';
@@ -144,7 +145,7 @@ function Details({ instance, cluster, act }: { instance: Instance; cluster: Clus
           ['Last read', age === undefined ? 'never' : <Ago at={new Date(received - age * 1000).toISOString()} />],
           ['Source', replicates && <Name>{instance.source}</Name>],
           ['Position', instance.executed ? <Name>{instance.executed}</Name> : 'not known'],
-          ['Reads', instance.reads ? 'Yes, ProxySQL sends reads to it' : 'No'],
+          ['Reads', instance.serves_reads ? 'Yes, ProxySQL sends reads to it' : 'No'],
           ['Version', instance.version ?? 'not known'],
           ['Data centre', instance.data_center && <Name>{instance.data_center}</Name>],
         ]}

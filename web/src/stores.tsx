@@ -1,5 +1,6 @@
 // What the KV stores hold, and the files that sidecars render from them.
 import type { JSX } from 'preact';
+import type { TopologyStored as Store, TopologyFile as File } from './types';
 import { useState } from 'preact/hooks';
 import { PublishDialog } from './actions_server';
 import { ApiError, clusterPath, get } from './api';
@@ -8,20 +9,6 @@ import { useFleet } from './live';
 import { FleetPage } from './page';
 import { navigate, useLocation, withQuery } from './router';
 import { Missing, Name, Section, Status, prose, useLoad } from './ui';
-
-interface Store {
-  store: string;
-  epoch: number;
-  document?: unknown;
-  changes?: { cluster?: string; key: string; have?: string; want?: string }[];
-  error?: string;
-}
-interface File {
-  node: string;
-  destination: string;
-  good: boolean;
-  sentence: string;
-}
 
 export function StoresPage(): JSX.Element {
   const { query } = useLocation();
@@ -45,7 +32,7 @@ async function readStores(cluster: string, signal: AbortSignal): Promise<Store[]
 function Stores({ chosen }: { chosen: string }): JSX.Element {
   const names =
     useFleet()
-      .data?.clusters.map((row) => row.name)
+      .data?.clusters?.map((row) => row.name)
       .sort() ?? [];
   const name = chosen || names[0] || '';
   const [dialog, setDialog] = useState(false);
@@ -146,8 +133,8 @@ function StoreItem({ store, epoch }: { store: Store; epoch: number | undefined }
                 <td>
                   <code>{change.key}</code>
                 </td>
-                <td>{change.have || <span class="muted">missing</span>}</td>
-                <td>{change.want || <span class="muted">no key</span>}</td>
+                <td>{change.actual || <span class="muted">missing</span>}</td>
+                <td>{change.expected || <span class="muted">no key</span>}</td>
               </tr>
             ))}
           </tbody>
@@ -185,8 +172,8 @@ function Files({ files }: { files: File[] | undefined }): JSX.Element | null {
               <code>{file.destination}</code>
             </td>
             <td>
-              <Status tone={file.good ? 'ok' : 'bad'}>{file.good ? 'Current' : 'Failed'}</Status>{' '}
-              {!file.good && prose(file.sentence)}
+              <Status tone={file.valid ? 'ok' : 'bad'}>{file.valid ? 'Current' : 'Failed'}</Status>{' '}
+              {!file.valid && prose(file.message)}
             </td>
           </tr>
         ))}

@@ -8,7 +8,7 @@ import { command, duration, plural } from './format';
 import { proxyState } from './map';
 import { navigate, recoveryLink } from './router';
 import { stepName } from './timeline';
-import type { Cluster, RecoveryReply, Refusal } from './types';
+import type { ClusterStatus as Cluster, RecoveryReply, Refusal } from './types';
 import { Facts, Name, Status, prose, useLoad } from './ui';
 
 interface Props {
@@ -52,7 +52,7 @@ export function ChangePrimaryDialog({ cluster, kind, to: wish = '', close }: Pro
   ];
   const run = async (): Promise<void> => {
     const reply = await post<RecoveryReply>(path, { id, to: chosen, force, reason, by: 'web UI' });
-    if (!reply.recovery) throw new Error(decision?.sentence ?? 'Nothing was started');
+    if (!reply.recovery) throw new Error(decision?.message ?? 'Nothing was started');
     navigate(recoveryLink(reply.recovery));
   };
   return (
@@ -88,7 +88,7 @@ export function ChangePrimaryDialog({ cluster, kind, to: wish = '', close }: Pro
         ) : (
           <>
             <h3 class="st bad">Dry run: this {kind} is not possible</h3>
-            {decision.refusals?.length ? <Refusals list={decision.refusals} /> : <p>{prose(decision.sentence)}</p>}
+            {decision.refusals?.length ? <Refusals list={decision.refusals} /> : <p>{prose(decision.message)}</p>}
           </>
         )}
       </div>
@@ -101,7 +101,7 @@ export function ChangePrimaryDialog({ cluster, kind, to: wish = '', close }: Pro
           {force && (
             <ul>
               {overridable.map((refusal, i) => (
-                <li key={i}>{prose(refusal.sentence)}</li>
+                <li key={i}>{prose(refusal.message)}</li>
               ))}
             </ul>
           )}
@@ -119,7 +119,7 @@ export function ChangePrimaryDialog({ cluster, kind, to: wish = '', close }: Pro
 function BadProxies({ cluster, kind }: { cluster: Cluster; kind: string }): JSX.Element | null {
   const bad = (cluster.proxies ?? []).flatMap((proxy) => {
     const [tone, word, text] = proxyState(proxy, cluster);
-    return tone === 'bad' && !proxy.gone && !proxy.cut ? [{ node: proxy.node, word, text }] : [];
+    return tone === 'bad' && !proxy.process_ended && !proxy.cutoff_method ? [{ node: proxy.node, word, text }] : [];
   });
   if (bad.length === 0) return null;
   return (
@@ -152,11 +152,12 @@ function Plan({
   forced: boolean;
 }): JSX.Element {
   const { decision, plan = [], disconnects = [], transactions = [] } = reply;
+  const limit = (Date.parse(decision.intent?.deadline ?? '') - Date.parse(decision.intent?.at ?? '')) / 1000;
   const checks = decision.checks ?? [];
   const passed = checks.filter((check) => check.ok).length;
   const last =
-    cluster.last?.intent.kind === kind && cluster.last.held && cluster.last.opened
-      ? (Date.parse(cluster.last.opened) - Date.parse(cluster.last.held)) / 1000
+    cluster.last?.intent.kind === kind && cluster.last.writes_held_at && cluster.last.writes_opened_at
+      ? (Date.parse(cluster.last.writes_opened_at) - Date.parse(cluster.last.writes_held_at)) / 1000
       : 0;
   const ended = disconnects.reduce((sum, session) => sum + session.count, 0);
   return (
@@ -169,7 +170,9 @@ function Plan({
           [
             'Clients',
             <>
-              {kind === 'switchover' ? 'Writes wait in the proxies.' : 'Writes fail until the new primary is open.'}
+              {kind === 'switchover'
+                ? `Writes wait in the proxies${limit > 0 ? `, for ${duration(limit)} at most` : ''}.`
+                : 'Writes fail until the new primary is writable.'}
               {last > 0 && (
                 <>
                   {' '}
@@ -208,7 +211,7 @@ function Plan({
             {checks.map((check) => (
               <li key={check.name}>
                 {check.ok ? '' : 'Failed: '}
-                {prose(check.sentence)}
+                {prose(check.message)}
               </li>
             ))}
           </ul>

@@ -1,7 +1,7 @@
 // The steps of a recovery on one time scale.
 import type { JSX } from 'preact';
 import { capital, exact, isTime, seconds } from './format';
-import type { Recovery, Step, StepResult } from './types';
+import type { RecoveryRecord as Recovery, Step, StepResult } from './types';
 import { Name, Section, prose } from './ui';
 
 const acts: Record<string, string> = {
@@ -32,7 +32,7 @@ const acts: Record<string, string> = {
 
 /** What a step does: "Promote db2:3306". */
 export const stepName = (step: Step): string =>
-  (acts[step.do] ?? capital(step.do.replaceAll('_', ' ')) + (step.target ? ' TARGET' : ''))
+  (acts[step.act] ?? capital(step.act.replaceAll('_', ' ')) + (step.target ? ' TARGET' : ''))
     .replace('TARGET', step.target || 'the server')
     .replace('SOURCE', step.source || 'the primary');
 
@@ -56,16 +56,25 @@ function entriesOf(recovery: Recovery): { entries: Entry[]; scale: Scale } {
   const { intent, writes } = recovery;
   const steps = [...(recovery.steps ?? [])].sort((a, b) => Date.parse(a.started) - Date.parse(b.started));
   const decided = Date.parse(intent.at);
-  const dead = isTime(intent.served) ? Date.parse(intent.served) : decided;
+  const dead = isTime(intent.last_writable) ? Date.parse(intent.last_writable) : decided;
   const begin = Math.min(dead, decided, ...steps.map((step) => Date.parse(step.started)));
   const entry = ({ step, started, took, error }: StepResult): Entry => ({
     at: Date.parse(started) - begin,
     took: (seconds(took) ?? 0) * 1000,
     name: stepName(step),
-    why: step.why,
+    why: step.reason,
     ...(error && { error }),
   });
-  const entries = steps.map(entry);
+  // A step that was repeated at once appears once, from its first start to its last end.
+  const entries: Entry[] = [];
+  for (const next of steps.map(entry)) {
+    const last = entries.at(-1);
+    if (last?.name === next.name && !last.error && !next.error) {
+      last.took = next.at + next.took - last.at;
+    } else {
+      entries.push(next);
+    }
+  }
   if (decided > dead) {
     entries.unshift({
       at: dead - begin,

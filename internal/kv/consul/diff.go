@@ -13,7 +13,8 @@ func compare(k keyset, want map[string]string, have map[string]entry) []topology
 		w, wanted := want[key]
 		h, ok := have[key]
 		if wanted && (!ok || h.value != w) {
-			changes = append(changes, topology.Change{Cluster: k.cluster(), Key: key, Actual: h.value, Missing: !ok, Expected: w})
+			changes = append(changes, topology.Change{Cluster: k.cluster(), Key: key, Actual: h.value, Missing: !ok,
+				Expected: w})
 		}
 	}
 	return changes

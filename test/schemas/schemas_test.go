@@ -1,0 +1,79 @@
+package schemas
+
+import (
+	"bytes"
+	"encoding/json"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	validator "github.com/santhosh-tekuri/jsonschema/v6"
+	"gopkg.in/yaml.v3"
+)
+
+func read(t *testing.T, name string) []byte {
+	t.Helper()
+	text, err := os.ReadFile(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return text
+}
+
+func TestTheGeneratedFilesAreCurrent(t *testing.T) {
+	t.Chdir("../..")
+	files, err := Files()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range files {
+		if !bytes.Equal(read(t, name), want) {
+			t.Errorf("%s is out of date: run make generate", name)
+		}
+	}
+}
+
+// A test of the server compares docs/api.md with the routes that it serves.
+func TestTheDocumentHasEveryRouteWithItsRole(t *testing.T) {
+	want, got := map[string]string{}, map[string]string{}
+	for _, m := range regexp.MustCompile("(?m)^\\| `([A-Z]+ /v1/\\S+)` \\| `?(\\w+)`? \\|$").
+		FindAllStringSubmatch(string(read(t, "../../docs/api.md")), -1) {
+		want[m[1]] = m[2]
+	}
+	for _, o := range operations {
+		got[o.pattern] = o.role
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func TestTheSchemaAcceptsTheExampleAndRejectsMistakes(t *testing.T) {
+	schema, err := validator.NewCompiler().Compile("../../config.schema.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	example := string(read(t, "../../config.yaml"))
+	for _, tc := range []struct {
+		old, changed string
+		isValid      bool
+	}{{"", "", true}, {"anti_flap:", "antiflap:", false}, {"wait_count: 1", "wait_count: one", false}} {
+		var document any
+		if err := yaml.Unmarshal([]byte(strings.Replace(example, tc.old, tc.changed, 1)), &document); err != nil {
+			t.Fatal(err)
+		}
+		text, err := json.Marshal(document)
+		if err != nil {
+			t.Fatal(err)
+		}
+		value, err := validator.UnmarshalJSON(bytes.NewReader(text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := schema.Validate(value); (err == nil) != tc.isValid {
+			t.Errorf("with %q: %v", tc.changed, err)
+		}
+	}
+}
