@@ -47,7 +47,7 @@ func certified(t *testing.T, node string, n *fakeNode, options Options) string {
 // The table in docs/api.md says which role each route needs. The test calls each route with each
 // role.
 func TestEveryRouteNeedsTheRoleThatIsDocumented(t *testing.T) {
-	page, err := os.ReadFile("../docs/api.md")
+	page, err := os.ReadFile("../../docs/api.md")
 	if err != nil {
 		t.Fatal(err)
 	}
