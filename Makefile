@@ -13,16 +13,13 @@ RUN ?=
 # The package whose tests take longest begins first.
 LONGEST = ./test/fleet
 # Which measurements, how often, on which servers, and where the report goes: make bench WHAT=kill,freeze N=5 FLAVOR=mariadb,mysql OUT=file
-# (each has its own N otherwise); ARGS=-compare-tls plays each with and without encryption between the sidecars; make measure WHAT=quiet,haproxy,kvchaos,walk likewise, of one flavor at a time
+# (each has its own N otherwise); ARGS=-compare-tls plays each with and without encryption between the sidecars
 WHAT ?=
 N ?=
 OUT ?= bench-report
 # WHAT=watch, rack or both is what large fleets cost, on simulated servers: make bench WHAT=watch ARGS='-clusters 200 -instances 600'
 ARGS ?=
-comma = ,
-SCALE = $(filter watch rack,$(subst $(comma), ,$(WHAT)))
-BENCH_SCALE = go run ./test/scale/cmd/scale -what '$(WHAT)' $(if $(N),-n $(N)) -out '$(OUT)' $(ARGS)
-BENCH_OUTAGES = go run ./test/bench/cmd/bench -what '$(WHAT)' $(if $(N),-n $(N)) -flavor '$(FLAVOR)' -out '$(OUT)' $(ARGS)
+APPLICATIONS = $(findstring applications,$(WHAT))
 # On whose servers the demo, scenario files and the measurements run: FLAVOR=mysql for MySQL
 ON_FLAVOR = $(if $(FLAVOR),REMORA_FLAVOR=$(FLAVOR))
 # How long each parser is fuzzed: make fuzz T=5m
@@ -53,7 +50,7 @@ NODE_MODULES = $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/remora/node/node_modules
 DEMO = ./test/demo ./cmd/remora ./test/standin/cmd/standin
 
 .DEFAULT_GOAL := help
-.PHONY: help help-all generate cross build test test-mysql test-versions check race race-quick lint vulncheck demo applications incidents explore scenarios failures explorer hostile bench measure observe walk sim sabotage fuzz cover web clean
+.PHONY: help help-all generate cross build test test-mysql test-versions check race race-quick lint vulncheck demo incidents explore scenarios failures explorer bench walk sim sabotage fuzz cover web clean
 
 # The targets that a contributor needs first
 FIRST = build|demo|check|test|generate|bench|help-all
@@ -136,32 +133,14 @@ explorer:
 	@$(MAKE) --no-print-directory --silent build >&2
 	@go build -o bin/explore ./test/explore/cmd/explore
 
-hostile: ## Send hostile traffic to every port while clients write, for 10 minutes (T=1m)
-	@scripts/deps test ./...
-	go run ./test/hostile/cmd/hostile -t $(if $(filter file,$(origin T)),10m,$(T))
-
-applications: ## Run client libraries of six languages through switchovers and killed primaries (N=20 FLAVOR=mysql ARGS='-kills 5 -only java,php')
-	@scripts/deps applications ./...
-	@test -e $(NODE_MODULES)/mysql2 || npm install --silent --no-save --prefix $(dir $(NODE_MODULES)) mysql2@3.11.5
-	$(ON_FLAVOR) NODE_PATH=$(NODE_MODULES) go run ./test/applications/cmd/applications $(if $(N),-n $(N)) $(ARGS)
-
-bench: ## Measure outages as clients see them (WHAT=kill,freeze N=5 FLAVOR=mariadb,mysql OUT=file; all and both are many minutes)
-	@scripts/deps $(if $(SCALE),build,bench) ./...
-	$(if $(SCALE),$(BENCH_SCALE),$(BENCH_OUTAGES))
+bench: ## Measure outages, or run long tests (ARGS=-list names all; WHAT=kill,hostile N=5 FLAVOR=mariadb,mysql OUT=file)
+	@scripts/deps $(if $(APPLICATIONS),applications,bench) ./...
+	$(if $(APPLICATIONS),@test -e $(NODE_MODULES)/mysql2 || npm install --silent --no-save --prefix $(dir $(NODE_MODULES)) mysql2@3.11.5)
+	NODE_PATH=$(NODE_MODULES) go run ./test/cmd/bench -what '$(WHAT)' $(if $(N),-n $(N)) -flavor '$(FLAVOR)' -out '$(OUT)' $(ARGS)
 	@scripts/which-proxysql
-
-measure: ## Play the long tests of docs/benchmarks.md: quiet, haproxy, kvchaos, walk (WHAT=quiet N=10 for some, FLAVOR=mysql for MySQL)
-	@scripts/deps test ./...
-	$(ON_FLAVOR) REMORA_LAB=required REMORA_MEASURE=$(or $(WHAT),all) REMORA_N=$(N) go test -count 1 -timeout 3h -v -run '^TestMeasure' ./test/fleet
-	@scripts/which-proxysql
-
-observe: ## Check for 10 minutes of failures that an observed cluster is not changed (T=1m)
-	@scripts/deps test ./...
-	$(ON_FLAVOR) REMORA_LAB=required REMORA_OBSERVE=$(if $(filter file,$(origin T)),10m,$(T)) \
-		go test -count 1 -timeout 1h -v -run '^TestAnObserved' ./test/fleet
 
 walk: ## Kill the leader at every step of every kind of recovery, on real servers (FLAVOR=mysql for MySQL)
-	@$(MAKE) --no-print-directory measure WHAT=walk
+	@$(MAKE) --no-print-directory bench WHAT=walk
 
 sim: ## Play schedules of faults in the simulated world (N=20000 SEED=1); SEED=7 alone plays one and shows it
 	@scripts/deps build

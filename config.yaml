@@ -207,7 +207,9 @@ policy:
   detection:
     interval: 250ms # between two probes of an instance
     timeout: 500ms # of one probe
-    # A sidecar reports an instance as down after this many timeouts in a row, or one refused connection.
+    # A sidecar reports an instance as down after this many timeouts in a row, or one
+    # refused connection.
+
     failure_threshold: 2
     max_age: 1s # Remora does not use older observations as evidence; at least interval + timeout
     heartbeat: 500ms # how often an idle primary sends a heartbeat to its replicas

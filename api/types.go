@@ -5,7 +5,6 @@ import (
 
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/access"
@@ -32,7 +31,7 @@ type NodeStatus struct {
 	Name         string             `json:"name"`
 	API          string             `json:"api"`
 	Raft         string             `json:"raft"`
-	Role         string             `json:"role"`                    // "leader", "follower", "candidate", "silent", "unknown"
+	Role         string             `json:"role"`                    // leader, follower, candidate, silent, unknown
 	Version      string             `json:"version,omitempty"`       // of the sidecar
 	HeartbeatAge *topology.Duration `json:"heartbeat_age,omitempty"` // since its last heartbeat; nil: none in this term
 	Lease        *topology.Duration `json:"lease,omitempty"`         // time until its lease expires
@@ -194,7 +193,7 @@ type ManageRequest struct {
 
 // ManageReply says what the end of the observe mode changes.
 type ManageReply struct {
-	decision.ManagePlan
+	failover.ManagePlan
 }
 
 // ErrorReply is the body of every answer that is not 2xx.

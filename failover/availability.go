@@ -125,11 +125,11 @@ func fleetWarnings(clusters []*Availability) (list []string) {
 // Writes says whether clients can write to a cluster, and what to do if they cannot.
 type Writes struct {
 	Possible Possible  `json:"possible"`
-	Affected string    `json:"affected,omitempty"`    // which clients cannot write
-	Since    time.Time `json:"since,omitzero"`        // zero: not known
-	Cause    string    `json:"cause,omitempty"`       // why they cannot write, or why this is unknown
-	Remedy   string    `json:"instruction,omitempty"` // what an operator has to do; empty: nothing
-	Command  string    `json:"command,omitempty"`     // a shell command for Remedy; empty: there is none
+	Affected string    `json:"affected,omitempty"` // which clients cannot write
+	Since    time.Time `json:"since,omitzero"`     // zero: not known
+	Cause    string    `json:"cause,omitempty"`    // why they cannot write, or why this is unknown
+	Remedy   string    `json:"remedy,omitempty"`   // what an operator has to do; empty: nothing
+	Command  string    `json:"command,omitempty"`  // a shell command for Remedy; empty: there is none
 }
 
 // Possible is the answer to whether clients can write.

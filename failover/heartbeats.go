@@ -37,3 +37,20 @@ type ReplicaHeartbeat struct {
 	// Missing counts the heartbeats that the replica lacks although its GTID set contains them.
 	Missing uint64 `json:"missing,omitempty"`
 }
+
+// HeartbeatRows summarizes the heartbeats of a cluster on one server. The zero value is an empty or
+// missing table.
+type HeartbeatRows struct {
+	Newest uint64 // the highest sequence number
+	Gaps   uint64 // how many numbers are missing between the lowest and the highest
+}
+
+// The causes of a stall.
+const (
+	StalledByLock            StallCause = "lock"
+	StalledByAcknowledgement StallCause = "acknowledgement"
+	// StalledByTransaction says that a large transaction may be writing to the binary log.
+	StalledByTransaction StallCause = "transaction"
+	// StalledByStorage says that nothing else explains the stall.
+	StalledByStorage StallCause = "storage"
+)

@@ -111,3 +111,16 @@ func (s *Suppressed) Actions() (list []string) {
 	}
 	return list
 }
+
+// ManagePlan is what the end of the observe mode changes.
+type ManagePlan struct {
+	Changes  []ManageChange `json:"changes"`
+	Refusals []Refusal      `json:"refusals"`
+	Warnings []string       `json:"warnings"`
+}
+
+// ManageChange is one change in a proxy or on an instance.
+type ManageChange struct {
+	Node        string `json:"node"` // the sidecar of the proxy, or the instance
+	Description string `json:"description"`
+}

@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -88,3 +89,7 @@ func (r RejoinRequest) Ways() (n int) {
 	}
 	return n
 }
+
+// ErrDataGone is the error of a failed clone that has deleted the data of the instance, or may
+// have.
+var ErrDataGone = errors.New("its data may be gone")

@@ -12,7 +12,7 @@ import (
 // An act without a complete description would have no time limit, and the durability fence would
 // ignore it.
 func TestEachActIsDescribed(t *testing.T) {
-	source, err := os.ReadFile("acts.go")
+	source, err := os.ReadFile("../acts.go")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -203,7 +203,7 @@ func (b *build) silence(observer string) *build {
 func TestAFindingContainsTheViewsOfTheSidecars(t *testing.T) {
 	found := diagnosis.Analyze(&primary("a").replica("b").replica("c", gone()).kill("a").c)[0]
 	for _, want := range []string{
-		"s1: a:3306 refused the connection 0.1s ago: connection refused",
+		"s1: a:3306 refused the connection 100 ms ago: connection refused",
 		"b:3306: IO thread connecting",
 		"c:3306: not readable (unknown), last read 1m0s ago",
 	} {
@@ -212,7 +212,7 @@ func TestAFindingContainsTheViewsOfTheSidecars(t *testing.T) {
 		}
 	}
 	unreachable := diagnosis.Analyze(&primary("a").replica("b", silent(0)).freeze("a", 400*time.Millisecond).c)[0]
-	want := "b:3306 last heard from it 0.4s ago: it is dead when nothing comes for another 0.6s"
+	want := "b:3306 last heard from it 400 ms ago: it is dead when nothing comes for another 600 ms"
 	if !strings.Contains(unreachable.Message, want) {
 		t.Errorf("%q does not say %q", unreachable.Message, want)
 	}
@@ -225,7 +225,7 @@ func TestAFindingNamesTheDowntimeThatCoversIt(t *testing.T) {
 	}{
 		{primary("a").replica("b").replica("c").kill("b").downtime("b"), "ReplicaDead: b:3306 is in downtime for another 1h0m0s, set by ann: disk"},
 		{primary("a").replica("b").kill("b").downtime("b"), "MasterSingleReplicaDead: all of its replicas are in downtime"},
-		{primary("a").replica("b").replica("c").kill("b").downtime("c"), "ReplicaDead: last read 0.3s ago"},
+		{primary("a").replica("b").replica("c").kill("b").downtime("c"), "ReplicaDead: last read 300 ms ago"},
 	} {
 		code, words, _ := strings.Cut(tt.want, ": ")
 		for _, x := range diagnosis.Analyze(&tt.b.c) {

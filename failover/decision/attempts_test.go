@@ -21,7 +21,8 @@ var halfDone = map[failover.Act][]func(*topology.State, failover.Step){
 	failover.Drain: {
 		func(st *topology.State, _ failover.Step) { st.Sources[0].IO = topology.ThreadNo },
 		stopBoth,
-		func(st *topology.State, _ failover.Step) { // MariaDB applies the relay log of two stopped threads without GTID positioning
+		// MariaDB applies the relay log of two stopped threads without GTID positioning
+		func(st *topology.State, _ failover.Step) {
 			stopBoth(st, failover.Step{})
 			st.Sources[0].GTID = false
 		},

@@ -58,7 +58,10 @@ func TestAReplicaWithSeveralSourcesIsNotPromoted(t *testing.T) {
 
 func TestRepairsDoNotChangeAReplicaWithSeveralSources(t *testing.T) {
 	touched := func(steps []failover.Step) bool {
-		return slices.ContainsFunc(steps, func(s failover.Step) bool { return s.Target == at("c") && s.Act != failover.StopReceiving })
+		return slices.ContainsFunc(steps, func(s failover.Step) bool {
+			return s.Target == at("c") &&
+				s.Act != failover.StopReceiving
+		})
 	}
 	for name, b := range map[string]*build{
 		"that is stopped":    primary("a").replica("b").replica("c", threads(topology.ThreadNo, topology.ThreadNo), alsoFrom("x")),

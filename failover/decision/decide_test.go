@@ -190,8 +190,8 @@ func TestAForcedFailoverReportsTheExpectedLoss(t *testing.T) {
 		ask(failover.Request{ID: "r1", Kind: failover.KindFailover, Force: true})
 	b.inst("a").ReadAt = noon.Add(-3 * time.Second)
 	want := []string{
-		"10 transactions executed by primary a:3306 (read 3.0s ago) that b:3306 has not received: 0-1-(91..100)",
-		"the last writes of primary a:3306 are unknown: its last reading is 3.0s old",
+		"10 transactions executed by primary a:3306 (read 3.0 s ago) that b:3306 has not received: 0-1-(91..100)",
+		"the last writes of primary a:3306 are unknown: its last reading is 3.0 s old",
 	}
 	if got := decide(b).Loss; !slices.Equal(got, want) {
 		t.Errorf("loss %q\nwant %q", got, want)
@@ -291,7 +291,7 @@ func TestEveryCycleYieldsOneSentence(t *testing.T) {
 		want string
 	}{
 		{primary("a").replica("b").replica("c"), "main: a:3306 is primary at epoch 12; 2 of 2 replicas replicate; nothing to do"},
-		{primary("a").replica("b").replica("c").kill("c"), "main: a:3306 is primary at epoch 12; 1 of 2 replicas replicates; c:3306 cannot be reached by 3 of 3 sidecars; last read 0.3s ago; nothing to do"},
+		{primary("a").replica("b").replica("c").kill("c"), "main: a:3306 is primary at epoch 12; 1 of 2 replicas replicates; c:3306 cannot be reached by 3 of 3 sidecars; last read 300 ms ago; nothing to do"},
 		{primary("a").replica("b").orphan("c"), "main: a:3306 is primary at epoch 12; 1 of 1 replica replicates; repairing: repoint c:3306 to a:3306"},
 		{primary("a").replica("b").kill("a"), "main: primary a:3306 is dead: 3 of 3 sidecars cannot reach it, all of its replicas can be read and none receives from it; failing over to b:3306"},
 		{primary("a").replica("b").kill("a").begin(), "main: failover main-12 from a:3306 to b:3306 is under way; next: proxies: writer fenced"},

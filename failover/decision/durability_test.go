@@ -133,7 +133,7 @@ func TestWhatPreventsTheDurabilityFence(t *testing.T) {
 		{"it was read before it became primary", nil, []string{"b", "c"}, func(b *build) { b.inst("a").ReadAt = noon.Add(-2 * time.Hour) }, "it was never read as primary"},
 		{"it may be degraded", func(b *build) { b.c.Policy.SemiSync.Blocked = policy.BlockedDegrade }, []string{"b", "c"}, nil, "it may have been degraded since it was read"},
 		{"proxies hold on without a lease", func(b *build) { b.c.Policy.OnLeaseLoss = policy.LeaseLossHold }, []string{"b", "c"}, func(b *build) { b.pass(plan.Promptly) }, "on_lease_loss is hold"},
-		{"the proxy is heard", nil, []string{"b", "c"}, func(b *build) { b.proxyOf("s2").Silent = false }, "s2 may still send writes"},
+		{"the proxy is heard", nil, []string{"b", "c"}, func(b *build) { b.proxyOf("s2").Silent = false }, "must get no more writes from s2"},
 		{"and does not acknowledge for long", nil, []string{"b", "c"}, func(b *build) { b.proxyOf("s2").Silent = false; b.pass(plan.Promptly) }, ""},
 	}
 	for _, tt := range tests {
@@ -239,7 +239,8 @@ func TestARollbackMovesReplicasBack(t *testing.T) {
 	b.kill("b")
 	expectPlan(t, plan.Remaining(&b.c), "set writable a:3306", "repoint c:3306 to a:3306", "roll back a:3306")
 	b.c.Intent.Replicas = nil
-	expectPlan(t, plan.Remaining(&b.c), "set writable a:3306", "roll back a:3306") // this recovery did not create the chain
+	// this recovery did not create the chain
+	expectPlan(t, plan.Remaining(&b.c), "set writable a:3306", "roll back a:3306")
 }
 
 func TestTheDurabilityFenceDeletesNoRelayLog(t *testing.T) {

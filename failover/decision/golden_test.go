@@ -83,7 +83,10 @@ func transcript(c *failover.Case) string {
 		}
 		return fmt.Sprintf("+ %s: %s\n", x.Addr, strings.Join(x.Rank, "; "))
 	})
-	section(&w, "refusals", v.Decision.Refusals, func(r failover.Refusal) string { return fmt.Sprintf("%s: %s\n", r.Rule, r) })
+	section(&w, "refusals", v.Decision.Refusals, func(r failover.Refusal) string {
+		return fmt.Sprintf("%s: %s\n",
+			r.Rule, r)
+	})
 	section(&w, "checks", v.Decision.Checks, func(x failover.Check) string {
 		return fmt.Sprintf("%v %s: %s\n", x.OK, x.Name, x.Message)
 	})

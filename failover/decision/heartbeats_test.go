@@ -50,18 +50,18 @@ func TestAPrimaryThatDoesNotCommit(t *testing.T) {
 		failsOver bool
 		command   string
 	}{
-		{"a slow commit", three().stalls(2*time.Second, facts.StalledByStorage), failover.WritesPossible, false, ""},
-		{"a short stall", three().stalls(10*time.Second, facts.StalledByStorage), failover.WritesImpossible, false, ""},
-		{"a long stall", three().stalls(30*time.Second, facts.StalledByStorage), failover.WritesImpossible, true, ""},
-		{"with semi-sync", three().semiSync(1).stalls(time.Minute, facts.StalledByStorage), failover.WritesImpossible, true, ""},
-		{"a lock", three().stalls(time.Hour, facts.StalledByLock), failover.WritesImpossible, false, ""},
-		{"an acknowledgement", three().stalls(time.Hour, facts.StalledByAcknowledgement), failover.WritesImpossible, false, ""},
-		{"a large transaction", three().stalls(time.Hour, facts.StalledByTransaction), failover.WritesImpossible, false, force},
-		{"the policy forbids it", three().stalls(time.Hour, facts.StalledByStorage).policy(func(p *policy.Policy) { p.Heartbeat.FailoverAfter = 0 }), failover.WritesImpossible, false, force},
-		{"a proxy cannot be fenced", three().stalls(time.Hour, facts.StalledByStorage).with(hung), failover.WritesImpossible, false, "ssh s1 systemctl restart proxysql"},
-		{"the durability fence replaces that", three().semiSync(1).stalls(time.Hour, facts.StalledByStorage).with(hung), failover.WritesImpossible, true, ""},
-		{"an old measurement", three().stalls(time.Hour, facts.StalledByStorage).pass(time.Minute), failover.WritesPossible, false, ""},
-		{"that of another primary", three().stalls(time.Hour, facts.StalledByStorage).with(func(c *failover.Case) { c.Heartbeats.Primary = at("b") }), failover.WritesPossible, false, ""},
+		{"a slow commit", three().stalls(2*time.Second, failover.StalledByStorage), failover.WritesPossible, false, ""},
+		{"a short stall", three().stalls(10*time.Second, failover.StalledByStorage), failover.WritesImpossible, false, ""},
+		{"a long stall", three().stalls(30*time.Second, failover.StalledByStorage), failover.WritesImpossible, true, ""},
+		{"with semi-sync", three().semiSync(1).stalls(time.Minute, failover.StalledByStorage), failover.WritesImpossible, true, ""},
+		{"a lock", three().stalls(time.Hour, failover.StalledByLock), failover.WritesImpossible, false, ""},
+		{"an acknowledgement", three().stalls(time.Hour, failover.StalledByAcknowledgement), failover.WritesImpossible, false, ""},
+		{"a large transaction", three().stalls(time.Hour, failover.StalledByTransaction), failover.WritesImpossible, false, force},
+		{"the policy forbids it", three().stalls(time.Hour, failover.StalledByStorage).policy(func(p *policy.Policy) { p.Heartbeat.FailoverAfter = 0 }), failover.WritesImpossible, false, force},
+		{"a proxy cannot be fenced", three().stalls(time.Hour, failover.StalledByStorage).with(hung), failover.WritesImpossible, false, "ssh s1 systemctl restart proxysql"},
+		{"the durability fence replaces that", three().semiSync(1).stalls(time.Hour, failover.StalledByStorage).with(hung), failover.WritesImpossible, true, ""},
+		{"an old measurement", three().stalls(time.Hour, failover.StalledByStorage).pass(time.Minute), failover.WritesPossible, false, ""},
+		{"that of another primary", three().stalls(time.Hour, failover.StalledByStorage).with(func(c *failover.Case) { c.Heartbeats.Primary = at("b") }), failover.WritesPossible, false, ""},
 	}
 	for _, tt := range tests {
 		v := Examine(&tt.b.c)
@@ -259,7 +259,10 @@ func TestAReplicaThatCouldNeverFollowDoesNotCountAsAcknowledging(t *testing.T) {
 			t.Errorf("want %q: %v", want, v.Warnings)
 		}
 		plan := Examine(&b.kill("a").ask(failover.Request{Kind: failover.KindFailover, Force: true, To: at("b")}).c).Plan
-		i := slices.IndexFunc(slices.Concat(plan...), func(s failover.Step) bool { return s.Act == failover.Promote && !s.SemiSync.Source })
+		i := slices.IndexFunc(slices.Concat(plan...), func(s failover.Step) bool {
+			return s.Act == failover.Promote &&
+				!s.SemiSync.Source
+		})
 		if i < 0 {
 			t.Errorf("%s: after a forced failover commits would wait: %v", want, plan)
 		}

@@ -178,8 +178,8 @@ func TestAStoppedFailoverWaits(t *testing.T) {
 		return b
 	}
 	d := decide(dead(stopped(3*time.Second, "main-12")))
-	want := "failover main-12 was stopped 3.0s ago: hook before_failover 1 failed on s1: it ended with exit code 3; " +
-		"Remora tries again in 7.0s; `remora recoveries main-12` has the hook's output, and a forced failover ignores it"
+	want := "failover main-12 was stopped 3.0 s ago: hook before_failover 1 failed on s1: it ended with exit code 3; " +
+		"Remora tries again in 7.0 s; `remora recoveries main-12` has the hook's output, and a forced failover ignores it"
 	if d.Intent != nil || !slices.Equal(refused(d), []string{"hook"}) || d.Refusals[0].String() != want {
 		t.Errorf("%s\nrefused by %v", d.Message, d.Refusals)
 	}

@@ -40,24 +40,11 @@ func NewPrimary(c *failover.Case) topology.Addr {
 	return primary
 }
 
-// ManagePlan is what the end of the observe mode changes.
-type ManagePlan struct {
-	Changes  []ManageChange     `json:"changes"`
-	Refusals []failover.Refusal `json:"refusals"`
-	Warnings []string           `json:"warnings"`
-}
-
-// ManageChange is one change in a proxy or on an instance.
-type ManageChange struct {
-	Node        string `json:"node"` // the sidecar of the proxy, or the instance
-	Description string `json:"description"`
-}
-
 // PlanManage says what Remora will change when it takes over an observed cluster, and what
 // prevents that. Clients notice nothing if every proxy already sends writes to the primary.
-func PlanManage(c *failover.Case) ManagePlan {
+func PlanManage(c *failover.Case) failover.ManagePlan {
 	f := facts.FactsOf(c)
-	t := ManagePlan{Changes: []ManageChange{}, Refusals: []failover.Refusal{}, Warnings: []string{
+	t := failover.ManagePlan{Changes: []failover.ManageChange{}, Refusals: []failover.Refusal{}, Warnings: []string{
 		"Stop the tool that controls the cluster now, or its failovers will conflict with those of Remora.",
 	}}
 	refuse := func(rule, change, format string, args ...any) {
@@ -91,13 +78,13 @@ func PlanManage(c *failover.Case) ManagePlan {
 				p.Node, p.Writer, f.PrimaryAddr)
 		}
 		for _, what := range p.Drift {
-			t.Changes = append(t.Changes, ManageChange{p.Node, what})
+			t.Changes = append(t.Changes, failover.ManageChange{p.Node, what})
 		}
 	}
 	managed := *c
 	managed.Observed, managed.Paused = false, nil
 	for _, step := range repair.Repairs(&managed) {
-		t.Changes = append(t.Changes, ManageChange{string(step.Target), step.String()})
+		t.Changes = append(t.Changes, failover.ManageChange{string(step.Target), step.String()})
 	}
 	return t
 }

@@ -94,11 +94,11 @@ func TestAReadOnlyPrimaryNamesThePauseOnlyIfNothingElseKeepsItClosed(t *testing.
 	}{
 		"only the pause": {primary("a", restarted).replica("b").paused(0), "paused by ann", "remora resume main"},
 		"a foreign source": {primary("a", restarted, feeds("x")).replica("b"), "it replicates from x:3306",
-			"run STOP REPLICA and RESET REPLICA ALL on a:3306. Remora then opens a:3306."},
+			"run STOP REPLICA and RESET REPLICA ALL on a:3306. Remora then makes a:3306 writable."},
 		"a foreign source on MySQL": {primary("a", restarted, feeds("x")).replica("b").onMySQL(), "it replicates from x:3306",
 			"run STOP REPLICA and RESET REPLICA ALL on a:3306."},
 		"a foreign source and a pause": {primary("a", restarted, feeds("x")).replica("b").paused(0),
-			"it replicates from x:3306", "Remora opens a:3306 when the pause has ended."},
+			"it replicates from x:3306", "Remora makes a:3306 writable when the pause has ended."},
 	} {
 		w := Examine(&x.b.c).Writes
 		if !strings.Contains(w.Cause, x.cause) || !strings.Contains(w.Remedy, x.action) {
@@ -145,7 +145,10 @@ func TestAPausePreventsRepairsExceptFencing(t *testing.T) {
 	if got := v.Suppressed.Actions(); len(got) == 0 || !strings.Contains(strings.Join(got, "; "), "c:3306") {
 		t.Errorf("suppressed: %q", got)
 	}
-	found := slices.ContainsFunc(v.Findings, func(f failover.Finding) bool { return f.Code == "Paused" && f.Priority == diagnosis.Advice })
+	found := slices.ContainsFunc(v.Findings, func(f failover.Finding) bool {
+		return f.Code == "Paused" &&
+			f.Priority == diagnosis.Advice
+	})
 	if !found {
 		t.Errorf("findings: %+v", v.Findings)
 	}

@@ -102,7 +102,7 @@ func TestSwitchoverPlan(t *testing.T) {
 		{"semi-sync: the acknowledging replicas move before writes are paused",
 			primary("a").replica("b", has("0-1-98", "0-1-98")).replica("c",
 				has("0-1-98", "0-1-98")).semiSync(1).ask(ask).begin(), []string{
-				"stop receiving c:3306", "repoint c:3306 to b:3306", "pause a:3306", "proxies: writer paused",
+				"stop receiving c:3306", "repoint c:3306 to b:3306", "hold writes to a:3306", "proxies: writer paused",
 				"set read only a:3306", "catch up b:3306",
 				"promote b:3306", "commit route b:3306, repoint a:3306 to b:3306", "conclude",
 			}},
@@ -110,7 +110,7 @@ func TestSwitchoverPlan(t *testing.T) {
 			primary("a").replica("b", has("0-1-98", "0-1-98")).replica("c", has("0-1-98", "0-1-98")).replica("d",
 				has("0-1-98", "0-1-98")).replica("e").onMySQL().semiSync(2).ask(ask).begin(), []string{
 				"stop receiving c:3306, stop receiving d:3306", "repoint c:3306 to b:3306, repoint d:3306 to b:3306",
-				"pause a:3306", "proxies: writer paused",
+				"hold writes to a:3306", "proxies: writer paused",
 				"set read only a:3306", "catch up b:3306", "promote b:3306, repoint e:3306 to b:3306",
 				"commit route b:3306, repoint a:3306 to b:3306", "conclude",
 			}},
@@ -193,7 +193,7 @@ func TestNothingIsPromotedWhileAProxyDoesNotHold(t *testing.T) {
 		b.c.Snapshot.Proxies[n].Epoch = b.c.Intent.Epoch
 	}
 	stages := plan.Remaining(&b.c)
-	if stages[0][0].Act != failover.CloseProxies || stages[0][0].Reason != "s3 may still send writes to a:3306" {
+	if stages[0][0].Act != failover.CloseProxies || stages[0][0].Reason != "a:3306 must get no more writes from s3" {
 		t.Errorf("the first stage is %s: %s", stages[0], stages[0][0].Reason)
 	}
 	b.c.Snapshot.Proxies[2].LeaseExpired = true

@@ -150,7 +150,10 @@ func TestAForcedPromotionDoesNotWaitForReplicasThatAreNotMoved(t *testing.T) {
 func TestGaleraAndGroupReplicationMembersAreNotChanged(t *testing.T) {
 	member := with(func(st *topology.State) { st.ManagedBy, st.ReadOnly = "galera", false })
 	touched := func(steps []failover.Step) bool {
-		return slices.ContainsFunc(steps, func(s failover.Step) bool { return s.Target == at("c") && s.Act != failover.StopReceiving })
+		return slices.ContainsFunc(steps, func(s failover.Step) bool {
+			return s.Target == at("c") &&
+				s.Act != failover.StopReceiving
+		})
 	}
 	for _, durability := range []policy.Durability{policy.Async, policy.SemiSync} {
 		b := primary("a").replica("b").replica("d").replica("c", member).semiSync(1).policy(func(p *policy.Policy) {

@@ -327,7 +327,7 @@ func TestATargetWithoutASourceDoesNotBlockTheRecovery(t *testing.T) {
 // An instance that must not be promoted has received more transactions. Without GTID it cannot be a
 // donor.
 func TestTransactionsOfAnUnfitInstanceWithoutGTIDAreLost(t *testing.T) {
-	const words = "transactions received by c:3306 (read 0.0s ago) that b:3306 will not have: binlog.000007:90 to " +
+	const words = "transactions received by c:3306 (read 0 ms ago) that b:3306 will not have: binlog.000007:90 to " +
 		"binlog.000007:100 of the binary log of a:3306"
 	cluster := func() *build {
 		return primary("a").replica("b", stands(90, 90)).replica("c").replica("d", stands(90, 90)).

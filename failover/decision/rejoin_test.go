@@ -142,7 +142,10 @@ func TestAServerWithAnInterruptedCloneDoesNotCount(t *testing.T) {
 		t.Errorf("it serves reads: %s", got)
 	}
 	findings := diagnosis.Analyze(&b.c)
-	i := slices.IndexFunc(findings, func(f failover.Finding) bool { return f.Code == "RejoinFailed" && f.Instance == at("b") })
+	i := slices.IndexFunc(findings, func(f failover.Finding) bool {
+		return f.Code == "RejoinFailed" &&
+			f.Instance == at("b")
+	})
 	if i < 0 || !strings.Contains(findings[i].Message, "--restored") {
 		t.Errorf("findings: %v", findings)
 	}
@@ -232,7 +235,10 @@ func TestAServerWithAnInterruptedCloneDoesNotAcknowledge(t *testing.T) {
 	}
 	b := four()
 	steps := repair.Repairs(&b.c)
-	i := slices.IndexFunc(steps, func(s failover.Step) bool { return s.Act == failover.SetSemiSync && s.Target == at("b") })
+	i := slices.IndexFunc(steps, func(s failover.Step) bool {
+		return s.Act == failover.SetSemiSync &&
+			s.Target == at("b")
+	})
 	if i < 0 || steps[i].SemiSync.Replica {
 		t.Errorf("repairs are %v", steps)
 	}

@@ -78,7 +78,7 @@ func TestReplicationErrorsAreExplained(t *testing.T) {
 		{primary("a").replica("b", failedBy(0, 1062)), "replica b:3306: its SQL thread is stopped by error 1062 (duplicate key); the data differ from the source's: compare the row on both, correct it or clone the replica again; never skip it blindly: what the SQL thread said"},
 		{primary("a").replica("b", failedBy(0, 1213)), "replica b:3306: its SQL thread is stopped by error 1213 (a deadlock); it is started again: what the SQL thread said"},
 		{primary("a").replica("b", failedBy(0, 1213)).downtime("b"), "replica b:3306: its SQL thread is stopped by error 1213 (a deadlock); it is not started: b:3306 is in downtime"},
-		{primary("a").replica("b", failedBy(4711, 0)), "replica b:3306: its IO thread is stopped by error 4711; it is not started again by itself: correct what the message names, then start it: what the IO thread said"},
+		{primary("a").replica("b", failedBy(4711, 0)), "replica b:3306: its IO thread is stopped by error 4711; Remora does not restart it: what the IO thread said"},
 		{primary("a").replica("b", failedBy(-1, -1)), "replica b:3306: replication is stopped; somebody stopped it, and the policy's repair.stopped is leave"},
 	} {
 		var got string

@@ -4,7 +4,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,7 +19,8 @@ import (
 
 func TestEachPromotionRuleBelongsToACheck(t *testing.T) {
 	for _, r := range promotion.PromotionRules {
-		if !slices.ContainsFunc(promotion.PromotionChecks, func(q promotion.PromotionCheck) bool { return q.Name == r.Check }) {
+		if !slices.ContainsFunc(promotion.PromotionChecks,
+			func(q promotion.PromotionCheck) bool { return q.Name == r.Check }) {
 			t.Errorf("rule %s has no check: %q is not in promotionChecks", r.Name, r.Check)
 		}
 	}
@@ -81,16 +82,16 @@ func TestEachRefusalHasARule(t *testing.T) {
 
 func sources(t *testing.T) []*ast.File {
 	t.Helper()
-	names, err := os.ReadDir(".")
+	names, err := filepath.Glob("../*/*.go")
 	if err != nil {
 		t.Fatal(err)
 	}
 	var list []*ast.File
 	for _, n := range names {
-		if !strings.HasSuffix(n.Name(), ".go") || strings.HasSuffix(n.Name(), "_test.go") {
+		if strings.HasSuffix(n, "_test.go") {
 			continue
 		}
-		file, err := parser.ParseFile(token.NewFileSet(), n.Name(), nil, 0)
+		file, err := parser.ParseFile(token.NewFileSet(), n, nil, 0)
 		if err != nil {
 			t.Fatal(err)
 		}

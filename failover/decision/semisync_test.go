@@ -179,7 +179,7 @@ func TestABlockedPrimaryIsResolvedAsThePolicySays(t *testing.T) {
 		b                 *build
 	}{
 		{"wait", "", "writes wait until replicas return", blockedFor(time.Hour, policy.BlockedWait, "b", "c")},
-		{"degrade waits first", "", "it continues with fewer in 1.0s", blockedFor(patience-time.Second, policy.BlockedDegrade, "b", "c")},
+		{"degrade waits first", "", "it continues with fewer in 1.0 s", blockedFor(patience-time.Second, policy.BlockedDegrade, "b", "c")},
 		{"degrade", "set semi-sync a:3306 (off)", "it continues with fewer", blockedFor(patience, policy.BlockedDegrade, "b", "c")},
 		{"degrade to the number of connected replicas", "set semi-sync a:3306 (wait for 1)", "it continues with fewer", counting(2, blockedFor(patience, policy.BlockedDegrade, "b"))},
 		{"the policy does not manage semi-sync", "", "does not manage", blockedFor(patience, policy.BlockedDegrade, "b", "c").policy(func(p *policy.Policy) { p.SemiSync.Manage = false })},
@@ -204,7 +204,8 @@ func TestABlockedPrimaryIsResolvedAsThePolicySays(t *testing.T) {
 			if !strings.Contains(sentence, tt.words) || (sentence == "") != (tt.words == "") {
 				t.Errorf("found %q, which is to say %q", sentence, tt.words)
 			}
-			frees := slices.ContainsFunc(repair.Repairs(&tt.b.c), func(s failover.Step) bool { return s.Act == failover.ReleaseCommits })
+			frees := slices.ContainsFunc(repair.Repairs(&tt.b.c),
+				func(s failover.Step) bool { return s.Act == failover.ReleaseCommits })
 			if want := strings.Contains(tt.words, "already"); frees != want {
 				t.Errorf("the wait of the commits is ended: %v, want %v", frees, want)
 			}
@@ -295,7 +296,7 @@ func TestTransactionsOfADegradedPrimaryPreventAFailover(t *testing.T) {
 		replica("c", has("0-1-100", "0-1-100")))
 	if d := Decide(&b.c, diagnosis.Analyze(&b.c)); d.Intent != nil ||
 		!strings.Contains(d.Message,
-			"b:3306 lacks 5 transactions that primary a:3306 had executed when it was last read, 0.3s ago: 0-1-(101..105); semi-sync was off there") {
+			"b:3306 lacks 5 transactions that primary a:3306 had executed when it was last read, 300 ms ago: 0-1-(101..105); semi-sync was off there") {
 		t.Error(d.Message)
 	}
 	b = degraded(primary("a").replica("b").replica("c"))

@@ -43,7 +43,7 @@ func TestWrites(t *testing.T) {
 			failover.WritesImpossible, "Remora makes it writable", "-"},
 		"closed and in downtime": {primary("a", with(func(st *topology.State) { st.ReadOnly, st.Uptime = true, topology.Duration(time.Minute) })).replica("b").downtime("a"),
 			failover.WritesImpossible, "is in downtime", "remora downtime end main a:3306"},
-		"offline":                     {primary("a", with(func(st *topology.State) { st.OfflineMode = true })).replica("b"), failover.WritesImpossible, "offline_mode is on", "End that on a:3306"},
+		"offline":                     {primary("a", with(func(st *topology.State) { st.OfflineMode = true })).replica("b"), failover.WritesImpossible, "offline_mode is on", "Remove the cause on a:3306"},
 		"no connection is free":       {primary("a", with(func(st *topology.State) { st.Connections, st.MaxConnections = 9, 9 })).replica("b"), failover.WritesPartly, "are taken", "max_connections"},
 		"dead":                        {three().kill("a"), failover.WritesImpossible, "Remora fails over", "-"},
 		"dead, failover is manual":    {three().kill("a").policy(func(p *policy.Policy) { p.Failover = policy.Manual }), failover.WritesImpossible, "failover: manual", "Run `remora failover main`"},

@@ -10,13 +10,6 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 )
 
-// HeartbeatRows summarizes the heartbeats of a cluster on one server. The zero value is an empty or
-// missing table.
-type HeartbeatRows struct {
-	Newest uint64 // the highest sequence number
-	Gaps   uint64 // how many numbers are missing between the lowest and the highest
-}
-
 // HeartbeatPlan says what the leader measures next.
 type HeartbeatPlan struct {
 	// Primary gets a write; empty: nothing is written. Replicated says that the write is a row of the
@@ -74,10 +67,10 @@ func isBehindFilter(f *facts.Facts, i *topology.Instance) bool {
 // DescribeStall says what was measured, and what explains it.
 func DescribeStall(f *facts.Facts, s *failover.Stall) string {
 	cause := map[failover.StallCause]string{
-		facts.StalledByLock:            "a session holds a lock, such as a backup's",
-		facts.StalledByAcknowledgement: "commits wait for an acknowledgement",
-		facts.StalledByTransaction:     "a large transaction may be committing",
-		facts.StalledByStorage:         "no lock, replica or large transaction explains it, so its disk probably hangs or is full",
+		failover.StalledByLock:            "a session holds a lock, such as a backup's",
+		failover.StalledByAcknowledgement: "commits wait for an acknowledgement",
+		failover.StalledByTransaction:     "a large transaction may be committing",
+		failover.StalledByStorage:         "no lock, replica or large transaction explains it, so its disk probably hangs or is full",
 	}[s.Cause]
 	return fmt.Sprintf("primary %s has committed nothing for %s: %s%s", f.PrimaryAddr,
 		phrase.Duration(f.Snapshot.TakenAt.Sub(s.Since)), cause,
@@ -90,11 +83,11 @@ func writesThatStall(f *facts.Facts, s *failover.Stall) failover.Writes {
 	w.Since = s.Since
 	left := f.Policy.Heartbeat.FailoverAfter.D() - f.Snapshot.TakenAt.Sub(s.Since)
 	switch {
-	case s.Cause == facts.StalledByLock:
+	case s.Cause == failover.StalledByLock:
 		w.Remedy = fmt.Sprintf("End that session on %s. A failover would not help.", f.PrimaryAddr)
-	case s.Cause == facts.StalledByAcknowledgement:
+	case s.Cause == failover.StalledByAcknowledgement:
 		w = withRemedy(w, stalledReplicasAction(f))
-	case s.Cause == facts.StalledByTransaction:
+	case s.Cause == failover.StalledByTransaction:
 		w = withRemedy(w, facts.Instruct("Wait for the commit.").Then(forcedFailoverAdvice(f, "If the disk has failed")))
 	case left > 0 && f.Primary.State.GTIDMode == "ON" && len(HeldBack(f)) == 0:
 		w.Cause += fmt.Sprintf(" Remora fails over in %s, unless a commit succeeds.", phrase.Duration(left))
@@ -124,7 +117,7 @@ var heartbeatProblems = []Problem{
 		Remedy:  "End the session that holds a lock, wait for the large transaction, or check the disk.",
 		match: func(f *facts.Facts) []hit {
 			s := facts.StallOf(f)
-			return hits(s != nil && s.Cause != facts.StalledByAcknowledgement && !facts.CannotCommit(f), func() hit {
+			return hits(s != nil && s.Cause != failover.StalledByAcknowledgement && !facts.CannotCommit(f), func() hit {
 				return hitAt(f.PrimaryAddr, DescribeStall(f, s))
 			})
 		},

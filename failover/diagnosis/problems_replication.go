@@ -108,7 +108,10 @@ var semiSyncProblems = []Problem{
 			"of the replicas.",
 		match: func(f *facts.Facts) []hit {
 			words := repair.StalledCommits(f)
-			return hits(words != "", func() hit { return hitAt(f.PrimaryAddr, words, facts.ReplicaEvidence(f, f.PrimaryAddr)...) })
+			return hits(words != "", func() hit {
+				return hitAt(f.PrimaryAddr, words, facts.ReplicaEvidence(f,
+					f.PrimaryAddr)...)
+			})
 		},
 	},
 	{
@@ -128,7 +131,8 @@ var semiSyncProblems = []Problem{
 			return each(f.DirectReplicas, func(r *topology.Instance) (string, bool) {
 				return fmt.Sprintf("replica %s does not acknowledge transactions of primary %s, although semi-sync is on for both",
 						r.Addr, f.PrimaryAddr),
-					f.Policy.Durability != policy.SemiSync && repair.SilentAcknowledger(f, r) // with semi_sync, Remora sets it: see PolicyMismatch
+					// with semi_sync, Remora sets it: see PolicyMismatch
+					f.Policy.Durability != policy.SemiSync && repair.SilentAcknowledger(f, r)
 			})
 		},
 	},

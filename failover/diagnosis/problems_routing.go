@@ -180,7 +180,9 @@ var routingProblems = []Problem{
 		Command: "remora doctor --fix",
 		Meaning: "A ProxySQL kills a statement when its client disconnects. On MariaDB this also ends the wait of " +
 			"other sessions, so commits may be acknowledged that no replica has.",
-		Remedy: "Set mysql-kill_backend_connection_when_disconnect to false.",
+		Remedy: "Let the doctor correct it, or run this in ProxySQL: " +
+			"SET mysql-kill_backend_connection_when_disconnect='false'; " +
+			"LOAD MYSQL VARIABLES TO RUNTIME; SAVE MYSQL VARIABLES TO DISK",
 		match: proxies(func(f *facts.Facts, p topology.Proxy) string {
 			onMariaDB := f.Primary != nil && f.Primary.State != nil && f.Primary.State.Flavor == "mariadb"
 			if !p.KillsOnDisconnect || f.Policy.Durability != policy.SemiSync || !onMariaDB {
@@ -268,7 +270,10 @@ func sidecarAlone(f *facts.Facts) []hit {
 // heardOf says that a sidecar has sent a recent view of an instance. If it monitors only a part of
 // the instances, it is enough that it reports.
 func heardOf(f *facts.Facts, observer string) bool {
-	if slices.ContainsFunc(f.Snapshot.Sidecars, func(s topology.Sidecar) bool { return s.Node == observer && s.ProbeGroup }) {
+	if slices.ContainsFunc(f.Snapshot.Sidecars, func(s topology.Sidecar) bool {
+		return s.Node == observer &&
+			s.ProbeGroup
+	}) {
 		return true
 	}
 	for _, i := range f.Snapshot.Instances {

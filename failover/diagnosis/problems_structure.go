@@ -269,7 +269,8 @@ func semiSyncMismatch(f *facts.Facts, add func(a topology.Addr, format string, a
 		add(f.PrimaryAddr, "durability is semi_sync, but primary %s lacks the plugin rpl_semi_sync_source: acknowledged "+
 			"transactions can be lost; run `remora doctor`", f.PrimaryAddr)
 	case !s.SourceEnabled:
-		add(f.PrimaryAddr, "durability is semi_sync, but semi-sync is off on primary %s: acknowledged transactions can be lost",
+		add(f.PrimaryAddr, "durability is semi_sync, but semi-sync is off on primary %s: acknowledged transactions can be "+
+			"lost",
 			f.PrimaryAddr)
 	case !s.SourceActive:
 		add(f.PrimaryAddr, "primary %s no longer waits for acknowledgements: acknowledged transactions can be lost",

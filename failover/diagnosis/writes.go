@@ -191,7 +191,8 @@ func writesBeforeFailover(f *facts.Facts) failover.Writes {
 	r, condition := facts.Instruction{Text: phrase.Sentence(first.Remedy), Command: first.Command},
 		"If that is not possible"
 	switch isAboutCandidate := promotion.CheckOf(first.Rule) != "" && first.Rule != "durability"; {
-	case first.Rule != "known_loss" && slices.ContainsFunc(promotion.FailoverGuards(f), func(g failover.Refusal) bool { return g.Rule == first.Rule && g.Subject == first.Subject }):
+	case first.Rule != "known_loss" && slices.ContainsFunc(promotion.FailoverGuards(f),
+		func(g failover.Refusal) bool { return g.Rule == first.Rule && g.Subject == first.Subject }):
 		return withRemedy(w, r)
 	case isAboutCandidate && f.Dead(f.PrimaryAddr): // the repair of a replica needs the primary
 		r = facts.Instruct("Start primary %s.", f.PrimaryAddr)
@@ -255,7 +256,10 @@ func writesUnread(f *facts.Facts) failover.Writes {
 		w.Cause = fmt.Sprintf("The sidecars cannot reach primary %s, but %s from it.", f.PrimaryAddr,
 			ReceiversWords(f.Receivers(f.PrimaryAddr)))
 		w.Remedy = fmt.Sprintf("Check the network between the sidecars and %s.", f.PrimaryAddr)
-		if slices.ContainsFunc(f.Snapshot.Proxies, func(p topology.Proxy) bool { return failureAt(p, f.PrimaryAddr, true) != nil }) {
+		if slices.ContainsFunc(f.Snapshot.Proxies, func(p topology.Proxy) bool {
+			return failureAt(p, f.PrimaryAddr,
+				true) != nil
+		}) {
 			w.Possible = writesThroughProxies(f).Possible
 			w = withRemedy(w, facts.Instruction{Text: w.Remedy}.Then(forcedFailoverAdvice(f, "If that takes too long")))
 		}
@@ -439,7 +443,8 @@ func restoreReplicaAction(f *facts.Facts) facts.Instruction {
 			continue
 		}
 		if repair.CloneWouldWait(f, i) {
-			return facts.Instruct("%s needs a clone, which is not possible while commits wait. To accept writes that no replica "+
+			return facts.Instruct("%s needs a clone, which is not possible while commits wait. To accept writes that no "+
+				"replica "+
 				"has,", i.Addr).Then(repair.ReleaseForClone(f))
 		}
 		clone := fmt.Sprintf("remora rejoin %s %s --clone", f.Snapshot.Cluster, i.Addr)

@@ -7,16 +7,6 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 )
 
-// The causes of a stall.
-const (
-	StalledByLock            failover.StallCause = "lock"
-	StalledByAcknowledgement failover.StallCause = "acknowledgement"
-	// StalledByTransaction says that a large transaction may be writing to the binary log.
-	StalledByTransaction failover.StallCause = "transaction"
-	// StalledByStorage says that nothing else explains the stall.
-	StalledByStorage failover.StallCause = "storage"
-)
-
 // measuredFor is how long a measurement is valid after the next one was due.
 const measuredFor = 5 * time.Second
 
@@ -59,6 +49,6 @@ func StallOf(f *Facts) *failover.Stall {
 // does not see the commits of clients, so it leaves the decision to an operator.
 func CannotCommit(f *Facts) bool {
 	s, limit := StallOf(f), f.Policy.Heartbeat.FailoverAfter.D()
-	return s != nil && s.Cause == StalledByStorage && limit > 0 && s.Seen.Sub(s.Since) >= limit &&
+	return s != nil && s.Cause == failover.StalledByStorage && limit > 0 && s.Seen.Sub(s.Since) >= limit &&
 		f.Primary.State.GTIDMode == "ON"
 }

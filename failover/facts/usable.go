@@ -21,7 +21,8 @@ func RefusesWrites(f *Facts, i *topology.Instance) string {
 		return why
 	}
 	t := f.Tested(i.Addr)
-	if t == nil || i.Addr == f.PrimaryAddr && t.At.Before(f.Snapshot.Route.Began()) { // its promotion removed earlier causes
+	// its promotion removed earlier causes
+	if t == nil || i.Addr == f.PrimaryAddr && t.At.Before(f.Snapshot.Route.Began()) {
 		return ""
 	}
 	return t.Write

@@ -250,7 +250,8 @@ func (s *selection) ranking() func(a, b *Candidate) int {
 			cmp.Compare(a.resort, b.resort),
 			cmp.Compare(a.level, b.level),
 			cmp.Compare(a.slow, b.slow),
-			facts.FalseFirst(a.Inst != s.CoPrimary, b.Inst != s.CoPrimary), // in a ring, prefer the other primary: that ends the ring
+			// in a ring, prefer the other primary: that ends the ring
+			facts.FalseFirst(a.Inst != s.CoPrimary, b.Inst != s.CoPrimary),
 			cmp.Compare(promotionOrder[a.rule.Promotion], promotionOrder[b.rule.Promotion]),
 			facts.FalseFirst(Crosses(home, a.rule.DataCenter), Crosses(home, b.rule.DataCenter)),
 			cmp.Compare(len(a.lost), len(b.lost)),

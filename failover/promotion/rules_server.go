@@ -106,7 +106,8 @@ func tooFewAcknowledge(s *selection, x *Candidate) string {
 	}
 	replicas, behind := s.acknowledging(x)
 	have, want := len(replicas), s.WaitCount(x.Inst)
-	return phrase.When(have < want, "%s would have too few replicas to acknowledge its writes: %d, and durability needs %d%s",
+	return phrase.When(have < want,
+		"%s would have too few replicas to acknowledge its writes: %d, and durability needs %d%s",
 		x.Addr(), have, want, phrase.Colon(strings.Join(behind, "; ")))
 }
 

@@ -29,7 +29,8 @@ func JoinAtAnchor(f *facts.Facts, i *topology.Instance) (step failover.Step, why
 	}
 	in := lastAnchor(f)
 	if in == nil {
-		return failover.Step{}, "it does not use GTID positioning, and no recovery recorded the position from which it could continue"
+		return failover.Step{}, "it does not use GTID positioning, and no recovery recorded the position from which it " +
+			"could continue"
 	}
 	an := in.Anchor
 	other, at, stands := in.From, an.At, an.Source

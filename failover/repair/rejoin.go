@@ -1,7 +1,6 @@
 package repair
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -39,10 +38,6 @@ func refuseLastCopy(f *facts.Facts, i *topology.Instance, r failover.RejoinReque
 		Message: fmt.Sprintf("%s may have the only copy of some rows: %s", i.Addr, why),
 		Remedy:  "make a backup of it, or verify that the primary has all rows; then add --allow-data-loss"}
 }
-
-// ErrDataGone is the error of a failed clone that has deleted the data of the instance, or may
-// have.
-var ErrDataGone = errors.New("its data may be gone")
 
 // FailureReportedFor is how long Remora reports a failed rejoin.
 const FailureReportedFor = 24 * time.Hour
@@ -152,7 +147,8 @@ func rejoinByGTID(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest
 // trustData returns a case in which the data of an instance are complete.
 func trustData(c *failover.Case, a topology.Addr) *failover.Case {
 	trusted := *c
-	trusted.Clonings = slices.DeleteFunc(slices.Clone(c.Clonings), func(x failover.Cloning) bool { return x.Instance == a })
+	trusted.Clonings = slices.DeleteFunc(slices.Clone(c.Clonings),
+		func(x failover.Cloning) bool { return x.Instance == a })
 	trusted.Incomplete = slices.DeleteFunc(slices.Clone(c.Incomplete), func(x failover.Incomplete) bool {
 		return x.Instance == a || x.Primary == a
 	})

@@ -153,7 +153,8 @@ func openPrimary(f *facts.Facts) (failover.Step, bool) {
 	if f.Policy.Durability == policy.SemiSync {
 		step.SemiSync = facts.SourceSemiSync(f, f.WaitCount(f.Primary))
 	} else if started := f.Primary.ReadAt.Add(-st.Uptime.D()); started.After(f.Snapshot.Route.Began()) {
-		step.Reason += "; it has restarted: if its host had failed, it may have lost acknowledged transactions that were not " +
+		step.Reason += "; it has restarted: if its host had failed, it may have lost acknowledged transactions that were " +
+			"not " +
 			"synced to disk"
 	}
 	return step, true

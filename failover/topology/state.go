@@ -170,10 +170,11 @@ type SemiSync struct {
 	Timeout   Duration `json:"timeout,omitempty"`
 	WaitCount int      `json:"wait_count,omitempty"` // acknowledgements that a commit needs; 1 on MariaDB
 	// AFTER_SYNC (other sessions see no waiting commit) or AFTER_COMMIT
-	WaitPoint            string `json:"wait_point,omitempty"`
-	WaitsWithoutReplicas bool   `json:"waits_without_replicas,omitempty"` // commits also wait if too few replicas are connected
-	Clients              int    `json:"clients"`                          // connected semi-sync replicas
-	Waiting              int    `json:"waiting,omitempty"`                // sessions that wait for an acknowledgement now
+	WaitPoint string `json:"wait_point,omitempty"`
+	// commits also wait if too few replicas are connected
+	WaitsWithoutReplicas bool `json:"waits_without_replicas,omitempty"`
+	Clients              int  `json:"clients"`           // connected semi-sync replicas
+	Waiting              int  `json:"waiting,omitempty"` // sessions that wait for an acknowledgement now
 	// Unlisted is how many of Clients have not registered as replicas, such as binary log consumers.
 	Unlisted int `json:"unlisted,omitempty"`
 	// Stalled is the time in which sessions waited and nothing was committed, in whole seconds. See

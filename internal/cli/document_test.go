@@ -26,7 +26,7 @@ func TestReadCaseNamesFileAndField(t *testing.T) {
 		"number for text":       {`{"version": 1, "policy": {"anti_flap": 3}}`, `field policy.anti_flap is 3; want a string`},
 		"bad address":           {`{"version": 1, "snapshot": {"route": {"writer": "a:b:c"}}}`, "field snapshot.route.writer: address"},
 		"bad set":               {`{"version": 1, "snapshot": {"instances": [{"state": {"executed": "???"}}]}}`, "field snapshot.instances[0].state.executed: "},
-		"bad time":              {`{"version": 1, "snapshot": {"taken": "noon"}}`, "field snapshot.taken: "},
+		"bad time":              {`{"version": 1, "snapshot": {"taken_at": "noon"}}`, "field snapshot.taken_at: "},
 		"negative epoch":        {`{"version": 1, "snapshot": {"route": {"epoch": -1}}}`, "field snapshot.route.epoch is -1; want a number that is not negative"},
 		"text after the object": {`{"version": 1} x`, "case.json:1: "},
 	} {

@@ -20,7 +20,6 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/doctor"
@@ -152,8 +151,8 @@ func (n *fakeNode) Resume(_ context.Context, cluster string, r api.ResumeRequest
 
 func (n *fakeNode) Manage(_ context.Context, cluster string, r api.ManageRequest) (api.ManageReply, error) {
 	n.pauses = append(n.pauses, fmt.Sprintf("take over %s: %s, %v", cluster, r.By, r.DryRun))
-	return api.ManageReply{ManagePlan: decision.ManagePlan{
-		Changes:  []decision.ManageChange{{Node: "r1", Description: "a:3306 in hostgroup 20: missing, want OFFLINE_HARD"}},
+	return api.ManageReply{ManagePlan: failover.ManagePlan{
+		Changes:  []failover.ManageChange{{Node: "r1", Description: "a:3306 in hostgroup 20: missing, want OFFLINE_HARD"}},
 		Warnings: []string{"Stop the tool that controls the cluster now."},
 	}}, n.refused
 }
@@ -189,7 +188,7 @@ func (n *fakeNode) ForgetNode(_ context.Context, name string) error {
 	return n.refused
 }
 
-func (n *fakeNode) NodeFenced(_ context.Context, name string) error {
+func (n *fakeNode) ConfirmFenced(_ context.Context, name string) error {
 	n.nodes = append(n.nodes, "fenced "+name)
 	return n.refused
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"sync"
 	"time"
 
@@ -67,6 +68,9 @@ func (c *incoming) Read(b []byte) (int, error) {
 	_ = c.SetReadDeadline(deadline) // if this fails, Read fails too
 	n, err := c.Conn.Read(b)
 	c.inMessage = true
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		_ = c.Close() // Raft would answer, and take the rest of the message for the next one
+	}
 	return n, err
 }
 

@@ -77,7 +77,8 @@ var accountChecks = []Check{
 		Remedy:  "Run the statement that the doctor prints.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if need := c.Want.Sidecars + spareConnections; s.Account.Limit > 0 && s.Account.Limit < need {
-				add(diagnostics.Error, "", "the connection limit of Remora's account is %d, and it needs up to %d (max_user_connections)",
+				add(diagnostics.Error, "",
+					"the connection limit of Remora's account is %d, and it needs up to %d (max_user_connections)",
 					s.Account.Limit, need).
 					replicated(c, s, diagnostics.RemoveLimits, func(w *Server) bool { return w.Account.Limit == s.Account.Limit },
 						"ALTER USER "+s.Account.Name+" WITH MAX_USER_CONNECTIONS 0")

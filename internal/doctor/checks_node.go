@@ -51,7 +51,8 @@ var nodeChecks = []Check{
 				if n.Error == "" && f.Leader != "" && n.Raft.Leader != f.Leader {
 					hits = append(hits, hit{severity: diagnostics.Warning, where: n.Name,
 						sentence: fmt.Sprintf("for this sidecar the leader is %s, for %s it is %s", orWord(n.Raft.Leader), f.Node,
-							f.Leader), advice: diagnostics.Advice{Text: "Run remora doctor again. If it stays, check the network of this sidecar."}})
+							f.Leader), advice: diagnostics.Advice{Text: "Run remora doctor again. If it stays, check the network of this " +
+							"sidecar."}})
 				}
 			}
 			return hits

@@ -172,7 +172,8 @@ var replicationChecks = []Check{
 			switch {
 			case !known || s.mariadb():
 			case c.Policy.Durability == policy.SemiSync && !off(recovers):
-				add(diagnostics.Warning, "Set relay_log_recovery = OFF in its option file. Remora repairs a damaged relay log by itself.",
+				add(diagnostics.Warning, "Set relay_log_recovery = OFF in its option file. Remora repairs a damaged relay log by "+
+					"itself.",
 					"relay_log_recovery is ON: after a restart this replica lacks what it acknowledged and had not applied")
 			case s.State.IsReplica() && !s.State.Sources[0].GTID && off(recovers):
 				h := add(diagnostics.Warning, "Set relay_log_recovery = ON in its option file.",

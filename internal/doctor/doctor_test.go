@@ -320,7 +320,10 @@ func TestTheAdviceForGrantsStopsNoReplica(t *testing.T) {
 			f := well()
 			tc.spoil(f)
 			found := Examine(f).Findings
-			i := slices.IndexFunc(found, func(x diagnostics.Finding) bool { return x.Check == "privileges" && x.Location == "b:3306" })
+			i := slices.IndexFunc(found, func(x diagnostics.Finding) bool {
+				return x.Check == "privileges" &&
+					x.Location == "b:3306"
+			})
 			if i < 0 {
 				t.Fatalf("%+v", found)
 			}

@@ -220,8 +220,9 @@ type Proxy struct {
 	Users          []User                       `json:"users,omitempty"`
 	PinnedSessions []diagnostics.PinnedSessions `json:"pinned_sessions,omitempty"`
 	// InsertIDs are statements, without their values, that use LAST_INSERT_ID() not only to read it.
-	InsertIDs          []string `json:"insert_ids,omitempty"`
-	MonitorLoginErrors []string `json:"monitor_login_errors,omitempty"` // servers that refuse the login of the monitor, with the error
+	InsertIDs []string `json:"insert_ids,omitempty"`
+	// servers that refuse the login of the monitor, with the error
+	MonitorLoginErrors []string `json:"monitor_login_errors,omitempty"`
 }
 
 // HostgroupRule is a row that makes ProxySQL itself move servers between hostgroups.

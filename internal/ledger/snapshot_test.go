@@ -106,10 +106,10 @@ func TestEncodeRefusesWhatCannotBeDecoded(t *testing.T) {
 
 func TestDecodeRefusesAnInconsistentCluster(t *testing.T) {
 	for cluster, want := range map[string]string{
-		`"name":"other"`:                            `its name is "other"`,
-		`"name":"main","intent":{"id":"x"}`:         "an open intent without its recovery",
-		`"name":"main","recovery":{"steps":[]}`:     "a recovery without its intent",
-		`"name":"main","known":["b:3306","a:3306"]`: "its instances are not sorted",
+		`"name":"other"`:                                `its name is "other"`,
+		`"name":"main","intent":{"id":"x"}`:             "an open intent without its recovery",
+		`"name":"main","recovery":{"steps":[]}`:         "a recovery without its intent",
+		`"name":"main","instances":["b:3306","a:3306"]`: "its instances are not sorted",
 	} {
 		_, err := Decode(strings.NewReader(`{"version":1,"index":7,"nodes":{},"clusters":{"main":{` + cluster + `}}}`))
 		if err == nil || !strings.Contains(err.Error(), want) {

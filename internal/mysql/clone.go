@@ -9,7 +9,6 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/mysql/client"
@@ -69,11 +68,11 @@ func (a *actor) clone(ctx context.Context, step failover.Step) error {
 			if client.LacksPrivilege(err) || a.keptData(ctx) {
 				return a.restartReplication(ctx, stood, err)
 			}
-			return fmt.Errorf("%w; %w, so replication stays stopped", err, repair.ErrDataGone)
+			return fmt.Errorf("%w; %w, so replication stays stopped", err, failover.ErrDataGone)
 		}
 	}
 	if err := a.awaitClone(ctx, want); err != nil {
-		return fmt.Errorf("%w; %w", err, repair.ErrDataGone)
+		return fmt.Errorf("%w; %w", err, failover.ErrDataGone)
 	}
 	return nil
 }

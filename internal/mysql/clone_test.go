@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -79,7 +78,7 @@ func TestACloneWhoseServerIsKilled(t *testing.T) {
 		t.Errorf("closed %v, sources %+v", st.SuperReadOnly, st.Sources)
 	}
 	must(t, donor.Exec(testContext(t), "SET GLOBAL max_allowed_packet=1048576"))
-	if err := servers(t, testConfig()).Do(testContext(t), step); errors.Is(err, repair.ErrDataGone) || err == nil ||
+	if err := servers(t, testConfig()).Do(testContext(t), step); errors.Is(err, failover.ErrDataGone) || err == nil ||
 		!strings.Contains(err.Error(), "max_allowed_packet") {
 		t.Errorf("of a clone that is refused: %v", err)
 	}
@@ -108,7 +107,7 @@ func interruptClone(t *testing.T, words string, breakOff func(target *lab.Server
 		return row["state"] == "In Progress", fmt.Sprint(row, err)
 	}))
 	breakOff(target, hangUp)
-	if err := <-ended; !errors.Is(err, repair.ErrDataGone) || !strings.Contains(err.Error(), words) {
+	if err := <-ended; !errors.Is(err, failover.ErrDataGone) || !strings.Contains(err.Error(), words) {
 		t.Errorf("it does not say %q: %v", words, err)
 	}
 	return donor, target, step

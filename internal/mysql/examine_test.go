@@ -294,7 +294,8 @@ func TestAServerThatCannotBeExaminedIsReported(t *testing.T) {
 			t.Errorf("%s: %+v after %s", what, found, took)
 		}
 		r := doctor.Examine(&doctor.Facts{Clusters: []doctor.Cluster{{Name: "main", Servers: []doctor.Server{found}}}})
-		if i := slices.IndexFunc(r.Findings, func(f diagnostics.Finding) bool { return f.Check == "server_unreadable" }); i < 0 ||
+		if i := slices.IndexFunc(r.Findings,
+			func(f diagnostics.Finding) bool { return f.Check == "server_unreadable" }); i < 0 ||
 			r.Findings[i].Severity != diagnostics.Unknown {
 			t.Errorf("%s: %+v", what, r.Findings)
 		}

@@ -11,8 +11,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
@@ -151,7 +149,7 @@ func (a *actor) isHeartbeat(line sqltext.Row) bool {
 //
 // Errors: [ErrReadOnly], [ErrCannotCommit], [ErrNoHeartbeatTable], and others of type [*Error].
 func (s *Servers) WriteHeartbeat(ctx context.Context, addr topology.Addr, cluster string,
-	epoch uint64) (rows diagnosis.HeartbeatRows, err error) {
+	epoch uint64) (rows failover.HeartbeatRows, err error) {
 	err = s.withKeptSession(ctx, addr, func(a *actor) error {
 		rows, err = a.writeHeartbeat(ctx, cluster, epoch)
 		return err
@@ -159,11 +157,11 @@ func (s *Servers) WriteHeartbeat(ctx context.Context, addr topology.Addr, cluste
 	return rows, classifyHeartbeatError(err)
 }
 
-func (a *actor) writeHeartbeat(ctx context.Context, cluster string, epoch uint64) (diagnosis.HeartbeatRows, error) {
+func (a *actor) writeHeartbeat(ctx context.Context, cluster string, epoch uint64) (failover.HeartbeatRows, error) {
 	// As a statement, the condition would be evaluated on the replicas. A revert needs the whole row.
 	if err := a.doHeartbeat(ctx, "SET SESSION binlog_format='ROW', binlog_row_image='FULL', sql_log_bin=1, "+
 		noRowLockWait); err != nil {
-		return diagnosis.HeartbeatRows{}, err
+		return failover.HeartbeatRows{}, err
 	}
 	rows, err := a.readHeartbeats(ctx, cluster)
 	if isMissingTable(err) {
@@ -243,7 +241,7 @@ func isMissingTable(err error) bool {
 }
 
 // ReadHeartbeats returns the heartbeats of a cluster on a server. A missing table has none.
-func (s *Servers) ReadHeartbeats(ctx context.Context, addr topology.Addr, cluster string) (rows diagnosis.HeartbeatRows,
+func (s *Servers) ReadHeartbeats(ctx context.Context, addr topology.Addr, cluster string) (rows failover.HeartbeatRows,
 	err error) {
 	err = s.withKeptSession(ctx, addr, func(a *actor) error {
 		if rows, err = a.readHeartbeats(ctx, cluster); isMissingTable(err) {
@@ -254,13 +252,13 @@ func (s *Servers) ReadHeartbeats(ctx context.Context, addr topology.Addr, cluste
 	return rows, err
 }
 
-func (a *actor) readHeartbeats(ctx context.Context, cluster string) (diagnosis.HeartbeatRows, error) {
+func (a *actor) readHeartbeats(ctx context.Context, cluster string) (failover.HeartbeatRows, error) {
 	res, err := a.session.QueryOne(ctx, fmt.Sprintf("%sSELECT MAX(sequence) AS newest,"+
 		" MAX(sequence) - MIN(sequence) + 1 - COUNT(DISTINCT sequence) AS gaps FROM %s WHERE cluster = %s",
 		heartbeatMark, heartbeatTable, sqltext.Quote(cluster)))
 	newest, _ := strconv.ParseUint(res.First()["newest"], 10, 64) // NULL without rows
 	gaps, _ := strconv.ParseUint(res.First()["gaps"], 10, 64)
-	return diagnosis.HeartbeatRows{Newest: newest, Gaps: gaps}, a.fail(sqltext.Plain("read %s", heartbeatTable), err)
+	return failover.HeartbeatRows{Newest: newest, Gaps: gaps}, a.fail(sqltext.Plain("read %s", heartbeatTable), err)
 }
 
 // QueryLag runs a query in a read-only transaction. It must return one value: the lag in seconds.
@@ -319,21 +317,21 @@ func (s *Servers) ExplainStall(ctx context.Context, addr topology.Addr, lasts ti
 		})}
 		switch {
 		case r.State.SemiSync.Waiting > 0:
-			found.Cause = facts.StalledByAcknowledgement
+			found.Cause = failover.StalledByAcknowledgement
 		case slices.ContainsFunc(list, func(line sqltext.Row) bool { return a.isHeartbeat(line) && waitsForLock(line) }):
-			found.Cause = facts.StalledByLock
+			found.Cause = failover.StalledByLock
 		default:
 			large, err := a.ask(ctx, fmt.Sprintf(largeTransactions, sqltext.WholeSeconds(lasts+wellBefore)))
 			if err != nil {
 				return err
 			}
-			found.Cause = facts.StalledByStorage
+			found.Cause = failover.StalledByStorage
 			if slices.ContainsFunc(list, func(line sqltext.Row) bool {
 				return line["Command"] != "Sleep" && slices.ContainsFunc(large, func(t sqltext.Row) bool {
 					return t["id"] == line["Id"]
 				})
 			}) {
-				found.Cause = facts.StalledByTransaction
+				found.Cause = failover.StalledByTransaction
 			}
 		}
 		return nil

@@ -10,8 +10,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/mysql/dialect"
 	"github.com/remora-ha/remora/test/lab"
@@ -24,20 +22,20 @@ func TestHeartbeatsAreReplicatedAndShowGaps(t *testing.T) {
 	before := look(t, primary).Executed
 	for n := range uint64(3) {
 		rows, err := s.WriteHeartbeat(testContext(t), addr(primary), "main", 7)
-		if err != nil || rows != (diagnosis.HeartbeatRows{Newest: n + 1}) {
+		if err != nil || rows != (failover.HeartbeatRows{Newest: n + 1}) {
 			t.Fatalf("%+v, %v", rows, err)
 		}
 	}
-	has := func(want diagnosis.HeartbeatRows) {
+	has := func(want failover.HeartbeatRows) {
 		t.Helper()
 		eventually(t, "the heartbeats on the replica", func() (bool, string) {
 			rows, err := s.ReadHeartbeats(testContext(t), addr(replica), "main")
 			return err == nil && rows == want, fmt.Sprint(rows, err)
 		})
 	}
-	has(diagnosis.HeartbeatRows{Newest: 3})
+	has(failover.HeartbeatRows{Newest: 3})
 	unlogged(t, replica, "DELETE FROM remora.heartbeat WHERE sequence = 2")
-	has(diagnosis.HeartbeatRows{Newest: 3, Gaps: 1})
+	has(failover.HeartbeatRows{Newest: 3, Gaps: 1})
 
 	// Only heartbeats: such an old primary has lost nothing.
 	unlogged(t, primary, "GRANT REPLICATION SLAVE, SELECT ON *.* TO remora@`%`")
@@ -82,7 +80,7 @@ func TestALockExplainsAStallAndHeartbeatsDoNotPileUp(t *testing.T) {
 	go beat()
 	eventually(t, "the lock to explain the stall", func() (bool, string) {
 		found, err := s.ExplainStall(testContext(t), addr(p), time.Second)
-		return err == nil && found.IsWaiting && found.Cause == facts.StalledByLock, fmt.Sprint(found, err)
+		return err == nil && found.IsWaiting && found.Cause == failover.StalledByLock, fmt.Sprint(found, err)
 	})
 	later, stop := context.WithTimeout(ctx, time.Second) // such as the heartbeat of the next leader
 	defer stop()

@@ -17,6 +17,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/peer"
 )
@@ -142,6 +143,7 @@ func TestTheClientReturnsTheErrorOfTheNode(t *testing.T) {
 				t.Errorf("%v came back and is %q: %v", tc.err, kind, errors.Is(err, kind))
 			}
 		}
+		promotion.CompleteRefusals("main", refused.Refusals)
 		var back *api.RefusedError
 		if errors.As(err, &back) != (tc.status == 409) {
 			t.Errorf("%v came back as a refusal, or not as one: %v", tc.err, err)
@@ -302,7 +304,8 @@ func ask(t *testing.T, base, method, path, body string, headers map[string]strin
 // once.
 func TestAStatusIsStreamed(t *testing.T) {
 	for n := range 4 {
-		want := api.Status{Node: "n1", Leader: "n1", Term: 3, TakenAt: time.Unix(1, 0).UTC(), Nodes: []api.NodeStatus{{Name: "n1"}},
+		want := api.Status{Node: "n1", Leader: "n1", Term: 3, TakenAt: time.Unix(1, 0).UTC(),
+			Nodes:    []api.NodeStatus{{Name: "n1"}},
 			Clusters: []api.ClusterStatus{}}
 		for i := range n {
 			want.Clusters = append(want.Clusters, api.ClusterStatus{Name: fmt.Sprintf("c%d", i), Message: "all is <well>",

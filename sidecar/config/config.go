@@ -113,7 +113,8 @@ type MySQL struct {
 	// ReplicationTLS is "off", "on" or "verify". It applies to replicas without TLS options.
 	ReplicationTLS      string                    `yaml:"replication_tls"`
 	ReplicationTLSFiles mysql.ReplicationTLSFiles `yaml:"replication_tls_files"`
-	ConnectRetry        topology.Duration         `yaml:"connect_retry"` // interval between attempts of a replica to reconnect
+	// interval between attempts of a replica to reconnect
+	ConnectRetry topology.Duration `yaml:"connect_retry"`
 	// KillAfter is how long running statements may delay read_only before Remora kills them.
 	KillAfter      topology.Duration `yaml:"kill_after"`
 	KeepSessionsOf []string          `yaml:"keep_sessions_of"` // users whose sessions Remora never kills

@@ -15,7 +15,7 @@ import (
 const (
 	topKeys = "accept_old, api, clusters, consul, data_dir, discovery, join, lease, log, metrics, mode, mysql, node, " +
 		"nodes, " +
-		"policy, proxysql, raft, secret, templates, tls, watch, webhooks"
+		"policy, proxysql, raft, secret, sharding, templates, tls, webhooks"
 	noSecret = "so the sidecars must prove to each other who they are. Type `remora secret new /etc/remora/secret`, " +
 		"copy that file to every node, and add to each configuration: secret: {file: /etc/remora/secret}"
 	clusterKeys = "hostgroups, mode, policy, seeds"
@@ -34,7 +34,7 @@ var invalid = map[string]struct{ old, new, want string }{
 	"text for a number":          {"writer: 10", "writer: ten", `r.yaml:11: clusters.main.hostgroups.writer: "ten" is not a whole number`},
 	"fraction for a number":      {"writer: 10", "writer: 1.5", `r.yaml:11: clusters.main.hostgroups.writer: "1.5" is not a whole number`},
 	"text for a fraction":        {"", "policy: {detection: {beats: some}}", `r.yaml:12: policy.detection.missed_heartbeats: "some" is not a number`},
-	"not a number":               {"", "policy: {detection: {beats: .nan}}", `r.yaml:12: policy.detection.missed_heartbeats: ".nan" is not a number`},
+	"not a number":               {"", "policy: {detection: {missed_heartbeats: .nan}}", `r.yaml:12: policy.detection.missed_heartbeats: ".nan" is not a number`},
 	"text for a switch":          {"witness: true", "witness: maybe", `r.yaml:5: nodes[2].witness: "maybe" is not true or false`},
 	"list for a text":            {"", "data_dir: [a]", "r.yaml:12: data_dir: a list is given, want a text"},
 	"keys for a list":            {`["db1:3306"]`, "{a: b}", "r.yaml:10: clusters.main.seeds: keys are given, want a list"},

@@ -10,7 +10,6 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
@@ -46,7 +45,7 @@ func (d *dataCloner) clone(ctx context.Context, step failover.Step) error {
 	if err == nil {
 		err = d.copyData(ctx, step)
 	}
-	if errors.Is(err, repair.ErrDataGone) || err != nil && brokenOff {
+	if errors.Is(err, failover.ErrDataGone) || err != nil && brokenOff {
 		return err
 	}
 	return errors.Join(err, d.endClone(ctx, step.Target, err != nil))
@@ -127,7 +126,7 @@ func (d *dataCloner) copyData(ctx context.Context, step failover.Step) error {
 	d.log.Info("clone command ended", "cluster", d.cluster, "instance", step.Target, "donor", step.Source,
 		"exit", out.Exit, "took", out.Took, "output", out.Output)
 	if out.Err != nil {
-		return fmt.Errorf("the clone command: %w; it said: %s; %w", out.Err, out.Output, repair.ErrDataGone)
+		return fmt.Errorf("the clone command: %w; it said: %s; %w", out.Err, out.Output, failover.ErrDataGone)
 	}
 	return nil
 }

@@ -46,7 +46,7 @@ type heartbeats struct {
 
 	// The following fields belong to run.
 	now      failover.Heartbeats
-	rows     diagnosis.HeartbeatRows // on the primary, after the last heartbeat
+	rows     failover.HeartbeatRows // on the primary, after the last heartbeat
 	wroteAt  time.Time
 	executed gtid.Set // of the primary, when a stall was last checked
 	retryAt  time.Time
@@ -97,7 +97,7 @@ func (h *heartbeats) run(ctx context.Context) {
 			plan.Replicas = nil // the leader cannot keep a session to each of thousands of servers
 		}
 		if primary := c.Snapshot.Route.Writer; primary != h.now.Primary {
-			h.now, h.rows, h.proofOf, h.retryAt = failover.Heartbeats{Primary: primary}, diagnosis.HeartbeatRows{}, 0,
+			h.now, h.rows, h.proofOf, h.retryAt = failover.Heartbeats{Primary: primary}, failover.HeartbeatRows{}, 0,
 				time.Time{}
 		}
 		h.readReplicas(ctx, &c, plan)
@@ -182,7 +182,7 @@ func (h *heartbeats) write(ctx context.Context, plan diagnosis.HeartbeatPlan, ep
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	began, useTable := time.Now(), plan.Replicated && !time.Now().Before(h.retryAt)
-	var rows diagnosis.HeartbeatRows
+	var rows failover.HeartbeatRows
 	done := make(chan error, 1)
 	go func() {
 		var err error

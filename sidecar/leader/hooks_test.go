@@ -138,7 +138,7 @@ func TestAHookRefusesASwitchover(t *testing.T) {
 		fake.AdvanceTime(time.Second)
 		s.want("commands", s.lines(), "first", "second", "failed aborted")
 		s.want("history", s.history(),
-			"r1 aborted, before_switchover 1: 3 asked\nfirst said no, before_switchover 2: 3 asked\nsecond said no, on_failure 1: 3 asked\nfailed aborted said no")
+			"main-2 aborted, before_switchover 1: 3 asked\nfirst said no, before_switchover 2: 3 asked\nsecond said no, on_failure 1: 3 asked\nfailed aborted said no")
 		s.want("nothing was changed", s.done())
 		reply, err := s.Recover(context.Background(), "main", switchover("r1"))
 		if err != nil || reply.Recovery != "r1" {
@@ -162,7 +162,7 @@ func TestAForcedFailoverIgnoresFailedHooks(t *testing.T) {
 		}
 		fake.AdvanceTime(5 * time.Second)
 		s.want("history", s.history(),
-			"r1 succeeded, before_failover 1: 3 asked\nfirst said no, before_failover 2: 3 asked\nsecond said no")
+			"main-2 succeeded, before_failover 1: 3 asked\nfirst said no, before_failover 2: 3 asked\nsecond said no")
 	})
 }
 
@@ -220,14 +220,15 @@ func TestTheNextLeaderRunsTheHooksThatAreDue(t *testing.T) {
 			t.Fatal(err)
 		}
 		fake.AdvanceTime(3 * time.Second)
-		s.want("history", s.history(), "r1 succeeded, after_switchover 1: 0; due after_switchover")
+		s.want("history", s.history(), "main-2 succeeded, after_switchover 1: 0; due after_switchover")
 		end()
 		s.want("an interrupted one is not on record", s.history(),
-			"r1 succeeded, after_switchover 1: 0; due after_switchover")
+			"main-2 succeeded, after_switchover 1: 0; due after_switchover")
 		slow = time.Second
 		s.lead(2)
 		fake.AdvanceTime(5 * time.Second)
-		s.want("history", s.history(), "r1 succeeded, after_switchover 1: 0, after_switchover 2: 0, after_switchover 3: 0")
+		s.want("history", s.history(),
+			"main-2 succeeded, after_switchover 1: 0, after_switchover 2: 0, after_switchover 3: 0")
 		s.want("commands", s.lines(), "first", "second b", "second b", "third")
 	})
 }

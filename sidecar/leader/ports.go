@@ -7,7 +7,6 @@ import (
 
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/consensus"
@@ -49,10 +48,10 @@ type Tester interface {
 
 // Heartbeater writes and reads the heartbeat table. [mysql.Servers] describes the methods.
 type Heartbeater interface {
-	WriteHeartbeat(ctx context.Context, addr topology.Addr, cluster string, epoch uint64) (diagnosis.HeartbeatRows, error)
+	WriteHeartbeat(ctx context.Context, addr topology.Addr, cluster string, epoch uint64) (failover.HeartbeatRows, error)
 	TestCommit(ctx context.Context, addr topology.Addr) error
 	ExplainStall(ctx context.Context, addr topology.Addr, lasts time.Duration) (mysql.StalledServer, error)
-	ReadHeartbeats(ctx context.Context, addr topology.Addr, cluster string) (diagnosis.HeartbeatRows, error)
+	ReadHeartbeats(ctx context.Context, addr topology.Addr, cluster string) (failover.HeartbeatRows, error)
 	QueryLag(ctx context.Context, addr topology.Addr, query string) (time.Duration, error)
 	CloseHeartbeatSessions(except ...topology.Addr)
 }

@@ -258,7 +258,7 @@ func TestASwitchoverWaitsForReadingsOfAllReplicas(t *testing.T) {
 		if _, err := f.Recover(context.Background(), switchover("s2")); err != nil {
 			t.Errorf("c is read when it is asked for: %v", err)
 		}
-		if in := f.raft.State().Clusters["main"].Intent; in == nil || in.ID != "s2" {
+		if in := f.raft.State().Clusters["main"].Intent; in == nil || in.Request != "s2" {
 			t.Errorf("the intent is %+v", in)
 		}
 	})

@@ -17,7 +17,6 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/hooks"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -298,7 +297,7 @@ func TestACloneByPolicy(t *testing.T) {
 // The next leader must know that the data of a server were being replaced, because the server
 // itself may still report its old transactions.
 func TestAClone(t *testing.T) {
-	refused, halfway := errors.New("its versions differ"), fmt.Errorf("a file: %w", repair.ErrDataGone)
+	refused, halfway := errors.New("its versions differ"), fmt.Errorf("a file: %w", failover.ErrDataGone)
 	for name, tc := range map[string]struct {
 		attempts []error
 		whole    bool // the data are complete afterwards

@@ -7,7 +7,8 @@ import (
 	"github.com/remora-ha/remora/test/lab"
 )
 
-// Clients of Go through a few switchovers and a killed primary; `make applications` runs all.
+// Clients of Go through a few switchovers and a killed primary; `make bench WHAT=applications` runs
+// all.
 func TestApplications(t *testing.T) {
 	ctx := t.Context()
 	l := lab.ForTest(t, lab.Options{})

@@ -13,135 +13,237 @@ type rule struct {
 // rules is the whole architecture. A package that is not named here fails: give
 // it a row, and docs/architecture.md its reason.
 var rules = []rule{
-	// The core, pure.
+	// The model and the decisions. Each imports only those above it.
 	{pkg: "failover/gtid", pure: true, tests: "test/lab"},
-	{pkg: "failover/topology", pure: true, imports: "failover/gtid"},
+	{pkg: "failover/phrase", pure: true},
+	{pkg: "failover/topology", pure: true, imports: "failover/gtid failover/phrase"},
 	{pkg: "failover/policy", pure: true, imports: "failover/topology"},
-	{pkg: "failover", pure: true, imports: "failover/topology failover/policy failover/gtid"},
-	{pkg: "internal/ledger", pure: true, imports: "failover/topology failover/policy failover", tests: "failover/gtid"},
-	{pkg: "internal/doctor", pure: true, imports: "failover/topology failover/policy failover"},
-
-	// The adapters: each knows the core and the outside world, none knows another.
+	{pkg: "failover", pure: true, imports: "failover/gtid failover/phrase failover/policy failover/topology"},
+	{pkg: "failover/facts", pure: true, imports: model},
+	{pkg: "failover/promotion", pure: true, imports: model + "failover/facts"},
+	{pkg: "failover/routing", pure: true, imports: model + "failover/facts"},
+	{pkg: "failover/repair", pure: true, imports: model + "failover/facts failover/promotion"},
+	{pkg: "failover/plan", pure: true, imports: model + "failover/facts failover/promotion failover/repair"},
 	{
-		pkg: "internal/consensus", imports: "internal/ledger internal/async internal/metric github.com/hashicorp/ go.etcd.io/bbolt",
-		tests: "failover/topology failover failover/policy test/lab",
+		pkg:     "failover/diagnosis",
+		pure:    true,
+		imports: model + "failover/facts failover/plan failover/promotion failover/repair failover/routing",
 	},
-	{pkg: "internal/login", tests: "test/standin github.com/go-sql-driver/mysql"},
+	{
+		pkg:     "failover/decision",
+		pure:    true,
+		imports: model + "failover/diagnosis failover/facts failover/plan failover/promotion failover/repair",
+		tests:   "failover/routing",
+	},
+
+	// Other pure packages.
+	{pkg: "api/event", pure: true, imports: model},
+	{pkg: "api/diagnostics", pure: true, imports: "failover/topology"},
+	{pkg: "internal/ledger", pure: true, imports: model + "api/event"},
+	{pkg: "internal/doctor", pure: true, imports: model + "api/diagnostics"},
 	{pkg: "internal/mysql/sqltext", pure: true, imports: "failover/topology"},
 	{
-		pkg: "internal/mysql/dialect", pure: true, imports: "failover/topology failover/gtid internal/mysql/sqltext",
-		tests: "internal/doctor failover/policy test/lab test/fakeserver internal/login internal/mysql/client",
+		pkg:     "internal/mysql/dialect",
+		pure:    true,
+		imports: "failover/gtid failover/topology internal/mysql/sqltext",
+		tests: "failover/policy internal/doctor internal/login internal/mysql/client test/fakeserver " +
+			"test/lab",
 	},
-	{
-		pkg:     "internal/mysql/client",
-		imports: "failover/topology internal/dial internal/login internal/mysql/sqltext github.com/go-sql-driver/mysql github.com/go-mysql-org/go-mysql/mysql golang.org/x/sys/unix",
-		tests:   "test/lab test/fakeserver",
-	},
-	{
-		pkg:     "internal/mysql/binlog",
-		imports: "failover/gtid internal/login internal/mysql/sqltext github.com/go-mysql-org/go-mysql/ github.com/klauspost/compress/zstd",
-		tests:   "test/fakeserver",
-	},
-	{
-		pkg:     "internal/mysql",
-		imports: "failover/topology failover internal/doctor failover/gtid internal/login internal/mysql/sqltext internal/mysql/dialect internal/mysql/client internal/mysql/binlog",
-		tests:   "failover/policy test/lab test/endpoints test/fakeserver test/standin github.com/go-sql-driver/mysql",
-	},
-	{pkg: "proxysql", imports: "failover/topology internal/doctor internal/login github.com/go-sql-driver/mysql", tests: "failover failover/policy test/lab test/standin modernc.org/sqlite"},
-	{pkg: "internal/kv/consul", imports: "failover/topology internal/doctor github.com/hashicorp/consul/api", tests: "test/lab"},
-	{pkg: "templates", imports: "github.com/hashicorp/consul-template/", tests: "test/lab"},
-	{pkg: "internal/hooks"},
-	{pkg: "internal/access"},
-	{pkg: "web", tests: "api internal/doctor failover failover/policy failover/topology test/lab test/fleet github.com/chromedp/"},
-	{pkg: "internal/report", imports: "failover internal/ledger failover/policy", tests: "failover/topology"},
-	{pkg: "api", imports: "internal/report internal/access failover/topology failover failover/policy internal/doctor internal/async failover/gtid internal/ledger"},
 
-	// The composition.
+	// Adapters and helpers. No adapter imports another.
+	{pkg: "api", imports: model + "api/diagnostics api/event internal/access"},
+	{pkg: "internal/access"},
 	{pkg: "internal/async"},
-	{pkg: "internal/dial"},
 	{pkg: "internal/atomicfile"},
-	{pkg: "internal/metric", imports: "github.com/prometheus/client_model/go", tests: "github.com/prometheus/common/expfmt"},
-	{pkg: "internal/process"},
-	{pkg: "sidecar/config", imports: "sidecar/events internal/ledger internal/access failover/policy failover failover/topology internal/mysql proxysql internal/kv/consul templates gopkg.in/yaml.v3"},
-	{pkg: "sidecar/lease", imports: "sidecar/config api internal/ledger failover/topology internal/async internal/metric internal/atomicfile golang.org/x/sys/unix"},
-	{pkg: "sidecar/monitor", imports: "sidecar/config internal/ledger failover/policy failover/topology internal/async", tests: "test/fake failover"},
 	{
-		pkg:     "sidecar/proxy",
-		imports: "sidecar/config sidecar/lease failover internal/ledger failover/topology proxysql internal/hooks internal/async internal/metric internal/atomicfile internal/process",
+		pkg: "internal/consensus",
+		imports: "internal/async internal/ledger internal/metric github.com/hashicorp/go-hclog " +
+			"github.com/hashicorp/raft github.com/hashicorp/raft-boltdb go.etcd.io/bbolt " +
+			"go.etcd.io/bbolt/errors",
+		tests: "failover/topology github.com/hashicorp/go-msgpack",
+	},
+	{pkg: "internal/dial"},
+	{pkg: "internal/hooks", imports: "internal/host"},
+	{pkg: "internal/host", imports: "golang.org/x/sys"},
+	{
+		pkg:     "internal/kv/consul",
+		imports: "failover/topology internal/async internal/doctor github.com/hashicorp/consul",
+		tests:   "test/lab",
+	},
+	{pkg: "internal/login", tests: "github.com/go-sql-driver/mysql"},
+	{pkg: "internal/metric", imports: "github.com/prometheus/client_model", tests: "github.com/prometheus/common"},
+	{
+		pkg: "internal/mysql",
+		imports: model + "api/diagnostics internal/async internal/doctor internal/login internal/mysql/binlog " +
+			"internal/mysql/client internal/mysql/dialect internal/mysql/sqltext",
+		tests: "test/endpoints test/fakeserver test/lab github.com/go-sql-driver/mysql",
+	},
+	{
+		pkg: "internal/mysql/binlog",
+		imports: "failover/gtid internal/login internal/mysql/sqltext github.com/go-mysql-org/go-mysql " +
+			"github.com/klauspost/compress",
+		tests: "test/fakeserver",
+	},
+	{
+		pkg: "internal/mysql/client",
+		imports: "failover/topology internal/dial internal/login internal/mysql/sqltext " +
+			"github.com/go-mysql-org/go-mysql github.com/go-sql-driver/mysql",
+		tests: "test/fakeserver test/lab",
+	},
+	{pkg: "internal/peer", imports: "api api/diagnostics failover/topology internal/doctor"},
+	{pkg: "internal/process"},
+	{pkg: "internal/report", imports: model + "api/event"},
+	{
+		pkg: "internal/server",
+		imports: model + "api api/diagnostics api/event failover/promotion internal/access internal/async " +
+			"internal/doctor internal/ledger internal/peer internal/report",
+	},
+	{
+		pkg: "proxysql",
+		imports: "api/diagnostics failover/topology internal/doctor internal/login " +
+			"github.com/go-sql-driver/mysql",
+		tests: "failover/policy test/lab modernc.org/sqlite",
+	},
+	{
+		pkg:     "templates",
+		imports: "failover/phrase internal/async internal/host github.com/hashicorp/consul-template",
+		tests:   "test/lab",
+	},
+	{
+		pkg: "web",
+		tests: "api api/diagnostics failover failover/diagnosis failover/policy failover/topology " +
+			"test/fleet test/lab github.com/chromedp/cdproto github.com/chromedp/chromedp",
+	},
+
+	// The sidecar and the CLI.
+	{
+		pkg: "sidecar",
+		imports: model + "api api/diagnostics api/event failover/diagnosis failover/facts failover/promotion " +
+			"internal/access internal/async internal/atomicfile internal/consensus internal/dial " +
+			"internal/doctor internal/hooks internal/host internal/kv/consul internal/ledger " +
+			"internal/metric internal/mysql internal/peer internal/server proxysql sidecar/config " +
+			"sidecar/events sidecar/heartbeat sidecar/leader sidecar/lease sidecar/monitor " +
+			"sidecar/proxy sidecar/publish templates web github.com/prometheus/client_golang " +
+			"github.com/prometheus/client_model",
+		tests: "failover/decision internal/process test/fake test/lab github.com/go-sql-driver/mysql",
+	},
+	{
+		pkg: "sidecar/config",
+		imports: "api/event failover/diagnosis failover/policy failover/topology internal/access " +
+			"internal/host internal/kv/consul internal/mysql proxysql sidecar/events templates " +
+			"gopkg.in/yaml.v3",
+	},
+	{
+		pkg:     "sidecar/events",
+		imports: model + "api/event internal/async internal/ledger internal/metric",
 		tests:   "test/fake",
 	},
 	{
-		pkg:     "sidecar/publish",
-		imports: "sidecar/config sidecar/lease failover internal/ledger failover/topology internal/doctor internal/kv/consul templates internal/async internal/metric",
-		tests:   "test/fake failover/policy",
+		pkg: "sidecar/heartbeat",
+		imports: model + "api internal/async internal/consensus internal/ledger internal/peer sidecar/config " +
+			"sidecar/lease sidecar/monitor",
+		tests: "test/fake",
 	},
-	{pkg: "sidecar/heartbeat", imports: "sidecar/config sidecar/lease sidecar/monitor api internal/consensus failover internal/ledger failover/policy failover/topology internal/async", tests: "test/fake failover/gtid"},
-	{pkg: "sidecar/overview", imports: "api failover failover/topology", tests: "failover/policy"},
-	{pkg: "test/fake", imports: "sidecar/config api internal/consensus failover internal/ledger failover/topology internal/doctor proxysql internal/kv/consul internal/async failover/gtid"},
-	{pkg: "sidecar/events", imports: "failover internal/ledger failover/topology internal/async internal/metric", tests: "test/fake"},
 	{
 		pkg: "sidecar/leader",
-		imports: "sidecar/config sidecar/events sidecar/heartbeat sidecar/lease sidecar/monitor sidecar/overview sidecar/publish api internal/consensus internal/ledger internal/doctor failover failover/policy failover/topology " +
-			"failover/gtid internal/async internal/dial internal/atomicfile internal/metric internal/mysql internal/hooks golang.org/x/sys/unix " +
-			"github.com/prometheus/client_golang/prometheus",
-		tests: "test/fake proxysql github.com/prometheus/",
+		imports: model + "api api/diagnostics api/event failover/decision failover/diagnosis failover/facts " +
+			"failover/plan failover/promotion failover/repair failover/routing internal/async " +
+			"internal/atomicfile internal/consensus internal/doctor internal/hooks internal/host " +
+			"internal/ledger internal/metric internal/mysql internal/peer sidecar/config sidecar/events " +
+			"sidecar/heartbeat sidecar/lease sidecar/monitor sidecar/overview sidecar/publish " +
+			"github.com/prometheus/client_golang",
+		tests: "proxysql test/fake github.com/prometheus/common",
 	},
 	{
-		pkg: "sidecar",
-		imports: "web sidecar/config sidecar/events sidecar/heartbeat sidecar/leader sidecar/lease sidecar/monitor sidecar/proxy sidecar/publish internal/access api internal/consensus internal/ledger internal/doctor failover failover/policy failover/topology " +
-			"failover/gtid internal/async internal/dial internal/atomicfile internal/metric internal/mysql proxysql internal/kv/consul templates internal/hooks golang.org/x/sys/unix " +
-			"github.com/prometheus/client_golang/ github.com/prometheus/client_model/go",
-		tests: "test/fake test/lab test/fleet internal/process test/standin github.com/go-sql-driver/mysql",
+		pkg: "sidecar/lease",
+		imports: "failover/topology internal/async internal/atomicfile internal/host internal/ledger " +
+			"internal/metric internal/peer sidecar/config",
 	},
 	{
-		pkg:     "internal/cli",
-		imports: "sidecar sidecar/config sidecar/proxy internal/access api templates internal/ledger internal/doctor failover failover/policy failover/topology failover/gtid github.com/spf13/ golang.org/x/term golang.org/x/sys gopkg.in/yaml.v3",
-		tests:   "test/lab test/fleet",
+		pkg:     "sidecar/monitor",
+		imports: "failover/policy failover/topology internal/async internal/ledger sidecar/config",
+		tests:   "failover test/fake",
 	},
-
+	{pkg: "sidecar/overview", imports: model + "api failover/diagnosis internal/server"},
+	{
+		pkg: "sidecar/proxy",
+		imports: model + "internal/async internal/atomicfile internal/hooks internal/host internal/ledger " +
+			"internal/metric internal/process proxysql sidecar/config sidecar/lease",
+		tests: "test/fake",
+	},
+	{
+		pkg: "sidecar/publish",
+		imports: model + "internal/async internal/doctor internal/kv/consul internal/ledger internal/metric " +
+			"sidecar/config sidecar/lease templates",
+		tests: "test/fake",
+	},
+	{
+		pkg: "internal/cli",
+		imports: model + "api api/diagnostics api/event failover/decision failover/diagnosis failover/promotion " +
+			"internal/access internal/async internal/doctor internal/host sidecar sidecar/config " +
+			"sidecar/proxy templates github.com/spf13/cobra golang.org/x/term gopkg.in/yaml.v3",
+		tests: "internal/ledger internal/peer internal/server",
+	},
 	{pkg: "cmd/remora", imports: "internal/cli"},
 
-	// The simulation.
+	// Not shipped. test/lab and test/explore do not import the product: they test it as a black box.
+	{pkg: "examples/prometheus"},
+	{pkg: "packaging/systemd"},
+	{pkg: "test/applications", imports: "test/fleet test/lab github.com/go-sql-driver/mysql"},
+	{pkg: "test/archtest"},
+	{pkg: "test/bench", imports: model + "test/applications test/fleet test/hostile test/lab test/scale"},
+	{pkg: "test/cmd/bench", imports: "test/bench test/lab"},
+	{pkg: "test/cmd/gotest", imports: "test/lab"},
+	{pkg: "test/demo", imports: "test/fleet test/lab golang.org/x/term"},
+	{pkg: "test/endpoints", imports: "test/standin/wire"},
 	{
-		pkg:     "test/world",
-		imports: "sidecar sidecar/config sidecar/leader sidecar/lease sidecar/monitor sidecar/proxy api internal/consensus internal/ledger failover failover/policy failover/topology failover/gtid proxysql github.com/hashicorp/raft github.com/anishathalye/porcupine",
+		pkg: "test/explore",
+		imports: "test/lab github.com/go-mysql-org/go-mysql github.com/go-sql-driver/mysql golang.org/x/sync " +
+			"gopkg.in/yaml.v3",
 	},
-
-	// The lab: it starts real programs and knows no other package of Remora.
-	{pkg: "test/lab", imports: "github.com/go-sql-driver/mysql golang.org/x/"},
+	{pkg: "test/explore/cmd/explore", imports: "test/explore test/lab"},
 	{
-		pkg:     "test/fleet",
-		imports: "internal/doctor test/lab internal/access api internal/doctor failover failover/policy failover/topology golang.org/x/ github.com/go-sql-driver/mysql",
-		tests:   "failover/gtid internal/ledger",
+		pkg: "test/fake",
+		imports: model + "internal/async internal/consensus internal/doctor internal/kv/consul internal/ledger " +
+			"internal/peer proxysql sidecar/config",
 	},
 	{pkg: "test/fakeserver", imports: "failover/topology"},
-	{pkg: "test/endpoints", imports: "test/standin/wire"},
-	{pkg: "test/scale", imports: "test/lab test/endpoints internal/access api failover failover/policy failover/topology"},
-	{pkg: "test/scale/cmd/scale", imports: "test/lab test/scale"},
-	{pkg: "test/incidents", tests: "test/lab test/fleet internal/access api internal/ledger failover failover/policy failover/topology github.com/go-sql-driver/mysql"},
-	{pkg: "test/walker", imports: "sidecar sidecar/config sidecar/leader failover failover/policy internal/ledger"},
-	// The exploration is a black-box test: it must not import the product.
-	{pkg: "test/explore", imports: "test/lab github.com/go-mysql-org/go-mysql/ github.com/go-sql-driver/mysql golang.org/x/ gopkg.in/yaml.v3"},
-	{pkg: "test/cmd/gotest", imports: "test/lab"},
-	{pkg: "test/applications", imports: "test/lab test/fleet github.com/go-sql-driver/mysql"},
-	{pkg: "test/applications/cmd/applications", imports: "test/lab test/applications test/fleet"},
-	{pkg: "test/hostile", imports: "test/lab test/fleet github.com/hashicorp/raft golang.org/x/sys/unix"},
-	{pkg: "test/hostile/cmd/hostile", imports: "test/lab test/fleet test/hostile"},
-	{pkg: "test/bench", imports: "test/lab test/fleet failover failover/policy"},
-	{pkg: "test/bench/cmd/bench", imports: "test/lab test/bench"},
-	{pkg: "test/explore/cmd/explore", imports: "test/lab test/explore"},
 	{
-		pkg: "test/standin", imports: "test/standin/wire modernc.org/sqlite golang.org/x/ github.com/dolthub/vitess/",
-		tests: "test/lab github.com/go-sql-driver/mysql",
+		pkg:     "test/fleet",
+		imports: model + "api internal/access internal/doctor test/lab golang.org/x/sys",
+		tests:   "api/diagnostics api/event failover/repair github.com/go-sql-driver/mysql",
 	},
-	{pkg: "test/standin/wire", imports: "github.com/dolthub/vitess/", tests: "github.com/go-sql-driver/mysql"},
+	{pkg: "test/hostile", imports: "test/fleet test/lab github.com/hashicorp/raft golang.org/x/sys"},
+	{
+		pkg:   "test/incidents",
+		tests: "api api/event failover internal/access test/fleet test/lab github.com/go-sql-driver/mysql",
+	},
+	{pkg: "test/lab", imports: "github.com/go-sql-driver/mysql golang.org/x/sync golang.org/x/sys"},
+	{pkg: "test/scale", imports: model + "api failover/decision internal/access test/endpoints test/lab"},
+	{
+		pkg:     "test/schemas",
+		imports: model + "api api/diagnostics sidecar/config github.com/invopop/jsonschema",
+		tests:   "github.com/santhosh-tekuri/jsonschema gopkg.in/yaml.v3",
+	},
+	{pkg: "test/schemas/cmd/schemas", imports: "test/schemas"},
+	{
+		pkg:     "test/standin",
+		imports: "test/standin/wire modernc.org/sqlite",
+		tests:   "test/lab github.com/go-sql-driver/mysql",
+	},
 	{pkg: "test/standin/cmd/standin", imports: "test/standin"},
-	{pkg: "packaging/systemd"},
-	{pkg: "examples/prometheus"},
-	{pkg: "test/demo", imports: "test/lab test/fleet golang.org/x/"},
-
-	{pkg: "test/archtest"},
+	{pkg: "test/standin/wire"},
+	{pkg: "test/walker", imports: model + "internal/ledger sidecar sidecar/config sidecar/leader"},
+	{
+		pkg: "test/world",
+		imports: model + "api internal/consensus internal/ledger internal/peer proxysql sidecar sidecar/config " +
+			"sidecar/leader sidecar/lease sidecar/monitor sidecar/proxy " +
+			"github.com/anishathalye/porcupine github.com/hashicorp/raft",
+	},
 }
+
+// model is the packages that define the data of a cluster.
+const model = "failover/gtid failover/phrase failover/topology failover/policy failover "
 
 // everyTest is what all test files may import besides.
 const everyTest = "github.com/google/go-cmp pgregory.net/rapid go.uber.org/goleak"

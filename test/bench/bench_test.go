@@ -103,8 +103,8 @@ func TestAnInterruptedRunIsReported(t *testing.T) {
 
 func TestMeasurementsAreSelectedByName(t *testing.T) {
 	all, err := Select(nil)
-	if err != nil || len(all) != len(Measurements()) {
-		t.Errorf("%d measurements, %v; want all", len(all), err)
+	if err != nil || len(all) != len(Measurements())-len(longTests()) {
+		t.Errorf("%d measurements, %v; want the outages", len(all), err)
 	}
 	some, err := Select([]string{"switchover", "kill"})
 	if err != nil || len(some) != 2 || some[0].Name != "kill" {

@@ -23,14 +23,14 @@ type Measurement struct {
 
 // Measurements lists all measurements in the order in which they run.
 func Measurements() []Measurement {
-	return slices.Concat(blows(), cuts(), switchovers())
+	return slices.Concat(blows(), cuts(), switchovers(), longTests())
 }
 
-// Select finds measurements by name, in the order of the registry; no names select all.
+// Select finds measurements by name, in the order of the registry; no names select the outages.
 func Select(names []string) ([]Measurement, error) {
 	all := Measurements()
 	if len(names) == 0 {
-		return all, nil
+		return all[:len(all)-len(longTests())], nil
 	}
 	var known []string
 	for _, m := range all {

@@ -143,7 +143,7 @@ func (r *Result) end() {
 				f.Unit)
 		}
 		if p.worst > 0 && f.Summary.Max > p.worst {
-			r.AddViolation("%s: the worst is %.0f %s; the promise is %.0f %s", f.Name, f.Summary.Max, f.Unit, p.worst, f.Unit)
+			r.AddViolation("%s: the worst is %.4g %s; the promise is %.4g %s", f.Name, f.Summary.Max, f.Unit, p.worst, f.Unit)
 		}
 	}
 	if r.Broken == nil {
@@ -204,6 +204,9 @@ func (r *Result) String() string {
 
 func (f *Figure) line(t *tabwriter.Writer, name string) {
 	at := func(v float64) string {
+		if v < 1 && v != 0 {
+			return fmt.Sprintf("%.2g %s", v, f.Unit)
+		}
 		if v < 10 && v != 0 {
 			return fmt.Sprintf("%.1f %s", v, f.Unit)
 		}

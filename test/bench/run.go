@@ -7,7 +7,9 @@ import (
 	"io"
 	"time"
 
+	"github.com/remora-ha/remora/test/applications"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/scale"
 )
 
 // Options configure the measurements.
@@ -21,6 +23,12 @@ type Options struct {
 	Out      io.Writer    // receives progress messages
 	Name     string       // of the files that the report is written to, without .json and .svg
 	Logf     func(format string, args ...any)
+
+	For          time.Duration // how long a long test lasts; 0 for its default
+	Scale        scale.Options
+	Applications applications.Options
+	Wait         time.Duration // applications: how long a switchover waits for long transactions
+	Orchestrator string        // applications: the program for a comparison; empty: none
 }
 
 // Run is a measurement in progress.

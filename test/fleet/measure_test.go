@@ -16,14 +16,13 @@ import (
 )
 
 // The long tests behind docs/benchmarks.md. They run only if REMORA_MEASURE names them
-// ("quiet,haproxy,kvchaos,walk" or "all"). REMORA_N sets the repetitions. `make measure` runs them.
-// Pure measurements are in `make bench`.
+// ("quiet,haproxy,kvchaos,walk" or "all"). REMORA_N sets the repetitions. `make bench` runs them.
 
 func wanted(t *testing.T, name string, times int) int {
 	t.Helper()
 	list := strings.Split(os.Getenv("REMORA_MEASURE"), ",")
 	if !slices.Contains(list, name) && !slices.Contains(list, "all") {
-		t.Skipf("a measurement: run `make measure WHAT=%s`", name)
+		t.Skipf("a measurement: run `make bench WHAT=%s`", name)
 	}
 	if n, err := strconv.Atoi(os.Getenv("REMORA_N")); err == nil {
 		return n

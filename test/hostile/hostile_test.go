@@ -10,7 +10,7 @@ import (
 	"github.com/remora-ha/remora/test/lab"
 )
 
-// TestHostileTraffic is the short form of `make hostile`.
+// TestHostileTraffic is the short form of `make bench WHAT=hostile`.
 func TestHostileTraffic(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()

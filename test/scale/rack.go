@@ -28,7 +28,7 @@ func KillPrimaries(ctx context.Context, l *lab.Lab, opts Options) (r *Report, er
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, in.close()) }()
-	r = newReport("rack", opts)
+	r = newReport(opts)
 	r.Proxies = in.proxies[0].Kind()
 	if err := pause(ctx, settling); err != nil {
 		return nil, err
@@ -44,7 +44,7 @@ func KillPrimaries(ctx context.Context, l *lab.Lab, opts Options) (r *Report, er
 		kills.Go(c.Instances[0].Kill)
 	}
 	kills.Wait()
-	r.add("rack", "until all primaries were dead", time.Since(struck).Seconds(), "s")
+	r.add("until all primaries were dead", time.Since(struck).Seconds(), "s")
 	back, err := in.routedAgain(ctx, struck)
 	if err != nil {
 		return nil, fmt.Errorf("%w\n%s", err, in.sidecars[0].LogTail(20))
@@ -52,8 +52,8 @@ func KillPrimaries(ctx context.Context, l *lab.Lab, opts Options) (r *Report, er
 	if err := in.phases(ctx, r, struck); err != nil {
 		return nil, err
 	}
-	r.addTimes("rack", "a cluster routed again by every proxy", back)
-	r.promise("a cluster routed again by every proxy", 5000)
+	r.addTimes("a cluster routed again by every proxy", back)
+	r.Limits["a cluster routed again by every proxy"] = 5000
 	after, err := in.mark(ctx)
 	if err != nil {
 		return nil, err
@@ -62,10 +62,10 @@ func KillPrimaries(ctx context.Context, l *lab.Lab, opts Options) (r *Report, er
 	for i := range before.each {
 		cpu += after.each[i].cpu - before.each[i].cpu
 	}
-	r.add("rack", "CPU of all sidecars per failover", cpu.Seconds()*1000/float64(opts.Clusters), "ms")
-	r.add("rack", "raft entries per failover", float64(after.index-before.index)/float64(opts.Clusters), "")
-	r.add("rack", "logins per failover", float64(after.counts.Logins-before.counts.Logins)/float64(opts.Clusters), "")
-	r.add("rack", "readings per failover",
+	r.add("CPU of all sidecars per failover", cpu.Seconds()*1000/float64(opts.Clusters), "ms")
+	r.add("raft entries per failover", float64(after.index-before.index)/float64(opts.Clusters), "")
+	r.add("logins per failover", float64(after.counts.Logins-before.counts.Logins)/float64(opts.Clusters), "")
+	r.add("readings per failover",
 		float64(after.counts.Readings-before.counts.Readings)/float64(opts.Clusters), "")
 	r.Unknown = in.db.Unknown()
 	return r, nil
@@ -93,10 +93,10 @@ func (in *install) phases(ctx context.Context, r *Report, struck time.Time) erro
 			}
 		}
 	}
-	r.addTimes("rack", "a failover decided", decided)
-	r.addTimes("rack", "its old primary closed at every proxy", closed)
-	r.addTimes("rack", "its new primary open", opened)
-	r.addTimes("rack", "its route committed", routed)
+	r.addTimes("a failover decided", decided)
+	r.addTimes("its old primary closed at every proxy", closed)
+	r.addTimes("its new primary open", opened)
+	r.addTimes("its route committed", routed)
 	return nil
 }
 

@@ -62,9 +62,9 @@ func (in *install) scrape(ctx context.Context, r *Report) error {
 	if err := <-watched; err != nil {
 		return err
 	}
-	r.addTimes("scrape", "metrics of the leader", times)
-	r.add("scrape", "size of the answer", megabytes(int64(size)), "MB")
-	r.add("scrape", "least time left of a follower's lease meanwhile", least.Seconds(), "s")
+	r.addTimes("metrics of the leader", times)
+	r.add("size of the answer", megabytes(int64(size)), "MB")
+	r.add("least time left of a follower's lease meanwhile", least.Seconds(), "s")
 	return nil
 }
 

@@ -26,8 +26,8 @@ func MeasureIdle(ctx context.Context, l *lab.Lab, opts Options) (r *Report, err 
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, in.close()) }()
-	r = newReport("watch", opts)
-	r.add("start", "all clusters routed after", in.routedIn.Seconds(), "s")
+	r = newReport(opts)
+	r.add("all clusters routed after", in.routedIn.Seconds(), "s")
 	if err := pause(ctx, settling); err != nil {
 		return nil, err
 	}
@@ -102,27 +102,27 @@ func (in *install) rest(ctx context.Context, r *Report) error {
 		all += c
 		resident += after.each[i].resident
 		most = max(most, after.each[i].resident)
-		r.add("rest", "CPU of "+in.sidecars[i].Name, c, "cores")
-		r.add("rest", "memory of "+in.sidecars[i].Name, megabytes(after.each[i].resident), "MB")
-		r.add("rest", "open files of "+in.sidecars[i].Name, float64(after.each[i].files), "")
+		r.add("CPU of "+in.sidecars[i].Name, c, "cores")
+		r.add("memory of "+in.sidecars[i].Name, megabytes(after.each[i].resident), "MB")
+		r.add("open files of "+in.sidecars[i].Name, float64(after.each[i].files), "")
 	}
 	rate := readings / span
-	r.add("rest", "CPU of all sidecars", all, "cores")
-	r.promise("CPU of all sidecars", 1)
-	r.add("rest", "memory of the largest sidecar", megabytes(most), "MB")
-	r.promise("memory of the largest sidecar", 150)
-	r.add("rest", "readings", rate, "/s")
+	r.add("CPU of all sidecars", all, "cores")
+	r.Limits["CPU of all sidecars"] = 1
+	r.add("memory of the largest sidecar", megabytes(most), "MB")
+	r.Limits["memory of the largest sidecar"] = 150
+	r.add("readings", rate, "/s")
 	pings := float64(after.counts.Pings-before.counts.Pings) / span
-	r.add("rest", "pings", pings, "/s")
-	r.add("rest", "CPU per 1,000 readings and pings a second", all/(rate+pings)*1000, "cores")
-	r.add("rest", "memory per 1,000 instances, all sidecars", megabytes(resident)/float64(in.opts.Instances)*1000, "MB")
-	r.add("rest", "bytes on the wire per reading, with pings",
+	r.add("pings", pings, "/s")
+	r.add("CPU per 1,000 readings and pings a second", all/(rate+pings)*1000, "cores")
+	r.add("memory per 1,000 instances, all sidecars", megabytes(resident)/float64(in.opts.Instances)*1000, "MB")
+	r.add("bytes on the wire per reading, with pings",
 		float64(after.counts.In-before.counts.In+after.counts.Out-before.counts.Out)/max(readings, 1), "B")
-	r.add("rest", "logins", float64(after.counts.Logins-before.counts.Logins), "")
-	r.add("rest", "raft entries per day", float64(after.index-before.index)/span*86400, "")
+	r.add("logins", float64(after.counts.Logins-before.counts.Logins), "")
+	r.add("raft entries per day", float64(after.index-before.index)/span*86400, "")
 	// a snapshot is due soon after the start
-	r.add("rest", "raft data of the leader, more than before it", megabytes(after.disk-before.disk), "MB")
-	r.add("rest", "CPU of the endpoints and of this harness", cores(before.own, after.own), "cores")
+	r.add("raft data of the leader, more than before it", megabytes(after.disk-before.disk), "MB")
+	r.add("CPU of the endpoints and of this harness", cores(before.own, after.own), "cores")
 	return nil
 }
 
@@ -155,10 +155,10 @@ func (in *install) deaths(ctx context.Context, r *Report) error {
 		dead.Revive()
 	}
 	const ofReplica, ofPrimary = "a replica's, until the leader finds it", "a primary's, until the leader finds it"
-	r.addTimes("deaths", ofReplica, replicas)
-	r.addTimes("deaths", ofPrimary, primaries)
-	r.promise(ofReplica, 2000)
-	r.promise(ofPrimary, 2000)
+	r.addTimes(ofReplica, replicas)
+	r.addTimes(ofPrimary, primaries)
+	r.Limits[ofReplica] = 2000
+	r.Limits[ofPrimary] = 2000
 	return nil
 }
 
@@ -224,8 +224,8 @@ func (in *install) restart(ctx context.Context, r *Report) error {
 	if err != nil {
 		return err
 	}
-	r.add("restart", "a sidecar killed: until it serves with all of the ledger", time.Since(began).Seconds(), "s")
-	r.add("restart", "its data on disk", megabytes(sizeOf(in.dataDir(i))), "MB")
+	r.add("a sidecar killed: until it serves with all of the ledger", time.Since(began).Seconds(), "s")
+	r.add("its data on disk", megabytes(sizeOf(in.dataDir(i))), "MB")
 	return nil
 }
 

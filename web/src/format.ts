@@ -77,16 +77,6 @@ export function capital(text: string): string {
   return isName ? text : text.charAt(0).toUpperCase() + text.slice(1);
 }
 
-const line = 80; // characters
-
-/** A text that fits on a line. Of a longer one, the clauses at its beginning, or else the words. */
-export function shorten(text: string): string {
-  if (text.length <= line) return text;
-  const start = text.slice(0, line);
-  const clauses = /^.{20,}(?=[.:;,] )/s.exec(start)?.[0];
-  return `${clauses ?? start.slice(0, start.lastIndexOf(' '))}…`;
-}
-
 export const sentence = (text: string): string => capital(text) + (/[.!?]$/.test(text) ? '' : '.');
 
 /** A command line whose words a shell reads as they are. */

@@ -6,7 +6,7 @@ import { Name, Section, prose } from './ui';
 
 const acts: Record<string, string> = {
   close_proxies: 'Stop writes on the proxies',
-  pause: 'Pause writes',
+  hold_writes: 'Pause writes',
   set_read_only: 'Set TARGET read-only',
   stop_receiving: 'Stop replication to TARGET',
   set_semi_sync: 'Set semi-sync on TARGET',

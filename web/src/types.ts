@@ -2341,7 +2341,7 @@ export interface components {
             name: string;
             api: string;
             raft: string;
-            /** @description "leader", "follower", "candidate", "silent", "unknown" */
+            /** @description leader, follower, candidate, silent, unknown */
             role: string;
             /** @description of the sidecar */
             version?: string;
@@ -3701,7 +3701,7 @@ export interface components {
             /** @description why they cannot write, or why this is unknown */
             cause?: string;
             /** @description what an operator has to do; empty: nothing */
-            instruction?: string;
+            remedy?: string;
             /** @description a shell command for Remedy; empty: there is none */
             command?: string;
         };

@@ -1,4 +1,4 @@
-// Command bench measures what clients see of Remora; `make bench` runs it.
+// Command bench runs the benchmarks and the long tests; `make bench` runs it.
 package main
 
 import (
@@ -20,7 +20,7 @@ func main() {
 }
 
 func run() int {
-	what := flag.String("what", "", "names of measurements, separated by commas; all by default")
+	what := flag.String("what", "", "names of measurements, separated by commas; the outages by default")
 	n := flag.Int("n", 0, "repetitions of each measurement; 0 for its default")
 	flavors := flag.String("flavor", "",
 		"mariadb, mysql or both, separated by commas; what REMORA_FLAVOR names by default, else mariadb")
@@ -30,14 +30,17 @@ func run() int {
 	baseline := flag.String("baseline", "", "run each measurement with this remora `program` too")
 	list := flag.Bool("list", false, "list the measurements")
 	verbose := flag.Bool("v", false, "log the start and the end of every process")
+	var opts bench.Options
+	longTestFlags(&opts)
 	flag.Parse()
 	if *list {
 		for _, m := range bench.Measurements() {
-			fmt.Printf("%-20s %3d times  %s\n", m.Name, m.Times, m.About)
+			fmt.Printf("%-20s %s\n", m.Name, m.About)
 		}
 		return 0
 	}
-	opts := bench.Options{N: *n, StandIn: *standIn, Compare: *compare, Baseline: *baseline, Out: os.Stdout, Name: *out}
+	opts.N, opts.StandIn, opts.Compare, opts.Baseline, opts.Out, opts.Name = *n, *standIn, *compare, *baseline, os.Stdout,
+		*out
 	var err error
 	if opts.What, err = bench.Select(words(*what)); err != nil {
 		fmt.Fprintf(os.Stderr, "bench: %v\n", err)
@@ -71,4 +74,25 @@ func run() int {
 
 func words(list string) []string {
 	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' || r == ' ' })
+}
+
+func longTestFlags(o *bench.Options) {
+	flag.DurationVar(&o.For, "for", 0, "how long hostile and observe last (10m), and watch measures (30s)")
+	s := &o.Scale
+	flag.IntVar(&s.Clusters, "clusters", 0, "watch, rack: clusters (3000; 100)")
+	flag.IntVar(&s.Instances, "instances", 0, "watch, rack: instances of all clusters (10000; 3 in each cluster)")
+	flag.IntVar(&s.Sidecars, "sidecars", 0, "watch, rack: sidecars (5)")
+	flag.DurationVar(&s.Interval, "interval", 0, "watch, rack: time between two probes of an instance (1s)")
+	flag.DurationVar(&s.Timeout, "timeout", 0, "watch, rack: time limit of one probe (500ms)")
+	flag.IntVar(&s.Kills, "detections", 0, "watch: kills whose detection is timed (20)")
+	flag.BoolVar(&s.Idle, "idle", false, "watch: no cluster writes")
+	flag.StringVar(&s.Policy, "policy", "", "watch, rack: YAML of the policy")
+	flag.StringVar(&s.Binary, "binary", "", "watch, rack: the remora program; built when empty")
+	flag.IntVar(&o.Applications.Kills, "kills", 5, "applications: killed primaries")
+	flag.DurationVar(&o.Wait, "wait", 0, "applications: how long a switchover waits for long transactions")
+	flag.StringVar(&o.Orchestrator, "orchestrator", "", "applications: the orchestrator `program` for a comparison")
+	flag.Func("only", "applications: clients whose names contain one of these `words`", func(list string) error {
+		o.Applications.Only = words(list)
+		return nil
+	})
 }

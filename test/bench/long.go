@@ -1,0 +1,169 @@
+package bench
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/test/applications"
+	"github.com/remora-ha/remora/test/fleet"
+	"github.com/remora-ha/remora/test/hostile"
+	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/scale"
+)
+
+// longTests run only if they are named.
+func longTests() []Measurement {
+	return []Measurement{
+		{Name: "watch", About: "sidecars monitor a large fleet", Times: 1, NoServers: true, Run: atScale(scale.MeasureIdle)},
+		{Name: "rack", About: "many primaries die at once", Times: 1, NoServers: true, Run: atScale(scale.KillPrimaries)},
+		{Name: "hostile", About: "every port gets hostile traffic while clients write", Times: 1, Run: attack},
+		{Name: "applications", About: "client libraries work through switchovers and failovers", Times: 20, Run: runClients},
+		{Name: "quiet", About: "everything but the primary is disturbed", Run: goTest("^TestMeasureQuiet$")},
+		{Name: "haproxy", About: "clients use HAProxy during kills and switchovers", Run: goTest("^TestMeasureHAProxy$")},
+		{Name: "kvchaos", About: "Consul and HAProxy fail", Run: goTest("^TestMeasureKVChaos$")},
+		{Name: "walk", About: "the leader dies at every step of every recovery", Run: goTest("^TestMeasureWalk$")},
+		{Name: "observe", About: "another tool controls the cluster", Run: goTest("^TestAnObserved")},
+	}
+}
+
+func atScale(measure func(context.Context, *lab.Lab, scale.Options) (*scale.Report, error)) func(context.Context,
+	*Run) error {
+	return func(ctx context.Context, r *Run) error {
+		opts := r.opts.Scale
+		opts.Out, opts.StandIn, opts.For = r.opts.Out, r.StandIn, r.opts.For
+		for round := range r.N {
+			if err := r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
+				report, err := measure(ctx, l, opts)
+				if err == nil {
+					r.addScale(report, round == 0)
+				}
+				return err
+			}); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+func (r *Run) addScale(report *scale.Report, isFirst bool) {
+	for _, f := range report.Figures {
+		r.Add(f.Name, f.Unit, f.Value)
+	}
+	for _, text := range report.Unknown {
+		r.Note("no endpoint understood: %s", text)
+	}
+	if !isFirst {
+		return
+	}
+	r.Proxies = report.Proxies
+	r.Note("%d instances in %d clusters, %d sidecars", report.Instances, report.Clusters, report.Sidecars)
+	for _, name := range slices.Sorted(maps.Keys(report.Limits)) {
+		r.SetLimit(name, 0, report.Limits[name])
+	}
+}
+
+// duration returns how long a long test lasts.
+func (r *Run) duration() time.Duration {
+	if r.opts.For > 0 {
+		return r.opts.For
+	}
+	return 10 * time.Minute
+}
+
+func attack(ctx context.Context, r *Run) error {
+	return r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
+		f, err := fleet.Start(ctx, l, fleet.Options{Topology: lab.Spec{Server: lab.ServerOptions{Flavor: r.Flavor}}})
+		if err != nil {
+			return err
+		}
+		load, err := l.Load(ctx, lab.LoadOptions{Addrs: f.ClientAddrs(), Writers: 16, Pace: 10 * time.Millisecond})
+		if err != nil {
+			return err
+		}
+		report, err := hostile.Run(ctx, f, load, hostile.Options{T: r.duration(), Connections: 10_000, Forge: true})
+		if err != nil {
+			return err
+		}
+		for _, u := range report.Sidecars {
+			r.Add("additional memory of a sidecar", "MB", float64(u.Highest-u.Before)/(1<<20))
+			r.Count("lost leases", u.LostLeases)
+		}
+		r.Count("acknowledged writes", report.Acked)
+		r.Count("client errors", len(report.Failures))
+		if !report.Passed() {
+			r.AddViolation("the traffic disturbed the fleet:\n%s", report)
+		}
+		return nil
+	})
+}
+
+// runClients runs the client libraries with Remora, and then with orchestrator if it is given.
+func runClients(ctx context.Context, r *Run) error {
+	servers := lab.Spec{Server: lab.ServerOptions{Flavor: r.Flavor, SemiSync: true, Appliers: 8}}
+	opts := r.opts.Applications
+	opts.Switchovers = r.N
+	play := func(ctx context.Context, l *lab.Lab, tool string, m applications.Manager) error {
+		reports, err := applications.Run(ctx, l, m, opts)
+		for _, report := range reports {
+			r.Note("%s: %s", tool, report)
+			for _, row := range report.Rows {
+				if name := tool + ", " + report.What; row.Missing == "" {
+					r.AddTime(name+": longest write of a client", row.Longest)
+					r.Count("errors ("+name+")", row.Errors)
+					r.Count("lost writes ("+name+")", row.Lost)
+				}
+			}
+		}
+		return err
+	}
+	err := r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
+		f, err := fleet.Start(ctx, l, fleet.Options{Variables: applications.Defaults, Policy: "anti_flap: 0s",
+			Topology: servers})
+		if err != nil {
+			return err
+		}
+		f.RenewDiverged, r.Proxies = true, f.ProxyKind()
+		return play(ctx, l, "Remora", applications.Remora{Fleet: f, Wait: r.opts.Wait})
+	})
+	if err != nil || r.opts.Orchestrator == "" {
+		return err
+	}
+	servers.Server.SemiSync = false
+	return r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
+		m, err := applications.StartOrchestrator(ctx, l, r.opts.Orchestrator, servers)
+		if err != nil {
+			return err
+		}
+		return play(ctx, l, "orchestrator without semi-sync", m)
+	})
+}
+
+// goTest runs the long form of a test in test/fleet. The test prints its own figures.
+func goTest(pattern string) func(context.Context, *Run) error {
+	return func(ctx context.Context, r *Run) error {
+		cmd := exec.CommandContext(ctx, "go", "test", "-count=1", "-timeout=3h", "-v", "-run="+pattern,
+			"github.com/remora-ha/remora/test/fleet")
+		name, _, _ := strings.Cut(r.Name, " ")
+		cmd.Env = append(os.Environ(), "REMORA_LAB=required", "REMORA_FLAVOR="+string(r.Flavor), "REMORA_MEASURE="+name,
+			"REMORA_OBSERVE="+r.duration().String())
+		if r.N > 0 {
+			cmd.Env = append(cmd.Env, "REMORA_N="+strconv.Itoa(r.N))
+		}
+		cmd.Stdout, cmd.Stderr = r.opts.Out, r.opts.Out
+		cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
+		began := time.Now()
+		if err := cmd.Run(); err != nil {
+			return fmt.Errorf("go test: %w", err)
+		}
+		r.Add("duration", "s", time.Since(began).Seconds())
+		return nil
+	}
+}
