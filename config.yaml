@@ -115,7 +115,7 @@ discovery:
 
 # How the sidecars of a large fleet divide the monitoring. Use the same values on all nodes.
 sharding:
-  min_instances: 100 # up to this number of instances every sidecar monitors all of them; 0: always divide
+  min_instances: 100 # with fewer instances, every sidecar monitors all of them
   primary_observers: 3 # sidecars that monitor each primary
   replica_observers: 1 # sidecars that monitor each other instance
   read_interval: 5s # how often one of them reads the full state; 0s: at each detection.interval; at most 1m

@@ -44,11 +44,11 @@ func ownOf(nodes ...string) (list []topology.Addr) {
 func TestASmallFleetIsWatchedAsAWhole(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := sharingFollower()
-		f.cfg.Sharding.MinInstances = 3
+		f.cfg.Sharding.MinInstances = 4
 		after := f.start(t)
 		after(time.Second)
 		if got := f.watched(); len(got) != 3 {
-			t.Errorf("of 3 instances, which is not above 3, it watches %v", got)
+			t.Errorf("of 3 instances, which is below min_instances, it watches %v", got)
 		}
 	})
 }

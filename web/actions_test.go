@@ -82,7 +82,7 @@ func TestWhatIsMissingIsNamed(t *testing.T) {
 	s.kv, s.events = nil, nil
 	m := serve(t, s)
 	open(t, m, "/ui/stores", desktop).sees("No KV store is configured.")
-	open(t, m, "/ui/", desktop).sees("Events are not available.")
+	open(t, m, "/ui/", desktop).sees("The events could not be loaded.")
 	p := open(t, m, "/ui/clusters/nothing", desktop)
 	p.sees("This cluster does not exist")
 	if text := p.text(); strings.Contains(text, "Who acts") {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
@@ -14,20 +15,6 @@ import (
 )
 
 var phone = look{390, 844, true}
-
-func TestOnlyTheFirstClauseOfAFindingIsBold(t *testing.T) {
-	s := partly()
-	c := s.clusters["orders"]
-	c.Findings = []failover.Finding{{Code: "OldPrimaryDiverged", Instance: "db1:3306", Priority: 3,
-		Message: "db1:3306 has 2 transactions of its own: 0-1-88411, 0-1-88412; run `remora rejoin: x`"}}
-	s.clusters["orders"] = c
-	p := open(t, serve(t, s), "/ui/clusters/orders", desktop)
-	p.sees("db1:3306 has 2 transactions of its own: 0-1-88411")
-	const weight = `getComputedStyle(document.querySelector('.findings h3 .rest')).fontWeight`
-	if got := eval[string](p, weight); got != "400" {
-		t.Errorf("the details have font weight %s", got)
-	}
-}
 
 func TestTheDialogNamesTheProxiesThatDelayASwitchover(t *testing.T) {
 	p := open(t, serve(t, partly()), "/ui/clusters/orders", desktop)
@@ -174,7 +161,7 @@ func TestALongEventIsShownOnOneLine(t *testing.T) {
 	m := serve(t, partly())
 	for _, path := range []string{"/ui/", "/ui/audit?all=1"} {
 		p := open(t, m, path, desktop)
-		p.sees("The failover of orders succeeded: db2:3306 is the primary…")
+		p.sees("Completed the failover from db1:3306 to db2:3306")
 		if strings.Contains(p.text(), "after its last reading") {
 			t.Errorf("%s shows the full text at once", path)
 		}
@@ -268,4 +255,35 @@ func TestARefusedFailoverIsNotAnnounced(t *testing.T) {
 	c.Refusals = []failover.Refusal{{Rule: "anti_flap", Message: "too soon", Remedy: "run `remora ack orders`"}}
 	s.clusters["orders"] = c
 	open(t, serve(t, s), "/ui/clusters/orders", desktop).sees("Remora starts no failover now.")
+}
+
+func TestEqualFindingsAppearOnceWithTheirConsequences(t *testing.T) {
+	s := partly()
+	c := s.clusters["orders"]
+	c.Findings = []failover.Finding{{Code: "PrimarySemiSyncBlocked", Priority: 2, Cause: "ReplicaDead",
+		Title: "Commits wait"}}
+	for _, a := range []topology.Addr{"db1:3306", "db3:3306"} {
+		c.Findings = append(c.Findings, failover.Finding{Code: "ReplicaDead", Instance: a, Priority: 4,
+			Title: string(a) + " is down", GroupTitle: "Two are down", Message: string(a) + " refuses connections"})
+	}
+	s.clusters["orders"] = c
+	p := open(t, serve(t, s), "/ui/clusters/orders", desktop)
+	p.sees("Two are down", "As a result: Commits wait.")
+	if n := strings.Count(p.text(), "refuses connections"); n != 1 {
+		t.Errorf("the details appear %d times", n)
+	}
+}
+
+func TestRecentEventsHaveOneLineForARecovery(t *testing.T) {
+	s := allHealthy()
+	s.events = nil
+	for i, kind := range []string{"recovery_started", "recovery_step", "recovery_ended"} {
+		s.events = append(s.events, event{ID: uint64(i + 1), At: ago(time.Duration(3-i) * time.Second), Kind: kind,
+			Recovery: "orders-1", Title: kind, Message: kind + "."})
+	}
+	p := open(t, serve(t, s), "/ui/", desktop)
+	p.sees("recovery_ended")
+	if n := eval[int](p, `document.querySelectorAll('.events li').length`); n != 1 {
+		t.Errorf("%d lines", n)
+	}
 }

@@ -192,7 +192,7 @@ func (m *mock) change(w http.ResponseWriter, r *http.Request) {
 		write(
 			w,
 			http.StatusOK,
-			map[string]any{"changes": []map[string]string{{"node": "node1", "what": "add 4 servers to hostgroup 10"}}},
+			map[string]any{"changes": []map[string]string{{"node": "node1", "description": "add 4 servers to hostgroup 10"}}},
 		)
 	case strings.HasSuffix(path, "/pause"):
 		write(w, http.StatusOK, map[string]any{"running": []string{}})
@@ -208,14 +208,15 @@ func dryRun(request map[string]any) any {
 	}
 	reply := map[string]any{
 		"decision": map[string]any{
-			"sentence": "orders: switching over", "intent": map[string]string{"from": "db2:3306", "to": to},
+			"message": "orders: switching over", "intent": map[string]string{"from": "db2:3306", "to": to},
 			"candidates": []failover.Candidate{
 				{Addr: "db3:3306", Eligible: true, Rank: []string{"same data centre", "lag 0s"}},
 				{Addr: "db1:3306", Eligible: true, Rank: []string{"other data centre", "lag 0s"}},
 				{
 					Addr: "db4:3306",
 					Refusals: []failover.Refusal{
-						{Rule: "lag", Message: "db4:3306 lags by 4.2s, more than 1s", Remedy: "wait until it has caught up"},
+						{Rule: "lag", Title: "db4:3306 is lagging too much",
+							Message: "db4:3306 lags by 4.2s, more than 1s", Remedy: "wait until it has caught up"},
 					},
 				},
 			},

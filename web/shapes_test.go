@@ -14,5 +14,6 @@ type event struct {
 	Instance topology.Addr `json:"instance,omitempty"`
 	Recovery string        `json:"recovery,omitempty"`
 	By       string        `json:"by,omitempty"`
+	Title    string        `json:"title"`
 	Message  string        `json:"message"`
 }

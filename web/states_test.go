@@ -9,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -125,9 +126,11 @@ func allHealthy() *state {
 	s.recoveries = []api.RecoveryRecord{pastFailover(), pastSwitchover()}
 	s.events = []event{
 		{ID: 1, At: ago(2 * time.Hour), Kind: "paused", Cluster: "analytics", By: "ben (token ops)",
-			Message: "Paused for 3h: MariaDB upgrade"},
-		{ID: 2, At: ago(6 * time.Minute), Kind: "finding_appeared", Cluster: "orders", Message: "db1:3306 is down"},
+			Title: "Paused automatic failover", Message: "Paused for 3h: MariaDB upgrade"},
+		{ID: 2, At: ago(6 * time.Minute), Kind: "finding_appeared", Cluster: "orders", Title: "db1:3306 is down",
+			Message: "db1:3306 is down."},
 		{ID: 3, At: ago(6 * time.Minute), Kind: "recovery_ended", Cluster: "orders", Recovery: "orders-16",
+			Title: "Completed the failover from db1:3306 to db2:3306",
 			Message: "The failover of orders succeeded: db2:3306 is the primary. Writes were impossible for 900ms. Lost: " +
 				"writes of db1:3306 after its last reading, 90ms before the start of the failover, are unknown."},
 	}
@@ -179,12 +182,14 @@ func partly() *state {
 	old := &c.Instances[0]
 	*old = api.InstanceStatus{Addr: old.Addr, Role: "detached", Reach: topology.Down, Version: old.Version}
 	c.Findings = []failover.Finding{
-		{Code: "ProxyBehind", Priority: 2, Message: "the proxy of node3 does not answer, so it cannot be closed",
+		{Code: "ProxyBehind", Priority: 2, Title: "ProxySQL on node3 does not have the current route",
+			Message:  "the proxy of node3 does not answer, so it cannot be closed",
 			Evidence: []string{"node3: no answer from 127.0.0.1:6032, 1460 attempts"}, Remedy: "restart ProxySQL on node3"},
 		{
 			Code:     "ReplicaDead",
 			Instance: "db1:3306",
 			Priority: 4,
+			Title:    "db1:3306 is down",
 			Message:  "db1:3306 is down: 3 of 3 sidecars get connection refused",
 			Remedy:   "start the server; Remora then makes it a replica",
 		},
@@ -222,6 +227,7 @@ func nobody() *state {
 		Remedy:   "Run START REPLICA on each replica. Remora does not start what somebody stopped.",
 	}
 	c.Findings = []failover.Finding{{Code: "SemiSyncBlocked", Priority: 1, Instance: c.Primary,
+		Title:   "Semi-sync blocks commits",
 		Message: "commits on db2:3306 wait for acknowledgements", Remedy: "start replication on the replicas"}}
 	s.add(c, "Commits wait: no replica acknowledges them", nil)
 	return s
@@ -274,7 +280,8 @@ func hostile() *state {
 		c := healthy(name, strings.Repeat("very-long-host-name-", 5))
 		c.Paused = &failover.Paused{By: name, Reason: name, At: ago(time.Hour)}
 		c.Findings = []failover.Finding{
-			{Code: "ReplicaDead", Priority: 4, Message: name + " <img src=x onerror=alert(2)> is down", Remedy: name},
+			{Code: "ReplicaDead", Priority: 4, Title: name + " <img src=x onerror=alert(3)> is down",
+				Message: name + " <img src=x onerror=alert(2)> is down", Remedy: name},
 		}
 		c.Proxies[0].Node, c.Proxies[0].Error, c.Proxies[0].Epoch = name, name, 1
 		s.add(c, name, nil)
@@ -290,7 +297,8 @@ func withFinding(p diagnosis.Problem) *state {
 	c := healthy("orders", "db")
 	c.State = failover.StateDegraded
 	c.Findings = []failover.Finding{
-		{Code: p.Code, Instance: "db3:3306", Priority: p.Priority, Message: p.Meaning, Remedy: p.Remedy,
+		{Code: p.Code, Instance: "db3:3306", Priority: p.Priority, Title: phrase.Title(p.Title, "db3:3306"),
+			Message: p.Meaning, Remedy: p.Remedy,
 			Evidence: []string{"node1: evidence"}, Recovery: p.Recovery},
 	}
 	if p.Priority == 1 {

@@ -375,3 +375,16 @@ func TestTheFirstRouteOmitsAReaderThatRefusesApplications(t *testing.T) {
 		t.Errorf("%+v, %v", route, refusal)
 	}
 }
+
+// After two failovers, the previous primary may refuse the user too.
+func TestThePrimaryIsComparedWithAllServersForTheAccountsOfClients(t *testing.T) {
+	b := three().test("a", failover.ServerTest{Accounts: []string{"remora"}}).
+		test("b", failover.ServerTest{Accounts: []string{"remora"}}).
+		test("c", failover.ServerTest{Accounts: []string{"remora", "shop"}}).
+		proxy("s1", func(p *topology.Proxy) {
+			p.Users, p.Failures = []string{"shop"}, []topology.ServerFailure{{Server: at("a"), Writer: true, Shunned: true}}
+		})
+	if w := Examine(&b.c).Writes; !strings.Contains(w.Cause, "User shop") || !strings.Contains(w.Remedy, "ALTER USER") {
+		t.Errorf("%+v", w)
+	}
+}

@@ -105,7 +105,7 @@ var heartbeatProblems = []Problem{
 		Title: "Primary SUBJECT cannot commit",
 		Meaning: "The primary answers, but has committed nothing for heartbeat.failover_after. No lock, missing " +
 			"acknowledgement or large transaction explains that.",
-		Remedy: "Remora fails over, unless `remora status` asks you to do something. Then check the disk.",
+		Remedy: "Remora fails over, unless `remora status` shows a required action. Then check the disk.",
 		match: func(f *facts.Facts) []hit {
 			return hits(facts.CannotCommit(f), func() hit { return hitAt(f.PrimaryAddr, DescribeStall(f, facts.StallOf(f))) })
 		},

@@ -19,7 +19,8 @@ var outsideProblems = []Problem{
 		Remedy: "Nothing, if it is a tool such as gh-ost. If it is a replica, correct its report_host or the network.",
 		match: func(f *facts.Facts) (found []hit) {
 			for _, a := range f.Case.Consumers {
-				found = append(found, hit{instance: a, sentence: fmt.Sprintf("%s reads a binary log and is not a server", a)})
+				found = append(found, hit{instance: a, sentence: fmt.Sprintf("%s reads the binary log but is not a MySQL server",
+					a)})
 			}
 			return found
 		},

@@ -25,7 +25,7 @@ var primaryProblems = []Problem{
 		Title: "Primary SUBJECT is down",
 		Meaning: "A majority of the sidecars cannot reach the primary, and no replica receives from it. All replicas " +
 			"can be read.",
-		Remedy: "Remora fails over, unless the first lines of `remora status` ask you to do something.",
+		Remedy: "Remora fails over, unless `remora status` shows a required action at the top.",
 		match: deadPrimary(false, func(t tally) bool { return t.all > 0 && t.valid == t.all },
 			"all of its replicas can be read and none receives from it"),
 	},
@@ -111,7 +111,7 @@ var primaryProblems = []Problem{
 		Code: facts.CodePrimaryLostTransactions, Priority: urgent, Recovery: failover.KindFailover,
 		Title:   "Primary SUBJECT lost transactions in a restart",
 		Meaning: "The primary has restarted without its last transactions, and a replica has them. It stays read-only.",
-		Remedy:  "Remora fails over, unless `remora status` asks you to do something. Do not make the primary writable.",
+		Remedy:  "Remora fails over, unless `remora status` shows a required action. Do not make the primary writable.",
 		match:   primaryLostTransactions,
 	},
 	{

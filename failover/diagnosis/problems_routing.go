@@ -182,7 +182,7 @@ var routingProblems = []Problem{
 			"other sessions, so commits may be acknowledged that no replica has.",
 		Remedy: "Let the doctor correct it, or run this in ProxySQL: " +
 			"SET mysql-kill_backend_connection_when_disconnect='false'; " +
-			"LOAD MYSQL VARIABLES TO RUNTIME; SAVE MYSQL VARIABLES TO DISK",
+			"LOAD MYSQL VARIABLES TO RUNTIME; SAVE MYSQL VARIABLES TO DISK.",
 		match: proxies(func(f *facts.Facts, p topology.Proxy) string {
 			onMariaDB := f.Primary != nil && f.Primary.State != nil && f.Primary.State.Flavor == "mariadb"
 			if !p.KillsOnDisconnect || f.Policy.Durability != policy.SemiSync || !onMariaDB {

@@ -80,7 +80,7 @@ var structureProblems = []Problem{
 		match: func(f *facts.Facts) []hit {
 			words := "it is not promoted"
 			if !f.UsesGTID {
-				words = "it follows a new primary only from the same position, and must be cloned otherwise"
+				words = "it can replicate from a new primary only if both are at the same position; otherwise it must be cloned"
 			}
 			return each(f.DirectReplicas, func(r *topology.Instance) (string, bool) {
 				return fmt.Sprintf("replica %s does not use GTID positioning: %s", r.Addr, words),

@@ -28,6 +28,9 @@ func InstructCommand(command, format string, args ...any) Instruction {
 
 // Then appends another instruction. The first command remains.
 func (r Instruction) Then(next Instruction) Instruction {
+	if strings.Contains(r.Text, next.Text) { // several proxies may need the same
+		return r
+	}
 	return Instruction{strings.TrimSpace(r.Text + " " + next.Text), cmp.Or(r.Command, next.Command)}
 }
 

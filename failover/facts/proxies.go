@@ -14,15 +14,17 @@ import (
 
 // DescribeRefusedUsers names the users of the proxies that can log in to the primary but not to an
 // instance; empty if there are none, or if the accounts were not read. The primary itself is
-// compared with the previous one.
+// compared with all others.
 func DescribeRefusedUsers(f *Facts, a topology.Addr) string {
-	model := f.PrimaryAddr
-	if in := f.Case.Intent; a == model && in != nil {
-		model = in.From
-	} else if a == model && f.Case.Last != nil {
-		model = f.Case.Last.Intent.From
+	if a != f.PrimaryAddr {
+		return CompareAccounts(f, a, f.PrimaryAddr)
 	}
-	return CompareAccounts(f, a, model)
+	for _, t := range f.Case.ServerTests {
+		if words := CompareAccounts(f, a, t.Instance); words != "" {
+			return words
+		}
+	}
+	return ""
 }
 
 // CompareAccounts names the users of the proxies that can log in to the model but not to an

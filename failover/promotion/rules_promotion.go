@@ -150,7 +150,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "incomplete", Overridable: true, Title: "SUBJECT may be missing rows",
 			Command: "remora rejoin CLUSTER INSTANCE --clone",
-			Meaning: "The instance may lack rows of the primary, which GTIDs do not show.",
+			Meaning: "The instance may be missing rows that the primary has. GTIDs do not show this.",
 			Remedy:  "run `remora rejoin CLUSTER INSTANCE --clone`, or force it",
 		},
 		Check: "complete data", find: mayLackRows,

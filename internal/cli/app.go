@@ -158,7 +158,7 @@ any sidecar, which forwards requests to the leader.`,
 		return fmt.Errorf("%w\nrun `%s --help`", err, c.CommandPath())
 	})
 	f := root.PersistentFlags()
-	f.StringArrayVar(&a.flags.nodes, "node", nil, "API address of a sidecar, `HOST:PORT`; repeat it for several "+
+	f.StringArrayVar(&a.flags.nodes, "node", nil, "API address of a sidecar, `HOST:PORT`; can be repeated "+
 		"(default: $REMORA_NODES, separated by commas; then the nodes in the configuration; then "+defaultNode+")")
 	f.StringVar(&a.flags.config, "config", "", "configuration `FILE` (default: $REMORA_CONFIG; then "+
 		"/etc/remora/config.yaml)")
@@ -172,7 +172,7 @@ any sidecar, which forwards requests to the leader.`,
 	}{
 		{"Check the state:", []*cobra.Command{a.statusCommand(), a.topologyCommand(), a.doctorCommand(), a.explainCommand()}},
 		{"Change the primary:", []*cobra.Command{a.switchoverCommand(), a.failoverCommand(), a.ackCommand()}},
-		{"Do maintenance:", []*cobra.Command{a.pauseCommand(), a.resumeCommand(), a.downtimeCommand(),
+		{"Maintenance:", []*cobra.Command{a.pauseCommand(), a.resumeCommand(), a.downtimeCommand(),
 			a.rejoinCommand(), a.forgetCommand(), a.manageCommand()}},
 		{"Investigate an incident:", []*cobra.Command{a.recoveriesCommand(), a.eventsCommand(), a.rescuedCommand(),
 			a.snapshotCommand(), a.analyzeCommand()}},

@@ -80,7 +80,7 @@ func TestExitCodes(t *testing.T) {
 			args: "switchover main", code: exitRolledBack, text: "b:3306 did not catch up within 1s"},
 		"stopped by a hook, after a lost answer": {node: func(n *fakeNode) { r := stopped(); r.Intent.Request = "S1"; n.history = [][]failover.Recovery{{r}} },
 			args: "switchover main", code: exitRefused, text: "stopped before it started, a:3306 is still the primary"},
-		"refused":              {node: refusing, args: "switchover main", code: exitRefused, text: "To change that: rebuild c:3306"},
+		"refused":              {node: refusing, args: "switchover main", code: exitRefused, text: "Do: Rebuild c:3306"},
 		"refused as JSON":      {node: refusing, args: "switchover main --json", code: exitRefused, text: `"error": "no candidate is fit"`},
 		"refused, with checks": {node: refusing, args: "switchover main", code: exitRefused, text: "✗ lag"},
 		"forced, no tty":       {node: func(n *fakeNode) { n.reply = forced() }, args: "failover main", code: exitRefused, text: "add --yes"},

@@ -24,7 +24,7 @@ func (a *app) eventsCommand() *cobra.Command {
 		Use:   "events",
 		Short: "Show what changed: findings, recoveries, and what people did",
 		Long: `Lists the newest events, oldest first: findings that appeared or cleared, recoveries with their
-steps, and changes by people. --audit shows only the latter: it is the audit log.`,
+steps, and changes by people. --audit shows only changes made by users (the audit log).`,
 		Example: `  remora events --follow
   remora events --cluster 'orders*' --kind recovery_started,recovery_ended
   remora events --audit --limit 500`,

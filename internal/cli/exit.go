@@ -30,7 +30,7 @@ const exitHelp = `Exit codes of all commands:
   4  a switchover or failover was rolled back. The primary is the same as before
   5  the result is not known: the request may have started, or has not ended yet.
      Run remora recoveries, or for a rejoin remora status
-  6  doctor: some checks failed, and the others found no problem`
+  6  doctor: some checks could not be completed; the others found no problems`
 
 func exitCodesTopic() *cobra.Command {
 	return &cobra.Command{Use: "exit-codes", Short: "Exit codes", Long: exitHelp}

@@ -24,7 +24,7 @@ that differ. Exit code 2: a key differs, or a Consul does not answer.`,
 		Use:   "submit [CLUSTER]",
 		Short: "Write the current routes to Consul",
 		Long: `Writes the route of a cluster, or of all clusters, to each Consul, and shows the result.
-The leader does this all the time. Use the command after the repair of a Consul. It never
+The leader does this automatically. Use this command after repairing a Consul cluster. It never
 overwrites a newer epoch.`,
 		Args: takes("[CLUSTER]"),
 		RunE: func(c *cobra.Command, args []string) error { return a.kv(c.Context(), args, true) },

@@ -13,10 +13,10 @@ func (a *app) leaderCommand() *cobra.Command {
 	transfer := &cobra.Command{
 		Use:   "transfer [NODE]",
 		Short: "Make another sidecar the leader",
-		Long: `Makes the named sidecar the leader, or the most suitable one. Use it before work on the
+		Long: `Transfers leadership to NODE (default: the most suitable sidecar). Use it before work on the
 leader's host. Clients notice nothing.
 
-Remora refuses this during a recovery, and if the other sidecar does not report, has a
+Remora refuses this during a recovery, or if the target sidecar is not reporting, has a
 disk that does not respond, or cannot reach an instance that others reach. A leader with
 such a problem transfers the leadership without this command.`,
 		Args: takes("[NODE]"),

@@ -13,8 +13,9 @@ func (a *app) manageCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "manage CLUSTER",
 		Short: "Let Remora control a cluster that it only observes",
-		Long: `Ends the observe mode of a cluster. Clients notice nothing, because every proxy must already
-send writes to the primary. First stop the tool that controls the cluster now.
+		Long: `Ends the observe mode of a cluster. Every proxy must already send writes to the
+primary, so clients are not affected. First stop the tool that controls the cluster
+now.
 
 With --dry-run, shows what Remora will change in each proxy and on each instance.`,
 		Example: `  remora manage main --dry-run

@@ -38,7 +38,7 @@ func (a *app) ackCommand() *cobra.Command {
 	var comment string
 	c := &cobra.Command{
 		Use:   "ack CLUSTER [ID]",
-		Short: "Allow the next automatic failover at once",
+		Short: "Acknowledge recoveries to allow automatic failover again",
 		Long: `Acknowledges the past recoveries of a cluster, or one of them. This ends the anti-flap
 period, in which Remora starts no automatic failover. If the primary is dead, a failover
 starts at once. It also removes the warning about lost transactions from the status.`,
@@ -70,7 +70,7 @@ starts at once. It also removes the warning about lost transactions from the sta
 			return a.done("%s: %s acknowledged by %s", args[0], which, r.By)
 		},
 	}
-	c.Flags().StringVar(&comment, "comment", "", "the cause that you found, for the history")
+	c.Flags().StringVar(&comment, "comment", "", "the cause that you found; saved in the history")
 	return c
 }
 
@@ -79,7 +79,7 @@ func (a *app) downtimeCommand() *cobra.Command {
 	var reason string
 	begin := &cobra.Command{
 		Use:     "begin CLUSTER HOST:PORT",
-		Short:   "Start a downtime, or change its end",
+		Short:   "Start a downtime, or change its end time",
 		Example: "  remora downtime begin main db2:3306 --for 2h --reason 'new disks'",
 		Args:    takes("CLUSTER", "HOST:PORT"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -105,7 +105,7 @@ func (a *app) downtimeCommand() *cobra.Command {
 		Args:  takes("[CLUSTER]"),
 		RunE:  func(c *cobra.Command, args []string) error { return a.listDowntimes(c.Context(), args) },
 	}
-	return group("downtime", "Exclude an instance from recoveries and reads for a time", list, list, begin, end)
+	return group("downtime", "Temporarily exclude an instance from recoveries and reads", list, list, begin, end)
 }
 
 // clusterDowntime is a downtime with its cluster.

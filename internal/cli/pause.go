@@ -20,9 +20,9 @@ func (a *app) pauseCommand() *cobra.Command {
 	r := api.PauseRequest{}
 	c := &cobra.Command{
 		Use:   "pause [CLUSTER]",
-		Short: "Let Remora start nothing on its own for a time",
+		Short: "Pause automatic failovers, rejoins and repairs",
 		Long: `While a cluster is paused, Remora starts no automatic failover, no rejoin and no repair. It
-records what it would have done. Routing, fencing, switchovers and forced failovers work. A
+records what it would have done. Routing, fencing, switchovers and forced failovers still work. A
 recovery that has already started is completed.`,
 		Example: `  remora pause main --for 2h --reason 'new switch'
   remora pause --all --reason 'storage maintenance'`,
@@ -48,7 +48,7 @@ recovery that has already started is completed.`,
 		},
 	}
 	c.Flags().BoolVar(&all, "all", false, "pause all clusters, also those that are added later")
-	c.Flags().DurationVar(&period, "for", 0, "when the pause ends by itself; 0: only `remora resume` ends it")
+	c.Flags().DurationVar(&period, "for", 0, "duration of the pause; 0 means until you run remora resume")
 	c.Flags().StringVar(&r.Reason, "reason", "", "the reason, which remora status shows")
 	return c
 }
@@ -72,8 +72,8 @@ func (a *app) resumeCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "resume [CLUSTER]",
 		Short: "End a pause",
-		Long: `Ends the pause of a cluster, or with --all that of all clusters. A cluster that was paused by
-itself remains paused after --all. If a primary is dead, a failover starts at once.`,
+		Long: `Resumes one cluster, or all clusters with --all. --all does not resume clusters that
+were paused individually. If a primary is dead, a failover starts at once.`,
 		Args: takes("[CLUSTER]"),
 		RunE: func(c *cobra.Command, args []string) error {
 			f, cluster, err := a.pausable(c.Context(), args, all)

@@ -23,7 +23,7 @@ func (a *app) recoveriesCommand() *cobra.Command {
 		Use:   "recoveries [ID]",
 		Short: "Show past and present failovers and switchovers",
 		Long: `Lists failovers and switchovers, newest first, and outages of a primary that ended without a
-failover. With an ID such as main-16, or the start of one, it shows the cause, how long writes were
+failover. With an ID such as main-16, or an ID prefix, it shows the cause, how long writes were
 impossible, what was lost, and what to do now.`,
 		Example: `  remora recoveries main-16 --report > incident.md
   remora recoveries main-16 --report html > incident.html`,

@@ -107,7 +107,7 @@ func writesWords(p *page, r *failover.Recovery) string {
 		return fmt.Sprintf("impossible for %s, %s to %s", impossibleFor(r), from.Format("15:04:05.0"),
 			to.Format("15:04:05.0 MST"))
 	case r.Outcome == failover.InProgress:
-		return "impossible until the new primary is open"
+		return "impossible until the new primary is writable"
 	case r.Outcome == failover.Aborted && r.Intent.Kind != failover.KindSuppressed:
 		return "not interrupted"
 	default:

@@ -28,15 +28,15 @@ not have, choose what to do with them:
 deletes the binary logs. This is refused for statements such as DDL, incomplete row images,
 tables with triggers, and rows that have changed since.
 
---clone replaces all data of the instance with those of another one. It uses clone.command
-of the policy, or CLONE of MySQL. Add --restored if Remora thinks that data are missing,
-and you have restored or verified them yourself.
+--clone replaces all data on the instance with a copy from another instance. It uses
+clone.command from the policy, or MySQL's CLONE. Add --restored if Remora reports
+missing data, but you have restored or verified it yourself.
 
 Remora first saves these transactions as SQL: remora rescued list shows the file. With
 --allow-data-loss it continues if that fails. The command shows the steps and asks for
 confirmation. Without a terminal, add --yes.
 
-Exit codes: 0 done (dry run: possible), 3 refused, 5 failed after the start, or result not
+Exit codes: 0 success, or the dry run passed, 3 refused, 5 failed after the start, or result not
 known. See remora help exit-codes.`,
 		Example: "  remora rejoin main db1:3306 --discard --dry-run",
 		Args:    takes("CLUSTER", "HOST:PORT"),

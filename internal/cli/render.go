@@ -53,9 +53,9 @@ Included templates: ` + templates.HAProxy + ` and
 	fl.StringVar(&f.reload, "reload", "", "`COMMAND` to run after the file was replaced")
 	fl.DurationVar(&f.cfg.CheckTimeout, "check-timeout", templates.DefaultCommandTimeout, "time limit of the check")
 	fl.DurationVar(&f.cfg.ReloadTimeout, "reload-timeout", templates.DefaultCommandTimeout, "time limit of the reload")
-	fl.StringVar(&f.cfg.Prefix, "prefix", templates.DefaultPrefix, "`KEY` in Consul that contains the clusters")
-	fl.StringToStringVar(&f.cfg.Env, "env", nil, "environment variable for the template, `NAME=VALUE`; repeat it for "+
-		"several")
+	fl.StringVar(&f.cfg.Prefix, "prefix", templates.DefaultPrefix,
+		"Consul `KEY` prefix under which the clusters are stored")
+	fl.StringToStringVar(&f.cfg.Env, "env", nil, "environment variable for the template, `NAME=VALUE`; can be repeated")
 	fl.StringVar(&f.cfg.Socket, "haproxy-socket", "", "`PATH` of the master socket or the stats socket of HAProxy, for "+
 		"a faster change of the primary")
 	fl.StringVar(&f.cfg.Consul.Address, "consul", "", "address of Consul, `HOST:PORT` (default: $CONSUL_HTTP_ADDR; "+

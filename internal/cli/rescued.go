@@ -31,7 +31,7 @@ func (a *app) rescuedCommand() *cobra.Command {
 	show := &cobra.Command{
 		Use:     "show ID",
 		Short:   "Print saved transactions as SQL",
-		Long:    "Prints a file of saved transactions, from whichever node has it. This needs the role operate.",
+		Long:    "Prints a file of saved transactions, from whichever node has it. Requires the operate role.",
 		Example: "  remora rescued show ID > lost.sql",
 		Args:    takes("ID"),
 		RunE: func(c *cobra.Command, args []string) error {

@@ -68,7 +68,7 @@ func (a *app) configCommand() *cobra.Command {
 		Long: `Checks the keys, values and secrets of a configuration file, and reports all errors with
 line and key. Then it logs in to the instances.
 
-Exit code 2: Remora cannot log in to an instance, or cannot after the next restart of it.`,
+Exit code 2: Remora cannot log in to an instance, or will not be able to after that instance restarts.`,
 		Args: takes("[FILE]"),
 		RunE: func(c *cobra.Command, args []string) error {
 			file, err := a.namedConfig(args)

@@ -130,7 +130,7 @@ func (a *app) topologyCommand() *cobra.Command {
 func (a *app) snapshotCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "snapshot [CLUSTER]",
-		Short: "Print the data for the decisions about a cluster, as JSON",
+		Short: "Print the cluster state that Remora bases its decisions on, as JSON",
 		Long: `Prints all data on which Remora bases its decisions about a cluster, as JSON. Attach it
 to a bug report: remora analyze shows the decision for it on any host. It contains no
 passwords.`,

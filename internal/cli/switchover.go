@@ -18,12 +18,12 @@ func (a *app) switchoverCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "switchover CLUSTER",
 		Short: "Make another instance the primary without losing transactions",
-		Long: `Makes another instance the primary. The proxies hold writes until the new primary
-is open. If a step before the promotion fails, the old primary stays the primary.
+		Long: `Makes another instance the primary. The proxies hold writes until the new primary is
+writable. If a step before the promotion fails, the old primary stays the primary.
 
 With --json, the command prints the recovery, the answer of the dry run, or the refusal.
 
-Exit codes: 0 done (dry run: possible), 3 refused, 4 rolled back, 5 result not
+Exit codes: 0 success, or the dry run passed, 3 refused, 4 rolled back, 5 result not
 known. See remora help exit-codes.`,
 		Example: `  remora switchover main --dry-run
   remora switchover main --to db2:3306
@@ -74,9 +74,9 @@ known. See remora help exit-codes.`,
 	c.Flags().DurationVar(&transactions, "wait-for-transactions", 0,
 		"wait up to `TIME` for transactions that are open for a second or more, before writes are held")
 	c.Flags().BoolVar(&force, "force", false,
-		"override the refusals that permit it, see remora help refusals; asks first")
+		"override refusals where allowed (see remora help refusals); asks for confirmation")
 	c.Flags().BoolVar(&yes, "yes", false, "with --force: do not ask for confirmation")
-	c.Flags().BoolVar(&dry, "dry-run", false, "show the steps and the reasons against them, without changes")
+	c.Flags().BoolVar(&dry, "dry-run", false, "show the steps and anything that blocks them; change nothing")
 	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "with --dry-run: show all checks, candidates and steps")
 	return c
 }
@@ -87,11 +87,11 @@ func (a *app) failoverCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "failover CLUSTER",
 		Short: "Force a failover, which can lose transactions",
-		Long: `Fences the primary and promotes another instance, even if it is alive. If the
+		Long: `Fences the primary and promotes another instance, even if the primary is still running. If the
 primary works, use remora switchover instead: it loses no transactions.
 
 The command first shows the expected loss and the refusals that it overrides.
-Then it asks for the name of the cluster. Without a terminal, add --yes.
+Then it asks you to type the cluster name to confirm. Without a terminal, add --yes.
 
 With --json --yes, the command prints the recovery. With --json alone, it is a dry run.
 
@@ -119,7 +119,7 @@ known. See remora help exit-codes.`,
 			return a.recover(c.Context(), f, cluster, r, o.wait)
 		},
 	}
-	o.flags(c, "time limit of the failover (default: that of the policy)")
+	o.flags(c, "failover timeout (default: from the policy)")
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "show all candidates and steps")
 	return c

@@ -31,7 +31,8 @@ func viewVerdictOfCheck(p *page, file string, logIns []sidecar.LoginCheck, proxy
 	}
 }
 
-// isRefused says that Remora cannot log in to an instance, or cannot after the next restart of it.
+// isRefused says that Remora cannot log in to an instance, or will not be able to after
+// that instance restarts.
 func isRefused(l sidecar.LoginCheck) bool { return l.Refused != "" || l.Denied }
 
 // viewConfig summarizes a valid configuration.

@@ -106,7 +106,7 @@ func viewReasons(p *page, list []failover.Refusal) {
 func clientsNotice(d *failover.Decision, plan []failover.Stage) string {
 	in := d.Intent
 	if in.Kind != failover.KindSwitchover {
-		return "Open transactions are lost. Writes fail or wait until the new primary is open."
+		return "Open transactions are lost. Writes fail or wait until the new primary is writable."
 	}
 	words := "The proxies hold writes"
 	if !in.Deadline.IsZero() {

@@ -39,13 +39,14 @@ func (a *app) watchdogCommand() *cobra.Command {
 	var cfg proxy.WatchdogConfig
 	c := &cobra.Command{
 		Use:   "watchdog --lease-file FILE --password-file FILE",
-		Short: "Fence a ProxySQL if its sidecar does not run",
-		Long: `Reads the lease file of the sidecar (lease.file in its configuration). If the lease has
-expired for longer than --grace, the watchdog closes the writer hostgroups in ProxySQL.
-It never opens them: the sidecar does that when it has a lease again.
+		Short: "Fence ProxySQL if its sidecar is not running",
+		Long: `Reads the lease file of the sidecar (lease.file in its configuration). If the lease
+expired more than --grace ago, the watchdog closes the writer hostgroups in
+ProxySQL. It never opens them: the sidecar does that when it has a lease again.
 
-With --config, the watchdog reads all values without an option from the configuration of
-the sidecar. If ProxySQL does not respond, it then uses the methods in proxysql.fencing.
+With --config, values that are not on the command line come from the sidecar's
+configuration. If ProxySQL does not respond, it then uses the methods in
+proxysql.fencing.
 
 The watchdog runs until SIGINT or SIGTERM. With --once it checks the lease one time, for
 example from the scheduler of ProxySQL. Exit code 1: it could not close the hostgroups.`,
@@ -80,8 +81,8 @@ example from the scheduler of ProxySQL. Exit code 1: it could not close the host
 	fl.DurationVar(&cfg.Grace, "grace", 100*time.Millisecond, "how long to wait after the lease has expired")
 	fl.DurationVar(&cfg.Interval, "interval", 100*time.Millisecond, "time between two checks")
 	fl.IntSliceVar(&cfg.Hostgroups, "hostgroup", nil, "writer hostgroup `N`, also closed if the lease file cannot be "+
-		"read; repeat it for several")
-	fl.BoolVar(&cfg.Now, "now", false, "close the writers once, even with a valid lease")
+		"read; can be repeated")
+	fl.BoolVar(&cfg.Now, "now", false, "close the writer hostgroups once, even if the lease is valid")
 	fl.BoolVar(&cfg.Once, "once", false, "check the lease once")
 	return c
 }

@@ -217,8 +217,23 @@ func (s *Servers) TestCommit(ctx context.Context, addr topology.Addr) error {
 				return err
 			}
 		}
-		return nil
+		// The test write does not use the binary log, whose disk may be full.
+		list, err := a.processes(ctx, a.session)
+		if err == nil && slices.ContainsFunc(list, isStuckInCommit) {
+			return fmt.Errorf("%w: commits of clients hang", ErrCannotCommit)
+		}
+		return err
 	}))
+}
+
+// isStuckInCommit says that a statement has been committing for seconds, by its line in the process
+// list.
+func isStuckInCommit(line sqltext.Row) bool {
+	const leastSeconds = 3
+	seconds, _ := strconv.Atoi(line["Time"])
+	state := strings.ToLower(line["State"])
+	return line["Command"] == "Query" && seconds >= leastSeconds && !waitsForLock(line) &&
+		(strings.Contains(state, "commit") || state == "query end" || strings.Contains(state, "free space"))
 }
 
 func classifyHeartbeatError(err error) error {

@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/mysql/dialect"
+	"github.com/remora-ha/remora/internal/mysql/sqltext"
 	"github.com/remora-ha/remora/test/lab"
 )
 
@@ -217,4 +218,20 @@ func TestWritesThatWaitForALockedTableAreReported(t *testing.T) {
 	}))
 	_, err = dump.ExecContext(testContext(t), "UNLOCK TABLES")
 	must(t, errors.Join(err, <-done))
+}
+
+// The test write is not logged, so a full disk of the binary log stops only the commits of clients.
+func TestCommitsOfClientsThatHangAreRecognised(t *testing.T) {
+	for _, tc := range []struct {
+		state, seconds string
+		want           bool
+	}{
+		{"Commit", "3", true}, {"Query end", "40", true}, {"waiting for handler commit", "5", true},
+		{"Waiting for someone to free space", "60", true},
+		{"Commit", "2", false}, {"Sending data", "600", false}, {"Waiting for commit lock", "9", false},
+	} {
+		if got := isStuckInCommit(sqltext.Row{"Command": "Query", "State": tc.state, "Time": tc.seconds}); got != tc.want {
+			t.Errorf("%q for %s s: %t", tc.state, tc.seconds, got)
+		}
+	}
 }

@@ -33,7 +33,7 @@ var invalid = map[string]struct{ old, new, want string }{
 	"merge key":                  {"", "lease: {<<: {}}", "r.yaml:12: lease.<< is not a key of Remora's configuration; allowed here: failsafe, fence_time, file, heartbeat, ttl"},
 	"text for a number":          {"writer: 10", "writer: ten", `r.yaml:11: clusters.main.hostgroups.writer: "ten" is not a whole number`},
 	"fraction for a number":      {"writer: 10", "writer: 1.5", `r.yaml:11: clusters.main.hostgroups.writer: "1.5" is not a whole number`},
-	"text for a fraction":        {"", "policy: {detection: {beats: some}}", `r.yaml:12: policy.detection.missed_heartbeats: "some" is not a number`},
+	"text for a fraction":        {"", "policy: {detection: {missed_heartbeats: some}}", `r.yaml:12: policy.detection.missed_heartbeats: "some" is not a number`},
 	"not a number":               {"", "policy: {detection: {missed_heartbeats: .nan}}", `r.yaml:12: policy.detection.missed_heartbeats: ".nan" is not a number`},
 	"text for a switch":          {"witness: true", "witness: maybe", `r.yaml:5: nodes[2].witness: "maybe" is not true or false`},
 	"list for a text":            {"", "data_dir: [a]", "r.yaml:12: data_dir: a list is given, want a text"},

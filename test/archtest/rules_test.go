@@ -111,8 +111,9 @@ var rules = []rule{
 	},
 	{
 		pkg: "web",
-		tests: "api api/diagnostics failover failover/diagnosis failover/policy failover/topology " +
-			"test/fleet test/lab github.com/chromedp/cdproto github.com/chromedp/chromedp",
+		tests: "api api/diagnostics failover failover/diagnosis failover/phrase failover/policy " +
+			"failover/topology test/fleet test/lab github.com/chromedp/cdproto " +
+			"github.com/chromedp/chromedp",
 	},
 
 	// The sidecar and the CLI.

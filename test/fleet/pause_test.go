@@ -39,7 +39,7 @@ func TestAPausedClusterFailsOverAfterThePause(t *testing.T) {
 		}
 		remora(t, ctx, f, "", "recoveries").want(t, 0, "suppressed failover", "not started", old.Addr)
 		out := remora(t, ctx, f, "", "status")
-		out.want(t, 2, "new switch", "remora resume main", "Not done  failover from "+old.Addr)
+		out.want(t, 2, "new switch", "remora resume main", "Skipped   failover from "+old.Addr)
 		t.Log(out.stdout)
 		resumed := time.Now()
 		remora(t, ctx, f, "", "resume", fleet.Cluster).want(t, 0, "Resumed cluster main")

@@ -35,7 +35,7 @@ func TestWritesThatWaitForTheEndOfAPause(t *testing.T) {
 	does(t, ctx, f, "pause", fleet.Cluster, "--for", "1h", "--reason", "new disks")
 	must(t, f.DB.Servers[1].Exec(ctx, "SET GLOBAL rpl_semi_sync_slave_enabled=0", "STOP SLAVE IO_THREAD",
 		"START SLAVE IO_THREAD"))
-	says(t, ctx, f, "status", 2, "NOBODY CAN WRITE", "Not done",
+	says(t, ctx, f, "status", 2, "NOBODY CAN WRITE", "Skipped",
 		"Run `remora resume main`: Remora then ends that.")
 	does(t, ctx, f, "resume", fleet.Cluster)
 	clientsWrite(t, ctx, f)
