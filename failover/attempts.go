@@ -58,6 +58,7 @@ type ObservedWriter struct {
 	Writes Stopped       `json:"writes,omitzero"`
 }
 
+// Failed says that the attempt exists and ended with an error.
 func (t *RepairAttempt) Failed() bool { return t != nil && t.Error != "" }
 
 // RetriesForever are repairs that are repeated without limit: they make instances read-only, and

@@ -22,6 +22,7 @@ type Incomplete struct {
 // IncompleteReason says why an instance may lack rows.
 type IncompleteReason string
 
+// The reasons.
 const (
 	HistoryShortened       IncompleteReason = "history_shortened"
 	OwnTransactionsSkipped IncompleteReason = "own_transactions_skipped"

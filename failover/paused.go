@@ -72,6 +72,7 @@ func (p *Paused) Record(cluster string) string {
 	return words
 }
 
+// Subject names what is paused, as the subject of a sentence.
 func (p *Paused) Subject(cluster string) string {
 	if p.Fleet {
 		return "the fleet"

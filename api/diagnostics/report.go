@@ -13,6 +13,7 @@ const (
 	Hint    Severity = "advice"  // a possible improvement
 )
 
+// Severities lists all severities, the worst first.
 var Severities = []Severity{Error, Warning, Unknown, Hint}
 
 // Finding is what a check found in one place.

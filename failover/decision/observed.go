@@ -78,13 +78,13 @@ func PlanManage(c *failover.Case) failover.ManagePlan {
 				p.Node, p.Writer, f.PrimaryAddr)
 		}
 		for _, what := range p.Drift {
-			t.Changes = append(t.Changes, failover.ManageChange{p.Node, what})
+			t.Changes = append(t.Changes, failover.ManageChange{Node: p.Node, Description: what})
 		}
 	}
 	managed := *c
 	managed.Observed, managed.Paused = false, nil
 	for _, step := range repair.Repairs(&managed) {
-		t.Changes = append(t.Changes, failover.ManageChange{string(step.Target), step.String()})
+		t.Changes = append(t.Changes, failover.ManageChange{Node: string(step.Target), Description: step.String()})
 	}
 	return t
 }

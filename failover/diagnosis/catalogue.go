@@ -83,6 +83,7 @@ func Explain(code failover.Code) (Problem, bool) {
 // the lists in the case does not matter.
 func Analyze(c *failover.Case) []failover.Finding { return FindProblems(facts.FactsOf(c)) }
 
+// FindProblems is [Analyze] for facts that are already computed.
 func FindProblems(f *facts.Facts) []failover.Finding {
 	var found []failover.Finding
 	for _, p := range catalogue {

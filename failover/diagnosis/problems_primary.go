@@ -249,6 +249,7 @@ func stillReceives(f *facts.Facts) string {
 	return sentence
 }
 
+// ReceiversWords returns a part of a sentence: "b:3306 and c:3306 still receive".
 func ReceiversWords(list []*topology.Instance) string {
 	verb := " still receives"
 	if len(list) > 1 {

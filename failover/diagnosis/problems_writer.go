@@ -157,6 +157,7 @@ func otherInstances(f *facts.Facts) []*topology.Instance {
 	return list
 }
 
+// ReadOnlyPrimary says that the primary is read-only, and whether Remora changes that.
 func ReadOnlyPrimary(f *facts.Facts) string {
 	words := fmt.Sprintf("primary %s is read-only (%s): nobody can write", f.PrimaryAddr, ReadOnlyWords(f.Primary.State))
 	if why := repair.WhyNotOpen(f); why != "" {
@@ -165,6 +166,7 @@ func ReadOnlyPrimary(f *facts.Facts) string {
 	return words + "; Remora makes it writable"
 }
 
+// ReadOnlyWords names the variable that makes a server read-only.
 func ReadOnlyWords(st *topology.State) string {
 	if st.SuperReadOnly {
 		return "super_read_only=1"

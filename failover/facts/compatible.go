@@ -9,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 )
 
+// FalseFirst compares two booleans so that false sorts before true.
 func FalseFirst(a, b bool) int {
 	switch {
 	case a == b:

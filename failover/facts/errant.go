@@ -16,10 +16,12 @@ func Beyond(st *topology.State, known gtid.Set) gtid.Set {
 	return executed.Union(st.MissingFrom(st.Received(), known))
 }
 
+// KeepOrigin returns the transactions of a set that a server wrote itself.
 func KeepOrigin(set gtid.Set, st *topology.State) gtid.Set {
 	return filterSet(set, func(entry string) bool { return isWrittenBy(entry, st) })
 }
 
+// DropOrigin returns the transactions of a set that other servers wrote.
 func DropOrigin(set gtid.Set, st *topology.State) gtid.Set {
 	return filterSet(set, func(entry string) bool { return !isWrittenBy(entry, st) })
 }

@@ -56,6 +56,7 @@ func ReplicaEvidence(f *Facts, source topology.Addr) []string {
 	return lines
 }
 
+// OrUnknown returns the state of a thread, or "unknown".
 func OrUnknown(t topology.Thread) string {
 	if t == "" {
 		return "unknown"
@@ -84,6 +85,7 @@ func ClipSet(set gtid.Set) string {
 	return text[:limit] + "…"
 }
 
+// Addrs returns the addresses of instances.
 func Addrs(list []*topology.Instance) []topology.Addr {
 	names := make([]topology.Addr, len(list))
 	for i, x := range list {
@@ -103,6 +105,7 @@ func DowntimeNote(f *Facts, source topology.Addr) string {
 	return phrase.When(len(replicas) > 0, "; all of its replicas are in downtime")
 }
 
+// Ago says how long before the snapshot something happened.
 func (f *Facts) Ago(t time.Time) string {
 	if t.IsZero() {
 		return "never"

@@ -52,6 +52,7 @@ type Facts struct {
 	UsesGTID bool
 }
 
+// FactsOf computes the facts of a case. It does not change the case.
 func FactsOf(c *failover.Case) *Facts {
 	s := c.Snapshot.Sorted()
 	f := &Facts{Case: c, Policy: &c.Policy, Snapshot: &s}
@@ -87,6 +88,7 @@ func (f *Facts) Routed() bool {
 	return in != nil && f.Snapshot.Route.Writer == in.To && f.Snapshot.Route.Epoch > in.Epoch
 }
 
+// Members returns all instances that the policy does not ignore, sorted by address.
 func (f *Facts) Members() []*topology.Instance {
 	list := make([]*topology.Instance, len(f.Snapshot.Instances))
 	for i := range f.Snapshot.Instances {
@@ -155,6 +157,7 @@ func (f *Facts) UnfinishedClone(a topology.Addr) *failover.Cloning {
 	return nil
 }
 
+// DescribeUnfinishedClone says that a clone of an instance has not ended; empty if there is none.
 func DescribeUnfinishedClone(f *Facts, a topology.Addr) string {
 	x := f.UnfinishedClone(a)
 	if x == nil {
@@ -182,6 +185,7 @@ func (f *Facts) Receives(r *topology.Instance, source topology.Addr) bool {
 	return src.Silence == nil || limit == 0 || src.Silence.D() < limit
 }
 
+// Receivers returns the replicas that certainly still receive from a source.
 func (f *Facts) Receivers(source topology.Addr) []*topology.Instance {
 	var list []*topology.Instance
 	for _, r := range f.ReplicasOf(source) {
@@ -265,6 +269,7 @@ func (f *Facts) Whole(i *topology.Instance, set gtid.Set) gtid.Set {
 	return i.State.Received().Subtract(f.Primary.State.Received()).EntriesSharedWith(set)
 }
 
+// Reach says whether the sidecars can reach an instance.
 func (f *Facts) Reach(a topology.Addr) topology.Verdict {
 	if i := f.Snapshot.Instance(a); i != nil {
 		return i.Reach

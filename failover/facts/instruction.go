@@ -16,6 +16,7 @@ type Instruction struct {
 	Command string // for a shell; empty: there is none
 }
 
+// Instruct formats an instruction without a command.
 func Instruct(format string, args ...any) Instruction {
 	return Instruction{Text: fmt.Sprintf(format, args...)}
 }
@@ -61,10 +62,12 @@ type Precondition struct {
 	Refusal failover.Refusal
 }
 
+// MetCheck returns a precondition that holds.
 func MetCheck(name, sentence string, args ...any) Precondition {
 	return Precondition{Check: failover.Check{Name: name, OK: true, Message: fmt.Sprintf(sentence, args...)}}
 }
 
+// FailedCheck returns a precondition that fails with a refusal.
 func FailedCheck(name string, r failover.Refusal) Precondition {
 	return Precondition{Check: failover.Check{Name: name, Message: r.Message}, Refusal: r}
 }

@@ -69,6 +69,7 @@ func lastChange(f *Facts) *failover.Intent {
 	return nil
 }
 
+// ServedWords says that the proxies of some nodes may still send writes to an old primary.
 func ServedWords(nodes []string) string {
 	if len(nodes) == 1 {
 		return fmt.Sprintf("the proxy of %s may still send it writes", nodes[0])

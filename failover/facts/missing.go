@@ -36,11 +36,13 @@ func DescribeForgotten(i *topology.Instance) string {
 			"history was reset or its data were deleted", i.Addr)
 }
 
+// HasIDOfPrimary says that another instance has the server_id of the primary.
 func HasIDOfPrimary(f *Facts, i *topology.Instance) bool {
 	return f.Primary != nil && i != f.Primary && f.Primary.State != nil && i.State != nil &&
 		HasSameServerID(i.State, f.Primary.State)
 }
 
+// HasSameServerID says that two servers have the same known server_id.
 func HasSameServerID(a, b *topology.State) bool { return a.ServerID != 0 && a.ServerID == b.ServerID }
 
 // ownTransactionsLost returns the transactions that a read-only server once wrote, that a source

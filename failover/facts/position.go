@@ -53,6 +53,7 @@ func (p Position) With(o Position) Position {
 	return p
 }
 
+// Empty says that the position contains no transactions.
 func (p Position) Empty() bool { return p.Log == nil && p.Set.Empty() }
 
 // Amount is the number of transactions, as far as it is known.

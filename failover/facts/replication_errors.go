@@ -10,6 +10,7 @@ import (
 // remedy says what Remora does about a replication thread that stopped with an error.
 type remedy int
 
+// The remedies, the most severe first.
 const (
 	ByHand    remedy = iota // an operator must correct it: a start would fail again, or hide different data
 	AwaitIt                 // the source lacks the next transaction: start again after it has caught up

@@ -56,6 +56,7 @@ func ForeignSourcesNote(f *Facts) string {
 	return words.String()
 }
 
+// ManagedBy names the clustering software that manages an instance; empty if there is none.
 func ManagedBy(i *topology.Instance) string {
 	if i == nil || i.State == nil {
 		return ""
@@ -77,6 +78,7 @@ func StoppedChannel(i *topology.Instance) (*topology.Source, []Stop) {
 	return nil, nil
 }
 
+// ReleaseSeries returns the major and minor version, such as "8.4"; empty if it is unknown.
 func ReleaseSeries(st *topology.State) string {
 	major, minor := st.MajorVersion()
 	if major == 0 {

@@ -27,6 +27,7 @@ const Patience = 30 * time.Second
 // [planner.continuesWithout].
 func Remaining(c *failover.Case) []failover.Stage { return RemainingStages(facts.FactsOf(c)) }
 
+// RemainingStages is [Remaining] for facts that are already computed.
 func RemainingStages(f *facts.Facts) []failover.Stage {
 	if f.Case.Intent == nil {
 		return nil

@@ -131,6 +131,7 @@ func startReceiver(p *Planner, to *topology.Instance, wait policy.Duration) {
 		Reason: fmt.Sprintf("%s stands still and must have all that %s wrote", to.Addr, p.In.From)})
 }
 
+// SwitchoverTimeout returns how long a switchover may pause writes.
 func SwitchoverTimeout(f *facts.Facts) policy.Duration {
 	if req := f.Case.Request; req != nil && req.Timeout > 0 {
 		return req.Timeout

@@ -162,7 +162,7 @@ type Lag struct {
 	Wait         Duration `yaml:"wait" json:"wait"` // time limit for WhenAllWait; then the failover fails
 }
 
-// IfAllLagging is "wait", "fail" or "promote".
+// WhenAll is "wait", "fail" or "promote".
 type WhenAll string
 
 // What to do if all candidates lag too much.

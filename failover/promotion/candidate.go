@@ -21,6 +21,7 @@ type Criteria struct {
 	Open   bool          // an intent is open: conditions for starting a recovery do not count any more
 }
 
+// CurrentRequest returns the criteria of the open intent, or else of the operator's request.
 func CurrentRequest(f *facts.Facts) Criteria {
 	switch in, req := f.Case.Intent, f.Case.Request; {
 	case in != nil:
@@ -63,6 +64,7 @@ type comparison struct {
 	lost  []topology.Addr // replicas that could not follow it
 }
 
+// Addr returns the address of the candidate.
 func (x *Candidate) Addr() topology.Addr { return x.Inst.Addr }
 
 // Fits says that no rule forbids the promotion. A forced request overrides some rules.
@@ -102,7 +104,7 @@ func newSelection(f *facts.Facts, q Criteria) *selection {
 		x.lost = s.cannotFollow(x)
 	}
 	for _, x := range s.All {
-		x.Refusals = s.refusals(x, eligibility)
+		x.Refusals = s.refusalsOf(x, eligibility)
 	}
 	return s
 }

@@ -44,7 +44,7 @@ func Choose(f *facts.Facts, q Criteria) Choice {
 		s.findDonors(sources)
 	}
 	for _, x := range s.All {
-		x.Refusals = append(x.Refusals, s.refusals(x, outdatedness)...)
+		x.Refusals = append(x.Refusals, s.refusalsOf(x, outdatedness)...)
 	}
 	ch.judgeLag()
 	s.judgeUsability()
@@ -88,7 +88,7 @@ func (ch *Choice) judgeLag() {
 		ch.Policy.Lag.IfAllLagging == policy.WhenAllFail)
 	for _, x := range ch.All {
 		x.Late = inTime && x.slow > 0 && x.Inst.Fresh()
-		if refusals := ch.selection.refusals(x, lagging); len(refusals) > 0 {
+		if refusals := ch.refusalsOf(x, lagging); len(refusals) > 0 {
 			ch.Wait = ch.Wait || x.Fits(ch.Request.Forced)
 			x.Refusals = append(x.Refusals, refusals...)
 		}
@@ -227,7 +227,7 @@ func (s *selection) judgeUsability() {
 	unusable := map[*Candidate][]failover.Refusal{}
 	alternative := false
 	for _, x := range s.All {
-		unusable[x] = s.refusals(x, usability)
+		unusable[x] = s.refusalsOf(x, usability)
 		alternative = alternative || len(unusable[x]) == 0 && s.Eligible(x)
 	}
 	for _, x := range s.All {

@@ -87,8 +87,8 @@ type selection struct {
 	refusesLag bool // candidates that lag are refused, not only ranked lower
 }
 
-// refusals lists the rules of a phase that forbid a promotion.
-func (s *selection) refusals(x *Candidate, p phase) []failover.Refusal {
+// refusalsOf lists the rules of a phase that forbid a promotion.
+func (s *selection) refusalsOf(x *Candidate, p phase) []failover.Refusal {
 	var list []failover.Refusal
 	for _, r := range PromotionRules {
 		if r.phase != p {
@@ -110,6 +110,7 @@ type PromotionCheck struct {
 	met  func(s *selection, x *Candidate) string // the answer if no rule forbids the promotion
 }
 
+// PromotionChecks are the questions of a dry run, in the order of its output.
 var PromotionChecks = []PromotionCheck{
 	{"candidate reachable", func(s *selection, x *Candidate) string {
 		return fmt.Sprintf("%s was read %s", x.Addr(), s.Ago(x.Inst.ReadAt))

@@ -78,6 +78,7 @@ func delayedOnPurpose(_ *selection, x *Candidate) string {
 	return phrase.When(facts.Delayed(x.St), "%s is delayed by %s on purpose", x.Addr(), DelayOf(x.St))
 }
 
+// DelayOf returns the configured replication delay of a server; 0 without one.
 func DelayOf(st *topology.State) topology.Duration {
 	if src := st.Source(); src != nil {
 		return src.Delay

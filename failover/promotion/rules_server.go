@@ -43,6 +43,7 @@ func mustNot(_ *selection, x *Candidate) string {
 
 func inDowntime(s *selection, x *Candidate) string { return DescribeDowntime(s.Facts, x.Addr()) }
 
+// DescribeDowntime describes the downtime of an instance; empty without one.
 func DescribeDowntime(f *facts.Facts, a topology.Addr) string {
 	d := f.Downtime(a)
 	if d == nil {
@@ -62,6 +63,7 @@ func withoutLog(_ *selection, x *Candidate) string {
 
 func logFiltered(s *selection, x *Candidate) string { return DescribeBinlogFilters(s.Facts, x.Inst) }
 
+// DescribeBinlogFilters says that an instance logs less than the primary; empty if it does not.
 func DescribeBinlogFilters(f *facts.Facts, i *topology.Instance) string {
 	if i.State == nil {
 		return ""

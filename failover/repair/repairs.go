@@ -21,6 +21,7 @@ import (
 // read-only that accepts writes next to the primary. [Due] says whether a repair may run now.
 func Repairs(c *failover.Case) []failover.Step { return AllowedRepairs(facts.FactsOf(c)) }
 
+// AllowedRepairs is [Repairs] for facts that are already computed.
 func AllowedRepairs(f *facts.Facts) []failover.Step {
 	if f.Case.Observed {
 		return nil
@@ -225,6 +226,7 @@ func LeftBehind(f *facts.Facts, replica, source topology.Addr) bool {
 	return source == last.Intent.From || source == last.Intent.To || slices.Contains(last.Intent.Replicas, source)
 }
 
+// DescribeFormerSource names a source that a replica should have left.
 func DescribeFormerSource(f *facts.Facts, source topology.Addr) string {
 	return fmt.Sprintf("%s, and replicated from the primary before the %s of %s", source, f.Case.Last.Intent.Kind,
 		f.Case.Last.EndedAt.UTC().Format(time.DateTime))

@@ -143,7 +143,7 @@ func viewTokens(p *page, list []api.TokenStatus, now time.Time) {
 		} else if !token.Expires.IsZero() {
 			expires = cell{fmt.Sprintf("%s (expired)", p.instant(token.Expires)), warn}
 		}
-		t.add(cell{token.Name, plain}, cell{string(token.Role), plain},
+		t.add(cell{token.Name, plain}, cell{token.Role, plain},
 			cell{fmt.Sprintf("%s (%s ago)", p.instant(token.Created), days(now.Sub(token.Created))), plain},
 			cell{token.By, plain}, expires)
 	}

@@ -50,7 +50,7 @@ func (s *slogSink) Accept(_ string, level hclog.Level, msg string, args ...any) 
 		if f, ok := a.(hclog.Format); ok && len(f) > 0 {
 			a = fmt.Sprintf(fmt.Sprint(f[0]), f[1:]...)
 		}
-		if i%2 == 1 && args[i-1] == "peer" { //nolint:gosec // i is at least 1
+		if i%2 == 1 && args[i-1] == "peer" {
 			key += fmt.Sprint(" ", a)
 		}
 		attrs = append(attrs, a)

@@ -98,11 +98,6 @@ func (s *openedStores) trouble() error {
 	return nil
 }
 
-// blocked reports whether Raft is waiting to write a term or a vote.
-func (s *openedStores) blocked() bool {
-	return s.log != nil && s.log.fault() != nil && s.log.waiting.Load() > 0
-}
-
 // release ends all calls that wait for the disk.
 func (s *openedStores) release() {
 	if s.log != nil {

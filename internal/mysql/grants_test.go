@@ -27,9 +27,3 @@ func cloneGrantsOf(t *testing.T, s *lab.Server) []string {
 		return CloneGrants()
 	}
 }
-
-func rootConfig() Config {
-	c := testConfig()
-	c.User, c.Password = lab.RootUser.Name, lab.RootUser.Password
-	return c
-}

@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"regexp"
 	"slices"
@@ -99,8 +100,9 @@ func (a *actor) adjustSemiSync(ctx context.Context, step failover.Step) error {
 	}
 	c := r.DefaultChannel()
 	have := r.State.SemiSync
+	isAcknowledging := have.ReplicaEnabled && have.ReplicaActive
 	restarts := step.SemiSync.Replica && c != nil && c.IO == topology.ThreadYes && c.SQL == topology.ThreadYes &&
-		(!have.ReplicaEnabled || !have.ReplicaActive)
+		!isAcknowledging
 	if restarts && slices.ContainsFunc(list, stopsReplication) {
 		return a.failed("another session is stopping its replication")
 	}
@@ -117,10 +119,7 @@ func (a *actor) adjustSemiSync(ctx context.Context, step failover.Step) error {
 		if started == nil {
 			a.restart = sqltext.Statement{}
 		}
-		if err == nil {
-			err = started
-		}
-		if err == nil {
+		if err = cmp.Or(err, started); err == nil {
 			step.Source = c.Addr
 			return a.receives(ctx, step)
 		}

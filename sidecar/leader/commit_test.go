@@ -7,6 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/test/fake"
@@ -48,5 +51,45 @@ func TestAClusterWithUnrecordedInstancesIsNotAdopted(t *testing.T) {
 			t.Errorf("the cluster was not examined, or counts as idle: %q", d.LastVerdict().Decision.Message)
 		}
 		d.background.Wait()
+	})
+}
+
+// hangingRaft leaves the outcome of commands open.
+type hangingRaft struct {
+	*fake.Raft
+	isHanging bool
+}
+
+func (r *hangingRaft) Apply(ctx context.Context, cmd ledger.Command) (ledger.Result, error) {
+	if r.isHanging {
+		<-ctx.Done()
+		return ledger.Result{}, consensus.ErrAmbiguous
+	}
+	return r.Raft.Apply(ctx, cmd)
+}
+
+// The simulation found this: a rollback hung on the leader's disk, the leader promoted the target,
+// and then the rollback was committed.
+func TestARecoveryContinuesOnlyWhenTheOutcomeOfItsLastCommitIsKnown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		raft := &hangingRaft{Raft: fake.NewRaft("n1"), isHanging: true}
+		raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Instances: []topology.Addr{fake.A,
+			fake.B}}})
+		epoch := raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A}}).Epoch
+		raft.MustApply(t, ledger.Command{Begin: &ledger.Begin{Expect: epoch,
+			Intent: failover.Intent{ID: "main-1", Cluster: "main", Kind: failover.KindFailover, From: fake.A, To: fake.B}}})
+		c := &failover.Case{Intent: raft.State().Clusters["main"].Intent}
+		r := &recovery{cluster: "main", proposer: consensus.Proposer{Raft: raft}, repairs: &repairs{}} // no executor
+		rollback := ledger.Command{Conclude: &ledger.Conclude{Cluster: "main", IntentID: c.Intent.ID,
+			Outcome: failover.RolledBack}}
+		if _, err := r.commit(t.Context(), c.Intent.ID, rollback); err == nil {
+			t.Fatal("the commit did not hang")
+		}
+		r.advance(t.Context(), c)
+		raft.isHanging = false
+		r.advance(t.Context(), c)
+		if last := raft.State().Clusters["main"].Last(); last == nil || last.Outcome != failover.RolledBack {
+			t.Errorf("the last recovery is %+v", last)
+		}
 	})
 }

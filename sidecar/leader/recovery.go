@@ -2,6 +2,7 @@ package leader
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -52,6 +53,9 @@ type recovery struct {
 	proxyWait     time.Time // since when the leader waits for proxies to fence writes
 	proxyWaitStep failover.Step
 	inFlight      map[topology.Addr]optional // running optional steps
+	// uncertain is a command for the intent uncertainOf that may still be committed; nil: none.
+	uncertain   *ledger.Command
+	uncertainOf string
 }
 
 // advance executes the next stage of the open intent. Later stages are only a forecast: after every
@@ -61,6 +65,14 @@ func (r *recovery) advance(ctx context.Context, c *failover.Case) bool {
 	r.newRecovery(c.Intent.ID)
 	// begin has done this already. But if its commit seemed to fail, new repairs may have started.
 	r.repairs.cancelAll()
+	// A rollback that is committed late must not follow a promotion. So no server is changed until the
+	// outcome of the last command is known.
+	if cmd := r.uncertainCommand(c.Intent.ID); cmd != nil {
+		if _, err := r.commit(ctx, c.Intent.ID, *cmd); err != nil {
+			async.Sleep(ctx, retryPause)
+		}
+		return true
+	}
 	stages := plan.Remaining(c)
 	if len(stages) == 0 || diagnosis.AwaitsWritableProxy(c, stages[0]) {
 		return false
@@ -163,7 +175,7 @@ func (r *recovery) commitStep(ctx context.Context, c *failover.Case, step failov
 	}
 	steps := r.takeSteps()
 	cmd := r.commandOf(c, step, steps)
-	out, err := r.proposer.Commit(ctx, cmd)
+	out, err := r.commit(ctx, c.Intent.ID, cmd)
 	res.Took = topology.Duration(time.Since(res.Started))
 	if err != nil || cmd.CommitRoute == nil && cmd.Conclude == nil {
 		r.setSteps(steps) // they are not in the ledger yet
@@ -229,7 +241,7 @@ func (r *recovery) abort(ctx context.Context, c *failover.Case) {
 	if c.Intent.Kind != failover.KindSwitchover || !c.Snapshot.TakenAt.Before(c.Intent.Deadline) || routed {
 		return
 	}
-	_, err := r.proposer.Commit(ctx, ledger.Command{Abort: &ledger.Abort{Cluster: r.cluster, IntentID: c.Intent.ID,
+	_, err := r.commit(ctx, c.Intent.ID, ledger.Command{Abort: &ledger.Abort{Cluster: r.cluster, IntentID: c.Intent.ID,
 		Reason: r.failureReason(failover.Step{})}})
 	if err != nil {
 		r.log.Warn("switchover not aborted", "cluster", r.cluster, "error", err)
@@ -324,4 +336,27 @@ func (r *recovery) takeSteps() []failover.StepResult {
 	steps := r.steps
 	r.steps = nil
 	return steps
+}
+
+// commit commits a command of an intent, and remembers it if its outcome is unknown. The ledger
+// refuses a command that it has applied before.
+func (r *recovery) commit(ctx context.Context, intent string, cmd ledger.Command) (ledger.Result, error) {
+	res, err := r.proposer.Commit(ctx, cmd)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if errors.Is(err, consensus.ErrAmbiguous) {
+		r.uncertain, r.uncertainOf = &cmd, intent
+	} else if err == nil || res.Refused != "" {
+		r.uncertain = nil
+	}
+	return res, err
+}
+
+func (r *recovery) uncertainCommand(intent string) *ledger.Command {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.uncertainOf != intent {
+		return nil
+	}
+	return r.uncertain
 }

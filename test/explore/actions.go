@@ -88,6 +88,7 @@ const anyProcess = server | sidecar | proxy
 // it if generate.go has a row too.
 var actions map[string]action
 
+//nolint:funlen // one row for each action
 func init() { // some of the functions read the table
 	actions = map[string]action{
 		// Faults.

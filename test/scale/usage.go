@@ -71,13 +71,3 @@ func sizeOf(dir string) (total int64) {
 	})
 	return total
 }
-
-// load is the machine's average of the last minute.
-func load() string {
-	text, err := os.ReadFile("/proc/loadavg")
-	if err != nil {
-		return "unknown"
-	}
-	first, _, _ := strings.Cut(string(text), " ")
-	return first
-}

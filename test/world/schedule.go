@@ -156,7 +156,7 @@ func (d *drawer) blackout(first time.Duration) (faults []Fault) {
 
 // draws returns one of several random streams of a seed.
 func draws(seed, stream uint64) *rand.Rand {
-	return rand.New(rand.NewPCG(seed, stream)) //nolint:gosec // schedules must be reproducible
+	return rand.New(rand.NewPCG(seed, stream))
 }
 
 func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }

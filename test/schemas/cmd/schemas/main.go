@@ -2,7 +2,7 @@
 package main
 
 import (
-	"log"
+	"fmt"
 	"os"
 
 	"github.com/remora-ha/remora/test/schemas"
@@ -11,11 +11,13 @@ import (
 func main() {
 	files, err := schemas.Files()
 	if err != nil {
-		log.Fatal(err)
+		fmt.Fprintln(os.Stderr, "schemas:", err)
+		os.Exit(1)
 	}
 	for name, text := range files {
 		if err := os.WriteFile(name, text, 0o644); err != nil {
-			log.Fatal(err)
+			fmt.Fprintln(os.Stderr, "schemas:", err)
+			os.Exit(1)
 		}
 	}
 }

@@ -1,0 +1,2 @@
+// Package event defines the events that the API and webhooks deliver.
+package event

@@ -1,0 +1,2 @@
+// Package peer contains the messages between sidecars, and the client that sends them.
+package peer
