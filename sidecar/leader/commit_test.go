@@ -73,7 +73,7 @@ func (r *hangingRaft) Apply(ctx context.Context, cmd ledger.Command) (ledger.Res
 func TestARecoveryContinuesOnlyWhenTheOutcomeOfItsLastCommitIsKnown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		raft := &hangingRaft{Raft: fake.NewRaft("n1"), isHanging: true}
-		raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Instances: []topology.Addr{fake.A,
+		raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.A,
 			fake.B}}})
 		epoch := raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A}}).Epoch
 		raft.MustApply(t, ledger.Command{Begin: &ledger.Begin{Expect: epoch,
