@@ -46,9 +46,9 @@ func TestEqualFindingsAppearOnceAndConsequencesBelowTheirCause(t *testing.T) {
 }
 
 func TestARefusalNamesTheCommandOfItsRemedy(t *testing.T) {
-	list := []failover.Refusal{{Rule: "downtime", Subject: "b:3306"}, {Rule: "paused", Command: "remora resume --all"}}
+	list := []failover.Refusal{{Rule: "downtime", Subject: "[::1]:3306"}, {Rule: "paused", Command: "remora resume --all"}}
 	promotion.CompleteRefusals("main", list)
-	if list[0].Title != "b:3306 is in downtime" || list[0].Command != "remora downtime end main b:3306" ||
+	if list[0].Title != "[::1]:3306 is in downtime" || list[0].Command != "remora downtime end main '[::1]:3306'" ||
 		list[1].Command != "remora resume --all" {
 		t.Errorf("%#v", list)
 	}

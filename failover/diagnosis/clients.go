@@ -93,7 +93,7 @@ func writerFailure(f *facts.Facts, p topology.Proxy) (cause string, action facts
 	if ch := promotion.Choose(f, promotion.Criteria{Kind: failover.KindSwitchover}); f.Primary.Fresh() && ch.Ok() &&
 		!slices.Contains(facts.SidecarsCutOff(f, ch.Best.Inst), p.Node) {
 		action = action.Then(facts.InstructCommand(fmt.Sprintf("remora switchover %s --to %s", f.Snapshot.Cluster,
-			ch.Best.Addr()),
+			ch.Best.Addr().ShellWord()),
 			"If that takes too long, run COMMAND."))
 	}
 	return cause, action

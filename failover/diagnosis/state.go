@@ -12,7 +12,7 @@ import (
 	"github.com/remora-ha/remora/failover/policy"
 )
 
-// state computes the state of a cluster from its findings and whether clients can write.
+// StateOf computes the state of a cluster from its findings and whether clients can write.
 func StateOf(f *facts.Facts, findings []failover.Finding, possible failover.Possible) failover.State {
 	switch in := f.Case.Intent; {
 	case in != nil && in.Kind == failover.KindSwitchover:

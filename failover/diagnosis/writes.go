@@ -156,7 +156,7 @@ func forcedFailoverAdvice(f *facts.Facts, condition string) facts.Instruction {
 		promotion.CompleteRefusals(f.Snapshot.Cluster, to.Refusals)
 		cost += ". " + to.Refusals[0].Title
 	}
-	return facts.InstructCommand(fmt.Sprintf("remora failover %s --to %s", f.Snapshot.Cluster, to.Addr()),
+	return facts.InstructCommand(fmt.Sprintf("remora failover %s --to %s", f.Snapshot.Cluster, to.Addr().ShellWord()),
 		"%s, run COMMAND. %s.",
 		condition, cost)
 }
@@ -287,7 +287,7 @@ func manualOpening(f *facts.Facts) facts.Instruction {
 	case rules == policy.ReadOnlyLeave, rules == policy.ReadOnlyRestarted && facts.SetReadOnlyManually(f) != "":
 		return makeWritable(f, "If nobody set it read-only on purpose,")
 	case f.Downtime(f.PrimaryAddr) != nil:
-		return facts.InstructCommand(fmt.Sprintf("remora downtime end %s %s", f.Snapshot.Cluster, f.PrimaryAddr),
+		return facts.InstructCommand(fmt.Sprintf("remora downtime end %s %s", f.Snapshot.Cluster, f.PrimaryAddr.ShellWord()),
 			"End the downtime: COMMAND.")
 	case f.Snapshot.Route.Mode == topology.Open && st.IsReplica() && f.CoPrimary == nil && !st.MultiSource():
 		return facts.Instruct("If it must not replicate from %s any more, run STOP REPLICA and RESET REPLICA ALL on %s. %s",
@@ -447,7 +447,7 @@ func restoreReplicaAction(f *facts.Facts) facts.Instruction {
 				"replica "+
 				"has,", i.Addr).Then(repair.ReleaseForClone(f))
 		}
-		clone := fmt.Sprintf("remora rejoin %s %s --clone", f.Snapshot.Cluster, i.Addr)
+		clone := fmt.Sprintf("remora rejoin %s %s --clone", f.Snapshot.Cluster, i.Addr.ShellWord())
 		if _, no := repair.PlanRejoin(f.Case, failover.RejoinRequest{Instance: i.Addr, Clone: true}); no == nil {
 			return facts.InstructCommand(clone, "To replace all data of %s, run COMMAND.", i.Addr)
 		}

@@ -25,7 +25,7 @@ type Rule struct {
 
 // WithNames replaces the placeholders CLUSTER and INSTANCE.
 func WithNames(text, cluster string, instance topology.Addr) string {
-	return strings.ReplaceAll(strings.ReplaceAll(text, "CLUSTER", cluster), "INSTANCE", string(instance))
+	return strings.ReplaceAll(strings.ReplaceAll(text, "CLUSTER", cluster), "INSTANCE", instance.ShellWord())
 }
 
 var rulesByName = func() map[string]Rule {

@@ -108,3 +108,12 @@ func SortAddrs(addrs []Addr) []Addr {
 	slices.Sort(addrs)
 	return slices.Compact(addrs)
 }
+
+// ShellWord returns the address as an argument of a shell command. The brackets of an IPv6 address
+// need quotes.
+func (a Addr) ShellWord() string {
+	if strings.HasPrefix(string(a), "[") {
+		return "'" + string(a) + "'"
+	}
+	return string(a)
+}

@@ -257,8 +257,8 @@ changes.`,
 			"marking %s as fenced", "%s is marked as fenced until it reports again",
 			func(ctx context.Context, c *api.Client, name string) error { return c.ConfirmFenced(ctx, name) }),
 		one("forget", "Remove a sidecar that is no longer configured",
-			`Before you run this command, stop the ProxySQL of the node, and remove the node from the
-configuration of all sidecars.
+			`Removes a sidecar that is no longer configured. First stop the ProxySQL of the node, and
+remove the node from the configuration of all sidecars.
 
 Failovers wait for a removed node only until its last lease has expired.`,
 			"removing node %s", "Removed node %s",

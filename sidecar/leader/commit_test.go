@@ -79,7 +79,8 @@ func TestARecoveryContinuesOnlyWhenTheOutcomeOfItsLastCommitIsKnown(t *testing.T
 		raft.MustApply(t, ledger.Command{Begin: &ledger.Begin{Expect: epoch,
 			Intent: failover.Intent{ID: "main-1", Cluster: "main", Kind: failover.KindFailover, From: fake.A, To: fake.B}}})
 		c := &failover.Case{Intent: raft.State().Clusters["main"].Intent}
-		r := &recovery{cluster: "main", proposer: consensus.Proposer{Raft: raft}, repairs: &repairs{}} // no executor
+		r := &recovery{cluster: "main", proposer: consensus.Proposer{Raft: raft}, memory: &memory{},
+			repairs: &repairs{}} // no executor
 		rollback := ledger.Command{Conclude: &ledger.Conclude{Cluster: "main", IntentID: c.Intent.ID,
 			Outcome: failover.RolledBack}}
 		if _, err := r.commit(t.Context(), c.Intent.ID, rollback); err == nil {

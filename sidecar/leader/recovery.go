@@ -70,6 +70,9 @@ func (r *recovery) advance(ctx context.Context, c *failover.Case) bool {
 	if cmd := r.uncertainCommand(c.Intent.ID); cmd != nil {
 		if _, err := r.commit(ctx, c.Intent.ID, *cmd); err != nil {
 			async.Sleep(ctx, retryPause)
+		} else if cmd.CommitRoute != nil {
+			steps := r.takeSteps()
+			r.setSteps(steps[min(len(steps), len(cmd.CommitRoute.Steps)):]) // the ledger has these now
 		}
 		return true
 	}
@@ -338,8 +341,8 @@ func (r *recovery) takeSteps() []failover.StepResult {
 	return steps
 }
 
-// commit commits a command of an intent, and remembers it if its outcome is unknown. The ledger
-// refuses a command that it has applied before.
+// commit commits a command of an intent, and remembers it if its outcome is unknown. To repeat
+// the last command of a recovery has no further effect.
 func (r *recovery) commit(ctx context.Context, intent string, cmd ledger.Command) (ledger.Result, error) {
 	res, err := r.proposer.Commit(ctx, cmd)
 	r.mu.Lock()

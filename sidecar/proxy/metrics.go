@@ -13,7 +13,7 @@ var (
 	behind = metric.Gauge("proxy_clusters_behind",
 		"Clusters whose newest route this node's ProxySQL has not applied.")
 	fencings = metric.Counter("proxy_fencings_total",
-		"Times that this node confirm-fenced a cluster in its ProxySQL because it had no lease or an old ledger.")
+		"Times that this node fenced a cluster in its ProxySQL because it had no lease or an old ledger.")
 )
 
 // writesUnknown is the label for a cluster whose writes may go anywhere.

@@ -45,6 +45,7 @@ func TestAnswersToStatementsAreLimited(t *testing.T) {
 		answer func(net.Conn)
 	}{
 		{"2^40 columns", once("\xfe\x00\x00\x00\x00\x00\x01\x00\x00")},
+		{"2^20 columns", once("\xfd\x00\x00\x10")},
 		{"2^24 columns", once("\xfd\xff\xff\xff")},
 		{"2^32 columns in the second result", once("\x01", fakeserver.Column("a"), end, endMore, "\xfe\x00\x00\x00\x00\x01\x00\x00\x00")},
 		{"no result", once(fakeserver.OK)},

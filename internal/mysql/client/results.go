@@ -84,8 +84,9 @@ func (c *checkedConn) Read(b []byte) (int, error) {
 			c.size = 4 + uint24(c.start[:])
 		}
 		// A longer packet that starts with 0xfe is not the end of a result, but a number of 8 bytes.
+		// A row that starts with 0xfd contains its first value; a number of columns does not.
 		if kind := c.start[4]; c.at == len(c.start) && (kind == 0xfe && c.size > 12 || kind == 0xfd &&
-			uint24(c.start[5:]) > 1<<20) {
+			uint24(c.start[5:]) > min(1<<20, c.size)) {
 			c.err = fmt.Errorf("%w: too many columns, or a first value of more than 1 MiB", sqltext.ErrMalformed)
 			return 0, c.err
 		}
