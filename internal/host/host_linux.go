@@ -23,6 +23,9 @@ func KillGroupOnCancel(cmd *exec.Cmd) {
 // Freeze sends SIGSTOP to a process.
 func Freeze(pid int) error { return syscall.Kill(pid, syscall.SIGSTOP) }
 
+// Kill sends SIGKILL to a process.
+func Kill(pid int) error { return syscall.Kill(pid, syscall.SIGKILL) }
+
 // Owner returns the user and group IDs of a file; -1 if they are unknown.
 func Owner(info fs.FileInfo) (uid, gid int) {
 	if stat, ok := info.Sys().(*syscall.Stat_t); ok {

@@ -20,6 +20,9 @@ func KillGroupOnCancel(*exec.Cmd) {}
 // Freeze returns an error.
 func Freeze(int) error { return errUnsupported }
 
+// Kill returns an error.
+func Kill(int) error { return errUnsupported }
+
 // Owner returns -1.
 func Owner(fs.FileInfo) (uid, gid int) { return -1, -1 }
 

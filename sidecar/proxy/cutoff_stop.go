@@ -50,7 +50,7 @@ func (r stopMethod) cut(ctx context.Context, _ string, _ []topology.Addr) error 
 	}
 	pids := append(process.Children(pid, "proxysql"), pid)
 	for _, p := range pids {
-		if err := syscall.Kill(p, syscall.SIGKILL); err != nil && !errors.Is(err, syscall.ESRCH) {
+		if err := host.Kill(p); err != nil && !errors.Is(err, syscall.ESRCH) {
 			return fmt.Errorf("stop ProxySQL: kill process %d: %w", p, err)
 		}
 	}
