@@ -21,9 +21,9 @@ func fleet(m map[string]string) {
 	m["mysql/master/main/hostname"] = "10.0.0.1"
 	m["mysql/master/main/remora"] = document("main", 42, "open", "10.0.0.1:3306", "10.0.0.2:3306", "fd00::3:3307",
 		"db4.example:3306")
-	m["mysql/master/confirm-fenced/remora"] = document("fenced", 50, "fenced", "10.0.1.1:3306", "10.0.1.2:3306")
-	m["mysql/master/confirm-fenced/haproxy/writer_port"] = "6456\n"
-	m["mysql/master/confirm-fenced/haproxy/reader_port"] = "6457"
+	m["mysql/master/fenced/remora"] = document("fenced", 50, "fenced", "10.0.1.1:3306", "10.0.1.2:3306")
+	m["mysql/master/fenced/haproxy/writer_port"] = "6456\n"
+	m["mysql/master/fenced/haproxy/reader_port"] = "6457"
 	m["mysql/master/old"] = "10.0.2.1:3306"
 	m["mysql/master/old/haproxy/writer_port"] = "6466"
 	m["mysql/master/old/haproxy/reader_port"] = "6467"

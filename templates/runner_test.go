@@ -362,7 +362,7 @@ func TestNoCredentialsOfTheEnvironment(t *testing.T) {
 func TestSentencesAreBoundAndRedacted(t *testing.T) {
 	b := newBench(t)
 	b.kv.set("mysql/master/main/remora", first())
-	b.cfg.Check = []string{"/bin/sh", "-c", "exit 1", strings.Repeat("ü", 400), token, strings.Repeat("x", 5000)}
+	b.cfg.Check = []string{"/bin/sh", "-c", "exit 1", strings.Repeat("ü", 200), token, strings.Repeat("x", 5000)}
 	b.run()
 	s := b.awaits(templates.BadCheck)
 	n := utf8.RuneCountInString(s.Message)

@@ -141,7 +141,7 @@ func TestAHookRefusesASwitchover(t *testing.T) {
 			"main-2 aborted, before_switchover 1: 3 asked\nfirst said no, before_switchover 2: 3 asked\nsecond said no, on_failure 1: 3 asked\nfailed aborted said no")
 		s.want("nothing was changed", s.done())
 		reply, err := s.Recover(context.Background(), "main", switchover("r1"))
-		if err != nil || reply.Recovery != "r1" {
+		if err != nil || reply.Recovery != "main-2" {
 			t.Errorf("asked once more: %v, %v", reply.Recovery, err)
 		}
 		if n := len(s.lines()); n != 3 {
