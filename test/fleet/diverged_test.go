@@ -73,17 +73,21 @@ func TestADivergedPrimaryIsSavedAndTakenBack(t *testing.T) {
 	if rec := newest(t, ctx, f); len(rec.Lost) == 0 || !strings.Contains(rec.Lost[len(rec.Lost)-1].Message, file) {
 		t.Errorf("the history does not name the file: %q", rec.Lost)
 	}
-	rejoinByDiscard(t, ctx, f, old)
+	// A heartbeat may have been committed after the receivers had stopped. Its row is reverted too.
+	var transactions int
+	_, err = fmt.Sscanf(diverged.Message, old.Addr+" has %d transactions", &transactions)
+	must(t, err)
+	rejoinByDiscard(t, ctx, f, old, 4+transactions-3)
 }
 
 // rejoinByDiscard rejoins a diverged server. The command is refused without a method, then shows a
 // preview, then reverts exactly the extra transactions.
-func rejoinByDiscard(t *testing.T, ctx context.Context, f *fleet.Fleet, old *lab.Server) {
+func rejoinByDiscard(t *testing.T, ctx context.Context, f *fleet.Fleet, old *lab.Server, rows int) {
 	t.Helper()
 	remora(t, ctx, f, "", "rejoin", fleet.Cluster, old.Addr).
 		want(t, 3, "3 transactions", "--discard", "--clone", "saved as SQL")
 	remora(t, ctx, f, "", "rejoin", fleet.Cluster, old.Addr, "--discard", "--dry-run").
-		want(t, 0, "revert 4 row changes", "discard "+old.Addr)
+		want(t, 0, fmt.Sprintf("revert %d row changes", rows), "discard "+old.Addr)
 	remora(t, ctx, f, "", "rejoin", fleet.Cluster, old.Addr, "--discard").want(t, 3, "add --yes")
 	if row, err := old.Row(ctx, "SELECT COUNT(*) AS n FROM lab.writes WHERE writer=900"); err != nil || row["n"] != "3" {
 		t.Errorf("without --yes its rows are %v (%v)", row, err)
