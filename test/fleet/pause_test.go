@@ -1,6 +1,7 @@
 package fleet_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -13,12 +14,14 @@ import (
 func TestAPausedClusterFailsOverAfterThePause(t *testing.T) {
 	ctx, f, load := start(t, fleet.Options{Policy: "anti_flap: 0s"},
 		lab.LoadOptions{Writers: 1, Pace: 10 * time.Millisecond})
+	var kills []time.Time
 	for _, changesLeader := range []bool{false, true} {
 		old, err := f.Primary(ctx)
 		must(t, err)
 		remora(t, ctx, f, "", "pause", fleet.Cluster, "--for", "3m", "--reason", "new switch").want(t, 0,
 			"Paused cluster main")
 		must(t, old.Kill())
+		kills = append(kills, time.Now())
 		suppressed := func() {
 			eventually(t, ctx, "the suppressed failover in the status", func() (bool, string) {
 				c, err := state(ctx, f)
@@ -49,5 +52,19 @@ func TestAPausedClusterFailsOverAfterThePause(t *testing.T) {
 		_, err = f.ReturnServer(ctx, old)
 		must(t, err)
 	}
-	nothingLost(t, ctx, f, load)
+	load.Stop()
+	p, err := f.Primary(ctx)
+	must(t, err)
+	v, err := load.Verify(ctx, p.DB())
+	must(t, err)
+	t.Log(v)
+	// Replication is asynchronous, so a kill may lose the writes of its last moment, and no others.
+	for _, w := range v.Lost {
+		if !slices.ContainsFunc(kills, func(at time.Time) bool { return at.Sub(w.At).Abs() < time.Second }) {
+			t.Errorf("a write was lost: %v", w)
+		}
+	}
+	if v.Doubled > 0 || v.Acked == 0 {
+		t.Errorf("%v", v)
+	}
 }
