@@ -70,7 +70,8 @@ func TestARestartMayHaveLostWhatWasAcknowledged(t *testing.T) {
 			change("a", attachedTo("b")).change("a", func(st *topology.State) {
 			st.Executed, st.Recent = gtid.MustParse("0-1-101"), gtid.MustParse("0-1-101")
 		}), "restarted after"},
-		{"one restarted when it received nothing any more", three().readAgo("a", minute).restart(10*time.Second, "c").change("c", func(st *topology.State) { st.RestartGap = topology.Duration(20 * time.Second) }), ""},
+		{"one restarted when it received nothing any more", three().readAgo("a", minute).restart(10*time.Second, "c").change("c", idleRestart(time.Hour)), ""},
+		{"one restarted twice", three().readAgo("a", minute).restart(10*time.Second, "c").change("c", idleRestart(5*time.Second)), "restarted after"},
 		{"the primary was never read", three().change("a", func(st *topology.State) { *st = topology.State{} }).forgotten("a"), "was last read (never)"},
 		{"nobody has what the primary had executed", three().change("b", executed("0-1-95")).change("c", executed("0-1-95")), "b:3306 lacks 5 transactions that primary a:3306 had executed"},
 		{"what nobody has was not acknowledged", three().change("b", executed("0-1-95")).change("c", executed("0-1-95")).
@@ -96,6 +97,12 @@ func TestARestartMayHaveLostWhatWasAcknowledged(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func idleRestart(uptime time.Duration) func(*topology.State) {
+	return func(st *topology.State) {
+		st.RestartGap, st.UptimeBeforeRestart = topology.Duration(20*time.Second), topology.Duration(uptime)
 	}
 }
 

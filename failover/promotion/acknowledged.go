@@ -89,7 +89,7 @@ const settles = 2 * time.Second
 // is ignored. If the best candidate has all of the primary's last reading, one reading of the
 // instance between its start and that reading is enough.
 func mayHaveRestarted(f *facts.Facts, i *topology.Instance, complete bool) bool {
-	if quiet := i.State.RestartGap.D(); quiet > 0 && i.ReadAt.Add(-quiet).After(primaryReadAt(f)) {
+	if i.State.RestartedWhileIdle(primaryReadAt(f).Add(-settles), primaryReadAt(f), i.ReadAt) {
 		return false
 	}
 	if running := i.State.ObservedUptime.D(); complete && running > 0 && i.ReadAt.Add(-running).Before(primaryReadAt(f)) {

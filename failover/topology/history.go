@@ -57,12 +57,12 @@ func (h *History) Note(st *State, at time.Time) *State {
 		complete.Recent = now.SubtractCertain(h.changes[0])
 	}
 	switch since := Duration(at.Sub(h.at)); {
-	case !st.StartedBefore(h.at, at):
+	case st.Boot != h.last.Boot: // Uptime is in whole seconds, and so does not prove a restart
 		if !h.last.receives() {
-			complete.RestartGap = since
+			complete.RestartGap, complete.UptimeBeforeRestart = since, h.last.Uptime
 		}
 	case h.last.RestartGap > 0:
-		complete.RestartGap = h.last.RestartGap + since
+		complete.RestartGap, complete.UptimeBeforeRestart = h.last.RestartGap+since, h.last.UptimeBeforeRestart
 	}
 	complete.noteGuarded(h.last, at.Sub(h.at))
 	h.last, h.at = &complete, at
@@ -129,6 +129,14 @@ func (s *State) SameServer(o *State) bool {
 // clients may know them to be committed, and its replicas had enough time to receive them.
 func (s *State) ReceivedEarlier() gtid.Set { return s.Received().Subtract(s.Recent) }
 
+// RestartedWhileIdle says that Lost contains everything that restarts have discarded since `from`.
+// The server ran from then on, was read after `until` when it received nothing, and restarted only
+// after that. The state was read at `read`.
+func (s *State) RestartedWhileIdle(from, until, read time.Time) bool {
+	idle := read.Add(-s.RestartGap.D())
+	return s.RestartGap > 0 && idle.After(until) && idle.Add(-s.UptimeBeforeRestart.D()).Before(from)
+}
+
 // StartedBefore says that the server has not restarted since t. The state was read at `read`.
-// Servers report their uptime in whole seconds, rounded down.
+// Servers report their uptime in whole seconds, so the result is exact only to one second.
 func (s *State) StartedBefore(t, read time.Time) bool { return read.Add(-s.Uptime.D()).Before(t) }

@@ -107,19 +107,33 @@ func TestMergeCombinesLostTransactions(t *testing.T) {
 	}
 }
 
-func TestQuietIsSetOnlyIfTheReplicaWasDisconnected(t *testing.T) {
-	for io, want := range map[Thread]time.Duration{ThreadYes: 0, ThreadConnecting: 12 * time.Second,
-		ThreadNo: 12 * time.Second} {
+func TestARestartIsHarmlessOnlyIfTheReplicaWasReadBetweenItsLastTransactionAndTheRestart(t *testing.T) {
+	type reading struct {
+		at, uptime float64 // seconds; the primary was last read at 0
+		boot       string
+		io         Thread
+	}
+	for name, tt := range map[string]struct {
+		readings []reading
+		harmless bool
+	}{
+		"still connected":       {[]reading{{1, 99, "a", ThreadYes}, {11, 3, "b", ThreadNo}}, false},
+		"connecting":            {[]reading{{1, 99, "a", ThreadConnecting}, {11, 3, "b", ThreadNo}}, true},
+		"stopped, read again":   {[]reading{{1, 99, "a", ThreadNo}, {11, 0, "b", ThreadNo}, {11.1, 0, "b", ThreadNo}}, true},
+		"stopped too early":     {[]reading{{-1, 99, "a", ThreadNo}, {11, 3, "b", ThreadNo}}, false},
+		"twice in one second":   {[]reading{{1, 0, "b", ThreadNo}, {1.05, 0, "b", ThreadNo}}, false},
+		"after another restart": {[]reading{{-1, 99, "a", ThreadYes}, {5, 3, "b", ThreadNo}, {9, 1, "c", ThreadNo}}, false},
+		"after an unseen one":   {[]reading{{5, 3, "b", ThreadNo}, {9, 1, "c", ThreadNo}}, false},
+	} {
 		var h History
-		at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-		read := func(after, uptime time.Duration, io Thread) *State {
-			at = at.Add(after)
-			return h.Note(&State{Uptime: Duration(uptime), Sources: []Source{{IO: io}}}, at)
+		zero := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+		for _, r := range tt.readings {
+			h.Note(&State{Boot: r.boot, Uptime: Duration(r.uptime * 1e9), Sources: []Source{{IO: r.io}}},
+				zero.Add(time.Duration(r.at*1e9)))
 		}
-		read(0, time.Hour, io)
-		read(10*time.Second, 3*time.Second, ThreadConnecting)
-		if got := read(2*time.Second, 5*time.Second, ThreadConnecting).RestartGap.D(); got != want {
-			t.Errorf("IO thread %s: %s, want %s", io, got, want)
+		st, at := h.Last()
+		if got := st.RestartedWhileIdle(zero.Add(-2*time.Second), zero, at); got != tt.harmless {
+			t.Errorf("%s: harmless: %t", name, got)
 		}
 	}
 }

@@ -67,6 +67,8 @@ type State struct {
 	// that. Then Lost contains everything that the restart discarded. The value is the time between
 	// that reading and this one.
 	RestartGap Duration `json:"restart_gap,omitempty"`
+	// UptimeBeforeRestart is the Uptime at that last reading. It is set together with RestartGap.
+	UptimeBeforeRestart Duration `json:"uptime_before_restart,omitempty"`
 	// ObservedUptime is the time between the first reading after the start of the server and this
 	// one. It is more exact than Uptime, which is in whole seconds. 0: unknown.
 	ObservedUptime Duration `json:"observed_uptime,omitempty"`

@@ -24,6 +24,7 @@ var ignoredFields = map[string]string{
 	"State.Purged":              "grows with every purge",
 	"State.Recent":              "changes with every transaction",
 	"State.ObservedUptime":      "grows with time; a restart is sent",
+	"State.UptimeBeforeRestart": "changes with a restart, which is sent",
 	"State.RestartGap":          "changes with a restart, which is sent",
 	"State.Unguarded":           "changes only with semi-sync, which is sent; an older value refuses more",
 	"State.GuardedFor":          "grows with time",

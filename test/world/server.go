@@ -318,7 +318,9 @@ func (s *server) state() *topology.State {
 		Flavor: "mariadb", Version: "10.11.6-MariaDB", ServerID: s.id, ReportedAs: s.name, Machine: s.host,
 		Boot:     strconv.Itoa(s.born),
 		ReadOnly: s.readOnly, LogBin: true, LogReplicaUpdates: true, BinlogFormat: "ROW", GTIDMode: "ON", GTIDStrict: true,
-		Executed: s.set(), Uptime: topology.Duration(time.Since(s.started)), MaxConnections: 100,
+		Executed: s.set(), MaxConnections: 100,
+		// Like a real server, it subtracts two times in whole seconds.
+		Uptime: topology.Duration(time.Duration(time.Now().Unix()-s.started.Unix()) * time.Second),
 		SemiSync: topology.SemiSync{
 			SourceEnabled: s.semiSource, SourceActive: s.semiSource, WaitCount: s.semiWait, Waiting: len(s.commits),
 			ReplicaEnabled: s.semiRepl, ReplicaActive: s.acknowledges(),
