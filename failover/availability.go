@@ -23,7 +23,7 @@ type Availability struct {
 	Cause    string    `json:"cause,omitempty"`
 	Remedy   string    `json:"remedy,omitempty"`   // what an operator has to do; empty: nothing
 	Activity string    `json:"activity,omitempty"` // what Remora does now
-	Command  string    `json:"command,omitempty"`  // a shell command for Action
+	Command  string    `json:"command,omitempty"`  // a shell command for Remedy
 	Recovery string    `json:"recovery,omitempty"` // the ID of the open recovery
 	// Warnings are those of [Verdict], also if clients can write.
 	Warnings []string `json:"warnings,omitempty"`
@@ -130,6 +130,8 @@ type Writes struct {
 	Cause    string    `json:"cause,omitempty"`    // why they cannot write, or why this is unknown
 	Remedy   string    `json:"remedy,omitempty"`   // what an operator has to do; empty: nothing
 	Command  string    `json:"command,omitempty"`  // a shell command for Remedy; empty: there is none
+	// LastResort is a shell command that can lose transactions. Remedy says when to use it.
+	LastResort string `json:"last_resort,omitempty"`
 }
 
 // Possible is the answer to whether clients can write.

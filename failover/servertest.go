@@ -2,6 +2,8 @@ package failover
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
@@ -23,8 +25,34 @@ type ServerTest struct {
 	Write string `json:"write,omitempty"`
 	// Accounts are the names of the users that can log in, sorted. Empty: they were not read.
 	Accounts []string `json:"accounts,omitempty"`
+	// Databases are the names of the databases at ListedAt, sorted. Empty: they were never read.
+	Databases []string  `json:"databases,omitempty"`
+	ListedAt  time.Time `json:"listed_at,omitzero"`
+	// Dropped has the last time at which a test first missed a database that the test before had.
+	Dropped map[string]time.Time `json:"dropped,omitempty"`
 	// Privileged are the sessions on a primary that read_only would not stop.
 	Privileged []PrivilegedSession `json:"privileged,omitempty"`
+}
+
+// MaxDatabases is the largest number of databases that tests compare.
+const MaxDatabases = 1000
+
+// CompareDatabases sets ListedAt and Dropped. If this test has not read the databases, the list of
+// the test before stays valid.
+func (t *ServerTest) CompareDatabases(before *ServerTest) {
+	if t.Databases == nil {
+		t.Databases, t.ListedAt, t.Dropped = before.Databases, before.ListedAt, before.Dropped
+		return
+	}
+	t.ListedAt, t.Dropped = t.At, map[string]time.Time{}
+	if len(before.Dropped) < MaxDatabases {
+		maps.Copy(t.Dropped, before.Dropped)
+	}
+	for _, name := range before.Databases {
+		if _, exists := slices.BinarySearch(t.Databases, name); !exists {
+			t.Dropped[name] = t.At
+		}
+	}
 }
 
 // HasProblem says that a test has failed.

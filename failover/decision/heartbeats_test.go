@@ -65,7 +65,8 @@ func TestAPrimaryThatDoesNotCommit(t *testing.T) {
 	}
 	for _, tt := range tests {
 		v := Examine(&tt.b.c)
-		if v.Writes.Possible != tt.possible || (v.Decision.Intent != nil) != tt.failsOver || v.Writes.Command != tt.command {
+		if v.Writes.Possible != tt.possible || (v.Decision.Intent != nil) != tt.failsOver || v.Writes.Command+v.Writes.LastResort != tt.command ||
+			v.Writes.Command == force {
 			t.Errorf("%s: %+v\n%s", tt.name, v.Writes, v.Decision.Message)
 		}
 	}
@@ -175,7 +176,7 @@ func TestAPrimaryThatRestartsWithLessThanItsReplicas(t *testing.T) {
 		t.Error(v.Decision.Message)
 	}
 	if v := Examine(&restarted().kill("c").c); v.Decision.Intent != nil ||
-		v.Writes.Command != "remora failover main --to b:3306" {
+		v.Writes.LastResort != "remora failover main --to b:3306" {
 		t.Errorf("c may have more: %+v", v.Writes)
 	}
 	if _, no := repair.PlanRejoin(&restarted().c,
@@ -243,7 +244,7 @@ func TestWhatSemiSyncCanProve(t *testing.T) {
 		{"it was committed without semi-sync", semiSync(three(), func(st *topology.State) { large(st); st.Unguarded = st.Executed }), false},
 	}
 	for _, tt := range tests {
-		if v := Examine(&tt.b.c); (v.Decision.Intent != nil) != tt.failsOver || !tt.failsOver && v.Writes.Command == "" {
+		if v := Examine(&tt.b.c); (v.Decision.Intent != nil) != tt.failsOver || !tt.failsOver && v.Writes.LastResort == "" {
 			t.Errorf("%s: %s\n%+v", tt.name, v.Decision.Message, v.Writes)
 		}
 	}
@@ -386,5 +387,75 @@ func TestThePrimaryIsComparedWithAllServersForTheAccountsOfClients(t *testing.T)
 		})
 	if w := Examine(&b.c).Writes; !strings.Contains(w.Cause, "User shop") || !strings.Contains(w.Remedy, "ALTER USER") {
 		t.Errorf("%+v", w)
+	}
+}
+
+func TestAStallIsReportedWhileARecoveryStillMovesReplicas(t *testing.T) {
+	b := primary("b").replica("c").stalls(time.Minute, failover.StalledByStorage)
+	b.c.Intent = &failover.Intent{Kind: failover.KindFailover, From: at("a"), To: at("b"), Epoch: routeEpoch - 1}
+	if plan := diagnosis.PlanHeartbeat(&b.c); plan.Primary != at("b") || plan.Replicated {
+		t.Errorf("the leader measures %+v", plan)
+	}
+	if v := Examine(&b.c); v.Writes.Possible != failover.WritesImpossible || hasFinding(&v, "PrimaryCannotCommit") {
+		t.Errorf("%s", v.Writes)
+	}
+}
+
+func TestAServerIsNotConnectedNextToAReplicaWithItsID(t *testing.T) {
+	twin := with(func(st *topology.State) { st.ServerID = 7 })
+	stopped := with(func(st *topology.State) { st.Sources[0].IO, st.Sources[0].IOErrno = topology.ThreadNo, 2013 })
+	for name, b := range map[string]*build{
+		"an old primary":    primary("a").replica("b", twin).orphan("c", twin),
+		"a stopped replica": primary("a").replica("b", twin).replica("c", twin, stopped),
+	} {
+		_, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("c")})
+		if steps := repair.Repairs(&b.c); len(steps) > 0 || no == nil || no.Rule != "server_id" {
+			t.Errorf("%s: repairs %v, refusal %v", name, steps, no)
+		}
+		b.inst("c").State.ServerID = 8
+		if len(repair.Repairs(&b.c)) == 0 {
+			t.Errorf("%s is not connected with an ID of its own", name)
+		}
+	}
+}
+
+func TestADatabaseThatDisappearsFromAReplica(t *testing.T) {
+	// Each letter is one test: "x" has the database, "-" does not, and "?" has failed.
+	for _, tt := range []struct {
+		name, primary, replica string
+		isMissing              bool
+	}{
+		{"dropped without logging", "xxx", "x--", true},
+		{"and the primary died", "xxx??", "x----", true},
+		{"seen only once", "xxx", "xx-", false},
+		{"restored", "xxxx", "x--x", false},
+		{"it never had it", "xxx", "---", false},
+		{"a replicated DROP", "x--", "x--", false},
+		{"a replicated DROP, then the primary died", "x???", "x---", false},
+		{"dropped and created again", "x-xx", "x---", false},
+	} {
+		b := three()
+		for name, history := range map[string]string{"a": tt.primary, "b": tt.replica} {
+			var last failover.ServerTest
+			for n, letter := range history {
+				now := failover.ServerTest{Instance: at(name), At: noon.Add(time.Duration(n-len(history)) * time.Second),
+					Databases: map[rune][]string{'x': {"mysql", "shop"}, '-': {"mysql"}}[letter]}
+				now.CompareDatabases(&last)
+				last = now
+			}
+			b.c.ServerTests = append(b.c.ServerTests, last)
+		}
+		if v := Examine(&b.c); hasFinding(&v, "ReplicaIncomplete") != tt.isMissing {
+			t.Errorf("%s: %s", tt.name, v.Decision.Message)
+		}
+	}
+}
+
+func TestAFindingHasNoCloneCommandThatWouldBeRefused(t *testing.T) {
+	for command, want := range map[string]string{"": "", "copy {donor}": "remora rejoin main b:3306 --clone"} {
+		b := three().measured("b", 0, 3).policy(func(p *policy.Policy) { p.Clone.Command = command })
+		if x := Examine(&b.c).Findings[0]; x.Command != want || strings.Contains(x.Remedy, "clone.command") != (want == "") {
+			t.Errorf("clone.command %q: %+v", command, x)
+		}
 	}
 }

@@ -3,11 +3,13 @@ package diagnosis
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -91,18 +93,30 @@ func FindProblems(f *facts.Facts) []failover.Finding {
 			if words := promotion.DescribeDowntime(f, h.instance); words != "" {
 				h.sentence += "; " + words
 			}
-			found = append(found, failover.Finding{
+			found = append(found, checkClone(f, failover.Finding{
 				Code: p.Code, Instance: h.instance, Node: h.node, Priority: p.Priority,
 				Title:   phrase.Title(p.Title, cmp.Or(string(h.instance), h.node)),
 				Command: promotion.WithNames(p.Command, f.Snapshot.Cluster, h.instance),
 				Message: h.sentence, Evidence: h.evidence, Remedy: p.Remedy, Recovery: p.Recovery,
-			})
+			}))
 		}
 	}
 	slices.SortStableFunc(found, func(a, b failover.Finding) int { return cmp.Compare(a.Priority, b.Priority) })
 	findCauses(found)
 	addGroupTitles(found)
 	return found
+}
+
+// checkClone removes the command from a finding if it is a clone that Remora would refuse now. The
+// remedy then says why.
+func checkClone(f *facts.Facts, x failover.Finding) failover.Finding {
+	if !strings.HasSuffix(x.Command, " --clone") {
+		return x
+	}
+	if _, no := repair.PlanRejoin(f.Case, failover.RejoinRequest{Instance: x.Instance, Clone: true}); no != nil {
+		x.Command, x.Remedy = "", x.Remedy+" A clone is not possible now. "+phrase.Sentence(no.Remedy)
+	}
+	return x
 }
 
 // hits returns one hit if yes is true, otherwise none.

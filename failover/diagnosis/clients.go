@@ -29,7 +29,7 @@ var clientProblems = []Problem{
 						words = append(words, describeProxyFailure(p, x))
 					}
 				}
-				return strings.Join(words, "; "), len(words) > 0 && i.Fresh() && f.Case.Intent == nil
+				return strings.Join(words, "; "), len(words) > 0 && i.Fresh() && !f.IsChangingPrimary()
 			})
 		},
 	},

@@ -19,17 +19,18 @@ type HeartbeatPlan struct {
 	Replicas   []*topology.Instance // their table or their lag is read
 }
 
-// PlanHeartbeat returns what the leader may write and read now.
+// PlanHeartbeat returns what the leader may write and read now. While a recovery still moves the
+// replicas, clients already use the new primary, so it gets test writes.
 func PlanHeartbeat(c *failover.Case) (plan HeartbeatPlan) {
 	f := facts.FactsOf(c)
-	if c.Intent != nil || f.PrimaryAddr == "" || facts.ManagedBy(f.Primary) != "" {
+	if f.IsChangingPrimary() || f.PrimaryAddr == "" || facts.ManagedBy(f.Primary) != "" {
 		return plan
 	}
 	if f.Policy.Heartbeat.Interval > 0 && !c.Observed && f.Primary.Fresh() && f.Primary.State.Writable() {
-		plan.Primary, plan.Replicated = f.PrimaryAddr, mayReplicateHeartbeats(f)
+		plan.Primary, plan.Replicated = f.PrimaryAddr, c.Intent == nil && mayReplicateHeartbeats(f)
 	}
 	for _, i := range f.Under(f.PrimaryAddr) {
-		if i.Fresh() && (f.Policy.Heartbeat.LagQuery != "" || plan.Replicated && !isBehindFilter(f, i)) {
+		if i.Fresh() && c.Intent == nil && (f.Policy.Heartbeat.LagQuery != "" || plan.Replicated && !isBehindFilter(f, i)) {
 			plan.Replicas = append(plan.Replicas, i)
 		}
 	}
@@ -88,12 +89,13 @@ func writesThatStall(f *facts.Facts, s *failover.Stall) failover.Writes {
 	case s.Cause == failover.StalledByAcknowledgement:
 		w = withRemedy(w, stalledReplicasAction(f))
 	case s.Cause == failover.StalledByTransaction:
-		w = withRemedy(w, facts.Instruct("Wait for the commit.").Then(forcedFailoverAdvice(f, "If the disk has failed")))
+		w = withRemedy(w, facts.Instruct("Wait for the commit.").Else(forcedFailoverAdvice(f, "If the disk has failed")))
+	case f.Case.Intent != nil:
 	case left > 0 && f.Primary.State.GTIDMode == "ON" && len(HeldBack(f)) == 0:
 		w.Cause += fmt.Sprintf(" Remora fails over in %s, unless a commit succeeds.", phrase.Duration(left))
 	default:
 		w = withRemedy(w, facts.Instruct("Check the disk of %s.",
-			f.PrimaryAddr).Then(forcedFailoverAdvice(f, "If that takes too long")))
+			f.PrimaryAddr).Else(forcedFailoverAdvice(f, "If that takes too long")))
 	}
 	return w
 }

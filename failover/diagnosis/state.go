@@ -99,6 +99,6 @@ func Warnings(f *facts.Facts, v *failover.Verdict) (list []string) {
 
 // withRemedy returns the answer with an instruction.
 func withRemedy(w failover.Writes, r facts.Instruction) failover.Writes {
-	w.Remedy, w.Command = r.Text, r.Command
+	w.Remedy, w.Command, w.LastResort = r.Text, r.Command, r.LastResort
 	return w
 }

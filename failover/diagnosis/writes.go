@@ -134,7 +134,11 @@ func waitingAction(f *facts.Facts) facts.Instruction {
 	if f.Snapshot.TakenAt.Sub(f.RecoveryStart()) < usual || len(stages) == 0 || !stages[0][0].OnlyWaits {
 		return facts.Instruction{}
 	}
-	return facts.Instruction{Text: phrase.Sentence(stages[0][0].Reason), Command: stages[0][0].Command}
+	r := facts.Instruction{Text: phrase.Sentence(stages[0][0].Reason)}
+	if command := stages[0][0].Command; command != "" {
+		return r.Else(facts.InstructCommand(command, "To accept the loss, run COMMAND."))
+	}
+	return r
 }
 
 // forcedFailoverAdvice returns the command for a forced failover and its cost, after a condition.
@@ -196,10 +200,14 @@ func writesBeforeFailover(f *facts.Facts) failover.Writes {
 		return withRemedy(w, r)
 	case isAboutCandidate && f.Dead(f.PrimaryAddr): // the repair of a replica needs the primary
 		r = facts.Instruct("Start primary %s.", f.PrimaryAddr)
+		if first.Rule == "log_bin" && forcedFailoverAdvice(f, "") == (facts.Instruction{}) {
+			r = r.Then(facts.Instruct("If that is not possible, enable log_bin and log_replica_updates on %s, "+
+				"and restart that server.", first.Subject))
+		}
 	case isAboutCandidate && forcedFailoverAdvice(f, "") != (facts.Instruction{}):
 		r, condition = facts.Instruction{}, "To fail over anyway"
 	}
-	return withRemedy(w, r.Then(forcedFailoverAdvice(f, condition)))
+	return withRemedy(w, r.Else(forcedFailoverAdvice(f, condition)))
 }
 
 // MainReason returns the most useful of several refusals.
@@ -261,7 +269,7 @@ func writesUnread(f *facts.Facts) failover.Writes {
 				true) != nil
 		}) {
 			w.Possible = writesThroughProxies(f).Possible
-			w = withRemedy(w, facts.Instruction{Text: w.Remedy}.Then(forcedFailoverAdvice(f, "If that takes too long")))
+			w = withRemedy(w, facts.Instruction{Text: w.Remedy}.Else(forcedFailoverAdvice(f, "If that takes too long")))
 		}
 	case f.Primary != nil && f.Primary.Reach == topology.Partial:
 		w.Cause = fmt.Sprintf("%s cannot reach primary %s, and the other sidecars have no new reading.",
@@ -318,7 +326,7 @@ func removeObstacle(f *facts.Facts, opens string) facts.Instruction {
 	if f.Snapshot.Route.Mode != topology.Open {
 		return facts.Instruction{}
 	}
-	return cmp.Or(forcedFailoverAdvice(f, "To continue with the data of another server"),
+	return cmp.Or(facts.Instruction{}.Else(forcedFailoverAdvice(f, "To continue with the data of another server")),
 		makeWritable(f, "If the primary has all transactions that you need,"))
 }
 

@@ -65,7 +65,7 @@ func FactsOf(c *failover.Case) *Facts {
 	}
 	s.Instances = kept
 	f.PrimaryAddr = s.Route.Writer
-	if c.Intent != nil && !f.Routed() {
+	if f.IsChangingPrimary() {
 		f.PrimaryAddr = c.Intent.From
 	}
 	f.Primary = s.Instance(f.PrimaryAddr)
@@ -87,6 +87,9 @@ func (f *Facts) Routed() bool {
 	in := f.Case.Intent
 	return in != nil && f.Snapshot.Route.Writer == in.To && f.Snapshot.Route.Epoch > in.Epoch
 }
+
+// IsChangingPrimary says that a recovery is open and has not committed its route yet.
+func (f *Facts) IsChangingPrimary() bool { return f.Case.Intent != nil && !f.Routed() }
 
 // Members returns all instances that the policy does not ignore, sorted by address.
 func (f *Facts) Members() []*topology.Instance {

@@ -37,7 +37,7 @@ const stallReportedAfter = 3 * time.Second
 // StallOf returns the current stall of the primary; nil if it commits, or if that is unknown.
 func StallOf(f *Facts) *failover.Stall {
 	s := f.Case.Heartbeats.Stall
-	if s == nil || f.Case.Intent != nil || f.Case.Heartbeats.Primary != f.PrimaryAddr || !f.Primary.Fresh() ||
+	if s == nil || f.IsChangingPrimary() || f.Case.Heartbeats.Primary != f.PrimaryAddr || !f.Primary.Fresh() ||
 		!f.Primary.State.Writable() || s.Seen.Sub(s.Since) < stallReportedAfter ||
 		f.Snapshot.TakenAt.Sub(s.Seen) > measuredFor {
 		return nil
@@ -50,5 +50,5 @@ func StallOf(f *Facts) *failover.Stall {
 func CannotCommit(f *Facts) bool {
 	s, limit := StallOf(f), f.Policy.Heartbeat.FailoverAfter.D()
 	return s != nil && s.Cause == failover.StalledByStorage && limit > 0 && s.Seen.Sub(s.Since) >= limit &&
-		f.Primary.State.GTIDMode == "ON"
+		f.Primary.State.GTIDMode == "ON" && f.Case.Intent == nil
 }

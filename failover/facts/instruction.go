@@ -14,6 +14,8 @@ import (
 type Instruction struct {
 	Text    string
 	Command string // for a shell; empty: there is none
+	// LastResort is a command that can lose data. It is for the case that the first advice fails.
+	LastResort string
 }
 
 // Instruct formats an instruction without a command.
@@ -23,8 +25,8 @@ func Instruct(format string, args ...any) Instruction {
 
 // InstructCommand returns an instruction whose text quotes the command in place of COMMAND.
 func InstructCommand(command, format string, args ...any) Instruction {
-	return Instruction{fmt.Sprintf(strings.Replace(format, "COMMAND", "`"+strings.ReplaceAll(command, "%", "%%")+"`", 1),
-		args...), command}
+	format = strings.Replace(format, "COMMAND", "`"+strings.ReplaceAll(command, "%", "%%")+"`", 1)
+	return Instruction{Text: fmt.Sprintf(format, args...), Command: command}
 }
 
 // Then appends another instruction. The first command remains.
@@ -32,7 +34,13 @@ func (r Instruction) Then(next Instruction) Instruction {
 	if strings.Contains(r.Text, next.Text) { // several proxies may need the same
 		return r
 	}
-	return Instruction{strings.TrimSpace(r.Text + " " + next.Text), cmp.Or(r.Command, next.Command)}
+	return Instruction{strings.TrimSpace(r.Text + " " + next.Text), cmp.Or(r.Command, next.Command),
+		cmp.Or(r.LastResort, next.LastResort)}
+}
+
+// Else appends an instruction whose command is the last resort.
+func (r Instruction) Else(last Instruction) Instruction {
+	return r.Then(Instruction{Text: last.Text, LastResort: last.Command})
 }
 
 // WithSQL adds the command that runs a statement on servers.

@@ -1,7 +1,9 @@
 package facts
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/gtid"
@@ -25,7 +27,7 @@ func DescribeMissingData(f *Facts, a topology.Addr) string {
 	case HasIDOfPrimary(f, i):
 		return fmt.Sprintf("%s has the server_id of primary %s, so it skips its transactions", a, f.PrimaryAddr)
 	}
-	return DescribeForgotten(i)
+	return cmp.Or(describeDroppedDatabase(f, a), DescribeForgotten(i))
 }
 
 // DescribeForgotten says that a replica does not count as executed what it has applied.
@@ -44,6 +46,36 @@ func HasIDOfPrimary(f *Facts, i *topology.Instance) bool {
 
 // HasSameServerID says that two servers have the same known server_id.
 func HasSameServerID(a, b *topology.State) bool { return a.ServerID != 0 && a.ServerID == b.ServerID }
+
+// WouldDisconnect says which replica would lose its connection if an instance connected to a
+// source; empty if none would. A source keeps one connection for each ID. The two replicas would
+// disconnect each other without end, and MariaDB can hang then.
+func WouldDisconnect(f *Facts, i *topology.Instance, source topology.Addr) string {
+	for _, r := range f.ReplicasOf(source) {
+		if r != i && r.Fresh() && f.Snapshot.ChannelTo(r, source).IO != topology.ThreadNo && i.State.ID() != "" &&
+			r.State.ID() == i.State.ID() {
+			return fmt.Sprintf("%s has the same server ID as replica %s, so they would disconnect each other", i.Addr, r.Addr)
+		}
+	}
+	return ""
+}
+
+// describeDroppedDatabase names a database that has disappeared from a replica but not from the
+// primary; empty if there is none. This happens when a restore is interrupted. Both servers must
+// have been tested again since, so that a replicated DROP DATABASE does not count.
+func describeDroppedDatabase(f *Facts, a topology.Addr) string {
+	here, primary := f.Tested(a), f.LastTest(f.PrimaryAddr)
+	if here == nil || primary == nil {
+		return ""
+	}
+	for _, name := range primary.Databases {
+		if at, isDropped := here.Dropped[name]; isDropped && primary.Dropped[name].IsZero() && at.Before(here.ListedAt) &&
+			at.Before(primary.ListedAt) && !slices.Contains(here.Databases, name) {
+			return fmt.Sprintf("database %q was dropped on %s, but not on primary %s", name, a, f.PrimaryAddr)
+		}
+	}
+	return ""
+}
 
 // ownTransactionsLost returns the transactions that a read-only server once wrote, that a source
 // has, and that the server has lost, for example in a power failure, and has not passed since.

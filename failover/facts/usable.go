@@ -2,6 +2,7 @@ package facts
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
@@ -76,10 +77,16 @@ func ForeignSources(f *Facts) []Precondition {
 
 // Tested is the last test of an instance; nil without a recent one.
 func (f *Facts) Tested(a topology.Addr) *failover.ServerTest {
-	for i := range f.Case.ServerTests {
-		if t := &f.Case.ServerTests[i]; t.Instance == a && f.Snapshot.TakenAt.Sub(t.At) < testedFor {
-			return t
-		}
+	if t := f.LastTest(a); t != nil && f.Snapshot.TakenAt.Sub(t.At) < testedFor {
+		return t
+	}
+	return nil
+}
+
+// LastTest is the last test of an instance, however old it is; nil without one.
+func (f *Facts) LastTest(a topology.Addr) *failover.ServerTest {
+	if n := slices.IndexFunc(f.Case.ServerTests, func(t failover.ServerTest) bool { return t.Instance == a }); n >= 0 {
+		return &f.Case.ServerTests[n]
 	}
 	return nil
 }

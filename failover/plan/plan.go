@@ -342,7 +342,7 @@ func (p *Planner) follow(target *topology.State, i *topology.Instance) (failover
 	if !p.UsesGTID {
 		return joinStep(p, i)
 	}
-	return p.repoint(i.Addr, p.target), p.mayFollow(target, i.State)
+	return p.repoint(i.Addr, p.target), p.mayFollow(target, i.State) && facts.WouldDisconnect(p.Facts, i, p.target) == ""
 }
 
 // eventsOf lists the scheduled events of an instance by its last reading; nil: unknown.

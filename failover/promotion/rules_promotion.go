@@ -166,8 +166,8 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "server_id", Title: "SUBJECT has the same server_id as the primary",
-			Meaning: "The instance has the server_id of the primary, so Remora cannot tell them apart.",
+			Name: "server_id", Title: "SUBJECT has the same server_id as another server",
+			Meaning: "The instance has the server_id of the primary or of a replica, so it cannot replicate correctly.",
 			Remedy:  "give it another server_id, also in its option file",
 		},
 		Check: "complete data", find: sharesServerID,

@@ -54,8 +54,12 @@ func PlanRejoin(c *failover.Case, r failover.RejoinRequest) ([]failover.Step, *f
 		return nil, no
 	}
 	if facts.HasIDOfPrimary(f, i) {
-		return nil, &failover.Refusal{Rule: "incomplete", Subject: i.Addr, Message: facts.DescribeMissingData(f, i.Addr),
+		return nil, &failover.Refusal{Rule: "server_id", Subject: i.Addr, Message: facts.DescribeMissingData(f, i.Addr),
 			Remedy: "first give it another server_id, also in its option file"}
+	}
+	if why := facts.WouldDisconnect(f, i, f.PrimaryAddr); why != "" {
+		return nil, &failover.Refusal{Rule: "server_id", Subject: i.Addr, Message: why,
+			Remedy: "change the server_id of one of them, also in its option file"}
 	}
 	if f.UnfinishedClone(i.Addr) != nil && !r.Clone {
 		return nil, &failover.Refusal{
@@ -152,7 +156,7 @@ func trustData(c *failover.Case, a topology.Addr) *failover.Case {
 	trusted.Incomplete = slices.DeleteFunc(slices.Clone(c.Incomplete), func(x failover.Incomplete) bool {
 		return x.Instance == a || x.Primary == a
 	})
-	trusted.Heartbeats.Replicas = nil
+	trusted.Heartbeats.Replicas, trusted.ServerTests = nil, nil
 	return &trusted
 }
 

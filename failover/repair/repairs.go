@@ -137,7 +137,7 @@ func repointByGTID(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 		f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) {
 		step.Undo = src.Addr
 	}
-	return step, why != ""
+	return step, why != "" && facts.WouldDisconnect(f, i, source) == ""
 }
 
 func repointByPosition(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {

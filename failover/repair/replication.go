@@ -93,6 +93,8 @@ func whyNotFollow(f *facts.Facts, i, source *topology.Instance) string {
 		return fmt.Sprintf("its source %s cannot be read", i.State.Source().Addr)
 	case !hasAllOf(f, source, i):
 		return fmt.Sprintf("it received transactions that its source %s does not have", source.Addr)
+	case i.State.Source().IO == topology.ThreadNo:
+		return facts.WouldDisconnect(f, i, source.Addr)
 	}
 	return ""
 }

@@ -16,9 +16,19 @@ import (
 const accountLimit = 1000
 
 // usableAccounts returns the sorted names of the users that can log in; nil if that is unknown.
-func (a *actor) usableAccounts(ctx context.Context) (names []string) {
-	rows, err := a.session.QueryOne(ctx, a.session.dialect.Texts().UsableAccounts)
-	if err != nil || len(rows) > accountLimit {
+func (a *actor) usableAccounts(ctx context.Context) []string {
+	return a.names(ctx, a.session.dialect.Texts().UsableAccounts, accountLimit)
+}
+
+// databases returns the names of the databases, sorted; nil if they cannot be read.
+func (a *actor) databases(ctx context.Context) []string {
+	return a.names(ctx, "SELECT SCHEMA_NAME AS name FROM information_schema.SCHEMATA", failover.MaxDatabases)
+}
+
+// names returns the column `name` of a query, sorted; nil after an error, or above the limit.
+func (a *actor) names(ctx context.Context, query string, limit int) (names []string) {
+	rows, err := a.session.QueryOne(ctx, query)
+	if err != nil || len(rows) > limit {
 		return nil
 	}
 	for _, row := range rows {

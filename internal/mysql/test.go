@@ -39,7 +39,7 @@ func (s *Servers) test(ctx context.Context, addr topology.Addr, replication, wri
 		}
 		if writes {
 			found.Accounts, found.Privileged = a.usableAccounts(ctx), a.privilegedSessions(ctx)
-			found.Write = a.writesFail(ctx)
+			found.Databases, found.Write = a.databases(ctx), a.writesFail(ctx)
 		}
 		return nil
 	})

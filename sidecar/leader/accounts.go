@@ -144,6 +144,7 @@ func (t *Accounts) keep(now failover.ServerTest, account, writes bool) (changed 
 	if now.Accounts == nil { // those of a dead primary show which users the new one needs
 		now.Accounts = before.Accounts
 	}
+	now.CompareDatabases(&before)
 	if account && now.Login == "" {
 		t.accounts[now.Instance] = now.At
 		note(t.refusedReplication, now.Instance, now.Replication, now.At)
@@ -151,7 +152,8 @@ func (t *Accounts) keep(now failover.ServerTest, account, writes bool) (changed 
 		now.Replication, now.Untested = before.Replication, before.Untested
 	}
 	t.last[now.Instance] = now
-	before.Instance, before.At, before.Privileged = now.Instance, now.At, now.Privileged // only requests need these
+	before.Instance, before.At, before.Privileged = now.Instance, now.At, now.Privileged         // only requests need these
+	before.ListedAt, before.Databases, before.Dropped = now.ListedAt, now.Databases, now.Dropped // no hurry
 	return !reflect.DeepEqual(before, now)
 }
 

@@ -19,7 +19,10 @@ import (
 type status struct {
 	State   string
 	Primary string
-	Writes  struct{ Possible, Cause, Remedy, Command string }
+	Writes  struct {
+		Possible, Cause, Remedy, Command string
+		LastResort                       string `json:"last_resort"`
+	}
 
 	Instances []struct {
 		Addr, IO, SQL string

@@ -58,7 +58,7 @@ func (r *run) awaitProgress(ctx context.Context) {
 		}
 		if time.Now().After(deadline) {
 			rule := "no remedy"
-			if s.Writes.Command != "" {
+			if s.Writes.Command+s.Writes.LastResort != "" {
 				rule = "remedy does not work"
 			}
 			if !r.hasFailed(Progress) {
@@ -175,7 +175,7 @@ func commandInWords(action string) string {
 // followRemedy runs the command that the status prints. If there is none, or it fails, the operator
 // reads the findings. It reports whether a command was run.
 func (r *run) followRemedy(ctx context.Context, s status) bool {
-	line := cmp.Or(s.Writes.Command, commandInWords(s.Writes.Remedy))
+	line := cmp.Or(s.Writes.Command, s.Writes.LastResort, commandInWords(s.Writes.Remedy))
 	if strings.Contains(s.Writes.Remedy, "docs/proxysql.md#conflicts") {
 		r.note("following docs/proxysql.md#conflicts")
 		for _, node := range r.healthyNodes() {
@@ -188,6 +188,10 @@ func (r *run) followRemedy(ctx context.Context, s status) bool {
 		r.note("changing the authentication plugin of the application")
 		return execute(ctx, r.primary(), fmt.Sprintf("ALTER USER %s@`%%` IDENTIFIED WITH caching_sha2_password BY '%s'",
 			lab.AppUser.Name, lab.AppUser.Password)) == nil
+	}
+	if m := binlogRemedy.FindStringSubmatch(s.Writes.Remedy); m != nil && r.serverAt(m[1]) != nil {
+		r.note("restarting %s with a binary log", m[1])
+		return r.perform(ctx, Step{Action: "restart-with", Text: "--log-bin=binlog"}, r.serverAt(m[1])) == nil
 	}
 	if line == "" {
 		return r.followFindings(ctx, s)
@@ -250,6 +254,8 @@ func (r *run) runAdvisedCommand(ctx context.Context, args []string) error {
 	}
 	return nil
 }
+
+var binlogRemedy = regexp.MustCompile(`enable log_bin and log_replica_updates on (\S+), and restart`)
 
 // rejoinAdvice are the options of `remora rejoin`, and the words with which findings advise them.
 var rejoinAdvice = []struct {
