@@ -18,8 +18,12 @@ import (
 	"github.com/remora-ha/remora/failover"
 )
 
-// maxReply is the maximum size of an answer in bytes.
-const maxReply = 64 << 20
+// The maximum sizes in bytes of a JSON response, of a file, and of one line of a stream.
+const maxReply, maxFile, maxStreamLine = 64 << 20, 257 << 20, 64 << 20
+
+// KeepAlive is the interval between comments in a stream without events. They keep the connection
+// open, and show that it still works.
+const KeepAlive = 15 * time.Second
 
 // Client sends requests to the API of one node.
 type Client struct {
@@ -27,7 +31,15 @@ type Client struct {
 	name  string // base without a password, for errors
 	token string
 	http  *http.Client
+	via   func(context.Context, Request) error // see [Via]
 }
+
+// Request sends one request to a node.
+type Request func(ctx context.Context, node *Client) error
+
+// Via returns a client that passes each request to send, which chooses the node and may try
+// several. Such a client cannot read streams.
+func Via(send func(context.Context, Request) error) *Client { return &Client{via: send} }
 
 // NewClient returns a client for the node at base, which is `host:port` or a URL. The token may be
 // empty. If transport is nil, the client uses http.DefaultTransport.
@@ -114,6 +126,12 @@ func (c *Client) Recoveries(ctx context.Context) (list []failover.Recovery, err 
 // Recovery returns the recovery with an ID.
 func (c *Client) Recovery(ctx context.Context, id string) (r failover.Recovery, err error) {
 	return r, c.Do(ctx, http.MethodGet, "/v1/recoveries/"+url.PathEscape(id), nil, &r)
+}
+
+// Report returns the report about a recovery. The format is markdown or html.
+func (c *Client) Report(ctx context.Context, id, format string) (text []byte, err error) {
+	path := "/v1/recoveries/" + url.PathEscape(id) + "/report?format=" + url.QueryEscape(format)
+	return text, c.Do(ctx, http.MethodGet, path, nil, &text)
 }
 
 // Acknowledge ends the anti-flap period of a cluster.
@@ -219,11 +237,14 @@ func clusterPath(cluster, rest string) string {
 	return "/v1/clusters/" + url.PathEscape(cluster) + "/" + rest
 }
 
-// Do sends one request with the JSON of in, and decodes the answer into out. Both may be nil.
-// Every error names the method and the URL, and wraps the error of an expired context.
+// Do sends one request with the JSON of in, and decodes the answer into out. Both may be nil. A
+// *[]byte receives the answer unchanged. Every error names the method and the URL, and wraps the error of an expired context.
 func (c *Client) Do(ctx context.Context, method, path string, in, out any) error {
+	if c.via != nil {
+		return c.via(ctx, func(ctx context.Context, node *Client) error { return node.Do(ctx, method, path, in, out) })
+	}
 	what := fmt.Sprintf("%s %s%s", method, c.name, path)
-	res, err := c.send(ctx, method, path, in)
+	res, err := c.send(ctx, method, path, in, "application/json")
 	if err != nil {
 		var u *url.Error
 		if errors.As(err, &u) {
@@ -231,78 +252,61 @@ func (c *Client) Do(ctx context.Context, method, path string, in, out any) error
 		}
 		return fmt.Errorf("%s: %w", what, err)
 	}
-	if res.code/100 != 2 {
-		return c.errorOf(method, path, res)
-	}
-	if out == nil {
-		if res.code != http.StatusNoContent {
-			return fmt.Errorf("%s: status %s where Remora answers 204; is this its API?", what, res.status)
+	defer res.Body.Close()
+	file, isFile := out.(*[]byte)
+	limit := map[bool]int{false: maxReply, true: maxFile}[isFile]
+	body, err := io.ReadAll(io.LimitReader(res.Body, int64(limit)+1))
+	switch kind := res.Header.Get("Content-Type"); {
+	case err != nil:
+		return fmt.Errorf("%s: read the response: %w", what, err)
+	case len(body) > limit:
+		return fmt.Errorf("%s: the response is longer than %d MiB", what, limit>>20)
+	case res.StatusCode/100 != 2:
+		return c.errorOf(method, path, res, body)
+	case isFile:
+		*file = body
+	case out == nil && res.StatusCode != http.StatusNoContent:
+		return fmt.Errorf("%s: expected status 204 but got %s; check that this is Remora's API", what, res.Status)
+	case out == nil:
+	default:
+		if err = json.Unmarshal(body, out); err != nil && !strings.HasPrefix(kind, "application/json") {
+			return fmt.Errorf("%s: expected JSON but got %q; check that this is Remora's API", what, kind)
+		} else if err != nil {
+			return fmt.Errorf("%s: this version of Remora cannot parse the response: %w", what, err)
 		}
-		return nil
-	}
-	if err := json.Unmarshal(res.body, out); err != nil {
-		if !strings.HasPrefix(res.kind, "application/json") {
-			return fmt.Errorf("%s: the answer is not JSON but %q; is this Remora's API?", what, res.kind)
-		}
-		return fmt.Errorf("%s: the answer is not what this version understands: %w", what, err)
 	}
 	return nil
 }
 
-// errorOf returns the error in an answer that is not 2xx.
-func (c *Client) errorOf(method, path string, res response) *Error {
-	e := &Error{Status: res.code, node: c.name}
-	if json.Unmarshal(res.body, &e.ErrorReply) != nil || e.ErrorReply.Error == "" {
-		e.ErrorReply = ErrorReply{Error: fmt.Sprintf("%s %s: status %s, and no error text in the answer", method, path,
-			res.status)}
+// errorOf returns the error in a response that is not 2xx.
+func (c *Client) errorOf(method, path string, res *http.Response, body []byte) *Error {
+	e := &Error{Status: res.StatusCode, node: c.name}
+	if json.Unmarshal(body, &e.ErrorReply) != nil || e.ErrorReply.Error == "" {
+		e.ErrorReply = ErrorReply{Error: fmt.Sprintf("%s %s: status %s without an error message", method, path, res.Status)}
 	}
 	return e
 }
 
-// response is a complete answer.
-type response struct {
-	code   int
-	status string // the code with its text, such as "200 OK"
-	kind   string // Content-Type
-	body   []byte
-}
-
-// send sends the request and reads the complete answer.
-func (c *Client) send(ctx context.Context, method, path string, in any) (response, error) {
-	return c.sendWithLimit(ctx, method, path, in, maxReply)
-}
-
-// sendWithLimit is send for an answer of at most limit bytes.
-func (c *Client) sendWithLimit(ctx context.Context, method, path string, in any, limit int) (response, error) {
+// send sends a request. The caller must close the body of the response.
+func (c *Client) send(ctx context.Context, method, path string, in any, accept string) (*http.Response, error) {
 	var body io.Reader
 	if in != nil {
 		raw, err := json.Marshal(in)
 		if err != nil {
-			return response{}, err
+			return nil, err
 		}
 		body = bytes.NewReader(raw)
 	}
 	req, err := http.NewRequestWithContext(ctx, method, c.base+path, body)
 	if err != nil {
-		return response{}, err
+		return nil, err
 	}
 	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set("Accept", accept)
 	if c.token != "" {
 		req.Header.Set("Authorization", "Bearer "+c.token)
 	}
-	res, err := c.http.Do(req)
-	if err != nil {
-		return response{}, err
-	}
-	defer res.Body.Close()
-	raw, err := io.ReadAll(io.LimitReader(res.Body, int64(limit)+1))
-	if err != nil {
-		return response{}, fmt.Errorf("reading the answer: %w", err)
-	}
-	if len(raw) > limit {
-		return response{}, fmt.Errorf("the answer is longer than %d MiB", limit>>20)
-	}
-	return response{res.StatusCode, res.Status, res.Header.Get("Content-Type"), raw}, nil
+	return c.http.Do(req)
 }
 
 // readStream reads server-sent events until ctx ends, the connection breaks or do returns an error.
@@ -311,22 +315,14 @@ func (c *Client) readStream(ctx context.Context, path string, do func(event stri
 	defer cancel()
 	idle := time.AfterFunc(3*KeepAlive, cancel) // the host may have failed without closing the connection
 	defer idle.Stop()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.base+path, http.NoBody)
-	if err != nil {
-		return err
-	}
-	req.Header.Set("Accept", "text/event-stream")
-	if c.token != "" {
-		req.Header.Set("Authorization", "Bearer "+c.token)
-	}
-	res, err := c.http.Do(req)
+	res, err := c.send(ctx, http.MethodGet, path, nil, "text/event-stream")
 	if err != nil {
 		return err
 	}
 	defer res.Body.Close()
 	if res.StatusCode != http.StatusOK {
 		raw, _ := io.ReadAll(io.LimitReader(res.Body, maxReply))
-		return c.errorOf(http.MethodGet, path, response{code: res.StatusCode, status: res.Status, body: raw})
+		return c.errorOf(http.MethodGet, path, res, raw)
 	}
 	lines := bufio.NewScanner(res.Body)
 	lines.Buffer(nil, maxStreamLine)

@@ -16,6 +16,8 @@ var (
 	ErrUnauthorized = errors.New("unauthorized")
 	// ErrForbidden means that the role or the certificate of the caller does not permit the request.
 	ErrForbidden = errors.New("forbidden")
+	// ErrConnectionClosed means that a node has ended a stream. Only the [Client] returns it.
+	ErrConnectionClosed = errors.New("the connection was closed")
 )
 
 // RefusedError is a refusal with its reasons.

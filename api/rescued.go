@@ -20,18 +20,7 @@ func (c *Client) RescuedFiles(ctx context.Context) (list []RescuedFile, err erro
 	return list, c.Do(ctx, http.MethodGet, "/v1/rescued", nil, &list)
 }
 
-// maxRescuedFile is more than the largest file of saved transactions, in bytes.
-const maxRescuedFile = 257 << 20
-
 // Rescued returns the SQL in a file of saved transactions.
-func (c *Client) Rescued(ctx context.Context, id string) ([]byte, error) {
-	path := "/v1/rescued/" + url.PathEscape(id)
-	res, err := c.sendWithLimit(ctx, http.MethodGet, path, nil, maxRescuedFile)
-	if err != nil {
-		return nil, err
-	}
-	if res.code != http.StatusOK {
-		return nil, c.errorOf(http.MethodGet, path, res)
-	}
-	return res.body, nil
+func (c *Client) Rescued(ctx context.Context, id string) (sql []byte, err error) {
+	return sql, c.Do(ctx, http.MethodGet, "/v1/rescued/"+url.PathEscape(id), nil, &sql)
 }

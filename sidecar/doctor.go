@@ -70,8 +70,7 @@ type examiner struct {
 // facts asks all nodes and servers in parallel.
 func (e *examiner) facts(ctx context.Context, cluster string) (*doctor.Facts, error) {
 	if _, ok := e.cfg.Clusters[cluster]; !ok && cluster != "" {
-		return nil, fmt.Errorf("cluster %q: %w; configured are %s", cluster, api.ErrNotFound,
-			strings.Join(slices.Sorted(maps.Keys(e.cfg.Clusters)), ", "))
+		return nil, errNoCluster(e.cfg, cluster)
 	}
 	ctx, cancel := context.WithTimeout(ctx, examineAll)
 	defer cancel()

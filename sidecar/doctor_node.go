@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/doctor"
 	"github.com/remora-ha/remora/sidecar/config"
 )
@@ -54,18 +55,10 @@ func (s *Sidecar) ExamineNode(ctx context.Context) (doctor.Node, error) {
 		asking.Go(func() { n.Peers[i].Error = dialError(ctx, n.Peers[i].Addr) })
 	}
 	clusters := slices.Sorted(maps.Keys(s.cfg.Clusters))
-	for _, store := range s.ports.Stores {
-		for range store.Agents {
-			n.Stores = append(n.Stores, doctor.Store{})
-		}
-	}
-	at := 0
-	for _, store := range s.ports.Stores {
-		for _, agent := range store.Agents {
-			slot := &n.Stores[at]
-			at++
-			asking.Go(func() { *slot = agent.Check(ctx, clusters) })
-		}
+	agents := s.ports.allAgents()
+	n.Stores = append(n.Stores, make([]doctor.Store, len(agents))...)
+	for i, agent := range agents {
+		asking.Go(func() { n.Stores[i] = agent.Check(ctx, clusters) })
 	}
 	asking.Wait()
 	n.Took, n.Now = topology.Duration(time.Since(began)), time.Now()
@@ -79,42 +72,27 @@ func (e *examiner) raftFacts(ctx context.Context) doctor.Raft {
 	for _, p := range stats.Peers {
 		r.Members = append(r.Members, doctor.RaftMember{Name: p.Name, Addr: p.Addr, Voter: !p.NonVoter})
 	}
-	type size struct {
-		entries uint64
-		bytes   int64
-	}
-	sized := make(chan size, 1)
-	go func() {
-		entries, bytes := e.ports.Consensus.LogSize()
-		sized <- size{entries, bytes}
-	}()
-	bounded, cancel := context.WithTimeout(ctx, diskTimeout)
-	defer cancel()
-	select {
-	case z := <-sized:
-		r.Entries, r.Bytes = z.entries, z.bytes
-	case <-bounded.Done():
+	sized := r
+	if async.Abandonable(ctx, diskTimeout, func() { sized.Entries, sized.Bytes = e.ports.Consensus.LogSize() }) {
+		return sized
 	}
 	return r
 }
 
 // diskFacts tests the disk several times. It does not wait for a test that hangs.
 func (e *examiner) diskFacts(ctx context.Context) *doctor.Disk {
-	bounded, cancel := context.WithTimeout(ctx, diskTimeout)
-	defer cancel()
 	var took []time.Duration
-	for range diskTries {
-		began, done := time.Now(), make(chan error, 1)
-		go func() { done <- e.ports.Disk.Try() }()
-		select {
-		case err := <-done:
-			if err != nil {
-				return &doctor.Disk{Error: err.Error()}
-			}
+	var err error
+	if !async.Abandonable(ctx, diskTimeout, func() {
+		for len(took) < diskTries && err == nil {
+			began := time.Now()
+			err = e.ports.Disk.Try()
 			took = append(took, time.Since(began))
-		case <-bounded.Done():
-			return &doctor.Disk{Error: fmt.Sprintf("no answer within %s", diskTimeout)}
 		}
+	}) {
+		return &doctor.Disk{Error: fmt.Sprintf("no response within %s", diskTimeout)}
+	} else if err != nil {
+		return &doctor.Disk{Error: err.Error()}
 	}
 	slices.Sort(took)
 	return &doctor.Disk{Median: topology.Duration(took[len(took)/2]), Worst: topology.Duration(took[len(took)-1])}

@@ -1,6 +1,7 @@
 package sidecar
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -8,7 +9,6 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/server"
-	"github.com/remora-ha/remora/sidecar/leader"
 )
 
 // Events returns the events in this node's ledger.
@@ -33,11 +33,21 @@ func (s *Sidecar) TestWebhook(ctx context.Context, name string) error {
 	return nil
 }
 
-// commitFor commits the command of an operator with the operator's name. Requests without a name
-// have only that of the token.
-func commitFor(ctx context.Context, t *leader.Term, cmd ledger.Command) (ledger.Result, error) {
-	if cmd.By == "" {
-		cmd.By = server.CallerOf(ctx)
+// commit commits the command of an operator with the operator's name. Requests without a name have
+// only that of the token.
+func (s *Sidecar) commit(ctx context.Context, what string, cmd ledger.Command) error {
+	t := s.leading()
+	if t == nil {
+		return s.errFollower(what)
 	}
-	return t.Proposer.Commit(ctx, cmd)
+	cmd.By = cmp.Or(cmd.By, server.CallerOf(ctx))
+	switch res, err := t.Proposer.Commit(ctx, cmd); {
+	case res.Rule == ledger.RuleUnknown && cmd.RevokeToken != nil:
+		return fmt.Errorf("%w: %s", api.ErrNotFound, res.Refused)
+	case res.Refused != "":
+		return &api.RefusedError{Message: res.Refused}
+	case err != nil:
+		return fmt.Errorf("%s: %w", what, err)
+	}
+	return nil
 }

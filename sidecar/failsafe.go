@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/lease"
@@ -45,15 +45,8 @@ type failsafe struct {
 // So all nodes must answer. If one is missing, the lease ends and the proxy is fenced.
 func (f *failsafe) renewWithoutLeader(ctx context.Context) {
 	ttl := f.cfg.Lease.TTL.D()
-	tick := time.NewTicker(ttl / 8)
-	defer tick.Stop()
 	var logged string
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for async.Sleep(ctx, ttl/8) {
 		left := f.lease.Left()
 		if left > ttl/2 {
 			logged = ""

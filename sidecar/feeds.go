@@ -33,15 +33,11 @@ func (s *Sidecar) FollowFleet() (server.Feed, error) {
 
 // FollowCluster returns the changes of the status of a cluster.
 func (s *Sidecar) FollowCluster(cluster string) (server.Feed, error) {
-	ctl, err := s.controller(cluster)
+	t, err := s.termFor(cluster)
 	if err != nil {
 		return nil, err
 	}
-	t := s.leading()
-	if t == nil {
-		return nil, s.errFollower("cluster " + cluster)
-	}
-	examined, stop := ctl.Examined.Watch()
+	examined, stop := t.Controllers[cluster].Examined.Watch()
 	return &clusterFeed{view: s.views.of(t, cluster, func() api.ClusterStatus {
 		return s.clusterDetails(cluster, t)
 	}), examined: examined, stop: stop, ended: t.Ended(), recent: true}, nil

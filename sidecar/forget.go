@@ -24,18 +24,12 @@ func (s *Sidecar) ForgetNode(ctx context.Context, name string) error {
 			"configuration, and would be "+
 			"registered again; remove it there, on every node, and restart the sidecars", name, s.cfg.Node)}
 	}
-	if left := t.Evidence.Leases.Left(name, s.ports.Clock().Boot); left > 0 {
-		async.Sleep(ctx, left)
-	}
+	async.Sleep(ctx, max(0, t.Evidence.Leases.Left(name, s.ports.Clock().Boot)))
 	if left := t.Evidence.Leases.Left(name, s.ports.Clock().Boot); left > 0 || ctx.Err() != nil {
 		return fmt.Errorf("forget node %s: its lease may hold for another %s: try again then", name, left)
 	}
-	res, err := commitFor(ctx, t, ledger.Command{ForgetNode: &ledger.ForgetNode{Name: name}})
-	if res.Refused != "" {
-		return &api.RefusedError{Message: res.Refused}
-	}
-	if err != nil {
-		return fmt.Errorf("forget node %s: %w", name, err)
+	if err := s.commit(ctx, "forget node "+name, ledger.Command{ForgetNode: &ledger.ForgetNode{Name: name}}); err != nil {
+		return err
 	}
 	s.log.Info("node forgotten", "node", name)
 	return nil

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/atomicfile"
 	"github.com/remora-ha/remora/internal/kv/consul"
 	"github.com/remora-ha/remora/sidecar/config"
@@ -45,8 +46,6 @@ func join(ctx context.Context, cfg *config.Config, agents []publish.Agent, log *
 				cfg.Node)
 		}
 	}
-	tick := time.NewTicker(announceEvery)
-	defer tick.Stop()
 	for lastState := ""; ; {
 		nodes, err := findNodes(ctx, cfg, agents)
 		if err == nil {
@@ -66,10 +65,8 @@ func join(ctx context.Context, cfg *config.Config, agents []publish.Agent, log *
 			lastState = now
 			log.Info("waiting for other sidecars", "service", cfg.Join.Service, "state", lastState)
 		}
-		select {
-		case <-ctx.Done():
+		if !async.Sleep(ctx, announceEvery) {
 			return nil, fmt.Errorf("join: %w: %w", ctx.Err(), err)
-		case <-tick.C:
 		}
 	}
 }
@@ -169,20 +166,13 @@ func saveNodes(cfg *config.Config) error {
 
 // announceAll keeps this sidecar registered until ctx ends.
 func (s *Sidecar) announceAll(ctx context.Context, agents []publish.Agent) {
-	tick := time.NewTicker(announceTTL / 3)
-	defer tick.Stop()
-	for {
+	for ; ctx.Err() == nil; async.Sleep(ctx, announceTTL/3) {
 		for _, agent := range agents {
 			err := announce(ctx, &s.cfg, agent)
 			if err == nil {
 				break
 			}
 			s.log.Debug("sidecar not registered in Consul", "error", err)
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
 		}
 	}
 }

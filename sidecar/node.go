@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/diagnostics"
@@ -18,6 +17,7 @@ import (
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/internal/server"
+	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/leader"
 )
 
@@ -41,15 +41,27 @@ func (s *Sidecar) Leader() (base string, local bool) {
 
 // controller returns the controller of a cluster; an error on a follower.
 func (s *Sidecar) controller(cluster string) (*leader.Controller, error) {
-	if _, ok := s.cfg.Clusters[cluster]; !ok {
-		return nil, fmt.Errorf("cluster %q: %w; configured are %s", cluster, api.ErrNotFound,
-			strings.Join(slices.Sorted(maps.Keys(s.cfg.Clusters)), ", "))
-	}
-	t := s.leading()
-	if t == nil {
-		return nil, s.errFollower("cluster " + cluster)
+	t, err := s.termFor(cluster)
+	if err != nil {
+		return nil, err
 	}
 	return t.Controllers[cluster], nil
+}
+
+// termFor returns the current term for a request about a cluster; an error on a follower.
+func (s *Sidecar) termFor(cluster string) (*leader.Term, error) {
+	if _, ok := s.cfg.Clusters[cluster]; !ok {
+		return nil, errNoCluster(&s.cfg, cluster)
+	}
+	if t := s.leading(); t != nil {
+		return t, nil
+	}
+	return nil, s.errFollower("cluster " + cluster)
+}
+
+func errNoCluster(c *config.Config, name string) error {
+	return fmt.Errorf("cluster %q: %w (clusters: %s)", name, api.ErrNotFound,
+		strings.Join(slices.Sorted(maps.Keys(c.Clusters)), ", "))
 }
 
 // Snapshot returns all data on which a decision about the cluster depends.
@@ -127,10 +139,7 @@ func (s *Sidecar) Downtime(ctx context.Context, cluster string, r api.DowntimeRe
 		return s.submit(ctx, cluster, ledger.Command{By: r.By, EndDowntime: &ledger.EndDowntime{Cluster: cluster,
 			Instance: r.Instance}})
 	}
-	now := time.Now()
-	if t := s.leading(); t != nil {
-		now = now.Add(-t.Evidence.ClockError(now))
-	}
+	now := s.fleetTime()
 	return s.submit(ctx, cluster, ledger.Command{At: now, SetDowntime: &ledger.SetDowntime{Cluster: cluster,
 		Downtime: failover.Downtime{
 			Instance: r.Instance, Until: now.Add(r.For.D()), Reason: r.Reason, By: r.By,
@@ -154,26 +163,15 @@ func (s *Sidecar) submit(ctx context.Context, cluster string, cmd ledger.Command
 			"nothing to acknowledge, downtime or forget; %s",
 			cluster, d.LastVerdict().Decision.Message)}
 	}
-	t := s.leading()
-	if t == nil {
-		return s.errFollower("cluster " + cluster)
-	}
-	res, err := commitFor(ctx, t, cmd)
-	if res.Refused != "" {
-		return &api.RefusedError{Message: res.Refused}
-	}
-	return err
+	return s.commit(ctx, "cluster "+cluster, cmd)
 }
 
 // KV compares the data of a cluster in every store with the expected data. If submit is true, it
 // publishes them again first.
 func (s *Sidecar) KV(ctx context.Context, cluster string, submit bool) ([]topology.Stored, error) {
-	if _, err := s.controller(cluster); err != nil {
+	t, err := s.termFor(cluster)
+	if err != nil {
 		return nil, err
-	}
-	t := s.leading()
-	if t == nil {
-		return nil, s.errFollower("cluster " + cluster)
 	}
 	if len(t.Stores) == 0 {
 		return nil, fmt.Errorf("%w: no store is configured; see `consul` in the configuration", api.ErrBadInput)

@@ -102,9 +102,5 @@ func (s *Sidecar) changePause(ctx context.Context, cluster string, cmd ledger.Co
 		}
 		return map[string]*leader.Controller{cluster: d}, s.submit(ctx, cluster, cmd)
 	}
-	res, err := commitFor(ctx, t, cmd)
-	if res.Refused != "" {
-		return nil, &api.RefusedError{Message: res.Refused}
-	}
-	return t.Controllers, err
+	return t.Controllers, s.commit(ctx, "pause or resume", cmd)
 }

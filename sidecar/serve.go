@@ -267,3 +267,10 @@ func (p *Ports) agents(name string) []publish.Agent {
 	}
 	return nil
 }
+
+func (p *Ports) allAgents() (list []publish.Agent) {
+	for _, s := range p.Stores {
+		list = append(list, s.Agents...)
+	}
+	return list
+}

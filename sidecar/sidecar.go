@@ -14,6 +14,7 @@
 package sidecar
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -88,11 +89,7 @@ func (s *Sidecar) build() {
 	s.lease = lease.NewHolder(s.ports.Clock)
 	s.access = &accessReload{cfg: &s.cfg, ports: &s.ports, log: s.log}
 	s.failsafe = &failsafe{cfg: &s.cfg, ports: &s.ports, lease: s.lease, log: s.log, confirm: s.Confirm}
-	var disk monitor.Disk // stays a nil interface without a data directory
-	if s.ports.Disk != nil {
-		disk = s.ports.Disk
-	}
-	s.observer = monitor.New(&s.cfg, s.ports.Consensus, s.ports.Prober, disk, &s.agreed, s.log)
+	s.observer = monitor.New(&s.cfg, s.ports.Consensus, s.ports.Prober, s.ports.Disk, &s.agreed, s.log)
 	s.examiner = &examiner{
 		cfg: &s.cfg, ports: &s.ports, observer: s.observer, leading: s.leading, snapshot: s.Snapshot,
 		examineNode: s.ExamineNode, reports: make(chan struct{}, maxReports),
@@ -219,10 +216,8 @@ func (s *Sidecar) Run(ctx context.Context) error {
 	if s.ports.Proxy != nil {
 		s.ports.Proxy.Close()
 	}
-	for _, store := range s.ports.Stores {
-		for _, agent := range store.Agents {
-			agent.Close()
-		}
+	for _, agent := range s.ports.allAgents() {
+		agent.Close()
 	}
 	if err != nil {
 		err = fmt.Errorf("stop raft: %w", err)
@@ -290,11 +285,8 @@ func (s *Sidecar) leading() *leader.Term {
 
 // errFollower is the answer of a follower to a request that only the leader can execute.
 func (s *Sidecar) errFollower(what string) error {
-	leader, ok := s.ports.Consensus.Leader()
-	if !ok {
-		leader = "nobody known"
-	}
-	return fmt.Errorf("%s: %w: %s is not the leader, %s is", what, api.ErrNotLeader, s.cfg.Node, leader)
+	leader, _ := s.ports.Consensus.Leader()
+	return fmt.Errorf("%s: %s is %w (leader: %s)", what, s.cfg.Node, api.ErrNotLeader, cmp.Or(leader, "unknown"))
 }
 
 // followLedger notifies the loops of each cluster whose ledger entry changed.

@@ -2,9 +2,7 @@ package sidecar
 
 import (
 	"context"
-	"fmt"
 
-	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/internal/ledger"
 )
 
@@ -13,7 +11,7 @@ func (s *Sidecar) Tokens() []ledger.Token { return s.ports.Consensus.State().Tok
 
 // CreateToken adds an API token to the ledger.
 func (s *Sidecar) CreateToken(ctx context.Context, t ledger.Token) error {
-	if err := s.changeTokens(ctx, "create token "+t.Name,
+	if err := s.commit(ctx, "create token "+t.Name,
 		ledger.Command{AddToken: &ledger.AddToken{Token: t}}); err != nil {
 		return err
 	}
@@ -23,27 +21,10 @@ func (s *Sidecar) CreateToken(ctx context.Context, t ledger.Token) error {
 
 // RevokeToken removes an API token from the ledger.
 func (s *Sidecar) RevokeToken(ctx context.Context, name string) error {
-	if err := s.changeTokens(ctx, "revoke token "+name,
+	if err := s.commit(ctx, "revoke token "+name,
 		ledger.Command{RevokeToken: &ledger.RevokeToken{Name: name}}); err != nil {
 		return err
 	}
 	s.log.Info("API token revoked", "token", name)
-	return nil
-}
-
-func (s *Sidecar) changeTokens(ctx context.Context, what string, cmd ledger.Command) error {
-	t := s.leading()
-	if t == nil {
-		return s.errFollower(what)
-	}
-	res, err := commitFor(ctx, t, cmd)
-	switch {
-	case res.Rule == ledger.RuleUnknown:
-		return fmt.Errorf("%w: %s", api.ErrNotFound, res.Refused)
-	case res.Refused != "":
-		return &api.RefusedError{Message: res.Refused}
-	case err != nil:
-		return fmt.Errorf("%s: %w", what, err)
-	}
 	return nil
 }

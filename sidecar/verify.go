@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
@@ -43,15 +44,8 @@ func getsPasswords(c *config.Config, cluster string, state *ledger.State, a topo
 		return true
 	}
 	agreed := state.Clusters[cluster]
-	if agreed.Route.Writer == a || agreed.Intent != nil && agreed.Intent.From == a {
-		return true
-	}
-	for _, r := range agreed.Recoveries {
-		if r.Intent.From == a {
-			return true
-		}
-	}
-	return false
+	return agreed.Route.Writer == a || agreed.Intent != nil && agreed.Intent.From == a ||
+		slices.ContainsFunc(agreed.Recoveries, func(r failover.Recovery) bool { return r.Intent.From == a })
 }
 
 // CheckIdentity returns a function that refuses changes of the wrong server. The server at the

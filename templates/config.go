@@ -1,6 +1,7 @@
 package templates
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -116,21 +117,13 @@ func (c Config) Validate() error {
 
 // withDefaults replaces missing values by their defaults.
 func (c Config) withDefaults() Config {
-	c.CheckTimeout = orDefault(c.CheckTimeout, DefaultCommandTimeout)
-	c.ReloadTimeout = orDefault(c.ReloadTimeout, DefaultCommandTimeout)
-	c.SocketTimeout = orDefault(c.SocketTimeout, DefaultSocketTimeout)
-	c.Retry = orDefault(c.Retry, DefaultRetry)
-	c.Prefix = orDefault(c.Prefix, DefaultPrefix)
+	c.CheckTimeout = cmp.Or(c.CheckTimeout, DefaultCommandTimeout)
+	c.ReloadTimeout = cmp.Or(c.ReloadTimeout, DefaultCommandTimeout)
+	c.SocketTimeout = cmp.Or(c.SocketTimeout, DefaultSocketTimeout)
+	c.Retry = cmp.Or(c.Retry, DefaultRetry)
+	c.Prefix = cmp.Or(c.Prefix, DefaultPrefix)
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
 	return c
-}
-
-func orDefault[T comparable](v, otherwise T) T {
-	var zero T
-	if v == zero {
-		return otherwise
-	}
-	return v
 }

@@ -32,14 +32,14 @@ func (r *Runner) place(ctx context.Context, contents []byte) error {
 	dest := r.cfg.Destination
 	old, err := os.ReadFile(dest)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return &failure{state: NotWritten, err: fmt.Errorf("read the old file: %w", err)}
+		return failed(NotWritten, "read the old file: %w", err)
 	}
 	if err == nil && bytes.Equal(old, contents) && r.modeHolds() {
 		return r.reloadIfDue(ctx, contents)
 	}
 	tmp, err := r.temporary(filepath.Dir(dest), contents)
 	if err != nil {
-		return &failure{state: NotWritten, err: fmt.Errorf("write beside %s: %w; the old file stays", dest, err)}
+		return failed(NotWritten, "write beside %s: %w; the old file stays", dest, err)
 	}
 	defer os.Remove(tmp)
 	if err := r.check(ctx, tmp); err != nil {
@@ -47,10 +47,10 @@ func (r *Runner) place(ctx context.Context, contents []byte) error {
 	}
 	r.switchAhead(ctx, Assignments(old), Assignments(contents))
 	if err := os.WriteFile(r.marker(), nil, 0o600); err != nil {
-		return &failure{state: NotWritten, err: fmt.Errorf("note that a reload is due: %w; the old file stays", err)}
+		return failed(NotWritten, "note that a reload is due: %w; the old file stays", err)
 	}
 	if err := os.Rename(tmp, dest); err != nil {
-		return &failure{state: NotWritten, err: fmt.Errorf("%w; the old file stays", err)}
+		return failed(NotWritten, "%w; the old file stays", err)
 	}
 	if err := syncDir(filepath.Dir(dest)); err != nil {
 		return &failure{state: NotWritten, err: err}
@@ -100,7 +100,7 @@ func (r *Runner) reloadIfDue(ctx context.Context, contents []byte) error {
 		return err
 	}
 	if err := os.Remove(r.marker()); err != nil {
-		return &failure{state: NotReloaded, err: fmt.Errorf("note that the reload is done: %w", err)}
+		return failed(NotReloaded, "note that the reload is done: %w", err)
 	}
 	return nil
 }

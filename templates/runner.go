@@ -1,10 +1,12 @@
 package templates
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"sync"
@@ -201,15 +203,10 @@ func (r *Runner) logEnd(err error) {
 
 // pause waits until the next attempt is due.
 func (r *Runner) pause(ctx context.Context, once bool) outcome {
-	if once {
+	if once || !async.Sleep(ctx, r.cfg.Retry) {
 		return done
 	}
-	select {
-	case <-ctx.Done():
-		return done
-	case <-time.After(r.cfg.Retry):
-		return answered
-	}
+	return answered
 }
 
 // observe returns the state after the last event of consul-template.
@@ -308,9 +305,7 @@ func (r *Runner) manager(ctx context.Context) (*manager.Runner, error) {
 		return nil, err
 	}
 	m.Env = map[string]string{"REMORA_CONSUL_PREFIX": r.cfg.Prefix}
-	for k, v := range r.cfg.Env {
-		m.Env[k] = v
-	}
+	maps.Copy(m.Env, r.cfg.Env)
 	return m, nil
 }
 
@@ -328,7 +323,7 @@ func (r *Runner) settings(text string, render renderer.Renderer) *config.Config 
 	c.RendererFunc = render
 	c.MaxStale = config.TimeDuration(0) // read only from Consul's leader, because a disconnected server has old data
 	consul := r.cfg.Consul
-	address, token := orDefault(consul.Address, DefaultAddress), orDefault(r.token(), anonymous)
+	address, token := cmp.Or(consul.Address, DefaultAddress), cmp.Or(r.token(), anonymous)
 	c.Consul.Address, c.Consul.Token, c.Consul.TokenFile = &address, &token, config.String("")
 	if os.Getenv("CONSUL_HTTP_AUTH") != "" {
 		// This variable is not for Remora's Consul. An empty value prevents the API from sending it.

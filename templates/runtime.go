@@ -1,6 +1,7 @@
 package templates
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,7 +66,7 @@ func Switch(ctx context.Context, socket, cluster, writer string) error {
 		errs = append(errs, s.endOldSessions(ctx, w))
 	}
 	if err := errors.Join(errs...); err != nil {
-		return fmt.Errorf("switch HAProxy: cluster %s to %s: %w", cluster, orDefault(writer, "no writer"), err)
+		return fmt.Errorf("switch HAProxy: cluster %s to %s: %w", cluster, cmp.Or(writer, "no writer"), err)
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package templates
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -55,6 +56,10 @@ type failure struct {
 	output string
 }
 
+func failed(state State, format string, args ...any) error {
+	return &failure{state: state, err: fmt.Errorf(format, args...)}
+}
+
 func (f *failure) Error() string { return f.err.Error() }
 func (f *failure) Unwrap() error { return f.err }
 
@@ -66,7 +71,7 @@ type Assignment struct {
 }
 
 func (a Assignment) String() string {
-	return fmt.Sprintf("%s at epoch %d", orDefault(a.Writer, "no writer"), a.Epoch)
+	return fmt.Sprintf("%s at epoch %d", cmp.Or(a.Writer, "no writer"), a.Epoch)
 }
 
 var assignmentLine = regexp.MustCompile(`(?m)^# cluster ([A-Za-z0-9_.-]+) epoch ([0-9]+) writer (\S+)$`)

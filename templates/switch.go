@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"maps"
 	"time"
+
+	"github.com/remora-ha/remora/internal/async"
 )
 
 // workerPoll is the interval at which the Runner checks for new workers after a reload.
@@ -108,20 +110,16 @@ func (r *Runner) newWorkers(ctx context.Context, before string) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, r.cfg.ReloadTimeout,
 		fmt.Errorf("no new worker within %v", r.cfg.ReloadTimeout))
 	defer cancel()
-	tick := time.NewTicker(workerPoll)
-	defer tick.Stop()
 	for {
 		now, err := r.workers(ctx)
-		if err == nil && now != before {
+		switch {
+		case err == nil && now != before:
 			return nil
-		}
-		select {
-		case <-ctx.Done():
-			if err != nil {
-				return fmt.Errorf("%w: %w", context.Cause(ctx), err)
-			}
+		case async.Sleep(ctx, workerPoll):
+		case err != nil:
+			return fmt.Errorf("%w: %w", context.Cause(ctx), err)
+		default:
 			return context.Cause(ctx)
-		case <-tick.C:
 		}
 	}
 }

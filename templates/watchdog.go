@@ -1,6 +1,7 @@
 package templates
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -128,7 +129,7 @@ func (r *Runner) answers(ctx context.Context) bool {
 	limited, cancel := context.WithTimeout(ctx, r.answerTimeout())
 	defer cancel()
 	wire := &http.Transport{Proxy: nil, DisableKeepAlives: true}
-	address := orDefault(r.cfg.Consul.Address, DefaultAddress)
+	address := cmp.Or(r.cfg.Consul.Address, DefaultAddress)
 	if path, ok := strings.CutPrefix(address, "unix://"); ok {
 		wire.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return (&net.Dialer{}).DialContext(ctx, "unix", path)

@@ -85,6 +85,16 @@ func writerFailure(f *facts.Facts, p topology.Proxy) (cause string, action facts
 	if x.Lagged {
 		return cause, facts.Instruct("Set max_replication_lag to 0 for the writer hostgroup in the ProxySQL of %s.", p.Node)
 	}
+	const unknownDatabase, unknownTable = 1049, 1146
+	if x.Errno == unknownDatabase || x.Errno == unknownTable {
+		action = facts.Instruct("Restore the missing database or table on %s.", f.PrimaryAddr)
+		if last := f.Case.Last; last != nil {
+			if ch := promotion.Choose(f, promotion.Criteria{Kind: failover.KindSwitchover, Target: last.Intent.From}); ch.Ok() {
+				action = action.Then(switchoverAdvice(f, last.Intent.From, "If the old primary still has it"))
+			}
+		}
+		return cause, action
+	}
 	if x.Errno != 0 {
 		return cause, facts.Instruct("Read stats_mysql_errors in the ProxySQL of %s.", p.Node)
 	}
@@ -92,11 +102,14 @@ func writerFailure(f *facts.Facts, p topology.Proxy) (cause string, action facts
 		f.PrimaryAddr)
 	if ch := promotion.Choose(f, promotion.Criteria{Kind: failover.KindSwitchover}); f.Primary.Fresh() && ch.Ok() &&
 		!slices.Contains(facts.SidecarsCutOff(f, ch.Best.Inst), p.Node) {
-		action = action.Then(facts.InstructCommand(fmt.Sprintf("remora switchover %s --to %s", f.Snapshot.Cluster,
-			ch.Best.Addr().ShellWord()),
-			"If that takes too long, run COMMAND."))
+		action = action.Then(switchoverAdvice(f, ch.Best.Addr(), "If that takes too long"))
 	}
 	return cause, action
+}
+
+func switchoverAdvice(f *facts.Facts, to topology.Addr, condition string) facts.Instruction {
+	return facts.InstructCommand(fmt.Sprintf("remora switchover %s --to %s", f.Snapshot.Cluster, to.ShellWord()),
+		"%s, run COMMAND.", condition)
 }
 
 // GetsReads says that a proxy sends reads to an instance, and can use it.

@@ -2,6 +2,7 @@
 package phrase
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strings"
@@ -73,10 +74,15 @@ func Sentence(text string) string {
 	if text == "" {
 		return ""
 	}
-	if first, _, _ := strings.Cut(text, " "); !strings.ContainsAny(first, ":_.0123456789") {
-		text = strings.ToUpper(text[:1]) + text[1:]
+	return strings.TrimSuffix(Capitalize(text), ".") + "."
+}
+
+// Capitalize makes the first letter a capital, unless the text begins with a name.
+func Capitalize(text string) string {
+	if first, _, _ := strings.Cut(text, " "); first == "" || strings.ContainsAny(first, ":_.`0123456789") {
+		return text
 	}
-	return strings.TrimSuffix(text, ".") + "."
+	return strings.ToUpper(text[:1]) + text[1:]
 }
 
 // Clause is the opposite of [Sentence]. The text must not be empty, or begin with a name.
@@ -90,4 +96,9 @@ func Clip(text string, most int) string {
 		return text
 	}
 	return strings.ToValidUTF8(text[:most], "") + "…"
+}
+
+// ClusterOrAll returns "cluster NAME", or "all clusters" for an empty name.
+func ClusterOrAll(name string) string {
+	return cmp.Or(When(name != "", "cluster %s", name), "all clusters")
 }

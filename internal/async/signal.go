@@ -101,3 +101,19 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 		return true
 	}
 }
+
+// Abandonable runs a function that cannot be cancelled, such as a write to a disk, and returns true
+// when it has ended. After the limit or the end of ctx it returns false, and the function
+// continues. Then the caller must not use the variables that the function sets.
+func Abandonable(ctx context.Context, limit time.Duration, do func()) bool {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	done := make(chan struct{})
+	go func() { do(); close(done) }()
+	select {
+	case <-done:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -83,10 +84,7 @@ func osUser() string {
 	if by := os.Getenv("SUDO_USER"); by != "" && by != name {
 		name += " (sudo by " + by + ")"
 	}
-	if name == "" {
-		return "unknown"
-	}
-	return name
+	return cmp.Or(name, "unknown")
 }
 
 // run executes the command line and returns its exit code.
@@ -106,10 +104,7 @@ func (a *app) report(err error) {
 	if err == nil {
 		return
 	}
-	p := a.page()
-	p.color = p.color && a.interactive // stderr must be a terminal too
-	viewError(p, err)
-	_, _ = io.WriteString(a.err, p.b.String())
+	a.showOnStderr(func(p *page) { viewError(p, err) })
 	if refused := isRefusal(err); refused != nil && a.flags.json {
 		_ = a.printJSON(refused.ErrorReply) // stderr already has the error
 	}
@@ -122,7 +117,7 @@ func viewError(p *page, err error) {
 		return
 	}
 	head, rest, _ := strings.Cut(text, "\n")
-	p.row(0, cell{"remora:", bad}, cell{head, plain})
+	p.row(0, cell{"remora:", bad}, head)
 	for line := range strings.SplitSeq(rest, "\n") {
 		if line != "" {
 			p.say(2, plain, "%s", line)
@@ -203,10 +198,7 @@ func takes(names ...string) cobra.PositionalArgs {
 		if len(args) >= least && len(args) <= len(names) {
 			return nil
 		}
-		want := strings.Join(names, " ")
-		if want == "" {
-			want = "no arguments"
-		}
+		want := cmp.Or(strings.Join(names, " "), "no arguments")
 		return fmt.Errorf("%s takes %s, but got %d\nusage: %s", c.CommandPath(), want, len(args), c.UseLine())
 	}
 }
@@ -252,6 +244,13 @@ func (a *app) show(view func(*page)) error {
 	view(p)
 	_, err := io.WriteString(a.out, p.b.String())
 	return err
+}
+
+// showOnStderr is like show. It ignores errors, because nobody could read them.
+func (a *app) showOnStderr(view func(*page)) {
+	p := &page{color: a.color && a.interactive, zone: a.zone}
+	view(p)
+	_, _ = io.WriteString(a.err, p.b.String())
 }
 
 func (a *app) printJSON(v any) error { return a.encodeJSON(v, "  ") }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
@@ -34,14 +33,10 @@ Exit codes: 0 no problems, or only hints; 2 errors or warnings; 6 no problems, b
 checks are incomplete.`,
 		Example: "  remora doctor main\n  remora doctor --fix",
 		Args:    takes("[CLUSTER]"),
-		RunE: func(c *cobra.Command, args []string) error {
-			f, err := a.fleet()
-			if err != nil {
-				return err
-			}
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			f.timeout = max(f.timeout, doctorTimeout)
-			return a.doctor(c.Context(), f, strings.Join(args, ""), fix, yes)
-		},
+			return a.doctor(ctx, f, strings.Join(args, ""), fix, yes)
+		}),
 	}
 	c.Flags().BoolVar(&fix, "fix", false, "correct settings, after a confirmation")
 	c.Flags().BoolVar(&yes, "yes", false, "with --fix: do not ask for confirmation")
@@ -70,17 +65,18 @@ func (a *app) doctor(ctx context.Context, f *fleet, cluster string, fix, yes boo
 		}
 		return errors.Join(err, doctorCode(r))
 	}
-	if err := a.confirmFixes(fixes, yes); err != nil {
-		return err
+	a.showOnStderr(func(p *page) {
+		p.heading("Remora will run:")
+		viewFixes(p, fixes)
+	})
+	if !yes {
+		if err := a.confirm("doctor --fix", "Run these statements? [y/N] ", "y", "Y", "yes", "Yes", "YES"); err != nil {
+			return err
+		}
 	}
-	reply, inDoubt, err := askOnce(ctx, f, "correct settings",
-		func(ctx context.Context, c *api.Client) (api.FixReply, error) {
-			return c.ApplyFix(ctx, api.FixRequest{Cluster: cluster, Fixes: fixes, By: a.user()})
-		})
-	switch {
-	case inDoubt:
-		return exitWith(exitUnknown, fmt.Errorf("%w\nsome settings may have changed: run the command again", err))
-	case err != nil:
+	reply, err := f.askOnce("fix settings", "some settings may have changed: run the command again").
+		ApplyFix(ctx, api.FixRequest{Cluster: cluster, Fixes: fixes, By: a.user()})
+	if err != nil {
 		return err
 	}
 	if r, err = a.examine(ctx, f, cluster); err != nil {
@@ -97,11 +93,8 @@ type fixOutput struct {
 
 // examine runs the checks. On a terminal, it shows the elapsed time.
 func (a *app) examine(ctx context.Context, f *fleet, cluster string) (diagnostics.Report, error) {
-	done := a.working(ctx, "checking servers, proxies and sidecars", f.timeout)
-	defer done()
-	return ask(ctx, f, "doctor", func(ctx context.Context, c *api.Client) (diagnostics.Report, error) {
-		return c.Examine(ctx, cluster)
-	})
+	defer a.working(ctx, "checking servers, proxies and sidecars", f.timeout)()
+	return f.ask("doctor").Examine(ctx, cluster)
 }
 
 // working shows on a terminal what is running and the elapsed time, until done is called.
@@ -128,32 +121,6 @@ func (a *app) working(ctx context.Context, what string, limit time.Duration) (do
 	}
 }
 
-// confirmFixes shows all statements and asks for confirmation.
-func (a *app) confirmFixes(fixes []diagnostics.Fix, yes bool) error {
-	p := a.page()
-	p.color = p.color && a.interactive
-	p.heading("Remora will run:")
-	viewFixes(p, fixes)
-	if _, err := io.WriteString(a.err, p.b.String()); err != nil {
-		return err
-	}
-	if yes {
-		return nil
-	}
-	if !a.interactive {
-		return exitWith(exitRefused, errors.New("not confirmed, nothing was changed\nthere is no terminal: add --yes to "+
-			"run the statements above"))
-	}
-	typed, err := a.confirm("Run them? [y/N] ")
-	switch {
-	case err != nil:
-		return exitWith(exitRefused, fmt.Errorf("not confirmed, nothing was changed: %w", err))
-	case !slices.Contains([]string{"y", "yes"}, strings.ToLower(typed)):
-		return exitWith(exitRefused, errors.New("not confirmed, nothing was changed"))
-	}
-	return nil
-}
-
 // doctorCode is the exit code for a report.
 func doctorCode(r diagnostics.Report) error {
 	switch r.Worst() {
@@ -168,7 +135,7 @@ func doctorCode(r diagnostics.Report) error {
 func viewFixes(p *page, fixes []diagnostics.Fix) {
 	for _, f := range fixes {
 		for _, st := range f.Statements() {
-			p.row(2, cell{f.Location() + ":", dim}, cell{st, plain})
+			p.row(2, cell{f.Location() + ":", dim}, st)
 		}
 	}
 }
@@ -180,7 +147,7 @@ func viewFixResults(p *page, reply api.FixReply, r diagnostics.Report) {
 		if res.Error != "" {
 			mark = cell{"✗", bad}
 		}
-		p.row(2, mark, cell{res.Fix.Location() + ":", dim}, cell{res.Fix.String(), plain})
+		p.row(2, mark, cell{res.Fix.Location() + ":", dim}, res.Fix.String())
 		if res.Error != "" {
 			p.say(4, bad, "%s", res.Error)
 		}

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"encoding"
 	"encoding/json"
 	"errors"
@@ -113,7 +114,7 @@ func checkStruct(at string, raw json.RawMessage, t reflect.Type) []error {
 func checkMembers(at string, raw json.RawMessage, typeOf func(key string) (t reflect.Type, unknown string)) []error {
 	var members map[string]json.RawMessage
 	if json.Unmarshal(raw, &members) != nil {
-		return []error{fmt.Errorf("%s is %s; want an object", orText(at, "the snapshot"), brief(raw))}
+		return []error{fmt.Errorf("%s is %s; want an object", cmp.Or(at, "the snapshot"), brief(raw))}
 	}
 	var bad []error
 	for _, key := range slices.Sorted(maps.Keys(members)) {

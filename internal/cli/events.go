@@ -1,11 +1,11 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -29,17 +29,11 @@ steps, and changes by people. --audit shows only changes made by users (the audi
   remora events --cluster 'orders*' --kind recovery_started,recovery_ended
   remora events --audit --limit 500`,
 		Args: takes(),
-		RunE: func(c *cobra.Command, _ []string) error {
+		RunE: a.online(func(ctx context.Context, f *fleet, _ []string) error {
 			for _, k := range kinds {
 				q.Kinds = append(q.Kinds, event.Kind(k))
 			}
-			f, err := a.fleet()
-			if err != nil {
-				return err
-			}
-			reply, err := ask(c.Context(), f, "events", func(ctx context.Context, c *api.Client) (api.EventsReply, error) {
-				return c.Events(ctx, q)
-			})
+			reply, err := f.ask("events").Events(ctx, q)
 			if err != nil {
 				return err
 			}
@@ -51,25 +45,19 @@ steps, and changes by people. --audit shows only changes made by users (the audi
 					return err
 				}
 			}
-			return a.followEvents(c.Context(), f, q, reply.Last)
-		},
+			return a.followEvents(ctx, f, q, reply.Last)
+		}),
 	}
 	c.AddCommand(&cobra.Command{
 		Use:   "test WEBHOOK",
 		Short: "Send a test event to a webhook",
 		Args:  takes("WEBHOOK"),
-		RunE: func(c *cobra.Command, args []string) error {
-			f, err := a.fleet()
-			if err != nil {
-				return err
-			}
-			if err := tell(c.Context(), f, "test webhook "+args[0], func(ctx context.Context, c *api.Client) error {
-				return c.TestWebhook(ctx, args[0])
-			}); err != nil {
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
+			if err := f.ask("test webhook "+args[0]).TestWebhook(ctx, args[0]); err != nil {
 				return err
 			}
 			return a.done("Webhook %s accepted the test event", args[0])
-		},
+		}),
 	})
 	c.Flags().BoolVarP(&follow, "follow", "f", false, "continue with new events; with --json, one line for each")
 	c.Flags().StringSliceVar(&q.Clusters, "cluster", nil, "only these clusters; `PATTERN` can contain * and ?")
@@ -84,13 +72,9 @@ func (a *app) followEvents(ctx context.Context, f *fleet, q api.EventQuery, last
 	for said := ""; !hasEnded(ctx); {
 		unanswered := &unansweredError{what: "events", advice: f.advice}
 		for _, node := range f.nodes {
-			address := node
-			if !strings.Contains(node, "://") {
-				address = f.scheme + node
-			}
 			q.After = &last
 			var lost error // stdout is closed
-			err := api.NewClient(address, f.token, f.transport).FollowEvents(ctx, q, func(x event.Event, missed bool) error {
+			err := f.client(node).FollowEvents(ctx, q, func(x event.Event, missed bool) error {
 				if missed {
 					lost = a.show(func(p *page) { p.say(0, warn, "Some events are missing here: they no longer exist.") })
 					return lost
@@ -147,8 +131,8 @@ func viewEvent(p *page, x *event.Event) {
 	if x.By != "" {
 		message += " By " + x.By + "."
 	}
-	p.row(0, cell{p.instant(x.At), dim}, cell{fmt.Sprintf("%-12s", orText(x.Cluster, "-")), plain},
-		cell{fmt.Sprintf("%-18s", x.Kind), toneOf(x)}, cell{message, plain})
+	p.row(0, cell{p.instant(x.At), dim}, fmt.Sprintf("%-12s", cmp.Or(x.Cluster, "-")),
+		cell{fmt.Sprintf("%-18s", x.Kind), toneOf(x)}, message)
 }
 
 func toneOf(x *event.Event) tone {

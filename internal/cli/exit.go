@@ -53,6 +53,14 @@ func (e *codedError) Unwrap() error { return e.err }
 
 func exit(code int) error { return &codedError{code: code} }
 
+// exitIf returns an exit code if a condition holds, otherwise nil.
+func exitIf(condition bool, code int) error {
+	if !condition {
+		return nil
+	}
+	return exit(code)
+}
+
 func exitWith(code int, err error) error { return &codedError{code: code, err: err} }
 
 // codeOf returns the exit code for an error.

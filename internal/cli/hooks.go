@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/phrase"
@@ -39,39 +38,24 @@ within the time limit is a success.`,
 		Example: `  remora hooks main
   remora hooks main after_failover --env`,
 		Args: takes("CLUSTER", "[HOOK]"),
-		RunE: func(c *cobra.Command, args []string) error {
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			points := policy.HookPoints
 			if len(args) > 1 {
 				points = []policy.HookPoint{policy.HookPoint(args[1])}
 				if !slices.Contains(policy.HookPoints, points[0]) {
-					return fmt.Errorf("hooks of %s: %q is not a hook: use one of %s", args[0], args[1], pointList())
+					return fmt.Errorf("hooks of %s: %q is not a hook: the hooks are %s", args[0], args[1], phrase.List(policy.HookPoints))
 				}
 			}
-			f, err := a.fleet()
-			if err != nil {
-				return err
-			}
-			cs, err := ask(c.Context(), f, "hooks of "+args[0],
-				func(ctx context.Context, c *api.Client) (failover.Case, error) {
-					return c.Snapshot(ctx, args[0])
-				})
+			cs, err := f.ask("hooks of "+args[0]).Snapshot(ctx, args[0])
 			if err != nil {
 				return err
 			}
 			list := rehearse(&cs, points)
 			return a.give(list, func(p *page) { viewRehearsals(p, args[0], list, env) })
-		},
+		}),
 	}
 	c.Flags().BoolVar(&env, "env", false, "show the environment variables")
 	return c
-}
-
-func pointList() string {
-	words := make([]string, len(policy.HookPoints))
-	for i, p := range policy.HookPoints {
-		words[i] = string(p)
-	}
-	return strings.Join(words, ", ")
 }
 
 func rehearse(c *failover.Case, points []policy.HookPoint) []rehearsal {
@@ -96,12 +80,8 @@ func viewRehearsals(p *page, cluster string, list []rehearsal, env bool) {
 	}
 	for i := range list {
 		r := &list[i]
-		may := ""
-		if r.MayFail {
-			may = ", may fail"
-		}
 		p.row(0, cell{fmt.Sprintf("%s %d", r.Hook, r.Number), bold},
-			cell{fmt.Sprintf("(up to %s%s):", r.Timeout, may), dim})
+			cell{fmt.Sprintf("(up to %s%s):", r.Timeout, phrase.When(r.MayFail, ", may fail")), dim})
 		p.say(2, plain, "%s", r.Command)
 		if env {
 			for _, e := range r.Environment {
@@ -136,7 +116,7 @@ func viewHookResults(p *page, r *failover.Recovery) {
 		if h.Error != "" {
 			result = cell{"failed: " + h.Error, bad}
 		}
-		p.row(2, cell{fmt.Sprintf("%s %d:", h.Hook, h.Number), plain}, result,
+		p.row(2, fmt.Sprintf("%s %d:", h.Hook, h.Number), result,
 			cell{fmt.Sprintf("(%s on %s, at %s)", phrase.Duration(h.Took.D()), h.Node, p.instant(h.Started)), dim})
 		p.say(4, dim, "$ %s", h.Command)
 		if h.Output == "" {

@@ -18,7 +18,7 @@ func (a *app) kvCommand() *cobra.Command {
 		Long: `Reads the routes of a cluster, or of all clusters, from each Consul, and lists the keys
 that differ. Exit code 2: a key differs, or a Consul does not answer.`,
 		Args: takes("[CLUSTER]"),
-		RunE: func(c *cobra.Command, args []string) error { return a.kv(c.Context(), args, false) },
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error { return a.kv(ctx, f, args, false) }),
 	}
 	submit := &cobra.Command{
 		Use:   "submit [CLUSTER]",
@@ -27,33 +27,24 @@ that differ. Exit code 2: a key differs, or a Consul does not answer.`,
 The leader does this automatically. Use this command after repairing a Consul cluster. It never
 overwrites a newer epoch.`,
 		Args: takes("[CLUSTER]"),
-		RunE: func(c *cobra.Command, args []string) error { return a.kv(c.Context(), args, true) },
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error { return a.kv(ctx, f, args, true) }),
 	}
 	return group("kv", "Show the routes in Consul, or write them", show, show, submit)
 }
 
 // kv shows the routes in all stores. If submit is true, the leader first writes them again.
-func (a *app) kv(ctx context.Context, args []string, submit bool) error {
-	f, err := a.fleet()
-	if err != nil {
-		return err
-	}
+func (a *app) kv(ctx context.Context, f *fleet, args []string, submit bool) error {
 	clusters := args
 	if len(clusters) == 0 {
-		s, err := ask(ctx, f, "status", func(ctx context.Context, c *api.Client) (api.Status, error) { return c.Status(ctx) })
+		s, err := f.ask("status").Status(ctx)
 		if err != nil {
 			return err
 		}
-		for _, c := range s.Clusters {
-			clusters = append(clusters, c.Name)
-		}
+		clusters = clusterNames(&s)
 	}
 	list := []api.KVReply{}
 	for _, cluster := range clusters {
-		r, err := ask(ctx, f, "routes of "+cluster+" in Consul",
-			func(ctx context.Context, c *api.Client) (api.KVReply, error) {
-				return c.KV(ctx, cluster, submit)
-			})
+		r, err := f.ask("routes of "+cluster+" in Consul").KV(ctx, cluster, submit)
 		if err != nil {
 			return err
 		}
@@ -78,10 +69,7 @@ func viewKV(p *page, list []api.KVReply) {
 	t := &table{head: []string{"CLUSTER", "STORE", "EPOCH", "MODE", "WRITER", "READERS", "STATE"}}
 	for _, r := range list {
 		for _, s := range r.Stores {
-			state, epoch, mode, writer, readers := cell{"OK", good}, "", "", "", ""
-			if s.Epoch > 0 {
-				epoch = strconv.FormatUint(s.Epoch, 10)
-			}
+			state, epoch, mode, writer, readers := cell{"OK", good}, phrase.When(s.Epoch > 0, "%d", s.Epoch), "", "", ""
 			if d := s.Document; d != nil {
 				mode, readers = string(d.Mode), strconv.Itoa(len(d.Readers))
 				if d.Writer != nil {
@@ -94,8 +82,8 @@ func viewKV(p *page, list []api.KVReply) {
 			case len(s.Changes) > 0:
 				state = cell{"differs in " + phrase.Count(len(s.Changes), "key"), warn}
 			}
-			t.add(cell{r.Cluster, plain}, cell{s.Store, plain}, cell{epoch, plain}, cell{mode, plain}, cell{writer, plain},
-				cell{readers, plain}, state)
+			t.add(r.Cluster, s.Store, epoch, mode, writer,
+				readers, state)
 		}
 	}
 	p.table(0, t)

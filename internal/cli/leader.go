@@ -20,19 +20,12 @@ Remora refuses this during a recovery, or if the target sidecar is not reporting
 disk that does not respond, or cannot reach an instance that others reach. A leader with
 such a problem transfers the leadership without this command.`,
 		Args: takes("[NODE]"),
-		RunE: func(c *cobra.Command, args []string) error {
-			f, err := a.fleet()
-			if err != nil {
-				return err
-			}
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			q := api.LeaderRequest{By: a.user()}
 			if len(args) > 0 {
 				q.To = args[0]
 			}
-			r, err := ask(c.Context(), f, "transferring the leadership",
-				func(ctx context.Context, c *api.Client) (api.LeaderReply, error) {
-					return c.TransferLeadership(ctx, q)
-				})
+			r, err := f.ask("transferring the leadership").TransferLeadership(ctx, q)
 			switch {
 			case err != nil:
 				return err
@@ -41,18 +34,14 @@ such a problem transfers the leadership without this command.`,
 			default:
 				return a.done("%s is now the leader instead of %s", r.To, r.From)
 			}
-		},
+		}),
 	}
 	show := &cobra.Command{
 		Use:   "show",
 		Short: "Show the leader",
 		Args:  takes(),
-		RunE: func(c *cobra.Command, _ []string) error {
-			f, err := a.fleet()
-			if err != nil {
-				return err
-			}
-			s, err := statusOf(c.Context(), f)
+		RunE: a.online(func(ctx context.Context, f *fleet, _ []string) error {
+			s, err := statusOf(ctx, f)
 			if err != nil {
 				return err
 			}
@@ -61,7 +50,7 @@ such a problem transfers the leadership without this command.`,
 					errors.New("no leader answers\nrun `remora status` for the cause and the solution"))
 			}
 			return a.give(map[string]any{"leader": s.Leader, "term": s.Term}, func(p *page) { p.say(0, plain, "%s", s.Leader) })
-		},
+		}),
 	}
 	return group("leader", "Show the leader, or make another sidecar the leader", show, show, transfer)
 }

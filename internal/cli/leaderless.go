@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -75,9 +77,9 @@ func askStatus(ctx context.Context, f *fleet, nodes []string) (list []nodeAnswer
 		if next < len(nodes) {
 			node := nodes[next]
 			go func() {
-				s, err := askOne(ctx, f, node, func(ctx context.Context, c *api.Client) (api.Status, error) {
-					return c.Status(ctx)
-				})
+				ctx, cancel := context.WithTimeout(ctx, f.timeout)
+				defer cancel()
+				s, err := f.client(node).Status(ctx)
 				answers <- nodeAnswer{node, s, err}
 			}()
 			next, waiting, patience = next+1, waiting+1, time.After(askNext)
@@ -179,11 +181,8 @@ func whyLeaderless(nodes []api.NodeStatus, members []string) (cause, action stri
 			"Try again in a few seconds. If there is still no leader, check the logs of the sidecars and the network between " +
 				"their Raft ports.", false
 	case len(runs)+len(silent) < need:
-		verb := "run"
-		if len(runs) == 1 {
-			verb = "runs"
-		}
-		cause = fmt.Sprintf("%d of %d sidecars %s, but %d are necessary.", len(runs), total, verb, need)
+		cause = fmt.Sprintf("Only %d of %d sidecars %s running, but %d are required.", len(runs), total,
+			map[bool]string{true: "is", false: "are"}[len(runs) == 1], need)
 		if len(former) > 0 {
 			cause += fmt.Sprintf(" %s still a member, but no longer configured.", isAre(former))
 		}
@@ -201,15 +200,12 @@ func whyLeaderless(nodes []api.NodeStatus, members []string) (cause, action stri
 // choice formats the nodes of which a number is needed: "b or c", "b and c", "2 of b, c and d".
 func choice(need int, names []string) string {
 	switch n := len(names); {
-	case n < 2:
-		return strings.Join(names, "")
 	case need >= n:
-		return strings.Join(names[:n-1], ", ") + " and " + names[n-1]
+		return phrase.List(names)
 	case need == 1:
 		return strings.Join(names[:n-1], ", ") + " or " + names[n-1]
-	default:
-		return fmt.Sprintf("%d of %s and %s", need, strings.Join(names[:n-1], ", "), names[n-1])
 	}
+	return fmt.Sprintf("%d of %s", need, phrase.List(names))
 }
 
 // writesWithout says whether clients can write without a leader. The state of a ProxySQL is not
@@ -255,18 +251,18 @@ func viewLeaderless(p *page, s *api.Status) {
 		head = cell{"NO FAILOVER IS POSSIBLE", bad}
 	}
 	p.row(0, cell{head.text + ":", bad},
-		cell{joined(" ", orText(worst.Cause, "No leader answers."), worst.Remedy), plain})
+		joined(" ", cmp.Or(worst.Cause, "No leader answers."), worst.Remedy))
 	t := &table{head: []string{"NODE", "SIDECAR", "VERSION", "PROXYSQL"}}
 	for _, n := range s.Nodes {
 		role := cell{"running, no leader", warn}
 		if n.Role == "unknown" {
-			role = cell{"no answer: " + orText(n.Error, "not asked"), bad}
+			role = cell{"no answer: " + cmp.Or(n.Error, "not asked"), bad}
 		}
 		proxy := proxyWrites(&n)
 		if len(n.WriterModes) > 0 && !n.Witness {
 			proxy.text = "writes " + proxy.text + ", reads open"
 		}
-		t.add(cell{n.Name, plain}, role, cell{n.Version, plain}, proxy)
+		t.add(n.Name, role, n.Version, proxy)
 	}
 	p.table(2, t)
 	viewTroubles(p, s.Nodes)

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 
 	"github.com/spf13/cobra"
 
@@ -21,27 +22,15 @@ With --dry-run, shows what Remora will change in each proxy and on each instance
 		Example: `  remora manage main --dry-run
   remora manage main`,
 		Args: takes("CLUSTER"),
-		RunE: func(c *cobra.Command, args []string) error {
-			f, err := a.fleet()
-			if err != nil {
-				return err
-			}
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			r.By = a.user()
-			reply, err := ask(c.Context(), f, "taking over "+args[0],
-				func(ctx context.Context, c *api.Client) (api.ManageReply, error) {
-					return c.Manage(ctx, args[0], r)
-				})
+			reply, err := f.ask("taking over "+args[0]).Manage(ctx, args[0], r)
 			if err != nil {
 				return err
 			}
-			if err := a.give(reply, func(p *page) { viewManage(p, args[0], r.DryRun, &reply) }); err != nil {
-				return err
-			}
-			if len(reply.Refusals) > 0 {
-				return exit(exitRefused)
-			}
-			return nil
-		},
+			return errors.Join(a.give(reply, func(p *page) { viewManage(p, args[0], r.DryRun, &reply) }),
+				exitIf(len(reply.Refusals) > 0, exitRefused))
+		}),
 	}
 	c.Flags().BoolVar(&r.DryRun, "dry-run", false, "only show what would change")
 	return c
@@ -59,7 +48,7 @@ func viewManage(p *page, cluster string, dryRun bool, reply *api.ManageReply) {
 	}
 	t := &table{head: []string{"WHERE", "CHANGE"}}
 	for _, x := range reply.Changes {
-		t.add(cell{x.Node, plain}, cell{x.Description, plain})
+		t.add(x.Node, x.Description)
 	}
 	if len(t.rows) > 0 {
 		p.gap()

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -13,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
 	"gopkg.in/yaml.v3"
 
 	"github.com/remora-ha/remora/api"
@@ -108,10 +110,7 @@ func (a *app) secure(f *fleet, cfg clientConfig) error {
 }
 
 func (a *app) configFile() string {
-	if a.flags.config != "" {
-		return a.flags.config
-	}
-	if file := a.getenv("REMORA_CONFIG"); file != "" {
+	if file := cmp.Or(a.flags.config, a.getenv("REMORA_CONFIG")); file != "" {
 		return file
 	}
 	if f, err := os.Open(a.defaultConfig); err == nil {
@@ -297,27 +296,35 @@ func failed(err error) bool {
 	return errors.As(err, &answer) && answer.Status == http.StatusInternalServerError
 }
 
-// request sends a request to one sidecar.
-type request[T any] func(context.Context, *api.Client) (T, error)
+// ask returns a client that tries the sidecars in order until one gives a final answer.
+func (f *fleet) ask(what string) *api.Client { return f.askOnce(what, "") }
 
-// ask tries the sidecars in order until one gives a final answer.
-func ask[T any](ctx context.Context, f *fleet, what string, do request[T]) (T, error) {
-	var none T
-	unanswered := &unansweredError{what: what, advice: f.advice}
-	for _, node := range slices.Clone(f.nodes) {
-		v, err := askOne(ctx, f, node, do)
-		switch {
-		case err == nil:
-			f.prefer(node)
-			return v, nil
-		case final(err):
-			return none, f.refused(what, err)
-		case ctx.Err() != nil:
-			return none, fmt.Errorf("%s: %w", what, ctx.Err())
+// askOnce is like ask, for a request that must not be executed twice. It tries another sidecar only
+// if the previous one has certainly not received the request. If the result is unknown, the error
+// has the exit code for that and ends with inDoubt. With an empty inDoubt it is the same as ask.
+func (f *fleet) askOnce(what, inDoubt string) *api.Client {
+	return api.Via(func(ctx context.Context, send api.Request) error {
+		unanswered := &unansweredError{what: what, advice: f.advice}
+		for _, node := range slices.Clone(f.nodes) {
+			bounded, cancel := context.WithTimeout(ctx, f.timeout)
+			err := send(bounded, f.client(node))
+			cancel()
+			switch {
+			case err == nil:
+				f.prefer(node)
+				return nil
+			case final(err):
+				return f.refused(what, err)
+			case inDoubt != "" && failed(err):
+				return exitWith(exitUnknown, fmt.Errorf("%s: %w\n%s", what, err, inDoubt))
+			case unanswered.note(node, err) && inDoubt != "":
+				return exitWith(exitUnknown, fmt.Errorf("%w\n%s", unanswered, inDoubt))
+			case ctx.Err() != nil:
+				return fmt.Errorf("%s: %w", what, ctx.Err())
+			}
 		}
-		unanswered.note(node, err)
-	}
-	return none, unanswered
+		return unanswered
+	})
 }
 
 // refused wraps the error of a final answer, and adds advice if there is some.
@@ -328,27 +335,6 @@ func (f *fleet) refused(what string, err error) error {
 	return fmt.Errorf("%s: %w", what, err)
 }
 
-// askOnce is like ask, for a request that must not be executed twice. It tries another sidecar only
-// if the previous one has certainly not received the request. inDoubt is true if a sidecar may have
-// received it, but the result is unknown.
-func askOnce[T any](ctx context.Context, f *fleet, what string, do request[T]) (v T, inDoubt bool, err error) {
-	unanswered := &unansweredError{what: what}
-	for _, node := range slices.Clone(f.nodes) {
-		v, err = askOne(ctx, f, node, do)
-		switch {
-		case err == nil:
-			return v, false, nil
-		case final(err):
-			return v, false, fmt.Errorf("%s: %w", what, err)
-		case failed(err):
-			return v, true, fmt.Errorf("%s: %w", what, err)
-		case unanswered.note(node, err):
-			return v, true, unanswered
-		}
-	}
-	return v, false, unanswered
-}
-
 // prefer moves a sidecar that has answered to the start of the list.
 func (f *fleet) prefer(node string) {
 	if i := slices.Index(f.nodes, node); i > 0 {
@@ -356,19 +342,21 @@ func (f *fleet) prefer(node string) {
 	}
 }
 
-func askOne[T any](ctx context.Context, f *fleet, node string, do request[T]) (T, error) {
-	bounded, cancel := context.WithTimeout(ctx, f.timeout)
-	defer cancel()
+// client returns the client for one sidecar.
+func (f *fleet) client(node string) *api.Client {
 	if !strings.Contains(node, "://") {
 		node = f.scheme + node
 	}
-	return do(bounded, api.NewClient(node, f.token, f.transport))
+	return api.NewClient(node, f.token, f.transport)
 }
 
-// tell is like ask, for a request without a result.
-func tell(ctx context.Context, f *fleet, what string, do func(context.Context, *api.Client) error) error {
-	_, err := ask(ctx, f, what, func(ctx context.Context, c *api.Client) (struct{}, error) {
-		return struct{}{}, do(ctx, c)
-	})
-	return err
+// online returns the function of a command that sends requests to the fleet.
+func (a *app) online(run func(context.Context, *fleet, []string) error) func(*cobra.Command, []string) error {
+	return func(c *cobra.Command, args []string) error {
+		f, err := a.fleet()
+		if err != nil {
+			return err
+		}
+		return run(c.Context(), f, args)
+	}
 }

@@ -3,6 +3,7 @@ package cli
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -16,16 +17,19 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 )
 
-// confirm asks a question on the terminal and reads the answer.
-func (a *app) confirm(question string) (string, error) {
-	if _, err := io.WriteString(a.err, question); err != nil {
-		return "", err
+// confirm asks a question on the terminal. It returns an error unless the user types one of the
+// answers.
+func (a *app) confirm(what, question string, answers ...string) error {
+	refusal := what + ": not confirmed, nothing was changed"
+	if !a.interactive {
+		return exitWith(exitRefused, errors.New(refusal+"\nthere is no terminal: add --yes to continue"))
 	}
-	line, err := bufio.NewReader(a.in).ReadString('\n')
-	if err != nil && line == "" {
-		return "", fmt.Errorf("reading the answer: %w", err)
+	_, _ = io.WriteString(a.err, question) // without the question nobody types the answer
+	line, _ := bufio.NewReader(a.in).ReadString('\n')
+	if !slices.Contains(answers, strings.TrimSpace(line)) {
+		return exitWith(exitRefused, errors.New(refusal))
 	}
-	return strings.TrimSpace(line), nil
+	return nil
 }
 
 // done prints what was done, with --json as {"done": …}.
@@ -43,15 +47,10 @@ func (a *app) ackCommand() *cobra.Command {
 period, in which Remora starts no automatic failover. If the primary is dead, a failover
 starts at once. It also removes the warning about lost transactions from the status.`,
 		Args: takes("CLUSTER", "[ID]"),
-		RunE: func(c *cobra.Command, args []string) error {
-			f, err := a.fleet()
-			if err != nil {
-				return err
-			}
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			r, which := api.AcknowledgeRequest{By: a.user(), Comment: comment}, "all recoveries"
 			if len(args) == 2 {
-				list, err := ask(c.Context(), f, "recoveries",
-					func(ctx context.Context, c *api.Client) ([]failover.Recovery, error) { return c.Recoveries(ctx) })
+				list, err := f.ask("recoveries").Recoveries(ctx)
 				if err != nil {
 					return err
 				}
@@ -61,14 +60,11 @@ starts at once. It also removes the warning about lost transactions from the sta
 				}
 				r.Recovery, which = rec.Intent.ID, "recovery "+rec.Intent.ID
 			}
-			err = tell(c.Context(), f, "acknowledging "+which+" of "+args[0], func(ctx context.Context, c *api.Client) error {
-				return c.Acknowledge(ctx, args[0], r)
-			})
-			if err != nil {
+			if err := f.ask("acknowledging "+which+" of "+args[0]).Acknowledge(ctx, args[0], r); err != nil {
 				return err
 			}
 			return a.done("%s: %s acknowledged by %s", args[0], which, r.By)
-		},
+		}),
 	}
 	c.Flags().StringVar(&comment, "comment", "", "the cause that you found; saved in the history")
 	return c
@@ -82,12 +78,12 @@ func (a *app) downtimeCommand() *cobra.Command {
 		Short:   "Start a downtime, or change its end time",
 		Example: "  remora downtime begin main db2:3306 --for 2h --reason 'new disks'",
 		Args:    takes("CLUSTER", "HOST:PORT"),
-		RunE: func(c *cobra.Command, args []string) error {
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			if period <= 0 {
 				return fmt.Errorf("--for %s: use a time such as 30m or 2h", period)
 			}
-			return a.setDowntime(c.Context(), args, topology.Duration(period), reason)
-		},
+			return a.setDowntime(ctx, f, args, topology.Duration(period), reason)
+		}),
 	}
 	begin.Flags().DurationVar(&period, "for", time.Hour, "how long the downtime lasts")
 	begin.Flags().StringVar(&reason, "reason", "", "the reason")
@@ -95,15 +91,15 @@ func (a *app) downtimeCommand() *cobra.Command {
 		Use:   "end CLUSTER HOST:PORT",
 		Short: "End a downtime early",
 		Args:  takes("CLUSTER", "HOST:PORT"),
-		RunE: func(c *cobra.Command, args []string) error {
-			return a.setDowntime(c.Context(), args, 0, "")
-		},
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
+			return a.setDowntime(ctx, f, args, 0, "")
+		}),
 	}
 	list := &cobra.Command{
 		Use:   "list [CLUSTER]",
 		Short: "List the downtimes",
 		Args:  takes("[CLUSTER]"),
-		RunE:  func(c *cobra.Command, args []string) error { return a.listDowntimes(c.Context(), args) },
+		RunE:  a.online(func(ctx context.Context, f *fleet, args []string) error { return a.listDowntimes(ctx, f, args) }),
 	}
 	return group("downtime", "Temporarily exclude an instance from recoveries and reads", list, list, begin, end)
 }
@@ -114,15 +110,8 @@ type clusterDowntime struct {
 	failover.Downtime
 }
 
-func (a *app) listDowntimes(ctx context.Context, args []string) error {
-	f, err := a.fleet()
-	if err != nil {
-		return err
-	}
-	s, err := statusOf(ctx, f)
-	if err == nil && len(args) > 0 {
-		s, err = only(s, args[0])
-	}
+func (a *app) listDowntimes(ctx context.Context, f *fleet, args []string) error {
+	s, err := clusterStatus(ctx, f, args...)
 	if err != nil {
 		return err
 	}
@@ -138,28 +127,21 @@ func (a *app) listDowntimes(ctx context.Context, args []string) error {
 		}
 		t := &table{head: []string{"CLUSTER", "INSTANCE", "UNTIL", "BY", "REASON"}}
 		for _, d := range list {
-			t.add(cell{d.Cluster, plain}, cell{string(d.Instance), plain}, cell{p.moment(d.Until, s.TakenAt), plain},
-				cell{d.By, plain}, cell{d.Reason, plain})
+			t.add(d.Cluster, d.Instance, p.moment(d.Until, s.TakenAt),
+				d.By, d.Reason)
 		}
 		p.table(0, t)
 	})
 }
 
 // setDowntime starts a downtime, or ends it if period is 0.
-func (a *app) setDowntime(ctx context.Context, args []string, period topology.Duration, reason string) error {
+func (a *app) setDowntime(ctx context.Context, f *fleet, args []string, period topology.Duration, reason string) error {
 	instance, err := topology.ParseAddr(args[1])
 	if err != nil {
 		return err
 	}
-	f, err := a.fleet()
-	if err != nil {
-		return err
-	}
 	r := api.DowntimeRequest{Instance: instance, For: period, Reason: reason, By: a.user()}
-	err = tell(ctx, f, fmt.Sprintf("downtime of %s in %s", instance, args[0]),
-		func(ctx context.Context, c *api.Client) error {
-			return c.Downtime(ctx, args[0], r)
-		})
+	err = f.ask(fmt.Sprintf("downtime of %s in %s", instance, args[0])).Downtime(ctx, args[0], r)
 	switch {
 	case err != nil:
 		return err
@@ -183,11 +165,7 @@ func awaitNoReads(ctx context.Context, f *fleet, cluster string, instance topolo
 	ctx, cancel := context.WithTimeout(ctx, withdrawTime)
 	defer cancel()
 	for {
-		s, err := statusOf(ctx, f)
-		if err == nil {
-			s, err = only(s, cluster)
-		}
-		if err == nil && !readThrough(&s, instance) {
+		if s, err := clusterStatus(ctx, f, cluster); err == nil && !readThrough(&s, instance) {
 			return true
 		}
 		if !pause(ctx, retryEvery) {
@@ -207,33 +185,23 @@ func readThrough(s *api.Status, instance topology.Addr) bool {
 }
 
 func (a *app) nodeCommand() *cobra.Command {
-	one := func(use, short, long, what, done string, do func(context.Context, *api.Client, string) error) *cobra.Command {
+	one := func(use, short, long, what, done string, do func(*api.Client, context.Context, string) error) *cobra.Command {
 		return &cobra.Command{
 			Use: use + " NODE", Short: short, Long: long, Args: takes("NODE"),
-			RunE: func(c *cobra.Command, args []string) error {
-				f, err := a.fleet()
-				if err != nil {
-					return err
-				}
-				err = tell(c.Context(), f, fmt.Sprintf(what, args[0]),
-					func(ctx context.Context, c *api.Client) error { return do(ctx, c, args[0]) })
-				if err != nil {
+			RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
+				if err := do(f.ask(fmt.Sprintf(what, args[0])), ctx, args[0]); err != nil {
 					return err
 				}
 				return a.done(done, args[0])
-			},
+			}),
 		}
 	}
 	list := &cobra.Command{
 		Use:   "list",
 		Short: "List the sidecars",
 		Args:  takes(),
-		RunE: func(c *cobra.Command, _ []string) error {
-			f, err := a.fleet()
-			if err != nil {
-				return err
-			}
-			s, err := statusOf(c.Context(), f)
+		RunE: a.online(func(ctx context.Context, f *fleet, _ []string) error {
+			s, err := statusOf(ctx, f)
 			if err != nil {
 				return err
 			}
@@ -244,7 +212,7 @@ func (a *app) nodeCommand() *cobra.Command {
 					viewFleet(p, &s)
 				}
 			})
-		},
+		}),
 	}
 	return group("node", "List the sidecars, or remove one that is gone", list, list,
 		one("confirm-fenced", "Confirm that the ProxySQL of a silent sidecar is stopped",
@@ -254,15 +222,13 @@ If ProxySQL still runs, clients can write to two primaries.
 A failover waits for a ProxySQL that did not answer when its sidecar last reported.
 This command ends that wait. It is valid until the sidecar reports again or the leader
 changes.`,
-			"marking %s as fenced", "%s is marked as fenced until it reports again",
-			func(ctx context.Context, c *api.Client, name string) error { return c.ConfirmFenced(ctx, name) }),
+			"marking %s as fenced", "%s is marked as fenced until it reports again", (*api.Client).ConfirmFenced),
 		one("forget", "Remove a sidecar that is no longer configured",
 			`Removes a sidecar that is no longer configured. First stop the ProxySQL of the node, and
 remove the node from the configuration of all sidecars.
 
 Failovers wait for a removed node only until its last lease has expired.`,
-			"removing node %s", "Removed node %s",
-			func(ctx context.Context, c *api.Client, name string) error { return c.ForgetNode(ctx, name) }))
+			"removing node %s", "Removed node %s", (*api.Client).ForgetNode))
 }
 
 func (a *app) forgetCommand() *cobra.Command {
@@ -272,23 +238,15 @@ func (a *app) forgetCommand() *cobra.Command {
 		Long: `Removes an instance from a cluster. Remora finds it again if it still replicates. To
 exclude such an instance, add a rule with ignore: true to policy.servers.`,
 		Args: takes("CLUSTER", "HOST:PORT"),
-		RunE: func(c *cobra.Command, args []string) error {
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			instance, err := topology.ParseAddr(args[1])
 			if err != nil {
 				return err
 			}
-			f, err := a.fleet()
-			if err != nil {
-				return err
-			}
-			err = tell(c.Context(), f, fmt.Sprintf("removing %s from %s", instance, args[0]),
-				func(ctx context.Context, c *api.Client) error {
-					return c.Forget(ctx, args[0], string(instance))
-				})
-			if err != nil {
+			if err := f.ask(fmt.Sprintf("removing %s from %s", instance, args[0])).Forget(ctx, args[0], string(instance)); err != nil {
 				return err
 			}
 			return a.done("%s: removed %s", args[0], instance)
-		},
+		}),
 	}
 }

@@ -43,26 +43,28 @@ func (p *page) paint(t tone, text string) string {
 
 // say writes one line, indented by `in` spaces.
 func (p *page) say(in int, t tone, format string, args ...any) {
-	p.b.WriteString(strings.Repeat(" ", in))
-	p.b.WriteString(p.paint(t, clean(fmt.Sprintf(format, args...))))
-	p.b.WriteByte('\n')
+	p.row(in, cell{fmt.Sprintf(format, args...), t})
 }
 
-// row writes pieces with a space between them.
-func (p *page) row(in int, cells ...cell) {
-	p.b.WriteString(strings.Repeat(" ", in))
-	first := true
-	for _, c := range cells {
-		if c.text == "" {
-			continue
+// cellsOf converts values to cells without control characters. Values that are not cells are plain.
+func cellsOf(values []any) (cells []cell) {
+	for _, v := range values {
+		c, isCell := v.(cell)
+		if !isCell {
+			c.text = fmt.Sprint(v)
 		}
-		if !first {
-			p.b.WriteByte(' ')
-		}
-		first = false
-		p.b.WriteString(p.paint(c.tone, clean(c.text)))
+		cells = append(cells, cell{clean(c.text), c.tone})
 	}
-	p.b.WriteByte('\n')
+	return cells
+}
+
+// row writes cells or other values with a space between them.
+func (p *page) row(in int, values ...any) {
+	var texts []string
+	for _, c := range cellsOf(values) {
+		texts = append(texts, p.paint(c.tone, c.text))
+	}
+	p.b.WriteString(strings.Repeat(" ", in) + joined(" ", texts...) + "\n")
 }
 
 func (p *page) gap() { p.b.WriteByte('\n') }
@@ -125,25 +127,20 @@ type table struct {
 	rows [][]cell
 }
 
-func (t *table) add(cells ...cell) { t.rows = append(t.rows, cells) }
+func (t *table) add(values ...any) { t.rows = append(t.rows, cellsOf(values)) }
 
 func (p *page) table(in int, t *table) {
 	if len(t.rows) == 0 {
 		return
 	}
-	width := make([]int, len(t.head))
+	width, head := make([]int, len(t.head)), make([]cell, len(t.head))
 	for n, h := range t.head {
-		width[n] = utf8.RuneCountInString(h)
+		width[n], head[n] = utf8.RuneCountInString(h), cell{h, dim}
 	}
 	for _, r := range t.rows {
 		for n := range r {
-			r[n].text = clean(r[n].text)
 			width[n] = max(width[n], utf8.RuneCountInString(r[n].text))
 		}
-	}
-	head := make([]cell, len(t.head))
-	for n, h := range t.head {
-		head[n] = cell{h, dim}
 	}
 	p.tableRow(in, head, width)
 	for _, r := range t.rows {

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -27,25 +28,24 @@ recovery that has already started is completed.`,
 		Example: `  remora pause main --for 2h --reason 'new switch'
   remora pause --all --reason 'storage maintenance'`,
 		Args: takes("[CLUSTER]"),
-		RunE: func(c *cobra.Command, args []string) error {
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			if r.Reason == "" {
 				return errors.New("--reason is missing: `remora status` shows it to your colleagues")
 			}
 			if period < 0 {
 				return fmt.Errorf("--for %s: use a time such as 30m or 2h", period)
 			}
-			f, cluster, err := a.pausable(c.Context(), args, all)
+			cluster, err := pausable(ctx, f, args, all)
 			if err != nil {
 				return err
 			}
 			r.For, r.By = topology.Duration(period), a.user()
-			reply, err := ask(c.Context(), f, "pausing "+allOr(cluster),
-				func(ctx context.Context, c *api.Client) (api.PauseReply, error) { return c.Pause(ctx, cluster, r) })
+			reply, err := f.ask("pausing "+phrase.ClusterOrAll(cluster)).Pause(ctx, cluster, r)
 			if err != nil {
 				return err
 			}
 			return a.give(reply, func(p *page) { viewPaused(p, cluster, period, &reply) })
-		},
+		}),
 	}
 	c.Flags().BoolVar(&all, "all", false, "pause all clusters, also those that are added later")
 	c.Flags().DurationVar(&period, "for", 0, "duration of the pause; 0 means until you run remora resume")
@@ -58,7 +58,7 @@ func viewPaused(p *page, cluster string, period time.Duration, reply *api.PauseR
 	if now := time.Now(); period > 0 {
 		until = "until " + p.moment(now.Add(period), now)
 	}
-	p.say(0, plain, "Paused %s %s. Remora starts no failover, no rejoin and no repair.", allOr(cluster), until)
+	p.say(0, plain, "Paused %s %s. Remora starts no failover, no rejoin and no repair.", phrase.ClusterOrAll(cluster), until)
 	if reply.Replaced != nil {
 		p.say(0, warn, "This replaces the earlier pause: %s.", reply.Replaced)
 	}
@@ -75,29 +75,24 @@ func (a *app) resumeCommand() *cobra.Command {
 		Long: `Resumes one cluster, or all clusters with --all. --all does not resume clusters that
 were paused individually. If a primary is dead, a failover starts at once.`,
 		Args: takes("[CLUSTER]"),
-		RunE: func(c *cobra.Command, args []string) error {
-			f, cluster, err := a.pausable(c.Context(), args, all)
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
+			cluster, err := pausable(ctx, f, args, all)
 			if err != nil {
 				return err
 			}
-			err = tell(c.Context(), f, "resuming "+allOr(cluster), func(ctx context.Context, c *api.Client) error {
-				return c.Resume(ctx, cluster, api.ResumeRequest{By: a.user()})
-			})
+			err = f.ask("resuming "+phrase.ClusterOrAll(cluster)).Resume(ctx, cluster, api.ResumeRequest{By: a.user()})
 			if err != nil {
 				return err
 			}
 			if cluster != "" {
-				s, err := ask(c.Context(), f, "reading its status", func(ctx context.Context, c *api.Client) (api.ClusterStatus,
-					error) {
-					return c.Cluster(ctx, cluster)
-				})
+				s, err := f.ask("reading its status").Cluster(ctx, cluster)
 				if err == nil && s.Paused != nil {
 					return a.done("Ended the pause of cluster %s, but all clusters are %s. To end that: %s", cluster, s.Paused,
 						s.Paused.Resume(cluster))
 				}
 			}
-			return a.done("Resumed %s", allOr(cluster))
-		},
+			return a.done("Resumed %s", phrase.ClusterOrAll(cluster))
+		}),
 	}
 	c.Flags().BoolVar(&all, "all", false, "end the pause of all clusters")
 	return c
@@ -105,20 +100,11 @@ were paused individually. If a primary is dead, a failover starts at once.`,
 
 // pausable returns the cluster to pause or to resume; empty: all clusters. Without arguments it is
 // the only cluster of the fleet.
-func (a *app) pausable(ctx context.Context, args []string, all bool) (f *fleet, cluster string, err error) {
+func pausable(ctx context.Context, f *fleet, args []string, all bool) (string, error) {
 	if all && len(args) > 0 {
-		return nil, "", fmt.Errorf("use either %s or --all", args[0])
+		return "", fmt.Errorf("use either %s or --all", args[0])
+	} else if all {
+		return "", nil
 	}
-	if f, err = a.fleet(); err != nil || all {
-		return f, "", err
-	}
-	cluster, err = clusterOf(ctx, f, args)
-	return f, cluster, err
-}
-
-func allOr(cluster string) string {
-	if cluster == "" {
-		return "all clusters"
-	}
-	return "cluster " + cluster
+	return clusterOf(ctx, f, args)
 }

@@ -55,21 +55,15 @@ func (a *app) request(o *recoveryOptions, kind failover.Kind) (r api.RecoveryReq
 // refusals in the reply are those that it overrides.
 func dryRun(ctx context.Context, f *fleet, cluster string, r api.RecoveryRequest) (api.RecoveryReply, error) {
 	r.DryRun = true
-	reply, err := askDryRun(ctx, f, cluster, r)
+	c := f.ask(fmt.Sprintf("%s dry run for %s", r.Kind, cluster))
+	reply, err := c.Recover(ctx, cluster, r)
 	if err != nil || !r.Force || reply.Decision.Intent == nil {
 		return reply, err
 	}
 	r.Force = false
-	unforced, err := askDryRun(ctx, f, cluster, r)
+	unforced, err := c.Recover(ctx, cluster, r)
 	reply.Decision.Refusals = unforced.Decision.Refusals
 	return reply, err
-}
-
-func askDryRun(ctx context.Context, f *fleet, cluster string, r api.RecoveryRequest) (api.RecoveryReply, error) {
-	return ask(ctx, f, "dry run of a "+string(r.Kind)+" of "+cluster,
-		func(ctx context.Context, c *api.Client) (api.RecoveryReply, error) {
-			return c.Recover(ctx, cluster, r)
-		})
 }
 
 // recover starts a recovery, and shows its steps and its result.
@@ -85,17 +79,8 @@ func (a *app) recover(ctx context.Context, f *fleet, cluster string, r api.Recov
 		return exitWith(exitUnknown, fmt.Errorf("%s of %s: the result is not known, because %w\nthe recovery continues: "+
 			"run `remora recoveries %s`", r.Kind, cluster, err, cmp.Or(rec.Intent.ID, id)))
 	}
-	if err := a.give(rec, func(p *page) { viewEnd(p, &rec) }); err != nil {
-		return err
-	}
-	switch rec.Outcome {
-	case failover.RolledBack:
-		return exit(exitRolledBack)
-	case failover.Aborted:
-		return exit(exitRefused)
-	default:
-		return nil
-	}
+	return errors.Join(a.give(rec, func(p *page) { viewEnd(p, &rec) }),
+		exitIf(rec.Outcome == failover.RolledBack, exitRolledBack), exitIf(rec.Outcome == failover.Aborted, exitRefused))
 }
 
 // preparation is how long the leader may prepare the proxies before a switchover.
@@ -107,9 +92,9 @@ const preparation = 17 * time.Second
 func (a *app) begin(ctx context.Context, f *fleet, cluster string, r api.RecoveryRequest) (id string, err error) {
 	unanswered := &unansweredError{what: fmt.Sprintf("%s of %s", r.Kind, cluster)}
 	doubt := false // a sidecar may have accepted the request, but the answer was lost
-	patient := *f
+	timeout := f.timeout
 	if r.Kind == failover.KindSwitchover {
-		patient.timeout += preparation
+		timeout += preparation
 		if !a.flags.json {
 			defer time.AfterFunc(transactionsEvery, func() {
 				_ = a.show(func(p *page) {
@@ -124,13 +109,13 @@ func (a *app) begin(ctx context.Context, f *fleet, cluster string, r api.Recover
 			if hasEnded(ctx) {
 				break
 			}
-			reply, err := askOne(ctx, &patient, node, func(ctx context.Context, c *api.Client) (api.RecoveryReply, error) {
-				return c.Recover(ctx, cluster, r)
-			})
+			bounded, cancel := context.WithTimeout(ctx, timeout)
+			reply, err := f.client(node).Recover(bounded, cluster, r)
+			cancel()
 			if err != nil && doubt && isRefusal(err) != nil {
 				// The reason for the refusal may be that the attempt without an answer has started the
 				// recovery.
-				if rec, unknown := recovery(ctx, f, r.ID); unknown == nil {
+				if rec, unknown := f.ask("recovery").Recovery(ctx, r.ID); unknown == nil {
 					reply.Recovery, err = rec.Intent.ID, nil
 				}
 			}
@@ -162,7 +147,7 @@ func (a *app) follow(ctx context.Context, f *fleet, id string) (failover.Recover
 	shown := map[string]bool{} // by start and name, not by number: a new leader may not know all steps
 	last := errNotSeen
 	for {
-		rec, err := recovery(ctx, f, id)
+		rec, err := f.ask("recovery "+id).Recovery(ctx, id)
 		switch {
 		case err != nil && !hasEnded(ctx): // the reason is not --wait
 			last = err // an election is running, or the sidecar does not know the recovery yet
@@ -193,7 +178,7 @@ func (a *app) progress(rec *failover.Recovery, shown map[string]bool) error {
 	return a.show(func(p *page) {
 		if len(shown) == 0 {
 			p.row(0, cell{rec.Intent.Cluster + ":", bold},
-				cell{kind(&rec.Intent) + " " + fromTo(&rec.Intent, rec.Intent.To) + ", recovery " + rec.Intent.ID, plain})
+				kind(&rec.Intent)+" "+fromTo(&rec.Intent, rec.Intent.To)+", recovery "+rec.Intent.ID)
 			shown[""] = true
 		}
 		for _, s := range rec.Steps {

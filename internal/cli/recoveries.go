@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -33,15 +32,8 @@ impossible, what was lost, and what to do now.`,
 			}
 			return takes("[ID]")(c, args)
 		},
-		RunE: func(c *cobra.Command, args []string) error {
-			f, err := a.fleet()
-			if err != nil {
-				return err
-			}
-			list, err := ask(c.Context(), f, "recoveries",
-				func(ctx context.Context, c *api.Client) ([]failover.Recovery, error) {
-					return c.Recoveries(ctx)
-				})
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
+			list, err := f.ask("recoveries").Recoveries(ctx)
 			if err != nil {
 				return err
 			}
@@ -53,17 +45,15 @@ impossible, what was lost, and what to do now.`,
 				return err
 			}
 			if format != "" {
-				return a.reportRecovery(c.Context(), f, r.Intent.ID, append(args[1:], format)[0])
+				return a.reportRecovery(ctx, f, r.Intent.ID, append(args[1:], format)[0])
 			}
 			var cluster *api.ClusterStatus
-			if s, err := statusOf(c.Context(), f); err == nil {
-				if s, err = only(s, r.Intent.Cluster); err == nil {
-					cluster = &s.Clusters[0]
-				}
+			if s, err := clusterStatus(ctx, f, r.Intent.Cluster); err == nil {
+				cluster = &s.Clusters[0]
 			}
 			sum := summarize(&r, cluster)
 			return a.give(recoveryOutput{r, sum}, func(p *page) { viewRecovery(p, &r, sum, verbose) })
-		},
+		}),
 	}
 	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "with an ID: show evidence and steps")
 	c.Flags().StringVar(&format, "report", "", "with an ID: print a report for the incident review, as markdown or html")
@@ -73,13 +63,11 @@ impossible, what was lost, and what to do now.`,
 
 // reportRecovery prints the report about a recovery.
 func (a *app) reportRecovery(ctx context.Context, f *fleet, id, format string) error {
-	text, err := ask(ctx, f, "report "+id, func(ctx context.Context, c *api.Client) (string, error) {
-		return c.Report(ctx, id, format)
-	})
+	text, err := f.ask("report "+id).Report(ctx, id, format)
 	if err != nil {
 		return err
 	}
-	_, err = io.WriteString(a.out, text)
+	_, err = a.out.Write(text)
 	return err
 }
 
@@ -113,10 +101,4 @@ func findRecovery(list []failover.Recovery, id string) (failover.Recovery, error
 	}
 	slices.Sort(ids)
 	return failover.Recovery{}, errors.New("several recoveries start with " + id + ": " + strings.Join(ids, ", "))
-}
-
-func recovery(ctx context.Context, f *fleet, id string) (failover.Recovery, error) {
-	return ask(ctx, f, "recovery "+id, func(ctx context.Context, c *api.Client) (failover.Recovery, error) {
-		return c.Recovery(ctx, id)
-	})
 }

@@ -3,7 +3,6 @@ package cli
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
@@ -28,21 +27,8 @@ func summarize(r *failover.Recovery, c *api.ClusterStatus) recoverySummary {
 	if c != nil {
 		d = c.Durability
 	}
-	return recoverySummary{Cause: sentenceOf(r.Intent.Reason), Writes: r.Interruption(), Lost: r.DescribeLoss(d),
+	return recoverySummary{Cause: phrase.Sentence(r.Intent.Reason), Writes: r.Interruption(), Lost: r.DescribeLoss(d),
 		Now: nowWords(r, c), some: r.Loss(d).HasLoss}
-}
-
-// sentenceOf adds a capital letter and a full stop. A name at the start of the text stays
-// unchanged.
-func sentenceOf(text string) string {
-	if text == "" {
-		return ""
-	}
-	if first, _, _ := strings.Cut(text, " "); !strings.ContainsAny(first, ":._-0123456789") &&
-		slices.Contains([]string{"primary", "cluster", "a", "the", "no", "an"}, first) {
-		text = strings.ToUpper(text[:1]) + text[1:]
-	}
-	return strings.TrimSuffix(text, ".") + "."
 }
 
 // nowWords say what remains to be done after the last recovery of a cluster.
@@ -57,7 +43,7 @@ func nowWords(r *failover.Recovery, c *api.ClusterStatus) (list []string) {
 	}
 	for _, h := range c.FailoverBlockers {
 		if h.Rule == "anti_flap" {
-			list = append(list, sentenceOf(h.Message)+" To allow it now, run `remora ack "+c.Name+"`.")
+			list = append(list, phrase.Sentence(h.Message)+" To allow it now, run `remora ack "+c.Name+"`.")
 		}
 	}
 	return list
@@ -67,7 +53,7 @@ func oldPrimaryWords(i *api.InstanceStatus, c *api.ClusterStatus) string {
 	for _, f := range c.Findings {
 		if f.Instance == i.Addr && slices.Contains([]failover.Code{"OldPrimaryDiverged", "RejoinFailed", "RejoinWaits",
 			"RejoinUnderWay"}, f.Code) {
-			return sentenceOf(f.Message)
+			return phrase.Sentence(f.Message)
 		}
 	}
 	switch {

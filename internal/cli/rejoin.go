@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -40,18 +39,14 @@ Exit codes: 0 success, or the dry run passed, 3 refused, 5 failed after the star
 known. See remora help exit-codes.`,
 		Example: "  remora rejoin main db1:3306 --discard --dry-run",
 		Args:    takes("CLUSTER", "HOST:PORT"),
-		RunE: func(c *cobra.Command, args []string) (err error) {
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) (err error) {
 			if r.Instance, err = topology.ParseAddr(args[1]); err != nil {
 				return err
 			}
 			r.By = a.user()
-			f, err := a.fleet()
-			if err != nil {
-				return err
-			}
 			f.timeout = max(f.timeout, time.Minute) // the dry run may have to read binary logs
-			return a.rejoin(c.Context(), f, args[0], r, yes, wait)
-		},
+			return a.rejoin(ctx, f, args[0], r, yes, wait)
+		}),
 	}
 	flags := c.Flags()
 	flags.BoolVar(&r.Discard, "discard", false, "revert the transactions that the primary does not have")
@@ -69,12 +64,9 @@ known. See remora help exit-codes.`,
 func (a *app) rejoin(ctx context.Context, f *fleet, cluster string, r api.RejoinRequest, yes bool,
 	wait time.Duration) error {
 	what := fmt.Sprintf("rejoin %s in %s", r.Instance, cluster)
-	send := func(r api.RejoinRequest) func(context.Context, *api.Client) (api.RejoinReply, error) {
-		return func(ctx context.Context, c *api.Client) (api.RejoinReply, error) { return c.Rejoin(ctx, cluster, r) }
-	}
 	dry := r
 	dry.DryRun = true
-	plan, err := ask(ctx, f, what, send(dry))
+	plan, err := f.ask(what).Rejoin(ctx, cluster, dry)
 	if err != nil {
 		return err
 	}
@@ -84,16 +76,15 @@ func (a *app) rejoin(ctx context.Context, f *fleet, cluster string, r api.Rejoin
 		}
 	}
 	if (r.Discard || r.Clone || r.Restored) && !yes {
-		if err := a.confirmRejoin(what, r); err != nil {
+		question := fmt.Sprintf("To continue, type the name of the instance (%s): ", r.Instance)
+		if err := a.confirm(what, question, string(r.Instance)); err != nil {
 			return err
 		}
 	}
 	f.timeout = wait
-	reply, inDoubt, err := askOnce(ctx, f, what, send(r))
+	reply, err := f.askOnce(what, "the rejoin may still be running: check `remora status` for RejoinUnderWay or "+
+		"RejoinFailed before you try again").Rejoin(ctx, cluster, r)
 	switch {
-	case inDoubt:
-		return exitWith(exitUnknown, fmt.Errorf("%w\nit may still run, or have failed: before you try again, "+
-			"run `remora status` and look for RejoinUnderWay or RejoinFailed", err))
 	case err != nil:
 		return err
 	case a.flags.json:
@@ -102,24 +93,9 @@ func (a *app) rejoin(ctx context.Context, f *fleet, cluster string, r api.Rejoin
 	return a.done("%s: %s is a replica of the primary again", cluster, r.Instance)
 }
 
-func (a *app) confirmRejoin(what string, r api.RejoinRequest) error {
-	if !a.interactive {
-		return exitWith(exitRefused, fmt.Errorf("%s: not confirmed, nothing was changed\nthere is no terminal: "+
-			"add --yes to continue", what))
-	}
-	typed, err := a.confirm(fmt.Sprintf("To continue, type the name of the instance (%s): ", r.Instance))
-	switch {
-	case err != nil:
-		return exitWith(exitRefused, fmt.Errorf("%s: not confirmed, nothing was changed: %w", what, err))
-	case typed != string(r.Instance):
-		return exitWith(exitRefused, errors.New(what+": not confirmed, nothing was changed"))
-	}
-	return nil
-}
-
 // viewRejoin shows the steps of a rejoin and their effect on the data.
 func viewRejoin(p *page, cluster string, r api.RejoinRequest, plan api.RejoinReply) {
-	p.row(0, cell{cluster + ":", bold}, cell{fmt.Sprintf("steps to make %s a replica", r.Instance), plain})
+	p.row(0, cell{cluster + ":", bold}, fmt.Sprintf("steps to make %s a replica", r.Instance))
 	stages := make([]failover.Stage, len(plan.Plan))
 	for n, step := range plan.Plan {
 		stages[n] = failover.Stage{step}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/remora-ha/remora/internal/hooks"
 	"github.com/remora-ha/remora/templates"
 )
 
@@ -79,7 +80,12 @@ func (a *app) render(c *cobra.Command, f *renderFlags) error {
 		}
 		f.cfg.Permissions = fs.FileMode(mode)
 	}
-	f.cfg.Check, f.cfg.Reload = shell(f.check), shell(f.reload)
+	if f.check != "" {
+		f.cfg.Check = hooks.Shell(f.check)
+	}
+	if f.reload != "" {
+		f.cfg.Reload = hooks.Shell(f.reload)
+	}
 	t := &f.cfg.Consul.TLS
 	t.Enabled = t.Enabled || t.CAFile != "" || t.CertFile != ""
 	f.cfg.Consul.Address = cmp.Or(f.cfg.Consul.Address, os.Getenv("CONSUL_HTTP_ADDR"))
@@ -100,12 +106,4 @@ func (a *app) renderOnce(c *cobra.Command, f *renderFlags) error {
 		return fmt.Errorf("rendering %w", err)
 	}
 	return nil
-}
-
-// shell returns the arguments to run a command line with /bin/sh; nil if it is empty.
-func shell(command string) []string {
-	if command == "" {
-		return nil
-	}
-	return []string{"/bin/sh", "-c", command}
 }

@@ -15,18 +15,13 @@ func (a *app) rescuedCommand() *cobra.Command {
 		Use:   "list",
 		Short: "List the files of saved transactions, newest first",
 		Args:  takes(),
-		RunE: func(c *cobra.Command, _ []string) error {
-			f, err := a.fleet()
-			if err != nil {
-				return err
-			}
-			files, err := ask(c.Context(), f, "saved transactions",
-				func(ctx context.Context, c *api.Client) ([]api.RescuedFile, error) { return c.RescuedFiles(ctx) })
+		RunE: a.online(func(ctx context.Context, f *fleet, _ []string) error {
+			files, err := f.ask("saved transactions").RescuedFiles(ctx)
 			if err != nil {
 				return err
 			}
 			return a.give(files, func(p *page) { viewRescued(p, files) })
-		},
+		}),
 	}
 	show := &cobra.Command{
 		Use:     "show ID",
@@ -34,14 +29,9 @@ func (a *app) rescuedCommand() *cobra.Command {
 		Long:    "Prints a file of saved transactions, from whichever node has it. Requires the operate role.",
 		Example: "  remora rescued show ID > lost.sql",
 		Args:    takes("ID"),
-		RunE: func(c *cobra.Command, args []string) error {
-			f, err := a.fleet()
-			if err != nil {
-				return err
-			}
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			f.timeout = max(f.timeout, time.Minute) // a file can have 256 MiB
-			text, err := ask(c.Context(), f, "saved transactions",
-				func(ctx context.Context, c *api.Client) ([]byte, error) { return c.Rescued(ctx, args[0]) })
+			text, err := f.ask("saved transactions").Rescued(ctx, args[0])
 			switch {
 			case err != nil:
 				return err
@@ -50,7 +40,7 @@ func (a *app) rescuedCommand() *cobra.Command {
 			}
 			_, err = a.out.Write(text)
 			return err
-		},
+		}),
 	}
 	return group("rescued", "Get the transactions that only one server had", list, list, show)
 }

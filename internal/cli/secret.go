@@ -48,7 +48,7 @@ The certificate is not secret.`,
 		RunE: func(*cobra.Command, []string) error {
 			file := a.configFile()
 			if file == "" {
-				return errors.New("secret ca: there is no configuration\nuse --config FILE or REMORA_CONFIG")
+				return errNoConfig
 			}
 			cfg, err := a.readClientConfig(file)
 			if err != nil {

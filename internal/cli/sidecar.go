@@ -1,13 +1,14 @@
 package cli
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"runtime/debug"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -29,12 +30,7 @@ func (a *app) runCommand() *cobra.Command {
 			if err := host.Supported(); err != nil {
 				return err
 			}
-			file := a.configFile()
-			if file == "" {
-				return errors.New("run: there is no configuration\nuse --config FILE or REMORA_CONFIG; for an example, see " +
-					"config.yaml in the documentation")
-			}
-			cfg, err := loadConfig(file)
+			cfg, err := a.sidecarConfig(nil)
 			if err != nil {
 				return err
 			}
@@ -71,15 +67,11 @@ line and key. Then it logs in to the instances.
 Exit code 2: Remora cannot log in to an instance, or will not be able to after that instance restarts.`,
 		Args: takes("[FILE]"),
 		RunE: func(c *cobra.Command, args []string) error {
-			file, err := a.namedConfig(args)
+			cfg, err := a.sidecarConfig(args)
 			if err != nil {
 				return err
 			}
-			cfg, err := loadConfig(file)
-			if err != nil {
-				return err
-			}
-			return a.checkConfig(c.Context(), file, &cfg, offline)
+			return a.checkConfig(c.Context(), cfg.File, &cfg, offline)
 		},
 	}
 	check.Flags().BoolVar(&offline, "offline", false, "do not connect to the instances")
@@ -90,11 +82,7 @@ Exit code 2: Remora cannot log in to an instance, or will not be able to after t
 It shows the location of secrets, not their values.`,
 		Args: takes("[FILE]"),
 		RunE: func(_ *cobra.Command, args []string) error {
-			file, err := a.namedConfig(args)
-			if err != nil {
-				return err
-			}
-			cfg, err := loadConfig(file)
+			cfg, err := a.sidecarConfig(args)
 			if err != nil {
 				return err
 			}
@@ -104,17 +92,16 @@ It shows the location of secrets, not their values.`,
 	return group("config", "Check and show configuration files", nil, check, show)
 }
 
-// namedConfig returns the file in the arguments, or else the one that the other commands use.
-func (a *app) namedConfig(args []string) (string, error) {
-	if len(args) > 0 {
-		return args[0], nil
-	}
-	file := a.configFile()
+// sidecarConfig loads the file in the arguments, or else the one that the other commands use.
+func (a *app) sidecarConfig(args []string) (config.Config, error) {
+	file := cmp.Or(strings.Join(args, ""), a.configFile())
 	if file == "" {
-		return "", errors.New("config: there is no configuration\nadd the file as an argument, or use REMORA_CONFIG")
+		return config.Config{}, errNoConfig
 	}
-	return file, nil
+	return loadConfig(file)
 }
+
+var errNoConfig = errors.New("there is no configuration file\nuse --config FILE or set REMORA_CONFIG")
 
 func (a *app) checkConfig(ctx context.Context, file string, cfg *config.Config, offline bool) error {
 	logIns, proxy := []sidecar.LoginCheck{}, ""
@@ -138,10 +125,7 @@ func (a *app) checkConfig(ctx context.Context, file string, cfg *config.Config, 
 		viewConfig(p, cfg)
 		viewLogIns(p, logIns)
 	})
-	if refused {
-		err = errors.Join(err, exit(exitUnhealthy))
-	}
-	return err
+	return errors.Join(err, exitIf(refused, exitUnhealthy))
 }
 
 // showConfig prints the configuration with its YAML keys.
@@ -156,9 +140,6 @@ func (a *app) showConfig(cfg *config.Config) error {
 	}
 	var doc map[string]any
 	if err := yaml.Unmarshal(raw, &doc); err != nil {
-		return fmt.Errorf("print the configuration: %w", err)
-	}
-	if _, err := json.Marshal(doc); err != nil {
 		return fmt.Errorf("print the configuration: %w", err)
 	}
 	return a.printJSON(doc)

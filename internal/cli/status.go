@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
 )
 
 func (a *app) statusCommand() *cobra.Command {
@@ -25,33 +25,17 @@ downtimes and findings.
 Exit code 2: some clients cannot write, or that is not known; no leader answers; or a
 finding requires a recovery. With --watch the exit code is 0 after Ctrl-C.`,
 		Args: takes("[CLUSTER]"),
-		RunE: func(c *cobra.Command, args []string) error {
-			f, err := a.fleet()
-			if err != nil {
-				return err
-			}
-			get := func(ctx context.Context) (api.Status, error) {
-				s, err := statusOf(ctx, f)
-				if err != nil || len(args) == 0 {
-					return s, err
-				}
-				return only(s, args[0])
-			}
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
+			get := func(ctx context.Context) (api.Status, error) { return clusterStatus(ctx, f, args...) }
 			if watching {
-				return watch(c.Context(), a, get, func(p *page, s api.Status) { viewStatus(p, &s, d) })
+				return watch(ctx, a, get, func(p *page, s api.Status) { viewStatus(p, &s, d) })
 			}
-			s, err := get(c.Context())
+			s, err := get(ctx)
 			if err != nil {
 				return err
 			}
-			if err := a.give(s, func(p *page) { viewStatus(p, &s, d) }); err != nil {
-				return err
-			}
-			if unhealthy(&s) {
-				return exit(exitUnhealthy)
-			}
-			return nil
-		},
+			return errors.Join(a.give(s, func(p *page) { viewStatus(p, &s, d) }), exitIf(unhealthy(&s), exitUnhealthy))
+		}),
 	}
 	c.Flags().BoolVar(&watching, "watch", false, "update every second until Ctrl-C")
 	c.Flags().BoolVar(&d.watchers, "observers", false, "show which sidecars observe each instance")
@@ -59,8 +43,13 @@ finding requires a recovery. With --watch the exit code is 0 after Ctrl-C.`,
 	return c
 }
 
-// only returns the status with only one cluster.
-func only(s api.Status, cluster string) (api.Status, error) {
+// clusterStatus returns the status of the fleet. If a cluster is named, it omits the others.
+func clusterStatus(ctx context.Context, f *fleet, name ...string) (api.Status, error) {
+	s, err := statusOf(ctx, f)
+	if err != nil || len(name) == 0 {
+		return s, err
+	}
+	cluster := name[0]
 	i := slices.IndexFunc(s.Clusters, func(c api.ClusterStatus) bool { return c.Name == cluster })
 	if i < 0 {
 		return s, fmt.Errorf("cluster %q does not exist; use one of %s", cluster, strings.Join(clusterNames(&s), ", "))
@@ -99,29 +88,23 @@ func (a *app) topologyCommand() *cobra.Command {
 		Use:   "topology [CLUSTER]",
 		Short: "Show a cluster's replication tree",
 		Args:  takes("[CLUSTER]"),
-		RunE: func(c *cobra.Command, args []string) error {
-			f, err := a.fleet()
-			if err != nil {
-				return err
-			}
-			cluster, err := clusterOf(c.Context(), f, args)
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
+			cluster, err := clusterOf(ctx, f, args)
 			if err != nil {
 				return err
 			}
 			get := func(ctx context.Context) (api.TopologyReply, error) {
-				return ask(ctx, f, "topology of "+cluster, func(ctx context.Context, c *api.Client) (api.TopologyReply, error) {
-					return c.Topology(ctx, cluster)
-				})
+				return f.ask("topology of "+cluster).Topology(ctx, cluster)
 			}
 			if watching {
-				return watch(c.Context(), a, get, func(p *page, t api.TopologyReply) { viewTopology(p, &t) })
+				return watch(ctx, a, get, func(p *page, t api.TopologyReply) { viewTopology(p, &t) })
 			}
-			t, err := get(c.Context())
+			t, err := get(ctx)
 			if err != nil {
 				return err
 			}
 			return a.give(t, func(p *page) { viewTopology(p, &t) })
-		},
+		}),
 	}
 	c.Flags().BoolVar(&watching, "watch", false, "update every second until Ctrl-C")
 	return c
@@ -136,23 +119,16 @@ to a bug report: remora analyze shows the decision for it on any host. It contai
 passwords.`,
 		Example: "  remora snapshot main | remora analyze -",
 		Args:    takes("[CLUSTER]"),
-		RunE: func(c *cobra.Command, args []string) error {
-			f, err := a.fleet()
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
+			cluster, err := clusterOf(ctx, f, args)
 			if err != nil {
 				return err
 			}
-			cluster, err := clusterOf(c.Context(), f, args)
-			if err != nil {
-				return err
-			}
-			s, err := ask(c.Context(), f, "snapshot of "+cluster,
-				func(ctx context.Context, c *api.Client) (failover.Case, error) {
-					return c.Snapshot(ctx, cluster)
-				})
+			s, err := f.ask("snapshot of "+cluster).Snapshot(ctx, cluster)
 			if err != nil {
 				return err
 			}
 			return a.printJSON(s)
-		},
+		}),
 	}
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -29,46 +30,31 @@ known. See remora help exit-codes.`,
   remora switchover main --to db2:3306
   remora switchover main --wait-for-transactions 5m`,
 		Args: takes("CLUSTER"),
-		RunE: func(c *cobra.Command, args []string) error {
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			r, err := a.request(&o, failover.KindSwitchover)
 			if err != nil {
 				return err
 			}
 			r.Force = force
-			f, err := a.fleet()
-			if err != nil {
-				return err
-			}
-			if !dry {
-				if force {
-					reply, err := dryRun(c.Context(), f, args[0], r)
-					if err == nil {
-						err = a.confirmForced(args[0], &reply, &r, yes, verbose)
-					}
-					if err != nil {
-						return err
-					}
+			if dry || force {
+				reply, err := dryRun(ctx, f, args[0], r)
+				if r.DryRun = dry; err == nil && dry {
+					return errors.Join(a.give(reply, func(p *page) { viewDryRun(p, args[0], &reply, &r, verbose) }),
+						exitIf(reply.Decision.Intent == nil, exitRefused))
+				} else if err == nil {
+					err = a.confirmForced(args[0], &reply, &r, yes, verbose)
 				}
-				if transactions > 0 {
-					if err := a.awaitTransactions(c.Context(), f, args[0], r, transactions); err != nil {
-						return err
-					}
+				if err != nil {
+					return err
 				}
-				return a.recover(c.Context(), f, args[0], r, o.wait)
 			}
-			reply, err := dryRun(c.Context(), f, args[0], r)
-			if err != nil {
-				return err
+			if transactions > 0 {
+				if err := a.awaitTransactions(ctx, f, args[0], r, transactions); err != nil {
+					return err
+				}
 			}
-			r.DryRun = true
-			if err := a.give(reply, func(p *page) { viewDryRun(p, args[0], &reply, &r, verbose) }); err != nil {
-				return err
-			}
-			if reply.Decision.Intent == nil {
-				return exit(exitRefused)
-			}
-			return nil
-		},
+			return a.recover(ctx, f, args[0], r, o.wait)
+		}),
 	}
 	o.flags(c, "roll back if writes are held for longer (default: switchover.timeout of the policy)")
 	c.Flags().DurationVar(&transactions, "wait-for-transactions", 0,
@@ -98,26 +84,22 @@ With --json --yes, the command prints the recovery. With --json alone, it is a d
 Exit codes: 0 done, 3 refused or not confirmed, 4 rolled back, 5 result not
 known. See remora help exit-codes.`,
 		Args: takes("CLUSTER"),
-		RunE: func(c *cobra.Command, args []string) error {
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			cluster := args[0]
 			r, err := a.request(&o, failover.KindFailover)
 			if err != nil {
 				return err
 			}
-			f, err := a.fleet()
-			if err != nil {
-				return err
-			}
 			r.Force = true
-			reply, err := dryRun(c.Context(), f, cluster, r)
+			reply, err := dryRun(ctx, f, cluster, r)
 			if err != nil {
 				return err
 			}
 			if err := a.confirmForced(cluster, &reply, &r, yes, verbose); err != nil {
 				return err
 			}
-			return a.recover(c.Context(), f, cluster, r, o.wait)
-		},
+			return a.recover(ctx, f, cluster, r, o.wait)
+		}),
 	}
 	o.flags(c, "failover timeout (default: from the policy)")
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
@@ -142,21 +124,10 @@ func (a *app) confirmForced(cluster string, reply *api.RecoveryReply, q *api.Rec
 			return err
 		}
 	}
-	unconfirmed := fmt.Sprintf("%s of %s: not confirmed, nothing was changed", q.Kind, cluster)
-	switch {
-	case !would:
-		return exit(exitRefused)
-	case yes:
-		return nil
-	case !a.interactive || a.flags.json:
-		return exitWith(exitRefused, errors.New(unconfirmed+"\nthere is no terminal: add --yes to continue"))
+	if !would || yes {
+		return exitIf(!would, exitRefused)
 	}
-	typed, err := a.confirm(fmt.Sprintf("To start the %s, type the name of the cluster (%s): ", q.Kind, cluster))
-	switch {
-	case err != nil:
-		return exitWith(exitRefused, fmt.Errorf("%s: %w", unconfirmed, err))
-	case typed != cluster:
-		return exitWith(exitRefused, errors.New(unconfirmed))
-	}
-	return nil
+	a.interactive = a.interactive && !a.flags.json // --json alone is a dry run
+	return a.confirm(fmt.Sprintf("%s of %s", q.Kind, cluster),
+		fmt.Sprintf("To start the %s, type the name of the cluster (%s): ", q.Kind, cluster), cluster)
 }

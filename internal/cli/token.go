@@ -1,10 +1,10 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"strconv"
 	"strings"
 	"time"
@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/internal/access"
 )
 
@@ -20,25 +21,18 @@ func (a *app) tokenCommand() *cobra.Command {
 		Use:   "list",
 		Short: "List the API tokens",
 		Args:  takes(),
-		RunE:  func(c *cobra.Command, _ []string) error { return a.listTokens(c.Context()) },
+		RunE:  a.online(func(ctx context.Context, f *fleet, _ []string) error { return a.listTokens(ctx, f) }),
 	}
 	revoke := &cobra.Command{
 		Use:   "revoke NAME",
 		Short: "Revoke an API token on all nodes",
 		Args:  takes("NAME"),
-		RunE: func(c *cobra.Command, args []string) error {
-			f, err := a.fleet()
-			if err != nil {
-				return err
-			}
-			err = tell(c.Context(), f, "revoke token "+args[0], func(ctx context.Context, c *api.Client) error {
-				return c.RevokeToken(ctx, args[0])
-			})
-			if err != nil {
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
+			if err := f.ask("revoke token "+args[0]).RevokeToken(ctx, args[0]); err != nil {
 				return err
 			}
 			return a.done("Revoked token %s", args[0])
-		},
+		}),
 	}
 	return group("token", "Manage the tokens of API users", list, a.createTokenCommand(), list, revoke)
 }
@@ -61,7 +55,7 @@ the configuration there needs no token.`,
   remora token create grafana --role read --expires 2027-12-31`,
 		DisableFlagsInUseLine: true,
 		Args:                  takes("NAME"),
-		RunE: func(c *cobra.Command, args []string) error {
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			parsed, err := access.ParseTokenRole(role)
 			if err != nil {
 				return fmt.Errorf("--role: %w", err)
@@ -70,9 +64,9 @@ the configuration there needs no token.`,
 			if err != nil {
 				return fmt.Errorf("--expires: %w", err)
 			}
-			return a.createToken(c.Context(),
+			return a.createToken(ctx, f,
 				api.TokenRequest{Name: args[0], Role: string(parsed), Expires: until, By: a.user()})
-		},
+		}),
 	}
 	c.Flags().StringVar(&role, "role", "", "the role: read, operate or admin")
 	c.Flags().StringVar(&expires, "expires", "", "when it expires: after a `TIME` such as 30d or 12h, "+
@@ -80,20 +74,11 @@ the configuration there needs no token.`,
 	return c
 }
 
-func (a *app) createToken(ctx context.Context, q api.TokenRequest) error {
-	f, err := a.fleet()
-	if err != nil {
-		return err
-	}
+func (a *app) createToken(ctx context.Context, f *fleet, q api.TokenRequest) error {
 	what := "create token " + q.Name
-	r, inDoubt, err := askOnce(ctx, f, what, func(ctx context.Context, c *api.Client) (api.TokenReply, error) {
-		return c.CreateToken(ctx, q)
-	})
-	switch {
-	case inDoubt:
-		return exitWith(exitUnknown, fmt.Errorf("%w\nthe token may exist, but it cannot be shown again: "+
-			"run `remora token list`, and revoke it if it is there", err))
-	case err != nil:
+	r, err := f.askOnce(what, "the token may have been created, but it cannot be shown again: "+
+		"if `remora token list` shows it, revoke it").CreateToken(ctx, q)
+	if err != nil {
 		return err
 	}
 	if a.flags.json {
@@ -105,25 +90,15 @@ func (a *app) createToken(ctx context.Context, q api.TokenRequest) error {
 		return fmt.Errorf("%s: the token was created, but not written: %w\nrun `remora token revoke %s`, and create it "+
 			"again", what, err, q.Name)
 	}
-	p := a.page()
-	p.color = false // stderr may be no terminal
-	until := "It does not expire."
-	if !r.Expires.IsZero() {
-		until = "It expires at " + p.instant(r.Expires) + "."
-	}
-	p.say(0, plain, "Created token %s with the role %s. %s It cannot be shown again.", r.Name, r.Role, until)
-	_, err = io.WriteString(a.err, p.b.String())
-	return err
+	a.showOnStderr(func(p *page) {
+		until := cmp.Or(phrase.When(!r.Expires.IsZero(), "It expires at %s.", p.instant(r.Expires)), "It does not expire.")
+		p.say(0, plain, "Created token %s with the %s role. %s It cannot be shown again.", r.Name, r.Role, until)
+	})
+	return nil
 }
 
-func (a *app) listTokens(ctx context.Context) error {
-	f, err := a.fleet()
-	if err != nil {
-		return err
-	}
-	list, err := ask(ctx, f, "tokens", func(ctx context.Context, c *api.Client) ([]api.TokenStatus, error) {
-		return c.Tokens(ctx)
-	})
+func (a *app) listTokens(ctx context.Context, f *fleet) error {
+	list, err := f.ask("tokens").Tokens(ctx)
 	if err != nil {
 		return err
 	}
@@ -143,9 +118,9 @@ func viewTokens(p *page, list []api.TokenStatus, now time.Time) {
 		} else if !token.Expires.IsZero() {
 			expires = cell{fmt.Sprintf("%s (expired)", p.instant(token.Expires)), warn}
 		}
-		t.add(cell{token.Name, plain}, cell{token.Role, plain},
-			cell{fmt.Sprintf("%s (%s ago)", p.instant(token.Created), days(now.Sub(token.Created))), plain},
-			cell{token.By, plain}, expires)
+		t.add(token.Name, token.Role,
+			fmt.Sprintf("%s (%s ago)", p.instant(token.Created), days(now.Sub(token.Created))),
+			token.By, expires)
 	}
 	p.table(0, t)
 }

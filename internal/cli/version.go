@@ -1,11 +1,14 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"runtime"
 	"runtime/debug"
 
 	"github.com/spf13/cobra"
+
+	"github.com/remora-ha/remora/failover/phrase"
 )
 
 // build describes this binary.
@@ -35,9 +38,7 @@ func buildOf(version string, info *debug.BuildInfo) build {
 			b.Version = info.Main.Version
 		}
 	}
-	if b.Version == "" {
-		b.Version = "devel"
-	}
+	b.Version = cmp.Or(b.Version, "devel")
 	return b
 }
 
@@ -56,11 +57,7 @@ func (a *app) versionCommand() *cobra.Command {
 			return a.give(b, func(p *page) {
 				p.say(0, plain, "remora %s", b.Version)
 				if b.Revision != "" {
-					changed := ""
-					if b.Modified {
-						changed = ", with changes"
-					}
-					p.say(2, plain, "revision %s%s, of %s", b.Revision, changed, b.CommitTime)
+					p.say(2, plain, "revision %s%s, of %s", b.Revision, phrase.When(b.Modified, ", with changes"), b.CommitTime)
 				}
 				p.say(2, plain, "%s %s", b.Go, b.Platform)
 			})

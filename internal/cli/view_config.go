@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -19,11 +20,11 @@ func viewVerdictOfCheck(p *page, file string, logIns []sidecar.LoginCheck, proxy
 	failed := func(l sidecar.LoginCheck) bool { return l.Error != "" }
 	switch {
 	case slices.ContainsFunc(logIns, isRefused):
-		p.row(0, cell{"Failed:", bad}, cell{file + " is valid, but instances refuse Remora's login. See Logins.", plain})
+		p.row(0, cell{"Failed:", bad}, file+" is valid, but instances refuse Remora's login. See Logins.")
 	case proxyError != "", slices.ContainsFunc(logIns, failed):
-		p.row(0, cell{"Incomplete:", warn}, cell{file + " is valid, but not everything could be checked.", plain})
+		p.row(0, cell{"Incomplete:", warn}, file+" is valid, but not everything could be checked.")
 	default:
-		p.row(0, cell{"OK", good}, cell{file, plain})
+		p.row(0, cell{"OK", good}, file)
 	}
 	if proxyError != "" {
 		p.say(0, warn, "Remora cannot use the ProxySQL of this node: %s. Start ProxySQL, or correct proxysql.admin.",
@@ -50,25 +51,21 @@ func viewConfig(p *page, c *config.Config) {
 	p.heading("Node %s, one of %d", c.Node, len(c.Nodes))
 	t := &table{head: []string{"NODE", "RAFT", "API", "PROXYSQL"}}
 	for _, n := range c.Nodes {
-		proxy := "yes"
-		if n.Witness {
-			proxy = "no (witness)"
-		}
-		t.add(cell{n.Name, plain}, cell{n.Raft, plain}, cell{n.API, plain}, cell{proxy, plain})
+		t.add(n.Name, n.Raft, n.API, map[bool]string{false: "yes", true: "no (witness)"}[n.Witness])
 	}
 	p.table(2, t)
 	fact(p, "sidecars", "%s", authentication(c))
 	fact(p, "API", "listens on %s, %s", c.API.Listen, secretPlace(c.API.Token, "api.token", "no api.token"))
-	fact(p, "raft", "listens on %s, data in %s", c.Raft.Listen, orText(c.DataDir, "memory only"))
+	fact(p, "raft", "listens on %s, data in %s", c.Raft.Listen, cmp.Or(c.DataDir, "memory only"))
 	fact(p, "lease", "%s, renewed every %s; a sidecar without a lease has fenced its proxy after %s", c.Lease.TTL,
 		c.Lease.Heartbeat, c.Lease.TTL+c.Lease.FenceTime)
 	fact(p, "MySQL", "logs in as %s, %s, TLS %s, %s", c.MySQL.User,
 		secretPlace(c.MySQL.Password, "password", "without a password"), c.MySQL.TLS.Mode, publicKeys(&c.MySQL))
-	fact(p, "discovery", "%s", orText(strings.Join(c.Discovery.Allow, ", "),
+	fact(p, "discovery", "%s", cmp.Or(strings.Join(c.Discovery.Allow, ", "),
 		"all instances that replicate with a known one"))
-	fact(p, "replication", "as %s, %s", orText(c.MySQL.ReplicationUser, "nobody"),
+	fact(p, "replication", "as %s, %s", cmp.Or(c.MySQL.ReplicationUser, "nobody"),
 		secretPlace(c.MySQL.ReplicationPassword, "password", "without a password"))
-	fact(p, "ProxySQL", "admin at %s as %s, %s", orText(c.ProxySQL.Admin, "none"), c.ProxySQL.User,
+	fact(p, "ProxySQL", "admin at %s as %s, %s", cmp.Or(c.ProxySQL.Admin, "none"), c.ProxySQL.User,
 		secretPlace(c.ProxySQL.Password, "password", "without a password"))
 	for _, name := range slices.Sorted(maps.Keys(c.Clusters)) {
 		viewClusterConfig(p, name, c.Clusters[name])
@@ -107,7 +104,7 @@ func viewLogIns(p *page, logIns []sidecar.LoginCheck) {
 			state = cell{"failed: " + l.Error, warn}
 		}
 		refused = refused || l.Refused != ""
-		p.row(2, cell{l.Cluster, dim}, cell{string(l.Server), plain}, state)
+		p.row(2, cell{l.Cluster, dim}, l.Server, state)
 	}
 	if refused {
 		p.gap()
@@ -133,11 +130,8 @@ func viewClusterConfig(p *page, name string, c config.Cluster) {
 	po := &c.Policy
 	p.heading("Cluster %s", name)
 	fact(p, "seeds", "%s", topology.JoinAddrs(c.Seeds))
-	takeOver := ""
-	if c.Hostgroups.RemoveConflicts {
-		takeOver = "; Remora replaces other settings for them"
-	}
-	fact(p, "hostgroups", "writer %d, reader %d%s", c.Hostgroups.Writer, c.Hostgroups.Reader, takeOver)
+	fact(p, "hostgroups", "writer %d, reader %d%s", c.Hostgroups.Writer, c.Hostgroups.Reader,
+		phrase.When(c.Hostgroups.RemoveConflicts, "; Remora removes conflicting settings"))
 	d := &po.Detection
 	fact(p, "detection", "a probe every %s, with a timeout of %s; failed after a refused connection or %d timeouts in "+
 		"a row;", d.Interval, d.Timeout, d.FailureThreshold)
@@ -147,7 +141,7 @@ func viewClusterConfig(p *page, name string, c config.Cluster) {
 	fact(p, "failover", "%s; anti-flap period %s", po.Failover, po.AntiFlap)
 	fact(p, "durability", "%s", durability(po))
 	fact(p, "candidates", "lag up to %s, if all lag: %s%s; errant transactions: %s", po.Lag.Max, po.Lag.IfAllLagging,
-		lagWait(po), po.Errant)
+		phrase.When(po.Lag.IfAllLagging == policy.WhenAllWait, " for %s", po.Lag.Wait), po.Errant)
 	fact(p, "crossing", "data centre: %s, region: %s", po.DataCenter.Cross, po.DataCenter.CrossRegion)
 	fact(p, "rejoin", "%s", po.Rejoin)
 	fact(p, "lease lost", "%s", po.OnLeaseLoss)
@@ -158,15 +152,9 @@ func viewClusterConfig(p *page, name string, c config.Cluster) {
 	if len(po.Servers) > 0 {
 		t := &table{head: []string{"SERVERS", "PROMOTION", "DATA CENTRE", "REGION", "WEIGHT", "IGNORED"}}
 		for _, r := range po.Servers {
-			weight, ignored := "", ""
-			if r.Weight > 0 {
-				weight = fmt.Sprint(r.Weight)
-			}
-			if r.Ignore {
-				ignored = "yes"
-			}
-			t.add(cell{r.Match, plain}, cell{string(r.Promotion), plain}, cell{r.DataCenter, plain}, cell{r.Region, plain},
-				cell{weight, plain}, cell{ignored, warn})
+			weight, ignored := phrase.When(r.Weight > 0, "%d", r.Weight), phrase.When(r.Ignore, "yes")
+			t.add(r.Match, r.Promotion, r.DataCenter, r.Region,
+				weight, cell{ignored, warn})
 		}
 		p.table(2, t)
 	}
@@ -181,13 +169,6 @@ func durability(po *policy.Policy) string {
 		return fmt.Sprintf("semi_sync, a commit waits for %s", phrase.Count(po.WaitCount, "acknowledgement"))
 	}
 	return string(po.Durability) + "; a failover can lose transactions that no replica has received"
-}
-
-func lagWait(po *policy.Policy) string {
-	if po.Lag.IfAllLagging == policy.WhenAllWait {
-		return " for " + po.Lag.Wait.String()
-	}
-	return ""
 }
 
 // secretPlace says where Remora reads a secret. It never shows the secret.
@@ -211,11 +192,4 @@ func publicKeys(c *config.MySQL) string {
 		return "sends the password to instances with a valid certificate"
 	}
 	return "never sends the password"
-}
-
-func orText(s, without string) string {
-	if s == "" {
-		return without
-	}
-	return s
 }

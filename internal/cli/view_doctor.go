@@ -24,7 +24,7 @@ func viewReport(p *page, r diagnostics.Report) {
 	for _, same := range problems(r) {
 		first := same[0]
 		p.row(0, cell{severityLabels[first.Severity], severityTones[first.Severity]},
-			cell{upperFirst(first.Message), plain},
+			phrase.Capitalize(first.Message),
 			cell{"(" + places(r, same) + ")", dim})
 		if first.Reason != "" {
 			p.say(2, plain, "Why  %s", first.Reason)
@@ -151,15 +151,6 @@ func whereToRun(place diagnostics.Place, on []string) string {
 		return "On each of " + names + ", in one session:"
 	}
 	return "On " + names + ", in one session:"
-}
-
-func upperFirst(s string) string {
-	// Names of settings and programs stay as they are.
-	word, _, _ := strings.Cut(s, " ")
-	if strings.ContainsAny(word, "_-.:`0123456789") || word == "" {
-		return s
-	}
-	return strings.ToUpper(s[:1]) + s[1:]
 }
 
 // isServer says that the location of a finding is a database server, and not a node or its proxy.

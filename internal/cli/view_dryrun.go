@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,23 +18,20 @@ import (
 func viewDryRun(p *page, cluster string, r *api.RecoveryReply, q *api.RecoveryRequest, verbose bool) {
 	d := &r.Decision
 	passed := len(slices.DeleteFunc(slices.Clone(d.Checks), func(c failover.Check) bool { return !c.OK }))
-	what := strings.ToUpper(string(q.Kind)[:1]) + string(q.Kind)[1:]
+	what := phrase.Capitalize(string(q.Kind))
 	if d.Intent == nil {
-		p.row(0, cell{what + " of " + cluster + " is refused.", bad}, cell{"Nothing was changed.", plain})
+		p.row(0, cell{what + " of " + cluster + " is refused.", bad}, "Nothing was changed.")
 		viewReasons(p, d.Refusals)
 		if len(d.Refusals) == 0 {
-			p.say(2, plain, "%s", orText(strings.TrimPrefix(d.Message, cluster+": "), "No reason was given."))
+			p.say(2, plain, "%s", cmp.Or(strings.TrimPrefix(d.Message, cluster+": "), "No reason was given."))
 		}
 		if d.Wait {
 			p.say(2, warn, "This can change without your help. Try again later.")
 		}
 	} else {
-		checks := ""
-		if passed > 0 {
-			checks = phrase.Count(passed, "check") + " passed. "
-		}
+		checks := phrase.When(passed > 0, "%s passed. ", phrase.Count(passed, "check"))
 		p.row(0, cell{what + " of " + cluster + " is possible:", good}, cell{fromTo(d.Intent, d.Intent.To) + ".", bold},
-			cell{checks + "Nothing was changed.", plain})
+			checks+"Nothing was changed.")
 		p.label("Clients", plain, clientsNotice(d, r.Plan))
 		viewClients(p, r)
 		for _, c := range d.Checks {
@@ -133,10 +131,7 @@ func planWords(in *failover.Intent, plan []failover.Stage) string {
 		text := s.String()
 		switch s.Act {
 		case failover.CloseProxies:
-			text = map[topology.Mode]string{topology.Paused: "hold writes"}[s.Mode]
-			if text == "" {
-				text = "close the proxies for writes"
-			}
+			text = cmp.Or(map[topology.Mode]string{topology.Paused: "hold writes"}[s.Mode], "close the proxies for writes")
 		case failover.HoldWrites:
 			text = "hold writes"
 		case failover.SetReadOnly:

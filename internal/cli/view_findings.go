@@ -51,7 +51,7 @@ func viewRemedy(p *page, in int, remedy string, commands ...string) {
 	}
 	for _, command := range commands {
 		if !strings.Contains(remedy, command) {
-			p.row(in+4, cell{command, plain})
+			p.row(in+4, command)
 		}
 	}
 }
@@ -79,8 +79,8 @@ func viewTopology(p *page, t *api.TopologyReply) {
 	if t.Node != "" { // without a leader, proxies close
 		writes = "· last known route: " + modeCell(r.Mode).text
 	}
-	p.row(0, cell{"Cluster " + t.Cluster + ":", bold}, cell{"primary " + orNobody(r.Writer), plain},
-		cell{fmt.Sprintf("· epoch %d", r.Epoch), plain}, cell{writes, plain}, cell{"· " + p.instant(t.Snapshot.TakenAt), dim})
+	p.row(0, cell{"Cluster " + t.Cluster + ":", bold}, "primary "+orNobody(r.Writer),
+		fmt.Sprintf("· epoch %d", r.Epoch), writes, cell{"· " + p.instant(t.Snapshot.TakenAt), dim})
 	if t.Node != "" {
 		p.say(0, warn, "No leader answers. This is the view of %s.", t.Node)
 	}

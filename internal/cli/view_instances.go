@@ -22,14 +22,14 @@ func viewInstances(p *page, list []api.InstanceStatus, watchers bool) {
 			lag = "" // an old value
 		}
 		number, _, _ := strings.Cut(i.Version, "-")
-		t.add(cell{string(i.Addr), plain}, cell{i.Role, roleTone(i.Role)}, cell{string(i.Reach), reachTone(i.Reach)},
+		t.add(i.Addr, cell{i.Role, roleTone(i.Role)}, cell{string(i.Reach), reachTone(i.Reach)},
 			writable(&i), replication(&i),
-			cell{lag, plain}, reads, cell{number, plain})
+			lag, reads, number)
 		read := ""
 		if i.ReadingAge != nil {
 			read = phrase.Duration(i.ReadingAge.D()) + " ago"
 		}
-		looks.add(cell{string(i.Addr), plain}, cell{read, plain}, watchedBy(i.Observers))
+		looks.add(i.Addr, read, watchedBy(i.Observers))
 	}
 	for _, x := range []*table{t, looks} {
 		if len(x.rows) > 0 && (x == t || watchers) {

@@ -1,9 +1,9 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
@@ -24,9 +24,9 @@ func viewRecoveries(p *page, list []failover.Recovery) {
 		if r.Acknowledged != nil {
 			ack = "by " + r.Acknowledged.By
 		}
-		t.add(cell{r.Intent.ID, plain}, cell{r.Intent.Cluster, plain}, cell{kind(&r.Intent), plain},
-			cell{fromTo(&r.Intent, r.To), plain}, cell{p.instant(r.Intent.At), plain},
-			outcomeOf(r), cell{impossibleFor(r), plain}, cell{ack, plain})
+		t.add(r.Intent.ID, r.Intent.Cluster, kind(&r.Intent),
+			fromTo(&r.Intent, r.To), p.instant(r.Intent.At),
+			outcomeOf(r), impossibleFor(r), ack)
 	}
 	p.table(0, t)
 }
@@ -60,12 +60,11 @@ func outcomeOf(r *failover.Recovery) cell {
 // steps.
 func viewRecovery(p *page, r *failover.Recovery, sum recoverySummary, verbose bool) {
 	in := &r.Intent
-	what := kind(in)
-	p.row(0, cell{strings.ToUpper(what[:1]) + what[1:] + " of " + in.Cluster + ":", bold},
+	p.row(0, cell{phrase.Capitalize(kind(in)) + " of " + in.Cluster + ":", bold},
 		cell{fromTo(in, r.To) + ",", bold}, outcomeOf(r))
 	p.label("Cause", plain, sum.Cause)
 	if in.Kind == failover.KindOutage || in.Kind == failover.KindSuppressed {
-		p.label("Reason", plain, sentenceOf(r.Error))
+		p.label("Reason", plain, phrase.Sentence(r.Error))
 	} else {
 		p.label("Error", bad, r.Error)
 	}
@@ -124,18 +123,15 @@ func viewRecord(p *page, r *failover.Recovery) {
 
 // after formats a time relative to the start of the recovery.
 func after(started, t time.Time) string {
-	if t.IsZero() {
-		return ""
-	}
-	return phrase.Duration(t.Sub(started)) + " later"
+	return phrase.When(!t.IsZero(), "%s later", phrase.Duration(t.Sub(started)))
 }
 
 func stepTable(started time.Time, steps []failover.StepResult) *table {
 	t := &table{head: []string{"AT", "TOOK", "STEP", "NODE", "RESULT"}}
 	for _, s := range steps {
-		t.add(cell{"+" + phrase.Duration(s.Started.Sub(started)), plain}, cell{phrase.Duration(s.Took.D()), plain},
-			cell{s.Step.String(), plain},
-			cell{s.Node, plain}, stepOutcome(s))
+		t.add("+"+phrase.Duration(s.Started.Sub(started)), phrase.Duration(s.Took.D()),
+			s.Step.String(),
+			s.Node, stepOutcome(s))
 	}
 	return t
 }
@@ -154,7 +150,7 @@ func stepOutcome(s failover.StepResult) cell {
 // viewProgress shows one step of a running recovery.
 func viewProgress(p *page, started time.Time, s failover.StepResult) {
 	p.row(2, cell{fmt.Sprintf("%8s", "+"+phrase.Duration(s.Started.Sub(started))), dim},
-		cell{s.Step.String() + ":", plain},
+		s.Step.String()+":",
 		stepOutcome(s),
 		cell{fmt.Sprintf("(%s on %s)", phrase.Duration(s.Took.D()), s.Node), dim})
 }
@@ -171,7 +167,7 @@ func viewEnd(p *page, r *failover.Recovery) {
 	}
 	p.row(0, cell{in.Cluster + ":", bold}, cell{text + writesImpossible(r) + ", recovery " + in.ID, t})
 	if t == bad {
-		p.say(2, plain, "Cause: %s", orText(r.Error, "not recorded"))
+		p.say(2, plain, "Cause: %s", cmp.Or(r.Error, "not recorded"))
 	}
 	for _, l := range r.Lost {
 		p.say(2, bad, "Lost: %s", l)

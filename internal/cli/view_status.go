@@ -38,11 +38,8 @@ func viewStatus(p *page, s *api.Status, d detail) {
 func viewAnswer(p *page, s *api.Status) {
 	a := answerOf(s)
 	words := a.Headline + "."
-	switch {
-	case a.More == 1:
-		words += " 1 more cluster has problems."
-	case a.More > 1:
-		words += fmt.Sprintf(" %d more clusters have problems.", a.More)
+	if a.More > 0 {
+		words += " " + phrase.Plural(a.More, "more cluster has", "more clusters have") + " problems."
 	}
 	p.row(0, cell{words, headline(a.Possible).tone})
 	for _, warning := range a.Warnings {
@@ -77,11 +74,11 @@ func viewFleet(p *page, s *api.Status) {
 		if n.Lease != nil && *n.Lease <= 0 {
 			lease = cell{"expired", bad}
 		}
-		t.add(cell{n.Name, plain}, cell{n.Role, roleTone(n.Role)}, cell{n.Version, plain}, cell{reported, plain}, lease,
-			cell{n.ProxyVersion, plain}, proxyWrites(&n))
+		t.add(n.Name, cell{n.Role, roleTone(n.Role)}, n.Version, reported, lease,
+			n.ProxyVersion, proxyWrites(&n))
 	}
 	p.row(0, cell{"Fleet:", bold}, cell{"leader " + s.Leader, good},
-		cell{fmt.Sprintf("· %d of %d sidecars report · %s", reporting, len(s.Nodes), p.instant(s.TakenAt)), plain})
+		fmt.Sprintf("· %d of %d sidecars report · %s", reporting, len(s.Nodes), p.instant(s.TakenAt)))
 	p.table(2, t)
 	viewTroubles(p, s.Nodes)
 	if words := membersWords(s); words != "" {
@@ -139,10 +136,9 @@ func viewTroubles(p *page, nodes []api.NodeStatus) {
 
 // proxyWrites says what the ProxySQL of a node does with writes.
 func proxyWrites(n *api.NodeStatus) cell {
-	if n.Witness {
-		return cell{"witness", dim}
-	}
 	switch {
+	case n.Witness:
+		return cell{"witness", dim}
 	case n.Role == "silent":
 		return cell{topology.SidecarSilent, warn}
 	case n.Role == "unknown" || len(n.WriterModes) == 0:
@@ -206,11 +202,11 @@ func viewCluster(p *page, s *api.Status, c *api.ClusterStatus, d detail) {
 		failovers.tone = warn
 	}
 	if s.Leader == "" {
-		p.row(0, cell{"Cluster " + c.Name + ":", bold}, cell{"last known primary " + orNobody(c.Primary), plain}, failovers)
+		p.row(0, cell{"Cluster " + c.Name + ":", bold}, "last known primary "+orNobody(c.Primary), failovers)
 	} else {
 		p.row(0, cell{"Cluster " + c.Name + ":", bold}, headline(c.Writes.Possible),
-			cell{phrase.When(c.State != "", "· %s", c.State), plain},
-			cell{"· primary " + orNobody(c.Primary), plain}, failovers)
+			phrase.When(c.State != "", "· %s", c.State),
+			"· primary "+orNobody(c.Primary), failovers)
 		affected := c.Writes.Affected
 		if since := c.Writes.Since; affected != "" && !since.IsZero() {
 			affected += ", since " + p.ago(since, s.TakenAt)

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -11,8 +12,8 @@ import (
 // viewVerdict shows the findings and the decision for a snapshot.
 func viewVerdict(p *page, v *failover.Verdict) {
 	p.row(0, cell{"Cluster " + v.Cluster + ":", bold},
-		cell{strings.TrimPrefix(v.Decision.Message, v.Cluster+": "), plain})
-	p.heading("Findings: %s", orNone(len(v.Findings)))
+		strings.TrimPrefix(v.Decision.Message, v.Cluster+": "))
+	p.heading("Findings: %s", cmp.Or(phrase.When(len(v.Findings) > 0, "%d", len(v.Findings)), "none"))
 	viewFindings(p, 2, v.Findings, nil, true)
 	viewDecision(p, &v.Decision)
 	viewPlan(p, v.Plan)
@@ -22,13 +23,6 @@ func viewVerdict(p *page, v *failover.Verdict) {
 			viewStep(p, 2, "-", s)
 		}
 	}
-}
-
-func orNone(n int) string {
-	if n == 0 {
-		return "none"
-	}
-	return fmt.Sprint(n)
 }
 
 func viewDecision(p *page, d *failover.Decision) {
@@ -66,7 +60,7 @@ func viewChecks(p *page, checks []failover.Check) {
 		if !c.OK {
 			mark = cell{"✗", bad}
 		}
-		p.row(2, mark, cell{c.Name + ":", plain}, cell{c.Message, plain})
+		p.row(2, mark, c.Name+":", c.Message)
 	}
 }
 
@@ -115,16 +109,8 @@ func viewPlan(p *page, plan []failover.Stage) {
 }
 
 func viewStep(p *page, in int, mark string, s failover.Step) {
-	extra := ""
-	switch {
-	case s.Wait > 0 && s.Optional:
-		extra = fmt.Sprintf("(up to %s; may fail)", phrase.Duration(s.Wait.D()))
-	case s.Wait > 0:
-		extra = fmt.Sprintf("(up to %s)", phrase.Duration(s.Wait.D()))
-	case s.Optional:
-		extra = "(may fail)"
-	}
-	p.row(in, cell{mark, dim}, cell{s.String(), plain}, cell{extra, dim})
+	extra := joined("; ", phrase.When(s.Wait > 0, "up to %s", phrase.Duration(s.Wait.D())), phrase.When(s.Optional, "may fail"))
+	p.row(in, cell{mark, dim}, s, cell{phrase.When(extra != "", "(%s)", extra), dim})
 	if s.Reason != "" {
 		p.say(in+4, dim, "%s", s.Reason)
 	}

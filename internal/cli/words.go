@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/remora-ha/remora/failover"
@@ -17,22 +19,11 @@ func spanOf(d *topology.Duration) string {
 	return phrase.Duration(d.D())
 }
 
-func orNobody(a topology.Addr) string {
-	if a == "" {
-		return "nobody"
-	}
-	return string(a)
-}
+func orNobody(a topology.Addr) string { return cmp.Or(string(a), "none") }
 
 // joined joins all texts that are not empty.
 func joined(sep string, parts ...string) string {
-	kept := parts[:0]
-	for _, s := range parts {
-		if s != "" {
-			kept = append(kept, s)
-		}
-	}
-	return strings.Join(kept, sep)
+	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), sep)
 }
 
 // fromTo formats a change of the primary.

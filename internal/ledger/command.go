@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
@@ -23,36 +24,36 @@ type Command struct {
 	// command only if all nodes can read it.
 	Version int `json:"version,omitempty"`
 
-	RegisterNode     *RegisterNode     `json:"register_node,omitempty"`
-	ForgetNode       *ForgetNode       `json:"forget_node,omitempty"`
-	Discover         *Discover         `json:"discover,omitempty"`
-	Forget           *Forget           `json:"forget,omitempty"`
-	SetRoute         *SetRoute         `json:"set_route,omitempty"`
-	Begin            *Begin            `json:"begin,omitempty"`
-	Retarget         *Retarget         `json:"retarget,omitempty"`
-	Anchor           *Anchor           `json:"anchor,omitempty"`
-	HoldWrites       *HoldWrites       `json:"hold_writes,omitempty"`
-	Decline          *Decline          `json:"decline,omitempty"`
-	Abort            *Abort            `json:"abort,omitempty"`
-	CommitRoute      *CommitRoute      `json:"commit_route,omitempty"`
-	Conclude         *Conclude         `json:"conclude,omitempty"`
-	Acknowledge      *Acknowledge      `json:"acknowledge,omitempty"`
-	SetDowntime      *SetDowntime      `json:"set_downtime,omitempty"`
-	EndDowntime      *EndDowntime      `json:"end_downtime,omitempty"`
-	BeginClone       *BeginClone       `json:"begin_clone,omitempty"`
-	EndClone         *EndClone         `json:"end_clone,omitempty"`
-	RecordIncomplete *RecordIncomplete `json:"record_incomplete,omitempty"`
-	Rescue           *Rescue           `json:"rescue,omitempty"`
-	ExpireRescues    *ExpireRescues    `json:"expire_rescues,omitempty"`
-	RecordHook       *RecordHook       `json:"record_hook,omitempty"`
-	AddToken         *AddToken         `json:"add_token,omitempty"`
-	RevokeToken      *RevokeToken      `json:"revoke_token,omitempty"`
-	Identify         *Identify         `json:"identify,omitempty"`
-	Pause            *Pause            `json:"pause,omitempty"`
-	Resume           *Resume           `json:"resume,omitempty"`
-	Manage           *Manage           `json:"manage,omitempty"`
-	RecordEvents     *RecordEvents     `json:"record_events,omitempty"`
-	Expire           *Expire           `json:"expire,omitempty"`
+	RegisterNode     *RegisterNode     `json:"register_node,omitempty" action:"register the node"`
+	ForgetNode       *ForgetNode       `json:"forget_node,omitempty" action:"remove the node"`
+	Discover         *Discover         `json:"discover,omitempty" action:"add instances"`
+	Forget           *Forget           `json:"forget,omitempty" action:"remove the instance"`
+	SetRoute         *SetRoute         `json:"set_route,omitempty" action:"set the route"`
+	Begin            *Begin            `json:"begin,omitempty" action:"start the recovery"`
+	Retarget         *Retarget         `json:"retarget,omitempty" action:"change the new primary"`
+	Anchor           *Anchor           `json:"anchor,omitempty" action:"record the binlog position"`
+	HoldWrites       *HoldWrites       `json:"hold_writes,omitempty" action:"hold writes"`
+	Decline          *Decline          `json:"decline,omitempty" action:"cancel the recovery"`
+	Abort            *Abort            `json:"abort,omitempty" action:"abort the recovery"`
+	CommitRoute      *CommitRoute      `json:"commit_route,omitempty" action:"commit the route"`
+	Conclude         *Conclude         `json:"conclude,omitempty" action:"end the recovery"`
+	Acknowledge      *Acknowledge      `json:"acknowledge,omitempty" action:"acknowledge"`
+	SetDowntime      *SetDowntime      `json:"set_downtime,omitempty" action:"start the downtime"`
+	EndDowntime      *EndDowntime      `json:"end_downtime,omitempty" action:"end the downtime"`
+	BeginClone       *BeginClone       `json:"begin_clone,omitempty" action:"start the clone"`
+	EndClone         *EndClone         `json:"end_clone,omitempty" action:"end the clone"`
+	RecordIncomplete *RecordIncomplete `json:"record_incomplete,omitempty" action:"record missing rows"`
+	Rescue           *Rescue           `json:"rescue,omitempty" action:"record saved transactions"`
+	ExpireRescues    *ExpireRescues    `json:"expire_rescues,omitempty" action:"expire saved transactions"`
+	RecordHook       *RecordHook       `json:"record_hook,omitempty" action:"record the hook"`
+	AddToken         *AddToken         `json:"add_token,omitempty" action:"create the token"`
+	RevokeToken      *RevokeToken      `json:"revoke_token,omitempty" action:"revoke the token"`
+	Identify         *Identify         `json:"identify,omitempty" action:"record the server IDs"`
+	Pause            *Pause            `json:"pause,omitempty" action:"pause"`
+	Resume           *Resume           `json:"resume,omitempty" action:"resume"`
+	Manage           *Manage           `json:"manage,omitempty" action:"manage the cluster"`
+	RecordEvents     *RecordEvents     `json:"record_events,omitempty" action:"record events"`
+	Expire           *Expire           `json:"expire,omitempty" action:"expire pauses"`
 }
 
 // RegisterNode adds a sidecar or changes its data.
@@ -279,16 +280,11 @@ func DecodeCommand(data []byte) (Command, error) {
 	if err := d.Decode(&c); err != nil {
 		return Command{}, fmt.Errorf("decode command %s: %w", c.ID, err)
 	}
-	if _, err := c.operation(); err != nil {
+	if _, _, err := c.operation(); err != nil {
 		return Command{}, err
 	}
 	topology.MakeTimesWritable(&c) // the state keeps these times, and snapshots must contain them
 	return c, nil
-}
-
-// operation changes the state. If it refuses, the state stays unchanged.
-type operation interface {
-	apply(s *State, e entry) Result
 }
 
 // entry is the position and the time of a command.
@@ -298,46 +294,16 @@ type entry struct {
 	by    string // who requested the command
 }
 
-func (c Command) operation() (operation, error) {
-	var ops []operation
-	add := func(set bool, op operation) {
-		if set {
-			ops = append(ops, op)
+// operation returns the one operation of a command, and what it does: "set downtime".
+func (c Command) operation() (op any, action string, err error) {
+	count := 0
+	for field, value := range reflect.ValueOf(c).Fields() {
+		if value.Kind() == reflect.Pointer && !value.IsNil() {
+			op, action, count = value.Interface(), field.Tag.Get("action"), count+1
 		}
 	}
-	add(c.RegisterNode != nil, c.RegisterNode)
-	add(c.ForgetNode != nil, c.ForgetNode)
-	add(c.Discover != nil, c.Discover)
-	add(c.Forget != nil, c.Forget)
-	add(c.SetRoute != nil, c.SetRoute)
-	add(c.Begin != nil, c.Begin)
-	add(c.Retarget != nil, c.Retarget)
-	add(c.Anchor != nil, c.Anchor)
-	add(c.HoldWrites != nil, c.HoldWrites)
-	add(c.Decline != nil, c.Decline)
-	add(c.Abort != nil, c.Abort)
-	add(c.CommitRoute != nil, c.CommitRoute)
-	add(c.Conclude != nil, c.Conclude)
-	add(c.Acknowledge != nil, c.Acknowledge)
-	add(c.SetDowntime != nil, c.SetDowntime)
-	add(c.EndDowntime != nil, c.EndDowntime)
-	add(c.BeginClone != nil, c.BeginClone)
-	add(c.EndClone != nil, c.EndClone)
-	add(c.RecordIncomplete != nil, c.RecordIncomplete)
-	add(c.Rescue != nil, c.Rescue)
-	add(c.ExpireRescues != nil, c.ExpireRescues)
-	add(c.RecordHook != nil, c.RecordHook)
-	add(c.AddToken != nil, c.AddToken)
-	add(c.RevokeToken != nil, c.RevokeToken)
-	add(c.Identify != nil, c.Identify)
-	add(c.Pause != nil, c.Pause)
-	add(c.Resume != nil, c.Resume)
-	add(c.Manage != nil, c.Manage)
-	add(c.RecordEvents != nil, c.RecordEvents)
-	add(c.Expire != nil, c.Expire)
-	if len(ops) != 1 {
-		return nil, fmt.Errorf("command %q holds %d operations, it must hold exactly one that this version knows",
-			c.ID, len(ops))
+	if count != 1 {
+		return nil, "", fmt.Errorf("command %q has %d operations that this version knows; expected one", c.ID, count)
 	}
-	return ops[0], nil
+	return op, action, nil
 }

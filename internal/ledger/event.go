@@ -68,11 +68,8 @@ func (s *State) note(e entry, events ...event.Event) {
 		if x.At.IsZero() {
 			x.At = e.at
 		}
-		if x.By == "" {
-			x.By = e.by
-		}
 		x.Title = phrase.Clip(cmp.Or(x.Title, titleOf(x)), keptCommand)
-		x.At, x.By, x.Message = x.At.UTC(), phrase.Clip(x.By, keptCommand), phrase.Clip(x.Message, keptMessage)
+		x.At, x.By, x.Message = x.At.UTC(), phrase.Clip(cmp.Or(x.By, e.by), keptCommand), phrase.Clip(x.Message, keptMessage)
 	}
 	if n := len(l.List) + len(events) - KeptEvents; n > 0 {
 		old := slices.Concat(l.List[:min(n, len(l.List))], events[:max(0, n-len(l.List))])
@@ -146,9 +143,7 @@ func (r *RecordEvents) apply(s *State, e entry) Result {
 			}
 		}
 	}
-	if r.Config != "" {
-		l.Config = r.Config
-	}
+	l.Config = cmp.Or(r.Config, l.Config)
 	s.Events = &l
 	s.note(e, slices.Clone(r.Events)...)
 	s.announce(e, r.Appeared, r.Cleared)

@@ -52,7 +52,7 @@ func clearedMessage(f *Finding, at time.Time) string {
 	if f.Instance != "" {
 		what += " of " + string(f.Instance)
 	}
-	return fmt.Sprintf("%s cleared after %s.", what, formatSpan(at.Sub(f.At)))
+	return fmt.Sprintf("%s cleared after %s.", what, phrase.Duration(at.Sub(f.At)))
 }
 
 // startedEvent describes the start of a recovery.
@@ -70,37 +70,30 @@ func startedEvent(in *failover.Intent) event.Event {
 	}
 }
 
+// stepEvent describes a step or a hook that has run.
+func stepEvent(in *failover.Intent, what fmt.Stringer, began time.Time, d time.Duration, node, err string) event.Event {
+	took := phrase.Duration(d)
+	x := event.Event{At: began.Add(d), Kind: event.RecoveryStep, Cluster: in.Cluster, Recovery: in.ID,
+		Message: fmt.Sprintf("Step done in %s: %s.", took, what), Details: map[string]string{"took": took, "node": node}}
+	if err != "" {
+		x.Message, x.Details["error"] = fmt.Sprintf("Step failed after %s: %s: %s", took, what, err), err
+	}
+	return x
+}
+
 // stepEvents describe executed steps in the order in which they ended.
 func stepEvents(in *failover.Intent, steps []failover.StepResult) (events []event.Event) {
-	for _, r := range steps {
-		took := formatSpan(r.Took.D())
-		x := event.Event{
-			At: r.Started.Add(r.Took.D()), Kind: event.RecoveryStep, Cluster: in.Cluster, Instance: r.Step.Target,
-			Recovery: in.ID,
-			Message:  fmt.Sprintf("Step done in %s: %s.", took, r.Step),
-			Details:  map[string]string{"took": took, "node": r.Node},
-		}
-		if r.Error != "" {
-			x.Message, x.Details["error"] = fmt.Sprintf("Step failed after %s: %s: %s", took, r.Step, r.Error), r.Error
-		}
-		events = append(events, x)
+	for n, r := range steps {
+		events = append(events, stepEvent(in, r.Step, r.Started, r.Took.D(), r.Node, r.Error))
+		events[n].Instance = r.Step.Target
 	}
 	slices.SortStableFunc(events, func(a, b event.Event) int { return a.At.Compare(b.At) })
 	return events
 }
 
-// hookEvents describe hooks that have run.
 func hookEvents(in *failover.Intent, hooks []failover.HookResult) (events []event.Event) {
 	for _, r := range hooks {
-		took := formatSpan(r.Took.D())
-		x := event.Event{
-			At: r.Started.Add(r.Took.D()), Kind: event.RecoveryStep, Cluster: in.Cluster, Recovery: in.ID,
-			Message: fmt.Sprintf("Step done in %s: %s.", took, r), Details: map[string]string{"took": took, "node": r.Node},
-		}
-		if r.Error != "" {
-			x.Message, x.Details["error"] = fmt.Sprintf("Step failed after %s: %s: %s", took, r, r.Error), r.Error
-		}
-		events = append(events, x)
+		events = append(events, stepEvent(in, r, r.Started, r.Took.D(), r.Node, r.Error))
 	}
 	return events
 }
@@ -136,7 +129,7 @@ func endedEvent(r *failover.Recovery) event.Event {
 			strings.TrimSuffix(r.Error, "."))
 	}
 	if w := r.Interruption(); w != nil {
-		took := formatSpan(w.Took.D())
+		took := phrase.Duration(w.Took.D())
 		x.Details["writes_impossible"] = took
 		x.Message += " Writes were impossible for " + took + "."
 	}
@@ -151,7 +144,7 @@ func endedEvent(r *failover.Recovery) event.Event {
 func pausedEvent(cluster string, p *failover.Paused) event.Event {
 	x := event.Event{At: p.At, Kind: event.Paused, Cluster: cluster, By: p.By,
 		Details: map[string]string{"reason": p.Reason}}
-	x.Message = "Paused " + orAll(cluster)
+	x.Message = "Paused " + phrase.ClusterOrAll(cluster)
 	if !p.Until.IsZero() {
 		x.Details["until"] = formatTime(p.Until)
 		x.Message += " until " + x.Details["until"]
@@ -166,18 +159,6 @@ func pausedEvent(cluster string, p *failover.Paused) event.Event {
 // changed describes a change of a cluster's instance by an operator.
 func changed(kind event.Kind, cluster string, a topology.Addr, by, format string, args ...any) event.Event {
 	return event.Event{Kind: kind, Cluster: cluster, Instance: a, By: by, Message: fmt.Sprintf(format, args...)}
-}
-
-// formatSpan formats a duration with at most three digits.
-func formatSpan(d time.Duration) string {
-	switch d = max(0, d); {
-	case d < time.Second:
-		return d.Round(time.Millisecond).String()
-	case d < time.Minute:
-		return d.Round(100 * time.Millisecond).String()
-	default:
-		return d.Round(time.Second).String()
-	}
 }
 
 // titles are for the events that have no title of their own. SUBJECT is the instance.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
 )
 
 // Expire removes the pauses and downtimes that have ended at the time of the command, and adds
@@ -52,7 +53,7 @@ func hasExpired(p *failover.Paused, now time.Time) bool { return p != nil && !p.
 
 func expiredPause(cluster string, p *failover.Paused) event.Event {
 	return event.Event{At: p.Until, Kind: event.Resumed, Cluster: cluster,
-		Message: "The pause of " + orAll(cluster) + " expired."}
+		Message: "The pause of " + phrase.ClusterOrAll(cluster) + " expired."}
 }
 
 // unexpired returns a copy of the list without the downtimes that have ended, and their events.

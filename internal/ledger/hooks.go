@@ -15,25 +15,21 @@ const (
 	keptOutput  = 8 << 10
 )
 
-func (d *Decline) apply(s *State, e entry) Result {
+func (d *Decline) cluster() string { return d.Intent.Cluster }
+
+func (d *Decline) change(s *State, c *Cluster, e entry) Result {
 	in := d.Intent
-	action := "declining the " + string(in.Kind) + " " + in.ID
-	c, refusal := s.cluster(in.Cluster, action)
 	switch {
-	case refusal.Refused != "":
-		return refusal
 	case in.ID == "":
-		return refuse(RuleCommand, "declining an intent without an id is refused")
+		return refuse(RuleCommand, "the recovery has no ID")
 	case c.Intent != nil:
-		return refuse(RuleIntentOpen, "%s of cluster %s is refused: %s %s from %s to %s is open", action, c.Name,
-			c.Intent.Kind, c.Intent.ID, c.Intent.From, c.Intent.To)
+		return c.refuseRunning()
 	}
 	old := cmp.Or(c.ended(in.ID), c.ended(in.Request))
 	if old != nil && old.Outcome == failover.Aborted {
 		return Result{} // declined before
 	} else if old != nil {
-		return refuse(RuleDone, "%s of cluster %s is refused: it ended at %s: %s, primary %s", action, c.Name,
-			formatTime(old.EndedAt), old.Outcome, old.To)
+		return refuseEnded(old)
 	}
 	if in.At.IsZero() {
 		in.At = e.at
@@ -45,53 +41,39 @@ func (d *Decline) apply(s *State, e entry) Result {
 		return d.Replaces != "" && x.Intent.ID == d.Replaces && x.Outcome == failover.Aborted
 	})
 	if i >= 0 {
-		rec.Hooks, rec.PendingHooks = keepSharedResults(history[i].Hooks), history[i].PendingHooks
+		rec.PendingHooks = history[i].PendingHooks
+		rec.Hooks = filtered(history[i].Hooks, func(r failover.HookResult) bool { // the others run once for all attempts
+			return r.Hook != policy.OnDetection && r.Hook != policy.OnFailure
+		})
 		history = slices.Concat(history[:i], history[i+1:])
 	}
 	rec.Hooks = keepHooks(rec.Hooks, d.Hooks...)
 	c.Recoveries = keepNewest(KeptRecoveries, history, rec)
-	s.Clusters[c.Name] = c
 	if i < 0 { // a repeated attempt has no further events
 		s.note(e, append(hookEvents(&in, d.Hooks), endedEvent(&rec))...)
 	}
 	return Result{}
 }
 
-// keepSharedResults returns the results of the hooks that run only once for all attempts.
-func keepSharedResults(list []failover.HookResult) []failover.HookResult {
-	var kept []failover.HookResult
-	for _, r := range list {
-		if r.Hook == policy.OnDetection || r.Hook == policy.OnFailure {
-			kept = append(kept, r)
-		}
-	}
-	return kept
-}
+func (r *RecordHook) cluster() string { return r.Cluster }
 
-func (r *RecordHook) apply(s *State, e entry) Result {
-	action := "recording a hook of " + r.RecoveryID
-	c, refusal := s.cluster(r.Cluster, action)
-	if refusal.Refused != "" {
-		return refusal
-	}
+func (r *RecordHook) change(s *State, c *Cluster, e entry) Result {
 	if c.Recovery != nil && c.Recovery.Intent.ID == r.RecoveryID {
 		rec := *c.Recovery
 		if r.record(&rec) {
 			s.note(e, hookEvents(&rec.Intent, []failover.HookResult{*r.Result})...)
 		}
 		c.Recovery = &rec
-		s.Clusters[c.Name] = c
 		return Result{}
 	}
 	i := slices.IndexFunc(c.Recoveries, func(x failover.Recovery) bool { return x.Intent.ID == r.RecoveryID })
 	if i < 0 {
-		return refuse(RuleUnknown, "%s is refused: cluster %s has no such recovery", action, c.Name)
+		return refuse(RuleUnknown, "cluster %s has no recovery %s", c.Name, r.RecoveryID)
 	}
 	c.Recoveries = slices.Clone(c.Recoveries)
 	if r.record(&c.Recoveries[i]) {
 		s.note(e, hookEvents(&c.Recoveries[i].Intent, []failover.HookResult{*r.Result})...)
 	}
-	s.Clusters[c.Name] = c
 	return Result{}
 }
 

@@ -14,39 +14,28 @@ type Server struct {
 	Identity topology.Identity `json:"identity"`
 }
 
-func (i *Identify) apply(s *State, _ entry) Result {
-	const action = "recording the identity of servers"
-	c, refusal := s.cluster(i.Cluster, action)
-	if refusal.Refused != "" {
-		return refusal
-	}
+func (i *Identify) cluster() string { return i.Cluster }
+
+func (i *Identify) change(_ *State, c *Cluster, _ entry) Result {
 	if len(i.Servers) == 0 {
-		return refuse(RuleCommand, "%s is refused: none is given", action)
+		return refuse(RuleCommand, "the list is empty")
 	}
 	for _, x := range i.Servers {
 		if x.Identity.IsZero() {
-			return refuse(RuleCommand, "%s is refused: that of %s is empty", action, orNone(x.Addr))
+			return refuse(RuleCommand, "the ID of %s is empty", orNone(x.Addr))
 		}
 		for _, a := range append([]topology.Addr{x.Addr}, x.Names...) {
 			if !c.knows(a) {
-				return refuse(RuleUnknown, "%s is refused: cluster %s does not know %s; known are %s", action, c.Name,
-					orNone(a),
-					topology.JoinAddrs(c.Instances))
+				return c.refuseUnknown(a)
 			}
 			c.Servers = withoutAddr(c.Servers, a)
 		}
-		x.Names = slices.DeleteFunc(topology.SortAddrs(slices.Clone(x.Names)), func(a topology.Addr) bool {
-			return a == x.Addr
-		})
-		if len(x.Names) == 0 {
-			x.Names = nil
-		}
+		x.Names = filtered(topology.SortAddrs(slices.Clone(x.Names)), func(a topology.Addr) bool { return a == x.Addr })
 		at, _ := slices.BinarySearchFunc(c.Servers, x.Addr, func(x Server, a topology.Addr) int {
 			return compareAddr(x.Addr, a)
 		})
 		c.Servers = slices.Insert(slices.Clone(c.Servers), at, x)
 	}
-	s.Clusters[c.Name] = c
 	return Result{}
 }
 
@@ -57,12 +46,7 @@ func withoutAddr(list []Server, a topology.Addr) []Server {
 		if x.Addr == a {
 			continue
 		}
-		if slices.Contains(x.Names, a) {
-			x.Names = slices.DeleteFunc(slices.Clone(x.Names), func(name topology.Addr) bool { return name == a })
-			if len(x.Names) == 0 {
-				x.Names = nil
-			}
-		}
+		x.Names = filtered(x.Names, func(name topology.Addr) bool { return name == a })
 		kept = append(kept, x)
 	}
 	return kept

@@ -7,25 +7,13 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 )
 
-func (r *RecordIncomplete) apply(s *State, _ entry) Result {
-	c, refusal := s.cluster(r.Cluster, "recording incomplete instances")
-	if refusal.Refused != "" {
-		return refusal
-	}
-	c.Incomplete = incompleteWithout(r.Incomplete, func(x failover.Incomplete) bool {
+func (r *RecordIncomplete) cluster() string { return r.Cluster }
+
+func (r *RecordIncomplete) change(_ *State, c *Cluster, _ entry) Result {
+	c.Incomplete = filtered(r.Incomplete, func(x failover.Incomplete) bool {
 		return !c.knows(x.Instance) || !c.knows(x.Primary)
 	})
-	s.Clusters[c.Name] = c
 	return Result{}
-}
-
-// incompleteWithout returns a copy of the list without some entries, or nil if it is empty.
-func incompleteWithout(list []failover.Incomplete, drop func(failover.Incomplete) bool) []failover.Incomplete {
-	kept := slices.DeleteFunc(slices.Clone(list), drop)
-	if len(kept) == 0 {
-		return nil
-	}
-	return kept
 }
 
 // afterClone returns the list of incomplete instances after an instance got a copy of the writer's

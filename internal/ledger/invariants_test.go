@@ -228,7 +228,7 @@ func encoded(t *rapid.T, cmd Command) string {
 
 // name returns the type of a command's operation.
 func name(cmd Command) string {
-	op, err := cmd.operation()
+	op, _, err := cmd.operation()
 	if err != nil {
 		return err.Error()
 	}

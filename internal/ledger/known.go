@@ -10,11 +10,11 @@ import (
 
 func (d *Discover) apply(s *State, e entry) Result {
 	if d.Cluster == "" {
-		return refuse(RuleCommand, "discovering %s is refused: no cluster is named", topology.JoinAddrs(d.Addrs))
+		return refuse(RuleCommand, "the name of the cluster is empty")
 	}
 	found := topology.SortAddrs(slices.Clone(d.Addrs))
 	if len(found) == 0 {
-		return refuse(RuleCommand, "discovering nothing in cluster %s is refused: no address is given", d.Cluster)
+		return refuse(RuleCommand, "the list of addresses is empty")
 	}
 	c, exists := s.Clusters[d.Cluster]
 	c.Name = d.Cluster
@@ -35,59 +35,42 @@ func (d *Discover) apply(s *State, e entry) Result {
 	return Result{}
 }
 
-func (f *Forget) apply(s *State, e entry) Result {
-	c, refusal := s.cluster(f.Cluster, "forgetting "+string(f.Addr))
-	if refusal.Refused != "" {
-		return refusal
-	}
+func (f *Forget) cluster() string { return f.Cluster }
+
+func (f *Forget) change(s *State, c *Cluster, e entry) Result {
 	i, ok := slices.BinarySearch(c.Instances, f.Addr)
 	switch {
 	case !ok:
-		return refuse(RuleUnknown, "forgetting %s is refused: cluster %s does not know it; known are %s", f.Addr, c.Name,
-			topology.JoinAddrs(c.Instances))
+		return c.refuseUnknown(f.Addr)
 	case c.Route.Writer == f.Addr:
-		return refuse(RuleInUse, "forgetting %s is refused: it is the writer of cluster %s at epoch %d; switch over first",
-			f.Addr, c.Name, c.Route.Epoch)
+		return refuse(RuleInUse, "%s is the primary; switch over first", f.Addr)
 	case c.Route.Reads(f.Addr):
-		return refuse(RuleInUse,
-			"forgetting %s is refused: it serves reads of cluster %s at epoch %d; take it out of the route first", f.Addr,
-			c.Name, c.Route.Epoch)
+		return refuse(RuleInUse, "%s still serves reads; stop it or start a downtime first", f.Addr)
 	case c.Intent != nil && (c.Intent.From == f.Addr || c.Intent.To == f.Addr):
-		return refuse(RuleIntentOpen, "forgetting %s is refused: %s %s from %s to %s is open", f.Addr, c.Intent.Kind,
-			c.Intent.ID, c.Intent.From, c.Intent.To)
+		return c.refuseRunning()
 	}
 	c.Instances = slices.Concat(c.Instances[:i], c.Instances[i+1:])
-	c.Incomplete = incompleteWithout(c.Incomplete, func(x failover.Incomplete) bool { return x.Primary == f.Addr })
+	c.Incomplete = filtered(c.Incomplete, func(x failover.Incomplete) bool { return x.Primary == f.Addr })
 	c.Servers = withoutAddr(c.Servers, f.Addr)
 	// Clonings stay: the instance may return with incomplete data.
 	c.Downtimes = without(c.Downtimes, f.Addr)
-	s.Clusters[c.Name] = c
 	s.note(e, changed(event.InstanceForgotten, c.Name, f.Addr, "", "Removed %s from %s.", f.Addr, c.Name))
-	if len(c.Instances) == 0 && c.Route.Epoch == 0 {
-		delete(s.Clusters, c.Name)
-	}
 	return Result{}
 }
 
-func (d *SetDowntime) apply(s *State, e entry) Result {
-	action := "downtime of " + string(d.Downtime.Instance)
-	c, refusal := s.cluster(d.Cluster, action)
-	if refusal.Refused != "" {
-		return refusal
-	}
+func (d *SetDowntime) cluster() string { return d.Cluster }
+
+func (d *SetDowntime) change(s *State, c *Cluster, e entry) Result {
 	if !c.knows(d.Downtime.Instance) {
-		return refuse(RuleUnknown, "%s is refused: cluster %s does not know it; known are %s", action, c.Name,
-			topology.JoinAddrs(c.Instances))
+		return c.refuseUnknown(d.Downtime.Instance)
 	}
 	if !d.Downtime.Until.After(e.at) {
-		return refuse(RuleCommand, "%s is refused: it would end at %s and now is %s", action,
-			formatTime(d.Downtime.Until), formatTime(e.at))
+		return refuse(RuleCommand, "its end, %s, is in the past", formatTime(d.Downtime.Until))
 	}
 	kept, expired := unexpired(c.Name, c.Downtimes, e.at)
 	kept = append(without(kept, d.Downtime.Instance), d.Downtime)
 	slices.SortFunc(kept, func(a, b failover.Downtime) int { return compareAddr(a.Instance, b.Instance) })
 	c.Downtimes = kept
-	s.Clusters[c.Name] = c
 	x := changed(event.DowntimeStarted, c.Name, d.Downtime.Instance, d.Downtime.By, "%s is in downtime until %s.",
 		d.Downtime.Instance, formatTime(d.Downtime.Until))
 	x.Details = map[string]string{"until": formatTime(d.Downtime.Until), "reason": d.Downtime.Reason}
@@ -95,28 +78,19 @@ func (d *SetDowntime) apply(s *State, e entry) Result {
 	return Result{}
 }
 
-func (d *EndDowntime) apply(s *State, e entry) Result {
-	c, refusal := s.cluster(d.Cluster, "ending the downtime of "+string(d.Instance))
-	if refusal.Refused != "" {
-		return refusal
-	}
+func (d *EndDowntime) cluster() string { return d.Cluster }
+
+func (d *EndDowntime) change(s *State, c *Cluster, e entry) Result {
 	kept := without(c.Downtimes, d.Instance)
 	if len(kept) == len(c.Downtimes) {
-		return refuse(RuleDone, "ending the downtime of %s is refused: it has none in cluster %s", d.Instance, c.Name)
+		return refuse(RuleDone, "%s is not in downtime", d.Instance)
 	}
 	c.Downtimes = kept
-	s.Clusters[c.Name] = c
 	s.note(e, changed(event.DowntimeEnded, c.Name, d.Instance, "", "Ended the downtime of %s.", d.Instance))
 	return Result{}
 }
 
 // without returns a copy of the list without the downtime of an instance, or nil if it is empty.
 func without(list []failover.Downtime, a topology.Addr) []failover.Downtime {
-	var kept []failover.Downtime
-	for _, d := range list {
-		if d.Instance != a {
-			kept = append(kept, d)
-		}
-	}
-	return kept
+	return filtered(list, func(d failover.Downtime) bool { return d.Instance == a })
 }

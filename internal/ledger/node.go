@@ -14,19 +14,15 @@ const maxEpoch = 1 << 52
 func (r *RegisterNode) apply(s *State, e entry) Result {
 	node := r.Node
 	if node.Name == "" {
-		return refuse(RuleCommand, "registering a node without a name is refused")
+		return refuse(RuleCommand, "its name is empty")
 	}
 	if r.Epoch > max(maxEpoch, e.epoch) { // epochs that the ledger itself has reached are always valid
-		return refuse(RuleCommand,
-			"registering %s is refused: it claims to have acknowledged epoch %d, which no cluster can reach", node.Name,
-			r.Epoch)
+		return refuse(RuleCommand, "%s reports the impossible epoch %d", node.Name, r.Epoch)
 	}
 	old, known := s.Nodes[node.Name]
 	if known && old.Proxy && !node.Proxy {
 		if open := s.OpenIntent(); open != "" {
-			return refuse(RuleInUse,
-				"excluding the proxy of %s is refused: %s is open and waits for every registered proxy",
-				node.Name, open)
+			return refuse(RuleInUse, "%s no longer has a proxy, but %s is waiting for all proxies", node.Name, open)
 		}
 	}
 	node.Since = e.at
@@ -47,11 +43,10 @@ func (r *RegisterNode) apply(s *State, e entry) Result {
 func (f *ForgetNode) apply(s *State, e entry) Result {
 	node, ok := s.Nodes[f.Name]
 	if !ok {
-		return refuse(RuleUnknown, "forgetting node %q is refused: it is not registered; registered are %s", f.Name,
-			list(s.NodeNames()))
+		return refuse(RuleUnknown, "%q is not registered (nodes: %s)", f.Name, list(s.NodeNames()))
 	}
 	if open := s.OpenIntent(); node.Proxy && open != "" {
-		return refuse(RuleInUse, "forgetting %s is refused: %s is open and waits for every registered proxy", f.Name, open)
+		return refuse(RuleInUse, "%s is still waiting for the proxy of %s", open, f.Name)
 	}
 	delete(s.Nodes, f.Name)
 	s.note(e, event.Event{Kind: event.NodeForgotten, Message: "Removed the sidecar " + f.Name + " from the fleet.",

@@ -13,22 +13,19 @@ type Manage struct {
 	Expect  uint64 `json:"expect"` // as in [SetRoute]
 }
 
-func (t *Manage) apply(s *State, e entry) Result {
-	const action = "taking over"
-	c, refusal := s.cluster(t.Cluster, action)
+func (t *Manage) cluster() string { return t.Cluster }
+
+func (t *Manage) change(s *State, c *Cluster, e entry) Result {
 	switch {
-	case refusal.Refused != "":
-		return refusal
 	case !c.Observed:
-		return refuse(RuleObserved, "%s cluster %s is refused: Remora already controls it", action, c.Name)
+		return refuse(RuleObserved, "Remora already manages %s", c.Name)
 	case c.Route.Writer == "":
-		return refuse(RuleNotTheWriter, "%s cluster %s is refused: its primary is not known yet", action, c.Name)
+		return refuse(RuleNotTheWriter, "the primary of %s is not known yet", c.Name)
 	case t.Expect != c.Route.Epoch:
-		return refuseStale(action, c, t.Expect)
+		return c.refuseStale(t.Expect)
 	}
 	c.Observed = false
 	c.Route = c.newRoute(c.Route.Writer, c.Route.Readers, e)
-	s.Clusters[c.Name] = c
 	s.note(e, event.Event{Kind: event.Managed, Cluster: c.Name, Instance: c.Route.Writer,
 		Message: fmt.Sprintf("Remora controls %s now. The primary is %s.", c.Name, c.Route.Writer)})
 	return Result{Epoch: e.epoch}

@@ -6,7 +6,7 @@ import (
 )
 
 // Pause pauses all automatic actions of a cluster, or of the fleet. It does not pause
-// writes: [Pause] does that.
+// writes: [HoldWrites] does that.
 type Pause struct {
 	Cluster string          `json:"cluster,omitempty"` // empty: all clusters, also later ones
 	Paused  failover.Paused `json:"paused"`            // zero At: the time of the command
@@ -23,55 +23,44 @@ func (d *Pause) apply(s *State, e entry) Result {
 	if p.Fleet = d.Cluster == ""; p.At.IsZero() {
 		p.At = e.at
 	}
-	action := "pausing " + orAll(d.Cluster)
 	switch {
 	case p.By == "":
-		return refuse(RuleCommand, "%s is refused: nobody is named who asks for it", action)
+		return refuse(RuleCommand, "the name of the user is missing")
 	case !p.Lasts(e.at):
-		return refuse(RuleCommand, "%s is refused: the pause would end at %s and now is %s", action,
-			formatTime(p.Until), formatTime(e.at))
+		return refuse(RuleCommand, "the end of the pause, %s, is in the past", formatTime(p.Until))
 	case p.Fleet:
 		s.Paused = &p
 		s.note(e, pausedEvent(d.Cluster, &p))
 		return Result{}
 	}
-	c, refusal := s.cluster(d.Cluster, action)
-	if refusal.Refused != "" {
-		return refusal
-	}
-	c.Paused = &p
-	s.Clusters[c.Name] = c
-	s.note(e, pausedEvent(d.Cluster, &p))
-	return Result{}
+	return s.change(d.Cluster, func(c *Cluster) Result {
+		c.Paused = &p
+		s.note(e, pausedEvent(d.Cluster, &p))
+		return Result{}
+	})
 }
 
 func (r *Resume) apply(s *State, e entry) Result {
-	action := "resuming " + orAll(r.Cluster)
 	if r.Cluster == "" {
 		if !s.Paused.Lasts(e.at) {
-			return refuse(RuleDone, "%s is refused: the fleet is not paused; paused clusters: %s", action,
-				list(s.pausedClusters(e)))
+			return refuse(RuleDone, "there is no pause for all clusters (paused clusters: %s)", list(s.pausedClusters(e)))
 		}
 		s.Paused = nil
 		s.note(e, event.Event{Kind: event.Resumed, Message: "Resumed all clusters."})
 		return Result{}
 	}
-	c, refusal := s.cluster(r.Cluster, action)
-	if refusal.Refused != "" {
-		return refusal
-	}
-	switch {
-	case c.Paused.Lasts(e.at):
-	case s.Paused.Lasts(e.at):
-		return refuse(RuleDone, "%s is refused: the fleet is %s; `remora resume --all` resumes all clusters", action,
-			s.Paused)
-	default:
-		return refuse(RuleDone, "%s is refused: it is not paused", action)
-	}
-	c.Paused = nil
-	s.Clusters[c.Name] = c
-	s.note(e, event.Event{Kind: event.Resumed, Cluster: c.Name, Message: "Resumed " + c.Name + "."})
-	return Result{}
+	return s.change(r.Cluster, func(c *Cluster) Result {
+		switch {
+		case c.Paused.Lasts(e.at):
+		case s.Paused.Lasts(e.at):
+			return refuse(RuleDone, "all clusters are %s; run `remora resume --all`", s.Paused)
+		default:
+			return refuse(RuleDone, "cluster %s is not paused", c.Name)
+		}
+		c.Paused = nil
+		s.note(e, event.Event{Kind: event.Resumed, Cluster: c.Name, Message: "Resumed " + c.Name + "."})
+		return Result{}
+	})
 }
 
 func (s *State) pausedClusters(e entry) (names []string) {
@@ -100,11 +89,4 @@ func (s *State) PauseOf(cluster string) *failover.Paused {
 	}
 	longer.Other = other
 	return &longer
-}
-
-func orAll(cluster string) string {
-	if cluster == "" {
-		return "all clusters"
-	}
-	return "cluster " + cluster
 }

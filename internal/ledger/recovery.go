@@ -11,34 +11,28 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 )
 
-func (b *Begin) apply(s *State, e entry) Result {
+func (b *Begin) cluster() string { return b.Intent.Cluster }
+
+func (b *Begin) change(s *State, c *Cluster, e entry) Result {
 	in := b.Intent
-	action := "the " + string(in.Kind) + " " + in.ID
-	c, refusal := s.cluster(in.Cluster, action)
 	switch {
-	case refusal.Refused != "":
-		return refusal
 	case in.ID == "":
-		return refuse(RuleCommand, "an intent without an id is refused")
+		return refuse(RuleCommand, "the recovery has no ID")
 	case in.Regroups() && in.Kind != failover.KindSwitchover:
-		return refuse(RuleCommand, "intent %s is refused: a %s does not regroup, it closes the proxies at once",
-			in.ID, in.Kind)
+		return refuse(RuleCommand, "only a switchover can move replicas before it blocks writes")
 	case in.Kind != failover.KindFailover && in.Kind != failover.KindSwitchover:
-		return refuse(RuleCommand, "intent %s is refused: its kind is %q, it must be %s or %s", in.ID, in.Kind,
-			failover.KindFailover, failover.KindSwitchover)
+		return refuse(RuleCommand, "its kind is %q; expected failover or switchover", in.Kind)
 	case c.Observed:
-		return refuse(RuleObserved, "%s of cluster %s is refused: Remora only observes the cluster", action, c.Name)
+		return refuse(RuleObserved, "cluster %s is in observe mode", c.Name)
 	case c.Intent != nil && c.Intent.ID == in.ID && c.Intent.Request == in.Request:
 		return Result{Epoch: c.Intent.Epoch} // an earlier command has opened this intent
 	case c.Intent != nil:
-		return refuse(RuleIntentOpen, "%s of cluster %s is refused: %s %s from %s to %s is open since %s", action, c.Name,
-			c.Intent.Kind, c.Intent.ID, c.Intent.From, c.Intent.To, formatTime(c.Intent.At))
+		return c.refuseRunning()
 	}
 	if old := cmp.Or(c.ended(in.ID), c.ended(in.Request)); old != nil {
-		return refuse(RuleDone, "%s of cluster %s is refused: it ended at %s: %s, primary %s", action, c.Name,
-			formatTime(old.EndedAt), old.Outcome, old.To)
+		return refuseEnded(old)
 	}
-	if refusal := b.checkRoute(action, c); refusal.Refused != "" {
+	if refusal := b.checkRoute(c); refusal.Refused != "" {
 		return refusal
 	}
 	in.Epoch = e.epoch
@@ -46,53 +40,46 @@ func (b *Begin) apply(s *State, e entry) Result {
 		in.At = e.at
 	}
 	c.setIntent(in, &failover.Recovery{Outcome: failover.InProgress, Hooks: keepHooks(nil, b.Hooks...)})
-	s.Clusters[c.Name] = c
 	s.announce(e, b.Appeared, nil)
 	s.note(e, append(hookEvents(&in, c.Recovery.Hooks), startedEvent(&in))...)
 	return Result{Epoch: e.epoch}
 }
 
 // checkRoute refuses an intent that does not fit the committed route.
-func (b *Begin) checkRoute(action string, c Cluster) Result {
+func (b *Begin) checkRoute(c *Cluster) Result {
 	in := b.Intent
 	switch {
 	case c.Route.Epoch == 0 || c.Route.Writer == "":
-		return refuse(RuleNotTheWriter, "%s of cluster %s is refused: no writer is routed yet", action, c.Name)
+		return refuse(RuleNotTheWriter, "cluster %s has no primary yet", c.Name)
 	case b.Expect != c.Route.Epoch:
-		return refuseStale(action, c, b.Expect)
+		return c.refuseStale(b.Expect)
 	case in.From != c.Route.Writer:
-		return refuse(RuleNotTheWriter, "%s of cluster %s is refused: it would replace %s, and the writer is %s at epoch %d",
-			action, c.Name, orNone(in.From), c.Route.Writer, c.Route.Epoch)
+		return refuse(RuleNotTheWriter, "it would replace %s, but the primary is %s", orNone(in.From), c.Route.Writer)
 	default:
-		return c.checkTarget(action, in.From, in.To)
+		return c.checkTarget(in.From, in.To)
 	}
 }
 
-func (c Cluster) checkTarget(action string, from, to topology.Addr) Result {
+func (c Cluster) checkTarget(from, to topology.Addr) Result {
 	switch {
 	case to == from:
-		return refuse(RuleCommand, "%s of cluster %s is refused: %s is the writer already", action, c.Name, to)
+		return refuse(RuleCommand, "%s is already the primary", to)
 	case !c.knows(to):
-		return refuse(RuleUnknown, "%s of cluster %s is refused: its target %s is not known; known are %s", action, c.Name,
-			orNone(to), topology.JoinAddrs(c.Instances))
+		return c.refuseUnknown(to)
 	case slices.ContainsFunc(c.Clonings, func(x failover.Cloning) bool { return x.Instance == to }):
-		return refuse(RuleInUse, "%s of cluster %s is refused: the data of its target %s are being replaced",
-			action, c.Name, to)
+		return refuse(RuleInUse, "a clone is replacing the data of %s", to)
 	}
 	return Result{}
 }
 
-func (r *Retarget) apply(s *State, e entry) Result {
-	action := "retargeting " + r.IntentID
-	c, refusal := s.clusterOfIntent(r.Cluster, r.IntentID, action)
-	switch {
-	case refusal.Refused != "":
-		return refusal
-	case c.Routed():
-		return refuse(RuleRouted, "%s of cluster %s to %s is refused: the route to %s is committed at epoch %d", action,
-			c.Name, orNone(r.To), c.Route.Writer, c.Route.Epoch)
+func (r *Retarget) cluster() string { return r.Cluster }
+func (r *Retarget) intent() string  { return r.IntentID }
+
+func (r *Retarget) change(s *State, c *Cluster, e entry) Result {
+	if c.Routed() {
+		return c.refuseRouted()
 	}
-	if refusal := c.checkTarget(action, c.Intent.From, r.To); refusal.Refused != "" {
+	if refusal := c.checkTarget(c.Intent.From, r.To); refusal.Refused != "" {
 		return refusal
 	}
 	in, rec := *c.Intent, *c.Recovery
@@ -101,86 +88,70 @@ func (r *Retarget) apply(s *State, e entry) Result {
 		in.Forced, in.By, in.Chosen = true, r.By, r.Chosen
 	}
 	c.setIntent(in, &rec)
-	s.Clusters[c.Name] = c
 	s.note(e, event.Event{Kind: event.RecoveryStep, Cluster: c.Name, Instance: r.To, Recovery: in.ID, By: r.By,
 		Message: fmt.Sprintf("Changed the new primary of %s to %s.", c.Name, r.To)})
 	return Result{Epoch: in.Epoch}
 }
 
-func (a *Anchor) apply(s *State, _ entry) Result {
-	action := "the anchor of " + a.IntentID
-	c, refusal := s.clusterOfIntent(a.Cluster, a.IntentID, action)
+func (a *Anchor) cluster() string { return a.Cluster }
+func (a *Anchor) intent() string  { return a.IntentID }
+
+func (a *Anchor) change(_ *State, c *Cluster, _ entry) Result {
 	switch {
-	case refusal.Refused != "":
-		return refusal
 	case c.Routed():
-		return refuse(RuleRouted, "%s of cluster %s is refused: the route to %s is committed at epoch %d", action, c.Name,
-			c.Route.Writer, c.Route.Epoch)
+		return c.refuseRouted()
 	case a.Anchor.Target != c.Intent.To || a.Anchor.Source.IsZero() || a.Anchor.At.IsZero():
-		return refuse(RuleCommand, "%s of cluster %s is refused: it is at %s of %s, from %s; %s is to become the writer",
-			action, c.Name, a.Anchor.At, orNone(a.Anchor.Target), a.Anchor.Source, c.Intent.To)
+		return refuse(RuleCommand, "expected two positions for %s, but got %s of %s and %s", c.Intent.To, a.Anchor.At, orNone(a.Anchor.Target), a.Anchor.Source)
 	}
 	in, rec, anchor := *c.Intent, *c.Recovery, a.Anchor
 	in.Anchor = &anchor
 	c.setIntent(in, &rec)
-	s.Clusters[c.Name] = c
 	return Result{Epoch: in.Epoch}
 }
 
-func (p *HoldWrites) apply(s *State, e entry) Result {
-	c, refusal := s.clusterOfIntent(p.Cluster, p.IntentID, "pausing for "+p.IntentID)
-	switch {
-	case refusal.Refused != "":
-		return refusal
-	case !c.Intent.Regroups():
+func (p *HoldWrites) cluster() string { return p.Cluster }
+func (p *HoldWrites) intent() string  { return p.IntentID }
+
+func (p *HoldWrites) change(_ *State, c *Cluster, e entry) Result {
+	if !c.Intent.Regroups() {
 		return Result{Epoch: c.Intent.Epoch} // an earlier command has paused the writes
 	}
 	in, rec := *c.Intent, *c.Recovery
 	in.Regroup, in.Epoch = nil, e.epoch
 	c.setIntent(in, &rec)
-	s.Clusters[c.Name] = c
 	return Result{Epoch: in.Epoch}
 }
 
-func (a *Abort) apply(s *State, e entry) Result {
-	action := "aborting " + a.IntentID
-	c, refusal := s.clusterOfIntent(a.Cluster, a.IntentID, action)
+func (a *Abort) cluster() string { return a.Cluster }
+func (a *Abort) intent() string  { return a.IntentID }
+
+func (a *Abort) change(_ *State, c *Cluster, e entry) Result {
 	switch {
-	case refusal.Refused != "":
-		return refusal
 	case c.Intent.Kind != failover.KindSwitchover:
-		return refuse(RuleCommand, "%s of cluster %s is refused: a %s cannot be rolled back", action, c.Name, c.Intent.Kind)
+		return refuse(RuleCommand, "only a switchover can be rolled back")
 	case c.Routed():
-		return refuse(RuleRouted, "%s of cluster %s is refused: the route to %s is committed at epoch %d", action, c.Name,
-			c.Route.Writer, c.Route.Epoch)
+		return c.refuseRouted()
 	}
 	in, rec := *c.Intent, *c.Recovery
 	if in.Deadline.IsZero() || e.at.Before(in.Deadline) {
 		in.Deadline = e.at
 	}
-	if rec.Error == "" {
-		rec.Error = a.Reason
-	}
+	rec.Error = cmp.Or(rec.Error, a.Reason)
 	c.setIntent(in, &rec)
-	s.Clusters[c.Name] = c
 	return Result{Epoch: in.Epoch}
 }
 
-func (r *CommitRoute) apply(s *State, e entry) Result {
-	const action = "committing the route"
-	c, refusal := s.clusterOfIntent(r.Cluster, r.IntentID, action)
+func (r *CommitRoute) cluster() string { return r.Cluster }
+func (r *CommitRoute) intent() string  { return r.IntentID }
+
+func (r *CommitRoute) change(s *State, c *Cluster, e entry) Result {
 	switch {
-	case refusal.Refused != "":
-		return refusal
 	case r.Writer != c.Intent.To:
-		return refuse(RuleNotTheWriter, "%s of cluster %s with writer %s is refused: %s %s is to make %s the writer",
-			action,
-			c.Name, orNone(r.Writer), c.Intent.Kind, c.Intent.ID, c.Intent.To)
+		return refuse(RuleNotTheWriter, "the recovery promotes %s, not %s", c.Intent.To, orNone(r.Writer))
 	case c.Intent.Regroups():
-		return refuse(RuleRouted, "%s of cluster %s with writer %s is refused: the proxies may still send writes to %s",
-			action, c.Name, r.Writer, c.Intent.From)
+		return refuse(RuleRouted, "the proxies can still send writes to %s", c.Intent.From)
 	}
-	readers, refusal := c.checkAssignment(action, r.Writer, r.Readers)
+	readers, refusal := c.checkAssignment(r.Writer, r.Readers)
 	if refusal.Refused != "" {
 		return refusal
 	}
@@ -194,20 +165,18 @@ func (r *CommitRoute) apply(s *State, e entry) Result {
 	rec.Steps = keepNewest(KeptSteps, rec.Steps, r.Steps...)
 	c.Recovery = &rec
 	c.Route = c.newRoute(r.Writer, readers, e)
-	s.Clusters[c.Name] = c
 	s.note(e, stepEvents(c.Intent, r.Steps)...)
 	return Result{Epoch: e.epoch}
 }
 
-func (d *Conclude) apply(s *State, e entry) Result {
-	if c := s.Clusters[d.Cluster]; c.Intent == nil || c.Intent.ID != d.IntentID {
+func (d *Conclude) cluster() string { return d.Cluster }
+
+func (d *Conclude) change(s *State, c *Cluster, e entry) Result {
+	if !c.isRunning(d.IntentID) {
 		if old := c.ended(d.IntentID); old != nil && old.Outcome == d.Outcome {
 			return Result{Epoch: c.Route.Epoch} // an earlier command has ended this intent
 		}
-	}
-	c, refusal := s.clusterOfIntent(d.Cluster, d.IntentID, "concluding "+d.IntentID)
-	if refusal.Refused != "" {
-		return refusal
+		return c.refuseNotRunning(d.IntentID)
 	}
 	if refusal := d.check(c); refusal.Refused != "" {
 		return refusal
@@ -221,49 +190,39 @@ func (d *Conclude) apply(s *State, e entry) Result {
 	rec.Steps = keepNewest(KeptSteps, rec.Steps, d.Steps...)
 	rec.Lost, rec.MissingReplicas, rec.PendingHooks = d.Lost, d.MissingReplicas, d.PendingHooks
 	rec.WritesHeldAt, rec.WritesOpenedAt, rec.LostCount = d.WritesHeldAt, d.WritesOpenedAt, d.LostCount
-	rec.Intent.Regroup = nil // no more replicas will be moved
-	if d.Error != "" {
-		rec.Error = d.Error // without one, the reason of an Abort stays
-	}
+	rec.Intent.Regroup = nil               // no more replicas will be moved
+	rec.Error = cmp.Or(d.Error, rec.Error) // the reason of an Abort stays
 	c.Intent, c.Recovery = nil, nil
 	c.Recoveries = keepNewest(KeptRecoveries, c.Recoveries, rec)
-	s.Clusters[c.Name] = c
 	s.note(e, append(stepEvents(&rec.Intent, d.Steps), endedEvent(&rec))...)
 	return Result{Epoch: c.Route.Epoch}
 }
 
 // check refuses an outcome that contradicts the current route.
-func (d *Conclude) check(c Cluster) Result {
-	action := "concluding " + d.IntentID + " of cluster " + c.Name + " as " + string(d.Outcome)
+func (d *Conclude) check(c *Cluster) Result {
 	primary := c.Intent.To
 	switch d.Outcome {
 	case failover.Succeeded:
 		if !c.Routed() || c.Route.Writer != primary {
-			return refuse(RuleRouted, "%s is refused: the route to %s is not committed, the writer is %s at epoch %d", action,
-				primary, c.Route.Writer, c.Route.Epoch)
+			return refuse(RuleRouted, "the route to %s is not committed yet", primary)
 		}
 	case failover.RolledBack:
 		primary = c.Intent.From
 		if c.Routed() {
-			return refuse(RuleRouted, "%s is refused: the route to %s is committed at epoch %d", action,
-				c.Route.Writer, c.Route.Epoch)
+			return c.refuseRouted()
 		}
 	default:
-		return refuse(RuleCommand, "%s is refused: an intent ends as %s or %s", action, failover.Succeeded,
-			failover.RolledBack)
+		return refuse(RuleCommand, "the outcome is %q; expected succeeded or rolled back", d.Outcome)
 	}
 	if d.To != "" && d.To != primary {
-		return refuse(RuleNotTheWriter, "%s with primary %s is refused: the primary is %s then", action, d.To, primary)
+		return refuse(RuleNotTheWriter, "the primary would be %s, not %s", primary, d.To)
 	}
 	return Result{}
 }
 
-func (a *Acknowledge) apply(s *State, e entry) Result {
-	const action = "acknowledging"
-	c, refusal := s.cluster(a.Cluster, action)
-	if refusal.Refused != "" {
-		return refusal
-	}
+func (a *Acknowledge) cluster() string { return a.Cluster }
+
+func (a *Acknowledge) change(s *State, c *Cluster, e entry) Result {
 	ack := a.Ack
 	if ack.At.IsZero() {
 		ack.At = e.at
@@ -281,10 +240,9 @@ func (a *Acknowledge) apply(s *State, e entry) Result {
 		}
 	}
 	if !marked {
-		return refuse(RuleDone, "%s is refused: cluster %s has no ended recovery that is not acknowledged", action, c.Name)
+		return refuse(RuleDone, "all recoveries of cluster %s are already acknowledged", c.Name)
 	}
 	c.Recoveries = recoveries
-	s.Clusters[c.Name] = c
 	x := changed(event.Acknowledged, c.Name, "", ack.By, "Acknowledged %s.",
 		cmp.Or(a.RecoveryID, "all recoveries of "+c.Name))
 	if x.Recovery = a.RecoveryID; ack.Comment != "" {
@@ -294,16 +252,15 @@ func (a *Acknowledge) apply(s *State, e entry) Result {
 	return Result{}
 }
 
-func (a *Acknowledge) checkOne(c Cluster) Result {
+func (a *Acknowledge) checkOne(c *Cluster) Result {
 	old := c.ended(a.RecoveryID)
 	switch {
 	case old == nil && c.Intent != nil && c.Intent.Is(a.RecoveryID):
-		return refuse(RuleIntentOpen, "acknowledging %s is refused: it is still open", a.RecoveryID)
+		return c.refuseRunning()
 	case old == nil:
-		return refuse(RuleUnknown, "acknowledging %s is refused: cluster %s has no such recovery", a.RecoveryID, c.Name)
+		return refuse(RuleUnknown, "cluster %s has no recovery %s", c.Name, a.RecoveryID)
 	case old.Acknowledged != nil:
-		return refuse(RuleDone, "acknowledging %s is refused: %q has done so at %s", a.RecoveryID, old.Acknowledged.By,
-			formatTime(old.Acknowledged.At))
+		return refuse(RuleDone, "%s already acknowledged %s at %s", old.Acknowledged.By, a.RecoveryID, formatTime(old.Acknowledged.At))
 	}
 	return Result{}
 }
@@ -312,24 +269,6 @@ func (a *Acknowledge) checkOne(c Cluster) Result {
 func (c *Cluster) setIntent(in failover.Intent, rec *failover.Recovery) {
 	rec.Intent, rec.To = in, in.To
 	c.Intent, c.Recovery = &in, rec
-}
-
-// clusterOfIntent returns a cluster. It refuses the action if the intent is not the open one.
-func (s *State) clusterOfIntent(cluster, intent, action string) (Cluster, Result) {
-	c, refusal := s.cluster(cluster, action)
-	switch {
-	case refusal.Refused != "":
-		return c, refusal
-	case c.Intent == nil:
-		return c, refuse(RuleIntentClosed,
-			"%s of cluster %s is refused: intent %q is not open, none is; the writer is %s at epoch %d", action, c.Name,
-			intent,
-			orNone(c.Route.Writer), c.Route.Epoch)
-	case c.Intent.ID != intent:
-		return c, refuse(RuleIntentClosed, "%s of cluster %s is refused: intent %q is not open, %s %s is", action, c.Name,
-			intent, c.Intent.Kind, c.Intent.ID)
-	}
-	return c, Result{}
 }
 
 // ended returns a recovery from the history by its own ID or by that of its request; nil if there

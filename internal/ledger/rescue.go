@@ -5,22 +5,18 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
 )
 
-// apply records the saved transactions. It also adds them to the last recovery that replaced this
+func (r *Rescue) cluster() string { return r.Cluster }
+
+// change records the saved transactions. It also adds them to the last recovery that replaced this
 // instance as the primary.
-func (r *Rescue) apply(s *State, e entry) Result {
-	action := "recording what was saved of " + string(r.Rescued.Instance)
-	c, refusal := s.cluster(r.Cluster, action)
+func (r *Rescue) change(_ *State, c *Cluster, e entry) Result {
 	switch {
-	case refusal.Refused != "":
-		return refusal
 	case !c.knows(r.Rescued.Instance):
-		return refuse(RuleUnknown, "%s is refused: cluster %s does not know it; known are %s", action, c.Name,
-			topology.JoinAddrs(c.Instances))
+		return c.refuseUnknown(r.Rescued.Instance)
 	case r.Rescued.Set.Empty() || r.Rescued.File == "":
-		return refuse(RuleCommand, "%s is refused: it names no transactions or no file", action)
+		return refuse(RuleCommand, "the transactions or the name of the file are missing")
 	}
 	x := r.Rescued
 	if x.At.IsZero() {
@@ -47,19 +43,15 @@ func (r *Rescue) apply(s *State, e entry) Result {
 		}
 		break
 	}
-	s.Clusters[c.Name] = c
 	return Result{}
 }
 
-func (x *ExpireRescues) apply(s *State, _ entry) Result {
-	c, refusal := s.cluster(x.Cluster, "recording that saved transactions are obsolete")
-	if refusal.Refused != "" {
-		return refusal
-	}
+func (x *ExpireRescues) cluster() string { return x.Cluster }
+
+func (x *ExpireRescues) change(_ *State, c *Cluster, _ entry) Result {
 	c.Rescued = slices.Clone(c.Rescued)
 	for n := range c.Rescued {
 		c.Rescued[n].Obsolete = c.Rescued[n].Obsolete || slices.Contains(x.Files, c.Rescued[n].File)
 	}
-	s.Clusters[c.Name] = c
 	return Result{}
 }

@@ -37,7 +37,6 @@ type State struct {
 	Paused *failover.Paused `json:"paused,omitempty"`
 	// Tokens are the API tokens, sorted by name; at most [MaxTokens].
 	Tokens []Token `json:"tokens,omitempty"`
-	// Events is nil until all sidecars can read it.
 	Events *Events `json:"events,omitempty"`
 	// Recent are the results of the last commands, the newest last. With them, Apply recognises a
 	// repeated command.
@@ -77,7 +76,7 @@ type Cluster struct {
 	// Servers are the servers that answered at the known addresses, sorted by address.
 	Servers []Server `json:"servers,omitempty"`
 	// Observed says that Remora only monitors the cluster. Another tool controls it, and the route
-	// follows what that tool does. [Takeover] ends this.
+	// follows what that tool does. [Manage] ends this.
 	Observed bool `json:"observed,omitempty"`
 	// Paused is the pause of this cluster; nil: none. It may have ended. See [State.PauseOf].
 	Paused *failover.Paused `json:"paused,omitempty"`

@@ -42,18 +42,13 @@ func (a *AddToken) apply(s *State, e entry) Result {
 	i, exists := s.findToken(t.Name)
 	switch {
 	case !tokenName.MatchString(t.Name):
-		return refuse(RuleCommand,
-			"creating token %.80q is refused: a name has 1 to 63 letters, digits, dots, - and _, and begins with a letter or digit",
-			t.Name)
+		return refuse(RuleCommand, "invalid name %.80q: use 1 to 63 letters, digits, dots, - or _, starting with a letter or digit", t.Name)
 	case t.Role == "" || !tokenHash.MatchString(t.Hash):
-		return refuse(RuleCommand, "creating token %s is refused: it has no role or no SHA-256 hash", t.Name)
+		return refuse(RuleCommand, "token %s has no role or no SHA-256 hash", t.Name)
 	case exists:
-		return refuse(RuleExists,
-			"creating token %s is refused: a token of this name exists; revoke it first, or choose another name", t.Name)
+		return refuse(RuleExists, "token %s already exists; revoke it first, or choose another name", t.Name)
 	case len(s.Tokens) >= MaxTokens:
-		return refuse(RuleLimit,
-			"creating token %s is refused: there are %d tokens, which is the limit; revoke those that are not used",
-			t.Name, len(s.Tokens))
+		return refuse(RuleLimit, "the limit of %d tokens is reached; revoke unused tokens", len(s.Tokens))
 	}
 	t.Created = e.at
 	s.Tokens = slices.Insert(slices.Clone(s.Tokens), i, t)
@@ -66,8 +61,7 @@ func (a *AddToken) apply(s *State, e entry) Result {
 func (r *RevokeToken) apply(s *State, e entry) Result {
 	i, exists := s.findToken(r.Name)
 	if !exists {
-		return refuse(RuleUnknown, "revoking token %.80q is refused: there is no such token; `remora token list` shows them",
-			r.Name)
+		return refuse(RuleUnknown, "token %.80q does not exist; run `remora token list`", r.Name)
 	}
 	s.Tokens = slices.Delete(slices.Clone(s.Tokens), i, i+1)
 	s.note(e, event.Event{Kind: event.TokenRevoked, Message: "Revoked the API token " + r.Name + ".",

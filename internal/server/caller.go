@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/internal/access"
 )
 
@@ -61,17 +63,10 @@ func (c caller) sign(name string) string {
 		}
 		return r
 	}, name)
-	if len(name) > maxNameLength {
-		name = strings.ToValidUTF8(name[:maxNameLength], "") + "…"
-	}
-	switch {
-	case name == "":
+	if name == "" {
 		return c.name
-	case c.name == "":
-		return name + " (without login)"
-	default:
-		return name + " (" + c.name + ")"
 	}
+	return phrase.Clip(name, maxNameLength) + " (" + cmp.Or(c.name, "without login") + ")"
 }
 
 // authenticate determines who sent a request to a route that needs a role. Its errors are only
@@ -83,10 +78,7 @@ func (s *server) authenticate(r *http.Request, need access.Role) (caller, error)
 	// A caller can send both a certificate and a token. On the routes for sidecars, the certificate
 	// counts. On other routes, the token counts, because it may have fewer permissions.
 	case certified && (need == access.Sidecar || authorization == ""):
-		node := id.Node
-		if other := r.Header.Get(onBehalfHeader); other != "" {
-			node = other
-		}
+		node := cmp.Or(r.Header.Get(onBehalfHeader), id.Node)
 		return caller{name: "certificate of " + node, role: access.Sidecar, node: node}, nil
 	case !s.Certificates() && s.Token == "" && (need == access.Sidecar || len(s.node.Tokens()) == 0):
 		return caller{role: access.Sidecar}, nil

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"path"
@@ -28,10 +29,7 @@ func readEventQuery(r *http.Request) (q api.EventQuery, err error) {
 		}
 		return n
 	}
-	after := v.Get("after")
-	if id := r.Header.Get("Last-Event-ID"); id != "" {
-		after = id
-	}
+	after := cmp.Or(r.Header.Get("Last-Event-ID"), v.Get("after"))
 	if id := number("after", after); after != "" {
 		q.After = &id
 	}
@@ -64,15 +62,8 @@ const (
 )
 
 // splitAll splits lists with commas.
-func splitAll(lists []string) (all []string) {
-	for _, list := range lists {
-		for text := range strings.SplitSeq(list, ",") {
-			if text != "" {
-				all = append(all, text)
-			}
-		}
-	}
-	return all
+func splitAll(lists []string) []string {
+	return strings.FieldsFunc(strings.Join(lists, ","), func(r rune) bool { return r == ',' })
 }
 
 // selectEvents selects events from the log. Without After it returns the newest ones.
@@ -93,10 +84,7 @@ func selectEvents(q *api.EventQuery, log *ledger.Events) api.EventsReply {
 			reply.Events = append(reply.Events, list[i])
 		}
 	}
-	limit := q.Limit
-	if limit == 0 {
-		limit = eventsInReply
-	}
+	limit := cmp.Or(q.Limit, eventsInReply)
 	switch n := len(reply.Events); {
 	case n <= limit:
 	case q.After == nil:

@@ -17,8 +17,9 @@ import (
 // the leader would forward the request endlessly.
 const forwardedHeader = "X-Remora-Forwarded-By"
 
-// onLeader forwards a request to the leader, unless this node is the leader.
-func (s *server) onLeader(local http.HandlerFunc) http.HandlerFunc {
+// onLeader is like [handle], but it forwards the request unless this node is the leader.
+func onLeader[In any](s *server, do func(*http.Request, In) (any, error)) http.HandlerFunc {
+	local := handle(s, do)
 	return func(w http.ResponseWriter, r *http.Request) {
 		if _, here := s.node.Leader(); here {
 			local(w, r)

@@ -17,8 +17,8 @@ import (
 	"github.com/remora-ha/remora/internal/peer"
 )
 
-// onLeader contains requests that only a leader can answer.
-var onLeader = map[string]func(context.Context, *api.Client) error{
+// atLeader contains requests that only a leader can answer.
+var atLeader = map[string]func(context.Context, *api.Client) error{
 	"snapshot": func(ctx context.Context, c *api.Client) error { _, err := c.Snapshot(ctx, "main"); return err },
 	"recover": func(ctx context.Context, c *api.Client) error {
 		_, err := c.Recover(ctx, "main", api.RecoveryRequest{Request: failover.Request{Kind: failover.KindFailover}})
@@ -49,7 +49,7 @@ func TestWithoutALeaderAFollowerAnswersSomeRequests(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			n := &fakeNode{name: "n2", leader: tc.leader, status: api.Status{Node: "n2"}}
 			c := client(t, serve(t, n, ""), "")
-			for what, do := range onLeader {
+			for what, do := range atLeader {
 				if err := do(t.Context(), c); !errors.Is(err, api.ErrNoLeader) || !strings.Contains(err.Error(), tc.want) {
 					t.Errorf("%s: %v, want %s", what, err, tc.want)
 				}
@@ -86,7 +86,7 @@ func TestARequestIsForwardedOnce(t *testing.T) {
 	c := client(t, atA, "")
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
-	for what, do := range onLeader {
+	for what, do := range atLeader {
 		passed.Store(0)
 		err := do(ctx, c)
 		want := "no leader: a forwarded this to b, which is not the leader either (an election is in progress); try again"

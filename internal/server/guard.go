@@ -44,11 +44,7 @@ func (s *server) guard(mux *http.ServeMux) http.Handler {
 			mux.ServeHTTP(w, r)
 			return
 		}
-		if !s.isOwnHost(r.Host) {
-			s.denyHost(w, r)
-			return
-		}
-		s.authorize(w, r, need, mux)
+		s.onOwnHost(func(w http.ResponseWriter, r *http.Request) { s.authorize(w, r, need, mux) })(w, r)
 	})
 }
 
@@ -187,12 +183,6 @@ func (s *server) retryLogin(r *http.Request, need access.Role) (caller, error) {
 func (s *server) deny(w http.ResponseWriter, status int, sentence string) {
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(bodyAfterRefusal))
 	s.write(w, status, api.ErrorReply{Error: sentence})
-}
-
-func (s *server) denyHost(w http.ResponseWriter, r *http.Request) {
-	s.deny(w, http.StatusMisdirectedRequest,
-		fmt.Sprintf("the host name %.100q is not one of this node's: use its address, or add the name to api.hosts",
-			r.Host))
 }
 
 // isOwnHost says whether a Host header names this node. A web page can let its own name resolve to

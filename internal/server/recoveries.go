@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"net/http"
 	"net/url"
 	"strconv"
 
@@ -31,4 +32,15 @@ func selectRecoveries(node Node, query url.Values) ([]api.RecoveryRecord, error)
 		}
 	}
 	return list, nil
+}
+
+// recovery returns the recovery whose ID is in the path of a request.
+func (s *server) recovery(r *http.Request) (failover.Recovery, error) {
+	for _, rec := range s.node.Recoveries() {
+		if rec.Intent.Is(r.PathValue("id")) {
+			return rec, nil
+		}
+	}
+	return failover.Recovery{}, fmt.Errorf("recovery %.100q: %w; run `remora recoveries` for a list", r.PathValue("id"),
+		api.ErrNotFound)
 }

@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -44,34 +45,34 @@ func (s *server) handler() http.Handler {
 // sidecarRoutes are the requests between sidecars. They are never forwarded.
 func (s *server) sidecarRoutes(node PeerService) []route {
 	return []route{
-		{"POST /peer/v1/heartbeat", access.Sidecar, handle(s, lenient, func(r *http.Request, h peer.Heartbeat) (any, error) {
+		{"POST /peer/v1/heartbeat", access.Sidecar, handle(s, func(r *http.Request, h peer.Heartbeat) (any, error) {
 			if err := speaksFor(r, h.Node); err != nil {
 				return nil, err
 			}
 			h.ShareTexts()
 			return node.Heartbeat(r.Context(), h)
 		})},
-		{"POST /peer/v1/confirm", access.Sidecar, handle(s, lenient, func(r *http.Request, c peer.ConfirmRequest) (any, error) {
+		{"POST /peer/v1/confirm", access.Sidecar, handle(s, func(r *http.Request, c peer.ConfirmRequest) (any, error) {
 			if err := speaksFor(r, c.Node); err != nil {
 				return nil, err
 			}
 			return node.Confirm(r.Context(), c)
 		})},
-		{"POST /peer/v1/probe", access.Sidecar, handle(s, lenient, func(r *http.Request, p peer.ProbeRequest) (any, error) {
+		{"POST /peer/v1/probe", access.Sidecar, handle(s, func(r *http.Request, p peer.ProbeRequest) (any, error) {
 			return node.Probe(r.Context(), p)
 		})},
-		{"GET /peer/v1/doctor/node", access.Sidecar, handle(s, strict, func(r *http.Request, _ none) (any, error) {
+		{"GET /peer/v1/doctor/node", access.Sidecar, handle(s, func(r *http.Request, _ none) (any, error) {
 			return node.ExamineNode(r.Context())
 		})},
-		{"GET /peer/v1/doctor/node/sessions", access.Sidecar, handle(s, strict, func(r *http.Request, _ none) (any, error) {
+		{"GET /peer/v1/doctor/node/sessions", access.Sidecar, handle(s, func(r *http.Request, _ none) (any, error) {
 			return node.PinnedSessions(r.Context())
 		})},
 		{"POST /peer/v1/proxy/prepare", access.Sidecar,
-			handle(s, lenient, func(r *http.Request, p peer.PrepareRequest) (any, error) {
+			handle(s, func(r *http.Request, p peer.PrepareRequest) (any, error) {
 				return nil, node.PrepareProxy(r.Context(), p)
 			})},
 		{"POST /peer/v1/doctor/node/fix", access.Sidecar,
-			handle(s, lenient, func(r *http.Request, fix diagnostics.Fix) (any, error) {
+			handle(s, func(r *http.Request, fix diagnostics.Fix) (any, error) {
 				return nil, node.FixProxy(r.Context(), fix)
 			})},
 	}
@@ -92,63 +93,58 @@ func (s *server) fleetRoutes() []route {
 	node := s.node
 	return []route{
 		// Without a leader, the node answers with what it knows itself.
-		{"GET /v1/status", access.Read, s.orLocally(s.patience, handle(s, strict, func(*http.Request, none) (any, error) {
+		{"GET /v1/status", access.Read, s.orLocally(s.patience, handle(s, func(*http.Request, none) (any, error) {
 			return node.Status(), nil
 		}))},
 		{"GET /v1/fleet", access.Read, s.orStream(
-			s.orLocally(s.patience, handle(s, strict, func(r *http.Request, _ none) (any, error) {
+			s.orLocally(s.patience, handle(s, func(r *http.Request, _ none) (any, error) {
 				return node.Fleet(r.Context()), nil
 			})),
 			func(*http.Request) (Feed, error) { return node.FollowFleet() },
 			func(r *http.Request) (Message, error) { return message("fleet", node.Fleet(r.Context())) })},
 		{"GET /v1/doctor", access.Read, s.orLocally(examinePatience,
-			handle(s, strict, func(r *http.Request, _ none) (any, error) {
+			handle(s, func(r *http.Request, _ none) (any, error) {
 				return node.Examine(r.Context(), r.URL.Query().Get("cluster"))
 			}))},
 		{"POST /v1/doctor/fix", access.Operate,
-			s.onLeader(handle(s, strict, func(r *http.Request, q api.FixRequest) (any, error) {
+			onLeader(s, func(r *http.Request, q api.FixRequest) (any, error) {
 				return node.ApplyFix(r.Context(), q)
-			}))},
+			})},
 		{"POST /v1/leader/transfer", access.Operate,
-			s.onLeader(handle(s, strict, func(r *http.Request, q api.LeaderRequest) (any, error) {
+			onLeader(s, func(r *http.Request, q api.LeaderRequest) (any, error) {
 				return node.TransferLeadership(r.Context(), q)
-			}))},
-		{"POST /v1/pause", access.Operate, s.pause()},
+			})},
+		{"POST /v1/pause", access.Operate, onCluster(s, node.Pause)},
 		{"POST /v1/resume", access.Operate, s.resume()},
 		// These two need the role admin: if the proxy of the node still sends writes, a failover can
 		// lead to two writers.
-		{"DELETE /v1/nodes/{node}", access.Admin, s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
+		{"DELETE /v1/nodes/{node}", access.Admin, onLeader(s, func(r *http.Request, _ none) (any, error) {
 			return nil, node.ForgetNode(r.Context(), r.PathValue("node"))
-		}))},
+		})},
 		{"POST /v1/nodes/{node}/confirm-fenced", access.Admin,
-			s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
+			onLeader(s, func(r *http.Request, _ none) (any, error) {
 				return nil, node.ConfirmFenced(r.Context(), r.PathValue("node"))
-			}))},
-		{"GET /v1/rescued", access.Read, handle(s, strict, func(*http.Request, none) (any, error) {
+			})},
+		{"GET /v1/rescued", access.Read, handle(s, func(*http.Request, none) (any, error) {
 			return s.rescuedFiles(), nil
 		})},
 		// The files contain rows of the database.
 		{"GET /v1/rescued/{id}", access.Operate, s.rescuedFile},
 		{"GET /v1/events", access.Read, s.events},
 		{"POST /v1/webhooks/{name}/test", access.Operate,
-			s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
+			onLeader(s, func(r *http.Request, _ none) (any, error) {
 				return nil, node.TestWebhook(r.Context(), r.PathValue("name"))
-			}))},
+			})},
 		// Every node has the history in its ledger, so a follower can answer without a leader.
 		{"GET /v1/recoveries", access.Read,
-			s.orLocally(s.patience, handle(s, strict, func(r *http.Request, _ none) (any, error) {
+			s.orLocally(s.patience, handle(s, func(r *http.Request, _ none) (any, error) {
 				return selectRecoveries(node, r.URL.Query())
 			}))},
 		{"GET /v1/recoveries/{id}/report", access.Read, s.orLocally(s.patience, s.report)},
-		{"GET /v1/recoveries/{id}", access.Read, s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
-			for _, rec := range node.Recoveries() {
-				if rec.Intent.Is(r.PathValue("id")) {
-					return recordOf(node, &rec), nil
-				}
-			}
-			return nil, fmt.Errorf("recovery %q: %w; `remora recoveries` lists those that are kept",
-				r.PathValue("id"), api.ErrNotFound)
-		}))},
+		{"GET /v1/recoveries/{id}", access.Read, onLeader(s, func(r *http.Request, _ none) (any, error) {
+			rec, err := s.recovery(r)
+			return recordOf(node, &rec), err
+		})},
 	}
 }
 
@@ -159,7 +155,7 @@ func (s *server) clusterRoutes() []route {
 	cluster := func(r *http.Request) (api.ClusterStatus, error) { return node.Cluster(r.PathValue("cluster")) }
 	return []route{
 		{"GET /v1/clusters/{cluster}", access.Read, s.orStream(
-			s.orLocally(s.patience, handle(s, strict, func(r *http.Request, _ none) (any, error) { return cluster(r) })),
+			s.orLocally(s.patience, handle(s, func(r *http.Request, _ none) (any, error) { return cluster(r) })),
 			func(r *http.Request) (Feed, error) { return node.FollowCluster(r.PathValue("cluster")) },
 			func(r *http.Request) (Message, error) {
 				c, err := cluster(r)
@@ -169,11 +165,11 @@ func (s *server) clusterRoutes() []route {
 				return message("cluster", c)
 			})},
 		{"GET /v1/clusters/{cluster}/snapshot", access.Read,
-			s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
+			onLeader(s, func(r *http.Request, _ none) (any, error) {
 				return node.Snapshot(r.PathValue("cluster"))
-			}))},
+			})},
 		{"GET /v1/clusters/{cluster}/topology", access.Read,
-			s.orLocally(s.patience, handle(s, strict, func(r *http.Request, _ none) (any, error) {
+			s.orLocally(s.patience, handle(s, func(r *http.Request, _ none) (any, error) {
 				snapshot, alone, err := node.Topology(r.PathValue("cluster"))
 				if err != nil {
 					return nil, err
@@ -187,68 +183,63 @@ func (s *server) clusterRoutes() []route {
 		{"POST /v1/clusters/{cluster}/switchover", access.Operate, s.recover(failover.KindSwitchover)},
 		{"POST /v1/clusters/{cluster}/failover", access.Operate, s.recover(failover.KindFailover)},
 		{"POST /v1/clusters/{cluster}/acknowledge", access.Operate,
-			s.onLeader(handle(s, strict, func(r *http.Request, q api.AcknowledgeRequest) (any, error) {
+			onLeader(s, func(r *http.Request, q api.AcknowledgeRequest) (any, error) {
 				return nil, node.Acknowledge(r.Context(), r.PathValue("cluster"), q)
-			}))},
+			})},
 		{"POST /v1/clusters/{cluster}/downtime", access.Operate,
-			s.onLeader(handle(s, strict, func(r *http.Request, q api.DowntimeRequest) (any, error) {
+			onLeader(s, func(r *http.Request, q api.DowntimeRequest) (any, error) {
 				if q.Instance == "" {
 					return nil, fmt.Errorf("%w: a downtime needs an instance, host:port", api.ErrBadInput)
 				}
 				return nil, node.Downtime(r.Context(), r.PathValue("cluster"), q)
-			}))},
-		{"POST /v1/clusters/{cluster}/pause", access.Operate, s.pause()},
+			})},
+		{"POST /v1/clusters/{cluster}/pause", access.Operate, onCluster(s, node.Pause)},
 		{"POST /v1/clusters/{cluster}/resume", access.Operate, s.resume()},
-		{"POST /v1/clusters/{cluster}/manage", access.Operate,
-			s.onLeader(handle(s, strict, func(r *http.Request, q api.ManageRequest) (any, error) {
-				return s.node.Manage(r.Context(), r.PathValue("cluster"), q)
-			}))},
+		{"POST /v1/clusters/{cluster}/manage", access.Operate, onCluster(s, node.Manage)},
 		{"POST /v1/clusters/{cluster}/rejoin", access.Operate,
-			s.onLeader(handle(s, strict, func(r *http.Request, q api.RejoinRequest) (any, error) {
+			onLeader(s, func(r *http.Request, q api.RejoinRequest) (any, error) {
 				if q.Instance == "" {
 					return nil, fmt.Errorf("%w: a rejoin needs an instance, host:port", api.ErrBadInput)
 				}
 				return node.Rejoin(r.Context(), r.PathValue("cluster"), q)
-			}))},
+			})},
 		{"DELETE /v1/clusters/{cluster}/instances/{instance}", access.Admin,
-			s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
+			onLeader(s, func(r *http.Request, _ none) (any, error) {
 				a, err := topology.ParseAddr(r.PathValue("instance"))
 				if err != nil {
 					return nil, fmt.Errorf("%w: %w", api.ErrBadInput, err)
 				}
 				return nil, node.Forget(r.Context(), r.PathValue("cluster"), a)
-			}))},
+			})},
 		{"GET /v1/clusters/{cluster}/kv", access.Read, s.kv(false)},
 		{"POST /v1/clusters/{cluster}/kv", access.Operate, s.kv(true)},
 	}
 }
 
 func (s *server) recover(kind failover.Kind) http.HandlerFunc {
-	return s.onLeader(handle(s, strict, func(r *http.Request, q api.RecoveryRequest) (any, error) {
+	return onLeader(s, func(r *http.Request, q api.RecoveryRequest) (any, error) {
 		q.Kind = kind
 		return s.node.Recover(r.Context(), r.PathValue("cluster"), q)
-	}))
+	})
 }
 
-// pause and resume handle the routes for a cluster and for the fleet. The latter has no cluster in
-// its path.
-func (s *server) pause() http.HandlerFunc {
-	return s.onLeader(handle(s, strict, func(r *http.Request, q api.PauseRequest) (any, error) {
-		return s.node.Pause(r.Context(), r.PathValue("cluster"), q)
-	}))
+// onCluster handles a request about a cluster on the leader. Routes for the whole fleet have no
+// cluster in their path.
+func onCluster[In, Out any](s *server, do func(context.Context, string, In) (Out, error)) http.HandlerFunc {
+	return onLeader(s, func(r *http.Request, q In) (any, error) { return do(r.Context(), r.PathValue("cluster"), q) })
 }
 
 func (s *server) resume() http.HandlerFunc {
-	return s.onLeader(handle(s, strict, func(r *http.Request, q api.ResumeRequest) (any, error) {
+	return onLeader(s, func(r *http.Request, q api.ResumeRequest) (any, error) {
 		return nil, s.node.Resume(r.Context(), r.PathValue("cluster"), q)
-	}))
+	})
 }
 
 func (s *server) kv(submit bool) http.HandlerFunc {
-	return s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
+	return onLeader(s, func(r *http.Request, _ none) (any, error) {
 		stores, err := s.node.KV(r.Context(), r.PathValue("cluster"), submit)
 		return api.KVReply{Cluster: r.PathValue("cluster"), Stores: stores}, err
-	}))
+	})
 }
 
 // noRoute answers requests for which there is no route: with 405 if the path exists for another
@@ -277,24 +268,13 @@ func (s *server) noRoute(mux *http.ServeMux) http.HandlerFunc {
 // none is the request type of a route without a body.
 type none struct{}
 
-// bodies says how to handle unknown fields in a request body.
-type bodies bool
-
-const (
-	// strict refuses unknown fields. It is for requests of users: a misspelled "dry_run" must not
-	// start a switchover.
-	strict bodies = true
-	// lenient ignores unknown fields. It is for requests of sidecars, which may have another version.
-	lenient bodies = false
-)
-
 // handle reads the request body into an In, calls do, and sends its result as JSON. A nil result
 // gives status 204.
-func handle[In any](s *server, how bodies, do func(*http.Request, In) (any, error)) http.HandlerFunc {
+func handle[In any](s *server, do func(*http.Request, In) (any, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		var in In
 		if _, empty := any(in).(none); !empty {
-			if err := decode(r.Body, how, &in); err != nil {
+			if err := decode(r.Body, s.needs[r.Pattern] != access.Sidecar, &in); err != nil {
 				s.fail(w, r, fmt.Errorf("%w: the body is not the JSON that %s %s takes: %w", api.ErrBadInput, r.Method,
 					r.URL.Path, err))
 				return
@@ -306,16 +286,11 @@ func handle[In any](s *server, how bodies, do func(*http.Request, In) (any, erro
 		}
 		s.record(r, &in)
 		out, err := do(r, in)
-		if err != nil {
+		switch st, isStatus := out.(api.Status); {
+		case err != nil:
 			s.fail(w, r, err)
-			return
-		}
-		if out == nil {
+		case out == nil:
 			w.WriteHeader(http.StatusNoContent)
-			return
-		}
-		st, isStatus := out.(api.Status)
-		switch {
 		case isStatus:
 			s.stream(w, st)
 		case s.needs[r.Pattern] == access.Sidecar:
@@ -359,10 +334,11 @@ func (s *server) record(r *http.Request, in any) {
 	}
 }
 
-// decode reads exactly one JSON value.
-func decode(body io.Reader, how bodies, in any) error {
+// decode reads exactly one JSON value. Requests of users are strict, because a misspelled "dry_run"
+// must not start a switchover. Sidecars may have another version, and send unknown fields.
+func decode(body io.Reader, isStrict bool, in any) error {
 	dec := json.NewDecoder(body)
-	if how == strict {
+	if isStrict {
 		dec.DisallowUnknownFields()
 	}
 	switch err := dec.Decode(in); {

@@ -52,27 +52,20 @@ func (s *server) events(w http.ResponseWriter, r *http.Request) {
 
 // report answers GET /v1/recoveries/{id}/report.
 func (s *server) report(w http.ResponseWriter, r *http.Request) {
-	id, format := r.PathValue("id"), r.URL.Query().Get("format")
+	format := r.URL.Query().Get("format")
 	if !slices.Contains([]string{"", "markdown", "html"}, format) {
 		s.fail(w, r, fmt.Errorf("%w: format=%.50s: want markdown or html", api.ErrBadInput, format))
 		return
 	}
-	list := s.node.Recoveries()
-	i := slices.IndexFunc(list, func(x failover.Recovery) bool { return x.Intent.Is(id) })
-	if i < 0 {
-		s.fail(w, r, fmt.Errorf("recovery %.100q: %w; `remora recoveries` lists those that are kept", id, api.ErrNotFound))
+	rec, err := s.recovery(r)
+	if err != nil {
+		s.fail(w, r, err)
 		return
 	}
-	in := report.Incident{Recovery: list[i]}
-	status := s.node.Status()
-	for _, n := range status.Nodes {
+	in := report.Incident{Recovery: rec, Durability: s.node.Durability(rec.Intent.Cluster)}
+	for _, n := range s.node.Status().Nodes {
 		if !n.Witness {
 			in.Proxies = append(in.Proxies, n.Name)
-		}
-	}
-	for k := range status.Clusters {
-		if status.Clusters[k].Name == list[i].Intent.Cluster {
-			in.Durability = status.Clusters[k].Durability
 		}
 	}
 	log, _ := s.node.Events()
@@ -198,6 +191,15 @@ type Operations interface {
 	TestWebhook(ctx context.Context, name string) error
 	CreateToken(ctx context.Context, t ledger.Token) error
 	RevokeToken(ctx context.Context, name string) error
+}
+
+// Archive gives access to the saved transactions of a fleet.
+type Archive interface {
+	// RescuedFiles returns the files in the ledger, the newest first.
+	RescuedFiles() []api.RescuedFile
+	// OpenRescued opens a file of this node. For that of another node, it returns the base URL of
+	// that node's API instead.
+	OpenRescued(f api.RescuedFile) (content io.ReadCloser, base string, err error)
 }
 
 // Options say who may use the API, in addition to the tokens in the ledger.

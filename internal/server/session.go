@@ -83,11 +83,12 @@ func (s *server) sessionRoutes() []route {
 	}
 }
 
-// onOwnHost refuses unexpected host names on routes that need no login.
+// onOwnHost refuses unexpected host names.
 func (s *server) onOwnHost(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if !s.isOwnHost(r.Host) {
-			s.denyHost(w, r)
+			s.deny(w, http.StatusMisdirectedRequest, fmt.Sprintf(
+				"unknown host name %.100q: use the IP address of the node, or add the name to api.hosts", r.Host))
 			return
 		}
 		next(w, r)
@@ -96,7 +97,7 @@ func (s *server) onOwnHost(next http.HandlerFunc) http.HandlerFunc {
 
 func (s *server) login(w http.ResponseWriter, r *http.Request) {
 	var q api.SessionRequest
-	if err := decode(r.Body, strict, &q); err != nil {
+	if err := decode(r.Body, true, &q); err != nil {
 		s.fail(w, r, fmt.Errorf("%w: %w", api.ErrBadInput, err))
 		return
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/internal/access"
 )
 
@@ -157,10 +158,7 @@ func startStream(w http.ResponseWriter) stream {
 
 // send writes an event. JSON contains no line breaks.
 func (o stream) send(m Message) error {
-	id := ""
-	if m.ID > 0 {
-		id = fmt.Sprintf("id: %d\n", m.ID)
-	}
+	id := phrase.When(m.ID > 0, "id: %d\n", m.ID)
 	return o.text(fmt.Sprintf("%sevent: %s\ndata: %s\n\n", id, m.Event, m.Data))
 }
 

@@ -13,13 +13,13 @@ import (
 // tokenRoutes are the requests about the API tokens in the ledger.
 func (s *server) tokenRoutes() []route {
 	return []route{
-		{"GET /v1/tokens", access.Admin, s.onLeader(handle(s, strict, func(*http.Request, none) (any, error) {
+		{"GET /v1/tokens", access.Admin, onLeader(s, func(*http.Request, none) (any, error) {
 			return s.tokens(), nil
-		}))},
-		{"POST /v1/tokens", access.Admin, s.onLeader(handle(s, strict, s.createToken))},
-		{"DELETE /v1/tokens/{name}", access.Admin, s.onLeader(handle(s, strict, func(r *http.Request, _ none) (any, error) {
+		})},
+		{"POST /v1/tokens", access.Admin, onLeader(s, s.createToken)},
+		{"DELETE /v1/tokens/{name}", access.Admin, onLeader(s, func(r *http.Request, _ none) (any, error) {
 			return nil, s.node.RevokeToken(r.Context(), r.PathValue("name"))
-		}))},
+		})},
 	}
 }
 

@@ -212,7 +212,7 @@ func (t *Accounts) testNow(ctx context.Context, cluster string) {
 	running.Wait()
 }
 
-// testUntested tests those of the servers that have no result yet. In a large fleet it tests none,
+// testUntested tests those of the servers whose accounts were never read. In a large fleet it tests none,
 // because the logins would delay its start.
 func (t *Accounts) testUntested(ctx context.Context, cluster string, servers []topology.Addr) {
 	if t.Testers[cluster] == nil || t.Observer.Sharing.Load() {
@@ -221,7 +221,7 @@ func (t *Accounts) testUntested(ctx context.Context, cluster string, servers []t
 	var running sync.WaitGroup
 	t.mu.Lock()
 	for _, a := range servers {
-		if _, isTested := t.last[a]; !isTested {
+		if last := t.last[a]; last.Accounts == nil && last.ListedAt.IsZero() && last.Login == "" {
 			running.Go(func() { t.test(ctx, cluster, a, true) })
 		}
 	}
