@@ -8,7 +8,7 @@
 # Use the same file on every node, except for `node` and for addresses and files of that machine.
 #
 # Check the file with `remora config check FILE`. docs/configuration.md explains how to choose
-# policies and how to configure secrets, several data centres and large fleets.
+# policies and how to configure secrets, several data centers and large fleets.
 
 node: node1 # Required: the name of this node in `nodes`. Letters, digits, - and _
 
@@ -222,7 +222,7 @@ policy:
   anti_flap: 10m # no second automatic failover for this long, until you run `remora ack` or a switchover
   servers: [] # properties of single servers, see the cluster below
   data_center: # may a new primary be elsewhere? forbid, last_resort: only if no other can be promoted, allow
-    cross: last_resort # in another data centre
+    cross: last_resort # in another data center
     cross_region: forbid # in another region
   lag:
     max: 10s # replicas with more lag are candidates only if all have more

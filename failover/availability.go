@@ -36,10 +36,10 @@ func AvailabilityOf(cluster string, w Writes, activity string, open *Intent) Ava
 		Possible: w.Possible, Cluster: cluster, Affected: w.Affected, Since: w.Since, Cause: w.Cause, Remedy: w.Remedy,
 		Command: w.Command, Activity: activity, Headline: map[Possible]string{
 			WritesPossible: "Clients of %s can write", WritesPartly: "Some clients of %s cannot write",
-			WritesImpossible: "No client of %s can write",
+			WritesImpossible: "Clients of %s cannot write",
 		}[w.Possible],
 	}
-	a.Headline = fmt.Sprintf(cmp.Or(a.Headline, "Not known whether clients of %s can write"), cluster)
+	a.Headline = fmt.Sprintf(cmp.Or(a.Headline, "It is unknown whether clients of %s can write"), cluster)
 	if open != nil {
 		a.Recovery = open.ID
 	}
@@ -55,7 +55,7 @@ func FleetAvailability(clusters []*Availability) Availability {
 
 func worstAnswer(clusters []*Availability) Availability {
 	if len(clusters) == 0 {
-		return Availability{Possible: WritesUnknown, Headline: "Not known whether clients can write",
+		return Availability{Possible: WritesUnknown, Headline: "It is unknown whether clients can write",
 			Cause: "No cluster is configured."}
 	}
 	worst, affected := clusters[0], 0
@@ -149,13 +149,13 @@ const (
 func (w Writes) String() string {
 	words := map[Possible]string{
 		WritesPossible: "clients can write", WritesPartly: "some clients cannot write",
-		WritesImpossible: "nobody can write", WritesUnknown: "it is not known whether clients can write",
+		WritesImpossible: "clients cannot write", WritesUnknown: "it is unknown whether clients can write",
 	}[w.Possible]
 	if w.Cause != "" {
 		words += ". " + w.Cause
 	}
 	if w.Remedy != "" {
-		words += " Remora waits for you: " + w.Remedy
+		words += " Action required: " + w.Remedy
 	}
 	return strings.TrimSuffix(words, ".")
 }

@@ -33,9 +33,9 @@ const (
 // String says what happened, as part of a sentence.
 func (r IncompleteReason) String() string {
 	return map[IncompleteReason]string{
-		HistoryShortened:       "the history became shorter",
-		OwnTransactionsSkipped: "it had lost transactions with its own server_id, which a replica skips",
+		HistoryShortened:       "the GTID history was reset",
+		OwnTransactionsSkipped: "it lost transactions that have its own server_id, and a replica skips those",
 		LogWasClosed:           "the binary log was closed",
-		LogWasFiltered:         "the binary log left out databases",
+		LogWasFiltered:         "the binary log excluded some databases",
 	}[r]
 }

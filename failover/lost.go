@@ -61,7 +61,7 @@ func (r *Recovery) lossInWords(d policy.Durability) Loss {
 	known := max(r.LostCount, saved)
 	switch {
 	case protected && r.lostOnlyUnacknowledged():
-		return Loss{Summary: "no acknowledged transaction (durability: semi_sync)"}
+		return Loss{Summary: "no acknowledged transactions (durability: semi_sync)"}
 	case final:
 		return Loss{Summary: phrase.Count(known, "transaction"), HasLoss: true}
 	case known > 0:
@@ -71,7 +71,7 @@ func (r *Recovery) lossInWords(d policy.Durability) Loss {
 	case r.Outcome == InProgress:
 		return Loss{Summary: "not known yet"}
 	case isFailover && r.Intent.Forced:
-		return Loss{Summary: "nothing known, but the failover was forced"}
+		return Loss{Summary: "no known loss, but the failover was forced"}
 	case isFailover || r.Intent.Kind == KindOutage:
 		return Loss{Summary: "nothing known"}
 	}

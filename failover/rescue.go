@@ -39,8 +39,7 @@ func (r Rescued) IsComplete() bool { return r.Note == "" }
 // String returns a part of a sentence: "saved as SQL in FILE on NODE".
 func (r Rescued) String() string {
 	words := fmt.Sprintf("saved as SQL in %s on %s (%s, %s)", r.File, r.Node,
-		phrase.Count(uint64(r.Transactions), "transaction"),
-		phrase.Count(r.Changes, "change"))
+		phrase.Count(uint64(r.Transactions), "transaction"), phrase.Count(r.Changes, "change"))
 	if !r.IsComplete() {
 		words = "not all " + words
 		words += "; " + r.Note
@@ -92,4 +91,4 @@ func (r RejoinRequest) Ways() (n int) {
 
 // ErrDataGone is the error of a failed clone that has deleted the data of the instance, or may
 // have.
-var ErrDataGone = errors.New("its data may be gone")
+var ErrDataGone = errors.New("its data may have been deleted")

@@ -45,29 +45,29 @@ func (p *SemiSyncPlan) Unmet(st *topology.State) string {
 	have, words := st.SemiSync, []string(nil)
 	add := func(format string, args ...any) { words = append(words, fmt.Sprintf(format, args...)) }
 	if have.SourceEnabled != p.Source {
-		add("semi-sync as a source is %s", onOff(have.SourceEnabled))
+		add("source-side semi-sync is %s", onOff(have.SourceEnabled))
 	}
 	if have.ReplicaEnabled != p.Replica {
-		add("semi-sync as a replica is %s", onOff(have.ReplicaEnabled))
+		add("replica-side semi-sync is %s", onOff(have.ReplicaEnabled))
 	}
 	if !p.Source {
 		return strings.Join(words, ", ")
 	}
 	if p.WaitCount > 0 && st.Flavor != "mariadb" && have.WaitCount != p.WaitCount {
-		add("its wait count is %d and not %d", have.WaitCount, p.WaitCount)
+		add("its wait count is %d instead of %d", have.WaitCount, p.WaitCount)
 	}
 	if p.Timeout == 0 {
 		return strings.Join(words, ", ")
 	}
 	endless := p.Timeout == topology.Forever && have.Timeout.Endless()
 	if have.Timeout != p.Timeout && !endless {
-		add("it waits %s for acknowledgements and not %s", policy.AckTimeout(have.Timeout), policy.AckTimeout(p.Timeout))
+		add("its semi-sync timeout is %s instead of %s", policy.AckTimeout(have.Timeout), policy.AckTimeout(p.Timeout))
 	}
 	if have.WaitPoint != AfterSync {
-		add("its wait point is %s and not %s", orWord(have.WaitPoint, "unknown"), AfterSync)
+		add("its wait point is %s instead of %s", orWord(have.WaitPoint, "unknown"), AfterSync)
 	}
 	if !have.WaitsWithoutReplicas {
-		add("it waits for no acknowledgement while too few replicas are connected")
+		add("it does not wait for acknowledgements when too few replicas are connected")
 	}
 	return strings.Join(words, ", ")
 }

@@ -69,10 +69,8 @@ func New(cfg Config, log *slog.Logger, onBreak func()) *Admin {
 		onBreak = func() {}
 	}
 	a := &Admin{cfg: cfg, log: log.With("proxysql", cfg.Addr), onBreak: onBreak, token: make(chan struct{}, 1),
-		id:      randomID(),
-		arrived: make(chan struct{}, 1), warned: map[string]string{}, refused: map[refusal]bool{},
-		easing:    map[string]bool{},
-		insertIDs: true}
+		id: randomID(), arrived: make(chan struct{}, 1), warned: map[string]string{}, refused: map[refusal]bool{},
+		easing: map[string]bool{}, insertIDs: true}
 	dsn := mysql.NewConfig()
 	dsn.User, dsn.Passwd, dsn.Net, dsn.Addr = cfg.User, cfg.Password, "tcp", cfg.Addr
 	dsn.Logger = &mysql.NopLogger{} // the errors contain the same text
@@ -85,7 +83,7 @@ func New(cfg Config, log *slog.Logger, onBreak func()) *Admin {
 		// ProxySQL knows the password of its admin in clear text, so the response to a challenge is
 		// sufficient.
 		guard := login.New(socket, login.Options{Server: addr, Password: cfg.Password, TLS: cfg.TLS,
-			Advice: "check who listens on proxysql.admin"})
+			Advice: "check which service is listening on proxysql.admin"})
 		a.socket, a.guard = socket, guard // called by connect, which holds the token
 		return guard, nil
 	}
@@ -272,7 +270,7 @@ func (a *Admin) exec(ctx context.Context, st statement) error {
 	return nil
 }
 
-var errNoConnection = errors.New("the connection was lost before")
+var errNoConnection = errors.New("the connection was already lost")
 
 // explain names the failed statement. Unless the admin interface returned the error, it closes the
 // connection, because the statement may still be running there.

@@ -38,8 +38,7 @@ func (a *Admin) Apply(ctx context.Context, route topology.Route, hg Hostgroups) 
 	}
 	if t.written > 0 {
 		a.log.Info("route applied", "cluster", route.Cluster, "epoch", route.Epoch, "writer", route.Writer,
-			"mode", route.Mode,
-			"took", time.Since(t.asked))
+			"mode", route.Mode, "took", time.Since(t.asked))
 	}
 	return t.status, nil
 }
@@ -175,7 +174,7 @@ func (a *Admin) resolveConflicts(ctx context.Context, tasks []*task) error {
 		return err
 	}
 	if a.cluster.syncs() {
-		return fmt.Errorf("proxysql %s: stop the servers' sync: %w", a.cfg.Addr, ErrNotReadBack)
+		return fmt.Errorf("proxysql %s: disable server synchronization: %w", a.cfg.Addr, ErrNotReadBack)
 	}
 	return nil
 }

@@ -37,9 +37,9 @@ type Hostgroups struct {
 func (h Hostgroups) Validate() error {
 	switch {
 	case h.Writer < 0 || h.Reader < 0:
-		return fmt.Errorf("hostgroups %d (writer) and %d (reader): want numbers from 0", h.Writer, h.Reader)
+		return fmt.Errorf("hostgroups %d (writer) and %d (reader) must not be negative", h.Writer, h.Reader)
 	case h.Writer == h.Reader:
-		return fmt.Errorf("writer and reader hostgroup are both %d: want two different ones", h.Writer)
+		return fmt.Errorf("the writer and reader hostgroups are both %d, but they must be different", h.Writer)
 	}
 	return nil
 }
@@ -53,7 +53,7 @@ var (
 	ErrConflict = errors.New("another tool manages the hostgroups")
 	// ErrUnreachable: the admin interface refused or closed the connection, or did not answer in
 	// time. It may have executed a running statement.
-	ErrUnreachable = errors.New("the admin interface did not answer")
+	ErrUnreachable = errors.New("the admin interface did not respond")
 	// ErrNotReadBack: ProxySQL accepted all statements, but runtime does not show the wanted state.
 	ErrNotReadBack = errors.New("not read back")
 	// ErrRefused: the admin interface answered a statement with an error.

@@ -13,23 +13,24 @@ func isRuntime(table string) bool { return strings.HasPrefix(table, "runtime_") 
 func conflict(claims []claim, hg Hostgroups, c clustering) string {
 	var list []string
 	for _, x := range claims {
-		sentence := fmt.Sprintf("%s has a row (writer_hostgroup %d, reader_hostgroup %d) that names hostgroup %s, so "+
-			"that ProxySQL's monitor would move servers there: delete the row and LOAD MYSQL SERVERS TO RUNTIME, or set remove_conflicts",
-			x.table, x.writer, x.reader, named(x, hg))
+		sentence := fmt.Sprintf("%s has a row (writer_hostgroup %d, reader_hostgroup %d) for hostgroup %s, so ProxySQL's "+
+			"monitor would move servers between hostgroups. Delete the row and run LOAD MYSQL SERVERS TO RUNTIME, or set "+
+			"remove_conflicts", x.table, x.writer, x.reader, named(x, hg))
 		if !slices.Contains(list, sentence) { // the same row can be in memory and in runtime
 			list = append(list, sentence)
 		}
 	}
 	if c.syncs() {
-		words := fmt.Sprintf("proxysql_servers has %d rows and %s is %d, so that ProxySQL Cluster would copy another "+
-			"node's servers here: set it to 0 and LOAD ADMIN VARIABLES TO RUNTIME", c.peers, syncLimit, c.diffs)
+		words := fmt.Sprintf("proxysql_servers has %d rows and %s is %d, so ProxySQL Cluster would overwrite the server "+
+			"list. Set the variable to 0 and run LOAD ADMIN VARIABLES TO RUNTIME", c.peers, syncLimit, c.diffs)
 		if !c.copies(adminVariables) {
 			words += ", or set remove_conflicts"
 		}
 		list = append(list, words)
 	}
 	if c.isReadOnly {
-		list = append(list, "its admin interface is read-only, so Remora could not fence it: run PROXYSQL READWRITE")
+		list = append(list, "its admin interface is read-only, so Remora would not be able to fence it; run PROXYSQL "+
+			"READWRITE")
 	}
 	return strings.Join(list, "; ")
 }
@@ -81,7 +82,7 @@ const (
 
 // leaveCluster stops the synchronisation of servers. Other settings are still synchronised.
 var leaveCluster = []statement{
-	{"stop the servers' sync", "UPDATE global_variables SET variable_value = '0' WHERE variable_name = '" + syncLimit +
+	{"disable server synchronization", "UPDATE global_variables SET variable_value = '0' WHERE variable_name = '" + syncLimit +
 		"'"},
 	{"load admin variables", "LOAD ADMIN VARIABLES TO RUNTIME"},
 }

@@ -42,7 +42,7 @@ func diff(have, want []row) []change {
 	for _, w := range want {
 		h, ok := has[w.key()]
 		if !ok {
-			changes = append(changes, change{Row: w, Why: fmt.Sprintf("missing, want %s", w.Status)})
+			changes = append(changes, change{Row: w, Why: fmt.Sprintf("missing, expected %s", w.Status)})
 			continue
 		}
 		if why := compare(h, w); why != "" {
@@ -63,7 +63,7 @@ func diffRuntime(have, want []row, hg Hostgroups) []change {
 		h, ok := has[w.key()]
 		if !ok {
 			if w.Status == online || w.Status == offlineSoft {
-				changes = append(changes, change{Row: w, Why: fmt.Sprintf("absent, want %s", w.Status)})
+				changes = append(changes, change{Row: w, Why: fmt.Sprintf("absent, expected %s", w.Status)})
 			}
 			continue
 		}
@@ -81,7 +81,7 @@ func diffRuntime(have, want []row, hg Hostgroups) []change {
 		if _, ok := wanted[h.key()]; !ok && h.Status != offlineHard {
 			w := h
 			w.Status = offlineHard
-			changes = append(changes, change{Row: w, Have: &h, Why: fmt.Sprintf("status %s, want no row", h.Status)})
+			changes = append(changes, change{Row: w, Have: &h, Why: fmt.Sprintf("status %s, expected no row", h.Status)})
 		}
 	}
 	slices.SortFunc(changes, func(a, b change) int { return compareRows(a.Row, b.Row) })
@@ -90,10 +90,10 @@ func diffRuntime(have, want []row, hg Hostgroups) []change {
 
 func compare(have, want row) string {
 	if have.Status != want.Status {
-		return fmt.Sprintf("status %s, want %s", have.Status, want.Status)
+		return fmt.Sprintf("status %s, expected %s", have.Status, want.Status)
 	}
 	if have.Weight != want.Weight {
-		return fmt.Sprintf("weight %d, want %d", have.Weight, want.Weight)
+		return fmt.Sprintf("weight %d, expected %d", have.Weight, want.Weight)
 	}
 	return ""
 }

@@ -20,17 +20,17 @@ func TestDriftIsReportedAndRepaired(t *testing.T) {
 			epoch    uint64 // expected epoch before the repair
 		}{
 			{"a second writer", "UPDATE mysql_servers SET status='ONLINE' WHERE hostname='db2' AND hostgroup_id=10", true,
-				[]string{"db2:3306 in hostgroup 10: status ONLINE, want OFFLINE_HARD"}, 0},
+				[]string{"db2:3306 in hostgroup 10: status ONLINE, expected OFFLINE_HARD"}, 0},
 			{"no writer", "UPDATE mysql_servers SET status='OFFLINE_SOFT' WHERE hostname='db1' AND hostgroup_id=10", true,
-				[]string{"db1:3306 in hostgroup 10: status OFFLINE_SOFT, want ONLINE"}, 5},
+				[]string{"db1:3306 in hostgroup 10: status OFFLINE_SOFT, expected ONLINE"}, 5},
 			{"a reader's weight", "UPDATE mysql_servers SET weight=77 WHERE hostname='db3'", true,
-				[]string{"db3:3306 in hostgroup 11: weight 77, want 3"}, 5},
+				[]string{"db3:3306 in hostgroup 11: weight 77, expected 3"}, 5},
 			{"an unknown reader", "INSERT INTO mysql_servers (hostgroup_id, hostname, port) VALUES (11, 'db9', 3306)", true,
-				[]string{"db9:3306 in hostgroup 11: status ONLINE, want OFFLINE_HARD"}, 5},
+				[]string{"db9:3306 in hostgroup 11: status ONLINE, expected OFFLINE_HARD"}, 5},
 			{"a row gone", "DELETE FROM mysql_servers WHERE hostname='db1' AND hostgroup_id=10", true,
-				[]string{"db1:3306 in hostgroup 10: absent, want ONLINE"}, 5},
+				[]string{"db1:3306 in hostgroup 10: absent, expected ONLINE"}, 5},
 			{"memory alone", "UPDATE mysql_servers SET status='ONLINE' WHERE hostname='db2' AND hostgroup_id=10", false,
-				[]string{"db2:3306 in hostgroup 10: status ONLINE, want OFFLINE_HARD (in memory, not loaded)"}, 5},
+				[]string{"db2:3306 in hostgroup 10: status ONLINE, expected OFFLINE_HARD (in memory, not loaded)"}, 5},
 			{"the limit", "UPDATE mysql_hostgroup_attributes SET max_num_online_servers=9", true,
 				[]string{"hostgroup 10: max_num_online_servers is not 1"}, 5},
 		} {
@@ -74,8 +74,8 @@ func TestRowsOfOthersAreReportedAndNotChanged(t *testing.T) {
 		}
 		wantText(t, "untouched and not loaded",
 			table(t, b.Proxy, "SELECT COUNT(*) FROM runtime_mysql_servers WHERE hostgroup_id=50"), "0")
-		for _, says := range []string{"other:3306 in hostgroup 50, not managed by Remora",
-			"db1:3306 in hostgroup 10: weight 0"} {
+		for _, says := range []string{"other:3306 in hostgroup 50 is not managed by Remora",
+			"db1:3306 in hostgroup 10 has weight 0"} {
 			if n := strings.Count(logged.String(), says); n != 1 {
 				t.Errorf("%q was logged %d times in\n%s", says, n, logged.String())
 			}
@@ -137,7 +137,7 @@ func TestAConflictIsRefusedOrTakenOver(t *testing.T) {
 			name, says string
 			by, undo   []string
 		}{
-			{"replication hostgroups", "mysql_replication_hostgroups has a row (writer_hostgroup 10, reader_hostgroup 11) that names hostgroup 10",
+			{"replication hostgroups", "mysql_replication_hostgroups has a row (writer_hostgroup 10, reader_hostgroup 11) for hostgroup 10",
 				[]string{"INSERT INTO mysql_replication_hostgroups (writer_hostgroup, reader_hostgroup) VALUES (10, 11)",
 					"LOAD MYSQL SERVERS TO RUNTIME"}, nil},
 			{"not yet loaded", "mysql_replication_hostgroups has a row (writer_hostgroup 7, reader_hostgroup 10)",
@@ -145,7 +145,7 @@ func TestAConflictIsRefusedOrTakenOver(t *testing.T) {
 			{"gone from memory only", "runtime_mysql_replication_hostgroups has a row",
 				[]string{"INSERT INTO mysql_replication_hostgroups (writer_hostgroup, reader_hostgroup) VALUES (10, 11)",
 					"LOAD MYSQL SERVERS TO RUNTIME", "DELETE FROM mysql_replication_hostgroups"}, nil},
-			{"galera", "mysql_galera_hostgroups has a row (writer_hostgroup 7, reader_hostgroup 9) that names hostgroup 10 or 11",
+			{"galera", "mysql_galera_hostgroups has a row (writer_hostgroup 7, reader_hostgroup 9) for hostgroup 10 or 11",
 				[]string{
 					"INSERT INTO mysql_galera_hostgroups (writer_hostgroup, backup_writer_hostgroup, reader_hostgroup, offline_hostgroup) VALUES (7, 8, 9, 11)"}, nil},
 			{"ProxySQL Cluster", "admin-cluster_mysql_servers_diffs_before_sync is 3",

@@ -175,7 +175,7 @@ func (a *Admin) examineUsers(ctx context.Context, p *doctor.Proxy) error {
 // nothing.
 func (a *Admin) ApplyFix(ctx context.Context, fix diagnostics.Fix) error {
 	if why := fix.Refused(); why != "" || fix.Proxy == "" {
-		return fmt.Errorf("proxysql %s: nothing was set: %s", a.cfg.Addr, why)
+		return fmt.Errorf("proxysql %s: nothing was changed: %s", a.cfg.Addr, why)
 	}
 	end, err := a.begin(ctx)
 	if err != nil {
@@ -186,8 +186,8 @@ func (a *Admin) ApplyFix(ctx context.Context, fix diagnostics.Fix) error {
 		return err
 	}
 	if a.cluster.copies(strings.ToLower(fix.Class()) + "_variables") {
-		return fmt.Errorf("proxysql %s: nothing was set: ProxySQL Cluster would copy all variables of this node to the "+
-			"others; run the statements yourself on a node whose variables are correct", a.cfg.Addr)
+		return fmt.Errorf("proxysql %s: nothing was changed, because ProxySQL Cluster would copy all of this node's "+
+			"variables to the other nodes. Run the statements manually on a node whose variables are correct", a.cfg.Addr)
 	}
 	var names []string
 	for _, s := range fix.Settings {
@@ -202,7 +202,8 @@ func (a *Admin) ApplyFix(ctx context.Context, fix diagnostics.Fix) error {
 	}
 	if len(rows) > 0 {
 		return fmt.Errorf(
-			"proxysql %s: nothing was set: %s in memory differs from runtime, and LOAD would publish it; load or revert it first",
+			"proxysql %s: nothing was changed, because %s has a pending change in memory that LOAD would activate. Load or "+
+				"revert that change first",
 			a.cfg.Addr, rows[0][0])
 	}
 	for _, text := range fix.Statements() {

@@ -70,15 +70,15 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 			{"proxy_kills", "kills a statement", set("mysql-kill_backend_connection_when_disconnect", "true"), true},
 			{"proxy_monitor", "is 600", set("mysql-shun_recovery_time_sec", "600"), true},
 			{"proxy_query_retries", "is 3", set("mysql-query_retries_on_failure", "3"), false},
-			{"proxy_monitor_tables", "mysql_replication_hostgroups names Remora's hostgroups (10, 11)",
+			{"proxy_monitor_tables", "mysql_replication_hostgroups refers to Remora's hostgroups (10, 11)",
 				[]string{"INSERT INTO mysql_replication_hostgroups (writer_hostgroup, reader_hostgroup) VALUES (10, 11)",
 					"LOAD MYSQL SERVERS TO RUNTIME"}, false},
 			{"proxy_cluster_sync", "proxysql_servers has 1 rows", append(set("admin-cluster_mysql_servers_diffs_before_sync", "3"),
 				keepAdminVariablesLocal, "LOAD ADMIN VARIABLES TO RUNTIME",
 				"INSERT INTO proxysql_servers (hostname, port) VALUES ('127.0.0.1', 1)", "LOAD PROXYSQL SERVERS TO RUNTIME"), true},
-			{"proxy_one_writer", "of hostgroup 10 is not 1", []string{"DELETE FROM mysql_hostgroup_attributes", "LOAD MYSQL SERVERS TO RUNTIME"}, false},
+			{"proxy_one_writer", "for hostgroup 10 is not 1", []string{"DELETE FROM mysql_hostgroup_attributes", "LOAD MYSQL SERVERS TO RUNTIME"}, false},
 			{"proxy_hostgroups", "hostgroup 10 has no servers", []string{"DELETE FROM mysql_servers", "LOAD MYSQL SERVERS TO RUNTIME"}, false},
-			{"proxy_users", "user stray uses the readers", []string{"INSERT INTO mysql_users (username, password, default_hostgroup) VALUES ('stray', 'x', 11)", "LOAD MYSQL USERS TO RUNTIME"}, false},
+			{"proxy_users", "user stray uses the reader hostgroup", []string{"INSERT INTO mysql_users (username, password, default_hostgroup) VALUES ('stray', 'x', 11)", "LOAD MYSQL USERS TO RUNTIME"}, false},
 			{"proxy_users", "user stray uses hostgroup 77", []string{"UPDATE mysql_users SET default_hostgroup = 77 WHERE username = 'stray'", "LOAD MYSQL USERS TO RUNTIME"}, false},
 			{"proxy_users", "user app has transaction_persistent = 0", []string{"UPDATE mysql_users SET default_hostgroup = 10, transaction_persistent = 0", "LOAD MYSQL USERS TO RUNTIME"}, false},
 			{"proxy_layers", "20000 on disk", []string{"UPDATE disk.global_variables SET variable_value = '20000' WHERE variable_name = 'mysql-connect_timeout_server_max'",
@@ -148,11 +148,11 @@ func TestFixesAreRefusedWhileOthersPrepareChanges(t *testing.T) {
 			Settings: []diagnostics.Setting{{Name: "mysql-connect_timeout_server_max", Value: "25000"}}}
 		before := b.admin.Examine(within(t)).Runtime
 		if err := b.admin.ApplyFix(within(t), fix); err == nil ||
-			!strings.Contains(err.Error(), "mysql-default_query_delay in memory differs") {
+			!strings.Contains(err.Error(), "mysql-default_query_delay has a pending change in memory that") {
 			t.Errorf("%v", err)
 		}
 		fix.Settings[0].Value = "1"
-		if err := b.admin.ApplyFix(within(t), fix); err == nil || !strings.Contains(err.Error(), "nothing was set") {
+		if err := b.admin.ApplyFix(within(t), fix); err == nil || !strings.Contains(err.Error(), "nothing was changed") {
 			t.Errorf("%v", err)
 		}
 		after := b.admin.Examine(within(t)).Runtime

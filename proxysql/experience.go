@@ -100,8 +100,7 @@ func (e *experience) note(now time.Time, reading map[poolKey]counters) {
 // failures returns the servers of a route that fail in its hostgroups.
 func (e *experience) failures(route topology.Route, hg Hostgroups) (list []topology.ServerFailure) {
 	add := func(hostgroup int, a topology.Addr) {
-		if u := e.of[poolKey{hostgroup, a}]; u.last.Sub(u.since) >= failingFor &&
-			(u.isCertain || u.failed >= leastErrors) {
+		if u := e.of[poolKey{hostgroup, a}]; u.last.Sub(u.since) >= failingFor && (u.isCertain || u.failed >= leastErrors) {
 			list = append(list, topology.ServerFailure{Server: a, Writer: hostgroup == hg.Writer, Shunned: u.isShunned,
 				Lagged: u.isLagged, Errno: u.errno})
 		}

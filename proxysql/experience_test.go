@@ -20,7 +20,7 @@ func TestAServerFailsOnlyIfClientsExperienceThat(t *testing.T) {
 		"one connection failed":         {func(n int) counters { return counters{connectErrors: min(n, 1)} }, false, 0},
 		"a few statements fail":         {func(n int) counters { return counters{queries: 100 * n, errors: map[int]int{1290: n}} }, false, 0},
 		"its monitor says that it lags": {func(int) counters { return counters{isShunned: true, isLagged: true} }, true, 0},
-		"somebody mistypes twice":       {func(n int) counters { return counters{queries: min(n, 2), errors: map[int]int{1146: min(n, 2)}} }, false, 0},
+		"someone mistypes twice":        {func(n int) counters { return counters{queries: min(n, 2), errors: map[int]int{1146: min(n, 2)}} }, false, 0},
 		"no connection succeeds":        {func(n int) counters { return counters{connectErrors: n} }, true, 0},
 		"every statement fails":         {func(n int) counters { return counters{queries: n, errors: map[int]int{1114: n}} }, true, 1114},
 		"it failed, and it works again": {func(n int) counters { return counters{connectErrors: min(n, 4), queries: max(0, n-4)} }, false, 0},

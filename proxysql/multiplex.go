@@ -137,15 +137,13 @@ func (a *Admin) ease(ctx context.Context, memory map[string]string) error {
 	}
 	statements = append(statements, setVariables(easedTo)...)
 	statements = append(statements, "LOAD MYSQL VARIABLES TO RUNTIME")
-	return a.execAll(ctx, "let sessions that insert change servers", append(statements, setVariables(memory)...)...)
+	return a.execAll(ctx, "let sessions with inserts move to another server", append(statements, setVariables(memory)...)...)
 }
 
 // restore reverts ease, even if only some of its statements were executed.
 func (a *Admin) restore(ctx context.Context, values map[string]string) error {
-	return a.execAll(ctx, "keep connections after inserts", append(setVariables(values),
-		"LOAD MYSQL VARIABLES TO RUNTIME",
-		"DELETE FROM mysql_query_rules WHERE comment LIKE '"+easeComment+"%'",
-		"LOAD MYSQL QUERY RULES TO RUNTIME")...)
+	return a.execAll(ctx, "keep connections after inserts", append(setVariables(values), "LOAD MYSQL VARIABLES TO RUNTIME",
+		"DELETE FROM mysql_query_rules WHERE comment LIKE '"+easeComment+"%'", "LOAD MYSQL QUERY RULES TO RUNTIME")...)
 }
 
 func setVariables(values map[string]string) (statements []string) {

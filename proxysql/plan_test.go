@@ -255,14 +255,14 @@ func TestIrrelevantDifferencesInRuntimeAreIgnored(t *testing.T) {
 	}{
 		{"absent is hard", nil, []row{at(10, offlineHard, 1)}, ""},
 		{"shunned is ProxySQL's own view", []row{at(11, shunned, 1)}, []row{at(11, online, 1)}, ""},
-		{"shunned may come back", []row{at(10, shunned, 1)}, []row{at(10, offlineHard, 1)}, "status SHUNNED, want OFFLINE_HARD"},
-		{"shunned is no pause", []row{at(10, shunned, 1)}, []row{at(10, offlineSoft, 1)}, "status SHUNNED, want OFFLINE_SOFT"},
-		{"soft is not closed", []row{at(10, offlineSoft, 1)}, []row{at(10, offlineHard, 1)}, "status OFFLINE_SOFT, want OFFLINE_HARD"},
-		{"weight of one who serves", []row{at(11, online, 1)}, []row{at(11, online, 2)}, "weight 1, want 2"},
+		{"shunned may come back", []row{at(10, shunned, 1)}, []row{at(10, offlineHard, 1)}, "status SHUNNED, expected OFFLINE_HARD"},
+		{"shunned is no pause", []row{at(10, shunned, 1)}, []row{at(10, offlineSoft, 1)}, "status SHUNNED, expected OFFLINE_SOFT"},
+		{"soft is not closed", []row{at(10, offlineSoft, 1)}, []row{at(10, offlineHard, 1)}, "status OFFLINE_SOFT, expected OFFLINE_HARD"},
+		{"weight of one who serves", []row{at(11, online, 1)}, []row{at(11, online, 2)}, "weight 1, expected 2"},
 		{"weight of one who does not", []row{at(11, offlineSoft, 1)}, []row{at(11, offlineSoft, 2)}, ""},
 		{"weight of a writer", []row{at(10, online, 1)}, []row{at(10, online, 2)}, ""},
-		{"missing", nil, []row{at(11, online, 1)}, "absent, want ONLINE"},
-		{"no row in memory", []row{at(10, online, 1)}, nil, "status ONLINE, want no row"},
+		{"missing", nil, []row{at(11, online, 1)}, "absent, expected ONLINE"},
+		{"no row in memory", []row{at(10, online, 1)}, nil, "status ONLINE, expected no row"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var says []string

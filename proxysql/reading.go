@@ -126,7 +126,7 @@ func (q reading) parse(rows [][]string) ([]*state, error) {
 	}
 	for _, r := range rows {
 		if len(r) != 13 {
-			return nil, fmt.Errorf("a row of %d columns, want 13", len(r))
+			return nil, fmt.Errorf("a row of %d columns, expected 13", len(r))
 		}
 		p := &fields{values: r}
 		switch r[0] {
@@ -204,8 +204,10 @@ func (q reading) claimed(states []*state, p *fields) {
 
 // unpublishedRow describes rows of other hostgroups that the next LOAD would change.
 var unpublishedRow = map[string]string{
-	kindPending: "%s in hostgroup %d, not managed by Remora: memory says %s, weight %d, and runtime differs; the next LOAD publishes it",
-	kindLost:    "%s in hostgroup %d, not managed by Remora: runtime says %s, weight %d, and memory differs; the next LOAD undoes it",
+	kindPending: "%s in hostgroup %d is not managed by Remora and has a pending change in memory (%s, weight %d) that " +
+		"the next LOAD will activate",
+	kindLost: "%s in hostgroup %d is not managed by Remora, and the next LOAD will overwrite its runtime state (%s, " +
+		"weight %d)",
 }
 
 // fields reads numbers from a row and keeps the first error.

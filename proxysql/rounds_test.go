@@ -255,7 +255,7 @@ func TestOnlyTheRefusedOperationIsExecutedAlone(t *testing.T) {
 		for _, err := range together(save) {
 			must(t, err)
 		}
-		eventually(t, "nobody is alone any more", func() (bool, string) { return alone() == 0, "somebody is" })
+		eventually(t, "nobody is alone any more", func() (bool, string) { return alone() == 0, "someone is" })
 	})
 }
 

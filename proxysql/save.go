@@ -51,7 +51,7 @@ func (a *Admin) saveAll(ctx context.Context, of []subject) error {
 		}
 	}
 	if stale, err = a.unsaved(ctx, of); err == nil && stale > 0 {
-		err = fmt.Errorf("proxysql %s: save: %w: rows that differ on disk: %d", a.cfg.Addr, ErrNotReadBack, stale)
+		err = fmt.Errorf("proxysql %s: save: %w: %d rows differ on disk", a.cfg.Addr, ErrNotReadBack, stale)
 	}
 	return err
 }
@@ -91,8 +91,7 @@ func (a *Admin) unsaved(ctx context.Context, of []subject) (int, error) {
 	if over := takingOver(of); len(over) > 0 {
 		for _, c := range claimTables {
 			if a.tables[c.table] {
-				parts = append(parts, fmt.Sprintf("SELECT COUNT(*) FROM disk.%s WHERE %s", c.table,
-					names(c.hg, groupsOf(over))))
+				parts = append(parts, fmt.Sprintf("SELECT COUNT(*) FROM disk.%s WHERE %s", c.table, names(c.hg, groupsOf(over))))
 			}
 		}
 		if a.cluster.peers > 0 {
@@ -107,11 +106,11 @@ func (a *Admin) unsaved(ctx context.Context, of []subject) (int, error) {
 		return 0, err
 	}
 	if len(rows) != 1 || len(rows[0]) != 1 {
-		return 0, fmt.Errorf("proxysql %s: compare the disk: %d rows, want 1", a.cfg.Addr, len(rows))
+		return 0, fmt.Errorf("proxysql %s: compare with disk: got %d rows instead of 1", a.cfg.Addr, len(rows))
 	}
 	n, err := strconv.ParseFloat(rows[0][0], 64)
 	if err != nil {
-		return 0, fmt.Errorf("proxysql %s: compare the disk: %w", a.cfg.Addr, err)
+		return 0, fmt.Errorf("proxysql %s: compare with disk: %w", a.cfg.Addr, err)
 	}
 	return int(n), nil
 }
@@ -137,7 +136,7 @@ func (a *Admin) disk(of []subject) []statement {
 			}
 		}
 		if a.cluster.peers > 0 {
-			list = append(list, statement{"save the servers' sync", fmt.Sprintf(
+			list = append(list, statement{"save the synchronization setting", fmt.Sprintf(
 				"INSERT OR REPLACE INTO disk.global_variables (variable_name, variable_value) VALUES ('%s', '0')", syncLimit)})
 		}
 	}

@@ -77,8 +77,7 @@ func (a *Admin) sessionsGone(t *task) {
 	if t.apply {
 		t.status = a.describe(t.state, t.route, t.hg, t.drift)
 		if t.n > 0 {
-			a.log.Info("sessions ended", "cluster", t.cluster, "hostgroup", t.hg.Writer, "servers",
-				topology.JoinAddrs(t.addrs),
+			a.log.Info("sessions ended", "cluster", t.cluster, "hostgroup", t.hg.Writer, "servers", topology.JoinAddrs(t.addrs),
 				"sessions", t.n)
 		}
 	}

@@ -64,8 +64,7 @@ func (s *state) proxy(route topology.Route, hg Hostgroups) topology.Proxy {
 		switch {
 		case r.Status.routed() && (p.Mode != topology.Open || p.Writer == route.Writer):
 			p.Writer, p.Mode = a, topology.Open // if there are two, report the wrong one
-		case r.Status == offlineSoft && (p.Mode == topology.Fenced || p.Mode == topology.Paused &&
-			p.Writer != route.Writer):
+		case r.Status == offlineSoft && (p.Mode == topology.Fenced || p.Mode == topology.Paused && p.Writer != route.Writer):
 			p.Writer, p.Mode = a, topology.Paused
 		}
 	}

@@ -158,8 +158,7 @@ func (gs guards) limitWriters(missing bool) statement {
 	number := "CAST(variable_value AS INTEGER)"
 	return statement{"limit writers", fmt.Sprintf("INSERT OR IGNORE INTO mysql_hostgroup_attributes "+
 		"(hostgroup_id, max_num_online_servers, free_connections_pct, connection_warming, throttle_connections_per_sec) "+
-		"SELECT held.hostgroup, 1, %s, %s, %s FROM (%s) AS held",
-		variable("mysql-free_connections_pct", number, "10"),
+		"SELECT held.hostgroup, 1, %s, %s, %s FROM (%s) AS held", variable("mysql-free_connections_pct", number, "10"),
 		variable("mysql-connection_warming", "CASE lower(variable_value) WHEN 'true' THEN 1 WHEN '1' THEN 1 ELSE 0 END",
 			"0"),
 		variable("mysql-throttle_connections_per_sec_to_hostgroup", number, "1000000"), gs.held(true))}

@@ -63,14 +63,14 @@ func (a *Admin) statusOf(t *task) topology.Proxy {
 	if route.Epoch == 0 || s.applied != route.Epoch || s.epoch != route.Epoch {
 		p := a.describe(s, route, hg, nil)
 		if !s.hasTable {
-			p.Error = "ProxySQL has restarted, or never received a route"
+			p.Error = "ProxySQL has restarted or has never received a route"
 		}
 		return p
 	}
 	p := a.describe(s, route, hg, a.plan(s, route, hg).drift(s, hg))
 	if exposed(s, route, hg) {
 		p.Epoch = 0
-		p.Error = fmt.Sprintf("the writer hostgroup %d is more open than the route at epoch %d allows: %s %s",
+		p.Error = fmt.Sprintf("writer hostgroup %d allows writes that the route at epoch %d forbids: %s %s",
 			hg.Writer, route.Epoch, p.Mode, p.Writer)
 	}
 	return p

@@ -37,7 +37,7 @@ func (b *bench) atOnce(t *testing.T, n int, do func(i int) error) []error {
 	idle := func() (bool, string) {
 		b.admin.mu.Lock()
 		defer b.admin.mu.Unlock()
-		return !b.admin.working && len(b.admin.waiting) == 0, "a round is under way"
+		return !b.admin.working && len(b.admin.waiting) == 0, "a round is in progress"
 	}
 	eventually(t, "the rounds before are over", idle)
 	end, err := b.admin.begin(within(t)) // blocks the connection
@@ -206,7 +206,7 @@ func TestOneClusterStopsNoOther(t *testing.T) {
 		eventually(t, "nobody is alone any more", func() (bool, string) {
 			b.admin.mu.Lock()
 			defer b.admin.mu.Unlock()
-			return !b.admin.working && len(b.admin.refused) == 0, "somebody is"
+			return !b.admin.working && len(b.admin.refused) == 0, "someone is"
 		})
 	})
 }

@@ -12,9 +12,9 @@ import (
 func checkRoute(route topology.Route, hg Hostgroups) error {
 	switch {
 	case route.Cluster == "":
-		return errors.New("the route names no cluster")
+		return errors.New("the route has no cluster name")
 	case route.Epoch == 0:
-		return fmt.Errorf("the route of %s has no epoch", route.Cluster)
+		return fmt.Errorf("the route for %s has no epoch", route.Cluster)
 	}
 	return hg.Validate()
 }

@@ -62,8 +62,8 @@ func (a *accessReload) notices() []string {
 	}
 	list = append(list, a.ports.Fleet.Notices()...)
 	if err := a.reloadFailed.Load(); err != nil && *err != nil {
-		list = append(list, fmt.Sprintf("the changed configuration is not in use: %v; correct it, or the node does not "+
-			"start again", *err))
+		list = append(list, fmt.Sprintf("the new configuration was not loaded: %v; fix it, or this sidecar will fail at "+
+			"its next start", *err))
 	}
 	return list
 }
@@ -117,7 +117,7 @@ func (a *accessReload) updateAccess() error {
 		return err
 	}
 	if settings.Method == (access.Method{}) && a.ports.Fleet.Encrypted() {
-		return errors.New("secret and tls are missing: to continue without encryption, restart the sidecar")
+		return errors.New("secret and tls were removed; restart the sidecar to run without encryption")
 	}
 	return a.ports.Fleet.Update(settings)
 }

@@ -36,14 +36,14 @@ type diskFile string
 func (f diskFile) Try() error {
 	file, err := os.OpenFile(string(f), os.O_CREATE|os.O_WRONLY, 0o600)
 	if err == nil {
-		_, err = file.WriteString("remora tries this disk once a second\n")
+		_, err = file.WriteString("remora writes this file once a second to test the disk\n")
 		err = cmp.Or(err, file.Sync(), file.Close())
 	}
 	if err != nil {
 		return &consensus.FileError{Path: string(f), Err: err}
 	}
 	if free, ok := freeBytes(filepath.Dir(string(f))); ok && free < leastFree {
-		return fmt.Errorf("%s has only %d MiB free, and Raft needs at least %d MiB", filepath.Dir(string(f)), free>>20,
+		return fmt.Errorf("%s has only %d MiB free, but Raft needs at least %d MiB", filepath.Dir(string(f)), free>>20,
 			leastFree>>20)
 	}
 	return nil
@@ -98,9 +98,9 @@ func (h *diskHealth) trouble(now time.Time) string {
 	defer h.mu.Unlock()
 	switch {
 	case !h.began.IsZero() && now.Sub(h.began) >= diskTimeout:
-		return fmt.Sprintf("its disk hangs, for %s now", now.Sub(h.began).Round(100*time.Millisecond))
+		return fmt.Sprintf("its disk has been hanging for %s", now.Sub(h.began).Round(100*time.Millisecond))
 	case h.failed != nil:
-		return fmt.Sprintf("its disk cannot be written: %v", h.failed)
+		return fmt.Sprintf("its disk is not writable: %v", h.failed)
 	}
 	return ""
 }

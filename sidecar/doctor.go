@@ -47,7 +47,7 @@ func (s *Sidecar) Examine(ctx context.Context, cluster string) (diagnostics.Repo
 	case <-ctx.Done():
 		return diagnostics.Report{}, ctx.Err()
 	case <-time.After(startTime):
-		return diagnostics.Report{}, &api.RefusedError{Message: "not examined: others are examining the fleet now; try again"}
+		return diagnostics.Report{}, &api.RefusedError{Message: "other users are running the checks right now; try again"}
 	}
 	facts, err := s.examiner.facts(ctx, cluster)
 	if err != nil {
@@ -103,8 +103,7 @@ func (e *examiner) clusterFacts(name string) doctor.Cluster {
 	route := e.ports.Consensus.State().Clusters[name].Desired()
 	c := doctor.Cluster{
 		Name: name, Writer: route.Writer, Epoch: route.Epoch, WriterGroup: cfg.Hostgroups.Writer,
-		ReaderGroup: cfg.Hostgroups.Reader, Policy: cfg.Policy,
-		Want: doctor.Want{
+		ReaderGroup: cfg.Hostgroups.Reader, Policy: cfg.Policy, Want: doctor.Want{
 			ConnectRetry: e.cfg.MySQL.ConnectRetry, ReplicationUser: e.cfg.MySQL.ReplicationUser,
 			ReplicationTLS: e.cfg.MySQL.ReplicationTLS != mysql.TLSOff, Verify: e.cfg.MySQL.ReplicationTLS == mysql.TLSVerify,
 			Files: doctor.ChannelFiles(e.cfg.MySQL.ReplicationTLSFiles), TLS: e.cfg.MySQL.TLS.Mode, Sidecars: len(e.cfg.Nodes),
@@ -148,14 +147,14 @@ func (e *examiner) askServer(ctx context.Context, cluster string, addr topology.
 	slots chan struct{}) doctor.Server {
 	examiner := e.ports.Examiners[cluster]
 	if examiner == nil {
-		return doctor.Server{Addr: addr, Error: "this sidecar cannot examine servers"}
+		return doctor.Server{Addr: addr, Error: "this sidecar cannot check servers"}
 	}
 	select {
 	case slots <- struct{}{}:
 		defer func() { <-slots }()
 	case <-ctx.Done():
-		return doctor.Server{Addr: addr, Error: fmt.Sprintf("it was not asked within %s, because others answered slowly",
-			examineAll)}
+		return doctor.Server{Addr: addr, Error: fmt.Sprintf("it was not checked within %s, because other servers responded "+
+			"slowly", examineAll)}
 	}
 	ctx, cancel := context.WithTimeout(ctx, examineServer)
 	defer cancel()
@@ -172,7 +171,7 @@ func (e *examiner) askNode(ctx context.Context, name string) doctor.Node {
 		return n
 	}
 	if e.ports.NodeClient == nil {
-		return doctor.Node{Name: name, Error: "this sidecar cannot ask others"}
+		return doctor.Node{Name: name, Error: "this sidecar cannot contact other sidecars"}
 	}
 	began := time.Now()
 	n, err := e.ports.NodeClient(name).ExamineNode(ctx)
@@ -203,7 +202,7 @@ func (s *Sidecar) ApplyFix(ctx context.Context, r api.FixRequest) (api.FixReply,
 	allowed := doctor.Examine(facts).Fixes()
 	reply := api.FixReply{Results: []api.FixResult{}}
 	for _, fix := range r.Fixes {
-		err := errors.New("not sent: a new check no longer finds the problem, or needs another fix; run the command again")
+		err := errors.New("skipped, because the problem is gone or now needs a different fix; run the command again")
 		if slices.ContainsFunc(allowed, fix.Same) {
 			err = t.ApplyFix(ctx, fix, facts)
 		}
@@ -215,7 +214,7 @@ func (s *Sidecar) ApplyFix(ctx context.Context, r api.FixRequest) (api.FixReply,
 			"error", result.Error)
 		if err == nil {
 			t.Recorder.Add(event.Event{Kind: event.SettingFixed, Cluster: fix.Cluster, Instance: fix.Server, By: r.By,
-				Message: fmt.Sprintf("Corrected a setting of %s: %s", fix.Location(), strings.Join(fix.Statements(), "; "))})
+				Message: fmt.Sprintf("Fixed a setting on %s: %s", fix.Location(), strings.Join(fix.Statements(), "; "))})
 		}
 		reply.Results = append(reply.Results, result)
 	}

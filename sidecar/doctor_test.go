@@ -139,7 +139,7 @@ func TestExaminingAndFixing(t *testing.T) {
 	if err != nil || len(reply.Results) != 3 || reply.Results[0].Error != "" || reply.Results[1].Error != "" {
 		t.Fatalf("%v: %+v", err, reply)
 	}
-	if why := reply.Results[2].Error; !strings.Contains(why, "no longer finds the problem") {
+	if why := reply.Results[2].Error; !strings.Contains(why, "the problem is gone") {
 		t.Errorf("what no examination found was repaired: %q", why)
 	}
 	if want := []string{"a:3306 sync_binlog", "n2's proxy mysql-connect_timeout_server_max"}; !slices.Equal(p.repaired,
@@ -200,7 +200,7 @@ func TestWhenAFixIsNotApplied(t *testing.T) {
 		says   string // expected error for the server
 		proxy  string // expected error for the proxy
 	}{
-		"a recovery is open": {func(f follower, _ *problemFleet) { f.begin(t, failover.KindSwitchover) }, "a recovery has priority", ""},
+		"a recovery is open": {func(f follower, _ *problemFleet) { f.begin(t, failover.KindSwitchover) }, "a recovery is running", ""},
 		"the server refuses": {func(_ follower, p *problemFleet) { p.fails = errors.New("SUPER is needed") }, "SUPER is needed", "SUPER is needed"},
 		"it leads no more":   {func(f follower, _ *problemFleet) { f.raft.VerifyError = errors.New("deposed") }, "", "may no longer be the leader"},
 	} {

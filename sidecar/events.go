@@ -25,7 +25,7 @@ func (s *Sidecar) TestWebhook(ctx context.Context, name string) error {
 	known, err := s.webhooks.Test(ctx, name)
 	switch {
 	case !known:
-		return fmt.Errorf("webhook %.100q: %w; configured on the leader %s are %s", name, api.ErrNotFound, s.cfg.Node,
+		return fmt.Errorf("webhook %.100q: %w on the leader %s (webhooks: %s)", name, api.ErrNotFound, s.cfg.Node,
 			strings.Join(append(s.webhooks.Names(), "no others"), ", "))
 	case err != nil:
 		return &api.RefusedError{Message: fmt.Sprintf("webhook %s did not accept the test event: %v", name, err)}

@@ -54,9 +54,9 @@ func (f *failsafe) renewWithoutLeader(ctx context.Context) {
 		if left <= 0 || left > ttl/2 {
 			continue
 		}
-		now := "proxy keeps its route: all nodes confirm that there is no leader"
+		now := "the proxy keeps its route, because all nodes confirm that there is no leader"
 		if err := f.confirmAll(ctx); err != nil {
-			now = fmt.Sprintf("proxy is fenced when the lease ends: %v", err)
+			now = fmt.Sprintf("the proxy will be fenced when the lease expires: %v", err)
 		}
 		if now != logged && ctx.Err() == nil {
 			logged = now
@@ -70,7 +70,7 @@ func (f *failsafe) confirmAll(ctx context.Context) error {
 	state := f.ports.Consensus.State()
 	for name := range state.Nodes {
 		if _, ok := f.cfg.Member(name); !ok {
-			return fmt.Errorf("node %s is registered and not in this node's configuration, so not all nodes can be asked",
+			return fmt.Errorf("node %s is registered but missing from this node's configuration, so it cannot be contacted",
 				name)
 		}
 	}
@@ -92,9 +92,9 @@ func (f *failsafe) confirmAll(ctx context.Context) error {
 			reply, err := confirm(ctx, r)
 			switch {
 			case err != nil:
-				failed[i] = fmt.Errorf("%s did not answer: %w", n.Name, err)
+				failed[i] = fmt.Errorf("%s did not respond: %w", n.Name, err)
 			case reply.Node != n.Name:
-				failed[i] = fmt.Errorf("%q answered in the place of %s", reply.Node, n.Name)
+				failed[i] = fmt.Errorf("%q responded instead of %s", reply.Node, n.Name)
 			case !reply.Confirmed:
 				failed[i] = fmt.Errorf("%s does not confirm: %s", n.Name, reply.Reason)
 			}
@@ -105,7 +105,7 @@ func (f *failsafe) confirmAll(ctx context.Context) error {
 		return errors.New(strings.ReplaceAll(err.Error(), "\n", "; "))
 	}
 	if !f.lease.Extend(asked, f.cfg.Lease.TTL.D()) {
-		return errors.New("the answers arrived after its end")
+		return errors.New("the responses arrived after the lease had expired")
 	}
 	return nil
 }
@@ -115,7 +115,7 @@ func (f *failsafe) confirmAll(ctx context.Context) error {
 func (s *Sidecar) Confirm(_ context.Context, r peer.ConfirmRequest) (peer.ConfirmReply, error) {
 	reply := peer.ConfirmReply{Node: s.cfg.Node}
 	if _, ok := s.cfg.Member(r.Node); !ok {
-		return reply, fmt.Errorf("%w: confirm for %q, which is not in this node's configuration", api.ErrBadInput, r.Node)
+		return reply, fmt.Errorf("%w: node %q is not in this node's configuration", api.ErrBadInput, r.Node)
 	}
 	reply.Reason = s.failsafe.newerEpoch(r.Epochs)
 	// setTerm needs the same lock. So a term of this node starts either before or after this answer.
@@ -127,7 +127,7 @@ func (s *Sidecar) Confirm(_ context.Context, r peer.ConfirmRequest) (peer.Confir
 	case s.term != nil:
 		reply.Reason = "it leads"
 	case r.TTL > s.cfg.Lease.TTL:
-		reply.Reason = fmt.Sprintf("its lease.ttl is %s, and %s are asked for", s.cfg.Lease.TTL, r.TTL)
+		reply.Reason = fmt.Sprintf("its lease.ttl is %s, which is less than the requested %s", s.cfg.Lease.TTL, r.TTL)
 	}
 	reply.Confirmed = reply.Reason == ""
 	return reply, nil
@@ -142,5 +142,5 @@ func (f *failsafe) newerEpoch(epochs map[string]uint64) string {
 	if i < 0 {
 		return ""
 	}
-	return fmt.Sprintf("it knows epoch %d of %s", state.Clusters[names[i]].Desired().Epoch, names[i])
+	return fmt.Sprintf("it has the newer epoch %d for cluster %s", state.Clusters[names[i]].Desired().Epoch, names[i])
 }

@@ -84,16 +84,16 @@ func TestFailsafeNeedsTheConfirmationOfEveryNode(t *testing.T) {
 		"n3 does not confirm: its lease.failsafe is off": func(_ *testing.T, _ follower, others map[string]*Sidecar) {
 			others["n3"].cfg.Lease.Failsafe = false
 		},
-		"n3 does not confirm: it knows epoch 3 of main": func(t *testing.T, f follower, others map[string]*Sidecar) {
+		"n3 does not confirm: it has the newer epoch 3 for cluster main": func(t *testing.T, f follower, others map[string]*Sidecar) {
 			ahead := fake.NewRaft("")
 			ahead.Copy = f.raft.State().Clone()
 			others["n3"].ports.Consensus = ahead
 			follower{raft: ahead}.begin(t, failover.KindFailover)
 		},
-		`"n2" answered in the place of n3`: func(_ *testing.T, _ follower, others map[string]*Sidecar) {
+		`"n2" responded instead of n3`: func(_ *testing.T, _ follower, others map[string]*Sidecar) {
 			others["n3"] = others["n2"]
 		},
-		"node n4 is registered and not in this node's configuration": func(t *testing.T, f follower, _ map[string]*Sidecar) {
+		"node n4 is registered but missing from this node's configuration": func(t *testing.T, f follower, _ map[string]*Sidecar) {
 			f.raft.MustApply(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: ledger.Node{Name: "n4", Proxy: true}}})
 		},
 	} {

@@ -20,13 +20,12 @@ func (s *Sidecar) ForgetNode(ctx context.Context, name string) error {
 		return s.errFollower("forget node " + name)
 	}
 	if _, ok := s.cfg.Member(name); ok {
-		return &api.RefusedError{Message: fmt.Sprintf("forgetting node %s is refused: it is one of the `nodes` in %s's "+
-			"configuration, and would be "+
-			"registered again; remove it there, on every node, and restart the sidecars", name, s.cfg.Node)}
+		return &api.RefusedError{Message: fmt.Sprintf("cannot remove node %s: it is still listed under `nodes` on %s and "+
+			"would register again. Remove it from the configuration on every node, and restart the sidecars", name, s.cfg.Node)}
 	}
 	async.Sleep(ctx, max(0, t.Evidence.Leases.Left(name, s.ports.Clock().Boot)))
 	if left := t.Evidence.Leases.Left(name, s.ports.Clock().Boot); left > 0 || ctx.Err() != nil {
-		return fmt.Errorf("forget node %s: its lease may hold for another %s: try again then", name, left)
+		return fmt.Errorf("cannot remove node %s yet: its lease may be valid for another %s; try again later", name, left)
 	}
 	if err := s.commit(ctx, "forget node "+name, ledger.Command{ForgetNode: &ledger.ForgetNode{Name: name}}); err != nil {
 		return err
@@ -48,13 +47,12 @@ func (s *Sidecar) ConfirmFenced(ctx context.Context, name string) error {
 		return fmt.Errorf("node %q: %w; registered are %s", name, api.ErrNotFound, s.ports.Consensus.State().NodeNames())
 	}
 	if !t.Evidence.SetFenced(name, s.ports.Clock().Boot) {
-		return &api.RefusedError{Message: fmt.Sprintf("%s cannot be marked as fenced: its sidecar still reports, or did "+
-			"so a moment ago; "+
-			"stop its sidecar, and try again when its lease is over", name)}
+		return &api.RefusedError{Message: fmt.Sprintf("cannot mark %s as fenced: its sidecar reported recently. Stop the "+
+			"sidecar, and try again after its lease expires", name)}
 	}
 	s.log.Warn("operator marked a proxy as fenced", "node", name)
 	t.Recorder.Add(event.Event{Kind: event.NodeFenced, By: server.CallerOf(ctx),
-		Message: "The proxy of " + name + " sends no writes, as confirmed by an operator.",
+		Message: "The proxy on " + name + " is not routing writes, as confirmed by an operator.",
 		Details: map[string]string{"node": name}})
 	t.Evidence.Changed.Notify()
 	return nil

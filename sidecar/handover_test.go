@@ -224,7 +224,7 @@ func TestALeaderWhoseDiskHangsHandsOverOrLeaves(t *testing.T) {
 				if got := l.handed(); !slices.Equal(got, []string{"n2"}) {
 					t.Errorf("handed to %v", got)
 				}
-				if words := l.Status().Nodes[0].Problems; len(words) != 1 || !strings.Contains(words[0], "its disk hangs") {
+				if words := l.Status().Nodes[0].Problems; len(words) != 1 || !strings.Contains(words[0], "its disk has been hanging") {
 					t.Errorf("the status says %q", words)
 				}
 				if left := l.raft.Left(); left != (stays != nil) {
@@ -297,11 +297,11 @@ func TestAnOperatorHandsTheLeadershipOver(t *testing.T) {
 		l.seen.Store(&map[string]topology.Reach{"n2": topology.Refused, "n3": topology.Refused})
 		<-time.After(time.Second)
 		if r, err := ask(""); !errors.As(err, &refused) || !strings.Contains(err.Error(),
-			"n2: it cannot reach a:3306, which others reach; n3: it cannot reach a:3306") {
+			"n2: it cannot reach a:3306, but other sidecars can; n3: it cannot reach a:3306") {
 			t.Errorf("to the best of two blind ones: %+v, %v", r, err)
 		}
 		l.begin(t, "switchover")
-		if _, err := ask("n3"); !errors.As(err, &refused) || !strings.Contains(err.Error(), "is under way") {
+		if _, err := ask("n3"); !errors.As(err, &refused) || !strings.Contains(err.Error(), "is in progress") {
 			t.Errorf("during a recovery: %v", err)
 		}
 	})

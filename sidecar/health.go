@@ -12,7 +12,7 @@ const hungAfter = 15 * time.Second
 // it is configured as the current ledger says. Nobody needs a token to read the errors.
 func (s *Sidecar) Health() (alive, ready error) {
 	if last := s.alive.Load(); last != nil && time.Since(*last) > hungAfter {
-		alive = errors.New("this sidecar hangs: restart it")
+		alive = errors.New("this sidecar is hung; restart it")
 	}
 	return alive, s.unready()
 }
@@ -21,10 +21,10 @@ func (s *Sidecar) unready() error {
 	state := s.ports.Consensus.State()
 	if len(s.cfg.ClustersWithoutLease()) < len(s.cfg.Clusters) {
 		if s.lease.Left() <= 0 {
-			return errors.New("no lease: this node does not reach the leader")
+			return errors.New("no lease: this node cannot reach the leader")
 		}
 		if _, current := s.lease.LedgerIsCurrent(state.Index); !current {
-			return errors.New("the ledger of this node is behind that of the leader")
+			return errors.New("this node's ledger is behind the leader's")
 		}
 	}
 	if s.ports.Proxy == nil {
@@ -35,7 +35,7 @@ func (s *Sidecar) unready() error {
 		want, p := state.Clusters[name].Desired(), proxies[name]
 		late := p.Epoch < want.Epoch && p.Error != "" // without an error it is about to apply the route
 		if want.Epoch > 0 && (p.Epoch == 0 || p.Hung || p.RoutesNothing() || late) {
-			return errors.New("the ProxySQL of this node does not answer or is behind")
+			return errors.New("ProxySQL on this node is not responding or has an old route")
 		}
 	}
 	return nil

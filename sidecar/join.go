@@ -42,7 +42,7 @@ func join(ctx context.Context, cfg *config.Config, agents []publish.Agent, log *
 			return nil, err
 		}
 		if err == nil {
-			return nil, fmt.Errorf("%s does not list %s with the addresses of `join`; remove the file to join again", file,
+			return nil, fmt.Errorf("%s does not list %s with the addresses under `join`; remove the file to join again", file,
 				cfg.Node)
 		}
 	}
@@ -55,11 +55,10 @@ func join(ctx context.Context, cfg *config.Config, agents []publish.Agent, log *
 		case err == nil && len(nodes) == cfg.Join.Expect:
 			return nodes, nil
 		case err == nil && len(nodes) > cfg.Join.Expect:
-			return nil, fmt.Errorf("join: %d sidecars are registered as service %s, %d are expected: %s; deregister what is "+
-				"not of this fleet, or correct join.expect",
-				len(nodes), cfg.Join.Service, cfg.Join.Expect, names(nodes))
+			return nil, fmt.Errorf("join: %d sidecars are registered as service %s, but %d are expected: %s; deregister those "+
+				"from other fleets, or correct join.expect", len(nodes), cfg.Join.Service, cfg.Join.Expect, names(nodes))
 		case err == nil:
-			err = fmt.Errorf("%d of %d sidecars are there: %s", len(nodes), cfg.Join.Expect, names(nodes))
+			err = fmt.Errorf("%d of %d sidecars have registered: %s", len(nodes), cfg.Join.Expect, names(nodes))
 		}
 		if now := err.Error(); now != lastState {
 			lastState = now

@@ -79,14 +79,14 @@ func TestJoinErrors(t *testing.T) {
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := join(ended, &cfg, []publish.Agent{store}, quiet); err == nil ||
-		!strings.Contains(err.Error(), "did not answer") {
+		!strings.Contains(err.Error(), "did not respond") {
 		t.Errorf("nobody answers: %v", err)
 	}
 	cfg.DataDir = t.TempDir()
 	file := filepath.Join(cfg.DataDir, "nodes.json")
 	for text, want := range map[string]string{
 		"[{":                                 "remove the file to join again",
-		`[{"Name":"a","Raft":"10.9.9.9:1"}]`: "does not list a with the addresses of `join`",
+		`[{"Name":"a","Raft":"10.9.9.9:1"}]`: "does not list a with the addresses under `join`",
 	} {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -109,11 +109,11 @@ func TestJoinIsChecked(t *testing.T) {
 	}
 	if _, err := config.Parse("r.yaml",
 		[]byte(joining+`nodes: [{name: a, raft: "127.0.0.1:3031", api: "127.0.0.1:3030"}]`)); err == nil ||
-		!strings.Contains(err.Error(), "keep one of the two") {
+		!strings.Contains(err.Error(), "use only one of them") {
 		t.Errorf("with nodes: %v", err)
 	}
 	if _, err := config.Parse("r.yaml", []byte(strings.Replace(joining, "expect: 3", "expect: 3, consul: west",
-		1))); err == nil || !strings.Contains(err.Error(), `"west" is not a name in consul`) {
+		1))); err == nil || !strings.Contains(err.Error(), `"west" is not defined under consul`) {
 		t.Errorf("another Consul: %v", err)
 	}
 }

@@ -17,10 +17,10 @@ import (
 
 var (
 	buildInfo = metric.Gauge("build_info", "Always 1. The label is the version of Remora.", "version")
-	nodeReady = metric.Gauge("node_ready", "1 if /health/ready answers with 200, otherwise 0.")
+	nodeReady = metric.Gauge("node_ready", "1 if /health/ready returns 200, otherwise 0.")
 	nodeAble  = metric.Gauge("node_can_lead",
-		"0 if this node cannot lead or vote because its disk or its ledger fails, otherwise 1.")
-	dataDirFree = metric.Gauge("data_dir_free_bytes", "The free space in the file system of data_dir.")
+		"0 if a disk or ledger failure prevents this node from leading or voting, otherwise 1.")
+	dataDirFree = metric.Gauge("data_dir_free_bytes", "Free space on the file system that holds data_dir.")
 )
 
 // collectors returns the metrics of all components, except those in s.counters.

@@ -160,7 +160,7 @@ func TestAHeldClusterWaitsForNodesThatNeverRegistered(t *testing.T) {
 
 func TestANodeInTroubleGetsNoLeaseWhileAnIntentIsOpen(t *testing.T) {
 	for name, trouble := range map[string]func(b *heartbeats){
-		"its disk hangs":            func(b *heartbeats) { b.h.Problems = []string{"its disk hangs, for 3s now"} },
+		"its disk has been hanging": func(b *heartbeats) { b.h.Problems = []string{"its disk has been hanging for 3s"} },
 		"its ledger does not go on": func(*heartbeats) {},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -182,7 +182,7 @@ func TestANodeInTroubleGetsNoLeaseWhileAnIntentIsOpen(t *testing.T) {
 				b.granted(2*lease.TTL.D() + lease.FenceTime.D() + 2*lease.Heartbeat.D())
 				var refused *api.RefusedError
 				if err := b.send(); !errors.As(err, &refused) || !strings.Contains(err.Error(),
-					"failover i1 of cluster main waits for its proxy") {
+					"failover i1 of cluster main is waiting for its proxy") {
 					t.Errorf("%v", err)
 				}
 				if p := f.proxyOf("n3"); !p.LeaseExpired {
@@ -223,7 +223,7 @@ func TestANodeThatDoesNotHearOfAFailoverGetsNoLease(t *testing.T) {
 			var refused *api.RefusedError
 			err := b.send()
 			withheld := errors.As(err, &refused) && strings.Contains(err.Error(),
-				"primary before the failover i1, waits for its proxy, and its ledger is behind")
+				"primary before the failover i1, is waiting for its proxy, and its ledger has been behind")
 			if withheld != (durability == policy.SemiSync) || withheld != f.proxyOf("n3").LeaseExpired {
 				t.Errorf("%s: %v; %+v", durability, err, f.proxyOf("n3"))
 			}
@@ -253,7 +253,7 @@ func TestAShortProblemDoesNotEndALease(t *testing.T) {
 			f.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main",
 				Addrs: []topology.Addr{topology.Addr(time.Now().Format("150405.000") + ":1")}}})
 		}
-		b.h.Problems = []string{"its disk cannot be written"}
+		b.h.Problems = []string{"its disk is not writable"}
 		b.granted(time.Second) // the next test of the disk succeeds
 		b.h.Problems, b.h.Index = nil, f.raft.State().Index
 		if f.proxyOf("n3").LeaseExpired || !b.granted(f.cfg.Lease.Heartbeat.D()) {

@@ -80,9 +80,8 @@ func (s *Sidecar) Recover(ctx context.Context, cluster string, r api.RecoveryReq
 		return api.RecoveryReply{}, err
 	}
 	if r.ID == "" && !r.DryRun {
-		return api.RecoveryReply{}, fmt.Errorf("%w: a %s needs an id, so that a repeated request is executed once",
-			api.ErrBadInput,
-			r.Kind)
+		return api.RecoveryReply{}, fmt.Errorf("%w: a %s requires an id, so that a retried request runs only once",
+			api.ErrBadInput, r.Kind)
 	}
 	return d.Recover(ctx, r)
 }
@@ -159,8 +158,7 @@ func (s *Sidecar) submit(ctx context.Context, cluster string, cmd ledger.Command
 		return err
 	}
 	if _, ok := s.ports.Consensus.State().Clusters[cluster]; !ok {
-		return &api.RefusedError{Message: fmt.Sprintf("nothing was recorded: cluster %s has no primary yet, so there is "+
-			"nothing to acknowledge, downtime or forget; %s",
+		return &api.RefusedError{Message: fmt.Sprintf("nothing was recorded, because cluster %s has no primary yet; %s",
 			cluster, d.LastVerdict().Decision.Message)}
 	}
 	return s.commit(ctx, "cluster "+cluster, cmd)
@@ -183,7 +181,7 @@ func (s *Sidecar) KV(ctx context.Context, cluster string, submit bool) ([]topolo
 			d, ok := p.Document(cluster)
 			if !ok {
 				list[i] = topology.Stored{Store: p.Store.Name,
-					Error: "nothing is published: the cluster has no route yet, or Remora only observes it"}
+					Error: "nothing is published, because the cluster has no route yet or is in observe mode"}
 				return
 			}
 			var err error
@@ -204,10 +202,10 @@ func (s *Sidecar) KV(ctx context.Context, cluster string, submit bool) ([]topolo
 func (s *Sidecar) TransferLeadership(ctx context.Context, r api.LeaderRequest) (api.LeaderReply, error) {
 	t := s.leading()
 	if t == nil {
-		return api.LeaderReply{}, s.errFollower("transfer the leadership")
+		return api.LeaderReply{}, s.errFollower("transfer leadership")
 	}
 	if _, ok := s.cfg.Member(r.To); r.To != "" && !ok {
-		return api.LeaderReply{}, fmt.Errorf("transfer the leadership to %q: %w; the nodes are %s", r.To, api.ErrNotFound,
+		return api.LeaderReply{}, fmt.Errorf("transfer leadership to %q: %w (nodes: %s)", r.To, api.ErrNotFound,
 			strings.Join(t.Config.NodeNames(), ", "))
 	}
 	if r.To == s.cfg.Node {
@@ -221,11 +219,11 @@ func (s *Sidecar) TransferLeadership(ctx context.Context, r api.LeaderRequest) (
 	bounded, cancel := context.WithTimeout(ctx, leader.HandoverTime)
 	defer cancel()
 	t.Recorder.Add(event.Event{Kind: event.LeaderChanged, By: r.By,
-		Message: fmt.Sprintf("Transferring the leadership from %s to %s.", s.cfg.Node, to)})
+		Message: fmt.Sprintf("Transferring leadership from %s to %s.", s.cfg.Node, to)})
 	t.Recorder.Flush(bounded)
-	if err := t.TransferTo(bounded, to, fmt.Sprintf("%s transfers the leadership to %s, as asked", s.cfg.Node,
+	if err := t.TransferTo(bounded, to, fmt.Sprintf("%s is transferring leadership to %s as requested", s.cfg.Node,
 		to)); err != nil {
-		return api.LeaderReply{}, fmt.Errorf("%w; `remora status` shows who leads", err)
+		return api.LeaderReply{}, fmt.Errorf("%w; `remora status` shows the current leader", err)
 	}
 	return api.LeaderReply{From: s.cfg.Node, To: to}, nil
 }
@@ -234,7 +232,7 @@ func (s *Sidecar) TransferLeadership(ctx context.Context, r api.LeaderRequest) (
 // begin soon. During the switchover it waits for open transactions.
 func (s *Sidecar) PrepareProxy(ctx context.Context, r peer.PrepareRequest) error {
 	if _, known := s.cfg.Clusters[r.Cluster]; !known {
-		return fmt.Errorf("%w: there is no cluster %.100q", api.ErrBadInput, r.Cluster)
+		return fmt.Errorf("%w: cluster %.100q does not exist", api.ErrBadInput, r.Cluster)
 	}
 	if s.ports.Proxy == nil {
 		return nil

@@ -24,9 +24,9 @@ func (s *Sidecar) Pause(ctx context.Context, cluster string, r api.PauseRequest)
 	p := failover.Paused{By: r.By, Reason: r.Reason, At: now}
 	switch {
 	case r.For < 0:
-		return reply, fmt.Errorf("%w: a pause of %s is not possible", api.ErrBadInput, r.For)
+		return reply, fmt.Errorf("%w: invalid pause duration %s", api.ErrBadInput, r.For)
 	case r.By == "":
-		return reply, fmt.Errorf("%w: a pause needs `by`, the name of the person who wants it", api.ErrBadInput)
+		return reply, fmt.Errorf("%w: a pause requires `by`, the name of the user who requests it", api.ErrBadInput)
 	case r.For > 0:
 		p.Until = now.Add(r.For.D())
 	}

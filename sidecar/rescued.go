@@ -40,7 +40,7 @@ func (s *Sidecar) OpenRescued(f api.RescuedFile) (content io.ReadCloser, base st
 	file, err := os.OpenInRoot(filepath.Join(s.cfg.DataDir, leader.RescuedDir), f.ID)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, "", fmt.Errorf("%s on %s: %w: somebody has moved or deleted it", f.File, f.Node, api.ErrNotFound)
+		return nil, "", fmt.Errorf("%s on %s: %w: the file was moved or deleted", f.File, f.Node, api.ErrNotFound)
 	case err != nil:
 		return nil, "", fmt.Errorf("open saved transactions: %w", err)
 	}

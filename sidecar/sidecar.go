@@ -96,8 +96,7 @@ func (s *Sidecar) build() {
 	}
 	s.tests = &leader.Accounts{
 		Cfg: &s.cfg, Testers: s.ports.Testers, Examiner: s.ports.ProxyExaminer, Observer: s.observer,
-		Ledger:   s.ports.Consensus,
-		IsLeader: func() bool { return s.leading() != nil },
+		Ledger: s.ports.Consensus, IsLeader: func() bool { return s.leading() != nil },
 		Changed: func(cluster string) {
 			if t := s.leading(); t != nil {
 				t.Evidence.Changed.Notify(cluster)
@@ -114,10 +113,8 @@ func (s *Sidecar) build() {
 		Reached: &proxy.Reached{Admin: s.cfg.ProxySQL.Admin}, Preparing: &proxy.Preparations{},
 	}}
 	s.sender = &heartbeat.Sender{
-		Config: &s.cfg, Started: s.started, Lease: s.lease,
-		Monitor: s.observer,
-		Proxies: &s.local.States.Changed,
-		Leader:  s.ports.Consensus.Leader, Describe: s.describe, Send: s.sendHeartbeat, Log: s.log,
+		Config: &s.cfg, Started: s.started, Lease: s.lease, Monitor: s.observer, Proxies: &s.local.States.Changed,
+		Leader: s.ports.Consensus.Leader, Describe: s.describe, Send: s.sendHeartbeat, Log: s.log,
 		// systemd restarts a sidecar whose loop hangs. An error is harmless because the next
 		// notification follows soon.
 		Alive: func() {
@@ -133,10 +130,8 @@ func (s *Sidecar) newTerm(number uint64) *leader.Term {
 	p := &s.ports
 	return leader.New(leader.Dependencies{
 		Config: &s.cfg, Version: s.version, Observer: s.observer, LedgerChanged: &s.agreed, Tests: s.tests,
-		RecoveryEnds: &s.endings, Counters: s.counters, Webhooks: s.webhooks,
-		Problems:     s.troubles,
-		NextHandover: &s.nextHandover, Log: s.log,
-		Ports: leader.Ports{
+		RecoveryEnds: &s.endings, Counters: s.counters, Webhooks: s.webhooks, Problems: s.troubles,
+		NextHandover: &s.nextHandover, Log: s.log, Ports: leader.Ports{
 			Servers: p.Servers, Testers: p.Testers, Rescuers: p.Rescuers, Locators: p.Locators, Examiners: p.Examiners,
 			NodeClient: s.nodeClient, Peer: p.Peer, Commands: p.Commands, Consensus: p.Consensus, Clock: p.Clock,
 			Stores: p.Stores, Heartbeaters: p.Heartbeaters,
@@ -227,8 +222,8 @@ func (s *Sidecar) Run(ctx context.Context) error {
 
 // ErrLeftFleet says that this node left the fleet because its disk hung while it was the leader.
 // The disk answers again, so the process must be restarted.
-var ErrLeftFleet = errors.New("this node left the fleet while its disk hung; the disk answers again, so start the " +
-	"sidecar again")
+var ErrLeftFleet = errors.New("this node left the fleet because its disk was hung; the disk has recovered, so " +
+	"restart the sidecar")
 
 // lead runs the terms of this node one after the other. It returns when ctx ends, or with
 // ErrLeftFleet.

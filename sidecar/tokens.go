@@ -11,8 +11,7 @@ func (s *Sidecar) Tokens() []ledger.Token { return s.ports.Consensus.State().Tok
 
 // CreateToken adds an API token to the ledger.
 func (s *Sidecar) CreateToken(ctx context.Context, t ledger.Token) error {
-	if err := s.commit(ctx, "create token "+t.Name,
-		ledger.Command{AddToken: &ledger.AddToken{Token: t}}); err != nil {
+	if err := s.commit(ctx, "create token "+t.Name, ledger.Command{AddToken: &ledger.AddToken{Token: t}}); err != nil {
 		return err
 	}
 	s.log.Info("API token created", "token", t.Name, "role", t.Role, "by", t.By)

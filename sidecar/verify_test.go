@@ -57,9 +57,9 @@ func TestWhichServersAreAdmitted(t *testing.T) {
 	}{
 		{fake.A, "1", ""},
 		{fake.A, "", ""},
-		{fake.A, "2", "another server answers at a:3306: its ID is 2 and not 1"},
+		{fake.A, "2", "a different server responds at a:3306: its ID is 2 instead of 1"},
 		{fake.B, "2", ""}, // its identity is not recorded yet
-		{fake.B, "1", "b:3306 is primary a:3306 by another name"},
+		{fake.B, "1", "b:3306 has the same ID as primary a:3306"},
 	}
 	for _, tt := range tests {
 		if err := admits(tt.at, tt.id); (err == nil) != (tt.refusal == "") || err != nil &&

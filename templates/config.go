@@ -104,13 +104,13 @@ func (c Config) Validate() error {
 			errs = append(errs, fmt.Errorf("templates: "+format, args...))
 		}
 	}
-	say(c.Source == "", "no source: a file, or %s", HAProxy)
+	say(c.Source == "", "no template is set; use a file or %s", HAProxy)
 	say(c.Destination == "", "no destination")
 	say(c.Destination != "" && filepath.Base(c.Destination) != c.Destination && !filepath.IsAbs(c.Destination),
-		"destination %q: want an absolute path", c.Destination)
-	say(c.Permissions&^fs.ModePerm != 0, "permissions %#o: want at most 0777", uint32(c.Permissions))
-	say(len(c.Check) > 0 && c.Check[0] == "", "the check command names no program")
-	say(len(c.Reload) > 0 && c.Reload[0] == "", "the reload command names no program")
+		"destination %q: expected an absolute path", c.Destination)
+	say(c.Permissions&^fs.ModePerm != 0, "permissions %#o: the maximum is 0777", uint32(c.Permissions))
+	say(len(c.Check) > 0 && c.Check[0] == "", "the check command is empty")
+	say(len(c.Reload) > 0 && c.Reload[0] == "", "the reload command is empty")
 	say(min(c.CheckTimeout, c.ReloadTimeout, c.SocketTimeout, c.Retry) < 0, "a negative time")
 	return errors.Join(errs...)
 }

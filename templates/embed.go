@@ -32,7 +32,7 @@ func Load(source string) (string, error) {
 	}
 	b, err := shipped.ReadFile(path.Clean(name))
 	if err != nil {
-		return "", fmt.Errorf("there is no included template %q; use %s and %s", source, HAProxy, ProxySQL)
+		return "", fmt.Errorf("unknown built-in template %q; use %s or %s", source, HAProxy, ProxySQL)
 	}
 	return string(b), nil
 }

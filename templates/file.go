@@ -39,7 +39,7 @@ func (r *Runner) place(ctx context.Context, contents []byte) error {
 	}
 	tmp, err := r.temporary(filepath.Dir(dest), contents)
 	if err != nil {
-		return failed(NotWritten, "write beside %s: %w; the old file stays", dest, err)
+		return failed(NotWritten, "write a temporary file next to %s: %w; the old file was kept", dest, err)
 	}
 	defer os.Remove(tmp)
 	if err := r.check(ctx, tmp); err != nil {
@@ -47,10 +47,10 @@ func (r *Runner) place(ctx context.Context, contents []byte) error {
 	}
 	r.switchAhead(ctx, Assignments(old), Assignments(contents))
 	if err := os.WriteFile(r.marker(), nil, 0o600); err != nil {
-		return failed(NotWritten, "note that a reload is due: %w; the old file stays", err)
+		return failed(NotWritten, "record that a reload is due: %w; the old file was kept", err)
 	}
 	if err := os.Rename(tmp, dest); err != nil {
-		return failed(NotWritten, "%w; the old file stays", err)
+		return failed(NotWritten, "%w; the old file was kept", err)
 	}
 	if err := syncDir(filepath.Dir(dest)); err != nil {
 		return &failure{state: NotWritten, err: err}
@@ -84,7 +84,7 @@ func (r *Runner) check(ctx context.Context, file string) error {
 	}
 	output, err := r.command(ctx, r.cfg.Check, file, r.cfg.CheckTimeout)
 	if err != nil {
-		return &failure{state: BadCheck, err: fmt.Errorf("the check of the new file failed: %w; the old file stays", err),
+		return &failure{state: BadCheck, err: fmt.Errorf("the new file failed its check: %w; the old file was kept", err),
 			output: output}
 	}
 	return nil
@@ -100,7 +100,7 @@ func (r *Runner) reloadIfDue(ctx context.Context, contents []byte) error {
 		return err
 	}
 	if err := os.Remove(r.marker()); err != nil {
-		return failed(NotReloaded, "note that the reload is done: %w", err)
+		return failed(NotReloaded, "record that the reload is done: %w", err)
 	}
 	return nil
 }
@@ -123,7 +123,7 @@ func (r *Runner) reload(ctx context.Context, contents []byte) error {
 		err = r.newWorkers(ctx, before)
 	}
 	if err != nil {
-		err = &failure{state: NotReloaded, err: fmt.Errorf("the new file is in place, its reload failed: %w", err),
+		err = &failure{state: NotReloaded, err: fmt.Errorf("the new file is in place, but the reload failed: %w", err),
 			output: output}
 		if succeeded && errors.Is(err, ErrSocket) {
 			delay := min(2*max(r.unverified.delay, r.cfg.Retry), maxReloadPause)

@@ -54,7 +54,7 @@ func checkAssignments(file, inPlace []Assignment, committed map[string]Assignmen
 		floor[a.Cluster] = a
 	}
 	if len(file) == 0 && len(inPlace) > 0 {
-		return fmt.Sprintf("Consul has no cluster at all, the file has %s for %s; if that is intended, delete the file",
+		return fmt.Sprintf("Consul has no clusters, but the file has %s for %s; if this is intended, delete the file",
 			inPlace[0], inPlace[0].Cluster), false
 	}
 	named := map[string]bool{}
@@ -64,20 +64,20 @@ func checkAssignments(file, inPlace []Assignment, committed map[string]Assignmen
 		has := floor[a.Cluster]
 		switch {
 		case ok && (a.Epoch < want.Epoch || a.Epoch == want.Epoch && a.Writer != want.Writer):
-			return fmt.Sprintf("for cluster %s Consul has %s, and %s is committed", a.Cluster, a, want), false
+			return fmt.Sprintf("for cluster %s, Consul has %s, but Remora has committed %s", a.Cluster, a, want), false
 		case ok && a.Epoch > want.Epoch && why == "":
-			why = fmt.Sprintf("for cluster %s Consul has %s, which Remora's ledger here does not know: %s is committed",
-				a.Cluster, a, want)
+			why = fmt.Sprintf("for cluster %s, Consul has %s, but this node's ledger only has %s", a.Cluster, a, want)
 		case !ok && a.Epoch < has.Epoch:
 			return fmt.Sprintf(
-				"for cluster %s Consul has %s, which is older than the file's %s; if Consul was reset, delete the file",
+				"for cluster %s, Consul has %s, which is older than %s in the file; if Consul was reset, delete the file",
 				a.Cluster, a, has), false
 		}
 	}
 	for _, a := range inPlace {
 		if want, ok := committed[a.Cluster]; ok && !named[a.Cluster] {
 			return fmt.Sprintf(
-				"Consul or the template no longer has cluster %s, for which %s is committed; if that is intended, delete the file",
+				"cluster %s is missing from Consul or the template, but Remora has committed %s; if this is intended, delete the "+
+					"file",
 				a.Cluster, want), false
 		}
 	}
@@ -91,7 +91,7 @@ func (r *Runner) behind() string {
 	var list []string
 	for _, a := range r.inPlace() {
 		if want, ok := committed[a.Cluster]; ok && want.Epoch > a.Epoch {
-			list = append(list, fmt.Sprintf("for cluster %s %s is committed, the file has %s", a.Cluster, want, a))
+			list = append(list, fmt.Sprintf("for cluster %s, Remora has committed %s, but the file has %s", a.Cluster, want, a))
 		}
 	}
 	return strings.Join(list, "; ")

@@ -38,7 +38,7 @@ func TestAClusterThatIsLeftOut(t *testing.T) {
 		m["mysql/master/portless/haproxy/writer_port"], m["mysql/master/portless/haproxy/reader_port"] = "7000", "7001"
 	})
 	s := b.awaits(templates.RouteMismatch)
-	if !strings.Contains(s.Message, "no longer has cluster main") || !strings.Contains(b.file(), two) {
+	if !strings.Contains(s.Message, "cluster main is missing from Consul or the template") || !strings.Contains(b.file(), two) {
 		t.Errorf("it says %s", s.Message)
 	}
 }
@@ -46,9 +46,9 @@ func TestAClusterThatIsLeftOut(t *testing.T) {
 // Until the first Switch, the present file is the best known state.
 func TestAnOlderFileAfterARestart(t *testing.T) {
 	for name, test := range map[string]struct{ key, value, want string }{
-		"older":    {"mysql/master/main/remora", first(), "10.0.0.1:3306 at epoch 42, which is older than the file's 10.0.0.2:3306 at epoch 43"},
-		"nonsense": {"mysql/master/main/remora", "nonsense", "older than the file's"},
-		"emptied":  {"mysql/master/other/haproxy/writer_port", "7000", "no cluster at all"},
+		"older":    {"mysql/master/main/remora", first(), "10.0.0.1:3306 at epoch 42, which is older than 10.0.0.2:3306 at epoch 43"},
+		"nonsense": {"mysql/master/main/remora", "nonsense", "in the file; if Consul was reset"},
+		"emptied":  {"mysql/master/other/haproxy/writer_port", "7000", "no clusters"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newBench(t)
@@ -144,12 +144,12 @@ func TestFrozenConsul(t *testing.T) {
 	b.kv.setFrozen(true)
 	b.switchTo(main43())
 	s := b.awaits(templates.NoConsul)
-	if !strings.Contains(s.Message, "10.0.0.2:3306 at epoch 43 is committed, the file has 10.0.0.1:3306 at epoch 42") {
+	if !strings.Contains(s.Message, "10.0.0.2:3306 at epoch 43, but the file has 10.0.0.1:3306 at epoch 42") {
 		t.Errorf("it says %s", s.Message)
 	}
 	b.until("the frozen Consul to be noticed", func() (bool, string) {
 		s := b.runner.Status()
-		return s.State == templates.NoConsul && strings.Contains(s.Message, "has not answered") &&
+		return s.State == templates.NoConsul && strings.Contains(s.Message, "has not responded") &&
 			strings.Contains(s.Message, "epoch 43 is committed"), s.Message
 	})
 	b.kv.change(func(m map[string]string) {
@@ -184,7 +184,7 @@ func TestOnceSaysThatConsulIsFrozen(t *testing.T) {
 	ctx, cancel := context.WithTimeout(b.ctx, 3*time.Second)
 	defer cancel()
 	err := templates.Render(ctx, b.cfg, true, false, nil)
-	if err == nil || !strings.Contains(err.Error(), "has not answered") {
+	if err == nil || !strings.Contains(err.Error(), "has not responded") {
 		t.Errorf("a frozen Consul gives %v", err)
 	}
 }

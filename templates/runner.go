@@ -64,7 +64,7 @@ func New(cfg Config) (*Runner, error) {
 	}
 	r.cfg.Destination = dest
 	r.secret.Store(new(string))
-	r.status = Status{Destination: dest, State: Waiting, Message: "Consul has not answered yet", Since: time.Now()}
+	r.status = Status{Destination: dest, State: Waiting, Message: "Consul has not responded yet", Since: time.Now()}
 	return r, nil
 }
 
@@ -149,7 +149,7 @@ func (r *Runner) session(ctx context.Context, once bool) (end outcome) {
 			r.fail(BadTemplate, err)
 			return end
 		case err := <-m.ServerErrCh:
-			r.fail(NoConsul, fmt.Errorf("%w; the file stays as it is", err))
+			r.fail(NoConsul, fmt.Errorf("%w; the old file was kept", err))
 			return end
 		case <-m.RenderEventCh():
 			s := r.observe(m)
@@ -220,13 +220,13 @@ func (r *Runner) observe(m *manager.Runner) State {
 			r.set(Status{State: f.state, Message: f.Error(), Output: f.output})
 		case e.Error != nil:
 			state = BadTemplate
-			r.fail(state, fmt.Errorf("the template failed: %w; the old file stays", e.Error))
+			r.fail(state, fmt.Errorf("the template failed: %w; the old file was kept", e.Error))
 		case e.WouldRender:
 			state = Rendered
 			r.set(Status{State: state, Message: "the file matches Consul", File: Assignments(e.Contents)})
 		case e.UnwatchedDeps.Len() == 0 && e.MissingDeps.Len() > 0:
 			state = NoData
-			r.fail(state, fmt.Errorf("no key in Consul for %s, or the token may not read it; the file stays as it is",
+			r.fail(state, fmt.Errorf("Consul has no key for %s, or the token cannot read it; the old file was kept",
 				e.MissingDeps))
 		}
 	}
@@ -238,7 +238,7 @@ func (r *Runner) render(ctx context.Context, contents []byte) error {
 	r.busy.Store(true)
 	defer r.busy.Store(false)
 	if why := r.hold(ctx, Assignments(contents)); why != "" {
-		return &failure{state: RouteMismatch, err: fmt.Errorf("held back: %s; the old file stays", why)}
+		return &failure{state: RouteMismatch, err: fmt.Errorf("update skipped: %s; the old file was kept", why)}
 	}
 	if r.dry != nil {
 		return r.renderDry(ctx, contents)

@@ -274,7 +274,7 @@ func TestHoldsBackAFileWithoutClusters(t *testing.T) {
 		m["mysql/master/other/haproxy/writer_port"] = "7000"
 	})
 	s := b.awaits(templates.RouteMismatch)
-	if !strings.Contains(s.Message, "no cluster at all") || !strings.Contains(b.file(), one) {
+	if !strings.Contains(s.Message, "no clusters") || !strings.Contains(b.file(), one) {
 		t.Errorf("it says %s, and the file is\n%s", s.Message, b.file())
 	}
 	must(t, os.Remove(b.cfg.Destination))

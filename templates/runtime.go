@@ -19,7 +19,7 @@ import (
 // The errors of Switch; test with errors.Is.
 var (
 	// ErrSocket: the socket refused or closed the connection, or did not answer in time.
-	ErrSocket = errors.New("HAProxy's socket did not answer")
+	ErrSocket = errors.New("HAProxy's socket did not respond")
 	// ErrNoBackend: HAProxy runs without the writer backend of the cluster. A reload with a newer
 	// file solves that.
 	ErrNoBackend = errors.New("HAProxy has no writer backend for the cluster")
@@ -48,11 +48,11 @@ var clusterName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$`)
 // The time limit is that of ctx.
 func Switch(ctx context.Context, socket, cluster, writer string) error {
 	if !clusterName.MatchString(cluster) {
-		return fmt.Errorf("switch HAProxy: %q cannot be the name of a cluster", cluster)
+		return fmt.Errorf("switch HAProxy: invalid cluster name %q", cluster)
 	}
 	s := &haproxy{socket: socket, server: cluster + "_writer/writer", backend: cluster + "_writer"}
 	if err := s.resolveWriter(ctx, writer); err != nil {
-		return fmt.Errorf("switch HAProxy: writer %q of cluster %s: %w", writer, cluster, err)
+		return fmt.Errorf("switch HAProxy: writer %q in cluster %s: %w", writer, cluster, err)
 	}
 	workers, old, err := s.workers(ctx)
 	if err != nil {
@@ -104,7 +104,7 @@ func (s *haproxy) resolveWriter(ctx context.Context, writer string) error {
 	}
 	ip := net.ParseIP(host)
 	if ip == nil { // an address with a zone, such as fe80::1%eth0
-		return fmt.Errorf("HAProxy does not take the address %q", host)
+		return fmt.Errorf("HAProxy does not support the address %q", host)
 	}
 	s.ip, s.port = ip.String(), port
 	return nil
@@ -133,7 +133,7 @@ func (s *haproxy) workers(ctx context.Context) (now, old []string, err error) {
 		}
 	}
 	if len(now) == 0 {
-		return nil, nil, fmt.Errorf("%w: its master has no worker", ErrNoBackend)
+		return nil, nil, fmt.Errorf("%w: the master process has no workers", ErrNoBackend)
 	}
 	return now, old, nil
 }
@@ -182,7 +182,7 @@ func (s *haproxy) switchWorker(ctx context.Context, worker string) error {
 	case err != nil:
 		return err
 	case s.ip == "" && have.up, s.ip != "" && (!have.up || !s.at(have)):
-		return fmt.Errorf("%w: it is at %s (taking traffic: %t); it said %q", ErrNotSwitched,
+		return fmt.Errorf("%w: the server is at %s (receiving traffic: %t); output: %q", ErrNotSwitched,
 			net.JoinHostPort(have.ip, have.port), have.up, phrase.Clip(strings.TrimSpace(said), quoteLimit))
 	}
 	return nil
@@ -218,8 +218,7 @@ func (s *haproxy) endOldSessions(ctx context.Context, worker string) error {
 			}
 		}
 	}
-	return fmt.Errorf("%w: sessions to %s stay in a worker from before a reload", ErrNotSwitched,
-		net.JoinHostPort(have.ip, have.port))
+	return fmt.Errorf("%w: an old worker still has sessions to %s", ErrNotSwitched, net.JoinHostPort(have.ip, have.port))
 }
 
 // sessions returns the IDs of the sessions to the cluster's writer in the output of `show sess`.

@@ -81,7 +81,7 @@ func (r *Runner) socketSwitch(ctx context.Context, a Assignment) error {
 		return nil
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, r.cfg.SocketTimeout,
-		fmt.Errorf("no answer within %v", r.cfg.SocketTimeout))
+		fmt.Errorf("no response within %v", r.cfg.SocketTimeout))
 	defer cancel()
 	return Switch(ctx, r.cfg.Socket, a.Cluster, writer)
 }
@@ -127,7 +127,7 @@ func (r *Runner) newWorkers(ctx context.Context, before string) error {
 // workers returns a text that identifies HAProxy's present workers.
 func (r *Runner) workers(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, r.cfg.SocketTimeout,
-		fmt.Errorf("no answer within %v", r.cfg.SocketTimeout))
+		fmt.Errorf("no response within %v", r.cfg.SocketTimeout))
 	defer cancel()
 	return (&haproxy{socket: r.cfg.Socket}).generation(ctx)
 }

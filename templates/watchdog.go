@@ -97,7 +97,7 @@ func (w *watchdog) onOverdue() bool {
 		w.late = false
 		return false
 	case w.state == Rendered:
-		w.r.fail(NoConsul, fmt.Errorf("%s, and Consul has sent nothing newer for %v; the file stays as it is", behind,
+		w.r.fail(NoConsul, fmt.Errorf("%s, and Consul has sent no update for %v; the old file was kept", behind,
 			w.r.cfg.Retry))
 	}
 	return true
@@ -106,7 +106,7 @@ func (w *watchdog) onOverdue() bool {
 // reportNoAnswer reports in the status that Consul does not answer.
 func (r *Runner) reportNoAnswer() {
 	text := fmt.Sprintf(
-		"Consul has not answered for %v, or lacks a key that the template waits for; the file stays as it is",
+		"Consul has not responded for %v, or is missing a key that the template needs; the old file was kept",
 		r.answerTimeout())
 	if behind := r.behind(); behind != "" {
 		text += "; " + behind

@@ -32,7 +32,7 @@ func TestAClusterWithTwoPausesShowsBoth(t *testing.T) {
 	p.sees("Paused by ben", "All clusters are paused by ann")
 	p.click("Resume failover")
 	p.sees("analytics stays paused, because all clusters are paused.")
-	if text := p.text(); strings.Contains(text, "can start at once") {
+	if text := p.text(); strings.Contains(text, "can start immediately") {
 		t.Errorf("the page announces a failover of a paused cluster:\n%s", text)
 	}
 	p = open(t, m, "/ui/clusters/analytics", desktop)
@@ -43,13 +43,13 @@ func TestAClusterWithTwoPausesShowsBoth(t *testing.T) {
 
 func TestForceOverridesTheRefusalsThatPermitIt(t *testing.T) {
 	s := partly()
-	s.refusals = []failover.Refusal{{Rule: "proxies", Message: "the proxy of node3 is behind, at epoch 117 of 119",
+	s.refusals = []failover.Refusal{{Rule: "proxies", Message: "the proxy on node3 is at epoch 117, but the current epoch is 119",
 		Remedy: "run `remora status`", Overridable: true}}
 	m := serve(t, s)
 	p := open(t, m, "/ui/clusters/orders", desktop)
 	p.click("Switch over")
-	p.sees("this switchover is not possible", "The proxy of node3 is behind, at epoch 117 of 119. You: Run remora status.")
-	p.click("Force: switch over in spite of this refusal")
+	p.sees("this switchover is not possible", "The proxy on node3 is at epoch 117, but the current epoch is 119. You: Run remora status.")
+	p.click("Force: switch over despite this refusal")
 	p.sees("Dry run: this switchover is possible, but only by force", "remora switchover orders --to db3:3306 --force")
 	p.click("Force: promote db3:3306 in orders")
 	p.sees("Writes stopped for at most 0.9 s.")

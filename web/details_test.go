@@ -50,9 +50,9 @@ func TestTheDataCentreOfThePrimaryIsDisplayed(t *testing.T) {
 	m := serve(t, s)
 	open(t, m, "/ui/", desktop).sees("frankfurt")
 	p := open(t, m, "/ui/clusters/orders", desktop)
-	p.sees("Current route: db2:3306, data centre paris, epoch 119")
+	p.sees("Current route: db2:3306, data center paris, epoch 119")
 	p.click("Switch over")
-	p.sees("Now: db2:3306, data centre paris")
+	p.sees("Now: db2:3306, data center paris")
 }
 
 func TestASwitchoverGroupsTheServersByDataCentre(t *testing.T) {
@@ -66,8 +66,8 @@ func TestASwitchoverGroupsTheServersByDataCentre(t *testing.T) {
 	p.sees("checks passed")
 	const groups = `[...document.querySelectorAll('dialog .centre')].map(group => group.querySelector('legend').innerText +
 		' = ' + [...group.querySelectorAll('label b')].map(server => server.innerText).join('; '))`
-	want := []string{"Same data centre: paris = db3:3306, paris",
-		"Other data centre: frankfurt = db1:3306, frankfurt; db4:3306, frankfurt", "Data centre not known = db5:3306"}
+	want := []string{"Same data center: paris = db3:3306, paris",
+		"Other data center: frankfurt = db1:3306, frankfurt; db4:3306, frankfurt", "Data center not known = db5:3306"}
 	if got := eval[[]string](p, groups); !slices.Equal(got, want) {
 		t.Errorf("the dialog shows %q", got)
 	}
@@ -123,8 +123,7 @@ func TestTheFirstNumberOfLostTransactionsIsMarkedAsAnEstimate(t *testing.T) {
 	s := partly()
 	r := &s.recoveries[0]
 	r.LostCount = 3
-	r.Lost = []failover.LostPart{{Message: "3 transactions of db1:3306 (read 90ms ago) that db2:3306 does not have: " +
-		"0-1-(101..103)", IsEstimate: true}}
+	r.Lost = []failover.LostPart{{Message: "3 transactions on db1:3306 (last seen 90ms ago) that db2:3306 does not have: 0-1-(101..103)", IsEstimate: true}}
 	m := serve(t, s)
 	const estimate = "at least 3 transactions (estimate)"
 	open(t, m, "/ui/history", desktop).sees(estimate)
@@ -162,12 +161,12 @@ func TestALongEventIsShownOnOneLine(t *testing.T) {
 	for _, path := range []string{"/ui/", "/ui/audit?all=1"} {
 		p := open(t, m, path, desktop)
 		p.sees("Completed the failover from db1:3306 to db2:3306")
-		if strings.Contains(p.text(), "after its last reading") {
+		if strings.Contains(p.text(), "after it was last seen (") {
 			t.Errorf("%s shows the full text at once", path)
 		}
 		eval[bool](p, "document.querySelector('.event summary').focus() ?? true")
 		p.do(chromedp.KeyEvent(kb.Enter))
-		p.sees("90ms before the start of the failover, are unknown.")
+		p.sees("90ms before the failover started) are unknown.")
 	}
 }
 
@@ -190,13 +189,13 @@ func TestTheDoctorCountsEachProblemOnce(t *testing.T) {
 func TestTheDoctorNamesPausedClusters(t *testing.T) {
 	s := allHealthy()
 	s.report.Paused = []string{"analytics"}
-	open(t, serve(t, s), "/ui/doctor", desktop).sees("1 cluster is paused. Remora starts no failover there.")
+	open(t, serve(t, s), "/ui/doctor", desktop).sees("1 cluster is paused. Remora will not fail over these clusters.")
 }
 
 func TestTheLastReadingOfAServerBecomesOlder(t *testing.T) {
 	p := open(t, serve(t, allHealthy()), "/ui/clusters/catalog", desktop)
 	p.click("cat3:3306")
-	p.sees("Last read")
+	p.sees("Last seen")
 	eval[bool](p, `(() => {
 		const later = Date.now() + 20_000;
 		Date.now = () => later;
@@ -261,7 +260,7 @@ func TestEqualFindingsAppearOnceWithTheirConsequences(t *testing.T) {
 	s := partly()
 	c := s.clusters["orders"]
 	c.Findings = []failover.Finding{{Code: "PrimarySemiSyncBlocked", Priority: 2, Cause: "ReplicaDead",
-		Title: "Commits wait"}}
+		Title: "Commits are waiting"}}
 	for _, a := range []topology.Addr{"db1:3306", "db3:3306"} {
 		c.Findings = append(c.Findings, failover.Finding{Code: "ReplicaDead", Instance: a, Priority: 4,
 			Title: string(a) + " is down", GroupTitle: "Two are down", Message: string(a) + " refuses connections"})

@@ -171,7 +171,7 @@ func (m *mock) change(w http.ResponseWriter, r *http.Request) {
 	switch path := r.URL.Path; {
 	case path == "/v1/session":
 		if r.Method == http.MethodPost && body["token"] != "remora_good" {
-			write(w, http.StatusUnauthorized, map[string]string{"error": "the token is wrong or has expired"})
+			write(w, http.StatusUnauthorized, map[string]string{"error": "the token is invalid or expired"})
 			return
 		}
 		m.loggedIn = r.Method == http.MethodPost
@@ -210,13 +210,13 @@ func dryRun(request map[string]any) any {
 		"decision": map[string]any{
 			"message": "orders: switching over", "intent": map[string]string{"from": "db2:3306", "to": to},
 			"candidates": []failover.Candidate{
-				{Addr: "db3:3306", Eligible: true, Rank: []string{"same data centre", "lag 0s"}},
-				{Addr: "db1:3306", Eligible: true, Rank: []string{"other data centre", "lag 0s"}},
+				{Addr: "db3:3306", Eligible: true, Rank: []string{"same data center", "lag 0s"}},
+				{Addr: "db1:3306", Eligible: true, Rank: []string{"other data center", "lag 0s"}},
 				{
 					Addr: "db4:3306",
 					Refusals: []failover.Refusal{
 						{Rule: "lag", Title: "db4:3306 is lagging too much",
-							Message: "db4:3306 lags by 4.2s, more than 1s", Remedy: "wait until it has caught up"},
+							Message: "db4:3306 is lagging by 4.2s, which is more than 1s", Remedy: "wait until the instance has caught up"},
 					},
 				},
 			},

@@ -77,7 +77,7 @@ func pastFailover() api.RecoveryRecord {
 			step(
 				491,
 				164,
-				failover.Step{Act: failover.Drain, Target: "db2:3306", Reason: "db2:3306 applies all that it received"},
+				failover.Step{Act: failover.Drain, Target: "db2:3306", Reason: "db2:3306 must apply its relay log"},
 			),
 			step(655, 31, failover.Step{Act: failover.Promote, Target: "db2:3306", Reason: "db2:3306 becomes the primary"}),
 			step(760, 21, failover.Step{Act: failover.CommitRoute, Target: "db2:3306", Reason: "proxies send writes to it"}),
@@ -113,8 +113,8 @@ func report() diagnostics.Report {
 		Ready: true,
 		Findings: []diagnostics.Finding{
 			{Check: "privileges", Severity: diagnostics.Warning, Cluster: "catalog", Location: "cat2:3306",
-				Message: "Remora's account lacks REPLICATION SLAVE, BINLOG MONITOR and SELECT",
-				Reason:  "Remora could not save transactions that only a failed primary has",
+				Message: "Remora's account is missing REPLICATION SLAVE, BINLOG MONITOR and SELECT",
+				Reason:  "Remora would not be able to save transactions that exist only on a failed primary",
 				Advice:  diagnostics.Advice{Place: diagnostics.OnPrimary, Target: "cat2:3306", Statements: []string{grant}}},
 			{
 				Check:    "durability",
@@ -141,9 +141,9 @@ func report() diagnostics.Report {
 				Check:    "nodes",
 				Severity: diagnostics.Hint,
 				Location: "node1",
-				Message:  "all sidecars are in one data centre",
-				Reason:   "without this data centre there is no failover",
-				Advice:   diagnostics.Advice{Text: "run a witness in another data centre"},
+				Message:  "all sidecars are in one data center",
+				Reason:   "without this data center there is no failover",
+				Advice:   diagnostics.Advice{Text: "run a witness in another data center"},
 			},
 		}}
 }

@@ -33,11 +33,11 @@ func TestAThousandClusters(t *testing.T) {
 	m.set(func(s *state) {
 		c := &s.fleet.Clusters[500]
 		s.fleet.Availability = failover.Availability{Possible: failover.WritesImpossible,
-			Headline: "No client of shop-0500 can write"}
+			Headline: "Clients of shop-0500 cannot write"}
 		c.Availability = api.ShortAvailability{Possible: s.fleet.Availability.Possible,
 			Headline: s.fleet.Availability.Headline}
 	})
-	p.sees("No client of shop-0500 can write")
+	p.sees("Clients of shop-0500 cannot write")
 	waited, update := time.Since(began), spent()
 
 	<-time.After(time.Second) // the events are read again after a change

@@ -130,9 +130,8 @@ func allHealthy() *state {
 		{ID: 2, At: ago(6 * time.Minute), Kind: "finding_appeared", Cluster: "orders", Title: "db1:3306 is down",
 			Message: "db1:3306 is down."},
 		{ID: 3, At: ago(6 * time.Minute), Kind: "recovery_ended", Cluster: "orders", Recovery: "orders-16",
-			Title: "Completed the failover from db1:3306 to db2:3306",
-			Message: "The failover of orders succeeded: db2:3306 is the primary. Writes were impossible for 900ms. Lost: " +
-				"writes of db1:3306 after its last reading, 90ms before the start of the failover, are unknown."},
+			Title:   "Completed the failover from db1:3306 to db2:3306",
+			Message: "The failover of orders succeeded: db2:3306 is the primary. Writes were impossible for 900ms. Lost: writes on db1:3306 after it was last seen (90ms before the failover started) are unknown."},
 	}
 	s.report = report()
 	s.kv = []topology.Stored{
@@ -163,7 +162,7 @@ func partly() *state {
 		Cluster:  "orders",
 		Affected: "Clients that use the proxy on node3",
 		Since:    ago(6 * time.Minute),
-		Cause:    "The ProxySQL of node3 does not answer. Its last known route is db1:3306, which is down.",
+		Cause:    "ProxySQL on node3 is not responding. Its last known route is db1:3306, which is down.",
 		Remedy:   "Restart ProxySQL on node3. This disconnects all clients of node3 for up to 3 s.",
 		Command:  "ssh node3 systemctl restart proxysql",
 	}
@@ -174,7 +173,7 @@ func partly() *state {
 		Writer: "db1:3306",
 		Mode:   topology.Open,
 		Hung:   true,
-		Error:  "no answer from 127.0.0.1:6032 since 03:08:14 UTC",
+		Error:  "no response from 127.0.0.1:6032 since 03:08:14 UTC",
 	}
 	for i := range c.Instances {
 		c.Instances[i].DataCenter = []string{"west", "east"}[i%2]
@@ -183,8 +182,8 @@ func partly() *state {
 	*old = api.InstanceStatus{Addr: old.Addr, Role: "detached", Reach: topology.Down, Version: old.Version}
 	c.Findings = []failover.Finding{
 		{Code: "ProxyBehind", Priority: 2, Title: "ProxySQL on node3 does not have the current route",
-			Message:  "the proxy of node3 does not answer, so it cannot be closed",
-			Evidence: []string{"node3: no answer from 127.0.0.1:6032, 1460 attempts"}, Remedy: "restart ProxySQL on node3"},
+			Message:  "the proxy on node3 is not responding, so Remora cannot fence it",
+			Evidence: []string{"node3: no response from 127.0.0.1:6032, 1460 attempts"}, Remedy: "restart ProxySQL on node3"},
 		{
 			Code:     "ReplicaDead",
 			Instance: "db1:3306",
@@ -200,7 +199,7 @@ func partly() *state {
 	}
 	last := pastFailover().Recovery
 	c.Last = &last
-	s.add(c, "The ProxySQL of node3 does not answer", &api.LastRecovery{ID: "orders-16", Kind: failover.KindFailover,
+	s.add(c, "ProxySQL on node3 is not responding", &api.LastRecovery{ID: "orders-16", Kind: failover.KindFailover,
 		At: ago(6 * time.Minute), To: "db2:3306", Outcome: "succeeded"})
 	s.fleet.Nodes[2].ProxyState, s.fleet.Nodes[2].ProxyFault = api.ProxyUnknown, c.Proxies[2].Fault()
 	return s
@@ -218,16 +217,16 @@ func nobody() *state {
 	}
 	c.Availability = failover.Availability{
 		Possible: failover.WritesImpossible,
-		Headline: "No client of orders can write",
+		Headline: "Clients of orders cannot write",
 		Cluster:  "orders",
 		More:     2,
 		Affected: "All clients",
 		Since:    ago(6 * time.Minute),
 		Cause:    "Somebody stopped replication on all 4 replicas. Commits wait until a replica acknowledges them.",
-		Remedy:   "Run START REPLICA on each replica. Remora does not start what somebody stopped.",
+		Remedy:   "Run START REPLICA on each replica. Remora does not start what someone stopped.",
 	}
 	c.Findings = []failover.Finding{{Code: "SemiSyncBlocked", Priority: 1, Instance: c.Primary,
-		Title:   "Semi-sync blocks commits",
+		Title:   "Semi-sync is blocking commits",
 		Message: "commits on db2:3306 wait for acknowledgements", Remedy: "start replication on the replicas"}}
 	s.add(c, "Commits wait: no replica acknowledges them", nil)
 	return s
@@ -254,7 +253,7 @@ func acting() *state {
 		{{Act: failover.Repoint, Target: "db4:3306", Source: "db3:3306", Reason: "it follows the new primary"}}}
 	c.Availability = failover.Availability{
 		Possible: failover.WritesImpossible,
-		Headline: "No client of orders can write",
+		Headline: "Clients of orders cannot write",
 		Cluster:  "orders",
 		Affected: "All clients",
 		Since:    ago(900 * time.Millisecond),
@@ -287,7 +286,7 @@ func hostile() *state {
 		s.add(c, name, nil)
 	}
 	s.fleet.Nodes[1].Name = strings.Repeat("node", 60)
-	s.fleet.Nodes[2].ProxyFault = "does not answer"
+	s.fleet.Nodes[2].ProxyFault = "is not responding"
 	return s
 }
 

@@ -117,7 +117,7 @@ func TestLogin(t *testing.T) {
 	p := open(t, m, "/ui/history", desktop)
 	p.sees("Log in to see whether clients can write")
 	p.do(chromedp.SendKeys(chromedp.CSS("#token"), "remora_bad"+kb.Enter))
-	p.sees("the token is wrong or has expired")
+	p.sees("the token is invalid or expired")
 	eval[bool](p, "document.querySelector('#token').select() ?? true")
 	p.do(chromedp.SendKeys(chromedp.CSS("#token"), "remora_good"+kb.Enter))
 	p.sees("Failovers and switchovers", "Log out")

@@ -55,11 +55,11 @@ func TestARestartMayHaveLostWhatWasAcknowledged(t *testing.T) {
 		why  string // empty: the failover starts
 	}{
 		{"nobody restarted", three().readAgo("a", minute), ""},
-		{"all restarted", three().readAgo("a", minute).restart(10*time.Second, "b", "c"), "b:3306 and c:3306 restarted after primary a:3306 was last read"},
+		{"all restarted", three().readAgo("a", minute).restart(10*time.Second, "b", "c"), "b:3306 and c:3306 restarted after primary a:3306 was last seen"},
 		{"one of two restarted", three().readAgo("a", minute).restart(10*time.Second, "c"), "c:3306 restarted after"},
 		{"they restarted long before", three().restart(minute, "b", "c"), ""},
 		{"they restarted just before", three().restart(time.Second, "b", "c"), "restarted after"},
-		{"they were read after their restart and before the primary was last read", three().restart(time.Second, "b", "c").change("b", running).change("c", running), ""},
+		{"they were read after their restart and before the primary was last seen", three().restart(time.Second, "b", "c").change("b", running).change("c", running), ""},
 		{"they were read after their restart, and lack what the primary had logged", three().restart(time.Second, "b", "c").change("b", running).change("c", running).
 			change("a", func(st *topology.State) {
 				st.Executed, st.Recent = gtid.MustParse("0-1-101"), gtid.MustParse("0-1-101")
@@ -72,13 +72,13 @@ func TestARestartMayHaveLostWhatWasAcknowledged(t *testing.T) {
 		}), "restarted after"},
 		{"one restarted when it received nothing any more", three().readAgo("a", minute).restart(10*time.Second, "c").change("c", idleRestart(time.Hour)), ""},
 		{"one restarted twice", three().readAgo("a", minute).restart(10*time.Second, "c").change("c", idleRestart(5*time.Second)), "restarted after"},
-		{"the primary was never read", three().change("a", func(st *topology.State) { *st = topology.State{} }).forgotten("a"), "was last read (never)"},
-		{"nobody has what the primary had executed", three().change("b", executed("0-1-95")).change("c", executed("0-1-95")), "b:3306 lacks 5 transactions that primary a:3306 had executed"},
+		{"the primary was never read", three().change("a", func(st *topology.State) { *st = topology.State{} }).forgotten("a"), "was last seen (never)"},
+		{"nobody has what the primary had executed", three().change("b", executed("0-1-95")).change("c", executed("0-1-95")), "b:3306 is missing 5 transactions that primary a:3306 had executed"},
 		{"what nobody has was not acknowledged", three().change("b", executed("0-1-95")).change("c", executed("0-1-95")).
 			change("a", func(st *topology.State) { st.Recent = gtid.MustParse("0-1-(96..100)") }), ""},
 		{"MySQL executes what is acknowledged", three().onMySQL().change("b", executed("0-1-95")).change("c", executed("0-1-95")).
 			change("a", func(st *topology.State) { st.Recent = gtid.MustParse("0-1-(96..100)") }), "lacks 5 transactions"},
-		{"a relay log was discarded without a restart", three().change("c", func(st *topology.State) { st.Lost = gtid.MustParse("0-1-(101..103)") }), "3 transactions that c:3306 had received and has lost"},
+		{"a relay log was discarded without a restart", three().change("c", func(st *topology.State) { st.Lost = gtid.MustParse("0-1-(101..103)") }), "3 transactions that c:3306 received but later lost"},
 		{"another replica has what one has lost", three().change("c", func(st *topology.State) { st.Lost = gtid.MustParse("0-1-(98..99)") }), ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -147,7 +147,7 @@ func TestWithAsyncAFailoverWaitsForAServerWithMoreTransactions(t *testing.T) {
 		{"both others have more", behind(), []topology.Addr{at("a"), at("b")}},
 		{"both others have more, but the wait was too long", behind().restart(time.Minute, "c"), nil},
 		{"the replica that is behind kept running", primary("a").replica("b", has("0-1-98", "0-1-98")).kill("a"), nil},
-		{"a replica that does not answer has less", primary("a").replica("b").replica("c", has("0-1-50", "0-1-50")).kill("a", "c"), nil},
+		{"a replica that is not responding has less", primary("a").replica("b").replica("c", has("0-1-50", "0-1-50")).kill("a", "c"), nil},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			d := Decide(&tt.b.c, diagnosis.Analyze(&tt.b.c))
@@ -168,7 +168,7 @@ func TestAnOpenFailoverWaitsForAServerWithMoreTransactions(t *testing.T) {
 	b.c.Intent.To = at("c")
 	b.pass(10*time.Second).restart(time.Second, "c")
 	stage := plan.Remaining(&b.c)[0]
-	if !stage[0].OnlyWaits || !strings.Contains(stage[0].Reason, "has just started and lacks") {
+	if !stage[0].OnlyWaits || !strings.Contains(stage[0].Reason, "has just started and is missing") {
 		t.Errorf("the next stage is %s: %s", stage, stage[0].Reason)
 	}
 	b.restart(2*time.Minute, "c")
@@ -193,7 +193,7 @@ func TestTransactionsOfAReplicaWithoutGTIDAreNotLost(t *testing.T) {
 		want string // the refusal or the first steps
 	}{
 		{"the target has applied everything", byFile("", "0-1-100", 900), "repoint b:3306 to c:3306"},
-		{"the content of the target's relay log is unknown", byFile("", "0-1-95", 700), "the content of the relay log of c:3306 is unknown"},
+		{"the content of the target's relay log is unknown", byFile("", "0-1-95", 700), ", Remora cannot tell what the relay log on c:3306 contains"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			b := primary("a").replica("b", has("0-1-95", "0-1-95")).replica("c", tt.c).semiSync(1)
@@ -243,7 +243,7 @@ func TestAReplicaThatWasDownBeforeDoesNotBlockARecovery(t *testing.T) {
 		name  string
 		count int
 		known bool // a sidecar has read it before
-	}{{"one acknowledgement", 1, true}, {"it was never read", 1, false}, {"two acknowledgements", 2, true}} {
+	}{{"one acknowledgement", 1, true}, {"Remora never saw its status", 1, false}, {"two acknowledgements", 2, true}} {
 		t.Run(tt.name, func(t *testing.T) {
 			b := primary("a").replica("b").replica("c").replica("d").replica("e").semiSync(tt.count)
 			b.semi("a", func(s *topology.SemiSync) { s.Clients = 3 }).kill("e").readAgo("e", time.Hour)

@@ -52,7 +52,7 @@ func TestAnalyze(t *testing.T) {
 		{"a frozen primary is dead when its replicas' heartbeats stay away", three().freeze("a", time.Second), []string{"DeadMaster a"}},
 		{"before its replicas miss enough heartbeats, a frozen primary is unreachable", three().freeze("a", 900*time.Millisecond), []string{"UnreachableMaster a"}},
 		{"no heartbeat is expected while a replica receives a large event", primary("a").replica("b", halfway()).freeze("a", 9*time.Second), []string{"UnreachableMaster a"}},
-		{"a replica that has received a large event for too long is silent", primary("a").replica("b", halfway()).freeze("a", 10*time.Second), []string{"DeadMaster a"}},
+		{"a replica that has received a large event for too long is not reporting", primary("a").replica("b", halfway()).freeze("a", 10*time.Second), []string{"DeadMaster a"}},
 		{"without readable heartbeats, silence is no evidence", primary("a").replica("b", beats(0)).replica("c", beats(0)).freeze("a", time.Hour), []string{"UnreachableMaster a", "PolicyMismatch b", "PolicyMismatch c"}},
 		{"silence is no evidence if one replica has no readable heartbeats", primary("a").replica("b").replica("c", beats(0)).freeze("a", time.Hour), []string{"UnreachableMaster a", "PolicyMismatch c"}},
 		{"without heartbeats, the state of the IO thread is evidence", primary("a").replica("b", beats(0)).kill("a"), []string{"DeadMaster a", "PolicyMismatch b"}},
@@ -96,7 +96,7 @@ func TestAnalyze(t *testing.T) {
 		{"semi-sync has fallen back, whatever the policy says", three().change("a", func(st *topology.State) {
 			st.SemiSync = topology.SemiSync{SourceEnabled: true, WaitCount: 2, Clients: 1}
 		}), []string{"NotEnoughValidSemiSyncReplicasStructureWarning a"}},
-		{"a replica that does not acknowledge", three().semiSync(1).policy(func(p *policy.Policy) { p.Durability = policy.Async }).change("b", func(st *topology.State) { st.SemiSync.ReplicaActive = false }), []string{"ReplicaNotAcknowledging b"}},
+		{"a replica that is not acknowledging", three().semiSync(1).policy(func(p *policy.Policy) { p.Durability = policy.Async }).change("b", func(st *topology.State) { st.SemiSync.ReplicaActive = false }), []string{"ReplicaNotAcknowledging b"}},
 		{"a replica that waits for replicas of its own", three().change("b", func(st *topology.State) {
 			st.SemiSync = topology.SemiSync{SourceEnabled: true, SourceActive: true, WaitCount: 1, Waiting: 1}
 		}), []string{"ReplicaWaitsForAcknowledgement b"}},
@@ -105,7 +105,7 @@ func TestAnalyze(t *testing.T) {
 		{"a dead intermediate", primary("a").replica("b").replica("c", under("b")).replica("d", under("b")).kill("b"), []string{"MasterSingleReplicaDead a", "DeadIntermediateMaster b", "ReplicaDead b"}},
 		{"a dead intermediate with one replica", primary("a").replica("b").replica("c", under("b")).replica("d").kill("b"), []string{"DeadIntermediateMasterWithSingleReplicaFailingToConnect b", "ReplicaDead b"}},
 		{"a dead intermediate and its replica", primary("a").replica("b").replica("c", under("b")).replica("d").kill("b", "c"), []string{"DeadIntermediateMasterAndReplicas b", "ReplicaDead b", "ReplicaDead c"}},
-		{"an intermediate whose replica applies nothing", primary("a").replica("b").replica("c", under("b"), threads(yes, no)).replica("d"), []string{"AllIntermediateMasterReplicasNotReplicating b", "ReplicationStopped c"}},
+		{"an intermediate whose replica is not applying transactions", primary("a").replica("b").replica("c", under("b"), threads(yes, no)).replica("d"), []string{"AllIntermediateMasterReplicasNotReplicating b", "ReplicationStopped c"}},
 		{"a replica of an unknown server", primary("a").replica("b").replica("c", under("x")), []string{"ConnectedToWrongPrimary c"}},
 		{"semi-sync: the next commit hangs", three().semiSync(1).change("a", func(st *topology.State) { st.SemiSync.Clients = 0 }), []string{"LockedSemiSyncMasterHypothesis a"}},
 		{"semi-sync: commits hang", three().semiSync(1).change("a", func(st *topology.State) { st.SemiSync.Clients, st.SemiSync.Waiting = 0, 4 }), []string{"LockedSemiSyncMaster a", "PrimarySemiSyncBlocked a"}},
@@ -119,17 +119,17 @@ func TestAnalyze(t *testing.T) {
 		{"a proxy behind", three().proxy("s2", func(p *topology.Proxy) { p.Epoch = 11 }), []string{"ProxyBehind"}},
 		{"a proxy that ends connections under semi-sync", three().semiSync(1).proxy("s2", func(p *topology.Proxy) { p.KillsOnDisconnect = true }), []string{"ProxyKills"}},
 		{"a proxy that ends connections without semi-sync", three().proxy("s2", func(p *topology.Proxy) { p.KillsOnDisconnect = true }), nil},
-		{"a proxy that somebody else changed", three().proxy("s2", func(p *topology.Proxy) { p.Drift = []string{"a:3306 in hostgroup 1"} }), []string{"ProxyDrift"}},
-		{"a proxy that somebody else manages", three().proxy("s2", func(p *topology.Proxy) { p.Conflict = "mysql_replication_hostgroups (1,2)" }), []string{"ProxyConflict"}},
-		{"a store that lacks the newest route", three().store(topology.Publication{Store: "eu1", Epoch: 11, Error: "consul did not answer"}), []string{"KVBehind"}},
-		{"a store that somebody else changed", three().store(topology.Publication{Store: "eu1", Epoch: 12, Drift: []string{"a is missing"}, DriftAt: noon}), []string{"KVDrift"}},
+		{"a proxy that someone else changed", three().proxy("s2", func(p *topology.Proxy) { p.Drift = []string{"a:3306 in hostgroup 1"} }), []string{"ProxyDrift"}},
+		{"a proxy that someone else manages", three().proxy("s2", func(p *topology.Proxy) { p.Conflict = "mysql_replication_hostgroups (1,2)" }), []string{"ProxyConflict"}},
+		{"a store that is missing the newest route", three().store(topology.Publication{Store: "eu1", Epoch: 11, Error: "consul did not respond"}), []string{"KVBehind"}},
+		{"a store that someone else changed", three().store(topology.Publication{Store: "eu1", Epoch: 12, Drift: []string{"a is missing"}, DriftAt: noon}), []string{"KVDrift"}},
 		{"a store that was corrected long ago", three().store(topology.Publication{Store: "eu1", Epoch: 12, Drift: []string{"a is missing"}, DriftAt: noon.Add(-2 * time.Minute)}), nil},
 		{"a file that cannot be rendered", three().file(topology.File{Node: "s1", Destination: "/f", Message: "the check refused it"}), []string{"RenderFailed"}},
 		{"a file as it should be", three().file(topology.File{Node: "s1", Destination: "/f", Valid: true}), nil},
 		{"a leader that cannot reach what others reach", three().unreachable("a", "s1").leads("s1"), []string{"LeaderCannotSee a", "SidecarAlone a"}},
 		{"a sidecar other than the leader cannot reach the primary", three().unreachable("a", "s2").leads("s1"), []string{"SidecarAlone a"}},
 		{"a leader that reaches all", three().leads("s1"), nil},
-		{"a disk that hangs", three().leads("s1", "its disk hangs, for 3s now"), []string{"SidecarDiskHung"}},
+		{"a disk that hangs", three().leads("s1", "its disk has been hanging for 3s"), []string{"SidecarDiskHung"}},
 		{"an ignored server has no findings", three().replica("d", writable()).rule("d", policy.ServerRule{Ignore: true}), nil},
 	}
 	for _, tt := range tests {
@@ -205,14 +205,14 @@ func TestAFindingContainsTheViewsOfTheSidecars(t *testing.T) {
 	for _, want := range []string{
 		"s1: a:3306 refused the connection 100 ms ago: connection refused",
 		"b:3306: IO thread connecting",
-		"c:3306: not readable (unknown), last read 1m0s ago",
+		"c:3306: unavailable (unknown), last seen 1m0s ago",
 	} {
 		if !slices.Contains(found.Evidence, want) {
 			t.Errorf("no evidence %q in %q", want, found.Evidence)
 		}
 	}
 	unreachable := diagnosis.Analyze(&primary("a").replica("b", silent(0)).freeze("a", 400*time.Millisecond).c)[0]
-	want := "b:3306 last heard from it 400 ms ago: it is dead when nothing comes for another 600 ms"
+	want := "b:3306 last received data 400 ms ago, and Remora will consider the primary dead after another 600 ms"
 	if !strings.Contains(unreachable.Message, want) {
 		t.Errorf("%q does not say %q", unreachable.Message, want)
 	}
@@ -225,7 +225,7 @@ func TestAFindingNamesTheDowntimeThatCoversIt(t *testing.T) {
 	}{
 		{primary("a").replica("b").replica("c").kill("b").downtime("b"), "ReplicaDead: b:3306 is in downtime for another 1h0m0s, set by ann: disk"},
 		{primary("a").replica("b").kill("b").downtime("b"), "MasterSingleReplicaDead: all of its replicas are in downtime"},
-		{primary("a").replica("b").replica("c").kill("b").downtime("c"), "ReplicaDead: last read 300 ms ago"},
+		{primary("a").replica("b").replica("c").kill("b").downtime("c"), "ReplicaDead: last seen 300 ms ago"},
 	} {
 		code, words, _ := strings.Cut(tt.want, ": ")
 		for _, x := range diagnosis.Analyze(&tt.b.c) {

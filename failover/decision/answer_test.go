@@ -29,9 +29,9 @@ func TestTheAnswerNamesAffectedClientsAndACommand(t *testing.T) {
 		"dead, in downtime":        {three().kill("a").downtime("a"), "All clients", "remora downtime end main a:3306"},
 		"a proxy ended":            {three().proxy("s2", func(p *topology.Proxy) { p.ProcessEnded = true }), "Clients that use the proxy on s2", "ssh s2 systemctl start proxysql"},
 		"a proxy hangs":            {three().proxy("s2", func(p *topology.Proxy) { p.Hung = true }), "Clients that use the proxy on s2", "ssh s2 systemctl restart proxysql"},
-		"a sidecar is gone":        {three().proxy("s3", func(p *topology.Proxy) { p.LeaseExpired = true }), "Perhaps clients that use the proxy on s3", "ssh s3 systemctl start remora"},
-		"a new leader":             {three().proxy("s3", func(p *topology.Proxy) { *p = topology.Proxy{Node: "s3"} }), "Perhaps clients that use the proxy on s3", ""},
-		"somebody closed the primary": {primary("a", with(func(st *topology.State) { st.ReadOnly = true })).replica("b"),
+		"a sidecar is gone":        {three().proxy("s3", func(p *topology.Proxy) { p.LeaseExpired = true }), "Possibly clients that use the proxy on s3", "ssh s3 systemctl start remora"},
+		"a new leader":             {three().proxy("s3", func(p *topology.Proxy) { *p = topology.Proxy{Node: "s3"} }), "Possibly clients that use the proxy on s3", ""},
+		"someone closed the primary": {primary("a", with(func(st *topology.State) { st.ReadOnly = true })).replica("b"),
 			"All clients", "mariadb -h a -P 3306 -e 'SET GLOBAL read_only=0'"},
 		"replicas stopped": {blocked, "All clients", "mariadb -h b -P 3306 -e 'START SLAVE' && mariadb -h c -P 3306 -e 'START SLAVE'"},
 	} {
@@ -103,9 +103,9 @@ func TestTheFleetsAnswerIsTheWorst(t *testing.T) {
 	}{
 		{[]*failover.Availability{well}, "Clients can write", "", 0},
 		{[]*failover.Availability{well, well}, "Clients can write in all 2 clusters", "", 0},
-		{[]*failover.Availability{well, lost}, "Not known whether clients of lost can write", "lost", 0},
+		{[]*failover.Availability{well, lost}, "It is unknown whether clients of lost can write", "lost", 0},
 		{[]*failover.Availability{lost, some, well}, "Some clients of some cannot write", "some", 1},
-		{[]*failover.Availability{some, acts, lost, waits}, "No client of waits can write", "waits", 3},
+		{[]*failover.Availability{some, acts, lost, waits}, "Clients of waits cannot write", "waits", 3},
 		{nil, "Not known whether clients can write", "", 0},
 	} {
 		got := failover.FleetAvailability(tt.clusters)
@@ -120,7 +120,7 @@ func TestSummary(t *testing.T) {
 		"Healthy":                            primary("a").replica("b").replica("c"),
 		"Primary a:3306 is dead":             primary("a").replica("b").kill("a"),
 		"Failing over from a:3306 to b:3306": primary("a").replica("b").kill("a").begin(),
-		"The ProxySQL of s2 does not run":    primary("a").replica("b").replica("c").proxy("s2", func(p *topology.Proxy) { p.ProcessEnded = true }),
+		"ProxySQL on s2 is not running":      primary("a").replica("b").replica("c").proxy("s2", func(p *topology.Proxy) { p.ProcessEnded = true }),
 	} {
 		v := Examine(&b.c)
 		if got := diagnosis.Summary(v.State, v.Writes, v.Findings, b.c.Intent); got != want {

@@ -39,15 +39,15 @@ func TestCandidates(t *testing.T) {
 		{"equal candidates are ordered by address", two(), []string{"b", "c"}},
 		{"the candidate that received more goes first, applied or not", two(has("0-1-90", "0-1-90")).change("c", func(st *topology.State) { has("0-1-95", "0-1-80")(nil, &topology.Instance{State: st}) }), []string{"c", "b"}},
 		{"a preferred candidate fetches what it lacks", two(has("0-1-90", "0-1-90")).rule("b", policy.ServerRule{Promotion: policy.Prefer}), []string{"b", "c"}},
-		{"a neutral candidate fetches what it lacks from one with prefer_not", two(has("0-1-90", "0-1-90")).rule("c", policy.ServerRule{Promotion: policy.PreferNot}), []string{"b", "c"}},
+		{"a neutral candidate fetches what it is missing from one with prefer_not", two(has("0-1-90", "0-1-90")).rule("c", policy.ServerRule{Promotion: policy.PreferNot}), []string{"b", "c"}},
 		{"a preferred candidate cannot fetch from a filtered replica", two(has("0-1-90", "0-1-90")).rule("b", policy.ServerRule{Promotion: policy.Prefer}).change("c", func(st *topology.State) { source(&topology.Instance{State: st}).Filters = "replicate_do_db=x" }), []string{"b", "-c filters"}},
 		{"a preferred candidate lacks too much to fetch it", two(has("0-1-90", "0-1-90")).rule("b", policy.ServerRule{Promotion: policy.Prefer}).change("c", func(st *topology.State) { has("0-1-99999", "0-1-99999")(nil, &topology.Instance{State: st}) }), []string{"c", "-b lag"}},
 		{"the promotion rule decides between equal candidates", two().rule("c", policy.ServerRule{Promotion: policy.Prefer}), []string{"c", "b"}},
-		{"after the promotion rule, the data centre decides", two().rule("a", policy.ServerRule{DataCenter: "x"}).rule("b", policy.ServerRule{DataCenter: "y"}).rule("c", policy.ServerRule{DataCenter: "x"}).policy(func(p *policy.Policy) { p.DataCenter.Cross = policy.Allow }), []string{"c", "b"}},
-		{"another data centre is the last resort, even if its replica received more", two(has("0-1-90", "0-1-90")).rule("a", policy.ServerRule{DataCenter: "x"}).rule("b", policy.ServerRule{DataCenter: "x"}).rule("c", policy.ServerRule{DataCenter: "y"}), []string{"b", "c"}},
-		{"another data centre is forbidden", two().rule("a", policy.ServerRule{DataCenter: "x"}).rule("b", policy.ServerRule{DataCenter: "y"}).policy(func(p *policy.Policy) { p.DataCenter.Cross = policy.Forbid }), []string{"c", "-b data_center"}},
+		{"after the promotion rule, the data center decides", two().rule("a", policy.ServerRule{DataCenter: "x"}).rule("b", policy.ServerRule{DataCenter: "y"}).rule("c", policy.ServerRule{DataCenter: "x"}).policy(func(p *policy.Policy) { p.DataCenter.Cross = policy.Allow }), []string{"c", "b"}},
+		{"another data center is the last resort, even if its replica received more", two(has("0-1-90", "0-1-90")).rule("a", policy.ServerRule{DataCenter: "x"}).rule("b", policy.ServerRule{DataCenter: "x"}).rule("c", policy.ServerRule{DataCenter: "y"}), []string{"b", "c"}},
+		{"another data center is forbidden", two().rule("a", policy.ServerRule{DataCenter: "x"}).rule("b", policy.ServerRule{DataCenter: "y"}).policy(func(p *policy.Policy) { p.DataCenter.Cross = policy.Forbid }), []string{"c", "-b data_center"}},
 		{"another region is forbidden", two().rule("a", policy.ServerRule{Region: "x"}).rule("b", policy.ServerRule{Region: "y"}), []string{"c", "-b region"}},
-		{"after the data centre, the lag decides", two(lag(3 * time.Second)), []string{"c", "b"}},
+		{"after the data center, the lag decides", two(lag(3 * time.Second)), []string{"c", "b"}},
 		{"unknown lag is not zero", two(has("0-1-100", "0-1-5"), noLag()).rule("b", policy.ServerRule{Promotion: policy.Prefer}), []string{"c", "-b lag"}},
 		{"if the lag is unknown, the last known lag counts", two(has("0-1-100", "0-1-5"), lastLag(15*time.Second, time.Second)), []string{"c", "-b lag"}},
 		{"the last known lag does not count when all is applied", two(lastLag(15*time.Second, time.Second)), []string{"b", "c"}},
@@ -55,8 +55,8 @@ func TestCandidates(t *testing.T) {
 		{"a lagging candidate that received more is only a donor", two(has("0-1-100", "0-1-5"), lag(2*time.Hour)).change("c", func(st *topology.State) { has("0-1-99", "0-1-99")(nil, &topology.Instance{State: st}) }), []string{"c", "-b lag"}},
 		{"all lag: the lag decides before the promotion rule", primary("a").replica("b", lag(time.Minute)).replica("c", lag(2*time.Minute)).rule("c", policy.ServerRule{Promotion: policy.Prefer}), []string{"b", "c"}},
 		{"the only candidate was stopped for long", primary("a").replica("b", has("0-1-90", "0-1-90"), threads(topology.ThreadNo, topology.ThreadNo), lastLag(0, 48*time.Hour)), []string{"-b outdated"}},
-		{"the only candidate was stopped for long and lacks nothing", primary("a").replica("b", threads(topology.ThreadNo, topology.ThreadNo), lastLag(0, 48*time.Hour)), []string{"b"}},
-		{"the only candidate lacks much, and its lag is unknown", primary("a", has("", "0-1-99999")).replica("b", has("0-1-90", "0-1-90"), noLag()), []string{"-b outdated"}},
+		{"the only candidate was stopped for long and is missing nothing", primary("a").replica("b", threads(topology.ThreadNo, topology.ThreadNo), lastLag(0, 48*time.Hour)), []string{"b"}},
+		{"the only candidate is missing much, and its lag is unknown", primary("a", has("", "0-1-99999")).replica("b", has("0-1-90", "0-1-90"), noLag()), []string{"-b outdated"}},
 		{"the lag of all is unknown: the policy fails", primary("a").replica("b", has("0-1-100", "0-1-95"), noLag()).policy(func(p *policy.Policy) { p.Lag.IfAllLagging = policy.WhenAllFail }), []string{"-b lag"}},
 		{"after the lag, the number of transactions to apply decides", two(has("0-1-100", "0-1-90")).change("c", func(st *topology.State) { has("0-1-100", "0-1-95")(nil, &topology.Instance{State: st}) }), []string{"c", "b"}},
 		{"must_not", two().rule("b", policy.ServerRule{Promotion: policy.MustNot}), []string{"c", "-b must_not"}},
@@ -77,10 +77,10 @@ func TestCandidates(t *testing.T) {
 		{"errant, and no other replica could acknowledge", two(has("0-1-100", "0-1-100,0-2-101")).semiSync(1), []string{"-b errant", "-c durability"}},
 		{"errant, tolerated", two(has("0-1-100", "0-1-100,0-2-101")).policy(func(p *policy.Policy) { p.Errant = policy.ErrantTolerate }), []string{"b", "c"}},
 		{"no GTID positioning", two(func(_ *build, i *topology.Instance) { source(i).GTID = false }), []string{"c", "-b gtid"}},
-		{"it cannot apply what it received", two(has("0-1-100", "0-1-90"), sqlError("1062 duplicate key")), []string{"c", "-b sql_error"}},
+		{"it cannot apply its relay log", two(has("0-1-100", "0-1-90"), sqlError("1062 duplicate key")), []string{"c", "-b sql_error"}},
 		{"a stopped SQL thread without an error can be started", two(has("0-1-100", "0-1-90"), threads(topology.ThreadYes, topology.ThreadNo)), []string{"c", "b"}},
 		{"newer than most", primary("a").replica("b", version("11.4.2-MariaDB")).replica("c").replica("d"), []string{"c", "d", "-b version"}},
-		{"an older one that all can follow is preferred", primary("a").replica("b").replica("c", version("11.4.2-MariaDB")).replica("d", version("11.4.2-MariaDB")), []string{"b", "c", "d"}},
+		{"an older one that all can replicate from is preferred", primary("a").replica("b").replica("c", version("11.4.2-MariaDB")).replica("d", version("11.4.2-MariaDB")), []string{"b", "c", "d"}},
 		{"a newer one where only one other is left", primary("a").replica("b", version("11.4.2-MariaDB")).replica("c", gone()), []string{"b", "-c stale"}},
 		{"an old replica does not exclude one with the version of the primary", primary("a", version("11.4.2-MariaDB")).replica("b", version("11.4.2-MariaDB")).replica("c").semiSync(1), []string{"b", "c"}},
 		{"MariaDB replicates rows into a log of statements", primary("a").replica("b").replica("c", logs("STATEMENT")), []string{"b", "c"}},
@@ -88,11 +88,11 @@ func TestCandidates(t *testing.T) {
 		{"most MySQL replicas have a log of statements", primary("a", logs("STATEMENT")).replica("b").replica("c", logs("STATEMENT")).replica("d", logs("STATEMENT")).onMySQL(), []string{"c", "d", "-b binlog_format"}},
 		{"another flavor", two(with(func(st *topology.State) { st.Flavor, st.Version = "mysql", "8.4.3" }), has(uuid("b")+":1-9", uuid("b")+":1-9")), []string{"c", "-b flavor errant"}},
 		{"Group Replication chooses for itself", two(with(func(st *topology.State) { st.ManagedBy = "group_replication" })), []string{"c", "-b member"}},
-		{"not of this cluster", two(under("x")), []string{"c", "-b no_replica"}},
+		{"not in this cluster", two(under("x")), []string{"c", "-b no_replica"}},
 		{"no replica at all", primary("a").replica("c").orphan("b"), []string{"c", "-b no_replica"}},
 		{"one that lags too much", two(lag(time.Minute)), []string{"c", "-b lag"}},
 		{"all lag: the policy waits", primary("a").replica("b", lag(time.Minute)).replica("c", lag(2*time.Minute)), []string{"b", "c"}},
-		{"all lag: the policy fails", primary("a").replica("b", lag(time.Minute)).replica("c", lag(2*time.Minute)).policy(func(p *policy.Policy) { p.Lag.IfAllLagging = policy.WhenAllFail }), []string{"-b lag", "-c lag"}},
+		{"all are lagging: the policy fails", primary("a").replica("b", lag(time.Minute)).replica("c", lag(2*time.Minute)).policy(func(p *policy.Policy) { p.Lag.IfAllLagging = policy.WhenAllFail }), []string{"-b lag", "-c lag"}},
 		{"semi-sync: no replica could acknowledge", primary("a").replica("b").semiSync(1), []string{"-b durability"}},
 		{"in downtime", two().downtime("b"), []string{"c", "-b downtime"}},
 		{"the other primary of a ring", ring().rule("c", policy.ServerRule{Promotion: policy.Prefer}), []string{"b", "c"}},
@@ -152,7 +152,7 @@ func TestErrantTransactions(t *testing.T) {
 
 func TestARefusalIsASentenceAndSaysWhatWouldChangeIt(t *testing.T) {
 	c := promotion.Candidates(&primary("a").replica("b", delay(time.Hour)).kill("a").c)[0]
-	if got := c.Refusals[0].String(); !strings.Contains(got, "b:3306 is delayed by 1h0m0s on purpose; remove its delay") {
+	if got := c.Refusals[0].String(); !strings.Contains(got, "b:3306 is configured with a replication delay of 1h0m0s; remove its delay") {
 		t.Error(got)
 	}
 }

@@ -33,13 +33,13 @@ func TestRepairs(t *testing.T) {
 		{"a replica of a dead former primary is moved", primary("b").replica("c", under("a")).orphan("a").kill("a"), "repoint c:3306 to b:3306"},
 		{"a replica is moved together with its own replicas", primary("b").replica("c", under("a")).replica("d", under("c")).orphan("a").kill("a"), "repoint c:3306 to b:3306"},
 		{"a replica with extra transactions is not moved", primary("b").replica("c", under("a"), has("0-1-105", "0-1-105")).orphan("a").kill("a"), "save errant c:3306"},
-		{"a source outside of the cluster is left alone", primary("b").replica("c", under("x")), ""},
+		{"a source outside the cluster is left alone", primary("b").replica("c", under("x")), ""},
 		{"the orphans of a dead intermediate", primary("a").replica("b").replica("c", under("b")).kill("b"), "repoint c:3306 to a:3306"},
 		{"a repoint that was cut short is finished", primary("a").replica("b", threads(topology.ThreadNo, topology.ThreadNo), untried()).replica("c"), "repoint b:3306 to a:3306"},
-		{"replication that somebody stopped is left alone", primary("a").replica("b", threads(topology.ThreadNo, topology.ThreadNo)).replica("c"), ""},
+		{"replication that someone stopped is left alone", primary("a").replica("b", threads(topology.ThreadNo, topology.ThreadNo)).replica("c"), ""},
 		{"a replica whose SQL thread still runs is not repointed", primary("a").replica("b", threads(topology.ThreadNo, topology.ThreadYes), untried()).replica("c"), ""},
 		{"a read-only writer is not opened", primary("a", with(func(st *topology.State) { st.ReadOnly = true })).replica("b"), ""},
-		{"nothing is moved under a primary that cannot be read", primary("b").replica("c").orphan("a").kill("b"), ""},
+		{"nothing is moved under a primary that is unavailable", primary("b").replica("c").orphan("a").kill("b"), ""},
 		{"under semi-sync, an old primary that returns acknowledges", primary("b").replica("c").orphan("a").policy(func(p *policy.Policy) { p.Durability = policy.SemiSync }), "repoint a:3306 to b:3306, set semi-sync c:3306 (replica)"},
 	}
 	for _, tt := range tests {
@@ -120,16 +120,16 @@ func TestAdopt(t *testing.T) {
 		{"one primary with its replicas", primary("a").replica("b").replica("c", under("b")), at("a"), ""},
 		{"a primary without replicas", primary("a"), at("a"), ""},
 		{"one replica is dead, and another one confirms the primary", primary("a").replica("b").replica("c").kill("c"), at("a"), ""},
-		{"no replica confirms the primary", primary("a").replica("b").kill("b"), "", "no replica says that a:3306 is the primary"},
-		{"no server accepts writes", primary("a", closedPrimary).replica("b"), "", "no instance of cluster main accepts writes"},
-		{"the only server is read-only and replicates from an unknown one", primary("a", closedPrimary, with(func(st *topology.State) { st.Sources = []topology.Source{{Addr: at("x")}} })), "", "a:3306 replicates from x:3306, which Remora does not know"},
+		{"no replica confirms the primary", primary("a").replica("b").kill("b"), "", "no replica confirms that a:3306 is the primary"},
+		{"no server accepts writes", primary("a", closedPrimary).replica("b"), "", "no instance in cluster main is writable"},
+		{"the only server is read-only and replicates from an unknown one", primary("a", closedPrimary, with(func(st *topology.State) { st.Sources = []topology.Source{{Addr: at("x")}} })), "", "a:3306 replicates from x:3306, which is not a known instance"},
 		{"two servers accept writes", primary("a").replica("b").orphan("c", writable()), "", "a:3306 and c:3306 accept writes"},
 		{"one server does not replicate", primary("a").replica("b").orphan("c"), "", "c:3306 does not replicate from it"},
-		{"one server cannot be read", primary("a").replica("b", gone()), "", "b:3306 cannot be read"},
-		{"the writable server is a replica", primary("a", closedPrimary).replica("b", writable()), "", "b:3306 accepts writes, but it replicates from a:3306"},
+		{"one server cannot be read", primary("a").replica("b", gone()), "", "b:3306 is unavailable"},
+		{"the writable server is a replica", primary("a", closedPrimary).replica("b", writable()), "", "b:3306 is writable, but it replicates from a:3306"},
 		{"the primary replicates from another cluster", primary("a", feeds("x")).replica("b").foreign("x"), at("a"), ""},
 		{"the primary replicates from a server that the policy ignores", primary("a", feeds("x")).replica("b").rule("x", policy.ServerRule{Ignore: true}), at("a"), ""},
-		{"the primary replicates from an unknown server", primary("a", feeds("x")).replica("b"), "", "a:3306 accepts writes, but it replicates from x:3306"},
+		{"the primary replicates from an unknown server", primary("a", feeds("x")).replica("b"), "", "a:3306 is writable, but it replicates from x:3306"},
 		{"managed elsewhere", primary("a", with(func(st *topology.State) { st.ManagedBy = "galera" })), "", "a:3306 is managed by galera"},
 	}
 	for _, tt := range tests {
@@ -162,15 +162,15 @@ func TestValidateReportsEachInvalidKey(t *testing.T) {
 	p.Detection.MaxAge, p.Switchover.Drain = 1, p.Switchover.Timeout
 	p.Servers = []policy.ServerRule{{Match: "db-*"}, {Match: "[", Promotion: "love", Weight: -1}}
 	want := []string{
-		`detection.missed_heartbeats: 0.5 is not allowed, want at least 1: between two heartbeats silence means nothing`,
-		`detection.max_age: 1ns is not allowed, want at least detection.interval + detection.timeout (750ms), or a slow answer is never fresh`,
-		`failover: "maybe" is not allowed, want automatic, manual`,
-		`lag.if_all_lagging: "hope" is not allowed, want wait, fail, promote`,
-		`switchover.drain: 10s is not allowed, want less than switchover.timeout (10s), or no time is left to switch`,
-		`wait_count: 0 is not allowed, want at least 1`,
-		`servers[1].match: "[" is not allowed, want a shell pattern of host or host:port, such as db-*.example.org`,
-		`servers[1].promotion: "love" is not allowed, want must, prefer, neutral, prefer_not, must_not`,
-		`servers[1].weight: -1 is not allowed, want at least 1, or nothing`,
+		`detection.missed_heartbeats: invalid value 0.5; expected at least 1, because a replica normally receives nothing between two heartbeats`,
+		`detection.max_age: invalid value 1ns; expected at least detection.interval + detection.timeout (750ms); otherwise a slow response is always out of date`,
+		`failover: invalid value "maybe"; expected automatic, manual`,
+		`lag.if_all_lagging: invalid value "hope"; expected wait, fail, promote`,
+		`switchover.drain: invalid value 10s; expected less than switchover.timeout (10s); otherwise no time is left for the switchover`,
+		`wait_count: invalid value 0; expected at least 1`,
+		`servers[1].match: invalid value "["; expected a glob pattern for host or host:port, such as db-*.example.org`,
+		`servers[1].promotion: invalid value "love"; expected must, prefer, neutral, prefer_not, must_not`,
+		`servers[1].weight: invalid value -1; expected at least 1, or no value`,
 	}
 	if diff := cmp.Diff(strings.Join(want, "\n"), fmt.Sprint(p.Validate())); diff != "" {
 		t.Error(diff)

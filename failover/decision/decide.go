@@ -50,7 +50,7 @@ func decideFailover(f *facts.Facts, why failover.Finding) failover.Decision {
 	d.Refusals = append(promotion.FailoverGuards(f), ch.Refusals...)
 	if why.Recovery != failover.KindFailover && len(d.Refusals) == 0 {
 		d.Refusals = append(d.Refusals, failover.Refusal{Rule: "reported_only", Subject: f.PrimaryAddr,
-			Message: string(why.Code) + " is not acted upon", Remedy: "a forced failover"})
+			Message: string(why.Code) + " does not trigger a recovery", Remedy: "a forced failover"})
 	}
 	if ch.Best != nil {
 		d.Loss = ch.ExpectedLoss()
@@ -72,9 +72,8 @@ func decideRequestedFailover(f *facts.Facts) failover.Decision {
 	ch := promotion.Choose(f, q)
 	d := failover.Decision{Candidates: ch.List(), Refusals: refuseRepeated(f), Wait: ch.Wait}
 	if req.Kind != failover.KindFailover {
-		d.Refusals = append(d.Refusals, failover.Refusal{Rule: "request",
-			Message: fmt.Sprintf("a request of kind %q is unknown",
-				req.Kind), Remedy: "request a failover or a switchover"})
+		d.Refusals = append(d.Refusals, failover.Refusal{Rule: "request", Message: fmt.Sprintf("unknown request kind %q",
+			req.Kind), Remedy: "request a failover or a switchover"})
 	}
 	if m := facts.ManagedBy(f.Primary); m != "" {
 		d.Refusals = append(d.Refusals, promotion.FailoverGuards(f)[0])
@@ -82,7 +81,7 @@ func decideRequestedFailover(f *facts.Facts) failover.Decision {
 	if !req.Force && !diagnosis.NeedsFailover(f) {
 		d.Refusals = append(d.Refusals, failover.Refusal{
 			Rule: "alive", Subject: f.PrimaryAddr, Message: fmt.Sprintf("primary %s is not dead: %s", f.PrimaryAddr, signsOfLife(f)),
-			Remedy: "use a switchover, which loses nothing, or force the failover", Overridable: true,
+			Remedy: "use a switchover, which loses no data, or force the failover", Overridable: true,
 		})
 	}
 	d.Refusals = append(d.Refusals, ch.Refusals...)
@@ -95,9 +94,8 @@ func decideRequestedFailover(f *facts.Facts) failover.Decision {
 	}
 	d.Intent = newIntent(f, failover.KindFailover, &ch, requestReason(f, "failover"))
 	d.Intent.Evidence = append(facts.ObserverEvidence(f, f.Primary), facts.ReplicaEvidence(f, f.PrimaryAddr)...)
-	d.Message = fmt.Sprintf("%s: failing over from %s to %s as %s asked", f.Snapshot.Cluster, f.PrimaryAddr,
-		ch.Best.Addr(),
-		byWhom(req))
+	d.Message = fmt.Sprintf("%s: failing over from %s to %s, requested by %s", f.Snapshot.Cluster, f.PrimaryAddr,
+		ch.Best.Addr(), byWhom(req))
 	return d
 }
 
@@ -160,10 +158,10 @@ func refuseRepeated(f *facts.Facts) []failover.Refusal {
 		return nil
 	}
 	return []failover.Refusal{{
-		Rule: "repeated", Message: fmt.Sprintf("request %s was carried out before: %s, %s is primary", req.ID,
+		Rule: "repeated", Message: fmt.Sprintf("request %s was already executed: %s, and %s is the primary", req.ID,
 			last.Outcome,
 			last.To),
-		Remedy: "send the request with a new id",
+		Remedy: "send the request with a new ID",
 	}}
 }
 
@@ -179,14 +177,13 @@ func decideOpen(f *facts.Facts) failover.Decision {
 		}
 		next += plan.DescribeFailure(f, stages[0])
 	}
-	d := failover.Decision{Message: fmt.Sprintf("%s: %s %s from %s to %s is under way; %s", f.Snapshot.Cluster, in.Kind,
-		in.ID, in.From,
-		in.To, next), Activity: next}
+	d := failover.Decision{Message: fmt.Sprintf("%s: %s %s from %s to %s is in progress; %s", f.Snapshot.Cluster, in.Kind,
+		in.ID, in.From, in.To, next), Activity: next}
 	if req := f.Case.Request; req != nil && !in.Is(req.ID) {
 		changed, no := overrideIntent(f)
 		if no == nil {
 			d.Intent = changed
-			d.Message = fmt.Sprintf("%s: %s %s continues to %s as %s asked", f.Snapshot.Cluster, in.Kind, in.ID, changed.To,
+			d.Message = fmt.Sprintf("%s: %s %s is continuing with target %s, requested by %s", f.Snapshot.Cluster, in.Kind, in.ID, changed.To,
 				changed.By)
 			return d
 		}
@@ -224,9 +221,7 @@ func decideIdle(f *facts.Facts, findings []failover.Finding) failover.Decision {
 		replicate = "replicate"
 	}
 	d := failover.Decision{Message: fmt.Sprintf("%s: %s is primary at epoch %d; %d of %s %s", f.Snapshot.Cluster,
-		f.PrimaryAddr,
-		f.Snapshot.Route.Epoch,
-		running, phrase.Count(under, "replica"), replicate)}
+		f.PrimaryAddr, f.Snapshot.Route.Epoch, running, phrase.Count(under, "replica"), replicate)}
 	w := diagnosis.ClientWrites(f)
 	switch {
 	case w.Possible != failover.WritesPossible:

@@ -166,7 +166,7 @@ func TestRequestedFailover(t *testing.T) {
 		{"force does not promote a server without a binary log", primary("a").replica("b", with(func(st *topology.State) { st.LogBin = false })).ask(force), "", []string{"no_candidate", "log_bin"}},
 		{"diverged replicas, and the request has no target", primary("a").replica("b", has("0-1-101,1-1-5", "0-1-101,1-1-5")).replica("c", has("0-1-100,1-1-6", "0-1-100,1-1-6")).kill("a").ask(force), "", []string{"divergent"}},
 		{"diverged replicas, and the request has a target", primary("a").replica("b", has("0-1-101,1-1-5", "0-1-101,1-1-5")).replica("c", has("0-1-100,1-1-6", "0-1-100,1-1-6")).kill("a").ask(to("c")), at("c"), nil},
-		{"the target fetches what it lacks from another replica", primary("a").replica("b").replica("c", has("0-1-90", "0-1-90")).kill("a").ask(to("c")), at("c"), nil},
+		{"the target fetches what it is missing from another replica", primary("a").replica("b").replica("c", has("0-1-90", "0-1-90")).kill("a").ask(to("c")), at("c"), nil},
 		{"the target is the primary", primary("a").replica("b").ask(to("a")), "", []string{"target"}},
 		{"the target is unknown", primary("a").replica("b").ask(to("z")), "", []string{"target"}},
 		{"the request is repeated", primary("a").replica("b").last(&failover.Recovery{Intent: failover.Intent{ID: "r1"}, Outcome: failover.Succeeded}).ask(force), "", []string{"repeated"}},
@@ -190,8 +190,8 @@ func TestAForcedFailoverReportsTheExpectedLoss(t *testing.T) {
 		ask(failover.Request{ID: "r1", Kind: failover.KindFailover, Force: true})
 	b.inst("a").ReadAt = noon.Add(-3 * time.Second)
 	want := []string{
-		"10 transactions executed by primary a:3306 (read 3.0 s ago) that b:3306 has not received: 0-1-(91..100)",
-		"the last writes of primary a:3306 are unknown: its last reading is 3.0 s old",
+		"10 transactions executed on primary a:3306 (last seen 3.0 s ago) that b:3306 has not received: 0-1-(91..100)",
+		"the last writes on primary a:3306 are unknown, because its last status is 3.0 s old",
 	}
 	if got := decide(b).Loss; !slices.Equal(got, want) {
 		t.Errorf("loss %q\nwant %q", got, want)
@@ -220,14 +220,14 @@ func TestSwitchoverChecks(t *testing.T) {
 		{"the candidate does not replicate directly", primary("a").replica("b", under("c")).replica("c").ask(ask), []string{"candidate replicates directly"}, false},
 		{"the candidate has errant transactions", primary("a").replica("b", has("0-1-100", "0-1-100,0-2-101")).ask(ask), []string{"no errant transactions"}, false},
 		{"must_not", fine().rule("b", policy.ServerRule{Promotion: policy.MustNot}).ask(ask), []string{"promotion rule"}, false},
-		{"a forbidden region", fine().rule("a", policy.ServerRule{Region: "x"}).rule("b", policy.ServerRule{Region: "y"}).ask(ask), []string{"data centre"}, false},
+		{"a forbidden region", fine().rule("a", policy.ServerRule{Region: "x"}).rule("b", policy.ServerRule{Region: "y"}).ask(ask), []string{"data center"}, false},
 		{"a proxy behind", fine().proxy("s1", func(p *topology.Proxy) { p.Epoch = 3 }).ask(ask), []string{"proxies"}, false},
 		{"a proxy hangs", fine().proxy("s1", func(p *topology.Proxy) { p.Hung = true }).ask(ask), []string{"proxies"}, false},
 		{"a lease over", fine().proxy("s1", func(p *topology.Proxy) { p.LeaseExpired = true }).ask(ask), []string{"proxies"}, false},
 		{"too few to acknowledge", primary("a").replica("b").semiSync(1).change("b", func(st *topology.State) {}).ask(ask), []string{"wait count"}, false},
 	}
 	lost := decide(fine().proxy("s1", func(p *topology.Proxy) { p.LeaseExpired = true }).ask(ask)).Message
-	if !strings.Contains(lost, "start the sidecar of s1") || !strings.Contains(lost, "remora node forget s1") {
+	if !strings.Contains(lost, "start the sidecar on s1") || !strings.Contains(lost, "remora node forget s1") {
 		t.Errorf("what to do about a lost node is not said: %s", lost)
 	}
 	// A ProxySQL that was never reached may serve clients. A restart would disconnect them.
@@ -290,12 +290,12 @@ func TestEveryCycleYieldsOneSentence(t *testing.T) {
 		b    *build
 		want string
 	}{
-		{primary("a").replica("b").replica("c"), "main: a:3306 is primary at epoch 12; 2 of 2 replicas replicate; nothing to do"},
-		{primary("a").replica("b").replica("c").kill("c"), "main: a:3306 is primary at epoch 12; 1 of 2 replicas replicates; c:3306 cannot be reached by 3 of 3 sidecars; last read 300 ms ago; nothing to do"},
-		{primary("a").replica("b").orphan("c"), "main: a:3306 is primary at epoch 12; 1 of 1 replica replicates; repairing: repoint c:3306 to a:3306"},
-		{primary("a").replica("b").kill("a"), "main: primary a:3306 is dead: 3 of 3 sidecars cannot reach it, all of its replicas can be read and none receives from it; failing over to b:3306"},
-		{primary("a").replica("b").kill("a").begin(), "main: failover main-12 from a:3306 to b:3306 is under way; next: proxies: writer fenced"},
-		{primary("a").replica("b").ask(failover.Request{ID: "r", Kind: failover.KindSwitchover, By: "ann"}), "main: switching over from a:3306 to b:3306 as ann asked, within 10s"},
+		{primary("a").replica("b").replica("c"), "main: a:3306 is primary at epoch 12; 2, but the current epoch is 2 replicas replicate; nothing to do"},
+		{primary("a").replica("b").replica("c").kill("c"), "main: a:3306 is primary at epoch 12; 1, but the current epoch is 2 replicas replicates; c:3306 is unreachable from 3 of 3 sidecars; last seen 300 ms ago; nothing to do"},
+		{primary("a").replica("b").orphan("c"), "main: a:3306 is primary at epoch 12; 1, but the current epoch is 1 replica replicates; repairing: repoint c:3306 to a:3306"},
+		{primary("a").replica("b").kill("a"), "main: primary a:3306 is dead: 3 of 3 sidecars cannot reach it, all of its replicas are reachable and none is receiving from it; failing over to b:3306"},
+		{primary("a").replica("b").kill("a").begin(), "main: failover main-12 from a:3306 to b:3306 is in progress; next: proxies: writer fenced"},
+		{primary("a").replica("b").ask(failover.Request{ID: "r", Kind: failover.KindSwitchover, By: "ann"}), "main: switching over from a:3306 to b:3306, requested by ann, with a timeout of 10s"},
 	}
 	for _, tt := range tests {
 		if got := decide(tt.b).Message; got != tt.want {

@@ -189,7 +189,7 @@ func TestTheNewPrimaryDiesBeforeTheFailoverHasEnded(t *testing.T) {
 				b.effect(failover.Step{Act: failover.Repoint, Target: at("c"), Source: at("b")})
 			}
 			b.pass(time.Second).kill("b")
-			if words := plan.NewPrimaryDeath(&b.c); words != "b:3306 died before the failover had ended" {
+			if words := plan.NewPrimaryDeath(&b.c); words != "b:3306 died before the failover finished" {
 				t.Errorf("the recovery's error is %q", words)
 			}
 			b.conclude(plan.NewPrimaryDeath(&b.c))
@@ -214,7 +214,7 @@ func TestTheNewPrimaryDiesAfterTheFailoverHasEnded(t *testing.T) {
 	b.conclude(plan.NewPrimaryDeath(&b.c))
 	b.pass(time.Second).kill("b")
 	if d := Decide(&b.c, diagnosis.Analyze(&b.c)); d.Intent != nil ||
-		!strings.Contains(d.Message, "no automatic failover until") {
+		!strings.Contains(d.Message, "automatic failover is blocked until") {
 		t.Errorf("the sentence is %q", d.Message)
 	}
 }

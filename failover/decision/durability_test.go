@@ -58,7 +58,7 @@ func TestTheDurabilityFenceReplacesTheWaitForASilentProxy(t *testing.T) {
 	b.acknowledge().stop("b", "c")
 	expectPlan(t, plan.Remaining(&b.c), "repoint c:3306 to b:3306", "promote b:3306", "commit route b:3306", "conclude")
 	why := plan.Remaining(&b.c)[1][0].Reason
-	if !strings.Contains(why, "s2 did not acknowledge") {
+	if !strings.Contains(why, "s2 did not confirm this") {
 		t.Errorf("the promotion does not name who was not waited for: %s", why)
 	}
 	for b.c.Intent != nil {
@@ -124,16 +124,16 @@ func TestWhatPreventsTheDurabilityFence(t *testing.T) {
 		{"a repair of one has not ended", nil, []string{"b", "c"}, func(b *build) { b.unsettled("c", time.Time{}) }, "c:3306 might acknowledge"},
 		{"a repair of one has ended, and it was not read since", nil, []string{"b", "c"}, func(b *build) { b.unsettled("c", b.inst("c").ReadAt) }, "c:3306 might acknowledge"},
 		{"a repair of one has ended, and it was read since", nil, []string{"b", "c"}, func(b *build) { b.unsettled("c", b.inst("c").ReadAt.Add(-time.Millisecond)) }, ""},
-		{"it had more replicas than are known", from(func(s *topology.SemiSync) { s.Clients = 3 }), []string{"b", "c"}, nil, "1 replica that is not known here might acknowledge"},
-		{"it named a replica that is not known", func(b *build) { b.inst("a").State.Replicas = []topology.Addr{at("b"), at("x")} }, []string{"b", "c"}, nil, "1 replica that is not known here"},
+		{"it had more replicas than are known", from(func(s *topology.SemiSync) { s.Clients = 3 }), []string{"b", "c"}, nil, "1 unknown replica might acknowledge"},
+		{"it named a replica that is not known", func(b *build) { b.inst("a").State.Replicas = []topology.Addr{at("b"), at("x")} }, []string{"b", "c"}, nil, "1 unknown replica"},
 		{"its timeout ends", from(func(s *topology.SemiSync) { s.Timeout = topology.Duration(10 * time.Second) }), []string{"b", "c"}, nil, "it waits only 10s for an acknowledgement"},
-		{"it goes on without replicas", from(func(s *topology.SemiSync) { s.WaitsWithoutReplicas = false }), []string{"b", "c"}, nil, "it waits for no acknowledgement while too few replicas are connected"},
+		{"it goes on without replicas", from(func(s *topology.SemiSync) { s.WaitsWithoutReplicas = false }), []string{"b", "c"}, nil, "it does not wait for acknowledgements when too few replicas are connected"},
 		{"it had fallen back", from(func(s *topology.SemiSync) { s.SourceActive = false }), []string{"b", "c"}, nil, "semi-sync was off"},
-		{"it waits for fewer than the policy", func(b *build) { two(b); b.semi("a", func(s *topology.SemiSync) { s.WaitCount = 1 }) }, []string{"b", "c", "d"}, nil, "its wait count is 1 and not 2"},
-		{"it was read before it became primary", nil, []string{"b", "c"}, func(b *build) { b.inst("a").ReadAt = noon.Add(-2 * time.Hour) }, "it was never read as primary"},
-		{"it may be degraded", func(b *build) { b.c.Policy.SemiSync.Blocked = policy.BlockedDegrade }, []string{"b", "c"}, nil, "it may have been degraded since it was read"},
+		{"it waits for fewer than the policy", func(b *build) { two(b); b.semi("a", func(s *topology.SemiSync) { s.WaitCount = 1 }) }, []string{"b", "c", "d"}, nil, "its wait count is 1 instead of 2"},
+		{"it was read before it became primary", nil, []string{"b", "c"}, func(b *build) { b.inst("a").ReadAt = noon.Add(-2 * time.Hour) }, "Remora has never seen its status as a primary"},
+		{"it may be degraded", func(b *build) { b.c.Policy.SemiSync.Blocked = policy.BlockedDegrade }, []string{"b", "c"}, nil, "its wait count may have been lowered since it was last seen"},
 		{"proxies hold on without a lease", func(b *build) { b.c.Policy.OnLeaseLoss = policy.LeaseLossHold }, []string{"b", "c"}, func(b *build) { b.pass(plan.Promptly) }, "on_lease_loss is hold"},
-		{"the proxy is heard", nil, []string{"b", "c"}, func(b *build) { b.proxyOf("s2").Silent = false }, "must get no more writes from s2"},
+		{"the proxy is heard", nil, []string{"b", "c"}, func(b *build) { b.proxyOf("s2").Silent = false }, "must stop receiving writes from s2"},
 		{"and does not acknowledge for long", nil, []string{"b", "c"}, func(b *build) { b.proxyOf("s2").Silent = false; b.pass(plan.Promptly) }, ""},
 	}
 	for _, tt := range tests {

@@ -346,7 +346,7 @@ func TestWarnings(t *testing.T) {
 		"":                                  three(),
 		"main lost at least 4 transactions": three().with(func(c *failover.Case) { c.Losses = []failover.Recovery{lost} }),
 		"c:3306 of main is dead":            three().kill("c"),
-		"main would not fail over":          primary("a"),
+		"main cannot fail over right now":   primary("a"),
 	} {
 		if got := strings.Join(Examine(&b.c).Warnings, " "); !strings.HasPrefix(got, want) || want == "" && got != "" {
 			t.Errorf("the warnings are %q, want %q", got, want)

@@ -141,16 +141,16 @@ func TestHooksAreValidated(t *testing.T) {
 		want   string
 	}{
 		"all is well":            {func(h *policy.Hooks) { h.AfterFailover = hook("x {failedHost} {slaveHosts} ${failedhost}") }, ""},
-		"an unknown placeholder": {func(h *policy.Hooks) { h.AfterFailover = hook("x {failedhost}") }, "hooks.after_failover[1].command: {failedhost} is not allowed, want one of {failureType} {instanceType}"},
-		"no command":             {func(h *policy.Hooks) { h.OnDetection = hook("") }, `hooks.on_detection[1].command: "" is not allowed, want a line for /bin/sh`},
-		"no time":                {func(h *policy.Hooks) { h.Timeout = 0 }, "hooks.timeout: 0s is not allowed, want more than 0s and at most 10m"},
+		"an unknown placeholder": {func(h *policy.Hooks) { h.AfterFailover = hook("x {failedhost}") }, "hooks.after_failover[1].command: unknown placeholder {failedhost}; expected one of {failureType} {instanceType}"},
+		"no command":             {func(h *policy.Hooks) { h.OnDetection = hook("") }, `hooks.on_detection[1].command: invalid value ""; expected a line for /bin/sh`},
+		"no time":                {func(h *policy.Hooks) { h.Timeout = 0 }, "hooks.timeout: invalid value 0s; expected more than 0s and at most 10m"},
 		"too much time": {func(h *policy.Hooks) {
 			h.BeforeFailover = []policy.Hook{{Command: "x", Timeout: policy.Duration(time.Hour)}}
-		}, "hooks.before_failover[0].timeout: 1h0m0s is not allowed"},
-		"no pause":                      {func(h *policy.Hooks) { h.Retry = 0 }, "hooks.retry: 0s is not allowed, want more than 0s"},
-		"may_fail after a failure":      {func(h *policy.Hooks) { h.OnFailure = []policy.Hook{{Command: "x", MayFail: true}} }, "hooks.on_failure[0].may_fail: true is not allowed"},
+		}, "hooks.before_failover[0].timeout: invalid value 1h0m0s; expected"},
+		"no pause":                      {func(h *policy.Hooks) { h.Retry = 0 }, "hooks.retry: invalid value 0s; expected more than 0s"},
+		"may_fail after a failure":      {func(h *policy.Hooks) { h.OnFailure = []policy.Hook{{Command: "x", MayFail: true}} }, "hooks.on_failure[0].may_fail: invalid value true; expected"},
 		"may_fail before a switchover":  {func(h *policy.Hooks) { h.BeforeSwitchover = []policy.Hook{{Command: "x", MayFail: true}} }, ""},
-		"too many hooks":                {func(h *policy.Hooks) { h.AfterSwitchover = slices.Repeat(hook("x"), 5) }, "hooks.after_switchover: a list of 10 hooks is not allowed, want at most 8"},
+		"too many hooks":                {func(h *policy.Hooks) { h.AfterSwitchover = slices.Repeat(hook("x"), 5) }, "hooks.after_switchover: invalid value a list of 10 hooks; expected at most 8"},
 		"every kind of hook is checked": {func(h *policy.Hooks) { h.BeforeSwitchover = hook("{x}") }, "hooks.before_switchover[1].command"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -167,7 +167,7 @@ func TestHooksAreValidated(t *testing.T) {
 func stopped(ago time.Duration, id string) *failover.Recovery {
 	return &failover.Recovery{Intent: failover.Intent{ID: id, Kind: failover.KindFailover, From: at("a")},
 		Outcome: failover.Aborted, EndedAt: noon.Add(-ago),
-		Error: "hook before_failover 1 failed on s1: it ended with exit code 3"}
+		Error: "hook before_failover 1 failed on s1: it exited with code 3"}
 }
 
 // After a hook has stopped a failover, Remora tries again later, with another ID.
@@ -178,8 +178,7 @@ func TestAStoppedFailoverWaits(t *testing.T) {
 		return b
 	}
 	d := decide(dead(stopped(3*time.Second, "main-12")))
-	want := "failover main-12 was stopped 3.0 s ago: hook before_failover 1 failed on s1: it ended with exit code 3; " +
-		"Remora tries again in 7.0 s; `remora recoveries main-12` has the hook's output, and a forced failover ignores it"
+	want := "failover main-12 was stopped 3.0 s ago: hook before_failover 1 failed on s1: it exited with code 3; Remora will retry in 7.0 s. `remora recoveries main-12` has the hook's output, and a forced failover ignores it"
 	if d.Intent != nil || !slices.Equal(refused(d), []string{"hook"}) || d.Refusals[0].String() != want {
 		t.Errorf("%s\nrefused by %v", d.Message, d.Refusals)
 	}

@@ -58,7 +58,7 @@ func TestAnOldPrimaryStaysUnchangedWhileAProxyMaySendWrites(t *testing.T) {
 		{"the proxy had the new route, and hangs now", s2(func(p *topology.Proxy) {
 			p.Silent, p.Hung, p.Epoch, p.LastReadEpoch, p.Writer = false, true, 0, routeEpoch, ""
 		}), joins},
-		{"the proxy lacks only the newest readers", s2(func(p *topology.Proxy) { p.Epoch, p.Writer = routeEpoch-1, at("b") }), joins},
+		{"the proxy is missing only the newest readers", s2(func(p *topology.Proxy) { p.Epoch, p.Writer = routeEpoch-1, at("b") }), joins},
 		{"the proxy ended, and its sidecar knows of the failover", s2(func(p *topology.Proxy) { p.ProcessEnded, p.LedgerEpoch = true, routeEpoch }), joins},
 		{"the old primary has no semi-sync plugin", semi(func(s *topology.SemiSync) { *s = topology.SemiSync{NoSource: true} }), joins},
 		{"the policy does not manage semi-sync", func(b *build) {
@@ -82,7 +82,7 @@ func TestAnOldPrimaryStaysUnchangedWhileAProxyMaySendWrites(t *testing.T) {
 					said += f.Message
 				}
 			}
-			want := "a:3306 is not a replica of primary b:3306 yet: the proxy of s2 may still send it writes"
+			want := "a:3306 is not a replica of primary b:3306 yet: the proxy on s2 may still send it writes"
 			if (tt.want != joins) != strings.Contains(said, want) {
 				t.Errorf("the finding is %q", said)
 			}

@@ -25,20 +25,20 @@ func TestWhatAFailoverLostIsNamed(t *testing.T) {
 		b    *build
 		want []string
 	}{
-		{"async: the known and the unknown", promoted(three()), []string{"5 transactions of a:3306", "writes of a:3306 after its last reading"}},
+		{"async: the known and the unknown", promoted(three()), []string{"5 transactions of a:3306", "writes on a:3306 after it was last seen"}},
 		{"semi-sync: nobody was told of them", promoted(three().semiSync(1).change("a", func(st *topology.State) { st.Recent = gtid.MustParse("0-1-(96..100)") })), []string{"no replica had acknowledged them"}},
-		{"never read", func() *build {
+		{"never saw its status", func() *build {
 			b := promoted(three())
 			b.inst("a").State = nil
 			return b
-		}(), []string{"it was never read"}},
+		}(), []string{"Remora never saw its status"}},
 		{"it has restarted, and may have lost what it had not synced", func() *build {
 			b := promoted(three())
 			a := b.inst("a")
 			a.Reach, a.ReadAt, a.State.Executed = topology.Up, b.c.Snapshot.TakenAt, gtid.MustParse("0-1-95")
 			b.c.Intent.At = a.ReadAt.Add(-a.State.Uptime.D() - time.Second)
 			return b
-		}(), []string{"had not synced"}},
+		}(), []string{"were not synced"}},
 		{"a replica that was read later than the new primary", promoted(three()).change("c", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-95,0-2-140") }), []string{"5 transactions of a:3306", "are unknown"}},
 		{"a replica that has more", promoted(three()).change("c", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-97") }), []string{"5 transactions of a:3306", "2 transactions of c:3306", "are unknown"}},
 	}

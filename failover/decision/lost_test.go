@@ -10,7 +10,7 @@ import (
 
 // Users must not take the first number, which comes from the last readings, for the final one.
 func TestTheNumberOfLostTransactionsIsMarkedAsAnEstimate(t *testing.T) {
-	const none = "no acknowledged transaction (durability: semi_sync)"
+	const none = "no acknowledged transactions (durability: semi_sync)"
 	var (
 		read    = failover.LostPart{Message: "3 transactions (read 90ms ago)", IsEstimate: true}
 		unread  = failover.LostPart{Message: "later writes are unknown", IsEstimate: true}

@@ -45,7 +45,7 @@ func NewPrimary(c *failover.Case) topology.Addr {
 func PlanManage(c *failover.Case) failover.ManagePlan {
 	f := facts.FactsOf(c)
 	t := failover.ManagePlan{Changes: []failover.ManageChange{}, Refusals: []failover.Refusal{}, Warnings: []string{
-		"Stop the tool that controls the cluster now, or its failovers will conflict with those of Remora.",
+		"Stop the tool that currently manages the cluster. Otherwise its failovers will conflict with Remora's.",
 	}}
 	refuse := func(rule, change, format string, args ...any) {
 		t.Refusals = append(t.Refusals, failover.Refusal{Rule: rule, Subject: f.PrimaryAddr, Remedy: change,
@@ -53,28 +53,28 @@ func PlanManage(c *failover.Case) failover.ManagePlan {
 	}
 	switch {
 	case !c.Observed:
-		refuse("observed", "nothing is to be done", "Remora already controls cluster %s", f.Snapshot.Cluster)
+		refuse("observed", "no action is needed", "Remora already manages cluster %s", f.Snapshot.Cluster)
 		return t
 	case f.PrimaryAddr == "":
 		t.Refusals = append(t.Refusals, diagnosis.NoRoute(f))
 		return t
 	case f.Dead(f.PrimaryAddr):
-		t.Warnings = append(t.Warnings, fmt.Sprintf("Primary %s is dead: Remora starts a failover at once.", f.PrimaryAddr))
+		t.Warnings = append(t.Warnings, fmt.Sprintf("Primary %s is dead, so Remora will start a failover immediately.", f.PrimaryAddr))
 	case !f.Primary.Fresh() || !f.Primary.State.Writable():
-		refuse("primary", "make it writable, or wait until the other tool has promoted another instance",
-			"primary %s cannot be read, or is read-only", f.PrimaryAddr)
+		refuse("primary", "make the primary writable, or wait until the other tool promotes another instance",
+			"primary %s is unavailable or read-only", f.PrimaryAddr)
 	}
 	for _, p := range f.Snapshot.Proxies {
 		switch {
 		case p.Seen.IsZero() || p.Silent || p.LeaseExpired:
-			refuse("proxies", "start the sidecar", "the sidecar of %s is silent", p.Node)
+			refuse("proxies", "start the sidecar", "the sidecar on %s is not reporting", p.Node)
 		case p.Conflict != "":
-			refuse("proxies", "set hostgroups.remove_conflicts: true on each node, or remove it: see docs/proxysql.md#conflicts",
-				"another tool manages the proxy of %s: %s", p.Node, p.Conflict)
+			refuse("proxies", "remove the conflicting settings, or set hostgroups.remove_conflicts: true on each node (see "+
+				"docs/proxysql.md#conflicts)", "another tool manages the proxy on %s: %s", p.Node, p.Conflict)
 		case p.Error != "":
-			refuse("proxies", "correct that", "the proxy of %s: %s", p.Node, p.Error)
+			refuse("proxies", "correct that", "the proxy on %s: %s", p.Node, p.Error)
 		case p.Mode == topology.Open && p.Writer != f.PrimaryAddr:
-			refuse("proxies", "let the other tool correct that, or wait", "the proxy of %s sends writes to %s, not to %s",
+			refuse("proxies", "wait until the other tool corrects the proxy", "the proxy on %s sends writes to %s, not to %s",
 				p.Node, p.Writer, f.PrimaryAddr)
 		}
 		for _, what := range p.Drift {

@@ -14,10 +14,10 @@ import (
 // It is nil if the primary is alive and commits. `why` says why there is no failover.
 func OutageOf(c *failover.Case, v *failover.Verdict) (in *failover.Intent, why string) {
 	if in := unsyncedRestart(c); in != nil && v.State != failover.StateWriterDown {
-		return in, "the primary has restarted, and does not sync its commits to disk"
+		return in, "the primary restarted, and it does not sync every commit to disk"
 	}
 	if in := commitsStalled(c); in != nil {
-		return in, "the primary answered, and committed again before a failover started"
+		return in, "the primary resumed committing before a failover started"
 	}
 	primary := c.Snapshot.Route.Writer
 	i := slices.IndexFunc(v.Findings, func(x failover.Finding) bool { return x.Instance == primary })
@@ -33,7 +33,7 @@ func OutageOf(c *failover.Case, v *failover.Verdict) (in *failover.Intent, why s
 	if len(v.Decision.Refusals) > 0 {
 		return in, diagnosis.RecordOf(c, diagnosis.MainReason(v.Decision.Refusals))
 	}
-	return in, "the primary returned before a failover started"
+	return in, "the primary came back before a failover started"
 }
 
 // commitsStalled returns the outage of a primary on which no heartbeat commits; otherwise nil.
@@ -63,7 +63,7 @@ func unsyncedRestart(c *failover.Case) *failover.Intent {
 	}
 	outage := diagnosis.RecoveryForFinding(c,
 		failover.Finding{Code: failover.CodeRestartedUnsynced, Instance: i.Addr, Recovery: failover.KindOutage,
-			Message: fmt.Sprintf("primary %s has restarted; if its host failed, its last commits are lost", i.Addr)})
+			Message: fmt.Sprintf("primary %s restarted; if its host crashed, its last commits are lost", i.Addr)})
 	return &outage.Intent
 }
 

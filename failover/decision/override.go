@@ -23,13 +23,13 @@ func overrideIntent(f *facts.Facts) (*failover.Intent, *failover.Refusal) {
 	p := &plan.Planner{Facts: f, In: in}
 	switch began := f.Ago(in.At); {
 	case req.Kind != failover.KindFailover || !req.Force:
-		return refuse("wait until it has ended; there are never two at once", "%s %s from %s to %s is open since %s",
+		return refuse("wait for the running recovery to finish", "%s %s from %s to %s has been running since %s",
 			in.Kind, in.ID, in.From, in.To, began)
 	case in.Kind != failover.KindFailover && !f.Dead(in.From):
-		return refuse("wait until it has ended, which takes no longer than its timeout",
-			"%s %s from %s to %s is open since %s", in.Kind, in.ID, in.From, in.To, began)
+		return refuse("wait for the running switchover to finish or time out",
+			"%s %s from %s to %s has been running since %s", in.Kind, in.ID, in.From, in.To, began)
 	case f.Routed() || p.Passed():
-		return refuse("wait until it has ended", "%s already accepts writes", in.To)
+		return refuse("wait for the running recovery to finish", "%s already accepts writes", in.To)
 	}
 	ch := promotion.Choose(f, promotion.Criteria{Kind: failover.KindFailover, Forced: true, Target: req.To, Open: true})
 	if !ch.Ok() {

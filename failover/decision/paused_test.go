@@ -81,7 +81,7 @@ func TestAPauseOfTheClusterAndOfTheFleetAreBothNamed(t *testing.T) {
 func TestAPauseAdvisesNoFailoverOfAPrimaryThatWorks(t *testing.T) {
 	b := primary("a").replica("b").paused(0)
 	b.c.Paused.Fleet = true
-	if got, want := Examine(&b.c).Blockers[0].Remedy, "when the work is done, run `remora resume --all`"; got != want {
+	if got, want := Examine(&b.c).Blockers[0].Remedy, "when the maintenance is finished, run `remora resume --all`"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -94,11 +94,11 @@ func TestAReadOnlyPrimaryNamesThePauseOnlyIfNothingElseKeepsItClosed(t *testing.
 	}{
 		"only the pause": {primary("a", restarted).replica("b").paused(0), "paused by ann", "remora resume main"},
 		"a foreign source": {primary("a", restarted, feeds("x")).replica("b"), "it replicates from x:3306",
-			"run STOP REPLICA and RESET REPLICA ALL on a:3306. Remora then makes a:3306 writable."},
+			"run STOP REPLICA and RESET REPLICA ALL on a:3306. Remora will then make a:3306 writable."},
 		"a foreign source on MySQL": {primary("a", restarted, feeds("x")).replica("b").onMySQL(), "it replicates from x:3306",
 			"run STOP REPLICA and RESET REPLICA ALL on a:3306."},
 		"a foreign source and a pause": {primary("a", restarted, feeds("x")).replica("b").paused(0),
-			"it replicates from x:3306", "Remora makes a:3306 writable when the pause has ended."},
+			"it replicates from x:3306", "Remora will make a:3306 writable when the pause ends."},
 	} {
 		w := Examine(&x.b.c).Writes
 		if !strings.Contains(w.Cause, x.cause) || !strings.Contains(w.Remedy, x.action) {

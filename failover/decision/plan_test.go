@@ -54,7 +54,7 @@ func TestFailoverPlan(t *testing.T) {
 				rule("b", policy.ServerRule{Promotion: policy.Prefer}).kill("a").begin(), []string{
 				"proxies: writer fenced", "promote b:3306", "commit route b:3306", "repoint d:3306 to b:3306", "conclude",
 			}},
-		{"the target is a replica of its donor, and its IO thread is stopped",
+		{"the target is a replica for cluster its donor, but its IO thread is stopped",
 			primary("a").replica("b").replica("c", under("b"), has("0-1-90", "0-1-90"), failedBy(-1, 0)).rule("b",
 				policy.ServerRule{Promotion: policy.MustNot}).kill("a").begin(), []string{
 				"proxies: writer fenced", "repoint c:3306 to b:3306", "catch up c:3306", "drain c:3306", "promote c:3306",
@@ -193,7 +193,7 @@ func TestNothingIsPromotedWhileAProxyDoesNotHold(t *testing.T) {
 		b.c.Snapshot.Proxies[n].Epoch = b.c.Intent.Epoch
 	}
 	stages := plan.Remaining(&b.c)
-	if stages[0][0].Act != failover.CloseProxies || stages[0][0].Reason != "a:3306 must get no more writes from s3" {
+	if stages[0][0].Act != failover.CloseProxies || stages[0][0].Reason != "a:3306 must stop receiving writes from s3" {
 		t.Errorf("the first stage is %s: %s", stages[0], stages[0][0].Reason)
 	}
 	b.c.Snapshot.Proxies[2].LeaseExpired = true

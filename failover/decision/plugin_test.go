@@ -102,7 +102,7 @@ func TestAPrimaryWithoutThePluginIsReportedAndBecomesWritableAgain(t *testing.T)
 	}
 	if !slices.ContainsFunc(diagnosis.Analyze(&b.c), func(x failover.Finding) bool {
 		return x.Code == "PolicyMismatch" && x.Instance == at("a") &&
-			strings.Contains(x.Message, "lacks the plugin rpl_semi_sync_source")
+			strings.Contains(x.Message, "the rpl_semi_sync_source plugin is not installed")
 	}) {
 		t.Error("it is not told")
 	}

@@ -99,7 +99,7 @@ func TestCandidatesByPosition(t *testing.T) {
 		{"a replica of a replica cannot be compared", primary("a").replica("b").replica("c", under("b")).byPosition(), []string{"b", "-c position"}},
 		{"a replica that received from another server cannot be compared", two(func(_ *build, i *topology.Instance) { source(i).SourceID = "another" }).byPosition(), []string{"c", "-b position"}},
 		{"a replica without positions cannot be compared", two(unplaced()).byPosition(), []string{"c", "-b position"}},
-		{"it cannot apply what it received", two(stands(100, 90), sqlError("1062 duplicate key")).byPosition(), []string{"c", "-b sql_error"}},
+		{"it cannot apply its relay log", two(stands(100, 90), sqlError("1062 duplicate key")).byPosition(), []string{"c", "-b sql_error"}},
 		{"a replica without GTIDs is no candidate if another one has them", two().byPosition().change("b", func(st *topology.State) { st.Sources[0].GTID = true }), []string{"b", "-c gtid"}},
 		{"semi-sync: a replica that is behind could not acknowledge", primary("a").replica("b", stands(90, 90)).replica("c").semiSync(1).byPosition(), []string{"b", "-c durability"}},
 		{"semi-sync: a replica that can still catch up could acknowledge, and goes last", primary("a").replica("b", stands(100, 90)).replica("c").semiSync(1).byPosition(), []string{"c", "b"}},
@@ -159,7 +159,7 @@ func TestTheRefusalWithoutGTIDContainsThePositions(t *testing.T) {
 	b.rule("b", policy.ServerRule{Promotion: policy.MustNot}).kill("a")
 	d := Decide(&b.c, diagnosis.Analyze(&b.c))
 	if d.Intent != nil || !strings.Contains(toJSON(d),
-		"b:3306 received up to binlog.000007:90 of the binary log of a:3306, and c:3306 has executed up to binlog.000007:100") {
+		"b:3306 received up to binlog.000007:90 of the binary log of a:3306, but c:3306 has executed only up to binlog.000007:100") {
 		t.Errorf("it goes on: %s", d.Message)
 	}
 
@@ -170,7 +170,7 @@ func TestTheRefusalWithoutGTIDContainsThePositions(t *testing.T) {
 	}
 	first := plan.Remaining(&b.c)[0]
 	if first[0].Act != failover.CatchUp || !strings.Contains(first[0].Reason,
-		"b:3306: it is at binlog.000007:90 of the binary log of a:3306, and c:3306 took over at binlog.000007:100") {
+		"b:3306: it is at position binlog.000007:90 in the binary log of a:3306, but c:3306 was promoted at binlog.000007:100") {
 		t.Errorf("it goes on with %s: %s", first, first[0].Reason)
 	}
 	b.pass(time.Hour)
@@ -327,8 +327,7 @@ func TestATargetWithoutASourceDoesNotBlockTheRecovery(t *testing.T) {
 // An instance that must not be promoted has received more transactions. Without GTID it cannot be a
 // donor.
 func TestTransactionsOfAnUnfitInstanceWithoutGTIDAreLost(t *testing.T) {
-	const words = "transactions received by c:3306 (read 0 ms ago) that b:3306 will not have: binlog.000007:90 to " +
-		"binlog.000007:100 of the binary log of a:3306"
+	const words = "transactions received by c:3306 (last seen 0 ms ago) that b:3306 will not have: binlog.000007:90 to binlog.000007:100 in the binary log of a:3306"
 	cluster := func() *build {
 		return primary("a").replica("b", stands(90, 90)).replica("c").replica("d", stands(90, 90)).
 			rule("c", policy.ServerRule{Promotion: policy.MustNot})
@@ -349,7 +348,7 @@ func TestSemiSyncThatWasOffRefusesWithoutGTID(t *testing.T) {
 	b.inst("a").State.SemiSync.SourceActive = false
 	b.kill("a")
 	d := Decide(&b.c, diagnosis.Analyze(&b.c))
-	if d.Intent != nil || !strings.Contains(d.Message, "without GTID it is unknown what it had executed") {
+	if d.Intent != nil || !strings.Contains(d.Message, "without GTID Remora cannot tell what it had executed") {
 		t.Errorf("it goes on: %s", d.Message)
 	}
 }

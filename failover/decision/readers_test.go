@@ -74,7 +74,7 @@ func TestAReaderServesUntilItsDataAreTooOld(t *testing.T) {
 	}{
 		{"the reader has just lost the primary", primary("a").replica("b", cut(29*time.Second)...), 1},
 		{"the reader lost the primary long ago", primary("a").replica("b", cut(31*time.Second)...), 0},
-		{"the lag is unknown, and the source is silent for long", primary("a").replica("b", threads(topology.ThreadConnecting, topology.ThreadYes), noLag(), silent(time.Minute)), 0},
+		{"the lag is unknown, and the source is not reporting for long", primary("a").replica("b", threads(topology.ThreadConnecting, topology.ThreadYes), noLag(), silent(time.Minute)), 0},
 		{"the reader lost the primary when it died", primary("a").replica("b", cut(time.Minute)...).kill("a").pass(time.Minute), 1},
 		{"its source lost the primary long ago", primary("a").replica("c", cut(time.Minute)...).replica("b", under("c")), 0},
 	} {

@@ -150,17 +150,17 @@ func TestTheRegroupingCanFail(t *testing.T) {
 		why  string
 		want []string
 	}{
-		{"the target dies", regrouping().stages(2).kill("b"), "too few replicas are left to acknowledge what a:3306 writes", back},
+		{"the target dies", regrouping().stages(2).kill("b"), "too few replicas are left to acknowledge writes on a:3306", back},
 		{"the target stops receiving", regrouping().stages(2).change("b", func(st *topology.State) { st.Sources[0].IO = topology.ThreadNo }),
 			"too few replicas are left", []string{"repoint b:3306 to a:3306, repoint c:3306 to a:3306", "roll back a:3306"}},
-		{"somebody opens the target", regrouping().stages(1).change("b", func(st *topology.State) { st.Sources, st.ReadOnly = nil, false }),
-			"b:3306 accepts writes, but no route sends writes to it", append([]string{"set read only b:3306"},
+		{"someone opens the target", regrouping().stages(1).change("b", func(st *topology.State) { st.Sources, st.ReadOnly = nil, false }),
+			"b:3306 is writable, but it is not the primary", append([]string{"set read only b:3306"},
 				"repoint c:3306 to a:3306", "roll back a:3306, repoint b:3306 to a:3306")},
 		{"the target falls behind", regrouping().stages(2).change("b", func(st *topology.State) { st.Sources[0].Lag = ptr(topology.Duration(time.Hour)) }).pass(half),
-			"b:3306 lags by 1h0m0s, more than", back},
-		{"the old primary cannot be read", regrouping().stages(1).unclear("a").pass(half), "a:3306 and b:3306 cannot both be read", back},
+			"b:3306 is lagging by 1h0m0s, which is more than", back},
+		{"the old primary is unavailable", regrouping().stages(1).unclear("a").pass(half), "the current status of both a:3306 and b:3306", back},
 		{"a replica has an errant transaction", regrouping().stages(1).change("c", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-100,1-3-5") }).unclear("a").pass(half),
-			"a:3306 and b:3306 cannot both be read", []string{"roll back a:3306"}},
+			"the current status of both a:3306 and b:3306", []string{"roll back a:3306"}},
 		{"a replica that was read later has more", regrouping().stages(1).change("c", func(st *topology.State) { st.Sources[0].Received = gtid.MustParse("0-1-101") }).kill("b"),
 			"too few replicas are left", back},
 	}
@@ -181,8 +181,8 @@ func TestTheRegroupingCanFail(t *testing.T) {
 // moved during the promotion.
 func TestReplicasThatWereNotMovedInTimeMoveDuringThePromotion(t *testing.T) {
 	for name, b := range map[string]*build{
-		"it does not stop":              regrouping(),
-		"it has stopped, and is silent": regrouping().stages(1).unclear("c"),
+		"it does not stop":                     regrouping(),
+		"it has stopped, and is not reporting": regrouping().stages(1).unclear("c"),
 		"it cannot connect": regrouping().stages(2).change("c", func(st *topology.State) {
 			st.Sources[0].IO, st.Sources[0].IOError = topology.ThreadConnecting, "access denied"
 		}),

@@ -28,7 +28,7 @@ func TestPlanRejoin(t *testing.T) {
 	}{
 		{"contained", primary("b").replica("c").orphan("a"), "a", plain, "repoint a:3306 to b:3306"},
 		{"contained, under any policy", primary("b").replica("c").orphan("a").policy(func(p *policy.Policy) { p.Rejoin = policy.RejoinManual }), "a", plain, "repoint a:3306 to b:3306"},
-		{"diverged", saved(), "a", plain, "refused divergent: a:3306 has 5 transactions that primary b:3306 lacks: 0-1-(101..105); they are saved as SQL"},
+		{"diverged", saved(), "a", plain, "refused divergent: a:3306 has 5 transactions that primary b:3306 does not have: 0-1-(101..105); they are saved as SQL"},
 		{"extra transactions are discarded", saved(), "a", discard, "save errant a:3306, discard a:3306"},
 		{"extra transactions are saved before they are discarded", diverged(), "a", discard, "save errant a:3306, discard a:3306"},
 		{"extra transactions are saved even if the policy saves none", diverged().repair(func(r *policy.Repair) { r.SaveErrant = false }), "a", discard, "save errant a:3306, discard a:3306"},
@@ -89,7 +89,7 @@ func TestTheAdviceForADivergedServerIsPossible(t *testing.T) {
 	}
 	b.c.Policy.Clone.Command = "copy"
 	if _, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("a")}); no == nil ||
-		no.Remedy != "revert them with --discard; if that is refused, replace all data with --clone" {
+		no.Remedy != "revert these transactions with --discard; if that is refused, replace all data with --clone" {
 		t.Errorf("with clone.command: %+v", no)
 	}
 }
@@ -195,7 +195,7 @@ func TestTheValuesForACloneCommand(t *testing.T) {
 	p := policy.Default()
 	p.Clone.Command = "x {instance} ${HOME} {host}"
 	err := p.Validate()
-	if err == nil || !strings.Contains(err.Error(), "clone.command: {host} is not allowed") ||
+	if err == nil || !strings.Contains(err.Error(), "clone.command: invalid value {host}; expected") ||
 		strings.Contains(err.Error(), "HOME") {
 		t.Errorf("%v", err)
 	}
@@ -273,11 +273,11 @@ func TestAPlainRejoinDoesNotRepeatAnError(t *testing.T) {
 		refused bool
 	}{
 		"a duplicate key": {primary("a").replica("b", failedBy(0, 1062)), failover.RejoinRequest{}, true},
-		"a duplicate key that somebody has corrected": {primary("a").replica("b", failedBy(0, 1062)), failover.RejoinRequest{Restored: true}, false},
-		"a duplicate key before a clone":              {primary("a").replica("b", failedBy(0, 1062)), failover.RejoinRequest{Clone: true}, false},
-		"a deadlock":                                  {primary("a").replica("b", failedBy(0, 1213)), failover.RejoinRequest{}, false},
-		"a refused login":                             {primary("a").replica("b", failedBy(1045, 0)), failover.RejoinRequest{}, false},
-		"no error":                                    {primary("a").replica("b"), failover.RejoinRequest{}, false},
+		"a duplicate key that someone has corrected": {primary("a").replica("b", failedBy(0, 1062)), failover.RejoinRequest{Restored: true}, false},
+		"a duplicate key before a clone":             {primary("a").replica("b", failedBy(0, 1062)), failover.RejoinRequest{Clone: true}, false},
+		"a deadlock":                                 {primary("a").replica("b", failedBy(0, 1213)), failover.RejoinRequest{}, false},
+		"a refused login":                            {primary("a").replica("b", failedBy(1045, 0)), failover.RejoinRequest{}, false},
+		"no error":                                   {primary("a").replica("b"), failover.RejoinRequest{}, false},
 	} {
 		c.r.Instance = at("b")
 		if no := repair.FailsAgain(&c.b.c, c.r); (no != nil) != c.refused {

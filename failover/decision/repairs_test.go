@@ -99,15 +99,15 @@ func TestRepairsOfReplication(t *testing.T) {
 		{"a duplicate key is not retried under any policy", primary("a").replica("b", failedBy(0, 1062)).repair(start).noticed("ReplicationBroken", "b", time.Hour), ""},
 		{"the policy may say no", primary("a").replica("b", failedBy(0, 1213)).repair(off), ""},
 		{"so may a downtime", primary("a").replica("b", failedBy(0, 1213)).downtime("b"), ""},
-		{"a relay log with transactions that the source lacks is not discarded", primary("a").replica("b", failedBy(0, 1213), has("0-3-105", "0-1-100")), "save errant b:3306"},
+		{"a relay log with transactions that the source is missing is not discarded", primary("a").replica("b", failedBy(0, 1213), has("0-3-105", "0-1-100")), "save errant b:3306"},
 		{"transactions that the primary wrote after its last reading are not extra", primary("a").replica("b", failedBy(0, 1213), has("0-1-105", "0-1-100")), "start replica b:3306"},
 		{"replication is not started under a dead primary", primary("a").replica("b", failedBy(0, 1213)).replica("c").kill("a"), ""},
 		{"a replica of a replica is started", primary("a").replica("b").replica("c", under("b"), failedBy(0, 1213)), "start replica c:3306"},
 		{"replication is started after an intermediate primary was behind", primary("a").replica("b").replica("c", under("b"), failedBy(1236, 0)), "start replica c:3306"},
 		{"also as MySQL says it", primary("a").replica("b").replica("c", under("b"), failedBy(13114, 0)), "start replica c:3306"},
-		{"an intermediate primary lacks what the replica has", primary("a").replica("b").replica("c", under("b"), failedBy(1236, 0), has("0-3-105", "0-3-105")), "save errant c:3306"},
-		{"replication that somebody stopped stays stopped", primary("a").replica("b", failedBy(-1, -1)), ""},
-		{"one thread has an error, and somebody stopped the other one", primary("a").replica("b", failedBy(2003, -1)), ""},
+		{"an intermediate primary is missing what the replica has", primary("a").replica("b").replica("c", under("b"), failedBy(1236, 0), has("0-3-105", "0-3-105")), "save errant c:3306"},
+		{"replication that someone stopped stays stopped", primary("a").replica("b", failedBy(-1, -1)), ""},
+		{"one thread has an error, and someone stopped the other one", primary("a").replica("b", failedBy(2003, -1)), ""},
 		{"stopped replication is started after a time if the policy says so", primary("a").replica("b", failedBy(-1, -1)).repair(start).noticed("ReplicationStopped", "b", time.Minute), "start replica b:3306"},
 		{"not before", primary("a").replica("b", failedBy(-1, -1)).repair(start).noticed("ReplicationStopped", "b", 59*time.Second), ""},
 		{"not in downtime", primary("a").replica("b", failedBy(-1, -1)).repair(start).noticed("ReplicationStopped", "b", time.Hour).downtime("b"), ""},
@@ -162,16 +162,16 @@ func TestRepairsOfTheWriter(t *testing.T) {
 				Outcome: failover.RolledBack, To: at("a"),
 				EndedAt: noon.Add(-30 * time.Second)}).watched(0, 0), ""},
 		{"the roll-back was to another primary", rolledBack(at("b"), 70*time.Second).watched(time.Hour, 20*time.Second), ""},
-		{"somebody closed it without a restart", primary("a", readOnly(), with(func(st *topology.State) { st.Uptime = topology.Duration(2 * time.Hour) })).replica("b").repair(after), ""},
-		{"somebody closed it after the restart", primary("a", restarted()).replica("b").repair(after).watched(time.Hour, 30*time.Second), ""},
+		{"someone closed it without a restart", primary("a", readOnly(), with(func(st *topology.State) { st.Uptime = topology.Duration(2 * time.Hour) })).replica("b").repair(after), ""},
+		{"someone closed it after the restart", primary("a", restarted()).replica("b").repair(after).watched(time.Hour, 30*time.Second), ""},
 		{"it was open before the restart", primary("a", restarted()).replica("b").repair(after).watched(time.Hour, 61*time.Second), "set writable a:3306"},
 		{"a new leader accepts a recent restart", primary("a", restarted()).replica("b").repair(after).watched(0, 0), "set writable a:3306"},
 		{"a new leader does not accept an old restart", primary("a", restarted(), with(func(st *topology.State) { st.Uptime = topology.Duration(11 * time.Minute) })).replica("b").repair(after).watched(0, 0), ""},
 		{"another server accepts writes", primary("a", readOnly()).replica("b").orphan("c", writable()).repair(open), "set read only c:3306"},
 		{"another server may accept writes", primary("a", readOnly()).replica("b").replica("c", gone()).repair(open), ""},
 		{"a dead server takes no writes", primary("a", readOnly()).replica("b").replica("c").kill("c").repair(open), "set writable a:3306"},
-		{"the primary lacks what a replica received", primary("a", readOnly()).replica("b", has("0-1-101", "0-1-100")).repair(open), ""},
-		{"the primary lacks what a dead replica had", primary("a", readOnly()).replica("b").replica("c", has("0-1-101", "0-1-101")).kill("c").repair(open), ""},
+		{"the primary is missing what a replica received", primary("a", readOnly()).replica("b", has("0-1-101", "0-1-100")).repair(open), ""},
+		{"the primary is missing what a dead replica had", primary("a", readOnly()).replica("b").replica("c", has("0-1-101", "0-1-101")).kill("c").repair(open), ""},
 		{"the primary lacks extra transactions of a replica", own("0-2-101"), "save errant b:3306"},
 		{"the extra transactions were saved before the primary was seen writable", own("0-2-101").rescued("b", "0-2-101", "").savedAgo(2*time.Minute).watched(time.Hour, 90*time.Second), "set writable a:3306"},
 		{"the extra transactions were saved before a restart, and it may have been closed before", own("0-2-101").rescued("b", "0-2-101", "").savedAgo(2 * time.Minute), ""},
@@ -206,7 +206,7 @@ func TestRepairsOfTheWriter(t *testing.T) {
 			}
 			sentence := diagnosis.ReadOnlyPrimary(facts.FactsOf(&tt.b.c))
 			opened := strings.Contains(tt.want, "set writable")
-			if opened == strings.Contains(sentence, "Remora does not make it writable: ") {
+			if opened == strings.Contains(sentence, "Remora will not make it writable: ") {
 				t.Errorf("the finding says %q", sentence)
 			}
 		})

@@ -36,14 +36,14 @@ func TestReasonsWhyASourceDoesNotSend(t *testing.T) {
 		"A slave with the same server_uuid/server_id as this slave has connected to the master":                            "of its own",
 		"The replication sender thread cannot start in AUTO_POSITION mode: this server has GTID_MODE = OFF instead of ON.": "set gtid_mode",
 
-		"bogus data in log event":                                                                                      "clone the replica again",
-		"Could not find first log file name in binary log index file":                                                  "clone the replica again",
-		"Client requested source to start replication from position > file size":                                       "clone the replica again",
-		"Cannot replicate because the source purged required binary logs.":                                             "clone the replica again",
-		"Replica has more GTIDs than the source has, using the source's SERVER_UUID.":                                  "clone the replica again",
-		"Error: connecting slave requested to start from GTID 0-1-105, which is not in the master's binlog":            "clone the replica again",
-		"Could not find GTID state requested by slave in any binlog files. Probably the slave state is too old":        "clone the replica again",
-		"The binlog on the master is missing the GTID 0-1-105 requested by the slave, and GTID strict mode is enabled": "clone the replica again",
+		"bogus data in log event":                                                                                      "clone the replica",
+		"Could not find first log file name in binary log index file":                                                  "clone the replica",
+		"Client requested source to start replication from position > file size":                                       "clone the replica",
+		"Cannot replicate because the source purged required binary logs.":                                             "clone the replica",
+		"Replica has more GTIDs than the source has, using the source's SERVER_UUID.":                                  "clone the replica",
+		"Error: connecting slave requested to start from GTID 0-1-105, which is not in the master's binlog":            "clone the replica",
+		"Could not find GTID state requested by slave in any binlog files. Probably the slave state is too old":        "clone the replica",
+		"The binlog on the master is missing the GTID 0-1-105 requested by the slave, and GTID strict mode is enabled": "clone the replica",
 	} {
 		b := primary("a").replica("b", unsentBy(said))
 		steps := failover.Stage(repair.Repairs(&b.c)).String()
@@ -51,7 +51,7 @@ func TestReasonsWhyASourceDoesNotSend(t *testing.T) {
 			t.Errorf("%s: repairs are %q", said, steps)
 		}
 		for _, x := range diagnosis.Analyze(&b.c) {
-			if x.Code == "ReplicationBroken" && (want == again) != strings.Contains(x.Message, "it is started again") ||
+			if x.Code == "ReplicationBroken" && (want == again) != strings.Contains(x.Message, "Remora is restarting replication") ||
 				x.Code == "ReplicationBroken" && want != again && !strings.Contains(x.Message, want) {
 				t.Errorf("%s: %s", said, x.Message)
 			}
@@ -75,11 +75,11 @@ func TestReplicationErrorsAreExplained(t *testing.T) {
 		b    *build
 		want string
 	}{
-		{primary("a").replica("b", failedBy(0, 1062)), "replica b:3306: its SQL thread is stopped by error 1062 (duplicate key); the data differ from the source's: compare the row on both, correct it or clone the replica again; never skip it blindly: what the SQL thread said"},
-		{primary("a").replica("b", failedBy(0, 1213)), "replica b:3306: its SQL thread is stopped by error 1213 (a deadlock); it is started again: what the SQL thread said"},
-		{primary("a").replica("b", failedBy(0, 1213)).downtime("b"), "replica b:3306: its SQL thread is stopped by error 1213 (a deadlock); it is not started: b:3306 is in downtime"},
-		{primary("a").replica("b", failedBy(4711, 0)), "replica b:3306: its IO thread is stopped by error 4711; Remora does not restart it: what the IO thread said"},
-		{primary("a").replica("b", failedBy(-1, -1)), "replica b:3306: replication is stopped; somebody stopped it, and the policy's repair.stopped is leave"},
+		{primary("a").replica("b", failedBy(0, 1062)), "replica b:3306: its SQL thread was stopped by error 1062 (duplicate key); the data differs from the source. Compare the row on both servers, then fix it or clone the replica; do not just skip the transaction: what the SQL thread said"},
+		{primary("a").replica("b", failedBy(0, 1213)), "replica b:3306: its SQL thread was stopped by error 1213 (a deadlock); Remora is restarting replication: what the SQL thread said"},
+		{primary("a").replica("b", failedBy(0, 1213)).downtime("b"), "replica b:3306: its SQL thread was stopped by error 1213 (a deadlock); Remora does not restart replication: b:3306 is in downtime"},
+		{primary("a").replica("b", failedBy(4711, 0)), "replica b:3306: its IO thread was stopped by error 4711; Remora does not restart replication: what the IO thread said"},
+		{primary("a").replica("b", failedBy(-1, -1)), "replica b:3306: replication is stopped; someone stopped it, and the policy has repair.stopped: leave"},
 	} {
 		var got string
 		for _, x := range diagnosis.Analyze(&tt.b.c) {

@@ -24,15 +24,15 @@ func TestErrantTransactionsAreInjected(t *testing.T) {
 		b    *build
 		want string
 	}{
-		"errant transactions are saved first":               {errant(), "save errant b:3306"},
-		"saved transactions are injected":                   {errant().rescued("b", own, ""), "inject a:3306"},
-		"injected at once if the policy does not save them": {errant().repair(func(r *policy.Repair) { r.SaveErrant = false }), "inject a:3306"},
-		"not if they are saved incompletely":                {errant().rescued("b", own, "TRUNCATED"), ""},
-		"not by default":                                    {errant().rescued("b", own, "").policy(func(p *policy.Policy) { p.Errant = policy.ErrantRefuse }), ""},
-		"not in downtime":                                   {errant().rescued("b", own, "").downtime("b"), ""},
-		"not on a closed server":                            {errant().rescued("b", own, "").change("a", func(st *topology.State) { st.ReadOnly, st.SuperReadOnly = true, true }), ""},
-		"not if there are thousands":                        {primary("a").replica("b").oracle(map[string]string{"a": "a:1-100", "b": "a:1-100,b:1-1001"}).policy(rules).repair(func(r *policy.Repair) { r.SaveErrant = false }), ""},
-		"not on MariaDB":                                    {primary("a").replica("b", has("0-1-100", "0-1-100,0-2-101")).policy(rules).rescued("b", "0-2-101", ""), ""},
+		"errant transactions are saved first":                   {errant(), "save errant b:3306"},
+		"saved transactions are injected":                       {errant().rescued("b", own, ""), "inject a:3306"},
+		"injected immediately if the policy does not save them": {errant().repair(func(r *policy.Repair) { r.SaveErrant = false }), "inject a:3306"},
+		"not if they are saved incompletely":                    {errant().rescued("b", own, "TRUNCATED"), ""},
+		"not by default":                                        {errant().rescued("b", own, "").policy(func(p *policy.Policy) { p.Errant = policy.ErrantRefuse }), ""},
+		"not in downtime":                                       {errant().rescued("b", own, "").downtime("b"), ""},
+		"not on a closed server":                                {errant().rescued("b", own, "").change("a", func(st *topology.State) { st.ReadOnly, st.SuperReadOnly = true, true }), ""},
+		"not if there are thousands":                            {primary("a").replica("b").oracle(map[string]string{"a": "a:1-100", "b": "a:1-100,b:1-1001"}).policy(rules).repair(func(r *policy.Repair) { r.SaveErrant = false }), ""},
+		"not on MariaDB":                                        {primary("a").replica("b", has("0-1-100", "0-1-100,0-2-101")).policy(rules).rescued("b", "0-2-101", ""), ""},
 	} {
 		if got := failover.Stage(repair.Repairs(&tt.b.c)).String(); got != tt.want {
 			t.Errorf("%s: repairs are %q, want %q", name, got, tt.want)
@@ -42,7 +42,7 @@ func TestErrantTransactionsAreInjected(t *testing.T) {
 	for _, x := range diagnosis.Analyze(&primary("a").replica("b", has("0-1-100", "0-1-100,0-2-101")).policy(rules).c) {
 		said += x.Message
 	}
-	if !strings.Contains(said, "they are not injected: MariaDB orders") {
+	if !strings.Contains(said, "Remora does not inject empty transactions: MariaDB orders") {
 		t.Errorf("on MariaDB the finding says %q", said)
 	}
 }
@@ -71,13 +71,13 @@ func TestExtraTransactionsAreSavedOnce(t *testing.T) {
 		{"of a diverged primary", "save errant a:3306", diverged(), "they are not saved yet"},
 		{"saved transactions are not saved again", "", diverged().rescued("a", "0-1-(101..105)", ""), "they are saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes)"},
 		{"an incomplete file is reported", "", diverged().rescued("a", "0-1-105", "TRUNCATED"), "they are not all saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes); TRUNCATED"},
-		{"later transactions are saved separately", "save errant a:3306 until 0-1-(104..105)", diverged().rescued("a", "0-1-(101..103)", ""), "0-1-(104..105), of these, are not saved yet; the others are saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes)"},
+		{"later transactions are saved separately", "save errant a:3306 until 0-1-(104..105)", diverged().rescued("a", "0-1-(101..103)", ""), "0-1-(104..105) are not saved yet; the others are saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes)"},
 		{"transactions saved in two files", "", diverged().rescued("a", "0-1-(101..103)", "").rescued("a", "0-1-(104..105)", ""),
 			"they are saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes) and saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes)"},
 		{"one of two files is incomplete", "", diverged().rescued("a", "0-1-(101..103)", "").rescued("a", "0-1-(101..105)", "TRUNCATED"),
 			"(5 transactions, 7 changes) and not all saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes); TRUNCATED"},
 		{"files of another server do not count", "save errant a:3306", diverged().rescued("c", "0-1-(101..105)", ""), "not saved yet"},
-		{"the policy saves nothing", "", diverged().repair(off), "the policy's repair.save_errant is off"},
+		{"the policy saves nothing", "", diverged().repair(off), "repair.save_errant is disabled in the policy"},
 		{"a failure is reported", "save errant a:3306", diverged().tried("save errant a:3306", 1, 1e9, 1e9, "grant BINLOG MONITOR"), "they are not saved: grant BINLOG MONITOR"},
 		{"of a replica", "save errant b:3306", errant(), "not saved yet"},
 		{"a writable server is closed first", "set read only a:3306", diverged().change("a", func(st *topology.State) { st.ReadOnly = false }), "0-1-(101..105)"},

@@ -91,7 +91,7 @@ func TestSemiSyncIsSetOnServersThatKeepTheirRoles(t *testing.T) {
 		{"a primary that restarted may have had replicas", "set semi-sync a:3306 (wait for 1)", growing(filled("b", 100), bootedLater("a"))},
 		{"a delayed replica that acknowledges", "set semi-sync c:3306 (off)", primary("a").replica("b").replica("c", delay(time.Hour), lag(time.Hour)).semiSync(1)},
 		{"a delayed replica that acknowledges alone", "", primary("a").replica("b", threads(topology.ThreadNo, topology.ThreadNo)).replica("c", delay(time.Hour), lag(time.Hour)).semiSync(1)},
-		{"a delayed replica that does not acknowledge", "", primary("a").replica("b").replica("c", delay(time.Hour), lag(time.Hour)).semiSync(1).semi("c", deaf)},
+		{"a delayed replica that is not acknowledging", "", primary("a").replica("b").replica("c", delay(time.Hour), lag(time.Hour)).semiSync(1).semi("c", deaf)},
 		{"unmanaged", "", trio().semi("b", deaf).policy(func(p *policy.Policy) { p.SemiSync.Manage = false })},
 		{"asynchronous", "", trio().semi("b", deaf).policy(func(p *policy.Policy) { p.Durability = policy.Async })},
 	}
@@ -115,9 +115,7 @@ func TestSemiSyncSettingsThatDifferFromThePolicyAreFound(t *testing.T) {
 			text.WriteString(x.Message + "\n")
 		}
 	}
-	want := "primary a:3306 does not match the policy: it waits 10s for acknowledgements and not infinite, its wait " +
-		"point is AFTER_COMMIT and not AFTER_SYNC, it waits for no acknowledgement while too few replicas are connected\n" +
-		"replica b:3306 does not match the policy: semi-sync as a replica is off\n"
+	want := "primary a:3306 does not match the policy: its semi-sync timeout is 10s instead of infinite, its wait point is AFTER_COMMIT instead of AFTER_SYNC, it does not wait for acknowledgements when too few replicas are connected\nreplica b:3306 does not match the policy: replica-side semi-sync is off\n"
 	if text.String() != want {
 		t.Errorf("found\n%swant\n%s", text.String(), want)
 	}
@@ -130,7 +128,7 @@ func TestOnlyMySQLHasAWaitCount(t *testing.T) {
 		t.Error(got)
 	}
 	st.Flavor = "mysql"
-	if got := plan.Unmet(st); got != "its wait count is 1 and not 2" {
+	if got := plan.Unmet(st); got != "its wait count is 1 instead of 2" {
 		t.Error(got)
 	}
 }
@@ -178,10 +176,10 @@ func TestABlockedPrimaryIsResolvedAsThePolicySays(t *testing.T) {
 		name, want, words string
 		b                 *build
 	}{
-		{"wait", "", "writes wait until replicas return", blockedFor(time.Hour, policy.BlockedWait, "b", "c")},
-		{"degrade waits first", "", "it continues with fewer in 1.0 s", blockedFor(patience-time.Second, policy.BlockedDegrade, "b", "c")},
-		{"degrade", "set semi-sync a:3306 (off)", "it continues with fewer", blockedFor(patience, policy.BlockedDegrade, "b", "c")},
-		{"degrade to the number of connected replicas", "set semi-sync a:3306 (wait for 1)", "it continues with fewer", counting(2, blockedFor(patience, policy.BlockedDegrade, "b"))},
+		{"wait", "", "writes will wait until replicas return", blockedFor(time.Hour, policy.BlockedWait, "b", "c")},
+		{"degrade waits first", "", "Remora will lower the wait count in 1.0 s", blockedFor(patience-time.Second, policy.BlockedDegrade, "b", "c")},
+		{"degrade", "set semi-sync a:3306 (off)", "Remora is lowering the wait count", blockedFor(patience, policy.BlockedDegrade, "b", "c")},
+		{"degrade to the number of connected replicas", "set semi-sync a:3306 (wait for 1)", "Remora is lowering the wait count", counting(2, blockedFor(patience, policy.BlockedDegrade, "b"))},
 		{"the policy does not manage semi-sync", "", "does not manage", blockedFor(patience, policy.BlockedDegrade, "b", "c").policy(func(p *policy.Policy) { p.SemiSync.Manage = false })},
 		{"semi-sync is off, and no replica has returned", "", "", off(blockedFor(patience, policy.BlockedDegrade, "b", "c"))},
 		{"one replica has returned", "set semi-sync a:3306 (wait for 1)", "", off(blockedFor(patience, policy.BlockedDegrade, "c"))},
@@ -249,12 +247,12 @@ func TestBlockedCommitsWithEnoughReplicasAreFound(t *testing.T) {
 		b           *build
 	}{
 		{"commits have not waited for long enough", "", stalledFrom(repair.StalledFor - time.Second)},
-		{"both replicas have the transactions", "2 sessions wait for 1 acknowledgement, and 2 semi-sync replicas are connected; the transactions are on b:3306 and c:3306 already", stalledFrom(repair.StalledFor)},
-		{"one replica has the transactions", "the transactions are on c:3306 already; Remora releases the commits", behind("c")(stalledFrom(repair.StalledFor))},
-		{"no replica has the transactions", "which have not received the transactions", behind()(stalledFrom(repair.StalledFor))},
-		{"one of two required replicas has the transactions", "which have not received the transactions", counting(2, behind("c")(stalledFrom(repair.StalledFor)))},
-		{"MySQL: what waits is not executed", "the transactions are on b:3306 already", mysql("1-101")},
-		{"MySQL: nobody has more than is executed", "which have not received the transactions", mysql("1-100")},
+		{"both replicas have the transactions", "2 sessions wait for 1 acknowledgement, and 2 semi-sync replicas are connected; the transactions are already on b:3306 and c:3306, so", stalledFrom(repair.StalledFor)},
+		{"one replica has the transactions", "the transactions are already on c:3306, so Remora is releasing the commits", behind("c")(stalledFrom(repair.StalledFor))},
+		{"no replica has the transactions", "but they have not received the transactions", behind()(stalledFrom(repair.StalledFor))},
+		{"one of two required replicas has the transactions", "but they have not received the transactions", counting(2, behind("c")(stalledFrom(repair.StalledFor)))},
+		{"MySQL: what waits is not executed", "the transactions are already on b:3306, so", mysql("1-101")},
+		{"MySQL: nobody has more than is executed", "but they have not received the transactions", mysql("1-100")},
 		{"too few replicas are connected, which is another finding", "", stalledFrom(time.Hour).semi("a", func(s *topology.SemiSync) { s.Clients = 0 })},
 		{"semi-sync is off", "", stalledFrom(time.Hour).semi("a", func(s *topology.SemiSync) { s.SourceEnabled = false })},
 	}
@@ -296,7 +294,7 @@ func TestTransactionsOfADegradedPrimaryPreventAFailover(t *testing.T) {
 		replica("c", has("0-1-100", "0-1-100")))
 	if d := Decide(&b.c, diagnosis.Analyze(&b.c)); d.Intent != nil ||
 		!strings.Contains(d.Message,
-			"b:3306 lacks 5 transactions that primary a:3306 had executed when it was last read, 300 ms ago: 0-1-(101..105); semi-sync was off there") {
+			"b:3306 is missing 5 transactions that primary a:3306 had executed when it was last seen (300 ms ago): 0-1-(101..105); semi-sync was off on the primary") {
 		t.Error(d.Message)
 	}
 	b = degraded(primary("a").replica("b").replica("c"))
@@ -345,7 +343,7 @@ func TestAnUnknownReplicaThatAcknowledgesIsAFinding(t *testing.T) {
 	told := func() bool {
 		return slices.ContainsFunc(diagnosis.Analyze(&b.c), func(f failover.Finding) bool {
 			return f.Code == "PolicyMismatch" && strings.Contains(f.Message,
-				"x:3306 may be the only one with some acknowledged transactions")
+				"x:3306 is not a known instance and may have the only copy of some acknowledged transactions")
 		})
 	}
 	if !told() {

@@ -34,20 +34,20 @@ func decideSwitchover(f *facts.Facts) failover.Decision {
 		return d
 	}
 	d.Intent = newIntent(f, failover.KindSwitchover, &ch, requestReason(f, "switchover"))
-	d.Message = fmt.Sprintf("%s: switching over from %s to %s as %s asked, within %s", f.Snapshot.Cluster, f.PrimaryAddr,
+	d.Message = fmt.Sprintf("%s: switching over from %s to %s, requested by %s, with a timeout of %s", f.Snapshot.Cluster, f.PrimaryAddr,
 		ch.Best.Addr(), byWhom(req), plan.SwitchoverTimeout(f))
 	return d
 }
 
 func primaryChecks(f *facts.Facts) []facts.Precondition {
-	checks := []facts.Precondition{facts.MetCheck("no open recovery", "no recovery of cluster %s is open",
+	checks := []facts.Precondition{facts.MetCheck("no open recovery", "no recovery is running in cluster %s",
 		f.Snapshot.Cluster)}
 	switch {
 	case facts.ManagedBy(f.Primary) != "":
 		checks = append(checks, facts.FailedCheck("plain replication", promotion.FailoverGuards(f)[0]))
 	case !f.Primary.Fresh():
 		checks = append(checks, facts.FailedCheck("primary reachable", failover.Refusal{
-			Rule: "primary", Subject: f.PrimaryAddr, Message: fmt.Sprintf("primary %s cannot be read (%s)", f.PrimaryAddr,
+			Rule: "primary", Subject: f.PrimaryAddr, Message: fmt.Sprintf("primary %s is unavailable (%s)", f.PrimaryAddr,
 				f.Reach(f.PrimaryAddr)),
 			Remedy: insteadOfSwitchover(f),
 		}))
@@ -70,14 +70,14 @@ func primaryChecks(f *facts.Facts) []facts.Precondition {
 // insteadOfSwitchover says what to do if the primary cannot be read.
 func insteadOfSwitchover(f *facts.Facts) string {
 	if !f.Dead(f.PrimaryAddr) {
-		return fmt.Sprintf("see `remora status %s`; if the primary is lost, run `remora failover %s`", f.Snapshot.Cluster,
+		return fmt.Sprintf("check `remora status %s`; if the primary is down, run `remora failover %s`", f.Snapshot.Cluster,
 			f.Snapshot.Cluster)
 	}
 	if held := diagnosis.HeldBack(f); len(held) > 0 {
 		r := diagnosis.MainReason(held)
 		return fmt.Sprintf("a dead primary needs a failover, but %s: %s", r.Message, r.Remedy)
 	}
-	return fmt.Sprintf("wait for the automatic failover, which `remora status %s` shows", f.Snapshot.Cluster)
+	return fmt.Sprintf("wait for the automatic failover; `remora status %s` shows its progress", f.Snapshot.Cluster)
 }
 
 // proxyChecks requires that every proxy can pause: it has the current route, and its lease is
@@ -87,18 +87,18 @@ func proxyChecks(f *facts.Facts) []facts.Precondition {
 	for _, p := range f.Snapshot.Proxies {
 		switch {
 		case p.Conflict != "":
-			behind = append(behind, fmt.Sprintf("Remora does not change the proxy of %s: %s", p.Node, p.Conflict))
+			behind = append(behind, fmt.Sprintf("Remora cannot update the proxy on %s: %s", p.Node, p.Conflict))
 		case p.RoutesNothing(): // its writer is fenced after a restart
 			cause, _ := facts.ClosedProxy(f, p)
 			off = append(off, phrase.Clause(cause))
 		case p.LeaseExpired:
-			behind, lost = append(behind, fmt.Sprintf("the sidecar of %s is silent, last report %s", p.Node,
+			behind, lost = append(behind, fmt.Sprintf("the sidecar on %s is not reporting (last report %s)", p.Node,
 				f.Ago(p.Seen))), append(lost, p.Node)
 		case p.Hung:
 			cause, action := facts.ClosedProxy(f, p)
 			behind, hung = append(behind, phrase.Clause(cause)), append(hung, phrase.Clause(action.Text))
 		case p.Epoch < f.Snapshot.Route.Epoch:
-			behind = append(behind, fmt.Sprintf("the proxy of %s is behind, at epoch %d of %d%s", p.Node, p.Epoch,
+			behind = append(behind, fmt.Sprintf("the proxy on %s is at epoch %d, but the current epoch is %d%s", p.Node, p.Epoch,
 				f.Snapshot.Route.Epoch, phrase.Colon(p.Error)))
 		}
 	}
@@ -110,18 +110,17 @@ func proxyChecks(f *facts.Facts) []facts.Precondition {
 		off = append([]string{fmt.Sprintf("%s at epoch %d", sentence, f.Snapshot.Route.Epoch)}, off...)
 		return []facts.Precondition{facts.MetCheck("proxies", "%s", strings.Join(off, "; "))}
 	}
-	change := fmt.Sprintf("correct what `remora status` shows for the proxy, or run `remora switchover %s --force`",
+	change := fmt.Sprintf("fix the proxy problem that `remora status` shows, or run `remora switchover %s --force`",
 		f.Snapshot.Cluster)
 	if len(hung) > 0 {
 		change = strings.Join(hung, "; ")
 	}
 	if len(lost) > 0 {
-		change = fmt.Sprintf("start the sidecar of %s, or run `remora switchover %s --force`. If a host is lost for good, "+
-			"follow \"A sidecar that is gone for good\" in docs/operations.md, which ends with `remora node forget %s`",
+		change = fmt.Sprintf("start the sidecar on %s, or run `remora switchover %s --force`. If the host is permanently "+
+			"lost, follow \"A sidecar that is gone for good\" in docs/operations.md, and then run `remora node forget %s`",
 			phrase.List(lost), f.Snapshot.Cluster, lost[0])
 	}
 	// A hung proxy never confirms that it has paused. So a forced switchover would be rolled back.
 	return []facts.Precondition{facts.FailedCheck("proxies",
-		failover.Refusal{Rule: "proxies", Message: strings.Join(behind, "; "), Remedy: change,
-			Overridable: len(hung) == 0})}
+		failover.Refusal{Rule: "proxies", Message: strings.Join(behind, "; "), Remedy: change, Overridable: len(hung) == 0})}
 }

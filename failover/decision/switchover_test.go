@@ -13,7 +13,7 @@ func TestASwitchoverNamesAProxyThatDoesNotRun(t *testing.T) {
 	b.c.Request = &failover.Request{ID: "r", Kind: failover.KindSwitchover, By: "ann"}
 	d := decide(b)
 	want := failover.Check{Name: "proxies", OK: true,
-		Message: "2 of 3 proxies are at epoch 12; the ProxySQL of s3 does not run"}
+		Message: "2 of 3 proxies are at epoch 12; ProxySQL on s3 is not running"}
 	if d.Intent == nil || !slices.Contains(d.Checks, want) {
 		t.Errorf("%+v", d.Checks)
 	}

@@ -89,7 +89,7 @@ func TestASwitchoverChecksWhatItWillNeed(t *testing.T) {
 		{"the target is locked", three().test("b", failover.ServerTest{Write: "a lock"}).ask(ask), "writes", false},
 		{"nobody can log in to the target", three().test("b", failover.ServerTest{Login: "password expired"}).ask(force), "writes", false},
 		{"the replication account is refused", three().test("a", failover.ServerTest{Replication: "access denied"}).ask(ask), "replication account", false},
-		{"the target refuses the replication account", three().test("b", failover.ServerTest{Replication: "access denied"}).ask(ask), "writes", false},
+		{"the target rejects the replication account", three().test("b", failover.ServerTest{Replication: "access denied"}).ask(ask), "writes", false},
 		{"the login cannot be tested from here", three().test("a", failover.ServerTest{Untested: "access denied"}).ask(ask), "", true},
 		{"the primary replicates from an unknown server", primary("a", foreign).replica("b").ask(ask), "sources of the primary", false},
 		{"the target's log is filtered", three(excludes).ask(ask), "binary log", false},

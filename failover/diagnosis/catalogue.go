@@ -55,10 +55,10 @@ const (
 func PriorityMeaning(priority int) string {
 	return map[int]string{
 		urgent:  "clients cannot write, or two servers accept writes",
-		serious: "writes are in danger",
-		broken:  "a component does not work",
-		weak:    "everything works, but with less redundancy",
-		Advice:  "a failover would be more difficult than necessary",
+		serious: "writes are at risk",
+		broken:  "a component is not working",
+		weak:    "everything works, but redundancy is reduced",
+		Advice:  "a failover would be slower or riskier than necessary",
 	}[priority]
 }
 

@@ -16,8 +16,7 @@ type consequence struct {
 }
 
 var semiSyncEffects = []failover.Code{"PrimarySemiSyncBlocked", "LockedSemiSyncMaster",
-	"LockedSemiSyncMasterHypothesis",
-	"NotEnoughValidSemiSyncReplicasStructureWarning"}
+	"LockedSemiSyncMasterHypothesis", "NotEnoughValidSemiSyncReplicasStructureWarning"}
 
 // consequences are ordered so that a cause is never the effect of a later row.
 var consequences = []consequence{

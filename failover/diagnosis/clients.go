@@ -15,11 +15,10 @@ import (
 // clientProblems are what the proxies experience, and what their users would experience.
 var clientProblems = []Problem{
 	{
-		Code: "ProxyCannotUseServer", Priority: broken,
-		Title: "ProxySQL cannot use SUBJECT",
-		Meaning: "A ProxySQL cannot connect to a server, shuns it, or gets errors for most statements. Its clients " +
-			"fail even if Remora can use the server.",
-		Remedy: "Read stats_mysql_errors and the log of that ProxySQL.",
+		Code: "ProxyCannotUseServer", Priority: broken, Title: "ProxySQL cannot use SUBJECT",
+		Meaning: "ProxySQL cannot connect to a server, has shunned it, or gets errors for most statements. Clients get " +
+			"errors even if Remora can use the server.",
+		Remedy: "Check stats_mysql_errors and the error log of that ProxySQL.",
 		match: func(f *facts.Facts) []hit {
 			return each(f.Members(), func(i *topology.Instance) (string, bool) {
 				var words []string
@@ -34,11 +33,10 @@ var clientProblems = []Problem{
 		},
 	},
 	{
-		Code: "ApplicationCannotLogIn", Priority: broken,
-		Title: "An application user cannot log in to SUBJECT",
-		Meaning: "A user of ProxySQL can log in to the primary, but not to another server. That server gets no reads, " +
-			"and Remora prefers other candidates.",
-		Remedy: "Create or unlock the account there, or load its authentication plugin.",
+		Code: "ApplicationCannotLogIn", Priority: broken, Title: "An application user cannot log in to SUBJECT",
+		Meaning: "A ProxySQL user can log in to the primary but not to another server. That server gets no reads, and " +
+			"Remora prefers other candidates.",
+		Remedy: "Create or unlock the account on that server, or load its authentication plugin.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				words := facts.DescribeRefusedUsers(f, i.Addr)
@@ -61,13 +59,13 @@ func failureAt(p topology.Proxy, a topology.Addr, asWriter bool) *topology.Serve
 func describeProxyFailure(p topology.Proxy, x *topology.ServerFailure) string {
 	switch {
 	case x.Lagged:
-		return fmt.Sprintf("the ProxySQL of %s shuns %s because of max_replication_lag", p.Node, x.Server)
+		return fmt.Sprintf("ProxySQL on %s has shunned %s because of max_replication_lag", p.Node, x.Server)
 	case x.Errno != 0:
-		return fmt.Sprintf("the ProxySQL of %s gets error %d from %s", p.Node, x.Errno, x.Server)
+		return fmt.Sprintf("ProxySQL on %s is getting error %d from %s", p.Node, x.Errno, x.Server)
 	case x.Shunned:
-		return fmt.Sprintf("the ProxySQL of %s shuns %s", p.Node, x.Server)
+		return fmt.Sprintf("ProxySQL on %s shuns %s", p.Node, x.Server)
 	}
-	return fmt.Sprintf("the ProxySQL of %s cannot connect to %s", p.Node, x.Server)
+	return fmt.Sprintf("ProxySQL on %s cannot connect to %s", p.Node, x.Server)
 }
 
 // writerFailure returns why the clients of a proxy cannot use the primary, and what to do; empty if
@@ -80,10 +78,10 @@ func writerFailure(f *facts.Facts, p topology.Proxy) (cause string, action facts
 	cause = phrase.Sentence(describeProxyFailure(p, x))
 	if users := facts.DescribeRefusedUsers(f, f.PrimaryAddr); users != "" {
 		return cause + " " + phrase.Sentence(users), facts.Instruct("Create or unlock the account on %s. If its plugin is "+
-			"missing, change it with ALTER USER and IDENTIFIED WITH.", f.PrimaryAddr)
+			"missing, choose another with ALTER USER ... IDENTIFIED WITH.", f.PrimaryAddr)
 	}
 	if x.Lagged {
-		return cause, facts.Instruct("Set max_replication_lag to 0 for the writer hostgroup in the ProxySQL of %s.", p.Node)
+		return cause, facts.Instruct("Set max_replication_lag to 0 for the writer hostgroup in ProxySQL on %s.", p.Node)
 	}
 	const unknownDatabase, unknownTable = 1049, 1146
 	if x.Errno == unknownDatabase || x.Errno == unknownTable {
@@ -96,10 +94,9 @@ func writerFailure(f *facts.Facts, p topology.Proxy) (cause string, action facts
 		return cause, action
 	}
 	if x.Errno != 0 {
-		return cause, facts.Instruct("Read stats_mysql_errors in the ProxySQL of %s.", p.Node)
+		return cause, facts.Instruct("Check stats_mysql_errors in ProxySQL on %s.", p.Node)
 	}
-	action = facts.Instruct("Read the log of that ProxySQL, and check the network between %s and %s.", p.Node,
-		f.PrimaryAddr)
+	action = facts.Instruct("Check the ProxySQL error log and the network between %s and %s.", p.Node, f.PrimaryAddr)
 	if ch := promotion.Choose(f, promotion.Criteria{Kind: failover.KindSwitchover}); f.Primary.Fresh() && ch.Ok() &&
 		!slices.Contains(facts.SidecarsCutOff(f, ch.Best.Inst), p.Node) {
 		action = action.Then(switchoverAdvice(f, ch.Best.Addr(), "If that takes too long"))
@@ -144,15 +141,14 @@ func PrivilegedSessions(f *facts.Facts) []facts.Precondition {
 		}
 	}
 	if len(active) == 0 {
-		return []facts.Precondition{facts.MetCheck(name, "%s can write to %s in spite of read_only, and will be disconnected",
-			phrase.List(all),
-			f.PrimaryAddr)}
+		return []facts.Precondition{facts.MetCheck(name, "%s can write to %s despite read_only, and will be disconnected",
+			phrase.List(all), f.PrimaryAddr)}
 	}
 	return []facts.Precondition{facts.FailedCheck(name, failover.Refusal{
 		Rule: "privileged_session", Subject: f.PrimaryAddr, Overridable: true,
-		Message: fmt.Sprintf("%s is working on %s and can write in spite of read_only, so it could change the old "+
-			"primary after the switchover", phrase.List(active), f.PrimaryAddr),
-		Remedy: "stop that tool, revoke READ_ONLY ADMIN from its account, add it to mysql.keep_sessions_of if it " +
-			"only reads, or force it",
+		Message: fmt.Sprintf("%s is active on %s and can write despite read_only, so it could modify the old primary after "+
+			"the switchover", phrase.List(active), f.PrimaryAddr),
+		Remedy: "stop that tool, or revoke READ_ONLY ADMIN from its account. If the tool only reads, add its user to " +
+			"mysql.keep_sessions_of",
 	})}
 }

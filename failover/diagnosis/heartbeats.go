@@ -68,14 +68,14 @@ func isBehindFilter(f *facts.Facts, i *topology.Instance) bool {
 // DescribeStall says what was measured, and what explains it.
 func DescribeStall(f *facts.Facts, s *failover.Stall) string {
 	cause := map[failover.StallCause]string{
-		failover.StalledByLock:            "a session holds a lock, such as a backup's",
-		failover.StalledByAcknowledgement: "commits wait for an acknowledgement",
+		failover.StalledByLock:            "a session is holding a lock, for example for a backup",
+		failover.StalledByAcknowledgement: "commits are waiting for a semi-sync acknowledgement",
 		failover.StalledByTransaction:     "a large transaction may be committing",
-		failover.StalledByStorage:         "no lock, replica or large transaction explains it, so its disk probably hangs or is full",
+		failover.StalledByStorage: "its disk is probably hung or full, because no lock, replica or large " +
+			"transaction is blocking commits",
 	}[s.Cause]
-	return fmt.Sprintf("primary %s has committed nothing for %s: %s%s", f.PrimaryAddr,
-		phrase.Duration(f.Snapshot.TakenAt.Sub(s.Since)), cause,
-		phrase.Colon(s.Error))
+	return fmt.Sprintf("primary %s has not committed anything for %s: %s%s", f.PrimaryAddr,
+		phrase.Duration(f.Snapshot.TakenAt.Sub(s.Since)), cause, phrase.Colon(s.Error))
 }
 
 // writesThatStall is the answer during a stall.
@@ -85,14 +85,14 @@ func writesThatStall(f *facts.Facts, s *failover.Stall) failover.Writes {
 	left := f.Policy.Heartbeat.FailoverAfter.D() - f.Snapshot.TakenAt.Sub(s.Since)
 	switch {
 	case s.Cause == failover.StalledByLock:
-		w.Remedy = fmt.Sprintf("End that session on %s. A failover would not help.", f.PrimaryAddr)
+		w.Remedy = fmt.Sprintf("Kill the session that holds the lock on %s. A failover would not help.", f.PrimaryAddr)
 	case s.Cause == failover.StalledByAcknowledgement:
 		w = withRemedy(w, stalledReplicasAction(f))
 	case s.Cause == failover.StalledByTransaction:
-		w = withRemedy(w, facts.Instruct("Wait for the commit.").Else(forcedFailoverAdvice(f, "If the disk has failed")))
+		w = withRemedy(w, facts.Instruct("Wait for the commit to finish.").Else(forcedFailoverAdvice(f, "If the disk has failed")))
 	case f.Case.Intent != nil:
 	case left > 0 && f.Primary.State.GTIDMode == "ON" && len(HeldBack(f)) == 0:
-		w.Cause += fmt.Sprintf(" Remora fails over in %s, unless a commit succeeds.", phrase.Duration(left))
+		w.Cause += fmt.Sprintf(" Remora will fail over in %s unless a commit succeeds.", phrase.Duration(left))
 	default:
 		w = withRemedy(w, facts.Instruct("Check the disk of %s.",
 			f.PrimaryAddr).Else(forcedFailoverAdvice(f, "If that takes too long")))
@@ -105,18 +105,17 @@ var heartbeatProblems = []Problem{
 	{
 		Code: "PrimaryCannotCommit", Priority: urgent, Recovery: failover.KindFailover,
 		Title: "Primary SUBJECT cannot commit",
-		Meaning: "The primary answers, but has committed nothing for heartbeat.failover_after. No lock, missing " +
-			"acknowledgement or large transaction explains that.",
-		Remedy: "Remora fails over, unless `remora status` shows a required action. Then check the disk.",
+		Meaning: "The primary responds, but it has not committed anything for longer than heartbeat.failover_after. The " +
+			"cause is not a lock, a missing acknowledgement or a large transaction.",
+		Remedy: "Remora fails over automatically unless `remora status` asks you to act. Check the disk afterwards.",
 		match: func(f *facts.Facts) []hit {
 			return hits(facts.CannotCommit(f), func() hit { return hitAt(f.PrimaryAddr, DescribeStall(f, facts.StallOf(f))) })
 		},
 	},
 	{
-		Code: "PrimaryCommitsStalled", Priority: urgent,
-		Title:   "Commits are stalled on primary SUBJECT",
-		Meaning: "The primary answers, but neither Remora's heartbeat nor any other transaction commits.",
-		Remedy:  "End the session that holds a lock, wait for the large transaction, or check the disk.",
+		Code: "PrimaryCommitsStalled", Priority: urgent, Title: "Commits are stalled on primary SUBJECT",
+		Meaning: "The primary responds, but no transactions are committing, including Remora's heartbeat.",
+		Remedy:  "Kill the session that holds a lock, wait for the large transaction, or check the disk.",
 		match: func(f *facts.Facts) []hit {
 			s := facts.StallOf(f)
 			return hits(s != nil && s.Cause != failover.StalledByAcknowledgement && !facts.CannotCommit(f), func() hit {
@@ -125,16 +124,15 @@ var heartbeatProblems = []Problem{
 		},
 	},
 	{
-		Code: "HeartbeatUnavailable", Priority: Advice,
-		Title:   "Remora cannot write heartbeats on SUBJECT",
+		Code: "HeartbeatUnavailable", Priority: Advice, Title: "Remora cannot write heartbeats on SUBJECT",
 		Command: "remora doctor CLUSTER",
-		Meaning: "Remora cannot use its heartbeat table. It does not notice a full disk or a replica that skips " +
-			"transactions, and uses the lag that the replicas report.",
+		Meaning: "Remora cannot use its heartbeat table. Without it, Remora cannot detect a full disk or a replica that " +
+			"skips transactions, and it relies on the lag that replicas report.",
 		Remedy: "Grant the missing privileges. See docs/privileges.md#heartbeats.",
 		match: func(f *facts.Facts) []hit {
 			h := &f.Case.Heartbeats
 			return hits(h.Primary == f.PrimaryAddr && h.Unavailable != "", func() hit {
-				return hitAt(f.PrimaryAddr, fmt.Sprintf("no heartbeats are written on %s: %s", f.PrimaryAddr, h.Unavailable))
+				return hitAt(f.PrimaryAddr, fmt.Sprintf("Remora cannot write heartbeats on %s: %s", f.PrimaryAddr, h.Unavailable))
 			})
 		},
 	},

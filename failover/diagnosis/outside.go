@@ -12,38 +12,34 @@ import (
 // outsideProblems concern replication from and to programs outside of the cluster.
 var outsideProblems = []Problem{
 	{
-		Code: "BinlogConsumer", Priority: Advice,
-		Title: "SUBJECT {is|are} reading the binary log",
-		Meaning: "A program has registered as a replica, but has never answered as a server. Remora forgets it when " +
-			"it disconnects.",
-		Remedy: "Nothing, if it is a tool such as gh-ost. If it is a replica, correct its report_host or the network.",
+		Code: "BinlogConsumer", Priority: Advice, Title: "SUBJECT {is|are} reading the binary log",
+		Meaning: "A program has registered as a replica but does not accept MySQL connections. Remora removes it from the " +
+			"list when it disconnects.",
+		Remedy: "No action is needed for a tool such as gh-ost. For a real replica, check its report_host and the network.",
 		match: func(f *facts.Facts) (found []hit) {
 			for _, a := range f.Case.Consumers {
-				found = append(found, hit{instance: a, sentence: fmt.Sprintf("%s reads the binary log but is not a MySQL server",
-					a)})
+				found = append(found, hit{instance: a, sentence: fmt.Sprintf("%s is reading the binary log but is not a MySQL "+
+					"server", a)})
 			}
 			return found
 		},
 	},
 	{
-		Code: "PrimaryHasOutsideSource", Priority: Advice,
-		Title:   "Primary SUBJECT replicates from outside the cluster",
-		Meaning: "The primary replicates from a server outside of the cluster. A failover ends that replication.",
-		Remedy:  "Be prepared to set it up on the new primary.",
+		Code: "PrimaryHasOutsideSource", Priority: Advice, Title: "Primary SUBJECT replicates from outside the cluster",
+		Meaning: "The primary replicates from a server outside the cluster. A failover would stop that replication.",
+		Remedy:  "After a failover, set up this replication again on the new primary.",
 		match: func(f *facts.Facts) []hit {
 			sources := facts.OutsideSources(f)
 			return hits(len(sources) > 0, func() hit {
-				return hitAt(f.PrimaryAddr, fmt.Sprintf("primary %s replicates from %s, and a failover would end that",
-					f.PrimaryAddr,
-					topology.JoinAddrs(sources)))
+				return hitAt(f.PrimaryAddr, fmt.Sprintf("primary %s replicates from %s, and a failover would stop that replication",
+					f.PrimaryAddr, topology.JoinAddrs(sources)))
 			})
 		},
 	},
 	{
-		Code: "OutsideSourceStopped", Priority: broken,
-		Title:   "Replication from outside the cluster has stopped",
-		Meaning: "The old primary replicated from a server outside of the cluster, and the new one does not.",
-		Remedy:  "Set up that replication on the primary. If you do not need it, run `remora ack`.",
+		Code: "OutsideSourceStopped", Priority: broken, Title: "Replication from outside the cluster has stopped",
+		Meaning: "The old primary replicated from a server outside the cluster, and the new one does not.",
+		Remedy:  "Set up that replication on the new primary. If you no longer need it, run `remora ack`.",
 		match: func(f *facts.Facts) []hit {
 			last := f.Case.Last
 			if last == nil || last.Outcome != failover.Succeeded || last.Acknowledged != nil || !f.Primary.Fresh() {
@@ -53,8 +49,8 @@ var outsideProblems = []Problem{
 				return slices.Contains(facts.OutsideSources(f), a)
 			})
 			return hits(len(stopped) > 0, func() hit {
-				return hitAt(f.PrimaryAddr, fmt.Sprintf("replication from %s ended with %s %s: %s had that source, and %s does not",
-					topology.JoinAddrs(stopped), last.Intent.Kind, last.Intent.ID, last.Intent.From, f.PrimaryAddr))
+				return hitAt(f.PrimaryAddr, fmt.Sprintf("replication from %s stopped with %s %s: it was configured on %s but not "+
+					"on %s", topology.JoinAddrs(stopped), last.Intent.Kind, last.Intent.ID, last.Intent.From, f.PrimaryAddr))
 			})
 		},
 	},

@@ -15,22 +15,21 @@ func RecordOf(c *failover.Case, r failover.Refusal) string {
 
 // pauseProblems concern clusters in which Remora does nothing on its own.
 var pauseProblems = []Problem{{
-	Code: "Paused", Priority: Advice,
-	Title: "Automatic failover is paused",
-	Meaning: "An operator has paused the cluster. Remora starts no failover, no rejoin and no repair. Routing, fencing " +
-		"and switchovers work.",
-	Remedy: "When the work is done, run `remora resume CLUSTER`, or `remora resume --all` for a pause of all clusters.",
+	Code: "Paused", Priority: Advice, Title: "Automatic failover is paused",
+	Meaning: "An operator has paused the cluster, so Remora does not start failovers, rejoins or repairs. Routing, " +
+		"fencing and switchovers still work.",
+	Remedy: "When the maintenance is finished, run `remora resume CLUSTER`. If all clusters are paused, run `remora " +
+		"resume --all`.",
 	match: func(f *facts.Facts) []hit {
 		r := facts.RefuseInactive(f)
 		return hits(r != nil && !f.Case.Observed, func() hit { return hitAt("", r.Message) })
 	},
 }, {
-	Code: "Observed", Priority: Advice,
-	Title:   "Remora only observes this cluster",
+	Code: "Observed", Priority: Advice, Title: "This cluster is in observe mode",
 	Command: "remora manage CLUSTER --dry-run",
-	Meaning: "Another tool controls the cluster. Remora monitors it and says what it would do, but changes nothing on " +
-		"servers, proxies and external stores.",
-	Remedy: "To let Remora manage it, stop the other tool first.",
+	Meaning: "Another tool manages the cluster. Remora monitors it and reports what it would do, but does not change " +
+		"servers, proxies or KV stores.",
+	Remedy: "To let Remora manage the cluster, stop the other tool first.",
 	match: func(f *facts.Facts) []hit {
 		return hits(f.Case.Observed, func() hit { return hitAt("", facts.RefuseObserved(f).Message) })
 	},

@@ -72,7 +72,7 @@ func ExampleHookContext(c *failover.Case, p policy.HookPoint, node string) HookC
 	}
 	f := facts.FactsOf(c)
 	rec := RecoveryForFinding(c, failover.Finding{Code: "DeadMaster", Instance: f.PrimaryAddr, Recovery: kind,
-		Message: "this is a rehearsal: nothing has happened"})
+		Message: "this is a test: nothing has happened"})
 	ch := promotion.Choose(f, promotion.CurrentRequest(f))
 	if ch.Best != nil {
 		rec.Intent.To = ch.Best.Addr()
@@ -81,7 +81,7 @@ func ExampleHookContext(c *failover.Case, p policy.HookPoint, node string) HookC
 	case policy.AfterFailover, policy.AfterSwitchover:
 		rec.Outcome, rec.To, rec.Intent.Epoch = failover.Succeeded, rec.Intent.To, f.Snapshot.Route.Epoch+1
 	case policy.OnFailure:
-		rec.Outcome, rec.Error = failover.Aborted, "this is a rehearsal: nothing has failed"
+		rec.Outcome, rec.Error = failover.Aborted, "this is a test: nothing has failed"
 	}
 	o := HookContextOf(c, p, &rec, node)
 	o.MissingReplicas = nil // they still follow the old primary
@@ -259,8 +259,8 @@ func ValidatePolicy(p *policy.Policy) error {
 	for _, point := range policy.HookPoints {
 		for i, hook := range p.Hooks.At(point) {
 			for _, name := range unknownPlaceholders(hook.Command) {
-				errs = append(errs, fmt.Errorf("hooks.%s[%d].command: {%s} is not allowed, want one of %s; "+
-					"write braces of the shell as { so } or ${so}", point, i, name, placeholderList()))
+				errs = append(errs, fmt.Errorf("hooks.%s[%d].command: unknown placeholder {%s}; expected one of %s. Write shell "+
+					"braces as { text } or ${name}", point, i, name, placeholderList()))
 			}
 		}
 	}

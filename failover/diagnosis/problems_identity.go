@@ -10,27 +10,27 @@ import (
 // identityProblems concern servers that answer at the address of another one.
 var identityProblems = []Problem{
 	{
-		Code: "ServerReplaced", Priority: broken,
-		Title: "A different server answers at SUBJECT",
-		Meaning: "Another server answers at the address of an instance. Remora neither changes nor uses it until it " +
-			"replicates from the cluster.",
-		Remedy: "Make it a replica of the primary, or forget it. See docs/operations.md#a-server-was-replaced.",
+		Code: "ServerReplaced", Priority: broken, Title: "A different server responds at SUBJECT",
+		Meaning: "A different server now responds at the address of a known instance. Remora does not change or use that " +
+			"server until it replicates from the cluster.",
+		Remedy: "Make the server a replica of the primary, or run `remora forget`. See " +
+			"docs/operations.md#a-server-was-replaced.",
 		match: func(f *facts.Facts) []hit {
 			return each(f.Members(), func(i *topology.Instance) (string, bool) {
 				view := facts.ReplacedView(i)
 				if view == nil {
 					return "", false
 				}
-				return fmt.Sprintf("another server answers at %s: %s", i.Addr, view.Error), true
+				return fmt.Sprintf("a different server responds at %s: %s", i.Addr, view.Error), true
 			})
 		},
 	},
 	{
-		Code: "DuplicateServerID", Priority: broken,
-		Title: "SUBJECT {has|have} a duplicate server ID",
+		Code: "DuplicateServerID", Priority: broken, Title: "SUBJECT {has|have} a duplicate server ID",
 		Meaning: "Two servers have the same server_id or server_uuid. Replication between them stops, or skips " +
 			"transactions without an error.",
-		Remedy: "Change the server_id of one. For the same server_uuid stop one, delete its auto.cnf and start it.",
+		Remedy: "Change the server_id on one server. If the server_uuid is duplicated, stop one server, delete its " +
+			"auto.cnf, and start it again.",
 		match: func(f *facts.Facts) []hit {
 			ids, uuids := map[uint32]topology.Addr{}, map[string]topology.Addr{}
 			return each(f.Members(), func(i *topology.Instance) (string, bool) {

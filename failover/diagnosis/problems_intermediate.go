@@ -14,58 +14,59 @@ var intermediateProblems = []Problem{
 	{
 		Code: "DeadIntermediateMaster", Priority: broken, Repaired: true,
 		Title:   "The replicas of SUBJECT have lost their source",
-		Meaning: "A replica that has replicas itself is dead. All of its replicas can be read.",
-		Remedy:  "Start the dead replica. Remora lets its replicas replicate from the primary.",
+		Meaning: "An intermediate primary is dead. All of its replicas are reachable.",
+		Remedy:  "Start the dead server. Remora repoints its replicas to the primary.",
 		match:   intermediate(true, func(t tally) bool { return t.all > 1 && t.valid == t.all }),
 	},
 	{
 		Code: "DeadIntermediateMasterWithSingleReplica", Priority: broken, Repaired: true,
 		Title:   "The replica of SUBJECT has lost its source",
-		Meaning: "A replica that has one replica itself is dead.",
-		Remedy:  "Start the dead replica. Remora lets its replica replicate from the primary.",
+		Meaning: "An intermediate primary with a single replica is dead.",
+		Remedy:  "Start the dead server. Remora repoints its replica to the primary.",
 		match:   intermediate(true, func(t tally) bool { return t.all == 1 && t.valid == 1 && t.connecting == 0 }),
 	},
 	{
 		Code: "DeadIntermediateMasterWithSingleReplicaFailingToConnect", Priority: broken, Repaired: true,
 		Title:   "The replica of SUBJECT cannot connect to its source",
-		Meaning: "A replica that has one replica itself is dead. That one still tries to connect to it.",
-		Remedy:  "Start the dead replica. Remora lets its replica replicate from the primary.",
+		Meaning: "An intermediate primary with a single replica is dead, and that replica is still trying to connect.",
+		Remedy:  "Start the dead server. Remora repoints its replica to the primary.",
 		match:   intermediate(true, func(t tally) bool { return t.all == 1 && t.valid == 1 && t.connecting == 1 }),
 	},
 	{
 		Code: "DeadIntermediateMasterAndSomeReplicas", Priority: broken, Repaired: true,
 		Title:   "SUBJECT and some of {its|their} replicas are down",
-		Meaning: "A replica that has replicas itself is dead, and some of these cannot be read.",
-		Remedy:  "Start the dead instances. Remora lets the other replicas replicate from the primary.",
+		Meaning: "An intermediate primary is dead, and some of its replicas are unavailable.",
+		Remedy:  "Start the dead instances. Remora repoints the remaining replicas to the primary.",
 		match:   intermediate(true, func(t tally) bool { return t.all > 1 && 0 < t.valid && t.valid < t.all }),
 	},
 	{
 		Code: "DeadIntermediateMasterAndReplicas", Priority: broken,
 		Title:   "SUBJECT and all of {its|their} replicas are down",
-		Meaning: "A replica that has replicas itself and all of these cannot be reached.",
-		Remedy:  "Check the network to them.",
+		Meaning: "An intermediate primary and all of its replicas are unreachable.",
+		Remedy:  "Check the network connection to these servers.",
 		match:   intermediate(true, func(t tally) bool { return t.all > 0 && t.valid == 0 }),
 	},
 	{
 		Code: "UnreachableIntermediateMaster", Priority: weak,
 		Title: "Sidecars cannot reach SUBJECT",
-		Meaning: "The sidecars cannot reach a replica that has replicas itself, but one of these still receives from " +
-			"it.",
+		Meaning: "The sidecars cannot reach an intermediate primary, but one of its replicas is still receiving events " +
+			"from it.",
 		Remedy: "Check the network between the sidecars and this replica.",
 		match:  unreachableIntermediate(false),
 	},
 	{
 		Code: "UnreachableIntermediateMasterWithLaggingReplicas", Priority: weak,
-		Title:   "Sidecars cannot reach SUBJECT, and {its|their} replicas lag",
-		Meaning: "As UnreachableIntermediateMaster, and all of its replicas lag: what they receive may be old.",
-		Remedy:  "Check the network between the sidecars and this replica, and its load.",
-		match:   unreachableIntermediate(true),
+		Title: "Sidecars cannot reach SUBJECT, and {its|their} replicas are lagging",
+		Meaning: "The sidecars cannot reach an intermediate primary, and all of its replicas are lagging. The events that " +
+			"they receive may be old.",
+		Remedy: "Check the load on this replica, and the network between it and the sidecars.",
+		match:  unreachableIntermediate(true),
 	},
 	{
 		Code: "AllIntermediateMasterReplicasFailingToConnectOrDead", Priority: broken,
 		Title:   "No replica can connect to SUBJECT",
-		Meaning: "A replica that has replicas itself can be reached, but these cannot connect to it or cannot be read.",
-		Remedy:  "Check the replication account, TLS, and the network between them.",
+		Meaning: "An intermediate primary is reachable, but its replicas are unavailable or cannot connect to it.",
+		Remedy:  "Check the replication account, the TLS settings, and the network between these servers.",
 		match: intermediate(false, func(t tally) bool {
 			return t.all > 0 && t.connecting == t.valid && t.valid > 0
 		}),
@@ -73,7 +74,7 @@ var intermediateProblems = []Problem{
 	{
 		Code: "AllIntermediateMasterReplicasNotReplicating", Priority: broken,
 		Title:   "No replica of SUBJECT is replicating",
-		Meaning: "A replica that has replicas itself can be reached, but none of these replicates.",
+		Meaning: "An intermediate primary is reachable, but none of its replicas is replicating.",
 		Remedy:  "Run SHOW REPLICA STATUS on its replicas.",
 		match: intermediate(false, func(t tally) bool {
 			return t.all > 0 && t.valid == t.all && t.running == 0 && t.connecting < t.valid
@@ -111,10 +112,10 @@ func intermediate(dead bool, count func(tally) bool) func(*facts.Facts) []hit {
 			if f.Dead(i.Addr) != dead || !dead && !i.Fresh() || !count(t) {
 				continue
 			}
-			words := fmt.Sprintf("intermediate primary %s answers, but of %s %d can be read and %d replicate",
+			words := fmt.Sprintf("intermediate primary %s is up and has %s: %d reachable, %d replicating",
 				i.Addr, phrase.Count(t.all, "replica"), t.valid, t.running)
 			if dead {
-				words = fmt.Sprintf("intermediate primary %s is dead; of %s %d can be read",
+				words = fmt.Sprintf("intermediate primary %s is dead and has %s, %d of them reachable",
 					i.Addr, phrase.Count(t.all, "replica"), t.valid)
 			}
 			words += facts.DowntimeNote(f, i.Addr)

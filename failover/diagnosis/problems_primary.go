@@ -13,7 +13,7 @@ import (
 func primaryLostTransactions(f *facts.Facts) []hit {
 	i, lost := facts.LostByPrimary(f)
 	return hits(i != nil, func() hit {
-		return hitAt(f.PrimaryAddr, fmt.Sprintf("primary %s has restarted without %s that %s has: %s", f.PrimaryAddr,
+		return hitAt(f.PrimaryAddr, fmt.Sprintf("primary %s restarted and lost %s that %s still has: %s", f.PrimaryAddr,
 			phrase.Count(lost.Count(), "transaction"), i.Addr, facts.ClipSet(lost)))
 	})
 }
@@ -23,36 +23,36 @@ var primaryProblems = []Problem{
 	{
 		Code: "DeadMaster", Priority: urgent, Recovery: failover.KindFailover,
 		Title: "Primary SUBJECT is down",
-		Meaning: "A majority of the sidecars cannot reach the primary, and no replica receives from it. All replicas " +
-			"can be read.",
-		Remedy: "Remora fails over, unless `remora status` shows a required action at the top.",
+		Meaning: "A majority of the sidecars cannot reach the primary, and no replica is receiving events from it. All " +
+			"replicas are reachable.",
+		Remedy: "Remora fails over automatically unless `remora status` asks you to act.",
 		match: deadPrimary(false, func(t tally) bool { return t.all > 0 && t.valid == t.all },
-			"all of its replicas can be read and none receives from it"),
+			"all of its replicas are reachable and none is receiving from it"),
 	},
 	{
 		Code: "DeadMasterAndSomeReplicas", Priority: urgent, Recovery: failover.KindFailover,
 		Title: "Primary SUBJECT and some of its replicas are down",
-		Meaning: "As DeadMaster, and some replicas cannot be read either. A replica of a dead replica can be " +
-			"promoted, too.",
-		Remedy: "Wait: Remora fails over. Then look for what the dead instances have in common.",
+		Meaning: "The primary is dead, and some replicas are also unavailable. Remora can also promote a replica of a dead " +
+			"replica.",
+		Remedy: "Wait for the automatic failover. Then look for a common cause, such as a host or a switch.",
 		match: deadPrimary(false, func(t tally) bool {
 			return 0 < t.valid && t.valid < t.all || t.valid == 0 && t.stranded > 0
 		},
-			"some of its replicas cannot be read either, and no other receives from it"),
+			"some of its replicas are also unavailable, and the others are not receiving from it"),
 	},
 	{
 		Code: "DeadMasterAndReplicas", Priority: urgent,
 		Title: "Primary SUBJECT and all of its replicas are down",
-		Meaning: "The primary and all of its replicas cannot be reached: a whole data centre, or the network to it, " +
-			"has failed. No instance can be promoted.",
-		Remedy: "Check the network and the data centre.",
+		Meaning: "The primary and all of its replicas are unreachable, so no instance can be promoted. The data center or " +
+			"its network may have failed.",
+		Remedy: "Check the network and the data center.",
 		match: deadPrimary(false, func(t tally) bool { return t.all > 0 && t.valid+t.stranded == 0 },
-			"and none of its replicas can be read, so no instance can be promoted"),
+			"and all of its replicas are unavailable, so no instance can be promoted"),
 	},
 	{
 		Code: "DeadMasterWithoutReplicas", Priority: urgent,
 		Title:   "Primary SUBJECT is down and has no replica",
-		Meaning: "The primary cannot be reached and has no replica. No instance can be promoted.",
+		Meaning: "The primary is unreachable and has no replica, so no instance can be promoted.",
 		Remedy:  "Start the primary.",
 		match: deadPrimary(false, func(t tally) bool { return t.all == 0 },
 			"it has no replica that could be promoted"),
@@ -60,80 +60,79 @@ var primaryProblems = []Problem{
 	{
 		Code: "UnreachableMaster", Priority: serious,
 		Title: "Sidecars cannot reach primary SUBJECT",
-		Meaning: "The sidecars cannot reach the primary, but too few of them report that, or a replica still receives " +
-			"from it. It is not proven dead, so there is no failover.",
+		Meaning: "Some sidecars cannot reach the primary, but Remora cannot confirm that it is dead and does not fail " +
+			"over. Either too few sidecars agree, or a replica is still receiving events from the primary.",
 		Remedy: "Check the network between the sidecars and the primary.",
 		match:  func(f *facts.Facts) []hit { return unreachable(f, false, false) },
 	},
 	{
 		Code: "UnreachableMasterWithLaggingReplicas", Priority: serious,
-		Title:   "Sidecars cannot reach primary SUBJECT, and its replicas lag",
-		Meaning: "As UnreachableMaster, and all replicas lag: what they receive may be old.",
-		Remedy:  "Check the network between the sidecars and the primary, and the load of the primary.",
-		match:   func(f *facts.Facts) []hit { return unreachable(f, false, true) },
+		Title: "Sidecars cannot reach primary SUBJECT, and its replicas are lagging",
+		Meaning: "The sidecars cannot reach the primary, and all replicas are lagging. The events that they receive may be " +
+			"old.",
+		Remedy: "Check the load on the primary, and the network between it and the sidecars.",
+		match:  func(f *facts.Facts) []hit { return unreachable(f, false, true) },
 	},
 	{
 		Code: "PrimaryTooManyConnections", Priority: serious,
 		Title: "Primary SUBJECT has too many connections",
-		Meaning: "The primary is alive, but all of its connections are taken. A failover would not help: the clients " +
-			"would follow.",
-		Remedy: "Find the client that takes the connections, or raise max_connections.",
+		Meaning: "The primary is running but has reached max_connections. A failover would not help, because the same " +
+			"clients would connect to the new primary.",
+		Remedy: "Find the client that is using the connections, or raise max_connections.",
 		match:  tooManyConnections,
 	},
 	{
-		Code: "PrimaryStuck", Priority: serious,
-		Title: "Remora cannot read the status of primary SUBJECT",
-		Meaning: "A program answers at the address of the primary, but no sidecar can use it. The primary is not " +
-			"dead, so there is no failover.",
-		Remedy: "Check Remora's password and TLS, and whether another service uses the port.",
+		Code: "PrimaryStuck", Priority: serious, Title: "Remora cannot read the status of primary SUBJECT",
+		Meaning: "Something responds at the primary's address, but no sidecar can query it. Remora does not fail over, " +
+			"because the primary may still be running.",
+		Remedy: "Check Remora's password and TLS settings, and whether another service is using the port.",
 		match: func(f *facts.Facts) []hit {
 			return hits(isStuck(f) && !outOfConnections(f), func() hit {
-				sentence := fmt.Sprintf("primary %s answers, but no sidecar can use it%s", f.PrimaryAddr, firstProbeError(f))
+				sentence := fmt.Sprintf("primary %s responds, but no sidecar can query it%s", f.PrimaryAddr, firstProbeError(f))
 				return hitAt(f.PrimaryAddr, sentence, facts.ObserverEvidence(f, f.Primary)...)
 			})
 		},
 	},
 	{
-		Code: "PrimaryLogClosed", Priority: serious,
-		Title: "Primary SUBJECT has stopped writing its binary log",
+		Code: "PrimaryLogClosed", Priority: serious, Title: "Primary SUBJECT has stopped writing its binary log",
 		Meaning: "The primary closed its binary log after an error and still accepts writes. Replicas do not receive " +
 			"these writes, and a failover would lose them.",
-		Remedy: "Remove the cause, for example too many open files. Restart the primary, then clone its replicas: " +
-			"see docs/operations.md#replicas-that-lack-rows.",
+		Remedy: "Fix the cause, such as too many open files. Restart the primary, and then clone its replicas. See " +
+			"docs/operations.md#replicas-that-lack-rows.",
 		match: func(f *facts.Facts) []hit {
 			return hits(f.Primary.Fresh() && f.Primary.State.LogClosed, func() hit {
-				return hitAt(f.PrimaryAddr, fmt.Sprintf("primary %s closed its binary log after an error: "+
-					"no replica receives its new writes", f.PrimaryAddr))
+				return hitAt(f.PrimaryAddr, fmt.Sprintf("primary %s closed its binary log after an error, so replicas are not "+
+					"receiving new writes", f.PrimaryAddr))
 			})
 		},
 	},
 	{
 		Code: facts.CodePrimaryLostTransactions, Priority: urgent, Recovery: failover.KindFailover,
-		Title:   "Primary SUBJECT lost transactions in a restart",
-		Meaning: "The primary has restarted without its last transactions, and a replica has them. It stays read-only.",
-		Remedy:  "Remora fails over, unless `remora status` shows a required action. Do not make the primary writable.",
-		match:   primaryLostTransactions,
+		Title: "Primary SUBJECT lost transactions in a restart",
+		Meaning: "The primary lost its last transactions in a restart, but a replica still has them. The primary stays " +
+			"read-only.",
+		Remedy: "Do not make the primary writable. Remora fails over automatically unless `remora status` asks you to act.",
+		match:  primaryLostTransactions,
 	},
 	{
-		Code: "PrimaryHistoryShortened", Priority: serious,
-		Title: "The GTID history of primary SUBJECT was reset",
-		Meaning: "The primary no longer has transactions that it had before, for example after RESET MASTER. Replicas " +
-			"skip new transactions with the same GTIDs, without an error.",
-		Remedy: "The replicas may have rows that it lacks: see docs/operations.md#replicas-that-lack-rows.",
+		Code: "PrimaryHistoryShortened", Priority: serious, Title: "The GTID history of primary SUBJECT was reset",
+		Meaning: "Transactions have disappeared from the primary's GTID history, for example after RESET MASTER. Replicas " +
+			"silently skip new transactions that reuse these GTIDs.",
+		Remedy: "The replicas may have rows that the primary is missing. See docs/operations.md#replicas-that-lack-rows.",
 		match: func(f *facts.Facts) []hit {
 			holder, _ := facts.LostByPrimary(f)
 			return hits(f.Primary.Fresh() && !f.Primary.State.Lost.Empty() && holder == nil, func() hit {
 				lost := f.Primary.State.Lost
-				return hitAt(f.PrimaryAddr, fmt.Sprintf("primary %s no longer has %s that it had before, as after RESET MASTER: %s",
-					f.PrimaryAddr, phrase.Count(lost.Count(), "transaction"), facts.ClipSet(lost)))
+				return hitAt(f.PrimaryAddr, fmt.Sprintf("the GTID history of primary %s has lost %s, possibly after RESET "+
+					"MASTER: %s", f.PrimaryAddr, phrase.Count(lost.Count(), "transaction"), facts.ClipSet(lost)))
 			})
 		},
 	},
 	{
 		Code: "DeadReplicationGroupMemberWithReplicas", Priority: serious,
 		Title:   "Replicas depend on SUBJECT, which {is|are} down",
-		Meaning: "A member of a replication group is dead, and replicas outside of the group replicate from it.",
-		Remedy:  "Let these replicas replicate from another member. Remora does not change replication groups.",
+		Meaning: "A member of a replication group is dead, and replicas outside the group replicate from it.",
+		Remedy:  "Repoint these replicas to another member of the group. Remora does not manage replication groups.",
 		match: func(f *facts.Facts) []hit {
 			return each(f.Members(), func(i *topology.Instance) (string, bool) {
 				n := len(f.ReplicasOf(i.Addr))
@@ -149,38 +148,37 @@ var primaryProblems = []Problem{
 var coPrimaryProblems = []Problem{
 	{
 		Code: "DeadCoMaster", Priority: urgent, Recovery: failover.KindFailover,
-		Title: "Co-primary SUBJECT is down",
-		Meaning: "Of two primaries that replicate from each other, the one that accepts writes is dead. All replicas " +
-			"can be read.",
-		Remedy: "Wait: Remora fails over. If it refuses to, `remora status` says why.",
+		Title:   "Co-primary SUBJECT is down",
+		Meaning: "Two servers replicate from each other, and the writable one is dead. All replicas are reachable.",
+		Remedy:  "Wait for the automatic failover. If Remora refuses to fail over, `remora status` shows why.",
 		match: deadPrimary(true, func(t tally) bool { return t.valid == t.all },
-			"its co-primary and all replicas can be read and none receives from it"),
+			"its co-primary and all replicas are reachable and none is receiving from it"),
 	},
 	{
 		Code: "DeadCoMasterAndSomeReplicas", Priority: urgent, Recovery: failover.KindFailover,
 		Title:   "Co-primary SUBJECT and some of its replicas are down",
-		Meaning: "As DeadCoMaster, and the other primary or some replicas cannot be read either.",
-		Remedy:  "Wait: Remora fails over. Then look for what the dead instances have in common.",
+		Meaning: "The writable co-primary is dead, and the other co-primary or some replicas are also unavailable.",
+		Remedy:  "Wait for the automatic failover. Then look for a common cause, such as a host or a switch.",
 		match: deadPrimary(true, func(t tally) bool { return t.valid < t.all },
-			"some of its replicas cannot be read either, and no other receives from it"),
+			"some of its replicas are also unavailable, and the others are not receiving from it"),
 	},
 	{
 		Code: "UnreachableCoMaster", Priority: serious,
-		Title:   "Sidecars cannot reach co-primary SUBJECT",
-		Meaning: "As UnreachableMaster, where two primaries replicate from each other.",
-		Remedy:  "Check the network between the sidecars and the primary.",
-		match:   func(f *facts.Facts) []hit { return unreachable(f, true, false) },
+		Title: "Sidecars cannot reach co-primary SUBJECT",
+		Meaning: "Two servers replicate from each other, and the sidecars cannot reach the writable one. Remora cannot " +
+			"confirm that it is dead.",
+		Remedy: "Check the network between the sidecars and the primary.",
+		match:  func(f *facts.Facts) []hit { return unreachable(f, true, false) },
 	},
 	{
-		Code: "AllCoMasterReplicasNotReplicating", Priority: broken,
-		Title: "No server replicates from co-primary SUBJECT",
-		Meaning: "Two primaries should replicate from each other. The one that accepts writes can be reached, but no " +
-			"instance replicates from it.",
-		Remedy: "Look for a common cause: a statement, the replication account, or purged binary logs.",
+		Code: "AllCoMasterReplicasNotReplicating", Priority: broken, Title: "No server replicates from co-primary SUBJECT",
+		Meaning: "Two servers are configured to replicate from each other. The writable one is reachable, but no instance " +
+			"is replicating from it.",
+		Remedy: "Look for a common cause, such as a failed statement, the replication account, or purged binary logs.",
 		match: func(f *facts.Facts) []hit {
 			t := tallyOf(f, f.PrimaryAddr)
 			return hits(f.Primary.Fresh() && f.CoPrimary != nil && t.valid == t.all && t.running == 0, func() hit {
-				sentence := fmt.Sprintf("primary %s answers, but no instance replicates from it", f.PrimaryAddr)
+				sentence := fmt.Sprintf("primary %s is up, but no instance is replicating from it", f.PrimaryAddr)
 				return hitAt(f.PrimaryAddr, sentence, facts.ReplicaEvidence(f, f.PrimaryAddr)...)
 			})
 		},
@@ -215,7 +213,7 @@ func unreachable(f *facts.Facts, ring, lagging bool) []hit {
 		return []hit{hitAt(f.PrimaryAddr, stillReceives(f),
 			append(facts.ObserverEvidence(f, f.Primary), facts.ReplicaEvidence(f, f.PrimaryAddr)...)...)}
 	case topology.Partial:
-		sentence := fmt.Sprintf("%s cannot reach primary %s: %d of %d sidecars, a majority is needed to call it dead",
+		sentence := fmt.Sprintf("%s cannot reach primary %s (%d of %d sidecars); a failover requires a majority",
 			phrase.List(facts.ObserversOfFailure(f, f.Primary)), f.PrimaryAddr, len(facts.ObserversOfFailure(f, f.Primary)),
 			len(f.Snapshot.Observers))
 		if len(facts.ObserversOfFailure(f, f.Primary)) > len(f.Snapshot.Observers)/2 {
@@ -237,13 +235,13 @@ func stillReceives(f *facts.Facts) string {
 		limit := facts.SilenceLimit(f, src)
 		switch {
 		case limit == 0:
-			sentence += fmt.Sprintf("; %s shows no heartbeats: the primary is dead when the IO thread of %s loses it",
+			sentence += fmt.Sprintf("; %s does not report heartbeats, so Remora waits until the IO thread on %s disconnects",
 				r.Addr, r.Addr)
 		case src.Silence == nil:
-			sentence += fmt.Sprintf("; the primary is dead when %s receives nothing for %s", r.Addr, phrase.Duration(limit))
+			sentence += fmt.Sprintf("; Remora will consider the primary dead if %s receives nothing for %s", r.Addr, phrase.Duration(limit))
 		default:
-			sentence += fmt.Sprintf("; %s last heard from it %s ago: it is dead when nothing comes for another %s",
-				r.Addr, phrase.Duration(src.Silence.D()), phrase.Duration(limit-src.Silence.D()))
+			sentence += fmt.Sprintf("; %s last received data %s ago, and Remora will consider the primary dead after another "+
+				"%s without data", r.Addr, phrase.Duration(src.Silence.D()), phrase.Duration(limit-src.Silence.D()))
 		}
 	}
 	return sentence
@@ -285,11 +283,11 @@ func firstProbeError(f *facts.Facts) string {
 func tooManyConnections(f *facts.Facts) []hit {
 	switch {
 	case isStuck(f) && outOfConnections(f):
-		sentence := fmt.Sprintf("primary %s is alive, but has no free connection%s", f.PrimaryAddr, firstProbeError(f))
+		sentence := fmt.Sprintf("primary %s is running but has no free connections%s", f.PrimaryAddr, firstProbeError(f))
 		return []hit{hitAt(f.PrimaryAddr, sentence, facts.ObserverEvidence(f, f.Primary)...)}
 	case f.Primary.Fresh() && f.Primary.State.MaxConnections > 0 &&
 		f.Primary.State.Connections >= f.Primary.State.MaxConnections:
-		return []hit{hitAt(f.PrimaryAddr, fmt.Sprintf("clients use %d of %d connections of primary %s",
+		return []hit{hitAt(f.PrimaryAddr, fmt.Sprintf("clients are using %d of %d connections on primary %s",
 			f.Primary.State.Connections, f.Primary.State.MaxConnections, f.PrimaryAddr))}
 	}
 	return nil

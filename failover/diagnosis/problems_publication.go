@@ -17,11 +17,10 @@ const driftShown = time.Minute
 // They delay no failover.
 var publicationProblems = []Problem{
 	{
-		Code: "KVBehind", Priority: broken,
-		Title: "A KV store does not have the current route",
-		Meaning: "A KV store such as Consul does not have the newest route. Applications that read the primary there " +
-			"may use an old one.",
-		Remedy: "Compare with `remora kv show`. See docs/consul.md.",
+		Code: "KVBehind", Priority: broken, Title: "A KV store does not have the current route",
+		Meaning: "A KV store such as Consul does not have the current route. Applications that look up the primary in that " +
+			"store may get the old primary.",
+		Remedy: "Run `remora kv show` to see the differences. See docs/consul.md.",
 		match: publications(func(f *facts.Facts, p topology.Publication) string {
 			if p.Error == "" {
 				return ""
@@ -30,10 +29,9 @@ var publicationProblems = []Problem{
 		}),
 	},
 	{
-		Code: "KVDrift", Priority: weak, Repaired: true,
-		Title:   "Another tool changed Remora's keys in a KV store",
+		Code: "KVDrift", Priority: weak, Repaired: true, Title: "Another tool changed Remora's keys in a KV store",
 		Meaning: "Another tool changed or deleted keys that Remora manages in a KV store. Remora restored them.",
-		Remedy:  "Find the tool that changes them.",
+		Remedy:  "Find and stop the tool that changes these keys.",
 		match: publications(func(f *facts.Facts, p topology.Publication) string {
 			if len(p.Drift) == 0 || f.Snapshot.TakenAt.Sub(p.DriftAt) > driftShown {
 				return ""
@@ -42,11 +40,10 @@ var publicationProblems = []Problem{
 		}),
 	},
 	{
-		Code: "RenderFailed", Priority: broken,
-		Title: "A template failed on SUBJECT",
-		Meaning: "A sidecar could not update a file that it renders, such as the configuration of HAProxy. The old " +
-			"file stays.",
-		Remedy: "Correct the template or its command. The evidence contains the output.",
+		Code: "RenderFailed", Priority: broken, Title: "A template failed on SUBJECT",
+		Meaning: "A sidecar could not update a generated file, such as the HAProxy configuration. The previous file " +
+			"remains in use.",
+		Remedy: "Fix the template or its command. `remora status --verbose` shows the command's output.",
 		match: func(f *facts.Facts) []hit {
 			var found []hit
 			for _, file := range f.Snapshot.Files {

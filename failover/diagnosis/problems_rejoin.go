@@ -13,15 +13,14 @@ import (
 // rejoinProblems concern instances that are rejoining, or whose rejoin failed.
 var rejoinProblems = []Problem{
 	{
-		Code: "RejoinUnderWay", Priority: Advice,
-		Title:   "Rejoining SUBJECT",
-		Meaning: "Remora makes an instance a replica again. Until that ends, the instance is not a candidate.",
-		Remedy:  "Wait. If mysqld shuts down after a clone, start it.",
+		Code: "RejoinUnderWay", Priority: Advice, Title: "Rejoining SUBJECT",
+		Meaning: "Remora is making an instance a replica again. The instance cannot be promoted until the rejoin finishes.",
+		Remedy:  "Wait for the rejoin to finish. If mysqld shuts down after a clone, start it again.",
 		match: func(f *facts.Facts) []hit {
 			var found []hit
 			for _, r := range f.Case.Rejoins {
 				if r.Error == "" {
-					found = append(found, hitAt(r.Instance, fmt.Sprintf("Remora is making %s a replica again: %s, for %s%s",
+					found = append(found, hitAt(r.Instance, fmt.Sprintf("Remora is rejoining %s: %s (running for %s)%s",
 						r.Instance, r.Activity, phrase.Duration(f.Snapshot.TakenAt.Sub(r.Since)), startNote(f, r.Instance))))
 				}
 			}
@@ -29,12 +28,11 @@ var rejoinProblems = []Problem{
 		},
 	},
 	{
-		Code: "RejoinWaits", Priority: broken,
-		Title: "The rejoin of SUBJECT is waiting for a proxy",
-		Meaning: "An old primary is not a replica yet, because a proxy may still send writes to it. It acknowledges " +
-			"none of them now. As a replica it could, if somebody made it writable.",
-		Remedy: "Wait until the lease of that proxy expires. Do not make the old primary writable. If its ProxySQL " +
-			"does not answer, see docs/operations.md#a-proxysql-that-does-not-answer.",
+		Code: "RejoinWaits", Priority: broken, Title: "The rejoin of SUBJECT is waiting for a proxy",
+		Meaning: "Remora has not rejoined the old primary, because a proxy may still send it writes. It cannot commit them " +
+			"now, but as a replica it could if someone made it writable.",
+		Remedy: "Do not make the old primary writable. Wait until the proxy's lease expires. If ProxySQL is not " +
+			"responding, see docs/operations.md#a-proxysql-that-does-not-answer.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				if f.Case.Intent != nil || f.Policy.Rejoin == policy.RejoinManual || !f.Primary.Fresh() || !i.Fresh() ||
@@ -49,15 +47,14 @@ var rejoinProblems = []Problem{
 		},
 	},
 	{
-		Code: "RejoinFailed", Priority: broken,
-		Title:   "The rejoin of SUBJECT failed",
+		Code: "RejoinFailed", Priority: broken, Title: "The rejoin of SUBJECT failed",
 		Meaning: "Remora could not make an instance a replica again.",
-		Remedy:  "Correct the cause of the error, and run `remora rejoin` again.",
+		Remedy:  "Fix the cause of the error, and run `remora rejoin` again.",
 		match: func(f *facts.Facts) []hit {
 			var found []hit
 			for _, x := range f.Case.Clonings {
 				if facts.ActiveRejoin(f, x.Instance) == nil && f.Snapshot.Instance(x.Instance) != nil {
-					found = append(found, hitAt(x.Instance, fmt.Sprintf("%s; run `remora rejoin --clone`, or `--restored`%s",
+					found = append(found, hitAt(x.Instance, fmt.Sprintf("%s; run `remora rejoin` with --clone or --restored%s",
 						facts.DescribeUnfinishedClone(f, x.Instance), rejoinFailure(f, x.Instance))))
 				}
 			}
@@ -83,7 +80,7 @@ func startNote(f *facts.Facts, a topology.Addr) string {
 	if i == nil || i.Reach != topology.Down || f.UnfinishedClone(a) == nil || f.Policy.Clone.Command != "" {
 		return ""
 	}
-	return "; mysqld has shut down after the copy: start it, unless systemd does"
+	return "; mysqld shut down after the clone, so start it if systemd does not"
 }
 
 // rejoinFailure describes why the last rejoin of an instance failed, as far as this leader knows.

@@ -16,11 +16,10 @@ import (
 // replicaProblems concern single replicas.
 var replicaProblems = []Problem{
 	{
-		Code: "ReplicaIncomplete", Priority: broken,
-		Title:   "SUBJECT may be missing rows",
+		Code: "ReplicaIncomplete", Priority: broken, Title: "SUBJECT may be missing rows",
 		Command: "remora rejoin CLUSTER INSTANCE --clone",
-		Meaning: "An instance may lack rows of the primary, and its GTIDs do not show that. It gets no reads, and " +
-			"Remora does not promote it.",
+		Meaning: "The instance may be missing rows that the primary has, even though its GTID set looks complete. Remora " +
+			"does not send it reads or promote it.",
 		Remedy: "Clone the server. See docs/operations.md#replicas-that-lack-rows.",
 		match: func(f *facts.Facts) []hit {
 			return each(f.Members(), func(i *topology.Instance) (string, bool) {
@@ -30,13 +29,12 @@ var replicaProblems = []Problem{
 		},
 	},
 	{
-		Code: "ReplicaDead", Priority: weak,
-		Title:   "SUBJECT {is|are} down",
+		Code: "ReplicaDead", Priority: weak, Title: "SUBJECT {is|are} down",
 		Meaning: "A majority of the sidecars cannot reach a replica.",
 		Remedy:  "Start the replica. If it no longer exists, run `remora forget`.",
 		match: func(f *facts.Facts) []hit {
 			return withViews(f, each(otherInstances(f), func(i *topology.Instance) (string, bool) {
-				return fmt.Sprintf("%s cannot be reached by %d of %d sidecars; last read %s", i.Addr,
+				return fmt.Sprintf("%s is unreachable from %d of %d sidecars; last seen %s", i.Addr,
 						len(facts.ObserversOfFailure(f, i)),
 						len(f.Snapshot.Observers), f.Ago(i.ReadAt)),
 					i.Reach == topology.Down && facts.ReplacedView(i) == nil
@@ -46,9 +44,9 @@ var replicaProblems = []Problem{
 	{
 		Code: "ConnectedToWrongPrimary", Priority: broken, Repaired: true,
 		Title: "SUBJECT {replicates|replicate} from the wrong source",
-		Meaning: "A replica replicates from an instance that does not replicate from the primary, or from another one " +
-			"than it should after the last recovery.",
-		Remedy: "Wait: Remora lets it replicate from the primary, if the primary has all of its transactions.",
+		Meaning: "The replica's source does not replicate from the primary, or the last recovery did not finish moving the " +
+			"replica.",
+		Remedy: "No action is needed. Remora repoints the replica if the primary has all of the replica's transactions.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				if !i.Fresh() || f.Case.Intent != nil || !i.State.IsReplica() {
@@ -61,17 +59,16 @@ var replicaProblems = []Problem{
 				if f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) {
 					return "", false
 				}
-				return fmt.Sprintf("replica %s replicates from %s, which does not lead to primary %s%s", i.Addr,
+				return fmt.Sprintf("replica %s replicates from %s, which does not replicate from primary %s%s", i.Addr,
 					f.Snapshot.SourceOf(i.Addr), f.PrimaryAddr, plan.WrongSourceReason(f, i)), true
 			})
 		},
 	},
 	{
-		Code: "ReplicationBroken", Priority: broken, Repaired: true,
-		Title: "An error stopped replication on SUBJECT",
-		Meaning: "An error stopped replication on a replica. Remora starts replication again if the error can " +
-			"disappear. It does not if the data differ.",
-		Remedy: "Correct the error, then start replication. See docs/operations.md#replication-that-stopped.",
+		Code: "ReplicationBroken", Priority: broken, Repaired: true, Title: "An error stopped replication on SUBJECT",
+		Meaning: "An error stopped replication on a replica. Remora restarts replication after temporary errors, but not " +
+			"if the data has diverged.",
+		Remedy: "Fix the error, then start replication. See docs/operations.md#replication-that-stopped.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				src, stops := facts.StoppedChannel(i)
@@ -83,10 +80,9 @@ var replicaProblems = []Problem{
 		},
 	},
 	{
-		Code: "ReplicationStopped", Priority: weak, Repaired: true,
-		Title:   "Replication is stopped on SUBJECT",
-		Meaning: "Replication is stopped on a replica without an error, usually by hand.",
-		Remedy:  "Start replication. Remora does that only with `repair.stopped: start`.",
+		Code: "ReplicationStopped", Priority: weak, Repaired: true, Title: "Replication is stopped on SUBJECT",
+		Meaning: "Replication is stopped on a replica without an error. Usually someone stopped it manually.",
+		Remedy:  "Start replication. To have Remora start it automatically, set `repair.stopped: start`.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				src, stops := facts.StoppedChannel(i)
@@ -102,11 +98,10 @@ var replicaProblems = []Problem{
 		},
 	},
 	{
-		Code: "ReplicaLagging", Priority: weak,
-		Title: "SUBJECT {is|are} lagging",
-		Meaning: "A replica lags by more than lag.max or readers.max_lag. Remora prefers other candidates, and beyond " +
-			"readers.max_lag the replica serves no reads.",
-		Remedy: "Check the load of the replica.",
+		Code: "ReplicaLagging", Priority: weak, Title: "SUBJECT {is|are} lagging",
+		Meaning: "A replica is lagging by more than lag.max or readers.max_lag. Remora prefers other candidates for " +
+			"promotion. Above readers.max_lag, the replica also stops serving reads.",
+		Remedy: "Check the load on the replica.",
 		match: func(f *facts.Facts) []hit {
 			limit := min(f.Policy.Lag.Max, f.Policy.Readers.MaxLag).D()
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
@@ -115,34 +110,30 @@ var replicaProblems = []Problem{
 				}
 				lag, _ := facts.ReplicaLag(f, i)
 				lag = max(lag, facts.MeasuredLag(f, i.Addr)) - i.State.Source().Delay.D()
-				return fmt.Sprintf("replica %s lags by %s; lag.max is %s, readers.max_lag is %s", i.Addr, phrase.Duration(lag),
-					f.Policy.Lag.Max,
-					f.Policy.Readers.MaxLag), lag > limit
+				return fmt.Sprintf("replica %s is lagging by %s (lag.max is %s, readers.max_lag is %s)", i.Addr, phrase.Duration(lag),
+					f.Policy.Lag.Max, f.Policy.Readers.MaxLag), lag > limit
 			})
 		},
 	},
 	{
-		Code: "ReplicaFailingToConnect", Priority: broken,
-		Title:   "SUBJECT cannot connect to {its|their} source",
-		Meaning: "A replica cannot connect to its source, which is another replica. The sidecars can.",
-		Remedy:  "Check the replication account, TLS, and the network between the two.",
+		Code: "ReplicaFailingToConnect", Priority: broken, Title: "SUBJECT cannot connect to {its|their} source",
+		Meaning: "A replica cannot connect to its intermediate primary, although the sidecars can.",
+		Remedy:  "Check the replication account, the TLS settings, and the network between the two servers.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				src, source := i.State.Source(), f.Snapshot.Instance(f.Snapshot.SourceOf(i.Addr))
 				if !i.Fresh() || !source.Fresh() || source.Addr == f.PrimaryAddr || src.IO != topology.ThreadConnecting {
 					return "", false
 				}
-				return fmt.Sprintf("replica %s cannot connect to its source %s, which the sidecars reach%s", i.Addr,
-					source.Addr,
+				return fmt.Sprintf("replica %s cannot connect to its source %s, although the sidecars can%s", i.Addr, source.Addr,
 					phrase.Colon(src.IOError)), true
 			})
 		},
 	},
 	{
-		Code: "SourceHasPurged", Priority: broken,
-		Title:   "SUBJECT {needs|need} binary logs that were purged",
+		Code: "SourceHasPurged", Priority: broken, Title: "SUBJECT {needs|need} binary logs that were purged",
 		Command: "remora rejoin CLUSTER INSTANCE --clone",
-		Meaning: "A replica lacks transactions that are in no binary log of the primary any more.",
+		Meaning: "A replica needs transactions that the primary has already purged from its binary logs.",
 		Remedy:  "Clone the replica.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
@@ -150,18 +141,17 @@ var replicaProblems = []Problem{
 					return "", false
 				}
 				gap := failover.NotKept(f.Primary.State, i.State)
-				return fmt.Sprintf("replica %s lacks %s that primary %s has purged: %s", i.Addr,
+				return fmt.Sprintf("replica %s is missing %s that primary %s has purged: %s", i.Addr,
 					phrase.Count(gap.Count(), "transaction"), f.PrimaryAddr, facts.ClipSet(gap)), !gap.Empty()
 			})
 		},
 	},
 	{
 		Code: "ErrantGTIDStructureWarning", Priority: broken, Repaired: true,
-		Title:   "SUBJECT {has|have} errant transactions",
-		Command: "remora rejoin CLUSTER INSTANCE --discard --dry-run",
+		Title: "SUBJECT {has|have} errant transactions", Command: "remora rejoin CLUSTER INSTANCE --discard --dry-run",
 		Meaning: "A replica has transactions that the primary does not have. Remora saves them as SQL. With `errant: " +
-			"refuse` it does not promote the replica.",
-		Remedy: "Check whether they can be reverted. See docs/operations.md#a-diverged-server.",
+			"refuse`, the replica cannot be promoted.",
+		Remedy: "Check whether the errant transactions can be reverted. See docs/operations.md#a-diverged-server.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				if !i.Fresh() || !i.State.IsReplica() || i.State.MultiSource() ||
@@ -170,13 +160,12 @@ var replicaProblems = []Problem{
 				}
 				extra := f.Errant(i)
 				words := fmt.Sprintf("replica %s has %s that primary %s did not write: %s", i.Addr,
-					phrase.Count(extra.Count(), "transaction"),
-					f.PrimaryAddr, facts.ClipSet(extra))
+					phrase.Count(extra.Count(), "transaction"), f.PrimaryAddr, facts.ClipSet(extra))
 				if f.Primary.Fresh() && !i.State.Writable() {
 					words += "; " + repair.DescribeSavedTransactions(f, i, extra)
 				}
 				if why := repair.WhyNotInject(f, i); f.Policy.Errant == policy.ErrantInject && why != "" {
-					words += "; they are not injected: " + why
+					words += "; Remora does not inject empty transactions: " + why
 				}
 				return words, !extra.Empty()
 			})
@@ -200,15 +189,15 @@ func describeReplicationError(f *facts.Facts, i *topology.Instance, src *topolog
 	words := fmt.Sprintf("%s by %s", stoppedWords(src), stops[0])
 	if !repair.NeedsRepairByHand(f, i, stops) && f.Case.Intent == nil {
 		if why := repair.WhyNotRestart(f, i, src); why != "" {
-			words += "; it is not started: " + why
+			words += "; Remora does not restart replication: " + why
 		} else {
-			words += "; it is started again"
+			words += "; Remora is restarting replication"
 		}
 	}
 	if worst := stops[0]; worst.Advice != "" {
 		words += "; " + worst.Advice
 	} else if worst.Means == "" {
-		words += "; Remora does not restart it"
+		words += "; Remora does not restart replication"
 	}
 	if src.SQLError != "" && src.SQL == topology.ThreadNo {
 		words += ": " + src.SQLError

@@ -15,40 +15,39 @@ var replicationProblems = []Problem{
 	{
 		Code: "MasterSingleReplicaNotReplicating", Priority: broken,
 		Title:   "The only replica of SUBJECT is not replicating",
-		Meaning: "The only replica of the primary does not replicate.",
-		Remedy:  "Run SHOW REPLICA STATUS on it. Without this replica a failover is not possible.",
+		Meaning: "The primary's only replica is not replicating.",
+		Remedy:  "Run SHOW REPLICA STATUS on the replica. A failover is not possible without it.",
 		match: following(func(t tally) bool { return t.all == 1 && t.valid == 1 && t.running == 0 },
-			"its only replica does not replicate"),
+			"its only replica is not replicating"),
 	},
 	{
 		Code: "MasterSingleReplicaDead", Priority: broken,
 		Title:   "The only replica of SUBJECT is down",
-		Meaning: "The only replica of the primary cannot be read.",
+		Meaning: "The primary's only replica is unavailable.",
 		Remedy:  "Start the replica.",
 		match: following(func(t tally) bool { return t.all == 1 && t.valid == 0 },
-			"its only replica cannot be read"),
+			"its only replica is unavailable"),
 	},
 	{
 		Code: "AllMasterReplicasNotReplicating", Priority: broken,
 		Title:   "No replica of SUBJECT is replicating",
-		Meaning: "The primary can be reached, but no replica replicates from it.",
-		Remedy:  "Look for a common cause: a statement, the replication account, or purged binary logs.",
+		Meaning: "The primary is reachable, but no replica is replicating from it.",
+		Remedy:  "Look for a common cause, such as a failed statement, the replication account, or purged binary logs.",
 		match: following(func(t tally) bool { return t.all > 1 && t.valid == t.all && t.running == 0 },
-			"none of its replicas replicates"),
+			"none of its replicas is replicating"),
 	},
 	{
 		Code: "AllMasterReplicasNotReplicatingOrDead", Priority: broken,
 		Title:   "All replicas of SUBJECT are down or not replicating",
-		Meaning: "The primary can be reached. Some of its replicas cannot be read, and the others do not replicate.",
+		Meaning: "The primary is reachable. Some of its replicas are unavailable, and the others are not replicating.",
 		Remedy:  "Start the dead replicas, and run SHOW REPLICA STATUS on the others.",
 		match: following(func(t tally) bool { return t.all > 1 && 0 < t.valid && t.valid < t.all && t.running == 0 },
-			"some of its replicas cannot be read and the others do not replicate"),
+			"some of its replicas are unavailable and the others are not replicating"),
 	},
 	{
-		Code: "FirstTierReplicaFailingToConnectToMaster", Priority: broken,
-		Title:   "SUBJECT cannot connect to the primary",
+		Code: "FirstTierReplicaFailingToConnectToMaster", Priority: broken, Title: "SUBJECT cannot connect to the primary",
 		Meaning: "A replica cannot connect to the primary, but the sidecars can.",
-		Remedy:  "Check the replication account, TLS, and the network between the two.",
+		Remedy:  "Check the replication account, the TLS settings, and the network between the two servers.",
 		match: func(f *facts.Facts) []hit {
 			return each(f.DirectReplicas, func(r *topology.Instance) (string, bool) {
 				src := f.Snapshot.ChannelTo(r, f.PrimaryAddr)
@@ -63,35 +62,31 @@ var replicationProblems = []Problem{
 // semiSyncProblems concern a primary that waits for acknowledgements.
 var semiSyncProblems = []Problem{
 	{
-		Code: "LockedSemiSyncMaster", Priority: serious,
-		Title: "Commits on SUBJECT are waiting for a semi-sync replica",
-		Meaning: "Commits wait for acknowledgements, and fewer semi-sync replicas are connected than a commit waits " +
-			"for.",
-		Remedy: "Start the missing replicas.",
+		Code: "LockedSemiSyncMaster", Priority: serious, Title: "Commits on SUBJECT are waiting for a semi-sync replica",
+		Meaning: "Commits are waiting for acknowledgements because too few semi-sync replicas are connected.",
+		Remedy:  "Start the missing replicas.",
 		match: semiSync(func(s topology.SemiSync) bool { return s.Clients < s.WaitCount && s.Waiting > 0 },
 			func(a topology.Addr, s topology.SemiSync) string {
-				return fmt.Sprintf("commits wait on primary %s: %s, acknowledgements needed: %d, semi-sync replicas connected: %d",
-					a, phrase.Plural(s.Waiting, "session waits", "sessions wait"), s.WaitCount, s.Clients)
+				return fmt.Sprintf("commits are waiting on primary %s: %s (acknowledgements required: %d, semi-sync replicas "+
+					"connected: %d)", a, phrase.Plural(s.Waiting, "session waits", "sessions wait"), s.WaitCount, s.Clients)
 			}),
 	},
 	{
-		Code: "LockedSemiSyncMasterHypothesis", Priority: weak,
-		Title:   "The next commit on SUBJECT will wait for a replica",
-		Meaning: "Semi-sync is on, and fewer replicas are connected than a commit waits for. The next write will wait.",
+		Code: "LockedSemiSyncMasterHypothesis", Priority: weak, Title: "The next commit on SUBJECT will wait for a replica",
+		Meaning: "Semi-sync is enabled, but too few replicas are connected. The next write will wait.",
 		Remedy:  "Start the missing replicas.",
 		match: semiSync(func(s topology.SemiSync) bool { return s.Clients < s.WaitCount && s.Waiting == 0 },
 			func(a topology.Addr, s topology.SemiSync) string {
-				return fmt.Sprintf("the next commit on primary %s will wait: acknowledgements needed: %d, replicas connected: %d",
-					a, s.WaitCount, s.Clients)
+				return fmt.Sprintf("the next commit on primary %s will wait (acknowledgements required: %d, replicas connected: "+
+					"%d)", a, s.WaitCount, s.Clients)
 			}),
 	},
 	{
-		Code: "PrimarySemiSyncBlocked", Priority: serious, Repaired: true,
-		Title: "Semi-sync blocks commits on SUBJECT",
-		Meaning: "Commits wait for acknowledgements. Too few semi-sync replicas are connected, or none of them " +
-			"receives.",
-		Remedy: "Start the missing replicas, and check their disks and network. The policy semi_sync.blocked defines " +
-			"what Remora does.",
+		Code: "PrimarySemiSyncBlocked", Priority: serious, Repaired: true, Title: "Semi-sync is blocking commits on SUBJECT",
+		Meaning: "Commits are waiting for acknowledgements. Too few semi-sync replicas are connected, or they are not " +
+			"receiving events.",
+		Remedy: "Start the missing replicas, and check their disks and network. The semi_sync.blocked setting controls " +
+			"what Remora does in the meantime.",
 		match: func(f *facts.Facts) []hit {
 			words := repair.BlockedCommits(f)
 			return hits(words != "", func() hit {
@@ -101,35 +96,35 @@ var semiSyncProblems = []Problem{
 	},
 	{
 		Code: "PrimarySemiSyncStalled", Priority: serious, Repaired: true,
-		Title: "Commits on SUBJECT get no acknowledgement",
-		Meaning: "No commit has succeeded for 2 s, although enough semi-sync replicas are connected. An " +
-			"acknowledgement may be lost: a replica that connects again does not repeat it.",
-		Remedy: "Wait if the replicas have the transactions: Remora releases the commits. Otherwise check the disks " +
-			"of the replicas.",
+		Title: "Commits on SUBJECT are not being acknowledged",
+		Meaning: "No commit has succeeded for 2 s, although enough semi-sync replicas are connected. An acknowledgement " +
+			"may have been lost, because a replica does not resend it after reconnecting.",
+		Remedy: "If the replicas have the transactions, Remora releases the commits automatically. Otherwise check the " +
+			"disks on the replicas.",
 		match: func(f *facts.Facts) []hit {
 			words := repair.StalledCommits(f)
 			return hits(words != "", func() hit {
-				return hitAt(f.PrimaryAddr, words, facts.ReplicaEvidence(f,
-					f.PrimaryAddr)...)
+				return hitAt(f.PrimaryAddr, words, facts.ReplicaEvidence(f, f.PrimaryAddr)...)
 			})
 		},
 	},
 	{
 		Code: "NotEnoughValidSemiSyncReplicasStructureWarning", Priority: weak,
 		Title:   "SUBJECT has too few semi-sync replicas",
-		Meaning: "Semi-sync is on but commits do not wait, or fewer replicas can acknowledge than the policy demands.",
+		Meaning: "Semi-sync is enabled but inactive, or fewer replicas can acknowledge than the policy requires.",
 		Remedy:  "Start the missing replicas.",
 		match:   notEnoughSemiSync,
 	},
 	{
 		Code: "ReplicaNotAcknowledging", Priority: weak, Repaired: true,
 		Title: "SUBJECT {is|are} not acknowledging transactions",
-		Meaning: "Semi-sync is on for a replica and the primary, but the replica does not acknowledge what it " +
-			"receives.",
-		Remedy: "Restart the IO thread of the replica. Remora does that under `durability: semi_sync`.",
+		Meaning: "Semi-sync is enabled on both the primary and the replica, but the replica is not acknowledging " +
+			"transactions.",
+		Remedy: "Restart the IO thread on the replica. With `durability: semi_sync`, Remora does this automatically.",
 		match: func(f *facts.Facts) []hit {
 			return each(f.DirectReplicas, func(r *topology.Instance) (string, bool) {
-				return fmt.Sprintf("replica %s does not acknowledge transactions of primary %s, although semi-sync is on for both",
+				return fmt.Sprintf("replica %s is not acknowledging transactions from primary %s, although semi-sync is enabled "+
+						"on both",
 						r.Addr, f.PrimaryAddr),
 					// with semi_sync, Remora sets it: see PolicyMismatch
 					f.Policy.Durability != policy.SemiSync && repair.SilentAcknowledger(f, r)
@@ -137,17 +132,18 @@ var semiSyncProblems = []Problem{
 		},
 	},
 	{
-		Code: "ReplicaWaitsForAcknowledgement", Priority: broken,
-		Title:   "Semi-sync blocks the applier on SUBJECT",
-		Meaning: "A replica applies nothing: it waits for acknowledgements as if it were the primary.",
-		Remedy:  "Set rpl_semi_sync_source_enabled (rpl_semi_sync_master_enabled) to OFF on the replica.",
+		Code: "ReplicaWaitsForAcknowledgement", Priority: broken, Title: "Semi-sync is blocking the applier on SUBJECT",
+		Meaning: "A replica is not applying transactions, because it is waiting for acknowledgements as if it were the " +
+			"primary.",
+		Remedy: "Set rpl_semi_sync_source_enabled (rpl_semi_sync_master_enabled) to OFF on the replica.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				if !i.Fresh() || !i.State.IsReplica() {
 					return "", false
 				}
 				s := i.State.SemiSync
-				return fmt.Sprintf("replica %s applies nothing: it waits for %s as if it were the primary, and has %s",
+				return fmt.Sprintf("replica %s is not applying transactions: it is waiting for %s as if it were the primary, and "+
+						"has %s",
 						i.Addr, phrase.Count(s.WaitCount, "acknowledgement"),
 						phrase.Count(s.Clients, "semi-sync replica")),
 					s.SourceEnabled && s.SourceActive && s.Waiting > 0 && s.Clients < max(s.WaitCount, 1)
@@ -166,11 +162,10 @@ func notEnoughSemiSync(f *facts.Facts) []hit {
 	switch {
 	case f.Policy.Durability == policy.SemiSync && ready < want:
 		return []hit{hitAt(f.PrimaryAddr, fmt.Sprintf(
-			"%s ready to acknowledge what primary %s writes; the policy waits for %d",
+			"%s ready to acknowledge writes on primary %s, but the policy requires %d",
 			phrase.Plural(ready, "semi-sync replica is", "semi-sync replicas are"), f.PrimaryAddr, want))}
 	case f.Policy.Durability != policy.SemiSync && s.SourceEnabled && !s.SourceActive:
-		return []hit{hitAt(f.PrimaryAddr, fmt.Sprintf(
-			"semi-sync is on for %s, but commits do not wait: %s connected, %d needed",
+		return []hit{hitAt(f.PrimaryAddr, fmt.Sprintf("semi-sync is enabled but inactive on %s: %s connected, %d required",
 			f.PrimaryAddr, phrase.Plural(s.Clients, "semi-sync replica is", "semi-sync replicas are"), s.WaitCount))}
 	}
 	return nil

@@ -19,13 +19,13 @@ func describeRefusedLogIn(f *facts.Facts, l *topology.LoginFailures) (words []st
 		return nil
 	}
 	if l.Servers.Count > 0 && anyLogInAccepted(f, ofServers) {
-		words = append(words, "its mysql.password is refused by "+l.Servers.String())
+		words = append(words, "its mysql.password is rejected by "+l.Servers.String())
 	}
 	if l.Replication.Count > 0 && anyLogInAccepted(f, ofReplication) {
-		words = append(words, "its mysql.replication_password is refused by "+l.Replication.String())
+		words = append(words, "its mysql.replication_password is rejected by "+l.Replication.String())
 	}
 	if l.Proxy != "" {
-		words = append(words, "its proxysql.password is refused: "+l.Proxy)
+		words = append(words, "its proxysql.password is rejected: "+l.Proxy)
 	}
 	return words
 }
@@ -54,16 +54,15 @@ var routingProblems = []Problem{
 	{
 		Code: "SidecarAlone", Priority: weak,
 		Title:   "Some sidecars cannot reach SUBJECT",
-		Meaning: "One sidecar cannot reach an instance that the others reach. This never causes a failover.",
-		Remedy:  "Check the network of the sidecar's host.",
+		Meaning: "One sidecar cannot reach an instance that the other sidecars can reach. This never causes a failover.",
+		Remedy:  "Check the network on the sidecar's host.",
 		match:   sidecarAlone,
 	},
 	{
-		Code: "LeaderCannotSee", Priority: broken, Repaired: true,
-		Title: "The leader cannot reach SUBJECT",
-		Meaning: "The leader cannot reach an instance that others reach, so it could not change it. It transfers the " +
-			"leadership to a sidecar that reaches more.",
-		Remedy: "Check the network of the leader's host.",
+		Code: "LeaderCannotSee", Priority: broken, Repaired: true, Title: "The leader cannot reach SUBJECT",
+		Meaning: "The leader cannot reach an instance that other sidecars can reach, so it cannot manage that instance. It " +
+			"transfers leadership to a sidecar with better connectivity.",
+		Remedy: "Check the network on the leader's host.",
 		match: func(f *facts.Facts) []hit {
 			var found []hit
 			for _, i := range f.Members() {
@@ -76,11 +75,10 @@ var routingProblems = []Problem{
 		},
 	},
 	{
-		Code: "SidecarDiskHung", Priority: broken, Repaired: true,
-		Title: "Remora cannot use its data on SUBJECT",
-		Meaning: "A sidecar cannot use its data_dir, or is too old to read the ledger. Such a leader transfers the " +
-			"leadership.",
-		Remedy: "Check the disk and the data_dir of that sidecar, or upgrade it. See docs/operations.md#damaged-files.",
+		Code: "SidecarDiskHung", Priority: broken, Repaired: true, Title: "Remora cannot use its data directory on SUBJECT",
+		Meaning: "A sidecar cannot use its data_dir, or its version is too old to read the Raft log. If this sidecar is " +
+			"the leader, it transfers leadership.",
+		Remedy: "Check the disk and data_dir on that node, or upgrade the sidecar. See docs/operations.md#damaged-files.",
 		match: func(f *facts.Facts) []hit {
 			var found []hit
 			for _, s := range f.Snapshot.Sidecars {
@@ -92,10 +90,9 @@ var routingProblems = []Problem{
 		},
 	},
 	{
-		Code: "SidecarLogInRefused", Priority: serious, Repaired: true,
-		Title: "Remora has a wrong password on SUBJECT",
-		Meaning: "A password in the configuration of one sidecar is wrong. As leader it could not fail over, so it " +
-			"transfers the leadership.",
+		Code: "SidecarLogInRefused", Priority: serious, Repaired: true, Title: "Remora has a wrong password on SUBJECT",
+		Meaning: "One sidecar has a wrong password in its configuration. It cannot run a failover, so it transfers " +
+			"leadership if it is the leader.",
 		Remedy: "Correct the password on that sidecar, and restart the sidecar.",
 		match: func(f *facts.Facts) []hit {
 			var found []hit
@@ -109,100 +106,95 @@ var routingProblems = []Problem{
 		},
 	},
 	{
-		Code: "SidecarSilent", Priority: weak,
-		Title:   "{Sidecar|Sidecars} SUBJECT {is|are} not reporting",
-		Meaning: "A sidecar is silent. With fewer observers a failover is less likely to be possible.",
-		Remedy:  "Check that the sidecar runs.",
+		Code: "SidecarSilent", Priority: weak, Title: "{Sidecar|Sidecars} SUBJECT {is|are} not reporting",
+		Meaning: "A sidecar is not reporting. With fewer sidecars, Remora may not reach the majority that a failover " +
+			"requires.",
+		Remedy: "Check that the sidecar is running.",
 		match: func(f *facts.Facts) []hit {
 			var found []hit
 			for _, name := range f.Snapshot.Observers {
 				if !heardOf(f, name) && len(f.Snapshot.Instances) > 0 {
-					found = append(found, hit{node: name, sentence: fmt.Sprintf("sidecar %s is silent; %d of %d report",
-						name, observing(f), len(f.Snapshot.Observers))})
+					found = append(found, hit{node: name, sentence: fmt.Sprintf("sidecar %s is not reporting; %d of %d sidecars are "+
+						"reporting", name, observing(f), len(f.Snapshot.Observers))})
 				}
 			}
 			return found
 		},
 	},
 	{
-		Code: "ProxyConflict", Priority: serious,
-		Title: "Another tool manages ProxySQL on SUBJECT",
-		Meaning: "Another tool manages the hostgroups of a ProxySQL. Remora applies no route there. In a failover " +
-			"it only fences the proxy, whose clients then cannot write.",
-		Remedy: "Stop the other tool, or let Remora take over its hostgroups. See docs/proxysql.md#conflicts.",
+		Code: "ProxyConflict", Priority: serious, Title: "Another tool manages ProxySQL on SUBJECT",
+		Meaning: "Another tool manages the hostgroups in this ProxySQL, so Remora does not update its routing. In a " +
+			"failover, Remora only fences this proxy, and its clients can no longer write.",
+		Remedy: "Stop the other tool, or let Remora manage these hostgroups. See docs/proxysql.md#conflicts.",
 		match: proxies(func(_ *facts.Facts, p topology.Proxy) string {
 			if p.Conflict == "" {
 				return ""
 			}
-			return fmt.Sprintf("Remora does not change the proxy of %s: %s", p.Node, p.Conflict)
+			return fmt.Sprintf("Remora cannot update the proxy on %s: %s", p.Node, p.Conflict)
 		}),
 	},
 	{
-		Code: "ProxyBehind", Priority: broken,
-		Title: "ProxySQL on SUBJECT does not have the current route",
-		Meaning: "A ProxySQL does not have the newest route: it is behind, does not answer, does not run or was cut off, " +
-			"or its sidecar is silent.",
-		Remedy: "Restart ProxySQL if it hangs. Otherwise check its admin address and password. " +
-			"See docs/operations.md#a-proxysql-that-does-not-answer.",
+		Code: "ProxyBehind", Priority: broken, Title: "ProxySQL on SUBJECT does not have the current route",
+		Meaning: "A ProxySQL does not have the current route. It may be behind, hung, stopped or fenced, or its sidecar " +
+			"may not be reporting.",
+		Remedy: "If ProxySQL is hung, restart it. Otherwise check its admin address and password. See " +
+			"docs/operations.md#a-proxysql-that-does-not-answer.",
 		match: proxies(func(f *facts.Facts, p topology.Proxy) string {
 			want := expectedEpoch(f)
 			switch {
 			case p.Conflict != "" || p.Epoch >= want && !p.RoutesNothing() || isApplying(f, p):
 				return ""
 			case p.CutoffMethod != "":
-				return fmt.Sprintf("the proxy of %s does not answer and was cut off (%s), so it routes nothing%s",
+				return fmt.Sprintf("the proxy on %s stopped responding and was fenced (%s), so it is not routing any traffic%s",
 					p.Node, p.CutoffMethod, phrase.Colon(p.Error))
 			case p.ProcessEnded:
-				return fmt.Sprintf("the proxy of %s does not run: it routes nothing", p.Node)
+				return fmt.Sprintf("the proxy on %s is not running", p.Node)
 			case p.NeverReached:
-				return fmt.Sprintf("the proxy of %s does not answer, and it is unknown what it routes; %s%s",
+				return fmt.Sprintf("the proxy on %s is not responding, so its routing is unknown; %s%s",
 					p.Node, describeProxyWait(f), phrase.Colon(p.Error))
 			case p.Hung && f.Snapshot.TakenAt.Sub(p.Seen) > f.Policy.Detection.MaxAge.D() && !p.LeaseExpired:
-				return fmt.Sprintf("the proxy of %s did not answer when its sidecar last reported, %s, so the end of the lease "+
-					"closes nothing: stop it, then `remora node confirm-fenced %s`; %s", p.Node, f.Ago(p.Seen), p.Node,
+				return fmt.Sprintf("the proxy on %s was not responding at its sidecar's last report (%s), so it may still route "+
+					"writes after the lease expires. Stop the proxy, then run `remora node confirm-fenced %s`; %s", p.Node, f.Ago(p.Seen), p.Node,
 					describeProxyWait(f))
 			case p.Hung:
-				return fmt.Sprintf("the proxy of %s does not answer, so it cannot be closed; %s (proxysql.fencing stops it)%s",
-					p.Node, describeProxyWait(f), phrase.Colon(p.Error))
+				return fmt.Sprintf("the proxy on %s is not responding, so Remora cannot fence it; %s (with proxysql.fencing, "+
+					"Remora can stop it)%s", p.Node, describeProxyWait(f), phrase.Colon(p.Error))
 			case p.Seen.IsZero():
-				return fmt.Sprintf("the sidecar of %s has been silent since this leader started", p.Node)
+				return fmt.Sprintf("the sidecar on %s has not reported to the current leader", p.Node)
 			case p.LeaseExpired:
-				return fmt.Sprintf("the sidecar of %s is silent, last report %s; its lease is over, so its proxy routes no "+
-					"writes, at epoch %d of %d", p.Node, f.Ago(p.Seen), p.Epoch, want)
+				return fmt.Sprintf("the sidecar on %s is not reporting (last report %s); its lease has expired, so its proxy is "+
+					"not routing writes (epoch %d, current epoch %d)", p.Node, f.Ago(p.Seen), p.Epoch, want)
 			}
-			return fmt.Sprintf("the proxy of %s is behind, at epoch %d of %d; its sidecar last reported %s%s",
+			return fmt.Sprintf("the proxy on %s is at epoch %d, but the current epoch is %d; its sidecar last reported %s%s",
 				p.Node, p.Epoch, want, f.Ago(p.Seen), phrase.Colon(p.Error))
 		}),
 	},
 	{
-		Code: "ProxyKills", Priority: serious,
-		Title:   "ProxySQL on SUBJECT can break semi-sync",
+		Code: "ProxyKills", Priority: serious, Title: "ProxySQL on SUBJECT can break semi-sync",
 		Command: "remora doctor --fix",
-		Meaning: "A ProxySQL kills a statement when its client disconnects. On MariaDB this also ends the wait of " +
-			"other sessions, so commits may be acknowledged that no replica has.",
-		Remedy: "Let the doctor correct it, or run this in ProxySQL: " +
-			"SET mysql-kill_backend_connection_when_disconnect='false'; " +
-			"LOAD MYSQL VARIABLES TO RUNTIME; SAVE MYSQL VARIABLES TO DISK.",
+		Meaning: "ProxySQL kills a running statement when its client disconnects. On MariaDB, this also ends the semi-sync " +
+			"wait of other sessions, so clients may see commits that no replica has received.",
+		Remedy: "Run `remora doctor --fix`, or run this in ProxySQL: SET " +
+			"mysql-kill_backend_connection_when_disconnect='false'; LOAD MYSQL VARIABLES TO RUNTIME; SAVE MYSQL VARIABLES TO " +
+			"DISK.",
 		match: proxies(func(f *facts.Facts, p topology.Proxy) string {
 			onMariaDB := f.Primary != nil && f.Primary.State != nil && f.Primary.State.Flavor == "mariadb"
 			if !p.KillsOnDisconnect || f.Policy.Durability != policy.SemiSync || !onMariaDB {
 				return ""
 			}
-			return fmt.Sprintf("the proxy of %s kills statements of clients that disconnect, so MariaDB may acknowledge "+
-				"commits that no replica has", p.Node)
+			return fmt.Sprintf("the proxy on %s kills statements when clients disconnect, so MariaDB may confirm commits that "+
+				"no replica has received", p.Node)
 		}),
 	},
 	{
-		Code: "ProxyDrift", Priority: weak, Repaired: true,
-		Title:   "Another tool changed ProxySQL on SUBJECT",
+		Code: "ProxyDrift", Priority: weak, Repaired: true, Title: "Another tool changed ProxySQL on SUBJECT",
 		Meaning: "Another tool changed rows that Remora manages in ProxySQL. Remora restored them.",
-		Remedy:  "Find the tool that changes them.",
+		Remedy:  "Find and stop the tool that changes these keys.",
 		match: proxies(func(f *facts.Facts, p topology.Proxy) string {
 			if len(p.Drift) == 0 || f.Case.Observed {
 				return ""
 			}
-			return fmt.Sprintf("another tool changed the proxy of %s, and Remora restored it: %s", p.Node,
-				phrase.List(p.Drift))
+			return fmt.Sprintf("another tool changed the proxy on %s, and Remora restored it: %s", p.Node, phrase.List(p.Drift))
 		}),
 	},
 }
@@ -234,9 +226,10 @@ func isApplying(f *facts.Facts, p topology.Proxy) bool {
 // describeProxyWait says what a failover does about a proxy that cannot be fenced.
 func describeProxyWait(f *facts.Facts) string {
 	if f.Policy.Durability == policy.SemiSync && f.Policy.OnLeaseLoss != policy.LeaseLossHold {
-		return "a failover does not wait for it while semi-sync holds, but the old primary rejoins only after it"
+		return "with semi-sync, a failover does not wait for this proxy, but the old primary cannot rejoin until the proxy " +
+			"is fenced"
 	}
-	return "a failover waits until it answers or is stopped"
+	return "a failover waits until the proxy responds or is stopped"
 }
 
 func proxies(words func(*facts.Facts, topology.Proxy) string) func(*facts.Facts) []hit {
@@ -271,8 +264,7 @@ func sidecarAlone(f *facts.Facts) []hit {
 // the instances, it is enough that it reports.
 func heardOf(f *facts.Facts, observer string) bool {
 	if slices.ContainsFunc(f.Snapshot.Sidecars, func(s topology.Sidecar) bool {
-		return s.Node == observer &&
-			s.ProbeGroup
+		return s.Node == observer && s.ProbeGroup
 	}) {
 		return true
 	}

@@ -18,53 +18,53 @@ import (
 var structureProblems = []Problem{
 	{
 		Code: "StatementAndMixedLoggingReplicasStructureWarning", Priority: Advice,
-		Title:   "Replicas use binlog_format STATEMENT and MIXED",
-		Meaning: "Some replicas log in the format STATEMENT, others in MIXED. Some cannot replicate from others.",
-		Remedy:  "Set binlog_format to ROW everywhere.",
-		match:   formats("STATEMENT", "MIXED"),
+		Title: "Replicas use binlog_format STATEMENT and MIXED",
+		Meaning: "Some replicas use binlog_format STATEMENT and others use MIXED, so not all of them can replicate from " +
+			"each other.",
+		Remedy: "Set binlog_format to ROW everywhere.",
+		match:  formats("STATEMENT", "MIXED"),
 	},
 	{
 		Code: "StatementAndRowLoggingReplicasStructureWarning", Priority: Advice,
-		Title:   "Replicas use binlog_format STATEMENT and ROW",
-		Meaning: "Some replicas log in the format STATEMENT, others in ROW. Some cannot replicate from others.",
-		Remedy:  "Set binlog_format to ROW everywhere.",
-		match:   formats("STATEMENT", "ROW"),
+		Title: "Replicas use binlog_format STATEMENT and ROW",
+		Meaning: "Some replicas use binlog_format STATEMENT and others use ROW, so not all of them can replicate from each " +
+			"other.",
+		Remedy: "Set binlog_format to ROW everywhere.",
+		match:  formats("STATEMENT", "ROW"),
 	},
 	{
 		Code: "MixedAndRowLoggingReplicasStructureWarning", Priority: Advice,
 		Title:   "Replicas use binlog_format MIXED and ROW",
-		Meaning: "Some replicas log in the format MIXED, others in ROW.",
+		Meaning: "Some replicas use binlog_format MIXED and others use ROW.",
 		Remedy:  "Set binlog_format to ROW everywhere.",
 		match:   formats("MIXED", "ROW"),
 	},
 	{
 		Code: "MultipleMajorVersionsLoggingReplicasStructureWarning", Priority: Advice,
 		Title:   "Replicas run different major versions",
-		Meaning: "Replicas run different release series. An older one cannot replicate from a newer one.",
-		Remedy:  "Finish the upgrade: replicas first.",
+		Meaning: "Replicas run different major versions. An older server cannot replicate from a newer one.",
+		Remedy:  "Finish the upgrade, starting with the replicas.",
 		match: func(f *facts.Facts) []hit {
 			groups := group(loggingReplicas(f), func(st *topology.State) string { return facts.ReleaseSeries(st) })
 			return hits(len(groups) > 1, func() hit {
-				return hitAt(f.PrimaryAddr, "the replicas run different release series: "+strings.Join(groups, "; "))
+				return hitAt(f.PrimaryAddr, "the replicas run different major versions: "+strings.Join(groups, "; "))
 			})
 		},
 	},
 	{
 		Code: "NoLoggingReplicasStructureWarning", Priority: Advice,
 		Title:   "No replica logs the transactions that it applies",
-		Meaning: "No replica writes what it replicates to its own binary log, so none can be promoted.",
+		Meaning: "No replica writes replicated transactions to its own binary log, so none can be promoted.",
 		Remedy:  "Set log_bin and log_replica_updates (log_slave_updates) on the replicas.",
 		match: func(f *facts.Facts) []hit {
 			return hits(f.Primary.Fresh() && readableInstances(f) > 0 && len(loggingReplicas(f)) == 0, func() hit {
-				return hitAt(f.PrimaryAddr, "no replica has log_bin and log_replica_updates on: none can be promoted")
+				return hitAt(f.PrimaryAddr, "no replica has both log_bin and log_replica_updates enabled, so none can be promoted")
 			})
 		},
 	},
 	{
-		Code: "DifferentGTIDModesStructureWarning", Priority: Advice,
-		Title:   "Servers have different values of gtid_mode",
-		Meaning: "Instances have different values of gtid_mode.",
-		Remedy:  "Set gtid_mode to ON everywhere.",
+		Code: "DifferentGTIDModesStructureWarning", Priority: Advice, Title: "Servers have different values of gtid_mode",
+		Meaning: "Instances have different values of gtid_mode.", Remedy: "Set gtid_mode to ON everywhere.",
 		match: func(f *facts.Facts) []hit {
 			groups := group(f.Members(), func(st *topology.State) string { return st.GTIDMode })
 			return hits(len(groups) > 1, func() hit {
@@ -73,14 +73,13 @@ var structureProblems = []Problem{
 		},
 	},
 	{
-		Code: "NoFailoverSupportStructureWarning", Priority: weak,
-		Title:   "SUBJECT {does|do} not use GTID positioning",
-		Meaning: "A replica does not use GTID for its position. If other replicas do, Remora does not promote it.",
+		Code: "NoFailoverSupportStructureWarning", Priority: weak, Title: "SUBJECT {does|do} not use GTID positioning",
+		Meaning: "A replica does not use GTID positioning. If other replicas do, Remora does not promote this one.",
 		Remedy:  "Use MASTER_USE_GTID=slave_pos or SOURCE_AUTO_POSITION=1. See docs/operations.md#without-gtid.",
 		match: func(f *facts.Facts) []hit {
-			words := "it is not promoted"
+			words := "Remora will not promote it"
 			if !f.UsesGTID {
-				words = "it can replicate from a new primary only if both are at the same position; otherwise it must be cloned"
+				words = "it can replicate from a new primary only if both stopped at the same position; otherwise it needs a clone"
 			}
 			return each(f.DirectReplicas, func(r *topology.Instance) (string, bool) {
 				return fmt.Sprintf("replica %s does not use GTID positioning: %s", r.Addr, words),
@@ -89,11 +88,11 @@ var structureProblems = []Problem{
 		},
 	},
 	{
-		Code: "MultiSourceReplica", Priority: Advice,
-		Title: "SUBJECT {replicates|replicate} from several sources",
-		Meaning: "An instance replicates from several sources. Remora moves only the channel that belongs to the " +
-			"cluster, and promotes it only in a forced failover.",
-		Remedy: "Repair its replication yourself if it stops: see docs/operations.md#a-replica-with-several-sources.",
+		Code: "MultiSourceReplica", Priority: Advice, Title: "SUBJECT {replicates|replicate} from several sources",
+		Meaning: "The instance replicates from several sources. Remora moves only the channel that belongs to this " +
+			"cluster, and promotes the instance only in a forced failover.",
+		Remedy: "If replication stops on this instance, repair it manually. See " +
+			"docs/operations.md#a-replica-with-several-sources.",
 		match: func(f *facts.Facts) []hit {
 			return each(f.Members(), func(i *topology.Instance) (string, bool) {
 				if !i.Fresh() || !i.State.MultiSource() || i.State.ManagedBy != "" {
@@ -104,12 +103,11 @@ var structureProblems = []Problem{
 		},
 	},
 	{
-		Code: "ReplicaFiltered", Priority: Advice,
-		Title: "SUBJECT {has|have} replication filters",
-		Meaning: "A replica leaves out data that other replicas have. It gets no reads, and is promoted only by force. " +
-			"If only it has received a transaction, a failover is refused or loses that transaction.",
-		Remedy: "If that is intended, give it a server rule with ignore: true, and turn off its semi-sync. Otherwise " +
-			"remove the filters and clone it.",
+		Code: "ReplicaFiltered", Priority: Advice, Title: "SUBJECT {has|have} replication filters",
+		Meaning: "A replica filters out data that other replicas have. It gets no reads and can be promoted only by force. " +
+			"If it is the only replica that received a transaction, a failover is refused or loses that transaction.",
+		Remedy: "If the filters are intentional, add a server rule with ignore: true and disable semi-sync on the replica. " +
+			"Otherwise remove the filters and clone the replica.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				words := routing.DescribeOwnFilters(f, i)
@@ -118,10 +116,10 @@ var structureProblems = []Problem{
 		},
 	},
 	{
-		Code: "BinlogFiltered", Priority: weak,
-		Title:   "SUBJECT {has|have} binary log filters",
-		Meaning: "The binary log of a replica leaves out databases that the primary logs. Remora does not promote it.",
-		Remedy:  "Remove binlog_do_db and binlog_ignore_db from its option file, and restart it.",
+		Code: "BinlogFiltered", Priority: weak, Title: "SUBJECT {has|have} binary log filters",
+		Meaning: "The replica's binary log excludes databases that the primary logs, so Remora does not promote this " +
+			"replica.",
+		Remedy: "Remove binlog_do_db and binlog_ignore_db from the replica's option file, and restart the replica.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				words := promotion.DescribeBinlogFilters(f, i)
@@ -130,32 +128,29 @@ var structureProblems = []Problem{
 		},
 	},
 	{
-		Code: "OpenAtBoot", Priority: weak,
-		Title: "SUBJECT will be writable after a restart",
-		Meaning: "A persisted variable makes a server writable when it starts. After a crash, an old primary would " +
-			"accept writes beside the new one.",
-		Remedy: "Run RESET PERSIST IF EXISTS read_only, and the same for super_read_only, on the server.",
+		Code: "OpenAtBoot", Priority: weak, Title: "SUBJECT will be writable after a restart",
+		Meaning: "A persisted variable makes the server writable at startup. After a crash, an old primary would accept " +
+			"writes alongside the new one.",
+		Remedy: "On the server, run RESET PERSIST IF EXISTS for both read_only and super_read_only.",
 		match: func(f *facts.Facts) []hit {
 			return each(f.Members(), func(i *topology.Instance) (string, bool) {
 				if !i.Fresh() || len(i.State.PersistedWritable) == 0 {
 					return "", false
 				}
 				names := strings.Join(i.State.PersistedWritable, " and ")
-				return fmt.Sprintf("%s has a persisted %s=OFF and accepts writes after its next start", i.Addr, names), true
+				return fmt.Sprintf("%s has %s=OFF persisted, so it will be writable after its next restart", i.Addr, names), true
 			})
 		},
 	},
 	{
-		Code: "RingOfPrimaries", Priority: Advice, Repaired: true,
-		Title: "Primary SUBJECT replicates from its own replica",
-		Meaning: "The primary replicates from one of its own replicas. It would receive writes that reach that " +
-			"replica by mistake.",
-		Remedy: "If nobody wants that, run STOP REPLICA and RESET REPLICA ALL on the primary, or set `repair.ring: " +
+		Code: "RingOfPrimaries", Priority: Advice, Repaired: true, Title: "Primary SUBJECT replicates from its own replica",
+		Meaning: "The primary replicates from one of its own replicas. Accidental writes on that replica would reach the " +
+			"primary.",
+		Remedy: "If this is not intentional, run STOP REPLICA and RESET REPLICA ALL on the primary, or set `repair.ring: " +
 			"break`.",
 		match: func(f *facts.Facts) []hit {
 			return hits(f.CoPrimary != nil && f.Primary.Fresh() && f.Case.Intent == nil, func() hit {
-				return hitAt(f.PrimaryAddr, fmt.Sprintf(
-					"primary %s replicates from %s, which replicates from it; repair.ring is %s",
+				return hitAt(f.PrimaryAddr, fmt.Sprintf("primary %s and %s replicate from each other, and repair.ring is %s",
 					f.PrimaryAddr, f.CoPrimary.Addr, f.Policy.Repair.Ring))
 			})
 		},
@@ -163,17 +158,18 @@ var structureProblems = []Problem{
 	{
 		Code: "RepairFailing", Priority: broken,
 		Title:   "Remora cannot repair SUBJECT",
-		Meaning: "A repair failed as often as repair.attempts allows, or cannot succeed before you act.",
-		Remedy:  "Read the error log of the server, and correct the cause of the error.",
+		Meaning: "A repair has reached the limit in repair.attempts, or it cannot succeed without your help.",
+		Remedy:  "Check the server's error log, and fix the cause.",
 		match:   failing,
 	},
 	{
 		Code: "PolicyMismatch", Priority: weak, Repaired: true,
 		Title:   "Settings on SUBJECT do not match the policy",
 		Command: "remora doctor CLUSTER",
-		Meaning: "The settings of a server do not match the policy.",
-		Remedy:  "Remora corrects semi-sync itself. For the other settings, `remora doctor` prints the statements.",
-		match:   policyMismatch,
+		Meaning: "A server's settings do not match the policy.",
+		Remedy: "Remora corrects semi-sync settings automatically. For other settings, `remora doctor` prints the " +
+			"statements to run.",
+		match: policyMismatch,
 	},
 }
 
@@ -247,14 +243,14 @@ func policyMismatch(f *facts.Facts) []hit {
 	}
 	for _, i := range f.Members() {
 		if m := facts.ManagedBy(i); m != "" {
-			add(i.Addr, "%s is managed by %s, which elects its own primary: Remora does not promote it", i.Addr, m)
+			add(i.Addr, "%s is managed by %s, which elects its own primary, so Remora does not promote it", i.Addr, m)
 		}
 	}
 	for _, r := range f.DirectReplicas {
 		if slow := repair.WrongHeartbeat(f, r); slow != "" {
 			add(r.Addr, "%s", slow)
 		} else if r.Fresh() && facts.ManagedBy(r) == "" && f.Snapshot.ChannelTo(r, f.PrimaryAddr).Heartbeat == 0 {
-			add(r.Addr, "replica %s receives no heartbeats, or Remora cannot read them, so it notices a frozen primary late: "+
+			add(r.Addr, "Remora sees no replication heartbeats on replica %s, so it will be slow to detect a frozen primary; "+
 				"run `remora doctor`", r.Addr)
 		}
 	}
@@ -266,14 +262,13 @@ func semiSyncMismatch(f *facts.Facts, add func(a topology.Addr, format string, a
 	s, want := f.Primary.State.SemiSync, f.WaitCount(f.Primary)
 	switch {
 	case s.NoSource:
-		add(f.PrimaryAddr, "durability is semi_sync, but primary %s lacks the plugin rpl_semi_sync_source: acknowledged "+
-			"transactions can be lost; run `remora doctor`", f.PrimaryAddr)
+		add(f.PrimaryAddr, "durability is semi_sync, but the rpl_semi_sync_source plugin is not installed on primary %s, "+
+			"so acknowledged transactions can be lost; run `remora doctor`", f.PrimaryAddr)
 	case !s.SourceEnabled:
-		add(f.PrimaryAddr, "durability is semi_sync, but semi-sync is off on primary %s: acknowledged transactions can be "+
-			"lost",
-			f.PrimaryAddr)
+		add(f.PrimaryAddr, "durability is semi_sync, but semi-sync is off on primary %s, so acknowledged transactions can "+
+			"be lost", f.PrimaryAddr)
 	case !s.SourceActive:
-		add(f.PrimaryAddr, "primary %s no longer waits for acknowledgements: acknowledged transactions can be lost",
+		add(f.PrimaryAddr, "primary %s is no longer waiting for acknowledgements, so committed transactions can be lost",
 			f.PrimaryAddr)
 	default:
 		if unmet := facts.SourceSemiSync(f, want).Unmet(f.Primary.State); unmet != "" {
@@ -293,12 +288,12 @@ func semiSyncMismatch(f *facts.Facts, add func(a topology.Addr, format string, a
 		if why := repair.WhyNoAcknowledgements(f, r); why != "" {
 			add(r.Addr, "%s", why)
 		} else if r.Fresh() && facts.ManagedBy(r) == "" && r.State.SemiSync.NoReplica {
-			add(r.Addr, "replica %s lacks the plugin rpl_semi_sync_replica, so it acknowledges nothing: run `remora doctor`",
-				r.Addr)
+			add(r.Addr, "replica %s cannot acknowledge transactions, because the rpl_semi_sync_replica plugin is not "+
+				"installed; run `remora doctor`", r.Addr)
 		}
 	}
 	if want != f.Policy.WaitCount {
-		add(f.PrimaryAddr, "wait_count is %d, but MariaDB waits for one acknowledgement only", f.Policy.WaitCount)
+		add(f.PrimaryAddr, "wait_count is %d, but MariaDB always waits for only one acknowledgement", f.Policy.WaitCount)
 	}
 }
 
@@ -320,12 +315,10 @@ func failing(f *facts.Facts) []hit {
 				phrase.Duration(t.Last.Sub(t.First)), t.Error)
 		}
 		if t.Solution != "" && !step.RetriesForever() {
-			words = fmt.Sprintf("%s cannot succeed as it is: %s; "+
-				"Remora does not repeat it before the cluster has changed, or", step,
-				t.Error)
+			words = fmt.Sprintf("%s cannot succeed: %s; Remora will not retry until the cluster changes, or", step, t.Error)
 			words += fmt.Sprintf(" for %s", phrase.Duration(t.First.Add(f.Policy.Repair.Window.D()).Sub(f.Snapshot.TakenAt)))
 		} else if !step.RetriesForever() {
-			words += fmt.Sprintf("; Remora tries again in %s",
+			words += fmt.Sprintf("; Remora will retry in %s",
 				phrase.Duration(t.First.Add(f.Policy.Repair.Window.D()).Sub(f.Snapshot.TakenAt)))
 		}
 		found = append(found, hitAt(step.Target, words, []string{step.Reason}...))

@@ -13,26 +13,24 @@ import (
 // writerProblems concern instances that accept writes but should not, or the reverse.
 var writerProblems = []Problem{
 	{
-		Code: "TwoWriters", Priority: urgent, Repaired: true,
-		Title:   "SUBJECT {is|are} writable in addition to the primary",
-		Meaning: "An instance that is not a replica accepts writes, and it is not the primary.",
-		Remedy:  "Find out who made it writable. Remora sets it read-only at once.",
+		Code: "TwoWriters", Priority: urgent, Repaired: true, Title: "SUBJECT {is|are} writable in addition to the primary",
+		Meaning: "An instance other than the primary is writable and has no replication source.",
+		Remedy:  "Remora sets the instance read-only immediately. Find out who made it writable.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
-				words := fmt.Sprintf("%s accepts writes, but %s is the primary", i.Addr, f.PrimaryAddr)
+				words := fmt.Sprintf("%s is writable, but %s is the primary", i.Addr, f.PrimaryAddr)
 				if last := f.Case.Last; last != nil && last.Intent.From == i.Addr && last.Intent.Code == "PrimaryCannotCommit" {
-					words += "; it could not commit before the failover, and may not accept read_only until its disk works"
+					words += "; it could not commit before the failover, so setting read_only may hang until its disk recovers"
 				}
 				return words, i.Fresh() && i.State.Writable() && !i.State.IsReplica()
 			})
 		},
 	},
 	{
-		Code: "NoWriteableMaster", Priority: serious, Repaired: true,
-		Title: "Primary SUBJECT is read-only",
-		Meaning: "The primary can be reached but is read-only. Remora makes it writable only if it restarted and was " +
-			"not writable since. See repair.read_only_primary in config.yaml.",
-		Remedy: "If nobody set it read-only on purpose, run SET GLOBAL read_only=0 on it.",
+		Code: "NoWriteableMaster", Priority: serious, Repaired: true, Title: "Primary SUBJECT is read-only",
+		Meaning: "The primary is reachable but read-only. By default, Remora makes it writable only if it came up " +
+			"read-only after a restart. See repair.read_only_primary in config.yaml.",
+		Remedy: "Unless someone made the primary read-only on purpose, run SET GLOBAL read_only=0 on it.",
 		match: func(f *facts.Facts) []hit {
 			return hits(f.Case.Intent == nil && f.Primary.Fresh() && !f.Primary.State.Writable(), func() hit {
 				return hitAt(f.PrimaryAddr, ReadOnlyPrimary(f))
@@ -40,27 +38,24 @@ var writerProblems = []Problem{
 		},
 	},
 	{
-		Code: "PrimaryBlocksWrites", Priority: urgent,
-		Title: "Primary SUBJECT is blocking writes",
+		Code: "PrimaryBlocksWrites", Priority: urgent, Title: "Primary SUBJECT is blocking writes",
 		Meaning: "The primary is not read-only, but applications cannot write. The cause can be offline_mode, " +
 			"read-only transactions or a lock. A failover would not help.",
-		Remedy: "Remove the cause. For a lock, end the session that holds it, such as a backup.",
+		Remedy: "Remove the cause. If it is a lock, kill the session that holds it, such as a backup.",
 		match: func(f *facts.Facts) []hit {
 			why := facts.RefusesWrites(f, f.Primary)
 			return hits(f.Case.Intent == nil && why != "" && f.Primary.State.Writable() &&
 				!f.Primary.State.HasTooManyConnections(), func() hit {
-				return hitAt(f.PrimaryAddr, fmt.Sprintf("nobody can write to primary %s: %s", f.PrimaryAddr, why))
+				return hitAt(f.PrimaryAddr, fmt.Sprintf("clients cannot write to primary %s: %s", f.PrimaryAddr, why))
 			})
 		},
 	},
 	{
-		Code: "LogInRefused", Priority: serious,
-		Title:   "Remora cannot log in to SUBJECT",
-		Command: "remora doctor CLUSTER",
-		Meaning: "A server refuses new sessions of Remora's account. Open sessions still work, but Remora cannot " +
-			"promote or change this server.",
-		Remedy: "Correct the account, or mysql.password on the sidecars. `remora doctor` tests the login at once, " +
-			"Remora itself every 5 minutes.",
+		Code: "LogInRefused", Priority: serious, Title: "Remora cannot log in to SUBJECT", Command: "remora doctor CLUSTER",
+		Meaning: "A server rejects new connections from Remora's account. Existing connections still work, but Remora " +
+			"cannot promote or reconfigure this server.",
+		Remedy: "Fix the account, or mysql.password on the sidecars. Remora retries the login at least every 5 minutes; " +
+			"`remora doctor` tests it immediately.",
 		match: func(f *facts.Facts) []hit {
 			if leaderIsWrong(f, ofServers) {
 				return nil // SidecarLogInRefused
@@ -70,17 +65,15 @@ var writerProblems = []Problem{
 				if t == nil || t.Login == "" {
 					return "", false
 				}
-				return fmt.Sprintf("Remora cannot log in to %s, so it cannot promote or change it: %s", i.Addr, t.Login), true
+				return fmt.Sprintf("Remora cannot log in to %s, so it cannot promote or reconfigure that server: %s", i.Addr, t.Login), true
 			})
 		},
 	},
 	{
-		Code: "ReplicationLogInRefused", Priority: serious,
-		Title: "The replication user cannot log in to SUBJECT",
-		Meaning: "A server refuses the replication account of Remora's configuration. Replicas continue with the " +
-			"account that they have, but none could connect to this server after a failover.",
-		Remedy: "Correct mysql.replication_user and mysql.replication_password on the sidecars, or the account on " +
-			"the server.",
+		Code: "ReplicationLogInRefused", Priority: serious, Title: "The replication user cannot log in to SUBJECT",
+		Meaning: "A server rejects the replication account in Remora's configuration. Running replicas are not affected, " +
+			"but they could not connect to this server after a failover.",
+		Remedy: "Fix the account on the server, or mysql.replication_user and mysql.replication_password on the sidecars.",
 		match: func(f *facts.Facts) []hit {
 			if leaderIsWrong(f, ofReplication) {
 				return nil
@@ -91,39 +84,38 @@ var writerProblems = []Problem{
 				case t == nil || t.Replication == "":
 					return "", false
 				case i.Addr == f.PrimaryAddr:
-					return fmt.Sprintf("primary %s refuses the replication account, so no replica could follow a new primary: %s",
-						i.Addr, t.Replication), true
+					return fmt.Sprintf("primary %s rejects the replication account, so replicas could not connect to a new primary: "+
+						"%s", i.Addr, t.Replication), true
 				}
-				return fmt.Sprintf("%s refuses the replication account, so no replica could follow it after a failover: %s",
+				return fmt.Sprintf("%s rejects the replication account, so replicas could not connect to it after a failover: %s",
 					i.Addr, t.Replication), true
 			})
 		},
 	},
 	{
-		Code: "ReplicaIsWritable", Priority: broken, Repaired: true,
-		Title: "{Replica|Replicas} SUBJECT {is|are} writable",
-		Meaning: "A replica accepts writes, so clients can create errant transactions on it. Remora sets it read-only " +
-			"at once, unless it may be the primary of another cluster.",
-		Remedy: "Set read_only in its option file.",
+		Code: "ReplicaIsWritable", Priority: broken, Repaired: true, Title: "{Replica|Replicas} SUBJECT {is|are} writable",
+		Meaning: "A replica is writable, so clients can create errant transactions on it. Remora sets it read-only " +
+			"immediately, unless it might be the primary of another cluster.",
+		Remedy: "Set read_only in the replica's option file.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				words := fmt.Sprintf("replica %s accepts writes", i.Addr)
 				if facts.MayBeForeignPrimary(f, i) {
-					words += fmt.Sprintf(" and has transactions of its own. Remora does not change it, because it may be the "+
-						"primary of another cluster: then exclude %s by a server rule with `ignore: true`, "+
-						"else run SET GLOBAL read_only=1 on it", i.Addr)
+					words += fmt.Sprintf(" and has its own transactions. Remora leaves it unchanged because it may be the primary "+
+						"of another cluster. If so, exclude %s with a server rule that has `ignore: true`. Otherwise run SET GLOBAL "+
+						"read_only=1 on it", i.Addr)
 				}
 				return words, i.Fresh() && i.State.Writable() && i.State.IsReplica()
 			})
 		},
 	},
 	{
-		Code: "OldPrimaryDiverged", Priority: broken, Repaired: true,
-		Title:   "SUBJECT {has|have} diverged from the primary",
+		Code: "OldPrimaryDiverged", Priority: broken, Repaired: true, Title: "SUBJECT {has|have} diverged from the primary",
 		Command: "remora rejoin CLUSTER INSTANCE --discard --dry-run",
-		Meaning: "An instance without a source has transactions that the primary does not have. Remora saves them as " +
-			"SQL and does not use the instance.",
-		Remedy: "Check whether its extra transactions can be reverted. If not, clone it. See docs/operations.md#a-diverged-server.",
+		Meaning: "A detached instance has transactions that the primary does not have. Remora saves them as SQL and does " +
+			"not use the instance.",
+		Remedy: "Check whether the extra transactions can be reverted. If not, clone the instance. See " +
+			"docs/operations.md#a-diverged-server.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				if !f.Primary.Fresh() || !i.Fresh() || f.Promoting(i.Addr) || i.State.MultiSource() ||
@@ -159,11 +151,11 @@ func otherInstances(f *facts.Facts) []*topology.Instance {
 
 // ReadOnlyPrimary says that the primary is read-only, and whether Remora changes that.
 func ReadOnlyPrimary(f *facts.Facts) string {
-	words := fmt.Sprintf("primary %s is read-only (%s): nobody can write", f.PrimaryAddr, ReadOnlyWords(f.Primary.State))
+	words := fmt.Sprintf("primary %s is read-only (%s), so clients cannot write", f.PrimaryAddr, ReadOnlyWords(f.Primary.State))
 	if why := repair.WhyNotOpen(f); why != "" {
-		return fmt.Sprintf("%s; Remora does not make it writable: %s", words, why)
+		return fmt.Sprintf("%s; Remora will not make it writable: %s", words, why)
 	}
-	return words + "; Remora makes it writable"
+	return words + "; Remora is making it writable"
 }
 
 // ReadOnlyWords names the variable that makes a server read-only.

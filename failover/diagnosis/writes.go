@@ -33,13 +33,13 @@ func NewID(f *facts.Facts) string {
 func NoRoute(f *facts.Facts) failover.Refusal {
 	r := failover.Refusal{
 		Rule:   "route",
-		Remedy: "adopt the cluster: exactly one writable instance with the others replicating from it",
+		Remedy: "make sure that exactly one instance is writable and that the others replicate from it",
 	}
 	route, refusal := routing.Adopt(f.Case)
 	if refusal != nil {
 		r.Message, r.Remedy = refusal.Message, refusal.Remedy
 	} else {
-		r.Message = fmt.Sprintf("no writer is routed yet; %s can be adopted", route.Writer)
+		r.Message = fmt.Sprintf("the cluster has no primary yet; Remora is about to use %s", route.Writer)
 	}
 	return r
 }
@@ -86,13 +86,11 @@ func explainWrites(f *facts.Facts) failover.Writes {
 	case !f.Primary.State.Writable():
 		why := repair.WhyNotOpen(f)
 		if why == "" {
-			return impossible(
-				fmt.Sprintf("Primary %s is read-only (%s). Remora makes it writable.", f.PrimaryAddr,
-					ReadOnlyWords(f.Primary.State)),
+			return impossible(fmt.Sprintf("Primary %s is read-only (%s). Remora is making it writable.", f.PrimaryAddr,
+				ReadOnlyWords(f.Primary.State)),
 				facts.Instruction{})
 		}
-		return impossible(fmt.Sprintf("Primary %s is read-only (%s). Remora does not make it writable: %s.",
-			f.PrimaryAddr,
+		return impossible(fmt.Sprintf("Primary %s is read-only (%s). Remora will not make it writable: %s.", f.PrimaryAddr,
 			ReadOnlyWords(f.Primary.State), why), manualOpening(f))
 	}
 	return writesToWritable(f)
@@ -103,10 +101,9 @@ func explainWrites(f *facts.Facts) failover.Writes {
 func writesToWritable(f *facts.Facts) failover.Writes {
 	isFull := f.Primary.State.HasTooManyConnections()
 	if why := facts.RefusesWrites(f, f.Primary); why != "" && !isFull {
-		return impossible(fmt.Sprintf("Primary %s is not read-only, and applications cannot write: %s.",
+		return impossible(fmt.Sprintf("Primary %s is not read-only, but applications cannot write: %s.",
 			f.PrimaryAddr, strings.TrimSuffix(why, ".")),
-			facts.Instruct("Remove the cause on %s. Remora changes nothing there, and a failover would not help.",
-				f.PrimaryAddr))
+			facts.Instruct("Remove the cause on %s. Remora will not do this, and a failover would not help.", f.PrimaryAddr))
 	}
 	w := writesThatWait(f)
 	if s := facts.StallOf(f); s != nil && w.Possible == failover.WritesPossible {
@@ -115,14 +112,14 @@ func writesToWritable(f *facts.Facts) failover.Writes {
 	if st := f.Primary.State; w.Possible != failover.WritesPossible {
 		if st.BinlogFilters != "" && st.SemiSync.Waiting == 1 { // that may be the heartbeat
 			w.Possible, w.Affected = failover.WritesUnknown, "Clients whose writes go to the binary log"
-			w.Cause += " Writes that the primary's binary log filter excludes do not wait."
+			w.Cause += " Writes that are excluded from the primary's binary log are not affected."
 		}
 		return w
 	}
 	if isFull {
 		return failover.Writes{Possible: failover.WritesPartly, Affected: "Clients that open a new connection",
-			Cause:  fmt.Sprintf("All connections of primary %s are taken: new ones are refused.", f.PrimaryAddr),
-			Remedy: "Find the client that takes them, or raise max_connections."}
+			Cause:  fmt.Sprintf("Primary %s has reached max_connections and is refusing new connections.", f.PrimaryAddr),
+			Remedy: "Find the client that is using the connections, or raise max_connections."}
 	}
 	return writesThroughProxies(f)
 }
@@ -155,14 +152,13 @@ func forcedFailoverAdvice(f *facts.Facts, condition string) facts.Instruction {
 	}); n >= 0 {
 		to = ch.All[n]
 	}
-	cost := "It can lose the last transactions"
+	cost := "This can lose the most recent transactions"
 	if len(to.Refusals) > 0 {
 		promotion.CompleteRefusals(f.Snapshot.Cluster, to.Refusals)
 		cost += ". " + to.Refusals[0].Title
 	}
 	return facts.InstructCommand(fmt.Sprintf("remora failover %s --to %s", f.Snapshot.Cluster, to.Addr().ShellWord()),
-		"%s, run COMMAND. %s.",
-		condition, cost)
+		"%s, run COMMAND. %s.", condition, cost)
 }
 
 // correctLogIn is the action if the next primary refuses the leader's login, and no other sidecar
@@ -172,8 +168,7 @@ func correctLogIn(f *facts.Facts, to topology.Addr) facts.Instruction {
 		return facts.Instruction{}
 	}
 	return facts.Instruct(
-		"Correct Remora's account on %s, or mysql.user and mysql.password on the sidecars: the server refuses the login.",
-		to)
+		"Remora cannot log in to %s. Fix its account on that server, or mysql.user and mysql.password on the sidecars.", to)
 }
 
 // writesBeforeFailover is the answer for a primary that has to be replaced. It says whether an
@@ -191,7 +186,7 @@ func writesBeforeFailover(f *facts.Facts) failover.Writes {
 		return w
 	}
 	first := MainReason(held)
-	w.Cause += " Remora does not fail over: " + first.Message + "."
+	w.Cause += " Remora will not fail over: " + first.Message + "."
 	r, condition := facts.Instruction{Text: phrase.Sentence(first.Remedy), Command: first.Command},
 		"If that is not possible"
 	switch isAboutCandidate := promotion.CheckOf(first.Rule) != "" && first.Rule != "durability"; {
@@ -200,14 +195,29 @@ func writesBeforeFailover(f *facts.Facts) failover.Writes {
 		return withRemedy(w, r)
 	case isAboutCandidate && f.Dead(f.PrimaryAddr): // the repair of a replica needs the primary
 		r = facts.Instruct("Start primary %s.", f.PrimaryAddr)
-		if first.Rule == "log_bin" && forcedFailoverAdvice(f, "") == (facts.Instruction{}) {
-			r = r.Then(facts.Instruct("If that is not possible, enable log_bin and log_replica_updates on %s, "+
-				"and restart that server.", first.Subject))
+		if forcedFailoverAdvice(f, "") == (facts.Instruction{}) {
+			r = r.Else(makePromotable(f, first))
 		}
 	case isAboutCandidate && forcedFailoverAdvice(f, "") != (facts.Instruction{}):
 		r, condition = facts.Instruction{}, "To fail over anyway"
 	}
 	return withRemedy(w, r.Else(forcedFailoverAdvice(f, condition)))
+}
+
+// makePromotable says how to get a candidate if not even a forced failover is possible.
+func makePromotable(f *facts.Facts, no failover.Refusal) facts.Instruction {
+	const outOfOrder, apply = 1950, "SET GLOBAL gtid_strict_mode=0; START SLAVE SQL_THREAD"
+	switch src := f.Snapshot.State(no.Subject).Source(); {
+	case no.Rule == "log_bin":
+		return facts.Instruct("If that is not possible, enable log_bin and log_replica_updates on %s, and restart that "+
+			"server.", no.Subject)
+	case no.Rule != "sql_error" || src == nil:
+		return facts.Instruction{}
+	case src.SQLErrno == outOfOrder:
+		return facts.Instruct("If that is not possible, run %s on %s. It then applies its relay log on top of its "+
+			"errant transactions.", apply, no.Subject).WithSQL(f, apply, no.Subject)
+	}
+	return facts.Instruct("If that is not possible, fix the replication error on %s, and start its SQL thread.", no.Subject)
 }
 
 // MainReason returns the most useful of several refusals.
@@ -240,39 +250,37 @@ func stuckPrimaryAction(f *facts.Facts) string {
 	i := slices.IndexFunc(f.Primary.Views, func(v topology.View) bool { return v.Reach == topology.Denied })
 	switch {
 	case i < 0:
-		return fmt.Sprintf("Check the load and the error log of %s.", f.PrimaryAddr)
+		return fmt.Sprintf("Check the load and the error log on %s.", f.PrimaryAddr)
 	case strings.Contains(f.Primary.Views[i].Error, "Error 1129"):
-		return fmt.Sprintf("Empty the host cache of %s with mysqladmin flush-hosts, and raise max_connect_errors.",
-			f.PrimaryAddr)
+		return fmt.Sprintf("Run mysqladmin flush-hosts on %s, and raise max_connect_errors.", f.PrimaryAddr)
 	}
-	return fmt.Sprintf("Correct Remora's account on %s, or mysql.user, mysql.password and mysql.tls on the sidecars.",
+	return fmt.Sprintf("Fix Remora's account on %s, or mysql.user, mysql.password and mysql.tls on the sidecars.",
 		f.PrimaryAddr)
 }
 
 // writesUnread is the answer for a primary that cannot be read but is not dead.
 func writesUnread(f *facts.Facts) failover.Writes {
 	w := failover.Writes{Possible: failover.WritesUnknown,
-		Cause: fmt.Sprintf("No sidecar has a new reading of primary %s.", f.PrimaryAddr)}
+		Cause: fmt.Sprintf("No sidecar has a current status for primary %s.", f.PrimaryAddr)}
 	switch {
 	case isStuck(f) && outOfConnections(f):
-		w.Cause = fmt.Sprintf("All connections of primary %s are taken%s.", f.PrimaryAddr, firstProbeError(f))
-		w.Remedy = "Find the client that takes them, or raise max_connections."
+		w.Cause = fmt.Sprintf("Primary %s has reached max_connections%s.", f.PrimaryAddr, firstProbeError(f))
+		w.Remedy = "Find the client that is using the connections, or raise max_connections."
 	case isStuck(f):
-		w.Cause = fmt.Sprintf("Primary %s answers, but Remora cannot use it%s.", f.PrimaryAddr, firstProbeError(f))
+		w.Cause = fmt.Sprintf("Primary %s responds, but Remora cannot query it%s.", f.PrimaryAddr, firstProbeError(f))
 		w.Remedy = stuckPrimaryAction(f)
 	case f.Primary != nil && f.Primary.Reach == topology.Down:
 		w.Cause = fmt.Sprintf("The sidecars cannot reach primary %s, but %s from it.", f.PrimaryAddr,
 			ReceiversWords(f.Receivers(f.PrimaryAddr)))
 		w.Remedy = fmt.Sprintf("Check the network between the sidecars and %s.", f.PrimaryAddr)
 		if slices.ContainsFunc(f.Snapshot.Proxies, func(p topology.Proxy) bool {
-			return failureAt(p, f.PrimaryAddr,
-				true) != nil
+			return failureAt(p, f.PrimaryAddr, true) != nil
 		}) {
 			w.Possible = writesThroughProxies(f).Possible
 			w = withRemedy(w, facts.Instruction{Text: w.Remedy}.Else(forcedFailoverAdvice(f, "If that takes too long")))
 		}
 	case f.Primary != nil && f.Primary.Reach == topology.Partial:
-		w.Cause = fmt.Sprintf("%s cannot reach primary %s, and the other sidecars have no new reading.",
+		w.Cause = fmt.Sprintf("%s cannot reach primary %s, and the other sidecars have no current status for it.",
 			phrase.List(facts.ObserversOfFailure(f, f.Primary)), f.PrimaryAddr)
 	}
 	return w
@@ -281,25 +289,25 @@ func writesUnread(f *facts.Facts) failover.Writes {
 // manualOpening returns what an operator has to do about a primary that Remora leaves read-only.
 func manualOpening(f *facts.Facts) facts.Instruction {
 	rules := f.Policy.Repair.ReadOnlyPrimary
-	opens := fmt.Sprintf("Remora then makes %s writable.", f.PrimaryAddr)
+	opens := fmt.Sprintf("Remora will then make %s writable.", f.PrimaryAddr)
 	paused := facts.RefuseInactive(f) != nil
 	if paused {
-		opens = fmt.Sprintf("Remora makes %s writable when the pause has ended.", f.PrimaryAddr)
+		opens = fmt.Sprintf("Remora will make %s writable when the pause ends.", f.PrimaryAddr)
 	}
 	switch st := f.Primary.State; {
 	case f.Case.Observed:
-		return facts.Instruct("Let the tool that controls the cluster make %s writable.", f.PrimaryAddr)
+		return facts.Instruct("Use the tool that manages the cluster to make %s writable.", f.PrimaryAddr)
 	case paused && repair.WhyLeftReadOnly(f) == "":
 		return facts.InstructCommand(f.Case.Paused.Resume(f.Snapshot.Cluster),
 			"SET GLOBAL read_only=0 on %s, or run COMMAND.", f.PrimaryAddr)
 	case rules == policy.ReadOnlyLeave, rules == policy.ReadOnlyRestarted && facts.SetReadOnlyManually(f) != "":
-		return makeWritable(f, "If nobody set it read-only on purpose,")
+		return makeWritable(f, "Unless someone made it read-only on purpose, run")
 	case f.Downtime(f.PrimaryAddr) != nil:
 		return facts.InstructCommand(fmt.Sprintf("remora downtime end %s %s", f.Snapshot.Cluster, f.PrimaryAddr.ShellWord()),
 			"End the downtime: COMMAND.")
 	case f.Snapshot.Route.Mode == topology.Open && st.IsReplica() && f.CoPrimary == nil && !st.MultiSource():
-		return facts.Instruct("If it must not replicate from %s any more, run STOP REPLICA and RESET REPLICA ALL on %s. %s",
-			f.Snapshot.SourceOf(f.PrimaryAddr), f.PrimaryAddr, opens)
+		return facts.Instruct("If the primary should no longer replicate from %s, run STOP REPLICA and RESET REPLICA ALL "+
+			"on %s. %s", f.Snapshot.SourceOf(f.PrimaryAddr), f.PrimaryAddr, opens)
 	}
 	if action := openingDespiteOthers(f); action.Text != "" && !paused {
 		return action
@@ -313,10 +321,10 @@ func removeObstacle(f *facts.Facts, opens string) facts.Instruction {
 	for _, i := range otherInstances(f) {
 		switch {
 		case i.Reach == topology.Down && i.State != nil && repair.HasMore(f, i) != "":
-			return makeWritable(f, fmt.Sprintf("Start %s. If its transactions may be lost,", i.Addr))
+			return makeWritable(f, fmt.Sprintf("Start %s. If you accept losing its transactions, run", i.Addr))
 		case i.Reach == topology.Down:
 		case !i.Fresh():
-			return facts.Instruct("Make %s readable for the sidecars, or stop it. %s", i.Addr, opens)
+			return facts.Instruct("Restore the sidecars' access to %s, or stop that server. %s", i.Addr, opens)
 		case i.State.Writable() && i.State.IsReplica() && !f.Policy.Repair.WritableReplica:
 			return facts.Instruct("SET GLOBAL read_only=1 on %s. %s", i.Addr, opens).WithSQL(f, "SET GLOBAL read_only=1", i.Addr)
 		case i.State.Writable():
@@ -326,8 +334,8 @@ func removeObstacle(f *facts.Facts, opens string) facts.Instruction {
 	if f.Snapshot.Route.Mode != topology.Open {
 		return facts.Instruction{}
 	}
-	return cmp.Or(facts.Instruction{}.Else(forcedFailoverAdvice(f, "To continue with the data of another server")),
-		makeWritable(f, "If the primary has all transactions that you need,"))
+	return cmp.Or(facts.Instruction{}.Else(forcedFailoverAdvice(f, "To continue with another server's data")),
+		makeWritable(f, "If the primary has all the transactions that you need, run"))
 }
 
 // makeWritable tells the operator to make the primary writable, after the start of a sentence.
@@ -341,11 +349,11 @@ func makeWritable(f *facts.Facts, condition string) facts.Instruction {
 func openingDespiteOthers(f *facts.Facts) facts.Instruction {
 	for _, i := range otherInstances(f) {
 		if i.State == nil && i.Reach == topology.Down {
-			return makeWritable(f, fmt.Sprintf("Make sure that %s is stopped or read-only. Then", i.Addr))
+			return makeWritable(f, fmt.Sprintf("Make sure that %s is stopped or read-only. Then run", i.Addr))
 		}
 	}
 	if f.Primary.State.Lost.Empty() && hasOnlyErrantAhead(f) {
-		return makeWritable(f, "If the primary does not need these transactions,")
+		return makeWritable(f, "If the primary does not need these transactions, run")
 	}
 	return facts.Instruction{}
 }
@@ -367,10 +375,10 @@ func writesThatWait(f *facts.Facts) failover.Writes {
 		return failover.Writes{Possible: failover.WritesPossible}
 	}
 	causes, actions := whyNoAcknowledgement(f)
-	wait := "Commits wait for an acknowledgement; nothing is lost."
+	wait := "Commits are waiting for an acknowledgement. No data has been lost."
 	if f.Policy.Durability == policy.SemiSync && f.Policy.SemiSync.Manage &&
 		f.Policy.SemiSync.Blocked == policy.BlockedDegrade {
-		wait = phrase.Sentence("commits wait for an acknowledgement; " + repair.BlockedResolution(f))
+		wait = phrase.Sentence("commits are waiting for an acknowledgement; " + repair.BlockedResolution(f))
 		if facts.RefuseInactive(f) == nil {
 			actions = facts.Instruction{}
 		}
@@ -383,9 +391,9 @@ func writesThatWait(f *facts.Facts) failover.Writes {
 func resumeToRepair(f *facts.Facts) facts.Instruction {
 	switch {
 	case f.Case.Observed:
-		return facts.Instruct("Use the tool that controls the cluster to correct this.")
+		return facts.Instruct("Fix this with the tool that manages the cluster.")
 	case facts.RefuseInactive(f) != nil:
-		return facts.InstructCommand(f.Case.Paused.Resume(f.Snapshot.Cluster), "Run COMMAND. Remora then corrects this.")
+		return facts.InstructCommand(f.Case.Paused.Resume(f.Snapshot.Cluster), "Run COMMAND. Remora will then fix this.")
 	}
 	return facts.Instruction{}
 }
@@ -418,13 +426,14 @@ func whyNoAcknowledgement(f *facts.Facts) (causes []string, actions facts.Instru
 	}
 	remora := "."
 	if f.Policy.Repair.Stopped != policy.StoppedStart {
-		remora = fmt.Sprintf(". Remora does not (repair.stopped: %s).", f.Policy.Repair.Stopped)
+		remora = fmt.Sprintf(". Remora will not do this automatically (repair.stopped: %s).", f.Policy.Repair.Stopped)
 	}
-	add(stopped, "Replication was stopped by hand on %s.", start+" on %s"+remora)
+	add(stopped, "Replication was stopped manually on %s.", start+" on %s"+remora)
 	actions = actions.WithSQL(f, start, stopped...)
-	add(broken, "An error stopped replication on %s.", "Repair %s: the finding ReplicationBroken has the error.")
-	add(away, "%s cannot be read.", "Start %s.")
-	add(other, "The primary sends nothing to %s.", "Connect %s to the primary: the findings say what is wrong.")
+	add(broken, "An error stopped replication on %s.", "Fix replication on %s. The ReplicationBroken finding shows the "+
+		"error.")
+	add(away, "%s is unavailable.", "Start %s.")
+	add(other, "%s is not receiving from the primary.", "Reconnect %s to the primary. The findings show the cause.")
 	if len(stopped)+len(away) == 0 {
 		actions = actions.Then(restoreReplicaAction(f))
 	}
@@ -433,7 +442,7 @@ func whyNoAcknowledgement(f *facts.Facts) (causes []string, actions facts.Instru
 
 // stalledReplicasAction is the action if replicas are connected and do not acknowledge.
 func stalledReplicasAction(f *facts.Facts) facts.Instruction {
-	return cmp.Or(restoreReplicaAction(f), facts.Instruct("Check the disks and the relay logs of the replicas."))
+	return cmp.Or(restoreReplicaAction(f), facts.Instruct("Check the disks and relay logs on the replicas."))
 }
 
 // restoreReplicaAction says how to get back one replica that cannot replicate as it is; empty if
@@ -451,18 +460,17 @@ func restoreReplicaAction(f *facts.Facts) facts.Instruction {
 			continue
 		}
 		if repair.CloneWouldWait(f, i) {
-			return facts.Instruct("%s needs a clone, which is not possible while commits wait. To accept writes that no "+
-				"replica "+
-				"has,", i.Addr).Then(repair.ReleaseForClone(f))
+			return facts.Instruct("%s needs a clone, which is not possible while commits are waiting. To allow writes without "+
+				"any replica,", i.Addr).Then(repair.ReleaseForClone(f))
 		}
 		clone := fmt.Sprintf("remora rejoin %s %s --clone", f.Snapshot.Cluster, i.Addr.ShellWord())
 		if _, no := repair.PlanRejoin(f.Case, failover.RejoinRequest{Instance: i.Addr, Clone: true}); no == nil {
-			return facts.InstructCommand(clone, "To replace all data of %s, run COMMAND.", i.Addr)
+			return facts.InstructCommand(clone, "To replace all data on %s, run COMMAND.", i.Addr)
 		}
 		if _, no := repair.PlanRejoin(f.Case,
 			failover.RejoinRequest{Instance: i.Addr, Clone: true, AllowDataLoss: true}); no == nil {
 			return facts.InstructCommand(clone+" --allow-data-loss",
-				"%s may have rows that the primary lacks, so make a backup of it. Then run COMMAND.", i.Addr)
+				"%s may have rows that the primary is missing, so back it up first. Then run COMMAND.", i.Addr)
 		}
 	}
 	return facts.Instruction{}
@@ -478,7 +486,7 @@ func newServerIDAction(f *facts.Facts, i *topology.Instance) facts.Instruction {
 	}
 	start := map[bool]string{true: "START SLAVE", false: "START REPLICA"}[i.State.Flavor == "mariadb"]
 	statement := fmt.Sprintf("SET GLOBAL server_id=%d; %s", id, start)
-	return facts.Instruct("Run %s on %s, and change its option file too.", statement, i.Addr).WithSQL(f, statement, i.Addr)
+	return facts.Instruct("Run %s on %s, and also update its option file.", statement, i.Addr).WithSQL(f, statement, i.Addr)
 }
 
 // writesThroughProxies counts the proxies that send writes to the primary.
@@ -502,9 +510,9 @@ func writesThroughProxies(f *facts.Facts) failover.Writes {
 	w := withRemedy(failover.Writes{Possible: failover.WritesPossible, Cause: strings.Join(causes, " ")}, actions)
 	switch {
 	case silent > 0 && silent == len(causes):
-		w.Possible, w.Affected = failover.WritesUnknown, "Perhaps clients that use the proxy on "+phrase.List(nodes)
+		w.Possible, w.Affected = failover.WritesUnknown, "Possibly clients that use the proxy on "+phrase.List(nodes)
 		if open := len(f.Snapshot.Proxies) - silent; open > 0 {
-			w.Cause += fmt.Sprintf(" Clients can write through the ProxySQL of %s.", others(open))
+			w.Cause += fmt.Sprintf(" Clients can write through ProxySQL on %s.", others(open))
 		}
 	case len(causes) > 0 && len(causes) == len(f.Snapshot.Proxies):
 		w.Possible = failover.WritesImpossible
@@ -537,7 +545,7 @@ func hungProxyAction(f *facts.Facts) facts.Instruction {
 		return facts.Instruction{}
 	}
 	return facts.Instruct(
-		"Stop or restart the ProxySQL of %s, which does not answer: see docs/operations.md#a-proxysql-that-does-not-answer.",
+		"ProxySQL on %s is not responding. Stop or restart it. See docs/operations.md#a-proxysql-that-does-not-answer.",
 		phrase.List(nodes))
 }
 

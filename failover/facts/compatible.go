@@ -31,7 +31,7 @@ func WhyCannotFollow(f *Facts, source, replica *topology.Instance) string {
 	case HasSameServerID(from, st):
 		return fmt.Sprintf("%s has the same server_id as %s", replica.Addr, source.Addr)
 	case !LacksForever(f, from, st).Empty():
-		return fmt.Sprintf("%s lacks transactions that %s has purged", replica.Addr, source.Addr)
+		return fmt.Sprintf("%s is missing transactions that %s has purged", replica.Addr, source.Addr)
 	case SkipsOwnTransactions(from, st):
 		return fmt.Sprintf("%s has lost its own transactions and would skip them", replica.Addr)
 	}

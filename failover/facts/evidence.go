@@ -13,7 +13,7 @@ var reachWords = map[topology.Reach]string{
 	topology.Unknown:       "not probed",
 	topology.Answered:      "answered",
 	topology.Denied:        "denied access",
-	topology.InvalidAnswer: "gave an invalid answer",
+	topology.InvalidAnswer: "sent an invalid response",
 	topology.Refused:       "refused the connection",
 	topology.TimedOut:      "timed out",
 	topology.Replaced:      "has been replaced",
@@ -45,7 +45,7 @@ func ReplicaEvidence(f *Facts, source topology.Addr) []string {
 		src := f.Snapshot.ChannelTo(r, source)
 		switch {
 		case !r.Fresh():
-			lines = append(lines, fmt.Sprintf("%s: not readable (%s), last read %s", r.Addr, r.Reach, f.Ago(r.ReadAt)))
+			lines = append(lines, fmt.Sprintf("%s: unavailable (%s), last seen %s", r.Addr, r.Reach, f.Ago(r.ReadAt)))
 		case src.Silence != nil:
 			lines = append(lines, fmt.Sprintf("%s: IO thread %s, silent for %s",
 				r.Addr, OrUnknown(src.IO), phrase.Duration(src.Silence.D())))

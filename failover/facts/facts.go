@@ -166,7 +166,7 @@ func DescribeUnfinishedClone(f *Facts, a topology.Addr) string {
 	if x == nil {
 		return ""
 	}
-	return fmt.Sprintf("a clone of %s from %s started %s and has not ended: its data count as lost",
+	return fmt.Sprintf("a clone of %s from %s started %s and has not finished, so Remora treats its data as lost",
 		a, x.Donor, f.Ago(x.Since))
 }
 

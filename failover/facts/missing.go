@@ -22,10 +22,10 @@ func DescribeMissingData(f *Facts, a topology.Addr) string {
 	}
 	switch h := heartbeatOf(f, a); {
 	case h != nil && h.Missing > 0:
-		return fmt.Sprintf("%s lacks %s although its GTIDs claim them, so it has skipped transactions", a,
+		return fmt.Sprintf("%s has skipped transactions: it is missing %s that its GTID set includes", a,
 			phrase.Plural(int(min(h.Missing, 1<<30)), "heartbeat", "heartbeats"))
 	case HasIDOfPrimary(f, i):
-		return fmt.Sprintf("%s has the server_id of primary %s, so it skips its transactions", a, f.PrimaryAddr)
+		return fmt.Sprintf("%s has the same server_id as primary %s, so it skips the primary's transactions", a, f.PrimaryAddr)
 	}
 	return cmp.Or(describeDroppedDatabase(f, a), DescribeForgotten(i))
 }
@@ -34,8 +34,7 @@ func DescribeMissingData(f *Facts, a topology.Addr) string {
 func DescribeForgotten(i *topology.Instance) string {
 	src := i.State.Source()
 	return phrase.When(src != nil && src.Forgotten,
-		"%s has applied transactions that it does not count as executed, so its "+
-			"history was reset or its data were deleted", i.Addr)
+		"%s has applied transactions that are missing from its GTID set, so its history was reset or its data was deleted", i.Addr)
 }
 
 // HasIDOfPrimary says that another instance has the server_id of the primary.
@@ -136,8 +135,7 @@ func LostByPrimary(f *Facts) (*topology.Instance, gtid.Set) {
 		// Lost also contains those whose GTIDs it has used again.
 		lost := KeepOrigin(ExtraBeyond(f.Primary.State, i.State).Union(i.State.Received().Intersect(f.Primary.State.Lost)),
 			f.Primary.State)
-		if i.Fresh() && !lost.Empty() &&
-			(!i.ReadAt.After(f.Primary.ReadAt) || !i.State.Recent.Contains(lost)) {
+		if i.Fresh() && !lost.Empty() && (!i.ReadAt.After(f.Primary.ReadAt) || !i.State.Recent.Contains(lost)) {
 			return i, lost
 		}
 	}
@@ -153,8 +151,8 @@ func RefuseUnread(f *Facts) (list []failover.Refusal) {
 	for _, i := range f.Under(f.PrimaryAddr) {
 		if !i.Fresh() {
 			list = append(list, failover.Refusal{Rule: "known_loss", Subject: i.Addr, Overridable: true,
-				Message: fmt.Sprintf("%s cannot be read, and may have more of the lost transactions", i.Addr),
-				Remedy:  fmt.Sprintf("start %s, or force it", i.Addr)})
+				Message: fmt.Sprintf("%s is unavailable and may have more of the lost transactions", i.Addr),
+				Remedy:  fmt.Sprintf("start %s", i.Addr)})
 		}
 	}
 	return list

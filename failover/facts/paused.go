@@ -13,7 +13,7 @@ import (
 // RefuseObserved is the refusal to change a cluster in observe mode.
 func RefuseObserved(f *Facts) failover.Refusal {
 	return failover.Refusal{
-		Rule: "observed", Subject: f.PrimaryAddr, Message: fmt.Sprintf("Remora only observes cluster %s", f.Snapshot.Cluster),
+		Rule: "observed", Subject: f.PrimaryAddr, Message: fmt.Sprintf("cluster %s is in observe mode", f.Snapshot.Cluster),
 		Remedy: fmt.Sprintf("stop the other tool, then run `remora manage %s`", f.Snapshot.Cluster),
 	}
 }
@@ -34,12 +34,11 @@ func RefuseInactive(f *Facts) *failover.Refusal {
 	change, command := "", resume
 	switch {
 	case !f.Dead(f.PrimaryAddr): // `remora failover` would replace a primary that works
-		change = fmt.Sprintf("when the work is done, run `%s`", resume)
+		change = fmt.Sprintf("when the maintenance is finished, run `%s`", resume)
 	case ofFleet:
 		command = "remora failover " + f.Snapshot.Cluster
-		change = fmt.Sprintf("run `remora failover %s`. Or run `%s`, which also resumes all other clusters",
-			f.Snapshot.Cluster,
-			resume)
+		change = fmt.Sprintf("run `remora failover %s`, or run `%s`, which also resumes all other clusters",
+			f.Snapshot.Cluster, resume)
 	default:
 		change = fmt.Sprintf("run `%s`, or `remora failover %s`", resume, f.Snapshot.Cluster)
 	}

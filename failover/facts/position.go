@@ -70,9 +70,9 @@ func (p Position) String() string {
 	case p.Log == nil:
 		return ClipSet(p.Set)
 	case p.from != nil:
-		return fmt.Sprintf("%s to %s of the binary log of %s", p.from, p.Log, p.owner)
+		return fmt.Sprintf("positions %s to %s in the binary log of %s", p.from, p.Log, p.owner)
 	default:
-		return fmt.Sprintf("%s of the binary log of %s", p.Log, p.owner)
+		return fmt.Sprintf("position %s in the binary log of %s", p.Log, p.owner)
 	}
 }
 

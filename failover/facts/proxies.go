@@ -46,8 +46,8 @@ func CompareAccounts(f *Facts, a, model topology.Addr) string {
 		}
 	}
 	return phrase.When(len(refused) > 0,
-		"%s of ProxySQL cannot log in to %s: the account is missing, locked or expired, "+
-			"or its authentication plugin is not loaded", "user "+phrase.List(slices.Sorted(maps.Keys(refused))), a)
+		"ProxySQL %s cannot log in to %s: the account is missing, locked or expired, or its authentication plugin is not "+
+			"loaded", "user "+phrase.List(slices.Sorted(maps.Keys(refused))), a)
 }
 
 // ClosedProxy returns the reason why a proxy does not send writes to the primary, and what to do.
@@ -57,29 +57,29 @@ func ClosedProxy(f *Facts, p topology.Proxy) (cause string, action Instruction) 
 	}
 	switch {
 	case p.ProcessEnded:
-		return fmt.Sprintf("The ProxySQL of %s does not run.", p.Node),
+		return fmt.Sprintf("ProxySQL on %s is not running.", p.Node),
 			Instruct("Start ProxySQL on %s.", p.Node).withService(p.Node, "start", "proxysql")
 	case p.CutoffMethod != "":
-		return fmt.Sprintf("The ProxySQL of %s does not answer and was cut off.", p.Node), restart()
+		return fmt.Sprintf("ProxySQL on %s stopped responding and was fenced.", p.Node), restart()
 	case p.NeverReached:
-		return fmt.Sprintf("The ProxySQL of %s does not answer: %s.", p.Node, strings.TrimSuffix(p.Error, ".")),
-			Instruct("Correct proxysql.admin on %s, or start ProxySQL there.", p.Node)
+		return fmt.Sprintf("ProxySQL on %s is not responding: %s.", p.Node, strings.TrimSuffix(p.Error, ".")),
+			Instruct("Start ProxySQL on %s, or correct proxysql.admin on that node.", p.Node)
 	case p.Hung:
-		return fmt.Sprintf("The ProxySQL of %s does not answer.", p.Node), restart()
+		return fmt.Sprintf("ProxySQL on %s is not responding.", p.Node), restart()
 	case p.LeaseExpired:
-		return fmt.Sprintf("The sidecar of %s is silent.", p.Node),
+		return fmt.Sprintf("The sidecar on %s is not reporting.", p.Node),
 			Instruct("Start the sidecar on %s.", p.Node).withService(p.Node, "start", "remora")
 	case p.Mode == topology.Open && (p.Writer == "" || p.Writer == f.PrimaryAddr):
 		return "", Instruction{}
 	case p.Conflict != "":
-		return fmt.Sprintf("Something else manages the ProxySQL of %s: %s.", p.Node, p.Conflict),
+		return fmt.Sprintf("Another tool manages ProxySQL on %s: %s.", p.Node, p.Conflict),
 			Instruct("See docs/proxysql.md#conflicts.")
 	case p.Seen.IsZero():
-		return fmt.Sprintf("The sidecar of %s has been silent since this leader started.", p.Node), Instruction{}
+		return fmt.Sprintf("The sidecar on %s has not reported to the current leader.", p.Node), Instruction{}
 	case strings.Contains(p.Error, "Access denied"):
-		return fmt.Sprintf("The ProxySQL of %s refuses Remora's login.", p.Node),
+		return fmt.Sprintf("ProxySQL on %s rejects Remora's login.", p.Node),
 			Instruct("Correct proxysql.user and proxysql.password on %s.", p.Node)
 	}
-	return fmt.Sprintf("The ProxySQL of %s is closed for writes%s.", p.Node,
+	return fmt.Sprintf("ProxySQL on %s is not routing writes%s.", p.Node,
 		phrase.Colon(strings.TrimSuffix(p.Error, "."))), Instruction{}
 }

@@ -27,21 +27,22 @@ type replicationError struct {
 
 // Advice for several errors.
 const (
-	adviseData = "the data differ from the source's: compare the row on both, correct it or clone the replica again; " +
-		"never skip it blindly"
-	adviseSchema = "the schema differs from the source's: compare the table on both, correct it or clone the replica again"
-	adviseLogin  = "check the replication account, its host, its privileges and TLS on the source"
-	adviseSpace  = "free some disk space there if the error returns"
-	adviseSetup  = "read the server's error log, and set its replication up again"
-	adviseTwin   = "give each server a server_id and a server_uuid (auto.cnf) of its own, then start replication"
-	adviseRoom   = "raise the limit that the error names on both servers, then start replication"
+	adviseData = "the data differs from the source. Compare the row on both servers, then fix it or clone the replica; " +
+		"do not just skip the transaction"
+	adviseSchema = "the schema differs from the source. Compare the table on both servers, then fix it or clone the " +
+		"replica"
+	adviseLogin = "check the replication account on the source: its host, privileges and TLS settings"
+	adviseSpace = "if the error recurs, free some disk space on that server"
+	adviseSetup = "check the server's error log, and configure replication again"
+	adviseTwin  = "give each server a unique server_id and server_uuid (auto.cnf), then start replication"
+	adviseRoom  = "raise the limit named in the error on both servers, then start replication"
 )
 
 // ReplicationErrors lists the known errors of both flavors by number. Numbers above 13000 are those
 // of MySQL's error log, which the replication threads use since 8.0. Other errors need an operator.
 var ReplicationErrors = map[int]replicationError{
 	// The network or the source was not available.
-	1040: {startIt, "the source had no connection left", ""},
+	1040: {startIt, "too many connections on the source", ""},
 	1053: {startIt, "the server was shutting down", ""},
 	1152: {startIt, "the connection was aborted", ""},
 	1158: {startIt, "a network error", ""},
@@ -50,31 +51,31 @@ var ReplicationErrors = map[int]replicationError{
 	1161: {startIt, "a network timeout", ""},
 	1189: {startIt, "a network error", ""},
 	1190: {startIt, "a network error", ""},
-	1203: {startIt, "the account had no connection left on the source", ""},
+	1203: {startIt, "the account has too many connections on the source", ""},
 	1218: {startIt, "the source could not be reached", ""},
-	1226: {startIt, "the account had used up a limit on the source", ""},
+	1226: {startIt, "the account exceeded a resource limit on the source", ""},
 	2002: {startIt, "the source could not be reached", ""},
 	2003: {startIt, "the source could not be reached", ""},
-	2005: {startIt, "the name of the source could not be resolved", ""},
-	2006: {startIt, "the source went away", ""},
+	2005: {startIt, "the source's host name could not be resolved", ""},
+	2006: {startIt, "the source closed the connection", ""},
 	2013: {startIt, "the connection to the source was lost", ""},
 	2055: {startIt, "the connection to the source was lost", ""},
 
 	// Other temporary errors.
 	1021:  {startIt, "a disk was full", adviseSpace},
-	1037:  {startIt, "there was no memory", ""},
-	1041:  {startIt, "there was no memory", ""},
+	1037:  {startIt, "the server ran out of memory", ""},
+	1041:  {startIt, "the server ran out of memory", ""},
 	1114:  {startIt, "a table or disk was full", adviseSpace},
 	1205:  {startIt, "a lock wait timed out", ""},
 	1213:  {startIt, "a deadlock", ""},
 	1317:  {startIt, "a statement was interrupted", ""},
 	1595:  {startIt, "the relay log could not be written", adviseSpace},
-	1623:  {startIt, "the heartbeat of the source was invalid", ""},
-	1927:  {startIt, "its connection was killed", ""},
-	1964:  {startIt, "a transaction before it failed", ""},
-	3030:  {startIt, "a parallel worker before it failed", ""},
-	13115: {startIt, "an event was damaged on the network", ""},
-	13118: {startIt, "the heartbeat of the source was invalid", ""},
+	1623:  {startIt, "the source sent an invalid heartbeat", ""},
+	1927:  {startIt, "the replication thread was killed", ""},
+	1964:  {startIt, "an earlier transaction failed", ""},
+	3030:  {startIt, "another parallel worker failed", ""},
+	13115: {startIt, "an event was corrupted in transit", ""},
+	13118: {startIt, "the source sent an invalid heartbeat", ""},
 	13120: {startIt, "a query to the source failed", ""},
 	13122: {startIt, "the relay log could not be written", adviseSpace},
 
@@ -89,54 +90,57 @@ var ReplicationErrors = map[int]replicationError{
 	1032: {ByHand, "a row is missing", adviseData},
 	1062: {ByHand, "duplicate key", adviseData},
 	1169: {ByHand, "duplicate key", adviseData},
-	1451: {ByHand, "a foreign key forbids it", adviseData},
-	1452: {ByHand, "a foreign key forbids it", adviseData},
-	1007: {ByHand, "the database exists already", adviseSchema},
-	1008: {ByHand, "there is no such database", adviseSchema},
-	1049: {ByHand, "there is no such database", adviseSchema},
-	1050: {ByHand, "the table exists already", adviseSchema},
-	1051: {ByHand, "there is no such table", adviseSchema},
-	1054: {ByHand, "there is no such column", adviseSchema},
-	1060: {ByHand, "the column exists already", adviseSchema},
-	1091: {ByHand, "there is no such column or key", adviseSchema},
-	1146: {ByHand, "there is no such table", adviseSchema},
-	1396: {ByHand, "an account exists already, or is missing", adviseSchema},
-	1666: {ByHand, "the source logs rows and the replica logs statements",
+	1451: {ByHand, "a foreign key constraint failed", adviseData},
+	1452: {ByHand, "a foreign key constraint failed", adviseData},
+	1007: {ByHand, "the database already exists", adviseSchema},
+	1008: {ByHand, "the database does not exist", adviseSchema},
+	1049: {ByHand, "the database does not exist", adviseSchema},
+	1050: {ByHand, "the table already exists", adviseSchema},
+	1051: {ByHand, "the table does not exist", adviseSchema},
+	1054: {ByHand, "the column does not exist", adviseSchema},
+	1060: {ByHand, "the column already exists", adviseSchema},
+	1091: {ByHand, "the column or key does not exist", adviseSchema},
+	1146: {ByHand, "the table does not exist", adviseSchema},
+	1396: {ByHand, "an account already exists or is missing", adviseSchema},
+	1666: {ByHand, "the source uses binlog_format ROW but the replica uses STATEMENT",
 		"set binlog_format=ROW on the replica, then start replication"},
 	1535: {ByHand, "the tables differ", adviseSchema},
-	1677: {ByHand, "a column has another type", adviseSchema},
+	1677: {ByHand, "a column has a different type", adviseSchema},
 
 	// The GTID sets or binary logs do not match.
-	1236: {AwaitIt, "the source cannot send what comes next",
-		"its binary logs were purged, or the histories differ: the message says which; clone the replica again"},
-	1590: {ByHand, "an incident on the source", "the source lost events: clone the replica again"},
-	1950: {ByHand, "a GTID out of order", "somebody wrote on the replica: follow docs/operations.md#a-diverged-server"},
-	1951: {ByHand, "its position is missing on the source", "the histories differ: clone the replica again"},
-	1955: {AwaitIt, "its position is missing on the source", "the histories differ: clone the replica again"},
-	13114: {AwaitIt, "the source cannot send what comes next",
-		"its binary logs were purged, or the histories differ: the message says which; clone the replica again"},
-	13119: {ByHand, "an incident on the source", "the source lost events: clone the replica again"},
+	1236: {AwaitIt, "the source cannot send the next transaction",
+		"the source's binary logs were purged, or the two histories differ (see the error message); clone the replica"},
+	1590: {ByHand, "the source logged an incident event", "the source lost events, so clone the replica"},
+	1950: {ByHand, "a GTID is out of order", "someone wrote directly to the replica; see " +
+		"docs/operations.md#a-diverged-server"},
+	1951: {ByHand, "the replica's position is not in the source's binary log", "the two histories differ, so clone the replica"},
+	1955: {AwaitIt, "the replica's position is not in the source's binary log", "the two histories differ, so clone the replica"},
+	13114: {AwaitIt, "the source cannot send the next transaction",
+		"the source's binary logs were purged, or the two histories differ (see the error message); clone the replica"},
+	13119: {ByHand, "the source logged an incident event", "the source lost events, so clone the replica"},
 
 	// The configuration is wrong.
 	1044: {ByHand, "the source denied access", adviseLogin},
 	1045: {ByHand, "the source denied access", adviseLogin},
-	1129: {ByHand, "the source blocks the host",
+	1129: {ByHand, "the source has blocked this host",
 		"FLUSH LOCAL HOSTS on the source (MySQL: TRUNCATE TABLE performance_schema.host_cache)"},
-	1130:  {ByHand, "the source denied access to the host", adviseLogin},
-	1142:  {ByHand, "a privilege is missing", adviseLogin},
-	1153:  {ByHand, "an event is larger than max_allowed_packet", adviseRoom},
-	1197:  {ByHand, "a transaction is larger than max_binlog_cache_size", adviseRoom},
-	1227:  {ByHand, "a privilege is missing", adviseLogin},
-	1593:  {ByHand, "a fatal error", "equal server ids or UUIDs, or settings that do not fit: the message says which"},
-	1698:  {ByHand, "the source denied access", adviseLogin},
-	2026:  {ByHand, "TLS failed", adviseLogin},
-	2059:  {ByHand, "a login plugin is missing", adviseLogin},
-	2061:  {ByHand, "the login plugin requires TLS", adviseLogin},
-	3159:  {ByHand, "the source requires TLS", adviseLogin},
-	4052:  {ByHand, "another replica has its server id", adviseTwin},
-	13117: {ByHand, "a fatal error", "equal server ids or UUIDs, or settings that do not fit: the message says which"},
+	1130: {ByHand, "the source does not allow connections from this host", adviseLogin},
+	1142: {ByHand, "a privilege is missing", adviseLogin},
+	1153: {ByHand, "an event is larger than max_allowed_packet", adviseRoom},
+	1197: {ByHand, "a transaction is larger than max_binlog_cache_size", adviseRoom},
+	1227: {ByHand, "a privilege is missing", adviseLogin},
+	1593: {ByHand, "a fatal error", "check the error message for a duplicate server ID or UUID, or for incompatible " +
+		"settings"},
+	1698: {ByHand, "the source denied access", adviseLogin},
+	2026: {ByHand, "TLS failed", adviseLogin},
+	2059: {ByHand, "an authentication plugin is missing", adviseLogin},
+	2061: {ByHand, "the authentication plugin requires TLS", adviseLogin},
+	3159: {ByHand, "the source requires TLS", adviseLogin},
+	4052: {ByHand, "another replica has the same server ID", adviseTwin},
+	13117: {ByHand, "a fatal error", "check the error message for a duplicate server ID or UUID, or for incompatible " +
+		"settings"},
 	13125: {ByHand, "an event is larger than max_allowed_packet", adviseRoom},
-	13146: {ByHand, "a column has another type", adviseSchema},
+	13146: {ByHand, "a column has a different type", adviseSchema},
 }
 
 // Stop is an error with which a replication thread stopped, and its description.
@@ -166,13 +170,14 @@ var Unsent = []struct {
 	Says string
 	replicationError
 }{
-	{"memory allocation failed reading log event", replicationError{startIt, "the source had no memory", ""}},
+	{"memory allocation failed reading log event", replicationError{startIt, "the source ran out of memory", ""}},
 	{"I/O error reading", replicationError{startIt, "the source could not read its binary log",
-		"check the source's disk if the error returns"}},
-	{"truncated in the middle of event", replicationError{startIt, "the source's binary log ends within an event",
-		"free some space on the source if the error returns; if it stays, switch over to another server"}},
+		"if the error recurs, check the source's disk"}},
+	{"truncated in the middle of event", replicationError{startIt, "the source's binary log ends in the middle of an " +
+		"event",
+		"free some disk space on the source; if the error persists, switch over to another server"}},
 	{"max_allowed_packet", replicationError{ByHand, "an event is larger than max_allowed_packet", adviseRoom}},
-	{"same server_uuid/server_id", replicationError{ByHand, "another replica has its server id or UUID", adviseTwin}},
+	{"same server_uuid/server_id", replicationError{ByHand, "another replica has the same server ID or UUID", adviseTwin}},
 	{"GTID_MODE", replicationError{ByHand, "the source's gtid_mode is not ON",
 		"set gtid_mode on the source, then start replication"}},
 }
@@ -219,7 +224,7 @@ func (s Stop) String() string {
 	case s.Means != "":
 		return fmt.Sprintf("error %d (%s)", s.number, s.Means)
 	case s.number == 0:
-		return "an error without a number"
+		return "an error without an error code"
 	default:
 		return fmt.Sprintf("error %d", s.number)
 	}

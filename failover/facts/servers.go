@@ -50,7 +50,7 @@ func ForeignSourcesNote(f *Facts) string {
 	var words strings.Builder
 	for _, i := range f.Members() {
 		if source := f.Snapshot.SourceOf(i.Addr); i.Fresh() && source != "" && f.Snapshot.Instance(source) == nil {
-			fmt.Fprintf(&words, "; %s replicates from %s, which Remora does not know", i.Addr, source)
+			fmt.Fprintf(&words, "; %s replicates from %s, which is not a known instance", i.Addr, source)
 		}
 	}
 	return words.String()

@@ -54,9 +54,9 @@ func ReplicationAccount(f *Facts) []Precondition {
 	}
 	return []Precondition{FailedCheck(name, failover.Refusal{
 		Rule: "replication_account", Subject: f.PrimaryAddr, Overridable: true,
-		Message: fmt.Sprintf("primary %s refuses the replication account, so no replica could follow a new primary: %s",
+		Message: fmt.Sprintf("primary %s rejects the replication account, so replicas could not connect to a new primary: %s",
 			f.PrimaryAddr, t.Replication),
-		Remedy: "correct mysql.replication_user and mysql.replication_password in the sidecars' configuration, or force it",
+		Remedy: "correct mysql.replication_user and mysql.replication_password on the sidecars",
 	})}
 }
 
@@ -69,9 +69,10 @@ func ForeignSources(f *Facts) []Precondition {
 	}
 	return []Precondition{FailedCheck("sources of the primary", failover.Refusal{
 		Rule: "sources", Subject: f.PrimaryAddr, Overridable: true,
-		Message: fmt.Sprintf("primary %s replicates from %s, which is not part of cluster %s: a switchover would end that",
+		Message: fmt.Sprintf("primary %s replicates from %s, which is not part of cluster %s; a switchover would stop that "+
+			"replication",
 			f.PrimaryAddr, topology.JoinAddrs(foreign), f.Snapshot.Cluster),
-		Remedy: "remove that replication first, or force it and set it up on the new primary",
+		Remedy: "remove that replication first, or use --force and set it up again on the new primary",
 	})}
 }
 

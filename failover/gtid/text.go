@@ -46,7 +46,7 @@ func appendComma(text []byte) []byte {
 	return append(text, ',')
 }
 
-var errZero = errors.New("number 0: transactions are numbered from 1")
+var errZero = errors.New("transaction numbers start at 1, not 0")
 
 // cutNumber reads a decimal number of at most limit, and returns the rest of the text.
 func cutNumber(s string, limit uint64) (uint64, string, error) {

@@ -52,7 +52,7 @@ func awaitAnchor(p *Planner, i *topology.Instance, src *topology.Source) (failov
 		!p.planned(failover.CatchUp, i.Addr)
 	return failover.Step{
 		Act: failover.CatchUp, Target: i.Addr, Position: an.Source, Wait: joinWait, Optional: true,
-		Reason: fmt.Sprintf("%s can follow %s from position %s of the binary log of %s", i.Addr, p.target, an.Source,
+		Reason: fmt.Sprintf("%s can replicate from %s, starting at position %s in the binary log of %s", i.Addr, p.target, an.Source,
 			p.In.From),
 	}, comes
 }
@@ -71,8 +71,8 @@ const joinWait = policy.Duration(2e9)
 // WrongSourceReason completes a finding with the reason why Remora does not move a replica.
 func WrongSourceReason(f *facts.Facts, i *topology.Instance) string {
 	if f.Primary.Fresh() && facts.RefusesRows(f.Primary.State, i.State) {
-		return fmt.Sprintf(": it logs statements and cannot replicate the rows of primary %s: set binlog_format=ROW on it",
-			f.PrimaryAddr)
+		return fmt.Sprintf(": it uses binlog_format STATEMENT and cannot apply row events from primary %s; set "+
+			"binlog_format=ROW on it", f.PrimaryAddr)
 	}
 	if f.UsesGTID {
 		return ""
@@ -88,9 +88,9 @@ func (p *Planner) locate(source topology.Addr, wait policy.Duration) {
 	if p.anchored() {
 		return
 	}
-	why := fmt.Sprintf("%s applies all that it received. The others follow it from that position", p.target)
+	why := fmt.Sprintf("%s must apply its relay log. The other replicas will continue from that position", p.target)
 	if source != "" {
-		why = fmt.Sprintf("%s must have all that %s wrote. The others follow it from that position", p.target, source)
+		why = fmt.Sprintf("%s must apply all transactions from %s. The other replicas will continue from that position", p.target, source)
 	}
 	p.add(failover.Step{Act: failover.Locate, Target: p.target, Source: source, Wait: wait, BlocksWrites: source == "",
 		Reason: why})

@@ -61,7 +61,7 @@ func stopStep(p *Planner, i *topology.Instance) (failover.Step, bool) {
 	return failover.Step{
 		Act: failover.StopReceiving, Target: i.Addr, Source: source,
 		Wait: policy.Duration(failover.StopReceiving.Info().Limit), Optional: true,
-		Reason: fmt.Sprintf("%s no longer acknowledges writes of %s", i.Addr, p.In.From),
+		Reason: fmt.Sprintf("%s no longer acknowledges writes from %s", i.Addr, p.In.From),
 	}, true
 }
 
@@ -69,23 +69,23 @@ func stopStep(p *Planner, i *topology.Instance) (failover.Step, bool) {
 // fence holds.
 func mayCommit(p *Planner) string {
 	if p.Policy.Durability != policy.SemiSync {
-		return "its commits wait for no acknowledgement"
+		return "its commits do not wait for acknowledgements"
 	}
 	ref, want := p.Reference(), p.WaitCount(p.Primary)
 	if ref == nil {
-		return "it was never read as primary"
+		return "Remora has never seen its status as a primary"
 	}
 	switch s := ref.SemiSync; {
 	case !s.SourceEnabled || !s.SourceActive:
-		return "semi-sync was off when it was last read"
+		return "semi-sync was off when it was last seen"
 	case !s.Timeout.Endless():
 		return fmt.Sprintf("it waits only %s for an acknowledgement", s.Timeout)
 	case !s.WaitsWithoutReplicas:
-		return "it waits for no acknowledgement while too few replicas are connected"
+		return "it does not wait for acknowledgements when too few replicas are connected"
 	case p.Policy.SemiSync.Manage && p.Policy.SemiSync.Blocked == policy.BlockedDegrade:
-		return "it may have been degraded since it was read"
+		return "its wait count may have been lowered since it was last seen"
 	case s.WaitCount < want:
-		return fmt.Sprintf("its wait count is %d and not %d", s.WaitCount, want)
+		return fmt.Sprintf("its wait count is %d instead of %d", s.WaitCount, want)
 	}
 	might, unknown := mightAcknowledge(p, ref)
 	if len(might)+unknown < ref.SemiSync.WaitCount {
@@ -93,12 +93,12 @@ func mayCommit(p *Planner) string {
 	}
 	words := topology.JoinAddrs(might)
 	if unknown > 0 {
-		words = phrase.Plural(unknown, "replica that is not known here", "replicas that are not known here")
+		words = phrase.Plural(unknown, "unknown replica", "unknown replicas")
 		if len(might) > 0 {
 			words = topology.JoinAddrs(might) + " and " + words
 		}
 	}
-	return words + " might acknowledge what it writes"
+	return words + " might acknowledge its writes"
 }
 
 // mightAcknowledge lists the replicas that might acknowledge writes of the old primary, and counts
@@ -133,12 +133,12 @@ func proxiesToAwait(p *Planner) (nodes []string, why string) {
 	if len(missing) == 0 {
 		return nil, ""
 	}
-	words := fmt.Sprintf("%s must get no more writes from %s", p.In.From, phrase.List(missing))
+	words := fmt.Sprintf("%s must stop receiving writes from %s", p.In.From, phrase.List(missing))
 	switch {
 	case p.Policy.Durability != policy.SemiSync || !p.takeOver:
 		return missing, words
 	case p.Policy.OnLeaseLoss == policy.LeaseLossHold:
-		return missing, words + "; on_lease_loss is hold, so Remora waits for each of them"
+		return missing, words + "; on_lease_loss is hold, so Remora waits for each proxy"
 	}
 	if why := mayCommit(p); why != "" {
 		return missing, fmt.Sprintf("%s, because it could still commit them: %s", words, why)
@@ -151,5 +151,5 @@ func proxiesToAwait(p *Planner) (nodes []string, why string) {
 			nodes = append(nodes, x.Node)
 		}
 	}
-	return nodes, fmt.Sprintf("%s must get no more writes from %s", p.In.From, phrase.List(nodes))
+	return nodes, fmt.Sprintf("%s must stop receiving writes from %s", p.In.From, phrase.List(nodes))
 }

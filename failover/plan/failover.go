@@ -23,7 +23,7 @@ func chooseTarget(p *Planner, ch *promotion.Choice) bool {
 	case relief != nil && settled:
 		p.target = relief.Addr()
 		p.add(failover.Step{Act: failover.Retarget, Target: p.target,
-			Reason: fmt.Sprintf("%s received as much as %s, which cannot be promoted for now", p.target, p.In.To)})
+			Reason: fmt.Sprintf("%s has received as much as %s, which cannot be promoted right now", p.target, p.In.To)})
 		return true
 	case ch.Ok() && ch.Best.Addr() != p.In.To && settled && isBetter(ch.Best, kept):
 		p.target = ch.Best.Addr()
@@ -33,13 +33,13 @@ func chooseTarget(p *Planner, ch *promotion.Choice) bool {
 		return true
 	case p.Snapshot.Instance(p.In.From).Fresh() && settled:
 		p.stages = nil // without a new primary, the old one is not fenced
-		p.rollBack(fmt.Sprintf("%s cannot be promoted, nobody else is fit, and %s answers again", p.In.To, p.In.From))
+		p.rollBack(fmt.Sprintf("%s cannot be promoted, there is no other candidate, and %s is responding again", p.In.To, p.In.From))
 	case p.Policy.Durability == policy.SemiSync && settled && (!ch.Missing.Empty() || ch.Unread != ""):
 		p.add(awaitLost(p, ch))
 	case settled && len(ch.Refusals) > 0:
 		awaitCandidate(p, ch.Refusals[0].String())
 	default:
-		awaitCandidate(p, fmt.Sprintf("%s cannot be read (%s) and it is not known whether it was promoted",
+		awaitCandidate(p, fmt.Sprintf("%s is unavailable (%s), so Remora cannot tell whether it was promoted",
 			p.In.To, p.Reach(p.In.To)))
 	}
 	return false
@@ -76,7 +76,7 @@ func isBetter(best *promotion.Candidate, kept promotion.Choice) bool {
 func whyRetarget(p *Planner, kept promotion.Choice) string {
 	switch {
 	case !kept.Ok():
-		return fmt.Sprintf("%s cannot be promoted any more, %s can", p.In.To, p.target)
+		return fmt.Sprintf("%s can no longer be promoted, but %s can", p.In.To, p.target)
 	case kept.Best.Late:
 		return fmt.Sprintf("%s lags, %s does not", p.In.To, p.target)
 	default:
@@ -110,14 +110,14 @@ func gatherTransactions(p *Planner, ch *promotion.Choice) {
 	wait := min(max(donorWait(p), policy.Duration(time.Second)), attemptWait)
 	p.add(failover.Step{
 		Act: failover.CatchUp, Target: p.target, Until: donor.St.Received(), Wait: wait, BlocksWrites: true,
-		Reason: fmt.Sprintf("%s takes over what only %s has", p.target, donor.Addr()),
+		Reason: fmt.Sprintf("%s must fetch the transactions that only %s has", p.target, donor.Addr()),
 	})
 	drainCandidate(p, x)
 }
 
 func drainCandidate(p *Planner, x *promotion.Candidate) {
 	p.add(failover.Step{Act: failover.Drain, Target: x.Addr(), Wait: attemptWait, BlocksWrites: true,
-		Reason: fmt.Sprintf("%s applies all that it received", x.Addr())})
+		Reason: fmt.Sprintf("%s must apply its relay log", x.Addr())})
 }
 
 // donorOf is the instance that sends the target what it lacks. A donor sends only what it has
@@ -196,7 +196,7 @@ func attachReplicas(p *Planner) bool {
 			stop.Optional = false
 			stops = append(stops, stop)
 		}
-		step.Reason = fmt.Sprintf("%s cannot acknowledge what %s writes any more, and will acknowledge what %s writes",
+		step.Reason = fmt.Sprintf("%s must stop acknowledging writes from %s, and start acknowledging writes from %s",
 			step.Target, p.In.From, p.target)
 		steps = append(steps, step)
 	}
@@ -232,7 +232,7 @@ func countAttached(p *Planner) (attached, acking int) {
 // when it answers.
 func awaitFollowers(p *Planner) {
 	an, to := p.In.Anchor, p.Snapshot.Instance(p.target)
-	why := fmt.Sprintf("%s would have too few replicas to acknowledge its writes, durability needs %d",
+	why := fmt.Sprintf("%s would have too few replicas to acknowledge its writes; the policy requires %d",
 		p.target, p.WaitCount(to))
 	waits := p.target
 	for _, i := range p.Members() {

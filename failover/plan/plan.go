@@ -39,7 +39,7 @@ func RemainingStages(f *facts.Facts) []failover.Stage {
 		p.afterRoute()
 	case p.In.Kind == failover.KindFailover || f.Dead(p.In.From) && p.continuesWithout():
 		if p.In.Regroups() {
-			why := fmt.Sprintf("%s died, and no proxy may send it writes any more", p.In.From)
+			why := fmt.Sprintf("%s is dead, so all proxies must stop sending it writes", p.In.From)
 			p.add(failover.Step{Act: failover.HoldWrites, Target: p.In.From, Reason: why})
 		}
 		p.takeOver = true
@@ -123,7 +123,7 @@ func (p *Planner) promote() {
 	}
 	why := fmt.Sprintf("%s takes over from %s", p.target, p.In.From)
 	if missing := p.missing(); p.takeOver && len(missing) > 0 && !p.planned(failover.CloseProxies, "") {
-		why += fmt.Sprintf("; %s did not acknowledge, but too few replicas are left to %s for it to commit anything",
+		why += fmt.Sprintf("; %s did not confirm this, but %s has too few replicas left to commit anything",
 			phrase.List(missing), p.In.From)
 	}
 	step := failover.Step{Act: failover.Promote, Target: p.target, SemiSync: plan, Events: eventsOf(p, p.In.From),
@@ -136,8 +136,7 @@ func (p *Planner) promote() {
 // semi_sync. They acknowledge its first commit, and writes are held until both steps are done. A
 // rollback moves them back, see [ReceiveAgain].
 func (p *Planner) followBeside(to *topology.Instance) []failover.Step {
-	if p.In.Kind != failover.KindSwitchover || p.Policy.Durability != policy.SemiSync || !p.UsesGTID ||
-		!to.Fresh() {
+	if p.In.Kind != failover.KindSwitchover || p.Policy.Durability != policy.SemiSync || !p.UsesGTID || !to.Fresh() {
 		return nil
 	}
 	var steps []failover.Step
@@ -196,7 +195,7 @@ func (p *Planner) willFollow(i, to *topology.Instance) bool {
 // time, because the first commit waits for one of them.
 func (p *Planner) commit() {
 	steps := []failover.Step{{Act: failover.CommitRoute, Target: p.target,
-		Reason: fmt.Sprintf("every proxy may send writes to %s", p.target)}}
+		Reason: fmt.Sprintf("all proxies can now send writes to %s", p.target)}}
 	if p.Policy.Durability == policy.SemiSync {
 		steps = append(steps, p.repoints(false)...)
 	}
@@ -217,19 +216,19 @@ func (p *Planner) afterRoute() {
 	switch to := p.Snapshot.Instance(p.In.To); {
 	case p.Routed() && p.Dead(p.In.To):
 		p.add(failover.Step{Act: failover.Conclude, Target: p.target,
-			Reason: cutShort(p.In) + "; the next recovery replaces it"})
+			Reason: cutShort(p.In) + "; the next failover will replace it"})
 		return
 	case p.Routed() && !to.Fresh() && patient:
 		// Check first whether the new primary is alive, so that its death still counts as part of this
 		// recovery.
 		p.add(failover.Step{Act: failover.CatchUp, Target: p.In.To, Wait: policy.Duration(time.Second),
-			OnlyWaits: true, Reason: fmt.Sprintf("%s cannot be read (%s), and may have died", p.In.To, p.Reach(p.In.To))})
+			OnlyWaits: true, Reason: fmt.Sprintf("%s is unavailable (%s) and may be dead", p.In.To, p.Reach(p.In.To))})
 	}
 	if patient {
 		p.add(p.repoints(false)...)
 		p.add(p.repoints(true)...)
 	}
-	p.add(failover.Step{Act: failover.Conclude, Target: p.target, Reason: "the recovery has ended"})
+	p.add(failover.Step{Act: failover.Conclude, Target: p.target, Reason: "the recovery is complete"})
 }
 
 // NewPrimaryDeath says at the end of a recovery that its new primary is already dead; empty if it
@@ -242,7 +241,7 @@ func NewPrimaryDeath(c *failover.Case) string {
 }
 
 func cutShort(in *failover.Intent) string {
-	return fmt.Sprintf("%s died before the %s had ended", in.To, in.Kind)
+	return fmt.Sprintf("%s died before the %s finished", in.To, in.Kind)
 }
 
 // repoints moves every replica that can follow the target and does not follow it yet. Other
@@ -323,13 +322,13 @@ func (p *Planner) repoint(a, source topology.Addr) failover.Step {
 	return failover.Step{Act: failover.Repoint, Target: a, Source: source,
 		SemiSync: facts.ReplicaSemiSync(p.Facts, p.Snapshot.Instance(a)),
 		Model:    facts.ModelFor(p.Facts, p.Snapshot.Instance(a), source), Optional: true,
-		Reason: fmt.Sprintf("%s follows the new primary", a)}
+		Reason: fmt.Sprintf("%s must replicate from the new primary", a)}
 }
 
 // closeFrom sets the old primary read-only if it answers.
 func (p *Planner) closeFrom() failover.Step {
 	return failover.Step{Act: failover.SetReadOnly, Target: p.In.From, Optional: true,
-		Reason: fmt.Sprintf("%s answers and accepts writes", p.In.From)}
+		Reason: fmt.Sprintf("%s is up and still writable", p.In.From)}
 }
 
 func (p *Planner) fromOpen() bool {

@@ -107,10 +107,10 @@ func regroupOver(p *Planner) bool {
 func whyNotReady(p *Planner) string {
 	from, to := p.Snapshot.Instance(p.In.From), p.Snapshot.Instance(p.In.To)
 	if !from.Fresh() || !to.Fresh() {
-		return fmt.Sprintf("%s and %s cannot both be read", p.In.From, p.In.To)
+		return fmt.Sprintf("Remora needs the current status of both %s and %s", p.In.From, p.In.To)
 	}
 	if lag, known := facts.ReplicaLag(p.Facts, to); !known || lag > p.Policy.Switchover.MaxLag.D() {
-		return fmt.Sprintf("%s lags by %s, more than %s", p.In.To, phrase.Duration(lag), p.Policy.Switchover.MaxLag)
+		return fmt.Sprintf("%s is lagging by %s, which is more than %s", p.In.To, phrase.Duration(lag), p.Policy.Switchover.MaxLag)
 	}
 	return ""
 }
@@ -120,9 +120,9 @@ func regroupFails(p *Planner) string {
 	from, to := p.Snapshot.Instance(p.In.From), p.Snapshot.Instance(p.In.To)
 	switch why := whyNotReady(p); {
 	case to.Fresh() && to.State.Writable():
-		return fmt.Sprintf("%s accepts writes, but no route sends writes to it", p.In.To)
+		return fmt.Sprintf("%s is writable, but it is not the primary", p.In.To)
 	case from.Fresh() && mayAcknowledge(p.Facts) < boundAcknowledgements(p.Facts):
-		return fmt.Sprintf("too few replicas are left to acknowledge what %s writes", p.In.From)
+		return fmt.Sprintf("too few replicas are left to acknowledge writes on %s", p.In.From)
 	case regroupOver(p) && why != "":
 		return why
 	}
@@ -134,10 +134,10 @@ func regroupFails(p *Planner) string {
 func gatherFollowers(p *Planner) {
 	unmoved, unready := replicasToMove(p), whyNotReady(p)
 	hold := failover.Step{Act: failover.HoldWrites, Target: p.In.From,
-		Reason: fmt.Sprintf("enough replicas follow %s: writes to %s are paused", p.In.To, p.In.From)}
+		Reason: fmt.Sprintf("enough replicas now replicate from %s, so writes to %s can be paused", p.In.To, p.In.From)}
 	if len(unmoved) > 0 && regroupOver(p) {
 		hold.Reason = fmt.Sprintf(
-			"%s could not be moved to %s in time, and will be moved during its promotion; writes to %s are paused now",
+			"%s could not be moved to %s in time and will be moved during the promotion; Remora is now pausing writes to %s",
 			topology.JoinAddrs(unmoved), p.In.To, p.In.From)
 		unmoved = nil
 	}
@@ -159,24 +159,24 @@ func gatherFollowers(p *Planner) {
 func moveSteps(p *Planner, a topology.Addr) (stop, wait, move []failover.Step) {
 	r, to := p.Snapshot.Instance(a), p.Snapshot.Instance(p.In.To)
 	if r == nil || !r.Fresh() || !to.Fresh() {
-		return nil, []failover.Step{waitStep(p, fmt.Sprintf("%s and %s cannot both be read", a, p.In.To))}, nil
+		return nil, []failover.Step{waitStep(p, fmt.Sprintf("Remora needs the current status of both %s and %s", a, p.In.To))}, nil
 	}
 	step := p.repoint(a, p.In.To)
-	step.Reason = fmt.Sprintf("%s will acknowledge the first writes of %s", a, p.In.To)
+	step.Reason = fmt.Sprintf("%s will acknowledge the first writes on %s", a, p.In.To)
 	move = []failover.Step{step}
 	old, src := p.Snapshot.ChannelTo(r, p.In.From), p.Snapshot.ChannelTo(r, p.In.To)
 	switch {
 	case src != nil && src.IO == topology.ThreadNo && src.IOError == "" && src.SQLError == "":
 		return nil, nil, move // it has the new source, but replication did not start
 	case src != nil:
-		return nil, []failover.Step{waitStep(p, fmt.Sprintf("%s does not receive from %s yet", a, p.In.To))}, nil
+		return nil, []failover.Step{waitStep(p, fmt.Sprintf("%s is not receiving from %s yet", a, p.In.To))}, nil
 	case old == nil || p.LeftAlone(r) || old.SQLError != "" || old.IO == topology.ThreadNo && old.IOError != "":
-		return nil, []failover.Step{waitStep(p, fmt.Sprintf("%s has changed since it was chosen", a))}, nil
+		return nil, []failover.Step{waitStep(p, fmt.Sprintf("the status of %s has changed since it was selected", a))}, nil
 	case old.IO != topology.ThreadNo || facts.IsUnsettled(p.Facts, r):
 		stop = []failover.Step{{
 			Act: failover.StopReceiving, Target: a, Source: old.Addr, Wait: policy.Duration(failover.StopReceiving.Info().Limit),
 			Optional: true,
-			Reason:   fmt.Sprintf("%s is moved to %s, and no longer acknowledges writes of %s", a, p.In.To, p.In.From),
+			Reason:   fmt.Sprintf("%s moves to %s and stops acknowledging writes from %s", a, p.In.To, p.In.From),
 		}}
 	}
 	return stop, levelReplicas(p, r, to), move
@@ -195,7 +195,7 @@ func levelReplicas(p *Planner, r, to *topology.Instance) []failover.Step {
 	}
 	return []failover.Step{{
 		Act: failover.CatchUp, Target: behind, Until: all, Wait: policy.Duration(time.Second), Optional: true,
-		Reason: fmt.Sprintf("%s and %s must have executed all that %s received, before it is moved", to.Addr, r.Addr, r.Addr),
+		Reason: fmt.Sprintf("%s and %s must apply all transactions that %s has received before that replica is moved", to.Addr, r.Addr, r.Addr),
 	}}
 }
 

@@ -30,12 +30,12 @@ func giveUp(p *Planner) string {
 	}
 	switch silent := silentSidecars(p); {
 	case len(silent) > 0 && p.fromOpen() && !p.In.Forced:
-		return fmt.Sprintf("%s was not heard of for its lease, and clients of its proxy would be turned away by %s",
+		return fmt.Sprintf("the lease of %s expired, and %s would reject writes from that node's proxy",
 			phrase.List(silent), p.In.From)
 	case to == nil:
 		return fmt.Sprintf("%s is not part of the cluster", p.In.To)
 	case to.Reach == topology.Down:
-		return fmt.Sprintf("%s cannot be reached any more", p.In.To)
+		return fmt.Sprintf("%s is no longer reachable", p.In.To)
 	case !to.Fresh():
 		return "" // it may return before the deadline
 	}
@@ -64,8 +64,7 @@ func silentSidecars(p *Planner) []string {
 func pauseWrites(p *Planner) {
 	if missing := p.missing(); len(missing) > 0 {
 		p.add(failover.Step{Act: failover.CloseProxies, Mode: topology.Paused,
-			Reason: fmt.Sprintf("%s must get no more writes from %s",
-				p.In.From, phrase.List(missing))})
+			Reason: fmt.Sprintf("%s must stop receiving writes from %s", p.In.From, phrase.List(missing))})
 	}
 }
 
@@ -74,7 +73,7 @@ func pauseWrites(p *Planner) {
 func closePrimary(p *Planner, wait policy.Duration) failover.Step {
 	drain := max(time.Millisecond, p.RecoveryStart().Add(p.Policy.Switchover.Drain.D()).Sub(p.Snapshot.TakenAt))
 	return failover.Step{Act: failover.SetReadOnly, Target: p.In.From, Wait: wait, Drain: policy.Duration(drain),
-		Reason: fmt.Sprintf("%s takes no more writes", p.In.From)}
+		Reason: fmt.Sprintf("%s must stop accepting writes", p.In.From)}
 }
 
 // handOver closes the old primary and lets the target receive its last transaction.
@@ -117,7 +116,7 @@ func handOverByGTID(p *Planner, from, to *topology.Instance, left policy.Duratio
 		p.add(closePrimary(p, left))
 	}
 	p.add(failover.Step{Act: failover.CatchUp, Target: p.In.To, Until: until, Wait: left,
-		Reason: fmt.Sprintf("%s must have all that %s wrote", p.In.To, p.In.From)})
+		Reason: fmt.Sprintf("%s must apply all transactions from %s", p.In.To, p.In.From)})
 }
 
 // startReceiver starts the IO thread of the target if it is stopped without an error, as after an
@@ -128,7 +127,7 @@ func startReceiver(p *Planner, to *topology.Instance, wait policy.Duration) {
 		return
 	}
 	p.add(failover.Step{Act: failover.StartReplica, Target: to.Addr, Source: src.Addr, Wait: wait,
-		Reason: fmt.Sprintf("%s stands still and must have all that %s wrote", to.Addr, p.In.From)})
+		Reason: fmt.Sprintf("%s must apply all transactions from %s and then stop replicating", to.Addr, p.In.From)})
 }
 
 // SwitchoverTimeout returns how long a switchover may pause writes.

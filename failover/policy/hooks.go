@@ -84,7 +84,7 @@ func (h *Hooks) TimeoutOf(hook Hook) time.Duration {
 func (h *Hooks) validate(bad func(key string, value any, allowed string)) {
 	bound := func(key string, d Duration) {
 		if d <= 0 || d > longestHook {
-			bad(key, d, fmt.Sprintf("more than 0s and at most %s: a recovery waits for it", longestHook))
+			bad(key, d, fmt.Sprintf("more than 0s and at most %s, because a recovery waits for this hook", longestHook))
 		}
 	}
 	bound("hooks.timeout", h.Timeout)
@@ -106,7 +106,8 @@ func (h *Hooks) validate(bad func(key string, value any, allowed string)) {
 				bad(at+".command", `""`, "a line for /bin/sh")
 			}
 			if hook.MayFail && !slices.Contains([]HookPoint{BeforeFailover, BeforeSwitchover}, p) {
-				bad(at+".may_fail", true, "it before a failover or a switchover only: nothing waits for what this hook says")
+				bad(at+".may_fail", true, "it only on hooks that run before a failover or switchover, because Remora ignores the "+
+					"result of other hooks")
 			}
 		}
 	}

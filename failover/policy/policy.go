@@ -258,16 +258,13 @@ func Default() Policy {
 		Detection: Detection{
 			Interval: d(250 * time.Millisecond), Timeout: d(500 * time.Millisecond), FailureThreshold: 2,
 			MaxAge: d(time.Second), Heartbeat: d(500 * time.Millisecond), MissedHeartbeats: 2,
-		},
-		Heartbeat: Heartbeat{Interval: d(time.Second), FailoverAfter: d(30 * time.Second)},
-		Failover:  Automatic, AntiFlap: d(10 * time.Minute),
-		DataCenter: DataCenter{Cross: LastResort, CrossRegion: Forbid},
+		}, Heartbeat: Heartbeat{Interval: d(time.Second), FailoverAfter: d(30 * time.Second)},
+		Failover: Automatic, AntiFlap: d(10 * time.Minute), DataCenter: DataCenter{Cross: LastResort, CrossRegion: Forbid},
 		Lag:        Lag{Max: d(10 * time.Second), IfAllLagging: WhenAllWait, Wait: d(time.Minute)},
 		Durability: Async, WaitCount: 1,
 		SemiSync: SemiSyncPolicy{Manage: true, Timeout: Infinite, Blocked: BlockedWait, DegradeAfter: d(10 * time.Second)},
 		GTID:     GTIDStrict, Errant: ErrantRefuse, Rejoin: RejoinAuto, OnLeaseLoss: LeaseLossFence,
-		Clone: ClonePolicy{Timeout: d(2 * time.Hour)},
-		Repair: Repair{
+		Clone: ClonePolicy{Timeout: d(2 * time.Hour)}, Repair: Repair{
 			WritableReplica: true, WrongSource: true, Orphans: true, BrokenReplication: true, Heartbeat: true,
 			SaveErrant: true,
 			Stopped:    StoppedLeave, Grace: d(time.Minute), ReadOnlyPrimary: ReadOnlyRestarted, Ring: RingLeave,

@@ -14,7 +14,7 @@ import (
 func (p *Policy) Validate() error {
 	var errs []error
 	bad := func(key string, value any, allowed string) {
-		errs = append(errs, fmt.Errorf("%s: %v is not allowed, want %s", key, value, allowed))
+		errs = append(errs, fmt.Errorf("%s: invalid value %v; expected %s", key, value, allowed))
 	}
 	positive := func(key string, d Duration) {
 		if d <= 0 {
@@ -29,11 +29,13 @@ func (p *Policy) Validate() error {
 		bad("detection.failure_threshold", det.FailureThreshold, "at least 1")
 	}
 	if det.MissedHeartbeats < 1 {
-		bad("detection.missed_heartbeats", det.MissedHeartbeats, "at least 1: between two heartbeats silence means nothing")
+		bad("detection.missed_heartbeats", det.MissedHeartbeats, "at least 1, because a replica normally receives nothing "+
+			"between two heartbeats")
 	}
 	if least := det.Interval + det.Timeout; det.MaxAge < least {
 		bad("detection.max_age", det.MaxAge,
-			fmt.Sprintf("at least detection.interval + detection.timeout (%s), or a slow answer is never fresh", least))
+			fmt.Sprintf("at least detection.interval + detection.timeout (%s); otherwise a slow response is always out of "+
+				"date", least))
 	}
 	oneOf(bad, "failover", p.Failover, Automatic, Manual)
 	oneOf(bad, "data_center.cross", p.DataCenter.Cross, Allow, LastResort, Forbid)
@@ -65,7 +67,7 @@ func (p *Policy) Validate() error {
 	positive("readers.max_lag", p.Readers.MaxLag)
 	if p.Switchover.Timeout > 0 && p.Switchover.Drain >= p.Switchover.Timeout {
 		bad("switchover.drain", p.Switchover.Drain,
-			fmt.Sprintf("less than switchover.timeout (%s), or no time is left to switch", p.Switchover.Timeout))
+			fmt.Sprintf("less than switchover.timeout (%s); otherwise no time is left for the switchover", p.Switchover.Timeout))
 	}
 	if p.WaitCount < 1 {
 		bad("wait_count", p.WaitCount, "at least 1")
@@ -79,24 +81,24 @@ func (p *Policy) Validate() error {
 
 func (h *Heartbeat) validate(bad func(key string, value any, allowed string)) {
 	if h.Interval != 0 && h.Interval.D() < 100*time.Millisecond {
-		bad("heartbeat.interval", h.Interval, "at least 100ms, or 0s for no heartbeats")
+		bad("heartbeat.interval", h.Interval, "at least 100ms, or 0s to disable heartbeats")
 	}
 	if h.FailoverAfter != 0 && h.FailoverAfter.D() < 5*time.Second {
-		bad("heartbeat.failover_after", h.FailoverAfter, "at least 5s, or 0s for no failover")
+		bad("heartbeat.failover_after", h.FailoverAfter, "at least 5s, or 0s to disable this failover")
 	}
 	if words := strings.Fields(h.LagQuery); h.LagQuery != "" &&
 		(len(words) == 0 || !strings.EqualFold(words[0], "SELECT") || strings.Contains(h.LagQuery, ";")) {
-		bad("heartbeat.lag_query", fmt.Sprintf("%q", h.LagQuery), "one SELECT without a semicolon")
+		bad("heartbeat.lag_query", fmt.Sprintf("%q", h.LagQuery), "a single SELECT without a semicolon")
 	}
 }
 
 func (s *ServerRule) validate(at string, bad func(key string, value any, allowed string)) {
 	if _, err := path.Match(s.Match, ""); err != nil || s.Match == "" {
-		bad(at+"match", fmt.Sprintf("%q", s.Match), "a shell pattern of host or host:port, such as db-*.example.org")
+		bad(at+"match", fmt.Sprintf("%q", s.Match), "a glob pattern for host or host:port, such as db-*.example.org")
 	}
 	oneOf(bad, at+"promotion", s.Promotion, "", Must, Prefer, Neutral, PreferNot, MustNot)
 	if s.Weight < 0 {
-		bad(at+"weight", s.Weight, "at least 1, or nothing")
+		bad(at+"weight", s.Weight, "at least 1, or no value")
 	}
 }
 

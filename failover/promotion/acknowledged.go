@@ -23,16 +23,16 @@ func mayHaveReleasedCommits(f *facts.Facts) string {
 		return ""
 	}
 	ended := slices.ContainsFunc(f.Primary.Views, func(v topology.View) bool { return v.Reach == topology.Refused })
-	return phrase.When(ended, "commits on primary %s were waiting for acknowledgements when its process ended, and MySQL "+
-		"confirms such commits in a shutdown", f.PrimaryAddr)
+	return phrase.When(ended, "commits on primary %s were waiting for acknowledgements when it stopped, and MySQL "+
+		"reports such commits as successful during a shutdown", f.PrimaryAddr)
 }
 
 // changeOf says what ends a refusal that another instance causes.
 func changeOf(q Criteria) string {
 	if q.Open {
-		return "start it; only a server rule with ignore: true accepts the loss of its transactions"
+		return "start that server, or add a server rule with ignore: true to accept the loss of its transactions"
 	}
-	return "start the other instance, or force it"
+	return "start the other instance"
 }
 
 // semiSyncReplicas are the replicas that may have acknowledged transactions.
@@ -127,14 +127,13 @@ func UnknownReplicas(f *facts.Facts, read, known int) string {
 	}
 	n := min(len(list), max(0, ref.SemiSync.Clients-known))
 	if ref.SemiSync.Unlisted > 0 {
-		n, list = n+ref.SemiSync.Unlisted, append(list, "a binary log consumer that acknowledges")
+		n, list = n+ref.SemiSync.Unlisted, append(list, "a binary log consumer with semi-sync enabled")
 	}
 	if n == 0 || read >= known+n-requiredAcknowledgements(f)+1 {
 		return ""
 	}
-	return fmt.Sprintf("%s may be the only one with some acknowledged transactions of primary %s, "+
-		"and is not known in this cluster",
-		strings.Join(list, " or "), f.PrimaryAddr)
+	return fmt.Sprintf("%s is not a known instance and may have the only copy of some acknowledged transactions from "+
+		"primary %s", strings.Join(list, " or "), f.PrimaryAddr)
 }
 
 // requiredAcknowledgements is how many replicas have acknowledged each commit.
@@ -147,8 +146,9 @@ func requiredAcknowledgements(f *facts.Facts) int {
 }
 
 // RegisterReplica is the action for replicas that the cluster does not know.
-const RegisterReplica = "disable semi-sync in a consumer; for a replica set its report_host and restart it, or run " +
-	"`remora forget` in the cluster that lists it, so that it is found here; or give it a server rule with ignore: true"
+const RegisterReplica = "if it is a binary log consumer, disable its semi-sync. If it is a replica, set its " +
+	"report_host and restart it, or run `remora forget` in the other cluster that lists it. To exclude it, add a server " +
+	"rule with ignore: true"
 
 // refuseLoss guarantees durability: semi_sync, which means that no acknowledged transaction is
 // lost. Each commit was acknowledged by WaitCount replicas. So of n replicas that may have
@@ -178,9 +178,9 @@ func (ch *Choice) refuseLoss() {
 	if ch.Policy.GTID == policy.GTIDDeclarative {
 		lost = nil // reported, but no reason for a refusal
 	}
-	start := fmt.Sprintf("start primary %s, or force it", ch.PrimaryAddr)
+	start := fmt.Sprintf("start primary %s", ch.PrimaryAddr)
 	if ch.Request.Open {
-		start = fmt.Sprintf("start primary %s; only a server rule with ignore: true accepts the loss of its transactions",
+		start = fmt.Sprintf("start primary %s, or add a server rule with ignore: true to accept the loss of its transactions",
 			ch.PrimaryAddr)
 	}
 	change := changeOf(ch.Request)
@@ -218,7 +218,7 @@ func (ch *Choice) lacksOnlyUnacknowledged() bool {
 func (ch *Choice) refuseUnsure(refuse func(sentence, change string), start string) {
 	v := ch.mayHaveAcknowledged()
 	if words := UnknownReplicas(ch.Facts, len(v.read), v.all()); words != "" && !ch.Request.Open {
-		refuse(words, RegisterReplica+"; or force it")
+		refuse(words, RegisterReplica+"")
 	}
 	need := v.all() - requiredAcknowledgements(ch.Facts) + 1
 	if v.all() == len(v.read) || len(v.read) >= need {
@@ -226,21 +226,21 @@ func (ch *Choice) refuseUnsure(refuse func(sentence, change string), start strin
 	}
 	if len(v.unread) > 0 {
 		ch.Unread = v.unread[0]
-		refuse(fmt.Sprintf("%s may hold acknowledged transactions that nobody else has and cannot be read: "+
-			"%d of %d semi-sync replicas are readable, %d are necessary",
+		refuse(fmt.Sprintf("%s is unavailable and may have the only copy of some acknowledged transactions (%d of %d "+
+			"semi-sync replicas are reachable, %d are required)",
 			topology.JoinAddrs(v.unread), len(v.read), v.all(), need), changeOf(ch.Request))
 	}
 	if len(v.unapplied) > 0 {
 		ch.Unread = v.unapplied[0]
-		refuse(fmt.Sprintf("acknowledged transactions may be lost: without GTID positioning "+
-			"the content of the relay log of %s is unknown until it is applied", topology.JoinAddrs(v.unapplied)),
-			"wait, start its SQL thread if it is stopped, or force it")
+		refuse(fmt.Sprintf("acknowledged transactions may be lost: without GTID positioning, Remora cannot tell what the "+
+			"relay log on %s contains until it is applied", topology.JoinAddrs(v.unapplied)),
+			"wait for the relay log to be applied, and start the SQL thread if it is stopped")
 	}
 	if len(v.restarted) > 0 {
 		ch.Unread = ch.PrimaryAddr
-		refuse(fmt.Sprintf("acknowledged transactions may be lost: %s restarted after primary %s was last read (%s) "+
-			"or just before, and a restart may discard the relay log: "+
-			"%d of %d semi-sync replicas ran without a restart, %d are necessary",
+		refuse(fmt.Sprintf("acknowledged transactions may be lost: %s restarted after primary %s was last seen (%s) or "+
+			"just before, and a restart can discard the relay log. Only %d of %d semi-sync replicas did not restart, but %d "+
+			"are required",
 			topology.JoinAddrs(v.restarted), ch.PrimaryAddr, ch.Ago(primaryReadAt(ch.Facts)), len(v.read), v.all(), need), start)
 	}
 }
@@ -255,8 +255,8 @@ func (ch *Choice) lacking() string {
 	st, ref := ch.Primary.State, ch.Reference()
 	waits := ref != nil && ref.SemiSync.SourceEnabled && ref.SemiSync.SourceActive
 	if !ch.UsesGTID {
-		return phrase.When(ref != nil && !waits, "semi-sync was off on primary %s when it was last read, %s, "+
-			"and without GTID it is unknown what it had executed", ch.PrimaryAddr, ch.Ago(ch.Primary.ReadAt))
+		return phrase.When(ref != nil && !waits, "semi-sync was off when primary %s was last seen (%s), and without GTID "+
+			"Remora cannot tell what it had executed", ch.PrimaryAddr, ch.Ago(ch.Primary.ReadAt))
 	}
 	// Two servers are never read at the same instant: a living primary continues, and
 	// sends what it executes.
@@ -272,10 +272,10 @@ func (ch *Choice) lacking() string {
 		return ""
 	}
 	rest := ch.final().Missing(known)
-	words := fmt.Sprintf("%s lacks %s that primary %s had executed when it was last read, %s: %s",
+	words := fmt.Sprintf("%s is missing %s that primary %s had executed when it was last seen (%s): %s",
 		ch.Best.Addr(), rest.Amount(), ch.PrimaryAddr, ch.Ago(ch.Primary.ReadAt), rest)
 	if ref != nil && !waits {
-		words += "; semi-sync was off there"
+		words += "; semi-sync was off on the primary"
 	}
 	return words
 }
@@ -346,10 +346,10 @@ func (ch *Choice) awaitMore() {
 		ch.Wait = true
 		ch.Refusals = append(ch.Refusals, failover.Refusal{
 			Rule: "known_loss", Subject: i.Addr, Overridable: true,
-			Message: fmt.Sprintf("%s has just started and lacks %s that %s had (read %s); "+
-				"Remora waits for %s for another %s: %s",
+			Message: fmt.Sprintf("%s has just started and is missing %s that %s had (last seen %s); Remora will wait for %s "+
+				"for another %s: %s",
 				ch.Best.Addr(), rest.Amount(), i.Addr, ch.Ago(i.ReadAt), i.Addr, phrase.Duration(left), rest),
-			Remedy: fmt.Sprintf("start %s, wait, or force it", i.Addr),
+			Remedy: fmt.Sprintf("start %s, or wait", i.Addr),
 		})
 	}
 }

@@ -166,15 +166,15 @@ func (s *selection) describe(x *Candidate) failover.Candidate {
 	switch {
 	case s.Request.Kind == failover.KindSwitchover:
 	case x.donor != nil:
-		c.Rank = append(c.Rank, fmt.Sprintf("fetches from %s what it has not received", x.donor.Addr()))
+		c.Rank = append(c.Rank, fmt.Sprintf("will fetch its missing transactions from %s", x.donor.Addr()))
 	case x.level == 0:
-		c.Rank = append(c.Rank, "no instance received more")
+		c.Rank = append(c.Rank, "no instance has received more transactions")
 	default:
 		c.Rank = append(c.Rank, fmt.Sprintf("%s received more", phrase.Count(x.level, "instance")))
 	}
 	c.Rank = append(c.Rank, "promotion rule "+string(x.rule.Promotion))
 	if x.rule.DataCenter != "" {
-		words := "data centre " + x.rule.DataCenter
+		words := "data center " + x.rule.DataCenter
 		if s.Policy.Server(s.PrimaryAddr).DataCenter == x.rule.DataCenter {
 			words += ", the primary's"
 		}
@@ -182,7 +182,7 @@ func (s *selection) describe(x *Candidate) failover.Candidate {
 	}
 	c.Rank = append(c.Rank, "version "+x.St.Version)
 	if len(x.lost) > 0 {
-		c.Rank = append(c.Rank, topology.JoinAddrs(x.lost)+" could not follow it")
+		c.Rank = append(c.Rank, topology.JoinAddrs(x.lost)+" could not replicate from it")
 	}
 	if x.lagKnown {
 		c.Rank = append(c.Rank, "lag "+phrase.Duration(x.lag))

@@ -109,7 +109,7 @@ func (ch *Choice) refuseDivergent(sources []*Candidate) {
 			if a.Counted.Compare(b.Counted) == gtid.Divergent {
 				ch.Refusals = append(ch.Refusals, failover.Refusal{
 					Rule: "divergent", Subject: a.Addr(), Overridable: true, Message: divergence(a, b),
-					Remedy: "a forced failover that names its target loses the transactions of the other one",
+					Remedy: "force a failover and choose the new primary with --to; this loses the other server's transactions",
 				})
 			}
 		}
@@ -139,21 +139,21 @@ func (ch *Choice) refuseNobody() {
 		case target == ch.PrimaryAddr:
 			sentence = fmt.Sprintf("%s is already the primary", target)
 		case ch.Policy.Server(target).Ignore:
-			sentence = fmt.Sprintf("%s is ignored by a server rule", target)
+			sentence = fmt.Sprintf("%s is excluded by a server rule", target)
 		}
 		ch.Refusals = append(ch.Refusals, failover.Refusal{Rule: "target", Subject: target, Message: sentence,
-			Remedy: "name one of its replicas"})
+			Remedy: "choose one of the primary's replicas"})
 		return
 	}
-	change := "nothing can be promoted until a replica can be read"
+	change := "start a replica, or restore the sidecars' access to one"
 	if len(ch.All) > 0 {
-		change = "see the refusals of each instance"
+		change = "see the reasons listed for each instance"
 	}
 	if ch.Wait {
-		change += "; Remora decides again while they catch up"
+		change += "; Remora will check again as they catch up"
 	}
 	ch.Refusals = append(ch.Refusals, failover.Refusal{
-		Rule: "no_candidate", Message: fmt.Sprintf("no instance of cluster %s can be promoted",
+		Rule: "no_candidate", Message: fmt.Sprintf("no instance in cluster %s can be promoted",
 			ch.Snapshot.Cluster), Remedy: change,
 	})
 	for _, x := range ch.All {
@@ -244,11 +244,8 @@ func (s *selection) ranking() func(a, b *Candidate) int {
 	series, format := facts.MostCommon(s.Facts, facts.ReleaseSeries), facts.MostCommon(s.Facts,
 		func(st *topology.State) string { return st.BinlogFormat })
 	return func(a, b *Candidate) int {
-		return cmp.Or(
-			facts.FalseFirst(!a.Fits(s.Request.Forced), !b.Fits(s.Request.Forced)),
-			facts.FalseFirst(a.Late, b.Late),
-			cmp.Compare(a.resort, b.resort),
-			cmp.Compare(a.level, b.level),
+		return cmp.Or(facts.FalseFirst(!a.Fits(s.Request.Forced), !b.Fits(s.Request.Forced)),
+			facts.FalseFirst(a.Late, b.Late), cmp.Compare(a.resort, b.resort), cmp.Compare(a.level, b.level),
 			cmp.Compare(a.slow, b.slow),
 			// in a ring, prefer the other primary: that ends the ring
 			facts.FalseFirst(a.Inst != s.CoPrimary, b.Inst != s.CoPrimary),

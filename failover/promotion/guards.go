@@ -17,7 +17,7 @@ func FailoverGuards(f *facts.Facts) []failover.Refusal {
 		list = append(list, failover.Refusal{
 			Rule: "member", Subject: f.PrimaryAddr, Message: fmt.Sprintf("%s is managed by %s, which elects its own primary",
 				f.PrimaryAddr, m),
-			Remedy: "use the tools of that cluster",
+			Remedy: "use the tools for that cluster type",
 		})
 	}
 	if r := facts.RefuseInactive(f); r != nil {
@@ -25,7 +25,7 @@ func FailoverGuards(f *facts.Facts) []failover.Refusal {
 	}
 	if f.Policy.Failover != policy.Automatic {
 		list = append(list, failover.Refusal{
-			Rule: "manual", Subject: f.PrimaryAddr, Message: fmt.Sprintf("the policy of cluster %s is failover: %s", f.Snapshot.Cluster,
+			Rule: "manual", Subject: f.PrimaryAddr, Message: fmt.Sprintf("the policy for cluster %s has failover: %s", f.Snapshot.Cluster,
 				f.Policy.Failover),
 			Remedy: fmt.Sprintf("run `remora failover %s`, or set failover: automatic", f.Snapshot.Cluster), Overridable: true,
 		})
@@ -67,9 +67,9 @@ func antiFlap(f *facts.Facts) *failover.Refusal {
 	}
 	return &failover.Refusal{
 		Rule: "anti_flap", Subject: f.PrimaryAddr, Overridable: true,
-		Message: fmt.Sprintf("failover %s ended %s, so there is no automatic failover until %s (anti_flap: %s)",
+		Message: fmt.Sprintf("failover %s ended %s, so automatic failover is blocked until %s (anti_flap: %s)",
 			last.Intent.ID, f.Ago(ended), until.UTC().Format("15:04:05 UTC"), f.Policy.AntiFlap),
-		Remedy: fmt.Sprintf("run `remora ack %s`, which allows it at once", f.Snapshot.Cluster),
+		Remedy: fmt.Sprintf("run `remora ack %s` to allow a failover now", f.Snapshot.Cluster),
 	}
 }
 
@@ -84,8 +84,7 @@ func refuseUnfenced(f *facts.Facts) []failover.Refusal {
 		if p.Hung && !p.RoutesNothing() {
 			cause, action := facts.ClosedProxy(f, p)
 			list = append(list, failover.Refusal{Rule: "proxies", Message: phrase.Clause(cause),
-				Remedy:  phrase.Clause(action.Text),
-				Command: action.Command})
+				Remedy: phrase.Clause(action.Text), Command: action.Command})
 		}
 	}
 	return list

@@ -49,9 +49,8 @@ func LostTransactions(c *failover.Case) []failover.LostPart {
 		if rest.Empty() {
 			continue
 		}
-		sentence := fmt.Sprintf("%s of %s (read %s) that %s does not have: %s", phrase.Count(rest.Count(), "transaction"),
-			i.Addr, f.Ago(i.ReadAt),
-			c.Intent.To, facts.ClipSet(rest))
+		sentence := fmt.Sprintf("%s on %s (last seen %s) that %s does not have: %s", phrase.Count(rest.Count(), "transaction"),
+			i.Addr, f.Ago(i.ReadAt), c.Intent.To, facts.ClipSet(rest))
 		part := failover.LostPart{Message: sentence, IsEstimate: i.Addr == c.Intent.From}
 		if i.Addr == c.Intent.From && f.Policy.Durability == policy.SemiSync && !c.Intent.Forced {
 			part.Message, part.IsUnacknowledged = sentence+"; no replica had acknowledged them", true
@@ -103,7 +102,7 @@ func discardedTransactions(f *facts.Facts, to *topology.Instance) []failover.Los
 		if rest := facts.KeepOrigin(i.State.Lost,
 			from).SubtractCertain(to.State.Executed.Union(from.Executed)); !rest.Empty() {
 			lost = append(lost, failover.LostPart{Message: fmt.Sprintf(
-				"%s that %s had received and has lost, and %s does not have: %s",
+				"%s that %s received but later lost, and that %s does not have: %s",
 				phrase.Count(rest.Count(), "transaction"), i.Addr, to.Addr, facts.ClipSet(rest))})
 		}
 	}
@@ -132,16 +131,15 @@ func unknownLoss(f *facts.Facts, in *failover.Intent) failover.LostPart {
 		return failover.LostPart{}
 	case from == nil || from.State == nil:
 		return failover.LostPart{IsEstimate: true,
-			Message: fmt.Sprintf("writes of %s that no replica received are unknown: it was never read", in.From)}
+			Message: fmt.Sprintf("writes on %s that no replica received are unknown, because Remora never saw its status", in.From)}
 	case !from.Fresh():
 		return failover.LostPart{IsEstimate: true,
-			Message: fmt.Sprintf("writes of %s after its last reading, %s before the start of the %s, are unknown",
+			Message: fmt.Sprintf("writes on %s after it was last seen (%s before the %s started) are unknown",
 				in.From, phrase.Duration(max(0, in.At.Sub(from.ReadAt))), in.Kind)}
 	case from.ReadAt.Add(-from.State.Uptime.D()).After(in.At), !from.State.Lost.Empty(),
 		in.Code == facts.CodePrimaryLostTransactions:
 		return failover.LostPart{Message: fmt.Sprintf(
-			"%s has restarted: it may have lost acknowledged transactions that it had not synced to disk",
-			in.From)}
+			"%s restarted and may have lost acknowledged transactions that were not synced to disk", in.From)}
 	}
 	return failover.LostPart{}
 }
@@ -170,7 +168,7 @@ func (ch *Choice) wouldLose() {
 			continue
 		}
 		if gone := ch.final().Missing(writtenByPrimary(ch.Facts, x.St.Lost)); !gone.Empty() {
-			ch.lost = append(ch.lost, fmt.Sprintf("%s that %s had received and has lost, and %s will not have: %s",
+			ch.lost = append(ch.lost, fmt.Sprintf("%s that %s received but later lost, and that %s will not have: %s",
 				gone.Amount(), x.Addr(), ch.Best.Addr(), gone))
 			ch.Missing, ch.Unread = ch.Missing.Union(gone.Set), ch.PrimaryAddr
 		}
@@ -182,7 +180,7 @@ func (ch *Choice) wouldLose() {
 			rest = ch.final().Missing(writtenByPrimary(ch.Facts, x.St.Received()))
 		}
 		if !rest.Empty() {
-			ch.lost = append(ch.lost, fmt.Sprintf("%s received by %s (read %s) that %s will not have: %s",
+			ch.lost = append(ch.lost, fmt.Sprintf("%s received by %s (last seen %s) that %s will not have: %s",
 				rest.Amount(), x.Addr(), ch.Ago(x.Inst.ReadAt), ch.Best.Addr(), rest))
 			ch.Missing = ch.Missing.Union(rest.Set)
 			if !x.Inst.Fresh() {
@@ -197,22 +195,21 @@ func (ch *Choice) wouldLose() {
 func (ch *Choice) ExpectedLoss() []string {
 	loss := slices.Clone(ch.lost)
 	if ch.Primary == nil || ch.Primary.State == nil {
-		return append(loss, fmt.Sprintf("the writes of primary %s are unknown: it was never read", ch.PrimaryAddr))
+		return append(loss, fmt.Sprintf("the writes on primary %s are unknown, because Remora never saw its status", ch.PrimaryAddr))
 	}
 	st := ch.Primary.State
 	if rest := ch.final().Missing(ch.Position(st, st.Executed)); !rest.Empty() {
-		loss = append(loss, fmt.Sprintf("%s executed by primary %s (read %s) that %s has not received: %s",
+		loss = append(loss, fmt.Sprintf("%s executed on primary %s (last seen %s) that %s has not received: %s",
 			rest.Amount(), ch.PrimaryAddr, ch.Ago(ch.Primary.ReadAt), ch.Best.Addr(), rest))
 	}
 	switch {
 	case ch.Primary.Fresh():
 		loss = append(loss,
-			fmt.Sprintf("the writes of primary %s until all proxies are fenced, if %s does not receive them",
+			fmt.Sprintf("any writes that primary %s commits before all proxies are fenced and that %s does not receive",
 				ch.PrimaryAddr, ch.Best.Addr()))
 	default:
-		loss = append(loss,
-			fmt.Sprintf("the last writes of primary %s are unknown: its last reading is %s old",
-				ch.PrimaryAddr, phrase.Duration(ch.Snapshot.TakenAt.Sub(ch.Primary.ReadAt))))
+		loss = append(loss, fmt.Sprintf("the last writes on primary %s are unknown, because its last status is %s old",
+			ch.PrimaryAddr, phrase.Duration(ch.Snapshot.TakenAt.Sub(ch.Primary.ReadAt))))
 	}
 	return loss
 }

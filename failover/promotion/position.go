@@ -24,14 +24,13 @@ func incomparable(s *selection, x *Candidate) string {
 	src := facts.ChannelByPosition(s.Facts, x.Inst, s.PrimaryAddr)
 	switch {
 	case src == nil:
-		return fmt.Sprintf("%s replicates from %s, not directly from primary %s: without GTID, "+
-			"its position cannot be compared",
+		return fmt.Sprintf("%s replicates from %s instead of primary %s, so its position cannot be compared without GTID",
 			x.Addr(), s.Snapshot.SourceOf(x.Addr()), s.PrimaryAddr)
 	case !facts.SameSource(s.Facts, src, s.PrimaryAddr):
-		return fmt.Sprintf("%s received from server %s, but primary %s is %s: without GTID its position cannot be compared",
-			x.Addr(), src.SourceID, s.PrimaryAddr, s.Primary.State.ID())
+		return fmt.Sprintf("%s last replicated from server ID %s, but primary %s has ID %s, so the positions cannot be "+
+			"compared without GTID", x.Addr(), src.SourceID, s.PrimaryAddr, s.Primary.State.ID())
 	case src.ReceivedPosition().Compare(src.ReceivedPosition()) != gtid.Equal:
-		return fmt.Sprintf("%s does not report its position in the binary log of %s, and has no GTID", x.Addr(),
+		return fmt.Sprintf("%s does not use GTID and does not report its position in the binary log of %s", x.Addr(),
 			s.PrimaryAddr)
 	}
 	return ""
@@ -79,9 +78,8 @@ func replicasLeftOut(f *facts.Facts, in *failover.Intent) []string {
 		held := src.ReceivedPosition()
 		switch {
 		case held.Compare(an.Source) == gtid.Ahead:
-			list = append(list, fmt.Sprintf("transactions received by %s (read %s) that %s does not have: "+
-				"%s to %s of the binary log of %s",
-				i.Addr, f.Ago(i.ReadAt), an.Target, an.Source, held, in.From))
+			list = append(list, fmt.Sprintf("transactions received by %s (last seen %s) that %s does not have: positions %s "+
+				"to %s in the binary log of %s", i.Addr, f.Ago(i.ReadAt), an.Target, an.Source, held, in.From))
 		case src.AppliedTo != an.Source:
 			list = append(list, fmt.Sprintf("%s cannot follow %s: %s", i.Addr, an.Target,
 				facts.DescribeMissedAnchor(src.AppliedTo, in)))
@@ -100,7 +98,7 @@ func (s *selection) behind(o *Candidate, x *Candidate) string {
 	if src == nil || o.received.Log.Compare(src.AppliedTo) != gtid.Behind {
 		return ""
 	}
-	return fmt.Sprintf("%s received up to %s, and %s has executed up to %s: without GTID it cannot fetch the rest there",
+	return fmt.Sprintf("%s received up to %s, but %s has executed only up to %s and cannot fetch the rest without GTID",
 		o.Addr(), o.received, x.Addr(), src.AppliedTo)
 }
 

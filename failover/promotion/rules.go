@@ -116,47 +116,47 @@ var PromotionChecks = []PromotionCheck{
 		return fmt.Sprintf("%s was read %s", x.Addr(), s.Ago(x.Inst.ReadAt))
 	}},
 	{"candidate replicates directly", func(s *selection, x *Candidate) string {
-		return fmt.Sprintf("%s replicates from %s, both threads run", x.Addr(), s.PrimaryAddr)
+		return fmt.Sprintf("%s replicates from %s, and both threads are running", x.Addr(), s.PrimaryAddr)
 	}},
 	{"lag", func(s *selection, x *Candidate) string {
 		if !x.lagKnown {
 			return fmt.Sprintf("%s does not report its lag", x.Addr())
 		}
-		return fmt.Sprintf("%s lags by %s, at most %s", x.Addr(), phrase.Duration(x.lag), s.Policy.Switchover.MaxLag)
+		return fmt.Sprintf("%s is lagging by %s (limit: %s)", x.Addr(), phrase.Duration(x.lag), s.Policy.Switchover.MaxLag)
 	}},
 	{"GTID", func(_ *selection, x *Candidate) string {
 		return fmt.Sprintf("%s received all transactions up to %s", x.Addr(), x.received)
 	}},
 	{"binary log", func(_ *selection, x *Candidate) string {
-		return fmt.Sprintf("%s logs all that it replicates, in format %s", x.Addr(), x.St.BinlogFormat)
+		return fmt.Sprintf("%s logs all replicated transactions, with binlog_format %s", x.Addr(), x.St.BinlogFormat)
 	}},
 	{"version", func(_ *selection, x *Candidate) string {
-		return fmt.Sprintf("%s runs %s, the others can follow", x.Addr(), x.St.Version)
+		return fmt.Sprintf("%s runs %s, and the other servers can replicate from that version", x.Addr(), x.St.Version)
 	}},
 	{"complete data", func(s *selection, x *Candidate) string {
-		return fmt.Sprintf("%s has all data of %s, or can still receive them", x.Addr(), s.PrimaryAddr)
+		return fmt.Sprintf("%s has all data from %s, or can still receive it", x.Addr(), s.PrimaryAddr)
 	}},
 	{"no errant transactions", func(s *selection, x *Candidate) string {
-		return fmt.Sprintf("%s has nothing that primary %s did not write", x.Addr(), s.PrimaryAddr)
+		return fmt.Sprintf("%s has no transactions that primary %s did not write", x.Addr(), s.PrimaryAddr)
 	}},
 	{"promotion rule", func(_ *selection, x *Candidate) string {
 		return fmt.Sprintf("%s has promotion rule %s", x.Addr(), x.rule.Promotion)
 	}},
-	{"data centre", func(s *selection, x *Candidate) string {
+	{"data center", func(s *selection, x *Candidate) string {
 		if x.resort > 0 {
-			return fmt.Sprintf("%s is in another data centre or region than %s, as the last resort", x.Addr(), s.PrimaryAddr)
+			return fmt.Sprintf("%s is in a different data center or region from %s, which the policy allows as a last resort", x.Addr(), s.PrimaryAddr)
 		}
-		return fmt.Sprintf("promoting %s crosses no border that the policy forbids", x.Addr())
+		return fmt.Sprintf("the policy allows the data center and region of %s", x.Addr())
 	}},
 	{"writes", func(s *selection, x *Candidate) string {
 		if s.Tested(x.Addr()) == nil {
-			return fmt.Sprintf("nothing is known to prevent writes to %s; no login was tested", x.Addr())
+			return fmt.Sprintf("no known problem prevents writes to %s, but the login was not tested", x.Addr())
 		}
-		return fmt.Sprintf("Remora can log in to %s, and nothing prevents writes there", x.Addr())
+		return fmt.Sprintf("Remora can log in to %s, and nothing is blocking writes", x.Addr())
 	}},
 	{"wait count", func(s *selection, x *Candidate) string {
 		if s.Policy.Durability != policy.SemiSync {
-			return "durability is async: commits wait for no acknowledgement"
+			return "durability is async, so commits do not wait for acknowledgements"
 		}
 		return fmt.Sprintf("%s will wait for %d", x.Addr(), s.WaitCount(x.Inst))
 	}},

@@ -14,7 +14,7 @@ import (
 func hasForgotten(_ *selection, x *Candidate) string { return facts.DescribeForgotten(x.Inst) }
 
 func sharesServerID(s *selection, x *Candidate) string {
-	return phrase.When(facts.HasIDOfPrimary(s.Facts, x.Inst), "%s has the server_id of primary %s", x.Addr(),
+	return phrase.When(facts.HasIDOfPrimary(s.Facts, x.Inst), "%s has the same server_id as primary %s", x.Addr(),
 		s.PrimaryAddr)
 }
 
@@ -28,8 +28,7 @@ func notReplicating(s *selection, x *Candidate) string {
 		return fmt.Sprintf("%s does not replicate", x.Addr())
 	default:
 		return phrase.When(!s.Related(x.Addr()), "%s replicates from %s, not from primary %s", x.Addr(),
-			s.Snapshot.SourceOf(x.Addr()),
-			s.PrimaryAddr)
+			s.Snapshot.SourceOf(x.Addr()), s.PrimaryAddr)
 	}
 }
 
@@ -40,8 +39,7 @@ func withoutGTID(s *selection, x *Candidate) string {
 
 func severalSources(_ *selection, x *Candidate) string {
 	return phrase.When(x.St.MultiSource(),
-		"%s replicates from several sources (%s), and a promotion would remove them all",
-		x.Addr(), ChannelsOf(x.St))
+		"%s replicates from several sources (%s), and a promotion would remove them all", x.Addr(), ChannelsOf(x.St))
 }
 
 // ChannelsOf lists the sources of a replica, each with the name of its channel.
@@ -63,7 +61,7 @@ func cannotApply(s *selection, x *Candidate) string {
 		stoppedInTransaction(s.Facts, x.Inst) {
 		return ""
 	}
-	return fmt.Sprintf("%s cannot apply what it received%s", x.Addr(), phrase.Colon(src.SQLError))
+	return fmt.Sprintf("%s cannot apply its relay log%s", x.Addr(), phrase.Colon(src.SQLError))
 }
 
 func filtered(_ *selection, x *Candidate) string {
@@ -71,11 +69,11 @@ func filtered(_ *selection, x *Candidate) string {
 	if src == nil || src.Filters == "" {
 		return ""
 	}
-	return fmt.Sprintf("%s replicates with filters%s: it lacks data", x.Addr(), phrase.Colon(src.Filters))
+	return fmt.Sprintf("%s has replication filters%s, so it is missing data", x.Addr(), phrase.Colon(src.Filters))
 }
 
 func delayedOnPurpose(_ *selection, x *Candidate) string {
-	return phrase.When(facts.Delayed(x.St), "%s is delayed by %s on purpose", x.Addr(), DelayOf(x.St))
+	return phrase.When(facts.Delayed(x.St), "%s is configured with a replication delay of %s", x.Addr(), DelayOf(x.St))
 }
 
 // DelayOf returns the configured replication delay of a server; 0 without one.
@@ -106,7 +104,7 @@ func mayLackRows(s *selection, x *Candidate) string {
 func receivedNothing(s *selection, x *Candidate) string {
 	executed := s.Primary != nil && s.Primary.State != nil && !s.Primary.State.Executed.Empty()
 	return phrase.When(executed && x.Inst.Fresh() && x.received.Empty(),
-		"%s has received none of the transactions of primary %s", x.Addr(), s.PrimaryAddr)
+		"%s has not received any transactions from primary %s", x.Addr(), s.PrimaryAddr)
 }
 
 func lacksPurged(s *selection, x *Candidate) string {
@@ -114,14 +112,13 @@ func lacksPurged(s *selection, x *Candidate) string {
 		return ""
 	}
 	gap := facts.LacksForever(s.Facts, s.Primary.State, x.St)
-	return phrase.When(!gap.Empty(), "%s lacks %s that primary %s has purged, so it cannot catch up: %s",
+	return phrase.When(!gap.Empty(), "%s is missing %s that primary %s has purged, so it cannot catch up: %s",
 		x.Addr(), phrase.Count(gap.Count(), "transaction"), s.PrimaryAddr, facts.ClipSet(gap))
 }
 
 func indirect(s *selection, x *Candidate) string {
 	return phrase.When(s.beginsSwitchover() && x.Inst.Fresh() &&
-		!x.direct, "%s does not replicate directly from primary %s",
-		x.Addr(), s.PrimaryAddr)
+		!x.direct, "%s does not replicate directly from primary %s", x.Addr(), s.PrimaryAddr)
 }
 
 func replicationStopped(s *selection, x *Candidate) string {
@@ -129,7 +126,7 @@ func replicationStopped(s *selection, x *Candidate) string {
 	if !s.beginsSwitchover() || src == nil || src.IO == topology.ThreadYes && src.SQL == topology.ThreadYes {
 		return ""
 	}
-	return fmt.Sprintf("%s does not replicate: IO thread %s, SQL thread %s", x.Addr(), facts.OrUnknown(src.IO),
+	return fmt.Sprintf("%s is not replicating (IO thread: %s, SQL thread: %s)", x.Addr(), facts.OrUnknown(src.IO),
 		facts.OrUnknown(src.SQL))
 }
 
@@ -150,8 +147,8 @@ func outdated(s *selection, x *Candidate) string {
 		missed = max(missed, facts.MissedTime(s.Facts, src).D())
 	}
 	return phrase.When(lacks > 0 && missed > s.Policy.Lag.Max.D(),
-		"%s lacks %s that primary %s had executed, and no instance can supply them: "+
-			"it received nothing for about %s while the primary was alive",
+		"%s is missing %s that primary %s had executed, and no other instance has them. It received nothing for about %s "+
+			"while the primary was running",
 		x.Addr(), phrase.Count(lacks, "transaction"), s.PrimaryAddr, phrase.Duration(missed))
 }
 
@@ -161,13 +158,12 @@ func lagsTooMuch(s *selection, x *Candidate) string {
 	}
 	switch limit := s.maxLag(); {
 	case !x.lagKnown:
-		return fmt.Sprintf("%s has not applied all that it received, and its lag is unknown", x.Addr())
+		return fmt.Sprintf("%s has not applied its entire relay log, and its lag is unknown", x.Addr())
 	case x.lag <= limit.D():
-		return fmt.Sprintf("%s has to fetch %s from %s, for which it may need more than %s", x.Addr(),
-			phrase.Count(x.fetch, "transaction"),
-			x.donor.Addr(), limit)
+		return fmt.Sprintf("%s must fetch %s from %s, which may take longer than %s", x.Addr(),
+			phrase.Count(x.fetch, "transaction"), x.donor.Addr(), limit)
 	default:
-		return fmt.Sprintf("%s lags by %s, more than %s", x.Addr(), phrase.Duration(x.lag), limit)
+		return fmt.Sprintf("%s is lagging by %s, which is more than %s", x.Addr(), phrase.Duration(x.lag), limit)
 	}
 }
 

@@ -6,8 +6,8 @@ var PromotionRules = []promotionRule{
 	{
 		Rule: Rule{
 			Name: "stale", Title: "Remora cannot read SUBJECT",
-			Meaning: "Remora has no current reading of the instance.",
-			Remedy:  "start the server, or repair the network to it",
+			Meaning: "Remora does not have a current status for the instance.",
+			Remedy:  "start the server, or fix the network connection to it",
 		},
 		Check: "candidate reachable", find: unread,
 	},
@@ -15,16 +15,16 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "member", Title: "SUBJECT belongs to Group Replication or Galera",
 			Meaning: "Group Replication or Galera manages the server and elects its own primary.",
-			Remedy:  "change the primary with the tools of that cluster",
+			Remedy:  "change the primary with the Group Replication or Galera tools",
 		},
 		Check: "candidate replicates directly", find: managedElsewhere,
 	},
 	{
 		Rule: Rule{
 			Name: "flavor", Overridable: true, Title: "SUBJECT runs a different database product",
-			Meaning: "The server runs MariaDB in a cluster of MySQL, or the reverse. The other servers could not " +
+			Meaning: "The server runs MariaDB in a MySQL cluster, or MySQL in a MariaDB cluster. The other servers could not " +
 				"replicate from it.",
-			Remedy: "promote another instance, or force it",
+			Remedy: "promote another instance",
 		},
 		Check: "version", find: otherFlavor,
 	},
@@ -32,7 +32,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "busy", Title: "SUBJECT is being rejoined",
 			Meaning: "Remora is rejoining the instance to the cluster.",
-			Remedy:  "wait until the rejoin has ended",
+			Remedy:  "wait for the rejoin to finish",
 		},
 		Check: "candidate replicates directly", find: beingRejoined,
 	},
@@ -40,7 +40,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "no_replica", Title: "SUBJECT does not replicate from the primary",
 			Meaning: "The instance does not replicate from the primary.",
-			Remedy:  "configure it as a replica of the primary, even if the primary is dead",
+			Remedy:  "configure the instance as a replica of the primary, even if the primary is dead",
 		},
 		Check: "candidate replicates directly", find: notReplicating,
 	},
@@ -48,24 +48,25 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "gtid", Title: "SUBJECT does not use GTID positioning",
 			Meaning: "The instance does not use GTID positioning, but the cluster does.",
-			Remedy:  "enable GTID positioning on it: MASTER_USE_GTID=slave_pos, or SOURCE_AUTO_POSITION=1",
+			Remedy:  "enable GTID positioning on the instance with MASTER_USE_GTID=slave_pos or SOURCE_AUTO_POSITION=1",
 		},
 		Check: "GTID", find: withoutGTID,
 	},
 	{
 		Rule: Rule{
 			Name: "position", Title: "The binary log position of SUBJECT cannot be compared",
-			Meaning: "The cluster does not use GTID. The binary log position of the instance cannot be compared " +
-				"with the others.",
-			Remedy: "make it replicate directly from the primary, or enable GTID positioning in the cluster",
+			Meaning: "The cluster does not use GTID, and the instance's binary log position cannot be compared with those of " +
+				"the other replicas.",
+			Remedy: "make the instance replicate directly from the primary, or enable GTID positioning in the cluster",
 		},
 		Check: "GTID", find: incomparable,
 	},
 	{
 		Rule: Rule{
 			Name: "log_bin", Title: "SUBJECT does not log the transactions that it applies",
-			Meaning: "The server does not log the transactions that it replicates, so no replica could follow it.",
-			Remedy:  "enable log_bin and log_replica_updates (log_slave_updates) on it",
+			Meaning: "The server does not write replicated transactions to its binary log, so other servers could not " +
+				"replicate from it.",
+			Remedy: "enable log_bin and log_replica_updates (log_slave_updates) on the server",
 		},
 		Check: "binary log", find: withoutLog,
 	},
@@ -73,15 +74,15 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "channels", Overridable: true, Title: "SUBJECT replicates from several sources",
 			Meaning: "The instance replicates from several sources. A promotion would remove all of them.",
-			Remedy:  "keep only the channel from the primary, or force it",
+			Remedy:  "remove all replication channels except the one from the primary",
 		},
 		Check: "candidate replicates directly", find: severalSources,
 	},
 	{
 		Rule: Rule{
 			Name: "sql_error", Title: "An error stopped the applier on SUBJECT",
-			Meaning: "An error stopped replication: the instance cannot apply what it received.",
-			Remedy:  "correct the error that SHOW REPLICA STATUS shows",
+			Meaning: "An error stopped replication, so the instance cannot apply its relay log.",
+			Remedy:  "fix the error shown by SHOW REPLICA STATUS",
 		},
 		Check: "candidate replicates directly", find: cannotApply,
 	},
@@ -89,7 +90,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "must_not", Overridable: true, Title: "The policy forbids promoting SUBJECT",
 			Meaning: "A server rule in the policy forbids the promotion.",
-			Remedy:  "change its promotion rule, or force it",
+			Remedy:  "change the server's promotion rule",
 		},
 		Check: "promotion rule", find: mustNot,
 	},
@@ -97,33 +98,34 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "downtime", Overridable: true, Title: "SUBJECT is in downtime",
 			Command: "remora downtime end CLUSTER INSTANCE",
-			Meaning: "The instance is in downtime. For a primary, Remora starts no automatic failover.",
-			Remedy:  "run `remora downtime end CLUSTER INSTANCE`, or force it",
+			Meaning: "The instance is in downtime, so Remora does not promote it. If it is the primary, Remora does not fail " +
+				"over automatically.",
+			Remedy: "run `remora downtime end CLUSTER INSTANCE`",
 		},
 		Check: "promotion rule", find: inDowntime,
 	},
 	{
 		Rule: Rule{
 			Name: "filters", Overridable: true, Title: "SUBJECT has replication filters",
-			Meaning: "The instance replicates with filters, so it lacks data.",
-			Remedy:  "remove its replication filters, or force it",
+			Meaning: "The instance has replication filters, so it is missing data.",
+			Remedy:  "remove the replication filters",
 		},
 		Check: "binary log", find: filtered,
 	},
 	{
 		Rule: Rule{
 			Name: "binlog_filters", Overridable: true, Title: "SUBJECT has binary log filters",
-			Meaning: "The binary log of the server leaves out databases (binlog_do_db, binlog_ignore_db). Its " +
-				"replicas would lack them.",
-			Remedy: "remove these options from its option file and restart it, or force it",
+			Meaning: "The server's binary log excludes some databases (binlog_do_db, binlog_ignore_db), so its replicas would " +
+				"not receive changes to them.",
+			Remedy: "remove these options from the option file and restart the server",
 		},
 		Check: "binary log", find: logFiltered,
 	},
 	{
 		Rule: Rule{
 			Name: "delayed", Overridable: true, Title: "SUBJECT is a delayed replica",
-			Meaning: "Replication of the instance is delayed on purpose.",
-			Remedy:  "remove its delay, or force it",
+			Meaning: "The instance is configured with a replication delay.",
+			Remedy:  "remove the replication delay",
 		},
 		Check: "promotion rule", find: delayedOnPurpose,
 	},
@@ -132,8 +134,8 @@ var PromotionRules = []promotionRule{
 			Name: "errant", Overridable: true, Title: "SUBJECT has errant transactions",
 			Command: "remora rejoin CLUSTER INSTANCE --discard --dry-run",
 			Meaning: "The instance has transactions that the primary did not write.",
-			Remedy: "run `remora rejoin CLUSTER INSTANCE --discard --dry-run`, which shows whether they can be " +
-				"reverted; otherwise replace all data with --clone",
+			Remedy: "run `remora rejoin CLUSTER INSTANCE --discard --dry-run` to see whether the transactions can be " +
+				"reverted. If not, replace all data with --clone",
 		},
 		Check: "no errant transactions", find: hasErrant,
 	},
@@ -141,7 +143,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "clone", Title: "The clone of SUBJECT is not finished",
 			Command: "remora rejoin CLUSTER INSTANCE --clone",
-			Meaning: "A clone of the instance has started and not finished, so its data are incomplete.",
+			Meaning: "A clone of the instance started but did not finish, so its data is incomplete.",
 			Remedy:  "run `remora rejoin CLUSTER INSTANCE --clone`",
 		},
 		Check: "complete data", find: cloneUnfinished,
@@ -150,8 +152,8 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "incomplete", Overridable: true, Title: "SUBJECT may be missing rows",
 			Command: "remora rejoin CLUSTER INSTANCE --clone",
-			Meaning: "The instance may be missing rows that the primary has. GTIDs do not show this.",
-			Remedy:  "run `remora rejoin CLUSTER INSTANCE --clone`, or force it",
+			Meaning: "The instance may be missing rows that the primary has, even though its GTID set looks complete.",
+			Remedy:  "run `remora rejoin CLUSTER INSTANCE --clone`",
 		},
 		Check: "complete data", find: mayLackRows,
 	},
@@ -159,7 +161,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "forgotten", Title: "SUBJECT has lost part of its GTID history",
 			Command: "remora rejoin CLUSTER INSTANCE --clone",
-			Meaning: "The instance has applied transactions that it does not count as executed. Its data may be gone.",
+			Meaning: "The instance has applied transactions that are missing from its GTID set. Its data may have been deleted.",
 			Remedy:  "run `remora rejoin CLUSTER INSTANCE --clone`",
 		},
 		Check: "complete data", find: hasForgotten,
@@ -167,16 +169,16 @@ var PromotionRules = []promotionRule{
 	{
 		Rule: Rule{
 			Name: "server_id", Title: "SUBJECT has the same server_id as another server",
-			Meaning: "The instance has the server_id of the primary or of a replica, so it cannot replicate correctly.",
-			Remedy:  "give it another server_id, also in its option file",
+			Meaning: "The instance has the same server_id as the primary or another replica, so it cannot replicate correctly.",
+			Remedy:  "give the instance a unique server_id, and also update its option file",
 		},
 		Check: "complete data", find: sharesServerID,
 	},
 	{
 		Rule: Rule{
 			Name: "empty", Overridable: true, Title: "SUBJECT has received no transactions from the primary",
-			Meaning: "The instance has received none of the transactions of the primary.",
-			Remedy:  "wait until it has caught up, clone it, or force it",
+			Meaning: "The instance has not received any transactions from the primary.",
+			Remedy:  "wait until the instance has caught up, or clone it",
 		},
 		Check: "complete data", find: receivedNothing,
 	},
@@ -184,50 +186,49 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "purged", Title: "SUBJECT needs binary logs that were purged",
 			Command: "remora rejoin CLUSTER INSTANCE --clone",
-			Meaning: "The instance lacks transactions that the primary has purged from its binary logs, so it " +
-				"cannot catch up.",
+			Meaning: "The instance is missing transactions that the primary has purged from its binary logs, so it cannot " +
+				"catch up.",
 			Remedy: "run `remora rejoin CLUSTER INSTANCE --clone`",
 		},
 		Check: "complete data", find: lacksPurged,
 	},
 	{
 		Rule: Rule{
-			Name: "data_center", Overridable: true, Title: "SUBJECT is in another data centre",
-			Meaning: "The policy forbids a primary in another data centre.",
-			Remedy:  "set data_center.cross to last_resort or allow, or force it",
+			Name: "data_center", Overridable: true, Title: "SUBJECT is in another data center",
+			Meaning: "The policy does not allow promoting a server in another data center.",
+			Remedy:  "set data_center.cross to last_resort or allow",
 		},
-		Check: "data centre", find: inOtherDataCentre,
+		Check: "data center", find: inOtherDataCentre,
 	},
 	{
 		Rule: Rule{
 			Name: "region", Overridable: true, Title: "SUBJECT is in another region",
-			Meaning: "The policy forbids a primary in another region.",
-			Remedy:  "set data_center.cross_region to last_resort or allow, or force it",
+			Meaning: "The policy does not allow promoting a server in another region.",
+			Remedy:  "set data_center.cross_region to last_resort or allow",
 		},
-		Check: "data centre", find: inOtherRegion,
+		Check: "data center", find: inOtherRegion,
 	},
 	{
 		Rule: Rule{
 			Name: "version", Overridable: true, Title: "SUBJECT runs a newer version than most replicas",
-			Meaning: "The server runs a newer version than most replicas, which could not replicate from it.",
-			Remedy:  "upgrade the other servers first, or force it",
+			Meaning: "The server runs a newer version than most replicas, so they could not replicate from it.",
+			Remedy:  "upgrade the other servers first",
 		},
 		Check: "version", find: tooNew,
 	},
 	{
 		Rule: Rule{
 			Name: "binlog_format", Overridable: true, Title: "Most replicas cannot use the binlog_format of SUBJECT",
-			Meaning: "The server logs rows. Most replicas log statements and could not replicate from it.",
-			Remedy:  "set the same binlog_format everywhere, or force it",
+			Meaning: "The server uses binlog_format ROW. Most replicas use STATEMENT and could not replicate from it.",
+			Remedy:  "set the same binlog_format on all servers",
 		},
 		Check: "binary log", find: logsRows,
 	},
 	{
 		Rule: Rule{
 			Name: "durability", Overridable: true, Title: "Semi-sync durability cannot be guaranteed",
-			Meaning: "Acknowledged transactions could be lost, or too few replicas could acknowledge the writes of " +
-				"the new primary.",
-			Remedy: "start the missing replicas or the old primary, lower wait_count, or force it",
+			Meaning: "Acknowledged transactions could be lost, or the new primary would have too few semi-sync replicas.",
+			Remedy:  "start the missing replicas or the old primary, or lower wait_count",
 		},
 		Check: "wait count", find: tooFewAcknowledge,
 	},
@@ -235,26 +236,24 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "semi_sync_plugin", Overridable: true, Title: "SUBJECT does not have the semi-sync plugin",
 			Command: "remora doctor CLUSTER",
-			Meaning: "MySQL lacks the plugin with which a primary waits for acknowledgements, and the policy has " +
-				"durability: semi_sync.",
-			Remedy: "install the plugin with the statement that `remora doctor` shows, or force it: its commits " +
-				"then wait for no replica",
+			Meaning: "The policy has durability: semi_sync, but the semi-sync source plugin is not installed on the server.",
+			Remedy: "install the plugin with the statement from `remora doctor`. After a forced promotion, commits would not " +
+				"wait for any replica",
 		},
 		Check: "wait count", find: withoutPlugin,
 	},
 	{
 		Rule: Rule{
 			Name: "indirect", Title: "SUBJECT is not a direct replica of the primary",
-			Meaning: "The instance replicates from another replica. A switchover needs a direct replica of the " +
-				"primary.",
-			Remedy: "repoint it to the primary first",
+			Meaning: "The instance replicates from another replica. A switchover requires a direct replica of the primary.",
+			Remedy:  "repoint the instance to the primary first",
 		},
 		Check: "candidate replicates directly", find: indirect,
 	},
 	{
 		Rule: Rule{
 			Name: "stopped", Title: "Replication is stopped on SUBJECT",
-			Meaning: "Replication of the instance is stopped. A switchover needs a running replica.",
+			Meaning: "Replication is stopped on the instance. A switchover requires a running replica.",
 			Remedy:  "start its replication",
 		},
 		Check: "candidate replicates directly", find: replicationStopped,
@@ -262,60 +261,58 @@ var PromotionRules = []promotionRule{
 	{
 		Rule: Rule{
 			Name: "outdated", Overridable: true, Title: "SUBJECT is missing too many transactions",
-			Meaning: "The instance received nothing for longer than lag.max while the primary was alive. No other " +
-				"instance can supply the missing transactions.",
-			Remedy: "start the old primary, or force it and lose these transactions",
+			Meaning: "The instance received nothing for longer than lag.max while the primary was running, and no other " +
+				"instance has the missing transactions.",
+			Remedy: "start the old primary. A forced failover loses these transactions",
 		},
 		Check: "complete data", phase: outdatedness, find: outdated,
 	},
 	{
 		Rule: Rule{
 			Name: "lag", Overridable: true, Title: "SUBJECT is lagging too much",
-			Meaning: "The instance lags by more than the policy allows.",
-			Remedy:  "wait until it has caught up, raise the limit, or force it",
+			Meaning: "The instance is lagging by more than the policy allows.",
+			Remedy:  "wait until the instance has caught up, or raise the limit",
 		},
 		Check: "lag", phase: lagging, find: lagsTooMuch,
 	},
 	{
 		Rule: Rule{
 			Name: "log_in", Title: "Remora cannot log in to SUBJECT",
-			Meaning: "The server refuses Remora's account.",
-			Remedy:  "correct the account, or mysql.user and mysql.password in the configuration of the sidecars",
+			Meaning: "The server rejects Remora's login.",
+			Remedy:  "fix the account on the server, or mysql.user and mysql.password on the sidecars",
 		},
 		Check: "writes", phase: usability, find: refusesLogIn,
 	},
 	{
 		Rule: Rule{
 			Name: "promotion", Overridable: true, Title: "The promotion of SUBJECT failed",
-			Meaning: "The promotion of the instance failed in this recovery. Remora tries another one.",
-			Remedy:  "remove the cause that the error names",
+			Meaning: "Promoting this instance failed during the current recovery, so Remora tries another candidate.",
+			Remedy:  "fix the cause shown in the error",
 		},
 		Check: "writes", phase: usability, find: promotionFailed,
 	},
 	{
 		Rule: Rule{
 			Name: "replication_account", Overridable: true, Title: "The replication user cannot log in to SUBJECT",
-			Meaning: "The server refuses the replication account, so no replica could follow it.",
-			Remedy: "correct mysql.replication_user and mysql.replication_password, or the account on the server, " +
-				"or force it",
+			Meaning: "The server rejects the replication account, so replicas could not connect to it.",
+			Remedy:  "fix the account on the server, or mysql.replication_user and mysql.replication_password on the sidecars",
 		},
 		Check: "writes", phase: usability, find: refusesReplication,
 	},
 	{
 		Rule: Rule{
 			Name: "users", Overridable: true, Title: "An application user cannot log in to SUBJECT",
-			Meaning: "A user of ProxySQL can log in to the primary, but not to the instance.",
-			Remedy:  "create or unlock the account there, load its authentication plugin, or force it",
+			Meaning: "A ProxySQL user can log in to the primary but not to this instance.",
+			Remedy:  "create or unlock the account on the instance, or load its authentication plugin",
 		},
 		Check: "writes", phase: usability, find: refusesUsers,
 	},
 	{
 		Rule: Rule{
 			Name: "writes", Overridable: true, Title: "SUBJECT would block writes",
-			Meaning: "Applications could not write to the server: offline_mode, read-only transactions, a lock, or " +
-				"no free connection.",
-			Remedy: "remove the cause, or force it: the promotion then changes the settings and ends the sessions " +
-				"that prevent writes",
+			Meaning: "Applications could not write to the server because of offline_mode, read-only transactions, a lock, or " +
+				"too many connections.",
+			Remedy: "remove the cause. A forced promotion changes these settings and kills the sessions that block writes",
 		},
 		Check: "writes", phase: usability, find: refusesApplications,
 	},

@@ -18,18 +18,17 @@ func refusesUsers(s *selection, x *Candidate) string {
 // These promotion rules are about the server itself, its settings, and the policy.
 
 func unread(s *selection, x *Candidate) string {
-	return phrase.When(!x.Inst.Fresh(), "%s has no fresh reading (%s, last read %s)", x.Addr(), x.Inst.Reach,
+	return phrase.When(!x.Inst.Fresh(), "%s has no current status (%s, last seen %s)", x.Addr(), x.Inst.Reach,
 		s.Ago(x.Inst.ReadAt))
 }
 
 func managedElsewhere(_ *selection, x *Candidate) string {
-	return phrase.When(x.St.ManagedBy != "", "%s is managed by %s, which elects its own primary", x.Addr(),
-		x.St.ManagedBy)
+	return phrase.When(x.St.ManagedBy != "", "%s is managed by %s, which elects its own primary", x.Addr(), x.St.ManagedBy)
 }
 
 func otherFlavor(s *selection, x *Candidate) string {
 	return phrase.When(x.Inst.Fresh() && x.St.Flavor != facts.ClusterFlavor(s.Facts),
-		"%s runs %s and the cluster %s, which could not replicate from it",
+		"%s runs %s, but the cluster runs %s and could not replicate from it",
 		x.Addr(), x.St.Flavor, facts.ClusterFlavor(s.Facts))
 }
 
@@ -58,7 +57,7 @@ func DescribeDowntime(f *facts.Facts, a topology.Addr) string {
 
 func withoutLog(_ *selection, x *Candidate) string {
 	return phrase.When(x.Inst.Fresh() && (!x.St.LogBin || !x.St.LogReplicaUpdates),
-		"%s does not log what it replicates, so no replica could follow it", x.Addr())
+		"%s does not log replicated transactions, so other servers could not replicate from it", x.Addr())
 }
 
 func logFiltered(s *selection, x *Candidate) string { return DescribeBinlogFilters(s.Facts, x.Inst) }
@@ -70,20 +69,20 @@ func DescribeBinlogFilters(f *facts.Facts, i *topology.Instance) string {
 	}
 	own := i.State.BinlogFilters
 	same := f.Primary != nil && f.Primary.State != nil && f.Primary.State.BinlogFilters == own // it never received them
-	return phrase.When(own != "" && !same, "%s does not log all that it replicates (%s), so its replicas would lack data",
+	return phrase.When(own != "" && !same, "%s has binary log filters (%s), so its replicas would be missing data",
 		i.Addr, own)
 }
 
 func inOtherDataCentre(s *selection, x *Candidate) string {
 	from := s.Policy.Server(s.PrimaryAddr).DataCenter
 	return phrase.When(Crosses(from, x.rule.DataCenter) && s.Policy.DataCenter.Cross == policy.Forbid,
-		"%s is in data centre %s, primary %s in %s", x.Addr(), x.rule.DataCenter, s.PrimaryAddr, from)
+		"%s is in data center %s, but primary %s is in %s", x.Addr(), x.rule.DataCenter, s.PrimaryAddr, from)
 }
 
 func inOtherRegion(s *selection, x *Candidate) string {
 	from := s.Policy.Server(s.PrimaryAddr).Region
 	return phrase.When(Crosses(from, x.rule.Region) && s.Policy.DataCenter.CrossRegion == policy.Forbid,
-		"%s is in region %s, primary %s in %s", x.Addr(), x.rule.Region, s.PrimaryAddr, from)
+		"%s is in region %s, but primary %s is in %s", x.Addr(), x.rule.Region, s.PrimaryAddr, from)
 }
 
 // Crosses says that two data centers or regions are known and differ.
@@ -91,15 +90,14 @@ func Crosses(from, to string) bool { return from != "" && to != "" && from != to
 
 func tooNew(s *selection, x *Candidate) string {
 	below, of := s.countLost(x, func(o *Candidate) bool { return facts.TooOld(s.Facts, o.St, x.St) })
-	return phrase.When(2*below > of, "%s runs %s, newer than most of the replicas: %d of %d could not follow it",
-		x.Addr(),
-		x.St.Version, below, of)
+	return phrase.When(2*below > of, "%s runs %s, which is newer than most replicas: %d of %d could not replicate from it",
+		x.Addr(), x.St.Version, below, of)
 }
 
 func logsRows(s *selection, x *Candidate) string {
 	refuse, of := s.countLost(x, func(o *Candidate) bool { return facts.RefusesRows(x.St, o.St) })
-	return phrase.When(2*refuse > of, "%s logs rows, and %d of %d replicas log statements and could not replicate from it",
-		x.Addr(), refuse, of)
+	return phrase.When(2*refuse > of, "%s uses binlog_format ROW, but %d of %d replicas use STATEMENT and could not "+
+		"replicate from it", x.Addr(), refuse, of)
 }
 
 func tooFewAcknowledge(s *selection, x *Candidate) string {
@@ -109,13 +107,13 @@ func tooFewAcknowledge(s *selection, x *Candidate) string {
 	replicas, behind := s.acknowledging(x)
 	have, want := len(replicas), s.WaitCount(x.Inst)
 	return phrase.When(have < want,
-		"%s would have too few replicas to acknowledge its writes: %d, and durability needs %d%s",
+		"%s would have too few replicas to acknowledge its writes: %d instead of the required %d%s",
 		x.Addr(), have, want, phrase.Colon(strings.Join(behind, "; ")))
 }
 
 func withoutPlugin(s *selection, x *Candidate) string {
 	return phrase.When(s.Policy.Durability == policy.SemiSync && x.Inst.Fresh() && x.St.SemiSync.NoSource,
-		"%s has no plugin that waits for acknowledgements (rpl_semi_sync_source), and durability is semi_sync", x.Addr())
+		"%s does not have the rpl_semi_sync_source plugin, which durability: semi_sync requires", x.Addr())
 }
 
 func refusesLogIn(s *selection, x *Candidate) string {
@@ -123,7 +121,7 @@ func refusesLogIn(s *selection, x *Candidate) string {
 	if t == nil || t.Login == "" {
 		return ""
 	}
-	return fmt.Sprintf("Remora cannot log in to %s any more: %s", x.Addr(), t.Login)
+	return fmt.Sprintf("Remora can no longer log in to %s: %s", x.Addr(), t.Login)
 }
 
 func promotionFailed(s *selection, x *Candidate) string {
@@ -139,12 +137,12 @@ func refusesReplication(s *selection, x *Candidate) string {
 	if t == nil || t.Replication == "" {
 		return ""
 	}
-	return fmt.Sprintf("%s refuses the replication account, so no replica could follow it: %s", x.Addr(), t.Replication)
+	return fmt.Sprintf("%s rejects the replication account, so replicas could not connect to it: %s", x.Addr(), t.Replication)
 }
 
 func refusesApplications(s *selection, x *Candidate) string {
 	why := facts.RefusesWrites(s.Facts, x.Inst)
-	return phrase.When(why != "", "nobody could write to %s: %s", x.Addr(), why)
+	return phrase.When(why != "", "clients could not write to %s: %s", x.Addr(), why)
 }
 
 // countLost counts the readable replicas, including x, and those that could not replicate from x. A
@@ -170,7 +168,7 @@ func (s *selection) countLost(x *Candidate, cannotFollow func(*Candidate) bool) 
 func (s *selection) acknowledging(x *Candidate) (list []topology.Addr, behind []string) {
 	for _, o := range s.All {
 		if o != x && o.Inst.Fresh() && facts.Delayed(o.St) {
-			behind = append(behind, fmt.Sprintf("%s is delayed, so it does not count", o.Addr()))
+			behind = append(behind, fmt.Sprintf("%s is a delayed replica, so it does not count", o.Addr()))
 			continue
 		}
 		if o == x || !canBeMoved(s.Facts, o) || s.LeftAlone(o.Inst) || !facts.CanAcknowledge(o.St) ||

@@ -29,8 +29,8 @@ func JoinAtAnchor(f *facts.Facts, i *topology.Instance) (step failover.Step, why
 	}
 	in := lastAnchor(f)
 	if in == nil {
-		return failover.Step{}, "it does not use GTID positioning, and no recovery recorded the position from which it " +
-			"could continue"
+		return failover.Step{}, "it does not use GTID positioning, and Remora has no recorded position from which it could " +
+			"continue"
 	}
 	an := in.Anchor
 	other, at, stands := in.From, an.At, an.Source
@@ -41,12 +41,12 @@ func JoinAtAnchor(f *facts.Facts, i *topology.Instance) (step failover.Step, why
 	switch {
 	case src == nil && i.Addr != other || src != nil && f.Snapshot.SourceOf(i.Addr) != other:
 		return failover.Step{}, fmt.Sprintf(
-			"without GTID only an instance at %s of the binary log of %s can follow primary %s",
+			"without GTID, only an instance at position %s in the binary log of %s can replicate from primary %s",
 			stands, other, f.PrimaryAddr)
 	case src != nil && src.AppliedTo != stands:
 		return failover.Step{}, facts.DescribeMissedAnchor(src.AppliedTo, in)
 	case !f.Covers(f.Primary.State, i.State):
-		return failover.Step{}, fmt.Sprintf("it has transactions that primary %s lacks", f.PrimaryAddr)
+		return failover.Step{}, fmt.Sprintf("it has transactions that primary %s does not have", f.PrimaryAddr)
 	}
 	return facts.RepointAt(f, i.Addr, f.PrimaryAddr, at, stands), ""
 }

@@ -19,8 +19,7 @@ func heartbeatRepair(f *facts.Facts) []failover.Step {
 	}
 	for _, r := range f.DirectReplicas {
 		step := failover.Step{Act: failover.Repoint, Target: r.Addr, Source: f.Snapshot.ChannelTo(r, f.PrimaryAddr).Addr,
-			SemiSync: facts.ReplicaSemiSync(f, r),
-			Reason:   WrongHeartbeat(f, r)}
+			SemiSync: facts.ReplicaSemiSync(f, r), Reason: WrongHeartbeat(f, r)}
 		if step.Reason != "" && canBeRepointed(f, r) && !IsExhausted(f, step) {
 			return []failover.Step{step}
 		}
@@ -36,11 +35,12 @@ func WrongHeartbeat(f *facts.Facts, r *topology.Instance) string {
 	case !r.Fresh() || facts.ManagedBy(r) != "":
 	case src.Heartbeat.D() >= want.D()+time.Millisecond: // the precision of the servers
 		return fmt.Sprintf(
-			"replica %s has a heartbeat period of %s, the policy requires %s: Remora notices a frozen primary later", r.Addr,
+			"replica %s has a heartbeat period of %s instead of %s, so Remora will be slower to detect a frozen primary", r.Addr,
 			src.Heartbeat, want)
 	case src.Heartbeat == 0 && r.State.Flavor == "mariadb":
 		return fmt.Sprintf(
-			"replica %s receives no heartbeats, the policy requires one every %s: Remora notices a frozen primary only when the IO thread times out",
+			"replica %s has heartbeats disabled, but the policy requires one every %s; Remora detects a frozen primary only "+
+				"when the IO thread times out",
 			r.Addr, want)
 	}
 	return ""
@@ -57,6 +57,5 @@ func canBeRepointed(f *facts.Facts, r *topology.Instance) bool {
 	lag, known := facts.ReplicaLag(f, r)
 	needed := f.Policy.Durability == policy.SemiSync && len(Acknowledgers(f)) <= f.WaitCount(f.Primary)
 	return !f.LeftAlone(r) && src.GTID && mayReconnect(f, r) && known && lag-src.Delay.D() <= keepsUp &&
-		facts.ActiveRejoin(f, r.Addr) == nil &&
-		!needed && !(facts.Delayed(r.State) && r.State.Flavor == "mariadb")
+		facts.ActiveRejoin(f, r.Addr) == nil && !needed && !(facts.Delayed(r.State) && r.State.Flavor == "mariadb")
 }

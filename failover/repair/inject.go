@@ -17,9 +17,9 @@ const injectLimit = 1000
 // injectExtra lets the primary commit empty transactions with the GTIDs of errant ones, so that all
 // histories are equal. The data of the replica still differ.
 func injectExtra(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
-	extra, why := f.Errant(i), "the policy's errant is inject"
+	extra, why := f.Errant(i), "the policy has errant: inject"
 	if s := savingsOf(f, i.Addr, extra); IsHarmless(f, i.Addr, extra) && !s.hasHeartbeats() {
-		why = "they change no data"
+		why = "they do not change any data"
 	} else if f.Policy.Errant != policy.ErrantInject {
 		return failover.Step{}, false
 	}
@@ -38,16 +38,16 @@ func WhyNotInject(f *facts.Facts, i *topology.Instance) string {
 	extra := f.Errant(i)
 	switch {
 	case i.State.Flavor == "mariadb":
-		return "MariaDB orders the transactions of a domain by their numbers, so none can be added before the newest: " +
-			"revert them with remora rejoin --discard, or replace all data with --clone"
+		return "MariaDB orders the transactions in a domain by sequence number, so Remora cannot inject earlier ones. " +
+			"Revert them with remora rejoin --discard, or replace all data with --clone"
 	case !f.Primary.Fresh() || !f.Primary.State.Writable():
-		return fmt.Sprintf("primary %s cannot be written to", f.PrimaryAddr)
+		return fmt.Sprintf("primary %s is not writable", f.PrimaryAddr)
 	case !f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr):
-		return fmt.Sprintf("it does not follow primary %s", f.PrimaryAddr)
+		return fmt.Sprintf("it does not replicate from primary %s", f.PrimaryAddr)
 	case f.Downtime(i.Addr) != nil:
 		return promotion.DescribeDowntime(f, i.Addr)
 	case extra.Count() > injectLimit:
-		return fmt.Sprintf("%d are too many, at most %d are injected", extra.Count(), injectLimit)
+		return fmt.Sprintf("there are %d, and Remora injects at most %d", extra.Count(), injectLimit)
 	case f.Policy.Repair.SaveErrant && !isSaved(f, i.Addr, extra):
 		return "all of them must be saved first"
 	}

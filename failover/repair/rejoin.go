@@ -18,7 +18,7 @@ import (
 func refuseLastCopy(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest) *failover.Refusal {
 	if holder, lost := facts.LostByPrimary(f); holder != nil {
 		return &failover.Refusal{Rule: "last_copy", Subject: i.Addr,
-			Message: fmt.Sprintf("primary %s has lost %s that %s has", f.PrimaryAddr, phrase.Count(lost.Count(), "transaction"),
+			Message: fmt.Sprintf("primary %s has lost %s that %s still has", f.PrimaryAddr, phrase.Count(lost.Count(), "transaction"),
 				holder.Addr),
 			Remedy: fmt.Sprintf("promote a replica with `remora failover %s`", f.Snapshot.Cluster)}
 	}
@@ -28,15 +28,15 @@ func refuseLastCopy(f *facts.Facts, i *topology.Instance, r failover.RejoinReque
 	case !r.Clone || r.AllowDataLoss:
 		return nil
 	case facts.HasLostTransactions(f, i) || x != nil && x.Reason == failover.HistoryShortened:
-		why = "the history of the primary became shorter"
+		why = "the primary's GTID history was reset"
 	case i.State.MayLoseCommits && facts.WasPrimary(f, i) && src != nil && src.SQLErrno != 0:
-		why = "it was the primary without syncing its binary log, and its rows contradict its position"
+		why = "it ran as the primary without syncing its binary log, and its rows do not match its position"
 	default:
 		return nil
 	}
 	return &failover.Refusal{Rule: "last_copy", Subject: i.Addr,
 		Message: fmt.Sprintf("%s may have the only copy of some rows: %s", i.Addr, why),
-		Remedy:  "make a backup of it, or verify that the primary has all rows; then add --allow-data-loss"}
+		Remedy:  "back up the instance, or verify that the primary has all rows. Then add --allow-data-loss"}
 }
 
 // FailureReportedFor is how long Remora reports a failed rejoin.
@@ -55,22 +55,22 @@ func PlanRejoin(c *failover.Case, r failover.RejoinRequest) ([]failover.Step, *f
 	}
 	if facts.HasIDOfPrimary(f, i) {
 		return nil, &failover.Refusal{Rule: "server_id", Subject: i.Addr, Message: facts.DescribeMissingData(f, i.Addr),
-			Remedy: "first give it another server_id, also in its option file"}
+			Remedy: "first give the instance a unique server_id, and also update its option file"}
 	}
 	if why := facts.WouldDisconnect(f, i, f.PrimaryAddr); why != "" {
 		return nil, &failover.Refusal{Rule: "server_id", Subject: i.Addr, Message: why,
-			Remedy: "change the server_id of one of them, also in its option file"}
+			Remedy: "change the server_id on one of them, and also update its option file"}
 	}
 	if f.UnfinishedClone(i.Addr) != nil && !r.Clone {
 		return nil, &failover.Refusal{
 			Rule: "clone", Subject: i.Addr, Message: facts.DescribeUnfinishedClone(f, i.Addr),
-			Remedy: "clone it again with --clone; if you restored the data yourself, use --restored",
+			Remedy: "clone the instance again with --clone. If you restored the data yourself, use --restored",
 		}
 	}
 	if r.Clone && CloneWouldWait(f, i) {
 		return nil, &failover.Refusal{Rule: "clone", Subject: i.Addr,
-			Message: fmt.Sprintf("MySQL cannot clone primary %s while its commits wait for a replica", f.PrimaryAddr),
-			Remedy:  "start another replica; or, to accept writes that no replica has, " + phrase.Clause(ReleaseForClone(f).Text)}
+			Message: fmt.Sprintf("MySQL cannot clone primary %s while its commits are waiting for a replica", f.PrimaryAddr),
+			Remedy:  "start another replica. To allow writes without any replica instead, " + phrase.Clause(ReleaseForClone(f).Text)}
 	}
 	if no := refuseLastCopy(f, i, r); no != nil && (r.Clone || r.Discard) {
 		return nil, no
@@ -78,7 +78,7 @@ func PlanRejoin(c *failover.Case, r failover.RejoinRequest) ([]failover.Step, *f
 	if words := facts.DescribeMissingData(f, i.Addr); words != "" && !r.Clone {
 		return nil, &failover.Refusal{
 			Rule: "incomplete", Subject: i.Addr, Message: words,
-			Remedy: "clone it with --clone; if you know that nothing is missing, use --restored",
+			Remedy: "clone the instance with --clone. If you know that no data is missing, use --restored",
 		}
 	}
 	if !f.UsesGTID {
@@ -98,7 +98,7 @@ func CloneWouldWait(f *facts.Facts, i *topology.Instance) bool {
 func ReleaseForClone(f *facts.Facts) facts.Instruction {
 	const statement = "SET GLOBAL rpl_semi_sync_source_enabled=0"
 	r := facts.InstructCommand(fmt.Sprintf("remora pause %s --for 4h --reason clone", f.Snapshot.Cluster),
-		"run COMMAND and %s on %s. Then clone, and resume.", statement, f.PrimaryAddr)
+		"run COMMAND, and run %s on %s. Then clone the replica and resume the cluster.", statement, f.PrimaryAddr)
 	r.Command += " && " + r.WithSQL(f, statement, f.PrimaryAddr).Command
 	return r
 }
@@ -122,7 +122,7 @@ func rejoinByGTID(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest
 	case r.Clone:
 		if why := whyClone(f, i); why == "" {
 			return refuse("contained", "rejoin it without --clone",
-				"%s has no transactions that primary %s lacks, is not empty and can replicate: it needs no clone",
+				"%s does not need a clone: it has data, it can replicate, and primary %s has all of its transactions",
 				i.Addr, f.PrimaryAddr)
 		}
 		if why := whyNoClone(f, i); why != "" {
@@ -130,19 +130,19 @@ func rejoinByGTID(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest
 		}
 		return append(steps, cloneStep(f, i)), nil
 	case extra.Empty() && !f.Primary.State.Covers(i.State):
-		return refuse("divergent", replaceAllData(f, i), "%s has transactions of primary %s that %s lacks", i.Addr,
-			f.PrimaryAddr, f.PrimaryAddr)
+		return refuse("divergent", replaceAllData(f, i), "%s has transactions that primary %s wrote but that %s no longer "+
+			"has", i.Addr, f.PrimaryAddr, f.PrimaryAddr)
 	case extra.Empty():
 		return []failover.Step{repoint}, nil
 	case !r.Discard:
-		return refuse("divergent", "revert them with --discard; if that is refused, "+replaceAllData(f, i),
-			"%s has %s that primary %s lacks: %s; %s",
+		return refuse("divergent", "revert these transactions with --discard; if that is refused, "+replaceAllData(f, i),
+			"%s has %s that primary %s does not have: %s; %s",
 			i.Addr, phrase.Count(extra.Count(), "transaction"), f.PrimaryAddr, facts.ClipSet(extra),
 			DescribeSavedTransactions(f, i, extra))
 	}
 	return append(steps, failover.Step{
 		Act: failover.Discard, Target: i.Addr, Until: f.Whole(i, extra), Wait: policy.Duration(failover.Discard.Info().Limit),
-		Reason: fmt.Sprintf("%s has %s that primary %s lacks, and Remora reverts them: %s", i.Addr,
+		Reason: fmt.Sprintf("%s has %s that primary %s does not have, so Remora reverts them: %s", i.Addr,
 			phrase.Count(extra.Count(), "transaction"),
 			f.PrimaryAddr, facts.ClipSet(extra)),
 	}), nil
@@ -175,9 +175,9 @@ func FailsAgain(c *failover.Case, r failover.RejoinRequest) *failover.Refusal {
 	}
 	return &failover.Refusal{
 		Rule: "sql_error", Subject: i.Addr,
-		Message: fmt.Sprintf("replication of %s is stopped by %s%s", i.Addr, stop, phrase.Colon(src.SQLError)),
+		Message: fmt.Sprintf("replication on %s was stopped by %s%s", i.Addr, stop, phrase.Colon(src.SQLError)),
 		Remedy: fmt.Sprintf(
-			"replace all data: remora rejoin %s %s --clone. If you have corrected the cause, use --restored",
+			"to replace all data, run `remora rejoin %s %s --clone`. If you have fixed the cause, use --restored instead",
 			f.Snapshot.Cluster, i.Addr),
 	}
 }
@@ -186,12 +186,12 @@ func FailsAgain(c *failover.Case, r failover.RejoinRequest) *failover.Refusal {
 // binary logs cannot be compared.
 func rejoinByPosition(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest) ([]failover.Step,
 	*failover.Refusal) {
-	const change = "copy all data of the primary to it by hand, and point it to the position that the copy names"
+	const change = "restore a backup of the primary manually, and start replication at the position recorded in the backup"
 	if r.Discard || r.Clone {
-		return nil, &failover.Refusal{Rule: "position", Subject: i.Addr, Remedy: change,
-			Message: fmt.Sprintf(
-				"%s does not use GTID positioning: its data cannot be compared with primary %s, and its position after a clone would be unknown",
-				i.Addr, f.PrimaryAddr)}
+		return nil, &failover.Refusal{Rule: "position", Subject: i.Addr, Remedy: change, Message: fmt.Sprintf(
+			"%s does not use GTID positioning, so Remora cannot compare its data with primary %s or find its position after "+
+				"a clone",
+			i.Addr, f.PrimaryAddr)}
 	}
 	step, why := JoinAtAnchor(f, i)
 	switch {
@@ -200,8 +200,7 @@ func rejoinByPosition(f *facts.Facts, i *topology.Instance, r failover.RejoinReq
 			Message: fmt.Sprintf("%s cannot follow primary %s: %s", i.Addr, f.PrimaryAddr, why), Remedy: change}
 	case step.Act == "":
 		step = failover.Step{Act: failover.StartReplica, Target: i.Addr, Source: i.State.Source().Addr,
-			SemiSync: facts.ReplicaSemiSync(f, i),
-			Reason:   fmt.Sprintf("%s continues at its current position", i.Addr)}
+			SemiSync: facts.ReplicaSemiSync(f, i), Reason: fmt.Sprintf("%s can continue from its current position", i.Addr)}
 	}
 	step.Optional = false
 	return []failover.Step{step}, nil
@@ -222,45 +221,44 @@ func mayRejoinManaged(f *facts.Facts, i *topology.Instance, r failover.RejoinReq
 	}
 	switch {
 	case r.Ways() > 1:
-		return no("request", "use one of them", "--discard, --clone and --restored cannot be combined")
+		return no("request", "use only one of these options", "--discard, --clone and --restored cannot be combined")
 	case f.Case.Intent != nil:
-		return no("open_intent", "wait until it has ended", "%s %s from %s to %s is open", f.Case.Intent.Kind,
-			f.Case.Intent.ID,
-			f.Case.Intent.From, f.Case.Intent.To)
+		return no("open_intent", "wait for the running recovery to finish", "%s %s from %s to %s is still running", f.Case.Intent.Kind,
+			f.Case.Intent.ID, f.Case.Intent.From, f.Case.Intent.To)
 	case i == nil:
-		return no("target", "name one that `remora topology` lists", "%s is not an instance of cluster %s",
+		return no("target", "choose an instance listed by `remora topology`", "%s is not an instance of cluster %s",
 			r.Instance, f.Snapshot.Cluster)
 	case i.Addr == f.PrimaryAddr:
 		return no("target", "switch over first", "%s is the primary", i.Addr)
 	case !f.Primary.Fresh():
-		return no("primary", "wait until it can be read",
-			"primary %s cannot be read (%s), so nothing can be compared with it", f.PrimaryAddr, primaryReach(f))
+		return no("primary", "wait until the primary is reachable",
+			"primary %s is unavailable (%s), so Remora cannot compare the two servers", f.PrimaryAddr, primaryReach(f))
 	case !i.Fresh() && facts.ReplacedView(i) != nil:
-		return no("replaced", "let that server replicate from the primary, if it should replace the instance",
-			"another server answers at %s: %s", i.Addr, facts.ReplacedView(i).Error)
+		return no("replaced", "if the new server should replace the instance, make it a replica of the primary",
+			"a different server responds at %s: %s", i.Addr, facts.ReplacedView(i).Error)
 	case !i.Fresh():
-		return no("stale", "start it, and wait until it can be read", "%s cannot be read (%s)", i.Addr, i.Reach)
+		return no("stale", "start the instance, and wait until it is reachable", "%s is unavailable (%s)", i.Addr, i.Reach)
 	case i.State.ManagedBy != "":
-		return no("member", "use the tools of that cluster", "%s is managed by %s", i.Addr, i.State.ManagedBy)
+		return no("member", "use the tools for that cluster type", "%s is managed by %s", i.Addr, i.State.ManagedBy)
 	case i.State.MultiSource():
-		return no("channels", "keep only one of them, or configure it yourself",
-			"%s replicates from several sources (%s), and Remora does not change such a replica", i.Addr, promotion.ChannelsOf(i.State))
+		return no("channels", "remove all sources but one, or configure the replica manually",
+			"%s replicates from several sources (%s), and Remora does not reconfigure multi-source replicas", i.Addr, promotion.ChannelsOf(i.State))
 	case facts.ActiveRejoin(f, i.Addr) != nil:
-		return no("busy", "wait until that has ended", "%s: %s since %s", i.Addr, facts.ActiveRejoin(f, i.Addr).Activity,
+		return no("busy", "wait for that operation to finish", "%s: %s since %s", i.Addr, facts.ActiveRejoin(f, i.Addr).Activity,
 			f.Ago(facts.ActiveRejoin(f, i.Addr).Since))
 	case i.State.Flavor != f.Primary.State.Flavor:
-		return no("version", "use a server of the same kind", "%s is %s and primary %s is %s", i.Addr, i.State.Flavor,
+		return no("version", "use a server that runs the same database product", "%s runs %s, but primary %s runs %s", i.Addr, i.State.Flavor,
 			f.PrimaryAddr, f.Primary.State.Flavor)
 	case !facts.IsFullyReadOnly(i.State):
 		return no("writable", "SET GLOBAL read_only=1 on it, on MySQL super_read_only=1",
-			"%s accepts writes of some accounts", i.Addr)
+			"%s still accepts writes from some accounts", i.Addr)
 	}
 	if nodes := facts.ProxiesStillWritingTo(f, i); len(nodes) > 0 {
-		return no("left_behind", facts.CloseProxiesAdvice(nodes), "%s, and as a replica %s would acknowledge them alone",
-			facts.ServedWords(nodes), i.Addr)
+		return no("left_behind", facts.CloseProxiesAdvice(nodes), "%s, and as a replica %s would commit them without "+
+			"waiting for an acknowledgement", facts.ServedWords(nodes), i.Addr)
 	}
 	if list := f.ReplicasOf(i.Addr); (r.Discard || r.Clone) && len(list) > 0 {
-		return no("replicas", "repoint them to the primary first", "%s replicate from %s",
+		return no("replicas", "repoint those replicas to the primary first", "%s replicate from %s",
 			topology.JoinAddrs(facts.Addrs(list)), i.Addr)
 	}
 	return nil
@@ -283,14 +281,14 @@ func whyClone(f *facts.Facts, i *topology.Instance) string {
 	case facts.DescribeMissingData(f, i.Addr) != "":
 		return facts.DescribeMissingData(f, i.Addr)
 	case !extra.Empty():
-		return fmt.Sprintf("%s has %s that primary %s lacks", i.Addr, phrase.Count(extra.Count(), "transaction"),
+		return fmt.Sprintf("%s has %s that primary %s does not have", i.Addr, phrase.Count(extra.Count(), "transaction"),
 			f.PrimaryAddr)
 	case i.State.Executed.Empty():
 		return fmt.Sprintf("%s is empty", i.Addr)
 	case src != nil && len(facts.StoppedBy(src)) > 0 && facts.RemedyOf(facts.StoppedBy(src)) <= facts.AwaitIt:
-		return fmt.Sprintf("replication of %s is stopped by %s", i.Addr, facts.StoppedBy(src)[0])
+		return fmt.Sprintf("replication on %s was stopped by %s", i.Addr, facts.StoppedBy(src)[0])
 	case !f.Primary.State.Covers(i.State):
-		return fmt.Sprintf("the history of %s is not that of primary %s", i.Addr, f.PrimaryAddr)
+		return fmt.Sprintf("the GTID history of %s differs from that of primary %s", i.Addr, f.PrimaryAddr)
 	}
 	return ""
 }
@@ -298,7 +296,7 @@ func whyClone(f *facts.Facts, i *topology.Instance) string {
 // whyNoClone returns the reason why a clone to an instance is impossible; empty if it is possible.
 func whyNoClone(f *facts.Facts, i *topology.Instance) string {
 	return phrase.When(f.Policy.Clone.Command == "" && i.State.Flavor == "mariadb",
-		"MariaDB cannot clone itself, and the policy of cluster %s has no clone.command", f.Snapshot.Cluster)
+		"MariaDB has no built-in clone feature, and the policy for cluster %s has no clone.command", f.Snapshot.Cluster)
 }
 
 // replaceAllData says how an instance gets the data of the primary if nothing else is possible.
@@ -306,14 +304,14 @@ func replaceAllData(f *facts.Facts, i *topology.Instance) string {
 	if whyNoClone(f, i) == "" {
 		return "replace all data with --clone"
 	}
-	return "replace all data with a backup of the primary, or set the policy's clone.command and use --clone"
+	return "restore a backup of the primary on this server, or set clone.command in the policy and use --clone"
 }
 
 func cloneStep(f *facts.Facts, i *topology.Instance) failover.Step {
 	donor := donorFor(f, i)
 	return failover.Step{
 		Act: failover.Clone, Target: i.Addr, Source: donor, Wait: f.Policy.Clone.Timeout,
-		Reason: fmt.Sprintf("%s; all its data are replaced by those of %s", whyClone(f, i), donor),
+		Reason: fmt.Sprintf("%s; all of its data will be replaced with a copy from %s", whyClone(f, i), donor),
 	}
 }
 

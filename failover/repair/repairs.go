@@ -59,7 +59,7 @@ func WantedRepairs(f *facts.Facts) []failover.Step {
 			add(moveChannel(f, i))
 		case f.UnfinishedClone(i.Addr) != nil:
 			add(failover.Step{Act: failover.SetReadOnly, Target: i.Addr,
-				Reason: fmt.Sprintf("%s has no data, and with read_only alone some accounts may write there", i.Addr)},
+				Reason: fmt.Sprintf("%s has no data, and some accounts can still write to it without super_read_only", i.Addr)},
 				!facts.IsFullyReadOnly(i.State))
 			add(autoClone(f, i))
 		default:
@@ -102,7 +102,7 @@ func repairReplica(f *facts.Facts, i *topology.Instance, add func(step failover.
 // prevent this, because there must be one writer.
 func fenceRogueWriter(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 	return failover.Step{Act: failover.SetReadOnly, Target: i.Addr,
-			Reason: fmt.Sprintf("%s accepts writes, but %s is the primary", i.Addr, f.PrimaryAddr)},
+			Reason: fmt.Sprintf("%s is writable, but %s is the primary", i.Addr, f.PrimaryAddr)},
 		!i.State.IsReplica() || f.Policy.Repair.WritableReplica && !facts.MayBeForeignPrimary(f, i)
 }
 
@@ -115,7 +115,7 @@ func setSuperReadOnly(f *facts.Facts, i *topology.Instance) (failover.Step, bool
 		return failover.Step{}, false
 	}
 	step, wanted := fenceRogueWriter(f, i)
-	step.Reason = fmt.Sprintf("%s will rejoin, and with read_only alone some accounts may write there", i.Addr)
+	step.Reason = fmt.Sprintf("%s is about to rejoin, and some accounts can still write to it without super_read_only", i.Addr)
 	return step, wanted
 }
 
@@ -124,15 +124,14 @@ func setSuperReadOnly(f *facts.Facts, i *topology.Instance) (failover.Step, bool
 func disableEvents(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 	st := i.State
 	return failover.Step{Act: failover.DisableEvents, Target: i.Addr,
-			Reason: fmt.Sprintf("scheduled events are enabled on %s, and %s is the primary", i.Addr, f.PrimaryAddr)},
+			Reason: fmt.Sprintf("scheduled events are enabled on %s, but %s is the primary", i.Addr, f.PrimaryAddr)},
 		facts.IsFullyReadOnly(st) && !st.IsReplica() && st.Events != nil && st.Events.Enabled && f.Downtime(i.Addr) == nil
 }
 
 func repointByGTID(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 	source, why := sourceFor(f, i)
 	step := failover.Step{Act: failover.Repoint, Target: i.Addr, Source: source, SemiSync: facts.ReplicaSemiSync(f, i),
-		Reason: why,
-		Model:  facts.ModelFor(f, i, source)}
+		Reason: why, Model: facts.ModelFor(f, i, source)}
 	if src := i.State.Source(); src != nil && src.IO == topology.ThreadYes && src.SQL == topology.ThreadYes &&
 		f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) {
 		step.Undo = src.Addr
@@ -160,16 +159,14 @@ func sourceFor(f *facts.Facts, i *topology.Instance) (source topology.Addr, why 
 	}
 	if !i.State.IsReplica() {
 		return f.PrimaryAddr, phrase.When(f.Policy.Rejoin != policy.RejoinManual,
-			"%s has no source, and primary %s has all of its transactions",
-			i.Addr, f.PrimaryAddr)
+			"%s has no source, and primary %s has all of its transactions", i.Addr, f.PrimaryAddr)
 	}
 	source = f.Snapshot.SourceOf(i.Addr)
 	known := f.Snapshot.Instance(source)
 	switch src := f.Snapshot.ChannelTo(i, f.PrimaryAddr); {
 	case src != nil && src.NeverConnected && src.SQL == topology.ThreadNo && src.SQLError == "":
-		return f.PrimaryAddr, fmt.Sprintf("%s was configured to replicate from primary %s and never started: "+
-			"a repoint was interrupted",
-			i.Addr, f.PrimaryAddr)
+		return f.PrimaryAddr, fmt.Sprintf("%s was configured to replicate from primary %s but never started, because a "+
+			"repoint was interrupted", i.Addr, f.PrimaryAddr)
 	case known == nil || source == f.PrimaryAddr:
 		return "", "" // an operator has configured a source outside of the cluster
 	case wrongSource(f, i, known) != "":
@@ -178,9 +175,8 @@ func sourceFor(f *facts.Facts, i *topology.Instance) (source topology.Addr, why 
 	case f.Dead(source) && f.Policy.Failover == policy.Automatic && f.Downtime(source) == nil && f.Policy.Repair.Orphans:
 		return newSourceFor(f, i, known), fmt.Sprintf("%s replicates from %s, which is dead", i.Addr, source)
 	case couldReleaseCommits(f, i):
-		return f.PrimaryAddr, fmt.Sprintf("commits on primary %s wait for a replica, and %s can acknowledge them",
-			f.PrimaryAddr,
-			i.Addr)
+		return f.PrimaryAddr, fmt.Sprintf("commits on primary %s are waiting for a replica, and %s can acknowledge them",
+			f.PrimaryAddr, i.Addr)
 	}
 	return "", ""
 }
@@ -207,7 +203,7 @@ func canFollowPrimary(f *facts.Facts, i *topology.Instance) bool {
 func wrongSource(f *facts.Facts, i, source *topology.Instance) string {
 	switch {
 	case !f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) && !(source.Fresh() && source.State.IsReplica()):
-		return fmt.Sprintf("%s, which does not follow primary %s", source.Addr, f.PrimaryAddr)
+		return fmt.Sprintf("%s, which does not replicate from primary %s", source.Addr, f.PrimaryAddr)
 	case LeftBehind(f, i.Addr, source.Addr):
 		return DescribeFormerSource(f, source.Addr)
 	}
@@ -228,7 +224,7 @@ func LeftBehind(f *facts.Facts, replica, source topology.Addr) bool {
 
 // DescribeFormerSource names a source that a replica should have left.
 func DescribeFormerSource(f *facts.Facts, source topology.Addr) string {
-	return fmt.Sprintf("%s, and replicated from the primary before the %s of %s", source, f.Case.Last.Intent.Kind,
+	return fmt.Sprintf("%s, but it replicated from the primary before the %s at %s", source, f.Case.Last.Intent.Kind,
 		f.Case.Last.EndedAt.UTC().Format(time.DateTime))
 }
 
@@ -280,6 +276,6 @@ func moveChannel(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 	isOrphan := f.Dead(old.Addr) && f.Policy.Repair.Orphans && f.Downtime(old.Addr) == nil
 	return failover.Step{
 		Act: failover.Repoint, Target: i.Addr, Source: f.PrimaryAddr, Replaces: inside[0].Addr,
-		Reason: fmt.Sprintf("one channel of %s replicates from %s, and %s is the primary", i.Addr, old.Addr, f.PrimaryAddr),
+		Reason: fmt.Sprintf("one channel on %s replicates from %s, but %s is the primary", i.Addr, old.Addr, f.PrimaryAddr),
 	}, isOrphan || f.Policy.Repair.WrongSource && wrongSource(f, i, old) != ""
 }

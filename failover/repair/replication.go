@@ -28,16 +28,16 @@ func restartStep(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 	case why != "":
 		return failover.Step{}, false
 	case len(stops) == 0:
-		step.Reason = fmt.Sprintf("replication of %s was stopped without an error", i.Addr)
+		step.Reason = fmt.Sprintf("replication on %s was stopped without an error", i.Addr)
 	default:
-		step.Reason = fmt.Sprintf("replication of %s was stopped by %s, which may have passed", i.Addr, stops[0])
+		step.Reason = fmt.Sprintf("replication on %s was stopped by %s, which may be temporary", i.Addr, stops[0])
 	}
 	if f.LacksGTID(src) {
 		step.Act, step.Source = failover.Repoint, f.Snapshot.SourceOf(i.Addr) // GTID was disabled to apply the relay log
 	}
 	if facts.RemedyOf(stops) == facts.RefetchIt {
 		step.Act, step.Source = failover.Repoint, f.Snapshot.SourceOf(i.Addr)
-		step.Reason = fmt.Sprintf("replication of %s was stopped by %s; its source has all of it", i.Addr, stops[0])
+		step.Reason = fmt.Sprintf("replication on %s was stopped by %s; its source still has all of these transactions", i.Addr, stops[0])
 	}
 	return step, true
 }
@@ -52,22 +52,23 @@ func WhyNotRestart(f *facts.Facts, i *topology.Instance, src *topology.Source) s
 	case f.Downtime(i.Addr) != nil:
 		return promotion.DescribeDowntime(f, i.Addr)
 	case i.State.MultiSource():
-		return "it replicates from several sources, and Remora does not change such a replica"
+		return "it has several sources, and Remora does not reconfigure multi-source replicas"
 	case NeedsRepairByHand(f, i, stops):
-		return "it would stop again, or hide that the data differ"
+		return "a restart would fail again, or hide that the data differs"
 	case facts.StoppedManually(src) && stoppedByRecovery(f, i):
 		return whyNotFollow(f, i, source)
 	case facts.StoppedManually(src) && f.Policy.Repair.Stopped != policy.StoppedStart:
-		return "somebody stopped it, and the policy's repair.stopped is leave"
+		return "someone stopped it, and the policy has repair.stopped: leave"
 	case facts.StoppedManually(src) && stoppedFor(f, i) < f.Policy.Repair.Grace.D():
 		return describeGrace(f)
 	case len(stops) > 0 && !f.Policy.Repair.BrokenReplication:
-		return "the policy's repair.broken_replication is off"
+		return "repair.broken_replication is disabled in the policy"
 	case !f.UsesGTID && facts.RemedyOf(stops) == facts.RefetchIt:
-		return "without GTID Remora does not repoint it"
+		return "Remora cannot repoint it without GTID"
 	case mayHaveOwnWrites(f, i):
 		return fmt.Sprintf(
-			"it was the primary, and its binary log may continue after %s, where %s took over: without GTID Remora does not start it",
+			"it was the primary, and its binary log may have writes after position %s, where %s was promoted; without GTID, "+
+				"Remora cannot check this",
 			lastAnchor(f).Anchor.Source, f.PrimaryAddr)
 	case f.LacksGTID(src):
 		return "it does not use GTID positioning"
@@ -78,9 +79,9 @@ func WhyNotRestart(f *facts.Facts, i *topology.Instance, src *topology.Source) s
 // describeGrace says when Remora starts replication that somebody stopped a moment ago.
 func describeGrace(f *facts.Facts) string {
 	if r := facts.RefuseInactive(f); r != nil {
-		return "somebody stopped it, and " + r.Message
+		return "someone stopped it, and " + r.Message
 	}
-	return fmt.Sprintf("somebody stopped it; Remora starts it after %s", f.Policy.Repair.Grace)
+	return fmt.Sprintf("someone stopped it; Remora will start it after %s", f.Policy.Repair.Grace)
 }
 
 // whyNotFollow returns the reason why a replica cannot continue to replicate from its source; empty
@@ -88,9 +89,9 @@ func describeGrace(f *facts.Facts) string {
 func whyNotFollow(f *facts.Facts, i, source *topology.Instance) string {
 	switch {
 	case !f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr):
-		return fmt.Sprintf("its source does not lead to primary %s", f.PrimaryAddr)
+		return fmt.Sprintf("its source does not replicate from primary %s", f.PrimaryAddr)
 	case !source.Fresh():
-		return fmt.Sprintf("its source %s cannot be read", i.State.Source().Addr)
+		return fmt.Sprintf("its source %s is unavailable", i.State.Source().Addr)
 	case !hasAllOf(f, source, i):
 		return fmt.Sprintf("it received transactions that its source %s does not have", source.Addr)
 	case i.State.Source().IO == topology.ThreadNo:
@@ -149,14 +150,13 @@ func openPrimary(f *facts.Facts) (failover.Step, bool) {
 	step := failover.Step{
 		Act: failover.SetWritable, Target: f.PrimaryAddr,
 		Reason: fmt.Sprintf(
-			"%s is the routed writer at epoch %d and read-only, no other instance accepts writes, and no replica has transactions that it lacks",
+			"%s is the primary at epoch %d but is read-only; no other instance is writable, and no replica is ahead of it",
 			f.PrimaryAddr, f.Snapshot.Route.Epoch),
 	}
 	if f.Policy.Durability == policy.SemiSync {
 		step.SemiSync = facts.SourceSemiSync(f, f.WaitCount(f.Primary))
 	} else if started := f.Primary.ReadAt.Add(-st.Uptime.D()); started.After(f.Snapshot.Route.Began()) {
-		step.Reason += "; it has restarted: if its host had failed, it may have lost acknowledged transactions that were " +
-			"not " +
+		step.Reason += "; it restarted, so if its host crashed, it may have lost acknowledged transactions that were not " +
 			"synced to disk"
 	}
 	return step, true
@@ -181,7 +181,7 @@ func WhyLeftReadOnly(f *facts.Facts) string {
 	hand := facts.SetReadOnlyManually(f)
 	switch rules := f.Policy.Repair.ReadOnlyPrimary; {
 	case rules == policy.ReadOnlyLeave:
-		return "the policy's repair.read_only_primary is leave"
+		return "the policy has repair.read_only_primary: leave"
 	case rules == policy.ReadOnlyRestarted && hand != "":
 		return hand
 	case f.Snapshot.Route.Mode != topology.Open:
@@ -204,7 +204,7 @@ func whyOthersKeepItReadOnly(f *facts.Facts) string {
 			// It cannot be read now. Its last reading may still show more transactions than the primary
 			// has.
 		case !i.Fresh():
-			return fmt.Sprintf("%s cannot be read (%s), and might accept writes", i.Addr, i.Reach)
+			return fmt.Sprintf("%s is unavailable (%s) and might be writable", i.Addr, i.Reach)
 		case i.State.Writable():
 			return fmt.Sprintf("%s accepts writes", i.Addr)
 		}
@@ -215,7 +215,7 @@ func whyOthersKeepItReadOnly(f *facts.Facts) string {
 			return why
 		}
 		if st := f.Primary.State; !st.Lost.Intersect(st.Executed).Intersect(i.State.Received()).Empty() {
-			return fmt.Sprintf("it has lost transactions that %s has, and has used their GTIDs again", i.Addr)
+			return fmt.Sprintf("it lost transactions that %s still has, and has reused their GTIDs", i.Addr)
 		}
 	}
 	return ""
@@ -228,12 +228,12 @@ func whyOthersKeepItReadOnly(f *facts.Facts) string {
 // binary log.
 func HasMore(f *facts.Facts, i *topology.Instance) string {
 	if src := facts.ChannelByPosition(f, i, f.PrimaryAddr); src != nil && i.Fresh() && src.IO != topology.ThreadYes {
-		return fmt.Sprintf("%s does not receive from it, and without GTID nothing else shows that %s has no more than it",
+		return fmt.Sprintf("%s is not replicating from it, and without GTID Remora cannot tell whether %s is ahead",
 			i.Addr, i.Addr)
 	}
 	extra := facts.ExtraBeyond(f.Primary.State, i.State).Subtract(savedBetween(f, i.Addr, time.Time{}, lastServed(f)))
 	if extra = extra.Subtract(wroteOn(f, i, extra)); !extra.Empty() {
-		return fmt.Sprintf("%s has %s that it lacks: %s", i.Addr, phrase.Count(extra.Count(), "transaction"),
+		return fmt.Sprintf("%s has %s that the primary does not have: %s", i.Addr, phrase.Count(extra.Count(), "transaction"),
 			facts.ClipSet(extra))
 	}
 	return ""
@@ -276,7 +276,7 @@ func breakRing(f *facts.Facts) (failover.Step, bool) {
 	return failover.Step{
 		Act: failover.Detach, Target: f.PrimaryAddr,
 		Reason: fmt.Sprintf(
-			"primary %s replicates from its own replica %s: the primary would receive what is written there by mistake",
+			"primary %s replicates from its own replica %s, so accidental writes on that replica would reach the primary",
 			f.PrimaryAddr, co.Addr),
 	}, true
 }

@@ -100,13 +100,12 @@ func (s savings) hasHeartbeats() bool {
 func discardHarmless(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 	extra := extraTransactions(f, i)
 	if f.Policy.Rejoin == policy.RejoinManual || i.State.IsReplica() || !facts.IsFullyReadOnly(i.State) ||
-		f.Downtime(i.Addr) != nil ||
-		!f.UsesGTID || len(f.ReplicasOf(i.Addr)) > 0 || !IsHarmless(f, i.Addr, extra) {
+		f.Downtime(i.Addr) != nil || !f.UsesGTID || len(f.ReplicasOf(i.Addr)) > 0 || !IsHarmless(f, i.Addr, extra) {
 		return failover.Step{}, false
 	}
 	return failover.Step{
 		Act: failover.Discard, Target: i.Addr, Until: f.Whole(i, extra), Wait: policy.Duration(failover.Discard.Info().Limit),
-		Reason: fmt.Sprintf("%s has %s that primary %s lacks, and they change no data of users: %s", i.Addr,
+		Reason: fmt.Sprintf("%s has %s that primary %s does not have, and they do not change any user data: %s", i.Addr,
 			phrase.Count(extra.Count(), "transaction"), f.PrimaryAddr, facts.ClipSet(extra)),
 	}, true
 }
@@ -131,7 +130,7 @@ func DescribeSavedTransactions(f *facts.Facts, i *topology.Instance, set gtid.Se
 	case s.untried.Empty():
 		return "they are " + s.String()
 	case len(s.files) > 0:
-		return fmt.Sprintf("%s, of these, are %s; the others are %s", facts.ClipSet(s.untried), whyUnsaved(f, i), s)
+		return fmt.Sprintf("of these, %s are %s; the others are %s", facts.ClipSet(s.untried), whyUnsaved(f, i), s)
 	default:
 		return "they are " + whyUnsaved(f, i)
 	}
@@ -139,7 +138,7 @@ func DescribeSavedTransactions(f *facts.Facts, i *topology.Instance, set gtid.Se
 
 func whyUnsaved(f *facts.Facts, i *topology.Instance) string {
 	if !f.Policy.Repair.SaveErrant {
-		return "not saved: the policy's repair.save_errant is off"
+		return "not saved, because repair.save_errant is disabled in the policy"
 	}
 	step, wanted := saveExtra(f, i)
 	if t := facts.LastTry(f, step); wanted && t != nil && t.Error != "" {
@@ -162,7 +161,7 @@ func saveStep(f *facts.Facts, i *topology.Instance, set gtid.Set) failover.Step 
 	return failover.Step{
 		Act: failover.SaveErrant, Target: i.Addr, Until: f.Whole(i, set),
 		Wait: policy.Duration(failover.SaveErrant.Info().Limit),
-		Reason: fmt.Sprintf("%s has %s that primary %s lacks: %s", i.Addr, phrase.Count(set.Count(), "transaction"),
+		Reason: fmt.Sprintf("%s has %s that primary %s does not have: %s", i.Addr, phrase.Count(set.Count(), "transaction"),
 			f.PrimaryAddr,
 			facts.ClipSet(set)),
 	}

@@ -44,10 +44,10 @@ func StalledCommits(f *facts.Facts) string {
 		phrase.Plural(s.Clients, "semi-sync replica is", "semi-sync replicas are"))
 	have := Unacknowledged(f)
 	if len(have) == 0 {
-		return words + ", which have not received the transactions: check whether they can write their relay logs, " +
-			"or whether a large transaction is in progress"
+		return words + ", but they have not received the transactions. Check whether they can write their relay logs, and " +
+			"whether a large transaction is in progress"
 	}
-	return fmt.Sprintf("%s; the transactions are on %s already; Remora releases the commits",
+	return fmt.Sprintf("%s; the transactions are already on %s, so Remora is releasing the commits",
 		words, topology.JoinAddrs(have))
 }
 
@@ -88,9 +88,8 @@ func semiSyncRepairs(f *facts.Facts) []failover.Step {
 	}
 	if have := Unacknowledged(f); len(have) > 0 {
 		return []failover.Step{{Act: failover.ReleaseCommits, Target: f.PrimaryAddr,
-			Reason: fmt.Sprintf("commits on primary %s wait for acknowledgements, and the transactions are already on %s",
-				f.PrimaryAddr,
-				topology.JoinAddrs(have))}}
+			Reason: fmt.Sprintf("commits on primary %s are waiting for acknowledgements, but the transactions are already on %s",
+				f.PrimaryAddr, topology.JoinAddrs(have))}}
 	}
 	if !f.Policy.SemiSync.Manage || !f.Primary.Fresh() || !f.Primary.State.Writable() || f.Primary.State.IsReplica() ||
 		facts.ManagedBy(f.Primary) != "" {
@@ -120,8 +119,8 @@ func unblockAppliers(f *facts.Facts) []failover.Step {
 		plan := facts.ReplicaSemiSync(f, r)
 		if r.Fresh() && plan.Unmet(r.State) != "" && r.State.SemiSync.Waiting > 0 && f.Downtime(r.Addr) == nil {
 			return []failover.Step{{Act: failover.SetSemiSync, Target: r.Addr, SemiSync: plan,
-				Reason: fmt.Sprintf("replica %s applies nothing, because it waits for acknowledgements as if it were the primary",
-					r.Addr)}}
+				Reason: fmt.Sprintf("replica %s is not applying transactions, because it is waiting for acknowledgements as if "+
+					"it were the primary", r.Addr)}}
 		}
 	}
 	return nil
@@ -146,16 +145,16 @@ func sourceAdjustment(f *facts.Facts) (*failover.SemiSyncPlan, string) {
 		return plan, fmt.Sprintf("primary %s does not match the policy: %s; %s", f.PrimaryAddr, plan.Unmet(f.Primary.State),
 			readyWords(ready))
 	case f.Policy.SemiSync.Blocked != policy.BlockedDegrade && !s.SourceEnabled && !wasForced(f):
-		return facts.SourceSemiSync(f, want),
-			fmt.Sprintf(
-				"commits on primary %s wait for no replica, because semi-sync is off; semi_sync.blocked is wait, so they wait from now on; %s",
-				f.PrimaryAddr, readyWords(ready))
+		return facts.SourceSemiSync(f, want), fmt.Sprintf(
+			"semi-sync is off on primary %s; Remora enables it because semi_sync.blocked is wait; %s",
+			f.PrimaryAddr, readyWords(ready))
 	case f.Policy.SemiSync.Blocked != policy.BlockedDegrade:
 		return nil, ""
 	case BlockedCommits(f) != "" && attached < have &&
 		lastsFor(f, BlockedCode, f.PrimaryAddr) >= f.Policy.SemiSync.DegradeAfter.D():
 		why := fmt.Sprintf(
-			"commits on primary %s have been blocked for %s, and semi_sync.blocked is degrade: it waits for %s from now on, and acknowledged transactions may be lost if it fails",
+			"commits on primary %s have been blocked for %s, and semi_sync.blocked is degrade. The primary will now wait for "+
+				"%s, so acknowledged transactions may be lost if it fails",
 			f.PrimaryAddr, f.Policy.SemiSync.DegradeAfter, phrase.Count(attached, "acknowledgement"))
 		if attached == 0 {
 			return &failover.SemiSyncPlan{}, why
@@ -234,20 +233,20 @@ func BlockedResolution(f *facts.Facts) string {
 	rest := f.Policy.SemiSync.DegradeAfter.D() - lastsFor(f, BlockedCode, f.PrimaryAddr)
 	switch {
 	case f.Policy.Durability != policy.SemiSync:
-		return "the policy's durability is async: switch semi-sync off on it as a source (" +
-			"SET GLOBAL rpl_semi_sync_source_enabled=0, on MariaDB rpl_semi_sync_master_enabled), or start replicas"
+		return "the policy has durability: async. Start the replicas, or disable semi-sync on the primary with SET GLOBAL " +
+			"rpl_semi_sync_source_enabled=0 (MariaDB: rpl_semi_sync_master_enabled)"
 	case !f.Policy.SemiSync.Manage:
-		return "Remora does not manage its semi-sync: start replicas"
+		return "Remora does not manage semi-sync in this cluster, so start the replicas"
 	case f.Policy.SemiSync.Blocked == policy.BlockedWait:
-		return "writes wait until replicas return, because semi_sync.blocked is wait: no acknowledged transaction is lost" +
-			phrase.When(f.Primary.State.Flavor == "mysql",
-				"; do not shut down the primary, which would confirm the waiting commits")
+		return "writes will wait until replicas return, because semi_sync.blocked is wait; no acknowledged transactions " +
+			"will be lost" + phrase.When(f.Primary.State.Flavor == "mysql",
+			"; do not shut down the primary, because that would report the waiting commits as successful")
 	case facts.RefuseInactive(f) != nil:
-		return "writes wait until replicas return, because " + facts.RefuseInactive(f).Message
+		return "writes will wait until replicas return, because " + facts.RefuseInactive(f).Message
 	case rest > 0:
-		return fmt.Sprintf("it continues with fewer in %s, because semi_sync.blocked is degrade", phrase.Duration(rest))
+		return fmt.Sprintf("Remora will lower the wait count in %s, because semi_sync.blocked is degrade", phrase.Duration(rest))
 	default:
-		return "it continues with fewer, because semi_sync.blocked is degrade"
+		return "Remora is lowering the wait count, because semi_sync.blocked is degrade"
 	}
 }
 
@@ -260,13 +259,15 @@ func WhyNoAcknowledgements(f *facts.Facts, r *topology.Instance) string {
 	plan := facts.ReplicaSemiSync(f, r)
 	if unmet := plan.Unmet(r.State); unmet != "" && facts.Delayed(r.State) {
 		return fmt.Sprintf(
-			"replica %s does not match the policy: %s, and it is delayed: transactions that only it acknowledged would not be available in time",
+			"replica %s does not match the policy: %s. It is a delayed replica, so transactions that only it acknowledged "+
+				"would delay a failover",
 			r.Addr, unmet)
 	} else if unmet != "" {
 		return fmt.Sprintf("replica %s does not match the policy: %s", r.Addr, unmet)
 	}
 	if plan != nil && plan.Replica && SilentAcknowledger(f, r) {
-		return fmt.Sprintf("replica %s does not acknowledge: it connected before semi-sync was on", r.Addr)
+		return fmt.Sprintf("replica %s is not acknowledging transactions, because it connected before semi-sync was "+
+			"enabled", r.Addr)
 	}
 	return ""
 }

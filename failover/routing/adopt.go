@@ -25,46 +25,50 @@ func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
 			down = append(down, i.Addr)
 		case !i.Fresh():
 			return refuse(i.Addr,
-				"make it readable for the sidecars; or remove it from the seeds, or add a server rule with ignore: true, and restart the sidecars",
-				"%s cannot be read (%s)", i.Addr, i.Reach)
+				"restore the sidecars' access to the instance. Alternatively, remove it from the seeds or add a server rule with "+
+					"ignore: true, and restart the sidecars",
+				"%s is unavailable (%s)", i.Addr, i.Reach)
 		case i.State.ManagedBy != "":
-			return refuse(i.Addr, "use the tools of that cluster", "%s is managed by %s", i.Addr, i.State.ManagedBy)
+			return refuse(i.Addr, "use the tools for that cluster type", "%s is managed by %s", i.Addr, i.State.ManagedBy)
 		case i.State.Writable():
 			writable = append(writable, i.Addr)
 		}
 	}
 	switch {
 	case len(f.Members()) == 0:
-		return refuse("", "name the instances", "cluster %s has no instance", f.Snapshot.Cluster)
+		return refuse("", "name the instances", "cluster %s has no instances", f.Snapshot.Cluster)
 	case len(writable) == 0:
 		return refuse("",
-			"run SET GLOBAL read_only=0 on the primary; if Remora does not know it, add it to the seeds of the cluster and restart the sidecars",
-			"no instance of cluster %s accepts writes%s", f.Snapshot.Cluster, facts.ForeignSourcesNote(f))
+			"run SET GLOBAL read_only=0 on the primary. If Remora has not discovered the primary, add it to the cluster's "+
+				"seeds and restart the sidecars",
+			"no instance in cluster %s is writable%s", f.Snapshot.Cluster, facts.ForeignSourcesNote(f))
 	case len(writable) > 1:
 		return refuse("",
-			"run SET GLOBAL read_only=1 on all instances except the primary; exclude instances of other clusters by a server rule with ignore: true",
+			"run SET GLOBAL read_only=1 on all instances except the primary. To exclude an instance from another cluster, add "+
+				"a server rule with ignore: true",
 			"%s accept writes", topology.JoinAddrs(writable))
 	}
 	primary := writable[0]
 	if f.Snapshot.State(primary).IsReplica() && !facts.ReplicatesFromOutside(f, primary) {
 		return refuse(primary,
-			"add its source to the cluster; if that is of another cluster, exclude it by a server rule with ignore: true",
-			"%s accepts writes, but it replicates from %s", primary, f.Snapshot.SourceOf(primary))
+			"add the source to the cluster. If it belongs to another cluster, exclude it with a server rule that has ignore: "+
+				"true",
+			"%s is writable, but it replicates from %s", primary, f.Snapshot.SourceOf(primary))
 	}
 	testimony := 0
 	for _, i := range f.Members() {
 		switch {
 		case i.Addr == primary || i.Reach == topology.Down:
 		case !f.Snapshot.ReplicatesFrom(i.Addr, primary):
-			return refuse(i.Addr, "make it replicate from the primary, or remove it from the cluster",
-				"%s accepts writes, and %s does not replicate from it", primary, i.Addr)
+			return refuse(i.Addr, "make the instance a replica of the primary, or remove it from the cluster",
+				"%s is writable, but %s does not replicate from it", primary, i.Addr)
 		default:
 			testimony++
 		}
 	}
 	if len(down) > 0 && testimony == 0 {
-		return refuse(primary, "start the others, or remove them from the cluster",
-			"%s accepts writes, but %s cannot be reached and no replica says that %s is the primary", primary,
+		return refuse(primary, "start the other instances, or remove them from the cluster",
+			"%s is writable, but %s is unreachable and no replica confirms that %s is the primary", primary,
 			topology.JoinAddrs(down), primary)
 	}
 	return RouteTo(c, primary), nil

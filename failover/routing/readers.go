@@ -36,8 +36,7 @@ func isServing(r topology.Reader) bool { return !r.Leaving }
 func interruptsReplica(f *facts.Facts, s failover.Step) bool {
 	st := f.Snapshot.State(s.Target)
 	return s.Undo != "" || s.Act == failover.SetSemiSync && s.SemiSync != nil && s.SemiSync.Replica &&
-		s.Target != f.PrimaryAddr &&
-		st != nil && !(st.SemiSync.ReplicaEnabled && st.SemiSync.ReplicaActive)
+		s.Target != f.PrimaryAddr && st != nil && !(st.SemiSync.ReplicaEnabled && st.SemiSync.ReplicaActive)
 }
 
 // WithdrawalWait is how long a repair waits for the proxies to stop sending reads to its target.
@@ -146,8 +145,7 @@ func mayRead(f *facts.Facts, i *topology.Instance, writer topology.Addr) bool {
 		return serves
 	}
 	if !i.State.IsReplica() || !f.Snapshot.ReplicatesFrom(i.Addr, writer) && !f.Related(i.Addr) ||
-		facts.MayBeForeignPrimary(f, i) ||
-		hasStoppedSource(f, i) {
+		facts.MayBeForeignPrimary(f, i) || hasStoppedSource(f, i) {
 		return false
 	}
 	src := i.State.Source()

@@ -30,7 +30,7 @@ func (d *Duration) UnmarshalText(text []byte) error {
 		return fmt.Errorf("%q is not a duration such as 250ms, 10s or 5m", text)
 	}
 	if v < 0 {
-		return fmt.Errorf("%q is negative; a duration here is at least 0s", text)
+		return fmt.Errorf("%q is negative; the minimum is 0s", text)
 	}
 	*d = Duration(v)
 	return nil

@@ -11,8 +11,8 @@ var operation = regexp.MustCompile(`(?:\b(?:Get|Head|Post|Put|Delete) "[^"]*": )
 	`\b(?:dial|read|write) (?:tcp|unix)[46]?(?: (?:\S+->)?(\S+))?: (?:(?:connect|read|write): )?`)
 
 var plainWords = strings.NewReplacer(
-	"context deadline exceeded", "no answer in time",
-	"i/o timeout", "no answer in time",
+	"context deadline exceeded", "timed out",
+	"i/o timeout", "timed out",
 	"connection refused", "it refused the connection",
 	"connection reset by peer", "it closed the connection",
 	"broken pipe", "it closed the connection",

@@ -20,7 +20,7 @@ func TestHistoryFindsLostTransactions(t *testing.T) {
 		readings []*State
 		lost     string
 	}{
-		{"nothing is lost", []*State{replica("0-1-5", "0-1-9"), replica("0-1-7", "0-1-9")}, ""},
+		{"No data has been lost", []*State{replica("0-1-5", "0-1-9"), replica("0-1-7", "0-1-9")}, ""},
 		{"a relay log", []*State{replica("0-1-5", "0-1-9"), replica("0-1-5", "0-1-5")}, "0-1-(6..9)"},
 		{"a relay log, some readings ago", []*State{replica("0-1-5", "0-1-9"), replica("0-1-5", "0-1-5"), replica("0-1-6", "0-1-6")}, "0-1-(7..9)"},
 		{"a relay log that it has received again", []*State{replica("0-1-5", "0-1-9"), replica("0-1-5", "0-1-5"), replica("0-1-6", "0-1-9")}, ""},

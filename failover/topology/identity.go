@@ -157,7 +157,7 @@ func otherServer(known Identity, found *State) string {
 		name, id, was = "server_uuid", cmp.Or(found.ServerUUID, "none"), cmp.Or(known.ServerUUID, "none")
 	}
 	if id == was {
-		return fmt.Sprintf("the server there has %s %s too, but other data", name, id)
+		return fmt.Sprintf("that server also has %s %s, but different data", name, id)
 	}
-	return fmt.Sprintf("the server there has %s %s, the instance had %s", name, id, was)
+	return fmt.Sprintf("that server has %s %s, but the known instance had %s", name, id, was)
 }

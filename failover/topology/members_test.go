@@ -59,7 +59,7 @@ func TestEachServerIsOneInstance(t *testing.T) {
 		{"the routed writer keeps its name", Members{Writer: b}, []View{seen(a, 1, "m1", "x", "0-1-9"), seen(b, 1, "m1", "x", "0-1-9")}, []string{"b:1 a:1"}},
 		{"a reader keeps its name", Members{Readers: []Reader{{Addr: b, Weight: 1}}}, []View{seen(a, 1, "m1", "x", "0-1-9"), seen(b, 1, "m1", "x", "0-1-9")}, []string{"b:1 a:1"}},
 		{"the recorded name is kept", Members{Identities: map[Addr]Identity{a: noted, b: noted}, Aliases: []Addr{a}}, []View{seen(a, 2, "m2", "x", "0-1-99"), seen(b, 2, "m2", "x", "0-1-99")}, []string{"b:1 a:1"}},
-		{"the writer keeps its name even if it does not answer there", Members{Writer: b}, []View{seen(a, 1, "m1", "x", "0-1-9"), gone(seen(b, 1, "m1", "x", "0-1-9"))}, []string{"b:1 a:1"}},
+		{"the writer keeps its name even if it is not responding there", Members{Writer: b}, []View{seen(a, 1, "m1", "x", "0-1-9"), gone(seen(b, 1, "m1", "x", "0-1-9"))}, []string{"b:1 a:1"}},
 		{"a replica gets the name at which it answers", Members{Readers: []Reader{{Addr: b, Weight: 1}}}, []View{seen(a, 1, "m1", "x", "0-1-9"), gone(seen(b, 1, "m1", "x", "0-1-9"))}, []string{"a:1 b:1"}},
 		{"a restart between two readings", Members{}, []View{
 			seen(a, 1, "m1", "y", "0-1-9", justStarted), {Observer: "s1", Instance: b, At: noon.Add(-time.Second),
@@ -175,7 +175,7 @@ func TestSourceOf(t *testing.T) {
 		{"an address that now belongs to another server", 1, 2, Source{Addr: "a:1", IO: ThreadYes, SourceID: "2"}, "b:1", false, Identity{}},
 		{"a new source to which the replica has not connected yet", 1, 2, Source{Addr: "a:1", IO: ThreadConnecting, SourceID: "2"}, "a:1", false, Identity{}},
 		{"two servers with one ID", 1, 1, Source{Addr: "localhost:1", IO: ThreadYes, SourceID: "1"}, "localhost:1", false, Identity{}},
-		{"a source outside of the cluster", 1, 2, Source{Addr: "x:1", IO: ThreadYes, SourceID: "9"}, "x:1", false, Identity{}},
+		{"a source outside the cluster", 1, 2, Source{Addr: "x:1", IO: ThreadYes, SourceID: "9"}, "x:1", false, Identity{}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -39,7 +39,7 @@ func TestMergeVerdicts(t *testing.T) {
 		{"a single timeout does not count", []View{saw("s1", TimedOut, 0, 2), saw("s2", TimedOut, 0, 1)}, Partial},
 		{"only single timeouts", []View{saw("s1", TimedOut, 0, 1), saw("s2", TimedOut, 0, 1)}, Unclear},
 		{"a refused login means alive", []View{saw("s1", Denied, 0, 1), saw("s2", Refused, 0, 1), saw("s3", Refused, 0, 1)}, Stuck},
-		{"an invalid answer means alive", []View{saw("s1", InvalidAnswer, 0, 1)}, Stuck},
+		{"an invalid response means alive", []View{saw("s1", InvalidAnswer, 0, 1)}, Stuck},
 		{"an old failure does not count", []View{saw("s1", Refused, 0, 1), saw("s2", Refused, 1001*ms, 1)}, Partial},
 		{"an old answer does not count", []View{saw("s1", Answered, 1001*ms, 0)}, Unclear},
 		{"the newest view of an observer counts", []View{saw("s1", Answered, 500*ms, 0), saw("s1", Refused, 0, 1), saw("s2", Refused, 0, 1)}, Down},
@@ -148,7 +148,7 @@ func TestAnInstanceIsDownOnlyAfterAllHaveTried(t *testing.T) {
 		{"it cannot reach it either", append(dead, view("s3", TimedOut, 0)), []string{"s1", "s2", "s3"}, nil, Down},
 		{"it reaches it", append(dead, view("s3", Answered, 0)), []string{"s1", "s2", "s3"}, nil, Up},
 		{"it does not report", dead, []string{"s1", "s2"}, nil, Down},
-		{"it did not answer in time", dead, []string{"s1", "s2", "s3"}, map[Addr]bool{"a:1": true}, Down},
+		{"it did not respond in time", dead, []string{"s1", "s2", "s3"}, map[Addr]bool{"a:1": true}, Down},
 	} {
 		got := Merge(now, []Addr{"a:1"}, []string{"s1", "s2", "s3"}, c.views, MergeOptions{
 			Fresh: Duration(time.Second), Timeouts: 2, Observers: c.await, TimedOut: c.waited,

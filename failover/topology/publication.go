@@ -59,8 +59,7 @@ func NewDocument(route Route, about func(Addr) (dataCenter string, lag LagState)
 		return Endpoint{Host: a.Host(), Port: a.Port(), Address: a, DataCenter: dc}
 	}
 	d := Document{Version: DocumentVersion, Cluster: route.Cluster, Epoch: route.Epoch, Mode: route.Mode,
-		Readers: []Endpoint{},
-		Time:    route.At.UTC()}
+		Readers: []Endpoint{}, Time: route.At.UTC()}
 	if route.Writer != "" {
 		primary := server(route.Writer)
 		d.Primary = &primary
@@ -102,9 +101,9 @@ const changeLimit = 120 // maximum length of a value in Change.String, in charac
 // String describes the difference. It shortens long values.
 func (c Change) String() string {
 	if c.Missing {
-		return fmt.Sprintf("%s is missing, want %q", c.Key, clip(c.Expected))
+		return fmt.Sprintf("%s is missing, expected %q", c.Key, clip(c.Expected))
 	}
-	return fmt.Sprintf("%s is %q, want %q", c.Key, clip(c.Actual), clip(c.Expected))
+	return fmt.Sprintf("%s is %q, expected %q", c.Key, clip(c.Actual), clip(c.Expected))
 }
 
 func clip(value string) string {

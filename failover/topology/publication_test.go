@@ -16,7 +16,7 @@ func TestAChangeShortensItsValues(t *testing.T) {
 			t.Errorf("%d characters: %.300s", n, s)
 		}
 	}
-	if s := (Change{Key: "k", Actual: "h\n", Expected: "w"}).String(); s != `k is "h\n", want "w"` {
+	if s := (Change{Key: "k", Actual: "h\n", Expected: "w"}).String(); s != `k is "h\n", expected "w"` {
 		t.Errorf("short values: %s", s)
 	}
 }

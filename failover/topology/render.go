@@ -58,7 +58,7 @@ func (n *Node) mark() string {
 
 func (n *Node) facts() string {
 	if n.Instance == nil {
-		return "not of this cluster"
+		return "not in this cluster"
 	}
 	words := []string{n.lag(), n.status()}
 	if st := n.Instance.State; st != nil {

@@ -174,7 +174,7 @@ func (p Proxy) Fault() string {
 	case p.ProcessEnded:
 		return "does not run"
 	case p.Hung:
-		return "does not answer"
+		return "is not responding"
 	case p.Silent || p.LeaseExpired:
 		return SidecarSilent
 	case p.Conflict != "":

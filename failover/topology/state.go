@@ -219,7 +219,7 @@ func (s *State) Obstacle() string {
 	case s.TxReadOnly:
 		return "new transactions are read-only (transaction_read_only, tx_read_only)"
 	case s.HasTooManyConnections():
-		return fmt.Sprintf("%d of %d connections are taken", s.Connections, s.MaxConnections)
+		return fmt.Sprintf("%d of %d connections are in use", s.Connections, s.MaxConnections)
 	}
 	return ""
 }

@@ -207,14 +207,14 @@ func readAuthorities(raw []byte) (*x509.CertPool, string, error) {
 		}
 		cert, err := x509.ParseCertificate(block.Bytes)
 		if err != nil {
-			return nil, "", fmt.Errorf("holds a certificate that cannot be read: %w", err)
+			return nil, "", fmt.Errorf("contains a certificate that cannot be parsed: %w", err)
 		}
 		pool.AddCert(cert)
 		sum := sha256.Sum256(cert.Raw)
 		sums = append(sums, string(sum[:]))
 	}
 	if len(sums) == 0 {
-		return nil, "", errors.New("holds no certificate in PEM form")
+		return nil, "", errors.New("contains no PEM certificate")
 	}
 	slices.Sort(sums)
 	id := sha256.Sum256([]byte(strings.Join(slices.Compact(sums), "")))

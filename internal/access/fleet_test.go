@@ -194,7 +194,7 @@ func TestChangeOfMethodIsReportedUntilItIsComplete(t *testing.T) {
 	if got, err := m[1].hello(t.Context(), m[0]); err == nil {
 		t.Errorf("after the end a node without encryption was answered %q", got)
 	}
-	if n := m[0].Notices(); len(n) != 1 || !strings.Contains(n[0], "accept_old ended at") {
+	if n := m[0].Notices(); len(n) != 1 || !strings.Contains(n[0], "accept_old expired at") {
 		t.Errorf("%q", n)
 	}
 }
@@ -222,7 +222,7 @@ func TestIdleConnectionDoesNotDelayAChange(t *testing.T) {
 			if _, err := m[0].hello(t.Context(), m[1]); err != nil {
 				t.Fatal(err)
 			}
-			if n := m[0].Notices(); len(n) != 1 || !strings.Contains(n[0], "nobody uses them now") {
+			if n := m[0].Notices(); len(n) != 1 || !strings.Contains(n[0], "no node is using them now") {
 				t.Errorf("%q", n)
 			}
 		})
@@ -236,10 +236,10 @@ func TestACertificateNamesItsNode(t *testing.T) {
 		files Files
 		want  string
 	}{
-		"another node":      {ca.files("n1"), "the certificate is for n1, this is n2"},
-		"no node":           {ca.files("web.example.org"), `names no node of this fleet; it is for web.example.org`},
-		"several nodes":     {ca.files("n1", "n2"), "names several nodes (n1, n2)"},
-		"any name":          {ca.files("*"), "names no node of this fleet"},
+		"another node":      {ca.files("n1"), "the certificate is for n1, but this node is n2"},
+		"no node":           {ca.files("web.example.org"), `does not match any node in this fleet; it is valid for web.example.org`},
+		"several nodes":     {ca.files("n1", "n2"), "lists several nodes (n1, n2)"},
+		"any name":          {ca.files("*"), "does not match any node in this fleet"},
 		"expired":           {ca.filesUntil(time.Now().Add(-time.Minute), "n2"), "expired"},
 		"another authority": {Files{CA: ca.files("x").CA, Cert: foreign.files("n2").Cert, Key: foreign.files("n2").Key}, "is not accepted by the certificates of"},
 	} {
@@ -347,7 +347,7 @@ func TestNodesThatDoNotAcceptEachOtherAreReported(t *testing.T) {
 		t.Fatal("a node with another secret was answered")
 	}
 	n := m[0].Notices()
-	if len(n) != 1 || !strings.Contains(n[0], "n2 and this node do not accept each other: the certificate of \"n2\"") {
+	if len(n) != 1 || !strings.Contains(n[0], "n2 and this node cannot authenticate each other: the certificate of \"n2\"") {
 		t.Errorf("%q", n)
 	}
 }
@@ -372,7 +372,7 @@ func TestAForgedChainIsNotChecked(t *testing.T) {
 	}
 	r := m[0].rules.Load()
 	if _, err := r.verify(chain, r.accepted()...); err == nil ||
-		!strings.Contains(err.Error(), "5 certificates were presented, at most 4 are accepted") {
+		!strings.Contains(err.Error(), "5 certificates were presented, but the limit is 4") {
 		t.Error(err)
 	}
 

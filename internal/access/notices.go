@@ -64,13 +64,13 @@ func (f *Fleet) Notices() []string {
 	if files, ok := r.current.(*fileSource); ok {
 		if err := files.trouble(); err != nil {
 			list = append(list, fmt.Sprintf(
-				"the changed certificates are not in use: %v; correct the files, or the node does not start again", err))
+				"the new certificates were not loaded: %v; fix the files, or this sidecar will fail at its next start", err))
 		}
 	}
 	list = append(list, f.refusals()...)
 	if r.current != nil {
 		if end := r.current.credentials().notAfter; !end.IsZero() && time.Until(end) < expiresSoon {
-			notice := fmt.Sprintf("the certificate %s is valid until %s: renew it", r.Method.Files.Cert,
+			notice := fmt.Sprintf("the certificate %s expires at %s; renew it", r.Method.Files.Cert,
 				end.UTC().Format(time.DateTime+" MST"))
 			list = append(list, notice)
 			f.remind(notice)
@@ -106,7 +106,7 @@ func (f *Fleet) refusals() []string {
 	var list []string
 	for _, member := range slices.Sorted(maps.Keys(f.refusal)) {
 		if r := f.refusal[member]; time.Since(r.at) < recent {
-			list = append(list, fmt.Sprintf("%s and this node do not accept each other: %s", member, r.why))
+			list = append(list, fmt.Sprintf("%s and this node cannot authenticate each other: %s", member, r.why))
 		}
 	}
 	return list
@@ -131,15 +131,15 @@ func (f *Fleet) changing(r *rules) string {
 	case r.old != nil:
 		what = "connections with the " + r.old.credentials().what
 	case !r.Old.none():
-		what = "connections with the old method"
+		what = "connections with the old credentials"
 	}
 	if !r.acceptsOld() {
-		return fmt.Sprintf("accept_old ended at %s: %s are refused; remove accept_old from the configuration", until, what)
+		return fmt.Sprintf("accept_old expired at %s, so %s are refused; remove accept_old from the configuration", until, what)
 	}
 	f.mu.Lock()
 	users := slices.Sorted(maps.Keys(f.oldUse))
 	f.mu.Unlock()
-	use := "nobody uses them now"
+	use := "no node is using them now"
 	if len(users) > 0 {
 		use = "used by " + strings.Join(users, ", ")
 	}

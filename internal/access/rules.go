@@ -84,12 +84,11 @@ func (r *rules) clientConfig(addr string, out *verified) *tls.Config {
 				return err
 			}
 			if host, _, _ := net.SplitHostPort(addr); len(r.Members) == 0 && !hasName(s.PeerCertificates[0], host) {
-				return fmt.Errorf("the certificate is not for %s but for %s", host,
+				return fmt.Errorf("expected a certificate for %s, but got one for %s", host,
 					strings.Join(namesIn(s.PeerCertificates[0]), ", "))
 			}
 			if want := r.memberAt(addr); want != "" && want != out.node {
-				return fmt.Errorf("%s is the address of %s, but %s answers with the certificate of %s", addr, want, addr,
-					out.node)
+				return fmt.Errorf("%s is the address of %s, but %s presented the certificate for %s", addr, want, addr, out.node)
 			}
 			return nil
 		},
@@ -123,7 +122,7 @@ func (r *rules) checkOwn(c *credentials) error {
 	}
 	own, err := r.verify(chain, c)
 	if err == nil && own.node != r.Node {
-		err = fmt.Errorf("the certificate is for %s, this is %s", own.node, r.Node)
+		err = fmt.Errorf("the certificate is for %s, but this node is %s", own.node, r.Node)
 	}
 	return err
 }
@@ -144,7 +143,7 @@ func (r *rules) verify(chain []*x509.Certificate, by ...*credentials) (verified,
 	case len(chain) == 0:
 		return verified{}, errors.New("no certificate was presented")
 	case len(chain) > maxChain:
-		return verified{}, fmt.Errorf("%d certificates were presented, at most %d are accepted", len(chain), maxChain)
+		return verified{}, fmt.Errorf("%d certificates were presented, but the limit is %d", len(chain), maxChain)
 	}
 	opts := x509.VerifyOptions{
 		Intermediates: x509.NewCertPool(),
@@ -164,8 +163,7 @@ func (r *rules) verify(chain []*x509.Certificate, by ...*credentials) (verified,
 			return verified{node, c}, err
 		}
 		if first == nil {
-			first = fmt.Errorf("the certificate of %q, issued by %q, is not accepted by the %s: %w",
-				chain[0].Subject.CommonName,
+			first = fmt.Errorf("the certificate of %q, issued by %q, is not accepted by the %s: %w", chain[0].Subject.CommonName,
 				chain[0].Issuer.CommonName, c.what, err)
 		}
 	}
@@ -193,16 +191,15 @@ func (r *rules) nodeOf(cert *x509.Certificate) (string, error) {
 		case 1:
 			return found[0], nil
 		default:
-			return "",
-				fmt.Errorf("the certificate of %q names several nodes (%s); give each node a certificate with its own name",
-					cert.Subject.CommonName, strings.Join(found, ", "))
+			return "", fmt.Errorf("the certificate for %q lists several nodes (%s); give each node its own certificate",
+				cert.Subject.CommonName, strings.Join(found, ", "))
 		}
 	}
 	names := strings.Join(namesIn(cert), ", ")
 	if names == "" {
-		names = "no name at all: add a subject alternative name, such as DNS:" + r.Node
+		names = "no host name; add a subject alternative name, such as DNS:" + r.Node
 	}
-	return "", fmt.Errorf("the certificate of %q names no node of this fleet; it is for %s",
+	return "", fmt.Errorf("the certificate for %q does not match any node in this fleet; it is valid for %s",
 		cert.Subject.CommonName, names)
 }
 

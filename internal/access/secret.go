@@ -45,8 +45,8 @@ func CheckSecret(secret string) error {
 		distinct[r] = true
 	}
 	if len(secret) < minSecret || len(distinct) < minDistinct {
-		return fmt.Errorf("the secret is too weak: want at least %d random characters; generate one with `remora secret new`",
-			minSecret)
+		return fmt.Errorf("the secret is too weak: it needs at least %d random characters; generate one with `remora "+
+			"secret new`", minSecret)
 	}
 	return nil
 }
@@ -94,7 +94,7 @@ func newAuthority(secret string) (*authority, error) {
 		a.cert, err = x509.ParseCertificate(der)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("make the certificate of the fleet: %w", err)
+		return nil, fmt.Errorf("create the fleet certificate: %w", err)
 	}
 	return a, nil
 }
@@ -139,7 +139,7 @@ func (a *authority) issue(node string, hosts []string) (tls.Certificate, error) 
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.cert, key.Public(), a.key)
 	if err != nil {
-		return tls.Certificate{}, fmt.Errorf("make the certificate of %s: %w", node, err)
+		return tls.Certificate{}, fmt.Errorf("create the certificate for %s: %w", node, err)
 	}
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, nil
 }
@@ -167,7 +167,7 @@ func AuthorityPEM(secret string, hosts ...string) ([]byte, error) {
 	}
 	der, err := x509.CreateCertificate(rand.Reader, &limited, &limited, a.key.Public(), a.key)
 	if err != nil {
-		return nil, fmt.Errorf("make the certificate of the fleet: %w", err)
+		return nil, fmt.Errorf("create the fleet certificate: %w", err)
 	}
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), nil
 }

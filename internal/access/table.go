@@ -82,7 +82,7 @@ type countingConn struct {
 func (c *countingConn) Read(b []byte) (int, error) {
 	authenticated := c.of.authenticated.Load()
 	if !authenticated && c.read >= maxHandshake {
-		return 0, fmt.Errorf("more than %d bytes before it has proved who it is", maxHandshake)
+		return 0, fmt.Errorf("the client sent more than %d bytes before authenticating", maxHandshake)
 	}
 	if !authenticated {
 		b = b[:min(len(b), maxHandshake-c.read)]

@@ -35,7 +35,7 @@ func ParseTokenRole(text string) (Role, error) {
 	if r := Role(text); r == Read || r == Operate || r == Admin {
 		return r, nil
 	}
-	return "", fmt.Errorf("role %.40q: allowed are %s, %s and %s", text, Read, Operate, Admin)
+	return "", fmt.Errorf("invalid role %.40q: expected %s, %s or %s", text, Read, Operate, Admin)
 }
 
 // tokenPrefix makes tokens recognisable for people and secret scanners.

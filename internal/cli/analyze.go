@@ -12,14 +12,11 @@ import (
 
 func (a *app) analyzeCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:   "analyze FILE|-",
-		Short: "Show findings and decisions for a snapshot",
-		Long: `Reads a snapshot, and shows the findings, the decision with its reasons, the candidates,
-the plan and the repairs. The command uses no network. The same snapshot always gives the
-same result.`,
+		Use: "analyze FILE|-", Short: "Show findings and decisions for a snapshot",
+		Long: `Reads a snapshot and shows the findings, the decision and its reasons, the candidates, the
+plan and the repairs. The command works offline, and a snapshot always gives the same result.`,
 		Example: `  remora snapshot main > main.json
-  remora analyze main.json`,
-		Args: takes("FILE|-"),
+  remora analyze main.json`, Args: takes("FILE|-"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			name, raw, err := a.document(args[0])
 			if err != nil {

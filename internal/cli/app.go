@@ -140,12 +140,10 @@ func isRefusal(err error) *api.Error {
 
 func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
-		Use:   "remora",
-		Short: "High availability for MySQL and MariaDB behind ProxySQL",
-		Long: `Remora keeps MySQL and MariaDB clusters behind ProxySQL writable.
-
-A sidecar (remora run) runs next to each ProxySQL. The other commands connect to
-any sidecar, which forwards requests to the leader.`,
+		Use: "remora", Short: "High availability for MySQL and MariaDB behind ProxySQL",
+		Long: `Remora provides automatic failover for MySQL and MariaDB clusters behind ProxySQL.
+A sidecar (remora run) runs next to each ProxySQL. Most other commands connect to
+any sidecar, which forwards the request to the leader.`,
 		SilenceUsage: true, SilenceErrors: true,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
@@ -159,7 +157,7 @@ any sidecar, which forwards requests to the leader.`,
 		"/etc/remora/config.yaml)")
 	f.StringVar(&a.flags.tokenFile, "token-file", "", "`FILE` with the API token (default: $REMORA_TOKEN; then "+
 		"api.token in the configuration)")
-	f.DurationVar(&a.flags.timeout, "timeout", defaultTimeout, "how long to wait for the answer of one sidecar")
+	f.DurationVar(&a.flags.timeout, "timeout", defaultTimeout, "how long to wait for a response from each sidecar")
 	f.BoolVar(&a.flags.json, "json", false, "print JSON")
 	for _, g := range []struct {
 		title    string
@@ -214,8 +212,7 @@ func group(use, short string, defaultCommand *cobra.Command, members ...*cobra.C
 		RunE: func(c *cobra.Command, args []string) error {
 			switch {
 			case len(args) > 0:
-				return fmt.Errorf("unknown command %q for %q; use one of %s", args[0], c.CommandPath(),
-					strings.Join(names, ", "))
+				return fmt.Errorf("unknown command %q for %q; use one of %s", args[0], c.CommandPath(), strings.Join(names, ", "))
 			case defaultCommand == nil:
 				return c.Help()
 			}

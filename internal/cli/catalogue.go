@@ -65,8 +65,8 @@ func refusalEntries() (list []entry) {
 func (a *app) catalogueTopics() []*cobra.Command {
 	return []*cobra.Command{
 		a.catalogueTopic("findings", "What each finding means, and what to do", findingEntries),
-		a.catalogueTopic("checks", "What each check of remora doctor finds, and what to do", checkEntries),
-		a.catalogueTopic("refusals", "Why Remora refuses something, and what to do", refusalEntries),
+		a.catalogueTopic("checks", "What each remora doctor check looks for, and what to do", checkEntries),
+		a.catalogueTopic("refusals", "Why Remora refuses a request, and what to do", refusalEntries),
 	}
 }
 
@@ -82,16 +82,14 @@ func (a *app) catalogueTopic(name, short string, entries func() []entry) *cobra.
 
 func (a *app) explainCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:     "explain CODE",
-		Short:   "Explain the code of a finding, a check or a refusal",
-		Example: "  remora explain DeadMaster\n  remora explain proxy_login",
-		Args:    takes("CODE"),
+		Use: "explain CODE", Short: "Explain a finding, check or refusal code",
+		Example: "  remora explain DeadMaster\n  remora explain proxy_login", Args: takes("CODE"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			list := slices.DeleteFunc(slices.Concat(findingEntries(), checkEntries(), refusalEntries()),
 				func(e entry) bool { return !strings.EqualFold(e.Code, args[0]) })
 			if len(list) == 0 {
-				return fmt.Errorf("no finding, check or refusal has the code %q\n`remora help findings`, `remora help checks` "+
-					"and `remora help refusals` list them", args[0])
+				return fmt.Errorf("unknown code %q\nfor a list, run `remora help findings`, `remora help checks` or `remora help "+
+					"refusals`", args[0])
 			}
 			return a.giveEntries(list)
 		},
@@ -133,7 +131,7 @@ func (e *entry) remora() string {
 	case e.Recovery != "":
 		return fmt.Sprintf("(Remora starts a %s)", e.Recovery)
 	case e.Repaired:
-		return "(Remora repairs it, if the policy allows that)"
+		return "(Remora repairs this if the policy allows it)"
 	case e.Fixable:
 		return "(remora doctor --fix)"
 	case e.Forced:

@@ -33,24 +33,24 @@ func TestExitCodes(t *testing.T) {
 		"healthy":           {args: "status", code: exitOK, text: "clients can write"},
 		"primary is dead":   {node: func(n *fakeNode) { n.status = troubledStatus() }, args: "status", code: exitUnhealthy, text: "NOBODY CAN WRITE"},
 		"no primary":        {node: func(n *fakeNode) { n.status.Clusters[0].Primary = "" }, args: "status", code: exitUnhealthy, text: "primary nobody"},
-		"no leader":         {node: func(n *fakeNode) { n.leads, n.status = false, alone("r1", "127.0.0.1:1", "127.0.0.1:2") }, args: "status", code: exitUnhealthy, text: "1 of 3 sidecars runs, but 2 are necessary"},
+		"no leader":         {node: func(n *fakeNode) { n.leads, n.status = false, alone("r1", "127.0.0.1:1", "127.0.0.1:2") }, args: "status", code: exitUnhealthy, text: "1 of 3 sidecars is running, but 2 are required"},
 		"unhealthy as JSON": {node: func(n *fakeNode) { n.status = troubledStatus() }, args: "status --json", code: exitUnhealthy, text: `"code": "DeadMaster"`},
-		"writes wait":       {node: func(n *fakeNode) { n.status = blockedStatus() }, args: "status", code: exitUnhealthy, text: "START SLAVE on b:3306"},
+		"writes will wait":  {node: func(n *fakeNode) { n.status = blockedStatus() }, args: "status", code: exitUnhealthy, text: "START SLAVE on b:3306"},
 		"writes are not known": {node: func(n *fakeNode) { n.status.Clusters[0].Writes.Possible = failover.WritesUnknown }, args: "status --json", code: exitUnhealthy,
 			text: `"possible": "unknown"`},
 		"one cluster, healthy":       {node: func(n *fakeNode) { n.status = troubledStatus() }, args: "status other", code: exitUnhealthy, text: "Cluster other"},
 		"one cluster, unknown":       {args: "status mian", code: exitError, text: `cluster "mian" does not exist; use one of main`},
 		"the only topology":          {args: "topology", code: exitOK, text: "primary a:3306"},
-		"one topology of two":        {node: func(n *fakeNode) { n.status = troubledStatus() }, args: "topology", code: exitError, text: "add one of main, other"},
+		"one topology of two":        {node: func(n *fakeNode) { n.status = troubledStatus() }, args: "topology", code: exitError, text: "specify one of main, other"},
 		"topology":                   {args: "topology main", code: exitOK, text: "primary a:3306"},
 		"unknown cluster":            {args: "topology other", code: exitError, text: "topology of other"},
-		"no leader for topology":     {node: func(n *fakeNode) { n.leads = false }, args: "topology main", code: exitOK, text: "No leader answers. This is the view of r1."},
+		"no leader for topology":     {node: func(n *fakeNode) { n.leads = false }, args: "topology main", code: exitOK, text: "No leader is responding. This is what r1 sees."},
 		"no argument":                {args: "switchover", code: exitError, text: "usage: remora switchover CLUSTER"},
 		"bad flag":                   {args: "status --bogus", code: exitError, text: "run `remora status --help`"},
 		"unknown command":            {args: "statsu", code: exitError, text: "status"},
 		"unknown command below":      {args: "downtime stop", code: exitError, text: "use one of list, begin, end"},
 		"bad address":                {args: "switchover main --to ///", code: exitError, text: "--to"},
-		"bad timeout":                {args: "status --timeout 0s", code: exitError, text: "use a time such as 5s"},
+		"bad timeout":                {args: "status --timeout 0s", code: exitError, text: "use a duration such as 5s"},
 		"help topic":                 {args: "help exit-codes", code: exitOK, text: "rolled back"},
 		"help on findings":           {args: "help findings", code: exitOK, text: "Priority 1: clients cannot write"},
 		"help on checks as JSON":     {args: "help checks --json", code: exitOK, text: `"code": "server_unreadable"`},
@@ -79,7 +79,7 @@ func TestExitCodes(t *testing.T) {
 		"rolled back": {node: func(n *fakeNode) { r := rolledBack(); n.history = [][]failover.Recovery{{r}} },
 			args: "switchover main", code: exitRolledBack, text: "b:3306 did not catch up within 1s"},
 		"stopped by a hook, after a lost answer": {node: func(n *fakeNode) { r := stopped(); r.Intent.Request = "S1"; n.history = [][]failover.Recovery{{r}} },
-			args: "switchover main", code: exitRefused, text: "stopped before it started, a:3306 is still the primary"},
+			args: "switchover main", code: exitRefused, text: "was cancelled before it started; a:3306 is still the primary"},
 		"refused":              {node: refusing, args: "switchover main", code: exitRefused, text: "Do: Rebuild c:3306"},
 		"refused as JSON":      {node: refusing, args: "switchover main --json", code: exitRefused, text: `"error": "no candidate is fit"`},
 		"refused, with checks": {node: refusing, args: "switchover main", code: exitRefused, text: "✗ lag"},
@@ -91,7 +91,7 @@ func TestExitCodes(t *testing.T) {
 		"nothing to ack":                      {node: refusing, args: "ack main", code: exitRefused, text: "acknowledging all recoveries of main"},
 		"downtime":                            {args: "downtime begin main b --for 1h --reason disks", code: exitOK, text: "b:3306 is in downtime until"},
 		"downtime ends":                       {args: "downtime end main b:3306", code: exitOK, text: "has ended"},
-		"no downtime":                         {args: "downtime begin main b:3306 --for 0s", code: exitError, text: "use a time such as"},
+		"no downtime":                         {args: "downtime begin main b:3306 --for 0s", code: exitError, text: "use a duration such as"},
 		"downtimes":                           {node: func(n *fakeNode) { n.status = blockedStatus() }, args: "downtime", code: exitOK, text: "new disks"},
 		"no downtimes":                        {args: "downtime list main", code: exitOK, text: "No instance is in downtime"},
 		"show the leader":                     {args: "leader", code: exitOK, text: "r1\n"},
@@ -99,8 +99,8 @@ func TestExitCodes(t *testing.T) {
 		"nodes":                               {args: "node", code: exitOK, text: "2.7.3"},
 		"routes in Consul":                    {args: "kv", code: exitOK},
 		"token without a subcommand":          {args: "token", code: exitOK, text: "No tokens"},
-		"leader":                              {args: "leader transfer r2", code: exitOK, text: "r2 is now the leader instead of r1"},
-		"best leader":                         {args: "leader transfer", code: exitOK, text: "r3 is now the leader instead of r1"},
+		"leader":                              {args: "leader transfer r2", code: exitOK, text: "r2 is now the leader (previously r1)"},
+		"best leader":                         {args: "leader transfer", code: exitOK, text: "r3 is now the leader (previously r1)"},
 		"transfer to the leader itself":       {args: "leader transfer r1", code: exitOK, text: "r1 is already the leader"},
 		"rejoin":                              {args: "rejoin main d:3306", code: exitOK, text: "d:3306 is a replica of the primary again"},
 		"rejoin, dry run":                     {args: "rejoin main d:3306 --discard --dry-run", code: exitOK, text: "revert 7 row changes"},
@@ -111,10 +111,10 @@ func TestExitCodes(t *testing.T) {
 		"node forgotten":                      {args: "node forget proxy4", code: exitOK, text: "Removed node proxy4"},
 		"node confirm-fenced":                 {args: "node confirm-fenced proxy3", code: exitOK, text: "proxy3 is marked as fenced"},
 		"node confirm-fenced, but it reports": {node: refusing, args: "node confirm-fenced proxy3", code: exitRefused, text: "no candidate is fit"},
-		"first token":                         {args: "token create oncall --role operate --expires 30d", code: exitRefused, text: "the first one must have the role admin"},
+		"first token":                         {args: "token create oncall --role operate --expires 30d", code: exitRefused, text: "the first token must have the admin role"},
 		"no tokens":                           {args: "token list", code: exitOK, text: "No tokens"},
-		"no role":                             {args: "token create oncall", code: exitError, text: "allowed are read, operate and admin"},
-		"bad expiry":                          {args: "token create oncall --role admin --expires soon", code: exitError, text: "use a time such as 30d"},
+		"no role":                             {args: "token create oncall", code: exitError, text: "expected read, operate or admin"},
+		"bad expiry":                          {args: "token create oncall --role admin --expires soon", code: exitError, text: "use a duration such as 30d"},
 		"expiry in the past":                  {args: "token create oncall --role admin --expires 2020-01-01", code: exitError, text: "is not in the future"},
 		"token exists":                        {node: refusing, args: "token create oncall --role admin", code: exitRefused, text: "create token oncall"},
 		"token revoked":                       {args: "token revoke oncall", code: exitOK, text: "Revoked token oncall"},
@@ -165,7 +165,7 @@ func TestPauseAndResume(t *testing.T) {
 	c.run(t, "pause", "--all", "--reason", "disks").want(t, exitOK, "remora resume --all")
 	c.run(t, "resume", "main").want(t, exitOK, "Resumed cluster main")
 	node.status.Clusters[0].Paused = &failover.Paused{By: "bob", Reason: "storage", Fleet: true}
-	c.run(t, "resume", "main").want(t, exitOK, "all clusters are paused by bob: storage. To end that: remora resume --all")
+	c.run(t, "resume", "main").want(t, exitOK, "all clusters are still paused by bob: storage. To resume them, run: remora resume --all")
 	node.status.Clusters[0].Paused.Other = &failover.Paused{By: "ann", Reason: "disks"}
 	c.run(t, "status", "main").want(t, exitOK,
 		"all clusters, by bob: storage; by ann: disks. To end it: remora resume --all && remora resume main")
@@ -175,7 +175,7 @@ func TestPauseAndResume(t *testing.T) {
 	if !slices.Equal(node.pauses, want) {
 		t.Errorf("requests %q, want %q", node.pauses, want)
 	}
-	c.run(t, "pause", "main").want(t, exitError, "--reason is missing")
+	c.run(t, "pause", "main").want(t, exitError, "--reason is required;")
 	c.run(t, "pause", "main", "--all", "--reason", "disks").want(t, exitError, "either main or --all")
 }
 
@@ -209,8 +209,8 @@ func TestARejoinIsSentOnce(t *testing.T) {
 		fails error
 		says  string
 	}{
-		"its answer is lost":        {nil, "rejoin d:3306 in main: no sidecar answered"},
-		"it failed after the start": {errors.New("the rejoin of d:3306 failed after its start"), "rejoin d:3306 in main: http://r1:3030: the rejoin of d:3306 failed after its start"},
+		"its answer is lost":        {nil, "rejoin d:3306 in main: no sidecar responded"},
+		"it failed after the start": {errors.New("the rejoin of d:3306 failed after its start"), "rejoin d:3306 in main: http://r1:3030: the rejoin of d:3306 failed partway"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			leader := leading()
@@ -309,7 +309,7 @@ func TestStatusPrefersANodeThatKnowsALeader(t *testing.T) {
 	cli{transport: net}.run(t, "status", "--node", "r3", "--node", "r9", "--node", "r1").want(t, exitOK, "leader r1")
 	cli{transport: net}.run(t, "status", "--node", "r9", "--node", "r3").want(t, exitOK, "leader r1") // r3 names r1
 	cli{transport: wire{"r3:3030": cutOff.handler()}}.run(t, "status", "--node", "r3").want(t, exitUnhealthy,
-		"2 are necessary", "no answer: connection refused")
+		"2 are required", "no response: connection refused")
 }
 
 func TestNodesAndTokenAreFound(t *testing.T) {
@@ -376,7 +376,7 @@ func TestConfigCommands(t *testing.T) {
 	// The servers of the example do not exist, which says nothing about the configuration.
 	cli{}.run(t, "config", "check", file).want(t, exitOK, "Incomplete: "+file+" is valid")
 	cli{}.run(t, "config", "check", file, "--offline").want(t, exitOK, "OK",
-		"semi_sync, a commit waits for 1 acknowledgement")
+		"semi_sync; each commit waits for 1 acknowledgement")
 	cli{}.run(t, "config", "check", file, "--json").want(t, exitOK, `"ok": true`)
 	cli{}.run(t, "config", "show", file).want(t, exitOK, "anti_flap: 10m0s")
 	cli{}.run(t, "config", "show", file, "--json").want(t, exitOK, `"anti_flap": "10m0s"`)

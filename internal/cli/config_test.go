@@ -32,9 +32,9 @@ func TestConfigCheckNamesServersThatGetNoPassword(t *testing.T) {
 		}
 	}
 	checked := cli{}.run(t, "config", "check", file)
-	checked.want(t, exitUnhealthy, "Failed: "+file+" is valid, but instances refuse",
+	checked.want(t, exitUnhealthy, "Failed: "+file+" is valid, but some instances reject",
 		l.Addr().String()+" refused: the connection is not encrypted", "mysql.public_keys")
-	checked.want(t, exitUnhealthy, "Remora cannot use the ProxySQL of this node: ", "it refused the connection",
+	checked.want(t, exitUnhealthy, "Remora cannot use ProxySQL on this node: ", "it refused the connection",
 		"proxysql.admin")
 	if strings.Contains(checked.out, "OK") {
 		t.Errorf("the output has two verdicts:\n%s", checked.out)

@@ -21,24 +21,21 @@ const doctorTimeout = 25 * time.Second
 func (a *app) doctorCommand() *cobra.Command {
 	var fix, yes bool
 	c := &cobra.Command{
-		Use:   "doctor [CLUSTER]",
-		Short: "Check the configuration for problems that would affect a failover",
-		Long: `Checks the settings and accounts of the instances, ProxySQL, Consul, the clocks and the
-sidecars. For each problem it shows the reason and the solution. It changes nothing.
+		Use: "doctor [CLUSTER]", Short: "Check the configuration for problems that would affect a failover",
+		Long: `Checks the database settings and accounts, ProxySQL, Consul, the clocks and the sidecars.
+For each problem, it shows why it matters and how to fix it. Without --fix, it changes nothing.
 
---fix shows the settings that Remora can correct, asks for confirmation, and corrects
-them. It restarts nothing. docs/doctor.md lists these settings.
+With --fix, it lists the settings that Remora can correct, and applies them after you confirm.
+It never restarts a server. docs/doctor.md lists these settings.
 
-Exit codes: 0 no problems, or only hints; 2 errors or warnings; 6 no problems, but some
-checks are incomplete.`,
-		Example: "  remora doctor main\n  remora doctor --fix",
-		Args:    takes("[CLUSTER]"),
+Exit code 2 means errors or warnings. Exit code 6 means that some checks could not run.`,
+		Example: "  remora doctor main\n  remora doctor --fix", Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			f.timeout = max(f.timeout, doctorTimeout)
 			return a.doctor(ctx, f, strings.Join(args, ""), fix, yes)
 		}),
 	}
-	c.Flags().BoolVar(&fix, "fix", false, "correct settings, after a confirmation")
+	c.Flags().BoolVar(&fix, "fix", false, "fix settings after asking for confirmation")
 	c.Flags().BoolVar(&yes, "yes", false, "with --fix: do not ask for confirmation")
 	return c
 }
@@ -61,7 +58,7 @@ func (a *app) doctor(ctx context.Context, f *fleet, cluster string, fix, yes boo
 		if a.flags.json {
 			err = a.printJSON(fixOutput{Report: r, Results: []api.FixResult{}})
 		} else {
-			err = a.show(func(p *page) { p.say(0, plain, "Remora cannot correct any of these problems.") })
+			err = a.show(func(p *page) { p.say(0, plain, "Remora cannot fix any of these problems automatically.") })
 		}
 		return errors.Join(err, doctorCode(r))
 	}

@@ -46,7 +46,7 @@ func TestDoctor(t *testing.T) {
 		"a hint":                      {reports: []diagnostics.Report{reportOf(diagnostics.Hint)}, args: "doctor", code: exitOK, texts: []string{"1 hint. A failover would work.", "It is advice (db2:3306)"}},
 		"an error":                    {reports: []diagnostics.Report{reportOf(diagnostics.Error, diagnostics.Unknown)}, args: "doctor", code: exitUnhealthy, texts: []string{"1 error, 1 incomplete check. A failover may fail", "Why  Because of error.", "Do   Do error."}},
 		"a warning":                   {reports: []diagnostics.Report{reportOf(diagnostics.Warning)}, args: "doctor --json", code: exitUnhealthy, texts: []string{`"severity": "warning"`}},
-		"a paused cluster":            {reports: []diagnostics.Report{paused}, args: "doctor", code: exitUnhealthy, texts: []string{"1 warning. Paused: main. Remora starts no failover there."}},
+		"a paused cluster":            {reports: []diagnostics.Report{paused}, args: "doctor", code: exitUnhealthy, texts: []string{"1 warning. Paused: main. Remora will not fail over these clusters."}},
 		"an incomplete check":         {reports: []diagnostics.Report{reportOf(diagnostics.Unknown, diagnostics.Hint)}, args: "doctor", code: exitUnchecked, texts: []string{"1 incomplete check, 1 hint. It is not certain whether a failover would work."}},
 		"two arguments":               {reports: []diagnostics.Report{well}, args: "doctor a b", code: exitError, texts: []string{"usage: remora doctor [CLUSTER]"}},
 		"fix without terminal":        {reports: []diagnostics.Report{fixableReport()}, args: "doctor --fix", code: exitRefused, texts: []string{"SET PERSIST sync_binlog = 1", "add --yes"}},
@@ -55,7 +55,7 @@ func TestDoctor(t *testing.T) {
 		"fix with --yes":              {reports: []diagnostics.Report{fixableReport(), repaired}, args: "doctor --fix --yes --json", code: exitOK, texts: []string{`"results": [`}, repairs: 1},
 		"fix of one cluster":          {reports: []diagnostics.Report{fixableReport(), repaired}, args: "doctor main --fix --yes", code: exitOK, texts: []string{"✓"}, repairs: 1},
 		"fix with remaining problems": {reports: []diagnostics.Report{fixableReport(), reportOf(diagnostics.Error)}, args: "doctor --fix --yes", code: exitUnhealthy, texts: []string{"1 error"}, repairs: 1},
-		"nothing to fix":              {reports: []diagnostics.Report{reportOf(diagnostics.Error)}, args: "doctor --fix --yes", code: exitUnhealthy, texts: []string{"Remora cannot correct any of these problems."}},
+		"nothing to fix":              {reports: []diagnostics.Report{reportOf(diagnostics.Error)}, args: "doctor --fix --yes", code: exitUnhealthy, texts: []string{"Remora cannot fix any of these problems automatically."}},
 		"--yes without --fix":         {reports: []diagnostics.Report{fixableReport()}, args: "doctor --yes", code: exitUnhealthy, texts: []string{"remora doctor --fix"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -104,31 +104,31 @@ func TestAdviceIsShownOnce(t *testing.T) {
 	for _, server := range []string{"db1:3306", "db2:3306", "db3:3306"} {
 		r.Findings = append(r.Findings,
 			diagnostics.Finding{Check: "privileges", Severity: diagnostics.Warning, Cluster: "main", Location: server,
-				Message: "Remora's account lacks SELECT", Reason: "It could not save.",
+				Message: "Remora's account is missing SELECT", Reason: "It could not save.",
 				Advice: diagnostics.Advice{Place: diagnostics.OnPrimary, Target: "db1:3306",
 					Statements: []string{"GRANT SELECT ON *.* TO 'remora'@'%'"}}},
 			diagnostics.Finding{Check: "durability", Severity: diagnostics.Warning, Cluster: "main", Location: server,
 				Message: "sync_binlog is 0", Reason: "It could lose.",
 				Advice: diagnostics.Advice{Place: diagnostics.OnServer, Target: server,
 					Statements: []string{"SET GLOBAL sync_binlog = 1"},
-					Text:       "Also set it in its option file."},
+					Text:       "Also set this in the server's option file."},
 				Fix: &diagnostics.Fix{Server: "db2:3306"}})
 	}
 	r.Findings = append(r.Findings, diagnostics.Finding{Check: "privileges", Severity: diagnostics.Hint, Cluster: "main",
-		Location: "db3:3306", Message: "Remora's account lacks TRIGGER",
+		Location: "db3:3306", Message: "Remora's account is missing TRIGGER",
 		Reason: "It could not look.", Advice: diagnostics.Advice{Place: diagnostics.OnServer, Target: "db3:3306", Statements: []string{"SET SESSION sql_log_bin = 0", "GRANT TRIGGER"}}})
 	p := &page{}
 	viewReport(p, r)
 	want := `2 warnings, 1 hint. A failover would work.
-WARNING Remora's account lacks SELECT (all 3 servers)
+WARNING Remora's account is missing SELECT (all 3 servers)
   Why  It could not save.
   Do   Once on the primary db1:3306, never on a replica:
        GRANT SELECT ON *.* TO 'remora'@'%';
 WARNING sync_binlog is 0 (all 3 servers)
   Why  It could lose.
   Do   Run remora doctor --fix.
-       Also set it in its option file.
-HINT    Remora's account lacks TRIGGER (db3:3306)
+       Also set this in the server's option file.
+HINT    Remora's account is missing TRIGGER (db3:3306)
   Why  It could not look.
   Do   On db3:3306, in one session:
        SET SESSION sql_log_bin = 0;

@@ -26,10 +26,10 @@ func readCase(file string, raw []byte) (*failover.Case, error) {
 	}
 	switch {
 	case head.Version == nil:
-		return nil, fmt.Errorf("%s: the field \"version\" is missing: use the output of `remora snapshot`", file)
+		return nil, fmt.Errorf("%s: the \"version\" field is missing; use the output of `remora snapshot`", file)
 	case *head.Version != failover.CaseVersion:
-		return nil, fmt.Errorf("%s: the snapshot has version %d, but this remora reads version %d\nuse the remora that "+
-			"created it, or create a new snapshot", file, *head.Version, failover.CaseVersion)
+		return nil, fmt.Errorf("%s: the snapshot has version %d, but this binary reads version %d\nuse the Remora version "+
+			"that created the snapshot, or create a new one", file, *head.Version, failover.CaseVersion)
 	}
 	if bad := checkFields("", raw, reflect.TypeFor[failover.Case]()); len(bad) > 0 {
 		for i := range bad {
@@ -64,8 +64,7 @@ func checkFields(at string, raw json.RawMessage, t reflect.Type) []error {
 		t = t.Elem()
 	}
 	own := reflect.PointerTo(t)
-	if own.Implements(reflect.TypeFor[json.Unmarshaler]()) ||
-		own.Implements(reflect.TypeFor[encoding.TextUnmarshaler]()) {
+	if own.Implements(reflect.TypeFor[json.Unmarshaler]()) || own.Implements(reflect.TypeFor[encoding.TextUnmarshaler]()) {
 		return checkLeaf(at, raw, t)
 	}
 	switch t.Kind() {
@@ -74,7 +73,7 @@ func checkFields(at string, raw json.RawMessage, t reflect.Type) []error {
 	case reflect.Slice:
 		var items []json.RawMessage
 		if json.Unmarshal(raw, &items) != nil {
-			return []error{fmt.Errorf("field %s is %s; want a list", at, brief(raw))}
+			return []error{fmt.Errorf("field %s is %s; expected a list", at, brief(raw))}
 		}
 		var bad []error
 		for i, item := range items {
@@ -95,7 +94,7 @@ func checkLeaf(at string, raw json.RawMessage, t reflect.Type) []error {
 	case err == nil:
 		return nil
 	case errors.As(err, &wrong):
-		return []error{fmt.Errorf("field %s is %s; want %s", at, brief(raw), kindOf(t))}
+		return []error{fmt.Errorf("field %s is %s; expected %s", at, brief(raw), kindOf(t))}
 	default:
 		return []error{fmt.Errorf("field %s: %w", at, err)}
 	}
@@ -114,7 +113,7 @@ func checkStruct(at string, raw json.RawMessage, t reflect.Type) []error {
 func checkMembers(at string, raw json.RawMessage, typeOf func(key string) (t reflect.Type, unknown string)) []error {
 	var members map[string]json.RawMessage
 	if json.Unmarshal(raw, &members) != nil {
-		return []error{fmt.Errorf("%s is %s; want an object", cmp.Or(at, "the snapshot"), brief(raw))}
+		return []error{fmt.Errorf("%s is %s; expected an object", cmp.Or(at, "the snapshot"), brief(raw))}
 	}
 	var bad []error
 	for _, key := range slices.Sorted(maps.Keys(members)) {
@@ -168,7 +167,7 @@ func kindOf(t reflect.Type) string {
 	case reflect.Bool:
 		return "true or false"
 	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
-		return "a number that is not negative"
+		return "a non-negative number"
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
 		return "a whole number"
 	case reflect.Float32, reflect.Float64:

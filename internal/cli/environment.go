@@ -61,12 +61,12 @@ func loadConfig(file string) (config.Config, error) {
 func withAdvice(err error, config string, secretsError error) error {
 	switch text := err.Error(); {
 	case strings.Contains(text, credentials):
-		return fmt.Errorf("%w\nonly root and the running service can read the files in %s: start remora.service, and use "+
+		return fmt.Errorf("%w\nonly root and the running service can read the files in %s; start remora.service and use "+
 			"sudo", err, credentials)
 	case secretsError != nil && strings.Contains(text, "environment variable"):
-		return fmt.Errorf("%w\nthey are in %s, which you cannot read: use sudo", err, secretsBeside(config))
+		return fmt.Errorf("%w\nthese variables are in %s, which you cannot read; use sudo", err, secretsBeside(config))
 	case strings.Contains(text, "environment variable"):
-		return fmt.Errorf("%w\nset them in this shell, or write them to %s as lines of NAME=VALUE", err,
+		return fmt.Errorf("%w\nset these variables in your shell, or add them to %s as NAME=VALUE lines", err,
 			secretsBeside(config))
 	}
 	return err
@@ -97,7 +97,7 @@ func (a *app) unreadableConfig() string {
 	if !errors.Is(err, fs.ErrPermission) {
 		return ""
 	}
-	return fmt.Sprintf("you cannot read %s, which contains the addresses of the sidecars: use sudo, or set REMORA_NODES, "+
-		"REMORA_TOKEN and REMORA_CA. An administrator creates the token with `remora token create NAME --role read`, "+
-		"and the file for REMORA_CA with `remora secret ca`", a.defaultConfig)
+	return fmt.Sprintf("you cannot read %s, which contains the sidecar addresses. Use sudo, or set REMORA_NODES, "+
+		"REMORA_TOKEN and REMORA_CA. An administrator can create a token with `remora token create NAME --role read`, and "+
+		"the CA file with `remora secret ca`", a.defaultConfig)
 }

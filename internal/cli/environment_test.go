@@ -55,7 +55,7 @@ func TestMissingSecrets(t *testing.T) {
 	run(write("plain.yaml", plain+token), "status").want(t, exitError, "REMORA_TEST_UNSET is not set",
 		filepath.Join(dir, "secrets"))
 	run(write("service.yaml", plain+"api: {token: {file: /run/credentials/remora.service/token}}\n"), "status").
-		want(t, exitError, "start remora.service, and use sudo")
+		want(t, exitError, "start remora.service and use sudo")
 	denied := &fs.PathError{Op: "open", Path: "/etc/remora/secret", Err: fs.ErrPermission}
 	if got := secretError(denied).Error(); got != "you cannot read /etc/remora/secret" {
 		t.Error(got)

@@ -21,14 +21,11 @@ func (a *app) eventsCommand() *cobra.Command {
 		q      api.EventQuery
 	)
 	c := &cobra.Command{
-		Use:   "events",
-		Short: "Show what changed: findings, recoveries, and what people did",
-		Long: `Lists the newest events, oldest first: findings that appeared or cleared, recoveries with their
-steps, and changes by people. --audit shows only changes made by users (the audit log).`,
-		Example: `  remora events --follow
+		Use: "events", Short: "Show recent findings, recoveries and operator actions",
+		Long: `Lists recent events in chronological order: findings that appeared or cleared, recoveries and
+their steps, and operator actions. With --audit, it lists only operator actions.`, Example: `  remora events --follow
   remora events --cluster 'orders*' --kind recovery_started,recovery_ended
-  remora events --audit --limit 500`,
-		Args: takes(),
+  remora events --audit --limit 500`, Args: takes(),
 		RunE: a.online(func(ctx context.Context, f *fleet, _ []string) error {
 			for _, k := range kinds {
 				q.Kinds = append(q.Kinds, event.Kind(k))
@@ -49,9 +46,7 @@ steps, and changes by people. --audit shows only changes made by users (the audi
 		}),
 	}
 	c.AddCommand(&cobra.Command{
-		Use:   "test WEBHOOK",
-		Short: "Send a test event to a webhook",
-		Args:  takes("WEBHOOK"),
+		Use: "test WEBHOOK", Short: "Send a test event to a webhook", Args: takes("WEBHOOK"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			if err := f.ask("test webhook "+args[0]).TestWebhook(ctx, args[0]); err != nil {
 				return err
@@ -59,11 +54,12 @@ steps, and changes by people. --audit shows only changes made by users (the audi
 			return a.done("Webhook %s accepted the test event", args[0])
 		}),
 	})
-	c.Flags().BoolVarP(&follow, "follow", "f", false, "continue with new events; with --json, one line for each")
-	c.Flags().StringSliceVar(&q.Clusters, "cluster", nil, "only these clusters; `PATTERN` can contain * and ?")
-	c.Flags().StringSliceVar(&kinds, "kind", nil, "only events of these `KIND`s, such as recovery_ended")
-	c.Flags().IntVar(&q.Limit, "limit", 50, "the maximum number of past events")
-	c.Flags().BoolVar(&q.Audit, "audit", false, "only changes by people: the audit log")
+	c.Flags().BoolVarP(&follow, "follow", "f", false, "keep printing new events; with --json, one event per line")
+	c.Flags().StringSliceVar(&q.Clusters, "cluster", nil, "show only matching clusters; `PATTERN` can contain * and ?")
+	c.Flags().StringSliceVar(&kinds, "kind", nil, "show only events of this `KIND`, such as recovery_ended; can be "+
+		"repeated")
+	c.Flags().IntVar(&q.Limit, "limit", 50, "maximum number of past events to show")
+	c.Flags().BoolVar(&q.Audit, "audit", false, "show only operator actions (the audit log)")
 	return c
 }
 
@@ -76,7 +72,9 @@ func (a *app) followEvents(ctx context.Context, f *fleet, q api.EventQuery, last
 			var lost error // stdout is closed
 			err := f.client(node).FollowEvents(ctx, q, func(x event.Event, missed bool) error {
 				if missed {
-					lost = a.show(func(p *page) { p.say(0, warn, "Some events are missing here: they no longer exist.") })
+					lost = a.show(func(p *page) {
+						p.say(0, warn, "Some events are missing here, because they were removed from the "+"log.")
+					})
 					return lost
 				}
 				last, lost = x.ID, a.showEvent(&x)

@@ -142,7 +142,7 @@ func TestFollowingEventsReportsAnOutageOnce(t *testing.T) {
 		})}
 		o := cli{ctx: ctx, transport: net}.run(t, "events", "--follow", "--node", "r1:3030")
 		o.want(t, exitOK, "This is event 1.")
-		if n := strings.Count(o.err, "no sidecar answered"); n != 1 {
+		if n := strings.Count(o.err, "no sidecar responded"); n != 1 {
 			t.Errorf("%d messages in a minute:\n%s", n, o.err)
 		}
 	})

@@ -13,15 +13,15 @@ func TestEventsAreListed(t *testing.T) {
 	at := time.Date(2027, 1, 8, 3, 0, 0, 0, time.UTC)
 	node := &fakeNode{name: "n1", events: &ledger.Events{Last: 7, List: []event.Event{
 		{ID: 5, At: at, Kind: event.RecoveryStarted, Cluster: "main", Message: "Started the failover of main."},
-		{ID: 7, At: at, Kind: event.DowntimeEnded, Cluster: "main", Message: "Ended the downtime of db1:3306.", By: "ann (token ops)"},
+		{ID: 7, At: at, Kind: event.DowntimeEnded, Cluster: "main", Message: "Ended the downtime for db1:3306.", By: "ann (token ops)"},
 	}}}
 	c := cli{env: map[string]string{"REMORA_NODES": node.serve(t)}}
 	c.run(t, "events").want(t, 0, "2027-01-08 03:00:00 UTC main         recovery_started   Started the failover of main.",
-		"Ended the downtime of db1:3306. By ann (token ops).")
+		"Ended the downtime for db1:3306. By ann (token ops).")
 	if out := c.run(t, "events", "--audit").out; strings.Contains(out, "Started the failover") {
 		t.Errorf("--audit shows what Remora did:\n%s", out)
 	}
-	c.run(t, "events", "--kind", "disaster").want(t, 1, `there is no event kind "disaster"`)
+	c.run(t, "events", "--kind", "disaster").want(t, 1, `unknown event kind "disaster"`)
 	c.run(t, "events", "--json").want(t, 0, `"last": 7`)
 }
 

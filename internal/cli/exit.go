@@ -17,20 +17,22 @@ const (
 	exitUnchecked  = 6
 )
 
-const exitHelp = `Exit codes of all commands:
+const exitHelp = `All commands use these exit codes:
 
-  0  success. status: clients can write. Dry run: the request is possible
-  1  error: wrong usage, no sidecar answered, no permission, or an invalid file.
-     Nothing was changed
-  2  a problem was found. status: some clients cannot write, or that is not known;
-     no leader answers; or a finding requires a recovery. kv: a store differs or does
-     not answer. doctor: errors or warnings. config check: a login failed
-  3  refused, not confirmed, or stopped by a hook. Nothing was changed. The output
-     shows the reason and the solution
-  4  a switchover or failover was rolled back. The primary is the same as before
-  5  the result is not known: the request may have started, or has not ended yet.
-     Run remora recoveries, or for a rejoin remora status
-  6  doctor: some checks could not be completed; the others found no problems`
+  0  Success. For status, clients can write. For a dry run, the request is possible.
+  1  Error, such as invalid arguments, no reachable sidecar, missing permissions or an
+     invalid file. Nothing was changed.
+  2  The command found a problem:
+       status        some clients cannot write, this is unknown, or a recovery is needed
+       doctor        there are errors or warnings
+       kv            a store is out of date or not responding
+       config check  a login failed
+  3  The request was refused, not confirmed, or stopped by a hook. Nothing was changed.
+     The output shows the reason and what to do.
+  4  The switchover or failover was rolled back. The primary has not changed.
+  5  The result is unknown, because the request may still be running. Check with
+     remora recoveries, or with remora status after a rejoin.
+  6  Some doctor checks could not run. The other checks found no problems.`
 
 func exitCodesTopic() *cobra.Command {
 	return &cobra.Command{Use: "exit-codes", Short: "Exit codes", Long: exitHelp}

@@ -95,8 +95,8 @@ func blockedStatus() api.Status {
 	c.State = failover.StateWritesBlocked
 	c.Writes = failover.Writes{
 		Possible: failover.WritesImpossible, Affected: "All clients", Since: noon.Add(-90 * time.Second),
-		Cause:  "Replication was stopped by hand on b:3306 and c:3306. Commits wait for an acknowledgement; nothing is lost.",
-		Remedy: "START SLAVE on b:3306 and c:3306. Remora does not (repair.stopped: leave).",
+		Cause:  "Replication was stopped manually on b:3306 and c:3306. Commits are waiting for an acknowledgement. No data has been lost.",
+		Remedy: "START SLAVE on b:3306 and c:3306. Remora will not do this automatically (repair.stopped: leave).",
 	}
 	c.Instances = c.Instances[:2]
 	c.Instances[1].IO, c.Instances[1].SQL, c.Instances[1].ServesReads = topology.ThreadNo, topology.ThreadNo, false
@@ -127,7 +127,7 @@ func alone(node string, others ...string) api.Status {
 		}
 	}
 	s.Clusters[0].Writes = failover.Writes{Possible: failover.WritesUnknown, Cause: node +
-		" does not lead and did not reach the leader."}
+		" is not the leader and cannot reach the leader."}
 	return s
 }
 
@@ -189,7 +189,7 @@ func hooked() failover.Recovery {
 	r := switchedOver()
 	r.Hooks = []failover.HookResult{
 		{Hook: policy.BeforeSwitchover, Number: 1, Command: "may-switch main a", Started: at(-500), Took: ms(400), Node: "r1", Output: "asked\n\x1b[2Jyes"},
-		{Hook: policy.AfterSwitchover, Number: 1, Command: "page 'a -> b'", Started: at(210), Took: ms(90), Node: "r1", Exit: 7, Output: "no such pager", Error: "it ended with exit code 7"},
+		{Hook: policy.AfterSwitchover, Number: 1, Command: "page 'a -> b'", Started: at(210), Took: ms(90), Node: "r1", Exit: 7, Output: "no such pager", Error: "it exited with code 7"},
 	}
 	r.PendingHooks = policy.AfterSwitchover
 	return r
@@ -202,9 +202,9 @@ func stopped() failover.Recovery {
 	r.Lost, r.LostCount = nil, 0
 	r.WritesHeldAt, r.WritesOpenedAt = time.Time{}, time.Time{}
 	r.Intent.Epoch = 0
-	r.Error = `hook before_failover 1 failed on r1: it ended with exit code 3; it said "not now"`
+	r.Error = `hook before_failover 1 failed on r1: it exited with code 3; it said "not now"`
 	r.Hooks = []failover.HookResult{{Hook: policy.BeforeFailover, Number: 1, Command: "may-fail-over main",
-		Started: at(10), Took: ms(400), Node: "r1", Exit: 3, Output: "not now", Error: "it ended with exit code 3"}}
+		Started: at(10), Took: ms(400), Node: "r1", Exit: 3, Output: "not now", Error: "it exited with code 3"}}
 	return r
 }
 
@@ -212,7 +212,7 @@ func stopped() failover.Recovery {
 func outage() failover.Recovery {
 	r := stopped()
 	r.Intent.ID, r.Intent.Kind, r.Intent.To, r.Hooks, r.EndedAt = "main-41.2", failover.KindOutage, "", nil, at(42_000)
-	r.Error = "the policy of cluster main is failover: manual"
+	r.Error = "the policy for cluster main has failover: manual"
 	return r
 }
 
@@ -225,7 +225,7 @@ func pausedStatus() api.Status {
 		Remedy: "run `remora resume main`, or `remora failover main`", Overridable: true}
 	c.State, c.Paused, c.Suppressed = failover.StateWriterDown, &pause, []string{"failover from a:3306 to b:3306"}
 	c.Writes = failover.Writes{Possible: failover.WritesImpossible, Remedy: "Run `remora resume main`.",
-		Cause: "Primary a:3306 is dead. Remora does not fail over: " + held.Message + "."}
+		Cause: "Primary a:3306 is dead. Remora will not fail over: " + held.Message + "."}
 	c.Refusals, c.FailoverBlockers = []failover.Refusal{held}, []failover.Refusal{held}
 	c.Findings = []failover.Finding{{Code: "Paused", Priority: 5, Message: held.Message}}
 	last := suppressed()
@@ -244,7 +244,7 @@ func suppressed() failover.Recovery {
 func refusals() []failover.Refusal {
 	return []failover.Refusal{
 		{Rule: "anti_flap", Message: "the last failover of main ended 3m ago", Remedy: "acknowledge it with `remora ack main`", Overridable: true},
-		{Rule: "errant", Subject: "c:3306", Message: "c:3306 has 2 transactions that a:3306 lacks: 0-3-5", Remedy: "rebuild c:3306, or set errant: tolerate"},
+		{Rule: "errant", Subject: "c:3306", Message: "c:3306 has 2 transactions that a:3306 does not have: 0-3-5", Remedy: "rebuild c:3306, or set errant: tolerate"},
 	}
 }
 
@@ -273,14 +273,14 @@ func lagging() api.RecoveryReply {
 	r := possible()
 	r.Disconnects, r.Transactions, r.Decision.Intent.Deadline = nil, nil, noon.Add(10*time.Second)
 	r.Decision.Refusals = []failover.Refusal{{Rule: "lag", Subject: "b:3306", Overridable: true,
-		Message: "b:3306 lags by 40s, more than 1.0s", Remedy: "wait until it has caught up, raise the limit, or force it"}}
+		Message: "b:3306 is lagging by 40s, which is more than 1.0s", Remedy: "wait until the instance has caught up, or raise the limit"}}
 	return r
 }
 
 func plan() []failover.Stage {
 	return []failover.Stage{
 		{{Act: failover.CloseProxies, Mode: topology.Paused, Reason: "writes are held while the primary changes"}},
-		{{Act: failover.SetReadOnly, Target: "a:3306", Drain: ms(2000), Reason: "a:3306 takes no more writes"}},
+		{{Act: failover.SetReadOnly, Target: "a:3306", Drain: ms(2000), Reason: "a:3306 must stop accepting writes"}},
 		{{Act: failover.Promote, Target: "b:3306", Reason: "b:3306 has all that a:3306 executed"}},
 		{
 			{Act: failover.Repoint, Target: "a:3306", Source: "b:3306", Reason: "the old primary becomes a replica"},
@@ -307,7 +307,7 @@ func refusedDryRun() api.RecoveryReply {
 
 func candidates() []failover.Candidate {
 	return []failover.Candidate{
-		{Addr: "b:3306", Eligible: true, Rank: []string{"has received the most", "same data centre"}},
+		{Addr: "b:3306", Eligible: true, Rank: []string{"has received the most", "same data center"}},
 		{Addr: "c:3306", Refusals: refusals()[1:]},
 	}
 }
@@ -319,7 +319,7 @@ func forced() api.RecoveryReply {
 	return api.RecoveryReply{
 		Decision: failover.Decision{
 			Message: "failing over to b:3306", Intent: &in, Candidates: candidates(), Refusals: refusals()[:1],
-			Loss: []string{"12 transactions executed by primary a:3306 (read 3s ago) that b:3306 has not received: 0-1-88"},
+			Loss: []string{"12 transactions executed on primary a:3306 (last seen 3s ago) that b:3306 has not received: 0-1-88"},
 		},
 		Plan: plan(),
 	}

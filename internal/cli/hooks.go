@@ -28,22 +28,19 @@ type rehearsal struct {
 func (a *app) hooksCommand() *cobra.Command {
 	var env bool
 	c := &cobra.Command{
-		Use:   "hooks CLUSTER [HOOK]",
-		Short: "Show the hooks of a cluster, without running them",
-		Long: `Shows the commands that Remora would run in a failover or switchover now, with the
-current values. It runs none of them.
+		Use: "hooks CLUSTER [HOOK]", Short: "Show a cluster's hooks without running them",
+		Long: `Shows the commands that Remora would run in a failover or switchover, with the current values
+filled in. It does not run them.
 
-To test a hook, run its command with the variables that --env shows. Exit code 0
-within the time limit is a success.`,
-		Example: `  remora hooks main
-  remora hooks main after_failover --env`,
-		Args: takes("CLUSTER", "[HOOK]"),
+To test a hook, run its command yourself with the variables that --env shows. A hook succeeds
+if it exits with code 0 before its timeout.`, Example: `  remora hooks main
+  remora hooks main after_failover --env`, Args: takes("CLUSTER", "[HOOK]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			points := policy.HookPoints
 			if len(args) > 1 {
 				points = []policy.HookPoint{policy.HookPoint(args[1])}
 				if !slices.Contains(policy.HookPoints, points[0]) {
-					return fmt.Errorf("hooks of %s: %q is not a hook: the hooks are %s", args[0], args[1], phrase.List(policy.HookPoints))
+					return fmt.Errorf("hooks for %s: unknown hook %q; valid hooks are %s", args[0], args[1], phrase.List(policy.HookPoints))
 				}
 			}
 			cs, err := f.ask("hooks of "+args[0]).Snapshot(ctx, args[0])
@@ -75,7 +72,7 @@ func rehearse(c *failover.Case, points []policy.HookPoint) []rehearsal {
 
 func viewRehearsals(p *page, cluster string, list []rehearsal, env bool) {
 	if len(list) == 0 {
-		p.say(0, plain, "No hooks. The policy of cluster %s contains none here.", cluster)
+		p.say(0, plain, "The policy for cluster %s has no matching hooks.", cluster)
 		return
 	}
 	for i := range list {
@@ -102,7 +99,7 @@ func hookCounts(h *policy.Hooks) string {
 	if len(words) == 0 {
 		return "none"
 	}
-	return fmt.Sprintf("%s; a failover that a hook stopped is tried again after %s", strings.Join(words, ", "), h.Retry)
+	return fmt.Sprintf("%s; if a hook stops a failover, Remora retries after %s", strings.Join(words, ", "), h.Retry)
 }
 
 // viewHookResults shows the results and the output of the hooks of a recovery.
@@ -127,6 +124,6 @@ func viewHookResults(p *page, r *failover.Recovery) {
 		}
 	}
 	if r.PendingHooks != "" {
-		p.say(2, warn, "The leader still has to run the hooks %s.", r.PendingHooks)
+		p.say(2, warn, "The leader has not run the %s hooks yet.", r.PendingHooks)
 	}
 }

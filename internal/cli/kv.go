@@ -13,23 +13,21 @@ import (
 
 func (a *app) kvCommand() *cobra.Command {
 	show := &cobra.Command{
-		Use:   "show [CLUSTER]",
-		Short: "Compare the routes in Consul with the current ones",
-		Long: `Reads the routes of a cluster, or of all clusters, from each Consul, and lists the keys
-that differ. Exit code 2: a key differs, or a Consul does not answer.`,
+		Use: "show [CLUSTER]", Short: "Compare the routes in Consul with the current routes",
+		Long: `Reads the routes for one or all clusters from each Consul and lists the keys that are out of
+date. The exit code is 2 if a key differs or a Consul is not responding.`,
 		Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error { return a.kv(ctx, f, args, false) }),
 	}
 	submit := &cobra.Command{
-		Use:   "submit [CLUSTER]",
-		Short: "Write the current routes to Consul",
-		Long: `Writes the route of a cluster, or of all clusters, to each Consul, and shows the result.
-The leader does this automatically. Use this command after repairing a Consul cluster. It never
-overwrites a newer epoch.`,
+		Use: "submit [CLUSTER]", Short: "Write the current routes to Consul",
+		Long: `Writes the routes for one or all clusters to each Consul and shows the result. The leader
+normally does this automatically, so you need this command only after repairing Consul.
+It never overwrites a newer epoch.`,
 		Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error { return a.kv(ctx, f, args, true) }),
 	}
-	return group("kv", "Show the routes in Consul, or write them", show, show, submit)
+	return group("kv", "Show or rewrite the routes in Consul", show, show, submit)
 }
 
 // kv shows the routes in all stores. If submit is true, the leader first writes them again.
@@ -78,12 +76,11 @@ func viewKV(p *page, list []api.KVReply) {
 			}
 			switch {
 			case s.Error != "":
-				state = cell{"no answer", bad}
+				state = cell{"no response", bad}
 			case len(s.Changes) > 0:
 				state = cell{"differs in " + phrase.Count(len(s.Changes), "key"), warn}
 			}
-			t.add(r.Cluster, s.Store, epoch, mode, writer,
-				readers, state)
+			t.add(r.Cluster, s.Store, epoch, mode, writer, readers, state)
 		}
 	}
 	p.table(0, t)

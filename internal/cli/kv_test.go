@@ -21,9 +21,9 @@ func TestKV(t *testing.T) {
 
 	n.stored = []topology.Stored{
 		{Store: "east", Epoch: 7, Document: &held, Changes: []topology.Change{{Cluster: "main", Key: "mysql/master/main", Actual: "x:1", Expected: "db1:3306"}}},
-		{Store: "west", Error: "consul west (10.0.0.1:8500): read main: consul did not answer"},
+		{Store: "west", Error: "consul west (10.0.0.1:8500): read main: consul did not respond"},
 	}
 	c.run(t, "kv", "show", "main").want(t, exitUnhealthy, "differs in 1 key",
-		`east: mysql/master/main is "x:1", want "db1:3306"`, "consul did not answer")
+		`east: mysql/master/main is "x:1", expected "db1:3306"`, "consul did not respond")
 	c.run(t, "kv", "show", "main", "--json").want(t, exitUnhealthy, `"cluster": "main"`, `"error": "consul west`)
 }

@@ -11,46 +11,41 @@ import (
 
 func (a *app) leaderCommand() *cobra.Command {
 	transfer := &cobra.Command{
-		Use:   "transfer [NODE]",
-		Short: "Make another sidecar the leader",
-		Long: `Transfers leadership to NODE (default: the most suitable sidecar). Use it before work on the
-leader's host. Clients notice nothing.
+		Use: "transfer [NODE]", Short: "Make another sidecar the leader",
+		Long: `Transfers leadership to NODE, or to the most suitable sidecar if you omit NODE. Use it before
+maintenance on the leader's host. Clients are not affected.
 
-Remora refuses this during a recovery, or if the target sidecar is not reporting, has a
-disk that does not respond, or cannot reach an instance that others reach. A leader with
-such a problem transfers the leadership without this command.`,
-		Args: takes("[NODE]"),
+Remora refuses the transfer during a recovery. It also refuses a target that is not reporting,
+has a hung disk, or cannot reach an instance that other sidecars can reach. A leader with one
+of these problems transfers leadership automatically.`, Args: takes("[NODE]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			q := api.LeaderRequest{By: a.user()}
 			if len(args) > 0 {
 				q.To = args[0]
 			}
-			r, err := f.ask("transferring the leadership").TransferLeadership(ctx, q)
+			r, err := f.ask("transferring leadership").TransferLeadership(ctx, q)
 			switch {
 			case err != nil:
 				return err
 			case r.From == r.To:
 				return a.done("%s is already the leader", r.To)
 			default:
-				return a.done("%s is now the leader instead of %s", r.To, r.From)
+				return a.done("%s is now the leader (previously %s)", r.To, r.From)
 			}
 		}),
 	}
 	show := &cobra.Command{
-		Use:   "show",
-		Short: "Show the leader",
-		Args:  takes(),
+		Use: "show", Short: "Show the leader", Args: takes(),
 		RunE: a.online(func(ctx context.Context, f *fleet, _ []string) error {
 			s, err := statusOf(ctx, f)
 			if err != nil {
 				return err
 			}
 			if s.Leader == "" {
-				return exitWith(exitUnhealthy,
-					errors.New("no leader answers\nrun `remora status` for the cause and the solution"))
+				return exitWith(exitUnhealthy, errors.New("no leader is responding\nrun `remora status` to see why and what to do"))
 			}
 			return a.give(map[string]any{"leader": s.Leader, "term": s.Term}, func(p *page) { p.say(0, plain, "%s", s.Leader) })
 		}),
 	}
-	return group("leader", "Show the leader, or make another sidecar the leader", show, show, transfer)
+	return group("leader", "Show or change the leader", show, show, transfer)
 }

@@ -177,21 +177,21 @@ func whyLeaderless(nodes []api.NodeStatus, members []string) (cause, action stri
 	need := total/2 + 1
 	switch {
 	case len(runs) >= need:
-		return fmt.Sprintf("%d of %d sidecars run, but they have no leader.", len(runs), total),
-			"Try again in a few seconds. If there is still no leader, check the logs of the sidecars and the network between " +
-				"their Raft ports.", false
+		return fmt.Sprintf("%d of %d sidecars are running, but they have no leader.", len(runs), total),
+			"Try again in a few seconds. If there is still no leader, check the sidecar logs and the network between the Raft " +
+				"ports.", false
 	case len(runs)+len(silent) < need:
 		cause = fmt.Sprintf("Only %d of %d sidecars %s running, but %d are required.", len(runs), total,
 			map[bool]string{true: "is", false: "are"}[len(runs) == 1], need)
 		if len(former) > 0 {
-			cause += fmt.Sprintf(" %s still a member, but no longer configured.", isAre(former))
+			cause += fmt.Sprintf(" %s no longer configured but still in the Raft cluster.", isAre(former))
 		}
 		if need-len(runs) > len(stopped)+len(silent) {
 			return cause, "Follow \"Add or remove a sidecar\" in docs/operations.md.", true
 		}
 		return cause, "Start the sidecar on " + choice(need-len(runs), slices.Concat(stopped, silent)) + ".", true
 	default:
-		return fmt.Sprintf("%s found no leader, and %s did not answer this command.", strings.Join(runs, " and "),
+		return fmt.Sprintf("%s found no leader, and %s did not respond.", strings.Join(runs, " and "),
 				strings.Join(slices.Concat(silent, stopped), " and ")),
 			"Run this command on " + choice(1, silent) + ", and check the network between the sidecars.", false
 	}
@@ -250,13 +250,12 @@ func viewLeaderless(p *page, s *api.Status) {
 	if worst.Possible == failover.WritesPossible {
 		head = cell{"NO FAILOVER IS POSSIBLE", bad}
 	}
-	p.row(0, cell{head.text + ":", bad},
-		joined(" ", cmp.Or(worst.Cause, "No leader answers."), worst.Remedy))
+	p.row(0, cell{head.text + ":", bad}, joined(" ", cmp.Or(worst.Cause, "No leader answers."), worst.Remedy))
 	t := &table{head: []string{"NODE", "SIDECAR", "VERSION", "PROXYSQL"}}
 	for _, n := range s.Nodes {
 		role := cell{"running, no leader", warn}
 		if n.Role == "unknown" {
-			role = cell{"no answer: " + cmp.Or(n.Error, "not asked"), bad}
+			role = cell{"no response: " + cmp.Or(n.Error, "not asked"), bad}
 		}
 		proxy := proxyWrites(&n)
 		if len(n.WriterModes) > 0 && !n.Witness {

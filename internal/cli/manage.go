@@ -12,16 +12,13 @@ import (
 func (a *app) manageCommand() *cobra.Command {
 	r := api.ManageRequest{}
 	c := &cobra.Command{
-		Use:   "manage CLUSTER",
-		Short: "Let Remora control a cluster that it only observes",
-		Long: `Ends the observe mode of a cluster. Every proxy must already send writes to the
-primary, so clients are not affected. First stop the tool that controls the cluster
-now.
+		Use: "manage CLUSTER", Short: "Take a cluster out of observe mode and let Remora manage it",
+		Long: `Takes a cluster out of observe mode. First stop the tool that currently manages the cluster.
+Remora checks that every proxy already sends writes to the primary, so clients are not affected.
 
-With --dry-run, shows what Remora will change in each proxy and on each instance.`,
+With --dry-run, it shows what Remora would change in each proxy and on each instance.`,
 		Example: `  remora manage main --dry-run
-  remora manage main`,
-		Args: takes("CLUSTER"),
+  remora manage main`, Args: takes("CLUSTER"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			r.By = a.user()
 			reply, err := f.ask("taking over "+args[0]).Manage(ctx, args[0], r)
@@ -32,19 +29,19 @@ With --dry-run, shows what Remora will change in each proxy and on each instance
 				exitIf(len(reply.Refusals) > 0, exitRefused))
 		}),
 	}
-	c.Flags().BoolVar(&r.DryRun, "dry-run", false, "only show what would change")
+	c.Flags().BoolVar(&r.DryRun, "dry-run", false, "show what would change, without changing anything")
 	return c
 }
 
 func viewManage(p *page, cluster string, dryRun bool, reply *api.ManageReply) {
 	switch {
 	case !dryRun:
-		p.say(0, good, "Remora controls cluster %s.", cluster)
+		p.say(0, good, "Remora manages cluster %s.", cluster)
 	case len(reply.Refusals) > 0:
-		p.say(0, bad, "Takeover of %s is not possible. Nothing was changed.", cluster)
+		p.say(0, bad, "Remora cannot manage %s yet. Nothing was changed.", cluster)
 		viewRefusals(p, 2, reply.Refusals)
 	default:
-		p.say(0, good, "Takeover of %s is possible. Nothing was changed.", cluster)
+		p.say(0, good, "Remora is ready to manage %s. Nothing was changed.", cluster)
 	}
 	t := &table{head: []string{"WHERE", "CHANGE"}}
 	for _, x := range reply.Changes {
@@ -62,6 +59,6 @@ func viewManage(p *page, cluster string, dryRun bool, reply *api.ManageReply) {
 		p.say(2, warn, "%s", w)
 	}
 	if len(reply.Refusals) == 0 {
-		p.say(0, plain, "To do it: remora manage %s", cluster)
+		p.say(0, plain, "To continue, run: remora manage %s", cluster)
 	}
 }

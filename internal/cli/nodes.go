@@ -46,7 +46,7 @@ type fleet struct {
 func (a *app) fleet() (*fleet, error) {
 	f := &fleet{transport: a.transport, timeout: a.flags.timeout}
 	if f.timeout <= 0 {
-		return nil, fmt.Errorf("--timeout %s: use a time such as 5s", f.timeout)
+		return nil, fmt.Errorf("invalid --timeout %s: use a duration such as 5s", f.timeout)
 	}
 	file := a.configFile()
 	var cfg clientConfig
@@ -85,13 +85,13 @@ func (a *app) fleet() (*fleet, error) {
 // configuration, the command verifies the sidecars, and they authenticate the command. Users who
 // cannot read these files need REMORA_CA and a token.
 func (a *app) secure(f *fleet, cfg clientConfig) error {
-	place, advice := "with "+a.configFile(), "run the command as a user who can read the secret and the certificates, "+
-		"or set REMORA_CA to a file with the output of `remora secret ca`, and REMORA_TOKEN to a token"
+	place, advice := "with "+a.configFile(), "run the command as a user who can read the secret and the certificates. "+
+		"Alternatively, set REMORA_TOKEN to a token and REMORA_CA to a file with the output of `remora secret ca`"
 	s, err := (&config.Config{Node: cfg.Node, Nodes: cfg.Nodes, Secret: cfg.Secret, TLS: cfg.TLS,
 		AcceptOld: cfg.AcceptOld}).Access()
 	if ca := a.getenv("REMORA_CA"); ca != "" {
 		s, err = access.Settings{Members: s.Members, Method: access.Method{Files: access.Files{CA: ca}}}, nil
-		place, advice = "with REMORA_CA", "set it to a file with the output of `remora secret ca`"
+		place, advice = "with REMORA_CA", "set REMORA_CA to a file with the output of `remora secret ca`"
 	}
 	var members *access.Fleet
 	if err == nil {
@@ -125,7 +125,7 @@ func (a *app) token(cfg clientConfig) (string, error) {
 	if a.flags.tokenFile != "" {
 		token, err := config.Secret{File: a.flags.tokenFile}.Read()
 		if err != nil {
-			return "", fmt.Errorf("read the API token of --token-file: %w", err)
+			return "", fmt.Errorf("read the API token from --token-file: %w", err)
 		}
 		return token, nil
 	}
@@ -134,7 +134,7 @@ func (a *app) token(cfg clientConfig) (string, error) {
 	}
 	token, err := cfg.API.Token.Read()
 	if err != nil {
-		err = fmt.Errorf("read api.token of %s: %w\nuse --token-file or REMORA_TOKEN instead", a.configFile(),
+		err = fmt.Errorf("read api.token from %s: %w\nuse --token-file or REMORA_TOKEN instead", a.configFile(),
 			secretError(err))
 		return "", withAdvice(err, a.configFile(), a.secretsError)
 	}
@@ -169,8 +169,7 @@ func (a *app) readClientConfig(file string) (cfg clientConfig, err error) {
 	a.secretsError = loadSecrets(file)
 	raw, err := os.ReadFile(file)
 	if err != nil {
-		return cfg, fmt.Errorf("read the nodes from the configuration: %w\nuse --node HOST:PORT or REMORA_NODES instead",
-			err)
+		return cfg, fmt.Errorf("read the nodes from the configuration: %w\nuse --node HOST:PORT or REMORA_NODES instead", err)
 	}
 	if err := yaml.Unmarshal(raw, &cfg); err != nil {
 		return cfg, fmt.Errorf("read the nodes from %s: %w\nrun `remora config check %s`", file, err, file)
@@ -241,12 +240,12 @@ func (e *unansweredError) next() string {
 			return "the sidecars may be electing a leader: try again, or run `remora status`"
 		}
 	}
-	return "start a sidecar there, or use another one with --node HOST:PORT or REMORA_NODES"
+	return "start a sidecar at that address, or choose another with --node HOST:PORT or REMORA_NODES"
 }
 
 func (e *unansweredError) Error() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s: no sidecar answered:", e.what)
+	fmt.Fprintf(&b, "%s: no sidecar responded:", e.what)
 	for _, t := range e.attempts {
 		fmt.Fprintf(&b, "\n- %s: %s", t.node, t.why())
 	}
@@ -275,7 +274,7 @@ func (t attempt) why() string {
 		return answer.ErrorReply.Error
 	}
 	if errors.Is(t.err, context.DeadlineExceeded) {
-		return "no answer in time"
+		return "timed out"
 	}
 	var op *net.OpError
 	if errors.As(t.err, &op) {

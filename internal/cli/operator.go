@@ -22,7 +22,7 @@ import (
 func (a *app) confirm(what, question string, answers ...string) error {
 	refusal := what + ": not confirmed, nothing was changed"
 	if !a.interactive {
-		return exitWith(exitRefused, errors.New(refusal+"\nthere is no terminal: add --yes to continue"))
+		return exitWith(exitRefused, errors.New(refusal+"\nthere is no terminal to confirm on; add --yes to continue"))
 	}
 	_, _ = io.WriteString(a.err, question) // without the question nobody types the answer
 	line, _ := bufio.NewReader(a.in).ReadString('\n')
@@ -41,12 +41,10 @@ func (a *app) done(format string, args ...any) error {
 func (a *app) ackCommand() *cobra.Command {
 	var comment string
 	c := &cobra.Command{
-		Use:   "ack CLUSTER [ID]",
-		Short: "Acknowledge recoveries to allow automatic failover again",
-		Long: `Acknowledges the past recoveries of a cluster, or one of them. This ends the anti-flap
-period, in which Remora starts no automatic failover. If the primary is dead, a failover
-starts at once. It also removes the warning about lost transactions from the status.`,
-		Args: takes("CLUSTER", "[ID]"),
+		Use: "ack CLUSTER [ID]", Short: "Acknowledge recoveries to allow automatic failover again",
+		Long: `Acknowledges one or all past recoveries of a cluster. This ends the anti-flap period, which
+blocks automatic failovers. If the primary is dead, a failover starts immediately.
+It also removes the warning about lost transactions from the status.`, Args: takes("CLUSTER", "[ID]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			r, which := api.AcknowledgeRequest{By: a.user(), Comment: comment}, "all recoveries"
 			if len(args) == 2 {
@@ -66,7 +64,7 @@ starts at once. It also removes the warning about lost transactions from the sta
 			return a.done("%s: %s acknowledged by %s", args[0], which, r.By)
 		}),
 	}
-	c.Flags().StringVar(&comment, "comment", "", "the cause that you found; saved in the history")
+	c.Flags().StringVar(&comment, "comment", "", "a note on the cause, saved in the history")
 	return c
 }
 
@@ -74,13 +72,12 @@ func (a *app) downtimeCommand() *cobra.Command {
 	var period time.Duration
 	var reason string
 	begin := &cobra.Command{
-		Use:     "begin CLUSTER HOST:PORT",
-		Short:   "Start a downtime, or change its end time",
+		Use: "begin CLUSTER HOST:PORT", Short: "Start a downtime, or change its end time",
 		Example: "  remora downtime begin main db2:3306 --for 2h --reason 'new disks'",
 		Args:    takes("CLUSTER", "HOST:PORT"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			if period <= 0 {
-				return fmt.Errorf("--for %s: use a time such as 30m or 2h", period)
+				return fmt.Errorf("invalid --for %s: use a duration such as 30m or 2h", period)
 			}
 			return a.setDowntime(ctx, f, args, topology.Duration(period), reason)
 		}),
@@ -88,9 +85,7 @@ func (a *app) downtimeCommand() *cobra.Command {
 	begin.Flags().DurationVar(&period, "for", time.Hour, "how long the downtime lasts")
 	begin.Flags().StringVar(&reason, "reason", "", "the reason")
 	end := &cobra.Command{
-		Use:   "end CLUSTER HOST:PORT",
-		Short: "End a downtime early",
-		Args:  takes("CLUSTER", "HOST:PORT"),
+		Use: "end CLUSTER HOST:PORT", Short: "End a downtime early", Args: takes("CLUSTER", "HOST:PORT"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			return a.setDowntime(ctx, f, args, 0, "")
 		}),
@@ -127,8 +122,7 @@ func (a *app) listDowntimes(ctx context.Context, f *fleet, args []string) error 
 		}
 		t := &table{head: []string{"CLUSTER", "INSTANCE", "UNTIL", "BY", "REASON"}}
 		for _, d := range list {
-			t.add(d.Cluster, d.Instance, p.moment(d.Until, s.TakenAt),
-				d.By, d.Reason)
+			t.add(d.Cluster, d.Instance, p.moment(d.Until, s.TakenAt), d.By, d.Reason)
 		}
 		p.table(0, t)
 	})
@@ -146,13 +140,13 @@ func (a *app) setDowntime(ctx context.Context, f *fleet, args []string, period t
 	case err != nil:
 		return err
 	case period == 0:
-		return a.done("%s: the downtime of %s has ended", args[0], instance)
+		return a.done("%s: ended the downtime for %s", args[0], instance)
 	}
 	reads := "no new reads"
 	if !awaitNoReads(ctx, f, args[0], instance) {
 		reads = "some proxies may still send reads"
 	}
-	return a.done("%s: %s is in downtime until %s: no promotion, no repair, %s", args[0], instance,
+	return a.done("%s: %s is in downtime until %s: no promotion, no repairs, %s", args[0], instance,
 		a.page().instant(time.Now().Add(period.D())), reads)
 }
 
@@ -178,10 +172,9 @@ func readThrough(s *api.Status, instance topology.Addr) bool {
 	c := &s.Clusters[0]
 	return slices.ContainsFunc(c.Instances, func(i api.InstanceStatus) bool {
 		return i.Addr == instance && i.ServesReads && i.Addr != c.Primary
-	}) ||
-		slices.ContainsFunc(s.Nodes, func(n api.NodeStatus) bool {
-			return !n.Witness && n.Role != "silent" && len(n.AppliedEpochs) > 0 && n.AppliedEpochs[c.Name] < c.Epoch
-		})
+	}) || slices.ContainsFunc(s.Nodes, func(n api.NodeStatus) bool {
+		return !n.Witness && n.Role != "silent" && len(n.AppliedEpochs) > 0 && n.AppliedEpochs[c.Name] < c.Epoch
+	})
 }
 
 func (a *app) nodeCommand() *cobra.Command {
@@ -197,9 +190,7 @@ func (a *app) nodeCommand() *cobra.Command {
 		}
 	}
 	list := &cobra.Command{
-		Use:   "list",
-		Short: "List the sidecars",
-		Args:  takes(),
+		Use: "list", Short: "List the sidecars", Args: takes(),
 		RunE: a.online(func(ctx context.Context, f *fleet, _ []string) error {
 			s, err := statusOf(ctx, f)
 			if err != nil {
@@ -214,30 +205,28 @@ func (a *app) nodeCommand() *cobra.Command {
 			})
 		}),
 	}
-	return group("node", "List the sidecars, or remove one that is gone", list, list,
-		one("confirm-fenced", "Confirm that the ProxySQL of a silent sidecar is stopped",
-			`Stop the ProxySQL of the node, or switch off its host, before you run this command.
-If ProxySQL still runs, clients can write to two primaries.
+	return group("node", "List, fence or remove sidecars", list, list,
+		one("confirm-fenced", "Confirm that ProxySQL is stopped on a node whose sidecar is not reporting",
+			`Stop ProxySQL on the node, or power off its host, before you run this command.
+If ProxySQL is still running, clients can write to two primaries.
 
-A failover waits for a ProxySQL that did not answer when its sidecar last reported.
-This command ends that wait. It is valid until the sidecar reports again or the leader
-changes.`,
+If a ProxySQL was not responding when its sidecar last reported, a failover waits for it.
+This command lets the failover continue. The confirmation is valid until the sidecar reports
+again or the leader changes.`,
 			"marking %s as fenced", "%s is marked as fenced until it reports again", (*api.Client).ConfirmFenced),
 		one("forget", "Remove a sidecar that is no longer configured",
-			`Removes a sidecar that is no longer configured. First stop the ProxySQL of the node, and
-remove the node from the configuration of all sidecars.
+			`Removes a sidecar that is no longer configured. First stop ProxySQL on that node, and remove
+the node from the configuration of all sidecars.
 
-Failovers wait for a removed node only until its last lease has expired.`,
+After its last lease expires, failovers no longer wait for the removed node.`,
 			"removing node %s", "Removed node %s", (*api.Client).ForgetNode))
 }
 
 func (a *app) forgetCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:   "forget CLUSTER HOST:PORT",
-		Short: "Remove an instance that no longer exists",
-		Long: `Removes an instance from a cluster. Remora finds it again if it still replicates. To
-exclude such an instance, add a rule with ignore: true to policy.servers.`,
-		Args: takes("CLUSTER", "HOST:PORT"),
+		Use: "forget CLUSTER HOST:PORT", Short: "Remove an instance that no longer exists",
+		Long: `Removes an instance from a cluster. If the instance is still replicating, Remora discovers it
+again. To exclude it permanently, add a rule with ignore: true to policy.servers.`, Args: takes("CLUSTER", "HOST:PORT"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			instance, err := topology.ParseAddr(args[1])
 			if err != nil {

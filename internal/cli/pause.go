@@ -20,20 +20,18 @@ func (a *app) pauseCommand() *cobra.Command {
 	var period time.Duration
 	r := api.PauseRequest{}
 	c := &cobra.Command{
-		Use:   "pause [CLUSTER]",
-		Short: "Pause automatic failovers, rejoins and repairs",
-		Long: `While a cluster is paused, Remora starts no automatic failover, no rejoin and no repair. It
-records what it would have done. Routing, fencing, switchovers and forced failovers still work. A
-recovery that has already started is completed.`,
+		Use: "pause [CLUSTER]", Short: "Pause automatic failovers, rejoins and repairs",
+		Long: `While a cluster is paused, Remora does not start automatic failovers, rejoins or repairs, but
+it records what it would have done. Routing, fencing, switchovers and forced failovers still
+work. A recovery that has already started runs to completion.`,
 		Example: `  remora pause main --for 2h --reason 'new switch'
-  remora pause --all --reason 'storage maintenance'`,
-		Args: takes("[CLUSTER]"),
+  remora pause --all --reason 'storage maintenance'`, Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			if r.Reason == "" {
-				return errors.New("--reason is missing: `remora status` shows it to your colleagues")
+				return errors.New("--reason is required; `remora status` shows it to other operators")
 			}
 			if period < 0 {
-				return fmt.Errorf("--for %s: use a time such as 30m or 2h", period)
+				return fmt.Errorf("invalid --for %s: use a duration such as 30m or 2h", period)
 			}
 			cluster, err := pausable(ctx, f, args, all)
 			if err != nil {
@@ -47,9 +45,9 @@ recovery that has already started is completed.`,
 			return a.give(reply, func(p *page) { viewPaused(p, cluster, period, &reply) })
 		}),
 	}
-	c.Flags().BoolVar(&all, "all", false, "pause all clusters, also those that are added later")
-	c.Flags().DurationVar(&period, "for", 0, "duration of the pause; 0 means until you run remora resume")
-	c.Flags().StringVar(&r.Reason, "reason", "", "the reason, which remora status shows")
+	c.Flags().BoolVar(&all, "all", false, "pause all clusters, including any that are added later")
+	c.Flags().DurationVar(&period, "for", 0, "how long to pause; 0 means until you run remora resume")
+	c.Flags().StringVar(&r.Reason, "reason", "", "reason for the pause, shown in remora status")
 	return c
 }
 
@@ -58,23 +56,22 @@ func viewPaused(p *page, cluster string, period time.Duration, reply *api.PauseR
 	if now := time.Now(); period > 0 {
 		until = "until " + p.moment(now.Add(period), now)
 	}
-	p.say(0, plain, "Paused %s %s. Remora starts no failover, no rejoin and no repair.", phrase.ClusterOrAll(cluster), until)
+	p.say(0, plain, "Paused %s %s. Remora will not start failovers, rejoins or repairs.", phrase.ClusterOrAll(cluster), until)
 	if reply.Replaced != nil {
 		p.say(0, warn, "This replaces the earlier pause: %s.", reply.Replaced)
 	}
 	if len(reply.Running) > 0 {
-		p.say(0, warn, "Already started, and will be completed: %s.", strings.Join(reply.Running, ", "))
+		p.say(0, warn, "These recoveries had already started and will be completed: %s.", strings.Join(reply.Running, ", "))
 	}
 }
 
 func (a *app) resumeCommand() *cobra.Command {
 	var all bool
 	c := &cobra.Command{
-		Use:   "resume [CLUSTER]",
-		Short: "End a pause",
-		Long: `Resumes one cluster, or all clusters with --all. --all does not resume clusters that
-were paused individually. If a primary is dead, a failover starts at once.`,
-		Args: takes("[CLUSTER]"),
+		Use: "resume [CLUSTER]", Short: "End a pause",
+		Long: `Ends the pause for one cluster. With --all, it ends a pause that was started with pause --all;
+clusters that were paused individually stay paused. If a primary is dead, a failover starts
+immediately.`, Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			cluster, err := pausable(ctx, f, args, all)
 			if err != nil {
@@ -87,14 +84,14 @@ were paused individually. If a primary is dead, a failover starts at once.`,
 			if cluster != "" {
 				s, err := f.ask("reading its status").Cluster(ctx, cluster)
 				if err == nil && s.Paused != nil {
-					return a.done("Ended the pause of cluster %s, but all clusters are %s. To end that: %s", cluster, s.Paused,
+					return a.done("Resumed cluster %s, but all clusters are still %s. To resume them, run: %s", cluster, s.Paused,
 						s.Paused.Resume(cluster))
 				}
 			}
 			return a.done("Resumed %s", phrase.ClusterOrAll(cluster))
 		}),
 	}
-	c.Flags().BoolVar(&all, "all", false, "end the pause of all clusters")
+	c.Flags().BoolVar(&all, "all", false, "end the pause for all clusters")
 	return c
 }
 

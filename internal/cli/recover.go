@@ -31,7 +31,7 @@ type recoveryOptions struct {
 func (o *recoveryOptions) flags(c *cobra.Command, timeout string) {
 	f := c.Flags()
 	f.StringVar(&o.to, "to", "", "the new primary, `HOST:PORT` (default: the best candidate)")
-	f.StringVar(&o.reason, "reason", "", "the reason, for the history")
+	f.StringVar(&o.reason, "reason", "", "reason, saved in the history")
 	f.DurationVar(&o.timeout, "timeout", 0, timeout)
 	f.DurationVar(&o.wait, "wait", time.Minute, "how long to wait for the result")
 }
@@ -40,7 +40,7 @@ func (o *recoveryOptions) flags(c *cobra.Command, timeout string) {
 func (a *app) request(o *recoveryOptions, kind failover.Kind) (r api.RecoveryRequest, err error) {
 	r.ID, r.Kind, r.By, r.Reason = a.newID(), kind, a.user(), o.reason
 	if o.timeout < 0 {
-		return r, fmt.Errorf("--timeout %s is negative: use a time such as 10s", o.timeout)
+		return r, fmt.Errorf("--timeout %s is negative: use a duration such as 10s", o.timeout)
 	}
 	r.Timeout = topology.Duration(o.timeout)
 	if o.to != "" {
@@ -76,8 +76,8 @@ func (a *app) recover(ctx context.Context, f *fleet, cluster string, r api.Recov
 	}
 	rec, err := a.follow(bounded, f, id)
 	if err != nil {
-		return exitWith(exitUnknown, fmt.Errorf("%s of %s: the result is not known, because %w\nthe recovery continues: "+
-			"run `remora recoveries %s`", r.Kind, cluster, err, cmp.Or(rec.Intent.ID, id)))
+		return exitWith(exitUnknown, fmt.Errorf("%s of %s: the result is unknown, because %w\nthe recovery is still "+
+			"running; check it with `remora recoveries %s`", r.Kind, cluster, err, cmp.Or(rec.Intent.ID, id)))
 	}
 	return errors.Join(a.give(rec, func(p *page) { viewEnd(p, &rec) }),
 		exitIf(rec.Outcome == failover.RolledBack, exitRolledBack), exitIf(rec.Outcome == failover.Aborted, exitRefused))
@@ -98,8 +98,8 @@ func (a *app) begin(ctx context.Context, f *fleet, cluster string, r api.Recover
 		if !a.flags.json {
 			defer time.AfterFunc(transactionsEvery, func() {
 				_ = a.show(func(p *page) {
-					p.say(0, plain, "Writes continue. Waiting up to 12 s for sessions that inserted a row to release their "+
-						"connection to the server.")
+					p.say(0, plain, "Writes continue. Waiting up to 12 s for sessions with a recent INSERT to release their backend "+
+						"connections.")
 				})
 			}).Stop()
 		}
@@ -132,7 +132,7 @@ func (a *app) begin(ctx context.Context, f *fleet, cluster string, r api.Recover
 			continue
 		}
 		if doubt {
-			return "", exitWith(exitUnknown, fmt.Errorf("%w\nit may have started all the same: run `remora recoveries` "+
+			return "", exitWith(exitUnknown, fmt.Errorf("%w\nthe recovery may have started anyway; check `remora recoveries` "+
 				"before you try again", unanswered))
 		}
 		return "", unanswered
@@ -140,7 +140,7 @@ func (a *app) begin(ctx context.Context, f *fleet, cluster string, r api.Recover
 }
 
 // errNotSeen says that the recovery did not end within --wait.
-var errNotSeen = errors.New("it took longer than --wait")
+var errNotSeen = errors.New("the recovery took longer than --wait")
 
 // follow shows the steps of a recovery until it has ended.
 func (a *app) follow(ctx context.Context, f *fleet, id string) (failover.Recovery, error) {

@@ -19,9 +19,9 @@ func TestWaitIsATimeLimit(t *testing.T) {
 		code int
 		text string
 	}{
-		"nobody listens":   {wire{}, exitError, "start a sidecar there"},
+		"nobody listens":   {wire{}, exitError, "start a sidecar at that address"},
 		"no leader":        {wire{"r1:3030": headless.handler()}, exitUnknown, "no leader is known to r1"},
-		"all answers lost": {wire{"r1:3030": loseAnswers(1000, leading().handler())}, exitUnknown, "run `remora recoveries` before you try again"},
+		"all answers lost": {wire{"r1:3030": loseAnswers(1000, leading().handler())}, exitUnknown, "check `remora recoveries` before you try again"},
 		"it never ends":    {wire{"r1:3030": running.handler()}, exitUnknown, "run `remora recoveries main-42`"},
 		"unknown recovery": {wire{"r1:3030": leading().handler()}, exitUnknown, "not found"},
 	} {

@@ -19,12 +19,10 @@ func (a *app) recoveriesCommand() *cobra.Command {
 		format  string
 	)
 	c := &cobra.Command{
-		Use:   "recoveries [ID]",
-		Short: "Show past and present failovers and switchovers",
-		Long: `Lists failovers and switchovers, newest first, and outages of a primary that ended without a
-failover. With an ID such as main-16, or an ID prefix, it shows the cause, how long writes were
-impossible, what was lost, and what to do now.`,
-		Example: `  remora recoveries main-16 --report > incident.md
+		Use: "recoveries [ID]", Short: "Show current and past failovers and switchovers",
+		Long: `Lists failovers and switchovers, newest first. It also lists primary outages that ended without
+a failover. With an ID such as main-16, or a unique prefix, it shows the cause, how long clients
+could not write, what was lost, and what to do next.`, Example: `  remora recoveries main-16 --report > incident.md
   remora recoveries main-16 --report html > incident.html`,
 		Args: func(c *cobra.Command, args []string) error {
 			if format != "" {
@@ -56,7 +54,7 @@ impossible, what was lost, and what to do now.`,
 		}),
 	}
 	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "with an ID: show evidence and steps")
-	c.Flags().StringVar(&format, "report", "", "with an ID: print a report for the incident review, as markdown or html")
+	c.Flags().StringVar(&format, "report", "", "with an ID: print an incident report in markdown or html")
 	c.Flags().Lookup("report").NoOptDefVal = "markdown"
 	return c
 }
@@ -93,12 +91,12 @@ func findRecovery(list []failover.Recovery, id string) (failover.Recovery, error
 	case 1:
 		return found[0], nil
 	case 0:
-		return failover.Recovery{}, fmt.Errorf("recovery %q does not exist\n`remora recoveries` lists all", id)
+		return failover.Recovery{}, fmt.Errorf("recovery %q does not exist\nrun `remora recoveries` for a list", id)
 	}
 	var ids []string
 	for _, r := range found[:min(len(found), 10)] {
 		ids = append(ids, r.Intent.ID)
 	}
 	slices.Sort(ids)
-	return failover.Recovery{}, errors.New("several recoveries start with " + id + ": " + strings.Join(ids, ", "))
+	return failover.Recovery{}, errors.New("several recovery IDs start with " + id + ": " + strings.Join(ids, ", "))
 }

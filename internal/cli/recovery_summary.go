@@ -43,7 +43,7 @@ func nowWords(r *failover.Recovery, c *api.ClusterStatus) (list []string) {
 	}
 	for _, h := range c.FailoverBlockers {
 		if h.Rule == "anti_flap" {
-			list = append(list, phrase.Sentence(h.Message)+" To allow it now, run `remora ack "+c.Name+"`.")
+			list = append(list, phrase.Sentence(h.Message)+" To allow a failover now, run `remora ack "+c.Name+"`.")
 		}
 	}
 	return list
@@ -58,7 +58,8 @@ func oldPrimaryWords(i *api.InstanceStatus, c *api.ClusterStatus) string {
 	}
 	switch {
 	case i.Reach == topology.Down:
-		return fmt.Sprintf("%s is down. Start it. Remora makes it a replica, unless it has errant transactions.", i.Addr)
+		return fmt.Sprintf("%s is down. Start it, and Remora will rejoin it as a replica unless it has errant "+
+			"transactions.", i.Addr)
 	case i.Reach == topology.Up && i.Source != "":
 		return fmt.Sprintf("%s is a replica of %s.", i.Addr, i.Source)
 	default:

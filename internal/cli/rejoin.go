@@ -18,27 +18,25 @@ func (a *app) rejoinCommand() *cobra.Command {
 	var yes bool
 	var wait time.Duration
 	c := &cobra.Command{
-		Use:   "rejoin CLUSTER HOST:PORT",
-		Short: "Make an instance a replica of the primary again",
-		Long: `Makes an instance a replica of the primary. If it has transactions that the primary does
-not have, choose what to do with them:
+		Use: "rejoin CLUSTER HOST:PORT", Short: "Make an instance a replica of the primary again",
+		Long: `Makes an instance a replica of the primary. If the instance has transactions that the primary
+does not have, choose one of these options:
 
---discard reverts them with the row images in its binary log, in one transaction. Then it
-deletes the binary logs. This is refused for statements such as DDL, incomplete row images,
-tables with triggers, and rows that have changed since.
+--discard reverts the transactions using the row images in the instance's binary log, and then
+deletes its binary logs. Remora refuses this for DDL and other statements, partial row images,
+tables with triggers, and rows that were changed later.
 
 --clone replaces all data on the instance with a copy from another instance. It uses
-clone.command from the policy, or MySQL's CLONE. Add --restored if Remora reports
-missing data, but you have restored or verified it yourself.
+clone.command from the policy, or MySQL's CLONE.
 
-Remora first saves these transactions as SQL: remora rescued list shows the file. With
---allow-data-loss it continues if that fails. The command shows the steps and asks for
-confirmation. Without a terminal, add --yes.
+In both cases, Remora first saves the transactions as SQL (see remora rescued list). With
+--allow-data-loss, it continues even if they cannot be saved.
 
-Exit codes: 0 success, or the dry run passed, 3 refused, 5 failed after the start, or result not
-known. See remora help exit-codes.`,
-		Example: "  remora rejoin main db1:3306 --discard --dry-run",
-		Args:    takes("CLUSTER", "HOST:PORT"),
+Use --restored if Remora reports missing data but you have restored or verified the data yourself.
+
+These options show the steps and ask for confirmation. In scripts, add --yes.
+For the exit codes, see remora help exit-codes.`, Example: "  remora rejoin main db1:3306 --discard --dry-run",
+		Args: takes("CLUSTER", "HOST:PORT"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) (err error) {
 			if r.Instance, err = topology.ParseAddr(args[1]); err != nil {
 				return err
@@ -50,13 +48,12 @@ known. See remora help exit-codes.`,
 	}
 	flags := c.Flags()
 	flags.BoolVar(&r.Discard, "discard", false, "revert the transactions that the primary does not have")
-	flags.BoolVar(&r.Clone, "clone", false, "replace all data of the instance")
-	flags.BoolVar(&r.AllowDataLoss, "allow-data-loss", false, "continue if these transactions cannot be saved")
-	flags.BoolVar(&r.Restored, "restored", false, "the data are complete: you have restored them after an interrupted "+
-		"clone")
-	flags.BoolVar(&r.DryRun, "dry-run", false, "show the steps without changes")
+	flags.BoolVar(&r.Clone, "clone", false, "replace all data on the instance with a fresh copy")
+	flags.BoolVar(&r.AllowDataLoss, "allow-data-loss", false, "continue even if the extra transactions cannot be saved")
+	flags.BoolVar(&r.Restored, "restored", false, "confirm that you have restored or verified the data yourself")
+	flags.BoolVar(&r.DryRun, "dry-run", false, "show the steps without changing anything")
 	flags.BoolVar(&yes, "yes", false, "do not ask for confirmation")
-	flags.DurationVar(&wait, "wait", 2*time.Hour, "how long to wait for the result; the rejoin continues afterwards")
+	flags.DurationVar(&wait, "wait", 2*time.Hour, "how long to wait for the result; the rejoin keeps running after that")
 	c.MarkFlagsMutuallyExclusive("discard", "clone", "restored")
 	return c
 }
@@ -101,10 +98,9 @@ func viewRejoin(p *page, cluster string, r api.RejoinRequest, plan api.RejoinRep
 		stages[n] = failover.Stage{step}
 		switch step.Act {
 		case failover.Discard:
-			p.say(2, warn, "Remora will revert %s, and delete the binary logs of the instance.",
-				phrase.Count(plan.Rows, "row change"))
+			p.say(2, warn, "Remora will revert %s and delete the instance's binary logs.", phrase.Count(plan.Rows, "row change"))
 		case failover.Clone:
-			p.say(2, warn, "Remora will delete all data of %s, and replace them with those of %s.", step.Target, step.Source)
+			p.say(2, warn, "Remora will delete all data on %s and replace it with a copy from %s.", step.Target, step.Source)
 		}
 	}
 	viewPlan(p, stages)

@@ -28,15 +28,14 @@ type renderFlags struct {
 func (a *app) renderCommand() *cobra.Command {
 	var f renderFlags
 	c := &cobra.Command{
-		Use:   "render --template SOURCE --destination FILE",
-		Short: "Render a file with data from Consul",
-		Long: `Renders a file with the routes in Consul, and updates it until SIGINT or SIGTERM. It
-checks a new file before it replaces the old one. After an error the old file stays, and
-the command tries again.
+		Use: "render --template SOURCE --destination FILE", Short: "Render a file with data from Consul",
+		Long: `Renders a file from the routes in Consul and keeps it up to date until SIGINT or SIGTERM.
+It validates each new file before replacing the old one. After an error, it keeps the old file
+and retries.
 
-Included templates: ` + templates.HAProxy + ` and
-` + templates.ProxySQL + `. The Consul token is in --consul-token-file or CONSUL_HTTP_TOKEN.
-/bin/sh runs the commands, with the path of the file in $REMORA_FILE.`,
+The built-in templates are ` + templates.HAProxy + ` and
+` + templates.ProxySQL + `. Pass the Consul token with --consul-token-file or CONSUL_HTTP_TOKEN.
+The --check and --reload commands run in /bin/sh, with the file's path in $REMORA_FILE.`,
 		Example: `  remora render --template embedded:haproxy.cfg.ctmpl --destination /etc/haproxy/haproxy.cfg \
     --check 'haproxy -c -f "$REMORA_FILE"' --reload 'systemctl reload haproxy' \
     --haproxy-socket /run/haproxy-master.sock
@@ -46,28 +45,29 @@ Included templates: ` + templates.HAProxy + ` and
 		RunE:                  func(c *cobra.Command, _ []string) error { return a.render(c, &f) },
 	}
 	fl := c.Flags()
-	fl.StringVar(&f.cfg.Source, "template", "", "template `FILE`, or an included template")
+	fl.StringVar(&f.cfg.Source, "template", "", "template `FILE`, or the name of a built-in template")
 	fl.StringVar(&f.cfg.Destination, "destination", "", "`FILE` to write")
-	fl.StringVar(&f.permissions, "permissions", "", "permissions of the file, in octal `DIGITS` (default: unchanged, "+
-		"0600 for a new file)")
-	fl.StringVar(&f.check, "check", "", "`COMMAND` that checks the new file $REMORA_FILE")
-	fl.StringVar(&f.reload, "reload", "", "`COMMAND` to run after the file was replaced")
-	fl.DurationVar(&f.cfg.CheckTimeout, "check-timeout", templates.DefaultCommandTimeout, "time limit of the check")
-	fl.DurationVar(&f.cfg.ReloadTimeout, "reload-timeout", templates.DefaultCommandTimeout, "time limit of the reload")
-	fl.StringVar(&f.cfg.Prefix, "prefix", templates.DefaultPrefix,
-		"Consul `KEY` prefix under which the clusters are stored")
+	fl.StringVar(&f.permissions, "permissions", "", "file `MODE` in octal (default: keep the current mode, or 0600 for "+
+		"a new file)")
+	fl.StringVar(&f.check, "check", "", "`COMMAND` that validates the new file, whose path is in $REMORA_FILE")
+	fl.StringVar(&f.reload, "reload", "", "`COMMAND` to run after the file is replaced")
+	fl.DurationVar(&f.cfg.CheckTimeout, "check-timeout", templates.DefaultCommandTimeout, "timeout for the --check "+
+		"command")
+	fl.DurationVar(&f.cfg.ReloadTimeout, "reload-timeout", templates.DefaultCommandTimeout, "timeout for the --reload "+
+		"command")
+	fl.StringVar(&f.cfg.Prefix, "prefix", templates.DefaultPrefix, "Consul key `PREFIX` for the cluster entries")
 	fl.StringToStringVar(&f.cfg.Env, "env", nil, "environment variable for the template, `NAME=VALUE`; can be repeated")
-	fl.StringVar(&f.cfg.Socket, "haproxy-socket", "", "`PATH` of the master socket or the stats socket of HAProxy, for "+
-		"a faster change of the primary")
-	fl.StringVar(&f.cfg.Consul.Address, "consul", "", "address of Consul, `HOST:PORT` (default: $CONSUL_HTTP_ADDR; "+
-		"then 127.0.0.1:8500)")
+	fl.StringVar(&f.cfg.Socket, "haproxy-socket", "", "`PATH` to HAProxy's master or stats socket, used to switch the "+
+		"primary without waiting for a reload")
+	fl.StringVar(&f.cfg.Consul.Address, "consul", "", "Consul address, `HOST:PORT` (default: $CONSUL_HTTP_ADDR; then "+
+		"127.0.0.1:8500)")
 	fl.StringVar(&f.cfg.Consul.TokenFile, "consul-token-file", "", "`FILE` with the Consul token")
 	fl.BoolVar(&f.cfg.Consul.TLS.Enabled, "consul-tls", false, "use TLS for Consul")
 	fl.StringVar(&f.cfg.Consul.TLS.CAFile, "consul-ca", "", "`FILE` with the CA certificates for Consul")
 	fl.StringVar(&f.cfg.Consul.TLS.CertFile, "consul-cert", "", "`FILE` with the client certificate")
-	fl.StringVar(&f.cfg.Consul.TLS.KeyFile, "consul-key", "", "`FILE` with the key of the client certificate")
-	fl.BoolVar(&f.once, "once", false, "render the file once")
-	fl.BoolVar(&f.dryRun, "dry-run", false, "print the file to stdout and check it, without changes")
+	fl.StringVar(&f.cfg.Consul.TLS.KeyFile, "consul-key", "", "`FILE` with the client certificate's private key")
+	fl.BoolVar(&f.once, "once", false, "render the file once and exit")
+	fl.BoolVar(&f.dryRun, "dry-run", false, "validate the file and print it to stdout, without replacing anything")
 	fl.DurationVar(&f.wait, "wait", 10*time.Second, "with --once or --dry-run: how long to wait for Consul")
 	return c
 }

@@ -12,9 +12,7 @@ import (
 
 func (a *app) rescuedCommand() *cobra.Command {
 	list := &cobra.Command{
-		Use:   "list",
-		Short: "List the files of saved transactions, newest first",
-		Args:  takes(),
+		Use: "list", Short: "List the files of saved transactions, newest first", Args: takes(),
 		RunE: a.online(func(ctx context.Context, f *fleet, _ []string) error {
 			files, err := f.ask("saved transactions").RescuedFiles(ctx)
 			if err != nil {
@@ -24,11 +22,9 @@ func (a *app) rescuedCommand() *cobra.Command {
 		}),
 	}
 	show := &cobra.Command{
-		Use:     "show ID",
-		Short:   "Print saved transactions as SQL",
-		Long:    "Prints a file of saved transactions, from whichever node has it. Requires the operate role.",
-		Example: "  remora rescued show ID > lost.sql",
-		Args:    takes("ID"),
+		Use: "show ID", Short: "Print saved transactions as SQL",
+		Long:    "Prints a file of saved transactions, fetching it from the node that has it. Requires the operate role.",
+		Example: "  remora rescued show ID > lost.sql", Args: takes("ID"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			f.timeout = max(f.timeout, time.Minute) // a file can have 256 MiB
 			text, err := f.ask("saved transactions").Rescued(ctx, args[0])
@@ -42,7 +38,7 @@ func (a *app) rescuedCommand() *cobra.Command {
 			return err
 		}),
 	}
-	return group("rescued", "Get the transactions that only one server had", list, list, show)
+	return group("rescued", "List or print transactions that Remora saved from diverged servers", list, list, show)
 }
 
 func viewRescued(p *page, files []api.RescuedFile) {
@@ -52,9 +48,8 @@ func viewRescued(p *page, files []api.RescuedFile) {
 	}
 	for _, f := range files {
 		p.row(0, cell{f.ID, bold})
-		p.say(2, plain, "%s of %s in %s, saved by %s at %s", phrase.Count(f.Transactions, "transaction"), f.Instance,
-			f.Cluster,
-			f.Node, p.instant(f.At))
+		p.say(2, plain, "%s from %s in cluster %s, saved by %s at %s", phrase.Count(f.Transactions, "transaction"), f.Instance,
+			f.Cluster, f.Node, p.instant(f.At))
 		if !f.IsComplete() {
 			p.say(2, warn, "Incomplete: %s", f.Note)
 		}

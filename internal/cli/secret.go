@@ -16,13 +16,10 @@ import (
 
 func (a *app) secretCommand() *cobra.Command {
 	create := &cobra.Command{
-		Use:   "new [FILE]",
-		Short: "Create a secret for the fleet",
-		Long: `Creates the secret with which the sidecars of a fleet authenticate each other, and writes
-it to a new file or to stdout. All nodes need the same secret. Protect the file: anybody
-who can read it can redirect all writes.`,
-		Example: "  remora secret new /etc/remora/secret",
-		Args:    takes("[FILE]"),
+		Use: "new [FILE]", Short: "Create a secret for the fleet",
+		Long: `Creates the secret that sidecars use to authenticate each other, and writes it to a new file
+or to stdout. All nodes need the same secret. Protect the file, because anyone who can read it
+can redirect all writes.`, Example: "  remora secret new /etc/remora/secret", Args: takes("[FILE]"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				_, err := fmt.Fprintln(a.out, access.NewSecret())
@@ -36,15 +33,13 @@ who can read it can redirect all writes.`,
 		},
 	}
 	ca := &cobra.Command{
-		Use:   "ca --config FILE",
-		Short: "Print the certificate with which clients verify the API",
-		Long: `Prints the CA certificate of the fleet as PEM. Clients without the secret of the fleet need
-it to verify the API: a monitoring system, a browser, or remora on another host (REMORA_CA).
-The certificate is not secret.`,
+		Use: "ca --config FILE", Short: "Print the CA certificate that clients use to verify the API",
+		Long: `Prints the fleet's CA certificate in PEM format. Clients that do not have the fleet secret need
+it to verify the API. Examples are monitoring systems, browsers, and the remora command on other
+hosts (set REMORA_CA). The certificate is not secret.`,
 		Example: `  remora secret ca --config /etc/remora/config.yaml > remora-ca.pem
   curl --cacert remora-ca.pem -H "Authorization: Bearer $TOKEN" https://node1:3030/v1/status`,
-		DisableFlagsInUseLine: true,
-		Args:                  takes(),
+		DisableFlagsInUseLine: true, Args: takes(),
 		RunE: func(*cobra.Command, []string) error {
 			file := a.configFile()
 			if file == "" {
@@ -62,7 +57,7 @@ The certificate is not secret.`,
 			return err
 		},
 	}
-	return group("secret", "Create the secret of the fleet, or print its CA certificate", nil, create, ca)
+	return group("secret", "Create the fleet secret, or print the CA certificate", nil, create, ca)
 }
 
 func authorities(cfg clientConfig) ([]byte, error) {
@@ -90,8 +85,8 @@ func authorities(cfg clientConfig) ([]byte, error) {
 func writeSecret(file string) error {
 	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("write a secret to %s: the file exists, and a fleet may use it: use another name. To replace a "+
-			"secret, see docs/security.md", file)
+		return fmt.Errorf("cannot write a secret to %s: the file already exists and may be in use. Choose another file "+
+			"name. To rotate a secret, see docs/security.md", file)
 	}
 	if err != nil {
 		return fmt.Errorf("write a secret: %w", err)

@@ -21,11 +21,9 @@ import (
 
 func (a *app) runCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:                   "run --config FILE",
-		Short:                 "Run the sidecar",
+		Use: "run --config FILE", Short: "Run the sidecar",
 		Long:                  `Runs the sidecar in the foreground until SIGINT or SIGTERM. It logs to stderr.`,
-		DisableFlagsInUseLine: true,
-		Args:                  takes(),
+		DisableFlagsInUseLine: true, Args: takes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := host.Supported(); err != nil {
 				return err
@@ -59,13 +57,11 @@ const checkTimeout = 10 * time.Second
 func (a *app) configCommand() *cobra.Command {
 	var offline bool
 	check := &cobra.Command{
-		Use:   "check [FILE]",
-		Short: "Check a configuration file and show a summary",
-		Long: `Checks the keys, values and secrets of a configuration file, and reports all errors with
-line and key. Then it logs in to the instances.
+		Use: "check [FILE]", Short: "Check a configuration file and show a summary",
+		Long: `Checks the keys, values and secrets in a configuration file, and reports every error with its
+line number and key. It then tests the login on each instance.
 
-Exit code 2: Remora cannot log in to an instance, or will not be able to after that instance restarts.`,
-		Args: takes("[FILE]"),
+The exit code is 2 if a login fails, or would fail after the instance restarts.`, Args: takes("[FILE]"),
 		RunE: func(c *cobra.Command, args []string) error {
 			cfg, err := a.sidecarConfig(args)
 			if err != nil {
@@ -76,11 +72,9 @@ Exit code 2: Remora cannot log in to an instance, or will not be able to after t
 	}
 	check.Flags().BoolVar(&offline, "offline", false, "do not connect to the instances")
 	show := &cobra.Command{
-		Use:   "show [FILE]",
-		Short: "Print all values, including defaults",
-		Long: `Prints all values of a configuration, including defaults, as YAML or with --json as JSON.
-It shows the location of secrets, not their values.`,
-		Args: takes("[FILE]"),
+		Use: "show [FILE]", Short: "Print all values, including defaults",
+		Long: `Prints the complete configuration, including defaults, as YAML (or as JSON with --json).
+It shows where secrets are stored, but not their values.`, Args: takes("[FILE]"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			cfg, err := a.sidecarConfig(args)
 			if err != nil {
@@ -89,7 +83,7 @@ It shows the location of secrets, not their values.`,
 			return a.showConfig(&cfg)
 		},
 	}
-	return group("config", "Check and show configuration files", nil, check, show)
+	return group("config", "Check or show a configuration file", nil, check, show)
 }
 
 // sidecarConfig loads the file in the arguments, or else the one that the other commands use.

@@ -16,15 +16,12 @@ func (a *app) statusCommand() *cobra.Command {
 	var watching bool
 	var d detail
 	c := &cobra.Command{
-		Use:   "status [CLUSTER]",
-		Short: "Show whether clients can write, and what you have to do",
-		Long: `Shows for each cluster whether clients can write and, if not, what you have to do. It also
-shows the sidecars, the instances, what prevents the next failover, the last recovery,
-downtimes and findings.
+		Use: "status [CLUSTER]", Short: "Show whether clients can write, and what to do if they cannot",
+		Long: `Shows whether clients can write to each cluster and, if not, what to do. It also shows the
+sidecars, instances, failover blockers, last recovery, downtimes and findings.
 
-Exit code 2: some clients cannot write, or that is not known; no leader answers; or a
-finding requires a recovery. With --watch the exit code is 0 after Ctrl-C.`,
-		Args: takes("[CLUSTER]"),
+The exit code is 2 if some clients cannot write, if this is unknown, or if a recovery is needed.
+With --watch, the exit code is always 0.`, Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			get := func(ctx context.Context) (api.Status, error) { return clusterStatus(ctx, f, args...) }
 			if watching {
@@ -38,8 +35,8 @@ finding requires a recovery. With --watch the exit code is 0 after Ctrl-C.`,
 		}),
 	}
 	c.Flags().BoolVar(&watching, "watch", false, "update every second until Ctrl-C")
-	c.Flags().BoolVar(&d.watchers, "observers", false, "show which sidecars observe each instance")
-	c.Flags().BoolVarP(&d.evidence, "verbose", "v", false, "show the evidence of each finding")
+	c.Flags().BoolVar(&d.watchers, "observers", false, "show which sidecars monitor each instance")
+	c.Flags().BoolVarP(&d.evidence, "verbose", "v", false, "show the evidence for each finding")
 	return c
 }
 
@@ -77,7 +74,7 @@ func clusterOf(ctx context.Context, f *fleet, args []string) (string, error) {
 		return "", err
 	}
 	if names := clusterNames(&s); len(names) != 1 {
-		return "", fmt.Errorf("there are %d clusters: add one of %s", len(names), strings.Join(names, ", "))
+		return "", fmt.Errorf("there are %d clusters; specify one of %s", len(names), strings.Join(names, ", "))
 	}
 	return s.Clusters[0].Name, nil
 }
@@ -85,9 +82,7 @@ func clusterOf(ctx context.Context, f *fleet, args []string) (string, error) {
 func (a *app) topologyCommand() *cobra.Command {
 	var watching bool
 	c := &cobra.Command{
-		Use:   "topology [CLUSTER]",
-		Short: "Show a cluster's replication tree",
-		Args:  takes("[CLUSTER]"),
+		Use: "topology [CLUSTER]", Short: "Show a cluster's replication tree", Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			cluster, err := clusterOf(ctx, f, args)
 			if err != nil {
@@ -112,13 +107,10 @@ func (a *app) topologyCommand() *cobra.Command {
 
 func (a *app) snapshotCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:   "snapshot [CLUSTER]",
-		Short: "Print the cluster state that Remora bases its decisions on, as JSON",
-		Long: `Prints all data on which Remora bases its decisions about a cluster, as JSON. Attach it
-to a bug report: remora analyze shows the decision for it on any host. It contains no
-passwords.`,
-		Example: "  remora snapshot main | remora analyze -",
-		Args:    takes("[CLUSTER]"),
+		Use: "snapshot [CLUSTER]", Short: "Print the cluster state that Remora uses for its decisions, as JSON",
+		Long: `Prints everything that Remora knows about a cluster when it makes a decision, as JSON. Attach
+the output to bug reports: remora analyze can reproduce the decision from it on any host.
+The output contains no passwords.`, Example: "  remora snapshot main | remora analyze -", Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			cluster, err := clusterOf(ctx, f, args)
 			if err != nil {

@@ -17,19 +17,14 @@ func (a *app) switchoverCommand() *cobra.Command {
 	var dry, force, yes, verbose bool
 	var transactions time.Duration
 	c := &cobra.Command{
-		Use:   "switchover CLUSTER",
-		Short: "Make another instance the primary without losing transactions",
+		Use: "switchover CLUSTER", Short: "Make another instance the primary without losing transactions",
 		Long: `Makes another instance the primary. The proxies hold writes until the new primary is
-writable. If a step before the promotion fails, the old primary stays the primary.
+writable. If a step fails before the promotion, the switchover is rolled back.
 
-With --json, the command prints the recovery, the answer of the dry run, or the refusal.
-
-Exit codes: 0 success, or the dry run passed, 3 refused, 4 rolled back, 5 result not
-known. See remora help exit-codes.`,
-		Example: `  remora switchover main --dry-run
+With --json, the command prints the recovery, the dry-run result, or the refusal.
+For the exit codes, see remora help exit-codes.`, Example: `  remora switchover main --dry-run
   remora switchover main --to db2:3306
-  remora switchover main --wait-for-transactions 5m`,
-		Args: takes("CLUSTER"),
+  remora switchover main --wait-for-transactions 5m`, Args: takes("CLUSTER"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			r, err := a.request(&o, failover.KindSwitchover)
 			if err != nil {
@@ -56,13 +51,13 @@ known. See remora help exit-codes.`,
 			return a.recover(ctx, f, args[0], r, o.wait)
 		}),
 	}
-	o.flags(c, "roll back if writes are held for longer (default: switchover.timeout of the policy)")
+	o.flags(c, "roll back if writes are held for longer than this (default: switchover.timeout in the policy)")
 	c.Flags().DurationVar(&transactions, "wait-for-transactions", 0,
-		"wait up to `TIME` for transactions that are open for a second or more, before writes are held")
+		"before holding writes, wait up to `TIME` for transactions that have been open for at least a second")
 	c.Flags().BoolVar(&force, "force", false,
-		"override refusals where allowed (see remora help refusals); asks for confirmation")
+		"override the refusals that allow it (see remora help refusals); asks for confirmation")
 	c.Flags().BoolVar(&yes, "yes", false, "with --force: do not ask for confirmation")
-	c.Flags().BoolVar(&dry, "dry-run", false, "show the steps and anything that blocks them; change nothing")
+	c.Flags().BoolVar(&dry, "dry-run", false, "show the steps and any blockers, without changing anything")
 	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "with --dry-run: show all checks, candidates and steps")
 	return c
 }
@@ -71,19 +66,15 @@ func (a *app) failoverCommand() *cobra.Command {
 	var o recoveryOptions
 	var yes, verbose bool
 	c := &cobra.Command{
-		Use:   "failover CLUSTER",
-		Short: "Force a failover, which can lose transactions",
+		Use: "failover CLUSTER", Short: "Force a failover, which can lose transactions",
 		Long: `Fences the primary and promotes another instance, even if the primary is still running. If the
-primary works, use remora switchover instead: it loses no transactions.
+primary is healthy, use remora switchover instead, which does not lose transactions.
 
-The command first shows the expected loss and the refusals that it overrides.
-Then it asks you to type the cluster name to confirm. Without a terminal, add --yes.
+The command first shows the expected loss and the refusals that it will override. It then asks
+you to confirm by typing the cluster name. In scripts, add --yes.
 
-With --json --yes, the command prints the recovery. With --json alone, it is a dry run.
-
-Exit codes: 0 done, 3 refused or not confirmed, 4 rolled back, 5 result not
-known. See remora help exit-codes.`,
-		Args: takes("CLUSTER"),
+With --json --yes, the command prints the recovery. With --json alone, it only does a dry run.
+For the exit codes, see remora help exit-codes.`, Args: takes("CLUSTER"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			cluster := args[0]
 			r, err := a.request(&o, failover.KindFailover)
@@ -116,7 +107,7 @@ func (a *app) confirmForced(cluster string, reply *api.RecoveryReply, q *api.Rec
 			viewDryRun(p, cluster, reply, q, verbose)
 			if would && len(reply.Decision.Loss) == 0 && q.Kind == failover.KindFailover {
 				p.heading("Expected loss")
-				p.say(2, plain, "None is known, but a forced failover can lose transactions.")
+				p.say(2, plain, "No loss is known, but a forced failover can lose transactions.")
 			}
 			p.gap()
 		})

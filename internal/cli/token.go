@@ -24,9 +24,7 @@ func (a *app) tokenCommand() *cobra.Command {
 		RunE:  a.online(func(ctx context.Context, f *fleet, _ []string) error { return a.listTokens(ctx, f) }),
 	}
 	revoke := &cobra.Command{
-		Use:   "revoke NAME",
-		Short: "Revoke an API token on all nodes",
-		Args:  takes("NAME"),
+		Use: "revoke NAME", Short: "Revoke an API token on all nodes", Args: takes("NAME"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			if err := f.ask("revoke token "+args[0]).RevokeToken(ctx, args[0]); err != nil {
 				return err
@@ -34,27 +32,25 @@ func (a *app) tokenCommand() *cobra.Command {
 			return a.done("Revoked token %s", args[0])
 		}),
 	}
-	return group("token", "Manage the tokens of API users", list, a.createTokenCommand(), list, revoke)
+	return group("token", "Create, list and revoke API tokens", list, a.createTokenCommand(), list, revoke)
 }
 
 func (a *app) createTokenCommand() *cobra.Command {
 	var role, expires string
 	c := &cobra.Command{
-		Use:   "create NAME --role ROLE",
-		Short: "Create an API token and print it",
-		Long: `Creates a token for the HTTP API and prints it to stdout. Save it: Remora keeps only its
-hash. Use it with --token-file or REMORA_TOKEN. The roles are:
+		Use: "create NAME --role ROLE", Short: "Create an API token and print it",
+		Long: `Creates a token for the HTTP API and prints it to stdout. Save the token, because Remora
+stores only its hash. Pass it with --token-file or REMORA_TOKEN. The roles are:
 
-  read      show the state of all clusters
+  read      view the state of all clusters
   operate   also start switchovers, failovers, rejoins and downtimes
   admin     also manage tokens and nodes
 
-Create the first token with the role admin, on the host of a sidecar. A user who can read
-the configuration there needs no token.`,
+The first token must have the admin role. Create it on a sidecar's host, where users who can
+read the configuration do not need a token.`,
 		Example: `  remora token create oncall --role operate --expires 30d > token
-  remora token create grafana --role read --expires 2027-12-31`,
-		DisableFlagsInUseLine: true,
-		Args:                  takes("NAME"),
+  remora token create grafana --role read --expires 2027-12-31`, DisableFlagsInUseLine: true,
+		Args: takes("NAME"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			parsed, err := access.ParseTokenRole(role)
 			if err != nil {
@@ -64,20 +60,19 @@ the configuration there needs no token.`,
 			if err != nil {
 				return fmt.Errorf("--expires: %w", err)
 			}
-			return a.createToken(ctx, f,
-				api.TokenRequest{Name: args[0], Role: string(parsed), Expires: until, By: a.user()})
+			return a.createToken(ctx, f, api.TokenRequest{Name: args[0], Role: string(parsed), Expires: until, By: a.user()})
 		}),
 	}
-	c.Flags().StringVar(&role, "role", "", "the role: read, operate or admin")
-	c.Flags().StringVar(&expires, "expires", "", "when it expires: after a `TIME` such as 30d or 12h, "+
-		"or at the start of a day such as 2027-12-31 (default: never)")
+	c.Flags().StringVar(&role, "role", "", "role of the token: read, operate or admin")
+	c.Flags().StringVar(&expires, "expires", "", "expire after a `DURATION` such as 30d or 12h, or on a date such as "+
+		"2027-12-31 (default: never)")
 	return c
 }
 
 func (a *app) createToken(ctx context.Context, f *fleet, q api.TokenRequest) error {
 	what := "create token " + q.Name
-	r, err := f.askOnce(what, "the token may have been created, but it cannot be shown again: "+
-		"if `remora token list` shows it, revoke it").CreateToken(ctx, q)
+	r, err := f.askOnce(what, "the token may have been created, but its value cannot be shown again. If it appears in "+
+		"`remora token list`, revoke it").CreateToken(ctx, q)
 	if err != nil {
 		return err
 	}
@@ -87,8 +82,8 @@ func (a *app) createToken(ctx context.Context, f *fleet, q api.TokenRequest) err
 		_, err = fmt.Fprintln(a.out, r.Token)
 	}
 	if err != nil {
-		return fmt.Errorf("%s: the token was created, but not written: %w\nrun `remora token revoke %s`, and create it "+
-			"again", what, err, q.Name)
+		return fmt.Errorf("%s: the token was created but could not be printed: %w\nrun `remora token revoke %s`, and "+
+			"create it again", what, err, q.Name)
 	}
 	a.showOnStderr(func(p *page) {
 		until := cmp.Or(phrase.When(!r.Expires.IsZero(), "It expires at %s.", p.instant(r.Expires)), "It does not expire.")
@@ -118,8 +113,7 @@ func viewTokens(p *page, list []api.TokenStatus, now time.Time) {
 		} else if !token.Expires.IsZero() {
 			expires = cell{fmt.Sprintf("%s (expired)", p.instant(token.Expires)), warn}
 		}
-		t.add(token.Name, token.Role,
-			fmt.Sprintf("%s (%s ago)", p.instant(token.Created), days(now.Sub(token.Created))),
+		t.add(token.Name, token.Role, fmt.Sprintf("%s (%s ago)", p.instant(token.Created), days(now.Sub(token.Created))),
 			token.By, expires)
 	}
 	p.table(0, t)
@@ -160,7 +154,7 @@ func parseExpiry(text string, now time.Time, zone *time.Location) (time.Time, er
 	}
 	switch {
 	case err != nil:
-		return time.Time{}, fmt.Errorf("%q: use a time such as 30d or 12h, or a date such as 2027-12-31", text)
+		return time.Time{}, fmt.Errorf("%q: use a duration such as 30d or 12h, or a date such as 2027-12-31", text)
 	case !at.After(now):
 		return time.Time{}, errors.New(text + " is not in the future")
 	}

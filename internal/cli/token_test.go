@@ -20,7 +20,7 @@ func TestATokenIsPrintedOnceAndWorks(t *testing.T) {
 	if node.tokens[0].Hash != access.HashToken(secret) || strings.Contains(created.err, secret) {
 		t.Errorf("stdout is %q, stderr %q, stored is %+v", created.out, created.err, node.tokens[0])
 	}
-	c.run(t, "token", "list").want(t, exitError, "the API token is missing or wrong")
+	c.run(t, "token", "list").want(t, exitError, "the API token is missing, invalid or expired")
 
 	c.env["REMORA_TOKEN"] = secret
 	second := c.run(t, "token", "create", "grafana", "--role", "read", "--expires", "30d", "--json")
@@ -36,7 +36,7 @@ func TestATokenIsPrintedOnceAndWorks(t *testing.T) {
 	}
 
 	c.env["REMORA_TOKEN"] = reply.Token
-	c.run(t, "token", "revoke", "first").want(t, exitError, "token grafana has the role read")
+	c.run(t, "token", "revoke", "first").want(t, exitError, "token grafana has the read role")
 }
 
 func TestParseExpiry(t *testing.T) {

@@ -49,9 +49,7 @@ func (a *app) thisBuild() build {
 
 func (a *app) versionCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:   "version",
-		Short: "Print the version of this binary",
-		Args:  takes(),
+		Use: "version", Short: "Print the version of this binary", Args: takes(),
 		RunE: func(*cobra.Command, []string) error {
 			b := a.thisBuild()
 			return a.give(b, func(p *page) {

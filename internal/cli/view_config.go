@@ -20,15 +20,14 @@ func viewVerdictOfCheck(p *page, file string, logIns []sidecar.LoginCheck, proxy
 	failed := func(l sidecar.LoginCheck) bool { return l.Error != "" }
 	switch {
 	case slices.ContainsFunc(logIns, isRefused):
-		p.row(0, cell{"Failed:", bad}, file+" is valid, but instances refuse Remora's login. See Logins.")
+		p.row(0, cell{"Failed:", bad}, file+" is valid, but some instances reject Remora's login. See Logins below.")
 	case proxyError != "", slices.ContainsFunc(logIns, failed):
 		p.row(0, cell{"Incomplete:", warn}, file+" is valid, but not everything could be checked.")
 	default:
 		p.row(0, cell{"OK", good}, file)
 	}
 	if proxyError != "" {
-		p.say(0, warn, "Remora cannot use the ProxySQL of this node: %s. Start ProxySQL, or correct proxysql.admin.",
-			proxyError)
+		p.say(0, warn, "Remora cannot use ProxySQL on this node: %s. Start ProxySQL, or correct proxysql.admin.", proxyError)
 	}
 }
 
@@ -40,10 +39,10 @@ func isRefused(l sidecar.LoginCheck) bool { return l.Refused != "" || l.Denied }
 func viewConfig(p *page, c *config.Config) {
 	exposed := c.ExposedSecrets()
 	for _, secret := range slices.Sorted(maps.Keys(exposed)) {
-		p.say(0, warn, "Other users can read the secret file %s. To change that: %s", secret, exposed[secret])
+		p.say(0, warn, "Other users can read the secret file %s. To fix this, run: %s", secret, exposed[secret])
 	}
 	if until := c.AcceptOld.Until; !until.IsZero() && time.Now().After(until) {
-		p.say(0, warn, "accept_old ended at %s. Remove it.", p.instant(until))
+		p.say(0, warn, "accept_old expired at %s. Remove it from the configuration.", p.instant(until))
 	}
 	for _, warning := range configWarnings(c) {
 		p.say(0, warn, "%s", warning)
@@ -57,12 +56,12 @@ func viewConfig(p *page, c *config.Config) {
 	fact(p, "sidecars", "%s", authentication(c))
 	fact(p, "API", "listens on %s, %s", c.API.Listen, secretPlace(c.API.Token, "api.token", "no api.token"))
 	fact(p, "raft", "listens on %s, data in %s", c.Raft.Listen, cmp.Or(c.DataDir, "memory only"))
-	fact(p, "lease", "%s, renewed every %s; a sidecar without a lease has fenced its proxy after %s", c.Lease.TTL,
+	fact(p, "lease", "%s, renewed every %s; a sidecar that cannot renew its lease fences its proxy within %s", c.Lease.TTL,
 		c.Lease.Heartbeat, c.Lease.TTL+c.Lease.FenceTime)
 	fact(p, "MySQL", "logs in as %s, %s, TLS %s, %s", c.MySQL.User,
 		secretPlace(c.MySQL.Password, "password", "without a password"), c.MySQL.TLS.Mode, publicKeys(&c.MySQL))
 	fact(p, "discovery", "%s", cmp.Or(strings.Join(c.Discovery.Allow, ", "),
-		"all instances that replicate with a known one"))
+		"all instances that are sources or replicas of a known instance"))
 	fact(p, "replication", "as %s, %s", cmp.Or(c.MySQL.ReplicationUser, "nobody"),
 		secretPlace(c.MySQL.ReplicationPassword, "password", "without a password"))
 	fact(p, "ProxySQL", "admin at %s as %s, %s", cmp.Or(c.ProxySQL.Admin, "none"), c.ProxySQL.User,
@@ -75,11 +74,11 @@ func viewConfig(p *page, c *config.Config) {
 // configWarnings returns warnings about settings that are valid, but probably mistakes.
 func configWarnings(c *config.Config) (list []string) {
 	if n := len(c.Nodes); n > 0 && n%2 == 0 {
-		list = append(list, fmt.Sprintf("%d sidecars tolerate the loss of %d, like %d sidecars. Add a witness on another "+
-			"host.", n, n/2-1, n-1))
+		list = append(list, fmt.Sprintf("%d sidecars tolerate %d failures, the same as %d sidecars. Add a witness on "+
+			"another host.", n, n/2-1, n-1))
 	}
 	if c.MySQL.ReplicationUser == "" {
-		list = append(list, "mysql.replication_user is not set: Remora cannot make an old primary a replica.")
+		list = append(list, "mysql.replication_user is not set, so Remora cannot rejoin an old primary as a replica.")
 	}
 	return list
 }
@@ -95,7 +94,7 @@ func viewLogIns(p *page, logIns []sidecar.LoginCheck) {
 		state := cell{"OK", good}
 		switch {
 		case l.Refused != "" && l.Error == "":
-			state = cell{"will be refused after the next restart of the instance: " + l.Refused, bad}
+			state = cell{"will fail after the instance restarts: " + l.Refused, bad}
 		case l.Refused != "":
 			state = cell{"refused: " + l.Refused, bad}
 		case l.Denied:
@@ -133,28 +132,26 @@ func viewClusterConfig(p *page, name string, c config.Cluster) {
 	fact(p, "hostgroups", "writer %d, reader %d%s", c.Hostgroups.Writer, c.Hostgroups.Reader,
 		phrase.When(c.Hostgroups.RemoveConflicts, "; Remora removes conflicting settings"))
 	d := &po.Detection
-	fact(p, "detection", "a probe every %s, with a timeout of %s; failed after a refused connection or %d timeouts in "+
-		"a row;", d.Interval, d.Timeout, d.FailureThreshold)
-	fact(p, "", "a source is silent after %g heartbeats of %s; views older than %s do not count", d.MissedHeartbeats,
-		d.Heartbeat,
-		d.MaxAge)
+	fact(p, "detection", "probe every %s with a %s timeout; a server is down after one refused connection or %d "+
+		"consecutive timeouts;", d.Interval, d.Timeout, d.FailureThreshold)
+	fact(p, "", "a source is considered lost after %g missed heartbeats of %s; reports older than %s are ignored", d.MissedHeartbeats,
+		d.Heartbeat, d.MaxAge)
 	fact(p, "failover", "%s; anti-flap period %s", po.Failover, po.AntiFlap)
 	fact(p, "durability", "%s", durability(po))
-	fact(p, "candidates", "lag up to %s, if all lag: %s%s; errant transactions: %s", po.Lag.Max, po.Lag.IfAllLagging,
+	fact(p, "candidates", "maximum lag %s; if all are lagging: %s%s; errant transactions: %s", po.Lag.Max, po.Lag.IfAllLagging,
 		phrase.When(po.Lag.IfAllLagging == policy.WhenAllWait, " for %s", po.Lag.Wait), po.Errant)
-	fact(p, "crossing", "data centre: %s, region: %s", po.DataCenter.Cross, po.DataCenter.CrossRegion)
+	fact(p, "crossing", "data center: %s, region: %s", po.DataCenter.Cross, po.DataCenter.CrossRegion)
 	fact(p, "rejoin", "%s", po.Rejoin)
 	fact(p, "lease lost", "%s", po.OnLeaseLoss)
-	fact(p, "switchover", "holds writes for up to %s; lag of the candidate up to %s; ends open transactions after %s",
+	fact(p, "switchover", "holds writes for up to %s; maximum candidate lag %s; kills open transactions after %s",
 		po.Switchover.Timeout, po.Switchover.MaxLag, po.Switchover.Drain)
-	fact(p, "readers", "lag up to %s; reads on the primary: %s", po.Readers.MaxLag, po.Readers.Writer)
+	fact(p, "readers", "maximum lag %s; reads on the primary: %s", po.Readers.MaxLag, po.Readers.Writer)
 	fact(p, "hooks", "%s", hookCounts(&po.Hooks))
 	if len(po.Servers) > 0 {
 		t := &table{head: []string{"SERVERS", "PROMOTION", "DATA CENTRE", "REGION", "WEIGHT", "IGNORED"}}
 		for _, r := range po.Servers {
 			weight, ignored := phrase.When(r.Weight > 0, "%d", r.Weight), phrase.When(r.Ignore, "yes")
-			t.add(r.Match, r.Promotion, r.DataCenter, r.Region,
-				weight, cell{ignored, warn})
+			t.add(r.Match, r.Promotion, r.DataCenter, r.Region, weight, cell{ignored, warn})
 		}
 		p.table(2, t)
 	}
@@ -166,7 +163,7 @@ func fact(p *page, name, format string, args ...any) {
 
 func durability(po *policy.Policy) string {
 	if po.Durability == policy.SemiSync {
-		return fmt.Sprintf("semi_sync, a commit waits for %s", phrase.Count(po.WaitCount, "acknowledgement"))
+		return fmt.Sprintf("semi_sync; each commit waits for %s", phrase.Count(po.WaitCount, "acknowledgement"))
 	}
 	return string(po.Durability) + "; a failover can lose transactions that no replica has received"
 }

@@ -12,8 +12,7 @@ import (
 
 var (
 	severityTones = map[diagnostics.Severity]tone{diagnostics.Error: bad, diagnostics.Warning: warn,
-		diagnostics.Unknown: warn,
-		diagnostics.Hint:    dim}
+		diagnostics.Unknown: warn, diagnostics.Hint: dim}
 	severityLabels = map[diagnostics.Severity]string{diagnostics.Error: "ERROR  ", diagnostics.Warning: "WARNING",
 		diagnostics.Unknown: "UNKNOWN", diagnostics.Hint: "HINT   "}
 )
@@ -23,8 +22,7 @@ func viewReport(p *page, r diagnostics.Report) {
 	p.say(0, bold, "%s", summary(r))
 	for _, same := range problems(r) {
 		first := same[0]
-		p.row(0, cell{severityLabels[first.Severity], severityTones[first.Severity]},
-			phrase.Capitalize(first.Message),
+		p.row(0, cell{severityLabels[first.Severity], severityTones[first.Severity]}, phrase.Capitalize(first.Message),
 			cell{"(" + places(r, same) + ")", dim})
 		if first.Reason != "" {
 			p.say(2, plain, "Why  %s", first.Reason)
@@ -59,14 +57,13 @@ func summary(r diagnostics.Report) string {
 	case counts[diagnostics.Unknown] > 0:
 		text += " It is not certain whether a failover would work."
 	case len(r.Paused) > 0:
-		text += " Paused: " + strings.Join(r.Paused, ", ") + ". Remora starts no failover there."
+		text += " Paused: " + strings.Join(r.Paused, ", ") + ". Remora will not fail over these clusters."
 	case r.Ready:
 		text += " A failover would work."
 	}
 	if len(parts) == 0 {
 		text += fmt.Sprintf(" Checked: %s, %s, %s.", phrase.Count(len(r.Clusters), "cluster"),
-			phrase.Count(r.Servers, "server"),
-			phrase.Count(r.Sidecars, "sidecar"))
+			phrase.Count(r.Servers, "server"), phrase.Count(r.Sidecars, "sidecar"))
 	}
 	return text
 }
@@ -144,7 +141,7 @@ func whereToRun(place diagnostics.Place, on []string) string {
 	names := strings.Join(on, ", ")
 	switch {
 	case place == diagnostics.OnPrimary:
-		return "Once on the primary " + names + ", never on a replica:"
+		return "Run once on the primary " + names + ", never on a replica:"
 	case place == diagnostics.OnProxy:
 		return "On the admin interface of " + names + ":"
 	case len(on) > 1:

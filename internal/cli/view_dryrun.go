@@ -26,7 +26,7 @@ func viewDryRun(p *page, cluster string, r *api.RecoveryReply, q *api.RecoveryRe
 			p.say(2, plain, "%s", cmp.Or(strings.TrimPrefix(d.Message, cluster+": "), "No reason was given."))
 		}
 		if d.Wait {
-			p.say(2, warn, "This can change without your help. Try again later.")
+			p.say(2, warn, "This may resolve on its own. Try again later.")
 		}
 	} else {
 		checks := phrase.When(passed > 0, "%s passed. ", phrase.Count(passed, "check"))
@@ -79,7 +79,7 @@ func viewClients(p *page, r *api.RecoveryReply) {
 		p.say(2, warn, "%s will be disconnected: %s.", phrase.Count(n, "session"), strings.Join(names, ", "))
 	}
 	if len(r.Transactions) > 0 {
-		p.say(2, warn, "%s open for a second or more: %s. To wait for their end, add --wait-for-transactions 1m.",
+		p.say(2, warn, "%s open for a second or more: %s. To wait for them to finish, add --wait-for-transactions 1m.",
 			phrase.Plural(len(r.Transactions), "transaction is", "transactions are"),
 			strings.Join(r.Transactions[:min(len(r.Transactions), sessionsShown)], ", "))
 	}
@@ -95,7 +95,7 @@ func viewReasons(p *page, list []failover.Refusal) {
 		shown[r.Message] = true
 		p.say(2, plain, "- %s", r.Message)
 		if r.Remedy != "" {
-			p.say(4, dim, "To change that: %s", r.Remedy)
+			p.say(4, dim, "To fix this: %s", r.Remedy)
 		}
 	}
 }
@@ -112,13 +112,13 @@ func clientsNotice(d *failover.Decision, plan []failover.Stage) string {
 	}
 	lags := func(r failover.Refusal) bool { return r.Rule == "lag" && r.Subject == in.To }
 	if slices.ContainsFunc(d.Refusals, lags) {
-		words += fmt.Sprintf(", because %s lags and must first apply all transactions. If that takes longer, the "+
-			"switchover is rolled back", in.To)
+		words += fmt.Sprintf(", because %s is lagging and must catch up first. If it takes longer, the switchover is "+
+			"rolled back", in.To)
 	}
 	for _, step := range slices.Concat(plan...) {
 		if step.Drain > 0 {
-			return words + fmt.Sprintf(". Remora ends transactions that are open after %s. It also ends sessions that "+
-				"connect directly to %s.", phrase.Duration(step.Drain.D()), in.From)
+			return words + fmt.Sprintf(". Remora kills transactions that are still open after %s, and sessions that are "+
+				"connected directly to %s.", phrase.Duration(step.Drain.D()), in.From)
 		}
 	}
 	return words + "."
@@ -131,7 +131,7 @@ func planWords(in *failover.Intent, plan []failover.Stage) string {
 		text := s.String()
 		switch s.Act {
 		case failover.CloseProxies:
-			text = cmp.Or(map[topology.Mode]string{topology.Paused: "hold writes"}[s.Mode], "close the proxies for writes")
+			text = cmp.Or(map[topology.Mode]string{topology.Paused: "hold writes"}[s.Mode], "block writes in the proxies")
 		case failover.HoldWrites:
 			text = "hold writes"
 		case failover.SetReadOnly:
@@ -141,7 +141,7 @@ func planWords(in *failover.Intent, plan []failover.Stage) string {
 		case failover.CatchUp, failover.Drain:
 			text = fmt.Sprintf("wait until %s has all transactions", s.Target)
 		case failover.CommitRoute:
-			text = "open the proxies for writes"
+			text = "resume writes in the proxies"
 		case failover.Repoint:
 			text = "move the replicas"
 		case failover.SetSemiSync:

@@ -23,8 +23,7 @@ func viewInstances(p *page, list []api.InstanceStatus, watchers bool) {
 		}
 		number, _, _ := strings.Cut(i.Version, "-")
 		t.add(i.Addr, cell{i.Role, roleTone(i.Role)}, cell{string(i.Reach), reachTone(i.Reach)},
-			writable(&i), replication(&i),
-			lag, reads, number)
+			writable(&i), replication(&i), lag, reads, number)
 		read := ""
 		if i.ReadingAge != nil {
 			read = phrase.Duration(i.ReadingAge.D()) + " ago"

@@ -13,7 +13,7 @@ import (
 // viewRecoveries lists the history, newest first.
 func viewRecoveries(p *page, list []failover.Recovery) {
 	if len(list) == 0 {
-		p.say(0, plain, "No recoveries. There has been no failover and no switchover.")
+		p.say(0, plain, "There have been no failovers or switchovers.")
 		return
 	}
 	t := &table{head: []string{"ID", "CLUSTER", "KIND", "FROM → TO", "STARTED", "OUTCOME", "WRITES IMPOSSIBLE FOR",
@@ -24,8 +24,7 @@ func viewRecoveries(p *page, list []failover.Recovery) {
 		if r.Acknowledged != nil {
 			ack = "by " + r.Acknowledged.By
 		}
-		t.add(r.Intent.ID, r.Intent.Cluster, kind(&r.Intent),
-			fromTo(&r.Intent, r.To), p.instant(r.Intent.At),
+		t.add(r.Intent.ID, r.Intent.Cluster, kind(&r.Intent), fromTo(&r.Intent, r.To), p.instant(r.Intent.At),
 			outcomeOf(r), impossibleFor(r), ack)
 	}
 	p.table(0, t)
@@ -129,8 +128,7 @@ func after(started, t time.Time) string {
 func stepTable(started time.Time, steps []failover.StepResult) *table {
 	t := &table{head: []string{"AT", "TOOK", "STEP", "NODE", "RESULT"}}
 	for _, s := range steps {
-		t.add("+"+phrase.Duration(s.Started.Sub(started)), phrase.Duration(s.Took.D()),
-			s.Step.String(),
+		t.add("+"+phrase.Duration(s.Started.Sub(started)), phrase.Duration(s.Took.D()), s.Step.String(),
 			s.Node, stepOutcome(s))
 	}
 	return t
@@ -141,7 +139,7 @@ func stepOutcome(s failover.StepResult) cell {
 	case s.Error == "":
 		return cell{"done", good}
 	case s.Step.Optional:
-		return cell{"failed, a repair will do it: " + s.Error, warn}
+		return cell{"failed, and will be retried as a repair: " + s.Error, warn}
 	default:
 		return cell{"failed: " + s.Error, bad}
 	}
@@ -149,10 +147,8 @@ func stepOutcome(s failover.StepResult) cell {
 
 // viewProgress shows one step of a running recovery.
 func viewProgress(p *page, started time.Time, s failover.StepResult) {
-	p.row(2, cell{fmt.Sprintf("%8s", "+"+phrase.Duration(s.Started.Sub(started))), dim},
-		s.Step.String()+":",
-		stepOutcome(s),
-		cell{fmt.Sprintf("(%s on %s)", phrase.Duration(s.Took.D()), s.Node), dim})
+	p.row(2, cell{fmt.Sprintf("%8s", "+"+phrase.Duration(s.Started.Sub(started))), dim}, s.Step.String()+":",
+		stepOutcome(s), cell{fmt.Sprintf("(%s on %s)", phrase.Duration(s.Took.D()), s.Node), dim})
 }
 
 // viewEnd shows the result of a recovery in one sentence, and what was lost.
@@ -160,9 +156,9 @@ func viewEnd(p *page, r *failover.Recovery) {
 	in, text, t := &r.Intent, fromTo(&r.Intent, r.To), good
 	switch r.Outcome {
 	case failover.Aborted:
-		text, t = fmt.Sprintf("%s stopped before it started, %s is still the primary", in.Kind, orNobody(in.From)), bad
+		text, t = fmt.Sprintf("%s was cancelled before it started; %s is still the primary", in.Kind, orNobody(in.From)), bad
 	case failover.RolledBack:
-		text, t = fmt.Sprintf("%s to %s rolled back, %s is still the primary", in.Kind, orNobody(in.To),
+		text, t = fmt.Sprintf("%s to %s was rolled back; %s is still the primary", in.Kind, orNobody(in.To),
 			orNobody(in.From)), bad
 	}
 	p.row(0, cell{in.Cluster + ":", bold}, cell{text + writesImpossible(r) + ", recovery " + in.ID, t})
@@ -173,6 +169,6 @@ func viewEnd(p *page, r *failover.Recovery) {
 		p.say(2, bad, "Lost: %s", l)
 	}
 	if r.PendingHooks != "" {
-		p.say(2, plain, "The hooks %s are running. For their output, run `remora recoveries %s`.", r.PendingHooks, in.ID)
+		p.say(2, plain, "The %s hooks are running. To see their output, run `remora recoveries %s`.", r.PendingHooks, in.ID)
 	}
 }

@@ -74,8 +74,7 @@ func viewFleet(p *page, s *api.Status) {
 		if n.Lease != nil && *n.Lease <= 0 {
 			lease = cell{"expired", bad}
 		}
-		t.add(n.Name, cell{n.Role, roleTone(n.Role)}, n.Version, reported, lease,
-			n.ProxyVersion, proxyWrites(&n))
+		t.add(n.Name, cell{n.Role, roleTone(n.Role)}, n.Version, reported, lease, n.ProxyVersion, proxyWrites(&n))
 	}
 	p.row(0, cell{"Fleet:", bold}, cell{"leader " + s.Leader, good},
 		fmt.Sprintf("· %d of %d sidecars report · %s", reporting, len(s.Nodes), p.instant(s.TakenAt)))
@@ -103,7 +102,7 @@ func membersWords(s *api.Status) string {
 	if len(parts) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s. %d of %d members must run. Follow \"Add or remove a sidecar\" in docs/operations.md.",
+	return fmt.Sprintf("%s. %d of %d members must be running. Follow \"Add or remove a sidecar\" in docs/operations.md.",
 		strings.Join(parts, "; "), len(s.Members)/2+1, len(s.Members))
 }
 
@@ -205,8 +204,7 @@ func viewCluster(p *page, s *api.Status, c *api.ClusterStatus, d detail) {
 		p.row(0, cell{"Cluster " + c.Name + ":", bold}, "last known primary "+orNobody(c.Primary), failovers)
 	} else {
 		p.row(0, cell{"Cluster " + c.Name + ":", bold}, headline(c.Writes.Possible),
-			phrase.When(c.State != "", "· %s", c.State),
-			"· primary "+orNobody(c.Primary), failovers)
+			phrase.When(c.State != "", "· %s", c.State), "· primary "+orNobody(c.Primary), failovers)
 		affected := c.Writes.Affected
 		if since := c.Writes.Since; affected != "" && !since.IsZero() {
 			affected += ", since " + p.ago(since, s.TakenAt)
@@ -257,7 +255,7 @@ func viewPause(p *page, c *api.ClusterStatus, now time.Time) {
 		p.label("Paused", warn, fmt.Sprintf("%s. To end it: %s", strings.Join(pauses, "; "), c.Paused.Resume(c.Name)))
 	}
 	if c.Observed {
-		p.label("Observed", warn, "another tool controls this cluster. To let Remora control it: remora manage "+c.Name)
+		p.label("Observed", warn, "another tool manages this cluster. To let Remora manage it, run: remora manage "+c.Name)
 	}
 	p.label("Skipped", warn, strings.Join(c.Suppressed, "; "))
 }
@@ -284,7 +282,7 @@ func viewHeld(p *page, c *api.ClusterStatus) {
 			continue
 		}
 		shown[r.Message] = true
-		p.label("Blocked", warn, joined(". To change that: ", r.Message, r.Remedy))
+		p.label("Blocked", warn, joined(". To fix this: ", r.Message, r.Remedy))
 	}
 }
 

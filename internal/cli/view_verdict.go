@@ -11,8 +11,7 @@ import (
 
 // viewVerdict shows the findings and the decision for a snapshot.
 func viewVerdict(p *page, v *failover.Verdict) {
-	p.row(0, cell{"Cluster " + v.Cluster + ":", bold},
-		strings.TrimPrefix(v.Decision.Message, v.Cluster+": "))
+	p.row(0, cell{"Cluster " + v.Cluster + ":", bold}, strings.TrimPrefix(v.Decision.Message, v.Cluster+": "))
 	p.heading("Findings: %s", cmp.Or(phrase.When(len(v.Findings) > 0, "%d", len(v.Findings)), "none"))
 	viewFindings(p, 2, v.Findings, nil, true)
 	viewDecision(p, &v.Decision)

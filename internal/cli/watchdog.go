@@ -38,22 +38,19 @@ func (c clientConfig) completeWatchdog(cfg *proxy.WatchdogConfig, given func(opt
 func (a *app) watchdogCommand() *cobra.Command {
 	var cfg proxy.WatchdogConfig
 	c := &cobra.Command{
-		Use:   "watchdog --lease-file FILE --password-file FILE",
-		Short: "Fence ProxySQL if its sidecar is not running",
-		Long: `Reads the lease file of the sidecar (lease.file in its configuration). If the lease
-expired more than --grace ago, the watchdog closes the writer hostgroups in
-ProxySQL. It never opens them: the sidecar does that when it has a lease again.
+		Use: "watchdog --lease-file FILE --password-file FILE", Short: "Fence ProxySQL if its sidecar is not running",
+		Long: `Monitors the sidecar's lease file (lease.file in its configuration). If the lease has been
+expired for longer than --grace, the watchdog fences the writer hostgroups in ProxySQL. It never
+restores them; the sidecar does that when it has a valid lease again.
 
-With --config, values that are not on the command line come from the sidecar's
-configuration. If ProxySQL does not respond, it then uses the methods in
-proxysql.fencing.
+With --config, options that are not on the command line come from the sidecar's configuration.
+The watchdog can then also use the methods in proxysql.fencing if ProxySQL is not responding.
 
-The watchdog runs until SIGINT or SIGTERM. With --once it checks the lease one time, for
-example from the scheduler of ProxySQL. Exit code 1: it could not close the hostgroups.`,
+The watchdog runs until SIGINT or SIGTERM. With --once, it checks the lease and exits, which is
+suitable for ProxySQL's scheduler. The exit code is 1 if fencing failed.`,
 		Example: `  remora watchdog --lease-file /run/remora/lease --password-file /etc/remora/proxysql
   remora watchdog --once --lease-file=/run/remora/lease --password-file=/etc/remora/proxysql --hostgroup=10`,
-		DisableFlagsInUseLine: true,
-		Args:                  takes(),
+		DisableFlagsInUseLine: true, Args: takes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			log := slog.New(slog.NewTextHandler(a.err, nil))
 			if c.Flags().Changed("config") { // ignore REMORA_CONFIG: the watchdog must not depend on the environment
@@ -74,15 +71,15 @@ example from the scheduler of ProxySQL. Exit code 1: it could not close the host
 		},
 	}
 	fl := c.Flags()
-	fl.StringVar(&cfg.LeaseFile, "lease-file", "", "lease `FILE` of the sidecar")
+	fl.StringVar(&cfg.LeaseFile, "lease-file", "", "the sidecar's lease `FILE`")
 	fl.StringVar(&cfg.Admin, "admin", "127.0.0.1:6032", "admin address of ProxySQL, `HOST:PORT`")
 	fl.StringVar(&cfg.User, "user", "admin", "admin user of ProxySQL, `NAME`")
-	fl.StringVar(&cfg.Password.File, "password-file", "", "`FILE` with the password of the admin user")
+	fl.StringVar(&cfg.Password.File, "password-file", "", "`FILE` with the ProxySQL admin password")
 	fl.DurationVar(&cfg.Grace, "grace", 100*time.Millisecond, "how long to wait after the lease has expired")
-	fl.DurationVar(&cfg.Interval, "interval", 100*time.Millisecond, "time between two checks")
-	fl.IntSliceVar(&cfg.Hostgroups, "hostgroup", nil, "writer hostgroup `N`, also closed if the lease file cannot be "+
+	fl.DurationVar(&cfg.Interval, "interval", 100*time.Millisecond, "interval between checks")
+	fl.IntSliceVar(&cfg.Hostgroups, "hostgroup", nil, "writer hostgroup `N` to fence even if the lease file cannot be "+
 		"read; can be repeated")
-	fl.BoolVar(&cfg.Now, "now", false, "close the writer hostgroups once, even if the lease is valid")
-	fl.BoolVar(&cfg.Once, "once", false, "check the lease once")
+	fl.BoolVar(&cfg.Now, "now", false, "fence the writer hostgroups now and exit, even if the lease is valid")
+	fl.BoolVar(&cfg.Once, "once", false, "check the lease once and exit")
 	return c
 }

@@ -92,7 +92,7 @@ func (n *Node) Barrier(ctx context.Context) error {
 // TransferLeadership transfers the leadership to a voter, or with an empty `to` to the most
 // up-to-date one.
 func (n *Node) TransferLeadership(ctx context.Context, to string) error {
-	what := "transfer the leadership"
+	what := "transfer leadership"
 	transfer := n.raft.LeadershipTransfer
 	if to != "" {
 		what += " to " + to
@@ -114,7 +114,7 @@ func ask[F raft.Future](ctx context.Context, n *Node, request func() F) (F, erro
 	select {
 	case n.asking <- struct{}{}:
 	case <-ctx.Done():
-		return none, fmt.Errorf("%d requests wait for raft: %w", maxAsking, ctx.Err())
+		return none, fmt.Errorf("%d requests are waiting for raft: %w", maxAsking, ctx.Err())
 	case <-n.own:
 		return none, ErrClosed
 	}

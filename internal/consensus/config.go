@@ -126,7 +126,7 @@ func (c Config) Validate() error {
 	}
 	add(c.Name == "", "the node has no name")
 	_, ok := c.self()
-	add(!ok && c.Name != "", "node %q is not among its peers", c.Name)
+	add(!ok && c.Name != "", "node %q is not in its own list of peers", c.Name)
 	names, addrs, voters := map[string]bool{}, map[string]string{}, 0
 	for _, p := range c.Peers {
 		add(p.Name == "", "a peer with address %q has no name", p.Addr)
@@ -139,7 +139,7 @@ func (c Config) Validate() error {
 			voters++
 		}
 	}
-	add(voters == 0 && len(c.Peers) > 0, "no peer has a vote")
+	add(voters == 0 && len(c.Peers) > 0, "no peer is a voter")
 	add(c.Lease > c.Heartbeat, "the lease of %s is longer than the heartbeat timeout of %s", c.Lease, c.Heartbeat)
 	add(c.Heartbeat > c.Election, "the heartbeat timeout of %s is longer than the election timeout of %s",
 		c.Heartbeat, c.Election)

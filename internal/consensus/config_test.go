@@ -13,12 +13,12 @@ func TestValidate(t *testing.T) {
 	}
 	for want, change := range map[string]func(*Config){
 		"the node has no name":                                     func(c *Config) { c.Name = "" },
-		`node "x" is not among its peers`:                          func(c *Config) { c.Name = "x" },
+		`node "x" is not in its own list of peers`:                 func(c *Config) { c.Name = "x" },
 		`peer "a" is listed twice`:                                 func(c *Config) { c.Peers = []Peer{{"a", "a:1", false}, {"a", "b:1", false}} },
 		`peers "a" and "b" have the same address a:1`:              func(c *Config) { c.Peers = []Peer{{"a", "a:1", false}, {"b", "a:1", false}} },
 		`a peer with address "b:1" has no name`:                    func(c *Config) { c.Peers = []Peer{{"a", "a:1", false}, {"", "b:1", false}} },
 		`peer "a": address "a" is not host:port`:                   func(c *Config) { c.Peers = []Peer{{"a", "a", false}} },
-		"no peer has a vote":                                       func(c *Config) { c.Peers = []Peer{{"a", "a:1", true}} },
+		"no peer is a voter":                                       func(c *Config) { c.Peers = []Peer{{"a", "a:1", true}} },
 		"the lease of 1s is longer than the heartbeat timeout":     func(c *Config) { c.Lease = time.Second },
 		"timeout of 1s is longer than the election timeout of 1ms": func(c *Config) { c.Heartbeat, c.Election = time.Second, time.Millisecond },
 	} {

@@ -16,14 +16,14 @@ var (
 	ErrAmbiguous = errors.New("outcome unknown")
 	// ErrOlderNode says that a command was not sent, because it would halt a node that cannot read
 	// it.
-	ErrOlderNode = errors.New("a node runs a version that does not support this: upgrade all nodes first")
+	ErrOlderNode = errors.New("a node runs an older version that does not support this; upgrade all nodes first")
 	// ErrClosed says that the node is closed.
 	ErrClosed = errors.New("node is closed")
 	// ErrDirInUse says that another process holds the node's directory.
 	ErrDirInUse = errors.New("directory is in use by another process")
 	// ErrForeignDir says that another program or node wrote the content of the directory. It stays
 	// unchanged.
-	ErrForeignDir = errors.New("directory is not this node's")
+	ErrForeignDir = errors.New("directory belongs to another node")
 	// ErrDamagedDir says that the log in the directory cannot be read.
 	ErrDamagedDir = errors.New("log is damaged")
 	// ErrHalted says that this node received an entry or a snapshot that it cannot read, and applies
@@ -39,9 +39,9 @@ type NotLeaderError struct {
 
 func (e *NotLeaderError) Error() string {
 	if e.Leader == "" {
-		return "not the leader, and none is known"
+		return "not the leader, and no leader is known"
 	}
-	return fmt.Sprintf("not the leader, %s is", e.Leader)
+	return fmt.Sprintf("not the leader (the leader is %s)", e.Leader)
 }
 
 // Is reports that the error is an [ErrNotLeader].

@@ -30,13 +30,14 @@ func advice(err error) string {
 		problem error
 		advice  string
 	}{
-		{ErrDamagedDir, "stop this node, move the directory away and start the node: it gets its data from the others; do this on one node at a time"},
+		{ErrDamagedDir, "stop this sidecar, move the directory aside, and start the sidecar again. It will fetch its data " +
+			"from the other nodes. Do this on one node at a time"},
 		{syscall.ENOSPC, "free some space on the file system"},
 		{syscall.EDQUOT, "raise the disk quota or free some space"},
-		{syscall.EROFS, "make the file system writable; the kernel's log says why it is not"},
-		{syscall.EIO, "check the disk; the kernel's log has the details"},
-		{syscall.EMFILE, "raise the limit of open files, in the systemd unit LimitNOFILE"},
-		{fs.ErrPermission, "make the user that runs Remora the owner of the file and its directory"},
+		{syscall.EROFS, "make the file system writable; the kernel log shows why it is read-only"},
+		{syscall.EIO, "check the disk; the kernel log has the details"},
+		{syscall.EMFILE, "raise the open files limit (LimitNOFILE in the systemd unit)"},
+		{fs.ErrPermission, "make Remora's user the owner of the file and its directory"},
 	} {
 		if errors.Is(err, a.problem) {
 			return a.advice

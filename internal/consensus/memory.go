@@ -22,7 +22,7 @@ type memorySnapshots struct {
 func (m *memorySnapshots) Create(version raft.SnapshotVersion, index, term uint64, conf raft.Configuration,
 	confIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
 	if version != raft.SnapshotVersionMax {
-		return nil, fmt.Errorf("snapshot of raft's format %d cannot be kept, only of format %d", version,
+		return nil, fmt.Errorf("cannot store a snapshot in raft format %d; only format %d is supported", version,
 			raft.SnapshotVersionMax)
 	}
 	m.mu.Lock()

@@ -3,12 +3,12 @@ package consensus
 import "github.com/remora-ha/remora/internal/metric"
 
 var (
-	hasLeader = metric.Gauge("raft_has_leader", "1 if this node knows a leader of the fleet, otherwise 0.")
+	hasLeader = metric.Gauge("raft_has_leader", "1 if this node knows the current leader, otherwise 0.")
 	isLeader  = metric.Gauge("raft_is_leader", "1 if this node is the leader, otherwise 0.")
 	term      = metric.Gauge("raft_term", "Raft term. It increases with each election.")
 	applied   = metric.Gauge("raft_applied_index", "Index of the newest ledger entry that this node has applied.")
 	contact   = metric.Gauge("raft_last_contact_seconds",
-		"Time since this node last heard the leader. 0 on the leader, missing if there was no contact.")
+		"Time since this node last heard from the leader. 0 on the leader, and absent if there has been no contact.")
 )
 
 // Metrics returns the metrics of a node, which stats describes.

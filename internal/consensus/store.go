@@ -123,7 +123,7 @@ func openLog(cfg Config) (*logStore, error) {
 		return nil, &FileError{Path: path, Err: err}
 	case globErr == nil && isNew && len(snapshots) > 0:
 		return nil, &FileError{Path: path,
-			Err: fmt.Errorf("%w: the file is missing, and with it the votes of this node", ErrDamagedDir)}
+			Err: fmt.Errorf("%w: the file is missing, so this node's votes are lost", ErrDamagedDir)}
 	case !isNew && info.Size() == 0:
 		return nil, &FileError{Path: path, Err: fmt.Errorf("%w: the file is empty", ErrDamagedDir)}
 	}
@@ -172,11 +172,11 @@ func claim(dir, name string) error {
 	}
 	var id identity
 	if err := json.Unmarshal(data, &id); err != nil {
-		return fmt.Errorf("read %s: %w: %w; if the directory is this node's, write {\"version\":1,\"node\":%q} into the file",
-			path, ErrForeignDir, err, name)
+		return fmt.Errorf("read %s: %w: %w; if the directory belongs to this node, write {\"version\":1,\"node\":%q} into "+
+			"the file", path, ErrForeignDir, err, name)
 	}
 	if id.Version != 1 || id.Node != name {
-		return fmt.Errorf("open %s: %w: it belongs to node %q (format %d), this is node %q", dir, ErrForeignDir, id.Node,
+		return fmt.Errorf("open %s: %w: it belongs to node %q (format %d), but this is node %q", dir, ErrForeignDir, id.Node,
 			id.Version, name)
 	}
 	return nil
@@ -192,7 +192,7 @@ func claimEmpty(dir, path, name string) error {
 	}
 	for _, e := range entries {
 		if e.Name() != filepath.Base(draft) && e.Name() != "lost+found" {
-			return fmt.Errorf("claim %s: %w: it has no %s and holds %s", dir, ErrForeignDir, identityFile, e.Name())
+			return fmt.Errorf("claim %s: %w: it has no %s but contains %s", dir, ErrForeignDir, identityFile, e.Name())
 		}
 	}
 	data, err := json.Marshal(identity{Version: 1, Node: name})

@@ -108,7 +108,7 @@ func (t *transport) setLeading(leading bool) {
 	}
 }
 
-var errSilent = errors.New("this node gave up the leadership, so that another node can lead")
+var errSilent = errors.New("this node stepped down so that another node can become the leader")
 
 // silence lets another node become the leader. For the given time this node sends neither
 // heartbeats nor requests for votes.

@@ -16,7 +16,7 @@ import (
 // while finds such answers in its sockets, long after another node has become the leader. So Verify
 // uses it only to send heartbeats immediately.
 func (n *Node) Verify(ctx context.Context) error {
-	const what = "verify the leadership"
+	const what = "verify leadership"
 	term, round := n.raft.CurrentTerm(), n.trans.rounds.begin()
 	_ = n.send(func() { n.raft.VerifyLeader() })
 	for {

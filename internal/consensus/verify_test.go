@@ -19,7 +19,7 @@ func TestVerifyTakesNoOldAnswer(t *testing.T) {
 	c.apply(discover(1))
 	c.net.hold(leader.cfg.Name)
 	asked := c.net.asked()
-	eventually(t, "both followers have answered what the leader has not read", func() bool {
+	eventually(t, "both followers have answered what The leader has not checked", func() bool {
 		return c.net.asked() >= asked+4
 	})
 	c.net.isolate(leader.cfg.Name)

@@ -27,7 +27,7 @@ func (s *logStore) verify() error {
 				return fmt.Errorf("%w: entry %d: %s", ErrDamagedDir, i, err.Error()) // here a missing entry means damage
 			}
 			if l.Index != i || l.Term < newest || l.Type == raft.LogCommand && !json.Valid(l.Data) {
-				return fmt.Errorf("%w: entry %d has other content than was written", ErrDamagedDir, i)
+				return fmt.Errorf("%w: entry %d does not match what was written", ErrDamagedDir, i)
 			}
 			newest = l.Term
 		}
@@ -46,7 +46,7 @@ func (s *logStore) verifyTerms(newest uint64) error {
 			err = fmt.Errorf("term %d is impossible after term %d", term, newest)
 		}
 		if err == nil && key == "CurrentTerm" && term < newest {
-			err = fmt.Errorf("the newest entry is of term %d, the node of term %d", newest, term)
+			err = fmt.Errorf("the newest entry has term %d, but the node is at term %d", newest, term)
 		}
 		if err != nil {
 			return fmt.Errorf("%w: %s: %w", ErrDamagedDir, key, err)

@@ -15,20 +15,19 @@ import (
 const spareConnections = 4
 
 // verifyAdvice is the advice for a server to which Remora does not send its password.
-const verifyAdvice = "Set mysql.tls.mode: verify with mysql.tls.ca, or add the server's key to mysql.public_keys " +
-	"on every node, as docs/privileges.md shows."
+const verifyAdvice = "Set mysql.tls.mode: verify and mysql.tls.ca, or add the server's key to mysql.public_keys on " +
+	"every node. See docs/privileges.md."
 
 // accountChecks are the checks of logins, privileges and encryption.
 var accountChecks = []Check{
 	{
-		Name:    "privileges",
-		Meaning: "Remora's account lacks a privilege.",
-		Why:     "Failovers and repairs fail where the account lacks a privilege.",
-		Remedy:  "Run the GRANT that the doctor prints, and only where it says.",
+		Name: "privileges", Meaning: "Remora's account is missing a privilege.",
+		Why:    "Failovers and repairs fail on servers where the account is missing a privilege.",
+		Remedy: "Run the GRANT statement from `remora doctor`, only on the server that it names.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			for _, need := range c.needs(s) {
 				if list := s.Account.Missing[need.use]; len(list) > 0 {
-					h := add(need.severity, "", "Remora's account lacks %s", phrase.List(list))
+					h := add(need.severity, "", "Remora's account is missing %s", phrase.List(list))
 					h.why = need.why
 					h.grant(c, s, need.use)
 				}
@@ -36,31 +35,32 @@ var accountChecks = []Check{
 		}),
 	},
 	{
-		Name:    "replication_account",
-		Meaning: "The replication account is not configured, has another password, or cannot replicate.",
-		Why:     "After a failover, servers replicate from the new primary with this account.",
-		Remedy:  "Correct the account, or mysql.replication_user and mysql.replication_password.",
+		Name: "replication_account",
+		Meaning: "The replication account is not configured, has the wrong password, or does not have the privilege to " +
+			"replicate.",
+		Why:    "After a failover, servers use this account to replicate from the new primary.",
+		Remedy: "Correct the account, or mysql.replication_user and mysql.replication_password.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if c.Want.ReplicationUser == "" && s.Addr == c.Writer {
 				add(diagnostics.Error, "Set mysql.replication_user and mysql.replication_password in Remora's configuration.",
-					"Remora has no replication account, so it cannot make this server a replica after a failover")
+					"no replication account is configured, so Remora cannot make this server a replica after a failover")
 			}
 			if s.ReplicationRefused != "" {
 				add(diagnostics.Error,
 					"Correct mysql.replication_password in Remora's configuration, or the account on the primary. See docs/security.md#change-a-password.",
-					"the primary refuses the replication account, so no replica could follow a new primary: %s",
+					"the primary rejects the replication account, so replicas could not connect to a new primary: %s",
 					s.ReplicationRefused)
 			}
 			if s.Replication == nil {
 				return
 			}
 			if len(s.Replication) == 0 {
-				add(diagnostics.Error, "Create it on the primary, as docs/privileges.md shows.",
+				add(diagnostics.Error, "Create the account on the primary. See docs/privileges.md.",
 					"the account %s (mysql.replication_user) does not exist", c.Want.ReplicationUser)
 			}
 			for _, a := range s.Replication {
 				if list := a.Missing[UseReplicate]; len(list) > 0 {
-					h := add(diagnostics.Error, "", "the replication account %s lacks %s", a.Name, phrase.List(list))
+					h := add(diagnostics.Error, "", "the replication account %s is missing %s", a.Name, phrase.List(list))
 					h.replicated(c, s, diagnostics.GrantPrivileges, func(w *Server) bool {
 						return slices.ContainsFunc(w.Replication, func(o Account) bool {
 							return o.Name == a.Name && len(o.Missing[UseReplicate]) > 0
@@ -71,15 +71,13 @@ var accountChecks = []Check{
 		}),
 	},
 	{
-		Name:    "account_limits",
-		Meaning: "max_user_connections of Remora's account is too low.",
-		Why:     "Each sidecar keeps one connection to each server, and a failover needs some more.",
-		Remedy:  "Run the statement that the doctor prints.",
+		Name: "account_limits", Meaning: "max_user_connections is too low for Remora's account.",
+		Why:    "Each sidecar keeps one connection to each server, and a failover needs a few more.",
+		Remedy: "Run the statement that `remora doctor` prints.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if need := c.Want.Sidecars + spareConnections; s.Account.Limit > 0 && s.Account.Limit < need {
 				add(diagnostics.Error, "",
-					"the connection limit of Remora's account is %d, and it needs up to %d (max_user_connections)",
-					s.Account.Limit, need).
+					"Remora's account is limited to %d connections but needs up to %d (max_user_connections)", s.Account.Limit, need).
 					replicated(c, s, diagnostics.RemoveLimits, func(w *Server) bool { return w.Account.Limit == s.Account.Limit },
 						"ALTER USER "+s.Account.Name+" WITH MAX_USER_CONNECTIONS 0")
 			}
@@ -87,27 +85,26 @@ var accountChecks = []Check{
 	},
 	{
 		Name:    "password_protection",
-		Meaning: "Remora does not send its password to a server, because it cannot verify it.",
-		Why: "Anybody can answer at the address of a server. Remora sends its passwords only to servers that it " +
-			"can verify.",
-		Remedy: "Set `mysql.tls.mode: verify`: see docs/privileges.md.",
+		Meaning: "Remora cannot verify a server's identity, so it does not send its password there.",
+		Why:     "An attacker could impersonate a server, so Remora sends passwords only to servers that it can verify.",
+		Remedy:  "Set `mysql.tls.mode: verify`: see docs/privileges.md.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if s.SessionsRefused != "" {
 				add(diagnostics.Error, verifyAdvice,
-					"Remora cannot log in after the next restart of this server, which asks for the password then: %s",
+					"Remora will not be able to log in after this server restarts, because the server will then ask for the full "+
+						"password: %s",
 					s.SessionsRefused)
 			}
 			if s.WithholdPasswords && c.clonesItself() && !s.mariadb() {
-				add(diagnostics.Warning, "Set mysql.tls.mode: verify, or add its address to seeds or discovery.allow.",
-					"this server cannot be cloned: a clone needs a password, and its certificate is not verified")
+				add(diagnostics.Warning, "Set mysql.tls.mode: verify, or add the server's address to seeds or discovery.allow.",
+					"this server cannot be cloned, because a clone sends a password and the server's certificate is not verified")
 			}
 		}),
 	},
 	{
-		Name:    "discovery",
-		Meaning: "discovery.allow does not match the address of a server.",
-		Why: "Whoever may register as a replica can name any address. Remora contacts only what discovery.allow " +
-			"matches.",
+		Name: "discovery", Meaning: "A server's address does not match discovery.allow.",
+		Why: "Any client that can register as a replica can report any address, so Remora contacts only addresses that " +
+			"match discovery.allow.",
 		Remedy: "Add the address to discovery.allow, or stop the server from registering as a replica.",
 		look: func(f *Facts) []hit {
 			var hits []hit
@@ -115,8 +112,9 @@ var accountChecks = []Check{
 				for _, a := range f.Clusters[i].NotAllowed {
 					hits = append(hits, hit{
 						severity: diagnostics.Hint, cluster: f.Clusters[i].Name, where: string(a),
-						sentence: "a server of the cluster names this address, and Remora does not contact it",
-						advice:   diagnostics.Advice{Text: "Add it to discovery.allow, or stop it from registering as a replica."},
+						sentence: "a server in the cluster reports this address, but Remora is not allowed to contact it",
+						advice: diagnostics.Advice{Text: "Add the address to discovery.allow, or stop the server from registering as " +
+							"a replica."},
 					})
 				}
 			}
@@ -125,15 +123,16 @@ var accountChecks = []Check{
 	},
 	{
 		Name: "tls",
-		Meaning: "A connection has no TLS, a certificate expires within 30 days, or a failover would change TLS " +
+		Meaning: "A connection does not use TLS, a certificate expires within 30 days, or a failover would change TLS " +
 			"options.",
-		Why:    "Passwords and data are sent unencrypted, or replication stops everywhere when a certificate expires.",
+		Why: "Without TLS, passwords and data are sent unencrypted. If a certificate expires, replication stops on all " +
+			"replicas.",
 		Remedy: "Replace the certificate, or correct mysql.replication_tls.",
 		look: func(f *Facts) []hit {
 			return servers(func(c *Cluster, s *Server, add adder) {
 				if c.Want.TLS == "preferred" && s.Cipher == "" {
 					add(diagnostics.Hint, "Set ssl_cert and ssl_key in its option file.",
-						"Remora's connection is not encrypted, because the server offers no TLS")
+						"Remora's connection is not encrypted, because the server does not offer TLS")
 				}
 				for _, ch := range s.Channels {
 					replicationTLS(c, s, ch, add)
@@ -159,25 +158,27 @@ func (c *Cluster) needs(s *Server) []need {
 	list := []need{{UseAlways, diagnostics.Error, ""}}
 	if c.Policy.Heartbeat.Interval > 0 {
 		list = append(list, need{UseHeartbeat, diagnostics.Warning,
-			"Remora would not notice a full disk, or a replica that skips transactions."})
+			"Remora would not detect a full disk or a replica that skips transactions."})
 	}
 	if c.Policy.Repair.SaveErrant {
 		list = append(list, need{UseRescue, diagnostics.Warning,
-			"Remora could not save transactions that only a failed primary has."})
+			"Remora would not be able to save transactions that exist only on a failed primary."})
 	}
 	list = append(list, need{UseDiscard, diagnostics.Hint,
-		"`remora rejoin --discard` could not revert transactions that exist only on one server. Then it is too late to grant this."})
+		"`remora rejoin --discard` would not be able to revert errant transactions. Grant this in advance, because it " +
+			"cannot be replicated to a diverged server."})
 	if c.Want.Events || strings.EqualFold(s.Variables["event_scheduler"], "ON") {
 		list = append(list, need{UseEvents, diagnostics.Warning,
-			"After a failover scheduled events would not run, or would run on a replica."})
+			"After a failover, scheduled events would not run, or would run on a replica."})
 	}
 	switch {
 	case s.mariadb() || c.Policy.Clone.Command != "" || !s.since("8.0.17"):
 	case c.clonesItself():
-		list = append(list, need{UseClone, diagnostics.Warning, "Remora could not clone a server (rejoin: clone)."})
+		list = append(list, need{UseClone, diagnostics.Warning, "Remora would not be able to clone a server (rejoin: " +
+			"clone)."})
 	default:
 		list = append(list, need{UseClone, diagnostics.Hint,
-			"`remora rejoin --clone` could not replace the data of a server."})
+			"`remora rejoin --clone` would not be able to replace a server's data."})
 	}
 	return list
 }
@@ -207,29 +208,29 @@ func replicationTLS(c *Cluster, s *Server, ch Channel, add adder) {
 	advice += "."
 	switch {
 	case want.ReplicationTLS && !ch.TLS:
-		add(diagnostics.Warning, "", "%sit replicates without TLS, and mysql.replication_tls is on", of(ch.Name)).
+		add(diagnostics.Warning, "", "%sit replicates without TLS, but mysql.replication_tls is on", of(ch.Name)).
 			change(s, "SSL", "1", ch.Name)
 		return
 	case !want.ReplicationTLS && ch.TLS:
 		add(diagnostics.Warning, advice,
-			"%sit replicates with TLS. An old primary returns without, because mysql.replication_tls is off",
+			"%sit replicates with TLS, but an old primary would rejoin without TLS because mysql.replication_tls is off",
 			of(ch.Name))
 	case ch.TLS && ch.Files != want.Files:
 		add(diagnostics.Warning, advice,
-			"%sit replicates with the files %s. An old primary returns with %s (mysql.replication_tls_files)", of(ch.Name),
+			"%sit replicates with the files %s, but an old primary would rejoin with %s (mysql.replication_tls_files)", of(ch.Name),
 			ch.Files, want.Files)
 	case ch.TLS && want.Verify && !ch.Verifies:
-		add(diagnostics.Warning, "", "%sit does not verify its source's certificate, and mysql.replication_tls is verify",
+		add(diagnostics.Warning, "", "%sit does not verify its source's certificate, but mysql.replication_tls is verify",
 			of(ch.Name)).
 			change(s, "SSL_VERIFY_SERVER_CERT", "1", ch.Name)
 	case ch.TLS && !want.Verify && ch.Verifies && !s.mariadb(): // MariaDB may do that by itself
 		add(diagnostics.Warning, advice,
-			"%sit verifies its source's certificate. An old primary returns without that, because mysql.replication_tls is on",
+			"%sit verifies its source's certificate, but an old primary would rejoin without verification because "+
+				"mysql.replication_tls is on",
 			of(ch.Name))
 	}
 	if len(ch.OtherTLS) > 0 {
-		add(diagnostics.Hint, "Set them by hand after a failover.", "%sit has %s. An old primary returns without",
-			of(ch.Name),
-			strings.Join(ch.OtherTLS, ", "))
+		add(diagnostics.Hint, "Set them manually after a failover.", "%sit has %s, but an old primary would rejoin without "+
+			"these options", of(ch.Name), strings.Join(ch.OtherTLS, ", "))
 	}
 }

@@ -21,74 +21,67 @@ const (
 // nodeChecks are the checks of the sidecars.
 var nodeChecks = []Check{
 	{
-		Name:    "node_unreachable",
-		Meaning: "A sidecar does not answer.",
-		Why:     "A failover waits until the lease of a silent sidecar has expired.",
-		Remedy:  "Start it, or check the network between the nodes.",
+		Name: "node_unreachable", Meaning: "A sidecar is not responding.",
+		Why:    "If a sidecar is not reporting, a failover has to wait until its lease expires.",
+		Remedy: "Start the sidecar, or check the network between the nodes.",
 		look: func(f *Facts) (hits []hit) {
 			for _, n := range f.Nodes {
 				if n.Error != "" {
 					hits = append(hits, hit{severity: diagnostics.Unknown, where: n.Name,
-						sentence: "this sidecar does not answer: " + n.Error,
-						advice:   diagnostics.Advice{Text: "Start it, or check the network between the nodes."}})
+						sentence: "this sidecar is not responding: " + n.Error,
+						advice:   diagnostics.Advice{Text: "Start the sidecar, or check the network between the nodes."}})
 				}
 			}
 			return hits
 		},
 	},
 	{
-		Name:    "leader",
-		Meaning: "There is no leader, or the sidecars name different ones.",
-		Why:     "Without a leader there is no failover, and nobody can write when the leases have expired.",
-		Remedy:  "Start a majority of the sidecars, and check the network between them.",
+		Name: "leader", Meaning: "There is no leader, or the sidecars disagree about who the leader is.",
+		Why:    "Without a leader, Remora cannot fail over, and clients cannot write after the leases expire.",
+		Remedy: "Start a majority of the sidecars, and check the network between them.",
 		look: func(f *Facts) (hits []hit) {
 			if f.Leader == "" {
-				hits = append(hits, hit{severity: diagnostics.Error, where: "fleet",
-					sentence: "no leader is known to " + f.Node,
-					advice:   diagnostics.Advice{Text: "Start a majority of the sidecars, and check the network between them."}})
+				hits = append(hits, hit{severity: diagnostics.Error, where: "fleet", sentence: "no leader is known to " + f.Node,
+					advice: diagnostics.Advice{Text: "Start a majority of the sidecars, and check the network between them."}})
 			}
 			for _, n := range f.Nodes {
 				if n.Error == "" && f.Leader != "" && n.Raft.Leader != f.Leader {
 					hits = append(hits, hit{severity: diagnostics.Warning, where: n.Name,
-						sentence: fmt.Sprintf("for this sidecar the leader is %s, for %s it is %s", orWord(n.Raft.Leader), f.Node,
-							f.Leader), advice: diagnostics.Advice{Text: "Run remora doctor again. If it stays, check the network of this " +
-							"sidecar."}})
+						sentence: fmt.Sprintf("this sidecar reports %s as the leader, but %s reports %s", orWord(n.Raft.Leader), f.Node,
+							f.Leader), advice: diagnostics.Advice{Text: "Run remora doctor again. If the problem persists, check this " +
+							"sidecar's network."}})
 				}
 			}
 			return hits
 		},
 	},
 	{
-		Name:    "node_login",
-		Meaning: "A server refuses the mysql.password or mysql.replication_password of a sidecar.",
-		Why: "Each sidecar uses the passwords of its own files. With a wrong one it could do no failover as " +
-			"leader.",
-		Remedy: "Correct the file that the message names, and restart the sidecar.",
+		Name: "node_login", Meaning: "A server rejects a sidecar's mysql.password or mysql.replication_password.",
+		Why:    "Each sidecar reads passwords from its own files. A leader with a wrong password cannot run a failover.",
+		Remedy: "Correct the file named in the message, and restart the sidecar.",
 		look: nodes(func(_ *Facts, n *Node, add nodeAdder) {
-			const advice = "Correct the file that %s names on %s, and restart that sidecar. " +
-				"See docs/security.md#change-a-password."
+			const advice = "Correct the file for %s on %s, and restart that sidecar. See docs/security.md#change-a-password."
 			if n.LoginFailures == nil {
 				return
 			}
 			if r := n.LoginFailures.Servers; r.Count > 0 {
-				add(diagnostics.Error, fmt.Sprintf(advice, "mysql.password", n.Name), "its mysql.password is refused by %s", r)
+				add(diagnostics.Error, fmt.Sprintf(advice, "mysql.password", n.Name), "its mysql.password is rejected by %s", r)
 			}
 			if r := n.LoginFailures.Replication; r.Count > 0 {
 				add(diagnostics.Error, fmt.Sprintf(advice, "mysql.replication_password", n.Name),
-					"its mysql.replication_password is refused by %s", r)
+					"its mysql.replication_password is rejected by %s", r)
 			}
 		}),
 	},
 	{
-		Name: "raft_members",
-		Meaning: "A sidecar is configured but not a member of the fleet, or the reverse. Or the number of sidecars is " +
-			"even.",
-		Why: "The sidecars keep the set of members that they first started with. Another list in the " +
-			"configuration does not change it.",
+		Name:    "raft_members",
+		Meaning: "The configured sidecars differ from the members of the Raft cluster, or the number of sidecars is even.",
+		Why: "The members are fixed when the sidecars first start. Editing the list in the configuration does not change " +
+			"them.",
 		Remedy: "See docs/operations.md#add-or-remove-a-sidecar.",
 		look: nodes(func(f *Facts, n *Node, add nodeAdder) {
 			if n.Raft.Halted != "" {
-				add(diagnostics.Error, "Read its log.", "it does not follow the other sidecars: %s", n.Raft.Halted)
+				add(diagnostics.Error, "Read its log.", "it has stopped applying the Raft log: %s", n.Raft.Halted)
 			}
 			if len(n.Raft.Members) == 0 {
 				return
@@ -110,75 +103,68 @@ var nodeChecks = []Check{
 				}
 			}
 			if n.Name == f.Node && len(f.Members)%2 == 0 {
-				add(diagnostics.Hint, "Add a witness, or remove one.", "%d sidecars tolerate no more failures than %d",
-					len(f.Members),
-					len(f.Members)-1)
+				add(diagnostics.Hint, "Add a witness, or remove a sidecar.", "%d sidecars tolerate no more failures than %d",
+					len(f.Members), len(f.Members)-1)
 			}
 		}),
 	},
 	{
-		Name:    "raft_peers",
-		Meaning: "A sidecar cannot connect to another one.",
-		Why:     "Sidecars that cannot connect to each other may lose their majority.",
-		Remedy:  "Check that the other one runs, and the firewalls.",
+		Name: "raft_peers", Meaning: "A sidecar cannot connect to another one.",
+		Why:    "Sidecars that cannot connect to each other may lose their majority.",
+		Remedy: "Check that the other sidecar is running, and check the firewalls.",
 		look: nodes(func(_ *Facts, n *Node, add nodeAdder) {
 			for _, p := range n.Peers {
 				if p.Error != "" {
-					add(diagnostics.Warning, "Check that the sidecar runs there, and the firewalls.",
-						"it cannot connect to %s at %s: %s", p.Name,
-						p.Addr, p.Error)
+					add(diagnostics.Warning, "Check that the sidecar is running on that node, and check the firewalls.",
+						"it cannot connect to %s at %s: %s", p.Name, p.Addr, p.Error)
 				}
 			}
 		}),
 	},
 	{
-		Name:    "raft_disk",
-		Meaning: "data_dir is slow, cannot be written, or is not set.",
-		Why:     "Every decision is written to the disks of a majority first, so slow disks delay failovers.",
-		Remedy:  "Use a fast disk for data_dir.",
+		Name: "raft_disk", Meaning: "data_dir is slow, not writable, or not set.",
+		Why: "A majority of the sidecars must write each decision to disk before it takes effect, so slow disks delay " +
+			"failovers.",
+		Remedy: "Use a fast disk for data_dir.",
 		look: nodes(func(_ *Facts, n *Node, add nodeAdder) {
 			switch d := n.Disk; {
 			case d == nil:
-				add(diagnostics.Hint, "Set data_dir.", "it has no data_dir, so only one such sidecar may restart at a time")
+				add(diagnostics.Hint, "Set data_dir.", "it has no data_dir, so restart only one such sidecar at a time")
 			case d.Error != "":
-				add(diagnostics.Error, "Repair the disk under data_dir.", "it cannot write to data_dir: %s", d.Error)
+				add(diagnostics.Error, "Repair the disk that holds data_dir.", "it cannot write to data_dir: %s", d.Error)
 			case d.Median > syncMost:
 				add(diagnostics.Warning, "Move data_dir to a faster disk.",
-					"its disk takes %s for a small synchronous write (longest %s)",
+					"a small synchronous write to its disk takes %s (maximum %s)",
 					d.Median.D().Round(time.Millisecond), d.Worst.D().Round(time.Millisecond))
 			}
 		}),
 	},
 	{
-		Name:    "raft_log",
-		Meaning: "The Raft log is larger than 256 MiB.",
-		Why:     "The log contains decisions only. If it grows, something changes all the time.",
-		Remedy:  "Look for messages that repeat in the log of the sidecar.",
+		Name: "raft_log", Meaning: "The Raft log is larger than 256 MiB.",
+		Why:    "The Raft log contains only decisions. A large log means that something keeps changing.",
+		Remedy: "Look for repeated messages in the sidecar's log.",
 		look: nodes(func(_ *Facts, n *Node, add nodeAdder) {
 			if n.Raft.Bytes > logMost {
-				add(diagnostics.Warning, "Look for messages that repeat in its log.", "its raft log has %d MiB and %d entries",
+				add(diagnostics.Warning, "Look for repeated messages in its log.", "its raft log has %d MiB and %d entries",
 					n.Raft.Bytes>>20, n.Raft.Entries)
 			}
 		}),
 	},
 	{
-		Name:    "node_versions",
-		Meaning: "The sidecars have different versions.",
-		Why:     "Different versions may decide differently. They should run together only during an upgrade.",
-		Remedy:  "Install the same version everywhere.",
+		Name: "node_versions", Meaning: "The sidecars run different versions.",
+		Why:    "Different versions may make different decisions. Mix versions only during an upgrade.",
+		Remedy: "Install the same version everywhere.",
 		look: nodes(func(f *Facts, n *Node, add nodeAdder) {
 			if first := f.answered(); first != nil && n.Version != first.Version {
-				add(diagnostics.Warning, "Install the same version everywhere.", "it runs version %s, and %s runs %s",
-					n.Version,
+				add(diagnostics.Warning, "Install the same version everywhere.", "it runs version %s, but %s runs %s", n.Version,
 					first.Name, first.Version)
 			}
 		}),
 	},
 	{
-		Name:    "node_settings",
-		Meaning: "The sidecars have different configurations.",
-		Why:     "The leader decides by its own configuration, so the next leader would decide differently.",
-		Remedy:  "Copy the right file to all nodes, and restart the sidecars that had another one.",
+		Name: "node_settings", Meaning: "The sidecars have different configurations.",
+		Why:    "The leader uses its own configuration, so Remora's behavior would change after an election.",
+		Remedy: "Copy the correct file to all nodes, and restart the sidecars whose file changed.",
 		look: nodes(func(f *Facts, n *Node, add nodeAdder) {
 			first := f.answered()
 			if first == nil || first.Settings == nil || n.Settings == nil {
@@ -196,19 +182,18 @@ var nodeChecks = []Check{
 				}
 			}
 			if slices.Sort(differ); len(differ) > 0 {
-				add(diagnostics.Warning, "Copy the right file to all nodes, and restart the sidecars that had another one.",
-					"its configuration differs from that of %s in %s", first.Name, strings.Join(differ, ", "))
+				add(diagnostics.Warning, "Copy the correct file to all nodes, and restart the sidecars whose file changed.",
+					"its configuration differs from the one on %s in %s", first.Name, strings.Join(differ, ", "))
 			}
 		}),
 	},
 	{
-		Name:    "node_clock",
-		Meaning: "The clock of a node is wrong by more than 500 ms.",
-		Why:     "Downtimes, anti_flap and the times in the history depend on the clocks. Leases do not.",
-		Remedy:  "Run an NTP client on its host.",
+		Name: "node_clock", Meaning: "A node's clock is off by more than 500 ms.",
+		Why:    "Downtimes, anti_flap and timestamps in the history depend on the clocks. Leases do not.",
+		Remedy: "Run an NTP client on that host.",
 		look: nodes(func(_ *Facts, n *Node, add nodeAdder) {
 			if off, yes := n.Clock.off(); yes {
-				add(diagnostics.Warning, "Run an NTP client on its machine.", "its clock is %s", off)
+				add(diagnostics.Warning, "Run an NTP client on this host.", "its clock is %s", off)
 			}
 		}),
 	},
@@ -218,30 +203,30 @@ var nodeChecks = []Check{
 // leader.
 var storeChecks = []Check{
 	{
-		Name:    "consul_access",
-		Meaning: "A sidecar cannot read or write the keys of the clusters in Consul.",
-		Why:     "HAProxy and others read the primary from Consul. Any sidecar may have to write it there.",
-		Remedy:  "Correct the Consul token or its policy: see docs/consul.md.",
+		Name: "consul_access", Meaning: "A sidecar cannot read or write the cluster keys in Consul.",
+		Why: "HAProxy and other tools look up the primary in Consul. Any sidecar can become the leader and must be " +
+			"able to update these keys.",
+		Remedy: "Correct the Consul token or its policy: see docs/consul.md.",
 		look: stores(func(_ *Facts, _ *Node, s *Store, add nodeAdder) {
 			switch {
 			case s.Denied:
-				add(diagnostics.Error, "Give its token the rule key_prefix write, as docs/consul.md shows.", "%s", s.Error)
+				add(diagnostics.Error, "Give the sidecar's token a key_prefix rule with write access. See docs/consul.md.", "%s", s.Error)
 			case s.Error != "":
-				add(diagnostics.Unknown, "Check the Consul agent and the network to it.", "%s", s.Error)
+				add(diagnostics.Unknown, "Check the Consul agent and the network connection to it.", "%s", s.Error)
 			}
 		}),
 	},
 	{
-		Name:    "consul_epoch",
-		Meaning: "Consul has a newer route than the sidecars know.",
-		Why:     "Remora never overwrites a newer epoch, so this Consul keeps an old primary.",
-		Remedy:  "See docs/consul.md#every-update-is-refused-as-older.",
+		Name: "consul_epoch", Meaning: "Consul has a newer epoch than the sidecars.",
+		Why:    "Remora never overwrites a newer epoch, so Consul will keep pointing to an old primary.",
+		Remedy: "See docs/consul.md#every-update-is-refused-as-older.",
 		look: stores(func(f *Facts, _ *Node, s *Store, add nodeAdder) {
 			for _, c := range f.Clusters {
 				if have := s.Epochs[c.Name]; c.Epoch > 0 && have > c.Epoch {
 					add(diagnostics.Error,
-						"If another fleet writes there, give each its own prefix. Otherwise delete the cluster's keys and run remora kv submit.",
-						"it has epoch %d of %s, and the sidecars are at %d", have, c.Name, c.Epoch)
+						"If another fleet uses the same keys, give each fleet its own prefix. Otherwise delete the cluster's keys and "+
+							"run remora kv submit.",
+						"it has epoch %d for cluster %s, but the sidecars are at epoch %d", have, c.Name, c.Epoch)
 				}
 			}
 		}),

@@ -45,33 +45,31 @@ const (
 // proxyChecks are the checks of the ProxySQL of each node.
 var proxyChecks = []Check{
 	{
-		Name:    "proxy_unreachable",
-		Meaning: "A ProxySQL does not answer.",
-		Why:     "A failover may have to wait for a proxy that does not answer.",
-		Remedy:  "Start ProxySQL, and check proxysql.admin.",
+		Name: "proxy_unreachable", Meaning: "A ProxySQL is not responding.",
+		Why:    "A failover may have to wait for a proxy that is not responding.",
+		Remedy: "Start ProxySQL, and check proxysql.admin.",
 		look: func(f *Facts) (hits []hit) {
 			for _, n := range f.Nodes {
 				if n.Proxy != nil && n.Proxy.Error != "" && n.Proxy.LoginError == "" {
 					hits = append(hits, hit{severity: diagnostics.Unknown, where: proxyOf(n),
 						sentence: "it could not be read: " + n.Proxy.Error,
-						advice:   diagnostics.Advice{Text: "Check that ProxySQL runs, proxysql.admin and proxysql.password."}})
+						advice: diagnostics.Advice{Text: "Check that ProxySQL is running, and check proxysql.admin and " +
+							"proxysql.password."}})
 				}
 			}
 			return hits
 		},
 	},
 	{
-		Name:    "proxy_login",
-		Meaning: "A ProxySQL refuses Remora's password for new connections.",
-		Why: "The open connection keeps working with an old password. After a restart nobody could write through " +
-			"this proxy.",
+		Name: "proxy_login", Meaning: "ProxySQL rejects Remora's password on new connections.",
+		Why: "The existing connection still works, but after a restart Remora could not configure this proxy, and its " +
+			"clients could not write.",
 		Remedy: "Correct proxysql.password, and restart the sidecar.",
 		look: func(f *Facts) (hits []hit) {
 			for _, n := range f.Nodes {
 				if n.Proxy != nil && n.Proxy.LoginError != "" {
 					hits = append(hits, hit{severity: diagnostics.Error, where: proxyOf(n),
-						sentence: "Remora cannot log in again: " + n.Proxy.LoginError,
-						advice: diagnostics.Advice{
+						sentence: "Remora cannot open a new connection: " + n.Proxy.LoginError, advice: diagnostics.Advice{
 							Text: "Correct proxysql.password and restart the sidecar. See docs/security.md#change-a-password."}})
 				}
 			}
@@ -79,17 +77,16 @@ var proxyChecks = []Check{
 		},
 	},
 	{
-		Name:    "proxy_monitor_tables",
-		Meaning: "ProxySQL itself moves servers between Remora's hostgroups.",
-		Why:     "With such a row ProxySQL itself moves servers between hostgroups, against Remora.",
-		Remedy:  "Run the statements that the doctor prints, or set `hostgroups.remove_conflicts: true`.",
+		Name: "proxy_monitor_tables", Meaning: "ProxySQL's own monitor moves servers between Remora's hostgroups.",
+		Why:    "This row makes ProxySQL move servers between hostgroups, which conflicts with Remora's routing.",
+		Remedy: "Run the statements that `remora doctor` prints, or set `hostgroups.remove_conflicts: true`.",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, claim := range p.HostgroupRules {
 				for _, c := range f.Clusters {
 					if slices.Contains(claim.Groups, c.WriterGroup) || slices.Contains(claim.Groups, c.ReaderGroup) {
 						where := fmt.Sprintf("%s WHERE writer_hostgroup = %d", claim.Table, claim.Groups[0])
-						add(diagnostics.Error, c.Name, "Or set hostgroups.remove_conflicts: true in Remora's configuration.",
-							"%s names Remora's hostgroups (%s)", claim.Table, numbersOf(claim.Groups)).
+						add(diagnostics.Error, c.Name, "Alternatively, set hostgroups.remove_conflicts: true in Remora's configuration.",
+							"%s refers to Remora's hostgroups (%s)", claim.Table, numbersOf(claim.Groups)).
 							run(diagnostics.ReleaseHostgroups, diagnostics.OnProxy, "DELETE FROM "+where, "DELETE FROM disk."+where,
 								"LOAD MYSQL SERVERS TO RUNTIME")
 					}
@@ -98,23 +95,21 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
-		Name: "proxy_cluster_sync", Fixable: true,
-		Meaning: "ProxySQL Cluster overwrites Remora's routes.",
-		Why:     "ProxySQL Cluster would overwrite Remora's routes with those of another node.",
-		Remedy:  "Set admin-cluster_mysql_servers_diffs_before_sync = 0.",
+		Name: "proxy_cluster_sync", Fixable: true, Meaning: "ProxySQL Cluster overwrites Remora's routes.",
+		Why:    "ProxySQL Cluster would overwrite Remora's routes with the server list from another node.",
+		Remedy: "Set admin-cluster_mysql_servers_diffs_before_sync = 0.",
 		look: proxies(func(_ *Facts, n *Node, p *Proxy, add proxyAdder) {
 			if p.Peers > 0 && number(p.Runtime[varSync]) > 0 {
-				add(diagnostics.Error, "", "", "proxysql_servers has %d rows, and %s is %s", p.Peers, varSync,
-					p.Runtime[varSync]).
+				add(diagnostics.Error, "", "", "proxysql_servers has %d rows, and %s is %s", p.Peers, varSync, p.Runtime[varSync]).
 					onProxy(n.Name, diagnostics.Setting{Name: varSync, Value: "0"})
 			}
 		}),
 	},
 	{
 		Name: "proxy_kills", Fixable: true,
-		Meaning: "With semi_sync on MariaDB, ProxySQL kills the statement of a client that disconnects.",
-		Why: "On MariaDB, killing a session that waits for an acknowledgement also ends the wait of others. Their " +
-			"commits may be on no replica.",
+		Meaning: "The cluster uses semi_sync on MariaDB, and ProxySQL kills a statement when its client disconnects.",
+		Why: "On MariaDB, killing a session that is waiting for an acknowledgement also releases other waiting sessions. " +
+			"Their commits may not have reached any replica.",
 		Remedy: "Set mysql-kill_backend_connection_when_disconnect = false.",
 		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
@@ -130,8 +125,9 @@ var proxyChecks = []Check{
 	{
 		Name: "proxy_hold_time", Fixable: true,
 		Meaning: "mysql-connect_timeout_server_max is below 20 s, or below switchover.timeout plus 5 s.",
-		Why:     "While nobody can write, ProxySQL holds statements for this time. Then clients get an error.",
-		Remedy:  "Raise it.",
+		Why: "During a failover or switchover, ProxySQL holds statements for this long before it returns an error to " +
+			"the client.",
+		Remedy: "Raise it.",
 		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
 			least := holdLeast
 			for _, c := range f.Clusters {
@@ -144,10 +140,8 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
-		Name: "proxy_connect_retries", Fixable: true,
-		Meaning: "mysql-connect_retries_on_failure is below 10.",
-		Why:     "With fewer retries clients get an error when a server has just died.",
-		Remedy:  "Set it to 10.",
+		Name: "proxy_connect_retries", Fixable: true, Meaning: "mysql-connect_retries_on_failure is below 10.",
+		Why: "With fewer retries, clients get an error when a server has just failed.", Remedy: "Set it to 10.",
 		look: proxies(func(_ *Facts, n *Node, p *Proxy, add proxyAdder) {
 			if have, ok := p.Runtime[varConnectRetries]; ok && number(have) < 10 {
 				add(diagnostics.Warning, "", "", "%s is %s", varConnectRetries, have).
@@ -156,15 +150,15 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
-		Name:    "proxy_query_retries",
-		Meaning: "mysql-query_retries_on_failure is above 0.",
-		Why:     "A write whose connection broke may be committed already. ProxySQL would run it again.",
-		Remedy:  "Set it to 0, and set retries in the query rules for reads.",
+		Name: "proxy_query_retries", Meaning: "mysql-query_retries_on_failure is above 0.",
+		Why: "If a connection breaks during a write, the write may already be committed, and ProxySQL would run it a " +
+			"second time.",
+		Remedy: "Set the variable to 0, and set retries in the query rules for reads.",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			if have, ok := p.Runtime[varQueryRetries]; ok && number(have) > 0 {
-				add(diagnostics.Warning,
-					"",
-					"Reads are not repeated either then: set retries in the query rules for reads. Or set retries = 0 in those for writes.",
+				add(diagnostics.Warning, "",
+					"This also disables retries for reads, so set retries in the query rules for reads. Alternatively, set retries "+
+						"= 0 in the rules for writes.",
 					"%s is %s", varQueryRetries, have).
 					setProxy(varQueryRetries, "0")
 			}
@@ -172,24 +166,22 @@ var proxyChecks = []Check{
 	},
 	{
 		Name: "proxy_insert_ids",
-		Meaning: "Statements use LAST_INSERT_ID(), and mysql-auto_increment_delay_multiplex is 0: applications store " +
-			"the IDs of other clients.",
-		Why: "With mysql-auto_increment_delay_multiplex = 0 the next statement may use another connection. " +
-			"LAST_INSERT_ID() is then the ID of another client's row.",
+		Meaning: "Applications use LAST_INSERT_ID() while mysql-auto_increment_delay_multiplex is 0, so they can get " +
+			"another client's ID.",
+		Why: "With mysql-auto_increment_delay_multiplex = 0, the next statement may use a different backend connection. " +
+			"LAST_INSERT_ID() then returns the ID of another client's row.",
 		Remedy: "Set mysql-auto_increment_delay_multiplex = 5.",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			if have, ok := p.Runtime[varInsertDelay]; ok && number(have) == 0 && len(p.InsertIDs) > 0 {
-				add(diagnostics.Error, "", "Or use LAST_INSERT_ID() only in the transaction of the insert.",
-					"applications store wrong IDs: %s",
-					strings.Join(p.InsertIDs, "; ")).setProxy(varInsertDelay, "5")
+				add(diagnostics.Error, "", "Alternatively, call LAST_INSERT_ID() only in the same transaction as the INSERT.",
+					"applications store wrong IDs: %s", strings.Join(p.InsertIDs, "; ")).setProxy(varInsertDelay, "5")
 			}
 		}),
 	},
 	{
-		Name:    "proxy_kept_sessions",
-		Meaning: "A switchover would disconnect sessions.",
-		Why:     "These sessions cannot change servers. A switchover disconnects them, also while they are idle.",
-		Remedy:  "See docs/applications.md.",
+		Name: "proxy_kept_sessions", Meaning: "A switchover would disconnect sessions.",
+		Why:    "These sessions are pinned to a backend connection. A switchover disconnects them even if they are idle.",
+		Remedy: "See docs/applications.md.",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
 				var names []string
@@ -199,18 +191,16 @@ var proxyChecks = []Check{
 					}
 				}
 				if len(names) > 0 {
-					add(diagnostics.Hint, c.Name, "See docs/applications.md.",
-						"sessions keep their connection to the primary: %s",
+					add(diagnostics.Hint, c.Name, "See docs/applications.md.", "some sessions are pinned to the primary: %s",
 						strings.Join(names[:min(len(names), 5)], ", "))
 				}
 			}
 		}),
 	},
 	{
-		Name:    "proxy_server_version",
-		Meaning: "mysql-server_version is not the version that the servers tell their clients.",
-		Why:     "Drivers use the version that ProxySQL tells them. Some cannot connect if it is the wrong one.",
-		Remedy:  "Set it to the version of the primary; for MariaDB 10 with 5.5.5- before it.",
+		Name: "proxy_server_version", Meaning: "mysql-server_version does not match the version that the servers report.",
+		Why:    "Drivers rely on the version that ProxySQL reports. Some cannot connect if it is wrong.",
+		Remedy: "Set it to the primary's version. For MariaDB 10, add the prefix 5.5.5-.",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			have, ok := p.Runtime[varVersion]
 			var primary *Server
@@ -227,16 +217,15 @@ var proxyChecks = []Check{
 				return
 			}
 			version := primary.greeting()
-			add(diagnostics.Warning, "", "Clients that are connected keep the old one.",
-				"%s is %s, and %s tells its clients %s", varVersion,
-				have, primary.Addr, version).setProxy(varVersion, version)
+			add(diagnostics.Warning, "", "Existing client connections keep the old value.",
+				"%s is %s, but %s reports %s", varVersion, have, primary.Addr, version).setProxy(varVersion, version)
 		}),
 	},
 	{
 		Name:    "proxy_one_writer",
-		Meaning: "max_num_online_servers is not 1, or ProxySQL is too old for it.",
-		Why:     "With max_num_online_servers = 1 ProxySQL never sends writes to two servers.",
-		Remedy:  "Install ProxySQL 3.0.11 or newer. Remora sets the value.",
+		Meaning: "max_num_online_servers is not 1, or this ProxySQL version does not support it.",
+		Why:     "With max_num_online_servers = 1, ProxySQL never sends writes to two servers.",
+		Remedy:  "Install ProxySQL 3.0.11 or newer. Remora then sets the value automatically.",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
 				switch {
@@ -245,16 +234,16 @@ var proxyChecks = []Check{
 					add(diagnostics.Warning, c.Name, "Install ProxySQL 3.0.11 or newer.",
 						"ProxySQL %s ignores max_num_online_servers", p.Version)
 				case p.Online[c.WriterGroup] != 1:
-					add(diagnostics.Error, c.Name, "Remora sets it with the next route. If it stays, read the sidecar's log.",
-						"max_num_online_servers of hostgroup %d is not 1 in runtime", c.WriterGroup)
+					add(diagnostics.Error, c.Name, "Remora sets this value at the next route change. If the problem persists, check "+
+						"the sidecar's log.", "the runtime value of max_num_online_servers for hostgroup %d is not 1", c.WriterGroup)
 				}
 			}
 		}),
 	},
 	{
 		Name: "proxy_monitor", Fixable: true,
-		Meaning: "The monitor of ProxySQL cannot log in, or mysql-shun_recovery_time_sec is above 10.",
-		Why:     "ProxySQL does not use a server while its monitor cannot log in or while it is shunned.",
+		Meaning: "ProxySQL's monitor cannot log in, or mysql-shun_recovery_time_sec is above 10.",
+		Why:     "ProxySQL does not use a server while the monitor cannot log in to it, or while the server is shunned.",
 		Remedy:  "Correct the monitor's account, and set mysql-shun_recovery_time_sec = 10.",
 		look: proxies(func(_ *Facts, n *Node, p *Proxy, add proxyAdder) {
 			if p.Runtime[varMonitor] == "true" && len(p.MonitorLoginErrors) > 0 {
@@ -269,10 +258,9 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
-		Name:    "proxy_layers",
-		Meaning: "A variable of ProxySQL differs between runtime, memory and disk.",
-		Why:     "The value changes with the next LOAD or the next restart.",
-		Remedy:  "Run the statement that the doctor prints.",
+		Name: "proxy_layers", Meaning: "A ProxySQL variable has different values in runtime, memory and disk.",
+		Why:    "The value will change at the next LOAD or restart.",
+		Remedy: "Run the statement that `remora doctor` prints.",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, name := range slices.Sorted(maps.Keys(p.Runtime)) {
 				have, class := p.Runtime[name], diagnostics.Fix{Settings: []diagnostics.Setting{{Name: name}}}.Class()
@@ -280,7 +268,7 @@ var proxyChecks = []Check{
 				case name == varInsertDelay && number(have) == 0: // for the time of a switchover; it must not be saved
 				case p.Memory[name] != have:
 					add(diagnostics.Warning, "",
-						"This keeps the value in runtime. LOAD "+class+" VARIABLES TO RUNTIME takes the one in memory.",
+						"This keeps the runtime value. To use the value in memory instead, run LOAD "+class+" VARIABLES TO RUNTIME.",
 						"%s is %s in runtime and %s in memory", name, have, orWord(p.Memory[name])).
 						run(diagnostics.SaveVariables, diagnostics.OnProxy, "SAVE "+class+" VARIABLES FROM RUNTIME")
 				case p.Disk != nil && p.Disk[name] != have:
@@ -291,31 +279,29 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
-		Name:    "proxy_hostgroups",
-		Meaning: "A writer hostgroup has no servers.",
-		Why:     "Clients of an empty hostgroup get errors.",
-		Remedy:  "Wait for the next route. If the finding stays, read the log of the sidecar.",
+		Name: "proxy_hostgroups", Meaning: "A writer hostgroup has no servers.",
+		Why:    "Clients that use an empty hostgroup get errors.",
+		Remedy: "Wait for the next route change. If the problem persists, check the sidecar's log.",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
 				if c.Epoch > 0 && p.Groups[c.WriterGroup] == 0 {
-					add(diagnostics.Error, c.Name, "Remora adds them with the next route. If it stays, read the sidecar's log.",
-						"hostgroup %d has no servers", c.WriterGroup)
+					add(diagnostics.Error, c.Name, "Remora adds the servers at the next route change. If the problem persists, "+
+						"check the sidecar's log.", "hostgroup %d has no servers", c.WriterGroup)
 				}
 			}
 		}),
 	},
 	{
 		Name:    "proxy_users",
-		Meaning: "A user of ProxySQL does not write to the primary, or has transaction_persistent = 0.",
-		Why:     "The statements of an application must reach the primary, and a transaction must stay on one server.",
-		Remedy:  "Correct default_hostgroup and transaction_persistent of the user.",
+		Meaning: "A ProxySQL user does not write to the primary, or has transaction_persistent = 0.",
+		Why:     "An application's writes must reach the primary, and a transaction must stay on one server.",
+		Remedy:  "Correct the user's default_hostgroup and transaction_persistent.",
 		look:    proxies(proxyUsers),
 	},
 	{
-		Name:    "proxy_admin",
-		Meaning: "Other hosts can reach the admin interface of ProxySQL.",
-		Why:     "Whoever can log in to the admin interface can send writes to any server.",
-		Remedy:  "Set admin-mysql_ifaces = '127.0.0.1:6032', and in ProxySQL 3 admin-pgsql_ifaces = '127.0.0.1:6132'.",
+		Name: "proxy_admin", Meaning: "Other hosts can reach ProxySQL's admin interface.",
+		Why:    "Anyone who can log in to the admin interface can redirect writes to any server.",
+		Remedy: "Set admin-mysql_ifaces = '127.0.0.1:6032', and in ProxySQL 3 admin-pgsql_ifaces = '127.0.0.1:6132'.",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, v := range []diagnostics.Setting{{Name: varAdmin, Value: "127.0.0.1:6032"}, {Name: varAdminPgSQL,
 				Value: "127.0.0.1:6132"}} {
@@ -331,29 +317,26 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
-		Name:    "proxy_vulnerable",
-		Meaning: "The version of ProxySQL has known vulnerabilities.",
-		Why:     "Up to 3.0.8, a client can corrupt the memory of ProxySQL before it logs in (CVE-2026-48773).",
-		Remedy:  "Install ProxySQL 3.0.11 or newer.",
+		Name: "proxy_vulnerable", Meaning: "This ProxySQL version has known vulnerabilities.",
+		Why:    "In versions up to 3.0.8, an unauthenticated client can corrupt ProxySQL's memory (CVE-2026-48773).",
+		Remedy: "Install ProxySQL 3.0.11 or newer.",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			if !older(p.Version, "2.6.3") && older(p.Version, "3.0.10") { // proxy_one_writer reports older ones
-				add(diagnostics.Hint, "", "Install ProxySQL 3.0.11 or newer.", "ProxySQL %s has known vulnerabilities",
-					p.Version)
+				add(diagnostics.Hint, "", "Install ProxySQL 3.0.11 or newer.", "ProxySQL %s has known vulnerabilities", p.Version)
 			}
 		}),
 	},
 	{
-		Name:    "proxy_other_hostgroup",
-		Meaning: "A hostgroup that Remora does not manage contains the primary.",
-		Why:     "After a failover or switchover, its clients still use the old primary.",
-		Remedy:  "Send these clients to the writer hostgroup, or change the hostgroup in a hook.",
+		Name: "proxy_other_hostgroup", Meaning: "The primary is in a hostgroup that Remora does not manage.",
+		Why:    "After a failover or switchover, clients of that hostgroup would still use the old primary.",
+		Remedy: "Send these clients to the writer hostgroup, or update the other hostgroup in a hook.",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
 				if w := c.writer(); w != nil {
 					for _, group := range p.Servers[w.Addr] {
 						if group != c.WriterGroup && group != c.ReaderGroup {
-							add(diagnostics.Warning, c.Name, fmt.Sprintf("Send its clients to hostgroup %d.", c.WriterGroup),
-								"hostgroup %d contains primary %s, and would keep it after a failover", group, w.Addr)
+							add(diagnostics.Warning, c.Name, fmt.Sprintf("Send these clients to hostgroup %d.", c.WriterGroup),
+								"hostgroup %d contains primary %s and would not be updated in a failover", group, w.Addr)
 						}
 					}
 				}
@@ -390,13 +373,12 @@ func proxyUsers(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			switch {
 			case u.Group == c.ReaderGroup:
 				add(diagnostics.Warning, c.Name,
-					fmt.Sprintf("Set its default_hostgroup = %d, and add query rules for its reads.",
-						c.WriterGroup), "user %s uses the readers (hostgroup %d) by default", u.Name, u.Group)
+					fmt.Sprintf("Set the user's default_hostgroup to %d, and add query rules for reads.",
+						c.WriterGroup), "user %s uses the reader hostgroup %d by default", u.Name, u.Group)
 			case u.Group == c.WriterGroup && !u.Persistent:
 				add(diagnostics.Warning, c.Name, "", "user %s has transaction_persistent = 0", u.Name).
 					run(diagnostics.KeepTransactions, diagnostics.OnProxy,
-						"UPDATE mysql_users SET transaction_persistent = 1 WHERE username = '"+
-							strings.ReplaceAll(u.Name, "'", "''")+"'",
+						"UPDATE mysql_users SET transaction_persistent = 1 WHERE username = '"+strings.ReplaceAll(u.Name, "'", "''")+"'",
 						"LOAD MYSQL USERS TO RUNTIME", "SAVE MYSQL USERS TO DISK")
 			}
 		}
@@ -406,7 +388,7 @@ func proxyUsers(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			return u.Group == c.WriterGroup || u.Group == c.ReaderGroup
 		})
 		if !known && p.Groups[u.Group] == 0 {
-			add(diagnostics.Warning, "", "Set its default_hostgroup to the writer hostgroup of a cluster.",
+			add(diagnostics.Warning, "", "Set the user's default_hostgroup to a cluster's writer hostgroup.",
 				"user %s uses hostgroup %d, which has no servers", u.Name, u.Group)
 		}
 	}

@@ -23,77 +23,73 @@ const (
 var serverChecks = []Check{
 	{
 		Name:    "server_unreadable",
-		Meaning: "Remora cannot log in, gets no answer, or may not read something.",
-		Why:     "Remora does not promote a server that it cannot read.",
+		Meaning: "Remora cannot log in, gets no response, or does not have a privilege that it needs to read the status.",
+		Why:     "Remora does not promote a server whose status it cannot read.",
 		Remedy:  "Start the server, or correct Remora's account on it.",
 		look:    unreadable,
 	},
 	{
-		Name:    "binary_log",
-		Meaning: "log_bin or log_slave_updates (log_replica_updates) is off.",
-		Why:     "A replica that does not log everything that it applies cannot become the primary.",
-		Remedy:  "Set both in the option file and restart the server.",
+		Name: "binary_log", Meaning: "log_bin or log_slave_updates (log_replica_updates) is off.",
+		Why:    "A replica must log all replicated transactions to be eligible for promotion.",
+		Remedy: "Enable log_bin and log_replica_updates in the option file, and restart the server.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if !s.State.LogBin {
 				add(diagnostics.Error, "Set log_bin in its option file and restart it.", "log_bin is off")
 			} else if !s.State.LogReplicaUpdates {
 				add(diagnostics.Error, "Set "+s.spelled("log_slave_updates",
-					"log_replica_updates")+" = ON in its option file and restart it.",
-					"it does not log what it replicates")
+					"log_replica_updates")+" = ON in its option file and restart it.", "it does not log replicated transactions")
 			}
 		}),
 	},
 	{
-		Name:    "binlog_format",
-		Meaning: "The binary log has another format than ROW, or incomplete row images.",
-		Why:     "A statement may have another result on a replica, and Remora can only revert rows.",
-		Remedy:  "Set binlog_format = ROW and binlog_row_image = FULL.",
+		Name: "binlog_format", Meaning: "binlog_format is not ROW, or binlog_row_image is not FULL.",
+		Why:    "A statement can give a different result on a replica, and Remora can revert only row events.",
+		Remedy: "Set binlog_format = ROW and binlog_row_image = FULL.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if f := s.State.BinlogFormat; s.State.LogBin && f != "" && f != "ROW" {
-				add(diagnostics.Warning, "Also set it in its option file. It counts for new sessions.", "binlog_format is %s",
+				add(diagnostics.Warning, "Also set this in the server's option file. The change affects only new sessions.", "binlog_format is %s",
 					f).
 					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL binlog_format = 'ROW'")
 			}
 			if v, ok := s.Variables["binlog_row_image"]; ok && v != "FULL" {
-				add(diagnostics.Hint, "Also set it in its option file.",
-					"binlog_row_image is %s, and `remora rejoin --discard` needs FULL", v).
+				add(diagnostics.Hint, "Also set this in the server's option file.",
+					"binlog_row_image is %s, but `remora rejoin --discard` requires FULL", v).
 					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL binlog_row_image = 'FULL'")
 			}
 		}),
 	},
 	{
-		Name:    "host_blocking",
-		Meaning: "A server blocks a host after a few interrupted logins.",
-		Why:     "A server that hangs counts the connections of ProxySQL as such errors, and then refuses all its clients.",
-		Remedy:  "Set skip_name_resolve = ON if no account has a host name. Otherwise raise max_connect_errors.",
+		Name: "host_blocking", Meaning: "A server blocks a host after a few interrupted logins.",
+		Why: "While a server is hung, ProxySQL's connection attempts count as interrupted logins. The server then " +
+			"blocks ProxySQL's host.",
+		Remedy: "If no account uses a host name, set skip_name_resolve = ON. Otherwise raise max_connect_errors.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			const enough = 10_000
 			if n, err := strconv.Atoi(s.Variables["max_connect_errors"]); err == nil && n < enough &&
 				s.Variables["skip_name_resolve"] == "OFF" {
-				add(diagnostics.Warning, "Also set it in its option file.", "it blocks a host after %d interrupted logins", n).
+				add(diagnostics.Warning, "Also set this in the server's option file.", "it blocks a host after %d interrupted logins", n).
 					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL max_connect_errors = 1000000")
 			}
 		}),
 	},
 	{
 		Name:    "report_host",
-		Meaning: "report_host is not set, or is an address that no sidecar uses.",
-		Why:     "Remora finds new replicas by the address that they report.",
+		Meaning: "report_host is not set, or differs from the address that the sidecars use.",
+		Why:     "Remora discovers new replicas through the address that they report.",
 		Remedy:  "Set report_host in the option file and restart the server.",
 		look:    reportHost,
 	},
 	{
 		Name: "read_only_at_boot", Fixable: true,
-		Meaning: "A server starts writable, or has a persisted value of read_only.",
-		Why:     "A server that starts writable accepts writes after a crash, before Remora can set it read-only.",
+		Meaning: "A server is writable at startup, or has a persisted read_only value.",
+		Why:     "After a crash, such a server accepts writes before Remora can set it read-only.",
 		Remedy:  "Set read_only = ON in the option file, and remove the persisted value.",
 		look:    servers(readOnlyAtBoot),
 	},
 	{
-		Name: "super_read_only", Fixable: true,
-		Meaning: "A MySQL replica has read_only but not super_read_only.",
-		Why:     "With read_only alone, accounts with SUPER or CONNECTION_ADMIN can write to a replica.",
-		Remedy:  "Set super_read_only = ON.",
+		Name: "super_read_only", Fixable: true, Meaning: "A MySQL replica has read_only but not super_read_only.",
+		Why:    "With read_only alone, accounts with SUPER or CONNECTION_ADMIN can write to a replica.",
+		Remedy: "Set super_read_only = ON.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if st := s.State; !s.mariadb() && st.IsReplica() && !c.primary(s) && st.ReadOnly && !st.SuperReadOnly {
 				add(diagnostics.Warning, "", "this replica has read_only but not super_read_only").
@@ -104,25 +100,24 @@ var serverChecks = []Check{
 	{
 		Name:    "server_id",
 		Meaning: "Two servers have the same server_id or server_uuid.",
-		Why:     "A replica skips transactions of a server with its own server_id, without an error.",
-		Remedy:  "Change the server_id. For the same server_uuid stop one, delete its auto.cnf and start it.",
-		look:    duplicates,
+		Why:     "A replica silently skips transactions that have its own server_id.",
+		Remedy: "Change the server_id on one server. If the server_uuid is duplicated, stop one server, delete its " +
+			"auto.cnf, and start it again.",
+		look: duplicates,
 	},
 	{
-		Name:    "gtid",
-		Meaning: "gtid_mode, gtid_strict_mode or enforce_gtid_consistency is not ON.",
-		Why:     "Remora compares servers by GTID. Without it a replica can be lost in a failover.",
-		Remedy:  "Set it to ON, on MySQL step by step as its manual describes.",
+		Name: "gtid", Meaning: "gtid_mode, gtid_strict_mode or enforce_gtid_consistency is not ON.",
+		Why:    "Remora uses GTIDs to compare servers. Without them, a replica may need a clone after a failover.",
+		Remedy: "Set it to ON. On MySQL, follow the step-by-step procedure in the manual.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			switch st := s.State; {
 			case s.mariadb() && !st.GTIDStrict:
-				add(diagnostics.Warning, "Also set it in its option file.",
+				add(diagnostics.Warning, "Also set this in the server's option file.",
 					"gtid_strict_mode is off, so a diverged replica may go unnoticed").
 					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL gtid_strict_mode = ON")
 			case !s.mariadb() && st.GTIDMode != "ON":
-				add(diagnostics.Error, "Enable GTID on all servers, step by step as MySQL's manual describes.",
-					"gtid_mode is %s",
-					orWord(st.GTIDMode))
+				add(diagnostics.Error, "Enable GTID on all servers. Follow the step-by-step procedure in the MySQL manual.",
+					"gtid_mode is %s", orWord(st.GTIDMode))
 			case !s.mariadb() && s.Variables["enforce_gtid_consistency"] == "WARN":
 				add(diagnostics.Warning, "", "enforce_gtid_consistency is WARN").
 					run(diagnostics.SetVariables, diagnostics.OnServer, "SET PERSIST enforce_gtid_consistency = ON")
@@ -132,22 +127,21 @@ var serverChecks = []Check{
 	{
 		Name: "durability", Fixable: true,
 		Meaning: "With semi_sync, sync_binlog or innodb_flush_log_at_trx_commit is not 1.",
-		Why:     "Under semi_sync a server must still have after a crash what it acknowledged.",
+		Why:     "With semi_sync, transactions that a server has acknowledged must survive a crash.",
 		Remedy:  "Set both to 1.",
 		look:    servers(durability),
 	},
 	{
 		Name:    "event_scheduler",
-		Meaning: "Events run on a replica, or the event scheduler runs only on the primary.",
-		Why:     "An event must run on the primary only: on a replica it makes the data differ.",
+		Meaning: "Scheduled events run on a replica, or the event scheduler is enabled only on the primary.",
+		Why:     "Events must run only on the primary. On a replica, they make the data diverge.",
 		Remedy:  "Disable the events on replicas, and set event_scheduler = ON everywhere.",
 		look:    servers(eventScheduler),
 	},
 	{
-		Name:    "versions",
-		Meaning: "A replica is older than the primary, or of the other flavor.",
-		Why:     "An older server may be unable to replicate from a newer one.",
-		Remedy:  "Upgrade replicas before the primary.",
+		Name: "versions", Meaning: "A replica runs an older version than the primary, or a different database product.",
+		Why:    "An older server may be unable to replicate from a newer one.",
+		Remedy: "Upgrade replicas before the primary.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			w := c.writer()
 			if w == nil || w == s {
@@ -155,46 +149,44 @@ var serverChecks = []Check{
 			}
 			switch {
 			case w.State.Flavor != s.State.Flavor:
-				add(diagnostics.Error, "Use one of them in a cluster.", "it runs %s, the primary runs %s", s.State.Flavor,
+				add(diagnostics.Error, "Use either MySQL or MariaDB on all servers in a cluster.", "it runs %s, but the primary runs %s", s.State.Flavor,
 					w.State.Flavor)
 			case older(s.State.Version, w.State.Version):
 				severity := diagnostics.Hint // a release of the same series
 				if older(series(s.State.Version), series(w.State.Version)) {
 					severity = diagnostics.Warning
 				}
-				add(severity, "Upgrade it. Upgrade replicas before the primary.", "it runs %s, older than the primary's %s",
-					s.State.Version, w.State.Version)
+				add(severity, "Upgrade this server. Always upgrade replicas before the primary.", "it runs %s, which is older than the primary's "+
+					"%s", s.State.Version, w.State.Version)
 			}
 		}),
 	},
 	{
-		Name:    "clone",
-		Meaning: "`rejoin: clone` is set, but a server cannot be cloned.",
-		Why:     "The policy rejoins a diverged server by cloning it.",
-		Remedy:  "Set clone.command on MariaDB, install the plugin clone on MySQL.",
+		Name: "clone", Meaning: "`rejoin: clone` is set, but a server cannot be cloned.",
+		Why:    "The policy rejoins a diverged server by cloning it.",
+		Remedy: "On MariaDB, set clone.command. On MySQL, install the clone plugin.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			switch {
 			case c.Policy.Rejoin != policy.RejoinClone || c.Policy.Clone.Command != "":
 			case s.mariadb():
-				add(diagnostics.Error, "Set clone.command in the policy, see docs/operations.md.",
+				add(diagnostics.Error, "Set clone.command in the policy. See docs/operations.md.",
 					"it cannot be cloned: MariaDB needs a clone.command")
 			case !s.since("8.0.17"):
 				add(diagnostics.Error, "Upgrade it, or set clone.command in the policy.",
-					"it cannot be cloned: MySQL has CLONE since 8.0.17")
+					"it cannot be cloned: CLONE requires MySQL 8.0.17 or newer")
 			case s.Plugins != nil && !s.Plugins["clone"]:
 				add(diagnostics.Hint, "Set plugin-load-add = mysql_clone.so in its option file and restart it.",
-					"the plugin clone is not active, so as a replica it cannot be the source of a clone")
+					"the clone plugin is not active, so this server cannot be a clone donor while it is a replica")
 			}
 		}),
 	},
 	{
-		Name:    "server_clock",
-		Meaning: "The clock of a server is wrong by more than 500 ms.",
-		Why:     "Lag is measured with the clocks of two servers.",
-		Remedy:  "Run an NTP client on its host.",
+		Name: "server_clock", Meaning: "A server's clock is off by more than 500 ms.",
+		Why:    "The reported replication lag depends on the clocks of two servers.",
+		Remedy: "Run an NTP client on that host.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if off, yes := s.Clock.off(); yes {
-				add(diagnostics.Warning, "Run an NTP client on its machine.", "its clock is %s", off)
+				add(diagnostics.Warning, "Run an NTP client on this host.", "its clock is %s", off)
 			}
 		}),
 	},
@@ -208,15 +200,15 @@ func unreadable(f *Facts) (hits []hit) {
 		for _, s := range c.Servers {
 			if s.Denied && s.SessionsRefused != "" {
 				hits = append(hits, hit{severity: diagnostics.Error, cluster: c.Name, where: string(s.Addr),
-					sentence: "Remora cannot log in: the server asks for the password, and Remora does not send it: " +
+					sentence: "Remora cannot log in, because it does not send its password to an unverified server: " +
 						s.SessionsRefused,
-					why: "Anybody can answer at the address of a server. Remora sends its passwords only to servers that it can verify.", advice: diagnostics.Advice{Text: verifyAdvice}})
+					why: "An attacker could impersonate a server, so Remora sends passwords only to servers that it can verify.", advice: diagnostics.Advice{Text: verifyAdvice}})
 				continue
 			}
 			if s.Denied {
 				hits = append(hits, hit{severity: diagnostics.Error, cluster: c.Name, where: string(s.Addr),
 					sentence: "Remora cannot log in: " + s.Error,
-					why:      "Open connections keep working with an old password. A failover needs new ones.",
+					why:      "Existing connections keep working after a password change, but a failover needs new connections.",
 					advice: diagnostics.Advice{
 						Text: "Correct the account on the server, or mysql.password. See docs/security.md#change-a-password."}})
 				continue
@@ -224,20 +216,20 @@ func unreadable(f *Facts) (hits []hit) {
 			if !s.read() {
 				why := s.Error
 				if why == "" {
-					why = "no answer"
+					why = "no response"
 				}
 				hits = append(hits, hit{severity: diagnostics.Unknown, cluster: c.Name, where: string(s.Addr),
 					sentence: "it could not be read: " + why,
-					advice:   diagnostics.Advice{Text: "Start it, or check the network and Remora's account there."}})
+					advice:   diagnostics.Advice{Text: "Start the server, or check the network and Remora's account on it."}})
 			}
 			for _, u := range s.ReadErrors {
 				hits = append(hits, hit{severity: diagnostics.Unknown, cluster: c.Name, where: string(s.Addr), sentence: u,
-					advice: diagnostics.Advice{Text: "docs/privileges.md lists what the account needs."}})
+					advice: diagnostics.Advice{Text: "docs/privileges.md lists the required privileges."}})
 			}
 		}
 		if len(c.Servers) == 0 {
 			hits = append(hits, hit{severity: diagnostics.Unknown, cluster: c.Name, where: "cluster " + c.Name,
-				sentence: "no server of it is known", advice: diagnostics.Advice{Text: "Check `seeds` in the configuration."}})
+				sentence: "none of its servers is known", advice: diagnostics.Advice{Text: "Check `seeds` in the configuration."}})
 		}
 	}
 	return hits
@@ -256,10 +248,8 @@ func reportHost(f *Facts) []hit {
 			add(diagnostics.Warning, fmt.Sprintf("Set report_host = %s in its option file and restart it.", s.Addr.Host()),
 				"report_host is not set")
 		case !slices.Contains(all, as):
-			add(diagnostics.Warning, fmt.Sprintf(
-				"Set report_host = %s and report_port = %d in its option file and restart it.",
-				s.Addr.Host(), s.Addr.Port()),
-				"it reports the address %s, which no sidecar uses", as)
+			add(diagnostics.Warning, fmt.Sprintf("Set report_host = %s and report_port = %d in its option file and restart it.",
+				s.Addr.Host(), s.Addr.Port()), "it reports the address %s, but the sidecars use a different one", as)
 		}
 	})(f)
 }
@@ -273,15 +263,16 @@ func readOnlyAtBoot(c *Cluster, s *Server, add adder) {
 		switch {
 		case !persisted:
 		case off(value):
-			add(diagnostics.Error, "", "it starts writable: somebody persisted %s = OFF", name).
+			add(diagnostics.Error, "", "it is writable at startup, because %s = OFF is persisted", name).
 				onServer(s.Addr, diagnostics.Setting{Method: diagnostics.Reset, Name: name})
 		case c.primary(s) && c.Policy.Repair.ReadOnlyPrimary == policy.ReadOnlyLeave:
-			add(diagnostics.Warning, "Or set repair.read_only_primary: restarted in the policy.",
-				"the primary stays read-only after a restart: somebody persisted %s = ON, and repair.read_only_primary is leave",
+			add(diagnostics.Warning, "Alternatively, set repair.read_only_primary: restarted in the policy.",
+				"the primary will stay read-only after a restart, because %s = ON is persisted and repair.read_only_primary is "+
+					"leave",
 				name).run(diagnostics.SetVariables, diagnostics.OnServer, reset)
 		case c.primary(s):
 			add(diagnostics.Hint, "Set "+name+" = ON in its option file first.",
-				"somebody persisted %s = ON. An option file is the better place", name).run(diagnostics.SetVariables,
+				"%s = ON is persisted; set it in the option file instead", name).run(diagnostics.SetVariables,
 				diagnostics.OnServer, reset)
 		}
 	}
@@ -290,8 +281,8 @@ func readOnlyAtBoot(c *Cluster, s *Server, add adder) {
 	}
 	if value, origin := s.Variables["read_only"], strings.ToUpper(s.Origins["read_only"]); off(value) && origin != "" &&
 		origin != "SQL" && origin != "DYNAMIC" {
-		add(diagnostics.Warning, "Set read_only = ON in its option file.", "it starts writable: read_only is OFF (%s)",
-			strings.ToLower(origin))
+		add(diagnostics.Warning, "Set read_only = ON in its option file.", "it is writable at startup, because read_only "+
+			"is OFF (%s)", strings.ToLower(origin))
 	}
 }
 
@@ -310,14 +301,13 @@ func duplicates(f *Facts) (hits []hit) {
 					sentence: fmt.Sprintf(format, args...), advice: diagnostics.Advice{Text: advice}})
 			}
 			if first, twice := ids[s.State.ServerID]; twice {
-				add("Set another server_id in its option file and restart it.", "it has the same server_id as %s: %d", first,
+				add("Set a unique server_id in its option file and restart it.", "it has the same server_id as %s: %d", first,
 					s.State.ServerID)
 			}
 			ids[s.State.ServerID] = s.Addr
 			if uuid := s.State.ServerUUID; uuid != "" {
 				if first, twice := uuids[uuid]; twice {
-					add("Stop it, delete auto.cnf in its data directory, and start it.", "it has the same server_uuid as %s",
-						first)
+					add("Stop it, delete auto.cnf in its data directory, and start it.", "it has the same server_uuid as %s", first)
 				}
 				uuids[uuid] = s.Addr
 			}
@@ -330,7 +320,7 @@ func durability(c *Cluster, s *Server, add adder) {
 	if c.Policy.Durability != policy.SemiSync {
 		return
 	}
-	how, also := diagnostics.Global, "Also set it in its option file."
+	how, also := diagnostics.Global, "Also set this in the server's option file."
 	if !s.mariadb() {
 		how, also = diagnostics.Persist, ""
 	}
@@ -349,15 +339,15 @@ func eventScheduler(c *Cluster, s *Server, add adder) {
 	on := func(s *Server) bool { return strings.EqualFold(s.Variables["event_scheduler"], "ON") }
 	replica := s.State.IsReplica() && !c.primary(s)
 	if replica && on(s) && len(s.Events) > 0 {
-		add(diagnostics.Error, "", "events are enabled on this replica (%d), and its event scheduler is ON", len(s.Events)).
+		add(diagnostics.Error, "", "this replica has enabled events (%d), and its event scheduler is ON", len(s.Events)).
 			run(diagnostics.DisableEvents, diagnostics.OnServer, s.disableEvents()...)
 	}
 	w := c.writer()
 	if w == nil || !on(w) || on(s) {
 		return
 	}
-	h := add(diagnostics.Warning, "Also set it in its option file.", "event_scheduler is %s here and ON on the primary",
-		orWord(s.Variables["event_scheduler"]))
+	h := add(diagnostics.Warning, "Also set this in the server's option file.", "event_scheduler is %s on this server but ON on "+
+		"the primary", orWord(s.Variables["event_scheduler"]))
 	switch {
 	case len(s.Events) > 0:
 		h.run(diagnostics.DisableEvents, diagnostics.OnServer,
@@ -382,7 +372,7 @@ func (c *Clock) off() (string, bool) {
 	if ahead-c.Uncertainty.D() <= clockLimit {
 		return "", false
 	}
-	return fmt.Sprintf("%s %s that of the sidecar that asked (±%s)", ahead.Round(time.Millisecond), word,
+	return fmt.Sprintf("%s %s the clock of the sidecar that ran the check (±%s)", ahead.Round(time.Millisecond), word,
 		c.Uncertainty.D().Round(time.Millisecond)), true
 }
 

@@ -18,23 +18,25 @@ func WhyNoClone(target, donor *Server) string {
 		case s.mariadb():
 			return "MariaDB needs a clone.command in the policy"
 		case !s.since("8.0.17"):
-			return fmt.Sprintf("%s runs %s, and MySQL has CLONE since 8.0.17", s.Addr, s.State.Version)
+			return fmt.Sprintf("%s runs %s, but CLONE requires MySQL 8.0.17 or newer", s.Addr, s.State.Version)
 		case s.WithholdPasswords:
 			return fmt.Sprintf(
-				"a clone needs a password, and the certificate of %s is not verified: set mysql.tls.mode: verify, or add its address to seeds or discovery.allow",
+				"a clone sends a password, but the certificate of %s is not verified. Set mysql.tls.mode: verify, or add the "+
+					"server's address to seeds or discovery.allow",
 				s.Addr)
 		case len(missing) > 0:
-			return fmt.Sprintf("Remora's account lacks %s on %s. On the primary: %s", phrase.List(missing), s.Addr,
+			return fmt.Sprintf("Remora's account is missing %s on %s. Run this on the primary: %s", phrase.List(missing), s.Addr,
 				strings.Join(s.Account.Grant[UseClone], "; "))
 		}
 	}
 	if series(target.State.Version) != series(donor.State.Version) {
-		return fmt.Sprintf("it runs %s and %s runs %s: both need the same version", target.State.Version, donor.Addr,
+		return fmt.Sprintf("it runs %s and %s runs %s, but a clone requires the same version", target.State.Version, donor.Addr,
 			donor.State.Version)
 	}
 	if !donor.Plugins["clone"] && !donor.State.Writable() {
 		return fmt.Sprintf(
-			"%s lacks the plugin clone, and is read-only, so that Remora cannot install it: set plugin-load-add = mysql_clone.so in its option file and restart it",
+			"%s does not have the clone plugin, and Remora cannot install it on a read-only server. Set plugin-load-add = "+
+				"mysql_clone.so in the option file and restart the server",
 			donor.Addr)
 	}
 	return ""

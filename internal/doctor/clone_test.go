@@ -17,12 +17,12 @@ func TestACloneNeedsBothServers(t *testing.T) {
 		"a donor without the plugin":        {func(_, d *Server) { d.Plugins = nil }, "plugin-load-add = mysql_clone.so"},
 		"the primary without the plugin":    {func(_, d *Server) { d.Plugins, d.State.ReadOnly, d.State.SuperReadOnly = nil, false, false }, ""},
 		"the target without the plugin":     {func(s, _ *Server) { s.Plugins = nil }, ""},
-		"the donor lacks a privilege":       {func(_, d *Server) { missing(UseClone, "CLONE_ADMIN")(d) }, "lacks CLONE_ADMIN on d:3306. On the primary: GRANT CLONE_ADMIN"},
-		"the target lacks a privilege":      {func(s, _ *Server) { missing(UseClone, "CLONE_ADMIN")(s) }, "on t:3306"},
-		"the donor cannot be read":          {func(_, d *Server) { d.State, d.Error = nil, "no answer" }, "d:3306 cannot be read: no answer"},
+		"the donor is missing a privilege":  {func(_, d *Server) { missing(UseClone, "CLONE_ADMIN")(d) }, "is missing CLONE_ADMIN on d:3306. Run this on the primary: GRANT CLONE_ADMIN"},
+		"the target is missing a privilege": {func(s, _ *Server) { missing(UseClone, "CLONE_ADMIN")(s) }, "on t:3306"},
+		"the donor cannot be read":          {func(_, d *Server) { d.State, d.Error = nil, "no answer" }, "d:3306 cannot be read: no response"},
 		"the target may not get a password": {func(s, _ *Server) { s.WithholdPasswords = true }, "discovery.allow"},
 		"another version":                   {func(_, d *Server) { d.State.Version = "8.4.3" }, "the same version"},
-		"a version without CLONE":           {func(s, _ *Server) { s.State.Version = "8.0.11" }, "since 8.0.17"},
+		"a version without CLONE":           {func(s, _ *Server) { s.State.Version = "8.0.11" }, "8.0.17 or newer"},
 		"MariaDB, which cannot do that":     {func(s, _ *Server) { s.State.Flavor = "mariadb" }, "clone.command"},
 	} {
 		server := func(a topology.Addr) *Server {

@@ -22,24 +22,24 @@ func TestAHealthyFleetHasNoFindings(t *testing.T) {
 }
 
 var sicknesses = []sick{
-	{"server_unreadable", diagnostics.Unknown, "b:3306", "no answer within 3s", "", main(1, func(s *Server) { s.State, s.Error = nil, "no answer within 3s" })},
+	{"server_unreadable", diagnostics.Unknown, "b:3306", "no response within 3s", "", main(1, func(s *Server) { s.State, s.Error = nil, "no response within 3s" })},
 	{"server_unreadable", diagnostics.Error, "b:3306", "Remora cannot log in: Access denied", "", main(1, func(s *Server) { s.State, s.Error, s.Denied = nil, "Access denied", true })},
-	{"server_unreadable", diagnostics.Error, "b:3306", "Remora does not send it: its key is not configured", "", main(1, func(s *Server) {
+	{"server_unreadable", diagnostics.Error, "b:3306", "because it does not send its password to an unverified server: its key is not configured", "", main(1, func(s *Server) {
 		s.State, s.Error, s.Denied, s.SessionsRefused = nil, "refused", true, "its key is not configured"
 	})},
-	{"node_login", diagnostics.Error, "n2", "its mysql.password is refused by a:3306 and 2 more: denied", "", logIns(topology.LoginFailures{Servers: topology.Refusals{Count: 3, First: "a:3306", Error: "denied"}})},
-	{"node_login", diagnostics.Error, "n2", "its mysql.replication_password is refused by a:3306: denied", "", logIns(topology.LoginFailures{Replication: topology.Refusals{Count: 1, First: "a:3306", Error: "denied"}})},
-	{"proxy_login", diagnostics.Error, "n2's proxy", "cannot log in again: denied", "", func(f *Facts) { f.Nodes[1].Proxy.LoginError = "denied" }},
+	{"node_login", diagnostics.Error, "n2", "its mysql.password is rejected by a:3306 and 2 more: denied", "", logIns(topology.LoginFailures{Servers: topology.Refusals{Count: 3, First: "a:3306", Error: "denied"}})},
+	{"node_login", diagnostics.Error, "n2", "its mysql.replication_password is rejected by a:3306: denied", "", logIns(topology.LoginFailures{Replication: topology.Refusals{Count: 1, First: "a:3306", Error: "denied"}})},
+	{"proxy_login", diagnostics.Error, "n2's proxy", "cannot open a new connection: denied", "", func(f *Facts) { f.Nodes[1].Proxy.LoginError = "denied" }},
 	{"server_unreadable", diagnostics.Unknown, "b:3306", "cannot read the status", "", main(1, func(s *Server) { s.ReadErrors = []string{"cannot read the status"} })},
-	{"server_unreadable", diagnostics.Unknown, "cluster shop", "no server of it is known", "", func(f *Facts) { f.Clusters[1].Servers = nil }},
-	{"password_protection", diagnostics.Error, "x:3306", "after the next restart of this server, which asks for the password then: no key", "", shop(0, func(s *Server) { s.SessionsRefused = "no key" })},
+	{"server_unreadable", diagnostics.Unknown, "cluster shop", "none of its servers is known", "", func(f *Facts) { f.Clusters[1].Servers = nil }},
+	{"password_protection", diagnostics.Error, "x:3306", "after this server restarts, because the server will then ask for the full password: no key", "", shop(0, func(s *Server) { s.SessionsRefused = "no key" })},
 	{"password_protection", diagnostics.Warning, "y:3306", "cannot be cloned", "", all(func(f *Facts) { f.Clusters[1].Policy.Rejoin = policy.RejoinClone },
 		shop(0, func(s *Server) { s.Plugins["clone"] = true }), shop(1, func(s *Server) {
 			s.WithholdPasswords, s.Plugins["clone"] = true, true
 		}))},
-	{"discovery", diagnostics.Hint, "d:3306", "does not contact it", "", func(f *Facts) { f.Clusters[0].NotAllowed = []topology.Addr{"d:3306"} }},
+	{"discovery", diagnostics.Hint, "d:3306", "is not allowed to contact it", "", func(f *Facts) { f.Clusters[0].NotAllowed = []topology.Addr{"d:3306"} }},
 	{"binary_log", diagnostics.Error, "b:3306", "log_bin is off", "", main(1, func(s *Server) { s.State.LogBin = false })},
-	{"binary_log", diagnostics.Error, "y:3306", "does not log what it replicates", "", shop(1, func(s *Server) { s.State.LogReplicaUpdates = false })},
+	{"binary_log", diagnostics.Error, "y:3306", "does not log replicated transactions", "", shop(1, func(s *Server) { s.State.LogReplicaUpdates = false })},
 	{"binlog_format", diagnostics.Warning, "a:3306", "MIXED", "", main(0, func(s *Server) { s.State.BinlogFormat = "MIXED" })},
 	{"binlog_format", diagnostics.Hint, "a:3306", "MINIMAL", "", main(0, variable("binlog_row_image", "MINIMAL"))},
 	{"host_blocking", diagnostics.Warning, "a:3306", "after 100 interrupted", "", main(0, func(s *Server) {
@@ -48,9 +48,9 @@ var sicknesses = []sick{
 	})},
 	{"report_host", diagnostics.Warning, "b:3306", "not set", "", main(1, func(s *Server) { s.State.ReportedAs = "" })},
 	{"report_host", diagnostics.Warning, "b:3306", "reports the address other:3306", "", main(1, func(s *Server) { s.State.ReportedAs = "other:3306" })},
-	{"read_only_at_boot", diagnostics.Warning, "b:3306", "starts writable: read_only is OFF (compile-time)", "", main(1, func(s *Server) { s.Variables["read_only"], s.Origins["read_only"] = "OFF", "COMPILE-TIME" })},
-	{"read_only_at_boot", diagnostics.Error, "x:3306", "somebody persisted read_only = OFF", "RESET PERSIST IF EXISTS read_only", shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "OFF"} })},
-	{"read_only_at_boot", diagnostics.Hint, "x:3306", "An option file is the better place", "", shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "ON"} })},
+	{"read_only_at_boot", diagnostics.Warning, "b:3306", "is writable at startup, because read_only is OFF (compile-time)", "", main(1, func(s *Server) { s.Variables["read_only"], s.Origins["read_only"] = "OFF", "COMPILE-TIME" })},
+	{"read_only_at_boot", diagnostics.Error, "x:3306", "because read_only = OFF is persisted", "RESET PERSIST IF EXISTS read_only", shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "OFF"} })},
+	{"read_only_at_boot", diagnostics.Hint, "x:3306", "is persisted; set it in the option file instead", "", shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "ON"} })},
 	{"read_only_at_boot", diagnostics.Warning, "x:3306", "repair.read_only_primary is leave", "", all(withPolicy(func(p *policy.Policy) { p.Repair.ReadOnlyPrimary = policy.ReadOnlyLeave }),
 		shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "ON"} }))},
 	{"super_read_only", diagnostics.Warning, "y:3306", "but not super_read_only", "SET GLOBAL super_read_only = ON", shop(1, func(s *Server) { s.State.SuperReadOnly = false })},
@@ -63,8 +63,8 @@ var sicknesses = []sick{
 	{"durability", diagnostics.Warning, "y:3306", "innodb_flush_log_at_trx_commit is 2", "SET PERSIST innodb_flush_log_at_trx_commit = 1",
 		all(withPolicy(func(p *policy.Policy) { p.Durability = policy.SemiSync }),
 			shop(1, variable("innodb_flush_log_at_trx_commit", "2")))},
-	{"event_scheduler", diagnostics.Warning, "b:3306", "event_scheduler is OFF here and ON on the primary", "", main(0, variable("event_scheduler", "ON"))},
-	{"event_scheduler", diagnostics.Error, "b:3306", "events are enabled on this replica (1)", "", main(1, func(s *Server) { s.Variables["event_scheduler"], s.Events = "ON", []string{"EVENT `lab`.`e`"} })},
+	{"event_scheduler", diagnostics.Warning, "b:3306", "event_scheduler is OFF on this server but ON on the primary", "", main(0, variable("event_scheduler", "ON"))},
+	{"event_scheduler", diagnostics.Error, "b:3306", "this replica has enabled events (1)", "", main(1, func(s *Server) { s.Variables["event_scheduler"], s.Events = "ON", []string{"EVENT `lab`.`e`"} })},
 	{"versions", diagnostics.Warning, "b:3306", "it runs 10.6.20", "", main(1, func(s *Server) { s.State.Version = "10.6.20-MariaDB" })},
 	{"versions", diagnostics.Hint, "y:3306", "it runs 8.4.2", "", shop(1, func(s *Server) { s.State.Version = "8.4.2" })},
 	{"versions", diagnostics.Error, "b:3306", "it runs mysql", "", main(1, func(s *Server) {
@@ -73,8 +73,8 @@ var sicknesses = []sick{
 	})},
 	{"privileges", diagnostics.Hint, "y:3306", "lacks CLONE_ADMIN", "", shop(1, missing(UseClone, "CLONE_ADMIN"))},
 	{"clone", diagnostics.Error, "a:3306", "MariaDB needs a clone.command", "", withPolicy(func(p *policy.Policy) { p.Rejoin = policy.RejoinClone })},
-	{"clone", diagnostics.Hint, "y:3306", "clone is not active", "", func(f *Facts) { f.Clusters[1].Policy.Rejoin = policy.RejoinClone }},
-	{"clone", diagnostics.Error, "y:3306", "since 8.0.17", "", func(f *Facts) {
+	{"clone", diagnostics.Hint, "y:3306", "the clone plugin is not active", "", func(f *Facts) { f.Clusters[1].Policy.Rejoin = policy.RejoinClone }},
+	{"clone", diagnostics.Error, "y:3306", "8.0.17 or newer", "", func(f *Facts) {
 		f.Clusters[1].Policy.Rejoin = policy.RejoinClone
 		for i := range f.Clusters[1].Servers {
 			f.Clusters[1].Servers[i].State.Version = "8.0.16"
@@ -85,11 +85,11 @@ var sicknesses = []sick{
 
 	{"channel_retry", diagnostics.Warning, "b:3306", "only every 1m0s", "", main(1, func(s *Server) { s.Channels[0].ConnectRetry = 60 * second })},
 	{"channel_retry", diagnostics.Error, "y:3306", "connection attempts to 5", "", shop(1, func(s *Server) { s.Channels[0].Retries = &number5 })},
-	{"channel_failover", diagnostics.Warning, "y:3306", "changes its source by itself", "", shop(1, func(s *Server) { s.Channels[0].AutoFailover = true })},
-	{"channel_heartbeat", diagnostics.Error, "b:3306", "no heartbeats", "", main(1, func(s *Server) { s.State.Sources[0].Heartbeat = 0 })},
-	{"channel_heartbeat", diagnostics.Error, "y:3306", "no heartbeats", "", shop(1, func(s *Server) { s.State.Sources[0].Heartbeat = 0 })},
+	{"channel_failover", diagnostics.Warning, "y:3306", "can change its source automatically", "", shop(1, func(s *Server) { s.Channels[0].AutoFailover = true })},
+	{"channel_heartbeat", diagnostics.Error, "b:3306", "heartbeats are disabled", "", main(1, func(s *Server) { s.State.Sources[0].Heartbeat = 0 })},
+	{"channel_heartbeat", diagnostics.Error, "y:3306", "heartbeats are disabled", "", shop(1, func(s *Server) { s.State.Sources[0].Heartbeat = 0 })},
 	{"channel_heartbeat", diagnostics.Error, "y:3306", "performance_schema is OFF", "", shop(1, func(s *Server) { s.State.Sources[0].Heartbeat, s.Variables["performance_schema"] = 0, "OFF" })},
-	{"channel_heartbeat", diagnostics.Error, "b:3306", "a heartbeat every 30s", "", main(1, func(s *Server) { s.State.Sources[0].Heartbeat = 30 * second; s.Variables["slave_net_timeout"] = "20" })},
+	{"channel_heartbeat", diagnostics.Error, "b:3306", "heartbeat period is 30s", "", main(1, func(s *Server) { s.State.Sources[0].Heartbeat = 30 * second; s.Variables["slave_net_timeout"] = "20" })},
 	{"net_timeout", diagnostics.Warning, "b:3306", "slave_net_timeout is 3600 s", "SET GLOBAL slave_net_timeout = 60", main(1, variable("slave_net_timeout", "3600"))},
 	{"net_timeout", diagnostics.Warning, "y:3306", "replica_net_timeout is 3600 s", "SET PERSIST replica_net_timeout = 60", shop(1, variable("replica_net_timeout", "3600"))},
 	{"appliers", diagnostics.Hint, "b:3306", "one transaction at a time", "", main(1, variable("slave_parallel_threads", "0"))},
@@ -101,7 +101,7 @@ var sicknesses = []sick{
 	{"skipped_errors", diagnostics.Error, "y:3306", "replica_skip_errors is 1062", "", shop(1, variable("replica_skip_errors", "1062"))},
 	{"skipped_errors", diagnostics.Warning, "b:3306", "IDEMPOTENT", "", main(1, variable("slave_exec_mode", "IDEMPOTENT"))},
 	{"replica_start", diagnostics.Warning, "y:3306", "skip_replica_start is ON", "", shop(1, variable("skip_replica_start", "ON"))},
-	{"semi_sync_plugin", diagnostics.Error, "y:3306", "lacks the semi-sync plugin for a source", "", all(withPolicy(func(p *policy.Policy) { p.Durability = policy.SemiSync }),
+	{"semi_sync_plugin", diagnostics.Error, "y:3306", "the semi-sync source plugin is not installed", "", all(withPolicy(func(p *policy.Policy) { p.Durability = policy.SemiSync }),
 		shop(1, func(s *Server) { delete(s.Variables, "rpl_semi_sync_source_enabled") }))},
 
 	{"privileges", diagnostics.Error, "a:3306", "lacks PROCESS", "", main(0, missing(UseAlways, "PROCESS"))},
@@ -112,27 +112,27 @@ var sicknesses = []sick{
 			s.Plugins["clone"] = true
 		}))},
 	{"privileges", diagnostics.Warning, "y:3306", "lacks EVENT", "", all(func(f *Facts) { f.Clusters[1].Want.Events = true }, shop(1, missing(UseEvents, "EVENT")))},
-	{"replication_account", diagnostics.Error, "a:3306", "Remora has no replication account", "", func(f *Facts) { f.Clusters[0].Want.ReplicationUser = "" }},
+	{"replication_account", diagnostics.Error, "a:3306", "no replication account is configured", "", func(f *Facts) { f.Clusters[0].Want.ReplicationUser = "" }},
 	{"replication_account", diagnostics.Error, "a:3306", "Access denied", "", main(0, func(s *Server) { s.ReplicationRefused = "Error 1045: Access denied" })},
 	{"replication_account", diagnostics.Error, "a:3306", "does not exist", "", main(0, func(s *Server) { s.Replication = []Account{} })},
-	{"replication_account", diagnostics.Error, "a:3306", "'repl'@'10.%' lacks REPLICATION SLAVE", "", main(0, func(s *Server) {
+	{"replication_account", diagnostics.Error, "a:3306", "'repl'@'10.%' is missing REPLICATION SLAVE", "", main(0, func(s *Server) {
 		s.Replication = []Account{{Name: "'repl'@'10.%'", Missing: map[Use][]string{UseReplicate: {"REPLICATION SLAVE"}},
 			Grant: map[Use][]string{UseReplicate: {"GRANT"}}}}
 	})},
-	{"account_limits", diagnostics.Error, "a:3306", "account is 3, and it needs up to 7", "", main(0, func(s *Server) { s.Account.Limit = number3 })},
-	{"tls", diagnostics.Hint, "a:3306", "offers no TLS", "", func(f *Facts) {
+	{"account_limits", diagnostics.Error, "a:3306", "account is limited to 3 connections but needs up to 7", "", main(0, func(s *Server) { s.Account.Limit = number3 })},
+	{"tls", diagnostics.Hint, "a:3306", "does not offer TLS", "", func(f *Facts) {
 		f.Clusters[0].Want.TLS = "preferred"
 		for i := 1; i < 3; i++ {
 			f.Clusters[0].Servers[i].Cipher = "TLS_AES_256_GCM_SHA384"
 		}
 	}},
 	{"tls", diagnostics.Warning, "y:3306", "replicates without TLS", "", func(f *Facts) { f.Clusters[1].Want.ReplicationTLS = true }},
-	{"tls", diagnostics.Warning, "y:3306", "An old primary returns without", "", shop(1, func(s *Server) { s.Channels[0].TLS = true })},
-	{"tls", diagnostics.Warning, "y:3306", "An old primary returns with {ca: /other.pem}", "", all(tlsWanted, shop(1, func(s *Server) {
+	{"tls", diagnostics.Warning, "y:3306", "an old primary would rejoin without", "", shop(1, func(s *Server) { s.Channels[0].TLS = true })},
+	{"tls", diagnostics.Warning, "y:3306", "an old primary would rejoin with {ca: /other.pem}", "", all(tlsWanted, shop(1, func(s *Server) {
 		s.Channels[0].TLS, s.Channels[0].Files = true, ChannelFiles{"/ca.pem", "/c.pem", "/k.pem"}
 	}))},
 	{"tls", diagnostics.Warning, "y:3306", "does not verify", "", all(tlsWanted, func(f *Facts) { f.Clusters[1].Want.Verify = true }, shop(1, func(s *Server) { s.Channels[0].TLS, s.Channels[0].Files.CA = true, "/other.pem" }))},
-	{"tls", diagnostics.Warning, "y:3306", "returns without that", "", all(tlsWanted, shop(1, func(s *Server) {
+	{"tls", diagnostics.Warning, "y:3306", "would rejoin without verification", "", all(tlsWanted, shop(1, func(s *Server) {
 		s.Channels[0].TLS, s.Channels[0].Files.CA, s.Channels[0].Verifies = true, "/other.pem", true
 	}))},
 	{"tls", diagnostics.Hint, "y:3306", "has Source_SSL_Crl. An", "", all(tlsWanted, shop(1, func(s *Server) {
@@ -161,18 +161,18 @@ var sicknesses = []sick{
 			Reason: "temporary table",
 			Count:  2}, {User: "x", Hostgroup: 10}}
 	}},
-	{"proxy_server_version", diagnostics.Warning, "n1's proxy", "is 8.0.11, and a:3306 tells its clients 5.5.5-10.11", "",
+	{"proxy_server_version", diagnostics.Warning, "n1's proxy", "is 8.0.11, but a:3306 reports 5.5.5-10.11", "",
 		proxy(0, varVersion, "8.0.11")},
-	{"proxy_server_version", diagnostics.Warning, "n1's proxy", "is 10.11.14-MariaDB, and a:3306 tells its clients 5.5.5-10.11", "",
+	{"proxy_server_version", diagnostics.Warning, "n1's proxy", "is 10.11.14-MariaDB, but a:3306 reports 5.5.5-10.11", "",
 		proxy(0, varVersion, "10.11.14-MariaDB")},
-	{"proxy_one_writer", diagnostics.Error, "n1's proxy", "of hostgroup 30 is not 1", "", func(f *Facts) { delete(f.Nodes[0].Proxy.Online, 30) }},
+	{"proxy_one_writer", diagnostics.Error, "n1's proxy", "for hostgroup 30 is not 1", "", func(f *Facts) { delete(f.Nodes[0].Proxy.Online, 30) }},
 	{"proxy_one_writer", diagnostics.Warning, "n1's proxy", "ProxySQL 2.5.5 ignores", "", func(f *Facts) { f.Nodes[0].Proxy.Version = "2.5.5" }},
 	{"proxy_monitor", diagnostics.Warning, "n1's proxy", "cannot log in to a:3306", "", func(f *Facts) { f.Nodes[0].Proxy.MonitorLoginErrors = []string{"a:3306"} }},
 	{"proxy_monitor", diagnostics.Warning, "n1's proxy", "is 600", repaired(varShunned, "10"), proxy(0, varShunned, "600")},
 	{"proxy_layers", diagnostics.Warning, "n1's proxy", "60000 in memory", "", func(f *Facts) { f.Nodes[0].Proxy.Memory[varHold] = "60000" }},
 	{"proxy_layers", diagnostics.Warning, "n1's proxy", "10000 on disk", "", func(f *Facts) { f.Nodes[0].Proxy.Disk[varHold] = "10000" }},
 	{"proxy_hostgroups", diagnostics.Error, "n1's proxy", "hostgroup 10 has no servers", "", func(f *Facts) { delete(f.Nodes[0].Proxy.Groups, 10) }},
-	{"proxy_users", diagnostics.Warning, "n1's proxy", "uses the readers", "", func(f *Facts) { f.Nodes[0].Proxy.Users[0].Group = 20 }},
+	{"proxy_users", diagnostics.Warning, "n1's proxy", "uses the reader hostgroup", "", func(f *Facts) { f.Nodes[0].Proxy.Users[0].Group = 20 }},
 	{"proxy_users", diagnostics.Warning, "n1's proxy", "hostgroup 99, which has no servers", "", func(f *Facts) { f.Nodes[0].Proxy.Users[0].Group = 99 }},
 	{"proxy_users", diagnostics.Warning, "n1's proxy", "transaction_persistent = 0", "", func(f *Facts) { f.Nodes[0].Proxy.Users[0].Persistent = false }},
 	{"proxy_admin", diagnostics.Warning, "n1's proxy", "listens on 0.0.0.0:6032", "", proxy(0, varAdmin, "0.0.0.0:6032")},
@@ -182,10 +182,10 @@ var sicknesses = []sick{
 
 	{"node_unreachable", diagnostics.Unknown, "n2", "no route", "", func(f *Facts) { f.Nodes[1] = Node{Name: "n2", Error: "no route"} }},
 	{"leader", diagnostics.Error, "fleet", "no leader is known to n1", "", func(f *Facts) { f.Leader = "" }},
-	{"leader", diagnostics.Warning, "n2", "for this sidecar the leader is n3, for n1 it is n1", "", func(f *Facts) { f.Nodes[1].Raft.Leader = "n3" }},
+	{"leader", diagnostics.Warning, "n2", "this sidecar reports n3 as the leader, but n1 reports n1", "", func(f *Facts) { f.Nodes[1].Raft.Leader = "n3" }},
 	{"raft_members", diagnostics.Error, "n2", "n9 is a member of the fleet, but it is not configured", "", func(f *Facts) { f.Nodes[1].Raft.Members = append(f.Nodes[1].Raft.Members, RaftMember{Name: "n9"}) }},
 	{"raft_members", diagnostics.Error, "n2", "n3 is configured, but it is not a member of the fleet", "", func(f *Facts) { f.Nodes[1].Raft.Members = f.Nodes[1].Raft.Members[:2] }},
-	{"raft_members", diagnostics.Error, "n2", "does not follow the other sidecars", "", func(f *Facts) { f.Nodes[1].Raft.Halted = "unknown command" }},
+	{"raft_members", diagnostics.Error, "n2", "has stopped applying the Raft log", "", func(f *Facts) { f.Nodes[1].Raft.Halted = "unknown command" }},
 	{"raft_members", diagnostics.Hint, "n1", "2 sidecars tolerate no more failures than 1", "", func(f *Facts) {
 		f.Members, f.Nodes = f.Members[:2], f.Nodes[:2]
 		for i := range f.Nodes {
@@ -197,14 +197,14 @@ var sicknesses = []sick{
 	{"raft_disk", diagnostics.Warning, "n2", "takes 300ms", "", func(f *Facts) { f.Nodes[1].Disk.Median = 300 * second / 1000 }},
 	{"raft_disk", diagnostics.Hint, "n2", "no data_dir", "", func(f *Facts) { f.Nodes[1].Disk = nil }},
 	{"raft_log", diagnostics.Warning, "n2", "has 1024 MiB", "", func(f *Facts) { f.Nodes[1].Raft.Bytes = 1 << 30 }},
-	{"node_versions", diagnostics.Warning, "n2", "runs version 0.9, and n1 runs 1.0", "", func(f *Facts) { f.Nodes[1].Version = "0.9" }},
-	{"node_settings", diagnostics.Warning, "n2", "differs from that of n1 in clusters.main.policy, lease", "", func(f *Facts) { f.Nodes[1].Settings = map[string]string{"lease": "z"} }},
+	{"node_versions", diagnostics.Warning, "n2", "runs version 0.9, but n1 runs 1.0", "", func(f *Facts) { f.Nodes[1].Version = "0.9" }},
+	{"node_settings", diagnostics.Warning, "n2", "differs from the one on n1 in clusters.main.policy, lease", "", func(f *Facts) { f.Nodes[1].Settings = map[string]string{"lease": "z"} }},
 	{"node_clock", diagnostics.Warning, "n2", "2s ahead", "", func(f *Facts) { f.Nodes[1].Clock.Ahead = 2 * second }},
 	{"consul_access", diagnostics.Error, "n2's consul east (c:8500)", "denied", "", func(f *Facts) {
 		f.Nodes[1].Stores[0] = Store{Name: "east", Agent: "c:8500", Error: "denied", Denied: true}
 	}},
-	{"consul_access", diagnostics.Unknown, "n2's consul east (c:8500)", "did not answer", "", func(f *Facts) { f.Nodes[1].Stores[0].Error = "did not answer" }},
-	{"consul_epoch", diagnostics.Error, "n2's consul east (c:8500)", "it has epoch 70 of main, and the sidecars are at 7", "", func(f *Facts) { f.Nodes[1].Stores[0].Epochs["main"] = 70 }},
+	{"consul_access", diagnostics.Unknown, "n2's consul east (c:8500)", "did not respond", "", func(f *Facts) { f.Nodes[1].Stores[0].Error = "did not respond" }},
+	{"consul_epoch", diagnostics.Error, "n2's consul east (c:8500)", "it has epoch 70 for cluster main, but the sidecars are at 7", "", func(f *Facts) { f.Nodes[1].Stores[0].Epochs["main"] = 70 }},
 }
 
 // Each problem must give exactly one finding, with its place, reason and solution.

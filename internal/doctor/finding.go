@@ -52,8 +52,7 @@ func Catalogue() (list []Check) {
 // report.
 func Examine(f *Facts) diagnostics.Report {
 	r := diagnostics.Report{Node: f.Node, Clusters: []string{}, Sidecars: len(f.Members),
-		Findings: []diagnostics.Finding{},
-		Ready:    len(f.Clusters) > 0}
+		Findings: []diagnostics.Finding{}, Ready: len(f.Clusters) > 0}
 	for _, c := range f.Clusters {
 		r.Ready = r.Ready && c.Promotable
 		r.Clusters = append(r.Clusters, c.Name)
@@ -73,8 +72,7 @@ func Examine(f *Facts) diagnostics.Report {
 		}
 	}
 	slices.SortStableFunc(r.Findings, func(a, b diagnostics.Finding) int {
-		return cmp.Compare(slices.Index(diagnostics.Severities, a.Severity),
-			slices.Index(diagnostics.Severities, b.Severity))
+		return cmp.Compare(slices.Index(diagnostics.Severities, a.Severity), slices.Index(diagnostics.Severities, b.Severity))
 	})
 	return r
 }

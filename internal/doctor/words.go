@@ -58,9 +58,9 @@ func (s *Server) setGlobal(name, value string) string {
 // relay log while the SQL thread runs. For options that need both threads stopped, the statements
 // give it one second to apply the rest. So the replica must not lag.
 func (h *hit) change(s *Server, option, value, channel string) {
-	h.advice.Text = "One replica after the other."
+	h.advice.Text = "Change one replica at a time."
 	if s.stopsApplier(option) {
-		h.advice.Text = "One replica after the other, and only while it does not lag: it discards what it has not applied."
+		h.advice.Text = "Change one replica at a time, and only when it is not lagging, because this discards its relay log."
 	}
 	h.run(diagnostics.ChangeSource, diagnostics.OnServer, s.change(option, value, channel)...)
 }
@@ -89,8 +89,7 @@ func (s *Server) change(option, value, channel string) []string {
 	of := fmt.Sprintf(" FOR CHANNEL '%s'", channel)
 	change := fmt.Sprintf("%s TO %s%s = %s%s", command, word, option, value, of)
 	if s.stopsApplier(option) {
-		return []string{"STOP " + side + " IO_THREAD" + of, "DO SLEEP(1)", "STOP " + side + of, change,
-			"START " + side + of}
+		return []string{"STOP " + side + " IO_THREAD" + of, "DO SLEEP(1)", "STOP " + side + of, change, "START " + side + of}
 	}
 	return []string{"STOP " + side + " IO_THREAD" + of, change, "START " + side + " IO_THREAD" + of}
 }

@@ -57,7 +57,7 @@ func (Runner) Run(ctx context.Context, c Command) Result {
 	}
 	out := output{limit: keep / 2}
 	if len(c.Args) == 0 {
-		return Result{Exit: -1, Err: errors.New("no program is named")}
+		return Result{Exit: -1, Err: errors.New("no program is specified")}
 	}
 	cmd := exec.CommandContext(ctx, c.Args[0], c.Args[1:]...) //nolint:gosec // the configuration defines the command
 	cmd.Env = append(environ(), c.Env...)
@@ -82,13 +82,13 @@ func outcome(ctx context.Context, err, timeout error) error {
 	case errors.Is(context.Cause(ctx), timeout):
 		return timeout
 	case ctx.Err() != nil:
-		return fmt.Errorf("it was killed because Remora stopped it: %w", context.Cause(ctx))
+		return fmt.Errorf("it was killed because Remora cancelled it: %w", context.Cause(ctx))
 	case errors.As(err, &exit) && exit.Exited():
-		return fmt.Errorf("it ended with exit code %d", exit.ExitCode())
+		return fmt.Errorf("it exited with code %d", exit.ExitCode())
 	case errors.As(err, &exit):
-		return fmt.Errorf("another process ended it: %w", err)
+		return fmt.Errorf("another process killed it: %w", err)
 	default:
-		return fmt.Errorf("it could not be run: %w", err)
+		return fmt.Errorf("it could not be started: %w", err)
 	}
 }
 
@@ -131,7 +131,7 @@ func (o *output) Write(p []byte) (int, error) {
 func (o *output) String() string {
 	head, tail := string(o.head), string(o.tail)
 	if o.cut > 0 {
-		head += fmt.Sprintf("\n(%d bytes are left out)\n", o.cut)
+		head += fmt.Sprintf("\n(%d bytes omitted)\n", o.cut)
 	}
 	text := strings.ToValidUTF8(head+tail, "?")
 	return strings.TrimSpace(strings.ReplaceAll(text, "\x00", "?"))

@@ -27,11 +27,11 @@ func TestAnExitCodeCounts(t *testing.T) {
 		output, err string
 	}{
 		"echo up; echo down >&2":           {0, "up\ndown", ""},
-		"echo why; exit 7":                 {7, "why", "it ended with exit code 7"},
+		"echo why; exit 7":                 {7, "why", "it exited with code 7"},
 		`printf '%s' "$ORC_FAILED_HOST"`:   {0, "db 1", ""},
-		"kill -9 $$":                       {-1, "", "another process ended it: signal: killed"},
+		"kill -9 $$":                       {-1, "", "another process killed it: signal: killed"},
 		"read x || echo nothing to read":   {0, "nothing to read", ""},
-		"no-such-program 2>/dev/null":      {127, "", "it ended with exit code 127"},
+		"no-such-program 2>/dev/null":      {127, "", "it exited with code 127"},
 		`printf 'a\377b\000c\303\251\n\n'`: {0, "a?b?cé", ""},
 	} {
 		r := run(t, line, time.Minute)
@@ -111,7 +111,7 @@ func TestTheEndOfItsContextKillsACommand(t *testing.T) {
 	}()
 	r := hooks.Runner{}.Run(ctx, hooks.Command{Args: hooks.Shell("echo x >" + fifo + "; exec sleep 1000"),
 		Timeout: time.Minute})
-	if r.Err == nil || r.Err.Error() != "it was killed because Remora stopped it: no longer leads" {
+	if r.Err == nil || r.Err.Error() != "it was killed because Remora cancelled it: no longer the leader;" {
 		t.Errorf("error %v", r.Err)
 	}
 }
@@ -134,7 +134,7 @@ func TestBothEndsOfALongOutputAreKept(t *testing.T) {
 		t.Errorf("%d bytes are kept", len(r.Output))
 	}
 	if !strings.HasPrefix(r.Output, "first\n") || !strings.HasSuffix(r.Output, "\nlast") ||
-		!strings.Contains(r.Output, "bytes are left out)") {
+		!strings.Contains(r.Output, "bytes omitted)") {
 		t.Errorf("kept: %.80q … %q", r.Output, r.Output[len(r.Output)-80:])
 	}
 	exact := strings.Repeat("x", hooks.DefaultKeep)

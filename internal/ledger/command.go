@@ -262,7 +262,7 @@ func (c Command) Encode() ([]byte, error) {
 		return nil, fmt.Errorf("encode command %s: %w", c.ID, err)
 	}
 	if len(data) > maxCommand {
-		return nil, fmt.Errorf("encode command %s: it has %d bytes, at most %d are possible: shorten its texts", c.ID,
+		return nil, fmt.Errorf("encode command %s: its size is %d bytes, but the limit is %d; shorten the text", c.ID,
 			len(data), maxCommand)
 	}
 	if _, err := DecodeCommand(data); err != nil {

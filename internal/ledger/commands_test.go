@@ -50,7 +50,7 @@ func (p *randomLog) command(index uint64) (cmd Command, repeated int) {
 		p.clone,
 		func() any {
 			return &RecordIncomplete{Cluster: p.cluster(),
-				Incomplete: []failover.Incomplete{{Instance: p.addr(), Primary: p.addr(), Reason: "the history became shorter"}}}
+				Incomplete: []failover.Incomplete{{Instance: p.addr(), Primary: p.addr(), Reason: "the GTID history was reset"}}}
 		},
 		func() any { return &AddToken{Token: token(p.pick("t1", "t2", "t3"))} },
 		func() any {

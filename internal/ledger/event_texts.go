@@ -114,18 +114,18 @@ func endedEvent(r *failover.Recovery) event.Event {
 		return x
 	case in.Kind == failover.KindOutage:
 		x.Title = fmt.Sprintf("Primary %s is back without a failover", in.From)
-		x.Message = fmt.Sprintf("Primary %s of %s works again. There was no failover: %s.", in.From, in.Cluster,
+		x.Message = fmt.Sprintf("Primary %s in cluster %s is working again. There was no failover: %s.", in.From, in.Cluster,
 			strings.TrimSuffix(r.Error, "."))
 	case r.Outcome == failover.Succeeded:
 		x.Title = fmt.Sprintf("Completed the %s from %s to %s", in.Kind, in.From, r.To)
 		x.Message = fmt.Sprintf("The %s of %s succeeded: %s is the primary.", in.Kind, in.Cluster, r.To)
 	case r.Outcome == failover.RolledBack:
 		x.Title = fmt.Sprintf("Rolled back the %s to %s", in.Kind, in.To)
-		x.Message = fmt.Sprintf("The %s of %s was rolled back, %s is still the primary: %s.", in.Kind, in.Cluster, r.To,
-			strings.TrimSuffix(cmp.Or(r.Error, "no reason is recorded"), "."))
+		x.Message = fmt.Sprintf("The %s of %s was rolled back, and %s is still the primary: %s.", in.Kind, in.Cluster, r.To,
+			strings.TrimSuffix(cmp.Or(r.Error, "no reason was recorded"), "."))
 	default:
 		x.Title = fmt.Sprintf("Cancelled the %s from %s", in.Kind, in.From)
-		x.Message = fmt.Sprintf("The %s of %s was stopped before it started: %s.", in.Kind, in.Cluster,
+		x.Message = fmt.Sprintf("The %s of %s was cancelled before it started: %s.", in.Kind, in.Cluster,
 			strings.TrimSuffix(r.Error, "."))
 	}
 	if w := r.Interruption(); w != nil {
@@ -165,9 +165,9 @@ func changed(kind event.Kind, cluster string, a topology.Addr, by, format string
 var titles = map[event.Kind]string{
 	event.FindingAppeared: "Found a problem", event.RecoveryStep: "Ran a recovery step",
 	event.Paused: "Paused automatic failover", event.Resumed: "Resumed automatic failover",
-	event.Observed: "Started to observe the cluster", event.Managed: "Started to manage the cluster",
+	event.Observed: "Started observing the cluster", event.Managed: "Started managing the cluster",
 	event.Acknowledged:    "Acknowledged the last recovery",
-	event.DowntimeStarted: "Started a downtime for SUBJECT", event.DowntimeEnded: "The downtime of SUBJECT ended",
+	event.DowntimeStarted: "Started a downtime for SUBJECT", event.DowntimeEnded: "The downtime for SUBJECT ended",
 	event.InstanceDiscovered: "Discovered SUBJECT", event.InstanceForgotten: "Removed SUBJECT from the cluster",
 	event.Rejoin: "Rejoin of SUBJECT", event.NodeRegistered: "A sidecar registered",
 	event.NodeForgotten: "Removed a sidecar", event.NodeFenced: "Marked a node as fenced",

@@ -64,7 +64,7 @@ func unexpired(cluster string, list []failover.Downtime, now time.Time) (kept []
 			kept = append(kept, d)
 			continue
 		}
-		x := changed(event.DowntimeEnded, cluster, d.Instance, "", "The downtime of %s expired.", d.Instance)
+		x := changed(event.DowntimeEnded, cluster, d.Instance, "", "The downtime for %s expired.", d.Instance)
 		x.At = d.Until
 		expired = append(expired, x)
 	}

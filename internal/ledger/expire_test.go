@@ -48,7 +48,7 @@ func TestTheEndOfPausesAndDowntimesIsRecordedOnce(t *testing.T) {
 	expire(until.Add(time.Minute))
 	if diff := cmp.Diff([]string{
 		"13:00:00 resumed  The pause of all clusters expired.",
-		"13:00:00 downtime_ended  The downtime of b:3306 expired.",
+		"13:00:00 downtime_ended  The downtime for b:3306 expired.",
 		"13:01:00 resumed  The pause of cluster main expired.",
 	}, bk.lines(last)); diff != "" {
 		t.Error(diff)

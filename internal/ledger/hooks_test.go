@@ -73,13 +73,13 @@ func TestDeclined(t *testing.T) {
 		t.Errorf("the route changed: %s", diff)
 	}
 	bk.refuses(decline("f", "", failover.KindFailover), RuleDone,
-		"declining the failover f of cluster main is refused: it ended at 2026-03-01T12:00:13Z: succeeded, primary b:3306")
+		"declining the failover f in cluster main is refused: it ended at 2026-03-01T12:00:13Z: succeeded, primary b:3306")
 }
 
 func TestAnOpenRecoveryCannotBeDeclined(t *testing.T) {
 	bk := failingOver(t)
 	bk.refuses(decline("g", "", failover.KindFailover), RuleIntentOpen,
-		"declining the failover g of cluster main is refused: failover f from a:3306 to b:3306 is open")
+		"declining the failover g in cluster main is refused: failover f from a:3306 to b:3306 has been running")
 	bk.refuses(decline("", "", failover.KindFailover), RuleCommand, "declining an intent without an id is refused")
 }
 
@@ -123,7 +123,7 @@ func TestHooksOfARecovery(t *testing.T) {
 	bk.refuses(&RecordHook{Cluster: "main", RecoveryID: "g", Done: true}, RuleUnknown,
 		"recording a hook of g is refused: cluster main has no such recovery")
 	bk.refuses(&RecordHook{Cluster: "other", RecoveryID: "f"}, RuleUnknown,
-		`recording a hook of f is refused: there is no cluster "other"; known are main`)
+		`recording a hook of f is refused: cluster "other"; known are main`)
 }
 
 func TestHookResultsAreBounded(t *testing.T) {

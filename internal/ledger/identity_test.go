@@ -59,5 +59,5 @@ func TestIdentitiesThatAreRefused(t *testing.T) {
 		"recording the identity of servers is refused: cluster main does not know x:3306; known are a:3306, b:3306 and c:3306")
 	bk.refuses(&Identify{Cluster: "main", Servers: []Server{{Addr: a}}}, RuleCommand,
 		"recording the identity of servers is refused: that of a:3306 is empty")
-	bk.refuses(&Identify{Cluster: "main"}, RuleCommand, "recording the identity of servers is refused: none is given")
+	bk.refuses(&Identify{Cluster: "main"}, RuleCommand, "recording the identity of servers is refused: none is set")
 }

@@ -45,7 +45,7 @@ func (f *Forget) change(s *State, c *Cluster, e entry) Result {
 	case c.Route.Writer == f.Addr:
 		return refuse(RuleInUse, "%s is the primary; switch over first", f.Addr)
 	case c.Route.Reads(f.Addr):
-		return refuse(RuleInUse, "%s still serves reads; stop it or start a downtime first", f.Addr)
+		return refuse(RuleInUse, "%s is still serving reads; stop it or start a downtime first", f.Addr)
 	case c.Intent != nil && (c.Intent.From == f.Addr || c.Intent.To == f.Addr):
 		return c.refuseRunning()
 	}
@@ -65,7 +65,7 @@ func (d *SetDowntime) change(s *State, c *Cluster, e entry) Result {
 		return c.refuseUnknown(d.Downtime.Instance)
 	}
 	if !d.Downtime.Until.After(e.at) {
-		return refuse(RuleCommand, "its end, %s, is in the past", formatTime(d.Downtime.Until))
+		return refuse(RuleCommand, "the end time %s is in the past", formatTime(d.Downtime.Until))
 	}
 	kept, expired := unexpired(c.Name, c.Downtimes, e.at)
 	kept = append(without(kept, d.Downtime.Instance), d.Downtime)
@@ -86,7 +86,7 @@ func (d *EndDowntime) change(s *State, c *Cluster, e entry) Result {
 		return refuse(RuleDone, "%s is not in downtime", d.Instance)
 	}
 	c.Downtimes = kept
-	s.note(e, changed(event.DowntimeEnded, c.Name, d.Instance, "", "Ended the downtime of %s.", d.Instance))
+	s.note(e, changed(event.DowntimeEnded, c.Name, d.Instance, "", "Ended the downtime for %s.", d.Instance))
 	return Result{}
 }
 

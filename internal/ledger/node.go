@@ -17,7 +17,7 @@ func (r *RegisterNode) apply(s *State, e entry) Result {
 		return refuse(RuleCommand, "its name is empty")
 	}
 	if r.Epoch > max(maxEpoch, e.epoch) { // epochs that the ledger itself has reached are always valid
-		return refuse(RuleCommand, "%s reports the impossible epoch %d", node.Name, r.Epoch)
+		return refuse(RuleCommand, "%s reported an invalid epoch, %d", node.Name, r.Epoch)
 	}
 	old, known := s.Nodes[node.Name]
 	if known && old.Proxy && !node.Proxy {
@@ -46,7 +46,7 @@ func (f *ForgetNode) apply(s *State, e entry) Result {
 		return refuse(RuleUnknown, "%q is not registered (nodes: %s)", f.Name, list(s.NodeNames()))
 	}
 	if open := s.OpenIntent(); node.Proxy && open != "" {
-		return refuse(RuleInUse, "%s is still waiting for the proxy of %s", open, f.Name)
+		return refuse(RuleInUse, "%s is still waiting for the proxy on %s", open, f.Name)
 	}
 	delete(s.Nodes, f.Name)
 	s.note(e, event.Event{Kind: event.NodeForgotten, Message: "Removed the sidecar " + f.Name + " from the fleet.",

@@ -27,13 +27,13 @@ func (t *Manage) change(s *State, c *Cluster, e entry) Result {
 	c.Observed = false
 	c.Route = c.newRoute(c.Route.Writer, c.Route.Readers, e)
 	s.note(e, event.Event{Kind: event.Managed, Cluster: c.Name, Instance: c.Route.Writer,
-		Message: fmt.Sprintf("Remora controls %s now. The primary is %s.", c.Name, c.Route.Writer)})
+		Message: fmt.Sprintf("Remora now manages %s. The primary is %s.", c.Name, c.Route.Writer)})
 	return Result{Epoch: e.epoch}
 }
 
 func observedEvent(cluster string) event.Event {
 	return event.Event{Kind: event.Observed, Cluster: cluster,
-		Message: fmt.Sprintf("Remora observes %s. It changes nothing there until `remora manage %s`.", cluster, cluster)}
+		Message: fmt.Sprintf("Remora is observing %s and will not change anything until you run `remora manage %s`.", cluster, cluster)}
 }
 
 // Observes says whether Remora only monitors a cluster. For a cluster that is not in the ledger

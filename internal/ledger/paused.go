@@ -25,9 +25,9 @@ func (d *Pause) apply(s *State, e entry) Result {
 	}
 	switch {
 	case p.By == "":
-		return refuse(RuleCommand, "the name of the user is missing")
+		return refuse(RuleCommand, "the user name is missing")
 	case !p.Lasts(e.at):
-		return refuse(RuleCommand, "the end of the pause, %s, is in the past", formatTime(p.Until))
+		return refuse(RuleCommand, "the end time %s is in the past", formatTime(p.Until))
 	case p.Fleet:
 		s.Paused = &p
 		s.note(e, pausedEvent(d.Cluster, &p))

@@ -67,7 +67,7 @@ func (c Cluster) checkTarget(from, to topology.Addr) Result {
 	case !c.knows(to):
 		return c.refuseUnknown(to)
 	case slices.ContainsFunc(c.Clonings, func(x failover.Cloning) bool { return x.Instance == to }):
-		return refuse(RuleInUse, "a clone is replacing the data of %s", to)
+		return refuse(RuleInUse, "a clone is replacing the data on %s", to)
 	}
 	return Result{}
 }
@@ -89,7 +89,7 @@ func (r *Retarget) change(s *State, c *Cluster, e entry) Result {
 	}
 	c.setIntent(in, &rec)
 	s.note(e, event.Event{Kind: event.RecoveryStep, Cluster: c.Name, Instance: r.To, Recovery: in.ID, By: r.By,
-		Message: fmt.Sprintf("Changed the new primary of %s to %s.", c.Name, r.To)})
+		Message: fmt.Sprintf("The new primary for %s is now %s.", c.Name, r.To)})
 	return Result{Epoch: in.Epoch}
 }
 
@@ -101,7 +101,7 @@ func (a *Anchor) change(_ *State, c *Cluster, _ entry) Result {
 	case c.Routed():
 		return c.refuseRouted()
 	case a.Anchor.Target != c.Intent.To || a.Anchor.Source.IsZero() || a.Anchor.At.IsZero():
-		return refuse(RuleCommand, "expected two positions for %s, but got %s of %s and %s", c.Intent.To, a.Anchor.At, orNone(a.Anchor.Target), a.Anchor.Source)
+		return refuse(RuleCommand, "expected two binlog positions for %s, but got %s on %s and %s", c.Intent.To, a.Anchor.At, orNone(a.Anchor.Target), a.Anchor.Source)
 	}
 	in, rec, anchor := *c.Intent, *c.Recovery, a.Anchor
 	in.Anchor = &anchor

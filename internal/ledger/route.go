@@ -38,8 +38,7 @@ func (c Cluster) newRoute(writer topology.Addr, readers []topology.Reader, e ent
 }
 
 // checkAssignment checks the writer and the readers of a new route, and returns the sorted readers.
-func (c Cluster) checkAssignment(writer topology.Addr,
-	readers []topology.Reader) ([]topology.Reader, Result) {
+func (c Cluster) checkAssignment(writer topology.Addr, readers []topology.Reader) ([]topology.Reader, Result) {
 	if writer != "" && !c.knows(writer) {
 		return nil, c.refuseUnknown(writer)
 	}

@@ -43,10 +43,10 @@ func Decode(r io.Reader) (*State, error) {
 	}
 	switch {
 	case head.Version > Version:
-		return nil, fmt.Errorf("state of format version %d, this Remora reads up to %d: %w", head.Version, Version,
+		return nil, fmt.Errorf("the state has format version %d, but this binary supports versions up to %d: %w", head.Version, Version,
 			ErrNewerVersion)
 	case head.Version < 1:
-		return nil, fmt.Errorf("decode the state: version is %d, the first was 1", head.Version)
+		return nil, fmt.Errorf("decode the state: invalid version %d", head.Version)
 	}
 	s := NewState()
 	d := json.NewDecoder(bytes.NewReader(data))

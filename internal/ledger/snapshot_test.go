@@ -64,8 +64,8 @@ func TestASnapshotOfNodesWithoutSettingsIsRead(t *testing.T) {
 
 func TestDecodeRefuses(t *testing.T) {
 	for name, tc := range map[string]struct{ document, want string }{
-		"a newer version":        {`{"version":2,"index":7,"galaxies":{}}`, "state of format version 2, this Remora reads up to 1: written by a newer version of Remora"},
-		"no version":             {`{"nodes":{},"clusters":{}}`, "decode the state: version is 0, the first was 1"},
+		"a newer version":        {`{"version":2,"index":7,"galaxies":{}}`, "the state has format version 2, but this binary supports versions up to 1: written by a newer version of Remora"},
+		"no version":             {`{"nodes":{},"clusters":{}}`, "decode the state: invalid version 0"},
 		"an unknown field":       {`{"version":1,"index":7,"nodes":{},"clusters":{},"galaxies":{}}`, `decode the state: json: unknown field "galaxies"`},
 		"an incomplete document": {`{"version":1,"ind`, "decode the state: unexpected end of JSON input"},
 		"no clusters":            {`{"version":1,"index":7,"nodes":{},"clusters":null}`, "decode the state: nodes, clusters or events are null"},
@@ -90,7 +90,7 @@ func TestEncodeRefusesWhatCannotBeDecoded(t *testing.T) {
 		want string
 	}{
 		"a malformed address": {&Forget{Cluster: "main", Addr: "a; drop table"}, `decode command i: address "a; drop table": "a; drop table" is not a host name or an IP address`},
-		"a negative duration": {&Conclude{Steps: []failover.StepResult{negative}}, `decode command i: "-1ns" is negative; a duration here is at least 0s`},
+		"a negative duration": {&Conclude{Steps: []failover.StepResult{negative}}, `decode command i: "-1ns" is negative; the minimum is 0s`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if _, err := command("i", epochZero, tc.op).Encode(); err == nil || err.Error() != tc.want {

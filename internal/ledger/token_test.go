@@ -32,7 +32,7 @@ func TestTokensAreBounded(t *testing.T) {
 		bk.must(&AddToken{Token: token(fmt.Sprint("t", i))})
 	}
 	bk.refuses(&AddToken{Token: token("more")}, RuleLimit,
-		"creating token more is refused: there are 200 tokens, which is the limit; revoke those that are not used")
+		"cannot create token more: there are 200 tokens, which is the limit; revoke those that are not used")
 }
 
 func TestATokenWithoutAValidNameRoleOrHashIsRefused(t *testing.T) {

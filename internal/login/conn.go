@@ -67,12 +67,12 @@ const (
 
 var (
 	// ErrNoTLS is returned if TLS is required and the server does not offer it.
-	ErrNoTLS = errors.New("the server has no TLS, and mysql.tls.mode requires it")
+	ErrNoTLS = errors.New("the server does not support TLS, but mysql.tls.mode requires it")
 
 	// ErrPlugin is returned if the account authenticates in clear text or with an unknown method.
-	ErrPlugin = errors.New("the authentication plugin of the account is not supported")
+	ErrPlugin = errors.New("the account's authentication plugin is not supported")
 	// ErrProtocol is returned if the peer does not speak the MySQL protocol.
-	ErrProtocol = errors.New("the answer is not part of a login")
+	ErrProtocol = errors.New("the server sent an unexpected packet during login")
 )
 
 // New protects the login on a socket. Nothing must have been read from the socket yet.

@@ -38,9 +38,9 @@ func ReadKeys(file string) (Keys, error) {
 	switch {
 	case begun > 0:
 		return nil, fmt.Errorf(
-			"%s: %d of its keys and certificates cannot be read: each must begin and end on a line of its own", file, begun)
+			"%s: %d keys or certificates cannot be parsed; each BEGIN and END marker must be on its own line", file, begun)
 	case len(keys) == 0:
-		return nil, fmt.Errorf("%s holds no public key and no certificate in PEM form", file)
+		return nil, fmt.Errorf("%s contains no PEM public key or certificate", file)
 	}
 	return keys, nil
 }
@@ -65,7 +65,7 @@ func publicKey(block *pem.Block) (crypto.PublicKey, error) {
 		}
 		return cert.PublicKey, nil
 	}
-	return nil, fmt.Errorf("it holds a %s; only public keys and certificates are allowed", block.Type)
+	return nil, fmt.Errorf("it contains a %s; only public keys and certificates are allowed", block.Type)
 }
 
 // Has reports whether the list contains a key.

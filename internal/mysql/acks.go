@@ -56,8 +56,7 @@ func (a *actor) resumeSemiSync(ctx context.Context) {
 		return
 	}
 	if err := a.withNewConnection(ctx, func(ctx context.Context, other *actor) error {
-		return other.do(ctx,
-			on)
+		return other.do(ctx, on)
 	}); err != nil {
 		a.log.Error("semi-sync not enabled again", "statement", on.Redacted, "error", err,
 			"effect", "a failover may lose the transactions that this server commits")

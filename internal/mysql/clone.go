@@ -36,7 +36,7 @@ func (a *actor) clone(ctx context.Context, step failover.Step) error {
 	case !a.session.dialect.IsReadOnly(r.State):
 		return a.failed("it is not read-only")
 	case len(r.State.Replicas) > 0:
-		return a.failed("%s replicate from it: move them first", topology.JoinAddrs(r.State.Replicas))
+		return a.failed("%s replicate from it; repoint them first", topology.JoinAddrs(r.State.Replicas))
 	}
 	if !a.mayReceivePasswords() {
 		return a.failed("%w", errPasswordNeeded)
@@ -53,8 +53,7 @@ func (a *actor) clone(ctx context.Context, step failover.Step) error {
 		return a.restartReplication(ctx, stood, err)
 	}
 	var b sqltext.Builder
-	b.Add("CLONE INSTANCE FROM %s@%s:%d", sqltext.Quote(a.cfg.User), sqltext.Quote(step.Source.Host()),
-		step.Source.Port())
+	b.Add("CLONE INSTANCE FROM %s@%s:%d", sqltext.Quote(a.cfg.User), sqltext.Quote(step.Source.Host()), step.Source.Port())
 	b.Secret(" IDENTIFIED BY ", a.cfg.Password)
 	if err := a.do(ctx, b.Statement()); err != nil {
 		switch {
@@ -146,8 +145,8 @@ func (a *actor) readyDonor(ctx context.Context, donor topology.Addr) (gtid.Set, 
 		return gtid.Set{}, err
 	}
 	if err := d.installClone(ctx); err != nil {
-		return gtid.Set{}, fmt.Errorf("the donor needs the clone plugin; if it is read-only,"+
-			" install it by plugin-load-add=mysql_clone.so: %w", err)
+		return gtid.Set{}, fmt.Errorf("the donor needs the clone plugin; on a read-only server, install it with "+
+			"plugin-load-add=mysql_clone.so: %w", err)
 	}
 	return r.State.Executed, nil
 }
@@ -173,7 +172,7 @@ func (a *actor) hasClonedData(ctx context.Context, want gtid.Set) error {
 	case restarted && row["state"] == "Completed" && executed.Contains(want):
 		return nil
 	case restarted && row["state"] != "Completed":
-		return fmt.Errorf("%w: mysqld has restarted during the clone", errCloneFailed)
+		return fmt.Errorf("%w: mysqld restarted during the clone", errCloneFailed)
 	case row["state"] == "Failed" && row["number"] != strconv.Itoa(erRestartFailed):
 		return fmt.Errorf("%w: %s", errCloneFailed, row["error"])
 	}
@@ -187,7 +186,7 @@ func (a *actor) isCloning(ctx context.Context) bool {
 	return err == nil && last.First()["state"] == "In Progress"
 }
 
-var errCloneFailed = errors.New("the clone has failed")
+var errCloneFailed = errors.New("the clone failed")
 
 // awaitClone waits until the server is back with the data of the donor, and sets it read-only.
 func (a *actor) awaitClone(ctx context.Context, want gtid.Set) error {
@@ -195,8 +194,8 @@ func (a *actor) awaitClone(ctx context.Context, want gtid.Set) error {
 	var last error
 	for {
 		if !async.Sleep(ctx, cloneLook) {
-			return a.failed("the clone started, but the server has not returned with the data of its donor: start mysqld,"+
-				" and look at performance_schema.clone_status: %w", errors.Join(ctx.Err(), last))
+			return a.failed("the clone started, but the server has not come back with the donor's data; start mysqld, and "+
+				"check performance_schema.clone_status: %w", errors.Join(ctx.Err(), last))
 		}
 		bounded, cancel := context.WithTimeout(ctx, 5*time.Second)
 		s, err := dial(bounded, a.addr, a.cfg)

@@ -70,7 +70,7 @@ func TestAnInterruptedClone(t *testing.T) {
 }
 
 func TestACloneWhoseServerIsKilled(t *testing.T) {
-	donor, target, step := interruptClone(t, "mysqld has restarted", func(target *lab.Server, _ func()) {
+	donor, target, step := interruptClone(t, "mysqld restarted", func(target *lab.Server, _ func()) {
 		must(t, target.Kill())
 		must(t, target.Start(testContext(t)))
 	})

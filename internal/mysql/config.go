@@ -88,12 +88,12 @@ func DefaultConfig() Config {
 // Check returns an error if the configuration cannot be used. It reads the TLS files.
 func (c Config) Check() error {
 	if c.User == "" {
-		return errors.New("user is empty: name the account that Remora logs in with")
+		return errors.New("user is empty; set the account that Remora logs in with")
 	}
 	switch c.ReplicationTLS {
 	case "", TLSOff, "on", TLSVerify:
 	default:
-		return fmt.Errorf("replication_tls is %q; it can be off, on or verify", c.ReplicationTLS)
+		return fmt.Errorf("replication_tls is %q; expected off, on or verify", c.ReplicationTLS)
 	}
 	if err := CheckReplicationTLS(c.ReplicationTLS, c.ReplicationTLSFiles); err != nil {
 		return fmt.Errorf("replication_tls_files: %w", err)
@@ -139,7 +139,7 @@ func (t TLS) config() (conf *tls.Config, fallback bool, err error) {
 		conf.InsecureSkipVerify = true
 	case TLSVerify:
 	default:
-		return nil, false, fmt.Errorf("tls mode is %q; it can be off, preferred, required or verify", t.Mode)
+		return nil, false, fmt.Errorf("tls mode is %q; expected off, preferred, required or verify", t.Mode)
 	}
 	if t.CA != "" {
 		pem, err := login.ReadPEM(t.CA)
@@ -148,7 +148,7 @@ func (t TLS) config() (conf *tls.Config, fallback bool, err error) {
 		}
 		conf.RootCAs = x509.NewCertPool()
 		if !conf.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, false, fmt.Errorf("tls ca: %s holds no certificate in PEM form", t.CA)
+			return nil, false, fmt.Errorf("tls ca: %s contains no PEM certificate", t.CA)
 		}
 	}
 	if t.Cert != "" || t.Key != "" {
@@ -171,8 +171,8 @@ func (t TLS) For(addr topology.Addr) (conf *tls.Config, fallback bool, err error
 }
 
 // loginAdvice is the solution if a server asks for the password and may not receive it.
-const loginAdvice = "use mysql.tls.mode: verify with mysql.tls.ca, or add the server's key to mysql.public_keys," +
-	" see docs/privileges.md"
+const loginAdvice = "set mysql.tls.mode: verify and mysql.tls.ca, or add the server's key to mysql.public_keys (see " +
+	"docs/privileges.md)"
 
 // login returns the options for a login to a server.
 func (c Config) login(addr topology.Addr) (login.Options, error) {

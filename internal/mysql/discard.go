@@ -55,7 +55,7 @@ func (a *actor) discard(ctx context.Context, extra gtid.Set, dry bool) (Discarde
 	case !a.session.dialect.IsReadOnly(r.State):
 		return Discarded{}, a.failed("it is not read-only")
 	case len(r.State.Replicas) > 0:
-		return Discarded{}, a.failed("%s replicate from it: move them first", topology.JoinAddrs(r.State.Replicas))
+		return Discarded{}, a.failed("%s replicate from it; repoint them first", topology.JoinAddrs(r.State.Replicas))
 	}
 	if err := a.mayDiscard(ctx, r.State); err != nil {
 		return Discarded{}, err
@@ -78,14 +78,12 @@ func (a *actor) discard(ctx context.Context, extra gtid.Set, dry bool) (Discarde
 	begun, err := a.undo(ctx, p.undo)
 	switch {
 	case err != nil && begun:
-		return p.done, fmt.Errorf("the rows may be reverted, but its position is not: replace all data of the server: %w",
-			err)
+		return p.done, fmt.Errorf("the rows may have been reverted, but the GTID position was not; clone the server: %w", err)
 	case err != nil:
 		return Discarded{}, a.restartReplication(ctx, stood, err)
 	}
 	if err := a.do(ctx, a.session.dialect.ResetBinlogs(p.done.From)); err != nil {
-		return p.done, fmt.Errorf("the rows were reverted, but its position was not: replace all data of the server: %w",
-			err)
+		return p.done, fmt.Errorf("the rows were reverted, but the GTID position was not; clone the server: %w", err)
 	}
 	return p.done, nil
 }
@@ -96,14 +94,13 @@ const ofOwnAccount = " AND GRANTEE=CONCAT('''',REPLACE(CURRENT_USER(),'@','''@''
 // mayDiscard checks the privileges: without them, information_schema shows no triggers.
 func (a *actor) mayDiscard(ctx context.Context, state *topology.State) error {
 	const query = "SELECT COUNT(DISTINCT PRIVILEGE_TYPE) AS n FROM information_schema.USER_PRIVILEGES" +
-		" WHERE PRIVILEGE_TYPE IN ('SELECT','INSERT','UPDATE','DELETE','TRIGGER')" +
-		ofOwnAccount
+		" WHERE PRIVILEGE_TYPE IN ('SELECT','INSERT','UPDATE','DELETE','TRIGGER')" + ofOwnAccount
 	held, err := a.session.QueryOne(ctx, query)
 	if err != nil {
 		return a.fail(sqltext.Plain(query), err)
 	}
 	if held.First()["n"] != "5" {
-		return a.failed("Remora's account lacks privileges to revert transactions: %s",
+		return a.failed("Remora's account is missing privileges that are needed to revert transactions: %s",
 			a.grantHere(ctx, state, "SELECT, "+strings.Join(discardPrivileges, ", ")))
 	}
 	return nil
@@ -120,7 +117,7 @@ func (a *actor) planDiscard(ctx context.Context, r *dialect.Reading, extra gtid.
 	h := newHistory(r.State)
 	size := 0
 	refuse := func(t *binlog.Transaction, why string) error {
-		return a.failed("transaction %s cannot be reverted: %s; replace all data of the server instead", t.ID, why)
+		return a.failed("transaction %s cannot be reverted: %s; clone the server instead", t.ID, why)
 	}
 	found := gtid.Set{}
 	purged, err := a.readBinlogs(ctx, r.State.Flavor, extra, binlog.Visitor{
@@ -137,7 +134,7 @@ func (a *actor) planDiscard(ctx context.Context, r *dialect.Reading, extra gtid.
 					continue // the row did not change
 				}
 				if size += len(c.Revert); size > discardLimit {
-					return refuse(t, fmt.Sprintf("it is all more than %d MiB", discardLimit>>20))
+					return refuse(t, fmt.Sprintf("the transactions exceed %d MiB in total", discardLimit>>20))
 				}
 				p.undo = append(p.undo, binlog.Change{Revert: c.Revert, Table: c.Table})
 			}
@@ -148,23 +145,20 @@ func (a *actor) planDiscard(ctx context.Context, r *dialect.Reading, extra gtid.
 	p.done.Rows = len(p.undo)
 	switch {
 	case errors.Is(err, binlog.ErrTooLarge):
-		return p, a.failed("one of its transactions is more than %d MiB as SQL, too much to be reverted;"+
-			" replace all data of the server instead", binlog.TransactionLimit>>20)
+		return p, a.failed("one transaction exceeds %d MiB as SQL and is too large to revert; clone the server instead", binlog.TransactionLimit>>20)
 	case err != nil:
 		return p, err
 	case !purged.Empty():
-		return p, a.failed("%s cannot be reverted: their binary logs were purged; replace all data of the server instead",
-			purged)
+		return p, a.failed("%s cannot be reverted, because the binary logs were purged; clone the server instead", purged)
 	case p.done.Transactions == 0:
-		return p, a.failed("none of %s is in its binary logs", extra)
+		return p, a.failed("its binary logs do not contain %s", extra)
 	}
 	if lost := missingFrom(r.State.Flavor, extra, found); !lost.Empty() {
-		return p, a.failed("%s cannot be reverted: its binary logs do not have them; replace all data of the server instead",
-			lost)
+		return p, a.failed("%s cannot be reverted, because they are not in the binary logs; clone the server instead", lost)
 	}
 	p.done.From, err = h.position(r, extra)
 	if err != nil {
-		return p, a.failed("%w; replace all data of the server instead", err)
+		return p, a.failed("%w; clone the server instead", err)
 	}
 	return p, a.mayUseTags(ctx, r.State, p.done.From)
 }
@@ -178,14 +172,13 @@ func (a *actor) mayUseTags(ctx context.Context, state *topology.State, position 
 		return nil
 	}
 	const query = "SELECT COUNT(*) AS n FROM information_schema.USER_PRIVILEGES" +
-		" WHERE PRIVILEGE_TYPE='TRANSACTION_GTID_TAG'" +
-		ofOwnAccount
+		" WHERE PRIVILEGE_TYPE='TRANSACTION_GTID_TAG'" + ofOwnAccount
 	held, err := a.session.QueryOne(ctx, query)
 	if err != nil {
 		return a.fail(sqltext.Plain(query), err)
 	}
 	if held.First()["n"] == "0" {
-		return a.failed("its history has GTIDs with tags, which Remora's account may not set: %s",
+		return a.failed("its history has tagged GTIDs, which Remora's account is not allowed to set: %s",
 			a.grantHere(ctx, state, mysqlTag))
 	}
 	return nil
@@ -218,13 +211,13 @@ func (a *actor) undo(ctx context.Context, changes []binlog.Change) (begun bool, 
 	for n := len(changes) - 1; n >= 0; n-- {
 		rows, err := a.session.ExecRows(ctx, changes[n].Revert)
 		// The message contains only the table, because the statement contains personal data.
-		shown := sqltext.Statement{SQL: changes[n].Revert, Redacted: "reverting a row of " + changes[n].Table}
+		shown := sqltext.Statement{SQL: changes[n].Revert, Redacted: "reverting a row in " + changes[n].Table}
 		if err == nil && rows != 1 {
-			err = fmt.Errorf("%d rows match instead of one: the row was changed since", rows)
+			err = fmt.Errorf("%d rows match instead of one, so the row was changed later", rows)
 		}
 		if err != nil {
 			_ = a.session.Exec(ctx, "ROLLBACK")
-			return false, fmt.Errorf("nothing was changed; replace all data of the server instead: %w", a.fail(shown, err))
+			return false, fmt.Errorf("nothing was changed; clone the server instead: %w", a.fail(shown, err))
 		}
 	}
 	return true, a.do(ctx, sqltext.Plain("COMMIT"))

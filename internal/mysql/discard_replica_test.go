@@ -51,8 +51,8 @@ func TestDiscardKeepsTransactionsThatArriveMeanwhile(t *testing.T) {
 func TestARefusedDiscardLeavesReplicationRunning(t *testing.T) {
 	_, replica, extra := errantReplica(t, "CREATE TABLE lab.own (a INT)")
 	_, err := servers(t, testConfig()).Discard(testContext(t), addr(replica), extra, false)
-	if err == nil || !strings.Contains(err.Error(), "it is a statement") ||
-		!strings.Contains(err.Error(), "was stopped for it and started again") {
+	if err == nil || !strings.Contains(err.Error(), "it was logged as a statement") ||
+		!strings.Contains(err.Error(), "was stopped for this operation and started again") {
 		t.Errorf("it says %v", err)
 	}
 	eventually(t, "its threads to run", func() (bool, string) {
@@ -69,7 +69,7 @@ func TestReceivedTransactionsAreNotDiscarded(t *testing.T) {
 	hasWritten(t, replica, 2)
 	extra := since(t, replica, base)
 	_, err := servers(t, testConfig()).Discard(testContext(t), addr(replica), extra, false)
-	if err == nil || !strings.Contains(err.Error(), "it received "+extra.String()+" by replication") {
+	if err == nil || !strings.Contains(err.Error(), "it received "+extra.String()+" through replication") {
 		t.Errorf("it says %v", err)
 	}
 	hasWritten(t, replica, 2)
@@ -95,7 +95,7 @@ func TestTransactionsInNoBinaryLogAreReported(t *testing.T) {
 	}
 	before := s.rows()
 	if _, err := sv.Discard(testContext(t), addr(s.Server), extra, false); err == nil ||
-		!strings.Contains(err.Error(), "its binary logs do not have them") {
+		!strings.Contains(err.Error(), "they are not in the binary logs") {
 		t.Errorf("it says %v", err)
 	}
 	if now := s.rows(); now != before {

@@ -110,31 +110,31 @@ func TestDiscardRefusesWhatItCannotRevert(t *testing.T) {
 		restore []string // statements that restore the state for the next case
 	}{
 		{"a statement", []string{"INSERT INTO lab.writes VALUES (1, 2)", "CREATE TABLE lab.more (a INT)"}, nil,
-			"it is a statement, not rows: CREATE TABLE", nil},
+			"it was logged as a statement instead of rows: CREATE TABLE", nil},
 		{"a trigger", []string{"INSERT INTO lab.writes VALUES (1, 2)"},
 			[]string{"CREATE TRIGGER lab.tr BEFORE DELETE ON lab.writes FOR EACH ROW SET @x=1"}, "it has triggers",
 			[]string{"DROP TRIGGER lab.tr"}},
 		{"without the privilege to see triggers", []string{"INSERT INTO lab.writes VALUES (1, 2)"},
-			[]string{"REVOKE TRIGGER ON *.* FROM remora@`%`"}, "Remora's account lacks privileges",
+			[]string{"REVOKE TRIGGER ON *.* FROM remora@`%`"}, "Remora's account is missing privileges",
 			[]string{"GRANT TRIGGER ON *.* TO remora@`%`"}},
 		{"a row that was changed since", []string{"INSERT INTO lab.writes VALUES (1, 2), (1, 3)"},
-			[]string{"UPDATE lab.writes SET seq=7 WHERE seq=2"}, "replace all data of the server instead: discard", nil},
+			[]string{"UPDATE lab.writes SET seq=7 WHERE seq=2"}, "clone the server instead: discard", nil},
 		{"a row that is equal by collation alone", []string{"INSERT INTO lab.pairs VALUES ('abc', 1.5)"},
-			[]string{"DELETE FROM lab.pairs WHERE f=1.5"}, "replace all data of the server instead: discard", nil},
+			[]string{"DELETE FROM lab.pairs WHERE f=1.5"}, "clone the server instead: discard", nil},
 		{"a row that is equal but for a float", []string{"INSERT INTO lab.pairs VALUES ('ABC', 1.5)"},
-			[]string{"DELETE FROM lab.pairs WHERE f=1.5"}, "replace all data of the server instead: discard", nil},
+			[]string{"DELETE FROM lab.pairs WHERE f=1.5"}, "clone the server instead: discard", nil},
 		{"rows without full images", []string{"SET SESSION binlog_row_image=MINIMAL",
 			"UPDATE lab.kinds SET v='x' WHERE id=2", "SET SESSION binlog_row_image=FULL"}, nil, "binlog_row_image", nil},
 	}
 	if lab.DefaultFlavor() == lab.MariaDB {
 		tests = append(tests, tests[0])
 		tests[len(tests)-1].name, tests[len(tests)-1].want = "a compressed column",
-			"rows of `lab`.`packed` cannot be read: column 2 is COMPRESSED"
+			"cannot decode rows from `lab`.`packed`: column 2 is COMPRESSED"
 		tests[len(tests)-1].changes = []string{"INSERT INTO lab.packed VALUES (1, REPEAT('x', 1000))"}
 	}
 	if lab.DefaultFlavor() == lab.MySQL { // MariaDB's JSON is text
 		tests = append(tests, tests[0])
-		tests[len(tests)-1].name, tests[len(tests)-1].want = "JSON", "column j of `lab`.`docs` is JSON"
+		tests[len(tests)-1].name, tests[len(tests)-1].want = "JSON", "column j in `lab`.`docs` is JSON"
 		tests[len(tests)-1].changes = []string{`INSERT INTO lab.docs VALUES (1, '{"a": 1.50}')`}
 	}
 	s := newStage(t)
@@ -181,8 +181,8 @@ func TestThePositionBeforeRevertedTransactions(t *testing.T) {
 		{"other domains go on", "0-1-90,1-7-4", "", []string{"+0-1-(91)", "1-7-(5)"}, "0-1-90,1-7-5", ""},
 		{"not in between", "0-1-90", "", []string{"+0-1-(91)", "0-2-(92)"}, "", "0-2-92 comes after"},
 		{"received before the logs", "", "0-1-90,1-7-4", []string{"+0-2-(91)"}, "0-1-90,1-7-4", ""},
-		{"nothing before", "", "", []string{"+0-2-(91)"}, "", "nothing before them"},
-		{"received itself", "", "0-1-91", []string{"+0-1-(91)"}, "", "nothing before them"},
+		{"no earlier transactions", "", "", []string{"+0-2-(91)"}, "", "no earlier transactions"},
+		{"received itself", "", "0-1-91", []string{"+0-1-(91)"}, "", "no earlier transactions"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			extra := gtid.Set{}

@@ -263,7 +263,7 @@ func (a *actor) startApplier(ctx context.Context, r *dialect.Reading, c dialect.
 			return a.failed("its relay log cannot be applied: %w", err)
 		}
 		if a.op == string(failover.CatchUp) && len(before) > 0 {
-			return a.failed("both its replication threads are stopped: it has to be repointed first")
+			return a.failed("both replication threads are stopped; repoint the replica first")
 		}
 	}
 	a.restoreLater(after...)

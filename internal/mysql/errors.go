@@ -19,7 +19,7 @@ type Error struct {
 
 // Error implements error.
 func (e *Error) Error() string {
-	what := "did not answer"
+	what := "did not respond"
 	if e.ServerAnswered {
 		what = "refused"
 	}

@@ -39,8 +39,7 @@ func (a *actor) disableEvents(ctx context.Context) {
 		return
 	}
 	d := a.session.dialect
-	a.alterEvents(ctx, r, runningEvents, "event disabled", func(e sqltext.Row) (sqltext.Statement,
-		bool) {
+	a.alterEvents(ctx, r, runningEvents, "event disabled", func(e sqltext.Row) (sqltext.Statement, bool) {
 		return alterEvent(e, d.Texts().DisableEvent), true
 	})
 	if !r.State.SuperReadOnly {
@@ -59,8 +58,8 @@ func (a *actor) endEvents(ctx context.Context, _ failover.Step) error {
 		return a.fail(sqltext.Plain(runningEvents), err)
 	}
 	if len(left) > 0 {
-		return a.failed("events are still enabled (%d), such as %s: grant Remora's account what `remora doctor` names,"+
-			" or disable them by hand", len(left), dialect.EventName(left[0]))
+		return a.failed("some events are still enabled (%d), such as %s; grant the privileges that `remora doctor` lists, "+
+			"or disable the events manually", len(left), dialect.EventName(left[0]))
 	}
 	return nil
 }
@@ -69,8 +68,7 @@ func (a *actor) endEvents(ctx context.Context, _ failover.Step) error {
 // writable next.
 func (a *actor) resumeEvents(ctx context.Context, r *dialect.Reading) {
 	query := disabledEvents + " AND ORIGINATOR = @@GLOBAL.server_id"
-	a.alterEvents(ctx, r, query, "event enabled", func(e sqltext.Row) (sqltext.Statement,
-		bool) {
+	a.alterEvents(ctx, r, query, "event enabled", func(e sqltext.Row) (sqltext.Statement, bool) {
 		return alterEvent(e, "ENABLE"), true
 	})
 }
@@ -84,7 +82,7 @@ func (a *actor) startEvents(ctx context.Context, r *dialect.Reading, old *topolo
 		events, err := a.session.QueryOne(ctx, query)
 		if err != nil || len(events) > 0 {
 			a.log.Warn("events stay disabled", "events", dialect.EventNames(events), "error", err,
-				"reason", "it is not known which of them ran on the old primary: enable those that have to run")
+				"reason", "Remora cannot tell which events were enabled on the old primary; enable the ones that you need")
 		}
 		return
 	}
@@ -139,8 +137,7 @@ func (a *actor) alterEvents(ctx context.Context, r *dialect.Reading, query, done
 
 // disabledEvents lists the events that are disabled because the server was a replica.
 const disabledEvents = "SELECT EVENT_SCHEMA AS db, EVENT_NAME AS name, DEFINER AS definer" +
-	" FROM information_schema.EVENTS" +
-	" WHERE STATUS IN ('REPLICA_SIDE_DISABLED','SLAVESIDE_DISABLED')"
+	" FROM information_schema.EVENTS WHERE STATUS IN ('REPLICA_SIDE_DISABLED','SLAVESIDE_DISABLED')"
 
 // alterEvent changes the state of an event.
 func alterEvent(event sqltext.Row, state string) sqltext.Statement {

@@ -46,7 +46,7 @@ func (s *Servers) Examine(ctx context.Context, addr topology.Addr) doctor.Server
 			found.SessionsRefused = refusal.Cause
 		}
 		if errors.Is(err, context.DeadlineExceeded) {
-			found.Error = fmt.Sprintf("no answer within %v", time.Since(began).Round(100*time.Millisecond))
+			found.Error = fmt.Sprintf("no response within %v", time.Since(began).Round(100*time.Millisecond))
 		}
 	}
 	return found
@@ -121,7 +121,7 @@ func (e *examiner) query(ctx context.Context, what, needs, query string) (res sq
 	res, err = e.session.QueryOne(ctx, query)
 	switch {
 	case client.LacksPrivilege(err):
-		e.found.ReadErrors = append(e.found.ReadErrors, fmt.Sprintf("cannot read the %s, grant %s: %v", what, needs, err))
+		e.found.ReadErrors = append(e.found.ReadErrors, fmt.Sprintf("cannot read the %s (grant %s): %v", what, needs, err))
 		return nil, false, nil
 	case err != nil:
 		return nil, false, e.fail(sqltext.Plain("%s", query), err)
@@ -174,8 +174,7 @@ func (e *examiner) logIn(ctx context.Context, r *dialect.Reading) error {
 	e.found.WithholdPasswords = !e.mayReceivePasswords()
 	key := ""
 	if !r.IsMariaDB() {
-		res, _, err := e.query(ctx, "public key", "a login",
-			"SHOW GLOBAL STATUS LIKE 'Caching_sha2_password_rsa_public_key'")
+		res, _, err := e.query(ctx, "public key", "a login", "SHOW GLOBAL STATUS LIKE 'Caching_sha2_password_rsa_public_key'")
 		if err != nil {
 			return err
 		}

@@ -70,7 +70,7 @@ func (a *actor) endAll(ctx context.Context, set sqltext.Statement) error {
 		return a.fail(ask, err)
 	}
 	if len(answers) != 1 || !answers[0].First().On("closed") {
-		return a.failed("the server executed %q but is not read-only: someone else set it writable", set.Redacted)
+		return a.failed("the server executed %q but is not read-only, so someone else made it writable", set.Redacted)
 	}
 	limit := answersMost
 	if a.planned {
@@ -237,8 +237,7 @@ func applicationSessions(list sqltext.Result, keep []string) []process {
 		case slices.Contains(keep, user) && user != "" && !strings.HasPrefix(line["Info"], heartbeatMark),
 			user == "system user", user == "event_scheduler", user == "unauthenticated user", user == "",
 			command == "Daemon", command == "Killed", command == "Connect", command == "Register Slave",
-			command == "Register Replica",
-			strings.HasPrefix(command, "Binlog Dump"), strings.HasPrefix(command, "Slave_"):
+			command == "Register Replica", strings.HasPrefix(command, "Binlog Dump"), strings.HasPrefix(command, "Slave_"):
 			continue
 		}
 		age, _ := line.Seconds("Time")

@@ -220,7 +220,7 @@ func (s *Servers) TestCommit(ctx context.Context, addr topology.Addr) error {
 		// The test write does not use the binary log, whose disk may be full.
 		list, err := a.processes(ctx, a.session)
 		if err == nil && slices.ContainsFunc(list, isStuckInCommit) {
-			return fmt.Errorf("%w: commits of clients hang", ErrCannotCommit)
+			return fmt.Errorf("%w: client commits are hanging", ErrCannotCommit)
 		}
 		return err
 	}))
@@ -245,7 +245,7 @@ func classifyHeartbeatError(err error) error {
 	case client.LacksPrivilege(err):
 		return fmt.Errorf("%w: a privilege is missing (error %d)", ErrNoHeartbeatTable, n)
 	case n == client.NoSuchColumn, n == client.WrongValueCount:
-		return fmt.Errorf("%w: it has other columns", ErrNoHeartbeatTable)
+		return fmt.Errorf("%w: it has unexpected columns", ErrNoHeartbeatTable)
 	}
 	return err
 }
@@ -294,7 +294,7 @@ func (s *Servers) QueryLag(ctx context.Context, addr topology.Addr, query string
 				return nil
 			}
 		}
-		return a.failed("heartbeat.lag_query must return one row with one number of seconds")
+		return a.failed("heartbeat.lag_query must return a single row with the lag in seconds")
 	})
 	return lag, err
 }

@@ -59,15 +59,14 @@ func (h *history) position(r *dialect.Reading, extra gtid.Set) (gtid.Set, error)
 	}
 	replicates := len(r.Channels) > 0
 	if received := r.SlavePos.Intersect(extra); replicates && !received.Empty() {
-		return gtid.Set{}, fmt.Errorf("it received %s by replication, so gtid_slave_pos, from which it would continue,"+
-			" has them", received)
+		return gtid.Set{}, fmt.Errorf("it received %s through replication, so they are part of gtid_slave_pos", received)
 	}
 	if h.many && !replicates {
 		return gtid.Set{}, fmt.Errorf("its binary logs have more than %d GTID domains", domainLimit)
 	}
 	if h.mixed != "" && !replicates {
-		return gtid.Set{}, fmt.Errorf("%s comes after transactions of its domain that would be reverted,"+
-			" so no position is without them", h.mixed)
+		return gtid.Set{}, fmt.Errorf("%s comes after transactions in the same domain that would be reverted, so no GTID "+
+			"position can exclude them", h.mixed)
 	}
 	// Transactions that are in no binary log were received before them. A replica continues after
 	// the last one that it received.
@@ -82,7 +81,7 @@ func (h *history) position(r *dialect.Reading, extra gtid.Set) (gtid.Set, error)
 	}
 	position, err := gtid.ParseMariaDB(strings.Join(entries, ","))
 	if err == nil && (position.Empty() && !replicates || !position.Intersect(extra.Ends()).Empty()) {
-		err = errors.New("its binary logs have nothing before them, so no position is without them")
+		err = errors.New("its binary logs have no earlier transactions, so no GTID position can exclude them")
 	}
 	return position, err
 }

@@ -19,9 +19,9 @@ func (a *actor) inject(ctx context.Context, step failover.Step) error {
 	case err != nil:
 		return err
 	case r.State.Flavor != string(gtid.MySQL):
-		return a.failed("%s cannot receive transactions before its newest", r.State.Flavor)
+		return a.failed("%s cannot accept transactions that are older than its newest one", r.State.Flavor)
 	case !r.State.Writable():
-		return a.failed("it takes no writes, so it is not the primary")
+		return a.failed("it is not writable, so it is not the primary")
 	}
 	for _, id := range eachID(step.Until.Subtract(r.State.Executed)) {
 		for _, st := range []sqltext.Statement{sqltext.Plain("SET SESSION gtid_next=%s", sqltext.Quote(id)),
@@ -38,7 +38,7 @@ func (a *actor) inject(ctx context.Context, step failover.Step) error {
 		return err
 	}
 	if !r.State.Executed.Contains(step.Until) {
-		return a.failed("it committed empty transactions but lacks %s", step.Until.Subtract(r.State.Executed))
+		return a.failed("it committed empty transactions but is missing %s", step.Until.Subtract(r.State.Executed))
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func TestErrantTransactionsAreInjectedOnThePrimary(t *testing.T) {
 	step := failover.Step{Act: failover.Inject, Target: addr(primary), Until: extra}
 	sv := servers(t, testConfig())
 	if primary.Flavor() == lab.MariaDB {
-		if err := sv.Do(testContext(t), step); err == nil || !strings.Contains(err.Error(), "cannot receive transactions") {
+		if err := sv.Do(testContext(t), step); err == nil || !strings.Contains(err.Error(), "cannot accept transactions") {
 			t.Errorf("%v", err)
 		}
 		return
@@ -44,7 +44,7 @@ func TestErrantTransactionsAreInjectedOnThePrimary(t *testing.T) {
 		t.Errorf("the other replica has %s and not %s", st.Executed, extra)
 	}
 	must(t, primary.SetWritable(testContext(t), false))
-	if err := sv.Do(testContext(t), step); err == nil || !strings.Contains(err.Error(), "takes no writes") {
+	if err := sv.Do(testContext(t), step); err == nil || !strings.Contains(err.Error(), "is not writable") {
 		t.Errorf("of a closed server: %v", err)
 	}
 }

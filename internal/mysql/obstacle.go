@@ -55,11 +55,12 @@ func (w *applierWatch) check(ctx context.Context, r *dialect.Reading) {
 	case wait == "":
 		w.locked, w.obstacle = 0, ""
 		if now := forgotten(r); !now.Intersect(w.forgotten).Empty() {
-			w.obstacle = "it does not count what it has applied as executed: its history was reset, or its data are gone"
+			w.obstacle = "it has applied transactions that are missing from its GTID set, so its history was reset or its " +
+				"data was deleted"
 		}
 		w.forgotten = forgotten(r)
 	case strings.Contains(wait, "semi-sync ACK"):
-		w.obstacle = "its applier waits for a replica to acknowledge: semi-sync is on as a source"
+		w.obstacle = "its applier is waiting for a semi-sync acknowledgement, because source-side semi-sync is enabled"
 		err = w.a.disableAckWait(ctx, r)
 	default:
 		w.locked++
@@ -77,8 +78,7 @@ func (w *applierWatch) check(ctx context.Context, r *dialect.Reading) {
 func (w *applierWatch) endHolders(ctx context.Context, holders []process) error {
 	kept := w.a.keep()
 	open := slices.DeleteFunc(slices.Clone(holders), func(p process) bool {
-		return !p.open ||
-			slices.Contains(kept, p.user)
+		return !p.open || slices.Contains(kept, p.user)
 	})
 	var err error
 	if w.locked == 2 && len(open) > 0 {
@@ -174,8 +174,7 @@ func lockHolders(list, open sqltext.Result, users ...string) []process {
 	for n := range holders {
 		id := strconv.FormatUint(holders[n].id, 10)
 		holders[n].open = slices.ContainsFunc(open, func(t sqltext.Row) bool {
-			return t["id"] == id &&
-				t["state"] != "LOCK WAIT"
+			return t["id"] == id && t["state"] != "LOCK WAIT"
 		})
 	}
 	slices.SortStableFunc(holders, func(a, b process) int {
@@ -193,9 +192,9 @@ func holderWords(holders []process, open sqltext.Result) string {
 	}
 	if len(holders) == 0 {
 		if slices.ContainsFunc(open, func(t sqltext.Row) bool { return t["id"] == "0" }) {
-			return "a prepared XA transaction may hold it: look at XA RECOVER"
+			return "a prepared XA transaction may be holding it; check XA RECOVER"
 		}
-		return "no session is known to hold it"
+		return "no session appears to be holding it"
 	}
 	var words []string
 	for _, p := range holders[:min(len(holders), holdersNamed)] {

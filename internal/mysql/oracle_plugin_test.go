@@ -31,7 +31,7 @@ func TestActsCheckTheSemiSyncPluginFirst(t *testing.T) {
 	} {
 		step.Target = addr(replica)
 		err := s.Do(testContext(t), step)
-		if err == nil || !strings.Contains(err.Error(), "its plugin is not installed") {
+		if err == nil || !strings.Contains(err.Error(), "plugin is required but not installed") {
 			t.Errorf("%s: %v", step, err)
 		}
 		if src := look(t, replica).Source(); src == nil || src.Addr != addr(top.Servers[0]) ||

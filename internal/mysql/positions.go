@@ -78,7 +78,7 @@ func (s *Servers) remainderOfSource(ctx context.Context, step failover.Step, at 
 		case err != nil:
 			return err
 		case !a.session.dialect.IsReadOnly(r.State):
-			return a.failed("it still accepts writes, so no replica can have all of its binary log")
+			return a.failed("it is still writable, so no replica can be sure to have its entire binary log")
 		}
 		if missing, err = a.logAfter(ctx, at); err != nil || missing != "" {
 			return err
@@ -126,7 +126,7 @@ func (a *actor) findPosition(ctx context.Context, rest remainder) (topology.Coor
 		if missing, _, err := rest(c.AppliedTo); err != nil {
 			return none, err
 		} else if missing != "" {
-			return none, a.unsettled(c, missing, fmt.Errorf("it wrote that meanwhile"))
+			return none, a.unsettled(c, missing, fmt.Errorf("it wrote those in the meantime"))
 		}
 	}
 	return c.AppliedTo, nil
@@ -183,7 +183,7 @@ func (a *actor) allApplied(ctx context.Context, rest remainder) (*dialect.Readin
 }
 
 func (a *actor) unsettled(c *dialect.Channel, missing string, err error) error {
-	what := "apply all that it received"
+	what := "apply its relay log"
 	if missing != "" {
 		what = "have all of " + string(c.Addr) + ", which wrote " + missing
 	}
@@ -200,7 +200,7 @@ func (a *actor) readPosition(ctx context.Context) (*dialect.Reading, *dialect.Ch
 	}
 	switch c := r.DefaultChannel(); {
 	case c == nil:
-		return nil, nil, a.failed("it has no source, so its position in a binary log is unknown")
+		return nil, nil, a.failed("it has no source, so its binary log position is unknown")
 	case c.GTID:
 		return nil, nil, a.failed("it uses GTID positioning now")
 	case c.AppliedTo.IsZero():
@@ -250,8 +250,8 @@ func (a *actor) awaitPosition(ctx context.Context, at topology.Coordinates) erro
 }
 
 func (a *actor) notAt(c *dialect.Channel, at topology.Coordinates, err error) error {
-	return &Error{Op: a.op, Addr: a.addr, Err: fmt.Errorf("it received up to %s of the binary log of %s and executed"+
-		" up to %s, and not exactly up to %s: %w", c.ReadTo, c.Addr, c.AppliedTo, at, err)}
+	return &Error{Op: a.op, Addr: a.addr, Err: fmt.Errorf("it received up to %s in the binary log of %s and executed up "+
+		"to %s instead of exactly %s: %w", c.ReadTo, c.Addr, c.AppliedTo, at, err)}
 }
 
 // repointByPosition makes the server a replica of step.Source from step.At on. It must be at
@@ -265,15 +265,15 @@ func (a *actor) repointByPosition(ctx context.Context, r *dialect.Reading, step 
 			return err
 		}
 		if rest != "" {
-			return a.failed("its binary log continues after %s with %s: %s does not have that,"+
-				" and without GTID it cannot follow", step.CurrentPosition, rest, step.Source)
+			return a.failed("its binary log continues after %s with %s, which %s does not have, so it cannot replicate "+
+				"without GTID", step.CurrentPosition, rest, step.Source)
 		}
 	} else {
 		stood, err := a.stopReplication(ctx, r)
 		if err == nil {
 			if _, c, err = a.readPosition(ctx); err == nil && c.AppliedTo != step.CurrentPosition {
-				err = a.failed("it is at %s of the binary log of %s and not at %s: without GTID it cannot follow %s",
-					c.AppliedTo, c.Addr, step.CurrentPosition, step.Source)
+				err = a.failed("it is at position %s in the binary log of %s instead of %s, so it cannot replicate from %s "+
+					"without GTID", c.AppliedTo, c.Addr, step.CurrentPosition, step.Source)
 			}
 		}
 		if err != nil {
@@ -298,7 +298,7 @@ func (a *actor) logEnd(ctx context.Context) (topology.Coordinates, error) {
 	}
 	at := res.First().Coordinates("File", "Position")
 	if at.IsZero() {
-		return at, a.failed("it does not report the end of its binary log (%s): is log_bin on?", query)
+		return at, a.failed("it does not report its binary log position (%s); check that log_bin is enabled", query)
 	}
 	return at, nil
 }
@@ -321,11 +321,10 @@ func (a *actor) logAfter(ctx context.Context, at topology.Coordinates) (string, 
 	first := slices.IndexFunc(files, func(f sqltext.Row) bool { return f["Log_name"] == at.File })
 	switch {
 	case first < 0:
-		return "", a.failed("it no longer has binary log %s, so it is unknown whether it ends at %s", at.File, at)
+		return "", a.failed("it no longer has binary log %s, so Remora cannot tell whether that log ends at %s", at.File, at)
 	case uint64(files[first].Integer("File_size")) < at.Pos:
-		return "", a.failed("its binary log %s is %s bytes long and ends before %s: it has lost the transactions there",
-			at.File,
-			files[first]["File_size"], at)
+		return "", a.failed("its binary log %s is only %s bytes long and ends before %s, so it has lost transactions",
+			at.File, files[first]["File_size"], at)
 	}
 	for n, file := range files[first:] {
 		from := uint64(4) // after the file header
@@ -354,7 +353,7 @@ func (a *actor) eventAfter(ctx context.Context, at topology.Coordinates, size ui
 			}
 			end := uint64(event.Integer("End_log_pos"))
 			if end <= at.Pos {
-				return "", a.failed("%w: an event of %s at %d ends at %d", sqltext.ErrMalformed, at.File, at.Pos, end)
+				return "", a.failed("%w: an event in %s starts at %d but ends at %d", sqltext.ErrMalformed, at.File, at.Pos, end)
 			}
 			at.Pos = end
 		}

@@ -109,7 +109,7 @@ func TestASwitchoverByPosition(t *testing.T) {
 
 	// While the old primary is writable, no server can have its complete log.
 	_, err := s.Locate(testContext(t), failover.Step{Act: failover.Locate, Target: addr(b), Source: addr(a)})
-	if err == nil || !strings.Contains(err.Error(), "it still accepts writes") {
+	if err == nil || !strings.Contains(err.Error(), "it is still writable") {
 		t.Errorf("the old primary is open: %v", err)
 	}
 	must(t, s.Do(testContext(t), failover.Step{Act: failover.SetReadOnly, Target: addr(a)}))
@@ -169,10 +169,10 @@ func TestAFailoverByPosition(t *testing.T) {
 
 	// A replica that is behind is refused with both positions, and stays unchanged.
 	follow.Target = addr(behind)
-	refused(t, follow, "it is at "+standsAt(t, behind).String(), "and not at "+an.Source.String())
+	refused(t, follow, "it is at "+standsAt(t, behind).String(), "instead of "+an.Source.String())
 	wait := failover.Step{Act: failover.CatchUp, Target: addr(behind), Position: an.Source,
 		Wait: policy.Duration(time.Second)}
-	refused(t, wait, "executed up to "+standsAt(t, behind).String(), "not exactly up to "+an.Source.String())
+	refused(t, wait, "executed up to "+standsAt(t, behind).String(), "instead of exactly "+an.Source.String())
 	if src := look(t, behind).Source(); src.Addr != addr(a) {
 		t.Errorf("it was moved to %s", src.Addr)
 	}
@@ -197,8 +197,8 @@ func TestAFailoverByPosition(t *testing.T) {
 		}
 	}
 	earlier := standsAt(t, behind)
-	elsewhere(earlier, "its binary log continues after "+earlier.String(), "without GTID it cannot follow")
-	elsewhere(topology.Coordinates{File: an.Source.File, Pos: an.Source.Pos + 1<<20}, "it has lost the transactions there")
+	elsewhere(earlier, "its binary log continues after "+earlier.String(), "so it cannot replicate without GTID")
+	elsewhere(topology.Coordinates{File: an.Source.File, Pos: an.Source.Pos + 1<<20}, "it has lost transactions")
 	elsewhere(topology.Coordinates{File: "binlog.000099", Pos: 4}, "it no longer has binary log binlog.000099")
 	refused(t, failover.Step{Act: failover.CatchUp, Target: addr(a), Position: an.Source}, "it has no source")
 	twice(t, s, follow)

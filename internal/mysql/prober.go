@@ -94,7 +94,7 @@ func (p *Prober) look(ctx context.Context, light bool) topology.View {
 	case <-ctx.Done():
 		at := p.now()
 		return topology.View{Observer: p.observer, Instance: p.addr, At: at,
-			Took: topology.Duration(at.Sub(start)), Error: "another probe of the instance has not ended"}
+			Took: topology.Duration(at.Sub(start)), Error: "another probe of this instance is still running"}
 	}
 	p.begin(cancel)
 	defer p.begin(nil)
@@ -114,7 +114,7 @@ func (p *Prober) look(ctx context.Context, light bool) topology.View {
 		}
 		v.Error = p.session.missing()
 	case v.Reach == topology.TimedOut && errors.Is(err, context.DeadlineExceeded):
-		v.Error = fmt.Sprintf("no answer within %v", v.Took.D().Round(time.Millisecond))
+		v.Error = fmt.Sprintf("no response within %v", v.Took.D().Round(time.Millisecond))
 	default:
 		v.Error = topology.ErrorText(err)
 	}

@@ -54,7 +54,7 @@ func (a *actor) continueNumbers(ctx context.Context, r *dialect.Reading) error {
 	}
 	set, err := a.session.dialect.ReplicateFromExecuted(r)
 	if err != nil {
-		return a.failed("cannot go on from its last transaction: %w", err)
+		return a.failed("cannot continue from its last transaction: %w", err)
 	}
 	for _, st := range set {
 		if err := a.do(ctx, st); err != nil {
@@ -143,7 +143,7 @@ func (a *actor) makeWritable(ctx context.Context, r *dialect.Reading, plan *fail
 		return err
 	}
 	if !r.State.Writable() {
-		return a.failed("the server executed %q but is not writable: someone else set it read-only", set.Redacted)
+		return a.failed("the server executed %q but is not writable, so someone else set it read-only", set.Redacted)
 	}
 	return a.checkSemiSync(r, plan)
 }

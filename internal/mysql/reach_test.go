@@ -38,7 +38,7 @@ func TestReachDependsOnTheAnswer(t *testing.T) {
 		says  string
 	}{
 		{"accepts and never answers", func(c net.Conn, end <-chan struct{}) { <-end }, topology.TimedOut, false,
-			"no answer within"},
+			"no response within"},
 		{"closes the connection at once", func(net.Conn, <-chan struct{}) {}, topology.Refused, true, "closed the connection"},
 		{"resets the connection", func(c net.Conn, _ <-chan struct{}) {
 			_ = c.(*net.TCPConn).SetLinger(0)
@@ -67,20 +67,20 @@ func TestReachDependsOnTheAnswer(t *testing.T) {
 			_, _ = c.Write(fakeserver.Packet(0, "\xff\x10\x04#08004Too many connections"))
 			<-end
 		}, topology.Denied, true, "Too many connections"},
-		{"blocks the host", func(c net.Conn, end <-chan struct{}) {
+		{"has blocked this host", func(c net.Conn, end <-chan struct{}) {
 			_, _ = c.Write(fakeserver.Packet(1, "\xff\x69\x04Host is blocked"))
 			<-end
 		}, topology.Denied, true, "blocked"},
 		{"greets slowly, byte by byte", func(c net.Conn, end <-chan struct{}) {
 			drip(c, end, fakeserver.Greeting(), 40*time.Millisecond)
 		}, topology.TimedOut, false, ""},
-		{"greets and then is silent", func(c net.Conn, end <-chan struct{}) {
+		{"greets and then is not reporting", func(c net.Conn, end <-chan struct{}) {
 			_, _ = c.Write(fakeserver.Greeting())
 			<-end
 		}, topology.TimedOut, false, ""},
 		{"greets and closes the connection", func(c net.Conn, _ <-chan struct{}) { _, _ = c.Write(fakeserver.Greeting()) }, topology.Refused,
 			true, ""},
-		{"accepts the login and then is silent", func(c net.Conn, end <-chan struct{}) { fakeserver.AcceptLogin(c); <-end },
+		{"accepts the login and then is not reporting", func(c net.Conn, end <-chan struct{}) { fakeserver.AcceptLogin(c); <-end },
 			topology.TimedOut, false, ""},
 		{"accepts the login and sends an invalid answer", func(c net.Conn, end <-chan struct{}) {
 			fakeserver.AcceptLogin(c)
@@ -96,7 +96,7 @@ func TestReachDependsOnTheAnswer(t *testing.T) {
 			_, _ = c.Write(fakeserver.Packet(4, "\x011"))
 			_, _ = c.Write(fakeserver.Packet(5, "\xfe\x00\x00\x0a\x00"))
 			<-end
-		}, topology.InvalidAnswer, false, "a part of its answer"},
+		}, topology.InvalidAnswer, false, "a partial response"},
 		{"answers without end", func(c net.Conn, end <-chan struct{}) {
 			fakeserver.AcceptLogin(c)
 			_, _ = c.Write(fakeserver.Packet(1, "\x01"))

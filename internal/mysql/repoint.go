@@ -32,9 +32,9 @@ func (a *actor) repoint(ctx context.Context, step failover.Step) error {
 	case err != nil && step.Undo != "" && ctx.Err() == nil:
 		step.Source, step.Undo = step.Undo, ""
 		if undoErr := a.follow(ctx, step); undoErr != nil {
-			return fmt.Errorf("%w; it could not return to %s either: %w", err, step.Source, undoErr)
+			return fmt.Errorf("%w; switching back to %s also failed: %w", err, step.Source, undoErr)
 		}
-		return fmt.Errorf("%w; it replicates from %s again", err, step.Source)
+		return fmt.Errorf("%w; it is replicating from %s again", err, step.Source)
 	}
 	return err
 }
@@ -66,7 +66,7 @@ func (a *actor) fetchRelayLogAgain(ctx context.Context, step failover.Step) erro
 		c = &dialect.Channel{}
 	}
 	if c.Delay > 0 {
-		return a.finalError("run RESET REPLICA, set its delay again, and start it",
+		return a.finalError("run RESET REPLICA, set the delay again, and start replication",
 			"it cannot open its relay log, and a reset would remove its delay of %s", c.Delay)
 	}
 	if err := a.do(ctx, a.session.dialect.ResetRelayLog(c.Channel)); err != nil {
@@ -120,11 +120,11 @@ func (a *actor) follow(ctx context.Context, step failover.Step) error {
 func (a *actor) mayRepoint(r *dialect.Reading, source topology.Addr) error {
 	switch {
 	case r.State.MultiSource():
-		return a.finalError(fmt.Sprintf("point its channel to %s by hand", source),
-			"it replicates from several sources, and Remora does not change such a replica")
+		return a.finalError(fmt.Sprintf("point its channel to %s manually", source),
+			"it has several sources, and Remora does not reconfigure multi-source replicas")
 	case r.State.ManagedBy != "":
-		return a.finalError(fmt.Sprintf("point its channel to %s with the tools of that cluster", source),
-			"it is managed by %s, and Remora does not change such a server", r.State.ManagedBy)
+		return a.finalError(fmt.Sprintf("repoint its channel to %s with that cluster's own tools", source),
+			"it is managed by %s, so Remora does not change it", r.State.ManagedBy)
 	}
 	return nil
 }
@@ -143,7 +143,7 @@ func (a *actor) startReplica(ctx context.Context, step failover.Step) error {
 	}
 	c := r.ChannelFrom(step.Source)
 	if c == nil {
-		return a.failed("it should replicate from %s but does not: someone else repoints it", step.Source)
+		return a.failed("it should replicate from %s but does not, so someone else is repointing it", step.Source)
 	}
 	if _, err := a.semiSync(r, step.SemiSync); err != nil {
 		return err
@@ -266,11 +266,11 @@ func (a *actor) sourceAccount(c *dialect.Channel) (user, password string, err er
 	switch {
 	case a.cfg.ReplicationUser == "" && !keeps:
 		return "", "", a.finalError("set mysql.replication_user",
-			"it has no replication account to keep, and replication_user is not configured")
+			"it has no existing replication account, and replication_user is not configured")
 	case a.mayReceivePasswords():
 		return a.cfg.ReplicationUser, a.cfg.ReplicationPassword, nil
 	case !keeps:
-		return "", "", a.failed("it has no replication account to keep: %w", errPasswordNeeded)
+		return "", "", a.failed("it has no existing replication account: %w", errPasswordNeeded)
 	}
 	return "", "", nil
 }
@@ -329,7 +329,7 @@ func (a *actor) receives(ctx context.Context, step failover.Step) error {
 		c := r.ChannelFrom(step.Source)
 		switch {
 		case c == nil:
-			return a.failed("its source was set to %s, but is another one now: someone else repoints it", step.Source)
+			return a.failed("its source was set to %s but has changed again, so someone else is repointing it", step.Source)
 		case c.SQLErrno != 0:
 			return a.failed("its SQL thread stopped with error %d: %s", c.SQLErrno, c.SQLError)
 		case c.IO == topology.ThreadNo && c.IOErrno != 0:
@@ -343,9 +343,9 @@ func (a *actor) receives(ctx context.Context, step failover.Step) error {
 		}
 		switch {
 		case c.IO == topology.ThreadNo || c.SQL == topology.ThreadNo:
-			return a.failed("its threads do not run: IO %s, SQL %s", c.IO, c.SQL)
+			return a.failed("its threads are not running (IO: %s, SQL: %s)", c.IO, c.SQL)
 		case c.IOErrno != 0:
-			return a.failed("its IO thread cannot connect, error %d: %s", c.IOErrno, c.IOError)
+			return a.failed("its IO thread cannot connect (error %d): %s", c.IOErrno, c.IOError)
 		}
 		return a.checkSemiSync(r, step.SemiSync)
 	}

@@ -71,10 +71,10 @@ func (s *Servers) SaveTransactions(ctx context.Context, addr topology.Addr, want
 		case err != nil:
 			return err
 		case saved.Transactions == 0 && saved.Truncated:
-			return a.failed("nothing of %s is saved: its first transaction alone takes more than %d bytes as SQL", want,
+			return a.failed("%s was not saved, because the first transaction alone exceeds %d bytes as SQL", want,
 				min(limit, binlog.TransactionLimit))
 		case found.Empty():
-			return a.failed("none of %s is in its binary logs", want)
+			return a.failed("its binary logs do not contain %s", want)
 		case !saved.Truncated:
 			saved.NotFound = missingFrom(r.State.Flavor, want.Subtract(purged), found)
 		}

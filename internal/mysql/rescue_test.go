@@ -143,7 +143,7 @@ func TestUnsavedTransactionsAreReported(t *testing.T) {
 
 	mayRescue(t, s, false)
 	if saved, err = sv.SaveTransactions(testContext(t), addr(s), extra, &b, 10); err == nil ||
-		!strings.Contains(err.Error(), "its first transaction alone takes more than 10 bytes") {
+		!strings.Contains(err.Error(), ", because the first transaction alone exceeds 10 bytes") {
 		t.Errorf("with a limit: %+v, %v", saved, err)
 	}
 	must(t, s.Exec(testContext(t), "FLUSH BINARY LOGS"))

@@ -52,7 +52,7 @@ func (a *actor) semiSync(r *dialect.Reading, plan *failover.SemiSyncPlan) (sqlte
 // checkSemiSync compares the state of a server with the plan.
 func (a *actor) checkSemiSync(r *dialect.Reading, plan *failover.SemiSyncPlan) error {
 	if unmet := plan.Unmet(r.State); unmet != "" {
-		return a.failed("semi-sync is not as planned: %s", unmet)
+		return a.failed("the semi-sync settings did not take effect: %s", unmet)
 	}
 	return nil
 }

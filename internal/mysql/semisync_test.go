@@ -244,7 +244,7 @@ func TestAReceiverThatAnOperatorIsStoppingIsNotRestarted(t *testing.T) {
 		}
 		must(t, replica.StartReceiver(testContext(t)))
 		eventually(t, "the receiver", func() (bool, string) {
-			return look(t, replica).Source().IO == topology.ThreadYes, "it does not run"
+			return look(t, replica).Source().IO == topology.ThreadYes, "it is not running"
 		})
 	}
 }

@@ -63,7 +63,7 @@ func (s *Servers) Close() {
 }
 
 // ErrNotServerAct is returned by Do for an act that does not concern a database server.
-var ErrNotServerAct = errors.New("not an act on a database server")
+var ErrNotServerAct = errors.New("this step does not apply to a database server")
 
 // acts are the functions for the acts on a server.
 var acts = map[failover.Act]func(*actor, context.Context, failover.Step) error{
@@ -168,8 +168,7 @@ type actor struct {
 // meaning that Quote assumes, and statements commit. With binlog_format=STATEMENT, InnoDB rejects
 // writes below REPEATABLE READ, including SET GLOBAL gtid_slave_pos.
 const actSession = "SET SESSION sql_mode='', autocommit=1, completion_type=0, sql_safe_updates=0 /*M! ," +
-	" max_statement_time=0 */;" +
-	"SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ"
+	" max_statement_time=0 */;SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ"
 
 // crowdedRetry is the time between attempts to connect to a server without free connections.
 const crowdedRetry = 20 * time.Millisecond
@@ -227,8 +226,8 @@ func (a *actor) mayReceivePasswords() bool {
 }
 
 // errPasswordNeeded is returned if an act needs a password that the server must not receive.
-var errPasswordNeeded = errors.New("it needs a password, and its certificate is not verified: use mysql.tls.mode:" +
-	" verify, or name the server in seeds or discovery.allow")
+var errPasswordNeeded = errors.New("this step sends a password, but the server's certificate is not verified; set " +
+	"mysql.tls.mode: verify, or add the server to seeds or discovery.allow")
 
 // read returns the state of the server.
 func (a *actor) read(ctx context.Context) (*dialect.Reading, error) {
@@ -246,10 +245,10 @@ func (a *actor) fail(st sqltext.Statement, err error) error {
 	}
 	number := client.ErrorNumber(err)
 	if number != 0 && st.Redacted != st.SQL && (number == client.SyntaxError || a.quotesPassword(err.Error())) {
-		err = fmt.Errorf("error %d: its text is omitted, because it may contain a password", number)
+		err = fmt.Errorf("error %d (the message is omitted because it may contain a password)", number)
 	}
 	if client.LacksPrivilege(err) {
-		err = &failover.FinalError{Err: err, Solution: "grant Remora's account what `remora doctor` names"}
+		err = &failover.FinalError{Err: err, Solution: "grant the privileges that `remora doctor` lists"}
 	}
 	return &Error{Op: a.op, Addr: a.addr, Statement: st.Redacted, ServerAnswered: number != 0, Err: err}
 }

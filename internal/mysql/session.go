@@ -186,7 +186,7 @@ func (s *session) readOneByOne(ctx context.Context) (*dialect.Reading, error) {
 			if s.denied == nil {
 				s.denied = map[string]error{}
 			}
-			s.denied[p.Name] = fmt.Errorf("cannot read the %s, grant %s: %w", p.Name, p.Privilege, err)
+			s.denied[p.Name] = fmt.Errorf("cannot read the %s (grant %s): %w", p.Name, p.Privilege, err)
 			if p.Essential {
 				essential = s.denied[p.Name]
 			}

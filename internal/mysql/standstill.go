@@ -37,15 +37,15 @@ func (a *actor) restartReplication(ctx context.Context, stood []dialect.Channel,
 	for _, c := range stood {
 		if c.IO == topology.ThreadNo || c.SQL == topology.ThreadNo {
 			words = append(words, fmt.Sprintf(
-				"replication from %s, of which only one thread was running, was stopped for this:"+
-					" start the threads that you need", c.Addr))
+				"replication from %s had only one thread running and was stopped for this operation; start the threads that you "+
+					"need", c.Addr))
 			continue
 		}
 		starts = append(starts, a.session.dialect.Start(c.Channel))
-		words = append(words, fmt.Sprintf("replication from %s was stopped for it and started again", c.Addr))
+		words = append(words, fmt.Sprintf("replication from %s was stopped for this operation and started again", c.Addr))
 	}
 	if err := a.doSeparately(ctx, starts...); err != nil {
-		return fmt.Errorf("%w; replication was stopped for it and could not be started again: %w", why, err)
+		return fmt.Errorf("%w; replication was stopped for this operation and could not be restarted: %w", why, err)
 	}
 	return fmt.Errorf("%w; %s", why, strings.Join(words, "; "))
 }

@@ -58,7 +58,7 @@ func (a *actor) withoutReceiver(ctx context.Context, c dialect.Channel) (*dialec
 	if now := r.ChannelNamed(c.Channel); now != nil {
 		return r, *now, nil
 	}
-	return nil, c, a.failed("it no longer has a source: someone else removed %s", c.Addr)
+	return nil, c, a.failed("it no longer has a source, because someone else removed %s", c.Addr)
 }
 
 // killApplier kills the SQL thread if it is the only one that has applied everything, and waits for
@@ -79,7 +79,7 @@ func (a *actor) killApplier(ctx context.Context, c dialect.Channel) {
 	}
 	if err := a.do(ctx, a.session.dialect.Kill(uint64(appliers[0]))); err != nil {
 		a.log.Warn("SQL thread not killed", "error", err,
-			"effect", "it waits up to a minute for the rest of a transaction", "solution", "grant SYSTEM_USER")
+			"effect", "it can wait up to a minute for the rest of a transaction", "solution", "grant SYSTEM_USER")
 		return
 	}
 	a.log.Info("SQL thread killed in incomplete transaction", "channel", c.Channel)

@@ -83,7 +83,7 @@ func (a *actor) writesFail(ctx context.Context) string {
 	case client.LacksPrivilege(err), n == client.ServerReadOnly:
 		return ""
 	case n == client.LockWaitTimeout, n == 0 && bounded.Err() != nil && a.isLocked(ctx):
-		return "a lock on the whole server prevents writes, such as a backup's"
+		return "a global read lock is blocking writes, for example for a backup"
 	case n == 0:
 		return "" // a broken connection or a busy machine: nothing is known
 	}
@@ -106,11 +106,10 @@ func (a *actor) tableLocksStopWrites(ctx context.Context) string {
 	if err != nil || !async.Sleep(ctx, min(watch, timeLeft(ctx)/2)) {
 		return ""
 	}
-	if after, err := a.read(ctx); err != nil ||
-		after.State.Executed.Subtract(before.State.Executed).Count() > heartbeats {
+	if after, err := a.read(ctx); err != nil || after.State.Executed.Subtract(before.State.Executed).Count() > heartbeats {
 		return ""
 	}
-	return "their writes wait for a session that has locked tables"
+	return "their writes are waiting for a session that has locked tables"
 }
 
 // isLocked says whether the statement of this session waits for a lock.

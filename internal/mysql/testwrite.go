@@ -24,8 +24,7 @@ import (
 const (
 	testTable  = "mysql.innodb_table_stats"
 	testInsert = "REPLACE INTO " + testTable + " (database_name, table_name, n_rows, clustered_index_size," +
-		" sum_of_other_index_sizes)" +
-		" VALUES ('remora', 'test_write', 0, 0, 0)"
+		" sum_of_other_index_sizes) VALUES ('remora', 'test_write', 0, 0, 0)"
 	testDelete = "DELETE FROM " + testTable + " WHERE database_name = 'remora' AND table_name = 'test_write'"
 
 	// testWriteLimit limits a test write in a promotion: clients are waiting.
@@ -53,7 +52,7 @@ func (a *actor) testCommit(ctx context.Context, r *dialect.Reading) error {
 	err := a.commitRow(ctx, strings.Join(commit, "; "))
 	// read_only of MariaDB can also apply to administrators
 	if client.LacksPrivilege(err) || client.ErrorNumber(err) == client.ServerReadOnly {
-		a.log.Warn("test write not possible", "error", err, "solution", "`remora doctor` names missing privileges")
+		a.log.Warn("test write not possible", "error", err, "solution", "`remora doctor` lists missing privileges")
 		return nil
 	}
 	if err != nil {
@@ -89,8 +88,8 @@ func (a *actor) removeObstacles(ctx context.Context, r *dialect.Reading) error {
 		for _, scope := range []string{"GLOBAL", "SESSION"} {
 			switch err := a.do(ctx, sqltext.Plain("SET %s TRANSACTION READ WRITE", scope)); {
 			case client.LacksPrivilege(err): // MariaDB requires SUPER, which Remora does not have
-				return a.failed("new transactions are read-only there: run SET GLOBAL TRANSACTION READ WRITE as an"+
-					" administrator: %w", err)
+				return a.failed("new transactions are read-only on this server; run SET GLOBAL TRANSACTION READ WRITE as an "+
+					"administrator: %w", err)
 			case err != nil:
 				return err
 			}
@@ -120,8 +119,8 @@ func (a *actor) commitRow(ctx context.Context, text string) error {
 	err := a.awaitCommit(ctx, done)
 	a.noteUnanswered(a.session, st, err)
 	if n := client.ErrorNumber(err); err != nil && (n == client.LockWaitTimeout || n == 0 && ctx.Err() != nil) {
-		err = fmt.Errorf("a test write did not commit within %v: end the session that holds a lock there,"+
-			" such as a backup's, or check its disk: %w", testWriteLimit, err)
+		err = fmt.Errorf("a test write did not commit within %v; check the server's disk, or kill the session that holds a "+
+			"lock, such as a backup: %w", testWriteLimit, err)
 	}
 	return a.fail(st, err)
 }

@@ -33,13 +33,13 @@ func (a *actor) setTimes(ctx context.Context, name string) error {
 	c := r.ChannelNamed(name)
 	switch {
 	case c == nil || c.IO != topology.ThreadNo:
-		return a.failed("its receiver runs, or is gone: someone else starts or repoints it")
+		return a.failed("its IO thread is running or its channel is gone, so someone else is changing replication")
 	case d.Texts().ChangesRunning:
 		err = a.runApplier(ctx, c)
 	case c.SQL != topology.ThreadNo:
 		err = a.emptyRelayLog(ctx, r, c)
 	case !c.GTID:
-		err = a.failed("without GTID its relay log would be discarded")
+		err = a.failed("without GTID, its relay log would be discarded")
 	}
 	if err != nil {
 		return err
@@ -61,7 +61,7 @@ func (a *actor) runApplier(ctx context.Context, c *dialect.Channel) error {
 		return err
 	}
 	if c = r.ChannelNamed(c.Channel); c == nil || c.SQL != topology.ThreadYes {
-		return a.failed("its SQL thread does not run, and without it the relay log would be discarded")
+		return a.failed("its SQL thread is not running, so the relay log would be discarded")
 	}
 	return nil
 }
@@ -71,7 +71,7 @@ func (a *actor) emptyRelayLog(ctx context.Context, r *dialect.Reading, c *dialec
 	name, until := c.Channel, time.Now().Add(connectTimeout)
 	for delay := pollFirst; !drained(r.State, c) || !a.workersIdle(ctx, r); delay = min(2*delay, pollMost) {
 		if c.Delay > 0 || time.Now().After(until) || !async.Sleep(ctx, delay) {
-			return a.failed("it did not apply its relay log in time, which would be discarded; SQL thread: %s",
+			return a.failed("it did not apply its relay log in time, and the rest would be discarded; SQL thread: %s",
 				c.ApplierState)
 		}
 		var err error

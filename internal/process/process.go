@@ -72,7 +72,7 @@ func AwaitEnd(ctx context.Context, pids []int) error {
 			select {
 			case <-tick.C:
 			case <-ctx.Done():
-				return fmt.Errorf("process %d has not ended: %w", pid, ctx.Err())
+				return fmt.Errorf("process %d has not exited: %w", pid, ctx.Err())
 			}
 		}
 	}

@@ -104,14 +104,14 @@ func (in *Incident) summary() []string {
 		strings.TrimSuffix(i.Reason, "."))}
 	switch {
 	case i.Kind == failover.KindOutage, i.Kind == failover.KindSuppressed:
-		list = []string{fmt.Sprintf("At %s UTC the primary %s of %s failed, and there was no failover: %s.", clock(i.At),
+		list = []string{fmt.Sprintf("At %s UTC, primary %s in cluster %s failed, and there was no failover: %s.", clock(i.At),
 			i.From, i.Cluster, strings.TrimSuffix(r.Error, "."))}
 	case r.Outcome == failover.Succeeded:
 		list = append(list, fmt.Sprintf("Remora promoted %s.", r.To))
 	case r.Outcome == failover.InProgress:
-		list = append(list, "It has not ended yet.")
+		list = append(list, "It is still in progress.")
 	default:
-		list = append(list, fmt.Sprintf("It ended as %s, and %s is still the primary: %s.", r.Outcome, r.To,
+		list = append(list, fmt.Sprintf("The outcome was %s, and %s is still the primary: %s.", r.Outcome, r.To,
 			strings.TrimSuffix(r.Error, ".")))
 	}
 	if w := in.writes(); w != "" {
@@ -139,7 +139,7 @@ func (in *Incident) writes() string {
 	}
 	text := fmt.Sprintf("%s%s (%s to %s UTC)", bound, phrase.Duration(w.Took.D()), clock(w.From), clock(w.To))
 	if len(in.Proxies) > 0 {
-		text += " through the proxies of " + strings.Join(in.Proxies, ", ")
+		text += " through the proxies on " + strings.Join(in.Proxies, ", ")
 	}
 	return text
 }

@@ -29,7 +29,7 @@ func incident() *Incident {
 		Durability: policy.SemiSync, Proxies: []string{"n1", "n2"},
 		Events: []event.Event{
 			{At: at.Add(-time.Hour), Cluster: "main", By: "bob", Message: "Too old."},
-			{At: at.Add(-time.Minute), Cluster: "main", By: "ann (token ops)", Message: "Ended the downtime of a:3306."},
+			{At: at.Add(-time.Minute), Cluster: "main", By: "ann (token ops)", Message: "Ended the downtime for a:3306."},
 			{At: at, Cluster: "other", By: "eve", Message: "Another cluster."},
 		},
 	}
@@ -47,8 +47,8 @@ func TestAReportAnswersTheQuestionsOfAReview(t *testing.T) {
 			}
 			got := b.String()
 			for _, want := range []string{"Failover of main on 2027-01-08", "Remora promoted b:3306",
-				"at most 900 ms (02:59:59.700 to 03:00:00.600 UTC) through the proxies of n1, n2",
-				"no acknowledged transaction", "promote b:3306", "40 ms", "Ended the downtime of a:3306. By ann (token ops).",
+				"at most 900 ms (02:59:59.700 to 03:00:00.600 UTC) through the proxies on n1, n2",
+				"no acknowledged transaction", "promote b:3306", "40 ms", "Ended the downtime for a:3306. By ann (token ops).",
 				"exit code 1", "network"} {
 				if !strings.Contains(got, want) {
 					t.Errorf("the report lacks %q", want)

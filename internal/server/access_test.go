@@ -92,8 +92,7 @@ func TestARefusalNamesTheTokenAndBothRoles(t *testing.T) {
 	n := leading()
 	c := client(t, serve(t, n, "secret"), withToken(n, "grafana", access.Read))
 	_, err := c.Recover(t.Context(), "main", api.RecoveryRequest{Request: failover.Request{Kind: failover.KindSwitchover}})
-	want := "token grafana has the role read, and POST /v1/clusters/main/switchover needs the role operate: use a " +
-		"token with that role"
+	want := "token grafana has the read role, but POST /v1/clusters/main/switchover requires the operate role"
 	if !errors.Is(err, api.ErrForbidden) || !strings.HasSuffix(err.Error(), want) {
 		t.Errorf("%v\nwant %s", err, want)
 	}
@@ -129,7 +128,7 @@ func TestTheFirstTokenClosesTheAPIForUsers(t *testing.T) {
 	s := serve(t, n, "")
 	open := client(t, s, "")
 	if _, err := open.CreateToken(t.Context(), api.TokenRequest{Name: "grafana", Role: "read"}); err == nil ||
-		!strings.Contains(err.Error(), "the first one must have the role admin") {
+		!strings.Contains(err.Error(), "the first token must have the admin role") {
 		t.Errorf("a first token that could not create others: %v", err)
 	}
 	first, err := open.CreateToken(t.Context(), api.TokenRequest{Name: "first", Role: "admin", By: "ana"})
@@ -157,7 +156,7 @@ func TestASidecarCannotUseTheNameOfAnother(t *testing.T) {
 	n.requests()
 	if _, err := (peer.Client{Client: c}).Heartbeat(t.Context(), peer.Heartbeat{Node: "n3"}); !errors.Is(err,
 		api.ErrForbidden) ||
-		!strings.Contains(err.Error(), `names node "n3", and the certificate belongs to n2`) {
+		!strings.Contains(err.Error(), `claims to be from node "n3", but the certificate belongs to n2`) {
 		t.Errorf("a heartbeat in another's name: %v", err)
 	}
 	if _, err := (peer.Client{Client: c}).Confirm(t.Context(), peer.ConfirmRequest{Node: "n3"}); !errors.Is(err,

@@ -46,7 +46,7 @@ func callerOf(r *http.Request) caller {
 func CallerOf(ctx context.Context) string {
 	c, ok := ctx.Value(callerKey{}).(caller)
 	if ok && c.name == "" {
-		return "somebody (without login)"
+		return "someone (without login)"
 	}
 	return c.name
 }

@@ -37,15 +37,14 @@ func readEventQuery(r *http.Request) (q api.EventQuery, err error) {
 	q.Priority, q.Audit = int(min(number("priority", v.Get("priority")), 9)), v.Get("audit") == "true"
 	for _, k := range splitAll(v["kind"]) {
 		if !slices.Contains(event.Kinds, event.Kind(k)) {
-			return q, fmt.Errorf("%w: there is no event kind %.50q; docs/events.md lists them", api.ErrBadInput, k)
+			return q, fmt.Errorf("%w: unknown event kind %.50q; see docs/events.md", api.ErrBadInput, k)
 		}
 		q.Kinds = append(q.Kinds, event.Kind(k))
 	}
 	q.Clusters = splitAll(v["cluster"])
 	if len(q.Clusters) > maxPatterns || len(strings.Join(q.Clusters, "")) > maxPatternBytes {
-		return q, fmt.Errorf("%w: cluster: at most %d patterns and %d bytes are allowed: use * in a pattern",
-			api.ErrBadInput,
-			maxPatterns, maxPatternBytes)
+		return q, fmt.Errorf("%w: cluster: the limit is %d patterns and %d bytes; use * to match several clusters",
+			api.ErrBadInput, maxPatterns, maxPatternBytes)
 	}
 	for _, pattern := range q.Clusters {
 		if _, err := path.Match(pattern, ""); err != nil {

@@ -64,7 +64,7 @@ func TestEvents(t *testing.T) {
 		})
 	}
 	_, err := c.Events(t.Context(), api.EventQuery{Filter: event.Filter{Kinds: []event.Kind{"disaster"}}})
-	if !errors.Is(err, api.ErrBadInput) || !strings.Contains(err.Error(), `there is no event kind "disaster"`) {
+	if !errors.Is(err, api.ErrBadInput) || !strings.Contains(err.Error(), `unknown event kind "disaster"`) {
 		t.Error(err)
 	}
 	for _, patterns := range [][]string{slices.Repeat([]string{"*x"}, 33), {strings.Repeat("*x", 600)}} {

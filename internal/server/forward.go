@@ -57,19 +57,17 @@ func (s *server) forwardedBy(r *http.Request) string {
 func (s *server) forward(w http.ResponseWriter, r *http.Request, failed func(error)) {
 	base, _ := s.node.Leader()
 	if base == "" {
-		failed(fmt.Errorf("%w is known to %s; a majority of the sidecars must reach each other, see `remora status`",
-			api.ErrNoLeader, s.node.Name()))
+		failed(fmt.Errorf("%w is known to %s; a majority of the sidecars must be able to reach each other (see `remora "+
+			"status`)", api.ErrNoLeader, s.node.Name()))
 		return
 	}
 	if by := s.forwardedBy(r); by != "" {
-		failed(fmt.Errorf("%w: %s forwarded this to %s, which is not the leader either "+
-			"(an election is in progress); try again",
+		failed(fmt.Errorf("%w: %s forwarded the request to %s, which is no longer the leader; try again after the election",
 			api.ErrNoLeader, by, s.node.Name()))
 		return
 	}
 	s.forwardTo(w, r, base, func(err error) {
-		failed(fmt.Errorf("%w: %s did not get an answer from the leader at %s: %w", api.ErrNoLeader, s.node.Name(), base,
-			err))
+		failed(fmt.Errorf("%w: %s got no response from the leader at %s: %w", api.ErrNoLeader, s.node.Name(), base, err))
 	})
 }
 
@@ -77,7 +75,7 @@ func (s *server) forward(w http.ResponseWriter, r *http.Request, failed func(err
 func (s *server) forwardTo(w http.ResponseWriter, r *http.Request, base string, failed func(error)) {
 	target, err := url.Parse(base)
 	if by := s.forwardedBy(r); by != "" {
-		err = fmt.Errorf("%.100s has forwarded the request already", by)
+		err = fmt.Errorf("%.100s has already forwarded this request", by)
 	}
 	if err != nil {
 		failed(err)

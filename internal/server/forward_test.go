@@ -40,11 +40,11 @@ func TestWithoutALeaderAFollowerAnswersSomeRequests(t *testing.T) {
 	dead := httptest.NewServer(http.NotFoundHandler())
 	dead.Close()
 	for name, tc := range map[string]struct{ leader, want string }{
-		"none known": {"", "no leader is known to n2; a majority of the sidecars must reach each other"},
-		"nobody listens": {dead.URL, "no leader: n2 did not get an answer from the leader at " + dead.URL + ": " +
+		"none known": {"", "no leader is known to n2; a majority of the sidecars must be able to reach each other"},
+		"nobody listens": {dead.URL, "no leader: n2 got no response from the leader at " + dead.URL + ": " +
 			dead.Listener.Addr().String() + ": it refused the connection"},
-		"a bad address":    {"http://a b", `no leader: n2 did not get an answer from the leader at http://a b: parse`},
-		"an empty address": {"http://", "no leader: n2 did not get an answer from the leader at http://: "},
+		"a bad address":    {"http://a b", `no leader: n2 got no response from the leader at http://a b: parse`},
+		"an empty address": {"http://", "no leader: n2 got no response from the leader at http://: "},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := &fakeNode{name: "n2", leader: tc.leader, status: api.Status{Node: "n2"}}
@@ -89,7 +89,7 @@ func TestARequestIsForwardedOnce(t *testing.T) {
 	for what, do := range atLeader {
 		passed.Store(0)
 		err := do(ctx, c)
-		want := "no leader: a forwarded this to b, which is not the leader either (an election is in progress); try again"
+		want := "no leader: a forwarded the request to b, which is no longer the leader; try again after the election"
 		if !errors.Is(err, api.ErrNoLeader) || !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", what, err, want)
 		}

@@ -37,7 +37,7 @@ func (s *server) guard(mux *http.ServeMux) http.Handler {
 		r.Body = bounded(w, r, need)
 		w = newTimedWriter(w, s.readTime)
 		if err := origins.Check(r); err != nil {
-			s.deny(w, http.StatusForbidden, "a web page of another origin must not change anything here: "+err.Error())
+			s.deny(w, http.StatusForbidden, "cross-origin requests are not allowed to make changes: "+err.Error())
 			return
 		}
 		if need == anybody {
@@ -123,15 +123,13 @@ func (s *server) authorize(w http.ResponseWriter, r *http.Request, need access.R
 	case err != nil:
 		w.Header().Set("WWW-Authenticate", "Bearer")
 		s.deny(w, http.StatusUnauthorized,
-			"the API token is missing or wrong, or has expired; give it with --token-file or in REMORA_TOKEN")
+			"the API token is missing, invalid or expired; pass a token with --token-file or REMORA_TOKEN")
 	case need == access.Sidecar && !c.role.Includes(need):
 		s.deny(w, http.StatusForbidden,
-			fmt.Sprintf("%s %s is for sidecars only: %s has the role %s", r.Method, r.URL.Path, c.name, c.role))
+			fmt.Sprintf("%s %s is only for sidecars, and %s has the %s role", r.Method, r.URL.Path, c.name, c.role))
 	case !c.role.Includes(need):
-		s.deny(w, http.StatusForbidden,
-			fmt.Sprintf("%s has the role %s, and %s %s needs the role %s: use a token with that role", c.name, c.role,
-				r.Method,
-				r.URL.Path, need))
+		s.deny(w, http.StatusForbidden, fmt.Sprintf("%s has the %s role, but %s %s requires the %s role", c.name, c.role,
+			r.Method, r.URL.Path, need))
 	case need == access.Sidecar:
 		next.ServeHTTP(w, withCaller(r, c))
 	default:

@@ -82,7 +82,7 @@ func (s *server) sidecarRoutes(node PeerService) []route {
 // Without certificates it accepts every name.
 func speaksFor(r *http.Request, name string) error {
 	if id, certified := access.IdentityOf(r.Context()); certified && id.Node != name {
-		return fmt.Errorf("%w: the message names node %.100q, and the certificate belongs to %s", api.ErrForbidden, name,
+		return fmt.Errorf("%w: the message claims to be from node %.100q, but the certificate belongs to %s", api.ErrForbidden, name,
 			id.Node)
 	}
 	return nil
@@ -189,7 +189,7 @@ func (s *server) clusterRoutes() []route {
 		{"POST /v1/clusters/{cluster}/downtime", access.Operate,
 			onLeader(s, func(r *http.Request, q api.DowntimeRequest) (any, error) {
 				if q.Instance == "" {
-					return nil, fmt.Errorf("%w: a downtime needs an instance, host:port", api.ErrBadInput)
+					return nil, fmt.Errorf("%w: a downtime requires an instance (host:port)", api.ErrBadInput)
 				}
 				return nil, node.Downtime(r.Context(), r.PathValue("cluster"), q)
 			})},
@@ -199,7 +199,7 @@ func (s *server) clusterRoutes() []route {
 		{"POST /v1/clusters/{cluster}/rejoin", access.Operate,
 			onLeader(s, func(r *http.Request, q api.RejoinRequest) (any, error) {
 				if q.Instance == "" {
-					return nil, fmt.Errorf("%w: a rejoin needs an instance, host:port", api.ErrBadInput)
+					return nil, fmt.Errorf("%w: a rejoin requires an instance (host:port)", api.ErrBadInput)
 				}
 				return node.Rejoin(r.Context(), r.PathValue("cluster"), q)
 			})},
@@ -260,7 +260,7 @@ func (s *server) noRoute(mux *http.ServeMux) http.HandlerFunc {
 		}
 		w.Header().Set("Allow", strings.Join(allowed, ", "))
 		s.write(w, http.StatusMethodNotAllowed,
-			api.ErrorReply{Error: fmt.Sprintf("%s %s: wrong method; this route takes %s", r.Method, r.URL.Path,
+			api.ErrorReply{Error: fmt.Sprintf("%s %s: method not allowed; use %s", r.Method, r.URL.Path,
 				strings.Join(allowed, ", "))})
 	}
 }
@@ -275,8 +275,7 @@ func handle[In any](s *server, do func(*http.Request, In) (any, error)) http.Han
 		var in In
 		if _, empty := any(in).(none); !empty {
 			if err := decode(r.Body, s.needs[r.Pattern] != access.Sidecar, &in); err != nil {
-				s.fail(w, r, fmt.Errorf("%w: the body is not the JSON that %s %s takes: %w", api.ErrBadInput, r.Method,
-					r.URL.Path, err))
+				s.fail(w, r, fmt.Errorf("%w: invalid JSON body for %s %s: %w", api.ErrBadInput, r.Method, r.URL.Path, err))
 				return
 			}
 			if err := checkTexts(&in); err != nil {
@@ -308,7 +307,7 @@ const maxText = 1000
 func checkTexts(in any) error {
 	for _, name := range []string{"ID", "Reason", "Comment"} {
 		if text := textField(in, name); text != nil && len(*text) > maxText {
-			return fmt.Errorf("%w: a reason, comment or id has more than %d bytes: shorten it", api.ErrBadInput, maxText)
+			return fmt.Errorf("%w: the reason, comment or id is longer than %d bytes", api.ErrBadInput, maxText)
 		}
 	}
 	return nil

@@ -54,7 +54,7 @@ func (s *server) events(w http.ResponseWriter, r *http.Request) {
 func (s *server) report(w http.ResponseWriter, r *http.Request) {
 	format := r.URL.Query().Get("format")
 	if !slices.Contains([]string{"", "markdown", "html"}, format) {
-		s.fail(w, r, fmt.Errorf("%w: format=%.50s: want markdown or html", api.ErrBadInput, format))
+		s.fail(w, r, fmt.Errorf("%w: format=%.50s: expected markdown or html", api.ErrBadInput, format))
 		return
 	}
 	rec, err := s.recovery(r)
@@ -98,7 +98,7 @@ func (s *server) rescuedFile(w http.ResponseWriter, r *http.Request) {
 	id, list := r.PathValue("id"), s.rescuedFiles()
 	i := slices.IndexFunc(list, func(f api.RescuedFile) bool { return f.ID == id })
 	if i < 0 {
-		s.fail(w, r, fmt.Errorf("saved transactions %.200q: %w; `remora rescued list` shows all", id, api.ErrNotFound))
+		s.fail(w, r, fmt.Errorf("saved transactions %.200q: %w; run `remora rescued list`", id, api.ErrNotFound))
 		return
 	}
 	content, base, err := s.Archive.OpenRescued(list[i])
@@ -108,7 +108,7 @@ func (s *server) rescuedFile(w http.ResponseWriter, r *http.Request) {
 		return
 	case base != "":
 		s.forwardTo(w, r, base, func(err error) {
-			s.fail(w, r, fmt.Errorf("%s has the file %s, and did not deliver it: %w", list[i].Node, list[i].File, err))
+			s.fail(w, r, fmt.Errorf("could not fetch the file from %s (%s): %w", list[i].Node, list[i].File, err))
 		})
 		return
 	}
@@ -287,7 +287,7 @@ func (s *server) writeToUser(w http.ResponseWriter, out any) {
 	defer s.unsent.Add(-size)
 	if size > largeAnswer && others > maxUnsent {
 		status, raw = s.encode(http.StatusServiceUnavailable,
-			api.ErrorReply{Error: s.node.Name() + " has too many clients that read slowly: try again, or ask another node"})
+			api.ErrorReply{Error: s.node.Name() + " has too many slow clients; try again, or use another node"})
 	}
 	s.send(w, status, raw)
 }

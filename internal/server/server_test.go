@@ -163,7 +163,7 @@ func TestRequestsNeedTheToken(t *testing.T) {
 			"/v1/health/../status", "/"} {
 			res := ask(t, s.URL, http.MethodGet, path, "", map[string]string{"Authorization": header})
 			if res.status != http.StatusUnauthorized || res.header.Get("WWW-Authenticate") != "Bearer" ||
-				!strings.Contains(res.sentence, "missing or wrong") {
+				!strings.Contains(res.sentence, "missing, invalid or expired") {
 				t.Errorf("%s with %q: %d %s", path, header, res.status, res.sentence)
 			}
 			if strings.Contains(strings.ToLower(res.body), "hunter") {
@@ -202,7 +202,7 @@ func TestTheAnswerToABadRequestContainsTheReason(t *testing.T) {
 	n := leading()
 	s := serve(t, n, "")
 	const switchover = "/v1/clusters/main/switchover"
-	notJSON := "bad request: the body is not the JSON that POST " + switchover + " takes: "
+	notJSON := "bad request: invalid JSON body for POST " + switchover + " takes: "
 	for name, tc := range map[string]struct {
 		method, path, body string
 		status             int
@@ -219,16 +219,16 @@ func TestTheAnswerToABadRequestContainsTheReason(t *testing.T) {
 		"too long":                     {"POST", switchover, `{"reason": "` + strings.Repeat("x", maxBody) + `"}`, 413, "bad request: the body is longer than 1024 KiB"},
 		"too long for a login":         {"POST", "/v1/session", `{"token": "` + strings.Repeat("x", maxLogin) + `"}`, 413, "bad request: the body is longer than 4 KiB"},
 		"too long after the value":     {"POST", switchover, `{}` + strings.Repeat(" ", maxBody), 413, "bad request: the body is longer than 1024 KiB"},
-		"a long reason":                {"POST", "/v1/pause", `{"reason": "` + strings.Repeat("x", 1001) + `"}`, 400, "bad request: a reason, comment or id has more than 1000 bytes: shorten it"},
-		"a long id":                    {"POST", switchover, `{"id": "` + strings.Repeat("x", 1001) + `"}`, 400, "bad request: a reason, comment or id has more than 1000 bytes: shorten it"},
-		"downtime without an instance": {"POST", "/v1/clusters/main/downtime", `{"for": "1h"}`, 400, "bad request: a downtime needs an instance, host:port"},
+		"a long reason":                {"POST", "/v1/pause", `{"reason": "` + strings.Repeat("x", 1001) + `"}`, 400, "bad request: the reason, comment or id is longer than 1000 bytes"},
+		"a long id":                    {"POST", switchover, `{"id": "` + strings.Repeat("x", 1001) + `"}`, 400, "bad request: the reason, comment or id is longer than 1000 bytes"},
+		"downtime without an instance": {"POST", "/v1/clusters/main/downtime", `{"for": "1h"}`, 400, "bad request: a downtime requires an instance (host:port)"},
 		"forget a bad address":         {"DELETE", "/v1/clusters/main/instances/db1:x", "", 400, `bad request: address "db1:x": port "x" is not a number from 1 to 65535`},
 		"unknown cluster":              {"GET", "/v1/clusters/none/topology", "", 404, `cluster "none": not found; configured are main`},
 		"unknown recovery":             {"GET", "/v1/recoveries/none", "", 404, "recovery \"none\": not found; `remora recoveries` lists those that are kept"},
 		"unknown route":                {"GET", "/v2/status", "", 404, "GET /v2/status: not found; docs/api.md lists the routes"},
-		"wrong method":                 {"POST", "/v1/status", "", 405, "POST /v1/status: wrong method; this route takes GET"},
-		"another wrong method":         {"GET", switchover, "", 405, "GET " + switchover + ": wrong method; this route takes POST"},
-		"put for delete":               {"PUT", "/v1/clusters/main/instances/db1:3306", "", 405, "PUT /v1/clusters/main/instances/db1:3306: wrong method; this route takes DELETE"},
+		"method not allowed":           {"POST", "/v1/status", "", 405, "POST /v1/status: method not allowed; use GET"},
+		"another wrong method":         {"GET", switchover, "", 405, "GET " + switchover + ": method not allowed; use POST"},
+		"put for delete":               {"PUT", "/v1/clusters/main/instances/db1:3306", "", 405, "PUT /v1/clusters/main/instances/db1:3306: method not allowed; use DELETE"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			res := ask(t, s.URL, tc.method, tc.path, tc.body, nil)

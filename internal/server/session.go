@@ -104,7 +104,7 @@ func (s *server) login(w http.ResponseWriter, r *http.Request) {
 	r.Header.Set("Authorization", "Bearer "+q.Token)
 	who, ok := s.session(r)
 	if !ok {
-		s.deny(w, http.StatusUnauthorized, "the token is wrong or has expired")
+		s.deny(w, http.StatusUnauthorized, "the token is invalid or expired")
 		return
 	}
 	if who.Needed {

@@ -44,11 +44,11 @@ func (s *server) createToken(r *http.Request, q api.TokenRequest) (any, error) {
 	now := time.Now()
 	switch {
 	case !q.Expires.IsZero() && !q.Expires.After(now):
-		return nil, fmt.Errorf("%w: the token would have expired at %s; it is %s", api.ErrBadInput,
+		return nil, fmt.Errorf("%w: the expiry time %s is in the past (it is now %s)", api.ErrBadInput,
 			q.Expires.Format(time.RFC3339), now.UTC().Format(time.RFC3339))
 	case callerOf(r).name == "" && role != access.Admin:
 		return nil, &api.RefusedError{Message: fmt.Sprintf(
-			"creating token %s is refused: from the first token on every caller needs one, so the first one must have the role %s to create others",
+			"cannot create token %s: the first token must have the %s role, because all later requests will require a token",
 			q.Name, access.Admin)}
 	}
 	secret := access.NewToken()

@@ -26,7 +26,7 @@ func (c *Config) authenticated() bool { return c.Secret != Secret{} || c.TLS != 
 
 func (c *Config) validateAccess(report reportFunc) {
 	if c.Secret != (Secret{}) && c.TLS != (access.Files{}) {
-		report("tls", "`secret` is given too; keep one of the two")
+		report("tls", "`secret` is also set; use only one of them")
 	}
 	checkMethod(c.Secret, c.TLS, "", report)
 	old := c.AcceptOld
@@ -41,14 +41,13 @@ func (c *Config) validateAccess(report reportFunc) {
 	}
 	switch {
 	case !c.authenticated():
-		report("accept_old", "there is no new method yet: give `secret` or `tls` too")
+		report("accept_old", "set the new `secret` or `tls` as well")
 	case given != 1:
-		report("accept_old", "give what the fleet used before, one of: plain: true, secret, tls")
+		report("accept_old", "set the previous method: plain: true, secret or tls")
 	case old.Until.IsZero():
-		report("accept_old.until", "set the end of the change, such as %s",
-			time.Now().Add(24*time.Hour).UTC().Format(time.RFC3339))
+		report("accept_old.until", "set an expiry time, such as %s", time.Now().Add(24*time.Hour).UTC().Format(time.RFC3339))
 	case time.Until(old.Until) > longestChange:
-		report("accept_old.until", "%s is too far away; an old method is accepted for %d days at most",
+		report("accept_old.until", "%s is too far in the future; the limit is %d days",
 			old.Until.Format(time.RFC3339), int(longestChange.Hours()/24))
 	}
 	if !old.ended() {
@@ -83,7 +82,7 @@ func checkMethod(s Secret, files access.Files, at string, report reportFunc) {
 	}
 	for _, f := range []struct{ key, name string }{{"ca", files.CA}, {"cert", files.Cert}, {"key", files.Key}} {
 		if f.name == "" {
-			report(at+"tls."+f.key, "give all of ca, cert and key, PEM files")
+			report(at+"tls."+f.key, "set ca, cert and key to PEM files")
 		} else if _, err := os.Stat(f.name); err != nil {
 			report(at+"tls."+f.key, "%v", err)
 		}

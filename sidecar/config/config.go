@@ -199,10 +199,8 @@ func Default() Config {
 	ms := func(n int) topology.Duration { return topology.Duration(time.Duration(n) * time.Millisecond) }
 	servers := mysql.DefaultConfig()
 	return Config{
-		Metrics: Metrics{Instances: true},
-		Raft:    Raft{Heartbeat: ms(300), Election: ms(300), Lease: ms(300)},
-		Lease:   Lease{Heartbeat: ms(200), TTL: ms(2000), FenceTime: ms(500)},
-		MySQL: MySQL{
+		Metrics: Metrics{Instances: true}, Raft: Raft{Heartbeat: ms(300), Election: ms(300), Lease: ms(300)},
+		Lease: Lease{Heartbeat: ms(200), TTL: ms(2000), FenceTime: ms(500)}, MySQL: MySQL{
 			User: "remora", TLS: servers.TLS, ReplicationTLS: servers.ReplicationTLS,
 			ConnectRetry: servers.ConnectRetry, KillAfter: servers.KillAfter,
 		},

@@ -64,11 +64,10 @@ func (c *Config) validateDiscovery(report reportFunc) {
 		at := fmt.Sprintf("discovery.allow[%d]", i)
 		if strings.Contains(pattern, "/") {
 			if network, err := netip.ParsePrefix(pattern); err != nil || network.Addr().Is4In6() {
-				report(at, "%q is not a network; write one such as 10.0.4.0/24 or 2001:db8::/64", pattern)
+				report(at, "%q is not a valid network; expected a form such as 10.0.4.0/24 or 2001:db8::/64", pattern)
 			}
 		} else if _, err := path.Match(pattern, ""); err != nil || pattern == "" {
-			report(at, "%q is not a shell pattern of host or host:port, such as db-*.example.org, and not a network, such as "+
-				"10.0.4.0/24", pattern)
+			report(at, "%q is neither a host pattern such as db-*.example.org nor a network such as 10.0.4.0/24", pattern)
 		}
 	}
 }

@@ -59,13 +59,13 @@ func parseYAML(file string, raw []byte) (*yaml.Node, error) {
 	dec := yaml.NewDecoder(bytes.NewReader(raw))
 	switch err := dec.Decode(&doc); {
 	case errors.Is(err, io.EOF):
-		return nil, fmt.Errorf("%s: the file is empty; config.yaml in the documentation is a commented example", file)
+		return nil, fmt.Errorf("%s: the file is empty; see the example config.yaml in the documentation", file)
 	case err != nil:
 		return nil, syntaxError(file, err)
 	}
 	switch err := dec.Decode(&second); {
 	case err == nil:
-		return nil, fmt.Errorf("%s:%d: a second document begins here (after ---); only one is read, so keep one", file,
+		return nil, fmt.Errorf("%s:%d: a second YAML document starts here (after ---); only one is allowed", file,
 			second.Line)
 	case !errors.Is(err, io.EOF):
 		return nil, syntaxError(file, err)
@@ -84,8 +84,7 @@ func syntaxError(file string, err error) error {
 	text := err.Error()
 	if strings.HasPrefix(text, "yaml: unknown anchor") {
 		// The error of the parser contains the name, which could be a secret at the wrong place.
-		return fmt.Errorf("%s: not YAML: a value begins with * and names no anchor; put such a text in quotes",
-			file)
+		return fmt.Errorf("%s: invalid YAML: a value starts with * but is not an alias; put it in quotes", file)
 	}
 	line := 1 // the parser omits the number of the first line
 	if m := yamlLine.FindStringSubmatch(text); m != nil {

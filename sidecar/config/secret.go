@@ -21,11 +21,11 @@ type Secret struct {
 func (s Secret) Read() (string, error) {
 	switch {
 	case s.File != "" && s.Env != "":
-		return "", errors.New("both file and env are given; keep one")
+		return "", errors.New("both file and env are set; use only one of them")
 	case s.File != "":
 		raw, err := os.ReadFile(s.File)
 		if errors.Is(err, fs.ErrPermission) {
-			err = fmt.Errorf("%w: let the user that runs Remora read the file: %s", err, LetRemoraRead(s.File))
+			err = fmt.Errorf("%w; to let Remora's user read the file, run: %s", err, LetRemoraRead(s.File))
 		}
 		if err != nil {
 			return "", err

@@ -78,14 +78,14 @@ func (c *Config) validateStores(report reportFunc) {
 		at := fmt.Sprintf("consul[%d]", i)
 		s := &c.Consul[i]
 		if len(s.Addresses) == 0 {
-			report(at+".addresses", "give at least one agent: host:port, http://…, https://… or unix:///socket")
+			report(at+".addresses", "set at least one agent address: host:port, http://…, https://… or unix:///socket")
 			continue
 		}
 		if s.Name == "" {
 			s.Name = s.Addresses[0]
 		}
 		if first, twice := names[s.Name]; twice {
-			report(at+".name", "%q is already the name of %s", s.Name, first)
+			report(at+".name", "the name %q is already used by %s", s.Name, first)
 		}
 		names[s.Name] = at
 		for j, a := range s.Addresses {
@@ -107,7 +107,7 @@ func (c *Config) validateStores(report reportFunc) {
 		orDefault(&s.Timeout, consul.DefaultTimeout)
 		orDefault(&s.Wait, consul.DefaultWait)
 		if s.Timeout < minConsulTimeout {
-			report(at+".timeout", "%s is too short; want at least %s", s.Timeout, minConsulTimeout)
+			report(at+".timeout", "%s is too short; expected at least %s", s.Timeout, minConsulTimeout)
 		}
 	}
 	destinations := map[string]string{}
@@ -125,19 +125,19 @@ func (c *Config) validateTemplate(i int, destinations map[string]string, report 
 	}
 	destinations[destination] = at
 	if len(c.Consul) == 0 {
-		report(at, "there is no Consul to render from: configure `consul` too")
+		report(at, "templates require a `consul` section")
 		return
 	}
 	store, ok := c.ConsulNamed(t.Consul)
 	switch {
 	case !ok:
-		report(at+".consul", "%q is not a name in consul", t.Consul)
+		report(at+".consul", "%q is not defined under consul", t.Consul)
 		return
 	case len(store.Addresses) == 0:
 		return // validateStores has reported this
 	case store.Datacenter != "" || store.Partition != "":
-		report(at+".consul", "%q has a datacenter or a partition, which consul-template cannot ask for; "+
-			"name a Consul without", store.Name)
+		report(at+".consul", "%q has a datacenter or partition, which templates do not support; use a Consul entry without "+
+			"them", store.Name)
 		return
 	}
 	if t.Source != "" {
@@ -187,8 +187,7 @@ func (t *Template) Adapter(c *Config, log *slog.Logger) (templates.Config, error
 	cfg := templates.Config{
 		Source: t.Source, Destination: t.Destination, Check: t.Check, Reload: t.Reload,
 		CheckTimeout: t.CheckTimeout.D(), ReloadTimeout: t.ReloadTimeout.D(), Prefix: s.Prefix, Env: t.Env,
-		Socket: t.HAProxySocket,
-		Consul: templates.Consul{Address: s.Addresses[0], TLS: templates.TLS{
+		Socket: t.HAProxySocket, Consul: templates.Consul{Address: s.Addresses[0], TLS: templates.TLS{
 			Enabled: s.TLS != ConsulTLS{}, CAFile: s.TLS.CA, CertFile: s.TLS.Cert, KeyFile: s.TLS.Key,
 			ServerName: s.TLS.ServerName, Insecure: s.TLS.Insecure,
 		}},
@@ -197,7 +196,7 @@ func (t *Template) Adapter(c *Config, log *slog.Logger) (templates.Config, error
 	if t.Permissions != "" {
 		mode, err := strconv.ParseUint(t.Permissions, 8, 32)
 		if err != nil {
-			return cfg, fmt.Errorf("%q; give octal digits such as \"0640\"", t.Permissions)
+			return cfg, fmt.Errorf("invalid mode %q; use octal digits such as \"0640\"", t.Permissions)
 		}
 		cfg.Permissions = fs.FileMode(mode)
 	}

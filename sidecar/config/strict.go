@@ -67,7 +67,7 @@ func (c *problemList) check(n *yaml.Node, t reflect.Type, at string) {
 	default:
 		given := map[yaml.Kind]string{yaml.MappingNode: "keys are", yaml.SequenceNode: "a list is",
 			yaml.ScalarNode: "a single value is"}
-		c.add(n.Line, "%s: %s given, want %s", orTop(at), given[n.Kind], wanted(t))
+		c.add(n.Line, "%s: %s given, expected %s", orTop(at), given[n.Kind], wanted(t))
 	}
 }
 
@@ -82,7 +82,7 @@ func (c *problemList) checkMapping(n *yaml.Node, t reflect.Type, at string) {
 		key, value := n.Content[i], n.Content[i+1]
 		path := strings.TrimPrefix(at+"."+key.Value, ".")
 		if first, twice := seen[key.Value]; twice {
-			c.add(key.Line, "%s is given twice, first in line %d", path, first)
+			c.add(key.Line, "%s is set twice; the first occurrence is on line %d", path, first)
 		}
 		seen[key.Value] = key.Line
 		if t.Kind() == reflect.Map {
@@ -91,7 +91,7 @@ func (c *problemList) checkMapping(n *yaml.Node, t reflect.Type, at string) {
 		}
 		field, allowed := yamlField(t, key.Value)
 		if field == nil {
-			c.add(key.Line, "%s is not a key of Remora's configuration; allowed here: %s", path, strings.Join(allowed, ", "))
+			c.add(key.Line, "unknown key %s; valid keys here: %s", path, strings.Join(allowed, ", "))
 			continue
 		}
 		c.check(value, field, path)
@@ -107,7 +107,7 @@ func (c *problemList) checkSecret(n *yaml.Node, t reflect.Type, at string) {
 		ok = field != nil && n.Content[i+1].Kind == yaml.ScalarNode
 	}
 	if !ok {
-		c.add(n.Line, "%s: secrets are not allowed in this file; want %s", at, wanted(t))
+		c.add(n.Line, "%s: do not put secrets in this file; expected %s", at, wanted(t))
 		return
 	}
 	c.checkMapping(n, t, at)
@@ -118,7 +118,7 @@ func (c *problemList) checkScalar(n *yaml.Node, t reflect.Type, at string) {
 	err := n.Decode(v.Interface())
 	_, text := v.Interface().(encoding.TextUnmarshaler)
 	if err == nil && t.Kind() == reflect.Int && !text && n.ShortTag() != "!!int" {
-		err = errors.New("yaml.v3 would cut its fraction off")
+		err = errors.New("it must be a whole number")
 	}
 	if err == nil && t.Kind() == reflect.Float64 && (math.IsNaN(v.Elem().Float()) || math.IsInf(v.Elem().Float(), 0)) {
 		err = errors.New("not finite")
@@ -157,7 +157,7 @@ func wanted(t reflect.Type) string {
 	case reflect.Slice:
 		return "a list"
 	case reflect.Map:
-		return "names with what belongs to each"
+		return "a map"
 	default:
 		_, allowed := yamlField(t, "")
 		return "keys of " + strings.Join(allowed, ", ")

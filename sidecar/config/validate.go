@@ -40,7 +40,7 @@ func (c *Config) validate(report reportFunc) {
 	c.validateSecrets(report)
 	c.validateAdapters(report)
 	if len(c.Clusters) == 0 {
-		report("clusters", "name at least one replication cluster")
+		report("clusters", "define at least one cluster")
 	}
 	validatePolicy(c.Policy, "policy", report)
 	validateMode(c.Mode, "mode", report)
@@ -52,16 +52,16 @@ func (c *Config) validate(report reportFunc) {
 
 func (c *Config) validateNodes(report reportFunc) {
 	if len(c.Nodes) == 0 {
-		report("nodes", "list every sidecar, each with name, raft and api; or find them by `join`")
+		report("nodes", "list every sidecar with its name, raft and api, or use `join` to discover them")
 		return
 	}
 	names, addrs := map[string]string{}, map[string]string{}
 	for i, n := range c.Nodes {
 		at := fmt.Sprintf("nodes[%d]", i)
 		if !namePattern.MatchString(n.Name) {
-			report(at+".name", "%q is not a name; use letters, digits, - and _", n.Name)
+			report(at+".name", "invalid name %q; use letters, digits, - and _", n.Name)
 		} else if first, twice := names[n.Name]; twice {
-			report(at+".name", "%q is already the name of %s", n.Name, first)
+			report(at+".name", "the name %q is already used by %s", n.Name, first)
 		} else {
 			names[n.Name] = at
 		}
@@ -70,7 +70,7 @@ func (c *Config) validateNodes(report reportFunc) {
 			if err != nil {
 				report(at+"."+a.key, "%v", err)
 			} else if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
-				report(at+"."+a.key, "%q names no host; give the one at which the other nodes reach it", a.addr)
+				report(at+"."+a.key, "%q has no host; use the address that the other nodes connect to", a.addr)
 			} else if first, twice := addrs[a.addr]; twice {
 				report(at+"."+a.key, "%q is already %s", a.addr, first)
 			} else {
@@ -100,8 +100,7 @@ func (c *Config) validateListeners(report reportFunc) {
 	for i, host := range c.API.Hosts {
 		if !hostPattern.MatchString(host) {
 			report(fmt.Sprintf("api.hosts[%d]", i),
-				"%q is not a host name; give it without a port, such as remora.example.com",
-				host)
+				"%q is not a host name; use a name without a port, such as remora.example.com", host)
 		}
 	}
 	for _, l := range []struct {
@@ -122,8 +121,9 @@ func (c *Config) validateListeners(report reportFunc) {
 		}
 	}
 	if len(open) > 0 && !c.authenticated() {
-		report("secret", "it is missing. Other machines can reach %s, so the sidecars must prove to each other who "+
-			"they are. Type `remora secret new /etc/remora/secret`, copy that file to every node, and add to each configuration: secret: {file: /etc/remora/secret}", strings.Join(open, " and "))
+		report("secret", "a secret is required, because other hosts can reach %s. Run `remora secret new "+
+			"/etc/remora/secret`, copy that file to every node, and add this to each configuration: secret: {file: "+
+			"/etc/remora/secret}", strings.Join(open, " and "))
 	}
 }
 
@@ -140,30 +140,30 @@ func (c *Config) validateTimes(report reportFunc) {
 		have topology.Duration
 	}{{"heartbeat", r.Heartbeat}, {"election", r.Election}, {"lease", r.Lease}} {
 		if d.have < minRaftTime {
-			report("raft."+d.key, "%s is too short; want at least %s", d.have, minRaftTime)
+			report("raft."+d.key, "%s is too short; expected at least %s", d.have, minRaftTime)
 		}
 	}
 	if r.Lease > r.Heartbeat {
-		report("raft.lease", "%s is longer than raft.heartbeat (%s); want at most that", r.Lease, r.Heartbeat)
+		report("raft.lease", "%s must not be longer than raft.heartbeat (%s)", r.Lease, r.Heartbeat)
 	}
 	if r.Election < r.Heartbeat {
-		report("raft.election", "%s is shorter than raft.heartbeat (%s); want at least that", r.Election, r.Heartbeat)
+		report("raft.election", "%s must not be shorter than raft.heartbeat (%s)", r.Election, r.Heartbeat)
 	}
 	positive(report, "lease.heartbeat", l.Heartbeat)
 	positive(report, "lease.fence_time", l.FenceTime)
 	for key, d := range map[string]topology.Duration{"lease.ttl": l.TTL, "lease.fence_time": l.FenceTime} {
 		if d > LongestLease {
-			report(key, "%s; want at most %s: a failover may wait for it", d, LongestLease)
+			report(key, "%s is too long; the maximum is %s, because a failover may have to wait this long", d, LongestLease)
 		}
 	}
 	if l.File != "" && !filepath.IsAbs(l.File) {
 		report("lease.file", "%q is not an absolute path", l.File)
 	}
 	if l.TTL < 4*l.Heartbeat {
-		report("lease.ttl", "%s is too short for a heartbeat every %s; want at least four of them", l.TTL, l.Heartbeat)
+		report("lease.ttl", "%s is too short; it must be at least four times the heartbeat interval (%s)", l.TTL, l.Heartbeat)
 	}
 	if l.TTL <= 2*r.Election {
-		report("lease.ttl", "%s would run out during an election (raft.election is %s); want more than twice that", l.TTL,
+		report("lease.ttl", "%s could expire during an election; it must be more than twice raft.election (%s)", l.TTL,
 			r.Election)
 	}
 }
@@ -184,7 +184,7 @@ func (c *Config) validateSecrets(report reportFunc) {
 
 func (c *Config) validateAdapters(report reportFunc) {
 	if c.MySQL.User == "" {
-		report("mysql.user", "name the account that Remora logs in with")
+		report("mysql.user", "set the account that Remora logs in with")
 	}
 	if oneOf(report, "mysql.replication_tls", c.MySQL.ReplicationTLS, mysql.TLSOff, "on", mysql.TLSVerify) {
 		if err := mysql.CheckReplicationTLS(c.MySQL.ReplicationTLS, c.MySQL.ReplicationTLSFiles); err != nil {
@@ -215,7 +215,7 @@ func (c *Config) validateAdapters(report reportFunc) {
 	}
 	oneOf(report, "log.format", c.Log.Format, "text", "json")
 	if _, err := splitAddr(c.ProxySQL.Admin); err != nil && !c.Self().Witness {
-		report("proxysql.admin", "%v; give this node's ProxySQL admin interface, or make the node a witness", err)
+		report("proxysql.admin", "%v; set the address of this node's ProxySQL admin interface, or make the node a witness", err)
 	}
 	positive(report, "proxysql.timeout", c.ProxySQL.Timeout)
 	c.validateCutoff(report)
@@ -224,17 +224,17 @@ func (c *Config) validateAdapters(report reportFunc) {
 func (c *Config) validateWatch(report reportFunc) {
 	w := c.Sharding
 	if w.MinInstances < 0 {
-		report("sharding.min_instances", "%d is not a number of instances; 0 means: always share", w.MinInstances)
+		report("sharding.min_instances", "%d is not a valid number of instances; use 0 to always shard", w.MinInstances)
 	}
 	if w.PrimaryObservers < 1 {
-		report("sharding.primary_observers", "%d; at least 1 sidecar is to watch each primary, 3 are better",
-			w.PrimaryObservers)
+		report("sharding.primary_observers", "%d is too low; each primary needs at least 1 sidecar to monitor it, and 3 "+
+			"are recommended", w.PrimaryObservers)
 	}
 	if w.ReplicaObservers < 1 {
-		report("sharding.replica_observers", "%d; at least 1 sidecar is to watch each instance", w.ReplicaObservers)
+		report("sharding.replica_observers", "%d is too low; each instance needs at least 1 sidecar to monitor it", w.ReplicaObservers)
 	}
 	if every := w.ReadInterval.D(); every < 0 || every > time.Minute {
-		report("sharding.read_interval", "%s; allowed: 0s, which reads at each detection.interval, to 1m", every)
+		report("sharding.read_interval", "%s is out of range; use 0s (probe at every detection.interval) to 1m", every)
 	}
 }
 
@@ -255,9 +255,9 @@ func (c *Config) validateCutoff(report reportFunc) {
 	}
 	if half := c.Lease.FenceTime / 2; sum > half {
 		report("proxysql.fencing",
-			"its methods may take %s, but half of lease.fence_time, the time for them, is %s; raise fence_time to %s", sum,
-			half,
-			2*sum)
+			"the methods can take %s in total, but they must finish within half of lease.fence_time (%s); raise fence_time to "+
+				"%s", sum,
+			half, 2*sum)
 	}
 }
 
@@ -273,18 +273,18 @@ func (r *Cutoff) validate(at string, report reportFunc) {
 		{"user", r.User != "", []string{Filter}},
 	} {
 		if key.given && !slices.Contains(key.methods, r.Method) {
-			report(at+"."+key.name, "is for the method %s, not for %s", strings.Join(key.methods, " or "), r.Method)
+			report(at+"."+key.name, "applies to the %s method, not to %s", strings.Join(key.methods, " or "), r.Method)
 		}
 	}
 	switch {
 	case r.Method == Stop && (r.PIDFile == "") == (len(r.Command) == 0):
-		report(at, "give the method stop a pid_file of ProxySQL or a command that stops it, and not both")
+		report(at, "the stop method requires either pid_file or command, but not both")
 	case r.PIDFile != "" && !filepath.IsAbs(r.PIDFile):
 		report(at+".pid_file", "%q is not an absolute path", r.PIDFile)
 	case r.Method == Hook && len(r.Command) == 0:
-		report(at, "give the method hook a command, a list of words")
+		report(at, "the hook method requires a command, as a list of arguments")
 	case r.Method == Filter && r.User == "":
-		report(at, "give the method filter the user that ProxySQL runs as")
+		report(at, "the filter method requires the user that ProxySQL runs as")
 	}
 }
 
@@ -298,7 +298,7 @@ func (c *Config) validateCluster(name string, used usedValues, report reportFunc
 	at := "clusters." + name
 	cl := c.Clusters[name]
 	if !namePattern.MatchString(name) {
-		report(at, "%q is not a name; use letters, digits, - and _", name)
+		report(at, "invalid name %q; use letters, digits, - and _", name)
 	}
 	cl.Seeds = topology.SortAddrs(cl.Seeds)
 	c.Clusters[name] = cl
@@ -306,11 +306,11 @@ func (c *Config) validateCluster(name string, used usedValues, report reportFunc
 		validateMode(cl.Mode, at+".mode", report)
 	}
 	if len(cl.Seeds) == 0 {
-		report(at+".seeds", "give at least one server, host:port; the others are found through it")
+		report(at+".seeds", "set at least one server (host:port); Remora discovers the others through it")
 	}
 	for _, seed := range cl.Seeds {
 		if other, twice := used.seeds[seed]; twice {
-			report(at+".seeds", "%s is already a seed of %s; a server belongs to one cluster", seed, other)
+			report(at+".seeds", "%s is already a seed of cluster %s; a server can belong to only one cluster", seed, other)
 		}
 		used.seeds[seed] = name
 	}
@@ -319,10 +319,9 @@ func (c *Config) validateCluster(name string, used usedValues, report reportFunc
 		hg   int
 	}{{"writer", cl.Hostgroups.Writer}, {"reader", cl.Hostgroups.Reader}} {
 		if g.hg <= 0 {
-			report(at+".hostgroups."+g.role, "%d; give a ProxySQL hostgroup from 1", g.hg)
+			report(at+".hostgroups."+g.role, "invalid hostgroup %d; the minimum is 1", g.hg)
 		} else if other, twice := used.hostgroups[g.hg]; twice {
-			report(at+".hostgroups."+g.role, "hostgroup %d is already the %s; each belongs to one role of one cluster",
-				g.hg, other)
+			report(at+".hostgroups."+g.role, "hostgroup %d is already the %s; each hostgroup can be used only once", g.hg, other)
 		} else {
 			used.hostgroups[g.hg] = g.role + " of " + name
 		}
@@ -371,7 +370,7 @@ func validatePolicy(p policy.Policy, at string, report reportFunc) {
 
 func positive(report reportFunc, path string, have topology.Duration) {
 	if have <= 0 {
-		report(path, "%s; want more than 0s", have)
+		report(path, "%s; expected more than 0s", have)
 	}
 }
 

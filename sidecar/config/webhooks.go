@@ -80,16 +80,16 @@ func (c *Config) validateWebhooks(report reportFunc) {
 	for i := range c.Webhooks {
 		at, w := fmt.Sprintf("webhooks[%d]", i), &c.Webhooks[i]
 		if !namePattern.MatchString(w.Name) {
-			report(at+".name", "%q is not a name; use letters, digits, - and _", w.Name)
+			report(at+".name", "invalid name %q; use letters, digits, - and _", w.Name)
 		} else if first, twice := names[w.Name]; twice {
-			report(at+".name", "%q is already the name of %s", w.Name, first)
+			report(at+".name", "the name %q is already used by %s", w.Name, first)
 		}
 		names[w.Name] = at
 		orDefault(&w.Timeout, events.DefaultTimeout)
 		positive(report, at+".timeout", w.Timeout)
 		for _, k := range w.Kinds {
 			if !slices.Contains(event.Kinds, k) {
-				report(at+".kinds", "there is no event kind %q; docs/events.md lists them", k)
+				report(at+".kinds", "unknown event kind %q; see docs/events.md", k)
 			}
 		}
 		for _, pattern := range w.Clusters {
@@ -102,11 +102,11 @@ func (c *Config) validateWebhooks(report reportFunc) {
 		}
 		for _, name := range slices.Sorted(maps.Keys(w.Headers)) {
 			if http.CanonicalHeaderKey(name) == "Authorization" {
-				report(at+".headers", "secrets are not allowed in this file; use token for the header Authorization")
+				report(at+".headers", "do not put secrets in this file; use token to set the Authorization header")
 			}
 		}
 		if (w.URL == "") == (w.URLFrom == Secret{}) {
-			report(at+".url", "give either url or url_from")
+			report(at+".url", "set either url or url_from")
 			continue
 		}
 		a, err := w.Adapter()
@@ -116,7 +116,7 @@ func (c *Config) validateWebhooks(report reportFunc) {
 		}
 		// The error must not contain the URL, which can be a secret.
 		if u, err := url.Parse(a.URL); err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" {
-			report(at+".url", "it is not an address such as https://alerts.example.com/remora")
+			report(at+".url", "expected a URL such as https://alerts.example.com/remora")
 		}
 		if _, err := events.NewWebhooks([]events.Webhook{a}, nil); err != nil {
 			report(at+".ca", "%v", err)

@@ -87,7 +87,7 @@ func (r *Recorder) Add(x event.Event) {
 	}
 	r.mu.Unlock()
 	if full {
-		r.Log.Warn("event not recorded", "event", x.Kind, "message", x.Message, "error", "too many events wait")
+		r.Log.Warn("event not recorded", "event", x.Kind, "message", x.Message, "error", "too many events are queued")
 	}
 	r.notify()
 }
@@ -167,7 +167,7 @@ func (r *Recorder) record(ctx context.Context) (remains bool) {
 	if config := configOf(state); r.config != config {
 		if cmd.Config = r.config; config != "" && r.config != "" {
 			cmd.Events = append(cmd.Events, event.Event{At: now, Kind: event.ConfigChanged,
-				Message: "The leader uses another configuration of the clusters than the one before."})
+				Message: "The new leader has a different cluster configuration than the previous leader."})
 		}
 	}
 	for cluster := range r.changed {

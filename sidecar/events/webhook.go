@@ -114,7 +114,7 @@ func (w *Webhook) client() (*http.Client, error) {
 func checkRedirect(r *http.Request, via []*http.Request) error {
 	first := via[0]
 	if r.URL.Host != first.URL.Host || r.URL.Scheme != first.URL.Scheme || r.Method != first.Method || len(via) > 3 {
-		return errors.New("it redirects to another address: correct the URL")
+		return errors.New("the server redirects to another address; correct the URL")
 	}
 	return nil
 }

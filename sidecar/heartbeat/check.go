@@ -37,14 +37,12 @@ func (r *Receiver) checkHeartbeat(h *peer.Heartbeat, state *ledger.State) error 
 	h.Problems, h.Notices = truncateMessages(h.Problems), truncateMessages(h.Notices)
 	h.LoginFailures = truncateRefusals(h.LoginFailures)
 	if h.TTL > config.LongestLease || h.FenceTime > config.LongestLease {
-		return fmt.Errorf("%w: heartbeat of %s: lease.ttl %s and lease.fence_time %s: at most %s are possible; correct "+
-			"its configuration",
-			api.ErrBadInput, h.Node, h.TTL, h.FenceTime, config.LongestLease)
+		return fmt.Errorf("%w: heartbeat from %s: lease.ttl (%s) and lease.fence_time (%s) must not exceed %s; correct "+
+			"that sidecar's configuration", api.ErrBadInput, h.Node, h.TTL, h.FenceTime, config.LongestLease)
 	}
 	if newest := newestEpoch(*h); newest > max(MaxEpochAhead, state.Base+state.Index) {
-		return fmt.Errorf("%w: heartbeat of %s: it claims to have acknowledged epoch %d, and the ledger is at %d: no "+
-			"ledger reaches such an epoch; "+
-			"stop that sidecar, remove %s from its data_dir, restart its ProxySQL and start the sidecar again",
+		return fmt.Errorf("%w: heartbeat from %s: it reports the invalid epoch %d, while the ledger is at %d. Stop that "+
+			"sidecar, remove %s from its data_dir, restart its ProxySQL, and start the sidecar again",
 			api.ErrBadInput, h.Node, newest, state.Base+state.Index, config.AcknowledgedFile)
 	}
 	return nil

@@ -35,7 +35,7 @@ var ignoredFields = map[string]string{
 	"Source.AppliedTo":          "grows with every transaction",
 	"Source.Lag":                "a difference above one second is sent",
 	"Source.LastLag":            "grows with time; a stopped thread is sent",
-	"Source.PartialTransaction": "matters only while the source is silent, which is sent",
+	"Source.PartialTransaction": "matters only while the source is not reporting, which is sent",
 	"Source.Silence":            "more than the heartbeat period is sent",
 	"SemiSync.Waiting":          "only a change to or from 0 is sent",
 	"View.At":                   "is part of the confirmation",

@@ -207,8 +207,7 @@ func (e *Evidence) Proxies(cluster string, nodes []string, now time.Duration, ho
 		p, fenced := topology.Proxy{}, false
 		if r := e.Nodes[name]; r != nil {
 			p, fenced = r.Proxies[cluster], r.fenced
-			p.Seen, p.WritesHeldAt, p.WritesOpenedAt = r.heard, r.writeChanges[cluster].stopped,
-				r.writeChanges[cluster].started
+			p.Seen, p.WritesHeldAt, p.WritesOpenedAt = r.heard, r.writeChanges[cluster].stopped, r.writeChanges[cluster].started
 		}
 		e.mu.Unlock()
 		// After the end of the lease, the sidecar fences its proxy, but not if it cannot reach it.

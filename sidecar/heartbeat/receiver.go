@@ -55,7 +55,7 @@ func (r *Receiver) Receive(ctx context.Context, h peer.Heartbeat) (peer.Heartbea
 		return peer.HeartbeatReply{}, err
 	}
 	if !r.Evidence.Add(h, time.Now()) {
-		return peer.HeartbeatReply{}, fmt.Errorf("%w: heartbeat %d of %q was overtaken by a newer one", api.ErrBadInput,
+		return peer.HeartbeatReply{}, fmt.Errorf("%w: heartbeat %d from %q arrived after a newer one", api.ErrBadInput,
 			h.Seq, h.Node)
 	}
 	reply := peer.HeartbeatReply{Leader: r.Config.Node, Term: r.Term, ProcessedSeq: r.Evidence.completeSeq(h.Node)}
@@ -78,9 +78,8 @@ func (r *Receiver) Receive(ctx context.Context, h peer.Heartbeat) (peer.Heartbea
 	// The confirmation must start after the request arrived. A leader that was replaced or frozen may
 	// not know it. Its lease could then last longer than the new leader waits.
 	if err := r.Consensus.Verify(ctx); err != nil {
-		return peer.HeartbeatReply{}, fmt.Errorf("heartbeat of %s: no lease is granted, for %w: %w", h.Node,
-			api.ErrNotLeader,
-			err)
+		return peer.HeartbeatReply{}, fmt.Errorf("heartbeat from %s: no lease was granted, because %w: %w", h.Node,
+			api.ErrNotLeader, err)
 	}
 	reply.Index = r.Consensus.State().Index
 	reply.Lease = r.Config.Lease.TTL
@@ -140,9 +139,9 @@ func (r *Receiver) leaseRefusal(h peer.Heartbeat) string {
 	case waits == "":
 		return ""
 	case len(h.Problems) > 0:
-		return fmt.Sprintf("%s waits for its proxy, and %s", waits, strings.Join(h.Problems, "; "))
+		return fmt.Sprintf("%s is waiting for its proxy, and %s", waits, strings.Join(h.Problems, "; "))
 	case late:
-		return fmt.Sprintf("%s waits for its proxy, and its ledger is behind, for %s now", waits,
+		return fmt.Sprintf("%s is waiting for its proxy, and its ledger has been behind for %s", waits,
 			behind.Round(100*time.Millisecond))
 	}
 	return ""
@@ -158,7 +157,7 @@ func (r *Receiver) waitingOldPrimary(node string, state *ledger.State) string {
 			continue
 		}
 		if report.Proxies[cluster].Epoch < last.Intent.Epoch {
-			return fmt.Sprintf("%s of cluster %s, primary before the %s %s,", last.Intent.From, cluster, last.Intent.Kind,
+			return fmt.Sprintf("%s in cluster %s, which was the primary before %s %s,", last.Intent.From, cluster, last.Intent.Kind,
 				last.Intent.ID)
 		}
 	}

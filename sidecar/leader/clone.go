@@ -39,7 +39,7 @@ func (d *dataCloner) clone(ctx context.Context, step failover.Step) error {
 	brokenOff := d.cloneBegun(step.Target)
 	if _, err := d.proposer.Commit(ctx, ledger.Command{BeginClone: &ledger.BeginClone{Cluster: d.cluster,
 		Cloning: failover.Cloning{Instance: step.Target, Donor: step.Source}}}); err != nil {
-		return fmt.Errorf("%s: its start could not be committed, so nothing was changed: %w", step, err)
+		return fmt.Errorf("%s: Remora could not record the start, so nothing was changed: %w", step, err)
 	}
 	err := d.withdrawReads(ctx, step.Target)
 	if err == nil {
@@ -62,8 +62,7 @@ func (d *dataCloner) endClone(ctx context.Context, a topology.Addr, unchanged bo
 			return err
 		}
 		if async.Sleep(ctx, cloneCommit); ctx.Err() != nil {
-			return fmt.Errorf("%s has its data, but that could not be committed, so they count as lost until `remora rejoin "+
-				"--restored`: %w", a, err)
+			return fmt.Errorf("%s was cloned, but Remora could not record this; run `remora rejoin --restored`: %w", a, err)
 		}
 	}
 }
@@ -79,17 +78,16 @@ func (d *dataCloner) withdrawReads(ctx context.Context, a topology.Addr) error {
 		nodes := routing.NodesStillReading(&c.Snapshot, a)
 		switch {
 		case c.Intent != nil:
-			return fmt.Errorf("%s %s has priority, so nothing was changed; try again when it has ended", c.Intent.Kind,
+			return fmt.Errorf("%s %s is running, so nothing was changed; try again when it has finished", c.Intent.Kind,
 				c.Intent.ID)
 		case !c.Snapshot.Instance(c.Snapshot.Route.Writer).Fresh():
-			return fmt.Errorf("primary %s cannot be read any more, so nothing was changed", c.Snapshot.Route.Writer)
+			return fmt.Errorf("primary %s is no longer available, so nothing was changed", c.Snapshot.Route.Writer)
 		case len(nodes) == 0:
 			return nil
 		}
 		if async.Sleep(ctx, IdleCycle); ctx.Err() != nil {
-			return fmt.Errorf("the proxies of %s may still send reads to %s, so nothing was changed; if a sidecar has "+
-				"stopped, start it, or stop its ProxySQL and run `remora node confirm-fenced`",
-				strings.Join(nodes, ", "), a)
+			return fmt.Errorf("the proxies on %s may still send reads to %s, so nothing was changed. If a sidecar is stopped, "+
+				"start it, or stop its ProxySQL and run `remora node confirm-fenced`", strings.Join(nodes, ", "), a)
 		}
 	}
 }
@@ -126,7 +124,7 @@ func (d *dataCloner) copyData(ctx context.Context, step failover.Step) error {
 	d.log.Info("clone command ended", "cluster", d.cluster, "instance", step.Target, "donor", step.Source,
 		"exit", out.Exit, "took", out.Took, "output", out.Output)
 	if out.Err != nil {
-		return fmt.Errorf("the clone command: %w; it said: %s; %w", out.Err, out.Output, failover.ErrDataGone)
+		return fmt.Errorf("the clone command failed: %w; output: %s; %w", out.Err, out.Output, failover.ErrDataGone)
 	}
 	return nil
 }

@@ -275,7 +275,7 @@ func (ctl *Controller) begin(ctx context.Context, c *failover.Case, dec failover
 		ctl.preparer.awaitShortTransactions(ctx, dec.Intent)
 	}
 	if err := ctl.Ports.Consensus.Verify(ctx); err != nil {
-		return fmt.Errorf("%s: %s was decided, but this node may no longer be the leader: %w", ctl.cluster,
+		return fmt.Errorf("%s: the %s was not started, because this node may no longer be the leader: %w", ctl.cluster,
 			dec.Intent.Kind, err)
 	}
 	ctl.repairs.cancelAll()
@@ -286,8 +286,7 @@ func (ctl *Controller) begin(ctx context.Context, c *failover.Case, dec failover
 		return fmt.Errorf("%s: commit the %s: %w", ctl.cluster, dec.Intent.Kind, err)
 	}
 	ctl.Log.Info("recovery started", "cluster", ctl.cluster, "kind", dec.Intent.Kind, "from", dec.Intent.From,
-		"to", dec.Intent.To,
-		"epoch", res.Epoch, "reason", dec.Intent.Reason, "evidence", dec.Intent.Evidence)
+		"to", dec.Intent.To, "epoch", res.Epoch, "reason", dec.Intent.Reason, "evidence", dec.Intent.Evidence)
 	return nil
 }
 
@@ -349,7 +348,7 @@ func (ctl *Controller) launch(ctx context.Context, c *failover.Case, dec failove
 	}
 	ctx, stop := ctl.untilTermEnds(ctx)
 	defer stop()
-	ctl.setSentence(fmt.Sprintf("%s; hooks %s run before it", dec.Message, point))
+	ctl.setSentence(fmt.Sprintf("%s; running the %s hooks first", dec.Message, point))
 	results, err := ctl.hooks.before(ctx, c, point, dec.Intent)
 	if err != nil {
 		return dec, err
@@ -357,14 +356,14 @@ func (ctl *Controller) launch(ctx context.Context, c *failover.Case, dec failove
 	if n := len(results); n > 0 && stopsRecovery(c, results[n-1]) && !dec.Intent.Forced {
 		r := failover.Refusal{
 			Rule: "hook", Subject: dec.Intent.From, Message: hookFailed(results[n-1]), Overridable: true,
-			Remedy: fmt.Sprintf("let it succeed, or set may_fail; its output is in `remora recoveries %s`", dec.Intent.ID),
+			Remedy: fmt.Sprintf("fix the hook, or set may_fail; `remora recoveries %s` shows its output", dec.Intent.ID),
 		}
 		return dec, ctl.decline(ctx, c, dec.Intent, results, r)
 	}
 	if ctl.hooks.pauseOf(c) != nil || len(results) < len(c.Policy.Hooks.At(point)) {
 		r := failover.Refusal{Rule: "paused", Subject: dec.Intent.From,
-			Message: "the cluster was paused while its hooks ran",
-			Remedy:  "when the work is done, end the pause as `remora status` says"}
+			Message: "the cluster was paused while the hooks were running",
+			Remedy:  "when the maintenance is finished, run the resume command that `remora status` shows"}
 		return dec, ctl.decline(ctx, c, dec.Intent, results, r)
 	}
 	now, unread := ctl.readAll(ctx, c.Request)
@@ -372,8 +371,8 @@ func (ctl *Controller) launch(ctx context.Context, c *failover.Case, dec failove
 	if v.Decision.Intent == nil {
 		r := failover.Refusal{
 			Rule: "hook", Subject: dec.Intent.From,
-			Message: "after its hooks had run it was no longer necessary: " + v.Decision.Message,
-			Remedy:  "nothing needs to change; request it again if you still want it",
+			Message: "the recovery was no longer needed after the hooks ran: " + v.Decision.Message,
+			Remedy:  "no action is needed; repeat the request if you still want the change",
 		}
 		return v.Decision, ctl.decline(ctx, &now, dec.Intent, results, r)
 	}

@@ -49,7 +49,7 @@ func (s *discovery) keepAway(found []topology.Addr) {
 		}
 		s.notAllowed = append(s.notAllowed, a)
 		s.log.Warn("discovered server is not allowed", "cluster", s.cluster, "instance", a,
-			"action", "add it to discovery.allow, or stop it from registering as a replica")
+			"action", "add the address to discovery.allow, or stop the server from registering as a replica")
 	}
 }
 
@@ -97,8 +97,7 @@ func (s *discovery) discover(ctx context.Context, c *failover.Case) (some, recor
 		s.mu.Lock()
 		s.foreign = c.Foreign
 		s.mu.Unlock()
-		s.log.Info("instances belong to another cluster",
-			"cluster", s.cluster, "instances", topology.JoinAddrs(c.Foreign))
+		s.log.Info("instances belong to another cluster", "cluster", s.cluster, "instances", topology.JoinAddrs(c.Foreign))
 	}
 	if found = s.limit(topology.SortAddrs(found), len(known)); len(found) == 0 {
 		return false, false
@@ -153,8 +152,7 @@ func separateConsumers(c *failover.Case, cl *ledger.Cluster, seeds []topology.Ad
 		}
 		_, identified := cl.Server(i.Addr)
 		isSource := slices.ContainsFunc(cl.Recoveries, func(r failover.Recovery) bool { return r.Intent.From == i.Addr })
-		if identified || isSource || i.Addr == cl.Route.Writer || cl.Route.Reads(i.Addr) ||
-			slices.Contains(seeds, i.Addr) ||
+		if identified || isSource || i.Addr == cl.Route.Writer || cl.Route.Reads(i.Addr) || slices.Contains(seeds, i.Addr) ||
 			slices.ContainsFunc(cl.Clonings, func(x failover.Cloning) bool { return x.Instance == i.Addr }) {
 			return false
 		}
@@ -166,8 +164,7 @@ func separateConsumers(c *failover.Case, cl *ledger.Cluster, seeds []topology.Ad
 // forgetConsumers removes the consumers that have disconnected from the ledger.
 func (s *discovery) forgetConsumers(ctx context.Context, c *failover.Case) {
 	for _, a := range diagnosis.DisconnectedConsumers(c) {
-		if _, err := s.proposer.Commit(ctx,
-			ledger.Command{Forget: &ledger.Forget{Cluster: s.cluster, Addr: a}}); err != nil {
+		if _, err := s.proposer.Commit(ctx, ledger.Command{Forget: &ledger.Forget{Cluster: s.cluster, Addr: a}}); err != nil {
 			s.log.Debug("consumer not forgotten", "cluster", s.cluster, "instance", a, "error", err)
 		}
 	}

@@ -35,8 +35,7 @@ func TestAnAutomaticRejoinIsAnEvent(t *testing.T) {
 		s.source[fake.B] = "" // as after its return from a failure
 		s.mu.Unlock()
 		fake.AdvanceTime(10 * time.Second)
-		s.want("events", s.events(event.Rejoin), fmt.Sprintf("rejoin  %s replicates from %s now, because %s has no source, "+
-			"and primary %s has all of its transactions.", fake.B, fake.A, fake.B, fake.A))
+		s.want("events", s.events(event.Rejoin), fmt.Sprintf("rejoin  %s now replicates from %s, because %s has no source, and primary %s has all of its transactions.", fake.B, fake.A, fake.B, fake.A))
 	})
 }
 
@@ -57,7 +56,7 @@ func TestTheLeaderRecordsTheEndOfAPauseAndOfADowntime(t *testing.T) {
 			"resumed  The pause of cluster main expired.")
 		fake.AdvanceTime(time.Minute)
 		s.want("events after the downtime", s.events(event.DowntimeEnded),
-			"downtime_ended  The downtime of "+string(fake.B)+" expired.")
+			"downtime_ended  The downtime for "+string(fake.B)+" expired.")
 	})
 }
 
@@ -70,7 +69,7 @@ func TestATakeoverIsAnEventWithItsAuthor(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.want("events", s.events(event.Observed, event.Managed),
-			"observed  Remora observes main. It changes nothing there until `remora manage main`.",
-			"managed ann Remora controls main now. The primary is "+string(fake.A)+".")
+			"observed  Remora is observing main and will not change anything until you run `remora manage main`.",
+			"managed ann Remora now manages main. The primary is "+string(fake.A)+".")
 	})
 }

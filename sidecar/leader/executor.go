@@ -55,8 +55,7 @@ func (e *executor) execute(ctx context.Context, step failover.Step, also ...topo
 	}
 	res.Took = topology.Duration(time.Since(res.Started))
 	e.end(step)
-	again, stop := context.WithTimeout(context.WithoutCancel(ctx),
-		e.cfg.Clusters[e.cluster].Policy.Detection.Timeout.D())
+	again, stop := context.WithTimeout(context.WithoutCancel(ctx), e.cfg.Clusters[e.cluster].Policy.Detection.Timeout.D())
 	defer stop()
 	e.observer.ProbeNow(again, append([]topology.Addr{step.Target}, also...), false)
 	return res, err
@@ -65,7 +64,7 @@ func (e *executor) execute(ctx context.Context, step failover.Step, also ...topo
 // perform executes a step. The caller must have verified the leadership.
 func (e *executor) perform(ctx context.Context, step failover.Step) error {
 	if e.observes() {
-		return fmt.Errorf("%s: Remora only observes cluster %s, so nothing was changed", step, e.cluster)
+		return fmt.Errorf("%s: cluster %s is in observe mode, so nothing was changed", step, e.cluster)
 	}
 	if act := e.leaderActs[step.Act]; act != nil {
 		return act(ctx, step)
@@ -78,7 +77,7 @@ func (e *executor) perform(ctx context.Context, step failover.Step) error {
 func (e *executor) locate(ctx context.Context, step failover.Step) error {
 	locator := e.locator
 	if locator == nil {
-		return fmt.Errorf("%s: positions in binary logs are not read here", step)
+		return fmt.Errorf("%s: this sidecar cannot read binary log positions", step)
 	}
 	anchor, err := locator.Locate(ctx, step)
 	if err != nil {
@@ -86,7 +85,7 @@ func (e *executor) locate(ctx context.Context, step failover.Step) error {
 	}
 	in := e.raft.State().Clusters[e.cluster].Intent
 	if in == nil {
-		return fmt.Errorf("%s: its recovery has ended", step)
+		return fmt.Errorf("%s: the recovery has already finished", step)
 	}
 	if _, err := e.proposer.Commit(ctx, ledger.Command{Anchor: &ledger.Anchor{Cluster: e.cluster, IntentID: in.ID,
 		Anchor: anchor}}); err != nil {

@@ -19,7 +19,7 @@ const fixTimeout = 3 * time.Second
 func (t *Term) ApplyFix(ctx context.Context, fix diagnostics.Fix, facts *doctor.Facts) error {
 	for name, d := range t.Controllers {
 		if (fix.Proxy != "" || fix.Cluster == name) && d.observes() {
-			return fmt.Errorf("not sent: Remora only observes cluster %s; `remora manage %s` ends that", name, name)
+			return fmt.Errorf("skipped, because cluster %s is in observe mode; run `remora manage %s` first", name, name)
 		}
 	}
 	ctx, stop := t.untilTermEnds(ctx)
@@ -28,13 +28,13 @@ func (t *Term) ApplyFix(ctx context.Context, fix diagnostics.Fix, facts *doctor.
 	defer cancel()
 	if fix.Proxy != "" {
 		if err := t.Ports.Consensus.Verify(ctx); err != nil {
-			return fmt.Errorf("not sent: this node may no longer be the leader: %w", err)
+			return fmt.Errorf("skipped, because this node may no longer be the leader: %w", err)
 		}
 		return t.Ports.NodeClient(fix.Proxy).FixProxy(ctx, fix)
 	}
 	d := t.Controllers[fix.Cluster]
 	if d == nil || t.Ports.Examiners[fix.Cluster] == nil {
-		return fmt.Errorf("not sent: cluster %q is not known", fix.Cluster)
+		return fmt.Errorf("skipped, because cluster %q does not exist", fix.Cluster)
 	}
 	// A fix runs as a repair. So it does not run together with another repair of the server, and a
 	// recovery cancels it.
@@ -46,7 +46,7 @@ func (t *Term) ApplyFix(ctx context.Context, fix diagnostics.Fix, facts *doctor.
 	writer := t.Ports.Consensus.State().Clusters[fix.Cluster].Desired().Writer
 	i := slices.IndexFunc(facts.Clusters, func(c doctor.Cluster) bool { return c.Name == fix.Cluster })
 	if i < 0 || facts.Clusters[i].Writer != writer {
-		return fmt.Errorf("not sent: the primary of %s has changed; try again", fix.Cluster)
+		return fmt.Errorf("skipped, because the primary of %s has changed; try again", fix.Cluster)
 	}
 	return t.Ports.Examiners[fix.Cluster].ApplyFix(ctx, fix)
 }

@@ -72,13 +72,13 @@ func (f *fitness) reason() string {
 	case len(f.trouble) > 0:
 		return f.trouble[0]
 	case f.logIns != nil && f.logIns.Servers.Count > 0:
-		return "its mysql.password is refused by " + f.logIns.Servers.String()
+		return "its mysql.password is rejected by " + f.logIns.Servers.String()
 	case len(f.unreachable) > 0:
-		return fmt.Sprintf("it cannot reach %s, which others reach", someAddrs(f.unreachable))
+		return fmt.Sprintf("it cannot reach %s, but other sidecars can", someAddrs(f.unreachable))
 	case f.refused():
-		return "its mysql.replication_password is refused by " + f.logIns.Replication.String()
+		return "its mysql.replication_password is rejected by " + f.logIns.Replication.String()
 	case !f.heard:
-		return "it is silent"
+		return "it is not reporting"
 	}
 	return ""
 }
@@ -230,7 +230,7 @@ func (t *Term) mayHandOver(self *fitness) bool {
 // handOver transfers the leadership to another node because of the problems of this one. Meanwhile
 // this node starts no recovery.
 func (t *Term) handOver(ctx context.Context, self fitness, to string) {
-	why := fmt.Sprintf("%s transfers the leadership to %s: %s", t.Config.Node, to, self.reason())
+	why := fmt.Sprintf("%s is transferring leadership to %s: %s", t.Config.Node, to, self.reason())
 	t.Log.Warn("transferring the leadership", "to", to, "reason", self.reason())
 	*t.NextHandover = time.Now().Add(handoverPause)
 	if self.refused() {
@@ -286,13 +286,13 @@ func (t *Term) TransferTo(ctx context.Context, to, why string) error {
 func (t *Term) ChooseLeader(r api.LeaderRequest) (string, error) {
 	for name, cl := range t.Ports.Consensus.State().Clusters {
 		if cl.Intent != nil {
-			return "", &api.RefusedError{Message: fmt.Sprintf("the leadership stays with %s: %s %s of cluster %s is under "+
-				"way; try again when it has ended", t.Config.Node, cl.Intent.Kind, cl.Intent.ID, name)}
+			return "", &api.RefusedError{Message: fmt.Sprintf("%s remains the leader, because %s %s in cluster %s is in "+
+				"progress; try again when it has finished", t.Config.Node, cl.Intent.Kind, cl.Intent.ID, name)}
 		}
 	}
 	if under := t.rejoinUnderWay(); under != "" {
-		return "", &api.RefusedError{Message: fmt.Sprintf("the leadership stays with %s: %s, which would be interrupted; "+
-			"try again when it has ended (`remora status`)", t.Config.Node, under)}
+		return "", &api.RefusedError{Message: fmt.Sprintf("%s remains the leader: %s, and a transfer would interrupt this; "+
+			"try again when it has finished (see `remora status`)", t.Config.Node, under)}
 	}
 	self, others := t.fitnesses()
 	self.logIns = t.Tests.LoginFailures()
@@ -310,11 +310,11 @@ func (t *Term) ChooseLeader(r api.LeaderRequest) (string, error) {
 		case words == "":
 			return o.node, nil
 		case r.To != "":
-			return "", &api.RefusedError{Message: fmt.Sprintf("the leadership stays with %s: %s would be a worse leader: "+
-				"%s; correct that, or name another node", t.Config.Node, o.node, words)}
+			return "", &api.RefusedError{Message: fmt.Sprintf("%s remains the leader, because %s is not suitable: %s; fix "+
+				"that, or choose another node", t.Config.Node, o.node, words)}
 		}
 		against = append(against, o.node+": "+words)
 	}
-	return "", &api.RefusedError{Message: fmt.Sprintf("the leadership stays with %s: no other healthy node reports "+
-		"(%s); `remora status` shows them", t.Config.Node, strings.Join(against, "; "))}
+	return "", &api.RefusedError{Message: fmt.Sprintf("%s remains the leader, because no other healthy node is "+
+		"reporting (%s); see `remora status`", t.Config.Node, strings.Join(against, "; "))}
 }

@@ -68,13 +68,13 @@ func hookFailed(r failover.HookResult) string {
 func (h *hookRunner) before(ctx context.Context, c *failover.Case, p policy.HookPoint,
 	in *failover.Intent) ([]failover.HookResult, error) {
 	if err := h.raft.Verify(ctx); err != nil {
-		return nil, fmt.Errorf("%s: %s was decided, but this node may no longer be the leader: %w", h.cluster, in.Kind, err)
+		return nil, fmt.Errorf("%s: the %s was not started, because this node may no longer be the leader: %w", h.cluster, in.Kind, err)
 	}
 	var results []failover.HookResult
 	for i := range c.Policy.Hooks.At(p) {
 		r := h.runHook(ctx, c, p, i, &failover.Recovery{Intent: *in})
 		if ctx.Err() != nil {
-			return nil, fmt.Errorf("%s: %s was interrupted because this node no longer leads, and nothing was changed",
+			return nil, fmt.Errorf("%s: %s was interrupted because this node is no longer the leader; nothing was changed",
 				h.cluster, r)
 		}
 		results = append(results, r)

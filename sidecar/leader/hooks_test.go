@@ -40,7 +40,7 @@ func TestAHookThatFailsStopsAFailoverUntilItIsTriedAgain(t *testing.T) {
 			t.Error("an intent was begun")
 		}
 		if said := d.LastVerdict().Decision.Message; !strings.Contains(said,
-			`hook before_failover 1 failed on n1: it ended with exit code 3; it said "before a said no"`) {
+			`hook before_failover 1 failed on n1: it exited with code 3; it said "before a said no"`) {
 			t.Errorf("the cluster's sentence is %s", said)
 		}
 		fake.AdvanceTime(20 * time.Second)
@@ -96,7 +96,7 @@ func TestAPrimaryThatAnswersWhileHooksRunIsNotFailedOver(t *testing.T) {
 		fake.AdvanceTime(10 * time.Second)
 		s.want("history", s.history(), "main-2 aborted, before_failover 1: 0")
 		s.want("nothing was changed", s.done())
-		if words := s.main().Recoveries[0].Error; !strings.Contains(words, "no longer necessary") {
+		if words := s.main().Recoveries[0].Error; !strings.Contains(words, "no longer needed") {
 			t.Errorf("the reason is %s", words)
 		}
 	})
@@ -114,7 +114,7 @@ func TestNoHookOfAFailoverStartsAfterAPause(t *testing.T) {
 		fake.AdvanceTime(time.Minute)
 		s.want("hooks", s.lines(), "slow")
 		s.want("nothing was changed", s.done())
-		if words := s.main().Recoveries[0].Error; !strings.Contains(words, "paused while its hooks ran") {
+		if words := s.main().Recoveries[0].Error; !strings.Contains(words, "paused while the hooks were running") {
 			t.Errorf("the reason is %s", words)
 		}
 	})
@@ -132,7 +132,7 @@ func TestAHookRefusesASwitchover(t *testing.T) {
 		var refused *api.RefusedError
 		if !errors.As(err, &refused) || len(refused.Refusals) != 1 || refused.Refusals[0].Rule != "hook" ||
 			!strings.Contains(err.Error(),
-				`hook before_switchover 2 failed on n1: it ended with exit code 3; it said "second said no"`) {
+				`hook before_switchover 2 failed on n1: it exited with code 3; it said "second said no"`) {
 			t.Errorf("the refusal is %v", err)
 		}
 		fake.AdvanceTime(time.Second)

@@ -41,8 +41,7 @@ func (f *refresher) idleStateOf(c *failover.Case, v *failover.Verdict, may bool)
 		return idleState{}
 	}
 	state := idleState{isIdle: true, isHealthy: len(v.Findings) == 0 && len(v.Repairs) == 0 &&
-		len(c.RepairAttempts) == 0 &&
-		len(c.Rejoins) == 0, at: c.Snapshot.TakenAt}
+		len(c.RepairAttempts) == 0 && len(c.Rejoins) == 0, at: c.Snapshot.TakenAt}
 	if state.isHealthy {
 		state.livenessKey = f.evidence.LivenessKey(state.at, f.clock().Boot)
 		for i := range c.Snapshot.Instances {
@@ -81,8 +80,7 @@ func (f *refresher) isUnchanged(now time.Time) bool {
 	}
 	fresh, addrs := f.cfg.Clusters[f.cluster].Policy.Detection.MaxAge.D(), f.observer.Instances(f.cluster)
 	return f.observer.CountAnswered(addrs, now, fresh)+f.evidence.CountAnswered(f.cfg.Node, addrs, now,
-		fresh) >= f.idle.freshViews &&
-		f.evidence.LivenessKey(now, f.clock().Boot) == f.idle.livenessKey
+		fresh) >= f.idle.freshViews && f.evidence.LivenessKey(now, f.clock().Boot) == f.idle.livenessKey
 }
 
 // countedFlag is a flag of one cluster. The counter says in how many clusters it is set.

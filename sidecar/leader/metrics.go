@@ -15,32 +15,30 @@ import (
 
 var (
 	clusterWrites = metric.Gauge("cluster_writes",
-		"Whether clients can write to the cluster: 1 for the current answer (yes, partly, no or unknown), 0 for the others.",
+		"Whether clients can write to the cluster. 1 for the current value (yes, partly, no or unknown), 0 for the others.",
 		"cluster", "possible")
 	clusterState = metric.Gauge("cluster_state",
 		"Always 1. The label is the current state of the cluster.", "cluster", "state")
 	clusterPaused = metric.Gauge("cluster_paused",
-		"1 while `remora pause` stops automatic failovers, rejoins and repairs of the cluster, otherwise 0.", "cluster")
-	clusterObserved = metric.Gauge("cluster_observed",
-		"1 while another tool controls the cluster and Remora only observes it, otherwise 0.", "cluster")
+		"1 if the cluster is paused with `remora pause`, otherwise 0.", "cluster")
+	clusterObserved = metric.Gauge("cluster_observed", "1 if the cluster is in observe mode, otherwise 0.", "cluster")
 	clusterFindings = metric.Gauge("cluster_findings",
-		"Findings of the cluster by code and priority (1 is the most urgent). `remora explain CODE` explains them.",
+		"Current findings by code and priority (1 is the most urgent). For details, run `remora explain CODE`.",
 		"cluster", "code", "priority")
 	failoverBlocked = metric.Gauge("cluster_failover_blocked",
-		"1 if Remora would not replace the primary if it died now. `remora help refusals` explains the rules.",
-		"cluster", "rule")
+		"1 if a rule would block a failover right now. `remora help refusals` explains the rules.", "cluster", "rule")
 	lastRecovery = metric.Gauge("cluster_last_recovery_timestamp_seconds",
-		"Time at which the last recovery of each kind (failover, switchover or outage) ended.", "cluster", "kind")
+		"End time of the last recovery of each kind (failover, switchover or outage).", "cluster", "kind")
 	lostTransactions = metric.Gauge("cluster_lost_transactions",
-		"Transactions that are known to be lost in recoveries that nobody has acknowledged with `remora ack`.", "cluster")
+		"Transactions known to be lost in recoveries that have not been acknowledged with `remora ack`.", "cluster")
 
 	instanceUp = metric.Gauge("instance_up",
-		"1 if the sidecars can read the database server, otherwise 0.", "cluster", "address")
+		"1 if the sidecars can query the database server, otherwise 0.", "cluster", "address")
 	instancePrimary = metric.Gauge("instance_primary", "1 for the primary of the cluster.", "cluster", "address")
 	instanceLag     = metric.Gauge("instance_lag_seconds",
-		"Replication lag. Missing if it is not known.", "cluster", "address")
+		"Replication lag. Absent if the lag is unknown.", "cluster", "address")
 	instanceProbe = metric.Gauge("instance_probe_seconds",
-		"Duration of the last successful probe, as the slowest sidecar measured it.", "cluster", "address")
+		"Duration of the last successful probe on the slowest sidecar.", "cluster", "address")
 )
 
 // Metrics returns the metrics that only the leader has. current returns its term, and nil on a

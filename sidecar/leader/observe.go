@@ -31,8 +31,7 @@ func (ctl *Controller) follow(ctx context.Context, c *failover.Case) bool {
 		ctl.Log.Warn("new primary not recorded", "cluster", ctl.cluster, "primary", writer, "error", err)
 		return false
 	}
-	ctl.Log.Info("another tool changed the primary", "cluster", ctl.cluster, "from", c.Snapshot.Route.Writer, "to",
-		writer)
+	ctl.Log.Info("another tool changed the primary", "cluster", ctl.cluster, "from", c.Snapshot.Route.Writer, "to", writer)
 	return true
 }
 
@@ -53,7 +52,7 @@ func (ctl *Controller) Manage(ctx context.Context, r api.ManageRequest) (reply a
 		return reply, nil
 	case len(reply.Refusals) > 0:
 		return reply, &api.RefusedError{Refusals: reply.Refusals,
-			Message: fmt.Sprintf("%s is not taken over: %s", ctl.cluster, reply.Refusals[0])}
+			Message: fmt.Sprintf("Remora cannot manage %s: %s", ctl.cluster, reply.Refusals[0])}
 	}
 	res, err := ctl.Proposer.Commit(ctx, ledger.Command{By: r.By, Manage: &ledger.Manage{Cluster: ctl.cluster,
 		Expect: c.Snapshot.Route.Epoch}})
@@ -65,8 +64,8 @@ func (ctl *Controller) Manage(ctx context.Context, r api.ManageRequest) (reply a
 	}
 	ctl.Log.Warn("cluster taken over", "cluster", ctl.cluster, "by", r.By, "epoch", res.Epoch)
 	if behind := ctl.awaitProxies(ctx, res.Epoch); len(behind) > 0 {
-		return reply, fmt.Errorf("%s is taken over, but the proxies of %s have not confirmed it after %s; "+
-			"a failover waits for them: see `remora status`", ctl.cluster, strings.Join(behind, ", "), takeoverTime)
+		return reply, fmt.Errorf("Remora now manages %s, but the proxies on %s have not confirmed this after %s. A "+
+			"failover would wait for them; see `remora status`", ctl.cluster, strings.Join(behind, ", "), takeoverTime)
 	}
 	return reply, nil
 }

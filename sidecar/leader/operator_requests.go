@@ -15,8 +15,8 @@ import (
 func (ctl *Controller) Recover(ctx context.Context, r api.RecoveryRequest) (reply api.RecoveryReply, err error) {
 	prepared := !r.DryRun && r.Kind == failover.KindSwitchover && ctl.preparer.prepare(ctx, &r.Request)
 	if !ctl.turn.take(ctx) {
-		return reply, fmt.Errorf("%s of %s: another recovery, or the hooks before it, took longer than this request "+
-			"waits; send the request again with the same id: %w", r.Kind, ctl.cluster, ctx.Err())
+		return reply, fmt.Errorf("%s of %s: timed out waiting for another recovery or its hooks; send the request again "+
+			"with the same id: %w", r.Kind, ctl.cluster, ctx.Err())
 	}
 	defer ctl.turn.end()
 	cl := ctl.Ports.Consensus.State().Clusters[ctl.cluster]
@@ -71,8 +71,7 @@ func (ctl *Controller) Recover(ctx context.Context, r api.RecoveryRequest) (repl
 func (ctl *Controller) override(ctx context.Context, in *failover.Intent) error {
 	if err := ctl.Ports.Consensus.Verify(ctx); err != nil {
 		return fmt.Errorf("%s: the %s could not be changed, because this node may no longer be the leader: %w",
-			ctl.cluster, in.Kind,
-			err)
+			ctl.cluster, in.Kind, err)
 	}
 	// This replaces a command of the plan whose outcome is unknown.
 	_, err := ctl.recovery.commit(ctx, in.ID,

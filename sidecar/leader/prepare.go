@@ -129,8 +129,7 @@ func (p *preparer) awaitReady(ctx context.Context, r *failover.Request) failover
 		lasting := func(f failover.Refusal) bool {
 			return f.Rule != "proxies" && (f.Rule != "lag" || !mayCatchUp(&c, f.Subject))
 		}
-		if len(refusals) == 0 || slices.ContainsFunc(refusals, lasting) || time.Since(began) > maxBehind ||
-			ctx.Err() != nil {
+		if len(refusals) == 0 || slices.ContainsFunc(refusals, lasting) || time.Since(began) > maxBehind || ctx.Err() != nil {
 			return c
 		}
 	}

@@ -115,8 +115,7 @@ func (r *recovery) advance(ctx context.Context, c *failover.Case) bool {
 // reopensOldPrimary says whether a stage makes the old primary writable again.
 func reopensOldPrimary(stage failover.Stage) bool {
 	return slices.ContainsFunc(stage, func(s failover.Step) bool {
-		return s.Act == failover.SetWritable ||
-			s.Act == failover.RollBack
+		return s.Act == failover.SetWritable || s.Act == failover.RollBack
 	})
 }
 

@@ -232,8 +232,7 @@ func (f *refresher) takeTurn(ctx context.Context) (end func()) {
 // instance, or everything was read a moment ago or in this turn. Otherwise an instance that nobody
 // can read again would keep other clusters waiting.
 func (f *refresher) readAgain(ctx context.Context, c *failover.Case) bool {
-	if c.Snapshot.Route.Epoch != 0 || f.readInTurn || f.unseen(c) != "" ||
-		time.Since(f.asked) < f.activity.askInterval() {
+	if c.Snapshot.Route.Epoch != 0 || f.readInTurn || f.unseen(c) != "" || time.Since(f.asked) < f.activity.askInterval() {
 		return false
 	}
 	f.readInTurn = true
@@ -327,8 +326,7 @@ func (f *refresher) unseen(c *failover.Case) topology.Addr {
 func seenByAll(i *topology.Instance, sidecars []string) bool {
 	return !slices.ContainsFunc(sidecars, func(name string) bool {
 		return !slices.ContainsFunc(i.Views, func(v topology.View) bool {
-			return v.Observer == name &&
-				v.Reach != topology.Unknown
+			return v.Observer == name && v.Reach != topology.Unknown
 		})
 	})
 }

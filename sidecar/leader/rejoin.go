@@ -90,8 +90,7 @@ func (j *rejoiner) rejoin(ctx context.Context, r api.RejoinRequest) (api.RejoinR
 		j.turn.end()
 		return j.previewRejoin(ctx, steps)
 	}
-	j.memory.noteRejoin(failover.Rejoining{Instance: r.Instance, Activity: steps[0].String(), Since: time.Now(),
-		By: r.By})
+	j.memory.noteRejoin(failover.Rejoining{Instance: r.Instance, Activity: steps[0].String(), Since: time.Now(), By: r.By})
 	j.turn.end()
 
 	done := make(chan api.RejoinReply, 1)
@@ -107,7 +106,7 @@ func (j *rejoiner) rejoin(ctx context.Context, r api.RejoinRequest) (api.RejoinR
 			return reply, nil
 		case slices.ContainsFunc(reply.Steps,
 			func(res failover.StepResult) bool { return res.Step.Act != failover.SaveErrant }):
-			return reply, fmt.Errorf("%s: the rejoin of %s failed after its start, and may have changed it: %s", j.cluster,
+			return reply, fmt.Errorf("%s: the rejoin of %s failed partway and may have changed the server: %s", j.cluster,
 				r.Instance, reply.Error)
 		default: // the server was not changed
 			return reply, &api.RefusedError{Message: fmt.Sprintf("%s: %s could not be rejoined: %s", j.cluster, r.Instance,
@@ -129,11 +128,10 @@ func (j *rejoiner) acceptRestored(ctx context.Context, r api.RejoinRequest, refu
 	}
 	if _, err := j.proposer.Commit(ctx, ledger.Command{EndClone: &ledger.EndClone{Cluster: j.cluster,
 		Instance: r.Instance}}); err != nil {
-		return "", fmt.Errorf("%s: that the data of %s are complete could not be committed: %w", j.cluster, r.Instance, err)
+		return "", fmt.Errorf("%s: could not record that the data on %s is complete: %w", j.cluster, r.Instance, err)
 	}
-	j.log.Warn("operator confirmed the restored data", "cluster", j.cluster, "instance", r.Instance,
-		"by", r.By)
-	return fmt.Sprintf("the data of %s count as complete again; ", r.Instance), nil
+	j.log.Warn("operator confirmed the restored data", "cluster", j.cluster, "instance", r.Instance, "by", r.By)
+	return fmt.Sprintf("the data on %s is now marked as complete; ", r.Instance), nil
 }
 
 // previewRejoin returns the plan, and checks whether the extra transactions could be reverted.
@@ -220,7 +218,7 @@ func (j *rejoiner) rejoinSteps(ctx context.Context, r api.RejoinRequest, steps [
 			refusal = &why
 		}
 		if !slices.Contains([]string{"stale", "primary", "divergent", "unread"}, refusal.Rule) || ctx.Err() != nil {
-			return fmt.Errorf("its data are complete, but it cannot replicate: %s", refusal)
+			return fmt.Errorf("its data is complete, but it cannot replicate: %s", refusal)
 		}
 		async.Sleep(ctx, IdleCycle)
 	}
@@ -266,8 +264,7 @@ func (j *rejoiner) readyClone(ctx context.Context, steps []failover.Step) ([]fai
 		if primary := j.raft.State().Clusters[j.cluster].Route.Writer; why != "" && step.Source != primary {
 			if donor = examiner.Examine(ctx, primary); doctor.WhyNoClone(&target, &donor) == "" {
 				steps[n].Reason, steps[n].Source, why = strings.TrimSuffix(step.Reason, string(step.Source))+string(primary),
-					primary,
-					""
+					primary, ""
 			}
 		}
 		if why != "" {
@@ -282,7 +279,7 @@ func (j *rejoiner) readyClone(ctx context.Context, steps []failover.Step) ([]fai
 func (t *Term) rejoinUnderWay() string {
 	for _, name := range slices.Sorted(maps.Keys(t.Controllers)) {
 		if r, ok := t.Controllers[name].memory.rejoinUnderWay(); ok {
-			return fmt.Sprintf("%s of cluster %s is being rejoined: %s", r.Instance, name, r.Activity)
+			return fmt.Sprintf("%s in cluster %s is being rejoined: %s", r.Instance, name, r.Activity)
 		}
 	}
 	return ""

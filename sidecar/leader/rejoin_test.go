@@ -86,7 +86,7 @@ func TestExtraTransactionsAreSavedOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, want := range []string{"b:3306, cluster main, that primary a:3306 does not have", "-- 0-1-(101..105)",
-			"INSERT INTO t", "-- The end: 5 transactions, 6 changes. 0-1-(101) are missing: their binary logs were purged"} {
+			"INSERT INTO t", "-- The end: 5 transactions, 6 changes. 0-1-(101) are missing, because their binary logs were purged"} {
 			if !strings.Contains(string(text), want) {
 				t.Errorf("the file lacks %q:\n%s", want, text)
 			}
@@ -122,7 +122,7 @@ func TestRoomForSavedTransactions(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			room, err := spaceFor("dir", tt.used, tt.free)
 			if room != tt.want || (err == nil) != (tt.want > 0) || err != nil &&
-				!strings.Contains(err.Error(), "move away the files") {
+				!strings.Contains(err.Error(), "Move the files") {
 				t.Errorf("%d bytes, %v", room, err)
 			}
 		})
@@ -234,13 +234,13 @@ func TestACloneByCommand(t *testing.T) {
 		if _, err := d.rejoiner.rejoin(patient, rejoin(false, true, false)); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("error after the client disconnected: %v", err)
 		}
-		found("RejoinUnderWay: Remora is making b:3306 a replica again: clone b:3306 from a:3306, for")
+		found("RejoinUnderWay: Remora is rejoining b:3306: clone b:3306 from a:3306 (running for")
 		if _, err := d.rejoiner.rejoin(context.Background(), rejoin(false, true, false)); err == nil ||
 			!strings.Contains(err.Error(), "clone b:3306 from a:3306 since") {
 			t.Errorf("a second one: %v", err)
 		}
 		if under := s.leading().rejoinUnderWay(); !strings.Contains(under,
-			"b:3306 of cluster main is being rejoined: clone b:3306 from a:3306") {
+			"b:3306 in cluster main is being rejoined: clone b:3306 from a:3306") {
 			t.Errorf("under way is %q", under)
 		}
 		_, err := s.leading().ChooseLeader(api.LeaderRequest{})
@@ -261,7 +261,7 @@ func TestACloneByCommand(t *testing.T) {
 
 		_, err = d.rejoiner.rejoin(context.Background(), rejoin(false, true, false))
 		if refused := (*api.RefusedError)(nil); err == nil || errors.As(err, &refused) ||
-			!strings.Contains(err.Error(), "failed after its start") {
+			!strings.Contains(err.Error(), "failed partway") {
 			t.Errorf("a clone that failed halfway: %v", err)
 		}
 		fails = false
@@ -365,7 +365,7 @@ func TestAnOperatorConfirmsRestoredData(t *testing.T) {
 				}
 				r.Restored = true
 				_, err := d.rejoiner.rejoin(context.Background(), r)
-				if (err != nil) != dead || dead && !strings.Contains(err.Error(), "the data of b:3306 count as complete again") ||
+				if (err != nil) != dead || dead && !strings.Contains(err.Error(), "the data on b:3306 is now marked as complete") ||
 					len(s.main().Clonings) != 0 {
 					t.Errorf("%v, recorded are %+v", err, s.main().Clonings)
 				}

@@ -104,7 +104,7 @@ func (r *repairs) recordRejoin(step failover.Step, failure string) {
 	x := event.Event{Kind: event.Rejoin, Cluster: r.cluster, Instance: step.Target}
 	switch {
 	case step.Act == failover.Repoint && failure == "":
-		x.Message = fmt.Sprintf("%s replicates from %s now, because %s.", step.Target, step.Source, step.Reason)
+		x.Message = fmt.Sprintf("%s now replicates from %s, because %s.", step.Target, step.Source, step.Reason)
 	case step.Act == failover.Clone && failure != "":
 		x.Message = fmt.Sprintf("The rejoin of %s failed: %s", step.Target, failure)
 	default:
@@ -188,15 +188,14 @@ func (r *repairs) awaitEndAt(ctx context.Context, a topology.Addr) error {
 func (r *repairs) awaitEnd(ctx context.Context, a topology.Addr) error {
 	r.mu.Lock()
 	under := slices.DeleteFunc(slices.Clone(r.running), func(m *runningRepair) bool {
-		return m.step.Act.Info().LongRunning ||
-			a != "" && m.step.Target != a
+		return m.step.Act.Info().LongRunning || a != "" && m.step.Target != a
 	})
 	r.mu.Unlock()
 	for _, m := range under {
 		select {
 		case <-m.ended:
 		case <-ctx.Done():
-			return fmt.Errorf("the repair %q was cancelled and has not ended; check whether the server answers: %w", m.step,
+			return fmt.Errorf("the repair %q was cancelled but has not stopped; check whether the server is responding: %w", m.step,
 				ctx.Err())
 		}
 	}
@@ -226,11 +225,11 @@ func (r *repairs) beginExclusive(ctx context.Context, step failover.Step) (conte
 	}
 	defer r.turn.end()
 	if r.raft.State().Clusters[r.cluster].Intent != nil {
-		return ctx, nil, fmt.Errorf("%s: a recovery has priority; try again when it has ended", step)
+		return ctx, nil, fmt.Errorf("%s: a recovery is running; try again when it has finished", step)
 	}
 	ctx, m := r.begin(ctx, step)
 	if m == nil {
-		return ctx, nil, fmt.Errorf("%s: another repair has just begun there; try again", step)
+		return ctx, nil, fmt.Errorf("%s: another repair has just started on this server; try again", step)
 	}
 	return ctx, m, nil
 }

@@ -149,7 +149,7 @@ func TestARecoveryStepWaitsForTheRepairOfItsServer(t *testing.T) {
 		d.repairs.cancelAll()
 		res := d.recovery.act(context.Background(), failover.Step{Act: failover.SetReadOnly, Target: fake.C,
 			Wait: policy.Duration(time.Second)})
-		if !strings.Contains(res.Error, `the repair "repoint c:3306 to a:3306" was cancelled and has not ended`) ||
+		if !strings.Contains(res.Error, `the repair "repoint c:3306 to a:3306" was cancelled but has not stopped`) ||
 			res.Took.D() != time.Second {
 			t.Errorf("%+v", res)
 		}
@@ -267,7 +267,7 @@ func TestARecoveryCancelsTheRepointOfARejoin(t *testing.T) {
 			t.Errorf("after %s: %+v", time.Since(began), res)
 		}
 		s.begin(t, failover.KindFailover)
-		if res := d.rejoiner.runStep(context.Background(), step); !strings.Contains(res.Error, "a recovery has priority") {
+		if res := d.rejoiner.runStep(context.Background(), step); !strings.Contains(res.Error, "a recovery is running") {
 			t.Errorf("in a recovery: %+v", res)
 		}
 	})

@@ -50,7 +50,7 @@ type extraTransactions struct {
 // too, but rescue returns an error.
 func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) error {
 	if e.cfg.DataDir == "" {
-		return errors.New("it cannot be saved: data_dir is not configured on " + e.cfg.Node)
+		return errors.New("the transactions cannot be saved, because data_dir is not configured on " + e.cfg.Node)
 	}
 	rescuer := e.rescuer
 	if rescuer == nil {
@@ -85,17 +85,17 @@ func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) erro
 		var notes []string
 		if saved.Truncated {
 			notes = append(notes,
-				fmt.Sprintf("TRUNCATED: the next transaction is too large, or with it all would be more than %d MiB; that and "+
-					"all after it are missing", limit>>20))
+				fmt.Sprintf("TRUNCATED: the next transaction would exceed the limit of %d MiB, so it and all later transactions "+
+					"are missing", limit>>20))
 		}
 		if !saved.Purged.Empty() {
-			notes = append(notes, fmt.Sprintf("%s are missing: their binary logs were purged", saved.Purged))
+			notes = append(notes, fmt.Sprintf("%s are missing, because their binary logs were purged", saved.Purged))
 		}
 		if !saved.NotFound.Empty() {
-			notes = append(notes, fmt.Sprintf("%s are missing: no binary log of the server has them", saved.NotFound))
+			notes = append(notes, fmt.Sprintf("%s are missing, because they are not in the server's binary logs", saved.NotFound))
 		}
 		if saved.Comments > 0 {
-			notes = append(notes, fmt.Sprintf("%d of the changes are comments only or inexact, for %s", saved.Comments,
+			notes = append(notes, fmt.Sprintf("%d changes are inexact or saved only as comments, because %s", saved.Comments,
 				saved.Why))
 		}
 		r.Transactions, r.Changes, r.Note = saved.Transactions, saved.Changes, strings.Join(notes, "; ")
@@ -108,7 +108,7 @@ func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) erro
 	}
 	_, err = e.proposer.Commit(ctx, ledger.Command{Rescue: &ledger.Rescue{Cluster: e.cluster, Rescued: r}})
 	if err != nil {
-		return fmt.Errorf("transactions of %s are in %s, and that could not be recorded: %w", step.Target, r.File, err)
+		return fmt.Errorf("the transactions from %s were saved in %s, but Remora could not record this: %w", step.Target, r.File, err)
 	}
 	e.log.Warn("extra transactions saved", "cluster", e.cluster, "instance", step.Target, "set", step.Until.String(),
 		"file", r.File, "note", r.Note)
@@ -135,7 +135,7 @@ SET time_zone='+00:00', sql_mode='NO_AUTO_VALUE_ON_ZERO';
 func rescueSpace(dir string) (int, error) {
 	files, err := os.ReadDir(dir)
 	if err != nil {
-		return 0, fmt.Errorf("look at the saved transactions: %w", err)
+		return 0, fmt.Errorf("list the saved transactions: %w", err)
 	}
 	var used int64
 	for _, f := range files {
@@ -145,7 +145,7 @@ func rescueSpace(dir string) (int, error) {
 	}
 	free, _, err := host.DiskSpace(dir)
 	if err != nil {
-		return 0, fmt.Errorf("ask for the free space of %s: %w", dir, err)
+		return 0, fmt.Errorf("check the free space in %s: %w", dir, err)
 	}
 	return spaceFor(dir, used, int64(free))
 }
@@ -159,8 +159,8 @@ func spaceFor(dir string, used, free int64) (int, error) {
 		room = max(room, min(small, rescuedLimit-used))
 	}
 	if room < small {
-		return 0, fmt.Errorf("there is no room for more: %s has %d MiB of at most %d MiB, and its disk has %d MiB free, "+
-			"of which %d MiB are kept for raft; move away the files that you have checked",
+		return 0, fmt.Errorf("not enough space: %s uses %d MiB of its %d MiB limit, and the disk has %d MiB free, of which "+
+			"%d MiB are reserved for raft. Move the files that you have already checked",
 			dir, used>>20, int64(rescuedLimit>>20), free>>20, int64(rescueReserve>>20))
 	}
 	return int(room), nil

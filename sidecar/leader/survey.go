@@ -55,8 +55,7 @@ func (s *survey) caseOf(cluster string, request *failover.Request, rejoining []t
 	route := cl.Route
 	route.Cluster, route.Instances = cluster, cl.Instances
 	c := failover.Case{
-		Version: failover.CaseVersion,
-		Snapshot: topology.Snapshot{
+		Version: failover.CaseVersion, Snapshot: topology.Snapshot{
 			Cluster: cluster, TakenAt: now, Observers: observers, Route: route,
 			Instances: s.instances(cluster, observers, now, rejoining, waited),
 			Proxies: s.evidence.Proxies(cluster, s.nodesThatMayRoute(cluster, state), s.clock().Boot,

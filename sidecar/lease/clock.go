@@ -54,9 +54,9 @@ func jumped(before, now Instant) string {
 	}
 	switch set := now.Wall.Sub(before.Wall) - ran; {
 	case set > jumpBound:
-		return fmt.Sprintf("the time of day jumped ahead by %s", set.Round(time.Millisecond))
+		return fmt.Sprintf("the system clock jumped forward by %s", set.Round(time.Millisecond))
 	case set < -jumpBound:
-		return fmt.Sprintf("the time of day jumped back by %s", (-set).Round(time.Millisecond))
+		return fmt.Sprintf("the system clock jumped back by %s", (-set).Round(time.Millisecond))
 	}
 	return ""
 }

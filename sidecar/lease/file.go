@@ -66,9 +66,9 @@ func ParseRecord(raw []byte) (Record, error) {
 func (n *Record) Check(boot string, now time.Duration) error {
 	switch {
 	case n.BootID == "" || n.BootID != boot:
-		return fmt.Errorf("%w: it was written before the machine started", ErrUnknown)
+		return fmt.Errorf("%w: it was written before the last boot", ErrUnknown)
 	case n.UntilBoottimeNs > now && n.UntilBoottimeNs-now > min(n.TTLNs, config.LongestLease.D()):
-		return fmt.Errorf("%w: its end is later than a lease can last", ErrUnknown)
+		return fmt.Errorf("%w: its expiry time is too far in the future", ErrUnknown)
 	case n.UntilBoottimeNs <= now:
 		return ErrExpired
 	}
@@ -119,7 +119,7 @@ func (f *File) Keep(ctx context.Context, heartbeat time.Duration, log *slog.Logg
 			now = err.Error()
 		}
 		if now != failed && now != "" {
-			log.Warn("lease file not written", "effect", "the watchdog fences this node", "error", now)
+			log.Warn("lease file not written", "effect", "the watchdog will fence this node", "error", now)
 		} else if now != failed {
 			log.Info("lease file written again")
 		}

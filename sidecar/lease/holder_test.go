@@ -24,9 +24,9 @@ func TestJumpsOfClocksAreDetected(t *testing.T) {
 		{"a clock that a time server corrects slowly", time.Second, time.Second, 1100 * time.Millisecond, ""},
 		{"a suspend", 3 * time.Second, time.Second, 3 * time.Second, "suspended for 2s"},
 		{"a suspend before the system time is corrected", 3 * time.Second, time.Second, time.Second, "suspended for 2s"},
-		{"set ahead", time.Second, time.Second, time.Minute, "ahead by 59s"},
+		{"set ahead", time.Second, time.Second, time.Minute, "forward by 59s"},
 		{"set back", time.Second, time.Second, -time.Minute, "back by 1m1s"},
-		{"restored from an image", 0, 0, time.Hour, "ahead by 1h0m0s"},
+		{"restored from an image", 0, 0, time.Hour, "forward by 1h0m0s"},
 	} {
 		now := Instant{Boot: before.Boot + tc.boot, Mono: before.Mono + tc.mono, Wall: before.Wall.Add(tc.wall)}
 		if got := jumped(before, now); got != tc.want && !(tc.want != "" && strings.HasSuffix(got, tc.want)) {

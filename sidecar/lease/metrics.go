@@ -4,8 +4,8 @@ import "github.com/remora-ha/remora/internal/metric"
 
 var (
 	leaseLeft = metric.Gauge("lease_remaining_seconds",
-		"Remaining time of this node's lease. 0: its ProxySQL may not send writes.")
-	leaseLosses = metric.Counter("lease_losses_total", "Leases that ended because they were not renewed in time.")
+		"Time remaining on this node's lease. At 0, its ProxySQL must not route writes.")
+	leaseLosses = metric.Counter("lease_losses_total", "Leases that expired because they were not renewed in time.")
 )
 
 // Metrics returns the metrics of the lease.

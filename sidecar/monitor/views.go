@@ -21,8 +21,7 @@ func differs(a, b *topology.State) bool {
 		return a != b
 	}
 	if a.Lost.Empty() != b.Lost.Empty() || a.ReadOnly != b.ReadOnly || a.SuperReadOnly != b.SuperReadOnly ||
-		(a.Obstacle() == "") != (b.Obstacle() == "") ||
-		len(a.Sources) != len(b.Sources) ||
+		(a.Obstacle() == "") != (b.Obstacle() == "") || len(a.Sources) != len(b.Sources) ||
 		!slices.Equal(a.Replicas, b.Replicas) || a.SemiSync.SourceActive != b.SemiSync.SourceActive {
 		return true
 	}

@@ -100,7 +100,7 @@ func stateOf(p *topology.Proxy, epoch uint64) api.ProxyState {
 
 // Unexamined is what a leader knows about a cluster before its first examination.
 var Unexamined = failover.Verdict{State: failover.StateUnknown, Writes: failover.Writes{
-	Possible: failover.WritesUnknown, Cause: "The leader was elected a moment ago and has not examined the cluster yet."}}
+	Possible: failover.WritesUnknown, Cause: "The leader was just elected and has not checked the cluster yet."}}
 
 // unexamined is the overview of a cluster before the first examination of a term.
 func unexamined(name string) Cluster {

@@ -112,16 +112,16 @@ func TestAStreamGetsEverythingAndThenOnlyChanges(t *testing.T) {
 		if took := time.Since(began); took > 100*time.Millisecond || second.Event != "change" ||
 			names(change.Clusters) != "[c2]" || change.Availability.Cluster != "c2" ||
 			change.Nodes[1].ProxyState != api.ProxyBehind ||
-			change.Nodes[0].ProxyState != api.ProxyUnknown || change.Nodes[0].ProxyFault != "does not answer" {
+			change.Nodes[0].ProxyState != api.ProxyUnknown || change.Nodes[0].ProxyFault != "is not responding" {
 			t.Errorf("%s after %s: %s", second.Event, took, second.Data)
 		}
 
-		o.Set(examined("c1", "Primary a:3306 is dead. It has not answered for 1.2s."))
+		o.Set(examined("c1", "Primary a:3306 is dead. It has not responded for 1.2s."))
 		change, third := next[api.FleetChange](t, fast, second.Version, time.Second)
 		if names(change.Clusters) != "[c1]" || change.Nodes != nil || change.Availability.More != 1 {
 			t.Errorf("%s", third.Data)
 		}
-		o.Set(examined("c1", "Primary a:3306 is dead. It has not answered for 1.3s."))
+		o.Set(examined("c1", "Primary a:3306 is dead. It has not responded for 1.3s."))
 		if _, m := next[api.FleetChange](t, fast, third.Version, time.Second); m.Event != "" {
 			t.Errorf("only a duration changed, and there is an event: %s", m.Data)
 		}

@@ -51,7 +51,7 @@ func OpenAcknowledged(dir string) (*Acknowledged, error) {
 		err = a.parse(raw)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the epochs that were acknowledged: %s: %w; remove it if this node's ledger is complete",
+		return nil, fmt.Errorf("read the acknowledged epochs: %s: %w; remove the file if this node's ledger is intact",
 			path, err)
 	}
 	return a, nil
@@ -120,7 +120,7 @@ func (a *Acknowledged) wait(ctx context.Context, cluster string, epoch uint64) e
 		select {
 		case <-done:
 		case <-ctx.Done():
-			return fmt.Errorf("write %s: the disk does not answer: %w", config.AcknowledgedFile, ctx.Err())
+			return fmt.Errorf("write %s: the disk is not responding: %w", config.AcknowledgedFile, ctx.Err())
 		}
 	}
 }

@@ -71,7 +71,7 @@ func TestDiskThatHangsDelaysNoCaller(t *testing.T) {
 	a.Note("main", 7)
 	bounded, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
-	if err := a.wait(bounded, "main", 7); err == nil || !strings.Contains(err.Error(), "the disk does not answer") {
+	if err := a.wait(bounded, "main", 7); err == nil || !strings.Contains(err.Error(), "the disk is not responding") {
 		t.Errorf("%v", err)
 	}
 	go func() {

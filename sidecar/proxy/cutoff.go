@@ -66,15 +66,15 @@ func NewCutoff(methods []config.Cutoff, admin string, log *slog.Logger) (Cutoff,
 		case c.Method == config.Filter:
 			uid, err := lookUpUser(c.User)
 			if err != nil {
-				return nil, fmt.Errorf("proxysql.fencing: filter: %w; name the user that ProxySQL runs as", err)
+				return nil, fmt.Errorf("proxysql.fencing: filter: %w; set the user that ProxySQL runs as", err)
 			}
 			if uid == os.Getuid() {
-				return nil, fmt.Errorf("proxysql.fencing: filter: %s is Remora's own user, which would be cut off as well; "+
-					"let ProxySQL run as another one", c.User)
+				return nil, fmt.Errorf("proxysql.fencing: filter: Remora also runs as %s and would block itself; run ProxySQL as "+
+					"a different user", c.User)
 			}
 			l.methods = append(l.methods, filterMethod{uid, c.Timeout.D()})
 		case c.Method != config.Hook:
-			return nil, fmt.Errorf("proxysql.fencing: %q is not a method; use stop, filter or hook", c.Method)
+			return nil, fmt.Errorf("proxysql.fencing: unknown method %q; use stop, filter or hook", c.Method)
 		default:
 			l.methods = append(l.methods, hookMethod{command{c.Command, c.Timeout.D()}})
 		}

@@ -51,7 +51,7 @@ func deleteTable(cluster string) string {
 // open connection when it sends its next packet.
 func (r filterMethod) rules(ctx context.Context, cluster string, servers []topology.Addr) (string, error) {
 	if len(servers) == 0 {
-		return "", fmt.Errorf("no server of %s is known", cluster)
+		return "", fmt.Errorf("cluster %s has no known servers", cluster)
 	}
 	table := "inet remora_" + cluster
 	list := []string{

@@ -34,16 +34,16 @@ func (r stopMethod) cut(ctx context.Context, _ string, _ []topology.Addr) error 
 	}
 	pid, err := strconv.Atoi(strings.TrimSpace(string(raw)))
 	if err != nil || pid <= 1 {
-		return fmt.Errorf("stop ProxySQL: %s holds %q, which is no process", r.pidFile, strings.TrimSpace(string(raw)))
+		return fmt.Errorf("stop ProxySQL: %s contains %q, which is not a process ID", r.pidFile, strings.TrimSpace(string(raw)))
 	}
 	p, err := process.Read(pid)
 	switch {
 	case err != nil || p.Ended:
 		// After a SIGTERM the parent has ended, but its ProxySQL can still run.
-		return fmt.Errorf("stop ProxySQL: process %d of %s has ended; its ProxySQL, if one is left, is not known", pid,
-			r.pidFile)
+		return fmt.Errorf("stop ProxySQL: process %d from %s has exited, and Remora cannot tell whether another ProxySQL "+
+			"process is still running", pid, r.pidFile)
 	case !strings.HasPrefix(p.Name, "proxysql"):
-		return fmt.Errorf("stop ProxySQL: process %d of %s is %q, and nothing was done to it", pid, r.pidFile, p.Name)
+		return fmt.Errorf("stop ProxySQL: process %d from %s is %q, so Remora did not stop it", pid, r.pidFile, p.Name)
 	}
 	if err := host.Freeze(pid); err != nil {
 		return fmt.Errorf("stop ProxySQL: signal process %d: %w", pid, err)
@@ -89,7 +89,7 @@ func (r stopCommandMethod) cut(ctx context.Context, cluster string, servers []to
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return fmt.Errorf("stop ProxySQL: %s succeeded, but somebody still listens on %s", strings.Join(r.args, " "),
+			return fmt.Errorf("stop ProxySQL: %s succeeded, but something is still listening on %s", strings.Join(r.args, " "),
 				r.admin)
 		}
 	}

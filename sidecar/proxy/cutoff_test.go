@@ -94,7 +94,7 @@ func TestStopEndsParentAndChildren(t *testing.T) {
 func TestAForeignProcessIsNotStopped(t *testing.T) {
 	file := startParent(t, "postgres")
 	cut, err := runCutoff(t, config.Cutoff{Method: config.Stop, PIDFile: file})
-	if err == nil || cut.Method != "" || !strings.Contains(err.Error(), `is "postgres", and nothing was done to it`) {
+	if err == nil || cut.Method != "" || !strings.Contains(err.Error(), `is "postgres", so Remora did not stop it`) {
 		t.Errorf("%+v, %v", cut, err)
 	}
 	if p, err := process.Read(fake.ReadPID(t, file)); err != nil || p.Ended {
@@ -104,8 +104,8 @@ func TestAForeignProcessIsNotStopped(t *testing.T) {
 
 func TestInvalidPIDFileStopsNothing(t *testing.T) {
 	dir := t.TempDir()
-	for text, want := range map[string]string{"": "which is no process", "1\n": "which is no process",
-		"-5": "which is no process", "4194305": "has ended"} {
+	for text, want := range map[string]string{"": "which is not a process ID", "1\n": "which is not a process ID",
+		"-5": "which is not a process ID", "4194305": "has ended"} {
 		file := filepath.Join(dir, "pid")
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -153,7 +153,7 @@ func TestStopCommandIsVerified(t *testing.T) {
 		t.Fatal(err)
 	}
 	if cut, err := l.Disconnect(t.Context(), "main", nil); err == nil ||
-		!strings.Contains(err.Error(), "somebody still listens") {
+		!strings.Contains(err.Error(), "something is still listening") {
 		t.Errorf("%+v, %v", cut, err)
 	}
 	_ = listener.Close()

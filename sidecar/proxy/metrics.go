@@ -6,14 +6,14 @@ import (
 )
 
 var (
-	proxyUp = metric.Gauge("proxy_up", "1 if this node's ProxySQL answers Remora, otherwise 0.")
+	proxyUp = metric.Gauge("proxy_up", "1 if this node's ProxySQL responds to Remora, otherwise 0.")
 	routed  = metric.Gauge("proxy_clusters",
-		"Clusters by what this node's ProxySQL does with their writes: open (sends them to the primary), paused, fenced "+
-			"(refuses them) or unknown.", "writes")
+		"Number of clusters by write mode in this node's ProxySQL: open (routed to the primary), paused, fenced (rejected) "+
+			"or unknown.", "writes")
 	behind = metric.Gauge("proxy_clusters_behind",
-		"Clusters whose newest route this node's ProxySQL has not applied.")
+		"Number of clusters whose current route has not been applied to this node's ProxySQL.")
 	fencings = metric.Counter("proxy_fencings_total",
-		"Times that this node fenced a cluster in its ProxySQL because it had no lease or an old ledger.")
+		"Number of times this node fenced a cluster in its ProxySQL because it had no lease or its ledger was behind.")
 )
 
 // writesUnknown is the label for a cluster whose writes may go anywhere.

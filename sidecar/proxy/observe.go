@@ -57,7 +57,7 @@ func (k *reconciler) observe(ctx context.Context, want topology.Route) time.Dura
 		return CheckInterval
 	}
 	if p.Conflict != "" && hg.RemoveConflicts {
-		p.Drift = append(p.Drift, fmt.Sprintf("remove what also manages the hostgroups: %s", p.Conflict))
+		p.Drift = append(p.Drift, fmt.Sprintf("remove the conflicting hostgroup settings: %s", p.Conflict))
 		p.Conflict = ""
 	}
 	k.logged = ""

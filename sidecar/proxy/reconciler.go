@@ -134,7 +134,7 @@ func (k *reconciler) step(ctx context.Context) time.Duration {
 	}
 	if acked := k.Acknowledged.epoch(k.cluster); want.Epoch < acked {
 		return k.fence(ctx, k.Config.Lease.FenceTime.D(),
-			fmt.Sprintf("the ledger is at epoch %d and this node has acknowledged %d", want.Epoch, acked))
+			fmt.Sprintf("the ledger is at epoch %d, but this node has acknowledged epoch %d", want.Epoch, acked))
 	}
 	k.fenced = notFenced
 	bounded, cancel := k.whileLeased(ctx)
@@ -176,7 +176,7 @@ func (k *reconciler) staysOpenWithoutLease() bool {
 }
 
 // errLeaseEnds is the cause when the end of the lease cancels a request to ProxySQL.
-var errLeaseEnds = errors.New("the lease ended meanwhile")
+var errLeaseEnds = errors.New("the lease expired in the meantime")
 
 // whileLeased returns a context that ends with the lease. The fence time starts at that moment, so
 // the sidecar must not wait for a ProxySQL that hangs.
@@ -213,7 +213,7 @@ func (k *reconciler) apply(ctx context.Context, want topology.Route) time.Durati
 	}
 	if err := k.Acknowledged.wait(ctx, k.cluster, want.Epoch); err != nil {
 		p.Epoch = min(p.Epoch, k.Acknowledged.epoch(k.cluster))
-		k.failed(p, fmt.Errorf("epoch %d is applied, but not acknowledged before it is on disk: %w", want.Epoch, err))
+		k.failed(p, fmt.Errorf("epoch %d is applied, but cannot be acknowledged until it is saved to disk: %w", want.Epoch, err))
 		k.logOnce("epoch applied but not acknowledged", "epoch", want.Epoch, "error", err)
 		return retryProxy
 	}
@@ -238,8 +238,7 @@ func (k *reconciler) notApplied(ctx context.Context, p topology.Proxy, want topo
 	}
 	// A proxy with a conflict gets no route, but it must not keep a writer that is being replaced.
 	isReplaced := want.Mode == topology.Fenced || p.Writer != want.Writer && p.Writer != "" && p.Writer == k.route.Writer
-	if errors.Is(err, proxysql.ErrConflict) && isReplaced &&
-		(p.Mode != topology.Fenced || k.verifiedEpoch != want.Epoch) {
+	if errors.Is(err, proxysql.ErrConflict) && isReplaced && (p.Mode != topology.Fenced || k.verifiedEpoch != want.Epoch) {
 		if fenceErr := errors.Join(k.fenceWriter(ctx, true),
 			k.Acknowledged.wait(ctx, k.cluster, want.Epoch)); fenceErr != nil {
 			err, k.verifiedEpoch = fenceErr, 0
@@ -341,8 +340,8 @@ func (k *reconciler) save(ctx context.Context) {
 		return
 	}
 	if err := k.Admin.Save(ctx, k.hostgroups()); err != nil {
-		k.unsaved = fmt.Sprintf("the proxy's disk copy could not be written, and may open a writer when it restarts: %v",
-			err)
+		k.unsaved = fmt.Sprintf("the proxy's configuration could not be saved to disk, so it may route writes to an old "+
+			"primary after a restart: %v", err)
 		k.logOnce("proxy configuration not saved", "error", k.unsaved)
 		return
 	}

@@ -56,10 +56,11 @@ const (
 // and returns an error if the writers had to be fenced and could not be.
 func Watchdog(ctx context.Context, cfg WatchdogConfig, log *slog.Logger) error {
 	if cfg.LeaseFile == "" || cfg.Interval <= 0 || cfg.Grace < 0 {
-		return errors.New("watchdog: want a lease file, an interval of more than 0s and a grace from 0s")
+		return errors.New("watchdog: a lease file is required, the interval must be positive, and the grace period must " +
+			"not be negative")
 	}
 	if slices.ContainsFunc(cfg.Hostgroups, func(hg int) bool { return hg < 0 }) {
-		return fmt.Errorf("watchdog: hostgroups %v: want numbers from 0", cfg.Hostgroups)
+		return fmt.Errorf("watchdog: hostgroups %v must not be negative", cfg.Hostgroups)
 	}
 	cfg.Once = cfg.Once || cfg.Now
 	password, err := cfg.Password.Read()
@@ -187,7 +188,7 @@ func (w *watchdog) look(ctx context.Context) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case err != nil:
-		err = fmt.Errorf("no lease (%w), and the writer could not be closed: %w", stale, err)
+		err = fmt.Errorf("no lease (%w), and the writer could not be fenced: %w", stale, err)
 		if !w.cfg.Once { // otherwise the command prints the error
 			w.logOnce(slog.LevelError, "writers not fenced", "error", err)
 		}
@@ -196,7 +197,7 @@ func (w *watchdog) look(ctx context.Context) error {
 		w.logged = "" // log it again, because another tool had removed the fence
 		w.logOnce(slog.LevelWarn, "sidecar lost its lease, writers fenced", "reason", stale, "fenced", closed)
 	case (w.logged == "" || before) && !w.cfg.Once:
-		w.logOnce(slog.LevelWarn, "writers were fenced before", "reason", stale)
+		w.logOnce(slog.LevelWarn, "writers were already fenced", "reason", stale)
 	}
 	return nil
 }
@@ -254,7 +255,7 @@ func (w *watchdog) read() ([]byte, error) {
 // fence fences all writers and returns the hostgroups that were not fenced before.
 func (w *watchdog) fence(ctx context.Context) (closed string, err error) {
 	if len(w.writers) == 0 {
-		return "", fmt.Errorf("%s names no hostgroup, and none was given", w.cfg.LeaseFile)
+		return "", fmt.Errorf("%s lists no hostgroups, and --hostgroup is not set", w.cfg.LeaseFile)
 	}
 	bound := watchdogFence
 	if w.cutoff != nil {
@@ -285,9 +286,8 @@ func (w *watchdog) fence(ctx context.Context) (closed string, err error) {
 		case err != nil:
 			failed = append(failed, err)
 		case how != "":
-			names = append(names, fmt.Sprintf("hostgroup %d, cut off (%s) because the admin interface does not answer",
-				writer,
-				how))
+			names = append(names, fmt.Sprintf("hostgroup %d, fenced externally (%s) because the admin interface is not "+
+				"responding", writer, how))
 		case did:
 			names = append(names, fmt.Sprintf("hostgroup %d", writer))
 		}
@@ -331,7 +331,7 @@ func (w *watchdog) cutOff(ctx context.Context, cluster string, cause error) (how
 	}
 	cut, err := w.cutoff.Disconnect(context.Background(), cluster, w.servers[cluster])
 	if w.cut[cluster] = cut; err != nil {
-		return "", fmt.Errorf("%w; and the cutoff failed: %w", cause, err)
+		return "", fmt.Errorf("%w; external fencing also failed: %w", cause, err)
 	}
 	return cut.Method, nil
 }

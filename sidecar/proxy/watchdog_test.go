@@ -111,7 +111,7 @@ func TestAWatchdogTriesAgainEachSecond(t *testing.T) {
 
 func TestAWatchdogWithoutAFile(t *testing.T) {
 	testWatchdog(t, func(t *testing.T, g watchdogTest) {
-		if err := g.after(t, 2*time.Second); err == nil || !strings.Contains(err.Error(), "names no hostgroup") ||
+		if err := g.after(t, 2*time.Second); err == nil || !strings.Contains(err.Error(), "lists no hostgroups") ||
 			len(g.fake.Calls) > 0 {
 			t.Errorf("nothing is known: %v, %v", g.fake.Calls, err)
 		}

@@ -4,9 +4,9 @@ import "github.com/remora-ha/remora/internal/metric"
 
 var (
 	unpublished = metric.Gauge("store_clusters_failed",
-		"Clusters whose newest route the leader could not write to a KV store.", "store")
+		"Number of clusters whose current route the leader could not write to a KV store.", "store")
 	fileGood = metric.Gauge("rendered_file_valid",
-		"1 if a file that this node renders is current and its program accepted it, otherwise 0.", "file")
+		"1 if a file that this node renders is up to date and was reloaded, otherwise 0.", "file")
 )
 
 // StoreMetrics describes the metrics of [Publisher.SendMetrics].

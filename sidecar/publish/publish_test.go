@@ -104,7 +104,7 @@ func TestStoreThatWasDownIsUpdatedLater(t *testing.T) {
 	runPublisher(t, []*fake.Store{store}, func(f testLedger, p *Publisher, after func(time.Duration)) {
 		f.routed(t)
 		after(0)
-		if got := p.State("main"); !strings.Contains(got.Error, "did not answer") || got.Epoch != 0 {
+		if got := p.State("main"); !strings.Contains(got.Error, "did not respond") || got.Epoch != 0 {
 			t.Errorf("the finding has %+v", got)
 		}
 		store.Set(false)

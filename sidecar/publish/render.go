@@ -145,8 +145,7 @@ func (p *Renderers) fenceRuntime(ctx context.Context, r Renderer, cluster string
 	}
 	err := r.Fence(ctx, cluster)
 	if err != nil && !last.fenced {
-		p.Log.Warn("HAProxy runtime not fenced", "cluster", cluster, "file", r.Status().Destination,
-			"error", err)
+		p.Log.Warn("HAProxy runtime not fenced", "cluster", cluster, "file", r.Status().Destination, "error", err)
 	}
 	told[cluster] = lastUpdate{fenced: true, failed: err != nil, at: time.Now()}
 }

@@ -44,7 +44,7 @@ func longLines(f source) (list []string) {
 			limit = maxText
 		}
 		if n := utf8.RuneCountInString(line); n > limit && !before && !quoted && !exempt.MatchString(line) {
-			list = append(list, fmt.Sprintf("%s:%d: the line has %d characters, want at most %d",
+			list = append(list, fmt.Sprintf("%s:%d: the line has %d characters, expected at most %d",
 				path.Join(f.pkg, f.name), i+1, n, limit))
 		}
 	}

@@ -58,7 +58,7 @@ func TestPhasesAddUpToTheOutage(t *testing.T) {
 				step{failover.CommitRoute, 161, 170}),
 			98, 200, []int{0, 2, 20, 10, 2, 9, 19, 10, 30},
 		},
-		{"a record that lacks steps", record(blow, 20), 0, 50, []int{20, 0, 0, 0, 0, 0, 0, 0, 30}},
+		{"a record that is missing steps", record(blow, 20), 0, 50, []int{20, 0, 0, 0, 0, 0, 0, 0, 30}},
 		{
 			"a client that wrote again before the last step had ended",
 			record(blow, 20, step{failover.Promote, 30, 40}, step{failover.CommitRoute, 40, 70}), 0,

@@ -133,7 +133,7 @@ func TestALossPassesOnlyIfItIsAllowedAndReported(t *testing.T) {
 		change     change
 		want       []string
 	}{
-		{"nothing is lost", 0, true, recordsLoss("nothing", false, false), nil},
+		{"No data has been lost", 0, true, recordsLoss("nothing", false, false), nil},
 		{"semi_sync", 2, true, recordsLoss("2 transactions", true, false), []string{"loss under semi_sync"}},
 		{"semi_sync, forced and reported", 2, true, recordsLoss("2 transactions", true, true), nil},
 		{"semi_sync and forced", 2, true, recordsLoss("nothing known", false, true), []string{"unreported loss"}},

@@ -110,7 +110,7 @@ func (r *run) whyNoWrites(ctx context.Context) string {
 	case r.has(nil, blocksRemora) || r.has(r.primary(), blocksPrimary):
 		return "an administrator prevents them"
 	}
-	usable, complete := 0, 0
+	usable, complete, isCut := 0, 0, false
 	h := r.history()
 	for _, c := range r.servers {
 		if r.has(c, unusable) {
@@ -118,6 +118,9 @@ func (r *run) whyNoWrites(ctx context.Context) string {
 		}
 		if rows, err := readRows(ctx, c); err == nil {
 			usable++
+			isCut = isCut || slices.ContainsFunc(r.inForce(), func(e *episode) bool {
+				return e.target == c && e.step.Action == "cut-from-primary"
+			})
 			if len(h.lostRows(rows)) == 0 {
 				complete++
 			}
@@ -128,6 +131,8 @@ func (r *run) whyNoWrites(ctx context.Context) string {
 		return "no reachable server has all acknowledged rows"
 	case r.env.SemiSync && usable < r.serversForCommit():
 		return "too few reachable servers can acknowledge"
+	case r.env.SemiSync && usable == r.serversForCommit() && isCut && !r.has(r.primary(), unusable):
+		return "a commit needs all remaining servers, and they cannot reach each other"
 	}
 	return ""
 }
@@ -157,7 +162,7 @@ func (r *run) awaitAgreement(ctx context.Context) {
 var (
 	sqlRemedy      = regexp.MustCompile(`^(?:mysql|mariadb) -h (\S+) -P (\d+) -e '(.*)'$`)
 	sqlInWords     = regexp.MustCompile(`run ((?:[A-Z]+ |and )*[A-Z]+) on (\S+):(\d+)`)
-	restartInWords = regexp.MustCompile(`restart the ProxySQL of (node\d)`)
+	restartInWords = regexp.MustCompile(`ProxySQL on (node\d) is not responding. Stop or restart`)
 	serviceRemedy  = regexp.MustCompile(`^ssh (\S+) systemctl (?:start|restart) (remora|proxysql)$`)
 )
 
@@ -184,7 +189,7 @@ func (r *run) followRemedy(ctx context.Context, s status) bool {
 		}
 		return true
 	}
-	if strings.Contains(s.Writes.Remedy, "ALTER USER and IDENTIFIED WITH") {
+	if strings.Contains(s.Writes.Remedy, "ALTER USER ... IDENTIFIED WITH") {
 		r.note("changing the authentication plugin of the application")
 		return execute(ctx, r.primary(), fmt.Sprintf("ALTER USER %s@`%%` IDENTIFIED WITH caching_sha2_password BY '%s'",
 			lab.AppUser.Name, lab.AppUser.Password)) == nil

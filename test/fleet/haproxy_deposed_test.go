@@ -63,7 +63,7 @@ func deposed(t *testing.T, ctx context.Context, f *fleet.Fleet, watch *kvWatch, 
 	must(t, old.Thaw())
 
 	client := f.Client(slices.Index(f.Sidecars, old))
-	eventually(t, ctx, old.Name+" to know that it does not lead", func() (bool, string) {
+	eventually(t, ctx, old.Name+" to know that it is not the leader", func() (bool, string) {
 		s, err := client.Status(ctx)
 		if err != nil {
 			return false, err.Error()

@@ -70,12 +70,12 @@ func takeOver(t *testing.T, ctx context.Context, f *fleet.Fleet, l *lab.Lab, pri
 	_, err = load.AwaitWrites(ctx, began)
 	must(t, err)
 	out := remora(t, ctx, f, "", "manage", fleet.Cluster, "--dry-run")
-	out.want(t, 0, "Takeover of main is possible", "node1")
+	out.want(t, 0, "Remora is ready to manage main", "node1")
 	t.Log(out.stdout)
-	if strings.Contains(out.stdout, "status ONLINE, want") {
+	if strings.Contains(out.stdout, "status ONLINE, expected") {
 		t.Error("the takeover would withdraw statements from a server that works")
 	}
-	remora(t, ctx, f, "", "manage", fleet.Cluster).want(t, 0, "Remora controls cluster main")
+	remora(t, ctx, f, "", "manage", fleet.Cluster).want(t, 0, "Remora manages cluster main")
 	must(t, f.Converged(ctx))
 	routed(t, ctx, f, primary.Addr)
 	hold(ctx, 5*time.Second)

@@ -58,7 +58,7 @@ func TestWithoutGTID(t *testing.T) {
 	must(t, primary.Kill())
 	eventually(t, ctx, "the refusal", func() (bool, string) {
 		c, err := state(ctx, f)
-		return err == nil && strings.Contains(c.Message, "of the binary log of "+primary.Addr), fmt.Sprint(c.Message, err)
+		return err == nil && strings.Contains(c.Message, "in the binary log of "+primary.Addr), fmt.Sprint(c.Message, err)
 	})
 	c := ledState(t, ctx, f)
 	t.Log(c.Message)

@@ -23,7 +23,7 @@ func TestAFleetMendsItself(t *testing.T) {
 		play func(*testing.T, context.Context, *fleet.Fleet, *lab.Server, *lab.Server)
 	}{
 		{"an applier that waited too long for a lock is started again", lockWait},
-		{"replication that somebody stopped is started after the grace", replicaStopped},
+		{"replication that someone stopped is started after the grace", replicaStopped},
 		{"a heartbeat that comes too seldom is repaired", seldomHeartbeat},
 		{"a read-only writer is opened", primaryClosed},
 		{"a ring is taken apart", ringOfTwo},

@@ -113,7 +113,7 @@ func TestTheNewPrimaryDiesWithTheLeader(t *testing.T) {
 	}
 	list, err := w.Recoveries(ctx)
 	must(t, err)
-	if len(list) != 2 || !strings.Contains(list[1].Error, second.Addr+" died before the failover had ended") ||
+	if len(list) != 2 || !strings.Contains(list[1].Error, second.Addr+" died before the failover finished") ||
 		list[0].Error != "" {
 		t.Errorf("on record are %d recoveries: %+v", len(list), list)
 	}

@@ -23,11 +23,11 @@ func TestAWrongAdminAddressIsNoEndedProxySQL(t *testing.T) {
 	must(t, s.Restart(ctx))
 	eventually(t, ctx, "the status to name the address", func() (bool, string) {
 		c, err := status(ctx, f)
-		return err == nil && strings.Contains(c.Writes.String(), "never reached its ProxySQL there: check proxysql.admin"),
+		return err == nil && strings.Contains(c.Writes.String(), "never reached ProxySQL at that address; check proxysql.admin"),
 			c.Writes.String()
 	})
 	if out, code := remora(t, ctx, f, "switchover", fleet.Cluster, "--dry-run"); code == 0 ||
-		!strings.Contains(out, "nothing listens on 127.0.0.1:9") {
+		!strings.Contains(out, "nothing is listening on 127.0.0.1:9") {
 		t.Errorf("exit code %d: %s", code, out)
 	}
 	if out, _ := remora(t, ctx, f, "doctor"); !strings.Contains(out, "check proxysql.admin") {

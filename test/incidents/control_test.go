@@ -158,7 +158,7 @@ func TestAFailingWebhookKeepsItsURLSecret(t *testing.T) {
 // observe it. Clients must write, and the status must not hide that Remora only observes again.
 func TestTheLedgerIsWipedAfterATakeoverAndAPause(t *testing.T) {
 	ctx, f := replay(t, complete, fleet.Options{Observe: true})
-	says(t, ctx, f, "manage main", 0, "Remora controls cluster main")
+	says(t, ctx, f, "manage main", 0, "Remora manages cluster main")
 	must(t, f.Converged(ctx))
 	next := f.DB.Servers[1]
 	says(t, ctx, f, "switchover main --to "+next.Addr, 0)
@@ -178,7 +178,7 @@ func TestTheLedgerIsWipedAfterATakeoverAndAPause(t *testing.T) {
 	if !strings.Contains(strings.ToLower(out), "observe") {
 		t.Error("the status does not say that the cluster is only observed")
 	}
-	says(t, ctx, f, "manage main", 0, "Remora controls cluster main")
+	says(t, ctx, f, "manage main", 0, "Remora manages cluster main")
 	must(t, f.Converged(ctx))
 	must(t, next.Kill())
 	clientsWrite(t, ctx, f)

@@ -47,7 +47,7 @@ func TestAPromotionByHandDuringAPause(t *testing.T) {
 	ctx, f := replay(t, complete, fleet.Options{Topology: lab.Spec{Servers: 3}})
 	load := writing(t, ctx, f)
 	old, next := f.DB.Servers[0], f.DB.Servers[1]
-	does(t, ctx, f, "pause", fleet.Cluster, "--reason", "work by hand")
+	does(t, ctx, f, "pause", fleet.Cluster, "--reason", "work manually")
 	must(t, old.Stop(ctx))
 	must(t, next.StopReplication(ctx))
 	must(t, next.Exec(ctx, "RESET REPLICA ALL"))
@@ -68,7 +68,7 @@ func TestASwitchoverAndAFailoverDuringAPause(t *testing.T) {
 	ctx, f := replay(t, complete, fleet.Options{
 		Topology: lab.Spec{Servers: 3, Server: lab.ServerOptions{SemiSync: true}}})
 	load := writing(t, ctx, f)
-	does(t, ctx, f, "pause", fleet.Cluster, "--reason", "work by hand")
+	does(t, ctx, f, "pause", fleet.Cluster, "--reason", "work manually")
 	complete := func() {
 		eventually(t, ctx, "a cluster without anything left to do", func() (bool, string) {
 			c, err := status(ctx, f)

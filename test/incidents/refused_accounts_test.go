@@ -38,7 +38,7 @@ func TestAReplicationAccountThatIsRefusedStopsASwitchover(t *testing.T) {
 		!strings.Contains(out, "replication account") {
 		t.Errorf("exit code %d: %s", code, out)
 	}
-	if out, _ := remora(t, ctx, f, "doctor", fleet.Cluster); !strings.Contains(out, "refuses the replication account") {
+	if out, _ := remora(t, ctx, f, "doctor", fleet.Cluster); !strings.Contains(out, "rejects the replication account") {
 		t.Errorf("the doctor does not tell: %s", out)
 	}
 	finds(t, ctx, f, "ReplicationLogInRefused", f.DB.Primary().Addr)
@@ -84,7 +84,7 @@ func TestALeaderWhosePasswordIsRefusedHandsOver(t *testing.T) {
 		t.Errorf("the finding does not name the sidecar: %s", found.Message)
 	}
 	if out, code := remora(t, ctx, f, "doctor"); code != 2 || !strings.Contains(out, "node3") ||
-		!strings.Contains(out, "mysql.password is refused") {
+		!strings.Contains(out, "mysql.password is rejected") {
 		t.Errorf("the doctor does not name the sidecar: %s", out)
 	}
 	must(t, f.DB.Primary().Kill())

@@ -35,7 +35,7 @@ func TestStatusIsHonest(t *testing.T) {
 	well()
 
 	must(t, primary.SetWritable(ctx, false))
-	says(t, ctx, f, "status", 2, "NOBODY CAN WRITE", "somebody set it read-only",
+	says(t, ctx, f, "status", 2, "NOBODY CAN WRITE", "someone set it read-only",
 		"SET GLOBAL read_only=0 on "+primary.Addr)
 	must(t, primary.SetWritable(ctx, true))
 	well()
@@ -45,8 +45,8 @@ func TestStatusIsHonest(t *testing.T) {
 	for _, s := range replicas {
 		must(t, s.StopReplication(ctx))
 	}
-	says(t, ctx, f, "status", 2, "NOBODY CAN WRITE", "stopped by hand on "+replicas[0].Addr+" and "+replicas[1].Addr,
-		"Remora does not (repair.stopped: leave)")
+	says(t, ctx, f, "status", 2, "NOBODY CAN WRITE", "stopped manually on "+replicas[0].Addr+" and "+replicas[1].Addr,
+		"Remora will not do this automatically (repair.stopped: leave)")
 	for _, s := range replicas {
 		must(t, s.StartReplication(ctx))
 	}
@@ -61,17 +61,17 @@ func TestStatusIsHonest(t *testing.T) {
 	says(t, ctx, f, "status main", 0, "Downtime", "disks")
 	says(t, ctx, f, "downtime end main "+replicas[0].Addr, 0)
 	must(t, primary.Kill())
-	says(t, ctx, f, "status", 0, "clients can write", "Blocked", "no automatic failover until", "Last")
+	says(t, ctx, f, "status", 0, "clients can write", "Blocked", "automatic failover is blocked until", "Last")
 	says(t, ctx, f, "recoveries main-", 0, "Failover of main", "no acknowledged transaction", "is down. Start it",
 		"remora ack main")
 
 	for _, p := range f.Sidecars[1:] {
 		must(t, p.Kill())
 	}
-	says(t, ctx, f, "status", 2, "1 of 3 sidecars runs, but 2 are necessary. Start the sidecar on node2 or node3.",
-		"running, no leader", "no answer: connection refused", "writes closed")
+	says(t, ctx, f, "status", 2, "1 of 3 sidecars runs, but 2 are required). Start the sidecar on node2 or node3.",
+		"running, no leader", "no response: connection refused", "writes closed")
 	says(t, ctx, f, "recoveries", 0, "failover")
-	says(t, ctx, f, "topology", 0, "This is the view of node1")
+	says(t, ctx, f, "topology", 0, "This is what node1 sees")
 }
 
 // Remora cannot log in to any server: clients may still write, and nobody would fail over.

@@ -78,7 +78,7 @@ export function PauseDialog({ cluster, close }: Props): JSX.Element {
             ['', 'Until resumed'],
           ]}
         />
-        <Field label="Reason" hint="for everybody who sees the pause" value={reason} set={setReason} />
+        <Field label="Reason" hint="shown to everyone who sees the pause" value={reason} set={setReason} />
       </div>
       <div>
         <h3>What changes</h3>
@@ -89,7 +89,7 @@ export function PauseDialog({ cluster, close }: Props): JSX.Element {
               <>
                 Automatic failovers, rejoins and repairs of {target}
                 {until ? <>, until {until}&nbsp;UTC</> : ', until somebody resumes them'}.
-                {!cluster && ' Clusters with a pause of their own stay paused when this one ends.'}
+                {!cluster && ' Clusters that were paused individually stay paused when this pause ends.'}
               </>,
             ],
             ['Continues', 'Routing, leases, fencing and manual switchovers. Remora records what it would have done.'],
@@ -120,15 +120,15 @@ export function ResumeDialog({ cluster, close, paused, dead }: ResumeProps): JSX
       label={<>Resume failover of {target}</>}>
       <div>
         <h3>What changes</h3>
-        {!(cluster && paused) && <p>Remora again performs automatic failovers, rejoins and repairs of {target}.</p>}
-        {!cluster && <p>Clusters with a pause of their own stay paused.</p>}
+        {!(cluster && paused) && <p>Remora resumes automatic failovers, rejoins and repairs of {target}.</p>}
+        {!cluster && <p>Clusters that were paused individually stay paused.</p>}
         {paused && (
           <p class="act">
             <Name>{paused}</Name> stays paused, because {cluster ? 'all clusters are paused' : 'it has its own pause'}.
             Remora starts no failover there until that pause has ended, too.
           </p>
         )}
-        {dead && !paused && <p class="act">The primary is down. A failover can start at once.</p>}
+        {dead && !paused && <p class="act">The primary is down. A failover can start immediately.</p>}
       </div>
     </Dialog>
   );

@@ -65,7 +65,9 @@ export function DowntimeDialog({ cluster, server, close }: ServerProps): JSX.Ele
             ...(open ? [['end', 'End it now'] as ['end', string]] : []),
           ]}
         />
-        {!ends && <Field label="Reason" hint="for everybody who sees the downtime" value={reason} set={setReason} />}
+        {!ends && (
+          <Field label="Reason" hint="shown to everyone who sees the downtime" value={reason} set={setReason} />
+        )}
       </div>
       <div>
         <h3>What changes</h3>
@@ -133,7 +135,7 @@ export function AcknowledgeDialog({ cluster, close }: Props): JSX.Element {
       <div>
         <h3>What changes</h3>
         <p>This acknowledges the past recoveries. Remora no longer waits before the next automatic failover.</p>
-        {dead && <p class="act">The primary is down. A failover starts at once.</p>}
+        {dead && <p class="act">The primary is down. A failover starts immediately.</p>}
         <Field label="Cause" hint="that you found, for the history" value={comment} set={setComment} />
       </div>
     </Dialog>
@@ -169,7 +171,7 @@ export function RejoinDialog({ cluster, server, close }: ServerProps): JSX.Eleme
         <Name>{server}</Name> is a replica again.
       </>
     ) : (
-      <>Remora continues. The page of the cluster shows the progress.</>
+      <>Remora continues. The cluster page shows the progress.</>
     );
   };
   return (
@@ -198,7 +200,7 @@ export function RejoinDialog({ cluster, server, close }: ServerProps): JSX.Eleme
           options={[
             ...(diverged ? [] : [['plain', 'There are none'] as ['plain', string]]),
             ['discard', 'Revert them'],
-            ['clone', 'Replace all data of the server'],
+            ['clone', 'Replace all data on the server'],
           ]}
         />
       </div>

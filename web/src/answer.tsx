@@ -16,7 +16,7 @@ export const toneOf = (answer: Answer): Tone => tones[answer.possible] ?? 'unkno
 export function adviceFor({ paused, observed, failover_blockers: held }: Cluster): string {
   if (observed) return 'Another tool controls this cluster.';
   if (paused) return 'Automatic failover is paused.';
-  return held?.length ? 'If the primary fails now, Remora starts no failover.' : 'Nothing to do now.';
+  return held?.length ? 'If the primary fails now, Remora will not fail over.' : 'Nothing to do now.';
 }
 
 interface Props {
@@ -30,7 +30,7 @@ interface Props {
 }
 
 export function AnswerBand({ answer, live, path, advice, cluster, nodes, brief = false }: Props): JSX.Element {
-  const headline = live.lost ? 'Not known whether clients can write' : answer?.headline;
+  const headline = live.lost ? 'It is unknown whether clients can write' : answer?.headline;
   useEffect(() => {
     document.title = `${headline ?? 'Loading'} – Remora`;
   }, [headline]);
@@ -172,7 +172,7 @@ function Lost({
       <div class="page">
         {where}
         <div role="status">
-          <h1 class="st unknown">Not known whether clients can write</h1>
+          <h1 class="st unknown">It is unknown whether clients can write</h1>
         </div>
         <Facts
           of={[

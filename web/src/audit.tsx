@@ -95,7 +95,7 @@ export function AuditPage(): JSX.Element {
         )}
         {list.data && shown.length === 0 && (
           <p class="empty" role="status">
-            {words.length ? 'Nothing matches.' : 'Nobody has changed anything in the events that Remora keeps.'}
+            {words.length ? 'Nothing matches.' : 'The event log contains no operator actions.'}
           </p>
         )}
       </Section>

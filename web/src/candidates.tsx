@@ -1,4 +1,4 @@
-// The choice of a new primary, grouped by data centre.
+// The choice of a new primary, grouped by data center.
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { sentence } from './format';
@@ -49,7 +49,7 @@ export function Candidates({ cluster, candidates, chosen, choose }: Props): JSX.
           Now: <Name>{cluster.primary}</Name>
           {home && (
             <>
-              , data centre <Name>{home}</Name>
+              , data center <Name>{home}</Name>
             </>
           )}
         </p>
@@ -63,10 +63,10 @@ export function Candidates({ cluster, candidates, chosen, choose }: Props): JSX.
                 <fieldset key={centre} class="centre">
                   <legend>
                     {!centre ? (
-                      'Data centre not known'
+                      'Data center not known'
                     ) : (
                       <>
-                        {centre === home ? 'Same data centre' : 'Other data centre'}: <Name>{centre}</Name>
+                        {centre === home ? 'Same data center' : 'Other data center'}: <Name>{centre}</Name>
                       </>
                     )}
                   </legend>

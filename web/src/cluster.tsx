@@ -61,7 +61,7 @@ function Content({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element 
                   Current route: <Name>{cluster.primary}</Name>
                   {centre && (
                     <>
-                      , data centre <Name>{centre}</Name>
+                      , data center <Name>{centre}</Name>
                     </>
                   )}
                   , epoch {cluster.epoch}
@@ -136,7 +136,7 @@ function Changes({ name }: { name: string }): JSX.Element {
         (recoveries.length > 0 ? (
           <RecoveryTable list={recoveries} />
         ) : (
-          <p class="muted">The primary has not changed since Remora has managed this cluster.</p>
+          <p class="muted">The primary has not changed since Remora started managing this cluster.</p>
         ))}
     </Section>
   );

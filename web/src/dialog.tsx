@@ -84,7 +84,7 @@ export function Failure({ error }: { error: unknown }): JSX.Element {
         {error instanceof ApiError && error.status === 409 ? 'Refused. Nothing was changed.' : 'Failed.'}
       </Status>{' '}
       {refusals.length > 0 ? <Refusals list={refusals} /> : prose(message)}
-      {unsure && <p>The change may have started. Look at the cluster before you try again.</p>}
+      {unsure && <p>The change may have started. Check the cluster before you try again.</p>}
     </>
   );
 }

@@ -127,9 +127,9 @@ function FindingItem({ group, cluster, act }: { group: Group; cluster: Cluster; 
       {finding.recovery ? (
         <p class="act">
           {cluster.paused || cluster.observed
-            ? `Remora starts no ${finding.recovery}, because the cluster is ${cluster.paused ? 'paused' : 'observed'}.`
+            ? `Remora will not start a ${finding.recovery}, because the cluster is ${cluster.paused ? 'paused' : 'observed'}.`
             : cluster.refusals?.length && !cluster.recovery
-              ? `Remora starts no ${finding.recovery} now. The reason is below.`
+              ? `Remora will not start a ${finding.recovery} now. The reason is below.`
               : `Remora starts a ${finding.recovery}.`}
         </p>
       ) : (

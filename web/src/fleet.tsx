@@ -97,7 +97,7 @@ export function FleetPage(): JSX.Element {
 const Empty = ({ total }: { total: number }): JSX.Element => (
   <p class="empty" role="status">
     {total === 0 ? (
-      'Remora knows no clusters yet. Add one to the configuration.'
+      'There are no clusters yet. Add one to the configuration.'
     ) : (
       <>
         No cluster matches. <a href="/ui/">Show all {total}</a>

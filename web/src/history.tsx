@@ -109,7 +109,7 @@ export function HistoryPage(): JSX.Element {
                 Nothing matches. <a href="/ui/history">Show all</a>
               </>
             ) : (
-              'There has been no failover and no switchover.'
+              'There have been no failovers or switchovers.'
             )}
           </p>
         )}

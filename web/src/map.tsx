@@ -61,7 +61,7 @@ export function proxyState(proxy: Proxy, cluster: Cluster): [Tone, string, strin
   const writer = proxy.writer || 'no server';
   const last = `last known: ${proxy.writer ? `${writer}, ` : ''}epoch ${epoch}`;
   if (proxy.cutoff_method)
-    return ['bad', 'Cut off', 'it does not answer, and its sidecar disconnected it from the servers'];
+    return ['bad', 'Cut off', 'it is not responding, and its sidecar disconnected it from the servers'];
   if (proxy.process_ended) return ['bad', 'Does not run', 'sends no writes'];
   if (proxy.hung) return ['bad', 'Does not answer', last];
   if (proxy.lease_expired || proxy.silent || !proxy.seen) return ['bad', 'Sidecar silent', last];

@@ -142,12 +142,12 @@ function Details({ instance, cluster, act }: { instance: Instance; cluster: Clus
       <Facts
         of={[
           ['Seen by', `${seen.length} of ${plural(watchers?.length ?? 0, 'sidecar')}`],
-          ['Last read', age === undefined ? 'never' : <Ago at={new Date(received - age * 1000).toISOString()} />],
+          ['Last seen', age === undefined ? 'never' : <Ago at={new Date(received - age * 1000).toISOString()} />],
           ['Source', replicates && <Name>{instance.source}</Name>],
           ['Position', instance.executed ? <Name>{instance.executed}</Name> : 'not known'],
           ['Reads', instance.serves_reads ? 'Yes, ProxySQL sends reads to it' : 'No'],
           ['Version', instance.version ?? 'not known'],
-          ['Data centre', instance.data_center && <Name>{instance.data_center}</Name>],
+          ['Data center', instance.data_center && <Name>{instance.data_center}</Name>],
         ]}
       />
       <div class="buttons">

@@ -96,7 +96,7 @@ export function ChangePrimaryDialog({ cluster, kind, to: wish = '', close }: Pro
         <div class="choices">
           <label>
             <input type="checkbox" checked={force} onChange={(event) => setForce(event.currentTarget.checked)} />
-            <span>Force: switch over in spite of {overridable.length > 1 ? 'these refusals' : 'this refusal'}</span>
+            <span>Force: switch over despite {overridable.length > 1 ? 'these refusals' : 'this refusal'}</span>
           </label>
           {force && (
             <ul>

@@ -1760,7 +1760,7 @@ export interface components {
             remedy?: string;
             /** @description what Remora does now */
             activity?: string;
-            /** @description a shell command for Action */
+            /** @description a shell command for Remedy */
             command?: string;
             /** @description the ID of the open recovery */
             recovery?: string;
@@ -2976,6 +2976,14 @@ export interface components {
             write?: string;
             /** @description Accounts are the names of the users that can log in, sorted. Empty: they were not read. */
             accounts?: string[];
+            /** @description Databases are the names of the databases at ListedAt, sorted. Empty: they were never read. */
+            databases?: string[];
+            /** Format: date-time */
+            listed_at?: string;
+            /** @description Dropped has the last time at which a test first missed a database that the test before had. */
+            dropped?: {
+                [key: string]: string;
+            };
             /** @description Privileged are the sessions on a primary that read_only would not stop. */
             privileged?: components["schemas"]["PrivilegedSession"][];
         };
@@ -3624,6 +3632,8 @@ export interface components {
              *     that reading and this one.
              */
             restart_gap?: string;
+            /** @description UptimeBeforeRestart is the Uptime at that last reading. It is set together with RestartGap. */
+            uptime_before_restart?: string;
             /**
              * @description ObservedUptime is the time between the first reading after the start of the server and this
              *     one. It is more exact than Uptime, which is in whole seconds. 0: unknown.
@@ -3704,6 +3714,8 @@ export interface components {
             remedy?: string;
             /** @description a shell command for Remedy; empty: there is none */
             command?: string;
+            /** @description LastResort is a shell command that can lose transactions. Remedy says when to use it. */
+            last_resort?: string;
         };
     };
     responses: never;

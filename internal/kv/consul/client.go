@@ -73,7 +73,7 @@ func tlsConfig(t TLS) (*tls.Config, error) {
 		}
 		c.RootCAs = x509.NewCertPool()
 		if !c.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("read the certificate authority: %s holds no certificate", t.CAFile)
+			return nil, fmt.Errorf("read the certificate authority: %s contains no certificate", t.CAFile)
 		}
 	}
 	if t.CertFile != "" {
@@ -118,7 +118,7 @@ func (c *apiTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	case code == http.StatusNotFound && kv, code == http.StatusOK, code == http.StatusConflict:
 		if kv && resp.Header.Get("X-Consul-Index") == "" {
 			defer resp.Body.Close()
-			return nil, &answerError{code: code, text: "without an index: this is not Consul"}
+			return nil, &answerError{code: code, text: "without an index, so this server is not Consul"}
 		}
 		return resp, nil
 	default:

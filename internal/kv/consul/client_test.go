@@ -77,7 +77,7 @@ func TestBadAnswers(t *testing.T) {
 		says  string
 	}{
 		"a web page":                    {say(200, indexed, "<html>"), ErrRefused, "invalid character"},
-		"not Consul":                    {say(404, "", "404 page not found"), ErrRefused, "this is not Consul"},
+		"not Consul":                    {say(404, "", "404 page not found"), ErrRefused, "is not Consul"},
 		"half an answer":                {say(200, indexed, `[{"Key": "mysql/master/main"`), ErrUnreachable, "unexpected EOF"},
 		"a key of null":                 {say(200, indexed, `[null]`), ErrRefused, "without an index"},
 		"another type":                  {say(200, indexed, `{"Key": 1}`), ErrRefused, "cannot unmarshal"},
@@ -89,12 +89,12 @@ func TestBadAnswers(t *testing.T) {
 		"denied":                        {say(403, "", "Permission denied"), ErrDenied, "Permission denied"},
 		"hangs up":                      {hangUp, ErrUnreachable, "EOF"},
 		"sends elsewhere":               {say(302, "Location: http://127.0.0.1:1/", ""), ErrRefused, "HTTP 302"},
-		"txn: null":                     {txn(say(200, "", "null")), ErrRefused, "0 results came back"},
+		"txn: null":                     {txn(say(200, "", "null")), ErrRefused, "but got 0 results"},
 		"txn: a web page":               {txn(say(200, "", "<html>")), ErrRefused, "invalid character"},
 		"txn: no leader":                {txn(say(500, "", "No cluster leader")), ErrUnreachable, "No cluster leader"},
 		"txn: rolled back":              {txn(say(409, "", `{"Errors":[{"OpIndex":2,"What":"value is too large"}]}`)), ErrRefused, "value is too large"},
 		"txn: without a reason":         {txn(say(409, "", `{"Errors":[null]}`)), ErrRefused, "HTTP 409"},
-		"txn: index check always fails": {txn(say(409, "", `{"Errors":[{"OpIndex":0,"What":"failed to set key, index is stale"}]}`)), ErrConflict, "others keep writing"},
+		"txn: index check always fails": {txn(say(409, "", `{"Errors":[{"OpIndex":0,"What":"failed to set key, index is stale"}]}`)), ErrConflict, "another writer keeps changing"},
 		"txn: denied":                   {txn(say(409, "", `{"Errors":[{"OpIndex":0,"What":"Permission denied: index"}]}`)), ErrDenied, "Permission denied"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -273,17 +273,17 @@ func TestBadConfigurations(t *testing.T) {
 	nothing := filepath.Join(t.TempDir(), "nothing.pem")
 	must(t, os.WriteFile(nothing, []byte("no certificate"), 0o600))
 	for want, cfg := range map[string]Config{
-		"no address":             {},
-		"want host:port":         {Address: "ftp://a"},
-		"names no host":          {Address: "https://"},
-		"use an ACL token":       {Address: "http://user:pass@a:8500"},
-		"which is not https":     {Address: "http://a:8500", TLS: TLS{Insecure: true}},
-		"both its file":          {Address: "a:8500", TLS: TLS{CertFile: certFile}},
-		"a negative time":        {Address: "a:8500", Timeout: -1},
-		"single slashes":         {Address: "a:8500", Prefix: "a//b"},
-		"certificate authority:": {Address: "a:8500", TLS: TLS{CAFile: "/does/not/exist"}},
-		"holds no certificate":   {Address: "a:8500", TLS: TLS{CAFile: nothing}},
-		"client certificate:":    {Address: "a:8500", TLS: TLS{CertFile: certFile, KeyFile: nothing}},
+		"no address":              {},
+		"expected host:port":      {Address: "ftp://a"},
+		"has no host":             {Address: "https://"},
+		"use an ACL token":        {Address: "http://user:pass@a:8500"},
+		"does not use https":      {Address: "http://a:8500", TLS: TLS{Insecure: true}},
+		"both a certificate file": {Address: "a:8500", TLS: TLS{CertFile: certFile}},
+		"a negative time":         {Address: "a:8500", Timeout: -1},
+		"single slashes":          {Address: "a:8500", Prefix: "a//b"},
+		"certificate authority:":  {Address: "a:8500", TLS: TLS{CAFile: "/does/not/exist"}},
+		"contains no certificate": {Address: "a:8500", TLS: TLS{CAFile: nothing}},
+		"client certificate:":     {Address: "a:8500", TLS: TLS{CertFile: certFile, KeyFile: nothing}},
 	} {
 		p, err := New(cfg)
 		if err == nil {

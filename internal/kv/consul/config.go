@@ -58,11 +58,11 @@ var (
 	ErrDenied = errors.New("denied")
 	// ErrUnreachable: Consul refused or closed the connection, did not answer in time or has no
 	// leader. It may have executed a running transaction.
-	ErrUnreachable = errors.New("consul did not answer")
+	ErrUnreachable = errors.New("consul did not respond")
 	// ErrRefused: Consul answered with an error, or the answer does not come from Consul.
 	ErrRefused = errors.New("invalid answer")
 	// ErrConflict: others changed the keys during each attempt. Nothing was changed.
-	ErrConflict = errors.New("others keep writing the same keys")
+	ErrConflict = errors.New("another writer keeps changing the same keys")
 )
 
 // Validate returns an error if the configuration is invalid.
@@ -72,21 +72,21 @@ func (c Config) Validate() error {
 	case c.Address == "":
 		return errors.New("consul: no address")
 	case scheme != "" && scheme != "http" && scheme != "https" && scheme != "unix":
-		return fmt.Errorf("consul: address %q: want host:port, or http, https or unix before ://", c.Address)
+		return fmt.Errorf("consul: invalid address %q: expected host:port, or a URL with the scheme http, https or unix", c.Address)
 	case rest == "":
-		return fmt.Errorf("consul: address %q names no host", c.Address)
+		return fmt.Errorf("consul: address %q has no host", c.Address)
 	case strings.Contains(rest, "@"):
-		return errors.New("consul: the address holds a user or a password; use an ACL token")
+		return errors.New("consul: the address contains a user or password; use an ACL token instead")
 	case scheme != "" && scheme != "https" && c.TLS != TLS{}:
-		return fmt.Errorf("consul: TLS options with address %q, which is not https", c.Address)
+		return fmt.Errorf("consul: TLS options are set, but address %q does not use https", c.Address)
 	case (c.TLS.CertFile == "") != (c.TLS.KeyFile == ""):
-		return errors.New("consul: a client certificate needs both its file and its key's file")
+		return errors.New("consul: a client certificate requires both a certificate file and a key file")
 	case c.Timeout < 0 || c.Wait < 0:
-		return errors.New("consul: a negative time")
+		return errors.New("consul: a duration is negative")
 	}
 	for part := range strings.SplitSeq(c.prefix(), "/") {
 		if part == "" || part == "." || part == ".." {
-			return fmt.Errorf("consul: prefix %q: want names separated by single slashes", c.Prefix)
+			return fmt.Errorf("consul: prefix %q: expected names separated by single slashes", c.Prefix)
 		}
 	}
 	return nil

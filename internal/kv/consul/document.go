@@ -15,15 +15,15 @@ var clusterPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`)
 func check(d topology.Document) error {
 	switch {
 	case d.Cluster == "":
-		return errors.New("the document names no cluster")
+		return errors.New("the document has no cluster name")
 	case !clusterPattern.MatchString(d.Cluster):
 		return fmt.Errorf("cluster %q cannot be part of a key", d.Cluster)
 	case d.Epoch == 0:
-		return fmt.Errorf("the document of %s has no epoch", d.Cluster)
+		return fmt.Errorf("the document for %s has no epoch", d.Cluster)
 	case d.Writer != nil && d.Mode != topology.Open:
-		return fmt.Errorf("the document of %s has a writer while it is %s", d.Cluster, d.Mode)
+		return fmt.Errorf("the document for %s has a writer, but its mode is %s", d.Cluster, d.Mode)
 	case d.Writer != nil && (d.Primary == nil || d.Writer.Address != d.Primary.Address):
-		return fmt.Errorf("the document of %s has writer %s, which is not its primary", d.Cluster, d.Writer.Address)
+		return fmt.Errorf("the document for %s has writer %s, which is not its primary", d.Cluster, d.Writer.Address)
 	}
 	return nil
 }

@@ -86,14 +86,14 @@ func TestALowerEpochIsRefused(t *testing.T) {
 	must(t, err)
 	refused("after the newer one")
 	byHand(t, c, http.MethodDelete, keys.document(), "")
-	refused("with the document deleted by hand")
+	refused("with the document deleted manually")
 	byHand(t, c, http.MethodPut, keys.document(), "nonsense")
 	refused("with nonsense in the document")
 	_, err = leader.Publish(within(t), open(7, "db2:3306"))
 	must(t, err)
 	byHand(t, c, http.MethodPut, keys.address(), "db9:1")
 	byHand(t, c, http.MethodDelete, keys.hostname(), "")
-	refused("with the other keys changed by hand")
+	refused("with the other keys changed manually")
 }
 
 // TestALateWriteFails delays a transaction after its publisher has read the keys, as SIGSTOP would.

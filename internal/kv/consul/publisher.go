@@ -188,12 +188,13 @@ func (p *Publisher) confirm(ctx context.Context, k keyset, have map[string]entry
 // missing.
 func visible(pairs api.KVPairs, meta *api.QueryMeta) (map[string]entry, error) {
 	if meta.ResultsFilteredByACLs {
-		return nil, &answerError{code: http.StatusForbidden, text: "keys were left out, as the token may not read them"}
+		return nil, &answerError{code: http.StatusForbidden, text: "some keys were omitted, because the token is not " +
+			"allowed to read them"}
 	}
 	have := make(map[string]entry, len(pairs))
 	for _, pair := range pairs {
 		if pair == nil || pair.ModifyIndex == 0 {
-			return nil, errors.New("a key without an index: this is not Consul's answer")
+			return nil, errors.New("a key has no index, so the response is not from Consul")
 		}
 		have[pair.Key] = entry{value: string(pair.Value), flags: pair.Flags, index: pair.ModifyIndex}
 	}
@@ -210,7 +211,7 @@ func (p *Publisher) write(ctx context.Context, ops api.TxnOps) error {
 	case ok && len(resp.Results) == len(ops):
 		return nil
 	case ok:
-		return fmt.Errorf("write %d keys: %d results came back", len(ops), len(resp.Results))
+		return fmt.Errorf("wrote %d keys but got %d results", len(ops), len(resp.Results))
 	}
 	var texts []string
 	for _, e := range resp.Errors {

@@ -106,8 +106,7 @@ func (s Service) registered(have *api.AgentService) bool {
 func (s Service) registration(id, group string) *api.AgentServiceRegistration {
 	return &api.AgentServiceRegistration{
 		ID: id, Name: s.Name, Tags: s.Tags, Address: s.Addr.Host(), Port: s.Addr.Port(),
-		Meta: map[string]string{groupMeta: group, "remora-ttl": s.TTL.String()},
-		Checks: api.AgentServiceChecks{{
+		Meta: map[string]string{groupMeta: group, "remora-ttl": s.TTL.String()}, Checks: api.AgentServiceChecks{{
 			CheckID: checkID(id), Name: "Remora's view", TTL: s.TTL.String(), Status: string(s.Health),
 			DeregisterCriticalServiceAfter: deregisterAfter,
 		}},

@@ -75,8 +75,8 @@ func TestChangesByOthersAreReportedAndReverted(t *testing.T) {
 			if got := next(t, drifts); len(got) > 0 {
 				t.Fatalf("not healed: %v", got)
 			}
-			byHand(t, c, http.MethodPut, key, "by hand")
-			want[0].Missing, want[0].Actual = false, "by hand"
+			byHand(t, c, http.MethodPut, key, "manually")
+			want[0].Missing, want[0].Actual = false, "manually"
 			if got := next(t, drifts); !cmp.Equal(got, want) {
 				t.Fatalf("changed: %v", cmp.Diff(want, got))
 			}
@@ -165,7 +165,7 @@ func TestFrozenConsulDelaysNoCaller(t *testing.T) {
 	if took := time.Since(begin); !errors.Is(err, ErrUnreachable) || took > 5*time.Second {
 		t.Errorf("after %v: %v", took, err)
 	}
-	want := fmt.Sprintf("consul east (%s): publish main at epoch 7: consul did not answer: ", list[0].Addr)
+	want := fmt.Sprintf("consul east (%s): publish main at epoch 7: consul did not respond: ", list[0].Addr)
 	if err == nil || !strings.HasPrefix(err.Error(), want) {
 		t.Errorf("want %q, got %v", want, err)
 	}

@@ -21,7 +21,7 @@ func (s *stream) decode(data []byte) (*replication.BinlogEvent, error) {
 	kind := replication.EventType(data[eventKind])
 	if s.checksums && s.payload == nil && kind != replication.FORMAT_DESCRIPTION_EVENT {
 		if len(data) < replication.EventHeaderSize+checksumSize {
-			return nil, fmt.Errorf("%w: a binary log event without its checksum", sqltext.ErrMalformed)
+			return nil, fmt.Errorf("%w: a binary log event has no checksum", sqltext.ErrMalformed)
 		}
 		data = data[:len(data)-checksumSize]
 		binary.LittleEndian.PutUint32(data[eventSize:], uint32(len(data)))
@@ -31,7 +31,7 @@ func (s *stream) decode(data []byte) (*replication.BinlogEvent, error) {
 	switch kind {
 	case replication.TRANSACTION_PAYLOAD_EVENT:
 		if s.payload != nil {
-			return nil, fmt.Errorf("%w: a compressed transaction within another", sqltext.ErrMalformed)
+			return nil, fmt.Errorf("%w: a compressed transaction contains another one", sqltext.ErrMalformed)
 		}
 		var err error
 		s.payload, err = openPayload(body)
@@ -43,13 +43,12 @@ func (s *stream) decode(data []byte) (*replication.BinlogEvent, error) {
 	case replication.FORMAT_DESCRIPTION_EVENT:
 		s.parser.SetTableMapOptionalMetaDecodeFunc(func([]byte) error { return nil }) // not needed
 		s.parser.SetRowsEventDecodeFunc(func(e *replication.RowsEvent, body []byte) error {
-			_,
-				err := e.DecodeHeader(body)
+			_, err := e.DecodeHeader(body)
 			return err
 		})
 	case replication.TABLE_MAP_EVENT:
 		if s.maps += len(data); s.maps > eventLimit {
-			return nil, fmt.Errorf("%w: one statement with tables of more than %d MiB", ErrTooLarge, eventLimit>>20)
+			return nil, fmt.Errorf("%w: the table definitions for one statement exceed %d MiB", ErrTooLarge, eventLimit>>20)
 		}
 	}
 	if compressed {
@@ -58,7 +57,7 @@ func (s *stream) decode(data []byte) (*replication.BinlogEvent, error) {
 	event, err := s.parser.Parse(data)
 	var bad *replication.EventError
 	if errors.As(err, &bad) { // its text contains the whole event
-		return nil, fmt.Errorf("%w: a %s that ends at %d cannot be read", sqltext.ErrMalformed, bad.Header.EventType,
+		return nil, fmt.Errorf("%w: cannot parse the %s that ends at %d", sqltext.ErrMalformed, bad.Header.EventType,
 			bad.Header.LogPos)
 	}
 	if err != nil {
@@ -84,7 +83,7 @@ func (s *stream) complete(event *replication.BinlogEvent, body []byte, compresse
 		}
 		var at int
 		if at, err = e.DecodeHeader(body); err != nil {
-			return fmt.Errorf("%w: rows that cannot be read", sqltext.ErrMalformed)
+			return fmt.Errorf("%w: cannot parse a rows event", sqltext.ErrMalformed)
 		}
 		if err = checkTable(e); err != nil {
 			return err

@@ -14,11 +14,11 @@ import (
 func gtidList(b []byte) (gtid.Set, error) {
 	const entry, flags = 16, 4
 	if len(b) < 4 {
-		return gtid.Set{}, fmt.Errorf("%w: a list of GTIDs of %d bytes", sqltext.ErrMalformed, len(b))
+		return gtid.Set{}, fmt.Errorf("%w: a GTID list has an invalid size of %d bytes", sqltext.ErrMalformed, len(b))
 	}
 	count, b := int(binary.LittleEndian.Uint32(b)<<flags>>flags), b[4:]
 	if count > len(b)/entry {
-		return gtid.Set{}, fmt.Errorf("%w: a list of %d GTIDs that has %d", sqltext.ErrMalformed, count, len(b)/entry)
+		return gtid.Set{}, fmt.Errorf("%w: a GTID list should have %d entries but has %d", sqltext.ErrMalformed, count, len(b)/entry)
 	}
 	var text strings.Builder
 	for ; count > 0; count, b = count-1, b[entry:] {
@@ -37,7 +37,7 @@ func gtidList(b []byte) (gtid.Set, error) {
 // intervals, and no origin that has only tags.
 func previousGTIDs(b []byte) (gtid.Set, error) {
 	const number, uuid, interval = 8, 16, 16
-	tooShort := fmt.Errorf("%w: the GTIDs before a binary log end too early", sqltext.ErrMalformed)
+	tooShort := fmt.Errorf("%w: the GTID list at the start of a binary log is truncated", sqltext.ErrMalformed)
 	if len(b) < number {
 		return gtid.Set{}, tooShort
 	}

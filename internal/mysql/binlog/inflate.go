@@ -42,11 +42,11 @@ func openPayload(body []byte) (io.ReadCloser, error) {
 		}
 		size, rest, ok2 := lengthEncoded(rest)
 		if !ok || !ok2 || size > uint64(len(rest)) {
-			return nil, fmt.Errorf("%w: a compressed transaction without a beginning", sqltext.ErrMalformed)
+			return nil, fmt.Errorf("%w: a compressed transaction has no header", sqltext.ErrMalformed)
 		}
 		if field == payloadCompression {
 			if compression, _, ok = lengthEncoded(rest[:size]); !ok {
-				return nil, fmt.Errorf("%w: a transaction that does not say how it is compressed", sqltext.ErrMalformed)
+				return nil, fmt.Errorf("%w: a compressed transaction has no compression type", sqltext.ErrMalformed)
 			}
 		}
 		body = rest[size:]
@@ -62,8 +62,7 @@ func openPayload(body []byte) (io.ReadCloser, error) {
 		}
 		return &payload{ReadCloser: r.IOReadCloser(), left: payloadLimit}, nil
 	}
-	return nil, fmt.Errorf("%w: a transaction that is compressed in an unknown way, %d", sqltext.ErrMalformed,
-		compression)
+	return nil, fmt.Errorf("%w: a transaction uses unknown compression type %d", sqltext.ErrMalformed, compression)
 }
 
 // lengthEncoded reads a length-encoded integer at the beginning of b.
@@ -80,7 +79,7 @@ type payload struct {
 
 func (p *payload) Read(b []byte) (int, error) {
 	if p.left <= 0 {
-		return 0, fmt.Errorf("%w: a compressed transaction of more than %d MiB", ErrTooLarge, payloadLimit>>20)
+		return 0, fmt.Errorf("%w: a compressed transaction exceeds %d MiB", ErrTooLarge, payloadLimit>>20)
 	}
 	n, err := p.ReadCloser.Read(b[:min(len(b), p.left)])
 	p.left -= n
@@ -100,14 +99,14 @@ var plainKinds = map[replication.EventType]replication.EventType{
 // data.
 func inflate(b []byte) ([]byte, error) {
 	if len(b) == 0 || len(b) < 1+int(b[0]&7) {
-		return nil, fmt.Errorf("%w: a compressed event without a size", sqltext.ErrMalformed)
+		return nil, fmt.Errorf("%w: a compressed event has no size", sqltext.ErrMalformed)
 	}
 	size, digits := uint64(0), int(b[0]&7)
 	for _, digit := range b[1 : 1+digits] {
 		size = size<<8 | uint64(digit)
 	}
 	if size > eventLimit {
-		return nil, fmt.Errorf("%w: a compressed event of %d MiB, more than %d MiB", ErrTooLarge, size>>20, eventLimit>>20)
+		return nil, fmt.Errorf("%w: a compressed event is %d MiB, but the limit is %d MiB", ErrTooLarge, size>>20, eventLimit>>20)
 	}
 	r, err := zlib.NewReader(bytes.NewReader(b[1+digits:]))
 	if err != nil {
@@ -118,7 +117,7 @@ func inflate(b []byte) ([]byte, error) {
 		return nil, fmt.Errorf("%w: %w", sqltext.ErrMalformed, err)
 	}
 	if uint64(len(plain)) != size {
-		return nil, fmt.Errorf("%w: a compressed event that does not have the size that it names", sqltext.ErrMalformed)
+		return nil, fmt.Errorf("%w: the size of a compressed event does not match its header", sqltext.ErrMalformed)
 	}
 	return plain, nil
 }

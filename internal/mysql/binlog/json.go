@@ -15,7 +15,7 @@ const (
 	jsonParts = 1 << 20 // values of one document, each of which needs about 50 bytes of memory
 )
 
-var errJSON = fmt.Errorf("%w: a JSON document in the binary log that cannot be read", sqltext.ErrMalformed)
+var errJSON = fmt.Errorf("%w: cannot parse a JSON document in the binary log", sqltext.ErrMalformed)
 
 // jsonCheck validates a document before it is decoded. Documents contain offsets: a value could
 // contain itself, or a short document could refer to the same part many times.
@@ -113,7 +113,7 @@ func (c *jsonCheck) container(kind byte, b []byte, depth int) error {
 		return err
 	}
 	if c.parts += count; c.parts > jsonParts {
-		return fmt.Errorf("%w: a JSON document of more than %d values", ErrTooLarge, jsonParts)
+		return fmt.Errorf("%w: a JSON document has more than %d values", ErrTooLarge, jsonParts)
 	}
 	keys, values := b[2*offset:], b[2*offset+count*keyEntry:]
 	for i := range count {

@@ -62,8 +62,7 @@ func (e *eventPacket) Write(b []byte) (int, error) {
 
 func (e *eventPacket) take(b []byte) error {
 	if e.got += len(b); e.got > e.most {
-		return fmt.Errorf("%w: a packet of the binary log is longer than the %d bytes that it should have",
-			sqltext.ErrMalformed, e.most)
+		return fmt.Errorf("%w: a binary log packet is longer than the expected %d bytes", sqltext.ErrMalformed, e.most)
 	}
 	if e.unread {
 		return nil
@@ -86,12 +85,12 @@ func (e *eventPacket) isEvent() bool { return e.needs != nil && e.status[0] == g
 func (e *eventPacket) begin() error {
 	kind, size := replication.EventType(e.data[eventKind]), binary.LittleEndian.Uint32(e.data[eventSize:])
 	if size < replication.EventHeaderSize {
-		return fmt.Errorf("%w: a binary log event of %d bytes", sqltext.ErrMalformed, size)
+		return fmt.Errorf("%w: a binary log event has an invalid size of %d bytes", sqltext.ErrMalformed, size)
 	}
 	e.most = int(size)
 	e.unread = kind != replication.FORMAT_DESCRIPTION_EVENT && !e.needs(kind)
 	if size > eventLimit && !e.unread {
-		return fmt.Errorf("%w: a binary log event of %d MiB, more than %d MiB", ErrTooLarge, size>>20, eventLimit>>20)
+		return fmt.Errorf("%w: a binary log event is %d MiB, but the limit is %d MiB", ErrTooLarge, size>>20, eventLimit>>20)
 	}
 	return nil
 }
@@ -100,7 +99,7 @@ func (e *eventPacket) begin() error {
 func (e *eventPacket) event() ([]byte, error) {
 	switch {
 	case e.got < replication.EventHeaderSize || e.got != e.most:
-		return nil, fmt.Errorf("%w: a binary log event that ends too early", sqltext.ErrMalformed)
+		return nil, fmt.Errorf("%w: a binary log event is truncated", sqltext.ErrMalformed)
 	case e.unread:
 		return nil, nil
 	}
@@ -126,5 +125,5 @@ func readEvent(r io.Reader, needs func(replication.EventType) bool) ([]byte, err
 	case errors.Is(err, io.EOF): // in the middle of an event
 		err = io.ErrUnexpectedEOF
 	}
-	return nil, fmt.Errorf("%w: a compressed transaction that cannot be read: %w", sqltext.ErrMalformed, err)
+	return nil, fmt.Errorf("%w: cannot parse a compressed transaction: %w", sqltext.ErrMalformed, err)
 }

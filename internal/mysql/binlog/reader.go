@@ -53,7 +53,7 @@ func (e *Error) Unwrap() error { return e.Err }
 
 var (
 	// ErrTooLarge is returned if an event, a transaction or the output exceeds its size limit.
-	ErrTooLarge = errors.New("the limit is reached")
+	ErrTooLarge = errors.New("the size limit was exceeded")
 	// errNoBinlogs is returned for a server without binary logs.
 	errNoBinlogs = errors.New("it has no binary log")
 )
@@ -214,9 +214,9 @@ func (r *transactionReader) addEvent(ctx context.Context, event *replication.Bin
 			replication.LAST_INSERT_ID: "LAST_INSERT_ID", replication.INSERT_ID: "INSERT_ID",
 		}[e.Type]
 		if !ok {
-			return fmt.Errorf("%w: a variable of type %d", sqltext.ErrMalformed, e.Type)
+			return fmt.Errorf("%w: unknown variable type %d", sqltext.ErrMalformed, e.Type)
 		}
-		return r.append(Change{do: fmt.Sprintf("SET %s=%d", name, e.Value), Fixed: "it is a statement"})
+		return r.append(Change{do: fmt.Sprintf("SET %s=%d", name, e.Value), Fixed: "it was logged as a statement"})
 	case *replication.RowsEvent:
 		return r.addRows(ctx, e, event.RawData)
 	case *replication.GenericEvent:
@@ -229,11 +229,11 @@ func (r *transactionReader) addEvent(ctx context.Context, event *replication.Bin
 
 // unsaved contains the events that cannot be written as SQL, and what is missing without them.
 var unsaved = map[replication.EventType]string{
-	replication.RAND_EVENT:     "the next statement uses RAND() or a variable, whose value is not saved",
-	replication.USER_VAR_EVENT: "the next statement uses RAND() or a variable, whose value is not saved",
-	replication.INCIDENT_EVENT: "an incident: events were lost here",
-	replication.PARTIAL_UPDATE_ROWS_EVENT: "rows were updated of which the binary log has only parts of JSON documents" +
-		" (binlog_row_value_options)",
+	replication.RAND_EVENT:     "the next statement uses RAND() or a user variable, whose value was not saved",
+	replication.USER_VAR_EVENT: "the next statement uses RAND() or a user variable, whose value was not saved",
+	replication.INCIDENT_EVENT: "incident event: some events were lost here",
+	replication.PARTIAL_UPDATE_ROWS_EVENT: "the binary log has only partial JSON updates for these rows " +
+		"(binlog_row_value_options)",
 }
 
 // append adds a change to the transaction.

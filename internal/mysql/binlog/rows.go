@@ -19,7 +19,7 @@ func (r *transactionReader) addRows(ctx context.Context, e *replication.RowsEven
 		return err
 	}
 	if why := unreadable(e.Table); why != "" {
-		why = fmt.Sprintf("rows of %s cannot be read: %s", t.name, why)
+		why = fmt.Sprintf("cannot decode rows from %s: %s", t.name, why)
 		return r.append(Change{note: why, Fixed: why, Table: t.name})
 	}
 	for len(data) > 0 {
@@ -52,7 +52,7 @@ func decodeChange(e *replication.RowsEvent, t *table, data []byte) (images []ima
 		return nil, 0, err
 	}
 	if err := e.DecodeData(0, data[:size:size]); err != nil { // its text contains the data of the row
-		return nil, 0, fmt.Errorf("%w: a row of %s cannot be decoded", sqltext.ErrMalformed, t.name)
+		return nil, 0, fmt.Errorf("%w: cannot decode a row from %s", sqltext.ErrMalformed, t.name)
 	}
 	for n, values := range e.Rows {
 		i := newImage(t, values)
@@ -76,10 +76,10 @@ func changeOf(kind replication.EnumRowsEventType, t *table, rows []image) Change
 	case replication.EnumRowsEventTypeUpdate:
 		c = Change{do: before.update(after), Revert: after.update(before), Fixed: cmp.Or(before.fixed, after.fixed)}
 		if c.do == "" {
-			c.note = "a row of " + t.name + " was written as it was"
+			c.note = "a row of " + t.name + " was updated without any change"
 		}
 	default:
-		c = Change{note: "rows of an unknown kind were changed in " + t.name, Fixed: "rows of an unknown kind"}
+		c = Change{note: "an unknown type of row event changed " + t.name, Fixed: "an unknown type of row event"}
 	}
 	if !before.replayable || !after.replayable {
 		c.note, c.do = "not replayable: "+c.Fixed+": "+c.do, ""
@@ -126,12 +126,12 @@ func newImage(t *table, values []any) image {
 		lit, exact, ok := literal(v, col)
 		i.literals[k], i.usable[k] = lit, exact
 		if col.kind == "json" && v != nil { // MySQL's
-			i.inexact = fmt.Sprintf("column %s of %s is JSON, whose decimals and times become strings", col.name, t.name)
+			i.inexact = fmt.Sprintf("column %s in %s is JSON, so its decimal and time values are saved as strings", col.name, t.name)
 			i.fixed = i.inexact
 		}
 		if !ok && known {
 			i.replayable = false
-			i.fixed = fmt.Sprintf("column %s of %s is of type %s, which cannot be written as SQL", col.name, t.name, col.kind)
+			i.fixed = fmt.Sprintf("column %s in %s has type %s, which cannot be written as SQL", col.name, t.name, col.kind)
 		}
 	}
 	return i
@@ -143,7 +143,7 @@ func (i *image) skip(columns []int) {
 		i.skipped[k] = true
 	}
 	if i.fixed == "" {
-		i.fixed = "the binary log has only a part of each row of " + i.table.name + " (binlog_row_image)"
+		i.fixed = "the binary log has only partial row images for " + i.table.name + " (binlog_row_image)"
 	}
 }
 

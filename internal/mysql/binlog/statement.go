@@ -19,13 +19,13 @@ func (r *transactionReader) addStatement(ctx context.Context, e *replication.Que
 	}
 	c := Change{
 		do: text, schema: string(e.Schema), note: r.note + fmt.Sprintf("at TIMESTAMP=%d", at),
-		Fixed: "it is a statement, not rows: " + firstWords(text),
+		Fixed: "it was logged as a statement instead of rows: " + firstWords(text),
 	}
 	r.note = ""
 	modes, collation := statementContext(e.StatusVars)
 	c.modes = modes
 	if !isUTF8(text, collation) {
-		c.Fixed = fmt.Sprintf("a statement in another character set (collation %d) cannot be saved", collation)
+		c.Fixed = fmt.Sprintf("a statement in a different character set (collation %d) cannot be saved", collation)
 		c.note, c.do = c.note+"\nnot replayable: "+c.Fixed+":\n"+text, ""
 	}
 	if r.Revert {

@@ -159,7 +159,7 @@ func (s *stream) receive(needs func(replication.EventType) bool) ([]byte, error)
 	case p.status[0] == gomysql.EOF_HEADER:
 		return nil, errLogsEnd
 	case p.status[0] != gomysql.OK_HEADER:
-		return nil, fmt.Errorf("%w: a packet that is no binary log event", sqltext.ErrMalformed)
+		return nil, fmt.Errorf("%w: received a packet that is not a binary log event", sqltext.ErrMalformed)
 	}
 	return p.event()
 }

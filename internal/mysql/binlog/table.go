@@ -43,8 +43,7 @@ func (r *transactionReader) table(ctx context.Context, db, name string) (*table,
 		"SELECT COUNT(*) AS n FROM information_schema.TRIGGERS WHERE EVENT_OBJECT_SCHEMA=" + sqltext.Quote(db) +
 		" AND EVENT_OBJECT_TABLE=" + sqltext.Quote(name) + ";" +
 		"SELECT COUNT(*) AS n FROM information_schema.REFERENTIAL_CONSTRAINTS WHERE UNIQUE_CONSTRAINT_SCHEMA=" +
-		sqltext.Quote(db) +
-		" AND REFERENCED_TABLE_NAME=" + sqltext.Quote(name) +
+		sqltext.Quote(db) + " AND REFERENCED_TABLE_NAME=" + sqltext.Quote(name) +
 		" AND (DELETE_RULE IN ('CASCADE','SET NULL') OR UPDATE_RULE IN ('CASCADE','SET NULL'));" +
 		"SELECT ENGINE AS engine FROM information_schema.TABLES" + where
 	results, err := r.server.Query(ctx, query)
@@ -70,7 +69,7 @@ func (r *transactionReader) table(ctx context.Context, db, name string) (*table,
 	case results[1].First()["n"] != "0":
 		t.fixed = "it has triggers, which would run again"
 	case results[2].First()["n"] != "0":
-		t.fixed = "a foreign key cascades from it, which leaves no trace in the binary log"
+		t.fixed = "it has a cascading foreign key, and cascaded changes are not in the binary log"
 	case !strings.EqualFold(t.engine, "InnoDB"):
 		t.fixed = "its engine is not InnoDB, so its changes cannot be rolled back"
 	}

@@ -22,8 +22,8 @@ const (
 )
 
 var (
-	errValue = fmt.Errorf("%w: a value in a row of the binary log that cannot be read", sqltext.ErrMalformed)
-	errShort = fmt.Errorf("%w: a row of the binary log that ends too early", sqltext.ErrMalformed)
+	errValue = fmt.Errorf("%w: cannot parse a row value in the binary log", sqltext.ErrMalformed)
+	errShort = fmt.Errorf("%w: a row in the binary log is truncated", sqltext.ErrMalformed)
 )
 
 // checkTable compares the columns of a rows event with those of its table.
@@ -31,7 +31,7 @@ func checkTable(e *replication.RowsEvent) error {
 	t := e.Table
 	if e.ColumnCount == 0 || e.ColumnCount > columnLimit || e.ColumnCount != t.ColumnCount ||
 		len(t.ColumnType) != len(t.ColumnMeta) {
-		return fmt.Errorf("%w: rows of %d columns for a table that has %d", sqltext.ErrMalformed, e.ColumnCount,
+		return fmt.Errorf("%w: a rows event has %d columns, but its table has %d", sqltext.ErrMalformed, e.ColumnCount,
 			t.ColumnCount)
 	}
 	return nil
@@ -57,7 +57,7 @@ func unreadable(t *replication.TableMapEvent) string {
 		case compressedKinds[kind]:
 			return fmt.Sprintf("column %d is COMPRESSED", i+1)
 		case fixedSizes[kind] == 0 && secondSizes[kind] == 0 && !variableKinds[kind]:
-			return fmt.Sprintf("column %d is of type %d, which Remora does not know", i+1, kind)
+			return fmt.Sprintf("column %d has unsupported type %d", i+1, kind)
 		}
 	}
 	return ""
@@ -156,7 +156,7 @@ func variableSize(b []byte, kind byte, meta uint16) (int, error) {
 		}
 		return size, err
 	}
-	return 0, fmt.Errorf("%w: a column of type %d", sqltext.ErrMalformed, kind)
+	return 0, fmt.Errorf("%w: unknown column type %d", sqltext.ErrMalformed, kind)
 }
 
 // upTo checks a size against the limit of a type.

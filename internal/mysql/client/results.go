@@ -13,8 +13,8 @@ import (
 
 var (
 	// errStalled is returned if only a part of the results arrived in time.
-	errStalled  = errors.New("the server sent a part of its answer and then nothing more")
-	errTooLarge = fmt.Errorf("%w: more than %d results, %d rows in a result or %d values", sqltext.ErrMalformed,
+	errStalled  = errors.New("the server sent a partial response and then stalled")
+	errTooLarge = fmt.Errorf("%w: the response exceeds the limit of %d results, %d rows per result or %d values", sqltext.ErrMalformed,
 		resultLimit, rowLimit, cellLimit)
 )
 
@@ -87,7 +87,7 @@ func (c *checkedConn) Read(b []byte) (int, error) {
 		// A row that starts with 0xfd contains its first value; a number of columns does not.
 		if kind := c.start[4]; c.at == len(c.start) && (kind == 0xfe && c.size > 12 || kind == 0xfd &&
 			uint24(c.start[5:]) > min(1<<20, c.size)) {
-			c.err = fmt.Errorf("%w: too many columns, or a first value of more than 1 MiB", sqltext.ErrMalformed)
+			c.err = fmt.Errorf("%w: the response has too many columns, or its first value exceeds 1 MiB", sqltext.ErrMalformed)
 			return 0, c.err
 		}
 		if c.at == c.size {

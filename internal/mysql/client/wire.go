@@ -137,7 +137,7 @@ func (w *wire) Read(b []byte) (int, error) {
 		w.changed.Wait()
 	}
 	if w.left <= 0 {
-		w.err = fmt.Errorf("%w: an answer that does not end", sqltext.ErrMalformed)
+		w.err = fmt.Errorf("%w: the response is too long", sqltext.ErrMalformed)
 		return 0, w.err
 	}
 	n, _ := w.data.Read(b)

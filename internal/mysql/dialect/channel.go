@@ -81,14 +81,11 @@ func newChannel(line sqltext.Row, words columnWords) *Channel {
 			IOError: line["Last_IO_Error"], SQLError: line["Last_SQL_Error"],
 			IOErrno: line.Integer("Last_IO_Errno"), SQLErrno: line.Integer("Last_SQL_Errno"),
 			Filters: filters(line),
-		},
-		ApplierState:    line.Get(rep+"_SQL_Running_State", rep+"_SQL_State"),
-		SourceLog:       line[src+"_Log_File"],
+		}, ApplierState: line.Get(rep+"_SQL_Running_State", rep+"_SQL_State"), SourceLog: line[src+"_Log_File"],
 		ReadPosition:    line[src+"_Log_File"] + ":" + line["Read_"+src+"_Log_Pos"],
 		AppliedPosition: line["Relay_"+src+"_Log_File"] + ":" + line["Exec_"+src+"_Log_Pos"],
 		relayLog:        line.Coordinates("Relay_Log_File", "Relay_Log_Pos"),
-		User:            line[src+"_User"], ConnectRetry: line.Integer("Connect_Retry"),
-		TLS: TLS{
+		User:            line[src+"_User"], ConnectRetry: line.Integer("Connect_Retry"), TLS: TLS{
 			On: line.On(src + "_SSL_Allowed"), Verify: line.On(src + "_SSL_Verify_Server_Cert"),
 			CA: line[src+"_SSL_CA_File"], Cert: line[src+"_SSL_Cert"], Key: line[src+"_SSL_Key"],
 		},

@@ -145,7 +145,7 @@ func Of(version string) (Dialect, error) {
 	n, ok := releaseOf(version)
 	switch {
 	case !ok:
-		return nil, fmt.Errorf("%w: it calls itself version %q", sqltext.ErrMalformed, version)
+		return nil, fmt.Errorf("%w: it reports version %q", sqltext.ErrMalformed, version)
 	case strings.Contains(version, "MariaDB"):
 		return mariadb{}, nil
 	case n < 80000:

@@ -17,8 +17,7 @@ var mariadbTexts = Texts{
 	ServerID:  "SELECT @@GLOBAL.server_id AS id",
 	BinlogEnd: "SHOW MASTER STATUS",
 	Sessions: "SELECT ID AS Id, USER AS User, HOST AS Host, COMMAND AS Command, TIME AS Time, STATE AS State," +
-		" INFO AS Info, TIME_MS AS Since" +
-		" FROM information_schema.PROCESSLIST",
+		" INFO AS Info, TIME_MS AS Since FROM information_schema.PROCESSLIST",
 	UsableAccounts: "SELECT DISTINCT User AS name FROM (SELECT User, JSON_VALUE(Priv, '$.account_locked') AS locked," +
 		" IFNULL(JSON_VALUE(Priv, '$.plugin'), '') AS plugin FROM mysql.global_priv) a" +
 		" WHERE IFNULL(locked, '0') IN ('0', 'false') AND " + hasActivePlugin,
@@ -107,8 +106,8 @@ func (mariadb) ResetRelayLog(c string) sqltext.Statement {
 // the name of the source's log at the beginning of the relay log.
 func (mariadb) KeepRelayLog(r *Reading, c Channel) (before, restore []sqltext.Statement, err error) {
 	if c.Received.Empty() && !r.State.GTIDStrict {
-		return nil, nil, errors.New("both its threads are stopped since the server started," +
-			" and without gtid_strict_mode nothing prevents that its relay log is applied twice")
+		return nil, nil, errors.New("both replication threads have been stopped since the server started, and without " +
+			"gtid_strict_mode its relay log could be applied twice")
 	}
 	if r.workers > 0 {
 		const workers = "SET GLOBAL slave_parallel_threads=%d"
@@ -117,8 +116,7 @@ func (mariadb) KeepRelayLog(r *Reading, c Channel) (before, restore []sqltext.St
 	}
 	if (c.GTID || c.Delay > 0) && !c.relayLog.IsZero() {
 		before = append(before, sqltext.Plain("CHANGE MASTER%s TO MASTER_USE_GTID=no, MASTER_DELAY=0, RELAY_LOG_FILE=%s,"+
-			" RELAY_LOG_POS=%d",
-			connectionName(c.Channel), sqltext.Quote(c.relayLog.File), c.relayLog.Pos))
+			" RELAY_LOG_POS=%d", connectionName(c.Channel), sqltext.Quote(c.relayLog.File), c.relayLog.Pos))
 	}
 	return before, restore, nil
 }
@@ -204,9 +202,8 @@ func (mariadb) ReplicateFromExecuted(r *Reading) ([]sqltext.Statement, error) {
 	position := r.State.Executed.Heads()
 	for domain, entries := range Domains(position) {
 		if len(entries) > 1 {
-			return nil, fmt.Errorf("its history in GTID domain %s is not linear: %s have the same number,"+
-				" so its position cannot be expressed",
-				domain, strings.Join(entries, " and "))
+			return nil, fmt.Errorf("its history in GTID domain %s is not linear: %s have the same sequence number, so it has "+
+				"no valid GTID position", domain, strings.Join(entries, " and "))
 		}
 	}
 	return []sqltext.Statement{sqltext.Plain("SET GLOBAL gtid_slave_pos=%s", sqltext.Quote(position.String()))}, nil

@@ -39,25 +39,20 @@ var mysql84 = &mysql{
 
 func mysqlTexts(binlogEnd, disableEvent string) Texts {
 	return Texts{
-		ReadOnly:  "SELECT @@GLOBAL.super_read_only AS closed",
-		ServerID:  "SELECT @@GLOBAL.server_uuid AS id",
+		ReadOnly: "SELECT @@GLOBAL.super_read_only AS closed", ServerID: "SELECT @@GLOBAL.server_uuid AS id",
 		BinlogEnd: binlogEnd,
 		// The clock of performance_schema counts picoseconds.
 		Sessions: "SELECT t.PROCESSLIST_ID AS Id, t.PROCESSLIST_USER AS User, t.PROCESSLIST_HOST AS Host," +
 			" t.PROCESSLIST_COMMAND AS Command, t.PROCESSLIST_TIME AS Time, t.PROCESSLIST_STATE AS State," +
-			" t.PROCESSLIST_INFO AS Info," +
-			" (CAST(now.TIMER_START AS SIGNED) - CAST(IF(e.END_EVENT_ID IS NULL, e.TIMER_START," +
-			" e.TIMER_END) AS SIGNED)) DIV 1000000000 AS Since" +
-			" FROM performance_schema.threads t" +
+			" t.PROCESSLIST_INFO AS Info, (CAST(now.TIMER_START AS SIGNED) - CAST(IF(e.END_EVENT_ID IS NULL, e.TIMER_START," +
+			" e.TIMER_END) AS SIGNED)) DIV 1000000000 AS Since FROM performance_schema.threads t" +
 			" LEFT JOIN performance_schema.events_statements_current e ON e.THREAD_ID = t.THREAD_ID" +
-			" AND e.NESTING_EVENT_LEVEL = 0" +
-			" JOIN (SELECT c.TIMER_START FROM performance_schema.events_statements_current c" +
+			" AND e.NESTING_EVENT_LEVEL = 0 JOIN (SELECT c.TIMER_START FROM performance_schema.events_statements_current c" +
 			" JOIN performance_schema.threads o USING (THREAD_ID)" +
 			" WHERE o.PROCESSLIST_ID = CONNECTION_ID() AND c.NESTING_EVENT_LEVEL = 0) now WHERE t.PROCESSLIST_ID IS NOT NULL",
 		UsableAccounts: "SELECT DISTINCT User AS name FROM mysql.user WHERE account_locked = 'N' AND" +
 			" password_expired = 'N' AND " + hasActivePlugin,
-		DisableEvent: disableEvent,
-		NoChange:     "FLUSH OPTIMIZER_COSTS",
+		DisableEvent: disableEvent, NoChange: "FLUSH OPTIMIZER_COSTS",
 		// With the receiver stopped, all options can be changed except SOURCE_AUTO_POSITION,
 		// SOURCE_DELAY, the position in the relay log and SOURCE_CONNECTION_AUTO_FAILOVER. The
 		// server keeps the relay logs while the SQL thread runs.
@@ -87,8 +82,7 @@ func (*mysql) Kill(id uint64) sqltext.Statement { return sqltext.Plain("KILL CON
 
 func (*mysql) OpenTransactions() (query string, sessions func(sqltext.Result) map[uint64]bool) {
 	query = "SELECT t.PROCESSLIST_ID AS id FROM performance_schema.events_transactions_current e" +
-		" JOIN performance_schema.threads t USING (THREAD_ID) " +
-		"WHERE e.STATE = 'ACTIVE' AND t.PROCESSLIST_ID IS NOT NULL " +
+		" JOIN performance_schema.threads t USING (THREAD_ID) WHERE e.STATE = 'ACTIVE' AND t.PROCESSLIST_ID IS NOT NULL " +
 		"UNION SELECT trx_mysql_thread_id FROM information_schema.INNODB_TRX WHERE @@GLOBAL.performance_schema = 0"
 	return query, func(res sqltext.Result) map[uint64]bool {
 		open := map[uint64]bool{}
@@ -234,8 +228,8 @@ func (*mysql) SetSemiSync(r *Reading, o SemiSyncOptions) (sqltext.Statement, err
 	case words.replica != "":
 		add("%s_enabled=%d", words.replica, number(o.Replica))
 	case o.Replica:
-		return sqltext.Statement{}, errors.New("semi-sync as a replica is required, but its plugin is not installed;" +
-			" `remora doctor` has the statement")
+		return sqltext.Statement{}, errors.New("the semi-sync replica plugin is required but not installed; `remora " +
+			"doctor` prints the statement to install it")
 	}
 	switch {
 	case words.source != "":
@@ -250,8 +244,8 @@ func (*mysql) SetSemiSync(r *Reading, o SemiSyncOptions) (sqltext.Statement, err
 		}
 		add("%s_enabled=%d", words.source, number(o.Source))
 	case o.Source:
-		return sqltext.Statement{}, errors.New("semi-sync as a source is required, but its plugin is not installed;" +
-			" `remora doctor` has the statement")
+		return sqltext.Statement{}, errors.New("the semi-sync source plugin is required but not installed; `remora doctor` " +
+			"prints the statement to install it")
 	}
 	return setGlobals(set...), nil
 }

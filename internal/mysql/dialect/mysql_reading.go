@@ -39,26 +39,22 @@ const mysqlHeartbeats = "SELECT c.CHANNEL_NAME AS channel, c.HEARTBEAT_INTERVAL 
 	" s.COUNT_RECEIVED_HEARTBEATS AS beats," +
 	" s.LAST_HEARTBEAT_TIMESTAMP AS last, s.LAST_QUEUED_TRANSACTION AS queued, s.QUEUEING_TRANSACTION AS queueing" +
 	", s.LAST_QUEUED_TRANSACTION_ORIGINAL_COMMIT_TIMESTAMP AS queued_at, w.applied_at AS applied_at," +
-	" w.applies AS applies" +
-	" /*!80022 , c.SOURCE_CONNECTION_AUTO_FAILOVER AS auto_failover */" +
+	" w.applies AS applies /*!80022 , c.SOURCE_CONNECTION_AUTO_FAILOVER AS auto_failover */" +
 	" FROM performance_schema.replication_connection_configuration c" +
 	" LEFT JOIN performance_schema.replication_connection_status s ON s.CHANNEL_NAME = c.CHANNEL_NAME" +
 	" LEFT JOIN (SELECT CHANNEL_NAME, MAX(LAST_APPLIED_TRANSACTION_ORIGINAL_COMMIT_TIMESTAMP) AS applied_at," +
 	" MAX(IF(APPLYING_TRANSACTION = '', 0, TIMESTAMPDIFF(SECOND, APPLYING_TRANSACTION_START_APPLY_TIMESTAMP," +
-	" NOW(6)))) AS applies" +
-	" FROM performance_schema.replication_applier_status_by_worker GROUP BY CHANNEL_NAME) w" +
+	" NOW(6)))) AS applies FROM performance_schema.replication_applier_status_by_worker GROUP BY CHANNEL_NAME) w" +
 	" ON w.CHANNEL_NAME = c.CHANNEL_NAME"
 
 // mysqlPersisted reads the variables of SET PERSIST that apply at the next start.
 const mysqlPersisted = "SELECT VARIABLE_NAME AS Variable_name, VARIABLE_VALUE AS Value" +
-	" FROM performance_schema.persisted_variables" +
-	" WHERE VARIABLE_NAME IN ('read_only','super_read_only')"
+	" FROM performance_schema.persisted_variables WHERE VARIABLE_NAME IN ('read_only','super_read_only')"
 
 // mysqlGroup reads whether the server takes part in Group Replication. A member that never started
 // has no row, and there are no rows if the performance schema is off.
 const mysqlGroup = "SELECT @@GLOBAL.performance_schema AS told, (SELECT MAX(MEMBER_STATE)" +
-	" FROM performance_schema.replication_group_members" +
-	" WHERE MEMBER_ID = @@GLOBAL.server_uuid) AS state"
+	" FROM performance_schema.replication_group_members WHERE MEMBER_ID = @@GLOBAL.server_uuid) AS state"
 
 func mysqlParts(replication, replicas string) []Part {
 	return []Part{
@@ -86,9 +82,8 @@ func (m *mysql) Parse(results map[string]sqltext.Result) (*Reading, error) {
 	}
 	st := &topology.State{
 		Flavor: string(gtid.MySQL), Version: vars["version"], ServerID: uint32(vars.Integer("server_id")),
-		ServerUUID: vars["server_uuid"],
-		ReportedAs: vars.Addr("report_host", "report_port"),
-		ReadOnly:   vars.On("read_only"), SuperReadOnly: vars.On("super_read_only"),
+		ServerUUID: vars["server_uuid"], ReportedAs: vars.Addr("report_host", "report_port"),
+		ReadOnly: vars.On("read_only"), SuperReadOnly: vars.On("super_read_only"),
 		TxReadOnly: vars.On("transaction_read_only"), OfflineMode: vars.On("offline_mode"),
 		LogBin: vars.On("log_bin"), LogReplicaUpdates: vars.On("log_replica_updates", "log_slave_updates"),
 		BinlogFormat: vars["binlog_format"], GTIDMode: vars["gtid_mode"], GTIDStrict: true,

@@ -4,5 +4,5 @@ steps:
   - stop-receiver replica2
   - wait 2s
   - purge-logs replica1
-  - expect-status would not fail over
+  - expect-status cannot fail over right now
   - kill primary
