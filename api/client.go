@@ -238,7 +238,8 @@ func clusterPath(cluster, rest string) string {
 }
 
 // Do sends one request with the JSON of in, and decodes the answer into out. Both may be nil. A
-// *[]byte receives the answer unchanged. Every error names the method and the URL, and wraps the error of an expired context.
+// *[]byte receives the answer unchanged. Every error names the method and the URL, and
+// wraps the error of an expired context.
 func (c *Client) Do(ctx context.Context, method, path string, in, out any) error {
 	if c.via != nil {
 		return c.via(ctx, func(ctx context.Context, node *Client) error { return node.Do(ctx, method, path, in, out) })

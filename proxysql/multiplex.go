@@ -137,7 +137,8 @@ func (a *Admin) ease(ctx context.Context, memory map[string]string) error {
 	}
 	statements = append(statements, setVariables(easedTo)...)
 	statements = append(statements, "LOAD MYSQL VARIABLES TO RUNTIME")
-	return a.execAll(ctx, "let sessions with inserts move to another server", append(statements, setVariables(memory)...)...)
+	return a.execAll(ctx, "let sessions with inserts move to another server", append(statements,
+		setVariables(memory)...)...)
 }
 
 // restore reverts ease, even if only some of its statements were executed.

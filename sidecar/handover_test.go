@@ -224,7 +224,8 @@ func TestALeaderWhoseDiskHangsHandsOverOrLeaves(t *testing.T) {
 				if got := l.handed(); !slices.Equal(got, []string{"n2"}) {
 					t.Errorf("handed to %v", got)
 				}
-				if words := l.Status().Nodes[0].Problems; len(words) != 1 || !strings.Contains(words[0], "its disk has been hanging") {
+				if words := l.Status().Nodes[0].Problems; len(words) != 1 || !strings.Contains(words[0],
+					"its disk has been hanging") {
 					t.Errorf("the status says %q", words)
 				}
 				if left := l.raft.Left(); left != (stays != nil) {

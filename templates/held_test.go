@@ -38,7 +38,8 @@ func TestAClusterThatIsLeftOut(t *testing.T) {
 		m["mysql/master/portless/haproxy/writer_port"], m["mysql/master/portless/haproxy/reader_port"] = "7000", "7001"
 	})
 	s := b.awaits(templates.RouteMismatch)
-	if !strings.Contains(s.Message, "cluster main is missing from Consul or the template") || !strings.Contains(b.file(), two) {
+	if !strings.Contains(s.Message, "cluster main is missing from Consul or the template") ||
+		!strings.Contains(b.file(), two) {
 		t.Errorf("it says %s", s.Message)
 	}
 }

@@ -43,12 +43,14 @@ func TestAClusterWithTwoPausesShowsBoth(t *testing.T) {
 
 func TestForceOverridesTheRefusalsThatPermitIt(t *testing.T) {
 	s := partly()
-	s.refusals = []failover.Refusal{{Rule: "proxies", Message: "the proxy on node3 is at epoch 117, but the current epoch is 119",
-		Remedy: "run `remora status`", Overridable: true}}
+	s.refusals = []failover.Refusal{{Rule: "proxies",
+		Message: "the proxy on node3 is at epoch 117, but the current epoch is 119",
+		Remedy:  "run `remora status`", Overridable: true}}
 	m := serve(t, s)
 	p := open(t, m, "/ui/clusters/orders", desktop)
 	p.click("Switch over")
-	p.sees("this switchover is not possible", "The proxy on node3 is at epoch 117, but the current epoch is 119. You: Run remora status.")
+	p.sees("this switchover is not possible",
+		"The proxy on node3 is at epoch 117, but the current epoch is 119. You: Run remora status.")
 	p.click("Force: switch over despite this refusal")
 	p.sees("Dry run: this switchover is possible, but only by force", "remora switchover orders --to db3:3306 --force")
 	p.click("Force: promote db3:3306 in orders")

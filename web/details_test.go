@@ -123,7 +123,8 @@ func TestTheFirstNumberOfLostTransactionsIsMarkedAsAnEstimate(t *testing.T) {
 	s := partly()
 	r := &s.recoveries[0]
 	r.LostCount = 3
-	r.Lost = []failover.LostPart{{Message: "3 transactions on db1:3306 (last seen 90ms ago) that db2:3306 does not have: 0-1-(101..103)", IsEstimate: true}}
+	r.Lost = []failover.LostPart{{Message: "3 transactions on db1:3306 (last seen 90ms ago) that db2:3306 does not " +
+		"have: 0-1-(101..103)", IsEstimate: true}}
 	m := serve(t, s)
 	const estimate = "at least 3 transactions (estimate)"
 	open(t, m, "/ui/history", desktop).sees(estimate)

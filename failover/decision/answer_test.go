@@ -106,7 +106,7 @@ func TestTheFleetsAnswerIsTheWorst(t *testing.T) {
 		{[]*failover.Availability{well, lost}, "It is unknown whether clients of lost can write", "lost", 0},
 		{[]*failover.Availability{lost, some, well}, "Some clients of some cannot write", "some", 1},
 		{[]*failover.Availability{some, acts, lost, waits}, "Clients of waits cannot write", "waits", 3},
-		{nil, "Not known whether clients can write", "", 0},
+		{nil, "It is unknown whether clients can write", "", 0},
 	} {
 		got := failover.FleetAvailability(tt.clusters)
 		if diff := cmp.Diff([]any{tt.headline, tt.name, tt.more}, []any{got.Headline, got.Cluster, got.More}); diff != "" {

@@ -152,7 +152,8 @@ func TestErrantTransactions(t *testing.T) {
 
 func TestARefusalIsASentenceAndSaysWhatWouldChangeIt(t *testing.T) {
 	c := promotion.Candidates(&primary("a").replica("b", delay(time.Hour)).kill("a").c)[0]
-	if got := c.Refusals[0].String(); !strings.Contains(got, "b:3306 is configured with a replication delay of 1h0m0s; remove its delay") {
+	if got := c.Refusals[0].String(); !strings.Contains(got,
+		"b:3306 is configured with a replication delay of 1h0m0s; remove the replication delay") {
 		t.Error(got)
 	}
 }

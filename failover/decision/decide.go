@@ -183,7 +183,8 @@ func decideOpen(f *facts.Facts) failover.Decision {
 		changed, no := overrideIntent(f)
 		if no == nil {
 			d.Intent = changed
-			d.Message = fmt.Sprintf("%s: %s %s is continuing with target %s, requested by %s", f.Snapshot.Cluster, in.Kind, in.ID, changed.To,
+			d.Message = fmt.Sprintf("%s: %s %s is continuing with target %s, requested by %s", f.Snapshot.Cluster, in.Kind,
+				in.ID, changed.To,
 				changed.By)
 			return d
 		}

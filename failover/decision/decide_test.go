@@ -232,7 +232,7 @@ func TestSwitchoverChecks(t *testing.T) {
 	}
 	// A ProxySQL that was never reached may serve clients. A restart would disconnect them.
 	wrong := decide(fine().proxy("s1", func(p *topology.Proxy) { p.Hung, p.NeverReached = true, true }).ask(ask)).Message
-	if !strings.Contains(wrong, "correct proxysql.admin on s1") || strings.Contains(wrong, "restart") {
+	if !strings.Contains(wrong, "on s1, or correct proxysql.admin") || strings.Contains(wrong, "restart") {
 		t.Errorf("what to do about a wrong address: %s", wrong)
 	}
 	for _, tt := range tests {
@@ -290,9 +290,9 @@ func TestEveryCycleYieldsOneSentence(t *testing.T) {
 		b    *build
 		want string
 	}{
-		{primary("a").replica("b").replica("c"), "main: a:3306 is primary at epoch 12; 2, but the current epoch is 2 replicas replicate; nothing to do"},
-		{primary("a").replica("b").replica("c").kill("c"), "main: a:3306 is primary at epoch 12; 1, but the current epoch is 2 replicas replicates; c:3306 is unreachable from 3 of 3 sidecars; last seen 300 ms ago; nothing to do"},
-		{primary("a").replica("b").orphan("c"), "main: a:3306 is primary at epoch 12; 1, but the current epoch is 1 replica replicates; repairing: repoint c:3306 to a:3306"},
+		{primary("a").replica("b").replica("c"), "main: a:3306 is primary at epoch 12; 2 of 2 replicas replicate; nothing to do"},
+		{primary("a").replica("b").replica("c").kill("c"), "main: a:3306 is primary at epoch 12; 1 of 2 replicas replicates; c:3306 is unreachable from 3 of 3 sidecars; last seen 300 ms ago; nothing to do"},
+		{primary("a").replica("b").orphan("c"), "main: a:3306 is primary at epoch 12; 1 of 1 replica replicates; repairing: repoint c:3306 to a:3306"},
 		{primary("a").replica("b").kill("a"), "main: primary a:3306 is dead: 3 of 3 sidecars cannot reach it, all of its replicas are reachable and none is receiving from it; failing over to b:3306"},
 		{primary("a").replica("b").kill("a").begin(), "main: failover main-12 from a:3306 to b:3306 is in progress; next: proxies: writer fenced"},
 		{primary("a").replica("b").ask(failover.Request{ID: "r", Kind: failover.KindSwitchover, By: "ann"}), "main: switching over from a:3306 to b:3306, requested by ann, with a timeout of 10s"},

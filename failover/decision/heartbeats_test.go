@@ -65,7 +65,8 @@ func TestAPrimaryThatDoesNotCommit(t *testing.T) {
 	}
 	for _, tt := range tests {
 		v := Examine(&tt.b.c)
-		if v.Writes.Possible != tt.possible || (v.Decision.Intent != nil) != tt.failsOver || v.Writes.Command+v.Writes.LastResort != tt.command ||
+		if v.Writes.Possible != tt.possible || (v.Decision.Intent != nil) != tt.failsOver ||
+			v.Writes.Command+v.Writes.LastResort != tt.command ||
 			v.Writes.Command == force {
 			t.Errorf("%s: %+v\n%s", tt.name, v.Writes, v.Decision.Message)
 		}
@@ -385,7 +386,8 @@ func TestThePrimaryIsComparedWithAllServersForTheAccountsOfClients(t *testing.T)
 		proxy("s1", func(p *topology.Proxy) {
 			p.Users, p.Failures = []string{"shop"}, []topology.ServerFailure{{Server: at("a"), Writer: true, Shunned: true}}
 		})
-	if w := Examine(&b.c).Writes; !strings.Contains(w.Cause, "User shop") || !strings.Contains(w.Remedy, "ALTER USER") {
+	if w := Examine(&b.c).Writes; !strings.Contains(w.Cause, "ProxySQL user shop") || !strings.Contains(w.Remedy,
+		"ALTER USER") {
 		t.Errorf("%+v", w)
 	}
 }

@@ -178,7 +178,8 @@ func TestAStoppedFailoverWaits(t *testing.T) {
 		return b
 	}
 	d := decide(dead(stopped(3*time.Second, "main-12")))
-	want := "failover main-12 was stopped 3.0 s ago: hook before_failover 1 failed on s1: it exited with code 3; Remora will retry in 7.0 s. `remora recoveries main-12` has the hook's output, and a forced failover ignores it"
+	want := "failover main-12 was stopped 3.0 s ago: hook before_failover 1 failed on s1: it exited with code 3; Remora " +
+		"will retry in 7.0 s. `remora recoveries main-12` shows the hook's output. A forced failover ignores the hook's result"
 	if d.Intent != nil || !slices.Equal(refused(d), []string{"hook"}) || d.Refusals[0].String() != want {
 		t.Errorf("%s\nrefused by %v", d.Message, d.Refusals)
 	}

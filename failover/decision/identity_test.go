@@ -16,7 +16,8 @@ func (b *build) replaced(name string) *build {
 	i := b.inst(name)
 	i.State, i.Reach = nil, topology.Down
 	for n := range i.Views {
-		i.Views[n].Reach, i.Views[n].Error = topology.Replaced, "that server also has server_id 77, but the known instance had 3"
+		i.Views[n].Reach, i.Views[n].Error = topology.Replaced,
+			"that server also has server_id 77, but the known instance had 3"
 	}
 	return b
 }

@@ -25,7 +25,7 @@ func TestWhatAFailoverLostIsNamed(t *testing.T) {
 		b    *build
 		want []string
 	}{
-		{"async: the known and the unknown", promoted(three()), []string{"5 transactions of a:3306", "writes on a:3306 after it was last seen"}},
+		{"async: the known and the unknown", promoted(three()), []string{"5 transactions on a:3306", "writes on a:3306 after it was last seen"}},
 		{"semi-sync: nobody was told of them", promoted(three().semiSync(1).change("a", func(st *topology.State) { st.Recent = gtid.MustParse("0-1-(96..100)") })), []string{"no replica had acknowledged them"}},
 		{"never saw its status", func() *build {
 			b := promoted(three())
@@ -39,8 +39,8 @@ func TestWhatAFailoverLostIsNamed(t *testing.T) {
 			b.c.Intent.At = a.ReadAt.Add(-a.State.Uptime.D() - time.Second)
 			return b
 		}(), []string{"were not synced"}},
-		{"a replica that was read later than the new primary", promoted(three()).change("c", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-95,0-2-140") }), []string{"5 transactions of a:3306", "are unknown"}},
-		{"a replica that has more", promoted(three()).change("c", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-97") }), []string{"5 transactions of a:3306", "2 transactions of c:3306", "are unknown"}},
+		{"a replica that was read later than the new primary", promoted(three()).change("c", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-95,0-2-140") }), []string{"5 transactions on a:3306", "are unknown"}},
+		{"a replica that has more", promoted(three()).change("c", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-97") }), []string{"5 transactions on a:3306", "2 transactions on c:3306", "are unknown"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -59,7 +59,8 @@ func PlanManage(c *failover.Case) failover.ManagePlan {
 		t.Refusals = append(t.Refusals, diagnosis.NoRoute(f))
 		return t
 	case f.Dead(f.PrimaryAddr):
-		t.Warnings = append(t.Warnings, fmt.Sprintf("Primary %s is dead, so Remora will start a failover immediately.", f.PrimaryAddr))
+		t.Warnings = append(t.Warnings, fmt.Sprintf("Primary %s is dead, so Remora will start a failover immediately.",
+			f.PrimaryAddr))
 	case !f.Primary.Fresh() || !f.Primary.State.Writable():
 		refuse("primary", "make the primary writable, or wait until the other tool promotes another instance",
 			"primary %s is unavailable or read-only", f.PrimaryAddr)

@@ -81,7 +81,8 @@ func TestAPauseOfTheClusterAndOfTheFleetAreBothNamed(t *testing.T) {
 func TestAPauseAdvisesNoFailoverOfAPrimaryThatWorks(t *testing.T) {
 	b := primary("a").replica("b").paused(0)
 	b.c.Paused.Fleet = true
-	if got, want := Examine(&b.c).Blockers[0].Remedy, "when the maintenance is finished, run `remora resume --all`"; got != want {
+	if got, want := Examine(&b.c).Blockers[0].Remedy,
+		"when the maintenance is finished, run `remora resume --all`"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -159,7 +159,7 @@ func TestTheRefusalWithoutGTIDContainsThePositions(t *testing.T) {
 	b.rule("b", policy.ServerRule{Promotion: policy.MustNot}).kill("a")
 	d := Decide(&b.c, diagnosis.Analyze(&b.c))
 	if d.Intent != nil || !strings.Contains(toJSON(d),
-		"b:3306 received up to binlog.000007:90 of the binary log of a:3306, but c:3306 has executed only up to binlog.000007:100") {
+		"b:3306 received up to position binlog.000007:90 in the binary log of a:3306, but c:3306 has executed only up to binlog.000007:100") {
 		t.Errorf("it goes on: %s", d.Message)
 	}
 
@@ -327,7 +327,8 @@ func TestATargetWithoutASourceDoesNotBlockTheRecovery(t *testing.T) {
 // An instance that must not be promoted has received more transactions. Without GTID it cannot be a
 // donor.
 func TestTransactionsOfAnUnfitInstanceWithoutGTIDAreLost(t *testing.T) {
-	const words = "transactions received by c:3306 (last seen 0 ms ago) that b:3306 will not have: binlog.000007:90 to binlog.000007:100 in the binary log of a:3306"
+	const words = "transactions received by c:3306 (last seen 0 ms ago) that b:3306 will not have: " +
+		"positions binlog.000007:90 to binlog.000007:100 in the binary log of a:3306"
 	cluster := func() *build {
 		return primary("a").replica("b", stands(90, 90)).replica("c").replica("d", stands(90, 90)).
 			rule("c", policy.ServerRule{Promotion: policy.MustNot})

@@ -32,8 +32,8 @@ func TestReasonsWhyASourceDoesNotSend(t *testing.T) {
 		"binlog truncated in the middle of event; consider out of disk space on master": again,
 
 		"log event entry exceeded max_allowed_packet; Increase max_allowed_packet on source":                               "raise the limit",
-		"A replica with the same server_uuid/server_id as this replica has connected to the source":                        "of its own",
-		"A slave with the same server_uuid/server_id as this slave has connected to the master":                            "of its own",
+		"A replica with the same server_uuid/server_id as this replica has connected to the source":                        "a unique server_id",
+		"A slave with the same server_uuid/server_id as this slave has connected to the master":                            "a unique server_id",
 		"The replication sender thread cannot start in AUTO_POSITION mode: this server has GTID_MODE = OFF instead of ON.": "set gtid_mode",
 
 		"bogus data in log event":                                                                                      "clone the replica",
@@ -51,7 +51,8 @@ func TestReasonsWhyASourceDoesNotSend(t *testing.T) {
 			t.Errorf("%s: repairs are %q", said, steps)
 		}
 		for _, x := range diagnosis.Analyze(&b.c) {
-			if x.Code == "ReplicationBroken" && (want == again) != strings.Contains(x.Message, "Remora is restarting replication") ||
+			if x.Code == "ReplicationBroken" && (want == again) != strings.Contains(x.Message,
+				"Remora is restarting replication") ||
 				x.Code == "ReplicationBroken" && want != again && !strings.Contains(x.Message, want) {
 				t.Errorf("%s: %s", said, x.Message)
 			}
@@ -75,10 +76,10 @@ func TestReplicationErrorsAreExplained(t *testing.T) {
 		b    *build
 		want string
 	}{
-		{primary("a").replica("b", failedBy(0, 1062)), "replica b:3306: its SQL thread was stopped by error 1062 (duplicate key); the data differs from the source. Compare the row on both servers, then fix it or clone the replica; do not just skip the transaction: what the SQL thread said"},
-		{primary("a").replica("b", failedBy(0, 1213)), "replica b:3306: its SQL thread was stopped by error 1213 (a deadlock); Remora is restarting replication: what the SQL thread said"},
-		{primary("a").replica("b", failedBy(0, 1213)).downtime("b"), "replica b:3306: its SQL thread was stopped by error 1213 (a deadlock); Remora does not restart replication: b:3306 is in downtime"},
-		{primary("a").replica("b", failedBy(4711, 0)), "replica b:3306: its IO thread was stopped by error 4711; Remora does not restart replication: what the IO thread said"},
+		{primary("a").replica("b", failedBy(0, 1062)), "replica b:3306: its SQL thread is stopped by error 1062 (duplicate key); the data differs from the source. Compare the row on both servers, then fix it or clone the replica; do not just skip the transaction: what the SQL thread said"},
+		{primary("a").replica("b", failedBy(0, 1213)), "replica b:3306: its SQL thread is stopped by error 1213 (a deadlock); Remora is restarting replication: what the SQL thread said"},
+		{primary("a").replica("b", failedBy(0, 1213)).downtime("b"), "replica b:3306: its SQL thread is stopped by error 1213 (a deadlock); Remora does not restart replication: b:3306 is in downtime"},
+		{primary("a").replica("b", failedBy(4711, 0)), "replica b:3306: its IO thread is stopped by error 4711; Remora does not restart replication: what the IO thread said"},
 		{primary("a").replica("b", failedBy(-1, -1)), "replica b:3306: replication is stopped; someone stopped it, and the policy has repair.stopped: leave"},
 	} {
 		var got string

@@ -34,7 +34,8 @@ func decideSwitchover(f *facts.Facts) failover.Decision {
 		return d
 	}
 	d.Intent = newIntent(f, failover.KindSwitchover, &ch, requestReason(f, "switchover"))
-	d.Message = fmt.Sprintf("%s: switching over from %s to %s, requested by %s, with a timeout of %s", f.Snapshot.Cluster, f.PrimaryAddr,
+	d.Message = fmt.Sprintf("%s: switching over from %s to %s, requested by %s, with a timeout of %s",
+		f.Snapshot.Cluster, f.PrimaryAddr,
 		ch.Best.Addr(), byWhom(req), plan.SwitchoverTimeout(f))
 	return d
 }
@@ -52,7 +53,7 @@ func primaryChecks(f *facts.Facts) []facts.Precondition {
 			Remedy: insteadOfSwitchover(f),
 		}))
 	default:
-		checks = append(checks, facts.MetCheck("primary reachable", "primary %s was read %s", f.PrimaryAddr,
+		checks = append(checks, facts.MetCheck("primary reachable", "primary %s was last seen %s", f.PrimaryAddr,
 			f.Ago(f.Primary.ReadAt)))
 		if f.Primary.State.Writable() {
 			checks = append(checks, facts.MetCheck("primary writable", "primary %s accepts writes", f.PrimaryAddr))

@@ -89,7 +89,8 @@ func writesThatStall(f *facts.Facts, s *failover.Stall) failover.Writes {
 	case s.Cause == failover.StalledByAcknowledgement:
 		w = withRemedy(w, stalledReplicasAction(f))
 	case s.Cause == failover.StalledByTransaction:
-		w = withRemedy(w, facts.Instruct("Wait for the commit to finish.").Else(forcedFailoverAdvice(f, "If the disk has failed")))
+		w = withRemedy(w, facts.Instruct("Wait for the commit to finish.").Else(forcedFailoverAdvice(f,
+			"If the disk has failed")))
 	case f.Case.Intent != nil:
 	case left > 0 && f.Primary.State.GTIDMode == "ON" && len(HeldBack(f)) == 0:
 		w.Cause += fmt.Sprintf(" Remora will fail over in %s unless a commit succeeds.", phrase.Duration(left))

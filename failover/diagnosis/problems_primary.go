@@ -238,7 +238,8 @@ func stillReceives(f *facts.Facts) string {
 			sentence += fmt.Sprintf("; %s does not report heartbeats, so Remora waits until the IO thread on %s disconnects",
 				r.Addr, r.Addr)
 		case src.Silence == nil:
-			sentence += fmt.Sprintf("; Remora will consider the primary dead if %s receives nothing for %s", r.Addr, phrase.Duration(limit))
+			sentence += fmt.Sprintf("; Remora will consider the primary dead if %s receives nothing for %s", r.Addr,
+				phrase.Duration(limit))
 		default:
 			sentence += fmt.Sprintf("; %s last received data %s ago, and Remora will consider the primary dead after another "+
 				"%s without data", r.Addr, phrase.Duration(src.Silence.D()), phrase.Duration(limit-src.Silence.D()))

@@ -65,7 +65,8 @@ var writerProblems = []Problem{
 				if t == nil || t.Login == "" {
 					return "", false
 				}
-				return fmt.Sprintf("Remora cannot log in to %s, so it cannot promote or reconfigure that server: %s", i.Addr, t.Login), true
+				return fmt.Sprintf("Remora cannot log in to %s, so it cannot promote or reconfigure that server: %s", i.Addr,
+					t.Login), true
 			})
 		},
 	},
@@ -151,7 +152,8 @@ func otherInstances(f *facts.Facts) []*topology.Instance {
 
 // ReadOnlyPrimary says that the primary is read-only, and whether Remora changes that.
 func ReadOnlyPrimary(f *facts.Facts) string {
-	words := fmt.Sprintf("primary %s is read-only (%s), so clients cannot write", f.PrimaryAddr, ReadOnlyWords(f.Primary.State))
+	words := fmt.Sprintf("primary %s is read-only (%s), so clients cannot write", f.PrimaryAddr,
+		ReadOnlyWords(f.Primary.State))
 	if why := repair.WhyNotOpen(f); why != "" {
 		return fmt.Sprintf("%s; Remora will not make it writable: %s", words, why)
 	}

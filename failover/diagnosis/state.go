@@ -92,7 +92,8 @@ func Warnings(f *facts.Facts, v *failover.Verdict) (list []string) {
 	}
 	isIntended := f.Policy.Failover != policy.Automatic || facts.RefuseInactive(f) != nil
 	if len(v.Blockers) > 0 && !isIntended && !NeedsFailover(f) {
-		list = append(list, fmt.Sprintf("%s cannot fail over right now: %s.", f.Snapshot.Cluster, MainReason(v.Blockers).Message))
+		list = append(list, fmt.Sprintf("%s cannot fail over right now: %s.", f.Snapshot.Cluster,
+			MainReason(v.Blockers).Message))
 	}
 	return list
 }

@@ -217,7 +217,8 @@ func makePromotable(f *facts.Facts, no failover.Refusal) facts.Instruction {
 		return facts.Instruct("If that is not possible, run %s on %s. It then applies its relay log on top of its "+
 			"errant transactions.", apply, no.Subject).WithSQL(f, apply, no.Subject)
 	}
-	return facts.Instruct("If that is not possible, fix the replication error on %s, and start its SQL thread.", no.Subject)
+	return facts.Instruct("If that is not possible, fix the replication error on %s, and start its SQL thread.",
+		no.Subject)
 }
 
 // MainReason returns the most useful of several refusals.
@@ -432,7 +433,7 @@ func whyNoAcknowledgement(f *facts.Facts) (causes []string, actions facts.Instru
 	actions = actions.WithSQL(f, start, stopped...)
 	add(broken, "An error stopped replication on %s.", "Fix replication on %s. The ReplicationBroken finding shows the "+
 		"error.")
-	add(away, "%s is unavailable.", "Start %s.")
+	add(away, "Remora cannot reach %s.", "Start %s.")
 	add(other, "%s is not receiving from the primary.", "Reconnect %s to the primary. The findings show the cause.")
 	if len(stopped)+len(away) == 0 {
 		actions = actions.Then(restoreReplicaAction(f))
@@ -486,7 +487,8 @@ func newServerIDAction(f *facts.Facts, i *topology.Instance) facts.Instruction {
 	}
 	start := map[bool]string{true: "START SLAVE", false: "START REPLICA"}[i.State.Flavor == "mariadb"]
 	statement := fmt.Sprintf("SET GLOBAL server_id=%d; %s", id, start)
-	return facts.Instruct("Run %s on %s, and also update its option file.", statement, i.Addr).WithSQL(f, statement, i.Addr)
+	return facts.Instruct("Run %s on %s, and also update its option file.", statement, i.Addr).WithSQL(f, statement,
+		i.Addr)
 }
 
 // writesThroughProxies counts the proxies that send writes to the primary.

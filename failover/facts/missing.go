@@ -25,7 +25,8 @@ func DescribeMissingData(f *Facts, a topology.Addr) string {
 		return fmt.Sprintf("%s has skipped transactions: it is missing %s that its GTID set includes", a,
 			phrase.Plural(int(min(h.Missing, 1<<30)), "heartbeat", "heartbeats"))
 	case HasIDOfPrimary(f, i):
-		return fmt.Sprintf("%s has the same server_id as primary %s, so it skips the primary's transactions", a, f.PrimaryAddr)
+		return fmt.Sprintf("%s has the same server_id as primary %s, so it skips the primary's transactions", a,
+			f.PrimaryAddr)
 	}
 	return cmp.Or(describeDroppedDatabase(f, a), DescribeForgotten(i))
 }

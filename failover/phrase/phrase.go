@@ -85,9 +85,12 @@ func Capitalize(text string) string {
 	return strings.ToUpper(text[:1]) + text[1:]
 }
 
-// Clause is the opposite of [Sentence]. The text must not be empty, or begin with a name.
+// Clause is the opposite of [Sentence]. The text must not be empty.
 func Clause(text string) string {
-	return strings.ToLower(text[:1]) + strings.TrimSuffix(text[1:], ".")
+	if !strings.HasPrefix(text, "ProxySQL") && !strings.HasPrefix(text, "Remora") {
+		text = strings.ToLower(text[:1]) + text[1:]
+	}
+	return strings.TrimSuffix(text, ".")
 }
 
 // Clip shortens a text to a number of bytes, and marks that with an ellipsis.

@@ -52,7 +52,8 @@ func awaitAnchor(p *Planner, i *topology.Instance, src *topology.Source) (failov
 		!p.planned(failover.CatchUp, i.Addr)
 	return failover.Step{
 		Act: failover.CatchUp, Target: i.Addr, Position: an.Source, Wait: joinWait, Optional: true,
-		Reason: fmt.Sprintf("%s can replicate from %s, starting at position %s in the binary log of %s", i.Addr, p.target, an.Source,
+		Reason: fmt.Sprintf("%s can replicate from %s, starting at position %s in the binary log of %s", i.Addr, p.target,
+			an.Source,
 			p.In.From),
 	}, comes
 }
@@ -90,7 +91,8 @@ func (p *Planner) locate(source topology.Addr, wait policy.Duration) {
 	}
 	why := fmt.Sprintf("%s must apply its relay log. The other replicas will continue from that position", p.target)
 	if source != "" {
-		why = fmt.Sprintf("%s must apply all transactions from %s. The other replicas will continue from that position", p.target, source)
+		why = fmt.Sprintf("%s must apply all transactions from %s. The other replicas will continue from that position",
+			p.target, source)
 	}
 	p.add(failover.Step{Act: failover.Locate, Target: p.target, Source: source, Wait: wait, BlocksWrites: source == "",
 		Reason: why})

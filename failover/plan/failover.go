@@ -33,7 +33,8 @@ func chooseTarget(p *Planner, ch *promotion.Choice) bool {
 		return true
 	case p.Snapshot.Instance(p.In.From).Fresh() && settled:
 		p.stages = nil // without a new primary, the old one is not fenced
-		p.rollBack(fmt.Sprintf("%s cannot be promoted, there is no other candidate, and %s is responding again", p.In.To, p.In.From))
+		p.rollBack(fmt.Sprintf("%s cannot be promoted, there is no other candidate, and %s is responding again", p.In.To,
+			p.In.From))
 	case p.Policy.Durability == policy.SemiSync && settled && (!ch.Missing.Empty() || ch.Unread != ""):
 		p.add(awaitLost(p, ch))
 	case settled && len(ch.Refusals) > 0:

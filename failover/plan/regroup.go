@@ -110,7 +110,8 @@ func whyNotReady(p *Planner) string {
 		return fmt.Sprintf("Remora needs the current status of both %s and %s", p.In.From, p.In.To)
 	}
 	if lag, known := facts.ReplicaLag(p.Facts, to); !known || lag > p.Policy.Switchover.MaxLag.D() {
-		return fmt.Sprintf("%s is lagging by %s, which is more than %s", p.In.To, phrase.Duration(lag), p.Policy.Switchover.MaxLag)
+		return fmt.Sprintf("%s is lagging by %s, which is more than %s", p.In.To, phrase.Duration(lag),
+			p.Policy.Switchover.MaxLag)
 	}
 	return ""
 }
@@ -159,7 +160,8 @@ func gatherFollowers(p *Planner) {
 func moveSteps(p *Planner, a topology.Addr) (stop, wait, move []failover.Step) {
 	r, to := p.Snapshot.Instance(a), p.Snapshot.Instance(p.In.To)
 	if r == nil || !r.Fresh() || !to.Fresh() {
-		return nil, []failover.Step{waitStep(p, fmt.Sprintf("Remora needs the current status of both %s and %s", a, p.In.To))}, nil
+		return nil, []failover.Step{waitStep(p, fmt.Sprintf("Remora needs the current status of both %s and %s", a,
+			p.In.To))}, nil
 	}
 	step := p.repoint(a, p.In.To)
 	step.Reason = fmt.Sprintf("%s will acknowledge the first writes on %s", a, p.In.To)
@@ -195,7 +197,8 @@ func levelReplicas(p *Planner, r, to *topology.Instance) []failover.Step {
 	}
 	return []failover.Step{{
 		Act: failover.CatchUp, Target: behind, Until: all, Wait: policy.Duration(time.Second), Optional: true,
-		Reason: fmt.Sprintf("%s and %s must apply all transactions that %s has received before that replica is moved", to.Addr, r.Addr, r.Addr),
+		Reason: fmt.Sprintf("%s and %s must apply all transactions that %s has received before that replica is moved",
+			to.Addr, r.Addr, r.Addr),
 	}}
 }
 

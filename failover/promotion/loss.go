@@ -49,7 +49,8 @@ func LostTransactions(c *failover.Case) []failover.LostPart {
 		if rest.Empty() {
 			continue
 		}
-		sentence := fmt.Sprintf("%s on %s (last seen %s) that %s does not have: %s", phrase.Count(rest.Count(), "transaction"),
+		sentence := fmt.Sprintf("%s on %s (last seen %s) that %s does not have: %s", phrase.Count(rest.Count(),
+			"transaction"),
 			i.Addr, f.Ago(i.ReadAt), c.Intent.To, facts.ClipSet(rest))
 		part := failover.LostPart{Message: sentence, IsEstimate: i.Addr == c.Intent.From}
 		if i.Addr == c.Intent.From && f.Policy.Durability == policy.SemiSync && !c.Intent.Forced {
@@ -131,7 +132,8 @@ func unknownLoss(f *facts.Facts, in *failover.Intent) failover.LostPart {
 		return failover.LostPart{}
 	case from == nil || from.State == nil:
 		return failover.LostPart{IsEstimate: true,
-			Message: fmt.Sprintf("writes on %s that no replica received are unknown, because Remora never saw its status", in.From)}
+			Message: fmt.Sprintf("writes on %s that no replica received are unknown, because Remora never saw its status",
+				in.From)}
 	case !from.Fresh():
 		return failover.LostPart{IsEstimate: true,
 			Message: fmt.Sprintf("writes on %s after it was last seen (%s before the %s started) are unknown",
@@ -195,7 +197,8 @@ func (ch *Choice) wouldLose() {
 func (ch *Choice) ExpectedLoss() []string {
 	loss := slices.Clone(ch.lost)
 	if ch.Primary == nil || ch.Primary.State == nil {
-		return append(loss, fmt.Sprintf("the writes on primary %s are unknown, because Remora never saw its status", ch.PrimaryAddr))
+		return append(loss, fmt.Sprintf("the writes on primary %s are unknown, because Remora never saw its status",
+			ch.PrimaryAddr))
 	}
 	st := ch.Primary.State
 	if rest := ch.final().Missing(ch.Position(st, st.Executed)); !rest.Empty() {

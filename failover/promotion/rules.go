@@ -113,7 +113,7 @@ type PromotionCheck struct {
 // PromotionChecks are the questions of a dry run, in the order of its output.
 var PromotionChecks = []PromotionCheck{
 	{"candidate reachable", func(s *selection, x *Candidate) string {
-		return fmt.Sprintf("%s was read %s", x.Addr(), s.Ago(x.Inst.ReadAt))
+		return fmt.Sprintf("%s was last seen %s", x.Addr(), s.Ago(x.Inst.ReadAt))
 	}},
 	{"candidate replicates directly", func(s *selection, x *Candidate) string {
 		return fmt.Sprintf("%s replicates from %s, and both threads are running", x.Addr(), s.PrimaryAddr)
@@ -144,7 +144,8 @@ var PromotionChecks = []PromotionCheck{
 	}},
 	{"data center", func(s *selection, x *Candidate) string {
 		if x.resort > 0 {
-			return fmt.Sprintf("%s is in a different data center or region from %s, which the policy allows as a last resort", x.Addr(), s.PrimaryAddr)
+			return fmt.Sprintf("%s is in a different data center or region from %s, which the policy allows as a last resort",
+				x.Addr(), s.PrimaryAddr)
 		}
 		return fmt.Sprintf("the policy allows the data center and region of %s", x.Addr())
 	}},

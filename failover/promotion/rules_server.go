@@ -137,7 +137,8 @@ func refusesReplication(s *selection, x *Candidate) string {
 	if t == nil || t.Replication == "" {
 		return ""
 	}
-	return fmt.Sprintf("%s rejects the replication account, so replicas could not connect to it: %s", x.Addr(), t.Replication)
+	return fmt.Sprintf("%s rejects the replication account, so replicas could not connect to it: %s", x.Addr(),
+		t.Replication)
 }
 
 func refusesApplications(s *selection, x *Candidate) string {

@@ -115,7 +115,8 @@ func setSuperReadOnly(f *facts.Facts, i *topology.Instance) (failover.Step, bool
 		return failover.Step{}, false
 	}
 	step, wanted := fenceRogueWriter(f, i)
-	step.Reason = fmt.Sprintf("%s is about to rejoin, and some accounts can still write to it without super_read_only", i.Addr)
+	step.Reason = fmt.Sprintf("%s is about to rejoin, and some accounts can still write to it without super_read_only",
+		i.Addr)
 	return step, wanted
 }
 

@@ -37,7 +37,8 @@ func restartStep(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 	}
 	if facts.RemedyOf(stops) == facts.RefetchIt {
 		step.Act, step.Source = failover.Repoint, f.Snapshot.SourceOf(i.Addr)
-		step.Reason = fmt.Sprintf("replication on %s was stopped by %s; its source still has all of these transactions", i.Addr, stops[0])
+		step.Reason = fmt.Sprintf("replication on %s was stopped by %s; its source still has all of these transactions",
+			i.Addr, stops[0])
 	}
 	return step, true
 }

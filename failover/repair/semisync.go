@@ -244,7 +244,8 @@ func BlockedResolution(f *facts.Facts) string {
 	case facts.RefuseInactive(f) != nil:
 		return "writes will wait until replicas return, because " + facts.RefuseInactive(f).Message
 	case rest > 0:
-		return fmt.Sprintf("Remora will lower the wait count in %s, because semi_sync.blocked is degrade", phrase.Duration(rest))
+		return fmt.Sprintf("Remora will lower the wait count in %s, because semi_sync.blocked is degrade",
+			phrase.Duration(rest))
 	default:
 		return "Remora is lowering the wait count, because semi_sync.blocked is degrade"
 	}

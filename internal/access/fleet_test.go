@@ -347,7 +347,8 @@ func TestNodesThatDoNotAcceptEachOtherAreReported(t *testing.T) {
 		t.Fatal("a node with another secret was answered")
 	}
 	n := m[0].Notices()
-	if len(n) != 1 || !strings.Contains(n[0], "n2 and this node cannot authenticate each other: the certificate of \"n2\"") {
+	if len(n) != 1 || !strings.Contains(n[0],
+		"n2 and this node cannot authenticate each other: the certificate of \"n2\"") {
 		t.Errorf("%q", n)
 	}
 }

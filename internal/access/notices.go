@@ -134,7 +134,8 @@ func (f *Fleet) changing(r *rules) string {
 		what = "connections with the old credentials"
 	}
 	if !r.acceptsOld() {
-		return fmt.Sprintf("accept_old expired at %s, so %s are refused; remove accept_old from the configuration", until, what)
+		return fmt.Sprintf("accept_old expired at %s, so %s are refused; remove accept_old from the configuration", until,
+			what)
 	}
 	f.mu.Lock()
 	users := slices.Sorted(maps.Keys(f.oldUse))

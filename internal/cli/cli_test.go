@@ -32,7 +32,7 @@ func TestExitCodes(t *testing.T) {
 	}{
 		"healthy":           {args: "status", code: exitOK, text: "clients can write"},
 		"primary is dead":   {node: func(n *fakeNode) { n.status = troubledStatus() }, args: "status", code: exitUnhealthy, text: "NOBODY CAN WRITE"},
-		"no primary":        {node: func(n *fakeNode) { n.status.Clusters[0].Primary = "" }, args: "status", code: exitUnhealthy, text: "primary nobody"},
+		"no primary":        {node: func(n *fakeNode) { n.status.Clusters[0].Primary = "" }, args: "status", code: exitUnhealthy, text: "primary none"},
 		"no leader":         {node: func(n *fakeNode) { n.leads, n.status = false, alone("r1", "127.0.0.1:1", "127.0.0.1:2") }, args: "status", code: exitUnhealthy, text: "1 of 3 sidecars is running, but 2 are required"},
 		"unhealthy as JSON": {node: func(n *fakeNode) { n.status = troubledStatus() }, args: "status --json", code: exitUnhealthy, text: `"code": "DeadMaster"`},
 		"writes will wait":  {node: func(n *fakeNode) { n.status = blockedStatus() }, args: "status", code: exitUnhealthy, text: "START SLAVE on b:3306"},
@@ -62,10 +62,10 @@ func TestExitCodes(t *testing.T) {
 		"no recoveries as JSON":      {args: "recoveries --json", code: exitOK, text: "[]"},
 		"one recovery":               {node: func(n *fakeNode) { n.history = [][]failover.Recovery{{failedOver()}} }, args: "recoveries main-41", code: exitOK, text: "alice at"},
 		"hooks":                      {args: "hooks main", code: exitOK, text: "may-fail-over main a"},
-		"hooks of one point":         {args: "hooks main after_failover", code: exitOK, text: "No hooks"},
+		"hooks of one point":         {args: "hooks main after_failover", code: exitOK, text: "has no matching hooks"},
 		"hooks' environment":         {args: "hooks main before_failover --env", code: exitOK, text: "ORC_FAILED_HOST=a"},
 		"hooks as JSON":              {args: "hooks main before_failover --json", code: exitOK, text: `"REMORA_HOOK=before_failover"`},
-		"unknown hook":               {args: "hooks main before_lunch", code: exitError, text: "use one of on_detection, before_failover"},
+		"unknown hook":               {args: "hooks main before_lunch", code: exitError, text: "valid hooks are on_detection, before_failover"},
 		"start of an ID":             {node: func(n *fakeNode) { n.history = [][]failover.Recovery{{failedOver()}} }, args: "recoveries main-4", code: exitOK, text: "Failover of main"},
 		"ambiguous start of an ID":   {node: func(n *fakeNode) { n.history = [][]failover.Recovery{{rolledBack(), switchedOver()}} }, args: "recoveries main", code: exitError, text: "main-42, main-43"},
 		"unknown recovery":           {args: "recoveries F9", code: exitError, text: "F9"},
@@ -90,12 +90,12 @@ func TestExitCodes(t *testing.T) {
 		"acknowledged":                        {args: "ack main --comment seen", code: exitOK, text: "acknowledged by alice"},
 		"nothing to ack":                      {node: refusing, args: "ack main", code: exitRefused, text: "acknowledging all recoveries of main"},
 		"downtime":                            {args: "downtime begin main b --for 1h --reason disks", code: exitOK, text: "b:3306 is in downtime until"},
-		"downtime ends":                       {args: "downtime end main b:3306", code: exitOK, text: "has ended"},
+		"downtime ends":                       {args: "downtime end main b:3306", code: exitOK, text: "ended the downtime for b:3306"},
 		"no downtime":                         {args: "downtime begin main b:3306 --for 0s", code: exitError, text: "use a duration such as"},
 		"downtimes":                           {node: func(n *fakeNode) { n.status = blockedStatus() }, args: "downtime", code: exitOK, text: "new disks"},
 		"no downtimes":                        {args: "downtime list main", code: exitOK, text: "No instance is in downtime"},
 		"show the leader":                     {args: "leader", code: exitOK, text: "r1\n"},
-		"show the leader, there is none":      {node: func(n *fakeNode) { n.leads, n.status = false, alone("r1", "127.0.0.1:1", "127.0.0.1:2") }, args: "leader", code: exitUnhealthy, text: "no leader answers"},
+		"show the leader, there is none":      {node: func(n *fakeNode) { n.leads, n.status = false, alone("r1", "127.0.0.1:1", "127.0.0.1:2") }, args: "leader", code: exitUnhealthy, text: "no leader is responding"},
 		"nodes":                               {args: "node", code: exitOK, text: "2.7.3"},
 		"routes in Consul":                    {args: "kv", code: exitOK},
 		"token without a subcommand":          {args: "token", code: exitOK, text: "No tokens"},
@@ -210,7 +210,7 @@ func TestARejoinIsSentOnce(t *testing.T) {
 		says  string
 	}{
 		"its answer is lost":        {nil, "rejoin d:3306 in main: no sidecar responded"},
-		"it failed after the start": {errors.New("the rejoin of d:3306 failed after its start"), "rejoin d:3306 in main: http://r1:3030: the rejoin of d:3306 failed partway"},
+		"it failed after the start": {errors.New("the rejoin of d:3306 failed after its start"), "rejoin d:3306 in main: http://r1:3030: the rejoin of d:3306 failed after its start"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			leader := leading()
@@ -225,7 +225,7 @@ func TestARejoinIsSentOnce(t *testing.T) {
 			})
 			cli{transport: wire{"r1:3030": h, "r2:3030": h}}.run(t, "rejoin", "main", "d:3306", "--clone", "--yes", "--node",
 				"r1", "--node", "r2").
-				want(t, exitUnknown, tc.says, "before you try again, run `remora status`")
+				want(t, exitUnknown, tc.says, "check `remora status` for RejoinUnderWay or RejoinFailed before you try again")
 			if len(leader.rejoins) != 2 {
 				t.Errorf("it was sent %d times with its dry run, want 2: %+v", len(leader.rejoins), leader.rejoins)
 			}
@@ -384,5 +384,5 @@ func TestConfigCommands(t *testing.T) {
 	if err := os.WriteFile(file, []byte(bad), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cli{}.run(t, "config", "check", file).want(t, exitError, "datadir is not a key", "clusters.main.seed is not a key")
+	cli{}.run(t, "config", "check", file).want(t, exitError, "unknown key datadir", "unknown key clusters.main.seed")
 }

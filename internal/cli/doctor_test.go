@@ -122,7 +122,7 @@ func TestAdviceIsShownOnce(t *testing.T) {
 	want := `2 warnings, 1 hint. A failover would work.
 WARNING Remora's account is missing SELECT (all 3 servers)
   Why  It could not save.
-  Do   Once on the primary db1:3306, never on a replica:
+  Do   Run once on the primary db1:3306, never on a replica:
        GRANT SELECT ON *.* TO 'remora'@'%';
 WARNING sync_binlog is 0 (all 3 servers)
   Why  It could lose.

@@ -152,7 +152,8 @@ func (n *fakeNode) Resume(_ context.Context, cluster string, r api.ResumeRequest
 func (n *fakeNode) Manage(_ context.Context, cluster string, r api.ManageRequest) (api.ManageReply, error) {
 	n.pauses = append(n.pauses, fmt.Sprintf("take over %s: %s, %v", cluster, r.By, r.DryRun))
 	return api.ManageReply{ManagePlan: failover.ManagePlan{
-		Changes:  []failover.ManageChange{{Node: "r1", Description: "a:3306 in hostgroup 20: missing, expected OFFLINE_HARD"}},
+		Changes: []failover.ManageChange{{Node: "r1",
+			Description: "a:3306 in hostgroup 20: missing, expected OFFLINE_HARD"}},
 		Warnings: []string{"Stop the tool that controls the cluster now."},
 	}}, n.refused
 }

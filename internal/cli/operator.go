@@ -232,7 +232,8 @@ again. To exclude it permanently, add a rule with ignore: true to policy.servers
 			if err != nil {
 				return err
 			}
-			if err := f.ask(fmt.Sprintf("removing %s from %s", instance, args[0])).Forget(ctx, args[0], string(instance)); err != nil {
+			if err := f.ask(fmt.Sprintf("removing %s from %s", instance, args[0])).Forget(ctx, args[0],
+				string(instance)); err != nil {
 				return err
 			}
 			return a.done("%s: removed %s", args[0], instance)

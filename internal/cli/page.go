@@ -139,6 +139,7 @@ func (p *page) table(in int, t *table) {
 	}
 	for _, r := range t.rows {
 		for n := range r {
+			r[n].text = clean(r[n].text)
 			width[n] = max(width[n], utf8.RuneCountInString(r[n].text))
 		}
 	}

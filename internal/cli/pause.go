@@ -56,7 +56,8 @@ func viewPaused(p *page, cluster string, period time.Duration, reply *api.PauseR
 	if now := time.Now(); period > 0 {
 		until = "until " + p.moment(now.Add(period), now)
 	}
-	p.say(0, plain, "Paused %s %s. Remora will not start failovers, rejoins or repairs.", phrase.ClusterOrAll(cluster), until)
+	p.say(0, plain, "Paused %s %s. Remora will not start failovers, rejoins or repairs.", phrase.ClusterOrAll(cluster),
+		until)
 	if reply.Replaced != nil {
 		p.say(0, warn, "This replaces the earlier pause: %s.", reply.Replaced)
 	}

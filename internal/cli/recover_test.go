@@ -22,7 +22,7 @@ func TestWaitIsATimeLimit(t *testing.T) {
 		"nobody listens":   {wire{}, exitError, "start a sidecar at that address"},
 		"no leader":        {wire{"r1:3030": headless.handler()}, exitUnknown, "no leader is known to r1"},
 		"all answers lost": {wire{"r1:3030": loseAnswers(1000, leading().handler())}, exitUnknown, "check `remora recoveries` before you try again"},
-		"it never ends":    {wire{"r1:3030": running.handler()}, exitUnknown, "run `remora recoveries main-42`"},
+		"it never ends":    {wire{"r1:3030": running.handler()}, exitUnknown, "check it with `remora recoveries main-42`"},
 		"unknown recovery": {wire{"r1:3030": leading().handler()}, exitUnknown, "not found"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -42,7 +42,7 @@ func TestRender(t *testing.T) {
 		t.Error("a dry run wrote the file")
 	}
 	if code, _, text := run("--once", "--check", `grep -c nonsense "$REMORA_FILE"`); code != exitError ||
-		!strings.Contains(text, "the old file stays") {
+		!strings.Contains(text, "the old file was kept") {
 		t.Errorf("failing check: %d\n%s", code, text)
 	}
 	if code, _, text := run("--once", "--reload", `echo >>"$REMORA_FILE"`); code != exitOK {

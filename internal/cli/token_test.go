@@ -15,7 +15,7 @@ func TestATokenIsPrintedOnceAndWorks(t *testing.T) {
 	node := leading()
 	c := cli{env: map[string]string{"REMORA_NODES": node.serve(t)}}
 	created := c.run(t, "token", "create", "first", "--role", "admin")
-	created.want(t, exitOK, "Created token first with the role admin. It does not expire.")
+	created.want(t, exitOK, "Created token first with the admin role. It does not expire.")
 	secret := strings.TrimSuffix(created.out, "\n")
 	if node.tokens[0].Hash != access.HashToken(secret) || strings.Contains(created.err, secret) {
 		t.Errorf("stdout is %q, stderr %q, stored is %+v", created.out, created.err, node.tokens[0])

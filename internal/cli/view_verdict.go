@@ -108,7 +108,8 @@ func viewPlan(p *page, plan []failover.Stage) {
 }
 
 func viewStep(p *page, in int, mark string, s failover.Step) {
-	extra := joined("; ", phrase.When(s.Wait > 0, "up to %s", phrase.Duration(s.Wait.D())), phrase.When(s.Optional, "may fail"))
+	extra := joined("; ", phrase.When(s.Wait > 0, "up to %s", phrase.Duration(s.Wait.D())), phrase.When(s.Optional,
+		"may fail"))
 	p.row(in, cell{mark, dim}, s, cell{phrase.When(extra != "", "(%s)", extra), dim})
 	if s.Reason != "" {
 		p.say(in+4, dim, "%s", s.Reason)

@@ -210,7 +210,8 @@ var storeChecks = []Check{
 		look: stores(func(_ *Facts, _ *Node, s *Store, add nodeAdder) {
 			switch {
 			case s.Denied:
-				add(diagnostics.Error, "Give the sidecar's token a key_prefix rule with write access. See docs/consul.md.", "%s", s.Error)
+				add(diagnostics.Error, "Give the sidecar's token a key_prefix rule with write access. See docs/consul.md.", "%s",
+					s.Error)
 			case s.Error != "":
 				add(diagnostics.Unknown, "Check the Consul agent and the network connection to it.", "%s", s.Error)
 			}

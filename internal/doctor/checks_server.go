@@ -47,7 +47,8 @@ var serverChecks = []Check{
 		Remedy: "Set binlog_format = ROW and binlog_row_image = FULL.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if f := s.State.BinlogFormat; s.State.LogBin && f != "" && f != "ROW" {
-				add(diagnostics.Warning, "Also set this in the server's option file. The change affects only new sessions.", "binlog_format is %s",
+				add(diagnostics.Warning, "Also set this in the server's option file. The change affects only new sessions.",
+					"binlog_format is %s",
 					f).
 					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL binlog_format = 'ROW'")
 			}
@@ -67,7 +68,8 @@ var serverChecks = []Check{
 			const enough = 10_000
 			if n, err := strconv.Atoi(s.Variables["max_connect_errors"]); err == nil && n < enough &&
 				s.Variables["skip_name_resolve"] == "OFF" {
-				add(diagnostics.Warning, "Also set this in the server's option file.", "it blocks a host after %d interrupted logins", n).
+				add(diagnostics.Warning, "Also set this in the server's option file.",
+					"it blocks a host after %d interrupted logins", n).
 					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL max_connect_errors = 1000000")
 			}
 		}),
@@ -149,15 +151,17 @@ var serverChecks = []Check{
 			}
 			switch {
 			case w.State.Flavor != s.State.Flavor:
-				add(diagnostics.Error, "Use either MySQL or MariaDB on all servers in a cluster.", "it runs %s, but the primary runs %s", s.State.Flavor,
+				add(diagnostics.Error, "Use either MySQL or MariaDB on all servers in a cluster.",
+					"it runs %s, but the primary runs %s", s.State.Flavor,
 					w.State.Flavor)
 			case older(s.State.Version, w.State.Version):
 				severity := diagnostics.Hint // a release of the same series
 				if older(series(s.State.Version), series(w.State.Version)) {
 					severity = diagnostics.Warning
 				}
-				add(severity, "Upgrade this server. Always upgrade replicas before the primary.", "it runs %s, which is older than the primary's "+
-					"%s", s.State.Version, w.State.Version)
+				add(severity, "Upgrade this server. Always upgrade replicas before the primary.",
+					"it runs %s, which is older than the primary's "+
+						"%s", s.State.Version, w.State.Version)
 			}
 		}),
 	},
@@ -346,8 +350,9 @@ func eventScheduler(c *Cluster, s *Server, add adder) {
 	if w == nil || !on(w) || on(s) {
 		return
 	}
-	h := add(diagnostics.Warning, "Also set this in the server's option file.", "event_scheduler is %s on this server but ON on "+
-		"the primary", orWord(s.Variables["event_scheduler"]))
+	h := add(diagnostics.Warning, "Also set this in the server's option file.",
+		"event_scheduler is %s on this server but ON on "+
+			"the primary", orWord(s.Variables["event_scheduler"]))
 	switch {
 	case len(s.Events) > 0:
 		h.run(diagnostics.DisableEvents, diagnostics.OnServer,

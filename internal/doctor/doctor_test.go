@@ -71,7 +71,7 @@ var sicknesses = []sick{
 		s.State.Flavor, s.State.SuperReadOnly = "mysql", true
 		s.Variables["rpl_semi_sync_source_enabled"], s.Variables["rpl_semi_sync_replica_enabled"] = "", ""
 	})},
-	{"privileges", diagnostics.Hint, "y:3306", "lacks CLONE_ADMIN", "", shop(1, missing(UseClone, "CLONE_ADMIN"))},
+	{"privileges", diagnostics.Hint, "y:3306", "is missing CLONE_ADMIN", "", shop(1, missing(UseClone, "CLONE_ADMIN"))},
 	{"clone", diagnostics.Error, "a:3306", "MariaDB needs a clone.command", "", withPolicy(func(p *policy.Policy) { p.Rejoin = policy.RejoinClone })},
 	{"clone", diagnostics.Hint, "y:3306", "the clone plugin is not active", "", func(f *Facts) { f.Clusters[1].Policy.Rejoin = policy.RejoinClone }},
 	{"clone", diagnostics.Error, "y:3306", "8.0.17 or newer", "", func(f *Facts) {
@@ -104,14 +104,14 @@ var sicknesses = []sick{
 	{"semi_sync_plugin", diagnostics.Error, "y:3306", "the semi-sync source plugin is not installed", "", all(withPolicy(func(p *policy.Policy) { p.Durability = policy.SemiSync }),
 		shop(1, func(s *Server) { delete(s.Variables, "rpl_semi_sync_source_enabled") }))},
 
-	{"privileges", diagnostics.Error, "a:3306", "lacks PROCESS", "", main(0, missing(UseAlways, "PROCESS"))},
-	{"privileges", diagnostics.Warning, "a:3306", "lacks SELECT", "", main(0, missing(UseRescue, "SELECT"))},
-	{"privileges", diagnostics.Warning, "y:3306", "lacks CLONE_ADMIN", "", all(func(f *Facts) { f.Clusters[1].Policy.Rejoin = policy.RejoinClone },
+	{"privileges", diagnostics.Error, "a:3306", "is missing PROCESS", "", main(0, missing(UseAlways, "PROCESS"))},
+	{"privileges", diagnostics.Warning, "a:3306", "is missing SELECT", "", main(0, missing(UseRescue, "SELECT"))},
+	{"privileges", diagnostics.Warning, "y:3306", "is missing CLONE_ADMIN", "", all(func(f *Facts) { f.Clusters[1].Policy.Rejoin = policy.RejoinClone },
 		shop(0, func(s *Server) { s.Plugins["clone"] = true }), shop(1, func(s *Server) {
 			missing(UseClone, "CLONE_ADMIN")(s)
 			s.Plugins["clone"] = true
 		}))},
-	{"privileges", diagnostics.Warning, "y:3306", "lacks EVENT", "", all(func(f *Facts) { f.Clusters[1].Want.Events = true }, shop(1, missing(UseEvents, "EVENT")))},
+	{"privileges", diagnostics.Warning, "y:3306", "is missing EVENT", "", all(func(f *Facts) { f.Clusters[1].Want.Events = true }, shop(1, missing(UseEvents, "EVENT")))},
 	{"replication_account", diagnostics.Error, "a:3306", "no replication account is configured", "", func(f *Facts) { f.Clusters[0].Want.ReplicationUser = "" }},
 	{"replication_account", diagnostics.Error, "a:3306", "Access denied", "", main(0, func(s *Server) { s.ReplicationRefused = "Error 1045: Access denied" })},
 	{"replication_account", diagnostics.Error, "a:3306", "does not exist", "", main(0, func(s *Server) { s.Replication = []Account{} })},
@@ -135,13 +135,13 @@ var sicknesses = []sick{
 	{"tls", diagnostics.Warning, "y:3306", "would rejoin without verification", "", all(tlsWanted, shop(1, func(s *Server) {
 		s.Channels[0].TLS, s.Channels[0].Files.CA, s.Channels[0].Verifies = true, "/other.pem", true
 	}))},
-	{"tls", diagnostics.Hint, "y:3306", "has Source_SSL_Crl. An", "", all(tlsWanted, shop(1, func(s *Server) {
+	{"tls", diagnostics.Hint, "y:3306", "has Source_SSL_Crl, but an", "", all(tlsWanted, shop(1, func(s *Server) {
 		s.Channels[0].TLS, s.Channels[0].Files.CA, s.Channels[0].OtherTLS = true, "/other.pem", []string{"Source_SSL_Crl"}
 	}))},
 	{"tls", diagnostics.Warning, "a:3306", "expires on 2027-01-20", "", main(0, func(s *Server) { s.Cipher, s.CertificateUntil = "AES", noon.AddDate(0, 0, 12) })},
 
 	{"proxy_unreachable", diagnostics.Unknown, "n2's proxy", "connection refused", "", func(f *Facts) { f.Nodes[1].Proxy = &Proxy{Error: "connection refused"} }},
-	{"proxy_monitor_tables", diagnostics.Error, "n2's proxy", "mysql_galera_hostgroups names", "", func(f *Facts) {
+	{"proxy_monitor_tables", diagnostics.Error, "n2's proxy", "mysql_galera_hostgroups refers to", "", func(f *Facts) {
 		f.Nodes[1].Proxy.HostgroupRules = []HostgroupRule{{"mysql_galera_hostgroups", []int{10, 11, 12, 13}}}
 	}},
 	{"proxy_cluster_sync", diagnostics.Error, "n2's proxy", "proxysql_servers has 2 rows",
@@ -204,7 +204,7 @@ var sicknesses = []sick{
 		f.Nodes[1].Stores[0] = Store{Name: "east", Agent: "c:8500", Error: "denied", Denied: true}
 	}},
 	{"consul_access", diagnostics.Unknown, "n2's consul east (c:8500)", "did not respond", "", func(f *Facts) { f.Nodes[1].Stores[0].Error = "did not respond" }},
-	{"consul_epoch", diagnostics.Error, "n2's consul east (c:8500)", "it has epoch 70 for cluster main, but the sidecars are at 7", "", func(f *Facts) { f.Nodes[1].Stores[0].Epochs["main"] = 70 }},
+	{"consul_epoch", diagnostics.Error, "n2's consul east (c:8500)", "it has epoch 70 for cluster main, but the sidecars are at epoch 7", "", func(f *Facts) { f.Nodes[1].Stores[0].Epochs["main"] = 70 }},
 }
 
 // Each problem must give exactly one finding, with its place, reason and solution.

@@ -111,7 +111,7 @@ func TestTheEndOfItsContextKillsACommand(t *testing.T) {
 	}()
 	r := hooks.Runner{}.Run(ctx, hooks.Command{Args: hooks.Shell("echo x >" + fifo + "; exec sleep 1000"),
 		Timeout: time.Minute})
-	if r.Err == nil || r.Err.Error() != "it was killed because Remora cancelled it: no longer the leader;" {
+	if r.Err == nil || r.Err.Error() != "it was killed because Remora cancelled it: no longer leads" {
 		t.Errorf("error %v", r.Err)
 	}
 }

@@ -73,14 +73,14 @@ func TestDeclined(t *testing.T) {
 		t.Errorf("the route changed: %s", diff)
 	}
 	bk.refuses(decline("f", "", failover.KindFailover), RuleDone,
-		"declining the failover f in cluster main is refused: it ended at 2026-03-01T12:00:13Z: succeeded, primary b:3306")
+		"cannot cancel the recovery: recovery f already ended at 2026-03-01T12:00:13Z (succeeded, primary b:3306)")
 }
 
 func TestAnOpenRecoveryCannotBeDeclined(t *testing.T) {
 	bk := failingOver(t)
 	bk.refuses(decline("g", "", failover.KindFailover), RuleIntentOpen,
-		"declining the failover g in cluster main is refused: failover f from a:3306 to b:3306 has been running")
-	bk.refuses(decline("", "", failover.KindFailover), RuleCommand, "declining an intent without an id is refused")
+		"cannot cancel the recovery: failover f from a:3306 to b:3306 is still running")
+	bk.refuses(decline("", "", failover.KindFailover), RuleCommand, "cannot cancel the recovery: the recovery has no ID")
 }
 
 func TestAStartedRecoveryReplacesTheStoppedOne(t *testing.T) {
@@ -121,9 +121,9 @@ func TestHooksOfARecovery(t *testing.T) {
 		t.Error(diff)
 	}
 	bk.refuses(&RecordHook{Cluster: "main", RecoveryID: "g", Done: true}, RuleUnknown,
-		"recording a hook of g is refused: cluster main has no such recovery")
+		"cannot record the hook: cluster main has no recovery g")
 	bk.refuses(&RecordHook{Cluster: "other", RecoveryID: "f"}, RuleUnknown,
-		`recording a hook of f is refused: cluster "other"; known are main`)
+		`cannot record the hook: cluster "other" does not exist (clusters: main)`)
 }
 
 func TestHookResultsAreBounded(t *testing.T) {

@@ -56,8 +56,8 @@ func TestAForgottenServerHasNoIdentity(t *testing.T) {
 func TestIdentitiesThatAreRefused(t *testing.T) {
 	bk := routed(t)
 	bk.refuses(&Identify{Cluster: "main", Servers: []Server{identified(x, 1)}}, RuleUnknown,
-		"recording the identity of servers is refused: cluster main does not know x:3306; known are a:3306, b:3306 and c:3306")
+		"cannot record the server IDs: x:3306 is not an instance of cluster main (instances: a:3306, b:3306 and c:3306)")
 	bk.refuses(&Identify{Cluster: "main", Servers: []Server{{Addr: a}}}, RuleCommand,
-		"recording the identity of servers is refused: that of a:3306 is empty")
-	bk.refuses(&Identify{Cluster: "main"}, RuleCommand, "recording the identity of servers is refused: none is set")
+		"cannot record the server IDs: the ID of a:3306 is empty")
+	bk.refuses(&Identify{Cluster: "main"}, RuleCommand, "cannot record the server IDs: the list is empty")
 }

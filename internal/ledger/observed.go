@@ -33,7 +33,8 @@ func (t *Manage) change(s *State, c *Cluster, e entry) Result {
 
 func observedEvent(cluster string) event.Event {
 	return event.Event{Kind: event.Observed, Cluster: cluster,
-		Message: fmt.Sprintf("Remora is observing %s and will not change anything until you run `remora manage %s`.", cluster, cluster)}
+		Message: fmt.Sprintf("Remora is observing %s and will not change anything until you run `remora manage %s`.",
+			cluster, cluster)}
 }
 
 // Observes says whether Remora only monitors a cluster. For a cluster that is not in the ledger

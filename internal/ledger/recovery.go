@@ -101,7 +101,8 @@ func (a *Anchor) change(_ *State, c *Cluster, _ entry) Result {
 	case c.Routed():
 		return c.refuseRouted()
 	case a.Anchor.Target != c.Intent.To || a.Anchor.Source.IsZero() || a.Anchor.At.IsZero():
-		return refuse(RuleCommand, "expected two binlog positions for %s, but got %s on %s and %s", c.Intent.To, a.Anchor.At, orNone(a.Anchor.Target), a.Anchor.Source)
+		return refuse(RuleCommand, "expected two binlog positions for %s, but got %s on %s and %s", c.Intent.To,
+			a.Anchor.At, orNone(a.Anchor.Target), a.Anchor.Source)
 	}
 	in, rec, anchor := *c.Intent, *c.Recovery, a.Anchor
 	in.Anchor = &anchor
@@ -260,7 +261,8 @@ func (a *Acknowledge) checkOne(c *Cluster) Result {
 	case old == nil:
 		return refuse(RuleUnknown, "cluster %s has no recovery %s", c.Name, a.RecoveryID)
 	case old.Acknowledged != nil:
-		return refuse(RuleDone, "%s already acknowledged %s at %s", old.Acknowledged.By, a.RecoveryID, formatTime(old.Acknowledged.At))
+		return refuse(RuleDone, "%s already acknowledged %s at %s", old.Acknowledged.By, a.RecoveryID,
+			formatTime(old.Acknowledged.At))
 	}
 	return Result{}
 }

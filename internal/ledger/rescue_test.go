@@ -40,10 +40,10 @@ func TestSavedTransactionsAreRecorded(t *testing.T) {
 	}
 	saved.Instance = x
 	bk.refuses(&Rescue{Cluster: "main", Rescued: saved}, RuleUnknown,
-		"recording what was saved of x:3306 is refused: cluster main does not know it; known are a:3306, b:3306 and c:3306")
+		"cannot record saved transactions: x:3306 is not an instance of cluster main (instances: a:3306, b:3306 and c:3306)")
 	saved.Instance, saved.File = a, ""
 	bk.refuses(&Rescue{Cluster: "main", Rescued: saved}, RuleCommand,
-		"recording what was saved of a:3306 is refused: it names no transactions or no file")
+		"cannot record saved transactions: the GTID set or the file name is missing")
 	if strings.Contains(saved.String(), ";") {
 		t.Errorf("without a note it says %q", saved)
 	}

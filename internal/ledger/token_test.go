@@ -21,9 +21,9 @@ func TestTokensAreSortedAndCanBeRevoked(t *testing.T) {
 		t.Errorf("%+v", bk.s.Tokens)
 	}
 	bk.refuses(&AddToken{Token: token("a")}, RuleExists,
-		"creating token a is refused: a token of this name exists; revoke it first, or choose another name")
+		"cannot create the token: token a already exists; revoke it first, or choose another name")
 	bk.refuses(&RevokeToken{Name: "b"}, RuleUnknown,
-		"revoking token \"b\" is refused: there is no such token; `remora token list` shows them")
+		"cannot revoke the token: token \"b\" does not exist; run `remora token list`")
 }
 
 func TestTokensAreBounded(t *testing.T) {
@@ -32,7 +32,7 @@ func TestTokensAreBounded(t *testing.T) {
 		bk.must(&AddToken{Token: token(fmt.Sprint("t", i))})
 	}
 	bk.refuses(&AddToken{Token: token("more")}, RuleLimit,
-		"cannot create token more: there are 200 tokens, which is the limit; revoke those that are not used")
+		"cannot create the token: the limit of 200 tokens is reached; revoke unused tokens")
 }
 
 func TestATokenWithoutAValidNameRoleOrHashIsRefused(t *testing.T) {

@@ -177,10 +177,10 @@ func TestInvalidCommands(t *testing.T) {
 		cmd   Command
 		want  string
 	}{
-		"no id":          {11, command("", epochZero, &ForgetNode{}), "a command without an id is refused: its repetition could not be recognised"},
-		"no operation":   {12, Command{ID: "i"}, `command "i" holds 0 operations, it must hold exactly one that this version knows`},
-		"two operations": {13, Command{ID: "j", Forget: &Forget{}, ForgetNode: &ForgetNode{}}, `command "j" holds 2 operations, it must hold exactly one that this version knows`},
-		"an old index":   {10, command("k", epochZero, &ForgetNode{}), `command "k" at index 10 is refused: the state has already applied index 10`},
+		"no id":          {11, command("", epochZero, &ForgetNode{}), "cannot apply a command without an ID"},
+		"no operation":   {12, Command{ID: "i"}, `command "i" has 0 operations that this version knows; expected one`},
+		"two operations": {13, Command{ID: "j", Forget: &Forget{}, ForgetNode: &ForgetNode{}}, `command "j" has 2 operations that this version knows; expected one`},
+		"an old index":   {10, command("k", epochZero, &ForgetNode{}), `cannot apply command "k" at index 10: index 10 was already applied`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := s.Clone()
@@ -238,7 +238,7 @@ func TestAcknowledge(t *testing.T) {
 	bk.must(&Conclude{Cluster: "main", IntentID: "g", Outcome: failover.RolledBack})
 	bk.must(&Acknowledge{Cluster: "main", RecoveryID: "f", Ack: failover.Acknowledgement{By: "ann"}})
 	bk.refuses(&Acknowledge{Cluster: "main", RecoveryID: "f"}, RuleDone,
-		`acknowledging f is refused: "ann" has done so at 2026-03-01T12:00:15Z`)
+		"cannot acknowledge: ann already acknowledged f at 2026-03-01T12:00:15Z")
 	bk.must(&Acknowledge{Cluster: "main", Ack: failover.Acknowledgement{By: "bob", At: epochZero}})
 	var got []string
 	for _, r := range bk.main().Recoveries {

@@ -255,7 +255,7 @@ func TestWhoGetsThePassword(t *testing.T) {
 func TestEachKeyOfAFileCounts(t *testing.T) {
 	keys := []*rsa.PrivateKey{newKey(t), newKey(t), newKey(t)}
 	for name, c := range map[string]struct{ end, refused string }{
-		"as MySQL writes them": {"\n\x00", ""}, "as others do": {"\n", ""}, "with Windows' lines": {"\r\n", ""}, "without an end of line": {"", "cannot be read"},
+		"as MySQL writes them": {"\n\x00", ""}, "as others do": {"\n", ""}, "with Windows' lines": {"\r\n", ""}, "without an end of line": {"", "cannot be parsed"},
 	} {
 		var raw []byte
 		for _, key := range keys {
@@ -288,7 +288,7 @@ func TestKeyFilesHoldPublicKeysOnly(t *testing.T) {
 	key := newKey(t)
 	file := filepath.Join(t.TempDir(), "keys.pem")
 	for text, says := range map[string]string{
-		"no PEM": "no public key",
+		"no PEM": "no PEM public key",
 		string(pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY",
 			Bytes: x509.MarshalPKCS1PrivateKey(key)})): "RSA PRIVATE KEY",
 	} {

@@ -145,7 +145,8 @@ func (a *actor) planDiscard(ctx context.Context, r *dialect.Reading, extra gtid.
 	p.done.Rows = len(p.undo)
 	switch {
 	case errors.Is(err, binlog.ErrTooLarge):
-		return p, a.failed("one transaction exceeds %d MiB as SQL and is too large to revert; clone the server instead", binlog.TransactionLimit>>20)
+		return p, a.failed("one transaction exceeds %d MiB as SQL and is too large to revert; clone the server instead",
+			binlog.TransactionLimit>>20)
 	case err != nil:
 		return p, err
 	case !purged.Empty():

@@ -41,19 +41,19 @@ func TestTheErrorForAnInvalidAnswerContainsTheRequest(t *testing.T) {
 	}{
 		"a web page": {
 			200, "text/html", "<html>Welcome</html>",
-			`the answer is not JSON but "text/html"; is this Remora's API?`, "status 200 OK where Remora answers 204; is this its API?",
+			`expected JSON but got "text/html"; check that this is Remora's API`, "expected status 204 but got 200 OK; check that this is Remora's API",
 		},
 		"an incomplete answer": {
 			200, json, `{"node": "n`,
-			"the answer is not what this version understands: unexpected end of JSON input",
-			"status 200 OK where Remora answers 204; is this its API?",
+			"this version of Remora cannot parse the response: unexpected end of JSON input",
+			"expected status 204 but got 200 OK; check that this is Remora's API",
 		},
 		"a wrong type": {
 			200, json, `{"node": 5}`,
-			"the answer is not what this version understands: json: cannot unmarshal number into Go struct field Status.node of type string",
-			"status 200 OK where Remora answers 204; is this its API?",
+			"this version of Remora cannot parse the response: json: cannot unmarshal number into Go struct field Status.node of type string",
+			"expected status 204 but got 200 OK; check that this is Remora's API",
 		},
-		"no content": {204, "", "", `the answer is not JSON but ""; is this Remora's API?`, ""},
+		"no content": {204, "", "", `expected JSON but got ""; check that this is Remora's API`, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := answers(t, tc.status, tc.kind, tc.body)
@@ -74,11 +74,11 @@ func TestAnErrorStatusWithoutATextGetsOne(t *testing.T) {
 		status           int
 		kind, body, want string
 	}{
-		{500, "", "", "GET /v1/status: status 500 Internal Server Error, and no error text in the answer"},
-		{502, "text/html", "<html>Bad Gateway</html>", "GET /v1/status: status 502 Bad Gateway, and no error text in the answer"},
-		{503, "application/json", `{"error": ""}`, "GET /v1/status: status 503 Service Unavailable, and no error text in the answer"},
-		{500, "application/json", `{"error": {"code": 7}, "refusals": []}`, "GET /v1/status: status 500 Internal Server Error, and no error text in the answer"},
-		{404, "application/json", `["error"]`, "GET /v1/status: status 404 Not Found, and no error text in the answer"},
+		{500, "", "", "GET /v1/status: status 500 Internal Server Error without an error message"},
+		{502, "text/html", "<html>Bad Gateway</html>", "GET /v1/status: status 502 Bad Gateway without an error message"},
+		{503, "application/json", `{"error": ""}`, "GET /v1/status: status 503 Service Unavailable without an error message"},
+		{500, "application/json", `{"error": {"code": 7}, "refusals": []}`, "GET /v1/status: status 500 Internal Server Error without an error message"},
+		{404, "application/json", `["error"]`, "GET /v1/status: status 404 Not Found without an error message"},
 		{500, "application/json", `{"error": "the disk is full"}`, "the disk is full"},
 	} {
 		s := answers(t, tc.status, tc.kind, tc.body)
@@ -103,7 +103,7 @@ func TestTheClientStopsAtItsDeadline(t *testing.T) {
 			}))
 			want := "GET " + s.URL + "/v1/status: context deadline exceeded"
 			if header {
-				want = "GET " + s.URL + "/v1/status: reading the answer: context deadline exceeded"
+				want = "GET " + s.URL + "/v1/status: read the response: context deadline exceeded"
 			}
 			var err error
 			// On a busy host, the beginning of the answer may arrive after a short deadline.
@@ -127,9 +127,9 @@ func TestBrokenConnections(t *testing.T) {
 	for name, tc := range map[string]struct{ said, want string }{
 		"at once":         {"", "EOF"},
 		"in the header":   {"HTTP/1.1 200 OK\r\nContent-Ty", "transport connection broken: malformed MIME header"},
-		"in the body":     {"HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{}", "reading the answer: unexpected EOF"},
+		"in the body":     {"HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{}", "read the response: unexpected EOF"},
 		"not HTTP":        {"5.5.5-10.11.14-MariaDB\r\n\r\n", "malformed HTTP"},
-		"in its encoding": {"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n", "reading the answer: invalid byte in chunk length"},
+		"in its encoding": {"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n", "read the response: invalid byte in chunk length"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			addr := says(t, tc.said)
@@ -187,7 +187,7 @@ func TestTheSizeOfAnAnswerIsLimited(t *testing.T) {
 		}
 	}))
 	_, err := client(t, s, "").Status(t.Context())
-	wantText(t, err, "GET "+s.URL+"/v1/status: the answer is longer than 64 MiB")
+	wantText(t, err, "GET "+s.URL+"/v1/status: the response is longer than 64 MiB")
 }
 
 func TestTheAddressMayBeAURL(t *testing.T) {

@@ -82,7 +82,8 @@ func (s *server) sidecarRoutes(node PeerService) []route {
 // Without certificates it accepts every name.
 func speaksFor(r *http.Request, name string) error {
 	if id, certified := access.IdentityOf(r.Context()); certified && id.Node != name {
-		return fmt.Errorf("%w: the message claims to be from node %.100q, but the certificate belongs to %s", api.ErrForbidden, name,
+		return fmt.Errorf("%w: the message claims to be from node %.100q, but the certificate belongs to %s",
+			api.ErrForbidden, name,
 			id.Node)
 	}
 	return nil

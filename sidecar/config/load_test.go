@@ -16,20 +16,21 @@ const (
 	topKeys = "accept_old, api, clusters, consul, data_dir, discovery, join, lease, log, metrics, mode, mysql, node, " +
 		"nodes, " +
 		"policy, proxysql, raft, secret, sharding, templates, tls, webhooks"
-	noSecret    = ". Run `remora secret new /etc/remora/secret`, copy that file to every node, and add this to each configuration: secret: {file: /etc/remora/secret}"
+	noSecret = ". Run `remora secret new /etc/remora/secret`, copy that file to every node, and add this to each " +
+		"configuration: secret: {file: /etc/remora/secret}"
 	clusterKeys = "hostgroups, mode, policy, seeds"
 )
 
 // invalid contains invalid configurations, based on the minimal one. `old` is replaced by `new`. If
 // `old` is empty, `new` is appended as line 12. `want` is the complete error.
 var invalid = map[string]struct{ old, new, want string }{
-	"unknown key":                {"", "datadir: /x", "r.yaml:12: datadir; valid keys here: " + topKeys},
-	"unknown key of a cluster":   {"seeds:", "seed:", "r.yaml:10: clusters.main.seed; valid keys here: " + clusterKeys},
-	"unknown key in a list":      {"witness:", "witnes:", "r.yaml:5: nodes[2].witnes; valid keys here: api, name, raft, witness"},
+	"unknown key":                {"", "datadir: /x", "r.yaml:12: unknown key datadir; valid keys here: " + topKeys},
+	"unknown key of a cluster":   {"seeds:", "seed:", "r.yaml:10: unknown key clusters.main.seed; valid keys here: " + clusterKeys},
+	"unknown key in a list":      {"witness:", "witnes:", "r.yaml:5: unknown key nodes[2].witnes; valid keys here: api, name, raft, witness"},
 	"key given twice":            {"", "node: b", "r.yaml:12: node is set twice; the first occurrence is on line 1"},
 	"key given twice, deep":      {"writer: 10,", "writer: 10, writer: 11,", "r.yaml:11: clusters.main.hostgroups.writer is set twice; the first occurrence is on line 11"},
 	"cluster given twice":        {"", "  main: {}", "r.yaml:12: clusters.main is set twice; the first occurrence is on line 9"},
-	"merge key":                  {"", "lease: {<<: {}}", "r.yaml:12: lease.<<; valid keys here: failsafe, fence_time, file, heartbeat, ttl"},
+	"merge key":                  {"", "lease: {<<: {}}", "r.yaml:12: unknown key lease.<<; valid keys here: failsafe, fence_time, file, heartbeat, ttl"},
 	"text for a number":          {"writer: 10", "writer: ten", `r.yaml:11: clusters.main.hostgroups.writer: "ten" is not a whole number`},
 	"fraction for a number":      {"writer: 10", "writer: 1.5", `r.yaml:11: clusters.main.hostgroups.writer: "1.5" is not a whole number`},
 	"text for a fraction":        {"", "policy: {detection: {missed_heartbeats: some}}", `r.yaml:12: policy.detection.missed_heartbeats: "some" is not a number`},
@@ -53,8 +54,8 @@ var invalid = map[string]struct{ old, new, want string }{
 	"second YAML document":       {"", "---\nnode: b", "r.yaml:12: a second YAML document starts here (after ---); only one is allowed"},
 	"broken second document":     {"", "---\n{", "r.yaml:14: not YAML: did not find expected node content"},
 	"first line broken":          {"node: a", "node: {", "r.yaml:3: not YAML: did not find expected node content"},
-	"no name":                    {"name: b", `name: "b c"`, `r.yaml:4: nodes[1].name: "b c"; use letters, digits, - and _`},
-	"duplicated node":            {"name: b", "name: a", `r.yaml:4: nodes[1].name: "a" is already used by nodes[0]`},
+	"no name":                    {"name: b", `name: "b c"`, `r.yaml:4: nodes[1].name: invalid name "b c"; use letters, digits, - and _`},
+	"duplicated node":            {"name: b", "name: a", `r.yaml:4: nodes[1].name: the name "a" is already used by nodes[0]`},
 	"duplicated address":         {"127.0.0.2:3031", "127.0.0.1:3031", `r.yaml:4: nodes[1].raft: "127.0.0.1:3031" is already nodes[0].raft`},
 	"raft and API at one port":   {"127.0.0.2:3031", "127.0.0.2:3030", `r.yaml:4: nodes[1].api: "127.0.0.2:3030" is already nodes[1].raft`},
 	"node not listed":            {"node: a", "node: d", `r.yaml:1: node: "d" is not one of the nodes: a, b, c`},
@@ -97,10 +98,10 @@ var invalid = map[string]struct{ old, new, want string }{
 	"lease of three heartbeats":  {"", "lease: {heartbeat: 501ms}", "r.yaml:12: lease.ttl: 2s is too short; it must be at least four times the heartbeat interval (501ms)"},
 	"lease below two elections":  {"", "raft: {election: 1s}", "r.yaml:1: lease.ttl: 2s could expire during an election; it must be more than twice raft.election (1s)"},
 	"no cluster":                 {"  main:\n    seeds: [\"db1:3306\"]\n    hostgroups: {writer: 10, reader: 20}", "  {}", "r.yaml:8: clusters: define at least one cluster"},
-	"bad cluster name":           {"main:", "ma.in:", `r.yaml:9: clusters.ma.in: "ma.in"; use letters, digits, - and _`},
-	"cluster without anything":   {"", "  other:", "r.yaml:12: clusters.other.seeds: set at least one server (host:port); Remora discovers the others through it\nr.yaml:12: clusters.other.hostgroups.writer: 0; the minimum is 1\nr.yaml:12: clusters.other.hostgroups.reader: 0; the minimum is 1"},
+	"bad cluster name":           {"main:", "ma.in:", `r.yaml:9: clusters.ma.in: invalid name "ma.in"; use letters, digits, - and _`},
+	"cluster without anything":   {"", "  other:", "r.yaml:12: clusters.other.seeds: set at least one server (host:port); Remora discovers the others through it\nr.yaml:12: clusters.other.hostgroups.writer: invalid hostgroup 0; the minimum is 1\nr.yaml:12: clusters.other.hostgroups.reader: invalid hostgroup 0; the minimum is 1"},
 	"one hostgroup for both":     {"reader: 20", "reader: 10", "r.yaml:11: clusters.main.hostgroups.reader: hostgroup 10 is already the writer of main; each hostgroup can be used only once"},
-	"negative hostgroup":         {"writer: 10", "writer: -1", "r.yaml:11: clusters.main.hostgroups.writer: -1; the minimum is 1"},
+	"negative hostgroup":         {"writer: 10", "writer: -1", "r.yaml:11: clusters.main.hostgroups.writer: invalid hostgroup -1; the minimum is 1"},
 	"bad discovery patterns":     {"", "discovery: {allow: [\"10.0.4.0/33\", \"[\"]}", "r.yaml:12: discovery.allow[0]: \"10.0.4.0/33\" is not a valid network; expected a form such as 10.0.4.0/24 or 2001:db8::/64\nr.yaml:12: discovery.allow[1]: \"[\" is neither a host pattern such as db-*.example.org nor a network such as 10.0.4.0/24"},
 	"public keys in no file":     {"", "mysql: {public_keys: /nonexistent.pem}", "r.yaml:12: mysql.public_keys: open /nonexistent.pem: no such file or directory"},
 	"a wrong webhook":            {"", "webhooks:\n  - {name: w, url: \"ftp://SECRET\", kinds: [disaster]}", "r.yaml:13: webhooks[0].kinds: unknown event kind \"disaster\"; see docs/events.md\nr.yaml:13: webhooks[0].url: expected a URL such as https://alerts.example.com/remora"},

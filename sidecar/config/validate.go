@@ -215,7 +215,8 @@ func (c *Config) validateAdapters(report reportFunc) {
 	}
 	oneOf(report, "log.format", c.Log.Format, "text", "json")
 	if _, err := splitAddr(c.ProxySQL.Admin); err != nil && !c.Self().Witness {
-		report("proxysql.admin", "%v; set the address of this node's ProxySQL admin interface, or make the node a witness", err)
+		report("proxysql.admin", "%v; set the address of this node's ProxySQL admin interface, or make the node a witness",
+			err)
 	}
 	positive(report, "proxysql.timeout", c.ProxySQL.Timeout)
 	c.validateCutoff(report)
@@ -231,7 +232,8 @@ func (c *Config) validateWatch(report reportFunc) {
 			"are recommended", w.PrimaryObservers)
 	}
 	if w.ReplicaObservers < 1 {
-		report("sharding.replica_observers", "%d is too low; each instance needs at least 1 sidecar to monitor it", w.ReplicaObservers)
+		report("sharding.replica_observers", "%d is too low; each instance needs at least 1 sidecar to monitor it",
+			w.ReplicaObservers)
 	}
 	if every := w.ReadInterval.D(); every < 0 || every > time.Minute {
 		report("sharding.read_interval", "%s is out of range; use 0s (probe at every detection.interval) to 1m", every)

@@ -157,7 +157,8 @@ func (r *Receiver) waitingOldPrimary(node string, state *ledger.State) string {
 			continue
 		}
 		if report.Proxies[cluster].Epoch < last.Intent.Epoch {
-			return fmt.Sprintf("%s in cluster %s, which was the primary before %s %s,", last.Intent.From, cluster, last.Intent.Kind,
+			return fmt.Sprintf("%s in cluster %s, which was the primary before %s %s,", last.Intent.From, cluster,
+				last.Intent.Kind,
 				last.Intent.ID)
 		}
 	}

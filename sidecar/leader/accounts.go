@@ -152,7 +152,8 @@ func (t *Accounts) keep(now failover.ServerTest, account, writes bool) (changed 
 		now.Replication, now.Untested = before.Replication, before.Untested
 	}
 	t.last[now.Instance] = now
-	before.Instance, before.At, before.Privileged = now.Instance, now.At, now.Privileged         // only requests need these
+	// only requests need these
+	before.Instance, before.At, before.Privileged = now.Instance, now.At, now.Privileged
 	before.ListedAt, before.Databases, before.Dropped = now.ListedAt, now.Databases, now.Dropped // no hurry
 	return !reflect.DeepEqual(before, now)
 }
@@ -212,7 +213,8 @@ func (t *Accounts) testNow(ctx context.Context, cluster string) {
 	running.Wait()
 }
 
-// testUntested tests those of the servers whose accounts were never read. In a large fleet it tests none,
+// testUntested tests those of the servers whose accounts were never read. In a large fleet
+// it tests none,
 // because the logins would delay its start.
 func (t *Accounts) testUntested(ctx context.Context, cluster string, servers []topology.Addr) {
 	if t.Testers[cluster] == nil || t.Observer.Sharing.Load() {

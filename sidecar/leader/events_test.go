@@ -35,7 +35,9 @@ func TestAnAutomaticRejoinIsAnEvent(t *testing.T) {
 		s.source[fake.B] = "" // as after its return from a failure
 		s.mu.Unlock()
 		fake.AdvanceTime(10 * time.Second)
-		s.want("events", s.events(event.Rejoin), fmt.Sprintf("rejoin  %s now replicates from %s, because %s has no source, and primary %s has all of its transactions.", fake.B, fake.A, fake.B, fake.A))
+		s.want("events", s.events(event.Rejoin),
+			fmt.Sprintf("rejoin  %s now replicates from %s, because %s has no source, and primary %s has all of its "+
+				"transactions.", fake.B, fake.A, fake.B, fake.A))
 	})
 }
 

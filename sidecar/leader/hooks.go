@@ -68,7 +68,8 @@ func hookFailed(r failover.HookResult) string {
 func (h *hookRunner) before(ctx context.Context, c *failover.Case, p policy.HookPoint,
 	in *failover.Intent) ([]failover.HookResult, error) {
 	if err := h.raft.Verify(ctx); err != nil {
-		return nil, fmt.Errorf("%s: the %s was not started, because this node may no longer be the leader: %w", h.cluster, in.Kind, err)
+		return nil, fmt.Errorf("%s: the %s was not started, because this node may no longer be the leader: %w", h.cluster,
+			in.Kind, err)
 	}
 	var results []failover.HookResult
 	for i := range c.Policy.Hooks.At(p) {

@@ -210,7 +210,7 @@ func TestACloneByCommand(t *testing.T) {
 		fails := true
 		s.answers(func(string) (hooks.Result, time.Duration) {
 			if fails {
-				return hooks.Result{Exit: 1, Output: "no space", Err: errors.New("it ended with exit code 1")}, 10 * time.Minute
+				return hooks.Result{Exit: 1, Output: "no space", Err: errors.New("it exited with code 1")}, 10 * time.Minute
 			}
 			delete(s.has, fake.B)
 			return hooks.Result{}, 10 * time.Minute

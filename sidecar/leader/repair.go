@@ -195,7 +195,8 @@ func (r *repairs) awaitEnd(ctx context.Context, a topology.Addr) error {
 		select {
 		case <-m.ended:
 		case <-ctx.Done():
-			return fmt.Errorf("the repair %q was cancelled but has not stopped; check whether the server is responding: %w", m.step,
+			return fmt.Errorf("the repair %q was cancelled but has not stopped; check whether the server is responding: %w",
+				m.step,
 				ctx.Err())
 		}
 	}

@@ -92,7 +92,8 @@ func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) erro
 			notes = append(notes, fmt.Sprintf("%s are missing, because their binary logs were purged", saved.Purged))
 		}
 		if !saved.NotFound.Empty() {
-			notes = append(notes, fmt.Sprintf("%s are missing, because they are not in the server's binary logs", saved.NotFound))
+			notes = append(notes, fmt.Sprintf("%s are missing, because they are not in the server's binary logs",
+				saved.NotFound))
 		}
 		if saved.Comments > 0 {
 			notes = append(notes, fmt.Sprintf("%d changes are inexact or saved only as comments, because %s", saved.Comments,
@@ -108,7 +109,8 @@ func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) erro
 	}
 	_, err = e.proposer.Commit(ctx, ledger.Command{Rescue: &ledger.Rescue{Cluster: e.cluster, Rescued: r}})
 	if err != nil {
-		return fmt.Errorf("the transactions from %s were saved in %s, but Remora could not record this: %w", step.Target, r.File, err)
+		return fmt.Errorf("the transactions from %s were saved in %s, but Remora could not record this: %w", step.Target,
+			r.File, err)
 	}
 	e.log.Warn("extra transactions saved", "cluster", e.cluster, "instance", step.Target, "set", step.Until.String(),
 		"file", r.File, "note", r.Note)

@@ -225,7 +225,7 @@ func (s *stage) want(what string, got []string, want ...string) {
 func one(line string) []policy.Hook { return []policy.Hook{{Command: line}} }
 
 func no(line string) (hooks.Result, time.Duration) {
-	return hooks.Result{Exit: 3, Output: "asked\n" + line + " said no", Err: errors.New("it ended with exit code 3")},
+	return hooks.Result{Exit: 3, Output: "asked\n" + line + " said no", Err: errors.New("it exited with code 3")},
 		100 * time.Millisecond
 }
 

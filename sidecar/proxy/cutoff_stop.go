@@ -34,7 +34,8 @@ func (r stopMethod) cut(ctx context.Context, _ string, _ []topology.Addr) error 
 	}
 	pid, err := strconv.Atoi(strings.TrimSpace(string(raw)))
 	if err != nil || pid <= 1 {
-		return fmt.Errorf("stop ProxySQL: %s contains %q, which is not a process ID", r.pidFile, strings.TrimSpace(string(raw)))
+		return fmt.Errorf("stop ProxySQL: %s contains %q, which is not a process ID", r.pidFile,
+			strings.TrimSpace(string(raw)))
 	}
 	p, err := process.Read(pid)
 	switch {

@@ -105,7 +105,7 @@ func TestAForeignProcessIsNotStopped(t *testing.T) {
 func TestInvalidPIDFileStopsNothing(t *testing.T) {
 	dir := t.TempDir()
 	for text, want := range map[string]string{"": "which is not a process ID", "1\n": "which is not a process ID",
-		"-5": "which is not a process ID", "4194305": "has ended"} {
+		"-5": "which is not a process ID", "4194305": "has exited"} {
 		file := filepath.Join(dir, "pid")
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -136,7 +136,7 @@ func TestCutoffStopsAfterTheFirstSuccess(t *testing.T) {
 		t.Errorf("%q, %v", raw, err)
 	}
 	cut, err := runCutoff(t, none, fail, hang)
-	if cut != (CutoffResult{}) || err == nil || !strings.Contains(err.Error(), "exit code 3: out of order") ||
+	if cut != (CutoffResult{}) || err == nil || !strings.Contains(err.Error(), "exited with code 3: out of order") ||
 		!strings.Contains(err.Error(), "sleep 1000: it was killed") {
 		t.Errorf("%+v, %v", cut, err)
 	}

@@ -213,7 +213,8 @@ func (k *reconciler) apply(ctx context.Context, want topology.Route) time.Durati
 	}
 	if err := k.Acknowledged.wait(ctx, k.cluster, want.Epoch); err != nil {
 		p.Epoch = min(p.Epoch, k.Acknowledged.epoch(k.cluster))
-		k.failed(p, fmt.Errorf("epoch %d is applied, but cannot be acknowledged until it is saved to disk: %w", want.Epoch, err))
+		k.failed(p, fmt.Errorf("epoch %d is applied, but cannot be acknowledged until it is saved to disk: %w", want.Epoch,
+			err))
 		k.logOnce("epoch applied but not acknowledged", "epoch", want.Epoch, "error", err)
 		return retryProxy
 	}

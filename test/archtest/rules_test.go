@@ -106,7 +106,7 @@ var rules = []rule{
 	},
 	{
 		pkg:     "templates",
-		imports: "failover/phrase internal/async internal/host github.com/hashicorp/consul-template",
+		imports: "failover/phrase internal/async internal/hooks internal/host github.com/hashicorp/consul-template",
 		tests:   "test/lab",
 	},
 	{
@@ -181,7 +181,7 @@ var rules = []rule{
 	{
 		pkg: "internal/cli",
 		imports: model + "api api/diagnostics api/event failover/decision failover/diagnosis failover/promotion " +
-			"internal/access internal/async internal/doctor internal/host sidecar sidecar/config " +
+			"internal/access internal/async internal/doctor internal/hooks internal/host sidecar sidecar/config " +
 			"sidecar/proxy templates github.com/spf13/cobra golang.org/x/term gopkg.in/yaml.v3",
 		tests: "internal/ledger internal/peer internal/server",
 	},

@@ -72,7 +72,8 @@ func (c Config) Validate() error {
 	case c.Address == "":
 		return errors.New("consul: no address")
 	case scheme != "" && scheme != "http" && scheme != "https" && scheme != "unix":
-		return fmt.Errorf("consul: invalid address %q: expected host:port, or a URL with the scheme http, https or unix", c.Address)
+		return fmt.Errorf("consul: invalid address %q: expected host:port, or a URL with the scheme http, https or unix",
+			c.Address)
 	case rest == "":
 		return fmt.Errorf("consul: address %q has no host", c.Address)
 	case strings.Contains(rest, "@"):

@@ -18,7 +18,8 @@ func gtidList(b []byte) (gtid.Set, error) {
 	}
 	count, b := int(binary.LittleEndian.Uint32(b)<<flags>>flags), b[4:]
 	if count > len(b)/entry {
-		return gtid.Set{}, fmt.Errorf("%w: a GTID list should have %d entries but has %d", sqltext.ErrMalformed, count, len(b)/entry)
+		return gtid.Set{}, fmt.Errorf("%w: a GTID list should have %d entries but has %d", sqltext.ErrMalformed, count,
+			len(b)/entry)
 	}
 	var text strings.Builder
 	for ; count > 0; count, b = count-1, b[entry:] {

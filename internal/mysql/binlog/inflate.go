@@ -106,7 +106,8 @@ func inflate(b []byte) ([]byte, error) {
 		size = size<<8 | uint64(digit)
 	}
 	if size > eventLimit {
-		return nil, fmt.Errorf("%w: a compressed event is %d MiB, but the limit is %d MiB", ErrTooLarge, size>>20, eventLimit>>20)
+		return nil, fmt.Errorf("%w: a compressed event is %d MiB, but the limit is %d MiB", ErrTooLarge, size>>20,
+			eventLimit>>20)
 	}
 	r, err := zlib.NewReader(bytes.NewReader(b[1+digits:]))
 	if err != nil {

@@ -14,7 +14,8 @@ import (
 var (
 	// errStalled is returned if only a part of the results arrived in time.
 	errStalled  = errors.New("the server sent a partial response and then stalled")
-	errTooLarge = fmt.Errorf("%w: the response exceeds the limit of %d results, %d rows per result or %d values", sqltext.ErrMalformed,
+	errTooLarge = fmt.Errorf("%w: the response exceeds the limit of %d results, %d rows per result or %d values",
+		sqltext.ErrMalformed,
 		resultLimit, rowLimit, cellLimit)
 )
 

@@ -1,4 +1,4 @@
-# A logged FLUSH stops the applier of the only replica, and the primary dies before Remora reverts it.
+# A logged FLUSH stops the applier of the only replica, and then the primary dies.
 environment: {version: mariadb, servers: 3, server_defaults: true, tls: true, nodes: 1}
 steps:
   - sync-proxies proxies
