@@ -7,6 +7,7 @@ import (
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Step is one remaining action. A plan is data: one place executes it, and only [Remaining] says
@@ -64,11 +65,7 @@ type Stage []Step
 
 // String lists the steps: "promote b:3306, repoint c:3306 to b:3306".
 func (s Stage) String() string {
-	words := make([]string, len(s))
-	for i, step := range s {
-		words[i] = step.String()
-	}
-	return strings.Join(words, ", ")
+	return xslices.Join(s, ", ", Step.String)
 }
 
 // StepResult is the result of a step, for the history.

@@ -1,10 +1,10 @@
 package proxysql
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"database/sql"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -16,6 +16,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/remora-ha/remora/internal/login"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Admin uses the admin interface of one ProxySQL over one permanent connection. Its methods may be
@@ -59,17 +60,12 @@ type Admin struct {
 // goroutine of the connection, if an open connection breaks because ProxySQL was stopped, killed or
 // restarted. It must not block; it may be nil.
 func New(cfg Config, log *slog.Logger, onBreak func()) *Admin {
-	if cfg.Timeout <= 0 {
-		cfg.Timeout = DefaultTimeout
-	}
-	if log == nil {
-		log = slog.New(slog.DiscardHandler)
-	}
+	cfg.Timeout, log = cmp.Or(cfg.Timeout, DefaultTimeout), cmp.Or(log, slog.New(slog.DiscardHandler))
 	if onBreak == nil {
 		onBreak = func() {}
 	}
 	a := &Admin{cfg: cfg, log: log.With("proxysql", cfg.Addr), onBreak: onBreak, token: make(chan struct{}, 1),
-		id: randomID(), arrived: make(chan struct{}, 1), warned: map[string]string{}, refused: map[refusal]bool{},
+		id: rand.Text()[:12], arrived: make(chan struct{}, 1), warned: map[string]string{}, refused: map[refusal]bool{},
 		easing: map[string]bool{}, insertIDs: true}
 	dsn := mysql.NewConfig()
 	dsn.User, dsn.Passwd, dsn.Net, dsn.Addr = cfg.User, cfg.Password, "tcp", cfg.Addr
@@ -95,12 +91,6 @@ func New(cfg Config, log *slog.Logger, onBreak func()) *Admin {
 	a.db.SetMaxIdleConns(-1) // always close returned connections
 	a.token <- struct{}{}
 	return a
-}
-
-func randomID() string {
-	var b [6]byte
-	_, _ = rand.Read(b[:]) // never fails
-	return hex.EncodeToString(b[:])
 }
 
 // Close ends the connection after the present operation. The Admin cannot be used afterwards.
@@ -242,10 +232,7 @@ func (a *Admin) query(ctx context.Context, st statement) ([][]string, error) {
 		if err := rows.Scan(into...); err != nil {
 			return nil, a.explain(st.name, err)
 		}
-		line := make([]string, len(cells))
-		for i, c := range cells {
-			line[i] = c.String
-		}
+		line := xslices.Map(cells, func(c sql.NullString) string { return c.String })
 		table = append(table, line)
 	}
 	if err := rows.Err(); err != nil {
@@ -254,9 +241,18 @@ func (a *Admin) query(ctx context.Context, st statement) ([][]string, error) {
 	return table, nil
 }
 
-// exec runs a statement without a result. The number of changed rows is unknown, because ProxySQL
-// counts them together for all sessions.
-func (a *Admin) exec(ctx context.Context, st statement) error {
+// exec runs statements without a result, until one fails. The number of changed rows is unknown,
+// because ProxySQL counts them together for all sessions.
+func (a *Admin) exec(ctx context.Context, list ...statement) error {
+	for _, st := range list {
+		if err := a.execOne(ctx, st); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a *Admin) execOne(ctx context.Context, st statement) error {
 	if a.conn == nil {
 		return a.explain(st.name, errNoConnection)
 	}

@@ -134,12 +134,11 @@ func (a *Admin) forgetConnections(ctx context.Context) {
 // write, it ends them first.
 func (a *Admin) conclude(t *task) {
 	t.status = a.describe(t.state, t.route, t.hg, t.drift)
-	switch {
-	case len(t.addrs) > 0:
-		t.kind, t.status.Epoch = ending, 0
-	default:
+	if len(t.addrs) == 0 {
 		t.finish(nil)
+		return
 	}
+	t.kind, t.status.Epoch = ending, 0
 }
 
 // resolveConflicts refuses routes with conflicts, or removes the conflict if Remora may take over.
@@ -158,17 +157,15 @@ func (a *Admin) resolveConflicts(ctx context.Context, tasks []*task) error {
 		case !t.hg.RemoveConflicts, a.cluster.isReadOnly, a.cluster.syncs() && a.cluster.copies(adminVariables):
 			t.finish(fmt.Errorf("proxysql %s: %w: %s", a.cfg.Addr, ErrConflict, sentence))
 		default:
-			a.log.Warn("taking over", "conflict", sentence)
+			a.log.Warn("removing a conflict", "conflict", sentence)
 			leave = a.cluster.syncs()
 		}
 	}
 	if !leave {
 		return nil
 	}
-	for _, st := range leaveCluster {
-		if err := a.exec(ctx, st); err != nil {
-			return err
-		}
+	if err := a.exec(ctx, leaveCluster...); err != nil {
+		return err
 	}
 	if err := a.readClustering(ctx); err != nil {
 		return err

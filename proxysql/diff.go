@@ -3,6 +3,8 @@ package proxysql
 import (
 	"fmt"
 	"slices"
+
+	"github.com/remora-ha/remora/failover/phrase"
 )
 
 // change is one difference between what a table has and what is wanted.
@@ -92,8 +94,5 @@ func compare(have, want row) string {
 	if have.Status != want.Status {
 		return fmt.Sprintf("status %s, expected %s", have.Status, want.Status)
 	}
-	if have.Weight != want.Weight {
-		return fmt.Sprintf("weight %d, expected %d", have.Weight, want.Weight)
-	}
-	return ""
+	return phrase.When(have.Weight != want.Weight, "weight %d, expected %d", have.Weight, want.Weight)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/doctor"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Examine reads the settings of the proxy. It changes nothing. Unknown values are missing in the
@@ -189,10 +190,7 @@ func (a *Admin) ApplyFix(ctx context.Context, fix diagnostics.Fix) error {
 		return fmt.Errorf("proxysql %s: nothing was changed, because ProxySQL Cluster would copy all of this node's "+
 			"variables to the other nodes. Run the statements manually on a node whose variables are correct", a.cfg.Addr)
 	}
-	var names []string
-	for _, s := range fix.Settings {
-		names = append(names, s.Name)
-	}
+	names := xslices.Map(fix.Settings, func(s diagnostics.Setting) string { return s.Name })
 	rows, err := a.query(ctx, statement{"compare memory and runtime", fmt.Sprintf(
 		"SELECT m.variable_name FROM main.global_variables m JOIN runtime_global_variables r ON r.variable_name = m.variable_name "+
 			"WHERE m.variable_value <> r.variable_value AND m.variable_name LIKE '%s-%%' AND m.variable_name NOT IN (%s)",
@@ -236,9 +234,5 @@ func ints(cells []string) []int {
 }
 
 func literals(words []string) string {
-	quoted := make([]string, len(words))
-	for i, w := range words {
-		quoted[i] = literal(w)
-	}
-	return strings.Join(quoted, ", ")
+	return xslices.Join(words, ", ", literal)
 }

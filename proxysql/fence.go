@@ -84,10 +84,8 @@ func (a *Admin) fenceOnce(ctx context.Context, tasks []*task) error {
 	if len(soft) > 0 {
 		list = append(list, fence(writersOf(soft), false))
 	}
-	for _, st := range append(list, statement{"load servers", loadServers}) {
-		if err := a.exec(ctx, st); err != nil {
-			return err
-		}
+	if err := a.exec(ctx, append(list, statement{"load servers", loadServers})...); err != nil {
+		return err
 	}
 	states, err := a.read(ctx, reading{of: all, brief: true, blind: true})
 	if err != nil {

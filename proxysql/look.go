@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // look reads the clusters of tasks in one statement. It completes tasks that only read, and
@@ -97,11 +99,5 @@ func (t *task) settles() bool { return t.settled || t.written > 0 }
 
 // unfinished returns the tasks that are not finished.
 func unfinished(tasks []*task) []*task {
-	var list []*task
-	for _, t := range tasks {
-		if !t.finished {
-			list = append(list, t)
-		}
-	}
-	return list
+	return xslices.Filter(tasks, func(t *task) bool { return !t.finished })
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // After an INSERT that creates an ID, ProxySQL keeps the session's connection for the next five
@@ -125,10 +127,7 @@ func (a *Admin) ease(ctx context.Context, memory map[string]string) error {
 	if pending, err := a.pendingRules(ctx); err != nil || pending {
 		return err
 	}
-	var was []string
-	for _, name := range slices.Sorted(maps.Keys(memory)) {
-		was = append(was, name+" was "+memory[name])
-	}
+	was := xslices.Map(slices.Sorted(maps.Keys(memory)), func(name string) string { return name + " was " + memory[name] })
 	statements := []string{
 		fmt.Sprintf(
 			"INSERT INTO mysql_query_rules (rule_id, active, match_digest, error_msg, apply, comment) SELECT MIN(0, COALESCE(MIN(rule_id), 0)) - 1, 1, %s, %s, 1, %s FROM mysql_query_rules",
@@ -182,10 +181,5 @@ func (a *Admin) CountPinnedSessions(ctx context.Context, hg Hostgroups, idle tim
 }
 
 func (a *Admin) execAll(ctx context.Context, name string, statements ...string) error {
-	for _, text := range statements {
-		if err := a.exec(ctx, statement{name, text}); err != nil {
-			return err
-		}
-	}
-	return nil
+	return a.exec(ctx, xslices.Map(statements, func(text string) statement { return statement{name, text} })...)
 }

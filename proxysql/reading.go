@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // The kinds of rows in the result of a reading.
@@ -27,20 +29,14 @@ type subject struct {
 
 // groupsOf returns the hostgroups of clusters as an SQL list.
 func groupsOf(subjects []subject) string {
-	list := make([]string, len(subjects))
-	for i, s := range subjects {
-		list[i] = fmt.Sprintf("%d, %d", s.hg.Writer, s.hg.Reader)
-	}
-	return strings.Join(list, ", ")
+	return xslices.Join(subjects, ", ", func(s subject) string {
+		return fmt.Sprintf("%d, %d", s.hg.Writer, s.hg.Reader)
+	})
 }
 
 // writersOf returns the writer hostgroups of clusters as an SQL list.
 func writersOf(subjects []subject) string {
-	list := make([]string, len(subjects))
-	for i, s := range subjects {
-		list[i] = strconv.Itoa(s.hg.Writer)
-	}
-	return strings.Join(list, ", ")
+	return xslices.Join(subjects, ", ", func(s subject) string { return strconv.Itoa(s.hg.Writer) })
 }
 
 // reading defines what to read.
@@ -62,10 +58,7 @@ func (q reading) sql() string {
 		pad(kindTable, "0, name", "sqlite_master WHERE type = 'table' AND name = 'remora_epoch'"),
 	}
 	if q.epoch {
-		clusters := make([]string, len(q.of))
-		for i, s := range q.of {
-			clusters[i] = s.cluster
-		}
+		clusters := xslices.Map(q.of, func(s subject) string { return s.cluster })
 		parts = append(parts, pad(kindEpoch, "epoch, ticket, applied, cluster", "remora_epoch WHERE cluster IN ("+
 			literals(clusters)+")"))
 	}

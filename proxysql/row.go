@@ -1,6 +1,7 @@
 package proxysql
 
 import (
+	"cmp"
 	"net"
 	"slices"
 	"strconv"
@@ -43,9 +44,6 @@ type attributes struct {
 	Comment                                                                        string
 }
 
-// defaults returns ProxySQL's default values, for a row that has nothing to copy from.
-func defaults() attributes { return attributes{MaxConnections: 1000} }
-
 // addr returns the address in the form that routes use.
 func (r row) addr() topology.Addr {
 	return topology.Addr(net.JoinHostPort(strings.ToLower(r.Host), strconv.Itoa(r.Port)))
@@ -73,16 +71,13 @@ func index(rows []row) map[place]row {
 
 // compareRows orders rows by hostgroup, then server.
 func compareRows(a, b row) int {
-	if a.Hostgroup != b.Hostgroup {
-		return a.Hostgroup - b.Hostgroup
-	}
-	if c := strings.Compare(a.Host, b.Host); c != 0 {
-		return c
-	}
-	return a.Port - b.Port
+	return cmp.Or(cmp.Compare(a.Hostgroup, b.Hostgroup), cmp.Compare(a.Host, b.Host), cmp.Compare(a.Port, b.Port))
 }
 
 func sortRows(rows []row) []row {
 	slices.SortFunc(rows, compareRows)
 	return rows
 }
+
+// defaults returns ProxySQL's default values, for a row that has nothing to copy from.
+func defaults() attributes { return attributes{MaxConnections: 1000} }

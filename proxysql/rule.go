@@ -34,16 +34,12 @@ func (a *Admin) shareReaders(ctx context.Context) error {
 	if pending, err := a.pendingRules(ctx); err != nil || pending {
 		return err
 	}
-	for _, st := range []statement{
-		{"add a query rule", fmt.Sprintf(
-			"INSERT INTO mysql_query_rules (rule_id, active, match_digest, multiplex, apply, comment) "+
-				"SELECT MIN(0, COALESCE(MIN(rule_id), 0)) - 1, 1, %s, 2, 0, %s FROM mysql_query_rules", literal(variablesPattern),
-			literal(variablesComment))},
-		{"load query rules", "LOAD MYSQL QUERY RULES TO RUNTIME"},
-	} {
-		if err := a.exec(ctx, st); err != nil {
-			return err
-		}
+	insert := fmt.Sprintf("INSERT INTO mysql_query_rules (rule_id, active, match_digest, multiplex, apply, comment) "+
+		"SELECT MIN(0, COALESCE(MIN(rule_id), 0)) - 1, 1, %s, 2, 0, %s FROM mysql_query_rules", literal(variablesPattern),
+		literal(variablesComment))
+	if err := a.exec(ctx, statement{"add a query rule", insert},
+		statement{"load query rules", "LOAD MYSQL QUERY RULES TO RUNTIME"}); err != nil {
+		return err
 	}
 	a.log.Info("query rule added", "match_digest", variablesPattern, "multiplex", 2)
 	return nil

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Save writes the rows of the two hostgroups to ProxySQL's disk, with every server of the writer
@@ -27,10 +29,7 @@ func (a *Admin) Save(ctx context.Context, hg Hostgroups) error {
 
 // save writes the rows of the tasks' hostgroups.
 func (a *Admin) save(ctx context.Context, tasks []*task) {
-	subjects := make([]subject, len(tasks))
-	for i, t := range tasks {
-		subjects[i] = t.subject
-	}
+	subjects := xslices.Map(tasks, func(t *task) subject { return t.subject })
 	if err := a.saveAll(ctx, subjects); err != nil {
 		a.fail(tasks, err)
 		return
@@ -45,10 +44,8 @@ func (a *Admin) saveAll(ctx context.Context, of []subject) error {
 	if err != nil || stale == 0 {
 		return err
 	}
-	for _, st := range a.disk(of) {
-		if err := a.exec(ctx, st); err != nil {
-			return err
-		}
+	if err := a.exec(ctx, a.disk(of)...); err != nil {
+		return err
 	}
 	if stale, err = a.unsaved(ctx, of); err == nil && stale > 0 {
 		err = fmt.Errorf("proxysql %s: save: %w: %d rows differ on disk", a.cfg.Addr, ErrNotReadBack, stale)
@@ -67,13 +64,7 @@ const attributesTable = "mysql_hostgroup_attributes"
 
 // takingOver returns the subjects that allow Remora to remove conflicts.
 func takingOver(of []subject) []subject {
-	var list []subject
-	for _, s := range of {
-		if s.hg.RemoveConflicts {
-			list = append(list, s)
-		}
-	}
-	return list
+	return xslices.Filter(of, func(s subject) bool { return s.hg.RemoveConflicts })
 }
 
 // unsaved counts the differences between memory and disk.

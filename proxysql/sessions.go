@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // sessionPoll is the interval at which Remora checks whether sessions have ended.
@@ -92,10 +93,7 @@ type session struct {
 
 // attached returns the sessions on the writer hostgroups of the tasks, by hostgroup.
 func (a *Admin) attached(ctx context.Context, tasks []*task) (map[int][]session, error) {
-	subjects := make([]subject, len(tasks))
-	for i, t := range tasks {
-		subjects[i] = t.subject
-	}
+	subjects := xslices.Map(tasks, func(t *task) subject { return t.subject })
 	rows, err := a.query(ctx, statement{"read sessions",
 		"SELECT SessionID, hostgroup, srv_host, srv_port FROM stats_mysql_processlist " +
 			"WHERE srv_host <> '' AND hostgroup IN (" + writersOf(subjects) + ")"})

@@ -3,9 +3,9 @@ package proxysql
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // state is the state of one cluster, read from the admin interface in one statement, so that its
@@ -46,11 +46,7 @@ var claimTables = []struct {
 // names returns the SQL condition for rows that name one of the hostgroups in the given columns.
 // `groups` is a list or a SELECT.
 func names(columns []string, groups string) string {
-	terms := make([]string, len(columns))
-	for i, c := range columns {
-		terms[i] = fmt.Sprintf("%s IN (%s)", c, groups)
-	}
-	return strings.Join(terms, " OR ")
+	return xslices.Join(columns, " OR ", func(c string) string { return fmt.Sprintf("%s IN (%s)", c, groups) })
 }
 
 // proxy describes what runtime does for the cluster.

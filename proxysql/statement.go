@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // statement is an admin statement with a name for errors and tests.
@@ -35,17 +37,14 @@ type guards []guard
 
 // row returns the guard as an SQL row. The row starts with the hostgroup, if one is given.
 func (g guard) row(hostgroup ...int) string {
-	return "(" + strings.Join(append(decimals(hostgroup), literal(g.cluster), strconv.FormatUint(g.epoch, 10),
+	return "(" + strings.Join(append(xslices.Map(hostgroup, strconv.Itoa), literal(g.cluster),
+		strconv.FormatUint(g.epoch, 10),
 		literal(g.ticket)), ", ") + ")"
 }
 
 // rows returns the guards as SQL rows.
 func (gs guards) rows() string {
-	list := make([]string, len(gs))
-	for i, g := range gs {
-		list[i] = g.row()
-	}
-	return strings.Join(list, ", ")
+	return xslices.Join(gs, ", ", func(g guard) string { return g.row() })
 }
 
 // held selects the hostgroups of clusters whose ticket is still valid. With writersOnly it selects
@@ -173,12 +172,4 @@ func fence(writers string, hard bool) statement {
 	}
 	return statement{"fence the writer",
 		fmt.Sprintf("UPDATE mysql_servers SET status = %s WHERE hostgroup_id IN (%s)", set, writers)}
-}
-
-func decimals(numbers []int) []string {
-	list := make([]string, len(numbers))
-	for i, n := range numbers {
-		list[i] = strconv.Itoa(n)
-	}
-	return list
 }

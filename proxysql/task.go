@@ -134,11 +134,10 @@ func (a *Admin) gather() {
 	if time.Since(a.recent[0]) > time.Second {
 		return
 	}
-	timer := time.NewTimer(gatherTime)
-	defer timer.Stop()
+	limit := time.After(gatherTime)
 	for !a.fenceWaits() {
 		select {
-		case <-timer.C:
+		case <-limit:
 			return
 		case <-a.arrived:
 		}
@@ -169,10 +168,8 @@ func (a *Admin) waitForSessions() {
 	if !idle {
 		return
 	}
-	timer := time.NewTimer(sessionPoll)
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(sessionPoll):
 	case <-a.arrived:
 	}
 }

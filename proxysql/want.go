@@ -1,6 +1,7 @@
 package proxysql
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -88,10 +89,7 @@ func wantRows(have, inform []row, wanted map[place]wantedRow, hg Hostgroups) []r
 		if !ok || found[r.place()].Host != r.Host {
 			d = wantedRow{Status: offlineHard}
 		}
-		r.Status = d.Status
-		if d.Weight > 0 {
-			r.Weight = d.Weight
-		}
+		r.Status, r.Weight = d.Status, cmp.Or(d.Weight, r.Weight)
 		rows = append(rows, r)
 	}
 	for p, d := range wanted {
@@ -99,10 +97,7 @@ func wantRows(have, inform []row, wanted map[place]wantedRow, hg Hostgroups) []r
 			continue
 		}
 		r := newRow(p, have, inform, hg)
-		r.Status = d.Status
-		if d.Weight > 0 {
-			r.Weight = d.Weight
-		}
+		r.Status, r.Weight = d.Status, cmp.Or(d.Weight, r.Weight)
 		rows = append(rows, r)
 	}
 	return sortRows(rows)

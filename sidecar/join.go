@@ -16,6 +16,7 @@ import (
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/atomicfile"
 	"github.com/remora-ha/remora/internal/kv/consul"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/publish"
 )
@@ -127,11 +128,9 @@ func nodesOf(members []consul.Member) []config.Node {
 }
 
 func names(nodes []config.Node) string {
-	var list []string
-	for _, n := range nodes {
-		list = append(list, fmt.Sprintf("%s (%s)", n.Name, n.API))
-	}
-	return strings.Join(list, ", ")
+	return xslices.Join(nodes, ", ", func(n config.Node) string {
+		return fmt.Sprintf("%s (%s)", n.Name, n.API)
+	})
 }
 
 func readNodes(file string) (nodes []config.Node, err error) {

@@ -51,7 +51,8 @@ const scrapesAtOnce = 3
 // gatherer returns all metrics of this node.
 func (s *Sidecar) gatherer() prometheus.GathererFunc {
 	registry, components := prometheus.NewRegistry(), s.collectors()
-	registry.MustRegister(s.counters, collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+	registry.MustRegister(s.counters.Collectors()...)
+	registry.MustRegister(collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		// The name of this one breaks the naming rules.
 		collectors.NewGoCollector(collectors.WithoutGoCollectorRuntimeMetrics(regexp.MustCompile("^/gc/gogc:percent$"))))
 	return func() ([]*dto.MetricFamily, error) {

@@ -184,8 +184,7 @@ func decideOpen(f *facts.Facts) failover.Decision {
 		if no == nil {
 			d.Intent = changed
 			d.Message = fmt.Sprintf("%s: %s %s is continuing with target %s, requested by %s", f.Snapshot.Cluster, in.Kind,
-				in.ID, changed.To,
-				changed.By)
+				in.ID, changed.To, changed.By)
 			return d
 		}
 		d.Refusals = append(d.Refusals, *no)

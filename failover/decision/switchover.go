@@ -35,8 +35,7 @@ func decideSwitchover(f *facts.Facts) failover.Decision {
 	}
 	d.Intent = newIntent(f, failover.KindSwitchover, &ch, requestReason(f, "switchover"))
 	d.Message = fmt.Sprintf("%s: switching over from %s to %s, requested by %s, with a timeout of %s",
-		f.Snapshot.Cluster, f.PrimaryAddr,
-		ch.Best.Addr(), byWhom(req), plan.SwitchoverTimeout(f))
+		f.Snapshot.Cluster, f.PrimaryAddr, ch.Best.Addr(), byWhom(req), plan.SwitchoverTimeout(f))
 	return d
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Problem is a row of the catalogue. The status, the API and `remora explain` show its texts.
@@ -73,12 +74,7 @@ var catalogue = slices.Concat(primaryProblems, coPrimaryProblems, heartbeatProbl
 
 // Explain finds a problem of the catalogue by its code.
 func Explain(code failover.Code) (Problem, bool) {
-	for _, p := range catalogue {
-		if p.Code == code {
-			return p, true
-		}
-	}
-	return Problem{}, false
+	return xslices.Find(catalogue, func(p Problem) bool { return p.Code == code })
 }
 
 // Analyze compares the catalogue with the case. The most urgent finding comes first. The order of

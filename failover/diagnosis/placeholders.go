@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // HookContext contains the values for a hook: the state of the recovery. For [policy.OnDetection]
@@ -90,11 +91,7 @@ func ExampleHookContext(c *failover.Case, p policy.HookPoint, node string) HookC
 
 // ReplicaAddrs returns the addresses of the replicas of a, by their last readings.
 func ReplicaAddrs(f *facts.Facts, a topology.Addr) []topology.Addr {
-	var list []topology.Addr
-	for _, r := range f.ReplicasOf(a) {
-		list = append(list, r.Addr)
-	}
-	return list
+	return xslices.Map(f.ReplicasOf(a), func(r *topology.Instance) topology.Addr { return r.Addr })
 }
 
 // successor returns the current or planned new primary; "" if there is none.
@@ -200,11 +197,9 @@ func (o *HookContext) Expand(command string) string {
 
 // Environment lists NAME=value: ORC_… as orchestrator does, then REMORA_…
 func (o *HookContext) Environment() []string {
-	var env []string
-	for _, p := range placeholders {
-		env = append(env, p.variable()+"="+strings.ReplaceAll(p.bounded(o), "\x00", "_"))
-	}
-	return env
+	return xslices.Map(placeholders, func(p placeholder) string {
+		return p.variable() + "=" + strings.ReplaceAll(p.bounded(o), "\x00", "_")
+	})
 }
 
 // valueLimit is the maximum size of one value in bytes. Linux starts no program with an argument or
@@ -278,11 +273,7 @@ func unknownPlaceholders(command string) []string {
 }
 
 func placeholderList() string {
-	names := make([]string, len(placeholders))
-	for i, p := range placeholders {
-		names[i] = "{" + p.name + "}"
-	}
-	return strings.Join(names, " ")
+	return xslices.Join(placeholders, " ", func(p placeholder) string { return "{" + p.name + "}" })
 }
 
 func host(a topology.Addr) string {
@@ -300,9 +291,5 @@ func port(a topology.Addr) string {
 }
 
 func commas(list []topology.Addr) string {
-	words := make([]string, len(list))
-	for i, a := range list {
-		words[i] = string(a)
-	}
-	return strings.Join(words, ",")
+	return xslices.Join(list, ",", func(a topology.Addr) string { return string(a) })
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // intermediateProblems concern replicas that have replicas themselves. They start no recovery:
@@ -95,13 +96,9 @@ func unreachableIntermediate(lagging bool) func(*facts.Facts) []hit {
 
 // intermediates returns the replicas that have replicas, except the primary and its co-primary.
 func intermediates(f *facts.Facts) []*topology.Instance {
-	var list []*topology.Instance
-	for _, i := range f.Members() {
-		if i.Addr != f.PrimaryAddr && i != f.CoPrimary && i.State.IsReplica() && len(f.ReplicasOf(i.Addr)) > 0 {
-			list = append(list, i)
-		}
-	}
-	return list
+	return xslices.Filter(f.Members(), func(i *topology.Instance) bool {
+		return i.Addr != f.PrimaryAddr && i != f.CoPrimary && i.State.IsReplica() && len(f.ReplicasOf(i.Addr)) > 0
+	})
 }
 
 func intermediate(dead bool, count func(tally) bool) func(*facts.Facts) []hit {

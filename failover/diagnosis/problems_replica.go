@@ -111,8 +111,7 @@ var replicaProblems = []Problem{
 				lag, _ := facts.ReplicaLag(f, i)
 				lag = max(lag, facts.MeasuredLag(f, i.Addr)) - i.State.Source().Delay.D()
 				return fmt.Sprintf("replica %s is lagging by %s (lag.max is %s, readers.max_lag is %s)", i.Addr,
-					phrase.Duration(lag),
-					f.Policy.Lag.Max, f.Policy.Readers.MaxLag), lag > limit
+					phrase.Duration(lag), f.Policy.Lag.Max, f.Policy.Readers.MaxLag), lag > limit
 			})
 		},
 	},

@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // structureProblems are problems of the configuration that would prevent or delay a failover.
@@ -176,13 +177,9 @@ var structureProblems = []Problem{
 // loggingReplicas returns the readable direct replicas that write replicated transactions to their
 // own binary log.
 func loggingReplicas(f *facts.Facts) []*topology.Instance {
-	var list []*topology.Instance
-	for _, r := range f.DirectReplicas {
-		if r.Fresh() && r.State.LogBin && r.State.LogReplicaUpdates {
-			list = append(list, r)
-		}
-	}
-	return list
+	return xslices.Filter(f.DirectReplicas, func(r *topology.Instance) bool {
+		return r.Fresh() && r.State.LogBin && r.State.LogReplicaUpdates
+	})
 }
 
 func readableInstances(f *facts.Facts) int {

@@ -8,6 +8,7 @@ import (
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // writerProblems concern instances that accept writes but should not, or the reverse.
@@ -141,13 +142,9 @@ var writerProblems = []Problem{
 // otherInstances returns the instances that must be read-only: all except the primary and the
 // target of the open intent.
 func otherInstances(f *facts.Facts) []*topology.Instance {
-	var list []*topology.Instance
-	for _, i := range f.Members() {
-		if f.PrimaryAddr != "" && i.Addr != f.PrimaryAddr && !f.Promoting(i.Addr) {
-			list = append(list, i)
-		}
-	}
-	return list
+	return xslices.Filter(f.Members(), func(i *topology.Instance) bool {
+		return f.PrimaryAddr != "" && i.Addr != f.PrimaryAddr && !f.Promoting(i.Addr)
+	})
 }
 
 // ReadOnlyPrimary says that the primary is read-only, and whether Remora changes that.

@@ -87,8 +87,7 @@ func explainWrites(f *facts.Facts) failover.Writes {
 		why := repair.WhyNotOpen(f)
 		if why == "" {
 			return impossible(fmt.Sprintf("Primary %s is read-only (%s). Remora is making it writable.", f.PrimaryAddr,
-				ReadOnlyWords(f.Primary.State)),
-				facts.Instruction{})
+				ReadOnlyWords(f.Primary.State)), facts.Instruction{})
 		}
 		return impossible(fmt.Sprintf("Primary %s is read-only (%s). Remora will not make it writable: %s.", f.PrimaryAddr,
 			ReadOnlyWords(f.Primary.State), why), manualOpening(f))

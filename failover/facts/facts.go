@@ -9,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Related says that an instance belongs to the primary or to the target of the open intent: it
@@ -115,13 +116,9 @@ func (f *Facts) ReplicasOf(a topology.Addr) []*topology.Instance {
 // Under lists the instances that replicate from a, directly or through others, by their last
 // reading.
 func (f *Facts) Under(a topology.Addr) []*topology.Instance {
-	var list []*topology.Instance
-	for _, i := range f.Members() {
-		if i.Addr != a && i.Addr != f.PrimaryAddr && i.State.IsReplica() && f.Snapshot.ReplicatesFrom(i.Addr, a) {
-			list = append(list, i)
-		}
-	}
-	return list
+	return xslices.Filter(f.Members(), func(i *topology.Instance) bool {
+		return i.Addr != a && i.Addr != f.PrimaryAddr && i.State.IsReplica() && f.Snapshot.ReplicatesFrom(i.Addr, a)
+	})
 }
 
 // Moved lists the replicas of the primary that the open recovery has already moved to the new one,
@@ -190,13 +187,7 @@ func (f *Facts) Receives(r *topology.Instance, source topology.Addr) bool {
 
 // Receivers returns the replicas that certainly still receive from a source.
 func (f *Facts) Receivers(source topology.Addr) []*topology.Instance {
-	var list []*topology.Instance
-	for _, r := range f.ReplicasOf(source) {
-		if f.Receives(r, source) {
-			list = append(list, r)
-		}
-	}
-	return list
+	return xslices.Filter(f.ReplicasOf(source), func(r *topology.Instance) bool { return f.Receives(r, source) })
 }
 
 // Dead is the only definition of a dead instance: a majority of all sidecars cannot reach it, none

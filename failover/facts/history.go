@@ -2,6 +2,7 @@ package facts
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
@@ -52,12 +53,9 @@ func (f *Facts) Covers(source, replica *topology.State) bool {
 // IsUnsettled says that the last reading of an instance proves nothing about its replication for
 // that reason.
 func IsUnsettled(f *Facts, i *topology.Instance) bool {
-	for _, u := range f.Case.PendingStatements {
-		if u.Instance == i.Addr && (u.Until.IsZero() || !i.ReadAt.After(u.Until)) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(f.Case.PendingStatements, func(u failover.PendingStatement) bool {
+		return u.Instance == i.Addr && (u.Until.IsZero() || !i.ReadAt.After(u.Until))
+	})
 }
 
 // LocalTime is a time from the clock of an earlier leader. A time in the future comes from a wrong

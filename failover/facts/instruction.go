@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Instruction is what an operator has to do. The text contains no measurements, so it stays the
@@ -49,11 +50,9 @@ func (r Instruction) WithSQL(f *Facts, statement string, servers ...topology.Add
 	if f.Primary != nil && f.Primary.State != nil && f.Primary.State.Flavor == "mariadb" {
 		client = "mariadb"
 	}
-	var list []string
-	for _, a := range servers {
-		list = append(list, fmt.Sprintf("%s -h %s -P %d -e '%s'", client, a.Host(), a.Port(), statement))
-	}
-	r.Command = strings.Join(list, " && ")
+	r.Command = xslices.Join(servers, " && ", func(a topology.Addr) string {
+		return fmt.Sprintf("%s -h %s -P %d -e '%s'", client, a.Host(), a.Port(), statement)
+	})
 	return r
 }
 

@@ -110,12 +110,9 @@ func needsOwnTransactions(f *Facts, i *topology.Instance) bool {
 	if i == nil || i.State == nil || !acceptsOwnTransactions(i.State) {
 		return false
 	}
-	for _, o := range f.Members() {
-		if o != i && o.State != nil && !ownTransactionsLost(o.State, i.State).Empty() {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(f.Members(), func(o *topology.Instance) bool {
+		return o != i && o.State != nil && !ownTransactionsLost(o.State, i.State).Empty()
+	})
 }
 
 // HasReusedGTIDs says that a server without a source has written other transactions with the GTIDs

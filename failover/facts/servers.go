@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -81,10 +82,7 @@ func StoppedChannel(i *topology.Instance) (*topology.Source, []Stop) {
 // ReleaseSeries returns the major and minor version, such as "8.4"; empty if it is unknown.
 func ReleaseSeries(st *topology.State) string {
 	major, minor := st.MajorVersion()
-	if major == 0 {
-		return ""
-	}
-	return fmt.Sprintf("%d.%d", major, minor)
+	return phrase.When(major != 0, "%d.%d", major, minor)
 }
 
 // ActiveRejoin returns the running rejoin of an instance; nil if there is none.

@@ -69,22 +69,12 @@ func (x *Candidate) Addr() topology.Addr { return x.Inst.Addr }
 
 // Fits says that no rule forbids the promotion. A forced request overrides some rules.
 func (x *Candidate) Fits(forced bool) bool {
-	for _, r := range x.Refusals {
-		if !forced || !r.Overridable {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(x.Refusals, func(r failover.Refusal) bool { return !forced || !r.Overridable })
 }
 
 // Refused says whether a rule forbids its promotion.
 func (x *Candidate) Refused(rule string) bool {
-	for _, r := range x.Refusals {
-		if r.Rule == rule {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(x.Refusals, func(r failover.Refusal) bool { return r.Rule == rule })
 }
 
 // foreign says that its transactions are not from this cluster.

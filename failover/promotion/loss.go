@@ -50,8 +50,7 @@ func LostTransactions(c *failover.Case) []failover.LostPart {
 			continue
 		}
 		sentence := fmt.Sprintf("%s on %s (last seen %s) that %s does not have: %s", phrase.Count(rest.Count(),
-			"transaction"),
-			i.Addr, f.Ago(i.ReadAt), c.Intent.To, facts.ClipSet(rest))
+			"transaction"), i.Addr, f.Ago(i.ReadAt), c.Intent.To, facts.ClipSet(rest))
 		part := failover.LostPart{Message: sentence, IsEstimate: i.Addr == c.Intent.From}
 		if i.Addr == c.Intent.From && f.Policy.Durability == policy.SemiSync && !c.Intent.Forced {
 			part.Message, part.IsUnacknowledged = sentence+"; no replica had acknowledged them", true

@@ -225,8 +225,7 @@ func mayRejoinManaged(f *facts.Facts, i *topology.Instance, r failover.RejoinReq
 		return no("request", "use only one of these options", "--discard, --clone and --restored cannot be combined")
 	case f.Case.Intent != nil:
 		return no("open_intent", "wait for the running recovery to finish", "%s %s from %s to %s is still running",
-			f.Case.Intent.Kind,
-			f.Case.Intent.ID, f.Case.Intent.From, f.Case.Intent.To)
+			f.Case.Intent.Kind, f.Case.Intent.ID, f.Case.Intent.From, f.Case.Intent.To)
 	case i == nil:
 		return no("target", "choose an instance listed by `remora topology`", "%s is not an instance of cluster %s",
 			r.Instance, f.Snapshot.Cluster)
@@ -247,12 +246,10 @@ func mayRejoinManaged(f *facts.Facts, i *topology.Instance, r failover.RejoinReq
 			"%s replicates from several sources (%s), and Remora does not reconfigure multi-source replicas", i.Addr, promotion.ChannelsOf(i.State))
 	case facts.ActiveRejoin(f, i.Addr) != nil:
 		return no("busy", "wait for that operation to finish", "%s: %s since %s", i.Addr, facts.ActiveRejoin(f,
-			i.Addr).Activity,
-			f.Ago(facts.ActiveRejoin(f, i.Addr).Since))
+			i.Addr).Activity, f.Ago(facts.ActiveRejoin(f, i.Addr).Since))
 	case i.State.Flavor != f.Primary.State.Flavor:
 		return no("version", "use a server that runs the same database product", "%s runs %s, but primary %s runs %s",
-			i.Addr, i.State.Flavor,
-			f.PrimaryAddr, f.Primary.State.Flavor)
+			i.Addr, i.State.Flavor, f.PrimaryAddr, f.Primary.State.Flavor)
 	case !facts.IsFullyReadOnly(i.State):
 		return no("writable", "SET GLOBAL read_only=1 on it, on MySQL super_read_only=1",
 			"%s still accepts writes from some accounts", i.Addr)

@@ -3,7 +3,6 @@ package repair
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
@@ -12,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // extraTransactions are those that a read-only instance has and the primary will never get: the
@@ -70,11 +70,7 @@ func savedBetween(f *facts.Facts, a topology.Addr, since, then time.Time) gtid.S
 
 // String lists the files: "saved as SQL in FILE on NODE and saved as SQL in …".
 func (s savings) String() string {
-	words := make([]string, len(s.files))
-	for i, r := range s.files {
-		words[i] = r.String()
-	}
-	return strings.Join(words, " and ")
+	return xslices.Join(s.files, " and ", (*failover.Rescued).String)
 }
 
 // isSaved says that a set of transactions was completely saved, so that the instance may lose them.

@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // ReadersOf returns the instances that should get reads now, sorted by address. A replica gets no
@@ -60,10 +61,7 @@ func AwaitsWithdrawal(c *failover.Case, repair failover.Step) bool {
 // sets its epoch.
 func RouteTo(c *failover.Case, writer topology.Addr) topology.Route {
 	f := facts.FactsOf(c)
-	known := make([]topology.Addr, 0, len(f.Snapshot.Instances))
-	for _, i := range f.Snapshot.Instances {
-		known = append(known, i.Addr)
-	}
+	known := xslices.Map(f.Snapshot.Instances, func(i topology.Instance) topology.Addr { return i.Addr })
 	return topology.Route{
 		Cluster: f.Snapshot.Cluster, Writer: writer, Mode: topology.Open, Readers: eligibleReaders(f, writer),
 		Instances: topology.SortAddrs(known), At: f.Snapshot.TakenAt,

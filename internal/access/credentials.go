@@ -1,6 +1,7 @@
 package access
 
 import (
+	"context"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
@@ -13,6 +14,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/remora-ha/remora/internal/async"
 )
 
 // Method is how the members of a fleet authenticate: with certificates that each node derives from
@@ -92,15 +95,7 @@ type fileSource struct {
 
 func (f *fileSource) credentials() *credentials {
 	if f.begin() {
-		read := make(chan struct{})
-		go func() {
-			defer close(read)
-			f.refresh()
-		}()
-		select {
-		case <-read:
-		case <-time.After(readFiles):
-		}
+		async.Abandonable(context.Background(), readFiles, f.refresh)
 	}
 	return f.inUse()
 }

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Settings define the members of a fleet and how they authenticate.
@@ -66,13 +68,8 @@ func New(s Settings, log *slog.Logger) (*Fleet, error) {
 // old settings remain.
 func (f *Fleet) Update(s Settings) error {
 	r := &rules{Settings: s}
-	var self Member
-	if i := slices.IndexFunc(s.Members, func(m Member) bool { return m.Name == s.Node }); i >= 0 {
-		self = s.Members[i]
-	}
-	hosts := slices.Concat(self.hosts(), s.Hosts, loopback)
-	slices.Sort(hosts)
-	hosts = slices.Compact(hosts)
+	self, _ := xslices.Find(s.Members, func(m Member) bool { return m.Name == s.Node })
+	hosts := slices.Compact(slices.Sorted(slices.Values(slices.Concat(self.hosts(), s.Hosts, loopback))))
 	var err error
 	if !s.Method.none() {
 		if r.current, err = s.Method.open(s.Node, hosts, r.checkOwn, f); err != nil {

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -23,9 +24,7 @@ const (
 // usesOld counts a connection that uses the old method until release is called; the member is "" if
 // unknown.
 func (f *Fleet) usesOld(member string) (release func()) {
-	if member == "" {
-		member = "unknown clients"
-	}
+	member = cmp.Or(member, "unknown clients")
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.oldUse[member]++

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -9,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // rules are Settings with the credentials that were read for them.
@@ -112,13 +115,9 @@ func (r *rules) checkOwn(c *credentials) error {
 	if len(r.Members) == 0 || len(c.leaf.Certificate) == 0 {
 		return nil
 	}
-	var chain []*x509.Certificate
-	for _, der := range c.leaf.Certificate {
-		cert, err := x509.ParseCertificate(der)
-		if err != nil {
-			return err
-		}
-		chain = append(chain, cert)
+	chain, err := x509.ParseCertificates(slices.Concat(c.leaf.Certificate...))
+	if err != nil {
+		return err
 	}
 	own, err := r.verify(chain, c)
 	if err == nil && own.node != r.Node {
@@ -195,10 +194,7 @@ func (r *rules) nodeOf(cert *x509.Certificate) (string, error) {
 				cert.Subject.CommonName, strings.Join(found, ", "))
 		}
 	}
-	names := strings.Join(namesIn(cert), ", ")
-	if names == "" {
-		names = "no host name; add a subject alternative name, such as DNS:" + r.Node
-	}
+	names := cmp.Or(strings.Join(namesIn(cert), ", "), "no host name; add a subject alternative name, such as DNS:"+r.Node)
 	return "", fmt.Errorf("the certificate for %q does not match any node in this fleet; it is valid for %s",
 		cert.Subject.CommonName, names)
 }
@@ -211,19 +207,11 @@ func hasName(cert *x509.Certificate, name string) bool {
 }
 
 func namesIn(cert *x509.Certificate) []string {
-	names := slices.Clone(cert.DNSNames)
-	for _, ip := range cert.IPAddresses {
-		names = append(names, ip.String())
-	}
-	return names
+	return slices.Concat(cert.DNSNames, xslices.Map(cert.IPAddresses, net.IP.String))
 }
 
 // memberAt returns the member with an address; "": the address is not configured.
 func (r *rules) memberAt(addr string) string {
-	for _, m := range r.Members {
-		if slices.Contains(m.Addrs, addr) {
-			return m.Name
-		}
-	}
-	return ""
+	m, _ := xslices.Find(r.Members, func(m Member) bool { return slices.Contains(m.Addrs, addr) })
+	return m.Name
 }

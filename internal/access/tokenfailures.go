@@ -1,6 +1,7 @@
 package access
 
 import (
+	"maps"
 	"net"
 	"net/netip"
 	"sync"
@@ -64,11 +65,7 @@ func (f *Failures) Add(remote string, now time.Time) (count int, delay time.Dura
 
 // makeRoom removes old addresses. If there are none, it removes any address.
 func (f *Failures) makeRoom(now time.Time) {
-	for from, x := range f.by {
-		if now.Sub(x.last) > forgetAfter {
-			delete(f.by, from)
-		}
-	}
+	maps.DeleteFunc(f.by, func(_ netip.Prefix, x failures) bool { return now.Sub(x.last) > forgetAfter })
 	for from := range f.by {
 		if len(f.by) < keptAddresses {
 			return

@@ -21,6 +21,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // app is one run of the command line. Its fields contain everything that depends on the host, so
@@ -203,10 +204,7 @@ func takes(names ...string) cobra.PositionalArgs {
 
 // group is a command with subcommands. Without a subcommand it runs defaultCommand.
 func group(use, short string, defaultCommand *cobra.Command, members ...*cobra.Command) *cobra.Command {
-	var names []string
-	for _, m := range members {
-		names = append(names, m.Name())
-	}
+	names := xslices.Map(members, (*cobra.Command).Name)
 	c := &cobra.Command{
 		Use: use, Short: short,
 		RunE: func(c *cobra.Command, args []string) error {

@@ -6,6 +6,8 @@ import (
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // page collects the output of a view. It is printed at once, so that --watch does not flicker.
@@ -60,10 +62,7 @@ func cellsOf(values []any) (cells []cell) {
 
 // row writes cells or other values with a space between them.
 func (p *page) row(in int, values ...any) {
-	var texts []string
-	for _, c := range cellsOf(values) {
-		texts = append(texts, p.paint(c.tone, c.text))
-	}
+	texts := xslices.Map(cellsOf(values), func(c cell) string { return p.paint(c.tone, c.text) })
 	p.b.WriteString(strings.Repeat(" ", in) + joined(" ", texts...) + "\n")
 }
 

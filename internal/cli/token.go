@@ -49,8 +49,7 @@ stores only its hash. Pass it with --token-file or REMORA_TOKEN. The roles are:
 The first token must have the admin role. Create it on a sidecar's host, where users who can
 read the configuration do not need a token.`,
 		Example: `  remora token create oncall --role operate --expires 30d > token
-  remora token create grafana --role read --expires 2027-12-31`, DisableFlagsInUseLine: true,
-		Args: takes("NAME"),
+  remora token create grafana --role read --expires 2027-12-31`, DisableFlagsInUseLine: true, Args: takes("NAME"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			parsed, err := access.ParseTokenRole(role)
 			if err != nil {

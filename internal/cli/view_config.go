@@ -135,13 +135,11 @@ func viewClusterConfig(p *page, name string, c config.Cluster) {
 	fact(p, "detection", "probe every %s with a %s timeout; a server is down after one refused connection or %d "+
 		"consecutive timeouts;", d.Interval, d.Timeout, d.FailureThreshold)
 	fact(p, "", "a source is considered lost after %g missed heartbeats of %s; reports older than %s are ignored",
-		d.MissedHeartbeats,
-		d.Heartbeat, d.MaxAge)
+		d.MissedHeartbeats, d.Heartbeat, d.MaxAge)
 	fact(p, "failover", "%s; anti-flap period %s", po.Failover, po.AntiFlap)
 	fact(p, "durability", "%s", durability(po))
 	fact(p, "candidates", "maximum lag %s; if all are lagging: %s%s; errant transactions: %s", po.Lag.Max,
-		po.Lag.IfAllLagging,
-		phrase.When(po.Lag.IfAllLagging == policy.WhenAllWait, " for %s", po.Lag.Wait), po.Errant)
+		po.Lag.IfAllLagging, phrase.When(po.Lag.IfAllLagging == policy.WhenAllWait, " for %s", po.Lag.Wait), po.Errant)
 	fact(p, "crossing", "data center: %s, region: %s", po.DataCenter.Cross, po.DataCenter.CrossRegion)
 	fact(p, "rejoin", "%s", po.Rejoin)
 	fact(p, "lease lost", "%s", po.OnLeaseLoss)

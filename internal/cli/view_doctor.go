@@ -8,6 +8,7 @@ import (
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 var (
@@ -86,11 +87,7 @@ func problems(r diagnostics.Report) (list [][]diagnostics.Finding) {
 
 // places lists where a problem exists.
 func places(r diagnostics.Report, same []diagnostics.Finding) string {
-	var names []string
-	for _, f := range same {
-		names = append(names, f.Location)
-	}
-	text := strings.Join(names, ", ")
+	text := xslices.Join(same, ", ", func(f diagnostics.Finding) string { return f.Location })
 	switch cluster := same[0].Cluster; {
 	case len(r.Clusters) == 1 && len(same) > 1 && len(same) == r.Servers && isServer(same[0].Location):
 		return fmt.Sprintf("all %d servers", len(same))

@@ -32,10 +32,9 @@ func (n *Node) Apply(ctx context.Context, cmd ledger.Command) (ledger.Result, er
 	}
 	future, err := ask(ctx, n, func() raft.ApplyFuture { return n.raft.Apply(data, wait(ctx)) })
 	switch {
-	case err == nil:
 	case notStarted(err):
 		return ledger.Result{}, fmt.Errorf("%s: %w", what, n.notLeader())
-	default:
+	case err != nil:
 		return ledger.Result{}, fmt.Errorf("%s: %w: %w", what, ErrAmbiguous, err)
 	}
 	switch answer := future.Response().(type) {

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -10,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Config configures a node. [Config.Defaults] replaces zero values.
@@ -101,19 +103,11 @@ func (c Config) Defaults() Config {
 }
 
 func set[T comparable](field *T, value T) {
-	var zero T
-	if *field == zero {
-		*field = value
-	}
+	*field = cmp.Or(*field, value)
 }
 
 func (c Config) self() (Peer, bool) {
-	for _, p := range c.Peers {
-		if p.Name == c.Name {
-			return p, true
-		}
-	}
-	return Peer{}, false
+	return xslices.Find(c.Peers, func(p Peer) bool { return p.Name == c.Name })
 }
 
 // Validate returns all errors in the configuration.

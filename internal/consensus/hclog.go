@@ -85,16 +85,6 @@ func (s *slogSink) admit(key string, now time.Time) (held int, write bool) {
 }
 
 func slogLevel(l hclog.Level) slog.Level {
-	switch l {
-	case hclog.Error:
-		return slog.LevelError
-	case hclog.Warn:
-		return slog.LevelWarn
-	case hclog.Info:
-		return slog.LevelInfo
-	case hclog.Debug:
-		return slog.LevelDebug
-	default:
-		return slog.LevelDebug - 4
-	}
+	const step = slog.LevelWarn - slog.LevelInfo // both packages have the same levels in the same order
+	return slog.LevelInfo + slog.Level(l-hclog.Info)*step
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -30,7 +31,7 @@ type Stats struct {
 func (n *Node) Stats() Stats {
 	leader, _ := n.Leader()
 	s := Stats{
-		Name: n.cfg.Name, State: stateName(n.raft.State()), Leader: leader,
+		Name: n.cfg.Name, State: strings.ToLower(n.raft.State().String()), Leader: leader,
 		Term: n.raft.CurrentTerm(), LastIndex: n.raft.LastIndex(), CommitIndex: n.raft.CommitIndex(),
 		AppliedIndex: n.raft.AppliedIndex(),
 		Peers:        n.peers(),
@@ -73,17 +74,4 @@ func (n *Node) peers() []Peer {
 		peers = append(peers, p)
 	}
 	return peers
-}
-
-func stateName(s raft.RaftState) string {
-	switch s {
-	case raft.Leader:
-		return "leader"
-	case raft.Follower:
-		return "follower"
-	case raft.Candidate:
-		return "candidate"
-	default:
-		return "shutdown"
-	}
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // transport is Raft's transport over a stream. If a peer is unreachable, its entries wait until a
@@ -174,10 +176,8 @@ type addressBook []Peer
 
 // ServerAddr implements raft.ServerAddressProvider.
 func (b addressBook) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
-	for _, p := range b {
-		if p.Name == string(id) {
-			return raft.ServerAddress(p.Addr), nil
-		}
+	if p, ok := xslices.Find(b, func(p Peer) bool { return p.Name == string(id) }); ok {
+		return raft.ServerAddress(p.Addr), nil
 	}
 	return "", fmt.Errorf("node %q is not configured", id)
 }

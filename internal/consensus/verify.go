@@ -3,6 +3,7 @@ package consensus
 import (
 	"context"
 	"fmt"
+	"maps"
 	"sync"
 
 	"github.com/hashicorp/raft"
@@ -110,9 +111,5 @@ func (r *rounds) wakeLocked() {
 func (r *rounds) answers() (map[raft.ServerID]answer, <-chan struct{}) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	c := make(map[raft.ServerID]answer, len(r.newest))
-	for id, a := range r.newest {
-		c[id] = a
-	}
-	return c, r.news
+	return maps.Clone(r.newest), r.news
 }

@@ -106,19 +106,14 @@ var accountChecks = []Check{
 		Why: "Any client that can register as a replica can report any address, so Remora contacts only addresses that " +
 			"match discovery.allow.",
 		Remedy: "Add the address to discovery.allow, or stop the server from registering as a replica.",
-		look: func(f *Facts) []hit {
-			var hits []hit
-			for i := range f.Clusters {
-				for _, a := range f.Clusters[i].NotAllowed {
-					hits = append(hits, hit{
-						severity: diagnostics.Hint, cluster: f.Clusters[i].Name, where: string(a),
-						sentence: "a server in the cluster reports this address, but Remora is not allowed to contact it",
-						advice: diagnostics.Advice{Text: "Add the address to discovery.allow, or stop the server from registering as " +
-							"a replica."},
-					})
+		look: func(f *Facts, found *hits) {
+			for _, c := range f.Clusters {
+				for _, a := range c.NotAllowed {
+					found.at(c.Name, string(a))(diagnostics.Hint,
+						"Add the address to discovery.allow, or stop the server from registering as a replica.",
+						"a server in the cluster reports this address, but Remora is not allowed to contact it")
 				}
 			}
-			return hits
 		},
 	},
 	{
@@ -128,8 +123,8 @@ var accountChecks = []Check{
 		Why: "Without TLS, passwords and data are sent unencrypted. If a certificate expires, replication stops on all " +
 			"replicas.",
 		Remedy: "Replace the certificate, or correct mysql.replication_tls.",
-		look: func(f *Facts) []hit {
-			return servers(func(c *Cluster, s *Server, add adder) {
+		look: func(f *Facts, found *hits) {
+			servers(func(c *Cluster, s *Server, add adder) {
 				if c.Want.TLS == "preferred" && s.Cipher == "" {
 					add(diagnostics.Hint, "Set ssl_cert and ssl_key in its option file.",
 						"Remora's connection is not encrypted, because the server does not offer TLS")
@@ -141,7 +136,7 @@ var accountChecks = []Check{
 					add(diagnostics.Warning, "Replace the certificate files first.", "its certificate expires on %s",
 						end.UTC().Format(time.DateOnly)).run(diagnostics.ReloadTLS, diagnostics.OnServer, s.reloadTLS())
 				}
-			})(f)
+			})(f, found)
 		},
 	},
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -24,42 +25,38 @@ var nodeChecks = []Check{
 		Name: "node_unreachable", Meaning: "A sidecar is not responding.",
 		Why:    "If a sidecar is not reporting, a failover has to wait until its lease expires.",
 		Remedy: "Start the sidecar, or check the network between the nodes.",
-		look: func(f *Facts) (hits []hit) {
+		look: func(f *Facts, found *hits) {
 			for _, n := range f.Nodes {
 				if n.Error != "" {
-					hits = append(hits, hit{severity: diagnostics.Unknown, where: n.Name,
-						sentence: "this sidecar is not responding: " + n.Error,
-						advice:   diagnostics.Advice{Text: "Start the sidecar, or check the network between the nodes."}})
+					found.at("", n.Name)(diagnostics.Unknown, "Start the sidecar, or check the network between the nodes.",
+						"this sidecar is not responding: %s", n.Error)
 				}
 			}
-			return hits
 		},
 	},
 	{
 		Name: "leader", Meaning: "There is no leader, or the sidecars disagree about who the leader is.",
 		Why:    "Without a leader, Remora cannot fail over, and clients cannot write after the leases expire.",
 		Remedy: "Start a majority of the sidecars, and check the network between them.",
-		look: func(f *Facts) (hits []hit) {
+		look: func(f *Facts, found *hits) {
 			if f.Leader == "" {
-				hits = append(hits, hit{severity: diagnostics.Error, where: "fleet", sentence: "no leader is known to " + f.Node,
-					advice: diagnostics.Advice{Text: "Start a majority of the sidecars, and check the network between them."}})
+				found.at("", "fleet")(diagnostics.Error, "Start a majority of the sidecars, and check the network between them.",
+					"no leader is known to %s", f.Node)
 			}
 			for _, n := range f.Nodes {
 				if n.Error == "" && f.Leader != "" && n.Raft.Leader != f.Leader {
-					hits = append(hits, hit{severity: diagnostics.Warning, where: n.Name,
-						sentence: fmt.Sprintf("this sidecar reports %s as the leader, but %s reports %s", orWord(n.Raft.Leader), f.Node,
-							f.Leader), advice: diagnostics.Advice{Text: "Run remora doctor again. If the problem persists, check this " +
-							"sidecar's network."}})
+					found.at("", n.Name)(diagnostics.Warning,
+						"Run remora doctor again. If the problem persists, check this sidecar's network.",
+						"this sidecar reports %s as the leader, but %s reports %s", orWord(n.Raft.Leader), f.Node, f.Leader)
 				}
 			}
-			return hits
 		},
 	},
 	{
 		Name: "node_login", Meaning: "A server rejects a sidecar's mysql.password or mysql.replication_password.",
 		Why:    "Each sidecar reads passwords from its own files. A leader with a wrong password cannot run a failover.",
 		Remedy: "Correct the file named in the message, and restart the sidecar.",
-		look: nodes(func(_ *Facts, n *Node, add nodeAdder) {
+		look: nodes(func(_ *Facts, n *Node, add adder) {
 			const advice = "Correct the file for %s on %s, and restart that sidecar. See docs/security.md#change-a-password."
 			if n.LoginFailures == nil {
 				return
@@ -79,7 +76,7 @@ var nodeChecks = []Check{
 		Why: "The members are fixed when the sidecars first start. Editing the list in the configuration does not change " +
 			"them.",
 		Remedy: "See docs/operations.md#add-or-remove-a-sidecar.",
-		look: nodes(func(f *Facts, n *Node, add nodeAdder) {
+		look: nodes(func(f *Facts, n *Node, add adder) {
 			if n.Raft.Halted != "" {
 				add(diagnostics.Error, "Read its log.", "it has stopped applying the Raft log: %s", n.Raft.Halted)
 			}
@@ -112,7 +109,7 @@ var nodeChecks = []Check{
 		Name: "raft_peers", Meaning: "A sidecar cannot connect to another one.",
 		Why:    "Sidecars that cannot connect to each other may lose their majority.",
 		Remedy: "Check that the other sidecar is running, and check the firewalls.",
-		look: nodes(func(_ *Facts, n *Node, add nodeAdder) {
+		look: nodes(func(_ *Facts, n *Node, add adder) {
 			for _, p := range n.Peers {
 				if p.Error != "" {
 					add(diagnostics.Warning, "Check that the sidecar is running on that node, and check the firewalls.",
@@ -126,7 +123,7 @@ var nodeChecks = []Check{
 		Why: "A majority of the sidecars must write each decision to disk before it takes effect, so slow disks delay " +
 			"failovers.",
 		Remedy: "Use a fast disk for data_dir.",
-		look: nodes(func(_ *Facts, n *Node, add nodeAdder) {
+		look: nodes(func(_ *Facts, n *Node, add adder) {
 			switch d := n.Disk; {
 			case d == nil:
 				add(diagnostics.Hint, "Set data_dir.", "it has no data_dir, so restart only one such sidecar at a time")
@@ -143,7 +140,7 @@ var nodeChecks = []Check{
 		Name: "raft_log", Meaning: "The Raft log is larger than 256 MiB.",
 		Why:    "The Raft log contains only decisions. A large log means that something keeps changing.",
 		Remedy: "Look for repeated messages in the sidecar's log.",
-		look: nodes(func(_ *Facts, n *Node, add nodeAdder) {
+		look: nodes(func(_ *Facts, n *Node, add adder) {
 			if n.Raft.Bytes > logMost {
 				add(diagnostics.Warning, "Look for repeated messages in its log.", "its raft log has %d MiB and %d entries",
 					n.Raft.Bytes>>20, n.Raft.Entries)
@@ -154,7 +151,7 @@ var nodeChecks = []Check{
 		Name: "node_versions", Meaning: "The sidecars run different versions.",
 		Why:    "Different versions may make different decisions. Mix versions only during an upgrade.",
 		Remedy: "Install the same version everywhere.",
-		look: nodes(func(f *Facts, n *Node, add nodeAdder) {
+		look: nodes(func(f *Facts, n *Node, add adder) {
 			if first := f.answered(); first != nil && n.Version != first.Version {
 				add(diagnostics.Warning, "Install the same version everywhere.", "it runs version %s, but %s runs %s", n.Version,
 					first.Name, first.Version)
@@ -165,7 +162,7 @@ var nodeChecks = []Check{
 		Name: "node_settings", Meaning: "The sidecars have different configurations.",
 		Why:    "The leader uses its own configuration, so Remora's behavior would change after an election.",
 		Remedy: "Copy the correct file to all nodes, and restart the sidecars whose file changed.",
-		look: nodes(func(f *Facts, n *Node, add nodeAdder) {
+		look: nodes(func(f *Facts, n *Node, add adder) {
 			first := f.answered()
 			if first == nil || first.Settings == nil || n.Settings == nil {
 				return
@@ -191,7 +188,7 @@ var nodeChecks = []Check{
 		Name: "node_clock", Meaning: "A node's clock is off by more than 500 ms.",
 		Why:    "Downtimes, anti_flap and timestamps in the history depend on the clocks. Leases do not.",
 		Remedy: "Run an NTP client on that host.",
-		look: nodes(func(_ *Facts, n *Node, add nodeAdder) {
+		look: nodes(func(_ *Facts, n *Node, add adder) {
 			if off, yes := n.Clock.off(); yes {
 				add(diagnostics.Warning, "Run an NTP client on this host.", "its clock is %s", off)
 			}
@@ -207,7 +204,7 @@ var storeChecks = []Check{
 		Why: "HAProxy and other tools look up the primary in Consul. Any sidecar can become the leader and must be " +
 			"able to update these keys.",
 		Remedy: "Correct the Consul token or its policy: see docs/consul.md.",
-		look: stores(func(_ *Facts, _ *Node, s *Store, add nodeAdder) {
+		look: stores(func(_ *Facts, s *Store, add adder) {
 			switch {
 			case s.Denied:
 				add(diagnostics.Error, "Give the sidecar's token a key_prefix rule with write access. See docs/consul.md.", "%s",
@@ -221,7 +218,7 @@ var storeChecks = []Check{
 		Name: "consul_epoch", Meaning: "Consul has a newer epoch than the sidecars.",
 		Why:    "Remora never overwrites a newer epoch, so Consul will keep pointing to an old primary.",
 		Remedy: "See docs/consul.md#every-update-is-refused-as-older.",
-		look: stores(func(f *Facts, _ *Node, s *Store, add nodeAdder) {
+		look: stores(func(f *Facts, s *Store, add adder) {
 			for _, c := range f.Clusters {
 				if have := s.Epochs[c.Name]; c.Epoch > 0 && have > c.Epoch {
 					add(diagnostics.Error,
@@ -234,42 +231,26 @@ var storeChecks = []Check{
 	},
 }
 
-type nodeAdder = func(severity diagnostics.Severity, advice, format string, args ...any)
-
 // nodes returns a check that calls look for every node that answered.
-func nodes(look func(*Facts, *Node, nodeAdder)) func(*Facts) []hit {
-	return func(f *Facts) (hits []hit) {
+func nodes(look func(*Facts, *Node, adder)) func(*Facts, *hits) {
+	return func(f *Facts, found *hits) {
 		for i := range f.Nodes {
-			n := &f.Nodes[i]
-			if n.Error != "" {
-				continue
+			if n := &f.Nodes[i]; n.Error == "" {
+				look(f, n, found.at("", n.Name))
 			}
-			look(f, n, func(severity diagnostics.Severity, advice, format string, args ...any) {
-				hits = append(hits, hit{severity: severity, where: n.Name, sentence: fmt.Sprintf(format, args...),
-					advice: diagnostics.Advice{Text: advice}})
-			})
 		}
-		return hits
 	}
 }
 
-func stores(look func(*Facts, *Node, *Store, nodeAdder)) func(*Facts) []hit {
-	return func(f *Facts) (hits []hit) {
-		for i := range f.Nodes {
-			n := &f.Nodes[i]
-			for j := range n.Stores {
-				s := &n.Stores[j]
-				look(f, n, s, func(severity diagnostics.Severity, advice, format string, args ...any) {
-					where := fmt.Sprintf("%s's consul %s", n.Name, s.Name)
-					if s.Agent != "" && s.Agent != s.Name {
-						where += " (" + s.Agent + ")"
-					}
-					hits = append(hits, hit{severity: severity, where: where, sentence: fmt.Sprintf(format, args...),
-						advice: diagnostics.Advice{Text: advice}})
-				})
+// stores returns a check that calls look for every store of every node.
+func stores(look func(*Facts, *Store, adder)) func(*Facts, *hits) {
+	return func(f *Facts, found *hits) {
+		for _, n := range f.Nodes {
+			for _, s := range n.Stores {
+				agent := phrase.When(s.Agent != "" && s.Agent != s.Name, " (%s)", s.Agent)
+				look(f, &s, found.at("", n.Name+"'s consul "+s.Name+agent))
 			}
 		}
-		return hits
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Variables returns the names of the ProxySQL variables that the checks need.
@@ -48,16 +49,14 @@ var proxyChecks = []Check{
 		Name: "proxy_unreachable", Meaning: "A ProxySQL is not responding.",
 		Why:    "A failover may have to wait for a proxy that is not responding.",
 		Remedy: "Start ProxySQL, and check proxysql.admin.",
-		look: func(f *Facts) (hits []hit) {
+		look: func(f *Facts, found *hits) {
 			for _, n := range f.Nodes {
 				if n.Proxy != nil && n.Proxy.Error != "" && n.Proxy.LoginError == "" {
-					hits = append(hits, hit{severity: diagnostics.Unknown, where: proxyOf(n),
-						sentence: "it could not be read: " + n.Proxy.Error,
-						advice: diagnostics.Advice{Text: "Check that ProxySQL is running, and check proxysql.admin and " +
-							"proxysql.password."}})
+					found.at("", proxyOf(n))(diagnostics.Unknown,
+						"Check that ProxySQL is running, and check proxysql.admin and proxysql.password.",
+						"it could not be read: %s", n.Proxy.Error)
 				}
 			}
-			return hits
 		},
 	},
 	{
@@ -65,15 +64,14 @@ var proxyChecks = []Check{
 		Why: "The existing connection still works, but after a restart Remora could not configure this proxy, and its " +
 			"clients could not write.",
 		Remedy: "Correct proxysql.password, and restart the sidecar.",
-		look: func(f *Facts) (hits []hit) {
+		look: func(f *Facts, found *hits) {
 			for _, n := range f.Nodes {
 				if n.Proxy != nil && n.Proxy.LoginError != "" {
-					hits = append(hits, hit{severity: diagnostics.Error, where: proxyOf(n),
-						sentence: "Remora cannot open a new connection: " + n.Proxy.LoginError, advice: diagnostics.Advice{
-							Text: "Correct proxysql.password and restart the sidecar. See docs/security.md#change-a-password."}})
+					found.at("", proxyOf(n))(diagnostics.Error,
+						"Correct proxysql.password and restart the sidecar. See docs/security.md#change-a-password.",
+						"Remora cannot open a new connection: %s", n.Proxy.LoginError)
 				}
 			}
-			return hits
 		},
 	},
 	{
@@ -86,7 +84,7 @@ var proxyChecks = []Check{
 					if slices.Contains(claim.Groups, c.WriterGroup) || slices.Contains(claim.Groups, c.ReaderGroup) {
 						where := fmt.Sprintf("%s WHERE writer_hostgroup = %d", claim.Table, claim.Groups[0])
 						add(diagnostics.Error, c.Name, "Alternatively, set hostgroups.remove_conflicts: true in Remora's configuration.",
-							"%s refers to Remora's hostgroups (%s)", claim.Table, numbersOf(claim.Groups)).
+							"%s refers to Remora's hostgroups (%s)", claim.Table, xslices.Join(claim.Groups, ", ", strconv.Itoa)).
 							run(diagnostics.ReleaseHostgroups, diagnostics.OnProxy, "DELETE FROM "+where, "DELETE FROM disk."+where,
 								"LOAD MYSQL SERVERS TO RUNTIME")
 					}
@@ -348,22 +346,15 @@ var proxyChecks = []Check{
 type proxyAdder = func(severity diagnostics.Severity, cluster, advice, format string, args ...any) *hit
 
 // proxies returns a check that calls look for every readable proxy.
-func proxies(look func(*Facts, *Node, *Proxy, proxyAdder)) func(*Facts) []hit {
-	return func(f *Facts) []hit {
-		var hits []*hit
-		for i := range f.Nodes {
-			n := &f.Nodes[i]
-			if n.Error != "" || n.Proxy == nil || n.Proxy.Error != "" {
-				continue
+func proxies(look func(*Facts, *Node, *Proxy, proxyAdder)) func(*Facts, *hits) {
+	return func(f *Facts, found *hits) {
+		for _, n := range f.Nodes {
+			if n.Error == "" && n.Proxy != nil && n.Proxy.Error == "" {
+				look(f, &n, n.Proxy, func(severity diagnostics.Severity, cluster, advice, format string, args ...any) *hit {
+					return found.at(cluster, proxyOf(n))(severity, advice, format, args...)
+				})
 			}
-			look(f, n, n.Proxy, func(severity diagnostics.Severity, cluster, advice, format string, args ...any) *hit {
-				h := &hit{severity: severity, cluster: cluster, where: proxyOf(*n), sentence: fmt.Sprintf(format, args...),
-					advice: diagnostics.Advice{Text: advice}}
-				hits = append(hits, h)
-				return h
-			})
 		}
-		return values(hits)
 	}
 }
 
@@ -405,12 +396,4 @@ func proxyOf(n Node) string { return n.Name + "'s proxy" }
 func number(text string) int {
 	n, _ := strconv.Atoi(text)
 	return n
-}
-
-func numbersOf(list []int) string {
-	words := make([]string, len(list))
-	for i, n := range list {
-		words[i] = strconv.Itoa(n)
-	}
-	return strings.Join(words, ", ")
 }

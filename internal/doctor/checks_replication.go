@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 )
 
@@ -23,32 +24,27 @@ var replicationChecks = []Check{
 		Name: "candidate", Meaning: "No replica can be promoted now.",
 		Why:    "If the primary fails now, clients cannot write until a replica can be promoted.",
 		Remedy: "Run remora status to see the reasons.",
-		look: func(f *Facts) (hits []hit) {
+		look: func(f *Facts, found *hits) {
 			for _, c := range f.Clusters {
 				if !c.Promotable && c.NoCandidateReason != "" && c.Epoch > 0 {
-					hits = append(hits, hit{severity: diagnostics.Error, cluster: c.Name, where: "cluster " + c.Name,
-						sentence: "no replica can be promoted: " + c.NoCandidateReason,
-						advice: diagnostics.Advice{Text: "Run remora status. For details on each replica, run remora snapshot " + c.Name +
-							" | remora analyze -"}})
+					found.at(c.Name, "cluster "+c.Name)(diagnostics.Error,
+						"Run remora status. For details on each replica, run remora snapshot "+c.Name+" | remora analyze -",
+						"no replica can be promoted: %s", c.NoCandidateReason)
 				}
 			}
-			return hits
 		},
 	},
 	{
 		Name: "paused", Meaning: "A cluster is paused.",
 		Why:    "If the primary fails now, clients cannot write until someone starts a failover or resumes the cluster.",
 		Remedy: "When the maintenance is finished, run remora resume.",
-		look: func(f *Facts) (hits []hit) {
+		look: func(f *Facts, found *hits) {
 			for _, c := range f.Clusters {
-				if c.Paused == nil {
-					continue
+				if c.Paused != nil {
+					found.at(c.Name, "cluster "+c.Name)(diagnostics.Warning,
+						"When the maintenance is finished, run "+c.Paused.Resume(c.Name)+".", "the cluster is %s", c.Paused)
 				}
-				hits = append(hits, hit{severity: diagnostics.Warning, cluster: c.Name, where: "cluster " + c.Name,
-					sentence: "the cluster is " + c.Paused.String(),
-					advice:   diagnostics.Advice{Text: "When the maintenance is finished, run " + c.Paused.Resume(c.Name) + "."}})
 			}
-			return hits
 		},
 	},
 	{
@@ -122,13 +118,8 @@ var replicationChecks = []Check{
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			name, text, ok := s.either("replica_net_timeout", "slave_net_timeout")
 			if seconds, _ := strconv.Atoi(text); ok && time.Duration(seconds)*time.Second > netTimeoutMost {
-				how, also := diagnostics.Persist, ""
-				if s.mariadb() {
-					how, also = diagnostics.Global, "Also set this in the server's option file."
-				}
-				add(diagnostics.Warning, also, "%s is %d s", name, seconds).
-					onServer(s.Addr, diagnostics.Setting{Method: how, Name: name,
-						Value: strconv.Itoa(int(netTimeoutMost / time.Second))})
+				add(diagnostics.Warning, s.optionFileAdvice(), "%s is %d s", name, seconds).
+					onServer(s.Addr, s.setting(name, strconv.Itoa(int(netTimeoutMost/time.Second))))
 			}
 		}),
 	},
@@ -140,12 +131,9 @@ var replicationChecks = []Check{
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			name, text, ok := s.either("replica_parallel_workers", "slave_parallel_threads", "slave_parallel_workers")
 			workers, _ := strconv.Atoi(text)
-			also := ""
-			if s.mariadb() {
-				also = "Also set this in the server's option file."
-			}
 			if ok && workers < 2 {
-				add(diagnostics.Hint, also, "replication applies one transaction at a time (%s is %d)", name, workers).
+				add(diagnostics.Hint, s.optionFileAdvice(), "replication applies one transaction at a time (%s is %d)", name,
+					workers).
 					restartApplier(s, name, "4")
 			}
 			order, value, ok := s.either("replica_preserve_commit_order", "slave_preserve_commit_order")
@@ -223,9 +211,4 @@ var replicationChecks = []Check{
 }
 
 // of returns the name of a channel for a sentence; empty for the default channel.
-func of(channel string) string {
-	if channel == "" {
-		return ""
-	}
-	return "channel " + channel + ": "
-}
+func of(channel string) string { return phrase.When(channel != "", "channel %s: ", channel) }

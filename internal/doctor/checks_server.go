@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -48,8 +49,7 @@ var serverChecks = []Check{
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if f := s.State.BinlogFormat; s.State.LogBin && f != "" && f != "ROW" {
 				add(diagnostics.Warning, "Also set this in the server's option file. The change affects only new sessions.",
-					"binlog_format is %s",
-					f).
+					"binlog_format is %s", f).
 					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL binlog_format = 'ROW'")
 			}
 			if v, ok := s.Variables["binlog_row_image"]; ok && v != "FULL" {
@@ -152,16 +152,14 @@ var serverChecks = []Check{
 			switch {
 			case w.State.Flavor != s.State.Flavor:
 				add(diagnostics.Error, "Use either MySQL or MariaDB on all servers in a cluster.",
-					"it runs %s, but the primary runs %s", s.State.Flavor,
-					w.State.Flavor)
+					"it runs %s, but the primary runs %s", s.State.Flavor, w.State.Flavor)
 			case older(s.State.Version, w.State.Version):
 				severity := diagnostics.Hint // a release of the same series
 				if older(series(s.State.Version), series(w.State.Version)) {
 					severity = diagnostics.Warning
 				}
 				add(severity, "Upgrade this server. Always upgrade replicas before the primary.",
-					"it runs %s, which is older than the primary's "+
-						"%s", s.State.Version, w.State.Version)
+					"it runs %s, which is older than the primary's "+"%s", s.State.Version, w.State.Version)
 			}
 		}),
 	},
@@ -196,57 +194,45 @@ var serverChecks = []Check{
 	},
 }
 
-// adder adds a finding about the current server of a check.
-type adder = func(severity diagnostics.Severity, advice, format string, args ...any) *hit
-
-func unreadable(f *Facts) (hits []hit) {
+func unreadable(f *Facts, found *hits) {
 	for _, c := range f.Clusters {
 		for _, s := range c.Servers {
-			if s.Denied && s.SessionsRefused != "" {
-				hits = append(hits, hit{severity: diagnostics.Error, cluster: c.Name, where: string(s.Addr),
-					sentence: "Remora cannot log in, because it does not send its password to an unverified server: " +
-						s.SessionsRefused,
-					why: "An attacker could impersonate a server, so Remora sends passwords only to servers that it can verify.", advice: diagnostics.Advice{Text: verifyAdvice}})
+			add := found.at(c.Name, string(s.Addr))
+			switch {
+			case s.Denied && s.SessionsRefused != "":
+				h := add(diagnostics.Error, verifyAdvice,
+					"Remora cannot log in, because it does not send its password to an unverified server: %s", s.SessionsRefused)
+				h.why = "An attacker could impersonate a server, so Remora sends passwords only to servers that it can verify."
 				continue
-			}
-			if s.Denied {
-				hits = append(hits, hit{severity: diagnostics.Error, cluster: c.Name, where: string(s.Addr),
-					sentence: "Remora cannot log in: " + s.Error,
-					why:      "Existing connections keep working after a password change, but a failover needs new connections.",
-					advice: diagnostics.Advice{
-						Text: "Correct the account on the server, or mysql.password. See docs/security.md#change-a-password."}})
+			case s.Denied:
+				h := add(diagnostics.Error,
+					"Correct the account on the server, or mysql.password. See docs/security.md#change-a-password.",
+					"Remora cannot log in: %s", s.Error)
+				h.why = "Existing connections keep working after a password change, but a failover needs new connections."
 				continue
+			case !s.read():
+				add(diagnostics.Unknown, "Start the server, or check the network and Remora's account on it.",
+					"it could not be read: %s", cmp.Or(s.Error, "no response"))
 			}
-			if !s.read() {
-				why := s.Error
-				if why == "" {
-					why = "no response"
-				}
-				hits = append(hits, hit{severity: diagnostics.Unknown, cluster: c.Name, where: string(s.Addr),
-					sentence: "it could not be read: " + why,
-					advice:   diagnostics.Advice{Text: "Start the server, or check the network and Remora's account on it."}})
-			}
-			for _, u := range s.ReadErrors {
-				hits = append(hits, hit{severity: diagnostics.Unknown, cluster: c.Name, where: string(s.Addr), sentence: u,
-					advice: diagnostics.Advice{Text: "docs/privileges.md lists the required privileges."}})
+			for _, text := range s.ReadErrors {
+				add(diagnostics.Unknown, "docs/privileges.md lists the required privileges.", "%s", text)
 			}
 		}
 		if len(c.Servers) == 0 {
-			hits = append(hits, hit{severity: diagnostics.Unknown, cluster: c.Name, where: "cluster " + c.Name,
-				sentence: "none of its servers is known", advice: diagnostics.Advice{Text: "Check `seeds` in the configuration."}})
+			found.at(c.Name, "cluster "+c.Name)(diagnostics.Unknown, "Check `seeds` in the configuration.",
+				"none of its servers is known")
 		}
 	}
-	return hits
 }
 
-func reportHost(f *Facts) []hit {
+func reportHost(f *Facts, found *hits) {
 	var all []topology.Addr
 	for _, c := range f.Clusters {
 		for _, s := range c.Servers {
 			all = append(all, s.Addr)
 		}
 	}
-	return servers(func(_ *Cluster, s *Server, add adder) {
+	servers(func(_ *Cluster, s *Server, add adder) {
 		switch as := s.State.ReportedAs; {
 		case as == "":
 			add(diagnostics.Warning, fmt.Sprintf("Set report_host = %s in its option file and restart it.", s.Addr.Host()),
@@ -255,7 +241,7 @@ func reportHost(f *Facts) []hit {
 			add(diagnostics.Warning, fmt.Sprintf("Set report_host = %s and report_port = %d in its option file and restart it.",
 				s.Addr.Host(), s.Addr.Port()), "it reports the address %s, but the sidecars use a different one", as)
 		}
-	})(f)
+	})(f, found)
 }
 
 // readOnlyAtBoot checks where the value of read_only comes from. If a statement has set it since
@@ -290,7 +276,7 @@ func readOnlyAtBoot(c *Cluster, s *Server, add adder) {
 	}
 }
 
-func duplicates(f *Facts) (hits []hit) {
+func duplicates(f *Facts, found *hits) {
 	for _, c := range f.Clusters {
 		ids, uuids := map[uint32]topology.Addr{}, map[string]topology.Addr{}
 		for n, s := range c.Servers {
@@ -300,39 +286,31 @@ func duplicates(f *Facts) (hits []hit) {
 			}) {
 				continue
 			}
-			add := func(advice, format string, args ...any) {
-				hits = append(hits, hit{severity: diagnostics.Error, cluster: c.Name, where: string(s.Addr),
-					sentence: fmt.Sprintf(format, args...), advice: diagnostics.Advice{Text: advice}})
-			}
+			add := found.at(c.Name, string(s.Addr))
 			if first, twice := ids[s.State.ServerID]; twice {
-				add("Set a unique server_id in its option file and restart it.", "it has the same server_id as %s: %d", first,
-					s.State.ServerID)
+				add(diagnostics.Error, "Set a unique server_id in its option file and restart it.",
+					"it has the same server_id as %s: %d", first, s.State.ServerID)
 			}
 			ids[s.State.ServerID] = s.Addr
 			if uuid := s.State.ServerUUID; uuid != "" {
 				if first, twice := uuids[uuid]; twice {
-					add("Stop it, delete auto.cnf in its data directory, and start it.", "it has the same server_uuid as %s", first)
+					add(diagnostics.Error, "Stop it, delete auto.cnf in its data directory, and start it.",
+						"it has the same server_uuid as %s", first)
 				}
 				uuids[uuid] = s.Addr
 			}
 		}
 	}
-	return hits
 }
 
 func durability(c *Cluster, s *Server, add adder) {
 	if c.Policy.Durability != policy.SemiSync {
 		return
 	}
-	how, also := diagnostics.Global, "Also set this in the server's option file."
-	if !s.mariadb() {
-		how, also = diagnostics.Persist, ""
-	}
 	for _, v := range []struct{ name, enough string }{{"sync_binlog", "1"}, {"innodb_flush_log_at_trx_commit", "1 3"}} {
 		value, ok := s.Variables[v.name]
 		if ok && !diagnostics.Listed(v.enough, value) {
-			add(diagnostics.Warning, also, "%s is %s", v.name, value).onServer(s.Addr,
-				diagnostics.Setting{Method: how, Name: v.name, Value: "1"})
+			add(diagnostics.Warning, s.optionFileAdvice(), "%s is %s", v.name, value).onServer(s.Addr, s.setting(v.name, "1"))
 		}
 	}
 }
@@ -351,8 +329,7 @@ func eventScheduler(c *Cluster, s *Server, add adder) {
 		return
 	}
 	h := add(diagnostics.Warning, "Also set this in the server's option file.",
-		"event_scheduler is %s on this server but ON on "+
-			"the primary", orWord(s.Variables["event_scheduler"]))
+		"event_scheduler is %s on this server but ON on "+"the primary", orWord(s.Variables["event_scheduler"]))
 	switch {
 	case len(s.Events) > 0:
 		h.run(diagnostics.DisableEvents, diagnostics.OnServer,
@@ -406,16 +383,7 @@ func numbers(version string) []int {
 }
 
 func off(value string) bool {
-	switch strings.ToUpper(value) {
-	case "", "0", "OFF", "NO", "FALSE":
-		return true
-	}
-	return false
+	return slices.Contains([]string{"", "0", "OFF", "NO", "FALSE"}, strings.ToUpper(value))
 }
 
-func orWord(value string) string {
-	if value == "" {
-		return "unknown"
-	}
-	return value
-}
+func orWord(value string) string { return cmp.Or(value, "unknown") }

@@ -31,8 +31,7 @@ func WhyNoClone(target, donor *Server) string {
 	}
 	if series(target.State.Version) != series(donor.State.Version) {
 		return fmt.Sprintf("it runs %s and %s runs %s, but a clone requires the same version", target.State.Version,
-			donor.Addr,
-			donor.State.Version)
+			donor.Addr, donor.State.Version)
 	}
 	if !donor.Plugins["clone"] && !donor.State.Writable() {
 		return fmt.Sprintf(

@@ -17,7 +17,7 @@ type Check struct {
 	Why     string // why that matters, unless a finding has another reason
 	Remedy  string // what an operator has to do; the advice of a finding has the details
 	Fixable bool   // --fix can correct it, or a part of it
-	look    func(*Facts) []hit
+	look    func(*Facts, *hits)
 }
 
 // hit is one place where a check found something.
@@ -64,7 +64,9 @@ func Examine(f *Facts) diagnostics.Report {
 	checks := Catalogue()
 	r.Checks = len(checks)
 	for _, c := range checks {
-		for _, h := range c.look(f) {
+		var found hits
+		c.look(f, &found)
+		for _, h := range found {
 			r.Findings = append(r.Findings, diagnostics.Finding{
 				Check: c.Name, Severity: h.severity, Cluster: h.cluster, Location: h.where, Message: h.sentence,
 				Reason: cmp.Or(h.why, c.Why), Advice: h.advice, Fix: f.allowed(h),
@@ -78,7 +80,7 @@ func Examine(f *Facts) diagnostics.Report {
 }
 
 // allowed returns the fix of a hit if --fix may apply it, or nil.
-func (f *Facts) allowed(h hit) *diagnostics.Fix {
+func (f *Facts) allowed(h *hit) *diagnostics.Fix {
 	if h.fix == nil || h.fix.Refused() != "" {
 		return nil
 	}
@@ -87,34 +89,33 @@ func (f *Facts) allowed(h hit) *diagnostics.Fix {
 }
 
 // servers returns a check that calls look for every readable server.
-func servers(look func(*Cluster, *Server, adder)) func(*Facts) []hit {
-	return func(f *Facts) []hit {
-		var hits []*hit
+func servers(look func(*Cluster, *Server, adder)) func(*Facts, *hits) {
+	return func(f *Facts, found *hits) {
 		for i := range f.Clusters {
 			c := &f.Clusters[i]
 			for j := range c.Servers {
-				s := &c.Servers[j]
-				if !s.read() {
-					continue
+				if s := &c.Servers[j]; s.read() {
+					look(c, s, found.at(c.Name, string(s.Addr)))
 				}
-				look(c, s, func(severity diagnostics.Severity, advice, format string, args ...any) *hit {
-					h := &hit{severity: severity, cluster: c.Name, where: string(s.Addr), sentence: fmt.Sprintf(format, args...),
-						advice: diagnostics.Advice{Text: advice}}
-					hits = append(hits, h)
-					return h
-				})
 			}
 		}
-		return values(hits)
 	}
 }
 
-func values(hits []*hit) []hit {
-	list := make([]hit, len(hits))
-	for i, h := range hits {
-		list[i] = *h
+// hits collects what a check finds.
+type hits []*hit
+
+// adder adds a hit at one location. The format and its arguments give the message.
+type adder = func(severity diagnostics.Severity, advice, format string, args ...any) *hit
+
+// at returns the adder for a location. The cluster is empty if the location belongs to none.
+func (found *hits) at(cluster, where string) adder {
+	return func(severity diagnostics.Severity, advice, format string, args ...any) *hit {
+		h := &hit{severity: severity, cluster: cluster, where: where, sentence: fmt.Sprintf(format, args...),
+			advice: diagnostics.Advice{Text: advice}}
+		*found = append(*found, h)
+		return h
 	}
-	return list
 }
 
 // onServer adds a fix for settings of a server, and shows its statements.

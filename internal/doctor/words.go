@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Statements and settings use the names of the server's release. MySQL renamed most of them within
@@ -27,10 +29,7 @@ func (s *Server) disableEvents() []string {
 	if s.mariadb() || !s.since("8.2.0") {
 		side = "SLAVE"
 	}
-	var list []string
-	for _, e := range s.Events {
-		list = append(list, "ALTER "+e+" DISABLE ON "+side)
-	}
+	list := xslices.Map(s.Events, func(e string) string { return "ALTER " + e + " DISABLE ON " + side })
 	return WithoutBinlog(s.State, list...)
 }
 
@@ -43,14 +42,17 @@ func (s *Server) reloadTLS() string {
 	return "ALTER INSTANCE RELOAD TLS"
 }
 
-// setGlobal returns the statement that sets a variable. On MySQL, the value also remains after a
-// restart.
-func (s *Server) setGlobal(name, value string) string {
-	how := diagnostics.Persist
+// setting returns how to set a variable. On MySQL, the value also remains after a restart.
+func (s *Server) setting(name, value string) diagnostics.Setting {
 	if s.mariadb() {
-		how = diagnostics.Global
+		return diagnostics.Setting{Method: diagnostics.Global, Name: name, Value: value}
 	}
-	return diagnostics.Setting{Method: how, Name: name, Value: value}.Statement()
+	return diagnostics.Setting{Method: diagnostics.Persist, Name: name, Value: value}
+}
+
+// optionFileAdvice says how a setting remains after a restart; empty if the server persists it.
+func (s *Server) optionFileAdvice() string {
+	return phrase.When(s.mariadb(), "Also set this in the server's option file.")
 }
 
 // change adds the statements that set an option of a channel. A replica must not lose its relay
@@ -70,10 +72,7 @@ func (s *Server) stopsApplier(option string) bool { return s.mariadb() || option
 
 func (s *Server) change(option, value, channel string) []string {
 	if s.mariadb() {
-		name := ""
-		if channel != "" {
-			name = " '" + channel + "'"
-		}
+		name := phrase.When(channel != "", " '%s'", channel)
 		return []string{
 			"STOP SLAVE" + name + " IO_THREAD", "DO SLEEP(1)", "STOP SLAVE" + name,
 			fmt.Sprintf("CHANGE MASTER%s TO MASTER_%s = %s", name, option, value), "START SLAVE" + name,
@@ -98,14 +97,14 @@ func (s *Server) change(option, value, channel string) []string {
 // The relay log stays.
 func (h *hit) restartApplier(s *Server, name, value string) {
 	if !s.State.IsReplica() {
-		h.run(diagnostics.SetVariables, diagnostics.OnServer, s.setGlobal(name, value))
+		h.run(diagnostics.SetVariables, diagnostics.OnServer, s.setting(name, value).Statement())
 		return
 	}
 	side := "REPLICA"
 	if s.mariadb() || !s.since("8.0.22") {
 		side = "SLAVE"
 	}
-	h.run(diagnostics.RestartApplier, diagnostics.OnServer, "STOP "+side+" SQL_THREAD", s.setGlobal(name, value),
+	h.run(diagnostics.RestartApplier, diagnostics.OnServer, "STOP "+side+" SQL_THREAD", s.setting(name, value).Statement(),
 		"START "+side+" SQL_THREAD")
 }
 

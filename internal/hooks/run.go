@@ -1,6 +1,7 @@
 package hooks
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -51,10 +52,7 @@ func (Runner) Run(ctx context.Context, c Command) Result {
 	timeout := fmt.Errorf("it took longer than %s and was killed", c.Timeout)
 	ctx, cancel := context.WithTimeoutCause(ctx, c.Timeout, timeout)
 	defer cancel()
-	keep := c.Keep
-	if keep == 0 {
-		keep = DefaultKeep
-	}
+	keep := cmp.Or(c.Keep, DefaultKeep)
 	out := output{limit: keep / 2}
 	if len(c.Args) == 0 {
 		return Result{Exit: -1, Err: errors.New("no program is specified")}

@@ -25,7 +25,7 @@ func (d *Decline) change(s *State, c *Cluster, e entry) Result {
 	case c.Intent != nil:
 		return c.refuseRunning()
 	}
-	old := cmp.Or(c.ended(in.ID), c.ended(in.Request))
+	old := cmp.Or(c.Ended(in.ID), c.Ended(in.Request))
 	if old != nil && old.Outcome == failover.Aborted {
 		return Result{} // declined before
 	} else if old != nil {

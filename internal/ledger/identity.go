@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Server is a server of a cluster with all its addresses.
@@ -54,10 +55,7 @@ func withoutAddr(list []Server, a topology.Addr) []Server {
 
 // Server returns the server that is recorded for an address.
 func (c Cluster) Server(a topology.Addr) (x Server, ok bool) {
-	for _, x := range c.Servers {
-		if x.Addr == a || slices.Contains(x.Names, a) {
-			return x, true
-		}
-	}
-	return Server{}, false
+	return xslices.Find(c.Servers, func(x Server) bool {
+		return x.Addr == a || slices.Contains(x.Names, a)
+	})
 }

@@ -29,7 +29,7 @@ func (b *Begin) change(s *State, c *Cluster, e entry) Result {
 	case c.Intent != nil:
 		return c.refuseRunning()
 	}
-	if old := cmp.Or(c.ended(in.ID), c.ended(in.Request)); old != nil {
+	if old := cmp.Or(c.Ended(in.ID), c.Ended(in.Request)); old != nil {
 		return refuseEnded(old)
 	}
 	if refusal := b.checkRoute(c); refusal.Refused != "" {
@@ -174,7 +174,7 @@ func (d *Conclude) cluster() string { return d.Cluster }
 
 func (d *Conclude) change(s *State, c *Cluster, e entry) Result {
 	if !c.isRunning(d.IntentID) {
-		if old := c.ended(d.IntentID); old != nil && old.Outcome == d.Outcome {
+		if old := c.Ended(d.IntentID); old != nil && old.Outcome == d.Outcome {
 			return Result{Epoch: c.Route.Epoch} // an earlier command has ended this intent
 		}
 		return c.refuseNotRunning(d.IntentID)
@@ -254,7 +254,7 @@ func (a *Acknowledge) change(s *State, c *Cluster, e entry) Result {
 }
 
 func (a *Acknowledge) checkOne(c *Cluster) Result {
-	old := c.ended(a.RecoveryID)
+	old := c.Ended(a.RecoveryID)
 	switch {
 	case old == nil && c.Intent != nil && c.Intent.Is(a.RecoveryID):
 		return c.refuseRunning()
@@ -273,9 +273,9 @@ func (c *Cluster) setIntent(in failover.Intent, rec *failover.Recovery) {
 	c.Intent, c.Recovery = &in, rec
 }
 
-// ended returns a recovery from the history by its own ID or by that of its request; nil if there
+// Ended returns a recovery from the history by its own ID or by that of its request; nil if there
 // is none.
-func (c Cluster) ended(id string) *failover.Recovery {
+func (c Cluster) Ended(id string) *failover.Recovery {
 	for i := range c.Recoveries {
 		if c.Recoveries[i].Intent.Is(id) {
 			return &c.Recoveries[i]

@@ -44,8 +44,7 @@ func Decode(r io.Reader) (*State, error) {
 	switch {
 	case head.Version > Version:
 		return nil, fmt.Errorf("the state has format version %d, but this binary supports versions up to %d: %w",
-			head.Version, Version,
-			ErrNewerVersion)
+			head.Version, Version, ErrNewerVersion)
 	case head.Version < 1:
 		return nil, fmt.Errorf("decode the state: invalid version %d", head.Version)
 	}

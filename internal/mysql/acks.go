@@ -88,8 +88,5 @@ func (a *actor) withNewConnection(ctx context.Context, do func(context.Context, 
 func (a *actor) processes(ctx context.Context, s *session) (sqltext.Result, error) {
 	const list = "SHOW PROCESSLIST"
 	res, err := s.QueryOne(ctx, list)
-	if err != nil {
-		return nil, a.fail(sqltext.Plain(list), err)
-	}
-	return res, nil
+	return res, a.fail(sqltext.Plain(list), err)
 }

@@ -121,10 +121,8 @@ func (a *actor) installClone(ctx context.Context) error {
 			return err
 		}
 	}
-	if _, err = a.session.Query(ctx, cloneStatus); err != nil {
-		return a.fail(sqltext.Plain(cloneStatus), err)
-	}
-	return nil
+	_, err = a.session.Query(ctx, cloneStatus)
+	return a.fail(sqltext.Plain(cloneStatus), err)
 }
 
 // readyDonor makes sure that the donor has the plugin, and returns the transactions that it has

@@ -3,7 +3,6 @@ package mysql
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"time"
 
@@ -83,26 +82,6 @@ func DefaultConfig() Config {
 		ProbeTimeout: d(500 * time.Millisecond), ActTimeout: d(10 * time.Second), KillAfter: d(100 * time.Millisecond),
 		Heartbeat: d(500 * time.Millisecond), ConnectRetry: d(time.Second),
 	}
-}
-
-// Check returns an error if the configuration cannot be used. It reads the TLS files.
-func (c Config) Check() error {
-	if c.User == "" {
-		return errors.New("user is empty; set the account that Remora logs in with")
-	}
-	switch c.ReplicationTLS {
-	case "", TLSOff, "on", TLSVerify:
-	default:
-		return fmt.Errorf("replication_tls is %q; expected off, on or verify", c.ReplicationTLS)
-	}
-	if err := CheckReplicationTLS(c.ReplicationTLS, c.ReplicationTLSFiles); err != nil {
-		return fmt.Errorf("replication_tls_files: %w", err)
-	}
-	if err := CheckPublicKeys(c.PublicKeys); err != nil {
-		return fmt.Errorf("public_keys: %w", err)
-	}
-	_, _, err := c.TLS.config()
-	return err
 }
 
 // CheckPublicKeys returns an error if a file of public keys cannot be used. An empty name is valid.

@@ -64,14 +64,14 @@ func (a *actor) discard(ctx context.Context, extra gtid.Set, dry bool) (Discarde
 		p, err := a.planDiscard(ctx, r, extra)
 		return p.done, err
 	}
+	var p discardPlan
 	stood, err := a.stopReplication(ctx, r)
-	if err != nil {
-		return Discarded{}, a.restartReplication(ctx, stood, err)
+	if err == nil {
+		r, err = a.read(ctx)
 	}
-	if r, err = a.read(ctx); err != nil {
-		return Discarded{}, a.restartReplication(ctx, stood, err)
+	if err == nil {
+		p, err = a.planDiscard(ctx, r, extra)
 	}
-	p, err := a.planDiscard(ctx, r, extra)
 	if err != nil {
 		return Discarded{}, a.restartReplication(ctx, stood, err)
 	}
@@ -201,12 +201,7 @@ func missingFrom(flavor string, set, found gtid.Set) gtid.Set {
 func (a *actor) undo(ctx context.Context, changes []binlog.Change) (begun bool, err error) {
 	before, after := a.session.dialect.RevertSession()
 	defer func() { err = errors.Join(err, a.doSeparately(ctx, after...)) }()
-	for _, st := range before {
-		if err := a.do(ctx, st); err != nil {
-			return false, err
-		}
-	}
-	if err := a.do(ctx, sqltext.Plain("START TRANSACTION")); err != nil {
+	if err := a.do(ctx, append(before, sqltext.Plain("START TRANSACTION"))...); err != nil {
 		return false, err
 	}
 	for n := len(changes) - 1; n >= 0; n-- {

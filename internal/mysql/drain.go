@@ -54,12 +54,8 @@ func (a *actor) drain(ctx context.Context, _ failover.Step) error {
 		}
 	}
 	r, err = a.applied(ctx, r, "apply its relay log", received, func(r *dialect.Reading) bool {
-		for i := range r.Channels {
-			if !r.IsFailedSecondary(&r.Channels[i]) && !drained(r.State, &r.Channels[i]) {
-				return false
-			}
-		}
-		return r.State.HasApplied(received) && a.workersIdle(ctx, r)
+		isApplying := func(c dialect.Channel) bool { return !r.IsFailedSecondary(&c) && !drained(r.State, &c) }
+		return !slices.ContainsFunc(r.Channels, isApplying) && r.State.HasApplied(received) && a.workersIdle(ctx, r)
 	})
 	if err != nil {
 		return err
@@ -128,10 +124,8 @@ func (a *actor) restorePositioning(ctx context.Context, r *dialect.Reading) erro
 		if r.IsFailedSecondary(&c) {
 			continue
 		}
-		for _, st := range a.session.dialect.UseGTID(c) {
-			if err := a.do(ctx, st); err != nil {
-				return err
-			}
+		if err := a.do(ctx, a.session.dialect.UseGTID(c)...); err != nil {
+			return err
 		}
 	}
 	return a.restoreSettings(ctx)
@@ -157,11 +151,7 @@ func drained(st *topology.State, c *dialect.Channel) bool {
 // workersIdle says whether the parallel workers have finished. If the received GTIDs are known, it
 // does not ask the server.
 func (a *actor) workersIdle(ctx context.Context, r *dialect.Reading) bool {
-	known := true
-	for i := range r.Channels {
-		known = known && !r.Channels[i].Received.Empty()
-	}
-	if known || len(r.Channels) == 0 {
+	if !slices.ContainsFunc(r.Channels, func(c dialect.Channel) bool { return c.Received.Empty() }) {
 		return true
 	}
 	list, err := a.processes(ctx, a.session)
@@ -267,10 +257,8 @@ func (a *actor) startApplier(ctx context.Context, r *dialect.Reading, c dialect.
 		}
 	}
 	a.restoreLater(after...)
-	for _, st := range append(before, a.session.dialect.StartApplier(c.Channel)) {
-		if err := a.do(ctx, st); err != nil {
-			return err
-		}
+	if err := a.do(ctx, append(before, a.session.dialect.StartApplier(c.Channel))...); err != nil {
+		return err
 	}
 	a.log.Info("SQL thread started", "channel", c.Channel)
 	return nil

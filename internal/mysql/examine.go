@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/internal/mysql/client"
 	"github.com/remora-ha/remora/internal/mysql/dialect"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // examined are the variables that the doctor needs. No server has all of them.
@@ -138,17 +139,23 @@ func (e *examiner) variables(ctx context.Context, _ *dialect.Reading) error {
 
 // origins reads where the values of variables come from, and which are persisted. MariaDB and MySQL
 // have different tables for this.
-func (e *examiner) origins(ctx context.Context, r *dialect.Reading) error {
+func (e *examiner) origins(ctx context.Context, r *dialect.Reading) (err error) {
 	names := quoteAll([]string{"read_only", "super_read_only"})
-	if !r.IsMariaDB() {
-		return e.mysqlOrigins(ctx, names)
+	read := func(what, needs, query string) (map[string]string, error) {
+		res, _, err := e.query(ctx, what, needs, query+" WHERE VARIABLE_NAME IN ("+names+")")
+		return named(res), err
 	}
-	res, ok, err := e.query(ctx, "origins of variables", "a login",
-		"SELECT LOWER(VARIABLE_NAME) AS name, GLOBAL_VALUE_ORIGIN AS value FROM information_schema.SYSTEM_VARIABLES"+
-			" WHERE VARIABLE_NAME IN ("+names+")")
-	if ok {
-		e.found.Origins = named(res)
+	if r.IsMariaDB() {
+		e.found.Origins, err = read("origins of variables", "a login",
+			"SELECT VARIABLE_NAME AS name, GLOBAL_VALUE_ORIGIN AS value FROM information_schema.SYSTEM_VARIABLES")
+		return err
 	}
+	if e.found.Origins, err = read("origins of variables", "SELECT ON performance_schema.variables_info",
+		"SELECT VARIABLE_NAME AS name, VARIABLE_SOURCE AS value FROM performance_schema.variables_info"); err != nil {
+		return err
+	}
+	e.found.Persisted, err = read("persisted variables", "SELECT ON performance_schema.persisted_variables",
+		"SELECT VARIABLE_NAME AS name, VARIABLE_VALUE AS value FROM performance_schema.persisted_variables")
 	return err
 }
 
@@ -235,9 +242,7 @@ func (e *examiner) events(ctx context.Context, _ *dialect.Reading) error {
 	if err != nil || !ok || !parseGrants(grants).has("EVENT") {
 		return err
 	}
-	res, ok, err := e.query(ctx, "events", "EVENT ON *.*",
-		"SELECT EVENT_SCHEMA AS db, EVENT_NAME AS name, DEFINER AS definer FROM information_schema.EVENTS"+
-			" WHERE STATUS = 'ENABLED'")
+	res, ok, err := e.query(ctx, "events", "EVENT ON *.*", runningEvents)
 	if ok {
 		e.found.Events = make([]string, 0, len(res))
 		for _, line := range res {
@@ -285,11 +290,7 @@ func named(res sqltext.Result) map[string]string {
 }
 
 func quoteAll(words []string) string {
-	quoted := make([]string, len(words))
-	for i, w := range words {
-		quoted[i] = sqltext.Quote(w)
-	}
-	return strings.Join(quoted, ",")
+	return xslices.Join(words, ",", sqltext.Quote)
 }
 
 // accountName writes an account for GRANT.

@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/internal/doctor"
 	"github.com/remora-ha/remora/internal/mysql/dialect"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // granted contains the privileges of an account by object, `*.*` for all.
@@ -64,13 +65,9 @@ var broader = map[string]string{
 
 // lacking returns the privileges of a list that the account does not have for all objects.
 func (g granted) lacking(privileges []string) []string {
-	var list []string
-	for _, p := range privileges {
-		if !g.has(p) && (broader[p] == "" || !g.has(broader[p])) {
-			list = append(list, p)
-		}
-	}
-	return list
+	return xslices.Filter(privileges, func(p string) bool {
+		return !g.has(p) && (broader[p] == "" || !g.has(broader[p]))
+	})
 }
 
 // account returns which privileges Remora's account lacks for each purpose, and the statements that
@@ -89,10 +86,8 @@ func (g granted) account(me string, r *dialect.Reading) doctor.Account {
 		if r.Release() < 80200 {
 			events = mysqlEventsBefore82
 		}
-		need = map[doctor.Use][]string{
-			doctor.UseAlways: always, doctor.UseRescue: mysqlRescue, doctor.UseClone: mysqlClone,
-			doctor.UseEvents: events, doctor.UseDiscard: append([]string{"SELECT"}, discardPrivileges...),
-		}
+		need[doctor.UseAlways], need[doctor.UseEvents] = always, events
+		need[doctor.UseRescue], need[doctor.UseClone] = mysqlRescue, mysqlClone
 		if r.Release() >= 80300 {
 			need[doctor.UseDiscard] = append(need[doctor.UseDiscard], mysqlTag)
 		}

@@ -3,6 +3,8 @@ package mysql
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/remora-ha/remora/failover/gtid"
@@ -75,11 +77,7 @@ func (h *history) position(r *dialect.Reading, extra gtid.Set) (gtid.Set, error)
 			h.heads[domain] = received[0]
 		}
 	}
-	var entries []string
-	for _, head := range h.heads {
-		entries = append(entries, head)
-	}
-	position, err := gtid.ParseMariaDB(strings.Join(entries, ","))
+	position, err := gtid.ParseMariaDB(strings.Join(slices.Collect(maps.Values(h.heads)), ","))
 	if err == nil && (position.Empty() && !replicates || !position.Intersect(extra.Ends()).Empty()) {
 		err = errors.New("its binary logs have no earlier transactions, so no GTID position can exclude them")
 	}

@@ -24,11 +24,9 @@ func (a *actor) inject(ctx context.Context, step failover.Step) error {
 		return a.failed("it is not writable, so it is not the primary")
 	}
 	for _, id := range eachID(step.Until.Subtract(r.State.Executed)) {
-		for _, st := range []sqltext.Statement{sqltext.Plain("SET SESSION gtid_next=%s", sqltext.Quote(id)),
-			sqltext.Plain("BEGIN"), sqltext.Plain("COMMIT")} {
-			if err := a.do(ctx, st); err != nil {
-				return err
-			}
+		if err := a.do(ctx, sqltext.Plain("SET SESSION gtid_next=%s", sqltext.Quote(id)),
+			sqltext.Plain("BEGIN"), sqltext.Plain("COMMIT")); err != nil {
+			return err
 		}
 	}
 	if err := a.do(ctx, sqltext.Plain("SET SESSION gtid_next='AUTOMATIC'")); err != nil {

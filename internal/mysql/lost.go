@@ -48,12 +48,10 @@ func (s *lostStatements) add(a topology.Addr, one lostStatement) {
 	if s.left == nil {
 		s.left = map[topology.Addr][]lostStatement{}
 	}
-	for _, o := range s.left[a] {
-		if o.id == one.id {
-			return // a session without an answer receives no further statement
-		}
+	// A session without an answer receives no further statement.
+	if !slices.ContainsFunc(s.left[a], func(o lostStatement) bool { return o.id == one.id }) {
+		s.left[a] = append(s.left[a], one)
 	}
-	s.left[a] = append(s.left[a], one)
 }
 
 func (s *lostStatements) remove(a topology.Addr, one lostStatement) {

@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/mysql/dialect"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // applierWatch finds what prevents the applier of a replica from continuing, while an act waits for
@@ -196,10 +197,7 @@ func holderWords(holders []process, open sqltext.Result) string {
 		}
 		return "no session appears to be holding it"
 	}
-	var words []string
-	for _, p := range holders[:min(len(holders), holdersNamed)] {
-		words = append(words, p.String())
-	}
+	words := xslices.Map(holders[:min(len(holders), holdersNamed)], process.String)
 	if more := len(holders) - holdersNamed; more > 0 {
 		words = append(words, fmt.Sprintf("%d more", more))
 	}

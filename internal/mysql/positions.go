@@ -2,6 +2,7 @@ package mysql
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -126,7 +127,7 @@ func (a *actor) findPosition(ctx context.Context, rest remainder) (topology.Coor
 		if missing, _, err := rest(c.AppliedTo); err != nil {
 			return none, err
 		} else if missing != "" {
-			return none, a.unsettled(c, missing, fmt.Errorf("it wrote those in the meantime"))
+			return none, a.unsettled(c, missing, errors.New("the source logged this event in the meantime"))
 		}
 	}
 	return c.AppliedTo, nil
@@ -185,7 +186,7 @@ func (a *actor) allApplied(ctx context.Context, rest remainder) (*dialect.Readin
 func (a *actor) unsettled(c *dialect.Channel, missing string, err error) error {
 	what := "apply its relay log"
 	if missing != "" {
-		what = "have all of " + string(c.Addr) + ", which wrote " + missing
+		what = "apply " + missing + " from the binary log of " + string(c.Addr)
 	}
 	return &Error{Op: a.op, Addr: a.addr, Err: fmt.Errorf("did not %s in time: it received up to %s and executed up to"+
 		" %s; SQL thread: %s: %w", what, c.ReadTo, c.AppliedTo, c.ApplierState, err)}
@@ -367,12 +368,8 @@ func (a *actor) eventAfter(ctx context.Context, at topology.Coordinates, size ui
 // ask sends one query.
 func (a *actor) ask(ctx context.Context, query string) (sqltext.Result, error) {
 	res, err := a.session.QueryOne(ctx, query)
-	switch {
-	case client.LacksPrivilege(err):
-		return nil, a.fail(sqltext.Plain("%s", query), fmt.Errorf("`remora doctor` shows which privilege is missing: %w",
-			err))
-	case err != nil:
-		return nil, a.fail(sqltext.Plain("%s", query), err)
+	if client.LacksPrivilege(err) {
+		err = fmt.Errorf("`remora doctor` shows which privilege is missing: %w", err)
 	}
-	return res, nil
+	return res, a.fail(sqltext.Plain("%s", query), err)
 }

@@ -56,10 +56,8 @@ func (a *actor) continueNumbers(ctx context.Context, r *dialect.Reading) error {
 	if err != nil {
 		return a.failed("cannot continue from its last transaction: %w", err)
 	}
-	for _, st := range set {
-		if err := a.do(ctx, st); err != nil {
-			return err
-		}
+	if err := a.do(ctx, set...); err != nil {
+		return err
 	}
 	a.log.Info("transaction numbers continued after RESET MASTER", "from", r.State.Executed.Heads().String())
 	return nil

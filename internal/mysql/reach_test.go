@@ -166,7 +166,4 @@ func TestAnInvalidConfigurationSaysNothingAboutTheServer(t *testing.T) {
 	if v := probeWithin(t, p, testLimit); v.Reach != topology.Unknown || !strings.Contains(v.Error, "/nonexistent.pem") {
 		t.Errorf("%s: %s", v.Reach, v.Error)
 	}
-	if err := cfg.Check(); err == nil {
-		t.Error("Check finds nothing wrong")
-	}
 }

@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -61,10 +62,7 @@ func (a *actor) fetchRelayLogAgain(ctx context.Context, step failover.Step) erro
 	if err != nil {
 		return err
 	}
-	c := r.DefaultChannel()
-	if c == nil {
-		c = &dialect.Channel{}
-	}
+	c := cmp.Or(r.DefaultChannel(), &dialect.Channel{})
 	if c.Delay > 0 {
 		return a.finalError("run RESET REPLICA, set the delay again, and start replication",
 			"it cannot open its relay log, and a reset would remove its delay of %s", c.Delay)
@@ -198,7 +196,6 @@ func (a *actor) setSource(ctx context.Context, r *dialect.Reading, step failover
 	if p.User, p.Password, err = a.sourceAccount(c); err != nil {
 		return err
 	}
-	var before []sqltext.Statement
 	switch {
 	case c == nil:
 		p.TLS = a.cfg.channelTLS()
@@ -210,7 +207,9 @@ func (a *actor) setSource(ctx context.Context, r *dialect.Reading, step failover
 		if err != nil {
 			return a.finalError("clone it", "cannot make it a replica: %w", err)
 		}
-		before = adopt
+		if err := a.do(ctx, adopt...); err != nil {
+			return err
+		}
 	case c.IO != topology.ThreadNo || c.SQL != topology.ThreadNo:
 		p.Channel, p.RequestKey = c.Channel, !c.TLS.On && c.PublicKeyFile == ""
 		if p.Running, err = a.stopForNewSource(ctx, r, *c, p.At); err != nil {
@@ -219,23 +218,13 @@ func (a *actor) setSource(ctx context.Context, r *dialect.Reading, step failover
 	default:
 		p.Channel, p.RequestKey = c.Channel, !c.TLS.On && c.PublicKeyFile == ""
 	}
-	for _, st := range before {
-		if err := a.do(ctx, st); err != nil {
-			return err
-		}
-	}
 	if err := a.restoreSettings(ctx); err != nil {
 		return err
 	}
 	if err := a.setSemiSync(ctx, r, step.SemiSync); err != nil {
 		return err
 	}
-	for _, st := range []sqltext.Statement{d.SetSource(p), d.Start(p.Channel)} {
-		if err := a.do(ctx, st); err != nil {
-			return err
-		}
-	}
-	return nil
+	return a.do(ctx, d.SetSource(p), d.Start(p.Channel))
 }
 
 // checksOf reads which checks the applier of another replica makes. If that fails, the server
@@ -331,7 +320,7 @@ func (a *actor) receives(ctx context.Context, step failover.Step) error {
 		case c == nil:
 			return a.failed("its source was set to %s but has changed again, so someone else is repointing it", step.Source)
 		case c.SQLErrno != 0:
-			return a.failed("its SQL thread stopped with error %d: %s", c.SQLErrno, c.SQLError)
+			return a.stoppedAtError(*c)
 		case c.IO == topology.ThreadNo && c.IOErrno != 0:
 			return a.failed("its IO thread stopped with error %d: %s", c.IOErrno, c.IOError)
 		case c.IO == topology.ThreadYes && c.SQL == topology.ThreadYes && c.SourceLog != "":

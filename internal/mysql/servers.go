@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -47,10 +48,7 @@ type Servers struct {
 // NewServers returns an executor. The configuration must be complete. Each act opens a new
 // connection. The log contains details, such as ended sessions and changed events; nil disables it.
 func NewServers(cfg *Config, log *slog.Logger) *Servers {
-	if log == nil {
-		log = slog.New(slog.DiscardHandler)
-	}
-	s := &Servers{cfg: cfg, log: log}
+	s := &Servers{cfg: cfg, log: cmp.Or(log, slog.New(slog.DiscardHandler))}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }
@@ -175,9 +173,8 @@ const crowdedRetry = 20 * time.Millisecond
 
 // connect logs in. If the server has no free connection, it tries again until ctx ends: that is
 // often the case for a server that has to become read-only.
-func (a *actor) connect(ctx context.Context) error {
-	s, err := a.open(ctx)
-	a.session = s
+func (a *actor) connect(ctx context.Context) (err error) {
+	a.session, err = a.open(ctx)
 	return err
 }
 
@@ -199,14 +196,18 @@ func (a *actor) open(ctx context.Context) (*session, error) {
 	}
 }
 
-// do sends a statement if the act may continue. Errors contain the statement.
-func (a *actor) do(ctx context.Context, st sqltext.Statement) error {
-	if err := a.allowed(ctx); err != nil {
-		return a.fail(st, err)
+// do sends statements while the act may continue, until one fails. Errors contain the statement.
+func (a *actor) do(ctx context.Context, statements ...sqltext.Statement) error {
+	for _, st := range statements {
+		if err := a.allowed(ctx); err != nil {
+			return a.fail(st, err)
+		}
+		if err := a.session.Exec(ctx, st.SQL); err != nil {
+			a.noteUnanswered(a.session, st, err)
+			return a.fail(st, err)
+		}
 	}
-	err := a.session.Exec(ctx, st.SQL)
-	a.noteUnanswered(a.session, st, err)
-	return a.fail(st, err)
+	return nil
 }
 
 // allowed returns an error if the act may not continue.
@@ -232,10 +233,7 @@ var errPasswordNeeded = errors.New("this step sends a password, but the server's
 // read returns the state of the server.
 func (a *actor) read(ctx context.Context) (*dialect.Reading, error) {
 	r, err := a.session.read(ctx)
-	if err != nil {
-		return nil, a.fail(sqltext.Plain("the state"), err)
-	}
-	return r, nil
+	return r, a.fail(sqltext.Plain("the state"), err)
 }
 
 // fail converts err to an Error. It returns nil for nil.

@@ -13,6 +13,7 @@ import (
 	"github.com/remora-ha/remora/internal/mysql/client"
 	"github.com/remora-ha/remora/internal/mysql/dialect"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // session is a connection to a server whose dialect is known.
@@ -155,9 +156,6 @@ func (s *session) newBatch(rare bool) *batch {
 		dialect.Dialect
 		rare bool
 	}{s.dialect, rare}
-	if b, ok := batches.Load(key); ok {
-		return b.(*batch)
-	}
 	b, _ := batches.LoadOrStore(key, s.compose(rare))
 	return b.(*batch)
 }
@@ -208,11 +206,8 @@ func (s *session) readOneByOne(ctx context.Context) (*dialect.Reading, error) {
 
 // missing says which parts the account may not read; empty if it may read all.
 func (s *session) missing() string {
-	var sentences []string
-	for _, name := range slices.Sorted(maps.Keys(s.denied)) {
-		sentences = append(sentences, s.denied[name].Error())
-	}
-	return strings.Join(sentences, "; ")
+	return xslices.Join(slices.Sorted(maps.Keys(s.denied)), "; ",
+		func(name string) string { return s.denied[name].Error() })
 }
 
 // showFirstWorkerError replaces the error of a channel by the one that stopped the first parallel

@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"maps"
 	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
@@ -37,9 +38,5 @@ func (s silences) note(now time.Time, r *dialect.Reading) {
 			r.State.Sources[i].Silence = &silence
 		}
 	}
-	for key := range s {
-		if !seen[key] {
-			delete(s, key)
-		}
-	}
+	maps.DeleteFunc(s, func(key silenceKey, _ heard) bool { return !seen[key] })
 }

@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -67,7 +68,6 @@ func TestTLS(t *testing.T) {
 	} {
 		cfg := testConfig()
 		cfg.TLS = c.tls
-		must(t, cfg.Check())
 		p, _ := prober(t, addr(s), cfg)
 		if v := probeWithin(t, p, testLimit); v.Reach != c.want || !strings.Contains(v.Error, c.says) {
 			t.Errorf("%s: %s: %s", c.name, v.Reach, v.Error)
@@ -147,15 +147,13 @@ func TestAnOldPrimaryReturnsWithTLS(t *testing.T) {
 	}
 }
 
-func TestConfigCheck(t *testing.T) {
+func TestInvalidTLSSettingsAreRejected(t *testing.T) {
 	for _, c := range []struct {
 		change func(*Config)
 		says   string
 	}{
 		{func(*Config) {}, ""},
-		{func(c *Config) { c.User = "" }, "user is empty"},
 		{func(c *Config) { c.TLS.Mode = "maybe" }, "off, preferred, required or verify"},
-		{func(c *Config) { c.ReplicationTLS = "maybe" }, "off, on or verify"},
 		{func(c *Config) { c.ReplicationTLS = TLSVerify }, "ca is not set"},
 		{func(c *Config) { c.ReplicationTLS, c.ReplicationTLSFiles.Cert = "on", "/cert.pem" }, "cert and key must be set together"},
 		{func(c *Config) { c.ReplicationTLSFiles.CA = "/ca.pem" }, "on or verify"},
@@ -164,7 +162,8 @@ func TestConfigCheck(t *testing.T) {
 	} {
 		cfg := testConfig()
 		c.change(&cfg)
-		err := cfg.Check()
+		_, _, err := cfg.TLS.For("db1:3306")
+		err = cmp.Or(err, CheckReplicationTLS(cfg.ReplicationTLS, cfg.ReplicationTLSFiles))
 		if (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%v, want %q", err, c.says)
 		}

@@ -83,8 +83,7 @@ func (s *server) sidecarRoutes(node PeerService) []route {
 func speaksFor(r *http.Request, name string) error {
 	if id, certified := access.IdentityOf(r.Context()); certified && id.Node != name {
 		return fmt.Errorf("%w: the message claims to be from node %.100q, but the certificate belongs to %s",
-			api.ErrForbidden, name,
-			id.Node)
+			api.ErrForbidden, name, id.Node)
 	}
 	return nil
 }

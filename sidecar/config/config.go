@@ -13,6 +13,7 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/access"
 	"github.com/remora-ha/remora/internal/mysql"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/proxysql"
 )
 
@@ -225,31 +226,18 @@ func (c *Config) Fingerprint() string {
 
 // Self returns the entry of this node in Nodes.
 func (c *Config) Self() Node {
-	for _, n := range c.Nodes {
-		if n.Name == c.Node {
-			return n
-		}
-	}
-	return Node{}
+	n, _ := c.Member(c.Node)
+	return n
 }
 
 // Member returns the entry of a node. ok is false if there is none.
 func (c *Config) Member(name string) (Node, bool) {
-	for _, n := range c.Nodes {
-		if n.Name == name {
-			return n, true
-		}
-	}
-	return Node{}, false
+	return xslices.Find(c.Nodes, func(n Node) bool { return n.Name == name })
 }
 
 // NodeNames returns the names of all nodes. A majority refers to this list.
 func (c *Config) NodeNames() []string {
-	names := make([]string, 0, len(c.Nodes))
-	for _, n := range c.Nodes {
-		names = append(names, n.Name)
-	}
-	return names
+	return xslices.Map(c.Nodes, func(n Node) string { return n.Name })
 }
 
 // Logger returns a logger with the configured level and format.

@@ -7,17 +7,12 @@ import (
 
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // ClustersWithoutLease returns the clusters, sorted, for which KeepsRouteWithoutLease is true.
 func (c *Config) ClustersWithoutLease() []string {
-	var names []string
-	for _, name := range slices.Sorted(maps.Keys(c.Clusters)) {
-		if c.KeepsRouteWithoutLease(name) {
-			names = append(names, name)
-		}
-	}
-	return names
+	return xslices.Filter(slices.Sorted(maps.Keys(c.Clusters)), c.KeepsRouteWithoutLease)
 }
 
 // LongestLease limits lease.ttl and lease.fence_time, because a failover may wait for both.

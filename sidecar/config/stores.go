@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"log/slog"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/kv/consul"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/templates"
 )
 
@@ -66,12 +68,6 @@ type Template struct {
 // minConsulTimeout is the shortest allowed timeout. Consul cannot be expected to answer faster.
 const minConsulTimeout = topology.Duration(50 * time.Millisecond)
 
-func orDefault(d *topology.Duration, otherwise time.Duration) {
-	if *d == 0 {
-		*d = topology.Duration(otherwise)
-	}
-}
-
 func (c *Config) validateStores(report reportFunc) {
 	names := map[string]string{}
 	for i := range c.Consul {
@@ -81,9 +77,7 @@ func (c *Config) validateStores(report reportFunc) {
 			report(at+".addresses", "set at least one agent address: host:port, http://…, https://… or unix:///socket")
 			continue
 		}
-		if s.Name == "" {
-			s.Name = s.Addresses[0]
-		}
+		s.Name = cmp.Or(s.Name, s.Addresses[0])
 		if first, twice := names[s.Name]; twice {
 			report(at+".name", "the name %q is already used by %s", s.Name, first)
 		}
@@ -101,11 +95,9 @@ func (c *Config) validateStores(report reportFunc) {
 				report(at+".tls."+key, "%v", err)
 			}
 		}
-		if s.Prefix == "" {
-			s.Prefix = consul.DefaultPrefix
-		}
-		orDefault(&s.Timeout, consul.DefaultTimeout)
-		orDefault(&s.Wait, consul.DefaultWait)
+		s.Prefix = cmp.Or(s.Prefix, consul.DefaultPrefix)
+		s.Timeout = cmp.Or(s.Timeout, topology.Duration(consul.DefaultTimeout))
+		s.Wait = cmp.Or(s.Wait, topology.Duration(consul.DefaultWait))
 		if s.Timeout < minConsulTimeout {
 			report(at+".timeout", "%s is too short; expected at least %s", s.Timeout, minConsulTimeout)
 		}
@@ -150,8 +142,8 @@ func (c *Config) validateTemplate(i int, destinations map[string]string, report 
 			report(at+"."+key, "%q is not an absolute path", path)
 		}
 	}
-	orDefault(&t.CheckTimeout, templates.DefaultCommandTimeout)
-	orDefault(&t.ReloadTimeout, templates.DefaultCommandTimeout)
+	t.CheckTimeout = cmp.Or(t.CheckTimeout, topology.Duration(templates.DefaultCommandTimeout))
+	t.ReloadTimeout = cmp.Or(t.ReloadTimeout, topology.Duration(templates.DefaultCommandTimeout))
 	cfg, err := t.Adapter(c, nil)
 	if err != nil {
 		report(at+".permissions", "%v", err)
@@ -162,12 +154,7 @@ func (c *Config) validateTemplate(i int, destinations map[string]string, report 
 
 // ConsulNamed returns the Consul with a name, or the first one if the name is empty.
 func (c *Config) ConsulNamed(name string) (Consul, bool) {
-	for _, s := range c.Consul {
-		if s.Name == name || name == "" {
-			return s, true
-		}
-	}
-	return Consul{}, false
+	return xslices.Find(c.Consul, func(s Consul) bool { return s.Name == name || name == "" })
 }
 
 // Adapter returns the configuration of package consul for one agent.

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"encoding"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // problemList contains the errors in a configuration file.
@@ -35,10 +37,7 @@ func (c *problemList) add(line int, format string, args ...any) {
 // there are none.
 func (c *problemList) err() error {
 	slices.SortStableFunc(c.list, func(a, b problem) int { return a.line - b.line })
-	var errs []error
-	for _, one := range c.list {
-		errs = append(errs, errors.New(one.text))
-	}
+	errs := xslices.Map(c.list, func(one problem) error { return errors.New(one.text) })
 	return errors.Join(errs...)
 }
 
@@ -65,9 +64,9 @@ func (c *problemList) check(n *yaml.Node, t reflect.Type, at string) {
 	case n.Kind == yaml.ScalarNode && isScalar(t):
 		c.checkScalar(n, t, at)
 	default:
-		given := map[yaml.Kind]string{yaml.MappingNode: "keys are", yaml.SequenceNode: "a list is",
-			yaml.ScalarNode: "a single value is"}
-		c.add(n.Line, "%s: %s given, expected %s", orTop(at), given[n.Kind], wanted(t))
+		given := map[yaml.Kind]string{yaml.MappingNode: "a map", yaml.SequenceNode: "a list",
+			yaml.ScalarNode: "a single value"}
+		c.add(n.Line, "%s: found %s, expected %s", cmp.Or(at, "the file"), given[n.Kind], wanted(t))
 	}
 }
 
@@ -153,22 +152,15 @@ func wanted(t reflect.Type) string {
 	case reflect.Float64:
 		return "a number"
 	case reflect.String:
-		return "a text"
+		return "a string"
 	case reflect.Slice:
 		return "a list"
 	case reflect.Map:
 		return "a map"
 	default:
 		_, allowed := yamlField(t, "")
-		return "keys of " + strings.Join(allowed, ", ")
+		return "a map with the keys " + strings.Join(allowed, ", ")
 	}
-}
-
-func orTop(path string) string {
-	if path == "" {
-		return "the file"
-	}
-	return path
 }
 
 // yamlField returns the type of a struct's key, nil if it is unknown, and the names of all keys.

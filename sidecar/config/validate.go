@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -43,7 +44,7 @@ func (c *Config) validate(report reportFunc) {
 		report("clusters", "define at least one cluster")
 	}
 	validatePolicy(c.Policy, "policy", report)
-	validateMode(c.Mode, "mode", report)
+	oneOf(report, "mode", string(c.Mode), string(Manage), string(Observe))
 	used := usedValues{hostgroups: map[int]string{}, seeds: map[topology.Addr]string{}}
 	for _, name := range slices.Sorted(maps.Keys(c.Clusters)) {
 		c.validateCluster(name, used, report)
@@ -193,7 +194,7 @@ func (c *Config) validateAdapters(report reportFunc) {
 	}
 	if oneOf(report, "mysql.tls.mode", c.MySQL.TLS.Mode, mysql.TLSOff, mysql.TLSPreferred, mysql.TLSRequired,
 		mysql.TLSVerify) {
-		if err := (mysql.Config{User: "checked above", TLS: c.MySQL.TLS}).Check(); err != nil {
+		if _, _, err := c.MySQL.TLS.For(""); err != nil {
 			report("mysql.tls", "%v", err)
 		}
 	}
@@ -211,7 +212,7 @@ func (c *Config) validateAdapters(report reportFunc) {
 	c.validateDiscovery(report)
 	var level slog.Level
 	if level.UnmarshalText([]byte(c.Log.Level)) != nil {
-		report("log.level", "%q; allowed: debug, info, warn, error", c.Log.Level)
+		report("log.level", "invalid value %q; use one of: debug, info, warn, error", c.Log.Level)
 	}
 	oneOf(report, "log.format", c.Log.Format, "text", "json")
 	if _, err := splitAddr(c.ProxySQL.Admin); err != nil && !c.Self().Witness {
@@ -246,9 +247,7 @@ func (c *Config) validateCutoff(report reportFunc) {
 	for i := range c.ProxySQL.Fencing {
 		r := &c.ProxySQL.Fencing[i]
 		at := fmt.Sprintf("proxysql.fencing[%d]", i)
-		if r.Timeout == 0 {
-			r.Timeout = DefaultCutoffTimeout
-		}
+		r.Timeout = cmp.Or(r.Timeout, DefaultCutoffTimeout)
 		positive(report, at+".timeout", r.Timeout)
 		sum += r.Timeout
 		if oneOf(report, at+".method", r.Method, Stop, Filter, Hook) {
@@ -305,7 +304,7 @@ func (c *Config) validateCluster(name string, used usedValues, report reportFunc
 	cl.Seeds = topology.SortAddrs(cl.Seeds)
 	c.Clusters[name] = cl
 	if cl.Mode != c.Mode {
-		validateMode(cl.Mode, at+".mode", report)
+		oneOf(report, at+".mode", string(cl.Mode), string(Manage), string(Observe))
 	}
 	if len(cl.Seeds) == 0 {
 		report(at+".seeds", "set at least one server (host:port); Remora discovers the others through it")
@@ -333,12 +332,6 @@ func (c *Config) validateCluster(name string, used usedValues, report reportFunc
 			report(path, format, args...)
 		}
 	})
-}
-
-func validateMode(m Mode, at string, report reportFunc) {
-	if m != Manage && m != Observe {
-		report(at, "%q; use %s or %s", m, Manage, Observe)
-	}
 }
 
 // own returns a cluster's policy without the common rules for servers. So the index of each rule is
@@ -372,14 +365,14 @@ func validatePolicy(p policy.Policy, at string, report reportFunc) {
 
 func positive(report reportFunc, path string, have topology.Duration) {
 	if have <= 0 {
-		report(path, "%s; expected more than 0s", have)
+		report(path, "%s is too short; expected more than 0s", have)
 	}
 }
 
 func oneOf(report reportFunc, path, have string, allowed ...string) bool {
 	ok := slices.Contains(allowed, have)
 	if !ok {
-		report(path, "%q; allowed: %s", have, strings.Join(allowed, ", "))
+		report(path, "invalid value %q; use one of: %s", have, strings.Join(allowed, ", "))
 	}
 	return ok
 }

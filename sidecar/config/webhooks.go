@@ -1,8 +1,8 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
 	"os"
@@ -85,7 +85,7 @@ func (c *Config) validateWebhooks(report reportFunc) {
 			report(at+".name", "the name %q is already used by %s", w.Name, first)
 		}
 		names[w.Name] = at
-		orDefault(&w.Timeout, events.DefaultTimeout)
+		w.Timeout = cmp.Or(w.Timeout, topology.Duration(events.DefaultTimeout))
 		positive(report, at+".timeout", w.Timeout)
 		for _, k := range w.Kinds {
 			if !slices.Contains(event.Kinds, k) {
@@ -100,7 +100,7 @@ func (c *Config) validateWebhooks(report reportFunc) {
 		if w.Priority < 0 {
 			report(at+".priority", "%d is negative; 1 is the most urgent priority, and 0 means all", w.Priority)
 		}
-		for _, name := range slices.Sorted(maps.Keys(w.Headers)) {
+		for name := range w.Headers {
 			if http.CanonicalHeaderKey(name) == "Authorization" {
 				report(at+".headers", "do not put secrets in this file; use token to set the Authorization header")
 			}

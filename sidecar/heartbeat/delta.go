@@ -1,6 +1,7 @@
 package heartbeat
 
 import (
+	"cmp"
 	"maps"
 	"math/rand/v2"
 	"reflect"
@@ -209,10 +210,7 @@ func similarLags(x, y *topology.Duration) bool {
 // isSilent says whether a source has sent nothing for longer than its heartbeat period. Then the
 // duration matters.
 func isSilent(s *topology.Source) bool {
-	period := s.Heartbeat.D()
-	if period == 0 {
-		period = time.Second
-	}
+	period := cmp.Or(s.Heartbeat.D(), time.Second)
 	return s.Silence != nil && s.Silence.D() > period
 }
 

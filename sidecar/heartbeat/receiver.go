@@ -158,8 +158,7 @@ func (r *Receiver) waitingOldPrimary(node string, state *ledger.State) string {
 		}
 		if report.Proxies[cluster].Epoch < last.Intent.Epoch {
 			return fmt.Sprintf("%s in cluster %s, which was the primary before %s %s,", last.Intent.From, cluster,
-				last.Intent.Kind,
-				last.Intent.ID)
+				last.Intent.Kind, last.Intent.ID)
 		}
 	}
 	return ""

@@ -55,7 +55,7 @@ func (t *Accounts) tryServers(ctx context.Context, asked bool) {
 			if !t.eachTries(a) && !t.refusedBy(a) {
 				continue
 			}
-			running.Go(func() { t.tryServer(ctx, name, a, asked) })
+			running.Go(func() { t.run(ctx, name, a, testOptions{asked: asked, limit: testLimit}) })
 			if !asked {
 				async.Sleep(ctx, t.spacing())
 			}
@@ -75,20 +75,6 @@ func (t *Accounts) Examine(ctx context.Context) *topology.LoginFailures {
 	return t.LoginFailures()
 }
 
-func (t *Accounts) tryServer(ctx context.Context, cluster string, a topology.Addr, asked bool) {
-	if !asked && t.postponed(a, time.Now()) {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, testLimit)
-	defer cancel()
-	account := asked || t.accountDue(a, time.Now())
-	found := t.Testers[cluster].Login(ctx, a, account)
-	if ctx.Err() != nil || !t.keep(found, account, false) {
-		return
-	}
-	t.Changed(cluster)
-}
-
 func (t *Accounts) tryProxy(ctx context.Context) {
 	if t.Examiner == nil {
 		return
@@ -96,14 +82,10 @@ func (t *Accounts) tryProxy(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, testLimit)
 	defer cancel()
 	if refused := t.Examiner.LoginRefused(ctx); ctx.Err() == nil {
-		t.keepProxy(refused)
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.proxy = refused
 	}
-}
-
-func (t *Accounts) keepProxy(refused string) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.proxy = refused
 }
 
 func (t *Accounts) completed() {

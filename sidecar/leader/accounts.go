@@ -213,9 +213,8 @@ func (t *Accounts) testNow(ctx context.Context, cluster string) {
 	running.Wait()
 }
 
-// testUntested tests those of the servers whose accounts were never read. In a large fleet
-// it tests none,
-// because the logins would delay its start.
+// testUntested tests those of the servers whose accounts were never read. In a large fleet it tests
+// none, because the logins would delay its start.
 func (t *Accounts) testUntested(ctx context.Context, cluster string, servers []topology.Addr) {
 	if t.Testers[cluster] == nil || t.Observer.Sharing.Load() {
 		return
@@ -231,22 +230,33 @@ func (t *Accounts) testUntested(ctx context.Context, cluster string, servers []t
 	running.Wait()
 }
 
+// test runs the leader's test of a server. In observe mode it only logs in.
 func (t *Accounts) test(ctx context.Context, cluster string, a topology.Addr, asked bool) {
-	if !asked && t.postponed(a, time.Now()) {
+	o := testOptions{asked: asked, limit: testLimit, writes: !t.Ledger.State().Observes(cluster, t.Cfg.Observes(cluster))}
+	if asked {
+		o.limit = askedLimit
+	}
+	t.run(ctx, cluster, a, o)
+}
+
+// testOptions describe one test of a server.
+type testOptions struct {
+	asked  bool // somebody waits for the result
+	writes bool // also test what would prevent writes
+	limit  time.Duration
+}
+
+func (t *Accounts) run(ctx context.Context, cluster string, a topology.Addr, o testOptions) {
+	if !o.asked && t.postponed(a, time.Now()) {
 		return
 	}
-	limit := testLimit
-	if asked {
-		limit = askedLimit
-	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, o.limit)
 	defer cancel()
-	account := asked || t.accountDue(a, time.Now())
-	test, writes := t.Testers[cluster].Test, true
-	if t.Ledger.State().Observes(cluster, t.Cfg.Observes(cluster)) {
-		test, writes = t.Testers[cluster].Login, false
+	account, test := o.asked || t.accountDue(a, time.Now()), t.Testers[cluster].Login
+	if o.writes {
+		test = t.Testers[cluster].Test
 	}
-	if found := test(ctx, a, account); ctx.Err() == nil && t.keep(found, account, writes) {
+	if found := test(ctx, a, account); ctx.Err() == nil && t.keep(found, account, o.writes) {
 		t.Changed(cluster)
 	}
 }

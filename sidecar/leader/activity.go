@@ -26,12 +26,12 @@ type activity struct {
 	// active is the number of clusters of a large fleet that are not idle.
 	active    atomic.Int32
 	inquiries inquiries
-	examining async.Limit   // examinations of clusters in a large fleet
-	adopting  chan struct{} // semaphore for cycles of clusters without a route
+	examining async.Limit // examinations of clusters in a large fleet
+	adopting  async.Limit // cycles of clusters without a route
 }
 
 func newActivity() *activity {
-	return &activity{examining: make(async.Limit, maxExamining), adopting: make(chan struct{}, maxAdopting)}
+	return &activity{examining: make(async.Limit, maxExamining), adopting: make(async.Limit, maxAdopting)}
 }
 
 // loadFactor is the number of active clusters relative to activeAtOnce, at least 1.

@@ -21,10 +21,10 @@ func (p *preparer) clientsOf(ctx context.Context, primary topology.Addr) (discon
 	ctx, cancel := context.WithTimeout(ctx, askClients)
 	defer cancel()
 	var asking sync.WaitGroup
-	if tester := p.tester; tester != nil {
+	if p.tester != nil {
 		asking.Go(func() {
 			var err error
-			if transactions, err = tester.LongTransactions(ctx, primary); err != nil {
+			if transactions, err = p.tester.LongTransactions(ctx, primary); err != nil {
 				p.log.Warn("open transactions not read", "instance", primary, "error", err)
 			}
 		})

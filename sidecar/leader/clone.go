@@ -121,7 +121,7 @@ func (d *dataCloner) copyData(ctx context.Context, step failover.Step) error {
 		Args: hooks.Shell(o.Expand(rules.Clone.Command)), Env: o.Environment(), Timeout: rules.Clone.Timeout.D(),
 		Keep: cloneKeep,
 	})
-	d.log.Info("clone command ended", "cluster", d.cluster, "instance", step.Target, "donor", step.Source,
+	d.log.Info("clone command ended", "instance", step.Target, "donor", step.Source,
 		"exit", out.Exit, "took", out.Took, "output", out.Output)
 	if out.Err != nil {
 		return fmt.Errorf("the clone command failed: %w; output: %s; %w", out.Err, out.Output, failover.ErrDataGone)

@@ -228,10 +228,10 @@ func (ctl *Controller) adopt(ctx context.Context, c *failover.Case) bool {
 		Cluster: ctl.cluster, Writer: route.Writer, Readers: routing.RouteTo(c, route.Writer).Readers,
 	}})
 	if err != nil {
-		ctl.Log.Warn("primary not adopted", "cluster", ctl.cluster, "primary", route.Writer, "error", err)
+		ctl.Log.Warn("primary not adopted", "primary", route.Writer, "error", err)
 		return false
 	}
-	ctl.Log.Info("primary adopted", "cluster", ctl.cluster, "primary", route.Writer, "epoch", res.Epoch)
+	ctl.Log.Info("primary adopted", "primary", route.Writer, "epoch", res.Epoch)
 	return true
 }
 
@@ -258,7 +258,7 @@ func (ctl *Controller) recordIncomplete(ctx context.Context, c *failover.Case) b
 	}
 	if _, err := ctl.Proposer.Commit(ctx, ledger.Command{RecordIncomplete: &ledger.RecordIncomplete{Cluster: ctl.cluster,
 		Incomplete: list}}); err != nil {
-		ctl.Log.Warn("incomplete instances not recorded", "cluster", ctl.cluster, "error", err)
+		ctl.Log.Warn("incomplete instances not recorded", "error", err)
 		return false
 	}
 	return true
@@ -282,10 +282,10 @@ func (ctl *Controller) begin(ctx context.Context, c *failover.Case, dec failover
 	res, err := ctl.Proposer.Commit(ctx, ledger.Command{Begin: &ledger.Begin{Intent: *dec.Intent,
 		Expect: epoch, Hooks: results, Appeared: ctl.Recorder.Unannounced(ctl.cluster, dec.Intent.Code)}})
 	if err != nil {
-		ctl.Log.Warn("recovery not committed", "cluster", ctl.cluster, "intent", dec.Intent.ID, "error", err)
+		ctl.Log.Warn("recovery not committed", "intent", dec.Intent.ID, "error", err)
 		return fmt.Errorf("%s: commit the %s: %w", ctl.cluster, dec.Intent.Kind, err)
 	}
-	ctl.Log.Info("recovery started", "cluster", ctl.cluster, "kind", dec.Intent.Kind, "from", dec.Intent.From,
+	ctl.Log.Info("recovery started", "kind", dec.Intent.Kind, "from", dec.Intent.From,
 		"to", dec.Intent.To, "epoch", res.Epoch, "reason", dec.Intent.Reason, "evidence", dec.Intent.Evidence)
 	return nil
 }
@@ -321,10 +321,10 @@ func (ctl *Controller) route(ctx context.Context, c *failover.Case, repairs []fa
 		Cluster: ctl.cluster, Expect: cl.Route.Epoch, Writer: cl.Route.Writer, Readers: want,
 	}})
 	if err != nil {
-		ctl.Log.Warn("read replicas not committed", "cluster", ctl.cluster, "error", err)
+		ctl.Log.Warn("read replicas not committed", "error", err)
 		return false
 	}
-	ctl.Log.Info("read replicas changed", "cluster", ctl.cluster, "readers", want)
+	ctl.Log.Info("read replicas changed", "readers", want)
 	return true
 }
 
@@ -394,7 +394,7 @@ func (ctl *Controller) decline(ctx context.Context, c *failover.Case, in *failov
 	}
 	_, err := ctl.Proposer.Commit(ctx, ledger.Command{Decline: &cmd})
 	if err != nil {
-		ctl.Log.Warn("declined recovery not recorded", "cluster", ctl.cluster, "recovery", in.ID, "error", err)
+		ctl.Log.Warn("declined recovery not recorded", "recovery", in.ID, "error", err)
 		async.Sleep(ctx, recordPause) // otherwise the hooks would run again at once
 	}
 	sentence := fmt.Sprintf("%s: %s from %s stopped: %s", ctl.cluster, in.Kind, in.From, r)

@@ -26,8 +26,7 @@ func (ctl *Controller) publish(v failover.Verdict, c *failover.Case) {
 		ctl.Recorder.Observe(ctl.cluster, ctl.memory.recordable(ctl.cluster, v.Findings), c.Snapshot.TakenAt)
 	}
 	if v.State != before {
-		ctl.Log.Log(context.Background(), levelOf(v.State), "cluster state changed", "cluster", ctl.cluster,
-			"state", v.State, "before", before)
+		ctl.Log.Log(context.Background(), levelOf(v.State), "cluster state changed", "state", v.State, "before", before)
 	}
 	ctl.logSentence(v.Decision.Message)
 	for _, f := range appeared {
@@ -35,11 +34,11 @@ func (ctl *Controller) publish(v failover.Verdict, c *failover.Case) {
 		if f.Recovery != "" {
 			level = slog.LevelWarn
 		}
-		ctl.Log.Log(context.Background(), level, "finding appeared", "cluster", ctl.cluster, "finding", f.Code,
+		ctl.Log.Log(context.Background(), level, "finding appeared", "finding", f.Code,
 			"instance", f.Instance, "message", f.Message)
 	}
 	for _, n := range gone {
-		ctl.Log.Info("finding cleared", "cluster", ctl.cluster, "finding", n.Code, "instance", n.Instance)
+		ctl.Log.Info("finding cleared", "finding", n.Code, "instance", n.Instance)
 	}
 }
 
@@ -60,7 +59,7 @@ func (ctl *Controller) logSentence(sentence string) {
 	ctl.sentence = sentence
 	if g := phrase.WithoutDurations(sentence); g != ctl.loggedSentence {
 		ctl.loggedSentence = g
-		ctl.Log.Info("decision changed", "cluster", ctl.cluster, "decision", sentence)
+		ctl.Log.Info("decision changed", "decision", sentence)
 	}
 }
 

@@ -13,8 +13,7 @@ import (
 )
 
 // Counters count recoveries and hooks since the start of the process. Every node counts the
-// recoveries in its copy of the ledger, so that none is missing after a change of the leader. It
-// implements [prometheus.Collector].
+// recoveries in its copy of the ledger, so that none is missing after a change of the leader.
 type Counters struct {
 	started    time.Time
 	recoveries *prometheus.CounterVec
@@ -68,18 +67,9 @@ func NewCounters(started time.Time) *Counters {
 
 func label(o failover.Outcome) string { return strings.ReplaceAll(string(o), " ", "_") }
 
-// Describe implements [prometheus.Collector].
-func (c *Counters) Describe(out chan<- *prometheus.Desc) {
-	for _, x := range []prometheus.Collector{c.recoveries, c.phases, c.outages, c.hooks} {
-		x.Describe(out)
-	}
-}
-
-// Collect implements [prometheus.Collector].
-func (c *Counters) Collect(out chan<- prometheus.Metric) {
-	for _, x := range []prometheus.Collector{c.recoveries, c.phases, c.outages, c.hooks} {
-		x.Collect(out)
-	}
+// Collectors returns the metrics.
+func (c *Counters) Collectors() []prometheus.Collector {
+	return []prometheus.Collector{c.recoveries, c.phases, c.outages, c.hooks}
 }
 
 // Note counts the recoveries that ended between two states of the ledger.

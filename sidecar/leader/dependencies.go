@@ -123,6 +123,7 @@ func (ctl *Controller) hasRoute() bool {
 
 // newController gives each component what it needs.
 func newController(deps Dependencies, t termState, cluster string) *Controller {
+	deps.Log = deps.Log.With("cluster", cluster)
 	ctl := &Controller{
 		Dependencies: deps, termState: t, cluster: cluster, turn: make(turn, 1), background: &sync.WaitGroup{},
 		verdict: overview.Unexamined, memory: &memory{watch: failover.ObservedWriter{Since: time.Now()}},

@@ -48,7 +48,7 @@ func (s *discovery) keepAway(found []topology.Addr) {
 			continue
 		}
 		s.notAllowed = append(s.notAllowed, a)
-		s.log.Warn("discovered server is not allowed", "cluster", s.cluster, "instance", a,
+		s.log.Warn("discovered server is not allowed", "instance", a,
 			"action", "add the address to discovery.allow, or stop the server from registering as a replica")
 	}
 }
@@ -97,7 +97,7 @@ func (s *discovery) discover(ctx context.Context, c *failover.Case) (some, recor
 		s.mu.Lock()
 		s.foreign = c.Foreign
 		s.mu.Unlock()
-		s.log.Info("instances belong to another cluster", "cluster", s.cluster, "instances", topology.JoinAddrs(c.Foreign))
+		s.log.Info("instances belong to another cluster", "instances", topology.JoinAddrs(c.Foreign))
 	}
 	if found = s.limit(topology.SortAddrs(found), len(known)); len(found) == 0 {
 		return false, false
@@ -112,11 +112,10 @@ func (s *discovery) discover(ctx context.Context, c *failover.Case) (some, recor
 	}
 	_, err := s.proposer.Commit(ctx, ledger.Command{Discover: cmd})
 	if err != nil {
-		s.log.Warn("discovered instances not recorded", "cluster", s.cluster, "instances", topology.JoinAddrs(found),
-			"error", err)
+		s.log.Warn("discovered instances not recorded", "instances", topology.JoinAddrs(found), "error", err)
 		return true, false
 	}
-	s.log.Info("instances discovered", "cluster", s.cluster, "instances", topology.JoinAddrs(found))
+	s.log.Info("instances discovered", "instances", topology.JoinAddrs(found))
 	return true, true
 }
 
@@ -165,7 +164,7 @@ func separateConsumers(c *failover.Case, cl *ledger.Cluster, seeds []topology.Ad
 func (s *discovery) forgetConsumers(ctx context.Context, c *failover.Case) {
 	for _, a := range diagnosis.DisconnectedConsumers(c) {
 		if _, err := s.proposer.Commit(ctx, ledger.Command{Forget: &ledger.Forget{Cluster: s.cluster, Addr: a}}); err != nil {
-			s.log.Debug("consumer not forgotten", "cluster", s.cluster, "instance", a, "error", err)
+			s.log.Debug("consumer not forgotten", "instance", a, "error", err)
 		}
 	}
 }
@@ -179,8 +178,7 @@ func (s *discovery) limit(found []topology.Addr, known int) []topology.Addr {
 	room := max(0, maxInstances-known)
 	full := len(found) > room
 	if full && !s.full {
-		s.log.Warn("too many instances discovered", "cluster", s.cluster, "known", known, "found", len(found),
-			"limit", maxInstances)
+		s.log.Warn("too many instances discovered", "known", known, "found", len(found), "limit", maxInstances)
 	}
 	s.full = full
 	return found[:min(len(found), room)]

@@ -50,7 +50,7 @@ func (e *executor) execute(ctx context.Context, step failover.Step, also ...topo
 		err = e.perform(bounded, step)
 	}
 	if err != nil {
-		e.log.Debug("step failed", "cluster", e.cluster, "step", step.String(), "error", err)
+		e.log.Debug("step failed", "step", step.String(), "error", err)
 		res.Error = topology.ErrorText(err)
 	}
 	res.Took = topology.Duration(time.Since(res.Started))
@@ -75,11 +75,10 @@ func (e *executor) perform(ctx context.Context, step failover.Step) error {
 // locate finds the replication position of the target of the open recovery. It commits the position
 // because the target forgets it as soon as it no longer has a source.
 func (e *executor) locate(ctx context.Context, step failover.Step) error {
-	locator := e.locator
-	if locator == nil {
+	if e.locator == nil {
 		return fmt.Errorf("%s: this sidecar cannot read binary log positions", step)
 	}
-	anchor, err := locator.Locate(ctx, step)
+	anchor, err := e.locator.Locate(ctx, step)
 	if err != nil {
 		return err
 	}
@@ -89,9 +88,9 @@ func (e *executor) locate(ctx context.Context, step failover.Step) error {
 	}
 	if _, err := e.proposer.Commit(ctx, ledger.Command{Anchor: &ledger.Anchor{Cluster: e.cluster, IntentID: in.ID,
 		Anchor: anchor}}); err != nil {
-		return fmt.Errorf("commit where %s stands: %w", step.Target, err)
+		return fmt.Errorf("commit the replication position of %s: %w", step.Target, err)
 	}
-	e.log.Info("replication position found", "cluster", e.cluster, "instance", string(anchor.Target),
+	e.log.Info("replication position found", "instance", string(anchor.Target),
 		"source_position", anchor.Source.String(), "position", anchor.At.String(), "complete", anchor.Complete)
 	return nil
 }

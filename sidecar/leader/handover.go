@@ -12,6 +12,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
 )
 
 const (
@@ -43,10 +44,7 @@ type fitness struct {
 
 // drawbacks counts the problems of the node as leader, the most important kind first.
 func (f *fitness) drawbacks() []int {
-	l := f.logIns
-	if l == nil {
-		l = &topology.LoginFailures{}
-	}
+	l := cmp.Or(f.logIns, &topology.LoginFailures{})
 	return []int{l.Servers.Count, len(f.unreachable), l.Replication.Count}
 }
 
@@ -134,13 +132,8 @@ type unreachableInstances struct {
 func (b *unreachableInstances) note(cluster string, blind map[string][]topology.Addr) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	switch {
-	case len(blind) == 0:
+	if b.of[cluster] = blind; len(blind) == 0 {
 		delete(b.of, cluster)
-	case b.of == nil:
-		b.of = map[string]map[string][]topology.Addr{cluster: blind}
-	default:
-		b.of[cluster] = blind
 	}
 }
 
@@ -160,16 +153,9 @@ func (b *unreachableInstances) all() map[string][]topology.Addr {
 // watchPlacement transfers the leadership when another node has been a better leader for long
 // enough. It runs until the term ends.
 func (t *Term) watchPlacement(ctx context.Context) {
-	tick := time.NewTicker(compareInterval)
-	defer tick.Stop()
 	var since time.Time
 	missed := map[topology.Addr]time.Time{}
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for async.Sleep(ctx, compareInterval) {
 		self, others := t.fitnesses()
 		self.unreachable = slices.DeleteFunc(self.unreachable, t.Observer.Reaches) // reachable again
 		self.unreachable = missedFor(self.unreachable, missed, time.Now(), t.requiredTime(&self))

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -75,10 +76,7 @@ func (h *heartbeats) publish() {
 
 // period returns the time between two rounds. The clusters of a large fleet share a fixed rate.
 func (h *heartbeats) period() time.Duration {
-	period := h.cfg.Clusters[h.cluster].Policy.Heartbeat.Interval.D()
-	if period == 0 {
-		period = measureEvery
-	}
+	period := cmp.Or(h.cfg.Clusters[h.cluster].Policy.Heartbeat.Interval.D(), measureEvery)
 	if h.survey.shared() {
 		return max(period, time.Duration(len(h.cfg.Clusters))*sharedHeartbeatSpacing)
 	}
@@ -154,7 +152,7 @@ func (h *heartbeats) readReplica(ctx context.Context, i *topology.Instance, quer
 	if query != "" {
 		lag, err := h.servers.QueryLag(ctx, i.Addr, query)
 		if r.Lag = topology.Duration(lag); err != nil {
-			h.log.Debug("lag query failed", "cluster", h.cluster, "instance", i.Addr, "error", err)
+			h.log.Debug("lag query failed", "instance", i.Addr, "error", err)
 			return nil, false
 		}
 		return r, false
@@ -164,7 +162,7 @@ func (h *heartbeats) readReplica(ctx context.Context, i *topology.Instance, quer
 	}
 	rows, err := h.servers.ReadHeartbeats(ctx, i.Addr, h.cluster)
 	if err != nil {
-		h.log.Debug("heartbeats not read", "cluster", h.cluster, "instance", i.Addr, "error", err)
+		h.log.Debug("heartbeats not read", "instance", i.Addr, "error", err)
 		return nil, false
 	}
 	// Heartbeats are counted and not timed, so that neither clocks nor time without a leader matter.

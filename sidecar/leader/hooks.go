@@ -58,7 +58,7 @@ func stopsRecovery(c *failover.Case, r failover.HookResult) bool {
 func hookFailed(r failover.HookResult) string {
 	words := fmt.Sprintf("%s failed on %s: %s", r, r.Node, r.Error)
 	if last := r.Output[strings.LastIndexByte(r.Output, '\n')+1:]; last != "" {
-		words += fmt.Sprintf("; it said %q", last)
+		words += fmt.Sprintf("; its last output was %q", last)
 	}
 	return words
 }
@@ -112,11 +112,11 @@ func (h *hookRunner) runHook(ctx context.Context, c *failover.Case, p policy.Hoo
 	}
 	h.counters.hookRan(&r)
 	if r.Error != "" {
-		h.log.Warn("hook failed", "cluster", h.cluster, "hook", r.String(), "recovery", rec.Intent.ID, "took", r.Took,
+		h.log.Warn("hook failed", "hook", r.String(), "recovery", rec.Intent.ID, "took", r.Took,
 			"error", r.Error, "output", r.Output)
 		return r
 	}
-	h.log.Info("hook done", "cluster", h.cluster, "hook", r.String(), "recovery", rec.Intent.ID, "took", r.Took)
+	h.log.Info("hook done", "hook", r.String(), "recovery", rec.Intent.ID, "took", r.Took)
 	return r
 }
 
@@ -194,7 +194,7 @@ func (h *hookRunner) recordHook(ctx context.Context, r *ledger.RecordHook) bool 
 		if err == nil {
 			return true
 		}
-		h.log.Warn("hook result not recorded", "cluster", h.cluster, "recovery", r.RecoveryID, "error", err)
+		h.log.Warn("hook result not recorded", "recovery", r.RecoveryID, "error", err)
 		if errors.Is(err, ledger.ErrRefused) {
 			return false
 		}

@@ -46,8 +46,7 @@ func (s *discovery) identify(ctx context.Context, c *failover.Case) {
 			continue
 		}
 		if noted, ok := cl.Server(i.Addr); ok && noted.Identity.ID() != x.Identity.ID() {
-			s.log.Warn("server replaced", "cluster", s.cluster, "instance", i.Addr, "was", noted.Identity.ID(),
-				"is", x.Identity.ID())
+			s.log.Warn("server replaced", "instance", i.Addr, "was", noted.Identity.ID(), "is", x.Identity.ID())
 		}
 		found = append(found, x)
 	}
@@ -56,7 +55,7 @@ func (s *discovery) identify(ctx context.Context, c *failover.Case) {
 	}
 	if _, err := s.proposer.Commit(ctx, ledger.Command{Identify: &ledger.Identify{Cluster: s.cluster,
 		Servers: found}}); err != nil {
-		s.log.Warn("server identities not recorded", "cluster", s.cluster, "error", err)
+		s.log.Warn("server identities not recorded", "error", err)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // memory is what a leader remembers about a cluster between cycles, such as the age of findings and
@@ -196,13 +197,10 @@ func (m *memory) noteAttempt(res failover.StepResult) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	t := failover.RepairAttempt{Step: res.Step.String(), Instance: res.Step.Target, First: res.Started}
-	kept := make([]failover.RepairAttempt, 0, len(m.attempts)+1)
-	for _, old := range m.attempts {
-		if old.Step == t.Step {
-			t = old
-			continue
-		}
-		kept = append(kept, old)
+	kept := slices.Clone(m.attempts)
+	if n := slices.IndexFunc(kept, func(old failover.RepairAttempt) bool { return old.Step == t.Step }); n >= 0 {
+		t = kept[n]
+		kept = slices.Delete(kept, n, n+1)
 	}
 	if res.Error != "" && !res.Step.OnlyWaits {
 		t.Count++
@@ -262,9 +260,5 @@ func (m *memory) rejoining() (list []topology.Addr) {
 func (m *memory) rejoinUnderWay() (failover.Rejoining, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	i := slices.IndexFunc(m.rejoins, func(r failover.Rejoining) bool { return r.Error == "" })
-	if i < 0 {
-		return failover.Rejoining{}, false
-	}
-	return m.rejoins[i], true
+	return xslices.Find(m.rejoins, func(r failover.Rejoining) bool { return r.Error == "" })
 }

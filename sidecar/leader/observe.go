@@ -28,10 +28,10 @@ func (ctl *Controller) follow(ctx context.Context, c *failover.Case) bool {
 	_, err := ctl.Proposer.Commit(ctx, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: ctl.cluster,
 		Expect: c.Snapshot.Route.Epoch, Writer: writer, Readers: routing.RouteTo(c, writer).Readers}})
 	if err != nil {
-		ctl.Log.Warn("new primary not recorded", "cluster", ctl.cluster, "primary", writer, "error", err)
+		ctl.Log.Warn("new primary not recorded", "primary", writer, "error", err)
 		return false
 	}
-	ctl.Log.Info("another tool changed the primary", "cluster", ctl.cluster, "from", c.Snapshot.Route.Writer, "to", writer)
+	ctl.Log.Info("another tool changed the primary", "from", c.Snapshot.Route.Writer, "to", writer)
 	return true
 }
 
@@ -39,7 +39,7 @@ func (ctl *Controller) follow(ctx context.Context, c *failover.Case) bool {
 func (ctl *Controller) Manage(ctx context.Context, r api.ManageRequest) (reply api.ManageReply, err error) {
 	ctl.awaitReaders(ctx)
 	if !ctl.turn.take(ctx) {
-		return reply, fmt.Errorf("taking over %s: %w", ctl.cluster, ctx.Err())
+		return reply, fmt.Errorf("manage %s: %w", ctl.cluster, ctx.Err())
 	}
 	defer ctl.turn.end()
 	c, unread := ctl.readAll(ctx, nil)
@@ -60,20 +60,20 @@ func (ctl *Controller) Manage(ctx context.Context, r api.ManageRequest) (reply a
 		return reply, &api.RefusedError{Message: res.Refused}
 	}
 	if err != nil {
-		return reply, fmt.Errorf("taking over %s: %w", ctl.cluster, err)
+		return reply, fmt.Errorf("manage %s: %w", ctl.cluster, err)
 	}
-	ctl.Log.Warn("cluster taken over", "cluster", ctl.cluster, "by", r.By, "epoch", res.Epoch)
+	ctl.Log.Warn("cluster now managed", "by", r.By, "epoch", res.Epoch)
 	if behind := ctl.awaitProxies(ctx, res.Epoch); len(behind) > 0 {
 		return reply, fmt.Errorf("Remora now manages %s, but the proxies on %s have not confirmed this after %s. A "+
-			"failover would wait for them; see `remora status`", ctl.cluster, strings.Join(behind, ", "), takeoverTime)
+			"failover would wait for them; see `remora status`", ctl.cluster, strings.Join(behind, ", "), manageTimeout)
 	}
 	return reply, nil
 }
 
 // awaitReaders waits until the route has the current read replicas, and the proxies are compared
-// with it. Otherwise a takeover soon after a failover would withdraw reads from working replicas.
+// with it. Otherwise `manage` soon after a failover would withdraw reads from working replicas.
 func (ctl *Controller) awaitReaders(ctx context.Context) {
-	for began := time.Now(); ctx.Err() == nil && time.Since(began) < takeoverTime; async.Sleep(ctx, IdleCycle) {
+	for began := time.Now(); ctx.Err() == nil && time.Since(began) < manageTimeout; async.Sleep(ctx, IdleCycle) {
 		c := ctl.CaseOf(nil)
 		behind := slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
 			return p.LedgerEpoch < c.Snapshot.Route.Epoch
@@ -84,8 +84,8 @@ func (ctl *Controller) awaitReaders(ctx context.Context) {
 	}
 }
 
-// takeoverTime is how long a takeover waits for the read replicas, and then for the proxies.
-const takeoverTime = 10 * time.Second
+// manageTimeout is how long Manage waits for the read replicas, and then for the proxies.
+const manageTimeout = 10 * time.Second
 
 // awaitProxies waits until all proxies have applied an epoch. It returns the nodes of the others.
 func (ctl *Controller) awaitProxies(ctx context.Context, epoch uint64) (behind []string) {
@@ -96,7 +96,7 @@ func (ctl *Controller) awaitProxies(ctx context.Context, epoch uint64) (behind [
 				behind = append(behind, p.Node)
 			}
 		}
-		if len(behind) == 0 || ctx.Err() != nil || time.Since(began) > takeoverTime {
+		if len(behind) == 0 || ctx.Err() != nil || time.Since(began) > manageTimeout {
 			return behind
 		}
 	}

@@ -80,7 +80,7 @@ func (ctl *Controller) override(ctx context.Context, in *failover.Intent) error 
 	if err != nil {
 		return fmt.Errorf("%s: change the %s: %w", ctl.cluster, in.Kind, err)
 	}
-	ctl.Log.Warn("recovery forced", "cluster", ctl.cluster, "intent", in.ID, "to", in.To, "by", in.By)
+	ctl.Log.Warn("recovery forced", "intent", in.ID, "to", in.To, "by", in.By)
 	return nil
 }
 
@@ -89,10 +89,5 @@ func findRecovery(cl ledger.Cluster, id string) *failover.Recovery {
 	if cl.Recovery != nil && cl.Recovery.Intent.Is(id) {
 		return cl.Recovery
 	}
-	for i := range cl.Recoveries {
-		if cl.Recoveries[i].Intent.Is(id) {
-			return &cl.Recoveries[i]
-		}
-	}
-	return nil
+	return cl.Ended(id)
 }

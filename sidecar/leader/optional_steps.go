@@ -10,12 +10,11 @@ import (
 // start runs an optional step in parallel to everything else. Only one step runs on each server at
 // a time. For example, a replica must not be repointed while it is being stopped.
 func (r *recovery) start(ctx context.Context, step failover.Step) {
-	key := step.Target
 	ctx, cancel := context.WithCancel(ctx)
 	r.mu.Lock()
-	_, busy := r.inFlight[key]
+	_, busy := r.inFlight[step.Target]
 	if !busy {
-		r.inFlight[key] = optional{step, cancel}
+		r.inFlight[step.Target] = optional{step, cancel}
 	}
 	r.mu.Unlock()
 	if busy {
@@ -26,7 +25,7 @@ func (r *recovery) start(ctx context.Context, step failover.Step) {
 		defer cancel()
 		r.record(r.act(ctx, step))
 		r.mu.Lock()
-		delete(r.inFlight, key)
+		delete(r.inFlight, step.Target)
 		r.mu.Unlock()
 		r.evidence.Changed.Notify(r.cluster)
 	})

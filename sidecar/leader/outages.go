@@ -51,7 +51,7 @@ func (o *outages) record(ctx context.Context, c *failover.Case, cmd *ledger.Decl
 	}
 	cmd.Intent.ID = c.NextID
 	if _, err := o.proposer.Commit(ctx, ledger.Command{Decline: cmd}); err != nil {
-		o.log.Warn("outage not recorded", "cluster", o.cluster, "primary", cmd.Intent.From, "error", err)
+		o.log.Warn("outage not recorded", "primary", cmd.Intent.From, "error", err)
 	}
 }
 
@@ -87,8 +87,8 @@ func (o *outages) noteSuppressed(ctx context.Context, c *failover.Case, v *failo
 	}
 	_, err := o.proposer.Commit(ctx, ledger.Command{Decline: cmd})
 	if o.suppressed = err == nil; err != nil {
-		o.log.Warn("suppressed failover not recorded", "cluster", o.cluster, "primary", in.From, "error", err)
+		o.log.Warn("suppressed failover not recorded", "primary", in.From, "error", err)
 		return
 	}
-	o.log.Warn("failover suppressed", "cluster", o.cluster, "from", in.From, "to", in.To, "reason", why)
+	o.log.Warn("failover suppressed", "from", in.From, "to", in.To, "reason", why)
 }

@@ -54,12 +54,11 @@ func (p *preparer) prepare(ctx context.Context, r *failover.Request) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
 	defer cancel()
-	if tester := p.tester; tester != nil {
+	if p.tester != nil {
 		bounded, cancel := context.WithTimeout(ctx, askClients)
 		defer cancel()
-		if uses, err := tester.RemembersInsertIDs(bounded, c.Snapshot.Route.Writer); uses || err != nil {
-			p.log.Info("sessions that inserted keep their connection", "cluster", p.cluster,
-				"uses_last_insert_id", uses, "error", err)
+		if uses, err := p.tester.RemembersInsertIDs(bounded, c.Snapshot.Route.Writer); uses || err != nil {
+			p.log.Info("sessions that inserted keep their connection", "uses_last_insert_id", uses, "error", err)
 			return true
 		}
 	}
@@ -79,7 +78,7 @@ func (p *preparer) withdrawReads(ctx context.Context, c *failover.Case, in *fail
 		Cluster: p.cluster, Expect: route.Epoch, Writer: route.Writer, Readers: readers,
 	}})
 	if err != nil {
-		p.log.Warn("read replicas not committed", "cluster", p.cluster, "error", err)
+		p.log.Warn("read replicas not committed", "error", err)
 		return route.Epoch
 	}
 	p.awaitReady(ctx, c.Request)
@@ -150,13 +149,12 @@ func mayCatchUp(c *failover.Case, a topology.Addr) bool {
 // policy's switchover.drain. After the pause, the remaining transactions get the same time before
 // Remora ends their sessions.
 func (p *preparer) awaitShortTransactions(ctx context.Context, in *failover.Intent) {
-	tester := p.tester
-	if in.Kind != failover.KindSwitchover || tester == nil {
+	if in.Kind != failover.KindSwitchover || p.tester == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, p.cfg.Clusters[p.cluster].Policy.Switchover.Drain.D())
 	defer cancel()
-	if err := tester.AwaitShortTransactions(ctx, in.From); err != nil {
-		p.log.Info("pausing writes during a long transaction", "cluster", p.cluster, "instance", in.From, "reason", err)
+	if err := p.tester.AwaitShortTransactions(ctx, in.From); err != nil {
+		p.log.Info("pausing writes during a long transaction", "instance", in.From, "reason", err)
 	}
 }

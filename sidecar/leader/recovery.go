@@ -186,8 +186,7 @@ func (r *recovery) commitStep(ctx context.Context, c *failover.Case, step failov
 		res.Error = fmt.Sprintf("commit %s: %v", step, err)
 		return res
 	}
-	r.log.Info("step committed", "cluster", r.cluster, "step", step.String(), "epoch", out.Epoch, "took", res.Took,
-		"why", step.Reason)
+	r.log.Info("step committed", "step", step.String(), "epoch", out.Epoch, "took", res.Took, "why", step.Reason)
 	return res
 }
 
@@ -246,7 +245,7 @@ func (r *recovery) abort(ctx context.Context, c *failover.Case) {
 	_, err := r.commit(ctx, c.Intent.ID, ledger.Command{Abort: &ledger.Abort{Cluster: r.cluster, IntentID: c.Intent.ID,
 		Reason: r.failureReason(failover.Step{})}})
 	if err != nil {
-		r.log.Warn("switchover not aborted", "cluster", r.cluster, "error", err)
+		r.log.Warn("switchover not aborted", "error", err)
 	}
 }
 
@@ -298,11 +297,10 @@ func (r *recovery) record(res failover.StepResult) {
 		return
 	}
 	if res.Error != "" {
-		r.log.Warn("step failed", "cluster", r.cluster, "step", res.Step.String(), "why", res.Step.Reason, "took", res.Took,
-			"error", res.Error)
+		r.log.Warn("step failed", "step", res.Step.String(), "why", res.Step.Reason, "took", res.Took, "error", res.Error)
 		return
 	}
-	r.log.Info("step done", "cluster", r.cluster, "step", res.Step.String(), "took", res.Took, "why", res.Step.Reason)
+	r.log.Info("step done", "step", res.Step.String(), "took", res.Took, "why", res.Step.Reason)
 }
 
 // newRecovery deletes the steps of the previous recovery.

@@ -165,12 +165,9 @@ func (f *refresher) askAboutDoubts(ctx context.Context, c *failover.Case) {
 func (f *refresher) waited(now time.Time, p *policy.Detection) map[topology.Addr]bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	var list map[topology.Addr]bool
+	list := map[topology.Addr]bool{}
 	for a, x := range f.doubts {
 		if !x.first.IsZero() && now.Sub(x.first) > p.Timeout.D() && now.Sub(x.since) > p.MaxAge.D()+p.Timeout.D() {
-			if list == nil {
-				list = map[topology.Addr]bool{}
-			}
 			list[a] = true
 		}
 	}
@@ -216,15 +213,12 @@ func (f *refresher) askReaders(ctx context.Context, c *failover.Case) {
 // leader could examine them. The caller calls end.
 func (f *refresher) takeTurn(ctx context.Context) (end func()) {
 	f.readInTurn = false
-	if !f.survey.shared() || f.hasRoute() {
-		return func() {}
+	if f.survey.shared() && !f.hasRoute() {
+		if end, ok := f.activity.adopting.Take(ctx); ok {
+			return end
+		}
 	}
-	select {
-	case f.activity.adopting <- struct{}{}:
-		return func() { <-f.activity.adopting }
-	case <-ctx.Done():
-		return func() {}
-	}
+	return func() {}
 }
 
 // readAgain makes the sidecars read a cluster without a route, and waits for the answers. It

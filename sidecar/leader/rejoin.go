@@ -130,7 +130,7 @@ func (j *rejoiner) acceptRestored(ctx context.Context, r api.RejoinRequest, refu
 		Instance: r.Instance}}); err != nil {
 		return "", fmt.Errorf("%s: could not record that the data on %s is complete: %w", j.cluster, r.Instance, err)
 	}
-	j.log.Warn("operator confirmed the restored data", "cluster", j.cluster, "instance", r.Instance, "by", r.By)
+	j.log.Warn("operator confirmed the restored data", "instance", r.Instance, "by", r.By)
 	return fmt.Sprintf("the data on %s is now marked as complete; ", r.Instance), nil
 }
 
@@ -163,15 +163,14 @@ func (j *rejoiner) runRejoin(ctx context.Context, r api.RejoinRequest, steps []f
 		res := j.runStep(ctx, step)
 		reply.Steps = append(reply.Steps, res)
 		if res.Error != "" {
-			j.log.Warn("rejoin step failed", "cluster", j.cluster, "step", step.String(), "why", step.Reason, "by", r.By,
+			j.log.Warn("rejoin step failed", "step", step.String(), "why", step.Reason, "by", r.By,
 				"took", res.Took, "error", res.Error)
 			if !step.Optional {
 				return errors.New(res.Error)
 			}
 			return nil
 		}
-		j.log.Info("rejoin step done", "cluster", j.cluster, "step", step.String(), "why", step.Reason, "by", r.By,
-			"took", res.Took)
+		j.log.Info("rejoin step done", "step", step.String(), "why", step.Reason, "by", r.By, "took", res.Took)
 		return nil
 	}
 	steps, err := j.readyClone(ctx, steps)
@@ -248,8 +247,7 @@ const readyCloneTime = 9 * time.Second
 // readyClone checks that both servers support the clone. If the chosen donor does not, it uses the
 // primary instead.
 func (j *rejoiner) readyClone(ctx context.Context, steps []failover.Step) ([]failover.Step, error) {
-	examiner := j.examiner
-	if examiner == nil || j.cfg.Clusters[j.cluster].Policy.Clone.Command != "" {
+	if j.examiner == nil || j.cfg.Clusters[j.cluster].Policy.Clone.Command != "" {
 		return steps, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, readyCloneTime)
@@ -259,10 +257,10 @@ func (j *rejoiner) readyClone(ctx context.Context, steps []failover.Step) ([]fai
 		if step.Act != failover.Clone {
 			continue
 		}
-		target, donor := examiner.Examine(ctx, step.Target), examiner.Examine(ctx, step.Source)
+		target, donor := j.examiner.Examine(ctx, step.Target), j.examiner.Examine(ctx, step.Source)
 		why := doctor.WhyNoClone(&target, &donor)
 		if primary := j.raft.State().Clusters[j.cluster].Route.Writer; why != "" && step.Source != primary {
-			if donor = examiner.Examine(ctx, primary); doctor.WhyNoClone(&target, &donor) == "" {
+			if donor = j.examiner.Examine(ctx, primary); doctor.WhyNoClone(&target, &donor) == "" {
 				steps[n].Reason, steps[n].Source, why = strings.TrimSuffix(step.Reason, string(step.Source))+string(primary),
 					primary, ""
 			}

@@ -125,14 +125,11 @@ func (r *repairs) run(ctx context.Context, policy policy.Repair, m *runningRepai
 	}
 	switch {
 	case broken:
-		r.log.Info("repair cancelled for a recovery", "cluster", r.cluster, "step", m.step.String(), "why", m.step.Reason,
-			"error", res.Error)
+		r.log.Info("repair cancelled for a recovery", "step", m.step.String(), "why", m.step.Reason, "error", res.Error)
 	case res.Error != "":
-		r.log.Warn("repair failed", "cluster", r.cluster, "step", m.step.String(), "why", m.step.Reason, "attempt", tried,
-			"error", res.Error)
+		r.log.Warn("repair failed", "step", m.step.String(), "why", m.step.Reason, "attempt", tried, "error", res.Error)
 	default:
-		r.log.Info("repair done", "cluster", r.cluster, "step", m.step.String(), "why", m.step.Reason, "attempt", tried,
-			"took", res.Took)
+		r.log.Info("repair done", "step", m.step.String(), "why", m.step.Reason, "attempt", tried, "took", res.Took)
 	}
 	return res.Error
 }
@@ -196,8 +193,7 @@ func (r *repairs) awaitEnd(ctx context.Context, a topology.Addr) error {
 		case <-m.ended:
 		case <-ctx.Done():
 			return fmt.Errorf("the repair %q was cancelled but has not stopped; check whether the server is responding: %w",
-				m.step,
-				ctx.Err())
+				m.step, ctx.Err())
 		}
 	}
 	return nil

@@ -52,8 +52,7 @@ func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) erro
 	if e.cfg.DataDir == "" {
 		return errors.New("the transactions cannot be saved, because data_dir is not configured on " + e.cfg.Node)
 	}
-	rescuer := e.rescuer
-	if rescuer == nil {
+	if e.rescuer == nil {
 		return errors.New("this sidecar cannot read binary logs")
 	}
 	dir, err := filepath.Abs(filepath.Join(e.cfg.DataDir, RescuedDir))
@@ -78,7 +77,7 @@ func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) erro
 		if _, err := io.WriteString(w, e.rescueHeader(step)); err != nil {
 			return err
 		}
-		saved, err := rescuer.SaveTransactions(ctx, step.Target, step.Until, w, limit)
+		saved, err := e.rescuer.SaveTransactions(ctx, step.Target, step.Until, w, limit)
 		if err != nil {
 			return err
 		}
@@ -112,21 +111,21 @@ func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) erro
 		return fmt.Errorf("the transactions from %s were saved in %s, but Remora could not record this: %w", step.Target,
 			r.File, err)
 	}
-	e.log.Warn("extra transactions saved", "cluster", e.cluster, "instance", step.Target, "set", step.Until.String(),
+	e.log.Warn("extra transactions saved", "instance", step.Target, "set", step.Until.String(),
 		"file", r.File, "note", r.Note)
 	if !r.IsComplete() {
-		return fmt.Errorf("they are %s", r)
+		return fmt.Errorf("the transactions are %s", r)
 	}
 	return nil
 }
 
 func (e *extraTransactions) rescueHeader(step failover.Step) string {
 	primary := e.raft.State().Clusters[e.cluster].Route.Writer
-	return fmt.Sprintf(`-- Transactions of %s, cluster %s, that primary %s does not have:
+	return fmt.Sprintf(`-- Transactions on %s (cluster %s) that primary %s does not have:
 -- %s
 -- Read from its binary logs at %s by %s (Remora %s).
--- They were applied nowhere else. Compare each with what the primary has now, and run what is wanted
--- there, with the mysql client. Where the row has changed since, an UPDATE or DELETE matches nothing.
+-- No other server has applied them. Compare each one with the primary's data, and run those that you
+-- need on the primary with the mysql client. An UPDATE or DELETE skips a row that has changed since.
 SET NAMES utf8mb4;
 SET time_zone='+00:00', sql_mode='NO_AUTO_VALUE_ON_ZERO';
 `, step.Target, e.cluster, primary, step.Until, time.Now().UTC().Format(time.RFC3339), e.cfg.Node, e.version)
@@ -177,22 +176,21 @@ func (ctl *Controller) expireRescues(ctx context.Context, c *failover.Case) bool
 	_, err := ctl.Proposer.Commit(ctx, ledger.Command{ExpireRescues: &ledger.ExpireRescues{Cluster: ctl.cluster,
 		Files: files}})
 	if err != nil {
-		ctl.Log.Warn("obsolete files not recorded", "cluster", ctl.cluster, "error", err)
+		ctl.Log.Warn("obsolete files not recorded", "error", err)
 	}
 	return err == nil
 }
 
 // discard reverts the transactions of a step.
 func (e *extraTransactions) discard(ctx context.Context, step failover.Step) error {
-	rescuer := e.rescuer
-	if rescuer == nil {
+	if e.rescuer == nil {
 		return errors.New("this sidecar cannot read binary logs")
 	}
-	done, err := rescuer.Discard(ctx, step.Target, step.Until, false)
+	done, err := e.rescuer.Discard(ctx, step.Target, step.Until, false)
 	if err != nil {
 		return err
 	}
-	e.log.Warn("extra transactions reverted", "cluster", e.cluster, "instance", step.Target,
+	e.log.Warn("extra transactions reverted", "instance", step.Target,
 		"set", step.Until.String(), "transactions", done.Transactions, "rows", done.Rows)
 	return nil
 }

@@ -19,10 +19,8 @@ import (
 	"github.com/remora-ha/remora/sidecar/monitor"
 )
 
-const (
-	// MaxParallelRequests limits the simultaneous requests to other nodes.
-	MaxParallelRequests = 32
-)
+// MaxParallelRequests limits the simultaneous requests to other nodes.
+const MaxParallelRequests = 32
 
 // survey combines what all sidecars reported about the clusters.
 type survey struct {

@@ -37,8 +37,8 @@ func New(deps Dependencies, number uint64) *Term {
 	t.termState = termState{
 		Proposer: consensus.Proposer{Raft: deps.Ports.Consensus},
 		Evidence: heartbeat.NewEvidence(deps.Config.Lease, deps.Ports.Clock().Boot),
-		activity: newActivity(), unreachable: &unreachableInstances{}, handover: &atomic.Pointer[string]{},
-		ended: make(chan struct{}),
+		activity: newActivity(), handover: &atomic.Pointer[string]{}, ended: make(chan struct{}),
+		unreachable: &unreachableInstances{of: map[string]map[string][]topology.Addr{}},
 	}
 	t.Proposer.Readable = func() int { return t.Evidence.LedgerVersion(deps.Config.NodeNames(), time.Now()) }
 	t.Evidence.ClusterOf = deps.Observer.ClusterOf

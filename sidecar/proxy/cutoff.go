@@ -13,6 +13,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/hooks"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
@@ -114,10 +115,7 @@ type command struct {
 }
 
 func (c command) run(ctx context.Context, do, cluster string, servers []topology.Addr) error {
-	names := make([]string, len(servers))
-	for i, s := range servers {
-		names[i] = string(s)
-	}
+	names := xslices.Map(servers, func(s topology.Addr) string { return string(s) })
 	r := hooks.Runner{}.Run(ctx, hooks.Command{Args: c.args, Timeout: c.timeout, Env: []string{
 		"REMORA_DO=" + do, "REMORA_CLUSTER=" + cluster, "REMORA_SERVERS=" + strings.Join(names, " "),
 	}})

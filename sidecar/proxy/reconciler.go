@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -302,9 +303,7 @@ func (k *reconciler) report(p topology.Proxy) {
 // setState publishes the state of ProxySQL, which the sidecar then reports to the leader.
 func (k *reconciler) setState(p topology.Proxy) {
 	p.Node, p.LedgerEpoch, p.CutoffMethod = k.Config.Node, k.ledgerEpoch, k.cut.Method
-	if p.Error == "" {
-		p.Error = k.unsaved
-	}
+	p.Error = cmp.Or(p.Error, k.unsaved)
 	k.States.set(k.cluster, p)
 }
 

@@ -83,7 +83,7 @@ func (c *checker) imported(spec *ast.ImportSpec) {
 			c.breaks(spec, "%s imports %s; it may import %s", c.who(), own, c.may())
 		}
 	case strings.Contains(strings.Split(p, "/")[0], "."):
-		if !begins(c.imports, p) && !(c.test && begins(c.tests+" "+everyTest, p)) {
+		if !begins(c.imports+" "+everywhere, p) && !(c.test && begins(c.tests+" "+everyTest, p)) {
 			c.breaks(spec, "%s imports %s; it may import %s", c.who(), p, c.may())
 		}
 	case c.pure && !c.test:

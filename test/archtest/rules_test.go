@@ -16,6 +16,7 @@ var rules = []rule{
 	// The model and the decisions. Each imports only those above it.
 	{pkg: "failover/gtid", pure: true, tests: "test/lab"},
 	{pkg: "failover/phrase", pure: true},
+	{pkg: "internal/xslices", pure: true},
 	{pkg: "failover/topology", pure: true, imports: "failover/gtid failover/phrase"},
 	{pkg: "failover/policy", pure: true, imports: "failover/topology"},
 	{pkg: "failover", pure: true, imports: "failover/gtid failover/phrase failover/policy failover/topology"},
@@ -245,6 +246,9 @@ var rules = []rule{
 
 // model is the packages that define the data of a cluster.
 const model = "failover/gtid failover/phrase failover/topology failover/policy failover "
+
+// everywhere is what all packages may import besides.
+const everywhere = "internal/xslices"
 
 // everyTest is what all test files may import besides.
 const everyTest = "github.com/google/go-cmp pgregory.net/rapid go.uber.org/goleak"

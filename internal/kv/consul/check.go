@@ -1,6 +1,7 @@
 package consul
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -19,9 +20,7 @@ const impossibleIndex = math.MaxInt64
 // of the token first.
 func (p *Publisher) Check(ctx context.Context, clusters []string) doctor.Store {
 	s := doctor.Store{Name: p.cfg.Name, Agent: p.cfg.Address, Epochs: map[string]uint64{}}
-	if s.Name == "" {
-		s.Name = p.cfg.Address
-	}
+	s.Name = cmp.Or(s.Name, p.cfg.Address)
 	ctx, end := p.bound(ctx)
 	defer end()
 	for _, cluster := range clusters {

@@ -1,6 +1,7 @@
 package consul
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -54,12 +55,8 @@ func New(cfg Config) (*Publisher, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	if cfg.Timeout == 0 {
-		cfg.Timeout = DefaultTimeout
-	}
-	if cfg.Wait == 0 {
-		cfg.Wait = DefaultWait
-	}
+	cfg.Timeout = cmp.Or(cfg.Timeout, DefaultTimeout)
+	cfg.Wait = cmp.Or(cfg.Wait, DefaultWait)
 	client, wire, err := newClient(cfg)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", cfg.where(), err)
@@ -127,9 +124,7 @@ func (p *Publisher) Publish(ctx context.Context, d topology.Document) (Result, e
 // Show compares without any change. Errors: those of Publish, except ErrStale and ErrConflict.
 func (p *Publisher) Show(ctx context.Context, d topology.Document) (topology.Stored, error) {
 	s := topology.Stored{Store: p.cfg.Name}
-	if s.Store == "" {
-		s.Store = p.cfg.Address
-	}
+	s.Store = cmp.Or(s.Store, p.cfg.Address)
 	what := "read " + d.Cluster
 	if err := check(d); err != nil {
 		return s, fmt.Errorf("%s: %s: %w", p.cfg.where(), what, err)

@@ -203,3 +203,30 @@ func FuzzJSON(f *testing.F) {
 		bounded(t, func() { _, _ = readAll(streamOf(bytes.NewReader(bytesOfPackets(events...)))) })
 	})
 }
+
+// BenchmarkDamagedRows measures what the checks of rows add to the library. It replaces each byte
+// of a row by each other value, and counts the damaged rows that the library decodes without an
+// error although the checks reject them. A memory limit would not stop these rows from being saved
+// or reverted.
+func BenchmarkDamagedRows(b *testing.B) {
+	table := &replication.TableMapEvent{ColumnCount: 3, ColumnMeta: []uint16{18 << 8, 16, 2},
+		ColumnType: []byte{gomysql.MYSQL_TYPE_NEWDECIMAL, gomysql.MYSQL_TYPE_VARCHAR, gomysql.MYSQL_TYPE_BLOB}}
+	const row = "\x00" + "\x80\x00\x00\x01\x00\x00\x00\x02" + "\x03abc" + "\x02\x00de"
+	var rejected, unnoticed float64
+	for b.Loop() {
+		rejected, unnoticed = 0, 0
+		for n := range 256 * len(row) {
+			data := []byte(row)
+			data[n/256] = byte(n)
+			e := &replication.RowsEvent{Table: table, ColumnCount: table.ColumnCount, ColumnBitmap1: []byte{0xff}}
+			if _, err := changeSize(e, data); err == nil {
+				continue
+			}
+			if rejected++; e.DecodeData(0, data[:len(row):len(row)]) == nil {
+				unnoticed++
+			}
+		}
+	}
+	b.ReportMetric(rejected, "rejected")
+	b.ReportMetric(unnoticed, "unnoticed-by-library")
+}

@@ -29,9 +29,7 @@ func (r *transactionReader) addRows(ctx context.Context, e *replication.RowsEven
 		}
 		data = data[size:]
 		c := changeOf(e.Type(), t, images)
-		if c.note == "" {
-			c.note = r.note
-		}
+		c.note = cmp.Or(c.note, r.note)
 		if r.Revert {
 			c.do = ""
 		} else {
@@ -143,9 +141,7 @@ func (i *image) skip(columns []int) {
 	for _, k := range columns {
 		i.skipped[k] = true
 	}
-	if i.fixed == "" {
-		i.fixed = "the binary log has only partial row images for " + i.table.name + " (binlog_row_image)"
-	}
+	i.fixed = cmp.Or(i.fixed, "the binary log has only partial row images for "+i.table.name+" (binlog_row_image)")
 }
 
 func (i image) insert() string {

@@ -55,10 +55,7 @@ func (t *Transaction) IsIdle() bool {
 func (t *Transaction) SQL() (text []byte, notes []string) {
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "\n-- %s, %s, server id %d\n", t.ID, t.at.Format("2006-01-02 15:04:05 UTC"), t.server)
-	rows := false
-	for _, c := range t.Changes {
-		rows = rows || c.Table != ""
-	}
+	rows := slices.ContainsFunc(t.Changes, func(c Change) bool { return c.Table != "" })
 	if rows {
 		b.WriteString("BEGIN;\n")
 	}

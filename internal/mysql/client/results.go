@@ -15,8 +15,7 @@ var (
 	// errStalled is returned if only a part of the results arrived in time.
 	errStalled  = errors.New("the server sent a partial response and then stalled")
 	errTooLarge = fmt.Errorf("%w: the response exceeds the limit of %d results, %d rows per result or %d values",
-		sqltext.ErrMalformed,
-		resultLimit, rowLimit, cellLimit)
+		sqltext.ErrMalformed, resultLimit, rowLimit, cellLimit)
 )
 
 // readResults reads all results of an answer as text. With an error it returns the complete ones.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // The names of the parts, which also appear in messages.
@@ -82,10 +83,7 @@ func EventName(e sqltext.Row) string { return fmt.Sprintf("%s.%s", e["db"], e["n
 
 // EventNames returns sorted names.
 func EventNames(events sqltext.Result) []string {
-	names := make([]string, 0, len(events))
-	for _, e := range events {
-		names = append(names, EventName(e))
-	}
+	names := xslices.Map(events, EventName)
 	slices.Sort(names)
 	return names
 }
@@ -93,10 +91,9 @@ func EventNames(events sqltext.Result) []string {
 // attached reads SHOW SLAVE HOSTS or SHOW REPLICAS. It omits replicas that do not report their
 // host.
 func attached(lines sqltext.Result) []topology.Addr {
-	var addrs []topology.Addr
-	for _, line := range lines {
-		addrs = append(addrs, line.Addr("Host", "Port"))
-	}
+	addrs := xslices.Map(lines, func(line sqltext.Row) topology.Addr {
+		return line.Addr("Host", "Port")
+	})
 	return topology.SortAddrs(addrs)
 }
 
