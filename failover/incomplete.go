@@ -33,9 +33,10 @@ const (
 // String says what happened, as part of a sentence.
 func (r IncompleteReason) String() string {
 	return map[IncompleteReason]string{
-		HistoryShortened:       "the GTID history was reset",
-		OwnTransactionsSkipped: "it lost transactions that have its own server_id, and a replica skips those",
-		LogWasClosed:           "the binary log was closed",
-		LogWasFiltered:         "the binary log excluded some databases",
+		HistoryShortened: "the GTID history was reset",
+		OwnTransactionsSkipped: "it lost transactions that have its own server_id, and a replica does not fetch such " +
+			"transactions again",
+		LogWasClosed:   "the binary log was closed",
+		LogWasFiltered: "the binary log excluded some databases",
 	}[r]
 }

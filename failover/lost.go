@@ -71,7 +71,7 @@ func (r *Recovery) lossInWords(d policy.Durability) Loss {
 	case r.Outcome == InProgress:
 		return Loss{Summary: "not known yet"}
 	case isFailover && r.Intent.Forced:
-		return Loss{Summary: "no known loss, but the failover was forced"}
+		return Loss{Summary: "no loss is known, but the failover was forced"}
 	case isFailover || r.Intent.Kind == KindOutage:
 		return Loss{Summary: "nothing known"}
 	}

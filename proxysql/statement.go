@@ -38,8 +38,7 @@ type guards []guard
 // row returns the guard as an SQL row. The row starts with the hostgroup, if one is given.
 func (g guard) row(hostgroup ...int) string {
 	return "(" + strings.Join(append(xslices.Map(hostgroup, strconv.Itoa), literal(g.cluster),
-		strconv.FormatUint(g.epoch, 10),
-		literal(g.ticket)), ", ") + ")"
+		strconv.FormatUint(g.epoch, 10), literal(g.ticket)), ", ") + ")"
 }
 
 // rows returns the guards as SQL rows.

@@ -74,8 +74,8 @@ func (a *accessReload) wrongMembers() (list []string) {
 	members := a.ports.Consensus.Stats().Peers
 	for _, n := range a.cfg.Nodes {
 		if len(members) > 0 && !slices.ContainsFunc(members, func(p consensus.Peer) bool { return p.Name == n.Name }) {
-			list = append(list, fmt.Sprintf("%s is configured on %s, but it is not a member of the fleet: follow \"Add or "+
-				"remove a sidecar\" in docs/operations.md", n.Name, a.cfg.Node))
+			list = append(list, fmt.Sprintf("%s is configured on %s, but it is not a member of the Raft cluster: follow \"Add "+
+				"or remove a sidecar\" in docs/operations.md", n.Name, a.cfg.Node))
 		}
 	}
 	return list
@@ -117,7 +117,7 @@ func (a *accessReload) updateAccess() error {
 		return err
 	}
 	if settings.Method == (access.Method{}) && a.ports.Fleet.Encrypted() {
-		return errors.New("secret and tls were removed; restart the sidecar to run without encryption")
+		return errors.New("the secret and tls settings were removed; restart the sidecar to run without encryption")
 	}
 	return a.ports.Fleet.Update(settings)
 }

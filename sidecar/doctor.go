@@ -202,7 +202,7 @@ func (s *Sidecar) ApplyFix(ctx context.Context, r api.FixRequest) (api.FixReply,
 	allowed := doctor.Examine(facts).Fixes()
 	reply := api.FixReply{Results: []api.FixResult{}}
 	for _, fix := range r.Fixes {
-		err := errors.New("skipped, because the problem is gone or now needs a different fix; run the command again")
+		err := errors.New("skipped, because the problem no longer exists or needs a different fix; run the command again")
 		if slices.ContainsFunc(allowed, fix.Same) {
 			err = t.ApplyFix(ctx, fix, facts)
 		}

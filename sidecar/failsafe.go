@@ -54,7 +54,7 @@ func (f *failsafe) renewWithoutLeader(ctx context.Context) {
 		if left <= 0 || left > ttl/2 {
 			continue
 		}
-		now := "the proxy keeps its route, because all nodes confirm that there is no leader"
+		now := "the proxy keeps routing writes, because all nodes confirm that there is no leader"
 		if err := f.confirmAll(ctx); err != nil {
 			now = fmt.Sprintf("the proxy will be fenced when the lease expires: %v", err)
 		}
@@ -70,7 +70,7 @@ func (f *failsafe) confirmAll(ctx context.Context) error {
 	state := f.ports.Consensus.State()
 	for name := range state.Nodes {
 		if _, ok := f.cfg.Member(name); !ok {
-			return fmt.Errorf("node %s is registered but missing from this node's configuration, so it cannot be contacted",
+			return fmt.Errorf("node %s is registered but missing from this node's configuration, so this node cannot contact it",
 				name)
 		}
 	}
@@ -142,5 +142,5 @@ func (f *failsafe) newerEpoch(epochs map[string]uint64) string {
 	if i < 0 {
 		return ""
 	}
-	return fmt.Sprintf("it has the newer epoch %d for cluster %s", state.Clusters[names[i]].Desired().Epoch, names[i])
+	return fmt.Sprintf("it has a newer epoch (%d) for cluster %s", state.Clusters[names[i]].Desired().Epoch, names[i])
 }

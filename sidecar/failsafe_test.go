@@ -84,7 +84,7 @@ func TestFailsafeNeedsTheConfirmationOfEveryNode(t *testing.T) {
 		"n3 does not confirm: its lease.failsafe is off": func(_ *testing.T, _ follower, others map[string]*Sidecar) {
 			others["n3"].cfg.Lease.Failsafe = false
 		},
-		"n3 does not confirm: it has the newer epoch 3 for cluster main": func(t *testing.T, f follower, others map[string]*Sidecar) {
+		"n3 does not confirm: it has a newer epoch (3) for cluster main": func(t *testing.T, f follower, others map[string]*Sidecar) {
 			ahead := fake.NewRaft("")
 			ahead.Copy = f.raft.State().Clone()
 			others["n3"].ports.Consensus = ahead

@@ -37,14 +37,14 @@ func join(ctx context.Context, cfg *config.Config, agents []publish.Agent, log *
 			if err = config.CheckNodes(cfg, nodes); err == nil {
 				return nodes, nil
 			}
-			return nil, fmt.Errorf("read %s: %w; remove the file to join again", file, err)
+			return nil, fmt.Errorf("read %s: %w; to join again, delete this file", file, err)
 		}
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
 			return nil, err
 		}
 		if err == nil {
-			return nil, fmt.Errorf("%s does not list %s with the addresses under `join`; remove the file to join again", file,
-				cfg.Node)
+			return nil, fmt.Errorf("%s has no entry for node %s that matches the `join` addresses in the configuration. To "+
+				"join again, delete this file", file, cfg.Node)
 		}
 	}
 	for lastState := ""; ; {
@@ -57,7 +57,7 @@ func join(ctx context.Context, cfg *config.Config, agents []publish.Agent, log *
 			return nodes, nil
 		case err == nil && len(nodes) > cfg.Join.Expect:
 			return nil, fmt.Errorf("join: %d sidecars are registered as service %s, but %d are expected: %s; deregister those "+
-				"from other fleets, or correct join.expect", len(nodes), cfg.Join.Service, cfg.Join.Expect, names(nodes))
+				"that belong to other installations, or correct join.expect", len(nodes), cfg.Join.Service, cfg.Join.Expect, names(nodes))
 		case err == nil:
 			err = fmt.Errorf("%d of %d sidecars have registered: %s", len(nodes), cfg.Join.Expect, names(nodes))
 		}
@@ -139,7 +139,7 @@ func readNodes(file string) (nodes []config.Node, err error) {
 		return nil, err
 	}
 	if err := json.Unmarshal(raw, &nodes); err != nil {
-		return nil, fmt.Errorf("read %s: %w; remove the file to join again", file, err)
+		return nil, fmt.Errorf("read %s: %w; to join again, delete this file", file, err)
 	}
 	return nodes, nil
 }

@@ -86,7 +86,7 @@ func TestJoinErrors(t *testing.T) {
 	file := filepath.Join(cfg.DataDir, "nodes.json")
 	for text, want := range map[string]string{
 		"[{":                                 "remove the file to join again",
-		`[{"Name":"a","Raft":"10.9.9.9:1"}]`: "does not list a with the addresses under `join`",
+		`[{"Name":"a","Raft":"10.9.9.9:1"}]`: "has no entry for node a that matches the `join`",
 	} {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)

@@ -19,7 +19,7 @@ var (
 	buildInfo = metric.Gauge("build_info", "Always 1. The label is the version of Remora.", "version")
 	nodeReady = metric.Gauge("node_ready", "1 if /health/ready returns 200, otherwise 0.")
 	nodeAble  = metric.Gauge("node_can_lead",
-		"0 if a disk or ledger failure prevents this node from leading or voting, otherwise 1.")
+		"1 if this node can vote and become the leader. 0 if a disk or ledger failure prevents this.")
 	dataDirFree = metric.Gauge("data_dir_free_bytes", "Free space on the file system that holds data_dir.")
 )
 

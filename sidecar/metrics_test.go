@@ -40,7 +40,9 @@ func metricsTable(s *Sidecar) string {
 	}
 	described := regexp.MustCompile(`fqName: "(\w+)", help: (".*"), constLabels: \{\}, variableLabels: \{([^}]+)\}`)
 	counters := make(chan *prometheus.Desc, 100)
-	s.counters.Describe(counters)
+	for _, c := range s.counters.Collectors() {
+		c.Describe(counters)
+	}
 	close(counters)
 	for d := range counters {
 		m := described.FindStringSubmatch(d.String())

@@ -222,7 +222,7 @@ func (s *Sidecar) Run(ctx context.Context) error {
 
 // ErrLeftFleet says that this node left the fleet because its disk hung while it was the leader.
 // The disk answers again, so the process must be restarted.
-var ErrLeftFleet = errors.New("this node left the fleet because its disk was hung; the disk has recovered, so " +
+var ErrLeftFleet = errors.New("this node left the Raft cluster because its disk was hung. The disk has recovered; " +
 	"restart the sidecar")
 
 // lead runs the terms of this node one after the other. It returns when ctx ends, or with

@@ -104,7 +104,7 @@ func (c Config) Validate() error {
 			errs = append(errs, fmt.Errorf("templates: "+format, args...))
 		}
 	}
-	say(c.Source == "", "no template is set; use a file or %s", HAProxy)
+	say(c.Source == "", "no template is set; specify a template file or %s", HAProxy)
 	say(c.Destination == "", "no destination")
 	say(c.Destination != "" && filepath.Base(c.Destination) != c.Destination && !filepath.IsAbs(c.Destination),
 		"destination %q: expected an absolute path", c.Destination)

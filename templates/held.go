@@ -66,10 +66,10 @@ func checkAssignments(file, inPlace []Assignment, committed map[string]Assignmen
 		case ok && (a.Epoch < want.Epoch || a.Epoch == want.Epoch && a.Writer != want.Writer):
 			return fmt.Sprintf("for cluster %s, Consul has %s, but Remora has committed %s", a.Cluster, a, want), false
 		case ok && a.Epoch > want.Epoch && why == "":
-			why = fmt.Sprintf("for cluster %s, Consul has %s, but this node's ledger only has %s", a.Cluster, a, want)
+			why = fmt.Sprintf("for cluster %s, Consul has %s, but this node's ledger is still at %s", a.Cluster, a, want)
 		case !ok && a.Epoch < has.Epoch:
 			return fmt.Sprintf(
-				"for cluster %s, Consul has %s, which is older than %s in the file; if Consul was reset, delete the file",
+				"for cluster %s, Consul has %s, but the file has the newer %s. If Consul was reset, delete the file",
 				a.Cluster, a, has), false
 		}
 	}

@@ -48,7 +48,7 @@ func TestAClusterThatIsLeftOut(t *testing.T) {
 func TestAnOlderFileAfterARestart(t *testing.T) {
 	for name, test := range map[string]struct{ key, value, want string }{
 		"older":    {"mysql/master/main/remora", first(), "10.0.0.1:3306 at epoch 42, which is older than 10.0.0.2:3306 at epoch 43"},
-		"nonsense": {"mysql/master/main/remora", "nonsense", "in the file; if Consul was reset"},
+		"nonsense": {"mysql/master/main/remora", "nonsense", "If Consul was reset"},
 		"emptied":  {"mysql/master/other/haproxy/writer_port", "7000", "no clusters"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -85,7 +85,7 @@ func TestConsulAheadOfTheLedger(t *testing.T) {
 	b.kv.set("mysql/master/main/remora", document("main", 44, "open", "10.0.0.3:3306"))
 	s := b.awaits(templates.RouteMismatch)
 	if !strings.Contains(s.Message, "10.0.0.3:3306 at epoch 44") ||
-		!strings.Contains(s.Message, "10.0.0.1:3306 at epoch 42 is committed") || !strings.Contains(b.file(), one) {
+		!strings.Contains(s.Message, "is still at 10.0.0.1:3306 at epoch 42") || !strings.Contains(b.file(), one) {
 		t.Errorf("it says %s", s.Message)
 	}
 	b.switchTo(templates.Assignment{Cluster: "main", Epoch: 44, Writer: "10.0.0.3:3306"})
@@ -151,7 +151,7 @@ func TestFrozenConsul(t *testing.T) {
 	b.until("the frozen Consul to be noticed", func() (bool, string) {
 		s := b.runner.Status()
 		return s.State == templates.NoConsul && strings.Contains(s.Message, "has not responded") &&
-			strings.Contains(s.Message, "epoch 43 is committed"), s.Message
+			strings.Contains(s.Message, "has committed 10.0.0.2:3306 at epoch 43"), s.Message
 	})
 	b.kv.change(func(m map[string]string) {
 		b.kv.frozen = false

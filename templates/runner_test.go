@@ -166,7 +166,7 @@ func TestFailingCheck(t *testing.T) {
 		[]byte(`grep -c writer "$1"; test "$1" = "$REMORA_FILE"; echo "line 7: not good" >&2; exit 3`), 0o600))
 	b.kv.set("mysql/master/main/remora", second())
 	s := b.awaits(templates.BadCheck)
-	if !strings.Contains(s.Message, "exit status 3") || !strings.Contains(s.Output, "line 7: not good") {
+	if !strings.Contains(s.Message, "exited with code 3") || !strings.Contains(s.Output, "line 7: not good") {
 		t.Errorf("the finding is %+v", s)
 	}
 	if !strings.Contains(b.file(), one) {
@@ -244,7 +244,7 @@ func TestHoldsBackWhatIsOlder(t *testing.T) {
 	b.contains(one)
 	must(t, b.runner.Switch(b.ctx, templates.Assignment{Cluster: "main", Epoch: 43, Writer: "10.0.0.2:3306"}))
 	b.kv.set("mysql/master/main/remora", document("main", 42, "open", "10.0.0.9:3306"))
-	if s := b.awaits(templates.RouteMismatch); !strings.Contains(s.Message, "10.0.0.2:3306 at epoch 43 is committed") {
+	if s := b.awaits(templates.RouteMismatch); !strings.Contains(s.Message, "has committed 10.0.0.2:3306 at epoch 43") {
 		t.Errorf("it says %s", s.Message)
 	}
 	b.kv.set("mysql/master/main/remora", "garbage")

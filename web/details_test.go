@@ -19,17 +19,17 @@ var phone = look{390, 844, true}
 func TestTheDialogNamesTheProxiesThatDelayASwitchover(t *testing.T) {
 	p := open(t, serve(t, partly()), "/ui/clusters/orders", desktop)
 	p.click("Switch over")
-	p.sees("This proxy can delay or prevent the switchover", "node3: Does not answer")
+	p.sees("This proxy can delay or prevent the switchover", "node3: Not responding")
 }
 
 // The list of nodes, the map of the cluster and the CLI use the same words.
 func TestAFaultOfAProxyHasOneName(t *testing.T) {
 	for fault, p := range map[string]topology.Proxy{
-		"Cut off":         {Hung: true, CutoffMethod: "stop"},
-		"Does not run":    {ProcessEnded: true},
-		"Does not answer": {Hung: true},
-		"Sidecar silent":  {Silent: true},
-		"Conflict":        {Conflict: "a scheduler"},
+		"Cut off":               {Hung: true, CutoffMethod: "stop"},
+		"Not running":           {ProcessEnded: true},
+		"Not responding":        {Hung: true},
+		"Sidecar not reporting": {Silent: true},
+		"Conflict":              {Conflict: "a scheduler"},
 	} {
 		s := partly()
 		p.Node, p.Epoch, p.Seen = "node3", 117, ago(0)
@@ -130,7 +130,7 @@ func TestTheFirstNumberOfLostTransactionsIsMarkedAsAnEstimate(t *testing.T) {
 	open(t, m, "/ui/history", desktop).sees(estimate)
 	open(t, m, "/ui/clusters/orders", phone).sees(estimate)
 	p := open(t, m, "/ui/recoveries/orders-16", desktop)
-	p.sees("Lost: "+estimate, "read 90ms ago")
+	p.sees("Lost: "+estimate, "last seen 90ms ago")
 	m.set(func(s *state) {
 		r.Lost = append(r.Lost,
 			failover.LostPart{Saved: &failover.SavedPart{Transactions: 5, IsComplete: true},
@@ -138,7 +138,7 @@ func TestTheFirstNumberOfLostTransactionsIsMarkedAsAnEstimate(t *testing.T) {
 		s.clusters["orders"].Last.Lost = r.Lost
 	})
 	p.sees("Lost: 5 transactions.", "saved as SQL")
-	if text := p.text(); strings.Contains(text, "read 90ms ago") {
+	if text := p.text(); strings.Contains(text, "last seen 90ms ago") {
 		t.Errorf("the estimate is still there:\n%s", text)
 	}
 }
@@ -190,7 +190,7 @@ func TestTheDoctorCountsEachProblemOnce(t *testing.T) {
 func TestTheDoctorNamesPausedClusters(t *testing.T) {
 	s := allHealthy()
 	s.report.Paused = []string{"analytics"}
-	open(t, serve(t, s), "/ui/doctor", desktop).sees("1 cluster is paused. Remora will not fail over these clusters.")
+	open(t, serve(t, s), "/ui/doctor", desktop).sees("1 cluster is paused. Automatic failover is off there.")
 }
 
 func TestTheLastReadingOfAServerBecomesOlder(t *testing.T) {
@@ -254,7 +254,7 @@ func TestARefusedFailoverIsNotAnnounced(t *testing.T) {
 	c.Findings = []failover.Finding{{Code: "DeadMaster", Priority: 1, Message: "dead", Recovery: failover.KindFailover}}
 	c.Refusals = []failover.Refusal{{Rule: "anti_flap", Message: "too soon", Remedy: "run `remora ack orders`"}}
 	s.clusters["orders"] = c
-	open(t, serve(t, s), "/ui/clusters/orders", desktop).sees("Remora starts no failover now.")
+	open(t, serve(t, s), "/ui/clusters/orders", desktop).sees("Remora will not start a failover now.")
 }
 
 func TestEqualFindingsAppearOnceWithTheirConsequences(t *testing.T) {
@@ -268,7 +268,7 @@ func TestEqualFindingsAppearOnceWithTheirConsequences(t *testing.T) {
 	}
 	s.clusters["orders"] = c
 	p := open(t, serve(t, s), "/ui/clusters/orders", desktop)
-	p.sees("Two are down", "As a result: Commits wait.")
+	p.sees("Two are down", "As a result: Commits are waiting.")
 	if n := strings.Count(p.text(), "refuses connections"); n != 1 {
 		t.Errorf("the details appear %d times", n)
 	}

@@ -36,8 +36,8 @@ func TestAFailoverInTheBrowser(t *testing.T) {
 	if err := primary.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	p.until("answers.some(([, text]) => text === 'No client of main can write')")
-	shown := eval[int64](p, "answers.find(([, text]) => text === 'No client of main can write')[0]")
+	p.until("answers.some(([, text]) => text === 'Clients of main cannot write')")
+	shown := eval[int64](p, "answers.find(([, text]) => text === 'Clients of main cannot write')[0]")
 	t.Logf("the page showed the killed primary after %s", time.UnixMilli(shown).Sub(killed))
 	lab.Must(t, f.Proxies[0].Thaw())
 	p.sees("Clients of main can write", "Failover to ")

@@ -42,7 +42,7 @@ func TestASwitchoverShowsTheDryRunFirst(t *testing.T) {
 	p.click("Switch over")
 	p.sees(
 		"Dry run: this switchover is possible",
-		"Not possible: db4:3306 is lagging too much. Wait until it has caught up.",
+		"Not possible: db4:3306 is lagging too much. Wait until the instance has caught up.",
 		"remora switchover orders --to db3:3306",
 	)
 	p.click("db1:3306")
@@ -103,7 +103,7 @@ func TestWithoutAConnectionNothingLooksGood(t *testing.T) {
 	p.sees("Clients can write in all 5 clusters")
 	m.CloseClientConnections()
 	m.Listener.Close()
-	p.sees("Not known whether clients can write", "Last answer", "Data below", "Not live")
+	p.sees("It is unknown whether clients can write", "Last answer", "Data below", "Not live")
 	const green = `[...document.querySelectorAll('main .st')].some(
 		e => getComputedStyle(e, '::before').backgroundColor === 'rgb(27, 119, 66)')`
 	if eval[bool](p, green) {

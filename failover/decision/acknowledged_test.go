@@ -55,23 +55,23 @@ func TestARestartMayHaveLostWhatWasAcknowledged(t *testing.T) {
 		why  string // empty: the failover starts
 	}{
 		{"nobody restarted", three().readAgo("a", minute), ""},
-		{"all restarted", three().readAgo("a", minute).restart(10*time.Second, "b", "c"), "b:3306 and c:3306 restarted after primary a:3306 was last seen"},
-		{"one of two restarted", three().readAgo("a", minute).restart(10*time.Second, "c"), "c:3306 restarted after"},
+		{"all restarted", three().readAgo("a", minute).restart(10*time.Second, "b", "c"), "b:3306 and c:3306 restarted around or after the time when primary a:3306 was last seen"},
+		{"one of two restarted", three().readAgo("a", minute).restart(10*time.Second, "c"), "c:3306 restarted around or after"},
 		{"they restarted long before", three().restart(minute, "b", "c"), ""},
-		{"they restarted just before", three().restart(time.Second, "b", "c"), "restarted after"},
+		{"they restarted just before", three().restart(time.Second, "b", "c"), "restarted around or after"},
 		{"they were read after their restart and before the primary was last seen", three().restart(time.Second, "b", "c").change("b", running).change("c", running), ""},
 		{"they were read after their restart, and lack what the primary had logged", three().restart(time.Second, "b", "c").change("b", running).change("c", running).
 			change("a", func(st *topology.State) {
 				st.Executed, st.Recent = gtid.MustParse("0-1-101"), gtid.MustParse("0-1-101")
-			}), "restarted after"},
+			}), "restarted around or after"},
 		{"one restarted that was not attached", three().readAgo("a", minute).restart(10*time.Second, "c").semi("a", func(s *topology.SemiSync) { s.Clients = 1 }).change("a", attachedTo("b")), ""},
-		{"the only one restarted that was attached", three().readAgo("a", minute).restart(10*time.Second, "c").semi("a", func(s *topology.SemiSync) { s.Clients = 1 }).change("a", attachedTo("c")), "restarted after"},
+		{"the only one restarted that was attached", three().readAgo("a", minute).restart(10*time.Second, "c").semi("a", func(s *topology.SemiSync) { s.Clients = 1 }).change("a", attachedTo("c")), "restarted around or after"},
 		{"one restarted that had left before, and the newest transactions are nowhere", three().readAgo("a", minute).restart(10*time.Second, "c").semi("a", func(s *topology.SemiSync) { s.Clients = 1 }).
 			change("a", attachedTo("b")).change("a", func(st *topology.State) {
 			st.Executed, st.Recent = gtid.MustParse("0-1-101"), gtid.MustParse("0-1-101")
-		}), "restarted after"},
+		}), "restarted around or after"},
 		{"one restarted when it received nothing any more", three().readAgo("a", minute).restart(10*time.Second, "c").change("c", idleRestart(time.Hour)), ""},
-		{"one restarted twice", three().readAgo("a", minute).restart(10*time.Second, "c").change("c", idleRestart(5*time.Second)), "restarted after"},
+		{"one restarted twice", three().readAgo("a", minute).restart(10*time.Second, "c").change("c", idleRestart(5*time.Second)), "restarted around or after"},
 		{"the primary was never read", three().change("a", func(st *topology.State) { *st = topology.State{} }).forgotten("a"), "was last seen (never)"},
 		{"nobody has what the primary had executed", three().change("b", executed("0-1-95")).change("c", executed("0-1-95")), "b:3306 is missing 5 transactions that primary a:3306 had executed"},
 		{"what nobody has was not acknowledged", three().change("b", executed("0-1-95")).change("c", executed("0-1-95")).
@@ -243,7 +243,7 @@ func TestAReplicaThatWasDownBeforeDoesNotBlockARecovery(t *testing.T) {
 		name  string
 		count int
 		known bool // a sidecar has read it before
-	}{{"one acknowledgement", 1, true}, {"Remora never saw its status", 1, false}, {"two acknowledgements", 2, true}} {
+	}{{"one acknowledgement", 1, true}, {"Remora never read its status", 1, false}, {"two acknowledgements", 2, true}} {
 		t.Run(tt.name, func(t *testing.T) {
 			b := primary("a").replica("b").replica("c").replica("d").replica("e").semiSync(tt.count)
 			b.semi("a", func(s *topology.SemiSync) { s.Clients = 3 }).kill("e").readAgo("e", time.Hour)

@@ -127,7 +127,7 @@ func TestAdopt(t *testing.T) {
 		{"one server does not replicate", primary("a").replica("b").orphan("c"), "", "c:3306 does not replicate from it"},
 		{"one server cannot be read", primary("a").replica("b", gone()), "", "b:3306 is unavailable"},
 		{"the writable server is a replica", primary("a", closedPrimary).replica("b", writable()), "", "b:3306 is writable, but it replicates from a:3306"},
-		{"the primary replicates from another cluster", primary("a", feeds("x")).replica("b").foreign("x"), at("a"), ""},
+		{"the primary replicates belongs to another cluster", primary("a", feeds("x")).replica("b").foreign("x"), at("a"), ""},
 		{"the primary replicates from a server that the policy ignores", primary("a", feeds("x")).replica("b").rule("x", policy.ServerRule{Ignore: true}), at("a"), ""},
 		{"the primary replicates from an unknown server", primary("a", feeds("x")).replica("b"), "", "a:3306 is writable, but it replicates from x:3306"},
 		{"managed elsewhere", primary("a", with(func(st *topology.State) { st.ManagedBy = "galera" })), "", "a:3306 is managed by galera"},
@@ -163,7 +163,7 @@ func TestValidateReportsEachInvalidKey(t *testing.T) {
 	p.Servers = []policy.ServerRule{{Match: "db-*"}, {Match: "[", Promotion: "love", Weight: -1}}
 	want := []string{
 		`detection.missed_heartbeats: invalid value 0.5; expected at least 1, because a replica normally receives nothing between two heartbeats`,
-		`detection.max_age: invalid value 1ns; expected at least detection.interval + detection.timeout (750ms); otherwise a slow response is always out of date`,
+		`detection.max_age: invalid value 1ns; expected at least detection.interval + detection.timeout (750ms); otherwise slow responses would always be discarded as too old`,
 		`failover: invalid value "maybe"; expected automatic, manual`,
 		`lag.if_all_lagging: invalid value "hope"; expected wait, fail, promote`,
 		`switchover.drain: invalid value 10s; expected less than switchover.timeout (10s); otherwise no time is left for the switchover`,

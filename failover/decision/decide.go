@@ -103,7 +103,7 @@ func decideRequestedFailover(f *facts.Facts) failover.Decision {
 func signsOfLife(f *facts.Facts) string {
 	switch receivers := f.Receivers(f.PrimaryAddr); {
 	case f.Primary == nil:
-		return "it is not part of the snapshot"
+		return "Remora has no data about this instance"
 	case f.Primary.Reach == topology.Up:
 		return "it answers"
 	case len(receivers) > 0:

@@ -179,7 +179,7 @@ func TestAStoppedFailoverWaits(t *testing.T) {
 	}
 	d := decide(dead(stopped(3*time.Second, "main-12")))
 	want := "failover main-12 was stopped 3.0 s ago: hook before_failover 1 failed on s1: it exited with code 3; Remora " +
-		"will retry in 7.0 s. `remora recoveries main-12` shows the hook's output. A forced failover ignores the hook's result"
+		"will retry in 7.0 s. To see the hook's output, run `remora recoveries main-12`. A forced failover ignores the hook's result"
 	if d.Intent != nil || !slices.Equal(refused(d), []string{"hook"}) || d.Refusals[0].String() != want {
 		t.Errorf("%s\nrefused by %v", d.Message, d.Refusals)
 	}

@@ -82,7 +82,7 @@ func TestAnOldPrimaryStaysUnchangedWhileAProxyMaySendWrites(t *testing.T) {
 					said += f.Message
 				}
 			}
-			want := "a:3306 is not a replica of primary b:3306 yet: the proxy on s2 may still send it writes"
+			want := "a:3306 is not a replica of primary b:3306 yet: the proxy on s2 may still send writes to the old primary"
 			if (tt.want != joins) != strings.Contains(said, want) {
 				t.Errorf("the finding is %q", said)
 			}

@@ -31,7 +31,7 @@ func TestWhatAFailoverLostIsNamed(t *testing.T) {
 			b := promoted(three())
 			b.inst("a").State = nil
 			return b
-		}(), []string{"Remora never saw its status"}},
+		}(), []string{"Remora never read its status"}},
 		{"it has restarted, and may have lost what it had not synced", func() *build {
 			b := promoted(three())
 			a := b.inst("a")

@@ -41,7 +41,7 @@ func TestRepairsByPosition(t *testing.T) {
 	}
 	words := toJSON(diagnosis.Analyze(&behind.c))
 	if !strings.Contains(words,
-		"it is at position binlog.000007:90 in the binary log of a:3306, but b:3306 was promoted at binlog.000007:100; without GTID it can continue only from that position, so it needs a clone") {
+		"it is at position binlog.000007:90 in the binary log of a:3306, but b:3306 was promoted at position binlog.000007:100. Without GTID, the positions must be equal, so it must be cloned") {
 		t.Errorf("the findings do not say so: %s", words)
 	}
 	unknown := cluster()
@@ -117,7 +117,7 @@ func TestTheOldPrimaryOfARingIsNotStartedAutomatically(t *testing.T) {
 		}
 		words := toJSON(diagnosis.Analyze(&b.c))
 		if strings.Contains(words,
-			"it was the primary, and its binary log may have writes after position binlog.000007:100, where b:3306 was promoted;") != (tt.want == "") {
+			"it was the primary, and its binary log may have writes after position binlog.000007:100, where b:3306 was promoted.") != (tt.want == "") {
 			t.Errorf("the findings: %s", words)
 		}
 	}

@@ -170,7 +170,7 @@ func TestTheRefusalWithoutGTIDContainsThePositions(t *testing.T) {
 	}
 	first := plan.Remaining(&b.c)[0]
 	if first[0].Act != failover.CatchUp || !strings.Contains(first[0].Reason,
-		"b:3306: it is at position binlog.000007:90 in the binary log of a:3306, but c:3306 was promoted at binlog.000007:100") {
+		"b:3306: it is at position binlog.000007:90 in the binary log of a:3306, but c:3306 was promoted at position binlog.000007:100") {
 		t.Errorf("it goes on with %s: %s", first, first[0].Reason)
 	}
 	b.pass(time.Hour)
@@ -349,7 +349,7 @@ func TestSemiSyncThatWasOffRefusesWithoutGTID(t *testing.T) {
 	b.inst("a").State.SemiSync.SourceActive = false
 	b.kill("a")
 	d := Decide(&b.c, diagnosis.Analyze(&b.c))
-	if d.Intent != nil || !strings.Contains(d.Message, "without GTID Remora cannot tell what it had executed") {
+	if d.Intent != nil || !strings.Contains(d.Message, "Without GTID, Remora cannot tell which transactions") {
 		t.Errorf("it goes on: %s", d.Message)
 	}
 }

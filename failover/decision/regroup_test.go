@@ -157,7 +157,7 @@ func TestTheRegroupingCanFail(t *testing.T) {
 			"b:3306 is writable, but it is not the primary", append([]string{"set read only b:3306"},
 				"repoint c:3306 to a:3306", "roll back a:3306, repoint b:3306 to a:3306")},
 		{"the target falls behind", regrouping().stages(2).change("b", func(st *topology.State) { st.Sources[0].Lag = ptr(topology.Duration(time.Hour)) }).pass(half),
-			"b:3306 is lagging by 1h0m0s, which is more than", back},
+			"b:3306 is lagging by 1h0m0s, which exceeds", back},
 		{"the old primary is unavailable", regrouping().stages(1).unclear("a").pass(half), "the current status of both a:3306 and b:3306", back},
 		{"a replica has an errant transaction", regrouping().stages(1).change("c", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-100,1-3-5") }).unclear("a").pass(half),
 			"the current status of both a:3306 and b:3306", []string{"roll back a:3306"}},
@@ -193,7 +193,7 @@ func TestReplicasThatWereNotMovedInTimeMoveDuringThePromotion(t *testing.T) {
 			}
 			b.pass(policy.Default().Switchover.Timeout.D() / 2)
 			if step := b.first(); step.Act != failover.HoldWrites ||
-				!strings.Contains(step.Reason, "c:3306 could not be moved to b:3306 in time") {
+				!strings.Contains(step.Reason, "c:3306 could not be repointed to b:3306 in time") {
 				t.Errorf("after half of the time the next is %s: %s", step, step.Reason)
 			}
 		})

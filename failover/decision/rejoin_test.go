@@ -107,18 +107,18 @@ func TestWhenADivergedServerIsCloned(t *testing.T) {
 		b    *build
 		want string
 	}{
-		"not before the transactions are saved":             {diverged(), "save errant a:3306"},
-		"cloned when the transactions are saved":            {diverged().rescued("a", "0-1-105", ""), "clone a:3306 from c:3306"},
-		"not if they are saved incompletely":                {diverged().rescued("a", "0-1-105", "TRUNCATED"), ""},
-		"not by default":                                    {diverged().rescued("a", "0-1-105", "").policy(func(p *policy.Policy) { p.Rejoin = policy.RejoinAuto }), ""},
-		"not in downtime":                                   {diverged().rescued("a", "0-1-105", "").downtime("a"), ""},
-		"not during another rejoin":                         {diverged().rescued("a", "0-1-105", "").rejoins("a", ""), ""},
-		"an old primary without extra transactions follows": {primary("b").replica("c").orphan("a").policy(auto), "repoint a:3306 to b:3306"},
-		"a clone that failed is repeated":                   {primary("b").replica("c").replica("a").emptied("a").policy(auto), "clone a:3306 from c:3306"},
-		"a failed clone stays if the policy is not clone":   {primary("b").replica("c").replica("a", failedBy(0, 1213)).emptied("a"), ""},
-		"a failed clone without super_read_only is closed":  {primary("b").replica("c").replica("a").emptied("a").onMySQL().change("a", func(st *topology.State) { st.ReadOnly, st.SuperReadOnly = true, false }), "set read only a:3306"},
-		"not a replica of an unknown server":                {primary("b").replica("c").replica("a", under("x"), has("", "0-1-105")).rescued("a", "0-1-105", "").policy(auto), ""},
-		"not a replica with errant transactions":            {primary("a").replica("b", has("0-1-100", "0-1-100,0-2-101")).rescued("b", "0-2-101", "").policy(auto), ""},
+		"not before the transactions are saved":                   {diverged(), "save errant a:3306"},
+		"cloned when the transactions are saved":                  {diverged().rescued("a", "0-1-105", ""), "clone a:3306 from c:3306"},
+		"not if they are saved incompletely":                      {diverged().rescued("a", "0-1-105", "TRUNCATED"), ""},
+		"not by default":                                          {diverged().rescued("a", "0-1-105", "").policy(func(p *policy.Policy) { p.Rejoin = policy.RejoinAuto }), ""},
+		"not in downtime":                                         {diverged().rescued("a", "0-1-105", "").downtime("a"), ""},
+		"not during another rejoin":                               {diverged().rescued("a", "0-1-105", "").rejoins("a", ""), ""},
+		"an old primary without extra transactions follows":       {primary("b").replica("c").orphan("a").policy(auto), "repoint a:3306 to b:3306"},
+		"a clone that failed is repeated":                         {primary("b").replica("c").replica("a").emptied("a").policy(auto), "clone a:3306 from c:3306"},
+		"a failed clone stays if the policy is not clone":         {primary("b").replica("c").replica("a", failedBy(0, 1213)).emptied("a"), ""},
+		"a failed clone because super_read_only is off is closed": {primary("b").replica("c").replica("a").emptied("a").onMySQL().change("a", func(st *topology.State) { st.ReadOnly, st.SuperReadOnly = true, false }), "set read only a:3306"},
+		"not a replica of an unknown server":                      {primary("b").replica("c").replica("a", under("x"), has("", "0-1-105")).rescued("a", "0-1-105", "").policy(auto), ""},
+		"not a replica with errant transactions":                  {primary("a").replica("b", has("0-1-100", "0-1-100,0-2-101")).rescued("b", "0-2-101", "").policy(auto), ""},
 	} {
 		if got := failover.Stage(repair.Repairs(&tt.b.c)).String(); got != tt.want {
 			t.Errorf("%s: repairs are %q, want %q", name, got, tt.want)

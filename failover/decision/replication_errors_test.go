@@ -76,11 +76,11 @@ func TestReplicationErrorsAreExplained(t *testing.T) {
 		b    *build
 		want string
 	}{
-		{primary("a").replica("b", failedBy(0, 1062)), "replica b:3306: its SQL thread is stopped by error 1062 (duplicate key); the data differs from the source. Compare the row on both servers, then fix it or clone the replica; do not just skip the transaction: what the SQL thread said"},
+		{primary("a").replica("b", failedBy(0, 1062)), "replica b:3306: its SQL thread is stopped by error 1062 (duplicate key); the replica's data differs from the source's. Compare the row on both servers, then fix the row or clone the replica. Do not just skip the transaction: what the SQL thread said"},
 		{primary("a").replica("b", failedBy(0, 1213)), "replica b:3306: its SQL thread is stopped by error 1213 (a deadlock); Remora is restarting replication: what the SQL thread said"},
 		{primary("a").replica("b", failedBy(0, 1213)).downtime("b"), "replica b:3306: its SQL thread is stopped by error 1213 (a deadlock); Remora does not restart replication: b:3306 is in downtime"},
 		{primary("a").replica("b", failedBy(4711, 0)), "replica b:3306: its IO thread is stopped by error 4711; Remora does not restart replication: what the IO thread said"},
-		{primary("a").replica("b", failedBy(-1, -1)), "replica b:3306: replication is stopped; someone stopped it, and the policy has repair.stopped: leave"},
+		{primary("a").replica("b", failedBy(-1, -1)), "replica b:3306: replication is stopped; someone stopped it, and repair.stopped is set to leave"},
 	} {
 		var got string
 		for _, x := range diagnosis.Analyze(&tt.b.c) {

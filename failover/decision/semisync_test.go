@@ -70,7 +70,7 @@ func TestSemiSyncIsSetOnServersThatKeepTheirRoles(t *testing.T) {
 		{"nothing to change", "", trio()},
 		{"a replica without semi-sync", "set semi-sync b:3306 (replica)", trio().semi("b", deaf)},
 		{"two replicas without semi-sync, one after the other", "set semi-sync b:3306 (replica)", trio().semi("b", deaf).semi("c", deaf)},
-		{"a replica that would wait for others", "set semi-sync b:3306 (replica)", trio().semi("b", func(s *topology.SemiSync) { s.SourceEnabled = true })},
+		{"a replica, that would wait for others", "set semi-sync b:3306 (replica)", trio().semi("b", func(s *topology.SemiSync) { s.SourceEnabled = true })},
 		{"one that connected before it was on", "set semi-sync b:3306 (replica)", trio().semi("b", func(s *topology.SemiSync) { s.ReplicaActive = false })},
 		{"not while it lags", "", primary("a").replica("b", lag(time.Hour)).replica("c").semiSync(1).semi("b", deaf)},
 		{"not while it is stopped", "", primary("a").replica("b", threads(topology.ThreadNo, topology.ThreadYes)).replica("c").semiSync(1).semi("b", deaf)},
@@ -129,7 +129,7 @@ func TestOnlyMySQLHasAWaitCount(t *testing.T) {
 		t.Error(got)
 	}
 	st.Flavor = "mysql"
-	if got := plan.Unmet(st); got != "its wait count is 1 instead of 2" {
+	if got := plan.Unmet(st); got != "it waits for 1 acknowledgements instead of 2" {
 		t.Error(got)
 	}
 }
@@ -177,10 +177,10 @@ func TestABlockedPrimaryIsResolvedAsThePolicySays(t *testing.T) {
 		name, want, words string
 		b                 *build
 	}{
-		{"wait", "", "writes will wait until replicas return", blockedFor(time.Hour, policy.BlockedWait, "b", "c")},
-		{"degrade waits first", "", "Remora will lower the wait count in 1.0 s", blockedFor(patience-time.Second, policy.BlockedDegrade, "b", "c")},
-		{"degrade", "set semi-sync a:3306 (off)", "Remora is lowering the wait count", blockedFor(patience, policy.BlockedDegrade, "b", "c")},
-		{"degrade to the number of connected replicas", "set semi-sync a:3306 (wait for 1)", "Remora is lowering the wait count", counting(2, blockedFor(patience, policy.BlockedDegrade, "b"))},
+		{"wait", "", "writes will wait until the replicas return", blockedFor(time.Hour, policy.BlockedWait, "b", "c")},
+		{"degrade waits first", "", "in 1.0 s, Remora will lower", blockedFor(patience-time.Second, policy.BlockedDegrade, "b", "c")},
+		{"degrade", "set semi-sync a:3306 (off)", "Remora is lowering the number of required acknowledgements", blockedFor(patience, policy.BlockedDegrade, "b", "c")},
+		{"degrade to the number of connected replicas", "set semi-sync a:3306 (wait for 1)", "Remora is lowering the number of required acknowledgements", counting(2, blockedFor(patience, policy.BlockedDegrade, "b"))},
 		{"the policy does not manage semi-sync", "", "does not manage", blockedFor(patience, policy.BlockedDegrade, "b", "c").policy(func(p *policy.Policy) { p.SemiSync.Manage = false })},
 		{"semi-sync is off, and no replica has returned", "", "", off(blockedFor(patience, policy.BlockedDegrade, "b", "c"))},
 		{"one replica has returned", "set semi-sync a:3306 (wait for 1)", "", off(blockedFor(patience, policy.BlockedDegrade, "c"))},

@@ -38,7 +38,7 @@ func TestWrites(t *testing.T) {
 	}{
 		"all is well":                {three(), failover.WritesPossible, "", "-"},
 		"a replica is dead":          {three().kill("c"), failover.WritesPossible, "", "-"},
-		"someone closed the primary": {primary("a", with(func(st *topology.State) { st.ReadOnly = true })).replica("b"), failover.WritesImpossible, "someone set it read-only", "SET GLOBAL read_only=0 on a:3306"},
+		"someone closed the primary": {primary("a", with(func(st *topology.State) { st.ReadOnly = true })).replica("b"), failover.WritesImpossible, "someone must have set it read-only", "SET GLOBAL read_only=0 on a:3306"},
 		"the primary is closed after a restart": {primary("a", with(func(st *topology.State) { st.ReadOnly, st.Uptime = true, topology.Duration(time.Minute) })).replica("b"),
 			failover.WritesImpossible, "Remora is making it writable", "-"},
 		"closed and in downtime": {primary("a", with(func(st *topology.State) { st.ReadOnly, st.Uptime = true, topology.Duration(time.Minute) })).replica("b").downtime("a"),
@@ -73,10 +73,10 @@ func TestWrites(t *testing.T) {
 			"on s2, or correct proxysql.admin"},
 		"one sidecar is gone":          {three().proxy("s3", func(p *topology.Proxy) { p.LeaseExpired = true }), failover.WritesUnknown, "The sidecar on s3 is not reporting. Clients can write through ProxySQL on the other 2 nodes.", "Start the sidecar on s3"},
 		"a proxy refuses the login":    {three().proxy("s1", func(p *topology.Proxy) { p.Mode, p.Error = "", "Access denied" }), failover.WritesPartly, "rejects", "proxysql.password on s1"},
-		"locked out in a failover":     {three().kill("a").begin().test("b", failover.ServerTest{Login: "Access denied"}), failover.WritesImpossible, "in progress", "cannot log in to b:3306. Fix its account"},
+		"locked out in a failover":     {three().kill("a").begin().test("b", failover.ServerTest{Login: "Access denied"}), failover.WritesImpossible, "in progress", "cannot log in to b:3306. Fix Remora's account"},
 		"Remora is locked out":         {denied("a")(three()), failover.WritesUnknown, "Access denied", "Fix Remora's account on a:3306"},
 		"locked out of every database": {denied("a")(denied("b")(denied("c")(three()))), failover.WritesUnknown, "Access denied", "Fix Remora's account on a:3306"},
-		"nobody has read the primary":  {primary("a", gone()).replica("b"), failover.WritesUnknown, "No sidecar has a current status", "-"},
+		"nobody has read the primary":  {primary("a", gone()).replica("b"), failover.WritesUnknown, "No sidecar can currently read", "-"},
 		"a failover is in progress":    {three().kill("a").begin(), failover.WritesImpossible, "The failover from a:3306 to b:3306 is in progress", "-"},
 	} {
 		t.Run(name, func(t *testing.T) {

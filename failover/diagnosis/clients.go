@@ -88,7 +88,7 @@ func writerFailure(f *facts.Facts, p topology.Proxy) (cause string, action facts
 		action = facts.Instruct("Restore the missing database or table on %s.", f.PrimaryAddr)
 		if last := f.Case.Last; last != nil {
 			if ch := promotion.Choose(f, promotion.Criteria{Kind: failover.KindSwitchover, Target: last.Intent.From}); ch.Ok() {
-				action = action.Then(switchoverAdvice(f, last.Intent.From, "If the old primary still has it"))
+				action = action.Then(switchoverAdvice(f, last.Intent.From, "If the old primary still has the missing data"))
 			}
 		}
 		return cause, action

@@ -71,8 +71,8 @@ func DescribeStall(f *facts.Facts, s *failover.Stall) string {
 		failover.StalledByLock:            "a session is holding a lock, for example for a backup",
 		failover.StalledByAcknowledgement: "commits are waiting for a semi-sync acknowledgement",
 		failover.StalledByTransaction:     "a large transaction may be committing",
-		failover.StalledByStorage: "its disk is probably hung or full, because no lock, replica or large " +
-			"transaction is blocking commits",
+		failover.StalledByStorage: "its disk is probably hung or full: Remora found no lock, missing acknowledgement or " +
+			"large transaction that would explain this",
 	}[s.Cause]
 	return fmt.Sprintf("primary %s has not committed anything for %s: %s%s", f.PrimaryAddr,
 		phrase.Duration(f.Snapshot.TakenAt.Sub(s.Since)), cause, phrase.Colon(s.Error))

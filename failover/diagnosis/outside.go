@@ -15,7 +15,8 @@ var outsideProblems = []Problem{
 		Code: "BinlogConsumer", Priority: Advice, Title: "SUBJECT {is|are} reading the binary log",
 		Meaning: "A program has registered as a replica but does not accept MySQL connections. Remora removes it from the " +
 			"list when it disconnects.",
-		Remedy: "No action is needed for a tool such as gh-ost. For a real replica, check its report_host and the network.",
+		Remedy: "If this is a tool such as gh-ost, no action is needed. If it is a replica, check its report_host and the " +
+			"network.",
 		match: func(f *facts.Facts) (found []hit) {
 			for _, a := range f.Case.Consumers {
 				found = append(found, hit{instance: a, sentence: fmt.Sprintf("%s is reading the binary log but is not a MySQL "+
@@ -38,8 +39,9 @@ var outsideProblems = []Problem{
 	},
 	{
 		Code: "OutsideSourceStopped", Priority: broken, Title: "Replication from outside the cluster has stopped",
-		Meaning: "The old primary replicated from a server outside the cluster, and the new one does not.",
-		Remedy:  "Set up that replication on the new primary. If you no longer need it, run `remora ack`.",
+		Meaning: "The old primary replicated from a server outside the cluster. The new primary does not replicate from " +
+			"that server.",
+		Remedy: "Set up that replication on the new primary. If you no longer need it, run `remora ack`.",
 		match: func(f *facts.Facts) []hit {
 			last := f.Case.Last
 			if last == nil || last.Outcome != failover.Succeeded || last.Acknowledged != nil || !f.Primary.Fresh() {
@@ -49,8 +51,8 @@ var outsideProblems = []Problem{
 				return slices.Contains(facts.OutsideSources(f), a)
 			})
 			return hits(len(stopped) > 0, func() hit {
-				return hitAt(f.PrimaryAddr, fmt.Sprintf("replication from %s stopped with %s %s: it was configured on %s but not "+
-					"on %s", topology.JoinAddrs(stopped), last.Intent.Kind, last.Intent.ID, last.Intent.From, f.PrimaryAddr))
+				return hitAt(f.PrimaryAddr, fmt.Sprintf("replication from %s has been stopped since %s %s, because it was "+
+					"configured on %s but not on %s", topology.JoinAddrs(stopped), last.Intent.Kind, last.Intent.ID, last.Intent.From, f.PrimaryAddr))
 			})
 		},
 	},

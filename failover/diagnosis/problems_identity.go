@@ -13,7 +13,7 @@ var identityProblems = []Problem{
 		Code: "ServerReplaced", Priority: broken, Title: "A different server responds at SUBJECT",
 		Meaning: "A different server now responds at the address of a known instance. Remora does not change or use that " +
 			"server until it replicates from the cluster.",
-		Remedy: "Make the server a replica of the primary, or run `remora forget`. See " +
+		Remedy: "Make the new server a replica of the primary. To remove the instance instead, run `remora forget`. See " +
 			"docs/operations.md#a-server-was-replaced.",
 		match: func(f *facts.Facts) []hit {
 			return each(f.Members(), func(i *topology.Instance) (string, bool) {

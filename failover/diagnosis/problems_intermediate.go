@@ -58,8 +58,8 @@ var intermediateProblems = []Problem{
 	{
 		Code: "UnreachableIntermediateMasterWithLaggingReplicas", Priority: weak,
 		Title: "Sidecars cannot reach SUBJECT, and {its|their} replicas are lagging",
-		Meaning: "The sidecars cannot reach an intermediate primary, and all of its replicas are lagging. The events that " +
-			"they receive may be old.",
+		Meaning: "The sidecars cannot reach an intermediate primary, and all of its replicas are lagging. The replicas may " +
+			"be receiving old events, so Remora cannot tell whether the intermediate primary is still working.",
 		Remedy: "Check the load on this replica, and the network between it and the sidecars.",
 		match:  unreachableIntermediate(true),
 	},

@@ -27,18 +27,18 @@ var primaryProblems = []Problem{
 			"replicas are reachable.",
 		Remedy: "Remora fails over automatically unless `remora status` asks you to act.",
 		match: deadPrimary(false, func(t tally) bool { return t.all > 0 && t.valid == t.all },
-			"all of its replicas are reachable and none is receiving from it"),
+			"all of its replicas are reachable, and none of them is receiving events from it"),
 	},
 	{
 		Code: "DeadMasterAndSomeReplicas", Priority: urgent, Recovery: failover.KindFailover,
 		Title: "Primary SUBJECT and some of its replicas are down",
-		Meaning: "The primary is dead, and some replicas are also unavailable. Remora can also promote a replica of a dead " +
-			"replica.",
+		Meaning: "The primary is dead, and some replicas are also unavailable. If a dead replica has replicas of its own, " +
+			"Remora can promote one of those.",
 		Remedy: "Wait for the automatic failover. Then look for a common cause, such as a host or a switch.",
 		match: deadPrimary(false, func(t tally) bool {
 			return 0 < t.valid && t.valid < t.all || t.valid == 0 && t.stranded > 0
 		},
-			"some of its replicas are also unavailable, and the others are not receiving from it"),
+			"some of its replicas are also unavailable, and the others are not receiving events from it"),
 	},
 	{
 		Code: "DeadMasterAndReplicas", Priority: urgent,
@@ -68,8 +68,8 @@ var primaryProblems = []Problem{
 	{
 		Code: "UnreachableMasterWithLaggingReplicas", Priority: serious,
 		Title: "Sidecars cannot reach primary SUBJECT, and its replicas are lagging",
-		Meaning: "The sidecars cannot reach the primary, and all replicas are lagging. The events that they receive may be " +
-			"old.",
+		Meaning: "The sidecars cannot reach the primary, and all replicas are lagging. The replicas may be receiving old " +
+			"events, so Remora cannot tell whether the primary is still working.",
 		Remedy: "Check the load on the primary, and the network between it and the sidecars.",
 		match:  func(f *facts.Facts) []hit { return unreachable(f, false, true) },
 	},
@@ -109,8 +109,8 @@ var primaryProblems = []Problem{
 	{
 		Code: facts.CodePrimaryLostTransactions, Priority: urgent, Recovery: failover.KindFailover,
 		Title: "Primary SUBJECT lost transactions in a restart",
-		Meaning: "The primary lost its last transactions in a restart, but a replica still has them. The primary stays " +
-			"read-only.",
+		Meaning: "The primary lost its last transactions when it restarted, but a replica still has them. Remora keeps the " +
+			"primary read-only.",
 		Remedy: "Do not make the primary writable. Remora fails over automatically unless `remora status` asks you to act.",
 		match:  primaryLostTransactions,
 	},
@@ -123,8 +123,8 @@ var primaryProblems = []Problem{
 			holder, _ := facts.LostByPrimary(f)
 			return hits(f.Primary.Fresh() && !f.Primary.State.Lost.Empty() && holder == nil, func() hit {
 				lost := f.Primary.State.Lost
-				return hitAt(f.PrimaryAddr, fmt.Sprintf("the GTID history of primary %s has lost %s, possibly after RESET "+
-					"MASTER: %s", f.PrimaryAddr, phrase.Count(lost.Count(), "transaction"), facts.ClipSet(lost)))
+				return hitAt(f.PrimaryAddr, fmt.Sprintf("%s is the primary, but its executed GTID set is missing %s (%s). "+
+					"Someone may have run RESET MASTER", f.PrimaryAddr, phrase.Count(lost.Count(), "transaction"), facts.ClipSet(lost)))
 			})
 		},
 	},
@@ -152,7 +152,7 @@ var coPrimaryProblems = []Problem{
 		Meaning: "Two servers replicate from each other, and the writable one is dead. All replicas are reachable.",
 		Remedy:  "Wait for the automatic failover. If Remora refuses to fail over, `remora status` shows why.",
 		match: deadPrimary(true, func(t tally) bool { return t.valid == t.all },
-			"its co-primary and all replicas are reachable and none is receiving from it"),
+			"its co-primary and all replicas are reachable, and none of them is receiving events from it"),
 	},
 	{
 		Code: "DeadCoMasterAndSomeReplicas", Priority: urgent, Recovery: failover.KindFailover,
@@ -160,7 +160,7 @@ var coPrimaryProblems = []Problem{
 		Meaning: "The writable co-primary is dead, and the other co-primary or some replicas are also unavailable.",
 		Remedy:  "Wait for the automatic failover. Then look for a common cause, such as a host or a switch.",
 		match: deadPrimary(true, func(t tally) bool { return t.valid < t.all },
-			"some of its replicas are also unavailable, and the others are not receiving from it"),
+			"some of its replicas are also unavailable, and the others are not receiving events from it"),
 	},
 	{
 		Code: "UnreachableCoMaster", Priority: serious,
@@ -238,11 +238,11 @@ func stillReceives(f *facts.Facts) string {
 			sentence += fmt.Sprintf("; %s does not report heartbeats, so Remora waits until the IO thread on %s disconnects",
 				r.Addr, r.Addr)
 		case src.Silence == nil:
-			sentence += fmt.Sprintf("; Remora will consider the primary dead if %s receives nothing for %s", r.Addr,
+			sentence += fmt.Sprintf("; Remora will consider the primary dead if %s receives no events for %s", r.Addr,
 				phrase.Duration(limit))
 		default:
-			sentence += fmt.Sprintf("; %s last received data %s ago, and Remora will consider the primary dead after another "+
-				"%s without data", r.Addr, phrase.Duration(src.Silence.D()), phrase.Duration(limit-src.Silence.D()))
+			sentence += fmt.Sprintf("; %s last received data %s ago. Remora will consider the primary dead if no data arrives "+
+				"for another %s", r.Addr, phrase.Duration(src.Silence.D()), phrase.Duration(limit-src.Silence.D()))
 		}
 	}
 	return sentence

@@ -29,8 +29,8 @@ var rejoinProblems = []Problem{
 	},
 	{
 		Code: "RejoinWaits", Priority: broken, Title: "The rejoin of SUBJECT is waiting for a proxy",
-		Meaning: "Remora has not rejoined the old primary, because a proxy may still send it writes. It cannot commit them " +
-			"now, but as a replica it could if someone made it writable.",
+		Meaning: "Remora has not rejoined the old primary, because a proxy may still send writes to it. These writes " +
+			"cannot commit now. After a rejoin, they could commit if someone made the server writable.",
 		Remedy: "Do not make the old primary writable. Wait until the proxy's lease expires. If ProxySQL is not " +
 			"responding, see docs/operations.md#a-proxysql-that-does-not-answer.",
 		match: func(f *facts.Facts) []hit {
@@ -80,7 +80,7 @@ func startNote(f *facts.Facts, a topology.Addr) string {
 	if i == nil || i.Reach != topology.Down || f.UnfinishedClone(a) == nil || f.Policy.Clone.Command != "" {
 		return ""
 	}
-	return "; mysqld shut down after the clone, so start it if systemd does not"
+	return "; mysqld shut down after the clone. If systemd does not restart mysqld, start it manually"
 }
 
 // rejoinFailure describes why the last rejoin of an instance failed, as far as this leader knows.

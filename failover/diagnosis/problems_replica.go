@@ -44,8 +44,8 @@ var replicaProblems = []Problem{
 	{
 		Code: "ConnectedToWrongPrimary", Priority: broken, Repaired: true,
 		Title: "SUBJECT {replicates|replicate} from the wrong source",
-		Meaning: "The replica's source does not replicate from the primary, or the last recovery did not finish moving the " +
-			"replica.",
+		Meaning: "The replica's source does not replicate from the primary, or the last recovery did not finish repointing " +
+			"the replica.",
 		Remedy: "No action is needed. Remora repoints the replica if the primary has all of the replica's transactions.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
@@ -100,7 +100,7 @@ var replicaProblems = []Problem{
 	{
 		Code: "ReplicaLagging", Priority: weak, Title: "SUBJECT {is|are} lagging",
 		Meaning: "A replica is lagging by more than lag.max or readers.max_lag. Remora prefers other candidates for " +
-			"promotion. Above readers.max_lag, the replica also stops serving reads.",
+			"promotion. If the lag exceeds readers.max_lag, Remora also stops routing reads to the replica.",
 		Remedy: "Check the load on the replica.",
 		match: func(f *facts.Facts) []hit {
 			limit := min(f.Policy.Lag.Max, f.Policy.Readers.MaxLag).D()
@@ -149,8 +149,8 @@ var replicaProblems = []Problem{
 	{
 		Code: "ErrantGTIDStructureWarning", Priority: broken, Repaired: true,
 		Title: "SUBJECT {has|have} errant transactions", Command: "remora rejoin CLUSTER INSTANCE --discard --dry-run",
-		Meaning: "A replica has transactions that the primary does not have. Remora saves them as SQL. With `errant: " +
-			"refuse`, the replica cannot be promoted.",
+		Meaning: "A replica has transactions that the primary does not have. Remora saves them as SQL. If the policy sets " +
+			"`errant: refuse`, the replica cannot be promoted.",
 		Remedy: "Check whether the errant transactions can be reverted. See docs/operations.md#a-diverged-server.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {

@@ -16,7 +16,7 @@ var replicationProblems = []Problem{
 		Code: "MasterSingleReplicaNotReplicating", Priority: broken,
 		Title:   "The only replica of SUBJECT is not replicating",
 		Meaning: "The primary's only replica is not replicating.",
-		Remedy:  "Run SHOW REPLICA STATUS on the replica. A failover is not possible without it.",
+		Remedy:  "Run SHOW REPLICA STATUS on the replica. A failover is not possible without this replica.",
 		match: following(func(t tally) bool { return t.all == 1 && t.valid == 1 && t.running == 0 },
 			"its only replica is not replicating"),
 	},
@@ -98,7 +98,7 @@ var semiSyncProblems = []Problem{
 		Code: "PrimarySemiSyncStalled", Priority: serious, Repaired: true,
 		Title: "Commits on SUBJECT are not being acknowledged",
 		Meaning: "No commit has succeeded for 2 s, although enough semi-sync replicas are connected. An acknowledgement " +
-			"may have been lost, because a replica does not resend it after reconnecting.",
+			"may have been lost. Replicas do not resend acknowledgements after they reconnect.",
 		Remedy: "If the replicas have the transactions, Remora releases the commits automatically. Otherwise check the " +
 			"disks on the replicas.",
 		match: func(f *facts.Facts) []hit {
@@ -133,8 +133,8 @@ var semiSyncProblems = []Problem{
 	},
 	{
 		Code: "ReplicaWaitsForAcknowledgement", Priority: broken, Title: "Semi-sync is blocking the applier on SUBJECT",
-		Meaning: "A replica is not applying transactions, because it is waiting for acknowledgements as if it were the " +
-			"primary.",
+		Meaning: "A replica is not applying transactions. Source-side semi-sync is enabled on it, so each of its commits " +
+			"waits for an acknowledgement.",
 		Remedy: "Set rpl_semi_sync_source_enabled (rpl_semi_sync_master_enabled) to OFF on the replica.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
@@ -142,8 +142,8 @@ var semiSyncProblems = []Problem{
 					return "", false
 				}
 				s := i.State.SemiSync
-				return fmt.Sprintf("replica %s is not applying transactions: it is waiting for %s as if it were the primary, and "+
-						"has %s",
+				return fmt.Sprintf("replica %s is not applying transactions, because source-side semi-sync is enabled on it: it "+
+						"is waiting for %s and has %s",
 						i.Addr, phrase.Count(s.WaitCount, "acknowledgement"),
 						phrase.Count(s.Clients, "semi-sync replica")),
 					s.SourceEnabled && s.SourceActive && s.Waiting > 0 && s.Clients < max(s.WaitCount, 1)

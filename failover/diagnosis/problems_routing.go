@@ -67,7 +67,7 @@ var routingProblems = []Problem{
 			var found []hit
 			for _, i := range f.Members() {
 				if leader := facts.LeaderSidecar(f); leader != "" && slices.Contains(facts.SidecarsCutOff(f, i), leader) {
-					sentence := fmt.Sprintf("the leader %s cannot reach %s, but others can", leader, i.Addr)
+					sentence := fmt.Sprintf("the leader %s cannot reach %s, but other sidecars can", leader, i.Addr)
 					found = append(found, hitAt(i.Addr, sentence, facts.ObserverEvidence(f, i)...))
 				}
 			}
@@ -76,8 +76,8 @@ var routingProblems = []Problem{
 	},
 	{
 		Code: "SidecarDiskHung", Priority: broken, Repaired: true, Title: "Remora cannot use its data directory on SUBJECT",
-		Meaning: "A sidecar cannot use its data_dir, or its version is too old to read the Raft log. If this sidecar is " +
-			"the leader, it transfers leadership.",
+		Meaning: "A sidecar cannot use its data_dir, or the sidecar's version is too old to read the Raft log. If this " +
+			"sidecar is the leader, it transfers leadership.",
 		Remedy: "Check the disk and data_dir on that node, or upgrade the sidecar. See docs/operations.md#damaged-files.",
 		match: func(f *facts.Facts) []hit {
 			var found []hit
@@ -123,8 +123,8 @@ var routingProblems = []Problem{
 	},
 	{
 		Code: "ProxyConflict", Priority: serious, Title: "Another tool manages ProxySQL on SUBJECT",
-		Meaning: "Another tool manages the hostgroups in this ProxySQL, so Remora does not update its routing. In a " +
-			"failover, Remora only fences this proxy, and its clients can no longer write.",
+		Meaning: "Another tool manages the hostgroups in this ProxySQL, so Remora does not update them. During a failover, " +
+			"Remora fences this proxy but does not route it to the new primary. Clients of this proxy then cannot write.",
 		Remedy: "Stop the other tool, or let Remora manage these hostgroups. See docs/proxysql.md#conflicts.",
 		match: proxies(func(_ *facts.Facts, p topology.Proxy) string {
 			if p.Conflict == "" {
@@ -135,8 +135,8 @@ var routingProblems = []Problem{
 	},
 	{
 		Code: "ProxyBehind", Priority: broken, Title: "ProxySQL on SUBJECT does not have the current route",
-		Meaning: "A ProxySQL does not have the current route. It may be behind, hung, stopped or fenced, or its sidecar " +
-			"may not be reporting.",
+		Meaning: "A ProxySQL does not have the current route. It may be hung, stopped, fenced or still applying the route, " +
+			"or its sidecar may not be reporting.",
 		Remedy: "If ProxySQL is hung, restart it. Otherwise check its admin address and password. See " +
 			"docs/operations.md#a-proxysql-that-does-not-answer.",
 		match: proxies(func(f *facts.Facts, p topology.Proxy) string {
@@ -153,17 +153,17 @@ var routingProblems = []Problem{
 				return fmt.Sprintf("the proxy on %s is not responding, so its routing is unknown; %s%s",
 					p.Node, describeProxyWait(f), phrase.Colon(p.Error))
 			case p.Hung && f.Snapshot.TakenAt.Sub(p.Seen) > f.Policy.Detection.MaxAge.D() && !p.LeaseExpired:
-				return fmt.Sprintf("the proxy on %s was not responding at its sidecar's last report (%s), so it may still route "+
-					"writes after the lease expires. Stop the proxy, then run `remora node confirm-fenced %s`; %s", p.Node, f.Ago(p.Seen), p.Node,
+				return fmt.Sprintf("the proxy on %s was not responding when its sidecar last reported (%s), so it may still "+
+					"route writes after the lease expires. Stop the proxy, then run `remora node confirm-fenced %s`; %s", p.Node, f.Ago(p.Seen), p.Node,
 					describeProxyWait(f))
 			case p.Hung:
-				return fmt.Sprintf("the proxy on %s is not responding, so Remora cannot fence it; %s (with proxysql.fencing, "+
-					"Remora can stop it)%s", p.Node, describeProxyWait(f), phrase.Colon(p.Error))
+				return fmt.Sprintf("the proxy on %s is not responding, so Remora cannot fence it; %s. To let Remora stop such a "+
+					"proxy, configure proxysql.fencing%s", p.Node, describeProxyWait(f), phrase.Colon(p.Error))
 			case p.Seen.IsZero():
 				return fmt.Sprintf("the sidecar on %s has not reported to the current leader", p.Node)
 			case p.LeaseExpired:
-				return fmt.Sprintf("the sidecar on %s is not reporting (last report %s); its lease has expired, so its proxy is "+
-					"not routing writes (epoch %d, current epoch %d)", p.Node, f.Ago(p.Seen), p.Epoch, want)
+				return fmt.Sprintf("the sidecar on %s is not reporting (last report %s). Its lease has expired, so its proxy is "+
+					"not routing writes (proxy epoch %d, current epoch %d)", p.Node, f.Ago(p.Seen), p.Epoch, want)
 			}
 			return fmt.Sprintf("the proxy on %s is at epoch %d, but the current epoch is %d; its sidecar last reported %s%s",
 				p.Node, p.Epoch, want, f.Ago(p.Seen), phrase.Colon(p.Error))
@@ -174,9 +174,9 @@ var routingProblems = []Problem{
 		Command: "remora doctor --fix",
 		Meaning: "ProxySQL kills a running statement when its client disconnects. On MariaDB, this also ends the semi-sync " +
 			"wait of other sessions, so clients may see commits that no replica has received.",
-		Remedy: "Run `remora doctor --fix`, or run this in ProxySQL: SET " +
-			"mysql-kill_backend_connection_when_disconnect='false'; LOAD MYSQL VARIABLES TO RUNTIME; SAVE MYSQL VARIABLES TO " +
-			"DISK.",
+		Remedy: "Run `remora doctor --fix`, or run this in ProxySQL: " +
+			"SET mysql-kill_backend_connection_when_disconnect='false'; " +
+			"LOAD MYSQL VARIABLES TO RUNTIME; SAVE MYSQL VARIABLES TO DISK.",
 		match: proxies(func(f *facts.Facts, p topology.Proxy) string {
 			onMariaDB := f.Primary != nil && f.Primary.State != nil && f.Primary.State.Flavor == "mariadb"
 			if !p.KillsOnDisconnect || f.Policy.Durability != policy.SemiSync || !onMariaDB {

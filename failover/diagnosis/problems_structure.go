@@ -75,12 +75,13 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "NoFailoverSupportStructureWarning", Priority: weak, Title: "SUBJECT {does|do} not use GTID positioning",
-		Meaning: "A replica does not use GTID positioning. If other replicas do, Remora does not promote this one.",
+		Meaning: "A replica does not use GTID positioning. If other replicas use it, Remora does not promote this replica.",
 		Remedy:  "Use MASTER_USE_GTID=slave_pos or SOURCE_AUTO_POSITION=1. See docs/operations.md#without-gtid.",
 		match: func(f *facts.Facts) []hit {
 			words := "Remora will not promote it"
 			if !f.UsesGTID {
-				words = "it can replicate from a new primary only if both stopped at the same position; otherwise it needs a clone"
+				words = "it can replicate from a new primary only if both servers stopped at the same position. Otherwise it " +
+					"must be cloned"
 			}
 			return each(f.DirectReplicas, func(r *topology.Instance) (string, bool) {
 				return fmt.Sprintf("replica %s does not use GTID positioning: %s", r.Addr, words),
@@ -105,10 +106,10 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "ReplicaFiltered", Priority: Advice, Title: "SUBJECT {has|have} replication filters",
-		Meaning: "A replica filters out data that other replicas have. It gets no reads and can be promoted only by force. " +
-			"If it is the only replica that received a transaction, a failover is refused or loses that transaction.",
-		Remedy: "If the filters are intentional, add a server rule with ignore: true and disable semi-sync on the replica. " +
-			"Otherwise remove the filters and clone the replica.",
+		Meaning: "A replica filters out data that other replicas have. Remora routes no reads to it and promotes it only " +
+			"in a forced failover. If no other replica received a transaction, a failover is refused or loses that transaction.",
+		Remedy: "If the filters are intentional, add a rule with ignore: true to policy.servers, and disable semi-sync on " +
+			"the replica. Otherwise remove the filters and clone the replica.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				words := routing.DescribeOwnFilters(f, i)
@@ -132,7 +133,8 @@ var structureProblems = []Problem{
 		Code: "OpenAtBoot", Priority: weak, Title: "SUBJECT will be writable after a restart",
 		Meaning: "A persisted variable makes the server writable at startup. After a crash, an old primary would accept " +
 			"writes alongside the new one.",
-		Remedy: "On the server, run RESET PERSIST IF EXISTS for both read_only and super_read_only.",
+		Remedy: "On the server, remove both persisted values: RESET PERSIST IF EXISTS read_only; RESET PERSIST IF EXISTS " +
+			"super_read_only.",
 		match: func(f *facts.Facts) []hit {
 			return each(f.Members(), func(i *topology.Instance) (string, bool) {
 				if !i.Fresh() || len(i.State.PersistedWritable) == 0 {
@@ -151,7 +153,7 @@ var structureProblems = []Problem{
 			"break`.",
 		match: func(f *facts.Facts) []hit {
 			return hits(f.CoPrimary != nil && f.Primary.Fresh() && f.Case.Intent == nil, func() hit {
-				return hitAt(f.PrimaryAddr, fmt.Sprintf("primary %s and %s replicate from each other, and repair.ring is %s",
+				return hitAt(f.PrimaryAddr, fmt.Sprintf("primary %s and %s replicate from each other, and repair.ring is set to %s",
 					f.PrimaryAddr, f.CoPrimary.Addr, f.Policy.Repair.Ring))
 			})
 		},
@@ -159,7 +161,7 @@ var structureProblems = []Problem{
 	{
 		Code: "RepairFailing", Priority: broken,
 		Title:   "Remora cannot repair SUBJECT",
-		Meaning: "A repair has reached the limit in repair.attempts, or it cannot succeed without your help.",
+		Meaning: "A repair has reached the limit in repair.attempts, or it requires manual action.",
 		Remedy:  "Check the server's error log, and fix the cause.",
 		match:   failing,
 	},
@@ -247,7 +249,7 @@ func policyMismatch(f *facts.Facts) []hit {
 		if slow := repair.WrongHeartbeat(f, r); slow != "" {
 			add(r.Addr, "%s", slow)
 		} else if r.Fresh() && facts.ManagedBy(r) == "" && f.Snapshot.ChannelTo(r, f.PrimaryAddr).Heartbeat == 0 {
-			add(r.Addr, "Remora sees no replication heartbeats on replica %s, so it will be slow to detect a frozen primary; "+
+			add(r.Addr, "Remora sees no replication heartbeats on replica %s, so detecting a frozen primary will take longer; "+
 				"run `remora doctor`", r.Addr)
 		}
 	}
@@ -259,10 +261,10 @@ func semiSyncMismatch(f *facts.Facts, add func(a topology.Addr, format string, a
 	s, want := f.Primary.State.SemiSync, f.WaitCount(f.Primary)
 	switch {
 	case s.NoSource:
-		add(f.PrimaryAddr, "durability is semi_sync, but the rpl_semi_sync_source plugin is not installed on primary %s, "+
-			"so acknowledged transactions can be lost; run `remora doctor`", f.PrimaryAddr)
+		add(f.PrimaryAddr, "the policy requires semi-sync, but the rpl_semi_sync_source plugin is not installed on primary "+
+			"%s. Acknowledged transactions can be lost; run `remora doctor`", f.PrimaryAddr)
 	case !s.SourceEnabled:
-		add(f.PrimaryAddr, "durability is semi_sync, but semi-sync is off on primary %s, so acknowledged transactions can "+
+		add(f.PrimaryAddr, "the policy requires semi-sync, but it is disabled on primary %s. Acknowledged transactions can "+
 			"be lost", f.PrimaryAddr)
 	case !s.SourceActive:
 		add(f.PrimaryAddr, "primary %s is no longer waiting for acknowledgements, so committed transactions can be lost",
@@ -279,7 +281,7 @@ func semiSyncMismatch(f *facts.Facts, add func(a topology.Addr, format string, a
 		}
 	}
 	if words := promotion.UnknownReplicas(f, acknowledge, acknowledge); words != "" {
-		add(f.PrimaryAddr, "%s, so there is no automatic failover; %s", words, promotion.RegisterReplica)
+		add(f.PrimaryAddr, "automatic failover is not possible: %s. To fix this: %s", words, promotion.RegisterReplica)
 	}
 	for _, r := range f.DirectReplicas {
 		if why := repair.WhyNoAcknowledgements(f, r); why != "" {
@@ -305,15 +307,15 @@ func failing(f *facts.Facts) []hit {
 		if t == nil || !repair.IsExhausted(f, step) {
 			continue
 		}
-		words := fmt.Sprintf("%s was tried %s in %s and is needed again: %s", step, phrase.Count(t.Count, "time"),
+		words := fmt.Sprintf("%s was tried %s in %s, but the problem has returned: %s", step, phrase.Count(t.Count, "time"),
 			phrase.Duration(t.Last.Sub(t.First)), step.Reason)
 		if t.Error != "" {
 			words = fmt.Sprintf("%s failed, tried %s in %s: %s", step, phrase.Count(t.Count, "time"),
 				phrase.Duration(t.Last.Sub(t.First)), t.Error)
 		}
 		if t.Solution != "" && !step.RetriesForever() {
-			words = fmt.Sprintf("%s cannot succeed: %s; Remora will not retry until the cluster changes, or", step, t.Error)
-			words += fmt.Sprintf(" for %s", phrase.Duration(t.First.Add(f.Policy.Repair.Window.D()).Sub(f.Snapshot.TakenAt)))
+			words = fmt.Sprintf("%s cannot succeed: %s; Remora will not retry for %s, unless the cluster changes", step,
+				t.Error, phrase.Duration(t.First.Add(f.Policy.Repair.Window.D()).Sub(f.Snapshot.TakenAt)))
 		} else if !step.RetriesForever() {
 			words += fmt.Sprintf("; Remora will retry in %s",
 				phrase.Duration(t.First.Add(f.Policy.Repair.Window.D()).Sub(f.Snapshot.TakenAt)))

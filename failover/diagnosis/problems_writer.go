@@ -21,7 +21,8 @@ var writerProblems = []Problem{
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				words := fmt.Sprintf("%s is writable, but %s is the primary", i.Addr, f.PrimaryAddr)
 				if last := f.Case.Last; last != nil && last.Intent.From == i.Addr && last.Intent.Code == "PrimaryCannotCommit" {
-					words += "; it could not commit before the failover, so setting read_only may hang until its disk recovers"
+					words += "; its commits were hanging before the failover, so setting read_only may also hang until its disk " +
+						"recovers"
 				}
 				return words, i.Fresh() && i.State.Writable() && !i.State.IsReplica()
 			})
@@ -29,9 +30,9 @@ var writerProblems = []Problem{
 	},
 	{
 		Code: "NoWriteableMaster", Priority: serious, Repaired: true, Title: "Primary SUBJECT is read-only",
-		Meaning: "The primary is reachable but read-only. By default, Remora makes it writable only if it came up " +
-			"read-only after a restart. See repair.read_only_primary in config.yaml.",
-		Remedy: "Unless someone made the primary read-only on purpose, run SET GLOBAL read_only=0 on it.",
+		Meaning: "The primary is reachable but read-only. By default, Remora makes it writable only if a restart caused " +
+			"the read-only state. See repair.read_only_primary in config.yaml.",
+		Remedy: "If nobody made the primary read-only on purpose, run SET GLOBAL read_only=0 on the primary.",
 		match: func(f *facts.Facts) []hit {
 			return hits(f.Case.Intent == nil && f.Primary.Fresh() && !f.Primary.State.Writable(), func() hit {
 				return hitAt(f.PrimaryAddr, ReadOnlyPrimary(f))
@@ -42,7 +43,7 @@ var writerProblems = []Problem{
 		Code: "PrimaryBlocksWrites", Priority: urgent, Title: "Primary SUBJECT is blocking writes",
 		Meaning: "The primary is not read-only, but applications cannot write. The cause can be offline_mode, " +
 			"read-only transactions or a lock. A failover would not help.",
-		Remedy: "Remove the cause. If it is a lock, kill the session that holds it, such as a backup.",
+		Remedy: "Remove the cause. If the cause is a lock, kill the session that holds the lock. This is often a backup.",
 		match: func(f *facts.Facts) []hit {
 			why := facts.RefusesWrites(f, f.Primary)
 			return hits(f.Case.Intent == nil && why != "" && f.Primary.State.Writable() &&
@@ -55,8 +56,8 @@ var writerProblems = []Problem{
 		Code: "LogInRefused", Priority: serious, Title: "Remora cannot log in to SUBJECT", Command: "remora doctor CLUSTER",
 		Meaning: "A server rejects new connections from Remora's account. Existing connections still work, but Remora " +
 			"cannot promote or reconfigure this server.",
-		Remedy: "Fix the account, or mysql.password on the sidecars. Remora retries the login at least every 5 minutes; " +
-			"`remora doctor` tests it immediately.",
+		Remedy: "Fix the account on the server, or correct mysql.password on the sidecars. Remora retries the login at " +
+			"least every 5 minutes. To test it now, run `remora doctor`.",
 		match: func(f *facts.Facts) []hit {
 			if leaderIsWrong(f, ofServers) {
 				return nil // SidecarLogInRefused
@@ -75,7 +76,8 @@ var writerProblems = []Problem{
 		Code: "ReplicationLogInRefused", Priority: serious, Title: "The replication user cannot log in to SUBJECT",
 		Meaning: "A server rejects the replication account in Remora's configuration. Running replicas are not affected, " +
 			"but they could not connect to this server after a failover.",
-		Remedy: "Fix the account on the server, or mysql.replication_user and mysql.replication_password on the sidecars.",
+		Remedy: "Fix the account on the server, or correct mysql.replication_user and mysql.replication_password on the " +
+			"sidecars.",
 		match: func(f *facts.Facts) []hit {
 			if leaderIsWrong(f, ofReplication) {
 				return nil
@@ -104,8 +106,8 @@ var writerProblems = []Problem{
 				words := fmt.Sprintf("replica %s accepts writes", i.Addr)
 				if facts.MayBeForeignPrimary(f, i) {
 					words += fmt.Sprintf(" and has its own transactions. Remora leaves it unchanged because it may be the primary "+
-						"of another cluster. If so, exclude %s with a server rule that has `ignore: true`. Otherwise run SET GLOBAL "+
-						"read_only=1 on it", i.Addr)
+						"of another cluster. If so, exclude %s: add a rule with `ignore: true` to policy.servers. Otherwise run SET "+
+						"GLOBAL read_only=1 on it", i.Addr)
 				}
 				return words, i.Fresh() && i.State.Writable() && i.State.IsReplica()
 			})

@@ -102,7 +102,8 @@ func writesToWritable(f *facts.Facts) failover.Writes {
 	if why := facts.RefusesWrites(f, f.Primary); why != "" && !isFull {
 		return impossible(fmt.Sprintf("Primary %s is not read-only, but applications cannot write: %s.",
 			f.PrimaryAddr, strings.TrimSuffix(why, ".")),
-			facts.Instruct("Remove the cause on %s. Remora will not do this, and a failover would not help.", f.PrimaryAddr))
+			facts.Instruct("Remove the cause on %s. Remora does not fix this automatically, and a failover would not help.",
+				f.PrimaryAddr))
 	}
 	w := writesThatWait(f)
 	if s := facts.StallOf(f); s != nil && w.Possible == failover.WritesPossible {
@@ -167,7 +168,8 @@ func correctLogIn(f *facts.Facts, to topology.Addr) facts.Instruction {
 		return facts.Instruction{}
 	}
 	return facts.Instruct(
-		"Remora cannot log in to %s. Fix its account on that server, or mysql.user and mysql.password on the sidecars.", to)
+		"Remora cannot log in to %s. Fix Remora's account on that server, or correct mysql.user and mysql.password on the "+
+			"sidecars.", to)
 }
 
 // writesBeforeFailover is the answer for a primary that has to be replaced. It says whether an
@@ -213,7 +215,7 @@ func makePromotable(f *facts.Facts, no failover.Refusal) facts.Instruction {
 	case no.Rule != "sql_error" || src == nil:
 		return facts.Instruction{}
 	case src.SQLErrno == outOfOrder:
-		return facts.Instruct("If that is not possible, run %s on %s. It then applies its relay log on top of its "+
+		return facts.Instruct("If that is not possible, run %s on %s. The replica then applies its relay log despite its "+
 			"errant transactions.", apply, no.Subject).WithSQL(f, apply, no.Subject)
 	}
 	return facts.Instruct("If that is not possible, fix the replication error on %s, and start its SQL thread.",
@@ -254,14 +256,14 @@ func stuckPrimaryAction(f *facts.Facts) string {
 	case strings.Contains(f.Primary.Views[i].Error, "Error 1129"):
 		return fmt.Sprintf("Run mysqladmin flush-hosts on %s, and raise max_connect_errors.", f.PrimaryAddr)
 	}
-	return fmt.Sprintf("Fix Remora's account on %s, or mysql.user, mysql.password and mysql.tls on the sidecars.",
+	return fmt.Sprintf("Fix Remora's account on %s, or correct mysql.user, mysql.password and mysql.tls on the sidecars.",
 		f.PrimaryAddr)
 }
 
 // writesUnread is the answer for a primary that cannot be read but is not dead.
 func writesUnread(f *facts.Facts) failover.Writes {
 	w := failover.Writes{Possible: failover.WritesUnknown,
-		Cause: fmt.Sprintf("No sidecar has a current status for primary %s.", f.PrimaryAddr)}
+		Cause: fmt.Sprintf("No sidecar can currently read the status of primary %s.", f.PrimaryAddr)}
 	switch {
 	case isStuck(f) && outOfConnections(f):
 		w.Cause = fmt.Sprintf("Primary %s has reached max_connections%s.", f.PrimaryAddr, firstProbeError(f))
@@ -280,7 +282,7 @@ func writesUnread(f *facts.Facts) failover.Writes {
 			w = withRemedy(w, facts.Instruction{Text: w.Remedy}.Else(forcedFailoverAdvice(f, "If that takes too long")))
 		}
 	case f.Primary != nil && f.Primary.Reach == topology.Partial:
-		w.Cause = fmt.Sprintf("%s cannot reach primary %s, and the other sidecars have no current status for it.",
+		w.Cause = fmt.Sprintf("%s cannot reach primary %s, and the other sidecars have not checked it recently.",
 			phrase.List(facts.ObserversOfFailure(f, f.Primary)), f.PrimaryAddr)
 	}
 	return w
@@ -301,7 +303,7 @@ func manualOpening(f *facts.Facts) facts.Instruction {
 		return facts.InstructCommand(f.Case.Paused.Resume(f.Snapshot.Cluster),
 			"SET GLOBAL read_only=0 on %s, or run COMMAND.", f.PrimaryAddr)
 	case rules == policy.ReadOnlyLeave, rules == policy.ReadOnlyRestarted && facts.SetReadOnlyManually(f) != "":
-		return makeWritable(f, "Unless someone made it read-only on purpose, run")
+		return makeWritable(f, "If nobody made the primary read-only on purpose, run")
 	case f.Downtime(f.PrimaryAddr) != nil:
 		return facts.InstructCommand(fmt.Sprintf("remora downtime end %s %s", f.Snapshot.Cluster, f.PrimaryAddr.ShellWord()),
 			"End the downtime: COMMAND.")
@@ -321,7 +323,8 @@ func removeObstacle(f *facts.Facts, opens string) facts.Instruction {
 	for _, i := range otherInstances(f) {
 		switch {
 		case i.Reach == topology.Down && i.State != nil && repair.HasMore(f, i) != "":
-			return makeWritable(f, fmt.Sprintf("Start %s. If you accept losing its transactions, run", i.Addr))
+			return makeWritable(f, fmt.Sprintf("Start %s. If you cannot start it and you accept the loss of its transactions, "+
+				"run", i.Addr))
 		case i.Reach == topology.Down:
 		case !i.Fresh():
 			return facts.Instruct("Restore the sidecars' access to %s, or stop that server. %s", i.Addr, opens)
@@ -433,7 +436,7 @@ func whyNoAcknowledgement(f *facts.Facts) (causes []string, actions facts.Instru
 	add(broken, "An error stopped replication on %s.", "Fix replication on %s. The ReplicationBroken finding shows the "+
 		"error.")
 	add(away, "Remora cannot reach %s.", "Start %s.")
-	add(other, "%s is not receiving from the primary.", "Reconnect %s to the primary. The findings show the cause.")
+	add(other, "%s is not receiving from the primary.", "Reconnect %s to the primary. See the findings for the cause.")
 	if len(stopped)+len(away) == 0 {
 		actions = actions.Then(restoreReplicaAction(f))
 	}
@@ -460,8 +463,8 @@ func restoreReplicaAction(f *facts.Facts) facts.Instruction {
 			continue
 		}
 		if repair.CloneWouldWait(f, i) {
-			return facts.Instruct("%s needs a clone, which is not possible while commits are waiting. To allow writes without "+
-				"any replica,", i.Addr).Then(repair.ReleaseForClone(f))
+			return facts.Instruct("%s must be cloned, but that is not possible while commits are waiting. To allow writes "+
+				"without any replica,", i.Addr).Then(repair.ReleaseForClone(f))
 		}
 		clone := fmt.Sprintf("remora rejoin %s %s --clone", f.Snapshot.Cluster, i.Addr.ShellWord())
 		if _, no := repair.PlanRejoin(f.Case, failover.RejoinRequest{Instance: i.Addr, Clone: true}); no == nil {

@@ -33,7 +33,8 @@ func WhyCannotFollow(f *Facts, source, replica *topology.Instance) string {
 	case !LacksForever(f, from, st).Empty():
 		return fmt.Sprintf("%s is missing transactions that %s has purged", replica.Addr, source.Addr)
 	case SkipsOwnTransactions(from, st):
-		return fmt.Sprintf("%s has lost its own transactions and would skip them", replica.Addr)
+		return fmt.Sprintf("%s is missing transactions that originated on it. As a replica, it would skip them because "+
+			"they have its own server_id", replica.Addr)
 	}
 	return DescribeForgotten(replica)
 }

@@ -119,7 +119,7 @@ func StoppedByHook(f *Facts) *failover.Refusal {
 	return &failover.Refusal{
 		Rule: "hook", Subject: f.PrimaryAddr, Overridable: true,
 		Message: fmt.Sprintf("failover %s was stopped %s: %s", last.Intent.ID, f.Ago(last.EndedAt), last.Error),
-		Remedy: fmt.Sprintf("Remora will retry in %s. `remora recoveries %s` shows the hook's output. A forced failover "+
-			"ignores the hook's result", phrase.Duration(until.Sub(f.Snapshot.TakenAt)), last.Intent.ID),
+		Remedy: fmt.Sprintf("Remora will retry in %s. To see the hook's output, run `remora recoveries %s`. A forced "+
+			"failover ignores the hook's result", phrase.Duration(until.Sub(f.Snapshot.TakenAt)), last.Intent.ID),
 	}
 }

@@ -52,7 +52,8 @@ func KeepWaitingForReplicas(f *Facts, i *topology.Instance, nodes []string) (fai
 	unmet := plan.Unmet(i.State)
 	return failover.Step{
 		Act: failover.SetSemiSync, Target: i.Addr, SemiSync: plan,
-		Reason: fmt.Sprintf("%s, and %s would commit them if someone made it writable: %s", ServedWords(nodes), i.Addr,
+		Reason: fmt.Sprintf("%s, and %s would commit these writes if someone made it writable: %s", ServedWords(nodes),
+			i.Addr,
 			unmet),
 	}, unmet != "" && f.Policy.SemiSync.Manage && !i.State.SemiSync.NoSource && !i.State.IsReplica()
 }
@@ -72,9 +73,9 @@ func lastChange(f *Facts) *failover.Intent {
 // ServedWords says that the proxies of some nodes may still send writes to an old primary.
 func ServedWords(nodes []string) string {
 	if len(nodes) == 1 {
-		return fmt.Sprintf("the proxy on %s may still send it writes", nodes[0])
+		return fmt.Sprintf("the proxy on %s may still send writes to the old primary", nodes[0])
 	}
-	return fmt.Sprintf("the proxies on %s may still send it writes", phrase.List(nodes))
+	return fmt.Sprintf("the proxies on %s may still send writes to the old primary", phrase.List(nodes))
 }
 
 // CloseProxiesAdvice returns what an operator can do so that these proxies no longer send writes to
@@ -83,8 +84,8 @@ func CloseProxiesAdvice(nodes []string) string {
 	words := "wait until each proxy has the new route or its lease expires. If a proxy is not responding, stop it. If " +
 		"its sidecar is also not reporting, run"
 	if len(nodes) == 1 {
-		words = "wait until the proxy has the new route or its lease expires. If it is not responding, stop it. If its " +
-			"sidecar is also not reporting, run"
+		words = "wait until the proxy has the new route or its lease expires. If the proxy is not responding, stop it. If " +
+			"its sidecar is also not reporting, run"
 	}
 	for n, node := range nodes {
 		words += phrase.When(n > 0, " and") + fmt.Sprintf(" `remora node confirm-fenced %s`", node)

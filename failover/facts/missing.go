@@ -22,7 +22,7 @@ func DescribeMissingData(f *Facts, a topology.Addr) string {
 	}
 	switch h := heartbeatOf(f, a); {
 	case h != nil && h.Missing > 0:
-		return fmt.Sprintf("%s has skipped transactions: it is missing %s that its GTID set includes", a,
+		return fmt.Sprintf("%s has skipped transactions: it is missing %s, although its GTID set is complete", a,
 			phrase.Plural(int(min(h.Missing, 1<<30)), "heartbeat", "heartbeats"))
 	case HasIDOfPrimary(f, i):
 		return fmt.Sprintf("%s has the same server_id as primary %s, so it skips the primary's transactions", a,
@@ -149,7 +149,7 @@ func RefuseUnread(f *Facts) (list []failover.Refusal) {
 	for _, i := range f.Under(f.PrimaryAddr) {
 		if !i.Fresh() {
 			list = append(list, failover.Refusal{Rule: "known_loss", Subject: i.Addr, Overridable: true,
-				Message: fmt.Sprintf("%s is unavailable and may have more of the lost transactions", i.Addr),
+				Message: fmt.Sprintf("%s is unavailable, and it may have more of the transactions that the primary lost", i.Addr),
 				Remedy:  fmt.Sprintf("start %s", i.Addr)})
 		}
 	}

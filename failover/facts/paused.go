@@ -37,7 +37,7 @@ func RefuseInactive(f *Facts) *failover.Refusal {
 		change = fmt.Sprintf("when the maintenance is finished, run `%s`", resume)
 	case ofFleet:
 		command = "remora failover " + f.Snapshot.Cluster
-		change = fmt.Sprintf("run `remora failover %s`, or run `%s`, which also resumes all other clusters",
+		change = fmt.Sprintf("run `remora failover %s`. Alternatively, run `%s`, which also resumes all other clusters",
 			f.Snapshot.Cluster, resume)
 	default:
 		change = fmt.Sprintf("run `%s`, or `remora failover %s`", resume, f.Snapshot.Cluster)

@@ -27,10 +27,10 @@ type replicationError struct {
 
 // Advice for several errors.
 const (
-	adviseData = "the data differs from the source. Compare the row on both servers, then fix it or clone the replica; " +
-		"do not just skip the transaction"
-	adviseSchema = "the schema differs from the source. Compare the table on both servers, then fix it or clone the " +
-		"replica"
+	adviseData = "the replica's data differs from the source's. Compare the row on both servers, then fix the row or " +
+		"clone the replica. Do not just skip the transaction"
+	adviseSchema = "the replica's schema differs from the source's. Compare the table on both servers, then fix the " +
+		"table or clone the replica"
 	adviseLogin = "check the replication account on the source: its host, privileges and TLS settings"
 	adviseSpace = "if the error recurs, free some disk space on that server"
 	adviseSetup = "check the server's error log, and configure replication again"
@@ -101,7 +101,7 @@ var ReplicationErrors = map[int]replicationError{
 	1060: {ByHand, "the column already exists", adviseSchema},
 	1091: {ByHand, "the column or key does not exist", adviseSchema},
 	1146: {ByHand, "the table does not exist", adviseSchema},
-	1396: {ByHand, "an account already exists or is missing", adviseSchema},
+	1396: {ByHand, "an account already exists or does not exist", adviseSchema},
 	1666: {ByHand, "the source uses binlog_format ROW but the replica uses STATEMENT",
 		"set binlog_format=ROW on the replica, then start replication"},
 	1535: {ByHand, "the tables differ", adviseSchema},
@@ -109,15 +109,21 @@ var ReplicationErrors = map[int]replicationError{
 
 	// The GTID sets or binary logs do not match.
 	1236: {AwaitIt, "the source cannot send the next transaction",
-		"the source's binary logs were purged, or the two histories differ (see the error message); clone the replica"},
-	1590: {ByHand, "the source logged an incident event", "the source lost events, so clone the replica"},
+		"the source's binary logs were purged, or the GTID histories of the two servers differ (see the error message); " +
+			"clone the replica"},
+	1590: {ByHand, "the source logged an incident event", "events are missing from the source's binary log, so clone " +
+		"the replica"},
 	1950: {ByHand, "a GTID is out of order", "someone wrote directly to the replica; see " +
 		"docs/operations.md#a-diverged-server"},
-	1951: {ByHand, "the replica's position is not in the source's binary log", "the two histories differ, so clone the replica"},
-	1955: {AwaitIt, "the replica's position is not in the source's binary log", "the two histories differ, so clone the replica"},
+	1951: {ByHand, "the replica's position is not in the source's binary log", "the GTID histories of the source and " +
+		"the replica differ, so clone the replica"},
+	1955: {AwaitIt, "the replica's position is not in the source's binary log", "the GTID histories of the source and " +
+		"the replica differ, so clone the replica"},
 	13114: {AwaitIt, "the source cannot send the next transaction",
-		"the source's binary logs were purged, or the two histories differ (see the error message); clone the replica"},
-	13119: {ByHand, "the source logged an incident event", "the source lost events, so clone the replica"},
+		"the source's binary logs were purged, or the GTID histories of the two servers differ (see the error message); " +
+			"clone the replica"},
+	13119: {ByHand, "the source logged an incident event", "events are missing from the source's binary log, so clone " +
+		"the replica"},
 
 	// The configuration is wrong.
 	1044: {ByHand, "the source denied access", adviseLogin},
@@ -224,7 +230,7 @@ func (s Stop) String() string {
 	case s.Means != "":
 		return fmt.Sprintf("error %d (%s)", s.number, s.Means)
 	case s.number == 0:
-		return "an error without an error code"
+		return "an unknown error (no error code)"
 	default:
 		return fmt.Sprintf("error %d", s.number)
 	}

@@ -72,7 +72,8 @@ func ForeignSources(f *Facts) []Precondition {
 		Message: fmt.Sprintf("primary %s replicates from %s, which is not part of cluster %s; a switchover would stop that "+
 			"replication",
 			f.PrimaryAddr, topology.JoinAddrs(foreign), f.Snapshot.Cluster),
-		Remedy: "remove that replication first, or use --force and set it up again on the new primary",
+		Remedy: "remove that replication channel first. Alternatively, use --force, and then set up the channel on the new " +
+			"primary",
 	})}
 }
 

@@ -59,7 +59,7 @@ func parseSequence(s string) (span, error) {
 		}
 		var closed bool
 		if rest, closed = strings.CutPrefix(rest, ")"); !closed {
-			return span{}, errors.New("range is not closed: expected (first..last) or (only)")
+			return span{}, errors.New("missing \")\" in range: expected (FIRST..LAST) or (NUMBER)")
 		}
 	}
 	switch {

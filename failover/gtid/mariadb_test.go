@@ -55,7 +55,7 @@ func TestParseMariaDBErrors(t *testing.T) {
 		{"white space inside", "0 - 1 - 5", `is neither domain-server-sequence`},
 		{"a range backwards", "0-1-(9..5)", `"0-1-(9..5)": range 9..5 runs backwards`},
 		{"a range from zero", "0-1-(0..5)", `transaction numbers start at 1, not 0`},
-		{"an open range", "0-1-(5..9", `range is not closed`},
+		{"an open range", "0-1-(5..9", `missing ")" in range`},
 		{"a range without end", "0-1-(5..)", `expected a number before ")"`},
 		{"a range without brackets", "0-1-5..9", `expected a comma before "..9"`},
 	} {

@@ -89,10 +89,11 @@ func (p *Planner) locate(source topology.Addr, wait policy.Duration) {
 	if p.anchored() {
 		return
 	}
-	why := fmt.Sprintf("%s must apply its relay log. The other replicas will continue from that position", p.target)
+	why := fmt.Sprintf("%s must apply its relay log, so that the other replicas can continue from its final position",
+		p.target)
 	if source != "" {
-		why = fmt.Sprintf("%s must apply all transactions from %s. The other replicas will continue from that position",
-			p.target, source)
+		why = fmt.Sprintf("%s must apply all transactions from %s, so that the other replicas can continue from its final "+
+			"position", p.target, source)
 	}
 	p.add(failover.Step{Act: failover.Locate, Target: p.target, Source: source, Wait: wait, BlocksWrites: source == "",
 		Reason: why})

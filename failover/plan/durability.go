@@ -73,7 +73,7 @@ func mayCommit(p *Planner) string {
 	}
 	ref, want := p.Reference(), p.WaitCount(p.Primary)
 	if ref == nil {
-		return "Remora has never seen its status as a primary"
+		return "Remora has never read its status while it was the primary"
 	}
 	switch s := ref.SemiSync; {
 	case !s.SourceEnabled || !s.SourceActive:
@@ -83,9 +83,9 @@ func mayCommit(p *Planner) string {
 	case !s.WaitsWithoutReplicas:
 		return "it does not wait for acknowledgements when too few replicas are connected"
 	case p.Policy.SemiSync.Manage && p.Policy.SemiSync.Blocked == policy.BlockedDegrade:
-		return "its wait count may have been lowered since it was last seen"
+		return "its number of required acknowledgements may have been lowered since it was last seen"
 	case s.WaitCount < want:
-		return fmt.Sprintf("its wait count is %d instead of %d", s.WaitCount, want)
+		return fmt.Sprintf("its number of required acknowledgements is %d instead of %d", s.WaitCount, want)
 	}
 	might, unknown := mightAcknowledge(p, ref)
 	if len(might)+unknown < ref.SemiSync.WaitCount {
@@ -138,10 +138,10 @@ func proxiesToAwait(p *Planner) (nodes []string, why string) {
 	case p.Policy.Durability != policy.SemiSync || !p.takeOver:
 		return missing, words
 	case p.Policy.OnLeaseLoss == policy.LeaseLossHold:
-		return missing, words + "; on_lease_loss is hold, so Remora waits for each proxy"
+		return missing, words + "; on_lease_loss is set to hold, so Remora waits for each proxy"
 	}
 	if why := mayCommit(p); why != "" {
-		return missing, fmt.Sprintf("%s, because it could still commit them: %s", words, why)
+		return missing, fmt.Sprintf("%s, because the old primary could still commit writes: %s", words, why)
 	}
 	if !isEarly(p) {
 		return nil, ""

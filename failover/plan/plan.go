@@ -123,8 +123,8 @@ func (p *Planner) promote() {
 	}
 	why := fmt.Sprintf("%s takes over from %s", p.target, p.In.From)
 	if missing := p.missing(); p.takeOver && len(missing) > 0 && !p.planned(failover.CloseProxies, "") {
-		why += fmt.Sprintf("; %s did not confirm this, but %s has too few replicas left to commit anything",
-			phrase.List(missing), p.In.From)
+		why += fmt.Sprintf("; %s did not confirm this, but %s no longer has enough semi-sync replicas to commit a "+
+			"transaction", phrase.List(missing), p.In.From)
 	}
 	step := failover.Step{Act: failover.Promote, Target: p.target, SemiSync: plan, Events: eventsOf(p, p.In.From),
 		Reason: why}

@@ -109,8 +109,10 @@ func whyNotReady(p *Planner) string {
 	if !from.Fresh() || !to.Fresh() {
 		return fmt.Sprintf("Remora needs the current status of both %s and %s", p.In.From, p.In.To)
 	}
-	if lag, known := facts.ReplicaLag(p.Facts, to); !known || lag > p.Policy.Switchover.MaxLag.D() {
-		return fmt.Sprintf("%s is lagging by %s, which is more than %s", p.In.To, phrase.Duration(lag),
+	if lag, known := facts.ReplicaLag(p.Facts, to); !known {
+		return fmt.Sprintf("the lag of %s is unknown", p.In.To)
+	} else if lag > p.Policy.Switchover.MaxLag.D() {
+		return fmt.Sprintf("%s is lagging by %s, which exceeds switchover.max_lag (%s)", p.In.To, phrase.Duration(lag),
 			p.Policy.Switchover.MaxLag)
 	}
 	return ""
@@ -138,7 +140,8 @@ func gatherFollowers(p *Planner) {
 		Reason: fmt.Sprintf("enough replicas now replicate from %s, so writes to %s can be paused", p.In.To, p.In.From)}
 	if len(unmoved) > 0 && regroupOver(p) {
 		hold.Reason = fmt.Sprintf(
-			"%s could not be moved to %s in time and will be moved during the promotion; Remora is now pausing writes to %s",
+			"%s could not be repointed to %s in time and will be repointed during the promotion. Remora is now pausing writes "+
+				"to %s",
 			topology.JoinAddrs(unmoved), p.In.To, p.In.From)
 		unmoved = nil
 	}
@@ -178,7 +181,7 @@ func moveSteps(p *Planner, a topology.Addr) (stop, wait, move []failover.Step) {
 		stop = []failover.Step{{
 			Act: failover.StopReceiving, Target: a, Source: old.Addr, Wait: policy.Duration(failover.StopReceiving.Info().Limit),
 			Optional: true,
-			Reason:   fmt.Sprintf("%s moves to %s and stops acknowledging writes from %s", a, p.In.To, p.In.From),
+			Reason:   fmt.Sprintf("%s will replicate from %s and stop acknowledging writes from %s", a, p.In.To, p.In.From),
 		}}
 	}
 	return stop, levelReplicas(p, r, to), move
@@ -197,7 +200,7 @@ func levelReplicas(p *Planner, r, to *topology.Instance) []failover.Step {
 	}
 	return []failover.Step{{
 		Act: failover.CatchUp, Target: behind, Until: all, Wait: policy.Duration(time.Second), Optional: true,
-		Reason: fmt.Sprintf("%s and %s must apply all transactions that %s has received before that replica is moved",
+		Reason: fmt.Sprintf("%s and %s must apply all transactions that %s has received before Remora repoints that replica",
 			to.Addr, r.Addr, r.Addr),
 	}}
 }

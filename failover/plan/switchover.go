@@ -30,7 +30,7 @@ func giveUp(p *Planner) string {
 	}
 	switch silent := silentSidecars(p); {
 	case len(silent) > 0 && p.fromOpen() && !p.In.Forced:
-		return fmt.Sprintf("the lease of %s expired, and %s would reject writes from that node's proxy",
+		return fmt.Sprintf("the lease of node %s has expired, and %s would reject writes from that node's proxy",
 			phrase.List(silent), p.In.From)
 	case to == nil:
 		return fmt.Sprintf("%s is not part of the cluster", p.In.To)

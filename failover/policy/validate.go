@@ -34,8 +34,8 @@ func (p *Policy) Validate() error {
 	}
 	if least := det.Interval + det.Timeout; det.MaxAge < least {
 		bad("detection.max_age", det.MaxAge,
-			fmt.Sprintf("at least detection.interval + detection.timeout (%s); otherwise a slow response is always out of "+
-				"date", least))
+			fmt.Sprintf("at least detection.interval + detection.timeout (%s); otherwise slow responses would always be "+
+				"discarded as too old", least))
 	}
 	oneOf(bad, "failover", p.Failover, Automatic, Manual)
 	oneOf(bad, "data_center.cross", p.DataCenter.Cross, Allow, LastResort, Forbid)

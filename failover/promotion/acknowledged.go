@@ -23,14 +23,15 @@ func mayHaveReleasedCommits(f *facts.Facts) string {
 		return ""
 	}
 	ended := slices.ContainsFunc(f.Primary.Views, func(v topology.View) bool { return v.Reach == topology.Refused })
-	return phrase.When(ended, "commits on primary %s were waiting for acknowledgements when it stopped, and MySQL "+
-		"reports such commits as successful during a shutdown", f.PrimaryAddr)
+	return phrase.When(ended, "commits on primary %s were waiting for acknowledgements when it stopped. During a "+
+		"shutdown, MySQL reports such commits as successful", f.PrimaryAddr)
 }
 
 // changeOf says what ends a refusal that another instance causes.
 func changeOf(q Criteria) string {
 	if q.Open {
-		return "start that server, or add a server rule with ignore: true to accept the loss of its transactions"
+		return "start that server. To accept the loss of its transactions instead, add a rule with ignore: true to " +
+			"policy.servers"
 	}
 	return "start the other instance"
 }
@@ -146,9 +147,9 @@ func requiredAcknowledgements(f *facts.Facts) int {
 }
 
 // RegisterReplica is the action for replicas that the cluster does not know.
-const RegisterReplica = "if it is a binary log consumer, disable its semi-sync. If it is a replica, set its " +
-	"report_host and restart it, or run `remora forget` in the other cluster that lists it. To exclude it, add a server " +
-	"rule with ignore: true"
+const RegisterReplica = "if this client is a binary log consumer, disable semi-sync for it. If it is a replica, set " +
+	"its report_host and restart it. If another cluster lists it, run `remora forget` there. To exclude it, add a rule " +
+	"with ignore: true to policy.servers"
 
 // refuseLoss guarantees durability: semi_sync, which means that no acknowledged transaction is
 // lost. Each commit was acknowledged by WaitCount replicas. So of n replicas that may have
@@ -180,8 +181,8 @@ func (ch *Choice) refuseLoss() {
 	}
 	start := fmt.Sprintf("start primary %s", ch.PrimaryAddr)
 	if ch.Request.Open {
-		start = fmt.Sprintf("start primary %s, or add a server rule with ignore: true to accept the loss of its transactions",
-			ch.PrimaryAddr)
+		start = fmt.Sprintf("start primary %s. To accept the loss of its transactions instead, add a rule with ignore: "+
+			"true to policy.servers", ch.PrimaryAddr)
 	}
 	change := changeOf(ch.Request)
 	if ch.Unread == ch.PrimaryAddr { // a relay log is lost, and only the primary has it all
@@ -238,9 +239,9 @@ func (ch *Choice) refuseUnsure(refuse func(sentence, change string), start strin
 	}
 	if len(v.restarted) > 0 {
 		ch.Unread = ch.PrimaryAddr
-		refuse(fmt.Sprintf("acknowledged transactions may be lost: %s restarted after primary %s was last seen (%s) or "+
-			"just before, and a restart can discard the relay log. Only %d of %d semi-sync replicas did not restart, but %d "+
-			"are required",
+		refuse(fmt.Sprintf("acknowledged transactions may be lost: %s restarted around or after the time when primary %s "+
+			"was last seen (%s). A restart can discard the relay log. Only %d of %d semi-sync replicas did not restart, but "+
+			"%d are required",
 			topology.JoinAddrs(v.restarted), ch.PrimaryAddr, ch.Ago(primaryReadAt(ch.Facts)), len(v.read), v.all(), need), start)
 	}
 }
@@ -255,8 +256,8 @@ func (ch *Choice) lacking() string {
 	st, ref := ch.Primary.State, ch.Reference()
 	waits := ref != nil && ref.SemiSync.SourceEnabled && ref.SemiSync.SourceActive
 	if !ch.UsesGTID {
-		return phrase.When(ref != nil && !waits, "semi-sync was off when primary %s was last seen (%s), and without GTID "+
-			"Remora cannot tell what it had executed", ch.PrimaryAddr, ch.Ago(ch.Primary.ReadAt))
+		return phrase.When(ref != nil && !waits, "semi-sync was off when primary %s was last seen (%s). Without GTID, "+
+			"Remora cannot tell which transactions the primary had executed", ch.PrimaryAddr, ch.Ago(ch.Primary.ReadAt))
 	}
 	// Two servers are never read at the same instant: a living primary continues, and
 	// sends what it executes.

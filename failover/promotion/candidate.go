@@ -158,7 +158,7 @@ func (s *selection) describe(x *Candidate) failover.Candidate {
 	case x.donor != nil:
 		c.Rank = append(c.Rank, fmt.Sprintf("will fetch its missing transactions from %s", x.donor.Addr()))
 	case x.level == 0:
-		c.Rank = append(c.Rank, "no instance has received more transactions")
+		c.Rank = append(c.Rank, "no other instance has received more transactions")
 	default:
 		c.Rank = append(c.Rank, fmt.Sprintf("%s received more", phrase.Count(x.level, "instance")))
 	}

@@ -109,7 +109,8 @@ func (ch *Choice) refuseDivergent(sources []*Candidate) {
 			if a.Counted.Compare(b.Counted) == gtid.Divergent {
 				ch.Refusals = append(ch.Refusals, failover.Refusal{
 					Rule: "divergent", Subject: a.Addr(), Overridable: true, Message: divergence(a, b),
-					Remedy: "force a failover and choose the new primary with --to; this loses the other server's transactions",
+					Remedy: "force a failover and choose the new primary with --to. The extra transactions on the other server will " +
+						"be lost",
 				})
 			}
 		}
@@ -150,7 +151,7 @@ func (ch *Choice) refuseNobody() {
 		change = "see the reasons listed for each instance"
 	}
 	if ch.Wait {
-		change += "; Remora will check again as they catch up"
+		change += "; Remora will check again while the replicas catch up"
 	}
 	ch.Refusals = append(ch.Refusals, failover.Refusal{
 		Rule: "no_candidate", Message: fmt.Sprintf("no instance in cluster %s can be promoted",

@@ -25,7 +25,7 @@ func FailoverGuards(f *facts.Facts) []failover.Refusal {
 	}
 	if f.Policy.Failover != policy.Automatic {
 		list = append(list, failover.Refusal{
-			Rule: "manual", Subject: f.PrimaryAddr, Message: fmt.Sprintf("the policy for cluster %s has failover: %s", f.Snapshot.Cluster,
+			Rule: "manual", Subject: f.PrimaryAddr, Message: fmt.Sprintf("the policy for cluster %s is set to failover: %s", f.Snapshot.Cluster,
 				f.Policy.Failover),
 			Remedy: fmt.Sprintf("run `remora failover %s`, or set failover: automatic", f.Snapshot.Cluster), Overridable: true,
 		})

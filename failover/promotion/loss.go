@@ -131,8 +131,7 @@ func unknownLoss(f *facts.Facts, in *failover.Intent) failover.LostPart {
 		return failover.LostPart{}
 	case from == nil || from.State == nil:
 		return failover.LostPart{IsEstimate: true,
-			Message: fmt.Sprintf("writes on %s that no replica received are unknown, because Remora never saw its status",
-				in.From)}
+			Message: fmt.Sprintf("%s may have had writes that no replica received; Remora never read its status", in.From)}
 	case !from.Fresh():
 		return failover.LostPart{IsEstimate: true,
 			Message: fmt.Sprintf("writes on %s after it was last seen (%s before the %s started) are unknown",
@@ -196,8 +195,8 @@ func (ch *Choice) wouldLose() {
 func (ch *Choice) ExpectedLoss() []string {
 	loss := slices.Clone(ch.lost)
 	if ch.Primary == nil || ch.Primary.State == nil {
-		return append(loss, fmt.Sprintf("the writes on primary %s are unknown, because Remora never saw its status",
-			ch.PrimaryAddr))
+		return append(loss, fmt.Sprintf("Remora does not know which writes primary %s committed, because it never read the "+
+			"primary's status", ch.PrimaryAddr))
 	}
 	st := ch.Primary.State
 	if rest := ch.final().Missing(ch.Position(st, st.Executed)); !rest.Empty() {
@@ -210,8 +209,8 @@ func (ch *Choice) ExpectedLoss() []string {
 			fmt.Sprintf("any writes that primary %s commits before all proxies are fenced and that %s does not receive",
 				ch.PrimaryAddr, ch.Best.Addr()))
 	default:
-		loss = append(loss, fmt.Sprintf("the last writes on primary %s are unknown, because its last status is %s old",
-			ch.PrimaryAddr, phrase.Duration(ch.Snapshot.TakenAt.Sub(ch.Primary.ReadAt))))
+		loss = append(loss, fmt.Sprintf("Remora does not know the last writes on primary %s, because its last status is %s "+
+			"old", ch.PrimaryAddr, phrase.Duration(ch.Snapshot.TakenAt.Sub(ch.Primary.ReadAt))))
 	}
 	return loss
 }

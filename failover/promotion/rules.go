@@ -134,7 +134,7 @@ var PromotionChecks = []PromotionCheck{
 		return fmt.Sprintf("%s runs %s, and the other servers can replicate from that version", x.Addr(), x.St.Version)
 	}},
 	{"complete data", func(s *selection, x *Candidate) string {
-		return fmt.Sprintf("%s has all data from %s, or can still receive it", x.Addr(), s.PrimaryAddr)
+		return fmt.Sprintf("%s has all data from %s, or can still receive the missing data", x.Addr(), s.PrimaryAddr)
 	}},
 	{"no errant transactions", func(s *selection, x *Candidate) string {
 		return fmt.Sprintf("%s has no transactions that primary %s did not write", x.Addr(), s.PrimaryAddr)
@@ -151,13 +151,14 @@ var PromotionChecks = []PromotionCheck{
 	}},
 	{"writes", func(s *selection, x *Candidate) string {
 		if s.Tested(x.Addr()) == nil {
-			return fmt.Sprintf("no known problem prevents writes to %s, but the login was not tested", x.Addr())
+			return fmt.Sprintf("Remora knows of no problem that prevents writes to %s, but it has not tested the login",
+				x.Addr())
 		}
 		return fmt.Sprintf("Remora can log in to %s, and nothing is blocking writes", x.Addr())
 	}},
 	{"wait count", func(s *selection, x *Candidate) string {
 		if s.Policy.Durability != policy.SemiSync {
-			return "durability is async, so commits do not wait for acknowledgements"
+			return "the policy uses asynchronous replication, so commits do not wait for acknowledgements"
 		}
 		return fmt.Sprintf("%s will wait for %d", x.Addr(), s.WaitCount(x.Inst))
 	}},

@@ -147,8 +147,8 @@ func outdated(s *selection, x *Candidate) string {
 		missed = max(missed, facts.MissedTime(s.Facts, src).D())
 	}
 	return phrase.When(lacks > 0 && missed > s.Policy.Lag.Max.D(),
-		"%s is missing %s that primary %s had executed, and no other instance has them. It received nothing for about %s "+
-			"while the primary was running",
+		"%s is missing %s that primary %s had executed, and no other instance has them. The replica received no events for "+
+			"about %s while the primary was running",
 		x.Addr(), phrase.Count(lacks, "transaction"), s.PrimaryAddr, phrase.Duration(missed))
 }
 
@@ -163,7 +163,8 @@ func lagsTooMuch(s *selection, x *Candidate) string {
 		return fmt.Sprintf("%s must fetch %s from %s, which may take longer than %s", x.Addr(),
 			phrase.Count(x.fetch, "transaction"), x.donor.Addr(), limit)
 	default:
-		return fmt.Sprintf("%s is lagging by %s, which is more than %s", x.Addr(), phrase.Duration(x.lag), limit)
+		return fmt.Sprintf("%s is lagging by %s, which exceeds switchover.max_lag (%s)", x.Addr(), phrase.Duration(x.lag),
+			limit)
 	}
 }
 

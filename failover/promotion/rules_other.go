@@ -16,7 +16,7 @@ var otherRules = []Rule{
 	{
 		Name: "anti_flap", Overridable: true, Title: "The last automatic failover was too recent",
 		Command: "remora ack CLUSTER",
-		Meaning: "The last automatic failover is more recent than the `anti_flap` period.",
+		Meaning: "The last automatic failover happened within the `anti_flap` period.",
 		Remedy:  "run `remora ack CLUSTER` to allow the next automatic failover, or run `remora failover CLUSTER`",
 	},
 	{
@@ -32,9 +32,9 @@ var otherRules = []Rule{
 	},
 	{
 		Name: "divergent", Overridable: true, Title: "The servers have diverged",
-		Meaning: "Each of two instances has transactions that the other does not have.",
-		Remedy: "choose the instance to keep with `remora failover CLUSTER --to INSTANCE`. For a rejoin, use --discard or " +
-			"--clone",
+		Meaning: "Two instances have diverged: each has transactions that the other does not have.",
+		Remedy: "to choose the instance to keep, run `remora failover CLUSTER --to INSTANCE`. If you are rejoining an " +
+			"instance, use --discard or --clone",
 	},
 	{
 		Name: "hook", Overridable: true, Title: "A hook stopped the recovery",
@@ -46,7 +46,7 @@ var otherRules = []Rule{
 		Name: "known_loss", Overridable: true, Title: "A failover now would lose transactions",
 		Meaning: "The best candidate has just restarted, and servers that are still down have more transactions. Remora " +
 			"waits up to lag.wait for these servers to come back.",
-		Remedy: "start these servers or wait for them. To accept the loss, run `remora failover CLUSTER`",
+		Remedy: "start these servers, or wait until they return. To accept the loss instead, run `remora failover CLUSTER`",
 	},
 	{
 		Name: "left_behind", Title: "A proxy may still send writes to SUBJECT",
@@ -88,7 +88,7 @@ var otherRules = []Rule{
 	},
 	{
 		Name: "proxies", Overridable: true, Title: "A proxy cannot pause writes",
-		Meaning: "A ProxySQL cannot pause writes, because it is behind or not responding, or its sidecar is not reporting.",
+		Meaning: "A ProxySQL cannot pause writes. It has an old route or is not responding, or its sidecar is not reporting.",
 		Remedy: "fix the proxy problem that `remora status` shows. If every ProxySQL is responding, you can also run " +
 			"`remora switchover CLUSTER --force`",
 	},
@@ -110,7 +110,7 @@ var otherRules = []Rule{
 	{
 		Name: "reported_only", Title: "This finding does not trigger a failover",
 		Command: "remora failover CLUSTER",
-		Meaning: "Remora reports this finding but does not fail over because of it.",
+		Meaning: "Remora reports this finding, but the finding does not start a failover.",
 		Remedy:  "run `remora failover CLUSTER` if a failover is necessary",
 	},
 	{
@@ -126,7 +126,8 @@ var otherRules = []Rule{
 	{
 		Name: "sources", Overridable: true, Title: "The primary replicates from outside the cluster",
 		Meaning: "The primary replicates from a server outside the cluster. A switchover would stop that replication.",
-		Remedy:  "remove that replication first, or use --force and set it up again on the new primary",
+		Remedy: "remove that replication channel first. Alternatively, use --force, and then set up the channel on the " +
+			"new primary",
 	},
 	{
 		Name: "target", Title: "SUBJECT is not a replica in this cluster",
@@ -147,7 +148,8 @@ var otherRules = []Rule{
 	{
 		Name: "last_copy", Title: "SUBJECT may have the only copy of some rows",
 		Meaning: "The instance may have the only copy of some rows, and --clone or --discard would delete them.",
-		Remedy:  "if the primary has lost transactions, promote this instance. Otherwise back it up and add --allow-data-loss",
+		Remedy: "if the primary has lost transactions, promote this instance. Otherwise back up the instance, and repeat " +
+			"the command with --allow-data-loss",
 	},
 	{
 		Name: "privileged_session", Overridable: true, Title: "A privileged tool is active on the primary",

@@ -6,7 +6,7 @@ var PromotionRules = []promotionRule{
 	{
 		Rule: Rule{
 			Name: "stale", Title: "Remora cannot read SUBJECT",
-			Meaning: "Remora does not have a current status for the instance.",
+			Meaning: "Remora cannot read the current status of the instance.",
 			Remedy:  "start the server, or fix the network connection to it",
 		},
 		Check: "candidate reachable", find: unread,
@@ -89,7 +89,7 @@ var PromotionRules = []promotionRule{
 	{
 		Rule: Rule{
 			Name: "must_not", Overridable: true, Title: "The policy forbids promoting SUBJECT",
-			Meaning: "A server rule in the policy forbids the promotion.",
+			Meaning: "A rule in policy.servers forbids the promotion.",
 			Remedy:  "change the server's promotion rule",
 		},
 		Check: "promotion rule", find: mustNot,
@@ -98,8 +98,8 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "downtime", Overridable: true, Title: "SUBJECT is in downtime",
 			Command: "remora downtime end CLUSTER INSTANCE",
-			Meaning: "The instance is in downtime, so Remora does not promote it. If it is the primary, Remora does not fail " +
-				"over automatically.",
+			Meaning: "The instance is in downtime, so Remora does not promote it. If the primary is in downtime, Remora does " +
+				"not fail over automatically.",
 			Remedy: "run `remora downtime end CLUSTER INSTANCE`",
 		},
 		Check: "promotion rule", find: inDowntime,
@@ -135,7 +135,7 @@ var PromotionRules = []promotionRule{
 			Command: "remora rejoin CLUSTER INSTANCE --discard --dry-run",
 			Meaning: "The instance has transactions that the primary did not write.",
 			Remedy: "run `remora rejoin CLUSTER INSTANCE --discard --dry-run` to see whether the transactions can be " +
-				"reverted. If not, replace all data with --clone",
+				"reverted. If they cannot, use --clone to replace all data",
 		},
 		Check: "no errant transactions", find: hasErrant,
 	},
@@ -236,9 +236,9 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "semi_sync_plugin", Overridable: true, Title: "SUBJECT does not have the semi-sync plugin",
 			Command: "remora doctor CLUSTER",
-			Meaning: "The policy has durability: semi_sync, but the semi-sync source plugin is not installed on the server.",
-			Remedy: "install the plugin with the statement from `remora doctor`. After a forced promotion, commits would not " +
-				"wait for any replica",
+			Meaning: "The policy requires semi-sync, but the semi-sync source plugin is not installed on the server.",
+			Remedy: "install the plugin with the statement that `remora doctor` prints. If you force the promotion instead, " +
+				"commits will not wait for any replica",
 		},
 		Check: "wait count", find: withoutPlugin,
 	},
@@ -261,9 +261,9 @@ var PromotionRules = []promotionRule{
 	{
 		Rule: Rule{
 			Name: "outdated", Overridable: true, Title: "SUBJECT is missing too many transactions",
-			Meaning: "The instance received nothing for longer than lag.max while the primary was running, and no other " +
+			Meaning: "The instance received no events for longer than lag.max while the primary was running. No other " +
 				"instance has the missing transactions.",
-			Remedy: "start the old primary. A forced failover loses these transactions",
+			Remedy: "start the old primary. If you force a failover instead, these transactions are lost",
 		},
 		Check: "complete data", phase: outdatedness, find: outdated,
 	},
@@ -279,7 +279,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "log_in", Title: "Remora cannot log in to SUBJECT",
 			Meaning: "The server rejects Remora's login.",
-			Remedy:  "fix the account on the server, or mysql.user and mysql.password on the sidecars",
+			Remedy:  "fix the account on the server, or correct mysql.user and mysql.password on the sidecars",
 		},
 		Check: "writes", phase: usability, find: refusesLogIn,
 	},
@@ -295,7 +295,8 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "replication_account", Overridable: true, Title: "The replication user cannot log in to SUBJECT",
 			Meaning: "The server rejects the replication account, so replicas could not connect to it.",
-			Remedy:  "fix the account on the server, or mysql.replication_user and mysql.replication_password on the sidecars",
+			Remedy: "fix the account on the server, or correct mysql.replication_user and mysql.replication_password on the " +
+				"sidecars",
 		},
 		Check: "writes", phase: usability, find: refusesReplication,
 	},
@@ -312,7 +313,8 @@ var PromotionRules = []promotionRule{
 			Name: "writes", Overridable: true, Title: "SUBJECT would block writes",
 			Meaning: "Applications could not write to the server because of offline_mode, read-only transactions, a lock, or " +
 				"too many connections.",
-			Remedy: "remove the cause. A forced promotion changes these settings and kills the sessions that block writes",
+			Remedy: "remove the cause. If you force the promotion instead, Remora changes these settings and kills the " +
+				"sessions that block writes",
 		},
 		Check: "writes", phase: usability, find: refusesApplications,
 	},

@@ -18,7 +18,7 @@ func refusesUsers(s *selection, x *Candidate) string {
 // These promotion rules are about the server itself, its settings, and the policy.
 
 func unread(s *selection, x *Candidate) string {
-	return phrase.When(!x.Inst.Fresh(), "%s has no current status (%s, last seen %s)", x.Addr(), x.Inst.Reach,
+	return phrase.When(!x.Inst.Fresh(), "Remora cannot read the status of %s (%s, last seen %s)", x.Addr(), x.Inst.Reach,
 		s.Ago(x.Inst.ReadAt))
 }
 
@@ -28,7 +28,7 @@ func managedElsewhere(_ *selection, x *Candidate) string {
 
 func otherFlavor(s *selection, x *Candidate) string {
 	return phrase.When(x.Inst.Fresh() && x.St.Flavor != facts.ClusterFlavor(s.Facts),
-		"%s runs %s, but the cluster runs %s and could not replicate from it",
+		"%s runs %s, but the other servers run %s and could not replicate from it",
 		x.Addr(), x.St.Flavor, facts.ClusterFlavor(s.Facts))
 }
 
@@ -113,7 +113,7 @@ func tooFewAcknowledge(s *selection, x *Candidate) string {
 
 func withoutPlugin(s *selection, x *Candidate) string {
 	return phrase.When(s.Policy.Durability == policy.SemiSync && x.Inst.Fresh() && x.St.SemiSync.NoSource,
-		"%s does not have the rpl_semi_sync_source plugin, which durability: semi_sync requires", x.Addr())
+		"%s does not have the rpl_semi_sync_source plugin, but the policy requires semi-sync", x.Addr())
 }
 
 func refusesLogIn(s *selection, x *Candidate) string {
@@ -169,7 +169,7 @@ func (s *selection) countLost(x *Candidate, cannotFollow func(*Candidate) bool) 
 func (s *selection) acknowledging(x *Candidate) (list []topology.Addr, behind []string) {
 	for _, o := range s.All {
 		if o != x && o.Inst.Fresh() && facts.Delayed(o.St) {
-			behind = append(behind, fmt.Sprintf("%s is a delayed replica, so it does not count", o.Addr()))
+			behind = append(behind, fmt.Sprintf("%s is a delayed replica and does not count as a semi-sync replica", o.Addr()))
 			continue
 		}
 		if o == x || !canBeMoved(s.Facts, o) || s.LeftAlone(o.Inst) || !facts.CanAcknowledge(o.St) ||

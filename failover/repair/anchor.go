@@ -29,8 +29,8 @@ func JoinAtAnchor(f *facts.Facts, i *topology.Instance) (step failover.Step, why
 	}
 	in := lastAnchor(f)
 	if in == nil {
-		return failover.Step{}, "it does not use GTID positioning, and Remora has no recorded position from which it could " +
-			"continue"
+		return failover.Step{}, "it does not use GTID positioning, and Remora has not recorded a position from which it " +
+			"could resume replication"
 	}
 	an := in.Anchor
 	other, at, stands := in.From, an.At, an.Source

@@ -31,13 +31,14 @@ func refuseLastCopy(f *facts.Facts, i *topology.Instance, r failover.RejoinReque
 	case facts.HasLostTransactions(f, i) || x != nil && x.Reason == failover.HistoryShortened:
 		why = "the primary's GTID history was reset"
 	case i.State.MayLoseCommits && facts.WasPrimary(f, i) && src != nil && src.SQLErrno != 0:
-		why = "it ran as the primary without syncing its binary log, and its rows do not match its position"
+		why = "it ran as the primary without syncing its binary log, and its data does not match its GTID position"
 	default:
 		return nil
 	}
 	return &failover.Refusal{Rule: "last_copy", Subject: i.Addr,
 		Message: fmt.Sprintf("%s may have the only copy of some rows: %s", i.Addr, why),
-		Remedy:  "back up the instance, or verify that the primary has all rows. Then add --allow-data-loss"}
+		Remedy: "back up the instance, or verify that the primary has all rows. Then repeat the command with " +
+			"--allow-data-loss"}
 }
 
 // FailureReportedFor is how long Remora reports a failed rejoin.
@@ -123,7 +124,7 @@ func rejoinByGTID(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest
 	case r.Clone:
 		if why := whyClone(f, i); why == "" {
 			return refuse("contained", "rejoin it without --clone",
-				"%s does not need a clone: it has data, it can replicate, and primary %s has all of its transactions",
+				"%s does not need to be cloned: it has data and can replicate, and primary %s has all of its transactions",
 				i.Addr, f.PrimaryAddr)
 		}
 		if why := whyNoClone(f, i); why != "" {
@@ -131,8 +132,8 @@ func rejoinByGTID(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest
 		}
 		return append(steps, cloneStep(f, i)), nil
 	case extra.Empty() && !f.Primary.State.Covers(i.State):
-		return refuse("divergent", replaceAllData(f, i), "%s has transactions that primary %s wrote but that %s no longer "+
-			"has", i.Addr, f.PrimaryAddr, f.PrimaryAddr)
+		return refuse("divergent", replaceAllData(f, i), "%s has transactions that primary %s wrote earlier, but %s has "+
+			"since lost them", i.Addr, f.PrimaryAddr, f.PrimaryAddr)
 	case extra.Empty():
 		return []failover.Step{repoint}, nil
 	case !r.Discard:
@@ -255,8 +256,8 @@ func mayRejoinManaged(f *facts.Facts, i *topology.Instance, r failover.RejoinReq
 			"%s still accepts writes from some accounts", i.Addr)
 	}
 	if nodes := facts.ProxiesStillWritingTo(f, i); len(nodes) > 0 {
-		return no("left_behind", facts.CloseProxiesAdvice(nodes), "%s, and as a replica %s would commit them without "+
-			"waiting for an acknowledgement", facts.ServedWords(nodes), i.Addr)
+		return no("left_behind", facts.CloseProxiesAdvice(nodes), "%s, and as a replica, %s would commit these writes "+
+			"without waiting for an acknowledgement", facts.ServedWords(nodes), i.Addr)
 	}
 	if list := f.ReplicasOf(i.Addr); (r.Discard || r.Clone) && len(list) > 0 {
 		return no("replicas", "repoint those replicas to the primary first", "%s replicate from %s",

@@ -59,7 +59,8 @@ func WantedRepairs(f *facts.Facts) []failover.Step {
 			add(moveChannel(f, i))
 		case f.UnfinishedClone(i.Addr) != nil:
 			add(failover.Step{Act: failover.SetReadOnly, Target: i.Addr,
-				Reason: fmt.Sprintf("%s has no data, and some accounts can still write to it without super_read_only", i.Addr)},
+				Reason: fmt.Sprintf("%s has no data, and some accounts can still write to it because super_read_only is off",
+					i.Addr)},
 				!facts.IsFullyReadOnly(i.State))
 			add(autoClone(f, i))
 		default:
@@ -115,8 +116,8 @@ func setSuperReadOnly(f *facts.Facts, i *topology.Instance) (failover.Step, bool
 		return failover.Step{}, false
 	}
 	step, wanted := fenceRogueWriter(f, i)
-	step.Reason = fmt.Sprintf("%s is about to rejoin, and some accounts can still write to it without super_read_only",
-		i.Addr)
+	step.Reason = fmt.Sprintf("%s is about to rejoin, and some accounts can still write to it because super_read_only "+
+		"is off", i.Addr)
 	return step, wanted
 }
 
@@ -166,8 +167,8 @@ func sourceFor(f *facts.Facts, i *topology.Instance) (source topology.Addr, why 
 	known := f.Snapshot.Instance(source)
 	switch src := f.Snapshot.ChannelTo(i, f.PrimaryAddr); {
 	case src != nil && src.NeverConnected && src.SQL == topology.ThreadNo && src.SQLError == "":
-		return f.PrimaryAddr, fmt.Sprintf("%s was configured to replicate from primary %s but never started, because a "+
-			"repoint was interrupted", i.Addr, f.PrimaryAddr)
+		return f.PrimaryAddr, fmt.Sprintf("%s was configured to replicate from primary %s, but the repoint was interrupted "+
+			"before replication started", i.Addr, f.PrimaryAddr)
 	case known == nil || source == f.PrimaryAddr:
 		return "", "" // an operator has configured a source outside of the cluster
 	case wrongSource(f, i, known) != "":

@@ -55,11 +55,11 @@ func WhyNotRestart(f *facts.Facts, i *topology.Instance, src *topology.Source) s
 	case i.State.MultiSource():
 		return "it has several sources, and Remora does not reconfigure multi-source replicas"
 	case NeedsRepairByHand(f, i, stops):
-		return "a restart would fail again, or hide that the data differs"
+		return "restarting replication would fail again or hide the difference in the data"
 	case facts.StoppedManually(src) && stoppedByRecovery(f, i):
 		return whyNotFollow(f, i, source)
 	case facts.StoppedManually(src) && f.Policy.Repair.Stopped != policy.StoppedStart:
-		return "someone stopped it, and the policy has repair.stopped: leave"
+		return "someone stopped it, and repair.stopped is set to leave"
 	case facts.StoppedManually(src) && stoppedFor(f, i) < f.Policy.Repair.Grace.D():
 		return describeGrace(f)
 	case len(stops) > 0 && !f.Policy.Repair.BrokenReplication:
@@ -68,7 +68,7 @@ func WhyNotRestart(f *facts.Facts, i *topology.Instance, src *topology.Source) s
 		return "Remora cannot repoint it without GTID"
 	case mayHaveOwnWrites(f, i):
 		return fmt.Sprintf(
-			"it was the primary, and its binary log may have writes after position %s, where %s was promoted; without GTID, "+
+			"it was the primary, and its binary log may have writes after position %s, where %s was promoted. Without GTID, "+
 				"Remora cannot check this",
 			lastAnchor(f).Anchor.Source, f.PrimaryAddr)
 	case f.LacksGTID(src):
@@ -157,7 +157,7 @@ func openPrimary(f *facts.Facts) (failover.Step, bool) {
 	if f.Policy.Durability == policy.SemiSync {
 		step.SemiSync = facts.SourceSemiSync(f, f.WaitCount(f.Primary))
 	} else if started := f.Primary.ReadAt.Add(-st.Uptime.D()); started.After(f.Snapshot.Route.Began()) {
-		step.Reason += "; it restarted, so if its host crashed, it may have lost acknowledged transactions that were not " +
+		step.Reason += "; it has restarted. If its host crashed, it may have lost acknowledged transactions that were not " +
 			"synced to disk"
 	}
 	return step, true
@@ -229,7 +229,7 @@ func whyOthersKeepItReadOnly(f *facts.Facts) string {
 // binary log.
 func HasMore(f *facts.Facts, i *topology.Instance) string {
 	if src := facts.ChannelByPosition(f, i, f.PrimaryAddr); src != nil && i.Fresh() && src.IO != topology.ThreadYes {
-		return fmt.Sprintf("%s is not replicating from it, and without GTID Remora cannot tell whether %s is ahead",
+		return fmt.Sprintf("%s is not replicating from the primary, and without GTID Remora cannot tell whether %s is ahead",
 			i.Addr, i.Addr)
 	}
 	extra := facts.ExtraBeyond(f.Primary.State, i.State).Subtract(savedBetween(f, i.Addr, time.Time{}, lastServed(f)))

@@ -119,8 +119,8 @@ func unblockAppliers(f *facts.Facts) []failover.Step {
 		plan := facts.ReplicaSemiSync(f, r)
 		if r.Fresh() && plan.Unmet(r.State) != "" && r.State.SemiSync.Waiting > 0 && f.Downtime(r.Addr) == nil {
 			return []failover.Step{{Act: failover.SetSemiSync, Target: r.Addr, SemiSync: plan,
-				Reason: fmt.Sprintf("replica %s is not applying transactions, because it is waiting for acknowledgements as if "+
-					"it were the primary", r.Addr)}}
+				Reason: fmt.Sprintf("replica %s is not applying transactions, because source-side semi-sync is enabled on it and "+
+					"its commits are waiting for acknowledgements", r.Addr)}}
 		}
 	}
 	return nil
@@ -146,15 +146,15 @@ func sourceAdjustment(f *facts.Facts) (*failover.SemiSyncPlan, string) {
 			readyWords(ready))
 	case f.Policy.SemiSync.Blocked != policy.BlockedDegrade && !s.SourceEnabled && !wasForced(f):
 		return facts.SourceSemiSync(f, want), fmt.Sprintf(
-			"semi-sync is off on primary %s; Remora enables it because semi_sync.blocked is wait; %s",
+			"semi-sync is off on primary %s; Remora enables it because semi_sync.blocked is set to wait; %s",
 			f.PrimaryAddr, readyWords(ready))
 	case f.Policy.SemiSync.Blocked != policy.BlockedDegrade:
 		return nil, ""
 	case BlockedCommits(f) != "" && attached < have &&
 		lastsFor(f, BlockedCode, f.PrimaryAddr) >= f.Policy.SemiSync.DegradeAfter.D():
 		why := fmt.Sprintf(
-			"commits on primary %s have been blocked for %s, and semi_sync.blocked is degrade. The primary will now wait for "+
-				"%s, so acknowledged transactions may be lost if it fails",
+			"commits on primary %s have been blocked for %s, and semi_sync.blocked is set to degrade. The primary will now "+
+				"wait for %s, so acknowledged transactions may be lost if it fails",
 			f.PrimaryAddr, f.Policy.SemiSync.DegradeAfter, phrase.Count(attached, "acknowledgement"))
 		if attached == 0 {
 			return &failover.SemiSyncPlan{}, why
@@ -162,7 +162,8 @@ func sourceAdjustment(f *facts.Facts) (*failover.SemiSyncPlan, string) {
 		return facts.SourceSemiSync(f, attached), why
 	case have < ready && ready < want:
 		return facts.SourceSemiSync(f, ready),
-			fmt.Sprintf("the wait count of primary %s is %d, and %s", f.PrimaryAddr, have, readyWords(ready))
+			fmt.Sprintf("the number of required acknowledgements on primary %s is %d, and %s", f.PrimaryAddr, have,
+				readyWords(ready))
 	}
 	return nil, ""
 }
@@ -233,21 +234,21 @@ func BlockedResolution(f *facts.Facts) string {
 	rest := f.Policy.SemiSync.DegradeAfter.D() - lastsFor(f, BlockedCode, f.PrimaryAddr)
 	switch {
 	case f.Policy.Durability != policy.SemiSync:
-		return "the policy has durability: async. Start the replicas, or disable semi-sync on the primary with SET GLOBAL " +
-			"rpl_semi_sync_source_enabled=0 (MariaDB: rpl_semi_sync_master_enabled)"
+		return "the policy does not require semi-sync. Start the replicas, or disable semi-sync on the primary with SET " +
+			"GLOBAL rpl_semi_sync_source_enabled=0 (MariaDB: rpl_semi_sync_master_enabled)"
 	case !f.Policy.SemiSync.Manage:
 		return "Remora does not manage semi-sync in this cluster, so start the replicas"
 	case f.Policy.SemiSync.Blocked == policy.BlockedWait:
-		return "writes will wait until replicas return, because semi_sync.blocked is wait; no acknowledged transactions " +
-			"will be lost" + phrase.When(f.Primary.State.Flavor == "mysql",
-			"; do not shut down the primary, because that would report the waiting commits as successful")
+		return "writes will wait until the replicas return, because semi_sync.blocked is set to wait; no acknowledged " +
+			"transactions will be lost" + phrase.When(f.Primary.State.Flavor == "mysql",
+			". Do not shut down the primary: during a shutdown, it would report the waiting commits as successful")
 	case facts.RefuseInactive(f) != nil:
 		return "writes will wait until replicas return, because " + facts.RefuseInactive(f).Message
 	case rest > 0:
-		return fmt.Sprintf("Remora will lower the wait count in %s, because semi_sync.blocked is degrade",
-			phrase.Duration(rest))
+		return fmt.Sprintf("in %s, Remora will lower the number of required acknowledgements, because semi_sync.blocked is "+
+			"set to degrade", phrase.Duration(rest))
 	default:
-		return "Remora is lowering the wait count, because semi_sync.blocked is degrade"
+		return "Remora is lowering the number of required acknowledgements, because semi_sync.blocked is set to degrade"
 	}
 }
 
@@ -260,8 +261,8 @@ func WhyNoAcknowledgements(f *facts.Facts, r *topology.Instance) string {
 	plan := facts.ReplicaSemiSync(f, r)
 	if unmet := plan.Unmet(r.State); unmet != "" && facts.Delayed(r.State) {
 		return fmt.Sprintf(
-			"replica %s does not match the policy: %s. It is a delayed replica, so transactions that only it acknowledged "+
-				"would delay a failover",
+			"replica %s does not match the policy: %s. It is a delayed replica, so a failover would have to wait for any "+
+				"transaction that no other replica acknowledged",
 			r.Addr, unmet)
 	} else if unmet != "" {
 		return fmt.Sprintf("replica %s does not match the policy: %s", r.Addr, unmet)

@@ -25,8 +25,8 @@ func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
 			down = append(down, i.Addr)
 		case !i.Fresh():
 			return refuse(i.Addr,
-				"restore the sidecars' access to the instance. Alternatively, remove it from the seeds or add a server rule with "+
-					"ignore: true, and restart the sidecars",
+				"restore the sidecars' access to the instance. Alternatively, remove it from the seeds or add a rule with "+
+					"ignore: true to policy.servers, and then restart the sidecars",
 				"%s is unavailable (%s)", i.Addr, i.Reach)
 		case i.State.ManagedBy != "":
 			return refuse(i.Addr, "use the tools for that cluster type", "%s is managed by %s", i.Addr, i.State.ManagedBy)
@@ -44,15 +44,15 @@ func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
 			"no instance in cluster %s is writable%s", f.Snapshot.Cluster, facts.ForeignSourcesNote(f))
 	case len(writable) > 1:
 		return refuse("",
-			"run SET GLOBAL read_only=1 on all instances except the primary. To exclude an instance from another cluster, add "+
-				"a server rule with ignore: true",
+			"run SET GLOBAL read_only=1 on all instances except the primary. If an instance belongs to another cluster, "+
+				"exclude it: add a rule with ignore: true to policy.servers",
 			"%s accept writes", topology.JoinAddrs(writable))
 	}
 	primary := writable[0]
 	if f.Snapshot.State(primary).IsReplica() && !facts.ReplicatesFromOutside(f, primary) {
 		return refuse(primary,
-			"add the source to the cluster. If it belongs to another cluster, exclude it with a server rule that has ignore: "+
-				"true",
+			"add the source to the cluster. If the source belongs to another cluster, exclude it: add a rule with ignore: "+
+				"true to policy.servers",
 			"%s is writable, but it replicates from %s", primary, f.Snapshot.SourceOf(primary))
 	}
 	testimony := 0

@@ -163,7 +163,7 @@ func (p Proxy) Satisfies(epoch uint64) bool {
 }
 
 // SidecarSilent is the [Proxy.Fault] of a proxy whose sidecar does not report.
-const SidecarSilent = "sidecar silent"
+const SidecarSilent = "sidecar not reporting"
 
 // Fault says in a few words what is wrong with the proxy, apart from an old epoch. It is empty if
 // nothing else is wrong.
@@ -172,9 +172,9 @@ func (p Proxy) Fault() string {
 	case p.CutoffMethod != "":
 		return "cut off"
 	case p.ProcessEnded:
-		return "does not run"
+		return "not running"
 	case p.Hung:
-		return "is not responding"
+		return "not responding"
 	case p.Silent || p.LeaseExpired:
 		return SidecarSilent
 	case p.Conflict != "":

@@ -222,7 +222,7 @@ func TestIdleConnectionDoesNotDelayAChange(t *testing.T) {
 			if _, err := m[0].hello(t.Context(), m[1]); err != nil {
 				t.Fatal(err)
 			}
-			if n := m[0].Notices(); len(n) != 1 || !strings.Contains(n[0], "no node is using them now") {
+			if n := m[0].Notices(); len(n) != 1 || !strings.Contains(n[0], "no node currently uses such connections") {
 				t.Errorf("%q", n)
 			}
 		})
@@ -259,7 +259,8 @@ func TestACertificateNamesItsNode(t *testing.T) {
 	if err := m[0].Update(r); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := m[0].hello(t.Context(), m[1]); err == nil || !strings.Contains(err.Error(), "is the address of n3") {
+	if got, err := m[0].hello(t.Context(), m[1]); err == nil || !strings.Contains(err.Error(),
+		"is configured as the address of n3") {
 		t.Errorf("%q, %v", got, err)
 	}
 }

@@ -139,7 +139,7 @@ func (f *Fleet) changing(r *rules) string {
 	f.mu.Lock()
 	users := slices.Sorted(maps.Keys(f.oldUse))
 	f.mu.Unlock()
-	use := "no node is using them now"
+	use := "no node currently uses such connections"
 	if len(users) > 0 {
 		use = "used by " + strings.Join(users, ", ")
 	}

@@ -91,7 +91,8 @@ func (r *rules) clientConfig(addr string, out *verified) *tls.Config {
 					strings.Join(namesIn(s.PeerCertificates[0]), ", "))
 			}
 			if want := r.memberAt(addr); want != "" && want != out.node {
-				return fmt.Errorf("%s is the address of %s, but %s presented the certificate for %s", addr, want, addr, out.node)
+				return fmt.Errorf("%s is configured as the address of %s, but the server at %s presented the certificate for %s",
+					addr, want, addr, out.node)
 			}
 			return nil
 		},

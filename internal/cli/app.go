@@ -152,12 +152,12 @@ any sidecar, which forwards the request to the leader.`,
 		return fmt.Errorf("%w\nrun `%s --help`", err, c.CommandPath())
 	})
 	f := root.PersistentFlags()
-	f.StringArrayVar(&a.flags.nodes, "node", nil, "API address of a sidecar, `HOST:PORT`; can be repeated "+
-		"(default: $REMORA_NODES, separated by commas; then the nodes in the configuration; then "+defaultNode+")")
-	f.StringVar(&a.flags.config, "config", "", "configuration `FILE` (default: $REMORA_CONFIG; then "+
+	f.StringArrayVar(&a.flags.nodes, "node", nil, "`HOST:PORT` of a sidecar's API; can be repeated. Defaults, in this "+
+		"order: $REMORA_NODES (comma-separated), the nodes in the configuration, "+defaultNode+")")
+	f.StringVar(&a.flags.config, "config", "", "configuration `FILE` (default: $REMORA_CONFIG if set, otherwise "+
 		"/etc/remora/config.yaml)")
-	f.StringVar(&a.flags.tokenFile, "token-file", "", "`FILE` with the API token (default: $REMORA_TOKEN; then "+
-		"api.token in the configuration)")
+	f.StringVar(&a.flags.tokenFile, "token-file", "", "`FILE` with the API token (default: $REMORA_TOKEN if set, "+
+		"otherwise api.token in the configuration)")
 	f.DurationVar(&a.flags.timeout, "timeout", defaultTimeout, "how long to wait for a response from each sidecar")
 	f.BoolVar(&a.flags.json, "json", false, "print JSON")
 	for _, g := range []struct {

@@ -71,7 +71,7 @@ func (a *app) doctor(ctx context.Context, f *fleet, cluster string, fix, yes boo
 			return err
 		}
 	}
-	reply, err := f.askOnce("fix settings", "some settings may have changed: run the command again").
+	reply, err := f.askOnce("fix settings", "some settings may have been changed; run the command again to check").
 		ApplyFix(ctx, api.FixRequest{Cluster: cluster, Fixes: fixes, By: a.user()})
 	if err != nil {
 		return err

@@ -47,7 +47,7 @@ func TestDoctor(t *testing.T) {
 		"an error":                    {reports: []diagnostics.Report{reportOf(diagnostics.Error, diagnostics.Unknown)}, args: "doctor", code: exitUnhealthy, texts: []string{"1 error, 1 incomplete check. A failover may fail", "Why  Because of error.", "Do   Do error."}},
 		"a warning":                   {reports: []diagnostics.Report{reportOf(diagnostics.Warning)}, args: "doctor --json", code: exitUnhealthy, texts: []string{`"severity": "warning"`}},
 		"a paused cluster":            {reports: []diagnostics.Report{paused}, args: "doctor", code: exitUnhealthy, texts: []string{"1 warning. Paused: main. Remora will not fail over these clusters."}},
-		"an incomplete check":         {reports: []diagnostics.Report{reportOf(diagnostics.Unknown, diagnostics.Hint)}, args: "doctor", code: exitUnchecked, texts: []string{"1 incomplete check, 1 hint. It is not certain whether a failover would work."}},
+		"an incomplete check":         {reports: []diagnostics.Report{reportOf(diagnostics.Unknown, diagnostics.Hint)}, args: "doctor", code: exitUnchecked, texts: []string{"1 incomplete check, 1 hint. Remora cannot tell whether a failover would work."}},
 		"two arguments":               {reports: []diagnostics.Report{well}, args: "doctor a b", code: exitError, texts: []string{"usage: remora doctor [CLUSTER]"}},
 		"fix without terminal":        {reports: []diagnostics.Report{fixableReport()}, args: "doctor --fix", code: exitRefused, texts: []string{"SET PERSIST sync_binlog = 1", "add --yes"}},
 		"fix is not confirmed":        {reports: []diagnostics.Report{fixableReport()}, args: "doctor --fix", interactive: true, in: "\n", code: exitRefused, texts: []string{"[y/N]", "nothing was changed"}},
@@ -91,7 +91,7 @@ func TestTheAnswerToAFixIsLost(t *testing.T) {
 	n.reports = []diagnostics.Report{fixableReport()}
 	w := wire{"r1": loseAnswers(1, n.handler())}
 	o := cli{transport: w, env: map[string]string{"REMORA_NODES": "http://r1"}}.run(t, "doctor", "--fix", "--yes")
-	o.want(t, exitUnknown, "some settings may have changed")
+	o.want(t, exitUnknown, "some settings may have been changed")
 	if len(n.repairs) != 1 {
 		t.Errorf("asked %d times", len(n.repairs))
 	}

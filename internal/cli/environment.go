@@ -98,6 +98,6 @@ func (a *app) unreadableConfig() string {
 		return ""
 	}
 	return fmt.Sprintf("you cannot read %s, which contains the sidecar addresses. Use sudo, or set REMORA_NODES, "+
-		"REMORA_TOKEN and REMORA_CA. An administrator can create a token with `remora token create NAME --role read`, and "+
-		"the CA file with `remora secret ca`", a.defaultConfig)
+		"REMORA_TOKEN and REMORA_CA. An administrator can create a token with `remora token create NAME --role read` and "+
+		"print the CA certificate with `remora secret ca`", a.defaultConfig)
 }

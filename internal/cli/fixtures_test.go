@@ -212,7 +212,7 @@ func stopped() failover.Recovery {
 func outage() failover.Recovery {
 	r := stopped()
 	r.Intent.ID, r.Intent.Kind, r.Intent.To, r.Hooks, r.EndedAt = "main-41.2", failover.KindOutage, "", nil, at(42_000)
-	r.Error = "the policy for cluster main has failover: manual"
+	r.Error = "the policy for cluster main is set to failover: manual"
 	return r
 }
 

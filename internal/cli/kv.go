@@ -14,16 +14,16 @@ import (
 func (a *app) kvCommand() *cobra.Command {
 	show := &cobra.Command{
 		Use: "show [CLUSTER]", Short: "Compare the routes in Consul with the current routes",
-		Long: `Reads the routes for one or all clusters from each Consul and lists the keys that are out of
-date. The exit code is 2 if a key differs or a Consul is not responding.`,
+		Long: `Reads the routes for one or all clusters from each configured Consul cluster, and lists the
+keys that are out of date. The exit code is 2 if a key differs or Consul is not responding.`,
 		Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error { return a.kv(ctx, f, args, false) }),
 	}
 	submit := &cobra.Command{
 		Use: "submit [CLUSTER]", Short: "Write the current routes to Consul",
-		Long: `Writes the routes for one or all clusters to each Consul and shows the result. The leader
-normally does this automatically, so you need this command only after repairing Consul.
-It never overwrites a newer epoch.`,
+		Long: `Writes the routes for one or all clusters to each configured Consul cluster. The leader normally
+does this automatically, so you need this command only after repairing Consul. The command
+never replaces a newer route with an older one.`,
 		Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error { return a.kv(ctx, f, args, true) }),
 	}

@@ -42,7 +42,8 @@ of these problems transfers leadership automatically.`, Args: takes("[NODE]"),
 				return err
 			}
 			if s.Leader == "" {
-				return exitWith(exitUnhealthy, errors.New("no leader is responding\nrun `remora status` to see why and what to do"))
+				return exitWith(exitUnhealthy, errors.New("no leader is responding\nrun `remora status` to see the cause and the "+
+					"solution"))
 			}
 			return a.give(map[string]any{"leader": s.Leader, "term": s.Term}, func(p *page) { p.say(0, plain, "%s", s.Leader) })
 		}),

@@ -233,8 +233,8 @@ func (e *unansweredError) next() string {
 			unknown x509.UnknownAuthorityError
 		)
 		if errors.As(t.err, &unknown) {
-			return "the sidecar belongs to another fleet, or its secret has changed: run `remora secret ca` on that node, " +
-				"and set REMORA_CA to a file with its output"
+			return "the sidecar uses a different secret or CA: run `remora secret ca` on that node, and set REMORA_CA to a " +
+				"file with the output"
 		}
 		if errors.As(t.err, &answer) {
 			return "the sidecars may be electing a leader: try again, or run `remora status`"

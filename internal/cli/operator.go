@@ -22,7 +22,8 @@ import (
 func (a *app) confirm(what, question string, answers ...string) error {
 	refusal := what + ": not confirmed, nothing was changed"
 	if !a.interactive {
-		return exitWith(exitRefused, errors.New(refusal+"\nthere is no terminal to confirm on; add --yes to continue"))
+		return exitWith(exitRefused, errors.New(refusal+"\ncannot ask for confirmation without a terminal; add --yes to "+
+			"continue"))
 	}
 	_, _ = io.WriteString(a.err, question) // without the question nobody types the answer
 	line, _ := bufio.NewReader(a.in).ReadString('\n')
@@ -73,6 +74,9 @@ func (a *app) downtimeCommand() *cobra.Command {
 	var reason string
 	begin := &cobra.Command{
 		Use: "begin CLUSTER HOST:PORT", Short: "Start a downtime, or change its end time",
+		Long: `Marks an instance as under maintenance. During the downtime, Remora does not promote or repair
+the instance, and routes no new reads to it. If the instance is the primary, Remora does not
+fail over automatically. Run the command again to change the end time.`,
 		Example: "  remora downtime begin main db2:3306 --for 2h --reason 'new disks'",
 		Args:    takes("CLUSTER", "HOST:PORT"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
@@ -83,7 +87,7 @@ func (a *app) downtimeCommand() *cobra.Command {
 		}),
 	}
 	begin.Flags().DurationVar(&period, "for", time.Hour, "how long the downtime lasts")
-	begin.Flags().StringVar(&reason, "reason", "", "the reason")
+	begin.Flags().StringVar(&reason, "reason", "", "reason for the downtime")
 	end := &cobra.Command{
 		Use: "end CLUSTER HOST:PORT", Short: "End a downtime early", Args: takes("CLUSTER", "HOST:PORT"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
@@ -96,7 +100,7 @@ func (a *app) downtimeCommand() *cobra.Command {
 		Args:  takes("[CLUSTER]"),
 		RunE:  a.online(func(ctx context.Context, f *fleet, args []string) error { return a.listDowntimes(ctx, f, args) }),
 	}
-	return group("downtime", "Temporarily exclude an instance from recoveries and reads", list, list, begin, end)
+	return group("downtime", "Mark an instance as under maintenance", list, list, begin, end)
 }
 
 // clusterDowntime is a downtime with its cluster.
@@ -142,11 +146,11 @@ func (a *app) setDowntime(ctx context.Context, f *fleet, args []string, period t
 	case period == 0:
 		return a.done("%s: ended the downtime for %s", args[0], instance)
 	}
-	reads := "no new reads"
+	reads := "and it gets no new reads"
 	if !awaitNoReads(ctx, f, args[0], instance) {
-		reads = "some proxies may still send reads"
+		reads = "but some proxies may still send reads to it"
 	}
-	return a.done("%s: %s is in downtime until %s: no promotion, no repairs, %s", args[0], instance,
+	return a.done("%s: %s is in downtime until %s: Remora will not promote or repair it, %s", args[0], instance,
 		a.page().instant(time.Now().Add(period.D())), reads)
 }
 
@@ -207,18 +211,19 @@ func (a *app) nodeCommand() *cobra.Command {
 	}
 	return group("node", "List, fence or remove sidecars", list, list,
 		one("confirm-fenced", "Confirm that ProxySQL is stopped on a node whose sidecar is not reporting",
-			`Stop ProxySQL on the node, or power off its host, before you run this command.
+			`Confirms that ProxySQL is stopped on NODE. Before you run this command, stop that ProxySQL
+or power off its host.
 If ProxySQL is still running, clients can write to two primaries.
 
-If a ProxySQL was not responding when its sidecar last reported, a failover waits for it.
-This command lets the failover continue. The confirmation is valid until the sidecar reports
-again or the leader changes.`,
-			"marking %s as fenced", "%s is marked as fenced until it reports again", (*api.Client).ConfirmFenced),
+If ProxySQL was not responding when its sidecar last reported, a failover waits until that
+ProxySQL is known to be fenced. This command lets the failover continue. The confirmation is
+valid until the sidecar reports again or the leader changes.`,
+			"marking %s as fenced", "%s is marked as fenced until its sidecar reports again", (*api.Client).ConfirmFenced),
 		one("forget", "Remove a sidecar that is no longer configured",
 			`Removes a sidecar that is no longer configured. First stop ProxySQL on that node, and remove
 the node from the configuration of all sidecars.
 
-After its last lease expires, failovers no longer wait for the removed node.`,
+Failovers stop waiting for the removed node when the node's last lease expires.`,
 			"removing node %s", "Removed node %s", (*api.Client).ForgetNode))
 }
 

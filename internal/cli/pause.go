@@ -92,7 +92,7 @@ immediately.`, Args: takes("[CLUSTER]"),
 			return a.done("Resumed %s", phrase.ClusterOrAll(cluster))
 		}),
 	}
-	c.Flags().BoolVar(&all, "all", false, "end the pause for all clusters")
+	c.Flags().BoolVar(&all, "all", false, "end the pause that was started with pause --all")
 	return c
 }
 

@@ -30,7 +30,7 @@ type recoveryOptions struct {
 
 func (o *recoveryOptions) flags(c *cobra.Command, timeout string) {
 	f := c.Flags()
-	f.StringVar(&o.to, "to", "", "the new primary, `HOST:PORT` (default: the best candidate)")
+	f.StringVar(&o.to, "to", "", "`HOST:PORT` of the new primary (default: the best candidate)")
 	f.StringVar(&o.reason, "reason", "", "reason, saved in the history")
 	f.DurationVar(&o.timeout, "timeout", 0, timeout)
 	f.DurationVar(&o.wait, "wait", time.Minute, "how long to wait for the result")
@@ -98,8 +98,8 @@ func (a *app) begin(ctx context.Context, f *fleet, cluster string, r api.Recover
 		if !a.flags.json {
 			defer time.AfterFunc(transactionsEvery, func() {
 				_ = a.show(func(p *page) {
-					p.say(0, plain, "Writes continue. Waiting up to 12 s for sessions with a recent INSERT to release their backend "+
-						"connections.")
+					p.say(0, plain, "Clients can still write. Waiting up to 12 s for sessions that recently ran an INSERT to "+
+						"release their backend connections.")
 				})
 			}).Stop()
 		}
@@ -140,7 +140,7 @@ func (a *app) begin(ctx context.Context, f *fleet, cluster string, r api.Recover
 }
 
 // errNotSeen says that the recovery did not end within --wait.
-var errNotSeen = errors.New("the recovery took longer than --wait")
+var errNotSeen = errors.New("the recovery did not finish within the time set by --wait")
 
 // follow shows the steps of a recovery until it has ended.
 func (a *app) follow(ctx context.Context, f *fleet, id string) (failover.Recovery, error) {

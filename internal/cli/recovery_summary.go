@@ -58,7 +58,7 @@ func oldPrimaryWords(i *api.InstanceStatus, c *api.ClusterStatus) string {
 	}
 	switch {
 	case i.Reach == topology.Down:
-		return fmt.Sprintf("%s is down. Start it, and Remora will rejoin it as a replica unless it has errant "+
+		return fmt.Sprintf("%s is down. After you start it, Remora rejoins it as a replica unless it has errant "+
 			"transactions.", i.Addr)
 	case i.Reach == topology.Up && i.Source != "":
 		return fmt.Sprintf("%s is a replica of %s.", i.Addr, i.Source)
@@ -94,7 +94,7 @@ func writesWords(p *page, r *failover.Recovery) string {
 		return fmt.Sprintf("impossible for %s, %s to %s", impossibleFor(r), from.Format("15:04:05.0"),
 			to.Format("15:04:05.0 MST"))
 	case r.Outcome == failover.InProgress:
-		return "impossible until the new primary is writable"
+		return "not possible until the new primary is writable"
 	case r.Outcome == failover.Aborted && r.Intent.Kind != failover.KindSuppressed:
 		return "not interrupted"
 	default:

@@ -23,8 +23,8 @@ func (a *app) rejoinCommand() *cobra.Command {
 does not have, choose one of these options:
 
 --discard reverts the transactions using the row images in the instance's binary log, and then
-deletes its binary logs. Remora refuses this for DDL and other statements, partial row images,
-tables with triggers, and rows that were changed later.
+deletes its binary logs. Remora cannot revert DDL, changes logged in statement format, partial
+row images, changes to tables with triggers, or rows that were changed again later.
 
 --clone replaces all data on the instance with a copy from another instance. It uses
 clone.command from the policy, or MySQL's CLONE.
@@ -53,7 +53,7 @@ For the exit codes, see remora help exit-codes.`, Example: "  remora rejoin main
 	flags.BoolVar(&r.Restored, "restored", false, "confirm that you have restored or verified the data yourself")
 	flags.BoolVar(&r.DryRun, "dry-run", false, "show the steps without changing anything")
 	flags.BoolVar(&yes, "yes", false, "do not ask for confirmation")
-	flags.DurationVar(&wait, "wait", 2*time.Hour, "how long to wait for the result; the rejoin keeps running after that")
+	flags.DurationVar(&wait, "wait", 2*time.Hour, "how long to wait for the result; the rejoin continues after this time")
 	c.MarkFlagsMutuallyExclusive("discard", "clone", "restored")
 	return c
 }

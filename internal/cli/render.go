@@ -47,20 +47,22 @@ The --check and --reload commands run in /bin/sh, with the file's path in $REMOR
 	fl := c.Flags()
 	fl.StringVar(&f.cfg.Source, "template", "", "template `FILE`, or the name of a built-in template")
 	fl.StringVar(&f.cfg.Destination, "destination", "", "`FILE` to write")
-	fl.StringVar(&f.permissions, "permissions", "", "file `MODE` in octal (default: keep the current mode, or 0600 for "+
-		"a new file)")
-	fl.StringVar(&f.check, "check", "", "`COMMAND` that validates the new file, whose path is in $REMORA_FILE")
+	fl.StringVar(&f.permissions, "permissions", "", "permissions of the file as an octal `MODE` (default: keep the "+
+		"current mode, or 0600 for a new file)")
+	fl.StringVar(&f.check, "check", "", "`COMMAND` that validates the new file; $REMORA_FILE contains the file's path")
 	fl.StringVar(&f.reload, "reload", "", "`COMMAND` to run after the file is replaced")
 	fl.DurationVar(&f.cfg.CheckTimeout, "check-timeout", templates.DefaultCommandTimeout, "timeout for the --check "+
 		"command")
 	fl.DurationVar(&f.cfg.ReloadTimeout, "reload-timeout", templates.DefaultCommandTimeout, "timeout for the --reload "+
 		"command")
-	fl.StringVar(&f.cfg.Prefix, "prefix", templates.DefaultPrefix, "Consul key `PREFIX` for the cluster entries")
-	fl.StringToStringVar(&f.cfg.Env, "env", nil, "environment variable for the template, `NAME=VALUE`; can be repeated")
-	fl.StringVar(&f.cfg.Socket, "haproxy-socket", "", "`PATH` to HAProxy's master or stats socket, used to switch the "+
-		"primary without waiting for a reload")
-	fl.StringVar(&f.cfg.Consul.Address, "consul", "", "Consul address, `HOST:PORT` (default: $CONSUL_HTTP_ADDR; then "+
-		"127.0.0.1:8500)")
+	fl.StringVar(&f.cfg.Prefix, "prefix", templates.DefaultPrefix, "`PREFIX` of the cluster keys in Consul")
+	fl.StringToStringVar(&f.cfg.Env, "env", nil,
+		"set an environment variable for the template (`NAME=VALUE`); can be repeated")
+	fl.StringVar(&f.cfg.Socket, "haproxy-socket", "", "HAProxy's master socket or stats `SOCKET`; Remora uses it to "+
+		"switch the primary without waiting for a reload")
+	fl.StringVar(&f.cfg.Consul.Address, "consul", "",
+		"`HOST:PORT` of Consul (default: $CONSUL_HTTP_ADDR if set, otherwise "+
+			"127.0.0.1:8500)")
 	fl.StringVar(&f.cfg.Consul.TokenFile, "consul-token-file", "", "`FILE` with the Consul token")
 	fl.BoolVar(&f.cfg.Consul.TLS.Enabled, "consul-tls", false, "use TLS for Consul")
 	fl.StringVar(&f.cfg.Consul.TLS.CAFile, "consul-ca", "", "`FILE` with the CA certificates for Consul")

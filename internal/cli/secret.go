@@ -16,7 +16,7 @@ import (
 
 func (a *app) secretCommand() *cobra.Command {
 	create := &cobra.Command{
-		Use: "new [FILE]", Short: "Create a secret for the fleet",
+		Use: "new [FILE]", Short: "Create the shared secret for the sidecars",
 		Long: `Creates the secret that sidecars use to authenticate each other, and writes it to a new file
 or to stdout. All nodes need the same secret. Protect the file, because anyone who can read it
 can redirect all writes.`, Example: "  remora secret new /etc/remora/secret", Args: takes("[FILE]"),
@@ -28,13 +28,13 @@ can redirect all writes.`, Example: "  remora secret new /etc/remora/secret", Ar
 			if err := writeSecret(args[0]); err != nil {
 				return err
 			}
-			return a.done("Created a secret in %s. Copy the file to all nodes, run `%s` there, "+
-				"and add it to each configuration: secret: {file: %s}", args[0], config.LetRemoraRead(args[0]), args[0])
+			return a.done("Created a secret in %s. Copy the file to all nodes, and run `%s` on each node. Then add this line "+
+				"to each configuration: secret: {file: %s}", args[0], config.LetRemoraRead(args[0]), args[0])
 		},
 	}
 	ca := &cobra.Command{
 		Use: "ca --config FILE", Short: "Print the CA certificate that clients use to verify the API",
-		Long: `Prints the fleet's CA certificate in PEM format. Clients that do not have the fleet secret need
+		Long: `Prints the CA certificate in PEM format. Clients that do not have the shared secret need
 it to verify the API. Examples are monitoring systems, browsers, and the remora command on other
 hosts (set REMORA_CA). The certificate is not secret.`,
 		Example: `  remora secret ca --config /etc/remora/config.yaml > remora-ca.pem
@@ -57,7 +57,7 @@ hosts (set REMORA_CA). The certificate is not secret.`,
 			return err
 		},
 	}
-	return group("secret", "Create the fleet secret, or print the CA certificate", nil, create, ca)
+	return group("secret", "Create the shared secret for the sidecars, or print the CA certificate", nil, create, ca)
 }
 
 func authorities(cfg clientConfig) ([]byte, error) {

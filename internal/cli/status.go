@@ -20,7 +20,8 @@ func (a *app) statusCommand() *cobra.Command {
 		Long: `Shows whether clients can write to each cluster and, if not, what to do. It also shows the
 sidecars, instances, failover blockers, last recovery, downtimes and findings.
 
-The exit code is 2 if some clients cannot write, if this is unknown, or if a recovery is needed.
+The exit code is 2 if some clients cannot write, if Remora cannot determine whether they can
+write, or if a recovery is needed.
 With --watch, the exit code is always 0.`, Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			get := func(ctx context.Context) (api.Status, error) { return clusterStatus(ctx, f, args...) }

@@ -18,10 +18,11 @@ func (a *app) switchoverCommand() *cobra.Command {
 	var transactions time.Duration
 	c := &cobra.Command{
 		Use: "switchover CLUSTER", Short: "Make another instance the primary without losing transactions",
-		Long: `Makes another instance the primary. The proxies hold writes until the new primary is
+		Long: `Makes another instance the primary. The proxies pause writes until the new primary is
 writable. If a step fails before the promotion, the switchover is rolled back.
 
-With --json, the command prints the recovery, the dry-run result, or the refusal.
+With --json, the command prints the result of the switchover or the dry run. If Remora refuses
+the request, the output contains the reasons.
 For the exit codes, see remora help exit-codes.`, Example: `  remora switchover main --dry-run
   remora switchover main --to db2:3306
   remora switchover main --wait-for-transactions 5m`, Args: takes("CLUSTER"),
@@ -51,11 +52,11 @@ For the exit codes, see remora help exit-codes.`, Example: `  remora switchover 
 			return a.recover(ctx, f, args[0], r, o.wait)
 		}),
 	}
-	o.flags(c, "roll back if writes are held for longer than this (default: switchover.timeout in the policy)")
+	o.flags(c, "roll back if writes are paused for longer than this (default: switchover.timeout in the policy)")
 	c.Flags().DurationVar(&transactions, "wait-for-transactions", 0,
-		"before holding writes, wait up to `TIME` for transactions that have been open for at least a second")
+		"before pausing writes, wait up to `TIME` for long transactions (1 second or longer) to finish")
 	c.Flags().BoolVar(&force, "force", false,
-		"override the refusals that allow it (see remora help refusals); asks for confirmation")
+		"ignore failed checks that can be overridden (see remora help refusals); asks for confirmation")
 	c.Flags().BoolVar(&yes, "yes", false, "with --force: do not ask for confirmation")
 	c.Flags().BoolVar(&dry, "dry-run", false, "show the steps and any blockers, without changing anything")
 	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "with --dry-run: show all checks, candidates and steps")
@@ -70,10 +71,11 @@ func (a *app) failoverCommand() *cobra.Command {
 		Long: `Fences the primary and promotes another instance, even if the primary is still running. If the
 primary is healthy, use remora switchover instead, which does not lose transactions.
 
-The command first shows the expected loss and the refusals that it will override. It then asks
-you to confirm by typing the cluster name. In scripts, add --yes.
+The command first shows which transactions may be lost and which failed safety checks it
+will ignore. It then asks you to confirm by typing the cluster name. In scripts, add --yes.
 
-With --json --yes, the command prints the recovery. With --json alone, it only does a dry run.
+With --json --yes, the command prints the result of the failover. With --json alone, it only
+does a dry run.
 For the exit codes, see remora help exit-codes.`, Args: takes("CLUSTER"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			cluster := args[0]

@@ -46,8 +46,8 @@ stores only its hash. Pass it with --token-file or REMORA_TOKEN. The roles are:
   operate   also start switchovers, failovers, rejoins and downtimes
   admin     also manage tokens and nodes
 
-The first token must have the admin role. Create it on a sidecar's host, where users who can
-read the configuration do not need a token.`,
+The first token must have the admin role. Create it on a host that runs a sidecar. On that
+host, you do not need a token if you can read the configuration file.`,
 		Example: `  remora token create oncall --role operate --expires 30d > token
   remora token create grafana --role read --expires 2027-12-31`, DisableFlagsInUseLine: true, Args: takes("NAME"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
@@ -70,8 +70,8 @@ read the configuration do not need a token.`,
 
 func (a *app) createToken(ctx context.Context, f *fleet, q api.TokenRequest) error {
 	what := "create token " + q.Name
-	r, err := f.askOnce(what, "the token may have been created, but its value cannot be shown again. If it appears in "+
-		"`remora token list`, revoke it").CreateToken(ctx, q)
+	r, err := f.askOnce(what, "the token may have been created, but its value cannot be shown again. If `remora token "+
+		"list` shows the token, revoke it").CreateToken(ctx, q)
 	if err != nil {
 		return err
 	}

@@ -74,7 +74,7 @@ func viewConfig(p *page, c *config.Config) {
 // configWarnings returns warnings about settings that are valid, but probably mistakes.
 func configWarnings(c *config.Config) (list []string) {
 	if n := len(c.Nodes); n > 0 && n%2 == 0 {
-		list = append(list, fmt.Sprintf("%d sidecars tolerate %d failures, the same as %d sidecars. Add a witness on "+
+		list = append(list, fmt.Sprintf("%d sidecars tolerate %d failures, and so would %d sidecars. Add a witness on "+
 			"another host.", n, n/2-1, n-1))
 	}
 	if c.MySQL.ReplicationUser == "" {
@@ -143,7 +143,7 @@ func viewClusterConfig(p *page, name string, c config.Cluster) {
 	fact(p, "crossing", "data center: %s, region: %s", po.DataCenter.Cross, po.DataCenter.CrossRegion)
 	fact(p, "rejoin", "%s", po.Rejoin)
 	fact(p, "lease lost", "%s", po.OnLeaseLoss)
-	fact(p, "switchover", "holds writes for up to %s; maximum candidate lag %s; kills open transactions after %s",
+	fact(p, "switchover", "pauses writes for up to %s; maximum candidate lag %s; kills open transactions after %s",
 		po.Switchover.Timeout, po.Switchover.MaxLag, po.Switchover.Drain)
 	fact(p, "readers", "maximum lag %s; reads on the primary: %s", po.Readers.MaxLag, po.Readers.Writer)
 	fact(p, "hooks", "%s", hookCounts(&po.Hooks))

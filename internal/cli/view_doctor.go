@@ -56,7 +56,7 @@ func summary(r diagnostics.Report) string {
 	case counts[diagnostics.Error] > 0:
 		text += " A failover may fail or lose transactions."
 	case counts[diagnostics.Unknown] > 0:
-		text += " It is not certain whether a failover would work."
+		text += " Remora cannot tell whether a failover would work."
 	case len(r.Paused) > 0:
 		text += " Paused: " + strings.Join(r.Paused, ", ") + ". Remora will not fail over these clusters."
 	case r.Ready:

@@ -112,13 +112,13 @@ func clientsNotice(d *failover.Decision, plan []failover.Stage) string {
 	}
 	lags := func(r failover.Refusal) bool { return r.Rule == "lag" && r.Subject == in.To }
 	if slices.ContainsFunc(d.Refusals, lags) {
-		words += fmt.Sprintf(", because %s is lagging and must catch up first. If it takes longer, the switchover is "+
-			"rolled back", in.To)
+		words += fmt.Sprintf(", because %s is lagging and must catch up first. If catching up takes longer, the switchover "+
+			"is rolled back", in.To)
 	}
 	for _, step := range slices.Concat(plan...) {
 		if step.Drain > 0 {
-			return words + fmt.Sprintf(". Remora kills transactions that are still open after %s, and sessions that are "+
-				"connected directly to %s.", phrase.Duration(step.Drain.D()), in.From)
+			return words + fmt.Sprintf(". Remora kills transactions that are still open after %s. It also kills sessions that "+
+				"are connected directly to %s.", phrase.Duration(step.Drain.D()), in.From)
 		}
 	}
 	return words + "."

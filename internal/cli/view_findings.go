@@ -82,7 +82,7 @@ func viewTopology(p *page, t *api.TopologyReply) {
 	p.row(0, cell{"Cluster " + t.Cluster + ":", bold}, "primary "+orNobody(r.Writer),
 		fmt.Sprintf("· epoch %d", r.Epoch), writes, cell{"· " + p.instant(t.Snapshot.TakenAt), dim})
 	if t.Node != "" {
-		p.say(0, warn, "No leader is responding. This is what %s sees.", t.Node)
+		p.say(0, warn, "No leader is responding. The following is the local view of %s.", t.Node)
 	}
 	for _, line := range t.Lines {
 		p.say(0, plain, "%s", line)

@@ -94,10 +94,10 @@ func membersWords(s *api.Status) string {
 		func(n string) bool { return slices.Contains(s.Members, n) })
 	var parts []string
 	if len(gone) > 0 {
-		parts = append(parts, fmt.Sprintf("%s still in the raft group, but not in the configuration", isAre(gone)))
+		parts = append(parts, fmt.Sprintf("%s still in the Raft cluster, but not in the configuration", isAre(gone)))
 	}
 	if len(newNodes) > 0 {
-		parts = append(parts, fmt.Sprintf("%s in the configuration, but not in the raft group", isAre(newNodes)))
+		parts = append(parts, fmt.Sprintf("%s in the configuration, but not in the Raft cluster", isAre(newNodes)))
 	}
 	if len(parts) == 0 {
 		return ""

@@ -72,13 +72,13 @@ suitable for ProxySQL's scheduler. The exit code is 1 if fencing failed.`,
 	}
 	fl := c.Flags()
 	fl.StringVar(&cfg.LeaseFile, "lease-file", "", "the sidecar's lease `FILE`")
-	fl.StringVar(&cfg.Admin, "admin", "127.0.0.1:6032", "admin address of ProxySQL, `HOST:PORT`")
-	fl.StringVar(&cfg.User, "user", "admin", "admin user of ProxySQL, `NAME`")
+	fl.StringVar(&cfg.Admin, "admin", "127.0.0.1:6032", "`HOST:PORT` of the ProxySQL admin interface")
+	fl.StringVar(&cfg.User, "user", "admin", "`NAME` of the ProxySQL admin user")
 	fl.StringVar(&cfg.Password.File, "password-file", "", "`FILE` with the ProxySQL admin password")
 	fl.DurationVar(&cfg.Grace, "grace", 100*time.Millisecond, "how long to wait after the lease has expired")
 	fl.DurationVar(&cfg.Interval, "interval", 100*time.Millisecond, "interval between checks")
-	fl.IntSliceVar(&cfg.Hostgroups, "hostgroup", nil, "writer hostgroup `N` to fence even if the lease file cannot be "+
-		"read; can be repeated")
+	fl.IntSliceVar(&cfg.Hostgroups, "hostgroup", nil, "`ID` of a writer hostgroup to fence even if the lease file "+
+		"cannot be read; can be repeated")
 	fl.BoolVar(&cfg.Now, "now", false, "fence the writer hostgroups now and exit, even if the lease is valid")
 	fl.BoolVar(&cfg.Once, "once", false, "check the lease once and exit")
 	return c

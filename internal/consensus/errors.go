@@ -16,7 +16,8 @@ var (
 	ErrAmbiguous = errors.New("outcome unknown")
 	// ErrOlderNode says that a command was not sent, because it would halt a node that cannot read
 	// it.
-	ErrOlderNode = errors.New("a node runs an older version that does not support this; upgrade all nodes first")
+	ErrOlderNode = errors.New("a node runs an older Remora version that does not support this operation; upgrade all " +
+		"nodes first")
 	// ErrClosed says that the node is closed.
 	ErrClosed = errors.New("node is closed")
 	// ErrDirInUse says that another process holds the node's directory.
@@ -39,9 +40,9 @@ type NotLeaderError struct {
 
 func (e *NotLeaderError) Error() string {
 	if e.Leader == "" {
-		return "not the leader, and no leader is known"
+		return "this node is not the leader, and no leader is known"
 	}
-	return fmt.Sprintf("not the leader (the leader is %s)", e.Leader)
+	return fmt.Sprintf("this node is not the leader (the leader is %s)", e.Leader)
 }
 
 // Is reports that the error is an [ErrNotLeader].

@@ -23,7 +23,7 @@ var accountChecks = []Check{
 	{
 		Name: "privileges", Meaning: "Remora's account is missing a privilege.",
 		Why:    "Failovers and repairs fail on servers where the account is missing a privilege.",
-		Remedy: "Run the GRANT statement from `remora doctor`, only on the server that it names.",
+		Remedy: "Run the GRANT statement that `remora doctor` prints. Run it only on the server that the output names.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			for _, need := range c.needs(s) {
 				if list := s.Account.Missing[need.use]; len(list) > 0 {
@@ -39,7 +39,7 @@ var accountChecks = []Check{
 		Meaning: "The replication account is not configured, has the wrong password, or does not have the privilege to " +
 			"replicate.",
 		Why:    "After a failover, servers use this account to replicate from the new primary.",
-		Remedy: "Correct the account, or mysql.replication_user and mysql.replication_password.",
+		Remedy: "Fix the account on the server, or correct mysql.replication_user and mysql.replication_password.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if c.Want.ReplicationUser == "" && s.Addr == c.Writer {
 				add(diagnostics.Error, "Set mysql.replication_user and mysql.replication_password in Remora's configuration.",
@@ -47,7 +47,8 @@ var accountChecks = []Check{
 			}
 			if s.ReplicationRefused != "" {
 				add(diagnostics.Error,
-					"Correct mysql.replication_password in Remora's configuration, or the account on the primary. See docs/security.md#change-a-password.",
+					"Correct mysql.replication_password in Remora's configuration, or fix the account on the primary. See "+
+						"docs/security.md#change-a-password.",
 					"the primary rejects the replication account, so replicas could not connect to a new primary: %s",
 					s.ReplicationRefused)
 			}
@@ -97,7 +98,7 @@ var accountChecks = []Check{
 			}
 			if s.WithholdPasswords && c.clonesItself() && !s.mariadb() {
 				add(diagnostics.Warning, "Set mysql.tls.mode: verify, or add the server's address to seeds or discovery.allow.",
-					"this server cannot be cloned, because a clone sends a password and the server's certificate is not verified")
+					"this server cannot be cloned, because cloning sends a password and the server's certificate is not verified")
 			}
 		}),
 	},
@@ -160,8 +161,8 @@ func (c *Cluster) needs(s *Server) []need {
 			"Remora would not be able to save transactions that exist only on a failed primary."})
 	}
 	list = append(list, need{UseDiscard, diagnostics.Hint,
-		"`remora rejoin --discard` would not be able to revert errant transactions. Grant this in advance, because it " +
-			"cannot be replicated to a diverged server."})
+		"`remora rejoin --discard` would not be able to revert errant transactions. Grant these privileges in advance, " +
+			"because a diverged server does not receive a later GRANT."})
 	if c.Want.Events || strings.EqualFold(s.Variables["event_scheduler"], "ON") {
 		list = append(list, need{UseEvents, diagnostics.Warning,
 			"After a failover, scheduled events would not run, or would run on a replica."})
@@ -212,11 +213,11 @@ func replicationTLS(c *Cluster, s *Server, ch Channel, add adder) {
 			of(ch.Name))
 	case ch.TLS && ch.Files != want.Files:
 		add(diagnostics.Warning, advice,
-			"%sit replicates with the files %s, but an old primary would rejoin with %s (mysql.replication_tls_files)", of(ch.Name),
+			"%sit replicates with the TLS files %s, but an old primary would rejoin with %s (mysql.replication_tls_files)", of(ch.Name),
 			ch.Files, want.Files)
 	case ch.TLS && want.Verify && !ch.Verifies:
-		add(diagnostics.Warning, "", "%sit does not verify its source's certificate, but mysql.replication_tls is verify",
-			of(ch.Name)).
+		add(diagnostics.Warning, "", "%sit does not verify its source's certificate, but mysql.replication_tls is set to "+
+			"verify", of(ch.Name)).
 			change(s, "SSL_VERIFY_SERVER_CERT", "1", ch.Name)
 	case ch.TLS && !want.Verify && ch.Verifies && !s.mariadb(): // MariaDB may do that by itself
 		add(diagnostics.Warning, advice,

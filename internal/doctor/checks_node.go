@@ -90,18 +90,18 @@ var nodeChecks = []Check{
 			for _, name := range configured {
 				if !slices.ContainsFunc(n.Raft.Members, func(m RaftMember) bool { return m.Name == name }) {
 					add(diagnostics.Error, "Follow \"Add or remove a sidecar\" in docs/operations.md.",
-						"%s is configured, but it is not a member of the fleet", name)
+						"%s is configured, but it is not a member of the Raft cluster", name)
 				}
 			}
 			for _, m := range n.Raft.Members {
 				if !slices.Contains(configured, m.Name) {
 					add(diagnostics.Error, "Follow \"Add or remove a sidecar\" in docs/operations.md.",
-						"%s is a member of the fleet, but it is not configured", m.Name)
+						"%s is a member of the Raft cluster, but it is not configured", m.Name)
 				}
 			}
 			if n.Name == f.Node && len(f.Members)%2 == 0 {
-				add(diagnostics.Hint, "Add a witness, or remove a sidecar.", "%d sidecars tolerate no more failures than %d",
-					len(f.Members), len(f.Members)-1)
+				add(diagnostics.Hint, "Add a witness, or remove a sidecar.",
+					"%d sidecars tolerate no more failures than %d would", len(f.Members), len(f.Members)-1)
 			}
 		}),
 	},
@@ -126,7 +126,8 @@ var nodeChecks = []Check{
 		look: nodes(func(_ *Facts, n *Node, add adder) {
 			switch d := n.Disk; {
 			case d == nil:
-				add(diagnostics.Hint, "Set data_dir.", "it has no data_dir, so restart only one such sidecar at a time")
+				add(diagnostics.Hint, "Set data_dir.", "it has no data_dir and loses its state when it restarts, so restart only "+
+					"one such sidecar at a time")
 			case d.Error != "":
 				add(diagnostics.Error, "Repair the disk that holds data_dir.", "it cannot write to data_dir: %s", d.Error)
 			case d.Median > syncMost:
@@ -138,7 +139,8 @@ var nodeChecks = []Check{
 	},
 	{
 		Name: "raft_log", Meaning: "The Raft log is larger than 256 MiB.",
-		Why:    "The Raft log contains only decisions. A large log means that something keeps changing.",
+		Why: "The Raft log contains only decisions, so it is normally small. A large log means that Remora keeps " +
+			"changing something.",
 		Remedy: "Look for repeated messages in the sidecar's log.",
 		look: nodes(func(_ *Facts, n *Node, add adder) {
 			if n.Raft.Bytes > logMost {
@@ -160,7 +162,7 @@ var nodeChecks = []Check{
 	},
 	{
 		Name: "node_settings", Meaning: "The sidecars have different configurations.",
-		Why:    "The leader uses its own configuration, so Remora's behavior would change after an election.",
+		Why:    "The leader uses its own configuration, so Remora would behave differently after an election.",
 		Remedy: "Copy the correct file to all nodes, and restart the sidecars whose file changed.",
 		look: nodes(func(f *Facts, n *Node, add adder) {
 			first := f.answered()
@@ -180,7 +182,7 @@ var nodeChecks = []Check{
 			}
 			if slices.Sort(differ); len(differ) > 0 {
 				add(diagnostics.Warning, "Copy the correct file to all nodes, and restart the sidecars whose file changed.",
-					"its configuration differs from the one on %s in %s", first.Name, strings.Join(differ, ", "))
+					"its configuration differs from that of %s in these sections: %s", first.Name, strings.Join(differ, ", "))
 			}
 		}),
 	},
@@ -222,8 +224,8 @@ var storeChecks = []Check{
 			for _, c := range f.Clusters {
 				if have := s.Epochs[c.Name]; c.Epoch > 0 && have > c.Epoch {
 					add(diagnostics.Error,
-						"If another fleet uses the same keys, give each fleet its own prefix. Otherwise delete the cluster's keys and "+
-							"run remora kv submit.",
+						"If another Remora installation uses the same keys, give each installation its own prefix. Otherwise delete "+
+							"the cluster's keys and run remora kv submit.",
 						"it has epoch %d for cluster %s, but the sidecars are at epoch %d", have, c.Name, c.Epoch)
 				}
 			}

@@ -61,8 +61,8 @@ var proxyChecks = []Check{
 	},
 	{
 		Name: "proxy_login", Meaning: "ProxySQL rejects Remora's password on new connections.",
-		Why: "The existing connection still works, but after a restart Remora could not configure this proxy, and its " +
-			"clients could not write.",
+		Why: "The existing connection still works. After a restart, Remora would not be able to configure this proxy, and " +
+			"clients of the proxy would not be able to write.",
 		Remedy: "Correct proxysql.password, and restart the sidecar.",
 		look: func(f *Facts, found *hits) {
 			for _, n := range f.Nodes {
@@ -123,8 +123,8 @@ var proxyChecks = []Check{
 	{
 		Name: "proxy_hold_time", Fixable: true,
 		Meaning: "mysql-connect_timeout_server_max is below 20 s, or below switchover.timeout plus 5 s.",
-		Why: "During a failover or switchover, ProxySQL holds statements for this long before it returns an error to " +
-			"the client.",
+		Why: "During a failover or switchover, ProxySQL queues statements for this long before it returns an error to the " +
+			"client.",
 		Remedy: "Raise it.",
 		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
 			least := holdLeast
@@ -151,12 +151,12 @@ var proxyChecks = []Check{
 		Name: "proxy_query_retries", Meaning: "mysql-query_retries_on_failure is above 0.",
 		Why: "If a connection breaks during a write, the write may already be committed, and ProxySQL would run it a " +
 			"second time.",
-		Remedy: "Set the variable to 0, and set retries in the query rules for reads.",
+		Remedy: "Set the variable to 0. To keep retries for reads, set the `retries` column in their query rules.",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			if have, ok := p.Runtime[varQueryRetries]; ok && number(have) > 0 {
 				add(diagnostics.Warning, "",
-					"This also disables retries for reads, so set retries in the query rules for reads. Alternatively, set retries "+
-						"= 0 in the rules for writes.",
+					"This also disables retries for reads. To keep them, set the `retries` column in the query rules for reads. "+
+						"Alternatively, set retries = 0 in the rules for writes.",
 					"%s is %s", varQueryRetries, have).
 					setProxy(varQueryRetries, "0")
 			}
@@ -327,7 +327,7 @@ var proxyChecks = []Check{
 	{
 		Name: "proxy_other_hostgroup", Meaning: "The primary is in a hostgroup that Remora does not manage.",
 		Why:    "After a failover or switchover, clients of that hostgroup would still use the old primary.",
-		Remedy: "Send these clients to the writer hostgroup, or update the other hostgroup in a hook.",
+		Remedy: "Send these clients to the writer hostgroup, or use a hook to update the other hostgroup.",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
 				if w := c.writer(); w != nil {

@@ -49,7 +49,7 @@ var replicationChecks = []Check{
 	},
 	{
 		Name:    "channel_retry",
-		Meaning: "A replica retries less often than mysql.connect_retry, or has a limit on retries.",
+		Meaning: "A replica's retry interval is longer than mysql.connect_retry, or its number of retries is limited.",
 		Why:     "A replica that loses its source must reconnect quickly and keep retrying.",
 		Remedy:  "Run the statements that `remora doctor` prints.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
@@ -84,8 +84,8 @@ var replicationChecks = []Check{
 	},
 	{
 		Name: "channel_heartbeat", Meaning: "A replica's heartbeats are disabled or too infrequent.",
-		Why: "Heartbeats tell a replica that its source is alive. Without them, Remora detects a frozen primary late or " +
-			"not at all.",
+		Why: "Heartbeats tell a replica that its source is alive. Without heartbeats, Remora detects a frozen primary late " +
+			"or not at all.",
 		Remedy: "Run the statements that `remora doctor` prints.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			_, text, _ := s.either("replica_net_timeout", "slave_net_timeout")
@@ -144,7 +144,7 @@ var replicationChecks = []Check{
 	},
 	{
 		Name: "relay_log", Meaning: "On MySQL, relay_log_recovery is ON with semi_sync, or OFF without GTID.",
-		Why: "A replica acknowledges a transaction once it is in the relay log. If the replica discards that log in a " +
+		Why: "A replica acknowledges a transaction once it is in the relay log. If the replica discards that log during a " +
 			"restart, it loses acknowledged transactions.",
 		Remedy: "Change the setting in the option file. See docs/doctor.md#relay_log_recovery-under-semi-sync.",
 		look: servers(func(c *Cluster, s *Server, add adder) {

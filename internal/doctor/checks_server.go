@@ -44,7 +44,8 @@ var serverChecks = []Check{
 	},
 	{
 		Name: "binlog_format", Meaning: "binlog_format is not ROW, or binlog_row_image is not FULL.",
-		Why:    "A statement can give a different result on a replica, and Remora can revert only row events.",
+		Why: "With statement-based logging, a statement can give a different result on a replica. Also, Remora can " +
+			"revert only row events.",
 		Remedy: "Set binlog_format = ROW and binlog_row_image = FULL.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if f := s.State.BinlogFormat; s.State.LogBin && f != "" && f != "ROW" {
@@ -61,7 +62,7 @@ var serverChecks = []Check{
 	},
 	{
 		Name: "host_blocking", Meaning: "A server blocks a host after a few interrupted logins.",
-		Why: "While a server is hung, ProxySQL's connection attempts count as interrupted logins. The server then " +
+		Why: "While a server is hung, it counts ProxySQL's connection attempts as interrupted logins. The server then " +
 			"blocks ProxySQL's host.",
 		Remedy: "If no account uses a host name, set skip_name_resolve = ON. Otherwise raise max_connect_errors.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
@@ -136,7 +137,7 @@ var serverChecks = []Check{
 	{
 		Name:    "event_scheduler",
 		Meaning: "Scheduled events run on a replica, or the event scheduler is enabled only on the primary.",
-		Why:     "Events must run only on the primary. On a replica, they make the data diverge.",
+		Why:     "Scheduled events must run only on the primary. If they run on a replica, the replica's data diverges.",
 		Remedy:  "Disable the events on replicas, and set event_scheduler = ON everywhere.",
 		look:    servers(eventScheduler),
 	},
@@ -206,7 +207,7 @@ func unreadable(f *Facts, found *hits) {
 				continue
 			case s.Denied:
 				h := add(diagnostics.Error,
-					"Correct the account on the server, or mysql.password. See docs/security.md#change-a-password.",
+					"Fix the account on the server, or correct mysql.password. See docs/security.md#change-a-password.",
 					"Remora cannot log in: %s", s.Error)
 				h.why = "Existing connections keep working after a password change, but a failover needs new connections."
 				continue
@@ -220,7 +221,7 @@ func unreadable(f *Facts, found *hits) {
 		}
 		if len(c.Servers) == 0 {
 			found.at(c.Name, "cluster "+c.Name)(diagnostics.Unknown, "Check `seeds` in the configuration.",
-				"none of its servers is known")
+				"Remora does not know any server in this cluster")
 		}
 	}
 }
@@ -258,7 +259,7 @@ func readOnlyAtBoot(c *Cluster, s *Server, add adder) {
 		case c.primary(s) && c.Policy.Repair.ReadOnlyPrimary == policy.ReadOnlyLeave:
 			add(diagnostics.Warning, "Alternatively, set repair.read_only_primary: restarted in the policy.",
 				"the primary will stay read-only after a restart, because %s = ON is persisted and repair.read_only_primary is "+
-					"leave",
+					"set to leave",
 				name).run(diagnostics.SetVariables, diagnostics.OnServer, reset)
 		case c.primary(s):
 			add(diagnostics.Hint, "Set "+name+" = ON in its option file first.",
@@ -354,7 +355,7 @@ func (c *Clock) off() (string, bool) {
 	if ahead-c.Uncertainty.D() <= clockLimit {
 		return "", false
 	}
-	return fmt.Sprintf("%s %s the clock of the sidecar that ran the check (±%s)", ahead.Round(time.Millisecond), word,
+	return fmt.Sprintf("%s %s the clock of the sidecar that ran this check (±%s)", ahead.Round(time.Millisecond), word,
 		c.Uncertainty.D().Round(time.Millisecond)), true
 }
 

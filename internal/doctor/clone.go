@@ -21,7 +21,7 @@ func WhyNoClone(target, donor *Server) string {
 			return fmt.Sprintf("%s runs %s, but CLONE requires MySQL 8.0.17 or newer", s.Addr, s.State.Version)
 		case s.WithholdPasswords:
 			return fmt.Sprintf(
-				"a clone sends a password, but the certificate of %s is not verified. Set mysql.tls.mode: verify, or add the "+
+				"cloning sends a password, but the certificate of %s is not verified. Set mysql.tls.mode: verify, or add the "+
 					"server's address to seeds or discovery.allow",
 				s.Addr)
 		case len(missing) > 0:
@@ -30,7 +30,8 @@ func WhyNoClone(target, donor *Server) string {
 		}
 	}
 	if series(target.State.Version) != series(donor.State.Version) {
-		return fmt.Sprintf("it runs %s and %s runs %s, but a clone requires the same version", target.State.Version,
+		return fmt.Sprintf("it runs %s and %s runs %s, but cloning requires the same version on both servers",
+			target.State.Version,
 			donor.Addr, donor.State.Version)
 	}
 	if !donor.Plugins["clone"] && !donor.State.Writable() {

@@ -31,7 +31,7 @@ var sicknesses = []sick{
 	{"node_login", diagnostics.Error, "n2", "its mysql.replication_password is rejected by a:3306: denied", "", logIns(topology.LoginFailures{Replication: topology.Refusals{Count: 1, First: "a:3306", Error: "denied"}})},
 	{"proxy_login", diagnostics.Error, "n2's proxy", "cannot open a new connection: denied", "", func(f *Facts) { f.Nodes[1].Proxy.LoginError = "denied" }},
 	{"server_unreadable", diagnostics.Unknown, "b:3306", "cannot read the status", "", main(1, func(s *Server) { s.ReadErrors = []string{"cannot read the status"} })},
-	{"server_unreadable", diagnostics.Unknown, "cluster shop", "none of its servers is known", "", func(f *Facts) { f.Clusters[1].Servers = nil }},
+	{"server_unreadable", diagnostics.Unknown, "cluster shop", "Remora does not know any server in this cluster", "", func(f *Facts) { f.Clusters[1].Servers = nil }},
 	{"password_protection", diagnostics.Error, "x:3306", "after this server restarts, because the server will then ask for the full password: no key", "", shop(0, func(s *Server) { s.SessionsRefused = "no key" })},
 	{"password_protection", diagnostics.Warning, "y:3306", "cannot be cloned", "", all(func(f *Facts) { f.Clusters[1].Policy.Rejoin = policy.RejoinClone },
 		shop(0, func(s *Server) { s.Plugins["clone"] = true }), shop(1, func(s *Server) {
@@ -51,7 +51,7 @@ var sicknesses = []sick{
 	{"read_only_at_boot", diagnostics.Warning, "b:3306", "is writable at startup, because read_only is OFF (compile-time)", "", main(1, func(s *Server) { s.Variables["read_only"], s.Origins["read_only"] = "OFF", "COMPILE-TIME" })},
 	{"read_only_at_boot", diagnostics.Error, "x:3306", "because read_only = OFF is persisted", "RESET PERSIST IF EXISTS read_only", shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "OFF"} })},
 	{"read_only_at_boot", diagnostics.Hint, "x:3306", "is persisted; set it in the option file instead", "", shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "ON"} })},
-	{"read_only_at_boot", diagnostics.Warning, "x:3306", "repair.read_only_primary is leave", "", all(withPolicy(func(p *policy.Policy) { p.Repair.ReadOnlyPrimary = policy.ReadOnlyLeave }),
+	{"read_only_at_boot", diagnostics.Warning, "x:3306", "repair.read_only_primary is set to leave", "", all(withPolicy(func(p *policy.Policy) { p.Repair.ReadOnlyPrimary = policy.ReadOnlyLeave }),
 		shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "ON"} }))},
 	{"super_read_only", diagnostics.Warning, "y:3306", "but not super_read_only", "SET GLOBAL super_read_only = ON", shop(1, func(s *Server) { s.State.SuperReadOnly = false })},
 	{"server_id", diagnostics.Error, "c:3306", "it has the same server_id as a:3306: 1", "", main(2, func(s *Server) { s.State.ServerID = 1 })},
@@ -183,8 +183,8 @@ var sicknesses = []sick{
 	{"node_unreachable", diagnostics.Unknown, "n2", "no route", "", func(f *Facts) { f.Nodes[1] = Node{Name: "n2", Error: "no route"} }},
 	{"leader", diagnostics.Error, "fleet", "no leader is known to n1", "", func(f *Facts) { f.Leader = "" }},
 	{"leader", diagnostics.Warning, "n2", "this sidecar reports n3 as the leader, but n1 reports n1", "", func(f *Facts) { f.Nodes[1].Raft.Leader = "n3" }},
-	{"raft_members", diagnostics.Error, "n2", "n9 is a member of the fleet, but it is not configured", "", func(f *Facts) { f.Nodes[1].Raft.Members = append(f.Nodes[1].Raft.Members, RaftMember{Name: "n9"}) }},
-	{"raft_members", diagnostics.Error, "n2", "n3 is configured, but it is not a member of the fleet", "", func(f *Facts) { f.Nodes[1].Raft.Members = f.Nodes[1].Raft.Members[:2] }},
+	{"raft_members", diagnostics.Error, "n2", "n9 is a member of the Raft cluster, but it is not configured", "", func(f *Facts) { f.Nodes[1].Raft.Members = append(f.Nodes[1].Raft.Members, RaftMember{Name: "n9"}) }},
+	{"raft_members", diagnostics.Error, "n2", "n3 is configured, but it is not a member of the Raft cluster", "", func(f *Facts) { f.Nodes[1].Raft.Members = f.Nodes[1].Raft.Members[:2] }},
 	{"raft_members", diagnostics.Error, "n2", "has stopped applying the Raft log", "", func(f *Facts) { f.Nodes[1].Raft.Halted = "unknown command" }},
 	{"raft_members", diagnostics.Hint, "n1", "2 sidecars tolerate no more failures than 1", "", func(f *Facts) {
 		f.Members, f.Nodes = f.Members[:2], f.Nodes[:2]
@@ -198,7 +198,7 @@ var sicknesses = []sick{
 	{"raft_disk", diagnostics.Hint, "n2", "no data_dir", "", func(f *Facts) { f.Nodes[1].Disk = nil }},
 	{"raft_log", diagnostics.Warning, "n2", "has 1024 MiB", "", func(f *Facts) { f.Nodes[1].Raft.Bytes = 1 << 30 }},
 	{"node_versions", diagnostics.Warning, "n2", "runs version 0.9, but n1 runs 1.0", "", func(f *Facts) { f.Nodes[1].Version = "0.9" }},
-	{"node_settings", diagnostics.Warning, "n2", "differs from the one on n1 in clusters.main.policy, lease", "", func(f *Facts) { f.Nodes[1].Settings = map[string]string{"lease": "z"} }},
+	{"node_settings", diagnostics.Warning, "n2", "differs from that of n1 in these sections: clusters.main.policy, lease", "", func(f *Facts) { f.Nodes[1].Settings = map[string]string{"lease": "z"} }},
 	{"node_clock", diagnostics.Warning, "n2", "2s ahead", "", func(f *Facts) { f.Nodes[1].Clock.Ahead = 2 * second }},
 	{"consul_access", diagnostics.Error, "n2's consul east (c:8500)", "denied", "", func(f *Facts) {
 		f.Nodes[1].Stores[0] = Store{Name: "east", Agent: "c:8500", Error: "denied", Denied: true}

@@ -49,7 +49,7 @@ type Runner struct{}
 // ends.
 func (Runner) Run(ctx context.Context, c Command) Result {
 	began := time.Now()
-	timeout := fmt.Errorf("it took longer than %s and was killed", c.Timeout)
+	timeout := fmt.Errorf("the command did not finish within %s and was killed", c.Timeout)
 	ctx, cancel := context.WithTimeoutCause(ctx, c.Timeout, timeout)
 	defer cancel()
 	keep := cmp.Or(c.Keep, DefaultKeep)
@@ -80,7 +80,7 @@ func outcome(ctx context.Context, err, timeout error) error {
 	case errors.Is(context.Cause(ctx), timeout):
 		return timeout
 	case ctx.Err() != nil:
-		return fmt.Errorf("it was killed because Remora cancelled it: %w", context.Cause(ctx))
+		return fmt.Errorf("the command was killed because Remora cancelled it: %w", context.Cause(ctx))
 	case errors.As(err, &exit) && exit.Exited():
 		return fmt.Errorf("it exited with code %d", exit.ExitCode())
 	case errors.As(err, &exit):

@@ -59,7 +59,8 @@ func TestATimeoutKillsGrandchildrenToo(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "pids")
 	line := "sh -c 'sleep 1000 & echo $! >>" + file + "; echo begun; wait' & echo $! >>" + file + "; wait"
 	r := run(t, line, time.Second)
-	if r.Exit != -1 || r.Err == nil || r.Err.Error() != "it took longer than 1s and was killed" || r.Output != "begun" {
+	if r.Exit != -1 || r.Err == nil || r.Err.Error() != "the command did not finish within 1s and was killed" ||
+		r.Output != "begun" {
 		t.Errorf("exit code %d, output %q, error %v", r.Exit, r.Output, r.Err)
 	}
 	text, err := os.ReadFile(file)
@@ -111,7 +112,7 @@ func TestTheEndOfItsContextKillsACommand(t *testing.T) {
 	}()
 	r := hooks.Runner{}.Run(ctx, hooks.Command{Args: hooks.Shell("echo x >" + fifo + "; exec sleep 1000"),
 		Timeout: time.Minute})
-	if r.Err == nil || r.Err.Error() != "it was killed because Remora cancelled it: no longer leads" {
+	if r.Err == nil || r.Err.Error() != "the command was killed because Remora cancelled it: no longer leads" {
 		t.Errorf("error %v", r.Err)
 	}
 }

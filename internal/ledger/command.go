@@ -303,7 +303,7 @@ func (c Command) operation() (op any, action string, err error) {
 		}
 	}
 	if count != 1 {
-		return nil, "", fmt.Errorf("command %q has %d operations that this version knows; expected one", c.ID, count)
+		return nil, "", fmt.Errorf("command %q must contain exactly one supported operation, but it contains %d", c.ID, count)
 	}
 	return op, action, nil
 }

@@ -45,7 +45,7 @@ func (f *Forget) change(s *State, c *Cluster, e entry) Result {
 	case c.Route.Writer == f.Addr:
 		return refuse(RuleInUse, "%s is the primary; switch over first", f.Addr)
 	case c.Route.Reads(f.Addr):
-		return refuse(RuleInUse, "%s is still serving reads; stop it or start a downtime first", f.Addr)
+		return refuse(RuleInUse, "%s is still serving reads; stop the server or start a downtime first", f.Addr)
 	case c.Intent != nil && (c.Intent.From == f.Addr || c.Intent.To == f.Addr):
 		return c.refuseRunning()
 	}

@@ -22,7 +22,7 @@ func (r *RegisterNode) apply(s *State, e entry) Result {
 	old, known := s.Nodes[node.Name]
 	if known && old.Proxy && !node.Proxy {
 		if open := s.OpenIntent(); open != "" {
-			return refuse(RuleInUse, "%s no longer has a proxy, but %s is waiting for all proxies", node.Name, open)
+			return refuse(RuleInUse, "cannot remove the proxy from node %s while %s is waiting for all proxies", node.Name, open)
 		}
 	}
 	node.Since = e.at

@@ -19,9 +19,9 @@ func (b *Begin) change(s *State, c *Cluster, e entry) Result {
 	case in.ID == "":
 		return refuse(RuleCommand, "the recovery has no ID")
 	case in.Regroups() && in.Kind != failover.KindSwitchover:
-		return refuse(RuleCommand, "only a switchover can move replicas before it blocks writes")
+		return refuse(RuleCommand, "only a switchover can repoint replicas before it pauses writes")
 	case in.Kind != failover.KindFailover && in.Kind != failover.KindSwitchover:
-		return refuse(RuleCommand, "its kind is %q; expected failover or switchover", in.Kind)
+		return refuse(RuleCommand, "invalid recovery kind %q; expected failover or switchover", in.Kind)
 	case c.Observed:
 		return refuse(RuleObserved, "cluster %s is in observe mode", c.Name)
 	case c.Intent != nil && c.Intent.ID == in.ID && c.Intent.Request == in.Request:
@@ -54,7 +54,8 @@ func (b *Begin) checkRoute(c *Cluster) Result {
 	case b.Expect != c.Route.Epoch:
 		return c.refuseStale(b.Expect)
 	case in.From != c.Route.Writer:
-		return refuse(RuleNotTheWriter, "it would replace %s, but the primary is %s", orNone(in.From), c.Route.Writer)
+		return refuse(RuleNotTheWriter, "the recovery would replace %s, but the primary is %s", orNone(in.From),
+			c.Route.Writer)
 	default:
 		return c.checkTarget(in.From, in.To)
 	}

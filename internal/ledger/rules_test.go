@@ -30,7 +30,7 @@ func TestRefusals(t *testing.T) {
 		"begin, the route has changed": {routed, begin("f", failover.KindFailover, 9), RuleStale,
 			"cannot start the recovery: the decision was based on epoch 9, but cluster main is now at epoch 10 with primary a:3306"},
 		"begin, from another than the writer": {routed, &Begin{Expect: 10, Intent: failover.Intent{ID: "f", Cluster: "main", Kind: failover.KindFailover, From: c, To: b}}, RuleNotTheWriter,
-			"cannot start the recovery: it would replace c:3306, but the primary is a:3306"},
+			"cannot start the recovery: the recovery would replace c:3306, but the primary is a:3306"},
 		"begin, nothing is routed": {unrouted, begin("f", failover.KindFailover, 0), RuleNotTheWriter,
 			"cannot start the recovery: cluster main has no primary yet"},
 		"begin, no such cluster": {empty, begin("f", failover.KindFailover, 0), RuleUnknown,
@@ -42,7 +42,7 @@ func TestRefusals(t *testing.T) {
 		"begin, without an id": {routed, begin("", failover.KindFailover, 10), RuleCommand,
 			"cannot start the recovery: the recovery has no ID"},
 		"begin, of an unknown kind": {routed, begin("f", "coup", 10), RuleCommand,
-			`cannot start the recovery: its kind is "coup"; expected failover or switchover`},
+			`cannot start the recovery: invalid recovery kind "coup"; expected failover or switchover`},
 		"begin, repeated after its end": {rolledBack, begin("f", failover.KindFailover, 12), RuleDone,
 			"cannot start the recovery: recovery f already ended at 2026-03-01T12:00:12Z (rolled back, primary a:3306)"},
 
@@ -96,7 +96,7 @@ func TestRefusals(t *testing.T) {
 		"commit, before writes are paused": {regrouping, &CommitRoute{Cluster: "main", IntentID: "s", Writer: b}, RuleRouted,
 			"cannot commit the route: the proxies can still send writes to a:3306"},
 		"begin, a failover that regroups": {routed, &Begin{Expect: 10, Intent: failover.Intent{ID: "f", Cluster: "main", Kind: failover.KindFailover, From: a, To: b, Regroup: []topology.Addr{c}}}, RuleCommand,
-			"cannot start the recovery: only a switchover can move replicas before it blocks writes"},
+			"cannot start the recovery: only a switchover can repoint replicas before it pauses writes"},
 		"pause, none is open": {routed, &HoldWrites{Cluster: "main", IntentID: "s"}, RuleIntentClosed,
 			`cannot hold writes: recovery "s" is not running in cluster main`},
 
@@ -116,7 +116,7 @@ func TestRefusals(t *testing.T) {
 		"forget the writer": {routed, &Forget{Cluster: "main", Addr: a}, RuleInUse,
 			"cannot remove the instance: a:3306 is the primary; switch over first"},
 		"forget a reader": {routed, &Forget{Cluster: "main", Addr: b}, RuleInUse,
-			"cannot remove the instance: b:3306 is still serving reads; stop it or start a downtime first"},
+			"cannot remove the instance: b:3306 is still serving reads; stop the server or start a downtime first"},
 		"forget an unknown instance": {routed, &Forget{Cluster: "main", Addr: x}, RuleUnknown,
 			"cannot remove the instance: x:3306 is not an instance of cluster main (instances: a:3306, b:3306 and c:3306)"},
 		"forget the open intent's target": {switchingToB, &Forget{Cluster: "main", Addr: b}, RuleIntentOpen,
@@ -157,7 +157,7 @@ func TestRefusals(t *testing.T) {
 		"forget a node with a proxy, an intent is open": {withProxy, &ForgetNode{Name: "n1"}, RuleInUse,
 			"cannot remove the node: failover f of cluster main is still waiting for the proxy on n1"},
 		"register without the proxy, an intent is open": {withProxy, &RegisterNode{Node: Node{Name: "n1"}}, RuleInUse,
-			"cannot register the node: n1 no longer has a proxy, but failover f of cluster main is waiting for all proxies"},
+			"cannot register the node: cannot remove the proxy from node n1 while failover f of cluster main is waiting for all proxies"},
 	} {
 		t.Run(name, func(t *testing.T) { tc.in(t).refuses(tc.op, tc.rule, tc.sentence) })
 	}

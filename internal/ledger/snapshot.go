@@ -55,7 +55,7 @@ func Decode(r io.Reader) (*State, error) {
 		return nil, fmt.Errorf("decode the state: %w", err)
 	}
 	if s.Nodes == nil || s.Clusters == nil || s.Events == nil {
-		return nil, errors.New("decode the state: nodes, clusters or events are null")
+		return nil, errors.New("decode the state: the nodes, clusters and events fields must not be null")
 	}
 	for name, c := range s.Clusters {
 		if err := c.check(name); err != nil {
@@ -73,7 +73,7 @@ func (c Cluster) check(name string) error {
 	case c.Name != name:
 		return fmt.Errorf("its name is %q", c.Name)
 	case (c.Intent == nil) != (c.Recovery == nil):
-		return errors.New("it has an open intent without its recovery, or a recovery without its intent")
+		return errors.New("the record is inconsistent: the intent and recovery fields must both be set or both be empty")
 	case !slices.IsSorted(c.Instances):
 		return errors.New("its instances are not sorted")
 	case !slices.IsSortedFunc(c.Servers, func(a, b Server) int { return compareAddr(a.Addr, b.Addr) }):

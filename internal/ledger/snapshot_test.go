@@ -68,7 +68,7 @@ func TestDecodeRefuses(t *testing.T) {
 		"no version":             {`{"nodes":{},"clusters":{}}`, "decode the state: invalid version 0"},
 		"an unknown field":       {`{"version":1,"index":7,"nodes":{},"clusters":{},"galaxies":{}}`, `decode the state: json: unknown field "galaxies"`},
 		"an incomplete document": {`{"version":1,"ind`, "decode the state: unexpected end of JSON input"},
-		"no clusters":            {`{"version":1,"index":7,"nodes":{},"clusters":null}`, "decode the state: nodes, clusters or events are null"},
+		"no clusters":            {`{"version":1,"index":7,"nodes":{},"clusters":null}`, "decode the state: the nodes, clusters and events fields must not be null"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, err := Decode(strings.NewReader(tc.document))
@@ -107,8 +107,8 @@ func TestEncodeRefusesWhatCannotBeDecoded(t *testing.T) {
 func TestDecodeRefusesAnInconsistentCluster(t *testing.T) {
 	for cluster, want := range map[string]string{
 		`"name":"other"`:                                `its name is "other"`,
-		`"name":"main","intent":{"id":"x"}`:             "an open intent without its recovery",
-		`"name":"main","recovery":{"steps":[]}`:         "a recovery without its intent",
+		`"name":"main","intent":{"id":"x"}`:             "must both be set",
+		`"name":"main","recovery":{"steps":[]}`:         "must both be set",
 		`"name":"main","instances":["b:3306","a:3306"]`: "its instances are not sorted",
 	} {
 		_, err := Decode(strings.NewReader(`{"version":1,"index":7,"nodes":{},"clusters":{"main":{` + cluster + `}}}`))

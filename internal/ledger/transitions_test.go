@@ -178,8 +178,8 @@ func TestInvalidCommands(t *testing.T) {
 		want  string
 	}{
 		"no id":          {11, command("", epochZero, &ForgetNode{}), "cannot apply a command without an ID"},
-		"no operation":   {12, Command{ID: "i"}, `command "i" has 0 operations that this version knows; expected one`},
-		"two operations": {13, Command{ID: "j", Forget: &Forget{}, ForgetNode: &ForgetNode{}}, `command "j" has 2 operations that this version knows; expected one`},
+		"no operation":   {12, Command{ID: "i"}, `command "i" must contain exactly one supported operation, but it contains 0`},
+		"two operations": {13, Command{ID: "j", Forget: &Forget{}, ForgetNode: &ForgetNode{}}, `command "j" must contain exactly one supported operation, but it contains 2`},
 		"an old index":   {10, command("k", epochZero, &ForgetNode{}), `cannot apply command "k" at index 10: index 10 was already applied`},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -65,7 +65,7 @@ func publicKey(block *pem.Block) (crypto.PublicKey, error) {
 		}
 		return cert.PublicKey, nil
 	}
-	return nil, fmt.Errorf("it contains a %s; only public keys and certificates are allowed", block.Type)
+	return nil, fmt.Errorf("the file contains a %s; only public keys and certificates are allowed", block.Type)
 }
 
 // Has reports whether the list contains a key.

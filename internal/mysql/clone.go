@@ -36,7 +36,7 @@ func (a *actor) clone(ctx context.Context, step failover.Step) error {
 	case !a.session.dialect.IsReadOnly(r.State):
 		return a.failed("it is not read-only")
 	case len(r.State.Replicas) > 0:
-		return a.failed("%s replicate from it; repoint them first", topology.JoinAddrs(r.State.Replicas))
+		return a.failed("it still has replicas (%s); repoint them first", topology.JoinAddrs(r.State.Replicas))
 	}
 	if !a.mayReceivePasswords() {
 		return a.failed("%w", errPasswordNeeded)
@@ -143,8 +143,8 @@ func (a *actor) readyDonor(ctx context.Context, donor topology.Addr) (gtid.Set, 
 		return gtid.Set{}, err
 	}
 	if err := d.installClone(ctx); err != nil {
-		return gtid.Set{}, fmt.Errorf("the donor needs the clone plugin; on a read-only server, install it with "+
-			"plugin-load-add=mysql_clone.so: %w", err)
+		return gtid.Set{}, fmt.Errorf("the donor needs the clone plugin. If the donor is read-only, install the plugin "+
+			"with plugin-load-add=mysql_clone.so: %w", err)
 	}
 	return r.State.Executed, nil
 }
@@ -192,7 +192,7 @@ func (a *actor) awaitClone(ctx context.Context, want gtid.Set) error {
 	var last error
 	for {
 		if !async.Sleep(ctx, cloneLook) {
-			return a.failed("the clone started, but the server has not come back with the donor's data; start mysqld, and "+
+			return a.failed("the clone started, but the server has not restarted with the donor's data. Start mysqld, and "+
 				"check performance_schema.clone_status: %w", errors.Join(ctx.Err(), last))
 		}
 		bounded, cancel := context.WithTimeout(ctx, 5*time.Second)

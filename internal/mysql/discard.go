@@ -55,7 +55,7 @@ func (a *actor) discard(ctx context.Context, extra gtid.Set, dry bool) (Discarde
 	case !a.session.dialect.IsReadOnly(r.State):
 		return Discarded{}, a.failed("it is not read-only")
 	case len(r.State.Replicas) > 0:
-		return Discarded{}, a.failed("%s replicate from it; repoint them first", topology.JoinAddrs(r.State.Replicas))
+		return Discarded{}, a.failed("it still has replicas (%s); repoint them first", topology.JoinAddrs(r.State.Replicas))
 	}
 	if err := a.mayDiscard(ctx, r.State); err != nil {
 		return Discarded{}, err
@@ -78,12 +78,13 @@ func (a *actor) discard(ctx context.Context, extra gtid.Set, dry bool) (Discarde
 	begun, err := a.undo(ctx, p.undo)
 	switch {
 	case err != nil && begun:
-		return p.done, fmt.Errorf("the rows may have been reverted, but the GTID position was not; clone the server: %w", err)
+		return p.done, fmt.Errorf("the rows may have been reverted, but the GTID position was not reset; clone the server: "+
+			"%w", err)
 	case err != nil:
 		return Discarded{}, a.restartReplication(ctx, stood, err)
 	}
 	if err := a.do(ctx, a.session.dialect.ResetBinlogs(p.done.From)); err != nil {
-		return p.done, fmt.Errorf("the rows were reverted, but the GTID position was not; clone the server: %w", err)
+		return p.done, fmt.Errorf("the rows were reverted, but the GTID position was not reset; clone the server: %w", err)
 	}
 	return p.done, nil
 }
@@ -145,7 +146,7 @@ func (a *actor) planDiscard(ctx context.Context, r *dialect.Reading, extra gtid.
 	p.done.Rows = len(p.undo)
 	switch {
 	case errors.Is(err, binlog.ErrTooLarge):
-		return p, a.failed("one transaction exceeds %d MiB as SQL and is too large to revert; clone the server instead",
+		return p, a.failed("a transaction is too large to revert (more than %d MiB of SQL); clone the server instead",
 			binlog.TransactionLimit>>20)
 	case err != nil:
 		return p, err
@@ -155,7 +156,8 @@ func (a *actor) planDiscard(ctx context.Context, r *dialect.Reading, extra gtid.
 		return p, a.failed("its binary logs do not contain %s", extra)
 	}
 	if lost := missingFrom(r.State.Flavor, extra, found); !lost.Empty() {
-		return p, a.failed("%s cannot be reverted, because they are not in the binary logs; clone the server instead", lost)
+		return p, a.failed("transactions %s cannot be reverted, because they are not in the binary logs; clone the server "+
+			"instead", lost)
 	}
 	p.done.From, err = h.position(r, extra)
 	if err != nil {
@@ -209,7 +211,7 @@ func (a *actor) undo(ctx context.Context, changes []binlog.Change) (begun bool, 
 		// The message contains only the table, because the statement contains personal data.
 		shown := sqltext.Statement{SQL: changes[n].Revert, Redacted: "reverting a row in " + changes[n].Table}
 		if err == nil && rows != 1 {
-			err = fmt.Errorf("%d rows match instead of one, so the row was changed later", rows)
+			err = fmt.Errorf("the statement matched %d rows instead of 1, so the row has changed since the transaction", rows)
 		}
 		if err != nil {
 			_ = a.session.Exec(ctx, "ROLLBACK")

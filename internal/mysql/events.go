@@ -82,7 +82,8 @@ func (a *actor) startEvents(ctx context.Context, r *dialect.Reading, old *topolo
 		events, err := a.session.QueryOne(ctx, query)
 		if err != nil || len(events) > 0 {
 			a.log.Warn("events stay disabled", "events", dialect.EventNames(events), "error", err,
-				"reason", "Remora cannot tell which events were enabled on the old primary; enable the ones that you need")
+				"reason", "Remora cannot tell which scheduled events were enabled on the old primary; enable the ones that you "+
+					"need")
 		}
 		return
 	}

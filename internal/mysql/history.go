@@ -61,14 +61,15 @@ func (h *history) position(r *dialect.Reading, extra gtid.Set) (gtid.Set, error)
 	}
 	replicates := len(r.Channels) > 0
 	if received := r.SlavePos.Intersect(extra); replicates && !received.Empty() {
-		return gtid.Set{}, fmt.Errorf("it received %s through replication, so they are part of gtid_slave_pos", received)
+		return gtid.Set{}, fmt.Errorf("it received transactions %s through replication, so they are part of "+
+			"gtid_slave_pos", received)
 	}
 	if h.many && !replicates {
 		return gtid.Set{}, fmt.Errorf("its binary logs have more than %d GTID domains", domainLimit)
 	}
 	if h.mixed != "" && !replicates {
-		return gtid.Set{}, fmt.Errorf("%s comes after transactions in the same domain that would be reverted, so no GTID "+
-			"position can exclude them", h.mixed)
+		return gtid.Set{}, fmt.Errorf("transaction %s follows the transactions to be reverted in the same domain, so "+
+			"Remora cannot set a GTID position that excludes them", h.mixed)
 	}
 	// Transactions that are in no binary log were received before them. A replica continues after
 	// the last one that it received.
@@ -79,7 +80,8 @@ func (h *history) position(r *dialect.Reading, extra gtid.Set) (gtid.Set, error)
 	}
 	position, err := gtid.ParseMariaDB(strings.Join(slices.Collect(maps.Values(h.heads)), ","))
 	if err == nil && (position.Empty() && !replicates || !position.Intersect(extra.Ends()).Empty()) {
-		err = errors.New("its binary logs have no earlier transactions, so no GTID position can exclude them")
+		err = errors.New("its binary logs have no transactions before the errant ones, so Remora cannot set a GTID " +
+			"position that excludes them")
 	}
 	return position, err
 }

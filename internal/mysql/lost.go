@@ -99,8 +99,8 @@ func (a *actor) cleanUp(ctx context.Context) {
 		err = other.endLostStatements(ctx)
 	}
 	if err != nil && a.hasLost {
-		a.log.Warn("unanswered statement not ended", "error", err, "effect", "the next operation on this server will kill "+
-			"it first")
+		a.log.Warn("unanswered statement not ended", "error", err, "effect", "Remora will kill the statement before the "+
+			"next operation on this server")
 	}
 	if a.restart == (sqltext.Statement{}) {
 		return
@@ -146,7 +146,7 @@ func (a *actor) endLostStatements(ctx context.Context) error {
 
 func (a *actor) stillRunning(s lostStatement) error {
 	return a.failed("nothing was sent, because %q from a cancelled operation is still running in session %d and could "+
-		"take effect later; Remora killed that session and will retry", s.shown, s.id)
+		"take effect later. Remora has killed that session and will retry", s.shown, s.id)
 }
 
 // sessionExists says whether the session of a lost statement still exists. After a restart of the

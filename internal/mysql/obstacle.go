@@ -193,9 +193,9 @@ func holderWords(holders []process, open sqltext.Result) string {
 	}
 	if len(holders) == 0 {
 		if slices.ContainsFunc(open, func(t sqltext.Row) bool { return t["id"] == "0" }) {
-			return "a prepared XA transaction may be holding it; check XA RECOVER"
+			return "a prepared XA transaction may be holding the lock; check XA RECOVER"
 		}
-		return "no session appears to be holding it"
+		return "no session appears to be holding the lock"
 	}
 	words := xslices.Map(holders[:min(len(holders), holdersNamed)], process.String)
 	if more := len(holders) - holdersNamed; more > 0 {

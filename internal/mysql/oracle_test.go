@@ -232,7 +232,7 @@ func TestAReplicaWithSeveralSourcesIsNotRepointed(t *testing.T) {
 		t.Fatalf("%+v", st.Sources)
 	}
 	err := s.Do(testContext(t), failover.Step{Act: failover.Repoint, Target: addr(replica), Source: addr(second)})
-	if err == nil || !strings.Contains(err.Error(), "replicates from several sources") {
+	if err == nil || !strings.Contains(err.Error(), "has several sources") {
 		t.Errorf("%v", err)
 	}
 	// With semi-sync, a failover stops only the IO thread that receives from the old primary. A

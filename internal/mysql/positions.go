@@ -79,7 +79,7 @@ func (s *Servers) remainderOfSource(ctx context.Context, step failover.Step, at 
 		case err != nil:
 			return err
 		case !a.session.dialect.IsReadOnly(r.State):
-			return a.failed("it is still writable, so no replica can be sure to have its entire binary log")
+			return a.failed("it is still writable, so Remora cannot verify that a replica has its entire binary log")
 		}
 		if missing, err = a.logAfter(ctx, at); err != nil || missing != "" {
 			return err
@@ -252,7 +252,7 @@ func (a *actor) awaitPosition(ctx context.Context, at topology.Coordinates) erro
 
 func (a *actor) notAt(c *dialect.Channel, at topology.Coordinates, err error) error {
 	return &Error{Op: a.op, Addr: a.addr, Err: fmt.Errorf("it received up to %s in the binary log of %s and executed up "+
-		"to %s instead of exactly %s: %w", c.ReadTo, c.Addr, c.AppliedTo, at, err)}
+		"to %s, but the required position is %s: %w", c.ReadTo, c.Addr, c.AppliedTo, at, err)}
 }
 
 // repointByPosition makes the server a replica of step.Source from step.At on. It must be at
@@ -266,8 +266,8 @@ func (a *actor) repointByPosition(ctx context.Context, r *dialect.Reading, step 
 			return err
 		}
 		if rest != "" {
-			return a.failed("its binary log continues after %s with %s, which %s does not have, so it cannot replicate "+
-				"without GTID", step.CurrentPosition, rest, step.Source)
+			return a.failed("its binary log has another event after position %s (%s) that %s does not have, so it cannot "+
+				"replicate without GTID", step.CurrentPosition, rest, step.Source)
 		}
 	} else {
 		stood, err := a.stopReplication(ctx, r)

@@ -141,7 +141,7 @@ func (a *actor) makeWritable(ctx context.Context, r *dialect.Reading, plan *fail
 		return err
 	}
 	if !r.State.Writable() {
-		return a.failed("the server executed %q but is not writable, so someone else set it read-only", set.Redacted)
+		return a.failed("the server executed %q but is not writable; someone else must have set it read-only", set.Redacted)
 	}
 	return a.checkSemiSync(r, plan)
 }

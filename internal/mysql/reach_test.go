@@ -112,7 +112,7 @@ func TestReachDependsOnTheAnswer(t *testing.T) {
 					return
 				}
 			}
-		}, topology.InvalidAnswer, true, "more than"},
+		}, topology.InvalidAnswer, true, "exceeds the limit"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p, _ := prober(t, fakeserver.Serve(t, c.serve), testConfig())

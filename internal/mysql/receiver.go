@@ -85,7 +85,8 @@ func (a *actor) stopReceiving(ctx context.Context, step failover.Step) error {
 	}
 	for _, c := range r.Channels {
 		if c.Addr == step.Source && c.IO != topology.ThreadNo {
-			return a.failed("its IO thread was stopped but is receiving from %s again, so someone else started it", step.Source)
+			return a.failed("its IO thread was stopped but is receiving from %s again; someone else must have started it",
+				step.Source)
 		}
 	}
 	return nil

@@ -20,11 +20,11 @@ type ReplicationTLSFiles struct {
 func CheckReplicationTLS(mode string, files ReplicationTLSFiles) error {
 	switch {
 	case mode == TLSVerify && files.CA == "":
-		return errors.New("replication_tls is verify, but ca is not set")
+		return errors.New("replication_tls is set to verify, but ca is not set")
 	case (files.Cert == "") != (files.Key == ""):
 		return errors.New("cert and key must be set together")
 	case mode != "on" && mode != TLSVerify && files != ReplicationTLSFiles{}:
-		return fmt.Errorf("TLS files require replication_tls on or verify, but it is %s", mode)
+		return fmt.Errorf("TLS files require replication_tls: on or verify, but it is set to %s", mode)
 	}
 	return nil
 }

@@ -141,7 +141,7 @@ func (a *actor) startReplica(ctx context.Context, step failover.Step) error {
 	}
 	c := r.ChannelFrom(step.Source)
 	if c == nil {
-		return a.failed("it should replicate from %s but does not, so someone else is repointing it", step.Source)
+		return a.failed("it should replicate from %s but does not; someone else may be repointing it", step.Source)
 	}
 	if _, err := a.semiSync(r, step.SemiSync); err != nil {
 		return err
@@ -318,7 +318,7 @@ func (a *actor) receives(ctx context.Context, step failover.Step) error {
 		c := r.ChannelFrom(step.Source)
 		switch {
 		case c == nil:
-			return a.failed("its source was set to %s but has changed again, so someone else is repointing it", step.Source)
+			return a.failed("its source was set to %s but has changed again; someone else may be repointing it", step.Source)
 		case c.SQLErrno != 0:
 			return a.stoppedAtError(*c)
 		case c.IO == topology.ThreadNo && c.IOErrno != 0:

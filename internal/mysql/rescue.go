@@ -71,7 +71,8 @@ func (s *Servers) SaveTransactions(ctx context.Context, addr topology.Addr, want
 		case err != nil:
 			return err
 		case saved.Transactions == 0 && saved.Truncated:
-			return a.failed("%s was not saved, because the first transaction alone exceeds %d bytes as SQL", want,
+			return a.failed("transactions %s were not saved, because the SQL for the first one exceeds the limit of %d bytes",
+				want,
 				min(limit, binlog.TransactionLimit))
 		case found.Empty():
 			return a.failed("its binary logs do not contain %s", want)

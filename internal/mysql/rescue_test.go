@@ -143,14 +143,14 @@ func TestUnsavedTransactionsAreReported(t *testing.T) {
 
 	mayRescue(t, s, false)
 	if saved, err = sv.SaveTransactions(testContext(t), addr(s), extra, &b, 10); err == nil ||
-		!strings.Contains(err.Error(), ", because the first transaction alone exceeds 10 bytes") {
+		!strings.Contains(err.Error(), ", because the SQL for the first one exceeds the limit of 10 bytes") {
 		t.Errorf("with a limit: %+v, %v", saved, err)
 	}
 	must(t, s.Exec(testContext(t), "FLUSH BINARY LOGS"))
 	eventually(t, "the log to be purged", func() (bool, string) {
 		must(t, s.Exec(testContext(t), "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY"))
 		_, err = sv.SaveTransactions(testContext(t), addr(s), extra, &b, 1<<20)
-		return err != nil && strings.Contains(err.Error(), "none of "), fmt.Sprint(err)
+		return err != nil && strings.Contains(err.Error(), "do not contain "), fmt.Sprint(err)
 	})
 }
 

@@ -79,7 +79,7 @@ func (a *actor) killApplier(ctx context.Context, c dialect.Channel) {
 	}
 	if err := a.do(ctx, a.session.dialect.Kill(uint64(appliers[0]))); err != nil {
 		a.log.Warn("SQL thread not killed", "error", err,
-			"effect", "it can wait up to a minute for the rest of a transaction", "solution", "grant SYSTEM_USER")
+			"effect", "the SQL thread can wait up to a minute for the rest of a transaction", "solution", "grant SYSTEM_USER")
 		return
 	}
 	a.log.Info("SQL thread killed in incomplete transaction", "channel", c.Channel)

@@ -109,7 +109,7 @@ func (a *actor) tableLocksStopWrites(ctx context.Context) string {
 	if after, err := a.read(ctx); err != nil || after.State.Executed.Subtract(before.State.Executed).Count() > heartbeats {
 		return ""
 	}
-	return "their writes are waiting for a session that has locked tables"
+	return "writes are waiting for a session that has locked tables"
 }
 
 // isLocked says whether the statement of this session waits for a lock.

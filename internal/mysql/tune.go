@@ -33,7 +33,7 @@ func (a *actor) setTimes(ctx context.Context, name string) error {
 	c := r.ChannelNamed(name)
 	switch {
 	case c == nil || c.IO != topology.ThreadNo:
-		return a.failed("its IO thread is running or its channel is gone, so someone else is changing replication")
+		return a.failed("its IO thread is running or its channel was removed; someone else may be changing replication")
 	case d.Texts().ChangesRunning:
 		err = a.runApplier(ctx, c)
 	case c.SQL != topology.ThreadNo:
@@ -71,8 +71,8 @@ func (a *actor) emptyRelayLog(ctx context.Context, r *dialect.Reading, c *dialec
 	name, until := c.Channel, time.Now().Add(connectTimeout)
 	for delay := pollFirst; !drained(r.State, c) || !a.workersIdle(ctx, r); delay = min(2*delay, pollMost) {
 		if c.Delay > 0 || time.Now().After(until) || !async.Sleep(ctx, delay) {
-			return a.failed("it did not apply its relay log in time, and the rest would be discarded; SQL thread: %s",
-				c.ApplierState)
+			return a.failed("it did not apply its relay log in time, and the change would discard the remaining events; SQL "+
+				"thread: %s", c.ApplierState)
 		}
 		var err error
 		if r, err = a.read(ctx); err != nil {

@@ -287,7 +287,8 @@ func (s *server) writeToUser(w http.ResponseWriter, out any) {
 	defer s.unsent.Add(-size)
 	if size > largeAnswer && others > maxUnsent {
 		status, raw = s.encode(http.StatusServiceUnavailable,
-			api.ErrorReply{Error: s.node.Name() + " has too many slow clients; try again, or use another node"})
+			api.ErrorReply{Error: s.node.Name() + " is busy sending responses to slow API clients; try again, or use another " +
+				"node"})
 	}
 	s.send(w, status, raw)
 }

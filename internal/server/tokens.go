@@ -48,7 +48,7 @@ func (s *server) createToken(r *http.Request, q api.TokenRequest) (any, error) {
 			q.Expires.Format(time.RFC3339), now.UTC().Format(time.RFC3339))
 	case callerOf(r).name == "" && role != access.Admin:
 		return nil, &api.RefusedError{Message: fmt.Sprintf(
-			"cannot create token %s: the first token must have the %s role, because all later requests will require a token",
+			"cannot create token %s: the first token must have the %s role. Once a token exists, all requests require one",
 			q.Name, access.Admin)}
 	}
 	secret := access.NewToken()

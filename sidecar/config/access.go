@@ -41,9 +41,9 @@ func (c *Config) validateAccess(report reportFunc) {
 	}
 	switch {
 	case !c.authenticated():
-		report("accept_old", "set the new `secret` or `tls` as well")
+		report("accept_old", "this key also requires the new `secret` or `tls` setting")
 	case given != 1:
-		report("accept_old", "set the previous method: plain: true, secret or tls")
+		report("accept_old", "set the previous authentication method: `plain: true`, `secret` or `tls`")
 	case old.Until.IsZero():
 		report("accept_old.until", "set an expiry time, such as %s", time.Now().Add(24*time.Hour).UTC().Format(time.RFC3339))
 	case time.Until(old.Until) > longestChange:

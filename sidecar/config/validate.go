@@ -53,7 +53,8 @@ func (c *Config) validate(report reportFunc) {
 
 func (c *Config) validateNodes(report reportFunc) {
 	if len(c.Nodes) == 0 {
-		report("nodes", "list every sidecar with its name, raft and api, or use `join` to discover them")
+		report("nodes", "list every sidecar with its name, Raft address and API address, or use `join` to discover the "+
+			"sidecars")
 		return
 	}
 	names, addrs := map[string]string{}, map[string]string{}
@@ -89,7 +90,7 @@ func splitAddr(addr string) (host string, err error) {
 	host, port, err := net.SplitHostPort(addr)
 	n, numeric := strconv.Atoi(port)
 	if err != nil || numeric != nil || n < 1 || n > 65535 {
-		return "", fmt.Errorf("%q is not host:port with a port from 1 to 65535", addr)
+		return "", fmt.Errorf("invalid address %q: expected host:port with a port from 1 to 65535", addr)
 	}
 	return host, nil
 }
@@ -164,8 +165,8 @@ func (c *Config) validateTimes(report reportFunc) {
 		report("lease.ttl", "%s is too short; it must be at least four times the heartbeat interval (%s)", l.TTL, l.Heartbeat)
 	}
 	if l.TTL <= 2*r.Election {
-		report("lease.ttl", "%s could expire during an election; it must be more than twice raft.election (%s)", l.TTL,
-			r.Election)
+		report("lease.ttl", "%s is too short, so the lease could expire during an election; it must be more than twice "+
+			"raft.election (%s)", l.TTL, r.Election)
 	}
 }
 
@@ -237,7 +238,8 @@ func (c *Config) validateWatch(report reportFunc) {
 			w.ReplicaObservers)
 	}
 	if every := w.ReadInterval.D(); every < 0 || every > time.Minute {
-		report("sharding.read_interval", "%s is out of range; use 0s (probe at every detection.interval) to 1m", every)
+		report("sharding.read_interval", "%s is out of range; use a value from 0s to 1m (0s reads the status at every "+
+			"detection.interval)", every)
 	}
 }
 
@@ -256,8 +258,8 @@ func (c *Config) validateCutoff(report reportFunc) {
 	}
 	if half := c.Lease.FenceTime / 2; sum > half {
 		report("proxysql.fencing",
-			"the methods can take %s in total, but they must finish within half of lease.fence_time (%s); raise fence_time to "+
-				"%s", sum,
+			"the fencing methods can take %s in total, but they must finish within half of lease.fence_time (%s); raise "+
+				"lease.fence_time to %s", sum,
 			half, 2*sum)
 	}
 }
@@ -274,7 +276,7 @@ func (r *Cutoff) validate(at string, report reportFunc) {
 		{"user", r.User != "", []string{Filter}},
 	} {
 		if key.given && !slices.Contains(key.methods, r.Method) {
-			report(at+"."+key.name, "applies to the %s method, not to %s", strings.Join(key.methods, " or "), r.Method)
+			report(at+"."+key.name, "this key applies to the %s method, not to %s", strings.Join(key.methods, " or "), r.Method)
 		}
 	}
 	switch {

@@ -102,7 +102,7 @@ func (c *Config) validateWebhooks(report reportFunc) {
 		}
 		for name := range w.Headers {
 			if http.CanonicalHeaderKey(name) == "Authorization" {
-				report(at+".headers", "do not put secrets in this file; use token to set the Authorization header")
+				report(at+".headers", "do not put secrets in this file; use the `token` key to set the Authorization header")
 			}
 		}
 		if (w.URL == "") == (w.URLFrom == Secret{}) {

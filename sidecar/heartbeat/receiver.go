@@ -139,9 +139,9 @@ func (r *Receiver) leaseRefusal(h peer.Heartbeat) string {
 	case waits == "":
 		return ""
 	case len(h.Problems) > 0:
-		return fmt.Sprintf("%s is waiting for its proxy, and %s", waits, strings.Join(h.Problems, "; "))
+		return fmt.Sprintf("%s is waiting for that node's proxy, and %s", waits, strings.Join(h.Problems, "; "))
 	case late:
-		return fmt.Sprintf("%s is waiting for its proxy, and its ledger has been behind for %s", waits,
+		return fmt.Sprintf("%s is waiting for that node's proxy, and the node's ledger has been behind for %s", waits,
 			behind.Round(100*time.Millisecond))
 	}
 	return ""

@@ -27,11 +27,11 @@ type activity struct {
 	active    atomic.Int32
 	inquiries inquiries
 	examining async.Limit // examinations of clusters in a large fleet
-	adopting  async.Limit // cycles of clusters without a route
+	adopting  turn        // taken by cycles of clusters without a route
 }
 
 func newActivity() *activity {
-	return &activity{examining: make(async.Limit, maxExamining), adopting: make(async.Limit, maxAdopting)}
+	return &activity{examining: make(async.Limit, maxExamining), adopting: make(turn, maxAdopting)}
 }
 
 // loadFactor is the number of active clusters relative to activeAtOnce, at least 1.

@@ -39,7 +39,7 @@ func (d *dataCloner) clone(ctx context.Context, step failover.Step) error {
 	brokenOff := d.cloneBegun(step.Target)
 	if _, err := d.proposer.Commit(ctx, ledger.Command{BeginClone: &ledger.BeginClone{Cluster: d.cluster,
 		Cloning: failover.Cloning{Instance: step.Target, Donor: step.Source}}}); err != nil {
-		return fmt.Errorf("%s: Remora could not record the start, so nothing was changed: %w", step, err)
+		return fmt.Errorf("%s: Remora could not record the start of the clone, so nothing was changed: %w", step, err)
 	}
 	err := d.withdrawReads(ctx, step.Target)
 	if err == nil {

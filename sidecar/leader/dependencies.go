@@ -69,9 +69,9 @@ type termState struct {
 	ended    chan struct{} // closed when the term is over
 }
 
-// turn is a lock that prevents two recoveries of a cluster at the same time: the controller's cycle
-// and each request of an operator take it. It is a channel and not a mutex because waiting for a
-// channel can be cancelled and works in the virtual time of tests.
+// turn is a semaphore. With one slot it prevents two recoveries of a cluster at the same time: the
+// controller's cycle and each request of an operator take it. It is a channel and not a mutex
+// because waiting for a channel can be cancelled and works in the virtual time of tests.
 type turn chan struct{}
 
 // take waits for the lock. It returns false if ctx ended first.

@@ -277,8 +277,8 @@ func (t *Term) ChooseLeader(r api.LeaderRequest) (string, error) {
 		}
 	}
 	if under := t.rejoinUnderWay(); under != "" {
-		return "", &api.RefusedError{Message: fmt.Sprintf("%s remains the leader: %s, and a transfer would interrupt this; "+
-			"try again when it has finished (see `remora status`)", t.Config.Node, under)}
+		return "", &api.RefusedError{Message: fmt.Sprintf("%s remains the leader: %s. A transfer would interrupt the "+
+			"rejoin; try again when it has finished (see `remora status`)", t.Config.Node, under)}
 	}
 	self, others := t.fitnesses()
 	self.logIns = t.Tests.LoginFailures()

@@ -40,7 +40,7 @@ func TestAHookThatFailsStopsAFailoverUntilItIsTriedAgain(t *testing.T) {
 			t.Error("an intent was begun")
 		}
 		if said := d.LastVerdict().Decision.Message; !strings.Contains(said,
-			`hook before_failover 1 failed on n1: it exited with code 3; it said "before a said no"`) {
+			`hook before_failover 1 failed on n1: it exited with code 3; its last output was "before a said no"`) {
 			t.Errorf("the cluster's sentence is %s", said)
 		}
 		fake.AdvanceTime(20 * time.Second)
@@ -132,7 +132,7 @@ func TestAHookRefusesASwitchover(t *testing.T) {
 		var refused *api.RefusedError
 		if !errors.As(err, &refused) || len(refused.Refusals) != 1 || refused.Refusals[0].Rule != "hook" ||
 			!strings.Contains(err.Error(),
-				`hook before_switchover 2 failed on n1: it exited with code 3; it said "second said no"`) {
+				`hook before_switchover 2 failed on n1: it exited with code 3; its last output was "second said no"`) {
 			t.Errorf("the refusal is %v", err)
 		}
 		fake.AdvanceTime(time.Second)

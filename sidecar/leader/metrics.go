@@ -15,7 +15,8 @@ import (
 
 var (
 	clusterWrites = metric.Gauge("cluster_writes",
-		"Whether clients can write to the cluster. 1 for the current value (yes, partly, no or unknown), 0 for the others.",
+		"Whether clients can write to the cluster. The metric is 1 for the label value that currently applies (yes, "+
+			"partly, no or unknown), and 0 for the other values.",
 		"cluster", "possible")
 	clusterState = metric.Gauge("cluster_state",
 		"Always 1. The label is the current state of the cluster.", "cluster", "state")
@@ -30,7 +31,7 @@ var (
 	lastRecovery = metric.Gauge("cluster_last_recovery_timestamp_seconds",
 		"End time of the last recovery of each kind (failover, switchover or outage).", "cluster", "kind")
 	lostTransactions = metric.Gauge("cluster_lost_transactions",
-		"Transactions known to be lost in recoveries that have not been acknowledged with `remora ack`.", "cluster")
+		"Number of transactions that are known to be lost in recoveries. `remora ack` resets this number.", "cluster")
 
 	instanceUp = metric.Gauge("instance_up",
 		"1 if the sidecars can query the database server, otherwise 0.", "cluster", "address")

@@ -213,10 +213,8 @@ func (f *refresher) askReaders(ctx context.Context, c *failover.Case) {
 // leader could examine them. The caller calls end.
 func (f *refresher) takeTurn(ctx context.Context) (end func()) {
 	f.readInTurn = false
-	if f.survey.shared() && !f.hasRoute() {
-		if end, ok := f.activity.adopting.Take(ctx); ok {
-			return end
-		}
+	if f.survey.shared() && !f.hasRoute() && f.activity.adopting.take(ctx) {
+		return f.activity.adopting.end
 	}
 	return func() {}
 }

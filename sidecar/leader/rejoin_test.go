@@ -85,8 +85,8 @@ func TestExtraTransactionsAreSavedOnce(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, want := range []string{"b:3306, cluster main, that primary a:3306 does not have", "-- 0-1-(101..105)",
-			"INSERT INTO t", "-- The end: 5 transactions, 6 changes. 0-1-(101) are missing, because their binary logs were purged"} {
+		for _, want := range []string{"b:3306 (cluster main) that primary a:3306 does not have", "-- 0-1-(101..105)",
+			"INSERT INTO t", "-- The end: 5 transactions, 6 changes. transactions 0-1-(101) are missing, because their binary logs were purged"} {
 			if !strings.Contains(string(text), want) {
 				t.Errorf("the file lacks %q:\n%s", want, text)
 			}

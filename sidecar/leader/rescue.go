@@ -84,14 +84,14 @@ func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) erro
 		var notes []string
 		if saved.Truncated {
 			notes = append(notes,
-				fmt.Sprintf("TRUNCATED: the next transaction would exceed the limit of %d MiB, so it and all later transactions "+
-					"are missing", limit>>20))
+				fmt.Sprintf("TRUNCATED: the limit of %d MiB was reached, so all later transactions are missing", limit>>20))
 		}
 		if !saved.Purged.Empty() {
-			notes = append(notes, fmt.Sprintf("%s are missing, because their binary logs were purged", saved.Purged))
+			notes = append(notes, fmt.Sprintf("transactions %s are missing, because their binary logs were purged",
+				saved.Purged))
 		}
 		if !saved.NotFound.Empty() {
-			notes = append(notes, fmt.Sprintf("%s are missing, because they are not in the server's binary logs",
+			notes = append(notes, fmt.Sprintf("transactions %s are missing, because they are not in the server's binary logs",
 				saved.NotFound))
 		}
 		if saved.Comments > 0 {
@@ -160,8 +160,8 @@ func spaceFor(dir string, used, free int64) (int, error) {
 		room = max(room, min(small, rescuedLimit-used))
 	}
 	if room < small {
-		return 0, fmt.Errorf("not enough space: %s uses %d MiB of its %d MiB limit, and the disk has %d MiB free, of which "+
-			"%d MiB are reserved for raft. Move the files that you have already checked",
+		return 0, fmt.Errorf("not enough space: %s uses %d MiB of its %d MiB limit. The disk has %d MiB free, of which %d "+
+			"MiB are reserved for Raft. Move the files that you have already checked to another location",
 			dir, used>>20, int64(rescuedLimit>>20), free>>20, int64(rescueReserve>>20))
 	}
 	return int(room), nil

@@ -112,7 +112,7 @@ func TestAStreamGetsEverythingAndThenOnlyChanges(t *testing.T) {
 		if took := time.Since(began); took > 100*time.Millisecond || second.Event != "change" ||
 			names(change.Clusters) != "[c2]" || change.Availability.Cluster != "c2" ||
 			change.Nodes[1].ProxyState != api.ProxyBehind ||
-			change.Nodes[0].ProxyState != api.ProxyUnknown || change.Nodes[0].ProxyFault != "is not responding" {
+			change.Nodes[0].ProxyState != api.ProxyUnknown || change.Nodes[0].ProxyFault != "not responding" {
 			t.Errorf("%s after %s: %s", second.Event, took, second.Data)
 		}
 

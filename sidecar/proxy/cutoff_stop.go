@@ -41,10 +41,11 @@ func (r stopMethod) cut(ctx context.Context, _ string, _ []topology.Addr) error 
 	switch {
 	case err != nil || p.Ended:
 		// After a SIGTERM the parent has ended, but its ProxySQL can still run.
-		return fmt.Errorf("stop ProxySQL: process %d from %s has exited, and Remora cannot tell whether another ProxySQL "+
-			"process is still running", pid, r.pidFile)
+		return fmt.Errorf("stop ProxySQL: process %d from the PID file %s has exited, and Remora cannot tell whether "+
+			"another ProxySQL process is still running", pid, r.pidFile)
 	case !strings.HasPrefix(p.Name, "proxysql"):
-		return fmt.Errorf("stop ProxySQL: process %d from %s is %q, so Remora did not stop it", pid, r.pidFile, p.Name)
+		return fmt.Errorf("stop ProxySQL: process %d from the PID file %s is named %q, so Remora did not stop it", pid,
+			r.pidFile, p.Name)
 	}
 	if err := host.Freeze(pid); err != nil {
 		return fmt.Errorf("stop ProxySQL: signal process %d: %w", pid, err)

@@ -94,7 +94,7 @@ func TestStopEndsParentAndChildren(t *testing.T) {
 func TestAForeignProcessIsNotStopped(t *testing.T) {
 	file := startParent(t, "postgres")
 	cut, err := runCutoff(t, config.Cutoff{Method: config.Stop, PIDFile: file})
-	if err == nil || cut.Method != "" || !strings.Contains(err.Error(), `is "postgres", so Remora did not stop it`) {
+	if err == nil || cut.Method != "" || !strings.Contains(err.Error(), `is named "postgres", so Remora did not stop it`) {
 		t.Errorf("%+v, %v", cut, err)
 	}
 	if p, err := process.Read(fake.ReadPID(t, file)); err != nil || p.Ended {
@@ -137,7 +137,7 @@ func TestCutoffStopsAfterTheFirstSuccess(t *testing.T) {
 	}
 	cut, err := runCutoff(t, none, fail, hang)
 	if cut != (CutoffResult{}) || err == nil || !strings.Contains(err.Error(), "exited with code 3: out of order") ||
-		!strings.Contains(err.Error(), "sleep 1000: it was killed") {
+		!strings.Contains(err.Error(), "sleep 1000: the command was killed") {
 		t.Errorf("%+v, %v", cut, err)
 	}
 }

@@ -8,8 +8,8 @@ import (
 var (
 	proxyUp = metric.Gauge("proxy_up", "1 if this node's ProxySQL responds to Remora, otherwise 0.")
 	routed  = metric.Gauge("proxy_clusters",
-		"Number of clusters by write mode in this node's ProxySQL: open (routed to the primary), paused, fenced (rejected) "+
-			"or unknown.", "writes")
+		"Number of clusters in each write mode in this node's ProxySQL. The modes are open (writes go to the primary), "+
+			"paused, fenced (writes are rejected) and unknown.", "writes")
 	behind = metric.Gauge("proxy_clusters_behind",
 		"Number of clusters whose current route has not been applied to this node's ProxySQL.")
 	fencings = metric.Counter("proxy_fencings_total",

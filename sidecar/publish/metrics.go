@@ -6,7 +6,7 @@ var (
 	unpublished = metric.Gauge("store_clusters_failed",
 		"Number of clusters whose current route the leader could not write to a KV store.", "store")
 	fileGood = metric.Gauge("rendered_file_valid",
-		"1 if a file that this node renders is up to date and was reloaded, otherwise 0.", "file")
+		"1 if a file that this node renders is up to date and its reload succeeded, otherwise 0.", "file")
 )
 
 // StoreMetrics describes the metrics of [Publisher.SendMetrics].

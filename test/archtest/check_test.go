@@ -79,11 +79,11 @@ func (c *checker) imported(spec *ast.ImportSpec) {
 	switch {
 	case ours && c.test && own == c.pkg:
 	case ours:
-		if !has(c.imports, own) && !(c.test && has(c.tests, own)) {
+		if !has(c.imports+" "+everywhere, own) && !(c.test && has(c.tests, own)) {
 			c.breaks(spec, "%s imports %s; it may import %s", c.who(), own, c.may())
 		}
 	case strings.Contains(strings.Split(p, "/")[0], "."):
-		if !begins(c.imports+" "+everywhere, p) && !(c.test && begins(c.tests+" "+everyTest, p)) {
+		if !begins(c.imports, p) && !(c.test && begins(c.tests+" "+everyTest, p)) {
 			c.breaks(spec, "%s imports %s; it may import %s", c.who(), p, c.may())
 		}
 	case c.pure && !c.test:

@@ -53,7 +53,7 @@ var rules = []rule{
 
 	// Adapters and helpers. No adapter imports another.
 	{pkg: "api", imports: model + "api/diagnostics api/event internal/access"},
-	{pkg: "internal/access"},
+	{pkg: "internal/access", imports: "internal/async"},
 	{pkg: "internal/async"},
 	{pkg: "internal/atomicfile"},
 	{
@@ -101,7 +101,7 @@ var rules = []rule{
 	},
 	{
 		pkg: "proxysql",
-		imports: "api/diagnostics failover/topology internal/doctor internal/login " +
+		imports: "api/diagnostics failover/phrase failover/topology internal/doctor internal/login " +
 			"github.com/go-sql-driver/mysql",
 		tests: "failover/policy test/lab modernc.org/sqlite",
 	},

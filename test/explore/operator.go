@@ -268,7 +268,7 @@ var rejoinAdvice = []struct {
 	words  *regexp.Regexp
 }{
 	{"--discard", regexp.MustCompile(`--discard|#a-diverged-server`)},
-	{"--clone", regexp.MustCompile(`(?i)\bclone\b|replace all data|#a-diverged-server`)},
+	{"--clone", regexp.MustCompile(`(?i)\bcloned?\b|replace all data|#a-diverged-server`)},
 }
 
 // followFindings runs `remora rejoin` for each reachable replica for which a finding advises it. It
@@ -277,7 +277,7 @@ func (r *run) followFindings(ctx context.Context, s status) (didRun bool) {
 	done := map[*component]bool{r.primary(): true}
 	for _, f := range s.Findings {
 		targets := []*component{r.serverAt(f.Instance)}
-		if strings.Contains(strings.ToLower(f.Remedy), "clone the replicas") {
+		if strings.Contains(strings.ToLower(f.Remedy), "clone its replicas") {
 			targets = r.servers
 		}
 		for _, c := range targets {

@@ -51,7 +51,7 @@ func TestBadScenariosAreRefused(t *testing.T) {
 		"steps: [kill follower]":                    `"follower" is not a`,
 		"steps: [flush leader]":                     `"leader" is not a server`,
 		"steps: [kill primary for ever]":            "positive duration",
-		"steps: [flush primary for 2s]":             "does not support",
+		"steps: [flush primary for 2s]":             "does not take",
 		"steps: [wait long]":                        "invalid duration",
 		"steps: [change-password db0 root]":         "remora or repl",
 		"environment: {server: 3}":                  "field server not found",

@@ -148,7 +148,8 @@ func TestADivergedPrimaryIsClonedAnew(t *testing.T) {
 	must(t, leader.Kill())
 	<-cut
 	found(t, ctx, f, "RejoinFailed", old.Addr)
-	remora(t, ctx, f, "", "rejoin", fleet.Cluster, old.Addr).want(t, 3, "treats its data as lost", "--restored")
+	remora(t, ctx, f, "", "rejoin", fleet.Cluster, old.Addr).want(t, 3, "assumes that the data is incomplete",
+		"--restored")
 	must(t, leader.Start(ctx))
 
 	// MySQL goes on with the clone; the second one waits for its end.

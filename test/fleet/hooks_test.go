@@ -45,7 +45,7 @@ hooks:
 
 	began := time.Now()
 	remora(t, ctx, f, "", "switchover", fleet.Cluster).
-		want(t, 3, "hook before_switchover 1 failed", "exit code 7", "not today")
+		want(t, 3, "hook before_switchover 1 failed", "exited with code 7", "not today")
 	_, err := load.First(ctx, time.Now())
 	must(t, err)
 	after := ledState(t, ctx, f)
@@ -78,7 +78,7 @@ hooks:
 	done = hooksDone(t, ctx, f, 4)
 	told(t, file("failover"), &done, "ORC_FAILURE_TYPE="+string(r.Recovery.Intent.Code), "ORC_COMMAND=",
 		"ORC_COUNT_REPLICAS=2")
-	if h := done.Hooks[len(done.Hooks)-1]; h.Error != "it took longer than 500ms and was killed" {
+	if h := done.Hooks[len(done.Hooks)-1]; h.Error != "the command did not finish within 500ms and was killed" {
 		t.Errorf("the hook that hangs: %+v", h)
 	}
 	if text, err := os.ReadFile(file("detected")); string(text) != string(r.Recovery.Intent.Code)+"\n" {

@@ -24,7 +24,7 @@ func TestAWrongAdminAddressIsNoEndedProxySQL(t *testing.T) {
 	eventually(t, ctx, "the status to name the address", func() (bool, string) {
 		c, err := status(ctx, f)
 		return err == nil && strings.Contains(c.Writes.String(),
-				"never reached ProxySQL at that address; check proxysql.admin"),
+				"never reached ProxySQL at that address (check proxysql.admin"),
 			c.Writes.String()
 	})
 	if out, code := remora(t, ctx, f, "switchover", fleet.Cluster, "--dry-run"); code == 0 ||

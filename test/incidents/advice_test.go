@@ -49,6 +49,8 @@ var trials = map[string]trial{
 	"STOP REPLICA":                                              {on: "the primary", before: ring},
 	"UPDATE scheduler SET active = 0":                           {on: "ProxySQL's admin interface"},
 	"SET mysql-kill_backend_connection_when_disconnect='false'": {on: "ProxySQL's admin interface"},
+	"RESET PERSIST IF EXISTS super_read_only":                   {on: "the replica", flavor: lab.MySQL},
+	"SET GLOBAL gtid_strict_mode=0":                             {in: "the scenario flush-stops-the-last-replica"},
 	"RESET MASTER":                                              {in: "TestTheInstallationPage"},
 	"RESET BINARY LOGS AND GTIDS":                               {in: "TestTheInstallationPage"},
 
@@ -240,15 +242,27 @@ func sentences(t *testing.T) (list []string) {
 			tree, err := parser.ParseFile(token.NewFileSet(), file, nil, 0)
 			must(t, err)
 			ast.Inspect(tree, func(n ast.Node) bool {
-				if lit, ok := n.(*ast.BasicLit); ok && lit.Kind == token.STRING {
-					text, err := strconv.Unquote(lit.Value)
-					must(t, err)
-					add(text)
-				}
-				return true
+				text, ok := constantText(n)
+				add(text)
+				return !ok
 			})
 		}
 	}
 	slices.Sort(list)
 	return list
+}
+
+// constantText returns the value of a string literal, or of several that are joined with +.
+func constantText(n ast.Node) (text string, ok bool) {
+	switch n := n.(type) {
+	case *ast.BasicLit:
+		text, err := strconv.Unquote(n.Value)
+		return text, err == nil && n.Kind == token.STRING
+	case *ast.BinaryExpr:
+		left, isLeft := constantText(n.X)
+		if right, isRight := constantText(n.Y); isLeft && isRight {
+			return left + right, true
+		}
+	}
+	return "", false
 }

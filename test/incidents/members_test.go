@@ -38,7 +38,7 @@ func TestASidecarIsAddedAsTheRunbookSays(t *testing.T) {
 	must(t, f.Sidecars[0].Restart(ctx))
 	eventually(t, ctx, "the notice about node4", func() (bool, string) {
 		out, _ := remora(t, ctx, f, "status")
-		return strings.Contains(out, "node4 is configured on node1, but it is not a member of the fleet"), out
+		return strings.Contains(out, "node4 is configured on node1, but it is not a member of the Raft cluster"), out
 	})
 	must(t, f.Converged(ctx))
 

@@ -35,7 +35,7 @@ func TestStatusIsHonest(t *testing.T) {
 	well()
 
 	must(t, primary.SetWritable(ctx, false))
-	says(t, ctx, f, "status", 2, "NOBODY CAN WRITE", "someone set it read-only",
+	says(t, ctx, f, "status", 2, "NOBODY CAN WRITE", "someone must have set it read-only",
 		"SET GLOBAL read_only=0 on "+primary.Addr)
 	must(t, primary.SetWritable(ctx, true))
 	well()
@@ -62,7 +62,8 @@ func TestStatusIsHonest(t *testing.T) {
 	says(t, ctx, f, "downtime end main "+replicas[0].Addr, 0)
 	must(t, primary.Kill())
 	says(t, ctx, f, "status", 0, "clients can write", "Blocked", "automatic failover is blocked until", "Last")
-	says(t, ctx, f, "recoveries main-", 0, "Failover of main", "no acknowledged transaction", "is down. Start it",
+	says(t, ctx, f, "recoveries main-", 0, "Failover of main", "no acknowledged transaction",
+		"is down. After you start it",
 		"remora ack main")
 
 	for _, p := range f.Sidecars[1:] {

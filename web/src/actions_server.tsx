@@ -274,7 +274,7 @@ export function ManageDialog({ cluster, close }: Props): JSX.Element {
                 [
                   'Changes',
                   changes.length === 0
-                    ? 'None on the proxies. Remora starts to perform failovers and repairs.'
+                    ? 'None on the proxies. Remora takes over failovers and repairs.'
                     : changes.map(({ node, description: what }, i) => (
                         <p key={i}>
                           <Name>{node}</Name>: {what}

@@ -50,7 +50,7 @@ export function Dialog({ title, close, command, label, ready = true, run, childr
         {state.done ? <div role="status">{state.done}</div> : children}
         {!state.done && command && (
           <div>
-            <p class="muted">The same on the command line:</p>
+            <p class="muted">Equivalent command:</p>
             <Command>{command}</Command>
           </div>
         )}

@@ -64,13 +64,13 @@ export function DoctorPage(): JSX.Element {
               {count('error') > 0 ? (
                 <Status tone="bad">A failover may fail or lose transactions.</Status>
               ) : count('unknown') > 0 || !data.ready ? (
-                <Status tone="unknown">It is not certain whether a failover would work.</Status>
+                <Status tone="unknown">Remora cannot tell whether a failover would work.</Status>
               ) : (
                 <Status tone="ok">Each cluster is set up for a failover.</Status>
               )}{' '}
               {paused.length > 0 && (
                 <Status tone="paused">
-                  {plural(paused.length, 'cluster is', 'clusters are')} paused. Remora starts no failover there.
+                  {plural(paused.length, 'cluster is', 'clusters are')} paused. Automatic failover is off there.
                 </Status>
               )}
             </p>

@@ -62,9 +62,9 @@ export function proxyState(proxy: Proxy, cluster: Cluster): [Tone, string, strin
   const last = `last known: ${proxy.writer ? `${writer}, ` : ''}epoch ${epoch}`;
   if (proxy.cutoff_method)
     return ['bad', 'Cut off', 'it is not responding, and its sidecar disconnected it from the servers'];
-  if (proxy.process_ended) return ['bad', 'Does not run', 'sends no writes'];
-  if (proxy.hung) return ['bad', 'Does not answer', last];
-  if (proxy.lease_expired || proxy.silent || !proxy.seen) return ['bad', 'Sidecar silent', last];
+  if (proxy.process_ended) return ['bad', 'Not running', 'sends no writes'];
+  if (proxy.hung) return ['bad', 'Not responding', last];
+  if (proxy.lease_expired || proxy.silent || !proxy.seen) return ['bad', 'Sidecar not reporting', last];
   if (proxy.conflict) return ['bad', 'Conflict', 'managed by another tool'];
   if (epoch < cluster.epoch) return ['bad', 'Behind', `${writer}, epoch ${epoch} instead of ${cluster.epoch}`];
   if (proxy.mode === 'paused') return ['warn', 'Holds writes', `for ${writer}, epoch ${epoch}`];

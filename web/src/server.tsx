@@ -53,7 +53,7 @@ export function serverState(instance: Instance, cluster: Cluster): { tone: Tone;
         ? 'read-only'
         : 'accepts writes';
   if (downtime) return { tone: 'paused', word: 'Downtime', text: `until ${time(downtime.until)}\u00a0UTC · ${text}` };
-  if (role !== 'replica') return { tone: 'warn', word: 'Does not replicate', text };
+  if (role !== 'replica') return { tone: 'warn', word: 'Not replicating', text };
   if (partly) return { tone: 'warn', word: 'Replica', text: partly };
   if (instance.io === 'connecting' && instance.sql === 'yes') return { tone: 'warn', word: 'Not connected', text };
   const runs = instance.io === 'yes' && instance.sql === 'yes';

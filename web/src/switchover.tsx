@@ -74,7 +74,7 @@ export function ChangePrimaryDialog({ cluster, kind, to: wish = '', close }: Pro
       }>
       {failover && (
         <div>
-          <p class="st warn">A failover can lose transactions. If the primary works, use a switchover.</p>
+          <p class="st warn">A failover can lose transactions. If the primary is healthy, use a switchover.</p>
         </div>
       )}
       <Candidates cluster={cluster} candidates={decision?.candidates ?? []} chosen={chosen} choose={choose} />

@@ -8,7 +8,7 @@ const acts: Record<string, string> = {
   close_proxies: 'Stop writes on the proxies',
   hold_writes: 'Pause writes',
   set_read_only: 'Set TARGET read-only',
-  stop_receiving: 'Stop replication to TARGET',
+  stop_receiving: 'Stop replication on TARGET',
   set_semi_sync: 'Set semi-sync on TARGET',
   release_commits: 'Release commits on TARGET',
   catch_up: 'Apply the last transactions on TARGET',

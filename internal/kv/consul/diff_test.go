@@ -67,7 +67,7 @@ func TestInvalidDocumentsAreNotPublished(t *testing.T) {
 		"cannot be part of a key":   func(d *topology.Document) { d.Cluster = "a/b" },
 		"has no epoch":              func(d *topology.Document) { d.Epoch = 0 },
 		"a writer, but its mode is": func(d *topology.Document) { d.Mode = topology.Fenced },
-		"which is not its primary":  func(d *topology.Document) { d.Primary = &topology.Endpoint{Address: "db9:3306"} },
+		"which is not the primary":  func(d *topology.Document) { d.Primary = &topology.Endpoint{Address: "db9:3306"} },
 		"db1:3306, which is not it": func(d *topology.Document) { d.Primary = nil },
 	} {
 		d := good()

@@ -21,9 +21,10 @@ func check(d topology.Document) error {
 	case d.Epoch == 0:
 		return fmt.Errorf("the document for %s has no epoch", d.Cluster)
 	case d.Writer != nil && d.Mode != topology.Open:
-		return fmt.Errorf("the document for %s has a writer, but its mode is %s", d.Cluster, d.Mode)
+		return fmt.Errorf("the document for %s names a writer, but its mode is %s", d.Cluster, d.Mode)
 	case d.Writer != nil && (d.Primary == nil || d.Writer.Address != d.Primary.Address):
-		return fmt.Errorf("the document for %s has writer %s, which is not its primary", d.Cluster, d.Writer.Address)
+		return fmt.Errorf("the document for %s names %s as the writer, but that server is not the primary", d.Cluster,
+			d.Writer.Address)
 	}
 	return nil
 }

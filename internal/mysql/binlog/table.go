@@ -67,11 +67,11 @@ func (r *transactionReader) table(ctx context.Context, db, name string) (*table,
 	case len(t.columns) == 0:
 		t.fixed = "its columns cannot be read"
 	case results[1].First()["n"] != "0":
-		t.fixed = "it has triggers, which would run again"
+		t.fixed = "the table has triggers, which would run again"
 	case results[2].First()["n"] != "0":
-		t.fixed = "it has a cascading foreign key, and cascaded changes are not in the binary log"
+		t.fixed = "the table has a cascading foreign key, and cascaded changes are not in the binary log"
 	case !strings.EqualFold(t.engine, "InnoDB"):
-		t.fixed = "its engine is not InnoDB, so its changes cannot be rolled back"
+		t.fixed = "the table does not use InnoDB, so its changes cannot be rolled back"
 	}
 	if len(r.tables) == keptDefinitions {
 		clear(r.tables)

@@ -9,5 +9,5 @@ var quoted = regexp.MustCompile(`(?s)(Query: |query: | near |Duplicate entry | v
 // WithoutValues returns an error text of a server without the statements and values that it quotes.
 // They may contain passwords or personal data.
 func WithoutValues(text string) string {
-	return quoted.ReplaceAllString(text, "${1}[omitted: see the server's own report]")
+	return quoted.ReplaceAllString(text, "${1}[omitted: see the error on the server]")
 }

@@ -9,7 +9,7 @@ steps:
   - expect-finding db1 ReplicationBroken
   - wait 2s
   - kill primary
-  - expect-status It received nothing for
+  - expect-status received no events for
   - expect-no-recovery
   - repair db0
   - expect-writes

@@ -6,7 +6,7 @@ steps:
   - and stop-applier db1
   - wait 2s
   - kill primary
-  - expect-status It received nothing for
+  - expect-status received no events for
   - expect-no-recovery
   - repair db0
   - expect-writes
