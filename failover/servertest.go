@@ -37,9 +37,9 @@ type ServerTest struct {
 // MaxDatabases is the largest number of databases that tests compare.
 const MaxDatabases = 1000
 
-// CompareDatabases sets ListedAt and Dropped. If this test has not read the databases, the list of
-// the test before stays valid.
-func (t *ServerTest) CompareDatabases(before *ServerTest) {
+// CompareDatabases sets ListedAt and Dropped for a test that ended at the given time. If this test
+// has not read the databases, the list of the test before stays valid.
+func (t *ServerTest) CompareDatabases(before *ServerTest, ended time.Time) {
 	if t.Databases == nil {
 		t.Databases, t.ListedAt, t.Dropped = before.Databases, before.ListedAt, before.Dropped
 		return
@@ -50,7 +50,7 @@ func (t *ServerTest) CompareDatabases(before *ServerTest) {
 	}
 	for _, name := range before.Databases {
 		if _, exists := slices.BinarySearch(t.Databases, name); !exists {
-			t.Dropped[name] = t.At
+			t.Dropped[name] = ended
 		}
 	}
 }

@@ -435,6 +435,8 @@ func TestADatabaseThatDisappearsFromAReplica(t *testing.T) {
 		{"a replicated DROP", "x--", "x--", false},
 		{"a replicated DROP, then the primary died", "x???", "x---", false},
 		{"dropped and created again", "x-xx", "x---", false},
+		{"long after a drop on the primary", "x-" + strings.Repeat("x", 700), strings.Repeat("x", 699) + "---", true},
+		{"tests are rare", "xxx" + strings.Repeat("?", 100), "x--" + strings.Repeat("?", 100), true},
 	} {
 		b := three()
 		for name, history := range map[string]string{"a": tt.primary, "b": tt.replica} {
@@ -442,7 +444,7 @@ func TestADatabaseThatDisappearsFromAReplica(t *testing.T) {
 			for n, letter := range history {
 				now := failover.ServerTest{Instance: at(name), At: noon.Add(time.Duration(n-len(history)) * time.Second),
 					Databases: map[rune][]string{'x': {"mysql", "shop"}, '-': {"mysql"}}[letter]}
-				now.CompareDatabases(&last)
+				now.CompareDatabases(&last, now.At.Add(time.Millisecond))
 				last = now
 			}
 			b.c.ServerTests = append(b.c.ServerTests, last)
@@ -459,5 +461,27 @@ func TestAFindingHasNoCloneCommandThatWouldBeRefused(t *testing.T) {
 		if x := Examine(&b.c).Findings[0]; x.Command != want || strings.Contains(x.Remedy, "clone.command") != (want == "") {
 			t.Errorf("clone.command %q: %+v", command, x)
 		}
+	}
+}
+
+func TestOnlyOneOfTwoReplicasWithTheSameIDIsMoved(t *testing.T) {
+	b := three().replica("d")
+	b.inst("d").State.ServerID = b.inst("c").State.ServerID
+	v := Examine(&b.kill("a").ask(failover.Request{Kind: failover.KindFailover, Force: true, To: at("b")}).c)
+	moved := slices.DeleteFunc(slices.Concat(v.Plan...), func(s failover.Step) bool { return s.Act != failover.Repoint })
+	if len(moved) != 1 {
+		t.Errorf("the plan is %v", v.Plan)
+	}
+}
+
+func TestAMissingTableAfterAFailoverLeadsBackToTheOldPrimary(t *testing.T) {
+	b := primary("a").replica("b").semiSync(1)
+	b.c.Last = &failover.Recovery{Intent: failover.Intent{Kind: failover.KindFailover, From: at("b"), To: at("a")},
+		Outcome: failover.Succeeded, To: at("a"), EndedAt: noon.Add(-time.Minute)}
+	for n := range b.c.Snapshot.Proxies {
+		b.c.Snapshot.Proxies[n].Failures = []topology.ServerFailure{{Server: at("a"), Writer: true, Errno: 1146}}
+	}
+	if w := Examine(&b.c).Writes; w.Command != "remora switchover main --to b:3306" {
+		t.Errorf("%+v", w)
 	}
 }

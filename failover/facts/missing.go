@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/gtid"
@@ -60,17 +61,20 @@ func WouldDisconnect(f *Facts, i *topology.Instance, source topology.Addr) strin
 	return ""
 }
 
+// relatedDrops is how long after a drop on the primary the same drop on a replica may be its result.
+const relatedDrops = 10 * time.Minute
+
 // describeDroppedDatabase names a database that has disappeared from a replica but not from the
 // primary; empty if there is none. This happens when a restore is interrupted. Both servers must
 // have been tested again since, so that a replicated DROP DATABASE does not count.
 func describeDroppedDatabase(f *Facts, a topology.Addr) string {
-	here, primary := f.Tested(a), f.LastTest(f.PrimaryAddr)
+	here, primary := f.LastTest(a), f.LastTest(f.PrimaryAddr)
 	if here == nil || primary == nil {
 		return ""
 	}
 	for _, name := range primary.Databases {
-		if at, isDropped := here.Dropped[name]; isDropped && primary.Dropped[name].IsZero() && at.Before(here.ListedAt) &&
-			at.Before(primary.ListedAt) && !slices.Contains(here.Databases, name) {
+		if at, isDropped := here.Dropped[name]; isDropped && at.Sub(primary.Dropped[name]) > relatedDrops &&
+			at.Before(here.ListedAt) && at.Before(primary.ListedAt) && !slices.Contains(here.Databases, name) {
 			return fmt.Sprintf("database %q was dropped on %s, but not on primary %s", name, a, f.PrimaryAddr)
 		}
 	}

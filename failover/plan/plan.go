@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Patience is how long the optional steps of a recovery are tried. Then the recovery continues and
@@ -186,9 +187,18 @@ func (p *Planner) willFollow(i, to *topology.Instance) bool {
 	attaches := i.Fresh() && i.Addr != p.target && !p.LeftAlone(i) &&
 		(i.State.IsReplica() || i.Addr == p.In.From && (!p.takeOver || facts.IsFullyReadOnly(i.State)))
 	if attaches && to.Fresh() && p.UsesGTID {
-		return p.mayFollow(to.State, i.State) && facts.WhyCannotFollow(p.Facts, to, i) == ""
+		return p.mayFollow(to.State, i.State) && facts.WhyCannotFollow(p.Facts, to, i) == "" && !p.isDuplicate(i)
 	}
 	return attaches
+}
+
+// isDuplicate says that another replica with the same ID follows the target, or is moved instead.
+func (p *Planner) isDuplicate(i *topology.Instance) bool {
+	first, _ := xslices.Find(p.Members(), func(o *topology.Instance) bool {
+		return o.Fresh() && o.Addr != p.target && o.State.ID() == i.State.ID() &&
+			facts.WouldDisconnect(p.Facts, o, p.target) == ""
+	})
+	return i.State.ID() != "" && first != i
 }
 
 // commit routes writes to the target. With durability: semi_sync it moves the replicas at the same
@@ -341,7 +351,7 @@ func (p *Planner) follow(target *topology.State, i *topology.Instance) (failover
 	if !p.UsesGTID {
 		return joinStep(p, i)
 	}
-	return p.repoint(i.Addr, p.target), p.mayFollow(target, i.State) && facts.WouldDisconnect(p.Facts, i, p.target) == ""
+	return p.repoint(i.Addr, p.target), p.mayFollow(target, i.State) && !p.isDuplicate(i)
 }
 
 // eventsOf lists the scheduled events of an instance by its last reading; nil: unknown.

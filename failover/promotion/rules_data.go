@@ -163,7 +163,7 @@ func lagsTooMuch(s *selection, x *Candidate) string {
 		return fmt.Sprintf("%s must fetch %s from %s, which may take longer than %s", x.Addr(),
 			phrase.Count(x.fetch, "transaction"), x.donor.Addr(), limit)
 	default:
-		return fmt.Sprintf("%s is lagging by %s, which exceeds switchover.max_lag (%s)", x.Addr(), phrase.Duration(x.lag),
+		return fmt.Sprintf("%s is lagging by %s, which exceeds the limit of %s", x.Addr(), phrase.Duration(x.lag),
 			limit)
 	}
 }

@@ -61,7 +61,7 @@ func PlanRejoin(c *failover.Case, r failover.RejoinRequest) ([]failover.Step, *f
 	}
 	if why := facts.WouldDisconnect(f, i, f.PrimaryAddr); why != "" {
 		return nil, &failover.Refusal{Rule: "server_id", Subject: i.Addr, Message: why,
-			Remedy: "change the server_id on one of them, and also update its option file"}
+			Remedy: "give one of the two servers a unique server_id in its option file. On MySQL, also delete its auto.cnf"}
 	}
 	if f.UnfinishedClone(i.Addr) != nil && !r.Clone {
 		return nil, &failover.Refusal{

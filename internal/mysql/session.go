@@ -156,6 +156,9 @@ func (s *session) newBatch(rare bool) *batch {
 		dialect.Dialect
 		rare bool
 	}{s.dialect, rare}
+	if b, ok := batches.Load(key); ok {
+		return b.(*batch)
+	}
 	b, _ := batches.LoadOrStore(key, s.compose(rare))
 	return b.(*batch)
 }

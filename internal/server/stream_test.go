@@ -153,7 +153,8 @@ func TestTheNumberOfStreamsIsLimited(t *testing.T) {
 	if status, lines := follow(t, s, "/v1/fleet", token); status != http.StatusServiceUnavailable {
 		t.Errorf("one more: %d", status)
 	} else {
-		wantLine(t, lines, `{"error":"n1 allows at most 200 event streams in total and 150 per token; close some browser tabs"}`)
+		wantLine(t, lines,
+			`{"error":"n1 allows at most 200 event streams in total and 150 per token; close some browser tabs"}`)
 	}
 	if _, err := client(t, s, token).Status(t.Context()); err != nil {
 		t.Errorf("another request: %v", err)

@@ -144,7 +144,7 @@ func (t *Accounts) keep(now failover.ServerTest, account, writes bool) (changed 
 	if now.Accounts == nil { // those of a dead primary show which users the new one needs
 		now.Accounts = before.Accounts
 	}
-	now.CompareDatabases(&before)
+	now.CompareDatabases(&before, time.Now())
 	if account && now.Login == "" {
 		t.accounts[now.Instance] = now.At
 		note(t.refusedReplication, now.Instance, now.Replication, now.At)
@@ -156,6 +156,16 @@ func (t *Accounts) keep(now failover.ServerTest, account, writes bool) (changed 
 	before.Instance, before.At, before.Privileged = now.Instance, now.At, now.Privileged
 	before.ListedAt, before.Databases, before.Dropped = now.ListedAt, now.Databases, now.Dropped // no hurry
 	return !reflect.DeepEqual(before, now)
+}
+
+// forgetDropped forgets which databases have disappeared from a server.
+func (t *Accounts) forgetDropped(a topology.Addr) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if found, ok := t.last[a]; ok {
+		found.Dropped = nil
+		t.last[a] = found
+	}
 }
 
 // spacing returns the minimum time between two tests.

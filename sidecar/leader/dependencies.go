@@ -163,6 +163,7 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 	ctl.rejoiner = &rejoiner{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer, evidence: t.Evidence,
 		recorder: t.Recorder, turn: ctl.turn, background: ctl.background, memory: ctl.memory, untilTermEnds: t.untilTermEnds,
 		raft: deps.Ports.Consensus, examiner: deps.Ports.Examiners[cluster], rescuer: deps.Ports.Rescuers[cluster],
-		executor: ctl.executor, repairs: ctl.repairs, cloner: cloner, readAll: ctl.readAll}
+		executor: ctl.executor, repairs: ctl.repairs, cloner: cloner, readAll: ctl.readAll,
+		forgetDropped: deps.Tests.forgetDropped}
 	return ctl
 }

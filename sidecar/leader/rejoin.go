@@ -52,6 +52,7 @@ type rejoiner struct {
 	raft          Consensus
 	examiner      Examiner
 	rescuer       Rescuer
+	forgetDropped func(topology.Addr)
 
 	executor *executor
 	repairs  *repairs
@@ -122,8 +123,10 @@ func (j *rejoiner) rejoin(ctx context.Context, r api.RejoinRequest) (api.RejoinR
 // last candidate for a promotion.
 func (j *rejoiner) acceptRestored(ctx context.Context, r api.RejoinRequest, refusal *failover.Refusal) (words string,
 	err error) {
-	if !r.Restored || r.DryRun || !j.cloner.mayBeIncomplete(r.Instance) || refusal != nil &&
-		slices.Contains([]string{"request", "busy"}, refusal.Rule) {
+	if !r.Restored || r.DryRun || refusal != nil && slices.Contains([]string{"request", "busy"}, refusal.Rule) {
+		return "", nil
+	}
+	if j.forgetDropped(r.Instance); !j.cloner.mayBeIncomplete(r.Instance) {
 		return "", nil
 	}
 	if _, err := j.proposer.Commit(ctx, ledger.Command{EndClone: &ledger.EndClone{Cluster: j.cluster,
