@@ -267,11 +267,12 @@ func (c *Client) Do(ctx context.Context, method, path string, in, out any) error
 	case isFile:
 		*file = body
 	case out == nil && res.StatusCode != http.StatusNoContent:
-		return fmt.Errorf("%s: expected status 204 but got %s; check that this is Remora's API", what, res.Status)
+		return fmt.Errorf("%s: expected status 204 but got %s; check that the address points to Remora's API", what,
+			res.Status)
 	case out == nil:
 	default:
 		if err = json.Unmarshal(body, out); err != nil && !strings.HasPrefix(kind, "application/json") {
-			return fmt.Errorf("%s: expected JSON but got %q; check that this is Remora's API", what, kind)
+			return fmt.Errorf("%s: expected JSON but got %q; check that the address points to Remora's API", what, kind)
 		} else if err != nil {
 			return fmt.Errorf("%s: this version of Remora cannot parse the response: %w", what, err)
 		}

@@ -39,7 +39,7 @@ func AvailabilityOf(cluster string, w Writes, activity string, open *Intent) Ava
 			WritesImpossible: "Clients of %s cannot write",
 		}[w.Possible],
 	}
-	a.Headline = fmt.Sprintf(cmp.Or(a.Headline, "It is unknown whether clients of %s can write"), cluster)
+	a.Headline = fmt.Sprintf(cmp.Or(a.Headline, "Remora cannot tell whether clients of %s can write"), cluster)
 	if open != nil {
 		a.Recovery = open.ID
 	}
@@ -55,7 +55,7 @@ func FleetAvailability(clusters []*Availability) Availability {
 
 func worstAnswer(clusters []*Availability) Availability {
 	if len(clusters) == 0 {
-		return Availability{Possible: WritesUnknown, Headline: "It is unknown whether clients can write",
+		return Availability{Possible: WritesUnknown, Headline: "Remora cannot tell whether clients can write",
 			Cause: "No cluster is configured."}
 	}
 	worst, affected := clusters[0], 0

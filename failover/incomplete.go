@@ -34,9 +34,9 @@ const (
 func (r IncompleteReason) String() string {
 	return map[IncompleteReason]string{
 		HistoryShortened: "the GTID history was reset",
-		OwnTransactionsSkipped: "it lost transactions that have its own server_id, and a replica does not fetch such " +
-			"transactions again",
-		LogWasClosed:   "the binary log was closed",
+		OwnTransactionsSkipped: "the replica lost transactions that have its own server_id, and replication skips such " +
+			"transactions",
+		LogWasClosed:   "an error stopped binary logging",
 		LogWasFiltered: "the binary log excluded some databases",
 	}[r]
 }

@@ -67,7 +67,7 @@ func (r *Recovery) lossInWords(d policy.Durability) Loss {
 	case known > 0:
 		return Loss{Summary: fmt.Sprintf("at least %s (estimate)", phrase.Count(known, "transaction")), HasLoss: true}
 	case len(r.Lost) > 0, r.Intent.Code == CodeRestartedUnsynced:
-		return Loss{Summary: "perhaps some transactions", HasLoss: true}
+		return Loss{Summary: "an unknown number of transactions", HasLoss: true}
 	case r.Outcome == InProgress:
 		return Loss{Summary: "not known yet"}
 	case isFailover && r.Intent.Forced:

@@ -91,4 +91,4 @@ func (r RejoinRequest) Ways() (n int) {
 
 // ErrDataGone is the error of a failed clone that has deleted the data of the instance, or may
 // have.
-var ErrDataGone = errors.New("its data may have been deleted")
+var ErrDataGone = errors.New("the instance's data may have been deleted")

@@ -55,7 +55,7 @@ var (
 	// time. It may have executed a running statement.
 	ErrUnreachable = errors.New("the admin interface did not respond")
 	// ErrNotReadBack: ProxySQL accepted all statements, but runtime does not show the wanted state.
-	ErrNotReadBack = errors.New("not read back")
+	ErrNotReadBack = errors.New("the change did not take effect")
 	// ErrRefused: the admin interface answered a statement with an error.
 	ErrRefused = errors.New("the admin interface refused")
 )

@@ -35,7 +35,7 @@ func (a *Admin) keptSessions(ctx context.Context) ([]diagnostics.PinnedSessions,
 		n := ints(r[2:])
 		why := keptFor(n[1])
 		if why == "" && a.cluster.copies(queryRules, mysqlVariables) { // Remora cannot let such a session move
-			why = "only if the session keeps inserting rows with auto-increment IDs"
+			why = "pinned only while the session keeps inserting rows with auto-increment IDs"
 		}
 		list = append(list, diagnostics.PinnedSessions{User: r[0], Client: r[1], Hostgroup: n[0], Reason: why, Count: n[2],
 			HasLock: n[1]&advisoryLock != 0})

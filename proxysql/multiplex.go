@@ -27,8 +27,8 @@ const (
 	insertIDDigests = "FROM stats_mysql_query_digest WHERE " +
 		"(digest_text LIKE '%LAST_INSERT_ID%' OR digest_text LIKE '%@@%IDENTITY%') " +
 		"AND digest_text NOT LIKE 'SELECT LAST_INSERT_ID()%' AND digest_text NOT LIKE 'SELECT @@IDENTITY%'"
-	insertIDError = "remora: a switchover is in progress, and LAST_INSERT_ID() is not known on the new primary; " +
-		"repeat the transaction"
+	insertIDError = "remora: a switchover is in progress, and LAST_INSERT_ID() is not available on the new primary; " +
+		"retry the transaction"
 	insertIDsEvery = 10 * time.Minute // how often the statements of all applications are read
 )
 
@@ -136,7 +136,7 @@ func (a *Admin) ease(ctx context.Context, memory map[string]string) error {
 	}
 	statements = append(statements, setVariables(easedTo)...)
 	statements = append(statements, "LOAD MYSQL VARIABLES TO RUNTIME")
-	return a.execAll(ctx, "let sessions with inserts move to another server", append(statements,
+	return a.execAll(ctx, "allow sessions that ran an INSERT to move to another server", append(statements,
 		setVariables(memory)...)...)
 }
 

@@ -197,9 +197,9 @@ func (q reading) claimed(states []*state, p *fields) {
 
 // unpublishedRow describes rows of other hostgroups that the next LOAD would change.
 var unpublishedRow = map[string]string{
-	kindPending: "%s in hostgroup %d is not managed by Remora and has a pending change in memory (%s, weight %d) that " +
-		"the next LOAD will activate",
-	kindLost: "%s in hostgroup %d is not managed by Remora, and the next LOAD will overwrite its runtime state (%s, " +
+	kindPending: "%s in hostgroup %d is not managed by Remora, but the next LOAD will activate its pending change in " +
+		"memory (%s, weight %d)",
+	kindLost: "%s in hostgroup %d is not managed by Remora, but the next LOAD will overwrite its runtime state (%s, " +
 		"weight %d)",
 }
 

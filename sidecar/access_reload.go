@@ -74,8 +74,8 @@ func (a *accessReload) wrongMembers() (list []string) {
 	members := a.ports.Consensus.Stats().Peers
 	for _, n := range a.cfg.Nodes {
 		if len(members) > 0 && !slices.ContainsFunc(members, func(p consensus.Peer) bool { return p.Name == n.Name }) {
-			list = append(list, fmt.Sprintf("%s is configured on %s, but it is not a member of the Raft cluster: follow \"Add "+
-				"or remove a sidecar\" in docs/operations.md", n.Name, a.cfg.Node))
+			list = append(list, fmt.Sprintf("%s is listed in the configuration of %s but is not a member of the Raft cluster; "+
+				"follow \"Add or remove a sidecar\" in docs/operations.md", n.Name, a.cfg.Node))
 		}
 	}
 	return list

@@ -98,7 +98,7 @@ func (h *diskHealth) trouble(now time.Time) string {
 	defer h.mu.Unlock()
 	switch {
 	case !h.began.IsZero() && now.Sub(h.began) >= diskTimeout:
-		return fmt.Sprintf("its disk has been hanging for %s", now.Sub(h.began).Round(100*time.Millisecond))
+		return fmt.Sprintf("its disk has not responded for %s", now.Sub(h.began).Round(100*time.Millisecond))
 	case h.failed != nil:
 		return fmt.Sprintf("its disk is not writable: %v", h.failed)
 	}

@@ -153,8 +153,8 @@ func (e *examiner) askServer(ctx context.Context, cluster string, addr topology.
 	case slots <- struct{}{}:
 		defer func() { <-slots }()
 	case <-ctx.Done():
-		return doctor.Server{Addr: addr, Error: fmt.Sprintf("it was not checked within %s, because other servers responded "+
-			"slowly", examineAll)}
+		return doctor.Server{Addr: addr, Error: fmt.Sprintf("this server was not checked within %s, because other servers "+
+			"responded slowly", examineAll)}
 	}
 	ctx, cancel := context.WithTimeout(ctx, examineServer)
 	defer cancel()

@@ -139,7 +139,7 @@ func TestExaminingAndFixing(t *testing.T) {
 	if err != nil || len(reply.Results) != 3 || reply.Results[0].Error != "" || reply.Results[1].Error != "" {
 		t.Fatalf("%v: %+v", err, reply)
 	}
-	if why := reply.Results[2].Error; !strings.Contains(why, "the problem is gone") {
+	if why := reply.Results[2].Error; !strings.Contains(why, "the problem no longer exists") {
 		t.Errorf("what no examination found was repaired: %q", why)
 	}
 	if want := []string{"a:3306 sync_binlog", "n2's proxy mysql-connect_timeout_server_max"}; !slices.Equal(p.repaired,

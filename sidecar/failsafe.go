@@ -123,11 +123,12 @@ func (s *Sidecar) Confirm(_ context.Context, r peer.ConfirmRequest) (peer.Confir
 	defer s.mu.Unlock()
 	switch {
 	case !s.cfg.Lease.Failsafe:
-		reply.Reason = "its lease.failsafe is off"
+		reply.Reason = "lease.failsafe is off on that node"
 	case s.term != nil:
 		reply.Reason = "it leads"
 	case r.TTL > s.cfg.Lease.TTL:
-		reply.Reason = fmt.Sprintf("its lease.ttl is %s, which is less than the requested %s", s.cfg.Lease.TTL, r.TTL)
+		reply.Reason = fmt.Sprintf("lease.ttl on that node is %s, which is less than the requested %s", s.cfg.Lease.TTL,
+			r.TTL)
 	}
 	reply.Confirmed = reply.Reason == ""
 	return reply, nil

@@ -81,7 +81,7 @@ func TestFailsafeNeedsTheConfirmationOfEveryNode(t *testing.T) {
 		"n3 does not confirm: it leads": func(_ *testing.T, _ follower, others map[string]*Sidecar) {
 			others["n3"].setTerm(others["n3"].newTerm(7))
 		},
-		"n3 does not confirm: its lease.failsafe is off": func(_ *testing.T, _ follower, others map[string]*Sidecar) {
+		"n3 does not confirm: lease.failsafe is off": func(_ *testing.T, _ follower, others map[string]*Sidecar) {
 			others["n3"].cfg.Lease.Failsafe = false
 		},
 		"n3 does not confirm: it has a newer epoch (3) for cluster main": func(t *testing.T, f follower, others map[string]*Sidecar) {

@@ -225,7 +225,7 @@ func TestALeaderWhoseDiskHangsHandsOverOrLeaves(t *testing.T) {
 					t.Errorf("handed to %v", got)
 				}
 				if words := l.Status().Nodes[0].Problems; len(words) != 1 || !strings.Contains(words[0],
-					"its disk has been hanging") {
+					"its disk has not responded") {
 					t.Errorf("the status says %q", words)
 				}
 				if left := l.raft.Left(); left != (stays != nil) {

@@ -56,8 +56,8 @@ func join(ctx context.Context, cfg *config.Config, agents []publish.Agent, log *
 		case err == nil && len(nodes) == cfg.Join.Expect:
 			return nodes, nil
 		case err == nil && len(nodes) > cfg.Join.Expect:
-			return nil, fmt.Errorf("join: %d sidecars are registered as service %s, but %d are expected: %s; deregister those "+
-				"that belong to other installations, or correct join.expect", len(nodes), cfg.Join.Service, cfg.Join.Expect, names(nodes))
+			return nil, fmt.Errorf("join: %d sidecars are registered as service %s, but join.expect is %d. Registered "+
+				"sidecars: %s. Deregister those that belong to other installations, or correct join.expect", len(nodes), cfg.Join.Service, cfg.Join.Expect, names(nodes))
 		case err == nil:
 			err = fmt.Errorf("%d of %d sidecars have registered: %s", len(nodes), cfg.Join.Expect, names(nodes))
 		}

@@ -85,7 +85,7 @@ func TestJoinErrors(t *testing.T) {
 	cfg.DataDir = t.TempDir()
 	file := filepath.Join(cfg.DataDir, "nodes.json")
 	for text, want := range map[string]string{
-		"[{":                                 "remove the file to join again",
+		"[{":                                 "to join again, delete this file",
 		`[{"Name":"a","Raft":"10.9.9.9:1"}]`: "has no entry for node a that matches the `join`",
 	} {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
@@ -109,11 +109,11 @@ func TestJoinIsChecked(t *testing.T) {
 	}
 	if _, err := config.Parse("r.yaml",
 		[]byte(joining+`nodes: [{name: a, raft: "127.0.0.1:3031", api: "127.0.0.1:3030"}]`)); err == nil ||
-		!strings.Contains(err.Error(), "use only one of them") {
+		!strings.Contains(err.Error(), "use either `join` or `nodes`") {
 		t.Errorf("with nodes: %v", err)
 	}
 	if _, err := config.Parse("r.yaml", []byte(strings.Replace(joining, "expect: 3", "expect: 3, consul: west",
-		1))); err == nil || !strings.Contains(err.Error(), `"west" is not defined under consul`) {
+		1))); err == nil || !strings.Contains(err.Error(), `"west" is not defined in the`) {
 		t.Errorf("another Consul: %v", err)
 	}
 }

@@ -122,7 +122,7 @@ func TestALongerLeaseThanTheNodesOwnIsNotConfirmed(t *testing.T) {
 	f.cfg.Lease.Failsafe = true
 	for ttl, want := range map[topology.Duration]bool{f.cfg.Lease.TTL: true, f.cfg.Lease.TTL + 1: false} {
 		reply, err := f.Confirm(t.Context(), peer.ConfirmRequest{Node: "n2", TTL: ttl})
-		if err != nil || reply.Confirmed != want || !want && !strings.Contains(reply.Reason, "its lease.ttl is 2s") {
+		if err != nil || reply.Confirmed != want || !want && !strings.Contains(reply.Reason, "lease.ttl on that node is 2s") {
 			t.Errorf("%s: %+v, %v", ttl, reply, err)
 		}
 	}
@@ -160,7 +160,7 @@ func TestAHeldClusterWaitsForNodesThatNeverRegistered(t *testing.T) {
 
 func TestANodeInTroubleGetsNoLeaseWhileAnIntentIsOpen(t *testing.T) {
 	for name, trouble := range map[string]func(b *heartbeats){
-		"its disk has been hanging": func(b *heartbeats) { b.h.Problems = []string{"its disk has been hanging for 3s"} },
+		"its disk has been hanging": func(b *heartbeats) { b.h.Problems = []string{"its disk has not responded for 3s"} },
 		"its ledger does not go on": func(*heartbeats) {},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -223,7 +223,7 @@ func TestANodeThatDoesNotHearOfAFailoverGetsNoLease(t *testing.T) {
 			var refused *api.RefusedError
 			err := b.send()
 			withheld := errors.As(err, &refused) && strings.Contains(err.Error(),
-				"primary before failover i1, is waiting for that node's proxy, and the node's ledger has been behind")
+				"before failover i1) is waiting for that node's proxy, but the node's ledger has been behind")
 			if withheld != (durability == policy.SemiSync) || withheld != f.proxyOf("n3").LeaseExpired {
 				t.Errorf("%s: %v; %+v", durability, err, f.proxyOf("n3"))
 			}

@@ -130,14 +130,14 @@ func (f Fix) Refused() string {
 		onProxy := strings.Contains(s.Name, "-")
 		switch {
 		case !known:
-			return s.Name + " may only be set by an operator"
+			return s.Name + " must be set manually"
 		case onProxy != (f.Proxy != ""):
 			return s.Name + " cannot be set on this target"
 		case onProxy && s.Method != "", !onProxy && !Listed(row.how, string(s.Method)):
-			return fmt.Sprintf("%s may not be set by %q", s.Name, s.Method)
+			return fmt.Sprintf("%s cannot be set with method %q", s.Name, s.Method)
 		case s.Method == Reset && s.Value == "":
 		case !Listed(row.values, s.Value):
-			return fmt.Sprintf("%s may not be set to %q", s.Name, s.Value)
+			return fmt.Sprintf("%s cannot be set to %q automatically", s.Name, s.Value)
 		}
 	}
 	return ""

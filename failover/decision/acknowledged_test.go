@@ -73,7 +73,7 @@ func TestARestartMayHaveLostWhatWasAcknowledged(t *testing.T) {
 		{"one restarted when it received nothing any more", three().readAgo("a", minute).restart(10*time.Second, "c").change("c", idleRestart(time.Hour)), ""},
 		{"one restarted twice", three().readAgo("a", minute).restart(10*time.Second, "c").change("c", idleRestart(5*time.Second)), "restarted around or after"},
 		{"the primary was never read", three().change("a", func(st *topology.State) { *st = topology.State{} }).forgotten("a"), "was last seen (never)"},
-		{"nobody has what the primary had executed", three().change("b", executed("0-1-95")).change("c", executed("0-1-95")), "b:3306 is missing 5 transactions that primary a:3306 had executed"},
+		{"nobody has what the primary had executed", three().change("b", executed("0-1-95")).change("c", executed("0-1-95")), "b:3306 is missing 5 transactions that primary a:3306 (last seen 300 ms ago) had executed"},
 		{"what nobody has was not acknowledged", three().change("b", executed("0-1-95")).change("c", executed("0-1-95")).
 			change("a", func(st *topology.State) { st.Recent = gtid.MustParse("0-1-(96..100)") }), ""},
 		{"MySQL executes what is acknowledged", three().onMySQL().change("b", executed("0-1-95")).change("c", executed("0-1-95")).
@@ -193,7 +193,7 @@ func TestTransactionsOfAReplicaWithoutGTIDAreNotLost(t *testing.T) {
 		want string // the refusal or the first steps
 	}{
 		{"the target has applied everything", byFile("", "0-1-100", 900), "repoint b:3306 to c:3306"},
-		{"the content of the target's relay log is unknown", byFile("", "0-1-95", 700), ", Remora cannot tell what the relay log on c:3306 contains"},
+		{"the content of the target's relay log is unknown", byFile("", "0-1-95", 700), ", Remora cannot tell which transactions c:3306 has received"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			b := primary("a").replica("b", has("0-1-95", "0-1-95")).replica("c", tt.c).semiSync(1)
@@ -243,7 +243,8 @@ func TestAReplicaThatWasDownBeforeDoesNotBlockARecovery(t *testing.T) {
 		name  string
 		count int
 		known bool // a sidecar has read it before
-	}{{"one acknowledgement", 1, true}, {"Remora never read its status", 1, false}, {"two acknowledgements", 2, true}} {
+	}{{"one acknowledgement", 1, true}, {"Remora never read the status of that server", 1, false},
+		{"two acknowledgements", 2, true}} {
 		t.Run(tt.name, func(t *testing.T) {
 			b := primary("a").replica("b").replica("c").replica("d").replica("e").semiSync(tt.count)
 			b.semi("a", func(s *topology.SemiSync) { s.Clients = 3 }).kill("e").readAgo("e", time.Hour)

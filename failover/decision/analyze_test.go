@@ -129,7 +129,7 @@ func TestAnalyze(t *testing.T) {
 		{"a leader that cannot reach what others reach", three().unreachable("a", "s1").leads("s1"), []string{"LeaderCannotSee a", "SidecarAlone a"}},
 		{"a sidecar other than the leader cannot reach the primary", three().unreachable("a", "s2").leads("s1"), []string{"SidecarAlone a"}},
 		{"a leader that reaches all", three().leads("s1"), nil},
-		{"a disk that hangs", three().leads("s1", "its disk has been hanging for 3s"), []string{"SidecarDiskHung"}},
+		{"a disk that hangs", three().leads("s1", "its disk has not responded for 3s"), []string{"SidecarDiskHung"}},
 		{"an ignored server has no findings", three().replica("d", writable()).rule("d", policy.ServerRule{Ignore: true}), nil},
 	}
 	for _, tt := range tests {

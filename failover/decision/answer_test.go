@@ -103,10 +103,10 @@ func TestTheFleetsAnswerIsTheWorst(t *testing.T) {
 	}{
 		{[]*failover.Availability{well}, "Clients can write", "", 0},
 		{[]*failover.Availability{well, well}, "Clients can write in all 2 clusters", "", 0},
-		{[]*failover.Availability{well, lost}, "It is unknown whether clients of lost can write", "lost", 0},
+		{[]*failover.Availability{well, lost}, "Remora cannot tell whether clients of lost can write", "lost", 0},
 		{[]*failover.Availability{lost, some, well}, "Some clients of some cannot write", "some", 1},
 		{[]*failover.Availability{some, acts, lost, waits}, "Clients of waits cannot write", "waits", 3},
-		{nil, "It is unknown whether clients can write", "", 0},
+		{nil, "Remora cannot tell whether clients can write", "", 0},
 	} {
 		got := failover.FleetAvailability(tt.clusters)
 		if diff := cmp.Diff([]any{tt.headline, tt.name, tt.more}, []any{got.Headline, got.Cluster, got.More}); diff != "" {

@@ -162,7 +162,7 @@ func TestValidateReportsEachInvalidKey(t *testing.T) {
 	p.Detection.MaxAge, p.Switchover.Drain = 1, p.Switchover.Timeout
 	p.Servers = []policy.ServerRule{{Match: "db-*"}, {Match: "[", Promotion: "love", Weight: -1}}
 	want := []string{
-		`detection.missed_heartbeats: invalid value 0.5; expected at least 1, because a replica normally receives nothing between two heartbeats`,
+		`detection.missed_heartbeats: invalid value 0.5; expected at least 1, because it is normal for a replica to receive nothing between two heartbeats`,
 		`detection.max_age: invalid value 1ns; expected at least detection.interval + detection.timeout (750ms); otherwise slow responses would always be discarded as too old`,
 		`failover: invalid value "maybe"; expected automatic, manual`,
 		`lag.if_all_lagging: invalid value "hope"; expected wait, fail, promote`,

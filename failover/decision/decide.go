@@ -158,7 +158,7 @@ func refuseRepeated(f *facts.Facts) []failover.Refusal {
 		return nil
 	}
 	return []failover.Refusal{{
-		Rule: "repeated", Message: fmt.Sprintf("request %s was already executed: %s, and %s is the primary", req.ID,
+		Rule: "repeated", Message: fmt.Sprintf("request %s was already executed (result: %s); %s is the primary", req.ID,
 			last.Outcome,
 			last.To),
 		Remedy: "send the request with a new ID",
@@ -183,7 +183,7 @@ func decideOpen(f *facts.Facts) failover.Decision {
 		changed, no := overrideIntent(f)
 		if no == nil {
 			d.Intent = changed
-			d.Message = fmt.Sprintf("%s: %s %s is continuing with target %s, requested by %s", f.Snapshot.Cluster, in.Kind,
+			d.Message = fmt.Sprintf("%s: %s %s is continuing with target %s, as requested by %s", f.Snapshot.Cluster, in.Kind,
 				in.ID, changed.To, changed.By)
 			return d
 		}

@@ -191,7 +191,7 @@ func TestAForcedFailoverReportsTheExpectedLoss(t *testing.T) {
 	b.inst("a").ReadAt = noon.Add(-3 * time.Second)
 	want := []string{
 		"10 transactions executed on primary a:3306 (last seen 3.0 s ago) that b:3306 has not received: 0-1-(91..100)",
-		"Remora does not know the last writes on primary a:3306, because its last status is 3.0 s old",
+		"primary a:3306 may have committed writes that Remora does not know about, because its last known status is 3.0 s old",
 	}
 	if got := decide(b).Loss; !slices.Equal(got, want) {
 		t.Errorf("loss %q\nwant %q", got, want)
@@ -293,7 +293,7 @@ func TestEveryCycleYieldsOneSentence(t *testing.T) {
 		{primary("a").replica("b").replica("c"), "main: a:3306 is primary at epoch 12; 2 of 2 replicas replicate; nothing to do"},
 		{primary("a").replica("b").replica("c").kill("c"), "main: a:3306 is primary at epoch 12; 1 of 2 replicas replicates; c:3306 is unreachable from 3 of 3 sidecars; last seen 300 ms ago; nothing to do"},
 		{primary("a").replica("b").orphan("c"), "main: a:3306 is primary at epoch 12; 1 of 1 replica replicates; repairing: repoint c:3306 to a:3306"},
-		{primary("a").replica("b").kill("a"), "main: primary a:3306 is dead: 3 of 3 sidecars cannot reach it, all of its replicas are reachable, and none of them is receiving events from it; failing over to b:3306"},
+		{primary("a").replica("b").kill("a"), "main: primary a:3306 is dead: 3 of 3 sidecars cannot reach it, and no replica is receiving events from it, although all replicas are reachable; failing over to b:3306"},
 		{primary("a").replica("b").kill("a").begin(), "main: failover main-12 from a:3306 to b:3306 is in progress; next: proxies: writer fenced"},
 		{primary("a").replica("b").ask(failover.Request{ID: "r", Kind: failover.KindSwitchover, By: "ann"}), "main: switching over from a:3306 to b:3306, requested by ann, with a timeout of 10s"},
 	}

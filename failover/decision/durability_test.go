@@ -58,7 +58,7 @@ func TestTheDurabilityFenceReplacesTheWaitForASilentProxy(t *testing.T) {
 	b.acknowledge().stop("b", "c")
 	expectPlan(t, plan.Remaining(&b.c), "repoint c:3306 to b:3306", "promote b:3306", "commit route b:3306", "conclude")
 	why := plan.Remaining(&b.c)[1][0].Reason
-	if !strings.Contains(why, "s2 did not confirm this") {
+	if !strings.Contains(why, "s2 have not confirmed") {
 		t.Errorf("the promotion does not name who was not waited for: %s", why)
 	}
 	for b.c.Intent != nil {
@@ -129,11 +129,11 @@ func TestWhatPreventsTheDurabilityFence(t *testing.T) {
 		{"its timeout ends", from(func(s *topology.SemiSync) { s.Timeout = topology.Duration(10 * time.Second) }), []string{"b", "c"}, nil, "it waits only 10s for an acknowledgement"},
 		{"it goes on without replicas", from(func(s *topology.SemiSync) { s.WaitsWithoutReplicas = false }), []string{"b", "c"}, nil, "it does not wait for acknowledgements when too few replicas are connected"},
 		{"it had fallen back", from(func(s *topology.SemiSync) { s.SourceActive = false }), []string{"b", "c"}, nil, "semi-sync was off"},
-		{"it waits for fewer than the policy", func(b *build) { two(b); b.semi("a", func(s *topology.SemiSync) { s.WaitCount = 1 }) }, []string{"b", "c", "d"}, nil, "required acknowledgements is 1 instead of 2"},
+		{"it waits for fewer than the policy", func(b *build) { two(b); b.semi("a", func(s *topology.SemiSync) { s.WaitCount = 1 }) }, []string{"b", "c", "d"}, nil, "wait count is 1, but the policy requires 2"},
 		{"it was read before it became primary", nil, []string{"b", "c"}, func(b *build) { b.inst("a").ReadAt = noon.Add(-2 * time.Hour) }, "Remora has never read its status while it was the primary"},
-		{"it may be degraded", func(b *build) { b.c.Policy.SemiSync.Blocked = policy.BlockedDegrade }, []string{"b", "c"}, nil, "its number of required acknowledgements may have been lowered since it was last seen"},
+		{"it may be degraded", func(b *build) { b.c.Policy.SemiSync.Blocked = policy.BlockedDegrade }, []string{"b", "c"}, nil, "Remora may have lowered the number of required acknowledgements since the old primary was last seen"},
 		{"proxies hold on without a lease", func(b *build) { b.c.Policy.OnLeaseLoss = policy.LeaseLossHold }, []string{"b", "c"}, func(b *build) { b.pass(plan.Promptly) }, "on_lease_loss is set to hold"},
-		{"the proxy is heard", nil, []string{"b", "c"}, func(b *build) { b.proxyOf("s2").Silent = false }, "must stop receiving writes from s2"},
+		{"the proxy is heard", nil, []string{"b", "c"}, func(b *build) { b.proxyOf("s2").Silent = false }, "must stop receiving writes from the proxies on s2"},
 		{"and does not acknowledge for long", nil, []string{"b", "c"}, func(b *build) { b.proxyOf("s2").Silent = false; b.pass(plan.Promptly) }, ""},
 	}
 	for _, tt := range tests {

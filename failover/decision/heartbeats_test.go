@@ -481,7 +481,7 @@ func TestAMissingTableAfterAFailoverLeadsBackToTheOldPrimary(t *testing.T) {
 	for n := range b.c.Snapshot.Proxies {
 		b.c.Snapshot.Proxies[n].Failures = []topology.ServerFailure{{Server: at("a"), Writer: true, Errno: 1146}}
 	}
-	if w := Examine(&b.c).Writes; w.Command != "remora switchover main --to b:3306" {
+	if w := Examine(&b.c).Writes; w.Command != "remora switchover main --to b:3306 --force" {
 		t.Errorf("%+v", w)
 	}
 }

@@ -130,7 +130,7 @@ func TestASwitchoverRefusesReplicasThatLackPurgedTransactions(t *testing.T) {
 	}
 	b := build(policy.GTIDStrict)
 	if d := Decide(&b.c, diagnosis.Analyze(&b.c)); d.Intent != nil ||
-		!strings.Contains(d.Message, "b:3306 is missing 5 transactions that primary a:3306 has purged") {
+		!strings.Contains(d.Message, "it is missing 5 transactions that primary a:3306 has purged") {
 		t.Error(d.Message)
 	}
 	found := false

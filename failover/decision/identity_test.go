@@ -17,7 +17,7 @@ func (b *build) replaced(name string) *build {
 	i.State, i.Reach = nil, topology.Down
 	for n := range i.Views {
 		i.Views[n].Reach, i.Views[n].Error = topology.Replaced,
-			"that server also has server_id 77, but the known instance had 3"
+			"that server also has server_id 77, but Remora expected 3"
 	}
 	return b
 }

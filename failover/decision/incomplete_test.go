@@ -55,7 +55,7 @@ func TestReplicasOfAPrimaryThatWasResetAreNotPromoted(t *testing.T) {
 		{ID: "s", Kind: failover.KindSwitchover, To: at("b")}} {
 		b.ask(r)
 		if d := Decide(&b.c, nil); d.Intent != nil ||
-			!strings.Contains(toJSON(d.Refusals), "may differ from primary a:3306") {
+			!strings.Contains(toJSON(d.Refusals), "may differ from those on primary a:3306") {
 			t.Errorf("%+v: %s", r, d.Message)
 		}
 	}

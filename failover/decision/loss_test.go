@@ -25,13 +25,13 @@ func TestWhatAFailoverLostIsNamed(t *testing.T) {
 		b    *build
 		want []string
 	}{
-		{"async: the known and the unknown", promoted(three()), []string{"5 transactions on a:3306", "writes on a:3306 after it was last seen"}},
+		{"async: the known and the unknown", promoted(three()), []string{"5 transactions on a:3306", "a:3306 was last seen 1m0s before"}},
 		{"semi-sync: nobody was told of them", promoted(three().semiSync(1).change("a", func(st *topology.State) { st.Recent = gtid.MustParse("0-1-(96..100)") })), []string{"no replica had acknowledged them"}},
 		{"never saw its status", func() *build {
 			b := promoted(three())
 			b.inst("a").State = nil
 			return b
-		}(), []string{"Remora never read its status"}},
+		}(), []string{"Remora never read the status of that server"}},
 		{"it has restarted, and may have lost what it had not synced", func() *build {
 			b := promoted(three())
 			a := b.inst("a")
@@ -39,8 +39,8 @@ func TestWhatAFailoverLostIsNamed(t *testing.T) {
 			b.c.Intent.At = a.ReadAt.Add(-a.State.Uptime.D() - time.Second)
 			return b
 		}(), []string{"were not synced"}},
-		{"a replica that was read later than the new primary", promoted(three()).change("c", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-95,0-2-140") }), []string{"5 transactions on a:3306", "are unknown"}},
-		{"a replica that has more", promoted(three()).change("c", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-97") }), []string{"5 transactions on a:3306", "2 transactions on c:3306", "are unknown"}},
+		{"a replica that was read later than the new primary", promoted(three()).change("c", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-95,0-2-140") }), []string{"5 transactions on a:3306", "does not know whether it committed more"}},
+		{"a replica that has more", promoted(three()).change("c", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-97") }), []string{"5 transactions on a:3306", "2 transactions on c:3306", "does not know whether it committed more"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -57,7 +57,8 @@ func TestWhatAFailoverLostIsNamed(t *testing.T) {
 	}
 	turned := promoted(three())
 	turned.c.Intent.Kind = failover.KindSwitchover
-	if lost := promotion.LostTransactions(&turned.c); len(lost) != 2 || !strings.Contains(lost[1].Message, "are unknown") {
+	if lost := promotion.LostTransactions(&turned.c); len(lost) != 2 || !strings.Contains(lost[1].Message,
+		"whether it committed more") {
 		t.Errorf("of a switchover whose primary died before it was closed %q is lost", lost)
 	}
 	turned.inst("a").State.ReadOnly = true

@@ -28,7 +28,7 @@ func TestTheNumberOfLostTransactionsIsMarkedAsAnEstimate(t *testing.T) {
 	}{
 		"nothing is known":                  {nil, 0, policy.Async, false, "nothing known", false},
 		"from the last readings":            {[]failover.LostPart{read, unread}, 3, policy.Async, false, "at least 3 transactions (estimate)", true},
-		"the old primary was not read":      {[]failover.LostPart{unread}, 0, policy.Async, false, "perhaps some transactions", true},
+		"the old primary was not read":      {[]failover.LostPart{unread}, 0, policy.Async, false, "an unknown number of transactions", true},
 		"it has returned":                   {[]failover.LostPart{read, unread, saved}, 3, policy.Async, false, "5 transactions", true},
 		"it has returned, not all is saved": {[]failover.LostPart{read, unread, partly}, 3, policy.Async, false, "at least 4 transactions (estimate)", true},
 		"semi-sync":                         {nil, 0, policy.SemiSync, false, none, false},

@@ -63,7 +63,7 @@ func unsyncedRestart(c *failover.Case) *failover.Intent {
 	}
 	outage := diagnosis.RecoveryForFinding(c,
 		failover.Finding{Code: failover.CodeRestartedUnsynced, Instance: i.Addr, Recovery: failover.KindOutage,
-			Message: fmt.Sprintf("primary %s restarted; if its host crashed, its last commits are lost", i.Addr)})
+			Message: fmt.Sprintf("primary %s restarted; if its host crashed, the most recent commits may be lost", i.Addr)})
 	return &outage.Intent
 }
 

@@ -23,11 +23,11 @@ func overrideIntent(f *facts.Facts) (*failover.Intent, *failover.Refusal) {
 	p := &plan.Planner{Facts: f, In: in}
 	switch began := f.Ago(in.At); {
 	case req.Kind != failover.KindFailover || !req.Force:
-		return refuse("wait for the running recovery to finish", "%s %s from %s to %s has been running since %s",
+		return refuse("wait for the running recovery to finish", "%s %s from %s to %s started %s and is still running",
 			in.Kind, in.ID, in.From, in.To, began)
 	case in.Kind != failover.KindFailover && !f.Dead(in.From):
 		return refuse("wait for the running switchover to finish or time out",
-			"%s %s from %s to %s has been running since %s", in.Kind, in.ID, in.From, in.To, began)
+			"%s %s from %s to %s started %s and is still running", in.Kind, in.ID, in.From, in.To, began)
 	case f.Routed() || p.Passed():
 		return refuse("wait for the running recovery to finish", "%s already accepts writes", in.To)
 	}

@@ -29,7 +29,7 @@ func TestAForcedFailoverChangesTheOpenOne(t *testing.T) {
 		{"another one is named", open(), named, "c", ""},
 		{"a loss is accepted", waits, force, "b", ""},
 		{"not once the target accepts writes", opened, named, "", "b:3306 already accepts writes"},
-		{"not a planned change", primary("a").replica("b").replica("c").ask(failover.Request{ID: "r1", Kind: failover.KindSwitchover}).begin(), force, "", "has been running since"},
+		{"not a planned change", primary("a").replica("b").replica("c").ask(failover.Request{ID: "r1", Kind: failover.KindSwitchover}).begin(), force, "", "is still running"},
 	} {
 		old := *c.b.c.Intent
 		d := decide(c.b.ask(c.ask))

@@ -193,7 +193,8 @@ func TestNothingIsPromotedWhileAProxyDoesNotHold(t *testing.T) {
 		b.c.Snapshot.Proxies[n].Epoch = b.c.Intent.Epoch
 	}
 	stages := plan.Remaining(&b.c)
-	if stages[0][0].Act != failover.CloseProxies || stages[0][0].Reason != "a:3306 must stop receiving writes from s3" {
+	if stages[0][0].Act != failover.CloseProxies ||
+		stages[0][0].Reason != "a:3306 must stop receiving writes from the proxies on s3" {
 		t.Errorf("the first stage is %s: %s", stages[0], stages[0][0].Reason)
 	}
 	b.c.Snapshot.Proxies[2].LeaseExpired = true

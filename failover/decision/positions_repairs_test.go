@@ -41,7 +41,7 @@ func TestRepairsByPosition(t *testing.T) {
 	}
 	words := toJSON(diagnosis.Analyze(&behind.c))
 	if !strings.Contains(words,
-		"it is at position binlog.000007:90 in the binary log of a:3306, but b:3306 was promoted at position binlog.000007:100. Without GTID, the positions must be equal, so it must be cloned") {
+		"the replica is at position binlog.000007:90 in the binary log of a:3306, but b:3306 was promoted at position binlog.000007:100. Without GTID, the positions must be equal, so the replica must be rebuilt") {
 		t.Errorf("the findings do not say so: %s", words)
 	}
 	unknown := cluster()
@@ -117,7 +117,7 @@ func TestTheOldPrimaryOfARingIsNotStartedAutomatically(t *testing.T) {
 		}
 		words := toJSON(diagnosis.Analyze(&b.c))
 		if strings.Contains(words,
-			"it was the primary, and its binary log may have writes after position binlog.000007:100, where b:3306 was promoted.") != (tt.want == "") {
+			"the replica is the old primary and may have writes in its binary log after position binlog.000007:100, where b:3306 was promoted.") != (tt.want == "") {
 			t.Errorf("the findings: %s", words)
 		}
 	}
@@ -141,7 +141,7 @@ func TestReplicasLeftByARecoveryWithoutGTIDAreMoved(t *testing.T) {
 		t.Errorf("one that has gone on: %q", got)
 	}
 	if words := toJSON(diagnosis.Analyze(&b.c)); !strings.Contains(words,
-		"it is at position binlog.000007:110 in the binary log of a:3306") {
+		"the replica is at position binlog.000007:110 in the binary log of a:3306") {
 		t.Errorf("the findings do not say why: %s", words)
 	}
 }

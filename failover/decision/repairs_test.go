@@ -206,7 +206,7 @@ func TestRepairsOfTheWriter(t *testing.T) {
 			}
 			sentence := diagnosis.ReadOnlyPrimary(facts.FactsOf(&tt.b.c))
 			opened := strings.Contains(tt.want, "set writable")
-			if opened == strings.Contains(sentence, "Remora will not make it writable: ") {
+			if opened == strings.Contains(sentence, "Remora will not make the primary writable: ") {
 				t.Errorf("the finding says %q", sentence)
 			}
 		})

@@ -36,14 +36,14 @@ func TestReasonsWhyASourceDoesNotSend(t *testing.T) {
 		"A slave with the same server_uuid/server_id as this slave has connected to the master":                            "a unique server_id",
 		"The replication sender thread cannot start in AUTO_POSITION mode: this server has GTID_MODE = OFF instead of ON.": "set gtid_mode",
 
-		"bogus data in log event":                                                                                      "clone the replica",
-		"Could not find first log file name in binary log index file":                                                  "clone the replica",
-		"Client requested source to start replication from position > file size":                                       "clone the replica",
-		"Cannot replicate because the source purged required binary logs.":                                             "clone the replica",
-		"Replica has more GTIDs than the source has, using the source's SERVER_UUID.":                                  "clone the replica",
-		"Error: connecting slave requested to start from GTID 0-1-105, which is not in the master's binlog":            "clone the replica",
-		"Could not find GTID state requested by slave in any binlog files. Probably the slave state is too old":        "clone the replica",
-		"The binlog on the master is missing the GTID 0-1-105 requested by the slave, and GTID strict mode is enabled": "clone the replica",
+		"bogus data in log event":                                                                                      "rebuild the replica",
+		"Could not find first log file name in binary log index file":                                                  "rebuild the replica",
+		"Client requested source to start replication from position > file size":                                       "rebuild the replica",
+		"Cannot replicate because the source purged required binary logs.":                                             "rebuild the replica",
+		"Replica has more GTIDs than the source has, using the source's SERVER_UUID.":                                  "rebuild the replica",
+		"Error: connecting slave requested to start from GTID 0-1-105, which is not in the master's binlog":            "rebuild the replica",
+		"Could not find GTID state requested by slave in any binlog files. Probably the slave state is too old":        "rebuild the replica",
+		"The binlog on the master is missing the GTID 0-1-105 requested by the slave, and GTID strict mode is enabled": "rebuild the replica",
 	} {
 		b := primary("a").replica("b", unsentBy(said))
 		steps := failover.Stage(repair.Repairs(&b.c)).String()
@@ -76,11 +76,11 @@ func TestReplicationErrorsAreExplained(t *testing.T) {
 		b    *build
 		want string
 	}{
-		{primary("a").replica("b", failedBy(0, 1062)), "replica b:3306: its SQL thread is stopped by error 1062 (duplicate key); the replica's data differs from the source's. Compare the row on both servers, then fix the row or clone the replica. Do not just skip the transaction: what the SQL thread said"},
+		{primary("a").replica("b", failedBy(0, 1062)), "replica b:3306: its SQL thread is stopped by error 1062 (duplicate key); the replica's data differs from the source's. Compare the row on both servers, then fix the row or rebuild the replica with a clone. Do not just skip the transaction: what the SQL thread said"},
 		{primary("a").replica("b", failedBy(0, 1213)), "replica b:3306: its SQL thread is stopped by error 1213 (a deadlock); Remora is restarting replication: what the SQL thread said"},
 		{primary("a").replica("b", failedBy(0, 1213)).downtime("b"), "replica b:3306: its SQL thread is stopped by error 1213 (a deadlock); Remora does not restart replication: b:3306 is in downtime"},
 		{primary("a").replica("b", failedBy(4711, 0)), "replica b:3306: its IO thread is stopped by error 4711; Remora does not restart replication: what the IO thread said"},
-		{primary("a").replica("b", failedBy(-1, -1)), "replica b:3306: replication is stopped; someone stopped it, and repair.stopped is set to leave"},
+		{primary("a").replica("b", failedBy(-1, -1)), "replica b:3306: replication is stopped; replication was stopped manually, and repair.stopped is set to leave"},
 	} {
 		var got string
 		for _, x := range diagnosis.Analyze(&tt.b.c) {

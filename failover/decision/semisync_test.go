@@ -248,12 +248,12 @@ func TestBlockedCommitsWithEnoughReplicasAreFound(t *testing.T) {
 		b           *build
 	}{
 		{"commits have not waited for long enough", "", stalledFrom(repair.StalledFor - time.Second)},
-		{"both replicas have the transactions", "2 sessions wait for 1 acknowledgement, and 2 semi-sync replicas are connected; the transactions are already on b:3306 and c:3306, so", stalledFrom(repair.StalledFor)},
-		{"one replica has the transactions", "the transactions are already on c:3306, so Remora is releasing the commits", behind("c")(stalledFrom(repair.StalledFor))},
-		{"no replica has the transactions", "but they have not received the transactions", behind()(stalledFrom(repair.StalledFor))},
-		{"one of two required replicas has the transactions", "but they have not received the transactions", counting(2, behind("c")(stalledFrom(repair.StalledFor)))},
+		{"both replicas have the transactions", "2 sessions are waiting for 1 acknowledgement, and 2 semi-sync replicas are connected; the transactions are already on b:3306 and c:3306, so", stalledFrom(repair.StalledFor)},
+		{"one replica has the transactions", "the transactions are already on c:3306, so Remora is unblocking the waiting commits", behind("c")(stalledFrom(repair.StalledFor))},
+		{"no replica has the transactions", "but too few replicas have received the transactions", behind()(stalledFrom(repair.StalledFor))},
+		{"one of two required replicas has the transactions", "but too few replicas have received the transactions", counting(2, behind("c")(stalledFrom(repair.StalledFor)))},
 		{"MySQL: what waits is not executed", "the transactions are already on b:3306, so", mysql("1-101")},
-		{"MySQL: nobody has more than is executed", "but they have not received the transactions", mysql("1-100")},
+		{"MySQL: nobody has more than is executed", "but too few replicas have received the transactions", mysql("1-100")},
 		{"too few replicas are connected, which is another finding", "", stalledFrom(time.Hour).semi("a", func(s *topology.SemiSync) { s.Clients = 0 })},
 		{"semi-sync is off", "", stalledFrom(time.Hour).semi("a", func(s *topology.SemiSync) { s.SourceEnabled = false })},
 	}
@@ -295,7 +295,7 @@ func TestTransactionsOfADegradedPrimaryPreventAFailover(t *testing.T) {
 		replica("c", has("0-1-100", "0-1-100")))
 	if d := Decide(&b.c, diagnosis.Analyze(&b.c)); d.Intent != nil ||
 		!strings.Contains(d.Message,
-			"b:3306 is missing 5 transactions that primary a:3306 had executed when it was last seen (300 ms ago): 0-1-(101..105); semi-sync was off on the primary") {
+			"b:3306 is missing 5 transactions that primary a:3306 (last seen 300 ms ago) had executed: 0-1-(101..105); semi-sync was off on the primary") {
 		t.Error(d.Message)
 	}
 	b = degraded(primary("a").replica("b").replica("c"))

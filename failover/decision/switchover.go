@@ -75,7 +75,7 @@ func insteadOfSwitchover(f *facts.Facts) string {
 	}
 	if held := diagnosis.HeldBack(f); len(held) > 0 {
 		r := diagnosis.MainReason(held)
-		return fmt.Sprintf("a dead primary needs a failover, but %s: %s", r.Message, r.Remedy)
+		return fmt.Sprintf("a dead primary requires a failover, but %s; %s", r.Message, r.Remedy)
 	}
 	return fmt.Sprintf("wait for the automatic failover; `remora status %s` shows its progress", f.Snapshot.Cluster)
 }

@@ -16,8 +16,8 @@ import (
 var clientProblems = []Problem{
 	{
 		Code: "ProxyCannotUseServer", Priority: broken, Title: "ProxySQL cannot use SUBJECT",
-		Meaning: "ProxySQL cannot connect to a server, has shunned it, or gets errors for most statements. Clients get " +
-			"errors even if Remora can use the server.",
+		Meaning: "ProxySQL cannot connect to a server, has shunned it, or gets errors from it for most statements. Clients " +
+			"get errors even if Remora can use the server.",
 		Remedy: "Check stats_mysql_errors and the error log of that ProxySQL.",
 		match: func(f *facts.Facts) []hit {
 			return each(f.Members(), func(i *topology.Instance) (string, bool) {
@@ -34,9 +34,9 @@ var clientProblems = []Problem{
 	},
 	{
 		Code: "ApplicationCannotLogIn", Priority: broken, Title: "An application user cannot log in to SUBJECT",
-		Meaning: "A ProxySQL user can log in to the primary but not to another server. That server gets no reads, and " +
-			"Remora prefers other candidates.",
-		Remedy: "Create or unlock the account on that server, or load its authentication plugin.",
+		Meaning: "A ProxySQL user can log in to the primary but not to another server. That server receives no reads, and " +
+			"Remora prefers other candidates for promotion.",
+		Remedy: "Create or unlock the account on that server, or load the authentication plugin that the account uses.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				words := facts.DescribeRefusedUsers(f, i.Addr)
@@ -77,8 +77,8 @@ func writerFailure(f *facts.Facts, p topology.Proxy) (cause string, action facts
 	}
 	cause = phrase.Sentence(describeProxyFailure(p, x))
 	if users := facts.DescribeRefusedUsers(f, f.PrimaryAddr); users != "" {
-		return cause + " " + phrase.Sentence(users), facts.Instruct("Create or unlock the account on %s. If its plugin is "+
-			"missing, choose another with ALTER USER ... IDENTIFIED WITH.", f.PrimaryAddr)
+		return cause + " " + phrase.Sentence(users), facts.Instruct("Create or unlock the account on %s. If the account's "+
+			"authentication plugin is missing, choose another plugin with ALTER USER ... IDENTIFIED WITH.", f.PrimaryAddr)
 	}
 	if x.Lagged {
 		return cause, facts.Instruct("Set max_replication_lag to 0 for the writer hostgroup in ProxySQL on %s.", p.Node)
@@ -87,9 +87,7 @@ func writerFailure(f *facts.Facts, p topology.Proxy) (cause string, action facts
 	if x.Errno == unknownDatabase || x.Errno == unknownTable {
 		action = facts.Instruct("Restore the missing database or table on %s.", f.PrimaryAddr)
 		if last := f.Case.Last; last != nil {
-			if ch := promotion.Choose(f, promotion.Criteria{Kind: failover.KindSwitchover, Target: last.Intent.From}); ch.Ok() {
-				action = action.Then(switchoverAdvice(f, last.Intent.From, "If the old primary still has the missing data"))
-			}
+			action = action.Then(switchBackAdvice(f, last.Intent.From))
 		}
 		return cause, action
 	}
@@ -99,13 +97,25 @@ func writerFailure(f *facts.Facts, p topology.Proxy) (cause string, action facts
 	action = facts.Instruct("Check the ProxySQL error log and the network between %s and %s.", p.Node, f.PrimaryAddr)
 	if ch := promotion.Choose(f, promotion.Criteria{Kind: failover.KindSwitchover}); f.Primary.Fresh() && ch.Ok() &&
 		!slices.Contains(facts.SidecarsCutOff(f, ch.Best.Inst), p.Node) {
-		action = action.Then(switchoverAdvice(f, ch.Best.Addr(), "If that takes too long"))
+		action = action.Then(switchoverAdvice(f, ch.Best.Addr(), "If that takes too long", ""))
 	}
 	return cause, action
 }
 
-func switchoverAdvice(f *facts.Facts, to topology.Addr, condition string) facts.Instruction {
-	return facts.InstructCommand(fmt.Sprintf("remora switchover %s --to %s", f.Snapshot.Cluster, to.ShellWord()),
+// switchBackAdvice returns the switchover to an old primary, with --force if that is necessary. It
+// is empty if no switchover is possible.
+func switchBackAdvice(f *facts.Facts, to topology.Addr) facts.Instruction {
+	for _, isForced := range []bool{false, true} {
+		ch := promotion.Choose(f, promotion.Criteria{Kind: failover.KindSwitchover, Target: to, Forced: isForced})
+		if ch.Ok() {
+			return switchoverAdvice(f, to, "If the old primary still has the missing data", phrase.When(isForced, " --force"))
+		}
+	}
+	return facts.Instruction{}
+}
+
+func switchoverAdvice(f *facts.Facts, to topology.Addr, condition, options string) facts.Instruction {
+	return facts.InstructCommand(fmt.Sprintf("remora switchover %s --to %s", f.Snapshot.Cluster, to.ShellWord())+options,
 		"%s, run COMMAND.", condition)
 }
 

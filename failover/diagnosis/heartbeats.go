@@ -71,8 +71,8 @@ func DescribeStall(f *facts.Facts, s *failover.Stall) string {
 		failover.StalledByLock:            "a session is holding a lock, for example for a backup",
 		failover.StalledByAcknowledgement: "commits are waiting for a semi-sync acknowledgement",
 		failover.StalledByTransaction:     "a large transaction may be committing",
-		failover.StalledByStorage: "its disk is probably hung or full: Remora found no lock, missing acknowledgement or " +
-			"large transaction that would explain this",
+		failover.StalledByStorage: "its disk is probably hung or full. Remora ruled out locks, missing acknowledgements " +
+			"and large transactions",
 	}[s.Cause]
 	return fmt.Sprintf("primary %s has not committed anything for %s: %s%s", f.PrimaryAddr,
 		phrase.Duration(f.Snapshot.TakenAt.Sub(s.Since)), cause, phrase.Colon(s.Error))
@@ -116,7 +116,8 @@ var heartbeatProblems = []Problem{
 	{
 		Code: "PrimaryCommitsStalled", Priority: urgent, Title: "Commits are stalled on primary SUBJECT",
 		Meaning: "The primary responds, but no transactions are committing, including Remora's heartbeat.",
-		Remedy:  "Kill the session that holds a lock, wait for the large transaction, or check the disk.",
+		Remedy: "Depending on the cause, kill the session that holds the lock, wait for the large transaction to commit, " +
+			"or check the disk.",
 		match: func(f *facts.Facts) []hit {
 			s := facts.StallOf(f)
 			return hits(s != nil && s.Cause != failover.StalledByAcknowledgement && !facts.CannotCommit(f), func() hit {
@@ -127,8 +128,8 @@ var heartbeatProblems = []Problem{
 	{
 		Code: "HeartbeatUnavailable", Priority: Advice, Title: "Remora cannot write heartbeats on SUBJECT",
 		Command: "remora doctor CLUSTER",
-		Meaning: "Remora cannot use its heartbeat table. Without it, Remora cannot detect a full disk or a replica that " +
-			"skips transactions, and it relies on the lag that replicas report.",
+		Meaning: "Remora cannot use its heartbeat table, so it cannot detect a full disk or a replica that skips " +
+			"transactions. To measure lag, Remora relies on the values that replicas report.",
 		Remedy: "Grant the missing privileges. See docs/privileges.md#heartbeats.",
 		match: func(f *facts.Facts) []hit {
 			h := &f.Case.Heartbeats

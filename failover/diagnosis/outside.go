@@ -13,8 +13,8 @@ import (
 var outsideProblems = []Problem{
 	{
 		Code: "BinlogConsumer", Priority: Advice, Title: "SUBJECT {is|are} reading the binary log",
-		Meaning: "A program has registered as a replica but does not accept MySQL connections. Remora removes it from the " +
-			"list when it disconnects.",
+		Meaning: "A program has registered as a replica but does not accept MySQL connections. When the program " +
+			"disconnects, Remora removes it from the list of instances.",
 		Remedy: "If this is a tool such as gh-ost, no action is needed. If it is a replica, check its report_host and the " +
 			"network.",
 		match: func(f *facts.Facts) (found []hit) {
@@ -26,7 +26,8 @@ var outsideProblems = []Problem{
 		},
 	},
 	{
-		Code: "PrimaryHasOutsideSource", Priority: Advice, Title: "Primary SUBJECT replicates from outside the cluster",
+		Code: "PrimaryHasOutsideSource", Priority: Advice, Title: "Primary SUBJECT replicates from a server outside the " +
+			"cluster",
 		Meaning: "The primary replicates from a server outside the cluster. A failover would stop that replication.",
 		Remedy:  "After a failover, set up this replication again on the new primary.",
 		match: func(f *facts.Facts) []hit {
@@ -51,8 +52,8 @@ var outsideProblems = []Problem{
 				return slices.Contains(facts.OutsideSources(f), a)
 			})
 			return hits(len(stopped) > 0, func() hit {
-				return hitAt(f.PrimaryAddr, fmt.Sprintf("replication from %s has been stopped since %s %s, because it was "+
-					"configured on %s but not on %s", topology.JoinAddrs(stopped), last.Intent.Kind, last.Intent.ID, last.Intent.From, f.PrimaryAddr))
+				return hitAt(f.PrimaryAddr, fmt.Sprintf("replication from %s stopped after %s %s, because it was configured on "+
+					"the old primary %s but not on the new primary %s", topology.JoinAddrs(stopped), last.Intent.Kind, last.Intent.ID, last.Intent.From, f.PrimaryAddr))
 			})
 		},
 	},

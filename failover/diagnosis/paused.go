@@ -27,8 +27,8 @@ var pauseProblems = []Problem{{
 }, {
 	Code: "Observed", Priority: Advice, Title: "This cluster is in observe mode",
 	Command: "remora manage CLUSTER --dry-run",
-	Meaning: "Another tool manages the cluster. Remora monitors it and reports what it would do, but does not change " +
-		"servers, proxies or KV stores.",
+	Meaning: "Another tool manages the cluster. Remora monitors the cluster and reports the actions it would take, but " +
+		"does not change servers, proxies or KV stores.",
 	Remedy: "To let Remora manage the cluster, stop the other tool first.",
 	match: func(f *facts.Facts) []hit {
 		return hits(f.Case.Observed, func() hit { return hitAt("", facts.RefuseObserved(f).Message) })

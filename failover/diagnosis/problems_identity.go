@@ -11,8 +11,8 @@ import (
 var identityProblems = []Problem{
 	{
 		Code: "ServerReplaced", Priority: broken, Title: "A different server responds at SUBJECT",
-		Meaning: "A different server now responds at the address of a known instance. Remora does not change or use that " +
-			"server until it replicates from the cluster.",
+		Meaning: "A different server now responds at the address of a known instance. Remora does not change or use the " +
+			"new server until that server replicates from the cluster.",
 		Remedy: "Make the new server a replica of the primary. To remove the instance instead, run `remora forget`. See " +
 			"docs/operations.md#a-server-was-replaced.",
 		match: func(f *facts.Facts) []hit {
@@ -27,8 +27,8 @@ var identityProblems = []Problem{
 	},
 	{
 		Code: "DuplicateServerID", Priority: broken, Title: "SUBJECT {has|have} a duplicate server ID",
-		Meaning: "Two servers have the same server_id or server_uuid. Replication between them stops, or skips " +
-			"transactions without an error.",
+		Meaning: "Two servers have the same server_id or server_uuid. Replication between them either stops or silently " +
+			"skips transactions.",
 		Remedy: "Change the server_id on one server. If the server_uuid is duplicated, stop one server, delete its " +
 			"auto.cnf, and start it again.",
 		match: func(f *facts.Facts) []hit {

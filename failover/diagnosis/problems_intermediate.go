@@ -50,9 +50,9 @@ var intermediateProblems = []Problem{
 	{
 		Code: "UnreachableIntermediateMaster", Priority: weak,
 		Title: "Sidecars cannot reach SUBJECT",
-		Meaning: "The sidecars cannot reach an intermediate primary, but one of its replicas is still receiving events " +
-			"from it.",
-		Remedy: "Check the network between the sidecars and this replica.",
+		Meaning: "The sidecars cannot reach an intermediate primary, but at least one of its replicas is still receiving " +
+			"events from it.",
+		Remedy: "Check the network between the sidecars and the intermediate primary.",
 		match:  unreachableIntermediate(false),
 	},
 	{
@@ -60,7 +60,7 @@ var intermediateProblems = []Problem{
 		Title: "Sidecars cannot reach SUBJECT, and {its|their} replicas are lagging",
 		Meaning: "The sidecars cannot reach an intermediate primary, and all of its replicas are lagging. The replicas may " +
 			"be receiving old events, so Remora cannot tell whether the intermediate primary is still working.",
-		Remedy: "Check the load on this replica, and the network between it and the sidecars.",
+		Remedy: "Check the load on the intermediate primary, and the network between that server and the sidecars.",
 		match:  unreachableIntermediate(true),
 	},
 	{
@@ -87,7 +87,7 @@ func unreachableIntermediate(lagging bool) func(*facts.Facts) []hit {
 	return func(f *facts.Facts) []hit {
 		return each(intermediates(f), func(i *topology.Instance) (string, bool) {
 			receivers, t := f.Receivers(i.Addr), tallyOf(f, i.Addr)
-			return fmt.Sprintf("the sidecars cannot reach intermediate primary %s, but %s from it",
+			return fmt.Sprintf("the sidecars cannot reach intermediate primary %s, but %s events from it",
 					i.Addr, ReceiversWords(receivers)),
 				i.Reach == topology.Down && len(receivers) > 0 && t.allLag() == lagging
 		})

@@ -27,18 +27,18 @@ var primaryProblems = []Problem{
 			"replicas are reachable.",
 		Remedy: "Remora fails over automatically unless `remora status` asks you to act.",
 		match: deadPrimary(false, func(t tally) bool { return t.all > 0 && t.valid == t.all },
-			"all of its replicas are reachable, and none of them is receiving events from it"),
+			"and no replica is receiving events from it, although all replicas are reachable"),
 	},
 	{
 		Code: "DeadMasterAndSomeReplicas", Priority: urgent, Recovery: failover.KindFailover,
 		Title: "Primary SUBJECT and some of its replicas are down",
 		Meaning: "The primary is dead, and some replicas are also unavailable. If a dead replica has replicas of its own, " +
-			"Remora can promote one of those.",
-		Remedy: "Wait for the automatic failover. Then look for a common cause, such as a host or a switch.",
+			"Remora can promote one of those downstream replicas.",
+		Remedy: "Wait for the automatic failover. Then look for a common cause, such as a failed host or network switch.",
 		match: deadPrimary(false, func(t tally) bool {
 			return 0 < t.valid && t.valid < t.all || t.valid == 0 && t.stranded > 0
 		},
-			"some of its replicas are also unavailable, and the others are not receiving events from it"),
+			"some of its replicas are also unavailable, and the other replicas are not receiving events from it"),
 	},
 	{
 		Code: "DeadMasterAndReplicas", Priority: urgent,
@@ -55,7 +55,7 @@ var primaryProblems = []Problem{
 		Meaning: "The primary is unreachable and has no replica, so no instance can be promoted.",
 		Remedy:  "Start the primary.",
 		match: deadPrimary(false, func(t tally) bool { return t.all == 0 },
-			"it has no replica that could be promoted"),
+			"and it has no replica that can be promoted"),
 	},
 	{
 		Code: "UnreachableMaster", Priority: serious,
@@ -78,12 +78,12 @@ var primaryProblems = []Problem{
 		Title: "Primary SUBJECT has too many connections",
 		Meaning: "The primary is running but has reached max_connections. A failover would not help, because the same " +
 			"clients would connect to the new primary.",
-		Remedy: "Find the client that is using the connections, or raise max_connections.",
+		Remedy: "Find the client that is using the most connections, or increase max_connections.",
 		match:  tooManyConnections,
 	},
 	{
 		Code: "PrimaryStuck", Priority: serious, Title: "Remora cannot read the status of primary SUBJECT",
-		Meaning: "Something responds at the primary's address, but no sidecar can query it. Remora does not fail over, " +
+		Meaning: "A service responds at the primary's address, but no sidecar can query it. Remora does not fail over, " +
 			"because the primary may still be running.",
 		Remedy: "Check Remora's password and TLS settings, and whether another service is using the port.",
 		match: func(f *facts.Facts) []hit {
@@ -97,8 +97,8 @@ var primaryProblems = []Problem{
 		Code: "PrimaryLogClosed", Priority: serious, Title: "Primary SUBJECT has stopped writing its binary log",
 		Meaning: "The primary closed its binary log after an error and still accepts writes. Replicas do not receive " +
 			"these writes, and a failover would lose them.",
-		Remedy: "Fix the cause, such as too many open files. Restart the primary, and then clone its replicas. See " +
-			"docs/operations.md#replicas-that-lack-rows.",
+		Remedy: "Fix the cause, such as too many open files. Restart the primary, and then rebuild each replica with a " +
+			"clone of the primary. See docs/operations.md#replicas-that-lack-rows.",
 		match: func(f *facts.Facts) []hit {
 			return hits(f.Primary.Fresh() && f.Primary.State.LogClosed, func() hit {
 				return hitAt(f.PrimaryAddr, fmt.Sprintf("primary %s closed its binary log after an error, so replicas are not "+
@@ -109,8 +109,8 @@ var primaryProblems = []Problem{
 	{
 		Code: facts.CodePrimaryLostTransactions, Priority: urgent, Recovery: failover.KindFailover,
 		Title: "Primary SUBJECT lost transactions in a restart",
-		Meaning: "The primary lost its last transactions when it restarted, but a replica still has them. Remora keeps the " +
-			"primary read-only.",
+		Meaning: "The primary lost its most recent transactions when it restarted, but a replica still has them. Remora " +
+			"keeps the primary read-only.",
 		Remedy: "Do not make the primary writable. Remora fails over automatically unless `remora status` asks you to act.",
 		match:  primaryLostTransactions,
 	},
@@ -136,7 +136,7 @@ var primaryProblems = []Problem{
 		match: func(f *facts.Facts) []hit {
 			return each(f.Members(), func(i *topology.Instance) (string, bool) {
 				n := len(f.ReplicasOf(i.Addr))
-				return fmt.Sprintf("%s of a %s cluster is dead, and %s from it",
+				return fmt.Sprintf("%s, a member of a %s cluster, is dead, and %s from it",
 						i.Addr, facts.ManagedBy(i), phrase.Plural(n, "replica replicates", "replicas replicate")),
 					facts.ManagedBy(i) != "" && n > 0 && f.Dead(i.Addr)
 			})
@@ -152,21 +152,21 @@ var coPrimaryProblems = []Problem{
 		Meaning: "Two servers replicate from each other, and the writable one is dead. All replicas are reachable.",
 		Remedy:  "Wait for the automatic failover. If Remora refuses to fail over, `remora status` shows why.",
 		match: deadPrimary(true, func(t tally) bool { return t.valid == t.all },
-			"its co-primary and all replicas are reachable, and none of them is receiving events from it"),
+			"and neither the other co-primary nor any replica is receiving events from it, although they are all reachable"),
 	},
 	{
 		Code: "DeadCoMasterAndSomeReplicas", Priority: urgent, Recovery: failover.KindFailover,
 		Title:   "Co-primary SUBJECT and some of its replicas are down",
 		Meaning: "The writable co-primary is dead, and the other co-primary or some replicas are also unavailable.",
-		Remedy:  "Wait for the automatic failover. Then look for a common cause, such as a host or a switch.",
+		Remedy:  "Wait for the automatic failover. Then look for a common cause, such as a failed host or network switch.",
 		match: deadPrimary(true, func(t tally) bool { return t.valid < t.all },
-			"some of its replicas are also unavailable, and the others are not receiving events from it"),
+			"some of its replicas are also unavailable, and the other replicas are not receiving events from it"),
 	},
 	{
 		Code: "UnreachableCoMaster", Priority: serious,
 		Title: "Sidecars cannot reach co-primary SUBJECT",
 		Meaning: "Two servers replicate from each other, and the sidecars cannot reach the writable one. Remora cannot " +
-			"confirm that it is dead.",
+			"confirm that this server is dead.",
 		Remedy: "Check the network between the sidecars and the primary.",
 		match:  func(f *facts.Facts) []hit { return unreachable(f, true, false) },
 	},
@@ -174,7 +174,8 @@ var coPrimaryProblems = []Problem{
 		Code: "AllCoMasterReplicasNotReplicating", Priority: broken, Title: "No server replicates from co-primary SUBJECT",
 		Meaning: "Two servers are configured to replicate from each other. The writable one is reachable, but no instance " +
 			"is replicating from it.",
-		Remedy: "Look for a common cause, such as a failed statement, the replication account, or purged binary logs.",
+		Remedy: "Look for a common cause, such as a failed statement, a problem with the replication account, or purged " +
+			"binary logs.",
 		match: func(f *facts.Facts) []hit {
 			t := tallyOf(f, f.PrimaryAddr)
 			return hits(f.Primary.Fresh() && f.CoPrimary != nil && t.valid == t.all && t.running == 0, func() hit {
@@ -213,12 +214,13 @@ func unreachable(f *facts.Facts, ring, lagging bool) []hit {
 		return []hit{hitAt(f.PrimaryAddr, stillReceives(f),
 			append(facts.ObserverEvidence(f, f.Primary), facts.ReplicaEvidence(f, f.PrimaryAddr)...)...)}
 	case topology.Partial:
-		sentence := fmt.Sprintf("%s cannot reach primary %s (%d of %d sidecars); a failover requires a majority",
-			phrase.List(facts.ObserversOfFailure(f, f.Primary)), f.PrimaryAddr, len(facts.ObserversOfFailure(f, f.Primary)),
-			len(f.Snapshot.Observers))
-		if len(facts.ObserversOfFailure(f, f.Primary)) > len(f.Snapshot.Observers)/2 {
-			sentence += ", and the others have not checked it yet"
+		observers := facts.ObserversOfFailure(f, f.Primary)
+		why := "a failover requires a majority of the sidecars to agree"
+		if len(observers) > len(f.Snapshot.Observers)/2 {
+			why = "Remora is waiting for the other sidecars to check the primary"
 		}
+		sentence := fmt.Sprintf("%s cannot reach primary %s (%d of %d sidecars); %s", phrase.List(observers), f.PrimaryAddr,
+			len(observers), len(f.Snapshot.Observers), why)
 		return []hit{hitAt(f.PrimaryAddr, sentence,
 			append(facts.ObserverEvidence(f, f.Primary), facts.ReplicaEvidence(f, f.PrimaryAddr)...)...)}
 	}
@@ -227,7 +229,7 @@ func unreachable(f *facts.Facts, ring, lagging bool) []hit {
 
 // stillReceives says why an unreachable primary does not count as dead, and when it would.
 func stillReceives(f *facts.Facts) string {
-	sentence := fmt.Sprintf("%d of %d sidecars cannot reach primary %s, but %s from it",
+	sentence := fmt.Sprintf("%d of %d sidecars cannot reach primary %s, but %s events from it",
 		len(facts.ObserversOfFailure(f, f.Primary)), len(f.Snapshot.Observers), f.PrimaryAddr,
 		ReceiversWords(f.Receivers(f.PrimaryAddr)))
 	for _, r := range f.Receivers(f.PrimaryAddr) {
@@ -235,8 +237,8 @@ func stillReceives(f *facts.Facts) string {
 		limit := facts.SilenceLimit(f, src)
 		switch {
 		case limit == 0:
-			sentence += fmt.Sprintf("; %s does not report heartbeats, so Remora waits until the IO thread on %s disconnects",
-				r.Addr, r.Addr)
+			sentence += fmt.Sprintf("; %s does not report replication heartbeats, so Remora waits until the IO thread on %s "+
+				"disconnects", r.Addr, r.Addr)
 		case src.Silence == nil:
 			sentence += fmt.Sprintf("; Remora will consider the primary dead if %s receives no events for %s", r.Addr,
 				phrase.Duration(limit))

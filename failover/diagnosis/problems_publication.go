@@ -19,7 +19,7 @@ var publicationProblems = []Problem{
 	{
 		Code: "KVBehind", Priority: broken, Title: "A KV store does not have the current route",
 		Meaning: "A KV store such as Consul does not have the current route. Applications that look up the primary in that " +
-			"store may get the old primary.",
+			"store may get the address of the old primary.",
 		Remedy: "Run `remora kv show` to see the differences. See docs/consul.md.",
 		match: publications(func(f *facts.Facts, p topology.Publication) string {
 			if p.Error == "" {

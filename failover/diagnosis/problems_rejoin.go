@@ -14,8 +14,9 @@ import (
 var rejoinProblems = []Problem{
 	{
 		Code: "RejoinUnderWay", Priority: Advice, Title: "Rejoining SUBJECT",
-		Meaning: "Remora is making an instance a replica again. The instance cannot be promoted until the rejoin finishes.",
-		Remedy:  "Wait for the rejoin to finish. If mysqld shuts down after a clone, start it again.",
+		Meaning: "Remora is reconfiguring an instance as a replica. The instance cannot be promoted until the rejoin " +
+			"finishes.",
+		Remedy: "Wait for the rejoin to finish. If mysqld shuts down after a clone, start it again.",
 		match: func(f *facts.Facts) []hit {
 			var found []hit
 			for _, r := range f.Case.Rejoins {
@@ -29,8 +30,8 @@ var rejoinProblems = []Problem{
 	},
 	{
 		Code: "RejoinWaits", Priority: broken, Title: "The rejoin of SUBJECT is waiting for a proxy",
-		Meaning: "Remora has not rejoined the old primary, because a proxy may still send writes to it. These writes " +
-			"cannot commit now. After a rejoin, they could commit if someone made the server writable.",
+		Meaning: "Remora has not rejoined the old primary to the cluster, because a proxy may still send writes to that " +
+			"server. These writes cannot commit now, but they could commit after a rejoin if someone made the server writable.",
 		Remedy: "Do not make the old primary writable. Wait until the proxy's lease expires. If ProxySQL is not " +
 			"responding, see docs/operations.md#a-proxysql-that-does-not-answer.",
 		match: func(f *facts.Facts) []hit {
@@ -48,7 +49,7 @@ var rejoinProblems = []Problem{
 	},
 	{
 		Code: "RejoinFailed", Priority: broken, Title: "The rejoin of SUBJECT failed",
-		Meaning: "Remora could not make an instance a replica again.",
+		Meaning: "Remora could not rejoin an instance to the cluster as a replica.",
 		Remedy:  "Fix the cause of the error, and run `remora rejoin` again.",
 		match: func(f *facts.Facts) []hit {
 			var found []hit

@@ -18,9 +18,9 @@ var replicaProblems = []Problem{
 	{
 		Code: "ReplicaIncomplete", Priority: broken, Title: "SUBJECT may be missing rows",
 		Command: "remora rejoin CLUSTER INSTANCE --clone",
-		Meaning: "The instance may be missing rows that the primary has, even though its GTID set looks complete. Remora " +
-			"does not send it reads or promote it.",
-		Remedy: "Clone the server. See docs/operations.md#replicas-that-lack-rows.",
+		Meaning: "The instance may be missing rows that the primary has, even though the instance's GTID set looks " +
+			"complete. Remora does not route reads to the instance and does not promote it.",
+		Remedy: "Rebuild this server with a clone. See docs/operations.md#replicas-that-lack-rows.",
 		match: func(f *facts.Facts) []hit {
 			return each(f.Members(), func(i *topology.Instance) (string, bool) {
 				words := facts.DescribeMissingData(f, i.Addr) // DuplicateServerID has the solution for its case
@@ -81,8 +81,9 @@ var replicaProblems = []Problem{
 	},
 	{
 		Code: "ReplicationStopped", Priority: weak, Repaired: true, Title: "Replication is stopped on SUBJECT",
-		Meaning: "Replication is stopped on a replica without an error. Usually someone stopped it manually.",
-		Remedy:  "Start replication. To have Remora start it automatically, set `repair.stopped: start`.",
+		Meaning: "Replication is stopped on a replica, but no error is reported. This usually means that someone stopped " +
+			"replication manually.",
+		Remedy: "Start replication. To have Remora start it automatically, set `repair.stopped: start`.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				src, stops := facts.StoppedChannel(i)
@@ -149,8 +150,8 @@ var replicaProblems = []Problem{
 	{
 		Code: "ErrantGTIDStructureWarning", Priority: broken, Repaired: true,
 		Title: "SUBJECT {has|have} errant transactions", Command: "remora rejoin CLUSTER INSTANCE --discard --dry-run",
-		Meaning: "A replica has transactions that the primary does not have. Remora saves them as SQL. If the policy sets " +
-			"`errant: refuse`, the replica cannot be promoted.",
+		Meaning: "A replica has transactions that the primary does not have. Remora saves these transactions as SQL " +
+			"statements. If the policy sets `errant: refuse`, the replica cannot be promoted.",
 		Remedy: "Check whether the errant transactions can be reverted. See docs/operations.md#a-diverged-server.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
@@ -159,7 +160,7 @@ var replicaProblems = []Problem{
 					return "", false
 				}
 				extra := f.Errant(i)
-				words := fmt.Sprintf("replica %s has %s that primary %s did not write: %s", i.Addr,
+				words := fmt.Sprintf("replica %s has %s that primary %s does not have: %s", i.Addr,
 					phrase.Count(extra.Count(), "transaction"), f.PrimaryAddr, facts.ClipSet(extra))
 				if f.Primary.Fresh() && !i.State.Writable() {
 					words += "; " + repair.DescribeSavedTransactions(f, i, extra)

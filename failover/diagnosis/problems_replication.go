@@ -32,7 +32,8 @@ var replicationProblems = []Problem{
 		Code: "AllMasterReplicasNotReplicating", Priority: broken,
 		Title:   "No replica of SUBJECT is replicating",
 		Meaning: "The primary is reachable, but no replica is replicating from it.",
-		Remedy:  "Look for a common cause, such as a failed statement, the replication account, or purged binary logs.",
+		Remedy: "Look for a common cause, such as a failed statement, a problem with the replication account, or purged " +
+			"binary logs.",
 		match: following(func(t tally) bool { return t.all > 1 && t.valid == t.all && t.running == 0 },
 			"none of its replicas is replicating"),
 	},
@@ -67,8 +68,8 @@ var semiSyncProblems = []Problem{
 		Remedy:  "Start the missing replicas.",
 		match: semiSync(func(s topology.SemiSync) bool { return s.Clients < s.WaitCount && s.Waiting > 0 },
 			func(a topology.Addr, s topology.SemiSync) string {
-				return fmt.Sprintf("commits are waiting on primary %s: %s (acknowledgements required: %d, semi-sync replicas "+
-					"connected: %d)", a, phrase.Plural(s.Waiting, "session waits", "sessions wait"), s.WaitCount, s.Clients)
+				return fmt.Sprintf("commits are blocked on primary %s: %s (acknowledgements required: %d, semi-sync replicas "+
+					"connected: %d)", a, phrase.Plural(s.Waiting, "session is waiting", "sessions are waiting"), s.WaitCount, s.Clients)
 			}),
 	},
 	{
@@ -86,7 +87,7 @@ var semiSyncProblems = []Problem{
 		Meaning: "Commits are waiting for acknowledgements. Too few semi-sync replicas are connected, or they are not " +
 			"receiving events.",
 		Remedy: "Start the missing replicas, and check their disks and network. The semi_sync.blocked setting controls " +
-			"what Remora does in the meantime.",
+			"what Remora does while commits are blocked.",
 		match: func(f *facts.Facts) []hit {
 			words := repair.BlockedCommits(f)
 			return hits(words != "", func() hit {
@@ -99,8 +100,8 @@ var semiSyncProblems = []Problem{
 		Title: "Commits on SUBJECT are not being acknowledged",
 		Meaning: "No commit has succeeded for 2 s, although enough semi-sync replicas are connected. An acknowledgement " +
 			"may have been lost. Replicas do not resend acknowledgements after they reconnect.",
-		Remedy: "If the replicas have the transactions, Remora releases the commits automatically. Otherwise check the " +
-			"disks on the replicas.",
+		Remedy: "If the replicas have received the transactions, Remora unblocks the waiting commits automatically. " +
+			"Otherwise, check the disks on the replicas.",
 		match: func(f *facts.Facts) []hit {
 			words := repair.StalledCommits(f)
 			return hits(words != "", func() hit {
@@ -111,7 +112,7 @@ var semiSyncProblems = []Problem{
 	{
 		Code: "NotEnoughValidSemiSyncReplicasStructureWarning", Priority: weak,
 		Title:   "SUBJECT has too few semi-sync replicas",
-		Meaning: "Semi-sync is enabled but inactive, or fewer replicas can acknowledge than the policy requires.",
+		Meaning: "Semi-sync is enabled but inactive, or the policy requires more semi-sync replicas than are available.",
 		Remedy:  "Start the missing replicas.",
 		match:   notEnoughSemiSync,
 	},
@@ -133,8 +134,8 @@ var semiSyncProblems = []Problem{
 	},
 	{
 		Code: "ReplicaWaitsForAcknowledgement", Priority: broken, Title: "Semi-sync is blocking the applier on SUBJECT",
-		Meaning: "A replica is not applying transactions. Source-side semi-sync is enabled on it, so each of its commits " +
-			"waits for an acknowledgement.",
+		Meaning: "A replica is not applying transactions. Source-side semi-sync is enabled on the replica, so each commit " +
+			"on the replica waits for an acknowledgement.",
 		Remedy: "Set rpl_semi_sync_source_enabled (rpl_semi_sync_master_enabled) to OFF on the replica.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
@@ -142,8 +143,8 @@ var semiSyncProblems = []Problem{
 					return "", false
 				}
 				s := i.State.SemiSync
-				return fmt.Sprintf("replica %s is not applying transactions, because source-side semi-sync is enabled on it: it "+
-						"is waiting for %s and has %s",
+				return fmt.Sprintf("replica %s is not applying transactions, because it has source-side semi-sync enabled. Each "+
+						"commit waits for %s, but this server has %s",
 						i.Addr, phrase.Count(s.WaitCount, "acknowledgement"),
 						phrase.Count(s.Clients, "semi-sync replica")),
 					s.SourceEnabled && s.SourceActive && s.Waiting > 0 && s.Clients < max(s.WaitCount, 1)

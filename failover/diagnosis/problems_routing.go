@@ -60,8 +60,8 @@ var routingProblems = []Problem{
 	},
 	{
 		Code: "LeaderCannotSee", Priority: broken, Repaired: true, Title: "The leader cannot reach SUBJECT",
-		Meaning: "The leader cannot reach an instance that other sidecars can reach, so it cannot manage that instance. It " +
-			"transfers leadership to a sidecar with better connectivity.",
+		Meaning: "The leader cannot reach an instance that other sidecars can reach, so it cannot manage that instance. " +
+			"Remora transfers leadership to a sidecar with better connectivity.",
 		Remedy: "Check the network on the leader's host.",
 		match: func(f *facts.Facts) []hit {
 			var found []hit
@@ -91,8 +91,8 @@ var routingProblems = []Problem{
 	},
 	{
 		Code: "SidecarLogInRefused", Priority: serious, Repaired: true, Title: "Remora has a wrong password on SUBJECT",
-		Meaning: "One sidecar has a wrong password in its configuration. It cannot run a failover, so it transfers " +
-			"leadership if it is the leader.",
+		Meaning: "One sidecar has a wrong password in its configuration and cannot run a failover. If this sidecar is the " +
+			"leader, it transfers leadership.",
 		Remedy: "Correct the password on that sidecar, and restart the sidecar.",
 		match: func(f *facts.Facts) []hit {
 			var found []hit
@@ -135,8 +135,8 @@ var routingProblems = []Problem{
 	},
 	{
 		Code: "ProxyBehind", Priority: broken, Title: "ProxySQL on SUBJECT does not have the current route",
-		Meaning: "A ProxySQL does not have the current route. It may be hung, stopped, fenced or still applying the route, " +
-			"or its sidecar may not be reporting.",
+		Meaning: "A ProxySQL instance does not have the current route. ProxySQL may be hung, stopped, fenced or still " +
+			"applying the route, or its sidecar may not be reporting.",
 		Remedy: "If ProxySQL is hung, restart it. Otherwise check its admin address and password. See " +
 			"docs/operations.md#a-proxysql-that-does-not-answer.",
 		match: proxies(func(f *facts.Facts, p topology.Proxy) string {
@@ -153,12 +153,12 @@ var routingProblems = []Problem{
 				return fmt.Sprintf("the proxy on %s is not responding, so its routing is unknown; %s%s",
 					p.Node, describeProxyWait(f), phrase.Colon(p.Error))
 			case p.Hung && f.Snapshot.TakenAt.Sub(p.Seen) > f.Policy.Detection.MaxAge.D() && !p.LeaseExpired:
-				return fmt.Sprintf("the proxy on %s was not responding when its sidecar last reported (%s), so it may still "+
-					"route writes after the lease expires. Stop the proxy, then run `remora node confirm-fenced %s`; %s", p.Node, f.Ago(p.Seen), p.Node,
-					describeProxyWait(f))
+				return fmt.Sprintf("the proxy on %s was not responding when its sidecar last reported (%s), so the proxy may "+
+					"still route writes after the sidecar's lease expires. Stop the proxy, then run `remora node confirm-fenced "+
+					"%s`. Note: %s", p.Node, f.Ago(p.Seen), p.Node, describeProxyWait(f))
 			case p.Hung:
-				return fmt.Sprintf("the proxy on %s is not responding, so Remora cannot fence it; %s. To let Remora stop such a "+
-					"proxy, configure proxysql.fencing%s", p.Node, describeProxyWait(f), phrase.Colon(p.Error))
+				return fmt.Sprintf("the proxy on %s is not responding, so Remora cannot fence it; %s. Configure proxysql.fencing "+
+					"so that Remora can stop a proxy that does not respond%s", p.Node, describeProxyWait(f), phrase.Colon(p.Error))
 			case p.Seen.IsZero():
 				return fmt.Sprintf("the sidecar on %s has not reported to the current leader", p.Node)
 			case p.LeaseExpired:
@@ -172,7 +172,7 @@ var routingProblems = []Problem{
 	{
 		Code: "ProxyKills", Priority: serious, Title: "ProxySQL on SUBJECT can break semi-sync",
 		Command: "remora doctor --fix",
-		Meaning: "ProxySQL kills a running statement when its client disconnects. On MariaDB, this also ends the semi-sync " +
+		Meaning: "ProxySQL kills a running statement when the client disconnects. On MariaDB, this also ends the semi-sync " +
 			"wait of other sessions, so clients may see commits that no replica has received.",
 		Remedy: "Run `remora doctor --fix`, or run this in ProxySQL: " +
 			"SET mysql-kill_backend_connection_when_disconnect='false'; " +
@@ -194,7 +194,8 @@ var routingProblems = []Problem{
 			if len(p.Drift) == 0 || f.Case.Observed {
 				return ""
 			}
-			return fmt.Sprintf("another tool changed the proxy on %s, and Remora restored it: %s", p.Node, phrase.List(p.Drift))
+			return fmt.Sprintf("another tool changed the configuration of the proxy on %s, and Remora reverted these changes: "+
+				"%s", p.Node, phrase.List(p.Drift))
 		}),
 	},
 }
@@ -253,7 +254,7 @@ func sidecarAlone(f *facts.Facts) []hit {
 		}
 		found = append(found, hitAt(
 			i.Addr,
-			fmt.Sprintf("%s cannot reach %s, but others can", phrase.List(blamers), i.Addr),
+			fmt.Sprintf("%s cannot reach %s, but other sidecars can", phrase.List(blamers), i.Addr),
 			facts.ObserverEvidence(f, i)...,
 		))
 	}

@@ -75,13 +75,14 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "NoFailoverSupportStructureWarning", Priority: weak, Title: "SUBJECT {does|do} not use GTID positioning",
-		Meaning: "A replica does not use GTID positioning. If other replicas use it, Remora does not promote this replica.",
-		Remedy:  "Use MASTER_USE_GTID=slave_pos or SOURCE_AUTO_POSITION=1. See docs/operations.md#without-gtid.",
+		Meaning: "A replica does not use GTID positioning. If other replicas use GTID positioning, Remora does not promote " +
+			"this replica.",
+		Remedy: "Use MASTER_USE_GTID=slave_pos or SOURCE_AUTO_POSITION=1. See docs/operations.md#without-gtid.",
 		match: func(f *facts.Facts) []hit {
 			words := "Remora will not promote it"
 			if !f.UsesGTID {
-				words = "it can replicate from a new primary only if both servers stopped at the same position. Otherwise it " +
-					"must be cloned"
+				words = "after a failover, this replica can replicate from the new primary only if both stopped at the same " +
+					"position in the old primary's binary log. Otherwise the replica must be rebuilt with a clone"
 			}
 			return each(f.DirectReplicas, func(r *topology.Instance) (string, bool) {
 				return fmt.Sprintf("replica %s does not use GTID positioning: %s", r.Addr, words),
@@ -91,7 +92,7 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "MultiSourceReplica", Priority: Advice, Title: "SUBJECT {replicates|replicate} from several sources",
-		Meaning: "The instance replicates from several sources. Remora moves only the channel that belongs to this " +
+		Meaning: "The instance replicates from several sources. Remora repoints only the channel that belongs to this " +
 			"cluster, and promotes the instance only in a forced failover.",
 		Remedy: "If replication stops on this instance, repair it manually. See " +
 			"docs/operations.md#a-replica-with-several-sources.",
@@ -106,10 +107,11 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "ReplicaFiltered", Priority: Advice, Title: "SUBJECT {has|have} replication filters",
-		Meaning: "A replica filters out data that other replicas have. Remora routes no reads to it and promotes it only " +
-			"in a forced failover. If no other replica received a transaction, a failover is refused or loses that transaction.",
-		Remedy: "If the filters are intentional, add a rule with ignore: true to policy.servers, and disable semi-sync on " +
-			"the replica. Otherwise remove the filters and clone the replica.",
+		Meaning: "A replica filters out data that other replicas have. Remora routes no reads to this replica and promotes " +
+			"it only in a forced failover. If only this replica received a transaction, Remora either refuses the failover or " +
+			"loses that transaction.",
+		Remedy: "If the filters are intentional, add a rule with `ignore: true` for the replica to policy.servers, and " +
+			"disable semi-sync on the replica. Otherwise remove the filters and rebuild the replica with a clone.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				words := routing.DescribeOwnFilters(f, i)
@@ -160,10 +162,11 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "RepairFailing", Priority: broken,
-		Title:   "Remora cannot repair SUBJECT",
-		Meaning: "A repair has reached the limit in repair.attempts, or it requires manual action.",
-		Remedy:  "Check the server's error log, and fix the cause.",
-		match:   failing,
+		Title: "Remora cannot repair SUBJECT",
+		Meaning: "A repair has reached the maximum number of attempts (repair.attempts), or the problem requires manual " +
+			"action.",
+		Remedy: "Check the server's error log, and fix the cause.",
+		match:  failing,
 	},
 	{
 		Code: "PolicyMismatch", Priority: weak, Repaired: true,
@@ -249,8 +252,8 @@ func policyMismatch(f *facts.Facts) []hit {
 		if slow := repair.WrongHeartbeat(f, r); slow != "" {
 			add(r.Addr, "%s", slow)
 		} else if r.Fresh() && facts.ManagedBy(r) == "" && f.Snapshot.ChannelTo(r, f.PrimaryAddr).Heartbeat == 0 {
-			add(r.Addr, "Remora sees no replication heartbeats on replica %s, so detecting a frozen primary will take longer; "+
-				"run `remora doctor`", r.Addr)
+			add(r.Addr, "Remora sees no replication heartbeats on replica %s, so Remora will take longer to detect a hung "+
+				"primary; run `remora doctor`", r.Addr)
 		}
 	}
 	return found
@@ -262,10 +265,10 @@ func semiSyncMismatch(f *facts.Facts, add func(a topology.Addr, format string, a
 	switch {
 	case s.NoSource:
 		add(f.PrimaryAddr, "the policy requires semi-sync, but the rpl_semi_sync_source plugin is not installed on primary "+
-			"%s. Acknowledged transactions can be lost; run `remora doctor`", f.PrimaryAddr)
+			"%s. Committed transactions can be lost; run `remora doctor`", f.PrimaryAddr)
 	case !s.SourceEnabled:
-		add(f.PrimaryAddr, "the policy requires semi-sync, but it is disabled on primary %s. Acknowledged transactions can "+
-			"be lost", f.PrimaryAddr)
+		add(f.PrimaryAddr, "the policy requires semi-sync, but semi-sync is disabled on primary %s. Committed transactions "+
+			"can be lost", f.PrimaryAddr)
 	case !s.SourceActive:
 		add(f.PrimaryAddr, "primary %s is no longer waiting for acknowledgements, so committed transactions can be lost",
 			f.PrimaryAddr)
@@ -281,7 +284,7 @@ func semiSyncMismatch(f *facts.Facts, add func(a topology.Addr, format string, a
 		}
 	}
 	if words := promotion.UnknownReplicas(f, acknowledge, acknowledge); words != "" {
-		add(f.PrimaryAddr, "automatic failover is not possible: %s. To fix this: %s", words, promotion.RegisterReplica)
+		add(f.PrimaryAddr, "automatic failover is not possible: %s. Solution: %s", words, promotion.RegisterReplica)
 	}
 	for _, r := range f.DirectReplicas {
 		if why := repair.WhyNoAcknowledgements(f, r); why != "" {
@@ -307,15 +310,16 @@ func failing(f *facts.Facts) []hit {
 		if t == nil || !repair.IsExhausted(f, step) {
 			continue
 		}
-		words := fmt.Sprintf("%s was tried %s in %s, but the problem has returned: %s", step, phrase.Count(t.Count, "time"),
+		words := fmt.Sprintf("the repair \"%s\" was tried %s in %s, but the problem has returned: %s", step,
+			phrase.Count(t.Count, "time"),
 			phrase.Duration(t.Last.Sub(t.First)), step.Reason)
 		if t.Error != "" {
 			words = fmt.Sprintf("%s failed, tried %s in %s: %s", step, phrase.Count(t.Count, "time"),
 				phrase.Duration(t.Last.Sub(t.First)), t.Error)
 		}
 		if t.Solution != "" && !step.RetriesForever() {
-			words = fmt.Sprintf("%s cannot succeed: %s; Remora will not retry for %s, unless the cluster changes", step,
-				t.Error, phrase.Duration(t.First.Add(f.Policy.Repair.Window.D()).Sub(f.Snapshot.TakenAt)))
+			words = fmt.Sprintf("the repair \"%s\" cannot succeed: %s; Remora will wait %s before retrying, unless the "+
+				"cluster changes", step, t.Error, phrase.Duration(t.First.Add(f.Policy.Repair.Window.D()).Sub(f.Snapshot.TakenAt)))
 		} else if !step.RetriesForever() {
 			words += fmt.Sprintf("; Remora will retry in %s",
 				phrase.Duration(t.First.Add(f.Policy.Repair.Window.D()).Sub(f.Snapshot.TakenAt)))

@@ -21,8 +21,8 @@ var writerProblems = []Problem{
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				words := fmt.Sprintf("%s is writable, but %s is the primary", i.Addr, f.PrimaryAddr)
 				if last := f.Case.Last; last != nil && last.Intent.From == i.Addr && last.Intent.Code == "PrimaryCannotCommit" {
-					words += "; its commits were hanging before the failover, so setting read_only may also hang until its disk " +
-						"recovers"
+					words += "; commits on the old primary were hanging before the failover, so setting read_only there may also " +
+						"hang until the disk recovers"
 				}
 				return words, i.Fresh() && i.State.Writable() && !i.State.IsReplica()
 			})
@@ -43,7 +43,8 @@ var writerProblems = []Problem{
 		Code: "PrimaryBlocksWrites", Priority: urgent, Title: "Primary SUBJECT is blocking writes",
 		Meaning: "The primary is not read-only, but applications cannot write. The cause can be offline_mode, " +
 			"read-only transactions or a lock. A failover would not help.",
-		Remedy: "Remove the cause. If the cause is a lock, kill the session that holds the lock. This is often a backup.",
+		Remedy: "Remove the cause. If the cause is a lock, kill the session that holds the lock. That session often " +
+			"belongs to a backup.",
 		match: func(f *facts.Facts) []hit {
 			why := facts.RefusesWrites(f, f.Primary)
 			return hits(f.Case.Intent == nil && why != "" && f.Primary.State.Writable() &&
@@ -57,7 +58,7 @@ var writerProblems = []Problem{
 		Meaning: "A server rejects new connections from Remora's account. Existing connections still work, but Remora " +
 			"cannot promote or reconfigure this server.",
 		Remedy: "Fix the account on the server, or correct mysql.password on the sidecars. Remora retries the login at " +
-			"least every 5 minutes. To test it now, run `remora doctor`.",
+			"least once every 5 minutes. To test the login now, run `remora doctor`.",
 		match: func(f *facts.Facts) []hit {
 			if leaderIsWrong(f, ofServers) {
 				return nil // SidecarLogInRefused
@@ -74,8 +75,8 @@ var writerProblems = []Problem{
 	},
 	{
 		Code: "ReplicationLogInRefused", Priority: serious, Title: "The replication user cannot log in to SUBJECT",
-		Meaning: "A server rejects the replication account in Remora's configuration. Running replicas are not affected, " +
-			"but they could not connect to this server after a failover.",
+		Meaning: "A server rejects the replication account that is set in Remora's configuration. Running replicas are not " +
+			"affected, but they would not be able to connect to this server after a failover.",
 		Remedy: "Fix the account on the server, or correct mysql.replication_user and mysql.replication_password on the " +
 			"sidecars.",
 		match: func(f *facts.Facts) []hit {
@@ -88,11 +89,11 @@ var writerProblems = []Problem{
 				case t == nil || t.Replication == "":
 					return "", false
 				case i.Addr == f.PrimaryAddr:
-					return fmt.Sprintf("primary %s rejects the replication account, so replicas could not connect to a new primary: "+
-						"%s", i.Addr, t.Replication), true
+					return fmt.Sprintf("primary %s rejects the replication account, so replicas would not be able to connect to a "+
+						"new primary: %s", i.Addr, t.Replication), true
 				}
-				return fmt.Sprintf("%s rejects the replication account, so replicas could not connect to it after a failover: %s",
-					i.Addr, t.Replication), true
+				return fmt.Sprintf("%s rejects the replication account, so replicas would not be able to connect to this server "+
+					"after a failover: %s", i.Addr, t.Replication), true
 			})
 		},
 	},
@@ -105,9 +106,9 @@ var writerProblems = []Problem{
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				words := fmt.Sprintf("replica %s accepts writes", i.Addr)
 				if facts.MayBeForeignPrimary(f, i) {
-					words += fmt.Sprintf(" and has its own transactions. Remora leaves it unchanged because it may be the primary "+
-						"of another cluster. If so, exclude %s: add a rule with `ignore: true` to policy.servers. Otherwise run SET "+
-						"GLOBAL read_only=1 on it", i.Addr)
+					words += fmt.Sprintf(" and has its own transactions. Remora does not set it read-only, because it may be the "+
+						"primary of another cluster. If so, exclude %s: add a rule with `ignore: true` to policy.servers. Otherwise "+
+						"run SET GLOBAL read_only=1 on that server", i.Addr)
 				}
 				return words, i.Fresh() && i.State.Writable() && i.State.IsReplica()
 			})
@@ -116,9 +117,9 @@ var writerProblems = []Problem{
 	{
 		Code: "OldPrimaryDiverged", Priority: broken, Repaired: true, Title: "SUBJECT {has|have} diverged from the primary",
 		Command: "remora rejoin CLUSTER INSTANCE --discard --dry-run",
-		Meaning: "A detached instance has transactions that the primary does not have. Remora saves them as SQL and does " +
-			"not use the instance.",
-		Remedy: "Check whether the extra transactions can be reverted. If not, clone the instance. See " +
+		Meaning: "An instance that does not replicate from the primary has transactions that the primary does not have. " +
+			"Remora saves these transactions as SQL and does not use the instance.",
+		Remedy: "Check whether the extra transactions can be reverted. If not, rebuild the instance with a clone. See " +
 			"docs/operations.md#a-diverged-server.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
@@ -154,7 +155,7 @@ func ReadOnlyPrimary(f *facts.Facts) string {
 	words := fmt.Sprintf("primary %s is read-only (%s), so clients cannot write", f.PrimaryAddr,
 		ReadOnlyWords(f.Primary.State))
 	if why := repair.WhyNotOpen(f); why != "" {
-		return fmt.Sprintf("%s; Remora will not make it writable: %s", words, why)
+		return fmt.Sprintf("%s; Remora will not make the primary writable: %s", words, why)
 	}
 	return words + "; Remora is making it writable"
 }

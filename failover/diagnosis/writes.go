@@ -39,7 +39,7 @@ func NoRoute(f *facts.Facts) failover.Refusal {
 	if refusal != nil {
 		r.Message, r.Remedy = refusal.Message, refusal.Remedy
 	} else {
-		r.Message = fmt.Sprintf("the cluster has no primary yet; Remora is about to use %s", route.Writer)
+		r.Message = fmt.Sprintf("the cluster has no primary yet; Remora is about to use %s as the primary", route.Writer)
 	}
 	return r
 }
@@ -119,7 +119,7 @@ func writesToWritable(f *facts.Facts) failover.Writes {
 	if isFull {
 		return failover.Writes{Possible: failover.WritesPartly, Affected: "Clients that open a new connection",
 			Cause:  fmt.Sprintf("Primary %s has reached max_connections and is refusing new connections.", f.PrimaryAddr),
-			Remedy: "Find the client that is using the connections, or raise max_connections."}
+			Remedy: "Find the client that is using the most connections, or increase max_connections."}
 	}
 	return writesThroughProxies(f)
 }
@@ -215,8 +215,8 @@ func makePromotable(f *facts.Facts, no failover.Refusal) facts.Instruction {
 	case no.Rule != "sql_error" || src == nil:
 		return facts.Instruction{}
 	case src.SQLErrno == outOfOrder:
-		return facts.Instruct("If that is not possible, run %s on %s. The replica then applies its relay log despite its "+
-			"errant transactions.", apply, no.Subject).WithSQL(f, apply, no.Subject)
+		return facts.Instruct("If that is not possible, run %s on %s. The replica then applies its relay log despite the "+
+			"errant transactions. Enable gtid_strict_mode again afterwards.", apply, no.Subject).WithSQL(f, apply, no.Subject)
 	}
 	return facts.Instruct("If that is not possible, fix the replication error on %s, and start its SQL thread.",
 		no.Subject)
@@ -267,12 +267,13 @@ func writesUnread(f *facts.Facts) failover.Writes {
 	switch {
 	case isStuck(f) && outOfConnections(f):
 		w.Cause = fmt.Sprintf("Primary %s has reached max_connections%s.", f.PrimaryAddr, firstProbeError(f))
-		w.Remedy = "Find the client that is using the connections, or raise max_connections."
+		w.Remedy = "Find the client that is using the most connections, or increase max_connections."
 	case isStuck(f):
 		w.Cause = fmt.Sprintf("Primary %s responds, but Remora cannot query it%s.", f.PrimaryAddr, firstProbeError(f))
 		w.Remedy = stuckPrimaryAction(f)
 	case f.Primary != nil && f.Primary.Reach == topology.Down:
-		w.Cause = fmt.Sprintf("The sidecars cannot reach primary %s, but %s from it.", f.PrimaryAddr,
+		w.Cause = fmt.Sprintf("The sidecars cannot reach primary %s, but %s binary log events from the primary.",
+			f.PrimaryAddr,
 			ReceiversWords(f.Receivers(f.PrimaryAddr)))
 		w.Remedy = fmt.Sprintf("Check the network between the sidecars and %s.", f.PrimaryAddr)
 		if slices.ContainsFunc(f.Snapshot.Proxies, func(p topology.Proxy) bool {
@@ -282,7 +283,7 @@ func writesUnread(f *facts.Facts) failover.Writes {
 			w = withRemedy(w, facts.Instruction{Text: w.Remedy}.Else(forcedFailoverAdvice(f, "If that takes too long")))
 		}
 	case f.Primary != nil && f.Primary.Reach == topology.Partial:
-		w.Cause = fmt.Sprintf("%s cannot reach primary %s, and the other sidecars have not checked it recently.",
+		w.Cause = fmt.Sprintf("%s cannot reach primary %s, and the other sidecars have not checked the primary recently.",
 			phrase.List(facts.ObserversOfFailure(f, f.Primary)), f.PrimaryAddr)
 	}
 	return w
@@ -294,11 +295,11 @@ func manualOpening(f *facts.Facts) facts.Instruction {
 	opens := fmt.Sprintf("Remora will then make %s writable.", f.PrimaryAddr)
 	paused := facts.RefuseInactive(f) != nil
 	if paused {
-		opens = fmt.Sprintf("Remora will make %s writable when the pause ends.", f.PrimaryAddr)
+		opens = fmt.Sprintf("Remora will make %s writable when the cluster is no longer paused.", f.PrimaryAddr)
 	}
 	switch st := f.Primary.State; {
 	case f.Case.Observed:
-		return facts.Instruct("Use the tool that manages the cluster to make %s writable.", f.PrimaryAddr)
+		return facts.Instruct("Make %s writable with the tool that manages the cluster.", f.PrimaryAddr)
 	case paused && repair.WhyLeftReadOnly(f) == "":
 		return facts.InstructCommand(f.Case.Paused.Resume(f.Snapshot.Cluster),
 			"SET GLOBAL read_only=0 on %s, or run COMMAND.", f.PrimaryAddr)
@@ -356,7 +357,7 @@ func openingDespiteOthers(f *facts.Facts) facts.Instruction {
 		}
 	}
 	if f.Primary.State.Lost.Empty() && hasOnlyErrantAhead(f) {
-		return makeWritable(f, "If the primary does not need these transactions, run")
+		return makeWritable(f, "If the primary does not need the transactions that exist only on the replicas, run")
 	}
 	return facts.Instruction{}
 }
@@ -436,7 +437,8 @@ func whyNoAcknowledgement(f *facts.Facts) (causes []string, actions facts.Instru
 	add(broken, "An error stopped replication on %s.", "Fix replication on %s. The ReplicationBroken finding shows the "+
 		"error.")
 	add(away, "Remora cannot reach %s.", "Start %s.")
-	add(other, "%s is not receiving from the primary.", "Reconnect %s to the primary. See the findings for the cause.")
+	add(other, "Binary log events from the primary are not reaching %s.",
+		"Reconnect %s to the primary. See the findings for the cause.")
 	if len(stopped)+len(away) == 0 {
 		actions = actions.Then(restoreReplicaAction(f))
 	}
@@ -463,17 +465,17 @@ func restoreReplicaAction(f *facts.Facts) facts.Instruction {
 			continue
 		}
 		if repair.CloneWouldWait(f, i) {
-			return facts.Instruct("%s must be cloned, but that is not possible while commits are waiting. To allow writes "+
-				"without any replica,", i.Addr).Then(repair.ReleaseForClone(f))
+			return facts.Instruct("%s must be rebuilt with a clone, but cloning is not possible while commits are waiting for "+
+				"an acknowledgement. To allow writes without any replica,", i.Addr).Then(repair.ReleaseForClone(f))
 		}
 		clone := fmt.Sprintf("remora rejoin %s %s --clone", f.Snapshot.Cluster, i.Addr.ShellWord())
 		if _, no := repair.PlanRejoin(f.Case, failover.RejoinRequest{Instance: i.Addr, Clone: true}); no == nil {
-			return facts.InstructCommand(clone, "To replace all data on %s, run COMMAND.", i.Addr)
+			return facts.InstructCommand(clone, "To replace all data on %s with a clone, run COMMAND.", i.Addr)
 		}
 		if _, no := repair.PlanRejoin(f.Case,
 			failover.RejoinRequest{Instance: i.Addr, Clone: true, AllowDataLoss: true}); no == nil {
 			return facts.InstructCommand(clone+" --allow-data-loss",
-				"%s may have rows that the primary is missing, so back it up first. Then run COMMAND.", i.Addr)
+				"%s may have rows that the primary does not have, so back up the replica first. Then run COMMAND.", i.Addr)
 		}
 	}
 	return facts.Instruction{}
@@ -489,7 +491,8 @@ func newServerIDAction(f *facts.Facts, i *topology.Instance) facts.Instruction {
 	}
 	start := map[bool]string{true: "START SLAVE", false: "START REPLICA"}[i.State.Flavor == "mariadb"]
 	statement := fmt.Sprintf("SET GLOBAL server_id=%d; %s", id, start)
-	return facts.Instruct("Run %s on %s, and also update its option file.", statement, i.Addr).WithSQL(f, statement,
+	return facts.Instruct("Run %s on %s, and also set the new server_id in that server's option file.", statement,
+		i.Addr).WithSQL(f, statement,
 		i.Addr)
 }
 

@@ -76,14 +76,14 @@ func RepointAt(f *Facts, a, source topology.Addr, at, stands topology.Coordinate
 	return failover.Step{
 		Act: failover.Repoint, Target: a, Source: source, Position: at, CurrentPosition: stands, SemiSync: ReplicaSemiSync(f,
 			f.Snapshot.Instance(a)), Optional: true,
-		Reason: fmt.Sprintf("%s is at the position that matches %[3]s in the binary log of %[2]s", a, source, at),
+		Reason: fmt.Sprintf("the replication position of %s corresponds to %[3]s in the binary log of %[2]s", a, source, at),
 	}
 }
 
 // DescribeMissedAnchor says why a replica cannot follow the new primary of a recovery.
 func DescribeMissedAnchor(stands topology.Coordinates, in *failover.Intent) string {
-	return fmt.Sprintf("it is at position %s in the binary log of %s, but %s was promoted at position %s. Without GTID, "+
-		"the positions must be equal, so it must be cloned", stands, in.From, in.Anchor.Target, in.Anchor.Source)
+	return fmt.Sprintf("the replica is at position %s in the binary log of %s, but %s was promoted at position %s. "+
+		"Without GTID, the positions must be equal, so the replica must be rebuilt with a clone", stands, in.From, in.Anchor.Target, in.Anchor.Source)
 }
 
 // Received is everything that has arrived at an instance, executed or not.

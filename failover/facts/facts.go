@@ -163,7 +163,7 @@ func DescribeUnfinishedClone(f *Facts, a topology.Addr) string {
 	if x == nil {
 		return ""
 	}
-	return fmt.Sprintf("a clone of %s from %s started %s and has not finished, so Remora assumes that the data is "+
+	return fmt.Sprintf("cloning to %s from %s started %s and has not finished, so Remora assumes that the data is "+
 		"incomplete", a, x.Donor, f.Ago(x.Since))
 }
 

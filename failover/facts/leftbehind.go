@@ -52,7 +52,8 @@ func KeepWaitingForReplicas(f *Facts, i *topology.Instance, nodes []string) (fai
 	unmet := plan.Unmet(i.State)
 	return failover.Step{
 		Act: failover.SetSemiSync, Target: i.Addr, SemiSync: plan,
-		Reason: fmt.Sprintf("%s, and %s would commit these writes if someone made it writable: %s", ServedWords(nodes),
+		Reason: fmt.Sprintf("%s, and %s would commit these writes if someone made it writable. Current settings: %s",
+			ServedWords(nodes),
 			i.Addr,
 			unmet),
 	}, unmet != "" && f.Policy.SemiSync.Manage && !i.State.SemiSync.NoSource && !i.State.IsReplica()
@@ -82,10 +83,10 @@ func ServedWords(nodes []string) string {
 // it.
 func CloseProxiesAdvice(nodes []string) string {
 	words := "wait until each proxy has the new route or its lease expires. If a proxy is not responding, stop it. If " +
-		"its sidecar is also not reporting, run"
+		"that proxy's sidecar is also not reporting, run"
 	if len(nodes) == 1 {
 		words = "wait until the proxy has the new route or its lease expires. If the proxy is not responding, stop it. If " +
-			"its sidecar is also not reporting, run"
+			"the proxy's sidecar is also not reporting, run"
 	}
 	for n, node := range nodes {
 		words += phrase.When(n > 0, " and") + fmt.Sprintf(" `remora node confirm-fenced %s`", node)

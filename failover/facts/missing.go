@@ -23,7 +23,7 @@ func DescribeMissingData(f *Facts, a topology.Addr) string {
 	}
 	switch h := heartbeatOf(f, a); {
 	case h != nil && h.Missing > 0:
-		return fmt.Sprintf("%s has skipped transactions: it is missing %s, although its GTID set is complete", a,
+		return fmt.Sprintf("%s has skipped transactions: its GTID set is complete, but its data is missing %s", a,
 			phrase.Plural(int(min(h.Missing, 1<<30)), "heartbeat", "heartbeats"))
 	case HasIDOfPrimary(f, i):
 		return fmt.Sprintf("%s has the same server_id as primary %s, so it skips the primary's transactions", a,
@@ -36,7 +36,8 @@ func DescribeMissingData(f *Facts, a topology.Addr) string {
 func DescribeForgotten(i *topology.Instance) string {
 	src := i.State.Source()
 	return phrase.When(src != nil && src.Forgotten,
-		"%s has applied transactions that are missing from its GTID set, so its history was reset or its data was deleted", i.Addr)
+		"%s previously applied transactions that are now missing from its GTID set. This means that its GTID history was "+
+			"reset or its data was deleted", i.Addr)
 }
 
 // HasIDOfPrimary says that another instance has the server_id of the primary.
@@ -55,13 +56,15 @@ func WouldDisconnect(f *Facts, i *topology.Instance, source topology.Addr) strin
 	for _, r := range f.ReplicasOf(source) {
 		if r != i && r.Fresh() && f.Snapshot.ChannelTo(r, source).IO != topology.ThreadNo && i.State.ID() != "" &&
 			r.State.ID() == i.State.ID() {
-			return fmt.Sprintf("%s has the same server ID as replica %s, so they would disconnect each other", i.Addr, r.Addr)
+			return fmt.Sprintf("%s has the same server ID as replica %s, so the two servers would disconnect each other from "+
+				"the source", i.Addr, r.Addr)
 		}
 	}
 	return ""
 }
 
-// relatedDrops is how long after a drop on the primary the same drop on a replica may be its result.
+// relatedDrops is how long after a drop on the primary the same drop on a replica may be
+// its result.
 const relatedDrops = 10 * time.Minute
 
 // describeDroppedDatabase names a database that has disappeared from a replica but not from the
@@ -153,8 +156,9 @@ func RefuseUnread(f *Facts) (list []failover.Refusal) {
 	for _, i := range f.Under(f.PrimaryAddr) {
 		if !i.Fresh() {
 			list = append(list, failover.Refusal{Rule: "known_loss", Subject: i.Addr, Overridable: true,
-				Message: fmt.Sprintf("%s is unavailable, and it may have more of the transactions that the primary lost", i.Addr),
-				Remedy:  fmt.Sprintf("start %s", i.Addr)})
+				Message: fmt.Sprintf("%s is unavailable, and it may be the only replica with some of the transactions that the "+
+					"primary lost", i.Addr),
+				Remedy: fmt.Sprintf("start %s", i.Addr)})
 		}
 	}
 	return list

@@ -28,11 +28,11 @@ type replicationError struct {
 // Advice for several errors.
 const (
 	adviseData = "the replica's data differs from the source's. Compare the row on both servers, then fix the row or " +
-		"clone the replica. Do not just skip the transaction"
+		"rebuild the replica with a clone. Do not just skip the transaction"
 	adviseSchema = "the replica's schema differs from the source's. Compare the table on both servers, then fix the " +
-		"table or clone the replica"
+		"table or rebuild the replica with a clone"
 	adviseLogin = "check the replication account on the source: its host, privileges and TLS settings"
-	adviseSpace = "if the error recurs, free some disk space on that server"
+	adviseSpace = "if the error recurs, free some disk space on the replica"
 	adviseSetup = "check the server's error log, and configure replication again"
 	adviseTwin  = "give each server a unique server_id and server_uuid (auto.cnf), then start replication"
 	adviseRoom  = "raise the limit named in the error on both servers, then start replication"
@@ -101,7 +101,7 @@ var ReplicationErrors = map[int]replicationError{
 	1060: {ByHand, "the column already exists", adviseSchema},
 	1091: {ByHand, "the column or key does not exist", adviseSchema},
 	1146: {ByHand, "the table does not exist", adviseSchema},
-	1396: {ByHand, "an account already exists or does not exist", adviseSchema},
+	1396: {ByHand, "the account to create already exists, or the account to change does not exist", adviseSchema},
 	1666: {ByHand, "the source uses binlog_format ROW but the replica uses STATEMENT",
 		"set binlog_format=ROW on the replica, then start replication"},
 	1535: {ByHand, "the tables differ", adviseSchema},
@@ -110,27 +110,27 @@ var ReplicationErrors = map[int]replicationError{
 	// The GTID sets or binary logs do not match.
 	1236: {AwaitIt, "the source cannot send the next transaction",
 		"the source's binary logs were purged, or the GTID histories of the two servers differ (see the error message); " +
-			"clone the replica"},
-	1590: {ByHand, "the source logged an incident event", "events are missing from the source's binary log, so clone " +
-		"the replica"},
+			"rebuild the replica with a clone"},
+	1590: {ByHand, "the source logged an incident event", "events are missing from the source's binary log, so rebuild " +
+		"the replica with a clone"},
 	1950: {ByHand, "a GTID is out of order", "someone wrote directly to the replica; see " +
 		"docs/operations.md#a-diverged-server"},
 	1951: {ByHand, "the replica's position is not in the source's binary log", "the GTID histories of the source and " +
-		"the replica differ, so clone the replica"},
+		"the replica differ, so rebuild the replica with a clone"},
 	1955: {AwaitIt, "the replica's position is not in the source's binary log", "the GTID histories of the source and " +
-		"the replica differ, so clone the replica"},
+		"the replica differ, so rebuild the replica with a clone"},
 	13114: {AwaitIt, "the source cannot send the next transaction",
 		"the source's binary logs were purged, or the GTID histories of the two servers differ (see the error message); " +
-			"clone the replica"},
-	13119: {ByHand, "the source logged an incident event", "events are missing from the source's binary log, so clone " +
-		"the replica"},
+			"rebuild the replica with a clone"},
+	13119: {ByHand, "the source logged an incident event", "events are missing from the source's binary log, so rebuild " +
+		"the replica with a clone"},
 
 	// The configuration is wrong.
 	1044: {ByHand, "the source denied access", adviseLogin},
 	1045: {ByHand, "the source denied access", adviseLogin},
-	1129: {ByHand, "the source has blocked this host",
+	1129: {ByHand, "the source has blocked the replica's host",
 		"FLUSH LOCAL HOSTS on the source (MySQL: TRUNCATE TABLE performance_schema.host_cache)"},
-	1130: {ByHand, "the source does not allow connections from this host", adviseLogin},
+	1130: {ByHand, "the source does not allow connections from the replica's host", adviseLogin},
 	1142: {ByHand, "a privilege is missing", adviseLogin},
 	1153: {ByHand, "an event is larger than max_allowed_packet", adviseRoom},
 	1197: {ByHand, "a transaction is larger than max_binlog_cache_size", adviseRoom},
@@ -185,7 +185,7 @@ var Unsent = []struct {
 	{"max_allowed_packet", replicationError{ByHand, "an event is larger than max_allowed_packet", adviseRoom}},
 	{"same server_uuid/server_id", replicationError{ByHand, "another replica has the same server ID or UUID", adviseTwin}},
 	{"GTID_MODE", replicationError{ByHand, "the source's gtid_mode is not ON",
-		"set gtid_mode on the source, then start replication"}},
+		"set gtid_mode to ON on the source, then start replication"}},
 }
 
 // StoppedBy lists the errors of the stopped threads of a channel, the worst first; none if both run

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-var errPosition = errors.New("is neither domain-server-sequence nor uuid:intervals")
+var errPosition = errors.New("expected the format domain-server-sequence or uuid:intervals")
 
 // addMariaDB reads one entry: domain-server-sequence, which means all numbers up to that sequence,
 // or a range, domain-server-(first..last) or domain-server-(only).

@@ -41,18 +41,18 @@ func TestParseMariaDB(t *testing.T) {
 
 func TestParseMariaDBErrors(t *testing.T) {
 	for _, tt := range []struct{ name, in, want string }{
-		{"a word", "0-1-1,what", `gtid set: "what": is neither domain-server-sequence nor uuid:intervals`},
-		{"two parts", "0-1", `is neither domain-server-sequence`},
+		{"a word", "0-1-1,what", `gtid set: "what": expected the format domain-server-sequence or uuid:intervals`},
+		{"two parts", "0-1", `expected the format domain-server-sequence`},
 		{"a hyphen too many", "0-1-2-3", `expected a comma before "-3"`},
 		{"no sequence", "0-1-", `expected a number at the end`},
-		{"no domain", "-1-5", `is neither domain-server-sequence`},
-		{"no server", "0--5", `is neither domain-server-sequence`},
+		{"no domain", "-1-5", `expected the format domain-server-sequence`},
+		{"no server", "0--5", `expected the format domain-server-sequence`},
 		{"a wide domain", "4294967296-1-1", `domain: number 4294967296 is above 4294967295`},
 		{"a wide server", "1-4294967296-1", `server: number 4294967296 is above 4294967295`},
 		{"a wide sequence", "0-1-18446744073709551616", `number 18446744073709551616 is above 18446744073709551615`},
 		{"sequence zero", "0-1-0", `"0-1-0": transaction numbers start at 1, not 0`},
 		{"a negative sequence", "0-1--5", `expected a number before "-5"`},
-		{"white space inside", "0 - 1 - 5", `is neither domain-server-sequence`},
+		{"white space inside", "0 - 1 - 5", `expected the format domain-server-sequence`},
 		{"a range backwards", "0-1-(9..5)", `"0-1-(9..5)": range 9..5 runs backwards`},
 		{"a range from zero", "0-1-(0..5)", `transaction numbers start at 1, not 0`},
 		{"an open range", "0-1-(5..9", `missing ")" in range`},

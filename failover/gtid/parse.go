@@ -67,7 +67,7 @@ const textLimit = 4 << 20
 
 func parse(s string, add func(b *builder, entry string) error) (Set, error) {
 	if len(s) > textLimit {
-		return Set{}, fmt.Errorf("gtid set: %d bytes exceeds the limit of %d", len(s), textLimit)
+		return Set{}, fmt.Errorf("GTID set is too long: %d bytes (limit: %d bytes)", len(s), textLimit)
 	}
 	entries := min(strings.Count(s, ",")+1, 1024) // a guess: absurd input must not reserve memory
 	b := builder{parts: make([]part, 0, entries), spans: make([]span, 0, entries)}

@@ -72,8 +72,8 @@ const joinWait = policy.Duration(2e9)
 // WrongSourceReason completes a finding with the reason why Remora does not move a replica.
 func WrongSourceReason(f *facts.Facts, i *topology.Instance) string {
 	if f.Primary.Fresh() && facts.RefusesRows(f.Primary.State, i.State) {
-		return fmt.Sprintf(": it uses binlog_format STATEMENT and cannot apply row events from primary %s; set "+
-			"binlog_format=ROW on it", f.PrimaryAddr)
+		return fmt.Sprintf(": the replica uses binlog_format STATEMENT and cannot apply row events from primary %s; set "+
+			"binlog_format=ROW on the replica", f.PrimaryAddr)
 	}
 	if f.UsesGTID {
 		return ""
@@ -89,11 +89,11 @@ func (p *Planner) locate(source topology.Addr, wait policy.Duration) {
 	if p.anchored() {
 		return
 	}
-	why := fmt.Sprintf("%s must apply its relay log, so that the other replicas can continue from its final position",
-		p.target)
+	why := fmt.Sprintf("%s must apply its relay log, so that the other replicas can continue from the position that it "+
+		"reaches", p.target)
 	if source != "" {
-		why = fmt.Sprintf("%s must apply all transactions from %s, so that the other replicas can continue from its final "+
-			"position", p.target, source)
+		why = fmt.Sprintf("%s must apply all transactions from %s, so that the other replicas can continue from the "+
+			"position that it reaches", p.target, source)
 	}
 	p.add(failover.Step{Act: failover.Locate, Target: p.target, Source: source, Wait: wait, BlocksWrites: source == "",
 		Reason: why})

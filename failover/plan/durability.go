@@ -61,7 +61,7 @@ func stopStep(p *Planner, i *topology.Instance) (failover.Step, bool) {
 	return failover.Step{
 		Act: failover.StopReceiving, Target: i.Addr, Source: source,
 		Wait: policy.Duration(failover.StopReceiving.Info().Limit), Optional: true,
-		Reason: fmt.Sprintf("%s no longer acknowledges writes from %s", i.Addr, p.In.From),
+		Reason: fmt.Sprintf("%s must stop acknowledging writes from %s", i.Addr, p.In.From),
 	}, true
 }
 
@@ -77,15 +77,15 @@ func mayCommit(p *Planner) string {
 	}
 	switch s := ref.SemiSync; {
 	case !s.SourceEnabled || !s.SourceActive:
-		return "semi-sync was off when it was last seen"
+		return "semi-sync was off when the old primary was last seen"
 	case !s.Timeout.Endless():
 		return fmt.Sprintf("it waits only %s for an acknowledgement", s.Timeout)
 	case !s.WaitsWithoutReplicas:
 		return "it does not wait for acknowledgements when too few replicas are connected"
 	case p.Policy.SemiSync.Manage && p.Policy.SemiSync.Blocked == policy.BlockedDegrade:
-		return "its number of required acknowledgements may have been lowered since it was last seen"
+		return "Remora may have lowered the number of required acknowledgements since the old primary was last seen"
 	case s.WaitCount < want:
-		return fmt.Sprintf("its number of required acknowledgements is %d instead of %d", s.WaitCount, want)
+		return fmt.Sprintf("its semi-sync wait count is %d, but the policy requires %d", s.WaitCount, want)
 	}
 	might, unknown := mightAcknowledge(p, ref)
 	if len(might)+unknown < ref.SemiSync.WaitCount {
@@ -133,7 +133,7 @@ func proxiesToAwait(p *Planner) (nodes []string, why string) {
 	if len(missing) == 0 {
 		return nil, ""
 	}
-	words := fmt.Sprintf("%s must stop receiving writes from %s", p.In.From, phrase.List(missing))
+	words := fmt.Sprintf("%s must stop receiving writes from the proxies on %s", p.In.From, phrase.List(missing))
 	switch {
 	case p.Policy.Durability != policy.SemiSync || !p.takeOver:
 		return missing, words
@@ -151,5 +151,5 @@ func proxiesToAwait(p *Planner) (nodes []string, why string) {
 			nodes = append(nodes, x.Node)
 		}
 	}
-	return nodes, fmt.Sprintf("%s must stop receiving writes from %s", p.In.From, phrase.List(nodes))
+	return nodes, fmt.Sprintf("%s must stop receiving writes from the proxies on %s", p.In.From, phrase.List(nodes))
 }

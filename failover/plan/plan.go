@@ -124,8 +124,8 @@ func (p *Planner) promote() {
 	}
 	why := fmt.Sprintf("%s takes over from %s", p.target, p.In.From)
 	if missing := p.missing(); p.takeOver && len(missing) > 0 && !p.planned(failover.CloseProxies, "") {
-		why += fmt.Sprintf("; %s did not confirm this, but %s no longer has enough semi-sync replicas to commit a "+
-			"transaction", phrase.List(missing), p.In.From)
+		why += fmt.Sprintf("; the proxies on %s have not confirmed that they stopped sending writes, but %s no longer has "+
+			"enough semi-sync replicas to commit a transaction", phrase.List(missing), p.In.From)
 	}
 	step := failover.Step{Act: failover.Promote, Target: p.target, SemiSync: plan, Events: eventsOf(p, p.In.From),
 		Reason: why}
@@ -226,7 +226,7 @@ func (p *Planner) afterRoute() {
 	switch to := p.Snapshot.Instance(p.In.To); {
 	case p.Routed() && p.Dead(p.In.To):
 		p.add(failover.Step{Act: failover.Conclude, Target: p.target,
-			Reason: cutShort(p.In) + "; the next failover will replace it"})
+			Reason: cutShort(p.In) + "; the next failover will choose another primary"})
 		return
 	case p.Routed() && !to.Fresh() && patient:
 		// Check first whether the new primary is alive, so that its death still counts as part of this

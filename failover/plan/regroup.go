@@ -174,9 +174,10 @@ func moveSteps(p *Planner, a topology.Addr) (stop, wait, move []failover.Step) {
 	case src != nil && src.IO == topology.ThreadNo && src.IOError == "" && src.SQLError == "":
 		return nil, nil, move // it has the new source, but replication did not start
 	case src != nil:
-		return nil, []failover.Step{waitStep(p, fmt.Sprintf("%s is not receiving from %s yet", a, p.In.To))}, nil
+		return nil, []failover.Step{waitStep(p, fmt.Sprintf("%s is not receiving events from %s yet", a, p.In.To))}, nil
 	case old == nil || p.LeftAlone(r) || old.SQLError != "" || old.IO == topology.ThreadNo && old.IOError != "":
-		return nil, []failover.Step{waitStep(p, fmt.Sprintf("the status of %s has changed since it was selected", a))}, nil
+		return nil, []failover.Step{waitStep(p, fmt.Sprintf("the status of %s has changed since Remora selected this "+
+			"replica for repointing", a))}, nil
 	case old.IO != topology.ThreadNo || facts.IsUnsettled(p.Facts, r):
 		stop = []failover.Step{{
 			Act: failover.StopReceiving, Target: a, Source: old.Addr, Wait: policy.Duration(failover.StopReceiving.Info().Limit),
@@ -200,7 +201,7 @@ func levelReplicas(p *Planner, r, to *topology.Instance) []failover.Step {
 	}
 	return []failover.Step{{
 		Act: failover.CatchUp, Target: behind, Until: all, Wait: policy.Duration(time.Second), Optional: true,
-		Reason: fmt.Sprintf("%s and %s must apply all transactions that %s has received before Remora repoints that replica",
+		Reason: fmt.Sprintf("%s and %s must apply all transactions received by %s, so that this replica can be repointed",
 			to.Addr, r.Addr, r.Addr),
 	}}
 }

@@ -63,7 +63,8 @@ func (c *ClonePolicy) validate(bad func(key string, value any, allowed string)) 
 	for _, m := range clonePlaceholder.FindAllStringSubmatch(c.Command, -1) {
 		if _, ok := known[m[2]]; !ok {
 			bad("clone.command", fmt.Sprintf("{%s}", m[2]),
-				"one of {cluster} {instance} {instanceHost} {instancePort}, or the same forms of {donor} and {primary}")
+				"{cluster}, {instance}, {donor} or {primary}; the last three also accept the suffix Host or Port, as in "+
+					"{instanceHost}")
 		}
 	}
 }

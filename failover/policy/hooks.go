@@ -106,8 +106,8 @@ func (h *Hooks) validate(bad func(key string, value any, allowed string)) {
 				bad(at+".command", `""`, "a line for /bin/sh")
 			}
 			if hook.MayFail && !slices.Contains([]HookPoint{BeforeFailover, BeforeSwitchover}, p) {
-				bad(at+".may_fail", true, "this option only on hooks that run before a failover or switchover, because Remora "+
-					"ignores the result of other hooks")
+				bad(at+".may_fail", true, "false, because Remora checks the result only for hooks that run before a failover or "+
+					"switchover")
 			}
 		}
 	}

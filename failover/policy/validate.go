@@ -29,8 +29,8 @@ func (p *Policy) Validate() error {
 		bad("detection.failure_threshold", det.FailureThreshold, "at least 1")
 	}
 	if det.MissedHeartbeats < 1 {
-		bad("detection.missed_heartbeats", det.MissedHeartbeats, "at least 1, because a replica normally receives nothing "+
-			"between two heartbeats")
+		bad("detection.missed_heartbeats", det.MissedHeartbeats, "at least 1, because it is normal for a replica to "+
+			"receive nothing between two heartbeats")
 	}
 	if least := det.Interval + det.Timeout; det.MaxAge < least {
 		bad("detection.max_age", det.MaxAge,
@@ -84,7 +84,8 @@ func (h *Heartbeat) validate(bad func(key string, value any, allowed string)) {
 		bad("heartbeat.interval", h.Interval, "at least 100ms, or 0s to disable heartbeats")
 	}
 	if h.FailoverAfter != 0 && h.FailoverAfter.D() < 5*time.Second {
-		bad("heartbeat.failover_after", h.FailoverAfter, "at least 5s, or 0s to disable this failover")
+		bad("heartbeat.failover_after", h.FailoverAfter, "at least 5s, or 0s to disable failover when the primary cannot "+
+			"commit")
 	}
 	if words := strings.Fields(h.LagQuery); h.LagQuery != "" &&
 		(len(words) == 0 || !strings.EqualFold(words[0], "SELECT") || strings.Contains(h.LagQuery, ";")) {

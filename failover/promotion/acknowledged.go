@@ -24,14 +24,14 @@ func mayHaveReleasedCommits(f *facts.Facts) string {
 	}
 	ended := slices.ContainsFunc(f.Primary.Views, func(v topology.View) bool { return v.Reach == topology.Refused })
 	return phrase.When(ended, "commits on primary %s were waiting for acknowledgements when it stopped. During a "+
-		"shutdown, MySQL reports such commits as successful", f.PrimaryAddr)
+		"shutdown, MySQL reports such commits as successful even without an acknowledgement", f.PrimaryAddr)
 }
 
 // changeOf says what ends a refusal that another instance causes.
 func changeOf(q Criteria) string {
 	if q.Open {
-		return "start that server. To accept the loss of its transactions instead, add a rule with ignore: true to " +
-			"policy.servers"
+		return "start that server. To accept the loss of its transactions instead, add a rule for that server with ignore: " +
+			"true to policy.servers"
 	}
 	return "start the other instance"
 }
@@ -148,8 +148,8 @@ func requiredAcknowledgements(f *facts.Facts) int {
 
 // RegisterReplica is the action for replicas that the cluster does not know.
 const RegisterReplica = "if this client is a binary log consumer, disable semi-sync for it. If it is a replica, set " +
-	"its report_host and restart it. If another cluster lists it, run `remora forget` there. To exclude it, add a rule " +
-	"with ignore: true to policy.servers"
+	"its report_host and restart it. If it is listed in another cluster, run `remora forget` for that cluster. To " +
+	"ignore the client, add a rule for it with ignore: true to policy.servers"
 
 // refuseLoss guarantees durability: semi_sync, which means that no acknowledged transaction is
 // lost. Each commit was acknowledged by WaitCount replicas. So of n replicas that may have
@@ -181,8 +181,8 @@ func (ch *Choice) refuseLoss() {
 	}
 	start := fmt.Sprintf("start primary %s", ch.PrimaryAddr)
 	if ch.Request.Open {
-		start = fmt.Sprintf("start primary %s. To accept the loss of its transactions instead, add a rule with ignore: "+
-			"true to policy.servers", ch.PrimaryAddr)
+		start = fmt.Sprintf("start primary %s. To accept the loss of its transactions instead, add a rule for that server "+
+			"with ignore: true to policy.servers", ch.PrimaryAddr)
 	}
 	change := changeOf(ch.Request)
 	if ch.Unread == ch.PrimaryAddr { // a relay log is lost, and only the primary has it all
@@ -233,15 +233,15 @@ func (ch *Choice) refuseUnsure(refuse func(sentence, change string), start strin
 	}
 	if len(v.unapplied) > 0 {
 		ch.Unread = v.unapplied[0]
-		refuse(fmt.Sprintf("acknowledged transactions may be lost: without GTID positioning, Remora cannot tell what the "+
-			"relay log on %s contains until it is applied", topology.JoinAddrs(v.unapplied)),
+		refuse(fmt.Sprintf("acknowledged transactions may be lost: without GTID positioning, Remora cannot tell which "+
+			"transactions %s has received until the relay log is applied", topology.JoinAddrs(v.unapplied)),
 			"wait for the relay log to be applied, and start the SQL thread if it is stopped")
 	}
 	if len(v.restarted) > 0 {
 		ch.Unread = ch.PrimaryAddr
 		refuse(fmt.Sprintf("acknowledged transactions may be lost: %s restarted around or after the time when primary %s "+
-			"was last seen (%s). A restart can discard the relay log. Only %d of %d semi-sync replicas did not restart, but "+
-			"%d are required",
+			"was last seen (%s). A restart can discard the relay log. Only %d of %d semi-sync replicas are reachable and did "+
+			"not restart, but %d are required",
 			topology.JoinAddrs(v.restarted), ch.PrimaryAddr, ch.Ago(primaryReadAt(ch.Facts)), len(v.read), v.all(), need), start)
 	}
 }
@@ -273,7 +273,7 @@ func (ch *Choice) lacking() string {
 		return ""
 	}
 	rest := ch.final().Missing(known)
-	words := fmt.Sprintf("%s is missing %s that primary %s had executed when it was last seen (%s): %s",
+	words := fmt.Sprintf("%s is missing %s that primary %s (last seen %s) had executed: %s",
 		ch.Best.Addr(), rest.Amount(), ch.PrimaryAddr, ch.Ago(ch.Primary.ReadAt), rest)
 	if ref != nil && !waits {
 		words += "; semi-sync was off on the primary"
@@ -347,8 +347,8 @@ func (ch *Choice) awaitMore() {
 		ch.Wait = true
 		ch.Refusals = append(ch.Refusals, failover.Refusal{
 			Rule: "known_loss", Subject: i.Addr, Overridable: true,
-			Message: fmt.Sprintf("%s has just started and is missing %s that %s had (last seen %s); Remora will wait for %s "+
-				"for another %s: %s",
+			Message: fmt.Sprintf("%s has just started and is missing %s that %s had (last seen %s). Remora will wait for %s "+
+				"to return (%s left). Missing transactions: %s",
 				ch.Best.Addr(), rest.Amount(), i.Addr, ch.Ago(i.ReadAt), i.Addr, phrase.Duration(left), rest),
 			Remedy: fmt.Sprintf("start %s, or wait", i.Addr),
 		})

@@ -172,7 +172,7 @@ func (s *selection) describe(x *Candidate) failover.Candidate {
 	}
 	c.Rank = append(c.Rank, "version "+x.St.Version)
 	if len(x.lost) > 0 {
-		c.Rank = append(c.Rank, topology.JoinAddrs(x.lost)+" could not replicate from it")
+		c.Rank = append(c.Rank, topology.JoinAddrs(x.lost)+" would not be able to replicate from this candidate")
 	}
 	if x.lagKnown {
 		c.Rank = append(c.Rank, "lag "+phrase.Duration(x.lag))

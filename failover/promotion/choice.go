@@ -124,7 +124,7 @@ func divergence(a, b *Candidate) string {
 		}
 		return x.Counted // positions in different logs cannot be subtracted
 	}
-	return fmt.Sprintf("%s and %s have diverged: only %s has %s, only %s has %s", a.Addr(), b.Addr(),
+	return fmt.Sprintf("%s and %s have diverged: only %s has %s, and only %s has %s", a.Addr(), b.Addr(),
 		a.Addr(), only(a, b), b.Addr(), only(b, a))
 }
 
@@ -140,13 +140,13 @@ func (ch *Choice) refuseNobody() {
 		case target == ch.PrimaryAddr:
 			sentence = fmt.Sprintf("%s is already the primary", target)
 		case ch.Policy.Server(target).Ignore:
-			sentence = fmt.Sprintf("%s is excluded by a server rule", target)
+			sentence = fmt.Sprintf("%s is excluded by a rule in policy.servers", target)
 		}
 		ch.Refusals = append(ch.Refusals, failover.Refusal{Rule: "target", Subject: target, Message: sentence,
 			Remedy: "choose one of the primary's replicas"})
 		return
 	}
-	change := "start a replica, or restore the sidecars' access to one"
+	change := "start a replica, or make sure that the sidecars can connect to a replica"
 	if len(ch.All) > 0 {
 		change = "see the reasons listed for each instance"
 	}

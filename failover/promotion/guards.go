@@ -17,7 +17,7 @@ func FailoverGuards(f *facts.Facts) []failover.Refusal {
 		list = append(list, failover.Refusal{
 			Rule: "member", Subject: f.PrimaryAddr, Message: fmt.Sprintf("%s is managed by %s, which elects its own primary",
 				f.PrimaryAddr, m),
-			Remedy: "use the tools for that cluster type",
+			Remedy: "change the primary with the Group Replication or Galera tools",
 		})
 	}
 	if r := facts.RefuseInactive(f); r != nil {
@@ -25,9 +25,12 @@ func FailoverGuards(f *facts.Facts) []failover.Refusal {
 	}
 	if f.Policy.Failover != policy.Automatic {
 		list = append(list, failover.Refusal{
-			Rule: "manual", Subject: f.PrimaryAddr, Message: fmt.Sprintf("the policy for cluster %s is set to failover: %s", f.Snapshot.Cluster,
+			Rule: "manual", Subject: f.PrimaryAddr, Message: fmt.Sprintf("the policy for cluster %s has the setting "+
+				"\"failover: %s\"", f.Snapshot.Cluster,
 				f.Policy.Failover),
-			Remedy: fmt.Sprintf("run `remora failover %s`, or set failover: automatic", f.Snapshot.Cluster), Overridable: true,
+			Remedy: fmt.Sprintf("run `remora failover %s`, or set \"failover: automatic\" in the policy",
+				f.Snapshot.Cluster),
+			Overridable: true,
 		})
 	}
 	if words := DescribeDowntime(f, f.PrimaryAddr); words != "" {

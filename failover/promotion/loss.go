@@ -131,11 +131,12 @@ func unknownLoss(f *facts.Facts, in *failover.Intent) failover.LostPart {
 		return failover.LostPart{}
 	case from == nil || from.State == nil:
 		return failover.LostPart{IsEstimate: true,
-			Message: fmt.Sprintf("%s may have had writes that no replica received; Remora never read its status", in.From)}
+			Message: fmt.Sprintf("%s may have committed writes that no replica received; Remora never read the status of that "+
+				"server", in.From)}
 	case !from.Fresh():
 		return failover.LostPart{IsEstimate: true,
-			Message: fmt.Sprintf("writes on %s after it was last seen (%s before the %s started) are unknown",
-				in.From, phrase.Duration(max(0, in.At.Sub(from.ReadAt))), in.Kind)}
+			Message: fmt.Sprintf("%s was last seen %s before the %s started, so Remora does not know whether it committed "+
+				"more writes", in.From, phrase.Duration(max(0, in.At.Sub(from.ReadAt))), in.Kind)}
 	case from.ReadAt.Add(-from.State.Uptime.D()).After(in.At), !from.State.Lost.Empty(),
 		in.Code == facts.CodePrimaryLostTransactions:
 		return failover.LostPart{Message: fmt.Sprintf(
@@ -209,8 +210,8 @@ func (ch *Choice) ExpectedLoss() []string {
 			fmt.Sprintf("any writes that primary %s commits before all proxies are fenced and that %s does not receive",
 				ch.PrimaryAddr, ch.Best.Addr()))
 	default:
-		loss = append(loss, fmt.Sprintf("Remora does not know the last writes on primary %s, because its last status is %s "+
-			"old", ch.PrimaryAddr, phrase.Duration(ch.Snapshot.TakenAt.Sub(ch.Primary.ReadAt))))
+		loss = append(loss, fmt.Sprintf("primary %s may have committed writes that Remora does not know about, because its "+
+			"last known status is %s old", ch.PrimaryAddr, phrase.Duration(ch.Snapshot.TakenAt.Sub(ch.Primary.ReadAt))))
 	}
 	return loss
 }

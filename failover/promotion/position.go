@@ -19,7 +19,7 @@ func incomparable(s *selection, x *Candidate) string {
 	}
 	if !x.St.IsReplica() {
 		return phrase.When(mayBeTarget(s.Facts, x.Addr()) && x.received.Log.IsZero(),
-			"%s no longer has a source, and its position in the binary log of %s is unknown", x.Addr(), s.PrimaryAddr)
+			"%s no longer has a replication source, and its position in the binary log of %s is unknown", x.Addr(), s.PrimaryAddr)
 	}
 	src := facts.ChannelByPosition(s.Facts, x.Inst, s.PrimaryAddr)
 	switch {
@@ -98,8 +98,8 @@ func (s *selection) behind(o *Candidate, x *Candidate) string {
 	if src == nil || o.received.Log.Compare(src.AppliedTo) != gtid.Behind {
 		return ""
 	}
-	return fmt.Sprintf("%s received up to %s, but %s has executed only up to %s and cannot fetch the rest without GTID",
-		o.Addr(), o.received, x.Addr(), src.AppliedTo)
+	return fmt.Sprintf("%s has received events up to position %s, but %s has executed events only up to position %s and "+
+		"cannot fetch the rest without GTID", o.Addr(), o.received, x.Addr(), src.AppliedTo)
 }
 
 // toleratesErrant says that errant transactions do not forbid a promotion.

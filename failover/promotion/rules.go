@@ -137,17 +137,17 @@ var PromotionChecks = []PromotionCheck{
 		return fmt.Sprintf("%s has all data from %s, or can still receive the missing data", x.Addr(), s.PrimaryAddr)
 	}},
 	{"no errant transactions", func(s *selection, x *Candidate) string {
-		return fmt.Sprintf("%s has no transactions that primary %s did not write", x.Addr(), s.PrimaryAddr)
+		return fmt.Sprintf("%s has no errant transactions compared with primary %s", x.Addr(), s.PrimaryAddr)
 	}},
 	{"promotion rule", func(_ *selection, x *Candidate) string {
 		return fmt.Sprintf("%s has promotion rule %s", x.Addr(), x.rule.Promotion)
 	}},
 	{"data center", func(s *selection, x *Candidate) string {
 		if x.resort > 0 {
-			return fmt.Sprintf("%s is in a different data center or region from %s, which the policy allows as a last resort",
+			return fmt.Sprintf("%s is in a different data center or region than %s; the policy allows this as a last resort",
 				x.Addr(), s.PrimaryAddr)
 		}
-		return fmt.Sprintf("the policy allows the data center and region of %s", x.Addr())
+		return fmt.Sprintf("the policy allows a primary in the data center and region of %s", x.Addr())
 	}},
 	{"writes", func(s *selection, x *Candidate) string {
 		if s.Tested(x.Addr()) == nil {

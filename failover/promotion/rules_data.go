@@ -39,7 +39,7 @@ func withoutGTID(s *selection, x *Candidate) string {
 
 func severalSources(_ *selection, x *Candidate) string {
 	return phrase.When(x.St.MultiSource(),
-		"%s replicates from several sources (%s), and a promotion would remove them all", x.Addr(), ChannelsOf(x.St))
+		"%s replicates from several sources (%s), and a promotion would remove all of these replication channels", x.Addr(), ChannelsOf(x.St))
 }
 
 // ChannelsOf lists the sources of a replica, each with the name of its channel.
@@ -69,7 +69,7 @@ func filtered(_ *selection, x *Candidate) string {
 	if src == nil || src.Filters == "" {
 		return ""
 	}
-	return fmt.Sprintf("%s has replication filters%s, so it is missing data", x.Addr(), phrase.Colon(src.Filters))
+	return fmt.Sprintf("%s is missing data because it has replication filters%s", x.Addr(), phrase.Colon(src.Filters))
 }
 
 func delayedOnPurpose(_ *selection, x *Candidate) string {
@@ -112,7 +112,7 @@ func lacksPurged(s *selection, x *Candidate) string {
 		return ""
 	}
 	gap := facts.LacksForever(s.Facts, s.Primary.State, x.St)
-	return phrase.When(!gap.Empty(), "%s is missing %s that primary %s has purged, so it cannot catch up: %s",
+	return phrase.When(!gap.Empty(), "%s cannot catch up because it is missing %s that primary %s has purged: %s",
 		x.Addr(), phrase.Count(gap.Count(), "transaction"), s.PrimaryAddr, facts.ClipSet(gap))
 }
 
@@ -147,8 +147,8 @@ func outdated(s *selection, x *Candidate) string {
 		missed = max(missed, facts.MissedTime(s.Facts, src).D())
 	}
 	return phrase.When(lacks > 0 && missed > s.Policy.Lag.Max.D(),
-		"%s is missing %s that primary %s had executed, and no other instance has them. The replica received no events for "+
-			"about %s while the primary was running",
+		"%s is missing %s that primary %s had executed, and no other instance has the missing data. The replica received "+
+			"no events for about %s while the primary was running",
 		x.Addr(), phrase.Count(lacks, "transaction"), s.PrimaryAddr, phrase.Duration(missed))
 }
 
@@ -163,8 +163,7 @@ func lagsTooMuch(s *selection, x *Candidate) string {
 		return fmt.Sprintf("%s must fetch %s from %s, which may take longer than %s", x.Addr(),
 			phrase.Count(x.fetch, "transaction"), x.donor.Addr(), limit)
 	default:
-		return fmt.Sprintf("%s is lagging by %s, which exceeds the limit of %s", x.Addr(), phrase.Duration(x.lag),
-			limit)
+		return fmt.Sprintf("%s is lagging by %s, which exceeds the limit of %s", x.Addr(), phrase.Duration(x.lag), limit)
 	}
 }
 

@@ -14,9 +14,9 @@ var otherRules = []Rule{
 		Remedy:  "use `remora switchover CLUSTER`, or run `remora failover CLUSTER` to fail over anyway",
 	},
 	{
-		Name: "anti_flap", Overridable: true, Title: "The last automatic failover was too recent",
+		Name: "anti_flap", Overridable: true, Title: "The last failover was too recent",
 		Command: "remora ack CLUSTER",
-		Meaning: "The last automatic failover happened within the `anti_flap` period.",
+		Meaning: "The last failover ended within the `anti_flap` period.",
 		Remedy:  "run `remora ack CLUSTER` to allow the next automatic failover, or run `remora failover CLUSTER`",
 	},
 	{
@@ -50,19 +50,19 @@ var otherRules = []Rule{
 	},
 	{
 		Name: "left_behind", Title: "A proxy may still send writes to SUBJECT",
-		Meaning: "A proxy that has not applied the last failover may still send writes to the instance.",
+		Meaning: "A proxy that has not been updated since the last failover may still send writes to the instance.",
 		Remedy:  "check the proxy on the node named in the message",
 	},
 	{
 		Name: "manual", Overridable: true, Title: "Automatic failover is turned off",
 		Command: "remora failover CLUSTER",
 		Meaning: "The policy does not allow automatic failovers.",
-		Remedy:  "run `remora failover CLUSTER`, or set failover: automatic",
+		Remedy:  "run `remora failover CLUSTER`, or set \"failover: automatic\" in the policy",
 	},
 	{
 		Name: "no_candidate", Title: "No server can be promoted",
 		Meaning: "No instance can be promoted. The reasons for each instance follow.",
-		Remedy:  "fix one of these problems",
+		Remedy:  "fix the problems listed for one of the instances",
 	},
 	{
 		Name: "observed", Title: "Another tool manages this cluster",
@@ -76,7 +76,7 @@ var otherRules = []Rule{
 	},
 	{
 		Name: "paused", Overridable: true, Title: "Automatic failover is paused",
-		Meaning: "An operator has paused this cluster or all clusters.",
+		Meaning: "An operator has paused automatic actions for this cluster or for all clusters.",
 		Remedy: "run `remora resume CLUSTER` or `remora resume --all`. To fail over during the pause, run `remora " +
 			"failover CLUSTER`",
 	},
@@ -88,7 +88,8 @@ var otherRules = []Rule{
 	},
 	{
 		Name: "proxies", Overridable: true, Title: "A proxy cannot pause writes",
-		Meaning: "A ProxySQL cannot pause writes. It has an old route or is not responding, or its sidecar is not reporting.",
+		Meaning: "A ProxySQL instance cannot pause writes. Its routing is out of date, it is not responding, or its " +
+			"sidecar is not reporting.",
 		Remedy: "fix the proxy problem that `remora status` shows. If every ProxySQL is responding, you can also run " +
 			"`remora switchover CLUSTER --force`",
 	},
@@ -136,8 +137,8 @@ var otherRules = []Rule{
 		Remedy:  "choose an instance listed by `remora topology`",
 	},
 	{
-		Name: "unread", Title: "The leader has not checked all servers yet",
-		Meaning: "The leader does not have the status of every instance yet.",
+		Name: "unread", Title: "The Raft leader has not checked all servers yet",
+		Meaning: "The Raft leader does not have the status of every instance yet.",
 		Remedy:  "try again in a few seconds",
 	},
 	{
@@ -147,13 +148,13 @@ var otherRules = []Rule{
 	},
 	{
 		Name: "last_copy", Title: "SUBJECT may have the only copy of some rows",
-		Meaning: "The instance may have the only copy of some rows, and --clone or --discard would delete them.",
+		Meaning: "The instance may have the only copy of some rows, and --clone or --discard would delete those rows.",
 		Remedy: "if the primary has lost transactions, promote this instance. Otherwise back up the instance, and repeat " +
 			"the command with --allow-data-loss",
 	},
 	{
-		Name: "privileged_session", Overridable: true, Title: "A privileged tool is active on the primary",
-		Meaning: "A tool is active on the primary with an account that can write despite read_only.",
+		Name: "privileged_session", Overridable: true, Title: "A tool that can bypass read_only is active on the primary",
+		Meaning: "A tool on the primary is using an account that can write even when read_only is on.",
 		Remedy:  "stop the tool, or revoke READ_ONLY ADMIN from its account",
 	},
 }

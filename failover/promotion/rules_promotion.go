@@ -22,8 +22,8 @@ var PromotionRules = []promotionRule{
 	{
 		Rule: Rule{
 			Name: "flavor", Overridable: true, Title: "SUBJECT runs a different database product",
-			Meaning: "The server runs MariaDB in a MySQL cluster, or MySQL in a MariaDB cluster. The other servers could not " +
-				"replicate from it.",
+			Meaning: "The server runs MariaDB in a MySQL cluster, or MySQL in a MariaDB cluster. The other servers would not " +
+				"be able to replicate from it.",
 			Remedy: "promote another instance",
 		},
 		Check: "version", find: otherFlavor,
@@ -64,8 +64,8 @@ var PromotionRules = []promotionRule{
 	{
 		Rule: Rule{
 			Name: "log_bin", Title: "SUBJECT does not log the transactions that it applies",
-			Meaning: "The server does not write replicated transactions to its binary log, so other servers could not " +
-				"replicate from it.",
+			Meaning: "The server does not write replicated transactions to its binary log, so other servers would not be able " +
+				"to replicate from it.",
 			Remedy: "enable log_bin and log_replica_updates (log_slave_updates) on the server",
 		},
 		Check: "binary log", find: withoutLog,
@@ -73,7 +73,7 @@ var PromotionRules = []promotionRule{
 	{
 		Rule: Rule{
 			Name: "channels", Overridable: true, Title: "SUBJECT replicates from several sources",
-			Meaning: "The instance replicates from several sources. A promotion would remove all of them.",
+			Meaning: "The instance replicates from several sources. A promotion would remove all of its replication channels.",
 			Remedy:  "remove all replication channels except the one from the primary",
 		},
 		Check: "candidate replicates directly", find: severalSources,
@@ -116,7 +116,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "binlog_filters", Overridable: true, Title: "SUBJECT has binary log filters",
 			Meaning: "The server's binary log excludes some databases (binlog_do_db, binlog_ignore_db), so its replicas would " +
-				"not receive changes to them.",
+				"not receive changes to those databases.",
 			Remedy: "remove these options from the option file and restart the server",
 		},
 		Check: "binary log", find: logFiltered,
@@ -161,8 +161,9 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "forgotten", Title: "SUBJECT has lost part of its GTID history",
 			Command: "remora rejoin CLUSTER INSTANCE --clone",
-			Meaning: "The instance has applied transactions that are missing from its GTID set. Its data may have been deleted.",
-			Remedy:  "run `remora rejoin CLUSTER INSTANCE --clone`",
+			Meaning: "Some transactions that the instance applied are missing from its GTID set. The instance's data may have " +
+				"been deleted.",
+			Remedy: "run `remora rejoin CLUSTER INSTANCE --clone`",
 		},
 		Check: "complete data", find: hasForgotten,
 	},
@@ -170,7 +171,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "server_id", Title: "SUBJECT has the same server_id as another server",
 			Meaning: "The instance has the same server_id as the primary or another replica, so it cannot replicate correctly.",
-			Remedy:  "give the instance a unique server_id, and also update its option file",
+			Remedy:  "give the instance a unique server_id, and set the same value in its option file",
 		},
 		Check: "complete data", find: sharesServerID,
 	},
@@ -211,16 +212,18 @@ var PromotionRules = []promotionRule{
 	{
 		Rule: Rule{
 			Name: "version", Overridable: true, Title: "SUBJECT runs a newer version than most replicas",
-			Meaning: "The server runs a newer version than most replicas, so they could not replicate from it.",
-			Remedy:  "upgrade the other servers first",
+			Meaning: "The server runs a newer version than most replicas, so those replicas would not be able to replicate " +
+				"from it.",
+			Remedy: "upgrade the other servers first",
 		},
 		Check: "version", find: tooNew,
 	},
 	{
 		Rule: Rule{
 			Name: "binlog_format", Overridable: true, Title: "Most replicas cannot use the binlog_format of SUBJECT",
-			Meaning: "The server uses binlog_format ROW. Most replicas use STATEMENT and could not replicate from it.",
-			Remedy:  "set the same binlog_format on all servers",
+			Meaning: "The server uses binlog_format ROW. Most replicas use STATEMENT and would not be able to replicate from " +
+				"this server.",
+			Remedy: "set the same binlog_format on all servers",
 		},
 		Check: "binary log", find: logsRows,
 	},
@@ -271,7 +274,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "lag", Overridable: true, Title: "SUBJECT is lagging too much",
 			Meaning: "The instance is lagging by more than the policy allows.",
-			Remedy:  "wait until the instance has caught up, or raise the limit",
+			Remedy:  "wait until the instance has caught up, or raise the lag limit in the policy",
 		},
 		Check: "lag", phase: lagging, find: lagsTooMuch,
 	},
@@ -311,8 +314,8 @@ var PromotionRules = []promotionRule{
 	{
 		Rule: Rule{
 			Name: "writes", Overridable: true, Title: "SUBJECT would block writes",
-			Meaning: "Applications could not write to the server because of offline_mode, read-only transactions, a lock, or " +
-				"too many connections.",
+			Meaning: "Applications would be unable to write to the server because of offline_mode, read-only transactions, a " +
+				"lock, or too many connections.",
 			Remedy: "remove the cause. If you force the promotion instead, Remora changes these settings and kills the " +
 				"sessions that block writes",
 		},

@@ -90,8 +90,8 @@ func Crosses(from, to string) bool { return from != "" && to != "" && from != to
 
 func tooNew(s *selection, x *Candidate) string {
 	below, of := s.countLost(x, func(o *Candidate) bool { return facts.TooOld(s.Facts, o.St, x.St) })
-	return phrase.When(2*below > of, "%s runs %s, which is newer than most replicas: %d of %d could not replicate from it",
-		x.Addr(), x.St.Version, below, of)
+	return phrase.When(2*below > of, "%s runs %s, which is newer than the version on most replicas: %d of %d replicas "+
+		"could not replicate from it", x.Addr(), x.St.Version, below, of)
 }
 
 func logsRows(s *selection, x *Candidate) string {
@@ -143,7 +143,7 @@ func refusesReplication(s *selection, x *Candidate) string {
 
 func refusesApplications(s *selection, x *Candidate) string {
 	why := facts.RefusesWrites(s.Facts, x.Inst)
-	return phrase.When(why != "", "clients could not write to %s: %s", x.Addr(), why)
+	return phrase.When(why != "", "clients would be unable to write to %s: %s", x.Addr(), why)
 }
 
 // countLost counts the readable replicas, including x, and those that could not replicate from x. A

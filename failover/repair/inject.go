@@ -17,7 +17,7 @@ const injectLimit = 1000
 // injectExtra lets the primary commit empty transactions with the GTIDs of errant ones, so that all
 // histories are equal. The data of the replica still differ.
 func injectExtra(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
-	extra, why := f.Errant(i), "the policy has errant: inject"
+	extra, why := f.Errant(i), "errant is set to inject in the policy"
 	if s := savingsOf(f, i.Addr, extra); IsHarmless(f, i.Addr, extra) && !s.hasHeartbeats() {
 		why = "they do not change any data"
 	} else if f.Policy.Errant != policy.ErrantInject {
@@ -28,7 +28,7 @@ func injectExtra(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 	}
 	return failover.Step{
 		Act: failover.Inject, Target: f.PrimaryAddr, Until: extra,
-		Reason: fmt.Sprintf("replica %s has %s that primary %s did not write, and %s: %s", i.Addr,
+		Reason: fmt.Sprintf("replica %s has %s that primary %s did not write, and %s (GTIDs: %s)", i.Addr,
 			phrase.Count(extra.Count(), "transaction"), f.PrimaryAddr, why, facts.ClipSet(extra)),
 	}, !extra.Empty()
 }
@@ -43,7 +43,7 @@ func WhyNotInject(f *facts.Facts, i *topology.Instance) string {
 	case !f.Primary.Fresh() || !f.Primary.State.Writable():
 		return fmt.Sprintf("primary %s is not writable", f.PrimaryAddr)
 	case !f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr):
-		return fmt.Sprintf("it does not replicate from primary %s", f.PrimaryAddr)
+		return fmt.Sprintf("the replica does not replicate from primary %s", f.PrimaryAddr)
 	case f.Downtime(i.Addr) != nil:
 		return promotion.DescribeDowntime(f, i.Addr)
 	case extra.Count() > injectLimit:

@@ -72,7 +72,7 @@ func PlanRejoin(c *failover.Case, r failover.RejoinRequest) ([]failover.Step, *f
 	if r.Clone && CloneWouldWait(f, i) {
 		return nil, &failover.Refusal{Rule: "clone", Subject: i.Addr,
 			Message: fmt.Sprintf("MySQL cannot clone primary %s while its commits are waiting for a replica", f.PrimaryAddr),
-			Remedy:  "start another replica. To allow writes without any replica instead, " + phrase.Clause(ReleaseForClone(f).Text)}
+			Remedy:  "start another replica. Alternatively, to allow writes without any replica, " + phrase.Clause(ReleaseForClone(f).Text)}
 	}
 	if no := refuseLastCopy(f, i, r); no != nil && (r.Clone || r.Discard) {
 		return nil, no
@@ -100,7 +100,7 @@ func CloneWouldWait(f *facts.Facts, i *topology.Instance) bool {
 func ReleaseForClone(f *facts.Facts) facts.Instruction {
 	const statement = "SET GLOBAL rpl_semi_sync_source_enabled=0"
 	r := facts.InstructCommand(fmt.Sprintf("remora pause %s --for 4h --reason clone", f.Snapshot.Cluster),
-		"run COMMAND, and run %s on %s. Then clone the replica and resume the cluster.", statement, f.PrimaryAddr)
+		"run COMMAND, and then run %s on %s. After that, clone the replica and resume the cluster.", statement, f.PrimaryAddr)
 	r.Command += " && " + r.WithSQL(f, statement, f.PrimaryAddr).Command
 	return r
 }
@@ -191,8 +191,8 @@ func rejoinByPosition(f *facts.Facts, i *topology.Instance, r failover.RejoinReq
 	const change = "restore a backup of the primary manually, and start replication at the position recorded in the backup"
 	if r.Discard || r.Clone {
 		return nil, &failover.Refusal{Rule: "position", Subject: i.Addr, Remedy: change, Message: fmt.Sprintf(
-			"%s does not use GTID positioning, so Remora cannot compare its data with primary %s or find its position after "+
-				"a clone",
+			"%s does not use GTID positioning, so Remora cannot compare it with primary %s or determine its replication "+
+				"position after a clone",
 			i.Addr, f.PrimaryAddr)}
 	}
 	step, why := JoinAtAnchor(f, i)
@@ -241,7 +241,8 @@ func mayRejoinManaged(f *facts.Facts, i *topology.Instance, r failover.RejoinReq
 	case !i.Fresh():
 		return no("stale", "start the instance, and wait until it is reachable", "%s is unavailable (%s)", i.Addr, i.Reach)
 	case i.State.ManagedBy != "":
-		return no("member", "use the tools for that cluster type", "%s is managed by %s", i.Addr, i.State.ManagedBy)
+		return no("member", "change the primary with the Group Replication or Galera tools", "%s is managed by %s", i.Addr,
+			i.State.ManagedBy)
 	case i.State.MultiSource():
 		return no("channels", "remove all sources but one, or configure the replica manually",
 			"%s replicates from several sources (%s), and Remora does not reconfigure multi-source replicas", i.Addr, promotion.ChannelsOf(i.State))
@@ -256,8 +257,8 @@ func mayRejoinManaged(f *facts.Facts, i *topology.Instance, r failover.RejoinReq
 			"%s still accepts writes from some accounts", i.Addr)
 	}
 	if nodes := facts.ProxiesStillWritingTo(f, i); len(nodes) > 0 {
-		return no("left_behind", facts.CloseProxiesAdvice(nodes), "%s, and as a replica, %s would commit these writes "+
-			"without waiting for an acknowledgement", facts.ServedWords(nodes), i.Addr)
+		return no("left_behind", facts.CloseProxiesAdvice(nodes), "%s. As a replica, %s would commit these writes without "+
+			"waiting for an acknowledgement", facts.ServedWords(nodes), i.Addr)
 	}
 	if list := f.ReplicasOf(i.Addr); (r.Discard || r.Clone) && len(list) > 0 {
 		return no("replicas", "repoint those replicas to the primary first", "%s replicate from %s",
@@ -313,7 +314,7 @@ func cloneStep(f *facts.Facts, i *topology.Instance) failover.Step {
 	donor := donorFor(f, i)
 	return failover.Step{
 		Act: failover.Clone, Target: i.Addr, Source: donor, Wait: f.Policy.Clone.Timeout,
-		Reason: fmt.Sprintf("%s; all of its data will be replaced with a copy from %s", whyClone(f, i), donor),
+		Reason: fmt.Sprintf("%s; all data on the instance will be replaced with a copy from %s", whyClone(f, i), donor),
 	}
 }
 

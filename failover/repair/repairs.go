@@ -59,7 +59,8 @@ func WantedRepairs(f *facts.Facts) []failover.Step {
 			add(moveChannel(f, i))
 		case f.UnfinishedClone(i.Addr) != nil:
 			add(failover.Step{Act: failover.SetReadOnly, Target: i.Addr,
-				Reason: fmt.Sprintf("%s has no data, and some accounts can still write to it because super_read_only is off",
+				Reason: fmt.Sprintf("%s has incomplete data, and some accounts can still write to it because super_read_only is "+
+					"off",
 					i.Addr)},
 				!facts.IsFullyReadOnly(i.State))
 			add(autoClone(f, i))
@@ -161,7 +162,7 @@ func sourceFor(f *facts.Facts, i *topology.Instance) (source topology.Addr, why 
 	}
 	if !i.State.IsReplica() {
 		return f.PrimaryAddr, phrase.When(f.Policy.Rejoin != policy.RejoinManual,
-			"%s has no source, and primary %s has all of its transactions", i.Addr, f.PrimaryAddr)
+			"%s has no replication source, and all of its transactions are on primary %s", i.Addr, f.PrimaryAddr)
 	}
 	source = f.Snapshot.SourceOf(i.Addr)
 	known := f.Snapshot.Instance(source)

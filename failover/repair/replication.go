@@ -37,8 +37,8 @@ func restartStep(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 	}
 	if facts.RemedyOf(stops) == facts.RefetchIt {
 		step.Act, step.Source = failover.Repoint, f.Snapshot.SourceOf(i.Addr)
-		step.Reason = fmt.Sprintf("replication on %s was stopped by %s; its source still has all of these transactions",
-			i.Addr, stops[0])
+		step.Reason = fmt.Sprintf("replication on %s was stopped by %s; the transactions can be fetched again from the "+
+			"source", i.Addr, stops[0])
 	}
 	return step, true
 }
@@ -53,13 +53,13 @@ func WhyNotRestart(f *facts.Facts, i *topology.Instance, src *topology.Source) s
 	case f.Downtime(i.Addr) != nil:
 		return promotion.DescribeDowntime(f, i.Addr)
 	case i.State.MultiSource():
-		return "it has several sources, and Remora does not reconfigure multi-source replicas"
+		return "the replica has several sources, and Remora does not reconfigure multi-source replicas"
 	case NeedsRepairByHand(f, i, stops):
-		return "restarting replication would fail again or hide the difference in the data"
+		return "a restart would either fail with the same error or hide a data inconsistency"
 	case facts.StoppedManually(src) && stoppedByRecovery(f, i):
 		return whyNotFollow(f, i, source)
 	case facts.StoppedManually(src) && f.Policy.Repair.Stopped != policy.StoppedStart:
-		return "someone stopped it, and repair.stopped is set to leave"
+		return "replication was stopped manually, and repair.stopped is set to leave"
 	case facts.StoppedManually(src) && stoppedFor(f, i) < f.Policy.Repair.Grace.D():
 		return describeGrace(f)
 	case len(stops) > 0 && !f.Policy.Repair.BrokenReplication:
@@ -68,11 +68,11 @@ func WhyNotRestart(f *facts.Facts, i *topology.Instance, src *topology.Source) s
 		return "Remora cannot repoint it without GTID"
 	case mayHaveOwnWrites(f, i):
 		return fmt.Sprintf(
-			"it was the primary, and its binary log may have writes after position %s, where %s was promoted. Without GTID, "+
-				"Remora cannot check this",
+			"the replica is the old primary and may have writes in its binary log after position %s, where %s was promoted. "+
+				"Without GTID, Remora cannot check this",
 			lastAnchor(f).Anchor.Source, f.PrimaryAddr)
 	case f.LacksGTID(src):
-		return "it does not use GTID positioning"
+		return "the replica does not use GTID positioning"
 	}
 	return whyNotFollow(f, i, source)
 }
@@ -82,7 +82,8 @@ func describeGrace(f *facts.Facts) string {
 	if r := facts.RefuseInactive(f); r != nil {
 		return "someone stopped it, and " + r.Message
 	}
-	return fmt.Sprintf("someone stopped it; Remora will start it after %s", f.Policy.Repair.Grace)
+	return fmt.Sprintf("replication was stopped manually; Remora will restart it after a grace period of %s",
+		f.Policy.Repair.Grace)
 }
 
 // whyNotFollow returns the reason why a replica cannot continue to replicate from its source; empty
@@ -90,11 +91,11 @@ func describeGrace(f *facts.Facts) string {
 func whyNotFollow(f *facts.Facts, i, source *topology.Instance) string {
 	switch {
 	case !f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr):
-		return fmt.Sprintf("its source does not replicate from primary %s", f.PrimaryAddr)
+		return fmt.Sprintf("the replica's source does not replicate from primary %s", f.PrimaryAddr)
 	case !source.Fresh():
 		return fmt.Sprintf("its source %s is unavailable", i.State.Source().Addr)
 	case !hasAllOf(f, source, i):
-		return fmt.Sprintf("it received transactions that its source %s does not have", source.Addr)
+		return fmt.Sprintf("the replica received transactions that its source %s does not have", source.Addr)
 	case i.State.Source().IO == topology.ThreadNo:
 		return facts.WouldDisconnect(f, i, source.Addr)
 	}
@@ -157,8 +158,8 @@ func openPrimary(f *facts.Facts) (failover.Step, bool) {
 	if f.Policy.Durability == policy.SemiSync {
 		step.SemiSync = facts.SourceSemiSync(f, f.WaitCount(f.Primary))
 	} else if started := f.Primary.ReadAt.Add(-st.Uptime.D()); started.After(f.Snapshot.Route.Began()) {
-		step.Reason += "; it has restarted. If its host crashed, it may have lost acknowledged transactions that were not " +
-			"synced to disk"
+		step.Reason += ". The primary has restarted. If its host crashed, it may have lost acknowledged transactions that " +
+			"were not synced to disk"
 	}
 	return step, true
 }
@@ -182,7 +183,7 @@ func WhyLeftReadOnly(f *facts.Facts) string {
 	hand := facts.SetReadOnlyManually(f)
 	switch rules := f.Policy.Repair.ReadOnlyPrimary; {
 	case rules == policy.ReadOnlyLeave:
-		return "the policy has repair.read_only_primary: leave"
+		return "repair.read_only_primary is set to leave in the policy"
 	case rules == policy.ReadOnlyRestarted && hand != "":
 		return hand
 	case f.Snapshot.Route.Mode != topology.Open:
@@ -216,7 +217,7 @@ func whyOthersKeepItReadOnly(f *facts.Facts) string {
 			return why
 		}
 		if st := f.Primary.State; !st.Lost.Intersect(st.Executed).Intersect(i.State.Received()).Empty() {
-			return fmt.Sprintf("it lost transactions that %s still has, and has reused their GTIDs", i.Addr)
+			return fmt.Sprintf("the primary lost transactions that %s still has, and has reused their GTIDs", i.Addr)
 		}
 	}
 	return ""

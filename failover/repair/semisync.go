@@ -40,14 +40,14 @@ func StalledCommits(f *facts.Facts) string {
 	}
 	words := fmt.Sprintf("no commit has succeeded on primary %s for %s: %s for %s, and %s connected",
 		f.PrimaryAddr, phrase.Duration(s.Stalled.D()),
-		phrase.Plural(s.Waiting, "session waits", "sessions wait"), phrase.Count(s.WaitCount, "acknowledgement"),
+		phrase.Plural(s.Waiting, "session is waiting", "sessions are waiting"), phrase.Count(s.WaitCount, "acknowledgement"),
 		phrase.Plural(s.Clients, "semi-sync replica is", "semi-sync replicas are"))
 	have := Unacknowledged(f)
 	if len(have) == 0 {
-		return words + ", but they have not received the transactions. Check whether they can write their relay logs, and " +
-			"whether a large transaction is in progress"
+		return words + ", but too few replicas have received the transactions. Check whether the replicas can write their " +
+			"relay logs, and whether a large transaction is in progress"
 	}
-	return fmt.Sprintf("%s; the transactions are already on %s, so Remora is releasing the commits",
+	return fmt.Sprintf("%s; the transactions are already on %s, so Remora is unblocking the waiting commits",
 		words, topology.JoinAddrs(have))
 }
 
@@ -154,7 +154,7 @@ func sourceAdjustment(f *facts.Facts) (*failover.SemiSyncPlan, string) {
 		lastsFor(f, BlockedCode, f.PrimaryAddr) >= f.Policy.SemiSync.DegradeAfter.D():
 		why := fmt.Sprintf(
 			"commits on primary %s have been blocked for %s, and semi_sync.blocked is set to degrade. The primary will now "+
-				"wait for %s, so acknowledged transactions may be lost if it fails",
+				"wait for %s, so committed transactions may be lost if the primary fails",
 			f.PrimaryAddr, f.Policy.SemiSync.DegradeAfter, phrase.Count(attached, "acknowledgement"))
 		if attached == 0 {
 			return &failover.SemiSyncPlan{}, why
@@ -162,7 +162,7 @@ func sourceAdjustment(f *facts.Facts) (*failover.SemiSyncPlan, string) {
 		return facts.SourceSemiSync(f, attached), why
 	case have < ready && ready < want:
 		return facts.SourceSemiSync(f, ready),
-			fmt.Sprintf("the number of required acknowledgements on primary %s is %d, and %s", f.PrimaryAddr, have,
+			fmt.Sprintf("the number of required acknowledgements on primary %s is only %d, but %s", f.PrimaryAddr, have,
 				readyWords(ready))
 	}
 	return nil, ""
@@ -223,10 +223,10 @@ func BlockedCommits(f *facts.Facts) string {
 	if !s.SourceEnabled || !s.SourceActive || s.Waiting == 0 || s.Clients >= s.WaitCount && receivers > 0 {
 		return ""
 	}
-	return fmt.Sprintf("primary %s is blocked: %s for %s, %s attached and %s", f.PrimaryAddr,
-		phrase.Plural(s.Waiting, "session waits", "sessions wait"), phrase.Count(s.WaitCount, "acknowledgement"),
+	return fmt.Sprintf("commits on primary %s are blocked: %s for %s, %s connected, and %s transactions", f.PrimaryAddr,
+		phrase.Plural(s.Waiting, "session is waiting", "sessions are waiting"), phrase.Count(s.WaitCount, "acknowledgement"),
 		phrase.Plural(s.Clients, "semi-sync replica is", "semi-sync replicas are"),
-		phrase.Plural(receivers, "replica receives", "replicas receive"))
+		phrase.Plural(receivers, "replica is receiving", "replicas are receiving"))
 }
 
 // BlockedResolution says what Remora will do about blocked commits.
@@ -237,7 +237,7 @@ func BlockedResolution(f *facts.Facts) string {
 		return "the policy does not require semi-sync. Start the replicas, or disable semi-sync on the primary with SET " +
 			"GLOBAL rpl_semi_sync_source_enabled=0 (MariaDB: rpl_semi_sync_master_enabled)"
 	case !f.Policy.SemiSync.Manage:
-		return "Remora does not manage semi-sync in this cluster, so start the replicas"
+		return "Remora does not manage semi-sync in this cluster. Start the replicas to unblock the commits"
 	case f.Policy.SemiSync.Blocked == policy.BlockedWait:
 		return "writes will wait until the replicas return, because semi_sync.blocked is set to wait; no acknowledged " +
 			"transactions will be lost" + phrase.When(f.Primary.State.Flavor == "mysql",
@@ -261,8 +261,8 @@ func WhyNoAcknowledgements(f *facts.Facts, r *topology.Instance) string {
 	plan := facts.ReplicaSemiSync(f, r)
 	if unmet := plan.Unmet(r.State); unmet != "" && facts.Delayed(r.State) {
 		return fmt.Sprintf(
-			"replica %s does not match the policy: %s. It is a delayed replica, so a failover would have to wait for any "+
-				"transaction that no other replica acknowledged",
+			"replica %s does not match the policy: %s. It is a delayed replica: if it is the only one to acknowledge a "+
+				"transaction, a failover must wait for that transaction",
 			r.Addr, unmet)
 	} else if unmet != "" {
 		return fmt.Sprintf("replica %s does not match the policy: %s", r.Addr, unmet)

@@ -29,7 +29,8 @@ func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
 					"ignore: true to policy.servers, and then restart the sidecars",
 				"%s is unavailable (%s)", i.Addr, i.Reach)
 		case i.State.ManagedBy != "":
-			return refuse(i.Addr, "use the tools for that cluster type", "%s is managed by %s", i.Addr, i.State.ManagedBy)
+			return refuse(i.Addr, "change the primary with the Group Replication or Galera tools", "%s is managed by %s",
+				i.Addr, i.State.ManagedBy)
 		case i.State.Writable():
 			writable = append(writable, i.Addr)
 		}
@@ -51,8 +52,8 @@ func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
 	primary := writable[0]
 	if f.Snapshot.State(primary).IsReplica() && !facts.ReplicatesFromOutside(f, primary) {
 		return refuse(primary,
-			"add the source to the cluster. If the source belongs to another cluster, exclude it: add a rule with ignore: "+
-				"true to policy.servers",
+			"add the source to the cluster. If the source belongs to another cluster, exclude the source: add a rule with "+
+				"ignore: true to policy.servers",
 			"%s is writable, but it replicates from %s", primary, f.Snapshot.SourceOf(primary))
 	}
 	testimony := 0

@@ -37,7 +37,8 @@ func ParseAddr(s string) (Addr, error) {
 		// 2001:db8::1:3306 is a valid IPv6 address, but the user probably means port 3306 of
 		// 2001:db8::1.
 		if i := strings.LastIndex(s, ":"); i > 0 && isPort(s[i+1:]) && net.ParseIP(s[:i]) != nil {
-			return "", fmt.Errorf("address %q: write [%s]:%s, or [%s]:%d if the last part is not a port", s, s[:i], s[i+1:],
+			return "", fmt.Errorf("address %q is ambiguous: use [%s]:%s if the last part is a port, otherwise [%s]:%d", s,
+				s[:i], s[i+1:],
 				s, DefaultPort)
 		}
 		host, port = strings.Trim(s, "[]"), strconv.Itoa(DefaultPort)

@@ -159,5 +159,5 @@ func otherServer(known Identity, found *State) string {
 	if id == was {
 		return fmt.Sprintf("that server also has %s %s, but different data", name, id)
 	}
-	return fmt.Sprintf("that server has %s %s, but the known instance had %s", name, id, was)
+	return fmt.Sprintf("that server has %s %s, but Remora expected %s", name, id, was)
 }

@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// Render formats the tree as text with one line for each instance, like the topology command of
+// Lines formats the tree as text with one line for each instance, like the topology command of
 // orchestrator-client:
 //
 //	a:3306     [-,ok,10.11.6-MariaDB,rw,ROW,>>,GTID,semi:source(1)]
@@ -17,22 +19,11 @@ import (
 // brackets contain: lag, status, version, rw or ro, binary log format, ">>" if the replica writes
 // replicated transactions to its own binary log, GTID if it uses GTID positioning, and its role in
 // semi-sync.
-func Render(roots []*Node) string {
-	var b strings.Builder
-	for _, l := range lines(roots) {
-		b.WriteString(l + "\n")
-	}
-	return b.String()
-}
-
-// Lines returns the lines of the tree of a snapshot, in the format of [Render].
-func Lines(s *Snapshot) []string { return lines(Tree(s)) }
-
-func lines(roots []*Node) []string {
+func Lines(s *Snapshot) []string {
 	type line struct{ name, facts string }
 	var list []line
 	width := 0
-	for _, root := range roots {
+	for _, root := range Tree(s) {
 		root.Depth(func(n *Node, depth int) {
 			name := string(n.Addr)
 			if depth > 0 {
@@ -42,11 +33,7 @@ func lines(roots []*Node) []string {
 			list = append(list, line{name, n.facts()})
 		})
 	}
-	text := make([]string, len(list))
-	for i, l := range list {
-		text[i] = fmt.Sprintf("%-*s [%s]", width, l.name, l.facts)
-	}
-	return text
+	return xslices.Map(list, func(l line) string { return fmt.Sprintf("%-*s [%s]", width, l.name, l.facts) })
 }
 
 func (n *Node) mark() string {

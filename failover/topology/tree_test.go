@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden trees")
@@ -61,7 +62,7 @@ func TestTrees(t *testing.T) {
 	}
 	for name, s := range cases {
 		t.Run(name, func(t *testing.T) {
-			got := Render(Tree(s))
+			got := xslices.Join(Lines(s), "", func(line string) string { return line + "\n" })
 			file := filepath.Join("testdata", "tree-"+name+".golden")
 			if *update {
 				if err := os.MkdirAll("testdata", 0o755); err != nil {

@@ -241,7 +241,7 @@ func TestACertificateNamesItsNode(t *testing.T) {
 		"several nodes":     {ca.files("n1", "n2"), "lists several nodes (n1, n2)"},
 		"any name":          {ca.files("*"), "does not match any node in this fleet"},
 		"expired":           {ca.filesUntil(time.Now().Add(-time.Minute), "n2"), "expired"},
-		"another authority": {Files{CA: ca.files("x").CA, Cert: foreign.files("n2").Cert, Key: foreign.files("n2").Key}, "is not accepted by the certificates of"},
+		"another authority": {Files{CA: ca.files("x").CA, Cert: foreign.files("n2").Cert, Key: foreign.files("n2").Key}, "cannot be verified with the certificates of"},
 	} {
 		s := Settings{Node: "n2", Members: []Member{{Name: "n1"}, {Name: "n2"}}, Method: Method{Files: tc.files}}
 		if _, err := New(s, quietLog()); err == nil || !strings.Contains(err.Error(), tc.want) {
@@ -260,7 +260,7 @@ func TestACertificateNamesItsNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got, err := m[0].hello(t.Context(), m[1]); err == nil || !strings.Contains(err.Error(),
-		"is configured as the address of n3") {
+		"is configured as the address of node n3") {
 		t.Errorf("%q, %v", got, err)
 	}
 }
@@ -349,7 +349,7 @@ func TestNodesThatDoNotAcceptEachOtherAreReported(t *testing.T) {
 	}
 	n := m[0].Notices()
 	if len(n) != 1 || !strings.Contains(n[0],
-		"n2 and this node cannot authenticate each other: the certificate of \"n2\"") {
+		"n2 and this node cannot authenticate each other: the certificate for \"n2\"") {
 		t.Errorf("%q", n)
 	}
 }

@@ -91,8 +91,8 @@ func (r *rules) clientConfig(addr string, out *verified) *tls.Config {
 					strings.Join(namesIn(s.PeerCertificates[0]), ", "))
 			}
 			if want := r.memberAt(addr); want != "" && want != out.node {
-				return fmt.Errorf("%s is configured as the address of %s, but the server at %s presented the certificate for %s",
-					addr, want, addr, out.node)
+				return fmt.Errorf("%s is configured as the address of node %s, but the server at %s presented the certificate "+
+					"for node %s", addr, want, addr, out.node)
 			}
 			return nil
 		},
@@ -163,7 +163,8 @@ func (r *rules) verify(chain []*x509.Certificate, by ...*credentials) (verified,
 			return verified{node, c}, err
 		}
 		if first == nil {
-			first = fmt.Errorf("the certificate of %q, issued by %q, is not accepted by the %s: %w", chain[0].Subject.CommonName,
+			first = fmt.Errorf("the certificate for %q, issued by %q, cannot be verified with the %s: %w",
+				chain[0].Subject.CommonName,
 				chain[0].Issuer.CommonName, c.what, err)
 		}
 	}

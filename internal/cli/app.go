@@ -152,12 +152,13 @@ any sidecar, which forwards the request to the leader.`,
 		return fmt.Errorf("%w\nrun `%s --help`", err, c.CommandPath())
 	})
 	f := root.PersistentFlags()
-	f.StringArrayVar(&a.flags.nodes, "node", nil, "`HOST:PORT` of a sidecar's API; can be repeated. Defaults, in this "+
-		"order: $REMORA_NODES (comma-separated), the nodes in the configuration, "+defaultNode+")")
+	f.StringArrayVar(&a.flags.nodes, "node", nil, "`HOST:PORT` of a sidecar's API; can be repeated (default: "+
+		"$REMORA_NODES as a comma-separated list, then the nodes in the configuration, then "+defaultNode+")")
 	f.StringVar(&a.flags.config, "config", "", "configuration `FILE` (default: $REMORA_CONFIG if set, otherwise "+
 		"/etc/remora/config.yaml)")
-	f.StringVar(&a.flags.tokenFile, "token-file", "", "`FILE` with the API token (default: $REMORA_TOKEN if set, "+
-		"otherwise api.token in the configuration)")
+	f.StringVar(&a.flags.tokenFile, "token-file", "",
+		"read the API token from `FILE`; without this flag, the token comes from "+
+			"$REMORA_TOKEN or api.token")
 	f.DurationVar(&a.flags.timeout, "timeout", defaultTimeout, "how long to wait for a response from each sidecar")
 	f.BoolVar(&a.flags.json, "json", false, "print JSON")
 	for _, g := range []struct {

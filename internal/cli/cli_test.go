@@ -39,7 +39,7 @@ func TestExitCodes(t *testing.T) {
 		"writes are not known": {node: func(n *fakeNode) { n.status.Clusters[0].Writes.Possible = failover.WritesUnknown }, args: "status --json", code: exitUnhealthy,
 			text: `"possible": "unknown"`},
 		"one cluster, healthy":       {node: func(n *fakeNode) { n.status = troubledStatus() }, args: "status other", code: exitUnhealthy, text: "Cluster other"},
-		"one cluster, unknown":       {args: "status mian", code: exitError, text: `cluster "mian" does not exist; use one of main`},
+		"one cluster, unknown":       {args: "status mian", code: exitError, text: `cluster "mian" does not exist; use one of these clusters: main`},
 		"the only topology":          {args: "topology", code: exitOK, text: "primary a:3306"},
 		"one topology of two":        {node: func(n *fakeNode) { n.status = troubledStatus() }, args: "topology", code: exitError, text: "specify one of main, other"},
 		"topology":                   {args: "topology main", code: exitOK, text: "primary a:3306"},
@@ -165,7 +165,7 @@ func TestPauseAndResume(t *testing.T) {
 	c.run(t, "pause", "--all", "--reason", "disks").want(t, exitOK, "remora resume --all")
 	c.run(t, "resume", "main").want(t, exitOK, "Resumed cluster main")
 	node.status.Clusters[0].Paused = &failover.Paused{By: "bob", Reason: "storage", Fleet: true}
-	c.run(t, "resume", "main").want(t, exitOK, "all clusters are still paused by bob: storage. To resume them, run: remora resume --all")
+	c.run(t, "resume", "main").want(t, exitOK, "is still active (paused by bob: storage). To end that pause, run: remora resume --all")
 	node.status.Clusters[0].Paused.Other = &failover.Paused{By: "ann", Reason: "disks"}
 	c.run(t, "status", "main").want(t, exitOK,
 		"all clusters, by bob: storage; by ann: disks. To end it: remora resume --all && remora resume main")

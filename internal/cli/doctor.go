@@ -23,12 +23,12 @@ func (a *app) doctorCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "doctor [CLUSTER]", Short: "Check the configuration for problems that would affect a failover",
 		Long: `Checks the database settings and accounts, ProxySQL, Consul, the clocks and the sidecars.
-For each problem, it shows why it matters and how to fix it. Without --fix, it changes nothing.
+The output explains why each problem matters and how to fix it. Without --fix, nothing changes.
 
 With --fix, it lists the settings that Remora can correct, and applies them after you confirm.
 It never restarts a server. docs/doctor.md lists these settings.
 
-Exit code 2 means errors or warnings. Exit code 6 means that some checks could not run.`,
+The exit code is 2 if there are errors or warnings. Exit code 6 means that some checks could not run.`,
 		Example: "  remora doctor main\n  remora doctor --fix", Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			f.timeout = max(f.timeout, doctorTimeout)

@@ -100,7 +100,8 @@ func hookCounts(h *policy.Hooks) string {
 	if len(words) == 0 {
 		return "none"
 	}
-	return fmt.Sprintf("%s; if a hook stops a failover, Remora retries after %s", strings.Join(words, ", "), h.Retry)
+	return fmt.Sprintf("%s; if a hook aborts a failover, Remora retries the failover after %s", strings.Join(words,
+		", "), h.Retry)
 }
 
 // viewHookResults shows the results and the output of the hooks of a recovery.

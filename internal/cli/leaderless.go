@@ -178,8 +178,8 @@ func whyLeaderless(nodes []api.NodeStatus, members []string) (cause, action stri
 	switch {
 	case len(runs) >= need:
 		return fmt.Sprintf("%d of %d sidecars are running, but they have no leader.", len(runs), total),
-			"Try again in a few seconds. If there is still no leader, check the sidecar logs and the network between the Raft " +
-				"ports.", false
+			"Try again in a few seconds. If there is still no leader, check the sidecar logs, and check that the sidecars can " +
+				"reach each other's Raft ports.", false
 	case len(runs)+len(silent) < need:
 		cause = fmt.Sprintf("Only %d of %d sidecars %s running, but %d are required.", len(runs), total,
 			map[bool]string{true: "is", false: "are"}[len(runs) == 1], need)

@@ -86,12 +86,13 @@ func (a *app) fleet() (*fleet, error) {
 // cannot read these files need REMORA_CA and a token.
 func (a *app) secure(f *fleet, cfg clientConfig) error {
 	place, advice := "with "+a.configFile(), "run the command as a user who can read the secret and the certificates. "+
-		"Alternatively, set REMORA_TOKEN to a token and REMORA_CA to a file with the output of `remora secret ca`"
+		"Alternatively, set REMORA_TOKEN to an API token, and set REMORA_CA to a file that contains the output of `remora "+
+		"secret ca`"
 	s, err := (&config.Config{Node: cfg.Node, Nodes: cfg.Nodes, Secret: cfg.Secret, TLS: cfg.TLS,
 		AcceptOld: cfg.AcceptOld}).Access()
 	if ca := a.getenv("REMORA_CA"); ca != "" {
 		s, err = access.Settings{Members: s.Members, Method: access.Method{Files: access.Files{CA: ca}}}, nil
-		place, advice = "with REMORA_CA", "set REMORA_CA to a file with the output of `remora secret ca`"
+		place, advice = "with REMORA_CA", "set REMORA_CA to a file that contains the output of `remora secret ca`"
 	}
 	var members *access.Fleet
 	if err == nil {
@@ -233,8 +234,8 @@ func (e *unansweredError) next() string {
 			unknown x509.UnknownAuthorityError
 		)
 		if errors.As(t.err, &unknown) {
-			return "the sidecar uses a different secret or CA: run `remora secret ca` on that node, and set REMORA_CA to a " +
-				"file with the output"
+			return "the sidecar uses a different secret or CA: run `remora secret ca` on that node, save the output to a " +
+				"file, and set REMORA_CA to that file"
 		}
 		if errors.As(t.err, &answer) {
 			return "the sidecars may be electing a leader: try again, or run `remora status`"

@@ -42,10 +42,10 @@ func (a *app) done(format string, args ...any) error {
 func (a *app) ackCommand() *cobra.Command {
 	var comment string
 	c := &cobra.Command{
-		Use: "ack CLUSTER [ID]", Short: "Acknowledge recoveries to allow automatic failover again",
-		Long: `Acknowledges one or all past recoveries of a cluster. This ends the anti-flap period, which
-blocks automatic failovers. If the primary is dead, a failover starts immediately.
-It also removes the warning about lost transactions from the status.`, Args: takes("CLUSTER", "[ID]"),
+		Use: "ack CLUSTER [ID]", Short: "Acknowledge past recoveries so that automatic failover is allowed again",
+		Long: `Acknowledges one or all past recoveries of a cluster. After a failover, automatic failovers
+are blocked for some time (the anti-flap period). This command ends that period and removes the
+warning about lost transactions. If the primary is dead, a failover starts immediately.`, Args: takes("CLUSTER", "[ID]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			r, which := api.AcknowledgeRequest{By: a.user(), Comment: comment}, "all recoveries"
 			if len(args) == 2 {
@@ -146,7 +146,7 @@ func (a *app) setDowntime(ctx context.Context, f *fleet, args []string, period t
 	case period == 0:
 		return a.done("%s: ended the downtime for %s", args[0], instance)
 	}
-	reads := "and it gets no new reads"
+	reads := "and the proxies send no new reads to it"
 	if !awaitNoReads(ctx, f, args[0], instance) {
 		reads = "but some proxies may still send reads to it"
 	}
@@ -209,21 +209,22 @@ func (a *app) nodeCommand() *cobra.Command {
 			})
 		}),
 	}
-	return group("node", "List, fence or remove sidecars", list, list,
+	return group("node", "List or remove sidecars, or confirm that a proxy is fenced", list, list,
 		one("confirm-fenced", "Confirm that ProxySQL is stopped on a node whose sidecar is not reporting",
 			`Confirms that ProxySQL is stopped on NODE. Before you run this command, stop that ProxySQL
 or power off its host.
 If ProxySQL is still running, clients can write to two primaries.
 
-If ProxySQL was not responding when its sidecar last reported, a failover waits until that
-ProxySQL is known to be fenced. This command lets the failover continue. The confirmation is
+A failover waits until Remora knows that each ProxySQL is fenced. Remora cannot know this if
+the last report of a sidecar said that its ProxySQL was not responding.
+This command lets the failover continue. The confirmation is
 valid until the sidecar reports again or the leader changes.`,
 			"marking %s as fenced", "%s is marked as fenced until its sidecar reports again", (*api.Client).ConfirmFenced),
 		one("forget", "Remove a sidecar that is no longer configured",
 			`Removes a sidecar that is no longer configured. First stop ProxySQL on that node, and remove
 the node from the configuration of all sidecars.
 
-Failovers stop waiting for the removed node when the node's last lease expires.`,
+Until the node's last lease expires, failovers still wait for the node.`,
 			"removing node %s", "Removed node %s", (*api.Client).ForgetNode))
 }
 

@@ -28,7 +28,7 @@ work. A recovery that has already started runs to completion.`,
   remora pause --all --reason 'storage maintenance'`, Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			if r.Reason == "" {
-				return errors.New("--reason is required; `remora status` shows it to other operators")
+				return errors.New("--reason is required; `remora status` shows the reason to other operators")
 			}
 			if period < 0 {
 				return fmt.Errorf("invalid --for %s: use a duration such as 30m or 2h", period)
@@ -85,8 +85,8 @@ immediately.`, Args: takes("[CLUSTER]"),
 			if cluster != "" {
 				s, err := f.ask("reading its status").Cluster(ctx, cluster)
 				if err == nil && s.Paused != nil {
-					return a.done("Resumed cluster %s, but all clusters are still %s. To resume them, run: %s", cluster, s.Paused,
-						s.Paused.Resume(cluster))
+					return a.done("Resumed cluster %s, but the pause for all clusters is still active (%s). To end that pause, run: "+
+						"%s", cluster, s.Paused, s.Paused.Resume(cluster))
 				}
 			}
 			return a.done("Resumed %s", phrase.ClusterOrAll(cluster))

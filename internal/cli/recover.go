@@ -76,8 +76,8 @@ func (a *app) recover(ctx context.Context, f *fleet, cluster string, r api.Recov
 	}
 	rec, err := a.follow(bounded, f, id)
 	if err != nil {
-		return exitWith(exitUnknown, fmt.Errorf("%s of %s: the result is unknown, because %w\nthe recovery is still "+
-			"running; check it with `remora recoveries %s`", r.Kind, cluster, err, cmp.Or(rec.Intent.ID, id)))
+		return exitWith(exitUnknown, fmt.Errorf("%s of %s: the result is unknown: %w\nthe recovery may still be running; "+
+			"check it with `remora recoveries %s`", r.Kind, cluster, err, cmp.Or(rec.Intent.ID, id)))
 	}
 	return errors.Join(a.give(rec, func(p *page) { viewEnd(p, &rec) }),
 		exitIf(rec.Outcome == failover.RolledBack, exitRolledBack), exitIf(rec.Outcome == failover.Aborted, exitRefused))
@@ -98,8 +98,8 @@ func (a *app) begin(ctx context.Context, f *fleet, cluster string, r api.Recover
 		if !a.flags.json {
 			defer time.AfterFunc(transactionsEvery, func() {
 				_ = a.show(func(p *page) {
-					p.say(0, plain, "Clients can still write. Waiting up to 12 s for sessions that recently ran an INSERT to "+
-						"release their backend connections.")
+					p.say(0, plain, "Clients can still write. Waiting up to 12 s until ProxySQL releases the backend connections of "+
+						"sessions that recently ran an INSERT.")
 				})
 			}).Stop()
 		}

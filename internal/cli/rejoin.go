@@ -34,7 +34,7 @@ In both cases, Remora first saves the transactions as SQL (see remora rescued li
 
 Use --restored if Remora reports missing data but you have restored or verified the data yourself.
 
-These options show the steps and ask for confirmation. In scripts, add --yes.
+Before it changes data, the command shows the steps and asks for confirmation. In scripts, add --yes.
 For the exit codes, see remora help exit-codes.`, Example: "  remora rejoin main db1:3306 --discard --dry-run",
 		Args: takes("CLUSTER", "HOST:PORT"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) (err error) {
@@ -49,11 +49,13 @@ For the exit codes, see remora help exit-codes.`, Example: "  remora rejoin main
 	flags := c.Flags()
 	flags.BoolVar(&r.Discard, "discard", false, "revert the transactions that the primary does not have")
 	flags.BoolVar(&r.Clone, "clone", false, "replace all data on the instance with a fresh copy")
-	flags.BoolVar(&r.AllowDataLoss, "allow-data-loss", false, "continue even if the extra transactions cannot be saved")
-	flags.BoolVar(&r.Restored, "restored", false, "confirm that you have restored or verified the data yourself")
+	flags.BoolVar(&r.AllowDataLoss, "allow-data-loss", false, "continue even if the errant transactions cannot be saved")
+	flags.BoolVar(&r.Restored, "restored", false, "confirm that you have restored or verified the data that Remora "+
+		"reports as missing")
 	flags.BoolVar(&r.DryRun, "dry-run", false, "show the steps without changing anything")
 	flags.BoolVar(&yes, "yes", false, "do not ask for confirmation")
-	flags.DurationVar(&wait, "wait", 2*time.Hour, "how long to wait for the result; the rejoin continues after this time")
+	flags.DurationVar(&wait, "wait", 2*time.Hour, "how long to wait for the result; the rejoin continues even if the "+
+		"wait times out")
 	c.MarkFlagsMutuallyExclusive("discard", "clone", "restored")
 	return c
 }

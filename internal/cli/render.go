@@ -33,8 +33,10 @@ func (a *app) renderCommand() *cobra.Command {
 It validates each new file before replacing the old one. After an error, it keeps the old file
 and retries.
 
-The built-in templates are ` + templates.HAProxy + ` and
-` + templates.ProxySQL + `. Pass the Consul token with --consul-token-file or CONSUL_HTTP_TOKEN.
+There are two built-in templates: "` + templates.HAProxy + `" and
+"` + templates.ProxySQL + `".
+
+Pass the Consul token with --consul-token-file or CONSUL_HTTP_TOKEN.
 The --check and --reload commands run in /bin/sh, with the file's path in $REMORA_FILE.`,
 		Example: `  remora render --template embedded:haproxy.cfg.ctmpl --destination /etc/haproxy/haproxy.cfg \
     --check 'haproxy -c -f "$REMORA_FILE"' --reload 'systemctl reload haproxy' \
@@ -47,8 +49,8 @@ The --check and --reload commands run in /bin/sh, with the file's path in $REMOR
 	fl := c.Flags()
 	fl.StringVar(&f.cfg.Source, "template", "", "template `FILE`, or the name of a built-in template")
 	fl.StringVar(&f.cfg.Destination, "destination", "", "`FILE` to write")
-	fl.StringVar(&f.permissions, "permissions", "", "permissions of the file as an octal `MODE` (default: keep the "+
-		"current mode, or 0600 for a new file)")
+	fl.StringVar(&f.permissions, "permissions", "",
+		"octal file `MODE` (default: unchanged for an existing file, 0600 for a new file)")
 	fl.StringVar(&f.check, "check", "", "`COMMAND` that validates the new file; $REMORA_FILE contains the file's path")
 	fl.StringVar(&f.reload, "reload", "", "`COMMAND` to run after the file is replaced")
 	fl.DurationVar(&f.cfg.CheckTimeout, "check-timeout", templates.DefaultCommandTimeout, "timeout for the --check "+
@@ -58,11 +60,10 @@ The --check and --reload commands run in /bin/sh, with the file's path in $REMOR
 	fl.StringVar(&f.cfg.Prefix, "prefix", templates.DefaultPrefix, "`PREFIX` of the cluster keys in Consul")
 	fl.StringToStringVar(&f.cfg.Env, "env", nil,
 		"set an environment variable for the template (`NAME=VALUE`); can be repeated")
-	fl.StringVar(&f.cfg.Socket, "haproxy-socket", "", "HAProxy's master socket or stats `SOCKET`; Remora uses it to "+
-		"switch the primary without waiting for a reload")
+	fl.StringVar(&f.cfg.Socket, "haproxy-socket", "", "path of HAProxy's master or stats socket; Remora uses `SOCKET` "+
+		"to send traffic to a new primary without waiting for a reload")
 	fl.StringVar(&f.cfg.Consul.Address, "consul", "",
-		"`HOST:PORT` of Consul (default: $CONSUL_HTTP_ADDR if set, otherwise "+
-			"127.0.0.1:8500)")
+		"`HOST:PORT` of Consul (default: $CONSUL_HTTP_ADDR if set, otherwise "+"127.0.0.1:8500)")
 	fl.StringVar(&f.cfg.Consul.TokenFile, "consul-token-file", "", "`FILE` with the Consul token")
 	fl.BoolVar(&f.cfg.Consul.TLS.Enabled, "consul-tls", false, "use TLS for Consul")
 	fl.StringVar(&f.cfg.Consul.TLS.CAFile, "consul-ca", "", "`FILE` with the CA certificates for Consul")

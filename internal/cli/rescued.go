@@ -49,7 +49,7 @@ func viewRescued(p *page, files []api.RescuedFile) {
 	}
 	for _, f := range files {
 		p.row(0, cell{f.ID, bold})
-		p.say(2, plain, "%s from %s in cluster %s, saved by %s at %s", phrase.Count(f.Transactions, "transaction"),
+		p.say(2, plain, "%s from %s in cluster %s, saved on node %s at %s", phrase.Count(f.Transactions, "transaction"),
 			f.Instance, f.Cluster, f.Node, p.instant(f.At))
 		if !f.IsComplete() {
 			p.say(2, warn, "Incomplete: %s", f.Note)

@@ -29,14 +29,14 @@ can redirect all writes.`, Example: "  remora secret new /etc/remora/secret", Ar
 				return err
 			}
 			return a.done("Created a secret in %s. Copy the file to all nodes, and run `%s` on each node. Then add this line "+
-				"to each configuration: secret: {file: %s}", args[0], config.LetRemoraRead(args[0]), args[0])
+				"to the configuration file on each node: secret: {file: %s}", args[0], config.LetRemoraRead(args[0]), args[0])
 		},
 	}
 	ca := &cobra.Command{
 		Use: "ca --config FILE", Short: "Print the CA certificate that clients use to verify the API",
 		Long: `Prints the CA certificate in PEM format. Clients that do not have the shared secret need
-it to verify the API. Examples are monitoring systems, browsers, and the remora command on other
-hosts (set REMORA_CA). The certificate is not secret.`,
+this certificate to verify the API. Such clients include monitoring systems, browsers, and
+the remora command on other hosts (set REMORA_CA). The certificate is not secret.`,
 		Example: `  remora secret ca --config /etc/remora/config.yaml > remora-ca.pem
   curl --cacert remora-ca.pem -H "Authorization: Bearer $TOKEN" https://node1:3030/v1/status`,
 		DisableFlagsInUseLine: true, Args: takes(),

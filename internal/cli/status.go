@@ -50,7 +50,8 @@ func clusterStatus(ctx context.Context, f *fleet, name ...string) (api.Status, e
 	cluster := name[0]
 	i := slices.IndexFunc(s.Clusters, func(c api.ClusterStatus) bool { return c.Name == cluster })
 	if i < 0 {
-		return s, fmt.Errorf("cluster %q does not exist; use one of %s", cluster, strings.Join(clusterNames(&s), ", "))
+		return s, fmt.Errorf("cluster %q does not exist; use one of these clusters: %s", cluster,
+			strings.Join(clusterNames(&s), ", "))
 	}
 	s.Clusters = s.Clusters[i : i+1]
 	s.Availability = s.Clusters[0].Availability

@@ -52,11 +52,12 @@ For the exit codes, see remora help exit-codes.`, Example: `  remora switchover 
 			return a.recover(ctx, f, args[0], r, o.wait)
 		}),
 	}
-	o.flags(c, "roll back if writes are paused for longer than this (default: switchover.timeout in the policy)")
+	o.flags(c, "roll back the switchover if writes are paused for longer than this (default: switchover.timeout in the "+
+		"policy)")
 	c.Flags().DurationVar(&transactions, "wait-for-transactions", 0,
-		"before pausing writes, wait up to `TIME` for long transactions (1 second or longer) to finish")
+		"before pausing writes, wait up to `TIME` for long transactions to finish (those open for 1 second or more)")
 	c.Flags().BoolVar(&force, "force", false,
-		"ignore failed checks that can be overridden (see remora help refusals); asks for confirmation")
+		"override failed checks where possible, after asking for confirmation (see remora help refusals)")
 	c.Flags().BoolVar(&yes, "yes", false, "with --force: do not ask for confirmation")
 	c.Flags().BoolVar(&dry, "dry-run", false, "show the steps and any blockers, without changing anything")
 	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "with --dry-run: show all checks, candidates and steps")
@@ -71,11 +72,11 @@ func (a *app) failoverCommand() *cobra.Command {
 		Long: `Fences the primary and promotes another instance, even if the primary is still running. If the
 primary is healthy, use remora switchover instead, which does not lose transactions.
 
-The command first shows which transactions may be lost and which failed safety checks it
-will ignore. It then asks you to confirm by typing the cluster name. In scripts, add --yes.
+The command first lists the transactions that may be lost, and the safety checks that failed
+and will be ignored. It then asks you to confirm by typing the cluster name. In scripts, add --yes.
 
-With --json --yes, the command prints the result of the failover. With --json alone, it only
-does a dry run.
+With --json alone, the command does a dry run. With --json and --yes, it performs the failover
+and prints the result as JSON.
 For the exit codes, see remora help exit-codes.`, Args: takes("CLUSTER"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			cluster := args[0]
@@ -109,7 +110,7 @@ func (a *app) confirmForced(cluster string, reply *api.RecoveryReply, q *api.Rec
 			viewDryRun(p, cluster, reply, q, verbose)
 			if would && len(reply.Decision.Loss) == 0 && q.Kind == failover.KindFailover {
 				p.heading("Expected loss")
-				p.say(2, plain, "No loss is known, but a forced failover can lose transactions.")
+				p.say(2, plain, "Remora knows of no transactions that would be lost, but a forced failover can still lose some.")
 			}
 			p.gap()
 		})

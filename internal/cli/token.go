@@ -82,11 +82,11 @@ func (a *app) createToken(ctx context.Context, f *fleet, q api.TokenRequest) err
 	}
 	if err != nil {
 		return fmt.Errorf("%s: the token was created but could not be printed: %w\nrun `remora token revoke %s`, and "+
-			"create it again", what, err, q.Name)
+			"create the token again", what, err, q.Name)
 	}
 	a.showOnStderr(func(p *page) {
 		until := cmp.Or(phrase.When(!r.Expires.IsZero(), "It expires at %s.", p.instant(r.Expires)), "It does not expire.")
-		p.say(0, plain, "Created token %s with the %s role. %s It cannot be shown again.", r.Name, r.Role, until)
+		p.say(0, plain, "Created token %s with the %s role. %s The token cannot be shown again.", r.Name, r.Role, until)
 	})
 	return nil
 }

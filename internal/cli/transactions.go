@@ -26,8 +26,8 @@ func (a *app) awaitTransactions(ctx context.Context, f *fleet, cluster string, r
 		}
 		if time.Since(began) >= limit {
 			return exitWith(exitRefused, fmt.Errorf(
-				"the switchover of %s was not started, because %s still open after %s: %s\nwait longer, or omit "+
-					"--wait-for-transactions; Remora then kills the transactions after the time in switchover.drain",
+				"the switchover of %s was not started, because %s still open after %s: %s\nincrease --wait-for-transactions, or "+
+					"omit it so that Remora kills the transactions after the time set in switchover.drain",
 				cluster, phrase.Plural(len(reply.Transactions), "transaction is", "transactions are"), limit,
 				strings.Join(reply.Transactions, ", ")))
 		}

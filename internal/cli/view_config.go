@@ -74,8 +74,8 @@ func viewConfig(p *page, c *config.Config) {
 // configWarnings returns warnings about settings that are valid, but probably mistakes.
 func configWarnings(c *config.Config) (list []string) {
 	if n := len(c.Nodes); n > 0 && n%2 == 0 {
-		list = append(list, fmt.Sprintf("%d sidecars tolerate %d failures, and so would %d sidecars. Add a witness on "+
-			"another host.", n, n/2-1, n-1))
+		list = append(list, fmt.Sprintf("With %d sidecars, the number that can fail is %d, the same as with %d. Add a "+
+			"witness on another host.", n, n/2-1, n-1))
 	}
 	if c.MySQL.ReplicationUser == "" {
 		list = append(list, "mysql.replication_user is not set, so Remora cannot rejoin an old primary as a replica.")
@@ -107,8 +107,10 @@ func viewLogIns(p *page, logIns []sidecar.LoginCheck) {
 	}
 	if refused {
 		p.gap()
-		p.say(2, plain, "Remora sends its password only to verified instances. Before you upgrade or restart them,")
-		p.say(2, plain, "set mysql.tls.mode: verify and mysql.tls.ca, or add their keys to mysql.public_keys.")
+		p.say(2, plain, "Remora sends its password only to instances whose identity it can verify. Before you upgrade or "+
+			"restart the instances,")
+		p.say(2, plain, "set mysql.tls.mode to verify and set mysql.tls.ca, or add the instances' public keys to "+
+			"mysql.public_keys.")
 		p.say(2, plain, "See docs/privileges.md.")
 	}
 }
@@ -134,8 +136,8 @@ func viewClusterConfig(p *page, name string, c config.Cluster) {
 	d := &po.Detection
 	fact(p, "detection", "probe every %s with a %s timeout; a server is down after one refused connection or %d "+
 		"consecutive timeouts;", d.Interval, d.Timeout, d.FailureThreshold)
-	fact(p, "", "a source is considered lost after %g missed heartbeats of %s; reports older than %s are ignored",
-		d.MissedHeartbeats, d.Heartbeat, d.MaxAge)
+	fact(p, "", "a replication source is considered lost after %g missed heartbeats (one every %s); reports older than "+
+		"%s are ignored", d.MissedHeartbeats, d.Heartbeat, d.MaxAge)
 	fact(p, "failover", "%s; anti-flap period %s", po.Failover, po.AntiFlap)
 	fact(p, "durability", "%s", durability(po))
 	fact(p, "candidates", "maximum lag %s; if all are lagging: %s%s; errant transactions: %s", po.Lag.Max,
@@ -184,7 +186,7 @@ func secretPlace(s config.Secret, what, without string) string {
 func publicKeys(c *config.MySQL) string {
 	switch {
 	case c.PublicKeys != "":
-		return "sends the password to instances with a key in " + c.PublicKeys
+		return "sends the password only to instances whose public key is in " + c.PublicKeys
 	case c.TLS.Mode == "verify":
 		return "sends the password to instances with a valid certificate"
 	}

@@ -41,7 +41,7 @@ func viewDryRun(p *page, cluster string, r *api.RecoveryReply, q *api.RecoveryRe
 		}
 		p.label("Steps", plain, planWords(d.Intent, r.Plan))
 		if d.Intent.Kind == failover.KindSwitchover {
-			p.say(2, plain, "If a step before the promotion fails, writes continue on %s.", d.Intent.From)
+			p.say(2, plain, "If a step fails before the promotion, writes continue on %s.", d.Intent.From)
 		}
 		if len(d.Refusals) > 0 {
 			p.heading("Overridden")
@@ -56,7 +56,7 @@ func viewDryRun(p *page, cluster string, r *api.RecoveryReply, q *api.RecoveryRe
 	}
 	if d.Intent != nil && d.Intent.Kind == failover.KindSwitchover && (q.DryRun || !q.Force) {
 		force := map[bool]string{true: " --force"}[q.Force]
-		p.say(0, plain, "To start it, run `remora switchover %s --to %s%s`.", cluster, d.Intent.To, force)
+		p.say(0, plain, "To start the switchover, run `remora switchover %s --to %s%s`.", cluster, d.Intent.To, force)
 	}
 }
 
@@ -79,8 +79,8 @@ func viewClients(p *page, r *api.RecoveryReply) {
 		p.say(2, warn, "%s will be disconnected: %s.", phrase.Count(n, "session"), strings.Join(names, ", "))
 	}
 	if len(r.Transactions) > 0 {
-		p.say(2, warn, "%s open for a second or more: %s. To wait for them to finish, add --wait-for-transactions 1m.",
-			phrase.Plural(len(r.Transactions), "transaction is", "transactions are"),
+		p.say(2, warn, "%s still open after 1 second or more: %s. To wait for open transactions to finish, add "+
+			"--wait-for-transactions 1m.", phrase.Plural(len(r.Transactions), "transaction is", "transactions are"),
 			strings.Join(r.Transactions[:min(len(r.Transactions), sessionsShown)], ", "))
 	}
 }
@@ -112,8 +112,8 @@ func clientsNotice(d *failover.Decision, plan []failover.Stage) string {
 	}
 	lags := func(r failover.Refusal) bool { return r.Rule == "lag" && r.Subject == in.To }
 	if slices.ContainsFunc(d.Refusals, lags) {
-		words += fmt.Sprintf(", because %s is lagging and must catch up first. If catching up takes longer, the switchover "+
-			"is rolled back", in.To)
+		words += fmt.Sprintf(", because %s is lagging and must catch up first. If it does not catch up in time, the "+
+			"switchover is rolled back", in.To)
 	}
 	for _, step := range slices.Concat(plan...) {
 		if step.Drain > 0 {

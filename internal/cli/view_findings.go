@@ -87,7 +87,8 @@ func viewTopology(p *page, t *api.TopologyReply) {
 	for _, line := range t.Lines {
 		p.say(0, plain, "%s", line)
 	}
-	p.say(0, dim, "[lag, state, version, rw or ro, binary log format, >>: logs replicated transactions, GTID, semi-sync]")
+	p.say(0, dim, "[lag, state, version, rw or ro, binary log format, >> if the instance logs replicated transactions, "+
+		"GTID, semi-sync]")
 	for _, x := range t.Snapshot.Proxies {
 		p.say(0, plain, "ProxySQL of %s: writes %s", x.Node, joined(" to ", modeCell(x.Mode).text, string(x.Writer)))
 	}

@@ -102,8 +102,8 @@ func membersWords(s *api.Status) string {
 	if len(parts) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s. %d of %d members must be running. Follow \"Add or remove a sidecar\" in docs/operations.md.",
-		strings.Join(parts, "; "), len(s.Members)/2+1, len(s.Members))
+	return fmt.Sprintf("%s. At least %d of the %d Raft members must be running. Follow \"Add or remove a sidecar\" in "+
+		"docs/operations.md.", strings.Join(parts, "; "), len(s.Members)/2+1, len(s.Members))
 }
 
 func nodeNames(nodes []api.NodeStatus) (names []string) {

@@ -44,7 +44,7 @@ expired for longer than --grace, the watchdog fences the writer hostgroups in Pr
 restores them; the sidecar does that when it has a valid lease again.
 
 With --config, options that are not on the command line come from the sidecar's configuration.
-The watchdog can then also use the methods in proxysql.fencing if ProxySQL is not responding.
+The watchdog also uses the configured proxysql.fencing methods if ProxySQL is not responding.
 
 The watchdog runs until SIGINT or SIGTERM. With --once, it checks the lease and exits, which is
 suitable for ProxySQL's scheduler. The exit code is 1 if fencing failed.`,
@@ -75,7 +75,8 @@ suitable for ProxySQL's scheduler. The exit code is 1 if fencing failed.`,
 	fl.StringVar(&cfg.Admin, "admin", "127.0.0.1:6032", "`HOST:PORT` of the ProxySQL admin interface")
 	fl.StringVar(&cfg.User, "user", "admin", "`NAME` of the ProxySQL admin user")
 	fl.StringVar(&cfg.Password.File, "password-file", "", "`FILE` with the ProxySQL admin password")
-	fl.DurationVar(&cfg.Grace, "grace", 100*time.Millisecond, "how long to wait after the lease has expired")
+	fl.DurationVar(&cfg.Grace, "grace", 100*time.Millisecond, "how long to wait after the lease expires before fencing "+
+		"ProxySQL")
 	fl.DurationVar(&cfg.Interval, "interval", 100*time.Millisecond, "interval between checks")
 	fl.IntSliceVar(&cfg.Hostgroups, "hostgroup", nil, "`ID` of a writer hostgroup to fence even if the lease file "+
 		"cannot be read; can be repeated")

@@ -134,7 +134,7 @@ func (c Config) Validate() error {
 		}
 	}
 	add(voters == 0 && len(c.Peers) > 0, "no peer is a voter")
-	add(c.Lease > c.Heartbeat, "the lease of %s is longer than the heartbeat timeout of %s", c.Lease, c.Heartbeat)
+	add(c.Lease > c.Heartbeat, "the leader lease (%s) is longer than the heartbeat timeout (%s)", c.Lease, c.Heartbeat)
 	add(c.Heartbeat > c.Election, "the heartbeat timeout of %s is longer than the election timeout of %s",
 		c.Heartbeat, c.Election)
 	if len(wrong) == 0 {

@@ -24,7 +24,7 @@ var (
 	ErrDirInUse = errors.New("directory is in use by another process")
 	// ErrForeignDir says that another program or node wrote the content of the directory. It stays
 	// unchanged.
-	ErrForeignDir = errors.New("directory belongs to another node")
+	ErrForeignDir = errors.New("the directory does not belong to this node")
 	// ErrDamagedDir says that the log in the directory cannot be read.
 	ErrDamagedDir = errors.New("log is damaged")
 	// ErrHalted says that this node received an entry or a snapshot that it cannot read, and applies

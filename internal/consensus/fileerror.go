@@ -30,11 +30,11 @@ func advice(err error) string {
 		problem error
 		advice  string
 	}{
-		{ErrDamagedDir, "stop this sidecar, move the directory aside, and start the sidecar again. It will fetch its data " +
-			"from the other nodes. Do this on one node at a time"},
+		{ErrDamagedDir, "stop this sidecar, move its Raft directory to another location, and start the sidecar again. The " +
+			"sidecar will fetch its data from the other nodes. Do this on one node at a time"},
 		{syscall.ENOSPC, "free some space on the file system"},
 		{syscall.EDQUOT, "raise the disk quota or free some space"},
-		{syscall.EROFS, "make the file system writable; the kernel log shows why it is read-only"},
+		{syscall.EROFS, "make the file system writable; check the kernel log to see why the file system is read-only"},
 		{syscall.EIO, "check the disk; the kernel log has the details"},
 		{syscall.EMFILE, "raise the open files limit (LimitNOFILE in the systemd unit)"},
 		{fs.ErrPermission, "make Remora's user the owner of the file and its directory"},

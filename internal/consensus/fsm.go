@@ -71,7 +71,8 @@ func (m *machine) ApplyBatch(logs []*raft.Log) []any {
 		}
 		cmd, err := m.decode(log.Data)
 		if err != nil {
-			answers[i] = m.halt(fmt.Errorf("log entry %d: %w; if a newer version wrote it, upgrade this node", log.Index, err))
+			answers[i] = m.halt(fmt.Errorf("log entry %d: %w; if a newer Remora version wrote this entry, upgrade this node",
+				log.Index, err))
 			continue
 		}
 		if next == nil {

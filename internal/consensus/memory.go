@@ -50,7 +50,7 @@ func (m *memorySnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, er
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.newest == nil || m.newest.ID != id {
-		return nil, nil, fmt.Errorf("snapshot %s is no longer kept", id)
+		return nil, nil, fmt.Errorf("snapshot %s is no longer available", id)
 	}
 	meta := *m.newest
 	return &meta, io.NopCloser(bytes.NewReader(m.content)), nil

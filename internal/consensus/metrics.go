@@ -8,7 +8,8 @@ var (
 	term      = metric.Gauge("raft_term", "Raft term. It increases with each election.")
 	applied   = metric.Gauge("raft_applied_index", "Index of the newest ledger entry that this node has applied.")
 	contact   = metric.Gauge("raft_last_contact_seconds",
-		"Time since this node last heard from the leader. 0 on the leader, and absent if there has been no contact.")
+		"Time since this node last heard from the leader. The value is 0 on the leader. The metric is absent if there has "+
+			"been no contact.")
 )
 
 // Metrics returns the metrics of a node, which stats describes.

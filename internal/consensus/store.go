@@ -123,7 +123,7 @@ func openLog(cfg Config) (*logStore, error) {
 		return nil, &FileError{Path: path, Err: err}
 	case globErr == nil && isNew && len(snapshots) > 0:
 		return nil, &FileError{Path: path,
-			Err: fmt.Errorf("%w: the file is missing, so this node's votes are lost", ErrDamagedDir)}
+			Err: fmt.Errorf("%w: the file is missing, so this node has lost the record of its Raft votes", ErrDamagedDir)}
 	case !isNew && info.Size() == 0:
 		return nil, &FileError{Path: path, Err: fmt.Errorf("%w: the file is empty", ErrDamagedDir)}
 	}
@@ -192,7 +192,8 @@ func claimEmpty(dir, path, name string) error {
 	}
 	for _, e := range entries {
 		if e.Name() != filepath.Base(draft) && e.Name() != "lost+found" {
-			return fmt.Errorf("claim %s: %w: it has no %s but contains %s", dir, ErrForeignDir, identityFile, e.Name())
+			return fmt.Errorf("initialize %s: %w: the directory has no %s file but already contains %s", dir, ErrForeignDir,
+				identityFile, e.Name())
 		}
 	}
 	data, err := json.Marshal(identity{Version: 1, Node: name})

@@ -165,9 +165,9 @@ func TestUnusableDirectory(t *testing.T) {
 		"another node's":       {map[string]string{identityFile: `{"version":1,"node":"n7"}`}, ErrForeignDir, `it belongs to node "n7" (format 1), but this is node "n1"`},
 		"a newer format":       {map[string]string{identityFile: `{"version":2,"node":"n1"}`}, ErrForeignDir, `it belongs to node "n1" (format 2), but this is node "n1"`},
 		"a torn identity":      {map[string]string{identityFile: `{"ver`}, ErrForeignDir, "unexpected end of JSON input"},
-		"a log without a name": {map[string]string{logFile: "log"}, ErrForeignDir, "it has no node.json but contains raft.db"},
-		"something else":       {map[string]string{"ibdata1": "tables"}, ErrForeignDir, "it has no node.json but contains ibdata1"},
-		"a damaged log":        {map[string]string{identityFile: mine, logFile: strings.Repeat("this is no database\n", 4096)}, ErrDamagedDir, "move the directory aside"},
+		"a log without a name": {map[string]string{logFile: "log"}, ErrForeignDir, "has no node.json file but already contains raft.db"},
+		"something else":       {map[string]string{"ibdata1": "tables"}, ErrForeignDir, "has no node.json file but already contains ibdata1"},
+		"a damaged log":        {map[string]string{identityFile: mine, logFile: strings.Repeat("this is no database\n", 4096)}, ErrDamagedDir, "move its Raft directory"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, 1, nil).onDisk()

@@ -27,7 +27,7 @@ func (s *logStore) verify() error {
 				return fmt.Errorf("%w: entry %d: %s", ErrDamagedDir, i, err.Error()) // here a missing entry means damage
 			}
 			if l.Index != i || l.Term < newest || l.Type == raft.LogCommand && !json.Valid(l.Data) {
-				return fmt.Errorf("%w: entry %d does not match what was written", ErrDamagedDir, i)
+				return fmt.Errorf("%w: entry %d is corrupt", ErrDamagedDir, i)
 			}
 			newest = l.Term
 		}
@@ -43,7 +43,7 @@ func (s *logStore) verifyTerms(newest uint64) error {
 			term, err = newest, nil
 		}
 		if err == nil && term >= 1<<63 { // elections never reach it, and could not continue after it
-			err = fmt.Errorf("term %d is impossible after term %d", term, newest)
+			err = fmt.Errorf("the stored term %d is too large to be valid (the newest entry has term %d)", term, newest)
 		}
 		if err == nil && key == "CurrentTerm" && term < newest {
 			err = fmt.Errorf("the newest entry has term %d, but the node is at term %d", newest, term)

@@ -15,8 +15,8 @@ import (
 const spareConnections = 4
 
 // verifyAdvice is the advice for a server to which Remora does not send its password.
-const verifyAdvice = "Set mysql.tls.mode: verify and mysql.tls.ca, or add the server's key to mysql.public_keys on " +
-	"every node. See docs/privileges.md."
+const verifyAdvice = "On every node, set mysql.tls.mode to verify and set mysql.tls.ca, or add the server's public " +
+	"key to mysql.public_keys. See docs/privileges.md."
 
 // accountChecks are the checks of logins, privileges and encryption.
 var accountChecks = []Check{
@@ -86,14 +86,14 @@ var accountChecks = []Check{
 	},
 	{
 		Name:    "password_protection",
-		Meaning: "Remora cannot verify a server's identity, so it does not send its password there.",
+		Meaning: "Remora cannot verify a server's identity, so Remora does not send its password to that server.",
 		Why:     "An attacker could impersonate a server, so Remora sends passwords only to servers that it can verify.",
 		Remedy:  "Set `mysql.tls.mode: verify`: see docs/privileges.md.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if s.SessionsRefused != "" {
 				add(diagnostics.Error, verifyAdvice,
-					"Remora will not be able to log in after this server restarts, because the server will then ask for the full "+
-						"password: %s",
+					"Remora will not be able to log in after this server restarts, because the server will then ask for the "+
+						"password itself, and Remora cannot verify the server's identity: %s",
 					s.SessionsRefused)
 			}
 			if s.WithholdPasswords && c.clonesItself() && !s.mariadb() {
@@ -104,7 +104,7 @@ var accountChecks = []Check{
 	},
 	{
 		Name: "discovery", Meaning: "A server's address does not match discovery.allow.",
-		Why: "Any client that can register as a replica can report any address, so Remora contacts only addresses that " +
+		Why: "A client that registers as a replica can report a false address, so Remora contacts only addresses that " +
 			"match discovery.allow.",
 		Remedy: "Add the address to discovery.allow, or stop the server from registering as a replica.",
 		look: func(f *Facts, found *hits) {
@@ -127,7 +127,7 @@ var accountChecks = []Check{
 		look: func(f *Facts, found *hits) {
 			servers(func(c *Cluster, s *Server, add adder) {
 				if c.Want.TLS == "preferred" && s.Cipher == "" {
-					add(diagnostics.Hint, "Set ssl_cert and ssl_key in its option file.",
+					add(diagnostics.Hint, "Set ssl_cert and ssl_key in the server's option file.",
 						"Remora's connection is not encrypted, because the server does not offer TLS")
 				}
 				for _, ch := range s.Channels {
@@ -154,15 +154,15 @@ func (c *Cluster) needs(s *Server) []need {
 	list := []need{{UseAlways, diagnostics.Error, ""}}
 	if c.Policy.Heartbeat.Interval > 0 {
 		list = append(list, need{UseHeartbeat, diagnostics.Warning,
-			"Remora would not detect a full disk or a replica that skips transactions."})
+			"Remora would not be able to detect that a disk is full or that a replica skips transactions."})
 	}
 	if c.Policy.Repair.SaveErrant {
 		list = append(list, need{UseRescue, diagnostics.Warning,
 			"Remora would not be able to save transactions that exist only on a failed primary."})
 	}
 	list = append(list, need{UseDiscard, diagnostics.Hint,
-		"`remora rejoin --discard` would not be able to revert errant transactions. Grant these privileges in advance, " +
-			"because a diverged server does not receive a later GRANT."})
+		"`remora rejoin --discard` would not be able to revert errant transactions. Grant these privileges now, because a " +
+			"GRANT does not replicate to a server that has already diverged."})
 	if c.Want.Events || strings.EqualFold(s.Variables["event_scheduler"], "ON") {
 		list = append(list, need{UseEvents, diagnostics.Warning,
 			"After a failover, scheduled events would not run, or would run on a replica."})
@@ -204,29 +204,31 @@ func replicationTLS(c *Cluster, s *Server, ch Channel, add adder) {
 	advice += "."
 	switch {
 	case want.ReplicationTLS && !ch.TLS:
-		add(diagnostics.Warning, "", "%sit replicates without TLS, but mysql.replication_tls is on", of(ch.Name)).
+		add(diagnostics.Warning, "", "%sthis server replicates without TLS, but mysql.replication_tls is on", of(ch.Name)).
 			change(s, "SSL", "1", ch.Name)
 		return
 	case !want.ReplicationTLS && ch.TLS:
 		add(diagnostics.Warning, advice,
-			"%sit replicates with TLS, but an old primary would rejoin without TLS because mysql.replication_tls is off",
+			"%sthis server replicates with TLS, but an old primary would rejoin without TLS because mysql.replication_tls is "+
+				"off",
 			of(ch.Name))
 	case ch.TLS && ch.Files != want.Files:
 		add(diagnostics.Warning, advice,
-			"%sit replicates with the TLS files %s, but an old primary would rejoin with %s (mysql.replication_tls_files)", of(ch.Name),
+			"%sthis server replicates with the TLS files %s, but an old primary would rejoin with %s "+
+				"(mysql.replication_tls_files)", of(ch.Name),
 			ch.Files, want.Files)
 	case ch.TLS && want.Verify && !ch.Verifies:
-		add(diagnostics.Warning, "", "%sit does not verify its source's certificate, but mysql.replication_tls is set to "+
-			"verify", of(ch.Name)).
+		add(diagnostics.Warning, "", "%sthis server does not verify its source's certificate, but mysql.replication_tls is "+
+			"set to verify", of(ch.Name)).
 			change(s, "SSL_VERIFY_SERVER_CERT", "1", ch.Name)
 	case ch.TLS && !want.Verify && ch.Verifies && !s.mariadb(): // MariaDB may do that by itself
 		add(diagnostics.Warning, advice,
-			"%sit verifies its source's certificate, but an old primary would rejoin without verification because "+
-				"mysql.replication_tls is on",
+			"%sthis server verifies its source's certificate, but an old primary would rejoin without verification because "+
+				"mysql.replication_tls is set to on instead of verify",
 			of(ch.Name))
 	}
 	if len(ch.OtherTLS) > 0 {
-		add(diagnostics.Hint, "Set them manually after a failover.", "%sit has %s, but an old primary would rejoin without "+
-			"these options", of(ch.Name), strings.Join(ch.OtherTLS, ", "))
+		add(diagnostics.Hint, "Set them manually after a failover.", "%sthis server replicates with %s, but an old primary "+
+			"would rejoin without these options", of(ch.Name), strings.Join(ch.OtherTLS, ", "))
 	}
 }

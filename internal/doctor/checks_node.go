@@ -23,7 +23,7 @@ const (
 var nodeChecks = []Check{
 	{
 		Name: "node_unreachable", Meaning: "A sidecar is not responding.",
-		Why:    "If a sidecar is not reporting, a failover has to wait until its lease expires.",
+		Why:    "If a sidecar is not reporting, a failover has to wait until that sidecar's lease expires.",
 		Remedy: "Start the sidecar, or check the network between the nodes.",
 		look: func(f *Facts, found *hits) {
 			for _, n := range f.Nodes {
@@ -41,7 +41,7 @@ var nodeChecks = []Check{
 		look: func(f *Facts, found *hits) {
 			if f.Leader == "" {
 				found.at("", "fleet")(diagnostics.Error, "Start a majority of the sidecars, and check the network between them.",
-					"no leader is known to %s", f.Node)
+					"%s does not know of any leader", f.Node)
 			}
 			for _, n := range f.Nodes {
 				if n.Error == "" && f.Leader != "" && n.Raft.Leader != f.Leader {
@@ -55,30 +55,32 @@ var nodeChecks = []Check{
 	{
 		Name: "node_login", Meaning: "A server rejects a sidecar's mysql.password or mysql.replication_password.",
 		Why:    "Each sidecar reads passwords from its own files. A leader with a wrong password cannot run a failover.",
-		Remedy: "Correct the file named in the message, and restart the sidecar.",
+		Remedy: "Correct the password file for the setting named in the message, and restart the sidecar.",
 		look: nodes(func(_ *Facts, n *Node, add adder) {
-			const advice = "Correct the file for %s on %s, and restart that sidecar. See docs/security.md#change-a-password."
+			const advice = "Correct the password in the file that %s refers to on node %s, and restart that sidecar. See " +
+				"docs/security.md#change-a-password."
 			if n.LoginFailures == nil {
 				return
 			}
 			if r := n.LoginFailures.Servers; r.Count > 0 {
-				add(diagnostics.Error, fmt.Sprintf(advice, "mysql.password", n.Name), "its mysql.password is rejected by %s", r)
+				add(diagnostics.Error, fmt.Sprintf(advice, "mysql.password", n.Name), "this sidecar's mysql.password is rejected "+
+					"by %s", r)
 			}
 			if r := n.LoginFailures.Replication; r.Count > 0 {
 				add(diagnostics.Error, fmt.Sprintf(advice, "mysql.replication_password", n.Name),
-					"its mysql.replication_password is rejected by %s", r)
+					"this sidecar's mysql.replication_password is rejected by %s", r)
 			}
 		}),
 	},
 	{
 		Name:    "raft_members",
 		Meaning: "The configured sidecars differ from the members of the Raft cluster, or the number of sidecars is even.",
-		Why: "The members are fixed when the sidecars first start. Editing the list in the configuration does not change " +
-			"them.",
+		Why: "The Raft members are set when the sidecars first start. Editing the node list in the configuration does not " +
+			"change the members.",
 		Remedy: "See docs/operations.md#add-or-remove-a-sidecar.",
 		look: nodes(func(f *Facts, n *Node, add adder) {
 			if n.Raft.Halted != "" {
-				add(diagnostics.Error, "Read its log.", "it has stopped applying the Raft log: %s", n.Raft.Halted)
+				add(diagnostics.Error, "Read its log.", "this sidecar has stopped applying the Raft log: %s", n.Raft.Halted)
 			}
 			if len(n.Raft.Members) == 0 {
 				return
@@ -96,12 +98,12 @@ var nodeChecks = []Check{
 			for _, m := range n.Raft.Members {
 				if !slices.Contains(configured, m.Name) {
 					add(diagnostics.Error, "Follow \"Add or remove a sidecar\" in docs/operations.md.",
-						"%s is a member of the Raft cluster, but it is not configured", m.Name)
+						"%s is a member of the Raft cluster, but it is not in the configuration", m.Name)
 				}
 			}
 			if n.Name == f.Node && len(f.Members)%2 == 0 {
 				add(diagnostics.Hint, "Add a witness, or remove a sidecar.",
-					"%d sidecars tolerate no more failures than %d would", len(f.Members), len(f.Members)-1)
+					"having %d sidecars gives no more fault tolerance than having %d", len(f.Members), len(f.Members)-1)
 			}
 		}),
 	},
@@ -112,8 +114,8 @@ var nodeChecks = []Check{
 		look: nodes(func(_ *Facts, n *Node, add adder) {
 			for _, p := range n.Peers {
 				if p.Error != "" {
-					add(diagnostics.Warning, "Check that the sidecar is running on that node, and check the firewalls.",
-						"it cannot connect to %s at %s: %s", p.Name, p.Addr, p.Error)
+					add(diagnostics.Warning, "Check that the sidecar is running on the unreachable node, and check the firewalls.",
+						"this sidecar cannot connect to %s at %s: %s", p.Name, p.Addr, p.Error)
 				}
 			}
 		}),
@@ -126,26 +128,26 @@ var nodeChecks = []Check{
 		look: nodes(func(_ *Facts, n *Node, add adder) {
 			switch d := n.Disk; {
 			case d == nil:
-				add(diagnostics.Hint, "Set data_dir.", "it has no data_dir and loses its state when it restarts, so restart only "+
-					"one such sidecar at a time")
+				add(diagnostics.Hint, "Set data_dir.", "this sidecar has no data_dir and loses its state when it restarts; "+
+					"restart sidecars without a data_dir one at a time")
 			case d.Error != "":
 				add(diagnostics.Error, "Repair the disk that holds data_dir.", "it cannot write to data_dir: %s", d.Error)
 			case d.Median > syncMost:
 				add(diagnostics.Warning, "Move data_dir to a faster disk.",
-					"a small synchronous write to its disk takes %s (maximum %s)",
+					"a small synchronous write to this sidecar's disk typically takes %s (the slowest took %s)",
 					d.Median.D().Round(time.Millisecond), d.Worst.D().Round(time.Millisecond))
 			}
 		}),
 	},
 	{
 		Name: "raft_log", Meaning: "The Raft log is larger than 256 MiB.",
-		Why: "The Raft log contains only decisions, so it is normally small. A large log means that Remora keeps " +
-			"changing something.",
+		Why: "The Raft log contains only Remora's decisions, so it is normally small. A large log means that Remora is " +
+			"making changes repeatedly.",
 		Remedy: "Look for repeated messages in the sidecar's log.",
 		look: nodes(func(_ *Facts, n *Node, add adder) {
 			if n.Raft.Bytes > logMost {
-				add(diagnostics.Warning, "Look for repeated messages in its log.", "its raft log has %d MiB and %d entries",
-					n.Raft.Bytes>>20, n.Raft.Entries)
+				add(diagnostics.Warning, "Look for repeated messages in its log.", "its Raft log is %d MiB in size and has %d "+
+					"entries", n.Raft.Bytes>>20, n.Raft.Entries)
 			}
 		}),
 	},
@@ -162,7 +164,7 @@ var nodeChecks = []Check{
 	},
 	{
 		Name: "node_settings", Meaning: "The sidecars have different configurations.",
-		Why:    "The leader uses its own configuration, so Remora would behave differently after an election.",
+		Why:    "Remora uses the leader's configuration, so its behavior can change when another sidecar becomes the leader.",
 		Remedy: "Copy the correct file to all nodes, and restart the sidecars whose file changed.",
 		look: nodes(func(f *Facts, n *Node, add adder) {
 			first := f.answered()
@@ -188,7 +190,7 @@ var nodeChecks = []Check{
 	},
 	{
 		Name: "node_clock", Meaning: "A node's clock is off by more than 500 ms.",
-		Why:    "Downtimes, anti_flap and timestamps in the history depend on the clocks. Leases do not.",
+		Why:    "Downtimes, anti_flap and history timestamps need accurate clocks. Leases are not affected.",
 		Remedy: "Run an NTP client on that host.",
 		look: nodes(func(_ *Facts, n *Node, add adder) {
 			if off, yes := n.Clock.off(); yes {
@@ -202,7 +204,7 @@ var nodeChecks = []Check{
 // leader.
 var storeChecks = []Check{
 	{
-		Name: "consul_access", Meaning: "A sidecar cannot read or write the cluster keys in Consul.",
+		Name: "consul_access", Meaning: "A sidecar cannot read or cannot write the cluster's keys in Consul.",
 		Why: "HAProxy and other tools look up the primary in Consul. Any sidecar can become the leader and must be " +
 			"able to update these keys.",
 		Remedy: "Correct the Consul token or its policy: see docs/consul.md.",
@@ -226,7 +228,7 @@ var storeChecks = []Check{
 					add(diagnostics.Error,
 						"If another Remora installation uses the same keys, give each installation its own prefix. Otherwise delete "+
 							"the cluster's keys and run remora kv submit.",
-						"it has epoch %d for cluster %s, but the sidecars are at epoch %d", have, c.Name, c.Epoch)
+						"Consul has epoch %d for cluster %s, but the sidecars are at epoch %d", have, c.Name, c.Epoch)
 				}
 			}
 		}),

@@ -54,15 +54,15 @@ var proxyChecks = []Check{
 				if n.Proxy != nil && n.Proxy.Error != "" && n.Proxy.LoginError == "" {
 					found.at("", proxyOf(n))(diagnostics.Unknown,
 						"Check that ProxySQL is running, and check proxysql.admin and proxysql.password.",
-						"it could not be read: %s", n.Proxy.Error)
+						"Remora could not query this proxy: %s", n.Proxy.Error)
 				}
 			}
 		},
 	},
 	{
 		Name: "proxy_login", Meaning: "ProxySQL rejects Remora's password on new connections.",
-		Why: "The existing connection still works. After a restart, Remora would not be able to configure this proxy, and " +
-			"clients of the proxy would not be able to write.",
+		Why: "The existing connection still works. If the sidecar or ProxySQL restarts, Remora cannot configure this " +
+			"proxy, and the proxy's clients cannot write.",
 		Remedy: "Correct proxysql.password, and restart the sidecar.",
 		look: func(f *Facts, found *hits) {
 			for _, n := range f.Nodes {
@@ -76,7 +76,7 @@ var proxyChecks = []Check{
 	},
 	{
 		Name: "proxy_monitor_tables", Meaning: "ProxySQL's own monitor moves servers between Remora's hostgroups.",
-		Why:    "This row makes ProxySQL move servers between hostgroups, which conflicts with Remora's routing.",
+		Why:    "A row in this table makes ProxySQL move servers between hostgroups, which conflicts with Remora's routing.",
 		Remedy: "Run the statements that `remora doctor` prints, or set `hostgroups.remove_conflicts: true`.",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, claim := range p.HostgroupRules {
@@ -105,15 +105,15 @@ var proxyChecks = []Check{
 	},
 	{
 		Name: "proxy_kills", Fixable: true,
-		Meaning: "The cluster uses semi_sync on MariaDB, and ProxySQL kills a statement when its client disconnects.",
-		Why: "On MariaDB, killing a session that is waiting for an acknowledgement also releases other waiting sessions. " +
-			"Their commits may not have reached any replica.",
+		Meaning: "The cluster uses semi_sync on MariaDB, and ProxySQL kills the running statement when a client disconnects.",
+		Why: "On MariaDB, killing a session that is waiting for a semi-sync acknowledgement also ends the wait for other " +
+			"sessions. Their commits can then succeed before any replica has received them.",
 		Remedy: "Set mysql-kill_backend_connection_when_disconnect = false.",
 		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
 				if w := c.writer(); c.Policy.Durability == policy.SemiSync && (w == nil || w.mariadb()) &&
 					p.Runtime[varKills] == "true" {
-					add(diagnostics.Error, c.Name, "", "it kills a statement when its client disconnects").
+					add(diagnostics.Error, c.Name, "", "ProxySQL kills the running statement when a client disconnects").
 						onProxy(n.Name, diagnostics.Setting{Name: varKills, Value: "false"})
 					return
 				}
@@ -123,8 +123,8 @@ var proxyChecks = []Check{
 	{
 		Name: "proxy_hold_time", Fixable: true,
 		Meaning: "mysql-connect_timeout_server_max is below 20 s, or below switchover.timeout plus 5 s.",
-		Why: "During a failover or switchover, ProxySQL queues statements for this long before it returns an error to the " +
-			"client.",
+		Why: "This variable limits how long ProxySQL queues statements during a failover or switchover. After that time, " +
+			"clients get an error.",
 		Remedy: "Raise it.",
 		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
 			least := holdLeast
@@ -139,7 +139,7 @@ var proxyChecks = []Check{
 	},
 	{
 		Name: "proxy_connect_retries", Fixable: true, Meaning: "mysql-connect_retries_on_failure is below 10.",
-		Why: "With fewer retries, clients get an error when a server has just failed.", Remedy: "Set it to 10.",
+		Why: "With fewer than 10 retries, clients can get an error right after a server fails.", Remedy: "Set it to 10.",
 		look: proxies(func(_ *Facts, n *Node, p *Proxy, add proxyAdder) {
 			if have, ok := p.Runtime[varConnectRetries]; ok && number(have) < 10 {
 				add(diagnostics.Warning, "", "", "%s is %s", varConnectRetries, have).
@@ -149,14 +149,14 @@ var proxyChecks = []Check{
 	},
 	{
 		Name: "proxy_query_retries", Meaning: "mysql-query_retries_on_failure is above 0.",
-		Why: "If a connection breaks during a write, the write may already be committed, and ProxySQL would run it a " +
-			"second time.",
-		Remedy: "Set the variable to 0. To keep retries for reads, set the `retries` column in their query rules.",
+		Why: "If a connection breaks during a write, ProxySQL retries the write. If the write was already committed, it is " +
+			"applied twice.",
+		Remedy: "Set the variable to 0. To keep retries for reads, set the `retries` column in the query rules for reads.",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			if have, ok := p.Runtime[varQueryRetries]; ok && number(have) > 0 {
 				add(diagnostics.Warning, "",
-					"This also disables retries for reads. To keep them, set the `retries` column in the query rules for reads. "+
-						"Alternatively, set retries = 0 in the rules for writes.",
+					"This also disables retries for reads. To keep those retries, set the `retries` column in the query rules for "+
+						"reads. Alternatively, leave the variable unchanged and set retries = 0 in the query rules for writes.",
 					"%s is %s", varQueryRetries, have).
 					setProxy(varQueryRetries, "0")
 			}
@@ -166,8 +166,8 @@ var proxyChecks = []Check{
 		Name: "proxy_insert_ids",
 		Meaning: "Applications use LAST_INSERT_ID() while mysql-auto_increment_delay_multiplex is 0, so they can get " +
 			"another client's ID.",
-		Why: "With mysql-auto_increment_delay_multiplex = 0, the next statement may use a different backend connection. " +
-			"LAST_INSERT_ID() then returns the ID of another client's row.",
+		Why: "With mysql-auto_increment_delay_multiplex = 0, the statement after an INSERT may use a different backend " +
+			"connection. LAST_INSERT_ID() can then return the ID of another client's row.",
 		Remedy: "Set mysql-auto_increment_delay_multiplex = 5.",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			if have, ok := p.Runtime[varInsertDelay]; ok && number(have) == 0 && len(p.InsertIDs) > 0 {
@@ -197,7 +197,7 @@ var proxyChecks = []Check{
 	},
 	{
 		Name: "proxy_server_version", Meaning: "mysql-server_version does not match the version that the servers report.",
-		Why:    "Drivers rely on the version that ProxySQL reports. Some cannot connect if it is wrong.",
+		Why:    "Drivers rely on the version that ProxySQL reports. Some drivers cannot connect if this version is wrong.",
 		Remedy: "Set it to the primary's version. For MariaDB 10, add the prefix 5.5.5-.",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			have, ok := p.Runtime[varVersion]
@@ -215,7 +215,7 @@ var proxyChecks = []Check{
 				return
 			}
 			version := primary.greeting()
-			add(diagnostics.Warning, "", "Existing client connections keep the old value.",
+			add(diagnostics.Warning, "", "Existing client connections still see the old version.",
 				"%s is %s, but %s reports %s", varVersion, have, primary.Addr, version).setProxy(varVersion, version)
 		}),
 	},
@@ -241,7 +241,7 @@ var proxyChecks = []Check{
 	{
 		Name: "proxy_monitor", Fixable: true,
 		Meaning: "ProxySQL's monitor cannot log in, or mysql-shun_recovery_time_sec is above 10.",
-		Why:     "ProxySQL does not use a server while the monitor cannot log in to it, or while the server is shunned.",
+		Why:     "ProxySQL does not use a server that is shunned or that rejects the monitor's login.",
 		Remedy:  "Correct the monitor's account, and set mysql-shun_recovery_time_sec = 10.",
 		look: proxies(func(_ *Facts, n *Node, p *Proxy, add proxyAdder) {
 			if p.Runtime[varMonitor] == "true" && len(p.MonitorLoginErrors) > 0 {
@@ -256,7 +256,7 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
-		Name: "proxy_layers", Meaning: "A ProxySQL variable has different values in runtime, memory and disk.",
+		Name: "proxy_layers", Meaning: "A ProxySQL variable's runtime value differs from its value in memory or on disk.",
 		Why:    "The value will change at the next LOAD or restart.",
 		Remedy: "Run the statement that `remora doctor` prints.",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
@@ -266,7 +266,7 @@ var proxyChecks = []Check{
 				case name == varInsertDelay && number(have) == 0: // for the time of a switchover; it must not be saved
 				case p.Memory[name] != have:
 					add(diagnostics.Warning, "",
-						"This keeps the runtime value. To use the value in memory instead, run LOAD "+class+" VARIABLES TO RUNTIME.",
+						"This statement keeps the runtime value. To activate the value from the memory layer instead, run LOAD "+class+" VARIABLES TO RUNTIME.",
 						"%s is %s in runtime and %s in memory", name, have, orWord(p.Memory[name])).
 						run(diagnostics.SaveVariables, diagnostics.OnProxy, "SAVE "+class+" VARIABLES FROM RUNTIME")
 				case p.Disk != nil && p.Disk[name] != have:
@@ -290,11 +290,12 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
-		Name:    "proxy_users",
-		Meaning: "A ProxySQL user does not write to the primary, or has transaction_persistent = 0.",
-		Why:     "An application's writes must reach the primary, and a transaction must stay on one server.",
-		Remedy:  "Correct the user's default_hostgroup and transaction_persistent.",
-		look:    proxies(proxyUsers),
+		Name: "proxy_users",
+		Meaning: "A ProxySQL user's default hostgroup is a reader hostgroup or is empty, or the user has " +
+			"transaction_persistent = 0.",
+		Why:    "An application's writes must reach the primary, and a transaction must stay on one server.",
+		Remedy: "Correct the user's default_hostgroup and transaction_persistent.",
+		look:   proxies(proxyUsers),
 	},
 	{
 		Name: "proxy_admin", Meaning: "Other hosts can reach ProxySQL's admin interface.",
@@ -316,7 +317,7 @@ var proxyChecks = []Check{
 	},
 	{
 		Name: "proxy_vulnerable", Meaning: "This ProxySQL version has known vulnerabilities.",
-		Why:    "In versions up to 3.0.8, an unauthenticated client can corrupt ProxySQL's memory (CVE-2026-48773).",
+		Why:    "In ProxySQL 3.0.8 and older, an unauthenticated client can corrupt ProxySQL's memory (CVE-2026-48773).",
 		Remedy: "Install ProxySQL 3.0.11 or newer.",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			if !older(p.Version, "2.6.3") && older(p.Version, "3.0.10") { // proxy_one_writer reports older ones
@@ -325,16 +326,16 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
-		Name: "proxy_other_hostgroup", Meaning: "The primary is in a hostgroup that Remora does not manage.",
+		Name: "proxy_other_hostgroup", Meaning: "The primary is also in a hostgroup that Remora does not manage.",
 		Why:    "After a failover or switchover, clients of that hostgroup would still use the old primary.",
-		Remedy: "Send these clients to the writer hostgroup, or use a hook to update the other hostgroup.",
+		Remedy: "Send that hostgroup's clients to the writer hostgroup, or use a hook to update the unmanaged hostgroup.",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
 				if w := c.writer(); w != nil {
 					for _, group := range p.Servers[w.Addr] {
 						if group != c.WriterGroup && group != c.ReaderGroup {
 							add(diagnostics.Warning, c.Name, fmt.Sprintf("Send these clients to hostgroup %d.", c.WriterGroup),
-								"hostgroup %d contains primary %s and would not be updated in a failover", group, w.Addr)
+								"hostgroup %d contains the primary %s, but Remora does not update this hostgroup during a failover", group, w.Addr)
 						}
 					}
 				}

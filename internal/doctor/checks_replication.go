@@ -49,19 +49,19 @@ var replicationChecks = []Check{
 	},
 	{
 		Name:    "channel_retry",
-		Meaning: "A replica's retry interval is longer than mysql.connect_retry, or its number of retries is limited.",
+		Meaning: "A replica's retry interval is longer than mysql.connect_retry, or its retry count is too low.",
 		Why:     "A replica that loses its source must reconnect quickly and keep retrying.",
 		Remedy:  "Run the statements that `remora doctor` prints.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			for _, ch := range s.Channels {
 				want := c.Want.ConnectRetry
 				if want > 0 && ch.ConnectRetry.D() > max(want.D(), time.Second) {
-					add(diagnostics.Warning, "", "%sit retries only every %s, but mysql.connect_retry is %s", of(ch.Name),
+					add(diagnostics.Warning, "", "%sthe connection retry interval is %s, but mysql.connect_retry is %s", of(ch.Name),
 						ch.ConnectRetry, want).
 						change(s, "CONNECT_RETRY", strconv.Itoa(int(max(want.D(), time.Second)/time.Second)), ch.Name)
 				}
 				if ch.Retries != nil && *ch.Retries > 0 && *ch.Retries < leastRetries {
-					add(diagnostics.Error, "", "%sit limits its connection attempts to %d", of(ch.Name), *ch.Retries).
+					add(diagnostics.Error, "", "%sthe replica stops reconnecting after %d failed attempts", of(ch.Name), *ch.Retries).
 						change(s, "RETRY_COUNT", strconv.Itoa(leastRetries), ch.Name)
 				}
 			}
@@ -75,7 +75,7 @@ var replicationChecks = []Check{
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			for _, ch := range s.Channels {
 				if ch.AutoFailover {
-					add(diagnostics.Warning, "", "%sit can change its source automatically (SOURCE_CONNECTION_AUTO_FAILOVER)",
+					add(diagnostics.Warning, "", "%sthe replica can change its source automatically (SOURCE_CONNECTION_AUTO_FAILOVER)",
 						of(ch.Name)).
 						change(s, autoFailover, "0", ch.Name)
 				}
@@ -94,17 +94,17 @@ var replicationChecks = []Check{
 			schema, known := s.Variables["performance_schema"]
 			blind := !s.mariadb() && (known && off(schema) || len(s.ReadErrors) > 0) // another check reports denied queries
 			if len(s.State.Sources) > 0 && !s.mariadb() && known && off(schema) {
-				add(diagnostics.Error, "Set performance_schema = ON in its option file and restart it.",
+				add(diagnostics.Error, "Set performance_schema = ON in the option file and restart the server.",
 					"performance_schema is OFF, so Remora cannot see whether heartbeats arrive")
 			}
 			for _, src := range s.State.Sources {
 				switch timeout := time.Duration(limit) * time.Second; {
 				case src.Heartbeat == 0 && !blind:
-					add(diagnostics.Error, "", "%sits replication heartbeats are disabled", of(src.Channel)).
+					add(diagnostics.Error, "", "%sreplication heartbeats are disabled", of(src.Channel)).
 						change(s, "HEARTBEAT_PERIOD", want, src.Channel)
 				case timeout > 0 && src.Heartbeat.D() >= timeout:
-					add(diagnostics.Error, "", "%sits heartbeat period is %s, and it reconnects after %s without a heartbeat",
-						of(src.Channel), src.Heartbeat, timeout).
+					add(diagnostics.Error, "", "%sthe heartbeat period (%s) is too long: the replica reconnects after %s without a "+
+						"heartbeat", of(src.Channel), src.Heartbeat, timeout).
 						change(s, "HEARTBEAT_PERIOD", want, src.Channel)
 				}
 			}
@@ -112,8 +112,8 @@ var replicationChecks = []Check{
 	},
 	{
 		Name: "net_timeout", Fixable: true, Meaning: "slave_net_timeout (replica_net_timeout) is above 60 s.",
-		Why: "After a network failure, a replica waits this long before it reconnects. Until then it cannot acknowledge " +
-			"transactions.",
+		Why: "After a network failure, a replica waits for this timeout to expire before it reconnects. Until then, it " +
+			"cannot acknowledge transactions.",
 		Remedy: "Set it to 60.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			name, text, ok := s.either("replica_net_timeout", "slave_net_timeout")
@@ -144,8 +144,8 @@ var replicationChecks = []Check{
 	},
 	{
 		Name: "relay_log", Meaning: "On MySQL, relay_log_recovery is ON with semi_sync, or OFF without GTID.",
-		Why: "A replica acknowledges a transaction once it is in the relay log. If the replica discards that log during a " +
-			"restart, it loses acknowledged transactions.",
+		Why: "A replica acknowledges a transaction after writing it to the relay log. If the replica discards that log " +
+			"during a restart, it loses acknowledged transactions.",
 		Remedy: "Change the setting in the option file. See docs/doctor.md#relay_log_recovery-under-semi-sync.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			recovers, known := s.Variables["relay_log_recovery"]
@@ -157,7 +157,7 @@ var replicationChecks = []Check{
 					"relay_log_recovery is ON, so a restart discards transactions that this replica has acknowledged but not applied")
 			case s.State.IsReplica() && !s.State.Sources[0].GTID && off(recovers):
 				h := add(diagnostics.Warning, "Set relay_log_recovery = ON in its option file.",
-					"relay_log_recovery is OFF, and it replicates without GTID")
+					"relay_log_recovery is OFF, and this replica does not use GTIDs")
 				h.why = "Without GTID, a replica may apply transactions twice after a crash."
 			}
 		}),
@@ -168,11 +168,11 @@ var replicationChecks = []Check{
 		Remedy: "Remove the setting, and compare the replica's data with the primary's.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if name, v, ok := s.either("replica_skip_errors", "slave_skip_errors"); ok && !off(v) {
-				add(diagnostics.Error, "Remove "+name+" from its option file, restart it, and compare its data with the primary's.",
-					"%s is %s", name, v)
+				add(diagnostics.Error, "Remove "+name+" from the option file and restart the server. Then compare the server's "+
+					"data with the primary's.", "%s is %s", name, v)
 			}
 			if name, v, ok := s.either("replica_exec_mode", "slave_exec_mode"); ok && strings.EqualFold(v, "IDEMPOTENT") {
-				add(diagnostics.Warning, "", "%s is IDEMPOTENT, which hides missing and duplicate rows", name).
+				add(diagnostics.Warning, "", "%s is IDEMPOTENT, which suppresses duplicate-key and row-not-found errors", name).
 					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL "+name+" = 'STRICT'")
 			}
 		}),
@@ -191,8 +191,9 @@ var replicationChecks = []Check{
 	{
 		Name:    "semi_sync_plugin",
 		Meaning: "The policy has durability: semi_sync, but a MySQL server is missing a semi-sync plugin.",
-		Why:     "Every server needs both semi-sync plugins, because it can be a replica or the primary.",
-		Remedy:  "Run the statement that `remora doctor` prints.",
+		Why: "Every server needs both semi-sync plugins (source and replica), because any server can become the " +
+			"primary or a replica.",
+		Remedy: "Run the statement that `remora doctor` prints.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if c.Policy.Durability != policy.SemiSync || s.mariadb() {
 				return

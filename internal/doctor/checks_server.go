@@ -23,11 +23,12 @@ const (
 // serverChecks are the checks of single servers, and of differences between servers.
 var serverChecks = []Check{
 	{
-		Name:    "server_unreadable",
-		Meaning: "Remora cannot log in, gets no response, or does not have a privilege that it needs to read the status.",
-		Why:     "Remora does not promote a server whose status it cannot read.",
-		Remedy:  "Start the server, or correct Remora's account on it.",
-		look:    unreadable,
+		Name: "server_unreadable",
+		Meaning: "Remora cannot read a server's status: the login fails, the server does not respond, or a privilege is " +
+			"missing.",
+		Why:    "Remora does not promote a server whose status it cannot read.",
+		Remedy: "Start the server, or correct Remora's account on it.",
+		look:   unreadable,
 	},
 	{
 		Name: "binary_log", Meaning: "log_bin or log_slave_updates (log_replica_updates) is off.",
@@ -35,10 +36,11 @@ var serverChecks = []Check{
 		Remedy: "Enable log_bin and log_replica_updates in the option file, and restart the server.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if !s.State.LogBin {
-				add(diagnostics.Error, "Set log_bin in its option file and restart it.", "log_bin is off")
+				add(diagnostics.Error, "Enable log_bin in the option file and restart the server.", "log_bin is off")
 			} else if !s.State.LogReplicaUpdates {
 				add(diagnostics.Error, "Set "+s.spelled("log_slave_updates",
-					"log_replica_updates")+" = ON in its option file and restart it.", "it does not log replicated transactions")
+					"log_replica_updates")+" = ON in the option file and restart the server.", "it does not write replicated transactions "+
+					"to its binary log")
 			}
 		}),
 	},
@@ -61,16 +63,17 @@ var serverChecks = []Check{
 		}),
 	},
 	{
-		Name: "host_blocking", Meaning: "A server blocks a host after a few interrupted logins.",
-		Why: "While a server is hung, it counts ProxySQL's connection attempts as interrupted logins. The server then " +
-			"blocks ProxySQL's host.",
+		Name: "host_blocking", Meaning: "A server blocks a client host after only a few interrupted connection attempts " +
+			"(max_connect_errors).",
+		Why: "While a server is hung, ProxySQL's connection attempts time out and count toward max_connect_errors. The " +
+			"server then blocks ProxySQL's host.",
 		Remedy: "If no account uses a host name, set skip_name_resolve = ON. Otherwise raise max_connect_errors.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			const enough = 10_000
 			if n, err := strconv.Atoi(s.Variables["max_connect_errors"]); err == nil && n < enough &&
 				s.Variables["skip_name_resolve"] == "OFF" {
 				add(diagnostics.Warning, "Also set this in the server's option file.",
-					"it blocks a host after %d interrupted logins", n).
+					"it blocks a client host after %d interrupted connection attempts (max_connect_errors)", n).
 					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL max_connect_errors = 1000000")
 			}
 		}),
@@ -85,7 +88,7 @@ var serverChecks = []Check{
 	{
 		Name: "read_only_at_boot", Fixable: true,
 		Meaning: "A server is writable at startup, or has a persisted read_only value.",
-		Why:     "After a crash, such a server accepts writes before Remora can set it read-only.",
+		Why:     "If a server starts writable after a crash, it accepts writes before Remora can set it read-only.",
 		Remedy:  "Set read_only = ON in the option file, and remove the persisted value.",
 		look:    servers(readOnlyAtBoot),
 	},
@@ -95,7 +98,7 @@ var serverChecks = []Check{
 		Remedy: "Set super_read_only = ON.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if st := s.State; !s.mariadb() && st.IsReplica() && !c.primary(s) && st.ReadOnly && !st.SuperReadOnly {
-				add(diagnostics.Warning, "", "this replica has read_only but not super_read_only").
+				add(diagnostics.Warning, "", "read_only is ON on this replica, but super_read_only is OFF").
 					onServer(s.Addr, diagnostics.Setting{Method: diagnostics.Global, Name: "super_read_only", Value: "ON"})
 			}
 		}),
@@ -103,15 +106,16 @@ var serverChecks = []Check{
 	{
 		Name:    "server_id",
 		Meaning: "Two servers have the same server_id or server_uuid.",
-		Why:     "A replica silently skips transactions that have its own server_id.",
+		Why:     "A replica silently skips transactions from any server that has the same server_id.",
 		Remedy: "Change the server_id on one server. If the server_uuid is duplicated, stop one server, delete its " +
 			"auto.cnf, and start it again.",
 		look: duplicates,
 	},
 	{
 		Name: "gtid", Meaning: "gtid_mode, gtid_strict_mode or enforce_gtid_consistency is not ON.",
-		Why:    "Remora uses GTIDs to compare servers. Without them, a replica may need a clone after a failover.",
-		Remedy: "Set it to ON. On MySQL, follow the step-by-step procedure in the manual.",
+		Why: "Remora uses GTIDs to compare servers. Without GTIDs, a replica may have to be rebuilt by cloning after a " +
+			"failover.",
+		Remedy: "Set the reported variable to ON. On MySQL, follow the procedure for enabling GTIDs in the MySQL manual.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			switch st := s.State; {
 			case s.mariadb() && !st.GTIDStrict:
@@ -142,7 +146,8 @@ var serverChecks = []Check{
 		look:    servers(eventScheduler),
 	},
 	{
-		Name: "versions", Meaning: "A replica runs an older version than the primary, or a different database product.",
+		Name: "versions", Meaning: "A replica runs an older version than the primary, or the cluster mixes MySQL and " +
+			"MariaDB.",
 		Why:    "An older server may be unable to replicate from a newer one.",
 		Remedy: "Upgrade replicas before the primary.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
@@ -152,7 +157,7 @@ var serverChecks = []Check{
 			}
 			switch {
 			case w.State.Flavor != s.State.Flavor:
-				add(diagnostics.Error, "Use either MySQL or MariaDB on all servers in a cluster.",
+				add(diagnostics.Error, "Do not mix MySQL and MariaDB in one cluster.",
 					"it runs %s, but the primary runs %s", s.State.Flavor, w.State.Flavor)
 			case older(s.State.Version, w.State.Version):
 				severity := diagnostics.Hint // a release of the same series
@@ -160,32 +165,32 @@ var serverChecks = []Check{
 					severity = diagnostics.Warning
 				}
 				add(severity, "Upgrade this server. Always upgrade replicas before the primary.",
-					"it runs %s, which is older than the primary's "+"%s", s.State.Version, w.State.Version)
+					"it runs version %s, but the primary runs the newer version %s", s.State.Version, w.State.Version)
 			}
 		}),
 	},
 	{
-		Name: "clone", Meaning: "`rejoin: clone` is set, but a server cannot be cloned.",
-		Why:    "The policy rejoins a diverged server by cloning it.",
+		Name: "clone", Meaning: "`rejoin: clone` is set, but a server does not meet the requirements for cloning.",
+		Why:    "With this policy, Remora rebuilds a diverged server from a clone of another server.",
 		Remedy: "On MariaDB, set clone.command. On MySQL, install the clone plugin.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			switch {
 			case c.Policy.Rejoin != policy.RejoinClone || c.Policy.Clone.Command != "":
 			case s.mariadb():
 				add(diagnostics.Error, "Set clone.command in the policy. See docs/operations.md.",
-					"it cannot be cloned: MariaDB needs a clone.command")
+					"it cannot be rebuilt by cloning: MariaDB requires clone.command in the policy")
 			case !s.since("8.0.17"):
-				add(diagnostics.Error, "Upgrade it, or set clone.command in the policy.",
-					"it cannot be cloned: CLONE requires MySQL 8.0.17 or newer")
+				add(diagnostics.Error, "Upgrade this server, or set clone.command in the policy.",
+					"it cannot be rebuilt by cloning: CLONE requires MySQL 8.0.17 or newer")
 			case s.Plugins != nil && !s.Plugins["clone"]:
-				add(diagnostics.Hint, "Set plugin-load-add = mysql_clone.so in its option file and restart it.",
+				add(diagnostics.Hint, "Set plugin-load-add = mysql_clone.so in the option file and restart the server.",
 					"the clone plugin is not active, so this server cannot be a clone donor while it is a replica")
 			}
 		}),
 	},
 	{
 		Name: "server_clock", Meaning: "A server's clock is off by more than 500 ms.",
-		Why:    "The reported replication lag depends on the clocks of two servers.",
+		Why:    "The reported replication lag is accurate only if the clocks of the source and the replica agree.",
 		Remedy: "Run an NTP client on that host.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if off, yes := s.Clock.off(); yes {
@@ -212,16 +217,16 @@ func unreadable(f *Facts, found *hits) {
 				h.why = "Existing connections keep working after a password change, but a failover needs new connections."
 				continue
 			case !s.read():
-				add(diagnostics.Unknown, "Start the server, or check the network and Remora's account on it.",
-					"it could not be read: %s", cmp.Or(s.Error, "no response"))
+				add(diagnostics.Unknown, "Start the server. If it is already running, check the network and Remora's account on "+
+					"the server.", "Remora could not query this proxy: %s", cmp.Or(s.Error, "no response"))
 			}
 			for _, text := range s.ReadErrors {
-				add(diagnostics.Unknown, "docs/privileges.md lists the required privileges.", "%s", text)
+				add(diagnostics.Unknown, "See docs/privileges.md for the required privileges.", "%s", text)
 			}
 		}
 		if len(c.Servers) == 0 {
 			found.at(c.Name, "cluster "+c.Name)(diagnostics.Unknown, "Check `seeds` in the configuration.",
-				"Remora does not know any server in this cluster")
+				"Remora has not discovered any servers in this cluster")
 		}
 	}
 }
@@ -236,11 +241,12 @@ func reportHost(f *Facts, found *hits) {
 	servers(func(_ *Cluster, s *Server, add adder) {
 		switch as := s.State.ReportedAs; {
 		case as == "":
-			add(diagnostics.Warning, fmt.Sprintf("Set report_host = %s in its option file and restart it.", s.Addr.Host()),
+			add(diagnostics.Warning, fmt.Sprintf("Set report_host = %s in the option file and restart the server.",
+				s.Addr.Host()),
 				"report_host is not set")
 		case !slices.Contains(all, as):
-			add(diagnostics.Warning, fmt.Sprintf("Set report_host = %s and report_port = %d in its option file and restart it.",
-				s.Addr.Host(), s.Addr.Port()), "it reports the address %s, but the sidecars use a different one", as)
+			add(diagnostics.Warning, fmt.Sprintf("Set report_host = %s and report_port = %d in the option file and restart "+
+				"the server.", s.Addr.Host(), s.Addr.Port()), "it reports the address %s, but the sidecars use a different one", as)
 		}
 	})(f, found)
 }
@@ -258,11 +264,11 @@ func readOnlyAtBoot(c *Cluster, s *Server, add adder) {
 				onServer(s.Addr, diagnostics.Setting{Method: diagnostics.Reset, Name: name})
 		case c.primary(s) && c.Policy.Repair.ReadOnlyPrimary == policy.ReadOnlyLeave:
 			add(diagnostics.Warning, "Alternatively, set repair.read_only_primary: restarted in the policy.",
-				"the primary will stay read-only after a restart, because %s = ON is persisted and repair.read_only_primary is "+
-					"set to leave",
+				"the primary will stay read-only after a restart, because %s = ON is persisted and the policy has "+
+					"repair.read_only_primary: leave",
 				name).run(diagnostics.SetVariables, diagnostics.OnServer, reset)
 		case c.primary(s):
-			add(diagnostics.Hint, "Set "+name+" = ON in its option file first.",
+			add(diagnostics.Hint, "Set "+name+" = ON in the option file before you run this statement.",
 				"%s = ON is persisted; set it in the option file instead", name).run(diagnostics.SetVariables,
 				diagnostics.OnServer, reset)
 		}
@@ -273,7 +279,7 @@ func readOnlyAtBoot(c *Cluster, s *Server, add adder) {
 	if value, origin := s.Variables["read_only"], strings.ToUpper(s.Origins["read_only"]); off(value) && origin != "" &&
 		origin != "SQL" && origin != "DYNAMIC" {
 		add(diagnostics.Warning, "Set read_only = ON in its option file.", "it is writable at startup, because read_only "+
-			"is OFF (%s)", strings.ToLower(origin))
+			"is OFF (origin of the value: %s)", strings.ToLower(origin))
 	}
 }
 
@@ -289,13 +295,13 @@ func duplicates(f *Facts, found *hits) {
 			}
 			add := found.at(c.Name, string(s.Addr))
 			if first, twice := ids[s.State.ServerID]; twice {
-				add(diagnostics.Error, "Set a unique server_id in its option file and restart it.",
-					"it has the same server_id as %s: %d", first, s.State.ServerID)
+				add(diagnostics.Error, "Set a unique server_id in the option file and restart the server.",
+					"it has the same server_id as %s (server_id = %d)", first, s.State.ServerID)
 			}
 			ids[s.State.ServerID] = s.Addr
 			if uuid := s.State.ServerUUID; uuid != "" {
 				if first, twice := uuids[uuid]; twice {
-					add(diagnostics.Error, "Stop it, delete auto.cnf in its data directory, and start it.",
+					add(diagnostics.Error, "Stop the server, delete auto.cnf in its data directory, and start the server again.",
 						"it has the same server_uuid as %s", first)
 				}
 				uuids[uuid] = s.Addr

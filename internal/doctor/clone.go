@@ -21,8 +21,8 @@ func WhyNoClone(target, donor *Server) string {
 			return fmt.Sprintf("%s runs %s, but CLONE requires MySQL 8.0.17 or newer", s.Addr, s.State.Version)
 		case s.WithholdPasswords:
 			return fmt.Sprintf(
-				"cloning sends a password, but the certificate of %s is not verified. Set mysql.tls.mode: verify, or add the "+
-					"server's address to seeds or discovery.allow",
+				"cloning sends a password, but Remora has not verified the certificate of %s. Set mysql.tls.mode: verify, or add "+
+					"the server's address to seeds or discovery.allow",
 				s.Addr)
 		case len(missing) > 0:
 			return fmt.Sprintf("Remora's account is missing %s on %s. Run this on the primary: %s", phrase.List(missing), s.Addr,
@@ -30,9 +30,8 @@ func WhyNoClone(target, donor *Server) string {
 		}
 	}
 	if series(target.State.Version) != series(donor.State.Version) {
-		return fmt.Sprintf("it runs %s and %s runs %s, but cloning requires the same version on both servers",
-			target.State.Version,
-			donor.Addr, donor.State.Version)
+		return fmt.Sprintf("it runs version %s, but the donor %s runs version %s. Cloning requires the same release series "+
+			"on both servers", target.State.Version, donor.Addr, donor.State.Version)
 	}
 	if !donor.Plugins["clone"] && !donor.State.Writable() {
 		return fmt.Sprintf(

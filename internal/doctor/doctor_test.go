@@ -27,19 +27,19 @@ var sicknesses = []sick{
 	{"server_unreadable", diagnostics.Error, "b:3306", "because it does not send its password to an unverified server: its key is not configured", "", main(1, func(s *Server) {
 		s.State, s.Error, s.Denied, s.SessionsRefused = nil, "refused", true, "its key is not configured"
 	})},
-	{"node_login", diagnostics.Error, "n2", "its mysql.password is rejected by a:3306 and 2 more: denied", "", logIns(topology.LoginFailures{Servers: topology.Refusals{Count: 3, First: "a:3306", Error: "denied"}})},
-	{"node_login", diagnostics.Error, "n2", "its mysql.replication_password is rejected by a:3306: denied", "", logIns(topology.LoginFailures{Replication: topology.Refusals{Count: 1, First: "a:3306", Error: "denied"}})},
+	{"node_login", diagnostics.Error, "n2", "sidecar's mysql.password is rejected by a:3306 and 2 more: denied", "", logIns(topology.LoginFailures{Servers: topology.Refusals{Count: 3, First: "a:3306", Error: "denied"}})},
+	{"node_login", diagnostics.Error, "n2", "sidecar's mysql.replication_password is rejected by a:3306: denied", "", logIns(topology.LoginFailures{Replication: topology.Refusals{Count: 1, First: "a:3306", Error: "denied"}})},
 	{"proxy_login", diagnostics.Error, "n2's proxy", "cannot open a new connection: denied", "", func(f *Facts) { f.Nodes[1].Proxy.LoginError = "denied" }},
 	{"server_unreadable", diagnostics.Unknown, "b:3306", "cannot read the status", "", main(1, func(s *Server) { s.ReadErrors = []string{"cannot read the status"} })},
-	{"server_unreadable", diagnostics.Unknown, "cluster shop", "Remora does not know any server in this cluster", "", func(f *Facts) { f.Clusters[1].Servers = nil }},
-	{"password_protection", diagnostics.Error, "x:3306", "after this server restarts, because the server will then ask for the full password: no key", "", shop(0, func(s *Server) { s.SessionsRefused = "no key" })},
+	{"server_unreadable", diagnostics.Unknown, "cluster shop", "Remora has not discovered any servers in this cluster", "", func(f *Facts) { f.Clusters[1].Servers = nil }},
+	{"password_protection", diagnostics.Error, "x:3306", "after this server restarts, because the server will then ask for the password itself, and Remora cannot verify the server's identity: no key", "", shop(0, func(s *Server) { s.SessionsRefused = "no key" })},
 	{"password_protection", diagnostics.Warning, "y:3306", "cannot be cloned", "", all(func(f *Facts) { f.Clusters[1].Policy.Rejoin = policy.RejoinClone },
 		shop(0, func(s *Server) { s.Plugins["clone"] = true }), shop(1, func(s *Server) {
 			s.WithholdPasswords, s.Plugins["clone"] = true, true
 		}))},
 	{"discovery", diagnostics.Hint, "d:3306", "is not allowed to contact it", "", func(f *Facts) { f.Clusters[0].NotAllowed = []topology.Addr{"d:3306"} }},
 	{"binary_log", diagnostics.Error, "b:3306", "log_bin is off", "", main(1, func(s *Server) { s.State.LogBin = false })},
-	{"binary_log", diagnostics.Error, "y:3306", "does not log replicated transactions", "", shop(1, func(s *Server) { s.State.LogReplicaUpdates = false })},
+	{"binary_log", diagnostics.Error, "y:3306", "does not write replicated transactions", "", shop(1, func(s *Server) { s.State.LogReplicaUpdates = false })},
 	{"binlog_format", diagnostics.Warning, "a:3306", "MIXED", "", main(0, func(s *Server) { s.State.BinlogFormat = "MIXED" })},
 	{"binlog_format", diagnostics.Hint, "a:3306", "MINIMAL", "", main(0, variable("binlog_row_image", "MINIMAL"))},
 	{"host_blocking", diagnostics.Warning, "a:3306", "after 100 interrupted", "", main(0, func(s *Server) {
@@ -48,13 +48,13 @@ var sicknesses = []sick{
 	})},
 	{"report_host", diagnostics.Warning, "b:3306", "not set", "", main(1, func(s *Server) { s.State.ReportedAs = "" })},
 	{"report_host", diagnostics.Warning, "b:3306", "reports the address other:3306", "", main(1, func(s *Server) { s.State.ReportedAs = "other:3306" })},
-	{"read_only_at_boot", diagnostics.Warning, "b:3306", "is writable at startup, because read_only is OFF (compile-time)", "", main(1, func(s *Server) { s.Variables["read_only"], s.Origins["read_only"] = "OFF", "COMPILE-TIME" })},
+	{"read_only_at_boot", diagnostics.Warning, "b:3306", "is writable at startup, because read_only is OFF (origin of the value: compile-time)", "", main(1, func(s *Server) { s.Variables["read_only"], s.Origins["read_only"] = "OFF", "COMPILE-TIME" })},
 	{"read_only_at_boot", diagnostics.Error, "x:3306", "because read_only = OFF is persisted", "RESET PERSIST IF EXISTS read_only", shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "OFF"} })},
 	{"read_only_at_boot", diagnostics.Hint, "x:3306", "is persisted; set it in the option file instead", "", shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "ON"} })},
-	{"read_only_at_boot", diagnostics.Warning, "x:3306", "repair.read_only_primary is set to leave", "", all(withPolicy(func(p *policy.Policy) { p.Repair.ReadOnlyPrimary = policy.ReadOnlyLeave }),
+	{"read_only_at_boot", diagnostics.Warning, "x:3306", "repair.read_only_primary: leave", "", all(withPolicy(func(p *policy.Policy) { p.Repair.ReadOnlyPrimary = policy.ReadOnlyLeave }),
 		shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "ON"} }))},
-	{"super_read_only", diagnostics.Warning, "y:3306", "but not super_read_only", "SET GLOBAL super_read_only = ON", shop(1, func(s *Server) { s.State.SuperReadOnly = false })},
-	{"server_id", diagnostics.Error, "c:3306", "it has the same server_id as a:3306: 1", "", main(2, func(s *Server) { s.State.ServerID = 1 })},
+	{"super_read_only", diagnostics.Warning, "y:3306", "but super_read_only is OFF", "SET GLOBAL super_read_only = ON", shop(1, func(s *Server) { s.State.SuperReadOnly = false })},
+	{"server_id", diagnostics.Error, "c:3306", "it has the same server_id as a:3306 (server_id = 1)", "", main(2, func(s *Server) { s.State.ServerID = 1 })},
 	{"server_id", diagnostics.Error, "y:3306", "server_uuid", "", shop(1, func(s *Server) { s.State.ServerUUID = "x:3306" })},
 	{"gtid", diagnostics.Warning, "a:3306", "gtid_strict_mode is off", "", main(0, func(s *Server) { s.State.GTIDStrict = false })},
 	{"gtid", diagnostics.Error, "y:3306", "OFF_PERMISSIVE", "", shop(1, func(s *Server) { s.State.GTIDMode = "OFF_PERMISSIVE" })},
@@ -65,14 +65,14 @@ var sicknesses = []sick{
 			shop(1, variable("innodb_flush_log_at_trx_commit", "2")))},
 	{"event_scheduler", diagnostics.Warning, "b:3306", "event_scheduler is OFF on this server but ON on the primary", "", main(0, variable("event_scheduler", "ON"))},
 	{"event_scheduler", diagnostics.Error, "b:3306", "this replica has enabled events (1)", "", main(1, func(s *Server) { s.Variables["event_scheduler"], s.Events = "ON", []string{"EVENT `lab`.`e`"} })},
-	{"versions", diagnostics.Warning, "b:3306", "it runs 10.6.20", "", main(1, func(s *Server) { s.State.Version = "10.6.20-MariaDB" })},
-	{"versions", diagnostics.Hint, "y:3306", "it runs 8.4.2", "", shop(1, func(s *Server) { s.State.Version = "8.4.2" })},
+	{"versions", diagnostics.Warning, "b:3306", "it runs version 10.6.20", "", main(1, func(s *Server) { s.State.Version = "10.6.20-MariaDB" })},
+	{"versions", diagnostics.Hint, "y:3306", "it runs version 8.4.2", "", shop(1, func(s *Server) { s.State.Version = "8.4.2" })},
 	{"versions", diagnostics.Error, "b:3306", "it runs mysql", "", main(1, func(s *Server) {
 		s.State.Flavor, s.State.SuperReadOnly = "mysql", true
 		s.Variables["rpl_semi_sync_source_enabled"], s.Variables["rpl_semi_sync_replica_enabled"] = "", ""
 	})},
 	{"privileges", diagnostics.Hint, "y:3306", "is missing CLONE_ADMIN", "", shop(1, missing(UseClone, "CLONE_ADMIN"))},
-	{"clone", diagnostics.Error, "a:3306", "MariaDB needs a clone.command", "", withPolicy(func(p *policy.Policy) { p.Rejoin = policy.RejoinClone })},
+	{"clone", diagnostics.Error, "a:3306", "MariaDB requires clone.command", "", withPolicy(func(p *policy.Policy) { p.Rejoin = policy.RejoinClone })},
 	{"clone", diagnostics.Hint, "y:3306", "the clone plugin is not active", "", func(f *Facts) { f.Clusters[1].Policy.Rejoin = policy.RejoinClone }},
 	{"clone", diagnostics.Error, "y:3306", "8.0.17 or newer", "", func(f *Facts) {
 		f.Clusters[1].Policy.Rejoin = policy.RejoinClone
@@ -83,19 +83,19 @@ var sicknesses = []sick{
 	{"server_clock", diagnostics.Warning, "b:3306", "3s behind", "", main(1, func(s *Server) { s.Clock = &Clock{Ahead: -3 * second} })},
 	{"server_clock", diagnostics.Warning, "b:3306", "3s ahead", "", main(1, func(s *Server) { s.Clock = &Clock{Ahead: 3 * second, Uncertainty: second} })},
 
-	{"channel_retry", diagnostics.Warning, "b:3306", "only every 1m0s", "", main(1, func(s *Server) { s.Channels[0].ConnectRetry = 60 * second })},
-	{"channel_retry", diagnostics.Error, "y:3306", "connection attempts to 5", "", shop(1, func(s *Server) { s.Channels[0].Retries = &number5 })},
+	{"channel_retry", diagnostics.Warning, "b:3306", "retry interval is 1m0s", "", main(1, func(s *Server) { s.Channels[0].ConnectRetry = 60 * second })},
+	{"channel_retry", diagnostics.Error, "y:3306", "after 5 failed attempts", "", shop(1, func(s *Server) { s.Channels[0].Retries = &number5 })},
 	{"channel_failover", diagnostics.Warning, "y:3306", "can change its source automatically", "", shop(1, func(s *Server) { s.Channels[0].AutoFailover = true })},
 	{"channel_heartbeat", diagnostics.Error, "b:3306", "heartbeats are disabled", "", main(1, func(s *Server) { s.State.Sources[0].Heartbeat = 0 })},
 	{"channel_heartbeat", diagnostics.Error, "y:3306", "heartbeats are disabled", "", shop(1, func(s *Server) { s.State.Sources[0].Heartbeat = 0 })},
 	{"channel_heartbeat", diagnostics.Error, "y:3306", "performance_schema is OFF", "", shop(1, func(s *Server) { s.State.Sources[0].Heartbeat, s.Variables["performance_schema"] = 0, "OFF" })},
-	{"channel_heartbeat", diagnostics.Error, "b:3306", "heartbeat period is 30s", "", main(1, func(s *Server) { s.State.Sources[0].Heartbeat = 30 * second; s.Variables["slave_net_timeout"] = "20" })},
+	{"channel_heartbeat", diagnostics.Error, "b:3306", "heartbeat period (30s)", "", main(1, func(s *Server) { s.State.Sources[0].Heartbeat = 30 * second; s.Variables["slave_net_timeout"] = "20" })},
 	{"net_timeout", diagnostics.Warning, "b:3306", "slave_net_timeout is 3600 s", "SET GLOBAL slave_net_timeout = 60", main(1, variable("slave_net_timeout", "3600"))},
 	{"net_timeout", diagnostics.Warning, "y:3306", "replica_net_timeout is 3600 s", "SET PERSIST replica_net_timeout = 60", shop(1, variable("replica_net_timeout", "3600"))},
 	{"appliers", diagnostics.Hint, "b:3306", "one transaction at a time", "", main(1, variable("slave_parallel_threads", "0"))},
 	{"appliers", diagnostics.Error, "y:3306", "OFF with 4 workers", "", shop(1, variable("replica_preserve_commit_order", "OFF"))},
 	{"relay_log", diagnostics.Warning, "y:3306", "relay_log_recovery is ON", "", all(withPolicy(func(p *policy.Policy) { p.Durability = policy.SemiSync }), shop(1, variable("relay_log_recovery", "ON")))},
-	{"relay_log", diagnostics.Warning, "y:3306", "relay_log_recovery is OFF, and it replicates without GTID", "", shop(1, func(s *Server) { s.State.Sources[0].GTID = false })},
+	{"relay_log", diagnostics.Warning, "y:3306", "relay_log_recovery is OFF, and this replica does not use GTIDs", "", shop(1, func(s *Server) { s.State.Sources[0].GTID = false })},
 	{"candidate", diagnostics.Error, "cluster main", "no replica can be promoted: b lags", "", func(f *Facts) { f.Clusters[0].Promotable, f.Clusters[0].NoCandidateReason = false, "b lags" }},
 	{"paused", diagnostics.Warning, "cluster main", "paused by ann: new disks", "", func(f *Facts) { f.Clusters[0].Paused = &failover.Paused{By: "ann", Reason: "new disks"} }},
 	{"skipped_errors", diagnostics.Error, "y:3306", "replica_skip_errors is 1062", "", shop(1, variable("replica_skip_errors", "1062"))},
@@ -135,7 +135,7 @@ var sicknesses = []sick{
 	{"tls", diagnostics.Warning, "y:3306", "would rejoin without verification", "", all(tlsWanted, shop(1, func(s *Server) {
 		s.Channels[0].TLS, s.Channels[0].Files.CA, s.Channels[0].Verifies = true, "/other.pem", true
 	}))},
-	{"tls", diagnostics.Hint, "y:3306", "has Source_SSL_Crl, but an", "", all(tlsWanted, shop(1, func(s *Server) {
+	{"tls", diagnostics.Hint, "y:3306", "with Source_SSL_Crl, but an", "", all(tlsWanted, shop(1, func(s *Server) {
 		s.Channels[0].TLS, s.Channels[0].Files.CA, s.Channels[0].OtherTLS = true, "/other.pem", []string{"Source_SSL_Crl"}
 	}))},
 	{"tls", diagnostics.Warning, "a:3306", "expires on 2027-01-20", "", main(0, func(s *Server) { s.Cipher, s.CertificateUntil = "AES", noon.AddDate(0, 0, 12) })},
@@ -148,7 +148,7 @@ var sicknesses = []sick{
 		"UPDATE global_variables SET variable_value = '0' WHERE variable_name = 'admin-cluster_mysql_servers_diffs_before_sync'; LOAD ADMIN VARIABLES TO RUNTIME; " +
 			"REPLACE INTO disk.global_variables VALUES ('admin-cluster_mysql_servers_diffs_before_sync', '0')",
 		func(f *Facts) { f.Nodes[1].Proxy.Peers = 2 }},
-	{"proxy_kills", diagnostics.Error, "n1's proxy", "kills a statement", repaired(varKills, "false"), proxy(0, varKills, "true")},
+	{"proxy_kills", diagnostics.Error, "n1's proxy", "kills the running statement", repaired(varKills, "false"), proxy(0, varKills, "true")},
 	{"proxy_hold_time", diagnostics.Warning, "n1's proxy", "is 10000 ms", repaired(varHold, "20000"), proxy(0, varHold, "10000")},
 	{"proxy_hold_time", diagnostics.Warning, "n1's proxy", "is 20000 ms", repaired(varHold, "35000"), all(withPolicy(func(p *policy.Policy) { p.Switchover.Timeout = 30 * second }), proxy(1, varHold, "40000"))},
 	{"proxy_connect_retries", diagnostics.Warning, "n1's proxy", "is 0", repaired(varConnectRetries, "10"), proxy(0, varConnectRetries, "0")},
@@ -178,15 +178,15 @@ var sicknesses = []sick{
 	{"proxy_admin", diagnostics.Warning, "n1's proxy", "listens on 0.0.0.0:6032", "", proxy(0, varAdmin, "0.0.0.0:6032")},
 	{"proxy_admin", diagnostics.Warning, "n1's proxy", "listens on 0.0.0.0:6132", "", proxy(0, varAdminPgSQL, "0.0.0.0:6132")},
 	{"proxy_vulnerable", diagnostics.Hint, "n1's proxy", "3.0.8 has known vulnerabilities", "", func(f *Facts) { f.Nodes[0].Proxy.Version = "3.0.8" }},
-	{"proxy_other_hostgroup", diagnostics.Warning, "n1's proxy", "hostgroup 99 contains primary a:3306", "", func(f *Facts) { f.Nodes[0].Proxy.Servers = map[topology.Addr][]int{"a:3306": {99}} }},
+	{"proxy_other_hostgroup", diagnostics.Warning, "n1's proxy", "hostgroup 99 contains the primary a:3306", "", func(f *Facts) { f.Nodes[0].Proxy.Servers = map[topology.Addr][]int{"a:3306": {99}} }},
 
 	{"node_unreachable", diagnostics.Unknown, "n2", "no route", "", func(f *Facts) { f.Nodes[1] = Node{Name: "n2", Error: "no route"} }},
-	{"leader", diagnostics.Error, "fleet", "no leader is known to n1", "", func(f *Facts) { f.Leader = "" }},
+	{"leader", diagnostics.Error, "fleet", "n1 does not know of any leader", "", func(f *Facts) { f.Leader = "" }},
 	{"leader", diagnostics.Warning, "n2", "this sidecar reports n3 as the leader, but n1 reports n1", "", func(f *Facts) { f.Nodes[1].Raft.Leader = "n3" }},
-	{"raft_members", diagnostics.Error, "n2", "n9 is a member of the Raft cluster, but it is not configured", "", func(f *Facts) { f.Nodes[1].Raft.Members = append(f.Nodes[1].Raft.Members, RaftMember{Name: "n9"}) }},
+	{"raft_members", diagnostics.Error, "n2", "n9 is a member of the Raft cluster, but it is not in the configuration", "", func(f *Facts) { f.Nodes[1].Raft.Members = append(f.Nodes[1].Raft.Members, RaftMember{Name: "n9"}) }},
 	{"raft_members", diagnostics.Error, "n2", "n3 is configured, but it is not a member of the Raft cluster", "", func(f *Facts) { f.Nodes[1].Raft.Members = f.Nodes[1].Raft.Members[:2] }},
 	{"raft_members", diagnostics.Error, "n2", "has stopped applying the Raft log", "", func(f *Facts) { f.Nodes[1].Raft.Halted = "unknown command" }},
-	{"raft_members", diagnostics.Hint, "n1", "2 sidecars tolerate no more failures than 1", "", func(f *Facts) {
+	{"raft_members", diagnostics.Hint, "n1", "2 sidecars gives no more fault tolerance than having 1", "", func(f *Facts) {
 		f.Members, f.Nodes = f.Members[:2], f.Nodes[:2]
 		for i := range f.Nodes {
 			f.Nodes[i].Raft.Members, f.Nodes[i].Peers = f.Nodes[i].Raft.Members[:2], []Peer{{Name: f.Nodes[1-i].Name}}
@@ -196,7 +196,7 @@ var sicknesses = []sick{
 	{"raft_disk", diagnostics.Error, "n2", "cannot write to data_dir: full", "", func(f *Facts) { f.Nodes[1].Disk.Error = "full" }},
 	{"raft_disk", diagnostics.Warning, "n2", "takes 300ms", "", func(f *Facts) { f.Nodes[1].Disk.Median = 300 * second / 1000 }},
 	{"raft_disk", diagnostics.Hint, "n2", "no data_dir", "", func(f *Facts) { f.Nodes[1].Disk = nil }},
-	{"raft_log", diagnostics.Warning, "n2", "has 1024 MiB", "", func(f *Facts) { f.Nodes[1].Raft.Bytes = 1 << 30 }},
+	{"raft_log", diagnostics.Warning, "n2", "is 1024 MiB", "", func(f *Facts) { f.Nodes[1].Raft.Bytes = 1 << 30 }},
 	{"node_versions", diagnostics.Warning, "n2", "runs version 0.9, but n1 runs 1.0", "", func(f *Facts) { f.Nodes[1].Version = "0.9" }},
 	{"node_settings", diagnostics.Warning, "n2", "differs from that of n1 in these sections: clusters.main.policy, lease", "", func(f *Facts) { f.Nodes[1].Settings = map[string]string{"lease": "z"} }},
 	{"node_clock", diagnostics.Warning, "n2", "2s ahead", "", func(f *Facts) { f.Nodes[1].Clock.Ahead = 2 * second }},
@@ -204,7 +204,7 @@ var sicknesses = []sick{
 		f.Nodes[1].Stores[0] = Store{Name: "east", Agent: "c:8500", Error: "denied", Denied: true}
 	}},
 	{"consul_access", diagnostics.Unknown, "n2's consul east (c:8500)", "did not respond", "", func(f *Facts) { f.Nodes[1].Stores[0].Error = "did not respond" }},
-	{"consul_epoch", diagnostics.Error, "n2's consul east (c:8500)", "it has epoch 70 for cluster main, but the sidecars are at epoch 7", "", func(f *Facts) { f.Nodes[1].Stores[0].Epochs["main"] = 70 }},
+	{"consul_epoch", diagnostics.Error, "n2's consul east (c:8500)", "Consul has epoch 70 for cluster main, but the sidecars are at epoch 7", "", func(f *Facts) { f.Nodes[1].Stores[0].Epochs["main"] = 70 }},
 }
 
 // Each problem must give exactly one finding, with its place, reason and solution.

@@ -62,8 +62,8 @@ func (s *Server) optionFileAdvice() string {
 func (h *hit) change(s *Server, option, value, channel string) {
 	h.advice.Text = "Change one replica at a time."
 	if s.stopsApplier(option) {
-		h.advice.Text = "Change one replica at a time, and only when it is not lagging. The change discards the replica's " +
-			"relay log."
+		h.advice.Text = "Change one replica at a time, and only while that replica has no lag. The change discards the " +
+			"replica's relay log."
 	}
 	h.run(diagnostics.ChangeSource, diagnostics.OnServer, s.change(option, value, channel)...)
 }

@@ -86,7 +86,7 @@ func outcome(ctx context.Context, err, timeout error) error {
 	case errors.As(err, &exit):
 		return fmt.Errorf("another process killed it: %w", err)
 	default:
-		return fmt.Errorf("it could not be started: %w", err)
+		return fmt.Errorf("the command could not be started: %w", err)
 	}
 }
 

@@ -112,7 +112,8 @@ func (c Cluster) refuseStale(expect uint64) Result {
 }
 
 func refuseEnded(r *failover.Recovery) Result {
-	return refuse(RuleDone, "recovery %s already ended at %s (%s, primary %s)", r.Intent.ID, formatTime(r.EndedAt),
+	return refuse(RuleDone, "recovery %s already ended at %s (outcome: %s, primary: %s)", r.Intent.ID,
+		formatTime(r.EndedAt),
 		r.Outcome, r.To)
 }
 

@@ -35,7 +35,7 @@ func (d *EndClone) change(_ *State, c *Cluster, _ entry) Result {
 		incomplete = c.afterClone(d.Instance)
 	}
 	if len(kept) == len(c.Clonings) && slices.Equal(incomplete, c.Incomplete) {
-		return refuse(RuleDone, "no clone of %s is running", d.Instance)
+		return refuse(RuleDone, "no clone operation is running on %s", d.Instance)
 	}
 	c.Clonings, c.Incomplete = kept, incomplete
 	return Result{}

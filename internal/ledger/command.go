@@ -262,8 +262,8 @@ func (c Command) Encode() ([]byte, error) {
 		return nil, fmt.Errorf("encode command %s: %w", c.ID, err)
 	}
 	if len(data) > maxCommand {
-		return nil, fmt.Errorf("encode command %s: its size is %d bytes, but the limit is %d; shorten the text", c.ID,
-			len(data), maxCommand)
+		return nil, fmt.Errorf("encode command %s: the command is %d bytes long, but the limit is %d bytes; shorten the "+
+			"text that you entered", c.ID, len(data), maxCommand)
 	}
 	if _, err := DecodeCommand(data); err != nil {
 		return nil, err

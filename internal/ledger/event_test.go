@@ -48,7 +48,7 @@ func TestARecoveryIsRecordedInOrder(t *testing.T) {
 	if !ordered || !list[2].At.Before(list[3].At) {
 		t.Errorf("not in order: %+v", list)
 	}
-	if last := list[len(list)-1]; last.By != "ann" || !strings.Contains(list[5].Message, "b:3306 is the primary") {
+	if last := list[len(list)-1]; last.By != "ann" || !strings.Contains(list[5].Message, "b:3306 is now the primary") {
 		t.Errorf("%+v", list)
 	}
 }

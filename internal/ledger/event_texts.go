@@ -109,7 +109,8 @@ func endedEvent(r *failover.Recovery) event.Event {
 	switch {
 	case in.Kind == failover.KindSuppressed:
 		x.Kind, x.Title = event.Suppressed, "Skipped the failover from "+string(in.From)
-		x.Message = fmt.Sprintf("Remora did not start the failover of %s from %s to %s: %s.", in.Cluster, in.From, in.To,
+		x.Message = fmt.Sprintf("Remora did not start the failover of cluster %s from %s to %s. Reason: %s.", in.Cluster,
+			in.From, in.To,
 			strings.TrimSuffix(r.Error, "."))
 		return x
 	case in.Kind == failover.KindOutage:
@@ -118,10 +119,11 @@ func endedEvent(r *failover.Recovery) event.Event {
 			strings.TrimSuffix(r.Error, "."))
 	case r.Outcome == failover.Succeeded:
 		x.Title = fmt.Sprintf("Completed the %s from %s to %s", in.Kind, in.From, r.To)
-		x.Message = fmt.Sprintf("The %s of %s succeeded: %s is the primary.", in.Kind, in.Cluster, r.To)
+		x.Message = fmt.Sprintf("The %s of cluster %s succeeded. %s is now the primary.", in.Kind, in.Cluster, r.To)
 	case r.Outcome == failover.RolledBack:
 		x.Title = fmt.Sprintf("Rolled back the %s to %s", in.Kind, in.To)
-		x.Message = fmt.Sprintf("The %s of %s was rolled back, and %s is still the primary: %s.", in.Kind, in.Cluster, r.To,
+		x.Message = fmt.Sprintf("The %s of cluster %s was rolled back, and %s is still the primary. Reason: %s.", in.Kind,
+			in.Cluster, r.To,
 			strings.TrimSuffix(cmp.Or(r.Error, "no reason was recorded"), "."))
 	default:
 		x.Title = fmt.Sprintf("Cancelled the %s from %s", in.Kind, in.From)

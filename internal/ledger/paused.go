@@ -43,7 +43,8 @@ func (d *Pause) apply(s *State, e entry) Result {
 func (r *Resume) apply(s *State, e entry) Result {
 	if r.Cluster == "" {
 		if !s.Paused.Lasts(e.at) {
-			return refuse(RuleDone, "no pause was started with --all (paused clusters: %s)", list(s.pausedClusters(e)))
+			return refuse(RuleDone, "there is no `remora pause --all` to resume (individually paused clusters: %s)",
+				list(s.pausedClusters(e)))
 		}
 		s.Paused = nil
 		s.note(e, event.Event{Kind: event.Resumed, Message: "Resumed all clusters."})

@@ -19,7 +19,7 @@ func (b *Begin) change(s *State, c *Cluster, e entry) Result {
 	case in.ID == "":
 		return refuse(RuleCommand, "the recovery has no ID")
 	case in.Regroups() && in.Kind != failover.KindSwitchover:
-		return refuse(RuleCommand, "only a switchover can repoint replicas before it pauses writes")
+		return refuse(RuleCommand, "only a switchover can repoint replicas before writes are paused")
 	case in.Kind != failover.KindFailover && in.Kind != failover.KindSwitchover:
 		return refuse(RuleCommand, "invalid recovery kind %q; expected failover or switchover", in.Kind)
 	case c.Observed:
@@ -54,7 +54,8 @@ func (b *Begin) checkRoute(c *Cluster) Result {
 	case b.Expect != c.Route.Epoch:
 		return c.refuseStale(b.Expect)
 	case in.From != c.Route.Writer:
-		return refuse(RuleNotTheWriter, "the recovery would replace %s, but the primary is %s", orNone(in.From),
+		return refuse(RuleNotTheWriter, "the recovery expects %s to be the current primary, but the primary is %s",
+			orNone(in.From),
 			c.Route.Writer)
 	default:
 		return c.checkTarget(in.From, in.To)
@@ -90,7 +91,7 @@ func (r *Retarget) change(s *State, c *Cluster, e entry) Result {
 	}
 	c.setIntent(in, &rec)
 	s.note(e, event.Event{Kind: event.RecoveryStep, Cluster: c.Name, Instance: r.To, Recovery: in.ID, By: r.By,
-		Message: fmt.Sprintf("The new primary for %s is now %s.", c.Name, r.To)})
+		Message: fmt.Sprintf("The promotion target for cluster %s is now %s.", c.Name, r.To)})
 	return Result{Epoch: in.Epoch}
 }
 
@@ -102,8 +103,8 @@ func (a *Anchor) change(_ *State, c *Cluster, _ entry) Result {
 	case c.Routed():
 		return c.refuseRouted()
 	case a.Anchor.Target != c.Intent.To || a.Anchor.Source.IsZero() || a.Anchor.At.IsZero():
-		return refuse(RuleCommand, "expected two binlog positions for %s, but got %s on %s and %s", c.Intent.To,
-			a.Anchor.At, orNone(a.Anchor.Target), a.Anchor.Source)
+		return refuse(RuleCommand, "expected binlog positions for %s and the old primary, but got %s on %s and %s on the "+
+			"old primary", c.Intent.To, a.Anchor.At, orNone(a.Anchor.Target), a.Anchor.Source)
 	}
 	in, rec, anchor := *c.Intent, *c.Recovery, a.Anchor
 	in.Anchor = &anchor
@@ -217,7 +218,7 @@ func (d *Conclude) check(c *Cluster) Result {
 		return refuse(RuleCommand, "the outcome is %q; expected succeeded or rolled back", d.Outcome)
 	}
 	if d.To != "" && d.To != primary {
-		return refuse(RuleNotTheWriter, "the primary would be %s, not %s", primary, d.To)
+		return refuse(RuleNotTheWriter, "this outcome makes %s the primary, not %s", primary, d.To)
 	}
 	return Result{}
 }

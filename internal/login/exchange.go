@@ -175,7 +175,7 @@ func (c *Conn) keys() (keys Keys, cause string) {
 	case err != nil:
 		return nil, "the configured public keys cannot be read: " + err.Error()
 	case c.Encrypted():
-		return nil, "its TLS certificate is not verified"
+		return nil, "the server's TLS certificate is not verified"
 	case len(keys) == 0:
 		return nil, "the connection is not encrypted and no public key is configured"
 	}

@@ -143,8 +143,8 @@ func (a *actor) readyDonor(ctx context.Context, donor topology.Addr) (gtid.Set, 
 		return gtid.Set{}, err
 	}
 	if err := d.installClone(ctx); err != nil {
-		return gtid.Set{}, fmt.Errorf("the donor needs the clone plugin. If the donor is read-only, install the plugin "+
-			"with plugin-load-add=mysql_clone.so: %w", err)
+		return gtid.Set{}, fmt.Errorf("the donor needs the clone plugin (if the donor is read-only, load the plugin with "+
+			"plugin-load-add=mysql_clone.so): %w", err)
 	}
 	return r.State.Executed, nil
 }
@@ -174,7 +174,7 @@ func (a *actor) hasClonedData(ctx context.Context, want gtid.Set) error {
 	case row["state"] == "Failed" && row["number"] != strconv.Itoa(erRestartFailed):
 		return fmt.Errorf("%w: %s", errCloneFailed, row["error"])
 	}
-	return a.failed("status of its last clone: %s %s, at %s", row["state"], row["error"], executed)
+	return a.failed("status of its last clone: %s %s; executed GTID set: %s", row["state"], row["error"], executed)
 }
 
 // isCloning says whether a clone to the server is running: MySQL continues it when the client that
@@ -192,8 +192,8 @@ func (a *actor) awaitClone(ctx context.Context, want gtid.Set) error {
 	var last error
 	for {
 		if !async.Sleep(ctx, cloneLook) {
-			return a.failed("the clone started, but the server has not restarted with the donor's data. Start mysqld, and "+
-				"check performance_schema.clone_status: %w", errors.Join(ctx.Err(), last))
+			return a.failed("the clone started, but the server has not restarted with the donor's data (start mysqld and "+
+				"check performance_schema.clone_status): %w", errors.Join(ctx.Err(), last))
 		}
 		bounded, cancel := context.WithTimeout(ctx, 5*time.Second)
 		s, err := dial(bounded, a.addr, a.cfg)

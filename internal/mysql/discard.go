@@ -78,13 +78,14 @@ func (a *actor) discard(ctx context.Context, extra gtid.Set, dry bool) (Discarde
 	begun, err := a.undo(ctx, p.undo)
 	switch {
 	case err != nil && begun:
-		return p.done, fmt.Errorf("the rows may have been reverted, but the GTID position was not reset; clone the server: "+
-			"%w", err)
+		return p.done, fmt.Errorf("the rows may have been reverted, but the GTID position was not reset, so you must clone "+
+			"the server: %w", err)
 	case err != nil:
 		return Discarded{}, a.restartReplication(ctx, stood, err)
 	}
 	if err := a.do(ctx, a.session.dialect.ResetBinlogs(p.done.From)); err != nil {
-		return p.done, fmt.Errorf("the rows were reverted, but the GTID position was not reset; clone the server: %w", err)
+		return p.done, fmt.Errorf("the rows were reverted, but the GTID position was not reset, so you must clone the "+
+			"server: %w", err)
 	}
 	return p.done, nil
 }
@@ -151,7 +152,8 @@ func (a *actor) planDiscard(ctx context.Context, r *dialect.Reading, extra gtid.
 	case err != nil:
 		return p, err
 	case !purged.Empty():
-		return p, a.failed("%s cannot be reverted, because the binary logs were purged; clone the server instead", purged)
+		return p, a.failed("transactions %s cannot be reverted, because the binary logs were purged; clone the server "+
+			"instead", purged)
 	case p.done.Transactions == 0:
 		return p, a.failed("its binary logs do not contain %s", extra)
 	}
@@ -181,7 +183,7 @@ func (a *actor) mayUseTags(ctx context.Context, state *topology.State, position 
 		return a.fail(sqltext.Plain(query), err)
 	}
 	if held.First()["n"] == "0" {
-		return a.failed("its history has tagged GTIDs, which Remora's account is not allowed to set: %s",
+		return a.failed("its history has tagged GTIDs, and Remora's account lacks the privilege to set them; %s",
 			a.grantHere(ctx, state, mysqlTag))
 	}
 	return nil
@@ -215,7 +217,8 @@ func (a *actor) undo(ctx context.Context, changes []binlog.Change) (begun bool, 
 		}
 		if err != nil {
 			_ = a.session.Exec(ctx, "ROLLBACK")
-			return false, fmt.Errorf("nothing was changed; clone the server instead: %w", a.fail(shown, err))
+			return false, fmt.Errorf("the revert failed and nothing was changed (clone the server instead): %w", a.fail(shown,
+				err))
 		}
 	}
 	return true, a.do(ctx, sqltext.Plain("COMMIT"))

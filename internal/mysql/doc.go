@@ -14,7 +14,7 @@
 //
 // # Privileges
 //
-// [Grants] returns the statements that grant the necessary privileges. If one is missing, a prober
+// docs/privileges.md has the statements that grant the privileges. If one is missing, a prober
 // reads what it can, and the view names the privilege. It returns no state without the state of
 // replication, because a replica would look like a primary.
 //

@@ -132,7 +132,7 @@ func (e *examiner) query(ctx context.Context, what, needs, query string) (res sq
 
 func (e *examiner) variables(ctx context.Context, _ *dialect.Reading) error {
 	res, _, err := e.query(ctx, "variables", "a login",
-		"SHOW GLOBAL VARIABLES WHERE Variable_name IN ("+quoteAll(examined)+")")
+		"SHOW GLOBAL VARIABLES WHERE Variable_name IN ("+xslices.Join(examined, ",", sqltext.Quote)+")")
 	e.found.Variables = res.Pairs()
 	return err
 }
@@ -140,23 +140,22 @@ func (e *examiner) variables(ctx context.Context, _ *dialect.Reading) error {
 // origins reads where the values of variables come from, and which are persisted. MariaDB and MySQL
 // have different tables for this.
 func (e *examiner) origins(ctx context.Context, r *dialect.Reading) (err error) {
-	names := quoteAll([]string{"read_only", "super_read_only"})
-	read := func(what, needs, query string) (map[string]string, error) {
-		res, _, err := e.query(ctx, what, needs, query+" WHERE VARIABLE_NAME IN ("+names+")")
-		return named(res), err
+	if !r.IsMariaDB() {
+		return e.mysqlOrigins(ctx)
 	}
-	if r.IsMariaDB() {
-		e.found.Origins, err = read("origins of variables", "a login",
-			"SELECT VARIABLE_NAME AS name, GLOBAL_VALUE_ORIGIN AS value FROM information_schema.SYSTEM_VARIABLES")
-		return err
-	}
-	if e.found.Origins, err = read("origins of variables", "SELECT ON performance_schema.variables_info",
-		"SELECT VARIABLE_NAME AS name, VARIABLE_SOURCE AS value FROM performance_schema.variables_info"); err != nil {
-		return err
-	}
-	e.found.Persisted, err = read("persisted variables", "SELECT ON performance_schema.persisted_variables",
-		"SELECT VARIABLE_NAME AS name, VARIABLE_VALUE AS value FROM performance_schema.persisted_variables")
+	e.found.Origins, err = e.readOnlyVariables(ctx, "origins of variables", "a login",
+		"SELECT VARIABLE_NAME AS name, GLOBAL_VALUE_ORIGIN AS value FROM information_schema.SYSTEM_VARIABLES")
 	return err
+}
+
+// readOnlyVariables returns the values of a query for read_only and super_read_only, by name.
+func (e *examiner) readOnlyVariables(ctx context.Context, what, needs, query string) (map[string]string, error) {
+	res, _, err := e.query(ctx, what, needs, query+" WHERE VARIABLE_NAME IN ('read_only','super_read_only')")
+	values := make(map[string]string, len(res))
+	for _, line := range res {
+		values[strings.ToLower(line["name"])] = line["value"]
+	}
+	return values, err
 }
 
 func (e *examiner) account(ctx context.Context, r *dialect.Reading) error {
@@ -278,19 +277,6 @@ func (e *examiner) clock(ctx context.Context, _ *dialect.Reading) error {
 	e.found.Clock = &doctor.Clock{Ahead: topology.Duration(now.Sub(began.Add(took / 2))),
 		Uncertainty: topology.Duration(took / 2)}
 	return nil
-}
-
-// named converts a result with the columns name and value.
-func named(res sqltext.Result) map[string]string {
-	m := make(map[string]string, len(res))
-	for _, line := range res {
-		m[strings.ToLower(line["name"])] = line["value"]
-	}
-	return m
-}
-
-func quoteAll(words []string) string {
-	return xslices.Join(words, ",", sqltext.Quote)
 }
 
 // accountName writes an account for GRANT.

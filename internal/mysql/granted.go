@@ -118,7 +118,7 @@ func (g granted) account(me string, r *dialect.Reading) doctor.Account {
 func (a *actor) grantHere(ctx context.Context, state *topology.State, privileges string) string {
 	me, err := a.session.QueryOne(ctx, "SELECT CURRENT_USER() AS me")
 	if err != nil {
-		return "`remora doctor` shows how to grant them"
+		return "`remora doctor` shows how to grant the missing privileges"
 	}
 	grant := "GRANT " + privileges + " ON *.* TO " + accountOf(me.First()["me"])
 	return fmt.Sprintf("on %s itself, run: %s", a.addr, strings.Join(doctor.WithoutBinlog(state, grant), "; "))

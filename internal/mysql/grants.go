@@ -1,30 +1,6 @@
 package mysql
 
-import (
-	"strings"
-
-	"github.com/remora-ha/remora/failover/gtid"
-)
-
-// Grants returns the statements that grant Remora's account and the replication account all
-// privileges that they need, and no others. The flavor is "mariadb" (from 10.5 on) or "mysql" (from
-// 8.0 on). The accounts `remora`@`%` and `repl`@`%` must exist; you may change the names.
-//
-// The list is complete for MariaDB 10.11 and MySQL 9.7, on which the tests use it. MariaDB before
-// 10.5.9 has no SLAVE MONITOR; REPLICATION SLAVE ADMIN replaces it. Before 10.11, SUPER includes
-// READ_ONLY ADMIN: applications must have neither, or read_only does not apply to them. Scheduled
-// events need more privileges.
-func Grants(flavor string) []string {
-	const account = " TO `remora`@`%`"
-	statements := []string{"GRANT " + strings.Join(mariadbPrivileges, ", ") + " ON *.*" + account}
-	if flavor == string(gtid.MySQL) {
-		statements = []string{"GRANT " + strings.Join(mysqlPrivileges, ", ") + " ON *.*" + account}
-	}
-	for _, t := range tablesOf(flavor) {
-		statements = append(statements, "GRANT "+strings.Join(t.privileges, ", ")+" ON "+t.name+account)
-	}
-	return append(statements, "GRANT REPLICATION SLAVE ON *.* TO `repl`@`%`")
-}
+import "github.com/remora-ha/remora/failover/gtid"
 
 // Each privilege with its purpose.
 var mariadbPrivileges = []string{
@@ -80,38 +56,6 @@ func tablesOf(flavor string) []tablePrivileges {
 	return tables
 }
 
-// RescueGrants returns the privileges that Remora's account needs in addition to [Grants] to save
-// transactions as SQL, and with `discard` to revert them, which changes tables.
-func RescueGrants(flavor string, discard bool) []string {
-	const account = " TO `remora`@`%`"
-	privileges := mariadbRescue
-	if flavor == string(gtid.MySQL) {
-		privileges = mysqlRescue
-	}
-	if discard {
-		privileges = append(privileges[:len(privileges):len(privileges)], discardPrivileges...)
-		if flavor == string(gtid.MariaDB) {
-			privileges = append(privileges, "BINLOG ADMIN") // sql_log_bin
-		}
-	}
-	return []string{"GRANT " + strings.Join(privileges, ", ") + " ON *.*" + account}
-}
-
-// TagGrants returns the privileges that Remora's account needs on MySQL from 8.3 on to inject or
-// revert transactions whose GTIDs have tags.
-func TagGrants() []string { return []string{"GRANT " + mysqlTag + " ON *.* TO `remora`@`%`"} }
-
-// CloneGrants returns the privileges that Remora's account needs in addition to [Grants] for
-// MySQL's CLONE, on both servers.
-func CloneGrants() []string {
-	return []string{
-		"GRANT " + strings.Join(mysqlClone, ", ") + " ON *.* TO `remora`@`%`",
-		// Whether a rejected clone had started to delete data. The table exists only with the
-		// plugin, so naming it would stop replication to every server without the plugin.
-		"GRANT SELECT ON performance_schema.* TO `remora`@`%`",
-	}
-}
-
 // mysqlTag is the privilege to set GTIDs with tags.
 const mysqlTag = "TRANSACTION_GTID_TAG"
 
@@ -127,7 +71,7 @@ var (
 	discardPrivileges = []string{"INSERT", "UPDATE", "DELETE", "TRIGGER"}
 )
 
-// The privileges for scheduled events in addition to [Grants]: to read and change them with their
+// The privileges for scheduled events in addition to the basic ones: to read and change them with their
 // definers, and on MariaDB to do it without logging.
 var (
 	mariadbEvents       = []string{"EVENT", "SET USER", "BINLOG ADMIN"}

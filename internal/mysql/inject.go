@@ -19,7 +19,7 @@ func (a *actor) inject(ctx context.Context, step failover.Step) error {
 	case err != nil:
 		return err
 	case r.State.Flavor != string(gtid.MySQL):
-		return a.failed("%s cannot accept transactions that are older than its newest one", r.State.Flavor)
+		return a.failed("%s cannot accept transactions that are older than the server's newest transaction", r.State.Flavor)
 	case !r.State.Writable():
 		return a.failed("it is not writable, so it is not the primary")
 	}
@@ -36,7 +36,7 @@ func (a *actor) inject(ctx context.Context, step failover.Step) error {
 		return err
 	}
 	if !r.State.Executed.Contains(step.Until) {
-		return a.failed("it committed empty transactions but is missing %s", step.Until.Subtract(r.State.Executed))
+		return a.failed("it committed the empty transactions but is still missing %s", step.Until.Subtract(r.State.Executed))
 	}
 	return nil
 }

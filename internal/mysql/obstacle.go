@@ -56,8 +56,8 @@ func (w *applierWatch) check(ctx context.Context, r *dialect.Reading) {
 	case wait == "":
 		w.locked, w.obstacle = 0, ""
 		if now := forgotten(r); !now.Intersect(w.forgotten).Empty() {
-			w.obstacle = "it has applied transactions that are missing from its GTID set, so its history was reset or its " +
-				"data was deleted"
+			w.obstacle = "its GTID set is missing transactions that it already applied; this means that its GTID history was " +
+				"reset or its data was deleted"
 		}
 		w.forgotten = forgotten(r)
 	case strings.Contains(wait, "semi-sync ACK"):
@@ -201,7 +201,7 @@ func holderWords(holders []process, open sqltext.Result) string {
 	if more := len(holders) - holdersNamed; more > 0 {
 		words = append(words, fmt.Sprintf("%d more", more))
 	}
-	return "it may be held by " + strings.Join(words, ", ")
+	return "the lock may be held by " + strings.Join(words, ", ")
 }
 
 // String describes a session without the text of its statement, which may contain personal data.

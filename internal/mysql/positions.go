@@ -79,7 +79,8 @@ func (s *Servers) remainderOfSource(ctx context.Context, step failover.Step, at 
 		case err != nil:
 			return err
 		case !a.session.dialect.IsReadOnly(r.State):
-			return a.failed("it is still writable, so Remora cannot verify that a replica has its entire binary log")
+			return a.failed("it is still writable, so Remora cannot verify that a replica has received this server's entire " +
+				"binary log")
 		}
 		if missing, err = a.logAfter(ctx, at); err != nil || missing != "" {
 			return err
@@ -188,8 +189,8 @@ func (a *actor) unsettled(c *dialect.Channel, missing string, err error) error {
 	if missing != "" {
 		what = "apply " + missing + " from the binary log of " + string(c.Addr)
 	}
-	return &Error{Op: a.op, Addr: a.addr, Err: fmt.Errorf("did not %s in time: it received up to %s and executed up to"+
-		" %s; SQL thread: %s: %w", what, c.ReadTo, c.AppliedTo, c.ApplierState, err)}
+	return &Error{Op: a.op, Addr: a.addr, Err: fmt.Errorf("did not %s in time (received up to %s, executed up to %s; "+
+		"SQL thread: %s): %w", what, c.ReadTo, c.AppliedTo, c.ApplierState, err)}
 }
 
 // readPosition reads the state of a server. Its default channel must not use GTID and must have a
@@ -251,8 +252,8 @@ func (a *actor) awaitPosition(ctx context.Context, at topology.Coordinates) erro
 }
 
 func (a *actor) notAt(c *dialect.Channel, at topology.Coordinates, err error) error {
-	return &Error{Op: a.op, Addr: a.addr, Err: fmt.Errorf("it received up to %s in the binary log of %s and executed up "+
-		"to %s, but the required position is %s: %w", c.ReadTo, c.Addr, c.AppliedTo, at, err)}
+	return &Error{Op: a.op, Addr: a.addr, Err: fmt.Errorf("it is not at the required position (received up to %s in the "+
+		"binary log of %s, executed up to %s, required %s): %w", c.ReadTo, c.Addr, c.AppliedTo, at, err)}
 }
 
 // repointByPosition makes the server a replica of step.Source from step.At on. It must be at
@@ -266,15 +267,15 @@ func (a *actor) repointByPosition(ctx context.Context, r *dialect.Reading, step 
 			return err
 		}
 		if rest != "" {
-			return a.failed("its binary log has another event after position %s (%s) that %s does not have, so it cannot "+
+			return a.failed("after position %s, its binary log has an event (%s) that is missing on %s, so this server cannot "+
 				"replicate without GTID", step.CurrentPosition, rest, step.Source)
 		}
 	} else {
 		stood, err := a.stopReplication(ctx, r)
 		if err == nil {
 			if _, c, err = a.readPosition(ctx); err == nil && c.AppliedTo != step.CurrentPosition {
-				err = a.failed("it is at position %s in the binary log of %s instead of %s, so it cannot replicate from %s "+
-					"without GTID", c.AppliedTo, c.Addr, step.CurrentPosition, step.Source)
+				err = a.failed("it is at position %s in the binary log of %s, but the expected position is %s, so it cannot "+
+					"replicate from %s without GTID", c.AppliedTo, c.Addr, step.CurrentPosition, step.Source)
 			}
 		}
 		if err != nil {
@@ -324,7 +325,7 @@ func (a *actor) logAfter(ctx context.Context, at topology.Coordinates) (string, 
 	case first < 0:
 		return "", a.failed("it no longer has binary log %s, so Remora cannot tell whether that log ends at %s", at.File, at)
 	case uint64(files[first].Integer("File_size")) < at.Pos:
-		return "", a.failed("its binary log %s is only %s bytes long and ends before %s, so it has lost transactions",
+		return "", a.failed("its binary log %s is only %s bytes long and ends before %s, so the server has lost transactions",
 			at.File, files[first]["File_size"], at)
 	}
 	for n, file := range files[first:] {
@@ -369,7 +370,7 @@ func (a *actor) eventAfter(ctx context.Context, at topology.Coordinates, size ui
 func (a *actor) ask(ctx context.Context, query string) (sqltext.Result, error) {
 	res, err := a.session.QueryOne(ctx, query)
 	if client.LacksPrivilege(err) {
-		err = fmt.Errorf("`remora doctor` shows which privilege is missing: %w", err)
+		err = fmt.Errorf("a privilege is missing (`remora doctor` shows which one): %w", err)
 	}
 	return res, a.fail(sqltext.Plain("%s", query), err)
 }

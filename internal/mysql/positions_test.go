@@ -197,8 +197,8 @@ func TestAFailoverByPosition(t *testing.T) {
 		}
 	}
 	earlier := standsAt(t, behind)
-	elsewhere(earlier, "another event after position "+earlier.String(), "so it cannot replicate without GTID")
-	elsewhere(topology.Coordinates{File: an.Source.File, Pos: an.Source.Pos + 1<<20}, "it has lost transactions")
+	elsewhere(earlier, "another event after position "+earlier.String(), "so this server cannot replicate without GTID")
+	elsewhere(topology.Coordinates{File: an.Source.File, Pos: an.Source.Pos + 1<<20}, "the server has lost transactions")
 	elsewhere(topology.Coordinates{File: "binlog.000099", Pos: 4}, "it no longer has binary log binlog.000099")
 	refused(t, failover.Step{Act: failover.CatchUp, Target: addr(a), Position: an.Source}, "it has no source")
 	twice(t, s, follow)

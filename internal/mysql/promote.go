@@ -54,7 +54,7 @@ func (a *actor) continueNumbers(ctx context.Context, r *dialect.Reading) error {
 	}
 	set, err := a.session.dialect.ReplicateFromExecuted(r)
 	if err != nil {
-		return a.failed("cannot continue from its last transaction: %w", err)
+		return a.failed("cannot set the replication position to its last executed transaction: %w", err)
 	}
 	if err := a.do(ctx, set...); err != nil {
 		return err

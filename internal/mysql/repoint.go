@@ -35,7 +35,7 @@ func (a *actor) repoint(ctx context.Context, step failover.Step) error {
 		if undoErr := a.follow(ctx, step); undoErr != nil {
 			return fmt.Errorf("%w; switching back to %s also failed: %w", err, step.Source, undoErr)
 		}
-		return fmt.Errorf("%w; it is replicating from %s again", err, step.Source)
+		return fmt.Errorf("%w; the replica was switched back to %s", err, step.Source)
 	}
 	return err
 }
@@ -65,7 +65,7 @@ func (a *actor) fetchRelayLogAgain(ctx context.Context, step failover.Step) erro
 	c := cmp.Or(r.DefaultChannel(), &dialect.Channel{})
 	if c.Delay > 0 {
 		return a.finalError("run RESET REPLICA, set the delay again, and start replication",
-			"it cannot open its relay log, and a reset would remove its delay of %s", c.Delay)
+			"it cannot open its relay log, and RESET REPLICA would remove the configured replication delay of %s", c.Delay)
 	}
 	if err := a.do(ctx, a.session.dialect.ResetRelayLog(c.Channel)); err != nil {
 		return err
@@ -118,10 +118,11 @@ func (a *actor) follow(ctx context.Context, step failover.Step) error {
 func (a *actor) mayRepoint(r *dialect.Reading, source topology.Addr) error {
 	switch {
 	case r.State.MultiSource():
-		return a.finalError(fmt.Sprintf("point its channel to %s manually", source),
-			"it has several sources, and Remora does not reconfigure multi-source replicas")
+		return a.finalError(fmt.Sprintf("manually repoint its replication channel to %s", source),
+			"the replica has several sources, and Remora does not reconfigure multi-source replicas")
 	case r.State.ManagedBy != "":
-		return a.finalError(fmt.Sprintf("repoint its channel to %s with that cluster's own tools", source),
+		return a.finalError(fmt.Sprintf("use the tools of the system that manages this server to repoint its channel to "+
+			"%s", source),
 			"it is managed by %s, so Remora does not change it", r.State.ManagedBy)
 	}
 	return nil
@@ -176,7 +177,7 @@ func (a *actor) resume(ctx context.Context, r *dialect.Reading, c *dialect.Chann
 		if err := a.setTimes(ctx, c.Channel); err != nil {
 			// It can replicate without these settings, and has to be started again.
 			a.log.Warn("heartbeat and retries not changed", "channel", c.Channel, "error", err, "solution",
-				"`remora doctor` shows the statements")
+				"`remora doctor` shows the statements that change these settings")
 		}
 	}
 	if err := a.do(ctx, start); err != nil {

@@ -30,7 +30,7 @@ type Saved struct {
 }
 
 // SaveTransactions writes the transactions in `want` as SQL, from the binary logs of the server, up
-// to a limit in bytes. It changes nothing on the server. The account needs [RescueGrants].
+// to a limit in bytes. It changes nothing on the server. docs/privileges.md lists the privileges.
 func (s *Servers) SaveTransactions(ctx context.Context, addr topology.Addr, want gtid.Set, w io.Writer,
 	limit int) (Saved, error) {
 	var saved Saved
@@ -72,8 +72,7 @@ func (s *Servers) SaveTransactions(ctx context.Context, addr topology.Addr, want
 			return err
 		case saved.Transactions == 0 && saved.Truncated:
 			return a.failed("transactions %s were not saved, because the SQL for the first one exceeds the limit of %d bytes",
-				want,
-				min(limit, binlog.TransactionLimit))
+				want, min(limit, binlog.TransactionLimit))
 		case found.Empty():
 			return a.failed("its binary logs do not contain %s", want)
 		case !saved.Truncated:

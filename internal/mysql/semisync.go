@@ -104,7 +104,7 @@ func (a *actor) adjustSemiSync(ctx context.Context, step failover.Step) error {
 	restarts := step.SemiSync.Replica && c != nil && c.IO == topology.ThreadYes && c.SQL == topology.ThreadYes &&
 		!isAcknowledging
 	if restarts && slices.ContainsFunc(list, stopsReplication) {
-		return a.failed("another session is stopping its replication")
+		return a.failed("another session is stopping replication on this server")
 	}
 	if restarts {
 		a.restart = a.session.dialect.Start(c.Channel)

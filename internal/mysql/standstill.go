@@ -42,7 +42,7 @@ func (a *actor) restartReplication(ctx context.Context, stood []dialect.Channel,
 			continue
 		}
 		starts = append(starts, a.session.dialect.Start(c.Channel))
-		words = append(words, fmt.Sprintf("replication from %s was stopped for this operation and started again", c.Addr))
+		words = append(words, fmt.Sprintf("replication from %s was stopped for this operation and then restarted", c.Addr))
 	}
 	if err := a.doSeparately(ctx, starts...); err != nil {
 		return fmt.Errorf("%w; replication was stopped for this operation and could not be restarted: %w", why, err)

@@ -58,7 +58,8 @@ func (a *actor) withoutReceiver(ctx context.Context, c dialect.Channel) (*dialec
 	if now := r.ChannelNamed(c.Channel); now != nil {
 		return r, *now, nil
 	}
-	return nil, c, a.failed("it no longer has a source, because someone else removed %s", c.Addr)
+	return nil, c, a.failed("it no longer has a source, because someone else removed the replication channel for %s",
+		c.Addr)
 }
 
 // killApplier kills the SQL thread if it is the only one that has applied everything, and waits for

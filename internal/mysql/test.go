@@ -83,7 +83,7 @@ func (a *actor) writesFail(ctx context.Context) string {
 	case client.LacksPrivilege(err), n == client.ServerReadOnly:
 		return ""
 	case n == client.LockWaitTimeout, n == 0 && bounded.Err() != nil && a.isLocked(ctx):
-		return "a global read lock is blocking writes, for example for a backup"
+		return "a global read lock (for example, from a backup) is blocking writes"
 	case n == 0:
 		return "" // a broken connection or a busy machine: nothing is known
 	}

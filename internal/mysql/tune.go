@@ -39,7 +39,7 @@ func (a *actor) setTimes(ctx context.Context, name string) error {
 	case c.SQL != topology.ThreadNo:
 		err = a.emptyRelayLog(ctx, r, c)
 	case !c.GTID:
-		err = a.failed("without GTID, its relay log would be discarded")
+		err = a.failed("it replicates without GTID, so the change would discard its relay log")
 	}
 	if err != nil {
 		return err
@@ -61,7 +61,7 @@ func (a *actor) runApplier(ctx context.Context, c *dialect.Channel) error {
 		return err
 	}
 	if c = r.ChannelNamed(c.Channel); c == nil || c.SQL != topology.ThreadYes {
-		return a.failed("its SQL thread is not running, so the relay log would be discarded")
+		return a.failed("its SQL thread is not running, so the change would discard its relay log")
 	}
 	return nil
 }
@@ -79,7 +79,7 @@ func (a *actor) emptyRelayLog(ctx context.Context, r *dialect.Reading, c *dialec
 			return err
 		}
 		if c = r.ChannelNamed(name); c == nil || c.SQL != topology.ThreadYes {
-			return a.failed("its SQL thread stopped before its relay log was applied")
+			return a.failed("its SQL thread stopped before applying the entire relay log")
 		}
 	}
 	return a.do(ctx, a.session.dialect.Stop(name))

@@ -111,7 +111,7 @@ func (in *Incident) summary() []string {
 	case r.Outcome == failover.InProgress:
 		list = append(list, "It is still in progress.")
 	default:
-		list = append(list, fmt.Sprintf("The outcome was %s, and %s is still the primary: %s.", r.Outcome, r.To,
+		list = append(list, fmt.Sprintf("The outcome was \"%s\", and %s is still the primary. Reason: %s.", r.Outcome, r.To,
 			strings.TrimSuffix(r.Error, ".")))
 	}
 	if w := in.writes(); w != "" {

@@ -41,19 +41,19 @@ func TestTheErrorForAnInvalidAnswerContainsTheRequest(t *testing.T) {
 	}{
 		"a web page": {
 			200, "text/html", "<html>Welcome</html>",
-			`expected JSON but got "text/html"; check that this is Remora's API`, "expected status 204 but got 200 OK; check that this is Remora's API",
+			`expected JSON but got "text/html"; check that the address points to Remora's API`, "expected status 204 but got 200 OK; check that the address points to Remora's API",
 		},
 		"an incomplete answer": {
 			200, json, `{"node": "n`,
 			"this version of Remora cannot parse the response: unexpected end of JSON input",
-			"expected status 204 but got 200 OK; check that this is Remora's API",
+			"expected status 204 but got 200 OK; check that the address points to Remora's API",
 		},
 		"a wrong type": {
 			200, json, `{"node": 5}`,
 			"this version of Remora cannot parse the response: json: cannot unmarshal number into Go struct field Status.node of type string",
-			"expected status 204 but got 200 OK; check that this is Remora's API",
+			"expected status 204 but got 200 OK; check that the address points to Remora's API",
 		},
-		"no content": {204, "", "", `expected JSON but got ""; check that this is Remora's API`, ""},
+		"no content": {204, "", "", `expected JSON but got ""; check that the address points to Remora's API`, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := answers(t, tc.status, tc.kind, tc.body)

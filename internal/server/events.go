@@ -43,7 +43,7 @@ func readEventQuery(r *http.Request) (q api.EventQuery, err error) {
 	}
 	q.Clusters = splitAll(v["cluster"])
 	if len(q.Clusters) > maxPatterns || len(strings.Join(q.Clusters, "")) > maxPatternBytes {
-		return q, fmt.Errorf("%w: cluster: the limit is %d patterns and %d bytes; use * to match several clusters",
+		return q, fmt.Errorf("%w: the cluster filter is limited to %d patterns and %d bytes; use * to match several clusters",
 			api.ErrBadInput, maxPatterns, maxPatternBytes)
 	}
 	for _, pattern := range q.Clusters {

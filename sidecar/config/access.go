@@ -26,7 +26,7 @@ func (c *Config) authenticated() bool { return c.Secret != Secret{} || c.TLS != 
 
 func (c *Config) validateAccess(report reportFunc) {
 	if c.Secret != (Secret{}) && c.TLS != (access.Files{}) {
-		report("tls", "`secret` is also set; use only one of them")
+		report("tls", "`secret` is also set; use either `secret` or `tls`, not both")
 	}
 	checkMethod(c.Secret, c.TLS, "", report)
 	old := c.AcceptOld
@@ -41,9 +41,9 @@ func (c *Config) validateAccess(report reportFunc) {
 	}
 	switch {
 	case !c.authenticated():
-		report("accept_old", "this key also requires the new `secret` or `tls` setting")
+		report("accept_old", "this setting requires a new authentication method; also set the top-level `secret` or `tls`")
 	case given != 1:
-		report("accept_old", "set the previous authentication method: `plain: true`, `secret` or `tls`")
+		report("accept_old", "set exactly one previous authentication method: `plain: true`, `secret` or `tls`")
 	case old.Until.IsZero():
 		report("accept_old.until", "set an expiry time, such as %s", time.Now().Add(24*time.Hour).UTC().Format(time.RFC3339))
 	case time.Until(old.Until) > longestChange:
@@ -82,7 +82,7 @@ func checkMethod(s Secret, files access.Files, at string, report reportFunc) {
 	}
 	for _, f := range []struct{ key, name string }{{"ca", files.CA}, {"cert", files.Cert}, {"key", files.Key}} {
 		if f.name == "" {
-			report(at+"tls."+f.key, "set ca, cert and key to PEM files")
+			report(at+"tls."+f.key, "set ca, cert and key to the paths of PEM files")
 		} else if _, err := os.Stat(f.name); err != nil {
 			report(at+"tls."+f.key, "%v", err)
 		}

@@ -21,13 +21,13 @@ func (c *Config) validateJoin(report reportFunc) {
 	case j.Service == "":
 		return
 	case len(c.Nodes) > 0:
-		report("join", "`nodes` is also set; use only one of them")
+		report("join", "`nodes` is also set; use either `join` or `nodes`")
 		return
 	case j.Expect < 1:
 		report("join.expect", "invalid value %d; set it to the number of sidecars", j.Expect)
 	}
 	if _, ok := c.ConsulNamed(j.Consul); !ok {
-		report("join.consul", "%q is not defined under consul", j.Consul)
+		report("join.consul", "%q is not defined in the `consul` section", j.Consul)
 	}
 	// This node is the only one until it finds the others.
 	c.Nodes = []Node{{Name: c.Node, Raft: j.Raft, API: j.API, Witness: j.Witness}}

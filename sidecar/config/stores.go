@@ -123,13 +123,13 @@ func (c *Config) validateTemplate(i int, destinations map[string]string, report 
 	store, ok := c.ConsulNamed(t.Consul)
 	switch {
 	case !ok:
-		report(at+".consul", "%q is not defined under consul", t.Consul)
+		report(at+".consul", "%q is not defined in the `consul` section", t.Consul)
 		return
 	case len(store.Addresses) == 0:
 		return // validateStores has reported this
 	case store.Datacenter != "" || store.Partition != "":
-		report(at+".consul", "%q has a datacenter or partition, which templates do not support; use a Consul entry without "+
-			"them", store.Name)
+		report(at+".consul", "%q sets a datacenter or partition, which templates do not support; use a Consul entry "+
+			"without these settings", store.Name)
 		return
 	}
 	if t.Source != "" {

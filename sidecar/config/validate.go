@@ -81,7 +81,7 @@ func (c *Config) validateNodes(report reportFunc) {
 		}
 	}
 	if !slices.Contains(c.NodeNames(), c.Node) || c.Node == "" {
-		report("node", "%q is not one of the nodes: %s", c.Node, strings.Join(c.NodeNames(), ", "))
+		report("node", "%q is not one of the configured nodes (%s)", c.Node, strings.Join(c.NodeNames(), ", "))
 	}
 }
 
@@ -227,7 +227,8 @@ func (c *Config) validateAdapters(report reportFunc) {
 func (c *Config) validateWatch(report reportFunc) {
 	w := c.Sharding
 	if w.MinInstances < 0 {
-		report("sharding.min_instances", "%d is not a valid number of instances; use 0 to always shard", w.MinInstances)
+		report("sharding.min_instances", "%d is not a valid number of instances; use 0 to always enable sharding",
+			w.MinInstances)
 	}
 	if w.PrimaryObservers < 1 {
 		report("sharding.primary_observers", "%d is too low; each primary needs at least 1 sidecar to monitor it, and 3 "+
@@ -324,7 +325,8 @@ func (c *Config) validateCluster(name string, used usedValues, report reportFunc
 		if g.hg <= 0 {
 			report(at+".hostgroups."+g.role, "invalid hostgroup %d; the minimum is 1", g.hg)
 		} else if other, twice := used.hostgroups[g.hg]; twice {
-			report(at+".hostgroups."+g.role, "hostgroup %d is already the %s; each hostgroup can be used only once", g.hg, other)
+			report(at+".hostgroups."+g.role, "hostgroup %d is already used as the %s; each hostgroup can be used only once",
+				g.hg, other)
 		} else {
 			used.hostgroups[g.hg] = g.role + " of " + name
 		}

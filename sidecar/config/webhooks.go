@@ -98,7 +98,8 @@ func (c *Config) validateWebhooks(report reportFunc) {
 			}
 		}
 		if w.Priority < 0 {
-			report(at+".priority", "%d is negative; 1 is the most urgent priority, and 0 means all", w.Priority)
+			report(at+".priority", "%d is negative; use 1 (the most urgent priority) or higher, or 0 for all priorities",
+				w.Priority)
 		}
 		for name := range w.Headers {
 			if http.CanonicalHeaderKey(name) == "Authorization" {

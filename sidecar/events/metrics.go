@@ -6,7 +6,7 @@ var (
 	sent = metric.Counter("webhook_events_sent_total", "Events that the webhook's receiver accepted.", "webhook")
 	lost = metric.Counter("webhook_events_dropped_total",
 		"Events that were dropped because the webhook's receiver rejected them or was unavailable for too long. Several "+
-			"consecutive events may be counted as one.", "webhook")
+			"consecutive dropped events may be counted as one.", "webhook")
 	failed = metric.Counter("webhook_requests_failed_total", "Failed requests to the webhook. Remora retries them.",
 		"webhook")
 	waiting = metric.Gauge("webhook_events_waiting", "Events that the leader has not sent to the webhook yet.", "webhook")

@@ -78,7 +78,7 @@ func (r *Receiver) Receive(ctx context.Context, h peer.Heartbeat) (peer.Heartbea
 	// The confirmation must start after the request arrived. A leader that was replaced or frozen may
 	// not know it. Its lease could then last longer than the new leader waits.
 	if err := r.Consensus.Verify(ctx); err != nil {
-		return peer.HeartbeatReply{}, fmt.Errorf("heartbeat from %s: no lease was granted, because %w: %w", h.Node,
+		return peer.HeartbeatReply{}, fmt.Errorf("heartbeat from %s: no lease was granted: %w: %w", h.Node,
 			api.ErrNotLeader, err)
 	}
 	reply.Index = r.Consensus.State().Index
@@ -139,9 +139,10 @@ func (r *Receiver) leaseRefusal(h peer.Heartbeat) string {
 	case waits == "":
 		return ""
 	case len(h.Problems) > 0:
-		return fmt.Sprintf("%s is waiting for that node's proxy, and %s", waits, strings.Join(h.Problems, "; "))
+		return fmt.Sprintf("%s is waiting for that node's proxy, but the node has a problem: %s", waits,
+			strings.Join(h.Problems, "; "))
 	case late:
-		return fmt.Sprintf("%s is waiting for that node's proxy, and the node's ledger has been behind for %s", waits,
+		return fmt.Sprintf("%s is waiting for that node's proxy, but the node's ledger has been behind for %s", waits,
 			behind.Round(100*time.Millisecond))
 	}
 	return ""
@@ -157,7 +158,7 @@ func (r *Receiver) waitingOldPrimary(node string, state *ledger.State) string {
 			continue
 		}
 		if report.Proxies[cluster].Epoch < last.Intent.Epoch {
-			return fmt.Sprintf("%s in cluster %s, which was the primary before %s %s,", last.Intent.From, cluster,
+			return fmt.Sprintf("%s (the primary of cluster %s before %s %s)", last.Intent.From, cluster,
 				last.Intent.Kind, last.Intent.ID)
 		}
 	}

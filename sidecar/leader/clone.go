@@ -86,8 +86,8 @@ func (d *dataCloner) withdrawReads(ctx context.Context, a topology.Addr) error {
 			return nil
 		}
 		if async.Sleep(ctx, IdleCycle); ctx.Err() != nil {
-			return fmt.Errorf("the proxies on %s may still send reads to %s, so nothing was changed. If a sidecar is stopped, "+
-				"start it, or stop its ProxySQL and run `remora node confirm-fenced`", strings.Join(nodes, ", "), a)
+			return fmt.Errorf("the proxies on %s may still send reads to %s, so nothing was changed. If a sidecar is not "+
+				"running, either start the sidecar, or stop its ProxySQL and run `remora node confirm-fenced`", strings.Join(nodes, ", "), a)
 		}
 	}
 }

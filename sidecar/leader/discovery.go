@@ -49,7 +49,7 @@ func (s *discovery) keepAway(found []topology.Addr) {
 		}
 		s.notAllowed = append(s.notAllowed, a)
 		s.log.Warn("discovered server is not allowed", "instance", a,
-			"action", "add the address to discovery.allow, or stop the server from registering as a replica")
+			"action", "add the address to discovery.allow, or prevent the server from registering as a replica")
 	}
 }
 

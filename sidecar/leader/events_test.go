@@ -36,8 +36,8 @@ func TestAnAutomaticRejoinIsAnEvent(t *testing.T) {
 		s.mu.Unlock()
 		fake.AdvanceTime(10 * time.Second)
 		s.want("events", s.events(event.Rejoin),
-			fmt.Sprintf("rejoin  %s now replicates from %s, because %s has no source, and primary %s has all of its "+
-				"transactions.", fake.B, fake.A, fake.B, fake.A))
+			fmt.Sprintf("rejoin  %s now replicates from %s, because %s has no replication source, and all of its "+
+				"transactions are on primary %s.", fake.B, fake.A, fake.B, fake.A))
 	})
 }
 

@@ -277,8 +277,8 @@ func (t *Term) ChooseLeader(r api.LeaderRequest) (string, error) {
 		}
 	}
 	if under := t.rejoinUnderWay(); under != "" {
-		return "", &api.RefusedError{Message: fmt.Sprintf("%s remains the leader: %s. A transfer would interrupt the "+
-			"rejoin; try again when it has finished (see `remora status`)", t.Config.Node, under)}
+		return "", &api.RefusedError{Message: fmt.Sprintf("%s remains the leader: %s. A leadership transfer would "+
+			"interrupt the rejoin; try again when the rejoin has finished (see `remora status`)", t.Config.Node, under)}
 	}
 	self, others := t.fitnesses()
 	self.logIns = t.Tests.LoginFailures()
@@ -301,6 +301,6 @@ func (t *Term) ChooseLeader(r api.LeaderRequest) (string, error) {
 		}
 		against = append(against, o.node+": "+words)
 	}
-	return "", &api.RefusedError{Message: fmt.Sprintf("%s remains the leader, because no other healthy node is "+
-		"reporting (%s); see `remora status`", t.Config.Node, strings.Join(against, "; "))}
+	return "", &api.RefusedError{Message: fmt.Sprintf("%s remains the leader, because no other node is suitable (%s); "+
+		"see `remora status`", t.Config.Node, strings.Join(against, "; "))}
 }

@@ -12,7 +12,7 @@ import (
 func TestTheLeadershipGoesOnlyToANodeThatIsBetterPlaced(t *testing.T) {
 	accepted, one := &topology.LoginFailures{}, topology.Refusals{Count: 1, First: fake.A, Error: "denied"}
 	refused, refusedReplication := &topology.LoginFailures{Servers: one}, &topology.LoginFailures{Replication: one}
-	hung, a, ab := []string{"its disk has been hanging"}, []topology.Addr{fake.A}, []topology.Addr{fake.A, fake.B}
+	hung, a, ab := []string{"its disk has not responded"}, []topology.Addr{fake.A}, []topology.Addr{fake.A, fake.B}
 	for name, tc := range map[string]struct {
 		self   fitness
 		others []fitness

@@ -31,7 +31,7 @@ var (
 	lastRecovery = metric.Gauge("cluster_last_recovery_timestamp_seconds",
 		"End time of the last recovery of each kind (failover, switchover or outage).", "cluster", "kind")
 	lostTransactions = metric.Gauge("cluster_lost_transactions",
-		"Number of transactions that are known to be lost in recoveries. `remora ack` resets this number.", "cluster")
+		"Number of transactions that are known to have been lost during recoveries. `remora ack` resets this number.", "cluster")
 
 	instanceUp = metric.Gauge("instance_up",
 		"1 if the sidecars can query the database server, otherwise 0.", "cluster", "address")

@@ -64,7 +64,7 @@ func (ctl *Controller) Manage(ctx context.Context, r api.ManageRequest) (reply a
 	}
 	ctl.Log.Warn("cluster now managed", "by", r.By, "epoch", res.Epoch)
 	if behind := ctl.awaitProxies(ctx, res.Epoch); len(behind) > 0 {
-		return reply, fmt.Errorf("Remora now manages %s, but the proxies on %s have not confirmed this after %s. A "+
+		return reply, fmt.Errorf("Remora now manages %s, but the proxies on %s did not confirm the change within %s. A "+
 			"failover would wait for these proxies; see `remora status`", ctl.cluster, strings.Join(behind, ", "), manageTimeout)
 	}
 	return reply, nil

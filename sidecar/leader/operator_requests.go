@@ -70,7 +70,7 @@ func (ctl *Controller) Recover(ctx context.Context, r api.RecoveryRequest) (repl
 // override changes the open recovery because an operator forces another target.
 func (ctl *Controller) override(ctx context.Context, in *failover.Intent) error {
 	if err := ctl.Ports.Consensus.Verify(ctx); err != nil {
-		return fmt.Errorf("%s: the %s could not be changed, because this node may no longer be the leader: %w",
+		return fmt.Errorf("%s: the running %s could not be changed, because this node may no longer be the leader: %w",
 			ctl.cluster, in.Kind, err)
 	}
 	// This replaces a command of the plan whose outcome is unknown.

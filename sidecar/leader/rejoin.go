@@ -220,7 +220,7 @@ func (j *rejoiner) rejoinSteps(ctx context.Context, r api.RejoinRequest, steps [
 			refusal = &why
 		}
 		if !slices.Contains([]string{"stale", "primary", "divergent", "unread"}, refusal.Rule) || ctx.Err() != nil {
-			return fmt.Errorf("its data is complete, but it cannot replicate: %s", refusal)
+			return fmt.Errorf("the server's data is complete, but the server cannot replicate: %s", refusal)
 		}
 		async.Sleep(ctx, IdleCycle)
 	}
@@ -269,7 +269,7 @@ func (j *rejoiner) readyClone(ctx context.Context, steps []failover.Step) ([]fai
 			}
 		}
 		if why != "" {
-			return nil, fmt.Errorf("%s cannot be cloned: %s", step.Target, why)
+			return nil, fmt.Errorf("%s cannot be rebuilt by cloning: %s", step.Target, why)
 		}
 	}
 	return steps, nil

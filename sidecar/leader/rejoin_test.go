@@ -122,7 +122,7 @@ func TestRoomForSavedTransactions(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			room, err := spaceFor("dir", tt.used, tt.free)
 			if room != tt.want || (err == nil) != (tt.want > 0) || err != nil &&
-				!strings.Contains(err.Error(), "Move the files") {
+				!strings.Contains(err.Error(), "move them to another") {
 				t.Errorf("%d bytes, %v", room, err)
 			}
 		})
@@ -256,7 +256,7 @@ func TestACloneByCommand(t *testing.T) {
 		if under := s.leading().rejoinUnderWay(); under != "" || !s.leading().mayHandOver(&fitness{}) {
 			t.Errorf("afterwards %q is under way", under)
 		}
-		found("RejoinFailed: a clone of b:3306 from a:3306")
+		found("RejoinFailed: cloning to b:3306 from a:3306")
 		found("no space")
 
 		_, err = d.rejoiner.rejoin(context.Background(), rejoin(false, true, false))

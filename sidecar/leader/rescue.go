@@ -95,8 +95,8 @@ func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) erro
 				saved.NotFound))
 		}
 		if saved.Comments > 0 {
-			notes = append(notes, fmt.Sprintf("%d changes are inexact or saved only as comments, because %s", saved.Comments,
-				saved.Why))
+			notes = append(notes, fmt.Sprintf("%d changes were not saved exactly or were saved only as SQL comments; the "+
+				"first reason is that %s", saved.Comments, saved.Why))
 		}
 		r.Transactions, r.Changes, r.Note = saved.Transactions, saved.Changes, strings.Join(notes, "; ")
 		r.Heartbeats, r.Idle = saved.Heartbeats, saved.Idle
@@ -160,8 +160,8 @@ func spaceFor(dir string, used, free int64) (int, error) {
 		room = max(room, min(small, rescuedLimit-used))
 	}
 	if room < small {
-		return 0, fmt.Errorf("not enough space: %s uses %d MiB of its %d MiB limit. The disk has %d MiB free, of which %d "+
-			"MiB are reserved for Raft. Move the files that you have already checked to another location",
+		return 0, fmt.Errorf("not enough space: %s uses %d MiB of its %d MiB limit. The disk has %d MiB free, and %d MiB "+
+			"must stay free for Raft. Review the saved files, and then move them to another location",
 			dir, used>>20, int64(rescuedLimit>>20), free>>20, int64(rescueReserve>>20))
 	}
 	return int(room), nil

@@ -51,7 +51,7 @@ func OpenAcknowledged(dir string) (*Acknowledged, error) {
 		err = a.parse(raw)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the acknowledged epochs: %s: %w; if this node's ledger is intact, delete this file",
+		return nil, fmt.Errorf("read the acknowledged epochs from %s: %w; if this node's ledger is intact, delete this file",
 			path, err)
 	}
 	return a, nil

@@ -13,7 +13,8 @@ var (
 	behind = metric.Gauge("proxy_clusters_behind",
 		"Number of clusters whose current route has not been applied to this node's ProxySQL.")
 	fencings = metric.Counter("proxy_fencings_total",
-		"Number of times this node fenced a cluster in its ProxySQL because it had no lease or its ledger was behind.")
+		"Number of times this node fenced a cluster in ProxySQL because the node had no lease or the node's ledger was "+
+			"behind.")
 )
 
 // writesUnknown is the label for a cluster whose writes may go anywhere.

@@ -177,7 +177,7 @@ func (k *reconciler) staysOpenWithoutLease() bool {
 }
 
 // errLeaseEnds is the cause when the end of the lease cancels a request to ProxySQL.
-var errLeaseEnds = errors.New("the lease expired in the meantime")
+var errLeaseEnds = errors.New("the lease expired during the request to ProxySQL")
 
 // whileLeased returns a context that ends with the lease. The fence time starts at that moment, so
 // the sidecar must not wait for a ProxySQL that hangs.

@@ -286,8 +286,8 @@ func (w *watchdog) fence(ctx context.Context) (closed string, err error) {
 		case err != nil:
 			failed = append(failed, err)
 		case how != "":
-			names = append(names, fmt.Sprintf("hostgroup %d (fenced by %s, because the admin interface is not "+
-				"responding)", writer, how))
+			names = append(names, fmt.Sprintf("hostgroup %d (%s, because the ProxySQL admin interface is not responding)",
+				writer, how))
 		case did:
 			names = append(names, fmt.Sprintf("hostgroup %d", writer))
 		}

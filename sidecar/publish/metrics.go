@@ -6,7 +6,8 @@ var (
 	unpublished = metric.Gauge("store_clusters_failed",
 		"Number of clusters whose current route the leader could not write to a KV store.", "store")
 	fileGood = metric.Gauge("rendered_file_valid",
-		"1 if a file that this node renders is up to date and its reload succeeded, otherwise 0.", "file")
+		"1 if the file that this node generates from a template is up to date and the reload command succeeded, otherwise "+
+			"0.", "file")
 )
 
 // StoreMetrics describes the metrics of [Publisher.SendMetrics].

@@ -331,11 +331,11 @@ func service(cluster string, i *topology.Instance, route topology.Route) consul.
 	}
 	switch {
 	case i.Reach == topology.Down:
-		s.Health, s.Note = consul.Critical, "a majority of the sidecars cannot reach it"
+		s.Health, s.Note = consul.Critical, "a majority of the sidecars cannot reach this server"
 	case !i.Fresh():
 		s.Health, s.Note = consul.Warning, "it cannot be read"
 	case i.Addr != route.Writer && !route.Serves(i.Addr):
-		s.Health, s.Note = consul.Warning, "no reads are routed to it"
+		s.Health, s.Note = consul.Warning, "no reads are routed to this server"
 	}
 	return s
 }

@@ -247,7 +247,7 @@ func (r *run) runAdvisedCommand(ctx context.Context, args []string) error {
 		}
 		args = slices.Delete(args, i, i+1)
 	}
-	if args[0] == "failover" || args[0] == "rejoin" {
+	if args[0] == "failover" || args[0] == "rejoin" || slices.Contains(args, "--force") {
 		args = append(args, "--yes")
 		defer r.end(ctx, r.beginEffect(disturbs))
 	}
@@ -277,7 +277,7 @@ func (r *run) followFindings(ctx context.Context, s status) (didRun bool) {
 	done := map[*component]bool{r.primary(): true}
 	for _, f := range s.Findings {
 		targets := []*component{r.serverAt(f.Instance)}
-		if strings.Contains(strings.ToLower(f.Remedy), "clone its replicas") {
+		if strings.Contains(strings.ToLower(f.Remedy), "each replica with a clone") {
 			targets = r.servers
 		}
 		for _, c := range targets {

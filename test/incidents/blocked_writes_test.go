@@ -82,7 +82,7 @@ func TestAFailoverLeavesABackupAlone(t *testing.T) {
 	backup := blockers[0].holdUp(t, ctx, f.DB.Servers[1])
 	eventually(t, ctx, "the leader to know of the lock", func() (bool, string) {
 		out, _ := remora(t, ctx, f, "switchover", fleet.Cluster, "--to", f.DB.Servers[1].Addr, "--dry-run")
-		return strings.Contains(out, "a global read lock is blocking writes"), out
+		return strings.Contains(out, "a global read lock (for example, from a backup) is blocking writes"), out
 	})
 	must(t, f.DB.Primary().Kill())
 	clientsWrite(t, ctx, f)

@@ -118,7 +118,8 @@ func (c *apiTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	case code == http.StatusNotFound && kv, code == http.StatusOK, code == http.StatusConflict:
 		if kv && resp.Header.Get("X-Consul-Index") == "" {
 			defer resp.Body.Close()
-			return nil, &answerError{code: code, text: "without an index, so this server is not Consul"}
+			return nil, &answerError{code: code, text: "the response has no X-Consul-Index header, so this server is not a " +
+				"Consul server"}
 		}
 		return resp, nil
 	default:

@@ -62,7 +62,7 @@ var (
 	// ErrRefused: Consul answered with an error, or the answer does not come from Consul.
 	ErrRefused = errors.New("invalid answer")
 	// ErrConflict: others changed the keys during each attempt. Nothing was changed.
-	ErrConflict = errors.New("another writer keeps changing the same keys")
+	ErrConflict = errors.New("another Consul client keeps changing the same keys")
 )
 
 // Validate returns an error if the configuration is invalid.
@@ -77,7 +77,7 @@ func (c Config) Validate() error {
 	case rest == "":
 		return fmt.Errorf("consul: address %q has no host", c.Address)
 	case strings.Contains(rest, "@"):
-		return errors.New("consul: the address contains a user or password; use an ACL token instead")
+		return errors.New("consul: the address must not contain a user name or password; use an ACL token instead")
 	case scheme != "" && scheme != "https" && c.TLS != TLS{}:
 		return fmt.Errorf("consul: TLS options are set, but address %q does not use https", c.Address)
 	case (c.TLS.CertFile == "") != (c.TLS.KeyFile == ""):

@@ -17,7 +17,7 @@ func check(d topology.Document) error {
 	case d.Cluster == "":
 		return errors.New("the document has no cluster name")
 	case !clusterPattern.MatchString(d.Cluster):
-		return fmt.Errorf("cluster %q cannot be part of a key", d.Cluster)
+		return fmt.Errorf("cluster name %q is not valid in a Consul key", d.Cluster)
 	case d.Epoch == 0:
 		return fmt.Errorf("the document for %s has no epoch", d.Cluster)
 	case d.Writer != nil && d.Mode != topology.Open:

@@ -189,7 +189,7 @@ func visible(pairs api.KVPairs, meta *api.QueryMeta) (map[string]entry, error) {
 	have := make(map[string]entry, len(pairs))
 	for _, pair := range pairs {
 		if pair == nil || pair.ModifyIndex == 0 {
-			return nil, errors.New("a key has no index, so the response is not from Consul")
+			return nil, errors.New("a key in the response has no ModifyIndex, so the response is not from Consul")
 		}
 		have[pair.Key] = entry{value: string(pair.Value), flags: pair.Flags, index: pair.ModifyIndex}
 	}
@@ -206,7 +206,7 @@ func (p *Publisher) write(ctx context.Context, ops api.TxnOps) error {
 	case ok && len(resp.Results) == len(ops):
 		return nil
 	case ok:
-		return fmt.Errorf("wrote %d keys but got %d results", len(ops), len(resp.Results))
+		return fmt.Errorf("sent a transaction with %d keys, but Consul returned %d results", len(ops), len(resp.Results))
 	}
 	var texts []string
 	for _, e := range resp.Errors {

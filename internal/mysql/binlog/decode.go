@@ -31,7 +31,7 @@ func (s *stream) decode(data []byte) (*replication.BinlogEvent, error) {
 	switch kind {
 	case replication.TRANSACTION_PAYLOAD_EVENT:
 		if s.payload != nil {
-			return nil, fmt.Errorf("%w: a compressed transaction contains another one", sqltext.ErrMalformed)
+			return nil, fmt.Errorf("%w: a compressed transaction contains another compressed transaction", sqltext.ErrMalformed)
 		}
 		var err error
 		s.payload, err = openPayload(body)
@@ -57,7 +57,7 @@ func (s *stream) decode(data []byte) (*replication.BinlogEvent, error) {
 	event, err := s.parser.Parse(data)
 	var bad *replication.EventError
 	if errors.As(err, &bad) { // its text contains the whole event
-		return nil, fmt.Errorf("%w: cannot parse the %s that ends at %d", sqltext.ErrMalformed, bad.Header.EventType,
+		return nil, fmt.Errorf("%w: cannot parse the %s that ends at position %d", sqltext.ErrMalformed, bad.Header.EventType,
 			bad.Header.LogPos)
 	}
 	if err != nil {

@@ -74,10 +74,11 @@ func changeOf(kind replication.EnumRowsEventType, t *table, rows []image) Change
 	case replication.EnumRowsEventTypeUpdate:
 		c = Change{do: before.update(after), Revert: after.update(before), Fixed: cmp.Or(before.fixed, after.fixed)}
 		if c.do == "" {
-			c.note = "a row of " + t.name + " was updated without any change"
+			c.note = "a row of " + t.name + " was updated, but no value changed"
 		}
 	default:
-		c = Change{note: "an unknown type of row event changed " + t.name, Fixed: "an unknown type of row event"}
+		c = Change{note: "a row event of an unknown type changed " + t.name, Fixed: "it contains a row event of an unknown " +
+			"type"}
 	}
 	if !before.replayable || !after.replayable {
 		c.note, c.do = "not replayable: "+c.Fixed+": "+c.do, ""

@@ -133,7 +133,7 @@ func run(b *bytes.Buffer, text, modes string, flavor gtid.Flavor) (why string) {
 // does not accept all names.
 func use(b *bytes.Buffer, schema string) (why string) {
 	if strings.ContainsAny(schema, "`\\'\";\n\r\t") || !printable(schema) {
-		return "the mysql client cannot select this statement's default database, " + oneLine(schema)
+		return "the mysql client cannot switch to this statement's default database: " + oneLine(schema)
 	}
 	fmt.Fprintf(b, "USE %s;\n", sqltext.QuoteName(schema))
 	return ""

@@ -37,7 +37,7 @@ const (
 )
 
 // errLogsEnd is returned at the end of the binary logs.
-var errLogsEnd = errors.New("the end of the binary logs")
+var errLogsEnd = errors.New("reached the end of the binary logs")
 
 // open connects and requests a file. The end of ctx ends the stream.
 func (l *Logs) open(ctx context.Context, file string) (s *stream, err error) {

@@ -65,7 +65,7 @@ func (r *transactionReader) table(ctx context.Context, db, name string) (*table,
 	}
 	switch {
 	case len(t.columns) == 0:
-		t.fixed = "its columns cannot be read"
+		t.fixed = "the table's columns cannot be read"
 	case results[1].First()["n"] != "0":
 		t.fixed = "the table has triggers, which would run again"
 	case results[2].First()["n"] != "0":
