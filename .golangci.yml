@@ -95,6 +95,9 @@ linters:
       - path: _test\.go
         linters: [revive]
         text: unused-parameter
+      - path: ^internal/ledger/ # all commands have one signature, also those that never refuse
+        linters: [unparam]
+        text: \.(apply|change) - result 0
       - path: ^test/lab/failure\.go # each says when, as a sentence of its own
         linters: [revive]
         text: exported const

@@ -28,7 +28,7 @@ func (s *Sidecar) TestWebhook(ctx context.Context, name string) error {
 		return fmt.Errorf("webhook %.100q: %w on the leader %s (webhooks: %s)", name, api.ErrNotFound, s.cfg.Node,
 			cmp.Or(strings.Join(s.webhooks.Names(), ", "), "none"))
 	case err != nil:
-		return &api.RefusedError{Message: fmt.Sprintf("webhook %s did not accept the test event: %v", name, err)}
+		return api.Refusef("webhook %s did not accept the test event: %v", name, err)
 	}
 	return nil
 }

@@ -20,9 +20,9 @@ func (s *Sidecar) ForgetNode(ctx context.Context, name string) error {
 		return s.errFollower("forget node " + name)
 	}
 	if _, ok := s.cfg.Member(name); ok {
-		return &api.RefusedError{Message: fmt.Sprintf("cannot remove node %s: it is still listed under `nodes` in the "+
+		return api.Refusef("cannot remove node %s: it is still listed under `nodes` in the "+
 			"configuration of %s and would register again. Remove it from the configuration on every node, and restart the "+
-			"sidecars", name, s.cfg.Node)}
+			"sidecars", name, s.cfg.Node)
 	}
 	async.Sleep(ctx, max(0, t.Evidence.Leases.Left(name, s.ports.Clock().Boot)))
 	if left := t.Evidence.Leases.Left(name, s.ports.Clock().Boot); left > 0 || ctx.Err() != nil {
@@ -48,8 +48,8 @@ func (s *Sidecar) ConfirmFenced(ctx context.Context, name string) error {
 		return fmt.Errorf("node %q: %w; registered are %s", name, api.ErrNotFound, s.ports.Consensus.State().NodeNames())
 	}
 	if !t.Evidence.SetFenced(name, s.ports.Clock().Boot) {
-		return &api.RefusedError{Message: fmt.Sprintf("cannot mark %s as fenced: its sidecar recently sent a heartbeat. "+
-			"Stop the sidecar, and try again after its lease expires", name)}
+		return api.Refusef("cannot mark %s as fenced: its sidecar recently sent a heartbeat. "+
+			"Stop the sidecar, and try again after its lease expires", name)
 	}
 	s.log.Warn("operator marked a proxy as fenced", "node", name)
 	t.Recorder.Add(event.Event{Kind: event.NodeFenced, By: server.CallerOf(ctx),

@@ -158,8 +158,8 @@ func (s *Sidecar) submit(ctx context.Context, cluster string, cmd ledger.Command
 		return err
 	}
 	if _, ok := s.ports.Consensus.State().Clusters[cluster]; !ok {
-		return &api.RefusedError{Message: fmt.Sprintf("nothing was recorded, because cluster %s has no primary yet; %s",
-			cluster, d.LastVerdict().Decision.Message)}
+		return api.Refusef("nothing was recorded, because cluster %s has no primary yet; %s",
+			cluster, d.LastVerdict().Decision.Message)
 	}
 	return s.commit(ctx, "cluster "+cluster, cmd)
 }

@@ -2,6 +2,7 @@ package diagnosis
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -41,6 +42,11 @@ type hit struct {
 
 func hitAt(instance topology.Addr, sentence string, evidence ...string) hit {
 	return hit{instance: instance, sentence: sentence, evidence: evidence}
+}
+
+// hitf returns a hit without evidence.
+func hitf(a topology.Addr, format string, args ...any) hit {
+	return hitAt(a, fmt.Sprintf(format, args...))
 }
 
 // The priorities of problems. [PriorityMeaning] explains them.

@@ -63,7 +63,7 @@ func describeProxyFailure(p topology.Proxy, x *topology.ServerFailure) string {
 	case x.Errno != 0:
 		return fmt.Sprintf("ProxySQL on %s is getting error %d from %s", p.Node, x.Errno, x.Server)
 	case x.Shunned:
-		return fmt.Sprintf("ProxySQL on %s shuns %s", p.Node, x.Server)
+		return fmt.Sprintf("ProxySQL on %s has shunned %s", p.Node, x.Server)
 	}
 	return fmt.Sprintf("ProxySQL on %s cannot connect to %s", p.Node, x.Server)
 }

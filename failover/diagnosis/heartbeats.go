@@ -134,7 +134,7 @@ var heartbeatProblems = []Problem{
 		match: func(f *facts.Facts) []hit {
 			h := &f.Case.Heartbeats
 			return hits(h.Primary == f.PrimaryAddr && h.Unavailable != "", func() hit {
-				return hitAt(f.PrimaryAddr, fmt.Sprintf("Remora cannot write heartbeats on %s: %s", f.PrimaryAddr, h.Unavailable))
+				return hitf(f.PrimaryAddr, "Remora cannot write heartbeats on %s: %s", f.PrimaryAddr, h.Unavailable)
 			})
 		},
 	},

@@ -1,12 +1,12 @@
 package diagnosis
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // outsideProblems concern replication from and to programs outside of the cluster.
@@ -17,12 +17,10 @@ var outsideProblems = []Problem{
 			"disconnects, Remora removes it from the list of instances.",
 		Remedy: "If this is a tool such as gh-ost, no action is needed. If it is a replica, check its report_host and the " +
 			"network.",
-		match: func(f *facts.Facts) (found []hit) {
-			for _, a := range f.Case.Consumers {
-				found = append(found, hit{instance: a, sentence: fmt.Sprintf("%s is reading the binary log but is not a MySQL "+
-					"server", a)})
-			}
-			return found
+		match: func(f *facts.Facts) []hit {
+			return xslices.Map(f.Case.Consumers, func(a topology.Addr) hit {
+				return hitf(a, "%s is reading the binary log but is not a MySQL server", a)
+			})
 		},
 	},
 	{
@@ -33,8 +31,8 @@ var outsideProblems = []Problem{
 		match: func(f *facts.Facts) []hit {
 			sources := facts.OutsideSources(f)
 			return hits(len(sources) > 0, func() hit {
-				return hitAt(f.PrimaryAddr, fmt.Sprintf("primary %s replicates from %s, and a failover would stop that replication",
-					f.PrimaryAddr, topology.JoinAddrs(sources)))
+				return hitf(f.PrimaryAddr, "primary %s replicates from %s, and a failover would stop that replication",
+					f.PrimaryAddr, topology.JoinAddrs(sources))
 			})
 		},
 	},
@@ -52,8 +50,8 @@ var outsideProblems = []Problem{
 				return slices.Contains(facts.OutsideSources(f), a)
 			})
 			return hits(len(stopped) > 0, func() hit {
-				return hitAt(f.PrimaryAddr, fmt.Sprintf("replication from %s stopped after %s %s, because it was configured on "+
-					"the old primary %s but not on the new primary %s", topology.JoinAddrs(stopped), last.Intent.Kind, last.Intent.ID, last.Intent.From, f.PrimaryAddr))
+				return hitf(f.PrimaryAddr, "replication from %s stopped after %s %s, because it was configured on "+
+					"the old primary %s but not on the new primary %s", topology.JoinAddrs(stopped), last.Intent.Kind, last.Intent.ID, last.Intent.From, f.PrimaryAddr)
 			})
 		},
 	},

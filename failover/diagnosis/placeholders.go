@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/topology"
@@ -116,10 +118,7 @@ type placeholder struct {
 // placeholders lists them all. If orchestrator has a value that Remora does not know, it is empty.
 var placeholders = []placeholder{
 	{"failureType", false, func(o *HookContext) string {
-		if o.Recovery.Intent.Code == "" {
-			return "DeadMaster" // the value of orchestrator for a failover that an operator requested
-		}
-		return string(o.Recovery.Intent.Code)
+		return cmp.Or(string(o.Recovery.Intent.Code), "DeadMaster") // orchestrator's value for a requested failover
 	}},
 	{"instanceType", false, func(o *HookContext) string {
 		if o.coPrimary() {
@@ -165,10 +164,7 @@ var placeholders = []placeholder{
 	{"hook", true, func(o *HookContext) string { return string(o.Hook) }},
 	{"kind", true, func(o *HookContext) string { return string(o.Recovery.Intent.Kind) }},
 	{"epoch", true, func(o *HookContext) string {
-		if o.Recovery.Intent.Epoch == 0 {
-			return "" // nothing is committed yet
-		}
-		return strconv.FormatUint(o.Recovery.Intent.Epoch, 10)
+		return phrase.When(o.Recovery.Intent.Epoch != 0, "%d", o.Recovery.Intent.Epoch) // 0: not committed yet
 	}},
 	{"outcome", true, func(o *HookContext) string { return string(o.Recovery.Outcome) }},
 	{"error", true, func(o *HookContext) string { return o.Recovery.Error }},
@@ -189,7 +185,7 @@ func (o *HookContext) coPrimary() bool {
 func (o *HookContext) Expand(command string) string {
 	return braces.ReplaceAllStringFunc(command, func(word string) string {
 		if p := findPlaceholder(word[strings.IndexByte(word, '{')+1 : len(word)-1]); p != nil && word[0] == '{' {
-			return harmless(p.bounded(o))
+			return harmful.ReplaceAllString(p.bounded(o), "_")
 		}
 		return word
 	})
@@ -227,19 +223,13 @@ func (p *placeholder) variable() string {
 var (
 	wordEnd = regexp.MustCompile(`([a-z])([A-Z])`)
 	// braces matches placeholders, and variables of the shell, which stay unchanged.
-	braces  = regexp.MustCompile(`\$?\{[A-Za-z]\w*\}`)
+	braces = regexp.MustCompile(`\$?\{[A-Za-z]\w*\}`)
+	// harmful matches everything in a value that a shell or an option parser could interpret.
 	harmful = regexp.MustCompile(`^-|[^A-Za-z0-9_.,:/@%+-]`)
 )
 
-// harmless removes everything from a value that a shell or an option parser could interpret.
-func harmless(value string) string {
-	return harmful.ReplaceAllString(value, "_")
-}
-
 func findPlaceholder(name string) *placeholder {
-	if newer := olderNames[name]; newer != "" {
-		name = newer
-	}
+	name = cmp.Or(olderNames[name], name)
 	for i := range placeholders {
 		if placeholders[i].name == name {
 			return &placeholders[i]

@@ -13,8 +13,8 @@ import (
 func primaryLostTransactions(f *facts.Facts) []hit {
 	i, lost := facts.LostByPrimary(f)
 	return hits(i != nil, func() hit {
-		return hitAt(f.PrimaryAddr, fmt.Sprintf("primary %s restarted and lost %s that %s still has: %s", f.PrimaryAddr,
-			phrase.Count(lost.Count(), "transaction"), i.Addr, facts.ClipSet(lost)))
+		return hitf(f.PrimaryAddr, "primary %s restarted and lost %s that %s still has: %s", f.PrimaryAddr,
+			phrase.Count(lost.Count(), "transaction"), i.Addr, facts.ClipSet(lost))
 	})
 }
 
@@ -101,8 +101,8 @@ var primaryProblems = []Problem{
 			"clone of the primary. See docs/operations.md#replicas-that-lack-rows.",
 		match: func(f *facts.Facts) []hit {
 			return hits(f.Primary.Fresh() && f.Primary.State.LogClosed, func() hit {
-				return hitAt(f.PrimaryAddr, fmt.Sprintf("primary %s closed its binary log after an error, so replicas are not "+
-					"receiving new writes", f.PrimaryAddr))
+				return hitf(f.PrimaryAddr, "primary %s closed its binary log after an error, so replicas are not "+
+					"receiving new writes", f.PrimaryAddr)
 			})
 		},
 	},
@@ -123,8 +123,8 @@ var primaryProblems = []Problem{
 			holder, _ := facts.LostByPrimary(f)
 			return hits(f.Primary.Fresh() && !f.Primary.State.Lost.Empty() && holder == nil, func() hit {
 				lost := f.Primary.State.Lost
-				return hitAt(f.PrimaryAddr, fmt.Sprintf("%s is the primary, but its executed GTID set is missing %s (%s). "+
-					"Someone may have run RESET MASTER", f.PrimaryAddr, phrase.Count(lost.Count(), "transaction"), facts.ClipSet(lost)))
+				return hitf(f.PrimaryAddr, "%s is the primary, but its executed GTID set is missing %s (%s). "+
+					"Someone may have run RESET MASTER", f.PrimaryAddr, phrase.Count(lost.Count(), "transaction"), facts.ClipSet(lost))
 			})
 		},
 	},
@@ -290,8 +290,8 @@ func tooManyConnections(f *facts.Facts) []hit {
 		return []hit{hitAt(f.PrimaryAddr, sentence, facts.ObserverEvidence(f, f.Primary)...)}
 	case f.Primary.Fresh() && f.Primary.State.MaxConnections > 0 &&
 		f.Primary.State.Connections >= f.Primary.State.MaxConnections:
-		return []hit{hitAt(f.PrimaryAddr, fmt.Sprintf("clients are using %d of %d connections on primary %s",
-			f.Primary.State.Connections, f.Primary.State.MaxConnections, f.PrimaryAddr))}
+		return []hit{hitf(f.PrimaryAddr, "clients are using %d of %d connections on primary %s",
+			f.Primary.State.Connections, f.Primary.State.MaxConnections, f.PrimaryAddr)}
 	}
 	return nil
 }

@@ -21,8 +21,8 @@ var rejoinProblems = []Problem{
 			var found []hit
 			for _, r := range f.Case.Rejoins {
 				if r.Error == "" {
-					found = append(found, hitAt(r.Instance, fmt.Sprintf("Remora is rejoining %s: %s (running for %s)%s",
-						r.Instance, r.Activity, phrase.Duration(f.Snapshot.TakenAt.Sub(r.Since)), startNote(f, r.Instance))))
+					found = append(found, hitf(r.Instance, "Remora is rejoining %s: %s (running for %s)%s",
+						r.Instance, r.Activity, phrase.Duration(f.Snapshot.TakenAt.Sub(r.Since)), startNote(f, r.Instance)))
 				}
 			}
 			return found
@@ -55,8 +55,8 @@ var rejoinProblems = []Problem{
 			var found []hit
 			for _, x := range f.Case.Clonings {
 				if facts.ActiveRejoin(f, x.Instance) == nil && f.Snapshot.Instance(x.Instance) != nil {
-					found = append(found, hitAt(x.Instance, fmt.Sprintf("%s; run `remora rejoin` with --clone or --restored%s",
-						facts.DescribeUnfinishedClone(f, x.Instance), rejoinFailure(f, x.Instance))))
+					found = append(found, hitf(x.Instance, "%s; run `remora rejoin` with --clone or --restored%s",
+						facts.DescribeUnfinishedClone(f, x.Instance), rejoinFailure(f, x.Instance)))
 				}
 			}
 			for _, r := range f.Case.Rejoins {
@@ -66,8 +66,8 @@ var rejoinProblems = []Problem{
 					i.Fresh() && f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) {
 					continue
 				}
-				found = append(found, hitAt(r.Instance, fmt.Sprintf("the rejoin of %s failed %s (%s): %s",
-					r.Instance, f.Ago(r.Since), r.Activity, r.Error)))
+				found = append(found, hitf(r.Instance, "the rejoin of %s failed %s (%s): %s",
+					r.Instance, f.Ago(r.Since), r.Activity, r.Error))
 			}
 			return found
 		},

@@ -162,12 +162,11 @@ func notEnoughSemiSync(f *facts.Facts) []hit {
 	s, ready, want := f.Primary.State.SemiSync, len(repair.Acknowledgers(f)), f.WaitCount(f.Primary)
 	switch {
 	case f.Policy.Durability == policy.SemiSync && ready < want:
-		return []hit{hitAt(f.PrimaryAddr, fmt.Sprintf(
-			"%s ready to acknowledge writes on primary %s, but the policy requires %d",
-			phrase.Plural(ready, "semi-sync replica is", "semi-sync replicas are"), f.PrimaryAddr, want))}
+		return []hit{hitf(f.PrimaryAddr, "%s ready to acknowledge writes on primary %s, but the policy requires %d",
+			phrase.Plural(ready, "semi-sync replica is", "semi-sync replicas are"), f.PrimaryAddr, want)}
 	case f.Policy.Durability != policy.SemiSync && s.SourceEnabled && !s.SourceActive:
-		return []hit{hitAt(f.PrimaryAddr, fmt.Sprintf("semi-sync is enabled but inactive on %s: %s connected, %d required",
-			f.PrimaryAddr, phrase.Plural(s.Clients, "semi-sync replica is", "semi-sync replicas are"), s.WaitCount))}
+		return []hit{hitf(f.PrimaryAddr, "semi-sync is enabled but inactive on %s: %s connected, %d required",
+			f.PrimaryAddr, phrase.Plural(s.Clients, "semi-sync replica is", "semi-sync replicas are"), s.WaitCount)}
 	}
 	return nil
 }

@@ -155,8 +155,8 @@ var structureProblems = []Problem{
 			"break`.",
 		match: func(f *facts.Facts) []hit {
 			return hits(f.CoPrimary != nil && f.Primary.Fresh() && f.Case.Intent == nil, func() hit {
-				return hitAt(f.PrimaryAddr, fmt.Sprintf("primary %s and %s replicate from each other, and repair.ring is set to %s",
-					f.PrimaryAddr, f.CoPrimary.Addr, f.Policy.Repair.Ring))
+				return hitf(f.PrimaryAddr, "primary %s and %s replicate from each other, and repair.ring is set to %s",
+					f.PrimaryAddr, f.CoPrimary.Addr, f.Policy.Repair.Ring)
 			})
 		},
 	},
@@ -229,8 +229,7 @@ func formats(a, b string) func(*facts.Facts) []hit {
 			}
 		}
 		return hits(len(with[0]) > 0 && len(with[1]) > 0, func() hit {
-			return hitAt(f.PrimaryAddr, fmt.Sprintf("%s log %s, %s log %s",
-				topology.JoinAddrs(with[0]), a, topology.JoinAddrs(with[1]), b))
+			return hitf(f.PrimaryAddr, "%s log %s, %s log %s", topology.JoinAddrs(with[0]), a, topology.JoinAddrs(with[1]), b)
 		})
 	}
 }
@@ -238,7 +237,7 @@ func formats(a, b string) func(*facts.Facts) []hit {
 func policyMismatch(f *facts.Facts) []hit {
 	var found []hit
 	add := func(a topology.Addr, format string, args ...any) {
-		found = append(found, hit{instance: a, sentence: fmt.Sprintf(format, args...)})
+		found = append(found, hitf(a, format, args...))
 	}
 	if f.Policy.Durability == policy.SemiSync && f.Primary.Fresh() {
 		semiSyncMismatch(f, add)
@@ -311,8 +310,7 @@ func failing(f *facts.Facts) []hit {
 			continue
 		}
 		words := fmt.Sprintf("the repair \"%s\" was tried %s in %s, but the problem has returned: %s", step,
-			phrase.Count(t.Count, "time"),
-			phrase.Duration(t.Last.Sub(t.First)), step.Reason)
+			phrase.Count(t.Count, "time"), phrase.Duration(t.Last.Sub(t.First)), step.Reason)
 		if t.Error != "" {
 			words = fmt.Sprintf("%s failed, tried %s in %s: %s", step, phrase.Count(t.Count, "time"),
 				phrase.Duration(t.Last.Sub(t.First)), t.Error)

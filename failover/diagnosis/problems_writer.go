@@ -49,7 +49,7 @@ var writerProblems = []Problem{
 			why := facts.RefusesWrites(f, f.Primary)
 			return hits(f.Case.Intent == nil && why != "" && f.Primary.State.Writable() &&
 				!f.Primary.State.HasTooManyConnections(), func() hit {
-				return hitAt(f.PrimaryAddr, fmt.Sprintf("clients cannot write to primary %s: %s", f.PrimaryAddr, why))
+				return hitf(f.PrimaryAddr, "clients cannot write to primary %s: %s", f.PrimaryAddr, why)
 			})
 		},
 	},

@@ -273,8 +273,7 @@ func writesUnread(f *facts.Facts) failover.Writes {
 		w.Remedy = stuckPrimaryAction(f)
 	case f.Primary != nil && f.Primary.Reach == topology.Down:
 		w.Cause = fmt.Sprintf("The sidecars cannot reach primary %s, but %s binary log events from the primary.",
-			f.PrimaryAddr,
-			ReceiversWords(f.Receivers(f.PrimaryAddr)))
+			f.PrimaryAddr, ReceiversWords(f.Receivers(f.PrimaryAddr)))
 		w.Remedy = fmt.Sprintf("Check the network between the sidecars and %s.", f.PrimaryAddr)
 		if slices.ContainsFunc(f.Snapshot.Proxies, func(p topology.Proxy) bool {
 			return failureAt(p, f.PrimaryAddr, true) != nil
@@ -492,8 +491,7 @@ func newServerIDAction(f *facts.Facts, i *topology.Instance) facts.Instruction {
 	start := map[bool]string{true: "START SLAVE", false: "START REPLICA"}[i.State.Flavor == "mariadb"]
 	statement := fmt.Sprintf("SET GLOBAL server_id=%d; %s", id, start)
 	return facts.Instruct("Run %s on %s, and also set the new server_id in that server's option file.", statement,
-		i.Addr).WithSQL(f, statement,
-		i.Addr)
+		i.Addr).WithSQL(f, statement, i.Addr)
 }
 
 // writesThroughProxies counts the proxies that send writes to the primary.

@@ -38,8 +38,7 @@ func ParseAddr(s string) (Addr, error) {
 		// 2001:db8::1.
 		if i := strings.LastIndex(s, ":"); i > 0 && isPort(s[i+1:]) && net.ParseIP(s[:i]) != nil {
 			return "", fmt.Errorf("address %q is ambiguous: use [%s]:%s if the last part is a port, otherwise [%s]:%d", s,
-				s[:i], s[i+1:],
-				s, DefaultPort)
+				s[:i], s[i+1:], s, DefaultPort)
 		}
 		host, port = strings.Trim(s, "[]"), strconv.Itoa(DefaultPort)
 		if strings.Contains(host, ":") && net.ParseIP(host) == nil {

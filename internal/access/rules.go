@@ -164,8 +164,7 @@ func (r *rules) verify(chain []*x509.Certificate, by ...*credentials) (verified,
 		}
 		if first == nil {
 			first = fmt.Errorf("the certificate for %q, issued by %q, cannot be verified with the %s: %w",
-				chain[0].Subject.CommonName,
-				chain[0].Issuer.CommonName, c.what, err)
+				chain[0].Subject.CommonName, chain[0].Issuer.CommonName, c.what, err)
 		}
 	}
 	return verified{}, first

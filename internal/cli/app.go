@@ -157,8 +157,7 @@ any sidecar, which forwards the request to the leader.`,
 	f.StringVar(&a.flags.config, "config", "", "configuration `FILE` (default: $REMORA_CONFIG if set, otherwise "+
 		"/etc/remora/config.yaml)")
 	f.StringVar(&a.flags.tokenFile, "token-file", "",
-		"read the API token from `FILE`; without this flag, the token comes from "+
-			"$REMORA_TOKEN or api.token")
+		"read the API token from `FILE`; without this flag, the token comes from "+"$REMORA_TOKEN or api.token")
 	f.DurationVar(&a.flags.timeout, "timeout", defaultTimeout, "how long to wait for a response from each sidecar")
 	f.BoolVar(&a.flags.json, "json", false, "print JSON")
 	for _, g := range []struct {

@@ -2,8 +2,6 @@ package consensus
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
 	"log/slog"
 	"net"
 	"time"
@@ -108,39 +106,6 @@ func set[T comparable](field *T, value T) {
 
 func (c Config) self() (Peer, bool) {
 	return xslices.Find(c.Peers, func(p Peer) bool { return p.Name == c.Name })
-}
-
-// Validate returns all errors in the configuration.
-func (c Config) Validate() error {
-	var wrong []error
-	add := func(bad bool, format string, args ...any) {
-		if bad {
-			wrong = append(wrong, fmt.Errorf(format, args...))
-		}
-	}
-	add(c.Name == "", "the node has no name")
-	_, ok := c.self()
-	add(!ok && c.Name != "", "node %q is not in its own list of peers", c.Name)
-	names, addrs, voters := map[string]bool{}, map[string]string{}, 0
-	for _, p := range c.Peers {
-		add(p.Name == "", "a peer with address %q has no name", p.Addr)
-		add(names[p.Name], "peer %q is listed twice", p.Name)
-		_, _, err := net.SplitHostPort(p.Addr)
-		add(err != nil, "peer %q: address %q is not host:port", p.Name, p.Addr)
-		add(addrs[p.Addr] != "", "peers %q and %q have the same address %s", addrs[p.Addr], p.Name, p.Addr)
-		names[p.Name], addrs[p.Addr] = true, p.Name
-		if !p.NonVoter {
-			voters++
-		}
-	}
-	add(voters == 0 && len(c.Peers) > 0, "no peer is a voter")
-	add(c.Lease > c.Heartbeat, "the leader lease (%s) is longer than the heartbeat timeout (%s)", c.Lease, c.Heartbeat)
-	add(c.Heartbeat > c.Election, "the heartbeat timeout of %s is longer than the election timeout of %s",
-		c.Heartbeat, c.Election)
-	if len(wrong) == 0 {
-		return nil
-	}
-	return fmt.Errorf("consensus: %w", errors.Join(wrong...))
 }
 
 // raft returns the configuration for the Raft library.

@@ -40,8 +40,8 @@ type Node struct {
 // stopped. After an error nothing keeps running or locked.
 func Start(cfg Config) (n *Node, err error) {
 	cfg = cfg.Defaults()
-	if err := cfg.Validate(); err != nil {
-		return nil, err
+	if _, ok := cfg.self(); !ok {
+		return nil, fmt.Errorf("node %q is not in its own list of peers", cfg.Name)
 	}
 	n = &Node{
 		cfg: cfg, machine: newMachine(cfg.decode), terms: make(chan Term), asking: make(chan struct{}, maxAsking),

@@ -242,8 +242,7 @@ func reportHost(f *Facts, found *hits) {
 		switch as := s.State.ReportedAs; {
 		case as == "":
 			add(diagnostics.Warning, fmt.Sprintf("Set report_host = %s in the option file and restart the server.",
-				s.Addr.Host()),
-				"report_host is not set")
+				s.Addr.Host()), "report_host is not set")
 		case !slices.Contains(all, as):
 			add(diagnostics.Warning, fmt.Sprintf("Set report_host = %s and report_port = %d in the option file and restart "+
 				"the server.", s.Addr.Host(), s.Addr.Port()), "it reports the address %s, but the sidecars use a different one", as)

@@ -113,8 +113,7 @@ func (c Cluster) refuseStale(expect uint64) Result {
 
 func refuseEnded(r *failover.Recovery) Result {
 	return refuse(RuleDone, "recovery %s already ended at %s (outcome: %s, primary: %s)", r.Intent.ID,
-		formatTime(r.EndedAt),
-		r.Outcome, r.To)
+		formatTime(r.EndedAt), r.Outcome, r.To)
 }
 
 // filtered returns a copy of a list without some elements, or nil if none remains.

@@ -110,8 +110,7 @@ func endedEvent(r *failover.Recovery) event.Event {
 	case in.Kind == failover.KindSuppressed:
 		x.Kind, x.Title = event.Suppressed, "Skipped the failover from "+string(in.From)
 		x.Message = fmt.Sprintf("Remora did not start the failover of cluster %s from %s to %s. Reason: %s.", in.Cluster,
-			in.From, in.To,
-			strings.TrimSuffix(r.Error, "."))
+			in.From, in.To, strings.TrimSuffix(r.Error, "."))
 		return x
 	case in.Kind == failover.KindOutage:
 		x.Title = fmt.Sprintf("Primary %s is back without a failover", in.From)
@@ -123,8 +122,7 @@ func endedEvent(r *failover.Recovery) event.Event {
 	case r.Outcome == failover.RolledBack:
 		x.Title = fmt.Sprintf("Rolled back the %s to %s", in.Kind, in.To)
 		x.Message = fmt.Sprintf("The %s of cluster %s was rolled back, and %s is still the primary. Reason: %s.", in.Kind,
-			in.Cluster, r.To,
-			strings.TrimSuffix(cmp.Or(r.Error, "no reason was recorded"), "."))
+			in.Cluster, r.To, strings.TrimSuffix(cmp.Or(r.Error, "no reason was recorded"), "."))
 	default:
 		x.Title = fmt.Sprintf("Cancelled the %s from %s", in.Kind, in.From)
 		x.Message = fmt.Sprintf("The %s of %s was cancelled before it started: %s.", in.Kind, in.Cluster,

@@ -55,8 +55,7 @@ func (b *Begin) checkRoute(c *Cluster) Result {
 		return c.refuseStale(b.Expect)
 	case in.From != c.Route.Writer:
 		return refuse(RuleNotTheWriter, "the recovery expects %s to be the current primary, but the primary is %s",
-			orNone(in.From),
-			c.Route.Writer)
+			orNone(in.From), c.Route.Writer)
 	default:
 		return c.checkTarget(in.From, in.To)
 	}

@@ -71,7 +71,8 @@ var (
 	discardPrivileges = []string{"INSERT", "UPDATE", "DELETE", "TRIGGER"}
 )
 
-// The privileges for scheduled events in addition to the basic ones: to read and change them with their
+// The privileges for scheduled events in addition to the basic ones: to read and change
+// them with their
 // definers, and on MariaDB to do it without logging.
 var (
 	mariadbEvents       = []string{"EVENT", "SET USER", "BINLOG ADMIN"}

@@ -122,8 +122,7 @@ func (a *actor) mayRepoint(r *dialect.Reading, source topology.Addr) error {
 			"the replica has several sources, and Remora does not reconfigure multi-source replicas")
 	case r.State.ManagedBy != "":
 		return a.finalError(fmt.Sprintf("use the tools of the system that manages this server to repoint its channel to "+
-			"%s", source),
-			"it is managed by %s, so Remora does not change it", r.State.ManagedBy)
+			"%s", source), "it is managed by %s, so Remora does not change it", r.State.ManagedBy)
 	}
 	return nil
 }

@@ -35,20 +35,11 @@ type Consul struct {
 	Namespace  string            `yaml:"namespace"`
 	Partition  string            `yaml:"partition"`
 	Token      Secret            `yaml:"token"`
-	TLS        ConsulTLS         `yaml:"tls"`
+	TLS        consul.TLS        `yaml:"tls"`
 	Timeout    topology.Duration `yaml:"timeout"` // of one request
 	Wait       topology.Duration `yaml:"wait"`    // of one blocking query
 	// Services says that Remora also registers the instances as services.
 	Services bool `yaml:"services"`
-}
-
-// ConsulTLS contains the TLS options of https addresses.
-type ConsulTLS struct {
-	CA         string `yaml:"ca"` // PEM files
-	Cert       string `yaml:"cert"`
-	Key        string `yaml:"key"`
-	ServerName string `yaml:"server_name"`
-	Insecure   bool   `yaml:"insecure"`
 }
 
 // Template is a file that this node renders from the data in a Consul.
@@ -90,7 +81,7 @@ func (c *Config) validateStores(report reportFunc) {
 		if _, err := s.Token.Read(); err != nil {
 			report(at+".token", "%v", err)
 		}
-		for key, file := range map[string]string{"ca": s.TLS.CA, "cert": s.TLS.Cert, "key": s.TLS.Key} {
+		for key, file := range map[string]string{"ca": s.TLS.CAFile, "cert": s.TLS.CertFile, "key": s.TLS.KeyFile} {
 			if _, err := os.Stat(file); file != "" && err != nil {
 				report(at+".tls."+key, "%v", err)
 			}
@@ -161,10 +152,7 @@ func (c *Config) ConsulNamed(name string) (Consul, bool) {
 func (s *Consul) Adapter(address, token string) consul.Config {
 	return consul.Config{
 		Name: s.Name, Address: address, Prefix: s.Prefix, Datacenter: s.Datacenter, Namespace: s.Namespace,
-		Partition: s.Partition,
-		Token:     token, Timeout: s.Timeout.D(), Wait: s.Wait.D(),
-		TLS: consul.TLS{CAFile: s.TLS.CA, CertFile: s.TLS.Cert, KeyFile: s.TLS.Key, ServerName: s.TLS.ServerName,
-			Insecure: s.TLS.Insecure},
+		Partition: s.Partition, Token: token, Timeout: s.Timeout.D(), Wait: s.Wait.D(), TLS: s.TLS,
 	}
 }
 
@@ -175,7 +163,7 @@ func (t *Template) Adapter(c *Config, log *slog.Logger) (templates.Config, error
 		Source: t.Source, Destination: t.Destination, Check: t.Check, Reload: t.Reload,
 		CheckTimeout: t.CheckTimeout.D(), ReloadTimeout: t.ReloadTimeout.D(), Prefix: s.Prefix, Env: t.Env,
 		Socket: t.HAProxySocket, Consul: templates.Consul{Address: s.Addresses[0], TLS: templates.TLS{
-			Enabled: s.TLS != ConsulTLS{}, CAFile: s.TLS.CA, CertFile: s.TLS.Cert, KeyFile: s.TLS.Key,
+			Enabled: s.TLS != consul.TLS{}, CAFile: s.TLS.CAFile, CertFile: s.TLS.CertFile, KeyFile: s.TLS.KeyFile,
 			ServerName: s.TLS.ServerName, Insecure: s.TLS.Insecure,
 		}},
 		Log: log,

@@ -72,8 +72,7 @@ func (r *Receiver) Receive(ctx context.Context, h peer.Heartbeat) (peer.Heartbea
 		}
 	}
 	if reason := r.leaseRefusal(h); reason != "" {
-		return peer.HeartbeatReply{}, &api.RefusedError{Message: fmt.Sprintf("%s grants %s no lease: %s", r.Config.Node,
-			h.Node, reason)}
+		return peer.HeartbeatReply{}, api.Refusef("%s grants %s no lease: %s", r.Config.Node, h.Node, reason)
 	}
 	// The confirmation must start after the request arrived. A leader that was replaced or frozen may
 	// not know it. Its lease could then last longer than the new leader waits.

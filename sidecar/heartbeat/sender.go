@@ -87,8 +87,7 @@ func (s *Sender) beat(ctx context.Context, seq uint64, t *viewDelta) (repeat boo
 	h.TTL, h.FenceTime = s.Config.Lease.TTL, s.Config.Lease.FenceTime
 	if s.Monitor.Sharing.Load() {
 		h.ProbeGroup = s.Monitor.Group
-	}
-	if !s.Monitor.Sharing.Load() {
+	} else {
 		*t = viewDelta{} // send everything
 	}
 	if leader != s.Config.Node { // the leader reads its own views directly

@@ -253,15 +253,17 @@ func (ctl *Controller) testReaders(ctx context.Context, c *failover.Case, route 
 // recordIncomplete commits which instances may lack rows, if that has changed.
 func (ctl *Controller) recordIncomplete(ctx context.Context, c *failover.Case) bool {
 	list, changed := facts.IncompleteInstances(c)
-	if !changed {
-		return false
+	return changed && ctl.commit(ctx, "incomplete instances not recorded",
+		ledger.Command{RecordIncomplete: &ledger.RecordIncomplete{Cluster: ctl.cluster, Incomplete: list}})
+}
+
+// commit returns whether a command was committed. Otherwise it logs the failure with a warning.
+func (ctl *Controller) commit(ctx context.Context, warning string, cmd ledger.Command) bool {
+	_, err := ctl.Proposer.Commit(ctx, cmd)
+	if err != nil {
+		ctl.Log.Warn(warning, "error", err)
 	}
-	if _, err := ctl.Proposer.Commit(ctx, ledger.Command{RecordIncomplete: &ledger.RecordIncomplete{Cluster: ctl.cluster,
-		Incomplete: list}}); err != nil {
-		ctl.Log.Warn("incomplete instances not recorded", "error", err)
-		return false
-	}
-	return true
+	return err == nil
 }
 
 // begin commits the intent of a recovery after a quorum round. The results are those of the hooks
@@ -317,11 +319,9 @@ func (ctl *Controller) route(ctx context.Context, c *failover.Case, repairs []fa
 	if !slices.Equal(want, routing.ReadersOf(c, repairs...)) {
 		return true
 	}
-	_, err := ctl.Proposer.Commit(ctx, ledger.Command{SetRoute: &ledger.SetRoute{
+	if !ctl.commit(ctx, "read replicas not committed", ledger.Command{SetRoute: &ledger.SetRoute{
 		Cluster: ctl.cluster, Expect: cl.Route.Epoch, Writer: cl.Route.Writer, Readers: want,
-	}})
-	if err != nil {
-		ctl.Log.Warn("read replicas not committed", "error", err)
+	}}) {
 		return false
 	}
 	ctl.Log.Info("read replicas changed", "readers", want)

@@ -272,13 +272,13 @@ func (t *Term) TransferTo(ctx context.Context, to, why string) error {
 func (t *Term) ChooseLeader(r api.LeaderRequest) (string, error) {
 	for name, cl := range t.Ports.Consensus.State().Clusters {
 		if cl.Intent != nil {
-			return "", &api.RefusedError{Message: fmt.Sprintf("%s remains the leader, because %s %s in cluster %s is in "+
-				"progress; try again when it has finished", t.Config.Node, cl.Intent.Kind, cl.Intent.ID, name)}
+			return "", api.Refusef("%s remains the leader, because %s %s in cluster %s is in "+
+				"progress; try again when it has finished", t.Config.Node, cl.Intent.Kind, cl.Intent.ID, name)
 		}
 	}
 	if under := t.rejoinUnderWay(); under != "" {
-		return "", &api.RefusedError{Message: fmt.Sprintf("%s remains the leader: %s. A leadership transfer would "+
-			"interrupt the rejoin; try again when the rejoin has finished (see `remora status`)", t.Config.Node, under)}
+		return "", api.Refusef("%s remains the leader: %s. A leadership transfer would "+
+			"interrupt the rejoin; try again when the rejoin has finished (see `remora status`)", t.Config.Node, under)
 	}
 	self, others := t.fitnesses()
 	self.logIns = t.Tests.LoginFailures()
@@ -296,11 +296,11 @@ func (t *Term) ChooseLeader(r api.LeaderRequest) (string, error) {
 		case words == "":
 			return o.node, nil
 		case r.To != "":
-			return "", &api.RefusedError{Message: fmt.Sprintf("%s remains the leader, because %s is not suitable: %s; fix "+
-				"that, or choose another node", t.Config.Node, o.node, words)}
+			return "", api.Refusef("%s remains the leader, because %s is not suitable: %s; fix "+
+				"that, or choose another node", t.Config.Node, o.node, words)
 		}
 		against = append(against, o.node+": "+words)
 	}
-	return "", &api.RefusedError{Message: fmt.Sprintf("%s remains the leader, because no other node is suitable (%s); "+
-		"see `remora status`", t.Config.Node, strings.Join(against, "; "))}
+	return "", api.Refusef("%s remains the leader, because no other node is suitable (%s); "+
+		"see `remora status`", t.Config.Node, strings.Join(against, "; "))
 }

@@ -22,13 +22,8 @@ func (ctl *Controller) follow(ctx context.Context, c *failover.Case) bool {
 		return false
 	}
 	writer := decision.NewPrimary(c)
-	if writer == "" {
-		return false
-	}
-	_, err := ctl.Proposer.Commit(ctx, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: ctl.cluster,
-		Expect: c.Snapshot.Route.Epoch, Writer: writer, Readers: routing.RouteTo(c, writer).Readers}})
-	if err != nil {
-		ctl.Log.Warn("new primary not recorded", "primary", writer, "error", err)
+	if writer == "" || !ctl.commit(ctx, "new primary not recorded", ledger.Command{SetRoute: &ledger.SetRoute{
+		Cluster: ctl.cluster, Expect: c.Snapshot.Route.Epoch, Writer: writer, Readers: routing.RouteTo(c, writer).Readers}}) {
 		return false
 	}
 	ctl.Log.Info("another tool changed the primary", "from", c.Snapshot.Route.Writer, "to", writer)
@@ -64,7 +59,7 @@ func (ctl *Controller) Manage(ctx context.Context, r api.ManageRequest) (reply a
 	}
 	ctl.Log.Warn("cluster now managed", "by", r.By, "epoch", res.Epoch)
 	if behind := ctl.awaitProxies(ctx, res.Epoch); len(behind) > 0 {
-		return reply, fmt.Errorf("Remora now manages %s, but the proxies on %s did not confirm the change within %s. A "+
+		return reply, fmt.Errorf("cluster %s is now managed, but the proxies on %s did not confirm the change within %s. A "+
 			"failover would wait for these proxies; see `remora status`", ctl.cluster, strings.Join(behind, ", "), manageTimeout)
 	}
 	return reply, nil

@@ -110,8 +110,7 @@ func (j *rejoiner) rejoin(ctx context.Context, r api.RejoinRequest) (api.RejoinR
 			return reply, fmt.Errorf("%s: the rejoin of %s failed partway and may have changed the server: %s", j.cluster,
 				r.Instance, reply.Error)
 		default: // the server was not changed
-			return reply, &api.RefusedError{Message: fmt.Sprintf("%s: %s could not be rejoined: %s", j.cluster, r.Instance,
-				reply.Error)}
+			return reply, api.Refusef("%s: %s could not be rejoined: %s", j.cluster, r.Instance, reply.Error)
 		}
 	case <-ctx.Done():
 		return api.RejoinReply{}, ctx.Err()
@@ -141,7 +140,7 @@ func (j *rejoiner) acceptRestored(ctx context.Context, r api.RejoinRequest, refu
 func (j *rejoiner) previewRejoin(ctx context.Context, steps []failover.Step) (api.RejoinReply, error) {
 	steps, err := j.readyClone(ctx, steps)
 	if err != nil {
-		return api.RejoinReply{}, &api.RefusedError{Message: fmt.Sprintf("%s: %v", j.cluster, err)}
+		return api.RejoinReply{}, api.Refusef("%s: %v", j.cluster, err)
 	}
 	reply := api.RejoinReply{Plan: steps}
 	for _, step := range steps {
@@ -150,7 +149,7 @@ func (j *rejoiner) previewRejoin(ctx context.Context, steps []failover.Step) (ap
 		}
 		found, err := j.rescuer.Discard(ctx, step.Target, step.Until, true)
 		if err != nil {
-			return reply, &api.RefusedError{Message: fmt.Sprintf("%s: %s is not rejoined: %v", j.cluster, step.Target, err)}
+			return reply, api.Refusef("%s: %s is not rejoined: %v", j.cluster, step.Target, err)
 		}
 		reply.Rows = found.Rows
 	}

@@ -170,15 +170,8 @@ func spaceFor(dir string, used, free int64) (int, error) {
 // expireRescues commits which saved transactions their instances no longer have.
 func (ctl *Controller) expireRescues(ctx context.Context, c *failover.Case) bool {
 	files := repair.ObsoleteRescues(c)
-	if len(files) == 0 {
-		return false
-	}
-	_, err := ctl.Proposer.Commit(ctx, ledger.Command{ExpireRescues: &ledger.ExpireRescues{Cluster: ctl.cluster,
-		Files: files}})
-	if err != nil {
-		ctl.Log.Warn("obsolete files not recorded", "error", err)
-	}
-	return err == nil
+	return len(files) > 0 && ctl.commit(ctx, "obsolete files not recorded",
+		ledger.Command{ExpireRescues: &ledger.ExpireRescues{Cluster: ctl.cluster, Files: files}})
 }
 
 // discard reverts the transactions of a step.

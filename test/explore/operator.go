@@ -118,9 +118,7 @@ func (r *run) whyNoWrites(ctx context.Context) string {
 		}
 		if rows, err := readRows(ctx, c); err == nil {
 			usable++
-			isCut = isCut || slices.ContainsFunc(r.inForce(), func(e *episode) bool {
-				return e.target == c && e.step.Action == "cut-from-primary"
-			})
+			isCut = isCut || r.isCutFromPrimary(c)
 			if len(h.lostRows(rows)) == 0 {
 				complete++
 			}
@@ -135,6 +133,12 @@ func (r *run) whyNoWrites(ctx context.Context) string {
 		return "a commit needs all remaining servers, and they cannot reach each other"
 	}
 	return ""
+}
+
+func (r *run) isCutFromPrimary(c *component) bool {
+	return slices.ContainsFunc(r.inForce(), func(e *episode) bool {
+		return e.target == c && e.step.Action == "cut-from-primary"
+	})
 }
 
 var waitCount = regexp.MustCompile(`wait_count: (\d)`)

@@ -46,7 +46,7 @@ func Files() (map[string][]byte, error) {
 
 // prefixes make the names of types unique that several packages use.
 var prefixes = map[string]string{"diagnostics": "Doctor", "topology": "Topology", "policy": "Policy", "event": "Remora",
-	"access": "Access"}
+	"access": "Access", "consul": "Consul"}
 
 func reflector(comments map[string]string) *jsonschema.Reflector {
 	named := map[string]reflect.Type{}

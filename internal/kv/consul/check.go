@@ -1,7 +1,6 @@
 package consul
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -20,7 +19,6 @@ const impossibleIndex = math.MaxInt64
 // of the token first.
 func (p *Publisher) Check(ctx context.Context, clusters []string) doctor.Store {
 	s := doctor.Store{Name: p.cfg.Name, Agent: p.cfg.Address, Epochs: map[string]uint64{}}
-	s.Name = cmp.Or(s.Name, p.cfg.Address)
 	ctx, end := p.bound(ctx)
 	defer end()
 	for _, cluster := range clusters {

@@ -33,8 +33,7 @@ func newClient(cfg Config) (*api.Client, *http.Transport, error) {
 		IdleConnTimeout:     time.Minute,
 	}
 	scheme, rest := splitAddress(cfg.Address)
-	address := rest
-	secure := "http"
+	address, secure := rest, "http"
 	switch {
 	case scheme == "unix":
 		wire.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
@@ -57,10 +56,7 @@ func newClient(cfg Config) (*api.Client, *http.Transport, error) {
 		Token:      "-", // apiTransport sets the right one
 		HttpClient: &http.Client{Transport: &apiTransport{wire: wire, cfg: cfg}},
 	})
-	if err != nil {
-		return nil, nil, err
-	}
-	return client, wire, nil
+	return client, wire, err
 }
 
 func tlsConfig(t TLS) (*tls.Config, error) {
@@ -99,14 +95,11 @@ func (c *apiTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if c.cfg.Token != "" {
 		r.Header.Set("X-Consul-Token", c.cfg.Token)
 	}
-	if q := r.URL.Query(); c.cfg.Namespace == "" && q.Has("ns") || c.cfg.Partition == "" && q.Has("partition") {
-		if c.cfg.Namespace == "" {
-			q.Del("ns")
+	for name, configured := range map[string]string{"ns": c.cfg.Namespace, "partition": c.cfg.Partition} {
+		if q := r.URL.Query(); configured == "" && q.Has(name) {
+			q.Del(name)
+			r.URL.RawQuery = q.Encode()
 		}
-		if c.cfg.Partition == "" {
-			q.Del("partition")
-		}
-		r.URL.RawQuery = q.Encode()
 	}
 	resp, err := c.wire.RoundTrip(r)
 	if err != nil {

@@ -1,6 +1,7 @@
 package consul
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -42,11 +43,11 @@ type Config struct {
 // TLS are the options of an https address. An address without a scheme is an https one if any of
 // them is set.
 type TLS struct {
-	CAFile     string // PEM; empty: the system's authorities
-	CertFile   string // PEM, the client's certificate
-	KeyFile    string // PEM, its key
-	ServerName string // expected in Consul's certificate; empty: the address's host
-	Insecure   bool   // accept any certificate
+	CAFile     string `yaml:"ca"`          // PEM; empty: the system's authorities
+	CertFile   string `yaml:"cert"`        // PEM, the client's certificate
+	KeyFile    string `yaml:"key"`         // PEM, its key
+	ServerName string `yaml:"server_name"` // expected in Consul's certificate; empty: the address's host
+	Insecure   bool   `yaml:"insecure"`    // accept any certificate
 }
 
 // The errors of a Publisher's methods; test with errors.Is.
@@ -95,10 +96,7 @@ func (c Config) Validate() error {
 
 // prefix returns the prefix without slashes at its ends.
 func (c Config) prefix() string {
-	if c.Prefix == "" {
-		return DefaultPrefix
-	}
-	return strings.Trim(c.Prefix, "/")
+	return strings.Trim(cmp.Or(c.Prefix, DefaultPrefix), "/")
 }
 
 // where describes the Consul in errors.

@@ -55,8 +55,8 @@ func New(cfg Config) (*Publisher, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	cfg.Timeout = cmp.Or(cfg.Timeout, DefaultTimeout)
-	cfg.Wait = cmp.Or(cfg.Wait, DefaultWait)
+	cfg.Timeout, cfg.Wait = cmp.Or(cfg.Timeout, DefaultTimeout), cmp.Or(cfg.Wait, DefaultWait)
+	cfg.Name = cmp.Or(cfg.Name, cfg.Address)
 	client, wire, err := newClient(cfg)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", cfg.where(), err)
@@ -94,7 +94,7 @@ func (p *Publisher) Publish(ctx context.Context, d topology.Document) (Result, e
 			return Result{Drift: drift}, p.explain(what, err)
 		}
 		if stored := storedEpoch(k, have); stored > d.Epoch {
-			p.forget(d.Cluster)
+			p.Forget(d.Cluster)
 			return Result{}, fmt.Errorf("%s: %s: %w, %d", p.cfg.where(), what, ErrStale, stored)
 		}
 		if drift == nil {
@@ -113,7 +113,7 @@ func (p *Publisher) Publish(ctx context.Context, d topology.Document) (Result, e
 		case errors.Is(err, ErrConflict):
 		default:
 			if !errors.Is(err, ErrDenied) {
-				p.forget(d.Cluster)
+				p.Forget(d.Cluster)
 			}
 			return Result{Drift: drift}, p.explain(what, err)
 		}
@@ -124,7 +124,6 @@ func (p *Publisher) Publish(ctx context.Context, d topology.Document) (Result, e
 // Show compares without any change. Errors: those of Publish, except ErrStale and ErrConflict.
 func (p *Publisher) Show(ctx context.Context, d topology.Document) (topology.Stored, error) {
 	s := topology.Stored{Store: p.cfg.Name}
-	s.Store = cmp.Or(s.Store, p.cfg.Address)
 	what := "read " + d.Cluster
 	if err := check(d); err != nil {
 		return s, fmt.Errorf("%s: %s: %w", p.cfg.where(), what, err)
@@ -210,13 +209,13 @@ func (p *Publisher) write(ctx context.Context, ops api.TxnOps) error {
 	}
 	var texts []string
 	for _, e := range resp.Errors {
-		if e != nil && deniedText(e.What) {
+		switch {
+		case e == nil:
+		case deniedText(e.What):
 			return &answerError{code: http.StatusForbidden, text: e.What}
-		}
-		if e != nil && e.OpIndex == 0 && indexCheckFailed(e.What) {
+		case e.OpIndex == 0 && indexCheckFailed(e.What):
 			return ErrConflict
-		}
-		if e != nil {
+		default:
 			texts = append(texts, e.What)
 		}
 	}
@@ -232,7 +231,7 @@ func indexCheckFailed(text string) bool {
 func (p *Publisher) explain(what string, err error) error {
 	sentinel := kind(err)
 	if p.ctx.Err() != nil {
-		return fmt.Errorf("%s: %s: %w: the publisher is closed", p.cfg.where(), what, sentinel)
+		err = errors.New("the publisher is closed")
 	}
 	return fmt.Errorf("%s: %s: %w: %w", p.cfg.where(), what, sentinel, err)
 }

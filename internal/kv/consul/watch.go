@@ -34,16 +34,13 @@ func (p *Publisher) Watch(ctx context.Context, notice func(drift []topology.Chan
 	pause := watchPause
 	for {
 		have, next, err := p.await(ctx, index)
-		if ctx.Err() != nil {
-			return
-		}
 		var drift []topology.Change
 		again := false
 		if err == nil {
 			drift, again, err = p.inspect(ctx, have)
-			if ctx.Err() != nil {
-				return
-			}
+		}
+		if ctx.Err() != nil {
+			return
 		}
 		switch {
 		case err != nil:
@@ -173,15 +170,8 @@ func (p *Publisher) remember(d topology.Document, want map[string]string) {
 	}
 }
 
-// forget records that the state of the store is unknown.
-func (p *Publisher) forget(cluster string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.clusters[cluster].want = nil
-}
-
-// Forget removes a cluster because another Publisher writes it now. Until the next Publish here,
-// its changes are no drift.
+// Forget records that the stored keys of a cluster are unknown, for example because another
+// Publisher writes them now. Until the next Publish here, their changes are no drift.
 func (p *Publisher) Forget(cluster string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
