@@ -264,7 +264,7 @@ policy:
     heartbeat: true # set detection.heartbeat on replicas; each reconnects once
     stopped: leave # leave, start: replication that somebody stopped
     grace: 1m # how long `start` waits first
-    read_only_primary: restarted # make a read-only primary writable: leave: never; restarted: after its restart; open
+    read_only_primary: restarted # when to make it writable: never, restarted (after its restart), always
     save_errant: true # save transactions that the primary does not have as SQL files in data_dir
     ring: leave # leave, break: a primary that replicates from its own replica
     attempts: 5 # of one repair within `window`; then Remora reports RepairFailing

@@ -67,7 +67,7 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 		}{
 			{"proxy_hold_time", "is 10000 ms", set("mysql-connect_timeout_server_max", "10000"), true},
 			{"proxy_connect_retries", "is 0", set("mysql-connect_retries_on_failure", "0"), true},
-			{"proxy_kills", "kills a statement", set("mysql-kill_backend_connection_when_disconnect", "true"), true},
+			{"proxy_kills", "kills the running statement", set("mysql-kill_backend_connection_when_disconnect", "true"), true},
 			{"proxy_monitor", "is 600", set("mysql-shun_recovery_time_sec", "600"), true},
 			{"proxy_query_retries", "is 3", set("mysql-query_retries_on_failure", "3"), false},
 			{"proxy_monitor_tables", "mysql_replication_hostgroups refers to Remora's hostgroups (10, 11)",

@@ -48,7 +48,8 @@ func (a *Admin) saveAll(ctx context.Context, of []subject) error {
 		return err
 	}
 	if stale, err = a.unsaved(ctx, of); err == nil && stale > 0 {
-		err = fmt.Errorf("proxysql %s: save: %w: %d rows differ on disk", a.cfg.Addr, ErrNotReadBack, stale)
+		err = fmt.Errorf("proxysql %s: save to disk: %w: %d saved rows differ from the expected values", a.cfg.Addr,
+			ErrNotReadBack, stale)
 	}
 	return err
 }

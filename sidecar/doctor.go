@@ -83,7 +83,6 @@ func (e *examiner) facts(ctx context.Context, cluster string) (*doctor.Facts, er
 	}
 	var asking sync.WaitGroup
 	for i, n := range e.cfg.Nodes {
-		f.Members = append(f.Members, doctor.Member{Name: n.Name, Raft: n.Raft, Witness: n.Witness})
 		asking.Go(func() { f.Nodes[i] = e.askNode(ctx, n.Name) })
 	}
 	slots := make(chan struct{}, maxExaminations)

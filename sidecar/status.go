@@ -170,7 +170,7 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 	return cs
 }
 
-// dataCenterOf returns the data centre that the policy of a cluster names for an instance.
+// dataCenterOf returns the data center that the policy of a cluster names for an instance.
 func (s *Sidecar) dataCenterOf(cluster string, a topology.Addr) string {
 	policy := s.cfg.Clusters[cluster].Policy
 	return policy.Server(a).DataCenter

@@ -73,8 +73,8 @@ func TestTheStatusOfSharedInstances(t *testing.T) {
 	})
 }
 
-// A follower knows the data centres too, because they are in the configuration.
-func TestTheStatusNamesDataCentres(t *testing.T) {
+// A follower knows the data centers too, because they are in the configuration.
+func TestTheStatusNamesDataCenters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFollower()
 		cluster := f.cfg.Clusters["main"]
@@ -83,10 +83,10 @@ func TestTheStatusNamesDataCentres(t *testing.T) {
 		f.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.A}}})
 		f.raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A}})
 		if got := f.Status().Clusters[0].Instances[0].DataCenter; got != "east" {
-			t.Errorf("the status names data centre %q", got)
+			t.Errorf("the status names data center %q", got)
 		}
 		if got := f.Fleet(t.Context()).Clusters[0].DataCenter; got != "east" {
-			t.Errorf("the overview names data centre %q", got)
+			t.Errorf("the overview names data center %q", got)
 		}
 	})
 }

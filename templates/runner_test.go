@@ -186,7 +186,7 @@ func TestHangingReload(t *testing.T) {
 	b.kv.set("mysql/master/main/remora", first())
 	b.run()
 	s := b.awaits(templates.NotReloaded)
-	if !strings.Contains(s.Message, "longer than 200ms") || len(s.Output) < 4000 || len(s.Output) > 5000 {
+	if !strings.Contains(s.Message, "did not finish within 200ms") || len(s.Output) < 4000 || len(s.Output) > 5000 {
 		t.Errorf("the finding is %s, with %d bytes of output", s.Message, len(s.Output))
 	}
 	text, err := os.ReadFile(pid)

@@ -43,7 +43,7 @@ func TestAFaultOfAProxyHasOneName(t *testing.T) {
 	}
 }
 
-func TestTheDataCentreOfThePrimaryIsDisplayed(t *testing.T) {
+func TestTheDataCenterOfThePrimaryIsDisplayed(t *testing.T) {
 	s := partly()
 	s.fleet.Clusters[0].DataCenter = "frankfurt"
 	s.clusters["orders"].Instances[1].DataCenter = "paris"
@@ -55,7 +55,7 @@ func TestTheDataCentreOfThePrimaryIsDisplayed(t *testing.T) {
 	p.sees("Now: db2:3306, data center paris")
 }
 
-func TestASwitchoverGroupsTheServersByDataCentre(t *testing.T) {
+func TestASwitchoverGroupsTheServersByDataCenter(t *testing.T) {
 	s := partly()
 	c := s.clusters["orders"]
 	for i, name := range []string{"frankfurt", "paris", "paris", "frankfurt", ""} {
@@ -64,7 +64,7 @@ func TestASwitchoverGroupsTheServersByDataCentre(t *testing.T) {
 	p := open(t, serve(t, s), "/ui/clusters/orders", desktop)
 	p.click("Switch over")
 	p.sees("checks passed")
-	const groups = `[...document.querySelectorAll('dialog .centre')].map(group => group.querySelector('legend').innerText +
+	const groups = `[...document.querySelectorAll('dialog .center')].map(group => group.querySelector('legend').innerText +
 		' = ' + [...group.querySelectorAll('label b')].map(server => server.innerText).join('; '))`
 	want := []string{"Same data center: paris = db3:3306, paris",
 		"Other data center: frankfurt = db1:3306, frankfurt; db4:3306, frankfurt", "Data center not known = db5:3306"}

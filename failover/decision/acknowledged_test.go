@@ -78,7 +78,7 @@ func TestARestartMayHaveLostWhatWasAcknowledged(t *testing.T) {
 			change("a", func(st *topology.State) { st.Recent = gtid.MustParse("0-1-(96..100)") }), ""},
 		{"MySQL executes what is acknowledged", three().onMySQL().change("b", executed("0-1-95")).change("c", executed("0-1-95")).
 			change("a", func(st *topology.State) { st.Recent = gtid.MustParse("0-1-(96..100)") }), "is missing 5 transactions"},
-		{"a relay log was discarded without a restart", three().change("c", func(st *topology.State) { st.Lost = gtid.MustParse("0-1-(101..103)") }), "3 transactions that c:3306 received but later lost"},
+		{"a relay log was discarded without a restart", three().change("c", func(st *topology.State) { st.Lost = gtid.MustParse("0-1-(101..103)") }), "3 transactions that c:3306 received and later lost"},
 		{"another replica has what one has lost", three().change("c", func(st *topology.State) { st.Lost = gtid.MustParse("0-1-(98..99)") }), ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -40,7 +40,7 @@ func TestTranscripts(t *testing.T) {
 		"anti-flap":             primary("a").replica("b").kill("a").last(ended(time.Minute, failover.KindFailover, false)),
 		"old-primary-returns":   primary("b").replica("c").orphan("a"),
 		"old-primary-diverged":  primary("b").replica("c").orphan("a", has("", "0-1-105")),
-		"data-centre-lost":      primary("a").replica("b").replica("c").kill("a", "b", "c"),
+		"data-center-lost":      primary("a").replica("b").replica("c").kill("a", "b", "c"),
 	}
 	for name, b := range cases {
 		t.Run(name, func(t *testing.T) {

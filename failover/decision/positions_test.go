@@ -309,7 +309,7 @@ func TestATargetWithoutASourceDoesNotBlockTheRecovery(t *testing.T) {
 	behind.kill("b")
 	behind.perform(plan.Remaining(&behind.c)[0]) // stops the IO thread of c
 	first := plan.Remaining(&behind.c)[0][0]
-	if !first.OnlyWaits || !strings.Contains(first.Reason, "transactions received by b:3306") {
+	if !first.OnlyWaits || !strings.Contains(first.Reason, "transactions that b:3306 received") {
 		t.Errorf("it goes on without what the dead target had: %s: %s", first, first.Reason)
 	}
 
@@ -327,7 +327,7 @@ func TestATargetWithoutASourceDoesNotBlockTheRecovery(t *testing.T) {
 // An instance that must not be promoted has received more transactions. Without GTID it cannot be a
 // donor.
 func TestTransactionsOfAnUnfitInstanceWithoutGTIDAreLost(t *testing.T) {
-	const words = "transactions received by c:3306 (last seen 0 ms ago) that b:3306 will not have: " +
+	const words = "b:3306 will be missing transactions that c:3306 received (last seen 0 ms ago): " +
 		"positions binlog.000007:90 to binlog.000007:100 in the binary log of a:3306"
 	cluster := func() *build {
 		return primary("a").replica("b", stands(90, 90)).replica("c").replica("d", stands(90, 90)).

@@ -123,7 +123,7 @@ func TestRepairsOfReplication(t *testing.T) {
 }
 
 func TestRepairsOfTheWriter(t *testing.T) {
-	open := func(r *policy.Repair) { r.ReadOnlyPrimary = policy.ReadOnlyOpen }
+	open := func(r *policy.Repair) { r.ReadOnlyPrimary = policy.ReadOnlyAlways }
 	after := func(r *policy.Repair) { r.ReadOnlyPrimary = policy.ReadOnlyRestarted }
 	apart := func(r *policy.Repair) { r.Ring = policy.RingBreak }
 	own := func(newest string) *build {
@@ -201,7 +201,7 @@ func TestRepairsOfTheWriter(t *testing.T) {
 			if got := failover.Stage(repair.Repairs(&tt.b.c)).String(); got != tt.want {
 				t.Errorf("repairs are %q, want %q", got, tt.want)
 			}
-			if tt.b.c.Policy.Repair.ReadOnlyPrimary == policy.ReadOnlyLeave || tt.b.inst("a").State.Writable() {
+			if tt.b.c.Policy.Repair.ReadOnlyPrimary == policy.ReadOnlyNever || tt.b.inst("a").State.Writable() {
 				return
 			}
 			sentence := diagnosis.ReadOnlyPrimary(facts.FactsOf(&tt.b.c))
@@ -263,7 +263,7 @@ func TestRepairsByPolicy(t *testing.T) {
 
 // A primary that becomes writable again must wait for acknowledgements as before.
 func TestAPrimaryBecomesWritableWithItsSemiSync(t *testing.T) {
-	open := func(r *policy.Repair) { r.ReadOnlyPrimary = policy.ReadOnlyOpen }
+	open := func(r *policy.Repair) { r.ReadOnlyPrimary = policy.ReadOnlyAlways }
 	if steps := repair.Repairs(&primary("a", readOnly()).replica("b").repair(open).c); len(steps) != 1 ||
 		steps[0].SemiSync != nil {
 		t.Errorf("async: %+v", steps)
@@ -276,7 +276,7 @@ func TestAPrimaryBecomesWritableWithItsSemiSync(t *testing.T) {
 
 // With durability: async, the step says which transactions may be lost after a restart.
 func TestTheRepairOfAReadOnlyPrimaryReportsPossibleLoss(t *testing.T) {
-	open := func(r *policy.Repair) { r.ReadOnlyPrimary = policy.ReadOnlyOpen }
+	open := func(r *policy.Repair) { r.ReadOnlyPrimary = policy.ReadOnlyAlways }
 	for _, tt := range []struct {
 		name string
 		b    *build

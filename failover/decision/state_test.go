@@ -12,7 +12,7 @@ func TestEachClusterHasOneState(t *testing.T) {
 	three := func() *build { return primary("a").replica("b").replica("c") }
 	readOnly := with(func(st *topology.State) { st.ReadOnly = true })
 	manual := func(p *policy.Policy) { p.Failover = policy.Manual }
-	leave := func(p *policy.Policy) { p.Repair.ReadOnlyPrimary = policy.ReadOnlyLeave }
+	leave := func(p *policy.Policy) { p.Repair.ReadOnlyPrimary = policy.ReadOnlyNever }
 	unadopted := three()
 	unadopted.c.Snapshot.Route = topology.Route{Cluster: "main"}
 	closed := three()

@@ -163,7 +163,7 @@ var routingProblems = []Problem{
 				return fmt.Sprintf("the sidecar on %s has not reported to the current leader", p.Node)
 			case p.LeaseExpired:
 				return fmt.Sprintf("the sidecar on %s is not reporting (last report %s). Its lease has expired, so its proxy is "+
-					"not routing writes (proxy epoch %d, current epoch %d)", p.Node, f.Ago(p.Seen), p.Epoch, want)
+					"not routing writes. The proxy last applied routing epoch %d, and the current epoch is %d", p.Node, f.Ago(p.Seen), p.Epoch, want)
 			}
 			return fmt.Sprintf("the proxy on %s is at epoch %d, but the current epoch is %d; its sidecar last reported %s%s",
 				p.Node, p.Epoch, want, f.Ago(p.Seen), phrase.Colon(p.Error))
@@ -189,7 +189,7 @@ var routingProblems = []Problem{
 	{
 		Code: "ProxyDrift", Priority: weak, Repaired: true, Title: "Another tool changed ProxySQL on SUBJECT",
 		Meaning: "Another tool changed rows that Remora manages in ProxySQL. Remora restored them.",
-		Remedy:  "Find and stop the tool that changes these keys.",
+		Remedy:  "Find and stop the tool that changes these entries.",
 		match: proxies(func(f *facts.Facts, p topology.Proxy) string {
 			if len(p.Drift) == 0 || f.Case.Observed {
 				return ""

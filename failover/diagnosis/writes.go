@@ -302,7 +302,7 @@ func manualOpening(f *facts.Facts) facts.Instruction {
 	case paused && repair.WhyLeftReadOnly(f) == "":
 		return facts.InstructCommand(f.Case.Paused.Resume(f.Snapshot.Cluster),
 			"SET GLOBAL read_only=0 on %s, or run COMMAND.", f.PrimaryAddr)
-	case rules == policy.ReadOnlyLeave, rules == policy.ReadOnlyRestarted && facts.SetReadOnlyManually(f) != "":
+	case rules == policy.ReadOnlyNever, rules == policy.ReadOnlyRestarted && facts.SetReadOnlyManually(f) != "":
 		return makeWritable(f, "If nobody made the primary read-only on purpose, run")
 	case f.Downtime(f.PrimaryAddr) != nil:
 		return facts.InstructCommand(fmt.Sprintf("remora downtime end %s %s", f.Snapshot.Cluster, f.PrimaryAddr.ShellWord()),

@@ -23,8 +23,9 @@ func DescribeMissingData(f *Facts, a topology.Addr) string {
 	}
 	switch h := heartbeatOf(f, a); {
 	case h != nil && h.Missing > 0:
-		return fmt.Sprintf("%s has skipped transactions: its GTID set is complete, but its data is missing %s", a,
-			phrase.Plural(int(min(h.Missing, 1<<30)), "heartbeat", "heartbeats"))
+		return fmt.Sprintf("%s has skipped transactions. Its GTID set is complete, but it did not apply %s to Remora's "+
+			"heartbeat table", a,
+			phrase.Plural(int(min(h.Missing, 1<<30)), "update", "updates"))
 	case HasIDOfPrimary(f, i):
 		return fmt.Sprintf("%s has the same server_id as primary %s, so it skips the primary's transactions", a,
 			f.PrimaryAddr)

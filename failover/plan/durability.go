@@ -79,7 +79,7 @@ func mayCommit(p *Planner) string {
 	case !s.SourceEnabled || !s.SourceActive:
 		return "semi-sync was off when the old primary was last seen"
 	case !s.Timeout.Endless():
-		return fmt.Sprintf("it waits only %s for an acknowledgement", s.Timeout)
+		return fmt.Sprintf("its semi-sync timeout is %s, after which it commits without an acknowledgement", s.Timeout)
 	case !s.WaitsWithoutReplicas:
 		return "it does not wait for acknowledgements when too few replicas are connected"
 	case p.Policy.SemiSync.Manage && p.Policy.SemiSync.Blocked == policy.BlockedDegrade:
@@ -133,7 +133,7 @@ func proxiesToAwait(p *Planner) (nodes []string, why string) {
 	if len(missing) == 0 {
 		return nil, ""
 	}
-	words := fmt.Sprintf("%s must stop receiving writes from the proxies on %s", p.In.From, phrase.List(missing))
+	words := fmt.Sprintf("the proxies on %s must first stop sending writes to %s", phrase.List(missing), p.In.From)
 	switch {
 	case p.Policy.Durability != policy.SemiSync || !p.takeOver:
 		return missing, words
@@ -141,7 +141,7 @@ func proxiesToAwait(p *Planner) (nodes []string, why string) {
 		return missing, words + "; on_lease_loss is set to hold, so Remora waits for each proxy"
 	}
 	if why := mayCommit(p); why != "" {
-		return missing, fmt.Sprintf("%s, because the old primary could still commit writes: %s", words, why)
+		return missing, fmt.Sprintf("%s. That server could still commit writes: %s", words, why)
 	}
 	if !isEarly(p) {
 		return nil, ""
@@ -151,5 +151,5 @@ func proxiesToAwait(p *Planner) (nodes []string, why string) {
 			nodes = append(nodes, x.Node)
 		}
 	}
-	return nodes, fmt.Sprintf("%s must stop receiving writes from the proxies on %s", p.In.From, phrase.List(nodes))
+	return nodes, fmt.Sprintf("the proxies on %s must first stop sending writes to %s", phrase.List(nodes), p.In.From)
 }

@@ -64,7 +64,7 @@ func silentSidecars(p *Planner) []string {
 func pauseWrites(p *Planner) {
 	if missing := p.missing(); len(missing) > 0 {
 		p.add(failover.Step{Act: failover.CloseProxies, Mode: topology.Paused,
-			Reason: fmt.Sprintf("%s must stop receiving writes from the proxies on %s", p.In.From, phrase.List(missing))})
+			Reason: fmt.Sprintf("the proxies on %s must first stop sending writes to %s", phrase.List(missing), p.In.From)})
 	}
 }
 

@@ -39,16 +39,16 @@ const (
 	StoppedLeave StoppedRepair = "leave"
 )
 
-// ReadOnlyPrimary is "open", "restarted" or "leave".
+// ReadOnlyPrimary is "always", "restarted" or "never".
 type ReadOnlyPrimary string
 
 // When to make a read-only primary writable.
 const (
-	ReadOnlyOpen ReadOnlyPrimary = "open" // always
+	ReadOnlyAlways ReadOnlyPrimary = "always"
 	// ReadOnlyRestarted does it only if the server has restarted since it became the primary. Then
 	// its option file has set it read-only, and not an operator.
 	ReadOnlyRestarted ReadOnlyPrimary = "restarted"
-	ReadOnlyLeave     ReadOnlyPrimary = "leave" // never
+	ReadOnlyNever     ReadOnlyPrimary = "never"
 )
 
 // RingRepair is "break" or "leave".
@@ -62,7 +62,7 @@ const (
 
 func (r *Repair) validate(bad func(key string, value any, allowed string)) {
 	oneOf(bad, "repair.stopped", r.Stopped, StoppedStart, StoppedLeave)
-	oneOf(bad, "repair.read_only_primary", r.ReadOnlyPrimary, ReadOnlyOpen, ReadOnlyRestarted, ReadOnlyLeave)
+	oneOf(bad, "repair.read_only_primary", r.ReadOnlyPrimary, ReadOnlyAlways, ReadOnlyRestarted, ReadOnlyNever)
 	oneOf(bad, "repair.ring", r.Ring, RingBreak, RingLeave)
 	if r.Grace < 0 {
 		bad("repair.grace", r.Grace, "at least 0s")

@@ -49,7 +49,7 @@ type Candidate struct {
 	lagKnown bool
 	backlog  uint64 // transactions that have arrived and are not applied yet
 	direct   bool   // replicates directly from the primary
-	resort   int    // 1: is in another data centre, 2: in another region, as the last resort
+	resort   int    // 1: is in another data center, 2: in another region, as the last resort
 	Refusals []failover.Refusal
 	comparison
 }

@@ -169,8 +169,8 @@ func (ch *Choice) wouldLose() {
 			continue
 		}
 		if gone := ch.final().Missing(writtenByPrimary(ch.Facts, x.St.Lost)); !gone.Empty() {
-			ch.lost = append(ch.lost, fmt.Sprintf("%s that %s received but later lost, and that %s will not have: %s",
-				gone.Amount(), x.Addr(), ch.Best.Addr(), gone))
+			ch.lost = append(ch.lost, fmt.Sprintf("%s will be missing %s that %s received and later lost: %s",
+				ch.Best.Addr(), gone.Amount(), x.Addr(), gone))
 			ch.Missing, ch.Unread = ch.Missing.Union(gone.Set), ch.PrimaryAddr
 		}
 		if x == ch.Best {
@@ -181,8 +181,8 @@ func (ch *Choice) wouldLose() {
 			rest = ch.final().Missing(writtenByPrimary(ch.Facts, x.St.Received()))
 		}
 		if !rest.Empty() {
-			ch.lost = append(ch.lost, fmt.Sprintf("%s received by %s (last seen %s) that %s will not have: %s",
-				rest.Amount(), x.Addr(), ch.Ago(x.Inst.ReadAt), ch.Best.Addr(), rest))
+			ch.lost = append(ch.lost, fmt.Sprintf("%s will be missing %s that %s received (last seen %s): %s",
+				ch.Best.Addr(), rest.Amount(), x.Addr(), ch.Ago(x.Inst.ReadAt), rest))
 			ch.Missing = ch.Missing.Union(rest.Set)
 			if !x.Inst.Fresh() {
 				ch.Unread = x.Addr()

@@ -78,8 +78,8 @@ func replicasLeftOut(f *facts.Facts, in *failover.Intent) []string {
 		held := src.ReceivedPosition()
 		switch {
 		case held.Compare(an.Source) == gtid.Ahead:
-			list = append(list, fmt.Sprintf("transactions received by %s (last seen %s) that %s does not have: positions %s "+
-				"to %s in the binary log of %s", i.Addr, f.Ago(i.ReadAt), an.Target, an.Source, held, in.From))
+			list = append(list, fmt.Sprintf("%s is missing transactions that %s received (last seen %s): positions %s "+
+				"to %s in the binary log of %s", an.Target, i.Addr, f.Ago(i.ReadAt), an.Source, held, in.From))
 		case src.AppliedTo != an.Source:
 			list = append(list, fmt.Sprintf("%s cannot follow %s: %s", i.Addr, an.Target,
 				facts.DescribeMissedAnchor(src.AppliedTo, in)))

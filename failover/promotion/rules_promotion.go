@@ -199,7 +199,7 @@ var PromotionRules = []promotionRule{
 			Meaning: "The policy does not allow promoting a server in another data center.",
 			Remedy:  "set data_center.cross to last_resort or allow",
 		},
-		Check: "data center", find: inOtherDataCentre,
+		Check: "data center", find: inOtherDataCenter,
 	},
 	{
 		Rule: Rule{

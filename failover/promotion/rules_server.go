@@ -73,7 +73,7 @@ func DescribeBinlogFilters(f *facts.Facts, i *topology.Instance) string {
 		i.Addr, own)
 }
 
-func inOtherDataCentre(s *selection, x *Candidate) string {
+func inOtherDataCenter(s *selection, x *Candidate) string {
 	from := s.Policy.Server(s.PrimaryAddr).DataCenter
 	return phrase.When(Crosses(from, x.rule.DataCenter) && s.Policy.DataCenter.Cross == policy.Forbid,
 		"%s is in data center %s, but primary %s is in %s", x.Addr(), x.rule.DataCenter, s.PrimaryAddr, from)

@@ -31,7 +31,8 @@ func refuseLastCopy(f *facts.Facts, i *topology.Instance, r failover.RejoinReque
 	case facts.HasLostTransactions(f, i) || x != nil && x.Reason == failover.HistoryShortened:
 		why = "the primary's GTID history was reset"
 	case i.State.MayLoseCommits && facts.WasPrimary(f, i) && src != nil && src.SQLErrno != 0:
-		why = "it ran as the primary without syncing its binary log, and its data does not match its GTID position"
+		why = "it was the primary and did not flush every commit to disk (see sync_binlog). Its data no longer matches its " +
+			"GTID position"
 	default:
 		return nil
 	}

@@ -182,8 +182,8 @@ func WhyNotOpen(f *facts.Facts) string {
 func WhyLeftReadOnly(f *facts.Facts) string {
 	hand := facts.SetReadOnlyManually(f)
 	switch rules := f.Policy.Repair.ReadOnlyPrimary; {
-	case rules == policy.ReadOnlyLeave:
-		return "repair.read_only_primary is set to leave in the policy"
+	case rules == policy.ReadOnlyNever:
+		return "repair.read_only_primary is set to never in the policy"
 	case rules == policy.ReadOnlyRestarted && hand != "":
 		return hand
 	case f.Snapshot.Route.Mode != topology.Open:

@@ -65,7 +65,7 @@ func refusalEntries() (list []entry) {
 func (a *app) catalogueTopics() []*cobra.Command {
 	return []*cobra.Command{
 		a.catalogueTopic("findings", "What each finding means, and what to do", findingEntries),
-		a.catalogueTopic("checks", "What each remora doctor check looks for, and what to do", checkEntries),
+		a.catalogueTopic("checks", "The checks that remora doctor runs, and what to do", checkEntries),
 		a.catalogueTopic("refusals", "Why Remora refuses a request, and what to do", refusalEntries),
 	}
 }
@@ -135,7 +135,7 @@ func (e *entry) remora() string {
 	case e.Fixable:
 		return "(remora doctor --fix)"
 	case e.Forced:
-		return "(--force overrides it)"
+		return "(a forced switchover or failover overrides it)"
 	}
 	return ""
 }

@@ -54,7 +54,7 @@ func TestExitCodes(t *testing.T) {
 		"help topic":                 {args: "help exit-codes", code: exitOK, text: "rolled back"},
 		"help on findings":           {args: "help findings", code: exitOK, text: "Priority 1: clients cannot write"},
 		"help on checks as JSON":     {args: "help checks --json", code: exitOK, text: `"code": "server_unreadable"`},
-		"help on refusals":           {args: "help refusals", code: exitOK, text: "--force overrides it"},
+		"help on refusals":           {args: "help refusals", code: exitOK, text: "a forced switchover or failover overrides it"},
 		"explain a finding":          {args: "explain deadmaster", code: exitOK, text: "Remora starts a failover"},
 		"explain an unknown finding": {args: "explain DeadParrot", code: exitError, text: "help findings"},
 		"version":                    {args: "version", code: exitOK, text: "remora devel"},

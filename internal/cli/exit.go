@@ -26,7 +26,7 @@ const exitHelp = `All commands use these exit codes:
        status        some clients cannot write, this is unknown, or a recovery is needed
        doctor        there are errors or warnings
        kv            a store is out of date or not responding
-       config check  a login failed
+       config check  a server rejected the login
   3  The request was refused, not confirmed, or stopped by a hook. Nothing was changed.
      The output shows the reason and what to do.
   4  The switchover or failover was rolled back. The primary has not changed.

@@ -13,21 +13,21 @@ import (
 
 func (a *app) kvCommand() *cobra.Command {
 	show := &cobra.Command{
-		Use: "show [CLUSTER]", Short: "Compare the routes in Consul with the current routes",
-		Long: `Reads the routes for one or all clusters from each configured Consul cluster, and lists the
+		Use: "show [CLUSTER]", Short: "Check whether the addresses in Consul are up to date",
+		Long: `Reads the addresses for one or all clusters from each configured Consul cluster, and lists the
 keys that are out of date. The exit code is 2 if a key differs or Consul is not responding.`,
 		Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error { return a.kv(ctx, f, args, false) }),
 	}
 	submit := &cobra.Command{
-		Use: "submit [CLUSTER]", Short: "Write the current routes to Consul",
-		Long: `Writes the routes for one or all clusters to each configured Consul cluster. The leader normally
+		Use: "submit [CLUSTER]", Short: "Write the current addresses to Consul",
+		Long: `Writes the addresses for one or all clusters to each configured Consul cluster. The leader normally
 does this automatically, so you need this command only after repairing Consul. The command
-never replaces a newer route with an older one.`,
+never overwrites newer data.`,
 		Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error { return a.kv(ctx, f, args, true) }),
 	}
-	return group("kv", "Show or rewrite the routes in Consul", show, show, submit)
+	return group("kv", "Show or update the server addresses that Remora publishes in Consul", show, show, submit)
 }
 
 // kv shows the routes in all stores. If submit is true, the leader first writes them again.

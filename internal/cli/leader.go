@@ -15,9 +15,9 @@ func (a *app) leaderCommand() *cobra.Command {
 		Long: `Transfers leadership to NODE, or to the most suitable sidecar if you omit NODE. Use it before
 maintenance on the leader's host. Clients are not affected.
 
-Remora refuses the transfer during a recovery. It also refuses a target that is not reporting,
-has a hung disk, or cannot reach an instance that other sidecars can reach. A leader with one
-of these problems transfers leadership automatically.`, Args: takes("[NODE]"),
+Remora refuses the transfer during a recovery. It also refuses if NODE is not reporting, if
+its disk is not responding, or if it cannot reach an instance that other sidecars can reach.
+A leader with one of these problems transfers leadership automatically.`, Args: takes("[NODE]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			q := api.LeaderRequest{By: a.user()}
 			if len(args) > 0 {

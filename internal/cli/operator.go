@@ -215,24 +215,24 @@ func (a *app) nodeCommand() *cobra.Command {
 or power off its host.
 If ProxySQL is still running, clients can write to two primaries.
 
-A failover waits until Remora knows that each ProxySQL is fenced. Remora cannot know this if
-the last report of a sidecar said that its ProxySQL was not responding.
-This command lets the failover continue. The confirmation is
-valid until the sidecar reports again or the leader changes.`,
+Use this command when a failover is waiting for NODE. This happens if the sidecar on NODE
+reported that ProxySQL was not responding, and then stopped reporting.
+The confirmation is valid until the sidecar reports again or the leader changes.`,
 			"marking %s as fenced", "%s is marked as fenced until its sidecar reports again", (*api.Client).ConfirmFenced),
 		one("forget", "Remove a sidecar that is no longer configured",
 			`Removes a sidecar that is no longer configured. First stop ProxySQL on that node, and remove
 the node from the configuration of all sidecars.
 
-Until the node's last lease expires, failovers still wait for the node.`,
+A failover still waits for this node until its lease (its permission to route writes) expires.`,
 			"removing node %s", "Removed node %s", (*api.Client).ForgetNode))
 }
 
 func (a *app) forgetCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "forget CLUSTER HOST:PORT", Short: "Remove an instance that no longer exists",
-		Long: `Removes an instance from a cluster. If the instance is still replicating, Remora discovers it
-again. To exclude it permanently, add a rule with ignore: true to policy.servers.`, Args: takes("CLUSTER", "HOST:PORT"),
+		Long: `Removes an instance from Remora's list of instances. The server itself is not changed.
+If it is still replicating, Remora discovers it again.
+To exclude it permanently, add a rule with ignore: true to policy.servers.`, Args: takes("CLUSTER", "HOST:PORT"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			instance, err := topology.ParseAddr(args[1])
 			if err != nil {

@@ -28,11 +28,10 @@ type recoveryOptions struct {
 	wait    time.Duration // for the start and the end of the recovery
 }
 
-func (o *recoveryOptions) flags(c *cobra.Command, timeout string) {
+func (o *recoveryOptions) flags(c *cobra.Command) {
 	f := c.Flags()
 	f.StringVar(&o.to, "to", "", "`HOST:PORT` of the new primary (default: the best candidate)")
 	f.StringVar(&o.reason, "reason", "", "reason, saved in the history")
-	f.DurationVar(&o.timeout, "timeout", 0, timeout)
 	f.DurationVar(&o.wait, "wait", time.Minute, "how long to wait for the result")
 }
 

@@ -20,7 +20,7 @@ func TestWaitIsATimeLimit(t *testing.T) {
 		text string
 	}{
 		"nobody listens":   {wire{}, exitError, "start a sidecar at that address"},
-		"no leader":        {wire{"r1:3030": headless.handler()}, exitUnknown, "no leader is known to r1"},
+		"no leader":        {wire{"r1:3030": headless.handler()}, exitUnknown, "no leader: r1 does not know of any leader"},
 		"all answers lost": {wire{"r1:3030": loseAnswers(1000, leading().handler())}, exitUnknown, "check `remora recoveries` before you try again"},
 		"it never ends":    {wire{"r1:3030": running.handler()}, exitUnknown, "check it with `remora recoveries main-42`"},
 		"unknown recovery": {wire{"r1:3030": leading().handler()}, exitUnknown, "not found"},

@@ -23,8 +23,8 @@ func (a *app) rejoinCommand() *cobra.Command {
 does not have, choose one of these options:
 
 --discard reverts the transactions using the row images in the instance's binary log, and then
-deletes its binary logs. Remora cannot revert DDL, changes logged in statement format, partial
-row images, changes to tables with triggers, or rows that were changed again later.
+deletes its binary logs. Remora cannot revert DDL, or changes that were logged without full
+row images. It also cannot revert a change if the table has triggers or the row was changed again.
 
 --clone replaces all data on the instance with a copy from another instance. It uses
 clone.command from the policy, or MySQL's CLONE.
@@ -32,7 +32,8 @@ clone.command from the policy, or MySQL's CLONE.
 In both cases, Remora first saves the transactions as SQL (see remora rescued list). With
 --allow-data-loss, it continues even if they cannot be saved.
 
-Use --restored if Remora reports missing data but you have restored or verified the data yourself.
+If Remora reports that the instance is missing data, restore the data or verify that it is
+complete. Then use --restored to clear the finding.
 
 Before it changes data, the command shows the steps and asks for confirmation. In scripts, add --yes.
 For the exit codes, see remora help exit-codes.`, Example: "  remora rejoin main db1:3306 --discard --dry-run",

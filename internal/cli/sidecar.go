@@ -59,9 +59,10 @@ func (a *app) configCommand() *cobra.Command {
 	check := &cobra.Command{
 		Use: "check [FILE]", Short: "Check a configuration file and show a summary",
 		Long: `Checks the keys, values and secrets in a configuration file, and reports every error with its
-line number and key. It then tests the login on each instance.
+line number and key. It then checks that Remora can log in to each instance.
 
-The exit code is 2 if a login fails, or would fail after the instance restarts.`, Args: takes("[FILE]"),
+The exit code is 2 if an instance rejects the login, or accepts it only because it has cached
+the password. An unreachable instance is reported, but does not change the exit code.`, Args: takes("[FILE]"),
 		RunE: func(c *cobra.Command, args []string) error {
 			cfg, err := a.sidecarConfig(args)
 			if err != nil {

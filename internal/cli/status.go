@@ -110,7 +110,7 @@ func (a *app) topologyCommand() *cobra.Command {
 func (a *app) snapshotCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "snapshot [CLUSTER]", Short: "Print the cluster state that Remora uses for its decisions, as JSON",
-		Long: `Prints everything that Remora knows about a cluster when it makes a decision, as JSON. Attach
+		Long: `Prints the cluster state as JSON. Remora bases its decisions on this state. Attach
 the output to bug reports: remora analyze can reproduce the decision from it on any host.
 The output contains no passwords.`, Example: "  remora snapshot main | remora analyze -", Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {

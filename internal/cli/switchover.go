@@ -52,8 +52,9 @@ For the exit codes, see remora help exit-codes.`, Example: `  remora switchover 
 			return a.recover(ctx, f, args[0], r, o.wait)
 		}),
 	}
-	o.flags(c, "roll back the switchover if writes are paused for longer than this (default: switchover.timeout in the "+
-		"policy)")
+	o.flags(c)
+	c.Flags().DurationVar(&o.timeout, "timeout", 0,
+		"roll back the switchover if writes are paused for longer than this (default: switchover.timeout in the policy)")
 	c.Flags().DurationVar(&transactions, "wait-for-transactions", 0,
 		"before pausing writes, wait up to `TIME` for long transactions to finish (those open for 1 second or more)")
 	c.Flags().BoolVar(&force, "force", false,
@@ -75,8 +76,8 @@ primary is healthy, use remora switchover instead, which does not lose transacti
 The command first lists the transactions that may be lost, and the safety checks that failed
 and will be ignored. It then asks you to confirm by typing the cluster name. In scripts, add --yes.
 
-With --json alone, the command does a dry run. With --json and --yes, it performs the failover
-and prints the result as JSON.
+With --json but without --yes, the command only does a dry run. With both, it performs the
+failover and prints the result as JSON.
 For the exit codes, see remora help exit-codes.`, Args: takes("CLUSTER"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			cluster := args[0]
@@ -95,7 +96,7 @@ For the exit codes, see remora help exit-codes.`, Args: takes("CLUSTER"),
 			return a.recover(ctx, f, cluster, r, o.wait)
 		}),
 	}
-	o.flags(c, "failover timeout (default: from the policy)")
+	o.flags(c)
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "show all candidates and steps")
 	return c

@@ -46,8 +46,9 @@ stores only its hash. Pass it with --token-file or REMORA_TOKEN. The roles are:
   operate   also start switchovers, failovers, rejoins and downtimes
   admin     also manage tokens and nodes
 
-The first token must have the admin role. Create it on a host that runs a sidecar. On that
-host, you do not need a token if you can read the configuration file.`,
+Create the first token on a host that runs a sidecar. On that host, you do not need a token if
+you can read the configuration file. If the API does not require a login yet, the first token
+must have the admin role.`,
 		Example: `  remora token create oncall --role operate --expires 30d > token
   remora token create grafana --role read --expires 2027-12-31`, DisableFlagsInUseLine: true, Args: takes("NAME"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {

@@ -150,7 +150,7 @@ func viewClusterConfig(p *page, name string, c config.Cluster) {
 	fact(p, "readers", "maximum lag %s; reads on the primary: %s", po.Readers.MaxLag, po.Readers.Writer)
 	fact(p, "hooks", "%s", hookCounts(&po.Hooks))
 	if len(po.Servers) > 0 {
-		t := &table{head: []string{"SERVERS", "PROMOTION", "DATA CENTRE", "REGION", "WEIGHT", "IGNORED"}}
+		t := &table{head: []string{"SERVERS", "PROMOTION", "DATA CENTER", "REGION", "WEIGHT", "IGNORED"}}
 		for _, r := range po.Servers {
 			weight, ignored := phrase.When(r.Weight > 0, "%d", r.Weight), phrase.When(r.Ignore, "yes")
 			t.add(r.Match, r.Promotion, r.DataCenter, r.Region, weight, cell{ignored, warn})
@@ -190,5 +190,5 @@ func publicKeys(c *config.MySQL) string {
 	case c.TLS.Mode == "verify":
 		return "sends the password to instances with a valid certificate"
 	}
-	return "never sends the password"
+	return "no full caching_sha2_password login (see mysql.public_keys)"
 }

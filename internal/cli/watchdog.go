@@ -21,7 +21,8 @@ func (c clientConfig) completeWatchdog(cfg *proxy.WatchdogConfig, given func(opt
 	if !given("user") && c.ProxySQL.User != "" {
 		cfg.User = c.ProxySQL.User
 	}
-	if !given("password-file") {
+	// The systemd units name a password file, which a configuration may not use.
+	if _, err := cfg.Password.Read(); err != nil || !given("password-file") {
 		cfg.Password = c.ProxySQL.Password
 	}
 	if !given("lease-file") {
@@ -39,9 +40,9 @@ func (a *app) watchdogCommand() *cobra.Command {
 	var cfg proxy.WatchdogConfig
 	c := &cobra.Command{
 		Use: "watchdog --lease-file FILE --password-file FILE", Short: "Fence ProxySQL if its sidecar is not running",
-		Long: `Monitors the sidecar's lease file (lease.file in its configuration). If the lease has been
-expired for longer than --grace, the watchdog fences the writer hostgroups in ProxySQL. It never
-restores them; the sidecar does that when it has a valid lease again.
+		Long: `Monitors the sidecar's lease file (lease.file in its configuration). The lease is the
+sidecar's permission to route writes. If it expired more than --grace ago, the watchdog blocks
+writes through ProxySQL (fencing). Only the sidecar allows writes again, once it has a valid lease.
 
 With --config, options that are not on the command line come from the sidecar's configuration.
 The watchdog also uses the configured proxysql.fencing methods if ProxySQL is not responding.

@@ -29,6 +29,15 @@ clusters:
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Chdir(t.TempDir())
+	if err := os.WriteFile("password", []byte("hidden"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	missing := proxy.WatchdogConfig{Password: config.Secret{File: "missing"}}
+	read.completeWatchdog(&missing, func(string) bool { return true })
+	if missing.Password.File != "/etc/remora/admin" {
+		t.Errorf("the password comes from %s, which does not exist", missing.Password.File)
+	}
 	for given, want := range map[string]string{
 		"":                         "10.0.0.11:7032 remora /etc/remora/admin /run/other/lease [10 30]",
 		"admin user":               "127.0.0.1:6032 admin /etc/remora/admin /run/other/lease [10 30]",

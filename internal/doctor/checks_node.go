@@ -101,15 +101,15 @@ var nodeChecks = []Check{
 						"%s is a member of the Raft cluster, but it is not in the configuration", m.Name)
 				}
 			}
-			if n.Name == f.Node && len(f.Members)%2 == 0 {
+			if n.Name == f.Node && len(f.Nodes)%2 == 0 {
 				add(diagnostics.Hint, "Add a witness, or remove a sidecar.",
-					"having %d sidecars gives no more fault tolerance than having %d", len(f.Members), len(f.Members)-1)
+					"having %d sidecars gives no more fault tolerance than having %d", len(f.Nodes), len(f.Nodes)-1)
 			}
 		}),
 	},
 	{
 		Name: "raft_peers", Meaning: "A sidecar cannot connect to another one.",
-		Why:    "Sidecars that cannot connect to each other may lose their majority.",
+		Why:    "If sidecars cannot connect to each other, they can lose quorum. Without quorum, Remora cannot fail over.",
 		Remedy: "Check that the other sidecar is running, and check the firewalls.",
 		look: nodes(func(_ *Facts, n *Node, add adder) {
 			for _, p := range n.Peers {

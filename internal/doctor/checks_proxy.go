@@ -290,12 +290,11 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
-		Name: "proxy_users",
-		Meaning: "A ProxySQL user's default hostgroup is a reader hostgroup or is empty, or the user has " +
-			"transaction_persistent = 0.",
-		Why:    "An application's writes must reach the primary, and a transaction must stay on one server.",
-		Remedy: "Correct the user's default_hostgroup and transaction_persistent.",
-		look:   proxies(proxyUsers),
+		Name:    "proxy_users",
+		Meaning: "A ProxySQL user has transaction_persistent = 0, or its default_hostgroup is not a writer hostgroup with servers.",
+		Why:     "An application's writes must reach the primary, and a transaction must stay on one server.",
+		Remedy:  "Correct the user's default_hostgroup and transaction_persistent.",
+		look:    proxies(proxyUsers),
 	},
 	{
 		Name: "proxy_admin", Meaning: "Other hosts can reach ProxySQL's admin interface.",

@@ -261,10 +261,10 @@ func readOnlyAtBoot(c *Cluster, s *Server, add adder) {
 		case off(value):
 			add(diagnostics.Error, "", "it is writable at startup, because %s = OFF is persisted", name).
 				onServer(s.Addr, diagnostics.Setting{Method: diagnostics.Reset, Name: name})
-		case c.primary(s) && c.Policy.Repair.ReadOnlyPrimary == policy.ReadOnlyLeave:
+		case c.primary(s) && c.Policy.Repair.ReadOnlyPrimary == policy.ReadOnlyNever:
 			add(diagnostics.Warning, "Alternatively, set repair.read_only_primary: restarted in the policy.",
 				"the primary will stay read-only after a restart, because %s = ON is persisted and the policy has "+
-					"repair.read_only_primary: leave",
+					"repair.read_only_primary: never",
 				name).run(diagnostics.SetVariables, diagnostics.OnServer, reset)
 		case c.primary(s):
 			add(diagnostics.Hint, "Set "+name+" = ON in the option file before you run this statement.",

@@ -51,7 +51,7 @@ var sicknesses = []sick{
 	{"read_only_at_boot", diagnostics.Warning, "b:3306", "is writable at startup, because read_only is OFF (origin of the value: compile-time)", "", main(1, func(s *Server) { s.Variables["read_only"], s.Origins["read_only"] = "OFF", "COMPILE-TIME" })},
 	{"read_only_at_boot", diagnostics.Error, "x:3306", "because read_only = OFF is persisted", "RESET PERSIST IF EXISTS read_only", shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "OFF"} })},
 	{"read_only_at_boot", diagnostics.Hint, "x:3306", "is persisted; set it in the option file instead", "", shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "ON"} })},
-	{"read_only_at_boot", diagnostics.Warning, "x:3306", "repair.read_only_primary: leave", "", all(withPolicy(func(p *policy.Policy) { p.Repair.ReadOnlyPrimary = policy.ReadOnlyLeave }),
+	{"read_only_at_boot", diagnostics.Warning, "x:3306", "repair.read_only_primary: never", "", all(withPolicy(func(p *policy.Policy) { p.Repair.ReadOnlyPrimary = policy.ReadOnlyNever }),
 		shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "ON"} }))},
 	{"super_read_only", diagnostics.Warning, "y:3306", "but super_read_only is OFF", "SET GLOBAL super_read_only = ON", shop(1, func(s *Server) { s.State.SuperReadOnly = false })},
 	{"server_id", diagnostics.Error, "c:3306", "it has the same server_id as a:3306 (server_id = 1)", "", main(2, func(s *Server) { s.State.ServerID = 1 })},
@@ -187,7 +187,7 @@ var sicknesses = []sick{
 	{"raft_members", diagnostics.Error, "n2", "n3 is configured, but it is not a member of the Raft cluster", "", func(f *Facts) { f.Nodes[1].Raft.Members = f.Nodes[1].Raft.Members[:2] }},
 	{"raft_members", diagnostics.Error, "n2", "has stopped applying the Raft log", "", func(f *Facts) { f.Nodes[1].Raft.Halted = "unknown command" }},
 	{"raft_members", diagnostics.Hint, "n1", "2 sidecars gives no more fault tolerance than having 1", "", func(f *Facts) {
-		f.Members, f.Nodes = f.Members[:2], f.Nodes[:2]
+		f.Nodes = f.Nodes[:2]
 		for i := range f.Nodes {
 			f.Nodes[i].Raft.Members, f.Nodes[i].Peers = f.Nodes[i].Raft.Members[:2], []Peer{{Name: f.Nodes[1-i].Name}}
 		}
@@ -280,7 +280,7 @@ func TestOnlyNecessaryPrivilegesAreRequired(t *testing.T) {
 
 // Without data, a check must give no finding except that the data are missing.
 func TestMissingDataGiveNoOtherFinding(t *testing.T) {
-	f := &Facts{Node: "n1", Leader: "n1", Members: []Member{{Name: "n1"}}, Nodes: []Node{{Name: "n1", Error: "gone"}},
+	f := &Facts{Node: "n1", Leader: "n1", Nodes: []Node{{Name: "n1", Error: "gone"}},
 		Clusters: []Cluster{{Name: "main", Writer: "a:3306", Epoch: 1, Policy: policy.Default(),
 			Servers: []Server{{Addr: "a:3306", Error: "gone"}, {Addr: "b:3306"}}}}}
 	for _, x := range Examine(f).Findings {

@@ -16,16 +16,8 @@ type Facts struct {
 	TakenAt  time.Time // on the clock of Node
 	Node     string    // the sidecar that collected the facts
 	Leader   string    // empty: unknown
-	Members  []Member
-	Nodes    []Node // all configured nodes; one that did not answer has an Error
+	Nodes    []Node    // all configured nodes; one that did not answer has an Error
 	Clusters []Cluster
-}
-
-// Member is a node in the configuration of the sidecar that collected the facts.
-type Member struct {
-	Name    string
-	Raft    string // host:port
-	Witness bool
 }
 
 // Cluster contains the servers of a cluster and the expected settings.

@@ -51,7 +51,7 @@ func Catalogue() (list []Check) {
 // Examine runs all checks. The most severe findings come first. The same facts always give the same
 // report.
 func Examine(f *Facts) diagnostics.Report {
-	r := diagnostics.Report{Node: f.Node, Clusters: []string{}, Sidecars: len(f.Members),
+	r := diagnostics.Report{Node: f.Node, Clusters: []string{}, Sidecars: len(f.Nodes),
 		Findings: []diagnostics.Finding{}, Ready: len(f.Clusters) > 0}
 	for _, c := range f.Clusters {
 		r.Ready = r.Ready && c.Promotable

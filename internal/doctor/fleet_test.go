@@ -17,7 +17,6 @@ const second = topology.Duration(time.Second)
 func well() *Facts {
 	f := &Facts{TakenAt: noon, Node: "n1", Leader: "n1"}
 	for _, name := range []string{"n1", "n2", "n3"} {
-		f.Members = append(f.Members, Member{Name: name, Raft: name + ":3031", Witness: name == "n3"})
 		n := Node{Name: name, Version: "1.0", Disk: &Disk{Median: second / 1000},
 			Settings: map[string]string{"lease": "a", "clusters.main.policy": "b"},
 			Clock:    &Clock{Ahead: second / 10, Uncertainty: second / 100},

@@ -217,7 +217,7 @@ func (d *Conclude) check(c *Cluster) Result {
 		return refuse(RuleCommand, "the outcome is %q; expected succeeded or rolled back", d.Outcome)
 	}
 	if d.To != "" && d.To != primary {
-		return refuse(RuleNotTheWriter, "this outcome makes %s the primary, not %s", primary, d.To)
+		return refuse(RuleNotTheWriter, "with this result, the primary is %s, but the request names %s", primary, d.To)
 	}
 	return Result{}
 }

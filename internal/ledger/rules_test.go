@@ -107,9 +107,9 @@ func TestRefusals(t *testing.T) {
 		"conclude, in progress": {failingOver, &Conclude{Cluster: "main", IntentID: "f", Outcome: failover.InProgress}, RuleCommand,
 			`cannot end the recovery: the outcome is "in progress"; expected succeeded or rolled back`},
 		"conclude, with another primary": {failedOver, &Conclude{Cluster: "main", IntentID: "f", Outcome: failover.Succeeded, To: c}, RuleNotTheWriter,
-			"cannot end the recovery: this outcome makes b:3306 the primary, not c:3306"},
+			"cannot end the recovery: with this result, the primary is b:3306, but the request names c:3306"},
 		"roll back, to another primary": {failingOver, &Conclude{Cluster: "main", IntentID: "f", Outcome: failover.RolledBack, To: b}, RuleNotTheWriter,
-			"cannot end the recovery: this outcome makes a:3306 the primary, not b:3306"},
+			"cannot end the recovery: with this result, the primary is a:3306, but the request names b:3306"},
 		"conclude, repeated with another outcome": {rolledBack, &Conclude{Cluster: "main", IntentID: "f", Outcome: failover.Succeeded}, RuleIntentClosed,
 			`cannot end the recovery: recovery "f" is not running in cluster main`},
 

@@ -212,13 +212,12 @@ func (a *actor) undo(ctx context.Context, changes []binlog.Change) (begun bool, 
 		rows, err := a.session.ExecRows(ctx, changes[n].Revert)
 		// The message contains only the table, because the statement contains personal data.
 		shown := sqltext.Statement{SQL: changes[n].Revert, Redacted: "reverting a row in " + changes[n].Table}
-		if err == nil && rows != 1 {
-			err = fmt.Errorf("the statement matched %d rows instead of 1, so the row has changed since the transaction", rows)
+		if err = a.fail(shown, err); err == nil && rows != 1 {
+			err = a.failed("a row in %s has changed since the transaction (%d rows match instead of 1)", changes[n].Table, rows)
 		}
 		if err != nil {
 			_ = a.session.Exec(ctx, "ROLLBACK")
-			return false, fmt.Errorf("the revert failed and nothing was changed (clone the server instead): %w", a.fail(shown,
-				err))
+			return false, fmt.Errorf("%w; nothing was changed; clone the server instead", err)
 		}
 	}
 	return true, a.do(ctx, sqltext.Plain("COMMIT"))

@@ -69,7 +69,7 @@ func TestReceivedTransactionsAreNotDiscarded(t *testing.T) {
 	hasWritten(t, replica, 2)
 	extra := since(t, replica, base)
 	_, err := servers(t, testConfig()).Discard(testContext(t), addr(replica), extra, false)
-	if err == nil || !strings.Contains(err.Error(), "it received "+extra.String()+" through replication") {
+	if err == nil || !strings.Contains(err.Error(), extra.String()+" cannot be reverted, because the server received") {
 		t.Errorf("it says %v", err)
 	}
 	hasWritten(t, replica, 2)

@@ -138,7 +138,7 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 		{check: "appliers", replica: true, says: "OFF with 4 workers",
 			mysql: []string{"STOP REPLICA SQL_THREAD", "SET GLOBAL replica_parallel_workers=4",
 				"SET GLOBAL replica_preserve_commit_order=OFF", "START REPLICA SQL_THREAD"}},
-		{check: "channel_retry", replica: true, says: "only every 1m0s",
+		{check: "channel_retry", replica: true, says: "retry interval is 1m0s",
 			mariadb: []string{"STOP SLAVE", "CHANGE MASTER TO MASTER_CONNECT_RETRY=60", "START SLAVE"},
 			mysql:   []string{"STOP REPLICA", "CHANGE REPLICATION SOURCE TO SOURCE_CONNECT_RETRY=60", "START REPLICA"}},
 		{check: "channel_retry", replica: true, says: "connection attempts to 10",

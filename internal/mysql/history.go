@@ -61,8 +61,8 @@ func (h *history) position(r *dialect.Reading, extra gtid.Set) (gtid.Set, error)
 	}
 	replicates := len(r.Channels) > 0
 	if received := r.SlavePos.Intersect(extra); replicates && !received.Empty() {
-		return gtid.Set{}, fmt.Errorf("it received transactions %s through replication, so they are part of "+
-			"gtid_slave_pos", received)
+		return gtid.Set{}, fmt.Errorf("transactions %s cannot be reverted, because the server received them through "+
+			"replication (see gtid_slave_pos)", received)
 	}
 	if h.many && !replicates {
 		return gtid.Set{}, fmt.Errorf("its binary logs have more than %d GTID domains", domainLimit)

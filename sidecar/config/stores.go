@@ -18,7 +18,7 @@ import (
 
 // Stores configures where Remora publishes routes, and the files that it renders from them.
 type Stores struct {
-	// Consul contains one entry for each Consul cluster, for example one in each data centre. Empty:
+	// Consul contains one entry for each Consul cluster, for example one in each data center. Empty:
 	// Remora publishes nothing.
 	Consul []Consul `yaml:"consul,omitempty"`
 	// Templates are the files that this node renders from the published routes.

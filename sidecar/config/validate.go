@@ -162,7 +162,7 @@ func (c *Config) validateTimes(report reportFunc) {
 		report("lease.file", "%q is not an absolute path", l.File)
 	}
 	if l.TTL < 4*l.Heartbeat {
-		report("lease.ttl", "%s is too short; it must be at least four times the heartbeat interval (%s)", l.TTL, l.Heartbeat)
+		report("lease.ttl", "%s is too short; the minimum is %s (4 times lease.heartbeat)", l.TTL, 4*l.Heartbeat)
 	}
 	if l.TTL <= 2*r.Election {
 		report("lease.ttl", "%s is too short, so the lease could expire during an election; it must be more than twice "+
@@ -369,7 +369,7 @@ func validatePolicy(p policy.Policy, at string, report reportFunc) {
 
 func positive(report reportFunc, path string, have topology.Duration) {
 	if have <= 0 {
-		report(path, "%s is too short; expected more than 0s", have)
+		report(path, "must be greater than 0s, but is %s", have)
 	}
 }
 

@@ -79,7 +79,7 @@ func (s *Sender) beat(ctx context.Context, seq uint64, t *viewDelta) (repeat boo
 	defer cancel()
 	leader, ok := s.Leader()
 	if !ok {
-		return false, fmt.Errorf("heartbeat: %w is known to %s", api.ErrNoLeader, s.Config.Node)
+		return false, fmt.Errorf("heartbeat: %w: %s does not know of any leader", api.ErrNoLeader, s.Config.Node)
 	}
 	asked, now := s.Lease.Ask(), time.Now()
 	h := s.Describe()

@@ -72,11 +72,11 @@ func next[T any](t *testing.T, f server.Feed, after uint64, wait time.Duration) 
 	return data, m
 }
 
-func TestTheRowNamesTheDataCentreOfThePrimary(t *testing.T) {
+func TestTheRowNamesTheDataCenterOfThePrimary(t *testing.T) {
 	c := failover.Case{Snapshot: topology.Snapshot{Cluster: "main", Route: topology.Route{Writer: "a:3306"}}}
 	c.Policy.Servers = []policy.ServerRule{{Match: "a:*", DataCenter: "east"}}
 	if got := Of(&c, &failover.Verdict{}).Row.DataCenter; got != "east" {
-		t.Errorf("the row names data centre %q", got)
+		t.Errorf("the row names data center %q", got)
 	}
 }
 

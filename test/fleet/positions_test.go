@@ -17,7 +17,7 @@ func TestWithoutGTID(t *testing.T) {
 	ctx, f, load := start(t, fleet.Options{
 		Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true, NoGTID: true}},
 		// all happens within the second that servers tell their uptime by
-		Policy: "anti_flap: 0s\nrepair: {stopped: leave, read_only_primary: open}",
+		Policy: "anti_flap: 0s\nrepair: {stopped: leave, read_only_primary: always}",
 	}, forSwitchover(lab.LoadOptions{Writers: 4, Pace: 5 * time.Millisecond}))
 	r, err := f.Switchover(ctx, load, 1, "")
 	must(t, err)

@@ -16,7 +16,7 @@ import (
 // permanent way.
 func TestAFleetMendsItself(t *testing.T) {
 	opts := measured
-	opts.Policy += "\nrepair: {stopped: start, grace: 300ms, read_only_primary: open, ring: break, backoff: 200ms}"
+	opts.Policy += "\nrepair: {stopped: start, grace: 300ms, read_only_primary: always, ring: break, backoff: 200ms}"
 	ctx, f, load := start(t, opts, lab.LoadOptions{Writers: 4, Pace: 10 * time.Millisecond})
 	for _, trouble := range []struct {
 		name string

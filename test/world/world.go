@@ -168,7 +168,7 @@ func (w *World) config(name string) config.Config {
 	p.Detection.Heartbeat = d(w.timing.Beat)
 	p.AntiFlap = 0
 	p.Lag.Wait = d(20 * time.Second)
-	p.Repair.Stopped, p.Repair.Grace, p.Repair.ReadOnlyPrimary = policy.StoppedStart, d(time.Second), policy.ReadOnlyOpen
+	p.Repair.Stopped, p.Repair.Grace, p.Repair.ReadOnlyPrimary = policy.StoppedStart, d(time.Second), policy.ReadOnlyAlways
 	if w.options.SemiSync {
 		p.Durability = policy.SemiSync
 	}

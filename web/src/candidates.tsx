@@ -14,7 +14,7 @@ interface Props {
 
 interface Choice extends Candidate {
   asked: boolean; // the dry run has answered for this server
-  centre: string;
+  center: string;
 }
 
 export function Candidates({ cluster, candidates, chosen, choose }: Props): JSX.Element {
@@ -27,17 +27,17 @@ export function Candidates({ cluster, candidates, chosen, choose }: Props): JSX.
       ...candidates.filter(({ addr }) => !old.some((server) => server.addr === addr)),
     ]);
   }, [candidates]);
-  const centreOf = (server: string | undefined): string =>
+  const centerOf = (server: string | undefined): string =>
     cluster.instances?.find(({ addr }) => addr === server)?.data_center ?? '';
   const others = (cluster.instances ?? []).filter(
     ({ addr }) => addr !== cluster.primary && !known.some((c) => c.addr === addr),
   );
   const list: Choice[] = [
-    ...known.map((candidate) => ({ ...candidate, asked: true, centre: centreOf(candidate.addr) })),
-    ...others.map(({ addr }) => ({ addr, eligible: true, asked: false, centre: centreOf(addr) })),
+    ...known.map((candidate) => ({ ...candidate, asked: true, center: centerOf(candidate.addr) })),
+    ...others.map(({ addr }) => ({ addr, eligible: true, asked: false, center: centerOf(addr) })),
   ];
-  const home = centreOf(cluster.primary);
-  const centres = [...new Set([home, ...list.map(({ centre }) => centre)])];
+  const home = centerOf(cluster.primary);
+  const centers = [...new Set([home, ...list.map(({ center }) => center)])];
   const option = (server: Choice): JSX.Element => (
     <Option key={server.addr} server={server} checked={server.addr === chosen} choose={choose} />
   );
@@ -54,19 +54,19 @@ export function Candidates({ cluster, candidates, chosen, choose }: Props): JSX.
           )}
         </p>
       )}
-      {centres.length === 1
+      {centers.length === 1
         ? list.map(option)
-        : centres.map((centre) => {
-            const members = list.filter((server) => server.centre === centre);
+        : centers.map((center) => {
+            const members = list.filter((server) => server.center === center);
             return (
               members.length > 0 && (
-                <fieldset key={centre} class="centre">
+                <fieldset key={center} class="center">
                   <legend>
-                    {!centre ? (
+                    {!center ? (
                       'Data center not known'
                     ) : (
                       <>
-                        {centre === home ? 'Same data center' : 'Other data center'}: <Name>{centre}</Name>
+                        {center === home ? 'Same data center' : 'Other data center'}: <Name>{center}</Name>
                       </>
                     )}
                   </legend>
@@ -81,7 +81,7 @@ export function Candidates({ cluster, candidates, chosen, choose }: Props): JSX.
 }
 
 function Option({
-  server: { addr, eligible: fit, refusals, rank, asked, centre },
+  server: { addr, eligible: fit, refusals, rank, asked, center },
   checked,
   choose,
 }: {
@@ -98,9 +98,9 @@ function Option({
       <input type="radio" name="to" value={addr} checked={checked} disabled={!fit} onChange={() => choose(addr)} />
       <b>
         <Name>{addr}</Name>
-        {centre && (
+        {center && (
           <small>
-            , <Name>{centre}</Name>
+            , <Name>{center}</Name>
           </small>
         )}
       </b>

@@ -47,7 +47,7 @@ function Content({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element 
   const { paused, observed, name } = cluster;
   const failover = ['no', 'unknown'].includes(cluster.availability?.possible ?? '') && !cluster.recovery;
   const holds = { paused: ', writes wait', fenced: ', writes are stopped' }[cluster.mode ?? ''] ?? '';
-  const centre = cluster.instances?.find(({ addr }) => addr === cluster.primary)?.data_center;
+  const center = cluster.instances?.find(({ addr }) => addr === cluster.primary)?.data_center;
   return (
     <>
       <Section
@@ -59,9 +59,9 @@ function Content({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element 
               {cluster.primary ? (
                 <>
                   Current route: <Name>{cluster.primary}</Name>
-                  {centre && (
+                  {center && (
                     <>
-                      , data center <Name>{centre}</Name>
+                      , data center <Name>{center}</Name>
                     </>
                   )}
                   , epoch {cluster.epoch}

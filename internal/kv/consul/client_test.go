@@ -77,9 +77,9 @@ func TestBadAnswers(t *testing.T) {
 		says  string
 	}{
 		"a web page":                    {say(200, indexed, "<html>"), ErrRefused, "invalid character"},
-		"not Consul":                    {say(404, "", "404 page not found"), ErrRefused, "is not Consul"},
+		"not Consul":                    {say(404, "", "404 page not found"), ErrRefused, "is not a Consul server"},
 		"half an answer":                {say(200, indexed, `[{"Key": "mysql/master/main"`), ErrUnreachable, "unexpected EOF"},
-		"a key of null":                 {say(200, indexed, `[null]`), ErrRefused, "has no index"},
+		"a key of null":                 {say(200, indexed, `[null]`), ErrRefused, "has no ModifyIndex"},
 		"another type":                  {say(200, indexed, `{"Key": 1}`), ErrRefused, "cannot unmarshal"},
 		"too much":                      {say(200, indexed, `["`+strings.Repeat("x", maxAnswer)+`"]`), ErrRefused, "too large"},
 		"no leader":                     {say(500, "", "No cluster leader"), ErrUnreachable, `HTTP 500 "No cluster leader"`},
@@ -89,7 +89,7 @@ func TestBadAnswers(t *testing.T) {
 		"denied":                        {say(403, "", "Permission denied"), ErrDenied, "Permission denied"},
 		"hangs up":                      {hangUp, ErrUnreachable, "EOF"},
 		"sends elsewhere":               {say(302, "Location: http://127.0.0.1:1/", ""), ErrRefused, "HTTP 302"},
-		"txn: null":                     {txn(say(200, "", "null")), ErrRefused, "but got 0 results"},
+		"txn: null":                     {txn(say(200, "", "null")), ErrRefused, "returned 0 results"},
 		"txn: a web page":               {txn(say(200, "", "<html>")), ErrRefused, "invalid character"},
 		"txn: no leader":                {txn(say(500, "", "No cluster leader")), ErrUnreachable, "No cluster leader"},
 		"txn: rolled back":              {txn(say(409, "", `{"Errors":[{"OpIndex":2,"What":"value is too large"}]}`)), ErrRefused, "value is too large"},

@@ -46,7 +46,7 @@ func openPayload(body []byte) (io.ReadCloser, error) {
 		}
 		if field == payloadCompression {
 			if compression, _, ok = lengthEncoded(rest[:size]); !ok {
-				return nil, fmt.Errorf("%w: a compressed transaction has no compression type", sqltext.ErrMalformed)
+				return nil, fmt.Errorf("%w: the compression type of a binary log event cannot be read", sqltext.ErrMalformed)
 			}
 		}
 		body = rest[size:]

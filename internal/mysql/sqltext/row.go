@@ -11,7 +11,7 @@ import (
 )
 
 // ErrMalformed is returned for an answer that does not follow the protocol.
-var ErrMalformed = errors.New("invalid response for a MySQL or MariaDB server")
+var ErrMalformed = errors.New("invalid data from the server")
 
 // Result is one result set.
 type Result []Row
