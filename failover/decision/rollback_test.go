@@ -49,7 +49,7 @@ func TestSwitchoverIsRolledBackBeforeThePointOfNoReturn(t *testing.T) {
 		expectPlan(t, plan.Remaining(&b.c), "roll back a:3306")
 		b.c.Intent.Forced = true // then it counts as fenced, because the operator accepts the risk
 		if first := plan.Remaining(&b.c)[0]; first.String() != "proxies: writer paused" ||
-			!strings.HasSuffix(first[0].Reason, "on s1 and s3") {
+			!strings.Contains(first[0].Reason, "on s1 and s3 must") {
 			t.Errorf("forced, the first stage is %s: %s", first, first[0].Reason)
 		}
 	})
