@@ -33,10 +33,9 @@ const (
 // String says what happened, as part of a sentence.
 func (r IncompleteReason) String() string {
 	return map[IncompleteReason]string{
-		HistoryShortened: "the GTID history was reset",
-		OwnTransactionsSkipped: "the replica lost transactions that have its own server_id, and replication skips such " +
-			"transactions",
-		LogWasClosed:   "an error stopped binary logging",
-		LogWasFiltered: "the binary log excluded some databases",
+		HistoryShortened:       "the GTID history was reset",
+		OwnTransactionsSkipped: "replication skipped lost transactions that have the local server_id",
+		LogWasClosed:           "an error stopped binary logging",
+		LogWasFiltered:         "the binary log excluded some databases",
 	}[r]
 }

@@ -54,7 +54,7 @@ func (p *SemiSyncPlan) Unmet(st *topology.State) string {
 		return strings.Join(words, ", ")
 	}
 	if p.WaitCount > 0 && st.Flavor != "mariadb" && have.WaitCount != p.WaitCount {
-		add("it waits for %d acknowledgements instead of %d", have.WaitCount, p.WaitCount)
+		add("its semi-sync wait count is %d instead of %d", have.WaitCount, p.WaitCount)
 	}
 	if p.Timeout == 0 {
 		return strings.Join(words, ", ")

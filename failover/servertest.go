@@ -67,5 +67,5 @@ type PrivilegedSession struct {
 
 // String returns "a session of USER from HOST".
 func (s PrivilegedSession) String() string {
-	return fmt.Sprintf("a session of %s from %s", s.User, s.Host)
+	return fmt.Sprintf("user %s from host %s", s.User, s.Host)
 }

@@ -107,7 +107,7 @@ func (a *Admin) begin(ctx context.Context) (end func(), err error) {
 	select {
 	case <-a.token:
 	case <-ctx.Done():
-		return nil, fmt.Errorf("proxysql %s: wait for another operation to finish: %w: %w", a.cfg.Addr, ErrUnreachable,
+		return nil, fmt.Errorf("proxysql %s: waiting for the previous operation: %w: %w", a.cfg.Addr, ErrUnreachable,
 			context.Cause(ctx))
 	}
 	if err := a.connect(ctx); err != nil {

@@ -171,7 +171,7 @@ func (a *Admin) resolveConflicts(ctx context.Context, tasks []*task) error {
 		return err
 	}
 	if a.cluster.syncs() {
-		return fmt.Errorf("proxysql %s: disable server synchronization: %w", a.cfg.Addr, ErrNotReadBack)
+		return fmt.Errorf("proxysql %s: disable ProxySQL Cluster sync: %w", a.cfg.Addr, ErrNotReadBack)
 	}
 	return nil
 }

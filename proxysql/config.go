@@ -47,7 +47,7 @@ func (h Hostgroups) Validate() error {
 // The errors of an Admin's methods; test with errors.Is.
 var (
 	// ErrStaleEpoch: ProxySQL already has a newer epoch. Nothing was changed.
-	ErrStaleEpoch = errors.New("the proxy has a newer epoch")
+	ErrStaleEpoch = errors.New("the proxy has newer routing")
 	// ErrConflict: something else would move servers between the hostgroups, and
 	// Hostgroups.RemoveConflicts is not set. Nothing was changed.
 	ErrConflict = errors.New("another tool manages the hostgroups")
@@ -57,5 +57,5 @@ var (
 	// ErrNotReadBack: ProxySQL accepted all statements, but runtime does not show the wanted state.
 	ErrNotReadBack = errors.New("the change did not take effect")
 	// ErrRefused: the admin interface answered a statement with an error.
-	ErrRefused = errors.New("the admin interface refused")
+	ErrRefused = errors.New("ProxySQL returned an error")
 )

@@ -1,6 +1,7 @@
 package proxysql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -176,7 +177,7 @@ func (a *Admin) examineUsers(ctx context.Context, p *doctor.Proxy) error {
 // nothing.
 func (a *Admin) ApplyFix(ctx context.Context, fix diagnostics.Fix) error {
 	if why := fix.Refused(); why != "" || fix.Proxy == "" {
-		return fmt.Errorf("proxysql %s: nothing was changed: %s", a.cfg.Addr, why)
+		return fmt.Errorf("proxysql %s: nothing was changed: %s", a.cfg.Addr, cmp.Or(why, "the fix names no proxy"))
 	}
 	end, err := a.begin(ctx)
 	if err != nil {

@@ -97,7 +97,7 @@ func (a *Admin) fenceOnce(ctx context.Context, tasks []*task) error {
 			t.err = fmt.Errorf("proxysql %s: fence %s: %w: %s in hostgroup %d is %s", a.cfg.Addr, t.cluster, ErrNotReadBack,
 				open.addr(), open.Hostgroup, open.Status)
 		case voided != nil:
-			t.finish(fmt.Errorf("the writer is fenced, but a delayed admin statement could still remove the fence: %w", voided))
+			t.finish(fmt.Errorf("the primary is fenced, but a delayed admin statement could still undo the fence: %w", voided))
 		default:
 			t.finish(nil)
 		}

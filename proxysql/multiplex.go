@@ -77,7 +77,7 @@ func (a *Admin) adjustInserts(ctx context.Context) (eased bool, err error) {
 		return false, nil
 	}
 	const marked = "_mysql_query_rules WHERE comment LIKE '" + easeComment + "%')"
-	rows, err := a.query(ctx, statement{"read the insert delay",
+	rows, err := a.query(ctx, statement{"read auto-increment settings",
 		fmt.Sprintf("SELECT variable_name, m.variable_value, r.variable_value, "+
 			"(SELECT COUNT(*) FROM main.global_variables x JOIN runtime_global_variables y USING (variable_name) "+
 			"WHERE x.variable_value <> y.variable_value AND variable_name LIKE 'mysql-%%'), "+
@@ -136,13 +136,13 @@ func (a *Admin) ease(ctx context.Context, memory map[string]string) error {
 	}
 	statements = append(statements, setVariables(easedTo)...)
 	statements = append(statements, "LOAD MYSQL VARIABLES TO RUNTIME")
-	return a.execAll(ctx, "allow sessions that ran an INSERT to move to another server", append(statements,
+	return a.execAll(ctx, "enable multiplexing after INSERT statements", append(statements,
 		setVariables(memory)...)...)
 }
 
 // restore reverts ease, even if only some of its statements were executed.
 func (a *Admin) restore(ctx context.Context, values map[string]string) error {
-	return a.execAll(ctx, "keep connections after inserts", append(setVariables(values), "LOAD MYSQL VARIABLES TO RUNTIME",
+	return a.execAll(ctx, "restore multiplexing settings", append(setVariables(values), "LOAD MYSQL VARIABLES TO RUNTIME",
 		"DELETE FROM mysql_query_rules WHERE comment LIKE '"+easeComment+"%'", "LOAD MYSQL QUERY RULES TO RUNTIME")...)
 }
 

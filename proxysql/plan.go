@@ -59,7 +59,7 @@ func warnings(s *state, hg Hostgroups) []string {
 	list := slices.Clone(s.pending)
 	for _, r := range s.memory {
 		if r.Hostgroup == hg.Writer && r.Status == online && r.Weight == 0 {
-			list = append(list, fmt.Sprintf("%s in hostgroup %d has weight 0, so the primary receives no statements",
+			list = append(list, fmt.Sprintf("%s in hostgroup %d has weight 0, so the primary receives no queries",
 				r.addr(), r.Hostgroup))
 		}
 	}

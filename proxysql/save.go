@@ -123,12 +123,12 @@ func (a *Admin) disk(of []subject) []statement {
 	if over := takingOver(of); len(over) > 0 {
 		for _, c := range claimTables {
 			if a.tables[c.table] {
-				list = append(list, statement{"release hostgroups on disk",
+				list = append(list, statement{"delete conflicting rows on disk",
 					fmt.Sprintf("DELETE FROM disk.%s WHERE %s", c.table, names(c.hg, groupsOf(over)))})
 			}
 		}
 		if a.cluster.peers > 0 {
-			list = append(list, statement{"save the synchronization setting", fmt.Sprintf(
+			list = append(list, statement{"save the Cluster sync setting", fmt.Sprintf(
 				"INSERT OR REPLACE INTO disk.global_variables (variable_name, variable_value) VALUES ('%s', '0')", syncLimit)})
 		}
 	}

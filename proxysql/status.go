@@ -63,15 +63,15 @@ func (a *Admin) statusOf(t *task) topology.Proxy {
 	if route.Epoch == 0 || s.applied != route.Epoch || s.epoch != route.Epoch {
 		p := a.describe(s, route, hg, nil)
 		if !s.hasTable {
-			p.Error = "ProxySQL has restarted or has never received a route"
+			p.Error = "ProxySQL has restarted, or Remora has never configured it"
 		}
 		return p
 	}
 	p := a.describe(s, route, hg, a.plan(s, route, hg).drift(s, hg))
 	if exposed(s, route, hg) {
 		p.Epoch = 0
-		p.Error = fmt.Sprintf("writer hostgroup %d allows writes, but the route at epoch %d forbids writes (current state "+
-			"of the proxy: %s %s)", hg.Writer, route.Epoch, p.Mode, p.Writer)
+		p.Error = fmt.Sprintf("writer hostgroup %d allows writes, but writes must be blocked at epoch %d (current proxy "+
+			"state: %s %s)", hg.Writer, route.Epoch, p.Mode, p.Writer)
 	}
 	return p
 }

@@ -26,7 +26,7 @@ func newFleet(c *config.Config, log *slog.Logger) (*access.Fleet, error) {
 	}
 	f, err := access.New(s, log.With("part", "access"))
 	if err != nil {
-		return nil, fmt.Errorf("authentication of the sidecars: %w", err)
+		return nil, fmt.Errorf("set up sidecar authentication: %w", err)
 	}
 	return f, nil
 }

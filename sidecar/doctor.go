@@ -47,7 +47,7 @@ func (s *Sidecar) Examine(ctx context.Context, cluster string) (diagnostics.Repo
 	case <-ctx.Done():
 		return diagnostics.Report{}, ctx.Err()
 	case <-time.After(startTime):
-		return diagnostics.Report{}, &api.RefusedError{Message: "other users are running the checks right now; try again"}
+		return diagnostics.Report{}, &api.RefusedError{Message: "too many checks are already running; try again"}
 	}
 	facts, err := s.examiner.facts(ctx, cluster)
 	if err != nil {

@@ -54,7 +54,7 @@ func (f *failsafe) renewWithoutLeader(ctx context.Context) {
 		if left <= 0 || left > ttl/2 {
 			continue
 		}
-		now := "the proxy keeps routing writes, because all nodes confirm that there is no leader"
+		now := "the proxy keeps routing writes, because every node confirms that it is not the leader"
 		if err := f.confirmAll(ctx); err != nil {
 			now = fmt.Sprintf("the proxy will be fenced when the lease expires: %v", err)
 		}
@@ -105,7 +105,7 @@ func (f *failsafe) confirmAll(ctx context.Context) error {
 		return errors.New(strings.ReplaceAll(err.Error(), "\n", "; "))
 	}
 	if !f.lease.Extend(asked, f.cfg.Lease.TTL.D()) {
-		return errors.New("the responses arrived after the lease had expired")
+		return errors.New("the other nodes responded after the lease expired")
 	}
 	return nil
 }

@@ -53,7 +53,7 @@ func (s *Sidecar) ConfirmFenced(ctx context.Context, name string) error {
 	}
 	s.log.Warn("operator marked a proxy as fenced", "node", name)
 	t.Recorder.Add(event.Event{Kind: event.NodeFenced, By: server.CallerOf(ctx),
-		Message: "The proxy on " + name + " is not routing writes, as confirmed by an operator.",
+		Message: "The proxy on " + name + " was marked as fenced by an operator.",
 		Details: map[string]string{"node": name}})
 	t.Evidence.Changed.Notify()
 	return nil

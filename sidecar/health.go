@@ -21,10 +21,10 @@ func (s *Sidecar) unready() error {
 	state := s.ports.Consensus.State()
 	if len(s.cfg.ClustersWithoutLease()) < len(s.cfg.Clusters) {
 		if s.lease.Left() <= 0 {
-			return errors.New("no lease: this node cannot reach the leader")
+			return errors.New("no lease: no leader has renewed it")
 		}
 		if _, current := s.lease.LedgerIsCurrent(state.Index); !current {
-			return errors.New("this node's ledger is behind the leader's")
+			return errors.New("this node's Raft log lags the leader's")
 		}
 	}
 	if s.ports.Proxy == nil {
@@ -35,7 +35,7 @@ func (s *Sidecar) unready() error {
 		want, p := state.Clusters[name].Desired(), proxies[name]
 		late := p.Epoch < want.Epoch && p.Error != "" // without an error it is about to apply the route
 		if want.Epoch > 0 && (p.Epoch == 0 || p.Hung || p.RoutesNothing() || late) {
-			return errors.New("ProxySQL on this node is not responding or has an old route")
+			return errors.New("this node's ProxySQL is not responding or has outdated routing")
 		}
 	}
 	return nil

@@ -181,7 +181,7 @@ func (s *Sidecar) KV(ctx context.Context, cluster string, submit bool) ([]topolo
 			d, ok := p.Document(cluster)
 			if !ok {
 				list[i] = topology.Stored{Store: p.Store.Name,
-					Error: "nothing is published, because the cluster has no route yet or is in observe mode"}
+					Error: "nothing is published: the cluster has no primary yet or is in observe mode"}
 				return
 			}
 			var err error

@@ -26,7 +26,7 @@ func (s *Sidecar) Pause(ctx context.Context, cluster string, r api.PauseRequest)
 	case r.For < 0:
 		return reply, fmt.Errorf("%w: invalid pause duration %s", api.ErrBadInput, r.For)
 	case r.By == "":
-		return reply, fmt.Errorf("%w: a pause requires the `by` field with the name of the user who requests it",
+		return reply, fmt.Errorf("%w: a pause requires the requester's name in the `by` field",
 			api.ErrBadInput)
 	case r.For > 0:
 		p.Until = now.Add(r.For.D())

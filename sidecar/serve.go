@@ -47,7 +47,7 @@ func Serve(ctx context.Context, cfg config.Config, log *slog.Logger, version str
 	}
 	listener, err := net.Listen("tcp", cfg.API.Listen)
 	if err != nil {
-		return fmt.Errorf("listen for the API on %s: %w", cfg.API.Listen, err)
+		return fmt.Errorf("start the API listener on %s: %w", cfg.API.Listen, err)
 	}
 	defer listener.Close()
 	ports := Ports{Clock: lease.SystemClock}

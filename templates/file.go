@@ -47,7 +47,7 @@ func (r *Runner) place(ctx context.Context, contents []byte) error {
 	}
 	r.switchAhead(ctx, Assignments(old), Assignments(contents))
 	if err := os.WriteFile(r.marker(), nil, 0o600); err != nil {
-		return failed(NotWritten, "record the pending reload: %w; the old file was kept", err)
+		return failed(NotWritten, "create the reload marker file: %w; the old file was kept", err)
 	}
 	if err := os.Rename(tmp, dest); err != nil {
 		return failed(NotWritten, "%w; the old file was kept", err)
@@ -100,7 +100,7 @@ func (r *Runner) reloadIfDue(ctx context.Context, contents []byte) error {
 		return err
 	}
 	if err := os.Remove(r.marker()); err != nil {
-		return failed(NotReloaded, "record the completed reload: %w", err)
+		return failed(NotReloaded, "delete the reload marker file: %w", err)
 	}
 	return nil
 }

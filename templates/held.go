@@ -54,8 +54,8 @@ func checkAssignments(file, inPlace []Assignment, committed map[string]Assignmen
 		floor[a.Cluster] = a
 	}
 	if len(file) == 0 && len(inPlace) > 0 {
-		return fmt.Sprintf("Consul has no clusters, but the file has %s for cluster %s; if the clusters were removed on "+
-			"purpose, delete the file", inPlace[0], inPlace[0].Cluster), false
+		return fmt.Sprintf("Consul has no clusters, but the file lists %s for cluster %s; if the removal was intended, "+
+			"delete the file", inPlace[0], inPlace[0].Cluster), false
 	}
 	named := map[string]bool{}
 	for _, a := range file {
@@ -69,15 +69,15 @@ func checkAssignments(file, inPlace []Assignment, committed map[string]Assignmen
 			why = fmt.Sprintf("for cluster %s, Consul has %s, but this node's ledger is still at %s", a.Cluster, a, want)
 		case !ok && a.Epoch < has.Epoch:
 			return fmt.Sprintf(
-				"for cluster %s, Consul has %s, but the file has a newer route (%s). If Consul was reset, delete the file",
+				"for cluster %s, Consul has %s, but the file is newer (%s). If Consul was reset, delete the file",
 				a.Cluster, a, has), false
 		}
 	}
 	for _, a := range inPlace {
 		if want, ok := committed[a.Cluster]; ok && !named[a.Cluster] {
 			return fmt.Sprintf(
-				"cluster %s is missing from Consul or the template, but Remora has committed %s; if the cluster was removed on "+
-					"purpose, delete the generated file",
+				"cluster %s is missing from Consul or the template, but Remora still routes it (%s); if you removed the cluster, "+
+					"delete the generated file",
 				a.Cluster, want), false
 		}
 	}

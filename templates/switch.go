@@ -14,7 +14,7 @@ import (
 const workerPoll = 10 * time.Millisecond
 
 // ErrOlder is returned by Runner.Switch, which already knows a newer assignment.
-var ErrOlder = errors.New("a newer epoch is known")
+var ErrOlder = errors.New("a newer routing change exists")
 
 // Switch sets the committed route of a cluster. From now on no file with another epoch is rendered:
 // older ones are held back, and newer ones until Switch confirms them. If HAProxy's socket is
@@ -108,7 +108,7 @@ func (r *Runner) switchAhead(ctx context.Context, old, now []Assignment) {
 // one, and would continue with the older file.
 func (r *Runner) newWorkers(ctx context.Context, before string) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, r.cfg.ReloadTimeout,
-		fmt.Errorf("no new worker within %v", r.cfg.ReloadTimeout))
+		fmt.Errorf("no new HAProxy worker within %v", r.cfg.ReloadTimeout))
 	defer cancel()
 	for {
 		now, err := r.workers(ctx)

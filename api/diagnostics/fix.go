@@ -132,7 +132,7 @@ func (f Fix) Refused() string {
 		case !known:
 			return s.Name + " must be set manually"
 		case onProxy != (f.Proxy != ""):
-			return s.Name + " cannot be set on this target"
+			return s.Name + " is not a variable of this server or proxy"
 		case onProxy && s.Method != "", !onProxy && !Listed(row.how, string(s.Method)):
 			return fmt.Sprintf("%s cannot be set with method %q", s.Name, s.Method)
 		case s.Method == Reset && s.Value == "":

@@ -236,7 +236,7 @@ func decideIdle(f *facts.Facts, findings []failover.Finding) failover.Decision {
 	if repairs := repair.AllowedRepairs(f); len(repairs) > 0 {
 		d.Activity = "repairing: " + failover.Stage(repairs).String()
 	} else if d.Wait {
-		d.Activity = "waiting for more evidence"
+		d.Activity = "waiting to confirm the failure"
 	}
 	switch {
 	case d.Activity != "":

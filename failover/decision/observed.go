@@ -45,7 +45,7 @@ func NewPrimary(c *failover.Case) topology.Addr {
 func PlanManage(c *failover.Case) failover.ManagePlan {
 	f := facts.FactsOf(c)
 	t := failover.ManagePlan{Changes: []failover.ManageChange{}, Refusals: []failover.Refusal{}, Warnings: []string{
-		"Stop the tool that currently manages the cluster. Otherwise its failovers will conflict with Remora's.",
+		"Stop the tool that currently manages the cluster. Otherwise both tools may start conflicting failovers.",
 	}}
 	refuse := func(rule, change, format string, args ...any) {
 		t.Refusals = append(t.Refusals, failover.Refusal{Rule: rule, Subject: f.PrimaryAddr, Remedy: change,

@@ -98,7 +98,8 @@ func proxyChecks(f *facts.Facts) []facts.Precondition {
 			cause, action := facts.ClosedProxy(f, p)
 			behind, hung = append(behind, phrase.Clause(cause)), append(hung, phrase.Clause(action.Text))
 		case p.Epoch < f.Snapshot.Route.Epoch:
-			behind = append(behind, fmt.Sprintf("the proxy on %s is at epoch %d, but the current epoch is %d%s", p.Node, p.Epoch,
+			behind = append(behind, fmt.Sprintf("the proxy on %s has outdated routing (epoch %d instead of %d)%s", p.Node,
+				p.Epoch,
 				f.Snapshot.Route.Epoch, phrase.Colon(p.Error)))
 		}
 	}

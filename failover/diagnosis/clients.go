@@ -16,9 +16,9 @@ import (
 var clientProblems = []Problem{
 	{
 		Code: "ProxyCannotUseServer", Priority: broken, Title: "ProxySQL cannot use SUBJECT",
-		Meaning: "ProxySQL cannot connect to a server, has shunned it, or gets errors from it for most statements. Clients " +
-			"get errors even if Remora can use the server.",
-		Remedy: "Check stats_mysql_errors and the error log of that ProxySQL.",
+		Meaning: "ProxySQL cannot connect to a server or has shunned it, or most statements on it fail. Clients get errors " +
+			"even if Remora can use the server.",
+		Remedy: "Check stats_mysql_errors and the ProxySQL error log.",
 		match: func(f *facts.Facts) []hit {
 			return each(f.Members(), func(i *topology.Instance) (string, bool) {
 				var words []string
@@ -156,8 +156,8 @@ func PrivilegedSessions(f *facts.Facts) []facts.Precondition {
 	}
 	return []facts.Precondition{facts.FailedCheck(name, failover.Refusal{
 		Rule: "privileged_session", Subject: f.PrimaryAddr, Overridable: true,
-		Message: fmt.Sprintf("%s is active on %s and can write despite read_only, so it could modify the old primary after "+
-			"the switchover", phrase.List(active), f.PrimaryAddr),
+		Message: fmt.Sprintf("active sessions (%s) can write to %s despite read_only and could modify the old primary "+
+			"after the switchover", phrase.List(active), f.PrimaryAddr),
 		Remedy: "stop that tool, or revoke READ_ONLY ADMIN from its account. If the tool only reads, add its user to " +
 			"mysql.keep_sessions_of",
 	})}

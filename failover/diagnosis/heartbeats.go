@@ -71,8 +71,8 @@ func DescribeStall(f *facts.Facts, s *failover.Stall) string {
 		failover.StalledByLock:            "a session is holding a lock, for example for a backup",
 		failover.StalledByAcknowledgement: "commits are waiting for a semi-sync acknowledgement",
 		failover.StalledByTransaction:     "a large transaction may be committing",
-		failover.StalledByStorage: "its disk is probably hung or full. Remora ruled out locks, missing acknowledgements " +
-			"and large transactions",
+		failover.StalledByStorage: "its disk is probably hung or full. Remora ruled out locks, semi-sync waits and large " +
+			"transactions",
 	}[s.Cause]
 	return fmt.Sprintf("primary %s has not committed anything for %s: %s%s", f.PrimaryAddr,
 		phrase.Duration(f.Snapshot.TakenAt.Sub(s.Since)), cause, phrase.Colon(s.Error))
@@ -107,7 +107,7 @@ var heartbeatProblems = []Problem{
 		Code: "PrimaryCannotCommit", Priority: urgent, Recovery: failover.KindFailover,
 		Title: "Primary SUBJECT cannot commit",
 		Meaning: "The primary responds, but it has not committed anything for longer than heartbeat.failover_after. The " +
-			"cause is not a lock, a missing acknowledgement or a large transaction.",
+			"cause is not a lock, a semi-sync wait or a large transaction.",
 		Remedy: "Remora fails over automatically unless `remora status` asks you to act. Check the disk afterwards.",
 		match: func(f *facts.Facts) []hit {
 			return hits(facts.CannotCommit(f), func() hit { return hitAt(f.PrimaryAddr, DescribeStall(f, facts.StallOf(f))) })
@@ -115,7 +115,7 @@ var heartbeatProblems = []Problem{
 	},
 	{
 		Code: "PrimaryCommitsStalled", Priority: urgent, Title: "Commits are stalled on primary SUBJECT",
-		Meaning: "The primary responds, but no transactions are committing, including Remora's heartbeat.",
+		Meaning: "The primary responds, but nothing commits, not even Remora's heartbeat writes.",
 		Remedy: "Depending on the cause, kill the session that holds the lock, wait for the large transaction to commit, " +
 			"or check the disk.",
 		match: func(f *facts.Facts) []hit {
@@ -126,7 +126,7 @@ var heartbeatProblems = []Problem{
 		},
 	},
 	{
-		Code: "HeartbeatUnavailable", Priority: Advice, Title: "Remora cannot write heartbeats on SUBJECT",
+		Code: "HeartbeatUnavailable", Priority: Advice, Title: "Remora cannot write heartbeat rows on SUBJECT",
 		Command: "remora doctor CLUSTER",
 		Meaning: "Remora cannot use its heartbeat table, so it cannot detect a full disk or a replica that skips " +
 			"transactions. To measure lag, Remora relies on the values that replicas report.",
@@ -134,7 +134,7 @@ var heartbeatProblems = []Problem{
 		match: func(f *facts.Facts) []hit {
 			h := &f.Case.Heartbeats
 			return hits(h.Primary == f.PrimaryAddr && h.Unavailable != "", func() hit {
-				return hitf(f.PrimaryAddr, "Remora cannot write heartbeats on %s: %s", f.PrimaryAddr, h.Unavailable)
+				return hitf(f.PrimaryAddr, "Remora cannot write heartbeat rows on %s: %s", f.PrimaryAddr, h.Unavailable)
 			})
 		},
 	},

@@ -19,7 +19,7 @@ var outsideProblems = []Problem{
 			"network.",
 		match: func(f *facts.Facts) []hit {
 			return xslices.Map(f.Case.Consumers, func(a topology.Addr) hit {
-				return hitf(a, "%s is reading the binary log but is not a MySQL server", a)
+				return hitf(a, "%s reads the binary log but accepts no MySQL connections", a)
 			})
 		},
 	},

@@ -12,8 +12,8 @@ var identityProblems = []Problem{
 	{
 		Code: "ServerReplaced", Priority: broken, Title: "A different server responds at SUBJECT",
 		Meaning: "A different server now responds at the address of a known instance. Remora does not change or use the " +
-			"new server until that server replicates from the cluster.",
-		Remedy: "Make the new server a replica of the primary. To remove the instance instead, run `remora forget`. See " +
+			"new server until it is a replica in this cluster.",
+		Remedy: "Make the new server a replica of the primary. To stop monitoring it instead, run `remora forget`. See " +
 			"docs/operations.md#a-server-was-replaced.",
 		match: func(f *facts.Facts) []hit {
 			return each(f.Members(), func(i *topology.Instance) (string, bool) {
@@ -42,7 +42,7 @@ var identityProblems = []Problem{
 				}
 				uuids[i.State.ServerUUID] = i.Addr
 				if first, twice := ids[i.State.ServerID]; twice {
-					return fmt.Sprintf("%s has the same server_id as %s: %d", i.Addr, first, i.State.ServerID), true
+					return fmt.Sprintf("%s and %s both have server_id %d", i.Addr, first, i.State.ServerID), true
 				}
 				ids[i.State.ServerID] = i.Addr
 				return "", false

@@ -152,7 +152,7 @@ var coPrimaryProblems = []Problem{
 		Meaning: "Two servers replicate from each other, and the writable one is dead. All replicas are reachable.",
 		Remedy:  "Wait for the automatic failover. If Remora refuses to fail over, `remora status` shows why.",
 		match: deadPrimary(true, func(t tally) bool { return t.valid == t.all },
-			"and neither the other co-primary nor any replica is receiving events from it, although they are all reachable"),
+			"and although the other co-primary and all replicas are reachable, none is receiving events from it"),
 	},
 	{
 		Code: "DeadCoMasterAndSomeReplicas", Priority: urgent, Recovery: failover.KindFailover,

@@ -17,15 +17,15 @@ const driftShown = time.Minute
 // They delay no failover.
 var publicationProblems = []Problem{
 	{
-		Code: "KVBehind", Priority: broken, Title: "A KV store does not have the current route",
-		Meaning: "A KV store such as Consul does not have the current route. Applications that look up the primary in that " +
-			"store may get the address of the old primary.",
+		Code: "KVBehind", Priority: broken, Title: "A KV store may list an outdated primary",
+		Meaning: "Remora could not update a KV store such as Consul. Applications that look up the primary in that store " +
+			"may get the address of the old primary.",
 		Remedy: "Run `remora kv show` to see the differences. See docs/consul.md.",
 		match: publications(func(f *facts.Facts, p topology.Publication) string {
 			if p.Error == "" {
 				return ""
 			}
-			return fmt.Sprintf("store %s has epoch %d instead of %d: %s", p.Store, p.Epoch, expectedEpoch(f), p.Error)
+			return fmt.Sprintf("KV store %s is at epoch %d, not %d: %s", p.Store, p.Epoch, expectedEpoch(f), p.Error)
 		}),
 	},
 	{

@@ -30,8 +30,8 @@ var rejoinProblems = []Problem{
 	},
 	{
 		Code: "RejoinWaits", Priority: broken, Title: "The rejoin of SUBJECT is waiting for a proxy",
-		Meaning: "Remora has not rejoined the old primary to the cluster, because a proxy may still send writes to that " +
-			"server. These writes cannot commit now, but they could commit after a rejoin if someone made the server writable.",
+		Meaning: "Remora has not rejoined the old primary, because a proxy may still send writes to it. These writes " +
+			"cannot commit now. After a rejoin, they could commit if someone made the server writable.",
 		Remedy: "Do not make the old primary writable. Wait until the proxy's lease expires. If ProxySQL is not " +
 			"responding, see docs/operations.md#a-proxysql-that-does-not-answer.",
 		match: func(f *facts.Facts) []hit {
@@ -66,7 +66,7 @@ var rejoinProblems = []Problem{
 					i.Fresh() && f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) {
 					continue
 				}
-				found = append(found, hitf(r.Instance, "the rejoin of %s failed %s (%s): %s",
+				found = append(found, hitf(r.Instance, "the rejoin of %s failed %s (step: %s): %s",
 					r.Instance, f.Ago(r.Since), r.Activity, r.Error))
 			}
 			return found

@@ -46,7 +46,7 @@ var replicaProblems = []Problem{
 		Title: "SUBJECT {replicates|replicate} from the wrong source",
 		Meaning: "The replica's source does not replicate from the primary, or the last recovery did not finish repointing " +
 			"the replica.",
-		Remedy: "No action is needed. Remora repoints the replica if the primary has all of the replica's transactions.",
+		Remedy: "Remora repoints the replica automatically, unless the replica has transactions that the primary lacks.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				if !i.Fresh() || f.Case.Intent != nil || !i.State.IsReplica() {
@@ -201,10 +201,10 @@ func describeReplicationError(f *facts.Facts, i *topology.Instance, src *topolog
 		words += "; Remora does not restart replication"
 	}
 	if src.SQLError != "" && src.SQL == topology.ThreadNo {
-		words += ": " + src.SQLError
+		words += ". Last_SQL_Error: " + src.SQLError
 	}
 	if src.IOError != "" && src.IO == topology.ThreadNo {
-		words += ": " + src.IOError
+		words += ". Last_IO_Error: " + src.IOError
 	}
 	return words
 }

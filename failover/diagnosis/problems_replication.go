@@ -74,7 +74,7 @@ var semiSyncProblems = []Problem{
 	},
 	{
 		Code: "LockedSemiSyncMasterHypothesis", Priority: weak, Title: "The next commit on SUBJECT will wait for a replica",
-		Meaning: "Semi-sync is enabled, but too few replicas are connected. The next write will wait.",
+		Meaning: "Too few semi-sync replicas are connected. The next commit will wait.",
 		Remedy:  "Start the missing replicas.",
 		match: semiSync(func(s topology.SemiSync) bool { return s.Clients < s.WaitCount && s.Waiting == 0 },
 			func(a topology.Addr, s topology.SemiSync) string {
@@ -111,10 +111,11 @@ var semiSyncProblems = []Problem{
 	},
 	{
 		Code: "NotEnoughValidSemiSyncReplicasStructureWarning", Priority: weak,
-		Title:   "SUBJECT has too few semi-sync replicas",
-		Meaning: "Semi-sync is enabled but inactive, or the policy requires more semi-sync replicas than are available.",
-		Remedy:  "Start the missing replicas.",
-		match:   notEnoughSemiSync,
+		Title: "SUBJECT has too few semi-sync replicas",
+		Meaning: "Semi-sync has fallen back to asynchronous replication, or fewer semi-sync replicas are available than " +
+			"the policy requires.",
+		Remedy: "Start the missing replicas.",
+		match:  notEnoughSemiSync,
 	},
 	{
 		Code: "ReplicaNotAcknowledging", Priority: weak, Repaired: true,

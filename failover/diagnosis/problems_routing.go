@@ -54,8 +54,8 @@ var routingProblems = []Problem{
 	{
 		Code: "SidecarAlone", Priority: weak,
 		Title:   "Some sidecars cannot reach SUBJECT",
-		Meaning: "One sidecar cannot reach an instance that the other sidecars can reach. This never causes a failover.",
-		Remedy:  "Check the network on the sidecar's host.",
+		Meaning: "Some sidecars cannot reach an instance that the other sidecars can reach. This never causes a failover.",
+		Remedy:  "Check the network on those sidecars' hosts.",
 		match:   sidecarAlone,
 	},
 	{
@@ -90,7 +90,7 @@ var routingProblems = []Problem{
 		},
 	},
 	{
-		Code: "SidecarLogInRefused", Priority: serious, Repaired: true, Title: "Remora has a wrong password on SUBJECT",
+		Code: "SidecarLogInRefused", Priority: serious, Repaired: true, Title: "The sidecar on SUBJECT has a wrong password",
 		Meaning: "One sidecar has a wrong password in its configuration and cannot run a failover. If this sidecar is the " +
 			"leader, it transfers leadership.",
 		Remedy: "Correct the password on that sidecar, and restart the sidecar.",
@@ -124,7 +124,7 @@ var routingProblems = []Problem{
 	{
 		Code: "ProxyConflict", Priority: serious, Title: "Another tool manages ProxySQL on SUBJECT",
 		Meaning: "Another tool manages the hostgroups in this ProxySQL, so Remora does not update them. During a failover, " +
-			"Remora fences this proxy but does not route it to the new primary. Clients of this proxy then cannot write.",
+			"Remora fences this proxy but does not point it to the new primary. Clients of this proxy then cannot write.",
 		Remedy: "Stop the other tool, or let Remora manage these hostgroups. See docs/proxysql.md#conflicts.",
 		match: proxies(func(_ *facts.Facts, p topology.Proxy) string {
 			if p.Conflict == "" {
@@ -134,9 +134,9 @@ var routingProblems = []Problem{
 		}),
 	},
 	{
-		Code: "ProxyBehind", Priority: broken, Title: "ProxySQL on SUBJECT does not have the current route",
-		Meaning: "A ProxySQL instance does not have the current route. ProxySQL may be hung, stopped, fenced or still " +
-			"applying the route, or its sidecar may not be reporting.",
+		Code: "ProxyBehind", Priority: broken, Title: "ProxySQL on SUBJECT has outdated routing",
+		Meaning: "ProxySQL has not applied the current routing. It may be hung, stopped, fenced or still updating. Its " +
+			"sidecar may also have stopped reporting.",
 		Remedy: "If ProxySQL is hung, restart it. Otherwise check its admin address and password. See " +
 			"docs/operations.md#a-proxysql-that-does-not-answer.",
 		match: proxies(func(f *facts.Facts, p topology.Proxy) string {
@@ -145,7 +145,7 @@ var routingProblems = []Problem{
 			case p.Conflict != "" || p.Epoch >= want && !p.RoutesNothing() || isApplying(f, p):
 				return ""
 			case p.CutoffMethod != "":
-				return fmt.Sprintf("the proxy on %s stopped responding and was fenced (%s), so it is not routing any traffic%s",
+				return fmt.Sprintf("the proxy on %s was fenced (%s) and routes no traffic, because it stopped responding%s",
 					p.Node, p.CutoffMethod, phrase.Colon(p.Error))
 			case p.ProcessEnded:
 				return fmt.Sprintf("the proxy on %s is not running", p.Node)
@@ -165,7 +165,7 @@ var routingProblems = []Problem{
 				return fmt.Sprintf("the sidecar on %s is not reporting (last report %s). Its lease has expired, so its proxy is "+
 					"not routing writes. The proxy last applied routing epoch %d, and the current epoch is %d", p.Node, f.Ago(p.Seen), p.Epoch, want)
 			}
-			return fmt.Sprintf("the proxy on %s is at epoch %d, but the current epoch is %d; its sidecar last reported %s%s",
+			return fmt.Sprintf("the proxy on %s has outdated routing (epoch %d instead of %d); its sidecar last reported %s%s",
 				p.Node, p.Epoch, want, f.Ago(p.Seen), phrase.Colon(p.Error))
 		}),
 	},
@@ -189,7 +189,7 @@ var routingProblems = []Problem{
 	{
 		Code: "ProxyDrift", Priority: weak, Repaired: true, Title: "Another tool changed ProxySQL on SUBJECT",
 		Meaning: "Another tool changed rows that Remora manages in ProxySQL. Remora restored them.",
-		Remedy:  "Find and stop the tool that changes these entries.",
+		Remedy:  "Find and stop the tool that changes these rows.",
 		match: proxies(func(f *facts.Facts, p topology.Proxy) string {
 			if len(p.Drift) == 0 || f.Case.Observed {
 				return ""

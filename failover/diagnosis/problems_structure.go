@@ -81,8 +81,8 @@ var structureProblems = []Problem{
 		match: func(f *facts.Facts) []hit {
 			words := "Remora will not promote it"
 			if !f.UsesGTID {
-				words = "after a failover, this replica can replicate from the new primary only if both stopped at the same " +
-					"position in the old primary's binary log. Otherwise the replica must be rebuilt with a clone"
+				words = "after a failover, it must be rebuilt with a clone, unless it stopped at the same position in the old " +
+					"primary's binary log as the new primary did"
 			}
 			return each(f.DirectReplicas, func(r *topology.Instance) (string, bool) {
 				return fmt.Sprintf("replica %s does not use GTID positioning: %s", r.Addr, words),
@@ -107,9 +107,9 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "ReplicaFiltered", Priority: Advice, Title: "SUBJECT {has|have} replication filters",
-		Meaning: "A replica filters out data that other replicas have. Remora routes no reads to this replica and promotes " +
-			"it only in a forced failover. If only this replica received a transaction, Remora either refuses the failover or " +
-			"loses that transaction.",
+		Meaning: "A replica filters out data that other replicas have. Remora routes no reads to it and promotes it only " +
+			"in a forced failover. If no other replica received a transaction, Remora refuses the failover or the transaction " +
+			"is lost.",
 		Remedy: "If the filters are intentional, add a rule with `ignore: true` for the replica to policy.servers, and " +
 			"disable semi-sync on the replica. Otherwise remove the filters and rebuild the replica with a clone.",
 		match: func(f *facts.Facts) []hit {
@@ -142,7 +142,7 @@ var structureProblems = []Problem{
 				if !i.Fresh() || len(i.State.PersistedWritable) == 0 {
 					return "", false
 				}
-				names := strings.Join(i.State.PersistedWritable, " and ")
+				names := strings.Join(i.State.PersistedWritable, "=OFF and ")
 				return fmt.Sprintf("%s has %s=OFF persisted, so it will be writable after its next restart", i.Addr, names), true
 			})
 		},
@@ -269,7 +269,7 @@ func semiSyncMismatch(f *facts.Facts, add func(a topology.Addr, format string, a
 		add(f.PrimaryAddr, "the policy requires semi-sync, but semi-sync is disabled on primary %s. Committed transactions "+
 			"can be lost", f.PrimaryAddr)
 	case !s.SourceActive:
-		add(f.PrimaryAddr, "primary %s is no longer waiting for acknowledgements, so committed transactions can be lost",
+		add(f.PrimaryAddr, "primary %s fell back to asynchronous replication, so committed transactions can be lost",
 			f.PrimaryAddr)
 	default:
 		if unmet := facts.SourceSemiSync(f, want).Unmet(f.Primary.State); unmet != "" {

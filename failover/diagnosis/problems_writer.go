@@ -21,8 +21,8 @@ var writerProblems = []Problem{
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				words := fmt.Sprintf("%s is writable, but %s is the primary", i.Addr, f.PrimaryAddr)
 				if last := f.Case.Last; last != nil && last.Intent.From == i.Addr && last.Intent.Code == "PrimaryCannotCommit" {
-					words += "; commits on the old primary were hanging before the failover, so setting read_only there may also " +
-						"hang until the disk recovers"
+					words += "; commits hung on this server before the failover, so setting read_only may also hang until its disk " +
+						"recovers"
 				}
 				return words, i.Fresh() && i.State.Writable() && !i.State.IsReplica()
 			})
@@ -42,7 +42,7 @@ var writerProblems = []Problem{
 	{
 		Code: "PrimaryBlocksWrites", Priority: urgent, Title: "Primary SUBJECT is blocking writes",
 		Meaning: "The primary is not read-only, but applications cannot write. The cause can be offline_mode, " +
-			"read-only transactions or a lock. A failover would not help.",
+			"transaction_read_only or a lock. A failover would not help.",
 		Remedy: "Remove the cause. If the cause is a lock, kill the session that holds the lock. That session often " +
 			"belongs to a backup.",
 		match: func(f *facts.Facts) []hit {
@@ -106,9 +106,9 @@ var writerProblems = []Problem{
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				words := fmt.Sprintf("replica %s accepts writes", i.Addr)
 				if facts.MayBeForeignPrimary(f, i) {
-					words += fmt.Sprintf(" and has its own transactions. Remora does not set it read-only, because it may be the "+
-						"primary of another cluster. If so, exclude %s: add a rule with `ignore: true` to policy.servers. Otherwise "+
-						"run SET GLOBAL read_only=1 on that server", i.Addr)
+					words += fmt.Sprintf(" and has errant transactions. It may be the primary of another cluster, so Remora leaves "+
+						"it writable. If it is, exclude %s: add a rule with `ignore: true` to policy.servers. Otherwise run SET GLOBAL "+
+						"read_only=1 on it", i.Addr)
 				}
 				return words, i.Fresh() && i.State.Writable() && i.State.IsReplica()
 			})
@@ -117,8 +117,8 @@ var writerProblems = []Problem{
 	{
 		Code: "OldPrimaryDiverged", Priority: broken, Repaired: true, Title: "SUBJECT {has|have} diverged from the primary",
 		Command: "remora rejoin CLUSTER INSTANCE --discard --dry-run",
-		Meaning: "An instance that does not replicate from the primary has transactions that the primary does not have. " +
-			"Remora saves these transactions as SQL and does not use the instance.",
+		Meaning: "An instance has transactions that the primary lacks, and does not replicate from the primary. Remora " +
+			"saves these transactions to an SQL file and does not use the instance.",
 		Remedy: "Check whether the extra transactions can be reverted. If not, rebuild the instance with a clone. See " +
 			"docs/operations.md#a-diverged-server.",
 		match: func(f *facts.Facts) []hit {

@@ -39,7 +39,7 @@ func NoRoute(f *facts.Facts) failover.Refusal {
 	if refusal != nil {
 		r.Message, r.Remedy = refusal.Message, refusal.Remedy
 	} else {
-		r.Message = fmt.Sprintf("the cluster has no primary yet; Remora is about to use %s as the primary", route.Writer)
+		r.Message = fmt.Sprintf("the cluster has no primary yet; Remora is about to route writes to %s", route.Writer)
 	}
 	return r
 }
@@ -378,10 +378,10 @@ func writesThatWait(f *facts.Facts) failover.Writes {
 		return failover.Writes{Possible: failover.WritesPossible}
 	}
 	causes, actions := whyNoAcknowledgement(f)
-	wait := "Commits are waiting for an acknowledgement. No data has been lost."
+	wait := "Commits are waiting for a semi-sync acknowledgement. No data has been lost."
 	if f.Policy.Durability == policy.SemiSync && f.Policy.SemiSync.Manage &&
 		f.Policy.SemiSync.Blocked == policy.BlockedDegrade {
-		wait = phrase.Sentence("commits are waiting for an acknowledgement; " + repair.BlockedResolution(f))
+		wait = phrase.Sentence("commits are waiting for a semi-sync acknowledgement; " + repair.BlockedResolution(f))
 		if facts.RefuseInactive(f) == nil {
 			actions = facts.Instruction{}
 		}
@@ -464,8 +464,8 @@ func restoreReplicaAction(f *facts.Facts) facts.Instruction {
 			continue
 		}
 		if repair.CloneWouldWait(f, i) {
-			return facts.Instruct("%s must be rebuilt with a clone, but cloning is not possible while commits are waiting for "+
-				"an acknowledgement. To allow writes without any replica,", i.Addr).Then(repair.ReleaseForClone(f))
+			return facts.Instruct("%s must be rebuilt with a clone, but cloning cannot start while commits wait for a "+
+				"semi-sync acknowledgement. To allow writes without any replica,", i.Addr).Then(repair.ReleaseForClone(f))
 		}
 		clone := fmt.Sprintf("remora rejoin %s %s --clone", f.Snapshot.Cluster, i.Addr.ShellWord())
 		if _, no := repair.PlanRejoin(f.Case, failover.RejoinRequest{Instance: i.Addr, Clone: true}); no == nil {

@@ -163,8 +163,8 @@ func DescribeUnfinishedClone(f *Facts, a topology.Addr) string {
 	if x == nil {
 		return ""
 	}
-	return fmt.Sprintf("cloning to %s from %s started %s and has not finished, so Remora assumes that the data is "+
-		"incomplete", a, x.Donor, f.Ago(x.Since))
+	return fmt.Sprintf("cloning to %s from %s started %s and has not finished, so Remora treats the copy as incomplete",
+		a, x.Donor, f.Ago(x.Since))
 }
 
 // LeftAlone says that Remora neither moves a replica nor relies on it, because another tool manages

@@ -52,7 +52,7 @@ func KeepWaitingForReplicas(f *Facts, i *topology.Instance, nodes []string) (fai
 	unmet := plan.Unmet(i.State)
 	return failover.Step{
 		Act: failover.SetSemiSync, Target: i.Addr, SemiSync: plan,
-		Reason: fmt.Sprintf("%s, and %s would commit these writes if someone made it writable. Current settings: %s",
+		Reason: fmt.Sprintf("%s. If made writable, %s could commit them without a semi-sync acknowledgement: %s",
 			ServedWords(nodes),
 			i.Addr,
 			unmet),
@@ -82,11 +82,11 @@ func ServedWords(nodes []string) string {
 // CloseProxiesAdvice returns what an operator can do so that these proxies no longer send writes to
 // it.
 func CloseProxiesAdvice(nodes []string) string {
-	words := "wait until each proxy has the new route or its lease expires. If a proxy is not responding, stop it. If " +
-		"that proxy's sidecar is also not reporting, run"
+	words := "wait until each proxy uses the new primary or its lease expires. Stop any proxy that is not responding. " +
+		"If its sidecar is also not reporting, run"
 	if len(nodes) == 1 {
-		words = "wait until the proxy has the new route or its lease expires. If the proxy is not responding, stop it. If " +
-			"the proxy's sidecar is also not reporting, run"
+		words = "wait until the proxy uses the new primary or its lease expires. If the proxy is not responding, stop it. " +
+			"If its sidecar is also not reporting, run"
 	}
 	for n, node := range nodes {
 		words += phrase.When(n > 0, " and") + fmt.Sprintf(" `remora node confirm-fenced %s`", node)

@@ -157,8 +157,8 @@ func RefuseUnread(f *Facts) (list []failover.Refusal) {
 	for _, i := range f.Under(f.PrimaryAddr) {
 		if !i.Fresh() {
 			list = append(list, failover.Refusal{Rule: "known_loss", Subject: i.Addr, Overridable: true,
-				Message: fmt.Sprintf("%s is unavailable, and it may be the only replica with some of the transactions that the "+
-					"primary lost", i.Addr),
+				Message: fmt.Sprintf("%s is unavailable and may have the only copy of some transactions that the primary lost",
+					i.Addr),
 				Remedy: fmt.Sprintf("start %s", i.Addr)})
 		}
 	}

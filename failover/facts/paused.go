@@ -14,7 +14,7 @@ import (
 func RefuseObserved(f *Facts) failover.Refusal {
 	return failover.Refusal{
 		Rule: "observed", Subject: f.PrimaryAddr, Message: fmt.Sprintf("cluster %s is in observe mode", f.Snapshot.Cluster),
-		Remedy: fmt.Sprintf("stop the other tool, then run `remora manage %s`", f.Snapshot.Cluster),
+		Remedy: fmt.Sprintf("stop the other failover tool, then run `remora manage %s`", f.Snapshot.Cluster),
 	}
 }
 

@@ -46,8 +46,7 @@ func CompareAccounts(f *Facts, a, model topology.Addr) string {
 		}
 	}
 	return phrase.When(len(refused) > 0,
-		"ProxySQL %s cannot log in to %s: the account is missing, locked or expired, or its authentication plugin is not "+
-			"loaded", "user "+phrase.List(slices.Sorted(maps.Keys(refused))), a)
+		"ProxySQL cannot log in as %s on %s: the account is missing, locked or expired, or its authentication plugin is not loaded", phrase.List(slices.Sorted(maps.Keys(refused))), a)
 }
 
 // ClosedProxy returns the reason why a proxy does not send writes to the primary, and what to do.

@@ -29,8 +29,8 @@ type replicationError struct {
 const (
 	adviseData = "the replica's data differs from the source's. Compare the row on both servers, then fix the row or " +
 		"rebuild the replica with a clone. Do not just skip the transaction"
-	adviseSchema = "the replica's schema differs from the source's. Compare the table on both servers, then fix the " +
-		"table or rebuild the replica with a clone"
+	adviseSchema = "the replica's schema differs from the source's. Compare the object on both servers, then fix it or " +
+		"rebuild the replica with a clone"
 	adviseLogin = "check the replication account on the source: its host, privileges and TLS settings"
 	adviseSpace = "if the error recurs, free some disk space on the replica"
 	adviseSetup = "check the server's error log, and configure replication again"
@@ -101,7 +101,8 @@ var ReplicationErrors = map[int]replicationError{
 	1060: {ByHand, "the column already exists", adviseSchema},
 	1091: {ByHand, "the column or key does not exist", adviseSchema},
 	1146: {ByHand, "the table does not exist", adviseSchema},
-	1396: {ByHand, "the account to create already exists, or the account to change does not exist", adviseSchema},
+	1396: {ByHand, "the account to create already exists, or the account to change does not exist",
+		"make the account on the replica match the source, then start replication"},
 	1666: {ByHand, "the source uses binlog_format ROW but the replica uses STATEMENT",
 		"set binlog_format=ROW on the replica, then start replication"},
 	1535: {ByHand, "the tables differ", adviseSchema},
@@ -109,8 +110,8 @@ var ReplicationErrors = map[int]replicationError{
 
 	// The GTID sets or binary logs do not match.
 	1236: {AwaitIt, "the source cannot send the next transaction",
-		"the source's binary logs were purged, or the GTID histories of the two servers differ (see the error message); " +
-			"rebuild the replica with a clone"},
+		"the source purged required binary logs, or the two GTID histories differ (see the error message); rebuild the " +
+			"replica with a clone"},
 	1590: {ByHand, "the source logged an incident event", "events are missing from the source's binary log, so rebuild " +
 		"the replica with a clone"},
 	1950: {ByHand, "a GTID is out of order", "someone wrote directly to the replica; see " +
@@ -120,8 +121,8 @@ var ReplicationErrors = map[int]replicationError{
 	1955: {AwaitIt, "the replica's position is not in the source's binary log", "the GTID histories of the source and " +
 		"the replica differ, so rebuild the replica with a clone"},
 	13114: {AwaitIt, "the source cannot send the next transaction",
-		"the source's binary logs were purged, or the GTID histories of the two servers differ (see the error message); " +
-			"rebuild the replica with a clone"},
+		"the source purged required binary logs, or the two GTID histories differ (see the error message); rebuild the " +
+			"replica with a clone"},
 	13119: {ByHand, "the source logged an incident event", "events are missing from the source's binary log, so rebuild " +
 		"the replica with a clone"},
 

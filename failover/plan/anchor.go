@@ -52,7 +52,7 @@ func awaitAnchor(p *Planner, i *topology.Instance, src *topology.Source) (failov
 		!p.planned(failover.CatchUp, i.Addr)
 	return failover.Step{
 		Act: failover.CatchUp, Target: i.Addr, Position: an.Source, Wait: joinWait, Optional: true,
-		Reason: fmt.Sprintf("%s can replicate from %s, starting at position %s in the binary log of %s", i.Addr, p.target,
+		Reason: fmt.Sprintf("%s can replicate from %s once it reaches position %s in the binary log of %s", i.Addr, p.target,
 			an.Source,
 			p.In.From),
 	}, comes
@@ -89,11 +89,11 @@ func (p *Planner) locate(source topology.Addr, wait policy.Duration) {
 	if p.anchored() {
 		return
 	}
-	why := fmt.Sprintf("%s must apply its relay log, so that the other replicas can continue from the position that it "+
-		"reaches", p.target)
+	why := fmt.Sprintf("%s must apply its relay log, so that the other replicas can be repointed at its final position",
+		p.target)
 	if source != "" {
-		why = fmt.Sprintf("%s must apply all transactions from %s, so that the other replicas can continue from the "+
-			"position that it reaches", p.target, source)
+		why = fmt.Sprintf("%s must apply all transactions from %s, so that the other replicas can be repointed at its "+
+			"final position", p.target, source)
 	}
 	p.add(failover.Step{Act: failover.Locate, Target: p.target, Source: source, Wait: wait, BlocksWrites: source == "",
 		Reason: why})

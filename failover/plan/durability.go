@@ -69,7 +69,7 @@ func stopStep(p *Planner, i *topology.Instance) (failover.Step, bool) {
 // fence holds.
 func mayCommit(p *Planner) string {
 	if p.Policy.Durability != policy.SemiSync {
-		return "its commits do not wait for acknowledgements"
+		return "the policy does not require semi-sync"
 	}
 	ref, want := p.Reference(), p.WaitCount(p.Primary)
 	if ref == nil {
@@ -77,13 +77,13 @@ func mayCommit(p *Planner) string {
 	}
 	switch s := ref.SemiSync; {
 	case !s.SourceEnabled || !s.SourceActive:
-		return "semi-sync was off when the old primary was last seen"
+		return "semi-sync was off when that server was last seen"
 	case !s.Timeout.Endless():
 		return fmt.Sprintf("its semi-sync timeout is %s, after which it commits without an acknowledgement", s.Timeout)
 	case !s.WaitsWithoutReplicas:
 		return "it does not wait for acknowledgements when too few replicas are connected"
 	case p.Policy.SemiSync.Manage && p.Policy.SemiSync.Blocked == policy.BlockedDegrade:
-		return "Remora may have lowered the number of required acknowledgements since the old primary was last seen"
+		return "Remora may have lowered its semi-sync wait count since it was last seen"
 	case s.WaitCount < want:
 		return fmt.Sprintf("its semi-sync wait count is %d, but the policy requires %d", s.WaitCount, want)
 	}

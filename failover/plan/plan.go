@@ -124,8 +124,8 @@ func (p *Planner) promote() {
 	}
 	why := fmt.Sprintf("%s takes over from %s", p.target, p.In.From)
 	if missing := p.missing(); p.takeOver && len(missing) > 0 && !p.planned(failover.CloseProxies, "") {
-		why += fmt.Sprintf("; the proxies on %s have not confirmed that they stopped sending writes, but %s no longer has "+
-			"enough semi-sync replicas to commit a transaction", phrase.List(missing), p.In.From)
+		why += fmt.Sprintf("; the proxies on %s have not confirmed that they stopped writes. This is safe: %s has too few "+
+			"semi-sync replicas left to commit", phrase.List(missing), p.In.From)
 	}
 	step := failover.Step{Act: failover.Promote, Target: p.target, SemiSync: plan, Events: eventsOf(p, p.In.From),
 		Reason: why}

@@ -125,7 +125,7 @@ func regroupFails(p *Planner) string {
 	case to.Fresh() && to.State.Writable():
 		return fmt.Sprintf("%s is writable, but it is not the primary", p.In.To)
 	case from.Fresh() && mayAcknowledge(p.Facts) < boundAcknowledgements(p.Facts):
-		return fmt.Sprintf("too few replicas are left to acknowledge writes on %s", p.In.From)
+		return fmt.Sprintf("%s has too few semi-sync replicas left", p.In.From)
 	case regroupOver(p) && why != "":
 		return why
 	}
@@ -167,7 +167,7 @@ func moveSteps(p *Planner, a topology.Addr) (stop, wait, move []failover.Step) {
 			p.In.To))}, nil
 	}
 	step := p.repoint(a, p.In.To)
-	step.Reason = fmt.Sprintf("%s will acknowledge the first writes on %s", a, p.In.To)
+	step.Reason = fmt.Sprintf("%s will be a semi-sync replica of %s", a, p.In.To)
 	move = []failover.Step{step}
 	old, src := p.Snapshot.ChannelTo(r, p.In.From), p.Snapshot.ChannelTo(r, p.In.To)
 	switch {
@@ -176,8 +176,8 @@ func moveSteps(p *Planner, a topology.Addr) (stop, wait, move []failover.Step) {
 	case src != nil:
 		return nil, []failover.Step{waitStep(p, fmt.Sprintf("%s is not receiving events from %s yet", a, p.In.To))}, nil
 	case old == nil || p.LeftAlone(r) || old.SQLError != "" || old.IO == topology.ThreadNo && old.IOError != "":
-		return nil, []failover.Step{waitStep(p, fmt.Sprintf("the status of %s has changed since Remora selected this "+
-			"replica for repointing", a))}, nil
+		return nil, []failover.Step{waitStep(p, fmt.Sprintf("the replication status of %s changed after Remora selected it "+
+			"for repointing", a))}, nil
 	case old.IO != topology.ThreadNo || facts.IsUnsettled(p.Facts, r):
 		stop = []failover.Step{{
 			Act: failover.StopReceiving, Target: a, Source: old.Addr, Wait: policy.Duration(failover.StopReceiving.Info().Limit),
@@ -201,7 +201,7 @@ func levelReplicas(p *Planner, r, to *topology.Instance) []failover.Step {
 	}
 	return []failover.Step{{
 		Act: failover.CatchUp, Target: behind, Until: all, Wait: policy.Duration(time.Second), Optional: true,
-		Reason: fmt.Sprintf("%s and %s must apply all transactions received by %s, so that this replica can be repointed",
+		Reason: fmt.Sprintf("%s and %s must apply all transactions that %s received before that replica is repointed",
 			to.Addr, r.Addr, r.Addr),
 	}}
 }

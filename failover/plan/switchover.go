@@ -30,7 +30,7 @@ func giveUp(p *Planner) string {
 	}
 	switch silent := silentSidecars(p); {
 	case len(silent) > 0 && p.fromOpen() && !p.In.Forced:
-		return fmt.Sprintf("the lease of node %s has expired, and %s would reject writes from that node's proxy",
+		return fmt.Sprintf("the sidecar lease on %s has expired, so %s would reject writes from that proxy",
 			phrase.List(silent), p.In.From)
 	case to == nil:
 		return fmt.Sprintf("%s is not part of the cluster", p.In.To)
@@ -127,7 +127,7 @@ func startReceiver(p *Planner, to *topology.Instance, wait policy.Duration) {
 		return
 	}
 	p.add(failover.Step{Act: failover.StartReplica, Target: to.Addr, Source: src.Addr, Wait: wait,
-		Reason: fmt.Sprintf("%s must apply all transactions from %s and then stop replicating", to.Addr, p.In.From)})
+		Reason: fmt.Sprintf("%s must start its IO thread to receive all transactions from %s", to.Addr, p.In.From)})
 }
 
 // SwitchoverTimeout returns how long a switchover may pause writes.

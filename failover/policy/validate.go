@@ -29,8 +29,8 @@ func (p *Policy) Validate() error {
 		bad("detection.failure_threshold", det.FailureThreshold, "at least 1")
 	}
 	if det.MissedHeartbeats < 1 {
-		bad("detection.missed_heartbeats", det.MissedHeartbeats, "at least 1, because it is normal for a replica to "+
-			"receive nothing between two heartbeats")
+		bad("detection.missed_heartbeats", det.MissedHeartbeats, "at least 1, because an idle replica receives nothing "+
+			"between two replication heartbeats")
 	}
 	if least := det.Interval + det.Timeout; det.MaxAge < least {
 		bad("detection.max_age", det.MaxAge,
@@ -81,7 +81,7 @@ func (p *Policy) Validate() error {
 
 func (h *Heartbeat) validate(bad func(key string, value any, allowed string)) {
 	if h.Interval != 0 && h.Interval.D() < 100*time.Millisecond {
-		bad("heartbeat.interval", h.Interval, "at least 100ms, or 0s to disable heartbeats")
+		bad("heartbeat.interval", h.Interval, "at least 100ms, or 0s to disable heartbeat writes")
 	}
 	if h.FailoverAfter != 0 && h.FailoverAfter.D() < 5*time.Second {
 		bad("heartbeat.failover_after", h.FailoverAfter, "at least 5s, or 0s to disable failover when the primary cannot "+
@@ -99,7 +99,7 @@ func (s *ServerRule) validate(at string, bad func(key string, value any, allowed
 	}
 	oneOf(bad, at+"promotion", s.Promotion, "", Must, Prefer, Neutral, PreferNot, MustNot)
 	if s.Weight < 0 {
-		bad(at+"weight", s.Weight, "at least 1, or no value")
+		bad(at+"weight", s.Weight, "at least 1, or omit it")
 	}
 }
 

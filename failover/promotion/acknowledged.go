@@ -23,8 +23,8 @@ func mayHaveReleasedCommits(f *facts.Facts) string {
 		return ""
 	}
 	ended := slices.ContainsFunc(f.Primary.Views, func(v topology.View) bool { return v.Reach == topology.Refused })
-	return phrase.When(ended, "commits on primary %s were waiting for acknowledgements when it stopped. During a "+
-		"shutdown, MySQL reports such commits as successful even without an acknowledgement", f.PrimaryAddr)
+	return phrase.When(ended, "primary %s stopped while commits were waiting for semi-sync acknowledgements. During a "+
+		"shutdown, MySQL reports such commits as successful", f.PrimaryAddr)
 }
 
 // changeOf says what ends a refusal that another instance causes.
@@ -33,7 +33,7 @@ func changeOf(q Criteria) string {
 		return "start that server. To accept the loss of its transactions instead, add a rule for that server with ignore: " +
 			"true to policy.servers"
 	}
-	return "start the other instance"
+	return "start the unavailable instance"
 }
 
 // semiSyncReplicas are the replicas that may have acknowledged transactions.
@@ -133,7 +133,7 @@ func UnknownReplicas(f *facts.Facts, read, known int) string {
 	if n == 0 || read >= known+n-requiredAcknowledgements(f)+1 {
 		return ""
 	}
-	return fmt.Sprintf("%s is not a known instance and may have the only copy of some acknowledged transactions from "+
+	return fmt.Sprintf("%s is unknown to Remora and may have the only copy of some acknowledged transactions from "+
 		"primary %s", strings.Join(list, " or "), f.PrimaryAddr)
 }
 
@@ -147,9 +147,9 @@ func requiredAcknowledgements(f *facts.Facts) int {
 }
 
 // RegisterReplica is the action for replicas that the cluster does not know.
-const RegisterReplica = "if this client is a binary log consumer, disable semi-sync for it. If it is a replica, set " +
-	"its report_host and restart it. If it is listed in another cluster, run `remora forget` for that cluster. To " +
-	"ignore the client, add a rule for it with ignore: true to policy.servers"
+const RegisterReplica = "if the unknown host is a binary log consumer, disable semi-sync on it. If it is a replica, " +
+	"set report_host and restart it. If it is listed in another cluster, run `remora forget` for that cluster. To " +
+	"ignore it, add a rule with ignore: true to policy.servers"
 
 // refuseLoss guarantees durability: semi_sync, which means that no acknowledged transaction is
 // lost. Each commit was acknowledged by WaitCount replicas. So of n replicas that may have
@@ -227,7 +227,7 @@ func (ch *Choice) refuseUnsure(refuse func(sentence, change string), start strin
 	}
 	if len(v.unread) > 0 {
 		ch.Unread = v.unread[0]
-		refuse(fmt.Sprintf("%s is unavailable and may have the only copy of some acknowledged transactions (%d of %d "+
+		refuse(fmt.Sprintf("%s cannot be reached and may have the only copy of some acknowledged transactions (%d of %d "+
 			"semi-sync replicas are reachable, %d are required)",
 			topology.JoinAddrs(v.unread), len(v.read), v.all(), need), changeOf(ch.Request))
 	}
@@ -239,9 +239,9 @@ func (ch *Choice) refuseUnsure(refuse func(sentence, change string), start strin
 	}
 	if len(v.restarted) > 0 {
 		ch.Unread = ch.PrimaryAddr
-		refuse(fmt.Sprintf("acknowledged transactions may be lost: %s restarted around or after the time when primary %s "+
-			"was last seen (%s). A restart can discard the relay log. Only %d of %d semi-sync replicas are reachable and did "+
-			"not restart, but %d are required",
+		refuse(fmt.Sprintf("acknowledged transactions may be lost: %s restarted and may have lost its relay log since "+
+			"primary %s was last seen (%s). Only %d of %d semi-sync replicas are reachable and did not restart, but %d are "+
+			"required",
 			topology.JoinAddrs(v.restarted), ch.PrimaryAddr, ch.Ago(primaryReadAt(ch.Facts)), len(v.read), v.all(), need), start)
 	}
 }
@@ -347,8 +347,8 @@ func (ch *Choice) awaitMore() {
 		ch.Wait = true
 		ch.Refusals = append(ch.Refusals, failover.Refusal{
 			Rule: "known_loss", Subject: i.Addr, Overridable: true,
-			Message: fmt.Sprintf("%s has just started and is missing %s that %s had (last seen %s). Remora will wait for %s "+
-				"to return (%s left). Missing transactions: %s",
+			Message: fmt.Sprintf("%s has just started and lacks %s that %s had when last seen %s. Remora is waiting for %s to "+
+				"return (%s left). Missing transactions: %s",
 				ch.Best.Addr(), rest.Amount(), i.Addr, ch.Ago(i.ReadAt), i.Addr, phrase.Duration(left), rest),
 			Remedy: fmt.Sprintf("start %s, or wait", i.Addr),
 		})

@@ -25,8 +25,8 @@ func FailoverGuards(f *facts.Facts) []failover.Refusal {
 	}
 	if f.Policy.Failover != policy.Automatic {
 		list = append(list, failover.Refusal{
-			Rule: "manual", Subject: f.PrimaryAddr, Message: fmt.Sprintf("the policy for cluster %s has the setting "+
-				"\"failover: %s\"", f.Snapshot.Cluster,
+			Rule: "manual", Subject: f.PrimaryAddr, Message: fmt.Sprintf("automatic failover is off for cluster %s "+
+				"(\"failover: %s\")", f.Snapshot.Cluster,
 				f.Policy.Failover),
 			Remedy: fmt.Sprintf("run `remora failover %s`, or set \"failover: automatic\" in the policy",
 				f.Snapshot.Cluster),

@@ -53,7 +53,7 @@ func LostTransactions(c *failover.Case) []failover.LostPart {
 			"transaction"), i.Addr, f.Ago(i.ReadAt), c.Intent.To, facts.ClipSet(rest))
 		part := failover.LostPart{Message: sentence, IsEstimate: i.Addr == c.Intent.From}
 		if i.Addr == c.Intent.From && f.Policy.Durability == policy.SemiSync && !c.Intent.Forced {
-			part.Message, part.IsUnacknowledged = sentence+"; no replica had acknowledged them", true
+			part.Message, part.IsUnacknowledged = sentence+"; no replica had sent an acknowledgement", true
 		}
 		lost = append(lost, part)
 	}
@@ -131,8 +131,8 @@ func unknownLoss(f *facts.Facts, in *failover.Intent) failover.LostPart {
 		return failover.LostPart{}
 	case from == nil || from.State == nil:
 		return failover.LostPart{IsEstimate: true,
-			Message: fmt.Sprintf("%s may have committed writes that no replica received; Remora never read the status of that "+
-				"server", in.From)}
+			Message: fmt.Sprintf("%s may have committed writes that no replica received; Remora has never read its status",
+				in.From)}
 	case !from.Fresh():
 		return failover.LostPart{IsEstimate: true,
 			Message: fmt.Sprintf("%s was last seen %s before the %s started, so Remora does not know whether it committed "+
@@ -140,7 +140,7 @@ func unknownLoss(f *facts.Facts, in *failover.Intent) failover.LostPart {
 	case from.ReadAt.Add(-from.State.Uptime.D()).After(in.At), !from.State.Lost.Empty(),
 		in.Code == facts.CodePrimaryLostTransactions:
 		return failover.LostPart{Message: fmt.Sprintf(
-			"%s restarted and may have lost acknowledged transactions that were not synced to disk", in.From)}
+			"%s restarted and may have lost acknowledged transactions that were not flushed to disk", in.From)}
 	}
 	return failover.LostPart{}
 }
@@ -207,11 +207,11 @@ func (ch *Choice) ExpectedLoss() []string {
 	switch {
 	case ch.Primary.Fresh():
 		loss = append(loss,
-			fmt.Sprintf("any writes that primary %s commits before all proxies are fenced and that %s does not receive",
+			fmt.Sprintf("writes committed on primary %s before all proxies are fenced, unless %s receives them",
 				ch.PrimaryAddr, ch.Best.Addr()))
 	default:
-		loss = append(loss, fmt.Sprintf("primary %s may have committed writes that Remora does not know about, because its "+
-			"last known status is %s old", ch.PrimaryAddr, phrase.Duration(ch.Snapshot.TakenAt.Sub(ch.Primary.ReadAt))))
+		loss = append(loss, fmt.Sprintf("primary %s may have committed more writes since Remora last read its status %s "+
+			"ago", ch.PrimaryAddr, phrase.Duration(ch.Snapshot.TakenAt.Sub(ch.Primary.ReadAt))))
 	}
 	return loss
 }

@@ -69,7 +69,7 @@ func filtered(_ *selection, x *Candidate) string {
 	if src == nil || src.Filters == "" {
 		return ""
 	}
-	return fmt.Sprintf("%s is missing data because it has replication filters%s", x.Addr(), phrase.Colon(src.Filters))
+	return fmt.Sprintf("%s has replication filters and may be missing data%s", x.Addr(), phrase.Colon(src.Filters))
 }
 
 func delayedOnPurpose(_ *selection, x *Candidate) string {
@@ -147,8 +147,8 @@ func outdated(s *selection, x *Candidate) string {
 		missed = max(missed, facts.MissedTime(s.Facts, src).D())
 	}
 	return phrase.When(lacks > 0 && missed > s.Policy.Lag.Max.D(),
-		"%s is missing %s that primary %s had executed, and no other instance has the missing data. The replica received "+
-			"no events for about %s while the primary was running",
+		"%s is missing %s from primary %s, and no other instance has the missing data. The replica is about %s behind the "+
+			"primary",
 		x.Addr(), phrase.Count(lacks, "transaction"), s.PrimaryAddr, phrase.Duration(missed))
 }
 

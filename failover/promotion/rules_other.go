@@ -4,7 +4,7 @@ package promotion
 var otherRules = []Rule{
 	{
 		Name: "adopt", Title: "Remora cannot tell which server is the primary",
-		Meaning: "The cluster has no primary yet, and Remora cannot determine which instance should be the primary.",
+		Meaning: "Remora has not identified a primary yet and cannot tell which instance it should be.",
 		Remedy:  "make exactly one instance writable, and make all others replicate from it",
 	},
 	{
@@ -33,8 +33,8 @@ var otherRules = []Rule{
 	{
 		Name: "divergent", Overridable: true, Title: "The servers have diverged",
 		Meaning: "Two instances have diverged: each has transactions that the other does not have.",
-		Remedy: "to choose the instance to keep, run `remora failover CLUSTER --to INSTANCE`. If you are rejoining an " +
-			"instance, use --discard or --clone",
+		Remedy: "choose the new primary with `remora failover CLUSTER --to INSTANCE`. If you are rejoining an instance, " +
+			"use --discard or --clone",
 	},
 	{
 		Name: "hook", Overridable: true, Title: "A hook stopped the recovery",
@@ -50,7 +50,7 @@ var otherRules = []Rule{
 	},
 	{
 		Name: "left_behind", Title: "A proxy may still send writes to SUBJECT",
-		Meaning: "A proxy that has not been updated since the last failover may still send writes to the instance.",
+		Meaning: "A proxy missed the last failover and may still send writes to the instance.",
 		Remedy:  "check the proxy on the node named in the message",
 	},
 	{
@@ -88,8 +88,8 @@ var otherRules = []Rule{
 	},
 	{
 		Name: "proxies", Overridable: true, Title: "A proxy cannot pause writes",
-		Meaning: "A ProxySQL instance cannot pause writes. Its routing is out of date, it is not responding, or its " +
-			"sidecar is not reporting.",
+		Meaning: "A proxy cannot pause writes because it is not responding, its routing is outdated, or its sidecar is not " +
+			"reporting.",
 		Remedy: "fix the proxy problem that `remora status` shows. If every ProxySQL is responding, you can also run " +
 			"`remora switchover CLUSTER --force`",
 	},
@@ -120,8 +120,8 @@ var otherRules = []Rule{
 		Remedy:  "correct the request",
 	},
 	{
-		Name: "route", Title: "The cluster has no primary yet",
-		Meaning: "The cluster has no primary yet.",
+		Name: "route", Title: "The primary is not known yet",
+		Meaning: "The primary is not known yet.",
 		Remedy:  "make exactly one instance writable, and make all others replicate from it",
 	},
 	{
@@ -153,7 +153,7 @@ var otherRules = []Rule{
 			"the command with --allow-data-loss",
 	},
 	{
-		Name: "privileged_session", Overridable: true, Title: "A tool that can bypass read_only is active on the primary",
+		Name: "privileged_session", Overridable: true, Title: "A tool on the primary can bypass read_only",
 		Meaning: "A tool on the primary is using an account that can write even when read_only is on.",
 		Remedy:  "stop the tool, or revoke READ_ONLY ADMIN from its account",
 	},

@@ -80,7 +80,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "sql_error", Title: "An error stopped the applier on SUBJECT",
+			Name: "sql_error", Title: "An error stopped the SQL thread on SUBJECT",
 			Meaning: "An error stopped replication, so the instance cannot apply its relay log.",
 			Remedy:  "fix the error shown by SHOW REPLICA STATUS",
 		},
@@ -107,7 +107,7 @@ var PromotionRules = []promotionRule{
 	{
 		Rule: Rule{
 			Name: "filters", Overridable: true, Title: "SUBJECT has replication filters",
-			Meaning: "The instance has replication filters, so it is missing data.",
+			Meaning: "The instance has replication filters and may be missing data.",
 			Remedy:  "remove the replication filters",
 		},
 		Check: "binary log", find: filtered,
@@ -143,7 +143,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "clone", Title: "The clone of SUBJECT is not finished",
 			Command: "remora rejoin CLUSTER INSTANCE --clone",
-			Meaning: "A clone of the instance started but did not finish, so its data is incomplete.",
+			Meaning: "Cloning to the instance did not finish, so its data is incomplete.",
 			Remedy:  "run `remora rejoin CLUSTER INSTANCE --clone`",
 		},
 		Check: "complete data", find: cloneUnfinished,
@@ -256,7 +256,7 @@ var PromotionRules = []promotionRule{
 	{
 		Rule: Rule{
 			Name: "stopped", Title: "Replication is stopped on SUBJECT",
-			Meaning: "Replication is stopped on the instance. A switchover requires a running replica.",
+			Meaning: "Replication is stopped on the instance. A switchover requires it to be running.",
 			Remedy:  "start its replication",
 		},
 		Check: "candidate replicates directly", find: replicationStopped,
@@ -316,8 +316,8 @@ var PromotionRules = []promotionRule{
 			Name: "writes", Overridable: true, Title: "SUBJECT would block writes",
 			Meaning: "Applications would be unable to write to the server because of offline_mode, read-only transactions, a " +
 				"lock, or too many connections.",
-			Remedy: "remove the cause. If you force the promotion instead, Remora changes these settings and kills the " +
-				"sessions that block writes",
+			Remedy: "fix the cause. If you force the promotion instead, Remora changes these settings and kills the sessions " +
+				"that block writes",
 		},
 		Check: "writes", phase: usability, find: refusesApplications,
 	},

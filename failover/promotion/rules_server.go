@@ -107,7 +107,7 @@ func tooFewAcknowledge(s *selection, x *Candidate) string {
 	replicas, behind := s.acknowledging(x)
 	have, want := len(replicas), s.WaitCount(x.Inst)
 	return phrase.When(have < want,
-		"%s would have too few replicas to acknowledge its writes: %d instead of the required %d%s",
+		"%s would have too few semi-sync replicas (%d of %d required)%s",
 		x.Addr(), have, want, phrase.Colon(strings.Join(behind, "; ")))
 }
 

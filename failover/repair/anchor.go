@@ -29,8 +29,8 @@ func JoinAtAnchor(f *facts.Facts, i *topology.Instance) (step failover.Step, why
 	}
 	in := lastAnchor(f)
 	if in == nil {
-		return failover.Step{}, "it does not use GTID positioning, and Remora has not recorded a position from which it " +
-			"could resume replication"
+		return failover.Step{}, "it does not use GTID positioning, and Remora knows no binary log position to resume " +
+			"replication from"
 	}
 	an := in.Anchor
 	other, at, stands := in.From, an.At, an.Source
@@ -41,7 +41,7 @@ func JoinAtAnchor(f *facts.Facts, i *topology.Instance) (step failover.Step, why
 	switch {
 	case src == nil && i.Addr != other || src != nil && f.Snapshot.SourceOf(i.Addr) != other:
 		return failover.Step{}, fmt.Sprintf(
-			"without GTID, only an instance at position %s in the binary log of %s can replicate from primary %s",
+			"without GTID, a replica must be at position %s in the binary log of %s to be repointed to primary %s",
 			stands, other, f.PrimaryAddr)
 	case src != nil && src.AppliedTo != stands:
 		return failover.Step{}, facts.DescribeMissedAnchor(src.AppliedTo, in)

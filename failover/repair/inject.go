@@ -17,9 +17,9 @@ const injectLimit = 1000
 // injectExtra lets the primary commit empty transactions with the GTIDs of errant ones, so that all
 // histories are equal. The data of the replica still differ.
 func injectExtra(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
-	extra, why := f.Errant(i), "errant is set to inject in the policy"
+	extra, why := f.Errant(i), "the policy sets errant: inject"
 	if s := savingsOf(f, i.Addr, extra); IsHarmless(f, i.Addr, extra) && !s.hasHeartbeats() {
-		why = "they do not change any data"
+		why = "no data was changed"
 	} else if f.Policy.Errant != policy.ErrantInject {
 		return failover.Step{}, false
 	}
@@ -49,7 +49,7 @@ func WhyNotInject(f *facts.Facts, i *topology.Instance) string {
 	case extra.Count() > injectLimit:
 		return fmt.Sprintf("there are %d transactions, and Remora injects at most %d", extra.Count(), injectLimit)
 	case f.Policy.Repair.SaveErrant && !isSaved(f, i.Addr, extra):
-		return "all of these transactions must be saved first"
+		return "the errant transactions are not all saved yet"
 	}
 	return ""
 }

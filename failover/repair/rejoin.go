@@ -31,8 +31,8 @@ func refuseLastCopy(f *facts.Facts, i *topology.Instance, r failover.RejoinReque
 	case facts.HasLostTransactions(f, i) || x != nil && x.Reason == failover.HistoryShortened:
 		why = "the primary's GTID history was reset"
 	case i.State.MayLoseCommits && facts.WasPrimary(f, i) && src != nil && src.SQLErrno != 0:
-		why = "it was the primary and did not flush every commit to disk (see sync_binlog). Its data no longer matches its " +
-			"GTID position"
+		why = "as primary, it did not flush every commit to disk (see sync_binlog). Its data no longer matches its GTID " +
+			"position"
 	default:
 		return nil
 	}
@@ -72,7 +72,7 @@ func PlanRejoin(c *failover.Case, r failover.RejoinRequest) ([]failover.Step, *f
 	}
 	if r.Clone && CloneWouldWait(f, i) {
 		return nil, &failover.Refusal{Rule: "clone", Subject: i.Addr,
-			Message: fmt.Sprintf("MySQL cannot clone primary %s while its commits are waiting for a replica", f.PrimaryAddr),
+			Message: fmt.Sprintf("MySQL cannot clone primary %s while commits wait for a semi-sync replica", f.PrimaryAddr),
 			Remedy:  "start another replica. Alternatively, to allow writes without any replica, " + phrase.Clause(ReleaseForClone(f).Text)}
 	}
 	if no := refuseLastCopy(f, i, r); no != nil && (r.Clone || r.Discard) {
@@ -133,8 +133,8 @@ func rejoinByGTID(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest
 		}
 		return append(steps, cloneStep(f, i)), nil
 	case extra.Empty() && !f.Primary.State.Covers(i.State):
-		return refuse("divergent", replaceAllData(f, i), "%s has transactions that primary %s wrote earlier, but %s has "+
-			"since lost them", i.Addr, f.PrimaryAddr, f.PrimaryAddr)
+		return refuse("divergent", replaceAllData(f, i), "%s has transactions that primary %s wrote but that are now "+
+			"missing on %s", i.Addr, f.PrimaryAddr, f.PrimaryAddr)
 	case extra.Empty():
 		return []failover.Step{repoint}, nil
 	case !r.Discard:
@@ -145,7 +145,7 @@ func rejoinByGTID(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest
 	}
 	return append(steps, failover.Step{
 		Act: failover.Discard, Target: i.Addr, Until: f.Whole(i, extra), Wait: policy.Duration(failover.Discard.Info().Limit),
-		Reason: fmt.Sprintf("%s has %s that primary %s does not have, so Remora reverts them: %s", i.Addr,
+		Reason: fmt.Sprintf("on %s, Remora reverts %s that primary %s does not have: %s", i.Addr,
 			phrase.Count(extra.Count(), "transaction"),
 			f.PrimaryAddr, facts.ClipSet(extra)),
 	}), nil
@@ -178,7 +178,7 @@ func FailsAgain(c *failover.Case, r failover.RejoinRequest) *failover.Refusal {
 	}
 	return &failover.Refusal{
 		Rule: "sql_error", Subject: i.Addr,
-		Message: fmt.Sprintf("replication on %s was stopped by %s%s", i.Addr, stop, phrase.Colon(src.SQLError)),
+		Message: fmt.Sprintf("replication on %s stopped with %s%s", i.Addr, stop, phrase.Colon(src.SQLError)),
 		Remedy: fmt.Sprintf(
 			"to replace all data, run `remora rejoin %s %s --clone`. If you have fixed the cause, use --restored instead",
 			f.Snapshot.Cluster, i.Addr),
@@ -245,7 +245,7 @@ func mayRejoinManaged(f *facts.Facts, i *topology.Instance, r failover.RejoinReq
 		return no("member", "change the primary with the Group Replication or Galera tools", "%s is managed by %s", i.Addr,
 			i.State.ManagedBy)
 	case i.State.MultiSource():
-		return no("channels", "remove all sources but one, or configure the replica manually",
+		return no("channels", "keep only one channel, or configure the replica manually",
 			"%s replicates from several sources (%s), and Remora does not reconfigure multi-source replicas", i.Addr, promotion.ChannelsOf(i.State))
 	case facts.ActiveRejoin(f, i.Addr) != nil:
 		return no("busy", "wait for that operation to finish", "%s: %s since %s", i.Addr, facts.ActiveRejoin(f,
@@ -259,7 +259,7 @@ func mayRejoinManaged(f *facts.Facts, i *topology.Instance, r failover.RejoinReq
 	}
 	if nodes := facts.ProxiesStillWritingTo(f, i); len(nodes) > 0 {
 		return no("left_behind", facts.CloseProxiesAdvice(nodes), "%s. As a replica, %s would commit these writes without "+
-			"waiting for an acknowledgement", facts.ServedWords(nodes), i.Addr)
+			"a semi-sync acknowledgement", facts.ServedWords(nodes), i.Addr)
 	}
 	if list := f.ReplicasOf(i.Addr); (r.Discard || r.Clone) && len(list) > 0 {
 		return no("replicas", "repoint those replicas to the primary first", "%s replicate from %s",
@@ -290,7 +290,7 @@ func whyClone(f *facts.Facts, i *topology.Instance) string {
 	case i.State.Executed.Empty():
 		return fmt.Sprintf("%s is empty", i.Addr)
 	case src != nil && len(facts.StoppedBy(src)) > 0 && facts.RemedyOf(facts.StoppedBy(src)) <= facts.AwaitIt:
-		return fmt.Sprintf("replication on %s was stopped by %s", i.Addr, facts.StoppedBy(src)[0])
+		return fmt.Sprintf("replication on %s stopped with %s", i.Addr, facts.StoppedBy(src)[0])
 	case !f.Primary.State.Covers(i.State):
 		return fmt.Sprintf("the GTID history of %s differs from that of primary %s", i.Addr, f.PrimaryAddr)
 	}

@@ -168,8 +168,8 @@ func sourceFor(f *facts.Facts, i *topology.Instance) (source topology.Addr, why 
 	known := f.Snapshot.Instance(source)
 	switch src := f.Snapshot.ChannelTo(i, f.PrimaryAddr); {
 	case src != nil && src.NeverConnected && src.SQL == topology.ThreadNo && src.SQLError == "":
-		return f.PrimaryAddr, fmt.Sprintf("%s was configured to replicate from primary %s, but the repoint was interrupted "+
-			"before replication started", i.Addr, f.PrimaryAddr)
+		return f.PrimaryAddr, fmt.Sprintf("the repoint of %s to primary %s was interrupted before replication started",
+			i.Addr, f.PrimaryAddr)
 	case known == nil || source == f.PrimaryAddr:
 		return "", "" // an operator has configured a source outside of the cluster
 	case wrongSource(f, i, known) != "":
@@ -178,7 +178,7 @@ func sourceFor(f *facts.Facts, i *topology.Instance) (source topology.Addr, why 
 	case f.Dead(source) && f.Policy.Failover == policy.Automatic && f.Downtime(source) == nil && f.Policy.Repair.Orphans:
 		return newSourceFor(f, i, known), fmt.Sprintf("%s replicates from %s, which is dead", i.Addr, source)
 	case couldReleaseCommits(f, i):
-		return f.PrimaryAddr, fmt.Sprintf("commits on primary %s are waiting for a replica, and %s can acknowledge them",
+		return f.PrimaryAddr, fmt.Sprintf("commits on primary %s are waiting for an acknowledgement, which %s can send",
 			f.PrimaryAddr, i.Addr)
 	}
 	return "", ""

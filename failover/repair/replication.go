@@ -28,16 +28,16 @@ func restartStep(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 	case why != "":
 		return failover.Step{}, false
 	case len(stops) == 0:
-		step.Reason = fmt.Sprintf("replication on %s was stopped without an error", i.Addr)
+		step.Reason = fmt.Sprintf("replication on %s stopped without an error", i.Addr)
 	default:
-		step.Reason = fmt.Sprintf("replication on %s was stopped by %s, which may be temporary", i.Addr, stops[0])
+		step.Reason = fmt.Sprintf("replication on %s stopped with %s, which may be temporary", i.Addr, stops[0])
 	}
 	if f.LacksGTID(src) {
 		step.Act, step.Source = failover.Repoint, f.Snapshot.SourceOf(i.Addr) // GTID was disabled to apply the relay log
 	}
 	if facts.RemedyOf(stops) == facts.RefetchIt {
 		step.Act, step.Source = failover.Repoint, f.Snapshot.SourceOf(i.Addr)
-		step.Reason = fmt.Sprintf("replication on %s was stopped by %s; the transactions can be fetched again from the "+
+		step.Reason = fmt.Sprintf("replication on %s stopped with %s; the transactions can be fetched again from the "+
 			"source", i.Addr, stops[0])
 	}
 	return step, true
@@ -65,10 +65,10 @@ func WhyNotRestart(f *facts.Facts, i *topology.Instance, src *topology.Source) s
 	case len(stops) > 0 && !f.Policy.Repair.BrokenReplication:
 		return "repair.broken_replication is disabled in the policy"
 	case !f.UsesGTID && facts.RemedyOf(stops) == facts.RefetchIt:
-		return "Remora cannot repoint it without GTID"
+		return "refetching the relay log requires GTID"
 	case mayHaveOwnWrites(f, i):
 		return fmt.Sprintf(
-			"the replica is the old primary and may have writes in its binary log after position %s, where %s was promoted. "+
+			"this old primary may have written to its binary log after position %s, the point at which %s was promoted. "+
 				"Without GTID, Remora cannot check this",
 			lastAnchor(f).Anchor.Source, f.PrimaryAddr)
 	case f.LacksGTID(src):
@@ -80,7 +80,7 @@ func WhyNotRestart(f *facts.Facts, i *topology.Instance, src *topology.Source) s
 // describeGrace says when Remora starts replication that somebody stopped a moment ago.
 func describeGrace(f *facts.Facts) string {
 	if r := facts.RefuseInactive(f); r != nil {
-		return "someone stopped it, and " + r.Message
+		return "it was stopped manually; " + r.Message
 	}
 	return fmt.Sprintf("replication was stopped manually; Remora will restart it after a grace period of %s",
 		f.Policy.Repair.Grace)
@@ -152,14 +152,14 @@ func openPrimary(f *facts.Facts) (failover.Step, bool) {
 	step := failover.Step{
 		Act: failover.SetWritable, Target: f.PrimaryAddr,
 		Reason: fmt.Sprintf(
-			"%s is the primary at epoch %d but is read-only; no other instance is writable, and no replica is ahead of it",
+			"primary %s (epoch %d) is read-only; no other instance is writable, and no replica is ahead of the primary",
 			f.PrimaryAddr, f.Snapshot.Route.Epoch),
 	}
 	if f.Policy.Durability == policy.SemiSync {
 		step.SemiSync = facts.SourceSemiSync(f, f.WaitCount(f.Primary))
 	} else if started := f.Primary.ReadAt.Add(-st.Uptime.D()); started.After(f.Snapshot.Route.Began()) {
-		step.Reason += ". The primary has restarted. If its host crashed, it may have lost acknowledged transactions that " +
-			"were not synced to disk"
+		step.Reason += ". The primary has restarted. If its host crashed, acknowledged transactions that were not flushed " +
+			"to disk may be lost"
 	}
 	return step, true
 }

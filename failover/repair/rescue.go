@@ -126,7 +126,7 @@ func DescribeSavedTransactions(f *facts.Facts, i *topology.Instance, set gtid.Se
 	case s.untried.Empty():
 		return "they are " + s.String()
 	case len(s.files) > 0:
-		return fmt.Sprintf("of these, %s are %s; the others are %s", facts.ClipSet(s.untried), whyUnsaved(f, i), s)
+		return fmt.Sprintf("transactions %s are %s; the others are %s", facts.ClipSet(s.untried), whyUnsaved(f, i), s)
 	default:
 		return "they are " + whyUnsaved(f, i)
 	}

@@ -38,7 +38,7 @@ func StalledCommits(f *facts.Facts) string {
 	if !s.SourceEnabled || !s.SourceActive || s.Stalled.D() < StalledFor {
 		return ""
 	}
-	words := fmt.Sprintf("no commit has succeeded on primary %s for %s: %s for %s, and %s connected",
+	words := fmt.Sprintf("no commit has completed on primary %s for %s: %s for %s; %s connected",
 		f.PrimaryAddr, phrase.Duration(s.Stalled.D()),
 		phrase.Plural(s.Waiting, "session is waiting", "sessions are waiting"), phrase.Count(s.WaitCount, "acknowledgement"),
 		phrase.Plural(s.Clients, "semi-sync replica is", "semi-sync replicas are"))
@@ -119,8 +119,8 @@ func unblockAppliers(f *facts.Facts) []failover.Step {
 		plan := facts.ReplicaSemiSync(f, r)
 		if r.Fresh() && plan.Unmet(r.State) != "" && r.State.SemiSync.Waiting > 0 && f.Downtime(r.Addr) == nil {
 			return []failover.Step{{Act: failover.SetSemiSync, Target: r.Addr, SemiSync: plan,
-				Reason: fmt.Sprintf("replica %s is not applying transactions, because source-side semi-sync is enabled on it and "+
-					"its commits are waiting for acknowledgements", r.Addr)}}
+				Reason: fmt.Sprintf("replica %s is not applying transactions: source-side semi-sync is enabled on it, so its SQL "+
+					"thread waits for acknowledgements", r.Addr)}}
 		}
 	}
 	return nil
@@ -146,7 +146,7 @@ func sourceAdjustment(f *facts.Facts) (*failover.SemiSyncPlan, string) {
 			readyWords(ready))
 	case f.Policy.SemiSync.Blocked != policy.BlockedDegrade && !s.SourceEnabled && !wasForced(f):
 		return facts.SourceSemiSync(f, want), fmt.Sprintf(
-			"semi-sync is off on primary %s; Remora enables it because semi_sync.blocked is set to wait; %s",
+			"semi-sync is off on primary %s; Remora is enabling it because semi_sync.blocked is set to wait (%s)",
 			f.PrimaryAddr, readyWords(ready))
 	case f.Policy.SemiSync.Blocked != policy.BlockedDegrade:
 		return nil, ""
@@ -162,7 +162,7 @@ func sourceAdjustment(f *facts.Facts) (*failover.SemiSyncPlan, string) {
 		return facts.SourceSemiSync(f, attached), why
 	case have < ready && ready < want:
 		return facts.SourceSemiSync(f, ready),
-			fmt.Sprintf("the number of required acknowledgements on primary %s is only %d, but %s", f.PrimaryAddr, have,
+			fmt.Sprintf("the semi-sync wait count on primary %s is only %d, but %s", f.PrimaryAddr, have,
 				readyWords(ready))
 	}
 	return nil, ""
@@ -223,7 +223,7 @@ func BlockedCommits(f *facts.Facts) string {
 	if !s.SourceEnabled || !s.SourceActive || s.Waiting == 0 || s.Clients >= s.WaitCount && receivers > 0 {
 		return ""
 	}
-	return fmt.Sprintf("commits on primary %s are blocked: %s for %s, %s connected, and %s transactions", f.PrimaryAddr,
+	return fmt.Sprintf("commits on primary %s are blocked: %s for %s; %s connected, and %s transactions", f.PrimaryAddr,
 		phrase.Plural(s.Waiting, "session is waiting", "sessions are waiting"), phrase.Count(s.WaitCount, "acknowledgement"),
 		phrase.Plural(s.Clients, "semi-sync replica is", "semi-sync replicas are"),
 		phrase.Plural(receivers, "replica is receiving", "replicas are receiving"))
@@ -243,12 +243,12 @@ func BlockedResolution(f *facts.Facts) string {
 			"transactions will be lost" + phrase.When(f.Primary.State.Flavor == "mysql",
 			". Do not shut down the primary: during a shutdown, it would report the waiting commits as successful")
 	case facts.RefuseInactive(f) != nil:
-		return "writes will wait until replicas return, because " + facts.RefuseInactive(f).Message
+		return "writes are blocked until replicas return; " + facts.RefuseInactive(f).Message
 	case rest > 0:
-		return fmt.Sprintf("in %s, Remora will lower the number of required acknowledgements, because semi_sync.blocked is "+
-			"set to degrade", phrase.Duration(rest))
+		return fmt.Sprintf("in %s, Remora will lower the semi-sync wait count, because semi_sync.blocked is set to "+
+			"degrade", phrase.Duration(rest))
 	default:
-		return "Remora is lowering the number of required acknowledgements, because semi_sync.blocked is set to degrade"
+		return "Remora is lowering the semi-sync wait count, because semi_sync.blocked is set to degrade"
 	}
 }
 
@@ -261,8 +261,8 @@ func WhyNoAcknowledgements(f *facts.Facts, r *topology.Instance) string {
 	plan := facts.ReplicaSemiSync(f, r)
 	if unmet := plan.Unmet(r.State); unmet != "" && facts.Delayed(r.State) {
 		return fmt.Sprintf(
-			"replica %s does not match the policy: %s. It is a delayed replica: if it is the only one to acknowledge a "+
-				"transaction, a failover must wait for that transaction",
+			"replica %s does not match the policy: %s. If only this delayed replica acknowledges a transaction, a failover "+
+				"must wait for that transaction",
 			r.Addr, unmet)
 	} else if unmet != "" {
 		return fmt.Sprintf("replica %s does not match the policy: %s", r.Addr, unmet)

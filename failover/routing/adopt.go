@@ -25,8 +25,8 @@ func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
 			down = append(down, i.Addr)
 		case !i.Fresh():
 			return refuse(i.Addr,
-				"restore the sidecars' access to the instance. Alternatively, remove it from the seeds or add a rule with "+
-					"ignore: true to policy.servers, and then restart the sidecars",
+				"make the instance reachable from the sidecars. Or exclude it (delete it from the seeds, or set ignore: true in "+
+					"policy.servers) and restart the sidecars",
 				"%s is unavailable (%s)", i.Addr, i.Reach)
 		case i.State.ManagedBy != "":
 			return refuse(i.Addr, "change the primary with the Group Replication or Galera tools", "%s is managed by %s",
@@ -69,7 +69,7 @@ func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
 	}
 	if len(down) > 0 && testimony == 0 {
 		return refuse(primary, "start the other instances, or remove them from the cluster",
-			"%s is writable, but %s is unreachable and no replica confirms that %s is the primary", primary,
+			"%s is writable, but Remora cannot reach %s, and no replica confirms that %s is the primary", primary,
 			topology.JoinAddrs(down), primary)
 	}
 	return RouteTo(c, primary), nil

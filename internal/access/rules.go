@@ -196,7 +196,7 @@ func (r *rules) nodeOf(cert *x509.Certificate) (string, error) {
 		}
 	}
 	names := cmp.Or(strings.Join(namesIn(cert), ", "), "no host name; add a subject alternative name, such as DNS:"+r.Node)
-	return "", fmt.Errorf("the certificate for %q does not match any node in this fleet; it is valid for %s",
+	return "", fmt.Errorf("the certificate for %q does not match any known node; it lists %s",
 		cert.Subject.CommonName, names)
 }
 

@@ -76,11 +76,11 @@ func newAuthority(secret string) (*authority, error) {
 	}
 	key, err := deriveKey(secret)
 	if err != nil {
-		return nil, fmt.Errorf("derive a key from the fleet secret: %w", err)
+		return nil, fmt.Errorf("derive a key from the shared secret: %w", err)
 	}
 	public, err := key.PublicKey.Bytes()
 	if err != nil {
-		return nil, fmt.Errorf("derive a key from the fleet secret: %w", err)
+		return nil, fmt.Errorf("derive a key from the shared secret: %w", err)
 	}
 	sum := sha256.Sum256(public)
 	a := &authority{id: hex.EncodeToString(sum[:8]), key: key}
@@ -94,7 +94,7 @@ func newAuthority(secret string) (*authority, error) {
 		a.cert, err = x509.ParseCertificate(der)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("create the fleet certificate: %w", err)
+		return nil, fmt.Errorf("create the CA certificate: %w", err)
 	}
 	return a, nil
 }
@@ -163,7 +163,7 @@ func AuthorityPEM(secret string, hosts ...string) ([]byte, error) {
 	}
 	der, err := x509.CreateCertificate(rand.Reader, &limited, &limited, a.key.Public(), a.key)
 	if err != nil {
-		return nil, fmt.Errorf("create the fleet certificate: %w", err)
+		return nil, fmt.Errorf("create the CA certificate: %w", err)
 	}
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), nil
 }

@@ -198,7 +198,7 @@ func takes(names ...string) cobra.PositionalArgs {
 			return nil
 		}
 		want := cmp.Or(strings.Join(names, " "), "no arguments")
-		return fmt.Errorf("%s takes %s, but got %d\nusage: %s", c.CommandPath(), want, len(args), c.UseLine())
+		return fmt.Errorf("%s takes %s; arguments given: %d\nusage: %s", c.CommandPath(), want, len(args), c.UseLine())
 	}
 }
 

@@ -58,7 +58,7 @@ func (a *app) doctor(ctx context.Context, f *fleet, cluster string, fix, yes boo
 		if a.flags.json {
 			err = a.printJSON(fixOutput{Report: r, Results: []api.FixResult{}})
 		} else {
-			err = a.show(func(p *page) { p.say(0, plain, "Remora cannot fix any of these problems automatically.") })
+			err = a.show(func(p *page) { p.say(0, plain, "There is nothing that Remora can fix automatically.") })
 		}
 		return errors.Join(err, doctorCode(r))
 	}
@@ -104,7 +104,7 @@ func (a *app) working(ctx context.Context, what string, limit time.Duration) (do
 	go func() {
 		defer close(ended)
 		for began := time.Now(); ; {
-			_, _ = fmt.Fprintf(a.err, "\r%s … %d s of at most %d s ", what, int(time.Since(began).Seconds()),
+			_, _ = fmt.Fprintf(a.err, "\r%s … %d s (timeout %d s) ", what, int(time.Since(began).Seconds()),
 				int(limit.Seconds()))
 			if !pause(ctx, time.Second) {
 				break

@@ -28,8 +28,8 @@ func readCase(file string, raw []byte) (*failover.Case, error) {
 	case head.Version == nil:
 		return nil, fmt.Errorf("%s: the \"version\" field is missing; use the output of `remora snapshot`", file)
 	case *head.Version != failover.CaseVersion:
-		return nil, fmt.Errorf("%s: the snapshot has version %d, but this binary reads version %d\nuse the Remora version "+
-			"that created the snapshot, or create a new one", file, *head.Version, failover.CaseVersion)
+		return nil, fmt.Errorf("%s: the snapshot has format %d, but this binary reads format %d\nuse the Remora version "+
+			"that created the snapshot, or take a new snapshot", file, *head.Version, failover.CaseVersion)
 	}
 	if bad := checkFields("", raw, reflect.TypeFor[failover.Case]()); len(bad) > 0 {
 		for i := range bad {

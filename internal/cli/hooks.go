@@ -126,6 +126,6 @@ func viewHookResults(p *page, r *failover.Recovery) {
 		}
 	}
 	if r.PendingHooks != "" {
-		p.say(2, warn, "The leader has not run the %s hooks yet.", r.PendingHooks)
+		p.say(2, warn, "The %s hooks have not finished yet.", r.PendingHooks)
 	}
 }

@@ -181,7 +181,7 @@ func whyLeaderless(nodes []api.NodeStatus, members []string) (cause, action stri
 			"Try again in a few seconds. If there is still no leader, check the sidecar logs, and check that the sidecars can " +
 				"reach each other's Raft ports.", false
 	case len(runs)+len(silent) < need:
-		cause = fmt.Sprintf("Only %d of %d sidecars %s running, but %d are required.", len(runs), total,
+		cause = fmt.Sprintf("Only %d of %d sidecars %s running, but the quorum is %d.", len(runs), total,
 			map[bool]string{true: "is", false: "are"}[len(runs) == 1], need)
 		if len(former) > 0 {
 			cause += fmt.Sprintf(" %s no longer configured but still in the Raft cluster.", isAre(former))
@@ -193,7 +193,7 @@ func whyLeaderless(nodes []api.NodeStatus, members []string) (cause, action stri
 	default:
 		return fmt.Sprintf("%s found no leader, and %s did not respond.", strings.Join(runs, " and "),
 				strings.Join(slices.Concat(silent, stopped), " and ")),
-			"Run this command on " + choice(1, silent) + ", and check the network between the sidecars.", false
+			"Repeat this command on " + choice(1, silent) + ", and check the network between the sidecars.", false
 	}
 }
 

@@ -22,8 +22,8 @@ import (
 func (a *app) confirm(what, question string, answers ...string) error {
 	refusal := what + ": not confirmed, nothing was changed"
 	if !a.interactive {
-		return exitWith(exitRefused, errors.New(refusal+"\ncannot ask for confirmation without a terminal; add --yes to "+
-			"continue"))
+		return exitWith(exitRefused, errors.New(refusal+"\ncannot ask for confirmation in non-interactive mode; add --yes "+
+			"to continue"))
 	}
 	_, _ = io.WriteString(a.err, question) // without the question nobody types the answer
 	line, _ := bufio.NewReader(a.in).ReadString('\n')
@@ -146,11 +146,11 @@ func (a *app) setDowntime(ctx context.Context, f *fleet, args []string, period t
 	case period == 0:
 		return a.done("%s: ended the downtime for %s", args[0], instance)
 	}
-	reads := "and the proxies send no new reads to it"
+	reads := "and routes no new reads to it unless it is the primary"
 	if !awaitNoReads(ctx, f, args[0], instance) {
 		reads = "but some proxies may still send reads to it"
 	}
-	return a.done("%s: %s is in downtime until %s: Remora will not promote or repair it, %s", args[0], instance,
+	return a.done("%s: %s is in downtime until %s. Remora will not promote or repair it, %s", args[0], instance,
 		a.page().instant(time.Now().Add(period.D())), reads)
 }
 
@@ -218,7 +218,7 @@ If ProxySQL is still running, clients can write to two primaries.
 Use this command when a failover is waiting for NODE. This happens if the sidecar on NODE
 reported that ProxySQL was not responding, and then stopped reporting.
 The confirmation is valid until the sidecar reports again or the leader changes.`,
-			"marking %s as fenced", "%s is marked as fenced until its sidecar reports again", (*api.Client).ConfirmFenced),
+			"marking %s as fenced", "%s is marked as fenced until its sidecar reports or the leader changes", (*api.Client).ConfirmFenced),
 		one("forget", "Remove a sidecar that is no longer configured",
 			`Removes a sidecar that is no longer configured. First stop ProxySQL on that node, and remove
 the node from the configuration of all sidecars.
@@ -229,7 +229,7 @@ A failover still waits for this node until its lease (its permission to route wr
 
 func (a *app) forgetCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "forget CLUSTER HOST:PORT", Short: "Remove an instance that no longer exists",
+		Use: "forget CLUSTER HOST:PORT", Short: "Forget an instance that no longer exists",
 		Long: `Removes an instance from Remora's list of instances. The server itself is not changed.
 If it is still replicating, Remora discovers it again.
 To exclude it permanently, add a rule with ignore: true to policy.servers.`, Args: takes("CLUSTER", "HOST:PORT"),

@@ -31,7 +31,7 @@ type recoveryOptions struct {
 func (o *recoveryOptions) flags(c *cobra.Command) {
 	f := c.Flags()
 	f.StringVar(&o.to, "to", "", "`HOST:PORT` of the new primary (default: the best candidate)")
-	f.StringVar(&o.reason, "reason", "", "reason, saved in the history")
+	f.StringVar(&o.reason, "reason", "", "reason to save in the history")
 	f.DurationVar(&o.wait, "wait", time.Minute, "how long to wait for the result")
 }
 
@@ -75,8 +75,8 @@ func (a *app) recover(ctx context.Context, f *fleet, cluster string, r api.Recov
 	}
 	rec, err := a.follow(bounded, f, id)
 	if err != nil {
-		return exitWith(exitUnknown, fmt.Errorf("%s of %s: the result is unknown: %w\nthe recovery may still be running; "+
-			"check it with `remora recoveries %s`", r.Kind, cluster, err, cmp.Or(rec.Intent.ID, id)))
+		return exitWith(exitUnknown, fmt.Errorf("the result of the %s of %s is unknown: %w\nthe recovery may still be "+
+			"running; check with `remora recoveries %s`", r.Kind, cluster, err, cmp.Or(rec.Intent.ID, id)))
 	}
 	return errors.Join(a.give(rec, func(p *page) { viewEnd(p, &rec) }),
 		exitIf(rec.Outcome == failover.RolledBack, exitRolledBack), exitIf(rec.Outcome == failover.Aborted, exitRefused))
@@ -97,8 +97,8 @@ func (a *app) begin(ctx context.Context, f *fleet, cluster string, r api.Recover
 		if !a.flags.json {
 			defer time.AfterFunc(transactionsEvery, func() {
 				_ = a.show(func(p *page) {
-					p.say(0, plain, "Clients can still write. Waiting up to 12 s until ProxySQL releases the backend connections of "+
-						"sessions that recently ran an INSERT.")
+					p.say(0, plain, "The switchover has not paused writes yet. It waits up to 12 s if a recent INSERT has pinned a "+
+						"backend connection.")
 				})
 			}).Stop()
 		}

@@ -76,7 +76,7 @@ func (a *app) rejoin(ctx context.Context, f *fleet, cluster string, r api.Rejoin
 		}
 	}
 	if (r.Discard || r.Clone || r.Restored) && !yes {
-		question := fmt.Sprintf("To continue, type the name of the instance (%s): ", r.Instance)
+		question := fmt.Sprintf("To continue, type the instance's address (%s): ", r.Instance)
 		if err := a.confirm(what, question, string(r.Instance)); err != nil {
 			return err
 		}

@@ -61,8 +61,8 @@ The --check and --reload commands run in /bin/sh, with the file's path in $REMOR
 	fl.StringVar(&f.cfg.Prefix, "prefix", templates.DefaultPrefix, "`PREFIX` of the cluster keys in Consul")
 	fl.StringToStringVar(&f.cfg.Env, "env", nil,
 		"set an environment variable for the template (`NAME=VALUE`); can be repeated")
-	fl.StringVar(&f.cfg.Socket, "haproxy-socket", "", "path of HAProxy's master or stats socket; Remora uses `SOCKET` "+
-		"to send traffic to a new primary without waiting for a reload")
+	fl.StringVar(&f.cfg.Socket, "haproxy-socket", "", "path of HAProxy's master or stats `SOCKET`, used to switch "+
+		"traffic to a new primary without waiting for a reload")
 	fl.StringVar(&f.cfg.Consul.Address, "consul", "",
 		"`HOST:PORT` of Consul (default: $CONSUL_HTTP_ADDR if set, otherwise "+"127.0.0.1:8500)")
 	fl.StringVar(&f.cfg.Consul.TokenFile, "consul-token-file", "", "`FILE` with the Consul token")

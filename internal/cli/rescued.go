@@ -44,7 +44,7 @@ func (a *app) rescuedCommand() *cobra.Command {
 
 func viewRescued(p *page, files []api.RescuedFile) {
 	if len(files) == 0 {
-		p.say(0, plain, "No transactions were saved.")
+		p.say(0, plain, "There are no saved transactions.")
 		return
 	}
 	for _, f := range files {

@@ -28,8 +28,8 @@ can redirect all writes.`, Example: "  remora secret new /etc/remora/secret", Ar
 			if err := writeSecret(args[0]); err != nil {
 				return err
 			}
-			return a.done("Created a secret in %s. Copy the file to all nodes, and run `%s` on each node. Then add this line "+
-				"to the configuration file on each node: secret: {file: %s}", args[0], config.LetRemoraRead(args[0]), args[0])
+			return a.done("Created a secret in %s. Copy the file to all nodes, and run `%s` on each node. Then add `secret: "+
+				"{file: %s}` to each node's configuration file.", args[0], config.LetRemoraRead(args[0]), args[0])
 		},
 	}
 	ca := &cobra.Command{

@@ -73,7 +73,7 @@ the password. An unreachable instance is reported, but does not change the exit 
 	}
 	check.Flags().BoolVar(&offline, "offline", false, "do not connect to the instances")
 	show := &cobra.Command{
-		Use: "show [FILE]", Short: "Print all values, including defaults",
+		Use: "show [FILE]", Short: "Print the configuration with defaults",
 		Long: `Prints the complete configuration, including defaults, as YAML (or as JSON with --json).
 It shows where secrets are stored, but not their values.`, Args: takes("[FILE]"),
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -96,7 +96,7 @@ func (a *app) sidecarConfig(args []string) (config.Config, error) {
 	return loadConfig(file)
 }
 
-var errNoConfig = errors.New("there is no configuration file\nuse --config FILE or set REMORA_CONFIG")
+var errNoConfig = errors.New("found no readable configuration file\nuse --config FILE or set REMORA_CONFIG")
 
 func (a *app) checkConfig(ctx context.Context, file string, cfg *config.Config, offline bool) error {
 	logIns, proxy := []sidecar.LoginCheck{}, ""

@@ -56,7 +56,7 @@ For the exit codes, see remora help exit-codes.`, Example: `  remora switchover 
 	c.Flags().DurationVar(&o.timeout, "timeout", 0,
 		"roll back the switchover if writes are paused for longer than this (default: switchover.timeout in the policy)")
 	c.Flags().DurationVar(&transactions, "wait-for-transactions", 0,
-		"before pausing writes, wait up to `TIME` for long transactions to finish (those open for 1 second or more)")
+		"before pausing writes, wait up to `TIME` for long transactions (1 second or more) to finish")
 	c.Flags().BoolVar(&force, "force", false,
 		"override failed checks where possible, after asking for confirmation (see remora help refusals)")
 	c.Flags().BoolVar(&yes, "yes", false, "with --force: do not ask for confirmation")
@@ -111,7 +111,7 @@ func (a *app) confirmForced(cluster string, reply *api.RecoveryReply, q *api.Rec
 			viewDryRun(p, cluster, reply, q, verbose)
 			if would && len(reply.Decision.Loss) == 0 && q.Kind == failover.KindFailover {
 				p.heading("Expected loss")
-				p.say(2, plain, "Remora knows of no transactions that would be lost, but a forced failover can still lose some.")
+				p.say(2, plain, "Remora expects no lost transactions, but a forced failover can still lose some.")
 			}
 			p.gap()
 		})

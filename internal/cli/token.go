@@ -71,7 +71,7 @@ must have the admin role.`,
 
 func (a *app) createToken(ctx context.Context, f *fleet, q api.TokenRequest) error {
 	what := "create token " + q.Name
-	r, err := f.askOnce(what, "the token may have been created, but its value cannot be shown again. If `remora token "+
+	r, err := f.askOnce(what, "the token may have been created, but its value cannot be retrieved. If `remora token "+
 		"list` shows the token, revoke it").CreateToken(ctx, q)
 	if err != nil {
 		return err

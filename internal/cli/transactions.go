@@ -26,8 +26,8 @@ func (a *app) awaitTransactions(ctx context.Context, f *fleet, cluster string, r
 		}
 		if time.Since(began) >= limit {
 			return exitWith(exitRefused, fmt.Errorf(
-				"the switchover of %s was not started, because %s still open after %s: %s\nincrease --wait-for-transactions, or "+
-					"omit it so that Remora kills the transactions after the time set in switchover.drain",
+				"the switchover of %s was not started, because %s still open after %s: %s\nincrease --wait-for-transactions. "+
+					"Without this flag, Remora kills transactions after the switchover.drain timeout",
 				cluster, phrase.Plural(len(reply.Transactions), "transaction is", "transactions are"), limit,
 				strings.Join(reply.Transactions, ", ")))
 		}
@@ -35,7 +35,8 @@ func (a *app) awaitTransactions(ctx context.Context, f *fleet, cluster string, r
 			(shown == "" || strings.Count(shown, "\n") != strings.Count(now, "\n")) {
 			shown = now
 			err := a.show(func(p *page) {
-				p.say(0, plain, "Writes continue. Waiting for %s: %s", phrase.Count(len(reply.Transactions), "transaction"),
+				p.say(0, plain, "Writes continue. Waiting for %s to finish: %s", phrase.Count(len(reply.Transactions),
+					"transaction"),
 					strings.Join(reply.Transactions, ", "))
 			})
 			if err != nil {

@@ -74,8 +74,8 @@ func viewConfig(p *page, c *config.Config) {
 // configWarnings returns warnings about settings that are valid, but probably mistakes.
 func configWarnings(c *config.Config) (list []string) {
 	if n := len(c.Nodes); n > 0 && n%2 == 0 {
-		list = append(list, fmt.Sprintf("With %d sidecars, the number that can fail is %d, the same as with %d. Add a "+
-			"witness on another host.", n, n/2-1, n-1))
+		list = append(list, fmt.Sprintf("With %d sidecars, only %d can fail without losing quorum, the same as with %d. "+
+			"Add a witness on another host.", n, n/2-1, n-1))
 	}
 	if c.MySQL.ReplicationUser == "" {
 		list = append(list, "mysql.replication_user is not set, so Remora cannot rejoin an old primary as a replica.")
@@ -132,12 +132,12 @@ func viewClusterConfig(p *page, name string, c config.Cluster) {
 	p.heading("Cluster %s", name)
 	fact(p, "seeds", "%s", topology.JoinAddrs(c.Seeds))
 	fact(p, "hostgroups", "writer %d, reader %d%s", c.Hostgroups.Writer, c.Hostgroups.Reader,
-		phrase.When(c.Hostgroups.RemoveConflicts, "; Remora removes conflicting settings"))
+		phrase.When(c.Hostgroups.RemoveConflicts, "; Remora removes conflicting ProxySQL settings"))
 	d := &po.Detection
-	fact(p, "detection", "probe every %s with a %s timeout; a server is down after one refused connection or %d "+
+	fact(p, "detection", "probe every %s (timeout %s); a server is considered down after one refused connection or %d "+
 		"consecutive timeouts;", d.Interval, d.Timeout, d.FailureThreshold)
-	fact(p, "", "a replication source is considered lost after %g missed heartbeats (one every %s); reports older than "+
-		"%s are ignored", d.MissedHeartbeats, d.Heartbeat, d.MaxAge)
+	fact(p, "", "a source is considered lost after %g missed replication heartbeats (one every %s); sidecar reports "+
+		"expire after %s", d.MissedHeartbeats, d.Heartbeat, d.MaxAge)
 	fact(p, "failover", "%s; anti-flap period %s", po.Failover, po.AntiFlap)
 	fact(p, "durability", "%s", durability(po))
 	fact(p, "candidates", "maximum lag %s; if all are lagging: %s%s; errant transactions: %s", po.Lag.Max,
@@ -190,5 +190,5 @@ func publicKeys(c *config.MySQL) string {
 	case c.TLS.Mode == "verify":
 		return "sends the password to instances with a valid certificate"
 	}
-	return "no full caching_sha2_password login (see mysql.public_keys)"
+	return "caching_sha2_password full authentication is disabled (see mysql.public_keys)"
 }

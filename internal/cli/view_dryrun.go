@@ -106,7 +106,7 @@ func clientsNotice(d *failover.Decision, plan []failover.Stage) string {
 	if in.Kind != failover.KindSwitchover {
 		return "Open transactions are lost. Writes fail or wait until the new primary is writable."
 	}
-	words := "The proxies hold writes"
+	words := "The proxies pause writes"
 	if !in.Deadline.IsZero() {
 		words += fmt.Sprintf(" for up to %s", phrase.Duration(in.Deadline.Sub(in.At)))
 	}
@@ -139,7 +139,7 @@ func planWords(in *failover.Intent, plan []failover.Stage) string {
 		case failover.StopReceiving:
 			text = "stop replication from " + string(in.From)
 		case failover.CatchUp, failover.Drain:
-			text = fmt.Sprintf("wait until %s has all transactions", s.Target)
+			text = fmt.Sprintf("wait until %s has applied all transactions", s.Target)
 		case failover.CommitRoute:
 			text = "resume writes in the proxies"
 		case failover.Repoint:

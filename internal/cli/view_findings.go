@@ -82,13 +82,12 @@ func viewTopology(p *page, t *api.TopologyReply) {
 	p.row(0, cell{"Cluster " + t.Cluster + ":", bold}, "primary "+orNobody(r.Writer),
 		fmt.Sprintf("· epoch %d", r.Epoch), writes, cell{"· " + p.instant(t.Snapshot.TakenAt), dim})
 	if t.Node != "" {
-		p.say(0, warn, "No leader is responding. The following is the local view of %s.", t.Node)
+		p.say(0, warn, "No leader is responding. This is the topology as seen by %s.", t.Node)
 	}
 	for _, line := range t.Lines {
 		p.say(0, plain, "%s", line)
 	}
-	p.say(0, dim, "[lag, state, version, rw or ro, binary log format, >> if the instance logs replicated transactions, "+
-		"GTID, semi-sync]")
+	p.say(0, dim, "[lag, state, version, rw or ro, binlog_format, >> if log_replica_updates is on, GTID, semi-sync]")
 	for _, x := range t.Snapshot.Proxies {
 		p.say(0, plain, "ProxySQL of %s: writes %s", x.Node, joined(" to ", modeCell(x.Mode).text, string(x.Writer)))
 	}

@@ -36,7 +36,7 @@ func viewDecision(p *page, d *failover.Decision) {
 			p.say(4, dim, "- %s", e)
 		}
 	case d.Wait:
-		p.say(2, warn, "wait for more data")
+		p.say(2, warn, "wait and recheck")
 	default:
 		p.say(2, plain, "start nothing")
 	}

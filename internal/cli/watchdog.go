@@ -39,7 +39,7 @@ func (c clientConfig) completeWatchdog(cfg *proxy.WatchdogConfig, given func(opt
 func (a *app) watchdogCommand() *cobra.Command {
 	var cfg proxy.WatchdogConfig
 	c := &cobra.Command{
-		Use: "watchdog --lease-file FILE --password-file FILE", Short: "Fence ProxySQL if its sidecar is not running",
+		Use: "watchdog --lease-file FILE --password-file FILE", Short: "Fence ProxySQL if its sidecar's lease expires",
 		Long: `Monitors the sidecar's lease file (lease.file in its configuration). The lease is the
 sidecar's permission to route writes. If it expired more than --grace ago, the watchdog blocks
 writes through ProxySQL (fencing). Only the sidecar allows writes again, once it has a valid lease.

@@ -6,7 +6,7 @@ var (
 	hasLeader = metric.Gauge("raft_has_leader", "1 if this node knows the current leader, otherwise 0.")
 	isLeader  = metric.Gauge("raft_is_leader", "1 if this node is the leader, otherwise 0.")
 	term      = metric.Gauge("raft_term", "Raft term. It increases with each election.")
-	applied   = metric.Gauge("raft_applied_index", "Index of the newest ledger entry that this node has applied.")
+	applied   = metric.Gauge("raft_applied_index", "Index of the last Raft log entry that this node has applied.")
 	contact   = metric.Gauge("raft_last_contact_seconds",
 		"Time since this node last heard from the leader. The value is 0 on the leader. The metric is absent if there has "+
 			"been no contact.")

@@ -135,7 +135,7 @@ func (n *Node) Close(ctx context.Context) error {
 	case <-n.closed:
 		return n.closeErr
 	case <-ctx.Done():
-		return fmt.Errorf("close node %s: raft has not stopped: %w", n.cfg.Name, ctx.Err())
+		return fmt.Errorf("stop node %s: raft is still running: %w", n.cfg.Name, ctx.Err())
 	}
 }
 

@@ -172,8 +172,8 @@ func claim(dir, name string) error {
 	}
 	var id identity
 	if err := json.Unmarshal(data, &id); err != nil {
-		return fmt.Errorf("read %s: %w: %w; if the directory belongs to this node, write {\"version\":1,\"node\":%q} into "+
-			"the file", path, ErrForeignDir, err, name)
+		return fmt.Errorf("read %s: %w (%w); if this is the correct directory, write {\"version\":1,\"node\":%q} into the "+
+			"file", path, ErrForeignDir, err, name)
 	}
 	if id.Version != 1 || id.Node != name {
 		return fmt.Errorf("open %s: %w: it belongs to node %q (format %d), but this is node %q", dir, ErrForeignDir, id.Node,
@@ -192,7 +192,7 @@ func claimEmpty(dir, path, name string) error {
 	}
 	for _, e := range entries {
 		if e.Name() != filepath.Base(draft) && e.Name() != "lost+found" {
-			return fmt.Errorf("initialize %s: %w: the directory has no %s file but already contains %s", dir, ErrForeignDir,
+			return fmt.Errorf("initialize %s: %w: it has no %s file but already contains %s", dir, ErrForeignDir,
 				identityFile, e.Name())
 		}
 	}

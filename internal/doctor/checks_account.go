@@ -35,11 +35,10 @@ var accountChecks = []Check{
 		}),
 	},
 	{
-		Name: "replication_account",
-		Meaning: "The replication account is not configured, has the wrong password, or does not have the privilege to " +
-			"replicate.",
-		Why:    "After a failover, servers use this account to replicate from the new primary.",
-		Remedy: "Fix the account on the server, or correct mysql.replication_user and mysql.replication_password.",
+		Name:    "replication_account",
+		Meaning: "The replication account is not configured, has the wrong password, or is missing a privilege.",
+		Why:     "After a failover, servers use this account to replicate from the new primary.",
+		Remedy:  "Fix the account on the server, or correct mysql.replication_user and mysql.replication_password.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if c.Want.ReplicationUser == "" && s.Addr == c.Writer {
 				add(diagnostics.Error, "Set mysql.replication_user and mysql.replication_password in Remora's configuration.",
@@ -88,17 +87,17 @@ var accountChecks = []Check{
 		Name:    "password_protection",
 		Meaning: "Remora cannot verify a server's identity, so Remora does not send its password to that server.",
 		Why:     "An attacker could impersonate a server, so Remora sends passwords only to servers that it can verify.",
-		Remedy:  "Set `mysql.tls.mode: verify`: see docs/privileges.md.",
+		Remedy:  "Set `mysql.tls.mode: verify`. See docs/privileges.md.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if s.SessionsRefused != "" {
 				add(diagnostics.Error, verifyAdvice,
-					"Remora will not be able to log in after this server restarts, because the server will then ask for the "+
-						"password itself, and Remora cannot verify the server's identity: %s",
+					"Remora cannot verify this server's identity, so its login will fail after a server restart, when "+
+						"caching_sha2_password requires full authentication: %s",
 					s.SessionsRefused)
 			}
 			if s.WithholdPasswords && c.clonesItself() && !s.mariadb() {
 				add(diagnostics.Warning, "Set mysql.tls.mode: verify, or add the server's address to seeds or discovery.allow.",
-					"this server cannot be cloned, because cloning sends a password and the server's certificate is not verified")
+					"this server cannot be cloned: Remora does not send the clone password to a server with an unverified certificate")
 			}
 		}),
 	},
@@ -112,15 +111,14 @@ var accountChecks = []Check{
 				for _, a := range c.NotAllowed {
 					found.at(c.Name, string(a))(diagnostics.Hint,
 						"Add the address to discovery.allow, or stop the server from registering as a replica.",
-						"a server in the cluster reports this address, but Remora is not allowed to contact it")
+						"a server in the cluster reports this address, but discovery.allow does not include it")
 				}
 			}
 		},
 	},
 	{
-		Name: "tls",
-		Meaning: "A connection does not use TLS, a certificate expires within 30 days, or a failover would change TLS " +
-			"options.",
+		Name:    "tls",
+		Meaning: "TLS is off, a certificate expires soon, or replication TLS options differ.",
 		Why: "Without TLS, passwords and data are sent unencrypted. If a certificate expires, replication stops on all " +
 			"replicas.",
 		Remedy: "Replace the certificate, or correct mysql.replication_tls.",
@@ -154,7 +152,7 @@ func (c *Cluster) needs(s *Server) []need {
 	list := []need{{UseAlways, diagnostics.Error, ""}}
 	if c.Policy.Heartbeat.Interval > 0 {
 		list = append(list, need{UseHeartbeat, diagnostics.Warning,
-			"Remora would not be able to detect that a disk is full or that a replica skips transactions."})
+			"Remora could not write its heartbeat row, which detects full disks and skipped transactions."})
 	}
 	if c.Policy.Repair.SaveErrant {
 		list = append(list, need{UseRescue, diagnostics.Warning,
@@ -228,7 +226,8 @@ func replicationTLS(c *Cluster, s *Server, ch Channel, add adder) {
 			of(ch.Name))
 	}
 	if len(ch.OtherTLS) > 0 {
-		add(diagnostics.Hint, "Set them manually after a failover.", "%sthis server replicates with %s, but an old primary "+
-			"would rejoin without these options", of(ch.Name), strings.Join(ch.OtherTLS, ", "))
+		add(diagnostics.Hint, "Set these options manually after a failover.",
+			"%sthis server replicates with %s, but an old primary "+
+				"would rejoin without these options", of(ch.Name), strings.Join(ch.OtherTLS, ", "))
 	}
 }

@@ -23,7 +23,7 @@ const (
 var nodeChecks = []Check{
 	{
 		Name: "node_unreachable", Meaning: "A sidecar is not responding.",
-		Why:    "If a sidecar is not reporting, a failover has to wait until that sidecar's lease expires.",
+		Why:    "If a sidecar does not respond, a failover must wait until that sidecar's lease expires.",
 		Remedy: "Start the sidecar, or check the network between the nodes.",
 		look: func(f *Facts, found *hits) {
 			for _, n := range f.Nodes {
@@ -35,7 +35,7 @@ var nodeChecks = []Check{
 		},
 	},
 	{
-		Name: "leader", Meaning: "There is no leader, or the sidecars disagree about who the leader is.",
+		Name: "leader", Meaning: "The sidecars have no leader, or disagree about the leader.",
 		Why:    "Without a leader, Remora cannot fail over, and clients cannot write after the leases expire.",
 		Remedy: "Start a majority of the sidecars, and check the network between them.",
 		look: func(f *Facts, found *hits) {
@@ -55,7 +55,7 @@ var nodeChecks = []Check{
 	{
 		Name: "node_login", Meaning: "A server rejects a sidecar's mysql.password or mysql.replication_password.",
 		Why:    "Each sidecar reads passwords from its own files. A leader with a wrong password cannot run a failover.",
-		Remedy: "Correct the password file for the setting named in the message, and restart the sidecar.",
+		Remedy: "Correct the file that holds the rejected password, and restart the sidecar.",
 		look: nodes(func(_ *Facts, n *Node, add adder) {
 			const advice = "Correct the password in the file that %s refers to on node %s, and restart that sidecar. See " +
 				"docs/security.md#change-a-password."
@@ -74,7 +74,7 @@ var nodeChecks = []Check{
 	},
 	{
 		Name:    "raft_members",
-		Meaning: "The configured sidecars differ from the members of the Raft cluster, or the number of sidecars is even.",
+		Meaning: "Raft members differ from the configuration, or their number is even.",
 		Why: "The Raft members are set when the sidecars first start. Editing the node list in the configuration does not " +
 			"change the members.",
 		Remedy: "See docs/operations.md#add-or-remove-a-sidecar.",
@@ -103,7 +103,7 @@ var nodeChecks = []Check{
 			}
 			if n.Name == f.Node && len(f.Nodes)%2 == 0 {
 				add(diagnostics.Hint, "Add a witness, or remove a sidecar.",
-					"having %d sidecars gives no more fault tolerance than having %d", len(f.Nodes), len(f.Nodes)-1)
+					"%d sidecars tolerate no more failures than %d", len(f.Nodes), len(f.Nodes)-1)
 			}
 		}),
 	},
@@ -134,7 +134,7 @@ var nodeChecks = []Check{
 				add(diagnostics.Error, "Repair the disk that holds data_dir.", "it cannot write to data_dir: %s", d.Error)
 			case d.Median > syncMost:
 				add(diagnostics.Warning, "Move data_dir to a faster disk.",
-					"a small synchronous write to this sidecar's disk typically takes %s (the slowest took %s)",
+					"a write with fsync to data_dir takes %s (median; slowest: %s)",
 					d.Median.D().Round(time.Millisecond), d.Worst.D().Round(time.Millisecond))
 			}
 		}),
@@ -204,7 +204,7 @@ var nodeChecks = []Check{
 // leader.
 var storeChecks = []Check{
 	{
-		Name: "consul_access", Meaning: "A sidecar cannot read or cannot write the cluster's keys in Consul.",
+		Name: "consul_access", Meaning: "A sidecar cannot read or write the cluster's keys in Consul.",
 		Why: "HAProxy and other tools look up the primary in Consul. Any sidecar can become the leader and must be " +
 			"able to update these keys.",
 		Remedy: "Correct the Consul token or its policy: see docs/consul.md.",
@@ -220,7 +220,7 @@ var storeChecks = []Check{
 	},
 	{
 		Name: "consul_epoch", Meaning: "Consul has a newer epoch than the sidecars.",
-		Why:    "Remora never overwrites a newer epoch, so Consul will keep pointing to an old primary.",
+		Why:    "Remora never overwrites keys with a newer epoch, so Consul may point to the wrong primary.",
 		Remedy: "See docs/consul.md#every-update-is-refused-as-older.",
 		look: stores(func(f *Facts, s *Store, add adder) {
 			for _, c := range f.Clusters {

@@ -61,7 +61,7 @@ var proxyChecks = []Check{
 	},
 	{
 		Name: "proxy_login", Meaning: "ProxySQL rejects Remora's password on new connections.",
-		Why: "The existing connection still works. If the sidecar or ProxySQL restarts, Remora cannot configure this " +
+		Why: "An existing connection keeps working. If the sidecar or ProxySQL restarts, Remora cannot configure this " +
 			"proxy, and the proxy's clients cannot write.",
 		Remedy: "Correct proxysql.password, and restart the sidecar.",
 		look: func(f *Facts, found *hits) {
@@ -76,7 +76,7 @@ var proxyChecks = []Check{
 	},
 	{
 		Name: "proxy_monitor_tables", Meaning: "ProxySQL's own monitor moves servers between Remora's hostgroups.",
-		Why:    "A row in this table makes ProxySQL move servers between hostgroups, which conflicts with Remora's routing.",
+		Why:    "Rules in this table make ProxySQL move servers between hostgroups, which undoes Remora's changes.",
 		Remedy: "Run the statements that `remora doctor` prints, or set `hostgroups.remove_conflicts: true`.",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, claim := range p.HostgroupRules {
@@ -93,8 +93,8 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
-		Name: "proxy_cluster_sync", Fixable: true, Meaning: "ProxySQL Cluster overwrites Remora's routes.",
-		Why:    "ProxySQL Cluster would overwrite Remora's routes with the server list from another node.",
+		Name: "proxy_cluster_sync", Fixable: true, Meaning: "ProxySQL Cluster overwrites mysql_servers.",
+		Why:    "ProxySQL Cluster would overwrite Remora's hostgroups with another proxy's server list.",
 		Remedy: "Set admin-cluster_mysql_servers_diffs_before_sync = 0.",
 		look: proxies(func(_ *Facts, n *Node, p *Proxy, add proxyAdder) {
 			if p.Peers > 0 && number(p.Runtime[varSync]) > 0 {
@@ -105,7 +105,7 @@ var proxyChecks = []Check{
 	},
 	{
 		Name: "proxy_kills", Fixable: true,
-		Meaning: "The cluster uses semi_sync on MariaDB, and ProxySQL kills the running statement when a client disconnects.",
+		Meaning: "ProxySQL kills statements of disconnected clients, which is unsafe with MariaDB semi-sync.",
 		Why: "On MariaDB, killing a session that is waiting for a semi-sync acknowledgement also ends the wait for other " +
 			"sessions. Their commits can then succeed before any replica has received them.",
 		Remedy: "Set mysql-kill_backend_connection_when_disconnect = false.",
@@ -163,9 +163,8 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
-		Name: "proxy_insert_ids",
-		Meaning: "Applications use LAST_INSERT_ID() while mysql-auto_increment_delay_multiplex is 0, so they can get " +
-			"another client's ID.",
+		Name:    "proxy_insert_ids",
+		Meaning: "LAST_INSERT_ID() can return another client's ID, because mysql-auto_increment_delay_multiplex is 0.",
 		Why: "With mysql-auto_increment_delay_multiplex = 0, the statement after an INSERT may use a different backend " +
 			"connection. LAST_INSERT_ID() can then return the ID of another client's row.",
 		Remedy: "Set mysql-auto_increment_delay_multiplex = 5.",
@@ -232,8 +231,8 @@ var proxyChecks = []Check{
 					add(diagnostics.Warning, c.Name, "Install ProxySQL 3.0.11 or newer.",
 						"ProxySQL %s ignores max_num_online_servers", p.Version)
 				case p.Online[c.WriterGroup] != 1:
-					add(diagnostics.Error, c.Name, "Remora sets this value at the next route change. If the problem persists, check "+
-						"the sidecar's log.", "the runtime value of max_num_online_servers for hostgroup %d is not 1", c.WriterGroup)
+					add(diagnostics.Error, c.Name, "Remora sets it when it next updates the hostgroups. If the problem persists, "+
+						"check the sidecar's log.", "the runtime value of max_num_online_servers for hostgroup %d is not 1", c.WriterGroup)
 				}
 			}
 		}),
@@ -266,11 +265,11 @@ var proxyChecks = []Check{
 				case name == varInsertDelay && number(have) == 0: // for the time of a switchover; it must not be saved
 				case p.Memory[name] != have:
 					add(diagnostics.Warning, "",
-						"This statement keeps the runtime value. To activate the value from the memory layer instead, run LOAD "+class+" VARIABLES TO RUNTIME.",
-						"%s is %s in runtime and %s in memory", name, have, orWord(p.Memory[name])).
+						"This statement copies the runtime value to memory. To activate the memory value instead, run LOAD "+class+" VARIABLES TO RUNTIME.",
+						"%s is %s at runtime but %s in memory", name, have, orWord(p.Memory[name])).
 						run(diagnostics.SaveVariables, diagnostics.OnProxy, "SAVE "+class+" VARIABLES FROM RUNTIME")
 				case p.Disk != nil && p.Disk[name] != have:
-					add(diagnostics.Warning, "", "", "%s is %s in runtime and %s on disk", name, have, orWord(p.Disk[name])).
+					add(diagnostics.Warning, "", "", "%s is %s at runtime but %s on disk", name, have, orWord(p.Disk[name])).
 						run(diagnostics.SaveVariables, diagnostics.OnProxy, "SAVE "+class+" VARIABLES TO DISK")
 				}
 			}
@@ -279,11 +278,11 @@ var proxyChecks = []Check{
 	{
 		Name: "proxy_hostgroups", Meaning: "A writer hostgroup has no servers.",
 		Why:    "Clients that use an empty hostgroup get errors.",
-		Remedy: "Wait for the next route change. If the problem persists, check the sidecar's log.",
+		Remedy: "Wait until Remora updates the hostgroups. If it does not, check the sidecar's log.",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
 				if c.Epoch > 0 && p.Groups[c.WriterGroup] == 0 {
-					add(diagnostics.Error, c.Name, "Remora adds the servers at the next route change. If the problem persists, "+
+					add(diagnostics.Error, c.Name, "Remora adds the servers when it next updates the hostgroups. If it does not, "+
 						"check the sidecar's log.", "hostgroup %d has no servers", c.WriterGroup)
 				}
 			}
@@ -299,7 +298,7 @@ var proxyChecks = []Check{
 	{
 		Name: "proxy_admin", Meaning: "Other hosts can reach ProxySQL's admin interface.",
 		Why:    "Anyone who can log in to the admin interface can redirect writes to any server.",
-		Remedy: "Set admin-mysql_ifaces = '127.0.0.1:6032', and in ProxySQL 3 admin-pgsql_ifaces = '127.0.0.1:6132'.",
+		Remedy: "Set admin-mysql_ifaces = '127.0.0.1:6032'. In ProxySQL 3, also set admin-pgsql_ifaces = '127.0.0.1:6132'.",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, v := range []diagnostics.Setting{{Name: varAdmin, Value: "127.0.0.1:6032"}, {Name: varAdminPgSQL,
 				Value: "127.0.0.1:6132"}} {
@@ -316,7 +315,7 @@ var proxyChecks = []Check{
 	},
 	{
 		Name: "proxy_vulnerable", Meaning: "This ProxySQL version has known vulnerabilities.",
-		Why:    "In ProxySQL 3.0.8 and older, an unauthenticated client can corrupt ProxySQL's memory (CVE-2026-48773).",
+		Why:    "In ProxySQL 3.0.8 and older, an unauthenticated client can corrupt ProxySQL's memory (CVE-2026-48773). Version 3.0.9 has CVE-2026-102664.",
 		Remedy: "Install ProxySQL 3.0.11 or newer.",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			if !older(p.Version, "2.6.3") && older(p.Version, "3.0.10") { // proxy_one_writer reports older ones
@@ -333,7 +332,7 @@ var proxyChecks = []Check{
 				if w := c.writer(); w != nil {
 					for _, group := range p.Servers[w.Addr] {
 						if group != c.WriterGroup && group != c.ReaderGroup {
-							add(diagnostics.Warning, c.Name, fmt.Sprintf("Send these clients to hostgroup %d.", c.WriterGroup),
+							add(diagnostics.Warning, c.Name, fmt.Sprintf("Send its clients to hostgroup %d.", c.WriterGroup),
 								"hostgroup %d contains the primary %s, but Remora does not update this hostgroup during a failover", group, w.Addr)
 						}
 					}

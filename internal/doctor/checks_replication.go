@@ -83,7 +83,7 @@ var replicationChecks = []Check{
 		}),
 	},
 	{
-		Name: "channel_heartbeat", Meaning: "A replica's heartbeats are disabled or too infrequent.",
+		Name: "channel_heartbeat", Meaning: "Replication heartbeats are disabled or too infrequent.",
 		Why: "Heartbeats tell a replica that its source is alive. Without heartbeats, Remora detects a frozen primary late " +
 			"or not at all.",
 		Remedy: "Run the statements that `remora doctor` prints.",
@@ -95,7 +95,7 @@ var replicationChecks = []Check{
 			blind := !s.mariadb() && (known && off(schema) || len(s.ReadErrors) > 0) // another check reports denied queries
 			if len(s.State.Sources) > 0 && !s.mariadb() && known && off(schema) {
 				add(diagnostics.Error, "Set performance_schema = ON in the option file and restart the server.",
-					"performance_schema is OFF, so Remora cannot see whether heartbeats arrive")
+					"performance_schema is OFF, so Remora cannot see replication heartbeats")
 			}
 			for _, src := range s.State.Sources {
 				switch timeout := time.Duration(limit) * time.Second; {
@@ -125,7 +125,7 @@ var replicationChecks = []Check{
 	},
 	{
 		Name:    "appliers",
-		Meaning: "A replica has a single applier thread, or several threads that do not preserve commit order.",
+		Meaning: "A replica is single-threaded, or does not preserve commit order.",
 		Why:     "A single applier thread may not keep up with concurrent writes. Parallel threads must preserve commit order.",
 		Remedy:  "Use several applier threads, and preserve commit order.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
@@ -190,7 +190,7 @@ var replicationChecks = []Check{
 	},
 	{
 		Name:    "semi_sync_plugin",
-		Meaning: "The policy has durability: semi_sync, but a MySQL server is missing a semi-sync plugin.",
+		Meaning: "durability is semi_sync, but a MySQL server is missing a semi-sync plugin.",
 		Why: "Every server needs both semi-sync plugins (source and replica), because any server can become the " +
 			"primary or a replica.",
 		Remedy: "Run the statement that `remora doctor` prints.",

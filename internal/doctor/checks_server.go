@@ -63,8 +63,7 @@ var serverChecks = []Check{
 		}),
 	},
 	{
-		Name: "host_blocking", Meaning: "A server blocks a client host after only a few interrupted connection attempts " +
-			"(max_connect_errors).",
+		Name: "host_blocking", Meaning: "max_connect_errors is too low, so the server may block ProxySQL.",
 		Why: "While a server is hung, ProxySQL's connection attempts time out and count toward max_connect_errors. The " +
 			"server then blocks ProxySQL's host.",
 		Remedy: "If no account uses a host name, set skip_name_resolve = ON. Otherwise raise max_connect_errors.",
@@ -80,7 +79,7 @@ var serverChecks = []Check{
 	},
 	{
 		Name:    "report_host",
-		Meaning: "report_host is not set, or differs from the address that the sidecars use.",
+		Meaning: "report_host is not set, or differs from the address Remora uses.",
 		Why:     "Remora discovers new replicas through the address that they report.",
 		Remedy:  "Set report_host in the option file and restart the server.",
 		look:    reportHost,
@@ -115,7 +114,7 @@ var serverChecks = []Check{
 		Name: "gtid", Meaning: "gtid_mode, gtid_strict_mode or enforce_gtid_consistency is not ON.",
 		Why: "Remora uses GTIDs to compare servers. Without GTIDs, a replica may have to be rebuilt by cloning after a " +
 			"failover.",
-		Remedy: "Set the reported variable to ON. On MySQL, follow the procedure for enabling GTIDs in the MySQL manual.",
+		Remedy: "Set the variable to ON. On MySQL, follow the procedure for enabling GTIDs in the MySQL manual.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			switch st := s.State; {
 			case s.mariadb() && !st.GTIDStrict:
@@ -133,21 +132,20 @@ var serverChecks = []Check{
 	},
 	{
 		Name: "durability", Fixable: true,
-		Meaning: "With semi_sync, sync_binlog or innodb_flush_log_at_trx_commit is not 1.",
+		Meaning: "sync_binlog or innodb_flush_log_at_trx_commit is not 1, despite semi_sync.",
 		Why:     "With semi_sync, transactions that a server has acknowledged must survive a crash.",
 		Remedy:  "Set both to 1.",
 		look:    servers(durability),
 	},
 	{
 		Name:    "event_scheduler",
-		Meaning: "Scheduled events run on a replica, or the event scheduler is enabled only on the primary.",
+		Meaning: "Events run on a replica, or a replica's event_scheduler is off.",
 		Why:     "Scheduled events must run only on the primary. If they run on a replica, the replica's data diverges.",
 		Remedy:  "Disable the events on replicas, and set event_scheduler = ON everywhere.",
 		look:    servers(eventScheduler),
 	},
 	{
-		Name: "versions", Meaning: "A replica runs an older version than the primary, or the cluster mixes MySQL and " +
-			"MariaDB.",
+		Name: "versions", Meaning: "A replica runs an older version, or MySQL and MariaDB are mixed.",
 		Why:    "An older server may be unable to replicate from a newer one.",
 		Remedy: "Upgrade replicas before the primary.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
@@ -170,8 +168,8 @@ var serverChecks = []Check{
 		}),
 	},
 	{
-		Name: "clone", Meaning: "`rejoin: clone` is set, but a server does not meet the requirements for cloning.",
-		Why:    "With this policy, Remora rebuilds a diverged server from a clone of another server.",
+		Name: "clone", Meaning: "`rejoin: clone` is set, but a server is not ready for cloning.",
+		Why:    "With this policy, Remora rebuilds a diverged server by cloning another server.",
 		Remedy: "On MariaDB, set clone.command. On MySQL, install the clone plugin.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			switch {
@@ -218,7 +216,7 @@ func unreadable(f *Facts, found *hits) {
 				continue
 			case !s.read():
 				add(diagnostics.Unknown, "Start the server. If it is already running, check the network and Remora's account on "+
-					"the server.", "Remora could not query this proxy: %s", cmp.Or(s.Error, "no response"))
+					"the server.", "Remora could not query this server: %s", cmp.Or(s.Error, "no response"))
 			}
 			for _, text := range s.ReadErrors {
 				add(diagnostics.Unknown, "See docs/privileges.md for the required privileges.", "%s", text)
@@ -245,7 +243,8 @@ func reportHost(f *Facts, found *hits) {
 				s.Addr.Host()), "report_host is not set")
 		case !slices.Contains(all, as):
 			add(diagnostics.Warning, fmt.Sprintf("Set report_host = %s and report_port = %d in the option file and restart "+
-				"the server.", s.Addr.Host(), s.Addr.Port()), "it reports the address %s, but the sidecars use a different one", as)
+				"the server.", s.Addr.Host(), s.Addr.Port()), "report_host and report_port give %s, but Remora uses another "+
+				"address", as)
 		}
 	})(f, found)
 }

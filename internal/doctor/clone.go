@@ -16,13 +16,13 @@ func WhyNoClone(target, donor *Server) string {
 		case !s.read():
 			return fmt.Sprintf("%s cannot be read: %s", s.Addr, s.Error)
 		case s.mariadb():
-			return "MariaDB needs a clone.command in the policy"
+			return "MariaDB needs clone.command in the policy"
 		case !s.since("8.0.17"):
 			return fmt.Sprintf("%s runs %s, but CLONE requires MySQL 8.0.17 or newer", s.Addr, s.State.Version)
 		case s.WithholdPasswords:
 			return fmt.Sprintf(
-				"cloning sends a password, but Remora has not verified the certificate of %s. Set mysql.tls.mode: verify, or add "+
-					"the server's address to seeds or discovery.allow",
+				"Remora does not send the clone password to %s, because its certificate is not verified. Set mysql.tls.mode: "+
+					"verify, or add its address to seeds or discovery.allow",
 				s.Addr)
 		case len(missing) > 0:
 			return fmt.Sprintf("Remora's account is missing %s on %s. Run this on the primary: %s", phrase.List(missing), s.Addr,

@@ -80,11 +80,11 @@ func outcome(ctx context.Context, err, timeout error) error {
 	case errors.Is(context.Cause(ctx), timeout):
 		return timeout
 	case ctx.Err() != nil:
-		return fmt.Errorf("the command was killed because Remora cancelled it: %w", context.Cause(ctx))
+		return fmt.Errorf("Remora cancelled and killed the command: %w", context.Cause(ctx))
 	case errors.As(err, &exit) && exit.Exited():
 		return fmt.Errorf("it exited with code %d", exit.ExitCode())
 	case errors.As(err, &exit):
-		return fmt.Errorf("another process killed it: %w", err)
+		return fmt.Errorf("a signal ended the command: %w", err)
 	default:
 		return fmt.Errorf("the command could not be started: %w", err)
 	}

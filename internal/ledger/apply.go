@@ -103,7 +103,7 @@ func (c Cluster) refuseRunning() Result {
 }
 
 func (c Cluster) refuseRouted() Result {
-	return refuse(RuleRouted, "the route to %s is already committed at epoch %d", c.Route.Writer, c.Route.Epoch)
+	return refuse(RuleRouted, "the switch to %s is already committed (epoch %d)", c.Route.Writer, c.Route.Epoch)
 }
 
 func (c Cluster) refuseStale(expect uint64) Result {
@@ -112,7 +112,7 @@ func (c Cluster) refuseStale(expect uint64) Result {
 }
 
 func refuseEnded(r *failover.Recovery) Result {
-	return refuse(RuleDone, "recovery %s already ended at %s (outcome: %s, primary: %s)", r.Intent.ID,
+	return refuse(RuleDone, "recovery %s already ended at %s (result: %s, primary: %s)", r.Intent.ID,
 		formatTime(r.EndedAt), r.Outcome, r.To)
 }
 

@@ -113,7 +113,7 @@ func endedEvent(r *failover.Recovery) event.Event {
 			in.From, in.To, strings.TrimSuffix(r.Error, "."))
 		return x
 	case in.Kind == failover.KindOutage:
-		x.Title = fmt.Sprintf("Primary %s is back without a failover", in.From)
+		x.Title = fmt.Sprintf("Primary %s recovered without failover", in.From)
 		x.Message = fmt.Sprintf("Primary %s in cluster %s is working again. There was no failover: %s.", in.From, in.Cluster,
 			strings.TrimSuffix(r.Error, "."))
 	case r.Outcome == failover.Succeeded:
@@ -125,13 +125,13 @@ func endedEvent(r *failover.Recovery) event.Event {
 			in.Cluster, r.To, strings.TrimSuffix(cmp.Or(r.Error, "no reason was recorded"), "."))
 	default:
 		x.Title = fmt.Sprintf("Cancelled the %s from %s", in.Kind, in.From)
-		x.Message = fmt.Sprintf("The %s of %s was cancelled before it started: %s.", in.Kind, in.Cluster,
+		x.Message = fmt.Sprintf("The %s of cluster %s was cancelled before it began: %s.", in.Kind, in.Cluster,
 			strings.TrimSuffix(r.Error, "."))
 	}
 	if w := r.Interruption(); w != nil {
 		took := phrase.Duration(w.Took.D())
 		x.Details["writes_impossible"] = took
-		x.Message += " Writes were impossible for " + took + "."
+		x.Message += " Writes were unavailable for " + took + "."
 	}
 	if len(r.Lost) > 0 {
 		x.Details["lost"] = phrase.Clip(strings.Join(r.Loss(policy.Async).Details, "; "), keptMessage)

@@ -19,11 +19,11 @@ func (i *Identify) cluster() string { return i.Cluster }
 
 func (i *Identify) change(_ *State, c *Cluster, _ entry) Result {
 	if len(i.Servers) == 0 {
-		return refuse(RuleCommand, "the list is empty")
+		return refuse(RuleCommand, "no servers were given")
 	}
 	for _, x := range i.Servers {
 		if x.Identity.IsZero() {
-			return refuse(RuleCommand, "the ID of %s is empty", orNone(x.Addr))
+			return refuse(RuleCommand, "%s has no server identity", orNone(x.Addr))
 		}
 		for _, a := range append([]topology.Addr{x.Addr}, x.Names...) {
 			if !c.knows(a) {

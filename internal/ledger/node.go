@@ -14,15 +14,16 @@ const maxEpoch = 1 << 52
 func (r *RegisterNode) apply(s *State, e entry) Result {
 	node := r.Node
 	if node.Name == "" {
-		return refuse(RuleCommand, "its name is empty")
+		return refuse(RuleCommand, "the node has no name")
 	}
 	if r.Epoch > max(maxEpoch, e.epoch) { // epochs that the ledger itself has reached are always valid
-		return refuse(RuleCommand, "%s reported an invalid epoch, %d", node.Name, r.Epoch)
+		return refuse(RuleCommand, "%s reported the invalid epoch %d", node.Name, r.Epoch)
 	}
 	old, known := s.Nodes[node.Name]
 	if known && old.Proxy && !node.Proxy {
 		if open := s.OpenIntent(); open != "" {
-			return refuse(RuleInUse, "cannot remove the proxy from node %s while %s is waiting for all proxies", node.Name, open)
+			return refuse(RuleInUse, "cannot unregister the proxy of node %s while %s is waiting for all proxies", node.Name,
+				open)
 		}
 	}
 	node.Since = e.at

@@ -43,7 +43,7 @@ func (d *Pause) apply(s *State, e entry) Result {
 func (r *Resume) apply(s *State, e entry) Result {
 	if r.Cluster == "" {
 		if !s.Paused.Lasts(e.at) {
-			return refuse(RuleDone, "there is no `remora pause --all` to resume (individually paused clusters: %s)",
+			return refuse(RuleDone, "`remora pause --all` is not in effect (individually paused clusters: %s)",
 				list(s.pausedClusters(e)))
 		}
 		s.Paused = nil

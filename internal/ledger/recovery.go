@@ -102,7 +102,7 @@ func (a *Anchor) change(_ *State, c *Cluster, _ entry) Result {
 	case c.Routed():
 		return c.refuseRouted()
 	case a.Anchor.Target != c.Intent.To || a.Anchor.Source.IsZero() || a.Anchor.At.IsZero():
-		return refuse(RuleCommand, "expected binlog positions for %s and the old primary, but got %s on %s and %s on the "+
+		return refuse(RuleCommand, "binlog positions are required for %s and the old primary; got %s on %s and %s on the "+
 			"old primary", c.Intent.To, a.Anchor.At, orNone(a.Anchor.Target), a.Anchor.Source)
 	}
 	in, rec, anchor := *c.Intent, *c.Recovery, a.Anchor
@@ -151,7 +151,7 @@ func (r *CommitRoute) change(s *State, c *Cluster, e entry) Result {
 	case r.Writer != c.Intent.To:
 		return refuse(RuleNotTheWriter, "the recovery promotes %s, not %s", c.Intent.To, orNone(r.Writer))
 	case c.Intent.Regroups():
-		return refuse(RuleRouted, "the proxies can still send writes to %s", c.Intent.From)
+		return refuse(RuleRouted, "writes to %s are not paused yet", c.Intent.From)
 	}
 	readers, refusal := c.checkAssignment(r.Writer, r.Readers)
 	if refusal.Refused != "" {
@@ -206,7 +206,7 @@ func (d *Conclude) check(c *Cluster) Result {
 	switch d.Outcome {
 	case failover.Succeeded:
 		if !c.Routed() || c.Route.Writer != primary {
-			return refuse(RuleRouted, "the route to %s is not committed yet", primary)
+			return refuse(RuleRouted, "%s is not yet recorded as primary", primary)
 		}
 	case failover.RolledBack:
 		primary = c.Intent.From
@@ -214,10 +214,10 @@ func (d *Conclude) check(c *Cluster) Result {
 			return c.refuseRouted()
 		}
 	default:
-		return refuse(RuleCommand, "the outcome is %q; expected succeeded or rolled back", d.Outcome)
+		return refuse(RuleCommand, "invalid result %q; expected succeeded or rolled back", d.Outcome)
 	}
 	if d.To != "" && d.To != primary {
-		return refuse(RuleNotTheWriter, "with this result, the primary is %s, but the request names %s", primary, d.To)
+		return refuse(RuleNotTheWriter, "the recovery ends with %s as primary, but the request names %s", primary, d.To)
 	}
 	return Result{}
 }

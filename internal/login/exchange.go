@@ -15,7 +15,8 @@ import (
 type Refusal struct{ Server, Cause, Advice string }
 
 func (r *Refusal) Error() string {
-	return fmt.Sprintf("%s asks for the full password, but Remora will not send it: %s; %s", r.Server, r.Cause, r.Advice)
+	return fmt.Sprintf("%s asks for the full password, but Remora will not send it because %s; %s", r.Server, r.Cause,
+		r.Advice)
 }
 
 // advance handles the next packet of the server. It passes harmless packets to the library, and

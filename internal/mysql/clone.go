@@ -174,7 +174,7 @@ func (a *actor) hasClonedData(ctx context.Context, want gtid.Set) error {
 	case row["state"] == "Failed" && row["number"] != strconv.Itoa(erRestartFailed):
 		return fmt.Errorf("%w: %s", errCloneFailed, row["error"])
 	}
-	return a.failed("status of its last clone: %s %s; executed GTID set: %s", row["state"], row["error"], executed)
+	return a.failed("last clone status: %s %s; executed GTID set: %s", row["state"], row["error"], executed)
 }
 
 // isCloning says whether a clone to the server is running: MySQL continues it when the client that

@@ -118,7 +118,7 @@ func (t TLS) config() (conf *tls.Config, fallback bool, err error) {
 		conf.InsecureSkipVerify = true
 	case TLSVerify:
 	default:
-		return nil, false, fmt.Errorf("tls mode is %q; expected off, preferred, required or verify", t.Mode)
+		return nil, false, fmt.Errorf("mysql.tls.mode is %q; use off, preferred, required or verify", t.Mode)
 	}
 	if t.CA != "" {
 		pem, err := login.ReadPEM(t.CA)

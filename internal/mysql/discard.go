@@ -136,7 +136,7 @@ func (a *actor) planDiscard(ctx context.Context, r *dialect.Reading, extra gtid.
 					continue // the row did not change
 				}
 				if size += len(c.Revert); size > discardLimit {
-					return refuse(t, fmt.Sprintf("the transactions exceed %d MiB in total", discardLimit>>20))
+					return refuse(t, fmt.Sprintf("the SQL to revert all transactions exceeds %d MiB", discardLimit>>20))
 				}
 				p.undo = append(p.undo, binlog.Change{Revert: c.Revert, Table: c.Table})
 			}
@@ -147,8 +147,7 @@ func (a *actor) planDiscard(ctx context.Context, r *dialect.Reading, extra gtid.
 	p.done.Rows = len(p.undo)
 	switch {
 	case errors.Is(err, binlog.ErrTooLarge):
-		return p, a.failed("a transaction is too large to revert (more than %d MiB of SQL); clone the server instead",
-			binlog.TransactionLimit>>20)
+		return p, a.failed("a transaction is too large to revert (%v); clone the server instead", err)
 	case err != nil:
 		return p, err
 	case !purged.Empty():
@@ -183,7 +182,7 @@ func (a *actor) mayUseTags(ctx context.Context, state *topology.State, position 
 		return a.fail(sqltext.Plain(query), err)
 	}
 	if held.First()["n"] == "0" {
-		return a.failed("its history has tagged GTIDs, and Remora's account lacks the privilege to set them; %s",
+		return a.failed("its GTID set has tagged GTIDs, and Remora's account lacks the privilege to set them; %s",
 			a.grantHere(ctx, state, mysqlTag))
 	}
 	return nil

@@ -223,7 +223,7 @@ func (a *actor) unapplied(r *dialect.Reading, what, obstacle string, err error) 
 		state += "; " + obstacle
 	}
 	return &Error{Op: a.op, Addr: a.addr, ServerAnswered: false,
-		Err: fmt.Errorf("did not %s in time (it executed %s; %s): %w", what, r.State.Executed.Heads(), state, err)}
+		Err: fmt.Errorf("did not %s in time (executed GTIDs: %s; %s): %w", what, r.State.Executed.Heads(), state, err)}
 }
 
 // startAppliers starts SQL threads that somebody stopped. It returns an error if one stopped with

@@ -58,8 +58,8 @@ func (a *actor) endEvents(ctx context.Context, _ failover.Step) error {
 		return a.fail(sqltext.Plain(runningEvents), err)
 	}
 	if len(left) > 0 {
-		return a.failed("some scheduled events (%d in total) are still enabled, such as %s; grant the privileges that "+
-			"`remora doctor` lists, or disable the events manually", len(left), dialect.EventName(left[0]))
+		return a.failed("scheduled events are still enabled (%d in total, such as %s); grant the privileges that `remora "+
+			"doctor` lists, or disable the events manually", len(left), dialect.EventName(left[0]))
 	}
 	return nil
 }

@@ -131,7 +131,7 @@ func (e *examiner) query(ctx context.Context, what, needs, query string) (res sq
 }
 
 func (e *examiner) variables(ctx context.Context, _ *dialect.Reading) error {
-	res, _, err := e.query(ctx, "variables", "a login",
+	res, _, err := e.query(ctx, "variables", "USAGE",
 		"SHOW GLOBAL VARIABLES WHERE Variable_name IN ("+xslices.Join(examined, ",", sqltext.Quote)+")")
 	e.found.Variables = res.Pairs()
 	return err
@@ -143,7 +143,7 @@ func (e *examiner) origins(ctx context.Context, r *dialect.Reading) (err error) 
 	if !r.IsMariaDB() {
 		return e.mysqlOrigins(ctx)
 	}
-	e.found.Origins, err = e.readOnlyVariables(ctx, "origins of variables", "a login",
+	e.found.Origins, err = e.readOnlyVariables(ctx, "origins of variables", "USAGE",
 		"SELECT VARIABLE_NAME AS name, GLOBAL_VALUE_ORIGIN AS value FROM information_schema.SYSTEM_VARIABLES")
 	return err
 }
@@ -159,13 +159,13 @@ func (e *examiner) readOnlyVariables(ctx context.Context, what, needs, query str
 }
 
 func (e *examiner) account(ctx context.Context, r *dialect.Reading) error {
-	res, ok, err := e.query(ctx, "account", "a login",
+	res, ok, err := e.query(ctx, "account", "USAGE",
 		"SELECT CURRENT_USER() AS me, @@SESSION.max_user_connections AS most")
 	if err != nil || !ok {
 		return err
 	}
 	me, most := res.First()["me"], res.First().Integer("most")
-	grants, ok, err := e.query(ctx, "privileges of the account", "a login", "SHOW GRANTS")
+	grants, ok, err := e.query(ctx, "account's privileges", "USAGE", "SHOW GRANTS")
 	if err != nil || !ok {
 		return err
 	}
@@ -180,7 +180,7 @@ func (e *examiner) logIn(ctx context.Context, r *dialect.Reading) error {
 	e.found.WithholdPasswords = !e.mayReceivePasswords()
 	key := ""
 	if !r.IsMariaDB() {
-		res, _, err := e.query(ctx, "public key", "a login", "SHOW GLOBAL STATUS LIKE 'Caching_sha2_password_rsa_public_key'")
+		res, _, err := e.query(ctx, "public key", "USAGE", "SHOW GLOBAL STATUS LIKE 'Caching_sha2_password_rsa_public_key'")
 		if err != nil {
 			return err
 		}
@@ -224,7 +224,7 @@ func (e *examiner) plugins(ctx context.Context, r *dialect.Reading) error {
 	if r.IsMariaDB() {
 		return nil
 	}
-	res, ok, err := e.query(ctx, "plugins", "a login",
+	res, ok, err := e.query(ctx, "plugins", "USAGE",
 		"SELECT PLUGIN_NAME AS name FROM information_schema.PLUGINS WHERE PLUGIN_NAME = 'clone' AND PLUGIN_STATUS = 'ACTIVE'")
 	if ok {
 		e.found.Plugins = map[string]bool{}
@@ -237,7 +237,7 @@ func (e *examiner) plugins(ctx context.Context, r *dialect.Reading) error {
 
 // events lists the enabled events. Without the privilege the server returns no events and no error.
 func (e *examiner) events(ctx context.Context, _ *dialect.Reading) error {
-	grants, ok, err := e.query(ctx, "privileges of the account", "a login", "SHOW GRANTS")
+	grants, ok, err := e.query(ctx, "account's privileges", "USAGE", "SHOW GRANTS")
 	if err != nil || !ok || !parseGrants(grants).has("EVENT") {
 		return err
 	}
@@ -252,7 +252,7 @@ func (e *examiner) events(ctx context.Context, _ *dialect.Reading) error {
 }
 
 func (e *examiner) encryption(ctx context.Context, _ *dialect.Reading) error {
-	res, _, err := e.query(ctx, "state of encryption", "a login",
+	res, _, err := e.query(ctx, "state of encryption", "USAGE",
 		"SHOW SESSION STATUS WHERE Variable_name IN ('Ssl_cipher','Ssl_server_not_after')")
 	status := res.Pairs()
 	e.found.Cipher = status["ssl_cipher"]
@@ -265,7 +265,7 @@ func (e *examiner) encryption(ctx context.Context, _ *dialect.Reading) error {
 // clock compares the clock of the server with the local one, halfway between request and answer.
 func (e *examiner) clock(ctx context.Context, _ *dialect.Reading) error {
 	began := time.Now()
-	res, ok, err := e.query(ctx, "clock", "a login", "SELECT UTC_TIMESTAMP(6) AS now")
+	res, ok, err := e.query(ctx, "clock", "USAGE", "SELECT UTC_TIMESTAMP(6) AS now")
 	took := time.Since(began)
 	if err != nil || !ok {
 		return err

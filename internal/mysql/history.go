@@ -68,8 +68,8 @@ func (h *history) position(r *dialect.Reading, extra gtid.Set) (gtid.Set, error)
 		return gtid.Set{}, fmt.Errorf("its binary logs have more than %d GTID domains", domainLimit)
 	}
 	if h.mixed != "" && !replicates {
-		return gtid.Set{}, fmt.Errorf("transaction %s comes after the errant transactions in the same GTID domain, so "+
-			"Remora cannot set a GTID position that excludes only the errant ones", h.mixed)
+		return gtid.Set{}, fmt.Errorf("transaction %s follows the errant transactions in the same GTID domain, so no GTID "+
+			"position can exclude only the errant ones", h.mixed)
 	}
 	// Transactions that are in no binary log were received before them. A replica continues after
 	// the last one that it received.
@@ -80,8 +80,7 @@ func (h *history) position(r *dialect.Reading, extra gtid.Set) (gtid.Set, error)
 	}
 	position, err := gtid.ParseMariaDB(strings.Join(slices.Collect(maps.Values(h.heads)), ","))
 	if err == nil && (position.Empty() && !replicates || !position.Intersect(extra.Ends()).Empty()) {
-		err = errors.New("its binary logs have no transactions before the errant ones, so Remora cannot set a GTID " +
-			"position that excludes the errant transactions")
+		err = errors.New("Remora cannot find a GTID position before the errant transactions in its binary logs")
 	}
 	return position, err
 }

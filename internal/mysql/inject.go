@@ -19,7 +19,7 @@ func (a *actor) inject(ctx context.Context, step failover.Step) error {
 	case err != nil:
 		return err
 	case r.State.Flavor != string(gtid.MySQL):
-		return a.failed("%s cannot accept transactions that are older than the server's newest transaction", r.State.Flavor)
+		return a.failed("%s does not support injecting empty transactions with older GTIDs", r.State.Flavor)
 	case !r.State.Writable():
 		return a.failed("it is not writable, so it is not the primary")
 	}

@@ -145,7 +145,7 @@ func (a *actor) endLostStatements(ctx context.Context) error {
 }
 
 func (a *actor) stillRunning(s lostStatement) error {
-	return a.failed("nothing was sent, because %q from a cancelled operation is still running in session %d and could "+
+	return a.failed("Remora sent no statements: %q from a cancelled operation is still running in session %d and could "+
 		"take effect later. Remora has killed that session and will retry", s.shown, s.id)
 }
 

@@ -56,12 +56,12 @@ func (w *applierWatch) check(ctx context.Context, r *dialect.Reading) {
 	case wait == "":
 		w.locked, w.obstacle = 0, ""
 		if now := forgotten(r); !now.Intersect(w.forgotten).Empty() {
-			w.obstacle = "its GTID set is missing transactions that it already applied; this means that its GTID history was " +
-				"reset or its data was deleted"
+			w.obstacle = "its GTID set is missing transactions that it already applied; either its GTID history was reset or " +
+				"its data was deleted"
 		}
 		w.forgotten = forgotten(r)
 	case strings.Contains(wait, "semi-sync ACK"):
-		w.obstacle = "its applier is waiting for a semi-sync acknowledgement, because source-side semi-sync is enabled"
+		w.obstacle = "its SQL thread is waiting for a semi-sync ACK, because source-side semi-sync is enabled"
 		err = w.a.disableAckWait(ctx, r)
 	default:
 		w.locked++

@@ -79,8 +79,7 @@ func (s *Servers) remainderOfSource(ctx context.Context, step failover.Step, at 
 		case err != nil:
 			return err
 		case !a.session.dialect.IsReadOnly(r.State):
-			return a.failed("it is still writable, so Remora cannot verify that a replica has received this server's entire " +
-				"binary log")
+			return a.failed("it is still writable, so Remora cannot verify that a replica has received its entire binary log")
 		}
 		if missing, err = a.logAfter(ctx, at); err != nil || missing != "" {
 			return err
@@ -128,7 +127,7 @@ func (a *actor) findPosition(ctx context.Context, rest remainder) (topology.Coor
 		if missing, _, err := rest(c.AppliedTo); err != nil {
 			return none, err
 		} else if missing != "" {
-			return none, a.unsettled(c, missing, errors.New("the source logged this event in the meantime"))
+			return none, a.unsettled(c, missing, errors.New("the source wrote this event during the operation"))
 		}
 	}
 	return c.AppliedTo, nil
@@ -204,7 +203,7 @@ func (a *actor) readPosition(ctx context.Context) (*dialect.Reading, *dialect.Ch
 	case c == nil:
 		return nil, nil, a.failed("it has no source, so its binary log position is unknown")
 	case c.GTID:
-		return nil, nil, a.failed("it uses GTID positioning now")
+		return nil, nil, a.failed("it now uses auto-positioning")
 	case c.AppliedTo.IsZero():
 		return nil, nil, a.failed("it does not report its position in the binary log of %s", c.Addr)
 	default:
@@ -267,15 +266,15 @@ func (a *actor) repointByPosition(ctx context.Context, r *dialect.Reading, step 
 			return err
 		}
 		if rest != "" {
-			return a.failed("after position %s, its binary log has an event (%s) that is missing on %s, so this server cannot "+
-				"replicate without GTID", step.CurrentPosition, rest, step.Source)
+			return a.failed("after position %s, its binary log has an event (%s) that is missing on %s, so it cannot be "+
+				"repointed by binlog position", step.CurrentPosition, rest, step.Source)
 		}
 	} else {
 		stood, err := a.stopReplication(ctx, r)
 		if err == nil {
 			if _, c, err = a.readPosition(ctx); err == nil && c.AppliedTo != step.CurrentPosition {
-				err = a.failed("it is at position %s in the binary log of %s, but the expected position is %s, so it cannot "+
-					"replicate from %s without GTID", c.AppliedTo, c.Addr, step.CurrentPosition, step.Source)
+				err = a.failed("it is at %s in the binary log of %s instead of %s, so it cannot be repointed to %s by binlog "+
+					"position", c.AppliedTo, c.Addr, step.CurrentPosition, step.Source)
 			}
 		}
 		if err != nil {

@@ -44,7 +44,7 @@ type Prober struct {
 const deniedRetry = time.Minute
 
 // errClosed is returned by probes after Close.
-var errClosed = fmt.Errorf("the prober is closed: %w", context.Canceled)
+var errClosed = fmt.Errorf("probing has been stopped: %w", context.Canceled)
 
 // NewProber returns a prober for the sidecar named observer. The configuration must be complete.
 // The prober connects at the first probe.

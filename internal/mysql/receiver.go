@@ -85,7 +85,7 @@ func (a *actor) stopReceiving(ctx context.Context, step failover.Step) error {
 	}
 	for _, c := range r.Channels {
 		if c.Addr == step.Source && c.IO != topology.ThreadNo {
-			return a.failed("its IO thread was stopped but is receiving from %s again; someone else must have started it",
+			return a.failed("its IO thread for %s was stopped but is running again; someone else must have started it",
 				step.Source)
 		}
 	}

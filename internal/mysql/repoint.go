@@ -121,8 +121,8 @@ func (a *actor) mayRepoint(r *dialect.Reading, source topology.Addr) error {
 		return a.finalError(fmt.Sprintf("manually repoint its replication channel to %s", source),
 			"the replica has several sources, and Remora does not reconfigure multi-source replicas")
 	case r.State.ManagedBy != "":
-		return a.finalError(fmt.Sprintf("use the tools of the system that manages this server to repoint its channel to "+
-			"%s", source), "it is managed by %s, so Remora does not change it", r.State.ManagedBy)
+		return a.finalError(fmt.Sprintf("use that system's tools to repoint the replication channel to %s", source),
+			"it is managed by %s, so Remora does not change it", r.State.ManagedBy)
 	}
 	return nil
 }
@@ -141,7 +141,7 @@ func (a *actor) startReplica(ctx context.Context, step failover.Step) error {
 	}
 	c := r.ChannelFrom(step.Source)
 	if c == nil {
-		return a.failed("it should replicate from %s but does not; someone else may be repointing it", step.Source)
+		return a.failed("it does not replicate from %s as expected; someone else may be repointing it", step.Source)
 	}
 	if _, err := a.semiSync(r, step.SemiSync); err != nil {
 		return err
@@ -255,11 +255,11 @@ func (a *actor) sourceAccount(c *dialect.Channel) (user, password string, err er
 	switch {
 	case a.cfg.ReplicationUser == "" && !keeps:
 		return "", "", a.finalError("set mysql.replication_user",
-			"it has no existing replication account, and replication_user is not configured")
+			"it has no replication user set, and mysql.replication_user is not configured")
 	case a.mayReceivePasswords():
 		return a.cfg.ReplicationUser, a.cfg.ReplicationPassword, nil
 	case !keeps:
-		return "", "", a.failed("it has no existing replication account: %w", errPasswordNeeded)
+		return "", "", a.failed("it has no replication user set: %w", errPasswordNeeded)
 	}
 	return "", "", nil
 }
@@ -332,7 +332,7 @@ func (a *actor) receives(ctx context.Context, step failover.Step) error {
 		}
 		switch {
 		case c.IO == topology.ThreadNo || c.SQL == topology.ThreadNo:
-			return a.failed("its threads are not running (IO: %s, SQL: %s)", c.IO, c.SQL)
+			return a.failed("a replication thread is stopped (IO: %s, SQL: %s)", c.IO, c.SQL)
 		case c.IOErrno != 0:
 			return a.failed("its IO thread cannot connect (error %d): %s", c.IOErrno, c.IOError)
 		}

@@ -98,7 +98,7 @@ func (c *UnchangedViews) UnmarshalText(text []byte) error {
 		age, after, ended := strings.Cut(after, " ")
 		µs, err := strconv.ParseInt(age, 10, 64)
 		if err != nil || !ended || µs < 0 || µs > int64(math.MaxInt64/time.Microsecond) {
-			return fmt.Errorf("confirmed views: invalid age %q for %q; expected a number of microseconds", age, instance)
+			return fmt.Errorf("peer heartbeat: invalid age %q for %q; expected a number of microseconds", age, instance)
 		}
 		*c, rest = append(*c, UnchangedView{topology.Addr(instance), time.Duration(µs) * time.Microsecond}), after
 	}

@@ -159,7 +159,7 @@ func (in *Incident) timeline() (all, manual []Entry) {
 		all = append(all, Entry{At: h.Started, Took: phrase.Duration(h.Took.D()), Text: h.String(), Error: h.Error != ""})
 	}
 	if w := r.Interruption(); w != nil {
-		all = append(all, Entry{At: w.From, Text: "Writes stopped"}, Entry{At: w.To, Text: "Writes are possible again"})
+		all = append(all, Entry{At: w.From, Text: "Writes stopped"}, Entry{At: w.To, Text: "Writes resumed"})
 	}
 	end := r.EndedAt
 	if end.IsZero() {

@@ -87,7 +87,7 @@ func (s *server) authenticate(r *http.Request, need access.Role) (caller, error)
 	}
 	scheme, token, _ := strings.Cut(authorization, " ")
 	if !strings.EqualFold(scheme, "Bearer") || token == "" {
-		return caller{}, errors.New("the Authorization header is not a bearer token")
+		return caller{}, errors.New("the Authorization header has no bearer token")
 	}
 	return s.byToken(access.HashToken(token))
 }

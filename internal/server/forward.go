@@ -57,7 +57,7 @@ func (s *server) forwardedBy(r *http.Request) string {
 func (s *server) forward(w http.ResponseWriter, r *http.Request, failed func(error)) {
 	base, _ := s.node.Leader()
 	if base == "" {
-		failed(fmt.Errorf("%w: %s does not know of any leader; a majority of the sidecars must be able to reach each other (see `remora "+
+		failed(fmt.Errorf("%w: %s sees no leader; a quorum of sidecars must be able to reach each other (see `remora "+
 			"status`)", api.ErrNoLeader, s.node.Name()))
 		return
 	}

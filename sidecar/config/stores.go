@@ -104,7 +104,7 @@ func (c *Config) validateTemplate(i int, destinations map[string]string, report 
 	t := &c.Templates[i]
 	destination := filepath.Clean(t.Destination)
 	if first, twice := destinations[destination]; twice {
-		report(at+".destination", "%s is already written by %s", t.Destination, first)
+		report(at+".destination", "%s is already the destination of %s", t.Destination, first)
 	}
 	destinations[destination] = at
 	if len(c.Consul) == 0 {

@@ -227,7 +227,7 @@ func (c *Config) validateAdapters(report reportFunc) {
 func (c *Config) validateWatch(report reportFunc) {
 	w := c.Sharding
 	if w.MinInstances < 0 {
-		report("sharding.min_instances", "%d is not a valid number of instances; use 0 to always enable sharding",
+		report("sharding.min_instances", "%d is negative; use 0 to always enable sharding",
 			w.MinInstances)
 	}
 	if w.PrimaryObservers < 1 {
@@ -259,8 +259,8 @@ func (c *Config) validateCutoff(report reportFunc) {
 	}
 	if half := c.Lease.FenceTime / 2; sum > half {
 		report("proxysql.fencing",
-			"the fencing methods can take %s in total, but they must finish within half of lease.fence_time (%s); raise "+
-				"lease.fence_time to %s", sum,
+			"the fencing methods can take %s in total, but the limit is %s (half of lease.fence_time); raise lease.fence_time "+
+				"to %s", sum,
 			half, 2*sum)
 	}
 }
@@ -288,7 +288,7 @@ func (r *Cutoff) validate(at string, report reportFunc) {
 	case r.Method == Hook && len(r.Command) == 0:
 		report(at, "the hook method requires a command, as a list of arguments")
 	case r.Method == Filter && r.User == "":
-		report(at, "the filter method requires the user that ProxySQL runs as")
+		report(at, "the filter method requires `user`: the OS user of ProxySQL")
 	}
 }
 

@@ -137,7 +137,7 @@ func (d *delivery) run(ctx context.Context, l Ledger, record func(id uint64)) {
 			}
 			list, missed := log.After(last)
 			if missed {
-				d.drop("events no longer exist", nil)
+				d.drop("events expired before delivery", nil)
 			}
 			selected := d.selected(list)
 			for i := range selected {

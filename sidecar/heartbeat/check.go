@@ -37,8 +37,8 @@ func (r *Receiver) checkHeartbeat(h *peer.Heartbeat, state *ledger.State) error 
 	h.Problems, h.Notices = truncateMessages(h.Problems), truncateMessages(h.Notices)
 	h.LoginFailures = truncateRefusals(h.LoginFailures)
 	if h.TTL > config.LongestLease || h.FenceTime > config.LongestLease {
-		return fmt.Errorf("%w: heartbeat from %s: neither lease.ttl (%s) nor lease.fence_time (%s) may exceed %s; correct "+
-			"that sidecar's configuration", api.ErrBadInput, h.Node, h.TTL, h.FenceTime, config.LongestLease)
+		return fmt.Errorf("%w: heartbeat from sidecar %s: lease.ttl (%s) and lease.fence_time (%s) must not exceed %s; "+
+			"correct its configuration", api.ErrBadInput, h.Node, h.TTL, h.FenceTime, config.LongestLease)
 	}
 	if newest := newestEpoch(*h); newest > max(MaxEpochAhead, state.Base+state.Index) {
 		return fmt.Errorf("%w: heartbeat from %s: the sidecar reports the invalid epoch %d, while the ledger is at index "+

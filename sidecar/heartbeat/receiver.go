@@ -55,7 +55,7 @@ func (r *Receiver) Receive(ctx context.Context, h peer.Heartbeat) (peer.Heartbea
 		return peer.HeartbeatReply{}, err
 	}
 	if !r.Evidence.Add(h, time.Now()) {
-		return peer.HeartbeatReply{}, fmt.Errorf("%w: heartbeat %d from %q arrived after a newer one", api.ErrBadInput,
+		return peer.HeartbeatReply{}, fmt.Errorf("%w: sidecar heartbeat %d from %q arrived out of order", api.ErrBadInput,
 			h.Seq, h.Node)
 	}
 	reply := peer.HeartbeatReply{Leader: r.Config.Node, Term: r.Term, ProcessedSeq: r.Evidence.completeSeq(h.Node)}
@@ -77,7 +77,7 @@ func (r *Receiver) Receive(ctx context.Context, h peer.Heartbeat) (peer.Heartbea
 	// The confirmation must start after the request arrived. A leader that was replaced or frozen may
 	// not know it. Its lease could then last longer than the new leader waits.
 	if err := r.Consensus.Verify(ctx); err != nil {
-		return peer.HeartbeatReply{}, fmt.Errorf("heartbeat from %s: no lease was granted: %w: %w", h.Node,
+		return peer.HeartbeatReply{}, fmt.Errorf("no lease was granted to sidecar %s: %w: %w", h.Node,
 			api.ErrNotLeader, err)
 	}
 	reply.Index = r.Consensus.State().Index

@@ -253,7 +253,7 @@ func (ctl *Controller) testReaders(ctx context.Context, c *failover.Case, route 
 // recordIncomplete commits which instances may lack rows, if that has changed.
 func (ctl *Controller) recordIncomplete(ctx context.Context, c *failover.Case) bool {
 	list, changed := facts.IncompleteInstances(c)
-	return changed && ctl.commit(ctx, "incomplete instances not recorded",
+	return changed && ctl.commit(ctx, "possible missing rows not recorded",
 		ledger.Command{RecordIncomplete: &ledger.RecordIncomplete{Cluster: ctl.cluster, Incomplete: list}})
 }
 
@@ -319,7 +319,7 @@ func (ctl *Controller) route(ctx context.Context, c *failover.Case, repairs []fa
 	if !slices.Equal(want, routing.ReadersOf(c, repairs...)) {
 		return true
 	}
-	if !ctl.commit(ctx, "read replicas not committed", ledger.Command{SetRoute: &ledger.SetRoute{
+	if !ctl.commit(ctx, "read replica list not saved", ledger.Command{SetRoute: &ledger.SetRoute{
 		Cluster: ctl.cluster, Expect: cl.Route.Epoch, Writer: cl.Route.Writer, Readers: want,
 	}}) {
 		return false
@@ -372,8 +372,8 @@ func (ctl *Controller) launch(ctx context.Context, c *failover.Case, dec failove
 	if v.Decision.Intent == nil {
 		r := failover.Refusal{
 			Rule: "hook", Subject: dec.Intent.From,
-			Message: "the recovery was no longer needed after the hooks ran: " + v.Decision.Message,
-			Remedy:  "no action is needed; repeat the request if you still want the change",
+			Message: "the recovery was cancelled after the hooks ran: " + v.Decision.Message,
+			Remedy:  "check `remora status`; repeat the request if it is still needed",
 		}
 		return v.Decision, ctl.decline(ctx, &now, dec.Intent, results, r)
 	}

@@ -72,11 +72,11 @@ func (f *fitness) reason() string {
 	case f.logIns != nil && f.logIns.Servers.Count > 0:
 		return "its mysql.password is rejected by " + f.logIns.Servers.String()
 	case len(f.unreachable) > 0:
-		return fmt.Sprintf("it cannot reach %s, but other sidecars can", someAddrs(f.unreachable))
+		return fmt.Sprintf("that node cannot reach %s, but others can", someAddrs(f.unreachable))
 	case f.refused():
 		return "its mysql.replication_password is rejected by " + f.logIns.Replication.String()
 	case !f.heard:
-		return "it is not reporting"
+		return "its sidecar is not reporting"
 	}
 	return ""
 }
@@ -277,8 +277,8 @@ func (t *Term) ChooseLeader(r api.LeaderRequest) (string, error) {
 		}
 	}
 	if under := t.rejoinUnderWay(); under != "" {
-		return "", api.Refusef("%s remains the leader: %s. A leadership transfer would "+
-			"interrupt the rejoin; try again when the rejoin has finished (see `remora status`)", t.Config.Node, under)
+		return "", api.Refusef("%s remains the leader, because %s. A transfer would interrupt the rejoin; try again when "+
+			"it has finished (see `remora status`)", t.Config.Node, under)
 	}
 	self, others := t.fitnesses()
 	self.logIns = t.Tests.LoginFailures()

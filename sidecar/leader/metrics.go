@@ -15,8 +15,7 @@ import (
 
 var (
 	clusterWrites = metric.Gauge("cluster_writes",
-		"Whether clients can write to the cluster. The metric is 1 for the label value that currently applies (yes, "+
-			"partly, no or unknown), and 0 for the other values.",
+		"Whether clients can write to the cluster: 1 for the current label value (yes, partly, no or unknown), otherwise 0.",
 		"cluster", "possible")
 	clusterState = metric.Gauge("cluster_state",
 		"Always 1. The label is the current state of the cluster.", "cluster", "state")

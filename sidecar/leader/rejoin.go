@@ -219,7 +219,7 @@ func (j *rejoiner) rejoinSteps(ctx context.Context, r api.RejoinRequest, steps [
 			refusal = &why
 		}
 		if !slices.Contains([]string{"stale", "primary", "divergent", "unread"}, refusal.Rule) || ctx.Err() != nil {
-			return fmt.Errorf("the server's data is complete, but the server cannot replicate: %s", refusal)
+			return fmt.Errorf("the server's data is complete, but replication cannot start: %s", refusal)
 		}
 		async.Sleep(ctx, IdleCycle)
 	}
@@ -279,7 +279,7 @@ func (j *rejoiner) readyClone(ctx context.Context, steps []failover.Step) ([]fai
 func (t *Term) rejoinUnderWay() string {
 	for _, name := range slices.Sorted(maps.Keys(t.Controllers)) {
 		if r, ok := t.Controllers[name].memory.rejoinUnderWay(); ok {
-			return fmt.Sprintf("%s in cluster %s is being rejoined: %s", r.Instance, name, r.Activity)
+			return fmt.Sprintf("%s in cluster %s is being rejoined (%s)", r.Instance, name, r.Activity)
 		}
 	}
 	return ""

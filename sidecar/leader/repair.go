@@ -175,7 +175,7 @@ func (r *repairs) cancelAll() {
 // server could execute a statement of the repair after that of the recovery.
 func (r *repairs) awaitEndAt(ctx context.Context, a topology.Addr) error {
 	if err := r.awaitEnd(ctx, a); err != nil {
-		return fmt.Errorf("nothing was sent to %s: %w", a, err)
+		return fmt.Errorf("no SQL was sent to %s: %w", a, err)
 	}
 	return nil
 }

@@ -95,12 +95,12 @@ func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) erro
 				saved.NotFound))
 		}
 		if saved.Comments > 0 {
-			notes = append(notes, fmt.Sprintf("%d changes were not saved exactly or were saved only as SQL comments; the "+
-				"first reason is that %s", saved.Comments, saved.Why))
+			notes = append(notes, fmt.Sprintf("%d changes were saved inexactly or only as SQL comments; first reason: %s",
+				saved.Comments, saved.Why))
 		}
 		r.Transactions, r.Changes, r.Note = saved.Transactions, saved.Changes, strings.Join(notes, "; ")
 		r.Heartbeats, r.Idle = saved.Heartbeats, saved.Idle
-		_, err = fmt.Fprintf(w, "\n-- The end: %d transactions, %d changes. %s\n", r.Transactions, r.Changes, r.Note)
+		_, err = fmt.Fprintf(w, "\n-- Total: %d transactions, %d changes. %s\n", r.Transactions, r.Changes, r.Note)
 		return err
 	})
 	if err != nil {
@@ -170,7 +170,7 @@ func spaceFor(dir string, used, free int64) (int, error) {
 // expireRescues commits which saved transactions their instances no longer have.
 func (ctl *Controller) expireRescues(ctx context.Context, c *failover.Case) bool {
 	files := repair.ObsoleteRescues(c)
-	return len(files) > 0 && ctl.commit(ctx, "obsolete files not recorded",
+	return len(files) > 0 && ctl.commit(ctx, "saved transactions not marked obsolete",
 		ledger.Command{ExpireRescues: &ledger.ExpireRescues{Cluster: ctl.cluster, Files: files}})
 }
 

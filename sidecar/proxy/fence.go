@@ -106,7 +106,7 @@ func (k *reconciler) cutOff(cause error) error {
 	if k.cut = cut; err != nil {
 		return fmt.Errorf("%w; external fencing also failed: %w", cause, err)
 	}
-	return fmt.Errorf("%w; it was fenced externally: %s", cause, cut.Method)
+	return fmt.Errorf("%w; ProxySQL was fenced externally (%s)", cause, cut.Method)
 }
 
 // release reverts all cutoffs after the admin interface has answered again and fenced the writer.
@@ -142,7 +142,7 @@ func (k *reconciler) notPermitted(ctx context.Context, left time.Duration, index
 		return k.fence(ctx, min(-left, -former), "no lease"), true
 	case !enough, !newest && !k.applied:
 		// No signal announces entries of other clusters, so check the ledger again soon.
-		return min(LedgerCheckInterval, k.fence(ctx, 0, "this node's ledger is behind the leader's")), true
+		return min(LedgerCheckInterval, k.fence(ctx, 0, "this node's Raft log lags the leader's")), true
 	case !newest && opens:
 		return LedgerCheckInterval, true // an outdated ledger must not open a writer
 	}

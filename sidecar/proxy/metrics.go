@@ -11,7 +11,7 @@ var (
 		"Number of clusters in each write mode in this node's ProxySQL. The modes are open (writes go to the primary), "+
 			"paused, fenced (writes are rejected) and unknown.", "writes")
 	behind = metric.Gauge("proxy_clusters_behind",
-		"Number of clusters whose current route has not been applied to this node's ProxySQL.")
+		"Number of clusters whose routing is out of date in this node's ProxySQL.")
 	fencings = metric.Counter("proxy_fencings_total",
 		"Number of times this node fenced a cluster in ProxySQL because the node had no lease or the node's ledger was "+
 			"behind.")

@@ -53,7 +53,7 @@ func (k *reconciler) observe(ctx context.Context, want topology.Route) time.Dura
 	p, err := k.Admin.Observe(ctx, want, hg)
 	if err != nil {
 		k.failed(p, err)
-		k.logOnce("observed proxy not readable", "error", err)
+		k.logOnce("cannot read ProxySQL configuration", "error", err)
 		return CheckInterval
 	}
 	if p.Conflict != "" && hg.RemoveConflicts {

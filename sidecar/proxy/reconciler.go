@@ -135,7 +135,7 @@ func (k *reconciler) step(ctx context.Context) time.Duration {
 	}
 	if acked := k.Acknowledged.epoch(k.cluster); want.Epoch < acked {
 		return k.fence(ctx, k.Config.Lease.FenceTime.D(),
-			fmt.Sprintf("the ledger is at epoch %d, but this node has acknowledged epoch %d", want.Epoch, acked))
+			fmt.Sprintf("this node's ledger is at epoch %d, behind its acknowledged epoch %d", want.Epoch, acked))
 	}
 	k.fenced = notFenced
 	bounded, cancel := k.whileLeased(ctx)
@@ -286,7 +286,7 @@ func (k *reconciler) look(ctx context.Context) time.Duration {
 		k.lastCheckFailed, k.watchdogCutoffReleased = false, false // the watchdog can have cut ProxySQL off too
 	}
 	if err := k.release(ctx); err != nil {
-		k.logOnce("proxy cutoff not released", "error", err)
+		k.logOnce("external fencing not removed", "error", err)
 	}
 	k.report(p)
 	k.save(ctx)

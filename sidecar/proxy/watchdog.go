@@ -188,16 +188,16 @@ func (w *watchdog) look(ctx context.Context) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case err != nil:
-		err = fmt.Errorf("no lease (%w), and the writer could not be fenced: %w", stale, err)
+		err = fmt.Errorf("no valid lease (%w), and writes could not be blocked: %w", stale, err)
 		if !w.cfg.Once { // otherwise the command prints the error
 			w.logOnce(slog.LevelError, "writers not fenced", "error", err)
 		}
 		return err
 	case closed != "":
 		w.logged = "" // log it again, because another tool had removed the fence
-		w.logOnce(slog.LevelWarn, "sidecar lost its lease, writers fenced", "reason", stale, "fenced", closed)
+		w.logOnce(slog.LevelWarn, "no valid lease, writer hostgroups fenced", "reason", stale, "fenced", closed)
 	case (w.logged == "" || before) && !w.cfg.Once:
-		w.logOnce(slog.LevelWarn, "writers were already fenced", "reason", stale)
+		w.logOnce(slog.LevelWarn, "writer hostgroups already fenced", "reason", stale)
 	}
 	return nil
 }
@@ -286,7 +286,7 @@ func (w *watchdog) fence(ctx context.Context) (closed string, err error) {
 		case err != nil:
 			failed = append(failed, err)
 		case how != "":
-			names = append(names, fmt.Sprintf("hostgroup %d (%s, because the ProxySQL admin interface is not responding)",
+			names = append(names, fmt.Sprintf("hostgroup %d (%s, because fencing through the admin interface failed)",
 				writer, how))
 		case did:
 			names = append(names, fmt.Sprintf("hostgroup %d", writer))

@@ -333,7 +333,7 @@ func service(cluster string, i *topology.Instance, route topology.Route) consul.
 	case i.Reach == topology.Down:
 		s.Health, s.Note = consul.Critical, "a majority of the sidecars cannot reach this server"
 	case !i.Fresh():
-		s.Health, s.Note = consul.Warning, "it cannot be read"
+		s.Health, s.Note = consul.Warning, "server status is unavailable"
 	case i.Addr != route.Writer && !route.Serves(i.Addr):
 		s.Health, s.Note = consul.Warning, "no reads are routed to this server"
 	}

@@ -47,7 +47,7 @@ func (p *Publisher) checkCluster(ctx context.Context, k keyset) (epoch uint64, e
 	}
 	switch err := p.write(ctx, ops); {
 	case err == nil:
-		return 0, errors.New("the server accepted a write with an invalid index, so it is not a Consul server")
+		return 0, errors.New("the server accepted a check-and-set with an invalid index, so it is not Consul")
 	case !errors.Is(err, ErrConflict):
 		return 0, err
 	}

@@ -65,11 +65,11 @@ func tlsConfig(t TLS) (*tls.Config, error) {
 	if t.CAFile != "" {
 		pem, err := os.ReadFile(t.CAFile)
 		if err != nil {
-			return nil, fmt.Errorf("read the certificate authority: %w", err)
+			return nil, fmt.Errorf("read the CA certificate: %w", err)
 		}
 		c.RootCAs = x509.NewCertPool()
 		if !c.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("read the certificate authority: %s contains no certificate", t.CAFile)
+			return nil, fmt.Errorf("read the CA file: %s contains no certificate", t.CAFile)
 		}
 	}
 	if t.CertFile != "" {

@@ -84,7 +84,7 @@ func (c Config) Validate() error {
 	case (c.TLS.CertFile == "") != (c.TLS.KeyFile == ""):
 		return errors.New("consul: a client certificate requires both a certificate file and a key file")
 	case c.Timeout < 0 || c.Wait < 0:
-		return errors.New("consul: a duration is negative")
+		return errors.New("consul: a timeout is negative")
 	}
 	for part := range strings.SplitSeq(c.prefix(), "/") {
 		if part == "" || part == "." || part == ".." {

@@ -15,15 +15,15 @@ var clusterPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`)
 func check(d topology.Document) error {
 	switch {
 	case d.Cluster == "":
-		return errors.New("the document has no cluster name")
+		return errors.New("the topology has no cluster name")
 	case !clusterPattern.MatchString(d.Cluster):
 		return fmt.Errorf("cluster name %q is not valid in a Consul key", d.Cluster)
 	case d.Epoch == 0:
-		return fmt.Errorf("the document for %s has no epoch", d.Cluster)
+		return fmt.Errorf("the topology of %s has no epoch", d.Cluster)
 	case d.Writer != nil && d.Mode != topology.Open:
-		return fmt.Errorf("the document for %s names a writer, but its mode is %s", d.Cluster, d.Mode)
+		return fmt.Errorf("the topology of %s has a writable server, but its mode is %s", d.Cluster, d.Mode)
 	case d.Writer != nil && (d.Primary == nil || d.Writer.Address != d.Primary.Address):
-		return fmt.Errorf("the document for %s names %s as the writer, but that server is not the primary", d.Cluster,
+		return fmt.Errorf("the topology of %s lists %s as writable, but that server is not the primary", d.Cluster,
 			d.Writer.Address)
 	}
 	return nil

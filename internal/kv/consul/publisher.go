@@ -95,7 +95,7 @@ func (p *Publisher) Publish(ctx context.Context, d topology.Document) (Result, e
 		}
 		if stored := storedEpoch(k, have); stored > d.Epoch {
 			p.Forget(d.Cluster)
-			return Result{}, fmt.Errorf("%s: %s: %w, %d", p.cfg.where(), what, ErrStale, stored)
+			return Result{}, fmt.Errorf("%s: %s: %w (%d)", p.cfg.where(), what, ErrStale, stored)
 		}
 		if drift == nil {
 			drift = p.drifted(k, have)
@@ -231,7 +231,7 @@ func indexCheckFailed(text string) bool {
 func (p *Publisher) explain(what string, err error) error {
 	sentinel := kind(err)
 	if p.ctx.Err() != nil {
-		err = errors.New("the publisher is closed")
+		err = errors.New("the Consul client was shut down")
 	}
 	return fmt.Errorf("%s: %s: %w: %w", p.cfg.where(), what, sentinel, err)
 }

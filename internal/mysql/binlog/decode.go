@@ -48,7 +48,7 @@ func (s *stream) decode(data []byte) (*replication.BinlogEvent, error) {
 		})
 	case replication.TABLE_MAP_EVENT:
 		if s.maps += len(data); s.maps > eventLimit {
-			return nil, fmt.Errorf("%w: the table definitions for one statement exceed %d MiB", ErrTooLarge, eventLimit>>20)
+			return nil, fmt.Errorf("%w: the table map events of one statement exceed %d MiB", ErrTooLarge, eventLimit>>20)
 		}
 	}
 	if compressed {

@@ -42,7 +42,7 @@ func openPayload(body []byte) (io.ReadCloser, error) {
 		}
 		size, rest, ok2 := lengthEncoded(rest)
 		if !ok || !ok2 || size > uint64(len(rest)) {
-			return nil, fmt.Errorf("%w: a compressed transaction has no header", sqltext.ErrMalformed)
+			return nil, fmt.Errorf("%w: a compressed transaction has a bad header", sqltext.ErrMalformed)
 		}
 		if field == payloadCompression {
 			if compression, _, ok = lengthEncoded(rest[:size]); !ok {

@@ -231,7 +231,7 @@ func (r *transactionReader) addEvent(ctx context.Context, event *replication.Bin
 var unsaved = map[replication.EventType]string{
 	replication.RAND_EVENT:     "the next statement uses RAND() or a user variable, and that value was not saved",
 	replication.USER_VAR_EVENT: "the next statement uses RAND() or a user variable, and that value was not saved",
-	replication.INCIDENT_EVENT: "incident event: some events were lost here",
+	replication.INCIDENT_EVENT: "incident event: changes may be missing",
 	replication.PARTIAL_UPDATE_ROWS_EVENT: "the binary log has only partial JSON updates for these rows " +
 		"(binlog_row_value_options)",
 }

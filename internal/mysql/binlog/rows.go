@@ -111,7 +111,7 @@ func newImage(t *table, values []any) image {
 	known := len(t.columns) == n
 	if !known {
 		i.replayable = false
-		if i.fixed = "the columns of " + t.name + " cannot be read, or have changed"; len(t.columns) == 0 {
+		if i.fixed = "the columns of " + t.name + " are unreadable or have changed"; len(t.columns) == 0 {
 			i.fixed = "the columns of " + t.name + " cannot be read: `remora doctor` shows how to grant SELECT on this server"
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 var (
 	// errStalled is returned if only a part of the results arrived in time.
-	errStalled  = errors.New("the server sent a partial response and then stalled")
+	errStalled  = errors.New("the server stalled in the middle of a response")
 	errTooLarge = fmt.Errorf("%w: the response exceeds the limit of %d results, %d rows per result or %d values",
 		sqltext.ErrMalformed, resultLimit, rowLimit, cellLimit)
 )

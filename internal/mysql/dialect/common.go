@@ -23,7 +23,7 @@ const (
 	partReplicas    = "attached replicas"
 	partHeartbeats  = "replication heartbeats"
 	partPersisted   = "persisted variables"
-	partGroup       = "state in the replication group"
+	partGroup       = "Group Replication state"
 	partEvents      = "scheduled events"
 )
 

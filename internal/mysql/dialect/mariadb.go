@@ -202,8 +202,8 @@ func (mariadb) ReplicateFromExecuted(r *Reading) ([]sqltext.Statement, error) {
 	position := r.State.Executed.Heads()
 	for domain, entries := range Domains(position) {
 		if len(entries) > 1 {
-			return nil, fmt.Errorf("its history in GTID domain %s is not linear: %s have the same sequence number, so no GTID "+
-				"position is valid", domain, strings.Join(entries, " and "))
+			return nil, fmt.Errorf("GTID domain %s has diverged: %s have the same sequence number, so there is no valid GTID "+
+				"position", domain, strings.Join(entries, " and "))
 		}
 	}
 	return []sqltext.Statement{sqltext.Plain("SET GLOBAL gtid_slave_pos=%s", sqltext.Quote(position.String()))}, nil
