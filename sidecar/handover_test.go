@@ -298,7 +298,7 @@ func TestAnOperatorHandsTheLeadershipOver(t *testing.T) {
 		l.seen.Store(&map[string]topology.Reach{"n2": topology.Refused, "n3": topology.Refused})
 		<-time.After(time.Second)
 		if r, err := ask(""); !errors.As(err, &refused) || !strings.Contains(err.Error(),
-			"n2: it cannot reach a:3306, but other sidecars can; n3: it cannot reach a:3306") {
+			"n2: that node cannot reach a:3306, but others can; n3: that node cannot reach a:3306") {
 			t.Errorf("to the best of two blind ones: %+v, %v", r, err)
 		}
 		l.begin(t, "switchover")

@@ -47,7 +47,7 @@ func TestAClusterThatIsLeftOut(t *testing.T) {
 // Until the first Switch, the present file is the best known state.
 func TestAnOlderFileAfterARestart(t *testing.T) {
 	for name, test := range map[string]struct{ key, value, want string }{
-		"older":    {"mysql/master/main/remora", first(), "10.0.0.1:3306 at epoch 42, but the file has a newer route (10.0.0.2:3306 at epoch 43)"},
+		"older":    {"mysql/master/main/remora", first(), "10.0.0.1:3306 at epoch 42, but the file is newer (10.0.0.2:3306 at epoch 43)"},
 		"nonsense": {"mysql/master/main/remora", "nonsense", "If Consul was reset"},
 		"emptied":  {"mysql/master/other/haproxy/writer_port", "7000", "no clusters"},
 	} {

@@ -168,7 +168,7 @@ func TestAnOpenFailoverWaitsForAServerWithMoreTransactions(t *testing.T) {
 	b.c.Intent.To = at("c")
 	b.pass(10*time.Second).restart(time.Second, "c")
 	stage := plan.Remaining(&b.c)[0]
-	if !stage[0].OnlyWaits || !strings.Contains(stage[0].Reason, "has just started and is missing") {
+	if !stage[0].OnlyWaits || !strings.Contains(stage[0].Reason, "has just started and lacks") {
 		t.Errorf("the next stage is %s: %s", stage, stage[0].Reason)
 	}
 	b.restart(2*time.Minute, "c")
@@ -243,7 +243,7 @@ func TestAReplicaThatWasDownBeforeDoesNotBlockARecovery(t *testing.T) {
 		name  string
 		count int
 		known bool // a sidecar has read it before
-	}{{"one acknowledgement", 1, true}, {"Remora never read the status of that server", 1, false},
+	}{{"one acknowledgement", 1, true}, {"Remora has never read its status", 1, false},
 		{"two acknowledgements", 2, true}} {
 		t.Run(tt.name, func(t *testing.T) {
 			b := primary("a").replica("b").replica("c").replica("d").replica("e").semiSync(tt.count)

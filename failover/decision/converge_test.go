@@ -162,7 +162,7 @@ func TestValidateReportsEachInvalidKey(t *testing.T) {
 	p.Detection.MaxAge, p.Switchover.Drain = 1, p.Switchover.Timeout
 	p.Servers = []policy.ServerRule{{Match: "db-*"}, {Match: "[", Promotion: "love", Weight: -1}}
 	want := []string{
-		`detection.missed_heartbeats: invalid value 0.5; expected at least 1, because it is normal for a replica to receive nothing between two heartbeats`,
+		`detection.missed_heartbeats: invalid value 0.5; expected at least 1, because an idle replica receives nothing between two replication heartbeats`,
 		`detection.max_age: invalid value 1ns; expected at least detection.interval + detection.timeout (750ms); otherwise slow responses would always be discarded as too old`,
 		`failover: invalid value "maybe"; expected automatic, manual`,
 		`lag.if_all_lagging: invalid value "hope"; expected wait, fail, promote`,
@@ -170,7 +170,7 @@ func TestValidateReportsEachInvalidKey(t *testing.T) {
 		`wait_count: invalid value 0; expected at least 1`,
 		`servers[1].match: invalid value "["; expected a glob pattern for host or host:port, such as db-*.example.org`,
 		`servers[1].promotion: invalid value "love"; expected must, prefer, neutral, prefer_not, must_not`,
-		`servers[1].weight: invalid value -1; expected at least 1, or no value`,
+		`servers[1].weight: invalid value -1; expected at least 1, or omit it`,
 	}
 	if diff := cmp.Diff(strings.Join(want, "\n"), fmt.Sprint(p.Validate())); diff != "" {
 		t.Error(diff)

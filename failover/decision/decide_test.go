@@ -191,7 +191,7 @@ func TestAForcedFailoverReportsTheExpectedLoss(t *testing.T) {
 	b.inst("a").ReadAt = noon.Add(-3 * time.Second)
 	want := []string{
 		"10 transactions executed on primary a:3306 (last seen 3.0 s ago) that b:3306 has not received: 0-1-(91..100)",
-		"primary a:3306 may have committed writes that Remora does not know about, because its last known status is 3.0 s old",
+		"primary a:3306 may have committed more writes since Remora last read its status 3.0 s ago",
 	}
 	if got := decide(b).Loss; !slices.Equal(got, want) {
 		t.Errorf("loss %q\nwant %q", got, want)

@@ -386,7 +386,7 @@ func TestThePrimaryIsComparedWithAllServersForTheAccountsOfClients(t *testing.T)
 		proxy("s1", func(p *topology.Proxy) {
 			p.Users, p.Failures = []string{"shop"}, []topology.ServerFailure{{Server: at("a"), Writer: true, Shunned: true}}
 		})
-	if w := Examine(&b.c).Writes; !strings.Contains(w.Cause, "ProxySQL user shop") || !strings.Contains(w.Remedy,
+	if w := Examine(&b.c).Writes; !strings.Contains(w.Cause, "log in as shop") || !strings.Contains(w.Remedy,
 		"ALTER USER") {
 		t.Errorf("%+v", w)
 	}

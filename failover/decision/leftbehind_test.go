@@ -54,7 +54,7 @@ func TestAnOldPrimaryStaysUnchangedWhileAProxyMaySendWrites(t *testing.T) {
 
 		{"the lease of the proxy is over", s2(func(p *topology.Proxy) { p.LeaseExpired = true }), joins},
 		{"the proxy acknowledged the failover", s2(func(p *topology.Proxy) { p.Epoch, p.Mode = routeEpoch-1, topology.Fenced }), joins},
-		{"the proxy has the new route", s2(func(p *topology.Proxy) { p.Epoch, p.Writer = routeEpoch, at("b") }), joins},
+		{"the proxy uses the new primary", s2(func(p *topology.Proxy) { p.Epoch, p.Writer = routeEpoch, at("b") }), joins},
 		{"the proxy had the new route, and hangs now", s2(func(p *topology.Proxy) {
 			p.Silent, p.Hung, p.Epoch, p.LastReadEpoch, p.Writer = false, true, 0, routeEpoch, ""
 		}), joins},

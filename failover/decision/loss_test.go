@@ -26,19 +26,19 @@ func TestWhatAFailoverLostIsNamed(t *testing.T) {
 		want []string
 	}{
 		{"async: the known and the unknown", promoted(three()), []string{"5 transactions on a:3306", "a:3306 was last seen 1m0s before"}},
-		{"semi-sync: nobody was told of them", promoted(three().semiSync(1).change("a", func(st *topology.State) { st.Recent = gtid.MustParse("0-1-(96..100)") })), []string{"no replica had acknowledged them"}},
+		{"semi-sync: nobody was told of them", promoted(three().semiSync(1).change("a", func(st *topology.State) { st.Recent = gtid.MustParse("0-1-(96..100)") })), []string{"no replica had sent an acknowledgement"}},
 		{"never saw its status", func() *build {
 			b := promoted(three())
 			b.inst("a").State = nil
 			return b
-		}(), []string{"Remora never read the status of that server"}},
+		}(), []string{"Remora has never read its status"}},
 		{"it has restarted, and may have lost what it had not synced", func() *build {
 			b := promoted(three())
 			a := b.inst("a")
 			a.Reach, a.ReadAt, a.State.Executed = topology.Up, b.c.Snapshot.TakenAt, gtid.MustParse("0-1-95")
 			b.c.Intent.At = a.ReadAt.Add(-a.State.Uptime.D() - time.Second)
 			return b
-		}(), []string{"were not synced"}},
+		}(), []string{"were not flushed"}},
 		{"a replica that was read later than the new primary", promoted(three()).change("c", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-95,0-2-140") }), []string{"5 transactions on a:3306", "does not know whether it committed more"}},
 		{"a replica that has more", promoted(three()).change("c", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-97") }), []string{"5 transactions on a:3306", "2 transactions on c:3306", "does not know whether it committed more"}},
 	}

@@ -41,7 +41,7 @@ func TestRepairsByPosition(t *testing.T) {
 	}
 	words := toJSON(diagnosis.Analyze(&behind.c))
 	if !strings.Contains(words,
-		"the replica is at position binlog.000007:90 in the binary log of a:3306, but b:3306 was promoted at position binlog.000007:100. Without GTID, the positions must be equal, so the replica must be rebuilt") {
+		"the replica is at position binlog.000007:90 in the binary log of a:3306, but new primary b:3306 stopped at binlog.000007:100. Without GTID, the positions must be equal, so rebuild the replica") {
 		t.Errorf("the findings do not say so: %s", words)
 	}
 	unknown := cluster()
@@ -117,7 +117,7 @@ func TestTheOldPrimaryOfARingIsNotStartedAutomatically(t *testing.T) {
 		}
 		words := toJSON(diagnosis.Analyze(&b.c))
 		if strings.Contains(words,
-			"the replica is the old primary and may have writes in its binary log after position binlog.000007:100, where b:3306 was promoted.") != (tt.want == "") {
+			"this old primary may have written to its binary log after position binlog.000007:100, the point at which b:3306 was promoted.") != (tt.want == "") {
 			t.Errorf("the findings: %s", words)
 		}
 	}

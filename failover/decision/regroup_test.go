@@ -150,9 +150,9 @@ func TestTheRegroupingCanFail(t *testing.T) {
 		why  string
 		want []string
 	}{
-		{"the target dies", regrouping().stages(2).kill("b"), "too few replicas are left to acknowledge writes on a:3306", back},
+		{"the target dies", regrouping().stages(2).kill("b"), "a:3306 has too few semi-sync replicas left", back},
 		{"the target stops receiving", regrouping().stages(2).change("b", func(st *topology.State) { st.Sources[0].IO = topology.ThreadNo }),
-			"too few replicas are left", []string{"repoint b:3306 to a:3306, repoint c:3306 to a:3306", "roll back a:3306"}},
+			"too few semi-sync replicas left", []string{"repoint b:3306 to a:3306, repoint c:3306 to a:3306", "roll back a:3306"}},
 		{"someone opens the target", regrouping().stages(1).change("b", func(st *topology.State) { st.Sources, st.ReadOnly = nil, false }),
 			"b:3306 is writable, but it is not the primary", append([]string{"set read only b:3306"},
 				"repoint c:3306 to a:3306", "roll back a:3306, repoint b:3306 to a:3306")},
@@ -162,7 +162,7 @@ func TestTheRegroupingCanFail(t *testing.T) {
 		{"a replica has an errant transaction", regrouping().stages(1).change("c", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-100,1-3-5") }).unclear("a").pass(half),
 			"the current status of both a:3306 and b:3306", []string{"roll back a:3306"}},
 		{"a replica that was read later has more", regrouping().stages(1).change("c", func(st *topology.State) { st.Sources[0].Received = gtid.MustParse("0-1-101") }).kill("b"),
-			"too few replicas are left", back},
+			"too few semi-sync replicas left", back},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -288,7 +288,7 @@ func TestTheRepairOfAReadOnlyPrimaryReportsPossibleLoss(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			steps := repair.Repairs(&tt.b.repair(open).c)
-			if len(steps) != 1 || strings.Contains(steps[0].Reason, "may have lost acknowledged transactions") != tt.want {
+			if len(steps) != 1 || strings.Contains(steps[0].Reason, "not flushed to disk may be lost") != tt.want {
 				t.Errorf("repairs: %+v", steps)
 			}
 		})

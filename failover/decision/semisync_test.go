@@ -129,7 +129,7 @@ func TestOnlyMySQLHasAWaitCount(t *testing.T) {
 		t.Error(got)
 	}
 	st.Flavor = "mysql"
-	if got := plan.Unmet(st); got != "it waits for 1 acknowledgements instead of 2" {
+	if got := plan.Unmet(st); got != "its semi-sync wait count is 1 instead of 2" {
 		t.Error(got)
 	}
 }
@@ -179,8 +179,8 @@ func TestABlockedPrimaryIsResolvedAsThePolicySays(t *testing.T) {
 	}{
 		{"wait", "", "writes will wait until the replicas return", blockedFor(time.Hour, policy.BlockedWait, "b", "c")},
 		{"degrade waits first", "", "in 1.0 s, Remora will lower", blockedFor(patience-time.Second, policy.BlockedDegrade, "b", "c")},
-		{"degrade", "set semi-sync a:3306 (off)", "Remora is lowering the number of required acknowledgements", blockedFor(patience, policy.BlockedDegrade, "b", "c")},
-		{"degrade to the number of connected replicas", "set semi-sync a:3306 (wait for 1)", "Remora is lowering the number of required acknowledgements", counting(2, blockedFor(patience, policy.BlockedDegrade, "b"))},
+		{"degrade", "set semi-sync a:3306 (off)", "Remora is lowering the semi-sync wait count", blockedFor(patience, policy.BlockedDegrade, "b", "c")},
+		{"degrade to the number of connected replicas", "set semi-sync a:3306 (wait for 1)", "Remora is lowering the semi-sync wait count", counting(2, blockedFor(patience, policy.BlockedDegrade, "b"))},
 		{"the policy does not manage semi-sync", "", "does not manage", blockedFor(patience, policy.BlockedDegrade, "b", "c").policy(func(p *policy.Policy) { p.SemiSync.Manage = false })},
 		{"semi-sync is off, and no replica has returned", "", "", off(blockedFor(patience, policy.BlockedDegrade, "b", "c"))},
 		{"one replica has returned", "set semi-sync a:3306 (wait for 1)", "", off(blockedFor(patience, policy.BlockedDegrade, "c"))},
@@ -248,7 +248,7 @@ func TestBlockedCommitsWithEnoughReplicasAreFound(t *testing.T) {
 		b           *build
 	}{
 		{"commits have not waited for long enough", "", stalledFrom(repair.StalledFor - time.Second)},
-		{"both replicas have the transactions", "2 sessions are waiting for 1 acknowledgement, and 2 semi-sync replicas are connected; the transactions are already on b:3306 and c:3306, so", stalledFrom(repair.StalledFor)},
+		{"both replicas have the transactions", "2 sessions are waiting for 1 acknowledgement; 2 semi-sync replicas are connected; the transactions are already on b:3306 and c:3306, so", stalledFrom(repair.StalledFor)},
 		{"one replica has the transactions", "the transactions are already on c:3306, so Remora is unblocking the waiting commits", behind("c")(stalledFrom(repair.StalledFor))},
 		{"no replica has the transactions", "but too few replicas have received the transactions", behind()(stalledFrom(repair.StalledFor))},
 		{"one of two required replicas has the transactions", "but too few replicas have received the transactions", counting(2, behind("c")(stalledFrom(repair.StalledFor)))},
@@ -323,7 +323,7 @@ func TestADelayedReplicaDoesNotCountForAcknowledgements(t *testing.T) {
 	b := primary("a").replica("b").replica("c", delay(time.Hour), lag(time.Hour)).semiSync(1).semi("c", deaf).kill("a")
 	d := Decide(&b.c, diagnosis.Analyze(&b.c))
 	if d.Intent != nil || !slices.ContainsFunc(d.Refusals, func(r failover.Refusal) bool {
-		return strings.Contains(r.Message, "b:3306 would have too few replicas to acknowledge its writes: 0")
+		return strings.Contains(r.Message, "b:3306 would have too few semi-sync replicas (0")
 	}) {
 		t.Errorf("the refusals are %v", d.Refusals)
 	}
@@ -344,7 +344,7 @@ func TestAnUnknownReplicaThatAcknowledgesIsAFinding(t *testing.T) {
 	told := func() bool {
 		return slices.ContainsFunc(diagnosis.Analyze(&b.c), func(f failover.Finding) bool {
 			return f.Code == "PolicyMismatch" && strings.Contains(f.Message,
-				"x:3306 is not a known instance and may have the only copy of some acknowledged transactions")
+				"x:3306 is unknown to Remora and may have the only copy of some acknowledged transactions")
 		})
 	}
 	if !told() {

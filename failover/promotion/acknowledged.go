@@ -239,8 +239,8 @@ func (ch *Choice) refuseUnsure(refuse func(sentence, change string), start strin
 	}
 	if len(v.restarted) > 0 {
 		ch.Unread = ch.PrimaryAddr
-		refuse(fmt.Sprintf("acknowledged transactions may be lost: %s restarted and may have lost its relay log since "+
-			"primary %s was last seen (%s). Only %d of %d semi-sync replicas are reachable and did not restart, but %d are "+
+		refuse(fmt.Sprintf("acknowledged transactions may be lost: %s restarted around or after the time when primary %s "+
+			"was last seen (%s). A restart can discard the relay log. Only %d of %d semi-sync replicas are reachable and did not restart, but %d are "+
 			"required",
 			topology.JoinAddrs(v.restarted), ch.PrimaryAddr, ch.Ago(primaryReadAt(ch.Facts)), len(v.read), v.all(), need), start)
 	}

@@ -48,8 +48,8 @@ func (m *Members) replaced(instances []Instance, views []View) []View {
 // instances in an open intent, can be replaced by a server with the same IDs, or with the same data
 // if it is not another instance of the cluster.
 func (m *Members) takesOver(s *Snapshot, v View) bool {
+	known := m.Identities[v.Instance]
 	if v.Instance == m.Writer || slices.Contains(m.Changing, v.Instance) {
-		known := m.Identities[v.Instance]
 		return known.SameIDs(v.State.Identity()) || known.hasMostDataIn(v.State) && !v.State.IsReplica() && !m.isAnother(v)
 	}
 	for n := range v.State.Sources {
@@ -59,7 +59,10 @@ func (m *Members) takesOver(s *Snapshot, v View) bool {
 			return true
 		}
 	}
-	return false
+	// A power failure soon after a promotion can remove all transactions of the newest origin. The
+	// sequence numbers of a domain continue across origins, so they still show how much is left.
+	left, had := v.State.Executed.Last().Count(), known.History.Count()
+	return known.Machine != "" && known.SameIDs(v.State.Identity()) && left < had && 2*left >= had
 }
 
 // isAnother says that the server of a view is an instance that is known by another address.

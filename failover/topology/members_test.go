@@ -100,6 +100,9 @@ func TestAnotherServerAtTheAddressOfAnInstance(t *testing.T) {
 	}}
 	changing := maria
 	changing.Changing = []Addr{b}
+	promoted := Members{Writer: a, Identities: map[Addr]Identity{
+		a: maria.Identities[a], b: {ServerID: 2, Machine: "m2", History: gtid.MustParse("0-2-1005")},
+	}}
 	primary := seen(a, 1, "m1", "x", "0-1-1100")
 	tests := []struct {
 		name  string
@@ -111,6 +114,9 @@ func TestAnotherServerAtTheAddressOfAnInstance(t *testing.T) {
 		{"the same server", maria, []View{primary, seen(b, 2, "m2", "y", "0-1-1100")}, b, Up},
 		{"the same server in another container", maria, []View{primary, seen(b, 2, "m9", "y", "0-1-1001")}, b, Up},
 		{"the same server without its newest transactions", maria, []View{primary, seen(b, 2, "m9", "y", "0-1-990")}, b, Up},
+		{"a power failure removed all that it wrote as the primary", promoted, []View{primary, seen(b, 2, "m2", "y", "0-1-1000")}, b, Up},
+		{"another machine with a similar position", promoted, []View{primary, seen(b, 2, "m9", "y", "0-1-1000")}, b, Down},
+		{"the same machine with a longer history of another origin", promoted, []View{primary, seen(b, 2, "m2", "y", "0-9-5000")}, b, Down},
 		{"an empty server on the same machine", maria, []View{primary, seen(b, 2, "m2", "y", "")}, b, Up},
 		{"the same server_id with another history", maria, []View{primary, seen(b, 2, "m2", "y", "0-1-3")}, b, Down},
 		{"another history, but it replicates from the primary", maria, []View{primary, seen(b, 2, "m2", "y", "0-1-3", follows(a, "1"))}, b, Up},

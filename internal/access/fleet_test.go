@@ -237,9 +237,9 @@ func TestACertificateNamesItsNode(t *testing.T) {
 		want  string
 	}{
 		"another node":      {ca.files("n1"), "the certificate is for n1, but this node is n2"},
-		"no node":           {ca.files("web.example.org"), `does not match any node in this fleet; it is valid for web.example.org`},
+		"no node":           {ca.files("web.example.org"), `does not match any known node; it lists web.example.org`},
 		"several nodes":     {ca.files("n1", "n2"), "lists several nodes (n1, n2)"},
-		"any name":          {ca.files("*"), "does not match any node in this fleet"},
+		"any name":          {ca.files("*"), "does not match any known node"},
 		"expired":           {ca.filesUntil(time.Now().Add(-time.Minute), "n2"), "expired"},
 		"another authority": {Files{CA: ca.files("x").CA, Cert: foreign.files("n2").Cert, Key: foreign.files("n2").Key}, "cannot be verified with the certificates of"},
 	} {

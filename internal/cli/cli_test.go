@@ -33,7 +33,7 @@ func TestExitCodes(t *testing.T) {
 		"healthy":           {args: "status", code: exitOK, text: "clients can write"},
 		"primary is dead":   {node: func(n *fakeNode) { n.status = troubledStatus() }, args: "status", code: exitUnhealthy, text: "NOBODY CAN WRITE"},
 		"no primary":        {node: func(n *fakeNode) { n.status.Clusters[0].Primary = "" }, args: "status", code: exitUnhealthy, text: "primary none"},
-		"no leader":         {node: func(n *fakeNode) { n.leads, n.status = false, alone("r1", "127.0.0.1:1", "127.0.0.1:2") }, args: "status", code: exitUnhealthy, text: "1 of 3 sidecars is running, but 2 are required"},
+		"no leader":         {node: func(n *fakeNode) { n.leads, n.status = false, alone("r1", "127.0.0.1:1", "127.0.0.1:2") }, args: "status", code: exitUnhealthy, text: "1 of 3 sidecars is running, but the quorum is 2"},
 		"unhealthy as JSON": {node: func(n *fakeNode) { n.status = troubledStatus() }, args: "status --json", code: exitUnhealthy, text: `"code": "DeadMaster"`},
 		"writes will wait":  {node: func(n *fakeNode) { n.status = blockedStatus() }, args: "status", code: exitUnhealthy, text: "START SLAVE on b:3306"},
 		"writes are not known": {node: func(n *fakeNode) { n.status.Clusters[0].Writes.Possible = failover.WritesUnknown }, args: "status --json", code: exitUnhealthy,
@@ -44,7 +44,7 @@ func TestExitCodes(t *testing.T) {
 		"one topology of two":        {node: func(n *fakeNode) { n.status = troubledStatus() }, args: "topology", code: exitError, text: "specify one of main, other"},
 		"topology":                   {args: "topology main", code: exitOK, text: "primary a:3306"},
 		"unknown cluster":            {args: "topology other", code: exitError, text: "topology of other"},
-		"no leader for topology":     {node: func(n *fakeNode) { n.leads = false }, args: "topology main", code: exitOK, text: "No leader is responding. The following is the local view of r1."},
+		"no leader for topology":     {node: func(n *fakeNode) { n.leads = false }, args: "topology main", code: exitOK, text: "No leader is responding. This is the topology as seen by r1."},
 		"no argument":                {args: "switchover", code: exitError, text: "usage: remora switchover CLUSTER"},
 		"bad flag":                   {args: "status --bogus", code: exitError, text: "run `remora status --help`"},
 		"unknown command":            {args: "statsu", code: exitError, text: "status"},
@@ -309,7 +309,7 @@ func TestStatusPrefersANodeThatKnowsALeader(t *testing.T) {
 	cli{transport: net}.run(t, "status", "--node", "r3", "--node", "r9", "--node", "r1").want(t, exitOK, "leader r1")
 	cli{transport: net}.run(t, "status", "--node", "r9", "--node", "r3").want(t, exitOK, "leader r1") // r3 names r1
 	cli{transport: wire{"r3:3030": cutOff.handler()}}.run(t, "status", "--node", "r3").want(t, exitUnhealthy,
-		"2 are required", "no response: connection refused")
+		"the quorum is 2", "no response: connection refused")
 }
 
 func TestNodesAndTokenAreFound(t *testing.T) {

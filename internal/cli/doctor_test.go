@@ -55,7 +55,7 @@ func TestDoctor(t *testing.T) {
 		"fix with --yes":              {reports: []diagnostics.Report{fixableReport(), repaired}, args: "doctor --fix --yes --json", code: exitOK, texts: []string{`"results": [`}, repairs: 1},
 		"fix of one cluster":          {reports: []diagnostics.Report{fixableReport(), repaired}, args: "doctor main --fix --yes", code: exitOK, texts: []string{"✓"}, repairs: 1},
 		"fix with remaining problems": {reports: []diagnostics.Report{fixableReport(), reportOf(diagnostics.Error)}, args: "doctor --fix --yes", code: exitUnhealthy, texts: []string{"1 error"}, repairs: 1},
-		"nothing to fix":              {reports: []diagnostics.Report{reportOf(diagnostics.Error)}, args: "doctor --fix --yes", code: exitUnhealthy, texts: []string{"Remora cannot fix any of these problems automatically."}},
+		"nothing to fix":              {reports: []diagnostics.Report{reportOf(diagnostics.Error)}, args: "doctor --fix --yes", code: exitUnhealthy, texts: []string{"There is nothing that Remora can fix automatically."}},
 		"--yes without --fix":         {reports: []diagnostics.Report{fixableReport()}, args: "doctor --yes", code: exitUnhealthy, texts: []string{"remora doctor --fix"}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -15,7 +15,7 @@ func TestReadCaseNamesFileAndField(t *testing.T) {
 		"cut off":               {`{"version": 1`, "case.json:1: unexpected end"},
 		"no object":             {`[]`, "case.json: "},
 		"no version":            {`{}`, "the \"version\" field is missing"},
-		"other version":         {`{"version": 9, "bogus": 1}`, "the snapshot has version 9, but this binary reads version 1"},
+		"other version":         {`{"version": 9, "bogus": 1}`, "the snapshot has format 9, but this binary reads format 1"},
 		"unknown field":         {`{"version": 1, "snapshot": {"clutser": "main"}}`, "case.json: field snapshot.clutser is unknown: use one of cluster, files, instances,"},
 		"all at once":           {`{"version": 1, "a": 1, "b": 2}`, "case.json: field b is unknown"},
 		"wrong kind":            {`{"version": 1, "snapshot": {"cluster": 7}}`, "field snapshot.cluster is 7; expected a string"},

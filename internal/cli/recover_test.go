@@ -20,9 +20,9 @@ func TestWaitIsATimeLimit(t *testing.T) {
 		text string
 	}{
 		"nobody listens":   {wire{}, exitError, "start a sidecar at that address"},
-		"no leader":        {wire{"r1:3030": headless.handler()}, exitUnknown, "no leader: r1 does not know of any leader"},
+		"no leader":        {wire{"r1:3030": headless.handler()}, exitUnknown, "no leader: r1 sees no leader"},
 		"all answers lost": {wire{"r1:3030": loseAnswers(1000, leading().handler())}, exitUnknown, "check `remora recoveries` before you try again"},
-		"it never ends":    {wire{"r1:3030": running.handler()}, exitUnknown, "check it with `remora recoveries main-42`"},
+		"it never ends":    {wire{"r1:3030": running.handler()}, exitUnknown, "check with `remora recoveries main-42`"},
 		"unknown recovery": {wire{"r1:3030": leading().handler()}, exitUnknown, "not found"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -32,12 +32,12 @@ var sicknesses = []sick{
 	{"proxy_login", diagnostics.Error, "n2's proxy", "cannot open a new connection: denied", "", func(f *Facts) { f.Nodes[1].Proxy.LoginError = "denied" }},
 	{"server_unreadable", diagnostics.Unknown, "b:3306", "cannot read the status", "", main(1, func(s *Server) { s.ReadErrors = []string{"cannot read the status"} })},
 	{"server_unreadable", diagnostics.Unknown, "cluster shop", "Remora has not discovered any servers in this cluster", "", func(f *Facts) { f.Clusters[1].Servers = nil }},
-	{"password_protection", diagnostics.Error, "x:3306", "after this server restarts, because the server will then ask for the password itself, and Remora cannot verify the server's identity: no key", "", shop(0, func(s *Server) { s.SessionsRefused = "no key" })},
+	{"password_protection", diagnostics.Error, "x:3306", "after a server restart, when caching_sha2_password requires full authentication: no key", "", shop(0, func(s *Server) { s.SessionsRefused = "no key" })},
 	{"password_protection", diagnostics.Warning, "y:3306", "cannot be cloned", "", all(func(f *Facts) { f.Clusters[1].Policy.Rejoin = policy.RejoinClone },
 		shop(0, func(s *Server) { s.Plugins["clone"] = true }), shop(1, func(s *Server) {
 			s.WithholdPasswords, s.Plugins["clone"] = true, true
 		}))},
-	{"discovery", diagnostics.Hint, "d:3306", "is not allowed to contact it", "", func(f *Facts) { f.Clusters[0].NotAllowed = []topology.Addr{"d:3306"} }},
+	{"discovery", diagnostics.Hint, "d:3306", "discovery.allow does not include it", "", func(f *Facts) { f.Clusters[0].NotAllowed = []topology.Addr{"d:3306"} }},
 	{"binary_log", diagnostics.Error, "b:3306", "log_bin is off", "", main(1, func(s *Server) { s.State.LogBin = false })},
 	{"binary_log", diagnostics.Error, "y:3306", "does not write replicated transactions", "", shop(1, func(s *Server) { s.State.LogReplicaUpdates = false })},
 	{"binlog_format", diagnostics.Warning, "a:3306", "MIXED", "", main(0, func(s *Server) { s.State.BinlogFormat = "MIXED" })},
@@ -186,7 +186,7 @@ var sicknesses = []sick{
 	{"raft_members", diagnostics.Error, "n2", "n9 is a member of the Raft cluster, but it is not in the configuration", "", func(f *Facts) { f.Nodes[1].Raft.Members = append(f.Nodes[1].Raft.Members, RaftMember{Name: "n9"}) }},
 	{"raft_members", diagnostics.Error, "n2", "n3 is configured, but it is not a member of the Raft cluster", "", func(f *Facts) { f.Nodes[1].Raft.Members = f.Nodes[1].Raft.Members[:2] }},
 	{"raft_members", diagnostics.Error, "n2", "has stopped applying the Raft log", "", func(f *Facts) { f.Nodes[1].Raft.Halted = "unknown command" }},
-	{"raft_members", diagnostics.Hint, "n1", "2 sidecars gives no more fault tolerance than having 1", "", func(f *Facts) {
+	{"raft_members", diagnostics.Hint, "n1", "2 sidecars tolerate no more failures than 1", "", func(f *Facts) {
 		f.Nodes = f.Nodes[:2]
 		for i := range f.Nodes {
 			f.Nodes[i].Raft.Members, f.Nodes[i].Peers = f.Nodes[i].Raft.Members[:2], []Peer{{Name: f.Nodes[1-i].Name}}

@@ -73,7 +73,7 @@ func TestDeclined(t *testing.T) {
 		t.Errorf("the route changed: %s", diff)
 	}
 	bk.refuses(decline("f", "", failover.KindFailover), RuleDone,
-		"cannot cancel the recovery: recovery f already ended at 2026-03-01T12:00:13Z (outcome: succeeded, primary: b:3306)")
+		"cannot cancel the recovery: recovery f already ended at 2026-03-01T12:00:13Z (result: succeeded, primary: b:3306)")
 }
 
 func TestAnOpenRecoveryCannotBeDeclined(t *testing.T) {

@@ -58,6 +58,6 @@ func TestIdentitiesThatAreRefused(t *testing.T) {
 	bk.refuses(&Identify{Cluster: "main", Servers: []Server{identified(x, 1)}}, RuleUnknown,
 		"cannot record the server IDs: x:3306 is not an instance of cluster main (instances: a:3306, b:3306 and c:3306)")
 	bk.refuses(&Identify{Cluster: "main", Servers: []Server{{Addr: a}}}, RuleCommand,
-		"cannot record the server IDs: the ID of a:3306 is empty")
-	bk.refuses(&Identify{Cluster: "main"}, RuleCommand, "cannot record the server IDs: the list is empty")
+		"cannot record the server IDs: a:3306 has no server identity")
+	bk.refuses(&Identify{Cluster: "main"}, RuleCommand, "cannot record the server IDs: no servers were given")
 }

@@ -179,10 +179,10 @@ func TestThePositionBeforeRevertedTransactions(t *testing.T) {
 		{"within a log", "0-1-90", "0-1-80", []string{"0-1-(91)", "0-2-(92)", "+0-1-(93)", "+0-1-(94)"}, "0-2-92", ""},
 		{"at its beginning", "0-1-80,0-2-92", "", []string{"+0-1-(93)"}, "0-2-92", ""},
 		{"other domains go on", "0-1-90,1-7-4", "", []string{"+0-1-(91)", "1-7-(5)"}, "0-1-90,1-7-5", ""},
-		{"not in between", "0-1-90", "", []string{"+0-1-(91)", "0-2-(92)"}, "", "0-2-92 comes after"},
+		{"not in between", "0-1-90", "", []string{"+0-1-(91)", "0-2-(92)"}, "", "0-2-92 follows"},
 		{"received before the logs", "", "0-1-90,1-7-4", []string{"+0-2-(91)"}, "0-1-90,1-7-4", ""},
-		{"no transactions before", "", "", []string{"+0-2-(91)"}, "", "no transactions before"},
-		{"received itself", "", "0-1-91", []string{"+0-1-(91)"}, "", "no transactions before"},
+		{"no transactions before", "", "", []string{"+0-2-(91)"}, "", "cannot find a GTID position"},
+		{"received itself", "", "0-1-91", []string{"+0-1-(91)"}, "", "cannot find a GTID position"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			extra := gtid.Set{}

@@ -31,7 +31,8 @@ func TestErrantTransactionsAreInjectedOnThePrimary(t *testing.T) {
 	step := failover.Step{Act: failover.Inject, Target: addr(primary), Until: extra}
 	sv := servers(t, testConfig())
 	if primary.Flavor() == lab.MariaDB {
-		if err := sv.Do(testContext(t), step); err == nil || !strings.Contains(err.Error(), "cannot accept transactions") {
+		if err := sv.Do(testContext(t), step); err == nil || !strings.Contains(err.Error(),
+			"does not support injecting empty transactions") {
 			t.Errorf("%v", err)
 		}
 		return

@@ -96,7 +96,7 @@ func TestReachDependsOnTheAnswer(t *testing.T) {
 			_, _ = c.Write(fakeserver.Packet(4, "\x011"))
 			_, _ = c.Write(fakeserver.Packet(5, "\xfe\x00\x00\x0a\x00"))
 			<-end
-		}, topology.InvalidAnswer, false, "a partial response"},
+		}, topology.InvalidAnswer, false, "in the middle of a response"},
 		{"answers without end", func(c net.Conn, end <-chan struct{}) {
 			fakeserver.AcceptLogin(c)
 			_, _ = c.Write(fakeserver.Packet(1, "\x01"))

@@ -84,10 +84,10 @@ var invalid = map[string]struct{ old, new, want string }{
 	"times without a duration":   {"", "mysql:\n  connect_retry: 0s\n  kill_after: 0s", "r.yaml:13: mysql.connect_retry: must be greater than 0s, but is 0s\nr.yaml:14: mysql.kill_after: must be greater than 0s, but is 0s"},
 	"no proxy":                   {"proxysql:\n  admin: 127.0.0.1:6032\n", "", `r.yaml:1: proxysql.admin: invalid address "": expected host:port with a port from 1 to 65535; set the address of this node's ProxySQL admin interface, or make the node a witness`},
 	"no time for the proxy":      {"admin:", "timeout: 0s\n  admin:", "r.yaml:7: proxysql.timeout: must be greater than 0s, but is 0s"},
-	"a method without its keys":  {"admin:", "fencing: [{method: stop}, {method: hook, timeout: 10ms}, {method: filter, timeout: 10ms}]\n  admin:", "r.yaml:7: proxysql.fencing[0]: the stop method requires either pid_file or command, but not both\nr.yaml:7: proxysql.fencing[1]: the hook method requires a command, as a list of arguments\nr.yaml:7: proxysql.fencing[2]: the filter method requires the user that ProxySQL runs as"},
+	"a method without its keys":  {"admin:", "fencing: [{method: stop}, {method: hook, timeout: 10ms}, {method: filter, timeout: 10ms}]\n  admin:", "r.yaml:7: proxysql.fencing[0]: the stop method requires either pid_file or command, but not both\nr.yaml:7: proxysql.fencing[1]: the hook method requires a command, as a list of arguments\nr.yaml:7: proxysql.fencing[2]: the filter method requires `user`: the OS user of ProxySQL"},
 	"a method with other keys":   {"admin:", "fencing: [{method: hook, command: [x], user: y, pid_file: /z}]\n  admin:", "r.yaml:7: proxysql.fencing[0].pid_file: this key applies to the stop method, not to hook\nr.yaml:7: proxysql.fencing[0].user: this key applies to the filter method, not to hook"},
 	"no such method":             {"admin:", "fencing: [{method: unknown}]\n  admin:", `r.yaml:7: proxysql.fencing[0].method: invalid value "unknown"; use one of: stop, filter, hook`},
-	"no time for the methods":    {"admin:", "fencing: [{method: stop, pid_file: p, timeout: 251ms}]\n  admin:", "r.yaml:7: proxysql.fencing[0].pid_file: \"p\" is not an absolute path\nr.yaml:7: proxysql.fencing: the fencing methods can take 251ms in total, but they must finish within half of lease.fence_time (250ms); raise lease.fence_time to 502ms"},
+	"no time for the methods":    {"admin:", "fencing: [{method: stop, pid_file: p, timeout: 251ms}]\n  admin:", "r.yaml:7: proxysql.fencing[0].pid_file: \"p\" is not an absolute path\nr.yaml:7: proxysql.fencing: the fencing methods can take 251ms in total, but the limit is 250ms (half of lease.fence_time); raise lease.fence_time to 502ms"},
 	"bad log":                    {"", "log: {level: loud, format: xml}", "r.yaml:12: log.level: invalid value \"loud\"; use one of: debug, info, warn, error\nr.yaml:12: log.format: invalid value \"xml\"; use one of: text, json"},
 	"lease file not absolute":    {"", "lease: {file: lease}", `r.yaml:12: lease.file: "lease" is not an absolute path`},
 	"raft too short":             {"", "raft: {heartbeat: 4ms, lease: 4ms}", "r.yaml:12: raft.heartbeat: 4ms is too short; expected at least 5ms\nr.yaml:12: raft.lease: 4ms is too short; expected at least 5ms"},
@@ -201,7 +201,7 @@ func TestAnOldSecretIsAcceptedForALimitedTime(t *testing.T) {
 		now + "accept_old: {plain: true, secret: {env: TEST_OLD}, until: " + tomorrow +
 			"}\n": "r.yaml:13: accept_old: set exactly one previous authentication method",
 		minimal + "accept_old: {plain: true, until: " + tomorrow +
-			"}\n": "r.yaml:12: accept_old: this setting requires a new authentication method; also set the top-level",
+			"}\n": "r.yaml:12: accept_old: this setting applies only when changing authentication; also set the top-level",
 		now + "tls: {ca: /ca.pem}\n":                        "r.yaml:13: tls: `secret` is also set",
 		minimal + "tls: {ca: /dev/null, cert: /dev/null}\n": "r.yaml:12: tls.key: set ca, cert and key",
 		strings.Replace(now, "TEST_SECRET", "TEST_WEAK",

@@ -96,7 +96,7 @@ func TestAPrimaryThatAnswersWhileHooksRunIsNotFailedOver(t *testing.T) {
 		fake.AdvanceTime(10 * time.Second)
 		s.want("history", s.history(), "main-2 aborted, before_failover 1: 0")
 		s.want("nothing was changed", s.done())
-		if words := s.main().Recoveries[0].Error; !strings.Contains(words, "no longer needed") {
+		if words := s.main().Recoveries[0].Error; !strings.Contains(words, "nothing to do") {
 			t.Errorf("the reason is %s", words)
 		}
 	})

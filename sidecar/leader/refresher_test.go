@@ -250,7 +250,7 @@ func TestASwitchoverWaitsForReadingsOfAllReplicas(t *testing.T) {
 		f.beat(fake.A, fake.B)
 		_, err := f.Recover(context.Background(), switchover("s1"))
 		var refused *api.RefusedError
-		if !errors.As(err, &refused) || !strings.Contains(err.Error(), "c:3306 is not known yet") {
+		if !errors.As(err, &refused) || !strings.Contains(err.Error(), "c:3306 is unknown") {
 			t.Errorf("nobody has read c, and the answer is %v", err)
 		}
 		f.answer[fake.C] = true
@@ -422,7 +422,7 @@ func TestAFailoverNeedsNewReadingsAfterItsHooks(t *testing.T) {
 			}
 		}
 		list := f.raft.State().Clusters["main"].Recoveries
-		if len(list) != 1 || !strings.Contains(list[0].Error, "c:3306 is not known yet") ||
+		if len(list) != 1 || !strings.Contains(list[0].Error, "c:3306 is unknown") ||
 			f.raft.State().Clusters["main"].Intent != nil {
 			t.Errorf("history %+v, sentence %s", list, f.LastVerdict().Decision.Message)
 		}

@@ -86,7 +86,7 @@ func TestExtraTransactionsAreSavedOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, want := range []string{"b:3306 (cluster main) that primary a:3306 does not have", "-- 0-1-(101..105)",
-			"INSERT INTO t", "-- The end: 5 transactions, 6 changes. transactions 0-1-(101) are missing, because their binary logs were purged"} {
+			"INSERT INTO t", "-- Total: 5 transactions, 6 changes. transactions 0-1-(101) are missing, because their binary logs were purged"} {
 			if !strings.Contains(string(text), want) {
 				t.Errorf("the file lacks %q:\n%s", want, text)
 			}
@@ -240,7 +240,7 @@ func TestACloneByCommand(t *testing.T) {
 			t.Errorf("a second one: %v", err)
 		}
 		if under := s.leading().rejoinUnderWay(); !strings.Contains(under,
-			"b:3306 in cluster main is being rejoined: clone b:3306 from a:3306") {
+			"b:3306 in cluster main is being rejoined (clone b:3306 from a:3306)") {
 			t.Errorf("under way is %q", under)
 		}
 		_, err := s.leading().ChooseLeader(api.LeaderRequest{})

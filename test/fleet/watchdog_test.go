@@ -47,7 +47,7 @@ func TestAWatchdogClosesTheProxyOfADeadSidecar(t *testing.T) {
 		{"killed", node.Kill, func() error { return node.Start(ctx) }},
 		{"frozen", node.Freeze, node.Thaw},
 	} {
-		said := says(t, dog, "writers fenced")
+		said := says(t, dog, "writer hostgroups fenced")
 		began := time.Now()
 		must(t, fault.hurt())
 		closes(t, ctx, proxy, began.Add(2*time.Second+500*time.Millisecond+time.Second))
@@ -57,7 +57,7 @@ func TestAWatchdogClosesTheProxyOfADeadSidecar(t *testing.T) {
 			t.Errorf("one look at a closed writer: exit %d\n%s", out.code, out.stderr)
 		}
 		if out := bare(t, ctx, f, append(args, "--once", "--admin=127.0.0.1:1")...); out.code != 1 ||
-			!strings.Contains(out.stderr, "could not be fenced") {
+			!strings.Contains(out.stderr, "could not be blocked") {
 			t.Errorf("one look without a proxy: exit %d\n%s", out.code, out.stderr)
 		}
 		must(t, fault.heal())

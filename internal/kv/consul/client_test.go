@@ -279,9 +279,9 @@ func TestBadConfigurations(t *testing.T) {
 		"use an ACL token":        {Address: "http://user:pass@a:8500"},
 		"does not use https":      {Address: "http://a:8500", TLS: TLS{Insecure: true}},
 		"both a certificate file": {Address: "a:8500", TLS: TLS{CertFile: certFile}},
-		"a duration is negative":  {Address: "a:8500", Timeout: -1},
+		"a timeout is negative":   {Address: "a:8500", Timeout: -1},
 		"single slashes":          {Address: "a:8500", Prefix: "a//b"},
-		"certificate authority:":  {Address: "a:8500", TLS: TLS{CAFile: "/does/not/exist"}},
+		"CA certificate:":         {Address: "a:8500", TLS: TLS{CAFile: "/does/not/exist"}},
 		"contains no certificate": {Address: "a:8500", TLS: TLS{CAFile: nothing}},
 		"client certificate:":     {Address: "a:8500", TLS: TLS{CertFile: certFile, KeyFile: nothing}},
 	} {

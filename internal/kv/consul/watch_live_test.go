@@ -186,7 +186,7 @@ func TestFrozenConsulDelaysNoCaller(t *testing.T) {
 	}))
 	good.Close()
 	if _, err := good.Publish(within(t), open(8, "db2:3306")); err == nil ||
-		!strings.HasSuffix(err.Error(), "the publisher is closed") {
+		!strings.HasSuffix(err.Error(), "the Consul client was shut down") {
 		t.Errorf("after Close: %v", err)
 	}
 	good.Watch(within(t), func([]topology.Change, error) { t.Error("a closed publisher notices something") })
