@@ -66,7 +66,8 @@ func checkAssignments(file, inPlace []Assignment, committed map[string]Assignmen
 		case ok && (a.Epoch < want.Epoch || a.Epoch == want.Epoch && a.Writer != want.Writer):
 			return fmt.Sprintf("for cluster %s, Consul has %s, but Remora has committed %s", a.Cluster, a, want), false
 		case ok && a.Epoch > want.Epoch && why == "":
-			why = fmt.Sprintf("for cluster %s, Consul has %s, but this node's ledger is still at %s", a.Cluster, a, want)
+			why = fmt.Sprintf("for cluster %s, Consul has %s, but this node still has the older routing to %s", a.Cluster, a,
+				want)
 		case !ok && a.Epoch < has.Epoch:
 			return fmt.Sprintf(
 				"for cluster %s, Consul has %s, but the file is newer (%s). If Consul was reset, delete the file",

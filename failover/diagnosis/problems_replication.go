@@ -41,7 +41,7 @@ var replicationProblems = []Problem{
 		Code: "AllMasterReplicasNotReplicatingOrDead", Priority: broken,
 		Title:   "All replicas of SUBJECT are down or not replicating",
 		Meaning: "The primary is reachable. Some of its replicas are unavailable, and the others are not replicating.",
-		Remedy:  "Start the dead replicas, and run SHOW REPLICA STATUS on the others.",
+		Remedy:  "Start the replicas that are down, and run SHOW REPLICA STATUS on the others.",
 		match: following(func(t tally) bool { return t.all > 1 && 0 < t.valid && t.valid < t.all && t.running == 0 },
 			"some of its replicas are unavailable and the others are not replicating"),
 	},

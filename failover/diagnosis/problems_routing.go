@@ -90,7 +90,7 @@ var routingProblems = []Problem{
 		},
 	},
 	{
-		Code: "SidecarLogInRefused", Priority: serious, Repaired: true, Title: "The sidecar on SUBJECT has a wrong password",
+		Code: "SidecarLogInRefused", Priority: serious, Repaired: true, Title: "The sidecar on SUBJECT has a wrong MySQL password",
 		Meaning: "One sidecar has a wrong password in its configuration and cannot run a failover. If this sidecar is the " +
 			"leader, it transfers leadership.",
 		Remedy: "Correct the password on that sidecar, and restart the sidecar.",
@@ -182,8 +182,8 @@ var routingProblems = []Problem{
 			if !p.KillsOnDisconnect || f.Policy.Durability != policy.SemiSync || !onMariaDB {
 				return ""
 			}
-			return fmt.Sprintf("the proxy on %s kills statements when clients disconnect, so MariaDB may confirm commits that "+
-				"no replica has received", p.Node)
+			return fmt.Sprintf("the proxy on %s kills statements when clients disconnect, which ends the semi-sync wait: "+
+				"MariaDB may then complete commits that no replica has received", p.Node)
 		}),
 	},
 	{

@@ -52,7 +52,8 @@ func KeepWaitingForReplicas(f *Facts, i *topology.Instance, nodes []string) (fai
 	unmet := plan.Unmet(i.State)
 	return failover.Step{
 		Act: failover.SetSemiSync, Target: i.Addr, SemiSync: plan,
-		Reason: fmt.Sprintf("%s. If made writable, %s could commit them without a semi-sync acknowledgement: %s",
+		Reason: fmt.Sprintf("%s. If %s becomes writable, it could commit these writes without a semi-sync acknowledgement: "+
+			"%s",
 			ServedWords(nodes),
 			i.Addr,
 			unmet),

@@ -128,7 +128,7 @@ func UnknownReplicas(f *facts.Facts, read, known int) string {
 	}
 	n := min(len(list), max(0, ref.SemiSync.Clients-known))
 	if ref.SemiSync.Unlisted > 0 {
-		n, list = n+ref.SemiSync.Unlisted, append(list, "a binary log consumer with semi-sync enabled")
+		n, list = n+ref.SemiSync.Unlisted, append(list, "a semi-sync client")
 	}
 	if n == 0 || read >= known+n-requiredAcknowledgements(f)+1 {
 		return ""

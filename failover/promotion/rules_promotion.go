@@ -220,7 +220,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "binlog_format", Overridable: true, Title: "Most replicas cannot use the binlog_format of SUBJECT",
+			Name: "binlog_format", Overridable: true, Title: "Most replicas cannot replicate from SUBJECT because of binlog_format",
 			Meaning: "The server uses binlog_format ROW. Most replicas use STATEMENT and would not be able to replicate from " +
 				"this server.",
 			Remedy: "set the same binlog_format on all servers",

@@ -101,7 +101,7 @@ func CloneWouldWait(f *facts.Facts, i *topology.Instance) bool {
 func ReleaseForClone(f *facts.Facts) facts.Instruction {
 	const statement = "SET GLOBAL rpl_semi_sync_source_enabled=0"
 	r := facts.InstructCommand(fmt.Sprintf("remora pause %s --for 4h --reason clone", f.Snapshot.Cluster),
-		"run COMMAND, and then run %s on %s. After that, clone the replica and resume the cluster.", statement, f.PrimaryAddr)
+		"run COMMAND, and then run %s on %s. After that, rebuild the replica with a clone and resume the cluster.", statement, f.PrimaryAddr)
 	r.Command += " && " + r.WithSQL(f, statement, f.PrimaryAddr).Command
 	return r
 }
@@ -133,8 +133,8 @@ func rejoinByGTID(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest
 		}
 		return append(steps, cloneStep(f, i)), nil
 	case extra.Empty() && !f.Primary.State.Covers(i.State):
-		return refuse("divergent", replaceAllData(f, i), "%s has transactions that primary %s wrote but that are now "+
-			"missing on %s", i.Addr, f.PrimaryAddr, f.PrimaryAddr)
+		return refuse("divergent", replaceAllData(f, i),
+			"%s has transactions that primary %s wrote. They are now missing on %s", i.Addr, f.PrimaryAddr, f.PrimaryAddr)
 	case extra.Empty():
 		return []failover.Step{repoint}, nil
 	case !r.Discard:
@@ -192,8 +192,7 @@ func rejoinByPosition(f *facts.Facts, i *topology.Instance, r failover.RejoinReq
 	const change = "restore a backup of the primary manually, and start replication at the position recorded in the backup"
 	if r.Discard || r.Clone {
 		return nil, &failover.Refusal{Rule: "position", Subject: i.Addr, Remedy: change, Message: fmt.Sprintf(
-			"%s does not use GTID positioning, so Remora cannot compare it with primary %s or determine its replication "+
-				"position after a clone",
+			"%s does not use GTID positioning, so Remora cannot compare it with primary %s. Remora also cannot tell where to start replication after a clone",
 			i.Addr, f.PrimaryAddr)}
 	}
 	step, why := JoinAtAnchor(f, i)

@@ -12,9 +12,9 @@ import (
 
 func (a *app) analyzeCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "analyze FILE|-", Short: "Show findings and decisions for a snapshot",
-		Long: `Reads a snapshot and shows the findings, the decision and its reasons, the candidates, the
-plan and the repairs. The command works offline, and a snapshot always gives the same result.`,
+		Use: "analyze FILE|-", Short: "Show findings and decisions for a state saved with remora snapshot",
+		Long: `Shows the problems in a snapshot, and whether and why Remora would fail over. It also shows
+the candidates and the planned steps. The command works offline, and a snapshot always gives the same result.`,
 		Example: `  remora snapshot main > main.json
   remora analyze main.json`, Args: takes("FILE|-"),
 		RunE: func(_ *cobra.Command, args []string) error {

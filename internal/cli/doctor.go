@@ -25,8 +25,8 @@ func (a *app) doctorCommand() *cobra.Command {
 		Long: `Checks the database settings and accounts, ProxySQL, Consul, the clocks and the sidecars.
 The output explains why each problem matters and how to fix it. Without --fix, nothing changes.
 
-With --fix, it lists the settings that Remora can correct, and applies them after you confirm.
-docs/doctor.md lists these settings. Remora never restarts a server.
+With --fix, Remora lists the changes that it can make, and applies them after you confirm.
+docs/doctor.md lists these changes. Remora never restarts a server.
 
 The exit code is 2 if there are errors or warnings. Exit code 6 means that some checks could not run.`,
 		Example: "  remora doctor main\n  remora doctor --fix", Args: takes("[CLUSTER]"),

@@ -12,9 +12,9 @@ import (
 func (a *app) manageCommand() *cobra.Command {
 	r := api.ManageRequest{}
 	c := &cobra.Command{
-		Use: "manage CLUSTER", Short: "Take a cluster out of observe mode and let Remora manage it",
+		Use: "manage CLUSTER", Short: "Let Remora manage a cluster that it only monitors (observe mode)",
 		Long: `Takes a cluster out of observe mode. First stop the tool that currently manages the cluster.
-Remora checks that every proxy already sends writes to the primary, so clients are not affected.
+To avoid affecting clients, Remora first checks that every proxy sends writes to the primary.
 
 With --dry-run, it shows what Remora would change in each proxy and on each instance.`,
 		Example: `  remora manage main --dry-run

@@ -43,7 +43,7 @@ func (a *app) ackCommand() *cobra.Command {
 	var comment string
 	c := &cobra.Command{
 		Use: "ack CLUSTER [ID]", Short: "Acknowledge past recoveries so that automatic failover is allowed again",
-		Long: `Acknowledges one or all past recoveries of a cluster. After a failover, automatic failovers
+		Long: `Acknowledges one or all past failovers of a cluster. After a failover, automatic failovers
 are blocked for some time (the anti-flap period). This command ends that period and removes the
 warning about lost transactions. If the primary is dead, a failover starts immediately.`, Args: takes("CLUSTER", "[ID]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
@@ -213,7 +213,7 @@ func (a *app) nodeCommand() *cobra.Command {
 		one("confirm-fenced", "Confirm that ProxySQL is stopped on a node whose sidecar is not reporting",
 			`Confirms that ProxySQL is stopped on NODE. Before you run this command, stop that ProxySQL
 or power off its host.
-If ProxySQL is still running, clients can write to two primaries.
+Warning: if ProxySQL is still running, clients may write to both the old and the new primary.
 
 Use this command when a failover is waiting for NODE. This happens if the sidecar on NODE
 reported that ProxySQL was not responding, and then stopped reporting.
@@ -223,7 +223,7 @@ The confirmation is valid until the sidecar reports again or the leader changes.
 			`Removes a sidecar that is no longer configured. First stop ProxySQL on that node, and remove
 the node from the configuration of all sidecars.
 
-A failover still waits for this node until its lease (its permission to route writes) expires.`,
+After the removal, a failover still waits until the node's permission to route writes expires.`,
 			"removing node %s", "Removed node %s", (*api.Client).ForgetNode))
 }
 

@@ -24,7 +24,7 @@ func (a *app) pauseCommand() *cobra.Command {
 		Long: `While a cluster is paused, Remora does not start automatic failovers, rejoins or repairs, but
 it records what it would have done. Routing, fencing, switchovers and forced failovers still
 work. A recovery that has already started runs to completion.`,
-		Example: `  remora pause main --for 2h --reason 'new switch'
+		Example: `  remora pause main --for 2h --reason 'network maintenance'
   remora pause --all --reason 'storage maintenance'`, Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			if r.Reason == "" {

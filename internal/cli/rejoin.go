@@ -24,7 +24,7 @@ does not have, choose one of these options:
 
 --discard reverts the transactions using the row images in the instance's binary log, and then
 deletes its binary logs. Remora cannot revert DDL, or changes that were logged without full
-row images. It also cannot revert a change if the table has triggers or the row was changed again.
+row images. It also cannot revert a change if the table has triggers or the row has changed since.
 
 --clone replaces all data on the instance with a copy from another instance. It uses
 clone.command from the policy, or MySQL's CLONE.

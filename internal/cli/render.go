@@ -51,7 +51,7 @@ The --check and --reload commands run in /bin/sh, with the file's path in $REMOR
 	fl.StringVar(&f.cfg.Source, "template", "", "template `FILE`, or the name of a built-in template")
 	fl.StringVar(&f.cfg.Destination, "destination", "", "`FILE` to write")
 	fl.StringVar(&f.permissions, "permissions", "",
-		"octal file `MODE` (default: unchanged for an existing file, 0600 for a new file)")
+		"file permissions as an octal `MODE` (default: unchanged for an existing file, 0600 for a new file)")
 	fl.StringVar(&f.check, "check", "", "`COMMAND` that validates the new file; $REMORA_FILE contains the file's path")
 	fl.StringVar(&f.reload, "reload", "", "`COMMAND` to run after the file is replaced")
 	fl.DurationVar(&f.cfg.CheckTimeout, "check-timeout", templates.DefaultCommandTimeout, "timeout for the --check "+

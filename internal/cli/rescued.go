@@ -23,8 +23,7 @@ func (a *app) rescuedCommand() *cobra.Command {
 	}
 	show := &cobra.Command{
 		Use: "show ID", Short: "Print saved transactions as SQL",
-		Long: "Prints a file of saved transactions. The file is fetched from the node that stores it. This command " +
-			"requires the operate role.",
+		Long:    "Prints a file of saved transactions. The file is fetched from the node that stores it. The command requires an API token with the role 'operate' or 'admin'.",
 		Example: "  remora rescued show ID > lost.sql", Args: takes("ID"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			f.timeout = max(f.timeout, time.Minute) // a file can have 256 MiB

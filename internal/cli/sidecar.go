@@ -61,8 +61,8 @@ func (a *app) configCommand() *cobra.Command {
 		Long: `Checks the keys, values and secrets in a configuration file, and reports every error with its
 line number and key. It then checks that Remora can log in to each instance.
 
-The exit code is 2 if an instance rejects the login, or accepts it only because it has cached
-the password. An unreachable instance is reported, but does not change the exit code.`, Args: takes("[FILE]"),
+The exit code is 2 if an instance rejects the login, or if the login would fail once a restart
+clears the caching_sha2_password cache. An unreachable instance does not change the exit code.`, Args: takes("[FILE]"),
 		RunE: func(c *cobra.Command, args []string) error {
 			cfg, err := a.sidecarConfig(args)
 			if err != nil {

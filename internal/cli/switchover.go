@@ -73,8 +73,8 @@ func (a *app) failoverCommand() *cobra.Command {
 		Long: `Fences the primary and promotes another instance, even if the primary is still running. If the
 primary is healthy, use remora switchover instead, which does not lose transactions.
 
-The command first lists the transactions that may be lost, and the safety checks that failed
-and will be ignored. It then asks you to confirm by typing the cluster name. In scripts, add --yes.
+The command first lists the transactions that may be lost and the failed safety checks, which
+it will ignore. It then asks you to confirm by typing the cluster name. In scripts, add --yes.
 
 With --json but without --yes, the command only does a dry run. With both, it performs the
 failover and prints the result as JSON.

@@ -47,7 +47,7 @@ stores only its hash. Pass it with --token-file or REMORA_TOKEN. The roles are:
   admin     also manage tokens and nodes
 
 Create the first token on a host that runs a sidecar. On that host, you do not need a token if
-you can read the configuration file. If the API does not require a login yet, the first token
+you can read the configuration file. If API authentication is not enabled yet, the first token
 must have the admin role.`,
 		Example: `  remora token create oncall --role operate --expires 30d > token
   remora token create grafana --role read --expires 2027-12-31`, DisableFlagsInUseLine: true, Args: takes("NAME"),

@@ -190,5 +190,5 @@ func publicKeys(c *config.MySQL) string {
 	case c.TLS.Mode == "verify":
 		return "sends the password to instances with a valid certificate"
 	}
-	return "caching_sha2_password full authentication is disabled (see mysql.public_keys)"
+	return "caching_sha2_password logins need a cached password (see mysql.public_keys)"
 }

@@ -42,7 +42,7 @@ func (a *app) watchdogCommand() *cobra.Command {
 		Use: "watchdog --lease-file FILE --password-file FILE", Short: "Fence ProxySQL if its sidecar's lease expires",
 		Long: `Monitors the sidecar's lease file (lease.file in its configuration). The lease is the
 sidecar's permission to route writes. If it expired more than --grace ago, the watchdog blocks
-writes through ProxySQL (fencing). Only the sidecar allows writes again, once it has a valid lease.
+writes through ProxySQL (fencing). The sidecar unblocks them when it has a valid lease again.
 
 With --config, options that are not on the command line come from the sidecar's configuration.
 The watchdog also uses the configured proxysql.fencing methods if ProxySQL is not responding.

@@ -21,7 +21,7 @@ func (a *actor) inject(ctx context.Context, step failover.Step) error {
 	case r.State.Flavor != string(gtid.MySQL):
 		return a.failed("%s does not support injecting empty transactions with older GTIDs", r.State.Flavor)
 	case !r.State.Writable():
-		return a.failed("it is not writable, so it is not the primary")
+		return a.failed("it is read-only, and empty transactions require a writable primary")
 	}
 	for _, id := range eachID(step.Until.Subtract(r.State.Executed)) {
 		if err := a.do(ctx, sqltext.Plain("SET SESSION gtid_next=%s", sqltext.Quote(id)),

@@ -239,8 +239,8 @@ func (c *Config) validateWatch(report reportFunc) {
 			w.ReplicaObservers)
 	}
 	if every := w.ReadInterval.D(); every < 0 || every > time.Minute {
-		report("sharding.read_interval", "%s is out of range; use a value from 0s to 1m (0s reads the status at every "+
-			"detection.interval)", every)
+		report("sharding.read_interval",
+			"%s is out of range; use a value from 0s to 1m (with 0s, Remora reads the full status at every probe)", every)
 	}
 }
 

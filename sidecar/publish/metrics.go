@@ -4,7 +4,7 @@ import "github.com/remora-ha/remora/internal/metric"
 
 var (
 	unpublished = metric.Gauge("store_clusters_failed",
-		"Number of clusters whose routing the leader could not write to a KV store.", "store")
+		"Number of clusters for which the leader could not update a KV store.", "store")
 	fileGood = metric.Gauge("rendered_file_valid",
 		"1 if the file that this node generates from a template is up to date and the reload command succeeded, otherwise "+
 			"0.", "file")

@@ -125,7 +125,8 @@ func newImage(t *table, values []any) image {
 		lit, exact, ok := literal(v, col)
 		i.literals[k], i.usable[k] = lit, exact
 		if col.kind == "json" && v != nil { // MySQL's
-			i.inexact = fmt.Sprintf("column %s in %s is JSON, so its decimal and time values are saved as strings", col.name,
+			i.inexact = fmt.Sprintf("column %s in %s is JSON; decimal and time values inside it become strings in the saved "+
+				"SQL", col.name,
 				t.name)
 			i.fixed = i.inexact
 		}
