@@ -85,7 +85,7 @@ func TestConsulAheadOfTheLedger(t *testing.T) {
 	b.kv.set("mysql/master/main/remora", document("main", 44, "open", "10.0.0.3:3306"))
 	s := b.awaits(templates.RouteMismatch)
 	if !strings.Contains(s.Message, "10.0.0.3:3306 at epoch 44") ||
-		!strings.Contains(s.Message, "is still at 10.0.0.1:3306 at epoch 42") || !strings.Contains(b.file(), one) {
+		!strings.Contains(s.Message, "older routing to 10.0.0.1:3306 at epoch 42") || !strings.Contains(b.file(), one) {
 		t.Errorf("it says %s", s.Message)
 	}
 	b.switchTo(templates.Assignment{Cluster: "main", Epoch: 44, Writer: "10.0.0.3:3306"})

@@ -47,7 +47,7 @@ var sicknesses = []sick{
 		variable("max_connect_errors", "100")(s)
 	})},
 	{"report_host", diagnostics.Warning, "b:3306", "not set", "", main(1, func(s *Server) { s.State.ReportedAs = "" })},
-	{"report_host", diagnostics.Warning, "b:3306", "reports the address other:3306", "", main(1, func(s *Server) { s.State.ReportedAs = "other:3306" })},
+	{"report_host", diagnostics.Warning, "b:3306", "give other:3306", "", main(1, func(s *Server) { s.State.ReportedAs = "other:3306" })},
 	{"read_only_at_boot", diagnostics.Warning, "b:3306", "is writable at startup, because read_only is OFF (origin of the value: compile-time)", "", main(1, func(s *Server) { s.Variables["read_only"], s.Origins["read_only"] = "OFF", "COMPILE-TIME" })},
 	{"read_only_at_boot", diagnostics.Error, "x:3306", "because read_only = OFF is persisted", "RESET PERSIST IF EXISTS read_only", shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "OFF"} })},
 	{"read_only_at_boot", diagnostics.Hint, "x:3306", "is persisted; set it in the option file instead", "", shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "ON"} })},

@@ -46,7 +46,7 @@ func TestReachDependsOnTheAnswer(t *testing.T) {
 		{"speaks HTTP", func(c net.Conn, end <-chan struct{}) {
 			_, _ = c.Write([]byte("HTTP/1.1 400 Bad Request\r\n\r\n"))
 			<-end
-		}, topology.InvalidAnswer, true, "for a MySQL or MariaDB server"},
+		}, topology.InvalidAnswer, true, "invalid data from the server"},
 		{"speaks SSH", func(c net.Conn, end <-chan struct{}) {
 			_, _ = c.Write([]byte("SSH-2.0-OpenSSH_9.2p1\r\n"))
 			<-end
