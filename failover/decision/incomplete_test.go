@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -114,4 +115,53 @@ func TestReplicasAreCompleteWithoutLostTransactions(t *testing.T) {
 		st.Lost, st.Executed = gtid.MustParse("0-1-(96..100)"), gtid.MustParse("0-1-95")
 	}
 	primary("a").replica("b", has("0-1-95", "0-1-95")).pass(time.Second).change("a", lost).record(t)
+}
+
+// Such transactions are not errant, so Remora cannot save them.
+func TestAServerThatReusedLostGTIDsIsNotCloned(t *testing.T) {
+	b := primary("a").replica("c").orphan("b").policy(func(p *policy.Policy) { p.Clone.Command = "copy" }).
+		change("b", func(st *topology.State) {
+			st.Executed, st.Lost = gtid.MustParse("0-1-91"), gtid.MustParse("0-1-(91..100)")
+		})
+	b.c.Incomplete = []failover.Incomplete{{Instance: at("b"), Primary: at("a"), Reason: failover.OwnTransactionsSkipped}}
+	if _, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b"), Clone: true}); no == nil ||
+		no.Rule != "last_copy" {
+		t.Errorf("b is cloned: %v", no)
+	}
+}
+
+// MariaDB skips its own transactions when they return, and its position then includes them.
+func TestARestartedMariaDBPrimaryInARingStaysReadOnly(t *testing.T) {
+	b := ring().change("a", func(st *topology.State) { st.ReadOnly, st.Uptime = true, topology.Duration(time.Minute) })
+	w := Examine(&b.c).Writes
+	if steps := repair.Repairs(&b.c); len(steps) > 0 || !strings.Contains(w.Cause, "replication ring") ||
+		w.Command+w.LastResort == "" {
+		t.Errorf("repairs: %v; %+v", steps, w)
+	}
+}
+
+func TestAnUnreadableReplicaLeavesAWayToMakeThePrimaryWritable(t *testing.T) {
+	b := primary("a").replica("b").change("a", func(st *topology.State) {
+		st.ReadOnly, st.Uptime = true, topology.Duration(time.Minute)
+	})
+	b.inst("b").Reach, b.inst("b").State = topology.Stuck, nil
+	if w := Examine(&b.c).Writes; !strings.Contains(w.LastResort, "SET GLOBAL read_only=0") {
+		t.Errorf("%+v", w)
+	}
+}
+
+func TestAReplicaOfAStoppedSourceFinishesItsReads(t *testing.T) {
+	b := three().replica("d", under("b")).serving("c", "d").
+		change("b", func(st *topology.State) { st.Sources[0].IO = topology.ThreadNo })
+	if readers := routing.ReadersOf(&b.c); len(readers) != 2 || readers[1].Addr != at("d") || !readers[1].Leaving {
+		t.Errorf("the readers are %v", readers)
+	}
+}
+
+func TestAReplicaWithALongDelayGetsNoReads(t *testing.T) {
+	b := three().serving("b", "c").
+		change("b", func(st *topology.State) { st.Sources[0].Delay = topology.Duration(time.Hour) })
+	if readers := routing.ReadersOf(&b.c); len(readers) != 1 || readers[0].Addr != at("c") {
+		t.Errorf("the readers are %v", readers)
+	}
 }

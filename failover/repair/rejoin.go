@@ -30,6 +30,8 @@ func refuseLastCopy(f *facts.Facts, i *topology.Instance, r failover.RejoinReque
 		return nil
 	case facts.HasLostTransactions(f, i) || x != nil && x.Reason == failover.HistoryShortened:
 		why = "the primary's GTID history was reset"
+	case facts.HasReusedGTIDs(i.State):
+		why = "it has written new transactions with the GTIDs of transactions that it had lost"
 	case i.State.MayLoseCommits && facts.WasPrimary(f, i) && src != nil && src.SQLErrno != 0:
 		why = "as primary, it did not flush every commit to disk (see sync_binlog). Its data no longer matches its GTID " +
 			"position"

@@ -193,6 +193,9 @@ func WhyLeftReadOnly(f *facts.Facts) string {
 	case f.Primary.State.IsReplica() && (f.CoPrimary == nil || f.Primary.State.MultiSource()):
 		// In a ring, the source is one of the instances that are checked below.
 		return fmt.Sprintf("it replicates from %s", f.Snapshot.SourceOf(f.PrimaryAddr))
+	case f.Primary.State.IsReplica() && f.Primary.State.Flavor == "mariadb" && hand == "":
+		// MariaDB skips its own transactions in a ring, and still counts them as executed.
+		return "it restarted in a replication ring, so its GTID position does not prove that it has all of its data"
 	}
 	return whyOthersKeepItReadOnly(f)
 }

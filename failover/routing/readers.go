@@ -101,7 +101,7 @@ func eligibleReaders(f *facts.Facts, writer topology.Addr, stopped ...topology.A
 	serve := 0
 	for _, i := range f.Members() {
 		// During a switchover, the old primary gets no new reads, but running ones can end.
-		leaving := f.Downtime(i.Addr) != nil || slices.Contains(stopped, i.Addr) ||
+		leaving := f.Downtime(i.Addr) != nil || slices.Contains(stopped, i.Addr) || hasStoppedSource(f, i) ||
 			f.Case.Intent != nil && f.Case.Intent.Kind == failover.KindSwitchover && i.Addr == f.Case.Intent.From
 		if i.Addr == writer || !mayRead(f, i, writer) || leaving && !f.Snapshot.Route.Reads(i.Addr) {
 			continue
@@ -114,12 +114,7 @@ func eligibleReaders(f *facts.Facts, writer topology.Addr, stopped ...topology.A
 	if f.Policy.Readers.Writer == policy.WriterAlways || f.Policy.Readers.Writer == policy.WriterFallback && serve == 0 {
 		list = append(list, topology.Reader{Addr: writer, Weight: f.Policy.Server(writer).Weight})
 	}
-	slices.SortFunc(list, func(a, b topology.Reader) int {
-		if a.Addr < b.Addr {
-			return -1
-		}
-		return 1
-	})
+	slices.SortFunc(list, func(a, b topology.Reader) int { return cmp.Compare(a.Addr, b.Addr) })
 	return list
 }
 
@@ -143,12 +138,13 @@ func mayRead(f *facts.Facts, i *topology.Instance, writer topology.Addr) bool {
 		return serves
 	}
 	if !i.State.IsReplica() || !f.Snapshot.ReplicatesFrom(i.Addr, writer) && !f.Related(i.Addr) ||
-		facts.MayBeForeignPrimary(f, i) || hasStoppedSource(f, i) {
+		facts.MayBeForeignPrimary(f, i) {
 		return false
 	}
 	src := i.State.Source()
 	lag, known := facts.Staleness(f, i)
 	limit := f.Policy.Readers.MaxLag.D()
+	lag = max(lag, src.Delay.D()) // a delayed replica reaches its delay only after some time
 	if serves {
 		return src.IO != topology.ThreadNo && src.SQL != topology.ThreadNo && lag <= limit
 	}

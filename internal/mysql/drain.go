@@ -66,6 +66,9 @@ func (a *actor) drain(ctx context.Context, _ failover.Step) error {
 // stopReceivers stops the running IO threads, and reads the state again. It starts their SQL
 // threads first.
 func (a *actor) stopReceivers(ctx context.Context, r *dialect.Reading) (*dialect.Reading, error) {
+	if a.becomesPrimary { // another session's STOP that waits for a lock also blocks this one
+		defer a.endLockHolders(ctx)()
+	}
 	receiving := false
 	for _, c := range r.Channels {
 		if c.IO == topology.ThreadNo {

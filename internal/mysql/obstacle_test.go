@@ -151,3 +151,36 @@ func TestTriggersAndRoutinesThatUseInsertIDs(t *testing.T) {
 		}
 	}
 }
+
+// A STOP that waits for the applier blocks all other statements for the channel.
+func TestALockBehindAnotherStopDoesNotBlockTheNextPrimary(t *testing.T) {
+	top := startReplication(t, lab.Spec{Servers: 2})
+	leastPrivileges(t, top)
+	replica := top.Servers[1]
+	write(t, top.Primary(), 1)
+	hasWritten(t, replica, 1)
+	behind(t, top, []string{"FLUSH TABLES WITH READ LOCK"}, "INSERT INTO lab.writes (writer, seq) VALUES (1, 2)")
+	written := look(t, top.Primary()).Executed
+	runs := func(condition string) func() (bool, string) {
+		return func() (bool, string) {
+			var n int
+			err := replica.DB().QueryRowContext(testContext(t),
+				"SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE "+condition).Scan(&n)
+			return n > 0, fmt.Sprint(err)
+		}
+	}
+	eventually(t, "the applier to wait", runs("USER = 'system user' AND STATE LIKE 'Waiting for%lock'"))
+	ctx, stopped := testContext(t), make(chan error, 1)
+	go func() { stopped <- replica.Exec(ctx, "STOP REPLICA") }()
+	eventually(t, "the other STOP", func() (bool, string) {
+		if len(stopped) > 0 { // MySQL interrupts the wait
+			return true, ""
+		}
+		return runs("INFO LIKE 'STOP%'")()
+	})
+	step := failover.Step{Act: failover.Drain, Target: addr(replica), BlocksWrites: true}
+	must(t, servers(t, testConfig()).Do(testContext(t), step))
+	if st := look(t, replica); !st.HasApplied(written.Heads()) {
+		t.Errorf("it executed %s of %s", st.Executed, written)
+	}
+}
