@@ -275,7 +275,7 @@ policy:
     max_lag: 1s # lag of the new primary when the switchover starts
     drain: 2s # how long running transactions may continue before Remora kills them; less than `timeout`
   readers:
-    max_lag: 30s # a replica with more lag gets no reads until its lag is half of that
+    max_lag: 30s # more lag or configured delay: no reads until the lag is half of that
     writer: fallback # reads on the primary: never, fallback: only without replicas, always
   hooks: # your own commands, see docs/hooks.md and the cluster below
     timeout: 10s # of a hook without its own; at most 10m. Remora kills it then

@@ -7,6 +7,9 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+
+	"github.com/remora-ha/remora/test/fleet"
+	"github.com/remora-ha/remora/test/lab"
 )
 
 // views are the main views, with the states that they show.
@@ -72,18 +75,76 @@ func TestScreenshots(t *testing.T) {
 				if view.act != nil {
 					view.act(p)
 				}
-				shoot := chromedp.CaptureScreenshot()
-				if l.width == 390 && view.act == nil {
-					shoot = chromedp.FullScreenshot(100)
-				}
-				image, err := chromedp.Run(p.Context, shoot)
-				if err != nil {
-					t.Fatal(err)
-				}
-				if err := os.WriteFile(filepath.Join(dir, name), image, 0o600); err != nil {
-					t.Fatal(err)
-				}
+				p.save(filepath.Join(dir, name), l.width == 390 && view.act == nil)
 			})
 		}
 	}
+}
+
+// save writes an image of the window, or of the whole page.
+func (p *tab) save(file string, whole bool) {
+	p.t.Helper()
+	shoot := chromedp.CaptureScreenshot()
+	if whole {
+		shoot = chromedp.FullScreenshot(100)
+	}
+	image, err := chromedp.Run(p.Context, shoot)
+	lab.Must(p.t, err)
+	lab.Must(p.t, os.WriteFile(file, image, 0o600))
+}
+
+// TestScreenshotsOfIncidents writes images of a real fleet, with the real messages, into the
+// directory REMORA_SCREENS.
+func TestScreenshotsOfIncidents(t *testing.T) {
+	dir := os.Getenv("REMORA_SCREENS")
+	if dir == "" {
+		t.Skip("REMORA_SCREENS names no directory")
+	}
+	ctx, cluster := t.Context(), "/ui/clusters/"+fleet.Cluster
+	start := func(t *testing.T, observe bool) (*fleet.Fleet, *lab.Server, string) {
+		f, err := fleet.Start(ctx, lab.ForTest(t, lab.Options{}), fleet.Options{Unencrypted: true, Observe: observe})
+		lab.Must(t, err)
+		return f, f.DB.Primary(), "http://" + f.APIs[0]
+	}
+	dark := look{1440, 900, true}
+	t.Run("loss", func(t *testing.T) {
+		f, old, node := start(t, false)
+		lab.Must(t, f.Converged(ctx))
+		for _, s := range f.DB.Servers[1:] {
+			lab.Must(t, s.StopReceiver(ctx))
+		}
+		lab.Must(t, old.Exec(ctx, "INSERT INTO lab.writes VALUES (900, 1)"))
+		lab.Must(t, old.Kill())
+		p := visit(t, node+cluster, dark)
+		p.sees("Failover to ", "Clients of main can write")
+		p.click("Switch over")
+		p.sees("checks passed")
+		p.save(filepath.Join(dir, "switchover-dialog.png"), false)
+		lab.Must(t, old.Start(ctx))
+		p = visit(t, node+cluster, dark)
+		p.sees("saved")
+		p.save(filepath.Join(dir, "cluster-after-loss.png"), true)
+		p = visit(t, node+"/ui/", desktop)
+		p.sees("lost")
+		p.save(filepath.Join(dir, "fleet-after-loss.png"), true)
+		p = visit(t, node+cluster, desktop)
+		p.click("Failover to ")
+		p.sees("Writes stopped for")
+		p.save(filepath.Join(dir, "recovery-with-loss.png"), true)
+		p = visit(t, node+"/ui/", desktop)
+		p.sees("main")
+		for _, s := range f.Sidecars[1:] {
+			lab.Must(t, s.Kill())
+		}
+		p.sees("no leader")
+		p.save(filepath.Join(dir, "no-leader.png"), true)
+	})
+	t.Run("observe mode", func(t *testing.T) {
+		_, primary, node := start(t, true)
+		p := visit(t, node+cluster, desktop)
+		p.sees("Where writes go", "can write")
+		lab.Must(t, primary.Kill())
+		p.sees("cannot write")
+		p.save(filepath.Join(dir, "observe-mode.png"), true)
+	})
 }

@@ -181,6 +181,9 @@ type one struct {
 func (w *walker) interrupt(t *testing.T, ctx context.Context, kind, order string) bool {
 	t.Helper()
 	must(t, w.Converged(ctx))
+	if kind == dying && w.semiSync {
+		w.awaitUptime(t, ctx)
+	}
 	o := &one{kind: kind, order: order}
 	list, err := w.Recoveries(ctx)
 	must(t, err)
@@ -222,6 +225,21 @@ func (w *walker) interrupt(t *testing.T, ctx context.Context, kind, order string
 	w.judge(t, ctx, o, took)
 	w.clients(t, ctx, o, began, patient)
 	return o.struck != nil
+}
+
+// awaitUptime waits until the restart of the previous round is no longer recent. Only the sidecars
+// that saw a recent restart know that it came before the failure of the primary. If the leader dies
+// too, its successor may refuse the failover; see docs/guarantees.md.
+func (w *walker) awaitUptime(t *testing.T, ctx context.Context) {
+	t.Helper()
+	for _, s := range w.DB.Servers {
+		eventually(t, ctx, s.Name+" to run for 3 s", func() (bool, string) {
+			var name string
+			var uptime int
+			err := s.DB().QueryRowContext(ctx, "SHOW GLOBAL STATUS LIKE 'Uptime'").Scan(&name, &uptime)
+			return uptime > 3, fmt.Sprint(uptime, err)
+		})
+	}
 }
 
 // giveUpUnsent reverts the unacknowledged transactions of an old primary. MariaDB removes them
