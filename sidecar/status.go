@@ -143,7 +143,7 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 	if t == nil {
 		cs.State = failover.StateUnknown
 		cs.Writes = failover.Writes{Possible: failover.WritesUnknown, Cause: s.cfg.Node +
-			" is not the leader and cannot reach the leader."}
+			" is not the leader and cannot reach the leader. Without a leader, Remora cannot fail over."}
 		cs.Message = name + ": " + cs.Writes.Cause
 		c.Snapshot.Instances = s.seen(name, now)
 	} else {

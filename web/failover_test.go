@@ -43,4 +43,10 @@ func TestAFailoverInTheBrowser(t *testing.T) {
 	p.sees("Clients of main can write", "Failover to ")
 	p.click("Failover to ")
 	p.sees("Writes stopped for", "Clients can write again", "DeadMaster")
+
+	// The node still answers without a leader, so the page must not blame the network.
+	for _, s := range f.Sidecars[1:] {
+		lab.Must(t, s.Kill())
+	}
+	p.sees("Without a leader, Remora cannot fail over")
 }

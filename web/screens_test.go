@@ -125,7 +125,7 @@ func TestScreenshotsOfIncidents(t *testing.T) {
 		p.sees("saved")
 		p.save(filepath.Join(dir, "cluster-after-loss.png"), true)
 		p = visit(t, node+"/ui/", desktop)
-		p.sees("lost")
+		p.sees("lost", "became the leader")
 		p.save(filepath.Join(dir, "fleet-after-loss.png"), true)
 		p = visit(t, node+cluster, desktop)
 		p.click("Failover to ")
@@ -136,7 +136,7 @@ func TestScreenshotsOfIncidents(t *testing.T) {
 		for _, s := range f.Sidecars[1:] {
 			lab.Must(t, s.Kill())
 		}
-		p.sees("no leader")
+		p.sees("Without a leader")
 		p.save(filepath.Join(dir, "no-leader.png"), true)
 	})
 	t.Run("observe mode", func(t *testing.T) {

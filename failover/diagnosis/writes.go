@@ -191,6 +191,8 @@ func writesBeforeFailover(f *facts.Facts) failover.Writes {
 	r, condition := facts.Instruction{Text: phrase.Sentence(first.Remedy), Command: first.Command},
 		"If that is not possible"
 	switch isAboutCandidate := promotion.CheckOf(first.Rule) != "" && first.Rule != "durability"; {
+	case f.Case.Observed:
+		return withRemedy(w, facts.Instruct("Fail over with the tool that manages the cluster."))
 	case first.Rule != "known_loss" && slices.ContainsFunc(promotion.FailoverGuards(f),
 		func(g failover.Refusal) bool { return g.Rule == first.Rule && g.Subject == first.Subject }):
 		return withRemedy(w, r)

@@ -2,6 +2,7 @@ package facts
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/remora-ha/remora/failover/gtid"
@@ -30,7 +31,7 @@ func ObserverEvidence(f *Facts, i *topology.Instance) []string {
 		if v.Failures > 1 {
 			line += fmt.Sprintf(" (%d times in a row)", v.Failures)
 		}
-		if v.Error != "" {
+		if v.Error != "" && !strings.Contains(v.Error, reachWords[v.Reach]) {
 			line += ": " + v.Error
 		}
 		lines = append(lines, line)
@@ -47,10 +48,10 @@ func ReplicaEvidence(f *Facts, source topology.Addr) []string {
 		case !r.Fresh():
 			lines = append(lines, fmt.Sprintf("%s: unavailable (%s), last seen %s", r.Addr, r.Reach, f.Ago(r.ReadAt)))
 		case src.Silence != nil:
-			lines = append(lines, fmt.Sprintf("%s: IO thread %s, silent for %s",
+			lines = append(lines, fmt.Sprintf("%s: IO thread running: %s; last event %s ago",
 				r.Addr, OrUnknown(src.IO), phrase.Duration(src.Silence.D())))
 		default:
-			lines = append(lines, fmt.Sprintf("%s: IO thread %s", r.Addr, OrUnknown(src.IO)))
+			lines = append(lines, fmt.Sprintf("%s: IO thread running: %s", r.Addr, OrUnknown(src.IO)))
 		}
 	}
 	return lines

@@ -65,6 +65,7 @@ export function proxyState(proxy: Proxy, cluster: Cluster): [Tone, string, strin
   if (proxy.process_ended) return ['bad', 'Not running', 'sends no writes'];
   if (proxy.hung) return ['bad', 'Not responding', last];
   if (proxy.lease_expired || proxy.silent || !proxy.seen) return ['bad', 'Sidecar not reporting', last];
+  if (cluster.observed) return ['unknown', 'Not managed', `writes to ${writer}`];
   if (proxy.conflict) return ['bad', 'Conflict', 'managed by another tool'];
   if (epoch < cluster.epoch) return ['bad', 'Behind', `${writer}, epoch ${epoch} instead of ${cluster.epoch}`];
   if (proxy.mode === 'paused') return ['warn', 'Holds writes', `for ${writer}, epoch ${epoch}`];

@@ -54,18 +54,26 @@ export function openStream(path: () => string, on: Handlers): { stop(): void } {
     readClock(response);
     if (!response.ok || !response.body) await fail(response);
     const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
+    let answered = false;
     for (let rest = ''; ; ) {
       const { done, value } = await reader.read();
+      // A node ends the stream when the leader changes, and after one event if there is no leader.
+      if (done && answered) return;
       if (done) throw new ApiError(0, `${location.host} closed the connection`);
       watch();
-      rest = parseEvents(rest + value, on.event);
+      rest = parseEvents(rest + value, (event) => {
+        answered = true;
+        on.event(event);
+      });
     }
   }
 
   async function run(): Promise<void> {
     while (!stopped) {
       try {
+        const began = performance.now();
         await read();
+        await new Promise((resolve) => setTimeout(resolve, began + retry - performance.now()));
       } catch (error) {
         clearTimeout(timer);
         if (stopped) return;
