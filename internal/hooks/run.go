@@ -80,7 +80,7 @@ func outcome(ctx context.Context, err, timeout error) error {
 	case errors.Is(context.Cause(ctx), timeout):
 		return timeout
 	case ctx.Err() != nil:
-		return fmt.Errorf("Remora cancelled and killed the command: %w", context.Cause(ctx))
+		return fmt.Errorf("the command was cancelled and killed: %w", context.Cause(ctx))
 	case errors.As(err, &exit) && exit.Exited():
 		return fmt.Errorf("it exited with code %d", exit.ExitCode())
 	case errors.As(err, &exit):

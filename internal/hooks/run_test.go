@@ -112,7 +112,7 @@ func TestTheEndOfItsContextKillsACommand(t *testing.T) {
 	}()
 	r := hooks.Runner{}.Run(ctx, hooks.Command{Args: hooks.Shell("echo x >" + fifo + "; exec sleep 1000"),
 		Timeout: time.Minute})
-	if r.Err == nil || r.Err.Error() != "Remora cancelled and killed the command: no longer leads" {
+	if r.Err == nil || r.Err.Error() != "the command was cancelled and killed: no longer leads" {
 		t.Errorf("error %v", r.Err)
 	}
 }

@@ -80,7 +80,7 @@ func (h *history) position(r *dialect.Reading, extra gtid.Set) (gtid.Set, error)
 	}
 	position, err := gtid.ParseMariaDB(strings.Join(slices.Collect(maps.Values(h.heads)), ","))
 	if err == nil && (position.Empty() && !replicates || !position.Intersect(extra.Ends()).Empty()) {
-		err = errors.New("Remora cannot find a GTID position before the errant transactions in its binary logs")
+		err = errors.New("cannot find a GTID position before the errant transactions in its binary logs")
 	}
 	return position, err
 }

@@ -103,7 +103,7 @@ func (s *Servers) Do(ctx context.Context, step failover.Step) error {
 func (s *Servers) as(ctx context.Context, op string, addr topology.Addr,
 	act func(context.Context, *actor) error) error {
 	if s.ctx.Err() != nil {
-		return &Error{Op: op, Addr: addr, Err: errors.New("Remora is shutting down")}
+		return &Error{Op: op, Addr: addr, Err: errors.New("the sidecar is shutting down")}
 	}
 	s.acts.Add(1)
 	defer s.acts.Done()

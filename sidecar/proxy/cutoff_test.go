@@ -137,7 +137,7 @@ func TestCutoffStopsAfterTheFirstSuccess(t *testing.T) {
 	}
 	cut, err := runCutoff(t, none, fail, hang)
 	if cut != (CutoffResult{}) || err == nil || !strings.Contains(err.Error(), "exited with code 3: out of order") ||
-		!strings.Contains(err.Error(), "sleep 1000: Remora cancelled and killed the command") {
+		!strings.Contains(err.Error(), "sleep 1000: the command was cancelled and killed") {
 		t.Errorf("%+v, %v", cut, err)
 	}
 }
