@@ -143,7 +143,8 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 	if t == nil {
 		cs.State = failover.StateUnknown
 		cs.Writes = failover.Writes{Possible: failover.WritesUnknown, Cause: s.cfg.Node +
-			" is not the leader and cannot reach the leader. Without a leader, Remora cannot fail over."}
+			" is not the leader and cannot reach the leader. Without a leader, Remora cannot fail over.",
+			Remedy: "Make sure that a majority of the sidecars are running and can reach each other."}
 		cs.Message = name + ": " + cs.Writes.Cause
 		c.Snapshot.Instances = s.seen(name, now)
 	} else {

@@ -45,6 +45,8 @@ func TestAFailoverInTheBrowser(t *testing.T) {
 	p.sees("Writes stopped for", "Clients can write again", "DeadMaster")
 
 	// The node still answers without a leader, so the page must not blame the network.
+	p = visit(t, "http://"+f.APIs[0]+"/ui/", desktop)
+	p.sees("Clients can write")
 	for _, s := range f.Sidecars[1:] {
 		lab.Must(t, s.Kill())
 	}
