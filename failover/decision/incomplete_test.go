@@ -138,6 +138,11 @@ func TestARestartedMariaDBPrimaryInARingStaysReadOnly(t *testing.T) {
 		w.Command+w.LastResort == "" {
 		t.Errorf("repairs: %v; %+v", steps, w)
 	}
+	b.c.Policy.Repair.ReadOnlyPrimary = policy.ReadOnlyAlways
+	b.c.ObservedWriter.Since = noon.Add(time.Hour)
+	if steps := repair.Repairs(&b.c); len(steps) > 0 {
+		t.Errorf("a leader that was elected long after the restart repairs: %v", steps)
+	}
 }
 
 func TestAnUnreadableReplicaLeavesAWayToMakeThePrimaryWritable(t *testing.T) {

@@ -330,7 +330,7 @@ func removeObstacle(f *facts.Facts, opens string) facts.Instruction {
 		case i.Reach == topology.Down:
 		case !i.Fresh():
 			return facts.Instruct("Restore the sidecars' access to %s, or stop that server. %s", i.Addr, opens).Else(
-				makeWritable(f, fmt.Sprintf("If you are sure that %s accepts no writes, run", i.Addr)))
+				makeWritable(f, "If all other instances are read-only, and you accept the loss of what only they have, run"))
 		case i.State.Writable() && i.State.IsReplica() && !f.Policy.Repair.WritableReplica:
 			return facts.Instruct("SET GLOBAL read_only=1 on %s. %s", i.Addr, opens).WithSQL(f, "SET GLOBAL read_only=1", i.Addr)
 		case i.State.Writable():

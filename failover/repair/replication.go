@@ -180,7 +180,7 @@ func WhyNotOpen(f *facts.Facts) string {
 // WhyLeftReadOnly is WhyNotOpen without a pause. All other instances must be known to be read-only,
 // and must have nothing that the writer may have lost.
 func WhyLeftReadOnly(f *facts.Facts) string {
-	hand := facts.SetReadOnlyManually(f)
+	hand, st, routed := facts.SetReadOnlyManually(f), f.Primary.State, facts.LocalTime(f, f.Snapshot.Route.Began())
 	switch rules := f.Policy.Repair.ReadOnlyPrimary; {
 	case rules == policy.ReadOnlyNever:
 		return "repair.read_only_primary is set to never in the policy"
@@ -190,10 +190,10 @@ func WhyLeftReadOnly(f *facts.Facts) string {
 		return fmt.Sprintf("its route is %s", f.Snapshot.Route.Mode)
 	case f.Downtime(f.PrimaryAddr) != nil:
 		return promotion.DescribeDowntime(f, f.PrimaryAddr)
-	case f.Primary.State.IsReplica() && (f.CoPrimary == nil || f.Primary.State.MultiSource()):
+	case st.IsReplica() && (f.CoPrimary == nil || st.MultiSource()):
 		// In a ring, the source is one of the instances that are checked below.
 		return fmt.Sprintf("it replicates from %s", f.Snapshot.SourceOf(f.PrimaryAddr))
-	case f.Primary.State.IsReplica() && f.Primary.State.Flavor == "mariadb" && hand == "":
+	case st.IsReplica() && st.Flavor == "mariadb" && f.Primary.ReadAt.Add(-st.Uptime.D()).After(routed):
 		// MariaDB skips its own transactions in a ring, and still counts them as executed.
 		return "it restarted in a replication ring, so its GTID position does not prove that it has all of its data"
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/remora-ha/remora/internal/host"
+	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/proxy"
 )
 
@@ -22,7 +23,7 @@ func (c clientConfig) completeWatchdog(cfg *proxy.WatchdogConfig, given func(opt
 		cfg.User = c.ProxySQL.User
 	}
 	// The systemd units name a password file, which a configuration may not use.
-	if _, err := cfg.Password.Read(); err != nil || !given("password-file") {
+	if _, err := cfg.Password.Read(); !given("password-file") || err != nil && c.ProxySQL.Password != (config.Secret{}) {
 		cfg.Password = c.ProxySQL.Password
 	}
 	if !given("lease-file") {

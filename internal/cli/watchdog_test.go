@@ -34,6 +34,9 @@ clusters:
 		t.Fatal(err)
 	}
 	missing := proxy.WatchdogConfig{Password: config.Secret{File: "missing"}}
+	if (clientConfig{}).completeWatchdog(&missing, func(string) bool { return true }); missing.Password.File == "" {
+		t.Error("the watchdog would start without a password")
+	}
 	read.completeWatchdog(&missing, func(string) bool { return true })
 	if missing.Password.File != "/etc/remora/admin" {
 		t.Errorf("the password comes from %s, which does not exist", missing.Password.File)

@@ -35,7 +35,7 @@ func TestARefusedCloneLeavesReplicationRunning(t *testing.T) {
 	for i, why := range []string{"clone_status", "max_allowed_packet"} {
 		err := servers(t, testConfig()).Do(testContext(t), failover.Step{Act: failover.Clone, Target: addr(target),
 			Source: addr(donor)})
-		if err == nil || !strings.Contains(err.Error(), why) || !strings.Contains(err.Error(), "started again") {
+		if err == nil || !strings.Contains(err.Error(), why) || !strings.Contains(err.Error(), "and then restarted") {
 			t.Errorf("%v", err)
 		}
 		if !look(t, target).SuperReadOnly {

@@ -56,7 +56,7 @@ func TestSetSemiSyncOnServersThatKeepTheirRoles(t *testing.T) {
 	}
 	plan := &failover.SemiSyncPlan{Source: true, WaitCount: 1, Timeout: topology.Forever}
 	if unmet := plan.Unmet(look(t, primary)); !strings.Contains(unmet, "off") ||
-		!strings.Contains(unmet, in(primary, "AFTER_COMMIT", "not infinite")) {
+		!strings.Contains(unmet, in(primary, "AFTER_COMMIT", "instead of infinite")) {
 		t.Errorf("before it is set: %q", unmet)
 	}
 	twice(t, s, failover.Step{Act: failover.SetSemiSync, Target: addr(primary), SemiSync: plan})

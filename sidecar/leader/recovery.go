@@ -141,10 +141,13 @@ func (r *recovery) runStage(ctx context.Context, c *failover.Case, steps []failo
 	return ok
 }
 
-// alsoToRead returns other instances that must be read after a step because the next stage needs
-// their GTID sets. When the old primary of a switchover is read-only, the target usually has all
+// alsoToRead returns other instances that must be read after a step because the next decision
+// needs them. When the old primary of a switchover is read-only, the target usually has all
 // its transactions already. Then the switchover does not have to wait.
 func alsoToRead(in *failover.Intent, step failover.Step) []topology.Addr {
+	if step.Act == failover.Repoint && in.Positions { // commits on the new primary waited for this replica
+		return []topology.Addr{step.Source}
+	}
 	if step.Act == failover.SetReadOnly && in.Kind == failover.KindSwitchover && step.Target == in.From {
 		return []topology.Addr{in.To}
 	}

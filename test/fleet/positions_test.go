@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -33,6 +34,11 @@ func TestWithoutGTID(t *testing.T) {
 
 	// Nobody writes when the primary dies: both replicas stand at the same position.
 	nothingLost(t, ctx, f, load)
+	// Remora refuses the failover of a MySQL primary whose commits were last seen waiting.
+	eventually(t, ctx, "a reading without waiting commits", func() (bool, string) {
+		c, err := state(ctx, f)
+		return err == nil && c.Writes.Possible == failover.WritesPossible, c.Message
+	})
 	old, err := f.Primary(ctx)
 	must(t, err)
 	must(t, old.Kill())
