@@ -46,8 +46,8 @@ accept_old:
   # secret: {file: /etc/remora/secret.old} # Example
   # tls: {ca: /etc/remora/ca.old, cert: /etc/remora/node.old, key: /etc/remora/key.old} # Example
 
-# Directory for the raft log, the snapshots and the vote, one for each node. Default: none, the
-# data are in memory. Then a restarted node gets them from the others: never restart two at a time.
+# Required: directory for the raft log, the vote and the last routes, one for each node. With
+# ":memory:" nothing survives a restart; that is only for tests.
 data_dir: /var/lib/remora # Example
 
 api:
@@ -66,15 +66,15 @@ raft:
   election: 300ms # an election that takes longer starts again; at least raft.heartbeat
   lease: 300ms # a leader that reaches no majority for this long steps down; at most raft.heartbeat
 
-# A sidecar lets its ProxySQL route writes only while the leader renews its lease.
+# A sidecar lets its ProxySQL route writes only while it has a lease. The leader renews it. Without
+# a leader, the database servers confirm the last route. Change these times one node at a time.
 lease:
   heartbeat: 200ms # how often a sidecar reports to the leader
   # How long the lease lasts without an answer of the leader; at least four heartbeats, more than
   # two raft.election, at most 10m. A failover waits for ttl + fence_time when a sidecar is silent.
-  # Too short: a slow election stops all writes.
+  # Without a leader, the servers must answer within half of it.
   ttl: 2s
   fence_time: 500ms # how long a sidecar may take to stop writes after that; at most 10m
-  failsafe: false # true: leases last without a leader while every node answers. One dead node ends that
   file: "" # absolute path, such as /run/remora/lease, for `remora watchdog`; empty: not written
 
 # How to log in to the database servers. docs/privileges.md has the GRANT statements.
@@ -247,9 +247,6 @@ policy:
   # promote it, although other replicas can then stop or differ; inject (MySQL): refuse, and commit
   # empty transactions with the same GTIDs on the primary.
   errant: refuse
-  # A sidecar without a lease: fence: stops writes; hold: lets them continue. Then
-  # writes need no leader, but a failover waits for each silent sidecar. The same on all nodes.
-  on_lease_loss: fence
   # An old primary that returns: auto: make it a replica if that loses nothing; manual: only set it
   # read-only; clone: as auto, but replace all its data if it has diverged.
   rejoin: auto
@@ -307,7 +304,7 @@ clusters:
         - {match: "10.0.1.*", data_center: east}
         # promotion: must, prefer, neutral (default), prefer_not, must_not
         - {match: "10.0.2.*", data_center: west, promotion: prefer_not}
-        - {match: "10.0.1.23:3306", weight: 4} # share of the reads; default 1
+        - {match: "10.0.1.23:3306", weight: 4} # share of the reads; default: as in ProxySQL, or 1
         - {match: "10.0.3.*", region: overseas, promotion: must_not}
         - {match: "10.0.1.99:*", ignore: true} # not part of this cluster: Remora never contacts it
       hooks:

@@ -160,6 +160,16 @@ func (c *Client) Manage(ctx context.Context, cluster string, r ManageRequest) (r
 	return reply, c.Do(ctx, http.MethodPost, clusterPath(cluster, "manage"), r, &reply)
 }
 
+// Release returns a cluster to observe mode, and removes Remora's changes from every proxy.
+func (c *Client) Release(ctx context.Context, cluster string, r ManageRequest) (reply ManageReply, err error) {
+	return reply, c.Do(ctx, http.MethodPost, clusterPath(cluster, "release"), r, &reply)
+}
+
+// Upgrade raises the format version of the fleet to the newest that all sidecars support.
+func (c *Client) Upgrade(ctx context.Context, r UpgradeRequest) (reply UpgradeReply, err error) {
+	return reply, c.Do(ctx, http.MethodPost, "/v1/fleet/upgrade", r, &reply)
+}
+
 // Rejoin makes an instance a replica again. It returns when the rejoin has ended, which can take
 // hours for a clone.
 func (c *Client) Rejoin(ctx context.Context, cluster string, r RejoinRequest) (reply RejoinReply, err error) {

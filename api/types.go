@@ -17,6 +17,7 @@ type Status struct {
 	Leader  string       `json:"leader,omitempty"`
 	Term    uint64       `json:"term"`
 	Index   uint64       `json:"index"`
+	Format  int          `json:"format"` // the format version of the fleet
 	TakenAt time.Time    `json:"taken_at"`
 	Nodes   []NodeStatus `json:"nodes"`
 	// Members are the voting sidecars, sorted. A sidecar that was removed from the configuration
@@ -33,6 +34,7 @@ type NodeStatus struct {
 	Raft         string             `json:"raft"`
 	Role         string             `json:"role"`                    // leader, follower, candidate, silent, unknown
 	Version      string             `json:"version,omitempty"`       // of the sidecar
+	Format       int                `json:"format,omitempty"`        // the newest format version that it supports
 	HeartbeatAge *topology.Duration `json:"heartbeat_age,omitempty"` // since its last heartbeat; nil: none in this term
 	Lease        *topology.Duration `json:"lease,omitempty"`         // time until its lease expires
 	Leased       bool               `json:"leased,omitempty"`        // its lease is valid
@@ -185,13 +187,26 @@ type ResumeRequest struct {
 	By string `json:"by,omitempty"`
 }
 
-// ManageRequest ends the observe mode of a cluster.
+// UpgradeRequest asks to raise the format version of the fleet.
+type UpgradeRequest struct {
+	DryRun bool   `json:"dry_run,omitempty"`
+	By     string `json:"by,omitempty"`
+}
+
+// UpgradeReply contains the format version before and after an upgrade. They are equal if there is
+// nothing to do.
+type UpgradeReply struct {
+	From int `json:"from"`
+	To   int `json:"to"`
+}
+
+// ManageRequest ends the observe mode of a cluster, or starts it with a release.
 type ManageRequest struct {
 	DryRun bool   `json:"dry_run,omitempty"`
 	By     string `json:"by,omitempty"`
 }
 
-// ManageReply says what the end of the observe mode changes.
+// ManageReply says what the start or the end of the observe mode changes.
 type ManageReply struct {
 	failover.ManagePlan
 }

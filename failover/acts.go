@@ -54,7 +54,7 @@ const (
 	DisableEvents Act = "disable_events"
 	// Inject commits empty transactions with the GTIDs in Until on Target, the primary.
 	Inject Act = "inject"
-	// Detach removes the source of Target, a primary.
+	// Detach removes the source of Target: a primary, or a replica that is about to become one.
 	Detach Act = "detach"
 	// RollBack commits the end of the intent, with Target as the primary again.
 	RollBack Act = "roll_back"

@@ -53,6 +53,10 @@ type Case struct {
 	// Foreign are the instances of other clusters that replicate from this one, or from which this
 	// one replicates.
 	Foreign []topology.Addr `json:"foreign,omitempty"`
+	// Promotable are the instances that every route lists which a proxy may still hold.
+	Promotable []topology.Addr `json:"promotable,omitempty"`
+	// LeaseTime is the longest lease.ttl plus the longest lease.fence_time of the fleet.
+	LeaseTime policy.Duration `json:"lease_time,omitempty"`
 	// PendingStatements are the servers on which a statement from before the open intent may still be
 	// running.
 	PendingStatements []PendingStatement `json:"pending_statements,omitempty"`
@@ -165,6 +169,11 @@ type Verdict struct {
 type FirstSeen struct {
 	Intent time.Time `json:"intent,omitzero"` // the open intent
 	Route  time.Time `json:"route,omitzero"`  // the route at its epoch
+	// Detached is since when the new primary of the open intent has had no source in every reading.
+	Detached time.Time `json:"detached,omitzero"`
+	// Unpromoted says that it was read-only without a source, and this leader has not promoted it yet.
+	// If it is writable now, somebody else has done that.
+	Unpromoted bool `json:"unpromoted,omitempty"`
 	// Ended is when this node saw the end of the last recovery. Zero: it was not running or not up to
 	// date then.
 	Ended time.Time `json:"ended,omitzero"`

@@ -45,6 +45,9 @@ type Intent struct {
 	// Chosen says that an operator named To. No other instance replaces it; one with more
 	// transactions becomes its donor.
 	Chosen bool `json:"chosen,omitempty"`
+	// ByHand says that an operator promoted To while there was no leader. Nobody knows for how long
+	// writes were impossible.
+	ByHand bool `json:"by_hand,omitempty"`
 	// Replicas are the replicas of From at the time of the decision.
 	Replicas []topology.Addr `json:"replicas,omitempty"`
 	// OutsideSources are the sources of From that are not part of the cluster. To does not get them.

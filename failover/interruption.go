@@ -35,7 +35,7 @@ func (r *Recovery) Interruption() *Interruption {
 		}
 	}
 	w.From, w.AtMost = r.writesStopped()
-	if w.From.IsZero() || w.To.IsZero() || r.Outcome == Aborted {
+	if w.From.IsZero() || w.To.IsZero() || r.Outcome == Aborted || r.Intent.ByHand {
 		return nil
 	}
 	w.Took = topology.Duration(max(0, w.To.Sub(w.From)))

@@ -27,7 +27,7 @@ func (a *Admin) Apply(ctx context.Context, route topology.Route, hg Hostgroups) 
 		return topology.Proxy{}, fmt.Errorf("proxysql %s: %w", a.cfg.Addr, err)
 	}
 	t := newTask(looking, fmt.Sprintf("apply %s at epoch %d", route.Cluster, route.Epoch), subject{route.Cluster, hg})
-	t.route, t.apply = route, true
+	t.given, t.apply = route, true
 	if !a.ask(ctx, t) {
 		err := a.abandoned(ctx, t)
 		return topology.Proxy{Error: topology.ErrorText(err)}, err
@@ -154,7 +154,7 @@ func (a *Admin) resolveConflicts(ctx context.Context, tasks []*task) error {
 		sentence := conflict(t.state.claims, t.hg, a.cluster)
 		switch {
 		case sentence == "":
-		case !t.hg.RemoveConflicts, a.cluster.isReadOnly, a.cluster.syncs() && a.cluster.copies(adminVariables):
+		case !a.cluster.canResolve(t.hg):
 			t.finish(fmt.Errorf("proxysql %s: %w: %s", a.cfg.Addr, ErrConflict, sentence))
 		default:
 			a.log.Warn("removing a conflict", "conflict", sentence)
@@ -164,6 +164,7 @@ func (a *Admin) resolveConflicts(ctx context.Context, tasks []*task) error {
 	if !leave {
 		return nil
 	}
+	a.saveClusterUndo(ctx)
 	if err := a.exec(ctx, leaveCluster...); err != nil {
 		return err
 	}
@@ -211,6 +212,6 @@ func (a *Admin) describe(s *state, route topology.Route, hg Hostgroups, drift []
 		}
 	}
 	p.Drift, p.Failures, p.Users = drift, a.experience.failures(route, hg), a.experience.usersOf(hg)
-	p.Version, p.KillsOnDisconnect = a.version, a.kills
-	return p
+	p.Version, p.KillsOnDisconnect, p.NewestEpoch, p.Rows = a.version, a.kills, s.epoch, notableRows(s, route, hg)
+	return withInstances(p, route.Rows)
 }

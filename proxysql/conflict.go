@@ -35,6 +35,24 @@ func conflict(claims []claim, hg Hostgroups, c clustering) string {
 	return strings.Join(list, "; ")
 }
 
+// canResolve says that Remora may remove all conflicts, and is able to.
+func (c clustering) canResolve(hg Hostgroups) bool {
+	return hg.RemoveConflicts && !c.isReadOnly && (!c.syncs() || !c.copies(adminVariables))
+}
+
+// removals describes how Remora would remove the conflicts.
+func removals(claims []claim, c clustering) (list []string) {
+	for _, x := range claims {
+		list = append(list, fmt.Sprintf("remove the row of %s with writer_hostgroup %d, so that ProxySQL's monitor no "+
+			"longer moves servers", strings.TrimPrefix(x.table, "runtime_"), x.writer))
+	}
+	if c.syncs() {
+		list = append(list, fmt.Sprintf("set %s to 0, so that ProxySQL Cluster no longer copies servers", syncLimit))
+	}
+	slices.Sort(list)
+	return slices.Compact(list)
+}
+
 func named(x claim, hg Hostgroups) string {
 	switch {
 	case x.writer == hg.Writer || x.reader == hg.Writer:

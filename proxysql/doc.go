@@ -35,7 +35,7 @@
 //
 // Remora manages all rows of a cluster's two hostgroups. It sets servers that the route does not
 // know to OFFLINE_HARD and reports them. Every known instance has a row in both hostgroups, so a
-// change of roles changes only the status and the weight of readers. All other attributes, and the
-// weight in the writer hostgroup, belong to the operator. Remora never changes rows of other
-// hostgroups.
+// change of roles changes only the status. Names and all other attributes belong to the operator,
+// except the weight of a reader for which the policy has one. Remora never changes rows of other
+// hostgroups. [Admin.Release] removes Remora's changes.
 package proxysql

@@ -58,7 +58,7 @@ func (a *Admin) lookAll(ctx context.Context, tasks []*task) error {
 		return err
 	}
 	for i, t := range tasks {
-		t.state = states[i]
+		t.state, t.route = states[i], withNames(t.given, states[i])
 		if !q.brief {
 			a.warn(t.state, t.cluster, t.hg)
 		}

@@ -18,9 +18,16 @@ type plan struct {
 
 // makePlan compares a state with a route.
 func makePlan(s *state, route topology.Route, hg Hostgroups, hasAttributes bool) plan {
-	p := plan{rows: wantRows(s.memory, s.runtime, want(route, hg), hg)}
+	wanted := want(route, hg)
+	p := plan{rows: wantRows(s.memory, s.runtime, wanted, hg)}
 	p.memory = diff(s.memory, p.rows)
-	p.runtime = diffRuntime(s.runtime, p.rows, hg)
+	loaded, runtime := slices.Clone(p.rows), byKey(s.runtime)
+	for n, r := range loaded {
+		if have, ok := runtime[r.key()]; ok && wanted[r.place()].Weight == 0 {
+			loaded[n].Weight = have.Weight // the operator decides when to load another weight
+		}
+	}
+	p.runtime = diffRuntime(s.runtime, loaded, hg)
 	p.limit = hasAttributes && s.limit != 1
 	p.publish = len(p.runtime) > 0 || hasAttributes && s.runtimeLimit != 1
 	for _, c := range s.claims {
@@ -32,6 +39,32 @@ func makePlan(s *state, route topology.Route, hg Hostgroups, hasAttributes bool)
 // settled reports whether nothing has to be changed for the epoch.
 func (p plan) settled(s *state, epoch uint64) bool {
 	return s.epoch == epoch && len(p.memory) == 0 && !p.limit && !p.publish && len(s.claims) == 0
+}
+
+// describe lists the changes of a plan for an operator who has not applied it yet.
+func (p plan) describe(hg Hostgroups) (list []string) {
+	for _, c := range p.memory {
+		switch r := c.Row; {
+		case c.Have == nil:
+			list = append(list, fmt.Sprintf("add %s to hostgroup %d as %s", r.addr(), r.Hostgroup, r.Status))
+		case c.Have.Status != r.Status:
+			list = append(list, fmt.Sprintf("set %s %s in hostgroup %d (now %s)", r.addr(), r.Status, r.Hostgroup,
+				c.Have.Status))
+		default:
+			list = append(list, fmt.Sprintf("set the weight of %s in hostgroup %d to %d (now %d)", r.addr(), r.Hostgroup,
+				r.Weight, c.Have.Weight))
+		}
+	}
+	for _, c := range p.runtime {
+		if !slices.ContainsFunc(p.memory, func(m change) bool { return m.Row.key() == c.Row.key() }) {
+			list = append(list, fmt.Sprintf("load %s in hostgroup %d to runtime as %s", c.Row.addr(), c.Row.Hostgroup,
+				c.Row.Status))
+		}
+	}
+	if p.limit {
+		list = append(list, fmt.Sprintf("limit hostgroup %d to one ONLINE server", hg.Writer))
+	}
+	return list
 }
 
 // drift lists changes by other tools in a ProxySQL that had applied the route.

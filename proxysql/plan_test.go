@@ -221,7 +221,7 @@ func TestWantOfARoute(t *testing.T) {
 		{"paused", route(1, "db1:3306", topology.Paused), "10 db1 OFFLINE_SOFT, 10 db2 OFFLINE_HARD, 10 db3 OFFLINE_HARD, 11 db1 OFFLINE_SOFT, 11 db2 ONLINE*3, 11 db3 ONLINE*3"},
 		{"fenced", route(1, "db1:3306", topology.Fenced), "10 db1 OFFLINE_HARD, 10 db2 OFFLINE_HARD, 10 db3 OFFLINE_HARD, 11 db1 OFFLINE_HARD, 11 db2 ONLINE*3, 11 db3 ONLINE*3"},
 		{"the writer reads too", topology.Route{Writer: "db1:3306", Mode: topology.Open, Readers: []topology.Reader{{Addr: "db1:3306"}}},
-			"10 db1 ONLINE, 11 db1 ONLINE*1"},
+			"10 db1 ONLINE, 11 db1 ONLINE"},
 		{"a mode unheard of", topology.Route{Writer: "db1:3306", Mode: "ajar"}, "10 db1 OFFLINE_HARD, 11 db1 OFFLINE_HARD"},
 		{"nobody", topology.Route{Mode: topology.Open}, ""},
 		{"too heavy", topology.Route{Readers: []topology.Reader{{Addr: "db2:3306", Weight: 1 << 30}}}, "10 db2 OFFLINE_HARD, 11 db2 ONLINE*10000000"},

@@ -46,7 +46,7 @@ func TestConflictsAreRemovedOnlyWithTakeOver(t *testing.T) {
 func toApply(ctx context.Context, i int) *task {
 	r, hg := nth(i, 1, topology.Open)
 	t := newTask(looking, "apply "+r.Cluster, subject{r.Cluster, hg})
-	t.ctx, t.route, t.apply = ctx, r, true
+	t.ctx, t.given, t.apply = ctx, r, true
 	return t
 }
 
@@ -133,7 +133,7 @@ func TestEpochIsReportedOnlyAfterSessionsHaveEnded(t *testing.T) {
 		end = sync.OnceFunc(end)
 		defer end()
 		x := toApply(within(t), 1)
-		x.route.Mode = topology.Fenced
+		x.given.Mode = topology.Fenced
 		b.admin.look(within(t), []*task{x})
 		b.admin.write(within(t), []*task{x})
 		b.admin.look(within(t), []*task{x})

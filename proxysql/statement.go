@@ -81,15 +81,16 @@ func (gs guards) confirm() statement {
 
 // insert adds rows. All of them are OFFLINE_HARD until update sets their status.
 func (gs guards) insert(rows []row) statement {
-	values := make([]string, len(rows))
-	for i, r := range rows {
-		values[i] = fmt.Sprintf("(%d, %s, %d, %d, '%s', %d, %d, %d, %d, %d, %d, %s)", r.Hostgroup, literal(r.Host), r.Port,
-			r.GTIDPort, offlineHard, r.Weight, r.Compression, r.MaxConnections, r.MaxReplicationLag, r.UseSSL,
-			r.MaxLatencyMS, literal(r.Comment))
-	}
 	return statement{"insert rows",
 		fmt.Sprintf("INSERT OR IGNORE INTO mysql_servers (%s) SELECT * FROM (VALUES %s) WHERE column1 IN (%s)",
-			columns, strings.Join(values, ", "), gs.held(false))}
+			columns, xslices.Join(rows, ", ", row.values), gs.held(false))}
+}
+
+// values returns a row in SQL, with the status OFFLINE_HARD.
+func (r row) values() string {
+	return fmt.Sprintf("(%d, %s, %d, %d, '%s', %d, %d, %d, %d, %d, %d, %s)", r.Hostgroup, literal(r.Host), r.Port,
+		r.GTIDPort, offlineHard, r.Weight, r.Compression, r.MaxConnections, r.MaxReplicationLag, r.UseSSL,
+		r.MaxLatencyMS, literal(r.Comment))
 }
 
 // update sets status and weight of every row of the hostgroups at once: as in `want`, and
@@ -155,8 +156,8 @@ func (gs guards) limitWriters(missing bool) statement {
 	}
 	number := "CAST(variable_value AS INTEGER)"
 	return statement{"limit writers", fmt.Sprintf("INSERT OR IGNORE INTO mysql_hostgroup_attributes "+
-		"(hostgroup_id, max_num_online_servers, free_connections_pct, connection_warming, throttle_connections_per_sec) "+
-		"SELECT held.hostgroup, 1, %s, %s, %s FROM (%s) AS held", variable("mysql-free_connections_pct", number, "10"),
+		"(hostgroup_id, max_num_online_servers, free_connections_pct, connection_warming, throttle_connections_per_sec, "+
+		"comment) SELECT held.hostgroup, 1, %s, %s, %s, '"+ownRow+"' FROM (%s) AS held", variable("mysql-free_connections_pct", number, "10"),
 		variable("mysql-connection_warming", "CASE lower(variable_value) WHEN 'true' THEN 1 WHEN '1' THEN 1 ELSE 0 END",
 			"0"),
 		variable("mysql-throttle_connections_per_sec_to_hostgroup", number, "1000000"), gs.held(true))}

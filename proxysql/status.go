@@ -28,7 +28,7 @@ func (a *Admin) Status(ctx context.Context, route topology.Route, hg Hostgroups)
 		return topology.Proxy{}, fmt.Errorf("proxysql %s: %w", a.cfg.Addr, err)
 	}
 	t := newTask(looking, "read "+route.Cluster, subject{route.Cluster, hg})
-	t.route = route
+	t.given = route
 	if !a.ask(ctx, t) {
 		err := a.abandoned(ctx, t)
 		return topology.Proxy{Error: topology.ErrorText(err)}, err
@@ -43,7 +43,7 @@ func (a *Admin) Status(ctx context.Context, route topology.Route, hg Hostgroups)
 // Drift contains everything that Apply would change for the route, although it was never applied.
 func (a *Admin) Observe(ctx context.Context, route topology.Route, hg Hostgroups) (topology.Proxy, error) {
 	t := newTask(looking, "observe "+route.Cluster, subject{route.Cluster, hg})
-	t.route, t.observes = route, true
+	t.given, t.observes = route, true
 	if !a.ask(ctx, t) {
 		return topology.Proxy{}, a.abandoned(ctx, t)
 	}
@@ -54,11 +54,14 @@ func (a *Admin) Observe(ctx context.Context, route topology.Route, hg Hostgroups
 func (a *Admin) statusOf(t *task) topology.Proxy {
 	s, route, hg := t.state, t.route, t.hg
 	if t.observes {
-		var drift []string
-		if route.Writer != "" {
-			drift = a.plan(s, route, hg).drift(s, hg)
+		p := a.describe(s, route, hg, nil)
+		if p.Conflict != "" && a.cluster.canResolve(hg) {
+			p.Conflict, p.Drift = "", removals(s.claims, a.cluster)
 		}
-		return a.describe(s, route, hg, drift)
+		if route.Writer != "" {
+			p.Drift = append(p.Drift, a.plan(s, route, hg).describe(hg)...)
+		}
+		return p
 	}
 	if route.Epoch == 0 || s.applied != route.Epoch || s.epoch != route.Epoch {
 		p := a.describe(s, route, hg, nil)

@@ -29,12 +29,13 @@ type task struct {
 	ctx      context.Context
 	what     string // description for errors: "apply main at epoch 5"
 	kind     kind
-	route    topology.Route
-	apply    bool // apply the route; false: only read
-	observes bool // change nothing in this ProxySQL, and report what Apply would change
-	hard     bool // hard fence
-	stage    kind // the operation that is being executed
-	alone    bool // execute separately, because ProxySQL refused a statement for several tasks
+	given    topology.Route
+	route    topology.Route // given, with the names that the instances have in the last reading
+	apply    bool           // apply the route; false: only read
+	observes bool           // change nothing in this ProxySQL, and report what Apply would change
+	hard     bool           // hard fence
+	stage    kind           // the operation that is being executed
+	alone    bool           // execute separately, because ProxySQL refused a statement for several tasks
 	asked    time.Time
 	status   topology.Proxy // result
 	n        int            // result: number of ended sessions

@@ -26,13 +26,15 @@ const maxWeight = 10_000_000
 // wantedRow is the wanted state of one row.
 type wantedRow struct {
 	Status status
-	Weight int // 0: unchanged
+	Weight int           // 0: unchanged
+	Like   *topology.Row // the row in other proxies; nil: unknown
 }
 
 // want lists the wanted rows, one for each known instance and hostgroup.
 //
 // The writer is ONLINE if the route is open, OFFLINE_SOFT if it is paused, and otherwise
-// OFFLINE_HARD like all others. A reader is ONLINE with the weight of the route, or OFFLINE_SOFT if
+// OFFLINE_HARD like all others. A reader is ONLINE with the weight of the route if it has
+// one, or OFFLINE_SOFT if
 // it is leaving, so that running reads end without an error. Other instances are OFFLINE_HARD in
 // the reader hostgroup, because sessions must not wait for a dead one. Only the writer is
 // OFFLINE_SOFT there, so that reads on a new primary end without an error. A paused writer gets no
@@ -59,7 +61,17 @@ func want(route topology.Route, hg Hostgroups) map[place]wantedRow {
 			wanted[place{hg.Reader, r.Addr}] = wantedRow{Status: offlineSoft}
 			continue
 		}
-		wanted[place{hg.Reader, r.Addr}] = wantedRow{Status: online, Weight: min(max(r.Weight, 1), maxWeight)}
+		wanted[place{hg.Reader, r.Addr}] = wantedRow{Status: online, Weight: min(max(r.Weight, 0), maxWeight)}
+	}
+	for n, r := range route.Rows {
+		at := place{hg.Reader, r.Name}
+		if r.Writer {
+			at.Hostgroup = hg.Writer
+		}
+		if w, ok := wanted[at]; ok {
+			w.Like = &route.Rows[n]
+			wanted[at] = w
+		}
 	}
 	return wanted
 }
@@ -97,6 +109,9 @@ func wantRows(have, inform []row, wanted map[place]wantedRow, hg Hostgroups) []r
 			continue
 		}
 		r := newRow(p, have, inform, hg)
+		if _, isLoaded := index(inform)[p]; d.Like != nil && !isLoaded {
+			r = rowLike(p, d.Like)
+		}
 		r.Status, r.Weight = d.Status, cmp.Or(d.Weight, r.Weight)
 		rows = append(rows, r)
 	}
@@ -132,6 +147,11 @@ func newRow(p place, have, inform []row, hg Hostgroups) row {
 	}
 	if hasSibling && sibling.Weight > 0 {
 		r.Weight = sibling.Weight
+	}
+	for _, o := range have { // a new server gets no more reads than any other
+		if o.Hostgroup == p.Hostgroup && o.Status.routed() && o.Weight > 0 {
+			r.Weight = min(r.Weight, o.Weight)
+		}
 	}
 	if r.GTIDPort == r.Port {
 		r.GTIDPort = 0 // ProxySQL refuses rows with equal ports

@@ -92,6 +92,7 @@ func (a *Admin) write(ctx context.Context, tasks []*task) {
 		now = append(now, t)
 		parts = append(parts, part{guard{t.subject, t.route.Epoch, ticket}, t.state, t.plan})
 	}
+	a.saveUndo(ctx, parts)
 	for _, st := range statements(parts) {
 		if slices.ContainsFunc(now, (*task).gone) {
 			// Nothing may be opened without a waiting caller. The other tasks start again, after the

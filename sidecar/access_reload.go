@@ -9,6 +9,7 @@ import (
 	"os"
 	ossignal "os/signal"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"syscall"
 
@@ -57,13 +58,17 @@ type accessReload struct {
 // notices returns what an operator must correct on this node.
 func (a *accessReload) notices() []string {
 	list := a.wrongMembers()
+	if a.cfg.Invalid != nil {
+		first, _, _ := strings.Cut(a.cfg.Invalid.Error(), "\n")
+		list = append(list, fmt.Sprintf("the configuration file is invalid, so this sidecar runs with the last valid one: "+
+			"%s; run `remora config check`, correct the file and restart the sidecar", first))
+	}
 	if a.ports.Fleet == nil {
 		return list
 	}
 	list = append(list, a.ports.Fleet.Notices()...)
 	if err := a.reloadFailed.Load(); err != nil && *err != nil {
-		list = append(list, fmt.Sprintf("the new configuration was not loaded: %v; fix it, or this sidecar will fail at "+
-			"its next start", *err))
+		list = append(list, fmt.Sprintf("the new configuration was not loaded: %v; fix it, and reload again", *err))
 	}
 	return list
 }
@@ -119,7 +124,18 @@ func (a *accessReload) updateAccess() error {
 	if settings.Method == (access.Method{}) && a.ports.Fleet.Encrypted() {
 		return errors.New("the secret and tls settings were removed; restart the sidecar to run without encryption")
 	}
-	return a.ports.Fleet.Update(settings)
+	if err := a.ports.Fleet.Update(settings); err != nil {
+		return err
+	}
+	// An older copy would name a secret that the other nodes may soon refuse. But other changes have
+	// not proved to work yet.
+	if a.cfg.NeedsRestartFor(cfg) {
+		return nil
+	}
+	if err := cfg.SaveCopy(); err != nil {
+		a.log.Warn("configuration not copied", "error", err)
+	}
+	return nil
 }
 
 // warnOfExposedSecrets logs which secret files other users can read.

@@ -17,7 +17,7 @@ func TestAnEpochIsAcknowledgedOnlyWhenItIsOnDisk(t *testing.T) {
 		f := newFollower()
 		var hangs atomic.Bool
 		answers := make(chan struct{})
-		f.local.Acknowledged = proxy.NewAcknowledged(func(map[string]uint64) error {
+		f.local.Acknowledged = proxy.NewAcknowledged(func(map[string]topology.Route) error {
 			if hangs.Load() {
 				<-answers
 			}
@@ -49,7 +49,8 @@ func TestAnEpochIsAcknowledgedOnlyWhenItIsOnDisk(t *testing.T) {
 func TestNothingOlderThanWhatWasAcknowledgedIsRouted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFollower()
-		f.local.Acknowledged.Note("main", 50) // from the previous process and a ledger that was lost
+		// from the previous process and a ledger that was lost
+		f.local.Acknowledged.Note(topology.Route{Cluster: "main", Epoch: 50})
 		f.start(t)
 		f.routed(t)
 		<-time.After(time.Second)

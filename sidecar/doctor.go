@@ -85,6 +85,15 @@ func (e *examiner) facts(ctx context.Context, cluster string) (*doctor.Facts, er
 	for i, n := range e.cfg.Nodes {
 		asking.Go(func() { f.Nodes[i] = e.askNode(ctx, n.Name) })
 	}
+	e.askServers(ctx, f)
+	asking.Wait()
+	return f, nil
+}
+
+// askServers examines the servers of all clusters.
+func (e *examiner) askServers(ctx context.Context, f *doctor.Facts) {
+	var asking sync.WaitGroup
+	defer asking.Wait()
 	slots := make(chan struct{}, maxExaminations)
 	for i := range f.Clusters {
 		c := &f.Clusters[i]
@@ -92,16 +101,13 @@ func (e *examiner) facts(ctx context.Context, cluster string) (*doctor.Facts, er
 			asking.Go(func() { c.Servers[j] = e.askServer(ctx, c.Name, c.Servers[j].Addr, slots) })
 		}
 	}
-	asking.Wait()
-	return f, nil
 }
 
-// clusterFacts returns what this node itself knows about a cluster.
-func (e *examiner) clusterFacts(name string) doctor.Cluster {
-	cfg := e.cfg.Clusters[name]
-	route := e.ports.Consensus.State().Clusters[name].Desired()
-	c := doctor.Cluster{
-		Name: name, Writer: route.Writer, Epoch: route.Epoch, WriterGroup: cfg.Hostgroups.Writer,
+// expected returns what the configuration requires of the cluster of a route.
+func (e *examiner) expected(route topology.Route) doctor.Cluster {
+	cfg := e.cfg.Clusters[route.Cluster]
+	return doctor.Cluster{
+		Name: route.Cluster, Writer: route.Writer, Epoch: route.Epoch, WriterGroup: cfg.Hostgroups.Writer,
 		ReaderGroup: cfg.Hostgroups.Reader, Policy: cfg.Policy, Want: doctor.Want{
 			ConnectRetry: e.cfg.MySQL.ConnectRetry, ReplicationUser: e.cfg.MySQL.ReplicationUser,
 			ReplicationTLS: e.cfg.MySQL.ReplicationTLS != mysql.TLSOff, Verify: e.cfg.MySQL.ReplicationTLS == mysql.TLSVerify,
@@ -109,9 +115,22 @@ func (e *examiner) clusterFacts(name string) doctor.Cluster {
 			Events: e.cfg.MySQL.EnableEvents,
 		},
 	}
-	c.Paused = e.ports.Consensus.State().PauseOf(name).Current(time.Now())
+}
+
+// clusterFacts returns what this node itself knows about a cluster.
+func (e *examiner) clusterFacts(name string) doctor.Cluster {
+	state := e.ports.Consensus.State()
+	route := state.Clusters[name].Desired()
+	route.Cluster = name
+	c := e.expected(route)
+	c.Paused, c.Observed = state.PauseOf(name).Current(time.Now()), state.Observes(name, e.cfg.Observes(name))
 	for _, a := range e.observer.Instances(name) {
-		c.Servers = append(c.Servers, doctor.Server{Addr: a})
+		// A server with several names is examined once.
+		if server, ok := state.Clusters[name].Server(a); !ok || server.Addr == a && !slices.Contains(server.Names,
+			route.Writer) ||
+			a == route.Writer {
+			c.Servers = append(c.Servers, doctor.Server{Addr: a})
+		}
 	}
 	if t := e.leading(); t != nil {
 		c.NotAllowed = t.Controllers[name].DisallowedServers()

@@ -118,7 +118,7 @@ func (e *examiner) settings() map[string]string {
 	lease, raft, servers := e.cfg.Lease, e.cfg.Raft, e.cfg.MySQL
 	parts := map[string]any{
 		"nodes": nodes,
-		"lease": []any{lease.Heartbeat, lease.TTL, lease.FenceTime, lease.Failsafe},
+		"lease": []any{lease.Heartbeat, lease.TTL, lease.FenceTime},
 		"raft":  []any{raft.Heartbeat, raft.Election, raft.Lease},
 		"mysql": []any{servers.User, servers.ReplicationUser, servers.TLS.Mode, servers.ReplicationTLS,
 			servers.ReplicationTLSFiles, servers.ConnectRetry, servers.KillAfter, servers.KeepSessionsOf, servers.EnableEvents},

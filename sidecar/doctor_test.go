@@ -292,3 +292,5 @@ func TestSettingsOfNodesAreCompared(t *testing.T) {
 		t.Errorf("%v differ", differ)
 	}
 }
+
+func (proxyOf) PlanRelease(context.Context, string) ([]string, error) { return nil, nil }

@@ -93,7 +93,7 @@ func TestAFrozenProxyIsCutOffForAFailover(t *testing.T) {
 			}
 			p.Freeze(false)
 			after(time.Second)
-			if f.made() != "fence hard, end sessions, release, apply" {
+			if f.made() != "apply, release" {
 				t.Errorf("when it answers: %s", f.made())
 			}
 			if told := f.local.States.All()["main"]; told.CutoffMethod != "" || told.Epoch != epoch || told.Hung {

@@ -13,7 +13,7 @@ import (
 
 // ForgetNode removes a sidecar from the ledger that is no longer configured. It first waits until
 // the last possible lease of the sidecar has ended. Until then failovers wait for its proxy,
-// afterwards they do not. So the ProxySQL of that node must have been stopped, or have a watchdog.
+// afterwards they do not. So the ProxySQL of that node must have been stopped.
 func (s *Sidecar) ForgetNode(ctx context.Context, name string) error {
 	t := s.leading()
 	if t == nil {

@@ -18,6 +18,7 @@ import (
 )
 
 const joining = `node: a
+data_dir: ":memory:"
 consul: [{name: east, addresses: ["127.0.0.1:8500"]}]
 join: {service: remora, expect: 3, raft: "127.0.0.1:3031", api: "127.0.0.1:3030"}
 proxysql: {admin: "127.0.0.1:6032"}

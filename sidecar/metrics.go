@@ -20,18 +20,21 @@ var (
 	nodeReady = metric.Gauge("node_ready", "1 if /health/ready returns 200, otherwise 0.")
 	nodeAble  = metric.Gauge("node_can_lead",
 		"1 if this node can vote and become the leader. 0 if a disk or ledger failure prevents this.")
+	configValid = metric.Gauge("config_valid",
+		"0 if the configuration file was invalid at the start, so that this node runs with the last valid one.")
 	dataDirFree = metric.Gauge("data_dir_free_bytes", "Free space on the file system that holds data_dir.")
 )
 
 // collectors returns the metrics of all components, except those in s.counters.
 func (s *Sidecar) collectors() []metric.Collector {
 	own := metric.Collector{
-		Metrics: []*metric.Metric{buildInfo, nodeReady, nodeAble, dataDirFree},
+		Metrics: []*metric.Metric{buildInfo, nodeReady, nodeAble, configValid, dataDirFree},
 		Values: func(send metric.Send) {
 			_, ready := s.Health()
 			send(buildInfo, 1, s.version)
 			send(nodeReady, metric.Bool(ready == nil))
 			send(nodeAble, metric.Bool(len(s.troubles()) == 0))
+			send(configValid, metric.Bool(s.cfg.Invalid == nil))
 			if free := s.disk.free.Load(); free != nil {
 				send(dataDirFree, float64(*free))
 			}

@@ -55,7 +55,7 @@ func (f follower) proxyOf(node string) *topology.Proxy {
 }
 
 // Operators change the configuration of one node after the other, and that of the leader last.
-func TestAProxyThatHoldsIsCountedOnByALeaderThatDoesNot(t *testing.T) {
+func TestAProxyInObserveModeIsNeverTakenForFenced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFollower()
 		f.routed(t)
@@ -67,7 +67,7 @@ func TestAProxyThatHoldsIsCountedOnByALeaderThatDoesNot(t *testing.T) {
 		}
 		<-time.After(time.Hour)
 		if f.proxyOf("n3").LeaseExpired {
-			t.Error("the leader expects a fence although the proxy has on_lease_loss: hold")
+			t.Error("the leader expects a fence although the sidecar only observes the cluster")
 		}
 		b.h.Started, b.h.Holds = time.Now(), nil // restarted with the old configuration
 		if err := b.send(); err != nil {
@@ -117,17 +117,6 @@ func TestALeaderWaitsOutTheLongestLeaseOfAnyNode(t *testing.T) {
 	})
 }
 
-func TestALongerLeaseThanTheNodesOwnIsNotConfirmed(t *testing.T) {
-	f := newFollower()
-	f.cfg.Lease.Failsafe = true
-	for ttl, want := range map[topology.Duration]bool{f.cfg.Lease.TTL: true, f.cfg.Lease.TTL + 1: false} {
-		reply, err := f.Confirm(t.Context(), peer.ConfirmRequest{Node: "n2", TTL: ttl})
-		if err != nil || reply.Confirmed != want || !want && !strings.Contains(reply.Reason, "lease.ttl on that node is 2s") {
-			t.Errorf("%s: %+v, %v", ttl, reply, err)
-		}
-	}
-}
-
 func TestAProxyThatRunsCountsWhateverTheLeadersFileSays(t *testing.T) {
 	f := newFollower()
 	f.cfg.Nodes[2].Witness = true
@@ -140,22 +129,6 @@ func TestAProxyThatRunsCountsWhateverTheLeadersFileSays(t *testing.T) {
 	if err := b.send(); err != nil || f.raft.State().Nodes["n3"].Proxy {
 		t.Errorf("a witness is registered as %+v, %v", f.raft.State().Nodes["n3"], err)
 	}
-}
-
-func TestAHeldClusterWaitsForNodesThatNeverRegistered(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := newFollower()
-		keepWithoutLease(f)
-		f.routed(t)
-		f.lead()
-		<-time.After(time.Hour)
-		if p := f.proxyOf("n3"); p == nil || p.LeaseExpired {
-			t.Fatalf("a configured node that may route without a lease is taken for %+v", p)
-		}
-		if err := f.ConfirmFenced(context.Background(), "n3"); err != nil || !f.proxyOf("n3").LeaseExpired {
-			t.Errorf("an operator's word: %+v, %v", f.proxyOf("n3"), err)
-		}
-	})
 }
 
 func TestANodeInTroubleGetsNoLeaseWhileAnIntentIsOpen(t *testing.T) {
@@ -258,35 +231,6 @@ func TestAShortProblemDoesNotEndALease(t *testing.T) {
 		b.h.Problems, b.h.Index = nil, f.raft.State().Index
 		if f.proxyOf("n3").LeaseExpired || !b.granted(f.cfg.Lease.Heartbeat.D()) {
 			t.Error("a trouble of a second ended its lease")
-		}
-	})
-}
-
-// After a suspend, or in a restored image of a host, the ledger may be old.
-func TestHoldEndsWhenAClockJumps(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := newFollower()
-		m := newJumpingClock()
-		keepWithoutLease(f)
-		f.ports.Clock = m.now
-		f.build()
-		f.start(t)
-		f.routed(t)
-		<-time.After(time.Second)
-		f.peer.Set(false)
-		<-time.After(time.Minute)
-		if f.proxy.Routes() != topology.Open {
-			t.Fatalf("the proxy is %s", f.proxy.Routes())
-		}
-		m.slept += time.Hour
-		<-time.After(time.Second)
-		if f.proxy.Routes() != topology.Fenced {
-			t.Errorf("after a suspend without a new lease the proxy is %s", f.proxy.Routes())
-		}
-		f.peer.Set(true)
-		<-time.After(time.Second)
-		if f.proxy.Routes() != topology.Open {
-			t.Errorf("with the next lease the proxy is %s", f.proxy.Routes())
 		}
 	})
 }

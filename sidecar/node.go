@@ -250,3 +250,30 @@ func (s *Sidecar) PinnedSessions(ctx context.Context) ([]diagnostics.PinnedSessi
 	}
 	return s.ports.ProxyExaminer.PinnedSessions(ctx)
 }
+
+// Release returns a cluster to observe mode.
+func (s *Sidecar) Release(ctx context.Context, cluster string, r api.ManageRequest) (api.ManageReply, error) {
+	d, err := s.controller(cluster)
+	if err != nil {
+		return api.ManageReply{}, err
+	}
+	return d.Release(ctx, r)
+}
+
+// PlanRelease returns what the release of a cluster would change in this node's proxy.
+func (s *Sidecar) PlanRelease(ctx context.Context, cluster string) ([]string, error) {
+	c, known := s.cfg.Clusters[cluster]
+	if !known || s.ports.Proxy == nil {
+		return nil, fmt.Errorf("%w: %s has no proxy for cluster %.100q", api.ErrBadInput, s.cfg.Node, cluster)
+	}
+	return s.ports.Proxy.Release(ctx, s.ports.Consensus.State().Clusters[cluster].Desired(), c.Hostgroups, true)
+}
+
+// Upgrade raises the format version of the fleet.
+func (s *Sidecar) Upgrade(ctx context.Context, r api.UpgradeRequest) (api.UpgradeReply, error) {
+	t := s.leading()
+	if t == nil {
+		return api.UpgradeReply{}, s.errFollower("upgrade the fleet")
+	}
+	return t.Upgrade(ctx, r)
+}

@@ -92,7 +92,7 @@ func TestAProxyThatWasTakenOverStartsFenced(t *testing.T) {
 		f := newObserver()
 		f.peer.Set(false)
 		f.observed(t)
-		f.local.Acknowledged.Note("main", 9)
+		f.local.Acknowledged.Note(topology.Route{Cluster: "main", Epoch: 9})
 		after := f.start(t)
 		after(time.Second)
 		if f.proxy.Routes() != topology.Fenced {
@@ -142,7 +142,7 @@ func TestATakeoverIsConfirmedWhenItIsOnDisk(t *testing.T) {
 	if got := f.describe().Holds; len(got) != 1 {
 		t.Errorf("the takeover is confirmed before it is on disk: %q", got)
 	}
-	f.local.Acknowledged.Note("main", f.raft.State().Clusters["main"].Route.Epoch)
+	f.local.Acknowledged.Note(topology.Route{Cluster: "main", Epoch: f.raft.State().Clusters["main"].Route.Epoch})
 	if got := f.describe().Holds; len(got) > 0 {
 		t.Errorf("the takeover is not confirmed: %q", got)
 	}

@@ -49,6 +49,12 @@ type Ports struct {
 	Peer      func(name string) leader.Peer
 	// Clock measures leases. If it is nil, leases use the clock of Go, for tests in virtual time.
 	Clock lease.Clock
+	// BootID identifies the start of the kernel from which Clock counts.
+	BootID string
+	// Routes stores the applied routes; nil: they are lost at a restart.
+	Routes *proxy.Acknowledged
+	// SaveLease writes the lease for the watchdog; nil: there is none.
+	SaveLease func(lease.Record) error
 	// ProxyConnectionLost receives a signal when the connection to the proxy breaks.
 	ProxyConnectionLost <-chan struct{}
 }

@@ -93,8 +93,8 @@ func TestALedgerThatStaysBehindClosesWhatIsOpen(t *testing.T) {
 			t.Errorf("within a lease the proxy is %s", f.proxy.Routes())
 		}
 		after(3 * proxy.CheckInterval)
-		if f.proxy.Routes() != topology.Fenced {
-			t.Errorf("after a lease the proxy is %s", f.proxy.Routes())
+		if f.proxy.Routes() != topology.Fenced || !strings.HasSuffix(f.made(), "fence hard, end sessions") {
+			t.Errorf("after a lease the proxy is %s: %s", f.proxy.Routes(), f.made())
 		}
 		f.catchesUp(t, after)
 		if f.proxy.Routes() != topology.Open {

@@ -41,7 +41,7 @@ func TestIdleClustersCommitNothing(t *testing.T) {
 		rest := func(seconds int) {
 			for range seconds {
 				for cluster, cl := range l.raft.State().Clusters { // like a reconciler
-					l.local.Acknowledged.Note(cluster, cl.Desired().Epoch)
+					l.local.Acknowledged.Note(topology.Route{Cluster: cluster, Epoch: cl.Desired().Epoch})
 				}
 				<-time.After(time.Second)
 			}

@@ -60,7 +60,7 @@ func TestARestartedSidecarLeavesItsProxyOpenWhileItsFormerLeaseLasts(t *testing.
 	})
 	synctest.Test(t, func(t *testing.T) {
 		f := newFollower()
-		f.local.Acknowledged.Note("main", 90)
+		f.local.Acknowledged.Note(topology.Route{Cluster: "main", Epoch: 90})
 		f.proxy.Now = topology.Proxy{Epoch: 90, Writer: fake.A, Mode: topology.Open}
 		f.lease.Inherit(f.ports.Clock().Boot + time.Second)
 		after := f.start(t)

@@ -34,8 +34,27 @@ import (
 // Serve runs a node until ctx ends: Raft, the HTTP API, the connections to servers and ProxySQL,
 // and all loops. If the start fails, it closes what it has opened. Tests may change the ports
 // before the loops start.
-func Serve(ctx context.Context, cfg config.Config, log *slog.Logger, version string,
-	change ...func(*Ports)) (err error) {
+//
+// If the start fails after the file has changed, Serve tries the last configuration that worked. A
+// wrong address or path can pass the validation.
+func Serve(ctx context.Context, cfg config.Config, log *slog.Logger, version string, change ...func(*Ports)) error {
+	hasStarted := false
+	change = append(change, func(*Ports) { hasStarted = true })
+	err := serve(ctx, cfg, log, version, change)
+	if err == nil || hasStarted || ctx.Err() != nil || !cfg.HasChanged() {
+		return err
+	}
+	last, err := config.LoadLastValid(cfg.File, err)
+	if err != nil {
+		return err
+	}
+	if err := serve(ctx, last, log, version, change); hasStarted {
+		return err
+	}
+	return last.Invalid
+}
+
+func serve(ctx context.Context, cfg config.Config, log *slog.Logger, version string, change []func(*Ports)) error {
 	warnOfExposedSecrets(&cfg, log)
 	token, err := cfg.API.Token.Read()
 	if err != nil {
@@ -50,7 +69,10 @@ func Serve(ctx context.Context, cfg config.Config, log *slog.Logger, version str
 		return fmt.Errorf("start the API listener on %s: %w", cfg.API.Listen, err)
 	}
 	defer listener.Close()
-	ports := Ports{Clock: lease.SystemClock}
+	ports := Ports{Clock: lease.SystemClock, BootID: boot}
+	if cfg.Lease.File != "" {
+		ports.SaveLease = lease.SaveTo(cfg.Lease.File)
+	}
 	if err := openStores(&cfg, &ports, log); err != nil {
 		return err
 	}
@@ -59,8 +81,10 @@ func Serve(ctx context.Context, cfg config.Config, log *slog.Logger, version str
 			return err
 		}
 	}
-	acked, err := proxy.OpenAcknowledged(cfg.DataDir)
-	if err != nil {
+	if ports.Routes, err = proxy.OpenAcknowledged(cfg.DataDir); err != nil {
+		return err
+	}
+	if err := cfg.CheckHostgroups(ports.Routes.IsManaged); err != nil {
 		return err
 	}
 	reached, err := proxy.OpenReached(cfg.DataDir, cfg.ProxySQL.Admin)
@@ -88,11 +112,8 @@ func Serve(ctx context.Context, cfg config.Config, log *slog.Logger, version str
 		c(&ports)
 	}
 	s := New(cfg, ports, log, version)
-	s.local.Acknowledged, s.local.Reached, s.webhooks = acked, reached, webhooks
-	if cfg.Lease.File != "" && ports.Proxy != nil {
-		s.leaseFile = lease.NewFile(&s.cfg, s.lease, s.observer.Instances, boot)
-		s.leaseFile.Observes = s.observes
-	}
+	s.local.Reached, s.webhooks = reached, webhooks
+	s.loadState()
 	saveLease := s.inheritLease(boot)
 	go s.access.reloadAccess(ctx)
 	handler := server.NewHandler(s, server.Options{
@@ -103,6 +124,23 @@ func Serve(ctx context.Context, cfg config.Config, log *slog.Logger, version str
 	err = runWithAPI(ctx, s, fleet.Listen(listener, "api", false, maxUnknownPeers()), handler)
 	saveLease()
 	return err
+}
+
+// loadState reads the files of the previous process that the sidecar can do without. It also keeps
+// a copy of the configuration, which has now proved to work.
+func (s *Sidecar) loadState() {
+	if disk, ok := s.ports.Disk.(diskFile); ok {
+		s.leaderless.load(disk)
+	}
+	s.local.Overrides.Dir = s.cfg.DataDir
+	if err := s.local.Overrides.Load(); err != nil {
+		s.log.Warn("overrides not read", "error", err)
+	}
+	if s.cfg.Invalid != nil {
+		s.log.Error("configuration is invalid, running with the last valid one", "error", s.cfg.Invalid)
+	} else if err := s.cfg.SaveCopy(); err != nil {
+		s.log.Warn("configuration not copied, so an invalid file would prevent the next start", "error", err)
+	}
 }
 
 func newWebhooks(cfg *config.Config, log *slog.Logger) (*events.Webhooks, error) {
@@ -124,9 +162,9 @@ func (s *Sidecar) inheritLease(boot string) (save func()) {
 	if s.cfg.DataDir == "" || s.ports.Proxy == nil {
 		return func() {}
 	}
-	f := lease.NewFile(&s.cfg, s.lease, s.observer.Instances, boot)
-	f.Path = filepath.Join(s.cfg.DataDir, lastLeaseFile)
-	s.lease.Inherit(max(lease.PreviousLeaseLeft(f.Path, &s.cfg, s.ports.Clock, boot),
+	path := filepath.Join(s.cfg.DataDir, lastLeaseFile)
+	f := s.newLeaseFile(lease.SaveTo(path))
+	s.lease.Inherit(max(lease.PreviousLeaseLeft(path, &s.cfg, s.ports.Clock, boot),
 		lease.PreviousLeaseLeft(s.cfg.Lease.File, &s.cfg, s.ports.Clock, boot)))
 	return func() {
 		if err := f.Write(); err != nil {

@@ -8,7 +8,8 @@
 // The package keeps these safety rules:
 //
 //   - A proxy routes writes only while its sidecar has a lease, and only when the local ledger has
-//     reached the index that came with the lease. A sidecar starts without a lease.
+//     reached the index that came with the lease. Otherwise the servers must confirm its route. A
+//     sidecar starts without a lease.
 //   - Before each change of a server, a quorum confirms that this node is the leader.
 //   - After each stage of a recovery, the leader decides again what remains to be done.
 package sidecar
@@ -19,11 +20,14 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/peer"
@@ -64,11 +68,12 @@ type Sidecar struct {
 	counters *leader.Counters
 	alive    atomic.Pointer[time.Time] // end of the last heartbeat; nil before the first
 
-	webhooks *events.Webhooks
-	access   *accessReload
-	examiner *examiner
-	failsafe *failsafe
-	views    clusterViews
+	webhooks   *events.Webhooks
+	access     *accessReload
+	examiner   *examiner
+	keeper     *lease.Keeper
+	leaderless leaderless
+	views      clusterViews
 
 	mu   sync.Mutex
 	term *leader.Term // nil on a follower
@@ -78,6 +83,7 @@ type Sidecar struct {
 func New(cfg config.Config, ports Ports, log *slog.Logger, version string) *Sidecar {
 	s := &Sidecar{cfg: cfg, ports: ports, log: log, version: version, started: time.Now(),
 		counters: leader.NewCounters(time.Now()), webhooks: &events.Webhooks{}}
+	s.leaderless.started = s.started
 	s.build()
 	return s
 }
@@ -88,7 +94,6 @@ func (s *Sidecar) build() {
 	}
 	s.lease = lease.NewHolder(s.ports.Clock)
 	s.access = &accessReload{cfg: &s.cfg, ports: &s.ports, log: s.log}
-	s.failsafe = &failsafe{cfg: &s.cfg, ports: &s.ports, lease: s.lease, log: s.log, confirm: s.Confirm}
 	s.observer = monitor.New(&s.cfg, s.ports.Consensus, s.ports.Prober, s.ports.Disk, &s.agreed, s.log)
 	s.examiner = &examiner{
 		cfg: &s.cfg, ports: &s.ports, observer: s.observer, leading: s.leading, snapshot: s.Snapshot,
@@ -108,10 +113,23 @@ func (s *Sidecar) build() {
 	s.local = &proxy.Local{Started: s.started, Dependencies: proxy.Dependencies{
 		Config: &s.cfg, Admin: s.ports.Proxy, Cutoff: s.ports.Cutoff, Ledger: s.ports.Consensus, Lease: s.lease,
 		LedgerChanged: &s.agreed,
-		Servers:       s.observer.Instances, Log: s.log,
-		States: proxy.NewStates(), Acknowledged: proxy.NewAcknowledged(nil),
-		Reached: &proxy.Reached{Admin: s.cfg.ProxySQL.Admin}, Preparing: &proxy.Preparations{},
+		Servers:       s.instances, Log: s.log,
+		States: proxy.NewStates(), Acknowledged: cmp.Or(s.ports.Routes, proxy.NewAcknowledged(nil)),
+		Overrides: &proxy.Overrides{},
+		Reached:   &proxy.Reached{Admin: s.cfg.ProxySQL.Admin}, Preparing: &proxy.Preparations{},
 	}}
+	s.keeper = &lease.Keeper{
+		Lease: s.lease, Node: s.cfg.Node, TTL: s.cfg.Lease.TTL.D(), Log: s.log,
+		Clusters: slices.Sorted(maps.Keys(s.cfg.Clusters)),
+		State:    func() *ledger.State { return s.ports.Consensus.State() },
+		Stored:   func(cluster string) topology.Route { return s.local.Acknowledged.Route(cluster) },
+		Confirmer: lease.NewConfirmer(func(cluster string, a topology.Addr) lease.Prober {
+			return s.ports.Prober(cluster, a, func() {})
+		}),
+	}
+	if s.ports.SaveLease != nil && s.ports.Proxy != nil {
+		s.leaseFile = s.newLeaseFile(s.ports.SaveLease)
+	}
 	s.sender = &heartbeat.Sender{
 		Config: &s.cfg, Started: s.started, Lease: s.lease, Monitor: s.observer, Proxies: &s.local.States.Changed,
 		Leader: s.ports.Consensus.Leader, Describe: s.describe, Send: s.sendHeartbeat, Log: s.log,
@@ -123,6 +141,21 @@ func (s *Sidecar) build() {
 			_ = notify("WATCHDOG=1")
 		},
 	}
+}
+
+// newLeaseFile returns a file with the lease of this sidecar.
+func (s *Sidecar) newLeaseFile(save func(lease.Record) error) *lease.File {
+	f := lease.NewFile(&s.cfg, s.lease, s.instances, s.ports.BootID)
+	f.Save, f.Observes = save, func(cluster string) bool {
+		state, o := s.ports.Consensus.State(), s.local.Overrides.Of(cluster)
+		return s.local.IsObserved(state, cluster) || o.DisablesFencing() && !state.Clusters[cluster].HasRecorded(o)
+	}
+	return f
+}
+
+// instances returns the instances of a cluster, including those that only the stored route names.
+func (s *Sidecar) instances(cluster string) []topology.Addr {
+	return topology.SortAddrs(append(s.observer.Instances(cluster), s.local.Acknowledged.Route(cluster).Instances...))
 }
 
 // newTerm creates the components that work while this node is the leader.
@@ -154,7 +187,8 @@ func (s *Sidecar) describe() peer.Heartbeat {
 		LoginFailures: s.tests.LoginFailures(), Notices: append(s.access.notices(), s.webhooks.Notices()...),
 		Acknowledged: s.local.Acknowledged.All(), Index: s.ports.Consensus.State().Index,
 		LedgerVersion: ledger.Version,
-		Proxy:         s.ports.Proxy != nil, Holds: s.local.ClustersWithoutLease(),
+		Proxy:         s.ports.Proxy != nil, Holds: s.local.ObservedClusters(),
+		WithoutLeader: topology.Duration(s.leaderless.duration(s.lease)),
 	}
 }
 
@@ -175,8 +209,8 @@ func (s *Sidecar) Run(ctx context.Context) error {
 	var loops sync.WaitGroup
 	loops.Go(func() { s.followLedger(ctx) })
 	loops.Go(func() { s.lease.WatchClocks(ctx, s.cfg.Lease.FenceTime.D(), s.log) })
-	if s.cfg.Lease.Failsafe {
-		loops.Go(func() { s.failsafe.renewWithoutLeader(ctx) })
+	if s.ports.Proxy != nil || len(s.ports.Renderers) > 0 {
+		loops.Go(func() { s.keeper.Run(ctx) })
 	}
 	loops.Go(func() { s.observer.Run(ctx) })
 	loops.Go(func() { s.sender.Run(ctx) })
@@ -188,6 +222,7 @@ func (s *Sidecar) Run(ctx context.Context) error {
 	if s.ports.Disk != nil {
 		loops.Go(func() { s.disk.test(ctx, s.ports.Disk, s.log) })
 		loops.Go(func() { s.observer.KeepReadings(ctx) })
+		loops.Go(func() { s.leaderless.keep(ctx, s.lease, s.ports.Disk) })
 	}
 	if s.ports.Proxy != nil {
 		loops.Go(func() { s.local.Run(ctx, s.ports.ProxyConnectionLost) })
@@ -250,8 +285,8 @@ func (s *Sidecar) lead(ctx context.Context) error {
 	}
 }
 
-// awaitDisk waits until the disk answers. Meanwhile this node has no Raft and no lease, so its
-// proxy is fenced.
+// awaitDisk waits until the disk answers. Meanwhile this node has no Raft and no lease from a
+// leader.
 func (s *Sidecar) awaitDisk(ctx context.Context) error {
 	for ctx.Err() == nil && len(s.troubles()) > 0 {
 		async.Sleep(ctx, diskTestInterval)

@@ -24,6 +24,7 @@ func (s *Sidecar) Status() api.Status {
 	state := s.ports.Consensus.State()
 	st := api.Status{
 		Node: s.cfg.Node, Version: s.version, Leader: stats.Leader, Term: stats.Term, Index: state.Index, TakenAt: time.Now(),
+		Format: state.Version,
 	}
 	for _, p := range stats.Peers {
 		if !p.NonVoter {
@@ -99,7 +100,7 @@ func (s *Sidecar) Fleet(ctx context.Context) api.Fleet {
 
 // describeSelf fills the status of a follower from its own data.
 func (s *Sidecar) describeSelf(ns *api.NodeStatus, leader string) {
-	ns.Role, ns.Version = "follower", s.version
+	ns.Role, ns.Version, ns.Format = "follower", s.version, ledger.Version
 	if leader == "" {
 		ns.Role = "candidate"
 	}
@@ -142,9 +143,12 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 	c := failover.Case{Snapshot: topology.Snapshot{Route: cl.Route}}
 	if t == nil {
 		cs.State = failover.StateUnknown
-		cs.Writes = failover.Writes{Possible: failover.WritesUnknown, Cause: s.cfg.Node +
-			" is not the leader and cannot reach the leader. Without a leader, Remora cannot fail over.",
-			Remedy: "Make sure that a majority of the sidecars are running and can reach each other."}
+		cs.Writes = s.writesWithoutLeader(name)
+		if stored := s.local.Acknowledged.Route(name); stored.Epoch > cs.Epoch { // the ledger is not loaded yet
+			cs.Epoch, cs.Primary, cs.Mode, cs.Observed = stored.Epoch, stored.Writer, stored.Mode,
+				stored.Mode == topology.Observed
+			cl.Route, c.Snapshot.Route = stored, stored
+		}
 		cs.Message = name + ": " + cs.Writes.Cause
 		c.Snapshot.Instances = s.seen(name, now)
 	} else {
@@ -179,7 +183,7 @@ func (s *Sidecar) dataCenterOf(cluster string, a topology.Addr) string {
 
 // seen returns the instances of a cluster as this node alone sees them.
 func (s *Sidecar) seen(cluster string, now time.Time) []topology.Instance {
-	known, detection := s.observer.Instances(cluster), s.cfg.Clusters[cluster].Policy.Detection
+	known, detection := s.instances(cluster), s.cfg.Clusters[cluster].Policy.Detection
 	return topology.Merge(now, known, []string{s.cfg.Node}, s.observer.Views(known),
 		topology.MergeOptions{Fresh: detection.MaxAge, Timeouts: detection.FailureThreshold})
 }

@@ -54,6 +54,9 @@ const (
 	TokenRevoked       Kind = "token_revoked"
 	SettingFixed       Kind = "setting_fixed"
 	ConfigChanged      Kind = "config_changed"
+	NoLeader           Kind = "no_leader" // recorded afterwards
+	ProxyOverridden    Kind = "proxy_overridden"
+	FleetUpgraded      Kind = "fleet_upgraded"
 )
 
 // Kinds are all kinds, in the order of the documentation.
@@ -62,4 +65,5 @@ var Kinds = []Kind{
 	Managed, Acknowledged, DowntimeStarted, DowntimeEnded, InstanceDiscovered, InstanceForgotten, Rejoin,
 	NodeRegistered,
 	NodeForgotten, NodeFenced, LeaderChanged, TokenCreated, TokenRevoked, SettingFixed, ConfigChanged,
+	NoLeader, ProxyOverridden, FleetUpgraded,
 }

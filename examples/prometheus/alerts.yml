@@ -28,7 +28,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: No sidecar leads
-          description: "Without a leader there is no failover, and each ProxySQL stops writes when its lease ends."
+          description: "Without a leader there is no failover, and writes stop if a replica becomes unreachable."
           runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operations.md#no-leader
 
       # Only the leader sends this. Without last_over_time, each change of the leader can end the alert

@@ -67,7 +67,7 @@ tests:
           - exp_labels: {severity: critical, job: remora}
             exp_annotations:
               summary: No sidecar leads
-              description: Without a leader there is no failover, and each ProxySQL stops writes when its lease ends.
+              description: Without a leader there is no failover, and writes stop if a replica becomes unreachable.
               runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operations.md#no-leader
 
   - name: all sidecars die

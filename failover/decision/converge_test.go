@@ -54,7 +54,7 @@ func TestRepairs(t *testing.T) {
 func readers(list []topology.Reader) string {
 	var words []string
 	for _, r := range list {
-		words = append(words, fmt.Sprintf("%s*%d", r.Addr.Host(), r.Weight))
+		words = append(words, strings.TrimSuffix(fmt.Sprintf("%s*%d", r.Addr.Host(), r.Weight), "*0"))
 	}
 	return strings.Join(words, " ")
 }
@@ -62,7 +62,7 @@ func readers(list []topology.Reader) string {
 // serving adds readers to the committed route.
 func (b *build) serving(names ...string) *build {
 	for _, n := range names {
-		b.c.Snapshot.Route.Readers = append(b.c.Snapshot.Route.Readers, topology.Reader{Addr: at(n), Weight: 1})
+		b.c.Snapshot.Route.Readers = append(b.c.Snapshot.Route.Readers, topology.Reader{Addr: at(n)})
 	}
 	return b
 }
@@ -75,19 +75,19 @@ func TestReaders(t *testing.T) {
 		b    *build
 		want string
 	}{
-		{"healthy replicas by weight", primary("a").replica("b").replica("c").rule("c", policy.ServerRule{Weight: 5}), "b*1 c*5"},
-		{"a new reader must be well within the lag limit", primary("a").replica("b", lag(15*sec)).replica("c", lag(16*sec)), "b*1"},
-		{"a current reader stays up to the lag limit", primary("a").replica("b", lag(30*sec)).replica("c", lag(31*sec)).serving("b", "c"), "b*1"},
-		{"a reader with a stopped thread is removed", primary("a").replica("b", threads(yes, no)).replica("c", threads(no, yes)).replica("d").serving("b", "c", "d"), "d*1"},
-		{"a reader that lost its source stays", primary("a").replica("b").replica("c").kill("a").serving("b", "c"), "b*1 c*1"},
-		{"a replica without its source does not become a reader", primary("a").replica("b", threads(connecting, yes)).replica("c"), "c*1"},
-		{"a dead reader is removed", primary("a").replica("b").replica("c").kill("b").serving("b", "c"), "c*1"},
-		{"a reader that cannot be read for a moment stays", primary("a").replica("b", gone()).serving("b"), "b*1"},
-		{"the writer as fallback", primary("a").replica("b", threads(no, no)), "a*1"},
+		{"healthy replicas by weight", primary("a").replica("b").replica("c").rule("c", policy.ServerRule{Weight: 5}), "b c*5"},
+		{"a new reader must be well within the lag limit", primary("a").replica("b", lag(15*sec)).replica("c", lag(16*sec)), "b"},
+		{"a current reader stays up to the lag limit", primary("a").replica("b", lag(30*sec)).replica("c", lag(31*sec)).serving("b", "c"), "b"},
+		{"a reader with a stopped thread is removed", primary("a").replica("b", threads(yes, no)).replica("c", threads(no, yes)).replica("d").serving("b", "c", "d"), "d"},
+		{"a reader that lost its source stays", primary("a").replica("b").replica("c").kill("a").serving("b", "c"), "b c"},
+		{"a replica without its source does not become a reader", primary("a").replica("b", threads(connecting, yes)).replica("c"), "c"},
+		{"a dead reader is removed", primary("a").replica("b").replica("c").kill("b").serving("b", "c"), "c"},
+		{"a reader that cannot be read for a moment stays", primary("a").replica("b", gone()).serving("b"), "b"},
+		{"the writer as fallback", primary("a").replica("b", threads(no, no)), "a"},
 		{"the writer never", primary("a").policy(func(p *policy.Policy) { p.Readers.Writer = policy.WriterNever }), ""},
-		{"the writer always", primary("a").replica("b").policy(func(p *policy.Policy) { p.Readers.Writer = policy.WriterAlways }), "a*1 b*1"},
-		{"a replica of an unknown server does not serve", primary("a").replica("b", under("x")).replica("c").serving("b", "c"), "c*1"},
-		{"a server that does not replicate does not serve", primary("a").replica("c").orphan("b").serving("b", "c"), "c*1"},
+		{"the writer always", primary("a").replica("b").policy(func(p *policy.Policy) { p.Readers.Writer = policy.WriterAlways }), "a b"},
+		{"a replica of an unknown server does not serve", primary("a").replica("b", under("x")).replica("c").serving("b", "c"), "c"},
+		{"a server that does not replicate does not serve", primary("a").replica("c").orphan("b").serving("b", "c"), "c"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -103,7 +103,8 @@ func TestTheRouteOfAFailoverKeepsTheReadersThatMove(t *testing.T) {
 		kill("a").begin()
 	r := routing.RouteTo(&b.c, at("b"))
 	want := topology.Route{Cluster: "main", Writer: at("b"), Mode: topology.Open, At: noon,
-		Readers: []topology.Reader{{Addr: at("c"), Weight: 1}}, Instances: []topology.Addr{at("a"), at("b"), at("c")}}
+		Readers: []topology.Reader{{Addr: at("c")}}, Instances: []topology.Addr{at("a"), at("b"), at("c")},
+		Replication: []topology.Link{{Addr: at("b"), ID: "2", Source: at("a")}}}
 	if diff := cmp.Diff(want, r); diff != "" {
 		t.Error(diff)
 	}

@@ -34,6 +34,9 @@ func decisionOf(f *facts.Facts, findings []failover.Finding) failover.Decision {
 	case c.Request != nil:
 		return decideRequestedFailover(f)
 	}
+	if o := facts.OperatorsChoice(f); o != nil && o.Primary != f.PrimaryAddr {
+		return decideOperatorsChoice(f, o)
+	}
 	for _, x := range findings {
 		if x.Instance == f.PrimaryAddr && (x.Recovery == failover.KindFailover || f.Dead(f.PrimaryAddr)) {
 			return decideFailover(f, x)

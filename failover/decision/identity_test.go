@@ -51,7 +51,7 @@ func TestAnotherServerIsNeitherChangedNorUsed(t *testing.T) {
 	if steps := repair.Repairs(&b.c); len(steps) > 0 {
 		t.Errorf("repairs: %v", steps)
 	}
-	if readers := routing.ReadersOf(&b.c); !slices.Equal(readers, []topology.Reader{{Addr: at("b"), Weight: 1}}) {
+	if readers := routing.ReadersOf(&b.c); !slices.Equal(readers, []topology.Reader{{Addr: at("b")}}) {
 		t.Errorf("readers: %v", readers)
 	}
 	if _, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("c"), Clone: true}); no == nil ||

@@ -65,7 +65,6 @@ func TestAnOldPrimaryStaysUnchangedWhileAProxyMaySendWrites(t *testing.T) {
 			b.semi("a", func(s *topology.SemiSync) { s.SourceEnabled = false })
 			b.c.Policy.SemiSync.Manage = false
 		}, joins},
-		{"proxies stay open without a lease", func(b *build) { b.c.Policy.OnLeaseLoss = policy.LeaseLossHold }, joins},
 		{"the policy is asynchronous", func(b *build) { b.c.Policy.Durability = policy.Async }, joins},
 		{"there was no recovery", func(b *build) { b.c.Last = nil }, joins},
 	}

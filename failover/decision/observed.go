@@ -6,6 +6,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -17,27 +18,14 @@ func decideObserved(f *facts.Facts) failover.Decision {
 		Refusals: []failover.Refusal{r}}
 }
 
-// NewPrimary returns the primary that another tool has promoted in an observed cluster. It is empty
-// if the primary of the route is still the only one, or if it is not clear which instance it is.
+// NewPrimary returns the primary that an operator or another tool has promoted. It is empty if the
+// primary of the route is still the only one, or if it is not clear which instance it is.
 func NewPrimary(c *failover.Case) topology.Addr {
 	f := facts.FactsOf(c)
-	if f.Primary == nil || !f.Primary.Fresh() && f.Primary.Reach != topology.Down {
-		return ""
+	if primary := facts.OnlyWritable(f); primary != f.PrimaryAddr {
+		return primary
 	}
-	var primary topology.Addr
-	for _, i := range f.Members() {
-		if !i.Fresh() || !i.State.Writable() || i.State.IsReplica() && !facts.ReplicatesFromOutside(f, i.Addr) {
-			continue
-		}
-		if primary != "" {
-			return ""
-		}
-		primary = i.Addr
-	}
-	if primary == f.PrimaryAddr {
-		return ""
-	}
-	return primary
+	return ""
 }
 
 // PlanManage says what Remora will change when it takes over an observed cluster, and what
@@ -53,7 +41,7 @@ func PlanManage(c *failover.Case) failover.ManagePlan {
 	}
 	switch {
 	case !c.Observed:
-		refuse("observed", "no action is needed", "Remora already manages cluster %s", f.Snapshot.Cluster)
+		refuse("mode", "no action is needed", "Remora already manages cluster %s", f.Snapshot.Cluster)
 		return t
 	case f.PrimaryAddr == "":
 		t.Refusals = append(t.Refusals, diagnosis.NoRoute(f))
@@ -68,19 +56,22 @@ func PlanManage(c *failover.Case) failover.ManagePlan {
 	for _, p := range f.Snapshot.Proxies {
 		switch {
 		case p.Seen.IsZero() || p.Silent || p.LeaseExpired:
-			refuse("proxies", "start the sidecar", "the sidecar on %s is not reporting", p.Node)
+			refuse("proxy", "start the sidecar", "the sidecar on %s is not reporting", p.Node)
 		case p.Conflict != "":
-			refuse("proxies", "remove the conflicting settings, or set hostgroups.remove_conflicts: true on each node (see "+
-				"docs/proxysql.md#conflicts)", "another tool manages the proxy on %s: %s", p.Node, p.Conflict)
+			refuse("proxy", "see docs/proxysql.md#conflicts", "another tool manages the proxy on %s: %s", p.Node, p.Conflict)
 		case p.Error != "":
-			refuse("proxies", "correct that", "the proxy on %s: %s", p.Node, p.Error)
+			refuse("proxy", "correct that", "the proxy on %s: %s", p.Node, p.Error)
 		case p.Mode == topology.Open && p.Writer != f.PrimaryAddr:
-			refuse("proxies", "wait until the other tool corrects the proxy", "the proxy on %s sends writes to %s, not to %s",
+			refuse("proxy", "wait until the other tool corrects the proxy", "the proxy on %s sends writes to %s, not to %s",
 				p.Node, p.Writer, f.PrimaryAddr)
 		}
 		for _, what := range p.Drift {
 			t.Changes = append(t.Changes, failover.ManageChange{Node: p.Node, Description: what})
 		}
+	}
+	if f.Policy.Durability == policy.SemiSync && f.Policy.SemiSync.Manage {
+		t.Warnings = append(t.Warnings, fmt.Sprintf("Remora will enable semi-sync on all replicas, and then on %s. Commits "+
+			"then wait for an acknowledgement for as long as semi_sync.timeout allows.", f.PrimaryAddr))
 	}
 	managed := *c
 	managed.Observed, managed.Paused = false, nil
@@ -88,4 +79,51 @@ func PlanManage(c *failover.Case) failover.ManagePlan {
 		t.Changes = append(t.Changes, failover.ManageChange{Node: string(step.Target), Description: step.String()})
 	}
 	return t
+}
+
+// PlanRelease says what prevents the release of a cluster, and what remains afterwards. Only the
+// sidecars know the changes in their proxies.
+func PlanRelease(c *failover.Case) failover.ManagePlan {
+	f := facts.FactsOf(c)
+	t := failover.ManagePlan{Changes: []failover.ManageChange{}, Refusals: []failover.Refusal{}, Warnings: Leftovers(f)}
+	refuse := func(rule, change, format string, args ...any) {
+		t.Refusals = append(t.Refusals, failover.Refusal{Rule: rule, Subject: f.PrimaryAddr, Remedy: change,
+			Message: fmt.Sprintf(format, args...)})
+	}
+	switch {
+	case c.Observed:
+		refuse("mode", "no action is needed", "cluster %s is already in observe mode", f.Snapshot.Cluster)
+		return t
+	case f.PrimaryAddr == "":
+		t.Refusals = append(t.Refusals, diagnosis.NoRoute(f))
+	case c.Intent != nil:
+		refuse("open_intent", "wait until it has finished", "%s %s is in progress", c.Intent.Kind, c.Intent.ID)
+	case !f.Primary.Fresh() || !f.Primary.State.Writable():
+		refuse("primary", "first restore writes as `remora status` describes", "primary %s is unavailable or read-only",
+			f.PrimaryAddr)
+	}
+	for _, p := range f.Snapshot.Proxies {
+		if fault := p.Fault(); fault != "" && p.Conflict == "" {
+			refuse("proxy", fmt.Sprintf("start the sidecar and ProxySQL on %s. To leave without the fleet, see "+
+				"docs/emergency.md", p.Node), "the proxy on %s cannot be released: %s", p.Node, fault)
+		}
+	}
+	return t
+}
+
+// Leftovers describes what stays as it is when Remora stops managing a cluster.
+func Leftovers(f *facts.Facts) []string {
+	list := []string{
+		"Nothing fails over this cluster afterwards. Start the tool that replaces Remora.",
+		"On the servers, Remora's accounts and the database `remora` remain. Replicas stay read-only, and keep the " +
+			"replication account and the heartbeat period that Remora set.",
+	}
+	if f.Primary.Fresh() && f.Primary.State.SemiSync.WaitsWithoutLimit() {
+		list = append(list, fmt.Sprintf("Semi-sync stays enabled on %s without a timeout, so commits wait while no replica "+
+			"acknowledges them.", f.PrimaryAddr))
+	}
+	if len(f.Snapshot.Publications) > 0 {
+		list = append(list, "The keys in Consul and the rendered files remain, but Remora no longer updates the keys.")
+	}
+	return list
 }

@@ -215,10 +215,10 @@ func TestATakeoverNeedsProxiesThatSendWritesToThePrimary(t *testing.T) {
 		"possible":         {func(*build) {}, nil},
 		"dead":             {func(b *build) { b.kill("a") }, nil}, // a failover follows
 		"read-only":        {func(b *build) { b.inst("a").State.ReadOnly = true }, []string{"primary"}},
-		"another writer":   {func(b *build) { b.c.Snapshot.Proxies[1].Writer = at("b") }, []string{"proxies"}},
-		"another tool":     {func(b *build) { b.c.Snapshot.Proxies[1].Conflict = "a monitor" }, []string{"proxies"}},
-		"a silent sidecar": {func(b *build) { b.c.Snapshot.Proxies[1].Silent = true }, []string{"proxies"}},
-		"managed":          {func(b *build) { b.c.Observed = false }, []string{"observed"}},
+		"another writer":   {func(b *build) { b.c.Snapshot.Proxies[1].Writer = at("b") }, []string{"proxy"}},
+		"another tool":     {func(b *build) { b.c.Snapshot.Proxies[1].Conflict = "a monitor" }, []string{"proxy"}},
+		"a silent sidecar": {func(b *build) { b.c.Snapshot.Proxies[1].Silent = true }, []string{"proxy"}},
+		"managed":          {func(b *build) { b.c.Observed = false }, []string{"mode"}},
 	} {
 		b := observedCluster()
 		x.change(b)

@@ -138,7 +138,7 @@ func TestAServerWithAnInterruptedCloneDoesNotCount(t *testing.T) {
 	b := primary("a").replica("b").replica("c").emptied("b").serving("b", "c").policy(func(p *policy.Policy) {
 		p.Clone.Command = "copy"
 	})
-	if got := readers(routing.ReadersOf(&b.c)); got != "c*1" {
+	if got := readers(routing.ReadersOf(&b.c)); got != "c" {
 		t.Errorf("it serves reads: %s", got)
 	}
 	findings := diagnosis.Analyze(&b.c)

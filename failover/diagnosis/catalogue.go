@@ -91,6 +91,9 @@ func Analyze(c *failover.Case) []failover.Finding { return FindProblems(facts.Fa
 func FindProblems(f *facts.Facts) []failover.Finding {
 	var found []failover.Finding
 	for _, p := range catalogue {
+		if f.Case.Observed && (p.Repaired || p.Recovery != "") {
+			p.Remedy = "In observe mode, Remora changes nothing. After `remora manage`: " + p.Remedy
+		}
 		for _, h := range p.match(f) {
 			if words := promotion.DescribeDowntime(f, h.instance); words != "" {
 				h.sentence += "; " + words

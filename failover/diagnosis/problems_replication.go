@@ -114,7 +114,7 @@ var semiSyncProblems = []Problem{
 		Title: "SUBJECT has too few semi-sync replicas",
 		Meaning: "Semi-sync has fallen back to asynchronous replication, or fewer semi-sync replicas are available than " +
 			"the policy requires.",
-		Remedy: "Start the missing replicas.",
+		Remedy: "Start the missing replicas, or enable semi-sync on those that are running.",
 		match:  notEnoughSemiSync,
 	},
 	{

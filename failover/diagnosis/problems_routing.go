@@ -126,8 +126,8 @@ var routingProblems = []Problem{
 		Meaning: "Another tool manages the hostgroups in this ProxySQL, so Remora does not update them. During a failover, " +
 			"Remora fences this proxy but does not point it to the new primary. Clients of this proxy then cannot write.",
 		Remedy: "Stop the other tool, or let Remora manage these hostgroups. See docs/proxysql.md#conflicts.",
-		match: proxies(func(_ *facts.Facts, p topology.Proxy) string {
-			if p.Conflict == "" {
+		match: proxies(func(f *facts.Facts, p topology.Proxy) string {
+			if p.Conflict == "" || f.Case.Observed {
 				return ""
 			}
 			return fmt.Sprintf("Remora cannot update the proxy on %s: %s", p.Node, p.Conflict)
@@ -144,6 +144,8 @@ var routingProblems = []Problem{
 			switch {
 			case p.Conflict != "" || p.Epoch >= want && !p.RoutesNothing() || isApplying(f, p):
 				return ""
+			case p.Override != nil:
+				return p.Override.String() + ", and the fleet has not recorded that yet"
 			case p.CutoffMethod != "":
 				return fmt.Sprintf("the proxy on %s was fenced (%s) and routes no traffic, because it stopped responding%s",
 					p.Node, p.CutoffMethod, phrase.Colon(p.Error))
@@ -162,8 +164,8 @@ var routingProblems = []Problem{
 			case p.Seen.IsZero():
 				return fmt.Sprintf("the sidecar on %s has not reported to the current leader", p.Node)
 			case p.LeaseExpired:
-				return fmt.Sprintf("the sidecar on %s is not reporting (last report %s). Its lease has expired, so its proxy is "+
-					"not routing writes. The proxy last applied routing epoch %d, and the current epoch is %d", p.Node, f.Ago(p.Seen), p.Epoch, want)
+				return fmt.Sprintf("the sidecar on %s is not reporting (last report %s). Its proxy last applied routing epoch %d, "+
+					"and the current epoch is %d", p.Node, f.Ago(p.Seen), p.Epoch, want)
 			}
 			return fmt.Sprintf("the proxy on %s has outdated routing (epoch %d instead of %d); its sidecar last reported %s%s",
 				p.Node, p.Epoch, want, f.Ago(p.Seen), phrase.Colon(p.Error))
@@ -226,7 +228,7 @@ func isApplying(f *facts.Facts, p topology.Proxy) bool {
 
 // describeProxyWait says what a failover does about a proxy that cannot be fenced.
 func describeProxyWait(f *facts.Facts) string {
-	if f.Policy.Durability == policy.SemiSync && f.Policy.OnLeaseLoss != policy.LeaseLossHold {
+	if f.Policy.Durability == policy.SemiSync {
 		return "with semi-sync, a failover does not wait for this proxy, but the old primary cannot rejoin until the proxy " +
 			"is fenced"
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // NeedsFailover says that the primary is dead, cannot commit, or has lost transactions.
@@ -193,16 +194,25 @@ func writesBeforeFailover(f *facts.Facts) failover.Writes {
 	switch isAboutCandidate := promotion.CheckOf(first.Rule) != "" && first.Rule != "durability"; {
 	case f.Case.Observed:
 		return withRemedy(w, facts.Instruct("Fail over with the tool that manages the cluster."))
+	case slices.ContainsFunc(held, func(r failover.Refusal) bool { return r.Rule == "unlisted" }):
+		return withRemedy(w, facts.InstructCommand(facts.ConfirmFencedCommand(f),
+			"Start the sidecar on %s. If you cannot, stop its ProxySQL, then run COMMAND.",
+			phrase.List(facts.ProxiesKeepingRoute(f))))
 	case first.Rule != "known_loss" && slices.ContainsFunc(promotion.FailoverGuards(f),
 		func(g failover.Refusal) bool { return g.Rule == first.Rule && g.Subject == first.Subject }):
 		return withRemedy(w, r)
 	case isAboutCandidate && f.Dead(f.PrimaryAddr): // the repair of a replica needs the primary
 		r = facts.Instruct("Start primary %s.", f.PrimaryAddr)
+		if a := facts.OnlyWritable(f); a != "" {
+			r.Text += fmt.Sprintf(" If you have promoted %s by hand, finish the steps in docs/emergency.md instead.", a)
+		}
 		if forcedFailoverAdvice(f, "") == (facts.Instruction{}) {
 			r = r.Else(makePromotable(f, first))
 		}
 	case isAboutCandidate && forcedFailoverAdvice(f, "") != (facts.Instruction{}):
 		r, condition = facts.Instruction{}, "To fail over anyway"
+	case isAboutCandidate && facts.CannotCommit(f):
+		r = facts.Instruct("Check the disk of %s.", f.PrimaryAddr).Else(cmp.Or(makePromotable(f, first), r))
 	}
 	return withRemedy(w, r.Else(forcedFailoverAdvice(f, condition)))
 }
@@ -376,7 +386,7 @@ func writesThatWait(f *facts.Facts) failover.Writes {
 			if len(repair.Unacknowledged(f)) > 0 && s.Stalled.D() < releaseTime {
 				do = resumeToRepair(f) // otherwise Remora ends the wait
 			}
-			return impossible(phrase.Sentence(words), do)
+			return impossible(phrase.Sentence(words), do.Else(replaceWaitingPrimary(f)))
 		}
 		return failover.Writes{Possible: failover.WritesPossible}
 	}
@@ -442,9 +452,20 @@ func whyNoAcknowledgement(f *facts.Facts) (causes []string, actions facts.Instru
 	add(other, "Binary log events from the primary are not reaching %s.",
 		"Reconnect %s to the primary. See the findings for the cause.")
 	if len(stopped)+len(away) == 0 {
-		actions = actions.Then(restoreReplicaAction(f))
+		actions = actions.Then(restoreReplicaAction(f)).Else(replaceWaitingPrimary(f))
 	}
 	return causes, actions
+}
+
+// replaceWaitingPrimary is the last resort if commits have waited for a long time, and the replicas
+// are enough to commit without the primary; otherwise it is empty.
+func replaceWaitingPrimary(f *facts.Facts) facts.Instruction {
+	const longWait = 20 * time.Second
+	s := f.Primary.State.SemiSync
+	if s.Stalled.D() < longWait || len(xslices.Filter(otherInstances(f), (*topology.Instance).Fresh)) <= s.WaitCount {
+		return facts.Instruction{}
+	}
+	return forcedFailoverAdvice(f, "If that does not help")
 }
 
 // stalledReplicasAction is the action if replicas are connected and do not acknowledge.

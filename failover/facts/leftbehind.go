@@ -16,16 +16,17 @@ import (
 // it becomes a replica only after that proxy has the new route.
 
 // ProxiesStillWritingTo names the proxies that may still send writes to an old primary that waits
-// for acknowledgements, or can be configured to. With `on_lease_loss: hold` there are none, see
-// [proxiesToAwait].
+// for acknowledgements, or can be configured to.
 func ProxiesStillWritingTo(f *Facts, i *topology.Instance) (nodes []string) {
 	in := lastChange(f)
-	if in == nil || f.Policy.Durability != policy.SemiSync || f.Policy.OnLeaseLoss == policy.LeaseLossHold ||
-		!mayWaitForReplicas(f, i, in) {
+	if in == nil || f.Policy.Durability != policy.SemiSync || !mayWaitForReplicas(f, i, in) {
 		return nil
 	}
+	// The promotion contradicts the old route, but a lease from before that may not have ended.
+	isRecent := in.Kind == failover.KindFailover &&
+		(in == f.Case.Intent || f.Snapshot.TakenAt.Sub(LastRecoveryEnd(f)) < f.Case.LeaseTime.D())
 	for _, x := range f.Snapshot.Proxies {
-		if !x.Satisfies(in.Epoch) {
+		if !x.IsOpenedTo(in.To) && (!x.Satisfies(in.Epoch) || isRecent && x.MayKeepOlderRoute(in.Epoch)) {
 			nodes = append(nodes, x.Node)
 		}
 	}

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
@@ -125,20 +126,21 @@ func hasCertainlyLeft(p *Planner, i *topology.Instance) bool {
 }
 
 // proxiesToAwait names the proxies that the failover waits for, and the reason. With the durability
-// fence these are only the proxies that report, and only for a short time. With `on_lease_loss:
-// hold` the fence does not replace the wait: a proxy without a lease would keep its clients waiting
-// at the old primary without end.
+// fence these are only the proxies that report, and only for a short time.
 func proxiesToAwait(p *Planner) (nodes []string, why string) {
 	missing := p.missing()
+	if p.takeOver && !p.Primary.Fresh() && (p.Policy.Durability != policy.SemiSync || !isEarly(p)) {
+		// The old primary sends nothing more, so both waits for a silent proxy can run at the same
+		// time, see [Planner.endConfirmations].
+		silent := facts.ProxiesKeepingRoute(p.Facts)
+		missing = slices.DeleteFunc(missing, func(node string) bool { return slices.Contains(silent, node) })
+	}
 	if len(missing) == 0 {
 		return nil, ""
 	}
 	words := fmt.Sprintf("the proxies on %s must first stop sending writes to %s", phrase.List(missing), p.In.From)
-	switch {
-	case p.Policy.Durability != policy.SemiSync || !p.takeOver:
+	if p.Policy.Durability != policy.SemiSync || !p.takeOver {
 		return missing, words
-	case p.Policy.OnLeaseLoss == policy.LeaseLossHold:
-		return missing, words + "; on_lease_loss is set to hold, so Remora waits for each proxy"
 	}
 	if why := mayCommit(p); why != "" {
 		return missing, fmt.Sprintf("%s. That server could still commit writes: %s", words, why)

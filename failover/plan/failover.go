@@ -8,6 +8,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/topology"
@@ -281,6 +282,7 @@ func (p *Planner) failover() {
 			return
 		}
 	}
+	p.endConfirmations()
 	p.promote()
 	if len(p.stages) > 0 && p.fromOpen() && !p.planned(failover.SetReadOnly, p.In.From) {
 		p.stages[0] = append(p.stages[0], p.closeFrom())
@@ -303,4 +305,33 @@ func (p *Planner) fence() {
 	if len(p.stages) > 0 && p.fromOpen() {
 		p.stages[0] = append(p.stages[0], p.closeFrom())
 	}
+}
+
+// endConfirmations makes silent proxies drop the old route before the target opens. Such a proxy
+// keeps its route while all servers that the route lists confirm it. So the target must be listed
+// in every route that the proxy may hold. Without its source it confirms none of them, also after a
+// restart. The leases from earlier confirmations then end within the lease time.
+func (p *Planner) endConfirmations() {
+	nodes := facts.ProxiesKeepingRoute(p.Facts)
+	if len(nodes) == 0 || mayCommit(p) == "" {
+		return
+	}
+	wait := failover.Step{Act: failover.CloseProxies, Mode: topology.Fenced,
+		Reason: fmt.Sprintf("the sidecar on %s is not reporting, so its proxy may send writes to %s for another %s",
+			phrase.List(nodes), p.In.From, p.Case.LeaseTime)}
+	switch since := p.Case.FirstSeen.Detached; {
+	case facts.DescribeUnlisted(p.Facts, p.target) != "":
+		wait.OnlyWaits, wait.Reason = true, fmt.Sprintf("%s; stop that ProxySQL, then run `%s`",
+			facts.DescribeUnlisted(p.Facts, p.target), facts.ConfirmFencedCommand(p.Facts))
+	case p.Snapshot.State(p.target).IsReplica() || p.planned(failover.Repoint, p.target):
+		if p.Snapshot.State(p.target).Writable() {
+			p.add(failover.Step{Act: failover.SetReadOnly, Target: p.target,
+				Reason: fmt.Sprintf("%s must not accept writes before it is promoted", p.target)})
+		}
+		p.add(failover.Step{Act: failover.Detach, Target: p.target, BlocksWrites: true,
+			Reason: fmt.Sprintf("the sidecar on %s must notice that %s is being promoted", phrase.List(nodes), p.target)})
+	case !since.IsZero() && p.Snapshot.TakenAt.Sub(since) >= p.Case.LeaseTime.D() && len(p.missing()) == 0:
+		return
+	}
+	p.add(wait)
 }

@@ -34,10 +34,15 @@ func RemainingStages(f *facts.Facts) []failover.Stage {
 		return nil
 	}
 	p := &Planner{Facts: f, In: f.Case.Intent}
-	switch {
+	switch chosen := facts.OperatorsChoice(f); {
 	case f.Routed():
 		p.target = p.In.To
 		p.afterRoute()
+	case chosen != nil && chosen.Primary == p.In.From:
+		p.target = p.In.To
+		p.rollBack(chosen.String())
+	case chosen != nil && chosen.Primary != p.In.To:
+		p.add(failover.Step{Act: failover.Retarget, Target: chosen.Primary, Reason: chosen.String()})
 	case p.In.Kind == failover.KindFailover || f.Dead(p.In.From) && p.continuesWithout():
 		if p.In.Regroups() {
 			why := fmt.Sprintf("%s is dead, so all proxies must stop sending it writes", p.In.From)
@@ -107,7 +112,7 @@ func (p *Planner) Passed() bool {
 func (p *Planner) missing() []string {
 	var nodes []string
 	for _, x := range p.Snapshot.Proxies {
-		if !x.Satisfies(p.In.Epoch) {
+		if !x.Satisfies(p.In.Epoch) && !x.IsOpenedTo(p.In.To) {
 			nodes = append(nodes, x.Node)
 		}
 	}
@@ -119,7 +124,7 @@ func (p *Planner) missing() []string {
 func (p *Planner) promote() {
 	to := p.Snapshot.Instance(p.target)
 	plan := p.primarySemiSync(to)
-	if p.target == p.In.To && to.Fresh() && p.Passed() && plan.Unmet(to.State) == "" {
+	if p.target == p.In.To && to.Fresh() && p.Passed() && plan.Unmet(to.State) == "" && !p.Case.FirstSeen.Unpromoted {
 		return
 	}
 	why := fmt.Sprintf("%s takes over from %s", p.target, p.In.From)
@@ -185,7 +190,7 @@ func relievedSemiSync(to *topology.Instance, others int) *failover.SemiSyncPlan 
 // willFollow says that the recovery makes an instance a replica of its target.
 func (p *Planner) willFollow(i, to *topology.Instance) bool {
 	attaches := i.Fresh() && i.Addr != p.target && !p.LeftAlone(i) &&
-		(i.State.IsReplica() || i.Addr == p.In.From && (!p.takeOver || facts.IsFullyReadOnly(i.State)))
+		(i.State.IsReplica() || p.wasDetached(i) || i.Addr == p.In.From && (!p.takeOver || facts.IsFullyReadOnly(i.State)))
 	if attaches && to.Fresh() && p.UsesGTID {
 		return p.mayFollow(to.State, i.State) && facts.WhyCannotFollow(p.Facts, to, i) == "" && !p.isDuplicate(i)
 	}
@@ -307,8 +312,8 @@ func (p *Planner) needsMove(i *topology.Instance) bool {
 	if i.Addr == p.In.From {
 		return !p.Snapshot.ReplicatesFrom(i.Addr, p.target)
 	}
-	if p.movedTo(i) != "" {
-		return true // to an earlier target, which was replaced
+	if p.movedTo(i) != "" || p.wasDetached(i) {
+		return true // for an earlier target, which was replaced
 	}
 	if !i.State.IsReplica() || p.Snapshot.ReplicatesFrom(i.Addr, p.target) && p.Snapshot.SourceOf(i.Addr) != p.In.From {
 		return false
@@ -317,6 +322,11 @@ func (p *Planner) needsMove(i *topology.Instance) bool {
 	known := p.Snapshot.Instance(source)
 	// The replicas of a living replica move with it.
 	return source == p.In.From || known != nil && (!known.Fresh() || !known.State.IsReplica())
+}
+
+// wasDetached says that an instance has lost its source since the recovery began.
+func (p *Planner) wasDetached(i *topology.Instance) bool {
+	return slices.Contains(p.In.Replicas, i.Addr) && !i.State.IsReplica() && facts.IsFullyReadOnly(i.State)
 }
 
 // movedTo is the other replica under which a recovery has moved this one; empty if it has not.

@@ -8,6 +8,7 @@ import (
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // movedUnder says that the recovery made the old primary a replica of the target. If each
@@ -55,11 +56,11 @@ func hasDiverged(p *Planner, i, from *topology.Instance) bool {
 func ReceiveAgain(p *Planner) []failover.Step {
 	var steps []failover.Step
 	from := p.Snapshot.Instance(p.In.From)
-	for _, i := range p.Members() {
+	for _, i := range xslices.Filter(p.Members(), (*topology.Instance).Fresh) {
 		src := p.Snapshot.ChannelTo(i, p.In.From)
 		stopped := src != nil && src.IO == topology.ThreadNo && src.SQLError == ""
-		moved := p.UsesGTID && i.Addr != p.In.To && p.movedTo(i) != ""
-		if i.Addr == p.In.From || !i.Fresh() || !stopped && !moved {
+		moved := p.UsesGTID && i.Addr != p.In.To && (p.movedTo(i) != "" || p.wasDetached(i))
+		if i.Addr == p.In.From || !stopped && !moved {
 			continue
 		}
 		if hasDiverged(p, i, from) || p.In.Regroups() && src != nil && src.IOError != "" {

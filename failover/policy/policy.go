@@ -21,18 +21,16 @@ type Policy struct {
 	Lag        Lag          `yaml:"lag" json:"lag"`
 	Durability Durability   `yaml:"durability" json:"durability"`
 	// WaitCount is the number of replicas that must acknowledge a commit, if Durability is semi_sync.
-	WaitCount int            `yaml:"wait_count" json:"wait_count,omitempty"`
-	SemiSync  SemiSyncPolicy `yaml:"semi_sync" json:"semi_sync"`
-	GTID      GTIDControl    `yaml:"gtid" json:"gtid"`
-	Errant    Errant         `yaml:"errant" json:"errant"`
-	Rejoin    Rejoin         `yaml:"rejoin" json:"rejoin"`
-	// OnLeaseLoss must be the same on all nodes, because the leader relies on it.
-	OnLeaseLoss OnLeaseLoss `yaml:"on_lease_loss" json:"on_lease_loss,omitempty"`
-	Clone       ClonePolicy `yaml:"clone" json:"clone"`
-	Repair      Repair      `yaml:"repair" json:"repair"`
-	Switchover  Switchover  `yaml:"switchover" json:"switchover"`
-	Readers     Readers     `yaml:"readers" json:"readers"`
-	Hooks       Hooks       `yaml:"hooks" json:"hooks"`
+	WaitCount  int            `yaml:"wait_count" json:"wait_count,omitempty"`
+	SemiSync   SemiSyncPolicy `yaml:"semi_sync" json:"semi_sync"`
+	GTID       GTIDControl    `yaml:"gtid" json:"gtid"`
+	Errant     Errant         `yaml:"errant" json:"errant"`
+	Rejoin     Rejoin         `yaml:"rejoin" json:"rejoin"`
+	Clone      ClonePolicy    `yaml:"clone" json:"clone"`
+	Repair     Repair         `yaml:"repair" json:"repair"`
+	Switchover Switchover     `yaml:"switchover" json:"switchover"`
+	Readers    Readers        `yaml:"readers" json:"readers"`
+	Hooks      Hooks          `yaml:"hooks" json:"hooks"`
 }
 
 // Duration has the text format of [topology.Duration], such as "250ms".
@@ -110,13 +108,13 @@ type Server struct {
 	Promotion  Promotion
 	DataCenter string
 	Region     string
-	Weight     int
+	Weight     int // 0: each proxy keeps the weight that it has
 	Ignore     bool
 }
 
 // Server returns the properties of an instance.
 func (p *Policy) Server(a topology.Addr) Server {
-	s := Server{Promotion: Neutral, Weight: 1}
+	s := Server{Promotion: Neutral}
 	for _, r := range p.Servers {
 		if !r.Matches(a) {
 			continue
@@ -215,18 +213,6 @@ const (
 	RejoinClone  Rejoin = "clone"  // make it a replica; if it has diverged, replace its data
 )
 
-// OnLeaseLoss says what a sidecar does with its proxy after its lease has expired: "fence" or
-// "hold".
-type OnLeaseLoss string
-
-// What to do with the writer in the proxy after the lease has expired.
-const (
-	LeaseLossFence OnLeaseLoss = "fence"
-	// LeaseLossHold continues to send writes to the writer without a leader. But a failover must wait
-	// until the sidecar reports again.
-	LeaseLossHold OnLeaseLoss = "hold"
-)
-
 // Switchover contains the time limits of a switchover.
 type Switchover struct {
 	Timeout Duration `yaml:"timeout" json:"timeout"` // maximum pause of writes; then the switchover is rolled back
@@ -263,7 +249,7 @@ func Default() Policy {
 		Lag:        Lag{Max: d(10 * time.Second), IfAllLagging: WhenAllWait, Wait: d(time.Minute)},
 		Durability: Async, WaitCount: 1,
 		SemiSync: SemiSyncPolicy{Manage: true, Timeout: Infinite, Blocked: BlockedWait, DegradeAfter: d(10 * time.Second)},
-		GTID:     GTIDStrict, Errant: ErrantRefuse, Rejoin: RejoinAuto, OnLeaseLoss: LeaseLossFence,
+		GTID:     GTIDStrict, Errant: ErrantRefuse, Rejoin: RejoinAuto,
 		Clone: ClonePolicy{Timeout: d(2 * time.Hour)}, Repair: Repair{
 			WritableReplica: true, WrongSource: true, Orphans: true, BrokenReplication: true, Heartbeat: true,
 			SaveErrant: true,

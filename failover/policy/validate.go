@@ -47,7 +47,6 @@ func (p *Policy) Validate() error {
 	positive("semi_sync.degrade_after", p.SemiSync.DegradeAfter)
 	oneOf(bad, "gtid", p.GTID, GTIDStrict, GTIDLastExecuted, GTIDDeclarative)
 	oneOf(bad, "errant", p.Errant, ErrantRefuse, ErrantTolerate, ErrantInject)
-	oneOf(bad, "on_lease_loss", p.OnLeaseLoss, LeaseLossFence, LeaseLossHold)
 	oneOf(bad, "rejoin", p.Rejoin, RejoinAuto, RejoinManual, RejoinClone)
 	p.Heartbeat.validate(bad)
 	p.Clone.validate(bad)

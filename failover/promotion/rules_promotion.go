@@ -247,6 +247,15 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
+			Name: "unlisted", Title: "A silent sidecar may not know SUBJECT",
+			Meaning: "A sidecar is not reporting, and its last route may not list this instance. Its proxy would not notice " +
+				"the promotion and could keep sending writes to the old primary.",
+			Remedy: "start that sidecar. If you cannot, stop its ProxySQL and run `remora node confirm-fenced NODE`",
+		},
+		Check: "promotion rule", find: unlisted,
+	},
+	{
+		Rule: Rule{
 			Name: "indirect", Title: "SUBJECT is not a direct replica of the primary",
 			Meaning: "The instance replicates from another replica. A switchover requires a direct replica of the primary.",
 			Remedy:  "repoint the instance to the primary first",

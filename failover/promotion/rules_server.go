@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
@@ -183,4 +184,13 @@ func (s *selection) acknowledging(x *Candidate) (list []topology.Addr, behind []
 		list = append(list, o.Addr())
 	}
 	return list, behind
+}
+
+// unlisted does not apply to semi-sync, where the durability fence usually makes a silent proxy
+// harmless. Otherwise the plan waits.
+func unlisted(s *selection, x *Candidate) string {
+	if s.Request.Kind != failover.KindFailover || s.Policy.Durability == policy.SemiSync || !x.Inst.Fresh() {
+		return ""
+	}
+	return facts.DescribeUnlisted(s.Facts, x.Addr())
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // refuseLastCopy refuses to delete the data of an instance that may have the only copy of rows
@@ -262,7 +263,8 @@ func mayRejoinManaged(f *facts.Facts, i *topology.Instance, r failover.RejoinReq
 		return no("left_behind", facts.CloseProxiesAdvice(nodes), "%s. As a replica, %s would commit these writes without "+
 			"a semi-sync acknowledgement", facts.ServedWords(nodes), i.Addr)
 	}
-	if list := f.ReplicasOf(i.Addr); (r.Discard || r.Clone) && len(list) > 0 {
+	isAlive := func(x *topology.Instance) bool { return x.Reach != topology.Down } // a dead one cannot be repointed
+	if list := xslices.Filter(f.ReplicasOf(i.Addr), isAlive); (r.Discard || r.Clone) && len(list) > 0 {
 		return no("replicas", "repoint those replicas to the primary first", "%s replicate from %s",
 			topology.JoinAddrs(facts.Addrs(list)), i.Addr)
 	}

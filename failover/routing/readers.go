@@ -64,7 +64,7 @@ func RouteTo(c *failover.Case, writer topology.Addr) topology.Route {
 	known := xslices.Map(f.Snapshot.Instances, func(i topology.Instance) topology.Addr { return i.Addr })
 	return topology.Route{
 		Cluster: f.Snapshot.Cluster, Writer: writer, Mode: topology.Open, Readers: eligibleReaders(f, writer),
-		Instances: topology.SortAddrs(known), At: f.Snapshot.TakenAt,
+		Replication: ReplicationOf(c, writer), Instances: topology.SortAddrs(known), At: f.Snapshot.TakenAt,
 	}
 }
 

@@ -161,3 +161,14 @@ func otherServer(known Identity, found *State) string {
 	}
 	return fmt.Sprintf("that server has %s %s, but Remora expected %s", name, id, was)
 }
+
+// InstanceLike returns the instance from which a reading is, whatever its address; empty if it is
+// from another server.
+func (s *Snapshot) InstanceLike(st *State) Addr {
+	for _, i := range s.Instances {
+		if i.State != nil && i.State.SameServer(st) && i.State.Machine == st.Machine {
+			return i.Addr
+		}
+	}
+	return ""
+}

@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"fmt"
 	"slices"
 	"time"
 )
@@ -16,8 +17,16 @@ type Route struct {
 	Readers []Reader `json:"readers,omitempty"` // sorted by address
 	// Instances lists every instance of the cluster, so that a proxy can have a row for each and
 	// change only its status.
-	Instances []Addr    `json:"instances,omitempty"`
-	At        time.Time `json:"at,omitzero"`
+	Instances []Addr `json:"instances,omitempty"`
+	// Replication lists the writer and the replicas that could replace it, sorted by address. Without
+	// a leader, a sidecar reads these servers to confirm the route, see [Route.Contradiction].
+	Replication []Link `json:"replication,omitempty"`
+	// LeaseTTL is the last lease.ttl that a leader has granted to the sidecar that stores this route.
+	// A confirmation never lasts longer. It is 0 in the ledger.
+	LeaseTTL Duration `json:"lease_ttl,omitempty"`
+	// Rows are the names and settings that operators gave the instances in their proxies.
+	Rows []Row     `json:"rows,omitempty"`
+	At   time.Time `json:"at,omitzero"`
 	// Since is the time when the writer got its role. A rollback or a change of the readers does not
 	// change it. Use [Route.Began], because routes of older versions do not have it.
 	Since time.Time `json:"since,omitzero"`
@@ -46,8 +55,9 @@ const (
 
 // Reader is an instance that gets reads.
 type Reader struct {
-	Addr   Addr `json:"addr"`
-	Weight int  `json:"weight"` // relative share of the reads, at least 1
+	Addr Addr `json:"addr"`
+	// Weight is the relative share of the reads. 0: each proxy keeps the weight that it has.
+	Weight int `json:"weight,omitempty"`
 	// Leaving says that the instance is in downtime. It gets no new reads, but running ones can end.
 	Leaving bool `json:"leaving,omitempty"`
 }
@@ -66,4 +76,65 @@ func (r Route) Serves(a Addr) bool {
 func (r Route) SameAssignment(o Route) bool {
 	return r.Cluster == o.Cluster && r.Writer == o.Writer && r.Mode == o.Mode &&
 		slices.Equal(r.Readers, o.Readers) && slices.Equal(r.Instances, o.Instances)
+}
+
+// Row is a server's row in one hostgroup of a proxy. The settings are those of ProxySQL's table
+// mysql_servers.
+type Row struct {
+	Name Addr `json:"name"` // the address in the proxy
+	// Server is the instance with this name. Only the leader sets it.
+	Server            Addr `json:"server,omitempty"`
+	Writer            bool `json:"writer,omitempty"` // in the writer hostgroup
+	Weight            int  `json:"weight,omitempty"`
+	MaxConnections    int  `json:"max_connections,omitempty"`
+	MaxReplicationLag int  `json:"max_replication_lag,omitempty"`
+	MaxLatencyMS      int  `json:"max_latency_ms,omitempty"`
+	Compression       int  `json:"compression,omitempty"`
+	UseSSL            int  `json:"use_ssl,omitempty"`
+	GTIDPort          int  `json:"gtid_port,omitempty"`
+}
+
+// Override is an operator's change of one proxy while its sidecar had no leader. It replaces the
+// route of that proxy until the ledger has recorded it.
+type Override struct {
+	Node string `json:"node"`
+	// Mode is Open for `remora proxy open`, Fenced for `close` and Observed for `release`.
+	Mode    Mode      `json:"mode"`
+	Primary Addr      `json:"primary,omitempty"` // gets the writes; empty with Fenced
+	By      string    `json:"by"`
+	At      time.Time `json:"at"`
+}
+
+// DisablesFencing says that neither the sidecar nor the watchdog will fence the proxy. o
+// may be nil.
+func (o *Override) DisablesFencing() bool { return o != nil && o.Mode != Fenced }
+
+// String says what the operator did: "root blocked writes in the proxy on n1".
+func (o *Override) String() string {
+	switch o.Mode {
+	case Open:
+		return fmt.Sprintf("%s opened the proxy on %s for writes to %s", o.By, o.Node, o.Primary)
+	case Observed:
+		return fmt.Sprintf("%s released the proxy on %s", o.By, o.Node)
+	}
+	return fmt.Sprintf("%s blocked writes in the proxy on %s", o.By, o.Node)
+}
+
+// OpenTo returns the route with another writer, which is open. The old and the new writer get no
+// reads, unless no other reader remains.
+func (r Route) OpenTo(writer Addr) Route {
+	if writer != r.Writer {
+		r.Readers = slices.DeleteFunc(slices.Clone(r.Readers), func(x Reader) bool {
+			return x.Addr == writer || x.Addr == r.Writer
+		})
+	}
+	if r.Writer, r.Mode = writer, Open; len(r.Readers) == 0 {
+		r.Readers = []Reader{{Addr: writer}}
+	}
+	return r
+}
+
+// SameServers says that two routes have the same readers, replication topology and rows.
+func (r Route) SameServers(o Route) bool {
+	return slices.Equal(r.Readers, o.Readers) && slices.Equal(r.Replication, o.Replication) && slices.Equal(r.Rows, o.Rows)
 }

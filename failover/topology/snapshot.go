@@ -120,9 +120,20 @@ type Proxy struct {
 	// It is empty if this did not happen, or if the admin interface answers again.
 	CutoffMethod string `json:"cutoff_method,omitempty"`
 	// LeaseExpired says that the sidecar has not reported for the time of its lease and the fence
-	// time. So it must have fenced its proxy. If the proxy hung at the last report, LeaseExpired
-	// stays false until an operator confirms that the proxy is fenced.
+	// time. So it has fenced its proxy, unless the servers confirm its route. If the proxy hung at the
+	// last report, LeaseExpired stays false until an operator confirms that the proxy is fenced.
 	LeaseExpired bool `json:"lease_expired,omitempty"`
+	// CanConfirm says that the node can keep a route without the leader while the servers confirm it.
+	// It is false after an operator has confirmed that the proxy is fenced.
+	CanConfirm bool `json:"can_confirm,omitempty"`
+	// StoredEpoch is the epoch of the route on the sidecar's disk. It never confirms an older one.
+	StoredEpoch uint64 `json:"stored_epoch,omitempty"`
+	// NewestEpoch is the highest epoch that the proxy or its sidecar has, even if it is not applied.
+	NewestEpoch uint64 `json:"newest_epoch,omitempty"`
+	// Override is an operator's change that replaces the route in this proxy; nil: none.
+	Override *Override `json:"override,omitempty"`
+	// Rows are the rows that have other settings than the defaults, or whose name is no instance.
+	Rows []Row `json:"rows,omitempty"`
 	// Silent says that several heartbeats of the sidecar are missing. The proxy may still route
 	// writes, because the lease of the sidecar may still be valid.
 	Silent bool   `json:"silent,omitempty"`
@@ -155,9 +166,18 @@ type ServerFailure struct {
 	Errno int `json:"errno,omitempty"`
 }
 
-// Satisfies says whether the proxy certainly does what the route with this epoch requires, or
-// routes nothing. This is so if it has applied the epoch, if its lease has expired, or if it is off
-// and its sidecar knows the epoch, so that it will not apply an older one.
+// MayKeepOlderRoute says that the proxy may keep a route from before an epoch for as long as the
+// servers confirm that route.
+func (p Proxy) MayKeepOlderRoute(epoch uint64) bool {
+	return p.CanConfirm && max(p.Epoch, p.LastReadEpoch) < epoch && !(p.RoutesNothing() && p.StoredEpoch >= epoch)
+}
+
+// IsOpenedTo says that an operator has made the proxy send writes to an instance.
+func (p Proxy) IsOpenedTo(a Addr) bool { return p.Override != nil && p.Mode == Open && p.Writer == a }
+
+// Satisfies says whether no lease from a leader lets the proxy use a route from before an epoch.
+// This is so if it has applied the epoch, if its lease has expired, or if it is off and its sidecar
+// knows the epoch. See also [Proxy.MayKeepOlderRoute].
 func (p Proxy) Satisfies(epoch uint64) bool {
 	return p.LeaseExpired || max(p.Epoch, p.LastReadEpoch) >= epoch || p.RoutesNothing() && p.LedgerEpoch >= epoch
 }

@@ -45,6 +45,7 @@ type app struct {
 	// secretsError is the error of reading the secrets file; nil if the file was read or does not
 	// exist.
 	secretsError error
+	hasWarned    bool // of an invalid configuration
 }
 
 // flags are the options of every command.
@@ -167,11 +168,13 @@ any sidecar, which forwards the request to the leader.`,
 		{"Check the state:", []*cobra.Command{a.statusCommand(), a.topologyCommand(), a.doctorCommand(), a.explainCommand()}},
 		{"Change the primary:", []*cobra.Command{a.switchoverCommand(), a.failoverCommand(), a.ackCommand()}},
 		{"Maintenance:", []*cobra.Command{a.pauseCommand(), a.resumeCommand(), a.downtimeCommand(),
-			a.rejoinCommand(), a.forgetCommand(), a.manageCommand()}},
+			a.rejoinCommand(), a.forgetCommand()}},
+		{"Start or stop using Remora:", []*cobra.Command{a.manageCommand(), a.releaseCommand()}},
+		{"In an emergency:", []*cobra.Command{a.proxyCommand()}},
 		{"Investigate an incident:", []*cobra.Command{a.recoveriesCommand(), a.eventsCommand(), a.rescuedCommand(),
 			a.snapshotCommand(), a.analyzeCommand()}},
 		{"Run and manage sidecars:", []*cobra.Command{a.runCommand(), a.configCommand(), a.secretCommand(),
-			a.tokenCommand(), a.nodeCommand(), a.leaderCommand(), a.watchdogCommand()}},
+			a.tokenCommand(), a.nodeCommand(), a.leaderCommand(), a.fleetCommand(), a.watchdogCommand()}},
 		{"Check integrations:", []*cobra.Command{a.hooksCommand(), a.kvCommand(), a.renderCommand()}},
 	} {
 		root.AddGroup(&cobra.Group{ID: g.title, Title: g.title})

@@ -44,7 +44,7 @@ func TestExitCodes(t *testing.T) {
 		"one topology of two":        {node: func(n *fakeNode) { n.status = troubledStatus() }, args: "topology", code: exitError, text: "specify one of main, other"},
 		"topology":                   {args: "topology main", code: exitOK, text: "primary a:3306"},
 		"unknown cluster":            {args: "topology other", code: exitError, text: "topology of other"},
-		"no leader for topology":     {node: func(n *fakeNode) { n.leads = false }, args: "topology main", code: exitOK, text: "No leader is responding. This is the topology as seen by r1."},
+		"no leader for topology":     {node: func(n *fakeNode) { n.leads = false }, args: "topology main", code: exitOK, text: "This is the topology as seen by r1 alone, without a leader."},
 		"no argument":                {args: "switchover", code: exitError, text: "usage: remora switchover CLUSTER"},
 		"bad flag":                   {args: "status --bogus", code: exitError, text: "run `remora status --help`"},
 		"unknown command":            {args: "statsu", code: exitError, text: "status"},

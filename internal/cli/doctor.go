@@ -37,6 +37,7 @@ The exit code is 2 if there are errors or warnings. Exit code 6 means that some 
 	}
 	c.Flags().BoolVar(&fix, "fix", false, "fix settings after asking for confirmation")
 	c.Flags().BoolVar(&yes, "yes", false, "with --fix: do not ask for confirmation")
+	a.orWithoutLeader(c, a.directDoctor)
 	return c
 }
 

@@ -31,7 +31,7 @@ const exitHelp = `All commands use these exit codes:
      The output shows the reason and what to do.
   4  The switchover or failover was rolled back. The primary has not changed.
   5  The result is unknown, because the request may still be running. Check with
-     remora recoveries, or with remora status after a rejoin.
+     remora recoveries, or with remora status after other commands.
   6  Some doctor checks could not run. The other checks found no problems.`
 
 func exitCodesTopic() *cobra.Command {

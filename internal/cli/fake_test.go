@@ -180,10 +180,6 @@ func (n *fakeNode) TransferLeadership(_ context.Context, r api.LeaderRequest) (a
 	return api.LeaderReply{From: "r1", To: r.To}, n.refused
 }
 
-func (n *fakeNode) Confirm(context.Context, peer.ConfirmRequest) (peer.ConfirmReply, error) {
-	return peer.ConfirmReply{}, nil
-}
-
 func (n *fakeNode) ForgetNode(_ context.Context, name string) error {
 	n.nodes = append(n.nodes, "forget "+name)
 	return n.refused
@@ -360,4 +356,19 @@ func (o outcome) want(t *testing.T, code int, texts ...string) {
 	if t.Failed() {
 		t.Logf("stdout:\n%s\nstderr:\n%s", o.out, o.err)
 	}
+}
+
+func (n *fakeNode) PlanRelease(context.Context, string) ([]string, error) { return nil, nil }
+
+func (n *fakeNode) Release(_ context.Context, cluster string, r api.ManageRequest) (api.ManageReply, error) {
+	n.pauses = append(n.pauses, fmt.Sprintf("release %s: %s, %v", cluster, r.By, r.DryRun))
+	return api.ManageReply{ManagePlan: failover.ManagePlan{
+		Changes:  []failover.ManageChange{{Node: "r1", Description: "remove query rule 1"}},
+		Warnings: []string{"The heartbeat table remains on the servers."},
+	}}, n.refused
+}
+
+func (n *fakeNode) Upgrade(_ context.Context, r api.UpgradeRequest) (api.UpgradeReply, error) {
+	n.pauses = append(n.pauses, fmt.Sprintf("upgrade: %v", r.DryRun))
+	return api.UpgradeReply{From: 1, To: 2}, n.refused
 }

@@ -129,7 +129,8 @@ func leaderless(answers []nodeAnswer) (s api.Status, ok bool) {
 	cause, action, lost := whyLeaderless(s.Nodes, s.Members)
 	for i := range s.Clusters {
 		c := &s.Clusters[i]
-		c.Writes = failover.Writes{Possible: writesWithout(c.Name, s.Nodes, lost), Cause: cause, Remedy: action}
+		c.Writes = failover.Writes{Possible: writesWithout(c.Name, s.Nodes, lost), Remedy: action,
+			Cause: joined(" ", cause, describeProxies(c.Name, s.Nodes))}
 		c.Message = fmt.Sprintf("%s: %s", c.Name, c.Writes)
 		c.Availability = failover.AvailabilityOf(c.Name, c.Writes, "", nil)
 	}
@@ -189,7 +190,8 @@ func whyLeaderless(nodes []api.NodeStatus, members []string) (cause, action stri
 		if need-len(runs) > len(stopped)+len(silent) {
 			return cause, "Follow \"Add or remove a sidecar\" in docs/operations.md.", true
 		}
-		return cause, "Start the sidecar on " + choice(need-len(runs), slices.Concat(stopped, silent)) + ".", true
+		return cause, "Start the sidecar on " + choice(need-len(runs), slices.Concat(stopped, silent)) +
+			". If you cannot, see docs/emergency.md.", true
 	default:
 		return fmt.Sprintf("%s found no leader, and %s did not respond.", strings.Join(runs, " and "),
 				strings.Join(slices.Concat(silent, stopped), " and ")),
@@ -236,6 +238,27 @@ func writesWithout(cluster string, nodes []api.NodeStatus, lost bool) failover.P
 	}
 }
 
+// describeProxies says which proxies still send writes to the primary.
+func describeProxies(cluster string, nodes []api.NodeStatus) string {
+	var open, closed, unknown []string
+	for _, n := range nodes {
+		switch mode, known := n.WriterModes[cluster]; {
+		case n.Witness:
+		case !known:
+			unknown = append(unknown, n.Name)
+		case mode == topology.Open:
+			open = append(open, n.Name)
+		default:
+			closed = append(closed, n.Name)
+		}
+	}
+	return joined(" ", "No failover is possible.",
+		phrase.When(len(open) > 0, "ProxySQL on %s still sends writes to the primary.", phrase.List(open)),
+		phrase.When(len(closed) > 0, "ProxySQL on %s is blocking writes.", phrase.List(closed)),
+		phrase.When(len(unknown) > 0, "To check ProxySQL on %s, run `remora status --without-leader` there.",
+			phrase.List(unknown)))
+}
+
 // viewLeaderless shows what each sidecar knows of itself.
 func viewLeaderless(p *page, s *api.Status) {
 	worst := failover.Writes{Possible: failover.WritesPossible}
@@ -247,8 +270,8 @@ func viewLeaderless(p *page, s *api.Status) {
 		}
 	}
 	head := headline(worst.Possible)
-	if worst.Possible == failover.WritesPossible {
-		head = cell{"NO FAILOVER IS POSSIBLE", bad}
+	if worst.Possible == failover.WritesPossible || worst.Possible == failover.WritesUnknown {
+		head = cell{"NO LEADER", bad}
 	}
 	p.row(0, cell{head.text + ":", bad}, joined(" ", cmp.Or(worst.Cause, "No leader answers."), worst.Remedy))
 	t := &table{head: []string{"NODE", "SIDECAR", "VERSION", "PROXYSQL"}}

@@ -3,6 +3,8 @@ package cli
 import (
 	"context"
 	"errors"
+	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -21,7 +23,8 @@ With --dry-run, it shows what Remora would change in each proxy and on each inst
   remora manage main`, Args: takes("CLUSTER"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			r.By = a.user()
-			reply, err := f.ask("taking over "+args[0]).Manage(ctx, args[0], r)
+			f.timeout = max(f.timeout, releaseTimeout)
+			reply, err := f.ask("manage "+args[0]).Manage(ctx, args[0], r)
 			if err != nil {
 				return err
 			}
@@ -43,22 +46,121 @@ func viewManage(p *page, cluster string, dryRun bool, reply *api.ManageReply) {
 	default:
 		p.say(0, good, "Remora is ready to manage %s. Nothing was changed.", cluster)
 	}
+	viewChanges(p, reply, dryRun)
+	if dryRun && len(reply.Refusals) == 0 {
+		p.say(0, plain, "To continue, run: remora manage %s", cluster)
+	}
+}
+
+func (a *app) releaseCommand() *cobra.Command {
+	var r api.ManageRequest
+	var yes bool
+	c := &cobra.Command{
+		Use: "release CLUSTER", Short: "Stop managing a cluster, and remove Remora's changes from every ProxySQL",
+		Long: `Returns a cluster to observe mode. Remora removes its rows, its query rule and its fence from
+every ProxySQL, in memory and on disk. It restores the settings that remora manage removed, and
+leaves the current primary in the writer hostgroup. Clients are not affected.
+
+Afterwards Remora no longer fails over this cluster. To undo this, run remora manage.`,
+		Example: `  remora release main --dry-run
+  remora release main`, Args: takes("CLUSTER"),
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
+			cluster, what := args[0], "release of "+args[0]
+			f.timeout = max(f.timeout, releaseTimeout)
+			plan, err := f.ask(what).Release(ctx, cluster, api.ManageRequest{DryRun: true})
+			if err != nil {
+				return err
+			}
+			if r.DryRun || len(plan.Refusals) > 0 {
+				return errors.Join(a.give(plan, func(p *page) { viewRelease(p, cluster, &plan) }),
+					exitIf(len(plan.Refusals) > 0, exitRefused))
+			}
+			a.showOnStderr(func(p *page) { viewChanges(p, &plan, true) })
+			if !yes {
+				question := "To stop managing this cluster, type its name (" + cluster + "): "
+				if err := a.confirm(what, question, cluster); err != nil {
+					return err
+				}
+			}
+			r.By = a.user()
+			reply, err := f.askOnce(what, "check `remora status`").Release(ctx, cluster, r)
+			if err != nil {
+				return err
+			}
+			return a.give(reply, func(p *page) {
+				p.say(0, good, "Released cluster %s. Remora now only observes it.", cluster)
+			})
+		}),
+	}
+	c.Flags().BoolVar(&r.DryRun, "dry-run", false, "show what would change, without changing anything")
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	return c
+}
+
+// releaseTimeout is how long the leader may need to manage or release a cluster.
+const releaseTimeout = 35 * time.Second
+
+func viewRelease(p *page, cluster string, plan *api.ManageReply) {
+	if len(plan.Refusals) > 0 {
+		p.say(0, bad, "Remora cannot release %s. Nothing was changed.", cluster)
+		viewRefusals(p, 2, plan.Refusals)
+		return
+	}
+	p.say(0, good, "Remora is ready to release %s. Nothing was changed.", cluster)
+	viewChanges(p, plan, true)
+	p.say(0, plain, "To continue, run: remora release %s", cluster)
+}
+
+// viewChanges shows each change once, with all places where it happens.
+func viewChanges(p *page, plan *api.ManageReply, withWarnings bool) {
+	var changes []string
+	places := map[string][]string{}
+	for _, x := range plan.Changes {
+		if places[x.Description] == nil {
+			changes = append(changes, x.Description)
+		}
+		places[x.Description] = append(places[x.Description], x.Node)
+	}
 	t := &table{head: []string{"WHERE", "CHANGE"}}
-	for _, x := range reply.Changes {
-		t.add(x.Node, x.Description)
+	for _, change := range changes {
+		t.add(strings.Join(places[change], ", "), change)
 	}
 	if len(t.rows) > 0 {
 		p.gap()
 		p.table(2, t)
 	}
-	if !dryRun {
-		return
+	if withWarnings {
+		p.gap()
+		for _, w := range plan.Warnings {
+			p.say(2, warn, "%s", w)
+		}
 	}
-	p.gap()
-	for _, w := range reply.Warnings {
-		p.say(2, warn, "%s", w)
+}
+
+func (a *app) fleetCommand() *cobra.Command {
+	var r api.UpgradeRequest
+	upgrade := &cobra.Command{
+		Use: "upgrade", Short: "Raise the format version after all nodes run a new release",
+		Long: `Raises the format version of the fleet to the newest that all sidecars support. Until you run
+this command, you can return to the previous release on any node. Afterwards you cannot.`, Args: takes(),
+		RunE: a.online(func(ctx context.Context, f *fleet, _ []string) error {
+			r.By = a.user()
+			reply, err := f.askOnce("upgrade the fleet", "run the command again").Upgrade(ctx, r)
+			if err != nil {
+				return err
+			}
+			return a.give(reply, func(p *page) {
+				switch {
+				case reply.To <= reply.From:
+					p.say(0, plain, "The fleet has format version %d, the newest that its sidecars support.", reply.From)
+				case r.DryRun:
+					p.say(0, plain, "The format version would rise from %d to %d. Nothing was changed.", reply.From, reply.To)
+				default:
+					p.say(0, good, "Raised the format version from %d to %d.", reply.From, reply.To)
+				}
+			})
+		}),
 	}
-	if len(reply.Refusals) == 0 {
-		p.say(0, plain, "To continue, run: remora manage %s", cluster)
-	}
+	upgrade.Flags().BoolVar(&r.DryRun, "dry-run", false, "show the versions, without changing anything")
+	return group("fleet", "Change the fleet as a whole", nil, upgrade)
 }

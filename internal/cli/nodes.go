@@ -154,21 +154,27 @@ type clientConfig struct {
 	API    config.API    `yaml:"api"`
 
 	AcceptOld config.AcceptOld `yaml:"accept_old"`
-	// Only the watchdog needs ProxySQL, Lease and Clusters.
-	ProxySQL config.ProxySQL `yaml:"proxysql"`
-	Lease    struct {
-		File string `yaml:"file"`
-	} `yaml:"lease"`
-	Clusters map[string]struct {
-		Hostgroups struct {
-			Writer int `yaml:"writer"`
-		} `yaml:"hostgroups"`
-	} `yaml:"clusters"`
+}
+
+// readConfigText reads a configuration and the secrets beside it. If the file is invalid, it
+// returns the one with which the sidecar runs.
+func (a *app) readConfigText(file string) ([]byte, error) {
+	a.secretsError = loadSecrets(file)
+	raw, invalid, err := config.ReadForClients(file)
+	switch {
+	case invalid == nil || a.hasWarned:
+	case errors.Is(invalid, config.ErrForeignCopy):
+		a.warn("%s is invalid; to use the last valid configuration, run this command as the sidecar's user "+
+			"(sudo -u remora)", file)
+	default:
+		a.warn("%s is invalid, so the last valid configuration is used; run `remora config check`", file)
+	}
+	a.hasWarned = invalid != nil
+	return raw, err
 }
 
 func (a *app) readClientConfig(file string) (cfg clientConfig, err error) {
-	a.secretsError = loadSecrets(file)
-	raw, err := os.ReadFile(file)
+	raw, err := a.readConfigText(file)
 	if err != nil {
 		return cfg, fmt.Errorf("read the nodes from the configuration: %w\nuse --node HOST:PORT or REMORA_NODES instead", err)
 	}
@@ -241,14 +247,15 @@ func (e *unansweredError) next() string {
 			return "the sidecars may be electing a leader: try again, or run `remora status`"
 		}
 	}
-	return "start a sidecar at that address, or choose another with --node HOST:PORT or REMORA_NODES"
+	return "start a sidecar at that address, or choose another with --node HOST:PORT or REMORA_NODES\n" +
+		"if the sidecars are down, see `remora status --without-leader` and docs/emergency.md"
 }
 
 func (e *unansweredError) Error() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: no sidecar responded:", e.what)
 	for _, t := range e.attempts {
-		fmt.Fprintf(&b, "\n- %s: %s", t.node, t.why())
+		fmt.Fprintf(&b, "\n- %s: %s", t.node, strings.TrimPrefix(t.why(), t.node+": "))
 	}
 	b.WriteString("\n" + e.next())
 	return b.String()

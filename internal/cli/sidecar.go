@@ -22,13 +22,19 @@ import (
 func (a *app) runCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "run --config FILE", Short: "Run the sidecar",
-		Long:                  `Runs the sidecar in the foreground until SIGINT or SIGTERM. It logs to stderr.`,
+		Long: `Runs the sidecar in the foreground until SIGINT or SIGTERM. It logs to stderr.
+
+If the configuration file is invalid, the sidecar starts with the last one that worked, and
+reports this. It keeps that copy in $STATE_DIRECTORY, /var/lib/remora or ~/.local/state/remora.`,
 		DisableFlagsInUseLine: true, Args: takes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := host.Supported(); err != nil {
 				return err
 			}
 			cfg, err := a.sidecarConfig(nil)
+			if err != nil {
+				cfg, err = config.LoadLastValid(cmp.Or(a.configFile(), a.defaultConfig), err)
+			}
 			if err != nil {
 				return err
 			}

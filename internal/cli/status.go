@@ -36,6 +36,7 @@ With --watch, the exit code is always 0.`, Args: takes("[CLUSTER]"),
 		}),
 	}
 	c.Flags().BoolVar(&watching, "watch", false, "update every second until Ctrl-C")
+	a.orWithoutLeader(c, a.directStatus)
 	c.Flags().BoolVar(&d.watchers, "observers", false, "show which sidecars monitor each instance")
 	c.Flags().BoolVarP(&d.evidence, "verbose", "v", false, "show the evidence for each finding")
 	return c
@@ -104,6 +105,7 @@ func (a *app) topologyCommand() *cobra.Command {
 		}),
 	}
 	c.Flags().BoolVar(&watching, "watch", false, "update every second until Ctrl-C")
+	a.orWithoutLeader(c, a.directTopology)
 	return c
 }
 

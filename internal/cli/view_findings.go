@@ -76,13 +76,13 @@ func viewRefusals(p *page, in int, list []failover.Refusal) {
 func viewTopology(p *page, t *api.TopologyReply) {
 	r := t.Snapshot.Route
 	writes := "· writes " + modeCell(r.Mode).text
-	if t.Node != "" { // without a leader, proxies close
+	if t.Node != "" {
 		writes = "· last known route: " + modeCell(r.Mode).text
 	}
 	p.row(0, cell{"Cluster " + t.Cluster + ":", bold}, "primary "+orNobody(r.Writer),
 		fmt.Sprintf("· epoch %d", r.Epoch), writes, cell{"· " + p.instant(t.Snapshot.TakenAt), dim})
 	if t.Node != "" {
-		p.say(0, warn, "No leader is responding. This is the topology as seen by %s.", t.Node)
+		p.say(0, warn, "This is the topology as seen by %s alone, without a leader.", t.Node)
 	}
 	for _, line := range t.Lines {
 		p.say(0, plain, "%s", line)

@@ -2,20 +2,20 @@ package cli
 
 import (
 	"log/slog"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/remora-ha/remora/internal/host"
+	"github.com/remora-ha/remora/sidecar"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/proxy"
 )
 
 // completeWatchdog takes the values for which there is no option from the configuration of the
 // sidecar.
-func (c clientConfig) completeWatchdog(cfg *proxy.WatchdogConfig, given func(option string) bool) {
-	cfg.Fencing, cfg.TLS = c.ProxySQL.Fencing, c.ProxySQL.TLS
+func completeWatchdog(cfg *proxy.WatchdogConfig, c *config.Config, given func(option string) bool) {
+	cfg.Fencing, cfg.TLS, cfg.DataDir, cfg.TTL = c.ProxySQL.Fencing, c.ProxySQL.TLS, c.DataDir, c.Lease.TTL.D()
 	if !given("admin") && c.ProxySQL.Admin != "" {
 		cfg.Admin = c.ProxySQL.Admin
 	}
@@ -29,47 +29,64 @@ func (c clientConfig) completeWatchdog(cfg *proxy.WatchdogConfig, given func(opt
 	if !given("lease-file") {
 		cfg.LeaseFile = c.Lease.File
 	}
+	cfg.Configured = c.HostgroupsByCluster()
 	if !given("hostgroup") {
-		for _, cluster := range c.Clusters {
-			cfg.Hostgroups = append(cfg.Hostgroups, cluster.Hostgroups.Writer)
+		for name, cluster := range c.Clusters {
+			cfg.Hostgroups[name] = cluster.Hostgroups.Writer
 		}
-		slices.Sort(cfg.Hostgroups)
 	}
 }
 
+// configureWatchdog completes the options from --config. An error in that file must not prevent the
+// watchdog from fencing the writers, so it is only logged if the options are sufficient.
+func (a *app) configureWatchdog(cfg *proxy.WatchdogConfig, given func(option string) bool, log *slog.Logger) error {
+	file, err := a.usableConfig(a.flags.config)
+	if err != nil && (cfg.LeaseFile == "" || cfg.Password.File == "") {
+		return err
+	}
+	if err == nil {
+		completeWatchdog(cfg, &file, given)
+		cfg.Confirmer, err = sidecar.NewConfirmer(&file)
+	}
+	if err != nil {
+		log.Error("configuration not read, so the watchdog will block writes whenever the sidecar is down", "error", err)
+	}
+	return nil
+}
+
 func (a *app) watchdogCommand() *cobra.Command {
-	var cfg proxy.WatchdogConfig
+	cfg := proxy.WatchdogConfig{Hostgroups: map[string]int{}, TTL: config.Default().Lease.TTL.D()}
+	var hostgroups []int
 	c := &cobra.Command{
-		Use: "watchdog --lease-file FILE --password-file FILE", Short: "Fence ProxySQL if its sidecar's lease expires",
+		Use: "watchdog --config FILE", Short: "Guard ProxySQL while its sidecar is not running",
 		Long: `Monitors the sidecar's lease file (lease.file in its configuration). The lease is the
-sidecar's permission to route writes. If it expired more than --grace ago, the watchdog blocks
-writes through ProxySQL (fencing). The sidecar unblocks them when it has a valid lease again.
+sidecar's permission to route writes. If the sidecar stops renewing it, the watchdog reads the
+database servers. While they confirm the sidecar's last route, writes continue. Otherwise the
+watchdog blocks writes through ProxySQL (fencing), until the servers confirm the route again.
 
-With --config, options that are not on the command line come from the sidecar's configuration.
-The watchdog also uses the configured proxysql.fencing methods if ProxySQL is not responding.
+Options that are not on the command line come from the sidecar's configuration. The watchdog
+must be able to read the MySQL password and data_dir. Without them, or without --config, it
+blocks writes as soon as the lease has expired.
 
-The watchdog runs until SIGINT or SIGTERM. With --once, it checks the lease and exits, which is
+The watchdog runs until SIGINT or SIGTERM. With --once, it exits when nothing is due, which is
 suitable for ProxySQL's scheduler. The exit code is 1 if fencing failed.`,
-		Example: `  remora watchdog --lease-file /run/remora/lease --password-file /etc/remora/proxysql
+		Example: `  remora watchdog --config /etc/remora/config.yaml
   remora watchdog --once --lease-file=/run/remora/lease --password-file=/etc/remora/proxysql --hostgroup=10`,
 		DisableFlagsInUseLine: true, Args: takes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			log := slog.New(slog.NewTextHandler(a.err, nil))
+			for _, hg := range hostgroups {
+				cfg.Hostgroups[proxy.Placeholder(hg)] = hg
+			}
 			if c.Flags().Changed("config") { // ignore REMORA_CONFIG: the watchdog must not depend on the environment
-				file, err := a.readClientConfig(a.flags.config)
-				switch {
-				case err == nil:
-					file.completeWatchdog(&cfg, c.Flags().Changed)
-				case cfg.LeaseFile == "" || cfg.Password.File == "":
+				if err := a.configureWatchdog(&cfg, c.Flags().Changed, log); err != nil {
 					return err
-				default: // an error in the file must not prevent the watchdog from fencing the writers
-					log.Error("configuration not read", "error", err)
 				}
 			}
 			if err := host.Supported(); err != nil {
 				return err
 			}
-			return proxy.Watchdog(c.Context(), cfg, log)
+			return proxy.RunWatchdog(c.Context(), cfg, log)
 		},
 	}
 	fl := c.Flags()
@@ -80,9 +97,9 @@ suitable for ProxySQL's scheduler. The exit code is 1 if fencing failed.`,
 	fl.DurationVar(&cfg.Grace, "grace", 100*time.Millisecond, "how long to wait after the lease expires before fencing "+
 		"ProxySQL")
 	fl.DurationVar(&cfg.Interval, "interval", 100*time.Millisecond, "interval between checks")
-	fl.IntSliceVar(&cfg.Hostgroups, "hostgroup", nil, "`ID` of a writer hostgroup to fence even if the lease file "+
+	fl.IntSliceVar(&hostgroups, "hostgroup", nil, "`ID` of a writer hostgroup to fence even if the lease file "+
 		"cannot be read; can be repeated")
-	fl.BoolVar(&cfg.Now, "now", false, "fence the writer hostgroups now and exit, even if the lease is valid")
+	fl.BoolVar(&cfg.UntilRenewed, "until-renewed", false, "exit as soon as the sidecar renews its lease")
 	fl.BoolVar(&cfg.Once, "once", false, "check the lease once and exit")
 	return c
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -22,10 +23,7 @@ clusters:
   main: {hostgroups: {writer: 30, reader: 40}}
   shop: {hostgroups: {writer: 10, reader: 20}}
 `
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	read, err := (&app{}).readClientConfig(file)
+	read, err := config.ParseUnchecked(file, []byte(text))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,10 +32,10 @@ clusters:
 		t.Fatal(err)
 	}
 	missing := proxy.WatchdogConfig{Password: config.Secret{File: "missing"}}
-	if (clientConfig{}).completeWatchdog(&missing, func(string) bool { return true }); missing.Password.File == "" {
+	if completeWatchdog(&missing, &config.Config{}, func(string) bool { return true }); missing.Password.File == "" {
 		t.Error("the watchdog would start without a password")
 	}
-	read.completeWatchdog(&missing, func(string) bool { return true })
+	completeWatchdog(&missing, &read, func(string) bool { return true })
 	if missing.Password.File != "/etc/remora/admin" {
 		t.Errorf("the password comes from %s, which does not exist", missing.Password.File)
 	}
@@ -48,13 +46,13 @@ clusters:
 		"hostgroup":                "10.0.0.11:7032 remora /etc/remora/admin /run/other/lease [7]",
 	} {
 		cfg := proxy.WatchdogConfig{Admin: "127.0.0.1:6032", User: "admin", Password: config.Secret{File: "password"},
-			LeaseFile: "lease"}
+			LeaseFile: "lease", Hostgroups: map[string]int{}}
 		options := strings.Fields(given)
 		if slices.Contains(options, "hostgroup") {
-			cfg.Hostgroups = []int{7}
+			cfg.Hostgroups["x"] = 7
 		}
-		read.completeWatchdog(&cfg, func(option string) bool { return slices.Contains(options, option) })
-		got := fmt.Sprintln(cfg.Admin, cfg.User, cfg.Password.File, cfg.LeaseFile, cfg.Hostgroups)
+		completeWatchdog(&cfg, &read, func(option string) bool { return slices.Contains(options, option) })
+		got := fmt.Sprintln(cfg.Admin, cfg.User, cfg.Password.File, cfg.LeaseFile, slices.Sorted(maps.Values(cfg.Hostgroups)))
 		if got != want+"\n" {
 			t.Errorf("given %q: %s, want %s", given, got, want)
 		}

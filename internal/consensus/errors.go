@@ -14,10 +14,9 @@ var (
 	// ErrAmbiguous says that a command may have been applied, or may be applied later, because the
 	// leader changed or the time ran out. Send it again with the same ID.
 	ErrAmbiguous = errors.New("outcome unknown")
-	// ErrOlderNode says that a command was not sent, because it would halt a node that cannot read
-	// it.
-	ErrOlderNode = errors.New("a node runs an older Remora version that does not support this operation; upgrade all " +
-		"nodes first")
+	// ErrOldFormat says that a command was not sent, because the previous release could not read it.
+	ErrOldFormat = errors.New("this operation needs a newer format version; upgrade all nodes, then run `remora fleet " +
+		"upgrade`")
 	// ErrClosed says that the node is closed.
 	ErrClosed = errors.New("node is closed")
 	// ErrDirInUse says that another process holds the node's directory.

@@ -20,8 +20,8 @@ const (
 // Proposer commits commands to the ledger while this node leads.
 type Proposer struct {
 	Raft applier
-	// Readable returns the newest [ledger.Version] that all nodes can read; nil: this node's.
-	Readable func() int
+	// Format returns the format version of the fleet; nil: the newest that this node supports.
+	Format func() int
 }
 
 type applier interface {
@@ -32,8 +32,8 @@ type applier interface {
 // Commit adds a command to the log. After an unknown outcome it sends the same command again, which
 // is harmless because of its ID.
 func (p Proposer) Commit(ctx context.Context, cmd ledger.Command) (ledger.Result, error) {
-	if cmd.Version > 1 && p.Readable != nil && cmd.Version > p.Readable() {
-		return ledger.Result{}, ErrOlderNode
+	if p.Format != nil && cmd.Format() > p.Format() {
+		return ledger.Result{}, ErrOldFormat
 	}
 	cmd.ID = rand.Text()
 	if cmd.At.IsZero() {

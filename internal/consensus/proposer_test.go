@@ -32,15 +32,14 @@ func TestRepeatedCommitsHaveAPause(t *testing.T) {
 	})
 }
 
-func TestACommandWaitsUntilAllNodesCanReadIt(t *testing.T) {
+func TestACommandNeedsTheFormatOfItsFields(t *testing.T) {
 	c := newCluster(t, 1, nil).start()
 	leader, _ := c.leader()
 	cmd := discover(1)
-	cmd.Version = 2
-	for readable, want := range map[int]error{1: ErrOlderNode, 2: nil} {
-		p := Proposer{Raft: leader, Readable: func() int { return readable }}
+	for format, want := range map[int]error{cmd.Format() - 1: ErrOldFormat, cmd.Format(): nil} {
+		p := Proposer{Raft: leader, Format: func() int { return format }}
 		if _, err := p.Commit(t.Context(), cmd); !errors.Is(err, want) {
-			t.Errorf("nodes read version %d: %v, want %v", readable, err, want)
+			t.Errorf("the fleet has format %d: %v, want %v", format, err, want)
 		}
 	}
 }

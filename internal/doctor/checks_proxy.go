@@ -81,7 +81,7 @@ var proxyChecks = []Check{
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, claim := range p.HostgroupRules {
 				for _, c := range f.Clusters {
-					if slices.Contains(claim.Groups, c.WriterGroup) || slices.Contains(claim.Groups, c.ReaderGroup) {
+					if !c.Observed && (slices.Contains(claim.Groups, c.WriterGroup) || slices.Contains(claim.Groups, c.ReaderGroup)) {
 						where := fmt.Sprintf("%s WHERE writer_hostgroup = %d", claim.Table, claim.Groups[0])
 						add(diagnostics.Error, c.Name, "Alternatively, set hostgroups.remove_conflicts: true in Remora's configuration.",
 							"%s refers to Remora's hostgroups (%s)", claim.Table, xslices.Join(claim.Groups, ", ", strconv.Itoa)).
@@ -96,8 +96,9 @@ var proxyChecks = []Check{
 		Name: "proxy_cluster_sync", Fixable: true, Meaning: "ProxySQL Cluster overwrites mysql_servers.",
 		Why:    "ProxySQL Cluster would overwrite Remora's hostgroups with another proxy's server list.",
 		Remedy: "Set admin-cluster_mysql_servers_diffs_before_sync = 0.",
-		look: proxies(func(_ *Facts, n *Node, p *Proxy, add proxyAdder) {
-			if p.Peers > 0 && number(p.Runtime[varSync]) > 0 {
+		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
+			isManaged := slices.ContainsFunc(f.Clusters, func(c Cluster) bool { return !c.Observed })
+			if isManaged && p.Peers > 0 && number(p.Runtime[varSync]) > 0 {
 				add(diagnostics.Error, "", "", "proxysql_servers has %d rows, and %s is %s", p.Peers, varSync, p.Runtime[varSync]).
 					onProxy(n.Name, diagnostics.Setting{Name: varSync, Value: "0"})
 			}
@@ -230,7 +231,7 @@ var proxyChecks = []Check{
 				case p.Online == nil || older(p.Version, "2.6.3"):
 					add(diagnostics.Warning, c.Name, "Install ProxySQL 3.0.11 or newer.",
 						"ProxySQL %s ignores max_num_online_servers", p.Version)
-				case p.Online[c.WriterGroup] != 1:
+				case !c.Observed && p.Online[c.WriterGroup] != 1:
 					add(diagnostics.Error, c.Name, "Remora sets it when it next updates the hostgroups. If the problem persists, "+
 						"check the sidecar's log.", "the runtime value of max_num_online_servers for hostgroup %d is not 1", c.WriterGroup)
 				}
@@ -281,7 +282,7 @@ var proxyChecks = []Check{
 		Remedy: "Wait until Remora updates the hostgroups. If it does not, check the sidecar's log.",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
-				if c.Epoch > 0 && p.Groups[c.WriterGroup] == 0 {
+				if c.Epoch > 0 && !c.Observed && p.Groups[c.WriterGroup] == 0 {
 					add(diagnostics.Error, c.Name, "Remora adds the servers when it next updates the hostgroups. If it does not, "+
 						"check the sidecar's log.", "hostgroup %d has no servers", c.WriterGroup)
 				}

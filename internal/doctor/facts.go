@@ -13,6 +13,7 @@ import (
 // Facts is the input of [Examine]: everything that a sidecar has collected from nodes and servers.
 // The findings have the same order.
 type Facts struct {
+	IsDirect bool      // no sidecar has collected the facts, so they say nothing about the sidecars
 	TakenAt  time.Time // on the clock of Node
 	Node     string    // the sidecar that collected the facts
 	Leader   string    // empty: unknown
@@ -25,6 +26,7 @@ type Cluster struct {
 	Name              string
 	Writer            topology.Addr // of the route; empty before the first route
 	Epoch             uint64
+	Observed          bool // another tool controls the cluster
 	WriterGroup       int
 	ReaderGroup       int
 	Policy            policy.Policy

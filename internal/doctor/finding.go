@@ -31,6 +31,12 @@ type hit struct {
 	fix      *diagnostics.Fix
 }
 
+// The checks of these areas need running sidecars.
+const (
+	areaSidecars = "Sidecars"
+	areaConsul   = "Consul"
+)
+
 // Catalogue lists every check.
 func Catalogue() (list []Check) {
 	for _, area := range []struct {
@@ -38,7 +44,7 @@ func Catalogue() (list []Check) {
 		checks []Check
 	}{
 		{"Database servers", serverChecks}, {"Replication", replicationChecks}, {"Accounts", accountChecks},
-		{"ProxySQL", proxyChecks}, {"Sidecars", nodeChecks}, {"Consul", storeChecks},
+		{"ProxySQL", proxyChecks}, {areaSidecars, nodeChecks}, {areaConsul, storeChecks},
 	} {
 		for _, c := range area.checks {
 			c.Area = area.name
@@ -61,7 +67,9 @@ func Examine(f *Facts) diagnostics.Report {
 			r.Paused = append(r.Paused, c.Name)
 		}
 	}
-	checks := Catalogue()
+	checks := slices.DeleteFunc(Catalogue(), func(c Check) bool {
+		return f.IsDirect && (c.Area == areaSidecars || c.Area == areaConsul)
+	})
 	r.Checks = len(checks)
 	for _, c := range checks {
 		var found hits

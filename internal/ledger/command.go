@@ -20,9 +20,6 @@ type Command struct {
 	At time.Time `json:"at"` // on the clock of the sender
 	// By is the person who requested the command, for its event.
 	By string `json:"by,omitempty"`
-	// Version is the oldest [Version] that can read the command; 0: every one. The leader sends the
-	// command only if all nodes can read it.
-	Version int `json:"version,omitempty"`
 
 	RegisterNode     *RegisterNode     `json:"register_node,omitempty" action:"register the node"`
 	ForgetNode       *ForgetNode       `json:"forget_node,omitempty" action:"remove the node"`
@@ -54,6 +51,10 @@ type Command struct {
 	Manage           *Manage           `json:"manage,omitempty" action:"manage the cluster"`
 	RecordEvents     *RecordEvents     `json:"record_events,omitempty" action:"record events"`
 	Expire           *Expire           `json:"expire,omitempty" action:"expire pauses"`
+	Settle           *Settle           `json:"settle,omitempty" action:"record the stored routes"`
+	RecordOverride   *RecordOverride   `json:"record_override,omitempty" action:"record the change of a proxy"`
+	Release          *Release          `json:"release,omitempty" action:"release the cluster"`
+	Upgrade          *Upgrade          `json:"upgrade,omitempty" action:"upgrade the fleet"`
 }
 
 // RegisterNode adds a sidecar or changes its data.
@@ -99,6 +100,22 @@ type SetRoute struct {
 	Expect  uint64            `json:"expect"`
 	Writer  topology.Addr     `json:"writer,omitempty"`
 	Readers []topology.Reader `json:"readers,omitempty"`
+	// Replication and Rows are those of [topology.Route]. If they are nil, the route keeps its own.
+	Replication []topology.Link `json:"replication,omitempty"`
+	Rows        []topology.Row  `json:"rows,omitzero"`
+}
+
+// Settle records that every sidecar has stored the current route, so that all servers in it can be
+// promoted. See [Cluster.Promotable].
+type Settle struct {
+	Cluster string `json:"cluster"`
+	Epoch   uint64 `json:"epoch"`
+}
+
+// RecordOverride records an operator's change of a proxy. The sidecar then applies the route again.
+type RecordOverride struct {
+	Cluster  string            `json:"cluster"`
+	Override topology.Override `json:"override"`
 }
 
 // Begin opens an intent. The ledger sets its Epoch. From then on [Cluster.Desired] blocks writes,
@@ -163,11 +180,12 @@ type Abort struct {
 // CommitRoute sets the route to the new primary of the intent, so that all proxies send writes to
 // it. It is the point of no return. The leader can repeat it with other readers until Conclude.
 type CommitRoute struct {
-	Cluster  string                `json:"cluster"`
-	IntentID string                `json:"intent_id"`
-	Writer   topology.Addr         `json:"writer"`
-	Readers  []topology.Reader     `json:"readers,omitempty"`
-	Steps    []failover.StepResult `json:"steps,omitempty"` // executed steps that are not recorded yet
+	Cluster     string                `json:"cluster"`
+	IntentID    string                `json:"intent_id"`
+	Writer      topology.Addr         `json:"writer"`
+	Readers     []topology.Reader     `json:"readers,omitempty"`
+	Steps       []failover.StepResult `json:"steps,omitempty"` // executed steps that are not recorded yet
+	Replication []topology.Link       `json:"replication,omitempty"`
 }
 
 // Conclude ends the open intent. The outcome must be Succeeded after CommitRoute, and RolledBack
@@ -282,6 +300,9 @@ func DecodeCommand(data []byte) (Command, error) {
 	}
 	if _, _, err := c.operation(); err != nil {
 		return Command{}, err
+	}
+	if c.Upgrade != nil && c.Upgrade.Version > Version {
+		return Command{}, errNewer("the fleet", c.Upgrade.Version)
 	}
 	topology.MakeTimesWritable(&c) // the state keeps these times, and snapshots must contain them
 	return c, nil

@@ -31,6 +31,18 @@ func (p *randomLog) command(index uint64) (cmd Command, repeated int) {
 			cluster := p.pick("other", "observed")
 			return &Manage{Cluster: cluster, Expect: p.expect(cluster)}
 		},
+		func() any {
+			cluster := p.pick("other", "observed")
+			return &Release{Cluster: cluster, Expect: p.expect(cluster)}
+		},
+		func() any {
+			cluster := p.cluster()
+			return &Settle{Cluster: cluster, Epoch: p.expect(cluster)}
+		},
+		func() any {
+			return &RecordOverride{Cluster: p.cluster(), Override: topology.Override{Node: p.pick("n1", "n2"),
+				Mode: topology.Fenced, At: at}}
+		},
 		func() any { return &Forget{Cluster: p.cluster(), Addr: p.addr()} },
 		func() any {
 			return &RegisterNode{Node: Node{Name: p.pick("n1", "n2"), Proxy: rapid.Bool().Draw(p.t, "proxy")},
@@ -131,7 +143,8 @@ func (p *randomLog) intentID(cluster string) string {
 func (p *randomLog) setRoute() any {
 	cluster := p.cluster()
 	return &SetRoute{Cluster: cluster, Expect: p.expect(cluster),
-		Writer: mostly(p, p.s.Clusters[cluster].Route.Writer, p.addr), Readers: p.assignment()}
+		Writer: mostly(p, p.s.Clusters[cluster].Route.Writer, p.addr), Readers: p.assignment(),
+		Replication: []topology.Link{{Addr: p.addr()}, {Addr: p.addr()}}}
 }
 
 func (p *randomLog) begin() any {

@@ -42,7 +42,8 @@ func TestInvariants(t *testing.T) {
 func missing(executed map[string]int) (never []string) {
 	command := reflect.TypeFor[Command]()
 	for f := range command.Fields() {
-		if f.Type.Kind() == reflect.Pointer && executed[f.Name] == 0 {
+		// An upgrade needs a second format, see TestUpgrade.
+		if f.Type.Kind() == reflect.Pointer && executed[f.Name] == 0 && f.Name != "Upgrade" {
 			never = append(never, f.Name)
 		}
 	}
@@ -144,7 +145,7 @@ func epoch(i *failover.Intent) uint64 {
 }
 
 func (p *randomLog) checkCluster(was, now Cluster, cmd Command) {
-	if now.Observed && (now.Intent != nil || was.Name != "" && !was.Observed) {
+	if now.Observed && (now.Intent != nil || was.Name != "" && !was.Observed && cmd.Release == nil) {
 		p.t.Fatalf("%s is observed, although Remora changes it", now.Name)
 	}
 	if now.Intent != nil && (now.Recovery == nil || !reflect.DeepEqual(now.Recovery.Intent, *now.Intent)) ||
@@ -158,6 +159,12 @@ func (p *randomLog) checkCluster(was, now Cluster, cmd Command) {
 		(cmd.CommitRoute == nil || was.Intent == nil || was.Intent.From != w || was.Intent.To != now.Route.Writer) {
 		p.t.Fatalf("the writer changed from %s to %s by %s while the intent was %+v", w, now.Route.Writer,
 			name(cmd), was.Intent)
+	}
+	for _, addr := range now.Promotable {
+		isNew := !slices.Contains(was.Promotable, addr) && was.Route.Epoch > 0 && !was.Observed && !now.Observed
+		if !slices.Contains(now.Route.Listed(), addr) || isNew && cmd.Settle == nil {
+			p.t.Fatalf("%s made %s promotable, although a proxy may have a route without it", name(cmd), addr)
+		}
 	}
 	p.checkDesired(was.Desired(), now.Desired())
 	if !slices.IsSorted(now.Instances) || now.Route.Writer != "" && !now.knows(now.Route.Writer) {

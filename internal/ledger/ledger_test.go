@@ -71,6 +71,14 @@ func command(id string, at time.Time, op any) Command {
 	switch op := op.(type) {
 	case *Manage:
 		cmd.Manage = op
+	case *Release:
+		cmd.Release = op
+	case *Settle:
+		cmd.Settle = op
+	case *RecordOverride:
+		cmd.RecordOverride = op
+	case *Upgrade:
+		cmd.Upgrade = op
 	case *Pause:
 		cmd.Pause = op
 	case *Resume:

@@ -24,10 +24,36 @@ func (t *Manage) change(s *State, c *Cluster, e entry) Result {
 	case t.Expect != c.Route.Epoch:
 		return c.refuseStale(t.Expect)
 	}
+	c.setRoute(c.Route.Writer, c.Route.Readers, nil, e)
 	c.Observed = false
-	c.Route = c.newRoute(c.Route.Writer, c.Route.Readers, e)
 	s.note(e, event.Event{Kind: event.Managed, Cluster: c.Name, Instance: c.Route.Writer,
 		Message: fmt.Sprintf("Remora now manages %s. The primary is %s.", c.Name, c.Route.Writer)})
+	return Result{Epoch: e.epoch}
+}
+
+// Release returns a cluster to observe mode. The route gets a new epoch, at which each sidecar
+// removes its changes from its proxy.
+type Release struct {
+	Cluster string `json:"cluster"`
+	Expect  uint64 `json:"expect"` // as in [SetRoute]
+}
+
+func (r *Release) cluster() string { return r.Cluster }
+
+func (r *Release) change(s *State, c *Cluster, e entry) Result {
+	switch {
+	case c.Observed:
+		return refuse(RuleObserved, "cluster %s is already in observe mode", c.Name)
+	case c.Intent != nil:
+		return c.refuseRunning()
+	case c.Route.Writer == "":
+		return refuse(RuleNotTheWriter, "the primary of %s is not known yet", c.Name)
+	case r.Expect != c.Route.Epoch:
+		return c.refuseStale(r.Expect)
+	}
+	c.Observed = true
+	c.setRoute(c.Route.Writer, c.Route.Readers, nil, e)
+	s.note(e, observedEvent(c.Name))
 	return Result{Epoch: e.epoch}
 }
 

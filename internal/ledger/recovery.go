@@ -166,7 +166,7 @@ func (r *CommitRoute) change(s *State, c *Cluster, e entry) Result {
 	}
 	rec.Steps = keepNewest(KeptSteps, rec.Steps, r.Steps...)
 	c.Recovery = &rec
-	c.Route = c.newRoute(r.Writer, readers, e)
+	c.setRoute(r.Writer, readers, r.Replication, e)
 	s.note(e, stepEvents(c.Intent, r.Steps)...)
 	return Result{Epoch: e.epoch}
 }
@@ -185,7 +185,7 @@ func (d *Conclude) change(s *State, c *Cluster, e entry) Result {
 	}
 	rec := *c.Recovery
 	if d.Outcome == failover.RolledBack {
-		c.Route = c.newRoute(c.Route.Writer, c.Route.Readers, e)
+		c.setRoute(c.Route.Writer, c.Route.Readers, nil, e)
 	}
 	rec.Outcome, rec.To = d.Outcome, c.Route.Writer
 	rec.EndedAt = latest(e.at, rec.Intent.At, rec.RoutedAt)

@@ -2,9 +2,11 @@ package ledger
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -23,18 +25,59 @@ func (r *SetRoute) change(_ *State, c *Cluster, e entry) Result {
 	if refusal.Refused != "" {
 		return refusal
 	}
-	c.Route = c.newRoute(r.Writer, readers, e)
+	c.setRoute(r.Writer, readers, r.Replication, e)
+	if r.Rows != nil {
+		c.Route.Rows = append([]topology.Row(nil), r.Rows...)
+	}
 	return Result{Epoch: e.epoch}
 }
 
-// newRoute returns the route that a log entry commits.
-func (c Cluster) newRoute(writer topology.Addr, readers []topology.Reader, e entry) topology.Route {
-	since := e.at
-	if writer == c.Route.Writer {
-		since = c.Route.Began()
+func (s *Settle) cluster() string { return s.Cluster }
+
+func (s *Settle) change(_ *State, c *Cluster, _ entry) Result {
+	if s.Epoch != c.Route.Epoch {
+		return c.refuseStale(s.Epoch)
 	}
-	return topology.Route{Cluster: c.Name, Epoch: e.epoch, Writer: writer, Mode: topology.Open, Readers: readers,
-		At: e.at, Since: since}
+	c.Promotable = c.Route.Listed()
+	return Result{}
+}
+
+func (r *RecordOverride) cluster() string { return r.Cluster }
+
+func (r *RecordOverride) change(s *State, c *Cluster, e entry) Result {
+	o := r.Override
+	if c.HasRecorded(&o) {
+		return Result{}
+	}
+	c.Overrides = append(filtered(c.Overrides, func(x topology.Override) bool { return x.Node == o.Node }), o)
+	s.note(e, event.Event{Kind: event.ProxyOverridden, At: o.At, Cluster: c.Name, Instance: o.Primary, By: o.By,
+		Message: fmt.Sprintf("While there was no leader, %s. The fleet took control of this proxy again at %s.", &o,
+			formatTime(e.at)),
+		Details: map[string]string{"node": o.Node, "mode": string(o.Mode)}})
+	return Result{}
+}
+
+// HasRecorded says that an override has ended.
+func (c Cluster) HasRecorded(o *topology.Override) bool {
+	return slices.ContainsFunc(c.Overrides, func(x topology.Override) bool { return x.Node == o.Node && x.At.Equal(o.At) })
+}
+
+// setRoute commits a route. Without `replication`, a route to the same writer keeps its list.
+func (c *Cluster) setRoute(writer topology.Addr, readers []topology.Reader, replication []topology.Link, e entry) {
+	old, since := c.Route, e.at
+	if writer == old.Writer {
+		since = old.Began()
+		if len(replication) == 0 {
+			replication = old.Replication
+		}
+	}
+	c.Route = topology.Route{Cluster: c.Name, Epoch: e.epoch, Writer: writer, Mode: topology.Open, Readers: readers,
+		Replication: append([]topology.Link(nil), replication...), Rows: old.Rows, At: e.at, Since: since}
+	listed := c.Route.Listed()
+	if old.Epoch == 0 || c.Observed { // no proxy holds an older route
+		c.Promotable = listed
+	}
+	c.Promotable = filtered(c.Promotable, func(a topology.Addr) bool { return !slices.Contains(listed, a) })
 }
 
 // checkAssignment checks the writer and the readers of a new route, and returns the sorted readers.
@@ -48,8 +91,8 @@ func (c Cluster) checkAssignment(writer topology.Addr, readers []topology.Reader
 		switch {
 		case !c.knows(r.Addr):
 			return nil, c.refuseUnknown(r.Addr)
-		case r.Weight < 1:
-			return nil, refuse(RuleCommand, "reader %s has weight %d; the minimum is 1", r.Addr, r.Weight)
+		case r.Weight < 0:
+			return nil, refuse(RuleCommand, "reader %s has the negative weight %d", r.Addr, r.Weight)
 		case i > 0 && sorted[i-1].Addr == r.Addr:
 			return nil, refuse(RuleCommand, "reader %s is listed twice", r.Addr)
 		}

@@ -60,8 +60,8 @@ func TestRefusals(t *testing.T) {
 			"cannot set the route: x:3306 is not an instance of cluster main (instances: a:3306, b:3306 and c:3306)"},
 		"set route, a reader twice": {routed, &SetRoute{Cluster: "main", Expect: 10, Writer: a, Readers: readers(b, c, b)}, RuleCommand,
 			"cannot set the route: reader b:3306 is listed twice"},
-		"set route, a reader without weight": {routed, &SetRoute{Cluster: "main", Expect: 10, Writer: a, Readers: []topology.Reader{{Addr: b}}}, RuleCommand,
-			"cannot set the route: reader b:3306 has weight 0; the minimum is 1"},
+		"set route, a negative weight": {routed, &SetRoute{Cluster: "main", Expect: 10, Writer: a, Readers: []topology.Reader{{Addr: b, Weight: -1}}}, RuleCommand,
+			"cannot set the route: reader b:3306 has the negative weight -1"},
 
 		"retarget, none is open": {routed, &Retarget{Cluster: "main", IntentID: "f", To: c}, RuleIntentClosed,
 			`cannot change the new primary: recovery "f" is not running in cluster main`},

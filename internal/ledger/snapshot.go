@@ -11,15 +11,6 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 )
 
-// Version is the version of the commands and snapshots that this package writes, and the newest
-// that it can read. Increase it with each new command or field, and set [Command.Version] where it
-// is used.
-const Version = 1
-
-// ErrNewerVersion says that a newer version of Remora wrote the snapshot. The file stays unchanged,
-// so that the newer version can still read it.
-var ErrNewerVersion = errors.New("written by a newer version of Remora")
-
 // Encode writes the state as one JSON document. Equal states give equal bytes.
 func (s *State) Encode(w io.Writer) error {
 	if err := json.NewEncoder(w).Encode(s); err != nil {
@@ -43,8 +34,7 @@ func Decode(r io.Reader) (*State, error) {
 	}
 	switch {
 	case head.Version > Version:
-		return nil, fmt.Errorf("the state has format version %d, but this binary supports versions up to %d: %w",
-			head.Version, Version, ErrNewerVersion)
+		return nil, errNewer("the state", head.Version)
 	case head.Version < 1:
 		return nil, fmt.Errorf("decode the state: invalid version %d", head.Version)
 	}

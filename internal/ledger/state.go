@@ -24,7 +24,7 @@ const (
 // State is everything that the sidecars have agreed on. Create one with [NewState], and change it
 // only with [State.Apply].
 type State struct {
-	Version int    `json:"version"` // of the snapshot format, see [Version]
+	Version int    `json:"version"` // the format version of the fleet; only [Upgrade] raises it
 	Index   uint64 `json:"index"`   // Raft index of the last applied command
 	// Base is the difference between an epoch and its Raft index. It is 0 unless all nodes have lost
 	// their logs. Then the indexes start at 1 again, but the nodes have already acknowledged higher
@@ -51,7 +51,8 @@ type Node struct {
 	Proxy bool      `json:"proxy"`          // it manages a ProxySQL, for which recoveries must wait
 	Since time.Time `json:"since"`          // time of the first registration
 	// TTL and FenceTime are lease settings of the sidecar. Holds are the sorted names of the clusters
-	// whose writer its proxy keeps without a lease. The leader uses these values instead of its own
+	// that it only observes, so that it never fences them. The leader uses these values
+	// instead of its own
 	// configuration, because operators change the configuration of one node after the other.
 	TTL       topology.Duration `json:"ttl,omitempty"`
 	FenceTime topology.Duration `json:"fence_time,omitempty"`
@@ -64,6 +65,11 @@ type Cluster struct {
 	Instances []topology.Addr `json:"instances"` // every instance, sorted
 	// Route is the committed route; epoch 0: none. Proxies do not apply it, but [Cluster.Desired].
 	Route topology.Route `json:"route"`
+	// Promotable are the instances that every route lists which a proxy may still hold, sorted. Each
+	// new route can only shorten the list, until [Settle].
+	Promotable []topology.Addr `json:"promotable,omitempty"`
+	// Overrides are the last recorded override of each node.
+	Overrides []topology.Override `json:"overrides,omitempty"`
 	// Intent is the open intent, or nil. Recovery is the record of its steps so far.
 	Intent   *failover.Intent   `json:"intent,omitempty"`
 	Recovery *failover.Recovery `json:"recovery,omitempty"`
@@ -76,7 +82,7 @@ type Cluster struct {
 	// Servers are the servers that answered at the known addresses, sorted by address.
 	Servers []Server `json:"servers,omitempty"`
 	// Observed says that Remora only monitors the cluster. Another tool controls it, and the route
-	// follows what that tool does. [Manage] ends this.
+	// follows what that tool does. [Manage] ends this, and [Release] starts it again.
 	Observed bool `json:"observed,omitempty"`
 	// Paused is the pause of this cluster; nil: none. It may have ended. See [State.PauseOf].
 	Paused *failover.Paused `json:"paused,omitempty"`
@@ -90,7 +96,7 @@ type Answer struct {
 
 // NewState returns the state before the first command.
 func NewState() *State {
-	return &State{Version: Version, Nodes: map[string]Node{}, Clusters: map[string]Cluster{}, Events: &Events{}}
+	return &State{Version: 1, Nodes: map[string]Node{}, Clusters: map[string]Cluster{}, Events: &Events{}}
 }
 
 // Clone returns an independent copy. Both use the same lists, because Apply never changes a list.

@@ -86,13 +86,17 @@ func (a *actor) endBackup(ctx context.Context, locked error) error {
 	return locked
 }
 
-// detach removes the source of a writable server and changes nothing else.
+// detach removes the sources of a server and changes nothing else.
 func (a *actor) detach(ctx context.Context, _ failover.Step) error {
 	r, err := a.read(ctx)
 	if err != nil {
 		return err
 	}
-	return a.removeSources(ctx, r, a.stopBoth)
+	err = a.removeSources(ctx, r, a.stopBoth)
+	if client.ErrorNumber(err) == client.LockedForBackup && a.becomesPrimary {
+		return a.endBackup(ctx, err)
+	}
+	return err
 }
 
 // removeSources stops replication and removes all sources.

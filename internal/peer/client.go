@@ -3,6 +3,7 @@ package peer
 import (
 	"context"
 	"net/http"
+	"net/url"
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/diagnostics"
@@ -15,11 +16,6 @@ type Client struct{ *api.Client }
 // Heartbeat sends the observations of this node to the leader.
 func (c Client) Heartbeat(ctx context.Context, h Heartbeat) (reply HeartbeatReply, err error) {
 	return reply, c.Do(ctx, http.MethodPost, "/peer/v1/heartbeat", h, &reply)
-}
-
-// Confirm asks the node whether a sidecar that reaches no leader may extend its own lease.
-func (c Client) Confirm(ctx context.Context, r ConfirmRequest) (reply ConfirmReply, err error) {
-	return reply, c.Do(ctx, http.MethodPost, "/peer/v1/confirm", r, &reply)
 }
 
 // Probe asks the node to read the state of instances immediately.
@@ -47,4 +43,9 @@ func (c Client) PrepareProxy(ctx context.Context, r PrepareRequest) error {
 // FixProxy asks the node to correct settings of its own proxy.
 func (c Client) FixProxy(ctx context.Context, fix diagnostics.Fix) error {
 	return c.Do(ctx, http.MethodPost, "/peer/v1/doctor/node/fix", fix, nil)
+}
+
+// PlanRelease returns what the release of a cluster would change in the node's proxy.
+func (c Client) PlanRelease(ctx context.Context, cluster string) (changes []string, err error) {
+	return changes, c.Do(ctx, http.MethodGet, "/peer/v1/proxy/release?cluster="+url.QueryEscape(cluster), nil, &changes)
 }

@@ -47,11 +47,13 @@ type Heartbeat struct {
 	// Proxy says that the sidecar manages a ProxySQL. It counts more than the configuration of the
 	// leader, which may be older.
 	Proxy bool `json:"proxy,omitempty"`
-	// TTL and FenceTime are the settings of the sidecar. Holds are the clusters, sorted, whose writer
-	// its proxy keeps without a lease.
+	// TTL and FenceTime are the settings of the sidecar. Holds are the clusters, sorted, that it
+	// only observes.
 	TTL       topology.Duration `json:"ttl,omitempty"`
 	FenceTime topology.Duration `json:"fence_time,omitempty"`
 	Holds     []string          `json:"holds,omitempty"`
+	// WithoutLeader is for how long no leader has granted the sidecar a lease, at least.
+	WithoutLeader topology.Duration `json:"without_leader,omitempty"`
 	// ProbeGroup says that the sidecar monitors a part of the instances, together with those that send
 	// the same value. Empty: it monitors all.
 	ProbeGroup string `json:"probe_group,omitempty"`
@@ -150,23 +152,6 @@ type HeartbeatReply struct {
 	// ProbeNow are instances that the sidecar must read immediately. It repeats a [ProbeRequest],
 	// because that one does not arrive if the leader cannot connect to the sidecar.
 	ProbeNow []topology.Addr `json:"probe_now,omitempty"`
-}
-
-// ConfirmRequest asks a node whether a sidecar that reaches no leader may extend its own lease. The
-// sidecar extends it only if all nodes agree.
-type ConfirmRequest struct {
-	Node   string            `json:"node"`
-	Epochs map[string]uint64 `json:"epochs,omitempty"` // of the routes in its proxy, by cluster
-	// TTL is the length of the extended lease, which begins before the sidecar sends the request.
-	TTL topology.Duration `json:"ttl,omitempty"`
-}
-
-// ConfirmReply is the answer to a [ConfirmRequest]. Confirmed is a promise: if this node becomes
-// the leader, it changes no primary before the extended lease has expired.
-type ConfirmReply struct {
-	Node      string `json:"node"`
-	Confirmed bool   `json:"confirmed"`
-	Reason    string `json:"reason,omitempty"` // the reason if Confirmed is false
 }
 
 // PrepareRequest asks a sidecar to prepare its proxy for a switchover.

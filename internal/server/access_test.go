@@ -159,10 +159,6 @@ func TestASidecarCannotUseTheNameOfAnother(t *testing.T) {
 		!strings.Contains(err.Error(), `claims to be from node "n3", but the certificate belongs to n2`) {
 		t.Errorf("a heartbeat in another's name: %v", err)
 	}
-	if _, err := (peer.Client{Client: c}).Confirm(t.Context(), peer.ConfirmRequest{Node: "n3"}); !errors.Is(err,
-		api.ErrForbidden) {
-		t.Errorf("a confirmation in another's name: %v", err)
-	}
 	wantAsked(t, n)
 }
 

@@ -38,7 +38,6 @@ type fakeNode struct {
 	hangs, unready error // returned by Health
 
 	heartbeat   peer.HeartbeatReply
-	confirm     peer.ConfirmReply
 	probe       peer.ProbeReply
 	status      api.Status
 	fleet       api.Fleet
@@ -163,10 +162,6 @@ func (n *fakeNode) TransferLeadership(_ context.Context, r api.LeaderRequest) (a
 	return n.transferred, n.note(r)
 }
 
-func (n *fakeNode) Confirm(_ context.Context, r peer.ConfirmRequest) (peer.ConfirmReply, error) {
-	return n.confirm, n.note(r)
-}
-
 func (n *fakeNode) ForgetNode(_ context.Context, name string) error { return n.note("forget", name) }
 
 func (n *fakeNode) ConfirmFenced(_ context.Context, name string) error { return n.note("fenced", name) }
@@ -236,7 +231,7 @@ func (n *fakeNode) RevokeToken(_ context.Context, name string) error {
 // leading returns a leader. All fields of its answers have a value.
 func leading() *fakeNode {
 	n := &fakeNode{name: "n1", leader: "http://127.0.0.1:1", leads: true}
-	for _, v := range []any{&n.heartbeat, &n.confirm, &n.probe, &n.status, &n.fleet, &n.cluster,
+	for _, v := range []any{&n.heartbeat, &n.probe, &n.status, &n.fleet, &n.cluster,
 		&n.snapshot, &n.recovery, &n.recoveries,
 		&n.stored, &n.transferred, &n.rejoined, &n.report, &n.repaired, &n.examined} {
 		fill(reflect.ValueOf(v).Elem())
@@ -347,4 +342,14 @@ func wantAnswer[T any](t *testing.T, want, have T, err error) {
 	if diff := cmp.Diff(want, have, same); diff != "" {
 		t.Errorf("the answer is another one (-want +have):\n%s", diff)
 	}
+}
+
+func (n *fakeNode) PlanRelease(context.Context, string) ([]string, error) { return nil, nil }
+
+func (n *fakeNode) Release(_ context.Context, cluster string, r api.ManageRequest) (api.ManageReply, error) {
+	return api.ManageReply{}, n.note(cluster, r)
+}
+
+func (n *fakeNode) Upgrade(_ context.Context, r api.UpgradeRequest) (api.UpgradeReply, error) {
+	return api.UpgradeReply{}, n.note(r)
 }

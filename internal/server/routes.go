@@ -52,11 +52,8 @@ func (s *server) sidecarRoutes(node PeerService) []route {
 			h.ShareTexts()
 			return node.Heartbeat(r.Context(), h)
 		})},
-		{"POST /peer/v1/confirm", access.Sidecar, handle(s, func(r *http.Request, c peer.ConfirmRequest) (any, error) {
-			if err := speaksFor(r, c.Node); err != nil {
-				return nil, err
-			}
-			return node.Confirm(r.Context(), c)
+		{"GET /peer/v1/proxy/release", access.Sidecar, handle(s, func(r *http.Request, _ none) (any, error) {
+			return node.PlanRelease(r.Context(), r.URL.Query().Get("cluster"))
 		})},
 		{"POST /peer/v1/probe", access.Sidecar, handle(s, func(r *http.Request, p peer.ProbeRequest) (any, error) {
 			return node.Probe(r.Context(), p)
@@ -114,6 +111,9 @@ func (s *server) fleetRoutes() []route {
 			onLeader(s, func(r *http.Request, q api.LeaderRequest) (any, error) {
 				return node.TransferLeadership(r.Context(), q)
 			})},
+		{"POST /v1/fleet/upgrade", access.Admin, onLeader(s, func(r *http.Request, q api.UpgradeRequest) (any, error) {
+			return node.Upgrade(r.Context(), q)
+		})},
 		{"POST /v1/pause", access.Operate, onCluster(s, node.Pause)},
 		{"POST /v1/resume", access.Operate, s.resume()},
 		// These two need the role admin: if the proxy of the node still sends writes, a failover can
@@ -196,6 +196,7 @@ func (s *server) clusterRoutes() []route {
 		{"POST /v1/clusters/{cluster}/pause", access.Operate, onCluster(s, node.Pause)},
 		{"POST /v1/clusters/{cluster}/resume", access.Operate, s.resume()},
 		{"POST /v1/clusters/{cluster}/manage", access.Operate, onCluster(s, node.Manage)},
+		{"POST /v1/clusters/{cluster}/release", access.Operate, onCluster(s, node.Release)},
 		{"POST /v1/clusters/{cluster}/rejoin", access.Operate,
 			onLeader(s, func(r *http.Request, q api.RejoinRequest) (any, error) {
 				if q.Instance == "" {

@@ -133,7 +133,7 @@ type Node interface {
 type PeerService interface {
 	// Heartbeat processes the heartbeat of another sidecar. Only the leader can do that.
 	Heartbeat(ctx context.Context, h peer.Heartbeat) (peer.HeartbeatReply, error)
-	Confirm(ctx context.Context, r peer.ConfirmRequest) (peer.ConfirmReply, error)
+	PlanRelease(ctx context.Context, cluster string) ([]string, error)
 	Probe(ctx context.Context, r peer.ProbeRequest) (peer.ProbeReply, error)
 	ExamineNode(ctx context.Context) (doctor.Node, error)
 	PinnedSessions(ctx context.Context) ([]diagnostics.PinnedSessions, error)
@@ -179,6 +179,8 @@ type Operations interface {
 	Pause(ctx context.Context, cluster string, r api.PauseRequest) (api.PauseReply, error)
 	Resume(ctx context.Context, cluster string, r api.ResumeRequest) error
 	Manage(ctx context.Context, cluster string, r api.ManageRequest) (api.ManageReply, error)
+	Release(ctx context.Context, cluster string, r api.ManageRequest) (api.ManageReply, error)
+	Upgrade(ctx context.Context, r api.UpgradeRequest) (api.UpgradeReply, error)
 	Acknowledge(ctx context.Context, cluster string, r api.AcknowledgeRequest) error
 	Downtime(ctx context.Context, cluster string, r api.DowntimeRequest) error
 	Rejoin(ctx context.Context, cluster string, r api.RejoinRequest) (api.RejoinReply, error)

@@ -21,8 +21,13 @@ import (
 // and the settings of the local host.
 type Config struct {
 	File string `yaml:"-"` // path of the file; "": none
+	// Invalid is the error in the file, if this is the last valid configuration instead.
+	Invalid error `yaml:"-"`
+	// text is the content of the file without comments.
+	text []byte
 
-	Node    string `yaml:"node"`
+	Node string `yaml:"node"`
+	// DataDir is "" if the file says [InMemory].
 	DataDir string `yaml:"data_dir"`
 	Nodes   []Node `yaml:"nodes,omitempty"`
 	Join    Join   `yaml:"join,omitempty"` // instead of Nodes
@@ -48,6 +53,9 @@ type Config struct {
 	Mode     Mode               `yaml:"mode"`
 	Clusters map[string]Cluster `yaml:"clusters"`
 }
+
+// InMemory is the value of data_dir with which a sidecar stores nothing. It is only for tests.
+const InMemory = ":memory:"
 
 // Mode says what Remora does with a new cluster.
 type Mode string
@@ -94,10 +102,8 @@ type Raft struct {
 // Lease configures the leases with which the leader permits sidecars to route writes.
 type Lease struct {
 	Heartbeat topology.Duration `yaml:"heartbeat"`  // interval between the reports of a sidecar
-	TTL       topology.Duration `yaml:"ttl"`        // without an answer for this time, a sidecar fences its proxy
+	TTL       topology.Duration `yaml:"ttl"`        // how long the leader or the servers permit a sidecar to route
 	FenceTime topology.Duration `yaml:"fence_time"` // time limit for fencing
-	// Failsafe extends a lease without a leader while every node confirms that none leads.
-	Failsafe bool `yaml:"failsafe"`
 	// File contains the lease for `remora watchdog`; "": not written.
 	File string `yaml:"file"`
 }
@@ -249,4 +255,13 @@ func (c *Log) Logger(w io.Writer) *slog.Logger {
 		return slog.New(slog.NewJSONHandler(w, opt))
 	}
 	return slog.New(slog.NewTextHandler(w, opt))
+}
+
+// HostgroupsByCluster returns the hostgroups of all clusters.
+func (c *Config) HostgroupsByCluster() map[string]proxysql.Hostgroups {
+	all := map[string]proxysql.Hostgroups{}
+	for name, cluster := range c.Clusters {
+		all[name] = cluster.Hostgroups
+	}
+	return all
 }

@@ -91,7 +91,7 @@ func TestConfigYAMLShowsTheDefaults(t *testing.T) {
 	want.Consul, want.Templates, want.Secret = have.Consul, have.Templates, have.Secret
 	want.Webhooks = have.Webhooks
 	// The file shows empty lists as [].
-	if diff := cmp.Diff(want, have, cmpopts.EquateEmpty(), cmpopts.IgnoreFields(Config{}, "File")); diff != "" {
+	if diff := cmp.Diff(want, have, cmpopts.EquateEmpty(), cmpopts.IgnoreFields(Config{}, "File", "text")); diff != "" {
 		t.Errorf("config.yaml shows other values than the defaults (-default +shown):\n%s", diff)
 	}
 }
@@ -163,6 +163,7 @@ func wantKeys(t *testing.T, typ reflect.Type, seen map[reflect.Type]map[string]b
 
 // minimal is the shortest valid configuration.
 const minimal = `node: a
+data_dir: /var/lib/remora
 nodes:
   - {name: a, raft: "127.0.0.1:3031", api: "127.0.0.1:3030"}
   - {name: b, raft: "127.0.0.2:3031", api: "127.0.0.2:3030"}
@@ -280,7 +281,7 @@ func TestAPrintedConfigurationCanBeParsed(t *testing.T) {
 	cfg.MySQL.KeepSessionsOf, again.MySQL.KeepSessionsOf = nil, nil
 	cfg.Policy.Servers, again.Policy.Servers = nil, nil
 	cfg.Clusters, again.Clusters = nil, nil
-	if diff := cmp.Diff(cfg, again); diff != "" {
+	if diff := cmp.Diff(cfg, again, cmpopts.IgnoreFields(Config{}, "text")); diff != "" {
 		t.Error(diff)
 	}
 }

@@ -30,19 +30,11 @@ func Load(file string) (Config, error) {
 
 // Parse is like Load, but for a text. `file` only appears in errors.
 func Parse(file string, raw []byte) (Config, error) {
-	doc, err := parseYAML(file, raw)
+	cfg, doc, err := parseKeys(file, raw)
 	if err != nil {
 		return Config{}, err
 	}
 	problems := &problemList{file: file}
-	problems.check(doc, reflect.TypeFor[Config](), "")
-	if err := problems.err(); err != nil {
-		return Config{}, err
-	}
-	cfg := Default()
-	if err := decode(doc, &cfg); err != nil {
-		return Config{}, fmt.Errorf("%s: %w", file, err)
-	}
 	report := func(path, format string, args ...any) {
 		problems.add(lineOf(doc, path), "%s: %s", path, fmt.Sprintf(format, args...))
 	}
@@ -50,7 +42,30 @@ func Parse(file string, raw []byte) (Config, error) {
 	if problems.err() == nil {
 		cfg.validateFleet(report)
 	}
-	return cfg, problems.err()
+	if err := problems.err(); err != nil {
+		return cfg, err
+	}
+	removeComments(doc)
+	cfg.text, err = yaml.Marshal(doc)
+	return cfg, err
+}
+
+// parseKeys checks the keys and the types of a file, and decodes it. It reads no other files.
+func parseKeys(file string, raw []byte) (Config, *yaml.Node, error) {
+	doc, err := parseYAML(file, raw)
+	if err != nil {
+		return Config{}, nil, err
+	}
+	problems := &problemList{file: file}
+	problems.check(doc, reflect.TypeFor[Config](), "")
+	if err := problems.err(); err != nil {
+		return Config{}, nil, err
+	}
+	cfg := Default()
+	if err := decode(doc, &cfg); err != nil {
+		return Config{}, nil, fmt.Errorf("%s: %w", file, err)
+	}
+	return cfg, doc, nil
 }
 
 // parseYAML parses a file, which must contain exactly one document.

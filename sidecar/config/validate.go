@@ -31,6 +31,12 @@ const minRaftTime = topology.Duration(5 * time.Millisecond)
 
 // validate checks the values and sets the defaults that depend on other keys.
 func (c *Config) validate(report reportFunc) {
+	switch c.DataDir {
+	case "":
+		report("data_dir", "set the directory in which this node stores its data, such as /var/lib/remora")
+	case InMemory:
+		c.DataDir = ""
+	}
 	c.validateStores(report)
 	c.validateWebhooks(report)
 	c.validateJoin(report)

@@ -52,7 +52,7 @@ func (w *Webhook) Adapter() (events.Webhook, error) {
 		return a, fmt.Errorf("signing_secret: %w", err)
 	}
 	if w.Template != "" {
-		text, err := os.ReadFile(w.Template)
+		text, err := os.ReadFile(w.Template) //nolint:gosec // the configuration is trusted
 		if err != nil {
 			return a, fmt.Errorf("template: %w", err)
 		}

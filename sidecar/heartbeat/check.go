@@ -72,8 +72,7 @@ func truncateRefusals(l *topology.LoginFailures) *topology.LoginFailures {
 
 // dropUnknown removes clusters that neither this node's configuration nor the ledger contains,
 // because their number is not limited. A cluster in the ledger stays, even if this node does not
-// know it. The next leader may know it, and needs the nodes that keep routing to its primary
-// without a lease.
+// know it. The next leader may know it, and needs the nodes that still observe it.
 func (r *Receiver) dropUnknown(h *peer.Heartbeat, state *ledger.State) {
 	unknown := func(cluster string) bool {
 		_, configured := r.Config.Clusters[cluster]
@@ -82,11 +81,28 @@ func (r *Receiver) dropUnknown(h *peer.Heartbeat, state *ledger.State) {
 	}
 	if h.Proxies = maps.Clone(h.Proxies); h.Proxies != nil {
 		maps.DeleteFunc(h.Proxies, func(cluster string, _ topology.Proxy) bool { return unknown(cluster) })
+		for cluster, p := range h.Proxies {
+			h.Proxies[cluster] = ownProxy(h.Node, p)
+		}
 	}
 	if h.Acknowledged = maps.Clone(h.Acknowledged); h.Acknowledged != nil {
 		maps.DeleteFunc(h.Acknowledged, func(cluster string, _ uint64) bool { return unknown(cluster) })
 	}
 	h.Holds = slices.Compact(slices.Sorted(slices.Values(slices.DeleteFunc(slices.Clone(h.Holds), unknown))))
+}
+
+// maxRows limits the rows that a proxy can add to a route.
+const maxRows = 200
+
+// ownProxy limits the parts of a proxy's state that the leader writes to the ledger.
+func ownProxy(node string, p topology.Proxy) topology.Proxy {
+	p.Rows = p.Rows[:min(len(p.Rows), maxRows)]
+	if p.Override != nil {
+		own := *p.Override
+		own.Node, own.By = node, own.By[:min(len(own.By), maxMessageLength)]
+		p.Override = &own
+	}
+	return p
 }
 
 // CheckReply checks the answer of a node to a request. It keeps only views of the requested

@@ -56,6 +56,7 @@ type report struct {
 	ledgerVersion int               // the newest that it can read
 	shares        string            // the group of sidecars with which it shares the instances; "": it probes all
 	Acked         map[string]uint64 // the newest acknowledged epoch of each cluster
+	withoutLeader time.Duration     // according to its first heartbeat of this term
 	cleanedAt     time.Time         // when removeOldViews last ran
 	fenced        bool              // an operator confirmed this after the last heartbeat
 	// pendingRequests are the instances that the leader requested and the sidecar has not reported
@@ -196,8 +197,8 @@ func (e *Evidence) All(self string, addrs []topology.Addr) []topology.View {
 	return views
 }
 
-// Proxies returns the state of the nodes' proxies for a cluster. `holds` says that they keep
-// routing after the end of a lease. Then the end of the lease does not show that the proxy is
+// Proxies returns the state of the nodes' proxies for a cluster. `holds` says that a node still
+// observes it. Then the end of the lease does not show that the proxy is
 // fenced.
 func (e *Evidence) Proxies(cluster string, nodes []string, now time.Duration, holds bool) []topology.Proxy {
 	list := make([]topology.Proxy, 0, len(nodes))
@@ -207,24 +208,26 @@ func (e *Evidence) Proxies(cluster string, nodes []string, now time.Duration, ho
 		p, fenced := topology.Proxy{}, false
 		if r := e.Nodes[name]; r != nil {
 			p, fenced = r.Proxies[cluster], r.fenced
+			p.StoredEpoch = r.Acked[cluster]
 			p.Seen, p.WritesHeldAt, p.WritesOpenedAt = r.heard, r.writeChanges[cluster].stopped, r.writeChanges[cluster].started
 		}
 		e.mu.Unlock()
 		// After the end of the lease, the sidecar fences its proxy, but not if it cannot reach it.
-		p.Node, p.LeaseExpired = name, left <= 0 && (fenced || !holds && (!p.Hung || p.CutoffMethod != ""))
-		p.Silent = e.Leases.MissedHeartbeats(name, now)
+		willFence := !holds && !p.Override.DisablesFencing()
+		p.Node, p.LeaseExpired = name, left <= 0 && (fenced || willFence && (!p.Hung || p.CutoffMethod != ""))
+		p.Silent, p.CanConfirm = e.Leases.MissedHeartbeats(name, now), !fenced
 		list = append(list, p)
 	}
 	slices.SortFunc(list, func(a, b topology.Proxy) int { return strings.Compare(a.Node, b.Node) })
 	return list
 }
 
-// NewestEpoch returns the newest epoch of a cluster that any sidecar ever acknowledged.
+// NewestEpoch returns the newest epoch of a cluster that any sidecar or proxy has.
 func (e *Evidence) NewestEpoch(cluster string) (epoch uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, r := range e.Nodes {
-		epoch = max(epoch, r.Acked[cluster])
+		epoch = max(epoch, r.Acked[cluster], r.Proxies[cluster].NewestEpoch)
 	}
 	return epoch
 }
@@ -305,6 +308,9 @@ func (e *Evidence) AnyShares() bool {
 type Report struct {
 	LastHeartbeat time.Time
 	Version       string
+	Format        int // the newest format version that it supports
+	// WithoutLeader is for how long it had no lease before this term, at least.
+	WithoutLeader time.Duration
 	Trouble       []string
 	Notices       []string                // requests to an operator
 	LoginFailures *topology.LoginFailures // refused logins; nil: unknown
@@ -323,6 +329,6 @@ func (e *Evidence) Node(name string) (n Report, ok bool) {
 	return Report{
 		LastHeartbeat: r.heard, Version: r.version, Trouble: r.trouble, Notices: r.notices, LoginFailures: r.logIns,
 		Shares:  r.shares != "",
-		Proxies: r.Proxies,
+		Proxies: r.Proxies, Format: r.ledgerVersion, WithoutLeader: r.withoutLeader,
 	}, true
 }

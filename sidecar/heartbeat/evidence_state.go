@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
 )
 
 // CountAnswered counts the views of nodes other than `self` in which an instance answered. It
@@ -68,21 +67,4 @@ func (e *Evidence) AllReported(nodes []string, now time.Time) bool {
 	return now.Sub(e.termBegan) >= e.lease.TTL.D() || !slices.ContainsFunc(nodes, func(name string) bool {
 		return e.Nodes[name] == nil || e.Nodes[name].heard.IsZero()
 	})
-}
-
-// LedgerVersion returns the newest version of the ledger that all reporting sidecars can read. It
-// is 1 until [Evidence.AllReported].
-func (e *Evidence) LedgerVersion(nodes []string, now time.Time) int {
-	if !e.AllReported(nodes, now) {
-		return 1
-	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	version := ledger.Version
-	for _, r := range e.Nodes {
-		if !r.heard.IsZero() {
-			version = min(version, r.ledgerVersion)
-		}
-	}
-	return version
 }

@@ -20,6 +20,9 @@ func (e *Evidence) Add(h peer.Heartbeat, now time.Time) bool {
 		e.mu.Unlock()
 		return false
 	}
+	if r.heard.IsZero() {
+		r.withoutLeader = h.WithoutLeader.D()
+	}
 	r.seq, r.started, r.version, r.heard, r.clock = h.Seq, h.Started, h.Version, now, h.Clock.Round(0)
 	// These values can cause findings in every cluster. The texts in h.Trouble change all the time,
 	// so only their number counts.
@@ -27,7 +30,7 @@ func (e *Evidence) Add(h peer.Heartbeat, now time.Time) bool {
 		!slices.Equal(h.Files, r.files) || !reflect.DeepEqual(h.LoginFailures, r.logIns)
 	r.files, r.trouble, r.notices, r.shares, r.fenced = h.Files, h.Problems, h.Notices, h.ProbeGroup, false
 	r.ledgerVersion, r.logIns = h.LedgerVersion, h.LoginFailures
-	e.Leases.NoteFenceTime(h.FenceTime.D())
+	e.Leases.NoteTimes(h.TTL.D(), h.FenceTime.D())
 	var clusters []string
 	if h.Since == 0 {
 		clusters = e.replace(r, h, now)

@@ -172,7 +172,7 @@ func newestEpoch(h peer.Heartbeat) (epoch uint64) {
 		epoch = max(epoch, e)
 	}
 	for _, p := range h.Proxies {
-		epoch = max(epoch, p.Epoch)
+		epoch = max(epoch, p.Epoch, p.NewestEpoch)
 	}
 	return epoch
 }

@@ -44,10 +44,10 @@ type Controller struct {
 	verdict  failover.Verdict // of the last cycle, for the status
 	Examined async.Signal     // notifies after each cycle
 
-	sentence       string            // describes the last decision
-	loggedSentence string            // the last logged sentence, without durations
-	readers        []topology.Reader // wanted read replicas that are not in the route yet
-	readersAt      time.Time         // since when; zero if the route is correct
+	sentence       string         // describes the last decision
+	loggedSentence string         // the last logged sentence, without durations
+	pending        topology.Route // the wanted route, if it is not committed yet
+	readersAt      time.Time      // since when; zero if the route is correct
 
 	refresher  *refresher
 	executor   *executor
@@ -59,6 +59,7 @@ type Controller struct {
 	preparer   *preparer
 	rejoiner   *rejoiner
 	heartbeats *heartbeats
+	names      *proxyNames
 }
 
 // start runs a cycle after each change that concerns the cluster, and at regular intervals. The
@@ -108,7 +109,7 @@ func (ctl *Controller) cycle(ctx context.Context) bool {
 		return false
 	}
 	found, recorded := ctl.discovery.discover(ctx, &c)
-	if found && recorded {
+	if found && recorded || ctl.recordOverride(ctx, &c) {
 		return true
 	}
 	transfer := ctl.handoverReason()
@@ -132,6 +133,7 @@ const (
 	stateRecovering                    // a recovery is open
 	stateDiscovering                   // there is no route, and found instances must be recorded first
 	stateUnadopted                     // there is no route
+	stateUninformed                    // another instance is writable, and a sidecar may still report why
 	stateHandingOver                   // a recovery is due, and the next leader starts it
 	stateFailed                        // a recovery is due
 	stateInDoubt                       // some sidecars cannot reach the primary
@@ -150,6 +152,8 @@ func (ctl *Controller) stateOf(ctx context.Context, c *failover.Case, v *failove
 		return stateDiscovering
 	case c.Snapshot.Route.Epoch == 0:
 		return stateUnadopted
+	case !c.Observed && !ctl.Evidence.AllReported(ctl.Config.NodeNames(), time.Now()) && decision.NewPrimary(c) != "":
+		return stateUninformed
 	case v.Decision.Intent != nil && isHandingOver:
 		return stateHandingOver
 	case v.Decision.Intent != nil:
@@ -172,7 +176,7 @@ func (ctl *Controller) act(ctx context.Context, state cycleState, c *failover.Ca
 		return ctl.refresher.readAgain(ctx, c) // otherwise the answers start the next cycle
 	case stateRecovering:
 		return ctl.recovery.advance(ctx, c)
-	case stateDiscovering:
+	case stateDiscovering, stateUninformed:
 		ctl.refresher.expectAnswer()
 	case stateUnadopted:
 		return ctl.adopt(ctx, c)
@@ -186,7 +190,7 @@ func (ctl *Controller) act(ctx context.Context, state cycleState, c *failover.Ca
 		ctl.discovery.identify(ctx, c)
 		ctl.discovery.forgetConsumers(ctx, c)
 		ctl.repairs.startAll(ctx, c, v.Repairs)
-		return ctl.route(ctx, c, v.Repairs)
+		return ctl.route(ctx, c, v.Repairs) || ctl.settle(ctx, c)
 	}
 	return false
 }
@@ -224,8 +228,10 @@ func (ctl *Controller) adopt(ctx context.Context, c *failover.Case) bool {
 		return false
 	}
 	ctl.testReaders(ctx, c, route)
+	ctl.names.find(ctx, c)
 	res, err := ctl.Proposer.Commit(ctx, ledger.Command{SetRoute: &ledger.SetRoute{
 		Cluster: ctl.cluster, Writer: route.Writer, Readers: routing.RouteTo(c, route.Writer).Readers,
+		Replication: route.Replication, Rows: ctl.names.rows(c),
 	}})
 	if err != nil {
 		ctl.Log.Warn("primary not adopted", "primary", route.Writer, "error", err)
@@ -292,40 +298,67 @@ func (ctl *Controller) begin(ctx context.Context, c *failover.Case, dec failover
 	return nil
 }
 
-// route commits changed read replicas when they have stayed the same for settleReaders, or at once
-// if a repair waits for that.
+// route commits a changed route to the same writer when it has stayed the same for
+// settleReaders. It
+// does so at once if a repair waits for that, or if the ledger has lost epochs.
 func (ctl *Controller) route(ctx context.Context, c *failover.Case, repairs []failover.Step) bool {
 	cl := ctl.Ports.Consensus.State().Clusters[ctl.cluster]
 	if !c.Snapshot.Instance(cl.Route.Writer).Fresh() {
 		return false
 	}
-	want := routing.ReadersOf(c, repairs...)
+	ctl.names.findSoon(ctx, c)
+	want := ctl.wantedRoute(c, repairs)
 	// Sidecars acknowledged a newer epoch than the ledger has, so the ledger lost some. They ignore a
 	// route unless its epoch is higher.
 	lost := ctl.Evidence.NewestEpoch(ctl.cluster) > cl.Route.Epoch
-	if slices.Equal(want, cl.Route.Readers) && !lost {
+	if want.SameServers(cl.Route) && !lost {
 		ctl.readersAt = time.Time{}
 		return false
 	}
-	if ctl.readersAt.IsZero() || !slices.Equal(want, ctl.readers) {
-		ctl.readers, ctl.readersAt = want, time.Now()
+	if ctl.readersAt.IsZero() || !want.SameServers(ctl.pending) {
+		ctl.pending, ctl.readersAt = want, time.Now()
 	}
-	isUrgent := slices.ContainsFunc(repairs, func(s failover.Step) bool { return routing.MustWithdrawReads(c, s) })
+	isUrgent := lost || slices.ContainsFunc(repairs, func(s failover.Step) bool { return routing.MustWithdrawReads(c, s) })
 	if time.Since(ctl.readersAt) < settleReaders && !isUrgent || !ctl.refresher.isCurrent(ctx, c) {
 		return false
 	}
 	ctl.readersAt = time.Time{}
-	ctl.testReaders(ctx, c, topology.Route{Writer: cl.Route.Writer, Readers: want})
-	if !slices.Equal(want, routing.ReadersOf(c, repairs...)) {
+	ctl.testReaders(ctx, c, topology.Route{Writer: cl.Route.Writer, Readers: want.Readers})
+	if !slices.Equal(want.Readers, routing.ReadersOf(c, repairs...)) {
 		return true
 	}
 	if !ctl.commit(ctx, "read replica list not saved", ledger.Command{SetRoute: &ledger.SetRoute{
-		Cluster: ctl.cluster, Expect: cl.Route.Epoch, Writer: cl.Route.Writer, Readers: want,
+		Cluster: ctl.cluster, Expect: cl.Route.Epoch, Writer: cl.Route.Writer, Readers: want.Readers,
+		Replication: want.Replication, Rows: want.Rows,
 	}}) {
 		return false
 	}
-	ctl.Log.Info("read replicas changed", "readers", want)
+	if !slices.Equal(want.Readers, cl.Route.Readers) {
+		ctl.Log.Info("read replicas changed", "readers", want.Readers)
+	}
 	return true
+}
+
+// wantedRoute returns the servers that the route should have now.
+func (ctl *Controller) wantedRoute(c *failover.Case, repairs []failover.Step) topology.Route {
+	return topology.Route{Readers: routing.ReadersOf(c, repairs...), Rows: ctl.names.rows(c),
+		Replication: routing.ReplicationOf(c, c.Snapshot.Route.Writer)}
+}
+
+// settle commits that every sidecar has stored the route, if that makes more servers promotable.
+func (ctl *Controller) settle(ctx context.Context, c *failover.Case) bool {
+	route := c.Snapshot.Route
+	return len(c.Promotable) < len(route.Replication) && routing.AllStored(c, route.Epoch) &&
+		ctl.commit(ctx, "stored routes not recorded",
+			ledger.Command{Settle: &ledger.Settle{Cluster: ctl.cluster, Epoch: route.Epoch}})
+}
+
+// recordOverride commits an operator's change of a proxy when that proxy can get the route again.
+func (ctl *Controller) recordOverride(ctx context.Context, c *failover.Case) bool {
+	o := decision.OverrideToRecord(c)
+	return o != nil && !ctl.Ports.Consensus.State().Clusters[ctl.cluster].HasRecorded(o) &&
+		ctl.commit(ctx, "change of a proxy not recorded",
+			ledger.Command{RecordOverride: &ledger.RecordOverride{Cluster: ctl.cluster, Override: *o}})
 }
 
 // awaitsRegistrations says whether a node with an open proxy may still have to register. If the

@@ -142,6 +142,8 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 	ctl.hooks = &hookRunner{cluster: cluster, cfg: deps.Config, log: deps.Log, counters: deps.Counters,
 		proposer: t.Proposer, evidence: t.Evidence, background: ctl.background, raft: deps.Ports.Consensus,
 		commands: deps.Ports.Commands, detected: map[topology.Addr]time.Time{}, detections: map[topology.Addr]detection{}}
+	ctl.names = &proxyNames{cluster: cluster, cfg: deps.Config, observer: deps.Observer, background: ctl.background,
+		wake: ctl.wake}
 	ctl.outages = &outages{cluster: cluster, log: deps.Log, proposer: t.Proposer, raft: deps.Ports.Consensus}
 	cloner := &dataCloner{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer,
 		raft: deps.Ports.Consensus, commands: deps.Ports.Commands, servers: deps.Ports.Servers[cluster],

@@ -107,8 +107,9 @@ func (s *discovery) discover(ctx context.Context, c *failover.Case) (some, recor
 		if !s.evidence.AllReported(s.cfg.NodeNames(), time.Now()) {
 			return true, false
 		}
-		// If a sidecar has acknowledged a route, Remora controlled the cluster with a former ledger.
-		cmd.Observe = s.evidence.NewestEpoch(s.cluster) == 0
+		// If a sidecar or a proxy has a route, Remora controlled the cluster with a former ledger,
+		// unless it has released the cluster since.
+		cmd.Observe = s.evidence.NewestEpoch(s.cluster) == 0 || s.isReleased()
 	}
 	_, err := s.proposer.Commit(ctx, ledger.Command{Discover: cmd})
 	if err != nil {
@@ -117,6 +118,16 @@ func (s *discovery) discover(ctx context.Context, c *failover.Case) (some, recor
 	}
 	s.log.Info("instances discovered", "instances", topology.JoinAddrs(found))
 	return true, true
+}
+
+// isReleased says that all registered sidecars with a proxy only observe the cluster.
+func (s *discovery) isReleased() bool {
+	for _, n := range s.raft.State().Nodes {
+		if n.Proxy && !slices.Contains(n.Holds, s.cluster) {
+			return false
+		}
+	}
+	return true
 }
 
 // addressesIn returns the addresses of the replicas that the instances of a cluster report. While

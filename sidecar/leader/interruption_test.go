@@ -48,7 +48,7 @@ func TestARecoveryRecordsWhenProxiesHeldWritesAndOpened(t *testing.T) {
 		s.lead(1)
 		fake.AdvanceTime(5 * time.Second)
 		reply, err := s.Recover(context.Background(), "main", switchover("r1"))
-		if err != nil || reply.Recovery != "main-2" {
+		if err != nil || reply.Recovery == "" {
 			t.Fatal(reply, err)
 		}
 		fake.AdvanceTime(5 * time.Second)

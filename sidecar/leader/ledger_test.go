@@ -37,8 +37,6 @@ func TestALostLedgerBeginsAboveWhatWasAcknowledged(t *testing.T) {
 		inst := &c.Snapshot.Instances[i]
 		inst.Reach, inst.State, inst.ReadAt = topology.Up, &topology.State{}, c.Snapshot.TakenAt
 	}
-	d.route(t.Context(), &c, nil) // starts the wait for settleReaders
-	d.readersAt = time.Now().Add(-settleReaders)
 	if !d.route(t.Context(), &c, nil) || f.raft.State().Clusters["main"].Route.Epoch <= 400 {
 		t.Errorf("the route stays at epoch %d", f.raft.State().Clusters["main"].Route.Epoch)
 	}

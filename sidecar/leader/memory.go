@@ -2,6 +2,7 @@ package leader
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -23,13 +24,15 @@ type memory struct {
 	tries    []failover.RepairAttempt
 	// attempts are the failed attempts at steps of the open intent, without steps that succeeded
 	// later.
-	attempts []failover.RepairAttempt
-	recovery string // the intent that attempts belong to
-	rejoins  []failover.Rejoining
-	watch    failover.ObservedWriter
-	seen     failover.FirstSeen
-	intent   uint64 // epoch of the intent in seen
-	route    uint64 // epoch of the route in seen
+	attempts         []failover.RepairAttempt
+	recovery         string // the intent that attempts belong to
+	rejoins          []failover.Rejoining
+	watch            failover.ObservedWriter
+	seen             failover.FirstSeen
+	intent           uint64 // epoch of the intent in seen
+	route            uint64 // epoch of the route in seen
+	closed, promoted string // the intent and the instance for which FirstSeen.Unpromoted began and ended
+	detached         string // the intent and the instance to which seen.Detached belongs
 }
 
 // remember adds the memory to a case.
@@ -71,11 +74,35 @@ func (m *memory) noteSeen(c *failover.Case, now time.Time) {
 			c.FirstSeen.Intent = m.seen.Intent
 		}
 	}
+	m.noteDetached(c, now)
 	if epoch := c.Snapshot.Route.Epoch; epoch > m.route {
 		m.route, m.seen.Route = epoch, now
 	}
 	if c.Snapshot.Route.Epoch == m.route {
 		c.FirstSeen.Route = m.seen.Route
+	}
+}
+
+// noteDetached adds to a case since when the new primary of its intent has had no source.
+// The caller
+// holds m.mu.
+func (m *memory) noteDetached(c *failover.Case, now time.Time) {
+	in := c.Intent
+	if in == nil || in.Epoch != m.intent {
+		return
+	}
+	to, key := c.Snapshot.Instance(in.To), fmt.Sprint(in.Epoch, in.To)
+	if to.Fresh() && !to.State.IsReplica() && !to.State.Writable() {
+		m.closed = key
+	}
+	c.FirstSeen.Unpromoted = m.closed == key && m.promoted != key
+	switch {
+	case to == nil || to.State == nil || to.State.IsReplica():
+		m.detached = ""
+	case m.detached == key:
+		c.FirstSeen.Detached = m.seen.Detached
+	case to.Fresh():
+		m.detached, m.seen.Detached = key, now
 	}
 }
 
@@ -196,6 +223,9 @@ func (m *memory) countAttempt(res failover.StepResult, err error, policy policy.
 func (m *memory) noteAttempt(res failover.StepResult) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if res.Step.Act == failover.Promote && res.Error == "" {
+		m.promoted = fmt.Sprint(m.intent, res.Step.Target)
+	}
 	t := failover.RepairAttempt{Step: res.Step.String(), Instance: res.Step.Target, First: res.Started}
 	kept := slices.Clone(m.attempts)
 	if n := slices.IndexFunc(kept, func(old failover.RepairAttempt) bool { return old.Step == t.Step }); n >= 0 {

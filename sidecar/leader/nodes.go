@@ -28,6 +28,7 @@ func (t *Term) DescribeNode(n *config.Node) (api.NodeStatus, map[string]topology
 		Round(time.Millisecond))
 	ns.HeartbeatAge, ns.Lease, ns.Leased = &heard, &left, left > 0
 	ns.Problems, ns.Notices, ns.Sharded, ns.Version = said.Trouble, said.Notices, said.Shares, said.Version
+	ns.Format = said.Format
 	return ns, said.Proxies
 }
 

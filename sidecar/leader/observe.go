@@ -23,7 +23,8 @@ func (ctl *Controller) follow(ctx context.Context, c *failover.Case) bool {
 	}
 	writer := decision.NewPrimary(c)
 	if writer == "" || !ctl.commit(ctx, "new primary not recorded", ledger.Command{SetRoute: &ledger.SetRoute{
-		Cluster: ctl.cluster, Expect: c.Snapshot.Route.Epoch, Writer: writer, Readers: routing.RouteTo(c, writer).Readers}}) {
+		Cluster: ctl.cluster, Expect: c.Snapshot.Route.Epoch, Writer: writer, Readers: routing.RouteTo(c, writer).Readers,
+		Replication: routing.ReplicationOf(c, writer)}}) {
 		return false
 	}
 	ctl.Log.Info("another tool changed the primary", "from", c.Snapshot.Route.Writer, "to", writer)
@@ -58,11 +59,73 @@ func (ctl *Controller) Manage(ctx context.Context, r api.ManageRequest) (reply a
 		return reply, fmt.Errorf("manage %s: %w", ctl.cluster, err)
 	}
 	ctl.Log.Warn("cluster now managed", "by", r.By, "epoch", res.Epoch)
-	if behind := ctl.awaitProxies(ctx, res.Epoch); len(behind) > 0 {
+	isApplied := func(p topology.Proxy) bool { return p.Epoch >= res.Epoch || p.RoutesNothing() }
+	if behind := ctl.awaitProxies(ctx, isApplied); len(behind) > 0 {
 		return reply, fmt.Errorf("cluster %s is now managed, but the proxies on %s did not confirm the change within %s. A "+
 			"failover would wait for these proxies; see `remora status`", ctl.cluster, strings.Join(behind, ", "), manageTimeout)
 	}
 	return reply, nil
+}
+
+// Release returns the cluster to observe mode, or only says what that would change.
+func (ctl *Controller) Release(ctx context.Context, r api.ManageRequest) (reply api.ManageReply, err error) {
+	ctl.awaitReaders(ctx)
+	changes, unplanned := ctl.planReleases(ctx)
+	if !ctl.turn.take(ctx) {
+		return reply, fmt.Errorf("release %s: %w", ctl.cluster, ctx.Err())
+	}
+	defer ctl.turn.end()
+	c, _ := ctl.readAll(ctx, nil)
+	reply.ManagePlan = decision.PlanRelease(&c)
+	if len(reply.Refusals) == 0 {
+		reply.Changes, reply.Refusals = changes, append(reply.Refusals, unplanned...)
+	}
+	switch {
+	case r.DryRun:
+		return reply, nil
+	case len(reply.Refusals) > 0:
+		return reply, &api.RefusedError{Refusals: reply.Refusals,
+			Message: fmt.Sprintf("Remora cannot release %s: %s", ctl.cluster, reply.Refusals[0])}
+	}
+	ctl.repairs.cancelAll()
+	res, err := ctl.Proposer.Commit(ctx, ledger.Command{By: r.By, Release: &ledger.Release{Cluster: ctl.cluster,
+		Expect: c.Snapshot.Route.Epoch}})
+	if res.Refused != "" {
+		return reply, &api.RefusedError{Message: res.Refused}
+	}
+	if err != nil {
+		return reply, fmt.Errorf("release %s: %w", ctl.cluster, err)
+	}
+	ctl.Log.Warn("cluster released", "by", r.By, "epoch", res.Epoch)
+	if behind := ctl.awaitProxies(ctx,
+		func(p topology.Proxy) bool { return p.StoredEpoch >= res.Epoch }); len(behind) > 0 {
+		return reply, fmt.Errorf("cluster %s is now in observe mode, but the proxies on %s were not released within %s. "+
+			"Their sidecars keep trying, so leave them running; see `remora status`", ctl.cluster,
+			strings.Join(behind, ", "), manageTimeout)
+	}
+	return reply, nil
+}
+
+// planReleases asks the sidecars what a release would change in their proxies.
+func (ctl *Controller) planReleases(ctx context.Context) (changes []failover.ManageChange,
+	refusals []failover.Refusal) {
+	ctx, cancel := context.WithTimeout(ctx, manageTimeout)
+	defer cancel()
+	changes = []failover.ManageChange{}
+	for _, p := range ctl.CaseOf(nil).Snapshot.Proxies {
+		if p.Fault() != "" && p.Conflict == "" {
+			continue // the plan refuses the release
+		}
+		list, err := ctl.Ports.NodeClient(p.Node).PlanRelease(ctx, ctl.cluster)
+		if err != nil {
+			refusals = append(refusals, failover.Refusal{Rule: "proxy", Remedy: "see `remora status`, and try again",
+				Message: fmt.Sprintf("the proxy on %s could not be read: %s", p.Node, topology.ErrorText(err))})
+		}
+		for _, what := range list {
+			changes = append(changes, failover.ManageChange{Node: p.Node, Description: what})
+		}
+	}
+	return changes, refusals
 }
 
 // awaitReaders waits until the route has the current read replicas, and the proxies are compared
@@ -73,7 +136,7 @@ func (ctl *Controller) awaitReaders(ctx context.Context) {
 		behind := slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
 			return p.LedgerEpoch < c.Snapshot.Route.Epoch
 		})
-		if !behind && slices.Equal(routing.ReadersOf(&c), c.Snapshot.Route.Readers) {
+		if !behind && ctl.wantedRoute(&c, nil).SameServers(c.Snapshot.Route) {
 			return
 		}
 	}
@@ -82,12 +145,12 @@ func (ctl *Controller) awaitReaders(ctx context.Context) {
 // manageTimeout is how long Manage waits for the read replicas, and then for the proxies.
 const manageTimeout = 10 * time.Second
 
-// awaitProxies waits until all proxies have applied an epoch. It returns the nodes of the others.
-func (ctl *Controller) awaitProxies(ctx context.Context, epoch uint64) (behind []string) {
+// awaitProxies waits until all proxies are done. It returns the nodes of the others.
+func (ctl *Controller) awaitProxies(ctx context.Context, isDone func(topology.Proxy) bool) (behind []string) {
 	for began := time.Now(); ; async.Sleep(ctx, IdleCycle) {
 		behind = nil
 		for _, p := range ctl.CaseOf(nil).Snapshot.Proxies {
-			if p.Epoch < epoch && !p.RoutesNothing() {
+			if !isDone(p) {
 				behind = append(behind, p.Node)
 			}
 		}

@@ -99,6 +99,8 @@ type NodeClient interface {
 	// PrepareProxy lets the sessions of its proxy change servers, because a switchover will begin
 	// soon.
 	PrepareProxy(ctx context.Context, r peer.PrepareRequest) error
+	// PlanRelease returns what the release of a cluster would change in its proxy.
+	PlanRelease(ctx context.Context, cluster string) ([]string, error)
 	// FixProxy makes the sidecar change the settings of its own proxy.
 	FixProxy(ctx context.Context, fix diagnostics.Fix) error
 }
@@ -138,5 +140,4 @@ type Consensus interface {
 type Peer interface {
 	Heartbeat(ctx context.Context, h peer.Heartbeat) (peer.HeartbeatReply, error)
 	Probe(ctx context.Context, r peer.ProbeRequest) (peer.ProbeReply, error)
-	Confirm(ctx context.Context, r peer.ConfirmRequest) (peer.ConfirmReply, error)
 }

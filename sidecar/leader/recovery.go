@@ -202,10 +202,9 @@ func (r *recovery) commandOf(c *failover.Case, step failover.Step, steps []failo
 	case failover.HoldWrites:
 		cmd.HoldWrites = &ledger.HoldWrites{Cluster: r.cluster, IntentID: id}
 	case failover.CommitRoute:
-		cmd.CommitRoute = &ledger.CommitRoute{
-			Cluster: r.cluster, IntentID: id, Writer: step.Target, Readers: routing.RouteTo(c, step.Target).Readers,
-			Steps: steps,
-		}
+		route := routing.RouteTo(c, step.Target)
+		cmd.CommitRoute = &ledger.CommitRoute{Cluster: r.cluster, IntentID: id, Writer: step.Target,
+			Readers: route.Readers, Replication: route.Replication, Steps: steps}
 	case failover.RollBack:
 		cmd.Conclude = &ledger.Conclude{
 			Cluster: r.cluster, IntentID: id, Outcome: failover.RolledBack, To: step.Target, Steps: steps,
@@ -255,19 +254,20 @@ func (r *recovery) abort(ctx context.Context, c *failover.Case) {
 // startProxyWait records when the wait for the proxies started.
 func (r *recovery) startProxyWait(step failover.Step) {
 	if r.proxyWait.IsZero() {
-		r.proxyWait, r.proxyWaitStep = time.Now(), step
+		r.proxyWait = time.Now()
 	}
+	r.proxyWaitStep = step
 }
 
 // endProxyWait adds the wait for the proxies to the steps when it is over.
 func (r *recovery) endProxyWait() {
-	if r.proxyWait.IsZero() || r.proxyWaitStep.Act == "" {
+	if r.proxyWait.IsZero() {
 		return
 	}
 	r.record(failover.StepResult{
 		Step: r.proxyWaitStep, Started: r.proxyWait, Node: r.cfg.Node, Took: topology.Duration(time.Since(r.proxyWait)),
 	})
-	r.proxyWaitStep = failover.Step{}
+	r.proxyWait = time.Time{}
 }
 
 // record keeps a step's result for the history and logs it. Repeated waits and repeated attempts
@@ -292,10 +292,7 @@ func (r *recovery) record(res failover.StepResult) {
 	if !res.Step.Optional {
 		r.memory.noteAttempt(res)
 	}
-	if res.Error != "" && res.Step.Act == failover.Promote {
-		// The next plan can then choose another candidate.
-		r.memory.countAttempt(res, nil, r.cfg.Clusters[r.cluster].Policy.Repair)
-	}
+	r.countFailedPromotion(res)
 	if goesOn {
 		return
 	}
@@ -304,6 +301,14 @@ func (r *recovery) record(res failover.StepResult) {
 		return
 	}
 	r.log.Info("step done", "step", res.Step.String(), "took", res.Took, "why", res.Step.Reason)
+}
+
+// countFailedPromotion lets the next plan choose another candidate.
+func (r *recovery) countFailedPromotion(res failover.StepResult) {
+	if res.Error != "" && (res.Step.Act == failover.Promote || res.Step.Act == failover.Detach && res.Step.BlocksWrites) {
+		res.Step.Act = failover.Promote
+		r.memory.countAttempt(res, nil, r.cfg.Clusters[r.cluster].Policy.Repair)
+	}
 }
 
 // newRecovery deletes the steps of the previous recovery.

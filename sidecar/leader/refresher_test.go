@@ -397,6 +397,11 @@ func TestAReadingIsRequestedIfNobodyReadsAnInstance(t *testing.T) {
 			whole.Views, confirmed.Unchanged = append(whole.Views, peer.Age(v, time.Now())),
 				append(confirmed.Unchanged, peer.UnchangedView{Instance: a})
 		}
+		for range 4 { // until the route lists the replicas
+			tell(whole)
+			fake.AdvanceTime(time.Second)
+		}
+		f.wasAsked(fake.A)
 		asked := tell(whole)
 		for read := time.Now(); time.Since(read) < f.refresher.maxReadingAge() && !asked; fake.AdvanceTime(time.Second) {
 			if asked = tell(confirmed); asked {

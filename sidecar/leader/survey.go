@@ -64,7 +64,8 @@ func (s *survey) caseOf(cluster string, request *failover.Request, rejoining []t
 		Policy: policy, Intent: cl.Intent, Last: cl.Last(), Stopped: cl.Stopped(), NextID: cl.NextID(),
 		Downtime: s.evidence.Downtimes(cl.Downtimes, now), Rescued: cl.Rescued, Clonings: cl.Clonings,
 		Incomplete: cl.Incomplete, Request: request, Paused: s.evidence.Paused(state.PauseOf(cluster), now),
-		Observed: state.Observes(cluster, s.cfg.Observes(cluster)),
+		Observed: state.Observes(cluster, s.cfg.Observes(cluster)), Promotable: cl.Promotable,
+		LeaseTime: topology.Duration(s.evidence.Leases.LeaseTime()),
 	}
 	for _, r := range cl.Recoveries {
 		if r.Acknowledged == nil && r.MayHaveLost() {
@@ -112,13 +113,9 @@ func (s *survey) sidecars(now time.Time) []topology.Sidecar {
 }
 
 // held says whether proxies continue to route the writes of the cluster when their lease ends. It
-// is enough that one node does so: because it was started with this setting, or because it has not
-// confirmed yet that Remora has taken over the cluster.
+// is enough that one node does so: it has not confirmed yet that Remora manages the cluster.
 func (s *survey) held(cluster string, state *ledger.State) bool {
-	switch {
-	case s.cfg.KeepsRouteWithoutLease(cluster):
-		return true
-	case state.Observes(cluster, s.cfg.Observes(cluster)):
+	if state.Observes(cluster, s.cfg.Observes(cluster)) {
 		return false // nothing waits for these proxies, and a takeover must know which sidecars are silent
 	}
 	for _, n := range state.Nodes {
@@ -132,7 +129,7 @@ func (s *survey) held(cluster string, state *ledger.State) bool {
 // nodesThatMayRoute returns the nodes whose proxies may route writes of the cluster: all registered
 // nodes with a proxy, and configured nodes that are not registered yet. The latter may have a lease
 // from an earlier term, because the ledger may be new. They count until that lease has ended. If
-// proxies need no lease, they count until they report.
+// this ledger replaces a lost one, they may have a stored route, and count until they report.
 func (s *survey) nodesThatMayRoute(cluster string, state *ledger.State) []string {
 	var names []string
 	for name, n := range state.Nodes {
@@ -140,7 +137,7 @@ func (s *survey) nodesThatMayRoute(cluster string, state *ledger.State) []string
 			names = append(names, name)
 		}
 	}
-	held := s.held(cluster, state)
+	held := s.held(cluster, state) || state.Base > 0
 	for _, n := range s.cfg.Nodes {
 		_, registered := state.Nodes[n.Name]
 		if !registered && !n.Witness && (held || s.evidence.Leases.Left(n.Name, s.clock().Boot) > 0) {

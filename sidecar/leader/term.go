@@ -40,7 +40,7 @@ func New(deps Dependencies, number uint64) *Term {
 		activity: newActivity(), handover: &atomic.Pointer[string]{}, ended: make(chan struct{}),
 		unreachable: &unreachableInstances{of: map[string]map[string][]topology.Addr{}},
 	}
-	t.Proposer.Readable = func() int { return t.Evidence.LedgerVersion(deps.Config.NodeNames(), time.Now()) }
+	t.Proposer.Format = func() int { return deps.Ports.Consensus.State().Version }
 	t.Evidence.ClusterOf = deps.Observer.ClusterOf
 	t.Overview = overview.New(slices.Sorted(maps.Keys(deps.Config.Clusters)), t.describeFleet, t.ended)
 	t.Recorder = events.NewRecorder(deps.Ports.Consensus, t.Proposer.Commit, deps.Log)
@@ -103,6 +103,7 @@ func (t *Term) Run(ctx context.Context) {
 	loops.Go(func() { t.watchPlacement(ctx) })
 	loops.Go(func() { t.recordEvents(ctx) })
 	loops.Go(func() { t.expire(ctx) })
+	loops.Go(func() { t.recordTimeWithoutLeader(ctx) })
 	if t.Webhooks != nil {
 		loops.Go(func() { t.Webhooks.Run(ctx, t.Ports.Consensus, t.Recorder.Delivered) })
 	}

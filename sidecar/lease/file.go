@@ -1,12 +1,12 @@
 package lease
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"os"
 	"strings"
 	"time"
@@ -21,6 +21,10 @@ import (
 type Record struct {
 	Node             string         `json:"node"`
 	WriterHostgroups map[string]int `json:"writer_hostgroups"` // by cluster
+	// ObservedHostgroups are the writer hostgroups that an operator or another tool controls.
+	ObservedHostgroups []int `json:"observed_hostgroups,omitempty"`
+	// ConfirmedNs are later ends than UntilBoottimeNs, for clusters whose servers confirm the route.
+	ConfirmedNs map[string]time.Duration `json:"confirmed_ns,omitempty"`
 	// Servers are the instances of each cluster. If ProxySQL hangs, the watchdog blocks its
 	// connections to them.
 	Servers         map[string][]topology.Addr `json:"servers,omitempty"`
@@ -28,6 +32,8 @@ type Record struct {
 	UntilBoottimeNs time.Duration              `json:"until_boottime_ns"` // time since that boot, including suspends
 	TTLNs           time.Duration              `json:"ttl_ns"`            // the duration of a lease
 	FenceTimeNs     time.Duration              `json:"fence_time_ns"`     // the time limit for fencing after the end
+	// the interval at which a running sidecar writes the file
+	HeartbeatNs time.Duration `json:"heartbeat_ns"`
 	// At is when the file was written. It shows whether a clock jumped since then.
 	At Instant `json:"at,omitzero"`
 }
@@ -75,51 +81,63 @@ func (n *Record) Check(boot string, now time.Duration) error {
 	return nil
 }
 
+// Until returns the end of the lease of a cluster, as a time since the boot.
+func (n *Record) Until(cluster string) time.Duration {
+	return max(n.UntilBoottimeNs, min(n.ConfirmedNs[cluster], n.At.Boot+min(n.TTLNs, config.LongestLease.D())))
+}
+
 // File writes the lease of this node to a file, which the watchdog reads. It uses its own
 // goroutine, because a disk that hangs must not prevent the renewal of the lease.
 type File struct {
-	Path    string
+	Save    func(Record) error
 	Lease   *Holder
 	Servers func(cluster string) []topology.Addr
-	Record  Record // without Until, TTL and Servers
+	Record  Record // the fields that never change
 	// Observes says that another tool controls a cluster, so that the watchdog must not fence it. It
 	// may be nil.
 	Observes func(cluster string) bool
 }
 
+// SaveTo returns a function that replaces a lease file atomically. Every user can read the file,
+// because the watchdog can run as another user, and the file contains no secrets.
+func SaveTo(path string) func(Record) error {
+	return func(r Record) error { return atomicfile.WriteVolatileJSON(path, 0o644, r) }
+}
+
 // NewFile returns the lease file of a node. `servers` returns the instances of a cluster. `boot` is
 // the ID of the running kernel.
 func NewFile(cfg *config.Config, l *Holder, servers func(cluster string) []topology.Addr, boot string) *File {
-	f := &File{Path: cfg.Lease.File, Lease: l, Servers: servers,
-		Record: Record{Node: cfg.Node, FenceTimeNs: cfg.Lease.FenceTime.D(), BootID: boot,
+	f := &File{Save: SaveTo(cfg.Lease.File), Lease: l, Servers: servers,
+		Record: Record{Node: cfg.Node, TTLNs: cfg.Lease.TTL.D(), FenceTimeNs: cfg.Lease.FenceTime.D(), BootID: boot,
+			HeartbeatNs:      cfg.Lease.Heartbeat.D(),
 			WriterHostgroups: map[string]int{}}}
 	for name, c := range cfg.Clusters {
-		if !cfg.KeepsRouteWithoutLease(name) { // such a cluster continues without a lease, so the watchdog must not fence it
-			f.Record.WriterHostgroups[name] = c.Hostgroups.Writer
-		}
+		f.Record.WriterHostgroups[name] = c.Hostgroups.Writer
 	}
 	return f
 }
 
-// Keep writes the file after each renewal until ctx ends, but at most once per heartbeat.
+// Keep writes the file once per heartbeat until ctx ends. It first waits for a lease, for as
+// long as the file of the previous process may still be valid.
 func (f *File) Keep(ctx context.Context, heartbeat time.Duration, log *slog.Logger) {
 	renewed, stop := f.Lease.renewed.Watch()
 	defer stop()
 	tick := time.NewTicker(heartbeat)
 	defer tick.Stop()
 	var failed string
+	select {
+	case <-ctx.Done():
+		return
+	case <-renewed:
+	case <-time.After(f.Record.TTLNs):
+	}
 	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-renewed:
-		}
 		var now string
 		if err := f.Write(); err != nil {
 			now = err.Error()
 		}
 		if now != failed && now != "" {
-			log.Warn("lease file not written", "effect", "the watchdog will fence this node", "error", now)
+			log.Warn("lease file not written", "effect", "the watchdog has to read the servers itself", "error", now)
 		} else if now != failed {
 			log.Info("lease file written again")
 		}
@@ -135,18 +153,18 @@ func (f *File) Keep(ctx context.Context, heartbeat time.Duration, log *slog.Logg
 // Write replaces the file atomically.
 func (f *File) Write() error {
 	note := f.Record
-	note.UntilBoottimeNs, note.TTLNs = f.Lease.Expiry()
+	until, ttl := f.Lease.Expiry()
+	note.UntilBoottimeNs, note.TTLNs, note.ConfirmedNs = until, cmp.Or(ttl, note.TTLNs), f.Lease.confirmedUntil()
 	note.At = f.Lease.Clock()
-	note.Servers = map[string][]topology.Addr{}
-	if f.Observes != nil {
-		note.WriterHostgroups = maps.Clone(note.WriterHostgroups)
-		maps.DeleteFunc(note.WriterHostgroups, func(cluster string, _ int) bool { return f.Observes(cluster) })
+	note.WriterHostgroups, note.Servers = map[string]int{}, map[string][]topology.Addr{}
+	for cluster, hg := range f.Record.WriterHostgroups {
+		if f.Observes != nil && f.Observes(cluster) {
+			note.ObservedHostgroups = append(note.ObservedHostgroups, hg)
+		} else {
+			note.WriterHostgroups[cluster], note.Servers[cluster] = hg, f.Servers(cluster)
+		}
 	}
-	for cluster := range note.WriterHostgroups {
-		note.Servers[cluster] = f.Servers(cluster)
-	}
-	// The watchdog can run as another user, and the file contains no secrets.
-	return atomicfile.WriteVolatileJSON(f.Path, 0o644, note)
+	return f.Save(note)
 }
 
 // PreviousLeaseLeft returns the end of the previous process's lease, according to the file that it

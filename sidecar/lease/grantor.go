@@ -21,6 +21,7 @@ type Grantor struct {
 	// earlierUntil is when the last lease of an earlier leader ends at the latest. After that, the
 	// slowest node needs the time `fence` to fence its proxy. Both never decrease in a term.
 	earlierUntil, fence time.Duration
+	ttl                 time.Duration // the longest of all nodes
 	nodes               map[string]*nodeLease
 }
 
@@ -35,7 +36,7 @@ type nodeLease struct {
 // NewGrantor returns a Grantor for a term that began at the given boot time.
 func NewGrantor(lease config.Lease, began time.Duration) *Grantor {
 	return &Grantor{lease: lease, termStart: began, earlierUntil: began + lease.TTL.D(), fence: lease.FenceTime.D(),
-		nodes: map[string]*nodeLease{}}
+		ttl: lease.TTL.D(), nodes: map[string]*nodeLease{}}
 }
 
 // Begin sets the start of the term. `nodes` are the registered nodes. Each of them may have led
@@ -47,14 +48,14 @@ func (g *Grantor) Begin(now time.Duration, nodes map[string]ledger.Node) {
 	for _, n := range nodes {
 		ttl, g.fence = max(ttl, min(n.TTL, config.LongestLease)), max(g.fence, min(n.FenceTime, config.LongestLease).D())
 	}
-	g.termStart, g.earlierUntil = now, now+ttl.D()
+	g.termStart, g.earlierUntil, g.ttl = now, now+ttl.D(), max(g.ttl, ttl.D())
 }
 
-// NoteFenceTime reports the fence time of a node. The Grantor uses the longest.
-func (g *Grantor) NoteFenceTime(fence time.Duration) {
+// NoteTimes reports the TTL and the fence time of a node. The Grantor uses the longest.
+func (g *Grantor) NoteTimes(ttl, fence time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.fence = max(g.fence, fence)
+	g.ttl, g.fence = max(g.ttl, ttl), max(g.fence, fence)
 }
 
 // node returns the entry of a node. The caller holds g.mu.
@@ -80,6 +81,13 @@ func (g *Grantor) Left(name string, now time.Duration) time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return max(g.earlierUntil, g.node(name).until) + g.fence - now
+}
+
+// LeaseTime returns how long any node may route writes after the servers last confirmed its route.
+func (g *Grantor) LeaseTime() time.Duration {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.ttl + g.fence
 }
 
 // MayHaveEarlierLease says whether a lease of an earlier leader may still be valid.

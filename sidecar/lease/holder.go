@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
@@ -19,7 +20,9 @@ type Holder struct {
 	// Changed is notified when an expired lease is renewed, and when a jump of a clock ends the
 	// lease.
 	Changed async.Signal
-	// renewed is notified when Until changes.
+	// Reconfirmed is notified for a cluster whose route the servers confirm after an interruption.
+	Reconfirmed async.Signals
+	// renewed is notified when the end of a lease changes.
 	renewed async.Signal
 
 	mu     sync.Mutex
@@ -32,8 +35,10 @@ type Holder struct {
 	newest uint64        // the latest known ledger index of the leader
 	goal   uint64        // the leader's index at goalAt, which this node's ledger must reach next
 	goalAt time.Duration
-	// grantedSinceJump says that the leader granted a lease after the last jump of a clock.
-	grantedSinceJump bool
+	// confirmed are the leases from confirmations by the servers, by cluster.
+	confirmed map[string]confirmation
+	// resumedAt is when the process started, or continued after it got no CPU time for stallTime.
+	resumedAt, stallTime time.Duration
 	// previousUntil is the end of the lease that the previous process of this sidecar had. 0:
 	// unknown.
 	previousUntil time.Duration
@@ -43,7 +48,8 @@ type Holder struct {
 // NewHolder returns a Holder with an expired lease, because a sidecar starts fenced.
 func NewHolder(clock Clock) *Holder {
 	now := clock()
-	return &Holder{Clock: clock, last: now, Until: now.Boot}
+	return &Holder{Clock: clock, last: now, Until: now.Boot, resumedAt: now.Boot,
+		confirmed: map[string]confirmation{}}
 }
 
 // Inherit stores the end of the previous process's lease. Until then, this process may leave the
@@ -102,7 +108,6 @@ func (l *Holder) Renew(asked Request, reply peer.HeartbeatReply) {
 	if until := asked.At + ttl; until > l.Until {
 		l.Until, l.TTL = until, ttl
 	}
-	l.grantedSinceJump = true
 	l.mu.Unlock()
 	l.renewed.Notify()
 	if wasOver {
@@ -110,24 +115,76 @@ func (l *Holder) Renew(asked Request, reply peer.HeartbeatReply) {
 	}
 }
 
-// Extend extends a valid lease without a leader, after all nodes confirmed that none of them
-// leads. The lease then ends ttl after the request. Extend returns false if the lease is over,
-// because a leader may already have relied on its end.
-func (l *Holder) Extend(asked Request, ttl time.Duration) bool {
-	l.mu.Lock()
-	now := l.readClocks()
-	ok := asked.jumps == l.jumps && l.Until > now
-	if ok {
-		l.Until, l.TTL = max(l.Until, asked.At+ttl), ttl
-	}
-	l.mu.Unlock()
-	if ok {
-		l.renewed.Notify()
-	}
-	return ok
+// confirmation is a lease for one route.
+type confirmation struct {
+	route topology.Route
+	until time.Duration
 }
 
-// Left returns the remaining time of the lease. It is negative after the end.
+// Confirm records that the servers have confirmed a route, in readings that began after the
+// request. It ignores the confirmation if a clock has jumped since then.
+func (l *Holder) Confirm(asked Request, route topology.Route, ttl time.Duration) {
+	l.mu.Lock()
+	now, before := l.readClocks(), l.confirmed[route.Cluster]
+	if asked.jumps == l.jumps {
+		l.confirmed[route.Cluster] = confirmation{route, asked.At + ttl}
+	}
+	l.mu.Unlock()
+	l.renewed.Notify()
+	if before.until <= now || before.route.Epoch != route.Epoch {
+		l.Reconfirmed.Notify(route.Cluster)
+	}
+}
+
+// Confirmed returns the route of a cluster that the servers last confirmed, and the remaining time
+// of its lease. The time is negative after the end.
+func (l *Holder) Confirmed(cluster string) (topology.Route, time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := l.readClocks()
+	return l.confirmed[cluster].route, l.confirmed[cluster].until - now
+}
+
+// confirmedUntil returns the ends of the valid confirmations by cluster; nil if there are none.
+func (l *Holder) confirmedUntil() (until map[string]time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for cluster, c := range l.confirmed {
+		if c.until > max(l.Until, l.last.Boot) {
+			if until == nil {
+				until = map[string]time.Duration{}
+			}
+			until[cluster] = c.until
+		}
+	}
+	return until
+}
+
+// SinceResume returns for how long this process has run without an interruption.
+func (l *Holder) SinceResume() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := l.readClocks()
+	return now - l.resumedAt
+}
+
+// LeftAt is like Left, but it also ends when a ledger that stays at index `has` is no longer
+// current enough, see [Holder.LedgerIsCurrent].
+func (l *Holder) LeftAt(has uint64) time.Duration {
+	_, enough := l.LedgerIsCurrent(has)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	left := l.Until - l.last.Boot
+	switch {
+	case !enough:
+		return min(left, 0)
+	case has < l.goal:
+		return min(left, l.goalAt+l.TTL-l.last.Boot)
+	}
+	return left
+}
+
+// Left returns the remaining time of the leader's lease. It is negative after the end.
 func (l *Holder) Left() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -149,15 +206,6 @@ func (l *Holder) LedgerIsCurrent(has uint64) (newest, enough bool) {
 		l.goal, l.goalAt = l.newest, now
 	}
 	return has >= l.newest, has >= l.index && (has >= l.goal || now-l.goalAt <= l.TTL)
-}
-
-// RenewedSinceClockJump says that the leader granted a lease after the last jump of a clock. Then a
-// node that keeps its route without a lease knows the decisions from before.
-func (l *Holder) RenewedSinceClockJump() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.readClocks()
-	return l.grantedSinceJump
 }
 
 // Ended waits until the lease or ctx ends.
@@ -185,9 +233,15 @@ func (l *Holder) readClocks() time.Duration {
 	now := l.Clock()
 	if what := jumped(l.last, now); what != "" {
 		l.jumps, l.jump = l.jumps+1, what
-		l.Until, l.previousUntil, l.grantedSinceJump = min(l.Until, now.Boot), min(l.previousUntil, now.Boot), false
+		l.Until, l.previousUntil = min(l.Until, now.Boot), min(l.previousUntil, now.Boot)
+		for cluster, c := range l.confirmed {
+			l.confirmed[cluster] = confirmation{c.route, min(c.until, now.Boot)}
+		}
 		l.Changed.Notify()
 		l.renewed.Notify()
+	}
+	if l.stallTime > 0 && now.Boot-l.last.Boot > l.stallTime {
+		l.resumedAt = now.Boot
 	}
 	l.last = now
 	return now.Boot
@@ -213,6 +267,9 @@ func (l *Holder) Expiry() (until, ttl time.Duration) {
 // WatchClocks reads the clocks regularly, so that it detects a jump early in the fence time. After
 // a suspend, all other timers are late.
 func (l *Holder) WatchClocks(ctx context.Context, fence time.Duration, log *slog.Logger) {
+	l.mu.Lock()
+	l.stallTime = fence
+	l.mu.Unlock()
 	tick := time.NewTicker(max(fence/10, time.Millisecond))
 	defer tick.Stop()
 	for {

@@ -4,7 +4,7 @@ import "github.com/remora-ha/remora/internal/metric"
 
 var (
 	leaseLeft = metric.Gauge("lease_remaining_seconds",
-		"Time remaining on this node's lease. When it reaches 0, the node's ProxySQL must not route writes.")
+		"Time remaining on this node's lease from the leader. At 0, the database servers must confirm its routes.")
 	leaseLosses = metric.Counter("lease_losses_total", "Leases that expired because they were not renewed in time.")
 )
 

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,39 +11,41 @@ import (
 	"path/filepath"
 	"sync"
 
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/atomicfile"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
-// Acknowledged contains the newest epoch of each cluster that this node has acknowledged to the
-// leader. An epoch is on disk before it is acknowledged, so a sidecar that loses its ledger never
-// applies an older route.
+// Acknowledged contains the newest route of each cluster that this node has applied. A route is on
+// disk before its epoch is acknowledged to the leader. So the sidecar never applies an older one,
+// and it can confirm this one after a restart without a leader.
 //
 // A disk that hangs blocks no caller. It only delays the acknowledgement.
 type Acknowledged struct {
-	// save writes all epochs. If it is nil, they are lost at a restart.
-	save func(epochs map[string]uint64) error
+	// save writes all routes. If it is nil, they are lost at a restart.
+	save func(routes map[string]topology.Route) error
 
-	mu      sync.Mutex
-	want    map[string]uint64
-	saved   map[string]uint64 // on disk
-	writing chan struct{}     // closed when the current write ends; nil: none
-	err     error             // of the last write
+	mu        sync.Mutex
+	want      map[string]topology.Route
+	saved     map[string]topology.Route // on disk
+	isChanged bool                      // want has changed since the last write began
+	writing   chan struct{}             // closed when the current write ends; nil: none
+	err       error                     // of the last write
 }
 
-// NewAcknowledged returns an Acknowledged without epochs. If save is nil, nothing survives a
+// NewAcknowledged returns an Acknowledged without routes. If save is nil, nothing survives a
 // restart.
-func NewAcknowledged(save func(epochs map[string]uint64) error) *Acknowledged {
-	return &Acknowledged{save: save, want: map[string]uint64{}, saved: map[string]uint64{}}
+func NewAcknowledged(save func(routes map[string]topology.Route) error) *Acknowledged {
+	return &Acknowledged{save: save, want: map[string]topology.Route{}, saved: map[string]topology.Route{}}
 }
 
-// OpenAcknowledged reads the epochs from a file in dir. If dir is "", nothing is saved.
+// OpenAcknowledged reads the routes from a file in dir. If dir is "", nothing is saved.
 func OpenAcknowledged(dir string) (*Acknowledged, error) {
 	if dir == "" {
 		return NewAcknowledged(nil), nil
 	}
 	path := filepath.Join(dir, config.AcknowledgedFile)
-	a := NewAcknowledged(func(epochs map[string]uint64) error { return atomicfile.WriteJSON(path, 0o600, epochs) })
+	a := NewAcknowledged(func(routes map[string]topology.Route) error { return atomicfile.WriteJSON(path, 0o600, routes) })
 	raw, err := os.ReadFile(path)
 	if errors.Is(err, os.ErrNotExist) {
 		return a, nil
@@ -51,7 +54,7 @@ func OpenAcknowledged(dir string) (*Acknowledged, error) {
 		err = a.parse(raw)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the acknowledged epochs from %s: %w; if this node's ledger is intact, delete this file",
+		return nil, fmt.Errorf("read the acknowledged routes from %s: %w; if this node's ledger is intact, delete this file",
 			path, err)
 	}
 	return a, nil
@@ -63,31 +66,41 @@ func (a *Acknowledged) parse(raw []byte) error {
 		return err
 	}
 	if a.saved == nil {
-		a.saved = map[string]uint64{}
+		a.saved = map[string]topology.Route{}
 	}
 	a.want = maps.Clone(a.saved)
 	return nil
 }
 
-// Note starts to write an epoch, unless it is already on disk.
-func (a *Acknowledged) Note(cluster string, epoch uint64) {
+// Restore sets the routes that an earlier process has saved.
+func (a *Acknowledged) Restore(routes map[string]topology.Route) {
+	maps.Copy(a.saved, routes)
+	maps.Copy(a.want, routes)
+}
+
+// Note starts to write a route, unless this one or a newer one is already known.
+func (a *Acknowledged) Note(route topology.Route) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.want[cluster] = max(a.want[cluster], epoch)
+	old := a.want[route.Cluster]
+	route.LeaseTTL = cmp.Or(route.LeaseTTL, old.LeaseTTL)
+	if route.Epoch > old.Epoch || route.Epoch == old.Epoch && route.LeaseTTL != old.LeaseTTL {
+		a.want[route.Cluster], a.isChanged = route, true
+	}
 	if a.save == nil {
-		a.saved[cluster] = a.want[cluster]
+		a.saved[route.Cluster] = a.want[route.Cluster]
 		return
 	}
 	a.startWriter()
 }
 
-// startWriter writes the epochs in the background if that is necessary. a.mu is held.
+// startWriter writes the routes in the background if that is necessary. a.mu is held.
 func (a *Acknowledged) startWriter() {
-	if a.writing != nil || maps.Equal(a.want, a.saved) {
+	if a.writing != nil || !a.isChanged {
 		return
 	}
 	done := make(chan struct{})
-	a.writing = done
+	a.writing, a.isChanged = done, false
 	now := maps.Clone(a.want)
 	go func() {
 		err := a.save(now)
@@ -96,6 +109,7 @@ func (a *Acknowledged) startWriter() {
 		if a.err = err; err == nil {
 			a.saved = now
 		}
+		a.isChanged = a.isChanged || err != nil
 		a.writing = nil
 		close(done)
 	}()
@@ -105,7 +119,7 @@ func (a *Acknowledged) startWriter() {
 func (a *Acknowledged) wait(ctx context.Context, cluster string, epoch uint64) error {
 	for tried := false; ; {
 		a.mu.Lock()
-		if a.saved[cluster] >= epoch {
+		if a.saved[cluster].Epoch >= epoch {
 			a.mu.Unlock()
 			return nil
 		}
@@ -126,15 +140,34 @@ func (a *Acknowledged) wait(ctx context.Context, cluster string, epoch uint64) e
 }
 
 // epoch returns the newest epoch of a cluster that is on disk.
-func (a *Acknowledged) epoch(cluster string) uint64 {
+func (a *Acknowledged) epoch(cluster string) uint64 { return a.savedRoute(cluster).Epoch }
+
+func (a *Acknowledged) savedRoute(cluster string) topology.Route {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.saved[cluster]
+}
+
+// Route returns the newest route of a cluster, even if it is not on disk yet.
+func (a *Acknowledged) Route(cluster string) topology.Route {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.want[cluster]
 }
 
 // All returns the newest epochs on disk, by cluster.
 func (a *Acknowledged) All() map[string]uint64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return maps.Clone(a.saved)
+	epochs := make(map[string]uint64, len(a.saved))
+	for cluster, route := range a.saved {
+		epochs[cluster] = route.Epoch
+	}
+	return epochs
+}
+
+// IsManaged says that the node has applied a route of a cluster, and has not released it since.
+func (a *Acknowledged) IsManaged(cluster string) bool {
+	route := a.Route(cluster)
+	return route.Epoch > 0 && route.Mode != topology.Observed
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
@@ -22,7 +23,7 @@ func TestAcknowledgedEpochsSurviveARestart(t *testing.T) {
 		cluster string
 		epoch   uint64
 	}{{"main", 7}, {"other", 9}, {"main", 12}, {"main", 11}} {
-		a.Note(e.cluster, e.epoch)
+		a.Note(topology.Route{Cluster: e.cluster, Epoch: e.epoch})
 		if err := a.wait(t.Context(), e.cluster, e.epoch); err != nil {
 			t.Fatal(err)
 		}
@@ -53,7 +54,7 @@ func TestFailedWriteIsNotAcknowledged(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a.Note("main", 7)
+	a.Note(topology.Route{Cluster: "main", Epoch: 7})
 	if err := a.wait(t.Context(), "main", 7); err == nil || a.epoch("main") != 0 {
 		t.Errorf("epoch %d, %v", a.epoch("main"), err)
 	}
@@ -67,8 +68,8 @@ func TestFailedWriteIsNotAcknowledged(t *testing.T) {
 
 func TestDiskThatHangsDelaysNoCaller(t *testing.T) {
 	answer := make(chan error)
-	a := NewAcknowledged(func(map[string]uint64) error { return <-answer })
-	a.Note("main", 7)
+	a := NewAcknowledged(func(map[string]topology.Route) error { return <-answer })
+	a.Note(topology.Route{Cluster: "main", Epoch: 7})
 	bounded, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
 	if err := a.wait(bounded, "main", 7); err == nil || !strings.Contains(err.Error(), "the disk is not responding") {

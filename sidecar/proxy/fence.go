@@ -28,6 +28,18 @@ func (k *reconciler) fence(ctx context.Context, over time.Duration, why string) 
 		k.States.fencings.Add(1)
 	}
 	k.applied = false
+	if k.fenced == notFenced && k.Acknowledged.Route(k.cluster).IsConfirmable() {
+		// A process that has just started or got no CPU time has not asked the servers yet. The soft
+		// fence holds new statements meanwhile, and clients get no errors.
+		k.softUntil = time.Now().Add(k.Config.Lease.TTL.D()/2 - k.Lease.SinceResume())
+	}
+	if k.fenced != notFenced { // an outdated ledger has no time at which the permission ended
+		over = max(over, time.Since(k.fencedAt))
+	}
+	isDeferred := time.Now().Before(k.softUntil)
+	if isDeferred {
+		over = 0
+	}
 	hardAfter, bound := k.Config.Lease.FenceTime.D()/2, k.Config.ProxySQL.Timeout.D()
 	if k.Cutoff != nil {
 		// Leave the second half of the fence time to the cutoff. A call that comes later still tries
@@ -47,10 +59,15 @@ func (k *reconciler) fence(ctx context.Context, over time.Duration, why string) 
 	}
 	k.watchdogCutoffReleased = false
 	if err := k.fenceWriter(ctx, want == hardFenced); err != nil {
-		err = k.cutOff(err)
+		if !isDeferred {
+			err = k.cutOff(err)
+		}
 		k.failed(topology.Proxy{Mode: topology.Fenced}, err)
 		k.logOnce("proxy not fenced", "reason", why, "error", err)
 		return retryProxy
+	}
+	if k.fenced == notFenced {
+		k.fencedAt = time.Now()
 	}
 	k.fenced = want
 	if want == softFenced {
@@ -62,7 +79,7 @@ func (k *reconciler) fence(ctx context.Context, over time.Duration, why string) 
 	}
 	k.report(topology.Proxy{Mode: topology.Fenced})
 	k.logOnce("proxy fenced", "reason", why)
-	return k.untilLook()
+	return k.stayFenced(ctx, 0)
 }
 
 // fenceWriter fences the writer through the admin interface. A hard fence also ends the sessions on
@@ -81,11 +98,16 @@ func (k *reconciler) stayFenced(ctx context.Context, wait time.Duration) time.Du
 	if k.fenced != hardFenced {
 		return wait
 	}
-	p, err := k.Admin.Status(ctx, topology.Route{Cluster: k.cluster}, k.hostgroups())
-	if err != nil || p.Mode != topology.Fenced {
+	p, err := k.Admin.Status(ctx, topology.Route{Cluster: k.cluster, Instances: k.Servers(k.cluster)}, k.hostgroups())
+	if err != nil {
+		k.fenced = notFenced
+		return retryProxy
+	}
+	if p.Mode != topology.Fenced {
 		k.fenced = notFenced
 		return 0
 	}
+	k.report(topology.Proxy{Mode: topology.Fenced, Version: p.Version, Rows: p.Rows, NewestEpoch: p.NewestEpoch})
 	return k.untilLook()
 }
 
@@ -109,42 +131,60 @@ func (k *reconciler) cutOff(cause error) error {
 	return fmt.Errorf("%w; ProxySQL was fenced externally (%s)", cause, cut.Method)
 }
 
-// release reverts all cutoffs after the admin interface has answered again and fenced the writer.
+// release reverts all cutoffs after the admin interface has applied a route or fenced the writer.
 // They can come from this process, from an earlier one or from the watchdog.
 func (k *reconciler) release(ctx context.Context) error {
 	if k.Cutoff == nil || k.watchdogCutoffReleased && k.cut.Method == "" {
 		return nil
 	}
-	if k.cut.Method != "" || !k.startupCutoffReleased {
-		if err := k.fenceWriter(ctx, true); err != nil {
-			return err
-		}
-	}
 	if err := k.Cutoff.Release(ctx, k.cluster); err != nil {
 		return fmt.Errorf("release the cutoff: %w", err)
 	}
-	k.cut, k.startupCutoffReleased, k.watchdogCutoffReleased = CutoffResult{}, true, true
+	k.cut, k.watchdogCutoffReleased = CutoffResult{}, true
 	return nil
 }
 
-// notPermitted handles the cases in which this node may not apply the route: without a lease, or
-// with a ledger that is older than the lease requires, or that has no route yet because it replaces
-// a lost one. done is false if it may apply the route.
-func (k *reconciler) notPermitted(ctx context.Context, left time.Duration, index uint64, want topology.Route,
-	changes bool) (wait time.Duration, done bool) {
-	former := k.Lease.PreviousLeaseLeft()
-	opens := changes && want.Mode == topology.Open
+// notPermitted handles the cases in which the leader does not permit this node to apply the route
+// of its ledger: without a lease, or with a ledger that is older than the lease requires or
+// than the
+// stored route. done is false if the node may apply the route.
+func (k *reconciler) notPermitted(ctx context.Context, index uint64, want topology.Route) (wait time.Duration,
+	done bool) {
+	left, former := k.Lease.Left(), k.Lease.PreviousLeaseLeft()
 	switch newest, enough := k.Lease.LedgerIsCurrent(index); {
-	case k.staysOpenWithoutLease():
 	case former > 0 && !k.leased && (left <= 0 || !newest || !enough || want.Epoch == 0):
 		return min(LedgerCheckInterval, former), true // the lease of the former process is still valid, so keep its route
 	case left <= 0:
-		return k.fence(ctx, min(-left, -former), "no lease"), true
+		return k.withoutLeader(ctx, want, min(-left, -former), "no lease"), true
 	case !enough, !newest && !k.applied:
 		// No signal announces entries of other clusters, so check the ledger again soon.
-		return min(LedgerCheckInterval, k.fence(ctx, 0, "this node's Raft log lags the leader's")), true
-	case !newest && opens:
+		return min(LedgerCheckInterval, k.withoutLeader(ctx, want, 0, "this node's Raft log lags the leader's")), true
+	case !newest && want.Mode == topology.Open && k.differs(want):
 		return LedgerCheckInterval, true // an outdated ledger must not open a writer
 	}
+	if stored := k.Acknowledged.Route(k.cluster).Epoch; want.Epoch < stored {
+		return k.withoutLeader(ctx, want, k.Config.Lease.FenceTime.D(),
+			fmt.Sprintf("this node's ledger is at epoch %d, behind its acknowledged epoch %d", want.Epoch, stored)), true
+	}
 	return 0, false
+}
+
+// withoutLeader keeps the route that the servers confirm, or fences the writer. `want` is the route
+// in the ledger. `over` and `why` are those of [reconciler.fence].
+func (k *reconciler) withoutLeader(ctx context.Context, want topology.Route, over time.Duration,
+	why string) time.Duration {
+	route, left := k.Lease.Confirmed(k.cluster)
+	isReplaced := route.Epoch < k.Acknowledged.Route(k.cluster).Epoch || route.Epoch < want.Epoch &&
+		want.Mode != topology.Open
+	if left <= 0 || isReplaced {
+		return k.fence(ctx, max(0, min(over, -left)), why)
+	}
+	if k.differs(route) || !time.Now().Before(k.nextLook) {
+		bounded, cancel := context.WithTimeoutCause(ctx, left, errLeaseEnds)
+		defer cancel()
+		wait := k.keep(bounded, route)
+		k.nextLook = time.Now().Add(wait)
+	}
+	_, left = k.Lease.Confirmed(k.cluster)
+	return max(0, min(left, time.Until(k.nextLook)))
 }

@@ -12,7 +12,8 @@ import (
 )
 
 func TestAHungProxyStaysHungUntilItAnswersOrEnds(t *testing.T) {
-	d := Dependencies{Config: &config.Config{}, States: NewStates(), Reached: &Reached{}}
+	d := Dependencies{Config: &config.Config{}, States: NewStates(), Reached: &Reached{},
+		Acknowledged: NewAcknowledged(nil)}
 	k := &reconciler{Dependencies: d, cluster: "main"}
 	fails := func(cause error) func() {
 		return func() { k.failed(topology.Proxy{}, fmt.Errorf("%w: %w", proxysql.ErrUnreachable, cause)) }

@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -10,33 +9,39 @@ import (
 	"github.com/remora-ha/remora/internal/ledger"
 )
 
-// observes says that another tool controls the writers of this cluster in ProxySQL, so the sidecar
+// IsObserved says that another tool controls the writers of a cluster in ProxySQL, so the sidecar
 // must neither apply a route nor fence the writer.
 //
-// After a restart, an old ledger may not know yet that Remora has taken over the cluster. So
-// without a lease, this is only true if the node has never applied a route of the cluster.
-func (k *reconciler) observes(state *ledger.State, left time.Duration) bool {
-	if !state.Observes(k.cluster, k.Config.Observes(k.cluster)) {
-		return false
+// After a restart, an old ledger may not know whether Remora manages the cluster. So the stored
+// route decides until the ledger has a newer one.
+func (d *Dependencies) IsObserved(state *ledger.State, cluster string) bool {
+	stored := d.Acknowledged.Route(cluster)
+	switch {
+	case stored.Epoch == 0:
+		return state.Observes(cluster, d.Config.Observes(cluster))
+	case state.Clusters[cluster].Desired().Epoch > stored.Epoch:
+		return stored.Mode == topology.Observed && state.Clusters[cluster].Observed
 	}
-	_, current := k.Lease.LedgerIsCurrent(state.Index)
-	return left > 0 && current || k.Acknowledged.epoch(k.cluster) == 0
+	return stored.Mode == topology.Observed
 }
 
-// ClustersWithoutLease returns the clusters, sorted, whose writes this node's proxy routes even
-// without a lease: those with `on_lease_loss: hold`, and the observed ones. The ledger contains
-// them, because a failover must wait for such a proxy. So a sidecar that does not know of a
-// takeover can leave its proxy alone.
+// ObservedClusters returns the clusters, sorted, that this node would not fence without a
+// lease. The
+// ledger contains them, because a failover must wait for such a proxy. So a sidecar that does not
+// know of `remora manage` can leave its proxy alone.
 //
-// After a takeover, a cluster stays in the list until its epoch is on disk. Before that, the
+// After `remora manage`, a cluster stays in the list until its route is on disk. Before that, the
 // sidecar could restart with an older ledger and observe again.
-func (p *Local) ClustersWithoutLease() (names []string) {
+func (p *Local) ObservedClusters() (names []string) {
+	if p.Admin == nil {
+		return nil
+	}
 	state := p.Ledger.State()
 	registered := state.Nodes[p.Config.Node].Holds
 	for name := range p.Config.Clusters {
-		observed := p.Admin != nil && p.Acknowledged.epoch(name) == 0 &&
-			(state.Observes(name, p.Config.Observes(name)) || slices.Contains(registered, name))
-		if observed || p.Config.KeepsRouteWithoutLease(name) {
+		saved := p.Acknowledged.savedRoute(name)
+		if saved.Mode == topology.Observed ||
+			saved.Epoch == 0 && (state.Observes(name, p.Config.Observes(name)) || slices.Contains(registered, name)) {
 			names = append(names, name)
 		}
 	}
@@ -44,9 +49,10 @@ func (p *Local) ClustersWithoutLease() (names []string) {
 	return names
 }
 
-// observe reports what ProxySQL does, and what a takeover would change there.
+// observe reports what ProxySQL does, and what `remora manage` would change there.
 func (k *reconciler) observe(ctx context.Context, want topology.Route) time.Duration {
 	want.Mode = topology.Open
+	k.isTakingOver = true
 	hg := k.hostgroups()
 	ctx, cancel := context.WithTimeout(ctx, k.Config.ProxySQL.Timeout.D())
 	defer cancel()
@@ -56,11 +62,30 @@ func (k *reconciler) observe(ctx context.Context, want topology.Route) time.Dura
 		k.logOnce("cannot read ProxySQL configuration", "error", err)
 		return CheckInterval
 	}
-	if p.Conflict != "" && hg.RemoveConflicts {
-		p.Drift = append(p.Drift, fmt.Sprintf("remove the conflicting hostgroup settings: %s", p.Conflict))
-		p.Conflict = ""
+	if want.Writer != "" {
+		p.Drift = append(p.Drift, "set the writer OFFLINE_HARD on disk, so that a restarted ProxySQL waits for its sidecar")
 	}
 	k.logged = ""
 	k.report(p)
 	return k.untilLook()
+}
+
+// releaseProxy removes Remora's changes from ProxySQL after `remora release`. Then it stores the
+// route, so that the sidecar and the watchdog leave the cluster alone.
+func (k *reconciler) releaseProxy(ctx context.Context, want topology.Route) time.Duration {
+	ctx, cancel := context.WithTimeout(ctx, 2*k.Config.ProxySQL.Timeout.D())
+	defer cancel()
+	k.applied, k.saved, k.savedAt, k.unsaved = false, 0, time.Time{}, ""
+	_, err := k.Admin.Release(ctx, want, k.hostgroups(), false)
+	if err == nil {
+		k.Acknowledged.Note(want)
+		err = k.Acknowledged.wait(ctx, k.cluster, want.Epoch)
+	}
+	if err != nil {
+		k.failed(topology.Proxy{}, err)
+		k.logOnce("proxy not released", "error", err)
+		return CheckInterval
+	}
+	k.Log.Info("proxy released")
+	return 0
 }

@@ -30,6 +30,9 @@ type Admin interface {
 	EndSessions(ctx context.Context, hg proxysql.Hostgroups, writer topology.Addr) (int, error)
 	// Save writes the managed rows to ProxySQL's disk in their fenced form.
 	Save(ctx context.Context, hg proxysql.Hostgroups) error
+	// Release removes Remora's changes for a cluster, and leaves the writer of the route open. It
+	// describes the changes. With dryRun it changes nothing.
+	Release(ctx context.Context, route topology.Route, hg proxysql.Hostgroups, dryRun bool) ([]string, error)
 	Close()
 }
 

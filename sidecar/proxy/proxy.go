@@ -26,12 +26,14 @@ type Dependencies struct {
 
 	States       *States
 	Acknowledged *Acknowledged
+	Overrides    *Overrides
 	Reached      *Reached
 	// Preparing contains the clusters whose switchover is about to start.
 	Preparing *Preparations
 }
 
-// Local applies the routes of the ledger to this node's ProxySQL while the sidecar has a lease.
+// Local applies the routes of the ledger to this node's ProxySQL while the sidecar has a lease
+// from the leader or from the servers.
 type Local struct {
 	Dependencies
 	Started time.Time
@@ -44,6 +46,7 @@ type Local struct {
 func (p *Local) Run(ctx context.Context, broke <-chan struct{}) {
 	var loops sync.WaitGroup
 	defer loops.Wait()
+	loops.Go(func() { p.watchOverrides(ctx) })
 	for name := range p.Config.Clusters {
 		loops.Go(func() { p.reconcile(ctx, name) })
 	}

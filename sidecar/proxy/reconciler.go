@@ -54,9 +54,16 @@ func (p *States) set(cluster string, now topology.Proxy) {
 	p.mu.Unlock()
 	if before.Epoch != now.Epoch || before.LedgerEpoch != now.LedgerEpoch || before.Mode != now.Mode ||
 		before.RoutesNothing() != now.RoutesNothing() || before.Hung != now.Hung || before.Error != now.Error ||
-		before.LastReadEpoch != now.LastReadEpoch {
+		before.LastReadEpoch != now.LastReadEpoch || (before.Override == nil) != (now.Override == nil) {
 		p.Changed.Notify()
 	}
+}
+
+// Of returns the state of one cluster.
+func (p *States) Of(cluster string) topology.Proxy {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.of[cluster]
 }
 
 // All returns the states by cluster.
@@ -79,17 +86,24 @@ type reconciler struct {
 	verifiedEpoch          uint64       // epoch at the last check of this ProxySQL process; 0: unknown
 	fenced                 fence        // how the writer was fenced without a lease
 	cut                    CutoffResult // how ProxySQL was cut off because its admin interface failed
-	startupCutoffReleased  bool         // cutoffs by an earlier sidecar process are released
-	leased                 bool         // this process has had a lease and applied a route
-	watchdogCutoffReleased bool         // cutoffs by the watchdog are released
-	lastCheckFailed        bool         // the last check of ProxySQL failed
-	hung                   bool         // ProxySQL did not answer in time, and has not answered since
-	saved                  uint64       // epoch of the copy on ProxySQL's disk
-	savedAt                time.Time    // zero before the first copy
-	since                  time.Time    // when route was applied
-	prepared               *bool        // whether ProxySQL is prepared for a switchover; nil: unknown
-	unsaved                string       // why the copy on disk could not be written; "": it could
-	logged                 string
+	fencedAt               time.Time
+	softUntil              time.Time          // no hard fence before this time
+	nextLook               time.Time          // when a confirmed route is next compared with ProxySQL
+	override               *topology.Override // in effect; nil: none
+	rows                   []topology.Row     // as last read
+	newestEpoch            uint64             // as last read
+	leased                 bool               // this process has had a lease and applied a route
+	watchdogCutoffReleased bool               // cutoffs by the watchdog are released
+	// the cluster was observed, and no route has been saved to ProxySQL's disk since
+	isTakingOver    bool
+	lastCheckFailed bool      // the last check of ProxySQL failed
+	hung            bool      // ProxySQL did not answer in time, and has not answered since
+	saved           uint64    // epoch of the copy on ProxySQL's disk
+	savedAt         time.Time // zero before the first copy
+	since           time.Time // when route was applied
+	prepared        *bool     // whether ProxySQL is prepared for a switchover; nil: unknown
+	unsaved         string    // why the copy on disk could not be written; "": it could
+	logged          string
 }
 
 // reconcile applies the routes of the ledger until ctx ends. It reacts to changes of the ledger, of
@@ -103,6 +117,10 @@ func (p *Local) reconcile(ctx context.Context, cluster string) {
 	defer stopLeased()
 	broke, stopBroke := p.ConnectionLost.Watch()
 	defer stopBroke()
+	confirmed, stopConfirmed := p.Lease.Reconfirmed.Watch(cluster)
+	defer stopConfirmed()
+	overridden, stopOverridden := p.Overrides.changed.Watch(cluster)
+	defer stopOverridden()
 	for {
 		wait := k.step(ctx)
 		timer := time.NewTimer(wait)
@@ -113,6 +131,8 @@ func (p *Local) reconcile(ctx context.Context, cluster string) {
 		case <-timer.C:
 		case <-agreed:
 		case <-leased:
+		case <-confirmed:
+		case <-overridden:
 		case <-broke:
 			k.applied, k.fenced, k.verifiedEpoch, k.prepared = false, notFenced, 0, nil // ProxySQL may have restarted
 		}
@@ -122,37 +142,49 @@ func (p *Local) reconcile(ctx context.Context, cluster string) {
 
 // step does what is necessary now. It returns after how long it must be called again at the latest.
 func (k *reconciler) step(ctx context.Context) time.Duration {
-	left := k.Lease.Left()
 	state := k.Ledger.State()
-	want := state.Clusters[k.cluster].Desired()
+	cl := state.Clusters[k.cluster]
+	want := cl.Desired()
 	k.ledgerEpoch = want.Epoch
-	if k.observes(state, left) {
+	if k.override = k.Overrides.Of(k.cluster); k.override != nil && !cl.HasRecorded(k.override) {
+		return k.followOperator(ctx, k.override, want)
+	}
+	if k.override = nil; k.IsObserved(state, k.cluster) {
 		return k.observe(ctx, want)
 	}
-	changes := !k.applied || want.Epoch != k.route.Epoch || !want.SameAssignment(k.route)
-	if wait, done := k.notPermitted(ctx, left, state.Index, want, changes); done {
+	if wait, done := k.notPermitted(ctx, state.Index, want); done {
 		return wait
 	}
-	if acked := k.Acknowledged.epoch(k.cluster); want.Epoch < acked {
-		return k.fence(ctx, k.Config.Lease.FenceTime.D(),
-			fmt.Sprintf("this node's ledger is at epoch %d, behind its acknowledged epoch %d", want.Epoch, acked))
+	if want.Mode == topology.Observed {
+		return k.releaseProxy(ctx, want)
 	}
+	bounded, cancel := context.WithCancelCause(ctx)
+	go func() {
+		// The fence time starts at the end of the lease, so do not wait for a ProxySQL that hangs.
+		k.Lease.Ended(bounded)
+		cancel(errLeaseEnds)
+	}()
+	wait := k.keep(bounded, want)
+	k.prepare(bounded, cl.Intent)
+	cancel(nil)
+	return max(0, min(k.Lease.Left(), wait))
+}
+
+// differs says that ProxySQL does not have a route yet.
+func (k *reconciler) differs(want topology.Route) bool {
+	return !k.applied || want.Epoch != k.route.Epoch || !want.SameAssignment(k.route)
+}
+
+// keep applies a route, or checks that ProxySQL still has it.
+func (k *reconciler) keep(ctx context.Context, want topology.Route) time.Duration {
 	k.fenced = notFenced
-	bounded, cancel := k.whileLeased(ctx)
-	wait := CheckInterval
 	switch {
 	case want.Epoch == 0: // no route was agreed yet, so ProxySQL is not changed
-	case changes:
-		wait = k.apply(bounded, want)
-	default:
-		wait = k.look(bounded)
+		return CheckInterval
+	case k.differs(want):
+		return k.apply(ctx, want)
 	}
-	k.prepare(bounded, state.Clusters[k.cluster].Intent)
-	cancel()
-	if left = k.Lease.Left(); left > 0 || !k.staysOpenWithoutLease() { // the calls above can take seconds
-		return max(0, min(left, wait))
-	}
-	return wait
+	return k.look(ctx)
 }
 
 // prepare prepares ProxySQL for a switchover and reverts this afterwards, see [Local.Prepare]. If
@@ -171,32 +203,20 @@ func (k *reconciler) prepare(ctx context.Context, in *failover.Intent) {
 	k.prepared = &on
 }
 
-// staysOpenWithoutLease reports whether the policy lets writes continue after the end of the lease.
-func (k *reconciler) staysOpenWithoutLease() bool {
-	return k.leased && k.Lease.RenewedSinceClockJump() && k.Config.KeepsRouteWithoutLease(k.cluster)
-}
-
 // errLeaseEnds is the cause when the end of the lease cancels a request to ProxySQL.
 var errLeaseEnds = errors.New("the lease expired during the request to ProxySQL")
-
-// whileLeased returns a context that ends with the lease. The fence time starts at that moment, so
-// the sidecar must not wait for a ProxySQL that hangs.
-func (k *reconciler) whileLeased(ctx context.Context) (context.Context, func()) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	if !k.staysOpenWithoutLease() {
-		go func() {
-			k.Lease.Ended(ctx)
-			cancel(errLeaseEnds)
-		}()
-	}
-	return ctx, func() { cancel(nil) }
-}
 
 // endedByLease reports whether a request was cancelled because the lease ended. Such a request
 // proves no problem of ProxySQL.
 func endedByLease(ctx context.Context) bool { return errors.Is(context.Cause(ctx), errLeaseEnds) }
 
-func (k *reconciler) hostgroups() proxysql.Hostgroups { return k.Config.Clusters[k.cluster].Hostgroups }
+// hostgroups permits the removal of conflicts for the first route after the observe mode, because
+// the operator has requested that with `remora manage`.
+func (k *reconciler) hostgroups() proxysql.Hostgroups {
+	hg := k.Config.Clusters[k.cluster].Hostgroups
+	hg.RemoveConflicts = hg.RemoveConflicts || k.isTakingOver
+	return hg
+}
 
 // apply configures ProxySQL for the wanted route.
 func (k *reconciler) apply(ctx context.Context, want topology.Route) time.Duration {
@@ -204,16 +224,18 @@ func (k *reconciler) apply(ctx context.Context, want topology.Route) time.Durati
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, 2*k.Config.ProxySQL.Timeout.D())
 	defer cancel()
-	k.Acknowledged.Note(k.cluster, want.Epoch) // written while ProxySQL applies the route
-	if err := k.release(ctx); err != nil {
-		return k.notApplied(ctx, topology.Proxy{}, want, err)
+	if _, granted := k.Lease.Expiry(); granted > 0 {
+		want.LeaseTTL = topology.Duration(granted)
 	}
+	k.Acknowledged.Note(want) // written while ProxySQL applies the route
 	p, err := k.Admin.Apply(ctx, want, hg)
+	if err == nil {
+		err = k.release(ctx)
+	}
 	if err != nil {
 		return k.notApplied(ctx, p, want, err)
 	}
 	if err := k.Acknowledged.wait(ctx, k.cluster, want.Epoch); err != nil {
-		p.Epoch = min(p.Epoch, k.Acknowledged.epoch(k.cluster))
 		k.failed(p, fmt.Errorf("epoch %d is applied, but cannot be acknowledged until it is saved to disk: %w", want.Epoch,
 			err))
 		k.logOnce("epoch applied but not acknowledged", "epoch", want.Epoch, "error", err)
@@ -250,6 +272,9 @@ func (k *reconciler) notApplied(ctx context.Context, p topology.Proxy, want topo
 	}
 	if want.Mode == topology.Fenced {
 		err = k.cutOff(err)
+	}
+	if isRefused(err) || k.cut.Method != "" {
+		_ = k.Acknowledged.wait(ctx, k.cluster, want.Epoch) // then the leader need not wait for this proxy
 	}
 	k.failed(p, err)
 	k.logOnce("epoch not applied", "epoch", want.Epoch, "error", err)
@@ -297,13 +322,17 @@ func (k *reconciler) look(ctx context.Context) time.Duration {
 func (k *reconciler) report(p topology.Proxy) {
 	k.Reached.Note()
 	k.hung = false
+	if p.Version != "" { // only a complete reading has it
+		k.rows, k.newestEpoch = p.Rows, p.NewestEpoch
+	}
 	k.setState(p)
 }
 
 // setState publishes the state of ProxySQL, which the sidecar then reports to the leader.
 func (k *reconciler) setState(p topology.Proxy) {
 	p.Node, p.LedgerEpoch, p.CutoffMethod = k.Config.Node, k.ledgerEpoch, k.cut.Method
-	p.Error = cmp.Or(p.Error, k.unsaved)
+	p.Error, p.Override, p.Rows = cmp.Or(p.Error, k.unsaved), k.override, k.rows
+	p.Epoch, p.NewestEpoch = min(p.Epoch, k.Acknowledged.epoch(k.cluster)), max(p.NewestEpoch, k.newestEpoch)
 	k.States.set(k.cluster, p)
 }
 
@@ -345,7 +374,7 @@ func (k *reconciler) save(ctx context.Context) {
 		k.logOnce("proxy configuration not saved", "error", k.unsaved)
 		return
 	}
-	k.unsaved = ""
+	k.unsaved, k.isTakingOver = "", false
 	k.saved, k.savedAt = k.route.Epoch, now
 }
 

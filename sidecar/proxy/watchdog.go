@@ -1,345 +1,350 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
-	"os"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/proxysql"
-	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/lease"
 )
 
-// WatchdogConfig configures [Watchdog].
-type WatchdogConfig struct {
-	LeaseFile  string // the file that the sidecar writes, `lease.file`
-	Admin      string // host:port of ProxySQL's admin interface
-	User       string
-	Password   config.Secret
-	Grace      time.Duration // how long the lease must be over before the writers are fenced
-	Interval   time.Duration // between two checks of the file
-	Hostgroups []int         // writer hostgroups to fence in addition to those in the file
-	Once       bool          // check once and return
-	// Now fences the writers although the lease is valid, because the sidecar is known to have
-	// failed. A lease that was renewed since prevents this.
-	Now     bool
-	TLS     config.TLS
-	Fencing []config.Cutoff // how to cut ProxySQL off if its admin interface fails
-}
-
 const (
-	// watchdogRetry is the interval at which the watchdog checks the writers and repeats a failed
-	// fence while the lease is over.
+	// watchdogRetry is the interval at which the watchdog checks a cluster that it has fenced or must
+	// leave alone, and at which it repeats a failed fence.
 	watchdogRetry = time.Second
-	// watchdogStatement limits one admin statement, watchdogFence one attempt to fence a writer.
-	watchdogStatement = time.Second
-	watchdogFence     = 4 * time.Second
+	// watchdogFence limits one attempt to fence a writer.
+	watchdogFence = 4 * time.Second
 	// watchdogFenceWithCutoff replaces watchdogFence if a cutoff is configured.
 	watchdogFenceWithCutoff = 250 * time.Millisecond
-	// watchdogRead limits reading the file. A file that cannot be read in time counts as stale.
-	watchdogRead = 250 * time.Millisecond
-	// watchdogLogIn is the interval at which the watchdog checks its password.
-	watchdogLogIn = time.Minute
 )
 
-// Watchdog fences the writers of a ProxySQL whose sidecar is dead or hangs. It does so when the
-// lease in the file has been over for longer than the grace time. Only the sidecar removes the
-// fence, after it has a lease again. Watchdog runs until ctx ends. With Once it checks one time,
-// and returns an error if the writers had to be fenced and could not be.
-func Watchdog(ctx context.Context, cfg WatchdogConfig, log *slog.Logger) error {
-	if cfg.LeaseFile == "" || cfg.Interval <= 0 || cfg.Grace < 0 {
-		return errors.New("watchdog: a lease file is required, the interval must be positive, and the grace period must " +
-			"not be negative")
+// Watchdog does the work of a sidecar that is dead or hangs. When the lease in the sidecar's file
+// is half over, it lets the servers confirm the stored route, as the sidecar would. It fences a
+// writer when neither the file nor a confirmation has permitted it for the grace time. It opens a
+// confirmed route only while the sidecar does not write its file, so that the two never disagree.
+type Watchdog struct {
+	Proxy  Admin
+	Cutoff Cutoff // nil: none
+	// Confirmer is nil if the watchdog cannot log in to the servers.
+	Confirmer *lease.Confirmer
+	// ReadLease reads the lease file. ReadStore reads what the sidecar has stored in data_dir.
+	ReadLease func() (lease.Record, error)
+	ReadStore func() (Store, error)
+	// Hostgroups are writer hostgroups by cluster, for the time in which there is no lease file.
+	Hostgroups map[string]int
+	// Configured are both hostgroups by cluster. Without them, the watchdog opens no route.
+	Configured map[string]proxysql.Hostgroups
+	TTL, Grace time.Duration
+	Clock      lease.Clock
+	Boot       string // ID of the running kernel
+	Log        *slog.Logger
+
+	record   lease.Record // the last that could be read
+	stale    error        // why the file contains no lease; nil: it does, though perhaps an expired one
+	since    time.Duration
+	clusters map[string]*guarded
+	logged   string
+	hasActed bool // since the last renewal
+}
+
+// Store is what a sidecar has stored in its data_dir, by cluster.
+type Store struct {
+	Routes    map[string]topology.Route
+	Overrides *Overrides
+}
+
+// guarded is a cluster whose lease in the file is half over.
+type guarded struct {
+	name     string
+	writer   int           // its hostgroup
+	until    time.Duration // end of the lease from this watchdog's last confirmation
+	lookedAt time.Duration // the sidecar's last sign of life, when the proxy was last compared with the route
+	failure  error         // of the last confirmation, unless the writer was fenced since
+	retryAt  time.Duration // nothing is due before
+	cut      CutoffResult
+}
+
+// Check does what is due. isPending says that a lease is about to end, so that Check must be called
+// again soon. The error says that a writer had to be fenced and could not be.
+func (w *Watchdog) Check(ctx context.Context) (isPending bool, err error) {
+	w.readLease()
+	due, err := w.due()
+	if len(due) == 0 {
+		return false, err
 	}
-	if slices.ContainsFunc(cfg.Hostgroups, func(hg int) bool { return hg < 0 }) {
-		return fmt.Errorf("watchdog: hostgroups %v must not be negative", cfg.Hostgroups)
-	}
-	cfg.Once = cfg.Once || cfg.Now
-	password, err := cfg.Password.Read()
-	if err != nil {
-		return fmt.Errorf("watchdog: password: %w", err)
-	}
-	boot, err := lease.BootID()
-	if err != nil {
-		return fmt.Errorf("watchdog: %w", err)
-	}
-	cutoff, err := NewCutoff(cfg.Fencing, cfg.Admin, log)
-	if err != nil {
-		return fmt.Errorf("watchdog: %w", err)
-	}
-	encryption, _, err := cfg.TLS.For(topology.Addr(cfg.Admin))
-	if err != nil {
-		return fmt.Errorf("watchdog: proxysql.tls: %w", err)
-	}
-	proxy := proxysql.New(proxysql.Config{Addr: cfg.Admin, User: cfg.User, Password: password, TLS: encryption,
-		Timeout: watchdogStatement}, nil, nil)
-	defer proxy.Close()
-	w := newWatchdog(cfg, proxy, lease.SystemClock, boot, log)
-	w.cutoff = cutoff
-	if cfg.Once {
-		return w.look(ctx)
-	}
-	go watchLogIn(ctx, proxy.LoginRefused, log)
-	log.Info("watchdog started", "file", cfg.LeaseFile, "grace", cfg.Grace, "proxysql", cfg.Admin)
-	tick := time.NewTicker(cfg.Interval)
-	defer tick.Stop()
-	for {
-		_ = w.look(ctx) // look has logged the error and will be repeated
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
+	store, storeErr := w.ReadStore()
+	due = slices.DeleteFunc(due, func(g *guarded) bool { return storeErr == nil && w.leavesAlone(g, store) })
+	w.confirm(ctx, due, store, storeErr)
+	var closed []string
+	var failed []error
+	for _, g := range due {
+		if g.failure == nil || w.left(g) >= -w.Grace {
+			isPending = isPending || g.failure != nil
+			continue
+		}
+		why := g.failure
+		g.failure, g.retryAt = nil, w.Clock().Boot+watchdogRetry
+		switch how, err := w.fence(ctx, g); {
+		case err != nil:
+			failed = append(failed, fmt.Errorf("%s has no valid lease (%w), and writes could not be blocked: %w", g.name,
+				why, err))
+		case how != "":
+			closed = append(closed, fmt.Sprintf("%s (%v)", how, why))
 		}
 	}
+	if len(closed) > 0 {
+		w.logged, w.hasActed = "", true
+		w.Log.Warn("no valid lease, writer hostgroups fenced", "fenced", strings.Join(closed, ", "))
+	}
+	return isPending, errors.Join(failed...)
 }
 
-// watchLogIn logs when ProxySQL refuses the watchdog's password, so that operators can correct it
-// before the watchdog is needed.
-func watchLogIn(ctx context.Context, refused func(context.Context) string, log *slog.Logger) {
-	said := ""
-	for ctx.Err() == nil {
-		now := refused(ctx)
-		switch {
-		case now == said || ctx.Err() != nil:
-		case now != "":
-			log.Error("watchdog cannot log in to ProxySQL", "error", now)
-		default:
-			log.Info("watchdog can log in again")
+// readLease reads the file. If it contains no lease, the lease counts as ended at that moment.
+func (w *Watchdog) readLease() {
+	record, err := w.ReadLease()
+	now := w.Clock().Boot
+	if err == nil {
+		w.record, err = record, record.Check(w.Boot, now)
+	}
+	if errors.Is(err, lease.ErrExpired) {
+		err = nil
+	}
+	if err != nil && w.stale == nil {
+		w.since = now
+	}
+	w.stale = err
+}
+
+// leftInFile returns how long the file permits the sidecar to route the writes of a cluster.
+func (w *Watchdog) leftInFile(cluster string) time.Duration {
+	if w.stale != nil {
+		return w.since - w.Clock().Boot
+	}
+	return w.record.Until(cluster) - w.Clock().Boot
+}
+
+func (w *Watchdog) left(g *guarded) time.Duration {
+	return max(w.leftInFile(g.name), g.until-w.Clock().Boot)
+}
+
+// isSidecarSilent says that the sidecar has missed two writes of its file.
+func (w *Watchdog) isSidecarSilent() bool {
+	return w.stale != nil || w.Clock().Boot-w.record.At.Boot > 2*w.record.HeartbeatNs
+}
+
+// ttl returns the duration of a lease. The leader knows only that of the sidecar.
+func (w *Watchdog) ttl() time.Duration { return cmp.Or(w.record.TTLNs, w.TTL) }
+
+// writers returns the writer hostgroups by cluster. The names in the file have priority.
+func (w *Watchdog) writers() map[string]int {
+	writers := maps.Clone(w.record.WriterHostgroups)
+	if writers == nil {
+		writers = map[string]int{}
+	}
+	known := slices.Concat(slices.Collect(maps.Values(writers)), w.record.ObservedHostgroups)
+	slices.Sort(known)
+	for name, hg := range w.Hostgroups {
+		_, isNamed := writers[name]
+		if _, isKnown := slices.BinarySearch(known, hg); !isKnown && !isNamed {
+			writers[name] = hg
 		}
-		said = now
-		async.Sleep(ctx, watchdogLogIn)
 	}
+	return writers
 }
 
-// errSidecarFailed is the reason for the fence if the lease is ignored.
-var errSidecarFailed = errors.New("the sidecar has failed")
-
-// watchdog is the state that one check leaves for the next.
-type watchdog struct {
-	cfg     WatchdogConfig
-	proxy   Admin
-	cutoff  Cutoff // nil: none
-	clock   lease.Clock
-	boot    string // id of the running kernel
-	log     *slog.Logger
-	reading chan fileText  // the result of a read that has not ended; nil: none
-	writers map[string]int // last known writer hostgroups, by cluster
-	servers map[string][]topology.Addr
-	cut     map[string]CutoffResult // by cluster, since the lease ended
-	until   time.Duration           // end of the lease in the file
-	since   time.Duration           // when the lease ended or the file became unreadable; 0: neither
-	tried   time.Duration           // when the writers were last checked; 0: not since the lease ended
-	failed  bool                    // the last attempt failed
-	logged  string
-}
-
-type fileText struct {
-	raw []byte
-	err error
-}
-
-func newWatchdog(cfg WatchdogConfig, proxy Admin, clock lease.Clock, boot string, log *slog.Logger) *watchdog {
-	w := &watchdog{cfg: cfg, proxy: proxy, clock: clock, boot: boot, log: log, writers: map[string]int{},
-		cut: map[string]CutoffResult{}}
-	for _, hg := range cfg.Hostgroups {
-		w.writers[placeholder(hg)] = hg
+// due returns the clusters whose lease is half over, sorted.
+func (w *Watchdog) due() (due []*guarded, err error) {
+	writers, before := w.writers(), w.clusters
+	if len(writers)+len(w.record.ObservedHostgroups) == 0 && w.stale != nil {
+		return nil, fmt.Errorf("%w, and no hostgroups are known; set --hostgroup or --config", w.stale)
 	}
-	return w
-}
-
-// placeholder returns a name for the unknown cluster of a configured hostgroup.
-func placeholder(hg int) string { return fmt.Sprintf("hostgroup %d", hg) }
-
-// look reads the file and fences the writers if that is due. It returns an error if it could not
-// fence them.
-func (w *watchdog) look(ctx context.Context) error {
-	stale := w.check()
-	if w.cfg.Now && stale == nil {
-		stale = errSidecarFailed
-	}
-	now := w.clock().Boot
-	if stale == nil {
-		if w.since != 0 && w.logged != "" {
-			w.logOnce(slog.LevelInfo, "lease renewed")
+	w.clusters = map[string]*guarded{}
+	for name, hg := range writers {
+		if w.leftInFile(name) > w.ttl()/2 {
+			continue // the sidecar works, and has released any cutoff
 		}
-		w.since, w.tried, w.logged = 0, 0, ""
-		clear(w.cut) // the sidecar releases the cutoff
-		return nil
-	}
-	if now-w.since <= w.cfg.Grace && !(w.cfg.Once && !errors.Is(stale, lease.ErrExpired)) {
-		return nil
-	}
-	if w.tried != 0 && now-w.tried < watchdogRetry {
-		return nil
-	}
-	w.tried = now
-	closed, err := w.fence(ctx)
-	before := w.failed
-	w.failed = err != nil
-	switch {
-	case ctx.Err() != nil:
-		return ctx.Err()
-	case err != nil:
-		err = fmt.Errorf("no valid lease (%w), and writes could not be blocked: %w", stale, err)
-		if !w.cfg.Once { // otherwise the command prints the error
-			w.logOnce(slog.LevelError, "writers not fenced", "error", err)
+		g := cmp.Or(before[name], &guarded{name: name, writer: hg})
+		// The sidecar may have fenced the writer just before it stopped again.
+		isUnseen := w.isSidecarSilent() && g.lookedAt != w.record.At.Boot
+		if w.clusters[name] = g; (w.left(g) <= w.ttl()/2 || isUnseen) && w.Clock().Boot >= g.retryAt {
+			due = append(due, g)
 		}
+	}
+	if len(w.clusters) == 0 && len(before) > 0 {
+		if w.hasActed {
+			w.hasActed = false
+			w.logOnce("lease renewed")
+		}
+		if w.Confirmer != nil {
+			w.Confirmer.Disconnect()
+		}
+	}
+	slices.SortFunc(due, func(a, b *guarded) int { return strings.Compare(a.name, b.name) })
+	return due, nil
+}
+
+// leavesAlone says that an operator or another tool controls a cluster in this proxy. This includes
+// a configured cluster that the sidecar has never routed.
+func (w *Watchdog) leavesAlone(g *guarded, store Store) bool {
+	route, isStored := store.Routes[g.name]
+	_, isInFile := w.record.WriterHostgroups[g.name]
+	isUnused := !isStored && !isInFile && g.name != Placeholder(g.writer)
+	if isUnused || route.Mode == topology.Observed || store.Overrides.Of(g.name).DisablesFencing() {
+		g.retryAt = w.Clock().Boot + watchdogRetry/4
+		return true
+	}
+	return false
+}
+
+// Placeholder returns a name for the unknown cluster of a hostgroup.
+func Placeholder(hg int) string { return fmt.Sprintf("hostgroup %d", hg) }
+
+// confirm lets the servers confirm the routes. An attempt never delays a fence that is about to
+// become due. But if this process has just started or got no CPU time, it tries once first.
+func (w *Watchdog) confirm(ctx context.Context, due []*guarded, store Store, storeErr error) {
+	limit := w.ttl() / 2
+	due = slices.DeleteFunc(slices.Clone(due), func(g *guarded) bool { return g.failure != nil && w.left(g) < -w.Grace })
+	for _, g := range due {
+		if left := w.left(g) + w.Grace; left > 0 && (g.failure != nil || left > w.ttl()/4) {
+			limit = min(limit, left)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	began := w.Clock().Boot
+	var reading sync.WaitGroup
+	for _, g := range due {
+		reading.Go(func() {
+			if g.failure = cmp.Or(storeErr, w.confirmOne(ctx, g, store)); g.failure == nil {
+				g.until = began + min(w.ttl(), cmp.Or(store.Routes[g.name].LeaseTTL.D(), w.ttl()))
+			} else if w.Clock().Boot-began > limit+w.ttl()/4 {
+				g.failure = nil // this process was stopped, so the timeout says nothing about the servers
+			}
+		})
+	}
+	reading.Wait()
+	if slices.ContainsFunc(due, func(g *guarded) bool { return g.until > began }) {
+		w.hasActed = true
+		w.logOnce("lease not renewed, route confirmed by the servers")
+	}
+}
+
+func (w *Watchdog) confirmOne(ctx context.Context, g *guarded, store Store) error {
+	route := store.Routes[g.name]
+	if w.Confirmer == nil {
+		return errors.New("the watchdog has no configuration for reading the servers")
+	}
+	if o := store.Overrides.Of(g.name); o != nil {
+		return errors.New(o.String())
+	}
+	isAlone := w.isSidecarSilent()
+	if isAlone {
+		g.lookedAt = w.record.At.Boot
+	}
+	if err := w.Confirmer.Confirm(ctx, route); err != nil {
 		return err
-	case closed != "":
-		w.logged = "" // log it again, because another tool had removed the fence
-		w.logOnce(slog.LevelWarn, "no valid lease, writer hostgroups fenced", "reason", stale, "fenced", closed)
-	case (w.logged == "" || before) && !w.cfg.Once:
-		w.logOnce(slog.LevelWarn, "writer hostgroups already fenced", "reason", stale)
+	}
+	p, err := w.Proxy.Status(ctx, topology.Route{Cluster: g.name, Writer: route.Writer, Rows: route.Rows}, g.hostgroups())
+	switch hg, isKnown := w.Configured[g.name]; {
+	case isRefused(err): // after a restart, the proxy is fenced
+		return nil
+	case err != nil:
+		return err
+	case p.Writer != "" && p.Writer != route.Writer:
+		return fmt.Errorf("the proxy sends writes to %s instead of %s", p.Writer, route.Writer)
+	case p.Mode != topology.Open && isAlone && isKnown && hg.Writer == g.writer:
+		return w.open(ctx, g, route, hg)
 	}
 	return nil
 }
 
-// check returns nil while the lease is valid. Otherwise it sets w.since: to the end of the lease,
-// or to now if the file became unreadable.
-func (w *watchdog) check() error {
-	raw, err := w.read()
-	var note lease.Record
-	if err == nil {
-		note, err = lease.ParseRecord(raw)
-	} else {
-		err = fmt.Errorf("%w: %w", lease.ErrUnknown, err)
+// open applies a route that the servers have just confirmed. ProxySQL refuses it if it has a newer
+// epoch.
+func (w *Watchdog) open(ctx context.Context, g *guarded, route topology.Route, hg proxysql.Hostgroups) error {
+	if _, err := w.Proxy.Apply(ctx, route, hg); err != nil {
+		return err
 	}
-	now := w.clock().Boot
-	if err == nil {
-		for cluster, hg := range note.WriterHostgroups {
-			delete(w.writers, placeholder(hg)) // Fence deletes the epoch of the given cluster, so it needs the real name
-			w.writers[cluster] = hg
-		}
-		w.servers, w.until = note.Servers, note.UntilBoottimeNs
-		err = note.Check(w.boot, now)
+	w.Log.Info("route confirmed by the servers, writer opened", "cluster", g.name, "writer", route.Writer)
+	if g.cut.Method == "" {
+		return nil
 	}
+	g.cut = CutoffResult{}
+	return w.Cutoff.Release(ctx, g.name)
+}
+
+// hostgroups adds a reader hostgroup, which Status needs. It is never changed.
+func (g *guarded) hostgroups() proxysql.Hostgroups {
+	return proxysql.Hostgroups{Writer: g.writer, Reader: g.writer + 1}
+}
+
+// fence fences the writer of a cluster, and says how; "" if that was not necessary.
+func (w *Watchdog) fence(ctx context.Context, g *guarded) (how string, err error) {
+	limit := watchdogFence
+	if w.Cutoff != nil {
+		limit = watchdogFenceWithCutoff
+	}
+	bounded, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	how, err = w.fenceWriter(bounded, g)
 	switch {
 	case err == nil:
-	case errors.Is(err, lease.ErrExpired):
-		w.since = max(note.UntilBoottimeNs, 1)
-	case w.since == 0:
-		w.since = now
-	}
-	return err
-}
-
-// read reads the file, but does not wait for a disk that hangs.
-func (w *watchdog) read() ([]byte, error) {
-	if w.reading == nil {
-		answer := make(chan fileText, 1)
-		w.reading = answer
-		go func() {
-			raw, err := os.ReadFile(w.cfg.LeaseFile)
-			answer <- fileText{raw, err}
-		}()
-	}
-	timer := time.NewTimer(watchdogRead)
-	defer timer.Stop()
-	select {
-	case text := <-w.reading:
-		w.reading = nil
-		return text.raw, text.err
-	case <-timer.C:
-		return nil, fmt.Errorf("%s could not be read within %s", w.cfg.LeaseFile, watchdogRead)
-	}
-}
-
-// fence fences all writers and returns the hostgroups that were not fenced before.
-func (w *watchdog) fence(ctx context.Context) (closed string, err error) {
-	if len(w.writers) == 0 {
-		return "", fmt.Errorf("%s lists no hostgroups, and --hostgroup is not set", w.cfg.LeaseFile)
-	}
-	bound := watchdogFence
-	if w.cutoff != nil {
-		bound = watchdogFenceWithCutoff
-	}
-	var names []string
-	var failed []error
-	done := map[int]bool{}
-	for _, cluster := range slices.Sorted(maps.Keys(w.writers)) {
-		writer := w.writers[cluster]
-		if done[writer] {
-			continue
-		}
-		done[writer] = true
-		bounded, cancel := context.WithTimeout(ctx, bound)
-		until := w.until
-		did, err := w.fenceOne(bounded, cluster, writer)
-		cancel()
-		how := ""
-		switch {
-		case err == nil:
-		case w.renewed(until):
-			err = nil // the sidecar reverts what the watchdog did
-		default:
-			how, err = w.cutOff(ctx, cluster, err)
-		}
-		switch {
-		case err != nil:
-			failed = append(failed, err)
-		case how != "":
-			names = append(names, fmt.Sprintf("hostgroup %d (%s, because fencing through the admin interface failed)",
-				writer, how))
-		case did:
-			names = append(names, fmt.Sprintf("hostgroup %d", writer))
-		}
-	}
-	return strings.Join(names, ", "), errors.Join(failed...)
-}
-
-// fenceOne fences the writer of one cluster if necessary. It also ends the sessions on the writer,
-// because one with an open transaction could still commit it.
-func (w *watchdog) fenceOne(ctx context.Context, cluster string, writer int) (did bool, err error) {
-	hg := proxysql.Hostgroups{Writer: writer, Reader: writer + 1} // Status needs a reader hostgroup, which is not changed
-	until := w.until
-	p, err := w.proxy.Status(ctx, topology.Route{Cluster: cluster}, hg)
-	if err != nil || p.Mode != topology.Fenced {
-		if w.renewed(until) {
-			return false, nil
-		}
-		if err := w.proxy.Fence(ctx, cluster, hg, true); err != nil {
-			return false, err
-		}
-		did = true
-	}
-	_, err = w.proxy.EndSessions(ctx, hg, "")
-	return did, err
-}
-
-// renewed reports whether the sidecar has renewed its lease since the file contained `until`. The
-// sidecar can then already have opened the writer again.
-func (w *watchdog) renewed(until time.Duration) bool {
-	return w.check() == nil && !(w.cfg.Now && w.until == until)
-}
-
-// cutOff cuts ProxySQL off after its admin interface failed to fence a writer. It returns how; ""
-// if it was cut off before. The error explains why the writer is not fenced.
-func (w *watchdog) cutOff(ctx context.Context, cluster string, cause error) (how string, err error) {
-	switch last := w.cut[cluster]; {
-	case last.UntilReleased, last.Method != "" && isRefused(cause):
+		return how, nil
+	case w.isRenewed(g), g.cut.UntilReleased, g.cut.Method != "" && isRefused(err):
 		return "", nil
-	case w.cutoff == nil || ctx.Err() != nil || isRefused(cause):
-		return "", cause
+	case w.Cutoff == nil || ctx.Err() != nil || isRefused(err):
+		return "", err
 	}
-	cut, err := w.cutoff.Disconnect(context.Background(), cluster, w.servers[cluster])
-	if w.cut[cluster] = cut; err != nil {
-		return "", fmt.Errorf("%w; external fencing also failed: %w", cause, err)
+	cut, cutErr := w.Cutoff.Disconnect(context.Background(), g.name, w.record.Servers[g.name])
+	if g.cut = cut; cutErr != nil {
+		return "", fmt.Errorf("%w; external fencing also failed: %w", err, cutErr)
 	}
-	return cut.Method, nil
+	return fmt.Sprintf("hostgroup %d (%s, because fencing through the admin interface failed)", g.writer, cut.Method), nil
+}
+
+// fenceWriter uses the admin interface. It also ends the sessions on the writer, because one with
+// an open transaction could still commit it.
+func (w *Watchdog) fenceWriter(ctx context.Context, g *guarded) (how string, err error) {
+	p, err := w.Proxy.Status(ctx, topology.Route{Cluster: g.name}, g.hostgroups())
+	if w.isRenewed(g) {
+		return "", nil
+	}
+	if err != nil || p.Mode != topology.Fenced {
+		if err := w.Proxy.Fence(ctx, g.name, g.hostgroups(), true); err != nil {
+			return "", err
+		}
+		how = fmt.Sprintf("hostgroup %d", g.writer)
+	}
+	_, err = w.Proxy.EndSessions(ctx, g.hostgroups(), "")
+	return how, err
+}
+
+// isRenewed says that the sidecar has a lease again. It may already have opened the writer.
+func (w *Watchdog) isRenewed(g *guarded) bool {
+	w.readLease()
+	return w.leftInFile(g.name) > 0
+}
+
+// Renewal identifies the last renewal of the lease that Check has seen; 0 if there was none.
+func (w *Watchdog) Renewal() time.Duration {
+	if w.stale != nil || len(w.clusters) > 0 {
+		return 0
+	}
+	return w.record.At.Boot
 }
 
 // logOnce logs a message unless it equals the last one.
-func (w *watchdog) logOnce(level slog.Level, message string, fields ...any) {
-	if now := fmt.Sprint(message, fields); now != w.logged {
-		w.logged = now
-		w.log.Log(context.Background(), level, message, fields...)
+func (w *Watchdog) logOnce(message string) {
+	if message != w.logged {
+		w.logged = message
+		w.Log.Info(message)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,40 +22,99 @@ import (
 
 // watchdogTest is a watchdog in virtual time with a fake ProxySQL and a lease file.
 type watchdogTest struct {
-	*watchdog
-	fake *fake.Proxy
-	log  *strings.Builder
-	file string
+	*Watchdog
+	fake    *fake.Proxy
+	log     *strings.Builder
+	file    string
+	servers *listedServers
+	store   Store
 }
 
+const watchdogInterval = 250 * time.Millisecond
+
+var storedRoute = topology.Route{Cluster: "main", Epoch: 7, Writer: fake.A, Mode: topology.Open,
+	Replication: []topology.Link{{Addr: fake.A}, {Addr: fake.B, Source: fake.A}}}
+
+// listedServers are the servers of storedRoute.
+type listedServers struct {
+	isDetached atomic.Bool // the replica has no source
+	hang       atomic.Bool
+	readings   atomic.Int64
+}
+
+type listedServer struct {
+	*listedServers
+	addr topology.Addr
+}
+
+func (listedServer) Close() {}
+
+func (s listedServer) Probe(ctx context.Context) topology.View {
+	s.readings.Add(1)
+	if s.hang.Load() {
+		<-ctx.Done()
+		return topology.View{Reach: topology.TimedOut}
+	}
+	state := &topology.State{ReadOnly: s.addr != fake.A}
+	if s.addr != fake.A && !s.isDetached.Load() {
+		state.Sources = []topology.Source{{Addr: fake.A}}
+	}
+	return topology.View{Reach: topology.Answered, State: state}
+}
+
+// testWatchdog runs a test with a watchdog that cannot read the servers until readServers
+// is called.
 func testWatchdog(t *testing.T, test func(t *testing.T, g watchdogTest)) {
 	file := filepath.Join(t.TempDir(), "lease")
 	synctest.Test(t, func(t *testing.T) {
-		g := watchdogTest{fake: &fake.Proxy{Now: topology.Proxy{Mode: topology.Open}}, log: &strings.Builder{}, file: file}
-		cfg := WatchdogConfig{LeaseFile: file, Grace: 500 * time.Millisecond, Interval: 250 * time.Millisecond}
-		g.watchdog = newWatchdog(cfg, g.fake, virtual(), "b1", slog.New(slog.NewTextHandler(g.log, nil)))
+		g := watchdogTest{fake: &fake.Proxy{Now: topology.Proxy{Mode: topology.Open, Writer: fake.A}},
+			log: &strings.Builder{}, file: file, servers: &listedServers{},
+			store: Store{Routes: map[string]topology.Route{"main": storedRoute}, Overrides: &Overrides{}}}
+		g.Watchdog = &Watchdog{Proxy: g.fake, TTL: 2 * time.Second, Grace: 500 * time.Millisecond, Clock: virtual(),
+			Boot: "b1", Log: slog.New(slog.NewTextHandler(g.log, nil)), Hostgroups: map[string]int{},
+			ReadLease: func() (lease.Record, error) { return readLease(file) },
+			ReadStore: func() (Store, error) { return g.store, nil }}
 		test(t, g)
 	})
+}
+
+func (g watchdogTest) readServers() {
+	g.Confirmer = lease.NewConfirmer(func(_ string, a topology.Addr) lease.Prober { return listedServer{g.servers, a} })
 }
 
 // writeLease writes a lease file that is valid for `left`.
 func (g watchdogTest) writeLease(t *testing.T, left time.Duration) {
 	t.Helper()
-	f := lease.File{Path: g.file, Lease: lease.NewHolder(g.clock),
+	f := lease.File{Save: lease.SaveTo(g.file), Lease: lease.NewHolder(g.Clock),
 		Servers: func(string) []topology.Addr { return []topology.Addr{fake.A, fake.B} },
-		Record:  lease.Record{BootID: "b1", WriterHostgroups: map[string]int{"main": 10}}}
-	f.Lease.Until, f.Lease.TTL = g.clock().Boot+left, max(left, 0)
+		Record:  lease.Record{BootID: "b1", HeartbeatNs: time.Second / 2, WriterHostgroups: map[string]int{"main": 10}}}
+	f.Lease.Until, f.Lease.TTL = g.Clock().Boot+left, max(left, 0)
 	if err := f.Write(); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// after lets the watchdog run for d.
+// runFor runs the watchdog for d. It returns the remaining time if the watchdog ends earlier.
+func (g watchdogTest) runFor(t *testing.T, d time.Duration, cfg WatchdogConfig) (left time.Duration, _ error) {
+	ctx, cancel := context.WithTimeout(t.Context(), d)
+	defer cancel()
+	cfg.Interval = watchdogInterval
+	end, _ := ctx.Deadline()
+	err := g.run(ctx, cfg)
+	return time.Until(end), err
+}
+
+// after checks at each interval for d.
 func (g watchdogTest) after(t *testing.T, d time.Duration) (err error) {
-	for range d / g.cfg.Interval {
-		<-time.After(g.cfg.Interval)
+	for range d / watchdogInterval {
+		<-time.After(watchdogInterval)
 		err = g.look(t.Context())
 	}
+	return err
+}
+
+func (g watchdogTest) look(ctx context.Context) error {
+	_, err := g.Check(ctx)
 	return err
 }
 
@@ -96,7 +156,7 @@ func TestAWatchdogTriesAgainEachSecond(t *testing.T) {
 	testWatchdog(t, func(t *testing.T, g watchdogTest) {
 		g.writeLease(t, 0)
 		g.fake.Err = errors.New("hangs")
-		if _ = g.after(t, 5*time.Second); g.fences() < 4 || g.fences() > 5 {
+		if _, _ = g.runFor(t, 5*time.Second, WatchdogConfig{}); g.fences() < 4 || g.fences() > 5 {
 			t.Errorf("%d attempts in 5 s", g.fences())
 		}
 		if n := strings.Count(g.log.String(), "\n"); n != 1 {
@@ -111,21 +171,21 @@ func TestAWatchdogTriesAgainEachSecond(t *testing.T) {
 
 func TestAWatchdogWithoutAFile(t *testing.T) {
 	testWatchdog(t, func(t *testing.T, g watchdogTest) {
-		if err := g.after(t, 2*time.Second); err == nil || !strings.Contains(err.Error(), "lists no hostgroups") ||
+		if err := g.after(t, 2*time.Second); err == nil || !strings.Contains(err.Error(), "no hostgroups are known") ||
 			len(g.fake.Calls) > 0 {
 			t.Errorf("nothing is known: %v, %v", g.fake.Calls, err)
 		}
-		g.writers["hostgroup 10"] = 10 // --hostgroup
+		g.Hostgroups[Placeholder(10)] = 10 // --hostgroup
 		if err := g.after(t, 2*time.Second); err != nil || g.fences() != 1 {
 			t.Errorf("with a hostgroup: %v, %v", g.fake.Calls, err)
 		}
 	})
 	testWatchdog(t, func(t *testing.T, g watchdogTest) { // the file existed earlier
-		g.writers["hostgroup 10"] = 10
+		g.Hostgroups[Placeholder(10)] = 10
 		g.writeLease(t, 2*time.Second)
 		_ = g.look(t.Context())
-		if len(g.writers) != 1 || g.writers["main"] != 10 {
-			t.Errorf("the file's name for the hostgroup does not count: %v", g.writers)
+		if writers := g.writers(); len(writers) != 1 || writers["main"] != 10 {
+			t.Errorf("the file's name for the hostgroup does not count: %v", writers)
 		}
 		if err := os.Remove(g.file); err != nil {
 			t.Fatal(err)
@@ -137,16 +197,17 @@ func TestAWatchdogWithoutAFile(t *testing.T) {
 }
 
 func TestOneLookOfAWatchdog(t *testing.T) {
+	once := WatchdogConfig{Once: true}
 	testWatchdog(t, func(t *testing.T, g watchdogTest) {
-		g.cfg.Once = true
 		g.writeLease(t, 2*time.Second)
-		if err := g.look(t.Context()); err != nil || len(g.fake.Calls) > 0 || g.log.Len() > 0 {
+		if left, err := g.runFor(t, time.Hour, once); err != nil || left < time.Hour || len(g.fake.Calls) > 0 ||
+			g.log.Len() > 0 {
 			t.Errorf("the lease holds: %v, %v\n%s", g.fake.Calls, err, g.log)
 		}
 		if err := os.WriteFile(g.file, []byte(`{"boot_id":"b0","writer_hostgroups":{"main":10}}`), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if err := g.look(t.Context()); err != nil || g.fences() != 1 || strings.Count(g.log.String(), "\n") != 1 {
+		if _, err := g.runFor(t, time.Hour, once); err != nil || g.fences() != 1 || strings.Count(g.log.String(), "\n") != 1 {
 			t.Errorf("another boot: %v, %v\n%s", g.fake.Calls, err, g.log)
 		}
 	})
@@ -166,27 +227,9 @@ func (p renewingProxy) Status(ctx context.Context, r topology.Route, hg proxysql
 func TestWatchdogStopsWhenTheLeaseIsRenewed(t *testing.T) {
 	testWatchdog(t, func(t *testing.T, g watchdogTest) {
 		g.writeLease(t, 0)
-		g.proxy = renewingProxy{g.fake, func() { g.writeLease(t, 2*time.Second) }}
+		g.Proxy = renewingProxy{g.fake, func() { g.writeLease(t, 2*time.Second) }}
 		if err := g.after(t, 2*time.Second); err != nil || g.fences() != 0 || !g.fake.Called("status") {
 			t.Errorf("%v, %v", g.fake.Calls, err)
-		}
-	})
-}
-
-func TestWatchdogFencesAtOnceAfterASidecarFailure(t *testing.T) {
-	testWatchdog(t, func(t *testing.T, g watchdogTest) {
-		g.cfg.Once, g.cfg.Now = true, true
-		g.writeLease(t, 2*time.Second)
-		if err := g.look(t.Context()); err != nil || g.fences() != 1 {
-			t.Errorf("the lease holds: %v, %v", g.fake.Calls, err)
-		}
-	})
-	testWatchdog(t, func(t *testing.T, g watchdogTest) { // the sidecar has restarted meanwhile
-		g.cfg.Once, g.cfg.Now = true, true
-		g.writeLease(t, time.Second)
-		g.proxy = renewingProxy{g.fake, func() { g.writeLease(t, 2*time.Second) }}
-		if err := g.look(t.Context()); err != nil || g.fences() != 0 {
-			t.Errorf("renewed: %v, %v", g.fake.Calls, err)
 		}
 	})
 }
@@ -195,7 +238,7 @@ func TestWatchdogCutsOffAHungProxy(t *testing.T) {
 	testWatchdog(t, func(t *testing.T, g watchdogTest) {
 		frozen := &fake.FrozenProxy{Proxy: g.fake, Frozen: true}
 		cutoff := &recordingCutoff{Proxy: g.fake, cut: CutoffResult{"packet filter", true}}
-		g.proxy, g.cutoff = frozen, cutoff
+		g.Proxy, g.Cutoff = frozen, cutoff
 		g.writeLease(t, 0)
 		began := time.Now()
 		if err := g.after(t, 750*time.Millisecond); err != nil || !g.fake.Called("cut main from a:3306 and b:3306") {
@@ -216,7 +259,7 @@ func TestWatchdogCutsOffAHungProxy(t *testing.T) {
 		g.fake.Calls = nil
 		g.writeLease(t, 0)
 		cutoff.cut, cutoff.err = CutoffResult{}, errors.New("no nft")
-		if _ = g.after(t, 2*time.Second); !strings.Contains(g.log.String(), "no nft") {
+		if _, _ = g.runFor(t, 2*time.Second, WatchdogConfig{}); !strings.Contains(g.log.String(), "no nft") {
 			t.Errorf("%v\n%s", g.fake.Calls, g.log)
 		}
 	})
@@ -233,7 +276,7 @@ func (unfenceable) Fence(ctx context.Context, _ string, _ proxysql.Hostgroups, _
 func TestWatchdogDoesNotCutOffAfterARenewal(t *testing.T) {
 	testWatchdog(t, func(t *testing.T, g watchdogTest) {
 		cutoff := &recordingCutoff{Proxy: g.fake, cut: CutoffResult{"packet filter", true}}
-		g.proxy, g.cutoff = unfenceable{g.fake}, cutoff
+		g.Proxy, g.Cutoff = unfenceable{g.fake}, cutoff
 		g.writeLease(t, 0)
 		<-time.After(time.Second)
 		done := make(chan error, 1)
@@ -288,3 +331,106 @@ func (l *recordingCutoff) Disconnect(_ context.Context, cluster string, servers 
 }
 
 func (l *recordingCutoff) Release(context.Context, string) error { return l.Call("release") }
+
+func TestWatchdogKeepsARouteWhileTheServersConfirmIt(t *testing.T) {
+	for name, fault := range map[string]func(*listedServers){
+		"the replica is being promoted": func(s *listedServers) { s.isDetached.Store(true) },
+		"the servers do not respond":    func(s *listedServers) { s.hang.Store(true) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			testWatchdog(t, func(t *testing.T, g watchdogTest) {
+				g.readServers()
+				for range 10 {
+					g.writeLease(t, 2*time.Second)
+					_ = g.after(t, 750*time.Millisecond)
+				}
+				if n := g.servers.readings.Load(); n > 0 {
+					t.Errorf("%d readings next to a working sidecar", n)
+				}
+				if _, _ = g.runFor(t, time.Hour, WatchdogConfig{}); g.fences() != 0 {
+					t.Fatalf("fenced although the servers are healthy:\n%s", g.log)
+				}
+				fault(g.servers)
+				if _, _ = g.runFor(t, g.TTL+g.Grace+watchdogInterval, WatchdogConfig{}); g.fences() != 1 {
+					t.Errorf("not fenced within one lease: %v", g.fake.Calls)
+				}
+			})
+		})
+	}
+}
+
+func TestWatchdogFencesAProxyThatDiffersFromTheStoredRoute(t *testing.T) {
+	testWatchdog(t, func(t *testing.T, g watchdogTest) {
+		g.readServers()
+		g.fake.Now.Writer = fake.B
+		g.writeLease(t, 0)
+		if _ = g.after(t, time.Second); g.fences() != 1 || !strings.Contains(g.log.String(), "instead of a:3306") {
+			t.Errorf("%v\n%s", g.fake.Calls, g.log)
+		}
+	})
+}
+
+func TestWatchdogDoesNotFenceWhatOthersControl(t *testing.T) {
+	for name, change := range map[string]func(*testing.T, Store){
+		"released": func(_ *testing.T, s Store) { s.Routes["main"] = topology.Route{Epoch: 8, Mode: topology.Observed} },
+		"opened by an operator": func(t *testing.T, s Store) {
+			s.Overrides.Dir = t.TempDir()
+			if err := errors.Join(s.Overrides.Save("main", topology.Override{Mode: topology.Open, Primary: fake.B}),
+				s.Overrides.Load()); err != nil {
+				t.Fatal(err)
+			}
+		},
+	} {
+		testWatchdog(t, func(t *testing.T, g watchdogTest) {
+			change(t, g.store)
+			g.writeLease(t, 0)
+			if err := g.after(t, time.Minute); err != nil || len(g.fake.Calls) > 0 {
+				t.Errorf("%s: %v, %v", name, g.fake.Calls, err)
+			}
+		})
+	}
+}
+
+// The fence unit runs from the failure of a sidecar until its successor has a lease.
+func TestWatchdogUntilRenewed(t *testing.T) {
+	testWatchdog(t, func(t *testing.T, g watchdogTest) {
+		g.readServers()
+		g.writeLease(t, 2*time.Second)
+		time.AfterFunc(time.Minute, func() { g.writeLease(t, 2*time.Second) })
+		left, err := g.runFor(t, time.Hour, WatchdogConfig{UntilRenewed: true})
+		if ran := time.Hour - left; err != nil || g.fences() != 0 || ran < time.Minute || ran > time.Minute+time.Second {
+			t.Errorf("ran for %s: %v, %v", ran, g.fake.Calls, err)
+		}
+	})
+}
+
+// The command may be interrupted after it has stored the override.
+func TestWatchdogCompletesAnOperatorsClose(t *testing.T) {
+	testWatchdog(t, func(t *testing.T, g watchdogTest) {
+		g.readServers()
+		g.store.Overrides.of = map[string]topology.Override{"main": {Mode: topology.Fenced}}
+		g.writeLease(t, 0)
+		if _ = g.after(t, time.Second); g.fences() != 1 {
+			t.Errorf("%v", g.fake.Calls)
+		}
+	})
+}
+
+func TestWatchdogOpensAConfirmedRouteOnlyWithoutASidecar(t *testing.T) {
+	testWatchdog(t, func(t *testing.T, g watchdogTest) {
+		g.readServers()
+		g.Configured, g.fake.Now.Mode = map[string]proxysql.Hostgroups{"main": {Writer: 10, Reader: 20}}, topology.Fenced
+		for range 20 { // the sidecar runs, but has no lease
+			g.writeLease(t, 0)
+			_ = g.after(t, watchdogInterval)
+		}
+		g.servers.isDetached.Store(true)
+		if _ = g.after(t, time.Minute); g.fake.Called("apply") {
+			t.Fatalf("%v", g.fake.Calls)
+		}
+		g.servers.isDetached.Store(false)
+		if _ = g.after(t, 2*time.Second); g.fake.Routes() != topology.Open {
+			t.Errorf("%v", g.fake.Calls)
+		}
+	})
+}

@@ -99,7 +99,8 @@ type lastUpdate struct {
 // HAProxy that was reloading would have to wait for its file, which a slow Consul can delay.
 //
 // Without a lease this node may not know the newest epoch, and the leader may open another writer.
-// Therefore update fences the writer, as the sidecar does in ProxySQL.
+// Therefore update fences the writer unless the servers confirm it, as the sidecar does in
+// ProxySQL.
 func (p *Renderers) update(ctx context.Context, r Renderer, told map[string]lastUpdate) {
 	for name := range p.Config.Clusters {
 		// Read the lease for each cluster, because the request for the previous one may have taken
@@ -109,14 +110,15 @@ func (p *Renderers) update(ctx context.Context, r Renderer, told map[string]last
 		if state.Observes(name, p.Config.Observes(name)) {
 			continue
 		}
-		if _, enough := p.Lease.LedgerIsCurrent(state.Index); left <= 0 || !enough {
-			if last := told[name]; last.epoch == 0 || !p.Lease.RenewedSinceClockJump() ||
-				!p.Config.KeepsRouteWithoutLease(name) {
-				p.fenceRuntime(ctx, r, name, -left, told)
-			}
-			continue
-		}
 		route := state.Clusters[name].Desired()
+		if _, enough := p.Lease.LedgerIsCurrent(state.Index); left <= 0 || !enough {
+			confirmed, confirmedLeft := p.Lease.Confirmed(name)
+			if confirmedLeft <= 0 || confirmed.Epoch < told[name].epoch {
+				p.fenceRuntime(ctx, r, name, min(-left, -confirmedLeft, p.Lease.SinceResume()-p.Config.Lease.TTL.D()/2), told)
+				continue
+			}
+			route = confirmed
+		}
 		last := told[name]
 		if since := time.Since(last.at); route.Epoch == last.epoch && since < ResendInterval &&
 			!(last.failed && since >= retryEvery) {

@@ -131,7 +131,7 @@ var rules = []rule{
 	},
 	{
 		pkg: "sidecar/config",
-		imports: "api/event failover/diagnosis failover/policy failover/topology internal/access " +
+		imports: "api/event failover/diagnosis failover/policy failover/topology internal/access internal/atomicfile " +
 			"internal/host internal/kv/consul internal/mysql proxysql sidecar/events templates " +
 			"gopkg.in/yaml.v3",
 	},
@@ -181,7 +181,8 @@ var rules = []rule{
 	},
 	{
 		pkg: "internal/cli",
-		imports: model + "api api/diagnostics api/event failover/decision failover/diagnosis failover/promotion " +
+		imports: model + "api api/diagnostics api/event failover/decision failover/diagnosis failover/facts " +
+			"failover/promotion " +
 			"internal/access internal/async internal/doctor internal/hooks internal/host sidecar sidecar/config " +
 			"sidecar/proxy templates github.com/spf13/cobra golang.org/x/term gopkg.in/yaml.v3",
 		tests: "internal/ledger internal/peer internal/server",

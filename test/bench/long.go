@@ -29,6 +29,7 @@ func longTests() []Measurement {
 		{Name: "haproxy", About: "clients use HAProxy during kills and switchovers", Run: goTest("^TestMeasureHAProxy$")},
 		{Name: "kvchaos", About: "Consul and HAProxy fail", Run: goTest("^TestMeasureKVChaos$")},
 		{Name: "walk", About: "the leader dies at every step of every recovery", Run: goTest("^TestMeasureWalk$")},
+		{Name: "leaderless", About: "the sidecars fail", Run: goTest("^TestWritesSurvive|^TestASilentProxy|^TestThePreviousBinary")},
 		{Name: "observe", About: "another tool controls the cluster", Run: goTest("^TestAnObserved")},
 	}
 }

@@ -123,6 +123,7 @@ func init() { // some of the functions read the table
 		"restart":           {"an orderly restart", anyProcess, "", 0, false, stops, restart},
 		"restart-with": {"a restart with other options", server, "options of the server", 0, false,
 			damages | exclusive, restartWith},
+		"break-config": {"a restart with a typing error in the configuration", sidecar, "", 0, false, stops, breakConfig},
 		"lock": {"a backup holds FLUSH TABLES WITH READ LOCK", server, "", 0, true, disturbs | blocksPrimary,
 			holding("FLUSH TABLES WITH READ LOCK")},
 		"lock-table": {"a dump holds LOCK TABLES", server, "", 0, true, disturbs | blocksPrimary,
@@ -163,6 +164,8 @@ func init() { // some of the functions read the table
 		"ack":             {"remora ack", 0, "", 0, false, 0, command("ack main")},
 		"transfer-leader": {"remora leader transfer", 0, "", 0, false, 0, command("leader transfer")},
 		"pause":           {"remora pause", 0, "", 0, true, degrades, pause},
+		"release":         {"remora release; ends with remora manage", 0, "", 0, true, degrades | blocksRemora, release},
+		"close-proxy":     {"remora proxy close; ends with remora proxy open", sidecar, "", 0, true, degrades | hitsClients, closeProxy},
 		"downtime":        {"remora downtime begin", server, "", 0, true, degrades, downtime},
 		"follow-advice":   {"remora rejoin, as the findings advise", 0, "", 0, false, 0, followAdvice},
 

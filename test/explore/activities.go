@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"bytes"
 	"context"
 	"database/sql"
 	"errors"
@@ -116,6 +117,18 @@ func alterTable(ctx context.Context, r *run, _ call) (undo, error) {
 func restart(ctx context.Context, r *run, c call) (undo, error) {
 	start, _ := stop(ctx, r, c)
 	return nil, start(ctx)
+}
+
+// breakConfig leaves the file invalid. A later restart must work too.
+func breakConfig(ctx context.Context, r *run, c call) (undo, error) {
+	text, err := os.ReadFile(c.ConfigFile())
+	if err == nil {
+		err = os.WriteFile(c.ConfigFile(), bytes.Replace(text, []byte("seeds:"), []byte("seed:"), 1), 0o600)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return restart(ctx, r, c)
 }
 
 func restartWith(ctx context.Context, r *run, c call) (undo, error) {

@@ -132,11 +132,16 @@ func (o output) String() string {
 // cli runs the remora program on a node without a fault, if there is one.
 func (r *run) cli(ctx context.Context, timeout time.Duration, args ...string) output {
 	node := r.sidecars[max(0, slices.IndexFunc(r.sidecars, func(c *component) bool { return !r.has(c, unusable) }))]
+	return r.cliOn(ctx, node, timeout, args...)
+}
+
+func (r *run) cliOn(ctx context.Context, node *component, timeout time.Duration, args ...string) output {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var stdout, stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, r.binary, args...)
 	cmd.Env = append(os.Environ(), "REMORA_CONFIG="+node.ConfigFile(), "REMORA_NODES=", "REMORA_TOKEN=", "REMORA_CA=")
+	cmd.Env = append(cmd.Env, node.StateEnv()...)
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	if err := r.lab.Run(node.host, cmd); cmd.ProcessState == nil {
 		return output{code: -1, stderr: err.Error()}
@@ -245,4 +250,30 @@ func (r *run) reversible(ctx context.Context, line, opposite string) undo {
 		}
 		return nil
 	}
+}
+
+// release stays in force if Remora refuses to manage the cluster again.
+func release(ctx context.Context, r *run, _ call) (undo, error) {
+	if out := r.remora(ctx, "release", "main", "--yes"); out.code != 0 && !strings.Contains(out.stderr, "now in observe") {
+		return nil, fmt.Errorf("exit code %d", out.code)
+	}
+	return func(ctx context.Context) error {
+		if out := r.remora(ctx, "manage", "main"); out.code != 0 && !strings.Contains(out.String(), "already manages") {
+			return fmt.Errorf("remora manage: %s", out)
+		}
+		return nil
+	}, nil
+}
+
+// closeProxy ends with `remora proxy open`, which is refused if the fleet has already done that.
+func closeProxy(ctx context.Context, r *run, c call) (undo, error) {
+	override := func(ctx context.Context, args ...string) {
+		r.note("%s$ remora proxy %s", c.Name, strings.Join(args, " "))
+		r.note("%s", r.cliOn(ctx, c.component, commandTimeout, slices.Concat([]string{"proxy"}, args, []string{"--yes"})...))
+	}
+	override(ctx, "close", "main")
+	return func(ctx context.Context) error {
+		override(ctx, "open", "main", "--primary", addr(r.primary()))
+		return nil
+	}, nil
 }

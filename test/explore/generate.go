@@ -46,6 +46,8 @@ var (
 			""},
 		{4, "kill kill stop freeze power-off fill-disk stall-disk", "leader follower followers sidecars sidecars", ""},
 		{2, "isolate drop-incoming drop-outgoing cut-from-nodes cut-from-servers cut-from-primary", "leader follower", ""},
+		{4, "kill stop freeze cut-from-nodes fill-disk break-config", "sidecars sidecars followers", ""},
+		{2, "release", "", ""},
 		{2, "kill stop freeze", "proxy1 proxies", ""},
 		{2, "shift-clock", "leader follower primary replica1 proxy1", "2h -2h 30s"},
 	}
@@ -76,6 +78,10 @@ func Generate(seed uint64) Scenario {
 		}
 		for range pick(g, 1, 2, 2, 3) - round {
 			s.Steps = append(s.Steps, g.step(s, background, round > 0))
+		}
+		if g.percent(12) { // an operator changes a proxy while the fleet is down
+			s.Steps = append(s.Steps, Step{Action: g.word("kill stop freeze"), Target: "sidecars", For: 12 * time.Second},
+				Step{Action: "close-proxy", Target: "leader", For: pick[time.Duration](g, 3, 15) * time.Second, AtOnce: true})
 		}
 		if g.percent(85) {
 			s.Steps = append(s.Steps, g.step(s, events, round > 0))

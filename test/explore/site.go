@@ -275,7 +275,8 @@ func (s *site) startSidecars(ctx context.Context, needs feature) error {
 		}
 		c.disk = c.Disk()
 		watchdog, err := s.lab.Process(ctx, lab.ProcessOptions{Name: "watchdog" + strconv.Itoa(i+1), Path: s.binary,
-			Host: c.host, Args: []string{"watchdog", "--config", c.ConfigFile(), "--lease-file", s.leaseFile(i),
+			Host: c.host, Env: c.StateEnv(), Args: []string{"watchdog", "--config", c.ConfigFile(), "--lease-file",
+				s.leaseFile(i),
 				"--password-file", s.secretFile(lab.AdminUser.Name)}})
 		if err != nil {
 			return err
@@ -298,7 +299,7 @@ func (s *site) config(i int, nodes []string, publicKeys string) string {
 	}
 	dataDir, security := s.dataDir(i), fmt.Sprintf("public_keys: %q", publicKeys)
 	if s.env.NoDataDir {
-		dataDir = ""
+		dataDir = ":memory:"
 	}
 	if s.env.TLS {
 		security = fmt.Sprintf(`tls: {mode: verify, ca: %q}, replication_tls: "on"`, s.certFile)

@@ -57,17 +57,9 @@ func (p *Peer) Probe(context.Context, peer.ProbeRequest) (peer.ProbeReply, error
 	return peer.ProbeReply{}, errors.New("cut off")
 }
 
-func (p *Peer) Confirm(context.Context, peer.ConfirmRequest) (peer.ConfirmReply, error) {
-	return peer.ConfirmReply{}, errors.New("cut off")
-}
-
 // SilentPeer is a peer that returns an error for each request.
 type SilentPeer struct{}
 
 func (SilentPeer) Heartbeat(context.Context, peer.Heartbeat) (peer.HeartbeatReply, error) {
 	return peer.HeartbeatReply{}, errors.New("it does not lead")
-}
-
-func (SilentPeer) Confirm(context.Context, peer.ConfirmRequest) (peer.ConfirmReply, error) {
-	return peer.ConfirmReply{}, errors.New("cut off")
 }

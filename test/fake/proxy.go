@@ -99,6 +99,13 @@ func (p *Proxy) EndSessions(context.Context, proxysql.Hostgroups, topology.Addr)
 
 func (p *Proxy) Save(context.Context, proxysql.Hostgroups) error { return p.Call("save") }
 
+func (p *Proxy) Release(_ context.Context, _ topology.Route, _ proxysql.Hostgroups, dryRun bool) ([]string, error) {
+	if dryRun {
+		return []string{"remove a row"}, nil
+	}
+	return nil, p.Call("release proxy")
+}
+
 func (p *Proxy) Close() {}
 
 // FrozenProxy is a Proxy that does not answer while Frozen is true.

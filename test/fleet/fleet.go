@@ -39,6 +39,8 @@ type Options struct {
 	Config string
 	// Variables are set in every ProxySQL, by their full name.
 	Variables map[string]string
+	// PrepareProxies changes the proxies before the sidecars start; nil for nothing.
+	PrepareProxies func(ctx context.Context, f *Fleet) error
 	// Binary is the remora program; built when empty.
 	Binary string
 	// Env is added to the sidecars' environment.
@@ -145,7 +147,7 @@ func (f *Fleet) startProxies(ctx context.Context, opts *Options) error {
 	}
 	maps.Copy(variables, opts.Variables)
 	var routed []lab.ProxyServer
-	if opts.Observe {
+	if opts.Observe && opts.PrepareProxies == nil {
 		routed = Routed(f.DB.Primary(), f.DB.Servers)
 	}
 	for i := range opts.Nodes {
@@ -158,6 +160,9 @@ func (f *Fleet) startProxies(ctx context.Context, opts *Options) error {
 			return fmt.Errorf("start proxy %d: %w", i+1, err)
 		}
 		f.Proxies = append(f.Proxies, p)
+	}
+	if opts.PrepareProxies != nil {
+		return opts.PrepareProxies(ctx, f)
 	}
 	return nil
 }
@@ -218,11 +223,7 @@ func (f *Fleet) startSidecars(ctx context.Context, opts Options) (err error) {
 		p, err := f.Lab.Sidecar(ctx, lab.SidecarOptions{
 			Name: name, Binary: f.Binary, Host: f.Nodes[i],
 			Config: f.config(i, nodes.String(), f.DataDir(i), opts),
-			Env: append([]string{
-				"REMORA_MYSQL_PASSWORD=" + lab.RemoraUser.Password,
-				"REMORA_REPLICATION_PASSWORD=" + lab.ReplUser.Password,
-				"REMORA_PROXYSQL_PASSWORD=" + lab.AdminUser.Password,
-			}, opts.Env...),
+			Env:    slices.Concat(passwords, opts.Env),
 		})
 		if err != nil {
 			return fmt.Errorf("start sidecar %s: %w", name, err)
@@ -230,6 +231,28 @@ func (f *Fleet) startSidecars(ctx context.Context, opts Options) (err error) {
 		f.Sidecars = append(f.Sidecars, p)
 	}
 	return nil
+}
+
+var passwords = []string{
+	"REMORA_MYSQL_PASSWORD=" + lab.RemoraUser.Password,
+	"REMORA_REPLICATION_PASSWORD=" + lab.ReplUser.Password,
+	"REMORA_PROXYSQL_PASSWORD=" + lab.AdminUser.Password,
+}
+
+// Env is the environment that the watchdog and the commands need on node i, from 0.
+func (f *Fleet) Env(i int) []string { return slices.Concat(passwords, f.Sidecars[i].StateEnv()) }
+
+// StartWatchdogs starts the watchdog of each node, as its systemd unit does.
+func (f *Fleet) StartWatchdogs(ctx context.Context) (dogs []*lab.Process, err error) {
+	for i, s := range f.Sidecars {
+		dog, err := f.Lab.Process(ctx, lab.ProcessOptions{Name: fmt.Sprint("watchdog", i+1), Path: f.Binary,
+			Args: []string{"watchdog", "--config", s.ConfigFile()}, Env: f.Env(i), Host: f.Nodes[i]})
+		if err != nil {
+			return nil, err
+		}
+		dogs = append(dogs, dog)
+	}
+	return dogs, nil
 }
 
 func (f *Fleet) config(i int, nodes, dataDir string, opts Options) string {

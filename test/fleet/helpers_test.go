@@ -168,11 +168,17 @@ type output struct {
 // remora runs a command line against the fleet.
 func remora(t *testing.T, ctx context.Context, f *fleet.Fleet, stdin string, args ...string) output {
 	t.Helper()
+	return remoraOn(t, ctx, f, 0, stdin, args...)
+}
+
+// remoraOn runs a command line on the host of a node, numbered from 0.
+func remoraOn(t *testing.T, ctx context.Context, f *fleet.Fleet, node int, stdin string, args ...string) output {
+	t.Helper()
 	var stdout, stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, f.Binary, args...)
-	cmd.Env = append(os.Environ(), "REMORA_CONFIG="+f.Sidecars[0].ConfigFile())
+	cmd.Env = slices.Concat(os.Environ(), f.Env(node), []string{"REMORA_CONFIG=" + f.Sidecars[node].ConfigFile()})
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), &stdout, &stderr
-	err := cmd.Run()
+	err := f.Lab.Run(f.Nodes[node], cmd)
 	var exit *exec.ExitError
 	if err != nil && !errors.As(err, &exit) {
 		t.Fatalf("remora %v: %v", args, err)

@@ -25,7 +25,7 @@ func (f *Fleet) startNetwork(ctx context.Context, opts *Options) (err error) {
 	}
 	f.Nodes = f.Network.Hosts[:opts.Nodes:opts.Nodes]
 	opts.Topology.Hosts = f.Network.Hosts[opts.Nodes:]
-	return nil
+	return f.Network.PublishNames()
 }
 
 // Load starts clients beside each proxy, on its host.

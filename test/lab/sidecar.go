@@ -43,7 +43,8 @@ func (l *Lab) Sidecar(ctx context.Context, opts SidecarOptions) (*Process, error
 	if err != nil {
 		return nil, err
 	}
-	p := ProcessOptions{Name: opts.Name, Path: opts.Binary, Env: opts.Env, Ready: opts.Ready, Host: opts.Host, dir: dir}
+	p := ProcessOptions{Name: opts.Name, Path: opts.Binary, Ready: opts.Ready, Host: opts.Host, dir: dir,
+		Env: append([]string{"STATE_DIRECTORY=" + dir}, opts.Env...)}
 	if opts.Disk > 0 {
 		if p.disk, err = l.disk(ctx, filepath.Join(dir, "data"), opts.Disk); err != nil {
 			return nil, fmt.Errorf("start %s: %w", opts.Name, err)
@@ -66,3 +67,7 @@ func (p *Process) Disk() *Disk { return p.opts.disk }
 // ConfigFile returns the path of the configuration that Lab.Sidecar wrote. Changes take effect at
 // the next start of the sidecar.
 func (p *Process) ConfigFile() string { return filepath.Join(p.dir, configFile) }
+
+// StateEnv is the environment with which other programs find the last valid configuration of a
+// sidecar.
+func (p *Process) StateEnv() []string { return []string{"STATE_DIRECTORY=" + p.dir} }

@@ -107,12 +107,13 @@ func (c *checks) routed(s *server) bool {
 	})
 }
 
-// applied is called when a proxy takes a route; its new rows are in place.
-func (c *checks) applied(x *proxyServer, route topology.Route) {
+// applied is called when a proxy takes a route; its new rows are in place. An outdated route may be
+// opened only if the servers have confirmed it.
+func (c *checks) applied(x *proxyServer, route topology.Route, isConfirmed bool) {
 	if route.Epoch < x.newest {
 		c.w.failLocked("invariant 2: the proxy of %s went from epoch %d back to %d", x.name, x.newest, route.Epoch)
 	}
-	if route.Mode == topology.Open && route.Epoch < c.must[x] {
+	if route.Mode == topology.Open && route.Epoch < c.must[x] && !isConfirmed {
 		c.w.failLocked(
 			"invariant 10: the proxy of %s was opened at epoch %d, and when it or its sidecar started epoch %d was committed",
 			x.name, route.Epoch, c.must[x])

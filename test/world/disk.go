@@ -1,12 +1,15 @@
 package world
 
 import (
+	"encoding/json"
 	"maps"
 	"sync"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/consensus"
+	"github.com/remora-ha/remora/sidecar/config"
 )
 
 // disk contains what a sidecar's raft stores beyond the end of its process. A killed process
@@ -104,4 +107,12 @@ func (d *disk) fork() *disk {
 	defer d.mu.Unlock()
 	next.files = maps.Clone(d.files)
 	return next
+}
+
+// routes returns the routes that the sidecar has stored.
+func (d *disk) routes() (routes map[string]topology.Route) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	_ = json.Unmarshal(d.files[config.AcknowledgedFile], &routes)
+	return routes
 }

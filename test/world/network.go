@@ -80,13 +80,6 @@ func (n *network) freeze(host string, frozen bool) {
 	n.change(func() { n.frozen[host] = frozen })
 }
 
-// stands reports whether a host's process is stopped.
-func (n *network) stands(host string) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.frozen[host]
-}
-
 // ready says whether a packet may pass now, how long it takes, and otherwise what to wait for.
 func (n *network) ready(from, to string, kind Traffic) (ok bool, takes time.Duration, changed <-chan struct{}) {
 	n.mu.Lock()

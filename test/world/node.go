@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"sync"
 	"time"
 
@@ -25,6 +24,7 @@ type node struct {
 	// waits for its disk
 	life    chan struct{}
 	disk    *disk
+	lease   *lease.Record // the lease file; nil: none
 	slept   time.Duration // in suspends
 	set     time.Duration // by which the time of day was moved
 	running *process      // nil: the sidecar is not running
@@ -35,6 +35,7 @@ type node struct {
 // nothing answers.
 type process struct {
 	node    *node
+	host    string
 	sidecar *sidecar.Sidecar
 	raft    *consensus.Node
 	ctx     context.Context
@@ -46,7 +47,8 @@ type process struct {
 	verified map[context.Context]bool // calls of Verify that a majority answered, by their context
 	round    uint64                   // of such calls
 	leases   []leaseGot
-	asked    time.Time // when the last question was sent that may have been answered with a lease
+
+	readings map[reading]time.Time // when each was last made; guarded by the world's mutex
 }
 
 // leaseGot is a lease that a process has received, with the ledger index that it requires.
@@ -71,13 +73,10 @@ var errDead = errors.New("this process was killed")
 
 // start runs the sidecar with what its disk holds.
 func (n *node) start() error {
-	p := &process{node: n, broke: make(chan struct{}, 1), verified: map[context.Context]bool{}}
+	p := &process{node: n, host: n.host, broke: make(chan struct{}, 1), verified: map[context.Context]bool{}}
 	p.ctx, p.stop = context.WithCancel(n.w.ctx)
 	cfg := n.w.config(n.name)
-	log := slog.New(slog.DiscardHandler)
-	if n.w.options.Log != nil {
-		log = n.w.options.Log.With("node", n.name)
-	}
+	log := n.log()
 	var err error
 	p.raft, err = consensus.Start(consensus.Config{
 		Name: n.name, Peers: n.w.peers(), Heartbeat: n.w.timing.Election, Election: n.w.timing.Election,
@@ -96,7 +95,8 @@ func (n *node) start() error {
 		Consensus: raftPort{p.raft, p},
 		Clock:     p.clock,
 		Disk:      diskPort{n.disk},
-		Peer:      func(name string) leader.Peer { return peerClient{p, n.w.node(name)} },
+		BootID:    bootID, Routes: n.disk.storedRoutes(), SaveLease: p.saveLease,
+		Peer: func(name string) leader.Peer { return peerClient{p, n.w.node(name)} },
 	}
 	ports.Servers = map[string]leader.Servers{Cluster: acts{
 		p, sidecar.ConfirmLeadership(&ports), sidecar.CheckIdentity(&ports, Cluster),
@@ -140,32 +140,13 @@ func (n *node) kill() {
 	p.dead = true
 	p.mu.Unlock()
 	n.w.exchange.kill(n.host)
-	old := n.disk
-	n.disk = old.fork()
+	old, next := n.disk, n.disk.fork()
+	n.w.mu.Lock()
+	n.disk = next
+	n.w.mu.Unlock()
 	old.release()
 	n.w.net.freeze(n.host, false)
 	p.stop()
-	n.watchdog(p)
-}
-
-// watchdog is what ProxySQL's scheduler runs: it closes the proxy within the fence time after the
-// lease of a dead or frozen sidecar has expired.
-func (n *node) watchdog(p *process) {
-	lease := n.w.config(n.name).Lease
-	p.mu.Lock()
-	over := time.Until(p.asked.Add(lease.TTL.D()))
-	p.mu.Unlock()
-	time.AfterFunc(max(0, over)+lease.FenceTime.D()/2, func() {
-		n.w.mu.Lock()
-		defer n.w.mu.Unlock()
-		alive := n.running == p && !n.w.net.stands(n.host)
-		if alive || n.running != nil && n.running != p || !n.proxy.up || n.proxy.thaw != nil {
-			return
-		}
-		n.w.eventLocked("%s: the watchdog closes the proxy", n.name)
-		n.proxy.close(true)
-		n.proxy.end(func(*statement) bool { return true })
-	})
 }
 
 // freeze stops the process as SIGSTOP does: its network, its adapters, and raft at its next write.
@@ -179,7 +160,6 @@ func (n *node) freeze() {
 	n.disk.hang()
 	n.w.net.freeze(n.host, true)
 	n.w.running.Go(func() { _ = p.raft.Barrier(p.ctx) }) // so that there is a write
-	n.watchdog(p)
 }
 
 func (n *node) unfreeze() {
@@ -189,7 +169,7 @@ func (n *node) unfreeze() {
 
 // enter is called at the start of each call from a sidecar to the world.
 func (p *process) enter(ctx context.Context) error {
-	err := p.node.w.net.thawed(ctx, p.node.host, p.ctx.Done())
+	err := p.node.w.net.thawed(ctx, p.host, p.ctx.Done())
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.dead {

@@ -60,7 +60,6 @@ func (r raftPort) Verify(ctx context.Context) error {
 		r.p.mu.Lock()
 		r.p.verified[ctx] = true
 		r.p.round++
-		r.p.asked = time.Now() // a leader grants itself one
 		r.p.mu.Unlock()
 		err = r.p.enter(ctx)
 	}

@@ -21,7 +21,6 @@ func call[T any](ctx context.Context, c peerClient, answer func(*process) (T, er
 	if err := c.from.enter(ctx); err != nil {
 		return none, err
 	}
-	began := time.Now()
 	if err := w.net.pass(ctx, c.from.node.host, c.to.host, APIPort); err != nil {
 		return none, err
 	}
@@ -51,9 +50,6 @@ func call[T any](ctx context.Context, c peerClient, answer func(*process) (T, er
 	if err != nil {
 		return none, err
 	}
-	c.from.mu.Lock()
-	c.from.asked = began // the answer may grant a lease, or extend one
-	c.from.mu.Unlock()
 	return reply, nil
 }
 
@@ -84,11 +80,6 @@ func (c peerClient) Heartbeat(ctx context.Context, h peer.Heartbeat) (peer.Heart
 		c.from.mu.Unlock()
 	}
 	return reply, nil
-}
-
-// Confirm implements sidecar.Peer.
-func (c peerClient) Confirm(ctx context.Context, r peer.ConfirmRequest) (peer.ConfirmReply, error) {
-	return call(ctx, c, func(p *process) (peer.ConfirmReply, error) { return p.sidecar.Confirm(ctx, r) })
 }
 
 // Probe implements sidecar.Peer.

@@ -86,7 +86,7 @@ func (x *prober) find() {
 
 // read gets no state if the probe was only a ping.
 func (x *prober) read(ctx context.Context, light bool) (*topology.State, topology.Reach, error) {
-	w, s, host := x.p.node.w, x.server, x.p.node.host
+	w, s, host := x.p.node.w, x.server, x.p.host
 	if err := x.p.enter(ctx); err != nil {
 		return nil, unreached(err), err
 	}
@@ -99,6 +99,10 @@ func (x *prober) read(ctx context.Context, light bool) (*topology.State, topolog
 	light = light && up && s.probers[x] && fault != answersNonsense
 	if up && fault == "" && !light {
 		st = s.state()
+		if x.p.readings == nil {
+			x.p.readings = map[reading]time.Time{}
+		}
+		x.p.readings[reading{x.addr, s.source, s.readOnly}] = time.Now()
 		x.listen(st)
 		x.stall.Note(time.Now(), st)
 		x.lastLag.Note(time.Now(), st)
@@ -154,7 +158,7 @@ func (x *prober) listen(st *topology.State) {
 func (x *prober) broke() {
 	w := x.p.node.w
 	w.running.Go(func() {
-		if w.net.pass(x.p.ctx, x.server.host, x.p.node.host, SQLPort) == nil && x.p.enter(x.p.ctx) == nil {
+		if w.net.pass(x.p.ctx, x.server.host, x.p.host, SQLPort) == nil && x.p.enter(x.p.ctx) == nil {
 			x.onBreak()
 		}
 	})

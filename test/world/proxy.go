@@ -2,6 +2,7 @@ package world
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -197,9 +198,12 @@ func (a admin) later(thaw <-chan struct{}, ticket, born int, late func()) {
 
 // Apply implements sidecar.Proxy.
 func (a admin) Apply(ctx context.Context, route topology.Route, _ proxysql.Hostgroups) (topology.Proxy, error) {
+	a.x.w.mu.Lock()
+	isConfirmed := a.p.hasSeen(route)
+	a.x.w.mu.Unlock()
 	do := func() {
 		if a.x.epoch <= route.Epoch {
-			a.x.set(route)
+			a.x.set(route, isConfirmed)
 		}
 	}
 	if err := a.begin(ctx, "apply", do); err != nil {
@@ -219,12 +223,15 @@ func (a admin) Apply(ctx context.Context, route topology.Route, _ proxysql.Hostg
 	for addr, status := range a.x.rows {
 		closed[addr] = status != offlineHard && addr != route.Writer
 	}
-	have, want := a.p.raft.State().Index, a.p.needs()
-	if route.Mode == topology.Open && have < want && !a.x.w.options.HoldRoute {
+	have, want := uint64(0), uint64(1) // a watchdog has no ledger
+	if a.p.raft != nil {
+		have, want = a.p.raft.State().Index, a.p.needs()
+	}
+	if route.Mode == topology.Open && have < want && !isConfirmed {
 		a.x.w.failLocked("invariant 10: the proxy of %s was opened by a ledger at index %d under a lease that needs %d",
 			a.x.name, have, want)
 	}
-	a.x.set(route)
+	a.x.set(route, isConfirmed)
 	fenced := route.Mode == topology.Fenced || route.Writer == ""
 	a.x.end(func(st *statement) bool { return fenced || closed[st.server.addr] })
 	p := a.x.read(route)
@@ -234,7 +241,7 @@ func (a admin) Apply(ctx context.Context, route topology.Route, _ proxysql.Hostg
 }
 
 // set applies the route to the runtime; the caller holds the mutex.
-func (x *proxyServer) set(route topology.Route) {
+func (x *proxyServer) set(route topology.Route, isConfirmed bool) {
 	rows := map[topology.Addr]rowStatus{}
 	for a := range x.rows {
 		rows[a] = offlineHard
@@ -253,7 +260,7 @@ func (x *proxyServer) set(route topology.Route) {
 		}
 	}
 	x.rows, x.epoch, x.applied, x.foreign = rows, route.Epoch, route.Epoch, false
-	x.w.checks.applied(x, route)
+	x.w.checks.applied(x, route, isConfirmed)
 	x.newest = max(x.newest, route.Epoch)
 	x.abandon()
 	x.notify()
@@ -393,4 +400,9 @@ func (a admin) Save(ctx context.Context, _ proxysql.Hostgroups) error {
 	}
 	a.x.saved = true
 	return nil
+}
+
+// Release implements sidecar.Proxy. No schedule releases a cluster.
+func (a admin) Release(context.Context, topology.Route, proxysql.Hostgroups, bool) ([]string, error) {
+	return nil, errors.ErrUnsupported
 }

@@ -49,8 +49,8 @@ var sabotages = []sabotage{
 	},
 	{
 		name: "route before there is a lease", file: "sidecar/lease/holder.go",
-		old:    "return &Holder{Clock: clock, last: now, Until: now.Boot}",
-		new:    "return &Holder{Clock: clock, last: now, Until: now.Boot + time.Hour}",
+		old:    "last: now, Until: now.Boot,",
+		new:    "last: now, Until: now.Boot + time.Hour,",
 		breaks: "invariant 1|invariant 2|invariant 7|invariant 10",
 	},
 	{
@@ -139,7 +139,50 @@ var sabotages = []sabotage{
 		breaks: "invariant 12",
 		more:   []edit{admitAll},
 	},
+	{
+		name: "without a leader, ignore the source of a replica", file: "failover/topology/confirm.go",
+		old: "case source != l.Source:", new: "case source == \"-\":", breaks: twoWriters,
+	},
+	{
+		name: "without a leader, ignore a replica that cannot be read", file: "failover/topology/confirm.go",
+		old:    "	if v.Reach != Answered || v.State == nil {\n",
+		new:    "	if v.Reach != Answered && l.Addr != r.Writer {\nreturn \"\"\n}\n	if v.Reach != Answered || v.State == nil {\n",
+		breaks: twoWriters,
+	},
+	{
+		name: "without a leader, count the lease from the end of the reading", file: "sidecar/lease/holder.go",
+		old: "confirmation{route, asked.At + ttl}", new: "confirmation{route, now + ttl}", breaks: twoWriters + "|invariant 10",
+	},
+	{
+		name: "without a leader, let the watchdog keep any route", file: "sidecar/proxy/watchdog.go",
+		old: "Confirm(ctx, route); err != nil {\n		return err", new: "Confirm(ctx, route); err != nil {\n		return nil",
+		breaks: twoWriters,
+	},
+	{
+		name: "without a leader, never confirm", file: "sidecar/lease/confirm.go",
+		old: "	k.Lease.Confirm(asked, route, route.LeaseTTL.D())\n", new: "	_ = asked\n", breaks: "invariant 13",
+	},
+	{
+		name: "with a silent proxy, do not remove the source of the new primary", file: "failover/plan/failover.go",
+		old: "	case p.Snapshot.State(p.target).IsReplica() || p.planned(failover.Repoint, p.target):\n",
+		new: "	case len(p.missing()) == 0:\nreturn\ncase false:\n", breaks: twoWriters,
+	},
+	{
+		name: "with a silent proxy, do not wait for its last confirmation", file: "failover/plan/failover.go",
+		old: "p.Snapshot.TakenAt.Sub(since) >= p.Case.LeaseTime.D()", new: "true", breaks: twoWriters,
+	},
+	{
+		name: "with a silent proxy, promote a replica that its route lacks", file: "failover/facts/silent.go",
+		old: "len(nodes) == 0 || slices.Contains(f.Case.Promotable, a)", new: "len(nodes) >= 0 || slices.Contains(f.Case.Promotable, a)",
+		breaks: twoWriters,
+	},
+	{
+		name: "with a silent proxy, consider only the newest route", file: "internal/ledger/route.go",
+		old: "if old.Epoch == 0 || c.Observed {", new: "if true {", breaks: twoWriters,
+	},
 }
+
+const twoWriters = "invariant 1:|invariant 7"
 
 // admitAll takes away what every act asks a server for besides.
 var admitAll = edit{"sidecar/verify.go", "	return func(a topology.Addr, id string) error {\n",

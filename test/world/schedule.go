@@ -15,7 +15,6 @@ type Schedule struct {
 	Servers       int
 	SemiSync      bool
 	KillHungProxy bool
-	HoldRoute     bool
 	Share         int
 	Faults        []Fault
 }
@@ -30,8 +29,8 @@ const (
 // NewSchedule generates a schedule from a seed.
 func NewSchedule(seed uint64) Schedule {
 	r := draws(seed, 0)
-	s := Schedule{Seed: seed, Servers: pick(r, 3, 3, 3, 4, 5), SemiSync: r.IntN(2) == 0, KillHungProxy: r.IntN(2) == 0,
-		HoldRoute: r.IntN(6) == 0}
+	s := Schedule{Seed: seed, Servers: pick(r, 3, 3, 3, 4, 5), SemiSync: r.IntN(2) == 0, KillHungProxy: r.IntN(2) == 0}
+	r.IntN(6) // keeps the schedules of known seeds
 	if share := draws(seed, 2).IntN(6); share <= len(nodeNames) {
 		s.Share = share
 	}
@@ -74,13 +73,17 @@ func NewSchedule(seed uint64) Schedule {
 			Kind: pick(block, TakeLock, KeepLock, TakeConnections), Who: []string{string(rune('a' + block.IntN(s.Servers)))},
 		})
 	}
+	if d.r = draws(seed, 5); d.r.IntN(4) == 0 {
+		s.Faults = pick(d.r, d.fleetOutage, d.fleetOutage, d.silentProxy, d.silentProxy, d.outdatedList)()
+	}
 	s.mild()
 	slices.SortStableFunc(s.Faults, func(a, b Fault) int { return int(a.At - b.At) })
 	return s
 }
 
 // mild removes faults that Remora does not promise to survive. If a ProxySQL hangs while its
-// sidecar is dead or frozen, only the watchdog can close it, which is not simulated. If the sidecar
+// sidecar is dead or frozen, only the watchdog can cut it off, which is not simulated. If
+// the sidecar
 // is isolated, only a cutoff method can. And Remora can only revert it if one operator makes a
 // server writable while another one routes to it.
 func (s *Schedule) mild() {
@@ -274,9 +277,6 @@ func (s Schedule) String() string {
 	if s.KillHungProxy {
 		durability += ", with a cutoff method"
 	}
-	if s.HoldRoute {
-		durability += ", on_lease_loss: hold"
-	}
 	if s.Share > 0 {
 		durability += fmt.Sprintf(", the primary watched by %d", s.Share)
 	}
@@ -298,13 +298,15 @@ type Outcome struct {
 
 // Run plays the schedule in a new world. Call it in a bubble of testing/synctest.
 func (s Schedule) Run(o Options) Outcome {
-	o.Seed, o.Servers, o.SemiSync, o.KillHungProxy, o.HoldRoute, o.Share = s.Seed, s.Servers, s.SemiSync,
-		s.KillHungProxy, s.HoldRoute, s.Share
+	o.Seed, o.Servers, o.SemiSync, o.KillHungProxy, o.Share = s.Seed, s.Servers, s.SemiSync, s.KillHungProxy, s.Share
 	w := New(o)
 	if err := w.Start(); err != nil {
 		w.fail("%v", err)
 	} else {
 		w.play(s.Faults)
+		if onlySidecars(s.Faults) {
+			w.checks.noHarm()
+		}
 		w.Finish()
 	}
 	out := Outcome{Writes: len(w.history.attempts), Acked: w.history.acknowledged(), Virtual: time.Since(w.began)}

@@ -26,7 +26,6 @@ type Options struct {
 	Servers       int // 3 to 5
 	SemiSync      bool
 	KillHungProxy bool // a proxy that hangs is killed
-	HoldRoute     bool // a sidecar without a lease leaves its proxy as it is
 	// Share is how many sidecars monitor the primary, as in a large fleet; each replica then has one.
 	// 0: all monitor everything.
 	Share int
@@ -114,6 +113,7 @@ func (w *World) Start() error {
 		if err := n.start(); err != nil {
 			return err
 		}
+		w.running.Go(n.watch)
 	}
 	if !w.await(20*time.Second, func() bool { return w.unsettled() == "" }) {
 		return fmt.Errorf("the world did not settle at its beginning: %s", w.unsettled())
@@ -171,9 +171,6 @@ func (w *World) config(name string) config.Config {
 	p.Repair.Stopped, p.Repair.Grace, p.Repair.ReadOnlyPrimary = policy.StoppedStart, d(time.Second), policy.ReadOnlyAlways
 	if w.options.SemiSync {
 		p.Durability = policy.SemiSync
-	}
-	if w.options.HoldRoute {
-		p.OnLeaseLoss = policy.LeaseLossHold
 	}
 	if w.options.Share > 0 {
 		cfg.Sharding = config.Sharding{MinInstances: 0, PrimaryObservers: w.options.Share, ReplicaObservers: 1}

@@ -477,6 +477,57 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/clusters/{cluster}/release": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Stop managing a cluster */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    cluster: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: {
+                content: {
+                    "application/json": components["schemas"]["ManageRequest"];
+                };
+            };
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ManageReply"];
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/clusters/{cluster}/resume": {
         parameters: {
             query?: never;
@@ -858,6 +909,55 @@ export interface paths {
         };
         put?: never;
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/fleet/upgrade": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Raise the format version */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: {
+                content: {
+                    "application/json": components["schemas"]["UpgradeRequest"];
+                };
+            };
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["UpgradeReply"];
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
         delete?: never;
         options?: never;
         head?: never;
@@ -1828,6 +1928,10 @@ export interface components {
              *     one replicates.
              */
             foreign?: string[];
+            /** @description Promotable are the instances that every route lists which a proxy may still hold. */
+            promotable?: string[];
+            /** @description LeaseTime is the longest lease.ttl plus the longest lease.fence_time of the fleet. */
+            lease_time?: string;
             /**
              * @description PendingStatements are the servers on which a statement from before the open intent may still be
              *     running.
@@ -2089,6 +2193,16 @@ export interface components {
             route?: string;
             /**
              * Format: date-time
+             * @description Detached is since when the new primary of the open intent has had no source in every reading.
+             */
+            detached?: string;
+            /**
+             * @description Unpromoted says that it was read-only without a source, and this leader has not promoted it yet.
+             *     If it is writable now, somebody else has done that.
+             */
+            unpromoted?: boolean;
+            /**
+             * Format: date-time
              * @description Ended is when this node saw the end of the last recovery. Zero: it was not running or not up to
              *     date then.
              */
@@ -2223,6 +2337,11 @@ export interface components {
              *     transactions becomes its donor.
              */
             chosen?: boolean;
+            /**
+             * @description ByHand says that an operator promoted To while there was no leader. Nobody knows for how long
+             *     writes were impossible.
+             */
+            by_hand?: boolean;
             /** @description Replicas are the replicas of From at the time of the decision. */
             replicas?: string[];
             /** @description OutsideSources are the sources of From that are not part of the cluster. To does not get them. */
@@ -2325,13 +2444,13 @@ export interface components {
             node: string;
             description: string;
         };
-        /** @description ManageReply says what the end of the observe mode changes. */
+        /** @description ManageReply says what the start or the end of the observe mode changes. */
         ManageReply: {
             changes: components["schemas"]["ManageChange"][] | null;
             refusals: components["schemas"]["Refusal"][] | null;
             warnings: string[] | null;
         };
-        /** @description ManageRequest ends the observe mode of a cluster. */
+        /** @description ManageRequest ends the observe mode of a cluster, or starts it with a release. */
         ManageRequest: {
             dry_run?: boolean;
             by?: string;
@@ -2345,6 +2464,8 @@ export interface components {
             role: string;
             /** @description of the sidecar */
             version?: string;
+            /** @description the newest format version that it supports */
+            format?: number;
             /** @description since its last heartbeat; nil: none in this term */
             heartbeat_age?: string;
             /** @description time until its lease expires */
@@ -2461,8 +2582,6 @@ export interface components {
             gtid: string;
             errant: string;
             rejoin: string;
-            /** @description OnLeaseLoss must be the same on all nodes, because the leader relies on it. */
-            on_lease_loss?: string;
             clone: components["schemas"]["PolicyClonePolicy"];
             repair: components["schemas"]["PolicyRepair"];
             switchover: components["schemas"]["PolicySwitchover"];
@@ -3028,6 +3147,8 @@ export interface components {
             leader?: string;
             term: number;
             index: number;
+            /** @description the format version of the fleet */
+            format: number;
             /** Format: date-time */
             taken_at: string;
             nodes: components["schemas"]["NodeStatus"][] | null;
@@ -3245,6 +3366,14 @@ export interface components {
             /** @description the newest view of each observer, without its state */
             views?: components["schemas"]["TopologyView"][];
         };
+        /** @description Link is the place of one server in the replication topology of a route. */
+        TopologyLink: {
+            addr: string;
+            /** @description see [State.ID]; empty: unknown */
+            id?: string;
+            /** @description Source is the source of its default channel, spelled as the server reports it; empty: none. */
+            source?: string;
+        };
         /** @description LoginFailures are the logins that failed with the passwords in the configuration of one sidecar. */
         TopologyLoginFailures: {
             /** @description with mysql.password */
@@ -3253,6 +3382,17 @@ export interface components {
             replication?: components["schemas"]["TopologyRefusals"];
             /** @description with proxysql.password: the error */
             proxy?: string;
+        };
+        /** @description Override is an operator's change of one proxy while its sidecar had no leader. */
+        TopologyOverride: {
+            node: string;
+            /** @description Mode is Open for `remora proxy open`, Fenced for `close` and Observed for `release`. */
+            mode: string;
+            /** @description gets the writes; empty with Fenced */
+            primary?: string;
+            by: string;
+            /** Format: date-time */
+            at: string;
         };
         /** @description PastLag is the last lag that a replica reported while both replication threads were running. */
         TopologyPastLag: {
@@ -3315,10 +3455,23 @@ export interface components {
             cutoff_method?: string;
             /**
              * @description LeaseExpired says that the sidecar has not reported for the time of its lease and the fence
-             *     time. So it must have fenced its proxy. If the proxy hung at the last report, LeaseExpired
-             *     stays false until an operator confirms that the proxy is fenced.
+             *     time. So it has fenced its proxy, unless the servers confirm its route. If the proxy hung at the
+             *     last report, LeaseExpired stays false until an operator confirms that the proxy is fenced.
              */
             lease_expired?: boolean;
+            /**
+             * @description CanConfirm says that the node can keep a route without the leader while the servers confirm it.
+             *     It is false after an operator has confirmed that the proxy is fenced.
+             */
+            can_confirm?: boolean;
+            /** @description StoredEpoch is the epoch of the route on the sidecar's disk. It never confirms an older one. */
+            stored_epoch?: number;
+            /** @description NewestEpoch is the highest epoch that the proxy or its sidecar has, even if it is not applied. */
+            newest_epoch?: number;
+            /** @description Override is an operator's change that replaces the route in this proxy; nil: none. */
+            override?: components["schemas"]["TopologyOverride"];
+            /** @description Rows are the rows that have other settings than the defaults, or whose name is no instance. */
+            rows?: components["schemas"]["TopologyRow"][];
             /**
              * @description Silent says that several heartbeats of the sidecar are missing. The proxy may still route
              *     writes, because the lease of the sidecar may still be valid.
@@ -3364,8 +3517,8 @@ export interface components {
         /** @description Reader is an instance that gets reads. */
         TopologyReader: {
             addr: string;
-            /** @description relative share of the reads, at least 1 */
-            weight: number;
+            /** @description Weight is the relative share of the reads. 0: each proxy keeps the weight that it has. */
+            weight?: number;
             /** @description Leaving says that the instance is in downtime. It gets no new reads, but running ones can end. */
             leaving?: boolean;
         };
@@ -3399,6 +3552,18 @@ export interface components {
              *     change only its status.
              */
             instances?: string[];
+            /**
+             * @description Replication lists the writer and the replicas that could replace it, sorted by address. Without
+             *     a leader, a sidecar reads these servers to confirm the route, see [Route.Contradiction].
+             */
+            replication?: components["schemas"]["TopologyLink"][];
+            /**
+             * @description LeaseTTL is the last lease.ttl that a leader has granted to the sidecar that stores this route.
+             *     A confirmation never lasts longer. It is 0 in the ledger.
+             */
+            lease_ttl?: string;
+            /** @description Rows are the names and settings that operators gave the instances in their proxies. */
+            rows?: components["schemas"]["TopologyRow"][];
             /** Format: date-time */
             at?: string;
             /**
@@ -3407,6 +3572,22 @@ export interface components {
              *     change it. Use [Route.Began], because routes of older versions do not have it.
              */
             since?: string;
+        };
+        /** @description Row is a server's row in one hostgroup of a proxy. */
+        TopologyRow: {
+            /** @description the address in the proxy */
+            name: string;
+            /** @description Server is the instance with this name. Only the leader sets it. */
+            server?: string;
+            /** @description in the writer hostgroup */
+            writer?: boolean;
+            weight?: number;
+            max_connections?: number;
+            max_replication_lag?: number;
+            max_latency_ms?: number;
+            compression?: number;
+            use_ssl?: number;
+            gtid_port?: number;
         };
         /** @description SemiSync is the state of semi-synchronous replication, for the roles source and replica. */
         TopologySemiSync: {
@@ -3698,6 +3879,16 @@ export interface components {
             /** Format: date-time */
             state_at?: string;
         };
+        /** @description UpgradeReply contains the format version before and after an upgrade. */
+        UpgradeReply: {
+            from: number;
+            to: number;
+        };
+        /** @description UpgradeRequest asks to raise the format version of the fleet. */
+        UpgradeRequest: {
+            dry_run?: boolean;
+            by?: string;
+        };
         /** @description Writes says whether clients can write to a cluster, and what to do if they cannot. */
         Writes: {
             possible: string;
@@ -3830,7 +4021,9 @@ export type TopologyEvents = components['schemas']['TopologyEvents'];
 export type TopologyFile = components['schemas']['TopologyFile'];
 export type TopologyIdentity = components['schemas']['TopologyIdentity'];
 export type TopologyInstance = components['schemas']['TopologyInstance'];
+export type TopologyLink = components['schemas']['TopologyLink'];
 export type TopologyLoginFailures = components['schemas']['TopologyLoginFailures'];
+export type TopologyOverride = components['schemas']['TopologyOverride'];
 export type TopologyPastLag = components['schemas']['TopologyPastLag'];
 export type TopologyProxy = components['schemas']['TopologyProxy'];
 export type TopologyPublication = components['schemas']['TopologyPublication'];
@@ -3838,6 +4031,7 @@ export type TopologyReader = components['schemas']['TopologyReader'];
 export type TopologyRefusals = components['schemas']['TopologyRefusals'];
 export type TopologyReply = components['schemas']['TopologyReply'];
 export type TopologyRoute = components['schemas']['TopologyRoute'];
+export type TopologyRow = components['schemas']['TopologyRow'];
 export type TopologySemiSync = components['schemas']['TopologySemiSync'];
 export type TopologyServerFailure = components['schemas']['TopologyServerFailure'];
 export type TopologySidecar = components['schemas']['TopologySidecar'];
@@ -3846,6 +4040,8 @@ export type TopologySource = components['schemas']['TopologySource'];
 export type TopologyState = components['schemas']['TopologyState'];
 export type TopologyStored = components['schemas']['TopologyStored'];
 export type TopologyView = components['schemas']['TopologyView'];
+export type UpgradeReply = components['schemas']['UpgradeReply'];
+export type UpgradeRequest = components['schemas']['UpgradeRequest'];
 export type Writes = components['schemas']['Writes'];
 export type $defs = Record<string, never>;
 export type operations = Record<string, never>;

@@ -1,0 +1,45 @@
+package decision
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// decideOperatorsChoice completes the failover that an operator has made while there was no leader.
+func decideOperatorsChoice(f *facts.Facts, o *topology.Override) failover.Decision {
+	in := &failover.Intent{
+		ID: diagnosis.NewID(f), Cluster: f.Snapshot.Cluster, Kind: failover.KindFailover, From: f.PrimaryAddr, To: o.Primary,
+		Reason: o.String() + " while there was no leader", Replicas: diagnosis.ReplicaAddrs(f, f.PrimaryAddr),
+		At: f.Snapshot.TakenAt, Positions: !f.UsesGTID, Forced: true, Chosen: true, ByHand: true, By: o.By,
+	}
+	return failover.Decision{Intent: in, Message: fmt.Sprintf("%s: %s; completing that failover", in.Cluster, in.Reason)}
+}
+
+// OverrideToRecord returns an override that can end now, so that its proxy gets the route again;
+// nil if there is none. A proxy that is open for the only writable instance keeps its override
+// until that instance is the primary of the route.
+func OverrideToRecord(c *failover.Case) *topology.Override {
+	for _, p := range c.Snapshot.Proxies {
+		if o := p.Override; o != nil && c.Snapshot.Route.Epoch > 0 && canEnd(facts.FactsOf(c), o) {
+			return o
+		}
+	}
+	return nil
+}
+
+func canEnd(f *facts.Facts, o *topology.Override) bool {
+	primary := f.Snapshot.Resolve(o.Primary)
+	if o.Mode != topology.Open || f.Case.Observed || f.Case.Intent == nil && primary == f.PrimaryAddr {
+		return true
+	}
+	isUnread := func(a topology.Addr) bool {
+		i := f.Snapshot.Instance(a)
+		return i != nil && (i.Reach == topology.Unclear || i.Reach == topology.Partial)
+	}
+	return primary != facts.OnlyWritable(f) && !slices.ContainsFunc([]topology.Addr{primary, f.PrimaryAddr}, isUnread)
+}

@@ -1,0 +1,141 @@
+package diagnosis
+
+import (
+	"fmt"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/routing"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// These functions judge a case that one host has read without any sidecar. It has at most
+// one proxy.
+
+// WritableInstances returns the instances that accept writes.
+func WritableInstances(s *topology.Snapshot) (list []topology.Addr) {
+	for _, i := range s.Instances {
+		if i.Fresh() && i.State.Writable() {
+			list = append(list, i.Addr)
+		}
+	}
+	return list
+}
+
+// DirectWrites returns the primary, and whether the clients of this host's proxy can write
+// to it. The
+// primary is the only writable instance, or else that of the stored route.
+func DirectWrites(c *failover.Case) (topology.Addr, failover.Writes) {
+	s := &c.Snapshot
+	primary, writable := s.Route.Writer, WritableInstances(s)
+	if len(writable) == 1 {
+		primary = writable[0]
+	}
+	var p topology.Proxy
+	if len(s.Proxies) > 0 {
+		p = s.Proxies[0]
+	}
+	w := failover.Writes{Possible: failover.WritesImpossible, Affected: "Clients that use the proxy on " + p.Node}
+	switch {
+	case len(writable) == 0:
+		w.Cause = "No server that this host can reach accepts writes."
+		w.Remedy = "Restore the majority of the sidecars, or promote a replica by hand as docs/emergency.md describes."
+	case len(writable) > 1:
+		w.Possible, w.Cause = failover.WritesUnknown, topology.JoinAddrs(writable)+" all accept writes."
+		w.Remedy = "Run SET GLOBAL read_only=1 on all of them except the primary."
+	case p.Mode == "":
+		w.Possible, w.Affected = failover.WritesUnknown, ""
+		w.Cause = fmt.Sprintf("%s accepts writes, but there is no ProxySQL to read on this host%s.", primary,
+			phrase.Colon(p.Error))
+	case p.Mode != topology.Open || p.Writer != primary:
+		w.Possible = failover.WritesPartly // the other proxies are unknown
+		w.Cause = fmt.Sprintf("%s accepts writes, but ProxySQL on %s does not send writes to it.", primary, p.Node)
+		if why := contradiction(s); why != "" && p.Override == nil {
+			w.Cause += " The servers do not confirm the last route: " + why + "."
+		}
+		w = withRemedy(w, facts.InstructCommand(fmt.Sprintf("remora proxy open %s --primary %s", s.Cluster,
+			primary.ShellWord()), "Start the sidecars. If that is not possible, run COMMAND."))
+	case waitsForReplicas(s.State(primary).SemiSync):
+		w.Cause = fmt.Sprintf("Commits on %s are waiting for a semi-sync acknowledgement.", primary)
+		w.Remedy = "Start a replica, or repair its replication."
+	default:
+		w = failover.Writes{Possible: failover.WritesPossible}
+	}
+	return primary, w
+}
+
+// contradiction says why the servers do not confirm the stored route; empty if they do.
+func contradiction(s *topology.Snapshot) string {
+	for _, l := range s.Route.Replication {
+		if i := s.Instance(l.Addr); i != nil && len(i.Views) > 0 {
+			v := i.Views[0]
+			v.State = i.State
+			if why := s.Route.Contradiction(l, v); why != "" {
+				return why
+			}
+		}
+	}
+	return ""
+}
+
+func waitsForReplicas(s topology.SemiSync) bool {
+	return s.WaitsWithoutLimit() && s.Clients < s.WaitCount
+}
+
+// DirectRoute returns a route for a proxy whose sidecar has stored none.
+func DirectRoute(c *failover.Case, primary topology.Addr) topology.Route {
+	own := *c
+	own.Snapshot.Route.Writer = primary
+	route := routing.RouteTo(&own, primary)
+	route.Rows = routing.RowsOf(&c.Snapshot, nil)
+	return route
+}
+
+// CheckPrimary says why a proxy must not be opened for an instance, and what else an
+// operator should
+// know. Without a leader, only what this host can read is checked.
+func CheckPrimary(c *failover.Case, primary topology.Addr) (refusal string, warnings []string) {
+	s := &c.Snapshot
+	i, writable := s.Instance(primary), WritableInstances(s)
+	switch {
+	case i == nil:
+		return fmt.Sprintf("%s is not an instance of cluster %s (instances: %s)", primary, s.Cluster,
+			topology.JoinAddrs(facts.Addrs(facts.FactsOf(c).Members()))), nil
+	case !i.Fresh():
+		return fmt.Sprintf("%s cannot be read from this host", primary), nil
+	case !i.State.Writable():
+		return fmt.Sprintf("%s is read-only; docs/emergency.md says how to promote a replica by hand", primary), nil
+	case len(writable) > 1:
+		return fmt.Sprintf("%s all accept writes; first run SET GLOBAL read_only=1 on all except %s",
+			topology.JoinAddrs(writable), primary), nil
+	case s.Instance(s.SourceOf(primary)) != nil && !s.ReplicatesFrom(s.SourceOf(primary), primary):
+		return fmt.Sprintf("%s still replicates from %s; first run STOP REPLICA and RESET REPLICA ALL there", primary,
+			s.SourceOf(primary)), nil
+	}
+	if last := s.Route.Writer; last != "" && last != primary {
+		warnings = append(warnings, fmt.Sprintf("The last primary that this node knows is %s.", last))
+	}
+	for n := range s.Instances {
+		if words := describeRisk(s, &s.Instances[n], i); words != "" {
+			warnings = append(warnings, words)
+		}
+	}
+	return "", warnings
+}
+
+// describeRisk says why another instance may have, or may get, writes that the primary lacks.
+func describeRisk(s *topology.Snapshot, other, primary *topology.Instance) string {
+	switch {
+	case other == primary:
+		return ""
+	case !other.Fresh():
+		return fmt.Sprintf("%s cannot be read from this host. Make sure that it is stopped or read-only.", other.Addr)
+	case s.ReplicatesFrom(other.Addr, primary.Addr):
+		return ""
+	case !primary.State.Covers(other.State):
+		return fmt.Sprintf("%s has transactions that %s lacks: %s.", other.Addr, primary.Addr,
+			facts.ClipSet(primary.State.Extra(other.State)))
+	}
+	return fmt.Sprintf("%s does not replicate from %s.", other.Addr, primary.Addr)
+}

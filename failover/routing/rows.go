@@ -1,0 +1,70 @@
+package routing
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// UnknownNames returns the addresses in the proxies that are no known address of an instance.
+func UnknownNames(s *topology.Snapshot) (names []topology.Addr) {
+	for _, p := range s.Proxies {
+		for _, r := range p.Rows {
+			if s.Instance(s.Resolve(r.Name)) == nil {
+				names = append(names, r.Name)
+			}
+		}
+	}
+	return topology.SortAddrs(names)
+}
+
+// RowsOf returns the names and settings that the instances have in the proxies, sorted. If the
+// proxies differ, the route keeps its row while any of them has it. `found` says which instance
+// answered at an unknown name: "" for another server, and no entry if nothing answered.
+func RowsOf(s *topology.Snapshot, found map[topology.Addr]topology.Addr) []topology.Row {
+	var reported []topology.Row
+	for _, p := range s.Proxies {
+		reported = append(reported, p.Rows...)
+	}
+	rows := []topology.Row{}
+	for _, r := range slices.Concat(s.Route.Rows, reported) {
+		isSame := func(o topology.Row) bool { return o.Name == r.Name && o.Writer == r.Writer }
+		if r.Server = ""; slices.ContainsFunc(reported, isSame) && !slices.Contains(reported, r) {
+			continue // an operator has changed it in every proxy
+		}
+		if r.Server = serverOf(s, r.Name, found); s.Instance(r.Server) != nil && !slices.ContainsFunc(rows, isSame) {
+			rows = append(rows, r)
+		}
+	}
+	slices.SortFunc(rows, func(a, b topology.Row) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), facts.FalseFirst(a.Writer, b.Writer))
+	})
+	return rows
+}
+
+// serverOf returns the instance that a name in a proxy stands for; empty if there is none.
+func serverOf(s *topology.Snapshot, name topology.Addr, found map[topology.Addr]topology.Addr) topology.Addr {
+	if known := s.Resolve(name); s.Instance(known) != nil {
+		return known
+	}
+	if server, answered := found[name]; answered {
+		if isLocal(name) && !isLocal(server) {
+			return "" // on another host, this name means another server
+		}
+		return server
+	}
+	for _, r := range s.Route.Rows {
+		if r.Name == name {
+			return s.Resolve(r.Server)
+		}
+	}
+	return ""
+}
+
+// isLocal says that an address means the host on which it is used.
+func isLocal(a topology.Addr) bool {
+	return strings.HasPrefix(a.Host(), "127.") || slices.Contains([]string{"localhost", "::1", "0.0.0.0", "::"}, a.Host())
+}

@@ -1,0 +1,223 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/sidecar"
+)
+
+// overrideOptions are the options of a command that changes this host's proxy.
+type overrideOptions struct {
+	mode        topology.Mode
+	primary     string
+	yes, dryRun bool
+}
+
+// overridePlan is what such a command would do.
+type overridePlan struct {
+	Cluster  string            `json:"cluster"`
+	Override topology.Override `json:"override"`
+	Changes  []string          `json:"changes"`
+	Warnings []string          `json:"warnings"`
+}
+
+func (a *app) proxyCommand() *cobra.Command {
+	command := func(mode topology.Mode, c *cobra.Command) *cobra.Command {
+		o := overrideOptions{mode: mode}
+		c.Args, c.RunE = takes("CLUSTER"), a.direct(func(ctx context.Context, d *sidecar.Direct, clusters []string) error {
+			return a.override(ctx, d, clusters[0], &o)
+		})
+		if mode != topology.Fenced {
+			c.Flags().StringVar(&o.primary, "primary", "", "`HOST:PORT` of the server that gets the writes")
+		}
+		c.Flags().BoolVar(&o.yes, "yes", false, "do not ask for confirmation")
+		c.Flags().BoolVar(&o.dryRun, "dry-run", false, "show the checks and the risk, without changing anything")
+		return c
+	}
+	open := command(topology.Open, &cobra.Command{
+		Use: "open CLUSTER --primary HOST:PORT", Short: "Make this host's ProxySQL send writes to a server",
+		Long: `Makes this host's ProxySQL send writes to a server while there is no leader. The server must be
+the only writable one that this host can reach. The sidecar and the watchdog will not fence
+this proxy, so you must make sure that no other server accepts writes.
+
+When the sidecar has a leader again, the fleet records the change and controls the proxy again.
+If you have promoted another server, the fleet keeps it as the primary. See docs/emergency.md.`,
+		Example: "  remora proxy open main --primary db1:3306",
+	})
+	_ = open.MarkFlagRequired("primary") // the flag exists
+	return group("proxy", "Change this host's ProxySQL while there is no leader", nil, open,
+		command(topology.Fenced, &cobra.Command{
+			Use: "close CLUSTER", Short: "Block writes in this host's ProxySQL",
+			Long: `Blocks writes in this host's ProxySQL while there is no leader, and disconnects the sessions that
+are using the primary. Reads from replicas continue. Writes stay blocked until you open
+the proxy, or until the sidecar has a leader again.`,
+		}),
+		command(topology.Observed, &cobra.Command{
+			Use: "release CLUSTER", Short: "Remove Remora's changes from this host's ProxySQL",
+			Long: `Does what remora release does, but only on this host and without the fleet. The only writable
+server gets the writes. Afterwards disable the sidecar and the watchdog. Otherwise the fleet
+controls this proxy again as soon as the sidecar has a leader.`,
+		}))
+}
+
+// override checks a change of this host's proxy, asks for confirmation, and makes it.
+func (a *app) override(ctx context.Context, d *sidecar.Direct, cluster string, o *overrideOptions) error {
+	c := d.Read(ctx, cluster)
+	plan, err := a.planOverride(ctx, d, &c, o)
+	if err != nil {
+		return err
+	}
+	if o.dryRun {
+		return a.give(plan, func(p *page) {
+			viewOverride(p, &plan)
+			p.say(0, plain, "Nothing was changed.")
+		})
+	}
+	a.showOnStderr(func(p *page) { viewOverride(p, &plan) })
+	if !o.yes {
+		question := fmt.Sprintf("To continue, type the name of the cluster (%s): ", cluster)
+		if err := a.confirm("change of the proxy", question, cluster); err != nil {
+			return err
+		}
+		now := d.Read(ctx, cluster) // the question may have waited for a long time
+		if plan, err = a.planOverride(ctx, d, &now, o); err != nil {
+			return err
+		}
+	}
+	notStored, err := d.Override(ctx, &c, plan.Override)
+	if notStored != nil {
+		a.warn("the change was not stored, so the fleet will not record it, and a running sidecar or watchdog reverts "+
+			"it; stop both and repeat the command: %v", notStored)
+	}
+	if err != nil {
+		return exitWith(exitUnknown, fmt.Errorf("%w\ncheck the result with `remora status --without-leader`", err))
+	}
+	return a.done("%s.", plan.Override.String())
+}
+
+func (a *app) planOverride(ctx context.Context, d *sidecar.Direct, c *failover.Case, o *overrideOptions) (overridePlan,
+	error) {
+	s := &c.Snapshot
+	if len(s.Proxies) == 0 {
+		return overridePlan{}, errors.New("this node has no ProxySQL")
+	}
+	if p := s.Proxies[0]; p.Mode == "" {
+		return overridePlan{}, fmt.Errorf("cannot read ProxySQL: %s", p.Error)
+	}
+	plan := overridePlan{Cluster: s.Cluster, Warnings: []string{},
+		Override: topology.Override{Node: s.Proxies[0].Node, Mode: o.mode, By: a.user(), At: time.Now().UTC()}}
+	if o.mode != topology.Fenced {
+		if err := plan.choosePrimary(c, o.primary); err != nil {
+			return plan, err
+		}
+	}
+	if refusal := a.askFleet(ctx, &plan); refusal != "" {
+		return plan, refuseOverride(refusal)
+	}
+	var err error
+	switch o.mode {
+	case topology.Open:
+		plan.Changes = []string{fmt.Sprintf("send writes to %s", plan.Override.Primary)}
+		plan.Warnings = append(plan.Warnings, "Nothing will fence this proxy. If sidecars that this host cannot reach "+
+			"promote another server, two servers accept writes and their data diverge.")
+	case topology.Fenced:
+		plan.Changes = []string{"block writes, and disconnect the sessions that are using the primary"}
+		plan.Warnings = append(plan.Warnings, "The clients of this proxy cannot write until you run `remora proxy open`, "+
+			"or until the sidecar has a leader again.")
+	default:
+		plan.Changes, err = d.PlanRelease(ctx, c, plan.Override.Primary)
+		plan.Warnings = slices.Concat(plan.Warnings, decision.Leftovers(facts.FactsOf(c)),
+			[]string{"Disable the sidecar and the watchdog, or the fleet will control this proxy again."})
+	}
+	return plan, err
+}
+
+// choosePrimary checks the requested primary. Without one, it takes the only writable instance.
+func (plan *overridePlan) choosePrimary(c *failover.Case, requested string) (err error) {
+	primary, _ := diagnosis.DirectWrites(c)
+	if requested != "" {
+		if primary, err = topology.ParseAddr(requested); err != nil {
+			return fmt.Errorf("--primary: %w", err)
+		}
+	}
+	if primary == "" {
+		return refuseOverride("the primary is unknown; see `remora status --without-leader`")
+	}
+	for _, row := range c.Snapshot.Route.Rows {
+		if row.Name == primary {
+			primary = row.Server
+		}
+	}
+	plan.Override.Primary = c.Snapshot.Resolve(primary)
+	refusal, warnings := diagnosis.CheckPrimary(c, plan.Override.Primary)
+	if plan.Warnings = append(plan.Warnings, warnings...); refusal != "" {
+		return refuseOverride(refusal)
+	}
+	return nil
+}
+
+func refuseOverride(why string) error {
+	return exitWith(exitRefused, fmt.Errorf("refused: %s\nnothing was changed", why))
+}
+
+// askFleet returns a refusal if a leader controls this proxy, or has another primary.
+func (a *app) askFleet(ctx context.Context, plan *overridePlan) (refusal string) {
+	f, err := a.fleet()
+	var s api.Status
+	if err == nil {
+		f.timeout = min(f.timeout, 2*time.Second)
+		s, err = clusterStatus(ctx, f, plan.Cluster)
+	}
+	var unanswered *unansweredError
+	if err != nil && !errors.As(err, &unanswered) {
+		plan.Warnings = append(plan.Warnings, fmt.Sprintf("The sidecars could not be asked, so a leader may be running: %v",
+			err))
+	}
+	if err != nil || s.Leader == "" {
+		return ""
+	}
+	return leadersObjection(&s, &plan.Override)
+}
+
+func leadersObjection(s *api.Status, o *topology.Override) string {
+	switch c := &s.Clusters[0]; {
+	case c.Observed && o.Mode != topology.Observed:
+		return fmt.Sprintf("cluster %s is in observe mode, so another tool controls this proxy", c.Name)
+	case o.Mode == topology.Open && c.Primary != o.Primary && c.Writes.Possible == failover.WritesImpossible &&
+		c.Recovery == nil:
+		return "" // the operator has promoted a server, and the leader will adopt it
+	case slices.ContainsFunc(s.Nodes, func(n api.NodeStatus) bool { return n.Name == o.Node && n.Leased }):
+		return fmt.Sprintf("the leader %s controls this proxy and would revert the change; use `remora status`, "+
+			"`remora failover` or `remora release`", s.Leader)
+	case o.Mode == topology.Open && c.Primary != o.Primary:
+		return fmt.Sprintf("the leader %s sends writes to %s", s.Leader, orNobody(c.Primary))
+	case o.Mode != topology.Fenced && !c.Observed && c.Paused == nil:
+		return fmt.Sprintf("the leader %s can still fail over, and would not be able to fence this proxy; start the "+
+			"sidecar on this host, or first run `remora pause %s`", s.Leader, c.Name)
+	}
+	return ""
+}
+
+func viewOverride(p *page, plan *overridePlan) {
+	p.heading("Changes in ProxySQL on %s, for cluster %s:", plan.Override.Node, plan.Cluster)
+	for _, change := range plan.Changes {
+		p.say(2, plain, "%s", change)
+	}
+	p.gap()
+	for _, w := range plan.Warnings {
+		p.say(2, warn, "! %s", w)
+	}
+	p.gap()
+}

@@ -1,0 +1,207 @@
+package config
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+
+	"gopkg.in/yaml.v3"
+
+	"github.com/remora-ha/remora/internal/atomicfile"
+	"github.com/remora-ha/remora/internal/host"
+)
+
+// systemStateDir is the state directory of the systemd unit.
+const systemStateDir = "/var/lib/remora"
+
+// copyPaths returns where the last valid content of a file can be, in the order of preference. No
+// setting decides this, because the file may be unreadable. The name depends on the path of the
+// file, so that several sidecars can run on one host.
+func copyPaths(file string) (paths []string) {
+	abs, _ := filepath.Abs(file) // without a working directory, all relative paths share one name
+	sum := sha256.Sum256([]byte(abs))
+	name := fmt.Sprintf("last-valid-config-%x.yaml", sum[:6])
+	if dir, _, _ := strings.Cut(os.Getenv("STATE_DIRECTORY"), ":"); dir != "" { // set by systemd
+		return []string{filepath.Join(dir, name)}
+	}
+	if info, err := os.Stat(systemStateDir); err == nil && info.IsDir() {
+		paths = append(paths, filepath.Join(systemStateDir, name))
+	}
+	if home, err := os.UserHomeDir(); err == nil {
+		paths = append(paths, filepath.Join(home, ".local", "state", "remora", name))
+	}
+	return paths
+}
+
+// SaveCopy keeps the content of the file for [LoadLastValid]. The copy contains only the locations
+// of secrets, as the file does, and no comments.
+func (c *Config) SaveCopy() error {
+	if c.File == "" || c.text == nil {
+		return nil
+	}
+	err := errors.New("there is no state directory; set STATE_DIRECTORY")
+	for _, path := range copyPaths(c.File) {
+		if old, readErr := os.ReadFile(path); readErr == nil && bytes.Equal(old, c.text) {
+			return nil
+		}
+		if err = os.MkdirAll(filepath.Dir(path), 0o700); err == nil {
+			err = atomicfile.Write(path, 0o600, func(w io.Writer) error {
+				_, err := w.Write(c.text)
+				return err
+			})
+		}
+		if err == nil {
+			return nil
+		}
+	}
+	return err
+}
+
+// HasChanged says that the file differs from the one with which a sidecar last started.
+func (c *Config) HasChanged() bool {
+	last, _ := lastValidText(c.File)
+	return c.File != "" && !bytes.Equal(c.text, last)
+}
+
+// ErrForeignCopy says that the last valid configuration belongs to another user. That user could
+// make this process send its secrets anywhere, or run commands.
+var ErrForeignCopy = errors.New("the last valid configuration belongs to another user")
+
+// lastValidText returns the copy of a file. It must belong to this user or to root.
+func lastValidText(file string) (raw []byte, err error) {
+	err = fs.ErrNotExist
+	for _, path := range copyPaths(file) {
+		if raw, readErr := readOwn(path); readErr == nil {
+			return raw, nil
+		} else if errors.Is(readErr, ErrForeignCopy) {
+			err = readErr
+		}
+	}
+	return nil, err
+}
+
+func readOwn(path string) ([]byte, error) {
+	link, err := os.Lstat(path)
+	if err != nil || !link.Mode().IsRegular() {
+		return nil, fs.ErrNotExist
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	if uid, _ := host.Owner(info); uid != 0 && uid != os.Geteuid() || !os.SameFile(link, info) {
+		return nil, ErrForeignCopy
+	}
+	return io.ReadAll(f)
+}
+
+// NeedsRestartFor says that another configuration differs in more than a reload can change.
+func (c *Config) NeedsRestartFor(next Config) bool {
+	next.Secret, next.TLS, next.AcceptOld, next.text, next.Invalid = c.Secret, c.TLS, c.AcceptOld, c.text, c.Invalid
+	return !reflect.DeepEqual(*c, next)
+}
+
+// LoadLastValid returns the configuration with which a sidecar last started from a file. `invalid`
+// is why the file cannot be used now. It is returned if there is no usable copy.
+func LoadLastValid(file string, invalid error) (Config, error) {
+	raw, err := lastValidText(file)
+	if err != nil {
+		return Config{}, invalid
+	}
+	cfg, err := Parse("the last valid configuration", raw)
+	if err != nil {
+		return Config{}, invalid
+	}
+	cfg.File, cfg.Invalid = file, invalid
+	return cfg, nil
+}
+
+// ReadForClients returns the content of a file for commands that need only a part of it. If the
+// file is missing or has wrong keys, it returns the last valid content if there is one, and
+// `invalid` says why. If `invalid` is [ErrForeignCopy], the content is that of the file. It
+// reads no secrets.
+func ReadForClients(file string) (raw []byte, invalid, err error) {
+	if raw, err = os.ReadFile(file); err == nil {
+		_, _, invalid = parseKeys(file, raw)
+	} else {
+		invalid = err
+	}
+	if invalid != nil {
+		switch last, lastErr := lastValidText(file); {
+		case lastErr == nil:
+			return last, invalid, nil
+		case errors.Is(lastErr, ErrForeignCopy):
+			return raw, lastErr, err
+		}
+	}
+	return raw, nil, err
+}
+
+// removeComments removes all comments, because people write old passwords there.
+func removeComments(n *yaml.Node) {
+	n.HeadComment, n.LineComment, n.FootComment = "", "", ""
+	for _, child := range n.Content {
+		removeComments(child)
+	}
+}
+
+// ParseUnchecked is like [Parse], but it checks only keys and types. So it works for users and
+// programs that cannot read every secret.
+func ParseUnchecked(file string, raw []byte) (Config, error) {
+	cfg, _, err := parseKeys(file, raw)
+	if cfg.DataDir == InMemory {
+		cfg.DataDir = ""
+	}
+	return cfg, err
+}
+
+// ParseLastValid is [ParseUnchecked] for the last valid content of a file.
+func ParseLastValid(file string) (Config, error) {
+	raw, err := lastValidText(file)
+	if err != nil {
+		return Config{}, err
+	}
+	return ParseUnchecked(file, raw)
+}
+
+// CheckForReading returns an error if the passwords or the directory that the watchdog and the
+// emergency commands need cannot be read, or if the hostgroups have changed.
+func (c *Config) CheckForReading() error {
+	_, servers := c.MySQL.Password.Read()
+	_, proxy := c.ProxySQL.Password.Read()
+	_, dir := os.Stat(cmp.Or(c.DataDir, "."))
+	return cmp.Or(servers, proxy, dir, c.CheckHostgroups(func(string) bool { return true }))
+}
+
+// CheckHostgroups returns an error if the file has moved or renamed the hostgroups of a
+// cluster that
+// the sidecar manages. Nothing would fence the old hostgroups afterwards.
+func (c *Config) CheckHostgroups(isManaged func(cluster string) bool) error {
+	last, _ := ParseLastValid(c.File) // without a copy there is nothing to compare
+	for _, old := range slices.Sorted(maps.Keys(last.Clusters)) {
+		before := last.Clusters[old].Hostgroups
+		for name, now := range c.Clusters {
+			isMoved := name == old && (now.Hostgroups.Writer != before.Writer || now.Hostgroups.Reader != before.Reader)
+			if isManaged(old) && (isMoved || name != old && now.Hostgroups.Writer == before.Writer) {
+				return fmt.Errorf("clusters.%s: this node manages hostgroups %d and %d for cluster %s; run `remora release %[4]s` "+
+					"before you change them or the name", name, before.Writer, before.Reader, old)
+			}
+		}
+	}
+	return nil
+}

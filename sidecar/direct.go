@@ -1,0 +1,248 @@
+package sidecar
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/doctor"
+	"github.com/remora-ha/remora/internal/mysql"
+	"github.com/remora-ha/remora/proxysql"
+	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/leader"
+	"github.com/remora-ha/remora/sidecar/lease"
+	"github.com/remora-ha/remora/sidecar/proxy"
+)
+
+// directTimeout limits the reading of one server by [Direct]. It includes the login.
+const directTimeout = 3 * time.Second
+
+// Direct reads the servers and this host's ProxySQL without any sidecar, for emergencies.
+type Direct struct {
+	cfg     *config.Config
+	servers *mysql.Config
+	admin   *proxysql.Admin // nil on a witness
+	store   proxy.Store
+	// StoreError says why the routes in data_dir are unknown; nil if they were read.
+	StoreError error
+}
+
+// NewConfirmer returns a Confirmer that logs in to the servers as the sidecar does.
+func NewConfirmer(cfg *config.Config) (*lease.Confirmer, error) {
+	servers, err := readingConfig(cfg)
+	if err != nil {
+		return nil, err
+	}
+	return lease.NewConfirmer(func(_ string, a topology.Addr) lease.Prober {
+		current, _ := readingConfig(cfg) // the password may have changed
+		return mysql.NewProber(a, cmp.Or(current, servers), cfg.Node, nil)
+	}), nil
+}
+
+// readingConfig does not read the replication password, which only a leader needs.
+func readingConfig(cfg *config.Config) (*mysql.Config, error) {
+	own := cfg.MySQL
+	own.ReplicationPassword = config.Secret{}
+	return own.Adapter(cfg.Policy.Detection)
+}
+
+// NewDirect reads the passwords and the stored routes. It connects to nothing yet.
+func NewDirect(cfg *config.Config) (*Direct, error) {
+	servers, err := readingConfig(cfg)
+	if err != nil {
+		return nil, err
+	}
+	d := &Direct{cfg: cfg, servers: servers}
+	d.store, d.StoreError = proxy.ReadStore(cfg.DataDir)
+	if cfg.ProxySQL.Admin != "" && !cfg.Self().Witness {
+		adapter, err := cfg.ProxySQL.Adapter()
+		if err != nil {
+			return nil, err
+		}
+		adapter.QueryRule = false
+		d.admin = proxysql.New(adapter, nil, nil)
+	}
+	return d, nil
+}
+
+// Close closes the connection to ProxySQL.
+func (d *Direct) Close() {
+	if d.admin != nil {
+		d.admin.Close()
+	}
+}
+
+// Clusters returns the name of one cluster after checking it, or all names if it is empty.
+func (d *Direct) Clusters(name string) ([]string, error) {
+	if name == "" {
+		return slices.Sorted(maps.Keys(d.cfg.Clusters)), nil
+	}
+	if _, ok := d.cfg.Clusters[name]; !ok {
+		return nil, errNoCluster(d.cfg, name)
+	}
+	return []string{name}, nil
+}
+
+// Read reads the servers of a cluster and this host's proxy. The route of the snapshot is the last
+// that the sidecar has stored.
+func (d *Direct) Read(ctx context.Context, cluster string) failover.Case {
+	cfg, route := d.cfg.Clusters[cluster], d.store.Routes[cluster]
+	known, views := d.probeAll(ctx, cluster, slices.Concat(route.Instances, cfg.Seeds))
+	now := time.Now()
+	route.Cluster = cluster
+	s := topology.Snapshot{Cluster: cluster, TakenAt: now, Observers: []string{d.cfg.Node}, Route: route,
+		Instances: topology.Merge(now, known, []string{d.cfg.Node}, views, topology.MergeOptions{
+			Fresh: topology.Duration(time.Hour), Timeouts: 1,
+			Members: topology.Members{Writer: route.Writer, Readers: route.Readers},
+		})}
+	if d.admin != nil {
+		p, err := d.admin.Observe(ctx, route, cfg.Hostgroups)
+		if err != nil {
+			p.Error = topology.ErrorText(err)
+		}
+		p.Node, p.Writer, p.Override, p.Drift = d.cfg.Node, s.Resolve(p.Writer), d.store.Overrides.Of(cluster), nil
+		s.Proxies = []topology.Proxy{p}
+	}
+	return failover.Case{Version: failover.CaseVersion, Snapshot: s, Policy: cfg.Policy}
+}
+
+// probeAll reads some servers, then the servers that they report, and so on.
+func (d *Direct) probeAll(ctx context.Context, cluster string, next []topology.Addr) (known []topology.Addr,
+	views []topology.View) {
+	policy := d.cfg.Clusters[cluster].Policy
+	for len(next) > 0 {
+		next = slices.DeleteFunc(topology.SortAddrs(next), func(a topology.Addr) bool {
+			return slices.Contains(known, a) || policy.Server(a).Ignore
+		})
+		found := make([]topology.View, len(next))
+		var reading sync.WaitGroup
+		for n, a := range next {
+			reading.Go(func() {
+				ctx, cancel := context.WithTimeout(ctx, directTimeout)
+				defer cancel()
+				prober := mysql.NewProber(a, d.servers, d.cfg.Node, nil)
+				defer prober.Close()
+				found[n] = prober.Probe(ctx)
+			})
+		}
+		reading.Wait()
+		known, views, next = topology.SortAddrs(append(known, next...)), append(views, found...), nil
+		for _, v := range found {
+			if v.State != nil {
+				next = append(next, slices.DeleteFunc(slices.Clone(v.State.Replicas),
+					func(a topology.Addr) bool { return !d.cfg.Discovery.Allows(a) })...)
+			}
+		}
+	}
+	return known, views
+}
+
+// readAll reads several clusters at the same time.
+func (d *Direct) readAll(ctx context.Context, clusters []string) []failover.Case {
+	cases, limit := make([]failover.Case, len(clusters)), make(async.Limit, maxExaminations)
+	var reading sync.WaitGroup
+	for n, name := range clusters {
+		reading.Go(func() {
+			if end, ok := limit.Take(ctx); ok {
+				defer end()
+			}
+			cases[n] = d.Read(ctx, name)
+		})
+	}
+	reading.Wait()
+	return cases
+}
+
+// Status returns the status of clusters as this host sees them.
+func (d *Direct) Status(ctx context.Context, clusters []string) api.Status {
+	st := api.Status{Node: d.cfg.Node, TakenAt: time.Now(), Nodes: []api.NodeStatus{}}
+	var answers []*failover.Availability
+	for _, c := range d.readAll(ctx, clusters) {
+		s := &c.Snapshot
+		cs := api.ClusterStatus{
+			Name: s.Cluster, State: failover.StateUnknown, Epoch: s.Route.Epoch, Mode: s.Route.Mode, Proxies: s.Proxies,
+			Findings: []failover.Finding{}, FailoverBlockers: []failover.Refusal{}, Downtimes: []failover.Downtime{},
+			Failover: c.Policy.Failover, Durability: c.Policy.Durability,
+		}
+		cs.Primary, cs.Writes = diagnosis.DirectWrites(&c)
+		cs.Message, cs.Availability = s.Cluster+": "+cs.Writes.String(), failover.AvailabilityOf(s.Cluster, cs.Writes, "",
+			nil)
+		for _, i := range s.Instances {
+			is := instanceStatus(i, topology.Route{Writer: cs.Primary}, s.TakenAt)
+			if src := i.State.Source(); src != nil {
+				is.Lag = src.Lag
+			}
+			is.ServesReads = s.Route.Serves(i.Addr)
+			cs.Instances = append(cs.Instances, is)
+		}
+		st.Clusters, answers = append(st.Clusters, cs), append(answers, &cs.Availability)
+	}
+	st.Availability = failover.FleetAvailability(answers)
+	return st
+}
+
+// Examine checks the servers and this host's ProxySQL, as `remora doctor` does.
+func (d *Direct) Examine(ctx context.Context, clusters []string) diagnostics.Report {
+	e := &examiner{cfg: d.cfg, ports: &Ports{Examiners: map[string]leader.Examiner{}}}
+	f := &doctor.Facts{TakenAt: time.Now(), Node: d.cfg.Node, IsDirect: true, Nodes: []doctor.Node{{Name: d.cfg.Node}}}
+	adapter, err := d.cfg.MySQL.Adapter(d.cfg.Policy.Detection)
+	if err != nil {
+		adapter = d.servers
+	}
+	servers := mysql.NewServers(adapter, nil)
+	defer servers.Close()
+	for _, c := range d.readAll(ctx, clusters) {
+		route := c.Snapshot.Route
+		route.Writer, _ = diagnosis.DirectWrites(&c)
+		facts := e.expected(route)
+		facts.Observed = route.Mode == topology.Observed || route.Epoch == 0 && d.cfg.Observes(route.Cluster)
+		for _, i := range c.Snapshot.Instances {
+			facts.Servers = append(facts.Servers, doctor.Server{Addr: i.Addr})
+		}
+		f.Clusters, e.ports.Examiners[route.Cluster] = append(f.Clusters, facts), servers
+	}
+	if d.admin != nil {
+		p := d.admin.Examine(ctx)
+		f.Nodes[0].Proxy = &p
+	}
+	e.askServers(ctx, f)
+	return doctor.Examine(f)
+}
+
+// PlanRelease returns what [Direct.Override] would change to release the proxy.
+func (d *Direct) PlanRelease(ctx context.Context, c *failover.Case, primary topology.Addr) ([]string, error) {
+	return d.admin.Release(ctx, c.Snapshot.Route.OpenTo(primary), d.cfg.Clusters[c.Snapshot.Cluster].Hostgroups, true)
+}
+
+// Override changes this host's proxy. It first stores the override, so that a running sidecar or
+// watchdog does not revert it. If only that fails, the proxy is changed and notStored says why.
+func (d *Direct) Override(ctx context.Context, c *failover.Case, o topology.Override) (notStored, err error) {
+	route := c.Snapshot.Route
+	if notStored = d.StoreError; d.cfg.DataDir != "" {
+		notStored = d.store.Overrides.Save(route.Cluster, o)
+	}
+	async.Sleep(ctx, 3*proxy.OverrideInterval)
+	if len(route.Instances) == 0 { // the sidecar has stored no route
+		route = diagnosis.DirectRoute(c, cmp.Or(o.Primary, route.Writer))
+	}
+	target := proxy.Target{Admin: d.admin, Hostgroups: d.cfg.Clusters[route.Cluster].Hostgroups}
+	if o.Mode == topology.Observed {
+		_, err = d.admin.Release(ctx, route.OpenTo(o.Primary), target.Hostgroups, false)
+	} else {
+		_, err = target.ApplyOverride(ctx, &o, route)
+	}
+	if err != nil {
+		err = fmt.Errorf("change ProxySQL: %w", err)
+	}
+	return notStored, err
+}

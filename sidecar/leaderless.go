@@ -1,0 +1,82 @@
+package sidecar
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/sidecar/lease"
+)
+
+// leaderlessFile is the file in data_dir that says since when the sidecar has had no leader.
+const leaderlessFile = "leaderless.json"
+
+// leaderless knows when a leader last granted this sidecar a lease, also after a restart.
+type leaderless struct {
+	// before is that time for the previous process; zero: unknown.
+	before  time.Time
+	started time.Time
+}
+
+// load reads when the previous process last had a leader. If it had one until its end, that is the
+// time of its last test of the disk.
+func (l *leaderless) load(disk diskFile) {
+	if disk.Load(leaderlessFile, &l.before) != nil || l.before.IsZero() {
+		if info, err := os.Stat(string(disk)); err == nil {
+			l.before = info.ModTime().Add(diskTestInterval)
+		}
+	}
+}
+
+// duration returns for how long the sidecar has had no leader, at least.
+func (l *leaderless) duration(holder *lease.Holder) time.Duration {
+	if _, ttl := holder.Expiry(); ttl > 0 {
+		return ttl - holder.Left()
+	}
+	if !l.before.IsZero() && l.before.Before(l.started) {
+		return time.Since(l.before)
+	}
+	return time.Since(l.started)
+}
+
+// keep saves the start and the end of each time without a leader, until ctx ends.
+func (l *leaderless) keep(ctx context.Context, holder *lease.Holder, disk Disk) {
+	for wasLed, isSaved := false, false; async.Sleep(ctx, time.Second); {
+		isLed, since := holder.Left() > 0, time.Time{}
+		if !isLed {
+			since = time.Now().Add(-l.duration(holder))
+		}
+		if isLed != wasLed || !isSaved {
+			saved := make(chan error, 1)
+			go func() { saved <- disk.Save(leaderlessFile, since) }()
+			select {
+			case err := <-saved:
+				wasLed, isSaved = isLed, err == nil
+			case <-ctx.Done():
+			}
+		}
+	}
+}
+
+// writesWithoutLeader says what this node knows without a leader: what its own proxy does.
+func (s *Sidecar) writesWithoutLeader(cluster string) failover.Writes {
+	w := failover.Writes{
+		Possible: failover.WritesUnknown,
+		Cause:    s.cfg.Node + " cannot reach a leader. Without a leader, Remora cannot fail over.",
+		Remedy: fmt.Sprintf("Make sure that %d of the %d sidecars are running and can reach each other. See "+
+			"docs/emergency.md.", len(s.cfg.Nodes)/2+1, len(s.cfg.Nodes)),
+	}
+	switch p := s.local.States.Of(cluster); {
+	case p.Mode == "" || p.Hung:
+	case p.Mode == topology.Open:
+		w.Cause += fmt.Sprintf(" ProxySQL on %s still sends writes to %s.", s.cfg.Node, p.Writer)
+	default:
+		w.Possible, w.Affected = failover.WritesPartly, "At least the clients that use the proxy on "+s.cfg.Node
+		w.Cause += fmt.Sprintf(" ProxySQL on %s is blocking writes.", s.cfg.Node)
+	}
+	return w
+}

@@ -1,0 +1,190 @@
+package lease
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/ledger"
+)
+
+// maxConfirmations limits how many clusters are read at the same time.
+const maxConfirmations = 16
+
+// Prober reads one server.
+type Prober interface {
+	// Probe returns before the deadline of ctx, even if the server hangs.
+	Probe(ctx context.Context) topology.View
+	Close()
+}
+
+// Confirmer asks the database servers whether a route is still valid. Sidecars and watchdogs use it
+// when no leader renews their lease. It is safe for concurrent use.
+type Confirmer struct {
+	newProber func(cluster string, addr topology.Addr) Prober
+	limit     async.Limit
+
+	mu      sync.Mutex
+	probers map[topology.Addr]Prober
+}
+
+// NewConfirmer returns a Confirmer. It connects to a server when it first has to read it.
+func NewConfirmer(newProber func(cluster string, addr topology.Addr) Prober) *Confirmer {
+	return &Confirmer{newProber: newProber, limit: make(async.Limit, maxConfirmations)}
+}
+
+// Confirm reads all servers that a route lists. It returns an error unless all of them confirm the
+// route before ctx ends. The caller may then keep the route for one TTL from before the call.
+func (c *Confirmer) Confirm(ctx context.Context, route topology.Route) error {
+	if !route.IsConfirmable() {
+		return errors.New("no open route is stored")
+	}
+	end, ok := c.limit.Take(ctx)
+	if !ok {
+		return errors.New("there was no time to read the servers")
+	}
+	defer end()
+	found := make([]string, len(route.Replication))
+	var reading sync.WaitGroup
+	for n, link := range route.Replication {
+		reading.Go(func() { found[n] = route.Contradiction(link, c.prober(route.Cluster, link.Addr).Probe(ctx)) })
+	}
+	reading.Wait()
+	for _, why := range found {
+		if why != "" {
+			return errors.New(why)
+		}
+	}
+	return nil
+}
+
+func (c *Confirmer) prober(cluster string, a topology.Addr) Prober {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.probers == nil {
+		c.probers = map[topology.Addr]Prober{}
+	}
+	if c.probers[a] == nil {
+		c.probers[a] = c.newProber(cluster, a)
+	}
+	return c.probers[a]
+}
+
+// Disconnect closes all connections. The next call of Confirm opens new ones.
+func (c *Confirmer) Disconnect() {
+	c.mu.Lock()
+	probers := c.probers
+	c.probers = nil
+	c.mu.Unlock()
+	for _, p := range probers {
+		p.Close()
+	}
+}
+
+// Keeper lets the servers confirm the routes of a sidecar while no leader permits it to route.
+type Keeper struct {
+	Lease     *Holder
+	Confirmer *Confirmer
+	Node      string
+	TTL       time.Duration
+	Clusters  []string
+	State     func() *ledger.State
+	// Stored returns the newest route of a cluster that the sidecar has applied, also before a
+	// restart.
+	Stored func(cluster string) topology.Route
+	Log    *slog.Logger
+}
+
+// attempt is the last attempt to confirm the route of a cluster.
+type attempt struct {
+	cluster, result string
+	isRunning       bool
+}
+
+// Run confirms routes until ctx ends. It starts when half of the leader's lease is over.
+func (k *Keeper) Run(ctx context.Context) {
+	defer k.Confirmer.Disconnect()
+	var running sync.WaitGroup
+	defer running.Wait()
+	tick := time.NewTicker(min(k.TTL/8, time.Second/2))
+	defer tick.Stop()
+	jumped, stop := k.Lease.Changed.Watch()
+	defer stop()
+	last, ended := map[string]attempt{}, make(chan attempt, len(k.Clusters))
+	for {
+		for _, route := range k.due(last) {
+			last[route.Cluster] = attempt{result: last[route.Cluster].result, isRunning: true}
+			running.Go(func() { ended <- attempt{cluster: route.Cluster, result: k.confirm(ctx, route)} })
+		}
+		for isDue := false; !isDue; {
+			select {
+			case <-ctx.Done():
+				return
+			case a := <-ended:
+				k.report(ctx, last[a.cluster].result, a)
+				last[a.cluster] = a
+			case <-tick.C:
+				isDue = true
+			case <-jumped:
+				isDue = true
+			}
+		}
+	}
+}
+
+// due returns the routes to confirm now. It removes the clusters from `last` that need no more
+// confirmations.
+func (k *Keeper) due(last map[string]attempt) (routes []topology.Route) {
+	state := k.State()
+	isLed := k.Lease.LeftAt(state.Index) > k.TTL/2
+	for _, cluster := range k.Clusters {
+		route, stored := state.Clusters[cluster].Desired(), k.Stored(cluster)
+		isBehind := route.Epoch < stored.Epoch
+		if isBehind {
+			route = stored
+		}
+		// A leader waits only for nodes that it knows, and only for the time that it knows.
+		route.LeaseTTL = min(topology.Duration(k.TTL), cmp.Or(stored.LeaseTTL, state.Nodes[k.Node].TTL))
+		switch confirmed, left := k.Lease.Confirmed(cluster); {
+		case last[cluster].isRunning:
+		case isLed && !isBehind || !route.IsConfirmable() || route.LeaseTTL == 0:
+			delete(last, cluster)
+		case confirmed.Epoch != route.Epoch || left <= route.LeaseTTL.D()*3/4:
+			routes = append(routes, route)
+		}
+	}
+	if len(last) == 0 {
+		k.Confirmer.Disconnect()
+	}
+	return routes
+}
+
+// isConfirmed is the result of a successful attempt.
+const isConfirmed = "confirmed"
+
+func (k *Keeper) confirm(ctx context.Context, route topology.Route) (result string) {
+	ctx, cancel := context.WithTimeout(ctx, route.LeaseTTL.D()/2)
+	defer cancel()
+	asked := k.Lease.Ask()
+	if err := k.Confirmer.Confirm(ctx, route); err != nil {
+		return err.Error()
+	}
+	k.Lease.Confirm(asked, route, route.LeaseTTL.D())
+	return isConfirmed
+}
+
+// report logs when confirmations start to succeed or to fail.
+func (k *Keeper) report(ctx context.Context, before string, now attempt) {
+	switch {
+	case ctx.Err() != nil, before != "" && (before == isConfirmed) == (now.result == isConfirmed):
+	case now.result == isConfirmed:
+		k.Log.Info("no leader, route confirmed by the servers", "cluster", now.cluster)
+	default:
+		k.Log.Warn("no leader, route not confirmed by the servers", "cluster", now.cluster, "reason", now.result)
+	}
+}

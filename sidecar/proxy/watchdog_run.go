@@ -1,0 +1,181 @@
+package proxy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/proxysql"
+	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/lease"
+)
+
+// WatchdogConfig configures [RunWatchdog].
+type WatchdogConfig struct {
+	LeaseFile string // the file that the sidecar writes, `lease.file`
+	DataDir   string // of the sidecar; "": unknown
+	Admin     string // host:port of ProxySQL's admin interface
+	User      string
+	Password  config.Secret
+	TLS       config.TLS
+	Fencing   []config.Cutoff // how to cut ProxySQL off if its admin interface fails
+	// Confirmer, Hostgroups, Configured, TTL and Grace are those of [Watchdog].
+	Confirmer  *lease.Confirmer
+	Hostgroups map[string]int
+	Configured map[string]proxysql.Hostgroups
+	TTL, Grace time.Duration
+	Interval   time.Duration // between two checks of the file
+	// Once ends the watchdog as soon as nothing is due. UntilRenewed ends it when the sidecar has
+	// renewed its lease.
+	Once, UntilRenewed bool
+}
+
+const (
+	// watchdogStatement limits one admin statement.
+	watchdogStatement = time.Second
+	// watchdogRead limits reading a file.
+	watchdogRead = 250 * time.Millisecond
+	// watchdogLogIn is the interval at which the watchdog checks its password.
+	watchdogLogIn = time.Minute
+)
+
+// RunWatchdog runs a [Watchdog] until ctx ends. With Once, it returns an error if a writer had to
+// be fenced and could not be.
+func RunWatchdog(ctx context.Context, cfg WatchdogConfig, log *slog.Logger) error {
+	if cfg.LeaseFile == "" || cfg.Interval <= 0 || cfg.Grace < 0 {
+		return errors.New("watchdog: a lease file is required, the interval must be positive, and the grace period must " +
+			"not be negative")
+	}
+	if groups := slices.Sorted(maps.Values(cfg.Hostgroups)); len(groups) > 0 && groups[0] < 0 {
+		return fmt.Errorf("watchdog: hostgroups %v must not be negative", groups)
+	}
+	password, err := cfg.Password.Read()
+	if err != nil {
+		return fmt.Errorf("watchdog: password: %w", err)
+	}
+	boot, err := lease.BootID()
+	if err != nil {
+		return fmt.Errorf("watchdog: %w", err)
+	}
+	cutoff, err := NewCutoff(cfg.Fencing, cfg.Admin, log)
+	if err != nil {
+		return fmt.Errorf("watchdog: %w", err)
+	}
+	encryption, _, err := cfg.TLS.For(topology.Addr(cfg.Admin))
+	if err != nil {
+		return fmt.Errorf("watchdog: proxysql.tls: %w", err)
+	}
+	admin := proxysql.New(proxysql.Config{Addr: cfg.Admin, User: cfg.User, Password: password, TLS: encryption,
+		Timeout: watchdogStatement}, nil, nil)
+	defer admin.Close()
+	if cfg.Confirmer != nil {
+		defer cfg.Confirmer.Disconnect()
+	}
+	w := &Watchdog{
+		Proxy: admin, Cutoff: cutoff, Confirmer: cfg.Confirmer, Hostgroups: cfg.Hostgroups, TTL: cfg.TTL, Grace: cfg.Grace,
+		Configured: cfg.Configured, Clock: lease.SystemClock, Boot: boot, Log: log,
+		ReadLease: withTimeLimit(cfg.LeaseFile, func() (lease.Record, error) { return readLease(cfg.LeaseFile) }),
+		ReadStore: withTimeLimit(cfg.DataDir, func() (Store, error) { return ReadStore(cfg.DataDir) }),
+	}
+	if !cfg.Once {
+		go watchLogIn(ctx, admin.LoginRefused, log)
+		log.Info("watchdog started", "file", cfg.LeaseFile, "grace", cfg.Grace, "proxysql", cfg.Admin)
+	}
+	return w.run(ctx, cfg)
+}
+
+func (w *Watchdog) run(ctx context.Context, cfg WatchdogConfig) error {
+	started, logged := w.Clock().Boot, ""
+	for {
+		isPending, err := w.Check(ctx)
+		switch {
+		case ctx.Err() != nil, cfg.UntilRenewed && w.Renewal() > started:
+			return nil //nolint:nilerr // an interrupted check has not failed
+		case cfg.Once && (err != nil || !isPending):
+			return err
+		case err != nil && err.Error() != logged:
+			logged = err.Error()
+			w.Log.Error("writers not fenced", "error", err)
+		case len(w.clusters) == 0 && err == nil:
+			logged = ""
+		}
+		async.Sleep(ctx, cfg.Interval)
+	}
+}
+
+func readLease(file string) (lease.Record, error) {
+	raw, err := os.ReadFile(file)
+	if err != nil {
+		return lease.Record{}, fmt.Errorf("%w: %w", lease.ErrUnknown, err)
+	}
+	return lease.ParseRecord(raw)
+}
+
+// ReadStore reads the routes and the overrides in a data_dir.
+func ReadStore(dir string) (Store, error) {
+	store := Store{Overrides: &Overrides{Dir: dir}}
+	if dir == "" {
+		return store, errors.New("the sidecar's data_dir is unknown")
+	}
+	stored, err := OpenAcknowledged(dir)
+	if err != nil {
+		return store, err
+	}
+	store.Routes = stored.saved
+	_ = store.Overrides.Load() // a damaged override does not count
+	return store, nil
+}
+
+// withTimeLimit returns a function that reads a file but does not wait for a disk that hangs. It
+// starts no second reading while one hangs.
+func withTimeLimit[T any](file string, read func() (T, error)) func() (T, error) {
+	type result struct {
+		value T
+		err   error
+	}
+	var reading chan result
+	return func() (none T, _ error) {
+		if reading == nil {
+			answer := make(chan result, 1)
+			reading = answer
+			go func() {
+				value, err := read()
+				answer <- result{value, err}
+			}()
+		}
+		timer := time.NewTimer(watchdogRead)
+		defer timer.Stop()
+		select {
+		case r := <-reading:
+			reading = nil
+			return r.value, r.err
+		case <-timer.C:
+			return none, fmt.Errorf("%s could not be read within %s", file, watchdogRead)
+		}
+	}
+}
+
+// watchLogIn logs when ProxySQL refuses the watchdog's password, so that operators can correct it
+// before the watchdog is needed.
+func watchLogIn(ctx context.Context, refused func(context.Context) string, log *slog.Logger) {
+	said := ""
+	for ctx.Err() == nil {
+		now := refused(ctx)
+		switch {
+		case now == said || ctx.Err() != nil:
+		case now != "":
+			log.Error("watchdog cannot log in to ProxySQL", "error", now)
+		default:
+			log.Info("watchdog can log in again")
+		}
+		said = now
+		async.Sleep(ctx, watchdogLogIn)
+	}
+}
