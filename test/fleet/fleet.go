@@ -80,7 +80,9 @@ type Fleet struct {
 	Network    *lab.Network   // nil without hosts
 	Nodes      []*lab.Host    // of the sidecars, nil where they run on the machine itself
 
-	// RenewDiverged makes ReturnServer rebuild diverged servers of any flavor, not only MySQL.
+	// RenewDiverged makes ReturnServer rebuild diverged servers of any flavor, not only MySQL. It is
+	// the default without semi-sync, where a killed primary may have a transaction that no
+	// replica has.
 	RenewDiverged bool
 
 	clients []*api.Client
@@ -95,7 +97,8 @@ func Start(ctx context.Context, l *lab.Lab, opts Options) (*Fleet, error) {
 	if opts.Nodes == 0 {
 		opts.Nodes = 3
 	}
-	f := &Fleet{Lab: l, Binary: opts.Binary, Nodes: make([]*lab.Host, opts.Nodes)}
+	f := &Fleet{Lab: l, Binary: opts.Binary, Nodes: make([]*lab.Host, opts.Nodes),
+		RenewDiverged: !opts.Topology.Server.SemiSync}
 	var err error
 	if opts.Hosts {
 		if err := f.startNetwork(ctx, &opts); err != nil {
