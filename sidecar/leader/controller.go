@@ -310,7 +310,9 @@ func (ctl *Controller) route(ctx context.Context, c *failover.Case, repairs []fa
 	want := ctl.wantedRoute(c, repairs)
 	// Sidecars acknowledged a newer epoch than the ledger has, so the ledger lost some. They ignore a
 	// route unless its epoch is higher.
-	lost := ctl.Evidence.NewestEpoch(ctl.cluster) > cl.Route.Epoch
+	// The registration of such a sidecar first raises the epochs of the ledger.
+	state, newest := ctl.Ports.Consensus.State(), ctl.Evidence.NewestEpoch(ctl.cluster)
+	lost := newest > cl.Route.Epoch && newest <= state.Base+state.Index
 	if want.SameServers(cl.Route) && !lost {
 		ctl.readersAt = time.Time{}
 		return false

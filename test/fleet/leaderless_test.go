@@ -253,8 +253,10 @@ func TestAnOperatorFailsOverWithoutTheFleet(t *testing.T) {
 
 func TestAFleetWithoutItsDataStartsAboveTheEpochsOfItsProxies(t *testing.T) {
 	ctx, f, load := start(t, fleet.Options{}, forSwitchover(lab.LoadOptions{Writers: 3, Pace: 50 * time.Millisecond}))
-	_, err := f.Switchover(ctx, load, 0, "")
-	must(t, err)
+	for range 3 { // a new ledger begins at about epoch 12
+		_, err := f.Switchover(ctx, load, 0, "")
+		must(t, err)
+	}
 	before := ledState(t, ctx, f)
 	must(t, forAll(f.Sidecars, (*lab.Process).Kill))
 	for i := range f.Sidecars {
