@@ -6,13 +6,14 @@
 # what you do not change. Remora rejects unknown keys. Write durations as 250ms, 10s, 5m or 2h.
 #
 # Use the same file on every node, except for `node` and for addresses and files of that machine.
+# `clusters`, `policy` and `mode` initialise a new fleet. Change them with `remora config apply`.
 #
 # Check the file with `remora config check FILE`. docs/configuration.md explains how to choose
 # policies and how to configure secrets, several data centers and large fleets.
 
 node: node1 # Required: the name of this node in `nodes`. Letters, digits, - and _
 
-# Required: all sidecars. Use three or five: the fleet works while a majority of them runs. With
+# Required: the first voters. Use three or five: the fleet works while a majority of them runs. With
 # two ProxySQL nodes, add a witness on a third machine.
 nodes:
   # raft, api: host:port as the other nodes reach them.
@@ -21,14 +22,17 @@ nodes:
   # witness: true for a node without ProxySQL. It votes and monitors the database servers.
   - {name: node3, raft: 10.0.0.13:3031, api: 10.0.0.13:3030, witness: false}
 
-# Instead of `nodes`: the sidecars find each other through a Consul service at their first start.
-join:
-  service: "" # name of the service, such as remora; empty: use `nodes`
-  consul: "" # name of the entry in `consul`; empty: the first
-  expect: 0 # Required with `service`: number of sidecars. Each waits until all have registered
-  raft: "" # Required with `service`: host:port of this node as the others reach it
-  api: "" # Required with `service`: the same for its API
-  witness: false # true: this node has no ProxySQL
+# host:port of the API of members. A node with an empty data_dir joins their fleet, and `nodes` then
+# needs only this node. Empty: the nodes in `nodes` start a new fleet. See docs/members.md.
+join: []
+
+role: voter # voter, or agent: only manage the ProxySQL of this node, see docs/agents.md
+agent: # only with `role: agent`, which needs `join`, but neither `nodes` nor `secret`
+  # token: {file: /etc/remora/agent-token} # Example. Required: an API token with the role agent
+  ca: "" # PEM file from `remora secret ca --any-host`; empty: only for voters on loopback
+  clusters: [] # shell patterns for the clusters of this proxy; empty: all
+  confirm_for: 1h # how long the servers can confirm the routes while no leader is reachable
+  leave_on_stop: true # on SIGTERM drain and fence the proxy, and leave the fleet
 
 # The fleet secret, with which the sidecars authenticate each other. Create it once with
 # `remora secret new FILE` and copy it to every node. Required when a sidecar listens on more than
@@ -85,6 +89,12 @@ mysql:
   # Remora cannot make an old primary a replica.
   replication_user: repl
   replication_password: {env: REMORA_REPLICATION_PASSWORD} # Example. Default: no password
+  accounts: # Example: other accounts, for the clusters that name them in `account`
+    shop:
+      user: remora_shop
+      password: {env: REMORA_MYSQL_PASSWORD}
+      replication_user: repl_shop
+      replication_password: {env: REMORA_REPLICATION_PASSWORD}
   tls: # of Remora's own connections
     mode: "off" # off, preferred (if the server has TLS), required (not verified), verify
     # ca: /etc/remora/ca.pem # Example. Default: the authorities of the system
@@ -126,6 +136,7 @@ proxysql:
   user: admin # ProxySQL accepts `admin` only from its own host
   password: {env: REMORA_PROXYSQL_PASSWORD} # Example. Default: no password
   timeout: 1s # of one admin statement
+  drain_time: 10s # how long the proxy of a draining node stays open after /health/ready fails
   tls: # for an admin interface with admin-ssl_enabled
     mode: "off" # off; required: encrypted, not verified; verify: also check the certificate
     ca: "" # a PEM file; empty: the authorities of the system
@@ -146,6 +157,11 @@ proxysql:
     - method: hook # run your own command. Exit code 0 means: ProxySQL routes nothing
       command: [/usr/local/bin/cut-off-proxysql]
       timeout: 100ms
+
+# Example: commands for /bin/sh by name. Hooks and `clone` use these names. See docs/hooks.md.
+commands:
+  may-fail-over: /usr/local/bin/may-fail-over {failureClusterAlias} {failedHost}
+  page: "/usr/local/bin/page 'primary of {failureClusterAlias}: {successorHost}'"
 
 log:
   level: info # debug, info, warn, error
@@ -251,7 +267,7 @@ policy:
   # read-only; clone: as auto, but replace all its data if it has diverged.
   rejoin: auto
   clone: # how to replace all data of a server
-    command: "" # for /bin/sh, with {instance}, {donor} …; empty: MySQL's CLONE. MariaDB needs a command
+    command: "" # a name in `commands`; empty: MySQL's CLONE. MariaDB needs a command
     timeout: 2h
   repair: # what Remora repairs by itself. With false or leave it only reports the finding
     writable_replica: true # set a writable replica read-only
@@ -293,6 +309,7 @@ clusters:
   main:
     mode: manage # default: that of the fleet
     seeds: [10.0.1.21:3306, 10.0.1.22:3306, 10.0.1.23:3306] # Required: some servers. Remora finds the others
+    account: "" # a name in mysql.accounts; empty: the accounts in `mysql`
     # Required: hostgroups of ProxySQL, from 1. Only Remora may change them, each in one role.
     # remove_conflicts: true removes other settings that change them, see docs/proxysql.md.
     hostgroups: {writer: 10, reader: 20, remove_conflicts: false}
@@ -310,6 +327,6 @@ clusters:
       hooks:
         before_failover:
           # may_fail: true: the failover continues if the hook fails.
-          - {command: "/usr/local/bin/may-fail-over {failureClusterAlias} {failedHost}", timeout: 3s, may_fail: false}
+          - {command: may-fail-over, timeout: 3s, may_fail: false}
         after_failover:
-          - {command: "/usr/local/bin/page 'primary of {failureClusterAlias}: {successorHost}'", timeout: 30s}
+          - {command: page, timeout: 30s}

@@ -186,11 +186,6 @@ func (c *Client) TransferLeadership(ctx context.Context, r LeaderRequest) (reply
 	return reply, c.Do(ctx, http.MethodPost, "/v1/leader/transfer", r, &reply)
 }
 
-// ForgetNode removes a sidecar that is no longer configured.
-func (c *Client) ForgetNode(ctx context.Context, name string) error {
-	return c.Do(ctx, http.MethodDelete, "/v1/nodes/"+url.PathEscape(name), nil, nil)
-}
-
 // ConfirmFenced confirms, for an operator, that the proxy of a silent node sends no writes.
 func (c *Client) ConfirmFenced(ctx context.Context, name string) error {
 	return c.Do(ctx, http.MethodPost, "/v1/nodes/"+url.PathEscape(name)+"/confirm-fenced", nil, nil)

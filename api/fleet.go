@@ -17,16 +17,18 @@ type Fleet struct {
 	TakenAt      time.Time             `json:"taken_at"`
 	Availability failover.Availability `json:"availability"`
 	// Nodes have no data about single clusters.
-	Nodes    []NodeStatus `json:"nodes"`
-	Clusters []ClusterRow `json:"clusters"` // the most severe first, then by name
+	Nodes    []NodeStatus  `json:"nodes"`
+	Agents   *AgentSummary `json:"agents,omitempty"` // as in [Status]
+	Clusters []ClusterRow  `json:"clusters"`         // the most severe first, then by name
 }
 
 // FleetChange contains what has changed since the last event of a stream.
 type FleetChange struct {
 	TakenAt      time.Time             `json:"taken_at"`
 	Availability failover.Availability `json:"availability"`
-	Nodes        []NodeStatus          `json:"nodes,omitempty"` // all nodes, if one has changed
-	Clusters     []ClusterRow          `json:"clusters"`        // the changed ones
+	Nodes        []NodeStatus          `json:"nodes,omitempty"`  // all nodes, if one has changed
+	Agents       *AgentSummary         `json:"agents,omitempty"` // only with Nodes
+	Clusters     []ClusterRow          `json:"clusters"`         // the changed ones
 }
 
 // ClusterRow is the overview of one cluster.

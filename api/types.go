@@ -20,9 +20,8 @@ type Status struct {
 	Format  int          `json:"format"` // the format version of the fleet
 	TakenAt time.Time    `json:"taken_at"`
 	Nodes   []NodeStatus `json:"nodes"`
-	// Members are the voting sidecars, sorted. A sidecar that was removed from the configuration
-	// remains a member until the list is rebuilt.
-	Members      []string              `json:"members,omitempty"`
+	// Agents is nil without agents. Nodes contains only the first agents that are not up to date.
+	Agents       *AgentSummary         `json:"agents,omitempty"`
 	Availability failover.Availability `json:"availability"` // can clients write to all clusters?
 	Clusters     []ClusterStatus       `json:"clusters"`
 }
@@ -32,7 +31,9 @@ type NodeStatus struct {
 	Name         string             `json:"name"`
 	API          string             `json:"api"`
 	Raft         string             `json:"raft"`
-	Role         string             `json:"role"`                    // leader, follower, candidate, silent, unknown
+	Role         string             `json:"role"`                    // leader, follower, agent, candidate, silent, unknown
+	Membership   string             `json:"membership,omitempty"`    // voter, joining, absent (since a recovery) or agent
+	Phase        string             `json:"phase,omitempty"`         // draining or drained; empty: in service
 	Version      string             `json:"version,omitempty"`       // of the sidecar
 	Format       int                `json:"format,omitempty"`        // the newest format version that it supports
 	HeartbeatAge *topology.Duration `json:"heartbeat_age,omitempty"` // since its last heartbeat; nil: none in this term

@@ -55,6 +55,8 @@ type Case struct {
 	Foreign []topology.Addr `json:"foreign,omitempty"`
 	// Promotable are the instances that every route lists which a proxy may still hold.
 	Promotable []topology.Addr `json:"promotable,omitempty"`
+	// OldPassword are the instances that may still use an earlier replication password.
+	OldPassword []topology.Addr `json:"old_password,omitempty"`
 	// LeaseTime is the longest lease.ttl plus the longest lease.fence_time of the fleet.
 	LeaseTime policy.Duration `json:"lease_time,omitempty"`
 	// PendingStatements are the servers on which a statement from before the open intent may still be

@@ -31,6 +31,8 @@ type Step struct {
 	// at once.
 	Drain policy.Duration `json:"drain,omitempty"`
 	Mode  topology.Mode   `json:"mode,omitempty"` // CloseProxies: what they must acknowledge
+	// NewPassword makes Repoint set the replication account even if the source stays the same.
+	NewPassword bool `json:"new_password,omitempty"`
 	// SemiSync says how to set semi-sync on Target (Promote, Repoint, SetSemiSync).
 	SemiSync *SemiSyncPlan `json:"semi_sync,omitempty"`
 	// BlocksWrites says that writes wait for Target, which becomes the primary or has to acknowledge

@@ -69,6 +69,14 @@ func New(cfg Config, log *slog.Logger, onBreak func()) *Admin {
 		easing: map[string]bool{}, insertIDs: true}
 	dsn := mysql.NewConfig()
 	dsn.User, dsn.Passwd, dsn.Net, dsn.Addr = cfg.User, cfg.Password, "tcp", cfg.Addr
+	current := cfg.LatestLogin
+	if current == nil {
+		current = func() (string, string) { return cfg.User, cfg.Password }
+	}
+	_ = dsn.Apply(mysql.BeforeConnect(func(_ context.Context, c *mysql.Config) error { // this option cannot fail
+		c.User, c.Passwd = current()
+		return nil
+	}))
 	dsn.Logger = &mysql.NopLogger{} // the errors contain the same text
 	dsn.DialFunc = func(ctx context.Context, _, addr string) (net.Conn, error) {
 		a.guard = nil
@@ -78,7 +86,8 @@ func New(cfg Config, log *slog.Logger, onBreak func()) *Admin {
 		}
 		// ProxySQL knows the password of its admin in clear text, so the response to a challenge is
 		// sufficient.
-		guard := login.New(socket, login.Options{Server: addr, Password: cfg.Password, TLS: cfg.TLS,
+		_, password := current()
+		guard := login.New(socket, login.Options{Server: addr, Password: password, TLS: cfg.TLS,
 			Advice: "check which service is listening on proxysql.admin"})
 		a.socket, a.guard = socket, guard // called by connect, which holds the token
 		return guard, nil

@@ -3,8 +3,9 @@ package proxysql
 import (
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"time"
+
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // DefaultTimeout bounds one admin statement where Config does not.
@@ -15,7 +16,10 @@ type Config struct {
 	Addr     string // host:port of the admin interface; the user "admin" can log in only from the same host
 	User     string
 	Password string
-	TLS      *tls.Config // nil: the connection is not encrypted
+	// LatestLogin replaces User and Password for each login, so that they can change; nil:
+	// they do not.
+	LatestLogin func() (user, password string)
+	TLS         *tls.Config // nil: the connection is not encrypted
 	// Timeout bounds one statement, and making a connection; 0: DefaultTimeout.
 	Timeout time.Duration
 	// QueryRule adds a query rule with which sessions that read system variables can share
@@ -23,26 +27,8 @@ type Config struct {
 	QueryRule bool
 }
 
-// Hostgroups are the two hostgroups of a cluster in ProxySQL.
-type Hostgroups struct {
-	Writer int `json:"writer" yaml:"writer"`
-	Reader int `json:"reader" yaml:"reader"`
-	// RemoveConflicts lets Remora remove what would change the same hostgroups: rows of
-	// mysql_replication_hostgroups and similar tables, and the synchronisation of servers by ProxySQL
-	// Cluster. Without it Remora does not change such a proxy.
-	RemoveConflicts bool `json:"remove_conflicts,omitempty" yaml:"remove_conflicts"`
-}
-
-// Validate returns an error if the hostgroups are invalid.
-func (h Hostgroups) Validate() error {
-	switch {
-	case h.Writer < 0 || h.Reader < 0:
-		return fmt.Errorf("hostgroups %d (writer) and %d (reader) must not be negative", h.Writer, h.Reader)
-	case h.Writer == h.Reader:
-		return fmt.Errorf("the writer and reader hostgroups are both %d, but they must be different", h.Writer)
-	}
-	return nil
-}
+// Hostgroups are the hostgroups of one cluster.
+type Hostgroups = topology.Hostgroups
 
 // The errors of an Admin's methods; test with errors.Is.
 var (

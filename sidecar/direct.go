@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/doctor"
+	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/mysql"
 	"github.com/remora-ha/remora/proxysql"
 	"github.com/remora-ha/remora/sidecar/config"
@@ -30,8 +30,9 @@ const directTimeout = 3 * time.Second
 // Direct reads the servers and this host's ProxySQL without any sidecar, for emergencies.
 type Direct struct {
 	cfg     *config.Config
-	servers *mysql.Config
-	admin   *proxysql.Admin // nil on a witness
+	specs   *ledger.Specs
+	servers map[string]*mysql.Config // by the name of the account
+	admin   *proxysql.Admin          // nil on a witness
 	store   proxy.Store
 	// StoreError says why the routes in data_dir are unknown; nil if they were read.
 	StoreError error
@@ -39,30 +40,60 @@ type Direct struct {
 
 // NewConfirmer returns a Confirmer that logs in to the servers as the sidecar does.
 func NewConfirmer(cfg *config.Config) (*lease.Confirmer, error) {
-	servers, err := readingConfig(cfg)
+	servers, err := readingConfig(cfg, "")
 	if err != nil {
 		return nil, err
 	}
-	return lease.NewConfirmer(func(_ string, a topology.Addr) lease.Prober {
-		current, _ := readingConfig(cfg) // the password may have changed
-		return mysql.NewProber(a, cmp.Or(current, servers), cfg.Node, nil)
+	return lease.NewConfirmer(func(cluster string, a topology.Addr) lease.Prober {
+		// The accounts and the passwords may have changed. The files are read in the background, because
+		// the disk may hang.
+		found := make(chan *mysql.Config, 1)
+		async.Abandonable(context.Background(), cfg.Lease.FenceTime.D()/2, func() { found <- currentLogin(cfg, cluster) })
+		current := servers
+		if len(found) > 0 {
+			current = cmp.Or(<-found, servers)
+		}
+		return mysql.NewProber(a, current, cfg.Node, nil)
 	}), nil
 }
 
+// currentLogin returns the account with which the sidecar reads the servers of a cluster now; nil
+// if that is unknown.
+func currentLogin(cfg *config.Config, cluster string) *mysql.Config {
+	if last, err := config.ParseLastValid(cfg.File); err == nil {
+		cfg = &last
+	}
+	login, _ := readingConfig(cfg, knownSpecs(cfg).Clusters[cluster].Account)
+	return login
+}
+
+// knownSpecs returns the clusters that the sidecar has stored, or else those in its file.
+func knownSpecs(cfg *config.Config) *ledger.Specs {
+	if stored, err := proxy.ReadSpecs(cfg.DataDir); err == nil && cfg.DataDir != "" {
+		return stored.Specs
+	}
+	return &ledger.Specs{Clusters: cfg.Clusters}
+}
+
 // readingConfig does not read the replication password, which only a leader needs.
-func readingConfig(cfg *config.Config) (*mysql.Config, error) {
-	own := cfg.MySQL
+func readingConfig(cfg *config.Config, account string) (*mysql.Config, error) {
+	own := cfg.MySQL.For(account)
 	own.ReplicationPassword = config.Secret{}
 	return own.Adapter(cfg.Policy.Detection)
 }
 
 // NewDirect reads the passwords and the stored routes. It connects to nothing yet.
 func NewDirect(cfg *config.Config) (*Direct, error) {
-	servers, err := readingConfig(cfg)
-	if err != nil {
-		return nil, err
+	d := &Direct{cfg: cfg, specs: knownSpecs(cfg), servers: map[string]*mysql.Config{}}
+	for _, spec := range d.specs.Clusters {
+		if d.servers[spec.Account] != nil {
+			continue
+		}
+		var err error
+		if d.servers[spec.Account], err = readingConfig(cfg, spec.Account); err != nil {
+			return nil, err
+		}
 	}
-	d := &Direct{cfg: cfg, servers: servers}
 	d.store, d.StoreError = proxy.ReadStore(cfg.DataDir)
 	if cfg.ProxySQL.Admin != "" && !cfg.Self().Witness {
 		adapter, err := cfg.ProxySQL.Adapter()
@@ -85,10 +116,10 @@ func (d *Direct) Close() {
 // Clusters returns the name of one cluster after checking it, or all names if it is empty.
 func (d *Direct) Clusters(name string) ([]string, error) {
 	if name == "" {
-		return slices.Sorted(maps.Keys(d.cfg.Clusters)), nil
+		return d.specs.Names(), nil
 	}
-	if _, ok := d.cfg.Clusters[name]; !ok {
-		return nil, errNoCluster(d.cfg, name)
+	if _, ok := d.specs.Clusters[name]; !ok {
+		return nil, errNoCluster(d.specs, name)
 	}
 	return []string{name}, nil
 }
@@ -96,7 +127,7 @@ func (d *Direct) Clusters(name string) ([]string, error) {
 // Read reads the servers of a cluster and this host's proxy. The route of the snapshot is the last
 // that the sidecar has stored.
 func (d *Direct) Read(ctx context.Context, cluster string) failover.Case {
-	cfg, route := d.cfg.Clusters[cluster], d.store.Routes[cluster]
+	cfg, route := d.specs.Clusters[cluster], d.store.Routes[cluster]
 	known, views := d.probeAll(ctx, cluster, slices.Concat(route.Instances, cfg.Seeds))
 	now := time.Now()
 	route.Cluster = cluster
@@ -119,7 +150,7 @@ func (d *Direct) Read(ctx context.Context, cluster string) failover.Case {
 // probeAll reads some servers, then the servers that they report, and so on.
 func (d *Direct) probeAll(ctx context.Context, cluster string, next []topology.Addr) (known []topology.Addr,
 	views []topology.View) {
-	policy := d.cfg.Clusters[cluster].Policy
+	policy := d.specs.Clusters[cluster].Policy
 	for len(next) > 0 {
 		next = slices.DeleteFunc(topology.SortAddrs(next), func(a topology.Addr) bool {
 			return slices.Contains(known, a) || policy.Server(a).Ignore
@@ -130,7 +161,7 @@ func (d *Direct) probeAll(ctx context.Context, cluster string, next []topology.A
 			reading.Go(func() {
 				ctx, cancel := context.WithTimeout(ctx, directTimeout)
 				defer cancel()
-				prober := mysql.NewProber(a, d.servers, d.cfg.Node, nil)
+				prober := mysql.NewProber(a, d.servers[d.specs.Clusters[cluster].Account], d.cfg.Node, nil)
 				defer prober.Close()
 				found[n] = prober.Probe(ctx)
 			})
@@ -193,23 +224,23 @@ func (d *Direct) Status(ctx context.Context, clusters []string) api.Status {
 
 // Examine checks the servers and this host's ProxySQL, as `remora doctor` does.
 func (d *Direct) Examine(ctx context.Context, clusters []string) diagnostics.Report {
-	e := &examiner{cfg: d.cfg, ports: &Ports{Examiners: map[string]leader.Examiner{}}}
+	adapters := map[string]leader.Adapters{}
+	e := &examiner{cfg: d.cfg, ports: &Ports{Adapters: func(cluster string) leader.Adapters { return adapters[cluster] }},
+		specs: func() *ledger.Specs { return d.specs },
+		nodes: func() []ledger.Node { return make([]ledger.Node, len(d.cfg.Nodes)) }}
 	f := &doctor.Facts{TakenAt: time.Now(), Node: d.cfg.Node, IsDirect: true, Nodes: []doctor.Node{{Name: d.cfg.Node}}}
-	adapter, err := d.cfg.MySQL.Adapter(d.cfg.Policy.Detection)
-	if err != nil {
-		adapter = d.servers
-	}
-	servers := mysql.NewServers(adapter, nil)
-	defer servers.Close()
 	for _, c := range d.readAll(ctx, clusters) {
-		route := c.Snapshot.Route
+		route, spec := c.Snapshot.Route, d.specs.Clusters[c.Snapshot.Cluster]
+		adapter, _ := d.cfg.MySQL.For(spec.Account).Adapter(spec.Policy.Detection) // this user may not read all passwords
+		servers := mysql.NewServers(cmp.Or(adapter, d.servers[spec.Account]), nil)
+		defer servers.Close()
 		route.Writer, _ = diagnosis.DirectWrites(&c)
 		facts := e.expected(route)
-		facts.Observed = route.Mode == topology.Observed || route.Epoch == 0 && d.cfg.Observes(route.Cluster)
+		facts.Observed = route.Mode == topology.Observed || route.Epoch == 0 && spec.Mode == config.Observe
 		for _, i := range c.Snapshot.Instances {
 			facts.Servers = append(facts.Servers, doctor.Server{Addr: i.Addr})
 		}
-		f.Clusters, e.ports.Examiners[route.Cluster] = append(f.Clusters, facts), servers
+		f.Clusters, adapters[route.Cluster] = append(f.Clusters, facts), leader.Adapters{Examiner: servers}
 	}
 	if d.admin != nil {
 		p := d.admin.Examine(ctx)
@@ -221,7 +252,7 @@ func (d *Direct) Examine(ctx context.Context, clusters []string) diagnostics.Rep
 
 // PlanRelease returns what [Direct.Override] would change to release the proxy.
 func (d *Direct) PlanRelease(ctx context.Context, c *failover.Case, primary topology.Addr) ([]string, error) {
-	return d.admin.Release(ctx, c.Snapshot.Route.OpenTo(primary), d.cfg.Clusters[c.Snapshot.Cluster].Hostgroups, true)
+	return d.admin.Release(ctx, c.Snapshot.Route.OpenTo(primary), d.specs.Clusters[c.Snapshot.Cluster].Hostgroups, true)
 }
 
 // Override changes this host's proxy. It first stores the override, so that a running sidecar or
@@ -235,7 +266,7 @@ func (d *Direct) Override(ctx context.Context, c *failover.Case, o topology.Over
 	if len(route.Instances) == 0 { // the sidecar has stored no route
 		route = diagnosis.DirectRoute(c, cmp.Or(o.Primary, route.Writer))
 	}
-	target := proxy.Target{Admin: d.admin, Hostgroups: d.cfg.Clusters[route.Cluster].Hostgroups}
+	target := proxy.Target{Admin: d.admin, Hostgroups: d.specs.Clusters[route.Cluster].Hostgroups}
 	if o.Mode == topology.Observed {
 		_, err = d.admin.Release(ctx, route.OpenTo(o.Primary), target.Hostgroups, false)
 	} else {

@@ -144,7 +144,7 @@ func (h *diskHealth) test(ctx context.Context, disk Disk, log *slog.Logger) {
 
 // troubles returns the problems that prevent this node from leading.
 func (s *Sidecar) troubles() []string {
-	if words := cmp.Or(s.disk.trouble(time.Now()), s.ports.Consensus.Stats().Halted); words != "" {
+	if words := cmp.Or(s.diskHealth.trouble(time.Now()), s.ports.Consensus.Stats().Halted); words != "" {
 		return []string{words}
 	}
 	return nil

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -18,6 +17,7 @@ import (
 	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/doctor"
+	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/mysql"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/leader"
@@ -61,6 +61,9 @@ type examiner struct {
 	cfg         *config.Config
 	ports       *Ports
 	observer    *monitor.Monitor
+	specs       func() *ledger.Specs
+	nodes       func() []ledger.Node // without agents
+	nodeClient  func(name string) leader.NodeClient
 	leading     func() *leader.Term // returns nil on a follower
 	snapshot    func(cluster string) (failover.Case, error)
 	examineNode func(context.Context) (doctor.Node, error) // examines this node
@@ -69,20 +72,21 @@ type examiner struct {
 
 // facts asks all nodes and servers in parallel.
 func (e *examiner) facts(ctx context.Context, cluster string) (*doctor.Facts, error) {
-	if _, ok := e.cfg.Clusters[cluster]; !ok && cluster != "" {
-		return nil, errNoCluster(e.cfg, cluster)
+	specs, nodes := e.specs(), e.nodes()
+	if !specs.Has(cluster) && cluster != "" {
+		return nil, errNoCluster(specs, cluster)
 	}
 	ctx, cancel := context.WithTimeout(ctx, examineAll)
 	defer cancel()
 	leader, _ := e.ports.Consensus.Leader()
-	f := &doctor.Facts{TakenAt: time.Now(), Node: e.cfg.Node, Leader: leader, Nodes: make([]doctor.Node, len(e.cfg.Nodes))}
-	for _, name := range slices.Sorted(maps.Keys(e.cfg.Clusters)) {
+	f := &doctor.Facts{TakenAt: time.Now(), Node: e.cfg.Node, Leader: leader, Nodes: make([]doctor.Node, len(nodes))}
+	for _, name := range specs.Names() {
 		if cluster == "" || name == cluster {
 			f.Clusters = append(f.Clusters, e.clusterFacts(name))
 		}
 	}
 	var asking sync.WaitGroup
-	for i, n := range e.cfg.Nodes {
+	for i, n := range nodes {
 		asking.Go(func() { f.Nodes[i] = e.askNode(ctx, n.Name) })
 	}
 	e.askServers(ctx, f)
@@ -105,14 +109,15 @@ func (e *examiner) askServers(ctx context.Context, f *doctor.Facts) {
 
 // expected returns what the configuration requires of the cluster of a route.
 func (e *examiner) expected(route topology.Route) doctor.Cluster {
-	cfg := e.cfg.Clusters[route.Cluster]
+	cfg := e.specs().Clusters[route.Cluster]
+	own := e.cfg.Current().MySQL.For(cfg.Account)
 	return doctor.Cluster{
 		Name: route.Cluster, Writer: route.Writer, Epoch: route.Epoch, WriterGroup: cfg.Hostgroups.Writer,
 		ReaderGroup: cfg.Hostgroups.Reader, Policy: cfg.Policy, Want: doctor.Want{
-			ConnectRetry: e.cfg.MySQL.ConnectRetry, ReplicationUser: e.cfg.MySQL.ReplicationUser,
-			ReplicationTLS: e.cfg.MySQL.ReplicationTLS != mysql.TLSOff, Verify: e.cfg.MySQL.ReplicationTLS == mysql.TLSVerify,
-			Files: doctor.ChannelFiles(e.cfg.MySQL.ReplicationTLSFiles), TLS: e.cfg.MySQL.TLS.Mode, Sidecars: len(e.cfg.Nodes),
-			Events: e.cfg.MySQL.EnableEvents,
+			ConnectRetry: own.ConnectRetry, ReplicationUser: own.ReplicationUser,
+			ReplicationTLS: own.ReplicationTLS != mysql.TLSOff, Verify: own.ReplicationTLS == mysql.TLSVerify,
+			Files: doctor.ChannelFiles(own.ReplicationTLSFiles), TLS: own.TLS.Mode, Sidecars: len(e.nodes()),
+			Events: own.EnableEvents,
 		},
 	}
 }
@@ -123,7 +128,8 @@ func (e *examiner) clusterFacts(name string) doctor.Cluster {
 	route := state.Clusters[name].Desired()
 	route.Cluster = name
 	c := e.expected(route)
-	c.Paused, c.Observed = state.PauseOf(name).Current(time.Now()), state.Observes(name, e.cfg.Observes(name))
+	c.Paused, c.Observed = state.PauseOf(name).Current(time.Now()), e.specs().Observes(state, name)
+	c.OldPassword = state.Clusters[name].OldPassword
 	for _, a := range e.observer.Instances(name) {
 		// A server with several names is examined once.
 		if server, ok := state.Clusters[name].Server(a); !ok || server.Addr == a && !slices.Contains(server.Names,
@@ -132,8 +138,8 @@ func (e *examiner) clusterFacts(name string) doctor.Cluster {
 			c.Servers = append(c.Servers, doctor.Server{Addr: a})
 		}
 	}
-	if t := e.leading(); t != nil {
-		c.NotAllowed = t.Controllers[name].DisallowedServers()
+	if ctl := controllerOf(e.leading(), name); ctl != nil {
+		c.NotAllowed = ctl.DisallowedServers()
 		c.Promotable, c.NoCandidateReason = e.promotable(name)
 	}
 	return c
@@ -163,7 +169,7 @@ func (e *examiner) promotable(cluster string) (ok bool, hindrance string) {
 
 func (e *examiner) askServer(ctx context.Context, cluster string, addr topology.Addr,
 	slots chan struct{}) doctor.Server {
-	examiner := e.ports.Examiners[cluster]
+	examiner := e.ports.Adapters(cluster).Examiner
 	if examiner == nil {
 		return doctor.Server{Addr: addr, Error: "this sidecar cannot check servers"}
 	}
@@ -192,7 +198,7 @@ func (e *examiner) askNode(ctx context.Context, name string) doctor.Node {
 		return doctor.Node{Name: name, Error: "this sidecar cannot contact other sidecars"}
 	}
 	began := time.Now()
-	n, err := e.ports.NodeClient(name).ExamineNode(ctx)
+	n, err := e.nodeClient(name).ExamineNode(ctx)
 	took := time.Since(began)
 	if err != nil {
 		return doctor.Node{Name: name, Error: topology.ErrorText(err)}

@@ -6,17 +6,15 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"net"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/doctor"
-	"github.com/remora-ha/remora/sidecar/config"
 )
 
 const (
@@ -30,7 +28,7 @@ const (
 func (s *Sidecar) ExamineNode(ctx context.Context) (doctor.Node, error) {
 	began := time.Now()
 	n := doctor.Node{Name: s.cfg.Node, Version: s.version, Settings: s.examiner.settings(),
-		Peers: make([]doctor.Peer, 0, len(s.cfg.Nodes))}
+		Peers: make([]doctor.Peer, 0, len(s.voters()))}
 	var asking sync.WaitGroup
 	asking.Go(func() { n.Raft = s.examiner.raftFacts(ctx) })
 	if s.ports.Disk != nil {
@@ -46,7 +44,7 @@ func (s *Sidecar) ExamineNode(ctx context.Context) (doctor.Node, error) {
 		})
 	}
 	asking.Go(func() { n.LoginFailures = s.tests.Examine(ctx) })
-	for _, other := range s.cfg.Nodes {
+	for _, other := range s.voters() {
 		if other.Name != s.cfg.Node {
 			n.Peers = append(n.Peers, doctor.Peer{Name: other.Name, Addr: other.Raft})
 		}
@@ -54,7 +52,7 @@ func (s *Sidecar) ExamineNode(ctx context.Context) (doctor.Node, error) {
 	for i := range n.Peers {
 		asking.Go(func() { n.Peers[i].Error = dialError(ctx, n.Peers[i].Addr) })
 	}
-	clusters := slices.Sorted(maps.Keys(s.cfg.Clusters))
+	clusters := s.Specs().Names()
 	agents := s.ports.allAgents()
 	n.Stores = append(n.Stores, make([]doctor.Store, len(agents))...)
 	for i, agent := range agents {
@@ -69,8 +67,8 @@ func (s *Sidecar) ExamineNode(ctx context.Context) (doctor.Node, error) {
 func (e *examiner) raftFacts(ctx context.Context) doctor.Raft {
 	stats := e.ports.Consensus.Stats()
 	r := doctor.Raft{State: stats.State, Leader: stats.Leader, Halted: stats.Halted}
-	for _, p := range stats.Peers {
-		r.Members = append(r.Members, doctor.RaftMember{Name: p.Name, Addr: p.Addr, Voter: !p.NonVoter})
+	for _, p := range e.ports.Consensus.Peers() {
+		r.Members = append(r.Members, doctor.RaftMember{Name: consensus.NameOf(p.ID), Addr: p.Addr, Voter: !p.NonVoter})
 	}
 	sized := r
 	if async.Abandonable(ctx, diskTimeout, func() { sized.Entries, sized.Bytes = e.ports.Consensus.LogSize() }) {
@@ -113,11 +111,9 @@ func dialError(ctx context.Context, addr string) string {
 // settings returns a digest of each setting that must be the same on all nodes, by its name in the
 // configuration file. The digests contain no secrets.
 func (e *examiner) settings() map[string]string {
-	nodes := slices.Clone(e.cfg.Nodes)
-	slices.SortFunc(nodes, func(a, b config.Node) int { return strings.Compare(a.Name, b.Name) })
-	lease, raft, servers := e.cfg.Lease, e.cfg.Raft, e.cfg.MySQL
+	current := e.cfg.Current()
+	lease, raft, servers := e.cfg.Lease, e.cfg.Raft, current.MySQL
 	parts := map[string]any{
-		"nodes": nodes,
 		"lease": []any{lease.Heartbeat, lease.TTL, lease.FenceTime},
 		"raft":  []any{raft.Heartbeat, raft.Election, raft.Lease},
 		"mysql": []any{servers.User, servers.ReplicationUser, servers.TLS.Mode, servers.ReplicationTLS,
@@ -128,11 +124,10 @@ func (e *examiner) settings() map[string]string {
 		consuls = append(consuls, []any{store.Prefix, store.Datacenter, store.Services})
 	}
 	parts["consul"] = consuls
-	for name, c := range e.cfg.Clusters {
-		parts["clusters."+name+".hostgroups"], parts["clusters."+name+".policy"] = c.Hostgroups, c.Policy
-		parts["clusters."+name+".seeds"] = topology.SortAddrs(slices.Clone(c.Seeds))
+	for name, line := range current.Commands {
+		parts["commands."+name] = line
 	}
-	if allow := e.cfg.Discovery.Allow; len(allow) > 0 {
+	if allow := current.Discovery.Allow; len(allow) > 0 {
 		parts["discovery"] = allow
 	}
 	digests := make(map[string]string, len(parts))

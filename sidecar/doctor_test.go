@@ -104,10 +104,11 @@ func leaderWithProblems(t *testing.T) (follower, *problemFleet) {
 	f.cfg.Clusters["main"] = cfg
 	p := &problemFleet{sync: map[topology.Addr]string{fake.A: "0", fake.B: "1"},
 		hold: map[string]string{"n1": "20000", "n2": "10000", "n3": "20000"}}
-	f.ports.Examiners = map[string]leader.Examiner{"main": p}
+	f.ports.Adapters = func(string) leader.Adapters { return leader.Adapters{Examiner: p} }
 	f.ports.ProxyExaminer = proxyOf{p, "n1"}
-	f.ports.NodeClient = func(name string) leader.NodeClient { return proxyOf{p, name} }
+	f.ports.NodeClient = func(addr string) leader.NodeClient { return proxyOf{p, strings.TrimSuffix(addr, ":1")} }
 	f.ports.Disk = &hungDisk{}
+	f.raft.Follow(&f.cfg)
 	f.build()
 	f.raft.LeaderIs("n1")
 	f.routed(t)
@@ -278,9 +279,7 @@ func TestSettingsOfNodesAreCompared(t *testing.T) {
 			t.Errorf("%s differs", part)
 		}
 	}
-	cfg := f.cfg.Clusters["main"]
-	cfg.Policy.WaitCount = 2
-	f.cfg.Clusters["main"] = cfg
+	f.cfg.Commands = map[string]string{"page": "true"}
 	f.cfg.Lease.TTL++
 	var differ []string
 	for part, digest := range f.examiner.settings() {
@@ -288,9 +287,11 @@ func TestSettingsOfNodesAreCompared(t *testing.T) {
 			differ = append(differ, part)
 		}
 	}
-	if slices.Sort(differ); !slices.Equal(differ, []string{"clusters.main.policy", "lease"}) {
+	if slices.Sort(differ); !slices.Equal(differ, []string{"commands.page", "lease"}) {
 		t.Errorf("%v differ", differ)
 	}
 }
 
 func (proxyOf) PlanRelease(context.Context, string) ([]string, error) { return nil, nil }
+
+func (proxyOf) Definitions(context.Context) ([]string, error) { return nil, nil }

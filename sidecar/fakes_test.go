@@ -38,6 +38,7 @@ func newFollower() follower {
 	f := follower{raft: fake.NewRaft("n2"), proxy: &fake.Proxy{}, peer: &fake.Peer{GrantsLease: true},
 		broke: make(chan struct{}, 1)}
 	f.peer.Index = func() uint64 { return f.raft.State().Index }
+	f.raft.Follow(&cfg)
 	f.Sidecar = New(cfg, Ports{
 		Prober: func(_ string, addr topology.Addr, _ func()) monitor.Prober {
 			return fake.ProbeFunc(func(context.Context) topology.View {
@@ -45,7 +46,7 @@ func newFollower() follower {
 					State: &topology.State{}, StateAt: time.Now()}
 			})
 		},
-		Servers: map[string]leader.Servers{}, Proxy: f.proxy, Consensus: f.raft, ProxyConnectionLost: f.broke,
+		Proxy: f.proxy, Consensus: f.raft, ProxyConnectionLost: f.broke,
 		Peer: func(string) leader.Peer { return f.peer },
 	}, slog.New(slog.DiscardHandler), "test")
 	return f
@@ -64,6 +65,7 @@ func (f follower) routed(t *testing.T) {
 // time pass.
 func (f follower) start(t *testing.T) (after func(time.Duration)) {
 	t.Helper()
+	f.raft.Follow(&f.cfg)
 	ctx, stop := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- f.Run(ctx) }()

@@ -37,7 +37,11 @@ func (s *Sidecar) FollowCluster(cluster string) (server.Feed, error) {
 	if err != nil {
 		return nil, err
 	}
-	examined, stop := t.Controllers[cluster].Examined.Watch()
+	ctl, err := s.controller(cluster)
+	if err != nil {
+		return nil, err
+	}
+	examined, stop := ctl.Examined.Watch()
 	return &clusterFeed{view: s.views.of(t, cluster, func() api.ClusterStatus {
 		return s.clusterDetails(cluster, t)
 	}), examined: examined, stop: stop, ended: t.Ended(), recent: true}, nil

@@ -77,7 +77,8 @@ func leadWith(t *testing.T, views map[string]topology.Reach, change func(*config
 	l.ports.Prober = func(_ string, addr topology.Addr, _ func()) monitor.Prober {
 		return fake.ProbeFunc(func(context.Context) topology.View { return l.view("n1", addr) })
 	}
-	l.ports.Servers = map[string]leader.Servers{"main": fake.SlowServers(time.Millisecond)}
+	l.ports.Adapters = func(string) leader.Adapters { return leader.Adapters{Servers: fake.SlowServers(time.Millisecond)} }
+	l.raft.Follow(&l.cfg)
 	l.build()
 	l.routed(t)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -89,7 +90,7 @@ func leadWith(t *testing.T, views map[string]topology.Reach, change func(*config
 		for seq := uint64(1); ctx.Err() == nil; seq++ {
 			for _, node := range []string{"n2", "n3"} {
 				now := time.Now()
-				h := peer.Heartbeat{Node: node, Seq: seq}
+				h := peer.Heartbeat{Node: node, ID: node, Proxy: true, Seq: seq}
 				for _, a := range []topology.Addr{fake.A, fake.B} {
 					h.Views = append(h.Views, peer.Age(l.view(node, a), now))
 				}
@@ -257,7 +258,7 @@ func TestNoRecoveryStartsDuringALeadershipTransfer(t *testing.T) {
 		synctest.Wait()
 		l.seen.Store(&map[string]topology.Reach{"n1": topology.Refused, "n2": topology.Refused, "n3": topology.Refused})
 		<-time.After(time.Second)
-		sentence := term.Controllers["main"].LastVerdict().Decision.Message
+		sentence := term.Controller("main").LastVerdict().Decision.Message
 		if !strings.Contains(sentence, "failing over to b:3306") || !strings.Contains(sentence, "to n2") ||
 			l.raft.State().Clusters["main"].Intent != nil {
 			t.Errorf("with %q the ledger has the intent %+v", sentence, l.raft.State().Clusters["main"].Intent)
@@ -266,7 +267,7 @@ func TestNoRecoveryStartsDuringALeadershipTransfer(t *testing.T) {
 		<-asked
 		<-time.After(time.Second)
 		if l.raft.State().Clusters["main"].Intent == nil {
-			t.Errorf("nothing is begun when the leadership stays: %s", term.Controllers["main"].LastVerdict().Decision.Message)
+			t.Errorf("nothing is begun when the leadership stays: %s", term.Controller("main").LastVerdict().Decision.Message)
 		}
 		end()
 		<-l.ran

@@ -2,6 +2,7 @@ package sidecar
 
 import (
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
@@ -13,29 +14,41 @@ const hungAfter = 15 * time.Second
 // Health says whether this process works, and whether clients can use the ProxySQL of this node:
 // it is configured as the current ledger says, or as the servers confirm. Nobody needs a
 // token to read the errors.
-func (s *Sidecar) Health() (alive, ready error) {
-	if last := s.alive.Load(); last != nil && time.Since(*last) > hungAfter {
-		alive = errors.New("this sidecar is hung; restart it")
-	}
-	return alive, s.unready()
+func (s *Sidecar) Health() (alive, ready error) { return hung(&s.alive), s.unready() }
+
+// noteAlive records that the loop that sends heartbeats works. systemd restarts a sidecar whose
+// loop hangs. An error is harmless because the next notification follows soon.
+func noteAlive(alive *atomic.Pointer[time.Time]) {
+	alive.Store(new(time.Now()))
+	_ = notify("WATCHDOG=1")
 }
 
-func (s *Sidecar) unready() error {
-	state := s.ports.Consensus.State()
+func hung(alive *atomic.Pointer[time.Time]) error {
+	if last := alive.Load(); last != nil && time.Since(*last) > hungAfter {
+		return errors.New("this sidecar is hung; restart it")
+	}
+	return nil
+}
+
+func (r *router) unready() error {
+	state, specs := r.ledger.State(), r.storedSpecs()
+	if r.isStopping.Load() || r.isGone.Load() || state.Nodes[r.config.Node].Phase != "" {
+		return errors.New("this node is being drained or removed")
+	}
 	var unled error
-	if s.lease.Left() <= 0 {
+	if r.lease.Left() <= 0 {
 		unled = errors.New("no lease: no leader has renewed it")
-	} else if _, current := s.lease.LedgerIsCurrent(state.Index); !current {
+	} else if _, current := r.lease.LedgerIsCurrent(state.Index); !current {
 		unled = errors.New("this node's Raft log lags the leader's")
 	}
-	if s.ports.Proxy == nil {
+	if r.local.Admin == nil || len(specs.Clusters) == 0 {
 		return unled
 	}
-	proxies := s.local.States.All()
-	for name := range s.cfg.Clusters {
+	proxies := r.local.States.All()
+	for name := range specs.Clusters {
 		want, p := state.Clusters[name].Desired(), proxies[name]
-		isOwn := !s.local.IsObserved(state, name) && p.Override == nil
-		if _, confirmed := s.lease.Confirmed(name); isOwn && unled != nil && confirmed <= 0 {
+		isOwn := !r.local.IsObserved(state, name) && p.Override == nil
+		if _, confirmed := r.lease.Confirmed(name); isOwn && unled != nil && confirmed <= 0 {
 			return unled
 		}
 		if !isUsable(p, want, isOwn) {

@@ -41,16 +41,17 @@ func TestAHeartbeatThatWouldDoLastingDamageIsRefused(t *testing.T) {
 		"lease.ttl":                {TTL: topology.Forever},
 		"lease.fence_time":         {FenceTime: config.LongestLease + 1},
 	} {
-		h.Node, h.Seq, h.Started = "n2", 1, time.Now()
+		h.Node, h.ID, h.Seq, h.Started = "n2", "n2", 1, time.Now()
 		if _, err := f.Heartbeat(t.Context(), h); !errors.Is(err, api.ErrBadInput) || !strings.Contains(err.Error(), want) {
 			t.Errorf("want %q: %v", want, err)
 		}
 	}
-	if _, heard := term.Evidence.Node("n2"); heard || f.raft.State().Base != 0 || len(f.raft.State().Nodes) != 0 {
+	if _, heard := term.Evidence.Node("n2"); heard || f.raft.State().Base != 0 || f.raft.State().Index != 2 {
 		t.Errorf("it had an effect: %+v", f.raft.State())
 	}
 	// The ledger was lost, but a node still knows which epoch it has acknowledged.
-	h := peer.Heartbeat{Node: "n2", Seq: 1, Started: time.Now(), Acknowledged: map[string]uint64{"main": 1 << 30}}
+	h := peer.Heartbeat{Node: "n2", ID: "n2", Proxy: true, Seq: 1, Started: time.Now(),
+		Acknowledged: map[string]uint64{"main": 1 << 30}}
 	if _, err := f.Heartbeat(t.Context(), h); err != nil || f.raft.State().Base == 0 {
 		t.Errorf("base %d: %v", f.raft.State().Base, err)
 	}
@@ -63,8 +64,9 @@ func TestANodeWithAnEpochOfTheLedgerIsAlwaysRegistered(t *testing.T) {
 	f.raft.Copy.Base = 1 << 53
 	f.routedAgain(t)
 	epoch := f.raft.State().Clusters["main"].Route.Epoch
-	h := peer.Heartbeat{Node: "n3", Seq: 1, Started: time.Now(), Acknowledged: map[string]uint64{"main": epoch},
-		TTL: f.cfg.Lease.TTL}
+	h := peer.Heartbeat{Node: "n3", ID: "n3", Proxy: true, Seq: 1, Started: time.Now(),
+		Acknowledged: map[string]uint64{"main": epoch},
+		TTL:          f.cfg.Lease.TTL}
 	if reply, err := f.Heartbeat(t.Context(), h); err != nil || reply.Lease == 0 {
 		t.Error(err)
 	}
@@ -83,7 +85,7 @@ func (f follower) routedAgain(t *testing.T) {
 // has failed.
 func TestAHeartbeatCannotContainViewsOfOtherNodes(t *testing.T) {
 	f, term := leadingNode(t)
-	dead := peer.Heartbeat{Node: "n2", Seq: 1, Started: time.Now(),
+	dead := peer.Heartbeat{Node: "n2", ID: "n2", Proxy: true, Seq: 1, Started: time.Now(),
 		Files: []topology.File{{Node: "n3", Destination: "/f"}}}
 	for _, observer := range []string{"n1", "n2", "n3"} {
 		for _, a := range []topology.Addr{fake.A, fake.B} {
@@ -94,7 +96,7 @@ func TestAHeartbeatCannotContainViewsOfOtherNodes(t *testing.T) {
 	if _, err := f.Heartbeat(t.Context(), dead); err != nil {
 		t.Fatal(err)
 	}
-	c := term.Controllers["main"].CaseOf(nil)
+	c := term.Controller("main").CaseOf(nil)
 	if i := c.Snapshot.Instance(fake.A); i.Reach != topology.Partial || len(i.Views) != 1 || i.Views[0].Observer != "n2" {
 		t.Errorf("%s is %s: %+v", fake.A, i.Reach, i.Views)
 	}
@@ -105,7 +107,7 @@ func TestAHeartbeatCannotContainViewsOfOtherNodes(t *testing.T) {
 
 func TestWhatIsNotConfiguredIsNotKept(t *testing.T) {
 	f, term := leadingNode(t)
-	h := peer.Heartbeat{Node: "n2", Started: time.Now(), Acknowledged: map[string]uint64{},
+	h := peer.Heartbeat{Node: "n2", ID: "n2", Proxy: true, Started: time.Now(), Acknowledged: map[string]uint64{},
 		Proxies: map[string]topology.Proxy{}}
 	for seq := range uint64(20) {
 		h.Seq, h.Since = seq+1, seq
@@ -159,31 +161,12 @@ func FuzzHeartbeat(f *testing.F) {
 			h.Node = node
 			_, _ = l.Heartbeat(t.Context(), h)
 		}
-		c := term.Controllers["main"].WithLeaderState(term.Controllers["main"].CaseOf(nil))
+		c := term.Controller("main").WithLeaderState(term.Controller("main").CaseOf(nil))
 		v := decision.Examine(&c)
 		_ = topology.Lines(&c.Snapshot)
 		for _, out := range []any{c, v, l.Status()} {
 			if _, err := json.Marshal(out); err != nil {
 				t.Fatalf("the answer of the API cannot be written: %v", err)
-			}
-		}
-	})
-}
-
-// FuzzNodesFile starts a sidecar with any saved list of nodes.
-func FuzzNodesFile(f *testing.F) {
-	f.Fuzz(func(t *testing.T, data []byte) {
-		var nodes []config.Node
-		if json.Unmarshal(data, &nodes) != nil {
-			return
-		}
-		cfg := config.Config{Node: "n1"}
-		if config.CheckNodes(&cfg, nodes) != nil {
-			return
-		}
-		for _, n := range nodes {
-			if strings.Trim(n.Name, "-_abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789") != "" {
-				t.Fatalf("a node is called %q", n.Name)
 			}
 		}
 	})

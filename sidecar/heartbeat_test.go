@@ -16,7 +16,7 @@ func TestALeaseIsGrantedOnlyAfterAQuorumRound(t *testing.T) {
 	f.routed(t)
 	term := f.newTerm(1)
 	f.setTerm(term)
-	beat := peer.Heartbeat{Node: "n2", Seq: 1, Started: time.Now(),
+	beat := peer.Heartbeat{Node: "n2", ID: "n2", Proxy: true, Seq: 1, Started: time.Now(),
 		Proxies: map[string]topology.Proxy{"main": {Node: "n2", Epoch: 3}}}
 	reply, err := f.Heartbeat(t.Context(), beat)
 	if err != nil || reply.Lease != f.cfg.Lease.TTL {
@@ -33,8 +33,8 @@ func TestALeaseIsGrantedOnlyAfterAQuorumRound(t *testing.T) {
 	if now := term.Evidence.Leases.Left("n2", f.ports.Clock().Boot); now > left {
 		t.Errorf("it counts a lease that it did not grant: %s left after %s", now, left)
 	}
-	if p := term.Evidence.Proxies("main", []string{"n2"}, 0, false); p[0].Epoch != 4 {
-		t.Errorf("what the heartbeat said was lost: epoch %d", p[0].Epoch)
+	if p := term.Evidence.Proxies("main", f.raft.State(), 0); p[1].Epoch != 4 {
+		t.Errorf("what the heartbeat said was lost: epoch %d", p[1].Epoch)
 	}
 }
 
@@ -42,7 +42,7 @@ func TestAnOvertakenHeartbeatGetsNoLease(t *testing.T) {
 	f := newFollower()
 	f.routed(t)
 	f.setTerm(f.newTerm(1))
-	beat := peer.Heartbeat{Node: "n2", Seq: 2, Started: time.Now()}
+	beat := peer.Heartbeat{Node: "n2", ID: "n2", Proxy: true, Seq: 2, Started: time.Now()}
 	if _, err := f.Heartbeat(t.Context(), beat); err != nil {
 		t.Fatal(err)
 	}

@@ -1,14 +1,17 @@
 package sidecar
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/sidecar/lease"
 )
 
@@ -64,11 +67,13 @@ func (l *leaderless) keep(ctx context.Context, holder *lease.Holder, disk Disk) 
 
 // writesWithoutLeader says what this node knows without a leader: what its own proxy does.
 func (s *Sidecar) writesWithoutLeader(cluster string) failover.Writes {
+	voters := len(slices.DeleteFunc(s.ports.Consensus.Peers(), func(p consensus.Peer) bool { return p.NonVoter }))
+	voters = cmp.Or(voters, len(s.cfg.Nodes))
 	w := failover.Writes{
 		Possible: failover.WritesUnknown,
 		Cause:    s.cfg.Node + " cannot reach a leader. Without a leader, Remora cannot fail over.",
 		Remedy: fmt.Sprintf("Make sure that %d of the %d sidecars are running and can reach each other. See "+
-			"docs/emergency.md.", len(s.cfg.Nodes)/2+1, len(s.cfg.Nodes)),
+			"docs/emergency.md.", voters/2+1, voters),
 	}
 	switch p := s.local.States.Of(cluster); {
 	case p.Mode == "" || p.Hung:

@@ -34,8 +34,8 @@ func (s *Sidecar) collectors() []metric.Collector {
 			send(buildInfo, 1, s.version)
 			send(nodeReady, metric.Bool(ready == nil))
 			send(nodeAble, metric.Bool(len(s.troubles()) == 0))
-			send(configValid, metric.Bool(s.cfg.Invalid == nil))
-			if free := s.disk.free.Load(); free != nil {
+			send(configValid, metric.Bool(s.cfg.Current().Invalid == nil))
+			if free := s.diskHealth.free.Load(); free != nil {
 				send(dataDirFree, float64(*free))
 			}
 		},

@@ -26,7 +26,7 @@ type heartbeats struct {
 
 func beatsOf(f follower) *heartbeats {
 	return &heartbeats{f, peer.Heartbeat{
-		Node: "n3", Started: time.Now(), Index: f.raft.State().Index, Proxy: true, TTL: f.cfg.Lease.TTL, FenceTime: f.cfg.Lease.FenceTime,
+		Node: "n3", ID: "n3", SpecsVersion: f.Specs().Version, Started: time.Now(), Index: f.raft.State().Index, Proxy: true, TTL: f.cfg.Lease.TTL, FenceTime: f.cfg.Lease.FenceTime,
 	}}
 }
 
@@ -47,7 +47,7 @@ func (b *heartbeats) granted(d time.Duration) bool {
 }
 
 func (f follower) proxyOf(node string) *topology.Proxy {
-	list := f.leading().Controllers["main"].CaseOf(nil).Snapshot.Proxies
+	list := f.leading().Controller("main").CaseOf(nil).Snapshot.Proxies
 	if i := slices.IndexFunc(list, func(p topology.Proxy) bool { return p.Node == node }); i >= 0 {
 		return &list[i]
 	}
@@ -84,7 +84,7 @@ func TestALeaderWaitsOutTheLongestLeaseOfAnyNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFollower()
 		f.routed(t)
-		long := ledger.Node{Name: "n2", Proxy: true, TTL: topology.Duration(10 * time.Second),
+		long := ledger.Node{Name: "n2", ID: "n2", Proxy: true, TTL: topology.Duration(10 * time.Second),
 			FenceTime: topology.Duration(time.Second)}
 		f.raft.MustApply(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: long}})
 		term := f.lead()
@@ -99,7 +99,7 @@ func TestALeaderWaitsOutTheLongestLeaseOfAnyNode(t *testing.T) {
 		if left() != 11*time.Second {
 			t.Errorf("a shorter lease of this leader makes it %s", left())
 		}
-		b.h.Node, b.h.Seq, b.h.TTL = "n2", 0, f.cfg.Lease.TTL // restarted: its earlier leases are still valid
+		b.h.Node, b.h.ID, b.h.Seq, b.h.TTL = "n2", "n2", 0, f.cfg.Lease.TTL // restarted: its earlier leases are still valid
 		ttl := func() time.Duration { return f.raft.State().Nodes["n2"].TTL.D() }
 		if b.granted(10 * time.Second); ttl() != 10*time.Second {
 			t.Errorf("while a lease of before may hold, n2 is registered with %s", ttl())
@@ -180,6 +180,7 @@ func TestANodeThatDoesNotHearOfAFailoverGetsNoLease(t *testing.T) {
 			c := f.cfg.Clusters["main"]
 			c.Policy.Durability = durability
 			f.cfg.Clusters["main"] = c
+			f.raft.Follow(&f.cfg)
 			f.routed(t)
 			f.lead()
 			b := beatsOf(f)

@@ -1,9 +1,9 @@
 package sidecar
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -17,7 +17,6 @@ import (
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/internal/server"
-	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/leader"
 )
 
@@ -35,8 +34,11 @@ func (s *Sidecar) Leader() (base string, local bool) {
 	if !ok || name == s.cfg.Node { // this node was elected, but its term has not begun
 		return "", false
 	}
-	n, _ := s.cfg.Member(name)
-	return s.ports.Fleet.URL(n.API), false
+	addr := s.greeter.apiOf(name)
+	if addr == "" { // the ledger is not loaded yet
+		return "", false
+	}
+	return s.ports.Fleet.URL(addr), false
 }
 
 // controller returns the controller of a cluster; an error on a follower.
@@ -45,13 +47,16 @@ func (s *Sidecar) controller(cluster string) (*leader.Controller, error) {
 	if err != nil {
 		return nil, err
 	}
-	return t.Controllers[cluster], nil
+	if ctl := t.Controller(cluster); ctl != nil {
+		return ctl, nil
+	}
+	return nil, fmt.Errorf("cluster %s: %w: it was just added; try again", cluster, api.ErrNotLeader)
 }
 
 // termFor returns the current term for a request about a cluster; an error on a follower.
 func (s *Sidecar) termFor(cluster string) (*leader.Term, error) {
-	if _, ok := s.cfg.Clusters[cluster]; !ok {
-		return nil, errNoCluster(&s.cfg, cluster)
+	if !s.Specs().Has(cluster) {
+		return nil, errNoCluster(s.Specs(), cluster)
 	}
 	if t := s.leading(); t != nil {
 		return t, nil
@@ -59,9 +64,9 @@ func (s *Sidecar) termFor(cluster string) (*leader.Term, error) {
 	return nil, s.errFollower("cluster " + cluster)
 }
 
-func errNoCluster(c *config.Config, name string) error {
+func errNoCluster(specs *ledger.Specs, name string) error {
 	return fmt.Errorf("cluster %q: %w (clusters: %s)", name, api.ErrNotFound,
-		strings.Join(slices.Sorted(maps.Keys(c.Clusters)), ", "))
+		cmp.Or(strings.Join(specs.Names(), ", "), "none"))
 }
 
 // Snapshot returns all data on which a decision about the cluster depends.
@@ -111,7 +116,7 @@ func (s *Sidecar) Recoveries() []failover.Recovery {
 
 // Durability returns that of the policy of a cluster, or "" if the cluster is not configured.
 func (s *Sidecar) Durability(cluster string) policy.Durability {
-	return s.cfg.Clusters[cluster].Policy.Durability
+	return s.Specs().Clusters[cluster].Policy.Durability
 }
 
 func (s *Sidecar) openRecovery(name string, cl ledger.Cluster) *failover.Recovery {
@@ -119,8 +124,10 @@ func (s *Sidecar) openRecovery(name string, cl ledger.Cluster) *failover.Recover
 		return nil
 	}
 	r := *cl.Recovery
-	if t := s.leading(); t != nil && t.Controllers[name] != nil {
-		r.Steps = append(slices.Clone(r.Steps), t.Controllers[name].PendingSteps(r.Intent.ID)...)
+	if t := s.leading(); t != nil {
+		if ctl := t.Controller(name); ctl != nil {
+			r.Steps = append(slices.Clone(r.Steps), ctl.PendingSteps(r.Intent.ID)...)
+		}
 	}
 	return &r
 }
@@ -204,9 +211,10 @@ func (s *Sidecar) TransferLeadership(ctx context.Context, r api.LeaderRequest) (
 	if t == nil {
 		return api.LeaderReply{}, s.errFollower("transfer leadership")
 	}
-	if _, ok := s.cfg.Member(r.To); r.To != "" && !ok {
-		return api.LeaderReply{}, fmt.Errorf("transfer leadership to %q: %w (nodes: %s)", r.To, api.ErrNotFound,
-			strings.Join(t.Config.NodeNames(), ", "))
+	voters := s.ports.Consensus.State().Voters()
+	if r.To != "" && !slices.Contains(voters, r.To) {
+		return api.LeaderReply{}, fmt.Errorf("transfer leadership to %q: %w (voters: %s)", r.To, api.ErrNotFound,
+			strings.Join(voters, ", "))
 	}
 	if r.To == s.cfg.Node {
 		return api.LeaderReply{From: s.cfg.Node, To: s.cfg.Node}, nil
@@ -231,7 +239,7 @@ func (s *Sidecar) TransferLeadership(ctx context.Context, r api.LeaderRequest) (
 // PrepareProxy lets the sessions of this node's proxy change servers, because a switchover will
 // begin soon. During the switchover it waits for open transactions.
 func (s *Sidecar) PrepareProxy(ctx context.Context, r peer.PrepareRequest) error {
-	if _, known := s.cfg.Clusters[r.Cluster]; !known {
+	if _, known := s.Specs().Clusters[r.Cluster]; !known {
 		return fmt.Errorf("%w: cluster %.100q does not exist", api.ErrBadInput, r.Cluster)
 	}
 	if s.ports.Proxy == nil {
@@ -262,7 +270,7 @@ func (s *Sidecar) Release(ctx context.Context, cluster string, r api.ManageReque
 
 // PlanRelease returns what the release of a cluster would change in this node's proxy.
 func (s *Sidecar) PlanRelease(ctx context.Context, cluster string) ([]string, error) {
-	c, known := s.cfg.Clusters[cluster]
+	c, known := s.Specs().Clusters[cluster]
 	if !known || s.ports.Proxy == nil {
 		return nil, fmt.Errorf("%w: %s has no proxy for cluster %.100q", api.ErrBadInput, s.cfg.Node, cluster)
 	}

@@ -136,7 +136,8 @@ func TestAFailoverWaitsForAProxyThatHasNotConfirmedTheTakeover(t *testing.T) {
 func TestATakeoverIsConfirmedWhenItIsOnDisk(t *testing.T) {
 	f := newObserver()
 	f.observed(t)
-	f.raft.MustApply(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: ledger.Node{Name: "n1", Proxy: true,
+	f.raft.MustApply(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: ledger.Node{Name: "n1", ID: "n1",
+		Proxy: true,
 		Holds: f.describe().Holds}}})
 	f.takenOver(t)
 	if got := f.describe().Holds; len(got) != 1 {

@@ -3,8 +3,6 @@ package sidecar
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/api"
@@ -37,8 +35,7 @@ func (s *Sidecar) Pause(ctx context.Context, cluster string, r api.PauseRequest)
 		before = state.Clusters[cluster].Paused
 	}
 	reply.Replaced = before.Current(now)
-	controllers, err := s.changePause(ctx, cluster, ledger.Command{At: now,
-		Pause: &ledger.Pause{Cluster: cluster, Paused: p}})
+	t, err := s.changePause(ctx, cluster, ledger.Command{At: now, Pause: &ledger.Pause{Cluster: cluster, Paused: p}})
 	if err != nil {
 		return reply, err
 	}
@@ -46,8 +43,12 @@ func (s *Sidecar) Pause(ctx context.Context, cluster string, r api.PauseRequest)
 	bounded, cancel := context.WithTimeout(ctx, settlePause)
 	defer cancel()
 	reply.Running = []string{}
-	for _, name := range slices.Sorted(maps.Keys(controllers)) {
-		controllers[name].AwaitCycle(bounded)
+	clusters := []string{cluster}
+	if cluster == "" {
+		clusters = s.Specs().Names()
+	}
+	t.AwaitCycles(bounded, clusters)
+	for _, name := range clusters {
 		if in := s.ports.Consensus.State().Clusters[name].Intent; in != nil {
 			reply.Running = append(reply.Running, in.ID)
 		}
@@ -85,23 +86,17 @@ func (s *Sidecar) Manage(ctx context.Context, cluster string, r api.ManageReques
 
 // observes says that another tool controls a cluster.
 func (s *Sidecar) observes(cluster string) bool {
-	return s.ports.Consensus.State().Observes(cluster, s.cfg.Observes(cluster))
+	return s.Specs().Observes(s.ports.Consensus.State(), cluster)
 }
 
-// changePause commits a command about a cluster or the fleet. It returns the controllers of the
-// clusters that are concerned.
-func (s *Sidecar) changePause(ctx context.Context, cluster string, cmd ledger.Command) (map[string]*leader.Controller,
-	error) {
+// changePause commits a command about a cluster or the fleet. It returns the current term.
+func (s *Sidecar) changePause(ctx context.Context, cluster string, cmd ledger.Command) (*leader.Term, error) {
 	t := s.leading()
-	if t == nil {
+	switch {
+	case t == nil:
 		return nil, s.errFollower("pause or resume")
+	case cluster != "":
+		return t, s.submit(ctx, cluster, cmd)
 	}
-	if cluster != "" {
-		d, err := s.controller(cluster)
-		if err != nil {
-			return nil, err
-		}
-		return map[string]*leader.Controller{cluster: d}, s.submit(ctx, cluster, cmd)
-	}
-	return t.Controllers, s.commit(ctx, "pause or resume", cmd)
+	return t, s.commit(ctx, "pause or resume", cmd)
 }

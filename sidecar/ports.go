@@ -1,8 +1,12 @@
 package sidecar
 
 import (
+	"context"
+
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/access"
+	"github.com/remora-ha/remora/internal/consensus"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/leader"
 	"github.com/remora-ha/remora/sidecar/lease"
 	"github.com/remora-ha/remora/sidecar/monitor"
@@ -19,24 +23,32 @@ type Disk interface {
 	Load(name string, document any) error
 }
 
+// Consensus is this node's part of Raft. [consensus.Node] describes the methods.
+type Consensus interface {
+	leader.Consensus
+	Found(ctx context.Context, peers []consensus.Peer) error
+	Relocate(id, hostPort string)
+	Withdraw()
+}
+
 // Ports connect the loops with servers, proxies, stores and other sidecars.
 type Ports struct {
 	// Prober returns the prober of a cluster's instance. The prober calls onBreak as soon as its
 	// permanent connection breaks.
 	Prober func(cluster string, addr topology.Addr, onBreak func()) monitor.Prober
-	// Servers change the instances of each cluster.
-	Servers      map[string]leader.Servers
-	Testers      map[string]leader.Tester      // by cluster; nil: no tests
-	Heartbeaters map[string]leader.Heartbeater // by cluster; nil: nothing is measured
-	Proxy        proxy.Admin                   // nil on a witness
-	Cutoff       proxy.Cutoff                  // nil: Remora cannot cut off a ProxySQL that hangs
-	Rescuers     map[string]leader.Rescuer     // by cluster; nil: binary logs cannot be read
-	Locators     map[string]leader.Locator     // by cluster; nil if all servers have GTIDs
-	// Examiners (by cluster), ProxyExaminer and NodeClient collect the data for `remora doctor`. If
-	// one is nil, the report says what could not be examined.
-	Examiners     map[string]leader.Examiner
+	// Adapters and Passwords are those of [leader.Ports].
+	Adapters  func(cluster string) leader.Adapters
+	Passwords func(cluster string) (own, all string)
+	Proxy     proxy.Admin  // nil on a witness
+	Cutoff    proxy.Cutoff // nil: Remora cannot cut off a ProxySQL that hangs
+	// ProxyExaminer and NodeClient collect the data for `remora doctor`. If one is nil, the report
+	// says what could not be examined.
 	ProxyExaminer leader.ProxyExaminer
-	NodeClient    func(name string) leader.NodeClient
+	// NodeClient, Peer and Greet reach the voter whose API is at host:port. Without Greet, this node
+	// neither joins a fleet nor starts one.
+	NodeClient func(addr string) leader.NodeClient
+	Peer       func(addr string) leader.Peer
+	Greet      func(ctx context.Context, addr string, h peer.Hello) (peer.HelloReply, error)
 
 	// Fleet encrypts the connections to other sidecars; nil: they are not encrypted.
 	Fleet *access.Fleet
@@ -44,9 +56,8 @@ type Ports struct {
 	Stores    []publish.Store
 	Renderers []publish.Renderer
 	Commands  leader.Commands
-	Consensus leader.Consensus
+	Consensus Consensus
 	Disk      Disk // nil without a data directory
-	Peer      func(name string) leader.Peer
 	// Clock measures leases. If it is nil, leases use the clock of Go, for tests in virtual time.
 	Clock lease.Clock
 	// BootID identifies the start of the kernel from which Clock counts.

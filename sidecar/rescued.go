@@ -31,11 +31,11 @@ func (s *Sidecar) RescuedFiles() []api.RescuedFile {
 // transactions, whatever the ledger says.
 func (s *Sidecar) OpenRescued(f api.RescuedFile) (content io.ReadCloser, base string, err error) {
 	if f.Node != s.cfg.Node {
-		n, ok := s.cfg.Member(f.Node)
-		if !ok {
-			return nil, "", fmt.Errorf("%s on %s: %w: that node is no longer configured", f.File, f.Node, api.ErrNotFound)
+		addr := s.greeter.apiOf(f.Node)
+		if addr == "" {
+			return nil, "", fmt.Errorf("%s on %s: %w: that node is no longer a member", f.File, f.Node, api.ErrNotFound)
 		}
-		return nil, s.ports.Fleet.URL(n.API), nil
+		return nil, s.ports.Fleet.URL(addr), nil
 	}
 	file, err := os.OpenInRoot(filepath.Join(s.cfg.DataDir, leader.RescuedDir), f.ID)
 	switch {

@@ -25,6 +25,7 @@ func TestIdleClustersCommitNothing(t *testing.T) {
 		other := l.cfg.Clusters["main"]
 		other.Seeds, other.Hostgroups = []topology.Addr{"x:3306"}, proxysql.Hostgroups{Writer: 30, Reader: 40}
 		l.cfg.Clusters["other"] = other
+		l.raft.Follow(&l.cfg)
 		l.ports.Proxy = nil
 		l.ports.Prober = func(_ string, addr topology.Addr, _ func()) monitor.Prober {
 			return fake.ProbeFunc(func(context.Context) topology.View { return l.view("n1", addr) })

@@ -7,16 +7,17 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"path/filepath"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/access"
 	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/dial"
 	"github.com/remora-ha/remora/internal/hooks"
+	"github.com/remora-ha/remora/internal/host"
 	"github.com/remora-ha/remora/internal/mysql"
 	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/internal/server"
@@ -39,8 +40,13 @@ import (
 // wrong address or path can pass the validation.
 func Serve(ctx context.Context, cfg config.Config, log *slog.Logger, version string, change ...func(*Ports)) error {
 	hasStarted := false
-	change = append(change, func(*Ports) { hasStarted = true })
-	err := serve(ctx, cfg, log, version, change)
+	started := func(ports *Ports) {
+		for _, c := range change {
+			c(ports)
+		}
+		hasStarted = true
+	}
+	err := serve(ctx, cfg, log, version, started)
 	if err == nil || hasStarted || ctx.Err() != nil || !cfg.HasChanged() {
 		return err
 	}
@@ -48,98 +54,106 @@ func Serve(ctx context.Context, cfg config.Config, log *slog.Logger, version str
 	if err != nil {
 		return err
 	}
-	if err := serve(ctx, last, log, version, change); hasStarted {
+	if err := serve(ctx, last, log, version, started); hasStarted {
 		return err
 	}
 	return last.Invalid
 }
 
-func serve(ctx context.Context, cfg config.Config, log *slog.Logger, version string, change []func(*Ports)) error {
+// serve calls `started` when nothing can prevent the start any more.
+func serve(ctx context.Context, cfg config.Config, log *slog.Logger, version string, started func(*Ports)) error {
+	cfg.EnableReload()
 	warnOfExposedSecrets(&cfg, log)
+	ports, passwords := Ports{Clock: lease.SystemClock}, &logins{}
+	if err := passwords.reload(&cfg); err != nil {
+		return err
+	}
+	if err := openProxy(&cfg, &ports, passwords, log); err != nil {
+		return err
+	}
+	if cfg.IsAgent() {
+		return serveAgent(ctx, cfg, ports, passwords, log, version, started)
+	}
+	return serveVoter(ctx, cfg, ports, passwords, log, version, started)
+}
+
+func serveVoter(ctx context.Context, cfg config.Config, ports Ports, passwords *logins, log *slog.Logger,
+	version string, started func(*Ports)) error {
 	token, err := cfg.API.Token.Read()
 	if err != nil {
 		return fmt.Errorf("api.token: %w", err)
-	}
-	boot, err := lease.BootID()
-	if err != nil {
-		return err
 	}
 	listener, err := net.Listen("tcp", cfg.API.Listen)
 	if err != nil {
 		return fmt.Errorf("start the API listener on %s: %w", cfg.API.Listen, err)
 	}
 	defer listener.Close()
-	ports := Ports{Clock: lease.SystemClock, BootID: boot}
-	if cfg.Lease.File != "" {
-		ports.SaveLease = lease.SaveTo(cfg.Lease.File)
-	}
 	if err := openStores(&cfg, &ports, log); err != nil {
 		return err
-	}
-	if cfg.Join.Service != "" {
-		if cfg.Nodes, err = join(ctx, &cfg, ports.agents(cfg.Join.Consul), log); err != nil {
-			return err
-		}
-	}
-	if ports.Routes, err = proxy.OpenAcknowledged(cfg.DataDir); err != nil {
-		return err
-	}
-	if err := cfg.CheckHostgroups(ports.Routes.IsManaged); err != nil {
-		return err
-	}
-	reached, err := proxy.OpenReached(cfg.DataDir, cfg.ProxySQL.Admin)
-	if err != nil {
-		log.Warn("last ProxySQL address not read", "error", err)
 	}
 	webhooks, err := newWebhooks(&cfg, log)
 	if err != nil {
 		return err
 	}
-	fleet, err := newFleet(&cfg, log)
+	if err := openFleet(&cfg, token, &ports, log); err != nil {
+		return err
+	}
+	defer openServers(&cfg, &ports, passwords, log)()
+	started(&ports)
+	s := New(cfg, ports, log, version)
+	s.webhooks, passwords.specs = webhooks, s.Specs
+	s.reloader.apply = func(next *config.Config) error { return s.applyFile(next, passwords) }
+	if disk, ok := ports.Disk.(diskFile); ok {
+		s.leaderless.load(disk)
+	}
+	defer s.resume(ports.BootID)()
+	go s.reloader.onHangup(ctx)
+	handler := server.NewHandler(s, server.Options{
+		Token: token, Certificates: ports.Fleet.Certified, Hosts: cfg.Hosts(), ToLeader: peerTransport(ports.Fleet),
+		Metrics: s.metricsHandler(log), Pages: web.Files(), Archive: s,
+	}, log)
+	return runWithAPI(ctx, s, ports.Fleet.Listen(listener, "api", false, maxUnknownPeers()), handler)
+}
+
+// applyFile gives the secrets and the certificates of a new file to the components.
+func (s *Sidecar) applyFile(next *config.Config, passwords *logins) error {
+	read, err := readPasswords(next)
 	if err != nil {
 		return err
 	}
-	ports.Fleet = fleet
-	if err := openPorts(cfg, token, &ports, log); err != nil {
+	settings, err := next.Access()
+	if err != nil {
 		return err
 	}
-	if cfg.Join.Service != "" {
-		if err := saveNodes(&cfg); err != nil {
-			log.Warn("fleet members not saved", "error", err)
+	if settings.Method == (access.Method{}) && s.ports.Fleet.Encrypted() {
+		return errors.New("the secret and tls settings were removed; restart the sidecar to run without encryption")
+	}
+	listed := slices.DeleteFunc(settings.Members, func(m access.Member) bool { return m.Name == s.cfg.Node })
+	settings.Node, settings.Members = s.cfg.Node, s.greeter.members()
+	for _, m := range listed {
+		if !slices.ContainsFunc(settings.Members, func(known access.Member) bool { return known.Name == m.Name }) {
+			settings.Members = append(settings.Members, m)
 		}
 	}
-	for _, c := range change {
-		c(&ports)
+	if err := s.ports.Fleet.Update(settings); err != nil {
+		return err
 	}
-	s := New(cfg, ports, log, version)
-	s.local.Reached, s.webhooks = reached, webhooks
-	s.loadState()
-	saveLease := s.inheritLease(boot)
-	go s.access.reloadAccess(ctx)
-	handler := server.NewHandler(s, server.Options{
-		Token: token, Certificates: fleet.Certified, Hosts: cfg.Hosts(), ToLeader: fleet.Transport(dialPeer),
-		Metrics: s.metricsHandler(log),
-		Pages:   web.Files(), Archive: s,
-	}, log)
-	err = runWithAPI(ctx, s, fleet.Listen(listener, "api", false, maxUnknownPeers()), handler)
-	saveLease()
-	return err
+	passwords.current.Store(read)
+	s.tests.RetryRefused()
+	return nil
 }
 
-// loadState reads the files of the previous process that the sidecar can do without. It also keeps
-// a copy of the configuration, which has now proved to work.
-func (s *Sidecar) loadState() {
-	if disk, ok := s.ports.Disk.(diskFile); ok {
-		s.leaderless.load(disk)
+// announceStart logs the start and tells systemd. It also keeps a copy of the configuration, which
+// has now proved to work.
+func announceStart(cfg *config.Config, log *slog.Logger, version string) {
+	if cfg.Invalid != nil {
+		log.Error("configuration is invalid, running with the last valid one", "error", cfg.Invalid)
+	} else if err := cfg.SaveCopy(); err != nil {
+		log.Warn("configuration not copied, so an invalid file would prevent the next start", "error", err)
 	}
-	s.local.Overrides.Dir = s.cfg.DataDir
-	if err := s.local.Overrides.Load(); err != nil {
-		s.log.Warn("overrides not read", "error", err)
-	}
-	if s.cfg.Invalid != nil {
-		s.log.Error("configuration is invalid, running with the last valid one", "error", s.cfg.Invalid)
-	} else if err := s.cfg.SaveCopy(); err != nil {
-		s.log.Warn("configuration not copied, so an invalid file would prevent the next start", "error", err)
+	log.Info("sidecar started", "node", cfg.Node, "version", version, "api", cfg.API.Listen, "raft", cfg.Raft.Listen)
+	if err := notify("READY=1"); err != nil {
+		log.Warn("systemd not notified", "error", err)
 	}
 }
 
@@ -151,28 +165,6 @@ func newWebhooks(cfg *config.Config, log *slog.Logger) (*events.Webhooks, error)
 	return events.NewWebhooks(receivers, log)
 }
 
-// lastLeaseFile is the file in data_dir in which a sidecar saves at its end how long its lease
-// lasts.
-const lastLeaseFile = "lease.json"
-
-// inheritLease takes over the lease of the previous process if it has not ended. Leaders wait for
-// this proxy until then anyway, so there is no reason to fence it earlier. The returned function
-// saves the lease of this process for the next one.
-func (s *Sidecar) inheritLease(boot string) (save func()) {
-	if s.cfg.DataDir == "" || s.ports.Proxy == nil {
-		return func() {}
-	}
-	path := filepath.Join(s.cfg.DataDir, lastLeaseFile)
-	f := s.newLeaseFile(lease.SaveTo(path))
-	s.lease.Inherit(max(lease.PreviousLeaseLeft(path, &s.cfg, s.ports.Clock, boot),
-		lease.PreviousLeaseLeft(s.cfg.Lease.File, &s.cfg, s.ports.Clock, boot)))
-	return func() {
-		if err := f.Write(); err != nil {
-			s.log.Warn("lease not saved", "error", err)
-		}
-	}
-}
-
 // runWithAPI runs a node and its API until ctx ends or one of the two fails.
 func runWithAPI(ctx context.Context, s *Sidecar, listener net.Listener, handler http.Handler) error {
 	server := &http.Server{
@@ -182,12 +174,7 @@ func runWithAPI(ctx context.Context, s *Sidecar, listener net.Listener, handler 
 	}
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(listener) }()
-	s.log.Info("sidecar started", "node", s.cfg.Node, "version", s.version, "api", s.cfg.API.Listen,
-		"raft", s.cfg.Raft.Listen)
-
-	if err := notify("READY=1"); err != nil {
-		s.log.Warn("systemd not notified", "error", err)
-	}
+	announceStart(&s.cfg, s.log, s.version)
 
 	run, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -207,103 +194,122 @@ func runWithAPI(ctx context.Context, s *Sidecar, listener net.Listener, handler 
 	return err
 }
 
-// openPorts connects the loops with servers, ProxySQL, other sidecars and Raft.
-func openPorts(cfg config.Config, token string, ports *Ports, log *slog.Logger) (err error) {
-	// Clusters with the same detection settings share an adapter, because there may be thousands.
-	adapters, confirm := map[policy.Detection]*mysql.Config{}, ConfirmLeadership(ports)
-	ports.Testers, ports.Heartbeaters = map[string]leader.Tester{}, map[string]leader.Heartbeater{}
-	ports.Servers, ports.Rescuers, ports.Locators, ports.Examiners = map[string]leader.Servers{},
-		map[string]leader.Rescuer{}, map[string]leader.Locator{}, map[string]leader.Examiner{}
-	for name, c := range cfg.Clusters {
-		a := adapters[c.Policy.Detection]
-		if a == nil {
-			if a, err = cfg.MySQL.Adapter(c.Policy.Detection); err != nil {
-				return err
-			}
-			adapters[c.Policy.Detection] = a
-		}
-		servers := mysql.NewServers(a, log.With("cluster", name))
-		servers.Confirm = confirm
-		servers.MayReceivePasswords = func(a topology.Addr) bool {
-			return getsPasswords(&cfg, name, ports.Consensus.State(), a)
-		}
-		servers.CheckIdentity = CheckIdentity(ports, name)
-		ports.Testers[name], ports.Heartbeaters[name] = servers, servers
-		ports.Servers[name], ports.Rescuers[name], ports.Locators[name], ports.Examiners[name] = servers, servers, servers,
-			servers
+// openProxy sets the ports that voters and agents have. It connects to nothing yet.
+func openProxy(cfg *config.Config, ports *Ports, passwords *logins, log *slog.Logger) (err error) {
+	if ports.BootID, err = lease.BootID(); err != nil {
+		return err
 	}
-	ports.Prober = func(cluster string, addr topology.Addr, onBreak func()) monitor.Prober {
-		return mysql.NewProber(addr, adapters[cfg.Clusters[cluster].Policy.Detection], cfg.Node, onBreak)
+	if ports.Routes, err = proxy.OpenAcknowledged(cfg.DataDir); err != nil {
+		return err
 	}
-	if !cfg.Self().Witness {
-		adapter, err := cfg.ProxySQL.Adapter()
-		if err != nil {
-			return err
-		}
-		ports.Cutoff, err = proxy.NewCutoff(cfg.ProxySQL.Fencing, cfg.ProxySQL.Admin, log)
-		if err != nil {
-			return err
-		}
-		broke := make(chan struct{}, 1)
-		ports.ProxyConnectionLost = broke
-		admin := proxysql.New(adapter, log, func() {
-			select {
-			case broke <- struct{}{}:
-			default:
-			}
-		})
-		ports.Proxy, ports.ProxyExaminer = admin, admin
+	if cfg.Lease.File != "" {
+		ports.SaveLease = lease.SaveTo(cfg.Lease.File)
 	}
-	ports.Commands = hooks.Runner{}
-	clients := peers(cfg, ports.Fleet, token)
-	ports.Peer = func(name string) leader.Peer { return peer.Client{Client: clients[name]} }
-	ports.NodeClient = func(name string) leader.NodeClient { return peer.Client{Client: clients[name]} }
 	if cfg.DataDir != "" {
 		ports.Disk = newDiskFile(cfg.DataDir)
 	}
-	ports.Consensus, err = consensus.Start(raftConfig(cfg, ports.Fleet, log))
-	if err != nil && ports.Proxy != nil {
-		ports.Proxy.Close()
+	ports.Prober = func(cluster string, addr topology.Addr, onBreak func()) monitor.Prober {
+		return mysql.NewProber(addr, passwords.adapter(cluster), cfg.Node, onBreak)
 	}
+	if cfg.Self().Witness {
+		return nil
+	}
+	adapter, err := cfg.ProxySQL.Adapter()
+	if err != nil {
+		return err
+	}
+	if ports.Cutoff, err = proxy.NewCutoff(cfg.ProxySQL.Fencing, cfg.ProxySQL.Admin, log); err != nil {
+		return err
+	}
+	adapter.LatestLogin = func() (string, string) {
+		p := passwords.current.Load()
+		return p.proxyUser, p.proxy
+	}
+	broke := make(chan struct{}, 1)
+	admin := proxysql.New(adapter, log, func() {
+		select {
+		case broke <- struct{}{}:
+		default:
+		}
+	})
+	ports.Proxy, ports.ProxyExaminer, ports.ProxyConnectionLost = admin, admin, broke
+	return nil
+}
+
+// openServers sets the ports that change servers. The returned function closes their connections.
+func openServers(cfg *config.Config, ports *Ports, passwords *logins, log *slog.Logger) (closeAll func()) {
+	var all sync.Map // a *mysql.Servers for each cluster
+	confirm := ConfirmLeadership(ports)
+	ports.Commands, ports.Passwords = hooks.Runner{}, passwords.digests
+	ports.Adapters = func(cluster string) leader.Adapters {
+		known, ok := all.Load(cluster)
+		if !ok {
+			servers := mysql.NewServers(passwords.adapter(cluster), log.With("cluster", cluster))
+			servers.Confirm, servers.CheckIdentity = confirm, CheckIdentity(ports, cluster)
+			servers.MayReceivePasswords = func(a topology.Addr) bool {
+				return getsPasswords(cfg.Current(), cluster, ports.Consensus.State(), a)
+			}
+			known, _ = all.LoadOrStore(cluster, servers)
+		}
+		s := known.(*mysql.Servers)
+		return leader.Adapters{Servers: s, Tester: s, Heartbeater: s, Rescuer: s, Locator: s, Examiner: s}
+	}
+	return func() {
+		for _, servers := range all.Range {
+			servers.(*mysql.Servers).Close()
+		}
+	}
+}
+
+// openFleet sets the ports to the other voters, and starts Raft.
+func openFleet(cfg *config.Config, token string, ports *Ports, log *slog.Logger) error {
+	settings, err := cfg.Access()
+	if err != nil {
+		return err
+	}
+	if ports.Fleet, err = access.New(settings, log.With("part", "access")); err != nil {
+		return fmt.Errorf("set up sidecar authentication: %w", err)
+	}
+	transport := peerTransport(ports.Fleet)
+	client := func(addr string) peer.Client {
+		return peer.Client{Client: api.NewClient(ports.Fleet.URL(addr), token, transport)}
+	}
+	ports.Peer = func(addr string) leader.Peer { return client(addr) }
+	ports.NodeClient = func(addr string) leader.NodeClient { return client(addr) }
+	ports.Greet = func(ctx context.Context, addr string, h peer.Hello) (peer.HelloReply, error) {
+		return client(addr).Hello(ctx, h)
+	}
+	ports.Consensus, err = consensus.Start(consensus.Config{
+		Name: cfg.Node, Bind: cfg.Raft.Listen, Advertise: cfg.Self().Raft, Dir: cfg.DataDir, Log: log.With("part", "raft"),
+		Heartbeat: cfg.Raft.Heartbeat.D(), Election: cfg.Raft.Election.D(), Lease: cfg.Raft.Lease.D(),
+		Network: access.Network{Fleet: ports.Fleet, Limit: maxUnknownPeers()},
+	})
 	return err
 }
 
-func raftConfig(cfg config.Config, fleet *access.Fleet, log *slog.Logger) consensus.Config {
-	rc := consensus.Config{
-		Name: cfg.Node, Bind: cfg.Raft.Listen, Advertise: cfg.Self().Raft, Dir: cfg.DataDir, Log: log.With("part", "raft"),
-		Heartbeat: cfg.Raft.Heartbeat.D(), Election: cfg.Raft.Election.D(), Lease: cfg.Raft.Lease.D(),
-		Network: access.Network{Fleet: fleet, Limit: maxUnknownPeers()},
-	}
-	for _, n := range cfg.Nodes {
-		rc.Peers = append(rc.Peers, consensus.Peer{Name: n.Name, Addr: n.Raft})
-	}
-	return rc.Defaults()
+// peerTransport returns a transport that keeps its connections open.
+func peerTransport(fleet *access.Fleet) *http.Transport {
+	transport := fleet.Transport(dialPeer)
+	transport.MaxIdleConns, transport.MaxIdleConnsPerHost = 0, leader.MaxParallelRequests
+	return transport
 }
 
 func dialPeer(ctx context.Context, _, address string) (net.Conn, error) {
 	return dial.TCP(ctx, &net.Dialer{Timeout: 5 * time.Second}, address)
 }
 
-// peers creates one client for each node. The clients keep their connections open.
-func peers(cfg config.Config, fleet *access.Fleet, token string) map[string]*api.Client {
-	transport := fleet.Transport(dialPeer)
-	transport.MaxIdleConns, transport.MaxIdleConnsPerHost = 0, leader.MaxParallelRequests
-	clients := map[string]*api.Client{}
-	for _, n := range cfg.Nodes {
-		clients[n.Name] = api.NewClient(fleet.URL(n.API), token, transport)
-	}
-	return clients
-}
+// maxUnauthenticated is how many connections of clients without a certificate each listener accepts
+// at the same time.
+const maxUnauthenticated = 1000
 
-// agents returns the agents of the store with this name. Without a name it returns those of the
-// first store.
-func (p *Ports) agents(name string) []publish.Agent {
-	for _, s := range p.Stores {
-		if s.Name == name || name == "" {
-			return s.Agents
-		}
+// maxUnknownPeers returns maxUnauthenticated, or less if the process may open only few files. Each
+// of the two listeners may use a quarter of them.
+func maxUnknownPeers() int {
+	limit, err := host.MaxOpenFiles()
+	if err != nil {
+		return maxUnauthenticated / 10
 	}
-	return nil
+	return int(min(limit/4, maxUnauthenticated))
 }
 
 func (p *Ports) allAgents() (list []publish.Agent) {

@@ -20,7 +20,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -31,18 +30,19 @@ import (
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/events"
 	"github.com/remora-ha/remora/sidecar/heartbeat"
 	"github.com/remora-ha/remora/sidecar/leader"
 	"github.com/remora-ha/remora/sidecar/lease"
 	"github.com/remora-ha/remora/sidecar/monitor"
-	"github.com/remora-ha/remora/sidecar/proxy"
 	"github.com/remora-ha/remora/sidecar/publish"
 )
 
 // Sidecar is the process of one node. Create it with New and run it with Run.
 type Sidecar struct {
+	*router
 	cfg      config.Config
 	ports    Ports
 	log      *slog.Logger
@@ -50,28 +50,22 @@ type Sidecar struct {
 	started  time.Time
 	observer *monitor.Monitor
 	sender   *heartbeat.Sender
-	local    *proxy.Local
 	// rendering writes the files of this node that are made from templates.
-	rendering *publish.Renderers
-	lease     *lease.Holder
-	// leaseFile is nil if the lease is not written to a file.
-	leaseFile *lease.File
-	disk      diskHealth
-	tests     *leader.Accounts
+	rendering  *publish.Renderers
+	diskHealth diskHealth
+	tests      *leader.Accounts
 	// nextHandover is the earliest time at which this node may transfer the leadership on its own
 	// again. Only the loop of the leader uses it.
 	nextHandover time.Time
-	// agreed notifies about each cluster whose ledger entry changed.
-	agreed  async.Signals
-	endings leader.RecoveryEnds
+	endings      leader.RecoveryEnds
 	// counters count what happens until this process ends.
 	counters *leader.Counters
 	alive    atomic.Pointer[time.Time] // end of the last heartbeat; nil before the first
 
 	webhooks   *events.Webhooks
-	access     *accessReload
+	reloader   *reloader
+	greeter    *greeter
 	examiner   *examiner
-	keeper     *lease.Keeper
 	leaderless leaderless
 	views      clusterViews
 
@@ -81,6 +75,7 @@ type Sidecar struct {
 
 // New returns a Sidecar. Run closes the ports.
 func New(cfg config.Config, ports Ports, log *slog.Logger, version string) *Sidecar {
+	cfg.EnableReload()
 	s := &Sidecar{cfg: cfg, ports: ports, log: log, version: version, started: time.Now(),
 		counters: leader.NewCounters(time.Now()), webhooks: &events.Webhooks{}}
 	s.leaderless.started = s.started
@@ -92,15 +87,24 @@ func (s *Sidecar) build() {
 	if s.ports.Clock == nil {
 		s.ports.Clock = lease.GoClock()
 	}
-	s.lease = lease.NewHolder(s.ports.Clock)
-	s.access = &accessReload{cfg: &s.cfg, ports: &s.ports, log: s.log}
-	s.observer = monitor.New(&s.cfg, s.ports.Consensus, s.ports.Prober, s.ports.Disk, &s.agreed, s.log)
+	if s.ports.Adapters == nil {
+		s.ports.Adapters = func(string) leader.Adapters { return leader.Adapters{} }
+	}
+	s.router = newRouter(&s.cfg, &s.ports, s.ports.Consensus,
+		func(cluster string) []topology.Addr { return s.observer.Instances(cluster) }, s.log)
+	s.id = s.ports.Consensus.ID()
+	s.reloader = &reloader{cfg: &s.cfg, specs: s.Specs, log: s.log}
+	s.greeter = &greeter{cfg: &s.cfg, raft: s.ports.Consensus, greet: s.ports.Greet, leading: s.leading, log: s.log,
+		isLed: func() bool { return s.lease.Left() > s.cfg.Lease.TTL.D()/2 }, changed: s.updateMembers, retire: s.close}
+	s.observer = monitor.New(&s.cfg, s.router, s.ports.Prober, s.ports.Disk, &s.agreed, s.log)
 	s.examiner = &examiner{
 		cfg: &s.cfg, ports: &s.ports, observer: s.observer, leading: s.leading, snapshot: s.Snapshot,
+		specs: s.Specs, nodes: s.voters, nodeClient: s.nodeClient,
 		examineNode: s.ExamineNode, reports: make(chan struct{}, maxReports),
 	}
 	s.tests = &leader.Accounts{
-		Cfg: &s.cfg, Testers: s.ports.Testers, Examiner: s.ports.ProxyExaminer, Observer: s.observer,
+		Tester:   func(cluster string) leader.Tester { return s.ports.Adapters(cluster).Tester },
+		Examiner: s.ports.ProxyExaminer, Observer: s.observer,
 		Ledger: s.ports.Consensus, IsLeader: func() bool { return s.leading() != nil },
 		Changed: func(cluster string) {
 			if t := s.leading(); t != nil {
@@ -109,53 +113,12 @@ func (s *Sidecar) build() {
 		},
 	}
 	s.rendering = &publish.Renderers{Config: &s.cfg, Ledger: s.ports.Consensus, Lease: s.lease, LedgerChanged: &s.agreed,
-		List: s.ports.Renderers, Log: s.log}
-	s.local = &proxy.Local{Started: s.started, Dependencies: proxy.Dependencies{
-		Config: &s.cfg, Admin: s.ports.Proxy, Cutoff: s.ports.Cutoff, Ledger: s.ports.Consensus, Lease: s.lease,
-		LedgerChanged: &s.agreed,
-		Servers:       s.instances, Log: s.log,
-		States: proxy.NewStates(), Acknowledged: cmp.Or(s.ports.Routes, proxy.NewAcknowledged(nil)),
-		Overrides: &proxy.Overrides{},
-		Reached:   &proxy.Reached{Admin: s.cfg.ProxySQL.Admin}, Preparing: &proxy.Preparations{},
-	}}
-	s.keeper = &lease.Keeper{
-		Lease: s.lease, Node: s.cfg.Node, TTL: s.cfg.Lease.TTL.D(), Log: s.log,
-		Clusters: slices.Sorted(maps.Keys(s.cfg.Clusters)),
-		State:    func() *ledger.State { return s.ports.Consensus.State() },
-		Stored:   func(cluster string) topology.Route { return s.local.Acknowledged.Route(cluster) },
-		Confirmer: lease.NewConfirmer(func(cluster string, a topology.Addr) lease.Prober {
-			return s.ports.Prober(cluster, a, func() {})
-		}),
-	}
-	if s.ports.SaveLease != nil && s.ports.Proxy != nil {
-		s.leaseFile = s.newLeaseFile(s.ports.SaveLease)
-	}
+		Specs: s.storedSpecs, List: s.ports.Renderers, Log: s.log}
 	s.sender = &heartbeat.Sender{
 		Config: &s.cfg, Started: s.started, Lease: s.lease, Monitor: s.observer, Proxies: &s.local.States.Changed,
-		Leader: s.ports.Consensus.Leader, Describe: s.describe, Send: s.sendHeartbeat, Log: s.log,
-		// systemd restarts a sidecar whose loop hangs. An error is harmless because the next
-		// notification follows soon.
-		Alive: func() {
-			now := time.Now()
-			s.alive.Store(&now)
-			_ = notify("WATCHDOG=1")
-		},
+		Leader: s.ports.Consensus.Leader, Describe: s.describeNode, Send: s.sendHeartbeat, Log: s.log,
+		Alive: func() { noteAlive(&s.alive) },
 	}
-}
-
-// newLeaseFile returns a file with the lease of this sidecar.
-func (s *Sidecar) newLeaseFile(save func(lease.Record) error) *lease.File {
-	f := lease.NewFile(&s.cfg, s.lease, s.instances, s.ports.BootID)
-	f.Save, f.Observes = save, func(cluster string) bool {
-		state, o := s.ports.Consensus.State(), s.local.Overrides.Of(cluster)
-		return s.local.IsObserved(state, cluster) || o.DisablesFencing() && !state.Clusters[cluster].HasRecorded(o)
-	}
-	return f
-}
-
-// instances returns the instances of a cluster, including those that only the stored route names.
-func (s *Sidecar) instances(cluster string) []topology.Addr {
-	return topology.SortAddrs(append(s.observer.Instances(cluster), s.local.Acknowledged.Route(cluster).Instances...))
 }
 
 // newTerm creates the components that work while this node is the leader.
@@ -165,9 +128,9 @@ func (s *Sidecar) newTerm(number uint64) *leader.Term {
 		Config: &s.cfg, Version: s.version, Observer: s.observer, LedgerChanged: &s.agreed, Tests: s.tests,
 		RecoveryEnds: &s.endings, Counters: s.counters, Webhooks: s.webhooks, Problems: s.troubles,
 		NextHandover: &s.nextHandover, Log: s.log, Ports: leader.Ports{
-			Servers: p.Servers, Testers: p.Testers, Rescuers: p.Rescuers, Locators: p.Locators, Examiners: p.Examiners,
-			NodeClient: s.nodeClient, Peer: p.Peer, Commands: p.Commands, Consensus: p.Consensus, Clock: p.Clock,
-			Stores: p.Stores, Heartbeaters: p.Heartbeaters,
+			Adapters: p.Adapters, Passwords: p.Passwords, NodeClient: s.nodeClient, Peer: s.peer,
+			Commands: p.Commands, Consensus: p.Consensus, Clock: p.Clock,
+			Stores: p.Stores,
 		},
 	}, number)
 }
@@ -177,19 +140,40 @@ func (s *Sidecar) nodeClient(name string) leader.NodeClient {
 	if name == s.cfg.Node || s.ports.NodeClient == nil {
 		return s
 	}
-	return s.ports.NodeClient(name)
+	return s.ports.NodeClient(s.greeter.apiOf(name))
 }
 
-// describe returns what this node reports about itself in a heartbeat.
-func (s *Sidecar) describe() peer.Heartbeat {
-	return peer.Heartbeat{
-		Version: s.version, Proxies: s.local.States.All(), Files: s.rendering.Files(), Problems: s.troubles(),
-		LoginFailures: s.tests.LoginFailures(), Notices: append(s.access.notices(), s.webhooks.Notices()...),
-		Acknowledged: s.local.Acknowledged.All(), Index: s.ports.Consensus.State().Index,
-		LedgerVersion: ledger.Version,
-		Proxy:         s.ports.Proxy != nil, Holds: s.local.ObservedClusters(),
-		WithoutLeader: topology.Duration(s.leaderless.duration(s.lease)),
+func (s *Sidecar) peer(name string) leader.Peer { return s.ports.Peer(s.greeter.apiOf(name)) }
+
+// voters returns the nodes that are not agents. Before the ledger is loaded, they come from the
+// file.
+func (s *Sidecar) voters() []ledger.Node {
+	if state := s.ports.Consensus.State(); state.Fleet != "" {
+		return state.NodesWith(ledger.Voter, ledger.Joining, ledger.Absent)
 	}
+	return xslices.Map(s.cfg.Nodes, func(n config.Node) ledger.Node {
+		return ledger.Node{Name: n.Name, Raft: n.Raft, API: n.API, Proxy: !n.Witness, Role: ledger.Voter}
+	})
+}
+
+// updateMembers tells the listeners which certificates belong to voters.
+func (s *Sidecar) updateMembers() {
+	if s.ports.Fleet != nil {
+		s.ports.Fleet.SetMembers(s.greeter.members())
+	}
+}
+
+// notices returns what an operator must correct on this node.
+func (s *Sidecar) notices() []string {
+	list := slices.Concat(s.greeter.notices(), s.reloader.notices())
+	if cfg := s.cfg.Current(); len(cfg.Nodes) == 1 && len(cfg.Join) == 0 && len(s.ports.Consensus.Peers()) > 1 {
+		list = append(list, "with an empty data_dir, this node could start a second fleet; add the other voters to `join` "+
+			"in its file and run `remora config reload`")
+	}
+	if s.ports.Fleet != nil {
+		list = append(list, s.ports.Fleet.Notices()...)
+	}
+	return list
 }
 
 // sendHeartbeat sends a heartbeat to the leader, which may be this node.
@@ -197,7 +181,7 @@ func (s *Sidecar) sendHeartbeat(ctx context.Context, leader string, h peer.Heart
 	if leader == s.cfg.Node {
 		return s.Heartbeat(ctx, h)
 	}
-	return s.ports.Peer(leader).Heartbeat(ctx, h)
+	return s.peer(leader).Heartbeat(ctx, h)
 }
 
 // Run runs all loops until ctx ends, then closes the ports. ProxySQL continues to route writes
@@ -207,28 +191,19 @@ func (s *Sidecar) Run(ctx context.Context) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	var loops sync.WaitGroup
-	loops.Go(func() { s.followLedger(ctx) })
-	loops.Go(func() { s.lease.WatchClocks(ctx, s.cfg.Lease.FenceTime.D(), s.log) })
-	if s.ports.Proxy != nil || len(s.ports.Renderers) > 0 {
-		loops.Go(func() { s.keeper.Run(ctx) })
-	}
+	s.start(ctx, &loops, &s.ports, s.noteChange)
 	loops.Go(func() { s.observer.Run(ctx) })
 	loops.Go(func() { s.sender.Run(ctx) })
 	loops.Go(func() { s.tests.Run(ctx) })
-	if s.leaseFile != nil {
-		loops.Go(func() { s.leaseFile.Keep(ctx, s.cfg.Lease.Heartbeat.D(), s.log) })
-	}
+	loops.Go(func() { s.reloader.compareAlways(ctx, &s.agreed) })
 	loops.Go(func() { fail(s.lead(ctx)) })
+	if s.ports.Greet != nil {
+		loops.Go(func() { s.greeter.run(ctx) })
+	}
 	if s.ports.Disk != nil {
-		loops.Go(func() { s.disk.test(ctx, s.ports.Disk, s.log) })
+		loops.Go(func() { s.diskHealth.test(ctx, s.ports.Disk, s.log) })
 		loops.Go(func() { s.observer.KeepReadings(ctx) })
 		loops.Go(func() { s.leaderless.keep(ctx, s.lease, s.ports.Disk) })
-	}
-	if s.ports.Proxy != nil {
-		loops.Go(func() { s.local.Run(ctx, s.ports.ProxyConnectionLost) })
-	}
-	if s.cfg.Join.Service != "" {
-		loops.Go(func() { s.announceAll(ctx, s.ports.agents(s.cfg.Join.Consul)) })
 	}
 	loops.Go(func() { s.rendering.Run(ctx) })
 	loops.Wait()
@@ -240,9 +215,6 @@ func (s *Sidecar) Run(ctx context.Context) error {
 	bounded, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	err := s.ports.Consensus.Close(bounded)
-	for _, servers := range s.ports.Servers {
-		servers.Close()
-	}
 	if s.ports.Proxy != nil {
 		s.ports.Proxy.Close()
 	}
@@ -271,11 +243,12 @@ func (s *Sidecar) lead(ctx context.Context) error {
 			if !ok {
 				return s.awaitDisk(ctx)
 			}
+			run, cancel := context.WithCancel(raftTerm.Ctx)
+			stop := context.AfterFunc(ctx, cancel) // Raft stops after the loops, so its context ends later
+			s.foundFleet(run)
 			t := s.newTerm(raftTerm.Number)
 			s.setTerm(t)
 			s.log.Info("leadership acquired", "term", raftTerm.Number)
-			run, cancel := context.WithCancel(raftTerm.Ctx)
-			stop := context.AfterFunc(ctx, cancel) // Raft stops after the loops, so its context ends later
 			t.Run(run)
 			stop()
 			cancel()
@@ -319,27 +292,24 @@ func (s *Sidecar) errFollower(what string) error {
 	return fmt.Errorf("%s: %s is %w (leader: %s)", what, s.cfg.Node, api.ErrNotLeader, cmp.Or(leader, "unknown"))
 }
 
-// followLedger notifies the loops of each cluster whose ledger entry changed.
-func (s *Sidecar) followLedger(ctx context.Context) {
-	state, changed := s.ports.Consensus.Watch()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-changed:
-			before := state
-			state, changed = s.ports.Consensus.Watch()
-			clusters, all := state.Changed(before)
-			s.counters.Note(before, state, clusters)
-			if _, current := s.lease.LedgerIsCurrent(before.Index); current && s.lease.Left() > 0 {
-				s.endings.Note(before, state, clusters)
-			}
-			switch {
-			case all:
-				s.agreed.Notify()
-			case len(clusters) > 0:
-				s.agreed.Notify(clusters...)
-			}
-		}
+// describeNode returns what this node reports about itself in a heartbeat.
+func (s *Sidecar) describeNode() peer.Heartbeat {
+	h, self := s.describe(), s.cfg.Self()
+	h.ID, h.Raft, h.API, h.Version = s.ports.Consensus.ID(), self.Raft, self.API, s.version
+	h.Files, h.Problems, h.LoginFailures = s.rendering.Files(), s.troubles(), s.tests.LoginFailures()
+	h.Notices, h.Undefined = append(s.notices(), s.webhooks.Notices()...), len(s.reloader.last().undefined)
+	h.WithoutLeader = topology.Duration(s.leaderless.duration(s.lease))
+	if s.ports.Passwords != nil {
+		_, h.PasswordDigest = s.ports.Passwords("")
 	}
+	return h
+}
+
+// noteChange counts and records what a change of the ledger means for this node.
+func (s *Sidecar) noteChange(before, after *ledger.State, clusters []string) {
+	s.counters.Note(before, after, clusters)
+	if _, current := s.lease.LedgerIsCurrent(before.Index); current && s.lease.Left() > 0 {
+		s.endings.Note(before, after, clusters)
+	}
+	s.updateMembers()
 }

@@ -26,16 +26,15 @@ func (s *Sidecar) Status() api.Status {
 		Node: s.cfg.Node, Version: s.version, Leader: stats.Leader, Term: stats.Term, Index: state.Index, TakenAt: time.Now(),
 		Format: state.Version,
 	}
-	for _, p := range stats.Peers {
-		if !p.NonVoter {
-			st.Members = append(st.Members, p.Name)
-		}
+	t, nodes := s.leading(), s.voters()
+	if t != nil {
+		nodes, st.Agents = t.NotableNodes()
+	} else if !slices.ContainsFunc(nodes, func(n ledger.Node) bool { return n.Name == s.cfg.Node }) { // it was removed
+		nodes = append(nodes, ledger.Node{Name: s.cfg.Node, API: s.cfg.Self().API, Proxy: s.ports.Proxy != nil})
 	}
-	slices.Sort(st.Members)
-	t := s.leading()
-	for i := range s.cfg.Nodes {
-		n := &s.cfg.Nodes[i]
-		ns := api.NodeStatus{Name: n.Name, API: n.API, Raft: n.Raft, Role: "unknown", Witness: n.Witness}
+	for i := range nodes {
+		n := &nodes[i]
+		ns := leader.NodeStatusOf(n)
 		switch {
 		case t != nil:
 			var proxies map[string]topology.Proxy
@@ -46,8 +45,9 @@ func (s *Sidecar) Status() api.Status {
 		}
 		st.Nodes = append(st.Nodes, ns)
 	}
-	answers := make([]*failover.Availability, len(s.cfg.Clusters))
-	for i, name := range slices.Sorted(maps.Keys(s.cfg.Clusters)) {
+	names := s.Specs().Names()
+	answers := make([]*failover.Availability, len(names))
+	for i, name := range names {
 		c := s.clusterStatus(name, state.Clusters[name], t)
 		st.Clusters, answers[i] = append(st.Clusters, c), &c.Availability
 	}
@@ -63,13 +63,21 @@ func (s *Sidecar) Cluster(name string) (c api.ClusterStatus, err error) {
 	return s.clusterDetails(name, s.leading()), nil
 }
 
+// controllerOf returns the controller of a cluster; nil without a term, or if it has none.
+func controllerOf(t *leader.Term, cluster string) *leader.Controller {
+	if t == nil {
+		return nil
+	}
+	return t.Controller(cluster)
+}
+
 // clusterDetails returns the status of a cluster with what is too much for the status of thousands.
 func (s *Sidecar) clusterDetails(name string, t *leader.Term) api.ClusterStatus {
 	cs := s.clusterStatus(name, s.ports.Consensus.State().Clusters[name], t)
-	if t != nil {
-		cs.Proxies = t.Controllers[name].CaseOf(nil).Snapshot.Proxies
+	if ctl := controllerOf(t, name); ctl != nil {
+		cs.Proxies = ctl.CaseOf(nil).Snapshot.Proxies
 		if cs.Recovery != nil {
-			cs.Plan = t.Controllers[name].LastVerdict().Plan
+			cs.Plan = ctl.LastVerdict().Plan
 		}
 	}
 	return cs
@@ -104,7 +112,7 @@ func (s *Sidecar) describeSelf(ns *api.NodeStatus, leader string) {
 	if leader == "" {
 		ns.Role = "candidate"
 	}
-	ns.Problems, ns.Notices = s.troubles(), s.access.notices()
+	ns.Problems, ns.Notices = s.troubles(), s.notices()
 	left := topology.Duration(max(0, s.lease.Left()).Round(time.Millisecond))
 	ns.Lease, ns.Leased = &left, left > 0
 	describeProxies(ns, s.local.States.All())
@@ -135,15 +143,17 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 	cs := api.ClusterStatus{
 		Name: name, Epoch: desired.Epoch, Primary: desired.Writer, Mode: desired.Mode, Recovery: s.openRecovery(name, cl),
 		Findings: []failover.Finding{}, FailoverBlockers: []failover.Refusal{},
-		Failover:   s.cfg.Clusters[name].Policy.Failover,
-		Durability: s.cfg.Clusters[name].Policy.Durability, Last: lastRecovery(cl), Downtimes: running(cl.Downtimes, now),
+		Failover:   s.Specs().Clusters[name].Policy.Failover,
+		Durability: s.Specs().Clusters[name].Policy.Durability, Last: lastRecovery(cl), Downtimes: running(cl.Downtimes, now),
 		Observed: s.observes(name), Paused: s.ports.Consensus.State().PauseOf(name).Current(now),
 	}
 	var warnings []string
 	c := failover.Case{Snapshot: topology.Snapshot{Route: cl.Route}}
-	if t == nil {
+	if ctl := controllerOf(t, name); ctl == nil {
 		cs.State = failover.StateUnknown
-		cs.Writes = s.writesWithoutLeader(name)
+		if cs.Writes = s.writesWithoutLeader(name); t != nil {
+			cs.Writes = failover.Writes{Possible: failover.WritesUnknown, Cause: "The cluster was just added or removed."}
+		}
 		if stored := s.local.Acknowledged.Route(name); stored.Epoch > cs.Epoch { // the ledger is not loaded yet
 			cs.Epoch, cs.Primary, cs.Mode, cs.Observed = stored.Epoch, stored.Writer, stored.Mode,
 				stored.Mode == topology.Observed
@@ -152,8 +162,8 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 		cs.Message = name + ": " + cs.Writes.Cause
 		c.Snapshot.Instances = s.seen(name, now)
 	} else {
-		v := t.Controllers[name].LastVerdict()
-		c = t.Controllers[name].WithHeartbeats(t.Controllers[name].CaseOf(nil))
+		v := ctl.LastVerdict()
+		c = ctl.WithHeartbeats(ctl.CaseOf(nil))
 		cs.Message, cs.Refusals, cs.Activity = v.Decision.Message, v.Decision.Refusals, v.Decision.Activity
 		cs.Findings = append(cs.Findings, v.Findings...)
 		cs.State, cs.Writes, cs.FailoverBlockers = v.State, v.Writes, append(cs.FailoverBlockers, v.Blockers...)
@@ -177,13 +187,13 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 
 // dataCenterOf returns the data center that the policy of a cluster names for an instance.
 func (s *Sidecar) dataCenterOf(cluster string, a topology.Addr) string {
-	policy := s.cfg.Clusters[cluster].Policy
+	policy := s.Specs().Clusters[cluster].Policy
 	return policy.Server(a).DataCenter
 }
 
 // seen returns the instances of a cluster as this node alone sees them.
 func (s *Sidecar) seen(cluster string, now time.Time) []topology.Instance {
-	known, detection := s.instances(cluster), s.cfg.Clusters[cluster].Policy.Detection
+	known, detection := s.local.Servers(cluster), s.Specs().Clusters[cluster].Policy.Detection
 	return topology.Merge(now, known, []string{s.cfg.Node}, s.observer.Views(known),
 		topology.MergeOptions{Fresh: detection.MaxAge, Timeouts: detection.FailureThreshold})
 }

@@ -32,7 +32,7 @@ func TestTheStatusOfSharedInstances(t *testing.T) {
 		f.observer.Sharing.Store(true)
 		evidence := f.lead().Evidence
 		for _, node := range []string{"n2", "n3"} {
-			h := peer.Heartbeat{Node: node, Seq: 1, Started: f.started, ProbeGroup: "all"}
+			h := peer.Heartbeat{Node: node, ID: node, Proxy: true, Seq: 1, Started: f.started, ProbeGroup: "all"}
 			for _, a := range []topology.Addr{fake.A, fake.B} {
 				h.Views = append(h.Views, peer.Age(fake.HealthyView(node, a, fake.A, time.Now()), time.Now()))
 			}
@@ -42,7 +42,7 @@ func TestTheStatusOfSharedInstances(t *testing.T) {
 		then := time.Now()
 		fake.AdvanceTime(200 * time.Millisecond)
 		evidence.Add(peer.Heartbeat{
-			Node: "n3", Seq: 2, Since: 1, Started: f.started, ProbeGroup: "all",
+			Node: "n3", ID: "n3", Proxy: true, Seq: 2, Since: 1, Started: f.started, ProbeGroup: "all",
 			Unchanged: []peer.UnchangedView{{Instance: fake.A, Age: time.Since(then)}},
 		}, time.Now())
 
@@ -80,6 +80,7 @@ func TestTheStatusNamesDataCenters(t *testing.T) {
 		cluster := f.cfg.Clusters["main"]
 		cluster.Policy.Servers = []policy.ServerRule{{Match: string(fake.A), DataCenter: "east"}}
 		f.cfg.Clusters["main"] = cluster
+		f.raft.Follow(&f.cfg)
 		f.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.A}}})
 		f.raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A}})
 		if got := f.Status().Clusters[0].Instances[0].DataCenter; got != "east" {

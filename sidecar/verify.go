@@ -40,7 +40,7 @@ func ConfirmLeadership(ports *Ports) func(context.Context) error {
 // is not verified. This is allowed if the operator configured the server, or if it was the primary
 // and received all writes anyway.
 func getsPasswords(c *config.Config, cluster string, state *ledger.State, a topology.Addr) bool {
-	if slices.Contains(c.Clusters[cluster].Seeds, a) || c.Discovery.Names(a) {
+	if c.HasSeed(cluster, a) || c.Discovery.Names(a) {
 		return true
 	}
 	agreed := state.Clusters[cluster]

@@ -47,7 +47,8 @@ const (
 	InstanceForgotten  Kind = "instance_forgotten"
 	Rejoin             Kind = "rejoin"
 	NodeRegistered     Kind = "node_registered"
-	NodeForgotten      Kind = "node_forgotten"
+	NodeDrained        Kind = "node_drained"
+	NodeRemoved        Kind = "node_removed"
 	NodeFenced         Kind = "node_fenced"
 	LeaderChanged      Kind = "leader_changed"
 	TokenCreated       Kind = "token_created"
@@ -57,13 +58,14 @@ const (
 	NoLeader           Kind = "no_leader" // recorded afterwards
 	ProxyOverridden    Kind = "proxy_overridden"
 	FleetUpgraded      Kind = "fleet_upgraded"
+	FleetRecovered     Kind = "fleet_recovered"
 )
 
 // Kinds are all kinds, in the order of the documentation.
 var Kinds = []Kind{
 	FindingAppeared, FindingCleared, RecoveryStarted, RecoveryStep, RecoveryEnded, Suppressed, Paused, Resumed, Observed,
 	Managed, Acknowledged, DowntimeStarted, DowntimeEnded, InstanceDiscovered, InstanceForgotten, Rejoin,
-	NodeRegistered,
-	NodeForgotten, NodeFenced, LeaderChanged, TokenCreated, TokenRevoked, SettingFixed, ConfigChanged,
-	NoLeader, ProxyOverridden, FleetUpgraded,
+	NodeRegistered, NodeDrained,
+	NodeRemoved, NodeFenced, LeaderChanged, TokenCreated, TokenRevoked, SettingFixed, ConfigChanged,
+	NoLeader, ProxyOverridden, FleetUpgraded, FleetRecovered,
 }

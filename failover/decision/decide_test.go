@@ -227,7 +227,7 @@ func TestSwitchoverChecks(t *testing.T) {
 		{"too few to acknowledge", primary("a").replica("b").semiSync(1).change("b", func(st *topology.State) {}).ask(ask), []string{"wait count"}, false},
 	}
 	lost := decide(fine().proxy("s1", func(p *topology.Proxy) { p.LeaseExpired = true }).ask(ask)).Message
-	if !strings.Contains(lost, "start the sidecar on s1") || !strings.Contains(lost, "remora node forget s1") {
+	if !strings.Contains(lost, "start the sidecar on s1") || !strings.Contains(lost, "remora node remove s1 --force") {
 		t.Errorf("what to do about a lost node is not said: %s", lost)
 	}
 	// A ProxySQL that was never reached may serve clients. A restart would disconnect them.

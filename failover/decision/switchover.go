@@ -86,6 +86,8 @@ func proxyChecks(f *facts.Facts) []facts.Precondition {
 	var behind, hung, lost, off []string
 	for _, p := range f.Snapshot.Proxies {
 		switch {
+		case p.IsSilentAgent():
+			off = append(off, fmt.Sprintf("the agent %s is not reporting, so its clients may get errors", p.Node))
 		case p.Conflict != "":
 			behind = append(behind, fmt.Sprintf("Remora cannot update the proxy on %s: %s", p.Node, p.Conflict))
 		case p.RoutesNothing(): // its writer is fenced after a restart
@@ -97,6 +99,8 @@ func proxyChecks(f *facts.Facts) []facts.Precondition {
 		case p.Hung:
 			cause, action := facts.ClosedProxy(f, p)
 			behind, hung = append(behind, phrase.Clause(cause)), append(hung, phrase.Clause(action.Text))
+		case p.Agent && p.Epoch == 0 && p.Error == "": // among hundreds, one is always starting
+			off = append(off, fmt.Sprintf("the agent %s is starting", p.Node))
 		case p.Epoch < f.Snapshot.Route.Epoch:
 			behind = append(behind, fmt.Sprintf("the proxy on %s has outdated routing (epoch %d instead of %d)%s", p.Node,
 				p.Epoch,
@@ -118,7 +122,7 @@ func proxyChecks(f *facts.Facts) []facts.Precondition {
 	}
 	if len(lost) > 0 {
 		change = fmt.Sprintf("start the sidecar on %s, or run `remora switchover %s --force`. If the host is permanently "+
-			"lost, follow \"A sidecar that is gone for good\" in docs/operations.md, and then run `remora node forget %s`",
+			"lost, run `remora node remove %s --force`",
 			phrase.List(lost), f.Snapshot.Cluster, lost[0])
 	}
 	// A hung proxy never confirms that it has paused. So a forced switchover would be rolled back.

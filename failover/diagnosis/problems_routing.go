@@ -93,7 +93,7 @@ var routingProblems = []Problem{
 		Code: "SidecarLogInRefused", Priority: serious, Repaired: true, Title: "The sidecar on SUBJECT has a wrong MySQL password",
 		Meaning: "One sidecar has a wrong password in its configuration and cannot run a failover. If this sidecar is the " +
 			"leader, it transfers leadership.",
-		Remedy: "Correct the password on that sidecar, and restart the sidecar.",
+		Remedy: "Correct the password on that sidecar, and run `remora config reload`.",
 		match: func(f *facts.Facts) []hit {
 			var found []hit
 			for _, s := range f.Snapshot.Sidecars {

@@ -26,6 +26,9 @@ func ProxiesStillWritingTo(f *Facts, i *topology.Instance) (nodes []string) {
 	isRecent := in.Kind == failover.KindFailover &&
 		(in == f.Case.Intent || f.Snapshot.TakenAt.Sub(LastRecoveryEnd(f)) < f.Case.LeaseTime.D())
 	for _, x := range f.Snapshot.Proxies {
+		if x.IsSilentAgent() && in.Kind == failover.KindSwitchover && i.Fresh() && IsFullyReadOnly(i.State) {
+			continue
+		}
 		if !x.IsOpenedTo(in.To) && (!x.Satisfies(in.Epoch) || isRecent && x.MayKeepOlderRoute(in.Epoch)) {
 			nodes = append(nodes, x.Node)
 		}

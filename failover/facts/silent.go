@@ -69,7 +69,7 @@ func OnlyWritable(f *Facts) (primary topology.Addr) {
 // instance stays or becomes the primary.
 func OperatorsChoice(f *Facts) *topology.Override {
 	for _, p := range f.Snapshot.Proxies {
-		if o := p.Override; o != nil && o.Mode == topology.Open && !f.Case.Observed && o.Primary != "" &&
+		if o := p.Override; o != nil && !p.Agent && o.Mode == topology.Open && !f.Case.Observed && o.Primary != "" &&
 			f.Snapshot.Resolve(o.Primary) == OnlyWritable(f) {
 			choice := *o
 			choice.Primary = f.Snapshot.Resolve(o.Primary)

@@ -112,7 +112,7 @@ func (p *Planner) Passed() bool {
 func (p *Planner) missing() []string {
 	var nodes []string
 	for _, x := range p.Snapshot.Proxies {
-		if !x.Satisfies(p.In.Epoch) && !x.IsOpenedTo(p.In.To) {
+		if !x.Satisfies(p.In.Epoch) && !x.IsOpenedTo(p.In.To) && (p.takeOver || !x.IsSilentAgent()) {
 			nodes = append(nodes, x.Node)
 		}
 	}

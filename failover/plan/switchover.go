@@ -53,7 +53,7 @@ func giveUp(p *Planner) string {
 func silentSidecars(p *Planner) []string {
 	var nodes []string
 	for _, x := range p.Snapshot.Proxies {
-		if x.LeaseExpired && !x.RoutesNothing() && x.Epoch < p.In.Epoch {
+		if x.LeaseExpired && !x.Agent && !x.RoutesNothing() && x.Epoch < p.In.Epoch {
 			nodes = append(nodes, x.Node)
 		}
 	}

@@ -12,8 +12,8 @@ import (
 
 // ClonePolicy says how Remora replaces all data of an instance.
 type ClonePolicy struct {
-	// Command is a command line for /bin/sh. If it is empty, Remora uses the CLONE statement of
-	// MySQL. MariaDB has no such statement.
+	// Command names an entry of `commands` in the file of each node. If it is empty, Remora uses the
+	// CLONE statement of MySQL. MariaDB has no such statement.
 	Command string   `yaml:"command" json:"command,omitempty"`
 	Timeout Duration `yaml:"timeout" json:"timeout"`
 }

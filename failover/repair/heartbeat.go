@@ -2,29 +2,43 @@ package repair
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
 // heartbeatRepair repoints a replica to its present source, which sets the heartbeat period of the
-// policy. Only one replica at a time reconnects, and none that commits wait for.
+// policy and the current password. Only one replica at a time reconnects, and none that
+// commits wait for.
 func heartbeatRepair(f *facts.Facts) []failover.Step {
-	if !f.Policy.Repair.Heartbeat || !f.UsesGTID || !f.Primary.Fresh() || !f.Primary.State.Writable() ||
+	if !f.UsesGTID || !f.Primary.Fresh() || !f.Primary.State.Writable() ||
 		f.Primary.State.IsReplica() {
 		return nil
 	}
 	for _, r := range f.DirectReplicas {
 		step := failover.Step{Act: failover.Repoint, Target: r.Addr, Source: f.Snapshot.ChannelTo(r, f.PrimaryAddr).Addr,
-			SemiSync: facts.ReplicaSemiSync(f, r), Reason: WrongHeartbeat(f, r)}
+			SemiSync: facts.ReplicaSemiSync(f, r), Reason: phrase.When(f.Policy.Repair.Heartbeat, "%s", WrongHeartbeat(f, r))}
+		if slices.Contains(f.Case.OldPassword, r.Addr) && allReceive(f) {
+			step.NewPassword, step.Reason = true, fmt.Sprintf("replica %s still has the old replication password", r.Addr)
+		}
 		if step.Reason != "" && canBeRepointed(f, r) && !IsExhausted(f, step) {
 			return []failover.Step{step}
 		}
 	}
 	return nil
+}
+
+// allReceive says that no replica has failed to connect, as it would with a wrong password.
+func allReceive(f *facts.Facts) bool {
+	return !slices.ContainsFunc(f.DirectReplicas, func(r *topology.Instance) bool {
+		return r.Fresh() && f.Snapshot.ChannelTo(r, f.PrimaryAddr).IOErrno == topology.AccessDenied &&
+			!slices.Contains(f.Case.OldPassword, r.Addr)
+	})
 }
 
 // WrongHeartbeat says that a replica gets no heartbeats, or less often than the policy requires. It

@@ -26,7 +26,7 @@ func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
 		case !i.Fresh():
 			return refuse(i.Addr,
 				"make the instance reachable from the sidecars. Or exclude it (delete it from the seeds, or set ignore: true in "+
-					"policy.servers) and restart the sidecars",
+					"policy.servers) with `remora config apply`",
 				"%s is unavailable (%s)", i.Addr, i.Reach)
 		case i.State.ManagedBy != "":
 			return refuse(i.Addr, "change the primary with the Group Replication or Galera tools", "%s is managed by %s",
@@ -41,7 +41,7 @@ func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
 	case len(writable) == 0:
 		return refuse("",
 			"run SET GLOBAL read_only=0 on the primary. If Remora has not discovered the primary, add it to the cluster's "+
-				"seeds and restart the sidecars",
+				"seeds with `remora config apply`",
 			"no instance in cluster %s is writable%s", f.Snapshot.Cluster, facts.ForeignSourcesNote(f))
 	case len(writable) > 1:
 		return refuse("",

@@ -54,7 +54,9 @@ func AwaitsWithdrawal(c *failover.Case, repair failover.Step) bool {
 	s := &c.Snapshot
 	return MustWithdrawReads(c, repair) || interruptsReplica(facts.FactsOf(c), repair) && !s.Route.Serves(repair.Target) &&
 		s.TakenAt.Sub(c.FirstSeen.Route) < WithdrawalWait &&
-		slices.ContainsFunc(s.Proxies, func(p topology.Proxy) bool { return !p.LeaseExpired && p.Epoch < s.Route.Epoch })
+		slices.ContainsFunc(s.Proxies, func(p topology.Proxy) bool {
+			return !p.LeaseExpired && !p.IsSilentAgent() && p.Epoch < s.Route.Epoch
+		})
 }
 
 // RouteTo returns the route with an open writer that CommitRoute and RollBack commit. The ledger

@@ -25,7 +25,8 @@ func (r Route) Listed() []Addr {
 
 // IsConfirmable says that the servers can confirm the route: it is open, and lists its writer.
 func (r Route) IsConfirmable() bool {
-	return r.Mode == Open && slices.ContainsFunc(r.Replication, func(l Link) bool { return l.Addr == r.Writer })
+	return r.Mode == Open && !r.NeedsLeader &&
+		slices.ContainsFunc(r.Replication, func(l Link) bool { return l.Addr == r.Writer })
 }
 
 // Contradiction says why a probe of a listed server does not confirm the route; empty if it does.

@@ -24,6 +24,9 @@ type Route struct {
 	// LeaseTTL is the last lease.ttl that a leader has granted to the sidecar that stores this route.
 	// A confirmation never lasts longer. It is 0 in the ledger.
 	LeaseTTL Duration `json:"lease_ttl,omitempty"`
+	// NeedsLeader says that the servers cannot confirm this copy of the route, because its node is
+	// drained or is an agent. Only a stored route has it.
+	NeedsLeader bool `json:"needs_leader,omitempty"`
 	// Rows are the names and settings that operators gave the instances in their proxies.
 	Rows []Row     `json:"rows,omitempty"`
 	At   time.Time `json:"at,omitzero"`
@@ -137,4 +140,25 @@ func (r Route) OpenTo(writer Addr) Route {
 // SameServers says that two routes have the same readers, replication topology and rows.
 func (r Route) SameServers(o Route) bool {
 	return slices.Equal(r.Readers, o.Readers) && slices.Equal(r.Replication, o.Replication) && slices.Equal(r.Rows, o.Rows)
+}
+
+// Hostgroups are the two hostgroups of a cluster in ProxySQL.
+type Hostgroups struct {
+	Writer int `json:"writer" yaml:"writer"`
+	Reader int `json:"reader" yaml:"reader"`
+	// RemoveConflicts lets Remora remove what would change the same hostgroups: rows of
+	// mysql_replication_hostgroups and similar tables, and the synchronisation of servers by ProxySQL
+	// Cluster. Without it Remora does not change such a proxy.
+	RemoveConflicts bool `json:"remove_conflicts,omitempty" yaml:"remove_conflicts"`
+}
+
+// Validate returns an error if the hostgroups are invalid.
+func (h Hostgroups) Validate() error {
+	switch {
+	case h.Writer < 0 || h.Reader < 0:
+		return fmt.Errorf("hostgroups %d (writer) and %d (reader) must not be negative", h.Writer, h.Reader)
+	case h.Writer == h.Reader:
+		return fmt.Errorf("the writer and reader hostgroups are both %d, but they must be different", h.Writer)
+	}
+	return nil
 }

@@ -91,6 +91,8 @@ const (
 type Proxy struct {
 	Node string    `json:"node"`
 	Seen time.Time `json:"seen,omitzero"` // time of the last report
+	// Agent says that its sidecar is not a member of Raft.
+	Agent bool `json:"agent,omitempty"`
 	// Epoch is the newest epoch that the sidecar has applied to the proxy and verified.
 	Epoch uint64 `json:"epoch"`
 	// LastReadEpoch is the last known epoch of a proxy that the sidecar cannot read now. The proxy
@@ -171,6 +173,10 @@ type ServerFailure struct {
 func (p Proxy) MayKeepOlderRoute(epoch uint64) bool {
 	return p.CanConfirm && max(p.Epoch, p.LastReadEpoch) < epoch && !(p.RoutesNothing() && p.StoredEpoch >= epoch)
 }
+
+// IsSilentAgent says that a switchover does not wait for the proxy. Among hundreds of agents, one
+// is usually silent. The old primary is read-only before the new one opens, so this is safe.
+func (p Proxy) IsSilentAgent() bool { return p.Agent && p.Silent }
 
 // IsOpenedTo says that an operator has made the proxy send writes to an instance.
 func (p Proxy) IsOpenedTo(a Addr) bool { return p.Override != nil && p.Mode == Open && p.Writer == a }

@@ -101,6 +101,9 @@ type Events struct {
 	Enabled bool `json:"enabled,omitempty"`
 }
 
+// AccessDenied is the [Source.IOErrno] after a wrong password.
+const AccessDenied = 1045
+
 // Source is one replication channel of a replica.
 type Source struct {
 	Channel string `json:"channel,omitempty"` // empty: the default channel

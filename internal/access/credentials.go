@@ -41,7 +41,9 @@ type credentials struct {
 	id    string
 	what  string // description for messages
 	roots *x509.CertPool
-	leaf  tls.Certificate // empty: a client without a certificate
+	// isDerived says that the authority comes from the fleet secret, and signs only nodes.
+	isDerived bool
+	leaf      tls.Certificate // empty: a client without a certificate
 	// notAfter is the end of the certificate; zero: none.
 	notAfter time.Time
 }
@@ -64,7 +66,8 @@ func (m Method) open(node string, hosts []string, check func(*credentials) error
 	if err != nil {
 		return nil, err
 	}
-	c := &credentials{id: a.id, what: "fleet secret " + a.id, roots: x509.NewCertPool(), leaf: leaf}
+	c := &credentials{id: a.id, what: "fleet secret " + a.id, roots: x509.NewCertPool(), leaf: leaf,
+		isDerived: true}
 	c.roots.AddCert(a.cert)
 	return c, nil
 }

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"maps"
 	"net"
+	"reflect"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -93,6 +94,17 @@ func (f *Fleet) Update(s Settings) error {
 	f.mu.Unlock()
 	f.endAllOutdated()
 	return nil
+}
+
+// SetMembers replaces the members. It does not affect open connections.
+func (f *Fleet) SetMembers(members []Member) {
+	for {
+		old := f.rules.Load()
+		next := *old
+		if next.Members = members; reflect.DeepEqual(old.Members, members) || f.rules.CompareAndSwap(old, &next) {
+			return
+		}
+	}
 }
 
 // endAllOutdated closes all connections that do not use the current method.

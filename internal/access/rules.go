@@ -158,6 +158,9 @@ func (r *rules) verify(chain []*x509.Certificate, by ...*credentials) (verified,
 	for _, c := range by {
 		opts.Roots = c.roots
 		_, err := chain[0].Verify(opts)
+		if err == nil && c.isDerived && len(r.Members) > 0 { // the node may be new
+			return verified{chain[0].Subject.CommonName, c}, nil
+		}
 		if err == nil {
 			node, err := r.nodeOf(chain[0])
 			return verified{node, c}, err

@@ -39,7 +39,29 @@ func (c *Conn) isEncrypted() bool {
 	return c.encrypted
 }
 
-type encryptedKey struct{}
+type (
+	encryptedKey struct{}
+	connKey      struct{}
+)
+
+// agentFactor is how many more connections agents can have than users. Each agent needs two.
+const agentFactor = 8
+
+// AdmitAgent counts the connection of a request as one of an agent. So other clients cannot
+// displace it. Call it after the agent's token was checked.
+func AdmitAgent(ctx context.Context) {
+	c, ok := ctx.Value(connKey{}).(*Conn)
+	if !ok {
+		return
+	}
+	var victim *Conn
+	c.table.mu.Lock()
+	if c.table.others.drop(c) {
+		victim = c.table.agents.admit(c, agentFactor*c.table.limit)
+	}
+	c.table.mu.Unlock()
+	victim.end()
+}
 
 // IsEncrypted reports whether the connection of a request uses TLS.
 func IsEncrypted(ctx context.Context) bool { return ctx.Value(encryptedKey{}) != nil }
@@ -48,6 +70,7 @@ func IsEncrypted(ctx context.Context) bool { return ctx.Value(encryptedKey{}) !=
 // http.Server.
 func ConnContext(ctx context.Context, c net.Conn) context.Context {
 	if conn, ok := c.(*Conn); ok {
+		ctx = context.WithValue(ctx, connKey{}, conn)
 		if conn.isEncrypted() {
 			ctx = context.WithValue(ctx, encryptedKey{}, true)
 		}
@@ -130,6 +153,7 @@ type table struct {
 	mu      sync.Mutex
 	others  connGroup // users, and clients that have not authenticated yet
 	members connGroup
+	agents  connGroup
 }
 
 // connGroup contains connections by owner.
@@ -140,7 +164,7 @@ type connGroup struct {
 
 func newTable(limit int) *table {
 	return &table{limit: limit, others: connGroup{of: map[string]map[*Conn]bool{}},
-		members: connGroup{of: map[string]map[*Conn]bool{}}}
+		members: connGroup{of: map[string]map[*Conn]bool{}}, agents: connGroup{of: map[string]map[*Conn]bool{}}}
 }
 
 // add registers a new connection.
@@ -175,7 +199,7 @@ func (t *table) secured(c *Conn, conn net.Conn, peer verified) {
 func (t *table) remove(c *Conn) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !t.others.drop(c) {
+	if !t.others.drop(c) && !t.agents.drop(c) {
 		t.members.drop(c)
 	}
 }
@@ -184,7 +208,7 @@ func (t *table) remove(c *Conn) {
 func (t *table) closeIf(condition func(*Conn) bool) {
 	t.mu.Lock()
 	var ended []*Conn
-	for _, group := range []connGroup{t.others, t.members} {
+	for _, group := range []connGroup{t.others, t.members, t.agents} {
 		for _, conns := range group.of {
 			for c := range conns {
 				if condition(c) {

@@ -14,28 +14,33 @@ import (
 // Role defines what a caller may do. Each role includes the previous ones.
 type Role string
 
-// The roles. Tokens can have the first three.
+// The roles. Tokens can have all except Sidecar.
 const (
 	Read    Role = "read"    // read everything except secrets
 	Operate Role = "operate" // also change clusters
 	Admin   Role = "admin"   // also change access rights and the list of nodes
 	Sidecar Role = "sidecar" // also act as a member of the fleet
+	// Agent only lets a proxy register and get its routes. Only Sidecar includes it.
+	Agent Role = "agent"
 )
 
 var roles = []Role{Read, Operate, Admin, Sidecar}
 
 // Includes reports whether this role permits what the other one does.
 func (r Role) Includes(other Role) bool {
+	if other == Agent {
+		return r == Agent || r == Sidecar
+	}
 	have := slices.Index(roles, r)
 	return have >= 0 && have >= slices.Index(roles, other)
 }
 
 // ParseTokenRole parses the role of a token. It returns an error for [Sidecar].
 func ParseTokenRole(text string) (Role, error) {
-	if r := Role(text); r == Read || r == Operate || r == Admin {
+	if r := Role(text); r == Read || r == Operate || r == Admin || r == Agent {
 		return r, nil
 	}
-	return "", fmt.Errorf("invalid role %.40q: expected %s, %s or %s", text, Read, Operate, Admin)
+	return "", fmt.Errorf("invalid role %.40q: expected %s, %s, %s or %s", text, Read, Operate, Admin, Agent)
 }
 
 // tokenPrefix makes tokens recognisable for people and secret scanners.

@@ -55,6 +55,9 @@ type Signals struct {
 	of map[string]*Signal // by cluster; "": all clusters
 }
 
+// Fleet is a name for [Signals.Watch] that gets only the notifications for all listeners.
+const Fleet = "*"
+
 // Watch is [Signal.Watch] for a cluster, or for all clusters if the name is "".
 func (n *Signals) Watch(cluster string) (<-chan struct{}, func()) { return n.signal(cluster).Watch() }
 
@@ -115,5 +118,51 @@ func Abandonable(ctx context.Context, limit time.Duration, do func()) bool {
 		return true
 	case <-ctx.Done():
 		return false
+	}
+}
+
+// Each runs one loop for each name until ctx ends. It calls names again after each signal on
+// changed. Then it starts the loops of new names, and ends those of the others and waits for them.
+func Each(ctx context.Context, changed <-chan struct{}, names func() []string, run func(context.Context, string)) {
+	stops := map[string]func(){}
+	for {
+		wanted := map[string]bool{}
+		if ctx.Err() == nil {
+			for _, name := range names() {
+				wanted[name] = true
+			}
+		}
+		for name, stop := range stops {
+			if !wanted[name] {
+				stop()
+				delete(stops, name)
+			}
+		}
+		for name := range wanted {
+			if stops[name] == nil {
+				stops[name] = start(ctx, func(ctx context.Context) { run(ctx, name) })
+			}
+		}
+		if ctx.Err() != nil && len(stops) == 0 {
+			return
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// start runs a loop. The returned function ends it and waits for it.
+func start(ctx context.Context, run func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		run(ctx)
+	}()
+	return func() {
+		cancel()
+		<-done
 	}
 }

@@ -180,8 +180,10 @@ func (n *fakeNode) TransferLeadership(_ context.Context, r api.LeaderRequest) (a
 	return api.LeaderReply{From: "r1", To: r.To}, n.refused
 }
 
-func (n *fakeNode) ForgetNode(_ context.Context, name string) error {
-	n.nodes = append(n.nodes, "forget "+name)
+func (n *fakeNode) Nodes() (api.NodeList, error) { return api.NodeList{Nodes: n.status.Nodes}, nil }
+
+func (n *fakeNode) RemoveNode(_ context.Context, name string, _ api.RemoveRequest) error {
+	n.nodes = append(n.nodes, "remove "+name)
 	return n.refused
 }
 

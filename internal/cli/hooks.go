@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -48,6 +49,11 @@ if it exits with code 0 before its timeout.`, Example: `  remora hooks main
 			if err != nil {
 				return err
 			}
+			own, _ := a.readClientConfig(a.configFile()) // without a file, only the names are known
+			cs.Policy = cs.Policy.WithCommands(func(_, name string) string {
+				return cmp.Or(own.Commands[name],
+					"commands."+name)
+			})
 			list := rehearse(&cs, points)
 			return a.give(list, func(p *page) { viewRehearsals(p, args[0], list, env) })
 		}),

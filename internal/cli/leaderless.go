@@ -126,7 +126,7 @@ func leaderless(answers []nodeAnswer) (s api.Status, ok bool) {
 			}
 		}
 	}
-	cause, action, lost := whyLeaderless(s.Nodes, s.Members)
+	cause, action, lost := whyLeaderless(s.Nodes)
 	for i := range s.Clusters {
 		c := &s.Clusters[i]
 		c.Writes = failover.Writes{Possible: writesWithout(c.Name, s.Nodes, lost), Remedy: action,
@@ -159,13 +159,12 @@ func shortError(err error) string {
 const notRunning = "connection refused"
 
 // whyLeaderless returns the reason why there is no leader, and what to do. lost is true if too few
-// sidecars are running for a majority. Former nodes that are still members count for the majority.
-func whyLeaderless(nodes []api.NodeStatus, members []string) (cause, action string, lost bool) {
+// sidecars are running for a majority.
+func whyLeaderless(nodes []api.NodeStatus) (cause, action string, lost bool) {
 	var runs, stopped, silent []string
-	former := formerMembers(nodes, members)
 	for _, n := range nodes {
 		switch {
-		case len(members) > 0 && !slices.Contains(members, n.Name): // this node has no vote
+		case n.Membership != "" && n.Membership != "voter": // this node has no vote
 		case n.Role != "unknown":
 			runs = append(runs, n.Name)
 		case n.Error == notRunning:
@@ -174,7 +173,7 @@ func whyLeaderless(nodes []api.NodeStatus, members []string) (cause, action stri
 			silent = append(silent, n.Name)
 		}
 	}
-	total := len(runs) + len(stopped) + len(silent) + len(former)
+	total := len(runs) + len(stopped) + len(silent)
 	need := total/2 + 1
 	switch {
 	case len(runs) >= need:
@@ -184,12 +183,6 @@ func whyLeaderless(nodes []api.NodeStatus, members []string) (cause, action stri
 	case len(runs)+len(silent) < need:
 		cause = fmt.Sprintf("Only %d of %d sidecars %s running, but the quorum is %d.", len(runs), total,
 			map[bool]string{true: "is", false: "are"}[len(runs) == 1], need)
-		if len(former) > 0 {
-			cause += fmt.Sprintf(" %s no longer configured but still in the Raft cluster.", isAre(former))
-		}
-		if need-len(runs) > len(stopped)+len(silent) {
-			return cause, "Follow \"Add or remove a sidecar\" in docs/operations.md.", true
-		}
 		return cause, "Start the sidecar on " + choice(need-len(runs), slices.Concat(stopped, silent)) +
 			". If you cannot, see docs/emergency.md.", true
 	default:

@@ -162,5 +162,5 @@ this command, you can return to the previous release on any node. Afterwards you
 		}),
 	}
 	upgrade.Flags().BoolVar(&r.DryRun, "dry-run", false, "show the versions, without changing anything")
-	return group("fleet", "Change the fleet as a whole", nil, upgrade)
+	return group("fleet", "Back up, recover or upgrade the fleet", nil, append(a.backupCommands(), upgrade)...)
 }

@@ -90,7 +90,7 @@ func (a *app) secure(f *fleet, cfg clientConfig) error {
 		"secret ca`"
 	s, err := (&config.Config{Node: cfg.Node, Nodes: cfg.Nodes, Secret: cfg.Secret, TLS: cfg.TLS,
 		AcceptOld: cfg.AcceptOld}).Access()
-	if ca := a.getenv("REMORA_CA"); ca != "" {
+	if ca := cmp.Or(a.getenv("REMORA_CA"), cfg.Agent.CA); ca != "" {
 		s, err = access.Settings{Members: s.Members, Method: access.Method{Files: access.Files{CA: ca}}}, nil
 		place, advice = "with REMORA_CA", "set REMORA_CA to a file that contains the output of `remora secret ca`"
 	}
@@ -146,12 +146,14 @@ func (a *app) token(cfg clientConfig) (string, error) {
 // does not read the files with the passwords, so that users without access to them can run these
 // commands.
 type clientConfig struct {
-	Node   string        `yaml:"node"`
-	Nodes  []config.Node `yaml:"nodes"`
-	Join   config.Join   `yaml:"join"`
-	Secret config.Secret `yaml:"secret"`
-	TLS    access.Files  `yaml:"tls"`
-	API    config.API    `yaml:"api"`
+	Node     string            `yaml:"node"`
+	Nodes    []config.Node     `yaml:"nodes"`
+	Join     []string          `yaml:"join"`
+	Agent    config.Agent      `yaml:"agent"`
+	Commands map[string]string `yaml:"commands"`
+	Secret   config.Secret     `yaml:"secret"`
+	TLS      access.Files      `yaml:"tls"`
+	API      config.API        `yaml:"api"`
 
 	AcceptOld config.AcceptOld `yaml:"accept_old"`
 }
@@ -187,9 +189,6 @@ func (a *app) readClientConfig(file string) (cfg clientConfig, err error) {
 // addresses lists the API addresses of the nodes, the local one first.
 func (c clientConfig) addresses() []string {
 	list := []string{}
-	if len(c.Nodes) == 0 {
-		return append(list, c.Join.API) // this sidecar forwards requests to the leader
-	}
 	for _, n := range c.Nodes {
 		if n.Name == c.Node {
 			list = slices.Insert(list, 0, n.API)
@@ -197,7 +196,7 @@ func (c clientConfig) addresses() []string {
 		}
 		list = append(list, n.API)
 	}
-	return list
+	return append(list, c.Join...)
 }
 
 // addresses adds the default port to hosts without one.

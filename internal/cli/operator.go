@@ -181,52 +181,6 @@ func readThrough(s *api.Status, instance topology.Addr) bool {
 	})
 }
 
-func (a *app) nodeCommand() *cobra.Command {
-	one := func(use, short, long, what, done string, do func(*api.Client, context.Context, string) error) *cobra.Command {
-		return &cobra.Command{
-			Use: use + " NODE", Short: short, Long: long, Args: takes("NODE"),
-			RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
-				if err := do(f.ask(fmt.Sprintf(what, args[0])), ctx, args[0]); err != nil {
-					return err
-				}
-				return a.done(done, args[0])
-			}),
-		}
-	}
-	list := &cobra.Command{
-		Use: "list", Short: "List the sidecars", Args: takes(),
-		RunE: a.online(func(ctx context.Context, f *fleet, _ []string) error {
-			s, err := statusOf(ctx, f)
-			if err != nil {
-				return err
-			}
-			return a.give(s.Nodes, func(p *page) {
-				if s.Leader == "" {
-					viewLeaderless(p, &s)
-				} else {
-					viewFleet(p, &s)
-				}
-			})
-		}),
-	}
-	return group("node", "List or remove sidecars, or confirm that a proxy is fenced", list, list,
-		one("confirm-fenced", "Confirm that ProxySQL is stopped on a node whose sidecar is not reporting",
-			`Confirms that ProxySQL is stopped on NODE. Before you run this command, stop that ProxySQL
-or power off its host.
-Warning: if ProxySQL is still running, clients may write to both the old and the new primary.
-
-Use this command when a failover is waiting for NODE. This happens if the sidecar on NODE
-reported that ProxySQL was not responding, and then stopped reporting.
-The confirmation is valid until the sidecar reports again or the leader changes.`,
-			"marking %s as fenced", "%s is marked as fenced until its sidecar reports or the leader changes", (*api.Client).ConfirmFenced),
-		one("forget", "Remove a sidecar that is no longer configured",
-			`Removes a sidecar that is no longer configured. First stop ProxySQL on that node, and remove
-the node from the configuration of all sidecars.
-
-After the removal, a failover still waits until the node's permission to route writes expires.`,
-			"removing node %s", "Removed node %s", (*api.Client).ForgetNode))
-}
-
 func (a *app) forgetCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "forget CLUSTER HOST:PORT", Short: "Forget an instance that no longer exists",

@@ -32,11 +32,15 @@ can redirect all writes.`, Example: "  remora secret new /etc/remora/secret", Ar
 				"{file: %s}` to each node's configuration file.", args[0], config.LetRemoraRead(args[0]), args[0])
 		},
 	}
+	var anyHost bool
 	ca := &cobra.Command{
 		Use: "ca --config FILE", Short: "Print the CA certificate that clients use to verify the API",
 		Long: `Prints the CA certificate in PEM format. Clients that do not have the shared secret need
 this certificate to verify the API. Such clients include monitoring systems, browsers, and
-the remora command on other hosts (set REMORA_CA). The certificate is not secret.`,
+the remora command on other hosts (set REMORA_CA). The certificate is not secret.
+
+It is valid only for the hosts in the file, so that a browser can trust it. Agents need
+--any-host, because they must also verify voters that join later.`,
 		Example: `  remora secret ca --config /etc/remora/config.yaml > remora-ca.pem
   curl --cacert remora-ca.pem -H "Authorization: Bearer $TOKEN" https://node1:3030/v1/status`,
 		DisableFlagsInUseLine: true, Args: takes(),
@@ -49,6 +53,9 @@ the remora command on other hosts (set REMORA_CA). The certificate is not secret
 			if err != nil {
 				return err
 			}
+			if anyHost {
+				cfg.Nodes = nil
+			}
 			text, err := authorities(cfg)
 			if err != nil {
 				return fmt.Errorf("secret ca: %w", err)
@@ -57,6 +64,7 @@ the remora command on other hosts (set REMORA_CA). The certificate is not secret
 			return err
 		},
 	}
+	ca.Flags().BoolVar(&anyHost, "any-host", false, "do not limit the certificate to the hosts in the file")
 	return group("secret", "Create the shared secret for the sidecars, or print the CA certificate", nil, create, ca)
 }
 

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -17,6 +19,7 @@ import (
 	"github.com/remora-ha/remora/internal/host"
 	"github.com/remora-ha/remora/sidecar"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/proxy"
 )
 
 func (a *app) runCommand() *cobra.Command {
@@ -39,7 +42,43 @@ reports this. It keeps that copy in $STATE_DIRECTORY, /var/lib/remora or ~/.loca
 				return err
 			}
 			collectGarbage(len(cfg.Clusters))
-			return sidecar.Serve(c.Context(), cfg, cfg.Log.Logger(a.err), a.thisBuild().String())
+			log := cfg.Logger(a.err)
+			return sidecar.Serve(c.Context(), cfg, log, a.thisBuild().String())
+		},
+	}
+}
+
+func (a *app) superviseCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "supervise --config FILE -- PROXYSQL [ARGUMENT...]", Short: "Run an agent and its ProxySQL in one container",
+		Long: `Runs ProxySQL, an agent and the watchdog together. If one of them ends, it stops the others.
+So the proxy cannot outlive its agent, and the fleet removes this agent by itself if it
+disappears. ProxySQL must stay in the foreground, and the file must set lease.file.
+
+On SIGTERM the agent first drains the proxy and leaves the fleet. Then ProxySQL stops.`,
+		Example:               "  remora supervise --config /etc/remora/agent.yaml -- proxysql -f -c /etc/proxysql.cnf",
+		DisableFlagsInUseLine: true, Args: cobra.MinimumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			cfg, err := a.sidecarConfig(nil)
+			if err = cmp.Or(host.Supported(), err); err != nil {
+				return err
+			}
+			if !cfg.IsAgent() || cfg.Lease.File == "" {
+				return fmt.Errorf("%s must set `role: agent` and lease.file", cfg.File)
+			}
+			self, err := os.Executable()
+			if err != nil {
+				return err
+			}
+			if err := os.MkdirAll(filepath.Dir(cfg.Lease.File), 0o750); err != nil {
+				return fmt.Errorf("lease.file: %w", err)
+			}
+			agent := exec.Command(self, "run", "--config", cfg.File) //nolint:gosec,noctx // Supervise ends both
+			proxySQL := exec.Command(args[0], args[1:]...)           //nolint:gosec,noctx // the operator's own command
+			agent.Stdout, agent.Stderr, proxySQL.Stdout, proxySQL.Stderr = os.Stdout, os.Stderr, os.Stdout, os.Stderr
+			watchdog := proxy.WatchdogConfig{Hostgroups: map[string]int{}, Grace: watchdogInterval, Interval: watchdogInterval}
+			completeWatchdog(&watchdog, &cfg, func(string) bool { return false })
+			return sidecar.Supervise(c.Context(), agent, proxySQL, watchdog, cfg.Logger(a.err).With("part", "watchdog"))
 		},
 	}
 }
@@ -90,7 +129,8 @@ It shows where secrets are stored, but not their values.`, Args: takes("[FILE]")
 			return a.showConfig(&cfg)
 		},
 	}
-	return group("config", "Check or show a configuration file", nil, check, show)
+	return group("config", "Check a configuration file, or change the configuration of the fleet", nil,
+		append([]*cobra.Command{check, show}, a.fleetConfigCommands()...)...)
 }
 
 // sidecarConfig loads the file in the arguments, or else the one that the other commands use.

@@ -44,7 +44,8 @@ stores only its hash. Pass it with --token-file or REMORA_TOKEN. The roles are:
 
   read      view the state of all clusters
   operate   also start switchovers, failovers, rejoins and downtimes
-  admin     also manage tokens and nodes
+  admin     also manage tokens, nodes and the configuration
+  agent     only register an agent and get its routes
 
 Create the first token on a host that runs a sidecar. On that host, you do not need a token if
 you can read the configuration file. If API authentication is not enabled yet, the first token
@@ -63,7 +64,7 @@ must have the admin role.`,
 			return a.createToken(ctx, f, api.TokenRequest{Name: args[0], Role: string(parsed), Expires: until, By: a.user()})
 		}),
 	}
-	c.Flags().StringVar(&role, "role", "", "role of the token: read, operate or admin")
+	c.Flags().StringVar(&role, "role", "", "role of the token: read, operate, admin or agent")
 	c.Flags().StringVar(&expires, "expires", "", "expire after a `DURATION` such as 30d or 12h, or on a date such as "+
 		"2027-12-31 (default: never)")
 	return c

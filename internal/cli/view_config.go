@@ -47,7 +47,19 @@ func viewConfig(p *page, c *config.Config) {
 	for _, warning := range configWarnings(c) {
 		p.say(0, warn, "%s", warning)
 	}
-	p.heading("Node %s, one of %d", c.Node, len(c.Nodes))
+	if c.IsAgent() {
+		p.heading("Agent %s", c.Node)
+		fact(p, "voters", "%s, %s", strings.Join(c.Join, ", "), secretPlace(c.Agent.Token, "agent.token", "no agent.token"))
+		fact(p, "clusters", "%s", cmp.Or(strings.Join(c.Agent.Clusters, ", "), "all"))
+		fact(p, "MySQL", "confirms its routes as %s, for at most %s without a leader", c.MySQL.User, c.Agent.ConfirmFor)
+		fact(p, "ProxySQL", "admin at %s as %s", c.ProxySQL.Admin, c.ProxySQL.User)
+		return
+	}
+	if len(c.Join) > 0 {
+		p.heading("Node %s, joins through %s", c.Node, strings.Join(c.Join, ", "))
+	} else {
+		p.heading("Node %s, one of %d", c.Node, len(c.Nodes))
+	}
 	t := &table{head: []string{"NODE", "RAFT", "API", "PROXYSQL"}}
 	for _, n := range c.Nodes {
 		t.add(n.Name, n.Raft, n.API, map[bool]string{false: "yes", true: "no (witness)"}[n.Witness])
@@ -73,11 +85,14 @@ func viewConfig(p *page, c *config.Config) {
 
 // configWarnings returns warnings about settings that are valid, but probably mistakes.
 func configWarnings(c *config.Config) (list []string) {
-	if n := len(c.Nodes); n > 0 && n%2 == 0 {
+	if n := len(c.Nodes); n > 0 && n%2 == 0 && len(c.Join) == 0 {
 		list = append(list, fmt.Sprintf("With %d sidecars, only %d can fail without losing quorum, the same as with %d. "+
 			"Add a witness on another host.", n, n/2-1, n-1))
 	}
-	if c.MySQL.ReplicationUser == "" {
+	if len(c.Clusters) == 0 && len(c.Join) == 0 {
+		list = append(list, "The file has no clusters. A new fleet starts without any; see `remora cluster add`.")
+	}
+	if c.MySQL.ReplicationUser == "" && !c.IsAgent() {
 		list = append(list, "mysql.replication_user is not set, so Remora cannot rejoin an old primary as a replica.")
 	}
 	return list

@@ -60,9 +60,12 @@ func answerOf(s *api.Status) failover.Availability {
 }
 
 func viewFleet(p *page, s *api.Status) {
-	reporting := 0
+	reporting, voters := 0, 0
 	t := &table{head: []string{"NODE", "SIDECAR", "VERSION", "REPORTED", "LEASE", "PROXYSQL", "WRITES"}}
 	for _, n := range s.Nodes {
+		if n.Membership != "agent" {
+			voters++
+		}
 		if n.Role == "leader" || n.Role == "follower" {
 			reporting++
 		}
@@ -77,52 +80,14 @@ func viewFleet(p *page, s *api.Status) {
 		t.add(n.Name, cell{n.Role, roleTone(n.Role)}, n.Version, reported, lease, n.ProxyVersion, proxyWrites(&n))
 	}
 	p.row(0, cell{"Fleet:", bold}, cell{"leader " + s.Leader, good},
-		fmt.Sprintf("· %d of %d sidecars report · %s", reporting, len(s.Nodes), p.instant(s.TakenAt)))
+		fmt.Sprintf("· %d of %d sidecars report · %s", reporting, voters, p.instant(s.TakenAt)))
 	p.table(2, t)
+	if a := s.Agents; a != nil {
+		p.row(2, cell{"Agents:", bold}, cell{fmt.Sprintf("%d of %d up to date", a.UpToDate, a.Total),
+			map[bool]tone{true: good, false: warn}[a.UpToDate == a.Total]},
+			phrase.When(a.Total-a.UpToDate > len(s.Nodes)-voters, "· `remora node list` shows all"))
+	}
 	viewTroubles(p, s.Nodes)
-	if words := membersWords(s); words != "" {
-		p.row(2, cell{"members:", warn}, cell{words, warn})
-	}
-}
-
-// membersWords describes the differences between the voting sidecars and the configured ones.
-func membersWords(s *api.Status) string {
-	if len(s.Members) == 0 {
-		return "" // no node has answered
-	}
-	gone, newNodes := formerMembers(s.Nodes, s.Members), slices.DeleteFunc(nodeNames(s.Nodes),
-		func(n string) bool { return slices.Contains(s.Members, n) })
-	var parts []string
-	if len(gone) > 0 {
-		parts = append(parts, fmt.Sprintf("%s still in the Raft cluster, but not in the configuration", isAre(gone)))
-	}
-	if len(newNodes) > 0 {
-		parts = append(parts, fmt.Sprintf("%s in the configuration, but not in the Raft cluster", isAre(newNodes)))
-	}
-	if len(parts) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("%s. At least %d of the %d Raft members must be running. Follow \"Add or remove a sidecar\" in "+
-		"docs/operations.md.", strings.Join(parts, "; "), len(s.Members)/2+1, len(s.Members))
-}
-
-func nodeNames(nodes []api.NodeStatus) (names []string) {
-	for _, n := range nodes {
-		names = append(names, n.Name)
-	}
-	return names
-}
-
-// formerMembers are members that are no longer configured.
-func formerMembers(nodes []api.NodeStatus, members []string) []string {
-	return slices.DeleteFunc(slices.Clone(members), func(m string) bool { return slices.Contains(nodeNames(nodes), m) })
-}
-
-func isAre(names []string) string {
-	if len(names) == 1 {
-		return names[0] + " is"
-	}
-	return strings.Join(names, ", ") + " are"
 }
 
 func viewTroubles(p *page, nodes []api.NodeStatus) {
@@ -135,6 +100,9 @@ func viewTroubles(p *page, nodes []api.NodeStatus) {
 
 // proxyWrites says what the ProxySQL of a node does with writes.
 func proxyWrites(n *api.NodeStatus) cell {
+	if n.Phase != "" {
+		return cell{n.Phase, warn}
+	}
 	switch {
 	case n.Witness:
 		return cell{"witness", dim}

@@ -12,6 +12,9 @@ import (
 	"github.com/remora-ha/remora/sidecar/proxy"
 )
 
+// watchdogInterval is the default of the interval and of the grace period.
+const watchdogInterval = 100 * time.Millisecond
+
 // completeWatchdog takes the values for which there is no option from the configuration of the
 // sidecar.
 func completeWatchdog(cfg *proxy.WatchdogConfig, c *config.Config, given func(option string) bool) {
@@ -29,7 +32,6 @@ func completeWatchdog(cfg *proxy.WatchdogConfig, c *config.Config, given func(op
 	if !given("lease-file") {
 		cfg.LeaseFile = c.Lease.File
 	}
-	cfg.Configured = c.HostgroupsByCluster()
 	if !given("hostgroup") {
 		for name, cluster := range c.Clusters {
 			cfg.Hostgroups[name] = cluster.Hostgroups.Writer
@@ -94,9 +96,9 @@ suitable for ProxySQL's scheduler. The exit code is 1 if fencing failed.`,
 	fl.StringVar(&cfg.Admin, "admin", "127.0.0.1:6032", "`HOST:PORT` of the ProxySQL admin interface")
 	fl.StringVar(&cfg.User, "user", "admin", "`NAME` of the ProxySQL admin user")
 	fl.StringVar(&cfg.Password.File, "password-file", "", "`FILE` with the ProxySQL admin password")
-	fl.DurationVar(&cfg.Grace, "grace", 100*time.Millisecond, "how long to wait after the lease expires before fencing "+
+	fl.DurationVar(&cfg.Grace, "grace", watchdogInterval, "how long to wait after the lease expires before fencing "+
 		"ProxySQL")
-	fl.DurationVar(&cfg.Interval, "interval", 100*time.Millisecond, "interval between checks")
+	fl.DurationVar(&cfg.Interval, "interval", watchdogInterval, "interval between checks")
 	fl.IntSliceVar(&hostgroups, "hostgroup", nil, "`ID` of a writer hostgroup to fence even if the lease file "+
 		"cannot be read; can be repeated")
 	fl.BoolVar(&cfg.UntilRenewed, "until-renewed", false, "exit as soon as the sidecar renews its lease")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -88,18 +89,22 @@ func (n *Node) Barrier(ctx context.Context) error {
 	return n.leaderError("barrier", err)
 }
 
-// TransferLeadership transfers the leadership to a voter, or with an empty `to` to the most
+// TransferLeadership transfers the leadership to the voter with an ID, or with an empty
+// `to` to the most
 // up-to-date one.
 func (n *Node) TransferLeadership(ctx context.Context, to string) error {
 	what := "transfer leadership"
 	transfer := n.raft.LeadershipTransfer
 	if to != "" {
-		what += " to " + to
-		at, err := addressBook(n.cfg.Peers).ServerAddr(raft.ServerID(to))
-		if err != nil {
-			return fmt.Errorf("%s: %w", what, err)
+		what += " to " + NameOf(to)
+		peers := n.Peers()
+		i := slices.IndexFunc(peers, func(p Peer) bool { return p.ID == to && !p.NonVoter })
+		if i < 0 {
+			return fmt.Errorf("%s: it is not a voter", what)
 		}
-		transfer = func() raft.Future { return n.raft.LeadershipTransferToServer(raft.ServerID(to), at) }
+		transfer = func() raft.Future {
+			return n.raft.LeadershipTransferToServer(raft.ServerID(to), address(to, peers[i].Addr))
+		}
 	}
 	_, err := ask(ctx, n, transfer)
 	return n.leaderError(what, err)

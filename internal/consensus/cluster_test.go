@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -43,7 +44,7 @@ type cluster struct {
 func newCluster(t *testing.T, size int, conf func(*Config)) *cluster {
 	c := &cluster{t: t, net: newNetwork(), conf: conf, dirs: map[string]string{}, nodes: map[string]*Node{}}
 	for i := range size {
-		c.peers = append(c.peers, Peer{Name: fmt.Sprintf("n%d", i+1), Addr: freeAddr(t)})
+		c.peers = append(c.peers, Peer{ID: fmt.Sprintf("n%d", i+1), Addr: freeAddr(t)})
 	}
 	t.Cleanup(func() {
 		for name := range c.nodes {
@@ -56,7 +57,7 @@ func newCluster(t *testing.T, size int, conf func(*Config)) *cluster {
 // onDisk gives every node its own directory.
 func (c *cluster) onDisk() *cluster {
 	for _, p := range c.peers {
-		c.dirs[p.Name] = c.t.TempDir()
+		c.dirs[p.ID] = c.t.TempDir()
 	}
 	return c
 }
@@ -71,7 +72,12 @@ func freeAddr(t *testing.T) string {
 }
 
 func (c *cluster) config(name string) Config {
-	cfg := Config{Name: name, Dir: c.dirs[name], Peers: c.peers, Log: testLog(c.t, name)}
+	cfg := Config{Name: name, ID: name, Dir: c.dirs[name], Log: testLog(c.t, name)}
+	for _, p := range c.peers {
+		if p.ID == name {
+			cfg.Advertise = p.Addr
+		}
+	}
 	cfg.Network = dialFunc(c.net.dialer(name, c.peers))
 	if c.conf != nil {
 		c.conf(&cfg)
@@ -105,7 +111,7 @@ func (c *cluster) start(names ...string) *cluster {
 	c.t.Helper()
 	if len(names) == 0 {
 		for _, p := range c.peers {
-			names = append(names, p.Name)
+			names = append(names, p.ID)
 		}
 	}
 	for _, name := range names {
@@ -114,6 +120,12 @@ func (c *cluster) start(names ...string) *cluster {
 			c.t.Fatal(err)
 		}
 		c.nodes[name] = n
+		if slices.Contains(c.peers, Peer{ID: name, Addr: n.cfg.Advertise, NonVoter: true}) {
+			continue
+		}
+		if err := n.Found(context.Background(), c.peers); err != nil {
+			c.t.Fatal(err)
+		}
 	}
 	return c
 }
@@ -170,7 +182,7 @@ func (c *cluster) leader() (*Node, Term) {
 func (c *cluster) followers(leader *Node) []*Node {
 	var list []*Node
 	for _, p := range c.peers {
-		if n := c.nodes[p.Name]; n != nil && n != leader {
+		if n := c.nodes[p.ID]; n != nil && n != leader {
 			list = append(list, n)
 		}
 	}

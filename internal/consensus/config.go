@@ -9,22 +9,20 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Config configures a node. [Config.Defaults] replaces zero values.
 type Config struct {
-	// Name identifies the node and must never change. It must be one of Peers.
+	// Name is the name of the node. Its directory belongs to this name.
 	Name string
-	// Bind is the address to listen on, host:port; empty: the node's address in Peers.
-	Bind string
-	// Advertise is the address that other nodes use; empty: the node's address in Peers.
+	// ID identifies the node in Raft. Empty: the ID in Dir, or a new one.
+	ID string
+	// Advertise is the address that other nodes use, host:port.
 	Advertise string
+	// Bind is the address to listen on; empty: Advertise.
+	Bind string
 	// Dir is the directory for log, vote and snapshots. Nodes cannot share it. Empty: in memory.
 	Dir string
-	// Peers are all nodes, including this one, in the same order everywhere. They are the first
-	// configuration of a new cluster. Later only their addresses are used, so a node may move.
-	Peers []Peer
 
 	// Heartbeat is how long a follower waits for its leader before it starts an election, Election
 	// the time limit of an election, Lease how long a leader without a majority continues to lead.
@@ -70,14 +68,6 @@ func (tcp) Dial(addr string, timeout time.Duration) (net.Conn, error) {
 	return net.DialTimeout("tcp", addr, timeout)
 }
 
-// Peer is a node of the cluster.
-type Peer struct {
-	Name string
-	Addr string // host:port for Raft messages
-	// NonVoter nodes replicate the state, but neither vote nor lead.
-	NonVoter bool
-}
-
 // Defaults replaces zero values by their defaults.
 func (c Config) Defaults() Config {
 	set(&c.Heartbeat, 300*time.Millisecond)
@@ -93,10 +83,7 @@ func (c Config) Defaults() Config {
 	if c.decode == nil {
 		c.decode = ledger.DecodeCommand
 	}
-	if self, ok := c.self(); ok {
-		set(&c.Advertise, self.Addr)
-		set(&c.Bind, self.Addr)
-	}
+	set(&c.Bind, c.Advertise)
 	return c
 }
 
@@ -104,14 +91,11 @@ func set[T comparable](field *T, value T) {
 	*field = cmp.Or(*field, value)
 }
 
-func (c Config) self() (Peer, bool) {
-	return xslices.Find(c.Peers, func(p Peer) bool { return p.Name == c.Name })
-}
-
 // raft returns the configuration for the Raft library.
 func (c Config) raft(notify chan<- bool) *raft.Config {
 	r := raft.DefaultConfig()
-	r.LocalID = raft.ServerID(c.Name)
+	r.LocalID = raft.ServerID(c.ID)
+	r.ShutdownOnRemove = false // the node must still fence its proxy and explain its state
 	r.HeartbeatTimeout, r.ElectionTimeout, r.LeaderLeaseTimeout = c.Heartbeat, c.Election, c.Lease
 	r.CommitTimeout = c.CommitTimeout
 	r.SnapshotThreshold, r.SnapshotInterval, r.TrailingLogs = c.SnapshotThreshold, c.SnapshotInterval, c.TrailingLogs
@@ -119,17 +103,4 @@ func (c Config) raft(notify chan<- bool) *raft.Config {
 	r.Logger = hclogger(c.Log)
 	r.NoLegacyTelemetry = true
 	return r
-}
-
-// servers returns the first configuration of a new cluster.
-func (c Config) servers() raft.Configuration {
-	var conf raft.Configuration
-	for _, p := range c.Peers {
-		s := raft.Server{ID: raft.ServerID(p.Name), Address: raft.ServerAddress(p.Addr)}
-		if p.NonVoter {
-			s.Suffrage = raft.Nonvoter
-		}
-		conf.Servers = append(conf.Servers, s)
-	}
-	return conf
 }

@@ -6,7 +6,7 @@ import (
 )
 
 func TestDefaults(t *testing.T) {
-	c := Config{Name: "a", Peers: []Peer{{Name: "a", Addr: "a:1"}}}.Defaults()
+	c := Config{Name: "a", ID: "a", Advertise: "a:1"}.Defaults()
 	if c.Bind != "a:1" || c.Advertise != "a:1" || c.Heartbeat != 300*time.Millisecond ||
 		c.Election != 300*time.Millisecond ||
 		c.Lease != 150*time.Millisecond || c.CommitTimeout != 50*time.Millisecond {
@@ -26,14 +26,9 @@ func TestDefaults(t *testing.T) {
 }
 
 func TestAnInvalidConfigurationStartsNoNode(t *testing.T) {
-	self := Peer{Name: "a", Addr: "127.0.0.1:0"}
 	for name, c := range map[string]Config{
-		"empty":                  {},
-		"not in its own list":    {Name: "x", Peers: []Peer{self}},
-		"listed twice":           {Name: "a", Peers: []Peer{self, self}},
-		"no voter":               {Name: "a", Peers: []Peer{{Name: "a", Addr: self.Addr, NonVoter: true}}},
-		"the lease is too long":  {Name: "a", Peers: []Peer{self}, Lease: time.Second},
-		"elections are too fast": {Name: "a", Peers: []Peer{self}, Heartbeat: time.Second, Election: 10 * time.Millisecond},
+		"the lease is too long":  {Name: "a", Advertise: "127.0.0.1:0", Lease: time.Second},
+		"elections are too fast": {Name: "a", Advertise: "127.0.0.1:0", Heartbeat: time.Second, Election: 10 * time.Millisecond},
 	} {
 		if _, err := Start(c); err == nil {
 			t.Errorf("%s: a node started", name)

@@ -117,7 +117,7 @@ func TestDamageWhileRunning(t *testing.T) {
 	}
 	got := hurt.Stats()
 	if got.State != "shutdown" || !strings.Contains(got.Halted, "raft.db: ") ||
-		!strings.Contains(got.Halted, "move its Raft directory") {
+		!strings.Contains(got.Halted, "remora node reset") {
 		t.Errorf("%+v", got)
 	}
 	c.apply(discover(5))

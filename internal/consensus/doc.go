@@ -30,7 +30,8 @@
 // nothing was committed since the disk hangs. The transfer may return an error although it has
 // succeeded.
 //
-// If the stores are in memory, a restarted node has lost its vote and its log, and gets the data
-// from the others. Only one voter at a time may restart in this way: if a majority does, committed
+// A node that has lost its stores gets a new ID, so it is another member. If the stores are in
+// memory, this happens at each restart. Only one voter at a time may restart in this way:
+// if a majority does, committed
 // data is lost.
 package consensus

@@ -40,7 +40,7 @@ func (d dialFunc) Dial(addr string, timeout time.Duration) (net.Conn, error) {
 func (w *network) dialer(from string, peers []Peer) func(string, time.Duration) (net.Conn, error) {
 	names := map[string]string{}
 	for _, p := range peers {
-		names[p.Addr] = p.Name
+		names[p.Addr] = p.ID
 	}
 	return func(addr string, timeout time.Duration) (net.Conn, error) {
 		to := names[addr]

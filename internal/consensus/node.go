@@ -36,19 +36,17 @@ type Node struct {
 	closeErr error
 }
 
-// Start runs a node. A new one creates the cluster of its peers, others continue where they
-// stopped. After an error nothing keeps running or locked.
+// Start runs a node. An empty one waits until [Node.Found] is called or a leader adds it. Others
+// continue where they stopped. After an error nothing keeps running or locked.
 func Start(cfg Config) (n *Node, err error) {
 	cfg = cfg.Defaults()
-	if _, ok := cfg.self(); !ok {
-		return nil, fmt.Errorf("node %q is not in its own list of peers", cfg.Name)
+	stores, err := openStores(&cfg)
+	if err != nil {
+		return nil, err
 	}
 	n = &Node{
 		cfg: cfg, machine: newMachine(cfg.decode), terms: make(chan Term), asking: make(chan struct{}, maxAsking),
-		own: make(chan struct{}), closed: make(chan struct{}),
-	}
-	if n.stores, err = openStores(cfg); err != nil {
-		return nil, err
+		own: make(chan struct{}), closed: make(chan struct{}), stores: stores,
 	}
 	if n.stream, err = listen(cfg); err != nil {
 		return nil, errors.Join(err, n.stores.close())
@@ -67,12 +65,7 @@ func Start(cfg Config) (n *Node, err error) {
 
 func (n *Node) startRaft(notify chan<- bool) error {
 	conf, s := n.cfg.raft(notify), n.stores
-	err := guard(func() error {
-		// All nodes use the same list, so they agree on the first entry, whichever node starts first.
-		err := raft.BootstrapCluster(conf, s.Logs, s.Stable, s.Snapshots, n.trans, n.cfg.servers())
-		if err != nil && !errors.Is(err, raft.ErrCantBootstrap) {
-			return fmt.Errorf("bootstrap the cluster: %w", err)
-		}
+	err := guard(func() (err error) {
 		n.raft, err = raft.NewRaft(conf, n.machine, s.Logs, s.Stable, s.Snapshots, n.trans)
 		return err
 	})
@@ -117,10 +110,10 @@ func (n *Node) Watch() (*ledger.State, <-chan struct{}) {
 // nil.
 func (n *Node) Halted() error { return n.machine.halted() }
 
-// Leader returns the leader that this node knows.
+// Leader returns the name of the leader that this node knows.
 func (n *Node) Leader() (name string, ok bool) {
 	_, id := n.raft.LeaderWithID()
-	return string(id), id != ""
+	return NameOf(string(id)), id != ""
 }
 
 // IsLeader reports whether this node considers itself the leader. That may be wrong, see

@@ -68,7 +68,7 @@ func TestOnlyTheLeaderApplies(t *testing.T) {
 		t.Error(err)
 	}
 	stats := leader.Stats()
-	if stats.State != "leader" || stats.Term != term.Number || len(stats.Peers) != 3 || stats.Contact != 0 ||
+	if stats.State != "leader" || stats.Term != term.Number || len(leader.Peers()) != 3 || stats.Contact != 0 ||
 		stats.CommitIndex == 0 {
 		t.Errorf("%+v", stats)
 	}

@@ -6,8 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
-
-	"github.com/hashicorp/raft"
 )
 
 // Stats describes the state of a node for display.
@@ -22,7 +20,6 @@ type Stats struct {
 	// Contact is the time since the last message from the leader; 0 on the leader, -1 if there was
 	// none.
 	Contact time.Duration `json:"contact"`
-	Peers   []Peer        `json:"peers"` // the committed nodes, with the addresses in this node's configuration
 	// Halted is the reason why the node does not follow the leader, and the solution.
 	Halted string `json:"halted,omitempty"`
 }
@@ -34,7 +31,6 @@ func (n *Node) Stats() Stats {
 		Name: n.cfg.Name, State: strings.ToLower(n.raft.State().String()), Leader: leader,
 		Term: n.raft.CurrentTerm(), LastIndex: n.raft.LastIndex(), CommitIndex: n.raft.CommitIndex(),
 		AppliedIndex: n.raft.AppliedIndex(),
-		Peers:        n.peers(),
 	}
 	switch last := n.raft.LastContact(); {
 	case n.IsLeader():
@@ -62,16 +58,4 @@ func (n *Node) LogSize() (entries uint64, bytes int64) {
 		}
 	}
 	return entries, bytes
-}
-
-func (n *Node) peers() []Peer {
-	var peers []Peer
-	for _, server := range n.raft.GetConfiguration().Configuration().Servers {
-		p := Peer{Name: string(server.ID), Addr: string(server.Address), NonVoter: server.Suffrage != raft.Voter}
-		if at, err := addressBook(n.cfg.Peers).ServerAddr(server.ID); err == nil {
-			p.Addr = string(at)
-		}
-		peers = append(peers, p)
-	}
-	return peers
 }

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -47,17 +48,19 @@ type openedStores struct {
 	snapshots *snapshotFiles
 }
 
-func openStores(cfg Config) (*openedStores, error) {
+// openStores also sets the ID of the node.
+func openStores(cfg *Config) (_ *openedStores, err error) {
+	cfg.ID = cmp.Or(cfg.ID, NewID(cfg.Name))
 	switch {
 	case cfg.Stores != nil:
 		return &openedStores{Stores: *cfg.Stores}, nil
 	case cfg.Dir == "":
 		return &openedStores{Stores: *MemoryStores()}, nil
 	}
-	if err := claim(cfg.Dir, cfg.Name); err != nil {
+	if cfg.ID, err = claim(cfg.Dir, identity{Version: 1, Node: cfg.Name, ID: cfg.ID}); err != nil {
 		return nil, err
 	}
-	log, err := openLog(cfg)
+	log, err := openLog(*cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -154,54 +157,63 @@ func openLog(cfg Config) (*logStore, error) {
 type identity struct {
 	Version int    `json:"version"`
 	Node    string `json:"node"`
+	ID      string `json:"id"` // see [NewID]
 }
 
-// claim makes this node the owner of the directory. It returns an error if the directory belongs to
+// claim makes this node the owner of the directory, and returns its ID. `fresh` is for a node
+// without a log, which has forgotten its votes. It returns an error if the directory belongs to
 // another node, because a node with the log of another one could vote twice.
-func claim(dir, name string) error {
+func claim(dir string, fresh identity) (id string, err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return &FileError{Path: dir, Err: err}
+		return "", &FileError{Path: dir, Err: err}
 	}
 	path := filepath.Join(dir, identityFile)
 	data, err := os.ReadFile(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return claimEmpty(dir, path, name)
+		return fresh.ID, claimEmpty(dir, fresh)
 	case err != nil:
-		return &FileError{Path: path, Err: err}
+		return "", &FileError{Path: path, Err: err}
 	}
-	var id identity
-	if err := json.Unmarshal(data, &id); err != nil {
-		return fmt.Errorf("read %s: %w (%w); if this is the correct directory, write {\"version\":1,\"node\":%q} into the "+
-			"file", path, ErrForeignDir, err, name)
+	var stored identity
+	if err := json.Unmarshal(data, &stored); err != nil || stored.ID == "" {
+		return "", fmt.Errorf("read %s: %w, or the file is damaged; to join the fleet again, empty the directory", path,
+			ErrForeignDir)
 	}
-	if id.Version != 1 || id.Node != name {
-		return fmt.Errorf("open %s: %w: it belongs to node %q (format %d), but this is node %q", dir, ErrForeignDir, id.Node,
-			id.Version, name)
+	if stored.Version != 1 || stored.Node != fresh.Node {
+		return "", fmt.Errorf("open %s: %w: it belongs to node %q (format %d), but this is node %q", dir, ErrForeignDir,
+			stored.Node, stored.Version, fresh.Node)
 	}
-	return nil
+	if _, err := os.Stat(filepath.Join(dir, logFile)); errors.Is(err, fs.ErrNotExist) {
+		return fresh.ID, writeIdentity(dir, fresh)
+	}
+	return stored.ID, nil
 }
 
 // claimEmpty marks a new directory. The mark is written before everything else, so a directory with
 // content but without a mark does not belong to a node.
-func claimEmpty(dir, path, name string) error {
-	draft := path + ".new"
+func claimEmpty(dir string, id identity) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return fmt.Errorf("claim %s: %w", dir, err)
 	}
 	for _, e := range entries {
-		if e.Name() != filepath.Base(draft) && e.Name() != "lost+found" {
+		if e.Name() != identityFile+".new" && e.Name() != "lost+found" {
 			return fmt.Errorf("initialize %s: %w: it has no %s file but already contains %s", dir, ErrForeignDir,
 				identityFile, e.Name())
 		}
 	}
-	data, err := json.Marshal(identity{Version: 1, Node: name})
+	return writeIdentity(dir, id)
+}
+
+func writeIdentity(dir string, id identity) error {
+	path := filepath.Join(dir, identityFile)
+	data, err := json.Marshal(id)
 	if err == nil {
-		err = writeSynced(draft, append(data, '\n'))
+		err = writeSynced(path+".new", append(data, '\n'))
 	}
 	if err == nil {
-		err = os.Rename(draft, path)
+		err = os.Rename(path+".new", path)
 	}
 	if err != nil {
 		return &FileError{Path: path, Err: err}

@@ -20,7 +20,7 @@ func TestRestartFromDisk(t *testing.T) {
 	c.apply(discover(1))
 	route := c.apply(ledger.Command{ID: "route", SetRoute: &ledger.SetRoute{Cluster: "main", Writer: host(1)}})
 	for _, p := range c.peers {
-		c.stop(p.Name)
+		c.stop(p.ID)
 	}
 	c.start()
 	leader, term := c.leader()
@@ -96,19 +96,27 @@ func TestMovedNode(t *testing.T) {
 	c.leader()
 	c.apply(discover(1))
 	for _, p := range c.peers {
-		c.stop(p.Name)
+		c.stop(p.ID)
 	}
 	c.peers = slices.Clone(c.peers) // the stopped nodes have the old list
 	for i := range c.peers {
 		c.peers[i].Addr = freeAddr(t)
 	}
 	c.start()
+	for _, n := range c.nodes {
+		for _, p := range c.peers {
+			n.Relocate(p.ID, p.Addr)
+		}
+	}
 	leader, _ := c.leader()
 	c.apply(discover(2))
+	if err := leader.SetPeer(t.Context(), Peer{ID: "n1", Addr: c.peers[0].Addr, NonVoter: true}); err != nil {
+		t.Fatal(err)
+	}
 	for _, n := range c.nodes {
 		knows(t, n, host(2))
 	}
-	if got := leader.Stats().Peers; len(got) != 3 || got[0].Addr != c.peers[0].Addr {
+	if got := leader.Peers(); len(got) != 3 || got[0].NonVoter || got[0].Addr != c.peers[0].Addr {
 		t.Errorf("peers are %+v", got)
 	}
 }
@@ -117,12 +125,12 @@ func TestMovedNode(t *testing.T) {
 func TestNewerSnapshot(t *testing.T) {
 	c := newCluster(t, 1, nil).onDisk()
 	cfg := c.config("n1").Defaults()
-	s, err := openStores(cfg)
+	s, err := openStores(&cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, wire := raft.NewInmemTransport("")
-	sink, err := s.Snapshots.Create(raft.SnapshotVersionMax, 9, 2, cfg.servers(), 1, wire)
+	sink, err := s.Snapshots.Create(raft.SnapshotVersionMax, 9, 2, configurationOf(c.peers), 1, wire)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -156,18 +164,18 @@ func TestDirectoryIsLocked(t *testing.T) {
 // A node refuses a directory that belongs to another node, or whose log is damaged, and does not
 // change it.
 func TestUnusableDirectory(t *testing.T) {
-	mine := `{"version":1,"node":"n1"}`
+	mine := `{"version":1,"node":"n1","id":"n1"}`
 	for name, tc := range map[string]struct {
 		files map[string]string
 		err   error
 		want  string
 	}{
-		"another node's":       {map[string]string{identityFile: `{"version":1,"node":"n7"}`}, ErrForeignDir, `it belongs to node "n7" (format 1), but this is node "n1"`},
-		"a newer format":       {map[string]string{identityFile: `{"version":2,"node":"n1"}`}, ErrForeignDir, `it belongs to node "n1" (format 2), but this is node "n1"`},
-		"a torn identity":      {map[string]string{identityFile: `{"ver`}, ErrForeignDir, "unexpected end of JSON input"},
+		"another node's":       {map[string]string{identityFile: `{"version":1,"node":"n7","id":"n7"}`}, ErrForeignDir, `it belongs to node "n7" (format 1), but this is node "n1"`},
+		"a newer format":       {map[string]string{identityFile: `{"version":2,"node":"n1","id":"n1"}`}, ErrForeignDir, `it belongs to node "n1" (format 2), but this is node "n1"`},
+		"a torn identity":      {map[string]string{identityFile: `{"ver`}, ErrForeignDir, "the file is damaged"},
 		"a log without a name": {map[string]string{logFile: "log"}, ErrForeignDir, "has no node.json file but already contains raft.db"},
 		"something else":       {map[string]string{"ibdata1": "tables"}, ErrForeignDir, "has no node.json file but already contains ibdata1"},
-		"a damaged log":        {map[string]string{identityFile: mine, logFile: strings.Repeat("this is no database\n", 4096)}, ErrDamagedDir, "move its Raft directory"},
+		"a damaged log":        {map[string]string{identityFile: mine, logFile: strings.Repeat("this is no database\n", 4096)}, ErrDamagedDir, "remora node reset"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, 1, nil).onDisk()
@@ -200,7 +208,7 @@ func TestStartRollsBack(t *testing.T) {
 	}
 	c.nodes["n2"] = taken
 	cfg := c.config("n1")
-	cfg.Bind = other.Peers[1].Addr
+	cfg.Bind = other.Advertise
 	if _, err := Start(cfg); err == nil || !strings.Contains(err.Error(), cfg.Bind) {
 		t.Fatalf("got %v", err)
 	}

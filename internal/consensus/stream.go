@@ -1,8 +1,11 @@
 package consensus
 
 import (
+	"bytes"
+	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"sync"
@@ -16,6 +19,8 @@ import (
 type stream struct {
 	net.Listener
 	advertise addr
+	id        string
+	book      addressBook
 	timeout   time.Duration // for the next part of a message
 	dial      func(addr string, timeout time.Duration) (net.Conn, error)
 
@@ -35,7 +40,8 @@ func listen(cfg Config) (*stream, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listen for raft on %s: %w", cfg.Bind, err)
 	}
-	return &stream{Listener: l, advertise: addr(cfg.Advertise), timeout: cfg.IOTimeout, dial: cfg.Network.Dial,
+	return &stream{Listener: l, id: cfg.ID, advertise: addr(address(cfg.ID, cfg.Advertise)), timeout: cfg.IOTimeout,
+		dial:  cfg.Network.Dial,
 		conns: map[net.Conn]bool{}}, nil
 }
 
@@ -48,7 +54,7 @@ func (s *stream) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.track(&incoming{Conn: c, timeout: s.timeout})
+	return s.track(&incoming{Conn: c, timeout: s.timeout, want: greeting(s.id)})
 }
 
 // incoming is a connection that may be idle between two messages, but not within one. Raft's
@@ -57,10 +63,26 @@ func (s *stream) Accept() (net.Conn, error) {
 type incoming struct {
 	net.Conn
 	timeout   time.Duration
-	inMessage bool // something has arrived since the last answer; one goroutine reads and answers
+	want      []byte // the greeting that must come first; nil after it
+	inMessage bool   // something has arrived since the last answer; one goroutine reads and answers
+}
+
+// greeting is the start of a connection to a member. Raft itself does not check who receives a
+// message. Without it, a node with an empty disk would answer for the member that it replaces.
+func greeting(id string) []byte {
+	sum := sha256.Sum256([]byte(id))
+	return append([]byte{'R'}, sum[:15]...) // the first byte distinguishes it from TLS
 }
 
 func (c *incoming) Read(b []byte) (int, error) {
+	if want := c.want; want != nil {
+		got := make([]byte, len(want))
+		_ = c.SetReadDeadline(time.Now().Add(c.timeout))
+		if _, err := io.ReadFull(c.Conn, got); err != nil || !bytes.Equal(got, want) {
+			return 0, io.EOF
+		}
+		c.want = nil
+	}
 	var deadline time.Time
 	if c.inMessage {
 		deadline = time.Now().Add(c.timeout)
@@ -82,9 +104,14 @@ func (c *incoming) Write(b []byte) (int, error) {
 
 // Dial implements raft.StreamLayer.
 func (s *stream) Dial(to raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	c, err := s.dial(string(to), timeout)
+	id, hostPort := splitAddress(to)
+	c, err := s.dial(s.book.locate(id, hostPort), timeout)
 	if err != nil {
 		return nil, err
+	}
+	_ = c.SetWriteDeadline(time.Now().Add(timeout)) // Raft sets another deadline for each message
+	if _, err := c.Write(greeting(id)); err != nil {
+		return nil, errors.Join(err, c.Close())
 	}
 	return s.track(c)
 }

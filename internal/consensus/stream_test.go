@@ -22,7 +22,7 @@ func TestIncompleteMessagesAreAborted(t *testing.T) {
 	term, last := leader.raft.CurrentTerm(), leader.raft.LastIndex()
 	if err := codec.NewEncoder(announced, &codec.MsgpackHandle{}).Encode(&raft.InstallSnapshotRequest{
 		RPCHeader: head, SnapshotVersion: 1, Term: term, LastLogIndex: last, LastLogTerm: term, Size: 1 << 20,
-		Configuration: raft.EncodeConfiguration(leader.cfg.servers()),
+		Configuration: raft.EncodeConfiguration(configurationOf(c.peers)),
 	}); err != nil {
 		t.Fatal(err)
 	}
@@ -37,7 +37,7 @@ func TestIncompleteMessagesAreAborted(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer func() { _ = conn.Close() }()
-			if _, err := conn.Write(message); err != nil {
+			if _, err := conn.Write(append(greeting(p.ID), message...)); err != nil {
 				t.Fatal(err)
 			}
 			open = append(open, conn)

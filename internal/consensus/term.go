@@ -92,7 +92,7 @@ func (n *Node) handOver(ctx context.Context) {
 	n.cfg.Log.Error("leadership resigned", "error", n.Halted())
 	var others []raft.ServerID
 	for _, s := range n.raft.GetConfiguration().Configuration().Servers {
-		if s.Suffrage == raft.Voter && string(s.ID) != n.cfg.Name {
+		if s.Suffrage == raft.Voter && string(s.ID) != n.cfg.ID {
 			others = append(others, s.ID)
 		}
 	}

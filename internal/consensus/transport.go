@@ -2,13 +2,10 @@ package consensus
 
 import (
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // transport is Raft's transport over a stream. If a peer is unreachable, its entries wait until a
@@ -20,6 +17,7 @@ import (
 type transport struct {
 	*raft.NetworkTransport
 	rounds *rounds
+	book   *addressBook
 
 	mu      sync.Mutex
 	leading bool                            // this node leads
@@ -30,13 +28,13 @@ type transport struct {
 func newTransport(cfg Config, s *stream) *transport {
 	t := &transport{
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-			Stream:                s,
-			MaxPool:               3,
-			Timeout:               cfg.IOTimeout,
-			Logger:                hclogger(cfg.Log),
-			ServerAddressProvider: addressBook(cfg.Peers),
+			Stream:  s,
+			MaxPool: 3,
+			Timeout: cfg.IOTimeout,
+			Logger:  hclogger(cfg.Log),
 		}),
 		rounds: newRounds(),
+		book:   &s.book,
 		beats:  map[raft.ServerID]chan struct{}{},
 	}
 	t.TimeoutScale = 64 << 10 // a snapshot gets IOTimeout for each part of this size
@@ -53,7 +51,7 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	beat, round := t.nextBeat(id), t.rounds.now()
 	err := t.NetworkTransport.AppendEntries(id, target, args, resp)
 	if err == nil && resp.Success && resp.Term == args.Term {
-		t.rounds.answered(id, answer{term: args.Term, round: round})
+		t.rounds.answered(id, answer{term: args.Term, round: round, at: time.Now()})
 	}
 	switch heartbeat := isHeartbeat(args); {
 	case heartbeat && err == nil:
@@ -171,13 +169,15 @@ func (p pipeline) AppendEntries(args *raft.AppendEntriesRequest,
 	return p.AppendPipeline.AppendEntries(args, resp)
 }
 
-// addressBook returns the configured address of a node. The address in the log may be outdated.
-type addressBook []Peer
+// addressBook returns the newest known address of a member. That in the log may be outdated.
+type addressBook struct {
+	moved sync.Map // host:port by ID
+}
 
-// ServerAddr implements raft.ServerAddressProvider.
-func (b addressBook) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
-	if p, ok := xslices.Find(b, func(p Peer) bool { return p.Name == string(id) }); ok {
-		return raft.ServerAddress(p.Addr), nil
+// locate returns the address at which to reach a member.
+func (b *addressBook) locate(id, hostPort string) string {
+	if moved, ok := b.moved.Load(id); ok {
+		return moved.(string)
 	}
-	return "", fmt.Errorf("node %q is not configured", id)
+	return hostPort
 }

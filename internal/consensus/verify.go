@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -47,7 +48,7 @@ func (n *Node) majority(answers map[raft.ServerID]answer, want answer) bool {
 		}
 		voters++
 		got := answers[s.ID]
-		if string(s.ID) == n.cfg.Name || got.term == want.term && got.round >= want.round {
+		if string(s.ID) == n.cfg.ID || got.term == want.term && got.round >= want.round {
 			agree++
 		}
 	}
@@ -63,7 +64,10 @@ type rounds struct {
 }
 
 // answer means that a peer has accepted a message of this term, which was sent in this round.
-type answer struct{ term, round uint64 }
+type answer struct {
+	term, round uint64
+	at          time.Time
+}
 
 func newRounds() *rounds {
 	return &rounds{newest: map[raft.ServerID]answer{}, news: make(chan struct{})}

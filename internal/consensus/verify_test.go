@@ -55,12 +55,12 @@ func TestMajority(t *testing.T) {
 	}{
 		"nobody":                    {nil, false},
 		"one":                       {map[raft.ServerID]answer{voters[0]: want}, true},
-		"one, in a later round":     {map[raft.ServerID]answer{voters[1]: {5, 8}}, true},
-		"only to older questions":   {map[raft.ServerID]answer{voters[0]: {5, 6}, voters[1]: {5, 6}}, false},
-		"only of an older term":     {map[raft.ServerID]answer{voters[0]: {4, 7}, voters[1]: {4, 9}}, false},
+		"one, in a later round":     {map[raft.ServerID]answer{voters[1]: {term: 5, round: 8}}, true},
+		"only to older questions":   {map[raft.ServerID]answer{voters[0]: {term: 5, round: 6}, voters[1]: {term: 5, round: 6}}, false},
+		"only of an older term":     {map[raft.ServerID]answer{voters[0]: {term: 4, round: 7}, voters[1]: {term: 4, round: 9}}, false},
 		"one that has no vote":      {map[raft.ServerID]answer{"n4": want}, false},
 		"one that is not a node":    {map[raft.ServerID]answer{"n9": want}, false},
-		"one newer, one older term": {map[raft.ServerID]answer{voters[0]: want, voters[1]: {4, 9}}, true},
+		"one newer, one older term": {map[raft.ServerID]answer{voters[0]: want, voters[1]: {term: 4, round: 9}}, true},
 	} {
 		if got := leader.majority(tc.answers, want); got != tc.want {
 			t.Errorf("%s: %v, want %v", name, got, tc.want)

@@ -55,7 +55,7 @@ var nodeChecks = []Check{
 	{
 		Name: "node_login", Meaning: "A server rejects a sidecar's mysql.password or mysql.replication_password.",
 		Why:    "Each sidecar reads passwords from its own files. A leader with a wrong password cannot run a failover.",
-		Remedy: "Correct the file that holds the rejected password, and restart the sidecar.",
+		Remedy: "Correct the file that holds the rejected password, and run `remora config reload`.",
 		look: nodes(func(_ *Facts, n *Node, add adder) {
 			const advice = "Correct the password in the file that %s refers to on node %s, and restart that sidecar. See " +
 				"docs/security.md#change-a-password."
@@ -74,10 +74,9 @@ var nodeChecks = []Check{
 	},
 	{
 		Name:    "raft_members",
-		Meaning: "Raft members differ from the configuration, or their number is even.",
-		Why: "The Raft members are set when the sidecars first start. Editing the node list in the configuration does not " +
-			"change the members.",
-		Remedy: "See docs/operations.md#add-or-remove-a-sidecar.",
+		Meaning: "A node has no vote, a removed node still has one, or the number of voters is even.",
+		Why:     "Only voters count for the majority that every failover needs.",
+		Remedy:  "See docs/members.md.",
 		look: nodes(func(f *Facts, n *Node, add adder) {
 			if n.Raft.Halted != "" {
 				add(diagnostics.Error, "Read its log.", "this sidecar has stopped applying the Raft log: %s", n.Raft.Halted)
@@ -90,15 +89,13 @@ var nodeChecks = []Check{
 				configured = append(configured, p.Name)
 			}
 			for _, name := range configured {
-				if !slices.ContainsFunc(n.Raft.Members, func(m RaftMember) bool { return m.Name == name }) {
-					add(diagnostics.Error, "Follow \"Add or remove a sidecar\" in docs/operations.md.",
-						"%s is configured, but it is not a member of the Raft cluster", name)
+				if !slices.ContainsFunc(n.Raft.Members, func(m RaftMember) bool { return m.Name == name && m.Voter }) {
+					add(diagnostics.Error, "Let it join, or remove it with remora node remove.", "%s has no vote", name)
 				}
 			}
 			for _, m := range n.Raft.Members {
 				if !slices.Contains(configured, m.Name) {
-					add(diagnostics.Error, "Follow \"Add or remove a sidecar\" in docs/operations.md.",
-						"%s is a member of the Raft cluster, but it is not in the configuration", m.Name)
+					add(diagnostics.Error, "Repair the other voters.", "%s was removed, but it still has a vote", m.Name)
 				}
 			}
 			if n.Name == f.Node && len(f.Nodes)%2 == 0 {
@@ -165,7 +162,7 @@ var nodeChecks = []Check{
 	{
 		Name: "node_settings", Meaning: "The sidecars have different configurations.",
 		Why:    "Remora uses the leader's configuration, so its behavior can change when another sidecar becomes the leader.",
-		Remedy: "Copy the correct file to all nodes, and restart the sidecars whose file changed.",
+		Remedy: "Copy the correct file to all nodes, and run `remora config reload` there.",
 		look: nodes(func(f *Facts, n *Node, add adder) {
 			first := f.answered()
 			if first == nil || first.Settings == nil || n.Settings == nil {
@@ -183,7 +180,7 @@ var nodeChecks = []Check{
 				}
 			}
 			if slices.Sort(differ); len(differ) > 0 {
-				add(diagnostics.Warning, "Copy the correct file to all nodes, and restart the sidecars whose file changed.",
+				add(diagnostics.Warning, "Copy the correct file to all nodes, and run `remora config reload` there.",
 					"its configuration differs from that of %s in these sections: %s", first.Name, strings.Join(differ, ", "))
 			}
 		}),

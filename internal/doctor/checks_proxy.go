@@ -63,12 +63,12 @@ var proxyChecks = []Check{
 		Name: "proxy_login", Meaning: "ProxySQL rejects Remora's password on new connections.",
 		Why: "An existing connection keeps working. If the sidecar or ProxySQL restarts, Remora cannot configure this " +
 			"proxy, and the proxy's clients cannot write.",
-		Remedy: "Correct proxysql.password, and restart the sidecar.",
+		Remedy: "Correct proxysql.password, and run `remora config reload`.",
 		look: func(f *Facts, found *hits) {
 			for _, n := range f.Nodes {
 				if n.Proxy != nil && n.Proxy.LoginError != "" {
 					found.at("", proxyOf(n))(diagnostics.Error,
-						"Correct proxysql.password and restart the sidecar. See docs/security.md#change-a-password.",
+						"Correct proxysql.password and run `remora config reload`. See docs/security.md#change-a-password.",
 						"Remora cannot open a new connection: %s", n.Proxy.LoginError)
 				}
 			}

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 const (
@@ -33,6 +35,23 @@ var replicationChecks = []Check{
 				}
 			}
 		},
+	},
+	{
+		Name: "channel_password", Meaning: "A replica still has an earlier replication password.",
+		Why:    "It cannot reconnect to its source once the old password is invalid.",
+		Remedy: "Remora updates one replica at a time. If one remains, set the password with CHANGE REPLICATION SOURCE.",
+		look: servers(func(c *Cluster, s *Server, add adder) {
+			src := s.State.Source()
+			switch {
+			case src == nil:
+			case src.IOErrno == topology.AccessDenied:
+				add(diagnostics.Error, "Correct mysql.replication_password, or set it with CHANGE REPLICATION SOURCE.",
+					"its source rejects its replication password")
+			case slices.Contains(c.OldPassword, s.Addr):
+				add(diagnostics.Warning, "Wait a moment. If this remains, set the password with CHANGE REPLICATION SOURCE.",
+					"it does not have the new replication password yet")
+			}
+		}),
 	},
 	{
 		Name: "paused", Meaning: "A cluster is paused.",

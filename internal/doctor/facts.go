@@ -35,6 +35,7 @@ type Cluster struct {
 	Promotable        bool             // the leader knows a replica that could be promoted now
 	NoCandidateReason string           // why there is none; empty if this node is not the leader
 	Paused            *failover.Paused // nil: Remora acts on its own
+	OldPassword       []topology.Addr  // instances that may use an earlier replication password
 	NotAllowed        []topology.Addr  // found through other servers, but excluded by discovery.allow
 }
 

@@ -59,3 +59,12 @@ func Clocks() (monotonic, boot time.Duration) {
 	}
 	return read(unix.CLOCK_MONOTONIC), read(unix.CLOCK_BOOTTIME)
 }
+
+// BindToParent makes a command start in a process group of its own, and makes the kernel kill it
+// when the thread that starts it ends.
+func BindToParent(cmd *exec.Cmd) {
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+}
+
+// KillGroup kills all processes in the group of a started command. They may have ended already.
+func KillGroup(cmd *exec.Cmd) { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }

@@ -34,3 +34,9 @@ func MaxOpenFiles() (uint64, error) { return 0, errUnsupported }
 
 // Clocks returns 0.
 func Clocks() (monotonic, boot time.Duration) { return 0, 0 }
+
+// BindToParent does nothing.
+func BindToParent(*exec.Cmd) {}
+
+// KillGroup does nothing.
+func KillGroup(*exec.Cmd) {}

@@ -8,7 +8,8 @@ import (
 )
 
 // Changed returns the sorted names of the clusters that differ from an older state. If all is true,
-// the registered nodes, Base or the pause of the fleet have changed, which concerns every cluster.
+// the configuration, the registered nodes, Base or the pause of the fleet have changed,
+// which concerns every cluster.
 // Commands replace lists and never change their elements. So it is enough to compare the addresses
 // of lists, which is fast for thousands of clusters.
 func (s *State) Changed(old *State) (clusters []string, all bool) {
@@ -26,12 +27,13 @@ func (s *State) Changed(old *State) (clusters []string, all bool) {
 		}
 	}
 	slices.Sort(clusters)
-	return clusters, s.Base != old.Base || s.Paused != old.Paused || !maps.EqualFunc(s.Nodes, old.Nodes, sameNode)
+	return clusters, s.Base != old.Base || s.Specs != old.Specs ||
+		s.Paused != old.Paused || !maps.EqualFunc(s.Nodes, old.Nodes, sameNode)
 }
 
 func sameNode(a, b Node) bool {
-	return a.Name == b.Name && a.Raft == b.Raft && a.API == b.API && a.Proxy == b.Proxy && a.Since.Equal(b.Since) &&
-		a.TTL == b.TTL && a.FenceTime == b.FenceTime && slices.Equal(a.Holds, b.Holds)
+	return a.ID == b.ID && a.Role == b.Role && a.Phase == b.Phase && a.Raft == b.Raft && a.API == b.API &&
+		a.Proxy == b.Proxy && a.TTL == b.TTL && a.FenceTime == b.FenceTime && sameList(a.Holds, b.Holds)
 }
 
 // sameAs says that a cluster has not changed between two states.
@@ -40,7 +42,8 @@ func (c *Cluster) sameAs(o *Cluster) bool {
 		sameList(c.Instances, o.Instances) && sameList(c.Recoveries, o.Recoveries) && sameList(c.Downtimes, o.Downtimes) &&
 		sameList(c.Rescued, o.Rescued) && sameList(c.Clonings, o.Clonings) && sameList(c.Incomplete, o.Incomplete) &&
 		sameList(c.Servers, o.Servers) && c.Paused == o.Paused && c.Observed == o.Observed &&
-		sameList(c.Promotable, o.Promotable) && sameList(c.Overrides, o.Overrides)
+		sameList(c.Promotable, o.Promotable) && sameList(c.Overrides, o.Overrides) &&
+		sameList(c.OldPassword, o.OldPassword)
 }
 
 func sameRoute(a, b *topology.Route) bool {

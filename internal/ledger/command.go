@@ -21,6 +21,11 @@ type Command struct {
 	// By is the person who requested the command, for its event.
 	By string `json:"by,omitempty"`
 
+	Found            *Found            `json:"found,omitempty" action:"start the fleet"`
+	Configure        *Configure        `json:"configure,omitempty" action:"change the configuration"`
+	RecordVoter      *RecordVoter      `json:"record_voter,omitempty" action:"record the voter"`
+	SetPhase         *SetPhase         `json:"set_phase,omitempty" action:"drain the node"`
+	RecordPassword   *RecordPassword   `json:"record_password,omitempty" action:"record the password"`
 	RegisterNode     *RegisterNode     `json:"register_node,omitempty" action:"register the node"`
 	ForgetNode       *ForgetNode       `json:"forget_node,omitempty" action:"remove the node"`
 	Discover         *Discover         `json:"discover,omitempty" action:"add instances"`
@@ -57,17 +62,22 @@ type Command struct {
 	Upgrade          *Upgrade          `json:"upgrade,omitempty" action:"upgrade the fleet"`
 }
 
-// RegisterNode adds a sidecar or changes its data.
+// RegisterNode adds a sidecar or changes its data. With another ID it replaces the sidecar of that
+// name.
 type RegisterNode struct {
-	Node Node `json:"node"` // the ledger sets Since
+	Node Node `json:"node"` // the ledger sets Since and Phase, and keeps Role if the ID is the same
 	// Epoch is the highest epoch that the sidecar has ever acknowledged, according to its own disk.
 	// Later commands set only higher epochs. 0: the sidecar has acknowledged none.
 	Epoch uint64 `json:"epoch,omitempty"`
+	// SpecsVersion is the version of the configuration that the sidecar has stored.
+	SpecsVersion uint64 `json:"specs_version,omitempty"`
 }
 
 // ForgetNode removes a sidecar.
 type ForgetNode struct {
 	Name string `json:"name"`
+	// IsFenced says that the sidecar has fenced its proxy for good.
+	IsFenced bool `json:"is_fenced,omitempty"`
 }
 
 // Discover adds instances to a cluster. It creates the cluster if necessary.
@@ -271,6 +281,10 @@ type ExpireRescues struct {
 // and on disk.
 const maxCommand = 1 << 20
 
+// maxSpecs replaces maxCommand for the configuration of the clusters. One cluster needs about 1.5
+// KiB.
+const maxSpecs = 24 << 20
+
 // Encode returns the log entry for a command. It returns an error if the entry is larger than 1
 // MiB, or if nodes could not decode it, for example because of an invalid address. Such an entry
 // would stop every node.
@@ -279,9 +293,13 @@ func (c Command) Encode() ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encode command %s: %w", c.ID, err)
 	}
-	if len(data) > maxCommand {
+	limit := maxCommand
+	if c.Found != nil || c.Configure != nil {
+		limit = maxSpecs
+	}
+	if len(data) > limit {
 		return nil, fmt.Errorf("encode command %s: the command is %d bytes long, but the limit is %d bytes; shorten the "+
-			"text that you entered", c.ID, len(data), maxCommand)
+			"text that you entered", c.ID, len(data), limit)
 	}
 	if _, err := DecodeCommand(data); err != nil {
 		return nil, err

@@ -32,8 +32,6 @@ type Events struct {
 	Findings map[string][]Finding `json:"findings,omitempty"`
 	// Delivered is the ID of the last event that each webhook has processed.
 	Delivered map[string]uint64 `json:"delivered,omitempty"`
-	// Config identifies the configuration of the clusters that the last leader used.
-	Config string `json:"config,omitempty"`
 }
 
 // After returns the events after an ID, oldest first. With 0 it returns all events. If missed is
@@ -127,7 +125,6 @@ type RecordEvents struct {
 	Cleared  []Finding     `json:"cleared,omitempty"`
 	// Delivered are new values of [Events.Delivered]. 0 removes a webhook.
 	Delivered map[string]uint64 `json:"delivered,omitempty"`
-	Config    string            `json:"config,omitempty"` // new value of [Events.Config]
 }
 
 func (r *RecordEvents) apply(s *State, e entry) Result {
@@ -143,7 +140,6 @@ func (r *RecordEvents) apply(s *State, e entry) Result {
 			}
 		}
 	}
-	l.Config = cmp.Or(r.Config, l.Config)
 	s.Events = &l
 	s.note(e, slices.Clone(r.Events)...)
 	s.announce(e, r.Appeared, r.Cleared)

@@ -171,9 +171,10 @@ var titles = map[event.Kind]string{
 	event.InstanceDiscovered: "Discovered SUBJECT", event.InstanceForgotten: "Removed SUBJECT from the cluster",
 	event.Rejoin: "Rejoin of SUBJECT", event.NodeRegistered: "A sidecar registered",
 	event.NoLeader: "The fleet had no leader", event.ProxyOverridden: "An operator changed a proxy without the leader",
-	event.FleetUpgraded: "Raised the format version of the fleet",
-	event.NodeForgotten: "Removed a sidecar", event.NodeFenced: "Marked a node as fenced",
-	event.LeaderChanged: "The leader changed", event.TokenCreated: "Created an API token",
+	event.FleetUpgraded:  "Raised the format version of the fleet",
+	event.FleetRecovered: "Recovered the fleet from an older ledger",
+	event.NodeFenced:     "Marked a node as fenced",
+	event.LeaderChanged:  "The leader changed", event.TokenCreated: "Created an API token",
 	event.TokenRevoked: "Revoked an API token", event.SettingFixed: "Applied a doctor fix",
 	event.ConfigChanged: "The configuration changed",
 }

@@ -42,8 +42,9 @@ func TestInvariants(t *testing.T) {
 func missing(executed map[string]int) (never []string) {
 	command := reflect.TypeFor[Command]()
 	for f := range command.Fields() {
-		// An upgrade needs a second format, see TestUpgrade.
-		if f.Type.Kind() == reflect.Pointer && executed[f.Name] == 0 && f.Name != "Upgrade" {
+		// An upgrade needs a second format, see TestUpgrade. fleet_test.go has the others.
+		if f.Type.Kind() == reflect.Pointer && executed[f.Name] == 0 &&
+			!slices.Contains([]string{"Upgrade", "Found", "Configure", "RecordVoter", "SetPhase", "RecordPassword"}, f.Name) {
 			never = append(never, f.Name)
 		}
 	}

@@ -12,6 +12,9 @@ func (d *Discover) apply(s *State, e entry) Result {
 	if d.Cluster == "" {
 		return refuse(RuleCommand, "the name of the cluster is empty")
 	}
+	if s.Fleet != "" && !s.Specs.Has(d.Cluster) {
+		return refuse(RuleUnknown, "cluster %s was removed", d.Cluster)
+	}
 	found := topology.SortAddrs(slices.Clone(d.Addrs))
 	if len(found) == 0 {
 		return refuse(RuleCommand, "the list of addresses is empty")

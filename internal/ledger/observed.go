@@ -62,12 +62,3 @@ func observedEvent(cluster string) event.Event {
 		Message: fmt.Sprintf("Remora is observing %s and will not change anything until you run `remora manage %s`.",
 			cluster, cluster)}
 }
-
-// Observes says whether Remora only monitors a cluster. For a cluster that is not in the ledger
-// yet, the configuration decides.
-func (s *State) Observes(cluster string, configured bool) bool {
-	if c, known := s.Clusters[cluster]; known {
-		return c.Observed
-	}
-	return configured
-}

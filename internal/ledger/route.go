@@ -12,7 +12,7 @@ import (
 
 func (r *SetRoute) cluster() string { return r.Cluster }
 
-func (r *SetRoute) change(_ *State, c *Cluster, e entry) Result {
+func (r *SetRoute) change(s *State, c *Cluster, e entry) Result {
 	switch {
 	case c.Intent != nil:
 		return c.refuseRunning()
@@ -25,7 +25,11 @@ func (r *SetRoute) change(_ *State, c *Cluster, e entry) Result {
 	if refusal.Refused != "" {
 		return refusal
 	}
+	isFirst := c.Route.Epoch == 0
 	c.setRoute(r.Writer, readers, r.Replication, e)
+	if isFirst && s.Base == 0 { // no proxy holds an older route, not even one of an earlier fleet
+		c.Promotable = c.Route.Listed()
+	}
 	if r.Rows != nil {
 		c.Route.Rows = append([]topology.Row(nil), r.Rows...)
 	}
@@ -74,7 +78,7 @@ func (c *Cluster) setRoute(writer topology.Addr, readers []topology.Reader, repl
 	c.Route = topology.Route{Cluster: c.Name, Epoch: e.epoch, Writer: writer, Mode: topology.Open, Readers: readers,
 		Replication: append([]topology.Link(nil), replication...), Rows: old.Rows, At: e.at, Since: since}
 	listed := c.Route.Listed()
-	if old.Epoch == 0 || c.Observed { // no proxy holds an older route
+	if c.Observed { // no proxy holds an older route
 		c.Promotable = listed
 	}
 	c.Promotable = filtered(c.Promotable, func(a topology.Addr) bool { return !slices.Contains(listed, a) })

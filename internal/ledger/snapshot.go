@@ -44,8 +44,8 @@ func Decode(r io.Reader) (*State, error) {
 	if err := d.Decode(s); err != nil {
 		return nil, fmt.Errorf("decode the state: %w", err)
 	}
-	if s.Nodes == nil || s.Clusters == nil || s.Events == nil {
-		return nil, errors.New("decode the state: the nodes, clusters and events fields must not be null")
+	if s.Nodes == nil || s.Clusters == nil || s.Events == nil || s.Specs == nil {
+		return nil, errors.New("decode the state: the nodes, specs, clusters and events fields must not be null")
 	}
 	for name, c := range s.Clusters {
 		if err := c.check(name); err != nil {

@@ -68,7 +68,7 @@ func TestDecodeRefuses(t *testing.T) {
 		"no version":             {`{"nodes":{},"clusters":{}}`, "decode the state: invalid version 0"},
 		"an unknown field":       {`{"version":1,"index":7,"nodes":{},"clusters":{},"galaxies":{}}`, `decode the state: json: unknown field "galaxies"`},
 		"an incomplete document": {`{"version":1,"ind`, "decode the state: unexpected end of JSON input"},
-		"no clusters":            {`{"version":1,"index":7,"nodes":{},"clusters":null}`, "decode the state: the nodes, clusters and events fields must not be null"},
+		"no clusters":            {`{"version":1,"index":7,"nodes":{},"clusters":null}`, "decode the state: the nodes, specs, clusters and events fields must not be null"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, err := Decode(strings.NewReader(tc.document))

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
@@ -30,7 +29,12 @@ type State struct {
 	// their logs. Then the indexes start at 1 again, but the nodes have already acknowledged higher
 	// epochs. When such a node registers, the ledger increases Base, so that the next epoch is
 	// higher.
-	Base     uint64             `json:"base,omitempty"`
+	Base uint64 `json:"base,omitempty"`
+	// Fleet is the random ID of the fleet; empty before [Found].
+	Fleet string `json:"fleet,omitempty"`
+	// Retired are the IDs of removed voters and of the fleets that this one replaces, the newest last.
+	Retired  []string           `json:"retired,omitempty"`
+	Specs    *Specs             `json:"specs"`
 	Nodes    map[string]Node    `json:"nodes"`    // by name
 	Clusters map[string]Cluster `json:"clusters"` // by name
 	// Paused is the pause of all clusters, also later ones; nil: none. It may have ended.
@@ -41,22 +45,6 @@ type State struct {
 	// Recent are the results of the last commands, the newest last. With them, Apply recognises a
 	// repeated command.
 	Recent []Answer `json:"recent,omitempty"`
-}
-
-// Node is a registered sidecar.
-type Node struct {
-	Name  string    `json:"name"`
-	Raft  string    `json:"raft,omitempty"` // host:port of its Raft server
-	API   string    `json:"api,omitempty"`  // host:port of its HTTP API
-	Proxy bool      `json:"proxy"`          // it manages a ProxySQL, for which recoveries must wait
-	Since time.Time `json:"since"`          // time of the first registration
-	// TTL and FenceTime are lease settings of the sidecar. Holds are the sorted names of the clusters
-	// that it only observes, so that it never fences them. The leader uses these values
-	// instead of its own
-	// configuration, because operators change the configuration of one node after the other.
-	TTL       topology.Duration `json:"ttl,omitempty"`
-	FenceTime topology.Duration `json:"fence_time,omitempty"`
-	Holds     []string          `json:"holds,omitempty"`
 }
 
 // Cluster is one replication cluster.
@@ -81,6 +69,10 @@ type Cluster struct {
 	Incomplete []failover.Incomplete `json:"incomplete,omitempty"`
 	// Servers are the servers that answered at the known addresses, sorted by address.
 	Servers []Server `json:"servers,omitempty"`
+	// PasswordDigest identifies the replication account. OldPassword are the instances that may still
+	// use an earlier one, sorted.
+	PasswordDigest string          `json:"password_digest,omitempty"`
+	OldPassword    []topology.Addr `json:"old_password,omitempty"`
 	// Observed says that Remora only monitors the cluster. Another tool controls it, and the route
 	// follows what that tool does. [Manage] ends this, and [Release] starts it again.
 	Observed bool `json:"observed,omitempty"`
@@ -96,7 +88,8 @@ type Answer struct {
 
 // NewState returns the state before the first command.
 func NewState() *State {
-	return &State{Version: 1, Nodes: map[string]Node{}, Clusters: map[string]Cluster{}, Events: &Events{}}
+	return &State{Version: 1, Nodes: map[string]Node{}, Clusters: map[string]Cluster{}, Events: &Events{},
+		Specs: &Specs{}}
 }
 
 // Clone returns an independent copy. Both use the same lists, because Apply never changes a list.

@@ -51,6 +51,17 @@ type Config struct {
 	// KeepSessionsOf names users whose sessions are never ended, besides User and ReplicationUser,
 	// for example of a monitor or a backup.
 	KeepSessionsOf []string `yaml:"keep_sessions_of" json:"keep_sessions_of"`
+
+	// Latest returns the settings for the next login or act, because passwords and policies change
+	// while a sidecar runs. Nil: these settings.
+	Latest func() *Config `yaml:"-" json:"-"`
+}
+
+func (c *Config) current() *Config {
+	if c.Latest != nil {
+		return c.Latest()
+	}
+	return c
 }
 
 // TLS defines how connections to the servers are encrypted.

@@ -99,7 +99,7 @@ func (s *Servers) CloseHeartbeatSessions(except ...topology.Addr) {
 // withKeptSession calls act with the kept session of a server, or with a new one. A new session
 // first waits for the end of earlier heartbeats, so that sessions never pile up on a server.
 func (s *Servers) withKeptSession(ctx context.Context, addr topology.Addr, act func(*actor) error) (err error) {
-	a := &actor{op: "heartbeat", addr: addr, cfg: s.cfg, confirm: s.Confirm, lost: &lostStatements{}, log: s.log,
+	a := &actor{op: "heartbeat", addr: addr, cfg: s.cfg.current(), confirm: s.Confirm, lost: &lostStatements{}, log: s.log,
 		session: s.kept.take(addr)}
 	if a.session == nil {
 		if err := s.openKept(ctx, a); err != nil {

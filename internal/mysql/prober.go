@@ -85,7 +85,7 @@ func (p *Prober) look(ctx context.Context, light bool) topology.View {
 	if _, bounded := ctx.Deadline(); bounded {
 		ctx, cancel = context.WithCancel(ctx)
 	} else {
-		ctx, cancel = context.WithTimeout(ctx, p.cfg.ProbeTimeout.D())
+		ctx, cancel = context.WithTimeout(ctx, p.cfg.current().ProbeTimeout.D())
 	}
 	defer cancel()
 	select {
@@ -153,7 +153,7 @@ func (p *Prober) read(ctx context.Context, light bool) (r *dialect.Reading, err 
 		// The connection is broken, or the server is shutting down or killed the session. A new
 		// connection shows the reason.
 	}
-	s, err := dial(ctx, p.addr, p.cfg)
+	s, err := dial(ctx, p.addr, p.cfg.current())
 	if err != nil {
 		return nil, err
 	}

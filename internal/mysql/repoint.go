@@ -102,7 +102,7 @@ func (a *actor) follow(ctx context.Context, step failover.Step) error {
 	c := r.DefaultChannel()
 	byPosition := !step.Position.IsZero()
 	if c != nil && c.Addr == step.Source && (c.GTID || byPosition) && !c.AutoFailover && !a.removesDelay(c) &&
-		c.IOErrno == 0 && c.SQLErrno == 0 {
+		max(c.IOErrno, c.SQLErrno) == 0 && !step.NewPassword {
 		return a.resume(ctx, r, c, step)
 	}
 	if byPosition {

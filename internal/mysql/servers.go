@@ -110,7 +110,8 @@ func (s *Servers) as(ctx context.Context, op string, addr topology.Addr,
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(s.ctx, cancel)()
-	a := &actor{op: op, addr: addr, cfg: s.cfg, confirm: s.Confirm, getsPasswords: s.MayReceivePasswords, lost: &s.lost,
+	a := &actor{op: op, addr: addr, cfg: s.cfg.current(), confirm: s.Confirm, getsPasswords: s.MayReceivePasswords,
+		lost:     &s.lost,
 		settings: &s.settings, log: s.log.With("act", op, "instance", string(addr))}
 	if err := a.connect(ctx); err != nil {
 		return a.fail(sqltext.Statement{}, err)

@@ -49,3 +49,23 @@ func (c Client) FixProxy(ctx context.Context, fix diagnostics.Fix) error {
 func (c Client) PlanRelease(ctx context.Context, cluster string) (changes []string, err error) {
 	return changes, c.Do(ctx, http.MethodGet, "/peer/v1/proxy/release?cluster="+url.QueryEscape(cluster), nil, &changes)
 }
+
+// Hello introduces this node. The leader also admits it to the fleet.
+func (c Client) Hello(ctx context.Context, h Hello) (reply HelloReply, err error) {
+	return reply, c.Do(ctx, http.MethodPost, "/peer/v1/hello", h, &reply)
+}
+
+// Definitions returns the keys of the commands and accounts in the node's file.
+func (c Client) Definitions(ctx context.Context) (keys []string, err error) {
+	return keys, c.Do(ctx, http.MethodGet, "/peer/v1/definitions", nil, &keys)
+}
+
+// AgentHeartbeat sends the report of an agent to the leader. A follower forwards it.
+func (c Client) AgentHeartbeat(ctx context.Context, h AgentHeartbeat) (reply AgentReply, err error) {
+	return reply, c.Do(ctx, http.MethodPost, "/agent/v1/heartbeat", h, &reply)
+}
+
+// AwaitRoutes waits until the leader has new routes for an agent. A follower forwards the request.
+func (c Client) AwaitRoutes(ctx context.Context, r RoutesRequest) (routes Routes, err error) {
+	return routes, c.Do(ctx, http.MethodPost, "/agent/v1/routes", r, &routes)
+}

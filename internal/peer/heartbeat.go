@@ -16,6 +16,18 @@ import (
 // change.
 type Heartbeat struct {
 	Node string `json:"node"`
+	// ID, Raft and API are those of [ledger.Node].
+	ID   string `json:"id,omitempty"`
+	Raft string `json:"raft,omitempty"`
+	API  string `json:"api,omitempty"`
+	// SpecsVersion is the version of the clusters' configuration that the sidecar has stored.
+	SpecsVersion uint64 `json:"specs_version,omitempty"`
+	// IsDrained says that the sidecar has fenced its proxy, and cannot open it without a leader.
+	IsDrained bool `json:"is_drained,omitempty"`
+	// PasswordDigest identifies all replication accounts of the sidecar.
+	PasswordDigest string `json:"password_digest,omitempty"`
+	// Undefined counts the commands and accounts that the fleet uses and the sidecar's file lacks.
+	Undefined int `json:"undefined,omitempty"`
 	// Version is the version of the sidecar.
 	Version string `json:"version,omitempty"`
 	// Seq increases with every heartbeat of a process. A reply to an older heartbeat never changes
@@ -44,8 +56,7 @@ type Heartbeat struct {
 	Index uint64 `json:"index,omitempty"`
 	// LedgerVersion is the newest version of the ledger that the sidecar can read.
 	LedgerVersion int `json:"ledger_version"`
-	// Proxy says that the sidecar manages a ProxySQL. It counts more than the configuration of the
-	// leader, which may be older.
+	// Proxy says that the sidecar manages a ProxySQL.
 	Proxy bool `json:"proxy,omitempty"`
 	// TTL and FenceTime are the settings of the sidecar. Holds are the clusters, sorted, that it
 	// only observes.

@@ -80,7 +80,7 @@ func (s *server) authenticate(r *http.Request, need access.Role) (caller, error)
 	case certified && (need == access.Sidecar || authorization == ""):
 		node := cmp.Or(r.Header.Get(onBehalfHeader), id.Node)
 		return caller{name: "certificate of " + node, role: access.Sidecar, node: node}, nil
-	case !s.Certificates() && s.Token == "" && (need == access.Sidecar || len(s.node.Tokens()) == 0):
+	case !s.Certificates() && s.Token == "" && (isInternal(need) || len(s.node.Tokens()) == 0):
 		return caller{role: access.Sidecar}, nil
 	case authorization == "":
 		return caller{}, errors.New("no token")

@@ -162,7 +162,39 @@ func (n *fakeNode) TransferLeadership(_ context.Context, r api.LeaderRequest) (a
 	return n.transferred, n.note(r)
 }
 
-func (n *fakeNode) ForgetNode(_ context.Context, name string) error { return n.note("forget", name) }
+func (n *fakeNode) RemoveNode(_ context.Context, name string, _ api.RemoveRequest) error {
+	return n.note("remove", name)
+}
+
+func (n *fakeNode) DrainNode(_ context.Context, name string, _ api.DrainRequest) error {
+	return n.note("drain", name)
+}
+
+func (n *fakeNode) Nodes() (api.NodeList, error) { return api.NodeList{}, n.err }
+
+func (n *fakeNode) Config() api.Config { return api.Config{} }
+
+func (n *fakeNode) Configure(_ context.Context, r api.ConfigRequest) (api.ConfigReply, error) {
+	return api.ConfigReply{}, n.note(r)
+}
+
+func (n *fakeNode) Reload() (api.ReloadReply, error) { return api.ReloadReply{}, n.note("reload") }
+
+func (n *fakeNode) Backup(context.Context) (*ledger.State, error) { return ledger.NewState(), n.err }
+
+func (n *fakeNode) Definitions(context.Context) ([]string, error) { return nil, n.err }
+
+func (n *fakeNode) Hello(_ context.Context, h peer.Hello) (peer.HelloReply, error) {
+	return peer.HelloReply{}, n.note(h)
+}
+
+func (n *fakeNode) AgentHeartbeat(_ context.Context, h peer.AgentHeartbeat) (peer.AgentReply, error) {
+	return peer.AgentReply{}, n.note(h)
+}
+
+func (n *fakeNode) AwaitRoutes(_ context.Context, r peer.RoutesRequest) (peer.Routes, error) {
+	return peer.Routes{}, n.note(r)
+}
 
 func (n *fakeNode) ConfirmFenced(_ context.Context, name string) error { return n.note("fenced", name) }
 

@@ -70,7 +70,7 @@ func bounded(w http.ResponseWriter, r *http.Request, need access.Role) io.ReadCl
 	switch need {
 	case anybody:
 		size = maxLogin
-	case access.Sidecar:
+	case access.Sidecar, access.Admin: // the configuration of thousands of clusters
 		size = maxMessage
 	}
 	return timedBody{http.MaxBytesReader(w, r.Body, size), conn}
@@ -130,7 +130,10 @@ func (s *server) authorize(w http.ResponseWriter, r *http.Request, need access.R
 	case !c.role.Includes(need):
 		s.deny(w, http.StatusForbidden, fmt.Sprintf("%s has the %s role, but %s %s requires the %s role", c.name, c.role,
 			r.Method, r.URL.Path, need))
-	case need == access.Sidecar:
+	case isInternal(need):
+		if need == access.Agent {
+			access.AdmitAgent(r.Context())
+		}
 		next.ServeHTTP(w, withCaller(r, c))
 	default:
 		end, ok := s.takeTurn(r, c)

@@ -33,7 +33,8 @@ type route struct {
 
 func (s *server) handler() http.Handler {
 	mux := http.NewServeMux()
-	for _, r := range slices.Concat(s.healthRoutes(), s.sidecarRoutes(s.node), s.fleetRoutes(), s.clusterRoutes(),
+	for _, r := range slices.Concat(s.healthRoutes(), s.sidecarRoutes(s.node), s.fleetRoutes(), s.memberRoutes(),
+		s.clusterRoutes(),
 		s.tokenRoutes(), s.sessionRoutes(), s.pageRoutes()) {
 		s.needs[r.pattern] = r.need
 		mux.HandleFunc(r.pattern, r.answer)
@@ -42,7 +43,7 @@ func (s *server) handler() http.Handler {
 	return s.guard(mux)
 }
 
-// sidecarRoutes are the requests between sidecars. They are never forwarded.
+// sidecarRoutes are the requests between sidecars. Only those of agents are forwarded.
 func (s *server) sidecarRoutes(node PeerService) []route {
 	return []route{
 		{"POST /peer/v1/heartbeat", access.Sidecar, handle(s, func(r *http.Request, h peer.Heartbeat) (any, error) {
@@ -51,6 +52,21 @@ func (s *server) sidecarRoutes(node PeerService) []route {
 			}
 			h.ShareTexts()
 			return node.Heartbeat(r.Context(), h)
+		})},
+		{"POST /peer/v1/hello", access.Sidecar, handle(s, func(r *http.Request, h peer.Hello) (any, error) {
+			if err := speaksFor(r, h.Name); err != nil {
+				return nil, err
+			}
+			return node.Hello(r.Context(), h)
+		})},
+		{"GET /peer/v1/definitions", access.Sidecar, handle(s, func(r *http.Request, _ none) (any, error) {
+			return node.Definitions(r.Context())
+		})},
+		{"POST /agent/v1/heartbeat", access.Agent, onLeader(s, func(r *http.Request, h peer.AgentHeartbeat) (any, error) {
+			return node.AgentHeartbeat(r.Context(), h)
+		})},
+		{"POST /agent/v1/routes", access.Agent, onLeader(s, func(r *http.Request, q peer.RoutesRequest) (any, error) {
+			return node.AwaitRoutes(r.Context(), q)
 		})},
 		{"GET /peer/v1/proxy/release", access.Sidecar, handle(s, func(r *http.Request, _ none) (any, error) {
 			return node.PlanRelease(r.Context(), r.URL.Query().Get("cluster"))
@@ -116,15 +132,6 @@ func (s *server) fleetRoutes() []route {
 		})},
 		{"POST /v1/pause", access.Operate, onCluster(s, node.Pause)},
 		{"POST /v1/resume", access.Operate, s.resume()},
-		// These two need the role admin: if the proxy of the node still sends writes, a failover can
-		// lead to two writers.
-		{"DELETE /v1/nodes/{node}", access.Admin, onLeader(s, func(r *http.Request, _ none) (any, error) {
-			return nil, node.ForgetNode(r.Context(), r.PathValue("node"))
-		})},
-		{"POST /v1/nodes/{node}/confirm-fenced", access.Admin,
-			onLeader(s, func(r *http.Request, _ none) (any, error) {
-				return nil, node.ConfirmFenced(r.Context(), r.PathValue("node"))
-			})},
 		{"GET /v1/rescued", access.Read, handle(s, func(*http.Request, none) (any, error) {
 			return s.rescuedFiles(), nil
 		})},
@@ -144,6 +151,35 @@ func (s *server) fleetRoutes() []route {
 		{"GET /v1/recoveries/{id}", access.Read, onLeader(s, func(r *http.Request, _ none) (any, error) {
 			rec, err := s.recovery(r)
 			return recordOf(node, &rec), err
+		})},
+	}
+}
+
+// memberRoutes are the requests about the nodes and the configuration.
+func (s *server) memberRoutes() []route {
+	node := s.node
+	return []route{
+		{"GET /v1/config", access.Read, s.orLocally(s.patience, handle(s, func(*http.Request, none) (any, error) {
+			return node.Config(), nil
+		}))},
+		{"POST /v1/config", access.Admin, onLeader(s, func(r *http.Request, q api.ConfigRequest) (any, error) {
+			return node.Configure(r.Context(), q)
+		})},
+		{"POST /v1/config/reload", access.Admin, handle(s, func(*http.Request, none) (any, error) { return node.Reload() })},
+		{"GET /v1/fleet/backup", access.Admin, onLeader(s, func(r *http.Request, _ none) (any, error) {
+			return node.Backup(r.Context())
+		})},
+		{"GET /v1/nodes", access.Read, onLeader(s, func(*http.Request, none) (any, error) { return node.Nodes() })},
+		{"POST /v1/nodes/{node}/drain", access.Operate, onLeader(s, func(r *http.Request, q api.DrainRequest) (any, error) {
+			return nil, node.DrainNode(r.Context(), r.PathValue("node"), q)
+		})},
+		// These two need the role admin: if the proxy of the node still sends writes, a failover can
+		// lead to two writers.
+		{"POST /v1/nodes/{node}/remove", access.Admin, onLeader(s, func(r *http.Request, q api.RemoveRequest) (any, error) {
+			return nil, node.RemoveNode(r.Context(), r.PathValue("node"), q)
+		})},
+		{"POST /v1/nodes/{node}/confirm-fenced", access.Admin, onLeader(s, func(r *http.Request, _ none) (any, error) {
+			return nil, node.ConfirmFenced(r.Context(), r.PathValue("node"))
 		})},
 	}
 }
@@ -266,6 +302,9 @@ func (s *server) noRoute(mux *http.ServeMux) http.HandlerFunc {
 	}
 }
 
+// isInternal says that a role is for requests of Remora's own processes.
+func isInternal(need access.Role) bool { return need == access.Sidecar || need == access.Agent }
+
 // none is the request type of a route without a body.
 type none struct{}
 
@@ -275,7 +314,7 @@ func handle[In any](s *server, do func(*http.Request, In) (any, error)) http.Han
 	return func(w http.ResponseWriter, r *http.Request) {
 		var in In
 		if _, empty := any(in).(none); !empty {
-			if err := decode(r.Body, s.needs[r.Pattern] != access.Sidecar, &in); err != nil {
+			if err := decode(r.Body, !isInternal(s.needs[r.Pattern]), &in); err != nil {
 				s.fail(w, r, fmt.Errorf("%w: invalid JSON body for %s %s: %w", api.ErrBadInput, r.Method, r.URL.Path, err))
 				return
 			}
@@ -293,7 +332,7 @@ func handle[In any](s *server, do func(*http.Request, In) (any, error)) http.Han
 			w.WriteHeader(http.StatusNoContent)
 		case isStatus:
 			s.stream(w, st)
-		case s.needs[r.Pattern] == access.Sidecar:
+		case isInternal(s.needs[r.Pattern]):
 			s.write(w, http.StatusOK, out)
 		default:
 			s.writeToUser(w, out)
@@ -328,7 +367,7 @@ func textField(in any, name string) *string {
 func (s *server) record(r *http.Request, in any) {
 	by := cmp.Or(textField(in, "By"), new(string))
 	*by = callerOf(r).sign(*by)
-	if r.Method != http.MethodGet && r.Method != http.MethodHead && s.needs[r.Pattern] != access.Sidecar {
+	if r.Method != http.MethodGet && r.Method != http.MethodHead && !isInternal(s.needs[r.Pattern]) {
 		s.log.Info("operator request", "method", r.Method, "path", fmt.Sprintf("%.200s", r.URL.Path), "by", *by, "address",
 			r.RemoteAddr, "forwarded_by", s.forwardedBy(r))
 	}

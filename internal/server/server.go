@@ -127,12 +127,17 @@ type Node interface {
 	PeerService
 	Queries
 	Operations
+	Administration
 }
 
 // PeerService answers the requests of other sidecars.
 type PeerService interface {
 	// Heartbeat processes the heartbeat of another sidecar. Only the leader can do that.
 	Heartbeat(ctx context.Context, h peer.Heartbeat) (peer.HeartbeatReply, error)
+	Hello(ctx context.Context, h peer.Hello) (peer.HelloReply, error)
+	Definitions(ctx context.Context) ([]string, error)
+	AgentHeartbeat(ctx context.Context, h peer.AgentHeartbeat) (peer.AgentReply, error)
+	AwaitRoutes(ctx context.Context, r peer.RoutesRequest) (peer.Routes, error)
 	PlanRelease(ctx context.Context, cluster string) ([]string, error)
 	Probe(ctx context.Context, r peer.ProbeRequest) (peer.ProbeReply, error)
 	ExamineNode(ctx context.Context) (doctor.Node, error)
@@ -186,13 +191,23 @@ type Operations interface {
 	Rejoin(ctx context.Context, cluster string, r api.RejoinRequest) (api.RejoinReply, error)
 	Forget(ctx context.Context, cluster string, instance topology.Addr) error
 	TransferLeadership(ctx context.Context, r api.LeaderRequest) (api.LeaderReply, error)
-	ForgetNode(ctx context.Context, name string) error
 	ConfirmFenced(ctx context.Context, name string) error
 	KV(ctx context.Context, cluster string, submit bool) ([]topology.Stored, error)
 	ApplyFix(ctx context.Context, r api.FixRequest) (api.FixReply, error)
 	TestWebhook(ctx context.Context, name string) error
 	CreateToken(ctx context.Context, t ledger.Token) error
 	RevokeToken(ctx context.Context, name string) error
+}
+
+// Administration changes the nodes and the configuration of a fleet.
+type Administration interface {
+	Config() api.Config
+	Configure(ctx context.Context, r api.ConfigRequest) (api.ConfigReply, error)
+	Reload() (api.ReloadReply, error)
+	Backup(ctx context.Context) (*ledger.State, error)
+	Nodes() (api.NodeList, error)
+	DrainNode(ctx context.Context, name string, r api.DrainRequest) error
+	RemoveNode(ctx context.Context, name string, r api.RemoveRequest) error
 }
 
 // Archive gives access to the saved transactions of a fleet.

@@ -102,8 +102,8 @@ func roundTrips(t *testing.T, n *fakeNode, c *api.Client) {
 	wantAnswer(t, n.transferred, handed, err)
 	transfer.By = signed
 	wantAsked(t, n, transfer)
-	wantAnswer(t, nil, error(nil), c.ForgetNode(ctx, "n/3"))
-	wantAsked(t, n, "forget", "n/3")
+	wantAnswer(t, nil, error(nil), c.RemoveNode(ctx, "n/3", api.RemoveRequest{}))
+	wantAsked(t, n, "remove", "n/3")
 	wantAnswer(t, nil, error(nil), c.ConfirmFenced(ctx, "n/3"))
 	wantAsked(t, n, "fenced", "n/3")
 	for _, instance := range []topology.Addr{"db1:3306", "[2001:db8::1]:3306"} {

@@ -1,12 +1,10 @@
 package config
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
 	"fmt"
 	"io"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/remora-ha/remora/failover/policy"
@@ -25,12 +23,19 @@ type Config struct {
 	Invalid error `yaml:"-"`
 	// text is the content of the file without comments.
 	text []byte
+	// latest is shared by all copies, see [Config.Current].
+	latest *atomic.Pointer[Config]
 
 	Node string `yaml:"node"`
+	Role Role   `yaml:"role"`
 	// DataDir is "" if the file says [InMemory].
 	DataDir string `yaml:"data_dir"`
-	Nodes   []Node `yaml:"nodes,omitempty"`
-	Join    Join   `yaml:"join,omitempty"` // instead of Nodes
+	// Nodes contains at least this node, unless it is an agent. Without Join, these nodes start a new
+	// fleet when all of them are empty.
+	Nodes []Node `yaml:"nodes,omitempty"`
+	// Join are API addresses (host:port) of voters of an existing fleet.
+	Join  []string `yaml:"join,omitempty"`
+	Agent Agent    `yaml:"agent"`
 	// Secret or TLS authenticates the sidecars to each other. One of them is required if a listener
 	// accepts connections from other hosts.
 	Secret    Secret       `yaml:"secret"`
@@ -47,8 +52,12 @@ type Config struct {
 	ProxySQL  ProxySQL  `yaml:"proxysql"`
 	Log       Log       `yaml:"log"`
 	Stores    `yaml:",inline"`
-	Webhooks  []Webhook     `yaml:"webhooks,omitempty"`
-	Policy    policy.Policy `yaml:"policy"` // defaults for all clusters
+	Webhooks  []Webhook `yaml:"webhooks,omitempty"`
+	// Commands are command lines for /bin/sh by name. Policies refer to them as hooks or clone
+	// commands.
+	Commands map[string]string `yaml:"commands,omitempty"`
+	// Policy, Mode and Clusters initialise a new fleet. Afterwards `remora config apply` changes them.
+	Policy policy.Policy `yaml:"policy"` // defaults for all clusters
 	// Mode applies to new clusters. The ledger stores the current mode of a cluster.
 	Mode     Mode               `yaml:"mode"`
 	Clusters map[string]Cluster `yaml:"clusters"`
@@ -58,16 +67,13 @@ type Config struct {
 const InMemory = ":memory:"
 
 // Mode says what Remora does with a new cluster.
-type Mode string
+type Mode = policy.Mode
 
 // The modes.
 const (
-	Manage  Mode = "manage"
-	Observe Mode = "observe" // monitor it and change nothing, until `remora manage`
+	Manage  = policy.Manage
+	Observe = policy.Observe
 )
-
-// Observes says whether a new cluster starts in observe mode.
-func (c *Config) Observes(cluster string) bool { return c.Clusters[cluster].Mode == Observe }
 
 // Node is a node of the fleet, with the addresses at which the others reach it.
 type Node struct {
@@ -110,11 +116,13 @@ type Lease struct {
 
 // MySQL configures the connections to the database servers, and the replication.
 type MySQL struct {
-	User                string    `yaml:"user"`
-	Password            Secret    `yaml:"password"`
-	ReplicationUser     string    `yaml:"replication_user"`
-	ReplicationPassword Secret    `yaml:"replication_password"`
-	TLS                 mysql.TLS `yaml:"tls"`
+	User                string `yaml:"user"`
+	Password            Secret `yaml:"password"`
+	ReplicationUser     string `yaml:"replication_user"`
+	ReplicationPassword Secret `yaml:"replication_password"`
+	// Accounts replace the four values above for the clusters that name them.
+	Accounts map[string]Account `yaml:"accounts,omitempty"`
+	TLS      mysql.TLS          `yaml:"tls"`
 	// PublicKeys is a PEM file with the keys of servers that may receive the password.
 	PublicKeys string `yaml:"public_keys"`
 	// ReplicationTLS is "off", "on" or "verify". It applies to replicas without TLS options.
@@ -128,6 +136,25 @@ type MySQL struct {
 	// EnableEvents enables all scheduled events on a new primary if Remora does not know which ones
 	// ran on the old one.
 	EnableEvents bool `yaml:"enable_events"`
+}
+
+// Account contains the two database accounts of a cluster.
+type Account struct {
+	User                string `yaml:"user"`
+	Password            Secret `yaml:"password"`
+	ReplicationUser     string `yaml:"replication_user"`
+	ReplicationPassword Secret `yaml:"replication_password"`
+}
+
+// For returns the settings with the accounts of a name. An empty or unknown name selects the
+// default accounts.
+func (c *MySQL) For(account string) *MySQL {
+	own := *c
+	if a, ok := c.Accounts[account]; ok {
+		own.User, own.Password, own.ReplicationUser, own.ReplicationPassword = a.User, a.Password, a.ReplicationUser,
+			a.ReplicationPassword
+	}
+	return &own
 }
 
 // Adapter returns the configuration of package mysql for one cluster.
@@ -166,6 +193,9 @@ type ProxySQL struct {
 	// QueryRule keeps a query rule that lets sessions change servers after they read system
 	// variables.
 	QueryRule bool `yaml:"query_rule"`
+	// DrainTime is how long the proxy still routes writes after /health/ready has begun to fail
+	// because the node leaves. Load balancers and clients need this time to move.
+	DrainTime topology.Duration `yaml:"drain_time"`
 	// Fencing contains methods to fence ProxySQL when its admin interface does not answer. Remora
 	// tries them in this order. Without any, a failover waits.
 	Fencing []Cutoff `yaml:"fencing,omitempty"`
@@ -194,12 +224,7 @@ type Log struct {
 }
 
 // Cluster is one replication cluster.
-type Cluster struct {
-	Seeds      []topology.Addr     `yaml:"seeds"`
-	Hostgroups proxysql.Hostgroups `yaml:"hostgroups"`
-	Policy     policy.Policy       `yaml:"policy"`
-	Mode       Mode                `yaml:"mode"` // default: that of the fleet
-}
+type Cluster = policy.Cluster
 
 // Default returns the values of all keys that the file does not contain.
 func Default() Config {
@@ -214,20 +239,12 @@ func Default() Config {
 		Sharding: Sharding{MinInstances: 100, PrimaryObservers: 3, ReplicaObservers: 1,
 			ReadInterval: topology.Duration(5 * time.Second)},
 		ProxySQL: ProxySQL{User: "admin", Timeout: topology.Duration(proxysql.DefaultTimeout), QueryRule: true,
-			TLS: mysql.TLS{Mode: mysql.TLSOff}},
+			DrainTime: ms(10_000),
+			TLS:       mysql.TLS{Mode: mysql.TLSOff}},
 		Log:    Log{Level: "info", Format: "text"},
-		Policy: policy.Default(), Mode: Manage,
+		Policy: policy.Default(), Mode: Manage, Role: RoleVoter,
+		Agent: Agent{ConfirmFor: topology.Duration(time.Hour), LeaveOnStop: true},
 	}
-}
-
-// Fingerprint identifies the settings of the clusters. It does not depend on the node.
-func (c *Config) Fingerprint() string {
-	text, err := json.Marshal([]any{c.Clusters, c.Policy})
-	if err != nil {
-		return ""
-	}
-	sum := sha256.Sum256(text)
-	return hex.EncodeToString(sum[:8])
 }
 
 // Self returns the entry of this node in Nodes.
@@ -241,27 +258,23 @@ func (c *Config) Member(name string) (Node, bool) {
 	return xslices.Find(c.Nodes, func(n Node) bool { return n.Name == name })
 }
 
-// NodeNames returns the names of all nodes. A majority refers to this list.
+// NodeNames returns the names of the nodes in the file.
 func (c *Config) NodeNames() []string {
 	return xslices.Map(c.Nodes, func(n Node) string { return n.Name })
 }
 
+// Level implements [slog.Leveler]. A reload changes the level.
+func (c *Config) Level() (level slog.Level) {
+	_ = level.UnmarshalText([]byte(c.Current().Log.Level)) // validate has checked it
+	return level
+}
+
 // Logger returns a logger with the configured level and format.
-func (c *Log) Logger(w io.Writer) *slog.Logger {
-	var level slog.Level
-	_ = level.UnmarshalText([]byte(c.Level)) // validate has checked it
-	opt := &slog.HandlerOptions{Level: level}
-	if c.Format == "json" {
+func (c *Config) Logger(w io.Writer) *slog.Logger {
+	c.EnableReload()
+	opt := &slog.HandlerOptions{Level: c}
+	if c.Log.Format == "json" {
 		return slog.New(slog.NewJSONHandler(w, opt))
 	}
 	return slog.New(slog.NewTextHandler(w, opt))
-}
-
-// HostgroupsByCluster returns the hostgroups of all clusters.
-func (c *Config) HostgroupsByCluster() map[string]proxysql.Hostgroups {
-	all := map[string]proxysql.Hostgroups{}
-	for name, cluster := range c.Clusters {
-		all[name] = cluster.Hostgroups
-	}
-	return all
 }

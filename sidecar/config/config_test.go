@@ -89,9 +89,10 @@ func TestConfigYAMLShowsTheDefaults(t *testing.T) {
 	want.MySQL.Password, want.MySQL.ReplicationUser, want.MySQL.ReplicationPassword = have.MySQL.Password,
 		have.MySQL.ReplicationUser, have.MySQL.ReplicationPassword
 	want.Consul, want.Templates, want.Secret = have.Consul, have.Templates, have.Secret
-	want.Webhooks = have.Webhooks
+	want.Webhooks, want.Commands, want.MySQL.Accounts = have.Webhooks, have.Commands, have.MySQL.Accounts
 	// The file shows empty lists as [].
-	if diff := cmp.Diff(want, have, cmpopts.EquateEmpty(), cmpopts.IgnoreFields(Config{}, "File", "text")); diff != "" {
+	if diff := cmp.Diff(want, have, cmpopts.EquateEmpty(),
+		cmpopts.IgnoreFields(Config{}, "File", "text", "latest")); diff != "" {
 		t.Errorf("config.yaml shows other values than the defaults (-default +shown):\n%s", diff)
 	}
 }

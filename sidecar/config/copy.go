@@ -8,11 +8,8 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
-	"reflect"
-	"slices"
 	"strings"
 
 	"gopkg.in/yaml.v3"
@@ -110,12 +107,6 @@ func readOwn(path string) ([]byte, error) {
 	return io.ReadAll(f)
 }
 
-// NeedsRestartFor says that another configuration differs in more than a reload can change.
-func (c *Config) NeedsRestartFor(next Config) bool {
-	next.Secret, next.TLS, next.AcceptOld, next.text, next.Invalid = c.Secret, c.TLS, c.AcceptOld, c.text, c.Invalid
-	return !reflect.DeepEqual(*c, next)
-}
-
 // LoadLastValid returns the configuration with which a sidecar last started from a file. `invalid`
 // is why the file cannot be used now. It is returned if there is no usable copy.
 func LoadLastValid(file string, invalid error) (Config, error) {
@@ -180,28 +171,10 @@ func ParseLastValid(file string) (Config, error) {
 }
 
 // CheckForReading returns an error if the passwords or the directory that the watchdog and the
-// emergency commands need cannot be read, or if the hostgroups have changed.
+// emergency commands need cannot be read.
 func (c *Config) CheckForReading() error {
 	_, servers := c.MySQL.Password.Read()
 	_, proxy := c.ProxySQL.Password.Read()
 	_, dir := os.Stat(cmp.Or(c.DataDir, "."))
-	return cmp.Or(servers, proxy, dir, c.CheckHostgroups(func(string) bool { return true }))
-}
-
-// CheckHostgroups returns an error if the file has moved or renamed the hostgroups of a
-// cluster that
-// the sidecar manages. Nothing would fence the old hostgroups afterwards.
-func (c *Config) CheckHostgroups(isManaged func(cluster string) bool) error {
-	last, _ := ParseLastValid(c.File) // without a copy there is nothing to compare
-	for _, old := range slices.Sorted(maps.Keys(last.Clusters)) {
-		before := last.Clusters[old].Hostgroups
-		for name, now := range c.Clusters {
-			isMoved := name == old && (now.Hostgroups.Writer != before.Writer || now.Hostgroups.Reader != before.Reader)
-			if isManaged(old) && (isMoved || name != old && now.Hostgroups.Writer == before.Writer) {
-				return fmt.Errorf("clusters.%s: this node manages hostgroups %d and %d for cluster %s; run `remora release %[4]s` "+
-					"before you change them or the name", name, before.Writer, before.Reader, old)
-			}
-		}
-	}
-	return nil
+	return cmp.Or(servers, proxy, dir)
 }

@@ -2,8 +2,11 @@ package config
 
 import (
 	"errors"
+	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -61,11 +64,18 @@ func TestTheCopyOfAnotherUserIsNotUsed(t *testing.T) {
 	}
 }
 
-func TestOnlyAccessSettingsNeedNoRestart(t *testing.T) {
+func TestAReloadNamesWhatNeedsARestart(t *testing.T) {
 	t.Setenv("TEST_SECRET", access.NewSecret())
 	cfg := parse(t, minimal)
-	if cfg.NeedsRestartFor(parse(t, minimal+"secret: {env: TEST_SECRET}\n")) ||
-		!cfg.NeedsRestartFor(parse(t, minimal+"log: {level: debug}\n")) {
-		t.Error("a reload would copy the wrong file")
+	next := parse(t, minimal+"secret: {env: TEST_SECRET}\nlog: {level: debug, format: json}\nlease: {ttl: 3s}\n")
+	cfg.EnableReload()
+	applied, restart := cfg.Compare(&next)
+	if fmt.Sprint(applied, restart) != "[secret log.level] [lease.ttl log.format]" {
+		t.Errorf("applied %v, restart for %v", applied, restart)
+	}
+	cfg.Reload(&next)
+	if applied, again := cfg.Compare(&next); len(applied) > 0 || !slices.Equal(again, restart) ||
+		cfg.Level() != slog.LevelDebug {
+		t.Errorf("after the reload: applied %v, restart for %v, level %v", applied, again, cfg.Level())
 	}
 }

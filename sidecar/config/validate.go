@@ -39,28 +39,28 @@ func (c *Config) validate(report reportFunc) {
 	}
 	c.validateStores(report)
 	c.validateWebhooks(report)
-	c.validateJoin(report)
-	c.validateAccess(report)
-	c.validateNodes(report)
-	c.validateListeners(report)
+	for i, addr := range c.Join {
+		if host, err := splitAddr(addr); err != nil || host == "" {
+			report(fmt.Sprintf("join[%d]", i), "invalid address %q: expected host:port of a voter's API", addr)
+		}
+	}
+	if oneOf(report, "role", string(c.Role), string(RoleVoter), string(RoleAgent)); c.IsAgent() {
+		c.validateAgent(report)
+	} else {
+		c.validateAccess(report)
+		c.validateNodes(report)
+		c.validateListeners(report)
+	}
 	c.validateTimes(report)
 	c.validateSecrets(report)
 	c.validateAdapters(report)
-	if len(c.Clusters) == 0 {
-		report("clusters", "define at least one cluster")
-	}
-	validatePolicy(c.Policy, "policy", report)
-	oneOf(report, "mode", string(c.Mode), string(Manage), string(Observe))
-	used := usedValues{hostgroups: map[int]string{}, seeds: map[topology.Addr]string{}}
-	for _, name := range slices.Sorted(maps.Keys(c.Clusters)) {
-		c.validateCluster(name, used, report)
-	}
+	c.validateClusters(report)
+	c.validateReferences(report)
 }
 
 func (c *Config) validateNodes(report reportFunc) {
 	if len(c.Nodes) == 0 {
-		report("nodes", "list every sidecar with its name, Raft address and API address, or use `join` to discover the "+
-			"sidecars")
+		report("nodes", "list this node with its name, Raft address and API address; for a new fleet, list all voters")
 		return
 	}
 	names, addrs := map[string]string{}, map[string]string{}
@@ -188,6 +188,17 @@ func (c *Config) validateSecrets(report reportFunc) {
 			report(s.path, "%v", err)
 		}
 	}
+	for _, name := range slices.Sorted(maps.Keys(c.MySQL.Accounts)) {
+		at, a := "mysql.accounts."+name, c.MySQL.Accounts[name]
+		if a.User == "" || !namePattern.MatchString(name) {
+			report(at, "expected a name of letters, digits, - and _, and the key `user`")
+		}
+		for key, s := range map[string]Secret{"password": a.Password, "replication_password": a.ReplicationPassword} {
+			if _, err := s.Read(); err != nil {
+				report(at+"."+key, "%v", err)
+			}
+		}
+	}
 }
 
 func (c *Config) validateAdapters(report reportFunc) {
@@ -225,6 +236,9 @@ func (c *Config) validateAdapters(report reportFunc) {
 	if _, err := splitAddr(c.ProxySQL.Admin); err != nil && !c.Self().Witness {
 		report("proxysql.admin", "%v; set the address of this node's ProxySQL admin interface, or make the node a witness",
 			err)
+	}
+	if c.ProxySQL.DrainTime < 0 || c.ProxySQL.DrainTime > LongestLease {
+		report("proxysql.drain_time", "%s is out of range; use a value from 0s to %s", c.ProxySQL.DrainTime, LongestLease)
 	}
 	positive(report, "proxysql.timeout", c.ProxySQL.Timeout)
 	c.validateCutoff(report)
@@ -385,4 +399,12 @@ func oneOf(report reportFunc, path, have string, allowed ...string) bool {
 		report(path, "invalid value %q; use one of: %s", have, strings.Join(allowed, ", "))
 	}
 	return ok
+}
+
+// CheckNode returns an error if the name or an address of a node is invalid.
+func CheckNode(n Node) (err error) {
+	(&Config{Node: n.Name, Nodes: []Node{n}}).validateNodes(func(_, format string, args ...any) {
+		err = fmt.Errorf(format, args...)
+	})
+	return err
 }

@@ -50,7 +50,6 @@ type Recorder struct {
 	changed   map[string]bool // clusters whose findings may differ from the announced ones
 	waiting   []event.Event
 	delivered map[string]uint64
-	config    string
 	wake      chan struct{}
 }
 
@@ -89,14 +88,6 @@ func (r *Recorder) Add(x event.Event) {
 	if full {
 		r.Log.Warn("event not recorded", "event", x.Kind, "message", x.Message, "error", "too many events are queued")
 	}
-	r.notify()
-}
-
-// SetConfig compares the configuration of the clusters with that of the last leader.
-func (r *Recorder) SetConfig(fingerprint string) {
-	r.mu.Lock()
-	r.config = fingerprint
-	r.mu.Unlock()
 	r.notify()
 }
 
@@ -164,12 +155,6 @@ func (r *Recorder) record(ctx context.Context) (remains bool) {
 	waiting := r.waiting
 	cmd := ledger.RecordEvents{Events: slices.Clone(waiting), Delivered: r.delivered}
 	r.waiting, r.delivered = nil, nil
-	if config := configOf(state); r.config != config {
-		if cmd.Config = r.config; config != "" && r.config != "" {
-			cmd.Events = append(cmd.Events, event.Event{At: now, Kind: event.ConfigChanged,
-				Message: "The new leader has a different cluster configuration than the previous leader."})
-		}
-	}
 	for cluster := range r.changed {
 		appeared, cleared, later := r.clusters[cluster].difference(announcedIn(state, cluster), cluster, now)
 		if len(cmd.Appeared)+len(cmd.Cleared)+len(appeared)+len(cleared) > maxFindings {
@@ -182,7 +167,7 @@ func (r *Recorder) record(ctx context.Context) (remains bool) {
 		}
 	}
 	r.mu.Unlock()
-	if len(cmd.Events)+len(cmd.Appeared)+len(cmd.Cleared)+len(cmd.Delivered) == 0 && cmd.Config == "" {
+	if len(cmd.Events)+len(cmd.Appeared)+len(cmd.Cleared)+len(cmd.Delivered) == 0 {
 		return remains
 	}
 	sortFindings(cmd.Appeared)
@@ -255,10 +240,6 @@ func sortFindings(list []ledger.Finding) {
 
 func announcedIn(s *ledger.State, cluster string) []ledger.Finding {
 	return s.Events.Findings[cluster]
-}
-
-func configOf(s *ledger.State) string {
-	return s.Events.Config
 }
 
 // setDelivered stores the last event that a webhook has processed. The caller holds r.mu.

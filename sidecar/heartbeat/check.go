@@ -26,7 +26,7 @@ const (
 // data that this node does not use. A node can only report its own observations, so it becomes the
 // observer of all views.
 func (r *Receiver) checkHeartbeat(h *peer.Heartbeat, state *ledger.State) error {
-	r.dropUnknown(h, state)
+	dropUnknown(h, state)
 	known := func(a topology.Addr) bool { return r.ClusterOf(a) != "" }
 	h.Views = ownViews(h.Node, h.Views, known)
 	h.Unchanged = slices.DeleteFunc(h.Unchanged, func(a peer.UnchangedView) bool { return !known(a.Instance) })
@@ -48,11 +48,13 @@ func (r *Receiver) checkHeartbeat(h *peer.Heartbeat, state *ledger.State) error 
 	return nil
 }
 
+func clip[T ~string](text T) T { return text[:min(len(text), maxMessageLength)] }
+
 // truncateMessages limits the number and the length of messages.
 func truncateMessages(list []string) []string {
 	list = slices.Clone(list[:min(len(list), maxMessages)])
 	for i, text := range list {
-		list[i] = text[:min(len(text), maxMessageLength)]
+		list[i] = clip(text)
 	}
 	return list
 }
@@ -63,22 +65,16 @@ func truncateRefusals(l *topology.LoginFailures) *topology.LoginFailures {
 		return nil
 	}
 	own := *l
-	own.Proxy = own.Proxy[:min(len(own.Proxy), maxMessageLength)]
+	own.Proxy = clip(own.Proxy)
 	for _, r := range []*topology.Refusals{&own.Servers, &own.Replication} {
-		r.First, r.Error = r.First[:min(len(r.First), maxMessageLength)], r.Error[:min(len(r.Error), maxMessageLength)]
+		r.First, r.Error = clip(r.First), clip(r.Error)
 	}
 	return &own
 }
 
-// dropUnknown removes clusters that neither this node's configuration nor the ledger contains,
-// because their number is not limited. A cluster in the ledger stays, even if this node does not
-// know it. The next leader may know it, and needs the nodes that still observe it.
-func (r *Receiver) dropUnknown(h *peer.Heartbeat, state *ledger.State) {
-	unknown := func(cluster string) bool {
-		_, configured := r.Config.Clusters[cluster]
-		_, inLedger := state.Clusters[cluster]
-		return !configured && !inLedger
-	}
+// dropUnknown removes clusters that the fleet does not have, because their number is not limited.
+func dropUnknown(h *peer.Heartbeat, state *ledger.State) {
+	unknown := func(cluster string) bool { return !state.Specs.Has(cluster) }
 	if h.Proxies = maps.Clone(h.Proxies); h.Proxies != nil {
 		maps.DeleteFunc(h.Proxies, func(cluster string, _ topology.Proxy) bool { return unknown(cluster) })
 		for cluster, p := range h.Proxies {
@@ -99,7 +95,8 @@ func ownProxy(node string, p topology.Proxy) topology.Proxy {
 	p.Rows = p.Rows[:min(len(p.Rows), maxRows)]
 	if p.Override != nil {
 		own := *p.Override
-		own.Node, own.By = node, own.By[:min(len(own.By), maxMessageLength)]
+		own.Node, own.By = node, clip(own.By)
+		own.Mode, own.Primary = clip(own.Mode), clip(own.Primary)
 		p.Override = &own
 	}
 	return p

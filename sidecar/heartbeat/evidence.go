@@ -3,12 +3,12 @@ package heartbeat
 import (
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/lease"
@@ -31,7 +31,10 @@ type Evidence struct {
 	Leases *lease.Grantor
 
 	mu          sync.Mutex
-	Nodes       map[string]*report
+	Nodes       map[string]*report // of voters
+	agents      map[string]*report
+	sortedFor   *ledger.State
+	sorted      []ledger.Node
 	livenessKey string // see LivenessKey
 	livenessAt  time.Time
 }
@@ -40,25 +43,32 @@ type Evidence struct {
 type report struct {
 	seq uint64
 	// completeSeq: the leader has everything up to this heartbeat. 0: something is missing.
-	completeSeq   uint64
-	started       time.Time
-	version       string
-	heard         time.Time
-	clock         time.Time                       // the sidecar's system time in the last heartbeat; zero: unknown
-	Views         map[topology.Addr]topology.View // from heartbeats
-	answers       map[topology.Addr]topology.View // from answers to requests, if they are newer
-	Proxies       map[string]topology.Proxy
-	writeChanges  map[string]writeChange // of its ProxySQL, by cluster
-	files         []topology.File
-	trouble       []string
-	logIns        *topology.LoginFailures
-	notices       []string
-	ledgerVersion int               // the newest that it can read
-	shares        string            // the group of sidecars with which it shares the instances; "": it probes all
-	Acked         map[string]uint64 // the newest acknowledged epoch of each cluster
-	withoutLeader time.Duration     // according to its first heartbeat of this term
-	cleanedAt     time.Time         // when removeOldViews last ran
-	fenced        bool              // an operator confirmed this after the last heartbeat
+	completeSeq        uint64
+	started            time.Time
+	version            string
+	heard              time.Time
+	clock              time.Time                       // the sidecar's system time in the last heartbeat; zero: unknown
+	Views              map[topology.Addr]topology.View // from heartbeats
+	answers            map[topology.Addr]topology.View // from answers to requests, if they are newer
+	Proxies            map[string]topology.Proxy
+	writeChanges       map[string]writeChange // of its ProxySQL, by cluster
+	files              []topology.File
+	trouble            []string
+	logIns             *topology.LoginFailures
+	notices            []string
+	ledgerVersion      int               // the newest that it can read
+	shares             string            // the group of sidecars with which it shares the instances; "": it probes all
+	Acked              map[string]uint64 // the newest acknowledged epoch of each cluster
+	withoutLeader      time.Duration     // according to its first heartbeat of this term
+	cleanedAt          time.Time         // when removeOldViews last ran
+	fenced             bool              // an operator confirmed this after the last heartbeat
+	id, passwordDigest string
+	undefined          int
+	index              uint64 // of its ledger
+	// Only agents have these. isDisconnected is set if a request for routes broke after the last
+	// heartbeat.
+	prepared       map[string]string
+	isDisconnected bool
 	// pendingRequests are the instances that the leader requested and the sidecar has not reported
 	// yet, with the time of the request.
 	pendingRequests map[topology.Addr]time.Time
@@ -97,7 +107,7 @@ func (r *report) recordWriteChanges(proxies map[string]topology.Proxy, now time.
 func NewEvidence(l config.Lease, began time.Duration) *Evidence {
 	return &Evidence{
 		lease: l, Leases: lease.NewGrantor(l, began), termBegan: time.Now(),
-		ClusterOf: func(topology.Addr) string { return "" }, Nodes: map[string]*report{},
+		ClusterOf: func(topology.Addr) string { return "" }, Nodes: map[string]*report{}, agents: map[string]*report{},
 	}
 }
 
@@ -167,11 +177,11 @@ func (e *Evidence) unanswered(node string, now time.Time) (list []topology.Addr)
 
 // report returns the report of a node. The caller holds e.mu.
 func (e *Evidence) report(node string) *report {
-	r := e.Nodes[node]
+	r := e.find(node)
 	if r == nil {
 		r = &report{Views: map[topology.Addr]topology.View{}, answers: map[topology.Addr]topology.View{},
 			pendingRequests: map[topology.Addr]time.Time{}}
-		e.Nodes[node] = r
+		e.reportsOf(node)[node] = r
 	}
 	return r
 }
@@ -197,37 +207,53 @@ func (e *Evidence) All(self string, addrs []topology.Addr) []topology.View {
 	return views
 }
 
-// Proxies returns the state of the nodes' proxies for a cluster. `holds` says that a node still
-// observes it. Then the end of the lease does not show that the proxy is
-// fenced.
-func (e *Evidence) Proxies(cluster string, nodes []string, now time.Duration, holds bool) []topology.Proxy {
-	list := make([]topology.Proxy, 0, len(nodes))
-	for _, name := range nodes {
-		left := e.Leases.Left(name, now)
+// Proxies returns the state of the proxies that may route the writes of a cluster, sorted by node.
+func (e *Evidence) Proxies(cluster string, state *ledger.State, now time.Duration) []topology.Proxy {
+	nodes := e.sortedNodes(state)
+	list, isObserved := make([]topology.Proxy, 0, len(nodes)), state.Observes(cluster)
+	for i := range nodes {
+		n := &nodes[i]
+		if !n.MayRoute(cluster) {
+			continue
+		}
+		left := e.Leases.Left(n.Name, now)
 		e.mu.Lock()
 		p, fenced := topology.Proxy{}, false
-		if r := e.Nodes[name]; r != nil {
+		if r := e.find(n.Name); r != nil {
 			p, fenced = r.Proxies[cluster], r.fenced
 			p.StoredEpoch = r.Acked[cluster]
 			p.Seen, p.WritesHeldAt, p.WritesOpenedAt = r.heard, r.writeChanges[cluster].stopped, r.writeChanges[cluster].started
 		}
 		e.mu.Unlock()
-		// After the end of the lease, the sidecar fences its proxy, but not if it cannot reach it.
-		willFence := !holds && !p.Override.DisablesFencing()
-		p.Node, p.LeaseExpired = name, left <= 0 && (fenced || willFence && (!p.Hung || p.CutoffMethod != ""))
-		p.Silent, p.CanConfirm = e.Leases.MissedHeartbeats(name, now), !fenced
+		// After the end of the lease, the sidecar fences its proxy. It does not if it cannot reach it,
+		// or if it does not know yet that Remora manages the cluster.
+		willFence := (isObserved || !slices.Contains(n.Holds, cluster)) && !p.Override.DisablesFencing()
+		p.Node, p.LeaseExpired = n.Name, left <= 0 && (fenced || willFence && (!p.Hung || p.CutoffMethod != ""))
+		p.Silent, p.CanConfirm, p.Agent = e.IsSilent(n.Name, now), !fenced, n.Role == ledger.Agent
 		list = append(list, p)
 	}
-	slices.SortFunc(list, func(a, b topology.Proxy) int { return strings.Compare(a.Node, b.Node) })
 	return list
+}
+
+// sortedNodes returns all nodes. It sorts them only once for each state, because there may be
+// hundreds.
+func (e *Evidence) sortedNodes(state *ledger.State) []ledger.Node {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.sortedFor != state {
+		e.sortedFor, e.sorted = state, state.NodesWith()
+	}
+	return e.sorted
 }
 
 // NewestEpoch returns the newest epoch of a cluster that any sidecar or proxy has.
 func (e *Evidence) NewestEpoch(cluster string) (epoch uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for _, r := range e.Nodes {
-		epoch = max(epoch, r.Acked[cluster], r.Proxies[cluster].NewestEpoch)
+	for _, reports := range []map[string]*report{e.Nodes, e.agents} {
+		for _, r := range reports {
+			epoch = max(epoch, r.Acked[cluster], r.Proxies[cluster].NewestEpoch)
+		}
 	}
 	return epoch
 }
@@ -307,8 +333,12 @@ func (e *Evidence) AnyShares() bool {
 // Report is what a sidecar last reported about itself.
 type Report struct {
 	LastHeartbeat time.Time
-	Version       string
-	Format        int // the newest format version that it supports
+	// ID, PasswordDigest, Undefined and Index are those of its [peer.Heartbeat].
+	ID, PasswordDigest string
+	Undefined          int
+	Index              uint64
+	Version            string
+	Format             int // the newest format version that it supports
 	// WithoutLeader is for how long it had no lease before this term, at least.
 	WithoutLeader time.Duration
 	Trouble       []string
@@ -322,7 +352,7 @@ type Report struct {
 func (e *Evidence) Node(name string) (n Report, ok bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	r := e.Nodes[name]
+	r := e.find(name)
 	if r == nil || r.heard.IsZero() {
 		return n, false
 	}
@@ -330,5 +360,6 @@ func (e *Evidence) Node(name string) (n Report, ok bool) {
 		LastHeartbeat: r.heard, Version: r.version, Trouble: r.trouble, Notices: r.notices, LoginFailures: r.logIns,
 		Shares:  r.shares != "",
 		Proxies: r.Proxies, Format: r.ledgerVersion, WithoutLeader: r.withoutLeader,
+		ID: r.id, PasswordDigest: r.passwordDigest, Undefined: r.undefined, Index: r.index,
 	}, true
 }

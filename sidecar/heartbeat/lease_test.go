@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/lease"
@@ -29,7 +30,7 @@ func TestALeaseStartsWithTheAnswerOfTheLeader(t *testing.T) {
 			t.Errorf("after a grant %s are left", left)
 		}
 		<-time.After(2500 * time.Millisecond)
-		if p := e.Proxies("main", []string{"n2"}, clock().Boot, false); !p[0].LeaseExpired {
+		if p := e.Proxies("main", withProxy("n2"), clock().Boot); !p[0].LeaseExpired {
 			t.Error("the lease and the fence time are over, but LeaseOver is false")
 		}
 	})
@@ -64,8 +65,15 @@ func TestLateHeartbeatsAreIgnored(t *testing.T) {
 		if taken := beat(c.seq, c.started, c.epoch); taken != c.taken {
 			t.Errorf("%s: taken is %t", c.name, taken)
 		}
-		if have := e.Proxies("main", []string{"n2"}, 0, false)[0].Epoch; have != c.want {
+		if have := e.Proxies("main", withProxy("n2"), 0)[0].Epoch; have != c.want {
 			t.Errorf("%s: epoch %d, want %d", c.name, have, c.want)
 		}
 	}
+}
+
+// withProxy returns a ledger with one node.
+func withProxy(name string) *ledger.State {
+	state := ledger.NewState()
+	state.Nodes[name] = ledger.Node{Name: name, Proxy: true}
+	return state
 }

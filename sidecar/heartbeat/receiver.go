@@ -1,6 +1,7 @@
 package heartbeat
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -23,6 +24,7 @@ import (
 // Consensus gives the leader access to the ledger.
 type Consensus interface {
 	State() *ledger.State
+	Watch() (*ledger.State, <-chan struct{})
 	// Verify confirms with a majority that this node still leads.
 	Verify(ctx context.Context) error
 }
@@ -40,80 +42,106 @@ type Receiver struct {
 	// share of a node.
 	TakeoverDelay func() time.Duration
 	Log           *slog.Logger
+
+	feed   routeFeed
+	rounds sharedRounds
 }
 
-// Receive stores the report and grants a lease. It first registers the sidecar in the ledger,
-// because a recovery waits only for the proxies of registered sidecars.
+// Receive stores the report of a voter and grants a lease.
 func (r *Receiver) Receive(ctx context.Context, h peer.Heartbeat) (peer.HeartbeatReply, error) {
-	node, ok := r.Config.Member(h.Node)
-	if !ok {
-		return peer.HeartbeatReply{}, fmt.Errorf("%w: heartbeat from %q, which is not in this node's configuration",
+	state := r.Consensus.State()
+	have, ok := state.Nodes[h.Node]
+	if !ok || have.ID != h.ID || have.Role == ledger.Agent || have.Role == ledger.Absent {
+		return peer.HeartbeatReply{}, fmt.Errorf("%w: heartbeat from %.100q, which is not a member of this fleet",
 			api.ErrBadInput, h.Node)
 	}
-	state := r.Consensus.State()
-	if err := r.checkHeartbeat(&h, state); err != nil {
+	if h.Node != r.Config.Node && r.IsClone(h.Node, h.ID, h.API) {
+		return peer.HeartbeatReply{}, api.Refusef("%s is still reporting from %s", h.Node, have.API)
+	}
+	if err := r.store(&h, state); err != nil {
 		return peer.HeartbeatReply{}, err
 	}
-	if !r.Evidence.Add(h, time.Now()) {
-		return peer.HeartbeatReply{}, fmt.Errorf("%w: sidecar heartbeat %d from %q arrived out of order", api.ErrBadInput,
-			h.Seq, h.Node)
+	reply, err := r.grant(ctx, h, ledger.Node{Role: have.Role, Raft: cmp.Or(h.Raft, have.Raft),
+		API: cmp.Or(h.API, have.API)}, r.Consensus.Verify)
+	if err != nil {
+		return reply, err
 	}
-	reply := peer.HeartbeatReply{Leader: r.Config.Node, Term: r.Term, ProcessedSeq: r.Evidence.completeSeq(h.Node)}
-	state = r.Consensus.State()
-	have := state.Nodes[h.Node]
-	want := r.registration(node, h, have)
-	claim := newestEpoch(h)
-	if claim <= state.Base+state.Index {
-		claim = 0 // matters only if a new ledger replaces a lost one
-	}
-	if !reflect.DeepEqual(want, have) || claim > 0 {
-		if err := r.register(ctx, want, claim); err != nil {
-			return reply, err
-		}
-	}
-	if reason := r.leaseRefusal(h); reason != "" {
-		return peer.HeartbeatReply{}, api.Refusef("%s grants %s no lease: %s", r.Config.Node, h.Node, reason)
-	}
-	// The confirmation must start after the request arrived. A leader that was replaced or frozen may
-	// not know it. Its lease could then last longer than the new leader waits.
-	if err := r.Consensus.Verify(ctx); err != nil {
-		return peer.HeartbeatReply{}, fmt.Errorf("no lease was granted to sidecar %s: %w: %w", h.Node,
-			api.ErrNotLeader, err)
-	}
-	reply.Index = r.Consensus.State().Index
-	reply.Lease = r.Config.Lease.TTL
 	if h.ProbeGroup != "" {
-		reply.ProbeGroupMembers = r.Evidence.probeGroupMembers(h.ProbeGroup, r.Config.NodeNames(), time.Now(),
-			r.TakeoverDelay())
+		reply.ProbeGroupMembers = r.Evidence.probeGroupMembers(h.ProbeGroup, state.Voters(), time.Now(), r.TakeoverDelay())
 	}
 	reply.ProbeNow = r.Evidence.unanswered(h.Node, time.Now())
-	r.Evidence.Leases.Grant(h.Node, r.Clock().Boot)
 	return reply, nil
 }
 
-// register writes the registration of a sidecar to the ledger.
-func (r *Receiver) register(ctx context.Context, n ledger.Node, epoch uint64) error {
-	_, err := r.Proposer.Commit(ctx, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: n, Epoch: epoch}})
-	if err != nil {
-		return fmt.Errorf("register %s: %w", n.Name, err)
+// IsClone says that a member with this ID is reporting from another address, for example because
+// its host was copied. A member can change its address only after it has become silent.
+func (r *Receiver) IsClone(name, id, addr string) bool {
+	n := r.Consensus.State().Nodes[name]
+	return n.ID == id && addr != "" && n.API != addr && !r.Evidence.IsSilent(name, r.Clock().Boot)
+}
+
+// store checks a heartbeat and adds it to the evidence.
+func (r *Receiver) store(h *peer.Heartbeat, state *ledger.State) error {
+	if err := r.checkHeartbeat(h, state); err != nil {
+		return err
 	}
-	r.Log.Info("sidecar registered", "node", n.Name, "proxy", n.Proxy)
+	if !r.Evidence.Add(*h, time.Now()) {
+		return fmt.Errorf("%w: sidecar heartbeat %d from %q arrived out of order", api.ErrBadInput, h.Seq, h.Node)
+	}
 	return nil
 }
 
-// registration returns what the ledger should contain about the sender of a heartbeat. The
-// addresses come from this node's configuration. The times come from the sender's configuration,
-// because later leaders rely on them.
-func (r *Receiver) registration(node config.Node, h peer.Heartbeat, have ledger.Node) ledger.Node {
-	want := ledger.Node{
-		Name: node.Name, Raft: node.Raft, API: node.API, Proxy: !node.Witness || h.Proxy, Since: have.Since,
-		TTL: h.TTL, FenceTime: h.FenceTime, Holds: h.Holds,
+// grant grants a lease. It first registers the sidecar in the ledger, because a recovery waits only
+// for the proxies of registered sidecars. `want` contains what depends on the role.
+func (r *Receiver) grant(ctx context.Context, h peer.Heartbeat, want ledger.Node,
+	verify func(context.Context) error) (none peer.HeartbeatReply, _ error) {
+	if err := r.register(ctx, h, want); err != nil {
+		return none, fmt.Errorf("register %s: %w", h.Node, err)
 	}
+	if reason := r.leaseRefusal(h); reason != "" {
+		return none, api.Refusef("%s grants %s no lease: %s", r.Config.Node, h.Node, reason)
+	}
+	// The confirmation must start after the request arrived. A leader that was replaced or frozen may
+	// not know it. Its lease could then last longer than the new leader waits.
+	if err := verify(ctx); err != nil {
+		return none, fmt.Errorf("no lease was granted to sidecar %s: %w: %w", h.Node, api.ErrNotLeader, err)
+	}
+	isGranted := r.Evidence.Leases.Grant(h.Node, r.Clock().Boot)
+	state := r.Consensus.State()
+	if n, ok := state.Nodes[h.Node]; !isGranted || !ok || n.ID != h.ID {
+		return none, api.Refusef("%s was removed from the fleet", h.Node)
+	}
+	return peer.HeartbeatReply{Leader: r.Config.Node, Term: r.Term, ProcessedSeq: r.Evidence.completeSeq(h.Node),
+		Index: state.Index, Lease: r.Config.Lease.TTL}, nil
+}
+
+// register writes what a sidecar says about itself to the ledger, if that has changed. Later
+// leaders rely on it.
+func (r *Receiver) register(ctx context.Context, h peer.Heartbeat, want ledger.Node) error {
+	state := r.Consensus.State()
+	have := state.Nodes[h.Node]
+	want.Name, want.ID, want.Proxy, want.TTL, want.FenceTime, want.Holds = h.Node, h.ID, h.Proxy, h.TTL, h.FenceTime,
+		h.Holds
 	// Before its restart, the node may have led and granted leases with its old TTL.
 	if r.Evidence.Leases.MayHaveEarlierLease(r.Clock().Boot) {
 		want.TTL = max(want.TTL, have.TTL)
 	}
-	return want
+	cmd := &ledger.RegisterNode{Node: want, SpecsVersion: h.SpecsVersion}
+	if claim := newestEpoch(h); claim > state.Base+state.Index { // a new ledger replaces a lost one
+		cmd.Epoch = claim
+	}
+	if cmd.Epoch > 0 || !reflect.DeepEqual(cmd.Result(state), have) {
+		if _, err := r.Proposer.Commit(ctx, ledger.Command{RegisterNode: cmd}); err != nil {
+			return err
+		}
+		r.Log.Info("sidecar registered", "node", h.Node, "proxy", h.Proxy)
+	}
+	if !h.IsDrained || have.Phase != ledger.Draining || h.Index < have.PhaseIndex {
+		return nil
+	}
+	_, err := r.Proposer.Commit(ctx,
+		ledger.Command{SetPhase: &ledger.SetPhase{Name: h.Node, Phase: ledger.Drained, Seen: h.Index}})
+	return err
 }
 
 // leaseRefusal returns the reason why a node gets no lease, "" if it gets one.
@@ -128,8 +156,14 @@ func (r *Receiver) registration(node config.Node, h peer.Heartbeat, have ledger.
 // this after the end of the lease.
 func (r *Receiver) leaseRefusal(h peer.Heartbeat) string {
 	state := r.Consensus.State()
+	if peer.IsAgent(h.Node) && len(h.Problems) == 0 {
+		return "" // its lease comes with the newest routes
+	}
 	behind := r.Evidence.Leases.LedgerDelay(h.Node, h.Index, state.Index, r.Clock().Boot)
 	late := behind > r.Config.Lease.TTL.D()
+	if !late && len(h.Problems) == 0 {
+		return ""
+	}
 	waits := state.OpenIntent()
 	if waits == "" && late && state.Nodes[h.Node].Proxy {
 		waits = r.waitingOldPrimary(h.Node, state)
@@ -153,7 +187,7 @@ func (r *Receiver) waitingOldPrimary(node string, state *ledger.State) string {
 	report, _ := r.Evidence.Node(node)
 	for _, cluster := range slices.Sorted(maps.Keys(state.Clusters)) {
 		last := state.Clusters[cluster].Last()
-		if rules := r.Config.Clusters[cluster].Policy; rules.Durability != policy.SemiSync || last == nil {
+		if rules := state.Spec(cluster).Policy; rules.Durability != policy.SemiSync || last == nil {
 			continue
 		}
 		if report.Proxies[cluster].Epoch < last.Intent.Epoch {

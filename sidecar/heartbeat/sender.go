@@ -19,8 +19,8 @@ type Sender struct {
 	Config  *config.Config
 	Started time.Time // start of the process
 	Lease   *lease.Holder
-	Monitor *monitor.Monitor
-	Proxies *async.Signal // notified when the state of this node's proxy changes
+	Monitor *monitor.Monitor // nil on an agent
+	Proxies *async.Signal    // notified when the state of this node's proxy changes
 	// Leader returns the name of the leader, if it is known.
 	Leader func() (string, bool)
 	// Describe returns a heartbeat with the state of this node, without its views.
@@ -32,11 +32,16 @@ type Sender struct {
 
 // Run sends heartbeats until ctx ends: at each interval, and immediately after a change.
 func (s *Sender) Run(ctx context.Context) {
-	views, stopViews := s.Monitor.Changed.Watch("")
-	defer stopViews()
+	var views <-chan struct{}
+	interval := lease.AgentInterval(s.Config.Lease)
+	if s.Monitor != nil {
+		changed, stop := s.Monitor.Changed.Watch("")
+		defer stop()
+		views, interval = changed, s.Config.Lease.Heartbeat.D()
+	}
 	acks, stopAcks := s.Proxies.Watch()
 	defer stopAcks()
-	tick := time.NewTicker(s.Config.Lease.Heartbeat.D())
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	var seq uint64
 	var failed string
@@ -53,7 +58,7 @@ func (s *Sender) Run(ctx context.Context) {
 				s.Log.Info("lease renewed again")
 			}
 		}
-		if s.Monitor.Sharing.Load() {
+		if s.Monitor != nil && s.Monitor.Sharing.Load() {
 			async.Sleep(ctx, batchDelay)
 		}
 		if repeat {
@@ -75,7 +80,11 @@ const batchDelay = 10 * time.Millisecond
 
 // beat sends one heartbeat. It returns true if the next one must follow immediately.
 func (s *Sender) beat(ctx context.Context, seq uint64, t *viewDelta) (repeat bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, max(s.Config.Lease.TTL.D()/4, s.Config.Lease.Heartbeat.D()))
+	limit := max(s.Config.Lease.TTL.D()/4, s.Config.Lease.Heartbeat.D())
+	if s.Config.IsAgent() { // a timeout ends the connection, and hundreds of TLS handshakes cause more timeouts
+		limit = s.Config.Lease.TTL.D() * 3 / 4
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	leader, ok := s.Leader()
 	if !ok {
@@ -85,13 +94,17 @@ func (s *Sender) beat(ctx context.Context, seq uint64, t *viewDelta) (repeat boo
 	h := s.Describe()
 	h.Node, h.Seq, h.Started, h.Clock = s.Config.Node, seq, s.Started, now
 	h.TTL, h.FenceTime = s.Config.Lease.TTL, s.Config.Lease.FenceTime
-	if s.Monitor.Sharing.Load() {
+	switch {
+	case s.Monitor == nil:
+	case s.Monitor.Sharing.Load():
 		h.ProbeGroup = s.Monitor.Group
-	} else {
+	default:
 		*t = viewDelta{} // send everything
 	}
 	if leader != s.Config.Node { // the leader reads its own views directly
-		t.seen = s.Monitor.All(t.seen[:0])
+		if s.Monitor != nil {
+			t.seen = s.Monitor.All(t.seen[:0])
+		}
 		t.compose(&h, leader, t.seen, now)
 	}
 	reply, err := s.Send(ctx, leader, h)
@@ -100,8 +113,10 @@ func (s *Sender) beat(ctx context.Context, seq uint64, t *viewDelta) (repeat boo
 		return false, fmt.Errorf("heartbeat to %s: %w", leader, err)
 	}
 	s.Lease.Renew(asked, reply)
-	s.Monitor.ShareWith(reply.ProbeGroupMembers)
-	s.Monitor.Request(reply.ProbeNow)
+	if s.Monitor != nil {
+		s.Monitor.ShareWith(reply.ProbeGroupMembers)
+		s.Monitor.Request(reply.ProbeNow)
+	}
 	if leader == s.Config.Node {
 		return false, nil
 	}

@@ -26,9 +26,6 @@ const (
 // Run tests this node's passwords until ctx ends. A leader does not test the servers here because
 // testServers does it.
 func (t *Accounts) Run(ctx context.Context) {
-	if len(t.Testers) == 0 && t.Examiner == nil {
-		return
-	}
 	for ctx.Err() == nil {
 		began := time.Now()
 		t.forget(func(a topology.Addr) bool { return t.Observer.ClusterOf(a) == "" })
@@ -50,7 +47,7 @@ func (t *Accounts) eachTries(a topology.Addr) bool {
 // result.
 func (t *Accounts) tryServers(ctx context.Context, asked bool) {
 	var running sync.WaitGroup
-	for name := range t.Testers {
+	for name := range t.Ledger.State().Specs.Clusters {
 		for _, a := range t.Observer.Instances(name) {
 			if !t.eachTries(a) && !t.refusedBy(a) {
 				continue

@@ -9,7 +9,6 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/monitor"
 )
 
@@ -36,9 +35,8 @@ const (
 // Accounts are the latest results of tests that this node ran on the servers with its own
 // passwords. It is safe for concurrent use.
 type Accounts struct {
-	Cfg      *config.Config
-	Testers  map[string]Tester // by cluster
-	Examiner ProxyExaminer     // nil on a witness
+	Tester   func(cluster string) Tester // returns nil if there are no tests
+	Examiner ProxyExaminer               // nil on a witness
 	Observer *monitor.Monitor
 	Ledger   Consensus
 	IsLeader func() bool          // says whether this node is the leader
@@ -158,6 +156,18 @@ func (t *Accounts) keep(now failover.ServerTest, account, writes bool) (changed 
 	return !reflect.DeepEqual(before, now)
 }
 
+// RetryRefused makes the next tests try all refused accounts, because the passwords have changed.
+func (t *Accounts) RetryRefused() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	clear(t.accounts)
+	for _, refused := range []map[topology.Addr]refusal{t.refused, t.refusedReplication} {
+		for a, r := range refused {
+			refused[a] = refusal{first: r.first}
+		}
+	}
+}
+
 // forgetDropped forgets which databases have disappeared from a server.
 func (t *Accounts) forgetDropped(a topology.Addr) {
 	t.mu.Lock()
@@ -178,15 +188,12 @@ func (t *Accounts) spacing() time.Duration {
 
 // testServers tests all servers one after the other until the term ends.
 func (t *Accounts) testServers(ctx context.Context) {
-	if len(t.Testers) == 0 {
-		return
-	}
 	var running sync.WaitGroup
 	defer running.Wait()
 	running.Go(func() { t.testFailed(ctx) })
 	for ctx.Err() == nil {
 		began := time.Now()
-		for name := range t.Cfg.Clusters {
+		for name := range t.Ledger.State().Specs.Clusters {
 			for _, a := range t.Observer.Instances(name) {
 				running.Go(func() { t.test(ctx, name, a, false) })
 				async.Sleep(ctx, t.spacing())
@@ -213,9 +220,6 @@ func (t *Accounts) testFailed(ctx context.Context) {
 
 // testNow tests the servers of a cluster before an operator's request is decided.
 func (t *Accounts) testNow(ctx context.Context, cluster string) {
-	if t.Testers[cluster] == nil {
-		return
-	}
 	var running sync.WaitGroup
 	for _, a := range t.Observer.Instances(cluster) {
 		running.Go(func() { t.test(ctx, cluster, a, true) })
@@ -226,7 +230,7 @@ func (t *Accounts) testNow(ctx context.Context, cluster string) {
 // testUntested tests those of the servers whose accounts were never read. In a large fleet it tests
 // none, because the logins would delay its start.
 func (t *Accounts) testUntested(ctx context.Context, cluster string, servers []topology.Addr) {
-	if t.Testers[cluster] == nil || t.Observer.Sharing.Load() {
+	if t.Observer.Sharing.Load() {
 		return
 	}
 	var running sync.WaitGroup
@@ -242,7 +246,7 @@ func (t *Accounts) testUntested(ctx context.Context, cluster string, servers []t
 
 // test runs the leader's test of a server. In observe mode it only logs in.
 func (t *Accounts) test(ctx context.Context, cluster string, a topology.Addr, asked bool) {
-	o := testOptions{asked: asked, limit: testLimit, writes: !t.Ledger.State().Observes(cluster, t.Cfg.Observes(cluster))}
+	o := testOptions{asked: asked, limit: testLimit, writes: !t.Ledger.State().Observes(cluster)}
 	if asked {
 		o.limit = askedLimit
 	}
@@ -257,14 +261,15 @@ type testOptions struct {
 }
 
 func (t *Accounts) run(ctx context.Context, cluster string, a topology.Addr, o testOptions) {
-	if !o.asked && t.postponed(a, time.Now()) {
+	tester := t.Tester(cluster)
+	if tester == nil || !o.asked && t.postponed(a, time.Now()) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, o.limit)
 	defer cancel()
-	account, test := o.asked || t.accountDue(a, time.Now()), t.Testers[cluster].Login
+	account, test := o.asked || t.accountDue(a, time.Now()), tester.Login
 	if o.writes {
-		test = t.Testers[cluster].Test
+		test = tester.Test
 	}
 	if found := test(ctx, a, account); ctx.Err() == nil && t.keep(found, account, o.writes) {
 		t.Changed(cluster)

@@ -60,12 +60,13 @@ func confirming(t *testing.T, f *Term) (begin func() (end func()), beat func(seq
 		c.Policy.Detection.MaxAge = policy.Default().Detection.MaxAge
 		f.Config.Clusters[name] = c
 	}
+	f.Ports.Consensus.(*fake.Raft).Follow(f.Config)
 	fake.AdvanceTime(5 * time.Second)
 	begin = func() func() {
 		ctx, stop := context.WithCancel(context.Background())
 		var running sync.WaitGroup
 		var ends []func()
-		for _, d := range f.Controllers {
+		for _, d := range f.controllers() {
 			ends = append(ends, d.start(ctx, &running))
 		}
 		return func() {
@@ -113,9 +114,10 @@ func TestAHeartbeatAfterAnAnswer(t *testing.T) {
 				f.Evidence.Views("c0000", peer.ProbeReply{Node: node, Views: []peer.AgedView{peer.Age(answer, time.Now())}},
 					time.Now())
 				fake.AdvanceTime(100 * time.Millisecond)
-				f.Evidence.Add(peer.Heartbeat{Node: node, Seq: 2, Since: 1, Started: time.Unix(1, 0), ProbeGroup: "x",
-					Unchanged: []peer.UnchangedView{{Instance: a}}}, time.Now())
-				c := f.Controllers["c0000"].refresher.caseOf(nil)
+				f.Evidence.Add(peer.Heartbeat{Node: node, ID: node, Proxy: true, Seq: 2, Since: 1, Started: time.Unix(1, 0),
+					ProbeGroup: "x",
+					Unchanged:  []peer.UnchangedView{{Instance: a}}}, time.Now())
+				c := f.Controller("c0000").refresher.caseOf(nil)
 				i, want := c.Snapshot.Instance(a), answer.At
 				if blip {
 					want = told
@@ -233,7 +235,8 @@ func TestARequestedReadingStartsACycle(t *testing.T) {
 				f.beat(fake.A, fake.B, fake.C)
 				fake.AdvanceTime(2 * time.Second)
 				f.seq++
-				f.Evidence.Add(peer.Heartbeat{Node: "n3", Seq: f.seq, Since: f.seq - 1, Started: time.Unix(1, 0), ProbeGroup: "all",
+				f.Evidence.Add(peer.Heartbeat{Node: "n3", ID: "n3", Proxy: true, Seq: f.seq, Since: f.seq - 1,
+					Started: time.Unix(1, 0), ProbeGroup: "all",
 					Unchanged: []peer.UnchangedView{{Instance: fake.A}, {Instance: fake.B}, {Instance: fake.C}}}, time.Now())
 				c := f.refresher.caseOf(nil)
 				if f.refresher.isCurrent(context.Background(), &c) {

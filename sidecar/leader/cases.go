@@ -47,7 +47,7 @@ func (ctl *Controller) Rejoin(ctx context.Context, r api.RejoinRequest) (api.Rej
 func (ctl *Controller) readAll(ctx context.Context, r *failover.Request) (c failover.Case, unread topology.Addr) {
 	news, stop := ctl.Evidence.Changed.Watch(ctl.cluster)
 	defer stop()
-	bound := ctl.Config.Clusters[ctl.cluster].Policy.Detection.Timeout.D()
+	bound := ctl.Ports.Consensus.State().Spec(ctl.cluster).Policy.Detection.Timeout.D()
 	ctl.survey.ask(ctx, ctl.cluster, ctl.Observer.Instances(ctl.cluster), bound)
 	timer := time.NewTimer(bound)
 	defer timer.Stop()
@@ -88,7 +88,7 @@ func (ctl *Controller) unsettled(c *failover.Case) (list []failover.PendingState
 		of := func(s start) bool {
 			return s.at == i.Addr && (s.source == "" || c.Snapshot.Resolve(s.source) == c.Intent.From)
 		}
-		until, over := ctl.Ports.Servers[ctl.cluster].StatementsEnded(i.Addr)
+		until, over := ctl.adapters.Servers.StatementsEnded(i.Addr)
 		for _, step := range append(ctl.repairs.stepsAt(i.Addr), ctl.recovery.optionalAt(i.Addr)...) {
 			if s, ok := startOf(step); ok && of(s) {
 				over = false

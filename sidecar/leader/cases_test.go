@@ -31,7 +31,7 @@ func TestCancelledRepairsAreUnsettled(t *testing.T) {
 		t.Run(tt.step.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := withDetachedReplica(t)
-				d := s.newTerm(1).Controllers["main"]
+				d := s.newTerm(1).Controller("main")
 				told := func() []failover.PendingStatement {
 					c := d.WithLeaderState(d.refresher.caseOf(nil))
 					return c.PendingStatements
@@ -85,7 +85,7 @@ func TestCancelledStatementsAreUnsettled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &withStatement{stage: withDetachedReplica(t).stage}
 		s.ports.Servers = map[string]Servers{"main": s}
-		d := s.newTerm(1).Controllers["main"]
+		d := s.newTerm(1).Controller("main")
 		s.begin(t, failover.KindFailover)
 		c := d.WithLeaderState(d.refresher.caseOf(nil))
 		if !slices.Equal(c.PendingStatements, []failover.PendingStatement{{Instance: fake.C}}) {

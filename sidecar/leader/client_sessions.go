@@ -8,6 +8,7 @@ import (
 
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/ledger"
 )
 
 // askClients limits the time for questions about client sessions.
@@ -29,9 +30,10 @@ func (p *preparer) clientsOf(ctx context.Context, primary topology.Addr) (discon
 			}
 		})
 	}
-	lists := make([][]diagnostics.PinnedSessions, len(p.cfg.Nodes))
-	for i, n := range p.cfg.Nodes {
-		if n.Witness {
+	nodes := p.raft.State().NodesWith(ledger.Voter, ledger.Joining)
+	lists := make([][]diagnostics.PinnedSessions, len(nodes))
+	for i, n := range nodes {
+		if !n.MayRoute(p.cluster) {
 			continue
 		}
 		asking.Go(func() {
@@ -42,7 +44,7 @@ func (p *preparer) clientsOf(ctx context.Context, primary topology.Addr) (discon
 		})
 	}
 	asking.Wait()
-	writers := p.cfg.Clusters[p.cluster].Hostgroups.Writer
+	writers := p.raft.State().Spec(p.cluster).Hostgroups.Writer
 	disconnects = slices.DeleteFunc(slices.Concat(lists...),
 		func(s diagnostics.PinnedSessions) bool { return s.Hostgroup != writers || s.Reason == "" })
 	disconnects = diagnostics.MergeSessions(disconnects)

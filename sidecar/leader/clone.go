@@ -109,7 +109,7 @@ func (d *dataCloner) mayBeIncomplete(a topology.Addr) bool {
 // copyData copies all data with the command of the policy, or with the clone function of the
 // server.
 func (d *dataCloner) copyData(ctx context.Context, step failover.Step) error {
-	rules := d.cfg.Clusters[d.cluster].Policy
+	rules := d.raft.State().Spec(d.cluster).Policy
 	if rules.Clone.Command == "" {
 		return d.servers.Do(ctx, step)
 	}
@@ -117,8 +117,12 @@ func (d *dataCloner) copyData(ctx context.Context, step failover.Step) error {
 		Cluster: d.cluster, Instance: step.Target, Donor: step.Source,
 		Primary: d.raft.State().Clusters[d.cluster].Route.Writer,
 	}
+	line, ok := d.cfg.Current().Commands[rules.Clone.Command]
+	if !ok {
+		return errUndefined(d.cfg, rules.Clone.Command)
+	}
 	out := d.commands.Run(ctx, hooks.Command{
-		Args: hooks.Shell(o.Expand(rules.Clone.Command)), Env: o.Environment(), Timeout: rules.Clone.Timeout.D(),
+		Args: hooks.Shell(o.Expand(line)), Env: o.Environment(), Timeout: rules.Clone.Timeout.D(),
 		Keep: cloneKeep,
 	})
 	d.log.Info("clone command ended", "instance", step.Target, "donor", step.Source,

@@ -39,10 +39,10 @@ func TestAClusterWithUnrecordedInstancesIsNotAdopted(t *testing.T) {
 		raft := &fullRaft{Raft: f.raft}
 		f.ports.Consensus = raft
 		f.build()
-		d := f.newTerm(1).Controllers["main"]
+		d := f.newTerm(1).Controller("main")
 		v := fake.HealthyView("n2", fake.A, fake.A, time.Now())
 		v.State.Sources, v.State.ReadOnly = nil, false
-		d.Evidence.Add(peer.Heartbeat{Node: "n2", Seq: 1, Started: time.Unix(1, 0),
+		d.Evidence.Add(peer.Heartbeat{Node: "n2", ID: "n2", Proxy: true, Seq: 1, Started: time.Unix(1, 0),
 			Views: []peer.AgedView{peer.Age(v, time.Now())}}, time.Now())
 		if d.cycle(context.Background()) || raft.routes > 0 {
 			t.Errorf("%d routes were committed to a ledger that knows no instance", raft.routes)

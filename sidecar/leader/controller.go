@@ -39,6 +39,9 @@ type Controller struct {
 	background *sync.WaitGroup // goroutines that run in parallel to the cycle
 	memory     *memory
 	job        async.Job
+	adapters   Adapters
+	// passwordTestedAt is when a new replication password was last tested.
+	passwordTestedAt time.Time
 
 	mu       sync.Mutex
 	verdict  failover.Verdict // of the last cycle, for the status
@@ -48,6 +51,7 @@ type Controller struct {
 	loggedSentence string         // the last logged sentence, without durations
 	pending        topology.Route // the wanted route, if it is not committed yet
 	readersAt      time.Time      // since when; zero if the route is correct
+	hasRecorded    bool           // the last cycle recorded an override
 
 	refresher  *refresher
 	executor   *executor
@@ -72,8 +76,7 @@ func (ctl *Controller) start(ctx context.Context, running *sync.WaitGroup) (end 
 		ctl.LedgerChanged.Listen(ctl.cluster, ctl.job.Ask),
 	}
 	ctl.wake()
-	if p := ctl.Config.Clusters[ctl.cluster].Policy.Heartbeat; ctl.heartbeats.servers != nil &&
-		(p.Interval > 0 || p.LagQuery != "") {
+	if ctl.heartbeats.servers != nil {
 		running.Go(func() { ctl.heartbeats.run(ctx) })
 	}
 	return func() {
@@ -152,7 +155,8 @@ func (ctl *Controller) stateOf(ctx context.Context, c *failover.Case, v *failove
 		return stateDiscovering
 	case c.Snapshot.Route.Epoch == 0:
 		return stateUnadopted
-	case !c.Observed && !ctl.Evidence.AllReported(ctl.Config.NodeNames(), time.Now()) && decision.NewPrimary(c) != "":
+	case !c.Observed && !ctl.Evidence.AllReported(ctl.Ports.Consensus.State().Voters(), time.Now()) &&
+		decision.NewPrimary(c) != "":
 		return stateUninformed
 	case v.Decision.Intent != nil && isHandingOver:
 		return stateHandingOver
@@ -189,13 +193,15 @@ func (ctl *Controller) act(ctx context.Context, state cycleState, c *failover.Ca
 	case stateRunning:
 		ctl.discovery.identify(ctx, c)
 		ctl.discovery.forgetConsumers(ctx, c)
+		ctl.recordPassword(ctx, c)
 		ctl.repairs.startAll(ctx, c, v.Repairs)
 		return ctl.route(ctx, c, v.Repairs) || ctl.settle(ctx, c)
 	}
 	return false
 }
 
-// examine collects the case and examines it; ok is false if ctx ended first. In a large fleet only
+// examine collects the case and examines it; ok is false if ctx or the cluster ended first.
+// In a large fleet only
 // a few clusters are examined at the same time. Those without a route have their own limit, see
 // [refresher.takeTurn].
 func (ctl *Controller) examine(ctx context.Context) (c failover.Case, v failover.Verdict, ok bool) {
@@ -209,6 +215,9 @@ func (ctl *Controller) examine(ctx context.Context) (c failover.Case, v failover
 	}
 	defer end()
 	c = ctl.WithLeaderState(ctl.refresher.caseOf(nil))
+	if c.Policy.Detection.Interval == 0 { // the cluster has just been removed
+		return c, v, false
+	}
 	return c, decision.Examine(&c), true
 }
 
@@ -356,11 +365,13 @@ func (ctl *Controller) settle(ctx context.Context, c *failover.Case) bool {
 }
 
 // recordOverride commits an operator's change of a proxy when that proxy can get the route again.
+// It skips every second cycle, so that a stream of changes cannot prevent a failover.
 func (ctl *Controller) recordOverride(ctx context.Context, c *failover.Case) bool {
 	o := decision.OverrideToRecord(c)
-	return o != nil && !ctl.Ports.Consensus.State().Clusters[ctl.cluster].HasRecorded(o) &&
+	ctl.hasRecorded = !ctl.hasRecorded && o != nil && !ctl.Ports.Consensus.State().Clusters[ctl.cluster].HasRecorded(o) &&
 		ctl.commit(ctx, "change of a proxy not recorded",
 			ledger.Command{RecordOverride: &ledger.RecordOverride{Cluster: ctl.cluster, Override: *o}})
+	return ctl.hasRecorded
 }
 
 // awaitsRegistrations says whether a node with an open proxy may still have to register. If the
@@ -369,7 +380,7 @@ func (ctl *Controller) recordOverride(ctx context.Context, c *failover.Case) boo
 func (ctl *Controller) awaitsRegistrations() bool {
 	registered := ctl.Ports.Consensus.State().Nodes
 	return ctl.Evidence.Leases.MayHaveEarlierLease(ctl.Ports.Clock().Boot) &&
-		slices.ContainsFunc(ctl.Config.NodeNames(), func(name string) bool { return registered[name].Name == "" })
+		slices.ContainsFunc(ctl.Ports.Consensus.State().Voters(), func(name string) bool { return registered[name].TTL == 0 })
 }
 
 // launch starts the recovery that was decided. If the policy has hooks for this moment, they run

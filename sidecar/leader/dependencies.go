@@ -38,14 +38,23 @@ type Dependencies struct {
 	Log          *slog.Logger
 }
 
-// Ports connect a leader with servers, proxies and other sidecars. The keys of maps are clusters.
+// Adapters read and change the servers of one cluster.
+type Adapters struct {
+	Servers     Servers
+	Tester      Tester      // nil: no tests
+	Heartbeater Heartbeater // nil: nothing is measured
+	Rescuer     Rescuer     // nil: binary logs cannot be read
+	Locator     Locator     // nil if all servers have GTIDs
+	Examiner    Examiner    // nil: servers cannot be examined
+}
+
+// Ports connect a leader with servers, proxies and other sidecars.
 type Ports struct {
-	Servers      map[string]Servers
-	Testers      map[string]Tester      // nil: no tests
-	Heartbeaters map[string]Heartbeater // nil: nothing is measured
-	Rescuers     map[string]Rescuer     // nil: binary logs cannot be read
-	Locators     map[string]Locator     // nil if all servers have GTIDs
-	Examiners    map[string]Examiner    // nil: servers cannot be examined
+	// Adapters returns the same adapters for a cluster each time.
+	Adapters func(cluster string) Adapters
+	// Passwords returns digests of a cluster's replication account and of all of them; nil: they never
+	// change.
+	Passwords func(cluster string) (own, all string)
 
 	NodeClient func(name string) NodeClient // accepts every node, including this one
 	Peer       func(name string) Peer
@@ -59,6 +68,7 @@ type Ports struct {
 type termState struct {
 	Proposer    consensus.Proposer
 	Evidence    *heartbeat.Evidence
+	Receiver    *heartbeat.Receiver
 	Overview    *overview.Overview
 	Recorder    *events.Recorder
 	survey      *survey
@@ -91,7 +101,7 @@ func (ctl *Controller) wake() { ctl.job.Ask() }
 
 // observes says that another tool controls the cluster, so that Remora must change nothing.
 func (ctl *Controller) observes() bool {
-	return ctl.Ports.Consensus.State().Observes(ctl.cluster, ctl.Config.Observes(ctl.cluster))
+	return ctl.Ports.Consensus.State().Observes(ctl.cluster)
 }
 
 // handoverReason explains the leadership transfer in progress; empty if there is none.
@@ -126,45 +136,47 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 	deps.Log = deps.Log.With("cluster", cluster)
 	ctl := &Controller{
 		Dependencies: deps, termState: t, cluster: cluster, turn: make(turn, 1), background: &sync.WaitGroup{},
-		verdict: overview.Unexamined, memory: &memory{watch: failover.ObservedWriter{Since: time.Now()}},
+		adapters: deps.Ports.Adapters(cluster),
+		verdict:  overview.Unexamined, memory: &memory{watch: failover.ObservedWriter{Since: time.Now()}},
 	}
 	ctl.refresher = &refresher{cluster: cluster, cfg: deps.Config, observer: deps.Observer, evidence: t.Evidence,
 		survey: t.survey, activity: t.activity, wake: ctl.wake, background: ctl.background, memory: ctl.memory,
 		hasRoute: ctl.hasRoute, clock: deps.Ports.Clock, suspected: countedFlag{counter: &t.activity.suspected},
 		active: countedFlag{counter: &t.activity.active}}
 	ctl.preparer = &preparer{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer,
-		raft: deps.Ports.Consensus, nodeClient: deps.Ports.NodeClient, tester: deps.Ports.Testers[cluster],
-		refresher: ctl.refresher}
+		raft: deps.Ports.Consensus, nodeClient: deps.Ports.NodeClient, tester: ctl.adapters.Tester,
+		refresher: ctl.refresher, prepareAgents: t.Receiver.PrepareAgents}
 	ctl.discovery = &discovery{cluster: cluster, cfg: deps.Config, log: deps.Log, observer: deps.Observer,
 		proposer: t.Proposer, evidence: t.Evidence, activity: t.activity, raft: deps.Ports.Consensus}
 	ctl.heartbeats = &heartbeats{cluster: cluster, cfg: deps.Config, log: deps.Log, survey: t.survey, wake: ctl.wake,
-		raft: deps.Ports.Consensus, servers: deps.Ports.Heartbeaters[cluster]}
+		raft: deps.Ports.Consensus, servers: ctl.adapters.Heartbeater}
 	ctl.hooks = &hookRunner{cluster: cluster, cfg: deps.Config, log: deps.Log, counters: deps.Counters,
 		proposer: t.Proposer, evidence: t.Evidence, background: ctl.background, raft: deps.Ports.Consensus,
 		commands: deps.Ports.Commands, detected: map[topology.Addr]time.Time{}, detections: map[topology.Addr]detection{}}
 	ctl.names = &proxyNames{cluster: cluster, cfg: deps.Config, observer: deps.Observer, background: ctl.background,
-		wake: ctl.wake}
+		wake: ctl.wake, raft: deps.Ports.Consensus}
 	ctl.outages = &outages{cluster: cluster, log: deps.Log, proposer: t.Proposer, raft: deps.Ports.Consensus}
 	cloner := &dataCloner{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer,
-		raft: deps.Ports.Consensus, commands: deps.Ports.Commands, servers: deps.Ports.Servers[cluster],
+		raft: deps.Ports.Consensus, commands: deps.Ports.Commands, servers: ctl.adapters.Servers,
 		refresher: ctl.refresher}
 	extra := &extraTransactions{cluster: cluster, cfg: deps.Config, log: deps.Log, version: deps.Version,
-		proposer: t.Proposer, raft: deps.Ports.Consensus, rescuer: deps.Ports.Rescuers[cluster]}
+		proposer: t.Proposer, raft: deps.Ports.Consensus, rescuer: ctl.adapters.Rescuer}
 	ctl.executor = &executor{cluster: cluster, cfg: deps.Config, log: deps.Log, observer: deps.Observer,
-		proposer: t.Proposer, observes: ctl.observes, raft: deps.Ports.Consensus, servers: deps.Ports.Servers[cluster],
-		locator: deps.Ports.Locators[cluster], endedAt: map[start]time.Time{},
+		proposer: t.Proposer, observes: ctl.observes, raft: deps.Ports.Consensus, servers: ctl.adapters.Servers,
+		locator: ctl.adapters.Locator, endedAt: map[start]time.Time{},
 		leaderActs: map[failover.Act]leaderAct{failover.SaveErrant: extra.rescue, failover.Discard: extra.discard,
 			failover.Clone: cloner.clone}}
+	ctl.executor.setPassword = ctl.setPassword
 	ctl.executor.leaderActs[failover.Locate] = ctl.executor.locate
 	ctl.repairs = &repairs{cluster: cluster, log: deps.Log, evidence: t.Evidence, recorder: t.Recorder, turn: ctl.turn,
 		background: ctl.background, memory: ctl.memory, handoverReason: t.handoverReason, raft: deps.Ports.Consensus,
 		executor: ctl.executor}
 	ctl.recovery = &recovery{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer, evidence: t.Evidence,
 		background: ctl.background, memory: ctl.memory, executor: ctl.executor, repairs: ctl.repairs, preparer: ctl.preparer,
-		inFlight: map[topology.Addr]optional{}}
+		raft: deps.Ports.Consensus, inFlight: map[topology.Addr]optional{}}
 	ctl.rejoiner = &rejoiner{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer, evidence: t.Evidence,
 		recorder: t.Recorder, turn: ctl.turn, background: ctl.background, memory: ctl.memory, untilTermEnds: t.untilTermEnds,
-		raft: deps.Ports.Consensus, examiner: deps.Ports.Examiners[cluster], rescuer: deps.Ports.Rescuers[cluster],
+		raft: deps.Ports.Consensus, examiner: ctl.adapters.Examiner, rescuer: ctl.adapters.Rescuer,
 		executor: ctl.executor, repairs: ctl.repairs, cloner: cloner, readAll: ctl.readAll,
 		forgetDropped: deps.Tests.forgetDropped}
 	return ctl

@@ -83,7 +83,7 @@ func (s *discovery) discover(ctx context.Context, c *failover.Case) (some, recor
 		case a == "" || slices.Contains(known, a) || c.Policy.Server(a).Ignore:
 		case of != "" && of != s.cluster:
 			foreign = append(foreign, a)
-		case !s.cfg.Discovery.Allows(a) && !slices.Contains(s.cfg.Clusters[s.cluster].Seeds, a):
+		case !s.cfg.Current().Discovery.Allows(a) && !slices.Contains(s.raft.State().Spec(s.cluster).Seeds, a):
 			notAllowed = append(notAllowed, a)
 		default:
 			found = append(found, a)
@@ -103,8 +103,8 @@ func (s *discovery) discover(ctx context.Context, c *failover.Case) (some, recor
 		return false, false
 	}
 	cmd := &ledger.Discover{Cluster: s.cluster, Addrs: found}
-	if _, exists := s.raft.State().Clusters[s.cluster]; !exists && s.cfg.Observes(s.cluster) {
-		if !s.evidence.AllReported(s.cfg.NodeNames(), time.Now()) {
+	if _, exists := s.raft.State().Clusters[s.cluster]; !exists && s.raft.State().Observes(s.cluster) {
+		if !s.evidence.AllReported(s.raft.State().Voters(), time.Now()) {
 			return true, false
 		}
 		// If a sidecar or a proxy has a route, Remora controlled the cluster with a former ledger,
@@ -123,7 +123,7 @@ func (s *discovery) discover(ctx context.Context, c *failover.Case) (some, recor
 // isReleased says that all registered sidecars with a proxy only observe the cluster.
 func (s *discovery) isReleased() bool {
 	for _, n := range s.raft.State().Nodes {
-		if n.Proxy && !slices.Contains(n.Holds, s.cluster) {
+		if n.MayRoute(s.cluster) && !slices.Contains(n.Holds, s.cluster) {
 			return false
 		}
 	}

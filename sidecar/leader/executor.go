@@ -30,7 +30,8 @@ type executor struct {
 	servers  Servers
 	locator  Locator
 
-	leaderActs map[failover.Act]leaderAct
+	leaderActs  map[failover.Act]leaderAct
+	setPassword leaderAct
 
 	mu      sync.Mutex
 	endedAt map[start]time.Time // when the last step ended that may have started replication
@@ -55,7 +56,8 @@ func (e *executor) execute(ctx context.Context, step failover.Step, also ...topo
 	}
 	res.Took = topology.Duration(time.Since(res.Started))
 	e.end(step)
-	again, stop := context.WithTimeout(context.WithoutCancel(ctx), e.cfg.Clusters[e.cluster].Policy.Detection.Timeout.D())
+	again, stop := context.WithTimeout(context.WithoutCancel(ctx),
+		e.raft.State().Spec(e.cluster).Policy.Detection.Timeout.D())
 	defer stop()
 	e.observer.ProbeNow(again, append([]topology.Addr{step.Target}, also...), false)
 	return res, err
@@ -68,6 +70,9 @@ func (e *executor) perform(ctx context.Context, step failover.Step) error {
 	}
 	if act := e.leaderActs[step.Act]; act != nil {
 		return act(ctx, step)
+	}
+	if step.NewPassword {
+		return e.setPassword(ctx, step)
 	}
 	return e.servers.Do(ctx, step)
 }

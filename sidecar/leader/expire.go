@@ -17,7 +17,8 @@ func (t *Term) expire(ctx context.Context) {
 	for ; ctx.Err() == nil; async.Sleep(ctx, expireInterval) {
 		now := time.Now()
 		now = now.Add(-t.Evidence.ClockError(now))
-		if !t.Ports.Consensus.State().HasExpired(now) || !t.Evidence.AllReported(t.Config.NodeNames(), time.Now()) {
+		if !t.Ports.Consensus.State().HasExpired(now) || !t.Evidence.AllReported(t.Ports.Consensus.State().Voters(),
+			time.Now()) {
 			continue
 		}
 		_, err := t.Proposer.Commit(ctx, ledger.Command{At: now, Expire: &ledger.Expire{}})

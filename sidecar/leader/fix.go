@@ -17,7 +17,7 @@ const fixTimeout = 3 * time.Second
 // ApplyFix changes a setting as `remora doctor` proposed in facts. The leader changes servers
 // itself, after a quorum round. It lets each sidecar change its own proxy.
 func (t *Term) ApplyFix(ctx context.Context, fix diagnostics.Fix, facts *doctor.Facts) error {
-	for name, d := range t.Controllers {
+	for name, d := range t.controllers() {
 		if (fix.Proxy != "" || fix.Cluster == name) && d.observes() {
 			return fmt.Errorf("skipped, because cluster %s is in observe mode; run `remora manage %s` first", name, name)
 		}
@@ -32,8 +32,8 @@ func (t *Term) ApplyFix(ctx context.Context, fix diagnostics.Fix, facts *doctor.
 		}
 		return t.Ports.NodeClient(fix.Proxy).FixProxy(ctx, fix)
 	}
-	d := t.Controllers[fix.Cluster]
-	if d == nil || t.Ports.Examiners[fix.Cluster] == nil {
+	d := t.Controller(fix.Cluster)
+	if d == nil || d.adapters.Examiner == nil {
 		return fmt.Errorf("skipped, because cluster %q does not exist", fix.Cluster)
 	}
 	// A fix runs as a repair. So it does not run together with another repair of the server, and a
@@ -48,5 +48,5 @@ func (t *Term) ApplyFix(ctx context.Context, fix diagnostics.Fix, facts *doctor.
 	if i < 0 || facts.Clusters[i].Writer != writer {
 		return fmt.Errorf("skipped, because the primary of %s has changed; try again", fix.Cluster)
 	}
-	return t.Ports.Examiners[fix.Cluster].ApplyFix(ctx, fix)
+	return d.adapters.Examiner.ApplyFix(ctx, fix)
 }

@@ -32,6 +32,7 @@ type node struct {
 	endings  RecoveryEnds
 	handover time.Time // earliest time of the next leadership transfer
 	log      *slog.Logger
+	follow   func(*config.Config) // gives the ledger the configuration
 
 	mu   sync.Mutex
 	term *Term
@@ -39,14 +40,28 @@ type node struct {
 
 type nodePorts struct {
 	Ports
-	Prober func(cluster string, addr topology.Addr, onBreak func()) monitor.Prober
+	// These are by cluster.
+	Servers  map[string]Servers
+	Testers  map[string]Tester
+	Rescuers map[string]Rescuer
+	Prober   func(cluster string, addr topology.Addr, onBreak func()) monitor.Prober
 }
+
+type withSpecs struct{ Consensus }
+
+func (w withSpecs) Specs() *ledger.Specs { return w.State().Specs }
 
 // build creates the components. Call it again after a change of the ports.
 func (n *node) build() {
-	n.observer = monitor.New(&n.cfg, n.ports.Consensus, n.ports.Prober, nil, &n.agreed, n.log)
+	n.follow(&n.cfg)
+	n.ports.Adapters = func(cluster string) Adapters {
+		return Adapters{Servers: n.ports.Servers[cluster], Tester: n.ports.Testers[cluster],
+			Rescuer: n.ports.Rescuers[cluster]}
+	}
+	n.observer = monitor.New(&n.cfg, withSpecs{n.ports.Consensus}, n.ports.Prober, nil, &n.agreed, n.log)
 	n.tests = &Accounts{
-		Cfg: &n.cfg, Testers: n.ports.Testers, Observer: n.observer, Ledger: n.ports.Consensus,
+		Tester: func(cluster string) Tester { return n.ports.Testers[cluster] }, Observer: n.observer,
+		Ledger:   n.ports.Consensus,
 		IsLeader: func() bool { return n.leading() != nil },
 		Changed: func(cluster string) {
 			if t := n.leading(); t != nil {
@@ -57,6 +72,14 @@ func (n *node) build() {
 }
 
 func (n *node) newTerm(number uint64) *Term {
+	n.cfg.Commands = map[string]string{} // each command line is its own name
+	for _, c := range n.cfg.Clusters {
+		c.Policy.WithCommands(func(_, name string) string {
+			n.cfg.Commands[name] = name
+			return name
+		})
+	}
+	n.follow(&n.cfg)
 	return New(Dependencies{
 		Config: &n.cfg, Version: "test", Ports: n.ports.Ports, Observer: n.observer, LedgerChanged: &n.agreed, Tests: n.tests,
 		RecoveryEnds: &n.endings,
@@ -102,7 +125,7 @@ func (n *node) followLedger(ctx context.Context) {
 
 // Recover starts a switchover or a forced failover.
 func (n *node) Recover(ctx context.Context, cluster string, r api.RecoveryRequest) (api.RecoveryReply, error) {
-	return n.leading().Controllers[cluster].Recover(ctx, r)
+	return n.leading().Controller(cluster).Recover(ctx, r)
 }
 
 // Heartbeat receives the heartbeat of a sidecar.
@@ -135,9 +158,9 @@ func newFixture() fixture {
 	}}
 	f := fixture{raft: fake.NewRaft("n2"), peer: &fake.Peer{GrantsLease: true}}
 	f.peer.Index = func() uint64 { return f.raft.State().Index }
-	f.node = &node{cfg: cfg, log: slog.New(slog.DiscardHandler), ports: nodePorts{
-		Ports: Ports{
-			Servers: map[string]Servers{}, Consensus: f.raft, Clock: lease.GoClock(),
+	f.node = &node{cfg: cfg, follow: f.raft.Follow, log: slog.New(slog.DiscardHandler), ports: nodePorts{
+		Servers: map[string]Servers{}, Ports: Ports{
+			Consensus: f.raft, Clock: lease.GoClock(),
 			Peer: func(string) Peer { return f.peer }, NodeClient: func(string) NodeClient { return silentColleague{} },
 		},
 		Prober: func(_ string, addr topology.Addr, _ func()) monitor.Prober {

@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // recordTimeWithoutLeader records for how long the fleet had no leader before this term, if
@@ -18,7 +19,7 @@ import (
 // longer than a lease. It is the shortest time that a sidecar reports, because a sidecar may have
 // been isolated while the others had a leader.
 func (t *Term) recordTimeWithoutLeader(ctx context.Context) {
-	began, nodes := time.Now(), t.Config.NodeNames()
+	began, nodes := time.Now(), t.Ports.Consensus.State().Voters()
 	if len(t.Ports.Consensus.State().Clusters) == 0 {
 		return // a new fleet
 	}
@@ -49,15 +50,21 @@ func (t *Term) recordTimeWithoutLeader(ctx context.Context) {
 func (t *Term) Upgrade(ctx context.Context, r api.UpgradeRequest) (api.UpgradeReply, error) {
 	state := t.Ports.Consensus.State()
 	reply := api.UpgradeReply{From: state.Version, To: ledger.Version}
-	members := t.Config.NodeNames()
-	for _, p := range t.Ports.Consensus.Stats().Peers {
-		members = append(members, p.Name)
+	members := xslices.Map(state.NodesWith(ledger.Voter, ledger.Joining, ledger.Agent),
+		func(n ledger.Node) string { return n.Name })
+	// A node may have been restarted with another release since its last heartbeat.
+	asked, limit := time.Now(), t.Config.Lease.TTL.D()
+	isOutdated := func(name string) bool {
+		said, _ := t.Evidence.Node(name)
+		return said.LastHeartbeat.Before(asked)
 	}
-	members = slices.Compact(slices.Sorted(slices.Values(members)))
+	for slices.ContainsFunc(members, isOutdated) && time.Since(asked) < limit && async.Sleep(ctx, IdleCycle) {
+		continue
+	}
 	var older []string
 	for _, name := range members {
-		said, ok := t.Evidence.Node(name)
-		if !ok || time.Since(said.LastHeartbeat) > t.Config.Lease.TTL.D() {
+		said, _ := t.Evidence.Node(name)
+		if isOutdated(name) {
 			return reply, api.Refusef("cannot upgrade the fleet: the sidecar on %s is not reporting, so its version is "+
 				"unknown. Start it, and try again", name)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/ledger"
 )
 
 const (
@@ -38,6 +39,7 @@ type fitness struct {
 	heard       bool            // it sent a heartbeat within lease.ttl
 	trouble     []string        // problems that it reports about itself
 	unreachable []topology.Addr // instances that it cannot reach but others can
+	undefined   int             // commands and accounts that its file lacks
 	// logIns are the logins that servers refused; nil if the node has not tested all servers yet.
 	logIns *topology.LoginFailures
 }
@@ -45,7 +47,7 @@ type fitness struct {
 // drawbacks counts the problems of the node as leader, the most important kind first.
 func (f *fitness) drawbacks() []int {
 	l := cmp.Or(f.logIns, &topology.LoginFailures{})
-	return []int{l.Servers.Count, len(f.unreachable), l.Replication.Count}
+	return []int{f.undefined, l.Servers.Count, len(f.unreachable), l.Replication.Count}
 }
 
 // refused says whether servers refuse the node's passwords.
@@ -69,6 +71,8 @@ func (f *fitness) reason() string {
 	switch {
 	case len(f.trouble) > 0:
 		return f.trouble[0]
+	case f.undefined > 0:
+		return "its file lacks a command or an account that the fleet uses"
 	case f.logIns != nil && f.logIns.Servers.Count > 0:
 		return "its mysql.password is rejected by " + f.logIns.Servers.String()
 	case len(f.unreachable) > 0:
@@ -109,14 +113,15 @@ func (t *Term) fitnesses() (self fitness, others []fitness) {
 	refused := t.Tests.refusedLong(now, t.Tests.eachTries)
 	self = fitness{node: t.Config.Node, heard: true, trouble: t.Problems(), unreachable: blind[t.Config.Node],
 		logIns: &refused}
-	for _, n := range t.Config.Nodes {
+	for _, n := range t.Ports.Consensus.State().NodesWith(ledger.Voter) {
+		said, ok := t.Evidence.Node(n.Name)
 		if n.Name == t.Config.Node {
+			self.undefined = said.Undefined
 			continue
 		}
-		said, ok := t.Evidence.Node(n.Name)
 		others = append(others, fitness{
 			node: n.Name, heard: ok && now.Sub(said.LastHeartbeat) < t.Config.Lease.TTL.D(), trouble: said.Trouble,
-			unreachable: blind[n.Name], logIns: said.LoginFailures,
+			unreachable: blind[n.Name], logIns: said.LoginFailures, undefined: said.Undefined,
 		})
 	}
 	return self, others
@@ -199,7 +204,7 @@ func (t *Term) requiredTime(self *fitness) time.Duration {
 		return worseFor
 	}
 	fresh := time.Duration(0)
-	for _, c := range t.Config.Clusters {
+	for _, c := range t.Ports.Consensus.State().Specs.Clusters {
 		fresh = max(fresh, c.Policy.Detection.MaxAge.D())
 	}
 	enough := max(worseFor, fresh+worseFor/2)
@@ -248,17 +253,17 @@ func (t *Term) handOver(ctx context.Context, self fitness, to string) {
 func (t *Term) TransferTo(ctx context.Context, to, why string) error {
 	t.handover.Store(&why)
 	defer t.handover.Store(nil)
-	for _, d := range t.Controllers {
+	for _, d := range t.controllers() {
 		d.repairs.cancelAll()
 	}
 	bounded, cancel := context.WithTimeout(ctx, HandoverTime/4)
 	defer cancel()
-	for _, d := range t.Controllers {
+	for _, d := range t.controllers() {
 		if err := d.repairs.awaitEnd(bounded, ""); err != nil {
 			t.Log.Warn("repair still running before leadership transfer", "error", err)
 		}
 	}
-	if err := t.Ports.Consensus.TransferLeadership(ctx, to); err != nil {
+	if err := t.Ports.Consensus.TransferLeadership(ctx, t.Ports.Consensus.State().Nodes[to].ID); err != nil {
 		return err
 	}
 	select {

@@ -76,9 +76,9 @@ func (h *heartbeats) publish() {
 
 // period returns the time between two rounds. The clusters of a large fleet share a fixed rate.
 func (h *heartbeats) period() time.Duration {
-	period := cmp.Or(h.cfg.Clusters[h.cluster].Policy.Heartbeat.Interval.D(), measureEvery)
+	period := cmp.Or(h.raft.State().Spec(h.cluster).Policy.Heartbeat.Interval.D(), measureEvery)
 	if h.survey.shared() {
-		return max(period, time.Duration(len(h.cfg.Clusters))*sharedHeartbeatSpacing)
+		return max(period, time.Duration(len(h.raft.State().Specs.Clusters))*sharedHeartbeatSpacing)
 	}
 	return period
 }
@@ -89,6 +89,12 @@ func (h *heartbeats) run(ctx context.Context) {
 	defer h.servers.CloseHeartbeatSessions()
 	async.Sleep(ctx, rand.N(h.period())) //nolint:gosec // it only spreads the load
 	for ctx.Err() == nil {
+		if p := h.raft.State().Spec(h.cluster).Policy.Heartbeat; p.Interval == 0 && p.LagQuery == "" {
+			h.now = failover.Heartbeats{}
+			h.publish()
+			async.Sleep(ctx, h.period())
+			continue
+		}
 		c := h.survey.caseOf(h.cluster, nil, nil, nil)
 		plan := diagnosis.PlanHeartbeat(&c)
 		if h.survey.shared() {

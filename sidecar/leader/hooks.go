@@ -101,11 +101,15 @@ func (h *hookRunner) runHook(ctx context.Context, c *failover.Case, p policy.Hoo
 	rec *failover.Recovery) failover.HookResult {
 	hook := c.Policy.Hooks.At(p)[place]
 	o := diagnosis.HookContextOf(c, p, rec, h.cfg.Node)
-	r := failover.HookResult{Hook: p, Number: place + 1, Command: o.Expand(hook.Command), Started: time.Now(),
+	line, isDefined := h.cfg.Current().Commands[hook.Command]
+	r := failover.HookResult{Hook: p, Number: place + 1, Command: o.Expand(line), Started: time.Now(),
 		Node: h.cfg.Node}
-	out := h.commands.Run(ctx, hooks.Command{
-		Args: hooks.Shell(r.Command), Env: o.Environment(), Timeout: c.Policy.Hooks.TimeoutOf(hook),
-	})
+	out := hooks.Result{Err: errUndefined(h.cfg, hook.Command)}
+	if isDefined {
+		out = h.commands.Run(ctx, hooks.Command{
+			Args: hooks.Shell(r.Command), Env: o.Environment(), Timeout: c.Policy.Hooks.TimeoutOf(hook),
+		})
+	}
 	r.Took, r.Exit, r.Output = topology.Duration(out.Took), out.Exit, out.Output
 	if out.Err != nil {
 		r.Error = out.Err.Error()
@@ -118,6 +122,10 @@ func (h *hookRunner) runHook(ctx context.Context, c *failover.Case, p policy.Hoo
 	}
 	h.log.Info("hook done", "hook", r.String(), "recovery", rec.Intent.ID, "took", r.Took)
 	return r
+}
+
+func errUndefined(cfg *config.Config, command string) error {
+	return fmt.Errorf("the file of %s does not define commands.%s", cfg.Node, command)
 }
 
 // isRepeated says whether a hook stopped the same automatic recovery shortly before. The hooks on

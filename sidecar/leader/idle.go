@@ -78,7 +78,7 @@ func (f *refresher) isUnchanged(now time.Time) bool {
 	if !f.idle.isHealthy || now.Sub(f.idle.at) > unchangedFor {
 		return false
 	}
-	fresh, addrs := f.cfg.Clusters[f.cluster].Policy.Detection.MaxAge.D(), f.observer.Instances(f.cluster)
+	fresh, addrs := f.survey.ledger.State().Spec(f.cluster).Policy.Detection.MaxAge.D(), f.observer.Instances(f.cluster)
 	return f.observer.CountAnswered(addrs, now, fresh)+f.evidence.CountAnswered(f.cfg.Node, addrs, now,
 		fresh) >= f.idle.freshViews && f.evidence.LivenessKey(now, f.clock().Boot) == f.idle.livenessKey
 }

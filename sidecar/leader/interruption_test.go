@@ -17,7 +17,7 @@ import (
 // proxy simulates a ProxySQL of n1 that applies each route after a delay.
 func (s *stage) proxy(ctx context.Context, delay time.Duration) {
 	h := peer.Heartbeat{
-		Node: "n1", Started: time.Now(), Proxy: true, TTL: s.cfg.Lease.TTL, FenceTime: s.cfg.Lease.FenceTime,
+		Node: "n1", ID: "n1", Started: time.Now(), Proxy: true, TTL: s.cfg.Lease.TTL, FenceTime: s.cfg.Lease.FenceTime,
 	}
 	for ctx.Err() == nil {
 		if s.leading() != nil {

@@ -16,7 +16,8 @@ import (
 func TestALostLedgerBeginsAboveWhatWasAcknowledged(t *testing.T) {
 	f := newFixture()
 	f.setTerm(f.newTerm(1))
-	beat := peer.Heartbeat{Node: "n3", Seq: 1, Started: time.Now(), Acknowledged: map[string]uint64{"main": 90}}
+	beat := peer.Heartbeat{Node: "n3", ID: "n3", Proxy: true, Seq: 1, Started: time.Now(),
+		Acknowledged: map[string]uint64{"main": 90}}
 	for range 2 {
 		if _, err := f.Heartbeat(t.Context(), beat); err != nil {
 			t.Fatal(err)
@@ -31,7 +32,7 @@ func TestALostLedgerBeginsAboveWhatWasAcknowledged(t *testing.T) {
 	if _, err := f.Heartbeat(t.Context(), beat); err != nil {
 		t.Fatal(err)
 	}
-	d := f.leading().Controllers["main"]
+	d := f.leading().Controller("main")
 	c := d.refresher.caseOf(nil)
 	for i := range c.Snapshot.Instances {
 		inst := &c.Snapshot.Instances[i]
@@ -49,7 +50,7 @@ func TestANewLedgerGetsNoRouteBeforeAllNodesHaveRegistered(t *testing.T) {
 	f.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main",
 		Addrs: []topology.Addr{fake.A, fake.B}}})
 	f.setTerm(f.newTerm(1))
-	d := f.leading().Controllers["main"]
+	d := f.leading().Controller("main")
 	c := d.refresher.caseOf(nil)
 	for i := range c.Snapshot.Instances {
 		inst := &c.Snapshot.Instances[i]
@@ -65,7 +66,8 @@ func TestANewLedgerGetsNoRouteBeforeAllNodesHaveRegistered(t *testing.T) {
 		if d.adopt(t.Context(), &c) {
 			t.Errorf("a route was committed after %d of %d registrations", i, len(f.cfg.Nodes))
 		}
-		if _, err := f.Heartbeat(t.Context(), peer.Heartbeat{Node: n.Name, Seq: 1, Started: time.Now()}); err != nil {
+		if _, err := f.Heartbeat(t.Context(), peer.Heartbeat{Node: n.Name, ID: n.Name, TTL: f.cfg.Lease.TTL, Seq: 1,
+			Started: time.Now()}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -19,10 +19,10 @@ func TestCyclesOfAHealthyClusterAreSkipped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture()
 		f.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.A}}})
-		d := f.newTerm(1).Controllers["main"]
+		d := f.newTerm(1).Controller("main")
 		e, fresh := d.Evidence, d.Config.Clusters["main"].Policy.Detection.MaxAge.D()
 		beat := func(seq uint64, views ...topology.View) {
-			h := peer.Heartbeat{Node: "n2", Seq: seq, Started: time.Unix(1, 0), ProbeGroup: "x"}
+			h := peer.Heartbeat{Node: "n2", ID: "n2", Proxy: true, Seq: seq, Started: time.Unix(1, 0), ProbeGroup: "x"}
 			for _, v := range views {
 				h.Views = append(h.Views, peer.Age(v, time.Now()))
 			}
@@ -42,7 +42,8 @@ func TestCyclesOfAHealthyClusterAreSkipped(t *testing.T) {
 			t.Error("a cycle is skipped although there is a finding")
 		}
 		looked()
-		e.Add(peer.Heartbeat{Node: "n3", Seq: 1, Started: time.Unix(1, 0), ProbeGroup: "x"}, time.Now())
+		e.Add(peer.Heartbeat{Node: "n3", ID: "n3", Proxy: true, Seq: 1, Started: time.Unix(1, 0), ProbeGroup: "x"},
+			time.Now())
 		<-time.After(heartbeat.LivenessInterval)
 		if d.refresher.isUnchanged(time.Now()) {
 			t.Error("a cycle is skipped although another sidecar reports")
@@ -70,12 +71,12 @@ func TestAClusterThatWaitsForAReadingIsNotIdle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture()
 		f.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.A}}})
-		d := f.newTerm(1).Controllers["main"]
+		d := f.newTerm(1).Controller("main")
 		read := fake.HealthyView("n2", fake.A, fake.A, time.Now())
 		read.State.Sources, read.State.ReadOnly = nil, false
 		aged := peer.Age(read, time.Now())
 		aged.StateAge = topology.Duration(5 * time.Second)
-		d.Evidence.Add(peer.Heartbeat{Node: "n2", Seq: 1, Started: time.Unix(1, 0), ProbeGroup: "x",
+		d.Evidence.Add(peer.Heartbeat{Node: "n2", ID: "n2", Proxy: true, Seq: 1, Started: time.Unix(1, 0), ProbeGroup: "x",
 			Views: []peer.AgedView{aged}}, time.Now())
 		d.cycle(context.Background())
 		if d.refresher.idle.isIdle || !d.refresher.active.isSet {

@@ -24,7 +24,8 @@ func TestAnUnansweredRequestIsRepeatedWithTheHeartbeat(t *testing.T) {
 			want []topology.Addr
 		}{{"n2", nil}, {"n3", []topology.Addr{fake.A, fake.C}}, {"n3", nil}} {
 			f.seq++
-			reply, err := f.Heartbeat(context.Background(), peer.Heartbeat{Node: x.node, Seq: f.seq, Started: time.Unix(1, 0),
+			reply, err := f.Heartbeat(context.Background(), peer.Heartbeat{Node: x.node, ID: x.node, Seq: f.seq,
+				Started:    time.Unix(1, 0),
 				ProbeGroup: "all"})
 			if err != nil || !slices.Equal(reply.ProbeNow, x.want) {
 				t.Errorf("%s is asked for %v, %v; want %v", x.node, reply.ProbeNow, err, x.want)
@@ -33,7 +34,8 @@ func TestAnUnansweredRequestIsRepeatedWithTheHeartbeat(t *testing.T) {
 		f.survey.ask(context.Background(), "main", []topology.Addr{fake.A}, time.Second)
 		fake.AdvanceTime(askAgain)
 		f.seq++
-		if reply, err := f.Heartbeat(context.Background(), peer.Heartbeat{Node: "n3", Seq: f.seq, Started: time.Unix(1, 0),
+		if reply, err := f.Heartbeat(context.Background(), peer.Heartbeat{Node: "n3", ID: "n3", Proxy: true, Seq: f.seq,
+			Started:    time.Unix(1, 0),
 			ProbeGroup: "all"}); err != nil || len(reply.ProbeNow) > 0 {
 			t.Errorf("long after the question it is asked for %v, %v", reply.ProbeNow, err)
 		}

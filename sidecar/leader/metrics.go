@@ -34,6 +34,9 @@ var (
 
 	instanceUp = metric.Gauge("instance_up",
 		"1 if the sidecars can query the database server, otherwise 0.", "cluster", "address")
+	voterTolerance  = metric.Gauge("fleet_failure_tolerance", "Voters that can fail before failovers become impossible.")
+	agentsTotal     = metric.Gauge("fleet_agents", "Registered agents. Absent if there are none.")
+	agentsCurrent   = metric.Gauge("fleet_agents_up_to_date", "Agents that report and have the newest routes.")
 	instancePrimary = metric.Gauge("instance_primary", "1 for the primary of the cluster.", "cluster", "address")
 	instanceLag     = metric.Gauge("instance_lag_seconds",
 		"Replication lag. Absent if the lag is unknown.", "cluster", "address")
@@ -46,7 +49,8 @@ var (
 func Metrics(current func() *Term) metric.Collector {
 	return metric.Collector{
 		Metrics: append([]*metric.Metric{clusterWrites, clusterState, clusterPaused, clusterObserved, clusterFindings,
-			failoverBlocked, lastRecovery, lostTransactions, instanceUp, instancePrimary, instanceLag, instanceProbe},
+			failoverBlocked, lastRecovery, lostTransactions, instanceUp, instancePrimary, instanceLag, instanceProbe,
+			voterTolerance, agentsTotal, agentsCurrent},
 			publish.StoreMetrics...),
 		Values: func(send metric.Send) {
 			t := current()
@@ -54,8 +58,14 @@ func Metrics(current func() *Term) metric.Collector {
 				return
 			}
 			ledger := t.Ports.Consensus.State()
-			for _, name := range slices.Sorted(maps.Keys(t.Controllers)) {
-				t.Controllers[name].sendMetrics(send)
+			send(voterTolerance, float64(t.Tolerance()))
+			if _, agents := t.NotableNodes(); agents != nil {
+				send(agentsTotal, float64(agents.Total))
+				send(agentsCurrent, float64(agents.UpToDate))
+			}
+			controllers := t.controllers()
+			for _, name := range slices.Sorted(maps.Keys(controllers)) {
+				controllers[name].sendMetrics(send)
 				sendRecoveries(send, name, ledger.Clusters[name].Recoveries)
 			}
 			for _, store := range t.Stores {

@@ -20,6 +20,7 @@ const findNamesEvery = 30 * time.Second
 // proxyNames finds out which instances the proxies know under other names, such as DNS names. It
 // compares the servers that answer, so it also works for a second network interface.
 type proxyNames struct {
+	raft       Consensus
 	cluster    string
 	cfg        *config.Config
 	observer   *monitor.Monitor
@@ -60,7 +61,7 @@ func (p *proxyNames) find(ctx context.Context, c *failover.Case) {
 	defer cancel()
 	var reading sync.WaitGroup
 	for _, name := range routing.UnknownNames(&c.Snapshot) {
-		if !p.cfg.Discovery.Allows(name) && !slices.Contains(p.cfg.Clusters[p.cluster].Seeds, name) ||
+		if !p.cfg.Current().Discovery.Allows(name) && !slices.Contains(p.raft.State().Spec(p.cluster).Seeds, name) ||
 			c.Policy.Server(name).Ignore {
 			continue
 		}

@@ -98,7 +98,7 @@ func TestAClusterThatWasTakenOverIsNotObservedAgainWithANewLedger(t *testing.T) 
 	synctest.Test(t, func(t *testing.T) {
 		s := newObservingStage(t)
 		s.lead(1)
-		if _, err := s.Heartbeat(t.Context(), peer.Heartbeat{Node: "n1", Seq: 1, Started: time.Now(), Proxy: true,
+		if _, err := s.Heartbeat(t.Context(), peer.Heartbeat{Node: "n1", ID: "n1", Seq: 1, Started: time.Now(), Proxy: true,
 			Acknowledged: map[string]uint64{"main": 9}}); err != nil {
 			t.Fatal(err)
 		}

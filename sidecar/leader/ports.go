@@ -101,6 +101,8 @@ type NodeClient interface {
 	PrepareProxy(ctx context.Context, r peer.PrepareRequest) error
 	// PlanRelease returns what the release of a cluster would change in its proxy.
 	PlanRelease(ctx context.Context, cluster string) ([]string, error)
+	// Definitions returns the keys of the commands and accounts in its file.
+	Definitions(ctx context.Context) ([]string, error)
 	// FixProxy makes the sidecar change the settings of its own proxy.
 	FixProxy(ctx context.Context, fix diagnostics.Fix) error
 }
@@ -126,8 +128,13 @@ type Consensus interface {
 	Apply(ctx context.Context, cmd ledger.Command) (ledger.Result, error)
 	// Verify asks a quorum whether this node is still the leader.
 	Verify(ctx context.Context) error
-	// TransferLeadership makes another voter the leader. Only the leader can do this.
+	// TransferLeadership makes the voter with an ID the leader. Only the leader can do this.
 	TransferLeadership(ctx context.Context, to string) error
+	// ID is that of this node, and Peers are the members of Raft. Only the leader can change them.
+	ID() string
+	Peers() []consensus.Peer
+	SetPeer(ctx context.Context, p consensus.Peer) error
+	RemovePeer(ctx context.Context, id string) error
 	Stats() consensus.Stats
 	// LogSize returns the number of entries in Raft's log and its size on disk in bytes.
 	LogSize() (entries uint64, bytes int64)

@@ -39,6 +39,8 @@ type preparer struct {
 	raft       Consensus
 	nodeClient func(name string) NodeClient
 	tester     Tester
+	// prepareAgents does for all agents what PrepareProxy does for a voter.
+	prepareAgents func(ctx context.Context, cluster string)
 
 	refresher *refresher
 }
@@ -88,8 +90,11 @@ func (p *preparer) withdrawReads(ctx context.Context, c *failover.Case, in *fail
 // askProxies sends a request to all sidecars that have a proxy, and waits for their answers.
 func (p *preparer) askProxies(ctx context.Context, r peer.PrepareRequest) {
 	var asking sync.WaitGroup
-	for _, n := range p.cfg.Nodes {
-		if n.Witness {
+	if r.Transactions == 0 { // agents wait for transactions before they acknowledge the pause
+		asking.Go(func() { p.prepareAgents(ctx, p.cluster) })
+	}
+	for _, n := range p.raft.State().NodesWith(ledger.Voter, ledger.Joining) {
+		if !n.MayRoute(p.cluster) {
 			continue
 		}
 		asking.Go(func() {
@@ -152,7 +157,7 @@ func (p *preparer) awaitShortTransactions(ctx context.Context, in *failover.Inte
 	if in.Kind != failover.KindSwitchover || p.tester == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, p.cfg.Clusters[p.cluster].Policy.Switchover.Drain.D())
+	ctx, cancel := context.WithTimeout(ctx, p.raft.State().Spec(p.cluster).Policy.Switchover.Drain.D())
 	defer cancel()
 	if err := p.tester.AwaitShortTransactions(ctx, in.From); err != nil {
 		p.log.Info("pausing writes during a long transaction", "instance", in.From, "reason", err)

@@ -33,7 +33,7 @@ func TestASwitchoverWaitsForProxiesThatFollowTheLastOne(t *testing.T) {
 				s := newStage(t, policy.Hooks{})
 				s.cfg.Nodes = append(s.cfg.Nodes, config.Node{Name: "n3", API: "n3:1"})
 				d, _ := s.lead(1)
-				h := peer.Heartbeat{Node: "n3", Started: time.Now(), Proxy: true, TTL: s.cfg.Lease.TTL,
+				h := peer.Heartbeat{Node: "n3", ID: "n3", Started: time.Now(), Proxy: true, TTL: s.cfg.Lease.TTL,
 					FenceTime: s.cfg.Lease.FenceTime}
 				acknowledge := func(epoch uint64) {
 					h.Seq++

@@ -34,6 +34,7 @@ const (
 
 // recovery executes the plan of the open recovery.
 type recovery struct {
+	raft       Consensus
 	cluster    string
 	cfg        *config.Config
 	log        *slog.Logger
@@ -307,7 +308,7 @@ func (r *recovery) record(res failover.StepResult) {
 func (r *recovery) countFailedPromotion(res failover.StepResult) {
 	if res.Error != "" && (res.Step.Act == failover.Promote || res.Step.Act == failover.Detach && res.Step.BlocksWrites) {
 		res.Step.Act = failover.Promote
-		r.memory.countAttempt(res, nil, r.cfg.Clusters[r.cluster].Policy.Repair)
+		r.memory.countAttempt(res, nil, r.raft.State().Spec(r.cluster).Policy.Repair)
 	}
 }
 

@@ -21,7 +21,7 @@ func TestARecoveryWaitsAMomentForOptionalSteps(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFixture()
 			f.ports.Servers = map[string]Servers{"main": fake.SlowServers(took)}
-			d := f.newTerm(1).Controllers["main"]
+			d := f.newTerm(1).Controller("main")
 			d.recovery.start(context.Background(), failover.Step{Act: failover.Repoint, Target: fake.B, Source: fake.A,
 				Optional: true})
 			began := time.Now()
@@ -43,7 +43,7 @@ func TestThePauseAfterAStepThatOnlyWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture()
 		f.ports.Servers = map[string]Servers{"main": fake.SlowServers(0)}
-		d := f.newTerm(1).Controllers["main"]
+		d := f.newTerm(1).Controller("main")
 		began := time.Now()
 		for range 10 {
 			d.recovery.advance(context.Background(), stalled())
@@ -97,7 +97,7 @@ func stalled() *failover.Case {
 func TestEachActHasItsExecutor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := withDetachedReplica(t)
-		d := s.newTerm(1).Controllers["main"]
+		d := s.newTerm(1).Controller("main")
 		s.begin(t, failover.KindFailover)
 		c := d.WithLeaderState(d.refresher.caseOf(nil))
 		for act, info := range failover.Acts() {

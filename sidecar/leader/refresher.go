@@ -70,7 +70,7 @@ type refresher struct {
 
 // caseOf returns all data on which a decision about the cluster depends.
 func (f *refresher) caseOf(request *failover.Request) failover.Case {
-	detection := f.cfg.Clusters[f.cluster].Policy.Detection
+	detection := f.survey.ledger.State().Spec(f.cluster).Policy.Detection
 	return f.survey.caseOf(f.cluster, request, f.memory.rejoining(), f.waited(time.Now(), &detection))
 }
 
@@ -247,12 +247,12 @@ func (f *refresher) observersToAsk(c *failover.Case) map[string][]topology.Addr 
 		if !isDoubtful(i, now, p.MaxAge.D()) {
 			continue
 		}
-		for _, node := range f.cfg.Nodes {
+		for _, node := range c.Snapshot.Observers {
 			looked := slices.ContainsFunc(i.Views, func(v topology.View) bool {
-				return v.Observer == node.Name && (v.Reach == topology.Answered || now.Sub(v.At) < p.Interval.D())
+				return v.Observer == node && (v.Reach == topology.Answered || now.Sub(v.At) < p.Interval.D())
 			})
-			if !looked && !f.evidence.AwaitsReply(node.Name, i.Addr, now.Add(-p.Timeout.D())) {
-				of[node.Name] = append(of[node.Name], i.Addr)
+			if !looked && !f.evidence.AwaitsReply(node, i.Addr, now.Add(-p.Timeout.D())) {
+				of[node] = append(of[node], i.Addr)
 			}
 		}
 	}
@@ -354,8 +354,8 @@ func (f *refresher) askAll(ctx context.Context, c *failover.Case) {
 	if f.survey.shared() {
 		of = f.observersToAsk(c)
 	} else {
-		for _, n := range f.cfg.Nodes {
-			of[n.Name] = f.observer.Instances(f.cluster)
+		for _, name := range c.Snapshot.Observers {
+			of[name] = f.observer.Instances(f.cluster)
 		}
 	}
 	f.background.Go(func() { f.survey.askEach(ctx, f.cluster, of, false, c.Policy.Detection.Timeout.D()) })

@@ -62,7 +62,7 @@ func newSharedFixture(t *testing.T, change func(*policy.Policy)) *sharedFixture 
 	f.observer.Sharing.Store(true)
 	term := f.newTerm(1)
 	f.setTerm(term)
-	f.Controller = term.Controllers["main"]
+	f.Controller = term.Controller("main")
 	return f
 }
 
@@ -89,7 +89,7 @@ func (f *sharedFixture) beat(seen ...topology.Addr) {
 	f.t.Helper()
 	f.seq++
 	for _, node := range []string{"n2", "n3"} {
-		h := peer.Heartbeat{Node: node, Seq: f.seq, Started: time.Unix(1, 0), ProbeGroup: "all"}
+		h := peer.Heartbeat{Node: node, ID: node, Proxy: true, Seq: f.seq, Started: time.Unix(1, 0), ProbeGroup: "all"}
 		for _, a := range seen {
 			h.Views = append(h.Views, peer.Age(f.view(node, a), time.Now()))
 		}
@@ -179,7 +179,7 @@ func TestWhoIsAskedWhenAPrimaryIsInDoubt(t *testing.T) {
 			return topology.View{Observer: node, Reach: reach, At: now.Add(-ago), StateAt: now.Add(-ago)}
 		}
 		c := failover.Case{Policy: f.node.cfg.Clusters["main"].Policy,
-			Snapshot: topology.Snapshot{TakenAt: now, Instances: []topology.Instance{
+			Snapshot: topology.Snapshot{TakenAt: now, Observers: []string{"n1", "n2", "n3"}, Instances: []topology.Instance{
 				{Addr: fake.A, Reach: topology.Partial, Views: []topology.View{view("n2", topology.Refused, 0)}},
 				{Addr: fake.B, Reach: topology.Up, Views: []topology.View{view("n2", topology.Answered, 0)}},
 				{Addr: fake.C, Reach: topology.Up, Views: []topology.View{view("n3", topology.Answered, 0)}},
@@ -302,7 +302,8 @@ func TestARejoinUsesTheReadingsOfOtherSidecars(t *testing.T) {
 		fake.AdvanceTime(2 * time.Second)
 		f.seq++
 		again := []peer.UnchangedView{{Instance: fake.A}, {Instance: fake.B}, {Instance: fake.C}}
-		f.Evidence.Add(peer.Heartbeat{Node: "n3", Seq: f.seq, Since: f.seq - 1, Started: time.Unix(1, 0), ProbeGroup: "all",
+		f.Evidence.Add(peer.Heartbeat{Node: "n3", ID: "n3", Proxy: true, Seq: f.seq, Since: f.seq - 1,
+			Started: time.Unix(1, 0), ProbeGroup: "all",
 			Unchanged: again}, time.Now())
 		refused("unread")
 	})

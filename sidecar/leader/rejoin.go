@@ -249,7 +249,7 @@ const readyCloneTime = 9 * time.Second
 // readyClone checks that both servers support the clone. If the chosen donor does not, it uses the
 // primary instead.
 func (j *rejoiner) readyClone(ctx context.Context, steps []failover.Step) ([]failover.Step, error) {
-	if j.examiner == nil || j.cfg.Clusters[j.cluster].Policy.Clone.Command != "" {
+	if j.examiner == nil || j.raft.State().Spec(j.cluster).Policy.Clone.Command != "" {
 		return steps, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, readyCloneTime)
@@ -277,8 +277,8 @@ func (j *rejoiner) readyClone(ctx context.Context, steps []failover.Step) ([]fai
 // rejoinUnderWay describes a rejoin that is running; empty if there is none. The end of the term
 // would interrupt it.
 func (t *Term) rejoinUnderWay() string {
-	for _, name := range slices.Sorted(maps.Keys(t.Controllers)) {
-		if r, ok := t.Controllers[name].memory.rejoinUnderWay(); ok {
+	for _, name := range slices.Sorted(maps.Keys(t.controllers())) {
+		if r, ok := t.Controller(name).memory.rejoinUnderWay(); ok {
 			return fmt.Sprintf("%s in cluster %s is being rejoined (%s)", r.Instance, name, r.Activity)
 		}
 	}

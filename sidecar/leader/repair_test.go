@@ -144,7 +144,7 @@ func TestASwitchoverDoesNotWaitForARepair(t *testing.T) {
 func TestARecoveryStepWaitsForTheRepairOfItsServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := withDetachedReplica(t)
-		d := s.newTerm(1).Controllers["main"]
+		d := s.newTerm(1).Controller("main")
 		_, m := d.repairs.begin(context.Background(), failover.Step{Act: failover.Repoint, Target: fake.C, Source: fake.A})
 		d.repairs.cancelAll()
 		res := d.recovery.act(context.Background(), failover.Step{Act: failover.SetReadOnly, Target: fake.C,
@@ -194,7 +194,7 @@ func TestALeadershipTransferWaitsForRepairs(t *testing.T) {
 		s := withDetachedReplica(t)
 		term := s.newTerm(1)
 		s.setTerm(term)
-		d := term.Controllers["main"]
+		d := term.Controller("main")
 		ctx, m := d.repairs.begin(context.Background(), failover.Step{Act: failover.Repoint, Target: fake.C, Source: fake.A})
 		// A long step, for which the transfer does not wait.
 		_, saving := d.repairs.begin(context.Background(), failover.Step{Act: failover.SaveErrant, Target: fake.C})
@@ -222,7 +222,7 @@ func TestALeadershipTransferWaitsForRepairs(t *testing.T) {
 // Saving transactions takes long, and a recovery does not cancel it.
 func TestARecoveryDoesNotCancelSavingTransactions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := withDetachedReplica(t).newTerm(1).Controllers["main"]
+		d := withDetachedReplica(t).newTerm(1).Controller("main")
 		saving, _ := d.repairs.begin(context.Background(), failover.Step{Act: failover.SaveErrant, Target: fake.C})
 		start, _ := d.repairs.begin(context.Background(), failover.Step{Act: failover.StartReplica, Target: fake.C})
 		d.repairs.cancelAll()
@@ -238,7 +238,7 @@ func TestARepairThatHasJustEndedIsNotRepeated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := withDetachedReplica(t)
 		s.answer()
-		d := s.newTerm(1).Controllers["main"]
+		d := s.newTerm(1).Controller("main")
 		ended, stop := d.Evidence.Changed.Watch("main")
 		defer stop()
 		c := d.WithLeaderState(d.refresher.caseOf(nil))
@@ -258,7 +258,7 @@ func TestARepairThatHasJustEndedIsNotRepeated(t *testing.T) {
 func TestARecoveryCancelsTheRepointOfARejoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := withDetachedReplica(t)
-		d := s.newTerm(1).Controllers["main"]
+		d := s.newTerm(1).Controller("main")
 		step := failover.Step{Act: failover.Repoint, Target: fake.C, Source: fake.A}
 		began := time.Now()
 		time.AfterFunc(time.Second, d.repairs.cancelAll)

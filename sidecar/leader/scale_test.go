@@ -81,7 +81,7 @@ func (t *Term) beats(tb testing.TB, now time.Time) {
 func BenchmarkCycle(b *testing.B) {
 	t := fleetOf(b, 3000)
 	var all []*Controller
-	for _, d := range t.Controllers {
+	for _, d := range t.controllers() {
 		all = append(all, d)
 	}
 	b.ReportAllocs()

@@ -194,7 +194,7 @@ func (s *stage) lead(number uint64) (*Controller, func()) {
 	fake.AdvanceTime(time.Second)
 	end := func() { cancel(); loops.Wait() }
 	s.t.Cleanup(end)
-	return t.Controllers["main"], end
+	return t.Controller("main"), end
 }
 
 func (s *stage) main() ledger.Cluster { return s.raft.State().Clusters["main"] }

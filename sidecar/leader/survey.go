@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -46,25 +45,22 @@ func (s *survey) caseOf(cluster string, request *failover.Request, rejoining []t
 	now := time.Now()
 	state := s.ledger.State()
 	cl := state.Clusters[cluster]
-	policy := s.cfg.Clusters[cluster].Policy
-	observers := s.cfg.NodeNames()
-	slices.Sort(observers)
+	spec, observers := state.Spec(cluster), state.Voters()
 
 	route := cl.Route
 	route.Cluster, route.Instances = cluster, cl.Instances
 	c := failover.Case{
 		Version: failover.CaseVersion, Snapshot: topology.Snapshot{
 			Cluster: cluster, TakenAt: now, Observers: observers, Route: route,
-			Instances: s.instances(cluster, observers, now, rejoining, waited),
-			Proxies: s.evidence.Proxies(cluster, s.nodesThatMayRoute(cluster, state), s.clock().Boot,
-				s.held(cluster, state)),
+			Instances:    s.instances(state, cluster, observers, now, rejoining, waited),
+			Proxies:      s.evidence.Proxies(cluster, state, s.clock().Boot),
 			Publications: s.publications(cluster), Files: s.evidence.Files(now),
-			Sidecars: s.sidecars(now),
+			Sidecars: s.sidecars(observers, now),
 		},
-		Policy: policy, Intent: cl.Intent, Last: cl.Last(), Stopped: cl.Stopped(), NextID: cl.NextID(),
+		Policy: spec.Policy, Intent: cl.Intent, Last: cl.Last(), Stopped: cl.Stopped(), NextID: cl.NextID(),
 		Downtime: s.evidence.Downtimes(cl.Downtimes, now), Rescued: cl.Rescued, Clonings: cl.Clonings,
 		Incomplete: cl.Incomplete, Request: request, Paused: s.evidence.Paused(state.PauseOf(cluster), now),
-		Observed: state.Observes(cluster, s.cfg.Observes(cluster)), Promotable: cl.Promotable,
+		Observed: state.Observes(cluster), Promotable: cl.Promotable, OldPassword: cl.OldPassword,
 		LeaseTime: topology.Duration(s.evidence.Leases.LeaseTime()),
 	}
 	for _, r := range cl.Recoveries {
@@ -73,17 +69,18 @@ func (s *survey) caseOf(cluster string, request *failover.Request, rejoining []t
 			c.Losses = append(c.Losses, r)
 		}
 	}
-	separateConsumers(&c, &cl, s.cfg.Clusters[cluster].Seeds)
+	separateConsumers(&c, &cl, spec.Seeds)
 	resolveNames(&c)
 	return c
 }
 
 // instances merges all views of a cluster's instances.
-func (s *survey) instances(cluster string, observers []string, now time.Time, rejoining []topology.Addr,
-	waited map[topology.Addr]bool) []topology.Instance {
-	known, detection := s.observer.Instances(cluster), s.cfg.Clusters[cluster].Policy.Detection
+func (s *survey) instances(state *ledger.State, cluster string, observers []string, now time.Time,
+	rejoining []topology.Addr, waited map[topology.Addr]bool) []topology.Instance {
+	known, detection := s.observer.Instances(cluster), state.Spec(cluster).Policy.Detection
 	views := append(s.evidence.All(s.cfg.Node, known), s.observer.Views(known)...)
-	cl := s.ledger.State().Clusters[cluster]
+	views = slices.DeleteFunc(views, func(v topology.View) bool { return !slices.Contains(observers, v.Observer) })
+	cl := state.Clusters[cluster]
 	members := members(&cl)
 	for _, a := range rejoining {
 		delete(members.Identities, a) // a rejoin may change the identity
@@ -95,9 +92,9 @@ func (s *survey) instances(cluster string, observers []string, now time.Time, re
 }
 
 // sidecars returns this sidecar and the ones that sent a heartbeat within lease.ttl.
-func (s *survey) sidecars(now time.Time) []topology.Sidecar {
-	list := make([]topology.Sidecar, 0, len(s.cfg.Nodes))
-	for _, name := range s.cfg.NodeNames() {
+func (s *survey) sidecars(voters []string, now time.Time) []topology.Sidecar {
+	list := make([]topology.Sidecar, 0, len(voters))
+	for _, name := range voters {
 		leads := name == s.cfg.Node
 		said, ok := s.evidence.Node(name)
 		if leads {
@@ -108,43 +105,7 @@ func (s *survey) sidecars(now time.Time) []topology.Sidecar {
 				LoginFailures: said.LoginFailures})
 		}
 	}
-	slices.SortFunc(list, func(a, b topology.Sidecar) int { return strings.Compare(a.Node, b.Node) })
 	return list
-}
-
-// held says whether proxies continue to route the writes of the cluster when their lease ends. It
-// is enough that one node does so: it has not confirmed yet that Remora manages the cluster.
-func (s *survey) held(cluster string, state *ledger.State) bool {
-	if state.Observes(cluster, s.cfg.Observes(cluster)) {
-		return false // nothing waits for these proxies, and a takeover must know which sidecars are silent
-	}
-	for _, n := range state.Nodes {
-		if slices.Contains(n.Holds, cluster) {
-			return true
-		}
-	}
-	return false
-}
-
-// nodesThatMayRoute returns the nodes whose proxies may route writes of the cluster: all registered
-// nodes with a proxy, and configured nodes that are not registered yet. The latter may have a lease
-// from an earlier term, because the ledger may be new. They count until that lease has ended. If
-// this ledger replaces a lost one, they may have a stored route, and count until they report.
-func (s *survey) nodesThatMayRoute(cluster string, state *ledger.State) []string {
-	var names []string
-	for name, n := range state.Nodes {
-		if n.Proxy {
-			names = append(names, name)
-		}
-	}
-	held := s.held(cluster, state) || state.Base > 0
-	for _, n := range s.cfg.Nodes {
-		_, registered := state.Nodes[n.Name]
-		if !registered && !n.Witness && (held || s.evidence.Leases.Left(n.Name, s.clock().Boot) > 0) {
-			names = append(names, n.Name)
-		}
-	}
-	return names
 }
 
 // shared says whether any sidecar watches only a share of the instances. In a large fleet all do
@@ -154,8 +115,8 @@ func (s *survey) shared() bool { return s.observer.Sharing.Load() || s.evidence.
 // ask makes all sidecars, including this one, read instances now.
 func (s *survey) ask(ctx context.Context, cluster string, addrs []topology.Addr, bound time.Duration) {
 	of := map[string][]topology.Addr{}
-	for _, n := range s.cfg.Nodes {
-		of[n.Name] = addrs
+	for _, name := range s.ledger.State().Voters() {
+		of[name] = addrs
 	}
 	s.askEach(ctx, cluster, of, false, bound)
 }
@@ -167,14 +128,13 @@ func (s *survey) ask(ctx context.Context, cluster string, addrs []topology.Addr,
 func (s *survey) askEach(ctx context.Context, cluster string, of map[string][]topology.Addr, again bool,
 	bound time.Duration) (wait func()) {
 	var others sync.WaitGroup
-	for _, n := range s.cfg.Nodes {
-		addrs := of[n.Name]
-		if n.Name == s.cfg.Node || len(addrs) == 0 {
+	for name, addrs := range of {
+		if name == s.cfg.Node || len(addrs) == 0 {
 			continue
 		}
 		asked := time.Now()
 		if !again {
-			s.evidence.NoteRequest(n.Name, addrs, asked)
+			s.evidence.NoteRequest(name, addrs, asked)
 		}
 		others.Go(func() {
 			bounded, cancel := context.WithTimeout(ctx, bound)
@@ -184,14 +144,14 @@ func (s *survey) askEach(ctx context.Context, cluster string, of map[string][]to
 				return // a later cycle repeats the request
 			}
 			defer end()
-			reply, err := s.peer(n.Name).Probe(bounded,
+			reply, err := s.peer(name).Probe(bounded,
 				peer.ProbeRequest{Cluster: cluster, Instances: addrs, RefreshOnly: again})
 			if err != nil {
-				s.log.Debug("sidecar did not answer", "node", n.Name, "error", err)
+				s.log.Debug("sidecar did not answer", "node", name, "error", err)
 				return
 			}
-			s.evidence.Answered(n.Name, addrs, asked)
-			s.evidence.Views(cluster, heartbeat.CheckReply(n.Name, addrs, reply), time.Now())
+			s.evidence.Answered(name, addrs, asked)
+			s.evidence.Views(cluster, heartbeat.CheckReply(name, addrs, reply), time.Now())
 		})
 	}
 	bounded, cancel := context.WithTimeout(ctx, bound)

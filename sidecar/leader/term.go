@@ -2,8 +2,6 @@ package leader
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -14,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/consensus"
+	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/sidecar/events"
 	"github.com/remora-ha/remora/sidecar/heartbeat"
 	"github.com/remora-ha/remora/sidecar/overview"
@@ -25,15 +24,16 @@ import (
 type Term struct {
 	Dependencies
 	termState
-	number      uint64
-	Controllers map[string]*Controller
-	Stores      []*publish.Publisher
-	Receiver    *heartbeat.Receiver
+	number uint64
+	// current contains the controller of each cluster. A change replaces the map.
+	current   atomic.Pointer[map[string]*Controller]
+	admitting turn // held while a node joins or is removed
+	Stores    []*publish.Publisher
 }
 
 // New returns a Term. It does nothing until Run is called.
 func New(deps Dependencies, number uint64) *Term {
-	t := &Term{Dependencies: deps, number: number, Controllers: map[string]*Controller{}}
+	t := &Term{Dependencies: deps, number: number, admitting: make(turn, 1)}
 	t.termState = termState{
 		Proposer: consensus.Proposer{Raft: deps.Ports.Consensus},
 		Evidence: heartbeat.NewEvidence(deps.Config.Lease, deps.Ports.Clock().Boot),
@@ -42,7 +42,7 @@ func New(deps Dependencies, number uint64) *Term {
 	}
 	t.Proposer.Format = func() int { return deps.Ports.Consensus.State().Version }
 	t.Evidence.ClusterOf = deps.Observer.ClusterOf
-	t.Overview = overview.New(slices.Sorted(maps.Keys(deps.Config.Clusters)), t.describeFleet, t.ended)
+	t.Overview = overview.New(deps.Ports.Consensus.State().Specs.Names(), t.describeFleet, t.ended)
 	t.Recorder = events.NewRecorder(deps.Ports.Consensus, t.Proposer.Commit, deps.Log)
 	t.survey = &survey{
 		cfg: deps.Config, ledger: deps.Ports.Consensus, observer: deps.Observer, evidence: t.Evidence,
@@ -56,12 +56,14 @@ func New(deps Dependencies, number uint64) *Term {
 		ClusterOf: deps.Observer.ClusterOf, Log: deps.Log,
 		TakeoverDelay: func() time.Duration { return t.activity.missing(deps.Config.Lease.Heartbeat.D()) },
 	}
-	for name := range deps.Config.Clusters {
-		t.Controllers[name] = newController(deps, t.termState, name)
+	controllers := map[string]*Controller{}
+	for name := range deps.Ports.Consensus.State().Specs.Clusters {
+		controllers[name] = newController(deps, t.termState, name)
 	}
+	t.current.Store(&controllers)
 	for _, store := range deps.Ports.Stores {
-		caseOf := func(cluster string) failover.Case { return t.Controllers[cluster].refresher.caseOf(nil) }
-		t.Stores = append(t.Stores, publish.New(deps.Config, deps.Ports.Consensus, deps.LedgerChanged, caseOf, store,
+		caseOf := func(cluster string) failover.Case { return t.survey.caseOf(cluster, nil, nil, nil) }
+		t.Stores = append(t.Stores, publish.New(deps.Ports.Consensus, deps.LedgerChanged, caseOf, store,
 			deps.Log))
 	}
 	return t
@@ -81,11 +83,10 @@ func (t *Term) recordEvents(ctx context.Context) {
 		Message: t.Config.Node + " became the leader.",
 		Details: map[string]string{"node": t.Config.Node, "term": strconv.FormatUint(t.number, 10)}})
 	for name := range t.Ports.Consensus.State().Events.Findings {
-		if t.Controllers[name] == nil { // the configuration no longer contains this cluster
+		if t.Controller(name) == nil { // the configuration no longer contains this cluster
 			t.Recorder.Observe(name, nil, time.Now())
 		}
 	}
-	t.Recorder.SetConfig(t.Config.Fingerprint())
 	t.Recorder.Run(ctx)
 }
 
@@ -93,10 +94,8 @@ func (t *Term) recordEvents(ctx context.Context) {
 func (t *Term) Run(ctx context.Context) {
 	context.AfterFunc(ctx, func() { close(t.ended) })
 	var loops sync.WaitGroup
-	var ends []func()
-	for _, d := range t.Controllers {
-		ends = append(ends, d.start(ctx, &loops))
-	}
+	loops.Go(func() { t.control(ctx) })
+	loops.Go(func() { t.keepMembers(ctx) })
 	for _, p := range t.Stores {
 		loops.Go(func() { p.Run(ctx) })
 	}
@@ -108,11 +107,77 @@ func (t *Term) Run(ctx context.Context) {
 		loops.Go(func() { t.Webhooks.Run(ctx, t.Ports.Consensus, t.Recorder.Delivered) })
 	}
 	loops.Go(func() { t.Tests.testServers(ctx) })
-	<-ctx.Done()
+	loops.Wait()
+}
+
+// Controller returns the controller of a cluster; nil if there is none.
+func (t *Term) Controller(cluster string) *Controller { return t.controllers()[cluster] }
+
+func (t *Term) controllers() map[string]*Controller { return *t.current.Load() }
+
+// control runs a controller for each configured cluster until ctx ends.
+func (t *Term) control(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	ends := map[string]func(){}
+	for specs := (*ledger.Specs)(nil); ctx.Err() == nil; {
+		state, changed := t.Ports.Consensus.Watch()
+		if state.Specs != specs {
+			specs = state.Specs
+			t.updateControllers(ctx, specs, &running, ends)
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
 	for _, end := range ends {
 		end()
 	}
-	loops.Wait()
+}
+
+// updateControllers starts the controllers of new clusters, and ends those of removed ones.
+func (t *Term) updateControllers(ctx context.Context, specs *ledger.Specs, running *sync.WaitGroup,
+	ends map[string]func()) {
+	before, next := t.controllers(), map[string]*Controller{}
+	for name := range specs.Clusters {
+		if next[name] = before[name]; next[name] == nil {
+			next[name] = newController(t.Dependencies, t.termState, name)
+		}
+	}
+	t.current.Store(&next)
+	for name, ctl := range before {
+		if next[name] != nil {
+			continue
+		}
+		if end := ends[name]; end != nil {
+			end()
+			delete(ends, name)
+		}
+		ctl.AwaitCycle(ctx)
+		t.Overview.Remove(name)
+		t.unreachable.note(name, nil)
+		t.Recorder.Observe(name, nil, time.Now())
+	}
+	for name, ctl := range next {
+		if ends[name] == nil {
+			own, cancel := context.WithCancel(ctx)
+			end := ctl.start(own, running)
+			ends[name] = func() {
+				cancel()
+				end()
+			}
+		}
+	}
+}
+
+// AwaitCycles returns when the current cycles of some clusters have ended, or when ctx ends.
+func (t *Term) AwaitCycles(ctx context.Context, clusters []string) {
+	for _, name := range clusters {
+		if ctl := t.Controller(name); ctl != nil {
+			ctl.AwaitCycle(ctx)
+		}
+	}
 }
 
 // Ended is closed at the end of the term.

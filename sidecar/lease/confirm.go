@@ -92,8 +92,10 @@ type Keeper struct {
 	Confirmer *Confirmer
 	Node      string
 	TTL       time.Duration
-	Clusters  []string
-	State     func() *ledger.State
+	// Limit is for how long after the last lease of a leader the servers can confirm; nil: forever.
+	Limit *time.Duration
+	Specs func() *ledger.Specs
+	State func() *ledger.State
 	// Stored returns the newest route of a cluster that the sidecar has applied, also before a
 	// restart.
 	Stored func(cluster string) topology.Route
@@ -115,11 +117,16 @@ func (k *Keeper) Run(ctx context.Context) {
 	defer tick.Stop()
 	jumped, stop := k.Lease.Changed.Watch()
 	defer stop()
-	last, ended := map[string]attempt{}, make(chan attempt, len(k.Clusters))
+	last, ended := map[string]attempt{}, make(chan attempt)
 	for {
 		for _, route := range k.due(last) {
 			last[route.Cluster] = attempt{result: last[route.Cluster].result, isRunning: true}
-			running.Go(func() { ended <- attempt{cluster: route.Cluster, result: k.confirm(ctx, route)} })
+			running.Go(func() {
+				select {
+				case ended <- attempt{cluster: route.Cluster, result: k.confirm(ctx, route)}:
+				case <-ctx.Done():
+				}
+			})
 		}
 		for isDue := false; !isDue; {
 			select {
@@ -142,7 +149,9 @@ func (k *Keeper) Run(ctx context.Context) {
 func (k *Keeper) due(last map[string]attempt) (routes []topology.Route) {
 	state := k.State()
 	isLed := k.Lease.LeftAt(state.Index) > k.TTL/2
-	for _, cluster := range k.Clusters {
+	_, granted := k.Lease.Expiry()
+	isOver := k.Limit != nil && (granted == 0 || k.TTL-k.Lease.Left() > *k.Limit)
+	for cluster := range k.Specs().Clusters {
 		route, stored := state.Clusters[cluster].Desired(), k.Stored(cluster)
 		isBehind := route.Epoch < stored.Epoch
 		if isBehind {
@@ -152,7 +161,7 @@ func (k *Keeper) due(last map[string]attempt) (routes []topology.Route) {
 		route.LeaseTTL = min(topology.Duration(k.TTL), cmp.Or(stored.LeaseTTL, state.Nodes[k.Node].TTL))
 		switch confirmed, left := k.Lease.Confirmed(cluster); {
 		case last[cluster].isRunning:
-		case isLed && !isBehind || !route.IsConfirmable() || route.LeaseTTL == 0:
+		case isLed && !isBehind || !route.IsConfirmable() || route.LeaseTTL == 0 || stored.NeedsLeader || isOver:
 			delete(last, cluster)
 		case confirmed.Epoch != route.Epoch || left <= route.LeaseTTL.D()*3/4:
 			routes = append(routes, route)

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
 )
@@ -30,7 +31,9 @@ func TestAConfirmationLastsOnlyAsLongAsTheLeaderWaits(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			state := ledger.NewState()
 			state.Nodes["n1"] = ledger.Node{TTL: topology.Duration(c.registered)}
-			k := &Keeper{Lease: NewHolder(GoClock()), Node: "n1", TTL: 10 * time.Second, Clusters: []string{"main"},
+			k := &Keeper{Lease: NewHolder(GoClock()), Node: "n1", TTL: 10 * time.Second, Specs: func() *ledger.Specs {
+				return &ledger.Specs{Clusters: map[string]policy.Cluster{"main": {}}}
+			},
 				Confirmer: NewConfirmer(func(string, topology.Addr) Prober { return writablePrimary{} }),
 				State:     func() *ledger.State { return state }, Log: slog.New(slog.DiscardHandler),
 				Stored: func(string) topology.Route {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/atomicfile"
+	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
@@ -92,6 +93,7 @@ type File struct {
 	Save    func(Record) error
 	Lease   *Holder
 	Servers func(cluster string) []topology.Addr
+	Specs   func() *ledger.Specs
 	Record  Record // the fields that never change
 	// Observes says that another tool controls a cluster, so that the watchdog must not fence it. It
 	// may be nil.
@@ -106,15 +108,11 @@ func SaveTo(path string) func(Record) error {
 
 // NewFile returns the lease file of a node. `servers` returns the instances of a cluster. `boot` is
 // the ID of the running kernel.
-func NewFile(cfg *config.Config, l *Holder, servers func(cluster string) []topology.Addr, boot string) *File {
-	f := &File{Save: SaveTo(cfg.Lease.File), Lease: l, Servers: servers,
+func NewFile(cfg *config.Config, l *Holder, specs func() *ledger.Specs,
+	servers func(cluster string) []topology.Addr, boot string) *File {
+	return &File{Save: SaveTo(cfg.Lease.File), Lease: l, Servers: servers, Specs: specs,
 		Record: Record{Node: cfg.Node, TTLNs: cfg.Lease.TTL.D(), FenceTimeNs: cfg.Lease.FenceTime.D(), BootID: boot,
-			HeartbeatNs:      cfg.Lease.Heartbeat.D(),
-			WriterHostgroups: map[string]int{}}}
-	for name, c := range cfg.Clusters {
-		f.Record.WriterHostgroups[name] = c.Hostgroups.Writer
-	}
-	return f
+			HeartbeatNs: cfg.Lease.Heartbeat.D()}}
 }
 
 // Keep writes the file once per heartbeat until ctx ends. It first waits for a lease, for as
@@ -152,13 +150,16 @@ func (f *File) Keep(ctx context.Context, heartbeat time.Duration, log *slog.Logg
 
 // Write replaces the file atomically.
 func (f *File) Write() error {
-	note := f.Record
+	note, specs := f.Record, f.Specs()
+	if specs.Version == 0 && len(specs.Clusters) == 0 {
+		return nil // the file of the previous process still tells the watchdog what to fence
+	}
 	until, ttl := f.Lease.Expiry()
 	note.UntilBoottimeNs, note.TTLNs, note.ConfirmedNs = until, cmp.Or(ttl, note.TTLNs), f.Lease.confirmedUntil()
 	note.At = f.Lease.Clock()
 	note.WriterHostgroups, note.Servers = map[string]int{}, map[string][]topology.Addr{}
-	for cluster, hg := range f.Record.WriterHostgroups {
-		if f.Observes != nil && f.Observes(cluster) {
+	for cluster, spec := range specs.Clusters {
+		if hg := spec.Hostgroups.Writer; f.Observes != nil && f.Observes(cluster) {
 			note.ObservedHostgroups = append(note.ObservedHostgroups, hg)
 		} else {
 			note.WriterHostgroups[cluster], note.Servers[cluster] = hg, f.Servers(cluster)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
@@ -31,6 +32,7 @@ type nodeLease struct {
 	until     time.Duration // when the lease that lasts longest ends
 	goal      uint64        // ledger index that the node must reach next
 	goalAt    time.Duration // when the leader's ledger was at this index
+	isRemoved bool          // it is being removed, and gets no lease
 }
 
 // NewGrantor returns a Grantor for a term that began at the given boot time.
@@ -66,12 +68,25 @@ func (g *Grantor) node(name string) *nodeLease {
 	return g.nodes[name]
 }
 
-// Grant records that the leader grants a lease now.
-func (g *Grantor) Grant(name string, now time.Duration) {
+// Grant records that the leader grants a lease now. It returns false if it must not.
+func (g *Grantor) Grant(name string, now time.Duration) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	n := g.node(name)
-	n.lastGrant, n.until = max(n.lastGrant, now), max(n.until, now+g.lease.TTL.D())
+	if !n.isRemoved {
+		n.lastGrant, n.until = max(n.lastGrant, now), max(n.until, now+g.lease.TTL.D())
+	}
+	return !n.isRemoved
+}
+
+// Withhold grants a node no more leases until Forget is called. It returns false and changes
+// nothing unless its last lease and the fence time had ended at the given time.
+func (g *Grantor) Withhold(name string, ended time.Duration) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	n := g.node(name)
+	n.isRemoved = n.isRemoved || max(g.earlierUntil, n.until)+g.fence <= ended
+	return n.isRemoved
 }
 
 // Left returns the time until the node's proxy is certainly fenced: the rest of its lease, and the
@@ -101,7 +116,22 @@ func (g *Grantor) MayHaveEarlierLease(now time.Duration) bool {
 func (g *Grantor) MissedHeartbeats(name string, now time.Duration) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return now-max(g.termStart, g.node(name).lastGrant) > maxMissedHeartbeats*g.lease.Heartbeat.D()
+	interval := g.lease.Heartbeat.D()
+	if peer.IsAgent(name) {
+		interval = AgentInterval(g.lease)
+	}
+	return now-max(g.termStart, g.node(name).lastGrant) > maxMissedHeartbeats*interval
+}
+
+// AgentInterval is the time between two heartbeats of an agent. Agents report no servers, so they
+// only have to renew their leases before half of the time is over.
+func AgentInterval(l config.Lease) time.Duration { return l.TTL.D() / 4 }
+
+// Forget removes a node whose lease has ended.
+func (g *Grantor) Forget(name string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	delete(g.nodes, name)
 }
 
 // LedgerDelay returns for how long the node's ledger has lacked entries of the leader's. `has` is

@@ -115,6 +115,13 @@ func (l *Holder) Renew(asked Request, reply peer.HeartbeatReply) {
 	}
 }
 
+// Reset ends the lease and forgets the indexes of the ledger, because they belong to another fleet.
+func (l *Holder) Reset() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.Until, l.index, l.newest, l.goal = min(l.Until, l.readClocks()), 0, 0, 0
+}
+
 // confirmation is a lease for one route.
 type confirmation struct {
 	route topology.Route

@@ -128,7 +128,7 @@ func (o *Monitor) startWatcher(addr topology.Addr, t Target) *watchedInstance {
 		o.viewChanged(t.Cluster, before, after)
 	})
 	if t.isSpread {
-		w.schedule, w.loginLimit = o.schedule, o.loginLimit
+		w.schedule, w.loginLimit, w.longestInterval = o.schedule, o.loginLimit, t.MaxAge.D()/2
 	}
 	w.maxReadingAge.Store(int64(t.maxReadingAge))
 	w.prober = o.Prober(t.Cluster, addr, w.probeSoon)
@@ -196,7 +196,7 @@ func (o *Monitor) Close() {
 // until the cluster has a primary, the seeds. It omits those that the policy ignores. A seed can be
 // another name of an instance in the ledger.
 func (o *Monitor) Instances(cluster string) []topology.Addr {
-	cfg := o.cfg.Clusters[cluster]
+	cfg := o.ledger.Specs().Clusters[cluster]
 	c := o.ledger.State().Clusters[cluster]
 	addrs := slices.Clone(c.Instances)
 	if c.Route.Epoch == 0 {

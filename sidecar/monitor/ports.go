@@ -22,6 +22,8 @@ type Prober interface {
 // Ledger is this node's copy of the ledger.
 type Ledger interface {
 	State() *ledger.State
+	// Specs returns the newest configuration of the clusters, also before the ledger is loaded.
+	Specs() *ledger.Specs
 }
 
 // Disk stores readings, so that they survive a restart of this process.

@@ -84,12 +84,12 @@ func without(primaries []topology.Addr, saved map[topology.Addr]savedReading) []
 	})
 }
 
-// primaries returns the primaries of all configured clusters, according to the ledger.
+// primaries returns the primaries of all clusters, according to the ledger.
 func (o *Monitor) primaries() []topology.Addr {
 	clusters := o.ledger.State().Clusters
 	list := make([]topology.Addr, 0, len(clusters))
-	for name, cl := range clusters {
-		if _, configured := o.cfg.Clusters[name]; configured && cl.Route.Writer != "" {
+	for _, cl := range clusters {
+		if cl.Route.Writer != "" {
 			list = append(list, cl.Route.Writer)
 		}
 	}

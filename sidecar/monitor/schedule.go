@@ -102,7 +102,7 @@ func (b *probeSchedule) runDue(tick int64) {
 				b.insert(d.watcher, d.tick)
 			default:
 				d.job.Wake()
-				b.insert(d.watcher, tick+ticksIn(d.interval))
+				b.insert(d.watcher, tick+ticksIn(b.stretch(d.interval, d.longestInterval)))
 			}
 		}
 	}
@@ -115,6 +115,12 @@ func (b *probeSchedule) noteDelay(late time.Duration) {
 		late = old - (old-late)/16 // a delay has no effect after one or two seconds
 	}
 	b.delay.Store(int64(late))
+}
+
+// stretch returns the time until the next routine probe. It grows with the delay, up to `longest`.
+// So a sidecar that is behind has more time for leases, Raft and requested probes.
+func (b *probeSchedule) stretch(interval, longest time.Duration) time.Duration {
+	return max(interval, min(longest, interval*(1+time.Duration(b.delay.Load())/tickInterval)))
 }
 
 // maxGrace limits the result of grace.

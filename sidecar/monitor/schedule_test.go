@@ -88,3 +88,15 @@ func TestLateTicksExtendTimeOuts(t *testing.T) {
 		t.Errorf("long after the delay, timeouts are extended by %s", g)
 	}
 }
+
+func TestALateScheduleStretchesTheInterval(t *testing.T) {
+	for late, want := range map[time.Duration]time.Duration{
+		0: time.Second, tickInterval / 2: time.Second, tickInterval: 2 * time.Second, time.Minute: 3 * time.Second,
+	} {
+		b := newProbeSchedule()
+		b.noteDelay(late)
+		if got := b.stretch(time.Second, 3*time.Second); got != want {
+			t.Errorf("%s late: the interval is %s, want %s", late, got, want)
+		}
+	}
+}

@@ -3,9 +3,7 @@ package monitor
 import (
 	"crypto/sha256"
 	"encoding/binary"
-	"encoding/hex"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"time"
@@ -73,16 +71,10 @@ func (s *Share) Position(a topology.Addr, n int) (place int, ok bool) {
 	return place, 0 <= place && place < n
 }
 
-// probeGroup returns a hash of the settings that determine what a sidecar probes. Only sidecars
-// with the same hash share instances. While nodes are reconfigured one after the other, a node that
-// does not know a new cluster yet cannot probe it.
+// probeGroup identifies the settings that determine what a sidecar probes. Only sidecars with the
+// same settings share instances.
 func probeGroup(c *config.Config) string {
-	sum := sha256.New()
-	fmt.Fprintln(sum, c.Sharding.PrimaryObservers, c.Sharding.ReplicaObservers)
-	for _, name := range slices.Sorted(maps.Keys(c.Clusters)) {
-		fmt.Fprintln(sum, name)
-	}
-	return hex.EncodeToString(sum.Sum(nil)[:8])
+	return fmt.Sprintf("%d/%d", c.Sharding.PrimaryObservers, c.Sharding.ReplicaObservers)
 }
 
 // assign returns how to probe each instance, and which of them are in this sidecar's share. In a
@@ -92,10 +84,11 @@ func (o *Monitor) assign(own *Share) map[topology.Addr]Target {
 	want := make(map[topology.Addr]Target, len(own.ranks))
 	// If two clusters contain an instance, it belongs to the first one in alphabetical order. So all
 	// nodes agree.
-	for _, name := range slices.Sorted(maps.Keys(o.cfg.Clusters)) {
+	specs := o.ledger.Specs()
+	for _, name := range specs.Names() {
 		for _, a := range o.Instances(name) {
 			if _, taken := want[a]; !taken {
-				want[a] = Target{Cluster: name, Detection: o.cfg.Clusters[name].Policy.Detection, isOwn: true}
+				want[a] = Target{Cluster: name, Detection: specs.Clusters[name].Policy.Detection, isOwn: true}
 			}
 		}
 	}
@@ -104,7 +97,10 @@ func (o *Monitor) assign(own *Share) map[topology.Addr]Target {
 	if !shared {
 		return want
 	}
-	nodes := o.cfg.NodeNames()
+	nodes := o.ledger.State().Voters()
+	if len(nodes) == 0 { // the ledger is not loaded yet
+		nodes = o.cfg.NodeNames()
+	}
 	if members := o.probeGroupMembers.Load(); members != nil {
 		nodes = *members
 	}

@@ -103,14 +103,16 @@ func newTestMonitor(t *testing.T) (*Monitor, *fake.Raft) {
 	cfg.Node = "n1"
 	cfg.Nodes = []config.Node{{Name: "n1"}, {Name: "n2"}, {Name: "n3"}}
 	cfg.Clusters = map[string]config.Cluster{"main": {Seeds: []topology.Addr{fake.A, fake.B}, Policy: policy.Default()}}
+	raft.Follow(&cfg)
 	return New(&cfg, raft, nil, nil, nil, nil), raft
 }
 
 // If two clusters contain an instance, all nodes must always assign it to the same one. Otherwise
 // discovery would depend on chance.
 func TestAnInstanceBelongsToOneCluster(t *testing.T) {
-	o, _ := newTestMonitor(t)
+	o, raft := newTestMonitor(t)
 	o.cfg.Clusters["billing"], o.cfg.Clusters["web"] = o.cfg.Clusters["main"], o.cfg.Clusters["main"]
+	raft.Follow(o.cfg)
 	for range 20 {
 		if of := o.assign(&Share{Node: "n1"})[fake.A].Cluster; of != "billing" {
 			t.Fatalf("the instance belongs to %s, want billing", of)

@@ -19,6 +19,8 @@ type watcher struct {
 	timeout    time.Duration
 	loginLimit async.Limit    // for probes that have to log in
 	schedule   *probeSchedule // only in a large fleet; nil: the watcher has its own timer
+	// longestInterval limits how far a late schedule stretches the interval.
+	longestInterval time.Duration
 	// maxReadingAge is in nanoseconds. If the last reading is younger, a ping is sufficient.
 	maxReadingAge atomic.Int64
 	changed       func(before, after topology.View)

@@ -39,15 +39,17 @@ type Overview struct {
 	dirty    chan struct{} // has a value after a change that no stream has yet
 	complete chan struct{} // closed when every cluster has a row
 
-	mu       sync.Mutex
-	clusters map[string]*entry
-	missing  int // clusters that have not been examined yet
-	streams  int
-	stop     chan struct{} // ends the goroutine for the streams
-	version  uint64        // of the last published change
-	changed  chan struct{} // closed with the next version
-	nodes    []api.NodeStatus
-	nodesAt  uint64 // the version in which nodes changed
+	mu        sync.Mutex
+	clusters  map[string]*entry
+	missing   int // clusters that have not been examined yet
+	streams   int
+	stop      chan struct{} // ends the goroutine for the streams
+	version   uint64        // of the last published change
+	changed   chan struct{} // closed with the next version
+	nodes     []api.NodeStatus
+	agents    *api.AgentSummary
+	removedAt uint64 // the version in which a cluster was last removed
+	nodesAt   uint64 // the version in which nodes changed
 
 	encoded encoded
 }
@@ -84,12 +86,30 @@ func (o *Overview) Set(x Cluster) {
 	if old != nil && old.version > 0 && old.isSame(&x, time.Now()) {
 		return
 	}
+	o.noteExamined(old)
+	o.clusters[x.Row.Name] = &entry{x, o.version + 1, time.Now()}
+	select {
+	case o.dirty <- struct{}{}:
+	default:
+	}
+}
+
+// noteExamined counts an entry that is about to be replaced or removed. The caller holds o.mu.
+func (o *Overview) noteExamined(old *entry) {
 	if old != nil && old.version == 0 {
 		if o.missing--; o.missing == 0 {
 			close(o.complete)
 		}
 	}
-	o.clusters[x.Row.Name] = &entry{x, o.version + 1, time.Now()}
+}
+
+// Remove removes a cluster. Each stream then gets the whole overview again.
+func (o *Overview) Remove(cluster string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.noteExamined(o.clusters[cluster])
+	delete(o.clusters, cluster)
+	o.removedAt = o.version + 1
 	select {
 	case o.dirty <- struct{}{}:
 	default:
@@ -204,14 +224,14 @@ func (o *Overview) publish(stop <-chan struct{}) {
 			<-time.After(collectTime)
 		case <-ticker.C:
 		}
-		nodes := o.nodesNow()
+		nodes, agents := o.nodesNow(), o.head().Agents
 		o.mu.Lock()
-		other := !reflect.DeepEqual(nodes, o.nodes)
+		other := !reflect.DeepEqual(nodes, o.nodes) || !reflect.DeepEqual(agents, o.agents)
 		if rows || other {
 			o.nextVersion()
 		}
 		if other {
-			o.nodes, o.nodesAt = nodes, o.version
+			o.nodes, o.agents, o.nodesAt = nodes, agents, o.version
 		}
 		o.mu.Unlock()
 	}
@@ -276,7 +296,10 @@ func (o *Overview) message(after uint64) (m server.Message, err error) {
 	o.encoded.mu.Lock()
 	defer o.encoded.mu.Unlock()
 	o.mu.Lock()
-	version, nodes, nodesAt := o.version, o.nodes, o.nodesAt
+	version, nodes, agents, nodesAt := o.version, o.nodes, o.agents, o.nodesAt
+	if after < o.removedAt {
+		after = 0
+	}
 	o.mu.Unlock()
 	if version != o.encoded.version {
 		o.encoded.messages, o.encoded.version = map[uint64][]byte{}, version
@@ -294,7 +317,7 @@ func (o *Overview) message(after uint64) (m server.Message, err error) {
 		c := api.FleetChange{TakenAt: time.Now()}
 		c.Clusters, c.Availability = o.since(after)
 		if nodesAt > after {
-			c.Nodes = nodes
+			c.Nodes, c.Agents = nodes, agents
 		}
 		m.Data, err = json.Marshal(c)
 	}

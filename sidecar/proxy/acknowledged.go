@@ -22,6 +22,9 @@ import (
 //
 // A disk that hangs blocks no caller. It only delays the acknowledgement.
 type Acknowledged struct {
+	// NeedsLeader sets [topology.Route.NeedsLeader] in all routes on disk. Then neither the watchdog
+	// nor the next process confirms them.
+	NeedsLeader bool
 	// save writes all routes. If it is nil, they are lost at a restart.
 	save func(routes map[string]topology.Route) error
 
@@ -84,7 +87,7 @@ func (a *Acknowledged) Note(route topology.Route) {
 	defer a.mu.Unlock()
 	old := a.want[route.Cluster]
 	route.LeaseTTL = cmp.Or(route.LeaseTTL, old.LeaseTTL)
-	if route.Epoch > old.Epoch || route.Epoch == old.Epoch && route.LeaseTTL != old.LeaseTTL {
+	if route.Epoch > old.Epoch || route.Epoch == old.Epoch && (route.LeaseTTL != old.LeaseTTL || old.NeedsLeader) {
 		a.want[route.Cluster], a.isChanged = route, true
 	}
 	if a.save == nil {
@@ -102,6 +105,10 @@ func (a *Acknowledged) startWriter() {
 	done := make(chan struct{})
 	a.writing, a.isChanged = done, false
 	now := maps.Clone(a.want)
+	for cluster, route := range now {
+		route.NeedsLeader = route.NeedsLeader || a.NeedsLeader
+		now[cluster] = route
+	}
 	go func() {
 		err := a.save(now)
 		a.mu.Lock()
@@ -117,9 +124,27 @@ func (a *Acknowledged) startWriter() {
 
 // wait returns when the epoch is on disk. It returns an error if writing failed or ctx has ended.
 func (a *Acknowledged) wait(ctx context.Context, cluster string, epoch uint64) error {
+	return a.await(ctx, cluster, func(saved topology.Route) bool { return saved.Epoch >= epoch })
+}
+
+// requireLeader stores that the servers cannot confirm the route of a cluster. It returns when that
+// is on disk.
+func (a *Acknowledged) requireLeader(ctx context.Context, cluster string) error {
+	a.mu.Lock()
+	if route := a.want[cluster]; !route.NeedsLeader {
+		route.Cluster, route.NeedsLeader = cluster, true
+		if a.want[cluster], a.isChanged = route, true; a.save == nil {
+			a.saved[cluster] = route
+		}
+	}
+	a.mu.Unlock()
+	return a.await(ctx, cluster, func(saved topology.Route) bool { return saved.NeedsLeader })
+}
+
+func (a *Acknowledged) await(ctx context.Context, cluster string, isSaved func(topology.Route) bool) error {
 	for tried := false; ; {
 		a.mu.Lock()
-		if a.saved[cluster].Epoch >= epoch {
+		if isSaved(a.saved[cluster]) {
 			a.mu.Unlock()
 			return nil
 		}
@@ -164,10 +189,4 @@ func (a *Acknowledged) All() map[string]uint64 {
 		epochs[cluster] = route.Epoch
 	}
 	return epochs
-}
-
-// IsManaged says that the node has applied a route of a cluster, and has not released it since.
-func (a *Acknowledged) IsManaged(cluster string) bool {
-	route := a.Route(cluster)
-	return route.Epoch > 0 && route.Mode != topology.Observed
 }

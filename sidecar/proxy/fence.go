@@ -28,7 +28,7 @@ func (k *reconciler) fence(ctx context.Context, over time.Duration, why string) 
 		k.States.fencings.Add(1)
 	}
 	k.applied = false
-	if k.fenced == notFenced && k.Acknowledged.Route(k.cluster).IsConfirmable() {
+	if stored := k.Acknowledged.Route(k.cluster); k.fenced == notFenced && (stored.IsConfirmable() || stored.Epoch == 0) {
 		// A process that has just started or got no CPU time has not asked the servers yet. The soft
 		// fence holds new statements meanwhile, and clients get no errors.
 		k.softUntil = time.Now().Add(k.Config.Lease.TTL.D()/2 - k.Lease.SinceResume())
@@ -80,6 +80,18 @@ func (k *reconciler) fence(ctx context.Context, over time.Duration, why string) 
 	k.report(topology.Proxy{Mode: topology.Fenced})
 	k.logOnce("proxy fenced", "reason", why)
 	return k.stayFenced(ctx, 0)
+}
+
+// close fences the writer of a node that leaves. It first stores that the servers cannot confirm
+// the route any more, because the leader no longer waits for this proxy afterwards.
+func (k *reconciler) close(ctx context.Context) time.Duration {
+	bounded, cancel := context.WithTimeout(ctx, k.Config.Lease.FenceTime.D()/4)
+	defer cancel()
+	k.override = nil
+	err := k.Acknowledged.requireLeader(bounded, k.cluster)
+	wait := k.fence(ctx, 0, "the node is drained or removed")
+	k.States.setClosed(k.cluster, err == nil && (k.fenced == hardFenced || k.States.Of(k.cluster).RoutesNothing()))
+	return wait
 }
 
 // fenceWriter fences the writer through the admin interface. A hard fence also ends the sessions on

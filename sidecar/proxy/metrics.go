@@ -27,7 +27,7 @@ func (p *Local) Metrics() metric.Collector {
 			states, clusters := p.States.All(), p.Ledger.State().Clusters
 			up, late := len(states) > 0, 0
 			modes := map[topology.Mode]int{topology.Open: 0, topology.Paused: 0, topology.Fenced: 0, writesUnknown: 0}
-			for name := range p.Config.Clusters {
+			for name := range p.Specs().Clusters {
 				s, cl := states[name], clusters[name]
 				up = up && !s.Hung && !s.ProcessEnded
 				if s.Epoch < cl.Desired().Epoch {

@@ -18,7 +18,7 @@ func (d *Dependencies) IsObserved(state *ledger.State, cluster string) bool {
 	stored := d.Acknowledged.Route(cluster)
 	switch {
 	case stored.Epoch == 0:
-		return state.Observes(cluster, d.Config.Observes(cluster))
+		return d.Specs().Observes(state, cluster)
 	case state.Clusters[cluster].Desired().Epoch > stored.Epoch:
 		return stored.Mode == topology.Observed && state.Clusters[cluster].Observed
 	}
@@ -38,10 +38,11 @@ func (p *Local) ObservedClusters() (names []string) {
 	}
 	state := p.Ledger.State()
 	registered := state.Nodes[p.Config.Node].Holds
-	for name := range p.Config.Clusters {
+	specs := p.Specs()
+	for name := range specs.Clusters {
 		saved := p.Acknowledged.savedRoute(name)
 		if saved.Mode == topology.Observed ||
-			saved.Epoch == 0 && (state.Observes(name, p.Config.Observes(name)) || slices.Contains(registered, name)) {
+			saved.Epoch == 0 && (specs.Observes(state, name) || slices.Contains(registered, name)) {
 			names = append(names, name)
 		}
 	}

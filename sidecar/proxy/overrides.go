@@ -103,7 +103,7 @@ func (p *Local) watchOverrides(ctx context.Context) {
 			defer close(done)
 			_ = p.Overrides.Load() // the sidecar has reported damaged files at its start
 			clusters := p.Ledger.State().Clusters
-			for name := range p.Config.Clusters {
+			for name := range p.Specs().Clusters {
 				if o := p.Overrides.Of(name); o != nil && clusters[name].HasRecorded(o) {
 					_ = os.Remove(p.Overrides.path(name)) // repeated in the next round
 				}

@@ -93,7 +93,7 @@ func (p *Local) Prepare(ctx context.Context, cluster string) error {
 		if async.Sleep(ctx, wait); ctx.Err() != nil {
 			return nil
 		}
-		stay, err := p.Admin.CountPinnedSessions(ctx, p.Config.Clusters[cluster].Hostgroups, least)
+		stay, err := p.Admin.CountPinnedSessions(ctx, p.Specs().Clusters[cluster].Hostgroups, least)
 		// One count misses a session that is just executing a statement.
 		if err != nil || stay == 0 && (least > 0 || before == 0) {
 			return err
@@ -107,12 +107,12 @@ func (p *Local) Prepare(ctx context.Context, cluster string) error {
 // limit. MariaDB itself does not report a transaction before its first statement. ProxySQL does not
 // either, but the session keeps its connection. If sessions also keep it after inserts,
 // AwaitTransactions does not wait.
-func (p *Local) AwaitTransactions(ctx context.Context, cluster string, limit time.Duration) error {
+func (p *Dependencies) AwaitTransactions(ctx context.Context, cluster string, limit time.Duration) error {
 	if !p.Preparing.isEased(cluster) {
 		return nil
 	}
 	for began := time.Now(); time.Since(began) < limit && ctx.Err() == nil; async.Sleep(ctx, transactionPoll) {
-		open, err := p.Admin.CountPinnedSessions(ctx, p.Config.Clusters[cluster].Hostgroups, 0)
+		open, err := p.Admin.CountPinnedSessions(ctx, p.Specs().Clusters[cluster].Hostgroups, 0)
 		if err != nil || open == 0 {
 			return err
 		}

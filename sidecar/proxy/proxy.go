@@ -8,16 +8,21 @@ import (
 
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/lease"
 )
 
 // Dependencies contains what the components of this package share.
 type Dependencies struct {
-	Config        *config.Config
-	Admin         Admin
-	Cutoff        Cutoff // nil: a ProxySQL that hangs is not cut off
-	Ledger        Ledger
+	Config *config.Config
+	Admin  Admin
+	Cutoff Cutoff // nil: a ProxySQL that hangs is not cut off
+	Ledger Ledger
+	// Specs returns the configuration of the clusters that this node has stored.
+	Specs func() *ledger.Specs
+	// MustClose says that the node is drained or removed, so that its proxy must route no writes.
+	MustClose     func(*ledger.State) bool
 	Lease         *lease.Holder
 	LedgerChanged *async.Signals // notified when the ledger changes, by cluster
 	// Servers returns the instances of a cluster.
@@ -47,9 +52,9 @@ func (p *Local) Run(ctx context.Context, broke <-chan struct{}) {
 	var loops sync.WaitGroup
 	defer loops.Wait()
 	loops.Go(func() { p.watchOverrides(ctx) })
-	for name := range p.Config.Clusters {
-		loops.Go(func() { p.reconcile(ctx, name) })
-	}
+	changed, stop := p.LedgerChanged.Watch(async.Fleet)
+	defer stop()
+	loops.Go(func() { async.Each(ctx, changed, func() []string { return p.Specs().Names() }, p.reconcile) })
 	for {
 		select {
 		case <-ctx.Done():

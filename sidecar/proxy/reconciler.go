@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/proxysql"
 )
 
@@ -38,14 +39,15 @@ const (
 type States struct {
 	Changed async.Signal
 
-	mu sync.Mutex
-	of map[string]topology.Proxy
+	mu     sync.Mutex
+	of     map[string]topology.Proxy
+	closed map[string]bool // the clusters that need nothing more before the node can leave
 
 	fencings atomic.Uint64 // of clusters that this process had opened
 }
 
 // NewStates returns a States without entries.
-func NewStates() *States { return &States{of: map[string]topology.Proxy{}} }
+func NewStates() *States { return &States{of: map[string]topology.Proxy{}, closed: map[string]bool{}} }
 
 func (p *States) set(cluster string, now topology.Proxy) {
 	p.mu.Lock()
@@ -57,6 +59,36 @@ func (p *States) set(cluster string, now topology.Proxy) {
 		before.LastReadEpoch != now.LastReadEpoch || (before.Override == nil) != (now.Override == nil) {
 		p.Changed.Notify()
 	}
+}
+
+func (p *States) setClosed(cluster string, isClosed bool) {
+	p.mu.Lock()
+	isChanged := p.closed[cluster] != isClosed
+	p.closed[cluster] = isClosed
+	p.mu.Unlock()
+	if isChanged {
+		p.Changed.Notify()
+	}
+}
+
+// AreClosed says that the proxy routes no writes of the clusters that Remora manages, and that only
+// a leader can open it again.
+func (p *States) AreClosed(specs *ledger.Specs) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for cluster := range specs.Clusters {
+		if !p.closed[cluster] {
+			return false
+		}
+	}
+	return true
+}
+
+func (p *States) remove(cluster string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.of, cluster)
+	delete(p.closed, cluster)
 }
 
 // Of returns the state of one cluster.
@@ -79,6 +111,9 @@ type reconciler struct {
 	cluster string
 	// phase defines when within each second ProxySQL is checked. It is the same for all clusters.
 	phase time.Time
+	// groups and drainLimit are the hostgroups and switchover.drain of the cluster.
+	groups     proxysql.Hostgroups
+	drainLimit time.Duration
 
 	route                  topology.Route // last applied
 	applied                bool
@@ -111,6 +146,7 @@ type reconciler struct {
 func (p *Local) reconcile(ctx context.Context, cluster string) {
 	k := &reconciler{Dependencies: p.Dependencies, cluster: cluster, phase: p.Started}
 	k.Log = p.Log.With("cluster", cluster)
+	defer p.States.remove(cluster)
 	agreed, stopAgreed := p.LedgerChanged.Watch(cluster)
 	defer stopAgreed()
 	leased, stopLeased := p.Lease.Changed.Watch()
@@ -146,10 +182,20 @@ func (k *reconciler) step(ctx context.Context) time.Duration {
 	cl := state.Clusters[k.cluster]
 	want := cl.Desired()
 	k.ledgerEpoch = want.Epoch
+	spec, ok := k.Specs().Clusters[k.cluster]
+	if !ok { // this loop is about to end
+		return CheckInterval
+	}
+	k.groups, k.drainLimit = spec.Hostgroups, spec.Policy.Switchover.Drain.D()
+	mustClose, isObserved := k.MustClose(state), k.IsObserved(state, k.cluster)
+	if mustClose && !isObserved && want.Mode != topology.Observed {
+		return k.close(ctx)
+	}
+	k.States.setClosed(k.cluster, mustClose && isObserved)
 	if k.override = k.Overrides.Of(k.cluster); k.override != nil && !cl.HasRecorded(k.override) {
 		return k.followOperator(ctx, k.override, want)
 	}
-	if k.override = nil; k.IsObserved(state, k.cluster) {
+	if k.override = nil; isObserved {
 		return k.observe(ctx, want)
 	}
 	if wait, done := k.notPermitted(ctx, state.Index, want); done {
@@ -213,7 +259,7 @@ func endedByLease(ctx context.Context) bool { return errors.Is(context.Cause(ctx
 // hostgroups permits the removal of conflicts for the first route after the observe mode, because
 // the operator has requested that with `remora manage`.
 func (k *reconciler) hostgroups() proxysql.Hostgroups {
-	hg := k.Config.Clusters[k.cluster].Hostgroups
+	hg := k.groups
 	hg.RemoveConflicts = hg.RemoveConflicts || k.isTakingOver
 	return hg
 }
@@ -221,7 +267,7 @@ func (k *reconciler) hostgroups() proxysql.Hostgroups {
 // apply configures ProxySQL for the wanted route.
 func (k *reconciler) apply(ctx context.Context, want topology.Route) time.Duration {
 	hg := k.hostgroups()
-	began := time.Now()
+	began, whole := time.Now(), ctx
 	ctx, cancel := context.WithTimeout(ctx, 2*k.Config.ProxySQL.Timeout.D())
 	defer cancel()
 	if _, granted := k.Lease.Expiry(); granted > 0 {
@@ -240,6 +286,9 @@ func (k *reconciler) apply(ctx context.Context, want topology.Route) time.Durati
 			err))
 		k.logOnce("epoch applied but not acknowledged", "epoch", want.Epoch, "error", err)
 		return retryProxy
+	}
+	if k.Config.IsAgent() && want.Mode == topology.Paused { // the leader asks only voters to do this
+		_ = k.AwaitTransactions(whole, k.cluster, k.drainLimit) // the old primary waits for them as well
 	}
 	if k.applied && want.Epoch == k.route.Epoch && !want.SameAssignment(k.route) {
 		p.Drift = nil // not a change by another tool: instances were discovered and have no rows yet

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/proxysql"
 	"github.com/remora-ha/remora/sidecar/lease"
 )
@@ -41,8 +42,6 @@ type Watchdog struct {
 	ReadStore func() (Store, error)
 	// Hostgroups are writer hostgroups by cluster, for the time in which there is no lease file.
 	Hostgroups map[string]int
-	// Configured are both hostgroups by cluster. Without them, the watchdog opens no route.
-	Configured map[string]proxysql.Hostgroups
 	TTL, Grace time.Duration
 	Clock      lease.Clock
 	Boot       string // ID of the running kernel
@@ -54,12 +53,15 @@ type Watchdog struct {
 	clusters map[string]*guarded
 	logged   string
 	hasActed bool // since the last renewal
+	// failedFences counts the attempts in a row in which a running ProxySQL could not be fenced.
+	failedFences int
 }
 
 // Store is what a sidecar has stored in its data_dir, by cluster.
 type Store struct {
 	Routes    map[string]topology.Route
 	Overrides *Overrides
+	Specs     *ledger.Specs
 }
 
 // guarded is a cluster whose lease in the file is half over.
@@ -93,7 +95,11 @@ func (w *Watchdog) Check(ctx context.Context) (isPending bool, err error) {
 		}
 		why := g.failure
 		g.failure, g.retryAt = nil, w.Clock().Boot+watchdogRetry
-		switch how, err := w.fence(ctx, g); {
+		how, err := w.fence(ctx, g)
+		if w.failedFences++; err == nil || isRefused(err) {
+			w.failedFences = 0
+		}
+		switch {
 		case err != nil:
 			failed = append(failed, fmt.Errorf("%s has no valid lease (%w), and writes could not be blocked: %w", g.name,
 				why, err))
@@ -152,7 +158,14 @@ func (w *Watchdog) writers() map[string]int {
 	}
 	known := slices.Concat(slices.Collect(maps.Values(writers)), w.record.ObservedHostgroups)
 	slices.Sort(known)
-	for name, hg := range w.Hostgroups {
+	fallback := map[string]int{}
+	if maps.Copy(fallback, w.Hostgroups); w.stale != nil {
+		store, _ := w.ReadStore() // without it, the given hostgroups must suffice
+		for name, spec := range cmp.Or(store.Specs, &ledger.Specs{}).Clusters {
+			fallback[name] = spec.Hostgroups.Writer
+		}
+	}
+	for name, hg := range fallback {
 		_, isNamed := writers[name]
 		if _, isKnown := slices.BinarySearch(known, hg); !isKnown && !isNamed {
 			writers[name] = hg
@@ -254,14 +267,14 @@ func (w *Watchdog) confirmOne(ctx context.Context, g *guarded, store Store) erro
 		return err
 	}
 	p, err := w.Proxy.Status(ctx, topology.Route{Cluster: g.name, Writer: route.Writer, Rows: route.Rows}, g.hostgroups())
-	switch hg, isKnown := w.Configured[g.name]; {
+	switch hg := store.Specs.Clusters[g.name].Hostgroups; {
 	case isRefused(err): // after a restart, the proxy is fenced
 		return nil
 	case err != nil:
 		return err
 	case p.Writer != "" && p.Writer != route.Writer:
 		return fmt.Errorf("the proxy sends writes to %s instead of %s", p.Writer, route.Writer)
-	case p.Mode != topology.Open && isAlone && isKnown && hg.Writer == g.writer:
+	case p.Mode != topology.Open && isAlone && hg.Writer == g.writer:
 		return w.open(ctx, g, route, hg)
 	}
 	return nil

@@ -2,16 +2,19 @@ package proxy
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/proxysql"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/lease"
@@ -26,15 +29,16 @@ type WatchdogConfig struct {
 	Password  config.Secret
 	TLS       config.TLS
 	Fencing   []config.Cutoff // how to cut ProxySQL off if its admin interface fails
-	// Confirmer, Hostgroups, Configured, TTL and Grace are those of [Watchdog].
+	// Confirmer, Hostgroups, TTL and Grace are those of [Watchdog].
 	Confirmer  *lease.Confirmer
 	Hostgroups map[string]int
-	Configured map[string]proxysql.Hostgroups
 	TTL, Grace time.Duration
 	Interval   time.Duration // between two checks of the file
 	// Once ends the watchdog as soon as nothing is due. UntilRenewed ends it when the sidecar has
 	// renewed its lease.
 	Once, UntilRenewed bool
+	// EndOnFailure ends the watchdog with an error if a running ProxySQL could not be fenced twice.
+	EndOnFailure bool
 }
 
 const (
@@ -80,7 +84,7 @@ func RunWatchdog(ctx context.Context, cfg WatchdogConfig, log *slog.Logger) erro
 	}
 	w := &Watchdog{
 		Proxy: admin, Cutoff: cutoff, Confirmer: cfg.Confirmer, Hostgroups: cfg.Hostgroups, TTL: cfg.TTL, Grace: cfg.Grace,
-		Configured: cfg.Configured, Clock: lease.SystemClock, Boot: boot, Log: log,
+		Clock: lease.SystemClock, Boot: boot, Log: log,
 		ReadLease: withTimeLimit(cfg.LeaseFile, func() (lease.Record, error) { return readLease(cfg.LeaseFile) }),
 		ReadStore: withTimeLimit(cfg.DataDir, func() (Store, error) { return ReadStore(cfg.DataDir) }),
 	}
@@ -98,7 +102,7 @@ func (w *Watchdog) run(ctx context.Context, cfg WatchdogConfig) error {
 		switch {
 		case ctx.Err() != nil, cfg.UntilRenewed && w.Renewal() > started:
 			return nil //nolint:nilerr // an interrupted check has not failed
-		case cfg.Once && (err != nil || !isPending):
+		case cfg.Once && (err != nil || !isPending), cfg.EndOnFailure && err != nil && w.failedFences >= 2:
 			return err
 		case err != nil && err.Error() != logged:
 			logged = err.Error()
@@ -118,9 +122,31 @@ func readLease(file string) (lease.Record, error) {
 	return lease.ParseRecord(raw)
 }
 
-// ReadStore reads the routes and the overrides in a data_dir.
+// SpecsFile is the file in data_dir that contains [StoredSpecs].
+const SpecsFile = "clusters.json"
+
+// StoredSpecs is a node's copy of the clusters' configuration. With it, the node can fence its
+// proxy and confirm its routes before it has loaded the ledger.
+type StoredSpecs struct {
+	Fleet string        `json:"fleet"`
+	Specs *ledger.Specs `json:"specs"`
+}
+
+// ReadSpecs reads the configuration of the clusters from a data_dir.
+func ReadSpecs(dir string) (stored StoredSpecs, err error) {
+	raw, err := os.ReadFile(filepath.Join(dir, SpecsFile))
+	if err != nil {
+		return stored, err
+	}
+	if err = json.Unmarshal(raw, &stored); err == nil && stored.Specs == nil {
+		err = errors.New("it contains no clusters")
+	}
+	return stored, err
+}
+
+// ReadStore reads the routes, the clusters and the overrides in a data_dir.
 func ReadStore(dir string) (Store, error) {
-	store := Store{Overrides: &Overrides{Dir: dir}}
+	store := Store{Overrides: &Overrides{Dir: dir}, Specs: &ledger.Specs{}}
 	if dir == "" {
 		return store, errors.New("the sidecar's data_dir is unknown")
 	}
@@ -129,6 +155,9 @@ func ReadStore(dir string) (Store, error) {
 		return store, err
 	}
 	store.Routes = stored.saved
+	if known, err := ReadSpecs(dir); err == nil { // without them, the watchdog opens no route
+		store.Specs = known.Specs
+	}
 	_ = store.Overrides.Load() // a damaged override does not count
 	return store, nil
 }

@@ -14,7 +14,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/proxysql"
 	"github.com/remora-ha/remora/sidecar/lease"
 	"github.com/remora-ha/remora/test/fake"
@@ -69,7 +71,8 @@ func testWatchdog(t *testing.T, test func(t *testing.T, g watchdogTest)) {
 	synctest.Test(t, func(t *testing.T) {
 		g := watchdogTest{fake: &fake.Proxy{Now: topology.Proxy{Mode: topology.Open, Writer: fake.A}},
 			log: &strings.Builder{}, file: file, servers: &listedServers{},
-			store: Store{Routes: map[string]topology.Route{"main": storedRoute}, Overrides: &Overrides{}}}
+			store: Store{Routes: map[string]topology.Route{"main": storedRoute}, Overrides: &Overrides{},
+				Specs: &ledger.Specs{}}}
 		g.Watchdog = &Watchdog{Proxy: g.fake, TTL: 2 * time.Second, Grace: 500 * time.Millisecond, Clock: virtual(),
 			Boot: "b1", Log: slog.New(slog.NewTextHandler(g.log, nil)), Hostgroups: map[string]int{},
 			ReadLease: func() (lease.Record, error) { return readLease(file) },
@@ -87,7 +90,10 @@ func (g watchdogTest) writeLease(t *testing.T, left time.Duration) {
 	t.Helper()
 	f := lease.File{Save: lease.SaveTo(g.file), Lease: lease.NewHolder(g.Clock),
 		Servers: func(string) []topology.Addr { return []topology.Addr{fake.A, fake.B} },
-		Record:  lease.Record{BootID: "b1", HeartbeatNs: time.Second / 2, WriterHostgroups: map[string]int{"main": 10}}}
+		Specs: func() *ledger.Specs {
+			return &ledger.Specs{Clusters: map[string]policy.Cluster{"main": {Hostgroups: topology.Hostgroups{Writer: 10}}}}
+		},
+		Record: lease.Record{BootID: "b1", HeartbeatNs: time.Second / 2}}
 	f.Lease.Until, f.Lease.TTL = g.Clock().Boot+left, max(left, 0)
 	if err := f.Write(); err != nil {
 		t.Fatal(err)
@@ -419,7 +425,8 @@ func TestWatchdogCompletesAnOperatorsClose(t *testing.T) {
 func TestWatchdogOpensAConfirmedRouteOnlyWithoutASidecar(t *testing.T) {
 	testWatchdog(t, func(t *testing.T, g watchdogTest) {
 		g.readServers()
-		g.Configured, g.fake.Now.Mode = map[string]proxysql.Hostgroups{"main": {Writer: 10, Reader: 20}}, topology.Fenced
+		g.store.Specs.Clusters = map[string]policy.Cluster{"main": {Hostgroups: proxysql.Hostgroups{Writer: 10, Reader: 20}}}
+		g.fake.Now.Mode = topology.Fenced
 		for range 20 { // the sidecar runs, but has no lease
 			g.writeLease(t, 0)
 			_ = g.after(t, watchdogInterval)

@@ -16,7 +16,7 @@ var StoreMetrics = []*metric.Metric{unpublished}
 // SendMetrics sends the state of the store.
 func (p *Publisher) SendMetrics(send metric.Send) {
 	failed := 0
-	for name := range p.known {
+	for name := range p.ledger.State().Specs.Clusters {
 		if p.State(name).Error != "" {
 			failed++
 		}

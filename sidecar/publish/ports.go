@@ -26,8 +26,6 @@ type Agent interface {
 	Watch(ctx context.Context, notice func(drift []topology.Change, err error))
 	// Register replaces all services of a group.
 	Register(ctx context.Context, group string, services []consul.Service) error
-	// Members returns the instances of a service.
-	Members(ctx context.Context, service string) ([]consul.Member, error)
 	Close()
 }
 

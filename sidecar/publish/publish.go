@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -13,7 +14,6 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/kv/consul"
-	"github.com/remora-ha/remora/sidecar/config"
 )
 
 const (
@@ -28,7 +28,6 @@ const (
 // waits for it. An old leader that does not know its successor cannot overwrite newer routes,
 // because the store contains their epoch.
 type Publisher struct {
-	cfg    *config.Config
 	ledger Ledger
 	agreed *async.Signals // notified when the ledger changes, by cluster
 	caseOf func(cluster string) failover.Case
@@ -38,6 +37,8 @@ type Publisher struct {
 	Store Store
 	wake  async.Signal
 	agent atomic.Int32 // index of the agent that succeeded last
+
+	mu    sync.Mutex
 	known map[string]*publication
 }
 
@@ -54,34 +55,47 @@ type publication struct {
 }
 
 // New returns the Publisher of a store.
-func New(cfg *config.Config, ledger Ledger, agreed *async.Signals, caseOf func(cluster string) failover.Case,
-	store Store, log *slog.Logger) *Publisher {
-	p := &Publisher{cfg: cfg, ledger: ledger, agreed: agreed, caseOf: caseOf, began: time.Now(), log: log, Store: store,
+func New(ledger Ledger, agreed *async.Signals, caseOf func(cluster string) failover.Case, store Store,
+	log *slog.Logger) *Publisher {
+	return &Publisher{ledger: ledger, agreed: agreed, caseOf: caseOf, began: time.Now(), log: log, Store: store,
 		known: map[string]*publication{}}
-	for name := range cfg.Clusters {
-		p.known[name] = &publication{
-			Publication: topology.Publication{Store: store.Name}, dirty: true, lag: map[topology.Addr]topology.LagState{},
-		}
-		for _, agent := range store.Agents {
-			agent.Forget(name) // another leader may have published since
+}
+
+// of returns the publication of a cluster.
+func (p *Publisher) of(cluster string) *publication {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.known[cluster] == nil {
+		p.known[cluster] = &publication{
+			Publication: topology.Publication{Store: p.Store.Name}, dirty: true, lag: map[topology.Addr]topology.LagState{},
 		}
 	}
-	return p
+	return p.known[cluster]
 }
 
 // Run publishes until ctx ends.
 func (p *Publisher) Run(ctx context.Context) {
 	var loops sync.WaitGroup
+	defer loops.Wait()
+	names := func() []string { return p.ledger.State().Specs.Names() }
 	for _, agent := range p.Store.Agents {
+		for _, name := range names() {
+			agent.Forget(name) // another leader may have published since
+		}
 		loops.Go(func() { agent.Watch(ctx, p.noticeDrift) })
 	}
-	for name := range p.cfg.Clusters {
-		loops.Go(func() { p.keep(ctx, name) })
+	changed, stop := p.agreed.Watch(async.Fleet)
+	defer stop()
+	async.Each(ctx, changed, names, func(ctx context.Context, name string) {
 		if p.Store.Services {
 			loops.Go(func() { p.keepRegistered(ctx, name) })
 		}
-	}
-	loops.Wait()
+		p.keep(ctx, name)
+		p.forgetElsewhere(-1, name)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		delete(p.known, name)
+	})
 }
 
 // keep publishes the document of a cluster after each change of the ledger, of the readers, or of
@@ -94,7 +108,7 @@ func (p *Publisher) keep(ctx context.Context, cluster string) {
 	tick := time.NewTicker(publishEvery)
 	defer tick.Stop()
 	for {
-		if d, ok := p.Document(cluster); ok && p.known[cluster].due(d) && !p.shouldWait(ctx, d) {
+		if d, ok := p.Document(cluster); ok && p.of(cluster).due(d) && !p.shouldWait(ctx, d) {
 			_ = p.Publish(ctx, d) // the error is kept for the findings
 		}
 		select {
@@ -117,7 +131,7 @@ func (p *Publisher) Document(cluster string) (topology.Document, bool) {
 	route.Cluster = cluster
 	c := p.caseOf(cluster)
 	return topology.NewDocument(route, func(a topology.Addr) (string, topology.LagState) {
-		return c.Policy.Server(a).DataCenter, p.known[cluster].lagOf(c.Snapshot.Instance(a), c.Policy.Lag.Max)
+		return c.Policy.Server(a).DataCenter, p.of(cluster).lagOf(c.Snapshot.Instance(a), c.Policy.Lag.Max)
 	}), true
 }
 
@@ -125,7 +139,7 @@ func (p *Publisher) Document(cluster string) (topology.Document, bool) {
 // of all readers yet, but the store already contains the route with the lags from the old leader.
 func (p *Publisher) shouldWait(ctx context.Context, d topology.Document) bool {
 	unread := slices.ContainsFunc(d.Readers, func(r topology.Endpoint) bool { return r.Lag == topology.LagUnknown })
-	k := p.known[d.Cluster]
+	k := p.of(d.Cluster)
 	k.mu.Lock()
 	begun := k.begun
 	k.mu.Unlock()
@@ -170,7 +184,7 @@ func (k *publication) due(d topology.Document) bool {
 // Publish writes a document. It starts with the agent that succeeded last and tries the others if
 // that one fails.
 func (p *Publisher) Publish(ctx context.Context, d topology.Document) error {
-	k := p.known[d.Cluster]
+	k := p.of(d.Cluster)
 	k.turn.Lock()
 	defer k.turn.Unlock()
 	k.mu.Lock()
@@ -240,7 +254,10 @@ func (p *Publisher) forgetElsewhere(agent int, cluster string) {
 
 // noticeDrift handles what Watch reports.
 func (p *Publisher) noticeDrift(drift []topology.Change, err error) {
-	for cluster, k := range p.known {
+	p.mu.Lock()
+	known := maps.Clone(p.known)
+	p.mu.Unlock()
+	for cluster, k := range known {
 		own := slices.DeleteFunc(slices.Clone(drift), func(c topology.Change) bool { return c.Cluster != cluster })
 		k.mu.Lock()
 		if p.recordDrift(k, own); err != nil || len(own) > 0 {
@@ -265,7 +282,7 @@ func (p *Publisher) recordDrift(k *publication, drift []topology.Change) {
 
 // State returns the state of a cluster's document in the store.
 func (p *Publisher) State(cluster string) topology.Publication {
-	k := p.known[cluster]
+	k := p.of(cluster)
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.Publication
@@ -299,7 +316,7 @@ func (p *Publisher) keepRegistered(ctx context.Context, cluster string) {
 }
 
 func (p *Publisher) register(ctx context.Context, cluster string) {
-	if p.ledger.State().Observes(cluster, p.cfg.Observes(cluster)) {
+	if p.ledger.State().Observes(cluster) {
 		return
 	}
 	c := p.caseOf(cluster)

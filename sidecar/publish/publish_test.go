@@ -53,7 +53,8 @@ func runPublisher(t *testing.T, agents []*fake.Store,
 			return failover.Case{Policy: policy.Default(), Snapshot: topology.Snapshot{Cluster: "main", Route: cl.Route,
 				Instances: instances}}
 		}
-		p := New(&cfg, l, agreed, caseOf, store, slog.New(slog.DiscardHandler))
+		l.Follow(&cfg)
+		p := New(l, agreed, caseOf, store, slog.New(slog.DiscardHandler))
 		ctx, stop := context.WithCancel(t.Context())
 		var loops sync.WaitGroup
 		loops.Go(func() {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/lease"
 	"github.com/remora-ha/remora/templates"
@@ -24,6 +25,7 @@ const retryEvery = time.Second
 type Renderers struct {
 	Config        *config.Config
 	Ledger        Ledger
+	Specs         func() *ledger.Specs
 	Lease         *lease.Holder
 	LedgerChanged *async.Signals // notified when the ledger changes, by cluster
 	List          []Renderer
@@ -74,8 +76,8 @@ func (p *Renderers) awaitControl(ctx context.Context) bool {
 	defer stop()
 	for {
 		state := p.Ledger.State()
-		for name := range p.Config.Clusters {
-			if !state.Observes(name, p.Config.Observes(name)) {
+		for name := range p.Specs().Clusters {
+			if !p.Specs().Observes(state, name) {
 				return true
 			}
 		}
@@ -102,12 +104,12 @@ type lastUpdate struct {
 // Therefore update fences the writer unless the servers confirm it, as the sidecar does in
 // ProxySQL.
 func (p *Renderers) update(ctx context.Context, r Renderer, told map[string]lastUpdate) {
-	for name := range p.Config.Clusters {
+	for name := range p.Specs().Clusters {
 		// Read the lease for each cluster, because the request for the previous one may have taken
 		// seconds.
 		left := p.Lease.Left()
 		state := p.Ledger.State()
-		if state.Observes(name, p.Config.Observes(name)) {
+		if p.Specs().Observes(state, name) {
 			continue
 		}
 		route := state.Clusters[name].Desired()

@@ -41,6 +41,7 @@ var rules = []rule{
 	{pkg: "api/event", pure: true, imports: model},
 	{pkg: "api/diagnostics", pure: true, imports: "failover/topology"},
 	{pkg: "internal/ledger", pure: true, imports: model + "api/event"},
+	{pkg: "internal/membership", pure: true, imports: "failover/phrase"},
 	{pkg: "internal/doctor", pure: true, imports: model + "api/diagnostics"},
 	{pkg: "internal/mysql/sqltext", pure: true, imports: "failover/topology"},
 	{
@@ -91,7 +92,7 @@ var rules = []rule{
 			"github.com/go-mysql-org/go-mysql github.com/go-sql-driver/mysql",
 		tests: "test/fakeserver test/lab",
 	},
-	{pkg: "internal/peer", imports: "api api/diagnostics failover/topology internal/doctor"},
+	{pkg: "internal/peer", imports: "api api/diagnostics failover/topology internal/doctor internal/ledger"},
 	{pkg: "internal/process"},
 	{pkg: "internal/report", imports: model + "api/event"},
 	{
@@ -151,7 +152,8 @@ var rules = []rule{
 		imports: model + "api api/diagnostics api/event failover/decision failover/diagnosis failover/facts " +
 			"failover/plan failover/promotion failover/repair failover/routing internal/async " +
 			"internal/atomicfile internal/consensus internal/doctor internal/hooks internal/host " +
-			"internal/ledger internal/metric internal/mysql internal/peer sidecar/config sidecar/events " +
+			"internal/ledger internal/membership internal/metric internal/mysql internal/peer sidecar/config " +
+			"sidecar/events " +
 			"sidecar/heartbeat sidecar/lease sidecar/monitor sidecar/overview sidecar/publish " +
 			"github.com/prometheus/client_golang",
 		tests: "proxysql test/fake github.com/prometheus/common",
@@ -160,6 +162,7 @@ var rules = []rule{
 		pkg: "sidecar/lease",
 		imports: "failover/topology internal/async internal/atomicfile internal/host internal/ledger " +
 			"internal/metric internal/peer sidecar/config",
+		tests: "failover/policy",
 	},
 	{
 		pkg:     "sidecar/monitor",
@@ -182,10 +185,10 @@ var rules = []rule{
 	{
 		pkg: "internal/cli",
 		imports: model + "api api/diagnostics api/event failover/decision failover/diagnosis failover/facts " +
-			"failover/promotion " +
+			"failover/promotion internal/atomicfile internal/ledger " +
 			"internal/access internal/async internal/doctor internal/hooks internal/host sidecar sidecar/config " +
 			"sidecar/proxy templates github.com/spf13/cobra golang.org/x/term gopkg.in/yaml.v3",
-		tests: "internal/ledger internal/peer internal/server",
+		tests: "internal/peer internal/server",
 	},
 	{pkg: "cmd/remora", imports: "internal/cli"},
 
@@ -194,7 +197,8 @@ var rules = []rule{
 	{pkg: "packaging/systemd"},
 	{pkg: "test/applications", imports: "test/fleet test/lab github.com/go-sql-driver/mysql"},
 	{pkg: "test/archtest"},
-	{pkg: "test/bench", imports: model + "test/applications test/fleet test/hostile test/lab test/scale"},
+	{pkg: "test/bench", imports: model + "test/applications test/fleet test/hostile test/lab test/scale " +
+		"sidecar sidecar/config sidecar/monitor test/fake"},
 	{pkg: "test/cmd/bench", imports: "test/bench test/lab"},
 	{pkg: "test/cmd/gotest", imports: "test/lab"},
 	{pkg: "test/demo", imports: "test/fleet test/lab golang.org/x/term"},

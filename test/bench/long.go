@@ -23,6 +23,9 @@ func longTests() []Measurement {
 	return []Measurement{
 		{Name: "watch", About: "sidecars monitor a large fleet", Times: 1, NoServers: true, Run: atScale(scale.MeasureIdle)},
 		{Name: "rack", About: "many primaries die at once", Times: 1, NoServers: true, Run: atScale(scale.KillPrimaries)},
+		{Name: "stall", About: "all servers of a large fleet pause", Times: 1, NoServers: true, Run: atScale(scale.StallAll)},
+		{Name: "agents", About: "switchovers with 3, 50 and 500 agents", Times: 10, Run: manyAgents},
+		{Name: "members", About: "the primary or the leader dies while the fleet changes", Run: goTest("^TestNothingIsLostIf")},
 		{Name: "hostile", About: "every port gets hostile traffic while clients write", Times: 1, Run: attack},
 		{Name: "applications", About: "client libraries work through switchovers and failovers", Times: 20, Run: runClients},
 		{Name: "quiet", About: "everything but the primary is disturbed", Run: goTest("^TestMeasureQuiet$")},

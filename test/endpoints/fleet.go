@@ -19,6 +19,7 @@ type Fleet struct {
 	clusters  []*Cluster
 	instances map[string]*Instance // by address
 
+	stall    sync.RWMutex // held while no instance answers
 	commands commands
 	busy     sync.WaitGroup
 	count    counters
@@ -119,6 +120,18 @@ func (f *Fleet) Write(n int64) {
 		}
 		c.replicate()
 	}
+}
+
+// Stall delays all answers and logins for a time, and returns after it.
+func (f *Fleet) Stall(d time.Duration) {
+	f.stall.Lock()
+	defer f.stall.Unlock()
+	<-time.After(d)
+}
+
+func (f *Fleet) awaitStall() {
+	f.stall.RLock()
+	defer f.stall.RUnlock()
 }
 
 // Close stops all instances and waits for their goroutines.

@@ -70,6 +70,7 @@ func (in *Instance) leave(conn net.Conn) {
 
 // serve answers one client until it disconnects. It accepts every login.
 func (in *Instance) serve(conn net.Conn) {
+	in.fleet.awaitStall()
 	c := wire.NewConnSize(conn, bufferSize)
 	if _, err := c.Accept(version, in.fleet.nextID()); err != nil {
 		return
@@ -85,6 +86,7 @@ func (in *Instance) serve(conn net.Conn) {
 		if err != nil || len(p) == 0 || p[0] == wire.ComQuit {
 			return
 		}
+		in.fleet.awaitStall()
 		count.in.Add(int64(len(p)) + 4)
 		a.Reset()
 		switch p[0] {

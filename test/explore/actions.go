@@ -54,6 +54,8 @@ const (
 	voidsGuarantee
 	// permanent: the effect continues until the end of the scenario.
 	permanent
+	// outOfService: an operator has moved the clients of this node elsewhere.
+	outOfService
 	// idle: the clients send nothing.
 	idle
 	// expects: an error of the action fails the scenario.
@@ -113,6 +115,8 @@ func init() { // some of the functions read the table
 			cutsOff | hitsClients, cutFromServers},
 		"cut-from-primary": {"the host does not reach the present primary", server | sidecar, "", network, true,
 			disturbs | hitsClients, cutFromPrimary},
+		"replace-disk": {"the sidecar is killed and loses its data_dir", sidecar, "", 0, true, stops | hitsClients,
+			replaceDisk},
 		"shift-clock":    {"the time of day jumps", anyProcess, durationText, clocks, true, degrades, shiftClock},
 		"lose-relay-log": {"a crash that loses the relay logs", server, "", 0, false, damages | exclusive, loseRelayLog},
 
@@ -166,8 +170,12 @@ func init() { // some of the functions read the table
 		"pause":           {"remora pause", 0, "", 0, true, degrades, pause},
 		"release":         {"remora release; ends with remora manage", 0, "", 0, true, degrades | blocksRemora, release},
 		"close-proxy":     {"remora proxy close; ends with remora proxy open", sidecar, "", 0, true, degrades | hitsClients, closeProxy},
-		"downtime":        {"remora downtime begin", server, "", 0, true, degrades, downtime},
-		"follow-advice":   {"remora rejoin, as the findings advise", 0, "", 0, false, 0, followAdvice},
+		"drain":           {"remora node drain", sidecar, "", 0, true, degrades | hitsClients | outOfService, drainNode},
+		"remove-node": {"remora node remove; ends when the node joins again", sidecar, "", 0, true,
+			stops | hitsClients | outOfService, removeNode},
+		"change-policy": {"remora config apply", 0, "", 0, true, degrades, changePolicy},
+		"downtime":      {"remora downtime begin", server, "", 0, true, degrades, downtime},
+		"follow-advice": {"remora rejoin, as the findings advise", 0, "", 0, false, 0, followAdvice},
 
 		// Order and time.
 		"wait":   {"nothing happens for a time", 0, durationText, 0, false, 0, wait},

@@ -114,6 +114,9 @@ func (h *history) disagreements(to time.Time, length time.Duration) (list []Viol
 	}
 	count := map[experience]int{}
 	for node := range h.nodes {
+		if h.any(from, to, func(e episode) bool { return e.effect&outOfService != 0 && e.target.index == node }) {
+			continue
+		}
 		seen := h.experience(write, node, from, to)
 		count[seen]++
 		switch seen {
@@ -160,7 +163,7 @@ func (h *history) readsFail(node int, from, to time.Time) bool {
 // compareReaders compares the servers that answered reads with those that the status names.
 func (h *history) compareReaders(from, to time.Time, last sample,
 	report func(string, func(sample) bool, string, ...any)) {
-	if h.any(from, to, func(e episode) bool { return e.isOnNode() && e.effect&unusable != 0 }) {
+	if h.any(from, to, func(e episode) bool { return e.isOnNode() && e.effect&(unusable|outOfService) != 0 }) {
 		return // a proxy without its sidecar keeps its readers, and the status names that sidecar
 	}
 	answers, early, recent, total := map[int]int{}, map[int]bool{}, map[int]bool{}, 0

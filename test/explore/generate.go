@@ -48,6 +48,8 @@ var (
 		{2, "isolate drop-incoming drop-outgoing cut-from-nodes cut-from-servers cut-from-primary", "leader follower", ""},
 		{4, "kill stop freeze cut-from-nodes fill-disk break-config", "sidecars sidecars followers", ""},
 		{2, "release", "", ""},
+		{5, "drain remove-node replace-disk", "leader follower", ""},
+		{2, "change-policy", "", ""},
 		{2, "kill stop freeze", "proxy1 proxies", ""},
 		{2, "shift-clock", "leader follower primary replica1 proxy1", "2h -2h 30s"},
 	}

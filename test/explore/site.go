@@ -309,7 +309,7 @@ func (s *site) config(i int, nodes []string, publicKeys string) string {
 		policy[0] = "durability: semi_sync"
 	}
 	if s.servers[0].db.Flavor() == lab.MariaDB {
-		policy = append(policy, fmt.Sprintf("clone: {command: %q}", s.cloneCommand()))
+		policy = append(policy, "clone: {command: clone}")
 	}
 	return fmt.Sprintf(`node: %s
 nodes: [%s]
@@ -317,7 +317,8 @@ data_dir: %q
 lease: {file: %q}
 secret: {file: %q}
 mysql: {user: remora, password: {file: %q}, replication_user: repl, replication_password: {file: %q}, %s}
-proxysql: {admin: %q, user: admin, password: {file: %q}}
+proxysql: {admin: %q, user: admin, password: {file: %q}, drain_time: 100ms}
+commands: {clone: %q}
 clusters:
   main:
     seeds: [%s]
@@ -325,5 +326,6 @@ clusters:
     policy: {%s}
 `, nodeName(i), strings.Join(nodes, ", "), dataDir, s.leaseFile(i), s.secretFile("fleet"),
 		s.secretFile(lab.RemoraUser.Name), s.secretFile(lab.ReplUser.Name), security, s.proxies[i].AdminAddr,
-		s.secretFile(lab.AdminUser.Name), strings.Join(seeds, ", "), strings.Join(append(policy, s.env.Policy), ", "))
+		s.secretFile(lab.AdminUser.Name), s.cloneCommand(),
+		strings.Join(seeds, ", "), strings.Join(append(policy, s.env.Policy), ", "))
 }

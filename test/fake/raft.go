@@ -2,12 +2,15 @@ package fake
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/sidecar/config"
 )
 
 // Raft is a ledger without a network. It applies commands immediately.
@@ -119,3 +122,41 @@ func (r *Raft) Close(context.Context) error {
 	r.closed, r.LeaderName = true, ""
 	return nil
 }
+
+// Follow gives the ledger the nodes and the clusters of a file, without a log entry. Call it again
+// after a change of the configuration.
+func (r *Raft) Follow(cfg *config.Config) {
+	r.Mu.Lock()
+	defer r.Mu.Unlock()
+	r.Copy = r.Copy.Clone()
+	r.Copy.Fleet, r.Copy.Specs = "fleet", &ledger.Specs{Version: r.Copy.Specs.Version + 1,
+		Clusters: maps.Clone(cfg.Clusters)}
+	maps.DeleteFunc(r.Copy.Nodes, func(name string, n ledger.Node) bool {
+		return n.API != "" && !slices.Contains(cfg.NodeNames(), name)
+	})
+	for _, listed := range cfg.Nodes {
+		n := r.Copy.Nodes[listed.Name]
+		n.ID, n.Name, n.API, n.Raft, n.Role, n.Proxy = listed.Name, listed.Name, listed.API, listed.Raft, ledger.Voter,
+			!listed.Witness
+		r.Copy.Nodes[n.Name] = n
+	}
+}
+
+// Specs returns the clusters in the ledger.
+func (r *Raft) Specs() *ledger.Specs { return r.State().Specs }
+
+// ID is that of the node under test. Follow uses the names as IDs.
+func (r *Raft) ID() string { return "n1" }
+
+// Peers returns no members, so that the leader's loop for members changes nothing.
+func (r *Raft) Peers() []consensus.Peer { return nil }
+
+func (r *Raft) SetPeer(context.Context, consensus.Peer) error { return nil }
+
+func (r *Raft) RemovePeer(context.Context, string) error { return nil }
+
+func (r *Raft) Found(context.Context, []consensus.Peer) error { return nil }
+
+func (r *Raft) Relocate(_, _ string) {}
+
+func (r *Raft) Withdraw() {}

@@ -12,15 +12,14 @@ import (
 
 // Store is a Consul in memory. While Down or Denies is true, it returns errors.
 type Store struct {
-	Mu         sync.Mutex
-	Down       bool
-	Denies     bool
-	Asked      int
-	Held       map[string]topology.Document
-	writes     int
-	Known      []consul.Service
-	Registered []consul.Member
-	Drift      chan []topology.Change
+	Mu     sync.Mutex
+	Down   bool
+	Denies bool
+	Asked  int
+	Held   map[string]topology.Document
+	writes int
+	Known  []consul.Service
+	Drift  chan []topology.Change
 }
 
 func NewStore() *Store {
@@ -80,15 +79,6 @@ func (s *Store) Register(_ context.Context, _ string, services []consul.Service)
 	}
 	s.Known = services
 	return nil
-}
-
-func (s *Store) Members(context.Context, string) ([]consul.Member, error) {
-	s.Mu.Lock()
-	defer s.Mu.Unlock()
-	if s.Down {
-		return nil, consul.ErrUnreachable
-	}
-	return s.Registered, nil
 }
 
 func (s *Store) Forget(string) {}

@@ -3,6 +3,7 @@ package fleet
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,6 +25,9 @@ func (f *Fleet) Converged(ctx context.Context) error {
 	defer cancel()
 	err := lab.Eventually(ctx, "the fleet is well", 20*time.Millisecond, func() (bool, string) {
 		s, err := f.Status(ctx)
+		if !slices.ContainsFunc(f.Sidecars, (*lab.Process).Running) {
+			cancel() // waiting would not help
+		}
 		if err != nil {
 			return false, err.Error()
 		}
@@ -52,7 +56,11 @@ func (f *Fleet) unwell(s api.Status) string {
 	if len(c.Instances) < len(f.DB.Servers) {
 		return fmt.Sprintf("%d of %d servers are known", len(c.Instances), len(f.DB.Servers))
 	}
-	for i, n := range s.Nodes[:min(len(s.Nodes), len(f.Sidecars))] { // a node may be configured before it exists
+	for _, n := range s.Nodes {
+		i := slices.IndexFunc(f.Sidecars, func(p *lab.Process) bool { return p.Name == n.Name })
+		if i < 0 || n.Phase != "" { // an agent, or a node that is being removed
+			continue
+		}
 		// A report from a process that has ended since proves nothing.
 		if f.Sidecars[i].Running() && !f.Sidecars[i].Frozen() && (n.HeartbeatAge == nil || n.HeartbeatAge.D() > recently) {
 			return n.Name + " is not heard"

@@ -4,11 +4,13 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -56,8 +58,6 @@ type Options struct {
 	Hosts bool
 	// Unencrypted disables encryption between the sidecars. REMORA_LAB_PLAIN does so for all fleets.
 	Unencrypted bool
-	// Join makes the sidecars discover each other through Consul instead of a list.
-	Join bool
 	// Second is a second cluster, whose primary replicates from that of the first; nil for none.
 	Second *lab.Spec
 	// Prepare changes the servers before the sidecars start; nil for nothing.
@@ -85,10 +85,12 @@ type Fleet struct {
 	// replica has.
 	RenewDiverged bool
 
-	clients []*api.Client
-	nodes   []outsideNode
-	rafts   []string // host:port, one a sidecar
-	keys    string   // the file with the servers' public keys
+	opts      Options
+	variables map[string]string // of each proxy
+	clients   []*api.Client
+	nodes     []outsideNode
+	rafts     []string // host:port, one a sidecar
+	keys      string   // the file with the servers' public keys
 }
 
 // Start starts all processes and waits until every proxy routes the cluster. The processes end with
@@ -121,6 +123,7 @@ func Start(ctx context.Context, l *lab.Lab, opts Options) (*Fleet, error) {
 	if err := f.startSecond(ctx, opts); err != nil {
 		return nil, err
 	}
+	f.opts = opts
 	if err := f.startProxies(ctx, &opts); err != nil {
 		return nil, err
 	}
@@ -143,22 +146,29 @@ func Start(ctx context.Context, l *lab.Lab, opts Options) (*Fleet, error) {
 	return f, f.Converged(ctx)
 }
 
-func (f *Fleet) startProxies(ctx context.Context, opts *Options) error {
-	variables, err := Greeting(ctx, f.DB.Primary())
-	if err != nil {
-		return err
+// newProxy starts a proxy with the variables of the fleet.
+func (f *Fleet) newProxy(ctx context.Context, o lab.ProxyOptions) (_ *lab.Proxy, err error) {
+	if f.variables == nil {
+		if f.variables, err = Greeting(ctx, f.DB.Primary()); err != nil {
+			return nil, err
+		}
+		maps.Copy(f.variables, f.opts.Variables)
 	}
-	maps.Copy(variables, opts.Variables)
+	o.WriterHostgroup, o.StandIn, o.Variables = WriterHostgroup, f.opts.StandIn, f.variables
+	return f.Lab.Proxy(ctx, o)
+}
+
+func (f *Fleet) startProxy(ctx context.Context, i int, routed []lab.ProxyServer) (*lab.Proxy, error) {
+	return f.newProxy(ctx, lab.ProxyOptions{Name: fmt.Sprintf("proxy%d", i+1), Servers: routed, Host: f.Nodes[i]})
+}
+
+func (f *Fleet) startProxies(ctx context.Context, opts *Options) error {
 	var routed []lab.ProxyServer
 	if opts.Observe && opts.PrepareProxies == nil {
 		routed = Routed(f.DB.Primary(), f.DB.Servers)
 	}
 	for i := range opts.Nodes {
-		p, err := f.Lab.Proxy(ctx, lab.ProxyOptions{
-			Servers: routed,
-			Name:    fmt.Sprintf("proxy%d", i+1), WriterHostgroup: WriterHostgroup, StandIn: opts.StandIn, Host: f.Nodes[i],
-			Variables: variables,
-		})
+		p, err := f.startProxy(ctx, i, routed)
 		if err != nil {
 			return fmt.Errorf("start proxy %d: %w", i+1, err)
 		}
@@ -203,17 +213,11 @@ func (f *Fleet) startSidecars(ctx context.Context, opts Options) (err error) {
 	}
 	var nodes strings.Builder
 	for i := range opts.Nodes {
-		apiPort, err := f.Lab.Port()
+		entry, err := f.addAddresses(i)
 		if err != nil {
 			return err
 		}
-		raftPort, err := f.Lab.Port()
-		if err != nil {
-			return err
-		}
-		apiAddr, raftAddr := f.Nodes[i].Addr(apiPort), f.Nodes[i].Addr(raftPort)
-		f.APIs, f.rafts = append(f.APIs, apiAddr), append(f.rafts, raftAddr)
-		fmt.Fprintf(&nodes, "  - {name: node%d, raft: %q, api: %q}\n", i+1, raftAddr, apiAddr)
+		nodes.WriteString(entry)
 	}
 	if err := f.startAccess(&opts); err != nil {
 		return err
@@ -222,18 +226,45 @@ func (f *Fleet) startSidecars(ctx context.Context, opts Options) (err error) {
 		return err
 	}
 	for i := range opts.Nodes {
-		name := nodeName(i)
-		p, err := f.Lab.Sidecar(ctx, lab.SidecarOptions{
-			Name: name, Binary: f.Binary, Host: f.Nodes[i],
-			Config: f.config(i, nodes.String(), f.DataDir(i), opts),
-			Env:    slices.Concat(passwords, opts.Env),
-		})
-		if err != nil {
-			return fmt.Errorf("start sidecar %s: %w", name, err)
+		if err := f.startSidecar(ctx, i, f.config(i, nodes.String(), f.DataDir(i), opts)); err != nil {
+			return err
 		}
-		f.Sidecars = append(f.Sidecars, p)
 	}
 	return nil
+}
+
+// addAddresses reserves the ports of node i, and returns its entry in `nodes`.
+func (f *Fleet) addAddresses(i int) (entry string, err error) {
+	apiPort, apiErr := f.Lab.Port()
+	raftPort, raftErr := f.Lab.Port()
+	f.APIs, f.rafts = append(f.APIs, f.Nodes[i].Addr(apiPort)), append(f.rafts, f.Nodes[i].Addr(raftPort))
+	return fmt.Sprintf("  - {name: %s, raft: %q, api: %q}\n", nodeName(i), f.rafts[i], f.APIs[i]), cmp.Or(apiErr, raftErr)
+}
+
+// Addresses returns the addresses of the API and of Raft of node i, from 0.
+func (f *Fleet) Addresses(i int) []string { return []string{f.APIs[i], f.rafts[i]} }
+
+func (f *Fleet) startSidecar(ctx context.Context, i int, config string) error {
+	p, err := f.Lab.Sidecar(ctx, lab.SidecarOptions{Name: nodeName(i), Binary: f.Binary, Host: f.Nodes[i], Config: config,
+		Env: slices.Concat(passwords, f.opts.Env)})
+	if err != nil {
+		return fmt.Errorf("start sidecar %s: %w", nodeName(i), err)
+	}
+	f.Sidecars = append(f.Sidecars, p)
+	return nil
+}
+
+var inlineCommand = regexp.MustCompile(`command: ('[^']*'|"(?:[^"\\]|\\.)*")`)
+
+// nameCommands moves the quoted command lines of a policy to a section `commands`.
+func nameCommands(policy string) (named, section string) {
+	n := 0
+	named = inlineCommand.ReplaceAllStringFunc(policy, func(found string) string {
+		n++
+		section += fmt.Sprintf("  c%d:%s\n", n, strings.TrimPrefix(found, "command:"))
+		return fmt.Sprintf("command: c%d", n)
+	})
+	return named, "commands:\n" + section
 }
 
 var passwords = []string{
@@ -259,11 +290,8 @@ func (f *Fleet) StartWatchdogs(ctx context.Context) (dogs []*lab.Process, err er
 }
 
 func (f *Fleet) config(i int, nodes, dataDir string, opts Options) string {
-	members := "nodes:\n" + nodes
-	if opts.Join {
-		members = f.join(i)
-	}
-	policy := strings.TrimRight(opts.Policy, "\n")
+	policy, commands := nameCommands(strings.TrimRight(opts.Policy, "\n"))
+	members := commands + "nodes:\n" + nodes
 	if opts.Topology.Server.SemiSync {
 		policy += "\ndurability: semi_sync"
 	}
@@ -285,6 +313,7 @@ data_dir: %q
   public_keys: %q
 discovery: {allow: ["*"]}
 proxysql:
+  drain_time: 100ms
   admin: %q
   user: %s
   password: {env: REMORA_PROXYSQL_PASSWORD}
@@ -337,7 +366,7 @@ func Greeting(ctx context.Context, s *lab.Server) (variables map[string]string, 
 func (f *Fleet) Status(ctx context.Context) (api.Status, error) {
 	err := fmt.Errorf("no sidecar runs")
 	for i, c := range f.clients {
-		if !f.Sidecars[i].Running() || f.Sidecars[i].Frozen() {
+		if i >= len(f.Sidecars) || !f.Sidecars[i].Running() || f.Sidecars[i].Frozen() {
 			continue
 		}
 		bounded, cancel := context.WithTimeout(ctx, time.Second)

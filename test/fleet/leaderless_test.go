@@ -275,11 +275,18 @@ func TestASidecarThatCannotStartUsesItsLastConfiguration(t *testing.T) {
 	ctx, f, _ := start(t, fleet.Options{Nodes: 1, Config: "api: {hosts: []}\n"}, lab.LoadOptions{Writers: 1,
 		Pace: time.Second})
 	node := f.Sidecars[0]
-	for right, wrong := range map[string]string{"api: {hosts: []}": `api: {listen: "192.0.2.1:3030"}`,
-		"writer: 10": "writer: 11", "  main:": "  mian:"} {
-		fallsBack := says(t, node, "running with the last valid one")
+	const right, wrong = "api: {hosts: []}", `api: {listen: "192.0.2.1:3030"}`
+	fallsBack := says(t, node, "running with the last valid one")
+	must(t, errors.Join(editConfig(node, right, wrong), node.Restart(ctx), f.Converged(ctx)))
+	eventually(t, ctx, "the sidecar to refuse "+wrong, fallsBack)
+	must(t, editConfig(node, wrong, right))
+	// The clusters in the ledger count, and the difference is reported.
+	for right, wrong := range map[string]string{"writer: 10": "writer: 11", "  main:": "  mian:"} {
 		must(t, errors.Join(editConfig(node, right, wrong), node.Restart(ctx), f.Converged(ctx)))
-		eventually(t, ctx, "the sidecar to refuse "+wrong, fallsBack)
+		eventually(t, ctx, "the report of "+wrong, func() (bool, string) {
+			out := remora(t, ctx, f, "", "status").stdout
+			return strings.Contains(out, "config diff"), out
+		})
 		must(t, editConfig(node, wrong, right))
 	}
 	must(t, errors.Join(node.Kill(), editConfig(node, "REMORA_MYSQL_PASSWORD", "REMORA_MYSQL_PASSWROD")))

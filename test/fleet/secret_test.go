@@ -108,7 +108,7 @@ func reconfigure(t *testing.T, ctx context.Context, f *fleet.Fleet, method func(
 		if err := os.WriteFile(p.ConfigFile(), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		const done = "secret and certificates reloaded"
+		const done = "configuration reloaded"
 		before := countInLog(t, p, done)
 		if err := syscall.Kill(p.PID(), syscall.SIGHUP); err != nil {
 			t.Fatal(err)

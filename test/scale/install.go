@@ -222,10 +222,10 @@ func (in *install) awaitRoutes(ctx context.Context) error {
 			}
 		}
 		now, span := in.db.Counts(), time.Since(then).Seconds()
-		in.opts.say("%d of %d clusters are routed; %.0f logins, %.0f readings and %.0f pings a second", routed,
+		in.opts.say("%d of %d clusters are routed; %.0f logins, %.0f readings and %.0f pings a second; %s", routed,
 			in.opts.Clusters,
 			float64(now.Logins-before.Logins)/span, float64(now.Readings-before.Readings)/span,
-			float64(now.Pings-before.Pings)/span)
+			float64(now.Pings-before.Pings)/span, state)
 		before, then = now, time.Now()
 		return routed == in.opts.Clusters, fmt.Sprintf("%d of %d clusters are routed; %s", routed, in.opts.Clusters, state)
 	})

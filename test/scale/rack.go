@@ -60,7 +60,7 @@ func KillPrimaries(ctx context.Context, l *lab.Lab, opts Options) (r *Report, er
 	}
 	cpu := time.Duration(0)
 	for i := range before.each {
-		cpu += after.each[i].cpu - before.each[i].cpu
+		cpu += after.each[i].CPU - before.each[i].CPU
 	}
 	r.add("CPU of all sidecars per failover", cpu.Seconds()*1000/float64(opts.Clusters), "ms")
 	r.add("raft entries per failover", float64(after.index-before.index)/float64(opts.Clusters), "")

@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-// usage is the resource usage of a process.
-type usage struct {
-	cpu      time.Duration // in all since its start
-	resident int64         // bytes
+// Usage is the resource usage of a process.
+type Usage struct {
+	CPU      time.Duration // in all since its start
+	Resident int64         // bytes
 	peak     int64         // bytes, the most so far
 	files    int
 }
@@ -21,33 +21,34 @@ type usage struct {
 // Linux that Go runs on.
 const tick = 10 * time.Millisecond
 
-func usageOf(pid int) (usage, error) {
+// UsageOf reads the usage of a process from /proc.
+func UsageOf(pid int) (Usage, error) {
 	dir := fmt.Sprintf("/proc/%d", pid)
 	stat, err := os.ReadFile(dir + "/stat")
 	if err != nil {
-		return usage{}, fmt.Errorf("read the usage of process %d: %w", pid, err)
+		return Usage{}, fmt.Errorf("read the usage of process %d: %w", pid, err)
 	}
-	var u usage
+	var u Usage
 	// The name, in parentheses, may hold spaces; user and system time are the 12th and
 	// 13th field after it.
 	fields := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
 	for _, field := range fields[11:13] {
 		n, err := strconv.ParseInt(field, 10, 64)
 		if err != nil {
-			return usage{}, fmt.Errorf("read the usage of process %d: %w", pid, err)
+			return Usage{}, fmt.Errorf("read the usage of process %d: %w", pid, err)
 		}
-		u.cpu += time.Duration(n) * tick
+		u.CPU += time.Duration(n) * tick
 	}
 	status, err := os.ReadFile(dir + "/status")
 	if err != nil {
-		return usage{}, fmt.Errorf("read the usage of process %d: %w", pid, err)
+		return Usage{}, fmt.Errorf("read the usage of process %d: %w", pid, err)
 	}
 	for line := range strings.Lines(string(status)) {
 		name, rest, _ := strings.Cut(line, ":")
 		kilobytes, _ := strconv.ParseInt(strings.TrimSuffix(strings.TrimSpace(rest), " kB"), 10, 64)
 		switch name {
 		case "VmRSS":
-			u.resident = kilobytes << 10
+			u.Resident = kilobytes << 10
 		case "VmHWM":
 			u.peak = kilobytes << 10
 		}

@@ -51,19 +51,19 @@ func MeasureIdle(ctx context.Context, l *lab.Lab, opts Options) (r *Report, err 
 type mark struct {
 	at     time.Time
 	counts endpoints.Counts
-	own    usage
-	each   []usage
+	own    Usage
+	each   []Usage
 	index  uint64
 	disk   int64
 }
 
 func (in *install) mark(ctx context.Context) (m mark, err error) {
 	m.at, m.counts = time.Now(), in.db.Counts()
-	if m.own, err = usageOf(os.Getpid()); err != nil {
+	if m.own, err = UsageOf(os.Getpid()); err != nil {
 		return m, err
 	}
 	for _, p := range in.sidecars {
-		u, err := usageOf(p.PID())
+		u, err := UsageOf(p.PID())
 		if err != nil {
 			return m, fmt.Errorf("%s: %w", p.Name, err)
 		}
@@ -93,17 +93,17 @@ func (in *install) rest(ctx context.Context, r *Report) error {
 		return err
 	}
 	span := after.at.Sub(before.at).Seconds()
-	cores := func(a, b usage) float64 { return (b.cpu - a.cpu).Seconds() / span }
+	cores := func(a, b Usage) float64 { return (b.CPU - a.CPU).Seconds() / span }
 	readings := float64(after.counts.Readings - before.counts.Readings)
 	all, most := 0.0, int64(0)
 	var resident int64
 	for i := range before.each {
 		c := cores(before.each[i], after.each[i])
 		all += c
-		resident += after.each[i].resident
-		most = max(most, after.each[i].resident)
+		resident += after.each[i].Resident
+		most = max(most, after.each[i].Resident)
 		r.add("CPU of "+in.sidecars[i].Name, c, "cores")
-		r.add("memory of "+in.sidecars[i].Name, megabytes(after.each[i].resident), "MB")
+		r.add("memory of "+in.sidecars[i].Name, megabytes(after.each[i].Resident), "MB")
 		r.add("open files of "+in.sidecars[i].Name, float64(after.each[i].files), "")
 	}
 	rate := readings / span

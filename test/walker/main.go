@@ -40,5 +40,5 @@ func run(args []string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	w := &walk{order: os.Getenv("REMORA_WALK")}
-	return sidecar.Serve(ctx, cfg, cfg.Log.Logger(os.Stderr), "walker", w.watch)
+	return sidecar.Serve(ctx, cfg, cfg.Logger(os.Stderr), "walker", w.watch)
 }

@@ -42,8 +42,11 @@ type walk struct {
 // watch wraps the dependencies through which the sidecar makes changes.
 func (w *walk) watch(p *sidecar.Ports) {
 	p.Consensus = commits{p.Consensus, w}
-	for name, s := range p.Servers {
-		p.Servers[name] = acts{s, w}
+	inner := p.Adapters
+	p.Adapters = func(cluster string) leader.Adapters {
+		a := inner(cluster)
+		a.Servers = acts{a.Servers, w}
+		return a
 	}
 }
 
@@ -60,7 +63,7 @@ func (a acts) Do(ctx context.Context, step failover.Step) error {
 
 // commits are the commits of a recovery.
 type commits struct {
-	leader.Consensus
+	sidecar.Consensus
 	walk *walk
 }
 

@@ -1,6 +1,7 @@
 package world
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -14,6 +15,7 @@ import (
 // The world's mutex guards its fields.
 type checks struct {
 	w      *World
+	fleet  string
 	index  uint64         // of the newest ledger that was seen anywhere
 	now    ledger.Cluster // of that ledger
 	opened map[topology.Addr]time.Time
@@ -33,7 +35,9 @@ func (c *checks) follow(p *process) {
 	for {
 		state, changed := p.raft.Watch()
 		c.w.mu.Lock()
-		if state.Index > c.index {
+		if c.fleet = cmp.Or(c.fleet, state.Fleet); state.Fleet != "" && state.Fleet != c.fleet {
+			c.w.failLocked("invariant 14: %s belongs to a second fleet", p.node.name)
+		} else if state.Index > c.index {
 			c.agreed(state)
 		}
 		c.w.mu.Unlock()
@@ -128,7 +132,7 @@ func (c *checks) applied(x *proxyServer, route topology.Route, isConfirmed bool)
 func (c *checks) started(x *proxyServer) { c.must[x] = c.now.Desired().Epoch }
 
 func (c *checks) restarted(x *proxyServer) {
-	if p := c.w.node(x.name).running; p != nil {
+	if p := c.w.node(x.name).running; p != nil && p.raft != nil {
 		c.must[x] = max(c.must[x], p.raft.State().Clusters[Cluster].Desired().Epoch)
 	}
 }

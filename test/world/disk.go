@@ -1,6 +1,7 @@
 package world
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"sync"
@@ -18,6 +19,7 @@ import (
 type disk struct {
 	*raft.InmemStore
 	stores consensus.Stores
+	id     string // of the node in Raft
 
 	mu    sync.Mutex
 	held  chan struct{}     // not nil: the disk hangs until it is closed
@@ -28,6 +30,11 @@ func newDisk() *disk {
 	d := &disk{InmemStore: raft.NewInmemStore(), stores: *consensus.MemoryStores(), files: map[string][]byte{}}
 	d.stores.Logs, d.stores.Stable = d, d
 	return d
+}
+
+func (d *disk) idOf(name string) string {
+	d.id = cmp.Or(d.id, consensus.NewID(name))
+	return d.id
 }
 
 // hang makes every access wait until release.
@@ -85,6 +92,7 @@ var stableNumbers, stableTexts = []string{"CurrentTerm", "LastVoteTerm"}, []stri
 // There are no snapshots in such short runs.
 func (d *disk) fork() *disk {
 	next := newDisk()
+	next.id = d.id
 	first, _ := d.FirstIndex()
 	last, _ := d.LastIndex()
 	for i := first; i <= last && i > 0; i++ {

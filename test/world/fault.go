@@ -230,6 +230,8 @@ func (w *World) strikeNode(f Fault, x *node) func() {
 		}
 	case EditProxy:
 		x.proxy.edit(w.serverNamed(f.OtherSide[0]).addr)
+	default:
+		return w.change(f, x)
 	}
 	return func() {}
 }
@@ -239,9 +241,9 @@ func (n *node) restart() {
 	n.life <- struct{}{}
 	defer func() { <-n.life }()
 	n.w.mu.Lock()
-	runs := n.running != nil
+	runs, hasLeft := n.running != nil, !n.isInService && n.name == spareAgent
 	n.w.mu.Unlock()
-	if runs || n.w.ctx.Err() != nil {
+	if runs || hasLeft || n.w.ctx.Err() != nil {
 		return
 	}
 	if err := n.start(); err != nil {

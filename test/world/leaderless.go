@@ -1,12 +1,16 @@
 package world
 
 import (
+	"bytes"
+	"cmp"
+	"encoding/json"
 	"io/fs"
 	"log/slog"
 	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/lease"
 	"github.com/remora-ha/remora/sidecar/proxy"
@@ -20,12 +24,11 @@ const bootID = "boot"
 // watch runs the watchdog of a node. It is a process of its own on the host of the proxy.
 func (n *node) watch() {
 	p := &process{node: n, host: n.proxy.host, ctx: n.w.ctx}
-	whole := n.w.config(n.name)
-	cfg := whole.Lease
+	cfg := n.w.config(n.name).Lease
 	watchdog := &proxy.Watchdog{
 		Proxy: admin{p, n.proxy}, TTL: cfg.TTL.D(), Grace: cfg.FenceTime.D() / 4, Clock: p.clock, Boot: bootID,
 		Hostgroups: map[string]int{Cluster: 10}, Log: n.log().With("part", "watchdog"),
-		Configured: whole.HostgroupsByCluster(), ReadLease: n.readLease, ReadStore: n.readStore,
+		ReadLease: n.readLease, ReadStore: n.readStore,
 		Confirmer: lease.NewConfirmer(func(cluster string, a topology.Addr) lease.Prober {
 			return p.prober(cluster, a, func() {})
 		}),
@@ -67,7 +70,15 @@ func (n *node) readStore() (proxy.Store, error) {
 	n.w.mu.Lock()
 	d := n.disk
 	n.w.mu.Unlock()
-	return proxy.Store{Routes: d.routes(), Overrides: &proxy.Overrides{}}, nil
+	stored := proxy.StoredSpecs{Specs: &ledger.Specs{}}
+	d.mu.Lock()
+	raw := d.files[proxy.SpecsFile]
+	d.mu.Unlock()
+	if !bytes.Equal(raw, n.specsText) { // decoding it for each check would slow the simulation down
+		_ = json.Unmarshal(raw, &stored)
+		n.specsText, n.specs = raw, stored.Specs
+	}
+	return proxy.Store{Routes: d.routes(), Overrides: &proxy.Overrides{}, Specs: cmp.Or(n.specs, stored.Specs)}, nil
 }
 
 // storedRoutes returns the routes of a starting sidecar.

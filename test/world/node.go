@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/internal/consensus"
+	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/sidecar"
 	"github.com/remora-ha/remora/sidecar/leader"
 	"github.com/remora-ha/remora/sidecar/lease"
@@ -22,12 +23,17 @@ type node struct {
 
 	// starts and kills are mutually exclusive; a mutex does not work with virtual time, and a start
 	// waits for its disk
-	life    chan struct{}
-	disk    *disk
-	lease   *lease.Record // the lease file; nil: none
-	slept   time.Duration // in suspends
-	set     time.Duration // by which the time of day was moved
-	running *process      // nil: the sidecar is not running
+	life  chan struct{}
+	disk  *disk
+	lease *lease.Record // the lease file; nil: none
+	slept time.Duration // in suspends
+	set   time.Duration // by which the time of day was moved
+	// specs is the last specsText that the watchdog has decoded.
+	specs     *ledger.Specs
+	specsText []byte
+	// isInService is false before a spare node starts, and after a node has left.
+	isInService bool
+	running     *process // nil: the sidecar is not running
 }
 
 // process is one run of a sidecar. It cannot be stopped from outside, as an operating system does
@@ -36,8 +42,9 @@ type node struct {
 type process struct {
 	node    *node
 	host    string
-	sidecar *sidecar.Sidecar
+	sidecar *sidecar.Sidecar // nil on an agent, as raft
 	raft    *consensus.Node
+	agent   *sidecar.Agent
 	ctx     context.Context
 	stop    context.CancelFunc
 	broke   chan struct{}
@@ -77,9 +84,18 @@ func (n *node) start() error {
 	p.ctx, p.stop = context.WithCancel(n.w.ctx)
 	cfg := n.w.config(n.name)
 	log := n.log()
+	ports := sidecar.Ports{
+		Prober: p.prober, Proxy: admin{p, n.proxy}, Cutoff: n.w.cutoff(p), ProxyConnectionLost: p.broke, Clock: p.clock,
+		Disk: diskPort{n.disk}, BootID: bootID, Routes: n.disk.storedRoutes(), SaveLease: p.saveLease, Greet: p.greet,
+		Peer: func(addr string) leader.Peer { return peerClient{p, n.w.nodeAt(addr)} },
+	}
+	if cfg.IsAgent() {
+		return n.startAgent(p, cfg, ports)
+	}
 	var err error
 	p.raft, err = consensus.Start(consensus.Config{
-		Name: n.name, Peers: n.w.peers(), Heartbeat: n.w.timing.Election, Election: n.w.timing.Election,
+		Name: n.name, ID: n.disk.idOf(n.name), Advertise: raftAddr(n.name),
+		Heartbeat: n.w.timing.Election, Election: n.w.timing.Election,
 		Lease:         n.w.timing.Election / 2,
 		CommitTimeout: n.w.timing.CommitTimeout, Network: processNet{raftNet{n.w.exchange, n.host}, p},
 		Stores: &n.disk.stores,
@@ -89,18 +105,9 @@ func (n *node) start() error {
 		p.stop()
 		return fmt.Errorf("start raft of %s: %w", n.name, err)
 	}
-	ports := sidecar.Ports{
-		Prober: p.prober,
-		Proxy:  admin{p, n.proxy}, Cutoff: n.w.cutoff(p), ProxyConnectionLost: p.broke,
-		Consensus: raftPort{p.raft, p},
-		Clock:     p.clock,
-		Disk:      diskPort{n.disk},
-		BootID:    bootID, Routes: n.disk.storedRoutes(), SaveLease: p.saveLease,
-		Peer: func(name string) leader.Peer { return peerClient{p, n.w.node(name)} },
-	}
-	ports.Servers = map[string]leader.Servers{Cluster: acts{
-		p, sidecar.ConfirmLeadership(&ports), sidecar.CheckIdentity(&ports, Cluster),
-	}}
+	ports.Consensus = raftPort{p.raft, p}
+	servers := acts{p, sidecar.ConfirmLeadership(&ports), sidecar.CheckIdentity(&ports, Cluster)}
+	ports.Adapters = func(string) leader.Adapters { return leader.Adapters{Servers: servers} }
 	p.sidecar = sidecar.New(cfg, ports, log, "world")
 	n.w.mu.Lock()
 	n.running = p
@@ -159,7 +166,9 @@ func (n *node) freeze() {
 	}
 	n.disk.hang()
 	n.w.net.freeze(n.host, true)
-	n.w.running.Go(func() { _ = p.raft.Barrier(p.ctx) }) // so that there is a write
+	if p.raft != nil {
+		n.w.running.Go(func() { _ = p.raft.Barrier(p.ctx) }) // so that there is a write
+	}
 }
 
 func (n *node) unfreeze() {
@@ -183,7 +192,7 @@ func (w *World) leaders() map[string]uint64 {
 	w.mu.Lock()
 	var running []*process
 	for _, n := range w.nodes {
-		if n.running != nil {
+		if n.running != nil && n.running.raft != nil {
 			running = append(running, n.running)
 		}
 	}

@@ -21,6 +21,9 @@ func call[T any](ctx context.Context, c peerClient, answer func(*process) (T, er
 	if err := c.from.enter(ctx); err != nil {
 		return none, err
 	}
+	if c.to == nil {
+		return none, syscall.EHOSTUNREACH
+	}
 	if err := w.net.pass(ctx, c.from.node.host, c.to.host, APIPort); err != nil {
 		return none, err
 	}
@@ -29,7 +32,7 @@ func call[T any](ctx context.Context, c peerClient, answer func(*process) (T, er
 	w.mu.Unlock()
 	var reply T
 	var err error = syscall.ECONNREFUSED
-	if p != nil {
+	if p != nil && p.sidecar != nil {
 		answered := make(chan struct{})
 		w.running.Go(func() {
 			defer close(answered)

@@ -224,7 +224,9 @@ func (a admin) Apply(ctx context.Context, route topology.Route, _ proxysql.Hostg
 		closed[addr] = status != offlineHard && addr != route.Writer
 	}
 	have, want := uint64(0), uint64(1) // a watchdog has no ledger
-	if a.p.raft != nil {
+	if a.p.agent != nil {
+		have, want = a.p.agent.State().Index, a.p.needs()
+	} else if a.p.raft != nil {
 		have, want = a.p.raft.State().Index, a.p.needs()
 	}
 	if route.Mode == topology.Open && have < want && !isConfirmed {

@@ -25,13 +25,13 @@ type edit struct{ file, old, new string }
 var sabotages = []sabotage{
 	{
 		name: "skip the wait for leases", file: "sidecar/heartbeat/evidence.go",
-		old:    "p.Node, p.LeaseExpired = name, left <= 0 && (",
-		new:    "p.Node, p.LeaseExpired = name, left <= 1<<62 || left <= 0 && (",
+		old:    "p.Node, p.LeaseExpired = n.Name, left <= 0 && (",
+		new:    "p.Node, p.LeaseExpired = n.Name, left <= 1<<62 || left <= 0 && (",
 		breaks: "invariant 1|invariant 7",
 	},
 	{
 		name: "grant a lease without a quorum round", file: "sidecar/heartbeat/receiver.go",
-		old:    "if err := r.Consensus.Verify(ctx); err != nil {",
+		old:    "if err := verify(ctx); err != nil {",
 		new:    "if err := ctx.Err(); err != nil {",
 		breaks: "leases",
 	},
@@ -178,7 +178,26 @@ var sabotages = []sabotage{
 	},
 	{
 		name: "with a silent proxy, consider only the newest route", file: "internal/ledger/route.go",
-		old: "if old.Epoch == 0 || c.Observed {", new: "if true {", breaks: twoWriters,
+		old: "if c.Observed { // no proxy", new: "if true { // no proxy", breaks: twoWriters,
+	},
+	{
+		name: "members: start a fleet although a listed node is silent", file: "sidecar/greeter.go",
+		old: "case len(silent) > 0:", new: "case len(silent) > 2:", breaks: "invariant 14",
+	},
+	{
+		name: "members: do not wait for a proxy that is still draining", file: "internal/ledger/node.go",
+		old: "n.Proxy && n.Phase != Drained && n.Serves(cluster)", new: "n.Proxy && n.Phase == \"\" && n.Serves(cluster)",
+		breaks: twoWriters,
+		more:   []edit{{"sidecar/router.go", "r.closedFor.Store(asked)", "_ = asked"}},
+	},
+	{
+		name: "members: do not wait for an agent", file: "internal/ledger/node.go",
+		old: "n.Proxy && n.Phase != Drained && n.Serves(cluster)", new: "n.Proxy && n.Phase != Drained && n.Role != Agent",
+		breaks: twoWriters,
+	},
+	{
+		name: "members: an agent confirms its route after its removal", file: "sidecar/lease/confirm.go",
+		old: "k.TTL-k.Lease.Left() > *k.Limit", new: "false", breaks: twoWriters + "|invariant 10",
 	},
 }
 

@@ -76,6 +76,12 @@ func NewSchedule(seed uint64) Schedule {
 	if d.r = draws(seed, 5); d.r.IntN(4) == 0 {
 		s.Faults = pick(d.r, d.fleetOutage, d.fleetOutage, d.silentProxy, d.silentProxy, d.outdatedList)()
 	}
+	switch d.r = draws(seed, 6); d.r.IntN(10) {
+	case 0, 1:
+		s.Faults = append(s.Faults, d.changes()...)
+	case 2:
+		s.Faults = d.silentNewcomer()
+	}
 	s.mild()
 	slices.SortStableFunc(s.Faults, func(a, b Fault) int { return int(a.At - b.At) })
 	return s
@@ -88,7 +94,7 @@ func NewSchedule(seed uint64) Schedule {
 // server writable while another one routes to it.
 func (s *Schedule) mild() {
 	edited := slices.ContainsFunc(s.Faults, func(f Fault) bool { return f.Kind == EditProxy })
-	kinds := []FaultKind{Kill, FreezeNode, KillHost, HangDisk, Suspend}
+	kinds := []FaultKind{Kill, FreezeNode, KillHost, HangDisk, Suspend, ReplaceDisk, Remove}
 	if !s.KillHungProxy {
 		kinds = append(kinds, Partition, Slow)
 	}

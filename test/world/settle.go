@@ -20,6 +20,9 @@ func (w *World) unsettled() string {
 	if why != "" {
 		return why
 	}
+	if why := w.unsettledMembers(agreed); why != "" {
+		return why
+	}
 	cl := agreed.Clusters[Cluster]
 	switch {
 	case cl.Intent != nil:
@@ -36,6 +39,12 @@ func (w *World) unsettled() string {
 	}
 	for _, n := range w.nodes {
 		open := n.proxy.writers()
+		if !n.isInService {
+			if len(open) == 0 {
+				continue
+			}
+			return fmt.Sprintf("the proxy of %s is out of service and routes %s", n.name, topology.JoinAddrs(open))
+		}
 		if len(open) != 1 || w.server(open[0]) != primary || n.proxy.applied != cl.Desired().Epoch {
 			return fmt.Sprintf("the proxy of %s routes %s at epoch %d, want %s at %d", n.name, topology.JoinAddrs(open),
 				n.proxy.applied, primary.addr, cl.Desired().Epoch)
@@ -51,12 +60,15 @@ func (w *World) unsettled() string {
 
 // ledger is what all sidecars agree on, or why they do not; the caller holds the mutex.
 func (w *World) ledger() (agreed *ledger.State, why string) {
-	for i, n := range w.nodes {
-		if n.running == nil {
+	for _, n := range w.nodes {
+		if n.isInService && n.running == nil {
 			return nil, n.name + " does not run"
 		}
+		if !n.isInService || n.running.raft == nil {
+			continue
+		}
 		state := n.running.raft.State()
-		if i > 0 && !reflect.DeepEqual(state, agreed) {
+		if agreed != nil && !reflect.DeepEqual(state, agreed) {
 			return nil, fmt.Sprintf("%s has another ledger at index %d than %s at %d", n.name, state.Index,
 				w.nodes[0].name, agreed.Index)
 		}
@@ -105,7 +117,7 @@ func (w *World) Finish() {
 		return
 	}
 	before := w.history.acknowledged()
-	write := func() bool { return w.history.acknowledged() >= before+2*len(w.nodes) }
+	write := func() bool { return w.history.acknowledged() >= before+2*len(nodeNames) }
 	if !w.await(convergence/2, write) && !(w.cloneByHand() && w.await(convergence/2, write)) {
 		w.fail("invariant 6: converged, and yet clients cannot write: %s", w.sentence())
 		return

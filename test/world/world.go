@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -11,7 +12,6 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/proxysql"
 	"github.com/remora-ha/remora/sidecar/config"
@@ -91,9 +91,9 @@ func New(o Options) *World {
 	for i := range max(o.Servers, 3) {
 		w.servers = append(w.servers, newServer(w, string(rune('a'+i)), uint32(i+1)))
 	}
-	for i, name := range nodeNames {
+	for i, name := range append(slices.Clone(nodeNames), spareVoter, spareAgent) {
 		w.nodes = append(w.nodes, &node{w: w, name: name, host: name, proxy: newProxy(w, name, fmt.Sprintf("p%d", i+1)),
-			disk: newDisk(), life: make(chan struct{}, 1)})
+			disk: newDisk(), life: make(chan struct{}, 1), isInService: i < len(nodeNames)})
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -109,21 +109,28 @@ func New(o Options) *World {
 
 // Start starts sidecars and clients and waits until the cluster is routed.
 func (w *World) Start() error {
-	for _, n := range w.nodes {
+	founders := w.nodes[:len(nodeNames)]
+	for _, n := range founders {
 		if err := n.start(); err != nil {
 			return err
 		}
-		w.running.Go(n.watch)
 	}
 	if !w.await(20*time.Second, func() bool { return w.unsettled() == "" }) {
 		return fmt.Errorf("the world did not settle at its beginning: %s", w.unsettled())
 	}
 	w.running.Go(w.schedule)
-	for i, n := range w.nodes {
-		c := &client{w: w, id: i, proxy: n.proxy, rng: draws(w.options.Seed, uint64(100+i))}
-		w.running.Go(func() { c.run(w.ctx) })
+	for _, n := range founders {
+		w.startUsers(n)
 	}
 	return nil
+}
+
+// startUsers starts the watchdog of a node and the client of its proxy.
+func (w *World) startUsers(n *node) {
+	i := slices.Index(w.nodes, n)
+	c := &client{w: w, id: i, proxy: n.proxy, rng: draws(w.options.Seed, uint64(100+i))}
+	w.running.Go(n.watch)
+	w.running.Go(func() { c.run(w.ctx) })
 }
 
 // Close ends everything and waits for it.
@@ -159,7 +166,7 @@ func (w *World) config(name string) config.Config {
 	cfg := config.Default()
 	cfg.Node = name
 	for _, n := range nodeNames {
-		cfg.Nodes = append(cfg.Nodes, config.Node{Name: n, Raft: raftAddr(n), API: n + ":8000"})
+		cfg.Nodes = append(cfg.Nodes, config.Node{Name: n, Raft: raftAddr(n), API: apiAddr(n)})
 	}
 	cfg.Lease.Heartbeat, cfg.Lease.TTL, cfg.Lease.FenceTime = d(500*time.Millisecond), d(3*time.Second), d(time.Second)
 	p := policy.Default()
@@ -181,16 +188,12 @@ func (w *World) config(name string) config.Config {
 		seeds = append(seeds, s.addr)
 	}
 	cfg.Clusters = map[string]config.Cluster{
-		Cluster: {Seeds: seeds, Hostgroups: proxysql.Hostgroups{Writer: 10, Reader: 20}, Policy: p}}
-	return cfg
-}
-
-func (w *World) peers() []consensus.Peer {
-	var list []consensus.Peer
-	for _, n := range nodeNames {
-		list = append(list, consensus.Peer{Name: n, Addr: raftAddr(n)})
+		Cluster: {Seeds: seeds, Hostgroups: proxysql.Hostgroups{Writer: 10, Reader: 20}, Policy: p, Mode: policy.Manage}}
+	cfg.ProxySQL.DrainTime = d(time.Second / 2)
+	if !slices.Contains(nodeNames, name) {
+		configureSpare(&cfg)
 	}
-	return list
+	return cfg
 }
 
 // server returns the server at an address or host, or nil if there is none.

@@ -84,7 +84,7 @@ export function FleetPage(): JSX.Element {
           {live.data && shown.length === 0 && <Empty total={rows.length} />}
         </Section>
         <div class="side">
-          <Nodes nodes={live.data?.nodes ?? []} />
+          <Nodes nodes={live.data?.nodes ?? []} agents={live.data?.agents} />
           <Events change={live.data?.taken_at} />
         </div>
       </div>

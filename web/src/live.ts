@@ -82,7 +82,8 @@ export function mergeFleet(old: Fleet, change: FleetChange): Fleet {
     const gone = new Set(clusters.map((row) => row.name));
     rows = [...rows.filter((row) => !gone.has(row.name)), ...clusters].sort(compareRows);
   }
-  return { ...old, ...rest, nodes: change.nodes ?? old.nodes, clusters: rows };
+  const { agents: _, ...withoutAgents } = old;
+  return { ...(change.nodes ? withoutAgents : old), ...rest, nodes: change.nodes ?? old.nodes, clusters: rows };
 }
 
 export const useFleet = (): Live<Fleet> =>

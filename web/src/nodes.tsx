@@ -2,12 +2,13 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { capital } from './format';
-import type { NodeStatus as Node } from './types';
+import type { AgentSummary, NodeStatus as Node } from './types';
 import { Name, Section, Status, type Tone, prose } from './ui';
 
 const sidecars: Record<string, [Tone, string]> = {
   leader: ['ok', 'Leader'],
   follower: ['ok', 'Follower'],
+  agent: ['ok', 'Agent'],
   candidate: ['warn', 'Candidate'],
   silent: ['bad', 'Silent'],
 };
@@ -17,20 +18,29 @@ const proxies: Record<string, [Tone, string]> = {
   none: ['ok', 'No proxy'],
 };
 const unknown: [Tone, string] = ['unknown', 'Not known'];
-const sidecarOf = (node: Node): [Tone, string] => sidecars[node.role] ?? unknown;
-const proxyOf = (node: Node): [Tone, string] =>
-  node.proxy_fault
-    ? ['bad', capital(node.proxy_fault)]
-    : (proxies[node.witness ? 'none' : (node.proxy_state ?? '')] ?? unknown);
+const sidecarOf = (node: Node): [Tone, string] =>
+  node.membership === 'joining' ? ['warn', 'Joining'] : (sidecars[node.role] ?? unknown);
+function proxyOf(node: Node): [Tone, string] {
+  if (node.phase) return ['warn', capital(node.phase)];
+  if (node.proxy_fault) return ['bad', capital(node.proxy_fault)];
+  return proxies[node.witness ? 'none' : (node.proxy_state ?? '')] ?? unknown;
+}
 const troubled = (node: Node): boolean =>
   sidecarOf(node)[0] !== 'ok' || proxyOf(node)[0] !== 'ok' || !!node.problems?.length;
 
-export function Nodes({ nodes }: { nodes: Node[] }): JSX.Element {
+export function Nodes({ nodes, agents }: { nodes: Node[]; agents?: AgentSummary | undefined }): JSX.Element {
   const [all, setAll] = useState(false);
   const sorted = nodes.length > 12 ? [...nodes].sort((a, b) => Number(troubled(b)) - Number(troubled(a))) : nodes;
   const shown = all ? sorted : sorted.slice(0, 12);
   return (
     <Section id="nodes" title="Nodes">
+      {agents && (
+        <p>
+          <Status tone={agents.up_to_date === agents.total ? 'ok' : 'warn'}>
+            {`Agents: ${agents.up_to_date} of ${agents.total} up to date`}
+          </Status>
+        </p>
+      )}
       <table class="nodes">
         <thead>
           <tr>

@@ -722,6 +722,129 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/config": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Show the configuration of the clusters */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Config"];
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        put?: never;
+        /** Change the configuration of the clusters */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: {
+                content: {
+                    "application/json": components["schemas"]["ConfigRequest"];
+                };
+            };
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ConfigReply"];
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/config/reload": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Read the file of this node again */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ReloadReply"];
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/doctor": {
         parameters: {
             query?: never;
@@ -915,6 +1038,51 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/fleet/backup": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Download the ledger */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": Record<string, never>;
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/fleet/upgrade": {
         parameters: {
             query?: never;
@@ -1058,7 +1226,52 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/nodes/{node}": {
+    "/v1/nodes": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List the voters and the agents */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["NodeList"];
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/nodes/{node}/confirm-fenced": {
         parameters: {
             query?: never;
             header?: never;
@@ -1067,9 +1280,8 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        post?: never;
-        /** Forget a sidecar */
-        delete: {
+        /** Confirm that a proxy is stopped */
+        post: {
             parameters: {
                 query?: never;
                 header?: never;
@@ -1098,12 +1310,13 @@ export interface paths {
                 };
             };
         };
+        delete?: never;
         options?: never;
         head?: never;
         patch?: never;
         trace?: never;
     };
-    "/v1/nodes/{node}/confirm-fenced": {
+    "/v1/nodes/{node}/drain": {
         parameters: {
             query?: never;
             header?: never;
@@ -1112,7 +1325,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Confirm that a proxy is stopped */
+        /** Take a proxy out of service */
         post: {
             parameters: {
                 query?: never;
@@ -1122,7 +1335,60 @@ export interface paths {
                 };
                 cookie?: never;
             };
-            requestBody?: never;
+            requestBody?: {
+                content: {
+                    "application/json": components["schemas"]["DrainRequest"];
+                };
+            };
+            responses: {
+                /** @description Success */
+                204: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content?: never;
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/nodes/{node}/remove": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Remove a node from the fleet */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    node: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: {
+                content: {
+                    "application/json": components["schemas"]["RemoveRequest"];
+                };
+            };
             responses: {
                 /** @description Success */
                 204: {
@@ -1827,6 +2093,12 @@ export interface components {
             /** Format: date-time */
             since: string;
         };
+        /** @description AgentSummary counts the agents of a fleet. */
+        AgentSummary: {
+            total: number;
+            /** @description UpToDate is the number of agents that report, have no problem, and have the newest routes. */
+            up_to_date: number;
+        };
         /** @description Anchor is one position in the history of a cluster, in the binary logs of the old primary and of the new one. */
         Anchor: {
             /** @description the new primary */
@@ -1930,6 +2202,8 @@ export interface components {
             foreign?: string[];
             /** @description Promotable are the instances that every route lists which a proxy may still hold. */
             promotable?: string[];
+            /** @description OldPassword are the instances that may still use an earlier replication password. */
+            old_password?: string[];
             /** @description LeaseTime is the longest lease.ttl plus the longest lease.fence_time of the fleet. */
             lease_time?: string;
             /**
@@ -2016,6 +2290,37 @@ export interface components {
              */
             proxies?: components["schemas"]["TopologyProxy"][];
             plan?: components["schemas"]["Stage"][];
+        };
+        /** @description Config is the configuration of all clusters, as the fleet stores it. */
+        Config: {
+            /** @description increases by one with each change */
+            version: number;
+            clusters: {
+                [key: string]: components["schemas"]["PolicyCluster"];
+            } | null;
+        };
+        /** @description ConfigReply says what has changed, or what would change. */
+        ConfigReply: {
+            /** @description after the request */
+            version: number;
+            changes: components["schemas"]["PolicyDifference"][] | null;
+            warnings?: string[];
+        };
+        /** @description ConfigRequest changes the configuration of the clusters. */
+        ConfigRequest: {
+            /** @description Clusters are added or replaced. They must contain all settings, also those with default values. */
+            clusters?: {
+                [key: string]: components["schemas"]["PolicyCluster"];
+            };
+            /** @description Remove are clusters that are released and removed with their history. */
+            remove?: string[];
+            /**
+             * @description Version is the version on which the change is based. The leader refuses the request if the fleet
+             *     has another one, unless nothing would change.
+             */
+            version: number;
+            dry_run?: boolean;
+            by?: string;
         };
         /** @description Decision says what Remora does now, and why. */
         Decision: {
@@ -2136,6 +2441,12 @@ export interface components {
             reason?: string;
             by?: string;
         };
+        /** @description DrainRequest takes the proxy of a node out of service. */
+        DrainRequest: {
+            /** @description return it to service */
+            cancel?: boolean;
+            by?: string;
+        };
         /** @description ErrorReply is the body of every answer that is not 2xx. */
         ErrorReply: {
             error: string;
@@ -2238,6 +2549,8 @@ export interface components {
             taken_at: string;
             availability: components["schemas"]["Availability"];
             nodes: components["schemas"]["NodeStatus"][] | null;
+            /** @description as in [Status] */
+            agents?: components["schemas"]["AgentSummary"];
             clusters: components["schemas"]["ClusterRow"][] | null;
         };
         /** @description FleetChange contains what has changed since the last event of a stream. */
@@ -2247,6 +2560,8 @@ export interface components {
             availability: components["schemas"]["Availability"];
             /** @description all nodes, if one has changed */
             nodes?: components["schemas"]["NodeStatus"][];
+            /** @description only with Nodes */
+            agents?: components["schemas"]["AgentSummary"];
             clusters: components["schemas"]["ClusterRow"][] | null;
         };
         /** @description Heartbeats is what the leader has measured with the heartbeat table. */
@@ -2455,13 +2770,25 @@ export interface components {
             dry_run?: boolean;
             by?: string;
         };
+        /** @description NodeList contains all sidecars of a fleet. */
+        NodeList: {
+            /** @description its random ID */
+            fleet: string;
+            /** @description Tolerance is how many more voters can fail before failovers become impossible. */
+            tolerance: number;
+            nodes: components["schemas"]["NodeStatus"][] | null;
+        };
         /** @description NodeStatus is the state of one sidecar. */
         NodeStatus: {
             name: string;
             api: string;
             raft: string;
-            /** @description leader, follower, candidate, silent, unknown */
+            /** @description leader, follower, agent, candidate, silent, unknown */
             role: string;
+            /** @description voter, joining, absent (since a recovery) or agent */
+            membership?: string;
+            /** @description draining or drained; empty: in service */
+            phase?: string;
             /** @description of the sidecar */
             version?: string;
             /** @description the newest format version that it supports */
@@ -2591,11 +2918,21 @@ export interface components {
         /** @description ClonePolicy says how Remora replaces all data of an instance. */
         PolicyClonePolicy: {
             /**
-             * @description Command is a command line for /bin/sh. If it is empty, Remora uses the CLONE statement of
-             *     MySQL. MariaDB has no such statement.
+             * @description Command names an entry of `commands` in the file of each node. If it is empty, Remora uses the
+             *     CLONE statement of MySQL. MariaDB has no such statement.
              */
             command?: string;
             timeout: string;
+        };
+        /** @description Cluster is the configuration of one replication cluster, with all defaults. */
+        PolicyCluster: {
+            seeds: string[] | null;
+            hostgroups: components["schemas"]["TopologyHostgroups"];
+            /** @description Account names an entry of mysql.accounts in each node's file. Empty: the accounts of mysql. */
+            account?: string;
+            /** @description Mode applies until the cluster is first discovered. Then `manage` and `release` change it. */
+            mode: string;
+            policy: components["schemas"]["Policy"];
         };
         /** @description DataCenter says whether Remora may promote an instance in another data center or region. */
         PolicyDataCenter: {
@@ -2626,6 +2963,17 @@ export interface components {
              */
             missed_heartbeats: number;
         };
+        /** @description Difference is one setting of a cluster that differs between two configurations. */
+        PolicyDifference: {
+            cluster: string;
+            /** @description Action is "add" or "remove" for a whole cluster, otherwise "change". */
+            action: string;
+            /** @description such as policy.lag.max */
+            key?: string;
+            /** @description From and To are the values as JSON, except that texts have no quotes. */
+            from?: string;
+            to?: string;
+        };
         /** @description Heartbeat says how the leader measures whether the primary commits, and how far replicas lag. */
         PolicyHeartbeat: {
             /** @description Interval is the time between two rows of the heartbeat table. 0: the leader writes nothing. */
@@ -2640,7 +2988,7 @@ export interface components {
         };
         /** @description Hook is one command. */
         PolicyHook: {
-            /** @description Command is a command line for /bin/sh. Remora replaces its placeholders, see docs/hooks.md. */
+            /** @description Command names an entry of `commands` in the file of each node, see docs/hooks.md. */
             command: string;
             /** @description 0: Hooks.Timeout */
             timeout?: string;
@@ -2928,6 +3276,13 @@ export interface components {
             /** @description why it failed; empty while it is running */
             error?: string;
         };
+        /** @description ReloadReply lists the keys that differ between the file of a node and its running configuration. */
+        ReloadReply: {
+            node: string;
+            applied: string[] | null;
+            needs_restart: string[] | null;
+            clusters: components["schemas"]["PolicyDifference"][] | null;
+        };
         /** @description Event is a change in the fleet, for operators and webhooks. */
         RemoraEvent: {
             /** @description ID increases with each event. The numbers between two events can be missing. */
@@ -2957,6 +3312,17 @@ export interface components {
             details?: {
                 [key: string]: string;
             };
+        };
+        /** @description RemoveRequest removes a node from the fleet. */
+        RemoveRequest: {
+            /** @description Force removes a node that does not report. The caller confirms that its ProxySQL is stopped. */
+            force?: boolean;
+            /**
+             * @description DryRun only checks whether the node could be removed after it was drained and gave up the
+             *     leadership.
+             */
+            dry_run?: boolean;
+            by?: string;
         };
         /** @description RepairAttempt counts the recent attempts of a repair, including successful ones: if a repair is needed again, it did not help. */
         RepairAttempt: {
@@ -3152,11 +3518,8 @@ export interface components {
             /** Format: date-time */
             taken_at: string;
             nodes: components["schemas"]["NodeStatus"][] | null;
-            /**
-             * @description Members are the voting sidecars, sorted. A sidecar that was removed from the configuration
-             *     remains a member until the list is rebuilt.
-             */
-            members?: string[];
+            /** @description Agents is nil without agents. Nodes contains only the first agents that are not up to date. */
+            agents?: components["schemas"]["AgentSummary"];
             /** @description can clients write to all clusters? */
             availability: components["schemas"]["Availability"];
             clusters: components["schemas"]["ClusterStatus"][] | null;
@@ -3192,6 +3555,8 @@ export interface components {
             drain?: string;
             /** @description CloseProxies: what they must acknowledge */
             mode?: string;
+            /** @description NewPassword makes Repoint set the replication account even if the source stays the same. */
+            new_password?: boolean;
             /** @description SemiSync says how to set semi-sync on Target (Promote, Repoint, SetSemiSync). */
             semi_sync?: components["schemas"]["SemiSyncPlan"];
             /**
@@ -3335,6 +3700,17 @@ export interface components {
             /** @description of a failed command */
             output?: string;
         };
+        /** @description Hostgroups are the two hostgroups of a cluster in ProxySQL. */
+        TopologyHostgroups: {
+            writer: number;
+            reader: number;
+            /**
+             * @description RemoveConflicts lets Remora remove what would change the same hostgroups: rows of
+             *     mysql_replication_hostgroups and similar tables, and the synchronisation of servers by ProxySQL
+             *     Cluster. Without it Remora does not change such a proxy.
+             */
+            remove_conflicts?: boolean;
+        };
         /** @description Identity identifies a server, also after a restart or with another address. */
         TopologyIdentity: {
             server_uuid?: string;
@@ -3408,6 +3784,8 @@ export interface components {
              * @description time of the last report
              */
             seen?: string;
+            /** @description Agent says that its sidecar is not a member of Raft. */
+            agent?: boolean;
             /** @description Epoch is the newest epoch that the sidecar has applied to the proxy and verified. */
             epoch: number;
             /**
@@ -3562,6 +3940,11 @@ export interface components {
              *     A confirmation never lasts longer. It is 0 in the ledger.
              */
             lease_ttl?: string;
+            /**
+             * @description NeedsLeader says that the servers cannot confirm this copy of the route, because its node is
+             *     drained or is an agent. Only a stored route has it.
+             */
+            needs_leader?: boolean;
             /** @description Rows are the names and settings that operators gave the instances in their proxies. */
             rows?: components["schemas"]["TopologyRow"][];
             /** Format: date-time */
@@ -3918,6 +4301,7 @@ export interface components {
 export type AcknowledgeRequest = components['schemas']['AcknowledgeRequest'];
 export type Acknowledgement = components['schemas']['Acknowledgement'];
 export type ActiveFinding = components['schemas']['ActiveFinding'];
+export type AgentSummary = components['schemas']['AgentSummary'];
 export type Anchor = components['schemas']['Anchor'];
 export type Availability = components['schemas']['Availability'];
 export type Candidate = components['schemas']['Candidate'];
@@ -3926,6 +4310,9 @@ export type Check = components['schemas']['Check'];
 export type Cloning = components['schemas']['Cloning'];
 export type ClusterRow = components['schemas']['ClusterRow'];
 export type ClusterStatus = components['schemas']['ClusterStatus'];
+export type Config = components['schemas']['Config'];
+export type ConfigReply = components['schemas']['ConfigReply'];
+export type ConfigRequest = components['schemas']['ConfigRequest'];
 export type Decision = components['schemas']['Decision'];
 export type DoctorAdvice = components['schemas']['DoctorAdvice'];
 export type DoctorFinding = components['schemas']['DoctorFinding'];
@@ -3935,6 +4322,7 @@ export type DoctorReport = components['schemas']['DoctorReport'];
 export type DoctorSetting = components['schemas']['DoctorSetting'];
 export type Downtime = components['schemas']['Downtime'];
 export type DowntimeRequest = components['schemas']['DowntimeRequest'];
+export type DrainRequest = components['schemas']['DrainRequest'];
 export type ErrorReply = components['schemas']['ErrorReply'];
 export type EventsReply = components['schemas']['EventsReply'];
 export type Finding = components['schemas']['Finding'];
@@ -3960,6 +4348,7 @@ export type LostPart = components['schemas']['LostPart'];
 export type ManageChange = components['schemas']['ManageChange'];
 export type ManageReply = components['schemas']['ManageReply'];
 export type ManageRequest = components['schemas']['ManageRequest'];
+export type NodeList = components['schemas']['NodeList'];
 export type NodeStatus = components['schemas']['NodeStatus'];
 export type ObservedWriter = components['schemas']['ObservedWriter'];
 export type Observer = components['schemas']['Observer'];
@@ -3969,8 +4358,10 @@ export type Paused = components['schemas']['Paused'];
 export type PendingStatement = components['schemas']['PendingStatement'];
 export type Policy = components['schemas']['Policy'];
 export type PolicyClonePolicy = components['schemas']['PolicyClonePolicy'];
+export type PolicyCluster = components['schemas']['PolicyCluster'];
 export type PolicyDataCenter = components['schemas']['PolicyDataCenter'];
 export type PolicyDetection = components['schemas']['PolicyDetection'];
+export type PolicyDifference = components['schemas']['PolicyDifference'];
 export type PolicyHeartbeat = components['schemas']['PolicyHeartbeat'];
 export type PolicyHook = components['schemas']['PolicyHook'];
 export type PolicyHooks = components['schemas']['PolicyHooks'];
@@ -3990,7 +4381,9 @@ export type Refusal = components['schemas']['Refusal'];
 export type RejoinReply = components['schemas']['RejoinReply'];
 export type RejoinRequest = components['schemas']['RejoinRequest'];
 export type Rejoining = components['schemas']['Rejoining'];
+export type ReloadReply = components['schemas']['ReloadReply'];
 export type RemoraEvent = components['schemas']['RemoraEvent'];
+export type RemoveRequest = components['schemas']['RemoveRequest'];
 export type RepairAttempt = components['schemas']['RepairAttempt'];
 export type ReplicaCount = components['schemas']['ReplicaCount'];
 export type ReplicaHeartbeat = components['schemas']['ReplicaHeartbeat'];
@@ -4019,6 +4412,7 @@ export type TopologyDocument = components['schemas']['TopologyDocument'];
 export type TopologyEndpoint = components['schemas']['TopologyEndpoint'];
 export type TopologyEvents = components['schemas']['TopologyEvents'];
 export type TopologyFile = components['schemas']['TopologyFile'];
+export type TopologyHostgroups = components['schemas']['TopologyHostgroups'];
 export type TopologyIdentity = components['schemas']['TopologyIdentity'];
 export type TopologyInstance = components['schemas']['TopologyInstance'];
 export type TopologyLink = components['schemas']['TopologyLink'];

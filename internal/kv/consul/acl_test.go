@@ -99,7 +99,7 @@ func TestAccessIsDenied(t *testing.T) {
 		t.Errorf("with the documented policy Watch sees %v", got)
 	}
 	must(t, good.Register(within(t), "main", []Service{{Name: "mysql", Addr: "db1:3306", Health: Passing}}))
-	if m, err := good.Members(within(t), "mysql"); err != nil || len(m) != 1 {
+	if m, err := good.members(within(t), "mysql"); err != nil || len(m) != 1 {
 		t.Errorf("members: %v, %v", m, err)
 	}
 }

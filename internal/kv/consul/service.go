@@ -5,10 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/consul/api"
@@ -111,52 +108,4 @@ func (s Service) registration(id, group string) *api.AgentServiceRegistration {
 			DeregisterCriticalServiceAfter: deregisterAfter,
 		}},
 	}
-}
-
-// Member is an instance of a service.
-type Member struct {
-	Addr   topology.Addr
-	Tags   []string
-	Health Health // the worst state of its checks and its agent
-}
-
-// Members finds the instances of a service in Config.Datacenter, sorted by address, such as the
-// registered sidecars.
-//
-// Errors: ErrDenied, ErrUnreachable, ErrRefused.
-func (p *Publisher) Members(ctx context.Context, service string) ([]Member, error) {
-	what := "find service " + service
-	ctx, end := p.bound(ctx)
-	defer end()
-	found, meta, err := p.client.Health().Service(service, "", false, (&api.QueryOptions{}).WithContext(ctx))
-	if err != nil {
-		return nil, p.explain(what, err)
-	}
-	if _, err := visible(nil, meta); err != nil {
-		return nil, p.explain(what, err)
-	}
-	return membersOf(found), nil
-}
-
-// membersOf reads entries of Consul's catalogue. It skips entries without a valid address, because
-// anybody who may register a service can add one.
-func membersOf(found []*api.ServiceEntry) []Member {
-	var members []Member
-	for _, f := range found {
-		if f == nil || f.Service == nil {
-			continue
-		}
-		host := f.Service.Address
-		if host == "" && f.Node != nil {
-			host = f.Node.Address
-		}
-		addr, err := topology.ParseAddr(net.JoinHostPort(host, strconv.Itoa(f.Service.Port)))
-		if err != nil {
-			continue
-		}
-		checks := slices.DeleteFunc(f.Checks, func(c *api.HealthCheck) bool { return c == nil })
-		members = append(members, Member{Addr: addr, Tags: f.Service.Tags, Health: Health(checks.AggregatedStatus())})
-	}
-	slices.SortFunc(members, func(a, b Member) int { return strings.Compare(string(a.Addr), string(b.Addr)) })
-	return members
 }

@@ -1,10 +1,14 @@
 package consul
 
 import (
+	"context"
+	"net"
+	"strconv"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/hashicorp/consul/api"
 
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/test/lab"
@@ -16,7 +20,7 @@ func TestServices(t *testing.T) {
 	p := publisher(t, Config{Address: c.Addr})
 	members := func(service string) map[topology.Addr]Member {
 		t.Helper()
-		list, err := p.Members(within(t), service)
+		list, err := p.members(within(t), service)
 		must(t, err)
 		m := map[topology.Addr]Member{}
 		for _, x := range list {
@@ -57,4 +61,21 @@ func TestServices(t *testing.T) {
 	must(t, p.Register(within(t), "main", nil))
 	expect("mysql-main")
 	expect("remora", Member{sidecar.Addr, sidecar.Tags, Passing})
+}
+
+// Member is an instance of a service.
+type Member struct {
+	Addr   topology.Addr
+	Tags   []string
+	Health Health
+}
+
+// members reads the instances of a service as other programs do.
+func (p *Publisher) members(ctx context.Context, service string) (list []Member, err error) {
+	found, _, err := p.client.Health().Service(service, "", false, (&api.QueryOptions{}).WithContext(ctx))
+	for _, f := range found {
+		list = append(list, Member{Addr: topology.Addr(net.JoinHostPort(f.Service.Address, strconv.Itoa(f.Service.Port))),
+			Tags: f.Service.Tags, Health: Health(f.Checks.AggregatedStatus())})
+	}
+	return list, err
 }

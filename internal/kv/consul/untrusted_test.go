@@ -4,9 +4,6 @@ import (
 	"encoding/json"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-	"github.com/hashicorp/consul/api"
-
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -30,18 +27,6 @@ func TestAForeignTimeInTheStoreIsReplaced(t *testing.T) {
 		if _, err := json.Marshal(stored); err != nil || !ok {
 			t.Errorf("%s cannot be shown: %v", value, err)
 		}
-	}
-}
-
-func TestMembersSkipsInvalidEntries(t *testing.T) {
-	var found []*api.ServiceEntry
-	answer := `[null, {}, {"Service": {"Port": 3030}}, {"Service": {"Address": "a b", "Port": 1}}, {"Service": {"Address": "n2", "Port": -1}},
-		{"Node": {"Address": "n1"}, "Service": {"Port": 3030}, "Checks": [null, {"Status": "critical"}]}]`
-	if err := json.Unmarshal([]byte(answer), &found); err != nil {
-		t.Fatal(err)
-	}
-	if diff := cmp.Diff([]Member{{Addr: "n1:3030", Health: Critical}}, membersOf(found)); diff != "" {
-		t.Error(diff)
 	}
 }
 

@@ -26,7 +26,7 @@ func (f follower) lead() *leader.Term {
 func TestAnUnknownNodeGetsNoLease(t *testing.T) {
 	f := newFollower()
 	f.lead()
-	reply, err := f.Heartbeat(t.Context(), peer.Heartbeat{Node: "n9", Seq: 1, Started: time.Now()})
+	reply, err := f.Heartbeat(t.Context(), peer.Heartbeat{Node: "n9", ID: "n9", Proxy: true, Seq: 1, Started: time.Now()})
 	if !errors.Is(err, api.ErrBadInput) || reply.Lease != 0 {
 		t.Errorf("%+v, %v", reply, err)
 	}
@@ -39,13 +39,13 @@ func TestAFailoverWaitsForTheLeasesOfSilentNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFollower()
 		f.routed(t)
-		// n4 was removed from the configuration.
 		f.raft.MustApply(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: ledger.Node{Name: "n4", Proxy: true}}})
-		f.raft.MustApply(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: ledger.Node{Name: "n1", Proxy: true}}})
+		f.raft.MustApply(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: ledger.Node{Name: "n1", ID: "n1",
+			Proxy: true}}})
 		f.begin(t, failover.KindFailover)
 		term := f.lead()
 		waits := func() (names []string) {
-			for _, p := range term.Controllers["main"].CaseOf(nil).Snapshot.Proxies {
+			for _, p := range term.Controller("main").CaseOf(nil).Snapshot.Proxies {
 				if !p.Satisfies(f.raft.State().Clusters["main"].Intent.Epoch) {
 					names = append(names, p.Node)
 				}
@@ -67,20 +67,21 @@ func TestAFailoverWaitsForTheLeasesOfSilentNodes(t *testing.T) {
 	})
 }
 
-func TestANodeIsForgottenAfterItsLeaseHasEnded(t *testing.T) {
+func TestASilentNodeIsRemovedOnlyByForceAndAfterItsLeaseHasEnded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFollower()
 		f.raft.MustApply(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: ledger.Node{Name: "n4", Proxy: true}}})
-		if err := f.ForgetNode(context.Background(), "n4"); !errors.Is(err, api.ErrNotLeader) {
+		if err := f.RemoveNode(t.Context(), "n4", api.RemoveRequest{Force: true}); !errors.Is(err, api.ErrNotLeader) {
 			t.Errorf("on a follower: %v", err)
 		}
 		f.lead()
-		var refused *api.RefusedError
-		if err := f.ForgetNode(context.Background(), "n3"); !errors.As(err, &refused) {
-			t.Errorf("one that is configured: %v", err)
-		}
 		began := time.Now()
-		if err := f.ForgetNode(context.Background(), "n4"); err != nil {
+		<-time.After(time.Second)
+		var refused *api.RefusedError
+		if err := f.RemoveNode(t.Context(), "n4", api.RemoveRequest{}); !errors.As(err, &refused) {
+			t.Errorf("without force: %v", err)
+		}
+		if err := f.RemoveNode(t.Context(), "n4", api.RemoveRequest{Force: true}); err != nil {
 			t.Fatal(err)
 		}
 		if took, lease := time.Since(began), f.cfg.Lease; took < lease.TTL.D()+lease.FenceTime.D() {
@@ -89,7 +90,7 @@ func TestANodeIsForgottenAfterItsLeaseHasEnded(t *testing.T) {
 		if _, there := f.raft.State().Nodes["n4"]; there {
 			t.Error("it is registered yet")
 		}
-		if err := f.ForgetNode(context.Background(), "n4"); !errors.As(err, &refused) {
+		if err := f.RemoveNode(t.Context(), "n4", api.RemoveRequest{Force: true}); !errors.Is(err, api.ErrNotFound) {
 			t.Errorf("one that is not registered: %v", err)
 		}
 	})
@@ -100,13 +101,13 @@ func TestTheEndOfALeaseClosesNoProxyThatHung(t *testing.T) {
 		f := newFollower()
 		f.routed(t)
 		term := f.lead()
-		beat := peer.Heartbeat{Node: "n3", Seq: 1, Started: time.Now(),
+		beat := peer.Heartbeat{Node: "n3", ID: "n3", Proxy: true, Seq: 1, Started: time.Now(),
 			Proxies: map[string]topology.Proxy{"main": {Epoch: 1, Hung: true}}}
 		if _, err := f.Heartbeat(context.Background(), beat); err != nil {
 			t.Fatal(err)
 		}
 		over := func() bool {
-			return term.Evidence.Proxies("main", []string{"n3"}, f.ports.Clock().Boot, false)[0].LeaseExpired
+			return term.Evidence.Proxies("main", f.raft.State(), f.ports.Clock().Boot)[2].LeaseExpired
 		}
 		var refused *api.RefusedError
 		if err := f.ConfirmFenced(context.Background(), "n3"); !errors.As(err, &refused) {

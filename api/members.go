@@ -1,0 +1,111 @@
+package api
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"net/url"
+
+	"github.com/remora-ha/remora/failover/policy"
+)
+
+// Config is the configuration of all clusters, as the fleet stores it.
+type Config struct {
+	Version  uint64                    `json:"version"` // increases by one with each change
+	Clusters map[string]policy.Cluster `json:"clusters"`
+}
+
+// ConfigRequest changes the configuration of the clusters.
+type ConfigRequest struct {
+	// Clusters are added or replaced. They must contain all settings, also those with default values.
+	Clusters map[string]policy.Cluster `json:"clusters,omitempty"`
+	// Remove are clusters that are released and removed with their history.
+	Remove []string `json:"remove,omitempty"`
+	// Version is the version on which the change is based. The leader refuses the request if the fleet
+	// has another one, unless nothing would change.
+	Version uint64 `json:"version"`
+	DryRun  bool   `json:"dry_run,omitempty"`
+	By      string `json:"by,omitempty"`
+}
+
+// ConfigReply says what has changed, or what would change.
+type ConfigReply struct {
+	Version  uint64              `json:"version"` // after the request
+	Changes  []policy.Difference `json:"changes"`
+	Warnings []string            `json:"warnings,omitempty"`
+}
+
+// ReloadReply lists the keys that differ between the file of a node and its running configuration.
+type ReloadReply struct {
+	Node         string   `json:"node"`
+	Applied      []string `json:"applied"`
+	NeedsRestart []string `json:"needs_restart"`
+	// Clusters are the differences between the fleet and the file. A reload does not apply them.
+	Clusters []policy.Difference `json:"clusters"`
+}
+
+// NodeList contains all sidecars of a fleet.
+type NodeList struct {
+	Fleet string `json:"fleet"` // its random ID
+	// Tolerance is how many more voters can fail before failovers become impossible.
+	Tolerance int          `json:"tolerance"`
+	Nodes     []NodeStatus `json:"nodes"` // sorted by name, the agents last
+}
+
+// AgentSummary counts the agents of a fleet.
+type AgentSummary struct {
+	Total int `json:"total"`
+	// UpToDate is the number of agents that report, have no problem, and have the newest routes.
+	UpToDate int `json:"up_to_date"`
+}
+
+// DrainRequest takes the proxy of a node out of service.
+type DrainRequest struct {
+	Cancel bool   `json:"cancel,omitempty"` // return it to service
+	By     string `json:"by,omitempty"`
+}
+
+// RemoveRequest removes a node from the fleet. A node with a proxy must be drained first.
+type RemoveRequest struct {
+	// Force removes a node that does not report. The caller confirms that its ProxySQL is stopped.
+	Force bool `json:"force,omitempty"`
+	// DryRun only checks whether the node could be removed after it was drained and gave up the
+	// leadership.
+	DryRun bool   `json:"dry_run,omitempty"`
+	By     string `json:"by,omitempty"`
+}
+
+// Config returns the configuration of the clusters. Without a leader it may be outdated.
+func (c *Client) Config(ctx context.Context) (config Config, err error) {
+	return config, c.Do(ctx, http.MethodGet, "/v1/config", nil, &config)
+}
+
+// Configure changes the configuration of the clusters. It changes all or none of them.
+func (c *Client) Configure(ctx context.Context, r ConfigRequest) (reply ConfigReply, err error) {
+	return reply, c.Do(ctx, http.MethodPost, "/v1/config", r, &reply)
+}
+
+// Reload makes the node that answers read its file again. An invalid file changes nothing.
+func (c *Client) Reload(ctx context.Context) (reply ReloadReply, err error) {
+	return reply, c.Do(ctx, http.MethodPost, "/v1/config/reload", nil, &reply)
+}
+
+// Nodes lists all voters and agents.
+func (c *Client) Nodes(ctx context.Context) (list NodeList, err error) {
+	return list, c.Do(ctx, http.MethodGet, "/v1/nodes", nil, &list)
+}
+
+// DrainNode starts to drain a node. It does not wait; [Client.Nodes] shows the phase.
+func (c *Client) DrainNode(ctx context.Context, node string, r DrainRequest) error {
+	return c.Do(ctx, http.MethodPost, "/v1/nodes/"+url.PathEscape(node)+"/drain", r, nil)
+}
+
+// RemoveNode removes a node from the fleet.
+func (c *Client) RemoveNode(ctx context.Context, node string, r RemoveRequest) error {
+	return c.Do(ctx, http.MethodPost, "/v1/nodes/"+url.PathEscape(node)+"/remove", r, nil)
+}
+
+// Backup returns the ledger for `remora fleet restore`. Its format is not part of the API.
+func (c *Client) Backup(ctx context.Context) (ledger json.RawMessage, err error) {
+	return ledger, c.Do(ctx, http.MethodGet, "/v1/fleet/backup", nil, &ledger)
+}

@@ -1,0 +1,120 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/internal/atomicfile"
+	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/sidecar"
+	"github.com/remora-ha/remora/sidecar/config"
+)
+
+const recoveryHelp = `
+The data may be older than the last failover. So the new fleet has a new ID and higher epochs,
+starts paused, and takes each primary from the servers. This node is its only voter.
+
+Stop the sidecars of all voters first. Two fleets would both change the database servers.`
+
+func (a *app) backupCommands() []*cobra.Command {
+	backup := &cobra.Command{
+		Use: "backup FILE", Short: "Save the ledger to a new file",
+		Long: `Saves the clusters, policies, history, tokens, pauses and downtimes of the fleet. The file has no
+passwords, and only hashes of tokens. It must not exist yet.`, Args: takes("FILE"),
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
+			f.timeout = max(f.timeout, slowRequest)
+			raw, err := f.ask("back up the ledger").Backup(ctx)
+			if err != nil {
+				return err
+			}
+			if _, err := os.Lstat(args[0]); err == nil {
+				return fmt.Errorf("%s already exists; choose another name", args[0])
+			}
+			if err := atomicfile.WriteJSON(args[0], 0o600, raw); err != nil {
+				return fmt.Errorf("save the backup: %w", err)
+			}
+			return a.done("Saved the ledger to %s.", args[0])
+		}),
+	}
+	var yes bool
+	recoverFleet := &cobra.Command{
+		Use: "recover", Short: "Rebuild a fleet that has lost its majority from this node",
+		Long: "Starts a new fleet from the ledger in the data_dir of this host.\n" + recoveryHelp, Args: takes(),
+		RunE: func(c *cobra.Command, _ []string) error {
+			return a.onStoppedNode(func(cfg *config.Config, node *sidecar.StoppedNode) error {
+				state, err := node.State()
+				if err != nil {
+					return fmt.Errorf("read the ledger: %w", err)
+				}
+				return a.recoverFleet(c.Context(), node, state, "the log of "+cfg.Node, yes)
+			})
+		},
+	}
+	restore := &cobra.Command{
+		Use: "restore FILE", Short: "Rebuild a fleet on this node from a backup",
+		Long: "Starts a new fleet on this host from a file of `remora fleet backup`.\n" + recoveryHelp, Args: takes("FILE"),
+		RunE: func(c *cobra.Command, args []string) error {
+			raw, err := os.ReadFile(args[0])
+			if err != nil {
+				return fmt.Errorf("read the backup: %w", err)
+			}
+			state, err := ledger.Decode(bytes.NewReader(raw))
+			if err != nil {
+				return fmt.Errorf("%s is not a backup of `remora fleet backup`: %w", args[0], err)
+			}
+			return a.onStoppedNode(func(_ *config.Config, node *sidecar.StoppedNode) error {
+				return a.recoverFleet(c.Context(), node, state, "the backup "+filepath.Base(args[0]), yes)
+			})
+		},
+	}
+	for _, c := range []*cobra.Command{recoverFleet, restore} {
+		c.Flags().BoolVarP(&yes, "yes", "y", false, "confirm that the sidecars of all other voters are stopped")
+	}
+	return []*cobra.Command{backup, restore, recoverFleet}
+}
+
+// recoverFleet asks for confirmation, and makes this node the first voter of a new fleet.
+func (a *app) recoverFleet(ctx context.Context, node *sidecar.StoppedNode, state *ledger.State, source string,
+	yes bool) error {
+	const what = "recover the fleet"
+	if state.Fleet == "" {
+		return exitWith(exitRefused, fmt.Errorf("%s: %s is empty; use another node or a backup", what, source))
+	}
+	if running := node.RunningVoters(ctx, state); len(running) > 0 {
+		return exitWith(exitRefused, fmt.Errorf("%s: the sidecar on %s is still running; stop it first", what,
+			phrase.List(running)))
+	}
+	if !yes {
+		events, _ := state.Events.After(0)
+		a.showOnStderr(func(p *page) {
+			p.say(0, plain, "The ledger has %s and the voters %s.", phrase.Plural(len(state.Specs.Clusters), "cluster",
+				"clusters"), phrase.List(state.Voters()))
+			if n := len(events); n > 0 {
+				p.say(0, plain, "Its last event is from %s. Later changes are lost, and tokens that were revoked since are "+
+					"valid again.", p.instant(events[n-1].At))
+			}
+		})
+		if err := a.confirm(what, "Are the sidecars of all other voters stopped? Type \"stopped\" to continue: ",
+			"stopped"); err != nil {
+			return err
+		}
+	}
+	fleet, old, err := node.Recover(state, source, a.user())
+	if err != nil {
+		return fmt.Errorf("%s: %w", what, err)
+	}
+	return a.give(map[string]string{"fleet": fleet, "old_log": old}, func(p *page) {
+		p.say(0, good, "Created fleet %s from %s. The previous log is in %s.", fleet, source, old)
+		p.say(0, plain, "Next:")
+		p.say(2, plain, "1. Start the sidecar on this host.")
+		p.say(2, plain, "2. On each other voter, run `remora node reset` and start its sidecar. For one that is gone, run "+
+			"`remora node remove NODE --force`.")
+		p.say(2, plain, "3. Check the primaries with `remora status`, then run `remora resume --all`.")
+	})
+}

@@ -1,0 +1,163 @@
+package ledger
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/remora-ha/remora/api/event"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// Specs is the configuration of all clusters. A change replaces the whole value.
+type Specs struct {
+	// Version increases by one with each change. 0: the fleet has not been founded yet.
+	Version  uint64                    `json:"version"`
+	Clusters map[string]policy.Cluster `json:"clusters,omitempty"`
+}
+
+// Names returns the sorted names of the clusters.
+func (s *Specs) Names() []string { return slices.Sorted(maps.Keys(s.Clusters)) }
+
+// Has says that a cluster is configured.
+func (s *Specs) Has(cluster string) bool {
+	_, ok := s.Clusters[cluster]
+	return ok
+}
+
+// Observes says whether Remora only monitors a cluster. The configuration decides until the
+// cluster is discovered.
+func (s *Specs) Observes(state *State, cluster string) bool {
+	if c, known := state.Clusters[cluster]; known {
+		return c.Observed
+	}
+	return s.Clusters[cluster].Mode == policy.Observe
+}
+
+// Observes is [Specs.Observes] with the configuration in this state.
+func (s *State) Observes(cluster string) bool { return s.Specs.Observes(s, cluster) }
+
+// Spec returns the configuration of a cluster; the zero value if there is none.
+func (s *State) Spec(cluster string) policy.Cluster { return s.Specs.Clusters[cluster] }
+
+// Configure adds, changes and removes clusters, either all of them or none.
+type Configure struct {
+	// Expect is the version of the configuration on which the change is based.
+	Expect uint64                    `json:"expect"`
+	Put    map[string]policy.Cluster `json:"put,omitempty"`
+	Remove []string                  `json:"remove,omitempty"`
+}
+
+func (c *Configure) apply(s *State, e entry) Result {
+	if c.Expect != s.Specs.Version {
+		return refuse(RuleStale, "the change is based on version %d, but the fleet has version %d", c.Expect,
+			s.Specs.Version)
+	}
+	next := c.result(s.Specs)
+	changes := policy.Compare(s.Specs.Clusters, next.Clusters)
+	if len(changes) == 0 {
+		return Result{}
+	}
+	var unknown []string
+	for _, d := range changes {
+		if why := s.RefuseChange(d); why != "" {
+			return refuse(RuleInUse, "%s", why)
+		}
+		if d.Action == policy.Add {
+			unknown = append(unknown, d.Cluster)
+		}
+	}
+	for _, name := range c.Remove {
+		delete(s.Clusters, name)
+	}
+	// A sidecar cannot fence a cluster that it does not know yet.
+	for name, n := range s.Nodes {
+		if n.Proxy {
+			n.Holds = filtered(slices.Concat(n.Holds, unknown), func(x string) bool { return !next.Has(x) || !n.Serves(x) })
+			slices.Sort(n.Holds)
+			s.Nodes[name] = n
+		}
+	}
+	s.Specs = next
+	s.note(e, configuredEvent(next.Version, changes))
+	return Result{}
+}
+
+// result returns the configuration after the change.
+func (c *Configure) result(old *Specs) *Specs {
+	next := &Specs{Version: old.Version + 1, Clusters: map[string]policy.Cluster{}}
+	maps.Copy(next.Clusters, old.Clusters)
+	maps.Copy(next.Clusters, c.Put)
+	for _, name := range c.Remove {
+		delete(next.Clusters, name)
+	}
+	return next
+}
+
+// RefuseChange says why a setting cannot change now; empty if it can.
+func (s *State) RefuseChange(d policy.Difference) string {
+	c := s.Clusters[d.Cluster]
+	// `ignore: true` is the way out of a recovery that waits for a server.
+	if c.Intent != nil && d.Key != "policy.servers" {
+		return fmt.Sprintf("%s %s of cluster %s is running; until it ends, only policy.servers can change",
+			c.Intent.Kind, c.Intent.ID, d.Cluster)
+	}
+	if c.Route.Epoch == 0 || d.Action != policy.Remove && d.Key != "hostgroups.writer" && d.Key != "hostgroups.reader" {
+		return ""
+	}
+	if !c.Observed {
+		return fmt.Sprintf("Remora manages the hostgroups of cluster %s; run `remora release %[1]s` first", d.Cluster)
+	}
+	for _, name := range s.NodeNames() {
+		if n := s.Nodes[name]; n.MayRoute(d.Cluster) && !slices.Contains(n.Holds, d.Cluster) {
+			return fmt.Sprintf("the proxy on %s has not released cluster %s yet; see `remora status`", name, d.Cluster)
+		}
+	}
+	return ""
+}
+
+func configuredEvent(version uint64, changes []policy.Difference) event.Event {
+	x := event.Event{Kind: event.ConfigChanged, Cluster: changes[0].Cluster,
+		Details: map[string]string{"version": strconv.FormatUint(version, 10)}}
+	var words []string
+	for _, d := range changes {
+		if d.Cluster != x.Cluster {
+			x.Cluster = ""
+		}
+		switch d.Action {
+		case policy.Add:
+			words = append(words, "added cluster "+d.Cluster)
+		case policy.Remove:
+			words = append(words, "removed cluster "+d.Cluster)
+		case policy.Change:
+			words = append(words, fmt.Sprintf("changed %s of %s from %s to %s", d.Key, d.Cluster, d.From, d.To))
+		}
+	}
+	x.Message = fmt.Sprintf("Applied version %d of the configuration: %s.", version, strings.Join(words, "; "))
+	return x
+}
+
+// RecordPassword records which replicas do not use the current replication password yet.
+type RecordPassword struct {
+	Cluster string `json:"cluster"`
+	// Digest identifies the current replication account and its password.
+	Digest string `json:"digest"`
+	// Updated is a replica that has just got this password; empty: none.
+	Updated topology.Addr `json:"updated,omitempty"`
+}
+
+func (r *RecordPassword) cluster() string { return r.Cluster }
+
+func (r *RecordPassword) change(s *State, c *Cluster, e entry) Result {
+	if c.PasswordDigest != "" && c.PasswordDigest != r.Digest {
+		c.OldPassword = filtered(c.Instances, func(a topology.Addr) bool { return a == c.Route.Writer && c.Intent == nil })
+		s.note(e, event.Event{Kind: event.ConfigChanged, Cluster: c.Name, Title: "The replication password changed",
+			Message: "The replication account of " + c.Name + " has a new password. Remora updates the replicas one at a time."})
+	}
+	c.PasswordDigest = r.Digest
+	c.OldPassword = filtered(c.OldPassword, func(a topology.Addr) bool { return a == r.Updated || !c.knows(a) })
+	return Result{}
+}

@@ -1,0 +1,334 @@
+package sidecar
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"log/slog"
+	"maps"
+	"reflect"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/heartbeat"
+	"github.com/remora-ha/remora/sidecar/lease"
+)
+
+// Voters are the voters of a fleet as an agent reaches them. addr is the host:port of an API.
+type Voters func(addr string) Voter
+
+// Voter answers the requests of agents.
+type Voter interface {
+	AgentHeartbeat(ctx context.Context, h peer.AgentHeartbeat) (peer.AgentReply, error)
+	AwaitRoutes(ctx context.Context, r peer.RoutesRequest) (peer.Routes, error)
+}
+
+// agentFile is the file in data_dir with the identity of an agent.
+const agentFile = "agent.json"
+
+// agentIdentity is the content of agentFile.
+type agentIdentity struct {
+	Secret string `json:"secret"`
+	// Retired are the IDs that its fleet has retired. The agent follows no fleet with one of them.
+	Retired []string `json:"retired,omitempty"`
+	// Clusters is agent.clusters as the agent registered it. It can change only if HasLeft is true:
+	// otherwise a cluster could stay open in the proxy although no failover waits for it.
+	Clusters []string `json:"clusters,omitempty"`
+	HasLeft  bool     `json:"has_left,omitempty"`
+}
+
+// Agent is the process of a node that only manages its ProxySQL. It gets its routes and its lease
+// from the leader. Create it with NewAgent and run it with Run.
+type Agent struct {
+	*router
+	// IsSupervised says that the proxy cannot outlive this process, so that the leader may remove the
+	// agent when it is silent. Set it before Run.
+	IsSupervised bool
+
+	cfg      config.Config
+	ports    Ports
+	voters   Voters
+	log      *slog.Logger
+	version  string
+	mirror   *mirror
+	reloader *reloader
+	alive    atomic.Pointer[time.Time]
+	hasLeft  chan struct{}
+
+	mu       sync.Mutex
+	identity agentIdentity
+	// addrs are the voters that the leader named, and `next` selects the one to ask.
+	addrs []string
+	next  int
+	// received and prepared are the IDs of requests to prepare a switchover, by cluster.
+	received, prepared map[string]string
+	// isLed is notified after each successful heartbeat.
+	isLed async.Signal
+}
+
+// NewAgent returns an Agent. It creates its identity if the disk has none. Run closes the ports.
+func NewAgent(cfg config.Config, ports Ports, voters Voters, log *slog.Logger, version string) (*Agent, error) {
+	cfg.EnableReload()
+	a := &Agent{cfg: cfg, ports: ports, voters: voters, log: log, version: version, hasLeft: make(chan struct{})}
+	if ports.Disk == nil || ports.Disk.Load(agentFile, &a.identity) != nil || a.identity.Secret == "" {
+		a.identity = agentIdentity{Secret: rand.Text(), HasLeft: true}
+	}
+	if a.identity.HasLeft {
+		a.identity.Clusters, a.identity.HasLeft = cfg.Agent.Clusters, false
+		if ports.Disk != nil {
+			if err := ports.Disk.Save(agentFile, a.identity); err != nil {
+				return nil, fmt.Errorf("store the identity of the agent: %w", err)
+			}
+		}
+	}
+	if a.ports.Clock == nil {
+		a.ports.Clock = lease.GoClock()
+	}
+	a.reloader = &reloader{cfg: &cfg, log: log}
+	a.cfg.Node = peer.AgentName(cfg.Node, a.identity.Secret)
+	a.mirror = newMirror(a.cfg.Node)
+	a.router = newRouter(&a.cfg, &a.ports, a.mirror,
+		func(cluster string) []topology.Addr { return a.mirror.State().Clusters[cluster].Instances }, log)
+	a.reloader.specs = a.Specs
+	return a, nil
+}
+
+// Name returns the name of the agent in the fleet.
+func (a *Agent) Name() string { return a.cfg.Node }
+
+// Run runs all loops until ctx ends, then closes the ports. ProxySQL continues to route writes
+// after that, unless Leave was called.
+func (a *Agent) Run(ctx context.Context) {
+	var loops sync.WaitGroup
+	a.start(ctx, &loops, &a.ports, func(_, _ *ledger.State, _ []string) {})
+	sender := &heartbeat.Sender{
+		Config: &a.cfg, Started: a.local.Started, Lease: a.lease, Proxies: &a.local.States.Changed, Log: a.log,
+		Leader: func() (string, bool) { return a.target(), true }, Alive: func() { noteAlive(&a.alive) },
+		Describe: func() peer.Heartbeat {
+			h := a.describe()
+			h.Version, h.Notices = a.version, a.reloader.notices()
+			if !slices.Equal(a.identity.Clusters, a.cfg.Agent.Clusters) {
+				h.Notices = append(h.Notices, "agent.clusters is not applied; restart the agent with agent.leave_on_stop: true")
+			}
+			return h
+		},
+		Send: func(beat context.Context, addr string, h peer.Heartbeat) (peer.HeartbeatReply, error) {
+			reply, err := a.send(beat, addr, h)
+			if err == nil && reply.Lease > 0 {
+				err = a.take(ctx, &loops, reply.Routes)
+			}
+			return reply.HeartbeatReply, err
+		},
+	}
+	loops.Go(func() { sender.Run(ctx) })
+	loops.Go(func() { a.awaitRoutes(ctx, &loops) })
+	loops.Wait()
+	a.ports.Proxy.Close()
+}
+
+// Leave drains and fences the proxy, and removes the agent from the fleet. Run must still be
+// running. Without a leader the agent stays registered.
+func (a *Agent) Leave(ctx context.Context) error {
+	a.isStopping.Store(true)
+	async.Sleep(ctx, a.cfg.Current().ProxySQL.DrainTime.D())
+	a.close()
+	ctx, cancel := context.WithTimeout(ctx, a.cfg.Lease.TTL.D()+a.cfg.Lease.FenceTime.D())
+	defer cancel()
+	select {
+	case <-a.hasLeft:
+		a.mu.Lock()
+		identity := a.identity
+		a.mu.Unlock()
+		identity.HasLeft = true
+		return a.save(ctx, agentFile, identity)
+	case <-ctx.Done():
+		return fmt.Errorf("the agent is still registered; stop its ProxySQL, then run `remora node remove %s --force`",
+			a.cfg.Node)
+	}
+}
+
+// Health is like [Sidecar.Health].
+func (a *Agent) Health() (alive, ready error) { return hung(&a.alive), a.unready() }
+
+// target returns the address of the voter to ask. That is the leader, unless it did not answer.
+func (a *Agent) target() string {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	all := slices.Concat(a.addrs, a.cfg.Current().Join)
+	return all[a.next%len(all)]
+}
+
+func (a *Agent) position(ids *map[string]string) peer.Position {
+	state := a.mirror.State()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return peer.Position{Secret: a.identity.Secret, Fleet: state.Fleet, Index: state.Index, Prepared: maps.Clone(*ids)}
+}
+
+// send sends a heartbeat, and chooses the voter for the next one.
+func (a *Agent) send(ctx context.Context, addr string, h peer.Heartbeat) (peer.AgentReply, error) {
+	select {
+	case <-a.hasLeft:
+		return peer.AgentReply{}, nil
+	default:
+	}
+	report := peer.AgentHeartbeat{Position: a.position(&a.prepared), Heartbeat: h, Clusters: a.identity.Clusters,
+		Leaves: h.IsDrained && a.isStopping.Load()}
+	if a.IsSupervised {
+		report.RemoveAfter = a.cfg.Agent.ConfirmFor + SupervisionTime
+	}
+	reply, err := a.voters(addr).AgentHeartbeat(ctx, report)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	switch {
+	case err != nil:
+		a.next++
+	case report.Leaves:
+		close(a.hasLeft)
+	case len(reply.Voters) > 0 && !slices.Equal(reply.Voters, a.addrs):
+		a.addrs, a.next = reply.Voters, 0
+	}
+	if err == nil {
+		a.isLed.Notify()
+	}
+	return reply, err
+}
+
+// awaitRoutes gets each new route at once, until ctx ends.
+func (a *Agent) awaitRoutes(ctx context.Context, loops *sync.WaitGroup) {
+	led, stop := a.isLed.Watch()
+	defer stop()
+	for err := api.ErrNoLeader; ctx.Err() == nil; {
+		if err != nil {
+			select {
+			case <-led:
+			case <-ctx.Done():
+				return
+			}
+		}
+		var routes peer.Routes
+		if routes, err = a.askForRoutes(ctx, led); err == nil {
+			err = a.take(ctx, loops, routes)
+		}
+	}
+}
+
+// askForRoutes sends one request. It gives up when the heartbeats go to another voter, because the
+// old one may never answer.
+func (a *Agent) askForRoutes(ctx context.Context, led <-chan struct{}) (peer.Routes, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	addr := a.target()
+	go func() {
+		for ctx.Err() == nil && a.target() == addr {
+			select {
+			case <-led:
+			case <-ctx.Done():
+			}
+		}
+		cancel()
+	}()
+	return a.voters(addr).AwaitRoutes(ctx, peer.RoutesRequest{Position: a.position(&a.received), Node: a.cfg.Node})
+}
+
+// take stores new routes, and starts the preparations that the leader requests.
+func (a *Agent) take(ctx context.Context, loops *sync.WaitGroup, routes peer.Routes) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if slices.Contains(a.identity.Retired, routes.Fleet) {
+		return fmt.Errorf("fleet %s was replaced, but some of its voters still run; stop them", routes.Fleet)
+	}
+	if known := a.mirror.State().Fleet; known != routes.Fleet && routes.Specs != nil {
+		if known != "" {
+			a.lease.Reset()
+		}
+		if len(routes.Retired) > 0 {
+			a.identity.Retired = routes.Retired
+			identity := a.identity
+			loops.Go(func() { _ = a.save(ctx, agentFile, identity) }) // repeated at the next start
+		}
+	}
+	a.mirror.update(routes)
+	for cluster, id := range routes.Prepare {
+		if a.received[cluster] != id {
+			a.received = withEntry(a.received, cluster, id)
+			loops.Go(func() { a.prepare(ctx, cluster, id) })
+		}
+	}
+	return nil
+}
+
+func (a *Agent) prepare(ctx context.Context, cluster, id string) {
+	if err := a.local.Prepare(ctx, cluster); err != nil {
+		a.log.Warn("proxy not prepared for a switchover", "cluster", cluster, "error", err)
+	}
+	a.mu.Lock()
+	a.prepared = withEntry(a.prepared, cluster, id)
+	a.mu.Unlock()
+	a.local.States.Changed.Notify() // sends a heartbeat
+}
+
+func withEntry(m map[string]string, key, value string) map[string]string {
+	if m == nil {
+		m = map[string]string{}
+	}
+	m[key] = value
+	return m
+}
+
+// mirror is the part of the ledger that an agent has. It is safe for concurrent use.
+type mirror struct {
+	node string
+
+	mu      sync.Mutex
+	state   *ledger.State
+	changed chan struct{}
+}
+
+func newMirror(node string) *mirror {
+	return &mirror{node: node, state: ledger.NewState(), changed: make(chan struct{})}
+}
+
+// State implements [ledgerCopy].
+func (m *mirror) State() *ledger.State {
+	state, _ := m.Watch()
+	return state
+}
+
+// Watch implements [ledgerCopy].
+func (m *mirror) Watch() (*ledger.State, <-chan struct{}) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.state, m.changed
+}
+
+// update applies a message unless it is outdated.
+func (m *mirror) update(r peer.Routes) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	self := ledger.Node{Name: m.node, Role: ledger.Agent, Proxy: true, Phase: r.Phase, PhaseIndex: r.PhaseIndex,
+		Holds: r.Holds}
+	isSameFleet, next := r.Fleet == m.state.Fleet, *m.state
+	if isSameFleet && r.Index <= next.Index || !isSameFleet && r.Specs == nil {
+		return
+	}
+	next.Fleet, next.Index = r.Fleet, r.Index
+	if r.Specs == nil && len(r.Clusters) == 0 && reflect.DeepEqual(self, next.Nodes[m.node]) {
+		m.state = &next // nothing that anybody waits for
+		return
+	}
+	if next.Nodes, next.Clusters = map[string]ledger.Node{m.node: self}, maps.Clone(next.Clusters); r.Specs != nil {
+		next.Specs, next.Clusters = r.Specs, map[string]ledger.Cluster{}
+	}
+	maps.Copy(next.Clusters, r.Clusters)
+	close(m.changed)
+	m.state, m.changed = &next, make(chan struct{})
+}

@@ -1,0 +1,149 @@
+package config
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// LoadClusters reads only the clusters of a file, with all defaults. It reads no secrets, and the
+// file needs no other settings. It does not check the names of commands and accounts.
+func LoadClusters(file string) (map[string]Cluster, error) {
+	raw, err := os.ReadFile(file)
+	if err != nil {
+		return nil, fmt.Errorf("configuration: %w", err)
+	}
+	cfg, doc, err := parseKeys(file, raw)
+	if err != nil {
+		return nil, err
+	}
+	problems := &problemList{file: file}
+	cfg.validateClusters(func(path, format string, args ...any) {
+		problems.add(lineOf(doc, path), "%s: %s", path, fmt.Sprintf(format, args...))
+	})
+	return cfg.Clusters, problems.err()
+}
+
+// CheckClusters returns the errors in clusters that do not come from this node's file, with one
+// line for each. Such clusters must not make this node send a password to a server, or run a
+// statement, that its file does not permit. `before` are the clusters that the fleet has now.
+func (c *Config) CheckClusters(clusters, before map[string]Cluster) error {
+	var errs []error
+	report := func(path, format string, args ...any) {
+		errs = append(errs, fmt.Errorf("%s: %s", path, fmt.Sprintf(format, args...)))
+	}
+	given := Config{Policy: policy.Default(), Mode: Manage, Clusters: clusters, Commands: c.Commands, MySQL: c.MySQL}
+	given.validateClusters(report)
+	given.validateReferences(report)
+	queries := map[string]bool{"": true, c.Policy.Heartbeat.LagQuery: true}
+	for _, known := range []map[string]Cluster{c.Clusters, before} {
+		for _, cl := range known {
+			queries[cl.Policy.Heartbeat.LagQuery] = true
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(clusters)) {
+		if !queries[clusters[name].Policy.Heartbeat.LagQuery] {
+			report("clusters."+name+".policy.heartbeat.lag_query",
+				"a new query must first be in the file of the leader %s; add it there and run `remora config reload`", c.Node)
+		}
+		for _, seed := range clusters[name].Seeds {
+			if !c.Discovery.Allows(seed) && !c.HasSeed(name, seed) && !slices.Contains(before[name].Seeds, seed) {
+				report("clusters."+name+".seeds", "discovery.allow on %s does not allow %s", c.Node, seed)
+			}
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// HasSeed says that this node's own file names a server as a seed of a cluster.
+func (c *Config) HasSeed(cluster string, a topology.Addr) bool {
+	return slices.Contains(c.Clusters[cluster].Seeds, a)
+}
+
+// validateClusters checks the clusters and the policies, and sorts the seeds.
+func (c *Config) validateClusters(report reportFunc) {
+	validatePolicy(c.Policy, "policy", report)
+	oneOf(report, "mode", string(c.Mode), string(Manage), string(Observe))
+	used := usedValues{hostgroups: map[int]string{}, seeds: map[topology.Addr]string{}}
+	for _, name := range slices.Sorted(maps.Keys(c.Clusters)) {
+		c.validateCluster(name, used, report)
+	}
+}
+
+// validateReferences checks that the commands and accounts of all clusters are defined, and that
+// each command has only placeholders that exist where it is used.
+func (c *Config) validateReferences(report reportFunc) {
+	for _, name := range slices.Sorted(maps.Keys(c.Commands)) {
+		if !namePattern.MatchString(name) || strings.TrimSpace(c.Commands[name]) == "" {
+			report("commands."+name, "expected a name of letters, digits, - and _, with a command line")
+		}
+	}
+	reported := map[string]bool{}
+	once := func(path, format string, args ...any) {
+		if message := fmt.Sprintf(format, args...); !reported[message] {
+			reported[message] = true
+			report(path, "%s", message)
+		}
+	}
+	check := func(p policy.Policy, at string) {
+		resolved := p.WithCommands(func(key, name string) string {
+			if _, ok := c.Commands[name]; !ok && name != "" {
+				once(at+"."+key, "%.60q is not the name of an entry in `commands`; define the command line there", name)
+			}
+			return cmp.Or(c.Commands[name], "undefined")
+		})
+		validatePolicy(resolved, at, func(path, format string, args ...any) {
+			if strings.HasSuffix(path, ".command") {
+				once(path, format, args...)
+			}
+		})
+	}
+	check(c.Policy, "policy")
+	for _, name := range slices.Sorted(maps.Keys(c.Clusters)) {
+		cl := c.Clusters[name]
+		check(cl.Policy, "clusters."+name+".policy")
+		if _, ok := c.MySQL.Accounts[cl.Account]; !ok && cl.Account != "" {
+			report("clusters."+name+".account", "%.60q is not defined in mysql.accounts", cl.Account)
+		}
+	}
+}
+
+// Definitions returns the keys of the commands and accounts in this file, such as "commands.page".
+func (c *Config) Definitions() (keys []string) {
+	for name := range c.Commands {
+		keys = append(keys, "commands."+name)
+	}
+	for name := range c.MySQL.Accounts {
+		keys = append(keys, "mysql.accounts."+name)
+	}
+	slices.Sort(keys)
+	return keys
+}
+
+// Undefined returns the sorted keys of the commands and accounts that clusters use, but that are
+// not among the sorted definitions.
+func Undefined(clusters map[string]Cluster, definitions []string) (keys []string) {
+	need := func(key string) {
+		if _, ok := slices.BinarySearch(definitions, key); !ok {
+			keys = append(keys, key)
+		}
+	}
+	for _, cl := range clusters {
+		if cl.Account != "" {
+			need("mysql.accounts." + cl.Account)
+		}
+		cl.Policy.WithCommands(func(_, name string) string {
+			need("commands." + name)
+			return name
+		})
+	}
+	slices.Sort(keys)
+	return slices.Compact(keys)
+}

@@ -1,0 +1,305 @@
+package sidecar
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/internal/access"
+	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/consensus"
+	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/leader"
+)
+
+// maxLearned limits the addresses that a node learns from others.
+const maxLearned = 64
+
+// greeter finds the fleet of a voter. While the node has no leader, it greets all nodes that it
+// knows of. So an empty node joins an existing fleet or starts a new one, a member reports a new
+// address, and a removed node learns of its removal. The leader greets the voters that are silent.
+type greeter struct {
+	cfg   *config.Config
+	raft  Consensus
+	greet func(ctx context.Context, addr string, h peer.Hello) (peer.HelloReply, error)
+	// isLed says that a leader renews the lease of this node.
+	isLed   func() bool
+	leading func() *leader.Term
+	// changed is called when the addresses have changed. retire is called when the node must stop
+	// routing writes because it was removed.
+	changed, retire func()
+	log             *slog.Logger
+
+	mu      sync.Mutex
+	learned map[string]peer.Hello // what other nodes said about themselves, by ID
+	leader  string                // host:port of the leader's API, according to another node
+	// hasMetFleet says that a node with a log was seen. Then this one never starts a fleet.
+	hasMetFleet, isRetired bool
+	notice                 string
+}
+
+func (g *greeter) hello() peer.Hello {
+	self := g.cfg.Self()
+	return peer.Hello{Name: g.cfg.Node, ID: g.raft.ID(), Raft: self.Raft, API: self.API, Format: ledger.Version,
+		IsEmpty: len(g.raft.Peers()) == 0, Fleet: g.raft.State().Fleet}
+}
+
+// run greets other nodes until ctx ends.
+func (g *greeter) run(ctx context.Context) {
+	// A fleet that has this node as a member greets it within this time, even if the file of this node
+	// lists no other one.
+	quietUntil := time.Now().Add(g.cfg.Raft.Heartbeat.D())
+	if len(g.cfg.Nodes) == 1 {
+		quietUntil = time.Now().Add(g.cfg.Lease.TTL.D())
+	}
+	for ctx.Err() == nil {
+		self, pause := g.hello(), g.cfg.Lease.TTL.D()/4
+		if g.raft.State().IsRetired(self.ID) {
+			g.noteRetirement(false)
+		}
+		replies := g.greetAll(ctx, self)
+		if self.IsEmpty {
+			pause = g.cfg.Raft.Heartbeat.D() / 3
+			g.found(ctx, self, replies, time.Now().After(quietUntil))
+		}
+		async.Sleep(ctx, pause)
+	}
+}
+
+// targets returns the addresses of the APIs that this node must greet now.
+func (g *greeter) targets(self peer.Hello) (addrs []string) {
+	nodes := g.raft.State().NodesWith(ledger.Voter, ledger.Joining, ledger.Absent)
+	if t := g.leading(); t != nil {
+		for _, n := range nodes {
+			if ns, _ := t.DescribeNode(&n); ns.Role == "silent" {
+				addrs = append(addrs, n.API)
+			}
+		}
+		return addrs
+	}
+	if _, hasLeader := g.raft.Leader(); hasLeader && g.isLed() {
+		g.setNotice("")
+		return nil
+	}
+	cfg := g.cfg.Current()
+	addrs = slices.Concat(cfg.Join, xslices.Map(nodes, func(n ledger.Node) string { return n.API }),
+		xslices.Map(cfg.Nodes, func(n config.Node) string { return n.API }))
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, h := range g.learned {
+		addrs = append(addrs, h.API)
+	}
+	addrs = slices.DeleteFunc(append(addrs, g.leader), func(a string) bool { return a == "" || a == self.API })
+	return slices.Compact(slices.Sorted(slices.Values(addrs)))
+}
+
+// greetAll returns the answers by the name of the node.
+func (g *greeter) greetAll(ctx context.Context, self peer.Hello) map[string]peer.HelloReply {
+	ctx, cancel := context.WithTimeout(ctx, g.cfg.Lease.TTL.D()/4)
+	defer cancel()
+	addrs := g.targets(self)
+	list := make([]peer.HelloReply, len(addrs))
+	var asking sync.WaitGroup
+	for i, addr := range addrs {
+		asking.Go(func() {
+			if reply, err := g.greet(ctx, addr, self); err == nil {
+				list[i] = reply
+				g.noteReply(reply)
+			}
+		})
+	}
+	asking.Wait()
+	replies := map[string]peer.HelloReply{}
+	for _, reply := range list {
+		replies[reply.Name] = reply
+	}
+	return replies
+}
+
+func (g *greeter) noteReply(reply peer.HelloReply) {
+	g.mu.Lock()
+	g.leader = cmp.Or(reply.Leader, g.leader)
+	g.mu.Unlock()
+	switch g.learn(reply.Hello); {
+	case reply.IsRetired:
+		g.noteRetirement(reply.IsAwaited)
+	case reply.Refused != "":
+		g.setNotice(fmt.Sprintf("the leader %s does not accept this node: %s", reply.Name, reply.Refused))
+	}
+}
+
+// learn stores the addresses of another node.
+func (g *greeter) learn(h peer.Hello) {
+	g.mu.Lock()
+	if g.hasMetFleet = g.hasMetFleet || !h.IsEmpty; g.learned == nil || len(g.learned) >= maxLearned {
+		g.learned = map[string]peer.Hello{}
+	}
+	g.learned[h.ID] = h
+	g.mu.Unlock()
+	g.raft.Relocate(h.ID, h.Raft)
+	g.changed()
+}
+
+// noteRetirement makes a node stay out of the fleet. If the fleet still waits for its proxy, the
+// servers can go on confirming its routes.
+func (g *greeter) noteRetirement(isAwaited bool) {
+	g.raft.Withdraw()
+	if !isAwaited {
+		g.retire()
+	}
+	g.setNotice("this node is no longer a member of the fleet; stop it. To join again, run `remora node reset` " +
+		"before you start it")
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.isRetired = true
+}
+
+// found starts a new fleet if all nodes in the file are empty, and this one is the first by name.
+// One node that does not answer may have the data of an existing fleet.
+func (g *greeter) found(ctx context.Context, self peer.Hello, replies map[string]peer.HelloReply, wasQuiet bool) {
+	cfg := g.cfg.Current()
+	replies[self.Name] = peer.HelloReply{Hello: self}
+	var peers []consensus.Peer
+	var silent []string
+	for _, n := range cfg.Nodes {
+		if reply, ok := replies[n.Name]; ok {
+			peers = append(peers, consensus.Peer{ID: reply.ID, Addr: reply.Raft})
+		} else {
+			silent = append(silent, n.Name)
+		}
+	}
+	g.mu.Lock()
+	hasMetFleet, hasLeader := g.hasMetFleet, g.leader != ""
+	g.mu.Unlock()
+	switch {
+	case hasMetFleet && wasQuiet && !hasLeader:
+		g.setNotice("this node is waiting to join, but the fleet has no leader; if its majority is lost for good, see " +
+			"`remora fleet recover`")
+	case hasMetFleet || !wasQuiet:
+	case len(cfg.Join) > 0:
+		g.setNotice("this node is waiting to join, but no member answers at " + phrase.List(cfg.Join) +
+			"; check the address and the fleet secret")
+	case len(silent) > 0:
+		g.setNotice("a new fleet starts when all listed nodes are running; waiting for " + phrase.List(silent))
+	case self.Name == slices.Min(cfg.NodeNames()):
+		g.log.Info("starting a new fleet", "nodes", cfg.NodeNames())
+		if err := g.raft.Found(ctx, peers); err != nil {
+			g.log.Warn("fleet not started", "error", err)
+		}
+	}
+}
+
+// answer answers the greeting of another node.
+func (g *greeter) answer(ctx context.Context, h peer.Hello) (peer.HelloReply, error) {
+	if err := config.CheckNode(config.Node{Name: h.Name, Raft: h.Raft, API: h.API}); err != nil ||
+		consensus.NameOf(h.ID) != h.Name || len(h.ID) > 100 || strings.Contains(h.ID, "@") {
+		return peer.HelloReply{}, fmt.Errorf("%w: the name, the ID or an address of the node is invalid", api.ErrBadInput)
+	}
+	state := g.raft.State()
+	reply := peer.HelloReply{Hello: g.hello(), IsRetired: state.IsRetired(h.ID) || state.IsRetired(h.Fleet)}
+	if reply.IsRetired {
+		reply.IsAwaited = state.Nodes[h.Name].Role == ledger.Absent
+		return reply, nil
+	}
+	name, hasLeader := g.raft.Leader()
+	t, known := g.leading(), state.Nodes[h.Name]
+	if t != nil && t.Receiver.IsClone(h.Name, h.ID, h.API) {
+		reply.Refused = "the same member is running at " + known.API + "; if this host is a copy, give it another name " +
+			"and an empty data_dir"
+		return reply, nil
+	}
+	if t != nil || !hasLeader || known.ID != h.ID || known.API == h.API { // otherwise the leader decides
+		g.learn(h)
+	}
+	if hasLeader {
+		reply.Leader = g.apiOf(name)
+	}
+	if t != nil {
+		if err := t.Admit(ctx, h); err != nil {
+			reply.Refused = err.Error()
+		}
+	}
+	return reply, nil
+}
+
+// apiOf returns the newest known address of a node's API; empty if there is none.
+func (g *greeter) apiOf(name string) string {
+	if name == g.cfg.Node {
+		return g.cfg.Self().API
+	}
+	n := g.raft.State().Nodes[name]
+	listed, _ := g.cfg.Current().Member(name)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return cmp.Or(g.learned[n.ID].API, n.API, listed.API)
+}
+
+// members returns the nodes whose certificates this node accepts, with their addresses. The first
+// one with an address owns it.
+func (g *greeter) members() (list []access.Member) {
+	add := func(name string, addrs ...string) {
+		i := slices.IndexFunc(list, func(m access.Member) bool { return m.Name == name })
+		if i < 0 {
+			i, list = len(list), append(list, access.Member{Name: name})
+		}
+		list[i].Addrs = append(list[i].Addrs, addrs...)
+	}
+	cfg, state := g.cfg.Current(), g.raft.State()
+	add(g.cfg.Node, g.cfg.Self().Raft, g.cfg.Self().API)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, n := range state.NodesWith(ledger.Voter, ledger.Joining) {
+		add(n.Name, cmp.Or(g.learned[n.ID].Raft, n.Raft), cmp.Or(g.learned[n.ID].API, n.API))
+	}
+	for _, id := range slices.Sorted(maps.Keys(g.learned)) {
+		if h := g.learned[id]; state.Fleet == "" {
+			add(h.Name, h.Raft, h.API)
+		}
+	}
+	for _, n := range cfg.Nodes {
+		add(n.Name, n.Raft, n.API)
+	}
+	// With its own certificates, a node that joins knows the others only by their hosts.
+	for _, addr := range append(slices.Clone(cfg.Join), g.leader) {
+		host, _, err := net.SplitHostPort(addr)
+		if err == nil && cfg.TLS.CA != "" && state.Fleet == "" && !slices.ContainsFunc(list, func(m access.Member) bool {
+			return slices.ContainsFunc(m.Addrs, func(a string) bool { return strings.HasPrefix(a, host+":") })
+		}) {
+			add(host, addr)
+		}
+	}
+	return list
+}
+
+// setNotice says why this node is not part of a fleet, and logs each new reason.
+func (g *greeter) setNotice(notice string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if notice == g.notice || g.isRetired {
+		return
+	}
+	if g.notice = notice; notice != "" {
+		g.log.Warn("not in a fleet", "reason", notice)
+	}
+}
+
+func (g *greeter) notices() []string {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.notice == "" {
+		return nil
+	}
+	return []string{g.notice}
+}

@@ -1,0 +1,231 @@
+package heartbeat
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/sidecar/config"
+)
+
+// routesWait is how long an agent's request for routes waits if nothing changes.
+const routesWait = 30 * time.Second
+
+// maxAgents limits the agents of a fleet, and maxPatterns the patterns of each. maxProxyReport
+// limits the bytes that an agent reports about one cluster.
+const (
+	maxProxyReport = 32 << 10
+	maxAgents      = 4000
+	maxPatterns    = 100
+)
+
+var agentName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,62}\.[0-9a-f]{6}$`)
+
+// ReceiveAgent is like [Receiver.Receive] for an agent. The reply also contains its routes.
+func (r *Receiver) ReceiveAgent(ctx context.Context, a peer.AgentHeartbeat) (reply peer.AgentReply, err error) {
+	h, state := reportOfAgent(a.Heartbeat), r.Consensus.State()
+	if err := r.checkAgent(&a, state); err != nil {
+		return reply, err
+	}
+	h.ID, h.TTL = peer.AgentID(a.Position.Secret), min(h.TTL, r.Config.Lease.TTL)
+	if a.Position.Fleet != state.Fleet {
+		h.Index, h.SpecsVersion = 0, 0
+	}
+	if _, isKnown := state.Nodes[h.Node]; a.Leaves && !isKnown {
+		return reply, nil
+	}
+	if newest := newestEpoch(h); newest > state.Base+state.Index { // only voters can raise the epochs
+		return reply, api.Refusef("%s has the epoch %d of another fleet; stop it, remove %s from its data_dir, and restart "+
+			"its ProxySQL", h.Node, newest, config.AcknowledgedFile)
+	}
+	if err := r.store(&h, state); err != nil {
+		return reply, err
+	}
+	prepared := maps.Clone(a.Position.Prepared)
+	maps.DeleteFunc(prepared, func(cluster, id string) bool { return !state.Specs.Has(cluster) || id != clip(id) })
+	r.Evidence.notePrepared(h.Node, prepared)
+	if a.Leaves {
+		return reply, r.deregister(ctx, h)
+	}
+	reply.HeartbeatReply, err = r.grant(ctx, h, ledger.Node{Role: ledger.Agent, Clusters: a.Clusters,
+		RemoveAfter: a.RemoveAfter}, func(ctx context.Context) error { return r.rounds.join(ctx, r.Consensus.Verify) })
+	if err != nil {
+		return reply, err
+	}
+	view := r.feed.view(r.Consensus.State)
+	reply.Routes, _ = view.routes(h.Node, a.Position)
+	if reply.Routes.Specs != nil || h.Since == 0 || a.Position.Index < view.votersAt {
+		reply.Voters = []string{view.state.Nodes[r.Config.Node].API}
+		for _, n := range view.state.NodesWith(ledger.Voter) {
+			if n.Name != r.Config.Node {
+				reply.Voters = append(reply.Voters, n.API)
+			}
+		}
+	}
+	return reply, nil
+}
+
+// reportOfAgent keeps only what an agent may report. It has no vote on the state of a server, on
+// the time of day or on the rows of other proxies.
+func reportOfAgent(h peer.Heartbeat) peer.Heartbeat {
+	proxies := maps.Clone(h.Proxies)
+	for cluster, p := range proxies {
+		p.Rows, p.Drift, p.Users = nil, truncateMessages(p.Drift), truncateMessages(p.Users)
+		if raw, _ := json.Marshal(p); len(raw) > maxProxyReport {
+			p = topology.Proxy{Hung: true, Error: "the report of the agent is too large"}
+		}
+		proxies[cluster] = p
+	}
+	return peer.Heartbeat{
+		Node: h.Node, Version: clip(h.Version), Seq: h.Seq, Started: h.Started,
+		Since: h.Since, Proxies: proxies, Acknowledged: h.Acknowledged, Index: h.Index, LedgerVersion: h.LedgerVersion,
+		Proxy: true, TTL: h.TTL, FenceTime: h.FenceTime, Holds: h.Holds, Problems: h.Problems, Notices: h.Notices,
+		SpecsVersion: h.SpecsVersion, IsDrained: h.IsDrained,
+	}
+}
+
+func (r *Receiver) checkAgent(a *peer.AgentHeartbeat, state *ledger.State) error {
+	name := a.Heartbeat.Node
+	_, isKnown := state.Nodes[name]
+	switch err := checkSecret(name, a.Position.Secret, state); {
+	case err != nil:
+		return err
+	case len(a.Clusters) > maxPatterns || len(strings.Join(a.Clusters, "")) > 4*maxMessageLength ||
+		a.RemoveAfter < 0 || a.RemoveAfter > 2*config.LongestConfirmation:
+		return fmt.Errorf("%w: agent.clusters or agent.confirm_for of %s is too large", api.ErrBadInput, name)
+	case a.Heartbeat.FenceTime > r.Config.Lease.FenceTime:
+		return api.Refusef("lease.fence_time of %s must not exceed that of the leader (%s)", name,
+			r.Config.Lease.FenceTime)
+	case a.Heartbeat.LedgerVersion < state.Version:
+		return api.Refusef("%s does not support format version %d; upgrade it", name, state.Version)
+	case !isKnown && len(state.Nodes) >= maxAgents:
+		return api.Refusef("the fleet already has %d nodes; see `remora node list`", len(state.Nodes))
+	}
+	return nil
+}
+
+// checkSecret returns an error unless a name belongs to the agent that has a secret.
+func checkSecret(name, secret string, state *ledger.State) error {
+	node, _, _ := strings.Cut(name, ".")
+	known, isKnown := state.Nodes[name]
+	if !agentName.MatchString(name) || name != peer.AgentName(node, secret) || isKnown &&
+		known.ID != peer.AgentID(secret) {
+		return fmt.Errorf("%w: the name %.80q does not belong to this agent", api.ErrForbidden, name)
+	}
+	return nil
+}
+
+func (r *Receiver) deregister(ctx context.Context, h peer.Heartbeat) error {
+	if !h.IsDrained {
+		return api.Refusef("%s cannot leave, because it has not fenced its proxy", h.Node)
+	}
+	res, err := r.Proposer.Commit(ctx, ledger.Command{ForgetNode: &ledger.ForgetNode{Name: h.Node, IsFenced: true}})
+	if res.Rule == ledger.RuleUnknown {
+		return nil
+	}
+	return err
+}
+
+// AwaitRoutes returns when an agent has new routes or must prepare a switchover, at the latest
+// after routesWait. If the agent disconnects meanwhile, it counts as silent at once.
+func (r *Receiver) AwaitRoutes(ctx context.Context, q peer.RoutesRequest, ended <-chan struct{}) (peer.Routes, error) {
+	state := r.Consensus.State()
+	if err := checkSecret(q.Node, q.Secret, state); err != nil {
+		return peer.Routes{}, err
+	}
+	if _, isKnown := state.Nodes[q.Node]; !isKnown {
+		return peer.Routes{}, fmt.Errorf("agent %s: %w", q.Node, api.ErrNotFound)
+	}
+	prepared, stop := r.feed.preparing.Watch()
+	defer stop()
+	limit := time.NewTimer(routesWait)
+	defer limit.Stop()
+	for {
+		_, changed := r.Consensus.Watch()
+		routes, isNew := r.feed.view(r.Consensus.State).routes(q.Node, q.Position)
+		if isNew {
+			return routes, nil
+		}
+		select {
+		case <-changed:
+		case <-prepared:
+		case <-limit.C:
+			return routes, nil
+		case <-ended:
+			return routes, api.ErrNotLeader
+		case <-ctx.Done():
+			r.Evidence.noteDisconnect(q.Node)
+			return routes, ctx.Err()
+		}
+	}
+}
+
+// PrepareAgents makes the agents of a cluster prepare their proxies for a switchover. It waits for
+// those that are not silent, until ctx ends.
+func (r *Receiver) PrepareAgents(ctx context.Context, cluster string) {
+	id := rand.Text()
+	r.feed.prepare(cluster, id)
+	defer r.feed.prepare(cluster, "")
+	isBusy := func(n ledger.Node) bool {
+		return n.MayRoute(cluster) && !r.Evidence.hasPrepared(n.Name, cluster, id) &&
+			!r.Evidence.IsSilent(n.Name, r.Clock().Boot)
+	}
+	for slices.ContainsFunc(r.Consensus.State().NodesWith(ledger.Agent), isBusy) && async.Sleep(ctx, roundSpacing) {
+		continue
+	}
+}
+
+// roundSpacing is the minimum time between two quorum rounds for the leases of agents.
+const roundSpacing = 20 * time.Millisecond
+
+// sharedRounds lets hundreds of agents share one quorum round.
+type sharedRounds struct {
+	mu     sync.Mutex
+	next   *round // has not begun yet
+	nextAt time.Time
+}
+
+type round struct {
+	done chan struct{}
+	err  error
+}
+
+// join waits for a quorum round that begins after the call.
+func (s *sharedRounds) join(ctx context.Context, verify func(context.Context) error) error {
+	s.mu.Lock()
+	r, isFirst := s.next, s.next == nil
+	if isFirst {
+		r = &round{done: make(chan struct{})}
+		s.next = r
+	}
+	wait := time.Until(s.nextAt)
+	s.mu.Unlock()
+	if isFirst {
+		async.Sleep(context.WithoutCancel(ctx), max(0, wait))
+		s.mu.Lock()
+		s.next, s.nextAt = nil, time.Now().Add(roundSpacing)
+		s.mu.Unlock()
+		bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+		defer cancel()
+		r.err = verify(bounded)
+		close(r.done)
+	}
+	select {
+	case <-r.done:
+		return r.err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

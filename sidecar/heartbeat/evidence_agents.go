@@ -1,0 +1,77 @@
+package heartbeat
+
+import (
+	"time"
+
+	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
+)
+
+// find returns the report of a voter or an agent; nil if there is none. The caller holds e.mu.
+func (e *Evidence) find(node string) *report { return e.reportsOf(node)[node] }
+
+// reportsOf returns the map for a node. Agents have their own, because most questions concern only
+// the few voters.
+func (e *Evidence) reportsOf(node string) map[string]*report {
+	if peer.IsAgent(node) {
+		return e.agents
+	}
+	return e.Nodes
+}
+
+// IsSilent says that a node has missed several heartbeats, or that an agent has disconnected.
+func (e *Evidence) IsSilent(node string, now time.Duration) bool {
+	e.mu.Lock()
+	r := e.find(node)
+	isDisconnected := r != nil && r.isDisconnected
+	e.mu.Unlock()
+	return isDisconnected || e.Leases.MissedHeartbeats(node, now)
+}
+
+func (e *Evidence) noteDisconnect(agent string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.report(agent).isDisconnected = true
+}
+
+func (e *Evidence) notePrepared(agent string, ids map[string]string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.report(agent).prepared = ids
+}
+
+func (e *Evidence) hasPrepared(agent, cluster, id string) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	r := e.find(agent)
+	return r != nil && r.prepared[cluster] == id
+}
+
+// Forget removes the reports of nodes that have left the ledger. It keeps them for some time after
+// the last heartbeat, so that a delayed heartbeat is still recognised.
+func (e *Evidence) Forget(state *ledger.State, now time.Time) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, reports := range []map[string]*report{e.Nodes, e.agents} {
+		for name, r := range reports {
+			if _, isKnown := state.Nodes[name]; !isKnown && now.Sub(r.heard) > maxViewAge {
+				delete(reports, name)
+				e.Leases.Forget(name)
+			}
+		}
+	}
+}
+
+// HasOverride says that an operator has turned off the fencing of a node's proxy for a cluster.
+func (e *Evidence) HasOverride(name string) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if r := e.find(name); r != nil {
+		for _, p := range r.Proxies {
+			if p.Override.DisablesFencing() {
+				return true
+			}
+		}
+	}
+	return false
+}

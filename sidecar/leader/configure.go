@@ -1,0 +1,194 @@
+package leader
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/sidecar/config"
+)
+
+// Configure changes the configuration of the clusters. It first releases those that are removed.
+func (t *Term) Configure(ctx context.Context, r api.ConfigRequest) (api.ConfigReply, error) {
+	state := t.Ports.Consensus.State()
+	reply, next := api.ConfigReply{Version: state.Specs.Version}, map[string]policy.Cluster{}
+	maps.Copy(next, state.Specs.Clusters)
+	maps.Copy(next, r.Clusters)
+	for _, name := range r.Remove {
+		delete(next, name)
+	}
+	if err := t.Config.Current().CheckClusters(next, state.Specs.Clusters); err != nil {
+		return reply, fmt.Errorf("%w: %w", api.ErrBadInput, err)
+	}
+	if reply.Changes = policy.Compare(state.Specs.Clusters, next); len(reply.Changes) == 0 {
+		return reply, nil
+	}
+	if r.Version != state.Specs.Version {
+		return reply, api.Refusef("the configuration has changed: the fleet has version %d, not %d; compare it again",
+			state.Specs.Version, r.Version)
+	}
+	cmd, err := commandFor(state, next, reply.Changes)
+	if err == nil {
+		reply.Warnings, err = t.checkDefinitions(ctx, state, cmd.Put)
+	}
+	for _, isDryRun := range slices.Compact([]bool{true, r.DryRun}) {
+		for _, name := range cmd.Remove {
+			if err == nil {
+				err = t.releaseForRemoval(ctx, name, api.ManageRequest{By: r.By, DryRun: isDryRun})
+			}
+		}
+	}
+	if err != nil || r.DryRun {
+		return reply, err
+	}
+	res, err := t.Proposer.Commit(ctx, ledger.Command{By: r.By, Configure: cmd})
+	if res.Refused != "" {
+		return reply, &api.RefusedError{Message: res.Refused}
+	}
+	reply.Version++
+	return reply, err
+}
+
+// commandFor returns the command that makes some changes, or why one of them is impossible now.
+func commandFor(state *ledger.State, next map[string]policy.Cluster, changes []policy.Difference) (*ledger.Configure,
+	error) {
+	cmd := &ledger.Configure{Expect: state.Specs.Version, Put: map[string]policy.Cluster{}}
+	for _, d := range changes {
+		if d.Action == policy.Remove {
+			cmd.Remove = append(cmd.Remove, d.Cluster)
+			continue
+		}
+		if why := state.RefuseChange(d); why != "" {
+			return cmd, api.Refusef("cannot change the configuration: %s", why)
+		}
+		spec := next[d.Cluster]
+		spec.Mode = cmp.Or(state.Spec(d.Cluster).Mode, spec.Mode)
+		cmd.Put[d.Cluster] = spec
+	}
+	for name, c := range state.Clusters {
+		for added, spec := range cmd.Put {
+			i := slices.IndexFunc(spec.Seeds, func(a topology.Addr) bool { return slices.Contains(c.Instances, a) })
+			if _, stays := next[name]; i >= 0 && stays && added != name && !slices.Contains(state.Spec(added).Seeds,
+				spec.Seeds[i]) {
+				return cmd, api.Refusef("cannot change the configuration: seed %s of cluster %s is an instance of cluster %s",
+					spec.Seeds[i], added, name)
+			}
+		}
+	}
+	return cmd, nil
+}
+
+// checkDefinitions returns an error if a voter's file lacks a command or an account that clusters
+// use. That node could not fail over as the leader. The warnings name voters that did not answer.
+func (t *Term) checkDefinitions(ctx context.Context, state *ledger.State,
+	clusters map[string]policy.Cluster) (warnings []string, _ error) {
+	if len(config.Undefined(clusters, nil)) == 0 {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, askClients)
+	defer cancel()
+	nodes := state.NodesWith(ledger.Voter, ledger.Joining)
+	keys, errs := make([][]string, len(nodes)), make([]error, len(nodes))
+	var asking sync.WaitGroup
+	for i, n := range nodes {
+		asking.Go(func() { keys[i], errs[i] = t.Ports.NodeClient(n.Name).Definitions(ctx) })
+	}
+	asking.Wait()
+	for i, n := range nodes {
+		if errs[i] != nil {
+			warnings = append(warnings, n.Name+" did not answer; make sure that its file defines all commands and accounts")
+		} else if missing := config.Undefined(clusters, keys[i]); len(missing) > 0 {
+			return nil, api.Refusef("cannot change the configuration: %s does not define %s; add that to its file, and run "+
+				"`remora config reload` there", n.Name, phrase.List(missing))
+		}
+	}
+	return warnings, nil
+}
+
+// releaseForRemoval releases the proxies of a cluster, and waits until all of them have registered
+// that.
+func (t *Term) releaseForRemoval(ctx context.Context, cluster string, r api.ManageRequest) error {
+	ctl, state := t.Controller(cluster), t.Ports.Consensus.State()
+	if ctl == nil || state.Clusters[cluster].Route.Epoch == 0 {
+		return nil
+	}
+	if !state.Observes(cluster) {
+		plan, err := ctl.Release(ctx, r)
+		if err == nil && len(plan.Refusals) > 0 {
+			err = &api.RefusedError{Refusals: plan.Refusals,
+				Message: fmt.Sprintf("Remora cannot release %s: %s", cluster, plan.Refusals[0])}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	removal := policy.Difference{Cluster: cluster, Action: policy.Remove}
+	for began := time.Now(); !r.DryRun && time.Since(began) < manageTimeout; {
+		if t.Ports.Consensus.State().RefuseChange(removal) == "" || !async.Sleep(ctx, IdleCycle) {
+			break
+		}
+	}
+	return nil
+}
+
+// passwordRetry is the pause before a new replication password is tested again.
+const passwordRetry = 5 * time.Second
+
+// recordPassword commits that the replication password has changed, so that the replicas get it. It
+// waits until all voters have the new password and the primary accepts it.
+func (ctl *Controller) recordPassword(ctx context.Context, c *failover.Case) {
+	if ctl.Ports.Passwords == nil || c.Observed || time.Since(ctl.passwordTestedAt) < passwordRetry {
+		return
+	}
+	state := ctl.Ports.Consensus.State()
+	digest, all := ctl.Ports.Passwords(ctl.cluster)
+	if digest == "" || digest == state.Clusters[ctl.cluster].PasswordDigest {
+		return
+	}
+	record := ledger.Command{RecordPassword: &ledger.RecordPassword{Cluster: ctl.cluster, Digest: digest}}
+	if state.Clusters[ctl.cluster].PasswordDigest == "" {
+		ctl.commit(ctx, "replication password not recorded", record)
+		return
+	}
+	for _, name := range state.Voters() {
+		if said, ok := ctl.Evidence.Node(name); ok && said.PasswordDigest != all &&
+			!ctl.Evidence.IsSilent(name, ctl.Ports.Clock().Boot) {
+			return
+		}
+	}
+	ctl.passwordTestedAt = time.Now()
+	ctl.background.Go(func() {
+		bounded, cancel := context.WithTimeout(ctx, testLimit)
+		defer cancel()
+		test := ctl.adapters.Tester.Login(bounded, c.Snapshot.Route.Writer, true)
+		if bounded.Err() == nil && test.Login == "" && test.Replication == "" {
+			ctl.commit(ctx, "replication password not recorded", record)
+		}
+	})
+}
+
+// setPassword executes a step that gives a replica the current password, and records that.
+func (ctl *Controller) setPassword(ctx context.Context, step failover.Step) error {
+	digest, _ := ctl.Ports.Passwords(ctl.cluster)
+	if digest != ctl.Ports.Consensus.State().Clusters[ctl.cluster].PasswordDigest {
+		return fmt.Errorf("%s: %s has another replication password than the fleet; run `remora config reload` on all nodes",
+			step, ctl.Config.Node)
+	}
+	if err := ctl.adapters.Servers.Do(ctx, step); err != nil {
+		return err
+	}
+	_, err := ctl.Proposer.Commit(ctx, ledger.Command{RecordPassword: &ledger.RecordPassword{Cluster: ctl.cluster,
+		Digest: digest, Updated: step.Target}})
+	return err
+}

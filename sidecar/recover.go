@@ -1,0 +1,69 @@
+package sidecar
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/internal/consensus"
+	"github.com/remora-ha/remora/internal/host"
+	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/sidecar/config"
+)
+
+// StoppedNode is the data directory of a voter whose sidecar does not run.
+type StoppedNode struct {
+	*consensus.Dir
+	cfg *config.Config
+}
+
+// OpenStoppedNode locks the data directory of a voter. The caller must close it.
+func OpenStoppedNode(cfg *config.Config) (*StoppedNode, error) {
+	if cfg.IsAgent() || cfg.DataDir == "" {
+		return nil, errors.New("this command needs the configuration of a voter with a data_dir")
+	}
+	if info, err := os.Stat(cfg.DataDir); err == nil {
+		if uid, _ := host.Owner(info); uid != os.Geteuid() {
+			return nil, fmt.Errorf("%s belongs to another user; run this command as the sidecar's user (sudo -u remora)",
+				cfg.DataDir)
+		}
+	}
+	dir, err := consensus.OpenDir(cfg.DataDir, cfg.Node)
+	if errors.Is(err, consensus.ErrDirInUse) {
+		return nil, api.Refusef("the sidecar on %s is running; stop it first", cfg.Node)
+	}
+	return &StoppedNode{dir, cfg}, err
+}
+
+// Recover makes this node the only voter of a new fleet that continues a ledger. See
+// [ledger.State.Recovered]. It returns the directory to which it has moved the old log.
+func (n *StoppedNode) Recover(state *ledger.State, source, by string) (fleet, old string, err error) {
+	id, old, err := n.Reset(time.Now())
+	if err != nil {
+		return "", "", fmt.Errorf("move the old log: %w", err)
+	}
+	self := n.cfg.Self()
+	next := state.Recovered(ledger.Recovery{Fleet: newFleetID(), Source: source, By: by, At: time.Now(),
+		Node: ledger.Node{Name: self.Name, ID: id, Raft: self.Raft, API: self.API, Proxy: !self.Witness}})
+	if err := n.Seed(next, self.Raft); err != nil {
+		return "", old, fmt.Errorf("store the recovered ledger (the old log is in %s): %w", old, err)
+	}
+	return next.Fleet, old, nil
+}
+
+func newFleetID() string { return strings.ToLower(rand.Text()[:16]) }
+
+// RunningVoters returns the names of the voters of a ledger whose Raft port is open.
+func (n *StoppedNode) RunningVoters(ctx context.Context, state *ledger.State) (names []string) {
+	for _, other := range state.NodesWith(ledger.Voter, ledger.Joining) {
+		if dialError(ctx, other.Raft) == "" {
+			names = append(names, other.Name)
+		}
+	}
+	return names
+}

@@ -1,0 +1,178 @@
+package sidecar
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/sidecar/config"
+)
+
+// reloader applies a changed file to a running sidecar, and reports where the file differs from
+// the fleet.
+type reloader struct {
+	cfg   *config.Config
+	specs func() *ledger.Specs
+	// apply gives the new settings to the components. After an error they keep the old ones.
+	apply func(next *config.Config) error
+	log   *slog.Logger
+
+	turn   sync.Mutex // held during a reload
+	report atomic.Pointer[fileReport]
+}
+
+// fileReport is what was last found out about the file.
+type fileReport struct {
+	failed      error    // of the last reload
+	restart     []string // keys that need a restart
+	undefined   []string // commands and accounts that the fleet uses and the file lacks
+	differences []policy.Difference
+}
+
+func (r *reloader) last() fileReport { return *cmp.Or(r.report.Load(), &fileReport{}) }
+
+// onHangup reloads the file after each SIGHUP until ctx ends.
+func (r *reloader) onHangup(ctx context.Context) {
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	defer signal.Stop(hangups)
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-hangups:
+			_, _ = r.reload() // it logs the result
+		}
+	}
+}
+
+// compareAlways compares the file with each new configuration of the fleet until ctx ends.
+func (r *reloader) compareAlways(ctx context.Context, agreed *async.Signals) {
+	changed, stop := agreed.Watch(async.Fleet)
+	defer stop()
+	for compared := (*ledger.Specs)(nil); ctx.Err() == nil; {
+		if specs := r.specs(); specs != compared {
+			compared = specs
+			async.Abandonable(ctx, diskTimeout, func() {
+				r.turn.Lock()
+				defer r.turn.Unlock()
+				r.compare(r.last())
+			})
+		}
+		select {
+		case <-ctx.Done():
+		case <-changed:
+		}
+	}
+}
+
+// compare completes a report and stores it. It reads the clusters from the file, because operators
+// apply a changed file without a reload. The caller holds r.turn.
+func (r *reloader) compare(report fileReport) fileReport {
+	cfg, specs := r.cfg.Current(), r.specs()
+	report.undefined, report.differences = nil, []policy.Difference{}
+	if !cfg.IsAgent() {
+		report.undefined = config.Undefined(specs.Clusters, cfg.Definitions())
+	}
+	clusters, err := config.LoadClusters(cfg.File)
+	if err != nil {
+		clusters = cfg.Clusters
+	}
+	if len(clusters) > 0 && specs.Version > 0 {
+		report.differences = policy.Compare(specs.Clusters, clusters)
+	}
+	r.report.Store(&report)
+	return report
+}
+
+// reload applies the local settings of the file. After an error nothing has changed.
+func (r *reloader) reload() (api.ReloadReply, error) {
+	r.turn.Lock()
+	defer r.turn.Unlock()
+	reply, report := api.ReloadReply{Node: r.cfg.Node}, r.last()
+	next, err := r.load()
+	if report.failed = err; err != nil {
+		r.report.Store(&report)
+		r.log.Error("configuration not reloaded", "error", err)
+		return reply, api.Refusef("%s keeps its configuration: %v", r.cfg.Node, err)
+	}
+	applied, restart := r.cfg.Compare(next)
+	r.cfg.Reload(next)
+	// Settings that need a restart have not proved to work yet.
+	if report.restart = restart; len(restart) == 0 {
+		if err := next.SaveCopy(); err != nil {
+			r.log.Warn("configuration not copied", "error", err)
+		}
+	}
+	r.log.Info("configuration reloaded", "file", r.cfg.File, "applied", applied, "needs_restart", restart)
+	reply.Applied, reply.NeedsRestart = append([]string{}, applied...), append([]string{}, restart...)
+	reply.Clusters = r.compare(report).differences
+	return reply, nil
+}
+
+// load reads and checks the file, and gives it to the components.
+func (r *reloader) load() (*config.Config, error) {
+	if r.apply == nil {
+		return nil, errors.New("it has no file")
+	}
+	next, err := config.Load(r.cfg.File)
+	if err != nil {
+		return nil, err
+	}
+	missing := slices.DeleteFunc(config.Undefined(r.specs().Clusters, next.Definitions()),
+		func(key string) bool { return next.IsAgent() || slices.Contains(r.last().undefined, key) })
+	if len(missing) > 0 {
+		return nil, fmt.Errorf("the fleet still uses %s; first change the clusters with `remora config apply`",
+			phrase.List(missing))
+	}
+	return &next, r.apply(&next)
+}
+
+// notices returns what an operator must correct in the file.
+func (r *reloader) notices() (list []string) {
+	report := r.last()
+	if invalid := r.cfg.Current().Invalid; invalid != nil {
+		first, _, _ := strings.Cut(invalid.Error(), "\n")
+		list = append(list, fmt.Sprintf("the configuration file is invalid, so this sidecar runs with the last valid one: "+
+			"%s; run `remora config check`, correct the file and run `remora config reload`", first))
+	}
+	if report.failed != nil {
+		list = append(list, fmt.Sprintf("the new configuration was not loaded: %v; fix it, and reload again", report.failed))
+	}
+	if len(report.restart) > 0 {
+		list = append(list, "restart the sidecar to apply the new value of "+phrase.List(report.restart))
+	}
+	if len(report.undefined) > 0 {
+		list = append(list, fmt.Sprintf("the fleet uses %s, which this node's file does not define; add that, and run "+
+			"`remora config reload`", phrase.List(report.undefined)))
+	}
+	if n := len(report.differences); n > 0 {
+		list = append(list, fmt.Sprintf("the clusters in the configuration file differ from those of the fleet (%s%s); "+
+			"run `remora config diff`", strings.TrimSpace(report.differences[0].Cluster+" "+report.differences[0].Key),
+			phrase.When(n > 1, " and %d more", n-1)))
+	}
+	return list
+}
+
+// warnOfExposedSecrets logs which secret files other users can read.
+func warnOfExposedSecrets(c *config.Config, log *slog.Logger) {
+	exposed := c.ExposedSecrets()
+	for _, file := range slices.Sorted(maps.Keys(exposed)) {
+		log.Warn("secret file readable by others", "file", file, "solution", exposed[file])
+	}
+}

@@ -1,0 +1,282 @@
+package sidecar
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/lease"
+	"github.com/remora-ha/remora/sidecar/proxy"
+)
+
+// ledgerCopy is a node's copy of the ledger, or the part of it that an agent has.
+type ledgerCopy interface {
+	State() *ledger.State
+	// Watch returns the state and a channel that is closed when it changes.
+	Watch() (*ledger.State, <-chan struct{})
+}
+
+// router keeps the ProxySQL of a node as the ledger says. Voters and agents both have one.
+type router struct {
+	config *config.Config
+	ledger ledgerCopy
+	disk   Disk // nil: nothing is stored
+	logger *slog.Logger
+	id     string // of a voter; empty for an agent
+
+	local  *proxy.Local
+	lease  *lease.Holder
+	keeper *lease.Keeper
+	// leaseFile is nil if the lease is not written to a file.
+	leaseFile *lease.File
+	// agreed notifies about each cluster whose ledger entry changed.
+	agreed async.Signals
+
+	stored atomic.Pointer[proxy.StoredSpecs]
+	// closedFor is the PhaseIndex of the request to drain for which the drain time is over.
+	closedFor atomic.Uint64
+	// isStopping says that the process leaves the fleet, and isGone that it must fence its proxy for
+	// that reason or because it was removed.
+	isStopping, isGone atomic.Bool
+}
+
+// newRouter returns a router that knows the stored clusters, or else those in the file. `servers`
+// returns more instances of a cluster than the stored route has.
+func newRouter(cfg *config.Config, ports *Ports, state ledgerCopy, servers func(cluster string) []topology.Addr,
+	log *slog.Logger) *router {
+	r := &router{config: cfg, ledger: state, disk: ports.Disk, logger: log, lease: lease.NewHolder(ports.Clock)}
+	var stored proxy.StoredSpecs
+	if r.disk == nil || r.disk.Load(proxy.SpecsFile, &stored) != nil || stored.Specs == nil {
+		stored = proxy.StoredSpecs{Specs: &ledger.Specs{Clusters: cfg.Clusters}}
+	}
+	r.stored.Store(&stored)
+	routes := cmp.Or(ports.Routes, proxy.NewAcknowledged(nil))
+	routes.NeedsLeader = cfg.IsAgent()
+	r.local = &proxy.Local{Started: time.Now(), Dependencies: proxy.Dependencies{
+		Config: cfg, Admin: ports.Proxy, Cutoff: ports.Cutoff, Ledger: state, Specs: r.storedSpecs, MustClose: r.mustClose,
+		Lease: r.lease, LedgerChanged: &r.agreed, Log: log, States: proxy.NewStates(), Acknowledged: routes,
+		Overrides: &proxy.Overrides{}, Reached: &proxy.Reached{Admin: cfg.ProxySQL.Admin}, Preparing: &proxy.Preparations{},
+		Servers: func(cluster string) []topology.Addr {
+			return topology.SortAddrs(slices.Concat(servers(cluster), routes.Route(cluster).Instances))
+		},
+	}}
+	r.keeper = &lease.Keeper{
+		Lease: r.lease, Node: cfg.Node, TTL: cfg.Lease.TTL.D(), Log: log, Specs: r.storedSpecs, State: state.State,
+		Stored: routes.Route, Confirmer: lease.NewConfirmer(func(cluster string, a topology.Addr) lease.Prober {
+			return ports.Prober(cluster, a, func() {})
+		}),
+	}
+	if cfg.IsAgent() {
+		r.keeper.Limit = new(cfg.Agent.ConfirmFor.D())
+	}
+	if ports.SaveLease != nil && ports.Proxy != nil {
+		r.leaseFile = r.newLeaseFile(ports.SaveLease, ports.BootID)
+	}
+	return r
+}
+
+// start starts the loops. `note` is called for each change of the ledger, before the loops learn
+// of it.
+func (r *router) start(ctx context.Context, loops *sync.WaitGroup, ports *Ports,
+	note func(before, after *ledger.State, clusters []string)) {
+	loops.Go(func() { r.followLedger(ctx, note) })
+	loops.Go(func() { r.storeSpecs(ctx) })
+	loops.Go(func() { r.lease.WatchClocks(ctx, r.config.Lease.FenceTime.D(), r.logger) })
+	if ports.Proxy != nil || len(ports.Renderers) > 0 {
+		loops.Go(func() { r.keeper.Run(ctx) })
+	}
+	if r.leaseFile != nil {
+		loops.Go(func() { r.leaseFile.Keep(ctx, r.config.Lease.Heartbeat.D(), r.logger) })
+	}
+	if ports.Proxy != nil {
+		loops.Go(func() { r.local.Run(ctx, ports.ProxyConnectionLost) })
+		loops.Go(func() { r.drain(ctx) })
+	}
+}
+
+// followLedger notifies the loops of each cluster whose ledger entry changed.
+func (r *router) followLedger(ctx context.Context, note func(before, after *ledger.State, clusters []string)) {
+	state, changed := r.ledger.Watch()
+	r.agreed.Notify()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-changed:
+			before := state
+			state, changed = r.ledger.Watch()
+			clusters, all := state.Changed(before)
+			switch note(before, state, clusters); {
+			case all:
+				r.agreed.Notify()
+			case len(clusters) > 0:
+				r.agreed.Notify(clusters...)
+			}
+		}
+	}
+}
+
+// storedSpecs returns the configuration of the clusters that is on disk. The proxy gets a route
+// only for these, so that the next process knows what to fence.
+func (r *router) storedSpecs() *ledger.Specs { return r.stored.Load().Specs }
+
+// State implements [monitor.Ledger].
+func (r *router) State() *ledger.State { return r.ledger.State() }
+
+// Specs returns the newest known configuration of the clusters.
+func (r *router) Specs() *ledger.Specs {
+	if state := r.ledger.State(); r.isNewer(state) {
+		return state.Specs
+	}
+	return r.storedSpecs()
+}
+
+// isNewer says that a ledger has a newer configuration than the disk. While Raft reads its log
+// after a start, it has an older one. An agent can get other clusters of the same version.
+func (r *router) isNewer(state *ledger.State) bool {
+	stored := r.stored.Load()
+	return state.Fleet != "" && (state.Fleet != stored.Fleet || state.Specs.Version > stored.Specs.Version ||
+		r.config.IsAgent() && state.Specs.Version == stored.Specs.Version && state.Specs != stored.Specs)
+}
+
+// storeSpecs saves each new configuration until ctx ends.
+func (r *router) storeSpecs(ctx context.Context) {
+	for hasFailed := false; ctx.Err() == nil; {
+		state, changed := r.ledger.Watch()
+		if !r.isNewer(state) {
+			select {
+			case <-changed:
+			case <-ctx.Done():
+			}
+			continue
+		}
+		next := &proxy.StoredSpecs{Fleet: state.Fleet, Specs: state.Specs}
+		err := r.save(ctx, proxy.SpecsFile, next)
+		if err == nil {
+			r.stored.Store(next)
+			r.agreed.Notify()
+		} else if !hasFailed && ctx.Err() == nil {
+			r.logger.Warn("new configuration of the clusters not stored, so the proxy keeps the old one", "error", err)
+		}
+		if hasFailed = err != nil; hasFailed {
+			async.Sleep(ctx, time.Second)
+		}
+	}
+}
+
+// save stores a document. It does not wait for a disk that hangs after ctx has ended.
+func (r *router) save(ctx context.Context, name string, document any) error {
+	if r.disk == nil {
+		return nil
+	}
+	saved := make(chan error, 1)
+	go func() { saved <- r.disk.Save(name, document) }()
+	select {
+	case err := <-saved:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// drain lets the proxy be fenced when the drain time after a request has passed.
+func (r *router) drain(ctx context.Context) {
+	changed, stop := r.agreed.Watch(async.Fleet)
+	defer stop()
+	var asked uint64
+	var isOver <-chan time.Time
+	for {
+		if n := r.ledger.State().Nodes[r.config.Node]; n.Phase == ledger.Draining && n.PhaseIndex != asked {
+			asked, isOver = n.PhaseIndex, time.After(r.config.Current().ProxySQL.DrainTime.D())
+			r.logger.Warn("draining, the proxy will be fenced", "after", r.config.Current().ProxySQL.DrainTime)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-changed:
+		case <-isOver:
+			r.closedFor.Store(asked)
+			r.agreed.Notify()
+		}
+	}
+}
+
+// mustClose says that the proxy must route no writes. A removed node may still have a lease, but
+// no failover waits for its proxy.
+func (r *router) mustClose(state *ledger.State) bool {
+	n := state.Nodes[r.config.Node]
+	return r.isGone.Load() || state.IsRetired(r.id) || n.Phase == ledger.Drained ||
+		n.Phase == ledger.Draining && n.PhaseIndex == r.closedFor.Load()
+}
+
+// close fences the proxy until the end of this process.
+func (r *router) close() {
+	if !r.isGone.Swap(true) {
+		r.agreed.Notify()
+	}
+}
+
+// describe returns the part of a heartbeat that concerns the proxy.
+func (r *router) describe() peer.Heartbeat {
+	state, stored := r.ledger.State(), r.stored.Load()
+	h := peer.Heartbeat{
+		Index: state.Index, LedgerVersion: ledger.Version, Proxy: r.local.Admin != nil, Proxies: r.local.States.All(),
+		Acknowledged: r.local.Acknowledged.All(), Holds: r.local.ObservedClusters(),
+	}
+	if stored.Fleet == state.Fleet {
+		h.SpecsVersion = stored.Specs.Version
+	}
+	h.IsDrained = !h.Proxy || r.mustClose(state) && r.local.States.AreClosed(stored.Specs)
+	return h
+}
+
+// newLeaseFile returns a file with the lease of this sidecar.
+func (r *router) newLeaseFile(save func(lease.Record) error, boot string) *lease.File {
+	f := lease.NewFile(r.config, r.lease, r.storedSpecs, r.local.Servers, boot)
+	f.Save, f.Observes = save, func(cluster string) bool {
+		state, o := r.ledger.State(), r.local.Overrides.Of(cluster)
+		return r.local.IsObserved(state, cluster) || o.DisablesFencing() && !state.Clusters[cluster].HasRecorded(o)
+	}
+	return f
+}
+
+// lastLeaseFile is the file in data_dir in which a sidecar saves at its end how long its lease
+// lasts.
+const lastLeaseFile = "lease.json"
+
+// resume reads the files of the previous process. It takes over its lease if that has not ended,
+// because leaders wait for this proxy until then anyway. The returned function saves the lease of
+// this process for the next one.
+func (r *router) resume(boot string) (saveLease func()) {
+	cfg := r.config
+	var err error
+	if r.local.Reached, err = proxy.OpenReached(cfg.DataDir, cfg.ProxySQL.Admin); err != nil {
+		r.logger.Warn("last ProxySQL address not read", "error", err)
+	}
+	r.local.Overrides.Dir = cfg.DataDir
+	if err := r.local.Overrides.Load(); err != nil {
+		r.logger.Warn("overrides not read", "error", err)
+	}
+	if cfg.DataDir == "" || r.local.Admin == nil {
+		return func() {}
+	}
+	path := filepath.Join(cfg.DataDir, lastLeaseFile)
+	f := r.newLeaseFile(lease.SaveTo(path), boot)
+	r.lease.Inherit(max(lease.PreviousLeaseLeft(path, cfg, r.lease.Clock, boot),
+		lease.PreviousLeaseLeft(cfg.Lease.File, cfg, r.lease.Clock, boot)))
+	return func() {
+		if err := f.Write(); err != nil {
+			r.logger.Warn("lease not saved", "error", err)
+		}
+	}
+}

@@ -1,0 +1,110 @@
+package sidecar
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	dto "github.com/prometheus/client_model/go"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/internal/access"
+	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/sidecar/config"
+)
+
+// SupervisedVariable is set to 1 in the environment of an agent that `remora supervise` runs.
+const SupervisedVariable = "REMORA_SUPERVISED"
+
+// serveAgent runs an agent until ctx ends. Then it leaves the fleet, if the file says so.
+func serveAgent(ctx context.Context, cfg config.Config, ports Ports, passwords *logins, log *slog.Logger,
+	version string, started func(*Ports)) error {
+	if cfg.DataDir != "" {
+		if err := os.MkdirAll(cfg.DataDir, 0o700); err != nil {
+			return fmt.Errorf("data_dir: %w", err)
+		}
+	}
+	voters, err := dialVoters(&cfg, func() string { return passwords.current.Load().agentToken }, log)
+	if err != nil {
+		return err
+	}
+	var listener net.Listener
+	if cfg.API.Listen != "" {
+		if listener, err = net.Listen("tcp", cfg.API.Listen); err != nil {
+			return fmt.Errorf("start the listener on %s: %w", cfg.API.Listen, err)
+		}
+		defer listener.Close()
+	}
+	started(&ports)
+	a, err := NewAgent(cfg, ports, voters, log, version)
+	if err != nil {
+		return err
+	}
+	a.IsSupervised, passwords.specs = os.Getenv(SupervisedVariable) == "1", a.Specs
+	a.reloader.apply = passwords.reload
+	defer a.resume(ports.BootID)()
+	announceStart(&a.cfg, log, version)
+	if listener != nil {
+		health := &http.Server{Handler: a.handler(), ReadHeaderTimeout: 5 * time.Second, IdleTimeout: time.Minute}
+		defer func() { _ = health.Close() }()
+		go func() { _ = health.Serve(listener) }() // a probe notices if it ends
+	}
+	run, stop := context.WithCancel(context.WithoutCancel(ctx))
+	var running sync.WaitGroup
+	running.Go(func() { a.Run(run) })
+	running.Go(func() { a.reloader.onHangup(run) })
+	<-ctx.Done()
+	if cfg.Current().Agent.LeaveOnStop {
+		log.Info("leaving the fleet", "drain_time", cfg.Current().ProxySQL.DrainTime)
+		err = a.Leave(run)
+	}
+	stop()
+	running.Wait()
+	return err
+}
+
+// DialVoters returns the voters of an agent's fleet.
+func DialVoters(cfg *config.Config, log *slog.Logger) (Voters, error) {
+	token, err := cfg.Agent.Token.Read()
+	if err != nil {
+		return nil, fmt.Errorf("agent.token: %w", err)
+	}
+	return dialVoters(cfg, func() string { return token }, log)
+}
+
+func dialVoters(cfg *config.Config, token func() string, log *slog.Logger) (Voters, error) {
+	fleet, err := access.New(access.Settings{Method: access.Method{Files: access.Files{CA: cfg.Agent.CA}}}, log)
+	if err != nil {
+		return nil, fmt.Errorf("agent.ca: %w", err)
+	}
+	transport := fleet.Transport(dialPeer)
+	return func(addr string) Voter {
+		return peer.Client{Client: api.NewClient(fleet.URL(addr), token(), transport)}
+	}, nil
+}
+
+// handler serves the health checks and the metrics of an agent. They need no token.
+func (a *Agent) handler() http.Handler {
+	mux := http.NewServeMux()
+	mux.HandleFunc("/health/{check}", func(w http.ResponseWriter, r *http.Request) {
+		alive, ready := a.Health()
+		switch err, ok := map[string]error{"live": alive, "ready": ready}[r.PathValue("check")]; {
+		case !ok:
+			http.NotFound(w, r)
+		case err != nil:
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		}
+	})
+	mux.Handle("GET /metrics", promhttp.HandlerFor(prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
+		return slices.Concat(a.lease.Metrics().Gather(), a.local.Metrics().Gather()), nil
+	}), promhttp.HandlerOpts{MaxRequestsInFlight: scrapesAtOnce}))
+	return mux
+}

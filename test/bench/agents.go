@@ -1,0 +1,188 @@
+package bench
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/sidecar"
+	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/monitor"
+	"github.com/remora-ha/remora/test/fake"
+	"github.com/remora-ha/remora/test/fleet"
+	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/scale"
+)
+
+const (
+	// realAgents are processes with a ProxySQL. The other agents run in this process.
+	realAgents = 3
+	// idleTime is how long the processor time of the idle leader is measured.
+	idleTime = 10 * time.Second
+)
+
+// manyAgents measures switchovers in one fleet that grows to 3, 50 and 500 agents. One simulated
+// agent is replaced every second.
+func manyAgents(ctx context.Context, r *Run) error {
+	return r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
+		opts := measured()
+		opts.StandIn, opts.Topology.Server.Flavor = r.StandIn, r.Flavor
+		s, err := r.start(ctx, l, opts)
+		if err != nil {
+			return err
+		}
+		var agents []fleet.Agent
+		for i := range realAgents {
+			a, err := s.f.AddAgent(ctx, fmt.Sprintf("real-%d", i))
+			if err != nil {
+				return err
+			}
+			agents = append(agents, a)
+		}
+		others := &simulatedAgents{fleet: s.f}
+		defer others.stop()
+		for _, n := range []int{3, 50, 500} {
+			if err := others.growTo(ctx, n); err != nil {
+				return err
+			}
+			if err := s.measureAgents(ctx, n, agents, others); err != nil {
+				return err
+			}
+		}
+		return s.verify(ctx)
+	})
+}
+
+func (s *stage) measureAgents(ctx context.Context, n int, agents []fleet.Agent, others *simulatedAgents) error {
+	replacing, stop := context.WithCancel(ctx)
+	var replaced sync.WaitGroup
+	defer replaced.Wait()
+	defer stop()
+	replaced.Go(func() {
+		for n > realAgents && wait(replacing, time.Second) == nil {
+			if err := others.replaceOldest(ctx); err != nil {
+				s.Progress("an agent was not replaced: %v", err)
+			}
+		}
+	})
+	prefix := fmt.Sprintf("%d agents: ", n)
+	if err := s.measureIdleLeader(ctx, prefix, agents[0]); err != nil {
+		return err
+	}
+	var addrs []string
+	for _, a := range agents {
+		addrs = append(addrs, a.Proxy.ClientAddr)
+	}
+	for i := range s.N {
+		load, err := s.f.Lab.Load(ctx, lab.LoadOptions{Addrs: addrs, Writers: switchoverWriters, Pace: pace})
+		if err != nil {
+			return err
+		}
+		s.loads = append(s.loads, load)
+		_ = wait(ctx, warm) // the switchover reports the end of ctx
+		res, err := s.f.Switchover(ctx, load, 0, "")
+		if load.Stop(); err != nil {
+			return err
+		}
+		s.AddTime(prefix+longestPause, res.Pause())
+		s.note(res, i)
+		for _, e := range res.Failures {
+			s.AddViolation("a client got an error: %s", e)
+		}
+	}
+	return nil
+}
+
+func (s *stage) measureIdleLeader(ctx context.Context, prefix string, agent fleet.Agent) error {
+	leader, err := s.f.Leader(ctx)
+	if err != nil {
+		return err
+	}
+	before, err := scale.UsageOf(leader.PID())
+	if err = errors.Join(err, wait(ctx, idleTime)); err != nil {
+		return err
+	}
+	after, err := scale.UsageOf(leader.PID())
+	ofAgent, agentErr := scale.UsageOf(agent.PID())
+	s.Add(prefix+"CPU of the idle leader", "cores", (after.CPU-before.CPU).Seconds()/idleTime.Seconds())
+	s.SetLimit(prefix+"CPU of the idle leader", 0, 0.5)
+	s.Add(prefix+"memory of the leader", "MB", float64(after.Resident)/1e6)
+	s.Add(prefix+"memory of one agent", "MB", float64(ofAgent.Resident)/1e6)
+	return errors.Join(err, agentErr)
+}
+
+// simulatedAgents are real agents with their own connections, but without a ProxySQL or a disk.
+type simulatedAgents struct {
+	fleet   *fleet.Fleet
+	started int
+	running []simulatedAgent
+	loops   sync.WaitGroup
+}
+
+type simulatedAgent struct {
+	*sidecar.Agent
+	stop func()
+}
+
+// growTo starts agents until the fleet has n, and waits until all are up to date.
+func (m *simulatedAgents) growTo(ctx context.Context, n int) error {
+	for len(m.running)+realAgents < n {
+		if err := errors.Join(m.add(ctx), wait(ctx, 10*time.Millisecond)); err != nil {
+			return err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	return lab.Eventually(ctx, "all agents are up to date", 200*time.Millisecond, func() (bool, string) {
+		status, err := m.fleet.Status(ctx)
+		return status.Agents != nil && status.Agents.UpToDate == n, fmt.Sprint(status.Agents, err)
+	})
+}
+
+func (m *simulatedAgents) add(ctx context.Context) error {
+	m.started++
+	text, err := m.fleet.AgentConfig(ctx, fmt.Sprintf("pod-%d", m.started), config.InMemory)
+	if err != nil {
+		return err
+	}
+	text, _, _ = strings.Cut(text, "mysql:") // it reads no server
+	cfg, err := config.Parse("agent.yaml", []byte(text+"proxysql: {admin: '127.0.0.1:1', drain_time: 0s}\n"))
+	if err != nil {
+		return err
+	}
+	log := slog.New(slog.DiscardHandler)
+	voters, err := sidecar.DialVoters(&cfg, log)
+	if err != nil {
+		return err
+	}
+	a, err := sidecar.NewAgent(cfg, sidecar.Ports{Proxy: &fake.Proxy{},
+		Prober: func(string, topology.Addr, func()) monitor.Prober {
+			return fake.ProbeFunc(func(context.Context) topology.View { return topology.View{} })
+		}}, voters, log, "devel")
+	if err != nil {
+		return err
+	}
+	ctx, stop := context.WithCancel(ctx)
+	m.loops.Go(func() { a.Run(ctx) })
+	m.running = append(m.running, simulatedAgent{a, stop})
+	return nil
+}
+
+func (m *simulatedAgents) replaceOldest(ctx context.Context) error {
+	oldest := m.running[0]
+	m.running = m.running[1:]
+	defer oldest.stop()
+	return errors.Join(m.add(ctx), oldest.Leave(ctx))
+}
+
+func (m *simulatedAgents) stop() {
+	for _, a := range m.running {
+		a.stop()
+	}
+	m.loops.Wait()
+}

@@ -1,0 +1,72 @@
+package explore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// This file has the actions that change the members and the configuration of the fleet.
+
+// request runs a command that Remora may refuse.
+func (r *run) request(ctx context.Context, args ...string) error {
+	if out := r.remora(ctx, args...); out.code != 0 {
+		return fmt.Errorf("remora %s: exit code %d", args[0], out.code)
+	}
+	return nil
+}
+
+func drainNode(ctx context.Context, r *run, c call) (undo, error) {
+	r.remora(ctx, "node", "drain", c.Name) // if it fails, the drain may have begun
+	return func(ctx context.Context) error { return r.request(ctx, "node", "drain", c.Name, "--cancel") }, nil
+}
+
+// mayLoseData returns an error unless the other voters keep the ledger.
+func (r *run) mayLoseData(c *component) error {
+	if r.env.NoDataDir || len(r.sidecars) < 3 ||
+		slices.ContainsFunc(r.sidecars, func(o *component) bool { return o != c && r.has(o, unusable) }) {
+		return errors.New("the other voters are no majority with a ledger")
+	}
+	return nil
+}
+
+func replaceDisk(ctx context.Context, r *run, c call) (undo, error) {
+	if err := r.mayLoseData(c.component); err != nil {
+		return nil, err
+	}
+	start, err := kill(ctx, r, c)
+	files, _ := filepath.Glob(filepath.Join(c.Dir(), "data", "*"))
+	for _, f := range files {
+		err = errors.Join(err, os.RemoveAll(f))
+	}
+	return start, err
+}
+
+// removeNode removes a voter. At the end it joins again.
+func removeNode(ctx context.Context, r *run, c call) (undo, error) {
+	if err := r.mayLoseData(c.component); err != nil {
+		return nil, err
+	}
+	if err := r.request(ctx, "node", "remove", c.Name, "--yes"); err != nil {
+		r.remora(ctx, "node", "drain", c.Name, "--cancel")
+		return nil, err
+	}
+	start, _ := stop(ctx, r, c)
+	r.note("%s", r.cliOn(ctx, c.component, commandTimeout, "node", "reset", "--yes"))
+	return start, nil
+}
+
+func changePolicy(ctx context.Context, r *run, _ call) (undo, error) {
+	exported, file := r.cli(ctx, commandTimeout, "config", "export"), filepath.Join(r.lab.Dir(), "clusters.yaml")
+	apply := func(ctx context.Context, text string) error {
+		return errors.Join(os.WriteFile(file, []byte(text), 0o600), r.request(ctx, "config", "apply", file))
+	}
+	if err := apply(ctx, strings.Replace(exported.stdout, "max_lag: 30s", "max_lag: 45s", 1)); err != nil {
+		return nil, err
+	}
+	return func(ctx context.Context) error { return apply(ctx, exported.stdout) }, nil
+}
