@@ -282,7 +282,7 @@ func TestAPrintedConfigurationCanBeParsed(t *testing.T) {
 	cfg.MySQL.KeepSessionsOf, again.MySQL.KeepSessionsOf = nil, nil
 	cfg.Policy.Servers, again.Policy.Servers = nil, nil
 	cfg.Clusters, again.Clusters = nil, nil
-	if diff := cmp.Diff(cfg, again, cmpopts.IgnoreFields(Config{}, "text")); diff != "" {
+	if diff := cmp.Diff(cfg, again, cmpopts.IgnoreFields(Config{}, "text", "latest")); diff != "" {
 		t.Error(diff)
 	}
 }

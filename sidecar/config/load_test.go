@@ -13,12 +13,11 @@ import (
 )
 
 const (
-	topKeys = "accept_old, api, clusters, consul, data_dir, discovery, join, lease, log, metrics, mode, mysql, node, " +
-		"nodes, " +
-		"policy, proxysql, raft, secret, sharding, templates, tls, webhooks"
+	topKeys = "accept_old, agent, api, clusters, commands, consul, data_dir, discovery, join, lease, log, metrics, " +
+		"mode, mysql, node, nodes, policy, proxysql, raft, role, secret, sharding, templates, tls, webhooks"
 	noSecret = ". Run `remora secret new /etc/remora/secret`, copy that file to every node, and add this to each " +
 		"configuration: secret: {file: /etc/remora/secret}"
-	clusterKeys = "hostgroups, mode, policy, seeds"
+	clusterKeys = "account, hostgroups, mode, policy, seeds"
 )
 
 // invalid contains invalid configurations, based on the minimal one. `old` is replaced by `new`. If
@@ -97,7 +96,6 @@ var invalid = map[string]struct{ old, new, want string }{
 	"no time to fence":           {"", "lease: {fence_time: 0s}", "r.yaml:13: lease.fence_time: must be greater than 0s, but is 0s"},
 	"lease of three heartbeats":  {"", "lease: {heartbeat: 501ms}", "r.yaml:13: lease.ttl: 2s is too short; the minimum is 2.004s (4 times lease.heartbeat)"},
 	"lease below two elections":  {"", "raft: {election: 1s}", "r.yaml:1: lease.ttl: 2s is too short, so the lease could expire during an election; it must be more than twice raft.election (1s)"},
-	"no cluster":                 {"  main:\n    seeds: [\"db1:3306\"]\n    hostgroups: {writer: 10, reader: 20}", "  {}", "r.yaml:9: clusters: define at least one cluster"},
 	"bad cluster name":           {"main:", "ma.in:", `r.yaml:10: clusters.ma.in: invalid name "ma.in"; use letters, digits, - and _`},
 	"cluster without anything":   {"", "  other:", "r.yaml:13: clusters.other.seeds: set at least one server (host:port); Remora discovers the others through it\nr.yaml:13: clusters.other.hostgroups.writer: invalid hostgroup 0; the minimum is 1\nr.yaml:13: clusters.other.hostgroups.reader: invalid hostgroup 0; the minimum is 1"},
 	"one hostgroup for both":     {"reader: 20", "reader: 10", "r.yaml:12: clusters.main.hostgroups.reader: hostgroup 10 is already used as the writer of main; each hostgroup can be used only once"},
@@ -139,9 +137,8 @@ func TestAFileWithoutAConfigurationIsAnError(t *testing.T) {
 		"- a\n":        "r.yaml:1: the file: found a list, expected a map with the keys " + topKeys,
 		"# x\n\n{a: 1": "r.yaml:3: not YAML: did not find expected ',' or '}'",
 		"lease: {ttl: 1s}\n": `r.yaml:1: data_dir: set the directory in which this node stores its data, such as /var/lib/remora
-r.yaml:1: nodes: list every sidecar with its name, Raft address and API address, or use ` + "`join`" + ` to discover the sidecars
-r.yaml:1: proxysql.admin: invalid address "": expected host:port with a port from 1 to 65535; set the address of this node's ProxySQL admin interface, or make the node a witness
-r.yaml:1: clusters: define at least one cluster`,
+r.yaml:1: nodes: list this node with its name, Raft address and API address; for a new fleet, list all voters
+r.yaml:1: proxysql.admin: invalid address "": expected host:port with a port from 1 to 65535; set the address of this node's ProxySQL admin interface, or make the node a witness`,
 	} {
 		wantError(t, text, want)
 	}
