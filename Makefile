@@ -10,8 +10,8 @@ TESTFLAGS ?= -p 3 -timeout 25m
 # Which tests: make test PKG=./failover RUN=Switchover
 PKG ?= ./...
 RUN ?=
-# The package whose tests take longest begins first.
-LONGEST = ./test/fleet
+# The packages whose tests take longest begin first.
+LONGEST = ./test/fleet ./test/world
 # Which measurements, how often, on which servers, and where the report goes: make bench WHAT=kill,freeze N=5 FLAVOR=mariadb,mysql OUT=file
 # (each has its own N otherwise); ARGS=-compare-tls plays each with and without encryption between the sidecars
 WHAT ?=
