@@ -68,6 +68,8 @@ type Ports struct {
 	Routes *proxy.Acknowledged
 	// SaveLease writes the lease for the watchdog; nil: there is none.
 	SaveLease func(lease.Record) error
+	// ReadConfirmed reads which routes the watchdog has confirmed; nil: there is no watchdog.
+	ReadConfirmed func() lease.Record
 	// ProxyConnectionLost receives a signal when the connection to the proxy breaks.
 	ProxyConnectionLost <-chan struct{}
 }

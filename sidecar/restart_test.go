@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,6 +14,29 @@ import (
 	"github.com/remora-ha/remora/sidecar/lease"
 	"github.com/remora-ha/remora/test/fake"
 )
+
+func TestARestartedSidecarLeavesItsProxyOpenWhileTheWatchdogsConfirmationLasts(t *testing.T) {
+	for confirmed, fencedAfter := range map[time.Duration]time.Duration{
+		time.Second: time.Second,
+		time.Minute: 2 * time.Second, // after one lease, the sidecar needs a permission of its own
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFollower()
+			f.peer.Set(false)
+			f.routed(t)
+			f.proxy.Now = topology.Proxy{Writer: fake.A, Mode: topology.Open}
+			end := time.Now().Add(confirmed)
+			f.local.WatchdogLeft = func(string) time.Duration { return time.Until(end) }
+			after := f.start(t)
+			if after(fencedAfter - 50*time.Millisecond); f.made() != "" {
+				t.Errorf("while it lasts: %s", f.made())
+			}
+			if after(100 * time.Millisecond); !strings.HasPrefix(f.made(), "fence") {
+				t.Errorf("after %s: %s", fencedAfter, f.made())
+			}
+		})
+	}
+}
 
 // A restarted sidecar must not fence its proxy while the lease of the previous process lasts.
 // Leaders wait for the end of that lease anyway.

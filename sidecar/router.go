@@ -71,6 +71,13 @@ func newRouter(cfg *config.Config, ports *Ports, state ledgerCopy, servers func(
 		Servers: func(cluster string) []topology.Addr {
 			return topology.SortAddrs(slices.Concat(servers(cluster), routes.Route(cluster).Instances))
 		},
+		WatchdogLeft: func(cluster string) time.Duration {
+			if ports.ReadConfirmed == nil {
+				return 0
+			}
+			record := ports.ReadConfirmed()
+			return record.Left(cluster, ports.BootID, ports.Clock())
+		},
 	}}
 	r.keeper = &lease.Keeper{
 		Lease: r.lease, Node: cfg.Node, TTL: cfg.Lease.TTL.D(), Log: log, Specs: r.storedSpecs, State: state.State,

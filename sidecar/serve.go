@@ -210,7 +210,7 @@ func openProxy(cfg *config.Config, ports *Ports, passwords *logins, log *slog.Lo
 		return err
 	}
 	if cfg.Lease.File != "" {
-		ports.SaveLease = lease.SaveTo(cfg.Lease.File)
+		ports.SaveLease, ports.ReadConfirmed = lease.SaveTo(cfg.Lease.File), proxy.ReadConfirmed(cfg.Lease.File)
 	}
 	if cfg.DataDir != "" {
 		ports.Disk = newDiskFile(cfg.DataDir)

@@ -186,3 +186,16 @@ func PreviousLeaseLeft(path string, cfg *config.Config, clock Clock, boot string
 	}
 	return note.UntilBoottimeNs
 }
+
+// WatchdogFile returns the file next to a lease file in which the watchdog records until when the
+// servers have confirmed each route. It contains a [Record] without a lease of the leader.
+func WatchdogFile(leaseFile string) string { return leaseFile + ".watchdog" }
+
+// Left returns for how long the record still permits the writes of a cluster. It is at most 0 after
+// the end, after a reboot, and if a clock has jumped since the file was written.
+func (n *Record) Left(cluster, boot string, now Instant) time.Duration {
+	if n.BootID != boot || n.At.Boot > now.Boot || jumped(n.At, now) != "" {
+		return 0
+	}
+	return min(n.Until(cluster), n.At.Boot+config.LongestLease.D()) - now.Boot
+}

@@ -190,6 +190,9 @@ func (k *reconciler) withoutLeader(ctx context.Context, want topology.Route, ove
 	isReplaced := route.Epoch < k.Acknowledged.Route(k.cluster).Epoch || route.Epoch < want.Epoch &&
 		want.Mode != topology.Open
 	if left <= 0 || isReplaced {
+		if left := k.guardedByWatchdog(want); left > 0 {
+			return min(left, LedgerCheckInterval)
+		}
 		return k.fence(ctx, max(0, min(over, -left)), why)
 	}
 	if k.differs(route) || !time.Now().Before(k.nextLook) {
@@ -200,4 +203,15 @@ func (k *reconciler) withoutLeader(ctx context.Context, want topology.Route, ove
 	}
 	_, left = k.Lease.Confirmed(k.cluster)
 	return max(0, min(left, time.Until(k.nextLook)))
+}
+
+// guardedByWatchdog returns for how long a process that has just started or continued may leave the
+// proxy as it is. The watchdog has kept the route meanwhile, and this process needs some time for
+// its own first confirmation.
+func (k *reconciler) guardedByWatchdog(want topology.Route) time.Duration {
+	isReplaced := want.Epoch > k.Acknowledged.Route(k.cluster).Epoch && want.Mode != topology.Open
+	if k.fenced != notFenced || isReplaced || k.Lease.SinceResume() > k.Config.Lease.TTL.D() {
+		return 0
+	}
+	return k.WatchdogLeft(k.cluster)
 }

@@ -22,8 +22,10 @@ type Dependencies struct {
 	// Specs returns the configuration of the clusters that this node has stored.
 	Specs func() *ledger.Specs
 	// MustClose says that the node is drained or removed, so that its proxy must route no writes.
-	MustClose     func(*ledger.State) bool
-	Lease         *lease.Holder
+	MustClose func(*ledger.State) bool
+	Lease     *lease.Holder
+	// WatchdogLeft returns for how long the watchdog's last confirmation permits a cluster's writes.
+	WatchdogLeft  func(cluster string) time.Duration
 	LedgerChanged *async.Signals // notified when the ledger changes, by cluster
 	// Servers returns the instances of a cluster.
 	Servers func(cluster string) []topology.Addr

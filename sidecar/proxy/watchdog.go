@@ -40,6 +40,9 @@ type Watchdog struct {
 	// ReadLease reads the lease file. ReadStore reads what the sidecar has stored in data_dir.
 	ReadLease func() (lease.Record, error)
 	ReadStore func() (Store, error)
+	// SaveConfirmed tells a sidecar that starts or continues which routes the servers have confirmed.
+	// It must not block, and may be nil.
+	SaveConfirmed func(lease.Record)
 	// Hostgroups are writer hostgroups by cluster, for the time in which there is no lease file.
 	Hostgroups map[string]int
 	TTL, Grace time.Duration
@@ -70,6 +73,7 @@ type guarded struct {
 	writer   int           // its hostgroup
 	until    time.Duration // end of the lease from this watchdog's last confirmation
 	lookedAt time.Duration // the sidecar's last sign of life, when the proxy was last compared with the route
+	verified uint64        // epoch of the stored route with which the proxy last agreed; 0: none
 	failure  error         // of the last confirmation, unless the writer was fenced since
 	retryAt  time.Duration // nothing is due before
 	cut      CutoffResult
@@ -248,7 +252,19 @@ func (w *Watchdog) confirm(ctx context.Context, due []*guarded, store Store, sto
 	if slices.ContainsFunc(due, func(g *guarded) bool { return g.until > began }) {
 		w.hasActed = true
 		w.logOnce("lease not renewed, route confirmed by the servers")
+		w.saveConfirmed()
 	}
+}
+
+func (w *Watchdog) saveConfirmed() {
+	if w.SaveConfirmed == nil {
+		return
+	}
+	record := lease.Record{BootID: w.Boot, TTLNs: w.ttl(), At: w.Clock(), ConfirmedNs: map[string]time.Duration{}}
+	for name, g := range w.clusters {
+		record.ConfirmedNs[name] = g.until
+	}
+	w.SaveConfirmed(record)
 }
 
 func (w *Watchdog) confirmOne(ctx context.Context, g *guarded, store Store) error {
@@ -267,14 +283,19 @@ func (w *Watchdog) confirmOne(ctx context.Context, g *guarded, store Store) erro
 		return err
 	}
 	p, err := w.Proxy.Status(ctx, topology.Route{Cluster: g.name, Writer: route.Writer, Rows: route.Rows}, g.hostgroups())
-	switch hg := store.Specs.Clusters[g.name].Hostgroups; {
+	switch {
 	case isRefused(err): // after a restart, the proxy is fenced
+		return nil
+	case err != nil && g.verified == route.Epoch: // a slow admin interface does not change the writer
 		return nil
 	case err != nil:
 		return err
 	case p.Writer != "" && p.Writer != route.Writer:
+		g.verified = 0
 		return fmt.Errorf("the proxy sends writes to %s instead of %s", p.Writer, route.Writer)
-	case p.Mode != topology.Open && isAlone && hg.Writer == g.writer:
+	}
+	g.verified = route.Epoch
+	if hg := store.Specs.Clusters[g.name].Hostgroups; p.Mode != topology.Open && isAlone && hg.Writer == g.writer {
 		return w.open(ctx, g, route, hg)
 	}
 	return nil

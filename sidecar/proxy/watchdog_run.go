@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
@@ -88,6 +89,7 @@ func RunWatchdog(ctx context.Context, cfg WatchdogConfig, log *slog.Logger) erro
 		ReadLease: withTimeLimit(cfg.LeaseFile, func() (lease.Record, error) { return readLease(cfg.LeaseFile) }),
 		ReadStore: withTimeLimit(cfg.DataDir, func() (Store, error) { return ReadStore(cfg.DataDir) }),
 	}
+	w.SaveConfirmed = inBackground(lease.SaveTo(lease.WatchdogFile(cfg.LeaseFile)), log)
 	if !cfg.Once {
 		go watchLogIn(ctx, admin.LoginRefused, log)
 		log.Info("watchdog started", "file", cfg.LeaseFile, "grace", cfg.Grace, "proxysql", cfg.Admin)
@@ -120,6 +122,46 @@ func readLease(file string) (lease.Record, error) {
 		return lease.Record{}, fmt.Errorf("%w: %w", lease.ErrUnknown, err)
 	}
 	return lease.ParseRecord(raw)
+}
+
+// inBackground returns a function that saves a record without waiting for the disk. It drops
+// records while an earlier one is being saved.
+func inBackground(save func(lease.Record) error, log *slog.Logger) func(lease.Record) {
+	var saving sync.Mutex
+	var warning sync.Once
+	return func(record lease.Record) {
+		if !saving.TryLock() {
+			return
+		}
+		go func() {
+			defer saving.Unlock()
+			if err := save(record); err != nil {
+				warning.Do(func() {
+					log.Warn("confirmations not saved", "effect", "writes pause briefly when the sidecar starts", "error", err)
+				})
+			}
+		}()
+	}
+}
+
+// ReadConfirmed returns a function that reads what the watchdog of a lease file has confirmed. If
+// the file is missing or cannot be read in time, the record is empty. The function is safe for
+// concurrent use, and reads the file at most once per [LedgerCheckInterval].
+func ReadConfirmed(leaseFile string) func() lease.Record {
+	file := lease.WatchdogFile(leaseFile)
+	read := withTimeLimit(file, func() (lease.Record, error) { return readLease(file) })
+	var mu sync.Mutex
+	var record lease.Record
+	var readAt time.Time
+	return func() lease.Record {
+		mu.Lock()
+		defer mu.Unlock()
+		if time.Since(readAt) >= LedgerCheckInterval {
+			record, _ = read()
+			readAt = time.Now()
+		}
+		return record
+	}
 }
 
 // SpecsFile is the file in data_dir that contains [StoredSpecs].

@@ -365,6 +365,46 @@ func TestWatchdogKeepsARouteWhileTheServersConfirmIt(t *testing.T) {
 	}
 }
 
+func TestWatchdogDoesNotFenceBecauseTheAdminInterfaceIsSlow(t *testing.T) {
+	testWatchdog(t, func(t *testing.T, g watchdogTest) {
+		g.readServers()
+		g.writeLease(t, 0)
+		_ = g.after(t, time.Second)
+		g.fake.Err = proxysql.ErrUnreachable
+		if _ = g.after(t, time.Minute); g.fake.Called("fence hard") {
+			t.Errorf("the proxy had the route that the servers confirm: %s", g.log)
+		}
+		newer := storedRoute
+		newer.Epoch++
+		g.store.Routes["main"] = newer
+		if _ = g.after(t, 4*time.Second); !g.fake.Called("fence hard") {
+			t.Error("a proxy that was never compared with the route stays open")
+		}
+	})
+}
+
+func TestWatchdogRecordsItsConfirmationsForTheSidecar(t *testing.T) {
+	testWatchdog(t, func(t *testing.T, g watchdogTest) {
+		var record lease.Record
+		g.SaveConfirmed = func(r lease.Record) { record = r }
+		g.readServers()
+		g.writeLease(t, 0)
+		_ = g.after(t, time.Minute)
+		now := g.Clock()
+		if left := record.Left("main", "b1", now); left < g.TTL/4 || left > g.TTL {
+			t.Errorf("the confirmation lasts for %s", left)
+		}
+		jumped := lease.Instant{Boot: now.Boot, Mono: now.Mono, Wall: now.Wall.Add(time.Hour)}
+		if record.Left("other", "b1", now) > 0 || record.Left("main", "b2", now) > 0 || record.Left("main", "b1", jumped) > 0 {
+			t.Error("it is valid for another cluster, after a reboot or after a jump of the clock")
+		}
+		g.servers.isDetached.Store(true)
+		if _ = g.after(t, g.TTL); record.Left("main", "b1", g.Clock()) > 0 {
+			t.Error("it is still valid one lease after the servers have changed")
+		}
+	})
+}
+
 func TestWatchdogFencesAProxyThatDiffersFromTheStoredRoute(t *testing.T) {
 	testWatchdog(t, func(t *testing.T, g watchdogTest) {
 		g.readServers()

@@ -28,7 +28,7 @@ func (n *node) watch() {
 	watchdog := &proxy.Watchdog{
 		Proxy: admin{p, n.proxy}, TTL: cfg.TTL.D(), Grace: cfg.FenceTime.D() / 4, Clock: p.clock, Boot: bootID,
 		Hostgroups: map[string]int{Cluster: 10}, Log: n.log().With("part", "watchdog"),
-		ReadLease: n.readLease, ReadStore: n.readStore,
+		ReadLease: n.readLease, ReadStore: n.readStore, SaveConfirmed: n.saveConfirmed,
 		Confirmer: lease.NewConfirmer(func(cluster string, a topology.Addr) lease.Prober {
 			return p.prober(cluster, a, func() {})
 		}),
@@ -54,6 +54,18 @@ func (p *process) saveLease(r lease.Record) error {
 	defer p.node.w.mu.Unlock()
 	p.node.lease = &r
 	return nil
+}
+
+func (n *node) saveConfirmed(r lease.Record) {
+	n.w.mu.Lock()
+	defer n.w.mu.Unlock()
+	n.confirmed = r
+}
+
+func (n *node) readConfirmed() lease.Record {
+	n.w.mu.Lock()
+	defer n.w.mu.Unlock()
+	return n.confirmed
 }
 
 func (n *node) readLease() (lease.Record, error) {

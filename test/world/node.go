@@ -26,8 +26,10 @@ type node struct {
 	life  chan struct{}
 	disk  *disk
 	lease *lease.Record // the lease file; nil: none
-	slept time.Duration // in suspends
-	set   time.Duration // by which the time of day was moved
+	// confirmed is the file of the watchdog.
+	confirmed lease.Record
+	slept     time.Duration // in suspends
+	set       time.Duration // by which the time of day was moved
 	// specs is the last specsText that the watchdog has decoded.
 	specs     *ledger.Specs
 	specsText []byte
@@ -87,7 +89,8 @@ func (n *node) start() error {
 	ports := sidecar.Ports{
 		Prober: p.prober, Proxy: admin{p, n.proxy}, Cutoff: n.w.cutoff(p), ProxyConnectionLost: p.broke, Clock: p.clock,
 		Disk: diskPort{n.disk}, BootID: bootID, Routes: n.disk.storedRoutes(), SaveLease: p.saveLease, Greet: p.greet,
-		Peer: func(addr string) leader.Peer { return peerClient{p, n.w.nodeAt(addr)} },
+		ReadConfirmed: n.readConfirmed,
+		Peer:          func(addr string) leader.Peer { return peerClient{p, n.w.nodeAt(addr)} },
 	}
 	if cfg.IsAgent() {
 		return n.startAgent(p, cfg, ports)
