@@ -215,7 +215,7 @@ func (g *greeter) answer(ctx context.Context, h peer.Hello) (peer.HelloReply, er
 	}
 	name, hasLeader := g.raft.Leader()
 	t, known := g.leading(), state.Nodes[h.Name]
-	if t != nil && t.Receiver.IsClone(h.Name, h.ID, h.API) {
+	if t != nil && (t.Receiver.IsClone(h.Name, h.ID, h.API) || g.runsElsewhere(ctx, &known, h)) {
 		reply.Refused = "this node is already running at " + known.API + "; if this host is a copy, give it a " +
 			"different node name and an empty data_dir"
 		return reply, nil
@@ -232,6 +232,18 @@ func (g *greeter) answer(ctx context.Context, h peer.Hello) (peer.HelloReply, er
 		}
 	}
 	return reply, nil
+}
+
+// runsElsewhere says that a member greets from a new address, but still answers at its known one.
+// Its heartbeats do not show this if it has just started or is slow.
+func (g *greeter) runsElsewhere(ctx context.Context, known *ledger.Node, h peer.Hello) bool {
+	if known.ID != h.ID || known.API == h.API {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, g.cfg.Lease.TTL.D()/8)
+	defer cancel()
+	reply, err := g.greet(ctx, known.API, g.hello())
+	return err == nil && reply.ID == h.ID && reply.API == known.API
 }
 
 // apiOf returns the newest known address of a node's API; empty if there is none.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -32,6 +33,33 @@ func TestAnUnknownNodeGetsNoLease(t *testing.T) {
 	}
 	if _, registered := f.raft.State().Nodes["n9"]; registered {
 		t.Error("it was registered")
+	}
+}
+
+// The leader has no heartbeat of n2, as after a restart of n2.
+func TestACopyOfANodeIsRefusedWhileTheOriginalAnswers(t *testing.T) {
+	for name, c := range map[string]struct {
+		atOldAddress peer.Hello
+		isRefused    bool
+	}{
+		"the original runs":             {peer.Hello{ID: "n2/a", API: "n2:1"}, true},
+		"both addresses reach the node": {peer.Hello{ID: "n2/a", API: "copy:1"}, false},
+		"another node has the address":  {peer.Hello{ID: "n4/a", API: "n2:1"}, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFollower()
+			f.raft.MustApply(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: ledger.Node{Name: "n2", ID: "n2/a",
+				API: "n2:1", Raft: "n2:2", Role: ledger.Joining}}})
+			f.lead()
+			<-time.After(time.Minute)
+			f.greeter.greet = func(context.Context, string, peer.Hello) (peer.HelloReply, error) {
+				return peer.HelloReply{Hello: c.atOldAddress}, nil
+			}
+			reply, err := f.greeter.answer(t.Context(), peer.Hello{Name: "n2", ID: "n2/a", API: "copy:1", Raft: "copy:2"})
+			if err != nil || strings.Contains(reply.Refused, "already running") != c.isRefused {
+				t.Errorf("%s: %q, %v", name, reply.Refused, err)
+			}
+		})
 	}
 }
 

@@ -14,10 +14,9 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// recordTimeWithoutLeader records for how long the fleet had no leader before this term, if
-// that was
-// longer than a lease. It is the shortest time that a sidecar reports, because a sidecar may have
-// been isolated while the others had a leader.
+// recordTimeWithoutLeader records for how long the fleet had no leader before this term, if that
+// was longer than a lease. It is the shortest time that a sidecar reports, because a sidecar may
+// have been isolated while the others had a leader.
 func (t *Term) recordTimeWithoutLeader(ctx context.Context) {
 	began, nodes := time.Now(), t.Ports.Consensus.State().Voters()
 	if len(t.Ports.Consensus.State().Clusters) == 0 {

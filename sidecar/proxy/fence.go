@@ -157,9 +157,8 @@ func (k *reconciler) release(ctx context.Context) error {
 }
 
 // notPermitted handles the cases in which the leader does not permit this node to apply the route
-// of its ledger: without a lease, or with a ledger that is older than the lease requires or
-// than the
-// stored route. done is false if the node may apply the route.
+// of its ledger: without a lease, or with a ledger that is older than the lease requires or than
+// the stored route. done is false if the node may apply the route.
 func (k *reconciler) notPermitted(ctx context.Context, index uint64, want topology.Route) (wait time.Duration,
 	done bool) {
 	left, former := k.Lease.Left(), k.Lease.PreviousLeaseLeft()
