@@ -22,14 +22,20 @@ func decideOperatorsChoice(f *facts.Facts, o *topology.Override) failover.Decisi
 
 // OverrideToRecord returns an override that can end now, so that its proxy gets the route again;
 // nil if there is none. A proxy that is open for the only writable instance keeps its override
-// until that instance is the primary of the route.
-func OverrideToRecord(c *failover.Case) *topology.Override {
+// until that instance is the primary of the route. Overrides that are recorded already are skipped.
+// Of the others, the one after the node `previous` comes first, so that no node can delay another.
+func OverrideToRecord(c *failover.Case, previous string, isRecorded func(*topology.Override) bool) *topology.Override {
+	var first *topology.Override
 	for _, p := range c.Snapshot.Proxies {
-		if o := p.Override; o != nil && c.Snapshot.Route.Epoch > 0 && canEnd(facts.FactsOf(c), o) {
+		switch o := p.Override; {
+		case o == nil || c.Snapshot.Route.Epoch == 0 || isRecorded(o) || !canEnd(facts.FactsOf(c), o):
+		case o.Node > previous:
 			return o
+		case first == nil:
+			first = o
 		}
 	}
-	return nil
+	return first
 }
 
 func canEnd(f *facts.Facts, o *topology.Override) bool {

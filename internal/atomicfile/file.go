@@ -4,8 +4,10 @@ package atomicfile
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -63,4 +65,21 @@ func replace(name string, mode fs.FileMode, durable bool, write func(io.Writer) 
 		return err
 	}
 	return os.Rename(f.Name(), name)
+}
+
+// maxSize limits what Read returns, in bytes.
+const maxSize = 256 << 20
+
+// Read returns the content of a regular file. It refuses a symbolic link, a device, a pipe and a
+// file of more than 256 MiB, because root also reads files in directories of other users.
+func Read(name string) ([]byte, error) {
+	f, err := os.OpenFile(name, os.O_RDONLY|readFlags, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() || info.Size() > maxSize {
+		return nil, cmp.Or(err, fmt.Errorf("%s is not a regular file, or is too large", name))
+	}
+	return io.ReadAll(io.LimitReader(f, maxSize))
 }

@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 )
 
@@ -29,5 +30,19 @@ func TestAFileIsReplacedWhollyOrNotAtAll(t *testing.T) {
 	}
 	if files, _ := os.ReadDir(filepath.Dir(name)); len(files) != 1 {
 		t.Errorf("left behind: %v", files)
+	}
+}
+
+func TestReadAcceptsOnlyRegularFiles(t *testing.T) {
+	dir := t.TempDir()
+	file, link, pipe := filepath.Join(dir, "file"), filepath.Join(dir, "link"), filepath.Join(dir, "pipe")
+	if err := errors.Join(os.WriteFile(file, []byte("x"), 0o600), os.Symlink(file, link),
+		syscall.Mkfifo(pipe, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	for name, isRead := range map[string]bool{file: true, link: false, pipe: false, dir: false, "/dev/zero": false} {
+		if raw, err := Read(name); (err == nil) != isRead || isRead && string(raw) != "x" {
+			t.Errorf("%s: %q, %v", name, raw, err)
+		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/user"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf16"
@@ -224,6 +225,9 @@ func takes(names ...string) cobra.PositionalArgs {
 		}
 	}
 	return func(c *cobra.Command, args []string) error {
+		if i := slices.Index(args, ""); i >= 0 && i < least { // usually a shell variable that is not set
+			return fmt.Errorf("%s is empty\nusage: %s", names[i], c.UseLine())
+		}
 		if len(args) >= least && len(args) <= len(names) {
 			return nil
 		}

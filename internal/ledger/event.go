@@ -63,7 +63,7 @@ func (s *State) note(e entry, events ...event.Event) {
 		// If the fleet loses its ledger, epochs continue at higher numbers, and so do events.
 		l.Last = max(l.Last+1, e.epoch)
 		x.ID = l.Last
-		if x.At.IsZero() {
+		if x.At = topology.WritableTime(x.At.UTC()); x.At.IsZero() {
 			x.At = e.at
 		}
 		x.Title = phrase.Clip(cmp.Or(x.Title, titleOf(x)), keptCommand)

@@ -130,10 +130,10 @@ func (s *server) authorize(w http.ResponseWriter, r *http.Request, need access.R
 	case !c.role.Includes(need):
 		s.deny(w, http.StatusForbidden, fmt.Sprintf("%s has the %s role, but %s %s requires the %s role", c.name, c.role,
 			r.Method, r.URL.Path, need))
+	case need == access.Agent:
+		access.AdmitAgent(r.Context())
+		s.serveAgent(w, withCaller(r, c), next)
 	case isInternal(need):
-		if need == access.Agent {
-			access.AdmitAgent(r.Context())
-		}
 		next.ServeHTTP(w, withCaller(r, c))
 	default:
 		end, ok := s.takeTurn(r, c)
@@ -144,6 +144,25 @@ func (s *server) authorize(w http.ResponseWriter, r *http.Request, need access.R
 		c.endTurn = end
 		next.ServeHTTP(w, withCaller(r, c))
 	}
+}
+
+// smallAgentBody is the size in bytes up to which any number of requests of agents is processed at
+// the same time. A decoded body can need 50 times as much memory.
+// maxLargeAgentBodies limits the larger ones.
+const smallAgentBody, maxLargeAgentBodies = 32 << 10, 16
+
+// serveAgent limits the memory that the requests of thousands of agents can use.
+func (s *server) serveAgent(w http.ResponseWriter, r *http.Request, next http.Handler) {
+	if r.URL.Path != "/agent/v1/heartbeat" { // these requests wait for a long time
+		r.Body = http.MaxBytesReader(w, r.Body, smallAgentBody)
+	} else if r.ContentLength < 0 || r.ContentLength > smallAgentBody {
+		end, ok := s.agentTurns.Take(r.Context())
+		if !ok {
+			return
+		}
+		defer end()
+	}
+	next.ServeHTTP(w, r)
 }
 
 // takeTurn waits until a request may be processed. Each caller has only a few requests in the

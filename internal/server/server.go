@@ -270,9 +270,9 @@ type server struct {
 	streams  streamCounts
 	sessions sessions
 	// turns limits how many requests of users use the CPU, so that heartbeats do not wait for them.
-	turns, changeTurns async.Limit
-	waiting            sync.Map     // by the name of a caller: a chan struct{} with its requests that wait for turns
-	unsent             atomic.Int64 // size of the answers to users that are being sent, in bytes
+	turns, changeTurns, agentTurns async.Limit
+	waiting                        sync.Map     // by the name of a caller: a chan struct{} with its requests that wait for turns
+	unsent                         atomic.Int64 // size of the answers to users that are being sent, in bytes
 }
 
 func newServer(node Node, options Options, log *slog.Logger) *server {
@@ -289,7 +289,8 @@ func newServer(node Node, options Options, log *slog.Logger) *server {
 	}
 	return &server{Options: options, node: node, log: log, needs: map[string]access.Role{}, wait: async.Sleep,
 		patience: 2 * time.Second, readTime: 30 * time.Second,
-		turns: make(async.Limit, maxTurns), changeTurns: make(async.Limit, maxTurns)}
+		turns: make(async.Limit, maxTurns), changeTurns: make(async.Limit, maxTurns),
+		agentTurns: make(async.Limit, maxLargeAgentBodies)}
 }
 
 // write sends an answer as JSON.

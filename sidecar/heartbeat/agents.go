@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -24,11 +25,12 @@ import (
 const routesWait = 30 * time.Second
 
 // maxAgents limits the agents of a fleet, and maxPatterns the patterns of each. maxProxyReport
-// limits the bytes that an agent reports about one cluster.
+// limits the bytes that an agent reports about one cluster, and maxAgentUser those of a user name.
 const (
 	maxProxyReport = 32 << 10
 	maxAgents      = 4000
 	maxPatterns    = 100
+	maxAgentUser   = 64
 )
 
 var agentName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,62}\.[0-9a-f]{6}$`)
@@ -83,8 +85,15 @@ func reportOfAgent(h peer.Heartbeat) peer.Heartbeat {
 	proxies := maps.Clone(h.Proxies)
 	for cluster, p := range proxies {
 		p.Rows, p.Drift, p.Users = nil, truncateMessages(p.Drift), truncateMessages(p.Users)
-		if raw, _ := json.Marshal(p); len(raw) > maxProxyReport {
-			p = topology.Proxy{Hung: true, Error: "the agent's report is too large"}
+		if p.Override != nil {
+			// The audit log limits the events of each signature, which is the text in the last
+			// parentheses. So an agent can neither sign as an operator nor displace other events.
+			signed := *p.Override
+			signed.By = phrase.Clip(signed.By, maxAgentUser) + " (reported by an agent)"
+			p.Override = &signed
+		}
+		if raw, err := json.Marshal(p); err != nil || len(raw) > maxProxyReport || !isValidOverride(p.Override) {
+			p = topology.Proxy{Hung: true, Error: "the agent's report is invalid or too large"}
 		}
 		proxies[cluster] = p
 	}
@@ -94,6 +103,12 @@ func reportOfAgent(h peer.Heartbeat) peer.Heartbeat {
 		Proxy: true, TTL: h.TTL, FenceTime: h.FenceTime, Holds: h.Holds, Problems: h.Problems, Notices: h.Notices,
 		SpecsVersion: h.SpecsVersion, IsDrained: h.IsDrained,
 	}
+}
+
+// isValidOverride says that an override is nil, or that `remora proxy` can have written it.
+func isValidOverride(o *topology.Override) bool {
+	return o == nil || slices.Contains([]topology.Mode{topology.Open, topology.Fenced, topology.Observed}, o.Mode) &&
+		len(o.Primary) <= maxMessageLength && o.At.UTC().Year() >= 2000 && o.At.UTC().Year() <= 9999
 }
 
 func (r *Receiver) checkAgent(a *peer.AgentHeartbeat, state *ledger.State) error {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/topology"
@@ -48,7 +49,13 @@ func (r *Receiver) checkHeartbeat(h *peer.Heartbeat, state *ledger.State) error 
 	return nil
 }
 
-func clip[T ~string](text T) T { return text[:min(len(text), maxMessageLength)] }
+// clip limits the length of a text. It copies a long one, so that the rest does not stay in memory.
+func clip[T ~string](text T) T {
+	if len(text) <= maxMessageLength {
+		return text
+	}
+	return T(strings.Clone(string(text[:maxMessageLength])))
+}
 
 // truncateMessages limits the number and the length of messages.
 func truncateMessages(list []string) []string {

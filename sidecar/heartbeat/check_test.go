@@ -1,7 +1,9 @@
 package heartbeat
 
 import (
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/peer"
@@ -16,5 +18,26 @@ func TestANodeAnswersOnlyForItself(t *testing.T) {
 	got := CheckReply("n2", []topology.Addr{fake.A}, reply)
 	if got.Node != "n2" || len(got.Views) != 1 || got.Views[0].Observer != "n2" || got.Views[0].Instance != fake.A {
 		t.Errorf("%+v", got)
+	}
+}
+
+func TestAnAgentCannotForgeOrDamageAnOverride(t *testing.T) {
+	now := time.Now()
+	report := func(o topology.Override) topology.Proxy {
+		return reportOfAgent(peer.Heartbeat{Proxies: map[string]topology.Proxy{"main": {Override: &o}}}).Proxies["main"]
+	}
+	p := report(topology.Override{Mode: topology.Fenced, At: now, By: "alice (token oncall)"})
+	if p.Override == nil || !strings.HasSuffix(p.Override.By, "(reported by an agent)") {
+		t.Errorf("%+v", p.Override)
+	}
+	for name, o := range map[string]topology.Override{
+		"an unknown mode":      {Mode: "x", At: now},
+		"a long address":       {Mode: topology.Open, At: now, Primary: topology.Addr(strings.Repeat("a", 2000))},
+		"year 10000 in UTC":    {Mode: topology.Open, At: time.Date(9999, 12, 31, 23, 0, 0, 0, time.FixedZone("", -5*3600))},
+		"an impossible offset": {Mode: topology.Open, At: now.In(time.FixedZone("", 24*3600))},
+	} {
+		if p := report(o); p.Override != nil || p.Error == "" {
+			t.Errorf("%s: %+v", name, p)
+		}
 	}
 }

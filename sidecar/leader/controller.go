@@ -58,6 +58,7 @@ type Controller struct {
 	pending        topology.Route // the wanted route, if it is not committed yet
 	readersAt      time.Time      // since when; zero if the route is correct
 	hasRecorded    bool           // the last cycle recorded an override
+	lastOverridden string         // the node whose override was recorded last
 	// restUntil is the earliest time at which a report may start the next cycle.
 	restUntil time.Time
 
@@ -385,10 +386,12 @@ func (ctl *Controller) settle(ctx context.Context, c *failover.Case) bool {
 // recordOverride commits an operator's change of a proxy when that proxy can get the route again.
 // It skips every second cycle, so that a stream of changes cannot prevent a failover.
 func (ctl *Controller) recordOverride(ctx context.Context, c *failover.Case) bool {
-	o := decision.OverrideToRecord(c)
-	ctl.hasRecorded = !ctl.hasRecorded && o != nil && !ctl.Ports.Consensus.State().Clusters[ctl.cluster].HasRecorded(o) &&
-		ctl.commit(ctx, "cannot record manual proxy override",
-			ledger.Command{RecordOverride: &ledger.RecordOverride{Cluster: ctl.cluster, Override: *o}})
+	o := decision.OverrideToRecord(c, ctl.lastOverridden, ctl.Ports.Consensus.State().Clusters[ctl.cluster].HasRecorded)
+	ctl.hasRecorded = !ctl.hasRecorded && o != nil && ctl.commit(ctx, "cannot record manual proxy override",
+		ledger.Command{RecordOverride: &ledger.RecordOverride{Cluster: ctl.cluster, Override: *o}})
+	if ctl.hasRecorded {
+		ctl.lastOverridden = o.Node
+	}
 	return ctl.hasRecorded
 }
 

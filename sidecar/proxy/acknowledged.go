@@ -49,7 +49,7 @@ func OpenAcknowledged(dir string) (*Acknowledged, error) {
 	}
 	path := filepath.Join(dir, config.AcknowledgedFile)
 	a := NewAcknowledged(func(routes map[string]topology.Route) error { return atomicfile.WriteJSON(path, 0o600, routes) })
-	raw, err := os.ReadFile(path)
+	raw, err := atomicfile.Read(path)
 	if errors.Is(err, os.ErrNotExist) {
 		return a, nil
 	}

@@ -42,6 +42,9 @@ func (o *Overrides) path(cluster string) string {
 // Save stores the override of a cluster. The file is readable for the sidecar even if root writes
 // it.
 func (o *Overrides) Save(cluster string, override topology.Override) error {
+	if strings.ContainsAny(cluster, `/\`) { // the name can come from a file of the sidecar's user
+		return fmt.Errorf("invalid cluster name %q", cluster)
+	}
 	return atomicfile.WriteJSON(o.path(cluster), 0o644, override)
 }
 
@@ -73,7 +76,7 @@ func (o *Overrides) Load() error {
 
 func (o *Overrides) read(cluster string, into map[string]topology.Override) error {
 	var override topology.Override
-	raw, err := os.ReadFile(o.path(cluster))
+	raw, err := atomicfile.Read(o.path(cluster))
 	if err == nil {
 		err = json.Unmarshal(raw, &override)
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/atomicfile"
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/proxysql"
 	"github.com/remora-ha/remora/sidecar/config"
@@ -117,7 +117,7 @@ func (w *Watchdog) run(ctx context.Context, cfg WatchdogConfig) error {
 }
 
 func readLease(file string) (lease.Record, error) {
-	raw, err := os.ReadFile(file)
+	raw, err := atomicfile.Read(file)
 	if err != nil {
 		return lease.Record{}, fmt.Errorf("%w: %w", lease.ErrUnknown, err)
 	}
@@ -176,7 +176,7 @@ type StoredSpecs struct {
 
 // ReadSpecs reads the configuration of the clusters from a data_dir.
 func ReadSpecs(dir string) (stored StoredSpecs, err error) {
-	raw, err := os.ReadFile(filepath.Join(dir, SpecsFile))
+	raw, err := atomicfile.Read(filepath.Join(dir, SpecsFile))
 	if err != nil {
 		return stored, err
 	}
