@@ -14,23 +14,25 @@ func conflict(claims []claim, hg Hostgroups, c clustering) string {
 	var list []string
 	for _, x := range claims {
 		sentence := fmt.Sprintf("%s has a row (writer_hostgroup %d, reader_hostgroup %d) for hostgroup %s, so "+
-			"ProxySQL's monitor would move servers between hostgroups. Delete the row in memory and on disk and run LOAD "+
-			"MYSQL SERVERS TO RUNTIME, or set remove_conflicts", x.table, x.writer, x.reader, named(x, hg))
+			"ProxySQL's monitor would move servers between hostgroups. Delete that row, then run `LOAD MYSQL SERVERS TO "+
+			"RUNTIME; SAVE MYSQL SERVERS TO DISK`. Alternatively, set `hostgroups.remove_conflicts` to `true` in "+
+			"Remora's configuration", x.table, x.writer, x.reader, named(x, hg))
 		if !slices.Contains(list, sentence) { // the same row can be in memory and in runtime
 			list = append(list, sentence)
 		}
 	}
 	if c.syncs() {
-		words := fmt.Sprintf("proxysql_servers has %d rows and %s is %d, so ProxySQL Cluster would overwrite the server "+
-			"list. Set the variable to 0 and run LOAD ADMIN VARIABLES TO RUNTIME", c.peers, syncLimit, c.diffs)
+		words := fmt.Sprintf("ProxySQL Cluster would overwrite the server list, because proxysql_servers has %d rows and "+
+			"%s is %d. Set this variable to 0, then run `LOAD ADMIN VARIABLES TO RUNTIME; SAVE ADMIN VARIABLES TO DISK`",
+			c.peers, syncLimit, c.diffs)
 		if !c.copies(adminVariables) {
-			words += ", or set remove_conflicts"
+			words += ". Alternatively, set `hostgroups.remove_conflicts` to `true` in Remora's configuration"
 		}
 		list = append(list, words)
 	}
 	if c.isReadOnly {
-		list = append(list, "its admin interface is read-only, so Remora would not be able to fence it; run PROXYSQL "+
-			"READWRITE")
+		list = append(list, "its admin interface is read-only, so Remora would not be able to fence it; run `PROXYSQL "+
+			"READWRITE`")
 	}
 	return strings.Join(list, "; ")
 }

@@ -182,7 +182,8 @@ func (s *Sidecar) KV(ctx context.Context, cluster string, submit bool) ([]topolo
 		return nil, err
 	}
 	if len(t.Stores) == 0 {
-		return nil, fmt.Errorf("%w: no store is configured; see `consul` and `zookeeper` in the configuration",
+		return nil, fmt.Errorf("%w: neither Consul nor ZooKeeper is configured; add `consul` or `zookeeper` to the " +
+			"configuration",
 			api.ErrBadInput)
 	}
 	list := make([]topology.Stored, len(t.Stores))

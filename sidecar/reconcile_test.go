@@ -321,7 +321,7 @@ func TestARefusedConnectionIsNoEndOfAProxyThatWasNeverReached(t *testing.T) {
 					t.Errorf("the leader is told %+v", told)
 				}
 				if named := strings.Contains(told.Error,
-					"nothing is listening on x:6039, and this node has never reached ProxySQL at that address (check proxysql.admin"); named == tt.gone {
+					"nothing is listening on x:6039, and this node has never reached ProxySQL at that address"); named == tt.gone {
 					t.Errorf("the error is %q", told.Error)
 				}
 			})

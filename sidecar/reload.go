@@ -163,11 +163,11 @@ func (r *reloader) notices() (list []string) {
 			"what is missing, and run `remora config reload`", phrase.List(report.undefined)))
 	}
 	if n := len(report.differences); n > 0 {
-		list = append(list, fmt.Sprintf("the clusters in the configuration file differ from those of the fleet (%s%s); "+
-			"see `remora config diff`. If the fleet's configuration is correct, delete `clusters` from the file and run "+
-			"`remora config reload`. Otherwise run `remora config apply`",
-			strings.TrimSpace(report.differences[0].Cluster+" "+report.differences[0].Key),
-			phrase.When(n > 1, " and %d more", n-1)))
+		list = append(list, fmt.Sprintf("the configuration file differs from the fleet's configuration in %s%s. To see "+
+			"the differences, run `remora config diff`. If the fleet's configuration is correct, delete `clusters` from "+
+			"the file and run `remora config reload`. Otherwise run `remora config apply`",
+			describeDifference(report.differences[0].Cluster, report.differences[0].Key),
+			phrase.When(n > 1, " and in %s", phrase.Count(n-1, "other setting"))))
 	}
 	return list
 }
@@ -178,4 +178,16 @@ func warnOfExposedSecrets(c *config.Config, log *slog.Logger) {
 	for _, file := range slices.Sorted(maps.Keys(exposed)) {
 		log.Warn("secret file readable by others", "file", file, "solution", exposed[file])
 	}
+}
+
+// describeDifference names a setting, such as "`policy.durability` of cluster main". One of the
+// arguments can be empty.
+func describeDifference(cluster, key string) string {
+	switch {
+	case key == "":
+		return "cluster " + cluster
+	case cluster == "":
+		return "`" + key + "`"
+	}
+	return "`" + key + "` of cluster " + cluster
 }

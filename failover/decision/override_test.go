@@ -6,6 +6,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/plan"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 func TestAForcedFailoverChangesTheOpenOne(t *testing.T) {
@@ -47,5 +48,24 @@ func TestAForcedFailoverChangesTheOpenOne(t *testing.T) {
 		}
 		c.b.c.Intent, c.b.c.Request = d.Intent, nil
 		c.b.ends(t, at(c.to), c.name)
+	}
+}
+
+func TestNoProxyDelaysTheEndOfAnotherProxysOverride(t *testing.T) {
+	b := primary("a").replica("b")
+	for i := range b.c.Snapshot.Proxies {
+		p := &b.c.Snapshot.Proxies[i]
+		p.Override = &topology.Override{Node: p.Node, Mode: topology.Fenced}
+	}
+	first, second := b.c.Snapshot.Proxies[0].Node, b.c.Snapshot.Proxies[1].Node
+	none := func(*topology.Override) bool { return false }
+	if o := OverrideToRecord(&b.c, "", func(o *topology.Override) bool { return o.Node == first }); o.Node != second {
+		t.Errorf("a recorded override hides the next one: %+v", o)
+	}
+	if o := OverrideToRecord(&b.c, first, none); o.Node != second {
+		t.Errorf("a node with ever new overrides hides the next one: %+v", o)
+	}
+	if o := OverrideToRecord(&b.c, "z", none); o.Node != first {
+		t.Errorf("after the last node: %+v", o)
 	}
 }

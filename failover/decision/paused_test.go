@@ -95,9 +95,9 @@ func TestAReadOnlyPrimaryNamesThePauseOnlyIfNothingElseKeepsItClosed(t *testing.
 	}{
 		"only the pause": {primary("a", restarted).replica("b").paused(0), "paused by ann", "remora resume main"},
 		"a foreign source": {primary("a", restarted, feeds("x")).replica("b"), "it replicates from x:3306",
-			"run STOP REPLICA and RESET REPLICA ALL on a:3306. Remora will then make a:3306 writable."},
+			"run `STOP REPLICA; RESET REPLICA ALL` on a:3306. Remora will then make a:3306 writable."},
 		"a foreign source on MySQL": {primary("a", restarted, feeds("x")).replica("b").onMySQL(), "it replicates from x:3306",
-			"run STOP REPLICA and RESET REPLICA ALL on a:3306."},
+			"run `STOP REPLICA; RESET REPLICA ALL` on a:3306."},
 		"a foreign source and a pause": {primary("a", restarted, feeds("x")).replica("b").paused(0),
 			"it replicates from x:3306", "Remora will make a:3306 writable when the cluster is no longer paused."},
 	} {

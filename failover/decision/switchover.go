@@ -48,7 +48,7 @@ func primaryChecks(f *facts.Facts) []facts.Precondition {
 	case !f.Primary.Fresh():
 		checks = append(checks, facts.FailedCheck("primary reachable", failover.Refusal{
 			Rule: "primary", Subject: f.PrimaryAddr, Message: fmt.Sprintf("primary %s is unavailable (%s)", f.PrimaryAddr,
-				f.Reach(f.PrimaryAddr)),
+				f.Reach(f.PrimaryAddr).Describe()),
 			Remedy: insteadOfSwitchover(f),
 		}))
 	default:

@@ -76,8 +76,11 @@ func TestWrites(t *testing.T) {
 		"locked out in a failover":     {three().kill("a").begin().test("b", failover.ServerTest{Login: "Access denied"}), failover.WritesImpossible, "in progress", "cannot log in to b:3306. Fix Remora's account"},
 		"Remora is locked out":         {denied("a")(three()), failover.WritesUnknown, "Access denied", "Fix Remora's account on a:3306"},
 		"locked out of every database": {denied("a")(denied("b")(denied("c")(three()))), failover.WritesUnknown, "Access denied", "Fix Remora's account on a:3306"},
-		"nobody has read the primary":  {primary("a", gone()).replica("b"), failover.WritesUnknown, "No sidecar can currently read", "-"},
-		"a failover is in progress":    {three().kill("a").begin(), failover.WritesImpossible, "The failover from a:3306 to b:3306 is in progress", "-"},
+		"locked out, and writes fail": {closed3(denied("a")(three()), func(p *topology.Proxy) {
+			p.Failures = []topology.ServerFailure{{Server: at("a"), Writer: true, Errno: 1290}}
+		}), failover.WritesImpossible, "is getting error 1290", "remora failover"},
+		"nobody has read the primary": {primary("a", gone()).replica("b"), failover.WritesUnknown, "No sidecar can currently read", "-"},
+		"a failover is in progress":   {three().kill("a").begin(), failover.WritesImpossible, "The failover from a:3306 to b:3306 is in progress", "-"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := Examine(&tt.b.c).Writes

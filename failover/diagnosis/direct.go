@@ -44,7 +44,7 @@ func DirectWrites(c *failover.Case) (topology.Addr, failover.Writes) {
 			"docs/how-to/emergency.md."
 	case len(writable) > 1:
 		w.Possible, w.Cause = failover.WritesUnknown, topology.JoinAddrs(writable)+" all accept writes."
-		w.Remedy = "Run SET GLOBAL read_only=1 on all of these servers except the primary."
+		w.Remedy = "Run `SET GLOBAL read_only=1` on all of these servers except the primary."
 	case p.Mode == "":
 		w.Possible, w.Affected = failover.WritesUnknown, ""
 		w.Cause = fmt.Sprintf("%s accepts writes, but Remora cannot query ProxySQL on this host%s.", primary,
@@ -108,10 +108,10 @@ func CheckPrimary(c *failover.Case, primary topology.Addr) (refusal string, warn
 	case !i.State.Writable():
 		return fmt.Sprintf("%s is read-only; to promote a replica manually, see docs/how-to/emergency.md", primary), nil
 	case len(writable) > 1:
-		return fmt.Sprintf("%s all accept writes; first run SET GLOBAL read_only=1 on all except %s",
+		return fmt.Sprintf("%s all accept writes; first run `SET GLOBAL read_only=1` on all except %s",
 			topology.JoinAddrs(writable), primary), nil
 	case s.Instance(s.SourceOf(primary)) != nil && !s.ReplicatesFrom(s.SourceOf(primary), primary):
-		return fmt.Sprintf("%s still replicates from %s; first run STOP REPLICA and RESET REPLICA ALL on the new "+
+		return fmt.Sprintf("%s still replicates from %s; first run `STOP REPLICA; RESET REPLICA ALL` on the new "+
 			"primary", primary,
 			s.SourceOf(primary)), nil
 	}

@@ -38,7 +38,7 @@ var primaryProblems = []Problem{
 		match: deadPrimary(false, func(t tally) bool {
 			return 0 < t.valid && t.valid < t.all || t.valid == 0 && t.stranded > 0
 		},
-			"some of its replicas are also unavailable, and the other replicas are not receiving events from it"),
+			"and no replica is receiving events from it. Some replicas are also unavailable"),
 	},
 	{
 		Code: "DeadMasterAndReplicas", Priority: urgent,
@@ -162,7 +162,7 @@ var coPrimaryProblems = []Problem{
 		Meaning: "The writable co-primary is dead, and the other co-primary or some replicas are also unavailable.",
 		Remedy:  "Wait for the automatic failover. Then look for a common cause, such as a failed host or network switch.",
 		match: deadPrimary(true, func(t tally) bool { return t.valid < t.all },
-			"some of its replicas are also unavailable, and the other replicas are not receiving events from it"),
+			"and no replica is receiving events from it. Some replicas are also unavailable"),
 	},
 	{
 		Code: "UnreachableCoMaster", Priority: serious,

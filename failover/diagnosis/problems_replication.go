@@ -144,8 +144,8 @@ var semiSyncProblems = []Problem{
 					return "", false
 				}
 				s := i.State.SemiSync
-				return fmt.Sprintf("replica %s is not applying transactions, because it has source-side semi-sync enabled. Each "+
-						"commit waits for %s, but this server has %s",
+				return fmt.Sprintf("replica %s is not applying transactions, because it is also configured as a semi-sync " +
+					"source. Each commit waits for %s, but this server has %s",
 						i.Addr, phrase.Count(s.WaitCount, "acknowledgement"),
 						phrase.Count(s.Clients, "semi-sync replica")),
 					s.SourceEnabled && s.SourceActive && s.Waiting > 0 && s.Clients < max(s.WaitCount, 1)

@@ -169,15 +169,15 @@ var routingProblems = []Problem{
 			case p.ProcessEnded:
 				return fmt.Sprintf("the proxy on %s is not running", p.Node)
 			case p.NeverReached:
-				return fmt.Sprintf("the proxy on %s is not responding, so its routing is unknown; %s%s",
-					p.Node, describeProxyWait(f), phrase.Colon(p.Error))
+				return fmt.Sprintf("the proxy on %s is not responding%s. Its routing is unknown, and %s",
+					p.Node, phrase.Colon(p.Error), describeProxyWait(f))
 			case p.Hung && f.Snapshot.TakenAt.Sub(p.Seen) > f.Policy.Detection.MaxAge.D() && !p.LeaseExpired:
 				return fmt.Sprintf("the proxy on %s was not responding when its sidecar last reported (%s), so the proxy may "+
 					"still route writes after the sidecar's lease expires. Stop the proxy, then run `remora node confirm-fenced "+
 					"%s`. Note: %s", p.Node, f.Ago(p.Seen), p.Node, describeProxyWait(f))
 			case p.Hung:
-				return fmt.Sprintf("the proxy on %s is not responding, so Remora cannot fence it; %s. Configure proxysql.fencing "+
-					"so that Remora can stop a proxy that does not respond%s", p.Node, describeProxyWait(f), phrase.Colon(p.Error))
+				return fmt.Sprintf("the proxy on %s is not responding%s. Remora cannot fence it. %s Configure proxysql.fencing "+
+					"so that Remora can stop such a proxy", p.Node, phrase.Colon(p.Error), phrase.Sentence(describeProxyWait(f)))
 			case p.Seen.IsZero():
 				return fmt.Sprintf("the sidecar on %s has not reported to the current leader", p.Node)
 			case p.LeaseExpired:

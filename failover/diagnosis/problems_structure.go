@@ -151,8 +151,8 @@ var structureProblems = []Problem{
 		Code: "RingOfPrimaries", Priority: Advice, Repaired: true, Title: "Primary SUBJECT replicates from its own replica",
 		Meaning: "The primary replicates from one of its own replicas. Accidental writes on that replica would reach the " +
 			"primary.",
-		Remedy: "If this is not intentional, run STOP REPLICA and RESET REPLICA ALL on the primary, or set `repair.ring: " +
-			"break`.",
+		Remedy: "If this is not intentional, run `STOP REPLICA; RESET REPLICA ALL` on the primary, or set " +
+			"`repair.ring: break`.",
 		match: func(f *facts.Facts) []hit {
 			return hits(f.CoPrimary != nil && f.Primary.Fresh() && f.Case.Intent == nil, func() hit {
 				return hitf(f.PrimaryAddr, "primary %s and %s replicate from each other, and repair.ring is set to %s",

@@ -32,7 +32,7 @@ var writerProblems = []Problem{
 		Code: "NoWriteableMaster", Priority: serious, Repaired: true, Title: "Primary SUBJECT is read-only",
 		Meaning: "The primary is reachable but read-only. By default, Remora makes it writable only if it became " +
 			"read-only because of a restart. See repair.read_only_primary in config.yaml.",
-		Remedy: "If nobody made the primary read-only on purpose, run SET GLOBAL read_only=0 on the primary.",
+		Remedy: "If nobody made the primary read-only on purpose, run `SET GLOBAL read_only=0` on the primary.",
 		match: func(f *facts.Facts) []hit {
 			return hits(f.Case.Intent == nil && f.Primary.Fresh() && !f.Primary.State.Writable(), func() hit {
 				return hitAt(f.PrimaryAddr, ReadOnlyPrimary(f))
@@ -108,7 +108,7 @@ var writerProblems = []Problem{
 				if facts.MayBeForeignPrimary(f, i) {
 					words += fmt.Sprintf(" and has errant transactions. It may be the primary of another cluster, so Remora "+
 						"leaves it writable. If it belongs to another cluster, exclude %s by adding a rule with `ignore: true` "+
-						"to policy.servers. Otherwise run SET GLOBAL read_only=1 on the replica", i.Addr)
+						"to policy.servers. Otherwise run `SET GLOBAL read_only=1` on the replica", i.Addr)
 				}
 				return words, i.Fresh() && i.State.Writable() && i.State.IsReplica()
 			})

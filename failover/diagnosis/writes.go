@@ -231,8 +231,9 @@ func makePromotable(f *facts.Facts, no failover.Refusal) facts.Instruction {
 	case no.Rule != "sql_error" || src == nil:
 		return facts.Instruction{}
 	case src.SQLErrno == outOfOrder:
-		return facts.Instruct("If that is not possible, run %s on %s. The replica then applies its relay log despite the "+
-			"errant transactions. Enable gtid_strict_mode again afterwards.", apply, no.Subject).WithSQL(f, apply, no.Subject)
+		return facts.Instruct("If that is not possible, run `%s` on %s. The replica then applies its relay log despite "+
+			"the errant transactions. Enable gtid_strict_mode again afterwards.",
+			apply, no.Subject).WithSQL(f, apply, no.Subject)
 	}
 	return facts.Instruct("If that is not possible, fix the replication error on %s, and start its SQL thread.",
 		no.Subject)
@@ -275,17 +276,32 @@ func writesUnread(f *facts.Facts) failover.Writes {
 		w.Cause = fmt.Sprintf("The sidecars cannot reach primary %s, but %s binary log events from the primary.",
 			f.PrimaryAddr, ReceiversWords(f.Receivers(f.PrimaryAddr)))
 		w.Remedy = fmt.Sprintf("Check the network between the sidecars and %s.", f.PrimaryAddr)
-		if slices.ContainsFunc(f.Snapshot.Proxies, func(p topology.Proxy) bool {
-			return failureAt(p, f.PrimaryAddr, true) != nil
-		}) {
-			w.Possible = writesThroughProxies(f).Possible
-			w = withRemedy(w, facts.Instruction{Text: w.Remedy}.Else(forcedFailoverAdvice(f, "If that takes too long")))
-		}
 	case f.Primary != nil && f.Primary.Reach == topology.Partial:
 		w.Cause = fmt.Sprintf("%s cannot reach primary %s, and the other sidecars have not checked the primary recently.",
 			phrase.List(facts.ObserversOfFailure(f, f.Primary)), f.PrimaryAddr)
 	}
-	return w
+	return withMeasuredFailure(f, w)
+}
+
+// withMeasuredFailure replaces an unknown answer if a proxy has measured that writes fail. A
+// failover is then the last resort, unless the clients themselves have used up all connections.
+func withMeasuredFailure(f *facts.Facts, w failover.Writes) failover.Writes {
+	n := slices.IndexFunc(f.Snapshot.Proxies, func(p topology.Proxy) bool {
+		return failureAt(p, f.PrimaryAddr, true) != nil
+	})
+	if n < 0 {
+		return w
+	}
+	p, measured := f.Snapshot.Proxies[n], writesThroughProxies(f)
+	if measured.Possible == failover.WritesPossible { // that proxy is not in service
+		return w
+	}
+	w.Possible, w.Affected = measured.Possible, measured.Affected
+	w.Cause += " " + phrase.Sentence(describeProxyFailure(p, failureAt(p, f.PrimaryAddr, true)))
+	if w.Remedy == "" || isStuck(f) && outOfConnections(f) {
+		return w
+	}
+	return withRemedy(w, facts.Instruction{Text: w.Remedy}.Else(forcedFailoverAdvice(f, "If that takes too long")))
 }
 
 // proxiesInService leaves out agents that start or do not report, unless there are no others.

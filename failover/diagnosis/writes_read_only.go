@@ -47,8 +47,8 @@ func manualOpening(f *facts.Facts) facts.Instruction {
 		return facts.InstructCommand(fmt.Sprintf("remora downtime end %s %s", f.Snapshot.Cluster, f.PrimaryAddr.ShellWord()),
 			"End the downtime: COMMAND.")
 	case f.Snapshot.Route.Mode == topology.Open && st.IsReplica() && f.CoPrimary == nil && !st.MultiSource():
-		return facts.Instruct("If the primary should no longer replicate from %s, run STOP REPLICA and RESET REPLICA ALL "+
-			"on %s. %s", f.Snapshot.SourceOf(f.PrimaryAddr), f.PrimaryAddr, opens)
+		return facts.Instruct("If the primary should no longer replicate from %s, run `STOP REPLICA; RESET REPLICA "+
+			"ALL` on %s. %s", f.Snapshot.SourceOf(f.PrimaryAddr), f.PrimaryAddr, opens)
 	}
 	if action := openingDespiteOthers(f); action.Text != "" && !paused {
 		return action

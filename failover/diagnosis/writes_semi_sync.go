@@ -158,6 +158,6 @@ func newServerIDAction(f *facts.Facts, i *topology.Instance) facts.Instruction {
 	}
 	start := map[bool]string{true: "START SLAVE", false: "START REPLICA"}[i.State.Flavor == "mariadb"]
 	statement := fmt.Sprintf("SET GLOBAL server_id=%d; %s", id, start)
-	return facts.Instruct("Run %s on %s, and also set the new server_id in that server's option file.", statement,
+	return facts.Instruct("Run `%s` on %s. Then set the new server_id in its option file.", statement,
 		i.Addr).WithSQL(f, statement, i.Addr)
 }

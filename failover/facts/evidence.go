@@ -46,7 +46,7 @@ func ReplicaEvidence(f *Facts, source topology.Addr) []string {
 		src := f.Snapshot.ChannelTo(r, source)
 		switch {
 		case !r.Fresh():
-			lines = append(lines, fmt.Sprintf("%s: unavailable (%s), last seen %s", r.Addr, r.Reach, f.Ago(r.ReadAt)))
+			lines = append(lines, fmt.Sprintf("%s: unavailable (%s), last seen %s", r.Addr, r.Reach.Describe(), f.Ago(r.ReadAt)))
 		case src.Silence != nil:
 			lines = append(lines, fmt.Sprintf("%s: IO thread running: %s; last event %s ago",
 				r.Addr, OrUnknown(src.IO), phrase.Duration(src.Silence.D())))

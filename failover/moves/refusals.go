@@ -82,7 +82,7 @@ func refuseUnusable(f *facts.Facts, a topology.Addr) *failover.Refusal {
 		return refuse("target", a, fmt.Sprintf("see `remora topology %s`", f.Snapshot.Cluster),
 			"%s is not an instance of cluster %s", a, f.Snapshot.Cluster)
 	case !i.Fresh():
-		return refuse("stale", a, tryLater, "%s cannot be read (%s)", a, i.Reach)
+		return refuse("stale", a, tryLater, "%s cannot be read (%s)", a, i.Reach.Describe())
 	case i.State.ManagedBy != "":
 		return refuse("member", a, "use the Group Replication or Galera tools "+
 			"instead", "%s is managed by %s", a, i.State.ManagedBy)

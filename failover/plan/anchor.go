@@ -72,14 +72,14 @@ const joinWait = policy.Duration(2e9)
 // WrongSourceReason completes a finding with the reason why Remora does not move a replica.
 func WrongSourceReason(f *facts.Facts, i *topology.Instance) string {
 	if f.Primary.Fresh() && facts.RefusesRows(f.Primary.State, i.State) {
-		return fmt.Sprintf(": the replica uses binlog_format STATEMENT and cannot apply row events from primary %s; set "+
-			"binlog_format=ROW on the replica", f.PrimaryAddr)
+		return fmt.Sprintf(". Remora cannot repoint the replica, because it uses binlog_format=STATEMENT and cannot apply "+
+			"row events from primary %s; set binlog_format=ROW on the replica", f.PrimaryAddr)
 	}
 	if f.UsesGTID {
 		return ""
 	}
 	_, why := repair.JoinAtAnchor(f, i)
-	return phrase.Colon(why)
+	return phrase.When(why != "", ". Remora cannot repoint the replica: %s", why)
 }
 
 // locate makes the target apply everything and stop, and records its position in both binary logs.

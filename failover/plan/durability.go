@@ -99,7 +99,7 @@ func mayCommit(p *Planner) string {
 			words = topology.JoinAddrs(might) + " and " + words
 		}
 	}
-	return words + " might acknowledge its writes"
+	return words + " might acknowledge its transactions"
 }
 
 // mightAcknowledge lists the replicas that might acknowledge writes of the old primary, and counts
@@ -143,7 +143,7 @@ func proxiesToAwait(p *Planner) (nodes []string, why string) {
 		return missing, words
 	}
 	if why := mayCommit(p); why != "" {
-		return missing, fmt.Sprintf("%s. That server could still commit writes: %s", words, why)
+		return missing, fmt.Sprintf("%s. The old primary could still commit, because %s", words, why)
 	}
 	if !isEarly(p) {
 		return nil, ""

@@ -43,7 +43,7 @@ func chooseTarget(p *Planner, ch *promotion.Choice) bool {
 		awaitCandidate(p, ch.Refusals[0].String())
 	default:
 		awaitCandidate(p, fmt.Sprintf("%s is unavailable (%s), so Remora cannot tell whether it was promoted",
-			p.In.To, p.Reach(p.In.To)))
+			p.In.To, p.Reach(p.In.To).Describe()))
 	}
 	return false
 }

@@ -241,7 +241,8 @@ func (p *Planner) afterRoute() {
 		// Check first whether the new primary is alive, so that its death still counts as part of this
 		// recovery.
 		p.add(failover.Step{Act: failover.CatchUp, Target: p.In.To, Wait: policy.Duration(time.Second),
-			OnlyWaits: true, Reason: fmt.Sprintf("%s is unavailable (%s) and may be dead", p.In.To, p.Reach(p.In.To))})
+			OnlyWaits: true, Reason: fmt.Sprintf("%s is unavailable (%s) and may be dead", p.In.To,
+				p.Reach(p.In.To).Describe())})
 	}
 	if patient {
 		p.add(p.repoints(false)...)

@@ -31,9 +31,8 @@ func giveUp(p *Planner) string {
 	}
 	switch silent := silentSidecars(p); {
 	case len(silent) > 0 && p.fromOpen() && !p.In.Forced:
-		return fmt.Sprintf("the sidecar lease on %s has expired, so that proxy cannot pause writes, and %s would "+
-			"reject them",
-			phrase.List(silent), p.In.From)
+		return fmt.Sprintf("Remora cannot pause writes on %s, because the lease has expired there. These writes would "+
+			"fail when %s becomes read-only", phrase.List(silent), p.In.From)
 	case to == nil:
 		return fmt.Sprintf("%s is not part of the cluster", p.In.To)
 	case to.Reach == topology.Down:

@@ -30,8 +30,8 @@ func mayHaveReleasedCommits(f *facts.Facts) string {
 // changeOf says what ends a refusal that another instance causes.
 func changeOf(q Criteria) string {
 	if q.Open {
-		return "start the unavailable instance. To accept the loss of its transactions instead, add a rule for that " +
-			"instance with ignore: true to policy.servers"
+		return "start the unavailable instance. To accept the loss of its transactions instead, set `ignore: true` for " +
+			"the instance in `policy.servers`"
 	}
 	return "start the unavailable instance"
 }
@@ -147,9 +147,9 @@ func requiredAcknowledgements(f *facts.Facts) int {
 }
 
 // RegisterReplica is the action for replicas that the cluster does not know.
-const RegisterReplica = "if the unknown host is a binary log consumer, disable semi-sync on it. If it is a replica, " +
-	"set report_host and restart it. If it is listed in another cluster, run `remora forget` for that cluster. To " +
-	"ignore it, add a rule with ignore: true to policy.servers"
+const RegisterReplica = "if the unknown host is a binary log consumer, disable semi-sync on it. If it is a " +
+	"replica, set report_host and restart it. If it is listed in another cluster, run `remora forget` for that " +
+	"cluster. To ignore it, add a rule with `ignore: true` to policy.servers"
 
 // refuseLoss guarantees durability: semi_sync, which means that no acknowledged transaction is
 // lost. Each commit was acknowledged by WaitCount replicas. So of n replicas that may have
@@ -181,8 +181,8 @@ func (ch *Choice) refuseLoss() {
 	}
 	start := fmt.Sprintf("start primary %s", ch.PrimaryAddr)
 	if ch.Request.Open {
-		start = fmt.Sprintf("start primary %s. To accept the loss of its transactions instead, add a rule for that server "+
-			"with ignore: true to policy.servers", ch.PrimaryAddr)
+		start = fmt.Sprintf("start primary %s. To accept the loss of its transactions instead, set `ignore: true` for " +
+			"the server in `policy.servers`", ch.PrimaryAddr)
 	}
 	change := changeOf(ch.Request)
 	if ch.Unread == ch.PrimaryAddr { // a relay log is lost, and only the primary has it all

@@ -25,9 +25,8 @@ func FailoverGuards(f *facts.Facts) []failover.Refusal {
 	}
 	if f.Policy.Failover != policy.Automatic {
 		list = append(list, failover.Refusal{
-			Rule: "manual", Subject: f.PrimaryAddr, Message: fmt.Sprintf("automatic failover is off for cluster %s "+
-				"(\"failover: %s\")", f.Snapshot.Cluster,
-				f.Policy.Failover),
+			Rule: "manual", Subject: f.PrimaryAddr, Message: fmt.Sprintf("automatic failover is off for cluster %s, "+
+				"because the policy sets `failover: %s`", f.Snapshot.Cluster, f.Policy.Failover),
 			Remedy: fmt.Sprintf("run `remora failover %s` if the primary is dead, or set \"failover: automatic\" in the policy",
 				f.Snapshot.Cluster),
 			Overridable: true,

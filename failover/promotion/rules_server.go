@@ -19,8 +19,8 @@ func refusesUsers(s *selection, x *Candidate) string {
 // These promotion rules are about the server itself, its settings, and the policy.
 
 func unread(s *selection, x *Candidate) string {
-	return phrase.When(!x.Inst.Fresh(), "Remora cannot read the status of %s (%s, last seen %s)", x.Addr(), x.Inst.Reach,
-		s.Ago(x.Inst.ReadAt))
+	return phrase.When(!x.Inst.Fresh(), "Remora cannot read the status of %s: %s (last seen %s)", x.Addr(),
+		x.Inst.Reach.Describe(), s.Ago(x.Inst.ReadAt))
 }
 
 func managedElsewhere(_ *selection, x *Candidate) string {

@@ -17,7 +17,7 @@ const injectLimit = 1000
 // injectExtra lets the primary commit empty transactions with the GTIDs of errant ones, so that all
 // histories are equal. The data of the replica still differ.
 func injectExtra(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
-	extra, why := f.Errant(i), "the policy sets errant: inject"
+	extra, why := f.Errant(i), "the policy sets `errant: inject`"
 	if s := savingsOf(f, i.Addr, extra); IsHarmless(f, i.Addr, extra) && !s.hasHeartbeats() {
 		why = "no data was changed"
 	} else if f.Policy.Errant != policy.ErrantInject {

@@ -104,7 +104,8 @@ func CloneWouldWait(f *facts.Facts, i *topology.Instance) bool {
 func ReleaseForClone(f *facts.Facts) facts.Instruction {
 	const statement = "SET GLOBAL rpl_semi_sync_source_enabled=0"
 	r := facts.InstructCommand(fmt.Sprintf("remora pause %s --for 4h --reason clone", f.Snapshot.Cluster),
-		"run COMMAND, and then run %s on %s. After that, rebuild the replica with a clone and resume the cluster.", statement, f.PrimaryAddr)
+		"run COMMAND, and then run `%s` on %s. After that, rebuild the replica with a clone and resume the "+
+			"cluster.", statement, f.PrimaryAddr)
 	r.Command += " && " + r.WithSQL(f, statement, f.PrimaryAddr).Command
 	return r
 }
@@ -238,12 +239,13 @@ func mayRejoinManaged(f *facts.Facts, i *topology.Instance, r failover.RejoinReq
 		return no("target", "switch over first", "%s is the primary", i.Addr)
 	case !f.Primary.Fresh():
 		return no("primary", "wait until the primary is reachable",
-			"primary %s is unavailable (%s), so Remora cannot compare the two servers", f.PrimaryAddr, primaryReach(f))
+			"Remora cannot compare the instance with primary %s, which is unavailable (%s)", f.PrimaryAddr, primaryReach(f).Describe())
 	case !i.Fresh() && facts.ReplacedView(i) != nil:
 		return no("replaced", "if the new server is meant to replace the instance, make it a replica of the primary",
 			"a different server responds at %s: %s", i.Addr, facts.ReplacedView(i).Error)
 	case !i.Fresh():
-		return no("stale", "start the instance, and wait until it is reachable", "%s is unavailable (%s)", i.Addr, i.Reach)
+		return no("stale", "start the instance, and wait until it is reachable", "%s is unavailable (%s)", i.Addr,
+			i.Reach.Describe())
 	case i.State.ManagedBy != "":
 		return no("member", "change the primary with the Group Replication or Galera tools", "%s is managed by %s", i.Addr,
 			i.State.ManagedBy)
@@ -251,8 +253,8 @@ func mayRejoinManaged(f *facts.Facts, i *topology.Instance, r failover.RejoinReq
 		return no("channels", "keep only one channel, or configure the replica manually",
 			"%s replicates from several sources (%s), and Remora does not reconfigure multi-source replicas", i.Addr, promotion.ChannelsOf(i.State))
 	case facts.ActiveRejoin(f, i.Addr) != nil:
-		return no("busy", "wait for that operation to finish", "%s: %s since %s", i.Addr, facts.ActiveRejoin(f,
-			i.Addr).Activity, f.Ago(facts.ActiveRejoin(f, i.Addr).Since))
+		return no("busy", "wait for the rejoin to finish", "a rejoin of %s is already running (step: %s, started %s)", i.Addr,
+			facts.ActiveRejoin(f, i.Addr).Activity, f.Ago(facts.ActiveRejoin(f, i.Addr).Since))
 	case i.State.Flavor != f.Primary.State.Flavor:
 		return no("version", "use a server that runs the same database product", "%s runs %s, but primary %s runs %s",
 			i.Addr, i.State.Flavor, f.PrimaryAddr, f.Primary.State.Flavor)

@@ -61,7 +61,7 @@ func WhyNotRestart(f *facts.Facts, i *topology.Instance, src *topology.Source) s
 	case facts.StoppedManually(src) && (stoppedByRecovery(f, i) || f.Manual(i.Addr).Action == failover.MoveStart):
 		return whyNotFollow(f, i, source)
 	case facts.StoppedManually(src) && f.Policy.Repair.Stopped != policy.StoppedStart:
-		return "replication was stopped manually, and repair.stopped is set to leave"
+		return "replication was stopped manually, and `repair.stopped` is set to `leave`"
 	case facts.StoppedManually(src) && stoppedFor(f, i) < f.Policy.Repair.Grace.D():
 		return describeGrace(f)
 	case len(stops) > 0 && !f.Policy.Repair.BrokenReplication:
@@ -200,7 +200,7 @@ func WhyLeftReadOnly(f *facts.Facts) string {
 	hand, st, routed := facts.SetReadOnlyManually(f), f.Primary.State, facts.LocalTime(f, f.Snapshot.Route.Began())
 	switch rules := f.Policy.Repair.ReadOnlyPrimary; {
 	case rules == policy.ReadOnlyNever:
-		return "repair.read_only_primary is set to never in the policy"
+		return "`repair.read_only_primary` is set to `never` in the policy"
 	case rules == policy.ReadOnlyRestarted && hand != "":
 		return hand
 	case f.Snapshot.Route.Mode != topology.Open:
@@ -226,7 +226,7 @@ func whyOthersKeepItReadOnly(f *facts.Facts) string {
 			// It cannot be read now. Its last reading may still show more transactions than the primary
 			// has.
 		case !i.Fresh():
-			return fmt.Sprintf("%s is unavailable (%s) and might be writable", i.Addr, i.Reach)
+			return fmt.Sprintf("%s is unavailable (%s) and might be writable", i.Addr, i.Reach.Describe())
 		case i.State.Writable():
 			return fmt.Sprintf("%s accepts writes", i.Addr)
 		}

@@ -120,8 +120,8 @@ func unblockAppliers(f *facts.Facts) []failover.Step {
 		plan := facts.ReplicaSemiSync(f, r)
 		if r.Fresh() && plan.Unmet(r.State) != "" && r.State.SemiSync.Waiting > 0 && f.Downtime(r.Addr) == nil {
 			return []failover.Step{{Act: failover.SetSemiSync, Target: r.Addr, SemiSync: plan,
-				Reason: fmt.Sprintf("replica %s is not applying transactions: source-side semi-sync is enabled on it, so its SQL "+
-					"thread waits for acknowledgements", r.Addr)}}
+				Reason: fmt.Sprintf("replica %s is not applying transactions: it is also configured as a semi-sync source, " +
+					"so its SQL thread waits for acknowledgements", r.Addr)}}
 		}
 	}
 	return nil
@@ -147,7 +147,7 @@ func sourceAdjustment(f *facts.Facts) (*failover.SemiSyncPlan, string) {
 			readyWords(ready))
 	case f.Policy.SemiSync.Blocked != policy.BlockedDegrade && !s.SourceEnabled && !wasForced(f):
 		return facts.SourceSemiSync(f, want), fmt.Sprintf(
-			"semi-sync is off on primary %s; Remora is enabling it because semi_sync.blocked is set to wait (%s)",
+			"semi-sync is off on primary %s; Remora is enabling it because `semi_sync.blocked` is set to `wait` (%s)",
 			f.PrimaryAddr, readyWords(ready))
 	case f.Policy.SemiSync.Blocked != policy.BlockedDegrade:
 		return nil, ""
@@ -155,8 +155,8 @@ func sourceAdjustment(f *facts.Facts) (*failover.SemiSyncPlan, string) {
 		lastsFor(f, BlockedCode, f.PrimaryAddr) >= f.Policy.SemiSync.DegradeAfter.D():
 		change := cmp.Or(phrase.When(attached > 0, "lowering the semi-sync wait count to %d", attached),
 			"turning off semi-sync")
-		why := fmt.Sprintf("commits on primary %s have been blocked for %s, and semi_sync.blocked is set to degrade. "+
-			"Remora is %s, so committed transactions may be lost if the primary fails",
+		why := fmt.Sprintf("commits on primary %s have been blocked for %s, and `semi_sync.blocked` is set to " +
+			"`degrade`. Remora is %s, so committed transactions may be lost if the primary fails",
 			f.PrimaryAddr, f.Policy.SemiSync.DegradeAfter, change)
 		if attached == 0 {
 			return &failover.SemiSyncPlan{}, why
@@ -241,16 +241,17 @@ func BlockedResolution(f *facts.Facts) string {
 	case !f.Policy.SemiSync.Manage:
 		return "Remora does not manage semi-sync in this cluster. Start the replicas to unblock the commits"
 	case f.Policy.SemiSync.Blocked == policy.BlockedWait:
-		return "writes will wait until the replicas return, because semi_sync.blocked is set to wait; no acknowledged " +
-			"transactions will be lost" + phrase.When(f.Primary.State.Flavor == "mysql",
-			". Do not shut down the primary: during a shutdown, it would report the waiting commits as successful")
+		return "writes will wait until the replicas return, because `semi_sync.blocked` is set to `wait`; no " +
+			"acknowledged transactions will be lost" +
+			phrase.When(f.Primary.State.Flavor == "mysql",
+				". Do not shut down the primary: during a shutdown, it would report the waiting commits as successful")
 	case facts.RefuseInactive(f) != nil:
 		return "writes are blocked until replicas return; " + facts.RefuseInactive(f).Message
 	case rest > 0:
-		return fmt.Sprintf("in %s, Remora will lower the semi-sync wait count, because semi_sync.blocked is set to "+
-			"degrade", phrase.Duration(rest))
+		return fmt.Sprintf("in %s, Remora will lower the semi-sync wait count, because `semi_sync.blocked` is set to " +
+			"`degrade`", phrase.Duration(rest))
 	default:
-		return "Remora is lowering the semi-sync wait count, because semi_sync.blocked is set to degrade"
+		return "Remora is lowering the semi-sync wait count, because `semi_sync.blocked` is set to `degrade`"
 	}
 }
 

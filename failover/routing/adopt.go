@@ -38,20 +38,20 @@ func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
 		return refuse("", "name the instances", "cluster %s has no instances", f.Snapshot.Cluster)
 	case len(writable) == 0:
 		return refuse("",
-			"run SET GLOBAL read_only=0 on the primary. If Remora has not discovered the primary, add it to the cluster's "+
-				"seeds with `remora config apply`",
+			"run `SET GLOBAL read_only=0` on the primary. If Remora has not discovered the primary, add it to the "+
+				"cluster's seeds with `remora config apply`",
 			"no instance in cluster %s is writable%s", f.Snapshot.Cluster, facts.ForeignSourcesNote(f))
 	case len(writable) > 1:
 		return refuse("",
-			"run SET GLOBAL read_only=1 on all instances except the primary. If an instance belongs to another cluster, "+
-				"exclude it: add a rule with ignore: true to policy.servers",
+			"run `SET GLOBAL read_only=1` on all instances except the primary. If an instance belongs to another "+
+				"cluster, exclude it: add a rule with `ignore: true` to policy.servers",
 			"%s accept writes", topology.JoinAddrs(writable))
 	}
 	primary := writable[0]
 	if f.Snapshot.State(primary).IsReplica() && !facts.ReplicatesFromOutside(f, primary) {
 		return refuse(primary,
-			"add the source to the cluster. If the source belongs to another cluster, exclude the source: add a rule with "+
-				"ignore: true to policy.servers",
+			"add the source to the cluster. If the source belongs to another cluster, exclude the source: add a rule "+
+				"with `ignore: true` to policy.servers",
 			"%s is writable, but it replicates from %s", primary, f.Snapshot.SourceOf(primary))
 	}
 	testimony := 0
@@ -82,7 +82,7 @@ func refuseUnreadable(i *topology.Instance) *failover.Refusal {
 				"the cluster uses a separate account, set `account` in the cluster's configuration"}
 	}
 	return &failover.Refusal{Rule: "adopt", Subject: i.Addr,
-		Message: fmt.Sprintf("%s is unavailable (%s)", i.Addr, i.Reach),
-		Remedy: "make the instance reachable from the sidecars. To exclude it instead, remove it from the seeds or set " +
-			"ignore: true in policy.servers, and then run `remora config apply`"}
+		Message: fmt.Sprintf("%s is unavailable (%s)", i.Addr, i.Reach.Describe()),
+		Remedy: "make the instance reachable from the sidecars. To exclude it instead, remove it from the seeds or add " +
+			"a rule with `ignore: true` to policy.servers, and then run `remora config apply`"}
 }

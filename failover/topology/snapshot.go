@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"cmp"
 	"fmt"
 	"sort"
 	"time"
@@ -99,6 +100,12 @@ const (
 	Partial Verdict = "partial" // some sidecars cannot reach it, but too few for Down
 	Unclear Verdict = "unknown" // no recent views
 )
+
+// Describe returns the reason for a verdict, as a clause for messages.
+func (v Verdict) Describe() string {
+	return cmp.Or(map[Verdict]string{Up: "its last reading is too old", Stuck: "it responds only with errors",
+		Down: "no sidecar can reach it", Partial: "some sidecars cannot reach it"}[v], "no sidecar has read it recently")
+}
 
 // Proxy is the state of a ProxySQL for this cluster, as its sidecar last reported it.
 type Proxy struct {

@@ -13,7 +13,7 @@ import (
 func (a *app) analyzeCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "analyze FILE|-", Short: "Show findings and decisions for a state saved with remora snapshot",
-		Long: `Shows the problems in a snapshot, and whether Remora would fail over, and why. It also shows the
+		Long: `Shows the findings in a snapshot, and explains whether Remora would fail over. It also shows the
 candidates and the planned steps. The command works offline, and the same snapshot always gives the
 same result.`,
 		Example: `  remora snapshot main > main.json

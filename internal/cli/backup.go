@@ -21,9 +21,9 @@ The recovered data may be older than the last failover, so the new fleet starts 
 each cluster's primary from the database servers. It gets a new ID, and its routing overrides that
 of the old fleet. This node is the only voter in the new fleet.
 
-First stop the sidecars on all voters. Otherwise, two fleets would change the same database
-servers. If you cannot reach a host, make sure that its ProxySQL is stopped, because that
-ProxySQL could send writes to an old primary.`
+Before you run this command, stop the sidecar on every voter, including this one. Otherwise, two
+fleets would change the same database servers. If you cannot reach a host, make sure that its
+ProxySQL is stopped, because that ProxySQL could send writes to an old primary.`
 
 func (a *app) backupCommands() []*cobra.Command {
 	backup := &cobra.Command{

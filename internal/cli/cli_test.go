@@ -173,7 +173,7 @@ func TestPauseAndResume(t *testing.T) {
 	c.run(t, "pause", "--all", "--reason", "disks").want(t, exitOK, "remora resume --all")
 	c.run(t, "resume", "main").want(t, exitOK, "Resumed cluster main")
 	node.status.Clusters[0].Paused = &failover.Paused{By: "bob", Reason: "storage", Fleet: true}
-	c.run(t, "resume", "main").want(t, exitOK, "is still active (paused by bob: storage). To end that pause, run: remora resume --all")
+	c.run(t, "resume", "main").want(t, exitOK, "all clusters are paused by bob: storage. To end that pause, run: remora resume --all")
 	node.status.Clusters[0].Paused.Other = &failover.Paused{By: "ann", Reason: "disks"}
 	c.run(t, "status", "main").want(t, exitOK,
 		"all clusters, by bob: storage; by ann: disks. To end it: remora resume --all && remora resume main")

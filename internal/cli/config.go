@@ -28,8 +28,8 @@ const slowRequest = time.Minute
 func (a *app) fleetConfigCommands() []*cobra.Command {
 	diff := &cobra.Command{
 		Use: "diff [FILE]", Short: "Compare the clusters in a file with the fleet's configuration",
-		Long: "Shows what `remora config apply` would change. The file only needs to contain the clusters, policy and " +
-			"mode keys. The exit code is 2 if there are differences.", Args: takes("[FILE]"),
+		Long: "Shows what `remora config apply` would change. The command uses only the keys `clusters`, `policy` and " +
+			"`mode`. The exit code is 2 if there are differences.", Args: takes("[FILE]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			clusters, current, err := a.fileAndFleet(ctx, f, args)
 			if err != nil {
@@ -72,7 +72,7 @@ func (a *app) applyCommand() *cobra.Command {
 a restart. If the fleet already matches the file, nothing changes and the exit code is 0.
 
 Clusters that are not in the file are kept unless you add --prune. This command does not apply
-local settings such as passwords and commands; see ` + "`remora config reload`" + `.`,
+local settings such as passwords and the ` + "`commands`" + ` section; see ` + "`remora config reload`" + `.`,
 		Example: `  remora config apply clusters.yaml --dry-run
   remora config apply clusters.yaml --if-version 7 --json`, Args: takes("[FILE]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
@@ -125,8 +125,8 @@ func (a *app) fileAndFleet(ctx context.Context, f *fleet, args []string) (map[st
 func modeWarnings(current, file map[string]policy.Cluster) (list []string) {
 	for _, name := range slices.Sorted(maps.Keys(file)) {
 		if now, ok := current[name]; ok && now.Mode != file[name].Mode {
-			list = append(list, fmt.Sprintf("cluster %s stays in %s mode; only `remora manage` and `remora release` "+
-				"change the mode",
+			list = append(list, fmt.Sprintf("ignored the mode in the file: cluster %s stays in %s mode. To change the "+
+				"mode, run `remora manage` or `remora release`",
 				name, now.Mode))
 		}
 	}
@@ -184,7 +184,7 @@ func (a *app) reloadCommand() *cobra.Command {
 		Long: `Reloads the local settings from one sidecar's configuration file, as SIGHUP does. This covers
 secrets, certificates, passwords and the log level, as well as the mysql, commands and discovery
 sections. The output lists the changes that need a restart. If the file is invalid, nothing
-changes. Run this command on each voter. To reload an agent, send it SIGHUP.`, Args: takes(),
+changes. This command works only on voters; run it on each one. On an agent, send SIGHUP instead.`, Args: takes(),
 		RunE: a.online(func(ctx context.Context, f *fleet, _ []string) error {
 			f.nodes = f.nodes[:1] // another node has another file
 			reply, err := f.ask("reload the configuration").Reload(ctx)
@@ -240,8 +240,8 @@ func (a *app) addClusterCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "add CLUSTER --seed HOST:PORT [--writer-hostgroup ID --reader-hostgroup ID]",
 		Short: "Add a cluster to the fleet",
-		Long: `Create Remora's accounts on the cluster's primary first. Without --observe, Remora starts managing
-the cluster immediately.
+		Long: `Adds a cluster to the fleet. Before you run this command, create Remora's accounts on the
+primary. Without --observe, Remora starts managing the cluster immediately.
 
 The cluster uses the default policy, or another cluster's policy if you specify --like. To use a
 custom policy, define the cluster in a file and run ` + "`remora config apply`" + `.`,

@@ -26,7 +26,7 @@ func (a *app) doctorCommand() *cobra.Command {
 The output explains why each problem matters and how to fix it. Without --fix, nothing changes.
 
 With --fix, Remora lists the changes that it can make, and applies them after you confirm.
-docs/how-to/doctor.md lists these changes. Remora never restarts a server.
+For all changes that --fix can make, see docs/how-to/doctor.md. Remora never restarts a server.
 
 The exit code is 2 if there are errors or warnings. It is 6 if no problems were found but some
 checks could not run.`,

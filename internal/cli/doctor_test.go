@@ -126,7 +126,7 @@ WARNING Remora's account is missing SELECT (all 3 servers)
        GRANT SELECT ON *.* TO 'remora'@'%';
 WARNING sync_binlog is 0 (all 3 servers)
   Why  It could lose.
-  Do   Run remora doctor --fix.
+  Do   Run ` + "`remora doctor --fix`" + `.
        Also set this in the server's option file.
 HINT    Remora's account is missing TRIGGER (db3:3306)
   Why  It could not look.

@@ -66,7 +66,7 @@ ProxySQL host; it prints the commands to run on the other hosts.`,
 	fl := c.Flags()
 	fl.StringVar(&o.server, "server", "", "`HOST:PORT` of any database server in the cluster")
 	fl.StringVar(&o.user, "user", "root", "`NAME` of an admin account on the database servers; Remora does not store "+
-		"this account")
+		"its password")
 	fl.StringVar(&o.passwordFile, "password-file", "", "read the password of the database admin account from `FILE`")
 	fl.StringVar(&o.ca, "ca", "", "PEM `FILE` that contains the CA certificate used to verify the database servers")
 	fl.BoolVar(&o.trustServers, "trust-servers", false, "accept the MySQL servers' certificates without asking")
@@ -96,8 +96,8 @@ func (o *initOptions) placeFlags(c *cobra.Command) {
 		"(default: 3030), and Raft uses the next port")
 	fl.StringVar(&o.Dir, "dir", configDir, "`DIRECTORY` for the configuration and the secrets")
 	fl.StringVar(&o.DataDir, "data-dir", "/var/lib/remora", "`DIRECTORY` for the sidecar's data")
-	fl.StringVar(&o.LeaseFile, "lease-file", "/run/remora/lease", "lease `FILE` that the sidecar updates regularly; "+
-		"the watchdog uses it to detect that the sidecar has stopped")
+	fl.StringVar(&o.LeaseFile, "lease-file", "/run/remora/lease", "the lease `FILE`, which the sidecar updates "+
+		"regularly; the watchdog uses it to detect that the sidecar has stopped")
 }
 
 const configDir = "/etc/remora"
@@ -150,8 +150,8 @@ func (a *app) initFleet(ctx context.Context, o *initOptions, given func(flag str
 	res := initResult{Servers: found.Servers, Hostgroups: &fleet.Hostgroups, Config: filepath.Join(o.Dir,
 		setup.ConfigFile)}
 	sqlFile, primary := filepath.Join(o.Dir, setup.AccountsFile), found.Servers[0].Addr
-	if o.createAccounts || a.agrees(ctx, fmt.Sprintf("Create the accounts %s and %s on the primary %s, with the "+
-		"statements in %s?", fleet.Accounts.User, fleet.Accounts.ReplicationUser, primary, sqlFile)) {
+	if o.createAccounts || a.agrees(ctx, fmt.Sprintf("Create the accounts %s and %s on primary %s by running "+
+		"%s?", fleet.Accounts.User, fleet.Accounts.ReplicationUser, primary, sqlFile)) {
 		if err = found.CreateAccounts(ctx, fleet.Accounts); err != nil {
 			err = fmt.Errorf("cannot create the accounts on %s: %w\n"+
 				"all files were written; run the remaining statements in %s manually", primary, err, sqlFile)

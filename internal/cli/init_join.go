@@ -47,9 +47,9 @@ func (a *app) initJoinCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "join", Short: "Set up another node with the files from the first node",
 		Long: `Reads the output of remora init export from stdin, and writes this node's files. It never
-overwrites a file. If this host is not yet listed in the configuration, it is added to the
-running fleet as a new node. By default, the command connects to ProxySQL on the loopback
-address, with the same admin account as the exporting node.`,
+overwrites a file. If this host is not yet listed in the configuration, the command adds the
+host to the running fleet. By default, the command connects to ProxySQL on the loopback address,
+with the same admin account as the exporting node.`,
 		Example: "  ssh node1 sudo remora init export | sudo remora init join", Args: takes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return a.initNode(c.Context(), o, witness, c.Flags().Changed)

@@ -14,16 +14,17 @@ import (
 func (a *app) kvCommand() *cobra.Command {
 	show := &cobra.Command{
 		Use: "show [CLUSTER]", Short: "Check whether the addresses in Consul are up to date",
-		Long: `Reads the addresses for one or all clusters from each configured Consul cluster, and lists the
-keys that are out of date. The exit code is 2 if a key differs or Consul is not responding.`,
+		Long: "Reads the published server addresses from every configured Consul, and lists the keys that are out of " +
+			"date. Without CLUSTER, it checks all clusters. The exit code is 2 if a key differs or Consul is not " +
+			"responding.",
 		Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error { return a.kv(ctx, f, args, false) }),
 	}
 	submit := &cobra.Command{
 		Use: "submit [CLUSTER]", Short: "Write the current addresses to Consul",
-		Long: `Writes the addresses for one or all clusters to each configured Consul cluster. The leader normally
-does this automatically, so you need this command only after repairing Consul. The command
-never overwrites newer data.`,
+		Long: `Writes the server addresses to every configured Consul. Without CLUSTER, it writes those of all
+clusters. The leader normally does this automatically, so you need this command only after
+repairing Consul. The command never overwrites newer data.`,
 		Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error { return a.kv(ctx, f, args, true) }),
 	}

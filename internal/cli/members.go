@@ -225,8 +225,8 @@ func (a *app) resetCommand() *cobra.Command {
 		Use: "reset", Short: "Reset a stopped node's Raft log so that the node can rejoin the fleet",
 		Long: `Moves this host's Raft log to a subdirectory of data_dir. At its next start, the sidecar joins
 the fleet as a new member. Use this command after the node was removed, after the fleet was
-recovered, or if the node's Raft log is damaged. The rest of the fleet must be running and have
-a leader.`, Args: takes(),
+rebuilt on another node, or if the node's Raft log is damaged. The rest of the fleet must be
+running and have a leader.`, Args: takes(),
 		RunE: func(*cobra.Command, []string) error {
 			return a.onStoppedNode(func(cfg *config.Config, node *sidecar.StoppedNode) error {
 				if !yes {

@@ -44,9 +44,10 @@ func (a *app) ackCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "ack CLUSTER [ID]", Short: "Acknowledge past failovers to allow automatic failover again",
 		Long: `Acknowledges failover ID, or all of the cluster's past failovers if you omit ID. After a
-failover, automatic failovers are blocked for some time (the anti-flap period). This command
-ends that period and removes the warning about lost transactions. If the primary is dead, a
-failover starts immediately.`, Args: takes("CLUSTER", "[ID]"),
+failover, automatic failovers are blocked for the time in policy.anti_flap (default: 10m). This
+command lifts that block and removes the warning about lost transactions.
+
+Warning: if the current primary is dead, this command starts a failover immediately.`, Args: takes("CLUSTER", "[ID]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			r, which := api.AcknowledgeRequest{By: a.user(), Comment: comment}, "all recoveries"
 			if len(args) == 2 {
@@ -187,7 +188,7 @@ func (a *app) forgetCommand() *cobra.Command {
 		Use: "forget CLUSTER HOST:PORT", Short: "Forget an instance that no longer exists",
 		Long: `Removes an instance from Remora's list of instances. The server itself is not changed.
 If it is still replicating, Remora discovers it again.
-To exclude it permanently, add a rule with ignore: true to policy.servers.`, Args: takes("CLUSTER", "HOST:PORT"),
+To exclude it permanently, add a rule with ` + "`ignore: true`" + ` to policy.servers.`, Args: takes("CLUSTER", "HOST:PORT"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			instance, err := topology.ParseAddr(args[1])
 			if err != nil {

@@ -85,8 +85,8 @@ immediately.`, Args: takes("[CLUSTER]"),
 			if cluster != "" {
 				s, err := f.ask("reading its status").Cluster(ctx, cluster)
 				if err == nil && s.Paused != nil {
-					return a.done("Resumed cluster %s, but the pause for all clusters is still active (%s). To end that pause, run: "+
-						"%s", cluster, s.Paused, s.Paused.Resume(cluster))
+					return a.done("Cluster %s is still paused. Its own pause has ended, but all clusters are %s. To end that "+
+						"pause, run: %s", cluster, s.Paused, s.Paused.Resume(cluster))
 				}
 			}
 			return a.done("Resumed %s", phrase.ClusterOrAll(cluster))

@@ -47,13 +47,14 @@ func (a *app) proxyCommand() *cobra.Command {
 		return c
 	}
 	open := command(topology.Open, &cobra.Command{
-		Use: "open CLUSTER --primary HOST:PORT", Short: "Make this host's ProxySQL send writes to a server",
-		Long: `Makes this host's ProxySQL send writes to a server while there is no leader. The server must be
-the only writable server that this host can reach. The sidecar and the watchdog will not fence
-this proxy, so you must make sure that no other server accepts writes.
+		Use: "open CLUSTER --primary HOST:PORT", Short: "Allow writes through this host's ProxySQL while there is no " +
+			"leader",
+		Long: `Makes this host's ProxySQL send writes to a server while there is no leader. The command refuses
+if it finds another writable server. The sidecar and the watchdog will not fence this proxy, so
+you must make sure that no other server accepts writes.
 
-When the sidecar reconnects to a leader, the fleet records the change and resumes control of the
-proxy. If you have promoted another server, the fleet keeps that server as the primary. See
+When the sidecar reconnects to a leader, Remora records the change and manages the proxy again.
+If you promoted another server manually, Remora accepts it as the primary. See
 docs/how-to/emergency.md.`,
 		Example: "  remora proxy open main --primary db1:3306",
 	})
@@ -69,7 +70,7 @@ remora proxy open or until the sidecar reconnects to a leader.`,
 			Use: "release CLUSTER", Short: "Remove Remora's changes from this host's ProxySQL",
 			Long: `Works like remora release, but only on this host and without involving the fleet. ProxySQL then
 sends writes to the writable server (there must be exactly one). Afterwards, disable the sidecar
-and the watchdog. Otherwise, the fleet resumes control of this proxy as soon as the sidecar
+and the watchdog. Otherwise, Remora manages this proxy again as soon as the sidecar
 connects to a leader.`,
 		}))
 }

@@ -24,8 +24,8 @@ does not have, choose one of these options:
 
 --discard uses the row images in the instance's binary log to revert these transactions, and
 then deletes the instance's binary logs. Remora cannot revert DDL, or changes that were logged
-without full row images. It also cannot revert a change if the table has triggers or the row has
-changed since.
+without full row images. It also cannot revert a change if the table has triggers or if the row
+was changed again later.
 
 --clone replaces all data on the instance with a copy from another instance. It uses
 clone.command from the policy, or MySQL's CLONE.

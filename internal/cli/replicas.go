@@ -260,9 +260,9 @@ func (a *app) serverCommand() *cobra.Command {
 	promotion := &cobra.Command{
 		Use: "promotion HOST:PORT RULE", Short: "Set a temporary promotion rule for a " +
 			"server", Args: takes("HOST:PORT", "RULE"),
-		Long: `Sets a temporary promotion rule for a server: must, prefer, neutral, prefer_not or must_not.
-Until it expires, this rule overrides the server's rule in the policy, unless the policy says
-must_not. To remove the temporary rule, use --for 0s.`,
+		Long: `Sets a temporary promotion rule for a server: must, prefer, neutral, prefer_not or must_not. The
+temporary rule overrides the policy until it expires. It cannot override must_not. To remove the
+temporary rule, use --for 0s.`,
 		Example: "  remora server promotion db2:3306 prefer --for 2h",
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			result := fmt.Sprintf("is registered as %s until %s", args[1], a.page().instant(time.Now().Add(period)))

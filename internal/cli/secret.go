@@ -40,7 +40,7 @@ this certificate to verify the API. Such clients include monitoring systems, bro
 the remora command on other hosts (set REMORA_CA). The certificate is not secret.
 
 The certificate is valid only for the hosts in the configuration file, so it is safe to trust in
-a browser. If the certificate is for an agent, add --any-host so that the agent also trusts
+a browser. If an agent will use this CA certificate, add --any-host so that the agent also trusts
 voters that are added later.`,
 		Example: `  remora secret ca --config /etc/remora/config.yaml > remora-ca.pem
   curl --cacert remora-ca.pem -H "Authorization: Bearer $TOKEN" https://node1:3030/v1/status`,

@@ -53,7 +53,7 @@ func (a *app) superviseCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "supervise --config FILE -- PROXYSQL [ARGUMENT...]", Short: "Run an agent and its ProxySQL in one container",
 		Long: `Runs ProxySQL, an agent and the watchdog together. If one of them exits, the command stops the
-others. ProxySQL therefore never outlives its agent, so the fleet can safely remove an agent
+others. ProxySQL therefore never runs without its agent, so the fleet can safely remove an agent
 that stops reporting. ProxySQL must run in the foreground, and the configuration file must set
 lease.file.
 

@@ -21,7 +21,7 @@ func (a *app) statusCommand() *cobra.Command {
 sidecars, instances, failover blockers, last recovery, downtimes and findings.
 
 The exit code is 2 if some clients cannot write, if Remora cannot determine whether they can
-write, or if a recovery is needed.
+write, or if a failover is needed.
 With --watch, the exit code is always 0.`, Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			get := func(ctx context.Context) (api.Status, error) { return clusterStatus(ctx, f, args...) }

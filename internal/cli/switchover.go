@@ -54,7 +54,8 @@ For the exit codes, see remora help exit-codes.`, Example: `  remora switchover 
 	}
 	o.flags(c)
 	c.Flags().DurationVar(&o.timeout, "timeout", 0,
-		"roll back the switchover if writes are paused for longer than this (default: switchover.timeout in the policy)")
+		"roll back the switchover if writes are paused for longer than this; replaces the global --timeout (default: "+
+			"switchover.timeout in the policy)")
 	c.Flags().DurationVar(&transactions, "wait-for-transactions", 0,
 		"before pausing writes, wait up to `TIME` for transactions that have been open for at least 1 second")
 	c.Flags().BoolVar(&force, "force", false,
@@ -76,8 +77,7 @@ primary is healthy, use remora switchover instead, which does not lose transacti
 The command first lists the transactions that may be lost and the failed safety checks that
 it will ignore. It then asks you to confirm by typing the cluster name. In scripts, add --yes.
 
-With --json but without --yes, the command only does a dry run. With both flags, it performs
-the failover and prints the result as JSON.
+With --json, the command changes nothing unless you also add --yes.
 For the exit codes, see remora help exit-codes.`, Args: takes("CLUSTER"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			cluster := args[0]

@@ -106,7 +106,7 @@ func viewAdvice(p *page, same []diagnostics.Finding) {
 		mark = "     "
 	}
 	if fixes := slices.IndexFunc(same, func(f diagnostics.Finding) bool { return f.Fix == nil }); fixes < 0 {
-		say("Run remora doctor --fix.")
+		say("Run `remora doctor --fix`.")
 		if text := same[0].Advice.Text; text != "" {
 			say("%s", text)
 		}

@@ -68,7 +68,8 @@ func viewRefusals(p *page, in int, list []failover.Refusal) {
 		hasRemedy[r.Subject] = true
 	}
 	if len(list) > 0 && !slices.ContainsFunc(list, func(r failover.Refusal) bool { return !r.Overridable }) {
-		p.say(in, dim, "To override this, use `remora switchover --force` or `remora failover`.")
+		p.say(in, dim, "To override these checks, run `remora switchover --force`. If the primary has failed, run "+
+			"`remora failover`, which can lose transactions.")
 	}
 }
 

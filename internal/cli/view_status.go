@@ -185,7 +185,7 @@ func viewCluster(p *page, s *api.Status, c *api.ClusterStatus, d detail) {
 		}
 	}
 	if r := c.Recovery; r != nil {
-		p.label("Now", warn, fmt.Sprintf("%s %s since %s, recovery %s", r.Intent.Kind, fromTo(&r.Intent, r.To),
+		p.label("Now", warn, fmt.Sprintf("%s %s, started %s, recovery %s", r.Intent.Kind, fromTo(&r.Intent, r.To),
 			p.ago(r.Intent.At, s.TakenAt), r.Intent.ID))
 	}
 	viewPause(p, c, s.TakenAt)

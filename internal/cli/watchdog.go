@@ -63,7 +63,7 @@ func (a *app) watchdogCommand() *cobra.Command {
 	cfg := proxy.WatchdogConfig{Hostgroups: map[string]int{}, TTL: config.Default().Lease.TTL.D()}
 	var hostgroups []int
 	c := &cobra.Command{
-		Use: "watchdog --config FILE", Short: "Keep write routing safe while the sidecar is not running",
+		Use: "watchdog --config FILE", Short: "Block writes if the sidecar is down and the primary cannot be verified",
 		Long: `Monitors the sidecar's lease file (lease.file in its configuration). The lease is the sidecar's
 permission to route writes. If the sidecar stops renewing it, the watchdog queries the database
 servers. Writes continue as long as the servers show that the primary has not changed.

@@ -25,7 +25,7 @@ var (
 	// unchanged.
 	ErrForeignDir = errors.New("the directory does not belong to this node")
 	// ErrDamagedDir says that the log in the directory cannot be read.
-	ErrDamagedDir = errors.New("log is damaged")
+	ErrDamagedDir = errors.New("the Raft log is damaged")
 	// ErrHalted says that this node received an entry or a snapshot that it cannot read, and applies
 	// nothing more, because its state would differ from the others. The log is kept, and a newer
 	// version continues from there.

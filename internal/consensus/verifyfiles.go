@@ -46,10 +46,10 @@ func (s *logStore) verifyTerms(newest uint64) error {
 			err = fmt.Errorf("the stored term %d is too large to be valid (the newest entry has term %d)", term, newest)
 		}
 		if err == nil && key == "CurrentTerm" && term < newest {
-			err = fmt.Errorf("the newest entry has term %d, but the node is at term %d", newest, term)
+			err = fmt.Errorf("its newest entry has term %d, which is higher than the stored term (%d)", newest, term)
 		}
 		if err != nil {
-			return fmt.Errorf("%w: %s: %w", ErrDamagedDir, key, err)
+			return fmt.Errorf("%w: %w (key %s)", ErrDamagedDir, err, key)
 		}
 	}
 	return nil

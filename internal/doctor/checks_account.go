@@ -77,7 +77,8 @@ var accountChecks = []Check{
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if need := c.Want.Sidecars + spareConnections; s.Account.Limit > 0 && s.Account.Limit < need {
 				add(diagnostics.Error, "",
-					"Remora's account is limited to %d connections but needs up to %d (max_user_connections)", s.Account.Limit, need).
+					"max_user_connections is %d for Remora's account, but Remora needs up to %d "+
+						"connections", s.Account.Limit, need).
 					replicated(c, s, diagnostics.RemoveLimits, func(w *Server) bool { return w.Account.Limit == s.Account.Limit },
 						"ALTER USER "+s.Account.Name+" WITH MAX_USER_CONNECTIONS 0")
 			}
@@ -91,12 +92,13 @@ var accountChecks = []Check{
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if s.SessionsRefused != "" {
 				add(diagnostics.Error, verifyAdvice,
-					"Remora cannot verify this server's identity, so Remora's login will fail after a server restart, when "+
-						"caching_sha2_password requires full authentication: %s",
+					"Remora will not be able to log in after this server restarts. caching_sha2_password then needs the "+
+						"password, and Remora sends it only to verified servers. Cause: %s",
 					s.SessionsRefused)
 			}
 			if s.WithholdPasswords && c.clonesItself() && !s.mariadb() {
-				add(diagnostics.Warning, "Set mysql.tls.mode: verify, or add the server's address to seeds or discovery.allow.",
+				add(diagnostics.Warning, "Set `mysql.tls.mode` to `verify`, or add the server's address to seeds or "+
+					"discovery.allow.",
 					"this server cannot be cloned: Remora does not send the clone password to a server with an unverified certificate")
 			}
 		}),
@@ -132,8 +134,8 @@ var accountChecks = []Check{
 					replicationTLS(c, s, ch, add)
 				}
 				if end := s.CertificateUntil; !end.IsZero() && s.Cipher != "" && end.Sub(f.TakenAt) < certificateSoon {
-					add(diagnostics.Warning, "Replace the certificate files before you run the "+
-						"statement.", "its certificate expires on %s",
+					add(diagnostics.Warning, "This only reloads the certificate files, so replace them "+
+						"first.", "the server's TLS certificate expires on %s",
 						end.UTC().Format(time.DateOnly)).run(diagnostics.ReloadTLS, diagnostics.OnServer, s.reloadTLS())
 				}
 			})(f, found)
@@ -169,8 +171,8 @@ func (c *Cluster) needs(s *Server) []need {
 	switch {
 	case s.mariadb() || c.Policy.Clone.Command != "" || !s.since("8.0.17"):
 	case c.clonesItself():
-		list = append(list, need{UseClone, diagnostics.Warning, "Remora would not be able to clone a server (rejoin: " +
-			"clone)."})
+		list = append(list, need{UseClone, diagnostics.Warning, "Remora would not be able to clone a server, although " +
+			"the policy sets `rejoin: clone`."})
 	default:
 		list = append(list, need{UseClone, diagnostics.Hint,
 			"`remora rejoin --clone` would not be able to replace a server's data."})
@@ -193,12 +195,12 @@ func (h *hit) grant(c *Cluster, s *Server, use Use) {
 // replicationTLS compares the encryption of a channel with that of a returning old primary, because
 // a promotion removes these settings.
 func replicationTLS(c *Cluster, s *Server, ch Channel, add adder) {
-	want, advice := c.Want, "Set mysql.replication_tls: on in Remora's configuration"
+	want, advice := c.Want, "In Remora's configuration, set `mysql.replication_tls` to `on`"
 	if ch.Files.CA != "" && ch.Verifies {
-		advice = "Set mysql.replication_tls: verify in Remora's configuration"
+		advice = "In Remora's configuration, set `mysql.replication_tls` to `verify`"
 	}
 	if ch.Files != (ChannelFiles{}) {
-		advice += ", with mysql.replication_tls_files: " + ch.Files.String()
+		advice += " and `mysql.replication_tls_files` to `" + ch.Files.String() + "`"
 	}
 	advice += "."
 	switch {
@@ -217,13 +219,13 @@ func replicationTLS(c *Cluster, s *Server, ch Channel, add adder) {
 				"(mysql.replication_tls_files)", of(ch.Name),
 			ch.Files, want.Files)
 	case ch.TLS && want.Verify && !ch.Verifies:
-		add(diagnostics.Warning, "", "%sthis server does not verify its source's certificate, but mysql.replication_tls is "+
-			"set to verify", of(ch.Name)).
+		add(diagnostics.Warning, "", "%sthis server does not verify its source's certificate, but " +
+			"mysql.replication_tls is set to `verify`", of(ch.Name)).
 			change(s, "SSL_VERIFY_SERVER_CERT", "1", ch.Name)
 	case ch.TLS && !want.Verify && ch.Verifies && !s.mariadb(): // MariaDB may do that by itself
 		add(diagnostics.Warning, advice,
-			"%sthis server verifies its source's certificate, but an old primary would rejoin without verification because "+
-				"mysql.replication_tls is set to on instead of verify",
+			"%sthis server verifies its source's certificate, but an old primary would rejoin without verification " +
+				"because mysql.replication_tls is set to `on` instead of `verify`",
 			of(ch.Name))
 	}
 	if len(ch.OtherTLS) > 0 {

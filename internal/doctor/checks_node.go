@@ -46,7 +46,7 @@ var nodeChecks = []Check{
 			for _, n := range f.Nodes {
 				if n.Error == "" && f.Leader != "" && n.Raft.Leader != f.Leader {
 					found.at("", n.Name)(diagnostics.Warning,
-						"Run remora doctor again. If the problem persists, check this sidecar's network.",
+						"Run `remora doctor` again. If the problem persists, check this sidecar's network.",
 						"this sidecar reports %s as the leader, but %s reports %s", orWord(n.Raft.Leader), f.Node, f.Leader)
 				}
 			}
@@ -228,8 +228,8 @@ var storeChecks = []Check{
 			for _, c := range f.Clusters {
 				if have := s.Epochs[c.Name]; c.Epoch > 0 && have > c.Epoch {
 					add(diagnostics.Error,
-						"If another Remora installation uses the same keys, give each installation its own prefix. Otherwise delete "+
-							"the cluster's keys and run remora kv submit.",
+						"If another Remora installation uses the same keys, give each installation its own prefix. Otherwise "+
+							"delete the cluster's keys and run `remora kv submit`.",
 						"Consul has epoch %d for cluster %s, but the sidecars are at epoch %d", have, c.Name, c.Epoch)
 				}
 			}

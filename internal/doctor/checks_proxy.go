@@ -84,7 +84,8 @@ var proxyChecks = []Check{
 				for _, c := range f.Clusters {
 					if !c.Observed && (slices.Contains(claim.Groups, c.WriterGroup) || slices.Contains(claim.Groups, c.ReaderGroup)) {
 						where := fmt.Sprintf("%s WHERE writer_hostgroup = %d", claim.Table, claim.Groups[0])
-						add(diagnostics.Error, c.Name, "Alternatively, set hostgroups.remove_conflicts: true in Remora's configuration.",
+						add(diagnostics.Error, c.Name, "Alternatively, set `hostgroups.remove_conflicts` to `true` in Remora's "+
+							"configuration.",
 							"%s refers to Remora's hostgroups (%s)", claim.Table, xslices.Join(claim.Groups, ", ", strconv.Itoa)).
 							run(diagnostics.ReleaseHostgroups, diagnostics.OnProxy, "DELETE FROM "+where, "DELETE FROM disk."+where,
 								"LOAD MYSQL SERVERS TO RUNTIME")

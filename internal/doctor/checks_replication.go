@@ -25,12 +25,13 @@ var replicationChecks = []Check{
 	{
 		Name: "candidate", Meaning: "No replica can be promoted now.",
 		Why:    "If the primary fails now, clients cannot write until a replica can be promoted.",
-		Remedy: "Run remora status to see the reasons.",
+		Remedy: "Run `remora status` to see the reasons.",
 		look: func(f *Facts, found *hits) {
 			for _, c := range f.Clusters {
 				if !c.Promotable && c.NoCandidateReason != "" && c.Epoch > 0 {
 					found.at(c.Name, "cluster "+c.Name)(diagnostics.Error,
-						"Run remora status. For details on each replica, run remora snapshot "+c.Name+" | remora analyze -",
+						"Run `remora status`. For details on each replica, run `remora snapshot "+c.Name+" | remora "+
+							"analyze -`.",
 						"no replica can be promoted: %s", c.NoCandidateReason)
 				}
 			}
@@ -74,7 +75,7 @@ var replicationChecks = []Check{
 	{
 		Name: "paused", Meaning: "A cluster is paused.",
 		Why:    "If the primary fails now, clients cannot write until someone starts a failover or resumes the cluster.",
-		Remedy: "When the maintenance is finished, run remora resume.",
+		Remedy: "When the maintenance is finished, run `remora resume`.",
 		look: func(f *Facts, found *hits) {
 			for _, c := range f.Clusters {
 				if c.Paused != nil {
@@ -220,8 +221,8 @@ var replicationChecks = []Check{
 		Remedy: "Remove the setting from the option file, or set `repair.stopped: start`.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if name, v, ok := s.either("skip_replica_start", "skip_slave_start"); ok && !off(v) {
-				add(diagnostics.Warning, "Remove "+name+" from the server's option file, or set repair.stopped: start "+
-					"in the policy.",
+				add(diagnostics.Warning, "Remove "+name+" from the server's option file, or set `repair.stopped` to "+
+					"`start` in the policy.",
 					"%s is ON", name)
 			}
 		}),

@@ -157,14 +157,14 @@ var serverChecks = []Check{
 			switch {
 			case w.State.Flavor != s.State.Flavor:
 				add(diagnostics.Error, "Do not mix MySQL and MariaDB in one cluster.",
-					"it runs %s, but the primary runs %s", s.State.Flavor, w.State.Flavor)
+					"this server runs %s, but the primary runs %s", s.State.Flavor, w.State.Flavor)
 			case older(s.State.Version, w.State.Version):
 				severity := diagnostics.Hint // a release of the same series
 				if older(series(s.State.Version), series(w.State.Version)) {
 					severity = diagnostics.Warning
 				}
 				add(severity, "Upgrade this server. Always upgrade replicas before the primary.",
-					"it runs version %s, but the primary runs the newer version %s", s.State.Version, w.State.Version)
+					"this server runs version %s, but the primary runs the newer version %s", s.State.Version, w.State.Version)
 			}
 		}),
 	},
@@ -177,10 +177,10 @@ var serverChecks = []Check{
 			case c.Policy.Rejoin != policy.RejoinClone || c.Policy.Clone.Command != "":
 			case s.mariadb():
 				add(diagnostics.Error, "Set clone.command in the policy. See docs/how-to/incidents.md.",
-					"it cannot be rebuilt by cloning: MariaDB requires clone.command in the policy")
+					"Remora cannot rebuild this server: MariaDB has no CLONE, and the policy has no `clone.command`")
 			case !s.since("8.0.17"):
 				add(diagnostics.Error, "Upgrade this server, or set clone.command in the policy.",
-					"it cannot be rebuilt by cloning: CLONE requires MySQL 8.0.17 or newer")
+					"Remora cannot rebuild this server: CLONE requires MySQL 8.0.17 or newer")
 			case s.Plugins != nil && !s.Plugins["clone"]:
 				add(diagnostics.Hint, "Set plugin-load-add = mysql_clone.so in the option file and restart the server.",
 					"the clone plugin is not active, so this server cannot be a clone donor while it is a replica")
@@ -259,12 +259,12 @@ func readOnlyAtBoot(c *Cluster, s *Server, add adder) {
 		switch {
 		case !persisted:
 		case off(value):
-			add(diagnostics.Error, "", "it is writable at startup, because %s = OFF is persisted", name).
+			add(diagnostics.Error, "", "this server is writable at startup, because %s = OFF is persisted", name).
 				onServer(s.Addr, diagnostics.Setting{Method: diagnostics.Reset, Name: name})
 		case c.primary(s) && c.Policy.Repair.ReadOnlyPrimary == policy.ReadOnlyNever:
-			add(diagnostics.Warning, "Alternatively, set repair.read_only_primary: restarted in the policy.",
-				"the primary will stay read-only after a restart, because %s = ON is persisted and the policy has "+
-					"repair.read_only_primary: never",
+			add(diagnostics.Warning, "Alternatively, set `repair.read_only_primary` to `restarted` in the policy.",
+				"the primary will stay read-only after a restart, because %s = ON is persisted and " +
+					"`repair.read_only_primary` is set to `never`",
 				name).run(diagnostics.SetVariables, diagnostics.OnServer, reset)
 		case c.primary(s):
 			add(diagnostics.Hint, "Set "+name+" = ON in the option file before you run this statement.",
@@ -277,8 +277,8 @@ func readOnlyAtBoot(c *Cluster, s *Server, add adder) {
 	}
 	if value, origin := s.Variables["read_only"], strings.ToUpper(s.Origins["read_only"]); off(value) && origin != "" &&
 		origin != "SQL" && origin != "DYNAMIC" {
-		add(diagnostics.Warning, "Set read_only = ON in its option file.", "it is writable at startup, because "+
-			"read_only is OFF (variable source: %s)", strings.ToLower(origin))
+		add(diagnostics.Warning, "Set read_only = ON in its option file.", "this server is writable at startup, "+
+			"because read_only is OFF (variable source: %s)", strings.ToLower(origin))
 	}
 }
 
@@ -295,13 +295,13 @@ func duplicates(f *Facts, found *hits) {
 			add := found.at(c.Name, string(s.Addr))
 			if first, twice := ids[s.State.ServerID]; twice {
 				add(diagnostics.Error, "Set a unique server_id in the option file and restart the server.",
-					"it has the same server_id as %s (server_id = %d)", first, s.State.ServerID)
+					"this server has the same server_id as %s (server_id = %d)", first, s.State.ServerID)
 			}
 			ids[s.State.ServerID] = s.Addr
 			if uuid := s.State.ServerUUID; uuid != "" {
 				if first, twice := uuids[uuid]; twice {
 					add(diagnostics.Error, "Stop the server, delete auto.cnf in its data directory, and start the server again.",
-						"it has the same server_uuid as %s", first)
+						"this server has the same server_uuid as %s", first)
 				}
 				uuids[uuid] = s.Addr
 			}

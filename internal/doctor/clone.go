@@ -22,7 +22,7 @@ func WhyNoClone(target, donor *Server) string {
 		case s.WithholdPasswords:
 			return fmt.Sprintf(
 				"Remora does not send the clone password to %s, because the server's certificate is not verified. Set "+
-					"mysql.tls.mode: verify, or add the server's address to seeds or discovery.allow",
+					"`mysql.tls.mode` to `verify`, or add the server's address to seeds or discovery.allow",
 				s.Addr)
 		case len(missing) > 0:
 			return fmt.Sprintf("Remora's account is missing %s on %s. Run this on the primary: %s", phrase.List(missing), s.Addr,
@@ -30,8 +30,8 @@ func WhyNoClone(target, donor *Server) string {
 		}
 	}
 	if series(target.State.Version) != series(donor.State.Version) {
-		return fmt.Sprintf("it runs version %s, but the donor %s runs version %s. Cloning requires the same release series "+
-			"on both servers", target.State.Version, donor.Addr, donor.State.Version)
+		return fmt.Sprintf("this server runs version %s, but the donor %s runs version %s. Cloning requires the same "+
+			"release series on both servers", target.State.Version, donor.Addr, donor.State.Version)
 	}
 	if !donor.Plugins["clone"] && !donor.State.Writable() {
 		return fmt.Sprintf(

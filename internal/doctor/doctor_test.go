@@ -32,7 +32,7 @@ var sicknesses = []sick{
 	{"proxy_login", diagnostics.Error, "n2's proxy", "cannot open a new connection to this proxy: denied", "", func(f *Facts) { f.Nodes[1].Proxy.LoginError = "denied" }},
 	{"server_unreadable", diagnostics.Unknown, "b:3306", "cannot read the status", "", main(1, func(s *Server) { s.ReadErrors = []string{"cannot read the status"} })},
 	{"server_unreadable", diagnostics.Unknown, "cluster shop", "Remora has not discovered any servers in this cluster", "", func(f *Facts) { f.Clusters[1].Servers = nil }},
-	{"password_protection", diagnostics.Error, "x:3306", "after a server restart, when caching_sha2_password requires full authentication: no key", "", shop(0, func(s *Server) { s.SessionsRefused = "no key" })},
+	{"password_protection", diagnostics.Error, "x:3306", "only to verified servers. Cause: no key", "", shop(0, func(s *Server) { s.SessionsRefused = "no key" })},
 	{"password_protection", diagnostics.Warning, "y:3306", "cannot be cloned", "", all(func(f *Facts) { f.Clusters[1].Policy.Rejoin = policy.RejoinClone },
 		shop(0, func(s *Server) { s.Plugins["clone"] = true }), shop(1, func(s *Server) {
 			s.WithholdPasswords, s.Plugins["clone"] = true, true
@@ -51,10 +51,10 @@ var sicknesses = []sick{
 	{"read_only_at_boot", diagnostics.Warning, "b:3306", "is writable at startup, because read_only is OFF (variable source: compile-time)", "", main(1, func(s *Server) { s.Variables["read_only"], s.Origins["read_only"] = "OFF", "COMPILE-TIME" })},
 	{"read_only_at_boot", diagnostics.Error, "x:3306", "because read_only = OFF is persisted", "RESET PERSIST IF EXISTS read_only", shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "OFF"} })},
 	{"read_only_at_boot", diagnostics.Hint, "x:3306", "is persisted; set it in the option file instead", "", shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "ON"} })},
-	{"read_only_at_boot", diagnostics.Warning, "x:3306", "repair.read_only_primary: never", "", all(withPolicy(func(p *policy.Policy) { p.Repair.ReadOnlyPrimary = policy.ReadOnlyNever }),
+	{"read_only_at_boot", diagnostics.Warning, "x:3306", "is set to `never`", "", all(withPolicy(func(p *policy.Policy) { p.Repair.ReadOnlyPrimary = policy.ReadOnlyNever }),
 		shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "ON"} }))},
 	{"super_read_only", diagnostics.Warning, "y:3306", "but super_read_only is OFF", "SET GLOBAL super_read_only = ON", shop(1, func(s *Server) { s.State.SuperReadOnly = false })},
-	{"server_id", diagnostics.Error, "c:3306", "it has the same server_id as a:3306 (server_id = 1)", "", main(2, func(s *Server) { s.State.ServerID = 1 })},
+	{"server_id", diagnostics.Error, "c:3306", "this server has the same server_id as a:3306 (server_id = 1)", "", main(2, func(s *Server) { s.State.ServerID = 1 })},
 	{"server_id", diagnostics.Error, "y:3306", "server_uuid", "", shop(1, func(s *Server) { s.State.ServerUUID = "x:3306" })},
 	{"gtid", diagnostics.Warning, "a:3306", "gtid_strict_mode is off", "", main(0, func(s *Server) { s.State.GTIDStrict = false })},
 	{"gtid", diagnostics.Error, "y:3306", "OFF_PERMISSIVE", "", shop(1, func(s *Server) { s.State.GTIDMode = "OFF_PERMISSIVE" })},
@@ -65,14 +65,14 @@ var sicknesses = []sick{
 			shop(1, variable("innodb_flush_log_at_trx_commit", "2")))},
 	{"event_scheduler", diagnostics.Warning, "b:3306", "event_scheduler is OFF on this server but ON on the primary", "", main(0, variable("event_scheduler", "ON"))},
 	{"event_scheduler", diagnostics.Error, "b:3306", "this replica has enabled events (1)", "", main(1, func(s *Server) { s.Variables["event_scheduler"], s.Events = "ON", []string{"EVENT `lab`.`e`"} })},
-	{"versions", diagnostics.Warning, "b:3306", "it runs version 10.6.20", "", main(1, func(s *Server) { s.State.Version = "10.6.20-MariaDB" })},
-	{"versions", diagnostics.Hint, "y:3306", "it runs version 8.4.2", "", shop(1, func(s *Server) { s.State.Version = "8.4.2" })},
-	{"versions", diagnostics.Error, "b:3306", "it runs mysql", "", main(1, func(s *Server) {
+	{"versions", diagnostics.Warning, "b:3306", "this server runs version 10.6.20", "", main(1, func(s *Server) { s.State.Version = "10.6.20-MariaDB" })},
+	{"versions", diagnostics.Hint, "y:3306", "this server runs version 8.4.2", "", shop(1, func(s *Server) { s.State.Version = "8.4.2" })},
+	{"versions", diagnostics.Error, "b:3306", "this server runs mysql", "", main(1, func(s *Server) {
 		s.State.Flavor, s.State.SuperReadOnly = "mysql", true
 		s.Variables["rpl_semi_sync_source_enabled"], s.Variables["rpl_semi_sync_replica_enabled"] = "", ""
 	})},
 	{"privileges", diagnostics.Hint, "y:3306", "is missing CLONE_ADMIN", "", shop(1, missing(UseClone, "CLONE_ADMIN"))},
-	{"clone", diagnostics.Error, "a:3306", "MariaDB requires clone.command", "", withPolicy(func(p *policy.Policy) { p.Rejoin = policy.RejoinClone })},
+	{"clone", diagnostics.Error, "a:3306", "MariaDB has no CLONE", "", withPolicy(func(p *policy.Policy) { p.Rejoin = policy.RejoinClone })},
 	{"clone", diagnostics.Hint, "y:3306", "the clone plugin is not active", "", func(f *Facts) { f.Clusters[1].Policy.Rejoin = policy.RejoinClone }},
 	{"clone", diagnostics.Error, "y:3306", "8.0.17 or newer", "", func(f *Facts) {
 		f.Clusters[1].Policy.Rejoin = policy.RejoinClone
@@ -119,7 +119,7 @@ var sicknesses = []sick{
 		s.Replication = []Account{{Name: "'repl'@'10.%'", Missing: map[Use][]string{UseReplicate: {"REPLICATION SLAVE"}},
 			Grant: map[Use][]string{UseReplicate: {"GRANT"}}}}
 	})},
-	{"account_limits", diagnostics.Error, "a:3306", "account is limited to 3 connections but needs up to 7", "", main(0, func(s *Server) { s.Account.Limit = number3 })},
+	{"account_limits", diagnostics.Error, "a:3306", "is 3 for Remora's account, but Remora needs up to 7", "", main(0, func(s *Server) { s.Account.Limit = number3 })},
 	{"tls", diagnostics.Hint, "a:3306", "does not offer TLS", "", func(f *Facts) {
 		f.Clusters[0].Want.TLS = "preferred"
 		for i := 1; i < 3; i++ {

@@ -146,7 +146,8 @@ func (c *conversion) api() {
 	switch strings.ToLower(c.text("AuthenticationMethod")) {
 	case "":
 	case "basic", "multi":
-		c.note(Converted, "api.token: clients send a token as the password", "AuthenticationMethod", "HTTPAuthUser",
+		c.note(Converted, "api.token; clients must now send this token as the HTTP " +
+			"password", "AuthenticationMethod", "HTTPAuthUser",
 			"HTTPAuthPassword")
 	case "proxy":
 		operators := c.list("PowerAuthUsers")

@@ -103,8 +103,8 @@ func (a *Anchor) change(_ *State, c *Cluster, _ entry) Result {
 	case c.Routed():
 		return c.refuseRouted()
 	case a.Anchor.Target != c.Intent.To || a.Anchor.Source.IsZero() || a.Anchor.At.IsZero():
-		return refuse(RuleCommand, "binlog positions are required for %s and the old primary; got %s on %s and %s on the "+
-			"old primary", c.Intent.To, a.Anchor.At, orNone(a.Anchor.Target), a.Anchor.Source)
+		return refuse(RuleCommand, "internal error: expected a position on %s, but got %s on server %s; the old " +
+			"primary is at %s", c.Intent.To, a.Anchor.At, orNone(a.Anchor.Target), a.Anchor.Source)
 	}
 	in, rec, anchor := *c.Intent, *c.Recovery, a.Anchor
 	in.Anchor = &anchor

@@ -75,9 +75,9 @@ func TestRefusals(t *testing.T) {
 		"anchor, after the route": {failedOver, anchorOf(b), RuleRouted,
 			"cannot record the binlog position: the switch to b:3306 is already committed (epoch 12)"},
 		"anchor, of another instance": {failingOver, anchorOf(c), RuleCommand,
-			"cannot record the binlog position: binlog positions are required for b:3306 and the old primary; got binlog.000002:5 on c:3306 and binlog.000009:7 on the old primary"},
+			"cannot record the binlog position: internal error: expected a position on b:3306, but got binlog.000002:5 on server c:3306; the old primary is at binlog.000009:7"},
 		"anchor, without a position": {failingOver, &Anchor{Cluster: "main", IntentID: "f", Anchor: failover.Anchor{Target: b}}, RuleCommand,
-			"cannot record the binlog position: binlog positions are required for b:3306 and the old primary; got an unknown position on b:3306 and an unknown position on the old primary"},
+			"cannot record the binlog position: internal error: expected a position on b:3306, but got an unknown position on server b:3306; the old primary is at an unknown position"},
 
 		"abort a failover": {failingOver, &Abort{Cluster: "main", IntentID: "f"}, RuleCommand,
 			"cannot abort the recovery: only a switchover can be rolled back"},

@@ -38,7 +38,7 @@ func ReadKeys(file string) (Keys, error) {
 	switch {
 	case begun > 0:
 		return nil, fmt.Errorf(
-			"%s: %d keys or certificates cannot be parsed; each BEGIN and END marker must be on its own line", file, begun)
+			"%s contains a key or certificate that cannot be parsed; each BEGIN and END marker must be on its own line", file)
 	case len(keys) == 0:
 		return nil, fmt.Errorf("%s contains no PEM public key or certificate", file)
 	}

@@ -256,7 +256,8 @@ func (a *actor) startApplier(ctx context.Context, r *dialect.Reading, c dialect.
 			return a.failed("its relay log cannot be applied: %w", err)
 		}
 		if a.op == string(failover.CatchUp) && len(before) > 0 {
-			return a.failed("both replication threads are stopped; repoint the replica first")
+			return a.failed("the replica cannot catch up, because both replication threads are stopped and starting them " +
+				"would discard its relay log")
 		}
 	}
 	a.restoreLater(after...)

@@ -19,14 +19,14 @@ type Error struct {
 
 // Error implements error.
 func (e *Error) Error() string {
-	what := "did not respond"
+	what := "got no response"
 	if e.ServerAnswered {
-		what = "refused"
+		what = "failed"
 	}
 	if e.Statement == "" {
 		return fmt.Sprintf("%s %s: %v", e.Op, e.Addr, e.Err)
 	}
-	return fmt.Sprintf("%s %s: the server %s [%s]: %v", e.Op, e.Addr, what, e.Statement, e.Err)
+	return fmt.Sprintf("%s %s: the statement [%s] %s: %v", e.Op, e.Addr, e.Statement, what, e.Err)
 }
 
 // Unwrap returns the error of the server or the network.

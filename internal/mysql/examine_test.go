@@ -152,7 +152,7 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 		{check: "channel_heartbeat", replica: true, says: "heartbeats are disabled", mysql: []string{"STOP REPLICA",
 			"CHANGE REPLICATION SOURCE TO SOURCE_HEARTBEAT_PERIOD=0", "START REPLICA"},
 			mariadb: []string{"STOP SLAVE", "CHANGE MASTER TO MASTER_HEARTBEAT_PERIOD=0", "START SLAVE"}},
-		like("account_limits", false, false, "account is limited to 3 connections but needs up to 7",
+		like("account_limits", false, false, "is 3 for Remora's account, but Remora needs up to 7",
 			"ALTER USER remora@'%' WITH MAX_USER_CONNECTIONS 3"),
 		like("privileges", false, false, "is missing PROCESS", "REVOKE PROCESS ON *.* FROM remora@'%'"),
 		like("replication_account", false, false, "is missing REPLICATION SLAVE",

@@ -61,7 +61,8 @@ func (w *applierWatch) check(ctx context.Context, r *dialect.Reading) {
 		}
 		w.forgotten = forgotten(r)
 	case strings.Contains(wait, "semi-sync ACK"):
-		w.obstacle = "its SQL thread is waiting for a semi-sync ACK, because source-side semi-sync is enabled"
+		w.obstacle = "its SQL thread is waiting for a semi-sync acknowledgement, because this replica is also " +
+			"configured as a semi-sync source"
 		err = w.a.disableAckWait(ctx, r)
 	default:
 		w.locked++

@@ -299,7 +299,7 @@ func (a *actor) logEnd(ctx context.Context) (topology.Coordinates, error) {
 	}
 	at := res.First().Coordinates("File", "Position")
 	if at.IsZero() {
-		return at, a.failed("it does not report its binary log position (%s); check that log_bin is enabled", query)
+		return at, a.failed("%s returned no position; check that log_bin is enabled", query)
 	}
 	return at, nil
 }

@@ -88,8 +88,8 @@ func (a *actor) removeObstacles(ctx context.Context, r *dialect.Reading) error {
 		for _, scope := range []string{"GLOBAL", "SESSION"} {
 			switch err := a.do(ctx, sqltext.Plain("SET %s TRANSACTION READ WRITE", scope)); {
 			case client.LacksPrivilege(err): // MariaDB requires SUPER, which Remora does not have
-				return a.failed("new transactions are read-only on this server (to fix this, run SET GLOBAL TRANSACTION READ "+
-					"WRITE as an administrator): %w", err)
+				return a.failed("new transactions are read-only on this server: %w. To fix this, run `SET GLOBAL "+
+					"TRANSACTION READ WRITE` as an administrator", err)
 			case err != nil:
 				return err
 			}
@@ -119,8 +119,8 @@ func (a *actor) commitRow(ctx context.Context, text string) error {
 	err := a.awaitCommit(ctx, done)
 	a.noteUnanswered(a.session, st, err)
 	if n := client.ErrorNumber(err); err != nil && (n == client.LockWaitTimeout || n == 0 && ctx.Err() != nil) {
-		err = fmt.Errorf("a test write did not commit within %v (check the server's disk, or kill the backup or other "+
-			"session that holds a lock): %w", testWriteLimit, err)
+		err = fmt.Errorf("a test write did not commit within %v: %w. Check the server's disk. If a session holds a "+
+			"lock, kill that session", testWriteLimit, err)
 	}
 	return a.fail(st, err)
 }

@@ -72,37 +72,38 @@ var commands = table(map[string]command{
 
 // refusals say why Remora refuses a route, and what to do instead.
 var refusals = table(map[string]string{
-	"snapshot-topologies": "it does not store topology snapshots. Run remora snapshot CLUSTER, or remora sql " +
-		"--output FILE.db",
+	"snapshot-topologies": "Remora does not store topology snapshots. Run `remora snapshot CLUSTER` or `remora sql " +
+		"--output FILE.db`",
 	"make-co-master": "a cluster can have only one writable server. To change the primary, use " +
 		"graceful-master-takeover",
-	"register-hostname-unresolve deregister-hostname-unresolve": "it identifies a server by its ID, regardless of " +
-		"its host name. To choose the name, set report_host on the server",
+	"register-hostname-unresolve deregister-hostname-unresolve": "Remora identifies a server by its ID, regardless " +
+		"of its host name. To choose the name, set report_host on the server",
 	"reset-replica": "replicas would silently leave the cluster. Use detach-replica, which can be reverted",
 	"skip-query": "the replica's GTID set would include a transaction that the replica never applied. Fix the cause " +
-		"of the error, or run remora rejoin CLUSTER HOST:PORT --clone",
-	"locate-gtid-errant": "it saves errant transactions as SQL instead. Run remora rescued list",
-	"gtid-errant-reset-master": "the errant row changes would remain on the server. To revert them, run remora " +
-		"rejoin CLUSTER HOST:PORT --discard",
-	"gtid-errant-inject-empty": "the policy controls how errant transactions are handled. Set errant: inject",
+		"of the error, or run `remora rejoin CLUSTER HOST:PORT --clone`",
+	"locate-gtid-errant": "Remora saves errant transactions as SQL instead. Run `remora rescued list`",
+	"gtid-errant-reset-master": "the errant row changes would remain on the server. To revert them, run `remora " +
+		"rejoin CLUSTER HOST:PORT --discard`",
+	"gtid-errant-inject-empty": "the policy controls how errant transactions are handled. Set `errant: inject`",
 	"enable-semi-sync-master disable-semi-sync-master enable-semi-sync-replica disable-semi-sync-replica": "the " +
-		"policy controls semi-sync replication. Set durability in the policy, and run remora config apply",
-	"restart-replica-statements": "it does not print statements. Use stop-replica, run your statement, and use " +
+		"policy controls semi-sync replication. Set durability in the policy, and run `remora config apply`",
+	"restart-replica-statements": "Remora does not print statements. Use stop-replica, run your statement, and use " +
 		"start-replica",
-	"delay-replication": "it does not change the replication delay. Use stop-replica, set MASTER_DELAY or " +
+	"delay-replication": "Remora does not change the replication delay. Use stop-replica, set MASTER_DELAY or " +
 		"SOURCE_DELAY, and use start-replica",
-	"flush-binary-logs purge-binary-logs": "it does not manage binary logs. Run the statement on the server",
-	"last-pseudo-gtid": "it uses GTIDs instead of Pseudo-GTID. To see the GTID set, use the " +
-		"instance command",
-	"enable-gtid disable-gtid": "it does not change GTID positioning. Run remora doctor to see the " +
-		"required statements",
-	"regroup-replicas regroup-replicas-gtid regroup-replicas-pgtid regroup-replicas-bls": "it regroups replicas only " +
-		"during a recovery. Use take-siblings",
-	"set-cluster-alias":              "a cluster cannot be renamed. Use forget-cluster, and run remora cluster add NAME",
-	"kill-query":                     "it does not kill queries on request. Run KILL on the server",
-	"raft-add-peer raft-remove-peer": "nodes are added with the join setting. To remove a node, run remora node remove",
-	"audit-recovery-steps audit-failure-detection blocked-recoveries": "it stores its history in a different format. " +
-		"Run remora recoveries, remora events or remora status",
+	"flush-binary-logs purge-binary-logs": "Remora does not manage binary logs. Run the statement on the server",
+	"last-pseudo-gtid":                    "Remora uses GTIDs instead of Pseudo-GTID. To see the GTID set, use the instance command",
+	"enable-gtid disable-gtid": "Remora does not change GTID positioning. Run `remora doctor` to see the required " +
+		"statements",
+	"regroup-replicas regroup-replicas-gtid regroup-replicas-pgtid regroup-replicas-bls": "Remora regroups replicas " +
+		"only during a recovery. Use take-siblings",
+	"set-cluster-alias":              "Remora cannot rename a cluster. Remove it with `remora cluster remove`, then " +
+		"add it again with `remora cluster add`",
+	"kill-query":                     "Remora does not kill queries on request. Run KILL on the server",
+	"raft-add-peer raft-remove-peer": "nodes are added with the join setting. To remove a node, run `remora node " +
+		"remove`",
+	"audit-recovery-steps audit-failure-detection blocked-recoveries": "Remora stores its history in a different " +
+		"format. Run `remora recoveries`, `remora events` or `remora status`",
 })
 
 // table returns a map with one entry for each of the names in a key.

@@ -126,7 +126,7 @@ func (c *call) discover() (any, error) {
 func (c *call) addCluster(name string, seed topology.Addr) (*Instance, error) {
 	config, err := c.client.Config(c.ctx)
 	if _, exists := config.Clusters[name]; err == nil && exists {
-		err = fmt.Errorf("cluster %s already exists; run remora cluster add with a different name", name)
+		err = fmt.Errorf("cluster %s already exists; to use a different name, run `remora cluster add NAME`", name)
 	}
 	if err != nil {
 		return nil, err
@@ -183,8 +183,8 @@ func (c *call) forgetCluster() (any, error) {
 		return nil, err
 	}
 	if !cl.Case.Observed {
-		return nil, fmt.Errorf("forgetting the cluster would stop automatic failover for %s; to remove it anyway, run "+
-			"remora cluster remove %[1]s", cl.name)
+		return nil, fmt.Errorf("forgetting the cluster would stop automatic failover for %s; to remove it anyway, run " +
+			"`remora cluster remove %[1]s`", cl.name)
 	}
 	config, err := c.client.Config(c.ctx)
 	if err == nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -85,7 +86,7 @@ func (c *call) untag() (any, error) {
 			return nil, err
 		}
 	}
-	return ok(keysOf(list), "Removed the tag from %d instances", len(list)), nil
+	return ok(keysOf(list), "Removed the tag from %s", phrase.Count(len(list), "instance")), nil
 }
 
 // poolTag and the name of a pool are the tag of its instances.

@@ -105,8 +105,8 @@ func ReadProxy(ctx context.Context, addr string, a Account) (proxysql.Layout, er
 	return layout, nil
 }
 
-const oldSource = "if the primary still has an old replication source, remove it with STOP REPLICA; RESET REPLICA " +
-	"ALL. If the primary needs that source, write the Remora configuration manually; see " +
+const oldSource = "if the server that receives the writes still has an old replication source, run `STOP REPLICA; " +
+	"RESET REPLICA ALL` on it. If the primary needs that source, write the Remora configuration manually; see " +
 	"docs/how-to/replication.md#a-source-outside-of-the-cluster"
 
 func (c *Cluster) discover(ctx context.Context) error {
@@ -121,7 +121,8 @@ func (c *Cluster) discover(ctx context.Context) error {
 			manager)
 	}
 	if c.noteHostgroups(ctx); len(chain) > 1 && len(chain[0].Hostgroups) == 0 {
-		return fmt.Errorf("%s replicates from %s, which ProxySQL does not use\n%s", chain[1].Addr, chain[0].Addr, oldSource)
+		return fmt.Errorf("cannot identify the primary: %s replicates from %s, which is in no ProxySQL hostgroup\n"+
+			"%s", chain[1].Addr, chain[0].Addr, oldSource)
 	}
 	rows := slices.Clone(c.Proxy.Servers)
 	for {

@@ -166,7 +166,7 @@ func (c *Config) validateTimes(report reportFunc) {
 	positive(report, "lease.fence_time", l.FenceTime)
 	for key, d := range map[string]topology.Duration{"lease.ttl": l.TTL, "lease.fence_time": l.FenceTime} {
 		if d > LongestLease {
-			report(key, "%s is too long; the maximum is %s, because a failover may have to wait this long", d, LongestLease)
+			report(key, "%s exceeds the maximum of %s; a longer value could delay a failover too much", d, LongestLease)
 		}
 	}
 	if l.File != "" && !filepath.IsAbs(l.File) {
@@ -302,7 +302,8 @@ func (r *Cutoff) validate(at string, report reportFunc) {
 		{"user", r.User != "", []string{Filter}},
 	} {
 		if key.given && !slices.Contains(key.methods, r.Method) {
-			report(at+"."+key.name, "this key applies to the %s method, not to %s", strings.Join(key.methods, " or "), r.Method)
+			report(at+"."+key.name, "this key requires the method %s, but the method is "+
+				"`%s`", "`"+strings.Join(key.methods, "` or `")+"`", r.Method)
 		}
 	}
 	switch {

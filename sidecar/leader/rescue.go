@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/internal/atomicfile"
 	"github.com/remora-ha/remora/internal/consensus"
@@ -95,9 +96,8 @@ func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) erro
 				saved.NotFound))
 		}
 		if saved.Comments > 0 {
-			notes = append(notes, fmt.Sprintf("%d changes could not be saved exactly, or were saved only as SQL "+
-				"comments; first reason: %s",
-				saved.Comments, saved.Why))
+			notes = append(notes, fmt.Sprintf("%s could be saved only approximately or as SQL comments; first reason: %s",
+				phrase.Count(saved.Comments, "change"), saved.Why))
 		}
 		r.Transactions, r.Changes, r.Note = saved.Transactions, saved.Changes, strings.Join(notes, "; ")
 		r.Heartbeats, r.Idle = saved.Heartbeats, saved.Idle

@@ -83,6 +83,6 @@ func (r *Reached) WasReached() bool {
 
 // errNeverReached explains a refused connection if ProxySQL was never reached.
 func (r *Reached) errNeverReached(err error) error {
-	return fmt.Errorf("nothing is listening on %s, and this node has never reached ProxySQL at that address (check "+
-		"proxysql.admin): %w", r.Admin, err)
+	return fmt.Errorf("nothing is listening on %s, and this node has never reached ProxySQL at that address: %w. "+
+		"Check proxysql.admin", r.Admin, err)
 }

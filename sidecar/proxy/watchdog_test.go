@@ -395,7 +395,8 @@ func TestWatchdogRecordsItsConfirmationsForTheSidecar(t *testing.T) {
 			t.Errorf("the confirmation lasts for %s", left)
 		}
 		jumped := lease.Instant{Boot: now.Boot, Mono: now.Mono, Wall: now.Wall.Add(time.Hour)}
-		if record.Left("other", "b1", now) > 0 || record.Left("main", "b2", now) > 0 || record.Left("main", "b1", jumped) > 0 {
+		if record.Left("other", "b1", now) > 0 || record.Left("main", "b2", now) > 0 ||
+			record.Left("main", "b1", jumped) > 0 {
 			t.Error("it is valid for another cluster, after a reboot or after a jump of the clock")
 		}
 		g.servers.isDetached.Store(true)

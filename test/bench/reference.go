@@ -32,7 +32,11 @@ func comparisons() []Measurement {
 		{Name: "switchover-reference", About: "switchovers, compared with the commit e011c93", Times: 10,
 			Run: comparison{"e011c93", 1, 5, switchOver}.run},
 		{Name: "kill-reference", About: "SIGKILL to the primary, compared with the commit 5e07cfbc", Times: 5,
-			Run: comparison{"5e07cfbc", 0.8, 1, killPrimary}.run},
+			Run: comparison{"5e07cfbc", 0.8, 1, strikePrimary((*lab.Server).Kill)}.run},
+		{Name: "freeze-reference", About: "SIGSTOP to the primary, compared with the commit 5e07cfbc", Times: 5,
+			Run: comparison{"5e07cfbc", 1.1, 1, strikePrimary((*lab.Server).Freeze)}.run},
+		{Name: "switchover-5e07cfbc", About: "switchovers, compared with the commit 5e07cfbc", Times: 10,
+			Run: comparison{"5e07cfbc", 1.1, 5, switchOver}.run},
 		{Name: "orchestrator", About: "switchovers and kills, compared with orchestrator", Times: 5, Run: withOrchestrator},
 	}
 }
@@ -233,13 +237,16 @@ func switchOver(ctx context.Context, in *installation) (lab.Interval, error) {
 	return seen.Outage, err
 }
 
-func killPrimary(ctx context.Context, in *installation) (seen lab.Interval, err error) {
-	seen.From = time.Now()
-	if err := in.db.Primary().Kill(); err != nil {
+// strikePrimary returns a round that lasts from a fault of the primary until the next write.
+func strikePrimary(fault func(*lab.Server) error) func(context.Context, *installation) (lab.Interval, error) {
+	return func(ctx context.Context, in *installation) (seen lab.Interval, err error) {
+		seen.From = time.Now()
+		if err := fault(in.db.Primary()); err != nil {
+			return seen, err
+		}
+		seen.To, err = in.load.First(ctx, time.Now())
 		return seen, err
 	}
-	seen.To, err = in.load.First(ctx, time.Now())
-	return seen, err
 }
 
 func (in *installation) lastRecovery(ctx context.Context) (rec failover.Recovery, err error) {

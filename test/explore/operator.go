@@ -165,7 +165,7 @@ func (r *run) awaitAgreement(ctx context.Context) {
 // The commands that the status prints, apart from Remora's own.
 var (
 	sqlRemedy      = regexp.MustCompile(`^(?:mysql|mariadb) -h (\S+) -P (\d+) -e '(.*)'$`)
-	sqlInWords     = regexp.MustCompile(`run ((?:[A-Z]+ |and )*[A-Z]+) on (\S+):(\d+)`)
+	sqlInWords     = regexp.MustCompile("run `([A-Z; ]+)` on (\\S+):(\\d+)")
 	restartInWords = regexp.MustCompile(`ProxySQL on (node\d) is not responding. Stop or restart`)
 	recoverRemedy  = regexp.MustCompile("run `remora fleet recover` on node(\\d)")
 	serviceRemedy  = regexp.MustCompile(`^ssh (\S+) systemctl (?:start|restart) (remora|proxysql)$`)
@@ -174,7 +174,7 @@ var (
 // commandInWords returns the command for an instruction that is exact, but printed as a sentence.
 func commandInWords(action string) string {
 	if m := sqlInWords.FindStringSubmatch(action); m != nil {
-		return fmt.Sprintf("mysql -h %s -P %s -e '%s'", m[2], m[3], strings.ReplaceAll(m[1], " and ", ";"))
+		return fmt.Sprintf("mysql -h %s -P %s -e '%s'", m[2], m[3], m[1])
 	}
 	if m := restartInWords.FindStringSubmatch(action); m != nil {
 		return "ssh " + m[1] + " systemctl restart proxysql"

@@ -52,7 +52,7 @@ func (p *Publisher) Register(ctx context.Context, group string, services []Servi
 	want := map[string]Service{}
 	for _, s := range services {
 		if s.Name == "" || s.Addr == "" || group == "" {
-			return fmt.Errorf("%s: %s: the group name, a service name or a service address is missing", p.cfg.where(), what)
+			return fmt.Errorf("%s: %s: internal error: a service has no cluster, name or address", p.cfg.where(), what)
 		}
 		s.TTL = max(s.TTL, minTTL)
 		want[s.id(group)] = s
