@@ -110,6 +110,24 @@ func TestTheRouteOfAFailoverKeepsTheReadersThatMove(t *testing.T) {
 	}
 }
 
+func TestAReadOnlyPrimaryIsNamedOnlyIfItHasEverything(t *testing.T) {
+	readOnly := with(func(st *topology.State) { st.ReadOnly = true })
+	for name, c := range map[string]struct {
+		b       *build
+		command string
+	}{
+		"all replicate from it": {primary("a", readOnly).replica("b"), "mariadb -h a -P 3306 -e 'SET GLOBAL read_only=0'"},
+		"a replica has more":    {primary("a", readOnly).replica("b", has("0-1-999", "0-1-999")), ""},
+		"two have no source":    {primary("a", readOnly).replica("b").orphan("c"), ""},
+		"a replica is down":     {primary("a", readOnly).replica("b").replica("c").kill("c"), ""},
+	} {
+		c.b.c.Snapshot.Route = topology.Route{}
+		if w := Examine(&c.b.c).Writes; w.Command != c.command {
+			t.Errorf("%s: %q", name, w.Command)
+		}
+	}
+}
+
 func TestAdopt(t *testing.T) {
 	closedPrimary := with(func(st *topology.State) { st.ReadOnly = true })
 	tests := []struct {

@@ -154,7 +154,7 @@ func GetsReads(c *failover.Case, a topology.Addr) bool {
 	isRouted := c.Snapshot.Route.Serves(a)
 	return isRouted && len(c.Snapshot.Proxies) == 0 ||
 		slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
-			if p.Conflict != "" && !c.Observed {
+			if (p.Conflict != "" || c.Snapshot.Route.Epoch == 0) && !c.Observed {
 				return slices.Contains(p.Readers, a)
 			}
 			if c.Observed && len(p.Readers) > 0 { // another tool chooses the readers

@@ -37,7 +37,7 @@ func NoRoute(f *facts.Facts) failover.Refusal {
 	}
 	route, refusal := routing.Adopt(f.Case)
 	if refusal != nil {
-		r.Message, r.Remedy = refusal.Message, refusal.Remedy
+		r.Message, r.Remedy, r.Command = refusal.Message, refusal.Remedy, refusal.Command
 	} else {
 		r.Message = fmt.Sprintf("the cluster has no primary yet; Remora is about to route writes to %s", route.Writer)
 	}
@@ -75,7 +75,7 @@ func explainWrites(f *facts.Facts) failover.Writes {
 	switch {
 	case f.PrimaryAddr == "":
 		r := NoRoute(f)
-		return impossible(phrase.Sentence(r.Message), facts.Instruction{Text: phrase.Sentence(r.Remedy)})
+		return impossible(phrase.Sentence(r.Message), facts.Instruction{Text: phrase.Sentence(r.Remedy), Command: r.Command})
 	case in != nil && !in.Regroups() && !f.Routed():
 		return impossible(fmt.Sprintf("The %s from %s to %s is in progress.", in.Kind, in.From, in.To),
 			cmp.Or(hungProxyAction(f), correctLogIn(f, in.To), waitingAction(f)))

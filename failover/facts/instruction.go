@@ -47,7 +47,7 @@ func (r Instruction) Else(last Instruction) Instruction {
 // WithSQL adds the command that runs a statement on servers.
 func (r Instruction) WithSQL(f *Facts, statement string, servers ...topology.Addr) Instruction {
 	client := "mysql"
-	if f.Primary != nil && f.Primary.State != nil && f.Primary.State.Flavor == "mariadb" {
+	if ClusterFlavor(f) == "mariadb" {
 		client = "mariadb"
 	}
 	r.Command = xslices.Join(servers, " && ", func(a topology.Addr) string {

@@ -2,6 +2,7 @@ package routing
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/facts"
@@ -36,6 +37,13 @@ func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
 	switch {
 	case len(f.Members()) == 0:
 		return refuse("", "name the instances", "cluster %s has no instances", f.Snapshot.Cluster)
+	case len(writable) == 0 && len(down) == 0 && readOnlyPrimary(f) != "":
+		a := readOnlyPrimary(f)
+		return topology.Route{}, &failover.Refusal{Rule: "adopt", Subject: a,
+			Message: fmt.Sprintf("no instance in cluster %s is writable", f.Snapshot.Cluster),
+			Remedy: fmt.Sprintf("%s has no replication source, and has the transactions of all other instances. If it is "+
+				"the primary, run `SET GLOBAL read_only=0` on it", a),
+			Command: facts.Instruction{}.WithSQL(f, "SET GLOBAL read_only=0", a).Command}
 	case len(writable) == 0:
 		return refuse("",
 			"run `SET GLOBAL read_only=0` on the primary. If Remora has not discovered the primary, add it to the "+
@@ -71,6 +79,18 @@ func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
 			topology.JoinAddrs(down), primary)
 	}
 	return RouteTo(c, primary), nil
+}
+
+// readOnlyPrimary returns the instance without a source from which all others replicate, if it
+// lacks none of their transactions; otherwise "". All instances must have been read.
+func readOnlyPrimary(f *facts.Facts) topology.Addr {
+	top, ok := xslices.Find(f.Members(), func(i *topology.Instance) bool { return !i.State.IsReplica() })
+	if !ok || slices.ContainsFunc(f.Members(), func(i *topology.Instance) bool {
+		return i != top && (!f.Snapshot.ReplicatesFrom(i.Addr, top.Addr) || !top.State.HasApplied(i.State.Received()))
+	}) {
+		return ""
+	}
+	return top.Addr
 }
 
 // refuseUnreadable explains why an instance that is neither readable nor down prevents a route.

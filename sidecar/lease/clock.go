@@ -24,9 +24,18 @@ type Clock func() Instant
 
 // SystemClock reads the clocks of the kernel. Go's monotonic clock stops while the host is
 // suspended, so it cannot measure leases.
-func SystemClock() Instant {
-	mono, boot := host.Clocks()
-	return Instant{Mono: mono, Boot: boot, Wall: time.Now().Round(0)}
+func SystemClock() Instant { return readTogether(host.Clocks, time.Now) }
+
+// readTogether repeats a reading that was interrupted. Otherwise a process that gets no CPU time
+// between two clocks would take the difference for a jump.
+func readTogether(clocks func() (mono, boot time.Duration), wall func() time.Time) Instant {
+	for {
+		mono, boot := clocks()
+		now := Instant{Mono: mono, Boot: boot, Wall: wall().Round(0)}
+		if monoAfter, bootAfter := clocks(); max(monoAfter-mono, bootAfter-boot) < jumpBound/10 {
+			return now
+		}
+	}
 }
 
 // GoClock returns a Clock that uses Go's time. In synctest, this time is virtual. It does not

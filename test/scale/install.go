@@ -44,9 +44,9 @@ func start(ctx context.Context, l *lab.Lab, opts Options, proxies bool) (*instal
 	if err != nil {
 		return nil, err
 	}
-	// One sidecar monitors each instance, and three monitor each primary. Others probe it
-	// occasionally.
-	if err := endpoints.RaiseFileLimit(uint64(opts.Instances + 2*opts.Clusters + 2_000)); err != nil {
+	// One sidecar monitors each instance, and three monitor each primary. The leader has another
+	// session on each primary for its heartbeats. Others probe an instance occasionally.
+	if err := endpoints.RaiseFileLimit(uint64(opts.Instances + 3*opts.Clusters + 2_000)); err != nil {
 		return nil, err
 	}
 	in := &install{opts: opts, lab: l, stopWrites: func() {}}
