@@ -91,9 +91,20 @@ func (j *Job) Ended() bool {
 
 // run runs the job until no request remains.
 func (j *Job) run() {
+	growStack(0)
 	for why, more := j.take(); more; why, more = j.take() {
 		j.Do(why)
 	}
+}
+
+// growStack makes the stack of a new goroutine large enough for a probe, while it is cheap to copy.
+// Otherwise the stack grows several times in deep calls, which took 9% of the CPU time of a fleet
+// with 4,000 instances.
+//
+//go:noinline
+func growStack(i int) byte {
+	var frame [12 << 10]byte
+	return frame[i]
 }
 
 // take returns the reason for the next run, and whether there is one.

@@ -159,12 +159,14 @@ func (k *Keeper) due(last map[string]attempt) (routes []topology.Route) {
 		}
 		// A leader waits only for nodes that it knows, and only for the time that it knows.
 		route.LeaseTTL = min(topology.Duration(k.TTL), cmp.Or(stored.LeaseTTL, state.Nodes[k.Node].TTL))
-		switch confirmed, left := k.Lease.Confirmed(cluster); {
+		switch {
 		case last[cluster].isRunning:
 		case isLed && !isBehind || !route.IsConfirmable() || route.LeaseTTL == 0 || stored.NeedsLeader || isOver:
 			delete(last, cluster)
-		case confirmed.Epoch != route.Epoch || left <= route.LeaseTTL.D()*3/4:
-			routes = append(routes, route)
+		default:
+			if old, left := k.Lease.Confirmed(cluster); old.Epoch != route.Epoch || left <= route.LeaseTTL.D()*3/4 {
+				routes = append(routes, route)
+			}
 		}
 	}
 	if len(last) == 0 {
