@@ -36,9 +36,10 @@ const (
 // String says what happened, as part of a sentence.
 func (r IncompleteReason) String() string {
 	return map[IncompleteReason]string{
-		HistoryShortened:       "the GTID history was reset",
-		OwnTransactionsSkipped: "replication skipped lost transactions because they had the replica's own server_id",
-		LogWasClosed:           "an error stopped binary logging",
-		LogWasFiltered:         "the binary log excluded some databases",
+		HistoryShortened: "the GTID history was reset",
+		OwnTransactionsSkipped: "the replica lost transactions that it had written, and replication skipped them " +
+			"because they had its own server_id",
+		LogWasClosed:   "an error stopped binary logging",
+		LogWasFiltered: "the binary log excluded some databases",
 	}[r]
 }

@@ -57,20 +57,20 @@ func (p *SemiSyncPlan) Unmet(st *topology.State) string {
 		return strings.Join(words, ", ")
 	}
 	if p.WaitCount > 0 && st.Flavor != "mariadb" && have.WaitCount != p.WaitCount {
-		add("its semi-sync wait count is %d instead of %d", have.WaitCount, p.WaitCount)
+		add("the semi-sync wait count is %d instead of %d", have.WaitCount, p.WaitCount)
 	}
 	if p.Timeout == 0 {
 		return strings.Join(words, ", ")
 	}
 	endless := p.Timeout == topology.Forever && have.Timeout.Endless()
 	if have.Timeout != p.Timeout && !endless {
-		add("its semi-sync timeout is %s instead of %s", policy.AckTimeout(have.Timeout), policy.AckTimeout(p.Timeout))
+		add("the semi-sync timeout is %s instead of %s", policy.AckTimeout(have.Timeout), policy.AckTimeout(p.Timeout))
 	}
 	if have.WaitPoint != AfterSync {
-		add("its wait point is %s instead of %s", orWord(have.WaitPoint, "unknown"), AfterSync)
+		add("the semi-sync wait point is %s instead of %s", orWord(have.WaitPoint, "unknown"), AfterSync)
 	}
 	if !have.WaitsWithoutReplicas {
-		add("it does not wait for acknowledgements when too few replicas are connected")
+		add("commits do not wait for acknowledgements when too few replicas are connected")
 	}
 	return strings.Join(words, ", ")
 }

@@ -228,7 +228,7 @@ func (a *Admin) warn(s *state, cluster string, hg Hostgroups) {
 func (a *Admin) describe(s *state, route topology.Route, hg Hostgroups, drift []string) topology.Proxy {
 	p := s.proxy(route, hg)
 	p.Conflict, p.Drained = conflict(s.claims, hg, a.cluster), s.isDrained
-	if p.Conflict != "" || route.Epoch == 0 { // then no route says who gets the reads
+	if p.Conflict != "" {
 		p.Readers = s.readers(hg)
 	}
 	p.Drift, p.Failures, p.Users = drift, a.experience.failures(route, hg), a.experience.usersOf(hg)

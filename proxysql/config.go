@@ -33,7 +33,7 @@ type Hostgroups = topology.Hostgroups
 // The errors of an Admin's methods; test with errors.Is.
 var (
 	// ErrStaleEpoch: ProxySQL already has a newer epoch. Nothing was changed.
-	ErrStaleEpoch = errors.New("the proxy already has a newer routing configuration")
+	ErrStaleEpoch = errors.New("the proxy already has a route with a newer epoch")
 	// ErrConflict: something else would move servers between the hostgroups, and
 	// Hostgroups.RemoveConflicts is not set. Nothing was changed.
 	ErrConflict = errors.New("another tool manages the hostgroups")

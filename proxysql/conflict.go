@@ -14,16 +14,17 @@ func conflict(claims []claim, hg Hostgroups, c clustering) string {
 	var list []string
 	for _, x := range claims {
 		sentence := fmt.Sprintf("%s has a row (writer_hostgroup %d, reader_hostgroup %d) for hostgroup %s, so "+
-			"ProxySQL's monitor would move servers between hostgroups. Delete that row, then run `LOAD MYSQL SERVERS TO "+
-			"RUNTIME; SAVE MYSQL SERVERS TO DISK`. Alternatively, set `hostgroups.remove_conflicts` to `true` in "+
+			"ProxySQL's monitor would move servers between hostgroups. Delete that row in memory and on disk, then run "+
+			"`LOAD MYSQL SERVERS TO RUNTIME`. Alternatively, set `hostgroups.remove_conflicts` to `true` in "+
 			"Remora's configuration", x.table, x.writer, x.reader, named(x, hg))
 		if !slices.Contains(list, sentence) { // the same row can be in memory and in runtime
 			list = append(list, sentence)
 		}
 	}
 	if c.syncs() {
-		words := fmt.Sprintf("ProxySQL Cluster would overwrite the server list, because proxysql_servers has %d rows and "+
-			"%s is %d. Set this variable to 0, then run `LOAD ADMIN VARIABLES TO RUNTIME; SAVE ADMIN VARIABLES TO DISK`",
+		words := fmt.Sprintf("ProxySQL Cluster would overwrite the server list, because the row count of "+
+			"proxysql_servers is %d and %s is %d. Set this variable to 0, then run `LOAD ADMIN VARIABLES TO RUNTIME; "+
+			"SAVE ADMIN VARIABLES TO DISK`",
 			c.peers, syncLimit, c.diffs)
 		if !c.copies(adminVariables) {
 			words += ". Alternatively, set `hostgroups.remove_conflicts` to `true` in Remora's configuration"
@@ -31,8 +32,8 @@ func conflict(claims []claim, hg Hostgroups, c clustering) string {
 		list = append(list, words)
 	}
 	if c.isReadOnly {
-		list = append(list, "its admin interface is read-only, so Remora would not be able to fence it; run `PROXYSQL "+
-			"READWRITE`")
+		list = append(list, "ProxySQL's admin interface is read-only, so Remora would not be able to fence the "+
+			"primary; run `PROXYSQL READWRITE`")
 	}
 	return strings.Join(list, "; ")
 }

@@ -95,7 +95,7 @@ func (a *Admin) fenceOnce(ctx context.Context, tasks []*task) error {
 	for i, t := range tasks {
 		switch open := t.open(states[i]); {
 		case open != nil:
-			t.err = fmt.Errorf("proxysql %s: cannot fence %s: %w: %s in hostgroup %d is "+
+			t.err = fmt.Errorf("proxysql %s: cannot fence cluster %s: %w: %s in hostgroup %d is still "+
 				"%s", a.cfg.Addr, t.cluster, ErrNotReadBack,
 				open.addr(), open.Hostgroup, open.Status)
 		case voided != nil:

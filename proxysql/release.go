@@ -139,7 +139,7 @@ func (p *releasePlan) addRows(s *state, route topology.Route, hg Hostgroups) {
 		case r.Hostgroup == hg.Writer, isPrimary && r.Status != online:
 			p.add(fmt.Sprintf("remove %s from hostgroup %d", r.addr(), r.Hostgroup), "DELETE FROM main.mysql_servers "+where(r))
 		case r.Status != online:
-			p.add(fmt.Sprintf("leave %s %s in hostgroup %d, because Remora does not route reads to it; set it ONLINE "+
+			p.add(fmt.Sprintf("leave %s as %s in hostgroup %d, because Remora does not route reads to it; set it ONLINE "+
 				"when it is healthy",
 				r.addr(), r.Status, r.Hostgroup))
 		}

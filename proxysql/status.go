@@ -74,8 +74,8 @@ func (a *Admin) statusOf(t *task) topology.Proxy {
 	p := a.describe(s, route, hg, a.plan(s, route, hg).drift(s, hg))
 	if exposed(s, route, hg) {
 		p.Epoch = 0
-		p.Error = fmt.Sprintf("writer hostgroup %d allows writes, but writes must be blocked at epoch %d (current proxy "+
-			"state: %s %s)", hg.Writer, route.Epoch, p.Mode, p.Writer)
+		p.Error = fmt.Sprintf("writer hostgroup %d allows writes, but writes must be blocked at epoch %d (current "+
+			"mode: %s, writer: %s)", hg.Writer, route.Epoch, p.Mode, p.Writer)
 	}
 	return p
 }

@@ -159,8 +159,8 @@ func (g *greeter) noteRetirement(isAwaited bool) {
 	if !isAwaited {
 		g.retire()
 	}
-	g.setNotice("this node is no longer a member of the fleet; stop it. To join again, run `remora node reset` " +
-		"before you start it")
+	g.setNotice("this node is no longer a member of the fleet; stop the sidecar. To join again, run `remora node " +
+		"reset` before you start the sidecar")
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.isRetired = true
@@ -189,8 +189,8 @@ func (g *greeter) found(ctx context.Context, self peer.Hello, replies map[string
 			"permanently lost, see `remora fleet recover`")
 	case hasMetFleet || !wasQuiet:
 	case len(cfg.Join) > 0:
-		g.setNotice("this node is waiting to join, but no member responds at " + phrase.List(cfg.Join) + "; check the " +
-			"address and the fleet secret")
+		g.setNotice("this node is waiting to join, but no member responds at " + phrase.List(cfg.Join) + "; check " +
+			"`join` and the fleet secret")
 	case len(silent) > 0:
 		g.setNotice("a new fleet starts when all listed nodes are running; waiting for " + phrase.List(silent))
 	case self.Name == slices.Min(cfg.NodeNames()):

@@ -52,7 +52,8 @@ func (s *Sidecar) controller(cluster string) (*leader.Controller, error) {
 	if ctl := t.Controller(cluster); ctl != nil {
 		return ctl, nil
 	}
-	return nil, fmt.Errorf("%w for cluster %s yet, because the cluster was just added; try again", api.ErrNotLeader,
+	return nil, fmt.Errorf("this node is %w for cluster %s yet, because the cluster was just added; try "+
+		"again", api.ErrNotLeader,
 		cluster)
 }
 
@@ -182,7 +183,7 @@ func (s *Sidecar) KV(ctx context.Context, cluster string, submit bool) ([]topolo
 		return nil, err
 	}
 	if len(t.Stores) == 0 {
-		return nil, fmt.Errorf("%w: neither Consul nor ZooKeeper is configured; add `consul` or `zookeeper` to the " +
+		return nil, fmt.Errorf("%w: neither Consul nor ZooKeeper is configured; add `consul` or `zookeeper` to the "+
 			"configuration",
 			api.ErrBadInput)
 	}

@@ -29,7 +29,8 @@ func OpenStoppedNode(cfg *config.Config) (*StoppedNode, error) {
 	}
 	if info, err := os.Stat(cfg.DataDir); err == nil {
 		if uid, _ := host.Owner(info); uid != os.Geteuid() {
-			return nil, fmt.Errorf("%s belongs to another user; run this command as the sidecar's user (sudo -u remora)",
+			return nil, fmt.Errorf("%s belongs to another user; run this command as the sidecar's user, for example with "+
+				"`sudo -u remora`",
 				cfg.DataDir)
 		}
 	}

@@ -149,14 +149,16 @@ func (r *reloader) notices() (list []string) {
 	report := r.last()
 	if invalid := r.cfg.Current().Invalid; invalid != nil {
 		first, _, _ := strings.Cut(invalid.Error(), "\n")
-		list = append(list, fmt.Sprintf("the configuration file is invalid, so this sidecar is running with the last "+
-			"valid configuration: %s; run `remora config check`, correct the file and run `remora config reload`", first))
+		list = append(list, fmt.Sprintf("this sidecar is running with the last valid configuration, because the "+
+			"configuration file is invalid: %s. Run `remora config check`, correct the file and run `remora config "+
+			"reload`", first))
 	}
 	if report.failed != nil {
-		list = append(list, fmt.Sprintf("the new configuration was not loaded: %v; fix it, and reload again", report.failed))
+		list = append(list, fmt.Sprintf("the new configuration was not loaded: %v; fix the problem, and run `remora "+
+			"config reload`", report.failed))
 	}
 	if len(report.restart) > 0 {
-		list = append(list, "restart the sidecar to apply the new value of "+phrase.List(report.restart))
+		list = append(list, "restart the sidecar to apply the changes to "+phrase.List(report.restart))
 	}
 	if len(report.undefined) > 0 {
 		list = append(list, fmt.Sprintf("the fleet uses %s, which this node's configuration file does not define; add "+

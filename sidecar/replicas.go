@@ -66,7 +66,8 @@ func (s *Sidecar) SetProperties(ctx context.Context, cluster string, r api.Prope
 	case r.Instance == "":
 		invalid = errors.New("the instance (host:port) is missing")
 	case r.Promotion != "" && !slices.Contains(policy.Promotions, r.Promotion):
-		invalid = fmt.Errorf("invalid promotion rule %.20q; expected one of %s", r.Promotion, phrase.List(policy.Promotions))
+		invalid = fmt.Errorf("invalid promotion rule %.20q; the valid rules are "+
+			"%s", r.Promotion, phrase.List(policy.Promotions))
 	case r.For < 0 || r.For > 0 && r.Promotion == "":
 		invalid = errors.New("`for` must be positive, and requires a promotion rule")
 	}

@@ -168,8 +168,8 @@ func (s *Sidecar) updateMembers() {
 func (s *Sidecar) notices() []string {
 	list := slices.Concat(s.greeter.notices(), s.reloader.notices())
 	if cfg := s.cfg.Current(); len(cfg.Nodes) == 1 && len(cfg.Join) == 0 && len(s.ports.Consensus.Peers()) > 1 {
-		list = append(list, "if its data_dir is ever emptied, this node could start a second fleet; add the other "+
-			"voters to `join` in its configuration file and run `remora config reload`")
+		list = append(list, "this node could start a second fleet if its data_dir is ever emptied; add the other "+
+			"voters to `join` in this node's configuration file and run `remora config reload`")
 	}
 	if s.ports.Fleet != nil {
 		list = append(list, s.ports.Fleet.Notices()...)
@@ -230,8 +230,8 @@ func (s *Sidecar) Run(ctx context.Context) error {
 
 // ErrLeftFleet says that this node left the fleet because its disk hung while it was the leader.
 // The disk answers again, so the process must be restarted.
-var ErrLeftFleet = errors.New("this node left the Raft cluster because its disk was hung. The disk has recovered; " +
-	"restart the sidecar")
+var ErrLeftFleet = errors.New("this node stopped Raft because its disk was hung. The disk has recovered; restart " +
+	"the sidecar")
 
 // lead runs the terms of this node one after the other. It returns when ctx ends, or with
 // ErrLeftFleet.

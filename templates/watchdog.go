@@ -97,7 +97,7 @@ func (w *watchdog) onOverdue() bool {
 		w.late = false
 		return false
 	case w.state == Rendered:
-		w.r.fail(NoConsul, fmt.Errorf("%s, and Consul has sent no update for %v; the old file was kept", behind,
+		w.r.fail(NoConsul, fmt.Errorf("%s. Consul has sent no update for %v; the old file was kept", behind,
 			w.r.cfg.Retry))
 	}
 	return true

@@ -193,7 +193,7 @@ func TestTransactionsOfAReplicaWithoutGTIDAreNotLost(t *testing.T) {
 		want string // the refusal or the first steps
 	}{
 		{"the target has applied everything", byFile("", "0-1-100", 900), "repoint b:3306 to c:3306"},
-		{"the content of the target's relay log is unknown", byFile("", "0-1-95", 700), ", Remora cannot tell which transactions c:3306 has received"},
+		{"the content of the target's relay log is unknown", byFile("", "0-1-95", 700), ", Remora cannot tell which transactions reached c:3306"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			b := primary("a").replica("b", has("0-1-95", "0-1-95")).replica("c", tt.c).semiSync(1)

@@ -205,7 +205,7 @@ func TestAFindingContainsTheViewsOfTheSidecars(t *testing.T) {
 	for _, want := range []string{
 		"s1: a:3306 refused the connection 100 ms ago: connection refused",
 		"b:3306: IO thread running: connecting",
-		"c:3306: unavailable (no sidecar has read it recently), last seen 1m0s ago",
+		"c:3306: unavailable (no sidecar has read its status recently), last seen 1m0s ago",
 	} {
 		if !slices.Contains(found.Evidence, want) {
 			t.Errorf("no evidence %q in %q", want, found.Evidence)

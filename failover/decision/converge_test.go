@@ -118,6 +118,7 @@ func TestAReadOnlyPrimaryIsNamedOnlyIfItHasEverything(t *testing.T) {
 	}{
 		"all replicate from it": {primary("a", readOnly).replica("b"), "mariadb -h a -P 3306 -e 'SET GLOBAL read_only=0'"},
 		"a replica has more":    {primary("a", readOnly).replica("b", has("0-1-999", "0-1-999")), ""},
+		"it has no replicas":    {primary("a", readOnly), ""},
 		"two have no source":    {primary("a", readOnly).replica("b").orphan("c"), ""},
 		"a replica is down":     {primary("a", readOnly).replica("b").replica("c").kill("c"), ""},
 	} {

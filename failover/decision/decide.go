@@ -53,7 +53,8 @@ func decideFailover(f *facts.Facts, why failover.Finding) failover.Decision {
 	d.Refusals = append(promotion.FailoverGuards(f), ch.Refusals...)
 	if why.Recovery != failover.KindFailover && len(d.Refusals) == 0 {
 		d.Refusals = append(d.Refusals, failover.Refusal{Rule: "reported_only", Subject: f.PrimaryAddr,
-			Message: string(why.Code) + " does not trigger a recovery", Remedy: "a forced failover"})
+			Message: string(why.Code) + " does not trigger a recovery",
+			Remedy:  "to replace the primary anyway, run `remora failover " + f.Snapshot.Cluster + "`"})
 	}
 	if ch.Best != nil {
 		d.Loss = ch.ExpectedLoss()
@@ -106,7 +107,7 @@ func decideRequestedFailover(f *facts.Facts) failover.Decision {
 func signsOfLife(f *facts.Facts) string {
 	switch receivers := f.Receivers(f.PrimaryAddr); {
 	case f.Primary == nil:
-		return "Remora has no data about this instance"
+		return "Remora has no data about the primary"
 	case f.Primary.Reach == topology.Up:
 		return "it answers"
 	case len(receivers) > 0:
@@ -164,7 +165,7 @@ func refuseRepeated(f *facts.Facts) []failover.Refusal {
 		Rule: "repeated", Message: fmt.Sprintf("request %s was already executed (result: %s); %s is the primary", req.ID,
 			last.Outcome,
 			last.To),
-		Remedy: "send the request again with a new ID",
+		Remedy: "to run the operation again, send the request with a new ID",
 	}}
 }
 

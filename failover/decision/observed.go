@@ -50,7 +50,8 @@ func PlanManage(c *failover.Case) failover.ManagePlan {
 		t.Warnings = append(t.Warnings, fmt.Sprintf("Primary %s is dead, so Remora will start a failover immediately.",
 			f.PrimaryAddr))
 	case !f.Primary.Fresh() || !f.Primary.State.Writable():
-		refuse("primary", "make the primary writable, or wait until the other tool promotes another instance",
+		refuse("primary", "start the primary if it is down and make it writable, or wait until the other tool promotes "+
+			"another instance",
 			"primary %s is unavailable or read-only", f.PrimaryAddr)
 	}
 	for _, p := range f.Snapshot.Proxies {
@@ -61,7 +62,7 @@ func PlanManage(c *failover.Case) failover.ManagePlan {
 			refuse("proxy", "see docs/reference/proxysql.md#conflicts", "another tool manages the proxy on %s: %s", p.Node,
 				p.Conflict)
 		case p.Error != "":
-			refuse("proxy", "correct that", "the proxy on %s: %s", p.Node, p.Error)
+			refuse("proxy", "fix that problem, and try again", "the proxy on %s has a problem: %s", p.Node, p.Error)
 		case p.Mode == topology.Open && p.Writer != f.PrimaryAddr:
 			refuse("proxy", "wait until the other tool corrects the proxy", "the proxy on %s sends writes to %s, not to %s",
 				p.Node, p.Writer, f.PrimaryAddr)
@@ -72,7 +73,8 @@ func PlanManage(c *failover.Case) failover.ManagePlan {
 	}
 	if f.Policy.Durability == policy.SemiSync && f.Policy.SemiSync.Manage {
 		t.Warnings = append(t.Warnings, fmt.Sprintf("Remora will enable semi-sync on all replicas, and then on %s. "+
-			"After that, each commit waits for an acknowledgement until semi_sync.timeout expires.", f.PrimaryAddr))
+			"After that, each commit waits for an acknowledgement. The wait is unlimited unless you set "+
+			"semi_sync.timeout.", f.PrimaryAddr))
 	}
 	managed := *c
 	managed.Observed, managed.Paused = false, nil
@@ -106,8 +108,9 @@ func PlanRelease(c *failover.Case) failover.ManagePlan {
 	}
 	for _, p := range f.Snapshot.Proxies {
 		if fault := p.Fault(); fault != "" && p.Conflict == "" {
-			refuse("proxy", fmt.Sprintf("start the sidecar and ProxySQL on %s. To release the cluster while the fleet is "+
-				"unavailable, see docs/how-to/emergency.md", p.Node), "the proxy on %s cannot be released: %s", p.Node, fault)
+			refuse("proxy", fmt.Sprintf("make sure that the sidecar and ProxySQL on %s are running and responding. To "+
+				"release the cluster while the fleet is unavailable, see "+
+				"docs/how-to/emergency.md", p.Node), "the proxy on %s cannot be released: %s", p.Node, fault)
 		}
 	}
 	return t

@@ -200,7 +200,7 @@ func TestNothingIsPromotedWhileAProxyDoesNotHold(t *testing.T) {
 	}
 	stages := plan.Remaining(&b.c)
 	if stages[0][0].Act != failover.CloseProxies ||
-		stages[0][0].Reason != "the proxies on s3 must first stop sending writes to a:3306" {
+		stages[0][0].Reason != "ProxySQL on s3 must first stop sending writes to a:3306" {
 		t.Errorf("the first stage is %s: %s", stages[0], stages[0][0].Reason)
 	}
 	b.c.Snapshot.Proxies[2].LeaseExpired = true

@@ -89,7 +89,7 @@ func TestTheAdviceForADivergedServerIsPossible(t *testing.T) {
 	}
 	b.c.Policy.Clone.Command = "copy"
 	if _, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("a")}); no == nil ||
-		no.Remedy != "revert these transactions with --discard; if that is refused, replace all data with --clone" {
+		no.Remedy != "revert the extra transactions with --discard. If Remora refuses that, replace all data with --clone" {
 		t.Errorf("with clone.command: %+v", no)
 	}
 }

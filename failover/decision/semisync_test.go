@@ -115,8 +115,8 @@ func TestSemiSyncSettingsThatDifferFromThePolicyAreFound(t *testing.T) {
 			text.WriteString(x.Message + "\n")
 		}
 	}
-	want := "primary a:3306 does not match the policy: its semi-sync timeout is 10s instead of infinite, its wait point " +
-		"is AFTER_COMMIT instead of AFTER_SYNC, it does not wait for acknowledgements when too few replicas are connected\nreplica b:3306 does not match the policy: replica-side semi-sync is off\n"
+	want := "primary a:3306 does not match the policy: the semi-sync timeout is 10s instead of infinite, the semi-sync wait point " +
+		"is AFTER_COMMIT instead of AFTER_SYNC, commits do not wait for acknowledgements when too few replicas are connected\nreplica b:3306 does not match the policy: replica-side semi-sync is off\n"
 	if text.String() != want {
 		t.Errorf("found\n%swant\n%s", text.String(), want)
 	}
@@ -129,7 +129,7 @@ func TestOnlyMySQLHasAWaitCount(t *testing.T) {
 		t.Error(got)
 	}
 	st.Flavor = "mysql"
-	if got := plan.Unmet(st); got != "its semi-sync wait count is 1 instead of 2" {
+	if got := plan.Unmet(st); got != "the semi-sync wait count is 1 instead of 2" {
 		t.Error(got)
 	}
 }
@@ -178,7 +178,7 @@ func TestABlockedPrimaryIsResolvedAsThePolicySays(t *testing.T) {
 		b                 *build
 	}{
 		{"wait", "", "writes will wait until the replicas return", blockedFor(time.Hour, policy.BlockedWait, "b", "c")},
-		{"degrade waits first", "", "in 1.0 s, Remora will lower", blockedFor(patience-time.Second, policy.BlockedDegrade, "b", "c")},
+		{"degrade waits first", "", "Remora will lower the semi-sync wait count in 1.0 s", blockedFor(patience-time.Second, policy.BlockedDegrade, "b", "c")},
 		{"degrade", "set semi-sync a:3306 (off)", "Remora is lowering the semi-sync wait count", blockedFor(patience, policy.BlockedDegrade, "b", "c")},
 		{"degrade to the number of connected replicas", "set semi-sync a:3306 (wait for 1)", "Remora is lowering the semi-sync wait count", counting(2, blockedFor(patience, policy.BlockedDegrade, "b"))},
 		{"the policy does not manage semi-sync", "", "does not manage", blockedFor(patience, policy.BlockedDegrade, "b", "c").policy(func(p *policy.Policy) { p.SemiSync.Manage = false })},
@@ -248,12 +248,12 @@ func TestBlockedCommitsWithEnoughReplicasAreFound(t *testing.T) {
 		b           *build
 	}{
 		{"commits have not waited for long enough", "", stalledFrom(repair.StalledFor - time.Second)},
-		{"both replicas have the transactions", "2 sessions are waiting for 1 acknowledgement; 2 semi-sync replicas are connected; the transactions are already on b:3306 and c:3306, so", stalledFrom(repair.StalledFor)},
-		{"one replica has the transactions", "the transactions are already on c:3306, so Remora is unblocking the waiting commits", behind("c")(stalledFrom(repair.StalledFor))},
-		{"no replica has the transactions", "but too few replicas have received the transactions", behind()(stalledFrom(repair.StalledFor))},
-		{"one of two required replicas has the transactions", "but too few replicas have received the transactions", counting(2, behind("c")(stalledFrom(repair.StalledFor)))},
-		{"MySQL: what waits is not executed", "the transactions are already on b:3306, so", mysql("1-101")},
-		{"MySQL: nobody has more than is executed", "but too few replicas have received the transactions", mysql("1-100")},
+		{"both replicas have the transactions", "2 sessions are waiting for 1 acknowledgement, although 2 semi-sync replicas are connected. The transactions are already on b:3306 and c:3306, so", stalledFrom(repair.StalledFor)},
+		{"one replica has the transactions", "The transactions are already on c:3306, so Remora is unblocking the waiting commits", behind("c")(stalledFrom(repair.StalledFor))},
+		{"no replica has the transactions", "Too few replicas have received the transactions", behind()(stalledFrom(repair.StalledFor))},
+		{"one of two required replicas has the transactions", "Too few replicas have received the transactions", counting(2, behind("c")(stalledFrom(repair.StalledFor)))},
+		{"MySQL: what waits is not executed", "The transactions are already on b:3306, so", mysql("1-101")},
+		{"MySQL: nobody has more than is executed", "Too few replicas have received the transactions", mysql("1-100")},
 		{"too few replicas are connected, which is another finding", "", stalledFrom(time.Hour).semi("a", func(s *topology.SemiSync) { s.Clients = 0 })},
 		{"semi-sync is off", "", stalledFrom(time.Hour).semi("a", func(s *topology.SemiSync) { s.SourceEnabled = false })},
 	}
@@ -344,7 +344,7 @@ func TestAnUnknownReplicaThatAcknowledgesIsAFinding(t *testing.T) {
 	told := func() bool {
 		return slices.ContainsFunc(diagnosis.Analyze(&b.c), func(f failover.Finding) bool {
 			return f.Code == "PolicyMismatch" && strings.Contains(f.Message,
-				"x:3306 is unknown to Remora and may have the only copy of some acknowledged transactions")
+				"unknown to Remora (x:3306) may have the only copy of some acknowledged transactions")
 		})
 	}
 	if !told() {

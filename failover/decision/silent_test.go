@@ -29,7 +29,7 @@ func TestASilentProxyMustNoticeThePromotion(t *testing.T) {
 	b := three().silentProxy("a", "b", "c").kill("a").begin().acknowledge().until(t, failover.Detach)
 	b.c.FirstSeen.Detached = b.c.Snapshot.TakenAt
 	if first := b.pass(leaseTime - time.Millisecond).first(); first.Act != failover.CloseProxies ||
-		!strings.Contains(first.Reason, "s2 is not reporting") {
+		!strings.Contains(first.Reason, "no sidecar is reporting from s2") {
 		t.Errorf("before its last confirmation has expired: %s (%s)", first, first.Reason)
 	}
 	if first := b.pass(time.Millisecond).first(); first.Act != failover.Promote {
@@ -56,7 +56,7 @@ func TestOnlyAReplicaThatASilentProxyKnowsIsPromoted(t *testing.T) {
 		t.Errorf("with one listed replica: %s", d.Message)
 	}
 	if d := decide(three().silentProxy("a").kill("a")); d.Intent != nil ||
-		!strings.Contains(fmt.Sprint(d.Refusals), "the sidecar on s2 is not reporting") {
+		!strings.Contains(fmt.Sprint(d.Refusals), "no sidecar is reporting from s2") {
 		t.Errorf("without a listed replica: %s; %v", d.Message, d.Refusals)
 	}
 }

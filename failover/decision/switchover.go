@@ -60,7 +60,7 @@ func primaryChecks(f *facts.Facts) []facts.Precondition {
 			checks = append(checks, facts.FailedCheck("primary writable", failover.Refusal{
 				Rule: "primary", Subject: f.PrimaryAddr, Message: fmt.Sprintf("primary %s is read-only (%s)", f.PrimaryAddr,
 					diagnosis.ReadOnlyWords(f.Primary.State)),
-				Remedy: fmt.Sprintf("SET GLOBAL read_only=0 on %s", f.PrimaryAddr), Overridable: true,
+				Remedy: fmt.Sprintf("run `SET GLOBAL read_only=0` on %s", f.PrimaryAddr), Overridable: true,
 			}))
 		}
 	}
@@ -75,7 +75,8 @@ func insteadOfSwitchover(f *facts.Facts) string {
 	}
 	if held := diagnosis.HeldBack(f); len(held) > 0 {
 		r := diagnosis.MainReason(held)
-		return fmt.Sprintf("a dead primary requires a failover, but %s; %s", r.Message, r.Remedy)
+		return fmt.Sprintf("a dead primary requires a failover, but Remora has not started one: %s; "+
+			"%s", r.Message, r.Remedy)
 	}
 	return fmt.Sprintf("wait for the automatic failover; `remora status %s` shows its progress", f.Snapshot.Cluster)
 }
@@ -87,7 +88,7 @@ func proxyChecks(f *facts.Facts) []facts.Precondition {
 	for _, p := range f.Snapshot.Proxies {
 		switch {
 		case p.IsSilentAgent():
-			off = append(off, fmt.Sprintf("the agent %s is not reporting, so its clients may get errors", p.Node))
+			off = append(off, fmt.Sprintf("the agent %s is not reporting, so clients of its proxy may get errors", p.Node))
 		case p.Conflict != "":
 			behind = append(behind, fmt.Sprintf("Remora cannot update the proxy on %s: %s", p.Node, p.Conflict))
 		case p.RoutesNothing(): // its writer is fenced after a restart
@@ -117,12 +118,12 @@ func proxyChecks(f *facts.Facts) []facts.Precondition {
 	}
 	change := fmt.Sprintf("fix the proxy problem that `remora status` shows, or run `remora switchover %s --force`",
 		f.Snapshot.Cluster)
-	if len(hung) > 0 {
+	if len(hung) > 0 { // --force does not help then
 		change = strings.Join(hung, "; ")
-	}
-	if len(lost) > 0 {
-		change = fmt.Sprintf("start the sidecar on %s, or run `remora switchover %s --force`. If the host is permanently "+
-			"lost, make sure that its ProxySQL is stopped, and run `remora node remove %s --force`",
+	} else if len(lost) > 0 {
+		change = fmt.Sprintf("start the sidecar on %s, or run `remora switchover %s --force`. If a host is permanently "+
+			"lost, make sure that its ProxySQL is stopped, and remove each such node, for example with `remora node "+
+			"remove %s --force`",
 			phrase.List(lost), f.Snapshot.Cluster, lost[0])
 	}
 	// A hung proxy never confirms that it has paused. So a forced switchover would be rolled back.

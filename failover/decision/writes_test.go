@@ -38,20 +38,20 @@ func TestWrites(t *testing.T) {
 	}{
 		"all is well":                {three(), failover.WritesPossible, "", "-"},
 		"a replica is dead":          {three().kill("c"), failover.WritesPossible, "", "-"},
-		"someone closed the primary": {primary("a", with(func(st *topology.State) { st.ReadOnly = true })).replica("b"), failover.WritesImpossible, "someone must have set it read-only", "SET GLOBAL read_only=0 on a:3306"},
+		"someone closed the primary": {primary("a", with(func(st *topology.State) { st.ReadOnly = true })).replica("b"), failover.WritesImpossible, "someone must have set it read-only", "`SET GLOBAL read_only=0` on a:3306"},
 		"the primary is closed after a restart": {primary("a", with(func(st *topology.State) { st.ReadOnly, st.Uptime = true, topology.Duration(time.Minute) })).replica("b"),
 			failover.WritesImpossible, "Remora is making it writable", "-"},
 		"closed and in downtime": {primary("a", with(func(st *topology.State) { st.ReadOnly, st.Uptime = true, topology.Duration(time.Minute) })).replica("b").downtime("a"),
 			failover.WritesImpossible, "is in downtime", "remora downtime end main a:3306"},
 		"offline":                     {primary("a", with(func(st *topology.State) { st.OfflineMode = true })).replica("b"), failover.WritesImpossible, "offline_mode is on", "Fix the cause on a:3306"},
 		"no connection is free":       {primary("a", with(func(st *topology.State) { st.Connections, st.MaxConnections = 9, 9 })).replica("b"), failover.WritesPartly, "max_connections", "max_connections"},
-		"dead":                        {three().kill("a"), failover.WritesImpossible, "Remora fails over", "-"},
-		"dead, failover is manual":    {three().kill("a").policy(func(p *policy.Policy) { p.Failover = policy.Manual }), failover.WritesImpossible, "failover: manual", "Run `remora failover main`"},
+		"dead":                        {three().kill("a"), failover.WritesImpossible, "Remora is failing over", "-"},
+		"dead, failover is manual":    {three().kill("a").policy(func(p *policy.Policy) { p.Failover = policy.Manual }), failover.WritesImpossible, "failover: manual", "run `remora failover main`"},
 		"dead, in downtime":           {three().kill("a").downtime("a"), failover.WritesImpossible, "in downtime", "Run `remora downtime end main a:3306`"},
 		"dead, just after a failover": {three().kill("a").after(time.Minute), failover.WritesImpossible, "automatic failover is blocked until 12:09:00 UTC", "Run `remora ack main`"},
 		"dead, and nobody to promote": {primary("a").replica("b").kill("a", "b"), failover.WritesImpossible, "b:3306", "."},
-		"replicas stopped, semi-sync": {blocked(primary("a").replica("b", stopped).replica("c", stopped).semiSync(1)), failover.WritesImpossible, "stopped manually on b:3306 and c:3306", "START SLAVE on b:3306 and c:3306. Remora will not start replication automatically (repair.stopped: leave)"},
-		"the same on MySQL":           {blocked(primary("a").replica("b", stopped).semiSync(1).onMySQL()), failover.WritesImpossible, "No data has been lost", "START REPLICA on b:3306"},
+		"replicas stopped, semi-sync": {blocked(primary("a").replica("b", stopped).replica("c", stopped).semiSync(1)), failover.WritesImpossible, "stopped manually on b:3306 and c:3306", "`START SLAVE` on b:3306 and c:3306. Remora will not start replication automatically, because the policy sets `repair.stopped: leave`"},
+		"the same on MySQL":           {blocked(primary("a").replica("b", stopped).semiSync(1).onMySQL()), failover.WritesImpossible, "No data has been lost", "`START REPLICA` on b:3306"},
 		"replicas dead, semi-sync":    {blocked(three().semiSync(1).kill("b", "c")), failover.WritesImpossible, "Remora cannot reach b:3306 and c:3306", "Start b:3306 and c:3306"},
 		"paused, semi-sync is off on the replica": {blocked(primary("a").replica("b", with(func(st *topology.State) { st.SemiSync.ReplicaEnabled = false })).semiSync(1).paused(0)),
 			failover.WritesImpossible, "No data has been lost", "Run `remora resume main`"},
@@ -70,7 +70,7 @@ func TestWrites(t *testing.T) {
 			*p = topology.Proxy{Node: "s2", Seen: p.Seen, Hung: true, NeverReached: true,
 				Error: "nothing is listening on x:6039"}
 		}), failover.WritesPartly, "ProxySQL on s2 is not responding: nothing is listening on x:6039",
-			"on s2, or correct proxysql.admin"},
+			"on s2, start it. Otherwise correct proxysql.admin"},
 		"one sidecar is gone":          {three().proxy("s3", func(p *topology.Proxy) { p.LeaseExpired = true }), failover.WritesUnknown, "The sidecar on s3 is not reporting. Clients can write through ProxySQL on the other 2 nodes.", "Start the sidecar on s3"},
 		"a proxy refuses the login":    {three().proxy("s1", func(p *topology.Proxy) { p.Mode, p.Error = "", "Access denied" }), failover.WritesPartly, "rejects", "proxysql.password on s1"},
 		"locked out in a failover":     {three().kill("a").begin().test("b", failover.ServerTest{Login: "Access denied"}), failover.WritesImpossible, "in progress", "cannot log in to b:3306. Fix Remora's account"},
@@ -79,6 +79,9 @@ func TestWrites(t *testing.T) {
 		"locked out, and writes fail": {closed3(denied("a")(three()), func(p *topology.Proxy) {
 			p.Failures = []topology.ServerFailure{{Server: at("a"), Writer: true, Errno: 1290}}
 		}), failover.WritesImpossible, "is getting error 1290", "remora failover"},
+		"locked out, and one proxy fails": {denied("a")(three()).proxy("s1", func(p *topology.Proxy) {
+			p.Failures = []topology.ServerFailure{{Server: at("a"), Writer: true}}
+		}), failover.WritesPartly, "s1 cannot connect", "Fix Remora's account on a:3306"},
 		"nobody has read the primary": {primary("a", gone()).replica("b"), failover.WritesUnknown, "No sidecar can currently read", "-"},
 		"a failover is in progress":   {three().kill("a").begin(), failover.WritesImpossible, "The failover from a:3306 to b:3306 is in progress", "-"},
 	} {

@@ -107,7 +107,8 @@ func FindProblems(f *facts.Facts) []failover.Finding {
 				Code: p.Code, Instance: h.instance, Node: h.node, Priority: p.Priority,
 				Title:   phrase.Title(p.Title, cmp.Or(string(h.instance), h.node)),
 				Command: promotion.WithNames(p.Command, f.Snapshot.Cluster, h.instance),
-				Message: h.sentence, Evidence: h.evidence, Remedy: cmp.Or(h.remedy, p.Remedy), Recovery: p.Recovery,
+				Message: h.sentence, Evidence: h.evidence, Recovery: p.Recovery,
+				Remedy: cmp.Or(h.remedy, strings.ReplaceAll(p.Remedy, " CLUSTER", " "+f.Snapshot.Cluster)),
 			}))
 		}
 	}
@@ -124,7 +125,8 @@ func checkClone(f *facts.Facts, x failover.Finding) failover.Finding {
 		return x
 	}
 	if _, no := repair.PlanRejoin(f.Case, failover.RejoinRequest{Instance: x.Instance, Clone: true}); no != nil {
-		x.Command, x.Remedy = "", x.Remedy+" Cloning is not possible right now. "+phrase.Sentence(no.Remedy)
+		x.Command, x.Remedy = "", x.Remedy+" However, Remora cannot clone the instance right now. "+
+			phrase.Sentence(no.Remedy)
 	}
 	return x
 }

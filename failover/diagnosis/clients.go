@@ -69,12 +69,12 @@ func writesBeforeMeasurement(f *facts.Facts) (w failover.Writes, ok bool) {
 		return w, false
 	}
 	return withRemedy(failover.Writes{Possible: failover.WritesUnknown, Cause: phrase.Sentence(users),
-		Affected: "Clients that log in as such a user"}, repairAccount(f)), true
+		Affected: "Clients that log in as one of the rejected users"}, repairAccount(f)), true
 }
 
 func repairAccount(f *facts.Facts) facts.Instruction {
 	return facts.Instruct("Create or unlock the account on %s. If the account's authentication plugin is missing, "+
-		"choose another plugin with ALTER USER ... IDENTIFIED WITH.", f.PrimaryAddr)
+		"choose another plugin with `ALTER USER ... IDENTIFIED WITH`.", f.PrimaryAddr)
 }
 
 // failureAt returns why a proxy cannot use a server as its writer or reader; nil if it can.
@@ -99,6 +99,9 @@ func describeProxyFailure(p topology.Proxy, x *topology.ServerFailure) string {
 	return fmt.Sprintf("ProxySQL on %s cannot connect to %s", p.Node, x.Server)
 }
 
+// isSchemaError says that an error number means a missing database or table.
+func isSchemaError(errno int) bool { return errno == 1049 || errno == 1146 }
+
 // writerFailure returns why the clients of a proxy cannot use the primary, and what to do; empty if
 // they can.
 func writerFailure(f *facts.Facts, p topology.Proxy) (cause string, action facts.Instruction) {
@@ -113,8 +116,7 @@ func writerFailure(f *facts.Facts, p topology.Proxy) (cause string, action facts
 	if x.Lagged {
 		return cause, facts.Instruct("Set max_replication_lag to 0 for the writer hostgroup in ProxySQL on %s.", p.Node)
 	}
-	const unknownDatabase, unknownTable = 1049, 1146
-	if x.Errno == unknownDatabase || x.Errno == unknownTable {
+	if isSchemaError(x.Errno) {
 		action = facts.Instruct("Restore the missing database or table on %s.", f.PrimaryAddr)
 		if last := f.Case.Last; last != nil {
 			action = action.Then(switchBackAdvice(f, last.Intent.From))
@@ -184,13 +186,14 @@ func PrivilegedSessions(f *facts.Facts) []facts.Precondition {
 		}
 	}
 	if len(active) == 0 {
-		return []facts.Precondition{facts.MetCheck(name, "%s can write to %s despite read_only, and will be disconnected",
+		return []facts.Precondition{facts.MetCheck(name, "%s can write to %s despite read_only; the switchover will "+
+			"disconnect each such session",
 			phrase.List(all), f.PrimaryAddr)}
 	}
 	return []facts.Precondition{facts.FailedCheck(name, failover.Refusal{
 		Rule: "privileged_session", Subject: f.PrimaryAddr, Overridable: true,
-		Message: fmt.Sprintf("active sessions (%s) can write to %s despite read_only and could modify the old primary "+
-			"after the switchover", phrase.List(active), f.PrimaryAddr),
+		Message: fmt.Sprintf("the active sessions of %s can write to %s despite read_only, so they could modify the "+
+			"old primary after the switchover", phrase.List(active), f.PrimaryAddr),
 		Remedy: "stop the tool that opened these sessions, or revoke SUPER and READ_ONLY ADMIN from its account. " +
 			"If the tool only reads, add its user to mysql.keep_sessions_of",
 	})}

@@ -40,10 +40,10 @@ func DirectWrites(c *failover.Case) (topology.Addr, failover.Writes) {
 	switch {
 	case len(writable) == 0:
 		w.Cause = "This host cannot reach any writable server."
-		w.Remedy = "Bring a majority of the sidecars back online, or promote a replica manually as described in " +
-			"docs/how-to/emergency.md."
+		w.Remedy = "Bring a majority of the sidecars back online. If that is not possible and the primary is down, " +
+			"promote a replica manually as described in docs/how-to/emergency.md."
 	case len(writable) > 1:
-		w.Possible, w.Cause = failover.WritesUnknown, topology.JoinAddrs(writable)+" all accept writes."
+		w.Possible, w.Cause = failover.WritesUnknown, "Several servers are writable: "+topology.JoinAddrs(writable)+"."
 		w.Remedy = "Run `SET GLOBAL read_only=1` on all of these servers except the primary."
 	case p.Mode == "":
 		w.Possible, w.Affected = failover.WritesUnknown, ""
@@ -51,7 +51,8 @@ func DirectWrites(c *failover.Case) (topology.Addr, failover.Writes) {
 			phrase.Colon(p.Error))
 	case p.Mode != topology.Open || p.Writer != primary:
 		w.Possible = failover.WritesPartly // the other proxies are unknown
-		w.Cause = fmt.Sprintf("%s accepts writes, but ProxySQL on %s does not send writes to it.", primary, p.Node)
+		w.Cause = fmt.Sprintf("%s accepts writes, but ProxySQL on %s does not send writes to that "+
+			"server.", primary, p.Node)
 		if why := contradiction(s); why != "" && p.Override == nil {
 			w.Cause += " The state of the servers does not match the last known route: " + why + "."
 		}
@@ -108,7 +109,7 @@ func CheckPrimary(c *failover.Case, primary topology.Addr) (refusal string, warn
 	case !i.State.Writable():
 		return fmt.Sprintf("%s is read-only; to promote a replica manually, see docs/how-to/emergency.md", primary), nil
 	case len(writable) > 1:
-		return fmt.Sprintf("%s all accept writes; first run `SET GLOBAL read_only=1` on all except %s",
+		return fmt.Sprintf("more than one server is writable: %s; first run `SET GLOBAL read_only=1` on all except %s",
 			topology.JoinAddrs(writable), primary), nil
 	case s.Instance(s.SourceOf(primary)) != nil && !s.ReplicatesFrom(s.SourceOf(primary), primary):
 		return fmt.Sprintf("%s still replicates from %s; first run `STOP REPLICA; RESET REPLICA ALL` on the new "+

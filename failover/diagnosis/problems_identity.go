@@ -29,8 +29,8 @@ var identityProblems = []Problem{
 		Code: "DuplicateServerID", Priority: broken, Title: "SUBJECT {has|have} a duplicate server ID",
 		Meaning: "Two servers have the same server_id or server_uuid. Replication between them either stops or silently " +
 			"skips transactions.",
-		Remedy: "Change the server_id on one server. If the server_uuid is duplicated, stop one server, delete its " +
-			"auto.cnf, and start it again.",
+		Remedy: "If the server_id is duplicated, change it on one of the servers. If the server_uuid is duplicated, " +
+			"stop one of the servers, delete its auto.cnf, and start the server again.",
 		match: func(f *facts.Facts) []hit {
 			ids, uuids := map[uint32]topology.Addr{}, map[string]topology.Addr{}
 			return each(f.Members(), func(i *topology.Instance) (string, bool) {

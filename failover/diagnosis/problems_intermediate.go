@@ -14,21 +14,21 @@ import (
 var intermediateProblems = []Problem{
 	{
 		Code: "DeadIntermediateMaster", Priority: broken, Repaired: true,
-		Title:   "The replicas of SUBJECT have lost their source",
+		Title:   "SUBJECT {is|are} down, so {its|their} replicas cannot replicate",
 		Meaning: "An intermediate primary is dead. All of its replicas are reachable.",
 		Remedy:  "Start the dead server. Remora repoints its replicas to the primary.",
 		match:   intermediate(true, func(t tally) bool { return t.all > 1 && t.valid == t.all }),
 	},
 	{
 		Code: "DeadIntermediateMasterWithSingleReplica", Priority: broken, Repaired: true,
-		Title:   "The replica of SUBJECT has lost its source",
+		Title:   "The {replica|replicas} of SUBJECT {has|have} lost {its|their} source",
 		Meaning: "An intermediate primary with a single replica is dead.",
 		Remedy:  "Start the dead server. Remora repoints its replica to the primary.",
 		match:   intermediate(true, func(t tally) bool { return t.all == 1 && t.valid == 1 && t.connecting == 0 }),
 	},
 	{
 		Code: "DeadIntermediateMasterWithSingleReplicaFailingToConnect", Priority: broken, Repaired: true,
-		Title:   "The replica of SUBJECT cannot connect to its source",
+		Title:   "The {replica|replicas} of SUBJECT cannot connect to {its|their} source",
 		Meaning: "An intermediate primary with a single replica is dead, and that replica is still trying to connect.",
 		Remedy:  "Start the dead server. Remora repoints its replica to the primary.",
 		match:   intermediate(true, func(t tally) bool { return t.all == 1 && t.valid == 1 && t.connecting == 1 }),
@@ -44,7 +44,7 @@ var intermediateProblems = []Problem{
 		Code: "DeadIntermediateMasterAndReplicas", Priority: broken,
 		Title:   "SUBJECT and all of {its|their} replicas are down",
 		Meaning: "An intermediate primary and all of its replicas are unreachable.",
-		Remedy:  "Check the network connection to these servers.",
+		Remedy:  "Check that these servers are running and that the sidecars can reach them.",
 		match:   intermediate(true, func(t tally) bool { return t.all > 0 && t.valid == 0 }),
 	},
 	{
@@ -112,7 +112,7 @@ func intermediate(dead bool, count func(tally) bool) func(*facts.Facts) []hit {
 			words := fmt.Sprintf("intermediate primary %s is up and has %s: %d reachable, %d replicating",
 				i.Addr, phrase.Count(t.all, "replica"), t.valid, t.running)
 			if dead {
-				words = fmt.Sprintf("intermediate primary %s is dead and has %s, %d of them reachable",
+				words = fmt.Sprintf("intermediate primary %s is dead and has %s (%d reachable)",
 					i.Addr, phrase.Count(t.all, "replica"), t.valid)
 			}
 			words += facts.DowntimeNote(f, i.Addr)

@@ -32,8 +32,8 @@ var primaryProblems = []Problem{
 	{
 		Code: "DeadMasterAndSomeReplicas", Priority: urgent, Recovery: failover.KindFailover,
 		Title: "Primary SUBJECT and some of its replicas are down",
-		Meaning: "The primary is dead, and some replicas are also unavailable. If a dead replica has downstream " +
-			"replicas, Remora can promote one of them.",
+		Meaning: "The primary is dead, and some replicas are also unavailable. If a dead replica has replicas of its " +
+			"own, Remora can promote one of those.",
 		Remedy: "Wait for the automatic failover. Then look for a common cause, such as a failed host or network switch.",
 		match: deadPrimary(false, func(t tally) bool {
 			return 0 < t.valid && t.valid < t.all || t.valid == 0 && t.stranded > 0
@@ -87,7 +87,7 @@ var primaryProblems = []Problem{
 		Code: "PrimaryStuck", Priority: serious, Title: "Remora cannot read the status of primary SUBJECT",
 		Meaning: "A service responds at the primary's address, but no sidecar can query it. Remora does not fail over, " +
 			"because the primary may still be running.",
-		Remedy: "Check Remora's password and TLS settings, and whether another service is using the port.",
+		Remedy: "Check Remora's password and TLS settings. Also check whether another service is using the port.",
 		match: func(f *facts.Facts) []hit {
 			return hits(isStuck(f) && !outOfConnections(f), func() hit {
 				sentence := fmt.Sprintf("primary %s responds, but no sidecar can query it%s", f.PrimaryAddr, firstProbeError(f))
@@ -99,8 +99,9 @@ var primaryProblems = []Problem{
 		Code: "PrimaryLogClosed", Priority: serious, Title: "Primary SUBJECT has stopped writing its binary log",
 		Meaning: "The primary closed its binary log after an error and still accepts writes. Replicas do not receive " +
 			"these writes, and a failover would lose them.",
-		Remedy: "Fix the cause, such as too many open files. Restart the primary, and then rebuild each replica with a " +
-			"clone of the primary. See docs/how-to/after-failover.md#replicas-that-lack-rows.",
+		Remedy: "Find the error in the primary's error log and fix its cause, such as a full disk or too many open " +
+			"files. Restart the primary, and then clone each replica from the primary. See " +
+			"docs/how-to/after-failover.md#replicas-that-lack-rows.",
 		match: func(f *facts.Facts) []hit {
 			return hits(f.Primary.Fresh() && f.Primary.State.LogClosed, func() hit {
 				return hitf(f.PrimaryAddr, "primary %s closed its binary log after an error, so replicas are not "+
@@ -118,15 +119,16 @@ var primaryProblems = []Problem{
 	},
 	{
 		Code: "PrimaryHistoryShortened", Priority: serious, Title: "The GTID history of primary SUBJECT was reset",
-		Meaning: "Transactions have disappeared from the primary's GTID history, for example after RESET MASTER. Replicas " +
-			"silently skip new transactions that reuse these GTIDs.",
-		Remedy: "The replicas may have rows that the primary is missing. See docs/how-to/after-failover.md#replicas-that-lack-rows.",
+		Meaning: "Transactions have disappeared from the primary's GTID history, for example after `RESET MASTER`. " +
+			"Replicas silently skip new transactions that reuse these GTIDs.",
+		Remedy: "Back up a replica first, because the replicas may have rows that the primary is missing. Then follow " +
+			"docs/how-to/after-failover.md#replicas-that-lack-rows.",
 		match: func(f *facts.Facts) []hit {
 			holder, _ := facts.LostByPrimary(f)
 			return hits(f.Primary.Fresh() && !f.Primary.State.Lost.Empty() && holder == nil, func() hit {
 				lost := f.Primary.State.Lost
-				return hitf(f.PrimaryAddr, "%s is the primary, but its executed GTID set is missing %s (%s). "+
-					"Someone may have run RESET MASTER", f.PrimaryAddr, phrase.Count(lost.Count(), "transaction"), facts.ClipSet(lost))
+				return hitf(f.PrimaryAddr, "%s is the primary, but its executed GTID set is missing %s (%s). Someone may "+
+					"have run `RESET MASTER`", f.PrimaryAddr, phrase.Count(lost.Count(), "transaction"), facts.ClipSet(lost))
 			})
 		},
 	},
@@ -154,7 +156,7 @@ var coPrimaryProblems = []Problem{
 		Meaning: "Two servers replicate from each other, and the writable one is dead. All replicas are reachable.",
 		Remedy:  "Wait for the automatic failover. If Remora refuses to fail over, `remora status` shows why.",
 		match: deadPrimary(true, func(t tally) bool { return t.valid == t.all },
-			"and although the other co-primary and all replicas are reachable, none is receiving events from it"),
+			"and no instance is receiving events from it, although the other co-primary and all replicas are reachable"),
 	},
 	{
 		Code: "DeadCoMasterAndSomeReplicas", Priority: urgent, Recovery: failover.KindFailover,

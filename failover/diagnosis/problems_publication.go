@@ -43,7 +43,8 @@ var publicationProblems = []Problem{
 		Code: "RenderFailed", Priority: broken, Title: "A template failed on SUBJECT",
 		Meaning: "A sidecar could not update a generated file, such as the HAProxy configuration. The previous version " +
 			"of the file remains in use.",
-		Remedy: "Fix the template or its command. `remora status --verbose` shows the command's output.",
+		Remedy: "Fix the template or the command that is configured for it. `remora status --verbose` shows the " +
+			"command's output.",
 		match: func(f *facts.Facts) []hit {
 			var found []hit
 			for _, file := range f.Snapshot.Files {

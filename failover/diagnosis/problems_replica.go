@@ -20,7 +20,7 @@ var replicaProblems = []Problem{
 		Command: "remora rejoin CLUSTER INSTANCE --clone",
 		Meaning: "The instance may be missing rows that the primary has, even though the instance's GTID set looks " +
 			"complete. Remora does not route reads to the instance and does not promote it.",
-		Remedy: "Rebuild the instance with a clone. See docs/how-to/after-failover.md#replicas-that-lack-rows.",
+		Remedy: "Clone the instance to replace its data. See docs/how-to/after-failover.md#replicas-that-lack-rows.",
 		match: func(f *facts.Facts) []hit {
 			return each(f.Members(), func(i *topology.Instance) (string, bool) {
 				words := facts.DescribeMissingData(f, i.Addr) // DuplicateServerID has the solution for its case
@@ -41,7 +41,7 @@ var replicaProblems = []Problem{
 			}))
 			for n, h := range found {
 				if last := f.Case.Last; last != nil && last.Intent.Kind == failover.KindFailover && last.Intent.From == h.instance {
-					found[n].remedy = "Start the old primary with read_only = ON. Remora then reports any transactions that " +
+					found[n].remedy = "Start the old primary with `read_only=ON`. Remora then reports any transactions that " +
 						"exist only on the old primary, and does not route clients to it. Run `remora forget` only if the " +
 						"server's data is permanently lost."
 				}
@@ -138,7 +138,8 @@ var replicaProblems = []Problem{
 				if !i.Fresh() || !source.Fresh() || source.Addr == f.PrimaryAddr || src.IO != topology.ThreadConnecting {
 					return "", false
 				}
-				return fmt.Sprintf("replica %s cannot connect to its source %s, although the sidecars can%s", i.Addr, source.Addr,
+				return fmt.Sprintf("replica %s cannot connect to its source %s, although the sidecars can reach the "+
+					"source%s", i.Addr, source.Addr,
 					phrase.Colon(src.IOError)), true
 			})
 		},

@@ -16,7 +16,8 @@ var replicationProblems = []Problem{
 		Code: "MasterSingleReplicaNotReplicating", Priority: broken,
 		Title:   "The only replica of SUBJECT is not replicating",
 		Meaning: "The primary's only replica is not replicating.",
-		Remedy:  "Run SHOW REPLICA STATUS on the replica. A failover is not possible without this replica.",
+		Remedy: "Run `SHOW REPLICA STATUS` on the replica to find the cause. A failover is not possible without this " +
+			"replica.",
 		match: following(func(t tally) bool { return t.all == 1 && t.valid == 1 && t.running == 0 },
 			"its only replica is not replicating"),
 	},
@@ -41,7 +42,7 @@ var replicationProblems = []Problem{
 		Code: "AllMasterReplicasNotReplicatingOrDead", Priority: broken,
 		Title:   "All replicas of SUBJECT are down or not replicating",
 		Meaning: "The primary is reachable. Some of its replicas are unavailable, and the others are not replicating.",
-		Remedy:  "Start the replicas that are down, and run SHOW REPLICA STATUS on the others.",
+		Remedy:  "Start the replicas that are down, and run `SHOW REPLICA STATUS` on the others.",
 		match: following(func(t tally) bool { return t.all > 1 && 0 < t.valid && t.valid < t.all && t.running == 0 },
 			"some of its replicas are unavailable and the others are not replicating"),
 	},
@@ -52,7 +53,7 @@ var replicationProblems = []Problem{
 		match: func(f *facts.Facts) []hit {
 			return each(f.DirectReplicas, func(r *topology.Instance) (string, bool) {
 				src := f.Snapshot.ChannelTo(r, f.PrimaryAddr)
-				return fmt.Sprintf("replica %s cannot connect to primary %s, but the sidecars can%s",
+				return fmt.Sprintf("replica %s cannot connect to primary %s, although the sidecars can reach the primary%s",
 						r.Addr, f.PrimaryAddr, phrase.Colon(src.IOError)),
 					f.Primary.Fresh() && r.Fresh() && src.IO == topology.ThreadConnecting
 			})
@@ -78,15 +79,15 @@ var semiSyncProblems = []Problem{
 		Remedy:  "Start the missing replicas.",
 		match: semiSync(func(s topology.SemiSync) bool { return s.Clients < s.WaitCount && s.Waiting == 0 },
 			func(a topology.Addr, s topology.SemiSync) string {
-				return fmt.Sprintf("the next commit on primary %s will wait (acknowledgements required: %d, replicas connected: "+
-					"%d)", a, s.WaitCount, s.Clients)
+				return fmt.Sprintf("the next commit on primary %s will wait for a semi-sync replica (acknowledgements "+
+					"required: %d, replicas connected: %d)", a, s.WaitCount, s.Clients)
 			}),
 	},
 	{
 		Code: "PrimarySemiSyncBlocked", Priority: serious, Repaired: true, Title: "Semi-sync is blocking commits on SUBJECT",
 		Meaning: "Commits are waiting for acknowledgements. Too few semi-sync replicas are connected, or they are not " +
 			"receiving events.",
-		Remedy: "Start the replicas that are down, and check the disks and the network on the replicas. The " +
+		Remedy: "If replicas are down, start them. If they are running, check their disks and the network. The " +
 			"semi_sync.blocked setting controls what Remora does while commits are blocked.",
 		match: func(f *facts.Facts) []hit {
 			words := repair.BlockedCommits(f)
@@ -114,7 +115,7 @@ var semiSyncProblems = []Problem{
 		Title: "SUBJECT has too few semi-sync replicas",
 		Meaning: "Semi-sync has fallen back to asynchronous replication, or fewer semi-sync replicas are available than " +
 			"the policy requires.",
-		Remedy: "Start the replicas that are down, or enable semi-sync on the running replicas.",
+		Remedy: "If replicas are down, start them. If semi-sync is disabled on a running replica, enable it.",
 		match:  notEnoughSemiSync,
 	},
 	{
@@ -137,15 +138,16 @@ var semiSyncProblems = []Problem{
 		Code: "ReplicaWaitsForAcknowledgement", Priority: broken, Title: "Semi-sync is blocking the applier on SUBJECT",
 		Meaning: "A replica is not applying transactions. Source-side semi-sync is enabled on the replica, so each commit " +
 			"on the replica waits for an acknowledgement.",
-		Remedy: "Set rpl_semi_sync_source_enabled (rpl_semi_sync_master_enabled) to OFF on the replica.",
+		Remedy: "Run `SET GLOBAL rpl_semi_sync_source_enabled=0` on the replica. On MariaDB and with the older MySQL " +
+			"plugin, the variable is rpl_semi_sync_master_enabled.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				if !i.Fresh() || !i.State.IsReplica() {
 					return "", false
 				}
 				s := i.State.SemiSync
-				return fmt.Sprintf("replica %s is not applying transactions, because it is also configured as a semi-sync " +
-					"source. Each commit waits for %s, but this server has %s",
+				return fmt.Sprintf("replica %s is not applying transactions, because it is also configured as a semi-sync "+
+						"source. Each commit waits for %s, but this server has %s",
 						i.Addr, phrase.Count(s.WaitCount, "acknowledgement"),
 						phrase.Count(s.Clients, "semi-sync replica")),
 					s.SourceEnabled && s.SourceActive && s.Waiting > 0 && s.Clients < max(s.WaitCount, 1)
@@ -166,7 +168,8 @@ func notEnoughSemiSync(f *facts.Facts) []hit {
 		return []hit{hitf(f.PrimaryAddr, "%s ready to acknowledge writes on primary %s, but the policy requires %d",
 			phrase.Plural(ready, "semi-sync replica is", "semi-sync replicas are"), f.PrimaryAddr, want)}
 	case f.Policy.Durability != policy.SemiSync && s.SourceEnabled && !s.SourceActive:
-		return []hit{hitf(f.PrimaryAddr, "semi-sync is enabled but inactive on %s: %s connected, %d required",
+		return []hit{hitf(f.PrimaryAddr, "semi-sync is enabled but inactive on %s: %s connected, and the primary "+
+			"requires %d",
 			f.PrimaryAddr, phrase.Plural(s.Clients, "semi-sync replica is", "semi-sync replicas are"), s.WaitCount)}
 	}
 	return nil

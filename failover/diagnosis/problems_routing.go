@@ -80,8 +80,8 @@ var routingProblems = []Problem{
 		Code: "SidecarDiskHung", Priority: broken, Repaired: true, Title: "Remora cannot use its data directory on SUBJECT",
 		Meaning: "A sidecar cannot use its data_dir, or the sidecar's version is too old to read the Raft log. If this " +
 			"sidecar is the leader, it transfers leadership.",
-		Remedy: "Check the disk and data_dir on the affected node, or upgrade the sidecar. See " +
-			"docs/how-to/sidecars.md#damaged-files.",
+		Remedy: "If the sidecar cannot use its data_dir, check that directory and the disk. If the sidecar is too old " +
+			"to read the Raft log, upgrade it. See docs/how-to/sidecars.md#damaged-files.",
 		match: func(f *facts.Facts) []hit {
 			var found []hit
 			for _, s := range f.Snapshot.Sidecars {
@@ -93,8 +93,8 @@ var routingProblems = []Problem{
 		},
 	},
 	{
-		Code: "SidecarLogInRefused", Priority: serious, Repaired: true, Title: "The sidecar on SUBJECT has an " +
-			"incorrect MySQL password",
+		Code: "SidecarLogInRefused", Priority: serious, Repaired: true, Title: "The {sidecar|sidecars} on SUBJECT " +
+			"{has|have} an incorrect password",
 		Meaning: "A sidecar has an incorrect password in its configuration and cannot run a failover. If this sidecar " +
 			"is the leader, it transfers leadership.",
 		Remedy: "Correct the password in the configuration of the affected sidecar, and run `remora config reload`.",
@@ -113,7 +113,8 @@ var routingProblems = []Problem{
 		Code: "QueryFailed", Priority: weak, Title: "A query in policy.queries is failing on SUBJECT",
 		Meaning: "A query in policy.queries has failed or has returned an invalid value. Remora continues to use the " +
 			"previous value for this server.",
-		Remedy: "Correct the query, or grant Remora's account SELECT on the tables that the query uses.",
+		Remedy: "If the query was denied, grant Remora's account SELECT on the tables that the query uses. Otherwise " +
+			"correct the query.",
 		match: func(f *facts.Facts) []hit {
 			return xslices.Map(f.Case.FailedQueries, func(q failover.FailedQuery) hit { return hitAt(q.Instance, q.Error) })
 		},
@@ -151,9 +152,10 @@ var routingProblems = []Problem{
 	},
 	{
 		Code: "ProxyBehind", Priority: broken, Title: "ProxySQL on SUBJECT has outdated routing",
-		Meaning: "ProxySQL has not applied the current routing. It may be hung, stopped, fenced or still updating. Its " +
-			"sidecar may also have stopped reporting.",
-		Remedy: "If ProxySQL is hung, restart it. Otherwise check its admin address and password. See " +
+		Meaning: "ProxySQL has not applied the current routing. ProxySQL may be hung, stopped, fenced or still " +
+			"updating, or its sidecar may have stopped reporting.",
+		Remedy: "If ProxySQL is hung or stopped, restart it. If its sidecar is not reporting, start the sidecar. " +
+			"Otherwise check the address and password of the ProxySQL admin interface. See " +
 			"docs/how-to/sidecars.md#a-proxysql-that-does-not-answer.",
 		match: proxies(func(f *facts.Facts, p topology.Proxy) string {
 			want := expectedEpoch(f)
@@ -163,21 +165,22 @@ var routingProblems = []Problem{
 			case p.Override != nil:
 				return p.Override.String() + ", and the fleet has not recorded this change yet"
 			case p.CutoffMethod != "":
-				return fmt.Sprintf("the proxy on %s is fenced (%s) because it stopped responding, and it is not routing "+
-					"any traffic%s",
+				return fmt.Sprintf("the proxy on %s is fenced (method: %s) and routes no traffic, because it stopped "+
+					"responding%s",
 					p.Node, p.CutoffMethod, phrase.Colon(p.Error))
 			case p.ProcessEnded:
 				return fmt.Sprintf("the proxy on %s is not running", p.Node)
 			case p.NeverReached:
-				return fmt.Sprintf("the proxy on %s is not responding%s. Its routing is unknown, and %s",
+				return fmt.Sprintf("the proxy on %s is not responding%s. The proxy's routing is unknown; %s",
 					p.Node, phrase.Colon(p.Error), describeProxyWait(f))
 			case p.Hung && f.Snapshot.TakenAt.Sub(p.Seen) > f.Policy.Detection.MaxAge.D() && !p.LeaseExpired:
 				return fmt.Sprintf("the proxy on %s was not responding when its sidecar last reported (%s), so the proxy may "+
 					"still route writes after the sidecar's lease expires. Stop the proxy, then run `remora node confirm-fenced "+
 					"%s`. Note: %s", p.Node, f.Ago(p.Seen), p.Node, describeProxyWait(f))
 			case p.Hung:
-				return fmt.Sprintf("the proxy on %s is not responding%s. Remora cannot fence it. %s Configure proxysql.fencing "+
-					"so that Remora can stop such a proxy", p.Node, phrase.Colon(p.Error), phrase.Sentence(describeProxyWait(f)))
+				return fmt.Sprintf("the proxy on %s is not responding%s. Remora cannot fence the proxy. %s Configure "+
+					"proxysql.fencing so that Remora can stop a proxy that does not "+
+					"respond", p.Node, phrase.Colon(p.Error), phrase.Sentence(describeProxyWait(f)))
 			case p.Seen.IsZero():
 				return fmt.Sprintf("the sidecar on %s has not reported to the current leader", p.Node)
 			case p.LeaseExpired:
@@ -193,15 +196,15 @@ var routingProblems = []Problem{
 		Command: "remora doctor --fix",
 		Meaning: "ProxySQL kills a running statement when the client disconnects. On MariaDB, this also ends the semi-sync " +
 			"wait of other sessions, so clients may see commits that no replica has received.",
-		Remedy: "Run `remora doctor --fix`, or run this in ProxySQL: " +
-			"SET mysql-kill_backend_connection_when_disconnect='false'; " +
-			"LOAD MYSQL VARIABLES TO RUNTIME; SAVE MYSQL VARIABLES TO DISK.",
+		Remedy: "Run `remora doctor --fix`, or run these statements in the ProxySQL admin interface: `SET " +
+			"mysql-kill_backend_connection_when_disconnect='false'; LOAD MYSQL VARIABLES TO RUNTIME; SAVE MYSQL " +
+			"VARIABLES TO DISK`.",
 		match: proxies(func(f *facts.Facts, p topology.Proxy) string {
 			onMariaDB := f.Primary != nil && f.Primary.State != nil && f.Primary.State.Flavor == "mariadb"
 			if !p.KillsOnDisconnect || f.Policy.Durability != policy.SemiSync || !onMariaDB {
 				return ""
 			}
-			return fmt.Sprintf("the proxy on %s kills statements when clients disconnect, which ends the semi-sync wait: "+
+			return fmt.Sprintf("the proxy on %s kills statements when clients disconnect, which ends the semi-sync wait. "+
 				"MariaDB may then complete commits that no replica has received", p.Node)
 		}),
 	},

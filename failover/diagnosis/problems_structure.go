@@ -81,8 +81,8 @@ var structureProblems = []Problem{
 		match: func(f *facts.Facts) []hit {
 			words := "Remora will not promote it"
 			if !f.UsesGTID {
-				words = "after a failover, the replica must be rebuilt with a clone, unless the replica and the new " +
-					"primary stopped at the same position in the old primary's binary log"
+				words = "after a failover, you must clone this replica, unless it stopped at the same position in the old " +
+					"primary's binary log as the new primary"
 			}
 			return each(f.DirectReplicas, func(r *topology.Instance) (string, bool) {
 				return fmt.Sprintf("replica %s does not use GTID positioning: %s", r.Addr, words),
@@ -111,7 +111,7 @@ var structureProblems = []Problem{
 			"and promotes it only in a forced failover. If this replica is the only one that received a transaction, " +
 			"either Remora refuses the failover or the transaction is lost.",
 		Remedy: "If the filters are intentional, add a rule with `ignore: true` for the replica to policy.servers, and " +
-			"disable semi-sync on the replica. Otherwise remove the filters and rebuild the replica with a clone.",
+			"disable semi-sync on the replica. Otherwise remove the filters and clone the replica.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				words := routing.DescribeOwnFilters(f, i)
@@ -135,8 +135,8 @@ var structureProblems = []Problem{
 		Code: "OpenAtBoot", Priority: weak, Title: "SUBJECT will be writable after a restart",
 		Meaning: "A persisted variable makes the server writable at startup. After a crash, an old primary would accept " +
 			"writes alongside the new one.",
-		Remedy: "On the server, remove both persisted values: RESET PERSIST IF EXISTS read_only; RESET PERSIST IF EXISTS " +
-			"super_read_only.",
+		Remedy: "On the server, run `RESET PERSIST IF EXISTS read_only; RESET PERSIST IF EXISTS super_read_only` to " +
+			"remove both persisted values.",
 		match: func(f *facts.Facts) []hit {
 			return each(f.Members(), func(i *topology.Instance) (string, bool) {
 				if !i.Fresh() || len(i.State.PersistedWritable) == 0 {
@@ -155,7 +155,7 @@ var structureProblems = []Problem{
 			"`repair.ring: break`.",
 		match: func(f *facts.Facts) []hit {
 			return hits(f.CoPrimary != nil && f.Primary.Fresh() && f.Case.Intent == nil, func() hit {
-				return hitf(f.PrimaryAddr, "primary %s and %s replicate from each other, and repair.ring is set to %s",
+				return hitf(f.PrimaryAddr, "primary %s and %s replicate from each other, and repair.ring is set to `%s`",
 					f.PrimaryAddr, f.CoPrimary.Addr, f.Policy.Repair.Ring)
 			})
 		},
@@ -229,7 +229,8 @@ func formats(a, b string) func(*facts.Facts) []hit {
 			}
 		}
 		return hits(len(with[0]) > 0 && len(with[1]) > 0, func() hit {
-			return hitf(f.PrimaryAddr, "%s log %s, %s log %s", topology.JoinAddrs(with[0]), a, topology.JoinAddrs(with[1]), b)
+			return hitf(f.PrimaryAddr, "binlog_format is %s on %s, but %s on %s", a, topology.JoinAddrs(with[0]), b,
+				topology.JoinAddrs(with[1]))
 		})
 	}
 }
@@ -244,7 +245,8 @@ func policyMismatch(f *facts.Facts) []hit {
 	}
 	for _, i := range f.Members() {
 		if m := facts.ManagedBy(i); m != "" {
-			add(i.Addr, "%s is managed by %s, which elects its own primary, so Remora does not promote it", i.Addr, m)
+			add(i.Addr, "%s is managed by %s, which elects its own primary, so Remora does not promote this "+
+				"instance", i.Addr, m)
 		}
 	}
 	for _, r := range f.DirectReplicas {
@@ -283,7 +285,7 @@ func semiSyncMismatch(f *facts.Facts, add func(a topology.Addr, format string, a
 		}
 	}
 	if words := promotion.UnknownReplicas(f, acknowledge, acknowledge); words != "" {
-		add(f.PrimaryAddr, "automatic failover is not possible: %s. Solution: %s", words, promotion.RegisterReplica)
+		add(f.PrimaryAddr, "automatic failover is not possible: %s. To fix this: %s", words, promotion.RegisterReplica)
 	}
 	for _, r := range f.DirectReplicas {
 		if why := repair.WhyNoAcknowledgements(f, r); why != "" {
@@ -316,8 +318,8 @@ func failing(f *facts.Facts) []hit {
 				phrase.Duration(t.Last.Sub(t.First)), t.Error)
 		}
 		if t.Solution != "" && !step.RetriesForever() {
-			words = fmt.Sprintf("the repair \"%s\" failed: %s; it will keep failing until the cause is fixed. Remora "+
-				"will retry in %s, or sooner if the state of the cluster changes",
+			words = fmt.Sprintf("the repair \"%s\" failed: %s. The repair will keep failing until you fix the cause. "+
+				"Remora will retry in %s, or sooner if the state of the cluster changes",
 				step, t.Error, phrase.Duration(t.First.Add(f.Policy.Repair.Window.D()).Sub(f.Snapshot.TakenAt)))
 		} else if !step.RetriesForever() {
 			words += fmt.Sprintf("; Remora will retry in %s",

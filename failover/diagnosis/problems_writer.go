@@ -30,8 +30,8 @@ var writerProblems = []Problem{
 	},
 	{
 		Code: "NoWriteableMaster", Priority: serious, Repaired: true, Title: "Primary SUBJECT is read-only",
-		Meaning: "The primary is reachable but read-only. By default, Remora makes it writable only if it became " +
-			"read-only because of a restart. See repair.read_only_primary in config.yaml.",
+		Meaning: "The primary is reachable but read-only. By default, Remora makes the primary writable only if a " +
+			"restart made it read-only. See repair.read_only_primary in config.yaml.",
 		Remedy: "If nobody made the primary read-only on purpose, run `SET GLOBAL read_only=0` on the primary.",
 		match: func(f *facts.Facts) []hit {
 			return hits(f.Case.Intent == nil && f.Primary.Fresh() && !f.Primary.State.Writable(), func() hit {
@@ -43,8 +43,8 @@ var writerProblems = []Problem{
 		Code: "PrimaryBlocksWrites", Priority: urgent, Title: "Primary SUBJECT is blocking writes",
 		Meaning: "The primary is not read-only, but applications cannot write. The cause can be offline_mode, " +
 			"transaction_read_only or a lock. A failover would not help.",
-		Remedy: "Fix the cause. If a lock is blocking writes, kill the session that holds the lock. Such locks are " +
-			"often held by a backup.",
+		Remedy: "If offline_mode or transaction_read_only is enabled on the primary, disable it. If a lock is blocking " +
+			"writes, kill the session that holds the lock. Such locks are often held by a backup.",
 		match: func(f *facts.Facts) []hit {
 			why := facts.RefusesWrites(f, f.Primary)
 			return hits(f.Case.Intent == nil && why != "" && f.Primary.State.Writable() &&
@@ -120,8 +120,8 @@ var writerProblems = []Problem{
 		Meaning: "An instance has transactions that the primary lacks, and does not replicate from the primary. Remora " +
 			"does not use the instance. By default, Remora saves these transactions to an SQL file.",
 		Remedy: "First review the transactions that the primary lacks. If Remora has saved them, `remora rescued list` " +
-			"shows them. Apply any that you need on the primary. Then check whether the transactions can be reverted on " +
-			"the diverged instance. If not, rebuild the instance with a clone. See " +
+			"shows them. On the primary, apply the ones that you need. Then check whether the transactions can be " +
+			"reverted on the diverged instance. If they cannot, rebuild that instance by cloning. See " +
 			"docs/how-to/after-failover.md#a-diverged-server.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {

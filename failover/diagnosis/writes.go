@@ -187,7 +187,7 @@ func writesBeforeFailover(f *facts.Facts) failover.Writes {
 	}
 	held := HeldBack(f)
 	if len(held) == 0 {
-		w.Cause += " Remora fails over."
+		w.Cause += " Remora is failing over."
 		return w
 	}
 	first := MainReason(held)
@@ -199,7 +199,7 @@ func writesBeforeFailover(f *facts.Facts) failover.Writes {
 		return withRemedy(w, facts.Instruct("Fail over with the tool that manages the cluster."))
 	case slices.ContainsFunc(held, func(r failover.Refusal) bool { return r.Rule == "unlisted" }):
 		return withRemedy(w, facts.InstructCommand(facts.ConfirmFencedCommand(f),
-			"Start the sidecar on %s. If you cannot, stop its ProxySQL, then run COMMAND.",
+			"Start the sidecar on %s. If you cannot, stop ProxySQL there, then run COMMAND.",
 			phrase.List(facts.ProxiesKeepingRoute(f))))
 	case first.Rule != "known_loss" && slices.ContainsFunc(promotion.FailoverGuards(f),
 		func(g failover.Refusal) bool { return g.Rule == first.Rule && g.Subject == first.Subject }):
@@ -254,7 +254,7 @@ func stuckPrimaryAction(f *facts.Facts) string {
 	case i < 0:
 		return fmt.Sprintf("Check the load and the error log on %s.", f.PrimaryAddr)
 	case strings.Contains(f.Primary.Views[i].Error, "Error 1129"):
-		return fmt.Sprintf("Run mysqladmin flush-hosts on %s, and raise max_connect_errors.", f.PrimaryAddr)
+		return fmt.Sprintf("Run `mysqladmin flush-hosts` on %s, and raise max_connect_errors.", f.PrimaryAddr)
 	}
 	return fmt.Sprintf("Fix Remora's account on %s, or correct mysql.user, mysql.password and mysql.tls on the sidecars.",
 		f.PrimaryAddr)
@@ -284,7 +284,8 @@ func writesUnread(f *facts.Facts) failover.Writes {
 }
 
 // withMeasuredFailure replaces an unknown answer if a proxy has measured that writes fail. A
-// failover is then the last resort, unless the clients themselves have used up all connections.
+// failover is then the last resort. For a primary that responds, that requires that no proxy can
+// write, and that the cause is neither a connection limit nor the schema.
 func withMeasuredFailure(f *facts.Facts, w failover.Writes) failover.Writes {
 	n := slices.IndexFunc(f.Snapshot.Proxies, func(p topology.Proxy) bool {
 		return failureAt(p, f.PrimaryAddr, true) != nil
@@ -298,7 +299,8 @@ func withMeasuredFailure(f *facts.Facts, w failover.Writes) failover.Writes {
 	}
 	w.Possible, w.Affected = measured.Possible, measured.Affected
 	w.Cause += " " + phrase.Sentence(describeProxyFailure(p, failureAt(p, f.PrimaryAddr, true)))
-	if w.Remedy == "" || isStuck(f) && outOfConnections(f) {
+	if w.Remedy == "" || isStuck(f) && (w.Possible != failover.WritesImpossible || outOfConnections(f) ||
+		isSchemaError(failureAt(p, f.PrimaryAddr, true).Errno)) {
 		return w
 	}
 	return withRemedy(w, facts.Instruction{Text: w.Remedy}.Else(forcedFailoverAdvice(f, "If that takes too long")))
@@ -324,7 +326,8 @@ func writesThroughProxies(f *facts.Facts) failover.Writes {
 	inService := proxiesInService(f)
 	if len(inService) == 0 && f.Case.NeedsProxy {
 		return impossible("The cluster has hostgroups, but no ProxySQL is in service.", facts.Instruct(
-			"Start an agent, or return a drained node to service. `remora node list` shows the nodes."))
+			"If the agents are stopped, start one. If the nodes are drained, return one to service. `remora node list` "+
+				"shows the nodes."))
 	}
 	for _, p := range inService {
 		cause, action := facts.ClosedProxy(f, p)
@@ -377,7 +380,8 @@ func hungProxyAction(f *facts.Facts) facts.Instruction {
 		return facts.Instruction{}
 	}
 	return facts.Instruct(
-		"ProxySQL on %s is not responding. Stop or restart it. See docs/how-to/sidecars.md#a-proxysql-that-does-not-answer.",
+		"ProxySQL on %s is not responding. Stop or restart each unresponsive ProxySQL. See "+
+			"docs/how-to/sidecars.md#a-proxysql-that-does-not-answer.",
 		phrase.List(nodes))
 }
 

@@ -40,7 +40,7 @@ func manualOpening(f *facts.Facts) facts.Instruction {
 		return facts.Instruct("Make %s writable with the tool that manages the cluster.", f.PrimaryAddr)
 	case paused && repair.WhyLeftReadOnly(f) == "":
 		return facts.InstructCommand(f.Case.Paused.Resume(f.Snapshot.Cluster),
-			"SET GLOBAL read_only=0 on %s, or run COMMAND.", f.PrimaryAddr)
+			"Run `SET GLOBAL read_only=0` on %s, or run COMMAND.", f.PrimaryAddr)
 	case rules == policy.ReadOnlyNever, rules == policy.ReadOnlyRestarted && facts.SetReadOnlyManually(f) != "":
 		return makeWritable(f, "If nobody made the primary read-only on purpose, run")
 	case f.Downtime(f.PrimaryAddr) != nil:
@@ -62,15 +62,16 @@ func removeObstacle(f *facts.Facts, opens string) facts.Instruction {
 	for _, i := range otherInstances(f) {
 		switch {
 		case i.Reach == topology.Down && i.State != nil && repair.HasMore(f, i) != "":
-			return makeWritable(f, fmt.Sprintf("Start %s. If you cannot start it and you accept the loss of its transactions, "+
-				"run", i.Addr))
+			return makeWritable(f, fmt.Sprintf("Start %s. If you cannot start it and you accept the loss of the "+
+				"transactions that only this server has, run", i.Addr))
 		case i.Reach == topology.Down:
 		case !i.Fresh():
 			return facts.Instruct("Restore the sidecars' access to %s, or stop that server. %s", i.Addr, opens).Else(
-				makeWritable(f, "If all other instances are read-only and you accept losing any transactions that "+
-					"exist only on them, run"))
+				makeWritable(f, "If all other instances are read-only and you accept losing any transactions that exist "+
+					"only on those instances, run"))
 		case i.State.Writable() && i.State.IsReplica() && !f.Policy.Repair.WritableReplica:
-			return facts.Instruct("SET GLOBAL read_only=1 on %s. %s", i.Addr, opens).WithSQL(f, "SET GLOBAL read_only=1", i.Addr)
+			return facts.Instruct("Run `SET GLOBAL read_only=1` on %s. %s", i.Addr, opens).
+				WithSQL(f, "SET GLOBAL read_only=1", i.Addr)
 		case i.State.Writable():
 			return facts.Instruction{}
 		}
@@ -85,7 +86,7 @@ func removeObstacle(f *facts.Facts, opens string) facts.Instruction {
 // makeWritable tells the operator to make the primary writable, after the start of a sentence.
 func makeWritable(f *facts.Facts, condition string) facts.Instruction {
 	const statement = "SET GLOBAL read_only=0"
-	return facts.Instruct("%s %s on %s.", condition, statement, f.PrimaryAddr).WithSQL(f, statement, f.PrimaryAddr)
+	return facts.Instruct("%s `%s` on %s.", condition, statement, f.PrimaryAddr).WithSQL(f, statement, f.PrimaryAddr)
 }
 
 // openingDespiteOthers is the action if only an operator can know that the other instances do not

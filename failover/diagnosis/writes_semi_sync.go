@@ -84,10 +84,11 @@ func whyNoAcknowledgement(f *facts.Facts) (causes []string, actions facts.Instru
 	}
 	remora := "."
 	if f.Policy.Repair.Stopped != policy.StoppedStart {
-		remora = fmt.Sprintf(". Remora will not start replication automatically (repair.stopped: %s).",
+		remora = fmt.Sprintf(". Remora will not start replication automatically, because the policy sets "+
+			"`repair.stopped: %s`.",
 			f.Policy.Repair.Stopped)
 	}
-	add(stopped, "Replication was stopped manually on %s.", start+" on %s"+remora)
+	add(stopped, "Replication was stopped manually on %s.", "Run `"+start+"` on %s"+remora)
 	actions = actions.WithSQL(f, start, stopped...)
 	add(broken, "An error stopped replication on %s.", "Fix replication on %s. The ReplicationBroken finding shows the "+
 		"error.")
@@ -131,7 +132,7 @@ func restoreReplicaAction(f *facts.Facts) facts.Instruction {
 			continue
 		}
 		if repair.CloneWouldWait(f, i) {
-			return facts.Instruct("%s must be rebuilt with a clone, but cloning cannot start while commits wait for a "+
+			return facts.Instruct("%s must be rebuilt by cloning, but a clone cannot start while commits wait for a "+
 				"semi-sync acknowledgement. To allow commits without an acknowledgement,",
 				i.Addr).Then(repair.ReleaseForClone(f))
 		}
@@ -158,6 +159,6 @@ func newServerIDAction(f *facts.Facts, i *topology.Instance) facts.Instruction {
 	}
 	start := map[bool]string{true: "START SLAVE", false: "START REPLICA"}[i.State.Flavor == "mariadb"]
 	statement := fmt.Sprintf("SET GLOBAL server_id=%d; %s", id, start)
-	return facts.Instruct("Run `%s` on %s. Then set the new server_id in its option file.", statement,
+	return facts.Instruct("Run `%s` on %s. Then set the new server_id in that server's option file.", statement,
 		i.Addr).WithSQL(f, statement, i.Addr)
 }

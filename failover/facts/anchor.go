@@ -82,8 +82,9 @@ func RepointAt(f *Facts, a, source topology.Addr, at, stands topology.Coordinate
 
 // DescribeMissedAnchor says why a replica cannot follow the new primary of a recovery.
 func DescribeMissedAnchor(stands topology.Coordinates, in *failover.Intent) string {
-	return fmt.Sprintf("the replica is at position %s in the binary log of %s, but new primary %s stopped at %s. "+
-		"Without GTID, the positions must be equal, so rebuild the replica with a clone", stands, in.From, in.Anchor.Target, in.Anchor.Source)
+	return fmt.Sprintf("the replica is at position %s in the binary log of %s, but new primary %s stopped "+
+		"replicating at %s. Without GTID, the two positions must be equal, so rebuild the replica by "+
+		"cloning", stands, in.From, in.Anchor.Target, in.Anchor.Source)
 }
 
 // Received is everything that has arrived at an instance, executed or not.

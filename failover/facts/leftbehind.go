@@ -56,8 +56,8 @@ func KeepWaitingForReplicas(f *Facts, i *topology.Instance, nodes []string) (fai
 	unmet := plan.Unmet(i.State)
 	return failover.Step{
 		Act: failover.SetSemiSync, Target: i.Addr, SemiSync: plan,
-		Reason: fmt.Sprintf("%s. If %s becomes writable, it could commit these writes without a semi-sync acknowledgement: "+
-			"%s",
+		Reason: fmt.Sprintf("%s. If %s becomes writable, it could commit these writes without a semi-sync "+
+			"acknowledgement, because %s",
 			ServedWords(nodes),
 			i.Addr,
 			unmet),
@@ -87,8 +87,8 @@ func ServedWords(nodes []string) string {
 // CloseProxiesAdvice returns what an operator can do so that these proxies no longer send writes to
 // it.
 func CloseProxiesAdvice(nodes []string) string {
-	words := "wait until each proxy uses the new primary or its lease expires. Stop any proxy that is not responding. " +
-		"If its sidecar is also not reporting, run"
+	words := "wait until each proxy uses the new primary or its lease expires. Stop any proxy that is not " +
+		"responding. If a stopped proxy's sidecar is not reporting either, run"
 	if len(nodes) == 1 {
 		words = "wait until the proxy uses the new primary or its lease expires. If the proxy is not responding, stop it. " +
 			"If its sidecar is also not reporting, run"

@@ -62,7 +62,7 @@ func ClosedProxy(f *Facts, p topology.Proxy) (cause string, action Instruction) 
 		return fmt.Sprintf("ProxySQL on %s stopped responding and was fenced.", p.Node), restart()
 	case p.NeverReached:
 		return fmt.Sprintf("ProxySQL on %s is not responding: %s.", p.Node, strings.TrimSuffix(p.Error, ".")),
-			Instruct("Start ProxySQL on %s, or correct proxysql.admin on that node.", p.Node)
+			Instruct("If ProxySQL is not running on %s, start it. Otherwise correct proxysql.admin on that node.", p.Node)
 	case p.Hung:
 		return fmt.Sprintf("ProxySQL on %s is not responding.", p.Node), restart()
 	case p.LeaseExpired:
@@ -71,7 +71,7 @@ func ClosedProxy(f *Facts, p topology.Proxy) (cause string, action Instruction) 
 	case p.Mode == topology.Open && (p.Writer == "" || p.Writer == f.PrimaryAddr):
 		return "", Instruction{}
 	case p.Conflict != "":
-		return fmt.Sprintf("Another tool manages ProxySQL on %s: %s.", p.Node, p.Conflict),
+		return fmt.Sprintf("Remora cannot manage ProxySQL on %s: %s.", p.Node, p.Conflict),
 			Instruct("See docs/reference/proxysql.md#conflicts.")
 	case p.Seen.IsZero():
 		return fmt.Sprintf("The sidecar on %s has not reported to the current leader.", p.Node), Instruction{}

@@ -28,13 +28,14 @@ func SetReadOnlyManually(f *Facts) string {
 	case closedLate(f):
 		return ""
 	case !restart.After(routed):
-		return fmt.Sprintf("it became the primary %s and has not restarted since then, so someone must have set it "+
-			"read-only", f.Ago(routed))
+		return fmt.Sprintf("this server became the primary %s and has not restarted since then, so someone must have "+
+			"set it read-only", f.Ago(routed))
 	case w.Writer == f.PrimaryAddr && w.Open.After(restart):
-		return fmt.Sprintf("it was writable after it restarted %s, so someone must have set it read-only", f.Ago(restart))
+		return fmt.Sprintf("this server was writable after it restarted %s, so someone must have set it "+
+			"read-only", f.Ago(restart))
 	case restart.Before(w.Since.Add(-unwatched)):
-		return fmt.Sprintf("it restarted %s, long before the current leader was elected, so someone may have set it "+
-			"read-only since then", f.Ago(restart))
+		return fmt.Sprintf("this server restarted %s, long before the current leader was elected. Someone may have set "+
+			"the server read-only since that restart", f.Ago(restart))
 	}
 	return ""
 }

@@ -28,12 +28,12 @@ type replicationError struct {
 // Advice for several errors.
 const (
 	adviseData = "the replica's data differs from the source's. Compare the row on both servers, then fix the row or " +
-		"rebuild the replica with a clone. Do not just skip the transaction"
-	adviseSchema = "the replica's schema differs from the source's. Compare the object on both servers, then fix it or " +
-		"rebuild the replica with a clone"
-	adviseLogin = "check the replication account on the source: its host, privileges and TLS settings"
+		"rebuild the replica by cloning. Do not just skip the transaction"
+	adviseSchema = "the replica's schema differs from the source's. Compare the affected database or table on both " +
+		"servers, then fix the replica's schema or rebuild the replica by cloning"
+	adviseLogin = "check the host, privileges and TLS settings of the replication account on the source"
 	adviseSpace = "if the error recurs, free some disk space on the replica"
-	adviseSetup = "check the server's error log, and configure replication again"
+	adviseSetup = "check the replica's error log, and configure replication again"
 	adviseTwin  = "give each server a unique server_id and server_uuid (auto.cnf), then start replication"
 	adviseRoom  = "raise the limit named in the error on both servers, then start replication"
 )
@@ -101,36 +101,36 @@ var ReplicationErrors = map[int]replicationError{
 	1060: {ByHand, "the column already exists", adviseSchema},
 	1091: {ByHand, "the column or key does not exist", adviseSchema},
 	1146: {ByHand, "the table does not exist", adviseSchema},
-	1396: {ByHand, "the account already exists and cannot be created, or does not exist and cannot be changed",
-		"make the account on the replica match the source, then start replication"},
-	1666: {ByHand, "the source uses binlog_format ROW but the replica uses STATEMENT",
-		"set binlog_format=ROW on the replica, then start replication"},
+	1396: {ByHand, "the account to create already exists, or the account to change does not exist",
+		"make the account on the replica match the one on the source, then start replication"},
+	1666: {ByHand, "the source uses binlog_format=ROW, but the replica uses STATEMENT",
+		"set `binlog_format=ROW` on the replica, then start replication"},
 	1535: {ByHand, "the tables differ", adviseSchema},
 	1677: {ByHand, "a column has a different type", adviseSchema},
 
 	// The GTID sets or binary logs do not match.
 	1236: {AwaitIt, "the source cannot send the next transaction",
-		"the source purged required binary logs, or the two GTID histories differ (see the error message); rebuild the " +
-			"replica with a clone"},
-	1590: {ByHand, "the source logged an incident event", "events are missing from the source's binary log, so rebuild " +
-		"the replica with a clone"},
+		"the source purged required binary logs, or the two GTID histories differ. The error message shows which. In " +
+			"both cases, rebuild the replica by cloning"},
+	1590: {ByHand, "the source logged an incident event", "events are missing from the source's binary log, so " +
+		"rebuild the replica by cloning"},
 	1950: {ByHand, "a GTID is out of order", "someone wrote directly to the replica; see " +
 		"docs/how-to/after-failover.md#a-diverged-server"},
 	1951: {ByHand, "the replica's position is not in the source's binary log", "the GTID histories of the source and " +
-		"the replica differ, so rebuild the replica with a clone"},
-	1955: {AwaitIt, "the replica's position is not in the source's binary log", "the GTID histories of the source and " +
-		"the replica differ, so rebuild the replica with a clone"},
+		"the replica differ, so rebuild the replica by cloning"},
+	1955: {AwaitIt, "the replica's position is not in the source's binary log", "the GTID histories of the source " +
+		"and the replica differ, so rebuild the replica by cloning"},
 	13114: {AwaitIt, "the source cannot send the next transaction",
-		"the source purged required binary logs, or the two GTID histories differ (see the error message); rebuild the " +
-			"replica with a clone"},
-	13119: {ByHand, "the source logged an incident event", "events are missing from the source's binary log, so rebuild " +
-		"the replica with a clone"},
+		"the source purged required binary logs, or the two GTID histories differ. The error message shows which. In " +
+			"both cases, rebuild the replica by cloning"},
+	13119: {ByHand, "the source logged an incident event", "events are missing from the source's binary log, so " +
+		"rebuild the replica by cloning"},
 
 	// The configuration is wrong.
 	1044: {ByHand, "the source denied access", adviseLogin},
 	1045: {ByHand, "the source denied access", adviseLogin},
 	1129: {ByHand, "the source has blocked the replica's host",
-		"FLUSH LOCAL HOSTS on the source (MySQL: TRUNCATE TABLE performance_schema.host_cache)"},
+		"on the source, run `FLUSH LOCAL HOSTS` (MariaDB) or `TRUNCATE TABLE performance_schema.host_cache` (MySQL)"},
 	1130: {ByHand, "the source does not allow connections from the replica's host", adviseLogin},
 	1142: {ByHand, "a privilege is missing", adviseLogin},
 	1153: {ByHand, "an event is larger than max_allowed_packet", adviseRoom},

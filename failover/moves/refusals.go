@@ -60,8 +60,8 @@ func refuseReplica(f *facts.Facts, m failover.Move) *failover.Refusal {
 	case i == f.Primary:
 		return refuse("target", a, "to change the primary, run `remora switchover`", "%s is the primary", a)
 	case i == f.CoPrimary || i.State.MultiSource():
-		return refuse("channels", a, "change it by hand", "%s replicates from several sources, or the primary "+
-			"replicates from it", a)
+		return refuse("channels", a, "change it by hand", "%s either replicates from several sources or is a source of "+
+			"the primary", a)
 	case i.State.Writable():
 		return refuse("writable", a, "make it read-only first", "%s accepts writes", a)
 	case src == nil && !isDetached && (m.Action != failover.MoveDetach || !f.IsMoving(a)):
@@ -112,8 +112,8 @@ func refuseSource(f *facts.Facts, i *topology.Instance, source topology.Addr) *f
 	case why == "":
 		return nil
 	case !f.Compatible(to.State, i.State):
-		return refuse("cannot_follow", i.Addr, "choose a source that runs the same product (MySQL or MariaDB) and the "+
-			"same or an older version, and check binlog_format", "%s", why)
+		return refuse("cannot_follow", i.Addr, "choose a source that runs the same product as the replica, MySQL or "+
+			"MariaDB, in the same or an older version. Also check that the binlog_format settings are compatible", "%s", why)
 	default:
 		return refuse("cannot_follow", i.Addr, otherSource+", or see `remora doctor`", "%s", why)
 	}
@@ -176,7 +176,7 @@ func refuseLastAcknowledger(f *facts.Facts, i *topology.Instance) *failover.Refu
 		return nil
 	}
 	return refuse("acknowledgements", i.Addr, "first make another replica replicate directly from the primary",
-		"commits on %s wait for %s, but without %s, %s", f.PrimaryAddr, phrase.Count(want, "acknowledgement"), i.Addr,
+		"each commit on %s waits for %s. Without %s, %s", f.PrimaryAddr, phrase.Count(want, "acknowledgement"), i.Addr,
 		phrase.Plural(have, "replica can acknowledge", "replicas can acknowledge"))
 }
 
@@ -191,8 +191,8 @@ func refuseDetach(f *facts.Facts, i *topology.Instance) *failover.Refusal {
 		return o != f.Primary && o.Fresh() && o.State.IsReplica() && facts.CanAcknowledge(o.State) && !facts.Delayed(o.State)
 	})
 	if f.Policy.Durability == policy.SemiSync && slices.Contains(usable, i) && len(usable) == f.WaitCount(f.Primary)+1 {
-		return refuse("acknowledgements", i.Addr, remedy, "without %s, Remora would refuse a failover, because too few "+
-			"replicas would be left to acknowledge commits on the new primary", i.Addr)
+		return refuse("acknowledgements", i.Addr, remedy, "if %s were detached, Remora would refuse a failover, "+
+			"because too few replicas would be left to acknowledge commits on the new primary", i.Addr)
 	}
 	return nil
 }

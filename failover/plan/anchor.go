@@ -52,7 +52,8 @@ func awaitAnchor(p *Planner, i *topology.Instance, src *topology.Source) (failov
 		!p.planned(failover.CatchUp, i.Addr)
 	return failover.Step{
 		Act: failover.CatchUp, Target: i.Addr, Position: an.Source, Wait: joinWait, Optional: true,
-		Reason: fmt.Sprintf("%s can replicate from %s once it reaches position %s in the binary log of %s", i.Addr, p.target,
+		Reason: fmt.Sprintf("%s can replicate from %s after reaching position %s in the binary log of "+
+			"%s", i.Addr, p.target,
 			an.Source,
 			p.In.From),
 	}, comes
@@ -72,8 +73,8 @@ const joinWait = policy.Duration(2e9)
 // WrongSourceReason completes a finding with the reason why Remora does not move a replica.
 func WrongSourceReason(f *facts.Facts, i *topology.Instance) string {
 	if f.Primary.Fresh() && facts.RefusesRows(f.Primary.State, i.State) {
-		return fmt.Sprintf(". Remora cannot repoint the replica, because it uses binlog_format=STATEMENT and cannot apply "+
-			"row events from primary %s; set binlog_format=ROW on the replica", f.PrimaryAddr)
+		return fmt.Sprintf(". Remora cannot repoint the replica, because the replica uses `binlog_format=STATEMENT` "+
+			"and cannot apply row events from primary %s. Set `binlog_format=ROW` on the replica", f.PrimaryAddr)
 	}
 	if f.UsesGTID {
 		return ""

@@ -74,11 +74,11 @@ func mayCommit(p *Planner) string {
 	}
 	ref, want := p.Reference(), p.WaitCount(p.Primary)
 	if ref == nil {
-		return "Remora has never read its status while it was the primary"
+		return "Remora never read that server's status while it was the primary"
 	}
 	switch s := ref.SemiSync; {
 	case !s.SourceEnabled || !s.SourceActive:
-		return "semi-sync was off when it was last seen"
+		return "semi-sync was off when that server was last seen"
 	case !s.Timeout.Endless():
 		return fmt.Sprintf("its semi-sync timeout is %s, after which it commits without an acknowledgement", s.Timeout)
 	case !s.WaitsWithoutReplicas:
@@ -138,7 +138,7 @@ func proxiesToAwait(p *Planner) (nodes []string, why string) {
 	if len(missing) == 0 {
 		return nil, ""
 	}
-	words := fmt.Sprintf("the proxies on %s must first stop sending writes to %s", phrase.List(missing), p.In.From)
+	words := fmt.Sprintf("ProxySQL on %s must first stop sending writes to %s", phrase.List(missing), p.In.From)
 	if p.Policy.Durability != policy.SemiSync || !p.takeOver {
 		return missing, words
 	}
@@ -153,5 +153,5 @@ func proxiesToAwait(p *Planner) (nodes []string, why string) {
 			nodes = append(nodes, x.Node)
 		}
 	}
-	return nodes, fmt.Sprintf("the proxies on %s must first stop sending writes to %s", phrase.List(nodes), p.In.From)
+	return nodes, fmt.Sprintf("ProxySQL on %s must first stop sending writes to %s", phrase.List(nodes), p.In.From)
 }

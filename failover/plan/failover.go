@@ -35,14 +35,14 @@ func chooseTarget(p *Planner, ch *promotion.Choice) bool {
 		return true
 	case p.Snapshot.Instance(p.In.From).Fresh() && settled:
 		p.stages = nil // without a new primary, the old one is not fenced
-		p.rollBack(fmt.Sprintf("%s cannot be promoted, there is no other candidate, and %s is responding again", p.In.To,
+		p.rollBack(fmt.Sprintf("neither %s nor any other replica can be promoted, and %s is responding again", p.In.To,
 			p.In.From))
 	case p.Policy.Durability == policy.SemiSync && settled && (!ch.Missing.Empty() || ch.Unread != ""):
 		p.add(awaitLost(p, ch))
 	case settled && len(ch.Refusals) > 0:
 		awaitCandidate(p, ch.Refusals[0].String())
 	default:
-		awaitCandidate(p, fmt.Sprintf("%s is unavailable (%s), so Remora cannot tell whether it was promoted",
+		awaitCandidate(p, fmt.Sprintf("%s is unavailable (%s), so Remora cannot tell whether that server was promoted",
 			p.In.To, p.Reach(p.In.To).Describe()))
 	}
 	return false
@@ -101,7 +101,7 @@ func gatherTransactions(p *Planner, ch *promotion.Choice) {
 	var donorDrain []failover.Step // a donor sends only what it has applied
 	if !facts.HasAppliedAll(p.Facts, donor.St) {
 		donorDrain = []failover.Step{{Act: failover.Drain, Target: donor.Addr(), Wait: wait, BlocksWrites: true,
-			Reason: fmt.Sprintf("%s must apply its relay log before it can send those transactions to "+
+			Reason: fmt.Sprintf("%s must apply its relay log before it can send the missing transactions to "+
 				"%s", donor.Addr(), p.target)}}
 	}
 	src := p.Snapshot.ChannelTo(x.Inst, donor.Addr())
@@ -338,7 +338,7 @@ func (p *Planner) endConfirmations() {
 		return
 	}
 	wait := failover.Step{Act: failover.CloseProxies, Mode: topology.Fenced,
-		Reason: fmt.Sprintf("the sidecar on %s is not reporting, so its proxy may send writes to %s for another %s",
+		Reason: fmt.Sprintf("no sidecar is reporting from %s, so ProxySQL there may send writes to %s for another %s",
 			phrase.List(nodes), p.In.From, p.Case.LeaseTime)}
 	switch since := p.Case.FirstSeen.Detached; {
 	case facts.DescribeUnlisted(p.Facts, p.target) != "":
@@ -350,8 +350,8 @@ func (p *Planner) endConfirmations() {
 				Reason: fmt.Sprintf("%s must not accept writes before it is promoted", p.target)})
 		}
 		p.add(failover.Step{Act: failover.Detach, Target: p.target, BlocksWrites: true,
-			Reason: fmt.Sprintf("the sidecar on %s is not reporting, and stops writes to the old primary only when it "+
-				"sees that %s has no source", phrase.List(nodes), p.target)})
+			Reason: fmt.Sprintf("no sidecar is reporting from %s. ProxySQL there stops sending writes to the old primary "+
+				"only after its sidecar sees that %s has no replication source", phrase.List(nodes), p.target)})
 	case !since.IsZero() && p.Snapshot.TakenAt.Sub(since) >= p.Case.LeaseTime.D() && len(p.missing()) == 0:
 		return
 	}

@@ -129,11 +129,11 @@ func (p *Planner) promote() {
 	}
 	why := fmt.Sprintf("%s takes over from %s", p.target, p.In.From)
 	if missing := p.missing(); p.takeOver && len(missing) > 0 && !p.planned(failover.CloseProxies, "") {
-		why += fmt.Sprintf("; the proxies on %s have not confirmed that they stopped sending writes. This is safe: %s "+
+		why += fmt.Sprintf("; Remora has no confirmation that ProxySQL on %s stopped sending writes. This is safe: %s "+
 			"has too few semi-sync replicas left to commit transactions", phrase.List(missing), p.In.From)
 	}
 	if len(p.Snapshot.Proxies) == 0 && p.Policy.Durability == policy.SemiSync && !p.Primary.Fresh() && mayCommit(p) != "" {
-		why += fmt.Sprintf("; there is no proxy to block client access to %s, which could still commit writes: "+
+		why += fmt.Sprintf("; there is no proxy to block client access to %s, which could still commit writes because "+
 			"%s", p.In.From, mayCommit(p))
 	}
 	step := failover.Step{Act: failover.Promote, Target: p.target, SemiSync: plan, Events: eventsOf(p, p.In.From),

@@ -201,7 +201,8 @@ func levelReplicas(p *Planner, r, to *topology.Instance) []failover.Step {
 	}
 	return []failover.Step{{
 		Act: failover.CatchUp, Target: behind, Until: all, Wait: policy.Duration(time.Second), Optional: true,
-		Reason: fmt.Sprintf("%s and %s must apply all transactions that %s received before that replica is repointed",
+		Reason: fmt.Sprintf("%s and %s must apply all transactions that %s has received. Only then can that replica be "+
+			"repointed",
 			to.Addr, r.Addr, r.Addr),
 	}}
 }

@@ -31,8 +31,8 @@ func giveUp(p *Planner) string {
 	}
 	switch silent := silentSidecars(p); {
 	case len(silent) > 0 && p.fromOpen() && !p.In.Forced:
-		return fmt.Sprintf("Remora cannot pause writes on %s, because the lease has expired there. These writes would "+
-			"fail when %s becomes read-only", phrase.List(silent), p.In.From)
+		return fmt.Sprintf("Remora cannot pause writes in ProxySQL on %s, because the sidecar lease has expired there. "+
+			"These writes would fail when %s becomes read-only", phrase.List(silent), p.In.From)
 	case to == nil:
 		return fmt.Sprintf("%s is not part of the cluster", p.In.To)
 	case to.Reach == topology.Down:
@@ -65,7 +65,7 @@ func silentSidecars(p *Planner) []string {
 func pauseWrites(p *Planner) {
 	if missing := p.missing(); len(missing) > 0 {
 		p.add(failover.Step{Act: failover.CloseProxies, Mode: topology.Paused,
-			Reason: fmt.Sprintf("the proxies on %s must first stop sending writes to %s", phrase.List(missing), p.In.From)})
+			Reason: fmt.Sprintf("ProxySQL on %s must first stop sending writes to %s", phrase.List(missing), p.In.From)})
 	}
 }
 

@@ -30,8 +30,8 @@ func mayHaveReleasedCommits(f *facts.Facts) string {
 // changeOf says what ends a refusal that another instance causes.
 func changeOf(q Criteria) string {
 	if q.Open {
-		return "start the unavailable instance. To accept the loss of its transactions instead, set `ignore: true` for " +
-			"the instance in `policy.servers`"
+		return "start each unavailable instance. To accept the loss of an instance's transactions instead, set " +
+			"`ignore: true` for that instance in `policy.servers`"
 	}
 	return "start the unavailable instance"
 }
@@ -133,8 +133,8 @@ func UnknownReplicas(f *facts.Facts, read, known int) string {
 	if n == 0 || read >= known+n-requiredAcknowledgements(f)+1 {
 		return ""
 	}
-	return fmt.Sprintf("%s is unknown to Remora and may have the only copy of some acknowledged transactions from "+
-		"primary %s", strings.Join(list, " or "), f.PrimaryAddr)
+	return fmt.Sprintf("a replica that is unknown to Remora (%s) may have the only copy of some acknowledged "+
+		"transactions from primary %s", strings.Join(list, ", "), f.PrimaryAddr)
 }
 
 // requiredAcknowledgements is how many replicas have acknowledged each commit.
@@ -147,9 +147,9 @@ func requiredAcknowledgements(f *facts.Facts) int {
 }
 
 // RegisterReplica is the action for replicas that the cluster does not know.
-const RegisterReplica = "if the unknown host is a binary log consumer, disable semi-sync on it. If it is a " +
-	"replica, set report_host and restart it. If it is listed in another cluster, run `remora forget` for that " +
-	"cluster. To ignore it, add a rule with `ignore: true` to policy.servers"
+const RegisterReplica = "if the unknown host is a binary log consumer, disable semi-sync on it. If the host is a " +
+	"replica, set report_host on it and restart it. If the host is listed in another cluster, run `remora forget` " +
+	"for that cluster. To ignore the host, add a rule with `ignore: true` to policy.servers"
 
 // refuseLoss guarantees durability: semi_sync, which means that no acknowledged transaction is
 // lost. Each commit was acknowledged by WaitCount replicas. So of n replicas that may have
@@ -181,7 +181,7 @@ func (ch *Choice) refuseLoss() {
 	}
 	start := fmt.Sprintf("start primary %s", ch.PrimaryAddr)
 	if ch.Request.Open {
-		start = fmt.Sprintf("start primary %s. To accept the loss of its transactions instead, set `ignore: true` for " +
+		start = fmt.Sprintf("start primary %s. To accept the loss of its transactions instead, set `ignore: true` for "+
 			"the server in `policy.servers`", ch.PrimaryAddr)
 	}
 	change := changeOf(ch.Request)
@@ -227,21 +227,21 @@ func (ch *Choice) refuseUnsure(refuse func(sentence, change string), start strin
 	}
 	if len(v.unread) > 0 {
 		ch.Unread = v.unread[0]
-		refuse(fmt.Sprintf("%s cannot be reached and may have the only copy of some acknowledged transactions (%d of %d "+
-			"semi-sync replicas are reachable, %d are required)",
+		refuse(fmt.Sprintf("%s cannot be reached and may have the only copy of some acknowledged transactions. Remora "+
+			"can reach %d of %d semi-sync replicas, but needs %d",
 			topology.JoinAddrs(v.unread), len(v.read), v.all(), need), changeOf(ch.Request))
 	}
 	if len(v.unapplied) > 0 {
 		ch.Unread = v.unapplied[0]
 		refuse(fmt.Sprintf("acknowledged transactions may be lost: without GTID positioning, Remora cannot tell which "+
-			"transactions %s has received until the relay log is applied", topology.JoinAddrs(v.unapplied)),
+			"transactions reached %s until each relay log has been applied", topology.JoinAddrs(v.unapplied)),
 			"wait for the relay log to be applied, and start the SQL thread if it is stopped")
 	}
 	if len(v.restarted) > 0 {
 		ch.Unread = ch.PrimaryAddr
-		refuse(fmt.Sprintf("acknowledged transactions may be lost: %s restarted around or after the time when primary %s "+
-			"was last seen (%s). A restart can discard the relay log. Only %d of %d semi-sync replicas are reachable and did not restart, but %d are "+
-			"required",
+		refuse(fmt.Sprintf("acknowledged transactions may be lost: %s restarted around or after the time when primary "+
+			"%s was last seen (%s). A restart can discard the relay log. Not counting restarted replicas, Remora can "+
+			"reach %d of %d semi-sync replicas, but needs %d",
 			topology.JoinAddrs(v.restarted), ch.PrimaryAddr, ch.Ago(primaryReadAt(ch.Facts)), len(v.read), v.all(), need), start)
 	}
 }
@@ -347,8 +347,8 @@ func (ch *Choice) awaitMore() {
 		ch.Wait = true
 		ch.Refusals = append(ch.Refusals, failover.Refusal{
 			Rule: "known_loss", Subject: i.Addr, Overridable: true,
-			Message: fmt.Sprintf("%s has just started and is missing %s that %s had when it was last seen %s. Remora is "+
-				"waiting for %s to come back (%s left). Missing transactions: %s",
+			Message: fmt.Sprintf("%s has just started and is missing %s that %s had when that server was last seen %s. "+
+				"Remora is waiting for %s to come back (%s left). Missing transactions: %s",
 				ch.Best.Addr(), rest.Amount(), i.Addr, ch.Ago(i.ReadAt), i.Addr, phrase.Duration(left), rest),
 			Remedy: fmt.Sprintf("start %s, or wait", i.Addr),
 		})

@@ -148,7 +148,7 @@ func (ch *Choice) refuseNobody() {
 	}
 	change := "start a replica, or make sure that the sidecars can connect to a replica"
 	if len(ch.All) > 0 {
-		change = "see the reasons listed for each instance"
+		change = "fix the problems listed for one of the instances"
 	}
 	if ch.Wait {
 		change += "; Remora will check again while the replicas catch up"

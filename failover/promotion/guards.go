@@ -27,7 +27,8 @@ func FailoverGuards(f *facts.Facts) []failover.Refusal {
 		list = append(list, failover.Refusal{
 			Rule: "manual", Subject: f.PrimaryAddr, Message: fmt.Sprintf("automatic failover is off for cluster %s, "+
 				"because the policy sets `failover: %s`", f.Snapshot.Cluster, f.Policy.Failover),
-			Remedy: fmt.Sprintf("run `remora failover %s` if the primary is dead, or set \"failover: automatic\" in the policy",
+			Remedy: fmt.Sprintf("if the primary is dead, run `remora failover %s`. To enable automatic failover, set "+
+				"`failover: automatic` in the policy",
 				f.Snapshot.Cluster),
 			Overridable: true,
 		})
@@ -35,7 +36,8 @@ func FailoverGuards(f *facts.Facts) []failover.Refusal {
 	if words := DescribeDowntime(f, f.PrimaryAddr); words != "" {
 		list = append(list, failover.Refusal{
 			Rule: "downtime", Subject: f.PrimaryAddr, Message: "primary " + words,
-			Remedy: fmt.Sprintf("run `remora downtime end %s %s`, or `remora failover %s`", f.Snapshot.Cluster, f.PrimaryAddr,
+			Remedy: fmt.Sprintf("run `remora downtime end %s %s` to end the downtime, or run `remora failover %s` to "+
+				"fail over now", f.Snapshot.Cluster, f.PrimaryAddr,
 				f.Snapshot.Cluster), Overridable: true,
 		})
 	}
@@ -69,7 +71,7 @@ func antiFlap(f *facts.Facts) *failover.Refusal {
 	}
 	return &failover.Refusal{
 		Rule: "anti_flap", Subject: f.PrimaryAddr, Overridable: true,
-		Message: fmt.Sprintf("failover %s ended %s, so automatic failover is blocked until %s (anti_flap: %s)",
+		Message: fmt.Sprintf("failover %s ended %s, so automatic failover is blocked until %s. The anti_flap period is %s",
 			last.Intent.ID, f.Ago(ended), until.UTC().Format("15:04:05 UTC"), f.Policy.AntiFlap),
 		Remedy: fmt.Sprintf("run `remora ack %s` to allow a failover now", f.Snapshot.Cluster),
 	}

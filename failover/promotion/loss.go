@@ -135,8 +135,8 @@ func unknownLoss(f *facts.Facts, in *failover.Intent) failover.LostPart {
 				in.From)}
 	case !from.Fresh():
 		return failover.LostPart{IsEstimate: true,
-			Message: fmt.Sprintf("%s was last seen %s before the %s started, so Remora does not know whether it committed "+
-				"more writes", in.From, phrase.Duration(max(0, in.At.Sub(from.ReadAt))), in.Kind)}
+			Message: fmt.Sprintf("%s was last seen %s before the %s started, so Remora does not know whether that server "+
+				"committed more writes", in.From, phrase.Duration(max(0, in.At.Sub(from.ReadAt))), in.Kind)}
 	case from.ReadAt.Add(-from.State.Uptime.D()).After(in.At), !from.State.Lost.Empty(),
 		in.Code == facts.CodePrimaryLostTransactions:
 		return failover.LostPart{Message: fmt.Sprintf(

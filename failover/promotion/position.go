@@ -98,8 +98,8 @@ func (s *selection) behind(o *Candidate, x *Candidate) string {
 	if src == nil || o.received.Log.Compare(src.AppliedTo) != gtid.Behind {
 		return ""
 	}
-	return fmt.Sprintf("%s has received events only up to position %s, but %s has applied them up to %s; without GTID, "+
-		"the missing events cannot be fetched", o.Addr(), o.received, x.Addr(), src.AppliedTo)
+	return fmt.Sprintf("%s has received events only up to %s, but %s has applied them up to %s. Without GTID, the "+
+		"missing events cannot be fetched", o.Addr(), o.received, x.Addr(), src.AppliedTo)
 }
 
 // toleratesErrant says that errant transactions do not forbid a promotion.

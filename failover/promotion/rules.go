@@ -160,7 +160,7 @@ var PromotionChecks = []PromotionCheck{
 		if s.Policy.Durability != policy.SemiSync {
 			return "the policy uses asynchronous replication, so commits do not wait for acknowledgements"
 		}
-		return fmt.Sprintf("%s will wait for %d", x.Addr(), s.WaitCount(x.Inst))
+		return fmt.Sprintf("%s will wait for %s", x.Addr(), phrase.Count(s.WaitCount(x.Inst), "acknowledgement"))
 	}},
 }
 

@@ -33,19 +33,21 @@ var otherRules = []Rule{
 	{
 		Name: "divergent", Overridable: true, Title: "The servers have diverged",
 		Meaning: "Two instances have diverged: each has transactions that the other does not have.",
-		Remedy: "choose the new primary with `remora failover CLUSTER --to INSTANCE`. If you are rejoining an instance, " +
-			"use --discard or --clone",
+		Remedy: "if you are failing over, choose the new primary with `remora failover CLUSTER --to INSTANCE`. If you " +
+			"are rejoining an instance, use --discard or --clone",
 	},
 	{
 		Name: "hook", Overridable: true, Title: "A hook stopped the recovery",
 		Command: "remora failover CLUSTER",
 		Meaning: "A hook stopped the recovery, or the recovery was no longer needed after the hooks ran.",
-		Remedy:  "check the hook's output with `remora recoveries ID`, or run `remora failover CLUSTER`",
+		Remedy: "check the hook's output with `remora recoveries ID`. To fail over despite the hook, run `remora " +
+			"failover CLUSTER`",
 	},
 	{
 		Name: "known_loss", Overridable: true, Title: "A failover now would lose transactions",
-		Meaning: "The best candidate has just restarted, and servers that are still down have more transactions. Remora " +
-			"waits up to lag.wait for these servers to come back.",
+		Meaning: "The best candidate has just restarted, and servers that are still down have more transactions. " +
+			"Remora waits up to lag.wait for these servers to come back. This rule also applies if the primary has lost " +
+			"transactions and a replica is unavailable.",
 		Remedy: "start these servers, or wait until they return. To accept the loss instead, run `remora failover CLUSTER`",
 	},
 	{
@@ -57,7 +59,8 @@ var otherRules = []Rule{
 		Name: "manual", Overridable: true, Title: "Automatic failover is turned off",
 		Command: "remora failover CLUSTER",
 		Meaning: "The policy does not allow automatic failovers.",
-		Remedy:  "run `remora failover CLUSTER`, or set \"failover: automatic\" in the policy",
+		Remedy: "to fail over now, run `remora failover CLUSTER`. To enable automatic failover, set `failover: " +
+			"automatic` in the policy",
 	},
 	{
 		Name: "no_candidate", Title: "No server can be promoted",
@@ -77,14 +80,14 @@ var otherRules = []Rule{
 	{
 		Name: "paused", Overridable: true, Title: "Automatic failover is paused",
 		Meaning: "An operator has paused automatic actions for this cluster or for all clusters.",
-		Remedy: "run `remora resume CLUSTER` or `remora resume --all`. To fail over during the pause, run `remora " +
-			"failover CLUSTER`",
+		Remedy: "run `remora resume CLUSTER`, or `remora resume --all` if all clusters are paused. To fail over during " +
+			"the pause, run `remora failover CLUSTER`",
 	},
 	{
 		Name: "primary", Overridable: true, Title: "The primary is not ready for a switchover",
 		Meaning: "A switchover requires a reachable, writable primary. With --force, the primary can be read-only, but it " +
 			"must still be reachable.",
-		Remedy: "make the primary writable; if it is dead, use `remora failover CLUSTER`",
+		Remedy: "if the primary is read-only, make it writable. If it is dead, run `remora failover CLUSTER`",
 	},
 	{
 		Name: "proxies", Overridable: true, Title: "A proxy cannot pause writes",
@@ -101,7 +104,8 @@ var otherRules = []Rule{
 	{
 		Name: "replaced", Title: "A different server responds at SUBJECT",
 		Meaning: "The server at the instance's address is not the one that Remora saw there before.",
-		Remedy:  "if the new server should replace the instance, make it a replica of the primary",
+		Remedy: "if the new server is meant to replace the instance, configure the new server as a replica of the " +
+			"primary",
 	},
 	{
 		Name: "replicas", Title: "Other servers replicate from SUBJECT",

@@ -48,7 +48,8 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "gtid", Title: "SUBJECT does not use GTID positioning",
 			Meaning: "The instance does not use GTID positioning, but the cluster does.",
-			Remedy:  "enable GTID positioning on the instance with MASTER_USE_GTID=slave_pos or SOURCE_AUTO_POSITION=1",
+			Remedy: "enable GTID positioning on the instance: use `SOURCE_AUTO_POSITION=1` on MySQL, or " +
+				"`MASTER_USE_GTID=slave_pos` on MariaDB",
 		},
 		Check: "GTID", find: withoutGTID,
 	},
@@ -82,7 +83,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "sql_error", Title: "An error stopped the SQL thread on SUBJECT",
 			Meaning: "An error stopped replication, so the instance cannot apply its relay log.",
-			Remedy:  "fix the error shown by SHOW REPLICA STATUS",
+			Remedy:  "fix the error shown by `SHOW REPLICA STATUS`",
 		},
 		Check: "candidate replicates directly", find: cannotApply,
 	},
@@ -117,7 +118,7 @@ var PromotionRules = []promotionRule{
 			Name: "binlog_filters", Overridable: true, Title: "SUBJECT has binary log filters",
 			Meaning: "The server's binary log excludes some databases (binlog_do_db, binlog_ignore_db), so its replicas would " +
 				"not receive changes to those databases.",
-			Remedy: "remove these options from the option file and restart the server",
+			Remedy: "remove the binary log filters from the option file, and restart the server",
 		},
 		Check: "binary log", find: logFiltered,
 	},
@@ -171,7 +172,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "server_id", Title: "SUBJECT has the same server_id as another server",
 			Meaning: "The instance has the same server_id as the primary or another replica, so it cannot replicate correctly.",
-			Remedy:  "give the instance a unique server_id, and set the same value in its option file",
+			Remedy:  "give the instance a unique server_id, both at runtime and in its option file",
 		},
 		Check: "complete data", find: sharesServerID,
 	},
@@ -179,7 +180,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "empty", Overridable: true, Title: "SUBJECT has received no transactions from the primary",
 			Meaning: "The instance has not received any transactions from the primary.",
-			Remedy:  "wait until the instance has caught up, or rebuild it with a clone",
+			Remedy:  "wait until the instance has caught up, or replace its data by rejoining it with --clone",
 		},
 		Check: "complete data", find: receivedNothing,
 	},
@@ -231,7 +232,8 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "durability", Overridable: true, Title: "Semi-sync durability cannot be guaranteed",
 			Meaning: "Acknowledged transactions could be lost, or the new primary would have too few semi-sync replicas.",
-			Remedy:  "start the missing replicas or the old primary, or lower wait_count",
+			Remedy: "start the missing replicas or the old primary. If the cluster has too few replicas, lower " +
+				"wait_count in the policy",
 		},
 		Check: "wait count", find: tooFewAcknowledge,
 	},
@@ -248,8 +250,8 @@ var PromotionRules = []promotionRule{
 	{
 		Rule: Rule{
 			Name: "unlisted", Title: "A sidecar is not reporting and may not know about SUBJECT",
-			Meaning: "A sidecar is not reporting, and its last route may not list this instance. Its proxy would not notice " +
-				"the promotion and could keep sending writes to the old primary.",
+			Meaning: "A sidecar is not reporting, and its last route may not list this instance. The proxy of that " +
+				"sidecar would not notice the promotion, and could keep sending writes to the old primary.",
 			Remedy: "start that sidecar. If you cannot, stop its ProxySQL and run `remora node confirm-fenced NODE`",
 		},
 		Check: "promotion rule", find: unlisted,
@@ -275,7 +277,7 @@ var PromotionRules = []promotionRule{
 			Name: "outdated", Overridable: true, Title: "SUBJECT is missing too many transactions",
 			Meaning: "The instance received no events for longer than lag.max while the primary was running. No other " +
 				"instance has the missing transactions.",
-			Remedy: "start the old primary. If you force a failover instead, these transactions are lost",
+			Remedy: "start the old primary. If you force a failover instead, the missing transactions will be lost",
 		},
 		Check: "complete data", phase: outdatedness, find: outdated,
 	},
@@ -283,7 +285,8 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "lag", Overridable: true, Title: "SUBJECT is lagging too much",
 			Meaning: "The instance is lagging by more than the policy allows.",
-			Remedy:  "wait until the instance has caught up, or raise the lag limit in the policy",
+			Remedy: "wait until the instance has caught up, or raise the lag limit in the policy: lag.max for a " +
+				"failover, or switchover.max_lag for a switchover",
 		},
 		Check: "lag", phase: lagging, find: lagsTooMuch,
 	},
@@ -316,7 +319,8 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "users", Overridable: true, Title: "An application user cannot log in to SUBJECT",
 			Meaning: "A ProxySQL user can log in to the primary but not to this instance.",
-			Remedy:  "create or unlock the account on the instance, or load its authentication plugin",
+			Remedy: "if the account is missing or locked on the instance, create or unlock it. If the account's " +
+				"authentication plugin is not loaded, load the plugin",
 		},
 		Check: "writes", phase: usability, find: refusesUsers,
 	},
@@ -325,8 +329,8 @@ var PromotionRules = []promotionRule{
 			Name: "writes", Overridable: true, Title: "SUBJECT would block writes",
 			Meaning: "Applications would be unable to write to the server because of offline_mode, read-only transactions, a " +
 				"lock, or too many connections.",
-			Remedy: "fix the cause. If you force the promotion instead, Remora changes these settings and kills the sessions " +
-				"that block writes",
+			Remedy: "fix the cause. If you force the promotion instead, Remora turns off offline_mode and " +
+				"transaction_read_only, and kills the sessions that block writes",
 		},
 		Check: "writes", phase: usability, find: refusesApplications,
 	},

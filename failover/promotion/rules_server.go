@@ -108,7 +108,7 @@ func tooFewAcknowledge(s *selection, x *Candidate) string {
 	replicas, behind := s.acknowledging(x)
 	have, want := len(replicas), s.WaitCount(x.Inst)
 	return phrase.When(have < want,
-		"%s would have too few semi-sync replicas (%d of %d required)%s",
+		"%s would have too few semi-sync replicas (%d available, %d required)%s",
 		x.Addr(), have, want, phrase.Colon(strings.Join(behind, "; ")))
 }
 
@@ -138,7 +138,7 @@ func refusesReplication(s *selection, x *Candidate) string {
 	if t == nil || t.Replication == "" {
 		return ""
 	}
-	return fmt.Sprintf("%s rejects the replication account, so replicas could not connect to it: %s", x.Addr(),
+	return fmt.Sprintf("replicas would be unable to connect, because %s rejects the replication account: %s", x.Addr(),
 		t.Replication)
 }
 

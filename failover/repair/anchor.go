@@ -29,8 +29,8 @@ func JoinAtAnchor(f *facts.Facts, i *topology.Instance) (step failover.Step, why
 	}
 	in := lastAnchor(f)
 	if in == nil {
-		return failover.Step{}, "it does not use GTID positioning, and Remora does not know the binary log position " +
-			"from which to resume replication"
+		return failover.Step{}, "the replica does not use GTID positioning, and Remora does not know the binary log " +
+			"position from which to resume replication"
 	}
 	an := in.Anchor
 	other, at, stands := in.From, an.At, an.Source
@@ -41,13 +41,13 @@ func JoinAtAnchor(f *facts.Facts, i *topology.Instance) (step failover.Step, why
 	switch {
 	case src == nil && i.Addr != other || src != nil && f.Snapshot.SourceOf(i.Addr) != other:
 		return failover.Step{}, fmt.Sprintf(
-			"it does not use GTID and is not at position %s in the binary log of %s, so it cannot be repointed to "+
-				"primary %s",
+			"the replica does not use GTID and is not at position %s in the binary log of %s, so it cannot be repointed "+
+				"to primary %s",
 			stands, other, f.PrimaryAddr)
 	case src != nil && src.AppliedTo != stands:
 		return failover.Step{}, facts.DescribeMissedAnchor(src.AppliedTo, in)
 	case !f.Covers(f.Primary.State, i.State):
-		return failover.Step{}, fmt.Sprintf("it has transactions that primary %s does not have", f.PrimaryAddr)
+		return failover.Step{}, fmt.Sprintf("the replica has transactions that primary %s does not have", f.PrimaryAddr)
 	}
 	return facts.RepointAt(f, i.Addr, f.PrimaryAddr, at, stands), ""
 }

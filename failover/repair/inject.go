@@ -39,8 +39,8 @@ func WhyNotInject(f *facts.Facts, i *topology.Instance) string {
 	switch {
 	case i.State.Flavor == "mariadb":
 		return "MariaDB orders the transactions in a domain by sequence number, so Remora cannot inject transactions " +
-			"with earlier sequence numbers. Revert the errant transactions with remora rejoin --discard, or replace all " +
-			"data with --clone"
+			"with earlier sequence numbers. Rejoin the replica with --discard to revert the errant transactions, or with " +
+			"--clone to replace all data"
 	case !f.Primary.Fresh() || !f.Primary.State.Writable():
 		return fmt.Sprintf("primary %s is not writable", f.PrimaryAddr)
 	case !f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr):

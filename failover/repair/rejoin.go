@@ -34,8 +34,8 @@ func refuseLastCopy(f *facts.Facts, i *topology.Instance, r failover.RejoinReque
 	case facts.HasReusedGTIDs(i.State):
 		why = "it lost transactions and then reused their GTIDs for new transactions"
 	case i.State.MayLoseCommits && facts.WasPrimary(f, i) && src != nil && src.SQLErrno != 0:
-		why = "as primary, it did not flush every commit to disk (see sync_binlog). Its data no longer matches its GTID " +
-			"position"
+		why = "its data no longer matches its GTID position, because it did not flush every commit to disk while it " +
+			"was the primary (see sync_binlog)"
 	default:
 		return nil
 	}
@@ -61,11 +61,12 @@ func PlanRejoin(c *failover.Case, r failover.RejoinRequest) ([]failover.Step, *f
 	}
 	if facts.HasIDOfPrimary(f, i) {
 		return nil, &failover.Refusal{Rule: "server_id", Subject: i.Addr, Message: facts.DescribeMissingData(f, i.Addr),
-			Remedy: "first give the instance a unique server_id, and also update its option file"}
+			Remedy: "first give the instance a unique server_id, both at runtime and in its option file"}
 	}
 	if why := facts.WouldDisconnect(f, i, f.PrimaryAddr); why != "" {
 		return nil, &failover.Refusal{Rule: "server_id", Subject: i.Addr, Message: why,
-			Remedy: "give one of the two servers a unique server_id in its option file. On MySQL, also delete its auto.cnf"}
+			Remedy: "give one of the two servers a unique server_id in its option file. On MySQL, also delete its " +
+				"auto.cnf. Then restart that server"}
 	}
 	if f.UnfinishedClone(i.Addr) != nil && !r.Clone {
 		return nil, &failover.Refusal{
@@ -104,7 +105,7 @@ func CloneWouldWait(f *facts.Facts, i *topology.Instance) bool {
 func ReleaseForClone(f *facts.Facts) facts.Instruction {
 	const statement = "SET GLOBAL rpl_semi_sync_source_enabled=0"
 	r := facts.InstructCommand(fmt.Sprintf("remora pause %s --for 4h --reason clone", f.Snapshot.Cluster),
-		"run COMMAND, and then run `%s` on %s. After that, rebuild the replica with a clone and resume the "+
+		"run COMMAND, and then run `%s` on %s. After that, rejoin the replica with --clone, and resume the "+
 			"cluster.", statement, f.PrimaryAddr)
 	r.Command += " && " + r.WithSQL(f, statement, f.PrimaryAddr).Command
 	return r
@@ -129,7 +130,8 @@ func rejoinByGTID(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest
 	case r.Clone:
 		if why := whyClone(f, i); why == "" {
 			return refuse("contained", "rejoin it without --clone",
-				"%s does not need to be cloned: it has data and can replicate, and primary %s has all of its transactions",
+				"%s does not need to be cloned: it has data and can replicate, and primary %s has all of the instance's "+
+					"transactions",
 				i.Addr, f.PrimaryAddr)
 		}
 		if why := whyNoClone(f, i); why != "" {
@@ -143,7 +145,8 @@ func rejoinByGTID(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest
 	case extra.Empty():
 		return []failover.Step{repoint}, nil
 	case !r.Discard:
-		return refuse("divergent", "revert these transactions with --discard; if that is refused, "+replaceAllData(f, i),
+		return refuse("divergent", "revert the extra transactions with --discard. If Remora refuses that, "+
+			replaceAllData(f, i),
 			"%s has %s that primary %s does not have: %s; %s",
 			i.Addr, phrase.Count(extra.Count(), "transaction"), f.PrimaryAddr, facts.ClipSet(extra),
 			DescribeSavedTransactions(f, i, extra))
@@ -241,13 +244,15 @@ func mayRejoinManaged(f *facts.Facts, i *topology.Instance, r failover.RejoinReq
 		return no("primary", "wait until the primary is reachable",
 			"Remora cannot compare the instance with primary %s, which is unavailable (%s)", f.PrimaryAddr, primaryReach(f).Describe())
 	case !i.Fresh() && facts.ReplacedView(i) != nil:
-		return no("replaced", "if the new server is meant to replace the instance, make it a replica of the primary",
+		return no("replaced", "if the new server is meant to replace the instance, configure the new server as a "+
+			"replica of the primary",
 			"a different server responds at %s: %s", i.Addr, facts.ReplacedView(i).Error)
 	case !i.Fresh():
 		return no("stale", "start the instance, and wait until it is reachable", "%s is unavailable (%s)", i.Addr,
 			i.Reach.Describe())
 	case i.State.ManagedBy != "":
-		return no("member", "change the primary with the Group Replication or Galera tools", "%s is managed by %s", i.Addr,
+		return no("member", "rejoin the instance with the Group Replication or Galera "+
+			"tools", "%s is managed by %s", i.Addr,
 			i.State.ManagedBy)
 	case i.State.MultiSource():
 		return no("channels", "keep only one channel, or configure the replica manually",
@@ -259,7 +264,8 @@ func mayRejoinManaged(f *facts.Facts, i *topology.Instance, r failover.RejoinReq
 		return no("version", "use a server that runs the same database product", "%s runs %s, but primary %s runs %s",
 			i.Addr, i.State.Flavor, f.PrimaryAddr, f.Primary.State.Flavor)
 	case !facts.IsFullyReadOnly(i.State):
-		return no("writable", "SET GLOBAL read_only=1 on it, on MySQL super_read_only=1",
+		return no("writable", "on the instance, run `SET GLOBAL read_only=1` (MariaDB) or "+
+			"`SET GLOBAL super_read_only=1` (MySQL)",
 			"%s still accepts writes from some accounts", i.Addr)
 	}
 	if nodes := facts.ProxiesStillWritingTo(f, i); len(nodes) > 0 {
@@ -268,8 +274,8 @@ func mayRejoinManaged(f *facts.Facts, i *topology.Instance, r failover.RejoinReq
 	}
 	isAlive := func(x *topology.Instance) bool { return x.Reach != topology.Down } // a dead one cannot be repointed
 	if list := xslices.Filter(f.ReplicasOf(i.Addr), isAlive); (r.Discard || r.Clone) && len(list) > 0 {
-		return no("replicas", "repoint those replicas to the primary first", "%s replicate from %s",
-			topology.JoinAddrs(facts.Addrs(list)), i.Addr)
+		return no("replicas", "repoint its replicas to the primary first", "%s is still the source of %s", i.Addr,
+			topology.JoinAddrs(facts.Addrs(list)))
 	}
 	return nil
 }

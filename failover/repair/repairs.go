@@ -265,8 +265,8 @@ func LeftBehind(f *facts.Facts, replica, source topology.Addr) bool {
 
 // DescribeFormerSource names a source that a replica should have left.
 func DescribeFormerSource(f *facts.Facts, source topology.Addr) string {
-	return fmt.Sprintf("%s, but was a direct replica of the primary before the %s at "+
-		"%s", source, f.Case.Last.Intent.Kind,
+	return fmt.Sprintf("%s, but was a direct replica of the primary before the %s at %s "+
+		"UTC", source, f.Case.Last.Intent.Kind,
 		f.Case.Last.EndedAt.UTC().Format(time.DateTime))
 }
 

@@ -67,7 +67,7 @@ func WhyNotRestart(f *facts.Facts, i *topology.Instance, src *topology.Source) s
 	case len(stops) > 0 && !f.Policy.Repair.BrokenReplication:
 		return "repair.broken_replication is disabled in the policy"
 	case !f.UsesGTID && facts.RemedyOf(stops) == facts.RefetchIt:
-		return "refetching the relay log requires GTID"
+		return "the relay log must be fetched again, and Remora cannot do that without GTID"
 	case mayHaveOwnWrites(f, i):
 		return fmt.Sprintf(
 			"this old primary may have written to its binary log after position %s, the point at which %s was promoted. "+
@@ -169,7 +169,8 @@ func openPrimary(f *facts.Facts) (failover.Step, bool) {
 	step := failover.Step{
 		Act: failover.SetWritable, Target: f.PrimaryAddr,
 		Reason: fmt.Sprintf(
-			"primary %s (epoch %d) is read-only; no other instance is writable, and no replica is ahead of the primary",
+			"primary %s is read-only, although the route of epoch %d sends writes to it. No other instance is writable, "+
+				"and no replica is ahead of the primary",
 			f.PrimaryAddr, f.Snapshot.Route.Epoch),
 	}
 	if f.Policy.Durability == policy.SemiSync {
@@ -212,7 +213,7 @@ func WhyLeftReadOnly(f *facts.Facts) string {
 		return fmt.Sprintf("it replicates from %s", f.Snapshot.SourceOf(f.PrimaryAddr))
 	case st.IsReplica() && st.Flavor == "mariadb" && f.Primary.ReadAt.Add(-st.Uptime.D()).After(routed):
 		// MariaDB skips its own transactions in a ring, and still counts them as executed.
-		return "it restarted in a replication ring, so its GTID position does not prove that it has all of its data"
+		return "the primary restarted in a replication ring, so its GTID position does not prove that its data is complete"
 	}
 	return whyOthersKeepItReadOnly(f)
 }
@@ -226,7 +227,7 @@ func whyOthersKeepItReadOnly(f *facts.Facts) string {
 			// It cannot be read now. Its last reading may still show more transactions than the primary
 			// has.
 		case !i.Fresh():
-			return fmt.Sprintf("%s is unavailable (%s) and might be writable", i.Addr, i.Reach.Describe())
+			return fmt.Sprintf("%s might be writable, and Remora cannot check this because %s", i.Addr, i.Reach.Describe())
 		case i.State.Writable():
 			return fmt.Sprintf("%s accepts writes", i.Addr)
 		}

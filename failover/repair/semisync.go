@@ -39,16 +39,16 @@ func StalledCommits(f *facts.Facts) string {
 	if !s.SourceEnabled || !s.SourceActive || s.Stalled.D() < StalledFor {
 		return ""
 	}
-	words := fmt.Sprintf("no commit has completed on primary %s for %s: %s for %s; %s connected",
+	words := fmt.Sprintf("no commit has completed on primary %s for %s: %s for %s, although %s connected",
 		f.PrimaryAddr, phrase.Duration(s.Stalled.D()),
 		phrase.Plural(s.Waiting, "session is waiting", "sessions are waiting"), phrase.Count(s.WaitCount, "acknowledgement"),
 		phrase.Plural(s.Clients, "semi-sync replica is", "semi-sync replicas are"))
 	have := Unacknowledged(f)
 	if len(have) == 0 {
-		return words + ", but too few replicas have received the transactions. Check whether the replicas can write their " +
+		return words + ". Too few replicas have received the transactions. Check whether the replicas can write their " +
 			"relay logs, and whether a large transaction is in progress"
 	}
-	return fmt.Sprintf("%s; the transactions are already on %s, so Remora is unblocking the waiting commits",
+	return fmt.Sprintf("%s. The transactions are already on %s, so Remora is unblocking the waiting commits",
 		words, topology.JoinAddrs(have))
 }
 
@@ -120,7 +120,7 @@ func unblockAppliers(f *facts.Facts) []failover.Step {
 		plan := facts.ReplicaSemiSync(f, r)
 		if r.Fresh() && plan.Unmet(r.State) != "" && r.State.SemiSync.Waiting > 0 && f.Downtime(r.Addr) == nil {
 			return []failover.Step{{Act: failover.SetSemiSync, Target: r.Addr, SemiSync: plan,
-				Reason: fmt.Sprintf("replica %s is not applying transactions: it is also configured as a semi-sync source, " +
+				Reason: fmt.Sprintf("replica %s is not applying transactions: it is also configured as a semi-sync source, "+
 					"so its SQL thread waits for acknowledgements", r.Addr)}}
 		}
 	}
@@ -155,7 +155,7 @@ func sourceAdjustment(f *facts.Facts) (*failover.SemiSyncPlan, string) {
 		lastsFor(f, BlockedCode, f.PrimaryAddr) >= f.Policy.SemiSync.DegradeAfter.D():
 		change := cmp.Or(phrase.When(attached > 0, "lowering the semi-sync wait count to %d", attached),
 			"turning off semi-sync")
-		why := fmt.Sprintf("commits on primary %s have been blocked for %s, and `semi_sync.blocked` is set to " +
+		why := fmt.Sprintf("commits on primary %s have been blocked for %s, and `semi_sync.blocked` is set to "+
 			"`degrade`. Remora is %s, so committed transactions may be lost if the primary fails",
 			f.PrimaryAddr, f.Policy.SemiSync.DegradeAfter, change)
 		if attached == 0 {
@@ -225,7 +225,8 @@ func BlockedCommits(f *facts.Facts) string {
 	if !s.SourceEnabled || !s.SourceActive || s.Waiting == 0 || s.Clients >= s.WaitCount && receivers > 0 {
 		return ""
 	}
-	return fmt.Sprintf("commits on primary %s are blocked: %s for %s; %s connected, and %s transactions", f.PrimaryAddr,
+	return fmt.Sprintf("commits on primary %s are blocked: %s for %s. Currently, %s connected, and %s "+
+		"transactions", f.PrimaryAddr,
 		phrase.Plural(s.Waiting, "session is waiting", "sessions are waiting"), phrase.Count(s.WaitCount, "acknowledgement"),
 		phrase.Plural(s.Clients, "semi-sync replica is", "semi-sync replicas are"),
 		phrase.Plural(receivers, "replica is receiving", "replicas are receiving"))
@@ -236,19 +237,19 @@ func BlockedResolution(f *facts.Facts) string {
 	rest := f.Policy.SemiSync.DegradeAfter.D() - lastsFor(f, BlockedCode, f.PrimaryAddr)
 	switch {
 	case f.Policy.Durability != policy.SemiSync:
-		return "the policy does not require semi-sync. Start the replicas, or disable semi-sync on the primary with SET " +
-			"GLOBAL rpl_semi_sync_source_enabled=0 (MariaDB: rpl_semi_sync_master_enabled)"
+		return "the policy does not require semi-sync. Start the replicas, or disable semi-sync on the primary with " +
+			"`SET GLOBAL rpl_semi_sync_source_enabled=0` (on MariaDB, the variable is rpl_semi_sync_master_enabled)"
 	case !f.Policy.SemiSync.Manage:
 		return "Remora does not manage semi-sync in this cluster. Start the replicas to unblock the commits"
 	case f.Policy.SemiSync.Blocked == policy.BlockedWait:
-		return "writes will wait until the replicas return, because `semi_sync.blocked` is set to `wait`; no " +
+		return "writes will wait until the replicas return, because `semi_sync.blocked` is set to `wait`. No " +
 			"acknowledged transactions will be lost" +
 			phrase.When(f.Primary.State.Flavor == "mysql",
 				". Do not shut down the primary: during a shutdown, it would report the waiting commits as successful")
 	case facts.RefuseInactive(f) != nil:
 		return "writes are blocked until replicas return; " + facts.RefuseInactive(f).Message
 	case rest > 0:
-		return fmt.Sprintf("in %s, Remora will lower the semi-sync wait count, because `semi_sync.blocked` is set to " +
+		return fmt.Sprintf("Remora will lower the semi-sync wait count in %s, because `semi_sync.blocked` is set to "+
 			"`degrade`", phrase.Duration(rest))
 	default:
 		return "Remora is lowering the semi-sync wait count, because `semi_sync.blocked` is set to `degrade`"
@@ -306,5 +307,5 @@ func Acknowledgers(f *facts.Facts) []*topology.Instance {
 }
 
 func readyWords(n int) string {
-	return phrase.Plural(n, "replica is ready", "replicas are ready") + " to acknowledge"
+	return phrase.Plural(n, "replica is ready", "replicas are ready") + " to acknowledge commits"
 }

@@ -28,7 +28,8 @@ func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
 		case !i.Fresh():
 			return topology.Route{}, refuseUnreadable(i)
 		case i.State.ManagedBy != "":
-			return refuse(i.Addr, "change the primary with the Group Replication or Galera tools", "%s is managed by %s",
+			return refuse(i.Addr, "manage this cluster with the Group Replication or Galera tools instead of "+
+				"Remora", "%s is managed by %s",
 				i.Addr, i.State.ManagedBy)
 		case i.State.Writable():
 			writable = append(writable, i.Addr)
@@ -58,8 +59,8 @@ func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
 	primary := writable[0]
 	if f.Snapshot.State(primary).IsReplica() && !facts.ReplicatesFromOutside(f, primary) {
 		return refuse(primary,
-			"add the source to the cluster. If the source belongs to another cluster, exclude the source: add a rule "+
-				"with `ignore: true` to policy.servers",
+			"if the source is the primary, make it the only writable instance. If the source is missing from this cluster, "+
+				"add it. If it belongs to another cluster, add a rule with `ignore: true` for it to policy.servers",
 			"%s is writable, but it replicates from %s", primary, f.Snapshot.SourceOf(primary))
 	}
 	testimony := 0
@@ -67,14 +68,15 @@ func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
 		switch {
 		case i.Addr == primary || i.Reach == topology.Down:
 		case !f.Snapshot.ReplicatesFrom(i.Addr, primary):
-			return refuse(i.Addr, "make the instance a replica of the primary, or remove it from the cluster",
+			return refuse(i.Addr, "make the read-only instance a replica of the writable one, or remove the read-only "+
+				"instance from the cluster",
 				"%s is writable, but %s does not replicate from it", primary, i.Addr)
 		default:
 			testimony++
 		}
 	}
 	if len(down) > 0 && testimony == 0 {
-		return refuse(primary, "start the other instances, or remove them from the cluster",
+		return refuse(primary, "start each unreachable instance, or remove it from the cluster",
 			"%s is writable, but Remora cannot reach %s, and no replica confirms that %s is the primary", primary,
 			topology.JoinAddrs(down), primary)
 	}
@@ -82,10 +84,14 @@ func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
 }
 
 // readOnlyPrimary returns the instance without a source from which all others replicate, if it
-// lacks none of their transactions; otherwise "". All instances must have been read.
+// lacks none of their GTIDs; otherwise "". All instances must have been read.
 func readOnlyPrimary(f *facts.Facts) topology.Addr {
 	top, ok := xslices.Find(f.Members(), func(i *topology.Instance) bool { return !i.State.IsReplica() })
-	if !ok || slices.ContainsFunc(f.Members(), func(i *topology.Instance) bool {
+	// A single server can be a former primary that nobody knows of any more.
+	if !ok || len(f.Members()) < 2 || top.State.Executed.Empty() {
+		return ""
+	}
+	if slices.ContainsFunc(f.Members(), func(i *topology.Instance) bool {
 		return i != top && (!f.Snapshot.ReplicatesFrom(i.Addr, top.Addr) || !top.State.HasApplied(i.State.Received()))
 	}) {
 		return ""
@@ -98,8 +104,9 @@ func refuseUnreadable(i *topology.Instance) *failover.Refusal {
 	if v, ok := xslices.Find(i.Views, func(v topology.View) bool { return v.Reach == topology.Denied }); ok {
 		return &failover.Refusal{Rule: "adopt", Subject: i.Addr,
 			Message: fmt.Sprintf("%s rejects Remora's login: %s", i.Addr, v.Error),
-			Remedy: "create Remora's account on the primary (docs/reference/privileges.md), or correct its password. If " +
-				"the cluster uses a separate account, set `account` in the cluster's configuration"}
+			Remedy: "if Remora's account does not exist, create it on the primary as described in " +
+				"docs/reference/privileges.md. Otherwise, correct the password. If the cluster uses a separate account, " +
+				"set `account` in the cluster's configuration"}
 	}
 	return &failover.Refusal{Rule: "adopt", Subject: i.Addr,
 		Message: fmt.Sprintf("%s is unavailable (%s)", i.Addr, i.Reach.Describe()),

@@ -12,7 +12,7 @@ import (
 
 func (a *app) analyzeCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "analyze FILE|-", Short: "Show findings and decisions for a state saved with remora snapshot",
+		Use: "analyze FILE|-", Short: "Show the findings and decisions for a saved snapshot",
 		Long: `Shows the findings in a snapshot, and explains whether Remora would fail over. It also shows the
 candidates and the planned steps. The command works offline, and the same snapshot always gives the
 same result.`,

@@ -152,10 +152,10 @@ func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
 		Use: "remora", Short: "High availability for MySQL and MariaDB behind ProxySQL",
 		Long: `Remora provides automatic failover for MySQL and MariaDB clusters behind ProxySQL.
-A sidecar (remora run) runs next to each ProxySQL. Most other commands connect to
+A sidecar (` + "`remora run`" + `) runs next to each ProxySQL. Most other commands connect to
 any sidecar, which forwards the request to the leader.
 
-To begin, run remora init. The documentation is at ` + documentation + "README.md",
+To begin, run ` + "`remora init`" + `. The documentation is at ` + documentation + `README.md`,
 		SilenceUsage: true, SilenceErrors: true,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}

@@ -17,9 +17,9 @@ import (
 )
 
 const recoveryHelp = `
-The recovered data may be older than the last failover, so the new fleet starts paused and detects
-each cluster's primary from the database servers. It gets a new ID, and its routing overrides that
-of the old fleet. This node is the only voter in the new fleet.
+The recovered data may be older than the last failover, so the new fleet starts paused and
+detects each cluster's primary from the database servers. The new fleet has its own ID, and its
+routes override those of the old fleet. This node is the only voter in the new fleet.
 
 Before you run this command, stop the sidecar on every voter, including this one. Otherwise, two
 fleets would change the same database servers. If you cannot reach a host, make sure that its
@@ -89,11 +89,13 @@ func (a *app) recoverFleet(ctx context.Context, node *sidecar.StoppedNode, state
 	yes bool) error {
 	const what = "recover the fleet"
 	if state.Fleet == "" {
-		return exitWith(exitRefused, fmt.Errorf("cannot %s: %s contains no fleet data; use another node or a backup", what,
+		return exitWith(exitRefused, fmt.Errorf("cannot %s: %s contains no fleet data; run `remora fleet recover` on "+
+			"another voter, or restore a valid backup", what,
 			source))
 	}
 	if running := node.RunningVoters(ctx, state); len(running) > 0 {
-		return exitWith(exitRefused, fmt.Errorf("cannot %s: the sidecar on %s is still running; stop it first", what,
+		return exitWith(exitRefused, fmt.Errorf("cannot %s: a sidecar is still running on %s; stop the sidecar on "+
+			"every voter first", what,
 			phrase.List(running)))
 	}
 	if !yes {

@@ -67,7 +67,7 @@ func refusalEntries() (list []entry) {
 func (a *app) catalogueTopics() []*cobra.Command {
 	return []*cobra.Command{
 		a.catalogueTopic("findings", "What each finding means, and what to do", findingEntries),
-		a.catalogueTopic("checks", "What remora doctor checks, and how to fix problems", checkEntries),
+		a.catalogueTopic("checks", "What `remora doctor` checks, and how to fix problems", checkEntries),
 		a.catalogueTopic("refusals", "Why Remora refuses a request, and what to do", refusalEntries),
 	}
 }

@@ -143,8 +143,9 @@ func (a *app) configure(ctx context.Context, f *fleet, r api.ConfigRequest, yes 
 		if _, err := f.ask(what).Configure(ctx, check); err != nil {
 			return err
 		}
-		if err := a.confirm(what, fmt.Sprintf("For %s, Remora will release the proxies, stop automatic failover, and "+
-			"delete the recovery history. Continue? [y/N] ", phrase.List(r.Remove)), "y", "yes"); err != nil {
+		if err := a.confirm(what, fmt.Sprintf("Remora will remove %s from the fleet. This releases the proxies, stops "+
+			"automatic failover, and deletes the recovery history. Continue? "+
+			"[y/N] ", phrase.List(r.Remove)), "y", "yes"); err != nil {
 			return err
 		}
 	}
@@ -197,7 +198,7 @@ changes. This command works only on voters; run it on each one. On an agent, sen
 					p.say(0, plain, "Changed: %s.", strings.Join(reply.Applied, ", "))
 				}
 				if len(reply.NeedsRestart) > 0 {
-					p.say(0, warn, "Restart the sidecar to apply: %s.", strings.Join(reply.NeedsRestart, ", "))
+					p.say(0, warn, "Restart the sidecar to apply the changes to %s.", strings.Join(reply.NeedsRestart, ", "))
 				}
 				if len(reply.Clusters) > 0 {
 					p.say(0, warn, "The clusters in the file differ from the fleet's configuration; see `remora config "+

@@ -58,7 +58,7 @@ func (a *app) usableConfig(file string) (config.Config, error) {
 	cfg.File = file
 	if wrong := cfg.CheckForReading(); wrong != nil {
 		if last, err := config.ParseLastValid(file); err == nil && last.CheckForReading() == nil {
-			a.warn("%v, so the last valid configuration is used", wrong)
+			a.warn("the last valid configuration is used, because the current one has an error: %v", wrong)
 			return last, nil
 		}
 	}
@@ -95,8 +95,8 @@ func (a *app) directStatus(ctx context.Context, d *sidecar.Direct, clusters []st
 }
 
 func viewDirectStatus(p *page, s *api.Status) {
-	p.say(0, warn, "This status was collected directly from %s. The sidecars and the other proxies were not "+
-		"queried.", s.Node)
+	p.say(0, warn, "This status was collected on %s, directly from the database servers. The sidecars and the other "+
+		"proxies were not queried.", s.Node)
 	for i := range s.Clusters {
 		c := &s.Clusters[i]
 		p.gap()

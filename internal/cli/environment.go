@@ -64,9 +64,12 @@ func withAdvice(err error, config string, secretsError error) error {
 		return fmt.Errorf("%w\nonly root and the running service can read the files in %s; start remora.service and use "+
 			"sudo", err, credentials)
 	case secretsError != nil && strings.Contains(text, "environment variable"):
-		return fmt.Errorf("%w\nthese variables are in %s, which you cannot read; use sudo", err, secretsBeside(config))
+		return fmt.Errorf("%w\n"+
+			"Remora reads environment variables from %s, but you cannot read that file; use "+
+			"sudo", err, secretsBeside(config))
 	case strings.Contains(text, "environment variable"):
-		return fmt.Errorf("%w\nset these variables in your shell, or add them to %s as NAME=VALUE lines", err,
+		return fmt.Errorf("%w\n"+
+			"set each missing variable in your shell, or add it to %s as a NAME=VALUE line", err,
 			secretsBeside(config))
 	}
 	return err

@@ -73,7 +73,7 @@ func (a *app) followEvents(ctx context.Context, f *fleet, q api.EventQuery, last
 			err := f.client(node).FollowEvents(ctx, q, func(x event.Event, missed bool) error {
 				if missed {
 					lost = a.show(func(p *page) {
-						p.say(0, warn, "Some events are no longer in Remora's event history.")
+						p.say(0, warn, "Some events were skipped, because they are no longer in Remora's event history.")
 					})
 					return lost
 				}

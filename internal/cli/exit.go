@@ -19,11 +19,12 @@ const (
 
 const exitHelp = `All commands use these exit codes:
 
-  0  Success. For status, clients can write. For a dry run, the request would be accepted.
+  0  Success. For ` + "`remora status`" + `, this means that clients can write. For a dry run, it means
+     that the request would be accepted.
   1  Error, such as invalid arguments, no reachable sidecar, missing permissions or an
      invalid file. Nothing was changed, unless the message says so.
   2  The command found a problem:
-       status        some clients cannot write, write availability is unknown, or a
+       status        some clients cannot write, Remora cannot tell whether they can, or a
                      failover is needed
        doctor        there are errors or warnings
        kv            a key-value store is out of date or not responding
@@ -35,7 +36,7 @@ const exitHelp = `All commands use these exit codes:
      changed. The output shows the reason and what to do.
   4  The switchover or failover was rolled back. The primary has not changed.
   5  The result is unknown, because the request may still be running. After a switchover or
-     failover, check with remora recoveries. After other commands, check with remora status.
+     failover, run ` + "`remora recoveries`" + `. After other commands, run ` + "`remora status`" + `.
   6  Some doctor checks could not run. The other checks found no problems.`
 
 func exitCodesTopic() *cobra.Command {

@@ -50,13 +50,13 @@ func (a *app) initCommand() *cobra.Command {
 	o := &initOptions{}
 	c := &cobra.Command{
 		Use: "init", Short: "Set up Remora for an existing cluster and its ProxySQL",
-		Long: `Discovers a cluster's servers and hostgroups. The command then writes the configuration, the fleet
-secret, new passwords, and the SQL that creates Remora's accounts. It prompts for values that
-you do not specify with flags.
+		Long: `Discovers a cluster's servers and hostgroups. The command then writes the configuration, the
+fleet secret, new passwords, and the SQL that creates Remora's accounts. It prompts for values
+that you do not specify with flags.
 
 The command never overwrites a file, and runs the SQL only after you confirm. The cluster starts
-in observe mode, so Remora changes nothing until you run remora manage. Run this command on one
-ProxySQL host; it prints the commands to run on the other hosts.`,
+in observe mode, so Remora changes nothing until you run ` + "`remora manage`" + `. Run ` + "`remora init`" + ` on
+one ProxySQL host; it prints the commands to run on the other hosts.`,
 		Example: `  remora init
   remora init --server db1:3306 --user root --password-file root.txt \
     --proxysql-password-file admin.txt --peer 10.0.0.12 --peer 10.0.0.13 --create-accounts`,
@@ -111,7 +111,7 @@ func (o *initOptions) checkPlace() (err error) {
 	}
 	if _, err := os.Stat(filepath.Join(o.DataDir, "raft.db")); err == nil {
 		return fmt.Errorf("%s already contains a fleet's data; nothing was changed\n"+
-			"move the directory elsewhere, or set --data-dir", o.DataDir)
+			"move that directory elsewhere, or choose another one with --data-dir", o.DataDir)
 	}
 	return setup.CheckUnused(o.Dir)
 }
@@ -159,12 +159,14 @@ func (a *app) initFleet(ctx context.Context, o *initOptions, given func(flag str
 		res.AccountsCreated = err == nil
 	}
 	if !res.AccountsCreated {
-		res.Next = []initStep{{fmt.Sprintf("Create the accounts. Run %s on the primary %s, never on a replica.", sqlFile,
+		res.Next = []initStep{{fmt.Sprintf("Create the accounts by running %s on the primary %s. Never run this file "+
+			"on a replica.", sqlFile,
 			primary), nil}}
 	}
 	res.Next = append(res.Next, o.nextSteps(fleet.Nodes)...)
 	return errors.Join(a.give(res, func(p *page) {
-		p.say(0, good, "Wrote %s: cluster %s in observe mode, writer hostgroup %d, reader hostgroup %d, durability %s.",
+		p.say(0, good, "Wrote %s. Cluster %s starts in observe mode with these settings: writer hostgroup %d, reader "+
+			"hostgroup %d, durability %s.",
 			res.Config, o.cluster, fleet.Hostgroups.Writer, fleet.Hostgroups.Reader, found.Durability())
 		viewNextSteps(p, res.Next)
 	}), err)
@@ -181,7 +183,7 @@ func (a *app) askForSource(ctx context.Context, o *initOptions, given func(strin
 			*value, err = a.askForPassword(ctx, flag, question, file)
 		}
 	}
-	ask("proxysql", "Admin interface of this host's ProxySQL", &o.Proxy)
+	ask("proxysql", "Address of the ProxySQL admin interface on this host", &o.Proxy)
 	ask("proxysql-user", "Its admin user", &o.ProxyLogin.User)
 	password("proxysql-password-file", "Its password", o.proxyPasswordFile, &o.ProxyLogin.Password)
 	if err == nil && !given("server") && a.interactive { // find a wrong password before the other questions
@@ -194,7 +196,7 @@ func (a *app) askForSource(ctx context.Context, o *initOptions, given func(strin
 		}
 	}
 	ask("server", "Address of any database server in the cluster", &o.server)
-	ask("user", "Admin account on that database server (Remora does not store the account)", &o.user)
+	ask("user", "Admin account on that database server (used only for this setup)", &o.user)
 	password("password-file", "Its password", o.passwordFile, &s.Login.Password)
 	if err != nil {
 		return s, err
@@ -202,7 +204,7 @@ func (a *app) askForSource(ctx context.Context, o *initOptions, given func(strin
 	s.Proxy, s.ProxyLogin, s.Login.User, s.CA = o.Proxy, o.ProxyLogin, o.user, o.ca
 	s.Trust = func(server topology.Addr, fingerprint string) error {
 		if o.trustServers || a.agrees(ctx, fmt.Sprintf("%s presented a certificate with the SHA-256 fingerprint\n  %s\n"+
-			"On that server, compare it with the output of\n"+
+			"On that server, compare the fingerprint with the output of\n"+
 			"`openssl x509 -noout -fingerprint -sha256 -in server-cert.pem`.\n"+
 			"Send passwords to this server?", server, fingerprint)) {
 			return nil
@@ -249,13 +251,13 @@ func (o *initOptions) nextSteps(nodes []config.Node) []initStep {
 	join := []string{fmt.Sprintf("ssh %s sudo remora init export%s | sudo remora init join", self,
 		phrase.When(o.Dir != configDir, " --dir %s", o.Dir)), startServices}
 	others := initStep{"Install Remora on every other host with a ProxySQL, and run these commands there. Remora " +
-		"cannot fence a ProxySQL without a sidecar.", join}
+		"cannot fence a ProxySQL that has no sidecar.", join}
 	if len(nodes) > 1 {
 		others.Text = fmt.Sprintf("Install Remora on %s, and run these commands there. The fleet starts when all nodes "+
 			"are running.", phrase.List(xslices.Map(nodes[1:], func(n config.Node) string { return topology.Addr(n.API).Host() })))
 	}
 	if len(nodes) < 3 {
-		others.Text += " Use at least three nodes; on a host without ProxySQL, add --witness to `init join`."
+		others.Text += " Use at least three nodes. On a host without ProxySQL, add --witness to `remora init join`."
 	}
 	return []initStep{o.startStep(), others,
 		{"Check what Remora sees.", []string{"sudo remora status" + o.configFlag(), "sudo remora doctor" + o.configFlag()}},

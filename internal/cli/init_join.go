@@ -19,7 +19,7 @@ func (a *app) initExportCommand() *cobra.Command {
 	var dir string
 	c := &cobra.Command{
 		Use: "export", Short: "Print the configuration and the secrets for another node",
-		Long: `Prints the files that remora init created, for use as input to remora init join. The output
+		Long: `Prints the files that ` + "`remora init`" + ` created, for use as input to ` + "`remora init join`" + `. The output
 contains the fleet secret and the passwords, so always send it to a pipe or a private file.`,
 		Example: "  ssh node1 sudo remora init export | sudo remora init join", Args: takes(),
 		RunE: func(*cobra.Command, []string) error {
@@ -46,7 +46,7 @@ func (a *app) initJoinCommand() *cobra.Command {
 	var witness bool
 	c := &cobra.Command{
 		Use: "join", Short: "Set up another node with the files from the first node",
-		Long: `Reads the output of remora init export from stdin, and writes this node's files. It never
+		Long: `Reads the output of ` + "`remora init export`" + ` from stdin, and writes this node's files. It never
 overwrites a file. If this host is not yet listed in the configuration, the command adds the
 host to the running fleet. By default, the command connects to ProxySQL on the loopback address,
 with the same admin account as the exporting node.`,
@@ -101,7 +101,7 @@ func (a *app) initNode(ctx context.Context, o *initOptions, witness bool, given 
 // findSelf returns the entry of this host in `nodes`, or a new one.
 func (o *initOptions) findSelf(ctx context.Context, cfg *config.Config) (self config.Node, err error) {
 	if len(cfg.Nodes) == 0 {
-		return self, errors.New("the exporting node is not a voter")
+		return self, errors.New("the exporting node is not a voter; run `remora init export` on a voter")
 	}
 	if o.address == "" {
 		switch listed := setup.OnThisHost(ctx, cfg.Nodes); len(listed) {
@@ -110,7 +110,7 @@ func (o *initOptions) findSelf(ctx context.Context, cfg *config.Config) (self co
 		case 1:
 			o.address = listed[0].API
 		default:
-			err = errors.New("several configured nodes have an address that belongs to this host; set --address")
+			err = errors.New("several configured nodes have an address that belongs to this host; choose one with --address")
 		}
 		if err != nil {
 			return self, err
@@ -124,7 +124,8 @@ func (o *initOptions) findSelf(ctx context.Context, cfg *config.Config) (self co
 	case i >= 0 && cfg.Nodes[i].Name != cfg.Node:
 		return cfg.Nodes[i], nil
 	case i >= 0 || slices.Contains(cfg.NodeNames(), self.Name):
-		return self, fmt.Errorf("another node has the name %s or the address %s; set --address NAME=HOST", self.Name,
+		return self, fmt.Errorf("another node has the name %s or the address %s; choose a different name or address "+
+			"with `--address NAME=HOST`", self.Name,
 			self.API)
 	}
 	return self, nil
@@ -145,7 +146,9 @@ func (o *initOptions) checkProxy(ctx context.Context, other *config.Config, pass
 		}
 	}
 	if _, err := setup.ReadProxy(ctx, o.Proxy, o.ProxyLogin); err != nil {
-		return fmt.Errorf("%w\nset --proxysql and --proxysql-password-file, or --witness on a host without ProxySQL", err)
+		return fmt.Errorf("%w\n"+
+			"if this host has a ProxySQL, check --proxysql and --proxysql-password-file\n"+
+			"if it has no ProxySQL, add --witness", err)
 	}
 	return nil
 }

@@ -13,22 +13,22 @@ import (
 
 func (a *app) kvCommand() *cobra.Command {
 	show := &cobra.Command{
-		Use: "show [CLUSTER]", Short: "Check whether the addresses in Consul are up to date",
-		Long: "Reads the published server addresses from every configured Consul, and lists the keys that are out of " +
-			"date. Without CLUSTER, it checks all clusters. The exit code is 2 if a key differs or Consul is not " +
-			"responding.",
+		Use: "show [CLUSTER]", Short: "Check whether the addresses in Consul or ZooKeeper are up to date",
+		Long: "Reads the published server addresses from every configured Consul and ZooKeeper, and lists the\n" +
+			"keys that are out of date. Without CLUSTER, it checks all clusters. The exit code is 2 if a key\n" +
+			"is out of date, or if Consul or ZooKeeper is not responding.",
 		Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error { return a.kv(ctx, f, args, false) }),
 	}
 	submit := &cobra.Command{
-		Use: "submit [CLUSTER]", Short: "Write the current addresses to Consul",
-		Long: `Writes the server addresses to every configured Consul. Without CLUSTER, it writes those of all
-clusters. The leader normally does this automatically, so you need this command only after
-repairing Consul. The command never overwrites newer data.`,
+		Use: "submit [CLUSTER]", Short: "Write the current addresses to Consul or ZooKeeper",
+		Long: `Writes the server addresses to every configured Consul and ZooKeeper. Without CLUSTER, it writes
+the addresses of all clusters. The leader normally does this automatically, so you need this
+command only after repairing Consul or ZooKeeper. The command never overwrites newer data.`,
 		Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error { return a.kv(ctx, f, args, true) }),
 	}
-	return group("kv", "Show or update the server addresses that Remora publishes in Consul", show, show, submit)
+	return group("kv", "Show or update the server addresses in Consul or ZooKeeper", show, show, submit)
 }
 
 // kv shows the routes in all stores. If submit is true, the leader first writes them again.
@@ -43,7 +43,7 @@ func (a *app) kv(ctx context.Context, f *fleet, args []string, submit bool) erro
 	}
 	list := []api.KVReply{}
 	for _, cluster := range clusters {
-		r, err := f.ask("routes of "+cluster+" in Consul").KV(ctx, cluster, submit)
+		r, err := f.ask("published addresses of "+cluster).KV(ctx, cluster, submit)
 		if err != nil {
 			return err
 		}
@@ -77,7 +77,7 @@ func viewKV(p *page, list []api.KVReply) {
 			}
 			switch {
 			case s.Error != "":
-				state = cell{"no response", bad}
+				state = cell{"error", bad}
 			case len(s.Changes) > 0:
 				state = cell{"differs in " + phrase.Count(len(s.Changes), "key"), warn}
 			}

@@ -16,14 +16,16 @@ func (a *app) leaderCommand() *cobra.Command {
 maintenance on the leader's host. Clients are not affected.
 
 Remora refuses the transfer during a recovery. It also refuses if NODE is not reporting, if
-its disk is not responding, or if it cannot reach an instance that other sidecars can reach.
-If the current leader develops one of these problems, it hands over leadership automatically.`, Args: takes("[NODE]"),
+NODE's disk is not responding, or if NODE cannot reach an instance that other sidecars can
+reach. If the current leader develops one of these problems, it hands over leadership
+automatically.`, Args: takes("[NODE]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			q := api.LeaderRequest{By: a.user()}
 			if len(args) > 0 {
 				q.To = args[0]
 			}
-			r, err := f.askOnce("transfer leadership", "Run `remora leader show` to see the leader.").TransferLeadership(ctx, q)
+			r, err := f.askOnce("transfer leadership", "the transfer may have succeeded; check with `remora leader "+
+				"show`").TransferLeadership(ctx, q)
 			switch {
 			case err != nil:
 				return err

@@ -14,11 +14,11 @@ import (
 func (a *app) manageCommand() *cobra.Command {
 	r := api.ManageRequest{}
 	c := &cobra.Command{
-		Use: "manage CLUSTER", Short: "Let Remora manage a cluster that it only monitors (observe mode)",
+		Use: "manage CLUSTER", Short: "Let Remora manage a cluster that is in observe mode",
 		Long: `Takes a cluster out of observe mode. Before you run this command, stop the tool that currently
 manages the cluster. Remora takes over only if every proxy already sends writes to the primary.
 
-With --dry-run, it shows what Remora would change in each proxy and on each instance.`,
+With --dry-run, the command shows what Remora would change in each proxy and on each instance.`,
 		Example: `  remora manage main --dry-run
   remora manage main`, Args: takes("CLUSTER"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
@@ -58,11 +58,11 @@ func (a *app) releaseCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "release CLUSTER", Short: "Stop managing a cluster, and remove Remora's changes from every ProxySQL",
 		Long: `Returns a cluster to observe mode. Remora removes its rows and its query rule from each
-ProxySQL, in memory and on disk. While Remora manages a cluster, ProxySQL starts with writes
-blocked; after this command, it does not. Remora restores the settings that remora manage
-removed, and leaves the current primary in the writer hostgroup. Clients are not affected.
+ProxySQL, in memory and on disk. It restores the settings that ` + "`remora manage`" + ` removed, and
+leaves the current primary in the writer hostgroup. Clients are not affected.
 
-Remora then performs no failovers for this cluster. To manage it again, run remora manage.`,
+Afterwards, ProxySQL no longer starts with writes blocked, and Remora performs no failovers for
+this cluster. To manage the cluster again, run ` + "`remora manage`" + `.`,
 		Example: `  remora release main --dry-run
   remora release main`, Args: takes("CLUSTER"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {

@@ -52,7 +52,7 @@ The confirmation is valid until the sidecar reports again or the leader changes.
 			if err := f.ask("marking "+args[0]+" as fenced").ConfirmFenced(ctx, args[0]); err != nil {
 				return err
 			}
-			return a.done("%s is marked as fenced until its sidecar reports or the leader changes", args[0])
+			return a.done("%s is marked as fenced until its sidecar reports again or the leader changes", args[0])
 		}),
 	}
 	return group("node", "List, drain or remove sidecars", list, list, a.drainCommand(), a.removeNodeCommand(),
@@ -117,8 +117,8 @@ func (a *app) drain(ctx context.Context, f *fleet, name string) error {
 		case n.Role != "silent" && n.ProxyFault != "not responding":
 			silentSince = time.Now()
 		case time.Since(silentSince) > electionTime:
-			return exitWith(exitUnknown, fmt.Errorf("%s: the node's sidecar or ProxySQL is not responding; the node will "+
-				"be drained when it responds again", what))
+			return exitWith(exitUnknown, fmt.Errorf("%s: the node's sidecar or ProxySQL is not responding; the drain "+
+				"will finish when both respond again", what))
 		}
 		if isFirst {
 			a.showOnStderr(func(p *page) {
@@ -178,7 +178,7 @@ a failover.`, Args: takes("NODE"),
 			if err := f.askOnce(what, "see `remora node list`").RemoveNode(ctx, name, r); err != nil {
 				return err
 			}
-			return a.done("Removed %s from the fleet. Stop its sidecar.", name)
+			return a.done("Removed %s from the fleet. Stop the sidecar on that node.", name)
 		}),
 	}
 	c.Flags().BoolVar(&r.Force, "force", false, "remove a node that is not reporting; use only if its ProxySQL is "+
@@ -224,9 +224,9 @@ func (a *app) resetCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "reset", Short: "Reset a stopped node's Raft log so that the node can rejoin the fleet",
 		Long: `Moves this host's Raft log to a subdirectory of data_dir. At its next start, the sidecar joins
-the fleet as a new member. Use this command after the node was removed, after the fleet was
-rebuilt on another node, or if the node's Raft log is damaged. The rest of the fleet must be
-running and have a leader.`, Args: takes(),
+the fleet as a new member. Use this command after the node was removed, after you ran
+` + "`remora fleet recover`" + ` on another node, or if this node's Raft log is damaged. The rest of the
+fleet must be running and have a leader.`, Args: takes(),
 		RunE: func(*cobra.Command, []string) error {
 			return a.onStoppedNode(func(cfg *config.Config, node *sidecar.StoppedNode) error {
 				if !yes {

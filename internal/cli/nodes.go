@@ -168,10 +168,11 @@ func (a *app) readConfigText(file string) ([]byte, error) {
 	switch {
 	case invalid == nil || a.hasWarned:
 	case errors.Is(invalid, config.ErrForeignCopy):
-		a.warn("%s is invalid; to use the last valid configuration, run this command as the sidecar's user "+
-			"(sudo -u remora)", file)
+		a.warn("%s is invalid; to use the last valid configuration, run this command as the sidecar's user, for "+
+			"example with `sudo -u remora`", file)
 	default:
-		a.warn("%s is invalid, so the last valid configuration is used; run `remora config check`", file)
+		a.warn("%s is invalid, so the last valid configuration is used; to see the errors, run `remora config "+
+			"check`", file)
 	}
 	a.hasWarned = invalid != nil
 	return raw, err
@@ -181,7 +182,7 @@ func (a *app) readClientConfig(file string) (cfg clientConfig, err error) {
 	raw, err := a.readConfigText(file)
 	if err != nil {
 		return cfg, fmt.Errorf("cannot read the node addresses from the configuration: %w\n"+
-			"use --node HOST:PORT or REMORA_NODES instead", err)
+			"use `--node HOST:PORT` or REMORA_NODES instead", err)
 	}
 	if err := yaml.Unmarshal(raw, &cfg); err != nil {
 		return cfg, fmt.Errorf("cannot read the node addresses from %s: %w\n"+
@@ -243,15 +244,15 @@ func (e *unansweredError) next() string {
 			unknown x509.UnknownAuthorityError
 		)
 		if errors.As(t.err, &unknown) {
-			return "the sidecar uses a different secret or CA: run `remora secret ca` on that node, save the output to a " +
-				"file, and set REMORA_CA to that file"
+			return "a sidecar uses a different secret or CA: run `remora secret ca` on that sidecar's host, save the " +
+				"output to a file on this host, and set REMORA_CA to that file"
 		}
 		if errors.As(t.err, &answer) {
 			return "the sidecars may be electing a leader: try again, or run `remora status`"
 		}
 	}
-	return "start a sidecar at that address, or choose another with --node HOST:PORT or REMORA_NODES\n" +
-		"if the sidecars are down, see `remora status --without-leader` and docs/how-to/emergency.md"
+	return "start a sidecar at a listed address, or choose another address with --node or REMORA_NODES\n" +
+		"if the sidecars are down, run `remora status --without-leader` and see docs/how-to/emergency.md"
 }
 
 func (e *unansweredError) Error() string {

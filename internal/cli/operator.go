@@ -148,7 +148,7 @@ func (a *app) setDowntime(ctx context.Context, f *fleet, args []string, period t
 	case period == 0:
 		return a.done("%s: ended the downtime for %s", args[0], instance)
 	}
-	reads := "and routes no new reads to it unless it is the primary"
+	reads := "and will route no new reads to it unless it is the primary"
 	if !awaitNoReads(ctx, f, args[0], instance) {
 		reads = "but some proxies may still send reads to it"
 	}
@@ -187,7 +187,7 @@ func (a *app) forgetCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "forget CLUSTER HOST:PORT", Short: "Forget an instance that no longer exists",
 		Long: `Removes an instance from Remora's list of instances. The server itself is not changed.
-If it is still replicating, Remora discovers it again.
+If the instance is still replicating, Remora discovers it again.
 To exclude it permanently, add a rule with ` + "`ignore: true`" + ` to policy.servers.`, Args: takes("CLUSTER", "HOST:PORT"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			instance, err := topology.ParseAddr(args[1])

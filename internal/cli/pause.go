@@ -46,8 +46,8 @@ work. A recovery that has already started runs to completion.`,
 		}),
 	}
 	c.Flags().BoolVar(&all, "all", false, "pause all clusters, including any that are added later")
-	c.Flags().DurationVar(&period, "for", 0, "how long to pause; 0 means until you run remora resume")
-	c.Flags().StringVar(&r.Reason, "reason", "", "reason for the pause, shown in remora status")
+	c.Flags().DurationVar(&period, "for", 0, "how long to pause; with 0, the pause lasts until you run 'remora resume'")
+	c.Flags().StringVar(&r.Reason, "reason", "", "reason for the pause, shown by 'remora status'")
 	return c
 }
 
@@ -59,10 +59,11 @@ func viewPaused(p *page, cluster string, period time.Duration, reply *api.PauseR
 	p.say(0, plain, "Paused %s %s. Remora will not start failovers, rejoins or repairs.", phrase.ClusterOrAll(cluster),
 		until)
 	if reply.Replaced != nil {
-		p.say(0, warn, "This replaces the earlier pause: %s.", reply.Replaced)
+		p.say(0, warn, "This pause replaces an earlier one (%s).", reply.Replaced)
 	}
 	if len(reply.Running) > 0 {
-		p.say(0, warn, "These recoveries had already started and will be completed: %s.", strings.Join(reply.Running, ", "))
+		p.say(0, warn, "Recoveries that have already started will still be completed: "+
+			"%s.", strings.Join(reply.Running, ", "))
 	}
 }
 
@@ -70,9 +71,10 @@ func (a *app) resumeCommand() *cobra.Command {
 	var all bool
 	c := &cobra.Command{
 		Use: "resume [CLUSTER]", Short: "End a pause",
-		Long: `Ends the pause for one cluster. With --all, it ends a pause that was started with pause --all;
-clusters that were paused individually stay paused. If a primary is dead, a failover starts
-immediately.`, Args: takes("[CLUSTER]"),
+		Long: `Ends the pause for one cluster. With --all, it ends the pause that was started with
+` + "`remora pause --all`" + `; clusters that were paused individually stay paused.
+
+Warning: if a primary is dead, a failover starts immediately.`, Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			cluster, err := pausable(ctx, f, args, all)
 			if err != nil {
@@ -92,7 +94,7 @@ immediately.`, Args: takes("[CLUSTER]"),
 			return a.done("Resumed %s", phrase.ClusterOrAll(cluster))
 		}),
 	}
-	c.Flags().BoolVar(&all, "all", false, "end the pause that was started with pause --all")
+	c.Flags().BoolVar(&all, "all", false, "end the pause that was started with 'remora pause --all'")
 	return c
 }
 

@@ -49,9 +49,9 @@ func (a *app) proxyCommand() *cobra.Command {
 	open := command(topology.Open, &cobra.Command{
 		Use: "open CLUSTER --primary HOST:PORT", Short: "Allow writes through this host's ProxySQL while there is no " +
 			"leader",
-		Long: `Makes this host's ProxySQL send writes to a server while there is no leader. The command refuses
-if it finds another writable server. The sidecar and the watchdog will not fence this proxy, so
-you must make sure that no other server accepts writes.
+		Long: `Makes this host's ProxySQL send writes to the --primary server while there is no leader. The
+command refuses if it finds another writable server. The sidecar and the watchdog will not fence
+this proxy, so you must make sure that no other server accepts writes.
 
 When the sidecar reconnects to a leader, Remora records the change and manages the proxy again.
 If you promoted another server manually, Remora accepts it as the primary. See
@@ -64,14 +64,15 @@ docs/how-to/emergency.md.`,
 			Use: "close CLUSTER", Short: "Block writes in this host's ProxySQL",
 			Long: `Blocks writes in this host's ProxySQL while there is no leader, and disconnects the sessions
 that are using the primary. Reads from replicas continue. Writes stay blocked until you run
-remora proxy open or until the sidecar reconnects to a leader.`,
+` + "`remora proxy open`" + ` or until the sidecar reconnects to a leader.`,
 		}),
 		command(topology.Observed, &cobra.Command{
 			Use: "release CLUSTER", Short: "Remove Remora's changes from this host's ProxySQL",
-			Long: `Works like remora release, but only on this host and without involving the fleet. ProxySQL then
-sends writes to the writable server (there must be exactly one). Afterwards, disable the sidecar
-and the watchdog. Otherwise, Remora manages this proxy again as soon as the sidecar
-connects to a leader.`,
+			Long: `Works like ` + "`remora release`" + `, but only on this host and without involving the fleet. ProxySQL
+then sends writes to the writable server. There must be exactly one writable server.
+
+Afterwards, disable the sidecar and the watchdog. Otherwise, Remora manages this proxy again as
+soon as the sidecar connects to a leader.`,
 		}))
 }
 
@@ -101,8 +102,8 @@ func (a *app) override(ctx context.Context, d *sidecar.Direct, cluster string, o
 	}
 	notStored, err := d.Override(ctx, &c, plan.Override)
 	if notStored != nil {
-		a.warn("the change could not be saved, so the fleet will not record it, and a running sidecar or watchdog will "+
-			"revert it; stop the sidecar and the watchdog, and repeat the command: %v", notStored)
+		a.warn("the change could not be saved: %v. The fleet will not record the change, and a running sidecar or "+
+			"watchdog will revert it. Stop the sidecar and the watchdog, and repeat the command", notStored)
 	}
 	if err != nil {
 		return exitWith(exitUnknown, fmt.Errorf("%w\ncheck the result with `remora status --without-leader`", err))
@@ -142,7 +143,8 @@ func (a *app) planOverride(ctx context.Context, d *sidecar.Direct, c *failover.C
 	default:
 		plan.Changes, err = d.PlanRelease(ctx, c, plan.Override.Primary)
 		plan.Warnings = slices.Concat(plan.Warnings, decision.Leftovers(facts.FactsOf(c)),
-			[]string{"Disable the sidecar and the watchdog, or the fleet will control this proxy again."})
+			[]string{"Disable the sidecar and the watchdog on this host afterwards. Otherwise, Remora will manage this " +
+				"proxy again."})
 	}
 	return plan, err
 }
@@ -156,7 +158,8 @@ func (plan *overridePlan) choosePrimary(c *failover.Case, requested string) (err
 		}
 	}
 	if primary == "" {
-		return refuseOverride("the primary is unknown; see `remora status --without-leader`")
+		return refuseOverride("the primary is unknown; find it with `remora status --without-leader`, and specify it " +
+			"with --primary")
 	}
 	for _, row := range c.Snapshot.Route.Rows {
 		if row.Name == primary {
@@ -203,10 +206,11 @@ func leadersObjection(s *api.Status, o *topology.Override) string {
 		c.Recovery == nil:
 		return "" // the operator has promoted a server, and the leader will adopt it
 	case slices.ContainsFunc(s.Nodes, func(n api.NodeStatus) bool { return n.Name == o.Node && n.Leased }):
-		return fmt.Sprintf("the leader %s controls this proxy and would revert the change; use `remora status`, "+
-			"`remora failover` or `remora release`", s.Leader)
+		return fmt.Sprintf("the leader %s controls this proxy and would revert the change; check `remora status`, and "+
+			"use `remora failover` to replace the primary or `remora release` to stop managing the cluster", s.Leader)
 	case o.Mode == topology.Open && c.Primary != o.Primary:
-		return fmt.Sprintf("the leader %s routes writes to %s", s.Leader, orNobody(c.Primary))
+		return fmt.Sprintf("the leader %s routes writes to %s, not to the server that you "+
+			"specified", s.Leader, orNobody(c.Primary))
 	case o.Mode != topology.Fenced && !c.Observed && c.Paused == nil:
 		return fmt.Sprintf("the leader %s can still start a failover, and would not be able to fence this proxy; start "+
 			"the sidecar on this host, or first run `remora pause %s`", s.Leader, c.Name)

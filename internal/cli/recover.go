@@ -97,8 +97,8 @@ func (a *app) begin(ctx context.Context, f *fleet, cluster string, r api.Recover
 		if !a.flags.json {
 			defer time.AfterFunc(transactionsEvery, func() {
 				_ = a.show(func(p *page) {
-					p.say(0, plain, "The switchover has not paused writes yet. It waits up to 12 s if a recent INSERT has pinned a "+
-						"backend connection.")
+					p.say(0, plain, "The switchover has not paused writes yet. If a recent INSERT has pinned a backend "+
+						"connection in ProxySQL, Remora first waits up to 12 s for that connection to be released.")
 				})
 			}).Stop()
 		}

@@ -21,7 +21,7 @@ func TestWaitIsATimeLimit(t *testing.T) {
 		code int
 		text string
 	}{
-		"nobody listens":   {wire{}, exitError, "start a sidecar at that address"},
+		"nobody listens":   {wire{}, exitError, "start a sidecar at a listed address"},
 		"no leader":        {wire{"r1:3030": headless.handler()}, exitUnknown, "no leader: r1 sees no leader"},
 		"all answers lost": {wire{"r1:3030": loseAnswers(1000, leading().handler())}, exitUnknown, "check `remora recoveries` before you try again"},
 		"it never ends":    {wire{"r1:3030": running.handler()}, exitUnknown, "check with `remora recoveries main-42`"},

@@ -30,14 +30,15 @@ was changed again later.
 --clone replaces all data on the instance with a copy from another instance. It uses
 clone.command from the policy, or MySQL's CLONE.
 
-In both cases, Remora first saves the transactions as SQL (see remora rescued list). With
---allow-data-loss, it continues even if they cannot be saved.
+In both cases, Remora first saves the transactions as SQL. To list the saved files, run
+` + "`remora rescued list`" + `. With --allow-data-loss, Remora continues even if the transactions cannot
+be saved.
 
 If Remora reports that the instance is missing data, restore the data or verify that it is
 complete. Then use --restored to clear the finding.
 
 Before it changes data, the command shows the steps and asks for confirmation. In scripts, add
---yes. For the exit codes, see remora help exit-codes.`, Example: "  remora rejoin main db1:3306 --discard --dry-run",
+--yes. For the exit codes, see ` + "`remora help exit-codes`" + `.`, Example: "  remora rejoin main db1:3306 --discard --dry-run",
 		Args: takes("CLUSTER", "HOST:PORT"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) (err error) {
 			if r.Instance, err = topology.ParseAddr(args[1]); err != nil {

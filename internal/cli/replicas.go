@@ -108,7 +108,7 @@ changes nothing. See docs/how-to/replicas.md.`,
 		Args: takes("[REPLICA]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			if below == "" || (len(args) == 1) == (replicasOf != "") {
-				return errors.New("relocate requires --below SOURCE, and either a replica or --replicas-of SERVER")
+				return errors.New("relocate requires `--below SOURCE`, and either a replica or `--replicas-of SERVER`")
 			}
 			found, err := locate(ctx, f, append(args, replicasOf)[0], below)
 			if err != nil {
@@ -260,14 +260,14 @@ func (a *app) serverCommand() *cobra.Command {
 	promotion := &cobra.Command{
 		Use: "promotion HOST:PORT RULE", Short: "Set a temporary promotion rule for a " +
 			"server", Args: takes("HOST:PORT", "RULE"),
-		Long: `Sets a temporary promotion rule for a server: must, prefer, neutral, prefer_not or must_not. The
-temporary rule overrides the policy until it expires. It cannot override must_not. To remove the
-temporary rule, use --for 0s.`,
+		Long: `Sets a temporary promotion rule for a server: must, prefer, neutral, prefer_not or must_not.
+Until the temporary rule expires, it overrides the policy, unless the policy sets must_not for
+the server. To remove the temporary rule, use ` + "`--for 0s`" + `.`,
 		Example: "  remora server promotion db2:3306 prefer --for 2h",
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			result := fmt.Sprintf("is registered as %s until %s", args[1], a.page().instant(time.Now().Add(period)))
 			if period == 0 {
-				result = "no longer has a registered promotion rule"
+				result = "no longer has a temporary promotion rule"
 			}
 			return a.setProperties(ctx, f, args[0], api.PropertiesRequest{Promotion: policy.Promotion(args[1]),
 				For: topology.Duration(period)}, result)

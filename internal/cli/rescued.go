@@ -23,7 +23,8 @@ func (a *app) rescuedCommand() *cobra.Command {
 	}
 	show := &cobra.Command{
 		Use: "show ID", Short: "Print saved transactions as SQL",
-		Long:    "Prints a file of saved transactions. The file is fetched from the node that stores it. The command requires an API token with the role 'operate' or 'admin'.",
+		Long: "Prints a file of saved transactions as SQL. Remora fetches the file from the node that saved it.\n" +
+			"If you use an API token, the token must have the operate or admin role.",
 		Example: "  remora rescued show ID > lost.sql", Args: takes("ID"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			f.timeout = max(f.timeout, time.Minute) // a file can have 256 MiB
@@ -38,7 +39,7 @@ func (a *app) rescuedCommand() *cobra.Command {
 			return err
 		}),
 	}
-	return group("rescued", "List or print transactions that Remora saved from diverged servers", list, list, show)
+	return group("rescued", "List or print transactions that Remora saved from diverged instances", list, list, show)
 }
 
 func viewRescued(p *page, files []api.RescuedFile) {

@@ -67,7 +67,7 @@ voters that are added later.`,
 	}
 	ca.Flags().BoolVar(&anyHost, "any-host", false, "do not limit the certificate to the hosts in the configuration "+
 		"file")
-	return group("secret", "Create the shared secret for the sidecars, or print the CA certificate", nil, create, ca)
+	return group("secret", "Create the sidecars' shared secret, or print the CA certificate", nil, create, ca)
 }
 
 func authorities(cfg clientConfig) ([]byte, error) {

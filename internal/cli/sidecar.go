@@ -66,7 +66,7 @@ On SIGTERM, the agent first drains the proxy and leaves the fleet. Then ProxySQL
 				return err
 			}
 			if !cfg.IsAgent() || cfg.Lease.File == "" {
-				return fmt.Errorf("%s must set `role: agent` and lease.file", cfg.File)
+				return fmt.Errorf("%s must contain `role: agent` and a value for lease.file", cfg.File)
 			}
 			self, err := os.Executable()
 			if err != nil {
@@ -131,8 +131,7 @@ It shows where secrets are stored, but not their values.`, Args: takes("[FILE]")
 			return a.showConfig(&cfg)
 		},
 	}
-	return group("config", "Check a configuration file, or change the configuration shared by all sidecars (the "+
-		"fleet)", nil,
+	return group("config", "Check a configuration file, or change the fleet's shared configuration", nil,
 		append([]*cobra.Command{check, show}, a.fleetConfigCommands()...)...)
 }
 
@@ -146,7 +145,7 @@ func (a *app) sidecarConfig(args []string) (config.Config, error) {
 }
 
 var errNoConfig = errors.New("cannot find a readable configuration file\n" +
-	"use --config FILE or set REMORA_CONFIG")
+	"use `--config FILE` or set REMORA_CONFIG")
 
 func (a *app) checkConfig(ctx context.Context, file string, cfg *config.Config, offline bool) error {
 	logIns, proxy := []sidecar.LoginCheck{}, ""

@@ -49,7 +49,7 @@ Tables:` + xslices.Join(tables.All, "", func(t tables.Table) string {
 			}
 			switch {
 			case query == "" && output == "":
-				return errors.New("sql requires a query or --output; `remora sql --help` lists the tables")
+				return errors.New("`remora sql` requires a query or --output; `remora sql --help` lists the tables")
 			case asCSV && a.flags.json:
 				return errors.New("use either --csv or --json")
 			}

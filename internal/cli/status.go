@@ -50,6 +50,9 @@ func clusterStatus(ctx context.Context, f *fleet, name ...string) (api.Status, e
 	}
 	cluster := name[0]
 	i := slices.IndexFunc(s.Clusters, func(c api.ClusterStatus) bool { return c.Name == cluster })
+	if len(s.Clusters) == 0 {
+		return s, errNoClusters
+	}
 	if i < 0 {
 		return s, fmt.Errorf("cluster %q does not exist; use one of these clusters: %s", cluster,
 			strings.Join(clusterNames(&s), ", "))
@@ -58,6 +61,8 @@ func clusterStatus(ctx context.Context, f *fleet, name ...string) (api.Status, e
 	s.Availability = s.Clusters[0].Availability
 	return s, nil
 }
+
+var errNoClusters = errors.New("the fleet has no clusters; add one with `remora cluster add`")
 
 func clusterNames(s *api.Status) []string {
 	names := make([]string, len(s.Clusters))
@@ -75,6 +80,9 @@ func clusterOf(ctx context.Context, f *fleet, args []string) (string, error) {
 	s, err := statusOf(ctx, f)
 	if err != nil {
 		return "", err
+	}
+	if len(s.Clusters) == 0 {
+		return "", errNoClusters
 	}
 	if names := clusterNames(&s); len(names) != 1 {
 		return "", fmt.Errorf("there are %d clusters; specify one of %s", len(names), strings.Join(names, ", "))
@@ -112,8 +120,8 @@ func (a *app) topologyCommand() *cobra.Command {
 func (a *app) snapshotCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "snapshot [CLUSTER]", Short: "Print the cluster state that Remora uses for its decisions, as JSON",
-		Long: `Prints the cluster state as JSON. Remora bases its decisions on this state. Attach
-the output to bug reports: remora analyze can reproduce the decision from it on any host.
+		Long: `Prints the cluster state as JSON. Remora bases its decisions on this state. Attach the output
+to bug reports, because ` + "`remora analyze`" + ` can use it to reproduce a decision on any host.
 The output contains no passwords.`, Example: "  remora snapshot main | remora analyze -", Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			cluster, err := clusterOf(ctx, f, args)

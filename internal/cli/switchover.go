@@ -23,7 +23,7 @@ writable. If a step fails before the promotion, the switchover is rolled back.
 
 With --json, the command prints the result of the switchover or the dry run. If Remora refuses
 the request, the output contains the reasons.
-For the exit codes, see remora help exit-codes.`, Example: `  remora switchover main --dry-run
+For the exit codes, see ` + "`remora help exit-codes`" + `.`, Example: `  remora switchover main --dry-run
   remora switchover main --to db2:3306
   remora switchover main --wait-for-transactions 5m`, Args: takes("CLUSTER"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
@@ -54,12 +54,13 @@ For the exit codes, see remora help exit-codes.`, Example: `  remora switchover 
 	}
 	o.flags(c)
 	c.Flags().DurationVar(&o.timeout, "timeout", 0,
-		"roll back the switchover if writes are paused for longer than this; replaces the global --timeout (default: "+
-			"switchover.timeout in the policy)")
+		"roll back the switchover if writes are paused for longer than this; not the same as the global --timeout "+
+			"(default: switchover.timeout in the policy)")
 	c.Flags().DurationVar(&transactions, "wait-for-transactions", 0,
-		"before pausing writes, wait up to `TIME` for transactions that have been open for at least 1 second")
+		"before pausing writes, wait up to `TIME` for long transactions to finish; a transaction is long if it has "+
+			"been open for at least 1 second")
 	c.Flags().BoolVar(&force, "force", false,
-		"override failed checks where possible, after asking for confirmation (see remora help refusals)")
+		"override failed checks where possible, after asking for confirmation (see 'remora help refusals')")
 	c.Flags().BoolVar(&yes, "yes", false, "with --force: do not ask for confirmation")
 	c.Flags().BoolVar(&dry, "dry-run", false, "show the steps and any blockers, without changing anything")
 	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "with --dry-run: show all checks, candidates and steps")
@@ -72,13 +73,13 @@ func (a *app) failoverCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "failover CLUSTER", Short: "Force a failover, which can lose transactions",
 		Long: `Fences the primary and promotes another instance, even if the primary is still running. If the
-primary is healthy, use remora switchover instead, which does not lose transactions.
+primary is healthy, use ` + "`remora switchover`" + ` instead, which does not lose transactions.
 
 The command first lists the transactions that may be lost and the failed safety checks that
 it will ignore. It then asks you to confirm by typing the cluster name. In scripts, add --yes.
 
 With --json, the command changes nothing unless you also add --yes.
-For the exit codes, see remora help exit-codes.`, Args: takes("CLUSTER"),
+For the exit codes, see ` + "`remora help exit-codes`" + `.`, Args: takes("CLUSTER"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			cluster := args[0]
 			r, err := a.request(&o, failover.KindFailover)

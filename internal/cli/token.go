@@ -65,15 +65,15 @@ must have the admin role.`,
 		}),
 	}
 	c.Flags().StringVar(&role, "role", "", "role of the token: read, operate, admin or agent")
-	c.Flags().StringVar(&expires, "expires", "", "when the token expires: a `DURATION` (30d, 12h) or a date "+
-		"(2027-12-31) (default: never expires)")
+	c.Flags().StringVar(&expires, "expires", "", "when the token expires, as a `DURATION` such as 30d or 12h, or a "+
+		"date such as 2027-12-31 (default: never)")
 	return c
 }
 
 func (a *app) createToken(ctx context.Context, f *fleet, q api.TokenRequest) error {
 	what := "create token " + q.Name
 	r, err := f.askOnce(what, "the token may have been created, but its value cannot be retrieved. If `remora token "+
-		"list` shows the token, revoke it").CreateToken(ctx, q)
+		"list` shows the token, revoke it and create it again").CreateToken(ctx, q)
 	if err != nil {
 		return err
 	}

@@ -26,9 +26,9 @@ func (a *app) awaitTransactions(ctx context.Context, f *fleet, cluster string, r
 		}
 		if time.Since(began) >= limit {
 			return exitWith(exitRefused, fmt.Errorf(
-				"the switchover of %s was not started, because %s still open after %s: %s increase\n"+
-					"--wait-for-transactions, or omit it to let Remora kill open transactions after the\n"+
-					"switchover.drain timeout",
+				"the switchover of %s was not started, because %s still open after %s: %s\n"+
+					"to wait longer, increase --wait-for-transactions\n"+
+					"to let Remora kill open transactions after the switchover.drain timeout, omit that flag",
 				cluster, phrase.Plural(len(reply.Transactions), "transaction is", "transactions are"), limit,
 				strings.Join(reply.Transactions, ", ")))
 		}

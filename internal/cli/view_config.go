@@ -20,14 +20,16 @@ func viewVerdictOfCheck(p *page, file string, logIns []sidecar.LoginCheck, proxy
 	failed := func(l sidecar.LoginCheck) bool { return l.Error != "" }
 	switch {
 	case slices.ContainsFunc(logIns, isRefused):
-		p.row(0, cell{"Failed:", bad}, file+" is valid, but some instances reject Remora's login. See Logins below.")
+		p.row(0, cell{"Failed:", bad}, file+" is valid, but some instances reject Remora's login, or the login will "+
+			"fail after they restart. See Logins below.")
 	case proxyError != "", slices.ContainsFunc(logIns, failed):
 		p.row(0, cell{"Incomplete:", warn}, file+" is valid, but not everything could be checked.")
 	default:
 		p.row(0, cell{"OK", good}, file)
 	}
 	if proxyError != "" {
-		p.say(0, warn, "Remora cannot use ProxySQL on this node: %s. Start ProxySQL, or correct proxysql.admin.", proxyError)
+		p.say(0, warn, "Remora cannot use ProxySQL on this node: %s. If ProxySQL is stopped, start it. Otherwise, "+
+			"check proxysql.admin, proxysql.user and proxysql.password.", proxyError)
 	}
 }
 
@@ -51,8 +53,8 @@ func viewConfig(p *page, c *config.Config) {
 		p.heading("Agent %s", c.Node)
 		fact(p, "voters", "%s, %s", strings.Join(c.Join, ", "), secretPlace(c.Agent.Token, "agent.token", "no agent.token"))
 		fact(p, "clusters", "%s", cmp.Or(strings.Join(c.Agent.Clusters, ", "), "all"))
-		fact(p, "MySQL", "logs in as %s to confirm its routes while no leader is reachable, for up to "+
-			"%s", c.MySQL.User, c.Agent.ConfirmFor)
+		fact(p, "MySQL", "logs in as %s; while no leader is reachable, the database servers can confirm the routes for "+
+			"up to %s", c.MySQL.User, c.Agent.ConfirmFor)
 		fact(p, "ProxySQL", "admin at %s as %s", c.ProxySQL.Admin, c.ProxySQL.User)
 		return
 	}
@@ -89,8 +91,8 @@ func viewConfig(p *page, c *config.Config) {
 // configWarnings returns warnings about settings that are valid, but probably mistakes.
 func configWarnings(c *config.Config) (list []string) {
 	if n := len(c.Nodes); n > 0 && n%2 == 0 && len(c.Join) == 0 {
-		list = append(list, fmt.Sprintf("With %d sidecars, only %d can fail without losing quorum, which is no better "+
-			"than with %d sidecars. Add a witness on another host.", n, n/2-1, n-1))
+		list = append(list, fmt.Sprintf("With %d sidecars, the fleet loses its majority if more than %d fail. A fleet "+
+			"of %d tolerates the same number of failures. Add a witness on another host.", n, n/2-1, n-1))
 	}
 	if len(c.Clusters) == 0 && len(c.Join) == 0 {
 		list = append(list, "The file does not define any clusters, so a new fleet starts empty. To add a cluster, use "+
@@ -128,7 +130,7 @@ func viewLogIns(p *page, logIns []sidecar.LoginCheck) {
 		p.gap()
 		p.say(2, plain, "Remora sends its password only to instances whose identity it can verify. Before you upgrade or "+
 			"restart the instances,")
-		p.say(2, plain, "set mysql.tls.mode to verify and set mysql.tls.ca, or add the instances' public keys to "+
+		p.say(2, plain, "set `mysql.tls.mode: verify` and mysql.tls.ca, or add the instances' public keys to "+
 			"mysql.public_keys.")
 		p.say(2, plain, "See docs/reference/privileges.md.")
 	}
@@ -163,7 +165,7 @@ func viewClusterConfig(p *page, name string, c config.Cluster) {
 		"expire after %s", d.MissedHeartbeats, d.Heartbeat, d.MaxAge)
 	fact(p, "failover", "%s; anti-flap period %s", po.Failover, po.AntiFlap)
 	fact(p, "durability", "%s", durability(po))
-	fact(p, "candidates", "maximum lag %s; if all are lagging: %s%s; errant transactions: %s", po.Lag.Max,
+	fact(p, "candidates", "maximum lag %s; if all candidates are lagging: %s%s; errant transactions: %s", po.Lag.Max,
 		po.Lag.IfAllLagging, phrase.When(po.Lag.IfAllLagging == policy.WhenAllWait, " for %s", po.Lag.Wait), po.Errant)
 	fact(p, "crossing", "data center: %s, region: %s", po.DataCenter.Cross, po.DataCenter.CrossRegion)
 	fact(p, "rejoin", "%s", po.Rejoin)
@@ -212,5 +214,5 @@ func publicKeys(c *config.MySQL) string {
 	case c.TLS.Mode == "verify":
 		return "sends the password to instances with a valid certificate"
 	}
-	return "caching_sha2_password logins need a cached password (see mysql.public_keys)"
+	return "caching_sha2_password logins work only while the server has the password cached (see mysql.public_keys)"
 }

@@ -80,8 +80,9 @@ func viewClients(p *page, r *api.RecoveryReply) {
 	}
 	if len(r.Transactions) > 0 {
 		p.say(2, warn, "%s still open after 1 second or more: %s. To wait for open transactions to finish, add "+
-			"--wait-for-transactions 1m.", phrase.Plural(len(r.Transactions), "transaction is", "transactions are"),
-			strings.Join(r.Transactions[:min(len(r.Transactions), sessionsShown)], ", "))
+			"`--wait-for-transactions 1m`.", phrase.Plural(len(r.Transactions), "transaction is", "transactions are"),
+			strings.Join(r.Transactions[:min(len(r.Transactions), sessionsShown)], ", ")+
+				phrase.When(len(r.Transactions) > sessionsShown, ", %d more", len(r.Transactions)-sessionsShown))
 	}
 }
 

@@ -162,7 +162,7 @@ func viewCluster(p *page, s *api.Status, c *api.ClusterStatus, d detail) {
 	failovers := cell{"· failover: " + string(c.Failover), plain}
 	switch {
 	case c.Observed:
-		failovers = cell{"· failover: by another tool", warn}
+		failovers = cell{"· failover: not by Remora", warn}
 	case c.Paused != nil:
 		failovers = cell{"· failover: paused", warn}
 	case c.Failover != policy.Automatic:
@@ -223,7 +223,7 @@ func viewPause(p *page, c *api.ClusterStatus, now time.Time) {
 		p.label("Paused", warn, fmt.Sprintf("%s. To end it: %s", strings.Join(pauses, "; "), c.Paused.Resume(c.Name)))
 	}
 	if c.Observed {
-		p.label("Observed", warn, "another tool manages this cluster. To let Remora manage it, run: remora manage "+c.Name)
+		p.label("Observed", warn, "Remora only observes this cluster. To let Remora manage it, run: remora manage "+c.Name)
 	}
 	p.label("Skipped", warn, strings.Join(c.Suppressed, "; "))
 }

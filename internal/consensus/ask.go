@@ -118,7 +118,7 @@ func ask[F raft.Future](ctx context.Context, n *Node, request func() F) (F, erro
 	select {
 	case n.asking <- struct{}{}:
 	case <-ctx.Done():
-		return none, fmt.Errorf("%d requests are waiting for raft: %w", maxAsking, ctx.Err())
+		return none, fmt.Errorf("%d requests are already waiting for Raft: %w", maxAsking, ctx.Err())
 	case <-n.own:
 		return none, ErrClosed
 	}

@@ -20,7 +20,7 @@ var (
 	// ErrClosed says that the node is closed.
 	ErrClosed = errors.New("node is closed")
 	// ErrDirInUse says that another process holds the node's directory.
-	ErrDirInUse = errors.New("directory is in use by another process")
+	ErrDirInUse = errors.New("the directory is in use by another process")
 	// ErrForeignDir says that another program or node wrote the content of the directory. It stays
 	// unchanged.
 	ErrForeignDir = errors.New("the directory does not belong to this node")

@@ -177,7 +177,8 @@ func claim(dir string, fresh identity) (id string, err error) {
 	}
 	var stored identity
 	if err := json.Unmarshal(data, &stored); err != nil || stored.ID == "" {
-		return "", fmt.Errorf("cannot read %s: %w, or the file is damaged; to join the fleet again, empty data_dir", path,
+		return "", fmt.Errorf("cannot read %s: %w, or the file is damaged; check that data_dir names the right "+
+			"directory. If it does, empty the directory to join the fleet again", path,
 			ErrForeignDir)
 	}
 	if stored.Version != 1 || stored.Node != fresh.Node {

@@ -43,10 +43,10 @@ func (s *logStore) verifyTerms(newest uint64) error {
 			term, err = newest, nil
 		}
 		if err == nil && term >= 1<<63 { // elections never reach it, and could not continue after it
-			err = fmt.Errorf("the stored term %d is too large to be valid (the newest entry has term %d)", term, newest)
+			err = fmt.Errorf("the stored term %d is too large to be valid; the newest entry has term %d", term, newest)
 		}
 		if err == nil && key == "CurrentTerm" && term < newest {
-			err = fmt.Errorf("its newest entry has term %d, which is higher than the stored term (%d)", newest, term)
+			err = fmt.Errorf("its newest entry has term %d, but the stored term is only %d", newest, term)
 		}
 		if err != nil {
 			return fmt.Errorf("%w: %w (key %s)", ErrDamagedDir, err, key)

@@ -15,8 +15,8 @@ import (
 const spareConnections = 4
 
 // verifyAdvice is the advice for a server to which Remora does not send its password.
-const verifyAdvice = "On every node, set mysql.tls.mode to verify and set mysql.tls.ca, or add the server's public " +
-	"key to mysql.public_keys. See docs/reference/privileges.md."
+const verifyAdvice = "On every node, set `mysql.tls.mode` to `verify` and set mysql.tls.ca. Alternatively, add the " +
+	"server's public key to mysql.public_keys on every node. See docs/reference/privileges.md."
 
 // accountChecks are the checks of logins, privileges and encryption.
 var accountChecks = []Check{
@@ -48,7 +48,8 @@ var accountChecks = []Check{
 				add(diagnostics.Error,
 					"Correct mysql.replication_password in Remora's configuration, or fix the account on the primary. See "+
 						"docs/how-to/security.md#change-a-password.",
-					"the primary rejects the replication account, so replicas could not connect to a new primary: %s",
+					"replicas would not be able to connect to a new primary, because the current primary rejects the "+
+						"replication account: %s",
 					s.ReplicationRefused)
 			}
 			if s.Replication == nil {
@@ -107,12 +108,14 @@ var accountChecks = []Check{
 		Name: "discovery", Meaning: "A server's address does not match discovery.allow.",
 		Why: "A client that registers as a replica can report a false address, so Remora contacts only addresses that " +
 			"match discovery.allow.",
-		Remedy: "Add the address to discovery.allow, or stop the server from registering as a replica.",
+		Remedy: "If the address belongs to one of your servers, add it to discovery.allow. Otherwise stop the client " +
+			"that registers as a replica with this address.",
 		look: func(f *Facts, found *hits) {
 			for _, c := range f.Clusters {
 				for _, a := range c.NotAllowed {
 					found.at(c.Name, string(a))(diagnostics.Hint,
-						"Add the address to discovery.allow, or stop the server from registering as a replica.",
+						"If the address belongs to one of your servers, add it to discovery.allow. Otherwise stop the client "+
+							"that registers as a replica with this address.",
 						"a server in the cluster reports this address, but discovery.allow does not include it")
 				}
 			}
@@ -123,7 +126,9 @@ var accountChecks = []Check{
 		Meaning: "TLS is off, a certificate expires soon, or replication TLS options differ.",
 		Why: "Without TLS, passwords and data are sent unencrypted. If a certificate expires, replication stops on all " +
 			"replicas.",
-		Remedy: "Replace the certificate, or correct mysql.replication_tls.",
+		Remedy: "If a server does not offer TLS, set ssl_cert and ssl_key in its option file. If a certificate expires " +
+			"soon, replace it. If the replication TLS options differ, correct mysql.replication_tls or the replica's " +
+			"options.",
 		look: func(f *Facts, found *hits) {
 			servers(func(c *Cluster, s *Server, add adder) {
 				if c.Want.TLS == "preferred" && s.Cipher == "" {
@@ -134,8 +139,8 @@ var accountChecks = []Check{
 					replicationTLS(c, s, ch, add)
 				}
 				if end := s.CertificateUntil; !end.IsZero() && s.Cipher != "" && end.Sub(f.TakenAt) < certificateSoon {
-					add(diagnostics.Warning, "This only reloads the certificate files, so replace them "+
-						"first.", "the server's TLS certificate expires on %s",
+					add(diagnostics.Warning, "This statement only reloads the certificate files, so replace the files before "+
+						"you run it.", "the server's TLS certificate expires on %s",
 						end.UTC().Format(time.DateOnly)).run(diagnostics.ReloadTLS, diagnostics.OnServer, s.reloadTLS())
 				}
 			})(f, found)
@@ -155,7 +160,8 @@ func (c *Cluster) needs(s *Server) []need {
 	list := []need{{UseAlways, diagnostics.Error, ""}}
 	if c.Policy.Heartbeat.Interval > 0 {
 		list = append(list, need{UseHeartbeat, diagnostics.Warning,
-			"Remora would not be able to write its heartbeat row, which detects full disks and skipped transactions."})
+			"Remora would not be able to write the heartbeat row that it uses to detect full disks and skipped " +
+				"transactions."})
 	}
 	if c.Policy.Repair.SaveErrant {
 		list = append(list, need{UseRescue, diagnostics.Warning,
@@ -205,7 +211,8 @@ func replicationTLS(c *Cluster, s *Server, ch Channel, add adder) {
 	advice += "."
 	switch {
 	case want.ReplicationTLS && !ch.TLS:
-		add(diagnostics.Warning, "", "%sthis server replicates without TLS, but mysql.replication_tls is on", of(ch.Name)).
+		add(diagnostics.Warning, "", "%sthis server replicates without TLS, but mysql.replication_tls requires "+
+			"TLS", of(ch.Name)).
 			change(s, "SSL", "1", ch.Name)
 		return
 	case !want.ReplicationTLS && ch.TLS:
@@ -219,18 +226,18 @@ func replicationTLS(c *Cluster, s *Server, ch Channel, add adder) {
 				"(mysql.replication_tls_files)", of(ch.Name),
 			ch.Files, want.Files)
 	case ch.TLS && want.Verify && !ch.Verifies:
-		add(diagnostics.Warning, "", "%sthis server does not verify its source's certificate, but " +
+		add(diagnostics.Warning, "", "%sthis server does not verify its source's certificate, but "+
 			"mysql.replication_tls is set to `verify`", of(ch.Name)).
 			change(s, "SSL_VERIFY_SERVER_CERT", "1", ch.Name)
 	case ch.TLS && !want.Verify && ch.Verifies && !s.mariadb(): // MariaDB may do that by itself
 		add(diagnostics.Warning, advice,
-			"%sthis server verifies its source's certificate, but an old primary would rejoin without verification " +
+			"%sthis server verifies its source's certificate, but an old primary would rejoin without verification "+
 				"because mysql.replication_tls is set to `on` instead of `verify`",
 			of(ch.Name))
 	}
 	if len(ch.OtherTLS) > 0 {
-		add(diagnostics.Hint, "Set these options manually after a failover.",
-			"%sthis server replicates with %s, but an old primary "+
-				"would rejoin without these options", of(ch.Name), strings.Join(ch.OtherTLS, ", "))
+		add(diagnostics.Hint, "After a failover, set these options manually on the old primary.",
+			"%sthis server replicates with TLS options that Remora would not set when an old primary rejoins: "+
+				"%s", of(ch.Name), strings.Join(ch.OtherTLS, ", "))
 	}
 }

@@ -47,7 +47,7 @@ var nodeChecks = []Check{
 				if n.Error == "" && f.Leader != "" && n.Raft.Leader != f.Leader {
 					found.at("", n.Name)(diagnostics.Warning,
 						"Run `remora doctor` again. If the problem persists, check this sidecar's network.",
-						"this sidecar reports %s as the leader, but %s reports %s", orWord(n.Raft.Leader), f.Node, f.Leader)
+						"this sidecar reports the leader as %s, but %s reports %s", orWord(n.Raft.Leader), f.Node, f.Leader)
 				}
 			}
 		},
@@ -79,7 +79,8 @@ var nodeChecks = []Check{
 		Remedy:  "See docs/how-to/members.md.",
 		look: nodes(func(f *Facts, n *Node, add adder) {
 			if n.Raft.Halted != "" {
-				add(diagnostics.Error, "Read its log.", "this sidecar has stopped applying the Raft log: %s", n.Raft.Halted)
+				add(diagnostics.Error, "Check the sidecar's log.",
+					"this sidecar has stopped applying the Raft log: %s", n.Raft.Halted)
 			}
 			if len(n.Raft.Members) == 0 {
 				return
@@ -90,18 +91,20 @@ var nodeChecks = []Check{
 			}
 			for _, name := range configured {
 				if !slices.ContainsFunc(n.Raft.Members, func(m RaftMember) bool { return m.Name == name && m.Voter }) {
-					add(diagnostics.Error, "Let the node join the fleet, or remove it with remora node "+
-						"remove.", "%s has no vote", name)
+					add(diagnostics.Error, "If the node should be a voter, add it to the fleet as described in "+
+						"docs/how-to/members.md. Otherwise remove it with `remora node remove`.", "%s has no vote", name)
 				}
 			}
 			for _, m := range n.Raft.Members {
 				if !slices.Contains(configured, m.Name) {
-					add(diagnostics.Error, "Repair the other voters.", "%s was removed, but it is still a Raft voter", m.Name)
+					add(diagnostics.Error, "Start the other voters, so that they can complete the removal.",
+						"%s was removed, but it is still a Raft voter", m.Name)
 				}
 			}
 			if n.Name == f.Node && len(f.Nodes)%2 == 0 {
 				add(diagnostics.Hint, "Add a witness, or remove a sidecar.",
-					"%d sidecars cannot tolerate more failures than a fleet of %d", len(f.Nodes), len(f.Nodes)-1)
+					"the number of voters is even: a fleet of %d tolerates no more node failures than a fleet of "+
+						"%d", len(f.Nodes), len(f.Nodes)-1)
 			}
 		}),
 	},
@@ -126,13 +129,14 @@ var nodeChecks = []Check{
 		look: nodes(func(_ *Facts, n *Node, add adder) {
 			switch d := n.Disk; {
 			case d == nil:
-				add(diagnostics.Hint, "Set data_dir.", "this sidecar has no data_dir and loses its state when it restarts; "+
-					"restart sidecars without a data_dir one at a time")
+				add(diagnostics.Hint, "Set data_dir.", "this sidecar has no data_dir, so it loses its state when it "+
+					"restarts. Restart such sidecars only one at a time")
 			case d.Error != "":
-				add(diagnostics.Error, "Repair the disk that holds data_dir.", "it cannot write to data_dir: %s", d.Error)
+				add(diagnostics.Error, "Check that the disk that holds data_dir is healthy and has free space. Also check "+
+					"that Remora's user can write to the directory.", "this sidecar cannot write to data_dir: %s", d.Error)
 			case d.Median > syncMost:
 				add(diagnostics.Warning, "Move data_dir to a faster disk.",
-					"a write with fsync to data_dir takes %s (median; slowest: %s)",
+					"a write with fsync to data_dir typically takes %s, and the slowest write took %s",
 					d.Median.D().Round(time.Millisecond), d.Worst.D().Round(time.Millisecond))
 			}
 		}),
@@ -195,7 +199,7 @@ var nodeChecks = []Check{
 		Remedy: "Run an NTP client on the affected host.",
 		look: nodes(func(_ *Facts, n *Node, add adder) {
 			if off, yes := n.Clock.off(); yes {
-				add(diagnostics.Warning, "Run an NTP client on this host.", "its clock is %s", off)
+				add(diagnostics.Warning, "Run an NTP client on this host.", "this host's clock is %s", off)
 			}
 		}),
 	},
@@ -208,7 +212,8 @@ var storeChecks = []Check{
 		Name: "consul_access", Meaning: "A sidecar cannot read or write the cluster's keys in Consul.",
 		Why: "HAProxy and other tools look up the primary in Consul. Any sidecar can become the leader and must be " +
 			"able to update these keys.",
-		Remedy: "Correct the Consul token or its policy: see docs/how-to/consul.md.",
+		Remedy: "If Consul denies access, correct the token or its ACL policy. Otherwise check the Consul agent and " +
+			"the network. See docs/how-to/consul.md.",
 		look: stores(func(_ *Facts, s *Store, add adder) {
 			switch {
 			case s.Denied:
@@ -276,5 +281,5 @@ func (f *Facts) answered() *Node {
 	return first
 }
 
-const alignSettings = "Use the same values in these sections on all nodes, and run `remora config reload` on " +
-	"each node. It lists the changes that need a restart."
+const alignSettings = "In the sections that differ, use the same values on all nodes. Then run `remora config " +
+	"reload` on each node. The command lists the changes that need a restart."

@@ -128,7 +128,7 @@ var proxyChecks = []Check{
 		Meaning: "mysql-connect_timeout_server_max is below 20 s, or below switchover.timeout plus 5 s.",
 		Why: "This variable limits how long ProxySQL queues statements during a failover or switchover. After that time, " +
 			"clients get an error.",
-		Remedy: "Raise it.",
+		Remedy: "Increase the variable that the finding names.",
 		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
 			least := holdLeast
 			for _, c := range f.Clusters {
@@ -142,7 +142,8 @@ var proxyChecks = []Check{
 	},
 	{
 		Name: "proxy_connect_retries", Fixable: true, Meaning: "mysql-connect_retries_on_failure is below 10.",
-		Why: "With fewer than 10 retries, clients can get an error right after a server fails.", Remedy: "Set it to 10.",
+		Why:    "With fewer than 10 retries, clients can get an error right after a server fails.",
+		Remedy: "Set the variable to 10.",
 		look: proxies(func(_ *Facts, n *Node, p *Proxy, add proxyAdder) {
 			if have, ok := p.Runtime[varConnectRetries]; ok && number(have) < 10 {
 				add(diagnostics.Warning, "", "", "%s is %s", varConnectRetries, have).
@@ -159,7 +160,7 @@ var proxyChecks = []Check{
 			if have, ok := p.Runtime[varQueryRetries]; ok && number(have) > 0 {
 				add(diagnostics.Warning, "",
 					"This change also disables retries for reads. To keep those retries, set the `retries` column in the "+
-						"query rules for reads. Alternatively, leave the variable unchanged and set retries = 0 in the query "+
+						"query rules for reads. Alternatively, leave the variable unchanged and set `retries = 0` in the query "+
 						"rules for writes.",
 					"%s is %s", varQueryRetries, have).
 					setProxy(varQueryRetries, "0")
@@ -169,8 +170,8 @@ var proxyChecks = []Check{
 	{
 		Name:    "proxy_insert_ids",
 		Meaning: "LAST_INSERT_ID() can return another client's ID, because mysql-auto_increment_delay_multiplex is 0.",
-		Why: "With mysql-auto_increment_delay_multiplex = 0, the statement after an INSERT may use a different backend " +
-			"connection. LAST_INSERT_ID() can then return the ID of another client's row.",
+		Why: "With `mysql-auto_increment_delay_multiplex = 0`, the statement after an INSERT may use a different " +
+			"backend connection. LAST_INSERT_ID() can then return the ID of another client's row.",
 		Remedy: "Set mysql-auto_increment_delay_multiplex = 5.",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			if have, ok := p.Runtime[varInsertDelay]; ok && number(have) == 0 && len(p.InsertIDs) > 0 {
@@ -202,7 +203,7 @@ var proxyChecks = []Check{
 	{
 		Name: "proxy_server_version", Meaning: "mysql-server_version does not match the version that the servers report.",
 		Why:    "Drivers rely on the version that ProxySQL reports. Some drivers cannot connect if this version is wrong.",
-		Remedy: "Set mysql-server_version to the primary's version. For MariaDB 10, add the prefix 5.5.5-.",
+		Remedy: "Set mysql-server_version to the primary's version. For MariaDB 10, add the prefix `5.5.5-`.",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			have, ok := p.Runtime[varVersion]
 			var primary *Server
@@ -226,8 +227,9 @@ var proxyChecks = []Check{
 	{
 		Name:    "proxy_one_writer",
 		Meaning: "max_num_online_servers is not 1, or this ProxySQL version does not support it.",
-		Why:     "With max_num_online_servers = 1, ProxySQL never sends writes to two servers.",
-		Remedy:  "Install ProxySQL 3.0.11 or newer. Remora then sets the value automatically.",
+		Why:     "With `max_num_online_servers = 1`, ProxySQL never sends writes to two servers.",
+		Remedy: "If your ProxySQL version does not support the setting, install ProxySQL 3.0.11 or newer. Remora sets " +
+			"the value automatically when it next updates the hostgroups.",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
 				switch {
@@ -247,11 +249,12 @@ var proxyChecks = []Check{
 		Name: "proxy_monitor", Fixable: true,
 		Meaning: "ProxySQL's monitor cannot log in, or mysql-shun_recovery_time_sec is above 10.",
 		Why:     "ProxySQL does not use a shunned server, and it cannot check a server that rejects the monitor's login.",
-		Remedy:  "Correct the monitor's account, and set mysql-shun_recovery_time_sec = 10.",
+		Remedy: "If the monitor cannot log in, correct mysql-monitor_username and mysql-monitor_password. If " +
+			"mysql-shun_recovery_time_sec is above 10, set it to 10.",
 		look: proxies(func(_ *Facts, n *Node, p *Proxy, add proxyAdder) {
 			if p.Runtime[varMonitor] == "true" && len(p.MonitorLoginErrors) > 0 {
 				add(diagnostics.Warning, "",
-					"Correct mysql-monitor_username and mysql-monitor_password, or set mysql-monitor_enabled = false.",
+					"Correct mysql-monitor_username and mysql-monitor_password, or set `mysql-monitor_enabled = false`.",
 					"this proxy's monitor cannot log in to %s", strings.Join(p.MonitorLoginErrors, ", "))
 			}
 			if have, ok := p.Runtime[varShunned]; ok && number(have) > shunMost {
@@ -271,7 +274,8 @@ var proxyChecks = []Check{
 				case name == varInsertDelay && number(have) == 0: // for the time of a switchover; it must not be saved
 				case p.Memory[name] != have:
 					add(diagnostics.Warning, "",
-						"This statement copies the runtime value to memory. To activate the memory value instead, run LOAD "+class+" VARIABLES TO RUNTIME.",
+						"This statement copies the runtime value to memory. To activate the memory value instead, run `LOAD "+
+							class+" VARIABLES TO RUNTIME`.",
 						"%s is %s at runtime but %s in memory", name, have, orWord(p.Memory[name])).
 						run(diagnostics.SaveVariables, diagnostics.OnProxy, "SAVE "+class+" VARIABLES FROM RUNTIME")
 				case p.Disk != nil && p.Disk[name] != have:
@@ -303,8 +307,9 @@ var proxyChecks = []Check{
 	},
 	{
 		Name: "proxy_admin", Meaning: "Other hosts can reach ProxySQL's admin interface.",
-		Why:    "Anyone who can log in to the admin interface can redirect writes to any server.",
-		Remedy: "Set admin-mysql_ifaces = '127.0.0.1:6032'. In ProxySQL 3, also set admin-pgsql_ifaces = '127.0.0.1:6132'.",
+		Why: "Anyone who can log in to the admin interface can redirect writes to any server.",
+		Remedy: "Set `admin-mysql_ifaces = '127.0.0.1:6032'`. In ProxySQL 3, also set `admin-pgsql_ifaces = " +
+			"'127.0.0.1:6132'`.",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, v := range []diagnostics.Setting{{Name: varAdmin, Value: "127.0.0.1:6032"}, {Name: varAdminPgSQL,
 				Value: "127.0.0.1:6132"}} {
@@ -332,8 +337,9 @@ var proxyChecks = []Check{
 	},
 	{
 		Name: "proxy_other_hostgroup", Meaning: "The primary is also in a hostgroup that Remora does not manage.",
-		Why:    "After a failover or switchover, clients of that hostgroup would still use the old primary.",
-		Remedy: "Send that hostgroup's clients to the writer hostgroup, or use a hook to update the unmanaged hostgroup.",
+		Why: "After a failover or switchover, clients of that hostgroup would still use the old primary.",
+		Remedy: "Route the clients of the unmanaged hostgroup to the writer hostgroup, or use a hook to update the " +
+			"unmanaged hostgroup.",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
 				if w := c.writer(); w != nil {

@@ -41,18 +41,18 @@ var replicationChecks = []Check{
 		Name: "channel_password", Meaning: "A replica still uses an old replication password.",
 		Why: "The replica cannot reconnect to its source once the old password is no longer valid.",
 		Remedy: "Remora updates one replica at a time. If a replica keeps the old password, set the new password with " +
-			"CHANGE REPLICATION SOURCE.",
+			"`CHANGE REPLICATION SOURCE`.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			src := s.State.Source()
 			switch {
 			case src == nil:
 			case src.IOErrno == topology.AccessDenied:
-				add(diagnostics.Error, "Correct mysql.replication_password, or set the password on the replica with CHANGE "+
-					"REPLICATION SOURCE.",
+				add(diagnostics.Error, "If mysql.replication_password is wrong, correct it. Otherwise set the password on "+
+					"the replica with `CHANGE REPLICATION SOURCE`.",
 					"the source rejects this replica's replication password")
 			case slices.Contains(c.OldPassword, s.Addr):
 				add(diagnostics.Warning, "Wait for Remora to update the replica. If the warning persists, set the password "+
-					"with CHANGE REPLICATION SOURCE.",
+					"with `CHANGE REPLICATION SOURCE`.",
 					"this replica does not use the new replication password yet")
 			}
 		}),
@@ -65,8 +65,8 @@ var replicationChecks = []Check{
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			for _, ch := range s.Channels {
 				if want := c.Want.ReplicationUser; ch.Name == "" && ch.User != "" && want != "" && ch.User != want {
-					add(diagnostics.Warning, "Switch the replica to the account "+want+" with CHANGE REPLICATION SOURCE, "+
-						"or change mysql.replication_user. Until then, do not drop the account "+ch.User+".",
+					add(diagnostics.Warning, "Switch the replica to the account "+want+" with `CHANGE REPLICATION "+
+						"SOURCE`, or change mysql.replication_user. Until then, do not drop the account "+ch.User+".",
 						"this replica uses the replication account %s instead of %s", ch.User, want)
 				}
 			}
@@ -80,7 +80,7 @@ var replicationChecks = []Check{
 			for _, c := range f.Clusters {
 				if c.Paused != nil {
 					found.at(c.Name, "cluster "+c.Name)(diagnostics.Warning,
-						"When the maintenance is finished, run "+c.Paused.Resume(c.Name)+".", "the cluster is %s", c.Paused)
+						"When the maintenance is finished, run `"+c.Paused.Resume(c.Name)+"`.", "the cluster is %s", c.Paused)
 				}
 			}
 		},
@@ -132,7 +132,7 @@ var replicationChecks = []Check{
 			schema, known := s.Variables["performance_schema"]
 			blind := !s.mariadb() && (known && off(schema) || len(s.ReadErrors) > 0) // another check reports denied queries
 			if len(s.State.Sources) > 0 && !s.mariadb() && known && off(schema) {
-				add(diagnostics.Error, "Set performance_schema = ON in the option file and restart the server.",
+				add(diagnostics.Error, "Set `performance_schema = ON` in the option file and restart the server.",
 					"performance_schema is OFF, so Remora cannot see replication heartbeats")
 			}
 			for _, src := range s.State.Sources {
@@ -152,7 +152,7 @@ var replicationChecks = []Check{
 		Name: "net_timeout", Fixable: true, Meaning: "slave_net_timeout (replica_net_timeout) is above 60 s.",
 		Why: "After a network failure, a replica waits for this timeout to expire before it reconnects. Until then, it " +
 			"cannot acknowledge transactions.",
-		Remedy: "Set it to 60.",
+		Remedy: "Set the variable to 60.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			name, text, ok := s.either("replica_net_timeout", "slave_net_timeout")
 			if seconds, _ := strconv.Atoi(text); ok && time.Duration(seconds)*time.Second > netTimeoutMost {
@@ -181,7 +181,8 @@ var replicationChecks = []Check{
 		}),
 	},
 	{
-		Name: "relay_log", Meaning: "On MySQL, relay_log_recovery is ON with semi_sync, or OFF without GTID.",
+		Name: "relay_log", Meaning: "On MySQL, relay_log_recovery is ON although the cluster uses `durability: " +
+			"semi_sync`, or it is OFF on a replica that does not use GTIDs.",
 		Why: "A replica acknowledges a transaction after writing it to the relay log. If the replica discards that log " +
 			"during a restart, it loses acknowledged transactions.",
 		Remedy: "Change the setting in the option file. See docs/how-to/doctor.md#relay_log_recovery-under-semi-sync.",
@@ -190,11 +191,11 @@ var replicationChecks = []Check{
 			switch {
 			case !known || s.mariadb():
 			case c.Policy.Durability == policy.SemiSync && !off(recovers):
-				add(diagnostics.Warning, "Set relay_log_recovery = OFF in the server's option file. Remora repairs a "+
+				add(diagnostics.Warning, "Set `relay_log_recovery = OFF` in the server's option file. Remora repairs a "+
 					"damaged relay log automatically.",
 					"relay_log_recovery is ON, so a restart discards transactions that this replica has acknowledged but not applied")
-			case s.State.IsReplica() && !s.State.Sources[0].GTID && off(recovers):
-				h := add(diagnostics.Warning, "Set relay_log_recovery = ON in the server's option file.",
+			case c.Policy.Durability != policy.SemiSync && s.State.IsReplica() && !s.State.Sources[0].GTID && off(recovers):
+				h := add(diagnostics.Warning, "Set `relay_log_recovery = ON` in the server's option file.",
 					"relay_log_recovery is OFF, and this replica does not use GTIDs")
 				h.why = "Without GTID, a replica may apply transactions twice after a crash."
 			}

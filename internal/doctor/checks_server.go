@@ -26,9 +26,10 @@ var serverChecks = []Check{
 		Name: "server_unreadable",
 		Meaning: "Remora cannot read a server's status: the login fails, the server does not respond, or a privilege is " +
 			"missing.",
-		Why:    "Remora does not promote a server whose status it cannot read.",
-		Remedy: "Start the server, or correct Remora's account on it.",
-		look:   unreadable,
+		Why: "Remora does not promote a server whose status it cannot read.",
+		Remedy: "If the server is down, start it. If the login fails or a privilege is missing, correct Remora's " +
+			"account on the server.",
+		look: unreadable,
 	},
 	{
 		Name: "binary_log", Meaning: "log_bin or log_slave_updates (log_replica_updates) is off.",
@@ -38,8 +39,8 @@ var serverChecks = []Check{
 			if !s.State.LogBin {
 				add(diagnostics.Error, "Enable log_bin in the option file and restart the server.", "log_bin is off")
 			} else if !s.State.LogReplicaUpdates {
-				add(diagnostics.Error, "Set "+s.spelled("log_slave_updates",
-					"log_replica_updates")+" = ON in the option file and restart the server.", "this server does not write "+
+				add(diagnostics.Error, "Set `"+s.spelled("log_slave_updates", "log_replica_updates")+" = ON` in the "+
+					"option file and restart the server.", "this server does not write "+
 					"replicated transactions to its binary log")
 			}
 		}),
@@ -51,13 +52,13 @@ var serverChecks = []Check{
 		Remedy: "Set binlog_format = ROW and binlog_row_image = FULL.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if f := s.State.BinlogFormat; s.State.LogBin && f != "" && f != "ROW" {
-				add(diagnostics.Warning, "Also set binlog_format = ROW in the server's option file. The change affects "+
+				add(diagnostics.Warning, "Also set `binlog_format = ROW` in the server's option file. The change affects "+
 					"only new sessions.",
 					"binlog_format is %s", f).
 					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL binlog_format = 'ROW'")
 			}
 			if v, ok := s.Variables["binlog_row_image"]; ok && v != "FULL" {
-				add(diagnostics.Hint, "Also set binlog_row_image = FULL in the server's option file.",
+				add(diagnostics.Hint, "Also set `binlog_row_image = FULL` in the server's option file.",
 					"binlog_row_image is %s, but `remora rejoin --discard` requires FULL", v).
 					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL binlog_row_image = 'FULL'")
 			}
@@ -67,7 +68,7 @@ var serverChecks = []Check{
 		Name: "host_blocking", Meaning: "max_connect_errors is too low, so the server may block ProxySQL.",
 		Why: "While a server is hung, ProxySQL's connection attempts time out and count toward max_connect_errors. The " +
 			"server then blocks ProxySQL's host.",
-		Remedy: "If no account uses a host name, set skip_name_resolve = ON. Otherwise raise max_connect_errors.",
+		Remedy: "If no account uses a host name, set `skip_name_resolve = ON`. Otherwise raise max_connect_errors.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			const enough = 10_000
 			if n, err := strconv.Atoi(s.Variables["max_connect_errors"]); err == nil && n < enough &&
@@ -89,7 +90,7 @@ var serverChecks = []Check{
 		Name: "read_only_at_boot", Fixable: true,
 		Meaning: "A server is writable at startup, or has a persisted read_only value.",
 		Why:     "If a server starts writable after a crash, it accepts writes before Remora can set it read-only.",
-		Remedy:  "Set read_only = ON in the option file, and remove the persisted value.",
+		Remedy:  "Set `read_only = ON` in the option file, and remove the persisted value.",
 		look:    servers(readOnlyAtBoot),
 	},
 	{
@@ -142,13 +143,13 @@ var serverChecks = []Check{
 		Name:    "event_scheduler",
 		Meaning: "Events run on a replica, or a replica's event_scheduler is off.",
 		Why:     "Scheduled events must run only on the primary. If they run on a replica, the replica's data diverges.",
-		Remedy:  "Disable the events on replicas, and set event_scheduler = ON everywhere.",
+		Remedy:  "Disable the events on replicas, and set `event_scheduler = ON` everywhere.",
 		look:    servers(eventScheduler),
 	},
 	{
 		Name: "versions", Meaning: "A replica runs an older version, or MySQL and MariaDB are mixed.",
 		Why:    "An older server may be unable to replicate from a newer one.",
-		Remedy: "Upgrade replicas before the primary.",
+		Remedy: "Upgrade replicas before the primary. Do not mix MySQL and MariaDB in one cluster.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			w := c.writer()
 			if w == nil || w == s {
@@ -182,7 +183,7 @@ var serverChecks = []Check{
 				add(diagnostics.Error, "Upgrade this server, or set clone.command in the policy.",
 					"Remora cannot rebuild this server: CLONE requires MySQL 8.0.17 or newer")
 			case s.Plugins != nil && !s.Plugins["clone"]:
-				add(diagnostics.Hint, "Set plugin-load-add = mysql_clone.so in the option file and restart the server.",
+				add(diagnostics.Hint, "Set `plugin-load-add = mysql_clone.so` in the option file and restart the server.",
 					"the clone plugin is not active, so this server cannot be a clone donor while it is a replica")
 			}
 		}),
@@ -193,7 +194,7 @@ var serverChecks = []Check{
 		Remedy: "Run an NTP client on the server's host.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if off, yes := s.Clock.off(); yes {
-				add(diagnostics.Warning, "Run an NTP client on the server's host.", "its clock is %s", off)
+				add(diagnostics.Warning, "Run an NTP client on the server's host.", "this server's clock is %s", off)
 			}
 		}),
 	},
@@ -240,11 +241,12 @@ func reportHost(f *Facts, found *hits) {
 	servers(func(_ *Cluster, s *Server, add adder) {
 		switch as := s.State.ReportedAs; {
 		case as == "":
-			add(diagnostics.Warning, fmt.Sprintf("Set report_host = %s in the option file and restart the server.",
+			add(diagnostics.Warning, fmt.Sprintf("Set `report_host = %s` in the option file and restart the server.",
 				s.Addr.Host()), "report_host is not set")
 		case !slices.Contains(all, as):
-			add(diagnostics.Warning, fmt.Sprintf("Set report_host = %s and report_port = %d in the option file and restart "+
-				"the server.", s.Addr.Host(), s.Addr.Port()), "report_host and report_port specify %s, but Remora connects "+
+			add(diagnostics.Warning, fmt.Sprintf("Set `report_host = %s` and `report_port = %d` in the option file and "+
+				"restart the server.",
+				s.Addr.Host(), s.Addr.Port()), "report_host and report_port specify %s, but Remora connects "+
 				"to this server at a different address", as)
 		}
 	})(f, found)
@@ -259,16 +261,16 @@ func readOnlyAtBoot(c *Cluster, s *Server, add adder) {
 		switch {
 		case !persisted:
 		case off(value):
-			add(diagnostics.Error, "", "this server is writable at startup, because %s = OFF is persisted", name).
+			add(diagnostics.Error, "", "this server is writable at startup, because `%s = OFF` is persisted", name).
 				onServer(s.Addr, diagnostics.Setting{Method: diagnostics.Reset, Name: name})
 		case c.primary(s) && c.Policy.Repair.ReadOnlyPrimary == policy.ReadOnlyNever:
 			add(diagnostics.Warning, "Alternatively, set `repair.read_only_primary` to `restarted` in the policy.",
-				"the primary will stay read-only after a restart, because %s = ON is persisted and " +
+				"the primary will stay read-only after a restart, because `%s = ON` is persisted and "+
 					"`repair.read_only_primary` is set to `never`",
 				name).run(diagnostics.SetVariables, diagnostics.OnServer, reset)
 		case c.primary(s):
-			add(diagnostics.Hint, "Set "+name+" = ON in the option file before you run this statement.",
-				"%s = ON is persisted; set it in the option file instead", name).run(diagnostics.SetVariables,
+			add(diagnostics.Hint, "Set `"+name+" = ON` in the option file before you run this statement.",
+				"`%s = ON` is persisted; set it in the option file instead", name).run(diagnostics.SetVariables,
 				diagnostics.OnServer, reset)
 		}
 	}
@@ -277,7 +279,8 @@ func readOnlyAtBoot(c *Cluster, s *Server, add adder) {
 	}
 	if value, origin := s.Variables["read_only"], strings.ToUpper(s.Origins["read_only"]); off(value) && origin != "" &&
 		origin != "SQL" && origin != "DYNAMIC" {
-		add(diagnostics.Warning, "Set read_only = ON in its option file.", "this server is writable at startup, "+
+		add(diagnostics.Warning, "Set `read_only = ON` in the server's option "+
+			"file.", "this server is writable at startup, "+
 			"because read_only is OFF (variable source: %s)", strings.ToLower(origin))
 	}
 }
@@ -327,14 +330,15 @@ func eventScheduler(c *Cluster, s *Server, add adder) {
 	on := func(s *Server) bool { return strings.EqualFold(s.Variables["event_scheduler"], "ON") }
 	replica := s.State.IsReplica() && !c.primary(s)
 	if replica && on(s) && len(s.Events) > 0 {
-		add(diagnostics.Error, "", "this replica has enabled events (%d), and its event scheduler is ON", len(s.Events)).
+		add(diagnostics.Error, "", "the event scheduler is ON, and this replica has enabled events (%d in "+
+			"total)", len(s.Events)).
 			run(diagnostics.DisableEvents, diagnostics.OnServer, s.disableEvents()...)
 	}
 	w := c.writer()
 	if w == nil || !on(w) || on(s) {
 		return
 	}
-	h := add(diagnostics.Warning, "Also set event_scheduler in the server's option file.",
+	h := add(diagnostics.Warning, "Also set `event_scheduler = ON` in the server's option file.",
 		"event_scheduler is %s on this server but ON on the primary", orWord(s.Variables["event_scheduler"]))
 	switch {
 	case len(s.Events) > 0:
@@ -343,7 +347,7 @@ func eventScheduler(c *Cluster, s *Server, add adder) {
 	case s.Events != nil:
 		h.run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL event_scheduler = ON")
 	default:
-		h.advice.Text = "Disable all events on this server first, then set event_scheduler = ON."
+		h.advice.Text = "Disable all events on this server first, then set `event_scheduler = ON`."
 	}
 }
 
@@ -360,7 +364,8 @@ func (c *Clock) off() (string, bool) {
 	if ahead-c.Uncertainty.D() <= clockLimit {
 		return "", false
 	}
-	return fmt.Sprintf("%s %s the clock of the sidecar that ran this check (±%s)", ahead.Round(time.Millisecond), word,
+	return fmt.Sprintf("%s %s the clock of the sidecar that ran this check (measurement error: "+
+		"±%s)", ahead.Round(time.Millisecond), word,
 		c.Uncertainty.D().Round(time.Millisecond)), true
 }
 

@@ -16,7 +16,7 @@ func WhyNoClone(target, donor *Server) string {
 		case !s.read():
 			return fmt.Sprintf("%s cannot be read: %s", s.Addr, s.Error)
 		case s.mariadb():
-			return "MariaDB needs clone.command in the policy"
+			return "MariaDB has no CLONE statement; set clone.command in the policy"
 		case !s.since("8.0.17"):
 			return fmt.Sprintf("%s runs %s, but CLONE requires MySQL 8.0.17 or newer", s.Addr, s.State.Version)
 		case s.WithholdPasswords:
@@ -35,8 +35,8 @@ func WhyNoClone(target, donor *Server) string {
 	}
 	if !donor.Plugins["clone"] && !donor.State.Writable() {
 		return fmt.Sprintf(
-			"%s does not have the clone plugin, and Remora cannot install it on a read-only server. Set plugin-load-add = "+
-				"mysql_clone.so in the option file and restart the server",
+			"the donor %s does not have the clone plugin, and Remora cannot install it on a read-only server. Set "+
+				"`plugin-load-add = mysql_clone.so` in the donor's option file and restart the donor",
 			donor.Addr)
 	}
 	return ""

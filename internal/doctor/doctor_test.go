@@ -49,7 +49,7 @@ var sicknesses = []sick{
 	{"report_host", diagnostics.Warning, "b:3306", "not set", "", main(1, func(s *Server) { s.State.ReportedAs = "" })},
 	{"report_host", diagnostics.Warning, "b:3306", "specify other:3306", "", main(1, func(s *Server) { s.State.ReportedAs = "other:3306" })},
 	{"read_only_at_boot", diagnostics.Warning, "b:3306", "is writable at startup, because read_only is OFF (variable source: compile-time)", "", main(1, func(s *Server) { s.Variables["read_only"], s.Origins["read_only"] = "OFF", "COMPILE-TIME" })},
-	{"read_only_at_boot", diagnostics.Error, "x:3306", "because read_only = OFF is persisted", "RESET PERSIST IF EXISTS read_only", shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "OFF"} })},
+	{"read_only_at_boot", diagnostics.Error, "x:3306", "because `read_only = OFF` is persisted", "RESET PERSIST IF EXISTS read_only", shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "OFF"} })},
 	{"read_only_at_boot", diagnostics.Hint, "x:3306", "is persisted; set it in the option file instead", "", shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "ON"} })},
 	{"read_only_at_boot", diagnostics.Warning, "x:3306", "is set to `never`", "", all(withPolicy(func(p *policy.Policy) { p.Repair.ReadOnlyPrimary = policy.ReadOnlyNever }),
 		shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "ON"} }))},
@@ -64,7 +64,7 @@ var sicknesses = []sick{
 		all(withPolicy(func(p *policy.Policy) { p.Durability = policy.SemiSync }),
 			shop(1, variable("innodb_flush_log_at_trx_commit", "2")))},
 	{"event_scheduler", diagnostics.Warning, "b:3306", "event_scheduler is OFF on this server but ON on the primary", "", main(0, variable("event_scheduler", "ON"))},
-	{"event_scheduler", diagnostics.Error, "b:3306", "this replica has enabled events (1)", "", main(1, func(s *Server) { s.Variables["event_scheduler"], s.Events = "ON", []string{"EVENT `lab`.`e`"} })},
+	{"event_scheduler", diagnostics.Error, "b:3306", "this replica has enabled events (1 in total)", "", main(1, func(s *Server) { s.Variables["event_scheduler"], s.Events = "ON", []string{"EVENT `lab`.`e`"} })},
 	{"versions", diagnostics.Warning, "b:3306", "this server runs version 10.6.20", "", main(1, func(s *Server) { s.State.Version = "10.6.20-MariaDB" })},
 	{"versions", diagnostics.Hint, "y:3306", "this server runs version 8.4.2", "", shop(1, func(s *Server) { s.State.Version = "8.4.2" })},
 	{"versions", diagnostics.Error, "b:3306", "this server runs mysql", "", main(1, func(s *Server) {
@@ -135,7 +135,7 @@ var sicknesses = []sick{
 	{"tls", diagnostics.Warning, "y:3306", "would rejoin without verification", "", all(tlsWanted, shop(1, func(s *Server) {
 		s.Channels[0].TLS, s.Channels[0].Files.CA, s.Channels[0].Verifies = true, "/other.pem", true
 	}))},
-	{"tls", diagnostics.Hint, "y:3306", "with Source_SSL_Crl, but an", "", all(tlsWanted, shop(1, func(s *Server) {
+	{"tls", diagnostics.Hint, "y:3306", "when an old primary rejoins: Source_SSL_Crl", "", all(tlsWanted, shop(1, func(s *Server) {
 		s.Channels[0].TLS, s.Channels[0].Files.CA, s.Channels[0].OtherTLS = true, "/other.pem", []string{"Source_SSL_Crl"}
 	}))},
 	{"tls", diagnostics.Warning, "a:3306", "expires on 2027-01-20", "", main(0, func(s *Server) { s.Cipher, s.CertificateUntil = "AES", noon.AddDate(0, 0, 12) })},
@@ -182,13 +182,13 @@ var sicknesses = []sick{
 
 	{"node_unreachable", diagnostics.Unknown, "n2", "no route", "", func(f *Facts) { f.Nodes[1] = Node{Name: "n2", Error: "no route"} }},
 	{"leader", diagnostics.Error, "fleet", "n1 does not know of any leader", "", func(f *Facts) { f.Leader = "" }},
-	{"leader", diagnostics.Warning, "n2", "this sidecar reports n3 as the leader, but n1 reports n1", "", func(f *Facts) { f.Nodes[1].Raft.Leader = "n3" }},
+	{"leader", diagnostics.Warning, "n2", "this sidecar reports the leader as n3, but n1 reports n1", "", func(f *Facts) { f.Nodes[1].Raft.Leader = "n3" }},
 	{"raft_members", diagnostics.Error, "n2", "n9 was removed, but it is still a Raft voter", "", func(f *Facts) { f.Nodes[1].Raft.Members = append(f.Nodes[1].Raft.Members, RaftMember{Name: "n9"}) }},
 	{"raft_members", diagnostics.Error, "n2", "n3 has no vote", "", func(f *Facts) { f.Nodes[1].Raft.Members = f.Nodes[1].Raft.Members[:2] }},
 	{"channel_account", diagnostics.Warning, "b:3306", "the replication account old instead of repl", "", func(f *Facts) { f.Clusters[0].Servers[1].Channels[0].User = "old" }},
 	{"channel_password", diagnostics.Warning, "b:3306", "does not use the new replication password", "", func(f *Facts) { f.Clusters[0].OldPassword = []topology.Addr{"b:3306"} }},
 	{"raft_members", diagnostics.Error, "n2", "has stopped applying the Raft log", "", func(f *Facts) { f.Nodes[1].Raft.Halted = "unknown command" }},
-	{"raft_members", diagnostics.Hint, "n1", "2 sidecars cannot tolerate more failures than a fleet of 1", "", func(f *Facts) {
+	{"raft_members", diagnostics.Hint, "n1", "a fleet of 2 tolerates no more node failures than a fleet of 1", "", func(f *Facts) {
 		f.Nodes = f.Nodes[:2]
 		for i := range f.Nodes {
 			f.Nodes[i].Raft.Members, f.Nodes[i].Peers = f.Nodes[i].Raft.Members[:2], []Peer{{Name: f.Nodes[1-i].Name}}

@@ -68,7 +68,7 @@ func (c *conversion) readClusters() error {
 		pair, n := groupPair.FindStringSubmatch(value), c.clusterNamed(name)
 		if pair == nil || pair[1] == pair[2] || n < 0 {
 			return fmt.Errorf("invalid --hostgroups %q; expected [CLUSTER=]WRITER/READER with two different positive "+
-				"numbers, for a cluster that is defined with --seed", text)
+				"numbers. The cluster must be defined with --seed", text)
 		}
 		c.clusters[n].groups.Writer, _ = strconv.Atoi(pair[1]) // the pattern has checked them
 		c.clusters[n].groups.Reader, _ = strconv.Atoi(pair[2])
@@ -146,7 +146,7 @@ func (c *conversion) api() {
 	switch strings.ToLower(c.text("AuthenticationMethod")) {
 	case "":
 	case "basic", "multi":
-		c.note(Converted, "api.token; clients must now send this token as the HTTP " +
+		c.note(Converted, "api.token; clients must now send this token as the HTTP "+
 			"password", "AuthenticationMethod", "HTTPAuthUser",
 			"HTTPAuthPassword")
 	case "proxy":
@@ -212,7 +212,7 @@ func (c *conversion) proxy() {
 	if c.flag("ProxySQLAdminUseTLS") {
 		c.set("proxysql.tls.mode", "required", "ProxySQLAdminUseTLS")
 	}
-	c.Steps = append(c.Steps, "Each ProxySQL needs its own Remora node on the same host. Adjust `nodes` and "+
+	c.Steps = append(c.Steps, "Each ProxySQL needs its own sidecar on the same host. Adjust `nodes` and "+
 		"proxysql.admin, and set `witness: true` for nodes that have no ProxySQL.")
 }
 

@@ -76,8 +76,9 @@ func Convert(file string, raw []byte, o Options) (Result, error) {
 		"Set mysql.replication_user and mysql.replication_password, so that an old primary can become a replica.",
 		"List the host names or networks of your servers in discovery.allow. This allows Remora to send the "+
 			"replication password to those servers, as well as to the seeds.",
-		"Add these secrets as NAME=VALUE lines to the file `secrets` (mode 0600) next to the configuration file: "+
-			strings.Join(c.variables, ", ")+". For "+tokenVariable+", generate a new random string.",
+		"Create the file `secrets` with mode 0600 next to the configuration file. Add a NAME=VALUE line for each of "+
+			"these secrets: "+strings.Join(c.variables, ", ")+". For "+tokenVariable+", generate a new random "+
+			"string.",
 		"Run `remora secret new "+secretFile+"`, and copy the secret file to each node. On each node, set `node` "+
 			"to that node's name.")
 	text := bytes.NewBufferString("# Converted from an orchestrator configuration file. See " +

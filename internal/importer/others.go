@@ -20,7 +20,8 @@ var others = []struct {
 		"Remora logs to stderr; see log.level and `remora events --audit`"},
 	{"InstancePollSeconds ReasonableInstanceCheckSeconds MySQL*Seconds *MaxAllowedPacket Discovery[MQC]* " +
 		"DeadInstance* InstanceBulk* TLSCacheTTLFactor MaxConcurrentReplicaOperations ReduceReplicationAnalysisCount",
-		Unnecessary, "see policy.detection and sharding; Remora's defaults are faster than orchestrator's"},
+		Unnecessary, "Remora's defaults are faster than orchestrator's; to change them, see `policy.detection` and " +
+			"`sharding`"},
 	{"*HostnameResolve* SkipBinlogServerUnresolveCheck", Unnecessary,
 		"Remora identifies servers by their ID, and shows the names that replicas and seeds use"},
 	{"DiscoverByShowSlaveHosts SkipMaxScaleCheck UseSuperReadOnly VerifyReplicationFilters MySQLTopologyUseMixedTLS " +

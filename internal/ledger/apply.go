@@ -103,7 +103,7 @@ func (c Cluster) refuseRunning() Result {
 }
 
 func (c Cluster) refuseRouted() Result {
-	return refuse(RuleRouted, "the switch to %s is already committed (epoch %d)", c.Route.Writer, c.Route.Epoch)
+	return refuse(RuleRouted, "%s is already recorded as the new primary (epoch %d)", c.Route.Writer, c.Route.Epoch)
 }
 
 func (c Cluster) refuseStale(expect uint64) Result {

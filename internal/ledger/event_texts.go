@@ -64,7 +64,8 @@ func startedEvent(in *failover.Intent) event.Event {
 	return event.Event{
 		At: in.At, Kind: event.RecoveryStarted, Cluster: in.Cluster, Instance: in.From, Code: in.Code, Recovery: in.ID,
 		By: in.By, Title: fmt.Sprintf("Started a %s from %s to %s", what, orNone(in.From), orNone(in.To)),
-		Message: fmt.Sprintf("Started the %s of %s from %s to %s: %s.", what, in.Cluster, orNone(in.From), orNone(in.To),
+		Message: fmt.Sprintf("Started the %s of %s from %s to %s. Reason: %s.",
+			what, in.Cluster, orNone(in.From), orNone(in.To),
 			strings.TrimSuffix(in.Reason, ".")),
 		Details: map[string]string{"kind": string(in.Kind), "from": string(in.From), "to": string(in.To)},
 	}
@@ -114,7 +115,8 @@ func endedEvent(r *failover.Recovery) event.Event {
 		return x
 	case in.Kind == failover.KindOutage:
 		x.Title = fmt.Sprintf("Primary %s recovered without failover", in.From)
-		x.Message = fmt.Sprintf("Primary %s in cluster %s is working again. There was no failover: %s.", in.From, in.Cluster,
+		x.Message = fmt.Sprintf("Primary %s in cluster %s is working again. There was no failover. Reason: "+
+			"%s.", in.From, in.Cluster,
 			strings.TrimSuffix(r.Error, "."))
 	case r.Outcome == failover.Succeeded:
 		x.Title = fmt.Sprintf("Completed the %s from %s to %s", in.Kind, in.From, r.To)

@@ -70,8 +70,8 @@ func (s *State) Recovered(r Recovery) *State {
 	for name, c := range maps.All(s.Clusters) {
 		if c.Recovery != nil {
 			rec := *c.Recovery
-			rec.Outcome, rec.EndedAt, rec.Error = failover.Aborted, r.At, "the result is unknown, because the fleet was " +
-				"rebuilt while this recovery was running"
+			rec.Outcome, rec.EndedAt, rec.Error = failover.Aborted, r.At, "the result is unknown, because the fleet was "+
+				"recovered from an older ledger in which this recovery was still running"
 			c.Recoveries = keepNewest(KeptRecoveries, c.Recoveries, rec)
 		}
 		c.Route, c.Promotable, c.Intent, c.Recovery = topology.Route{}, nil, nil, nil

@@ -18,7 +18,7 @@ const Version = 1
 
 // ErrNewerVersion says that the data need a newer version of Remora. The files stay unchanged, so
 // that the newer version can still read them.
-var ErrNewerVersion = errors.New("written by a newer version of Remora")
+var ErrNewerVersion = errors.New("the data was written by a newer version of Remora")
 
 func errNewer(what string, version int) error {
 	return fmt.Errorf("%s has format version %d, but this binary supports versions up to %d: %w", what, version, Version,

@@ -43,7 +43,7 @@ func (d *Pause) apply(s *State, e entry) Result {
 func (r *Resume) apply(s *State, e entry) Result {
 	if r.Cluster == "" {
 		if !s.Paused.Lasts(e.at) {
-			return refuse(RuleDone, "`remora pause --all` is not in effect (individually paused clusters: %s)",
+			return refuse(RuleDone, "`remora pause --all` is not in effect; individually paused clusters: %s",
 				list(s.pausedClusters(e)))
 		}
 		s.Paused = nil
@@ -54,7 +54,7 @@ func (r *Resume) apply(s *State, e entry) Result {
 		switch {
 		case c.Paused.Lasts(e.at):
 		case s.Paused.Lasts(e.at):
-			return refuse(RuleDone, "all clusters are %s; run `remora resume --all`", s.Paused)
+			return refuse(RuleDone, "all clusters are %s; to end this pause, run `remora resume --all`", s.Paused)
 		default:
 			return refuse(RuleDone, "cluster %s is not paused", c.Name)
 		}

@@ -91,7 +91,7 @@ func (r *Retarget) change(s *State, c *Cluster, e entry) Result {
 	}
 	c.setIntent(in, &rec)
 	s.note(e, event.Event{Kind: event.RecoveryStep, Cluster: c.Name, Instance: r.To, Recovery: in.ID, By: r.By,
-		Message: fmt.Sprintf("The promotion target for cluster %s is now %s.", c.Name, r.To)})
+		Message: fmt.Sprintf("The candidate for promotion in cluster %s is now %s.", c.Name, r.To)})
 	return Result{Epoch: in.Epoch}
 }
 
@@ -103,7 +103,7 @@ func (a *Anchor) change(_ *State, c *Cluster, _ entry) Result {
 	case c.Routed():
 		return c.refuseRouted()
 	case a.Anchor.Target != c.Intent.To || a.Anchor.Source.IsZero() || a.Anchor.At.IsZero():
-		return refuse(RuleCommand, "internal error: expected a position on %s, but got %s on server %s; the old " +
+		return refuse(RuleCommand, "internal error: expected a position on %s, but got %s on server %s; the old "+
 			"primary is at %s", c.Intent.To, a.Anchor.At, orNone(a.Anchor.Target), a.Anchor.Source)
 	}
 	in, rec, anchor := *c.Intent, *c.Recovery, a.Anchor

@@ -19,8 +19,7 @@ func (r *SetRoute) change(s *State, c *Cluster, e entry) Result {
 	case r.Expect != c.Route.Epoch:
 		return c.refuseStale(r.Expect)
 	case c.Route.Writer != "" && r.Writer != c.Route.Writer && !c.Observed:
-		return refuse(RuleOneWriter, "%s is the primary, and only a failover or switchover can change the "+
-			"primary", c.Route.Writer)
+		return refuse(RuleOneWriter, "%s is the primary; only a failover or switchover can replace it", c.Route.Writer)
 	}
 	readers, refusal := c.checkAssignment(r.Writer, r.Readers)
 	if refusal.Refused != "" {

@@ -43,7 +43,8 @@ func (a *AddToken) apply(s *State, e entry) Result {
 	switch {
 	case !tokenName.MatchString(t.Name):
 		return refuse(RuleCommand,
-			"invalid name %.80q: use 1 to 63 letters, digits, dots, - or _, starting with a letter or digit", t.Name)
+			"invalid name %.80q: use 1 to 63 letters, digits, dots, hyphens or underscores, starting with a letter or "+
+				"digit", t.Name)
 	case t.Role == "" || !tokenHash.MatchString(t.Hash):
 		return refuse(RuleCommand, "token %s has no role or no SHA-256 hash", t.Name)
 	case exists:

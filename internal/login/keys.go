@@ -65,7 +65,8 @@ func publicKey(block *pem.Block) (crypto.PublicKey, error) {
 		}
 		return cert.PublicKey, nil
 	}
-	return nil, fmt.Errorf("the file contains a %s; only public keys and certificates are allowed", block.Type)
+	return nil, fmt.Errorf("the file contains a PEM block of type %s; only public keys and certificates are "+
+		"allowed", block.Type)
 }
 
 // Has reports whether the list contains a key.

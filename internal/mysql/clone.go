@@ -32,7 +32,7 @@ func (a *actor) clone(ctx context.Context, step failover.Step) error {
 	case err != nil:
 		return err
 	case r.State.Flavor != string(gtid.MySQL):
-		return a.finalError("configure clone.command in the policy", "%s cannot clone itself", r.State.Flavor)
+		return a.finalError("set clone.command in the policy", "%s cannot clone itself", r.State.Flavor)
 	case !a.session.dialect.IsReadOnly(r.State):
 		return a.failed("it is not read-only")
 	case len(r.State.Replicas) > 0:
@@ -143,8 +143,8 @@ func (a *actor) readyDonor(ctx context.Context, donor topology.Addr) (gtid.Set, 
 		return gtid.Set{}, err
 	}
 	if err := d.installClone(ctx); err != nil {
-		return gtid.Set{}, fmt.Errorf("the donor needs the clone plugin (if the donor is read-only, load the plugin with "+
-			"plugin-load-add=mysql_clone.so): %w", err)
+		return gtid.Set{}, fmt.Errorf("the donor needs the clone plugin: %w; if the donor is read-only, add "+
+			"`plugin-load-add=mysql_clone.so` to its configuration and restart it", err)
 	}
 	return r.State.Executed, nil
 }
@@ -192,8 +192,8 @@ func (a *actor) awaitClone(ctx context.Context, want gtid.Set) error {
 	var last error
 	for {
 		if !async.Sleep(ctx, cloneLook) {
-			return a.failed("the clone started, but the server has not restarted with the donor's data (start mysqld and "+
-				"check performance_schema.clone_status): %w", errors.Join(ctx.Err(), last))
+			return a.failed("the clone started, but the server has not restarted with the donor's data: %w; start mysqld "+
+				"if it is not running, and check performance_schema.clone_status", errors.Join(ctx.Err(), last))
 		}
 		bounded, cancel := context.WithTimeout(ctx, 5*time.Second)
 		s, err := dial(bounded, a.addr, a.cfg)

@@ -21,7 +21,7 @@ func TestMariaDBHasNoClone(t *testing.T) {
 	must(t, s.SetWritable(testContext(t), false))
 	err := servers(t, testConfig()).Do(testContext(t), failover.Step{Act: failover.Clone, Target: addr(s),
 		Source: "127.0.0.1:1"})
-	if err == nil || !strings.Contains(err.Error(), "configure clone.command") {
+	if err == nil || !strings.Contains(err.Error(), "set clone.command") {
 		t.Errorf("%v", err)
 	}
 }

@@ -161,8 +161,8 @@ func (t TLS) For(addr topology.Addr) (conf *tls.Config, fallback bool, err error
 }
 
 // loginAdvice is the solution if a server asks for the password and may not receive it.
-const loginAdvice = "set `mysql.tls.mode` to `verify` and set `mysql.tls.ca`, or add the server's key to " +
-	"mysql.public_keys (see docs/reference/privileges.md)"
+const loginAdvice = "set `mysql.tls.mode` to `verify` and set `mysql.tls.ca`, or add the server's public key to " +
+	"`mysql.public_keys`; see docs/reference/privileges.md"
 
 // login returns the options for a login to a server.
 func (c Config) login(addr topology.Addr) (login.Options, error) {

@@ -194,7 +194,7 @@ func holderWords(holders []process, open sqltext.Result) string {
 	}
 	if len(holders) == 0 {
 		if slices.ContainsFunc(open, func(t sqltext.Row) bool { return t["id"] == "0" }) {
-			return "a prepared XA transaction may be holding the lock; check XA RECOVER"
+			return "a prepared XA transaction may be holding the lock; to list these transactions, run `XA RECOVER`"
 		}
 		return "no session appears to be holding the lock"
 	}

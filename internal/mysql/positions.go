@@ -186,10 +186,10 @@ func (a *actor) allApplied(ctx context.Context, rest remainder) (*dialect.Readin
 func (a *actor) unsettled(c *dialect.Channel, missing string, err error) error {
 	what := "apply its relay log"
 	if missing != "" {
-		what = "apply " + missing + " from the binary log of " + string(c.Addr)
+		what = "apply the event " + missing + " from the binary log of " + string(c.Addr)
 	}
-	return &Error{Op: a.op, Addr: a.addr, Err: fmt.Errorf("did not %s in time (received up to %s, executed up to %s; "+
-		"SQL thread: %s): %w", what, c.ReadTo, c.AppliedTo, c.ApplierState, err)}
+	return &Error{Op: a.op, Addr: a.addr, Err: fmt.Errorf("it did not %s in time. It received up to %s and executed "+
+		"up to %s (SQL thread state: %s): %w", what, c.ReadTo, c.AppliedTo, c.ApplierState, err)}
 }
 
 // readPosition reads the state of a server. Its default channel must not use GTID and must have a
@@ -251,8 +251,8 @@ func (a *actor) awaitPosition(ctx context.Context, at topology.Coordinates) erro
 }
 
 func (a *actor) notAt(c *dialect.Channel, at topology.Coordinates, err error) error {
-	return &Error{Op: a.op, Addr: a.addr, Err: fmt.Errorf("it is not at the required position (received up to %s in the "+
-		"binary log of %s, executed up to %s, required %s): %w", c.ReadTo, c.Addr, c.AppliedTo, at, err)}
+	return &Error{Op: a.op, Addr: a.addr, Err: fmt.Errorf("it is not at the required position. It received up to %s "+
+		"in the binary log of %s and executed up to %s, but must be at %s: %w", c.ReadTo, c.Addr, c.AppliedTo, at, err)}
 }
 
 // repointByPosition makes the server a replica of step.Source from step.At on. It must be at
@@ -299,7 +299,7 @@ func (a *actor) logEnd(ctx context.Context) (topology.Coordinates, error) {
 	}
 	at := res.First().Coordinates("File", "Position")
 	if at.IsZero() {
-		return at, a.failed("%s returned no position; check that log_bin is enabled", query)
+		return at, a.failed("`%s` returned no position; check that log_bin is enabled", query)
 	}
 	return at, nil
 }

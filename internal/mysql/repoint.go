@@ -33,9 +33,9 @@ func (a *actor) repoint(ctx context.Context, step failover.Step) error {
 	case err != nil && step.Undo != "" && ctx.Err() == nil:
 		step.Source, step.Undo = step.Undo, ""
 		if undoErr := a.follow(ctx, step); undoErr != nil {
-			return fmt.Errorf("%w; switching back to %s also failed: %w", err, step.Source, undoErr)
+			return fmt.Errorf("%w; repointing the replica back to %s also failed: %w", err, step.Source, undoErr)
 		}
-		return fmt.Errorf("%w; the replica was switched back to %s", err, step.Source)
+		return fmt.Errorf("%w; the replica was repointed back to %s", err, step.Source)
 	}
 	return err
 }
@@ -64,8 +64,8 @@ func (a *actor) fetchRelayLogAgain(ctx context.Context, step failover.Step) erro
 	}
 	c := cmp.Or(r.DefaultChannel(), &dialect.Channel{})
 	if c.Delay > 0 {
-		return a.finalError("run RESET REPLICA, set the delay again, and start replication",
-			"it cannot open its relay log, and RESET REPLICA would remove the configured replication delay of %s", c.Delay)
+		return a.finalError("run `RESET REPLICA`, set the delay again, and start replication",
+			"it cannot open its relay log, and `RESET REPLICA` would remove the configured replication delay of %s", c.Delay)
 	}
 	if err := a.do(ctx, a.session.dialect.ResetRelayLog(c.Channel)); err != nil {
 		return err
@@ -260,7 +260,7 @@ func (a *actor) sourceAccount(c *dialect.Channel) (user, password string, err er
 	case a.mayReceivePasswords():
 		return a.cfg.ReplicationUser, a.cfg.ReplicationPassword, nil
 	case !keeps:
-		return "", "", a.failed("it has no replication user set: %w", errPasswordNeeded)
+		return "", "", a.failed("it has no replication user, and Remora cannot set one: %w", errPasswordNeeded)
 	}
 	return "", "", nil
 }

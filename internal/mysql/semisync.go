@@ -44,7 +44,7 @@ func (a *actor) semiSync(r *dialect.Reading, plan *failover.SemiSyncPlan) (sqlte
 	}
 	st, err := a.session.dialect.SetSemiSync(r, wanted)
 	if err != nil {
-		return sqltext.Statement{}, a.finalError("install it", "%w", err)
+		return sqltext.Statement{}, a.finalError("run that statement", "%w", err)
 	}
 	return st, nil
 }

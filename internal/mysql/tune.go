@@ -39,7 +39,7 @@ func (a *actor) setTimes(ctx context.Context, name string) error {
 	case c.SQL != topology.ThreadNo:
 		err = a.emptyRelayLog(ctx, r, c)
 	case !c.GTID:
-		err = a.failed("it does not use GTIDs, so CHANGE MASTER would discard its relay log")
+		err = a.failed("it does not use GTIDs, so `CHANGE MASTER` would discard its relay log")
 	}
 	if err != nil {
 		return err
@@ -61,7 +61,7 @@ func (a *actor) runApplier(ctx context.Context, c *dialect.Channel) error {
 		return err
 	}
 	if c = r.ChannelNamed(c.Channel); c == nil || c.SQL != topology.ThreadYes {
-		return a.failed("its SQL thread is stopped, so CHANGE MASTER would discard its relay log")
+		return a.failed("its SQL thread is stopped, so `CHANGE MASTER` would discard its relay log")
 	}
 	return nil
 }
@@ -71,8 +71,8 @@ func (a *actor) emptyRelayLog(ctx context.Context, r *dialect.Reading, c *dialec
 	name, until := c.Channel, time.Now().Add(connectTimeout)
 	for delay := pollFirst; !drained(r.State, c) || !a.workersIdle(ctx, r); delay = min(2*delay, pollMost) {
 		if c.Delay > 0 || time.Now().After(until) || !async.Sleep(ctx, delay) {
-			return a.failed("it did not apply its relay log in time, and CHANGE MASTER would discard the rest; SQL thread: "+
-				"%s", c.ApplierState)
+			return a.failed("it did not apply its relay log in time, and `CHANGE MASTER` would discard the unapplied "+
+				"transactions; SQL thread state: %s", c.ApplierState)
 		}
 		var err error
 		if r, err = a.read(ctx); err != nil {

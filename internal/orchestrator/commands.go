@@ -77,8 +77,8 @@ var refusals = table(map[string]string{
 	"make-co-master": "a cluster can have only one writable server. To change the primary, use " +
 		"graceful-master-takeover",
 	"register-hostname-unresolve deregister-hostname-unresolve": "Remora identifies a server by its ID, regardless " +
-		"of its host name. To choose the name, set report_host on the server",
-	"reset-replica": "replicas would silently leave the cluster. Use detach-replica, which can be reverted",
+		"of its host name. To choose the host name that Remora uses, set report_host on the server",
+	"reset-replica": "the replica would silently leave the cluster. Use detach-replica, which can be reverted",
 	"skip-query": "the replica's GTID set would include a transaction that the replica never applied. Fix the cause " +
 		"of the error, or run `remora rejoin CLUSTER HOST:PORT --clone`",
 	"locate-gtid-errant": "Remora saves errant transactions as SQL instead. Run `remora rescued list`",
@@ -86,7 +86,8 @@ var refusals = table(map[string]string{
 		"rejoin CLUSTER HOST:PORT --discard`",
 	"gtid-errant-inject-empty": "the policy controls how errant transactions are handled. Set `errant: inject`",
 	"enable-semi-sync-master disable-semi-sync-master enable-semi-sync-replica disable-semi-sync-replica": "the " +
-		"policy controls semi-sync replication. Set durability in the policy, and run `remora config apply`",
+		"policy controls semi-sync replication. Change the durability setting in the policy, and run `remora config " +
+		"apply`",
 	"restart-replica-statements": "Remora does not print statements. Use stop-replica, run your statement, and use " +
 		"start-replica",
 	"delay-replication": "Remora does not change the replication delay. Use stop-replica, set MASTER_DELAY or " +
@@ -97,11 +98,11 @@ var refusals = table(map[string]string{
 		"statements",
 	"regroup-replicas regroup-replicas-gtid regroup-replicas-pgtid regroup-replicas-bls": "Remora regroups replicas " +
 		"only during a recovery. Use take-siblings",
-	"set-cluster-alias":              "Remora cannot rename a cluster. Remove it with `remora cluster remove`, then " +
+	"set-cluster-alias": "Remora cannot rename a cluster. Remove it with `remora cluster remove`, then " +
 		"add it again with `remora cluster add`",
-	"kill-query":                     "Remora does not kill queries on request. Run KILL on the server",
-	"raft-add-peer raft-remove-peer": "nodes are added with the join setting. To remove a node, run `remora node " +
-		"remove`",
+	"kill-query": "Remora does not kill queries on request. Run KILL on the server",
+	"raft-add-peer raft-remove-peer": "to add a node, set the join key in its configuration file. To remove a node, " +
+		"run `remora node remove`",
 	"audit-recovery-steps audit-failure-detection blocked-recoveries": "Remora stores its history in a different " +
 		"format. Run `remora recoveries`, `remora events` or `remora status`",
 })

@@ -162,7 +162,8 @@ func (c *call) awaitSeed(name string, seed topology.Addr) (i *Instance, err erro
 		}
 	}
 	if i == nil {
-		return nil, fmt.Errorf("cannot query instance %s; check the address and the account in mysql.user", seed)
+		return nil, fmt.Errorf("cannot query instance %s; check the address, and the account that mysql.user names in "+
+			"the Remora configuration", seed)
 	}
 	return i, nil
 }
@@ -183,7 +184,7 @@ func (c *call) forgetCluster() (any, error) {
 		return nil, err
 	}
 	if !cl.Case.Observed {
-		return nil, fmt.Errorf("forgetting the cluster would stop automatic failover for %s; to remove it anyway, run " +
+		return nil, fmt.Errorf("forgetting the cluster would stop automatic failover for %s; to remove it anyway, run "+
 			"`remora cluster remove %[1]s`", cl.name)
 	}
 	config, err := c.client.Config(c.ctx)

@@ -104,14 +104,15 @@ func (in *Incident) summary() []string {
 		strings.TrimSuffix(i.Reason, "."))}
 	switch {
 	case i.Kind == failover.KindOutage, i.Kind == failover.KindSuppressed:
-		list = []string{fmt.Sprintf("At %s UTC, primary %s in cluster %s failed, and there was no failover: %s.", clock(i.At),
+		list = []string{fmt.Sprintf("At %s UTC, primary %s in cluster %s failed. There was no failover. Reason: "+
+			"%s.", clock(i.At),
 			i.From, i.Cluster, strings.TrimSuffix(r.Error, "."))}
 	case r.Outcome == failover.Succeeded:
 		list = append(list, fmt.Sprintf("Remora promoted %s.", r.To))
 	case r.Outcome == failover.InProgress:
-		list = append(list, "It is still in progress.")
+		list = append(list, "The recovery is still in progress.")
 	default:
-		list = append(list, fmt.Sprintf("The outcome was \"%s\", and %s is still the primary. Reason: %s.", r.Outcome, r.To,
+		list = append(list, fmt.Sprintf("The recovery was %s, and %s is still the primary. Reason: %s.", r.Outcome, r.To,
 			strings.TrimSuffix(r.Error, ".")))
 	}
 	if w := in.writes(); w != "" {

@@ -57,8 +57,8 @@ func (s *server) forwardedBy(r *http.Request) string {
 func (s *server) forward(w http.ResponseWriter, r *http.Request, failed func(error)) {
 	base, _ := s.node.Leader()
 	if base == "" {
-		failed(fmt.Errorf("%w: %s sees no leader; a quorum of sidecars must be able to reach each other (see `remora "+
-			"status`)", api.ErrNoLeader, s.node.Name()))
+		failed(fmt.Errorf("%w: %s sees no leader; a majority of the voters must be able to reach each other; see "+
+			"`remora status`", api.ErrNoLeader, s.node.Name()))
 		return
 	}
 	if by := s.forwardedBy(r); by != "" {

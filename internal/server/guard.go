@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -146,21 +147,29 @@ func (s *server) authorize(w http.ResponseWriter, r *http.Request, need access.R
 	}
 }
 
-// smallAgentBody is the size in bytes up to which any number of requests of agents is processed at
-// the same time. A decoded body can need 50 times as much memory.
-// maxLargeAgentBodies limits the larger ones.
-const smallAgentBody, maxLargeAgentBodies = 32 << 10, 16
+const (
+	// smallAgentBody is the size in bytes up to which any number of agents' heartbeats is processed at
+	// the same time. A decoded heartbeat can need 50 times as much memory.
+	smallAgentBody = 32 << 10
+	// maxLargeAgentBodies limits the larger heartbeats that are processed at the same time.
+	maxLargeAgentBodies = 16
+)
 
-// serveAgent limits the memory that the requests of thousands of agents can use.
+// serveAgent limits the memory that the heartbeats of thousands of agents can use. It reads the
+// body first, so that an agent that stalls delays no other one.
 func (s *server) serveAgent(w http.ResponseWriter, r *http.Request, next http.Handler) {
-	if r.URL.Path != "/agent/v1/heartbeat" { // these requests wait for a long time
-		r.Body = http.MaxBytesReader(w, r.Body, smallAgentBody)
-	} else if r.ContentLength < 0 || r.ContentLength > smallAgentBody {
+	if r.URL.Path == "/agent/v1/heartbeat" && (r.ContentLength < 0 || r.ContentLength > smallAgentBody) {
+		body, err := io.ReadAll(r.Body)
+		if err != nil {
+			s.fail(w, r, fmt.Errorf("%w: cannot read the heartbeat: %w", api.ErrBadInput, err))
+			return
+		}
 		end, ok := s.agentTurns.Take(r.Context())
 		if !ok {
 			return
 		}
 		defer end()
+		r.Body = io.NopCloser(bytes.NewReader(body))
 	}
 	next.ServeHTTP(w, r)
 }

@@ -35,7 +35,7 @@ func (s *server) healthRoutes() []route {
 		}
 		return nil
 	})
-	primary := s.instanceHealth("it is not the primary, or writes are paused",
+	primary := s.instanceHealth("this instance is not the primary, or writes are paused",
 		func(r topology.Route, a topology.Addr) bool {
 			return r.Writer == a && (r.Mode == topology.Open || r.Mode == topology.Observed)
 		})

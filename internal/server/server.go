@@ -108,7 +108,7 @@ func (s *server) rescuedFile(w http.ResponseWriter, r *http.Request) {
 		return
 	case base != "":
 		s.forwardTo(w, r, base, func(err error) {
-			s.fail(w, r, fmt.Errorf("could not fetch the file from %s (%s): %w", list[i].Node, list[i].File, err))
+			s.fail(w, r, fmt.Errorf("node %s did not return the file %s: %w", list[i].Node, list[i].File, err))
 		})
 		return
 	}

@@ -100,7 +100,8 @@ func ReadProxy(ctx context.Context, addr string, a Account) (proxysql.Layout, er
 	layout, err := admin.Layout(ctx)
 	if err != nil {
 		return layout, fmt.Errorf("cannot query ProxySQL at %s as %s: %w\n"+
-			"check the address of its admin interface and admin-admin_credentials", addr, a.User, err)
+			"check the address of the admin interface, and that the user and password match "+
+			"admin-admin_credentials", addr, a.User, err)
 	}
 	return layout, nil
 }
@@ -162,7 +163,8 @@ func (c *Cluster) addReplica(ctx context.Context, addr topology.Addr) error {
 		return err
 	}
 	if chain[len(chain)-1] != c.Servers[0] {
-		return fmt.Errorf("%s does not replicate from %s, so it will not receive queries after `remora manage`", addr,
+		return fmt.Errorf("%s does not replicate from the primary %s, so it will not receive queries after `remora "+
+			"manage`", addr,
 			c.Servers[0].Addr)
 	}
 	for _, s := range chain {
@@ -229,7 +231,7 @@ func (c *Cluster) readState(ctx context.Context, s *Server) (err error) {
 }
 
 // ErrNotTrusted says that the operator has not accepted the certificate of a server.
-var ErrNotTrusted = errors.New("its certificate is not trusted")
+var ErrNotTrusted = errors.New("the server's certificate is not trusted")
 
 // trust adds the certificate of a server to the keys, if the operator accepts it.
 func (c *Cluster) trust(ctx context.Context, s *Server) error {

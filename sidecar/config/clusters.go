@@ -60,7 +60,8 @@ func (c *Config) CheckClusters(clusters, before map[string]Cluster) error {
 		}
 		for _, seed := range clusters[name].Seeds {
 			if !c.Discovery.Allows(seed) && !c.HasSeed(name, seed) && !slices.Contains(before[name].Seeds, seed) {
-				report("clusters."+name+".seeds", "discovery.allow on %s does not allow %s", c.Node, seed)
+				report("clusters."+name+".seeds", "discovery.allow on %s does not allow %s; add the address there and run "+
+					"`remora config reload`", c.Node, seed)
 			}
 		}
 	}
@@ -102,7 +103,8 @@ func (c *Config) validateReferences(report reportFunc) {
 	check := func(p policy.Policy, at string) {
 		resolved := p.WithCommands(func(key, name string) string {
 			if _, ok := c.Commands[name]; !ok && name != "" {
-				once(at+"."+key, "%.60q is not the name of an entry in `commands`; define the command line there", name)
+				once(at+"."+key, "%.60q is not the name of an entry in `commands`; define the command line there, and use "+
+					"its name here", name)
 			}
 			return cmp.Or(c.Commands[name], "undefined")
 		})

@@ -15,8 +15,8 @@ import (
 const (
 	topKeys = "accept_old, agent, api, clusters, commands, consul, data_dir, discovery, join, lease, log, metrics, " +
 		"mode, mysql, node, nodes, policy, proxysql, raft, role, secret, sharding, templates, tls, webhooks, zookeeper"
-	noSecret = ". Run `remora secret new /etc/remora/secret`, copy that file to every node, and add this to each " +
-		"configuration: secret: {file: /etc/remora/secret}"
+	noSecret = ". Run `remora secret new /etc/remora/secret`, copy that file to every node, and add " +
+		"`secret: {file: /etc/remora/secret}` to each configuration file"
 	clusterKeys = "account, hostgroups, mode, policy, seeds"
 )
 
@@ -58,7 +58,7 @@ var invalid = map[string]struct{ old, new, want string }{
 	"duplicated address":         {"127.0.0.2:3031", "127.0.0.1:3031", `r.yaml:5: nodes[1].raft: "127.0.0.1:3031" is already nodes[0].raft`},
 	"raft and API at one port":   {"127.0.0.2:3031", "127.0.0.2:3030", `r.yaml:5: nodes[1].api: "127.0.0.2:3030" is already nodes[1].raft`},
 	"node not listed":            {"node: a", "node: d", `r.yaml:1: node: "d" is not one of the configured nodes (a, b, c)`},
-	"no node":                    {"node: a\n", "", `r.yaml:1: node: set it to one of the configured nodes (a, b, c); the host name does not match any of them`},
+	"no node":                    {"node: a\n", "", `r.yaml:1: node: the host name does not match any of the configured nodes (a, b, c); set ` + "`node`" + ` to one of them`},
 	"node without API":           {`, api: "127.0.0.2:3030"`, "", `r.yaml:5: nodes[1].api: invalid address "": expected host:port with a port from 1 to 65535`},
 	"node at a bad port":         {"127.0.0.2:3030", "127.0.0.2:http", `r.yaml:5: nodes[1].api: invalid address "127.0.0.2:http": expected host:port with a port from 1 to 65535`},
 	"node at no host":            {"127.0.0.2:3031", ":3031", `r.yaml:5: nodes[1].raft: ":3031" has no host; use the address that the other nodes connect to`},
@@ -99,12 +99,12 @@ var invalid = map[string]struct{ old, new, want string }{
 	"bad cluster name":           {"main:", "ma.in:", `r.yaml:10: clusters.ma.in: invalid name "ma.in"; use letters, digits, - and _`},
 	"cluster without anything":   {"", "  other:", "r.yaml:13: clusters.other.seeds: set at least one server (host:port); Remora discovers the others through it"},
 	"only one hostgroup":         {", reader: 20", "", "r.yaml:12: clusters.main.hostgroups.reader: invalid hostgroup 0; the minimum is 1"},
-	"one hostgroup for both":     {"reader: 20", "reader: 10", "r.yaml:12: clusters.main.hostgroups.reader: hostgroup 10 is already used as the writer of main; each hostgroup can be used only once"},
+	"one hostgroup for both":     {"reader: 20", "reader: 10", "r.yaml:12: clusters.main.hostgroups.reader: hostgroup 10 is already used as the writer hostgroup of main; each hostgroup can be used only once"},
 	"negative hostgroup":         {"writer: 10", "writer: -1", "r.yaml:12: clusters.main.hostgroups.writer: invalid hostgroup -1; the minimum is 1"},
 	"bad discovery patterns":     {"", "discovery: {allow: [\"10.0.4.0/33\", \"[\"]}", "r.yaml:13: discovery.allow[0]: \"10.0.4.0/33\" is not a valid network; expected a form such as 10.0.4.0/24 or 2001:db8::/64\nr.yaml:13: discovery.allow[1]: \"[\" is neither a host pattern such as db-*.example.org nor a network such as 10.0.4.0/24"},
 	"public keys in no file":     {"", "mysql: {public_keys: /nonexistent.pem}", "r.yaml:13: mysql.public_keys: open /nonexistent.pem: no such file or directory"},
 	"a wrong webhook":            {"", "webhooks:\n  - {name: w, url: \"ftp://SECRET\", kinds: [disaster]}", "r.yaml:14: webhooks[0].kinds: unknown event kind \"disaster\"; see docs/how-to/events.md\nr.yaml:14: webhooks[0].url: expected a URL such as https://alerts.example.com/remora"},
-	"overlapping hostgroups":     {"", "  other:\n    seeds: [db2]\n    hostgroups:\n      writer: 20\n      reader: 30", "r.yaml:16: clusters.other.hostgroups.writer: hostgroup 20 is already used as the reader of main; each hostgroup can be used only once"},
+	"overlapping hostgroups":     {"", "  other:\n    seeds: [db2]\n    hostgroups:\n      writer: 20\n      reader: 30", "r.yaml:16: clusters.other.hostgroups.writer: hostgroup 20 is already used as the reader hostgroup of main; each hostgroup can be used only once"},
 	"a server of two clusters":   {"", "  other:\n    seeds: [db1]\n    hostgroups: {writer: 30, reader: 40}", "r.yaml:14: clusters.other.seeds: db1:3306 is already a seed of cluster main; a server can belong to only one cluster"},
 	"bad failover":               {"", "    policy: {failover: auto}", `r.yaml:13: clusters.main.policy.failover: invalid value "auto"; expected automatic, manual`},
 	"bad common policy":          {"", "policy:\n  durability: sync\n  wait_count: 0", "r.yaml:14: policy.durability: invalid value \"sync\"; expected async, semi_sync\nr.yaml:15: policy.wait_count: invalid value 0; expected at least 1"},

@@ -89,7 +89,7 @@ func (c *Config) validateNodes(report reportFunc) {
 	}
 	switch isListed := slices.Contains(c.NodeNames(), c.Node) && c.Node != ""; {
 	case !isListed && c.Node == HostName():
-		report("node", "set it to one of the configured nodes (%s); the host name does not match any of them",
+		report("node", "the host name does not match any of the configured nodes (%s); set `node` to one of them",
 			strings.Join(c.NodeNames(), ", "))
 	case !isListed:
 		report("node", "%q is not one of the configured nodes (%s)", c.Node, strings.Join(c.NodeNames(), ", "))
@@ -135,8 +135,8 @@ func (c *Config) validateListeners(report reportFunc) {
 	}
 	if len(open) > 0 && !c.authenticated() {
 		report("secret", "a secret is required, because other hosts can reach %s. Run `remora secret new "+
-			"/etc/remora/secret`, copy that file to every node, and add this to each configuration: secret: {file: "+
-			"/etc/remora/secret}", strings.Join(open, " and "))
+			"/etc/remora/secret`, copy that file to every node, and add `secret: {file: /etc/remora/secret}` to each "+
+			"configuration file", strings.Join(open, " and "))
 	}
 }
 
@@ -196,7 +196,7 @@ func (c *Config) validateSecrets(report reportFunc) {
 	for _, name := range slices.Sorted(maps.Keys(c.MySQL.Accounts)) {
 		at, a := "mysql.accounts."+name, c.MySQL.Accounts[name]
 		if a.User == "" || !namePattern.MatchString(name) {
-			report(at, "expected an account name that contains only letters, digits, - and _, and a value for `user`")
+			report(at, "the account requires `user`, and the account name may contain only letters, digits, - and _")
 		}
 		for key, s := range map[string]Secret{"password": a.Password, "replication_password": a.ReplicationPassword} {
 			if _, err := s.Read(); err != nil {
@@ -357,7 +357,7 @@ func (c *Config) validateCluster(name string, used usedValues, report reportFunc
 			report(at+".hostgroups."+g.role, "hostgroup %d is already used as the %s; each hostgroup can be used only once",
 				g.hg, other)
 		} else {
-			used.hostgroups[g.hg] = g.role + " of " + name
+			used.hostgroups[g.hg] = g.role + " hostgroup of " + name
 		}
 	}
 	validatePolicy(c.own(cl.Policy), at+".policy", func(path, format string, args ...any) {

@@ -98,7 +98,7 @@ func (c *Config) validateWebhooks(report reportFunc) {
 			}
 		}
 		if w.Priority < 0 {
-			report(at+".priority", "%d is negative; use 0 for all findings, 1 for only the most urgent ones, or a larger " +
+			report(at+".priority", "%d is negative; use 0 for all findings, 1 for only the most urgent ones, or a larger "+
 				"number to include less urgent ones",
 				w.Priority)
 		}

@@ -49,8 +49,8 @@ func (r *Receiver) ReceiveAgent(ctx context.Context, a peer.AgentHeartbeat) (rep
 		return reply, nil
 	}
 	if newest := newestEpoch(h); newest > state.Base+state.Index { // only voters can raise the epochs
-		return reply, api.Refusef("%s reports epoch %d, which comes from another fleet; stop it, remove %s from its "+
-			"data_dir, and restart its ProxySQL", h.Node, newest, config.AcknowledgedFile)
+		return reply, api.Refusef("%s reports epoch %d, which comes from another fleet; stop that agent, remove %s "+
+			"from its data_dir, restart its ProxySQL, and start the agent again", h.Node, newest, config.AcknowledgedFile)
 	}
 	if err := r.store(&h, state); err != nil {
 		return reply, err
@@ -119,14 +119,16 @@ func (r *Receiver) checkAgent(a *peer.AgentHeartbeat, state *ledger.State) error
 		return err
 	case len(a.Clusters) > maxPatterns || len(strings.Join(a.Clusters, "")) > 4*maxMessageLength ||
 		a.RemoveAfter < 0 || a.RemoveAfter > 2*config.LongestConfirmation:
-		return fmt.Errorf("%w: agent.clusters or agent.confirm_for of %s is too large", api.ErrBadInput, name)
+		return fmt.Errorf("%w: on %s, agent.clusters is too long or agent.confirm_for is out of "+
+			"range", api.ErrBadInput, name)
 	case a.Heartbeat.FenceTime > r.Config.Lease.FenceTime:
 		return api.Refusef("lease.fence_time on %s must not exceed the leader's value (%s)", name,
 			r.Config.Lease.FenceTime)
 	case a.Heartbeat.LedgerVersion < state.Version:
-		return api.Refusef("%s does not support format version %d; upgrade it", name, state.Version)
+		return api.Refusef("%s does not support format version %d; upgrade Remora on that node", name, state.Version)
 	case !isKnown && len(state.Nodes) >= maxAgents:
-		return api.Refusef("the fleet already has %d nodes; see `remora node list`", len(state.Nodes))
+		return api.Refusef("the fleet already has %d nodes and cannot accept another agent; see `remora node "+
+			"list`", len(state.Nodes))
 	}
 	return nil
 }

@@ -39,7 +39,7 @@ func (r *Receiver) checkHeartbeat(h *peer.Heartbeat, state *ledger.State) error 
 	h.LoginFailures = truncateRefusals(h.LoginFailures)
 	if h.TTL > config.LongestLease || h.FenceTime > config.LongestLease {
 		return fmt.Errorf("%w: heartbeat from sidecar %s: lease.ttl (%s) and lease.fence_time (%s) must not exceed %s; "+
-			"correct its configuration", api.ErrBadInput, h.Node, h.TTL, h.FenceTime, config.LongestLease)
+			"correct that sidecar's configuration file", api.ErrBadInput, h.Node, h.TTL, h.FenceTime, config.LongestLease)
 	}
 	if newest := newestEpoch(*h); newest > max(MaxEpochAhead, state.Base+state.Index) {
 		return fmt.Errorf("%w: heartbeat from %s: the sidecar reports an invalid epoch (%d); the ledger is only at "+

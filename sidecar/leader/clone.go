@@ -66,7 +66,7 @@ func (d *dataCloner) endClone(ctx context.Context, a topology.Addr, unchanged bo
 			return err
 		}
 		if async.Sleep(ctx, cloneCommit); ctx.Err() != nil {
-			return fmt.Errorf("could not record that cloning to %s has ended; see `remora status`: %w", a, err)
+			return fmt.Errorf("could not record that cloning to %s has ended: %w; see `remora status`", a, err)
 		}
 	}
 }
@@ -90,8 +90,9 @@ func (d *dataCloner) withdrawReads(ctx context.Context, a topology.Addr) error {
 			return nil
 		}
 		if async.Sleep(ctx, IdleCycle); ctx.Err() != nil {
-			return fmt.Errorf("the proxies on %s may still send reads to %s, so nothing was changed. If a sidecar is down, "+
-				"start it. Alternatively, stop its ProxySQL and run `remora node confirm-fenced`", strings.Join(nodes, ", "), a)
+			return fmt.Errorf("ProxySQL on %s may still send reads to %s, so nothing was changed. If a sidecar is down, "+
+				"start it. Alternatively, stop its ProxySQL and run `remora node "+
+				"confirm-fenced`", strings.Join(nodes, ", "), a)
 		}
 	}
 }

@@ -87,8 +87,8 @@ func (t *Term) manageAgain(ctx context.Context, before *ledger.State, clusters [
 			continue
 		}
 		if _, err := ctl.Manage(ctx, api.ManageRequest{By: by}); err != nil && t.Ports.Consensus.State().Observes(name) {
-			failed = errors.Join(failed, fmt.Errorf("%s remains in observe mode, without automatic failovers; try to "+
-				"remove the cluster again, or run `remora manage %[1]s`", name))
+			failed = errors.Join(failed, fmt.Errorf("cluster %s remains in observe mode, without automatic failovers; "+
+				"try to remove the cluster again, or run `remora manage %[1]s`", name))
 		}
 	}
 	return failed
@@ -163,8 +163,9 @@ func (t *Term) testNewClusters(ctx context.Context, state *ledger.State,
 			continue
 		}
 		if why := t.Ports.TestLogin(ctx, spec, spec.Seeds[0]); why != "" {
-			warnings = append(warnings, fmt.Sprintf("%s in cluster %s rejects Remora's login: %s; create the account on "+
-				"the cluster's primary, or use another account from mysql.accounts", spec.Seeds[0], name, why))
+			warnings = append(warnings, fmt.Sprintf("%s in cluster %s rejects Remora's login: %s; check the password. If "+
+				"the account does not exist, create it on the cluster's primary, or use another account from "+
+				"mysql.accounts", spec.Seeds[0], name, why))
 		}
 	}
 	return warnings

@@ -423,7 +423,8 @@ func (ctl *Controller) launch(ctx context.Context, c *failover.Case, dec failove
 	if n := len(results); n > 0 && stopsRecovery(c, results[n-1]) && !dec.Intent.Forced {
 		r := failover.Refusal{
 			Rule: "hook", Subject: dec.Intent.From, Message: hookFailed(results[n-1]), Overridable: true,
-			Remedy: fmt.Sprintf("fix the hook, or set may_fail for it. To see the hook's output, run `remora recoveries %s`",
+			Remedy: fmt.Sprintf("fix the hook, or set `may_fail: true` for it. To see the hook's output, run `remora "+
+				"recoveries %s`",
 				dec.Intent.ID),
 		}
 		return dec, ctl.decline(ctx, c, dec.Intent, results, r)

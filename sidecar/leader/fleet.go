@@ -40,7 +40,8 @@ func (t *Term) recordTimeWithoutLeader(ctx context.Context) {
 	from := began.Add(-lasted).UTC().Format(time.RFC3339)
 	t.Recorder.Add(event.Event{Kind: event.NoLeader, At: began, Title: "The fleet had no leader for " +
 		phrase.Duration(lasted),
-		Message: fmt.Sprintf("The fleet had no leader for at least %s, from %s. No failover was possible during that time.",
+		Message: fmt.Sprintf("The fleet had no leader for at least %s, starting at %s. No failover was possible during "+
+			"that time.",
 			phrase.Duration(lasted), from),
 		Details: map[string]string{"since": from, "duration": lasted.String()}})
 }
@@ -65,7 +66,7 @@ func (t *Term) Upgrade(ctx context.Context, r api.UpgradeRequest) (api.UpgradeRe
 		said, _ := t.Evidence.Node(name)
 		if isOutdated(name) {
 			return reply, api.Refusef("cannot upgrade the fleet: the sidecar on %s is not reporting, so its version is "+
-				"unknown. Start it, and try again", name)
+				"unknown. Start the sidecar, and try again", name)
 		}
 		if reply.To = min(reply.To, said.Format); said.Format <= state.Version {
 			older = append(older, name)

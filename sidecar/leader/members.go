@@ -132,9 +132,10 @@ func (t *Term) refuseAdmission(h peer.Hello, state *ledger.State) string {
 	case old.ID == h.ID:
 		return ""
 	case !h.IsEmpty:
-		return "its data_dir belongs to another fleet; stop it, run `remora node reset`, and start it again"
+		return "this node's data_dir belongs to another fleet; stop the sidecar, run `remora node reset`, and start " +
+			"the sidecar again"
 	case h.Format < state.Version:
-		return fmt.Sprintf("it does not support format version %d; upgrade it", state.Version)
+		return fmt.Sprintf("this node does not support format version %d; upgrade Remora on this node", state.Version)
 	case len(others) >= membership.MaxVoters:
 		return fmt.Sprintf("a fleet can have at most %d voters; use `role: agent` to add more "+
 			"proxies", membership.MaxVoters)
@@ -164,7 +165,8 @@ func (t *Term) RemoveNode(ctx context.Context, n ledger.Node, r api.RemoveReques
 	if mayRoute {
 		async.Sleep(ctx, max(0, t.Evidence.Leases.Left(n.Name, t.Ports.Clock().Boot)))
 		if !t.Evidence.Leases.Withhold(n.Name, t.Ports.Clock().Boot) {
-			return api.Refusef("cannot remove %s yet: its lease may still be valid", n.Name)
+			return api.Refusef("cannot remove %s yet: its lease may still be valid; stop its sidecar if it is running, "+
+				"and try again", n.Name)
 		}
 	}
 	res, err := t.forgetNode(ctx, n.Name, r.By, mayRoute)

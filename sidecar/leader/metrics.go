@@ -19,7 +19,7 @@ var (
 			"unknown), otherwise 0.",
 		"cluster", "possible")
 	clusterState = metric.Gauge("cluster_state",
-		"Always 1. The label is the current state of the cluster.", "cluster", "state")
+		"Always 1. The state label contains the current state of the cluster.", "cluster", "state")
 	clusterPaused = metric.Gauge("cluster_paused",
 		"1 if the cluster is paused with `remora pause`, otherwise 0.", "cluster")
 	clusterObserved = metric.Gauge("cluster_observed", "1 if the cluster is in observe mode, otherwise 0.", "cluster")

@@ -70,7 +70,7 @@ func (ctl *Controller) Move(ctx context.Context, r api.MoveRequest) (reply api.M
 		select {
 		case <-changed:
 		case <-ctl.ended:
-			return reply, fmt.Errorf("%w any more; repeat the request with the same id", api.ErrNotLeader)
+			return reply, fmt.Errorf("this node is %w any more; repeat the request with the same id", api.ErrNotLeader)
 		case <-ctx.Done():
 			return reply, ctx.Err()
 		}

@@ -61,8 +61,9 @@ func (ctl *Controller) Manage(ctx context.Context, r api.ManageRequest) (reply a
 	ctl.Log.Warn("cluster now managed", "by", r.By, "epoch", res.Epoch)
 	isApplied := func(p topology.Proxy) bool { return p.Epoch >= res.Epoch || p.RoutesNothing() }
 	if behind := ctl.awaitProxies(ctx, isApplied); len(behind) > 0 {
-		return reply, fmt.Errorf("cluster %s is now managed, but the proxies on %s did not confirm the change within %s. A "+
-			"failover would wait for these proxies; see `remora status`", ctl.cluster, strings.Join(behind, ", "), manageTimeout)
+		return reply, fmt.Errorf("cluster %s is now managed, but ProxySQL on %s did not confirm the change within %s. "+
+			"A failover would wait for this confirmation; see `remora status`",
+			ctl.cluster, strings.Join(behind, ", "), manageTimeout)
 	}
 	return reply, nil
 }
@@ -99,8 +100,8 @@ func (ctl *Controller) Release(ctx context.Context, r api.ManageRequest) (reply 
 	ctl.Log.Warn("cluster released", "by", r.By, "epoch", res.Epoch)
 	if behind := ctl.awaitProxies(ctx,
 		func(p topology.Proxy) bool { return p.StoredEpoch >= res.Epoch }); len(behind) > 0 {
-		return reply, fmt.Errorf("cluster %s is now in observe mode, but the proxies on %s were not released within "+
-			"%s. Their sidecars keep trying, so do not stop these sidecars; see `remora status`", ctl.cluster,
+		return reply, fmt.Errorf("cluster %s is now in observe mode, but ProxySQL on %s was not released within %s. "+
+			"Remora keeps trying, so do not stop any sidecar yet; see `remora status`", ctl.cluster,
 			strings.Join(behind, ", "), manageTimeout)
 	}
 	return reply, nil

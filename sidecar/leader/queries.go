@@ -90,7 +90,7 @@ func (q *propertyQueries) read(ctx context.Context, a topology.Addr, queries pol
 		}
 		text, err := q.querier.QueryValue(bounded, a, query)
 		if err == nil && !plainValue.MatchString(text) {
-			err = fmt.Errorf("invalid value %.70q; expected up to 128 letters, digits and _ . : / @ -", text)
+			err = fmt.Errorf("invalid value %.70q; expected up to 128 letters, digits or the characters `_.:/@-`", text)
 		}
 		if err == nil && text == "" && last != "" && (key == "data_center" || key == "region") {
 			err = errors.New("the query no longer returns a value") // an unknown location would permit every promotion

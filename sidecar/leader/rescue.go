@@ -96,7 +96,8 @@ func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) erro
 				saved.NotFound))
 		}
 		if saved.Comments > 0 {
-			notes = append(notes, fmt.Sprintf("%s could be saved only approximately or as SQL comments; first reason: %s",
+			notes = append(notes, fmt.Sprintf("%s could not be converted to exact SQL, so review the file before you run it "+
+				"(for example: %s)",
 				phrase.Count(saved.Comments, "change"), saved.Why))
 		}
 		r.Transactions, r.Changes, r.Note = saved.Transactions, saved.Changes, strings.Join(notes, "; ")
@@ -124,7 +125,7 @@ func (e *extraTransactions) rescueHeader(step failover.Step) string {
 	primary := e.raft.State().Clusters[e.cluster].Route.Writer
 	return fmt.Sprintf(`-- Transactions on %s (cluster %s) that primary %s does not have:
 -- %s
--- Read from its binary logs at %s by %s (Remora %s).
+-- Read from the binary logs at %s by %s (Remora %s).
 -- No other server has applied them. Compare each one with the primary's data, and run those that you
 -- need on the primary with the mysql client. An UPDATE or DELETE skips a row that has changed since.
 SET NAMES utf8mb4;
@@ -161,8 +162,9 @@ func spaceFor(dir string, used, free int64) (int, error) {
 		room = max(room, min(small, rescuedLimit-used))
 	}
 	if room < small {
-		return 0, fmt.Errorf("not enough space: %s uses %d MiB of its %d MiB limit. The disk has %d MiB free, and %d MiB "+
-			"must stay free for Raft. Review the saved files, and then move them to another location",
+		return 0, fmt.Errorf("not enough space: %s uses %d MiB of its %d MiB limit. The disk has %d MiB free, and %d "+
+			"MiB must stay free for Raft. If the limit is reached, review the saved files and move them to another "+
+			"location. Otherwise free up disk space",
 			dir, used>>20, int64(rescuedLimit>>20), free>>20, int64(rescueReserve>>20))
 	}
 	return int(room), nil

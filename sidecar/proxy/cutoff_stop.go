@@ -91,7 +91,7 @@ func (r stopCommandMethod) cut(ctx context.Context, cluster string, servers []to
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return fmt.Errorf("cannot stop ProxySQL: %s succeeded, but something is still listening on "+
+			return fmt.Errorf("cannot stop ProxySQL: the command `%s` succeeded, but something is still listening on "+
 				"%s", strings.Join(r.args, " "),
 				r.admin)
 		}

@@ -13,7 +13,7 @@ var (
 	behind = metric.Gauge("proxy_clusters_behind",
 		"Number of clusters whose routing is out of date in this node's ProxySQL.")
 	fencings = metric.Counter("proxy_fencings_total",
-		"Number of times this node fenced a cluster in ProxySQL because it had no lease or its Raft data was out of date.")
+		"Number of times this node fenced a cluster in ProxySQL because it had no lease or its ledger was out of date.")
 )
 
 // writesUnknown is the label for a cluster whose writes may go anywhere.

@@ -237,7 +237,7 @@ func (k *reconciler) keep(ctx context.Context, want topology.Route) time.Duratio
 func (k *reconciler) readReaders(ctx context.Context) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, k.Config.ProxySQL.Timeout.D())
 	defer cancel()
-	if p, err := k.Admin.Status(ctx, topology.Route{Cluster: k.cluster}, k.hostgroups()); err == nil {
+	if p, err := k.Admin.Observe(ctx, topology.Route{Cluster: k.cluster}, k.hostgroups()); err == nil {
 		now := k.States.Of(k.cluster)
 		now.Readers = p.Readers
 		k.States.set(k.cluster, now)
@@ -255,7 +255,7 @@ func (k *reconciler) prepare(ctx context.Context, in *failover.Intent) {
 		return
 	}
 	if _, err := k.Admin.AllowSessionMoves(ctx, k.cluster, on); err != nil {
-		k.Log.Warn("proxy not prepared for a switchover", "error", err)
+		k.Log.Warn("proxy's switchover setting not changed", "prepare", on, "error", err)
 		return
 	}
 	k.prepared = &on
@@ -365,7 +365,7 @@ func (k *reconciler) look(ctx context.Context) time.Duration {
 		k.verifiedEpoch = 0
 	}
 	if p.Epoch != k.route.Epoch || p.Mode != k.route.Mode || len(p.Drift) > 0 {
-		k.logOnce("proxy changed by another tool, restoring route", "epoch", p.Epoch, "mode", p.Mode, "wanted_epoch",
+		k.logOnce("restoring route changed by another tool", "epoch", p.Epoch, "mode", p.Mode, "wanted_epoch",
 			k.route.Epoch, "wanted_mode", k.route.Mode, "rows", p.Drift)
 		// The change can come from the watchdog, which can also have cut ProxySQL off.
 		k.applied, k.watchdogCutoffReleased = false, false
@@ -435,8 +435,8 @@ func (k *reconciler) save(ctx context.Context) {
 	if err := k.Admin.Save(ctx, k.hostgroups()); errors.Is(err, proxysql.ErrBusy) {
 		return
 	} else if err != nil {
-		k.unsaved = fmt.Sprintf("the proxy's configuration could not be saved to disk, so it may route writes to an old "+
-			"primary after a restart: %v", err)
+		k.unsaved = fmt.Sprintf("the proxy's configuration could not be saved to disk: %v; after a restart, ProxySQL "+
+			"may route writes to an old primary", err)
 		k.logOnce("proxy configuration not saved", "error", k.unsaved)
 		return
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/proxysql"
 	"github.com/remora-ha/remora/sidecar/lease"
 )
@@ -50,12 +51,13 @@ type Watchdog struct {
 	Boot       string // ID of the running kernel
 	Log        *slog.Logger
 
-	record   lease.Record // the last that could be read
-	stale    error        // why the file contains no lease; nil: it does, though perhaps an expired one
-	since    time.Duration
-	clusters map[string]*guarded
-	logged   string
-	hasActed bool // since the last renewal
+	record    lease.Record // the last that could be read
+	stale     error        // why the file contains no lease; nil: it does, though perhaps an expired one
+	since     time.Duration
+	checkedAt lease.Instant
+	clusters  map[string]*guarded
+	logged    string
+	hasActed  bool // since the last renewal
 	// failedFences counts the attempts in a row in which a running ProxySQL could not be fenced.
 	failedFences int
 }
@@ -83,20 +85,40 @@ type guarded struct {
 // again soon. The error says that a writer had to be fenced and could not be.
 func (w *Watchdog) Check(ctx context.Context) (isPending bool, err error) {
 	w.readLease()
+	w.noteJump()
 	due, err := w.due()
 	if len(due) == 0 {
 		return false, err
 	}
 	store, storeErr := w.ReadStore()
 	due = slices.DeleteFunc(due, func(g *guarded) bool { return storeErr == nil && w.leavesAlone(g, store) })
+	// The confirmations of other clusters must not delay a fence that is due.
+	overdue := xslices.Filter(due, w.isOverdue)
+	due = slices.DeleteFunc(due, w.isOverdue)
+	err = w.fenceAll(ctx, overdue)
 	w.confirm(ctx, due, store, storeErr)
+	err = errors.Join(err, w.fenceAll(ctx, xslices.Filter(due, w.isOverdue)))
+	return slices.ContainsFunc(due, func(g *guarded) bool { return g.failure != nil }), err
+}
+
+// isOverdue says that a cluster has no permission any more, and its last confirmation has failed.
+func (w *Watchdog) isOverdue(g *guarded) bool { return g.failure != nil && w.left(g) < -w.Grace }
+
+// noteJump ends all confirmations if a clock has jumped since the last check.
+func (w *Watchdog) noteJump() {
+	now := w.Clock()
+	if !w.checkedAt.Wall.IsZero() && now.HasJumpedSince(w.checkedAt) {
+		for _, g := range w.clusters {
+			g.until = min(g.until, now.Boot)
+		}
+	}
+	w.checkedAt = now
+}
+
+func (w *Watchdog) fenceAll(ctx context.Context, overdue []*guarded) error {
 	var closed []string
 	var failed []error
-	for _, g := range due {
-		if g.failure == nil || w.left(g) >= -w.Grace {
-			isPending = isPending || g.failure != nil
-			continue
-		}
+	for _, g := range overdue {
 		why := g.failure
 		g.failure, g.retryAt = nil, w.Clock().Boot+watchdogRetry
 		how, err := w.fence(ctx, g)
@@ -105,7 +127,8 @@ func (w *Watchdog) Check(ctx context.Context) (isPending bool, err error) {
 		}
 		switch {
 		case err != nil:
-			failed = append(failed, fmt.Errorf("%s has no valid lease (%w), and writes could not be blocked: %w", g.name,
+			failed = append(failed, fmt.Errorf("this node has no valid lease for %s (%w), and writes could not be "+
+				"blocked: %w", g.name,
 				why, err))
 		case how != "":
 			closed = append(closed, fmt.Sprintf("%s (%v)", how, why))
@@ -115,7 +138,7 @@ func (w *Watchdog) Check(ctx context.Context) (isPending bool, err error) {
 		w.logged, w.hasActed = "", true
 		w.Log.Warn("no valid lease, writer hostgroups fenced", "fenced", strings.Join(closed, ", "))
 	}
-	return isPending, errors.Join(failed...)
+	return errors.Join(failed...)
 }
 
 // readLease reads the file. If it contains no lease, the lease counts as ended at that moment.
@@ -229,7 +252,7 @@ func Placeholder(hg int) string { return fmt.Sprintf("hostgroup %d", hg) }
 // become due. But if this process has just started or got no CPU time, it tries once first.
 func (w *Watchdog) confirm(ctx context.Context, due []*guarded, store Store, storeErr error) {
 	limit := w.ttl() / 2
-	due = slices.DeleteFunc(slices.Clone(due), func(g *guarded) bool { return g.failure != nil && w.left(g) < -w.Grace })
+	due = slices.DeleteFunc(slices.Clone(due), w.isOverdue)
 	for _, g := range due {
 		if left := w.left(g) + w.Grace; left > 0 && (g.failure != nil || left > w.ttl()/4) {
 			limit = min(limit, left)
@@ -237,7 +260,8 @@ func (w *Watchdog) confirm(ctx context.Context, due []*guarded, store Store, sto
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	began := w.Clock().Boot
+	start := w.Clock()
+	began := start.Boot
 	var reading sync.WaitGroup
 	for _, g := range due {
 		reading.Go(func() {
@@ -251,16 +275,17 @@ func (w *Watchdog) confirm(ctx context.Context, due []*guarded, store Store, sto
 	reading.Wait()
 	if slices.ContainsFunc(due, func(g *guarded) bool { return g.until > began }) {
 		w.hasActed = true
-		w.logOnce("lease not renewed, route confirmed by the servers")
-		w.saveConfirmed()
+		w.logOnce("lease not renewed, servers confirmed route")
+		w.saveConfirmed(start)
 	}
 }
 
-func (w *Watchdog) saveConfirmed() {
+// saveConfirmed records the clocks from before the readings, so that a later jump ends the record.
+func (w *Watchdog) saveConfirmed(start lease.Instant) {
 	if w.SaveConfirmed == nil {
 		return
 	}
-	record := lease.Record{BootID: w.Boot, TTLNs: w.ttl(), At: w.Clock(), ConfirmedNs: map[string]time.Duration{}}
+	record := lease.Record{BootID: w.Boot, TTLNs: w.ttl(), At: start, ConfirmedNs: map[string]time.Duration{}}
 	for name, g := range w.clusters {
 		record.ConfirmedNs[name] = g.until
 	}
@@ -285,10 +310,12 @@ func (w *Watchdog) confirmOne(ctx context.Context, g *guarded, store Store) erro
 	p, err := w.Proxy.Status(ctx, topology.Route{Cluster: g.name, Writer: route.Writer, Rows: route.Rows}, g.hostgroups())
 	switch {
 	case isRefused(err): // after a restart, the proxy is fenced
+		g.verified = 0
 		return nil
-	case err != nil && g.verified == route.Epoch: // a slow admin interface does not change the writer
+	case errors.Is(err, context.DeadlineExceeded) && g.verified == route.Epoch: // slowness changes no writer
 		return nil
 	case err != nil:
+		g.verified = 0
 		return err
 	case p.Writer != "" && p.Writer != route.Writer:
 		g.verified = 0
@@ -307,7 +334,7 @@ func (w *Watchdog) open(ctx context.Context, g *guarded, route topology.Route, h
 	if _, err := w.Proxy.Apply(ctx, route, hg); err != nil {
 		return err
 	}
-	w.Log.Info("route confirmed by the servers, writes allowed", "cluster", g.name, "writer", route.Writer)
+	w.Log.Info("servers confirmed the route, writes allowed", "cluster", g.name, "writer", route.Writer)
 	if g.cut.Method == "" {
 		return nil
 	}

@@ -59,7 +59,7 @@ func RunWatchdog(ctx context.Context, cfg WatchdogConfig, log *slog.Logger) erro
 			"not be negative")
 	}
 	if groups := slices.Sorted(maps.Values(cfg.Hostgroups)); len(groups) > 0 && groups[0] < 0 {
-		return fmt.Errorf("watchdog: hostgroups %v must not be negative", groups)
+		return fmt.Errorf("watchdog: invalid hostgroups %v; a hostgroup must not be negative", groups)
 	}
 	password, err := cfg.Password.Read()
 	if err != nil {

@@ -370,7 +370,7 @@ func TestWatchdogDoesNotFenceBecauseTheAdminInterfaceIsSlow(t *testing.T) {
 		g.readServers()
 		g.writeLease(t, 0)
 		_ = g.after(t, time.Second)
-		g.fake.Err = proxysql.ErrUnreachable
+		g.fake.Err = errors.Join(proxysql.ErrUnreachable, context.DeadlineExceeded)
 		if _ = g.after(t, time.Minute); g.fake.Called("fence hard") {
 			t.Errorf("the proxy had the route that the servers confirm: %s", g.log)
 		}

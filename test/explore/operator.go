@@ -277,7 +277,7 @@ var rejoinAdvice = []struct {
 	words  *regexp.Regexp
 }{
 	{"--discard", regexp.MustCompile(`--discard|#a-diverged-server`)},
-	{"--clone", regexp.MustCompile(`(?i)\bcloned?\b|replace all data|#a-diverged-server`)},
+	{"--clone", regexp.MustCompile(`(?i)\bcloned?\b|by cloning|replace all data|#a-diverged-server`)},
 }
 
 // followFindings runs `remora rejoin` for each reachable replica for which a finding advises it. It
@@ -286,7 +286,7 @@ func (r *run) followFindings(ctx context.Context, s status) (didRun bool) {
 	done := map[*component]bool{r.primary(): true}
 	for _, f := range s.Findings {
 		targets := []*component{r.serverAt(f.Instance)}
-		if strings.Contains(strings.ToLower(f.Remedy), "each replica with a clone") {
+		if strings.Contains(strings.ToLower(f.Remedy), "clone each replica") {
 			targets = r.servers
 		}
 		for _, c := range targets {

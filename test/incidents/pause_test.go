@@ -101,7 +101,7 @@ func TestThePrimaryRestartsDuringAPause(t *testing.T) {
 	must(t, primary.Stop(ctx))
 	must(t, primary.Start(ctx))
 	says(t, ctx, f, "status", 2, "NOBODY CAN WRITE",
-		"SET GLOBAL read_only=0 on "+primary.Addr+", or run `remora resume main`")
+		"`SET GLOBAL read_only=0` on "+primary.Addr+", or run `remora resume main`")
 	does(t, ctx, f, "resume", fleet.Cluster)
 	clientsWrite(t, ctx, f)
 	if now, err := f.Primary(ctx); err != nil || now != primary {

@@ -36,7 +36,7 @@ func TestStatusIsHonest(t *testing.T) {
 
 	must(t, primary.SetWritable(ctx, false))
 	says(t, ctx, f, "status", 2, "NOBODY CAN WRITE", "someone must have set it read-only",
-		"SET GLOBAL read_only=0 on "+primary.Addr)
+		"`SET GLOBAL read_only=0` on "+primary.Addr)
 	must(t, primary.SetWritable(ctx, true))
 	well()
 
@@ -46,7 +46,7 @@ func TestStatusIsHonest(t *testing.T) {
 		must(t, s.StopReplication(ctx))
 	}
 	says(t, ctx, f, "status", 2, "NOBODY CAN WRITE", "stopped manually on "+replicas[0].Addr+" and "+replicas[1].Addr,
-		"Remora will not start replication automatically (repair.stopped: leave)")
+		"Remora will not start replication automatically, because the policy sets `repair.stopped: leave`")
 	for _, s := range replicas {
 		must(t, s.StartReplication(ctx))
 	}

@@ -158,7 +158,7 @@ func (s *site) wantUnnoticed(what string, since time.Time) {
 // answerInit runs `remora init` in a terminal. It must ask the questions of the page.
 func (s *site) answerInit(page string) {
 	answers := [][2]string{
-		{"Admin interface of this host's ProxySQL", s.proxies[0].AdminAddr}, {"Its admin user", ""},
+		{"Address of the ProxySQL admin interface on this host", s.proxies[0].AdminAddr}, {"Its admin user", ""},
 		{"Its password", lab.AdminUser.Password}, {"Address of any database server in the cluster", s.db.Servers[2].Addr},
 		{"Admin account on that database server", ""}, {"Its password", lab.RootUser.Password},
 		{"Address that other nodes use to reach this host", ""},

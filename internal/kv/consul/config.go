@@ -86,7 +86,7 @@ func (c Config) Validate() error {
 	}
 	for part := range strings.SplitSeq(c.prefix(), "/") {
 		if part == "" || part == "." || part == ".." {
-			return fmt.Errorf("consul: prefix %q: expected names separated by single slashes", c.Prefix)
+			return fmt.Errorf("consul: invalid prefix %q: expected names separated by single slashes", c.Prefix)
 		}
 	}
 	return nil

@@ -55,7 +55,7 @@ var (
 	// ErrTooLarge is returned if an event, a transaction or the output exceeds its size limit.
 	ErrTooLarge = errors.New("the size limit was exceeded")
 	// errNoBinlogs is returned for a server without binary logs.
-	errNoBinlogs = errors.New("it has no binary log")
+	errNoBinlogs = errors.New("the server has no binary log")
 )
 
 // Read reads the transactions in a set. It returns those that are purged, which the visitor does
@@ -231,9 +231,9 @@ func (r *transactionReader) addEvent(ctx context.Context, event *replication.Bin
 var unsaved = map[replication.EventType]string{
 	replication.RAND_EVENT:     "the next statement uses RAND() or a user variable, and that value was not saved",
 	replication.USER_VAR_EVENT: "the next statement uses RAND() or a user variable, and that value was not saved",
-	replication.INCIDENT_EVENT: "incident event: changes may be missing",
-	replication.PARTIAL_UPDATE_ROWS_EVENT: "the binary log has only partial JSON updates for these rows " +
-		"(binlog_row_value_options)",
+	replication.INCIDENT_EVENT: "the binary log contains an incident event, so changes may be missing",
+	replication.PARTIAL_UPDATE_ROWS_EVENT: "binlog_row_value_options is set, so the binary log has only partial JSON " +
+		"updates for these rows",
 }
 
 // append adds a change to the transaction.

@@ -111,8 +111,10 @@ func newImage(t *table, values []any) image {
 	known := len(t.columns) == n
 	if !known {
 		i.replayable = false
-		if i.fixed = "the columns of " + t.name + " are unreadable or have changed"; len(t.columns) == 0 {
-			i.fixed = "the columns of " + t.name + " cannot be read: `remora doctor` shows how to grant SELECT on this server"
+		if i.fixed = "the columns of " + t.name + " have changed since the transaction, or some of them cannot be " +
+			"read"; len(t.columns) == 0 {
+			i.fixed = "the columns of " + t.name + " cannot be read; if the table still exists, `remora doctor` shows " +
+				"how to grant SELECT on this server"
 		}
 	}
 	for k, v := range values {
@@ -125,8 +127,8 @@ func newImage(t *table, values []any) image {
 		lit, exact, ok := literal(v, col)
 		i.literals[k], i.usable[k] = lit, exact
 		if col.kind == "json" && v != nil { // MySQL's
-			i.inexact = fmt.Sprintf("column %s in %s is JSON; decimal and time values inside it become strings in the saved "+
-				"SQL", col.name,
+			i.inexact = fmt.Sprintf("column %s in %s is JSON, and decimal and time values inside it become strings when "+
+				"written as SQL", col.name,
 				t.name)
 			i.fixed = i.inexact
 		}
@@ -143,7 +145,8 @@ func (i *image) skip(columns []int) {
 	for _, k := range columns {
 		i.skipped[k] = true
 	}
-	i.fixed = cmp.Or(i.fixed, "the binary log has only partial row images for "+i.table.name+" (binlog_row_image)")
+	i.fixed = cmp.Or(i.fixed, "the binary log has only partial row images for "+i.table.name+", because "+
+		"binlog_row_image was not FULL")
 }
 
 func (i image) insert() string {

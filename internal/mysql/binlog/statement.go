@@ -25,7 +25,7 @@ func (r *transactionReader) addStatement(ctx context.Context, e *replication.Que
 	modes, collation := statementContext(e.StatusVars)
 	c.modes = modes
 	if !isUTF8(text, collation) {
-		c.Fixed = fmt.Sprintf("a statement uses a character set other than UTF-8 (collation %d), so it cannot be saved",
+		c.Fixed = fmt.Sprintf("a statement cannot be saved, because its character set is not UTF-8 (collation ID %d)",
 			collation)
 		c.note, c.do = c.note+"\nnot replayable: "+c.Fixed+":\n"+text, ""
 	}

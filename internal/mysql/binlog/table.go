@@ -67,11 +67,11 @@ func (r *transactionReader) table(ctx context.Context, db, name string) (*table,
 	case len(t.columns) == 0:
 		t.fixed = "the table's columns cannot be read"
 	case results[1].First()["n"] != "0":
-		t.fixed = "the table has triggers, which would fire again"
+		t.fixed = "a changed table has triggers, which would fire again"
 	case results[2].First()["n"] != "0":
-		t.fixed = "the table has a cascading foreign key, and cascaded changes are not in the binary log"
+		t.fixed = "a cascading foreign key references a changed table, and cascaded changes are not in the binary log"
 	case !strings.EqualFold(t.engine, "InnoDB"):
-		t.fixed = "the table does not use InnoDB, so its changes cannot be rolled back"
+		t.fixed = "a changed table does not use InnoDB, so its changes cannot be rolled back"
 	}
 	if len(r.tables) == keptDefinitions {
 		clear(r.tables)

@@ -135,7 +135,7 @@ type SourceOptions struct {
 }
 
 // errTooOld is returned for a server before the first supported release.
-var errTooOld = errors.New("the server is too old, version")
+var errTooOld = errors.New("the server is too old: it has version")
 
 var versionPattern = regexp.MustCompile(`^(?:5\.5\.5-)?(\d+)\.(\d+)\.(\d+)`)
 
@@ -149,7 +149,7 @@ func Of(version string) (Dialect, error) {
 	case strings.Contains(version, "MariaDB"):
 		return mariadb{}, nil
 	case n < 80000:
-		return nil, fmt.Errorf("%w %s: MySQL 8.0 is the oldest supported version", errTooOld, version)
+		return nil, fmt.Errorf("%w %s, but MySQL 8.0 is the oldest supported version", errTooOld, version)
 	case n >= 80200:
 		return mysql84, nil
 	default:

@@ -106,7 +106,7 @@ func (mariadb) ResetRelayLog(c string) sqltext.Statement {
 // the name of the source's log at the beginning of the relay log.
 func (mariadb) KeepRelayLog(r *Reading, c Channel) (before, restore []sqltext.Statement, err error) {
 	if c.Received.Empty() && !r.State.GTIDStrict {
-		return nil, nil, errors.New("neither replication thread has run since the server started. Without " +
+		return nil, nil, errors.New("neither replication thread has run since the server started, and without " +
 			"gtid_strict_mode, transactions in the relay log could be applied twice")
 	}
 	if r.workers > 0 {
