@@ -33,7 +33,8 @@ func (s *Sidecar) OpenRescued(f api.RescuedFile) (content io.ReadCloser, base st
 	if f.Node != s.cfg.Node {
 		addr := s.greeter.apiOf(f.Node)
 		if addr == "" {
-			return nil, "", fmt.Errorf("%s on %s: %w: that node is no longer a member", f.File, f.Node, api.ErrNotFound)
+			return nil, "", fmt.Errorf("%s on %s: %w: the node was removed from the fleet; look for the file on that "+
+				"host", f.File, f.Node, api.ErrNotFound)
 		}
 		return nil, s.ports.Fleet.URL(addr), nil
 	}

@@ -30,9 +30,9 @@ var rejoinProblems = []Problem{
 	},
 	{
 		Code: "RejoinWaits", Priority: broken, Title: "The rejoin of SUBJECT is waiting for a proxy",
-		Meaning: "Remora has not rejoined the old primary, because a proxy may still send writes to that server. These " +
-			"writes cannot commit at the moment, but they could commit after a rejoin if someone made the old primary " +
-			"writable.",
+		Meaning: "Remora is waiting to make the old primary a replica, because a proxy may still send writes to that " +
+			"server. These writes cannot commit at the moment, but they could commit after a rejoin if someone made the " +
+			"old primary writable.",
 		Remedy: "Do not make the old primary writable. Wait until the proxy's lease expires. If ProxySQL is not " +
 			"responding, see docs/how-to/sidecars.md#a-proxysql-that-does-not-answer.",
 		match: func(f *facts.Facts) []hit {

@@ -171,7 +171,7 @@ var routingProblems = []Problem{
 			case p.ProcessEnded:
 				return fmt.Sprintf("the proxy on %s is not running", p.Node)
 			case p.NeverReached:
-				return fmt.Sprintf("the proxy on %s is not responding%s. The proxy's routing is unknown; %s",
+				return fmt.Sprintf("the proxy on %s is not responding%s. Remora does not know where it sends writes; %s",
 					p.Node, phrase.Colon(p.Error), describeProxyWait(f))
 			case p.Hung && f.Snapshot.TakenAt.Sub(p.Seen) > f.Policy.Detection.MaxAge.D() && !p.LeaseExpired:
 				return fmt.Sprintf("the proxy on %s was not responding when its sidecar last reported (%s), so the proxy may "+

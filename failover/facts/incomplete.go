@@ -115,7 +115,7 @@ func describeRowDifference(f *Facts, a topology.Addr) string {
 	if x.Reason == failover.OwnTransactionsSkipped && x.Instance == a {
 		return fmt.Sprintf("%s is missing transactions from primary %s: %s", a, f.PrimaryAddr, x.Reason)
 	}
-	return fmt.Sprintf("the rows on %s may differ from those on primary %s although the GTIDs match. The reason is "+
-		"that %s on %s %s", a,
+	return fmt.Sprintf("the rows on %s may differ from those on primary %s although the GTIDs match. Cause: %s on %s "+
+		"(%s)", a,
 		f.PrimaryAddr, x.Reason, x.Primary, f.Ago(x.Since))
 }

@@ -102,7 +102,7 @@ func discardedTransactions(f *facts.Facts, to *topology.Instance) []failover.Los
 		if rest := facts.KeepOrigin(i.State.Lost,
 			from).SubtractCertain(to.State.Executed.Union(from.Executed)); !rest.Empty() {
 			lost = append(lost, failover.LostPart{Message: fmt.Sprintf(
-				"%s that %s received but later lost, and that %s does not have: %s",
+				"%s that %s received but no longer has, and that the new primary %s does not have either: %s",
 				phrase.Count(rest.Count(), "transaction"), i.Addr, to.Addr, facts.ClipSet(rest))})
 		}
 	}

@@ -327,8 +327,8 @@ var PromotionRules = []promotionRule{
 	{
 		Rule: Rule{
 			Name: "writes", Overridable: true, Title: "SUBJECT would block writes",
-			Meaning: "Applications would be unable to write to the server because of offline_mode, read-only transactions, a " +
-				"lock, or too many connections.",
+			Meaning: "Applications would be unable to write to the server because offline_mode or transaction_read_only " +
+				"is ON, a session holds a lock, or there are too many connections.",
 			Remedy: "fix the cause. If you force the promotion instead, Remora turns off offline_mode and " +
 				"transaction_read_only, and kills the sessions that block writes",
 		},

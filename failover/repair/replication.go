@@ -251,7 +251,8 @@ func whyOthersKeepItReadOnly(f *facts.Facts) string {
 // binary log.
 func HasMore(f *facts.Facts, i *topology.Instance) string {
 	if src := facts.ChannelByPosition(f, i, f.PrimaryAddr); src != nil && i.Fresh() && src.IO != topology.ThreadYes {
-		return fmt.Sprintf("%s is not replicating from the primary, and without GTID Remora cannot tell whether %s is ahead",
+		return fmt.Sprintf("%s is not replicating from the primary. Without GTIDs, Remora cannot tell whether %s has "+
+			"transactions that the primary does not have",
 			i.Addr, i.Addr)
 	}
 	extra := facts.ExtraBeyond(f.Primary.State, i.State).Subtract(savedBetween(f, i.Addr, time.Time{}, lastServed(f)))

@@ -109,7 +109,7 @@ func clientsNotice(d *failover.Decision, plan []failover.Stage) string {
 	}
 	words := "The proxies pause writes"
 	if !slices.ContainsFunc(slices.Concat(plan...), func(s failover.Step) bool { return s.Act == failover.CloseProxies }) {
-		words = "The proxies do not pause writes, so writes fail"
+		words = "The proxies do not pause writes. Writes fail"
 	}
 	if !in.Deadline.IsZero() {
 		words += fmt.Sprintf(" for up to %s", phrase.Duration(in.Deadline.Sub(in.At)))

@@ -23,7 +23,8 @@ var others = []struct {
 		Unnecessary, "Remora's defaults are faster than orchestrator's; to change them, see `policy.detection` and " +
 			"`sharding`"},
 	{"*HostnameResolve* SkipBinlogServerUnresolveCheck", Unnecessary,
-		"Remora identifies servers by their ID, and shows the names that replicas and seeds use"},
+		"Remora identifies a server by its server ID or UUID, not by its host name. It shows the host names from the " +
+			"replication settings and from `seeds`"},
 	{"DiscoverByShowSlaveHosts SkipMaxScaleCheck UseSuperReadOnly VerifyReplicationFilters MySQLTopologyUseMixedTLS " +
 		"ExpectFailureAnalysisConcensus *IfSQLThreadNotUpToDate Postpone* DetachLost* MasterFailover* CoMaster* " +
 		"FailureDetectionPeriodBlockMinutes ReasonableMaintenanceReplicationLagSeconds RecoverNonWriteableMaster " +
@@ -53,7 +54,7 @@ var others = []struct {
 	{"*SemiSync*", Unsupported, "set policy.durability and policy.wait_count"},
 	{"RecoveryIgnoreHostnameFilters", Unsupported, "set `failover: manual` for the cluster, or start a downtime"},
 	{"ProblemIgnoreHostnameFilters OSCIgnoreHostnameFilters DiscoveryIgnoreReplicationUsernameFilters", Unsupported,
-		"use a downtime, or `ignore: true` in policy.servers"},
+		"start a downtime for the instance, or set `ignore: true` for it in policy.servers"},
 	{"ReplicationCredentialsQuery", Unsupported, "set mysql.replication_user and mysql.replication_password"},
 	{"UseSSL UseMutualTLS SSL* StatusOUVerify", Unsupported, "the API uses HTTPS if `secret` or `tls` is set"},
 	{"OAuth* PowerAuthGroups", Unsupported, "use tokens, or a reverse proxy with api.proxy_login"},

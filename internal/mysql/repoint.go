@@ -64,8 +64,9 @@ func (a *actor) fetchRelayLogAgain(ctx context.Context, step failover.Step) erro
 	}
 	c := cmp.Or(r.DefaultChannel(), &dialect.Channel{})
 	if c.Delay > 0 {
-		return a.finalError("run `RESET REPLICA`, set the delay again, and start replication",
-			"it cannot open its relay log, and `RESET REPLICA` would remove the configured replication delay of %s", c.Delay)
+		return a.finalError("run `RESET REPLICA` manually, set the delay again, and start replication",
+			"it cannot open its relay log. Remora did not run `RESET REPLICA`, because that would remove the configured "+
+				"replication delay of %s", c.Delay)
 	}
 	if err := a.do(ctx, a.session.dialect.ResetRelayLog(c.Channel)); err != nil {
 		return err

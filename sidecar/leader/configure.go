@@ -237,8 +237,8 @@ func (ctl *Controller) recordPassword(ctx context.Context, c *failover.Case) {
 func (ctl *Controller) setPassword(ctx context.Context, step failover.Step) error {
 	digest, _ := ctl.Ports.Passwords(ctl.cluster)
 	if digest != ctl.Ports.Consensus.State().Clusters[ctl.cluster].PasswordDigest {
-		return fmt.Errorf("%s: the replication password on %s differs from the one that the fleet uses; run `remora "+
-			"config reload` on all nodes",
+		return fmt.Errorf("%s: the sidecar on %s is configured with a different replication password than the fleet; "+
+			"set the same password everywhere, then run `remora config reload` on all nodes",
 			step, ctl.Config.Node)
 	}
 	if err := ctl.adapters.Servers.Do(ctx, step); err != nil {

@@ -236,7 +236,7 @@ func TestACloneByCommand(t *testing.T) {
 		}
 		found("RejoinUnderWay: Remora is rejoining b:3306: clone b:3306 from a:3306 (running for")
 		if _, err := d.rejoiner.rejoin(context.Background(), rejoin(false, true, false)); err == nil ||
-			!strings.Contains(err.Error(), "clone b:3306 from a:3306 since") {
+			!strings.Contains(err.Error(), "clone b:3306 from a:3306, started") {
 			t.Errorf("a second one: %v", err)
 		}
 		if under := s.leading().rejoinUnderWay(); !strings.Contains(under,

@@ -75,7 +75,7 @@ func deposed(t *testing.T, ctx context.Context, f *fleet.Fleet, watch *kvWatch, 
 	must(t, err)
 	inLine(t, ctx, f, epoch)
 	watch.neverBack(t)
-	if late := grep(t, old, "holds a newer epoch"); len(late) > 0 {
+	if late := grep(t, old, "has a newer epoch"); len(late) > 0 {
 		t.Logf("it was refused: %s", late[len(late)-1])
 	}
 }

@@ -40,6 +40,7 @@ var trials = map[string]trial{
 	// Statements within sentences.
 	"SET GLOBAL read_only=0":                                    {on: "the primary", before: on("the primary", "SET GLOBAL read_only=1")},
 	"SET GLOBAL read_only=1":                                    {on: "the replica", before: on("the replica", "SET GLOBAL read_only=0")},
+	"SET GLOBAL super_read_only=1":                              {on: "the replica", flavor: lab.MySQL, before: on("the replica", "SET GLOBAL super_read_only=0")},
 	"FLUSH LOCAL HOSTS":                                         {on: "the replica", flavor: lab.MariaDB},
 	"TRUNCATE TABLE performance_schema.host_cache":              {on: "the replica", flavor: lab.MySQL},
 	"RESET PERSIST IF EXISTS read_only":                         {on: "the replica", flavor: lab.MySQL, before: on("the replica", "SET PERSIST_ONLY read_only='OFF'")},

@@ -96,7 +96,7 @@ func TestTheMetricsOfAServerEndWithIt(t *testing.T) {
 	must(t, gone.Kill())
 	eventually(t, ctx, "the dead replica to be forgotten", func() (bool, string) {
 		out, code := remora(t, ctx, f, "forget", fleet.Cluster, gone.Addr)
-		if code != 0 && !strings.Contains(out, "serves reads") {
+		if code != 0 && !strings.Contains(out, "is still serving reads") {
 			t.Errorf("exit code %d: %s", code, out)
 			return true, ""
 		}

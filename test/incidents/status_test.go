@@ -69,10 +69,10 @@ func TestStatusIsHonest(t *testing.T) {
 	for _, p := range f.Sidecars[1:] {
 		must(t, p.Kill())
 	}
-	says(t, ctx, f, "status", 2, "1 of 3 sidecars runs, but 2 are required). Start the sidecar on node2 or node3.",
+	says(t, ctx, f, "status", 2, "Only 1 of 3 sidecars is running, but the quorum is 2.", "Start the sidecar on node2 or node3.",
 		"running, no leader", "no response: connection refused", "writes closed")
 	says(t, ctx, f, "recoveries", 0, "failover")
-	says(t, ctx, f, "topology", 0, "This is what node1 sees")
+	says(t, ctx, f, "topology", 0, "shows only what node1 sees")
 }
 
 // Remora cannot log in to any server: clients may still write, and nobody would fail over.
@@ -86,5 +86,5 @@ func TestStatusTellsThatRemoraIsLockedOut(t *testing.T) {
 	}
 	says(t, ctx, f, "status", 0, "clients can write") // by the connections that it has
 	must(t, f.Sidecars[0].Restart(ctx))
-	says(t, ctx, f, "status", 2, "NOT KNOWN WHETHER CLIENTS CAN WRITE", "Correct Remora's account")
+	says(t, ctx, f, "status", 2, "NOT KNOWN WHETHER CLIENTS CAN WRITE", "Fix Remora's account")
 }
