@@ -48,8 +48,11 @@ func StalledCommits(f *facts.Facts) string {
 		return words + ". Too few replicas have received the transactions. Check whether the replicas can write their " +
 			"relay logs, and whether a large transaction is in progress"
 	}
-	return fmt.Sprintf("%s. The transactions are already on %s, so Remora is unblocking the waiting commits",
-		words, topology.JoinAddrs(have))
+	words += ". The transactions are already on " + topology.JoinAddrs(have)
+	if facts.RefuseInactive(f) != nil || f.Policy.Durability != policy.SemiSync {
+		return words
+	}
+	return words + ", so Remora is unblocking the waiting commits"
 }
 
 // Unacknowledged returns the replicas that already have the transactions of the blocked commits, if

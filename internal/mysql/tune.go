@@ -70,7 +70,10 @@ func (a *actor) runApplier(ctx context.Context, c *dialect.Channel) error {
 func (a *actor) emptyRelayLog(ctx context.Context, r *dialect.Reading, c *dialect.Channel) error {
 	name, until := c.Channel, time.Now().Add(connectTimeout)
 	for delay := pollFirst; !drained(r.State, c) || !a.workersIdle(ctx, r); delay = min(2*delay, pollMost) {
-		if c.Delay > 0 || time.Now().After(until) || !async.Sleep(ctx, delay) {
+		if c.Delay > 0 {
+			return a.failed("it is a delayed replica, and `CHANGE MASTER` would discard its relay log")
+		}
+		if time.Now().After(until) || !async.Sleep(ctx, delay) {
 			return a.failed("it did not apply its relay log in time, and `CHANGE MASTER` would discard the unapplied "+
 				"transactions; SQL thread state: %s", c.ApplierState)
 		}

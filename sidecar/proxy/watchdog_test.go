@@ -406,6 +406,26 @@ func TestWatchdogRecordsItsConfirmationsForTheSidecar(t *testing.T) {
 	})
 }
 
+func TestWatchdogForgetsItsConfirmationsWhenAClockJumps(t *testing.T) {
+	testWatchdog(t, func(t *testing.T, g watchdogTest) {
+		clock, set := g.Clock, time.Duration(0)
+		g.Clock = func() lease.Instant {
+			now := clock()
+			now.Wall = now.Wall.Add(set)
+			return now
+		}
+		g.Grace = 0
+		g.readServers()
+		g.writeLease(t, 0)
+		_ = g.after(t, watchdogInterval)
+		g.servers.isDetached.Store(true) // while the host was paused
+		set = time.Hour
+		if _ = g.after(t, 2*watchdogInterval); g.fences() != 1 {
+			t.Errorf("the confirmation from before the jump still counts: %v", g.fake.Calls)
+		}
+	})
+}
+
 func TestWatchdogFencesAProxyThatDiffersFromTheStoredRoute(t *testing.T) {
 	testWatchdog(t, func(t *testing.T, g watchdogTest) {
 		g.readServers()

@@ -105,3 +105,15 @@ func restart(t *testing.T, ctx context.Context, f *fleet.Fleet) {
 		must(t, f.Converged(ctx))
 	}
 }
+
+// edit changes a file.
+func edit(t *testing.T, path string, change func(string) string) {
+	t.Helper()
+	old, err := os.ReadFile(path)
+	must(t, err)
+	text := change(string(old))
+	if text == string(old) {
+		t.Fatalf("nothing changed in %s", path)
+	}
+	must(t, os.WriteFile(path, []byte(text), 0o600))
+}

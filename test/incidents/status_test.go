@@ -69,7 +69,8 @@ func TestStatusIsHonest(t *testing.T) {
 	for _, p := range f.Sidecars[1:] {
 		must(t, p.Kill())
 	}
-	says(t, ctx, f, "status", 2, "Only 1 of 3 sidecars is running, but the quorum is 2.", "Start the sidecar on node2 or node3.",
+	says(t, ctx, f, "status", 2, "Only 1 of 3 sidecars is running, but the quorum is 2.",
+		"Start the sidecar on node2 or node3.",
 		"running, no leader", "no response: connection refused", "writes closed")
 	says(t, ctx, f, "recoveries", 0, "failover")
 	says(t, ctx, f, "topology", 0, "shows only what node1 sees")

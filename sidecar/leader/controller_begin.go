@@ -1,0 +1,106 @@
+package leader
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/ledger"
+)
+
+// begin commits the intent of a recovery after a quorum round. The results are those of the hooks
+// that ran before it.
+func (ctl *Controller) begin(ctx context.Context, c *failover.Case, dec failover.Decision,
+	results []failover.HookResult) error {
+	epoch := c.Snapshot.Route.Epoch
+	if dec.Intent.Regroups() { // a later step pauses the writes
+		epoch = ctl.preparer.withdrawReads(ctx, c, dec.Intent)
+	} else {
+		ctl.preparer.awaitShortTransactions(ctx, dec.Intent)
+	}
+	if err := ctl.Ports.Consensus.Verify(ctx); err != nil {
+		return fmt.Errorf("%s: the %s was not started, because this node may no longer be the leader: %w", ctl.cluster,
+			dec.Intent.Kind, err)
+	}
+	ctl.repairs.cancelAll()
+	res, err := ctl.Proposer.Commit(ctx, ledger.Command{Begin: &ledger.Begin{Intent: *dec.Intent,
+		Expect: epoch, Hooks: results, Appeared: ctl.Recorder.Unannounced(ctl.cluster, dec.Intent.Code)}})
+	if err != nil {
+		ctl.Log.Warn("recovery not committed", "intent", dec.Intent.ID, "error", err)
+		return fmt.Errorf("%s: commit the %s: %w", ctl.cluster, dec.Intent.Kind, err)
+	}
+	ctl.Log.Info("recovery started", "kind", dec.Intent.Kind, "from", dec.Intent.From,
+		"to", dec.Intent.To, "epoch", res.Epoch, "reason", dec.Intent.Reason, "evidence", dec.Intent.Evidence)
+	return nil
+}
+
+// launch starts the recovery that was decided. If the policy has hooks for this moment, they run
+// first, before anything is changed. Afterwards launch decides again, because the situation may
+// have changed. If a hook stops the recovery, or it is no longer necessary, the history records
+// that.
+func (ctl *Controller) launch(ctx context.Context, c *failover.Case, dec failover.Decision) (failover.Decision, error) {
+	point := failover.HooksBefore(dec.Intent.Kind)
+	if len(c.Policy.Hooks.At(point)) == 0 {
+		return dec, ctl.begin(ctx, c, dec, nil)
+	}
+	ctx, stop := ctl.untilTermEnds(ctx)
+	defer stop()
+	ctl.setSentence(fmt.Sprintf("%s; running the %s hooks first", dec.Message, point))
+	results, err := ctl.hooks.before(ctx, c, point, dec.Intent)
+	if err != nil {
+		return dec, err
+	}
+	if n := len(results); n > 0 && stopsRecovery(c, results[n-1]) && !dec.Intent.Forced {
+		r := failover.Refusal{
+			Rule: "hook", Subject: dec.Intent.From, Message: hookFailed(results[n-1]), Overridable: true,
+			Remedy: fmt.Sprintf("fix the hook, or set `may_fail: true` for it. To see the hook's output, run `remora "+
+				"recoveries %s`",
+				dec.Intent.ID),
+		}
+		return dec, ctl.decline(ctx, c, dec.Intent, results, r)
+	}
+	if ctl.hooks.pauseOf(c) != nil || len(results) < len(c.Policy.Hooks.At(point)) {
+		r := failover.Refusal{Rule: "paused", Subject: dec.Intent.From,
+			Message: "the cluster was paused while the hooks were running",
+			Remedy:  "when the maintenance is finished, run the resume command that `remora status` shows"}
+		return dec, ctl.decline(ctx, c, dec.Intent, results, r)
+	}
+	now, unread := ctl.readAll(ctx, c.Request)
+	v := decision.Examine(&now)
+	if v.Decision.Intent == nil {
+		r := failover.Refusal{
+			Rule: "hook", Subject: dec.Intent.From,
+			Message: "the recovery was cancelled after the hooks ran: " + v.Decision.Message,
+			Remedy:  "check `remora status`; repeat the request if it is still needed",
+		}
+		return v.Decision, ctl.decline(ctx, &now, dec.Intent, results, r)
+	}
+	if unread != "" {
+		return v.Decision, ctl.decline(ctx, &now, dec.Intent, results, notRead(unread))
+	}
+	return v.Decision, ctl.begin(ctx, &now, v.Decision, results)
+}
+
+// decline records in the history that a recovery did not start. Its error is the refusal.
+func (ctl *Controller) decline(ctx context.Context, c *failover.Case, in *failover.Intent,
+	results []failover.HookResult, r failover.Refusal) error {
+	cmd := ledger.Decline{Intent: *in, Error: r.Message, Hooks: results}
+	switch {
+	case isRepeated(c, in):
+		cmd.Replaces = c.Stopped.Intent.ID
+	case len(c.Policy.Hooks.OnFailure) > 0:
+		cmd.PendingHooks = policy.OnFailure
+	}
+	_, err := ctl.Proposer.Commit(ctx, ledger.Command{Decline: &cmd})
+	if err != nil {
+		ctl.Log.Warn("declined recovery not recorded", "recovery", in.ID, "error", err)
+		async.Sleep(ctx, recordPause) // otherwise the hooks would run again at once
+	}
+	sentence := fmt.Sprintf("%s: %s from %s stopped: %s", ctl.cluster, in.Kind, in.From, r)
+	ctl.setSentence(sentence)
+	return &api.RefusedError{Message: sentence, Refusals: []failover.Refusal{r}}
+}

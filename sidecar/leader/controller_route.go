@@ -1,0 +1,92 @@
+package leader
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/failover/routing"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/ledger"
+)
+
+// route commits a changed route to the same writer when it has stayed the same for
+// settleReaders. It
+// does so at once if a repair waits for that, or if the ledger has lost epochs.
+func (ctl *Controller) route(ctx context.Context, c *failover.Case, repairs []failover.Step) bool {
+	cl := ctl.Ports.Consensus.State().Clusters[ctl.cluster]
+	if !c.Snapshot.Instance(cl.Route.Writer).Fresh() {
+		return false
+	}
+	ctl.names.findSoon(ctx, c)
+	want := ctl.wantedRoute(c, repairs)
+	// Sidecars acknowledged a newer epoch than the ledger has, so the ledger lost some. They ignore a
+	// route unless its epoch is higher.
+	// The registration of such a sidecar first raises the epochs of the ledger.
+	state, newest := ctl.Ports.Consensus.State(), ctl.Evidence.NewestEpoch(ctl.cluster)
+	lost := newest > cl.Route.Epoch && newest <= state.Base+state.Index
+	if want.SameServers(cl.Route) && !lost {
+		ctl.readersAt = time.Time{}
+		return false
+	}
+	if ctl.readersAt.IsZero() || !want.SameServers(ctl.pending) {
+		ctl.pending, ctl.readersAt = want, time.Now()
+	}
+	isUrgent := lost || c.Moves.Current() != nil ||
+		slices.ContainsFunc(repairs, func(s failover.Step) bool { return routing.MustWithdrawReads(c, s) })
+	if time.Since(ctl.readersAt) < settleReaders && !isUrgent || !ctl.refresher.isCurrent(ctx, c) {
+		return false
+	}
+	ctl.readersAt = time.Time{}
+	ctl.testReaders(ctx, c, topology.Route{Writer: cl.Route.Writer, Readers: want.Readers})
+	if !slices.Equal(want.Readers, routing.ReadersOf(c, repairs...)) {
+		return true
+	}
+	if !ctl.commit(ctx, "read replica list not saved", ledger.Command{SetRoute: &ledger.SetRoute{
+		Cluster: ctl.cluster, Expect: cl.Route.Epoch, Writer: cl.Route.Writer, Readers: want.Readers,
+		Replication: want.Replication, Rows: want.Rows,
+	}}) {
+		return false
+	}
+	if !slices.Equal(want.Readers, cl.Route.Readers) {
+		ctl.Log.Info("read replicas changed", "readers", want.Readers)
+	}
+	return true
+}
+
+// wantedRoute returns the servers that the route should have now.
+func (ctl *Controller) wantedRoute(c *failover.Case, repairs []failover.Step) topology.Route {
+	return topology.Route{Readers: routing.ReadersOf(c, repairs...), Rows: ctl.names.rows(c),
+		Replication: routing.ReplicationOf(c, c.Snapshot.Route.Writer)}
+}
+
+// settle commits that every sidecar has stored the route, if that makes more servers promotable.
+func (ctl *Controller) settle(ctx context.Context, c *failover.Case) bool {
+	route := c.Snapshot.Route
+	return len(c.Promotable) < len(route.Replication) && routing.AllStored(c, route.Epoch) &&
+		ctl.commit(ctx, "stored routes not recorded",
+			ledger.Command{Settle: &ledger.Settle{Cluster: ctl.cluster, Epoch: route.Epoch}})
+}
+
+// recordOverride commits an operator's change of a proxy when that proxy can get the route again.
+// It skips every second cycle, so that a stream of changes cannot prevent a failover.
+func (ctl *Controller) recordOverride(ctx context.Context, c *failover.Case) bool {
+	o := decision.OverrideToRecord(c, ctl.lastOverridden, ctl.Ports.Consensus.State().Clusters[ctl.cluster].HasRecorded)
+	ctl.hasRecorded = !ctl.hasRecorded && o != nil && ctl.commit(ctx, "cannot record manual proxy override",
+		ledger.Command{RecordOverride: &ledger.RecordOverride{Cluster: ctl.cluster, Override: *o}})
+	if ctl.hasRecorded {
+		ctl.lastOverridden = o.Node
+	}
+	return ctl.hasRecorded
+}
+
+// awaitsRegistrations says whether a node with an open proxy may still have to register. If the
+// ledger replaces a lost one, that node may have acknowledged a higher epoch than those of the new
+// ledger. If it received a route with a lower epoch, it would fence its proxy.
+func (ctl *Controller) awaitsRegistrations() bool {
+	registered := ctl.Ports.Consensus.State().Nodes
+	return ctl.Evidence.Leases.MayHaveEarlierLease(ctl.Ports.Clock().Boot) &&
+		slices.ContainsFunc(ctl.Ports.Consensus.State().Voters(), func(name string) bool { return registered[name].TTL == 0 })
+}
