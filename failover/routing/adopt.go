@@ -38,18 +38,8 @@ func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
 	switch {
 	case len(f.Members()) == 0:
 		return refuse("", "name the instances", "cluster %s has no instances", f.Snapshot.Cluster)
-	case len(writable) == 0 && len(down) == 0 && readOnlyPrimary(f) != "":
-		a := readOnlyPrimary(f)
-		return topology.Route{}, &failover.Refusal{Rule: "adopt", Subject: a,
-			Message: fmt.Sprintf("no instance in cluster %s is writable", f.Snapshot.Cluster),
-			Remedy: fmt.Sprintf("%s has no replication source, and has the transactions of all other instances. If it is "+
-				"the primary, run `SET GLOBAL read_only=0` on it", a),
-			Command: facts.Instruction{}.WithSQL(f, "SET GLOBAL read_only=0", a).Command}
 	case len(writable) == 0:
-		return refuse("",
-			"run `SET GLOBAL read_only=0` on the primary. If Remora has not discovered the primary, add it to the "+
-				"cluster's seeds with `remora config apply`",
-			"no instance in cluster %s is writable%s", f.Snapshot.Cluster, facts.ForeignSourcesNote(f))
+		return topology.Route{}, refuseReadOnly(f)
 	case len(writable) > 1:
 		return refuse("",
 			"run `SET GLOBAL read_only=1` on all instances except the primary. If an instance belongs to another "+
@@ -83,9 +73,26 @@ func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
 	return RouteTo(c, primary), nil
 }
 
+// refuseReadOnly explains what to do if no instance is writable.
+func refuseReadOnly(f *facts.Facts) *failover.Refusal {
+	r := &failover.Refusal{Rule: "adopt", Subject: readOnlyPrimary(f),
+		Message: fmt.Sprintf("no instance in cluster %s is writable%s", f.Snapshot.Cluster, facts.ForeignSourcesNote(f)),
+		Remedy: "run `SET GLOBAL read_only=0` on the primary. If Remora has not discovered the primary, add it to the " +
+			"cluster's seeds with `remora config apply`"}
+	if r.Subject != "" {
+		r.Remedy = fmt.Sprintf("%s has no replication source, and has the transactions of all other instances. If it is "+
+			"the primary, run `SET GLOBAL read_only=0` on it", r.Subject)
+		r.Command = facts.Instruction{}.WithSQL(f, "SET GLOBAL read_only=0", r.Subject).Command
+	}
+	return r
+}
+
 // readOnlyPrimary returns the instance without a source from which all others replicate, if it
-// lacks none of their GTIDs; otherwise "". All instances must have been read.
+// lacks none of their GTIDs; otherwise "".
 func readOnlyPrimary(f *facts.Facts) topology.Addr {
+	if slices.ContainsFunc(f.Members(), func(i *topology.Instance) bool { return !i.Fresh() }) {
+		return ""
+	}
 	top, ok := xslices.Find(f.Members(), func(i *topology.Instance) bool { return !i.State.IsReplica() })
 	// A single server can be a former primary that nobody knows of any more.
 	if !ok || len(f.Members()) < 2 || top.State.Executed.Empty() {

@@ -20,7 +20,7 @@ const DefaultPrefix = "mysql/master"
 
 // After these errors, nothing was changed.
 var (
-	ErrStale    = errors.New("Consul or ZooKeeper already has a newer epoch")
+	ErrStale    = errors.New("the key-value store already has a newer epoch")
 	ErrConflict = errors.New("another client keeps changing the same keys")
 )
 
